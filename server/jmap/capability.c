@@ -6,22 +6,25 @@
 #include <stddef.h>
 #include <string.h>
 
-static json_t *core(uint64_t upload_max_bytes)
+static json_t *core(const struct jmap_offer *o)
 {
 	return json_pack("{s:I,s:i,s:i,s:i,s:i,s:i,s:i,s:[s]}", "maxSizeUpload",
-			 (json_int_t)upload_max_bytes, "maxConcurrentUpload", JMAP_REQUESTS_AT_ONCE,
-			 "maxSizeRequest", JMAP_REQUEST_MAX_BYTES, "maxConcurrentRequests",
-			 JMAP_REQUESTS_AT_ONCE, "maxCallsInRequest", JMAP_REQUEST_MAX_CALLS,
-			 "maxObjectsInGet", JMAP_GET_MAX_OBJECTS, "maxObjectsInSet",
-			 JMAP_SET_MAX_OBJECTS, "collationAlgorithms", "i;unicode-casemap");
+			 (json_int_t)o->upload_max_bytes, "maxConcurrentUpload",
+			 JMAP_REQUESTS_AT_ONCE, "maxSizeRequest", JMAP_REQUEST_MAX_BYTES,
+			 "maxConcurrentRequests", JMAP_REQUESTS_AT_ONCE, "maxCallsInRequest",
+			 JMAP_REQUEST_MAX_CALLS, "maxObjectsInGet", JMAP_GET_MAX_OBJECTS,
+			 "maxObjectsInSet", JMAP_SET_MAX_OBJECTS, "collationAlgorithms",
+			 "i;unicode-casemap");
 }
 
-/* RFC 8621 1.3.1; null: any number. Nothing can be attached. */
-static json_t *mail(void)
+/* RFC 8621 1.3.1; null: any number. Attachments grow by a third in base64, and by its line ends. */
+static json_t *mail(const struct jmap_offer *o)
 {
-	return json_pack("{s:n, s:n, s:i, s:i, s:o, s:b}", "maxMailboxesPerEmail",
+	json_int_t attached = (json_int_t)(o->upload_max_bytes / 10 * 7);
+
+	return json_pack("{s:n, s:n, s:i, s:I, s:o, s:b}", "maxMailboxesPerEmail",
 			 "maxMailboxDepth", "maxSizeMailboxName", MAILBOX_NAME_MAX_BYTES,
-			 "maxSizeAttachmentsPerEmail", 0, "emailQuerySortOptions",
+			 "maxSizeAttachmentsPerEmail", attached, "emailQuerySortOptions",
 			 email_sort_options(), "mayCreateTopLevelMailbox", 1);
 }
 
@@ -29,8 +32,8 @@ static json_t *mail(void)
 static const struct {
 	const char *name;
 	enum jmap_capability bit;
-	json_t *(*server)(uint64_t upload_max_bytes); /* NULL: {} */
-	json_t *(*account)(void);                     /* NULL: it is none of accounts */
+	json_t *(*server)(const struct jmap_offer *o);  /* NULL: {} */
+	json_t *(*account)(const struct jmap_offer *o); /* NULL: it is none of accounts */
 } capabilities[] = {
 	{ "urn:ietf:params:jmap:core", JMAP_CORE, core, NULL },
 	{ "urn:ietf:params:jmap:mail", JMAP_MAIL, NULL, mail },
@@ -46,25 +49,26 @@ unsigned jmap_capability_named(const char *name)
 	return 0;
 }
 
-json_t *jmap_server_capabilities(uint64_t upload_max_bytes)
+json_t *jmap_server_capabilities(const struct jmap_offer *o)
 {
 	json_t *all = json_object();
 
 	for (size_t i = 0; i < COUNT; i++)
-		(void)json_object_set_new(all, capabilities[i].name,
-					  capabilities[i].server == NULL
-						  ? json_object()
-						  : capabilities[i].server(upload_max_bytes));
+		if ((o->capabilities & capabilities[i].bit) != 0)
+			(void)json_object_set_new(all, capabilities[i].name,
+						  capabilities[i].server == NULL
+							  ? json_object()
+							  : capabilities[i].server(o));
 	return all;
 }
 
-json_t *jmap_account_capabilities(void)
+json_t *jmap_account_capabilities(const struct jmap_offer *o)
 {
 	json_t *all = json_object();
 
 	for (size_t i = 0; i < COUNT; i++)
-		if (capabilities[i].account != NULL)
+		if (capabilities[i].account != NULL && (o->capabilities & capabilities[i].bit) != 0)
 			(void)json_object_set_new(all, capabilities[i].name,
-						  capabilities[i].account());
+						  capabilities[i].account(o));
 	return all;
 }

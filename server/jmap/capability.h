@@ -10,13 +10,23 @@
 enum jmap_capability {
 	JMAP_CORE = 1,
 	JMAP_MAIL = 2,
+	JMAP_SUBMISSION = 4,
+	JMAP_VACATION = 8,
+	JMAP_QUOTA = 16,
+	JMAP_SIEVE = 32,
+};
+
+/* What a node offers, as it is configured. */
+struct jmap_offer {
+	unsigned capabilities;
+	uint64_t upload_max_bytes;
 };
 
 /* Of "urn:ietf:params:jmap:core"; 0: it is not here. */
 unsigned jmap_capability_named(const char *name);
 
 /* An object with what is to be known of each: of the server, and of an account. */
-json_t *jmap_server_capabilities(uint64_t upload_max_bytes);
-json_t *jmap_account_capabilities(void);
+json_t *jmap_server_capabilities(const struct jmap_offer *o);
+json_t *jmap_account_capabilities(const struct jmap_offer *o);
 
 #endif

@@ -86,6 +86,12 @@ static void post(struct http_session *s)
 	} else {
 		buf_puts(&problem.why, "the type of a request is application/json");
 	}
+	if (request != NULL && (using & ~jmap_offer_of(jmap_session_of(s)).capabilities) != 0) {
+		json_decref(request);
+		request = NULL;
+		problem.type = "unknownCapability";
+		buf_puts(&problem.why, "this server is not set up for all that the request uses");
+	}
 	if (request == NULL)
 		refuse(s, status, &problem);
 	else

@@ -54,6 +54,8 @@ struct jmap_session *jmap_session_of_call(struct jmap_call *c);
 
 /* GET of the session resource (RFC 8620 2). */
 void jmap_session_get(struct http_session *s);
+/* What this node offers now. */
+struct jmap_offer jmap_offer_of(const struct jmap_session *s);
 /* Its state, which all responses name. */
 json_t *jmap_session_state(const struct jmap_session *s);
 

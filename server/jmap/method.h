@@ -147,6 +147,10 @@ void jmap_set_created_id(struct jmap_call *c, const char *name, const char *id);
 /* c->result is the response, under the method's name, and the call ends. */
 void jmap_answer(struct jmap_call *c);
 
+/* As jmap_answer(); then the method `name` runs as if the client had called it next, under the same
+ * call id (RFC 8620 5.4, RFC 8621 7.5). Takes the reference to `arguments`. */
+void jmap_answer_and_call(struct jmap_call *c, const char *name, json_t *arguments);
+
 /* So much may c->result still take, as jmap_weigh() counts it (reference.h). */
 size_t jmap_room(struct jmap_call *c);
 /* It takes more. The call ends. */

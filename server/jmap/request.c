@@ -271,6 +271,17 @@ void jmap_answer(struct jmap_call *c)
 	end_call(c);
 }
 
+void jmap_answer_and_call(struct jmap_call *c, const char *name, json_t *arguments)
+{
+	struct jmap_request *r = request_of(c);
+
+	r->using |= jmap_method_find(name)->needs;
+	(void)json_array_insert_new(json_object_get(r->object, "methodCalls"), r->next,
+				    json_pack("[s,o,s]", name, arguments, r->call_id));
+	c->has_changed = true;
+	jmap_answer(c);
+}
+
 /* What it says may be a part of what the client has said, which can end within a character. */
 void jmap_refuse(struct jmap_call *c, const char *type, const char *why, ...)
 {

@@ -55,12 +55,19 @@ static void add_urls(const struct jmap_session *s, json_t *to)
 
 /* ---- accounts ---- */
 
-static json_t *own_account(const struct jmap_session *s)
+struct jmap_offer jmap_offer_of(const struct jmap_session *s)
+{
+	struct jmap_offer o = { JMAP_CORE | JMAP_MAIL, message_limit(s->http.dialog.client.front) };
+
+	return o;
+}
+
+static json_t *own_account(const struct jmap_session *s, const struct jmap_offer *o)
 {
 	json_t *account = json_pack("{s:s,s:b,s:b}", "name", s->http.dialog.who.account,
 				    "isPersonal", 1, "isReadOnly", 0);
 
-	(void)json_object_set_new(account, "accountCapabilities", jmap_account_capabilities());
+	(void)json_object_set_new(account, "accountCapabilities", jmap_account_capabilities(o));
 	return account;
 }
 
@@ -79,13 +86,13 @@ static json_t *primary_accounts(const json_t *account, const char *id)
 static json_t *make(const struct jmap_session *s)
 {
 	struct buf id = { 0 };
-	json_t *account = own_account(s);
+	const struct jmap_offer offer = jmap_offer_of(s);
+	json_t *account = own_account(s, &offer);
 
 	jmap_put_account_id(&s->http.dialog, &id);
 	buf_putc(&id, '\0');
 	json_t *session =
-		json_pack("{s:o,s:{s:O},s:o,s:s}", "capabilities",
-			  jmap_server_capabilities(message_limit(s->http.dialog.client.front)),
+		json_pack("{s:o,s:{s:O},s:o,s:s}", "capabilities", jmap_server_capabilities(&offer),
 			  "accounts", id.at, account, "primaryAccounts",
 			  primary_accounts(account, id.at), "username", s->http.dialog.who.account);
 	add_urls(s, session);
