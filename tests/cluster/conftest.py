@@ -25,7 +25,7 @@ def one_cluster():
     """Three nodes for all tests that leave it whole."""
     if not os.path.exists(binary()):
         pytest.skip("%s is not built" % binary())
-    c = clusters.Cluster()
+    c = clusters.Cluster(jmap=True)
     yield c
     complaints = c.complaints()
     c.end(keep=bool(complaints))

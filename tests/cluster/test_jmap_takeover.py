@@ -1,11 +1,9 @@
 """What JMAP tells of mail (RFC 8621) while the leader dies: the same as before, and whole."""
-import os
 import threading
 import time
 
 from imapc import Lit
 from jmapc import CORE, MAIL, Jmap
-from server import binary
 
 LIMIT = 60.0  # seconds; a takeover on a busy machine
 LARGE = b"Subject: large\r\n\r\n" + b"".join(b"%08d\r\n" % n for n in range(400000))
@@ -15,7 +13,7 @@ class Node:
     """One of a cluster, as Jmap wants it."""
 
     def __init__(self, cluster, number):
-        self.host, self.ports = "127.0.0.1", {"jmap": cluster.port(number) + 7}
+        self.host, self.ports = "127.0.0.1", {"jmap": cluster.port(number, "jmap")}
 
 
 class Program:
@@ -53,9 +51,7 @@ def download_slowly(program, blob, begun, to):
         time.sleep(0.02)
 
 
-def test_lists_and_downloads_go_on_when_the_leader_dies(make_cluster, monkeypatch):
-    monkeypatch.setenv("JMAP_TIDEMARKD", binary())
-    cluster = make_cluster(program=os.path.join(os.path.dirname(__file__), "jmap_tidemarkd"))
+def test_lists_and_downloads_go_on_when_the_leader_dies(cluster):
     account = cluster.account()
     here, there = cluster.others(account.owner)
     writer = cluster.connect(there, account)

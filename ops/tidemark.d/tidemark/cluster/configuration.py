@@ -1,5 +1,5 @@
 """configuration.py: what a node on this machine is started with: everything embedded, on loopback
-or at `host`. It is spelt so that every version knows it."""
+or at `host`. It is spelt so that every version knows it, but for JMAP."""
 from __future__ import annotations
 
 import os
@@ -12,6 +12,9 @@ def alone(data: str, tls: str, host: str, ports: dict[str, int]) -> str:
     lines = ["data: " + quoted(data)]
     lines += ['%s: {listen: "%s:%d"}' % (service, host, ports[service])
               for service in ("imap", "imaps", "lmtp", "admin")]
+    if "jmap" in ports:
+        lines.append('jmap: {listen: "%s:%d", tls: "%s:%d"}' % (host, ports["jmap"], host,
+                                                                ports["jmaps"]))
     return "\n".join([*lines, "tls: {certificates: [{certificate: %s, key: %s}]}" % (
         quoted(tls + "/cert.pem"), quoted(tls + "/key.pem")),
         "auth: {plaintext_on_loopback: true}"]) + "\n"

@@ -3,6 +3,7 @@
     cluster         what it was made with: uuid, base port, members of etcd, partitions, nodes,
                     binary
     created         once the rows in etcd and the nodes' identities are there
+    jmap            if its nodes serve JMAP
     net             see net.py
     key             the cluster key: one or two lines "GENERATION 64-HEX-DIGITS"
     cert.pem        and key.pem, for IMAP
@@ -30,6 +31,7 @@ COORDINATOR_SECONDS = 3  # a moment without etcd is an election there
 ASK_SECONDS = 3.0
 
 SERVICES = ("imap", "imaps", "lmtp", "admin", "control")
+JMAP = {"jmap": 7, "jmaps": 8}  # so far above the port of IMAP
 
 Json = dict[str, Any]
 
@@ -72,9 +74,13 @@ class Place:
 
     # ---- addresses ----
 
+    def has_jmap(self) -> bool:
+        return os.path.exists(self.file("jmap"))
+
     def ports(self, node: int) -> dict[str, int]:
-        """By service. Bulk and heartbeats have the two that follow."""
-        return {s: self.made.base + 10 * node + i for i, s in enumerate(SERVICES)}
+        """By service. Bulk and heartbeats have the two behind control."""
+        above = {**{s: i for i, s in enumerate(SERVICES)}, **(JMAP if self.has_jmap() else {})}
+        return {s: self.made.base + 10 * node + i for s, i in above.items()}
 
     def at(self, node: int, service: str) -> str:
         return "%s:%d" % (self.net.host("node", node), self.ports(node)[service])
@@ -122,7 +128,7 @@ class Place:
     def processes(self, states: bool = True) -> Json:
         nodes = []
         for n in self.nodes.ids():
-            more = {s: self.at(n, s) for s in SERVICES[:-1]}
+            more = {s: self.at(n, s) for s in self.ports(n) if s != "control"}
             if self.net.name:
                 more["token"] = self.token(n)
             nodes.append(row_of(n, self.nodes.process(n), more, states))

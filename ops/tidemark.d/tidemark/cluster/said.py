@@ -11,7 +11,7 @@ from tidemark.options import SHOWS, Kinds, number, parse, port, shown_of, text
 PROCESS: Kinds = {"--node": number, "--etcd": number}
 OPTIONS: dict[str, Kinds] = {
     "up": {"--nodes": number, "--etcd": number, "--base-port": port, "--partitions": number,
-           "--account": account, "--from": text},
+           "--account": account, "--from": text, "--jmap": None},
     "status": SHOWS,
     "owner": {"--account": text},
     "kill": PROCESS, "stop": PROCESS, "start": PROCESS, "pause": PROCESS, "resume": PROCESS,

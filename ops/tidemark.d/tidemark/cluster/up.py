@@ -21,7 +21,7 @@ from tidemark.process import is_used
 from tidemark.waiting import insist, take_lock
 
 NODES_MAX, PARTITIONS_MAX, PORT_MAX = 100, 16384, 65535
-PORTS = 7  # of each node, of the ten that it has
+PORTS = 9  # of each node, of the ten that it has
 ACCOUNT_SECONDS = 30
 
 
@@ -42,7 +42,9 @@ def run(said: Said) -> int:
     made.binary = find_binary(made.binary)
     cluster = Cluster(Place(os.path.realpath(folder), made), made.binary)
     if not os.path.exists(cluster.place.file("cluster")):
-        make(cluster, said.data)
+        make(cluster, said.data, "--jmap" in said.flags)
+    elif "--jmap" in said.flags and not cluster.place.has_jmap():
+        raise Trouble("the cluster in %s was made without --jmap" % folder)
     start(cluster)
     while len(cluster.nodes.ids()) < grow:
         add_node(cluster)
@@ -121,10 +123,12 @@ def refuse_used_ports(made: Made) -> None:
                 raise Trouble("port %d is in use; choose --base-port" % port)
 
 
-def make(cluster: Cluster, data: str) -> None:
+def make(cluster: Cluster, data: str, jmap: bool) -> None:
     place, made = cluster.place, cluster.place.made
     refuse_used_ports(made)
     made.write(place.folder)
+    if jmap:
+        write(place.file("jmap"), "", 0o600)
     certificates.make_for_localhost(place.folder)
     if made.etcd:
         write(place.file("key"), "1 %s\n" % new_key(), 0o600)
@@ -170,11 +174,12 @@ def make_account(cluster: Cluster, account: Account) -> None:
 def explain(cluster: Cluster, account: Account) -> None:
     place, user = cluster.place, account[0]
     nodes = cluster.nodes.ids()
+    shown = ["imap", "lmtp"] + ["jmap"] * place.has_jmap()
     command = command_of("cluster")
     where = "--dir " + shlex.quote(place.folder)
     print(as_called("\n".join([
         "Tidemark runs as a cluster of %d nodes in %s." % (len(nodes), place.folder),
-        *("  node %d: imap %s  lmtp %s" % (n, place.at(n, "imap"), place.at(n, "lmtp"))
+        *("  node %d: %s" % (n, "  ".join("%s %s" % (s, place.at(n, s)) for s in shown))
           for n in nodes),
         "Every node serves every account, e.g. %s. Try:" % user,
         "  curl -u '%s' 'imap://%s/'" % (":".join(DEMO) if account == DEMO else user,
