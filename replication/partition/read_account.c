@@ -347,7 +347,8 @@ static void read_account_row(const struct partition *p, struct account *a, struc
 		f.names = arena_alloc(arena, OWN_NAMES_MAX * sizeof(*f.names));
 	for (size_t i = 0; i < what->n_below; i++)
 		add_names(a, what->below[i], &f);
-	f.has_entry = metadata_find(a->metadata, 0, READER_OWNER, what->entry) != NULL;
+	f.has_entry = metadata_find(a->metadata, 0, READER_OWNER, what->entry) != NULL ||
+		      metadata_find(a->metadata, 0, READER_OWNER, what->or_entry) != NULL;
 	f.account = a->row;
 	f.outcome = outcome_for(p, a, j);
 	f.end = true;
