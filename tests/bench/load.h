@@ -29,8 +29,8 @@ enum {
 };
 
 struct load_options {
-	struct endpoint servers[ENDPOINTS_MAX], lmtp[ENDPOINTS_MAX];
-	unsigned servers_count, lmtp_count;
+	struct endpoint servers[ENDPOINTS_MAX], lmtp[ENDPOINTS_MAX], jmap[ENDPOINTS_MAX];
+	unsigned servers_count, lmtp_count, jmap_count;
 	const char *user, *password;
 	bool tls;
 	unsigned clients, threads;
@@ -74,6 +74,7 @@ struct client {
 	enum client_phase phase;
 	unsigned step;        /* of enter() */
 	bool waiting;         /* for the answer of an operation */
+	bool is_stream;       /* JMAP: its one response has no end; untagged() gets the lines */
 	unsigned kind;        /* of the operation, for modes with several */
 	uint64_t intended_us; /* when the operation should have begun */
 	uint64_t next_us;     /* open loop: when the next one should */
@@ -84,10 +85,11 @@ struct client {
 };
 
 enum answer {
-	ANSWER_COUNTS, /* what the mode is about */
-	ANSWER_OTHER,  /* done, but it does not count: a claim that was lost */
-	ANSWER_MORE,   /* not done: the next command of the operation is queued */
-	ANSWER_NO,     /* refused: it did not happen */
+	ANSWER_COUNTS,  /* what the mode is about */
+	ANSWER_OTHER,   /* done, but it does not count: a claim that was lost */
+	ANSWER_UNTIMED, /* likewise, and its time is not what is measured */
+	ANSWER_MORE,    /* not done: the next command of the operation is queued */
+	ANSWER_NO,      /* refused: it did not happen */
 };
 
 enum mode_wants {
@@ -98,6 +100,7 @@ enum mode_wants {
 	FEW_ACCOUNTS = 16, /* one, if --accounts does not say more */
 	ONE_OWNER = 32,    /* each client has an account of its own, and uses what the first owns */
 	LOGS_IN = 64,      /* an operation is a new connection, until it has logged in */
+	SPEAKS_JMAP = 128, /* enter() queues its request itself; answered() gets a body */
 };
 
 struct mode {
@@ -136,7 +139,8 @@ struct load {
 	char others[64];   /* what comes before the owner's name in that of a shared mailbox */
 	uint64_t begin_us; /* of the measurement, after the warm-up */
 	uint64_t end_us;
-	void *state; /* the mode's */
+	uint64_t first_us; /* that the first operation took, if the mode times it; else 0 */
+	void *state;       /* the mode's */
 	/* What must be 0 for a run to be good. */
 	_Atomic(uint64_t) lost;      /* answered OK, and not there at the end */
 	_Atomic(uint64_t) doubled;   /* two changes with one mod-sequence, two winners */
@@ -168,5 +172,7 @@ extern const struct mode mode_flags_own, mode_flags_shared, mode_flags_mixed, mo
 	mode_list_shared;
 extern const struct mode mode_search, mode_sort, mode_sort_page, mode_thread, mode_conversation,
 	mode_saved, mode_list_status, mode_logins;
+extern const struct mode mode_jmap_seen_shared, mode_jmap_seen_own, mode_jmap_changes,
+	mode_jmap_page, mode_jmap_page_mails, mode_jmap_page_changed, mode_jmap_events;
 
 #endif

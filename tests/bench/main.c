@@ -13,44 +13,59 @@
 enum { CLIENTS = 8, IDLE_CONNECTIONS = 10000, IDLE_CHANGES_PER_SECOND = 20 };
 
 static const struct mode *const modes[] = {
-	&mode_flags_shared, &mode_flags_own,    &mode_flags_mixed,  &mode_flags_people,
-	&mode_annotations,  &mode_claims,       &mode_changedsince, &mode_qresync,
-	&mode_append,       &mode_lmtp,         &mode_fetch,        &mode_idle,
-	&mode_select,       &mode_connections,  &mode_day,          &mode_list_own,
-	&mode_list_shared,  &mode_search,       &mode_sort,         &mode_sort_page,
-	&mode_thread,       &mode_conversation, &mode_saved,        &mode_list_status,
+	&mode_flags_shared,
+	&mode_flags_own,
+	&mode_flags_mixed,
+	&mode_flags_people,
+	&mode_annotations,
+	&mode_claims,
+	&mode_changedsince,
+	&mode_qresync,
+	&mode_append,
+	&mode_lmtp,
+	&mode_fetch,
+	&mode_idle,
+	&mode_select,
+	&mode_connections,
+	&mode_day,
+	&mode_list_own,
+	&mode_list_shared,
+	&mode_search,
+	&mode_sort,
+	&mode_sort_page,
+	&mode_thread,
+	&mode_conversation,
+	&mode_saved,
+	&mode_list_status,
 	&mode_logins,
+	&mode_jmap_seen_shared,
+	&mode_jmap_seen_own,
+	&mode_jmap_changes,
+	&mode_jmap_page,
+	&mode_jmap_page_mails,
+	&mode_jmap_page_changed,
+	&mode_jmap_events,
 };
 
 static const struct option known[] = {
-	{ "server", required_argument, NULL, 's' },
-	{ "lmtp", required_argument, NULL, 'l' },
-	{ "user", required_argument, NULL, 'u' },
-	{ "password", required_argument, NULL, 'p' },
-	{ "tls", no_argument, NULL, 'T' },
-	{ "clients", required_argument, NULL, 'c' },
-	{ "threads", required_argument, NULL, 'j' },
-	{ "messages", required_argument, NULL, 'm' },
-	{ "mailboxes", required_argument, NULL, 'b' },
-	{ "accounts", required_argument, NULL, 'A' },
-	{ "changes", required_argument, NULL, 'k' },
-	{ "size", required_argument, NULL, 'z' },
-	{ "seconds", required_argument, NULL, 't' },
-	{ "warm-up", required_argument, NULL, 'w' },
-	{ "rate", required_argument, NULL, 'r' },
-	{ "seed", required_argument, NULL, 'S' },
-	{ "pid", required_argument, NULL, 'i' },
-	{ "at", required_argument, NULL, 'a' },
-	{ "course", no_argument, NULL, 'C' },
-	{ "help", no_argument, NULL, 'h' },
-	{ NULL, 0, NULL, 0 },
+	{ "server", required_argument, NULL, 's' },   { "lmtp", required_argument, NULL, 'l' },
+	{ "jmap", required_argument, NULL, 'J' },     { "user", required_argument, NULL, 'u' },
+	{ "password", required_argument, NULL, 'p' }, { "tls", no_argument, NULL, 'T' },
+	{ "clients", required_argument, NULL, 'c' },  { "threads", required_argument, NULL, 'j' },
+	{ "messages", required_argument, NULL, 'm' }, { "mailboxes", required_argument, NULL, 'b' },
+	{ "accounts", required_argument, NULL, 'A' }, { "changes", required_argument, NULL, 'k' },
+	{ "size", required_argument, NULL, 'z' },     { "seconds", required_argument, NULL, 't' },
+	{ "warm-up", required_argument, NULL, 'w' },  { "rate", required_argument, NULL, 'r' },
+	{ "seed", required_argument, NULL, 'S' },     { "pid", required_argument, NULL, 'i' },
+	{ "at", required_argument, NULL, 'a' },       { "course", no_argument, NULL, 'C' },
+	{ "help", no_argument, NULL, 'h' },           { NULL, 0, NULL, 0 },
 };
 
 static void print_help(FILE *to)
 {
 	(void)fputs("usage: bench MODE --server HOST:PORT --user U [option]...\n\n", to);
 	for (size_t i = 0; i < sizeof(modes) / sizeof(modes[0]); i++)
-		(void)fprintf(to, "  %-14s %s\n", modes[i]->name, modes[i]->what);
+		(void)fprintf(to, "  %-17s %s\n", modes[i]->name, modes[i]->what);
 	(void)fputs("\noptions (ops/bench --help says what they mean):\n ", to);
 	for (const struct option *o = known; o->name != NULL; o++)
 		(void)fprintf(to, " --%s", o->name);
@@ -128,6 +143,7 @@ static void take_option(struct load_options *o, int option, char *value)
 	switch (option) {
 	case 's': take_endpoint(o->servers, &o->servers_count, value); break;
 	case 'l': take_endpoint(o->lmtp, &o->lmtp_count, value); break;
+	case 'J': take_endpoint(o->jmap, &o->jmap_count, value); break;
 	case 'u': o->user = value; break;
 	case 'p': o->password = value; break;
 	case 'T': o->tls = true; break;
@@ -157,6 +173,8 @@ static void complete(struct load_options *o, const struct mode *m)
 
 	if (o->servers_count == 0)
 		bench_die("--server HOST:PORT is missing");
+	if ((m->wants & SPEAKS_JMAP) != 0 && o->jmap_count == 0)
+		bench_die("--jmap HOST:PORT is missing");
 	if (o->seconds < 0.1)
 		bench_die("--seconds: at least 0.1");
 	if (o->at_command != NULL && o->at_seconds >= o->seconds)

@@ -143,6 +143,8 @@ void result_print(const struct result *r)
 	set_int(j, "others", t->others);
 	set_real(j, "per_second", (double)t->counted / seconds);
 	set_latencies(j, &all);
+	if (l->first_us > 0)
+		set_int(j, "first_us", l->first_us);
 	if (l->mode->kinds[0] != NULL)
 		set_kinds(j, l, t);
 	set_opening(j, l, t);

@@ -8,6 +8,7 @@ import sys
 
 import pytest
 from imapc import Client
+from jmapc import jmap_server  # noqa: F401
 from server import binary
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -85,6 +86,43 @@ def test_what_is_wrong_fails(server, users, mode, changes):
                                       "0.45:" + " ".join(shlex.quote(x) for x in command)))
     assert code == 1 and not result["ok"] and "WRONG" in said
     assert result["lost"] + result["doubled"] + result["reordered"] + result["wrong"] > 0
+
+
+@pytest.fixture(scope="module")
+def jmap(jmap_server):  # noqa: F811
+    """Runs a mode of JMAP."""
+    if not os.path.exists(BENCH):
+        pytest.skip("%s is not built" % BENCH)
+    for i in range(1, CLIENTS + 1):
+        jmap_server.admin.add("bench%d" % i, "pw")
+
+    def run(mode, *args, meddle=()):
+        command = [sys.executable, os.path.join(HERE, "meddle.py"), str(jmap_server.ports["imap"])]
+        at = ["--at", "0.1:" + shlex.join(command + meddle)] if meddle else []
+        return finish(start(jmap_server, mode, "--jmap", "127.0.0.1:%d" % jmap_server.ports["jmap"],
+                            "--messages", "230", "--seconds", "0.3", *at, *args))
+    return run
+
+
+@pytest.mark.parametrize("mode", ["seen-shared", "seen-own", "changes", "page", "page-mails",
+                                  "page-changed", "events"])
+def test_what_is_right_by_jmap_passes(jmap, mode):
+    code, result, said = jmap("jmap-" + mode, *["--seconds", "1.5"] * (mode == "events"))
+    assert (code, said) == (0, "")
+    assert result["ok"] and result["answered_no"] == 0 and result["counted"] > 0
+
+
+def test_a_lost_change_by_jmap_fails(jmap):
+    code, result, said = jmap("jmap-seen-shared", "--rate", "40",
+                              meddle=["bench-jmap-230", "1:*", "+FLAGS", r"\Seen"])
+    assert code == 1 and result["lost"] > 0 and "WRONG" in said
+
+
+def test_a_wrong_page_fails(jmap):
+    """The newest mail is hidden."""
+    jmap("jmap-page", "--messages", "60", meddle=["bench-jmap-60", "*", "+FLAGS", r"\Deleted"])
+    code, result, said = jmap("jmap-page", "--messages", "60")
+    assert code == 1 and result["wrong"] > 0 and "not the first page" in said
 
 
 def test_a_server_that_is_not_there(server, users):

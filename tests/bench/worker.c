@@ -1,5 +1,7 @@
 #include "tests/bench/worker.h"
 
+#include "tests/bench/http.h"
+
 #include "storage/base/clock.h"
 
 #include <errno.h>
@@ -66,8 +68,10 @@ static void tally_answer(struct client *c, enum answer a)
 		t->refused++;
 	if (now >= l->begin_us && now < l->end_us && a == ANSWER_COUNTS)
 		t->counted++;
-	if (now >= l->begin_us && now < l->end_us && a == ANSWER_OTHER)
+	if (now >= l->begin_us && now < l->end_us && (a == ANSWER_OTHER || a == ANSWER_UNTIMED))
 		t->others++;
+	if (a == ANSWER_UNTIMED)
+		return;
 	if (c->intended_us >= l->begin_us && c->intended_us < l->end_us)
 		histogram_add(&t->latencies[c->kind], latency);
 	tally_slice(c->worker, now, latency);
@@ -96,11 +100,18 @@ static void set_events(struct client *c, int what)
 		bench_die("epoll: %s", strerror(errno));
 }
 
+static bool speaks_jmap(const struct client *c)
+{
+	return (c->load->mode->wants & SPEAKS_JMAP) != 0;
+}
+
 static const struct endpoint *endpoint_of(const struct client *c)
 {
 	const struct load_options *o = c->load->options;
 	bool lmtp = (c->load->mode->wants & SPEAKS_LMTP) != 0;
 
+	if (speaks_jmap(c))
+		return &o->jmap[c->server % o->jmap_count];
 	return lmtp ? &o->lmtp[c->server % o->lmtp_count] : &o->servers[c->server];
 }
 
@@ -108,6 +119,8 @@ static bool may_break(const struct load *l)
 {
 	return l->options->at_command != NULL;
 }
+
+static void client_step(struct client *c);
 
 static void client_open(struct client *c)
 {
@@ -125,6 +138,9 @@ static void client_open(struct client *c)
 	c->phase = CLIENT_GREETED;
 	c->worker->closed--;
 	c->worker->opening++;
+	c->step = 0;
+	if (speaks_jmap(c)) /* HTTP has no greeting */
+		client_step(c);
 	set_events(c, EPOLL_CTL_ADD);
 }
 
@@ -211,7 +227,8 @@ static void client_step(struct client *c)
 
 	if (c->load->mode->enter(c, c->step++, text)) {
 		c->phase = CLIENT_ENTERING;
-		wire_command(&c->wire, text);
+		if (!speaks_jmap(c))
+			wire_command(&c->wire, text);
 		return;
 	}
 	c->phase = CLIENT_READY;
@@ -234,7 +251,6 @@ static void greeted(struct client *c)
 	const struct load_options *o = c->load->options;
 	char user[128];
 
-	c->step = 0;
 	if ((c->load->mode->wants & SPEAKS_LMTP) != 0) {
 		c->phase = CLIENT_LOGIN;
 		buf_puts(&c->wire.out, "LHLO bench.example.org\r\n");
@@ -286,15 +302,44 @@ static void on_line(struct client *c, char *line, size_t bytes)
 		c->load->mode->untagged(c, line, bytes);
 }
 
+static void on_stream_line(struct client *c, char *line, size_t bytes)
+{
+	if (c->phase == CLIENT_READY)
+		c->load->mode->untagged(c, line, bytes);
+	else if (response_number(line, " ") == 200)
+		client_step(c);
+	else
+		client_broke(c, line);
+}
+
+/* False: nothing more has come. */
+static bool take_one(struct client *c)
+{
+	struct http_response r;
+	size_t bytes;
+
+	if (speaks_jmap(c) && !c->is_stream) {
+		if (!http_next(&c->wire, &r))
+			return false;
+		on_tagged(c, r.body);
+		return true;
+	}
+	char *line = c->is_stream ? http_next_line(&c->wire, &bytes) : wire_next(&c->wire, &bytes);
+
+	if (line != NULL && c->is_stream)
+		on_stream_line(c, line, bytes);
+	else if (line != NULL)
+		on_line(c, line, bytes);
+	return line != NULL;
+}
+
 static void on_event(struct client *c)
 {
 	bool alive = wire_receive(&c->wire);
 	bool queued = c->wire.out.bytes > 0;
-	size_t bytes;
-	char *line;
 
-	while (c->phase != CLIENT_CLOSED && (line = wire_next(&c->wire, &bytes)) != NULL)
-		on_line(c, line, bytes);
+	while (c->phase != CLIENT_CLOSED && take_one(c))
+		continue;
 	if (c->phase == CLIENT_CLOSED)
 		return;
 	if (!alive || !wire_flush(&c->wire))

@@ -8,7 +8,7 @@ import tempfile
 
 from . import report
 from .cluster import measure_with_kill
-from .servers import everybody, measure_server
+from .servers import ACCOUNTS, everybody, measure_server
 from .tool import ME, OUT, Failed, Results, machine, measure, say, wait_quiet
 
 RATES = (250, 1000, 4000, 8000, 16000, 32000)
@@ -16,9 +16,11 @@ KILL_ROW = "flags-shared, owner killed"
 
 
 class Row:
-    def __init__(self, name, mode, clients, *args, seconds=None):
+    def __init__(self, name, mode, clients, *args, seconds=None, cold=False, ours=False):
+        """`ours`: only Tidemark is measured."""
         self.name, self.mode, self.clients = name, mode, clients
         self.args, self.seconds = list(args), seconds
+        self.cold, self.ours = cold, ours
 
 
 def thousands(n):
@@ -62,6 +64,29 @@ def rows_of(o):
     return [r for r in rows if re.search(o.rows, r.name)]
 
 
+def jmap_rows_of(o):
+    """The large mailboxes have accounts of their own. Cyrus has no events, and needs many minutes
+    to take in the larger mailbox."""
+    small, large = (("--messages", o.large * 10**i, "--user", "bench%d" % (ACCOUNTS - i))
+                    for i in range(2))
+    few, many, streams = thousands(small[1]), thousands(large[1]), o.connections * 10
+    rows = [
+        Row("jmap-seen-own, 1 client", "jmap-seen-own", 1),
+        Row("jmap-seen-shared, 32 clients", "jmap-seen-shared", 32),
+        Row("jmap-seen-own, 32 clients", "jmap-seen-own", 32, "--messages", 100),
+        *(Row("%s, %s mails" % (mode, few), mode, 1, *small)
+          for mode in ("jmap-page", "jmap-page-mails", "jmap-page-changed", "jmap-changes")),
+        *(Row("%s, %s mails" % (mode, many), mode, 1, *large, ours=True)
+          for mode in ("jmap-page", "jmap-page-mails", "jmap-page-changed")),
+        Row("jmap-page, %s mails, after a restart" % many, "jmap-page", 1, *large, seconds=0.1,
+            cold=True, ours=True),
+        Row("jmap-events, %s streams" % thousands(streams), "jmap-events", streams + 1,
+            "--accounts", ACCOUNTS, "--messages", 10, "--warm-up", 1,
+            seconds=o.seconds if o.quick else 5, ours=True),
+    ]
+    return [r for r in rows if re.search(o.rows, r.name)]
+
+
 def options(argv):
     p = argparse.ArgumentParser(prog=ME + " compare", add_help=False, allow_abbrev=False)
     p.add_argument("--quick", action="store_true")
@@ -82,13 +107,13 @@ def options(argv):
     return o
 
 
-def chosen(o):
+def chosen(o, jmap=False):
     servers = everybody()
     names = o.servers.split(",") if o.servers else [s.key for s in servers]
     for name in names:
         if name not in [s.key for s in servers]:
             raise Failed("no server '%s'; there are %s" % (name, ", ".join(s.key for s in servers)))
-    return [s for s in servers if s.key in names]
+    return [s for s in everybody(jmap) if s.key in names]
 
 
 class Comparison:
@@ -109,11 +134,11 @@ class Comparison:
         return line
 
     def measure_row(self, server, row, number):
-        args = row.args + ["--clients", row.clients, "--seed", number,
-                           "--seconds", row.seconds or self.o.seconds,
-                           "--warm-up", 1 if self.o.seconds >= 2 else 0.3]
+        args = ["--clients", row.clients, "--seed", number,
+                "--seconds", row.seconds or self.o.seconds,
+                "--warm-up", 1 if self.o.seconds >= 2 else 0.3] + row.args
         self.add(server, row.name, "compare", number,
-                 lambda: measure_server(server, row.mode, args))
+                 lambda: measure_server(server, row.mode, args, row.cold))
 
     def measure_rates(self, server, number):
         """Latency at a given load, until the server does not keep up."""
@@ -131,14 +156,21 @@ class Comparison:
         self.add(server, KILL_ROW, "kill", number,
                  lambda: measure_with_kill("flags-shared", args, server.dir, "bench1", seconds / 3))
 
-    def round(self, servers, number):
+    def measure_rows(self, servers, rows, number):
         """Row by row, each server once; another begins each time."""
-        where = "round %d of %d: " % (number, self.o.rounds)
-        for k, row in enumerate(rows_of(self.o)):
+        for k, row in enumerate(rows):
             first = (k + number) % len(servers)
             for server in servers[first:] + servers[:first]:
-                say(where + "%s: %s" % (row.name, server.key))
-                self.measure_row(server, row, number)
+                if server.key.startswith("tidemark") or not row.ours:
+                    say("round %d of %d: %s: %s" % (number, self.o.rounds, row.name, server.key))
+                    self.measure_row(server, row, number)
+
+    def jmap_round(self, servers, number):
+        self.measure_rows(servers, jmap_rows_of(self.o), number)
+
+    def round(self, servers, number):
+        where = "round %d of %d: " % (number, self.o.rounds)
+        self.measure_rows(servers, rows_of(self.o), number)
         for server in servers:
             if re.search(self.o.rows, "rates"):
                 say(where + "latency at a given load: " + server.key)
@@ -163,19 +195,24 @@ def start_all(servers, data, started):
         server.start(data)
 
 
+def stop_each(started):
+    while started:
+        try:
+            started[0].stop()
+        except Failed as e:
+            say("%s: %s" % (started[0].key, e))
+        del started[0]
+
+
 def stop_all(started, data):
     signal.signal(signal.SIGINT, signal.SIG_IGN)
-    for server in started:
-        try:
-            server.stop()
-        except Failed as e:
-            say("%s: %s" % (server.key, e))
+    stop_each(started)
     shutil.rmtree(data, ignore_errors=True)
 
 
 def minutes(o, servers):
     """A run, with what is prepared and verified; and the loads, of which some are given up."""
-    runs = len(rows_of(o)) + len(RATES) / 2 * bool(re.search(o.rows, "rates"))
+    runs = len(rows_of(o) + jmap_rows_of(o)) + len(RATES) / 2 * bool(re.search(o.rows, "rates"))
     return 1 + o.rounds * len(servers) * runs * (o.seconds + 2.5) / 60
 
 
@@ -187,11 +224,18 @@ def main(argv):
     results.add(machine(o.data))
     started = []
     try:
-        start_all(servers, o.data, started)
         comparison = Comparison(o, results)
         say("this takes about %d minutes" % minutes(o, servers))
-        for number in range(1, o.rounds + 1):
-            comparison.round(servers, number)
+        if rows_of(o) or re.search(o.rows, "rates") or re.search(o.rows, "kill"):
+            start_all(servers, o.data, started)
+            for number in range(1, o.rounds + 1):
+                comparison.round(servers, number)
+            stop_each(started)
+        servers = chosen(o, jmap=True) # others: what Cyrus needs for JMAP slows its IMAP
+        if servers and jmap_rows_of(o):
+            start_all(servers, o.data, started)
+            for number in range(1, o.rounds + 1):
+                comparison.jmap_round(servers, number)
     finally: # also of a run that was ended early
         stop_all(started, o.data)
         report.write(o.out)

@@ -34,15 +34,16 @@ def free_ports():
 class Peer:
     """Dovecot or Cyrus, by ops/bench.d/peer."""
 
-    def __init__(self, key, label, on_disk, program, port, fsync="optimized"):
+    def __init__(self, key, label, on_disk, program, port, fsync="optimized", jmap=False):
         self.key, self.label, self.on_disk = key, label, on_disk
         self.program, self.port, self.fsync = program, port, fsync
-        self.pid = None
+        self.jmap, self.pid = jmap, None
 
     def start(self, data):
         self.dir = os.path.join(data, self.key)
         self.pid = script("bench.d/peer", "start", self.program, "--dir", self.dir,
-                          "--port", self.port, "--fsync", self.fsync, "--accounts", ACCOUNTS)
+                          "--port", self.port, "--fsync", self.fsync, "--accounts", ACCOUNTS,
+                          *["--jmap"] * self.jmap)
 
     def refresh(self):
         """Nothing to do: each connection is a process of its own."""
@@ -53,7 +54,7 @@ class Peer:
 
     def args(self):
         return ["--server", "127.0.0.1:%d" % self.port, "--lmtp", "127.0.0.1:%d" % (self.port + 1),
-                "--pid", self.pid] + USERS
+                "--pid", self.pid, "--jmap", "127.0.0.1:%d" % (self.port + 2)] + USERS
 
 
 def cluster_args(processes):
@@ -62,16 +63,18 @@ def cluster_args(processes):
     for node in processes["nodes"]:
         if node["pid"]:
             args += ["--server", node["imap"], "--lmtp", node["lmtp"], "--pid", str(node["pid"])]
+            args += ["--jmap", node["jmap"]] if "jmap" in node else []
     return args
 
 
 class Tidemark:
     """A cluster of one node or more, by ops/cluster; `program`: another than the release build."""
 
-    def __init__(self, key, label, on_disk, nodes, port, accounts=ACCOUNTS, program=None):
+    def __init__(self, key, label, on_disk, nodes, port, accounts=ACCOUNTS, program=None,
+                 jmap=False):
         self.key, self.label, self.on_disk = key, label, on_disk
         self.environment = {"TIDEMARKD": program} if program else {}
-        self.nodes, self.port = nodes, port
+        self.nodes, self.port, self.jmap = nodes, port, jmap
         self.accounts, self.wanted = 0, accounts
 
     def start(self, data):
@@ -82,7 +85,7 @@ class Tidemark:
     def run(self):
         self.processes = json.loads(script("cluster", "up", "--dir", self.dir,
                                            "--nodes", self.nodes, "--base-port", self.port,
-                                           **self.environment))
+                                           *["--jmap"] * self.jmap, **self.environment))
 
     def refresh(self):
         """Start its processes anew: memory that they have left from before would hide what
@@ -130,23 +133,27 @@ class Tidemark:
         return cluster_args(self.processes) + USERS
 
 
-def measure_server(server, mode, args):
-    if mode == "connections": # their memory alone: on a process that did not fill the mailboxes
+def measure_server(server, mode, args, cold=False):
+    """`cold`: on a process that did not fill the mailboxes. The memory of connections needs that."""
+    if cold or mode == "connections":
         measure(mode, server.args() + args + ["--clients", 1, "--seconds", 0.1])
         server.refresh()
-    return measure(mode, server.args() + args)
+    return dict(measure(mode, server.args() + args), cold=cold)
 
 
-def everybody():
+def everybody(jmap=False):
+    """`jmap`: those that have it, set up for it."""
     port = free_ports()
-    return [
+    dovecots = [
         Peer("dovecot", "Dovecot, mail_fsync=optimized (its default)",
              "mail that came in; flags only in the page cache", "dovecot", port + 200),
         Peer("dovecot-always", "Dovecot, mail_fsync=always", "everything, one copy", "dovecot",
              port + 210, "always"),
-        Peer("cyrus", "Cyrus", "everything, one copy", "cyrus", port + 220),
-        Tidemark("tidemark", "Tidemark, one node", "everything, one copy", 1, port),
+    ]
+    return dovecots * (not jmap) + [
+        Peer("cyrus", "Cyrus", "everything, one copy", "cyrus", port + 220, jmap=jmap),
+        Tidemark("tidemark", "Tidemark, one node", "everything, one copy", 1, port, jmap=jmap),
         Tidemark("tidemark-3", "Tidemark, three nodes",
                  "everything, on each node that is in sync: three copies, at least two", 3,
-                 port + 100),
+                 port + 100, jmap=jmap),
     ]

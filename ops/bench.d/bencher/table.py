@@ -5,7 +5,11 @@ import statistics
 METRICS = {
     "idle": ("p99_us", "ms until 99 % have heard", lambda v: "%.1f ms" % (v / 1000), False),
     "connections": ("connection_pss_kb", "memory of a connection", lambda v: "%.0f KB" % v, False),
+    "jmap-events": ("p99_us", "ms until 99 % have heard", lambda v: "%.1f ms" % (v / 1000), False),
+    **{mode: ("p50_us", "ms, the median", lambda v: "%.2f ms" % (v / 1000), False)
+       for mode in ("jmap-page", "jmap-page-mails", "jmap-page-changed", "jmap-changes")},
 }
+COLD = ("first_us", "ms for the first one", lambda v: "%.0f ms" % (v / 1000), False)
 LARGE_BYTES = 1000000    # from here on the bytes count, not the messages
 PER_SECOND = ("per_second", "a second", lambda v: "{:,.0f}/s".format(v), True)
 ORDER = ("tidemark", "tidemark-3", "dovecot-always", "dovecot", "cyrus")
@@ -17,6 +21,8 @@ SHORT = {"tidemark": "Tidemark", "tidemark-3": "Tidemark, three nodes",
 
 def metric_of(line):
     size = line.get("size_min", 0)
+    if line.get("cold"):
+        return COLD
     if line.get("mode") == "append" and size >= LARGE_BYTES:
         return ("per_second", "MB a second", lambda v: "%.0f MB/s" % (v * size / 1e6), True)
     return METRICS.get(line.get("mode"), PER_SECOND)
@@ -91,15 +97,34 @@ def short(x):
     return "%.0f" % x if x >= 10 else "%.1f" % x if x >= 1 else "%.2f" % x
 
 
+def is_jmap(row):
+    return row.startswith("jmap-")
+
+
 def markdown(table):
-    """What each server does, and how many times better Tidemark is than a durable Dovecot."""
-    servers = table.servers
-    pairs = [(m, "dovecot-always") for m in servers
-             if m.startswith("tidemark") and "dovecot-always" in servers]
+    """A table for IMAP and one for JMAP, if they were measured."""
+    return "\n".join(filter(None, (imap_markdown(table), jmap_markdown(table))))
+
+
+def imap_markdown(table):
+    return markdown_of(table, [row for row in table.rows if not is_jmap(row)], "dovecot-always")
+
+
+def jmap_markdown(table):
+    return markdown_of(table, [row for row in table.rows if is_jmap(row)], "cyrus")
+
+
+def markdown_of(table, rows, rival):
+    """What each server does, and how many times better Tidemark is than the rival."""
+    if not rows:
+        return ""
+    servers = [s for s in table.servers if any(s in table.rows[row] for row in rows)]
+    pairs = [(m, rival) for m in servers if m.startswith("tidemark") and rival in servers]
     head = [""] + [SHORT[s] for s in servers] + [
         "%s : %s" % (SHORT[m], SHORT[r]) for m, r in pairs]
     out = ["| " + " | ".join(head) + " |", "|" + "---|" * len(head)]
-    for row, cells in table.rows.items():
+    for row in rows:
+        cells = table.rows[row]
         values = [cells[s].text() if s in cells else "" for s in servers]
         ratios = [table.ratio_text(row, m, r) for m, r in pairs]
         ratios = [r.replace(" (", "x (") if "(" in r else r + "x" * bool(r) for r in ratios]
