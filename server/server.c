@@ -351,7 +351,11 @@ static void open_services(struct server *s)
 			.metrics = s->metrics,
 		});
 	if (s->config.jmap.count + s->config.jmap_tls.count > 0)
-		s->jmap = jmap_create(s->imap->dialog.accounts, s->metrics);
+		s->jmap = jmap_create(&(struct jmap_options){
+			.accounts = s->imap->dialog.accounts,
+			.sieve = s->sieve,
+			.metrics = s->metrics,
+		});
 }
 
 /* ---- ports ---- */

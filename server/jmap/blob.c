@@ -23,7 +23,7 @@ guid jmap_blob_guid(const struct jmap_blob *b)
 
 void jmap_blob_put_id(const struct jmap_blob *b, struct buf *out)
 {
-	buf_putc(out, b->is_upload ? 'U' : 'B');
+	buf_putc(out, b->is_upload ? 'U' : b->is_script ? 'S' : 'B');
 	for (size_t i = 0; i < sizeof(b->mail.b); i++)
 		buf_printf(out, "%02x", b->mail.b[i]);
 	if (b->is_upload)
@@ -55,9 +55,10 @@ bool jmap_blob_read_id(struct span id, struct jmap_blob *ret)
 	uint64_t part;
 
 	*ret = (struct jmap_blob){ .part_count = 0 };
-	if (id.bytes < MAIL_BYTES || (id.at[0] != 'B' && id.at[0] != 'U'))
+	if (id.bytes < MAIL_BYTES || (id.at[0] != 'B' && id.at[0] != 'U' && id.at[0] != 'S'))
 		return false;
 	ret->is_upload = id.at[0] == 'U';
+	ret->is_script = id.at[0] == 'S';
 	for (size_t i = 0; i < sizeof(ret->mail.b); i++) {
 		int high = hex_digit(id.at[1 + 2 * i]), low = hex_digit(id.at[2 + 2 * i]);
 
@@ -69,7 +70,7 @@ bool jmap_blob_read_id(struct span id, struct jmap_blob *ret)
 	if (ret->is_upload && !take_number(&id, '_', MESSAGE_MAX_BYTES, &ret->size))
 		return false;
 	while (id.bytes > 0) {
-		if (ret->part_count == MIME_NESTING_MAX_LEVELS ||
+		if (ret->is_script || ret->part_count == MIME_NESTING_MAX_LEVELS ||
 		    !take_number(&id, '-', PARTS_MAX, &part) || part == 0)
 			return false;
 		ret->parts[ret->part_count++] = (uint32_t)part;

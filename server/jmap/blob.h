@@ -1,6 +1,6 @@
 /* blob.h: the ids of what can be downloaded (RFC 8620 6): "B" and the guid of a mail; or "U", the
  * secret of an upload, "_" and its size. With "-2-1" behind it: its part 2.1 as IMAP counts them,
- * decoded.
+ * decoded. Or "S" and the hash of a Sieve script.
  *
  * The guid of an upload is a hash of its secret. So only who has uploaded a file can name it, and
  * nobody makes an upload's id of a mail's. Pure. */
@@ -17,8 +17,8 @@
 #include <stdint.h>
 
 struct jmap_blob {
-	guid mail; /* or the secret */
-	bool is_upload;
+	guid mail; /* or the secret, or the hash */
+	bool is_upload, is_script;
 	uint64_t size;     /* of an upload */
 	size_t part_count; /* 0: the mail itself */
 	uint32_t parts[MIME_NESTING_MAX_LEVELS];

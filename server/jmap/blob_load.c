@@ -1,5 +1,6 @@
 #include "server/jmap/blob_load.h"
 
+#include "server/jmap/script_book.h"
 #include "server/session/account_sessions.h"
 #include "storage/base/err.h"
 #include "storage/base/mem.h"
@@ -214,6 +215,33 @@ static void read_upload(struct jmap_session *s)
 	dialog_send_read(d, on_piece);
 }
 
+/* ---- of a Sieve script ---- */
+
+static void on_scripts(struct dialog *d, const Tm__ReadFrame *f)
+{
+	struct jmap_session *s = (struct jmap_session *)d;
+	const struct script_text *t = NULL;
+	struct arena a;
+
+	if (!f->end)
+		return;
+	arena_init(&a);
+	if (f->metadata != NULL)
+		t = script_book_blob(script_book_read(&a, f->metadata), &s->load->blob);
+	if (t != NULL)
+		put(s, t->bytes);
+	else
+		s->load->is_missing = true;
+	arena_free(&a);
+	finish(s, !s->load->is_missing);
+}
+
+static void read_script(struct dialog *d)
+{
+	script_entries_ask_all(dialog_arena(d), dialog_read(d, TM__READ__WHAT_METADATA)->metadata);
+	dialog_send_read(d, on_scripts);
+}
+
 void blob_load(struct jmap_session *s, const struct jmap_blob *b, blob_then *then)
 {
 	struct blob_load *l = s->load = mem_zalloc(1, sizeof(*l));
@@ -222,7 +250,9 @@ void blob_load(struct jmap_session *s, const struct jmap_blob *b, blob_then *the
 	l->range.bytes = MESSAGE_MAX_BYTES;
 	if (!dialog_is_heard(&s->http.dialog))
 		return; /* the session ends, and all that it has */
-	if (!b->is_upload && b->part_count > 0)
+	if (b->is_script)
+		read_script(&s->http.dialog);
+	else if (!b->is_upload && b->part_count > 0)
 		read_shape(s);
 	else if (!b->is_upload)
 		read_mail(s);

@@ -2,6 +2,7 @@
 
 #include "server/jmap/email_filter.h"
 #include "server/jmap/jmap_limits.h"
+#include "server/jmap/script_methods.h"
 
 #include <stddef.h>
 #include <string.h>
@@ -28,6 +29,12 @@ static json_t *mail(const struct jmap_offer *o)
 			 email_sort_options(), "mayCreateTopLevelMailbox", 1);
 }
 
+static json_t *nothing_more(const struct jmap_offer *o)
+{
+	(void)o;
+	return json_object();
+}
+
 /* A capability has a row when all of it works. */
 static const struct {
 	const char *name;
@@ -37,6 +44,8 @@ static const struct {
 } capabilities[] = {
 	{ "urn:ietf:params:jmap:core", JMAP_CORE, core, NULL },
 	{ "urn:ietf:params:jmap:mail", JMAP_MAIL, NULL, mail },
+	{ "urn:ietf:params:jmap:quota", JMAP_QUOTA, NULL, nothing_more },
+	{ "urn:ietf:params:jmap:sieve", JMAP_SIEVE, jmap_sieve_server, jmap_sieve_account },
 };
 
 enum { COUNT = sizeof(capabilities) / sizeof(capabilities[0]) };

@@ -20,6 +20,7 @@ enum jmap_capability {
 struct jmap_offer {
 	unsigned capabilities;
 	uint64_t upload_max_bytes;
+	const char *sieve_extensions; /* with JMAP_SIEVE */
 };
 
 /* Of "urn:ietf:params:jmap:core"; 0: it is not here. */

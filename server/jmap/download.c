@@ -262,7 +262,7 @@ void jmap_download_get(struct http_session *hs)
 		buf_reset(&w->type);
 	if (!read_path(s))
 		refuse_missing(s);
-	else if (w->blob.is_upload)
+	else if (w->blob.is_upload || w->blob.is_script)
 		blob_load(s, &w->blob, on_upload);
 	else if (w->blob.part_count > 0)
 		read_shape(s);

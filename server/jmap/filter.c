@@ -1,5 +1,6 @@
 #include "server/jmap/filter.h"
 
+#include <glib.h>
 #include <string.h>
 
 enum filter_kind filter_kind_of(const json_t *filter, const json_t **conditions)
@@ -17,4 +18,19 @@ enum filter_kind filter_kind_of(const json_t *filter, const json_t **conditions)
 		    json_object_size(filter) == 2)
 			return (enum filter_kind)k;
 	return FILTER_BAD;
+}
+
+bool filter_holds(enum filter_kind kind, size_t found, size_t count)
+{
+	return kind == FILTER_AND ? found == count : kind == FILTER_OR ? found > 0 : found == 0;
+}
+
+bool filter_contains(const char *text, const char *part)
+{
+	char *a = g_utf8_casefold(text, -1), *b = g_utf8_casefold(part, -1);
+	bool has = strstr(a, b) != NULL;
+
+	g_free(a);
+	g_free(b);
+	return has;
 }

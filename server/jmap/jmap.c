@@ -133,9 +133,8 @@ static void register_metrics(struct jmap *j, struct metrics *m)
 
 void jmap_count_call(const struct jmap_session *s, const struct jmap_method *m, bool is_error)
 {
-	const struct jmap *j = (const struct jmap *)s->http.dialog.service;
 	const struct call_counters *c =
-		g_hash_table_lookup(j->calls, m == NULL ? "unknown" : m->name);
+		g_hash_table_lookup(jmap_of(s)->calls, m == NULL ? "unknown" : m->name);
 
 	counter_add(is_error ? c->error : c->ok, 1);
 }
@@ -193,13 +192,14 @@ static const struct http_site site = {
 	.prove = jmap_events_prove,
 };
 
-struct jmap *jmap_create(struct account_sessions *accounts, struct metrics *m)
+struct jmap *jmap_create(const struct jmap_options *o)
 {
 	struct jmap *j = g_new0(struct jmap, 1);
 
-	http_service_begin(&j->http, &site, accounts, m);
+	http_service_begin(&j->http, &site, o->accounts, o->metrics);
+	j->sieve = o->sieve;
 	j->calls = g_hash_table_new_full(g_str_hash, g_str_equal, NULL, g_free);
-	register_metrics(j, m);
+	register_metrics(j, o->metrics);
 	return j;
 }
 

@@ -6,7 +6,7 @@
  *	/jmap/api                              requests: parse.c, request.c
  *	/jmap/download/ACCOUNT/BLOB/NAME       mails and their parts: download.c
  *	/jmap/events                           an event whenever the account changes: events.c
- *	/jmap/upload/ACCOUNT                   refused, as long as accounts are read-only */
+ *	/jmap/upload/ACCOUNT                   files for new mails and scripts: upload.c */
 #ifndef SERVER_JMAP_JMAP_H
 #define SERVER_JMAP_JMAP_H
 
@@ -14,10 +14,17 @@
 
 struct account_sessions;
 struct jmap;
+struct sieve;
+
+struct jmap_options {
+	struct account_sessions *accounts;
+	struct sieve *sieve;     /* NULL: scripts are off */
+	struct metrics *metrics; /* may be NULL */
+};
 
 /* What all connections of the process share; the data of their listeners, as a struct
- * dialog_service. `m` may be NULL. Never NULL. Thread: main. */
-struct jmap *jmap_create(struct account_sessions *accounts, struct metrics *m);
+ * dialog_service. Never NULL. Thread: main. */
+struct jmap *jmap_create(const struct jmap_options *o);
 /* After the loops ended. Accepts NULL, leaves NULL. */
 void jmap_free(struct jmap **j);
 

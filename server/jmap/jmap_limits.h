@@ -19,6 +19,9 @@ enum {
 	JMAP_ANSWERS_MAX_BYTES = 128 * 1000 * 1000,   /* of a request, about */
 	JMAP_REFERENCES_MAX_BYTES = 10 * 1000 * 1000, /* that those of a request bring */
 
+	JMAP_FEW_FILTER_MAX_PARTS = 100,  /* of a query of quotas or scripts; as many to sort by */
+	JMAP_FEW_FILTER_MAX_BYTES = 1024, /* of a text in it */
+
 	JMAP_PING_MIN_SECONDS = 30,
 	JMAP_PING_MAX_SECONDS = 3600,
 	JMAP_EVENTS_REST_MILLISECONDS = 500,        /* between two looks at the state */

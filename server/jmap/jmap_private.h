@@ -15,10 +15,12 @@ struct jmap_events;
 struct jmap_request;
 struct jmap_upload;
 struct blob_load;
+struct script_check;
 
 struct jmap {
 	struct http_service http; /* first */
 	GHashTable *calls;        /* struct call_counters, by the name of the method */
+	struct sieve *sieve;      /* NULL: scripts are off */
 };
 
 /* One of these is under way at a time. */
@@ -28,12 +30,18 @@ struct jmap_session {
 	struct jmap_download *download;
 	struct jmap_events *events;
 	struct jmap_upload *upload;
-	struct blob_load *load; /* beside a request or a download */
+	struct blob_load *load;     /* beside a request or a download */
+	struct script_check *check; /* of the call at hand */
 };
 
 static inline struct jmap_session *jmap_session_of(struct http_session *s)
 {
 	return (struct jmap_session *)s;
+}
+
+static inline const struct jmap *jmap_of(const struct jmap_session *s)
+{
+	return (const struct jmap *)s->http.dialog.service;
 }
 
 /* ---- jmap.c ---- */

@@ -24,16 +24,6 @@ static bool same_or_null(const char *text, const json_t *value)
 				   : text != NULL && strcmp(text, json_string_value(value)) == 0;
 }
 
-static bool contains(const char *name, const char *part)
-{
-	char *a = g_utf8_casefold(name, -1), *b = g_utf8_casefold(part, -1);
-	bool has = strstr(a, b) != NULL;
-
-	g_free(a);
-	g_free(b);
-	return has;
-}
-
 static bool has_property(struct mailbox_filter *f, const struct shown_mailbox *m, const char *name,
 			 const json_t *value)
 {
@@ -47,7 +37,7 @@ static bool has_property(struct mailbox_filter *f, const struct shown_mailbox *m
 	if (strcmp(name, "role") == 0 && (is_text || json_is_null(value)))
 		return same_or_null(m->role, value);
 	if (strcmp(name, "name") == 0 && is_text)
-		return contains(m->name, json_string_value(value));
+		return filter_contains(m->name, json_string_value(value));
 	if (strcmp(name, "hasAnyRole") == 0 && is_bool)
 		return (m->role != NULL) == json_is_true(value);
 	if (strcmp(name, "isSubscribed") == 0 && is_bool)
@@ -84,9 +74,7 @@ static bool matches(struct mailbox_filter *f, const struct shown_mailbox *m, con
 	}
 	json_array_foreach (below, i, one)
 		found += matches(f, m, one);
-	return kind == FILTER_AND  ? found == json_array_size(below)
-	       : kind == FILTER_OR ? found > 0
-				   : found == 0;
+	return filter_holds(kind, found, json_array_size(below));
 }
 
 /* ---- order ---- */

@@ -118,6 +118,10 @@ struct jmap_call {
 struct arena *jmap_arena(struct jmap_call *c);
 /* Free `data` when the call ends, however that comes. */
 void jmap_at_end(struct jmap_call *c, void (*drop)(void *data), void *data);
+/* Likewise: takes the reference to `json`, and returns it. */
+json_t *jmap_keep(struct jmap_call *c, json_t *json);
+/* Does the request name this in `using`? */
+bool jmap_uses(const struct jmap_call *c, enum jmap_capability what);
 
 /* ---- asking the leader of the account ---- */
 

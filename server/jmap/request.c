@@ -75,6 +75,22 @@ void jmap_at_end(struct jmap_call *c, void (*drop)(void *data), void *data)
 	c->ends = e;
 }
 
+static void drop_json(void *json)
+{
+	json_decref(json);
+}
+
+json_t *jmap_keep(struct jmap_call *c, json_t *json)
+{
+	jmap_at_end(c, drop_json, json);
+	return json;
+}
+
+bool jmap_uses(const struct jmap_call *c, enum jmap_capability what)
+{
+	return (session_of(c->dialog)->request->using & what) != 0;
+}
+
 static void drop_call(struct jmap_request *r)
 {
 	if (r->call.steps != NULL)

@@ -7,6 +7,7 @@
 #include "server/jmap/jmap_private.h"
 #include "server/jmap/ticket.h"
 #include "server/session/message_limit.h"
+#include "server/sieve/sieve.h"
 
 #include <stdlib.h>
 #include <xxhash.h>
@@ -57,8 +58,13 @@ static void add_urls(const struct jmap_session *s, json_t *to)
 
 struct jmap_offer jmap_offer_of(const struct jmap_session *s)
 {
-	struct jmap_offer o = { JMAP_CORE | JMAP_MAIL, message_limit(s->http.dialog.client.front) };
+	struct jmap_offer o = { .capabilities = JMAP_CORE | JMAP_MAIL | JMAP_QUOTA,
+				.upload_max_bytes = message_limit(s->http.dialog.client.front) };
 
+	if (jmap_of(s)->sieve != NULL) {
+		o.capabilities |= JMAP_SIEVE;
+		o.sieve_extensions = sieve_extensions(jmap_of(s)->sieve);
+	}
 	return o;
 }
 

@@ -9,20 +9,26 @@ const struct jmap_argument set_arguments[] = {
 	{ "destroy", JMAP_STRINGS, false },  { NULL, JMAP_ANY, false },
 };
 
-bool set_begin(struct jmap_call *c, struct set_states *s)
+bool set_is_small(struct jmap_call *c)
 {
-	const char *state = json_string_value(json_object_get(c->arguments, "ifInState"));
 	size_t count = json_object_size(json_object_get(c->arguments, "create")) +
 		       json_object_size(json_object_get(c->arguments, "emails")) +
 		       json_object_size(json_object_get(c->arguments, "update")) +
 		       json_array_size(json_object_get(c->arguments, "destroy"));
 
-	*s = (struct set_states){ .expected = NULL };
-	if (count > JMAP_SET_MAX_OBJECTS) {
+	if (count > JMAP_SET_MAX_OBJECTS)
 		jmap_refuse(c, "requestTooLarge", "At most %d objects can be changed in one call",
 			    JMAP_SET_MAX_OBJECTS);
+	return count <= JMAP_SET_MAX_OBJECTS;
+}
+
+bool set_begin(struct jmap_call *c, struct set_states *s)
+{
+	const char *state = json_string_value(json_object_get(c->arguments, "ifInState"));
+
+	*s = (struct set_states){ .expected = NULL };
+	if (!set_is_small(c))
 		return false;
-	}
 	if (state == NULL)
 		return true;
 	s->expected = arena_alloc(jmap_arena(c), sizeof(*s->expected));

@@ -15,7 +15,9 @@ struct set_states {
 	Tm__EmailState *before, *after; /* NULL: there was no op yet */
 };
 
-/* Are there few enough objects, and is ifInState a state? Else the call has been refused. */
+/* Are there few enough objects? Else the call has been refused. */
+bool set_is_small(struct jmap_call *c);
+/* That, and is ifInState a state of mail? */
 bool set_begin(struct jmap_call *c, struct set_states *s);
 
 /* Why one object stays as it is: `kind` is "notCreated", "notUpdated" or "notDestroyed". */

@@ -3,7 +3,7 @@
 #include <assert.h>
 #include <glib.h>
 
-enum { NUMBERS_BYTES = 24 }; /* what a line has beside the name, at most */
+enum { NUMBERS_BYTES = 48 }; /* what a script's lines have beside the name, at most */
 static_assert(SCRIPTS_MAX * (SCRIPT_NAME_MAX_BYTES + NUMBERS_BYTES) < METADATA_VALUE_MAX_BYTES,
 	      "the list is one annotation");
 
@@ -72,6 +72,21 @@ static bool parse_line(struct span line, struct script *ret)
 	return is_kept_name(ret->name);
 }
 
+/* "+ 77"; 0: it is another line. */
+static uint64_t parse_made(struct span line)
+{
+	uint64_t made = 0;
+
+	if (line.bytes < 3 || line.bytes > 2 + 19 || line.at[0] != '+' || line.at[1] != ' ')
+		return 0;
+	for (size_t i = 2; i < line.bytes; i++) {
+		if (line.at[i] < '0' || line.at[i] > '9')
+			return 0;
+		made = made * 10 + (uint64_t)(line.at[i] - '0');
+	}
+	return made;
+}
+
 static bool has_number(const struct script_list *l, unsigned number)
 {
 	for (size_t i = 0; i < l->count; i++)
@@ -82,17 +97,21 @@ static bool has_number(const struct script_list *l, unsigned number)
 
 void script_list_parse(struct span text, struct script_list *ret)
 {
-	struct script s;
+	struct script s, *above = NULL;
 
 	ret->count = 0;
-	while (text.bytes > 0 && ret->count < SCRIPTS_MAX) {
+	while (text.bytes > 0) {
 		const char *lf = memchr(text.at, '\n', text.bytes);
 		size_t n = lf == NULL ? text.bytes : (size_t)(lf - text.at);
 
+		if (above != NULL)
+			above->made = parse_made(span_of(text.at, n));
+		above = NULL;
 		if (parse_line(span_of(text.at, n), &s) && !has_number(ret, s.number) &&
 		    script_list_find(ret, s.name) == NULL) {
 			s.active = s.active && script_list_active(ret) == NULL;
-			ret->at[ret->count++] = s;
+			above = &ret->at[ret->count++]; /* each number is there once */
+			*above = s;
 		}
 		n += lf != NULL;
 		text = span_of(text.at + n, text.bytes - n);
@@ -107,6 +126,8 @@ void script_list_put(const struct script_list *l, struct buf *out)
 		buf_printf(out, "%u %u %c ", s->number, s->bytes, s->active ? '*' : '-');
 		buf_put_span(out, s->name);
 		buf_putc(out, '\n');
+		if (s->made != 0)
+			buf_printf(out, "+ %llu\n", (unsigned long long)s->made);
 	}
 }
 
@@ -128,14 +149,14 @@ struct script *script_list_active(struct script_list *l)
 	return NULL;
 }
 
-struct script *script_list_add(struct script_list *l)
+struct script *script_list_add(struct script_list *l, uint64_t made)
 {
 	unsigned number = 1;
 
 	assert(l->count < SCRIPTS_MAX);
 	while (has_number(l, number))
 		number++;
-	l->at[l->count] = (struct script){ .number = number };
+	l->at[l->count] = (struct script){ .number = number, .made = made };
 	return &l->at[l->count++];
 }
 
@@ -144,4 +165,13 @@ void script_list_remove(struct script_list *l, struct script *s)
 	size_t behind = (size_t)(l->at + --l->count - s);
 
 	memmove(s, s + 1, behind * sizeof(*s));
+}
+
+uint64_t script_list_bytes(const struct script_list *l, const struct script *except)
+{
+	uint64_t sum = 0;
+
+	for (size_t i = 0; i < l->count; i++)
+		sum += &l->at[i] == except ? 0 : l->at[i].bytes;
+	return sum;
 }

@@ -3,6 +3,7 @@
  *
  *	3 1204 - Holidays       number, bytes, name
  *	1 310 * Lists and work  the active one
+ *	+ 77                    the one above was made at this listseq; older versions drop it
  *
  * The script itself is the value of SCRIPT_ENTRY with its number, so that neither a new name nor
  * another active script moves it. People can set annotations by hand: lines that are none, and what
@@ -35,6 +36,7 @@ struct script {
 	uint32_t bytes;
 	bool active;
 	struct span name;
+	uint64_t made; /* tells it from earlier ones with its number; 0: not known */
 };
 
 struct script_list {
@@ -50,8 +52,10 @@ void script_list_put(const struct script_list *l, struct buf *out);
 struct script *script_list_find(struct script_list *l, struct span name);
 struct script *script_list_active(struct script_list *l);
 /* A new one, without size and name; there are less than SCRIPTS_MAX. */
-struct script *script_list_add(struct script_list *l);
+struct script *script_list_add(struct script_list *l, uint64_t made);
 void script_list_remove(struct script_list *l, struct script *s);
+/* Of all texts, without that of `except`, which may be NULL. */
+uint64_t script_list_bytes(const struct script_list *l, const struct script *except);
 
 /* Append the name as it is kept, in NFC; false: no script can be called so (RFC 5804 1.6). */
 bool script_name_put(struct span raw, struct buf *out);

@@ -10,11 +10,10 @@
 
 #include "server/front/ask.h"
 #include "server/front/front.h"
+#include "server/sieve/script_entries.h"
 #include "storage/base/mem.h"
 
-#include <stdio.h>
-
-enum { ATTEMPTS_MAX = 20, ENTRY_NAME_BYTES = 64 };
+enum { ATTEMPTS_MAX = 20 };
 
 /* In the arena of its ask, as all that is asked. */
 struct scripts_call {
@@ -25,7 +24,6 @@ struct scripts_call {
 	Tm__Asker *asker; /* NULL: the server itself */
 	unsigned attempts;
 	unsigned number; /* of the script that is read with the list; 0: none */
-	char script[ENTRY_NAME_BYTES];
 };
 
 /* The ask ends, since nothing is asked further. */
@@ -41,62 +39,20 @@ static void fail(struct scripts_call *c, Tm__Outcome outcome)
 
 /* ---- reading ---- */
 
-static void put_entry_name(char name[static ENTRY_NAME_BYTES], unsigned number, unsigned piece)
-{
-	if (piece == 0)
-		(void)snprintf(name, ENTRY_NAME_BYTES, SCRIPT_ENTRY "%u", number);
-	else
-		(void)snprintf(name, ENTRY_NAME_BYTES, SCRIPT_ENTRY "%u/%u", number, piece + 1);
-}
-
 static void on_read(void *data, struct ask *a, const Tm__ReadFrame *f);
 
 /* The list, and if it is known which one is wanted, the script: both of one state. */
 static void read_scripts(struct scripts_call *c)
 {
-	static char list[] = SCRIPT_LIST_ENTRY;
-
 	if (c->attempts++ == ATTEMPTS_MAX) {
 		fail(c, TM__OUTCOME__UNAVAILABLE);
 		return;
 	}
 	Tm__Read *read = ask_read(c->ask, c->wish.account, TM__READ__WHAT_METADATA);
-	Tm__ReadMetadata *what = read->metadata;
 
 	read->asker = c->asker;
-	what->entries = arena_alloc(ask_arena(c->ask), 2 * sizeof(*what->entries));
-	what->entries[0] = list;
-	what->entries[1] = c->script;
-	what->n_entries = c->number == 0 ? 1 : 2;
-	what->depth = 1;
-	if (c->number != 0)
-		put_entry_name(c->script, c->number, 0);
+	script_entries_ask(ask_arena(c->ask), read->metadata, c->number);
 	ask_send_read(c->ask, on_read, c);
-}
-
-static const Tm__ListedEntry *entry_named(const Tm__MetadataList *all, const char *name)
-{
-	const Tm__ListedMetadata *own = all->n_mailboxes == 0 ? NULL : all->mailboxes[0];
-
-	for (size_t i = 0; own != NULL && i < own->n_entries; i++)
-		if (strcmp(own->entries[i]->name, name) == 0)
-			return own->entries[i];
-	return NULL;
-}
-
-/* Its pieces together; false: it has none. */
-static bool put_script(const struct scripts_call *c, const Tm__MetadataList *all, struct buf *out)
-{
-	const Tm__ListedEntry *e = entry_named(all, c->script);
-	char name[ENTRY_NAME_BYTES];
-	bool there = e != NULL;
-
-	for (unsigned piece = 1; e != NULL; piece++) {
-		buf_put(out, e->value.data, e->value.len);
-		put_entry_name(name, c->number, piece);
-		e = piece == SCRIPT_PIECES_MAX ? NULL : entry_named(all, name);
-	}
-	return there;
 }
 
 static void get(struct scripts_call *c, const Tm__MetadataList *all, const struct script *s)
@@ -108,7 +64,7 @@ static void get(struct scripts_call *c, const Tm__MetadataList *all, const struc
 		read_scripts(c);
 		return;
 	}
-	if (s == NULL || !put_script(c, all, &text)) {
+	if (s == NULL || !script_entries_text(all, c->number, &text)) {
 		finish(c, SCRIPTS_MISSING);
 		return;
 	}
@@ -132,49 +88,17 @@ static Tm__SetMetadata *begin_change(struct scripts_call *c, uint64_t listseq)
 	return op->set_metadata;
 }
 
-/* value.at == NULL: it goes. `value` lives as long as the ask. */
-static void set_entry(struct scripts_call *c, Tm__SetMetadata *set, const char *name,
-		      struct span value)
-{
-	struct arena *a = ask_arena(c->ask);
-	Tm__SetMetadataEntry *e = arena_alloc(a, sizeof(*e));
-
-	tm__set_metadata_entry__init(e);
-	e->name = arena_strdup(a, span_str(name));
-	e->remove = value.at == NULL;
-	e->value = (ProtobufCBinaryData){ value.bytes, (uint8_t *)(uintptr_t)value.at };
-	set->entries = arena_more(a, set->entries, set->n_entries, sizeof(*set->entries));
-	set->entries[set->n_entries++] = e;
-}
-
 /* The text of a script instead of what is there; at == NULL: it goes. */
 static void set_script(struct scripts_call *c, Tm__SetMetadata *set, unsigned number,
 		       struct span text)
 {
-	char name[ENTRY_NAME_BYTES];
-
-	for (unsigned piece = 0; piece < SCRIPT_PIECES_MAX; piece++) {
-		size_t n = text.bytes < METADATA_VALUE_MAX_BYTES ? text.bytes
-								 : METADATA_VALUE_MAX_BYTES;
-		bool goes = text.at == NULL || (piece > 0 && n == 0);
-
-		put_entry_name(name, number, piece);
-		set_entry(c, set, name, goes ? (struct span){ 0 } : span_of(text.at, n));
-		if (!goes)
-			text = span_of(text.at + n, text.bytes - n);
-	}
+	script_entries_set_text(ask_arena(c->ask), set, number, text, SCRIPT_MAX_BYTES);
 }
 
 /* With the list as it is to be. It is done if all is as we know it. */
 static void end_change(struct scripts_call *c, Tm__SetMetadata *set, const struct script_list *l)
 {
-	struct buf text = { 0 };
-
-	script_list_put(l, &text);
-	set_entry(c, set, SCRIPT_LIST_ENTRY,
-		  l->count == 0 ? (struct span){ 0 }
-				: arena_copy(ask_arena(c->ask), buf_span(&text)));
-	buf_free(&text);
+	script_entries_set_list(ask_arena(c->ask), set, l);
 	ask_needs(c->ask, FEATURE_METADATA);
 	ask_send_op(c->ask, on_changed, c);
 }
@@ -183,14 +107,12 @@ static void end_change(struct scripts_call *c, Tm__SetMetadata *set, const struc
 static enum scripts_answer look_for_room(const struct script_list *l, const struct script *old,
 					 uint64_t bytes)
 {
-	uint64_t sum = bytes;
+	uint64_t sum = script_list_bytes(l, old) + bytes;
 
 	if (old == NULL && l->count == SCRIPTS_MAX)
 		return SCRIPTS_TOO_MANY;
 	if (bytes > SCRIPT_MAX_BYTES)
 		return SCRIPTS_TOO_BIG;
-	for (size_t i = 0; i < l->count; i++)
-		sum += &l->at[i] == old ? 0 : l->at[i].bytes;
 	return sum > METADATA_SCRIPTS_MAX_BYTES ? SCRIPTS_FULL : SCRIPTS_DONE;
 }
 
@@ -203,7 +125,7 @@ static void put(struct scripts_call *c, struct script_list *l, struct script *s,
 		return;
 	}
 	if (s == NULL)
-		s = script_list_add(l);
+		s = script_list_add(l, listseq + 1);
 	s->name = c->wish.name;
 	s->bytes = (uint32_t)c->wish.text.bytes;
 	Tm__SetMetadata *set = begin_change(c, listseq);
@@ -260,11 +182,9 @@ static void rename_script(struct scripts_call *c, struct script_list *l, struct 
 
 static void act(struct scripts_call *c, const Tm__MetadataList *all)
 {
-	const Tm__ListedEntry *e = entry_named(all, SCRIPT_LIST_ENTRY);
-	struct script_list l = { .count = 0 };
+	struct script_list l;
 
-	if (e != NULL)
-		script_list_parse(span_of(e->value.data, e->value.len), &l);
+	script_entries_list(all, &l);
 	struct script *s = script_list_find(&l, c->wish.name);
 
 	switch (c->wish.verb) {

@@ -14,10 +14,11 @@ TIMEOUT = 30.0
 CORE, MAIL = "urn:ietf:params:jmap:core", "urn:ietf:params:jmap:mail"
 
 
-def serve():
+def serve(extra=""):
     """A node that serves JMAP, too; not started."""
     plain, tls = free_ports(2)
-    s = Server(extra="jmap: {listen: '127.0.0.1:%d', tls: '127.0.0.1:%d'}\n" % (plain, tls))
+    s = Server(extra="jmap: {listen: '127.0.0.1:%d', tls: '127.0.0.1:%d'}\n" % (plain, tls) +
+               extra)
     s.ports.update(jmap=plain, jmap_tls=tls)
     return s
 

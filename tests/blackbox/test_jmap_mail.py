@@ -20,6 +20,7 @@ def server(jmap_server):  # noqa: F811
 
 class Mail:
     """An account as a JMAP program sees it."""
+    using = (CORE, MAIL)
 
     def __init__(self, server, account):
         self.http = Jmap(server, account.name, account.password)
@@ -27,13 +28,13 @@ class Mail:
 
     def call(self, name, **arguments):
         (said, answer, _), = self.http.call([name, {"accountId": self.id, **arguments}],
-                                            using=(CORE, MAIL))
+                                            using=self.using)
         assert said == name, answer
         return answer
 
     def refused(self, name, **arguments):
         (said, answer, _), = self.http.call([name, {"accountId": self.id, **arguments}],
-                                            using=(CORE, MAIL))
+                                            using=self.using)
         assert said == "error"
         return answer["type"]
 

@@ -24,7 +24,7 @@ static char *jmap_said; /* the last answer, or the responses of it */
 static void jmap_play_begin(void)
 {
 	play_begin();
-	jmap = jmap_create(play_service->dialog.accounts, NULL);
+	jmap = jmap_create(&(struct jmap_options){ .accounts = play_service->dialog.accounts });
 	jmap_conn = play_conns[play_count++] = fake_conn_open(play_loop, &dialog_handler, jmap);
 }
 

@@ -30,6 +30,13 @@ START_TEST(a_list_is_what_it_was)
 }
 END_TEST
 
+START_TEST(a_list_says_when_each_was_made)
+{
+	ck_assert_str_eq(again("+ 5\n1 1 * a\n+ 77\n+ 8\n2 1 - b\n+ x\n1 1 - c\n+ 9\n"),
+			 "1 1 * a\n+ 77\n2 1 - b\n");
+}
+END_TEST
+
 START_TEST(what_people_write_into_it_breaks_nothing)
 {
 	static const char *const none[] = {
@@ -327,6 +334,7 @@ int main(void)
 	TCase *kept = tcase_create("node");
 
 	tcase_add_test(list, a_list_is_what_it_was);
+	tcase_add_test(list, a_list_says_when_each_was_made);
 	tcase_add_test(list, what_people_write_into_it_breaks_nothing);
 	tcase_add_test(list, names);
 	suite_add_tcase(s, list);

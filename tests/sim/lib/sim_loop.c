@@ -141,6 +141,13 @@ int loop_start(struct loop *l)
 	abort();
 }
 
+/* Nor are there workers for Sieve scripts. */
+void loop_run(struct loop *l)
+{
+	(void)l;
+	abort();
+}
+
 void loop_stop(struct loop *l)
 {
 	(void)l;
