@@ -340,6 +340,7 @@ static void count_ops(struct metrics *m, struct node *n)
 		{ TM__OP__WHAT_NOTE_HISTORY, "op=\"NoteHistory\"" },
 		{ TM__OP__WHAT_KEEP_DELETED, "op=\"KeepDeleted\"" },
 		{ TM__OP__WHAT_CHANGE_EMAILS, "op=\"ChangeEmails\"" },
+		{ TM__OP__WHAT_CHANGE_MAILBOX, "op=\"ChangeMailbox\"" },
 	};
 
 	for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {

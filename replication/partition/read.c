@@ -62,7 +62,7 @@ void read_push(struct partition *p, struct read_job *j)
 	p->reads_last = j;
 }
 
-Tm__Outcome read_may_go_on(struct partition *p, const struct read_job *j)
+Tm__Outcome read_may_go_on(struct partition *p, const struct read_job *j, const struct reader *r)
 {
 	if (!asker_is_guest(j->read->asker))
 		return TM__OUTCOME__DONE;
@@ -70,6 +70,8 @@ Tm__Outcome read_may_go_on(struct partition *p, const struct read_job *j)
 
 	if (partition_leads_not(p) || a == NULL || a->state == ACCOUNT_LOADING)
 		return TM__OUTCOME__NOT_LEADER;
+	if (read_is_of_mailboxes(j->read)) /* it begins again, without what was lost */
+		return read_sees_all(a, j->read, r) ? TM__OUTCOME__DONE : TM__OUTCOME__NOT_LEADER;
 	const struct mailbox *m = read_mailbox_asked(a, j->read);
 	bool may = m != NULL && (mailbox_rights(m, j->read->asker) & RIGHT_READ) != 0;
 
@@ -362,7 +364,7 @@ static bool is_for_guests(const Tm__Read *read)
 	       read->what_case == TM__READ__WHAT_SEARCH || read->what_case == TM__READ__WHAT_SORT ||
 	       read->what_case == TM__READ__WHAT_COPIES || read->what_case == TM__READ__WHAT_LIST ||
 	       read->what_case == TM__READ__WHAT_METADATA ||
-	       read->what_case == TM__READ__WHAT_RIGHTS;
+	       read->what_case == TM__READ__WHAT_RIGHTS || read_is_of_mailboxes(read);
 }
 
 /* Only the server itself asks for that. */
@@ -434,17 +436,14 @@ static bool answer(struct partition *p, struct read_job *j)
 		read_end(j, TM__OUTCOME__NO_PERMISSION, "");
 		return true;
 	}
+	if (read_is_of_mailboxes(j->read))
+		return read_of_mailboxes(p, a, j);
 	switch ((int)j->read->what_case) {
 	case TM__READ__WHAT_RIGHTS:
 	case TM__READ__WHAT_LIST:
 	case TM__READ__WHAT_ACCOUNT_ROW:
 	case TM__READ__WHAT_QUOTA:
 	case TM__READ__WHAT_METADATA: return read_of_account(p, a, j);
-	case TM__READ__WHAT_EMAILS:
-	case TM__READ__WHAT_QUERY:
-	case TM__READ__WHAT_MAIL_BYTES:
-	case TM__READ__WHAT_EMAIL_CHANGES:
-	case TM__READ__WHAT_MAILBOXES: return read_of_mailboxes(p, a, j);
 	case TM__READ__WHAT_HISTORY: begin_history(p, a, j); return true;
 	default: return find_mailbox(p, a, j);
 	}

@@ -228,6 +228,14 @@ static bool is_counted(struct partition *p, struct mailbox *m, uint64_t reader)
 	return o->counted;
 }
 
+bool read_knows_own(struct partition *p, struct mailbox *m, uint64_t reader)
+{
+	if (!m->loaded)
+		return is_counted(p, m, reader);
+	m->used_ms = owner_now_ms(p->owner);
+	return !read_needs_own(p, m, reader);
+}
+
 /* What he has read of mailboxes where that is his own. False: some is being loaded. */
 static bool take_own(struct partition *p, struct account *a, const struct listing *l)
 {
@@ -245,12 +253,7 @@ static bool take_own(struct partition *p, struct account *a, const struct listin
 		    (mailbox_rights(m, l->asker) & RIGHT_READ) == 0 ||
 		    (is_named(l) && strcmp(l->request->only, m->name) != 0))
 			continue;
-		if (m->loaded) {
-			m->used_ms = owner_now_ms(p->owner);
-			there = !read_needs_own(p, m, l->reader) && there;
-		} else {
-			there = is_counted(p, m, l->reader) && there;
-		}
+		there = read_knows_own(p, m, l->reader) && there;
 	}
 	return there;
 }
@@ -298,6 +301,33 @@ bool read_make_list(struct partition *p, struct account *a, const struct read_jo
 	ret->seq = seq;
 	ret->only_changed = l.since != 0;
 	return true;
+}
+
+/* By name, if `below` is. */
+static char **names_below(GTree *names, char *const *below, size_t count, struct arena *arena,
+			  size_t *ret_count)
+{
+	char **found = NULL;
+
+	for (size_t i = 0; i < count; i++)
+		for (GTreeNode *n = g_tree_lower_bound(names, below[i]);
+		     n != NULL && g_str_has_prefix(g_tree_node_key(n), below[i]);
+		     n = g_tree_node_next(n)) {
+			found = arena_more(arena, found, *ret_count, sizeof(*found));
+			found[(*ret_count)++] = g_tree_node_key(n);
+		}
+	return found;
+}
+
+bool read_make_sharing(struct partition *p, struct account *a, char *const *below, size_t count,
+		       Tm__MailboxList *ret)
+{
+	struct arena *arena = &p->owner->arena;
+
+	ret->subscriptions =
+		names_below(a->subscriptions, below, count, arena, &ret->n_subscriptions);
+	ret->declined = names_below(a->declined, below, count, arena, &ret->n_declined);
+	return take_owners(p, a, arena, ret);
 }
 
 /* False: it has to wait for a load. */

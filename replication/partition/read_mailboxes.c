@@ -1,13 +1,14 @@
 /* read_mailboxes.c: reads of an account's mail as RFC 8621 sees it: of all mailboxes at once, in
  * one state, so that their pins are taken in one turn. A mailbox without messages is not loaded for
- * that. If only some can matter to a query, the others are left out. */
+ * that. If only some can matter to a query, the others are left out. For a guest the account has
+ * only the mailboxes of storage/change/guest_view.h. */
 #include "replication/partition/load.h"
 #include "replication/partition/owner.h"
 #include "replication/partition/read_private.h"
 #include "replication/partition/shared.h"
 #include "storage/base/clock.h"
-#include "storage/change/kept.h"
-#include "storage/change/number.h"
+#include "storage/change/guest_view.h"
+#include "storage/change/rights.h"
 #include "storage/read/email_readers.h"
 
 /* The mailboxes in question; NULL: all. */
@@ -16,18 +17,18 @@ static const Tm__EmailTerm *only_these(const Tm__Read *read)
 	return read->what_case == TM__READ__WHAT_QUERY ? query_mailboxes(read->query) : NULL;
 }
 
-static bool is_in_question(const struct mailbox *m, const Tm__EmailTerm *only)
+static bool is_in_question(const struct mailbox *m, const Tm__EmailTerm *only, const Tm__Asker *who)
 {
 	bool named = only == NULL;
 
 	for (size_t i = 0; !named && i < only->n_mailboxes; i++)
 		named = only->mailboxes[i] == m->id.v;
-	return named && m->pages->counters.exists > 0 && !mailbox_is_kept(m);
+	return named && m->pages->counters.exists > 0 && view_reads(m, who);
 }
 
 /* False: some are being loaded. */
 static bool are_there(struct partition *p, const struct account *a, const Tm__EmailTerm *only,
-		      uint64_t reader)
+		      const struct guest *who)
 {
 	GHashTableIter it;
 	gpointer value;
@@ -37,28 +38,45 @@ static bool are_there(struct partition *p, const struct account *a, const Tm__Em
 	while (g_hash_table_iter_next(&it, NULL, &value)) {
 		struct mailbox *m = value;
 
-		if (!is_in_question(m, only))
+		if (!is_in_question(m, only, who->asker))
 			continue;
 		m->used_ms = owner_now_ms(p->owner);
 		if (!m->loaded)
 			load_mailbox(p, m);
-		there = m->loaded && !read_needs_own(p, m, reader) && there;
+		there = m->loaded && !read_needs_own(p, m, who->reader) && there;
 	}
 	return there;
 }
 
-static void take_state(const struct account *a, Tm__EmailState *ret)
+/* False: what a guest has read is being loaded. */
+static bool knows_state(struct partition *p, const struct account *a, const struct guest *who)
 {
-	struct account_moment now = account_moment(a);
+	GHashTableIter it;
+	gpointer value;
+	bool there = true;
+
+	g_hash_table_iter_init(&it, a->by_id);
+	while (asker_is_guest(who->asker) && g_hash_table_iter_next(&it, NULL, &value))
+		if (guest_needs_own(value, who))
+			there = read_knows_own(p, value, who->reader) && there;
+	return there;
+}
+
+static void take_state(const struct account *a, const struct guest *who, Tm__EmailState *ret)
+{
+	bool is_guest = asker_is_guest(who->asker);
+	struct account_moment now = is_guest ? guest_moment(a, who, NULL) : account_moment(a);
 
 	ret->uidvalidity = now.uidvalidity;
 	ret->number = now.number;
+	ret->subscribed = is_guest ? who->asker->subscribed : 0;
 }
 
 /* As they are now. */
 static struct email_view *take_view(struct partition *p, struct account *a,
-				    const Tm__EmailTerm *only, uint64_t reader)
+				    const Tm__EmailTerm *only, const struct guest *who)
 {
+	bool is_owner = !asker_is_guest(who->asker);
 	const struct db *db = p->owner->node->db;
 	GHashTableIter it;
 	gpointer value;
@@ -70,38 +88,47 @@ static struct email_view *take_view(struct partition *p, struct account *a,
 	struct email_view *v = email_view_new(a->mail_ids, db->store, p->id, a->id);
 
 	v->index = db->index;
-	v->whole = only == NULL;
-	take_state(a, &v->state);
+	v->reader = who->reader;
+	v->whole = only == NULL && is_owner;
+	take_state(a, who, &v->state);
 	g_hash_table_iter_init(&it, a->by_id);
 	while (g_hash_table_iter_next(&it, NULL, &value)) {
 		const struct mailbox *m = value;
 
-		if (!is_in_question(m, only))
+		if (!is_in_question(m, only, who->asker))
 			continue;
-		const struct own_state *o = own_find(m->own, reader);
+		const struct own_state *o = own_find(m->own, who->reader);
 		struct mailbox_pages *pin =
 			pages_pin(o != NULL && o->pages != NULL ? o->pages : m->pages);
 
 		email_view_add(v, &pin, m->uidvalidity, m->changed,
-			       (m->special_use & USE_TRASH) != 0);
+			       is_owner && (m->special_use & USE_TRASH) != 0);
 	}
 	return v;
 }
 
 /* ---- the list of mailboxes ---- */
 
-static void leave_out_kept(Tm__MailboxList *list)
+/* Special uses are the owner's (rule H8). */
+static void leave_out_unseen(const struct account *a, const Tm__Asker *who, Tm__MailboxList *list)
 {
 	size_t left = 0;
 
-	for (size_t i = 0; i < list->n_mailboxes; i++)
-		if ((list->mailboxes[i]->row->special_use & USE_KEPT) == 0)
-			list->mailboxes[left++] = list->mailboxes[i];
+	for (size_t i = 0; i < list->n_mailboxes; i++) {
+		Tm__MailboxRow *row = list->mailboxes[i]->row;
+
+		if (view_rights(account_mailbox(a, (mailbox_id){ row->id }), who) == 0)
+			continue;
+		if (asker_is_guest(who))
+			row->special_use = 0;
+		list->mailboxes[left++] = list->mailboxes[i];
+	}
 	list->n_mailboxes = left;
 }
 
 /* The first frame, which is free. False: it has to wait for a load. */
-static bool send_list(struct partition *p, struct account *a, struct read_job *j)
+static bool send_list(struct partition *p, struct account *a, struct read_job *j,
+		      const struct guest *who)
 {
 	Tm__ListMailboxes what = TM__LIST_MAILBOXES__INIT;
 	Tm__MailboxList list = TM__MAILBOX_LIST__INIT;
@@ -111,14 +138,48 @@ static bool send_list(struct partition *p, struct account *a, struct read_job *j
 	bool there = read_make_list(p, a, j, &what, &list);
 
 	if (there) {
-		leave_out_kept(&list);
-		take_state(a, &state);
+		leave_out_unseen(a, who->asker, &list);
+		take_state(a, who, &state);
 		f.state = &state;
 		f.list = &list;
 		f.end = !j->read->mailboxes->counts;
 		j->credits++;
 		read_send_frame(j, &f);
 	}
+	arena_reset(&p->owner->arena);
+	return there;
+}
+
+/* ---- the account as a whole ---- */
+
+/* False: it has to wait for a load. */
+static bool send_overview(struct partition *p, struct account *a, struct read_job *j,
+			  const struct guest *who)
+{
+	const Tm__ReadOverview *what = j->read->overview;
+	Tm__Overview overview = TM__OVERVIEW__INIT;
+	Tm__MailboxList sharing = TM__MAILBOX_LIST__INIT;
+	Tm__EmailState state = TM__EMAIL_STATE__INIT;
+	Tm__ReadFrame f = TM__READ_FRAME__INIT;
+	bool there = !what->state || knows_state(p, a, who);
+
+	overview.account = a->id.v;
+	overview.read_only = view_is_read_only(a, who->asker);
+	if (what->n_below > 0 && !asker_is_guest(who->asker)) {
+		there = read_make_sharing(p, a, what->below, what->n_below, &sharing) && there;
+		overview.sharing = &sharing;
+		overview.groups = a->row->groups;
+		overview.n_groups = a->row->n_groups;
+	}
+	if (there && what->state) {
+		take_state(a, who, &state);
+		overview.arrived = view_arrived(a, who->asker);
+		f.state = &state;
+	}
+	f.overview = &overview;
+	f.end = true;
+	if (there)
+		read_send_frame(j, &f);
 	arena_reset(&p->owner->arena);
 	return there;
 }
@@ -137,7 +198,7 @@ static struct email_mailboxes mailboxes_of(const struct account *a)
 	while (g_hash_table_iter_next(&it, NULL, &value)) {
 		const struct mailbox *m = value;
 
-		if (!mailbox_is_kept(m))
+		if (view_rights(m, NULL) != 0)
 			all.at[all.count++] =
 				(struct email_mailbox){ m->id, m->came, m->changed_row,
 							m->pages->counters.highestmodseq };
@@ -171,25 +232,58 @@ static int make_reader(struct partition *p, const struct account *a, struct emai
 	}
 }
 
+bool read_is_of_mailboxes(const Tm__Read *read)
+{
+	switch ((int)read->what_case) {
+	case TM__READ__WHAT_EMAILS:
+	case TM__READ__WHAT_QUERY:
+	case TM__READ__WHAT_MAIL_BYTES:
+	case TM__READ__WHAT_EMAIL_CHANGES:
+	case TM__READ__WHAT_MAILBOXES:
+	case TM__READ__WHAT_OVERVIEW: return true;
+	default: return false;
+	}
+}
+
+bool read_sees_all(const struct account *a, const Tm__Read *read, const struct reader *r)
+{
+	for (size_t i = 0; i < r->emails->count; i++) {
+		const struct mailbox *m = account_mailbox(a, r->emails->boxes[i].r.pin->id);
+
+		if (m == NULL || !view_reads(m, read->asker))
+			return false;
+	}
+	return true;
+}
+
 bool read_of_mailboxes(struct partition *p, struct account *a, struct read_job *j)
 {
 	const Tm__EmailTerm *only = only_these(j->read);
-	uint64_t reader = node_reader(p->owner->node, j->read->asker);
+	const struct guest who = { j->read->asker, node_reader(p->owner->node, j->read->asker),
+				   false };
 	bool listed = j->read->what_case == TM__READ__WHAT_MAILBOXES;
 	struct reader *r = NULL;
 
+	if (!view_is_open(a, who.asker)) {
+		read_end(j, TM__OUTCOME__NO_MAILBOX, "No such mailbox");
+		return true;
+	}
+	if (j->read->what_case == TM__READ__WHAT_OVERVIEW)
+		return send_overview(p, a, j, &who);
+	if (!knows_state(p, a, &who))
+		return false;
 	if (listed && !j->read->mailboxes->counts)
-		return send_list(p, a, j);
+		return send_list(p, a, j, &who);
 	if (j->read->what_case == TM__READ__WHAT_EMAIL_CHANGES &&
-	    !tells_since(a, j->read->email_changes->since)) {
+	    (asker_is_guest(who.asker) || !tells_since(a, j->read->email_changes->since))) {
 		read_end(j, TM__OUTCOME__CHANGED, "That is not known any more");
 		return true;
 	}
-	if (!are_there(p, a, only, reader))
+	if (!are_there(p, a, only, &who))
 		return false;
-	struct email_view *v = take_view(p, a, only, reader);
+	struct email_view *v = take_view(p, a, only, &who);
 
-	if (listed && !send_list(p, a, j)) {
+	if (listed && !send_list(p, a, j, &who)) {
 		email_view_free(&v);
 		return false;
 	}

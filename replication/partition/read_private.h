@@ -16,7 +16,7 @@ void read_push(struct partition *p, struct read_job *j);
 /* Another member leads, and goes on. */
 void read_send_elsewhere(const struct partition *p, struct read_job *j);
 /* DONE: it may go on; NOT_LEADER: it is asked for again, from where it is. */
-Tm__Outcome read_may_go_on(struct partition *p, const struct read_job *j);
+Tm__Outcome read_may_go_on(struct partition *p, const struct read_job *j, const struct reader *r);
 
 /* Has this reader something of his own (storage/mailbox/own_state.h) that is not there yet? Then it
  * is being loaded. The mailbox is. */
@@ -43,13 +43,22 @@ bool read_of_account(struct partition *p, struct account *a, struct read_job *j)
  * loaded first. */
 bool read_make_list(struct partition *p, struct account *a, const struct read_job *j,
 		    const Tm__ListMailboxes *what, Tm__MailboxList *ret);
+/* Of these, what its owner has of others' mailboxes: who may share some, and the subscriptions and
+ * declined names that begin with one of `below`. False: as above. */
+bool read_make_sharing(struct partition *p, struct account *a, char *const *below, size_t count,
+		       Tm__MailboxList *ret);
+/* Is the reader's own HIGHESTMODSEQ of the mailbox known? Else it is being loaded or counted. */
+bool read_knows_own(struct partition *p, struct mailbox *m, uint64_t reader);
 /* Does an account in memory answer a search for somebody in a group? */
 bool read_found_member(struct partition *p, struct read_job *j);
 
 /* ---- read_mailboxes.c ---- */
 
-/* Answer what is asked of several mailboxes at once: EMAILS, QUERY, MAIL_BYTES or MAILBOXES. False:
- * it has to wait for a load. */
+/* Is it asked of several mailboxes at once, as JMAP does? */
+bool read_is_of_mailboxes(const Tm__Read *read);
+/* Answer such a read. False: it has to wait for a load. */
 bool read_of_mailboxes(struct partition *p, struct account *a, struct read_job *j);
+/* May its guest still read all mailboxes that `r` reads? */
+bool read_sees_all(const struct account *a, const Tm__Read *read, const struct reader *r);
 
 #endif

@@ -104,8 +104,8 @@ static bool waits_for_proof(struct partition *p, struct read_job *j)
 void read_tell_frame(struct read_run *r)
 {
 	struct read_job *j = r->read_job;
-	Tm__Outcome may =
-		r->more >= 0 && !j->cancelled ? read_may_go_on(r->partition, j) : TM__OUTCOME__DONE;
+	Tm__Outcome may = r->more >= 0 && !j->cancelled ? read_may_go_on(r->partition, j, r->reader)
+							: TM__OUTCOME__DONE;
 
 	if (may != TM__OUTCOME__DONE) {
 		j->run = NULL;

@@ -59,6 +59,16 @@ static ProtobufCBinaryData uids_in(struct arena *a, const Tm__Email *e, uint64_t
 	return uids;
 }
 
+/* Is no earlier place of it in the same mailbox? */
+static bool is_first_there(const Tm__Email *e, size_t place)
+{
+	size_t first = 0;
+
+	while (e->places[first]->mailbox != e->places[place]->mailbox)
+		first++;
+	return first == place;
+}
+
 /* Those that only one of the objects has. */
 static void add_flags(struct arena *a, Tm__EmailChange *change, const Tm__Email *e,
 		      const json_t *from, const json_t *to, Tm__StoreMode mode)
@@ -68,7 +78,7 @@ static void add_flags(struct arena *a, Tm__EmailChange *change, const Tm__Email 
 	for (size_t i = 0; f.system + f.count > 0 && i < e->n_places; i++) {
 		uint64_t mailbox = e->places[i]->mailbox;
 
-		if (i > 0 && e->places[i - 1]->mailbox == mailbox)
+		if (!is_first_there(e, i))
 			continue;
 		Tm__StoreFlags *s = add_op(a, change, TM__OP__WHAT_STORE_FLAGS)->store_flags;
 
@@ -184,7 +194,7 @@ static bool plan_update(struct jmap_call *c, const char *id, const Tm__Email *e,
 static void plan_destroy(struct jmap_call *c, const Tm__Email *e, Tm__EmailChange *change)
 {
 	for (size_t i = 0; i < e->n_places; i++)
-		if (i == 0 || e->places[i - 1]->mailbox != e->places[i]->mailbox)
+		if (is_first_there(e, i))
 			add_expunge(jmap_arena(c), change, e, e->places[i]->mailbox);
 }
 

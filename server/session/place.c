@@ -56,16 +56,7 @@ const char *place_namespace(const struct session *s, const char *account)
 
 bool place_is_declined(char *const *declined, size_t count, struct span full)
 {
-	char *name = count == 0 ? NULL : g_strndup(full.at, full.bytes);
-	bool found = false;
-
-	for (char *end = name; end != NULL && !found; end = strrchr(name, '/')) {
-		if (end != name)
-			*end = '\0';
-		found = names_have(declined, count, name);
-	}
-	g_free(name);
-	return found;
+	return names_have_level(declined, count, full);
 }
 
 /* What stands behind "prefix/"; `at` is NULL if the name is not below it, and has no bytes if it is

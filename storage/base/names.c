@@ -20,6 +20,20 @@ bool names_have(char *const *names, size_t count, const char *name)
 	return count > 0 && bsearch(&name, names, count, sizeof(*names), by_name) != NULL;
 }
 
+bool names_have_level(char *const *names, size_t count, struct span name)
+{
+	char *level = count == 0 ? NULL : g_strndup(name.at, name.bytes);
+	bool found = false;
+
+	for (char *end = level; end != NULL && !found; end = strrchr(level, '/')) {
+		if (end != level)
+			*end = '\0';
+		found = names_have(names, count, level);
+	}
+	g_free(level);
+	return found;
+}
+
 char **names_copy(char *const *names, size_t count)
 {
 	char **all = g_new0(char *, count + 1);

@@ -197,6 +197,13 @@ Tm__MailboxRow *mailbox_to_row(const struct mailbox *m, struct arena *a)
 	return row;
 }
 
+void mailbox_note_arrival(struct mailbox *m, bool is_new)
+{
+	m->entered = account_number_by(m->pages->counters.highestmodseq, m->pages->counters.apart);
+	if (is_new)
+		m->arrived = m->entered;
+}
+
 struct mailbox *account_add_mailbox(struct account *a, const Tm__MailboxRow *row,
 				    const Tm__CountersRow *counters)
 {
@@ -207,6 +214,7 @@ struct mailbox *account_add_mailbox(struct account *a, const Tm__MailboxRow *row
 	take_row(m, row);
 	m->pages = pages_new(m->id, m->uidvalidity);
 	m->pages->counters = counters_of_row(counters);
+	mailbox_note_arrival(m, true);
 	g_tree_replace(a->by_name, m->name, m);
 	g_hash_table_remove(a->tombstones, m->name);
 	g_hash_table_insert(a->by_id, &m->id.v, m);

@@ -43,6 +43,7 @@ struct mailbox {
 	uint32_t special_use;
 	int64_t created;
 	uint64_t came, changed_row; /* the account's numbers in its row */
+	uint64_t arrived, entered;  /* no new mail came with a higher number; nor a copy */
 	GArray *former;             /* of its row; uint32_t; NULL: empty */
 	Tm__RightsRow *rights;      /* of others (rights.h); malloc'ed; NULL: they have none */
 	bool deleted;               /* takes no ops and no reads any more (S12) */
@@ -135,6 +136,8 @@ uint32_t account_tombstone(const struct account *a, const char *name);
 /* Put a mailbox in; facts from `row`, counters into its (not loaded) pages. */
 struct mailbox *account_add_mailbox(struct account *a, const Tm__MailboxRow *row,
 				    const Tm__CountersRow *counters);
+/* Mail may have come with its last change. False: only copies of mail that the account has. */
+void mailbox_note_arrival(struct mailbox *m, bool is_new);
 /* As its row says it, in the arena; the name is the mailbox's own. */
 Tm__MailboxRow *mailbox_to_row(const struct mailbox *m, struct arena *a);
 void account_rename_mailbox(struct account *a, struct mailbox *m, const Tm__MailboxRow *row);

@@ -364,6 +364,17 @@ static uint64_t reader_of(const Tm__Record *r)
 	return r->notes_changed->entries[0]->reader; /* NOTE_SHARED is READER_ALL */
 }
 
+/* Deleted mail that is fetched back is new again. */
+static void note_arrival(struct mailbox *m, const Tm__Record *r)
+{
+	const struct mailbox *kept = m->account->kept;
+
+	if (r->what_case == TM__RECORD__WHAT_MESSAGES_ADDED)
+		mailbox_note_arrival(m, true);
+	else if (r->what_case == TM__RECORD__WHAT_MESSAGES_COPIED)
+		mailbox_note_arrival(m, kept != NULL && kept->id.v == r->messages_copied->source);
+}
+
 static int after_commit(struct accounts *all, struct account *a, const Tm__Record *r, log_seq seq)
 {
 	uint64_t account, id = record_mailbox(r, &account);
@@ -377,6 +388,7 @@ static int after_commit(struct accounts *all, struct account *a, const Tm__Recor
 		return OK;
 	if (r->what_case == TM__RECORD__WHAT_MESSAGES_COPIED)
 		kept_note_copies(a, r->messages_copied);
+	note_arrival(m, r);
 	m->changed = seq;
 	watch_changed(all->watches, m->id, (modseq){ counters_newest(&m->pages->counters) },
 		      reader_of(r));
@@ -486,6 +498,7 @@ int apply_loaded_account(struct account *a, const Tm__Record *r)
 	if (m == NULL || record_counters(r) == NULL)
 		return ERR_CORRUPT;
 	m->pages->counters = counters_of_row(record_counters(r));
+	note_arrival(m, r);
 	if (r->what_case == TM__RECORD__WHAT_RIGHTS_CHANGED)
 		mailbox_set_rights(m, r->rights_changed->row);
 	return apply_new_names(m->pages, r);

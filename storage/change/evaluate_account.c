@@ -153,7 +153,7 @@ enum evaluated evaluate_follow_account(struct evaluation *e)
 {
 	enum { DAY_SECONDS = 24 * 60 * 60 };
 	struct account *a;
-	enum evaluated rc = eval_account(e, &a);
+	enum evaluated rc = eval_view(e, &a);
 
 	if (a == NULL)
 		return rc;

@@ -1,8 +1,11 @@
 /* evaluate_emails.c: ChangeEmails: ops on messages in groups, one for each Email, that happen whole
- * or not at all. The functions that decide these ops otherwise do it here, too.
+ * or not at all. The functions that decide these ops otherwise do it here, too. But IMAP leaves out
+ * flags that may not be changed, and messages that have gone: here both refuse the group.
  *
  * It is alone in its batch, so that none of its ops wants the next one. */
 #include "storage/change/evaluate_parts.h"
+#include "storage/change/guest_view.h"
+#include "storage/change/rights.h"
 #include "storage/change/undo.h"
 
 #include <assert.h>
@@ -17,13 +20,66 @@ static enum evaluated change_flags(struct evaluation *e, const Tm__StoreFlags *o
 	return rc;
 }
 
-static enum evaluated change(struct evaluation *e, const Tm__Op *op)
+static enum evaluated take_out(struct evaluation *e, const Tm__Expunge *op)
+{
+	enum evaluated rc = evaluate_expunge(e, op);
+
+	if (rc != EVALUATED || e->result->what_case != TM__OP_RESULT__WHAT_UIDS)
+		return rc;
+	const ProtobufCBinaryData *went = &e->result->uids->uids;
+
+	if (!span_eq(span_of(went->data, went->len), span_of(op->uids.data, op->uids.len)))
+		return evaluated(e, TM__OUTCOME__GONE, NULL);
+	return rc;
+}
+
+/* ---- rights ---- */
+
+/* A mailbox that the guest does not see any more has no messages. */
+static Tm__Outcome guest_may_in(const struct evaluation *e, const struct account *a,
+				uint64_t mailbox, unsigned needs)
+{
+	const struct mailbox *m = account_mailbox(a, (mailbox_id){ mailbox });
+
+	if (m == NULL || !view_reads(m, e->op->asker))
+		return TM__OUTCOME__GONE;
+	return (view_rights(m, e->op->asker) & needs) == needs ? TM__OUTCOME__DONE
+							       : TM__OUTCOME__NO_PERMISSION;
+}
+
+static unsigned store_needs(const Tm__StoreFlags *op)
+{
+	bool others = (op->system & ~(uint32_t)FLAG_SEEN) != 0 || op->n_keywords > 0;
+
+	return ((op->system & FLAG_SEEN) != 0 ? RIGHT_SEEN : 0u) | (others ? RIGHT_WRITE : 0u);
+}
+
+/* Beside what the op itself needs. By IMAP an expunge has \Deleted before it. */
+static Tm__Outcome guest_may(const struct evaluation *e, const struct account *a, const Tm__Op *op)
 {
 	switch ((int)op->what_case) {
+	case TM__OP__WHAT_COPY: return guest_may_in(e, a, op->copy->source, 0);
+	case TM__OP__WHAT_STORE_FLAGS:
+		return guest_may_in(e, a, op->store_flags->mailbox, store_needs(op->store_flags));
+	case TM__OP__WHAT_EXPUNGE: return guest_may_in(e, a, op->expunge->mailbox, RIGHT_DELETE);
+	default: return TM__OUTCOME__DONE;
+	}
+}
+
+/* ---- all of them ---- */
+
+static enum evaluated change(struct evaluation *e, const struct account *a, const Tm__Op *op)
+{
+	Tm__Outcome may = asker_is_guest(e->op->asker) ? guest_may(e, a, op) : TM__OUTCOME__DONE;
+
+	if (may != TM__OUTCOME__DONE)
+		return evaluated(e, may, NULL);
+	switch ((int)op->what_case) {
 	case TM__OP__WHAT_APPEND: return evaluate_append(e, op->append);
+	case TM__OP__WHAT_COPY_IN: return evaluate_copy_in(e, op->copy_in);
 	case TM__OP__WHAT_COPY: return evaluate_copy(e, op->copy);
 	case TM__OP__WHAT_STORE_FLAGS: return change_flags(e, op->store_flags);
-	case TM__OP__WHAT_EXPUNGE: return evaluate_expunge(e, op->expunge);
+	case TM__OP__WHAT_EXPUNGE: return take_out(e, op->expunge);
 	default: return evaluated(e, TM__OUTCOME__CANNOT, NULL);
 	}
 }
@@ -49,7 +105,7 @@ static enum evaluated change_email(struct evaluation *e, struct account *a,
 	undo_begin(e, a, &u);
 	for (size_t i = 0; i < c->n_ops && rc == EVALUATED && *ret == TM__OUTCOME__DONE; i++) {
 		tm__op_result__init(e->result);
-		rc = change(e, c->ops[i]);
+		rc = change(e, a, c->ops[i]);
 		*ret = e->result->outcome;
 	}
 	size_t bytes = *logged + record_bytes(e, u.record_count);
@@ -83,12 +139,14 @@ static enum evaluated change_all(struct evaluation *e, struct account *a,
 enum evaluated evaluate_change_emails(struct evaluation *e, const Tm__ChangeEmails *op)
 {
 	struct account *a;
-	enum evaluated rc = eval_account(e, &a);
+	enum evaluated rc = eval_view(e, &a);
 
 	if (a == NULL)
 		return rc;
 	if (!eval_knows(e, FEATURE_EMAILS) || op->n_changes > EMAIL_CHANGES_MAX)
 		return evaluated(e, TM__OUTCOME__CANNOT, NULL);
+	if (view_is_read_only(a, e->op->asker))
+		return evaluated(e, TM__OUTCOME__NO_PERMISSION, NULL);
 	if (e->batch->op_count > 0)
 		return NEXT_BATCH;
 	Tm__EmailsResult *r = arena_alloc(e->arena, sizeof(*r));

@@ -218,6 +218,10 @@ static bool set_all(struct setting *s)
 			set_entry(s, to);
 		}
 	}
+	for (size_t i = 0; i < s->out->n_entries; i++) /* JMAP shows it with the mailbox */
+		if (s->mailbox != NULL && s->out->mailbox == NULL &&
+		    strcmp(s->out->entries[i]->name, ENTRY_SORT_ORDER) == 0)
+			s->out->mailbox = eval_mailbox_row(s->e, s->mailbox);
 	return true;
 }
 
@@ -333,6 +337,39 @@ enum evaluated evaluate_set_metadata(struct evaluation *e, const Tm__SetMetadata
 		bytes += metadata_weight(op->entries[i]->name, op->entries[i]->value.len);
 	}
 	return may_log(e, bytes, &rc) ? set_metadata(&s) : rc;
+}
+
+/* ---- one annotation beside other changes ---- */
+
+bool eval_may_annotate(struct evaluation *e, const struct account *a, uint64_t mailbox,
+		       const char *name, struct span value)
+{
+	size_t bytes = metadata_bytes(a->metadata, ENTRY_ROOM_MAILBOXES);
+
+	if (mailbox != 0 && metadata_find(a->metadata, mailbox, READER_OWNER, name) != NULL)
+		return true;
+	if ((mailbox == 0 || count_entries(a, mailbox, NULL) < METADATA_ENTRIES_MAX) &&
+	    bytes + metadata_weight(name, value.bytes) <= METADATA_ACCOUNT_MAX_BYTES)
+		return true;
+	(void)evaluated(e, TM__OUTCOME__TOO_MANY_ENTRIES, "Metadata limit reached");
+	return false;
+}
+
+void eval_annotate(struct evaluation *e, struct account *a, Tm__MailboxRow *row, const char *name,
+		   struct span value)
+{
+	Tm__Record *r = eval_record(e, TM__RECORD__WHAT_METADATA_CHANGED);
+	Tm__MetadataChanged *out = r->metadata_changed;
+
+	out->account = a->id.v;
+	out->mailbox = row;
+	out->usage = eval_next_listseq(e, a);
+	out->entries = arena_alloc(e->arena, sizeof(*out->entries));
+	if (name != NULL)
+		add_entry(e, out, row->id, READER_OWNER, name)->row =
+			new_row(e, value, out->usage->listseq);
+	eval_touch_account(e, a, true);
+	eval_add(e, r);
 }
 
 /* ---- RENAME of INBOX ---- */

@@ -3,6 +3,7 @@
 
 #include "storage/base/err.h"
 #include "storage/change/apply.h"
+#include "storage/change/guest_view.h"
 #include "storage/change/rights.h"
 
 #include <assert.h>
@@ -60,6 +61,16 @@ enum evaluated eval_account(struct evaluation *e, struct account **ret)
 		return evaluated(e, TM__OUTCOME__SIGNED_OUT, NULL);
 	*ret = a;
 	return EVALUATED;
+}
+
+enum evaluated eval_view(struct evaluation *e, struct account **ret)
+{
+	enum evaluated rc = eval_account(e, ret);
+
+	if (*ret == NULL || view_is_open(*ret, e->op->asker))
+		return rc;
+	*ret = NULL;
+	return nothing_is_shared(e);
 }
 
 enum evaluated eval_pages(struct evaluation *e, struct mailbox *m)

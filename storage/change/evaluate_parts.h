@@ -40,6 +40,7 @@ enum evaluated evaluate_keep_deleted(struct evaluation *e, const Tm__KeepDeleted
 enum evaluated evaluate_follow_account(struct evaluation *e);
 enum evaluated evaluate_note_history(struct evaluation *e, const Tm__NoteHistory *op);
 enum evaluated evaluate_change_emails(struct evaluation *e, const Tm__ChangeEmails *op);
+enum evaluated evaluate_change_mailbox(struct evaluation *e, const Tm__ChangeMailbox *op);
 
 /* A new account without a mailbox, as a record; there is none of its name. */
 void eval_create_account(struct evaluation *e, struct account *a, const Tm__CreateAccount *op);
@@ -73,6 +74,13 @@ bool eval_use_is_taken(const struct account *a, uint32_t uses, const struct mail
 Tm__MailboxRow *eval_mailbox_row(struct evaluation *e, const struct mailbox *m);
 /* The account's usage, with the next listseq. */
 Tm__UsageRow *eval_next_listseq(struct evaluation *e, struct account *a);
+/* Is there room for one more annotation of this mailbox, or for another value? 0: of a new one.
+ * False: the answer is said. */
+bool eval_may_annotate(struct evaluation *e, const struct account *a, uint64_t mailbox,
+		       const char *name, struct span value);
+/* Set it, as a record that also has the mailbox's new row. `name` NULL: the row alone. */
+void eval_annotate(struct evaluation *e, struct account *a, Tm__MailboxRow *row, const char *name,
+		   struct span value);
 /* What INBOX is annotated with, for the mailbox that it is renamed to (RFC 5464 4.1): before it is
  * made, may that be; and then the record. */
 enum evaluated eval_may_copy_metadata(struct evaluation *e, const struct account *a, uint64_t from,
@@ -94,6 +102,8 @@ enum evaluated evaluated(struct evaluation *e, Tm__Outcome outcome, const char *
 /* The op's account, loaded and there; otherwise *ret is NULL and the return value is what
  * evaluate_*() has to return. */
 enum evaluated eval_account(struct evaluation *e, struct account **ret);
+/* The same for an op of JMAP: a guest who sees nothing of it is told NO_MAILBOX (guest_view.h). */
+enum evaluated eval_view(struct evaluation *e, struct account **ret);
 /* A mailbox by id, with its pages loaded. */
 enum evaluated eval_mailbox(struct evaluation *e, struct account *a, uint64_t id,
 			    struct mailbox **ret);

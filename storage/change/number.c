@@ -43,7 +43,8 @@ static struct account_moment moment(const struct account *a, bool now)
 {
 	const struct mailbox *inbox = account_mailbox_named(a, "INBOX");
 	struct usage usage = now ? account_usage_now(a) : a->usage;
-	struct account_moment s = { inbox == NULL ? 0 : inbox->uidvalidity, usage.number };
+	struct account_moment s = { inbox == NULL ? 0 : inbox->uidvalidity,
+				    MAX(usage.number, a->row->followed) };
 	GHashTableIter it;
 	gpointer value;
 

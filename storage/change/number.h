@@ -47,7 +47,8 @@ struct account_moment {
 	uint64_t number;
 };
 
-/* As its owner sees it: what others have for themselves, such as \Seen, does not change it. */
+/* As its owner sees it: what others have for themselves, such as \Seen, does not change it. It
+ * is never below the number from which the account is followed. */
 struct account_moment account_moment(const struct account *a);
 /* The same for the next op, behind those of its batch. */
 struct account_moment account_moment_now(const struct account *a);

@@ -37,6 +37,7 @@ struct email_view {
 	struct store *store;
 	partition_id partition;
 	account_id account;
+	uint64_t reader;          /* whose \Seen the pins have (own_state.h) */
 	struct text_index *index; /* NULL: there is none */
 };
 

@@ -83,6 +83,7 @@ static void make_key(struct query_reader *s)
 	q.anchor.len = 0;
 	q.has_limit = false;
 	q.limit = 0;
+	buf_put_varint(&s->key, v->reader);
 	for (size_t i = 0; i < v->count; i++) {
 		buf_put_varint(&s->key, v->boxes[i].r.pin->id.v);
 		buf_put_varint(&s->key, v->boxes[i].changed.v);

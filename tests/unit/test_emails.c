@@ -135,7 +135,7 @@ START_TEST(bytes_come_in_pieces)
 }
 END_TEST
 
-START_TEST(only_the_owner_may_ask)
+START_TEST(a_guest_without_rights_sees_no_account)
 {
 	Tm__ReadEmails q = TM__READ_EMAILS__INIT;
 	Tm__Asker guest = TM__ASKER__INIT;
@@ -143,10 +143,10 @@ START_TEST(only_the_owner_may_ask)
 	begin_account(false);
 	guest.name = (char *)(uintptr_t) "bob";
 	f.asker = &guest;
-	ck_assert_int_eq(ask(TM__READ__WHAT_EMAILS, &q), TM__OUTCOME__NO_PERMISSION);
+	ck_assert_int_eq(ask(TM__READ__WHAT_EMAILS, &q), TM__OUTCOME__NO_MAILBOX);
 	ck_assert_int_eq(
 		ask(TM__READ__WHAT_MAILBOXES, &(Tm__ReadMailboxes)TM__READ_MAILBOXES__INIT),
-		TM__OUTCOME__NO_PERMISSION);
+		TM__OUTCOME__NO_MAILBOX);
 	f.asker = NULL;
 	ck_assert_int_eq(ask(TM__READ__WHAT_EMAILS, &q), TM__OUTCOME__DONE);
 	ck_assert_uint_gt(got.state.uidvalidity, 0);
@@ -457,7 +457,7 @@ int main(void)
 	tcase_add_test(t, what_stands_in_a_mail_is_told_if_it_is_wanted);
 	tcase_add_test(t, bytes_come_in_pieces);
 	tcase_add_test(t, what_was_deleted_lately_is_not_there);
-	tcase_add_test(t, only_the_owner_may_ask);
+	tcase_add_test(t, a_guest_without_rights_sees_no_account);
 	tcase_add_test(t, what_makes_no_sense_is_refused);
 	tcase_add_test(t, many_may_ask_first);
 	tcase_add_test(t, most_mails_may_go);
