@@ -294,6 +294,14 @@ static void open_sweeps(struct server *s)
 		s->sweeps[i] = make[i](s->fronts[0], s->options.collect_after);
 }
 
+static void on_signed_out(void *server, account_id a, uint64_t credentials)
+{
+	const struct server *s = server;
+
+	if (s->jmap != NULL)
+		jmap_sign_out(s->jmap, a, credentials);
+}
+
 static int open_fronts(struct server *s)
 {
 	struct front_options o = {
@@ -305,6 +313,8 @@ static int open_fronts(struct server *s)
 		.loop_count = s->loop_count,
 		.activity = s->activity,
 		.meters = s->meters,
+		.signed_out = on_signed_out,
+		.data = s,
 	};
 	void **fronts = mem_zalloc(s->loop_count, sizeof(void *));
 

@@ -3,8 +3,8 @@
  * KNOWN_PASSWORD_SECONDS. A wrong one takes as long as ever.
  *
  * What is kept is an HMAC of the password and of all that the account has of it, so a changed
- * password, or one of another account, is another one. Its key dies with the process, and neither
- * swap nor a core dump has it. The table is bounded: the older one of a few goes first.
+ * password, or one of another account, is another one (secret_code.h). The table is bounded: the
+ * older one of a few goes first.
  * Thread: any. */
 #ifndef SERVER_AUTH_KNOWN_PASSWORDS_H
 #define SERVER_AUTH_KNOWN_PASSWORDS_H

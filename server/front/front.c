@@ -336,8 +336,11 @@ static void sink_mailbox_changed(void *front, partition_id p, mailbox_id m, mods
 static void sink_signed_out(void *front, partition_id p, account_id a, uint64_t credentials)
 {
 	struct front *f = front_of_void(front);
+	const struct front_options *o = front_options(f);
 	struct front_client *next;
 
+	if (o->signed_out != NULL)
+		o->signed_out(o->data, a, credentials);
 	for (struct front_client *k = f->first; k != NULL; k = next) {
 		next = k->next; /* it may go, but no other than itself */
 		if (k->ops->signed_out != NULL)

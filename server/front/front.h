@@ -45,6 +45,9 @@ struct front_options {
 	struct meters *meters;       /* what clients do; NULL: it is not counted */
 	struct loop *const *loops;   /* all of them, by index */
 	unsigned loop_count;
+	/* As of a front_client, once on each loop and before its clients; may be NULL. */
+	void (*signed_out)(void *data, account_id a, uint64_t credentials);
+	void *data;
 };
 
 struct front_client_ops {

@@ -2,17 +2,10 @@
 
 #include "server/http/http_limits.h"
 
-#include <assert.h>
 #include <glib.h>
-#include <openssl/crypto.h>
-#include <openssl/evp.h>
-#include <openssl/hmac.h>
-#include <openssl/rand.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
-
-enum { KEY_BYTES = 32 };
 
 struct login {
 	uint8_t mac[HTTP_LOGIN_MAC_BYTES];
@@ -25,7 +18,7 @@ struct login {
 };
 
 struct http_logins {
-	uint8_t key[KEY_BYTES]; /* fixed */
+	struct secret_key *key; /* fixed */
 
 	pthread_mutex_t lock; /* all below */
 	GHashTable *by_mac;   /* struct login, as a set */
@@ -49,8 +42,7 @@ struct http_logins *http_logins_new(void)
 {
 	struct http_logins *l = g_new0(struct http_logins, 1);
 
-	if (RAND_bytes(l->key, sizeof(l->key)) != 1)
-		abort(); /* without randomness nothing here is safe */
+	l->key = secret_key_new();
 	(void)pthread_mutex_init(&l->lock, NULL);
 	l->by_mac = g_hash_table_new_full(hash, equal, NULL, g_free);
 	g_queue_init(&l->oldest);
@@ -63,7 +55,7 @@ void http_logins_free(struct http_logins **l)
 		return;
 	g_hash_table_destroy((*l)->by_mac);
 	(void)pthread_mutex_destroy(&(*l)->lock);
-	OPENSSL_cleanse(*l, sizeof(**l));
+	secret_key_free(&(*l)->key);
 	g_free(*l);
 	*l = NULL;
 }
@@ -71,16 +63,7 @@ void http_logins_free(struct http_logins **l)
 void http_logins_mac(const struct http_logins *l, struct span words, const char *address,
 		     uint8_t ret[static HTTP_LOGIN_MAC_BYTES])
 {
-	GString *all = g_string_new(address);
-
-	g_string_append_c(all, '\0');
-	g_string_append_len(all, words.at, (gssize)words.bytes);
-	const unsigned char *p = HMAC(EVP_sha256(), l->key, KEY_BYTES,
-				      (const unsigned char *)all->str, all->len, ret, NULL);
-
-	assert(p != NULL);
-	OPENSSL_cleanse(all->str, all->len);
-	g_string_free(all, TRUE);
+	secret_code(l->key, words, span_str(address), ret);
 }
 
 static void drop(struct http_logins *l, struct login *one)
@@ -150,5 +133,18 @@ void http_logins_forget(struct http_logins *l, const uint8_t mac[static HTTP_LOG
 
 	if (one != NULL)
 		drop(l, one);
+	(void)pthread_mutex_unlock(&l->lock);
+}
+
+void http_logins_sign_out(struct http_logins *l, account_id id, uint64_t credentials)
+{
+	(void)pthread_mutex_lock(&l->lock);
+	for (GList *at = l->oldest.head, *next; at != NULL; at = next) {
+		struct login *one = at->data;
+
+		next = at->next;
+		if (one->id.v == id.v && one->credentials != credentials)
+			drop(l, one);
+	}
 	(void)pthread_mutex_unlock(&l->lock);
 }

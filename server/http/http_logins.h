@@ -1,7 +1,7 @@
 /* http_logins.h: who was right lately. HTTP shows a password with each request, and to check one
  * takes milliseconds: so for HTTP_LOGIN_SECONDS the same words from the same address are believed.
  *
- * Only HMACs are kept, under a key that dies with the process. What is remembered says which
+ * Only codes of the words are kept (secret_code.h). What is remembered says which
  * credentials the account had: the leader refuses it when they are others (rule C7).
  *
  * Thread: any; a short lock. */
@@ -10,10 +10,11 @@
 
 #include "server/auth/auth.h"
 #include "storage/base/arena.h"
+#include "storage/base/secret_code.h"
 
 struct http_logins;
 
-enum { HTTP_LOGIN_MAC_BYTES = 32 };
+enum { HTTP_LOGIN_MAC_BYTES = SECRET_CODE_BYTES };
 
 struct http_logins *http_logins_new(void); /* never NULL */
 /* Accepts NULL, leaves NULL. */
@@ -31,5 +32,8 @@ bool http_logins_find(struct http_logins *l, const uint8_t mac[static HTTP_LOGIN
 uint64_t http_logins_keep(struct http_logins *l, const uint8_t mac[static HTTP_LOGIN_MAC_BYTES],
 			  const struct auth_account *who, uint64_t now_ms);
 void http_logins_forget(struct http_logins *l, const uint8_t mac[static HTTP_LOGIN_MAC_BYTES]);
+/* The account with this number has these credentials now. Its logins are checked again, so a
+ * password that is still right is not refused. So are those of this number in other partitions. */
+void http_logins_sign_out(struct http_logins *l, account_id id, uint64_t credentials);
 
 #endif

@@ -1,6 +1,7 @@
 /* jmap.c: what there is by which URL, and requests as they come and go by HTTP. */
 #include "server/jmap/jmap.h"
 
+#include "server/http/http_logins.h"
 #include "server/jmap/blob_load.h"
 #include "server/jmap/jmap_limits.h"
 #include "server/jmap/jmap_private.h"
@@ -201,6 +202,11 @@ struct jmap *jmap_create(const struct jmap_options *o)
 	j->calls = g_hash_table_new_full(g_str_hash, g_str_equal, NULL, g_free);
 	register_metrics(j, o->metrics);
 	return j;
+}
+
+void jmap_sign_out(struct jmap *j, account_id a, uint64_t credentials)
+{
+	http_logins_sign_out(j->http.logins, a, credentials);
 }
 
 void jmap_free(struct jmap **j)

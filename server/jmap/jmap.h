@@ -10,6 +10,7 @@
 #ifndef SERVER_JMAP_JMAP_H
 #define SERVER_JMAP_JMAP_H
 
+#include "storage/base/ids.h"
 #include "storage/base/metrics.h"
 
 struct account_sessions;
@@ -25,6 +26,8 @@ struct jmap_options {
 /* What all connections of the process share; the data of their listeners, as a struct
  * dialog_service. Never NULL. Thread: main. */
 struct jmap *jmap_create(const struct jmap_options *o);
+/* An account has these credentials now: forget its logins with others. Thread: any. */
+void jmap_sign_out(struct jmap *j, account_id a, uint64_t credentials);
 /* After the loops ended. Accepts NULL, leaves NULL. */
 void jmap_free(struct jmap **j);
 

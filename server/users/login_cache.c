@@ -1,20 +1,20 @@
 #include "server/users/login_cache.h"
 
+#include "storage/base/secret_code.h"
+
 #include <assert.h>
 #include <glib.h>
 #include <openssl/crypto.h>
-#include <openssl/evp.h>
-#include <openssl/hmac.h>
 #include <openssl/rand.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
 
-enum { KEY_BYTES = 32, MAC_BYTES = 32, SECRETS_MAX = 4, PLACES_MAX = 8 };
+enum { SECRETS_MAX = 4, PLACES_MAX = 8 };
 
 struct secret {
-	uint8_t mac[MAC_BYTES];
+	uint8_t mac[SECRET_CODE_BYTES];
 	uint64_t right_ms; /* when it was said last; 0: there is none here */
 	bool doubtful;
 };
@@ -35,7 +35,8 @@ struct person {
 };
 
 struct login_cache {
-	uint8_t key[KEY_BYTES];
+	struct secret_key *key;
+	uint64_t seed; /* of the hashes of places */
 	uint64_t fresh_ms, down_ms;
 	size_t entries;
 	GHashTable *people; /* by account */
@@ -55,7 +56,8 @@ struct login_cache *login_cache_new(uint64_t fresh_ms, uint64_t down_ms, size_t 
 {
 	struct login_cache *c = g_new0(struct login_cache, 1);
 
-	if (RAND_bytes(c->key, sizeof(c->key)) != 1)
+	c->key = secret_key_new();
+	if (RAND_bytes((unsigned char *)&c->seed, sizeof(c->seed)) != 1)
 		abort(); /* without randomness nothing here is safe */
 	c->fresh_ms = fresh_ms;
 	c->down_ms = down_ms;
@@ -70,27 +72,24 @@ void login_cache_free(struct login_cache **c)
 	if (*c == NULL)
 		return;
 	g_hash_table_destroy((*c)->people);
-	OPENSSL_cleanse(*c, sizeof(**c));
+	secret_key_free(&(*c)->key);
 	g_free(*c);
 	*c = NULL;
 }
 
 static void make_mac(const struct login_cache *c, struct span secret, uint8_t *mac)
 {
-	const unsigned char *p = HMAC(EVP_sha256(), c->key, KEY_BYTES,
-				      (const unsigned char *)secret.at, secret.bytes, mac, NULL);
-
-	assert(p != NULL);
+	secret_code(c->key, secret, span_str(""), mac);
 }
 
 static struct secret *find_secret(const struct login_cache *c, struct person *p, struct span secret)
 {
-	uint8_t mac[MAC_BYTES];
+	uint8_t mac[SECRET_CODE_BYTES];
 
 	make_mac(c, secret, mac);
 	for (int i = 0; i < SECRETS_MAX; i++)
 		if (p->secrets[i].right_ms != 0 &&
-		    CRYPTO_memcmp(p->secrets[i].mac, mac, MAC_BYTES) == 0)
+		    CRYPTO_memcmp(p->secrets[i].mac, mac, SECRET_CODE_BYTES) == 0)
 			return &p->secrets[i];
 	return NULL;
 }
@@ -99,7 +98,7 @@ static struct secret *find_secret(const struct login_cache *c, struct person *p,
 
 static uint64_t place_key(const struct login_cache *c, const struct login *l)
 {
-	uint64_t seed = be64_get(c->key);
+	uint64_t seed = c->seed;
 
 	return XXH64(l->address, strlen(l->address), XXH64(l->service, strlen(l->service), seed));
 }

@@ -2,6 +2,7 @@
 import json
 import signal
 import threading
+from http.client import IncompleteRead
 
 import pytest
 
@@ -54,6 +55,26 @@ def test_another_password_counts_at_once(program, server, account):
     p.close()
     assert program().request("GET", "/.well-known/jmap")[0] == 401
     program("another").session()
+
+
+def test_a_removed_application_password_stops_at_once_and_no_other(program, server, account):
+    path = "/accounts/%s/app-passwords" % account.name
+    phone, tablet = (server.admin.checked("POST", path, {"name": name})["password"]
+                     for name in ("phone", "tablet"))
+    for password in (phone, tablet, None):
+        p = program(password)
+        p.session()
+        p.close()  # the login is remembered all the same
+    watching = program(phone)
+    watching.http.request("GET", "/jmap/events?types=*&closeafter=no&ping=0",
+                          headers=watching.headers)
+    events = watching.http.getresponse()
+    server.admin.checked("DELETE", path + "/phone")
+    with pytest.raises(IncompleteRead):
+        events.read()
+    assert program(phone).request("GET", "/.well-known/jmap")[0] == 401
+    program(tablet).session()
+    program().session()
 
 
 def test_passwords_need_tls_on_the_way_to_a_proxy(program, server):

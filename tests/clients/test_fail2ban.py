@@ -6,6 +6,7 @@ import socket
 import pytest
 
 from programs import run
+import jmapc
 from server import ROOT, Server
 
 UNPACKED = os.path.join(ROOT, "build", "fail2ban")  # by ops/test: installed, it would ban people
@@ -72,6 +73,23 @@ def test_every_address_is_seen(fail2ban_regex):
             c.close()
         server.stop()
         assert sorted(fail2ban_regex(server.path("log"))) == sorted(addresses)
+    finally:
+        server.kill()
+        server.remove()
+
+
+def test_who_guesses_by_jmap(fail2ban_regex):
+    """Also behind a web server. A browser that first asks without a password does not guess."""
+    server = jmapc.serve().start()
+    try:
+        def status(address, password):
+            return jmapc.Jmap(server, "joe", password, X_Forwarded_For=address,
+                              X_Forwarded_Proto="https").request("GET", "/.well-known/jmap")[0]
+
+        assert status("192.0.2.7", "wrong") == 401
+        assert jmapc.say(server, b"GET /.well-known/jmap HTTP/1.0\r\n\r\n").split()[1] == b"401"
+        server.stop()
+        assert fail2ban_regex(server.path("log")) == ["192.0.2.7"]
     finally:
         server.kill()
         server.remove()
