@@ -91,7 +91,7 @@ static void answer_options(struct http_session *s)
 	add_methods(s, "Allow");
 	add_methods(s, "Access-Control-Allow-Methods");
 	http_add_field(s, "Access-Control-Allow-Headers: Authorization, Content-Type, "
-			  "Last-Event-ID");
+			  "Last-Event-ID, Range, If-Range");
 	http_add_field(s, "Access-Control-Max-Age: 86400");
 	http_answer(s, 204, NULL, span_str(""));
 }

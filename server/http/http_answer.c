@@ -16,6 +16,7 @@ static const char *reason(unsigned status)
 		const char *text;
 	} reasons[] = {
 		{ 200, "OK" },
+		{ 201, "Created" },
 		{ 204, "No Content" },
 		{ 206, "Partial Content" },
 		{ 400, "Bad Request" },
@@ -26,6 +27,7 @@ static const char *reason(unsigned status)
 		{ 408, "Request Timeout" },
 		{ 413, "Content Too Large" },
 		{ 415, "Unsupported Media Type" },
+		{ 416, "Range Not Satisfiable" },
 		{ 429, "Too Many Requests" },
 		{ 431, "Request Header Fields Too Large" },
 		{ 501, "Unsupported" },
@@ -41,14 +43,13 @@ static const char *reason(unsigned status)
 
 void http_add_field(struct http_session *s, const char *fmt, ...)
 {
-	char text[1024];
 	va_list args;
 
 	va_start(args, fmt);
-	int n = vsnprintf(text, sizeof(text), fmt, args);
+	char *text = g_strdup_vprintf(fmt, args);
 	va_end(args);
-	assert(n >= 0 && (size_t)n < sizeof(text));
 	buf_printf(&s->request->fields, "%s\r\n", text);
+	g_free(text);
 }
 
 static void put_date(struct buf *out)

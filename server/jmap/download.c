@@ -3,9 +3,13 @@
  *
  *	jmap_download_get() --> the shape says where the part stands --> its bytes --> http_put()
  *
+ * A range of an encoded part takes two reads: the first one counts its decoded bytes.
+ *
  * What is sent comes from strangers: it is an attachment, and never a page (jmap.c). */
+#include "server/http/http_range.h"
 #include "server/jmap/account.h"
 #include "server/jmap/blob_load.h"
+#include "server/jmap/jmap_limits.h"
 #include "server/jmap/jmap_private.h"
 #include "storage/base/err.h"
 #include "storage/base/mem.h"
@@ -15,10 +19,17 @@
 
 struct jmap_download {
 	struct jmap_blob blob;
-	struct buf name, type;
+	struct buf name, type, etag;
 	struct section_range range; /* of the message as it is stored */
 	struct transfer transfer;   /* how it is encoded there */
 	bool is_missing, has_all;
+
+	bool has_range, is_counting;
+	struct http_range asked;
+	uint64_t size;         /* of the whole file, if there is a range */
+	uint64_t from, bytes;  /* what is sent of it */
+	uint64_t passed;       /* where the next bytes stand in it */
+	struct transfer fresh; /* `transfer` before the first read */
 };
 
 void jmap_download_drop(struct jmap_session *s)
@@ -29,6 +40,7 @@ void jmap_download_drop(struct jmap_session *s)
 		return;
 	buf_free(&w->name);
 	buf_free(&w->type);
+	buf_free(&w->etag);
 	free(w);
 	s->download = NULL;
 }
@@ -52,6 +64,9 @@ static void add_name(struct http_session *s, struct span name)
 {
 	struct buf plain = { 0 }, encoded = { 0 };
 
+	while (name.bytes > JMAP_FILE_NAME_MAX_BYTES ||
+	       (name.bytes > 0 && (name.at[0] & 0xc0) == 0x80)) /* the end says what it is */
+		name = span_of(name.at + 1, name.bytes - 1);
 	for (size_t i = 0; i < name.bytes; i++) {
 		unsigned char c = (unsigned char)name.at[i];
 		bool is_safe = (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') ||
@@ -88,24 +103,73 @@ static void begin(struct jmap_session *s)
 	add_name(&s->http, buf_span(&w->name));
 	/* What an id means never changes. */
 	http_add_field(&s->http, "Cache-Control: private, immutable, max-age=31536000");
-	http_begin(&s->http, 200, has_type ? w->type.at : "application/octet-stream");
+	http_add_field(&s->http, "ETag: %.*s", (int)w->etag.bytes, w->etag.at);
+	http_add_field(&s->http, "Accept-Ranges: bytes");
+	http_add_field(&s->http,
+		       "Access-Control-Expose-Headers: Content-Disposition, Content-Range, ETag");
+	if (w->has_range)
+		http_add_field(&s->http, "Content-Range: bytes %llu-%llu/%llu",
+			       (unsigned long long)w->from,
+			       (unsigned long long)(w->from + w->bytes - 1),
+			       (unsigned long long)w->size);
+	http_begin(&s->http, w->has_range ? 206 : 200,
+		   has_type ? w->type.at : "application/octet-stream");
 }
 
 /* ---- the bytes ---- */
+
+/* The file has this size. False: the range is outside of it, and the request is answered. */
+static bool take_size(struct jmap_session *s, uint64_t size)
+{
+	struct jmap_download *w = s->download;
+
+	w->size = size;
+	if (!w->has_range || http_range_within(&w->asked, size, &w->from, &w->bytes))
+		return true;
+	http_add_field(&s->http, "Content-Range: bytes */%llu", (unsigned long long)size);
+	refuse(s, 416, "The range is outside of the file");
+	return false;
+}
+
+/* Of the next bytes of the file, those that are wanted. */
+static void put_wanted(struct jmap_session *s, struct span next)
+{
+	struct jmap_download *w = s->download;
+	uint64_t at = MAX(w->from, w->passed),
+		 end = MIN(w->from + w->bytes, w->passed + next.bytes);
+
+	if (!w->is_counting && !http_has_begun(&s->http))
+		begin(s);
+	if (!w->is_counting && at < end)
+		http_put(&s->http, span_of(next.at + (at - w->passed), end - at));
+	w->passed += next.bytes;
+}
 
 static void put_piece(struct jmap_session *s, const Tm__MailPiece *p)
 {
 	struct jmap_download *w = s->download;
 	struct buf decoded = { 0 };
 
-	if (!http_has_begun(&s->http))
-		begin(s);
 	transfer_feed(&w->transfer, span_of(p->bytes.data, p->bytes.len), &decoded);
 	if (p->last)
 		transfer_finish(&w->transfer, &decoded);
-	http_put(&s->http, buf_span(&decoded));
+	put_wanted(s, buf_span(&decoded));
 	buf_free(&decoded);
 	w->has_all = p->last;
+}
+
+static void read_bytes(struct jmap_session *s);
+
+static void end_count(struct jmap_session *s)
+{
+	struct jmap_download *w = s->download;
+
+	if (!take_size(s, w->passed))
+		return;
+	w->is_counting = w->has_all = false;
+	w->passed = 0;
+	w->transfer = w->fresh;
+	read_bytes(s);
 }
 
 /* If it breaks off, so does the answer. */
@@ -115,6 +179,8 @@ static void finish(struct jmap_session *s)
 
 	if (s->download->is_missing) {
 		refuse_missing(s);
+	} else if (s->download->is_counting && has_all) {
+		end_count(s);
 	} else if (!http_has_begun(&s->http)) {
 		refuse(s, 503, "The mail cannot be read now, try again later");
 	} else {
@@ -171,8 +237,27 @@ static bool find_part(struct jmap_download *w, struct span encoded, struct arena
 		return false;
 	enum transfer_kind kind = transfer_kind_of(shape, &section);
 
-	transfer_init(&w->transfer, kind == TRANSFER_UNKNOWN ? TRANSFER_AS_IT_IS : kind);
+	if (w->blob.part_count == 0 || kind == TRANSFER_UNKNOWN)
+		kind = TRANSFER_AS_IT_IS;
+	transfer_init(&w->transfer, kind);
+	w->fresh = w->transfer;
+	w->is_counting = w->has_range && kind != TRANSFER_AS_IT_IS;
 	return true;
+}
+
+/* Of what is not encoded the leader sends the range alone. */
+static void read_part(struct jmap_session *s)
+{
+	struct jmap_download *w = s->download;
+
+	if (w->has_range && !w->is_counting) {
+		if (!take_size(s, w->range.bytes))
+			return;
+		w->range.offset += w->from;
+		w->range.bytes = w->bytes;
+		w->passed = w->from;
+	}
+	read_bytes(s);
 }
 
 static void on_shape(struct dialog *d, const Tm__ReadFrame *f)
@@ -192,7 +277,7 @@ static void on_shape(struct dialog *d, const Tm__ReadFrame *f)
 	else if (w->is_missing)
 		refuse_missing(s);
 	else
-		read_bytes(s);
+		read_part(s);
 }
 
 static void read_shape(struct jmap_session *s)
@@ -215,8 +300,9 @@ static void on_upload(struct jmap_session *s, const struct buf *bytes)
 		refuse_missing(s);
 		return;
 	}
-	begin(s);
-	http_put(&s->http, buf_span(bytes));
+	if (!take_size(s, bytes->bytes))
+		return;
+	put_wanted(s, buf_span(bytes));
 	jmap_download_drop(s);
 	http_end(&s->http);
 }
@@ -247,6 +333,8 @@ static bool read_path(struct jmap_session *s)
 		       take_name(&path, &blob) && jmap_blob_read_id(span_str(blob.at), &w->blob) &&
 		       http_decode(path, &w->name);
 
+	buf_printf(&w->etag, "\"%s\"", is_good ? blob.at : "");
+	w->has_range = http_range_asked(http_head_of(&s->http), buf_span(&w->etag), &w->asked);
 	buf_free(&account);
 	buf_free(&blob);
 	return is_good;
@@ -257,6 +345,7 @@ void jmap_download_get(struct http_session *hs)
 	struct jmap_session *s = jmap_session_of(hs);
 	struct jmap_download *w = s->download = mem_zalloc(1, sizeof(*w));
 
+	w->bytes = UINT64_MAX;
 	w->range.bytes = MESSAGE_MAX_BYTES; /* what is behind its end is left out */
 	if (!http_query(http_head_of(hs)->query, "type", &w->type))
 		buf_reset(&w->type);
@@ -264,7 +353,7 @@ void jmap_download_get(struct http_session *hs)
 		refuse_missing(s);
 	else if (w->blob.is_upload || w->blob.is_script)
 		blob_load(s, &w->blob, on_upload);
-	else if (w->blob.part_count > 0)
+	else if (w->blob.part_count > 0 || w->has_range)
 		read_shape(s);
 	else
 		read_bytes(s);

@@ -22,6 +22,8 @@ enum {
 	JMAP_FEW_FILTER_MAX_PARTS = 100,  /* of a query of quotas or scripts; as many to sort by */
 	JMAP_FEW_FILTER_MAX_BYTES = 1024, /* of a text in it */
 
+	JMAP_FILE_NAME_MAX_BYTES = 255, /* of a download; a longer one loses its beginning */
+
 	JMAP_PING_MIN_SECONDS = 30,
 	JMAP_PING_MAX_SECONDS = 3600,
 	JMAP_EVENTS_REST_MILLISECONDS = 500,        /* between two looks at the state */

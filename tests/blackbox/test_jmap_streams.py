@@ -1,5 +1,7 @@
 """JMAP's answers that come bit by bit: downloads, and events."""
+import base64
 import json
+import random
 import re
 import urllib.parse
 
@@ -39,12 +41,12 @@ class Downloads:
         self.account = next(iter(session["accounts"]))
         self.template = re.sub(r"^http://[^/]+", "", session["downloadUrl"])
 
-    def get(self, blob, name="x", media="application/octet-stream", account=None):
+    def get(self, blob, name="x", media="application/octet-stream", account=None, **headers):
         values = {"accountId": account or self.account, "blobId": blob, "name": name,
                   "type": media}
         path = re.sub(r"{(\w+)}", lambda m: urllib.parse.quote(values[m[1]], safe=""),
                       self.template)
-        return self.program.request("GET", path)
+        return self.program.request("GET", path, **headers)
 
 
 def blob_of(c, number):
@@ -83,6 +85,41 @@ def test_no_name_and_no_mail_become_a_page(program, c, fill, name, media):
     assert headers["Content-Security-Policy"].startswith("sandbox")
     kind, _, encoded = headers["Content-Disposition"].partition("; filename*=UTF-8''")
     assert kind.startswith("attachment; ") and urllib.parse.unquote(encoded) == name
+
+
+def test_a_long_name_keeps_its_end(program, c, fill):
+    fill(c, mails=[PARTS])
+    c.select()
+    status, headers, _ = Downloads(program).get(blob_of(c, 1), "ö" * 2000 + ".pdf")
+    assert status == 200
+    assert urllib.parse.unquote(headers["Content-Disposition"]).endswith("'" + "ö" * 125 + ".pdf")
+
+
+def test_ranges(program, c, fill):
+    data = random.Random(1).randbytes(700_000)
+    mail = PARTS.replace(b"AAECAwQ=", base64.encodebytes(data).replace(b"\n", b"\r\n"))
+    fill(c, mails=[mail])
+    c.select()
+    d, blob = Downloads(program), blob_of(c, 1)
+    upload = json.loads(program.request("POST", "/jmap/upload/" + d.account, data)[2])["blobId"]
+    for id, whole in ((blob, mail), (blob + "-1", b"na\xefve line"), (blob + "-2", data),
+                      (blob + "-3", b"Subject: inner\r\n\r\ninside"), (upload, data)):
+        n = len(whole)
+        for asked, at, end in (("0-0", 0, 1), ("3-%d" % (n - 3), 3, n - 2), ("-4", n - 4, n),
+                               ("%d-" % (n - 2), n - 2, n), ("1-" + "9" * 30, 1, n),
+                               ("-9999999", 0, n)):
+            status, headers, body = d.get(id, Range="bytes=" + asked)
+            assert (status, headers["Content-Range"]) == (206, "bytes %d-%d/%d" % (at, end - 1, n))
+            assert body == whole[at:end]
+        for outside in ("%d-" % n, "-0"):
+            status, headers, _ = d.get(id, Range="bytes=" + outside)
+            assert (status, headers["Content-Range"]) == (416, "bytes */%d" % n)
+    for odd in ("bytes=0-1,4-5", "bytes=5-1", "bytes=-", "bytes=a-", "lines=1-2", ""):
+        status, headers, body = d.get(blob, Range=odd)
+        assert (status, body) == (200, mail)
+    assert d.get(blob, Range="bytes=0-1", **{"If-Range": headers["ETag"]})[0] == 206
+    assert d.get(blob, Range="bytes=0-1", **{"If-Range": '"another"'})[0] == 200
+    assert d.get(blob + "-9", Range="bytes=0-1")[0] == 404
 
 
 class Events:
