@@ -1,11 +1,15 @@
 """What is said to ops/node, and what it answers to a wrong call: one line, and 1."""
+import io
 import os
+import socket
 import subprocess
 
 import pytest
 
-from server import ROOT
-from tidemark.messages import Usage
+from server import ROOT, binary
+from tidemark.configuration import Configuration
+from tidemark.messages import Trouble, Usage
+from tidemark.node import jmap
 from tidemark.node.options import said_to_node
 
 pytestmark = pytest.mark.tidemark_only
@@ -35,6 +39,7 @@ def test_what_is_said():
     ("join --advertise a/b", "--advertise: 'a/b' is not an address or name (IPv6 in brackets)"),
     ("init --domain a@b", "--domain: 'a@b' is not a domain"),
     ("init --partitions 0", "--partitions: '0' is not a number"),
+    ("join --jmap on", "--jmap: 'on' is not https, proxy or off"),
     ("remove --lost x", "--lost: 'x' is not a number"),
     ("lock-out x", "lock-out: unknown option 'x'"),
     ("restart --admin x", "--admin: 'x' is not HOST:PORT"),
@@ -51,3 +56,42 @@ def test_a_wrong_call_ends_with_one_line():
                        text=True, timeout=60)
     assert (r.returncode, r.stdout) == (1, "")
     assert r.stderr == "ops/node: drain: unknown option '--frob' (see ops/node --help)\n"
+
+
+@pytest.fixture
+def chosen(tmp_path, monkeypatch):
+    """chosen(options, typed): what a new machine says of its JMAP."""
+    def choose(options, typed=None):
+        config = Configuration(str(tmp_path / "tidemarkd.yaml"), binary())
+        for stream in ("stdin", "stderr"):
+            fake = io.StringIO(typed)
+            fake.isatty = lambda: typed is not None
+            monkeypatch.setattr("sys." + stream, fake)
+        said = said_to_node(["init", *options.split()])
+        jmap.choose(config, said)
+        config.begin(str(tmp_path))
+        jmap.configure(config, said)
+        return jmap.explained(config, "mail.example.org", "the manual")
+    return choose
+
+
+@pytest.mark.parametrize("options, typed, told", [
+    ("", None, "off;"),
+    ("", "\n", "off;"),
+    ("--jmap off", "https\n", "off;"),
+    ("", "yes\nhttps\n", "https://mail.example.org/.well-known/jmap"),
+    ("--jmap https --jmap-port 8443", None, "https://mail.example.org:8443/.well-known/jmap"),
+    ("--jmap proxy", None, "at http://127.0.0.1:8080,"),
+])
+def test_jmap_is_off_until_it_is_chosen(chosen, monkeypatch, options, typed, told):
+    monkeypatch.setattr(jmap, "is_taken", lambda *_: False)
+    assert chosen(options, typed).startswith(told)
+
+
+@pytest.mark.parametrize("way", ("https", "proxy"))
+def test_a_port_for_jmap_that_is_taken(chosen, tmp_path, way):
+    with socket.create_server(("127.0.0.1", 0)) as other:
+        port = other.getsockname()[1]
+        with pytest.raises(Trouble, match="another program has port %d" % port):
+            chosen("--jmap %s --jmap-port %d" % (way, port))
+    assert not list(tmp_path.iterdir())

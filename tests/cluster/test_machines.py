@@ -452,6 +452,9 @@ def test_a_node_that_was_alone_becomes_a_cluster(make_site):
     assert "stop it first" in site.sh(1, init, fails=True)
     site.sh(1, "kill %s; while kill -0 %s; do sleep 0.1; done 2>/dev/null" % (pid, pid))
     assert "ops/account add NAME" in site.sh(1, init)
+    assert "/.well-known/jmap" in site.sh(1, "ops/node init --jmap https")
+    jmap = "curl -fsSk -u joe:secret https://10.0.0.1/.well-known/jmap"
+    assert json.loads(site.sh(1, jmap))["apiUrl"] == "https://10.0.0.1/jmap/api"
     assert site.connect(1).okay("SELECT INBOX").codes()["HIGHESTMODSEQ"] == highest
     assert site.status(1)["healthy"]
     assert "--advertise ADDRESS makes a cluster" in site.sh(1, "ops/node token", fails=True)
@@ -461,8 +464,10 @@ def test_a_node_that_was_alone_becomes_a_cluster(make_site):
     assert c.okay("SELECT INBOX").codes()["HIGHESTMODSEQ"] == highest
     c.okay("APPEND INBOX ", Lit(simple_mail(), plus=True))  # nobody waits for the other machine
     highest = c.okay("SELECT INBOX").codes()["HIGHESTMODSEQ"]
-    site.sh(2, "ops/node join %s --advertise 10.0.0.2" % token)
+    site.sh(2, "ops/node join %s --advertise 10.0.0.2 --jmap proxy" % token)
     s = site.wait_healthy(2, [1, 2])
+    site.sh(2, jmap + " && curl -fsS -u joe:secret -H 'X-Forwarded-For: 192.0.2.7' "
+            "-H 'X-Forwarded-Proto: https' http://127.0.0.1:8080/.well-known/jmap")
     assert len(s["partitions"]) == 8
     c = site.connect(2)
     r = c.okay("SELECT INBOX")

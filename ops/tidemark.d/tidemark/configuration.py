@@ -89,9 +89,9 @@ class Configuration:
         lines = (line.partition("=") for line in said.splitlines())
         return next((value for name, _, value in lines if name == option), "")
 
-    def listens(self, service: str) -> str:
+    def listens(self, service: str, option: str = "listen") -> str:
         """HOST:PORT, the first one; empty if there is none."""
-        found = re.match(r'\["([^"]*)"', self.value(service + ".listen"))
+        found = re.match(r'\["([^"]*)"', self.value(service + "." + option))
         return found.group(1) if found else ""
 
     # ---- what is written into it ----

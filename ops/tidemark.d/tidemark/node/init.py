@@ -18,6 +18,7 @@ from tidemark.installing import install_all, install_service
 from tidemark.machine import Machine, as_user, give_all_to, write
 from tidemark.machine_certificates import MachineCertificates
 from tidemark.messages import Trouble, Usage, say
+from tidemark.node import jmap
 from tidemark.node.anew import begin_anew, check_address
 from tidemark.node.node import Node, Said, show
 
@@ -39,6 +40,7 @@ def run(node: Node, said: Said) -> int:
         raise Usage("--zone is for a cluster: --advertise is missing")
     if said.advertise:
         check_address(said.advertise)
+    jmap.choose(node.machine.config, said)
     os.umask(0o022)
     say("installing")
     if said.advertise:
@@ -61,22 +63,37 @@ def begin_alone(node: Node, said: Said) -> None:
             machine.config.add("partitions: %d\n" % said.partitions)
         machine.config.add_domains(said.domains)
     say("starting the server")
-    node.start()
+    if jmap.configure(machine.config, said):
+        node.restart()
+    else:
+        node.start()
     explain_alone(machine, said.domains)
     print_tokens([])
 
 
 def explain_alone(machine: Machine, domains: list[str]) -> None:
-    host = "mail." + domains[0] if domains else full_name()
+    host = host_name(domains)
     show("""\
 This machine is a mail server now, and is one again after each reboot.
   accounts       ops/account add NAME       asks for the password
   mail programs  IMAP server %s, port %s
+  JMAP           %s
   incoming mail  %s
   certificate    signed by itself until %s names yours:
                  see "Certificates" in %s
   more machines  ops/node init --advertise ADDRESS    makes this one the first of a cluster""" % (
-        host, ports_text(machine), lmtp_text(machine), machine.config.path, machine.manual))
+        host, ports_text(machine), jmap.explained(machine.config, host, machine.manual),
+        lmtp_text(machine), machine.config.path, machine.manual))
+
+
+def explain_jmap(machine: Machine, said: Said) -> None:
+    if machine.config.has("jmap"):
+        show("  JMAP           " +
+             jmap.explained(machine.config, host_name(said.domains), machine.manual))
+
+
+def host_name(domains: list[str]) -> str:
+    return "mail." + domains[0] if domains else full_name()
 
 
 def full_name() -> str:
@@ -128,6 +145,7 @@ def begin_cluster(node: Node, said: Said) -> None:
     node.start()
     tokens = make_tokens(node.services, 2, files_of_cluster(machine))
     explain_cluster(tokens)
+    explain_jmap(machine, said)
     print_tokens(tokens)
 
 
@@ -147,6 +165,7 @@ def write_cluster_configuration(machine: Machine, said: Said, etcd: list[str]) -
     """What the administrator has written stays."""
     machine.config.begin(machine.data)
     machine.config.add_domains(said.domains)
+    jmap.configure(machine.config, said)
     machine.config.add_cluster(said.advertise, etcd, said.zone)
 
 

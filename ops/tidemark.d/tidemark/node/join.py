@@ -9,8 +9,9 @@ from tidemark.installing import install_all
 from tidemark.machine import Machine, read, write
 from tidemark.machine_certificates import MachineCertificates
 from tidemark.messages import Trouble, Usage, complain, say
+from tidemark.node import jmap
 from tidemark.node.anew import begin_anew, check_address
-from tidemark.node.init import write_cluster_configuration
+from tidemark.node.init import explain_jmap, write_cluster_configuration
 from tidemark.node.invitation import Invitation
 from tidemark.node.node import Node, Said
 
@@ -33,6 +34,7 @@ def run(node: Node, said: Said) -> int:
     invitation = Invitation(machine, said)
     begin_anew(node, said, invitation)
     refuse_own_data(machine)
+    jmap.choose(machine.config, said)
     is_known = bool(machine.uuid())  # the token was used before an interruption
     if not is_known and not invitation.folder:
         invitation.read()
@@ -45,6 +47,7 @@ def run(node: Node, said: Said) -> int:
     say("starting the node")
     node.start()
     wait_joined(node)
+    explain_jmap(machine, said)
     if sys.stderr.isatty():
         follow_copies(node)
     return 0

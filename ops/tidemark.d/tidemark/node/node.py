@@ -28,6 +28,9 @@ class Said:
     advertise: str = ""
     zone: str = ""
     domains: list[str] = field(default_factory=list)
+    jmap: str = ""  # one of jmap.WAYS; empty: it was not said
+    jmap_port: int = 0
+    jmap_lines: str = ""  # for the configuration
     partitions: int = 256
     token: str = ""
     lost: int = 0

@@ -4,10 +4,12 @@ from __future__ import annotations
 import re
 
 from tidemark.messages import Usage
+from tidemark.node import jmap
 from tidemark.node.node import Said
-from tidemark.options import SHOWS, Kinds, admin, domain, host, number, parse, shown_of, text
+from tidemark.options import SHOWS, Kinds, admin, domain, host, number, parse, port, shown_of, text
 
-JOINS: Kinds = {"--advertise": host, "--zone": text, "--domain": domain}
+JOINS: Kinds = {"--advertise": host, "--zone": text, "--domain": domain, "--jmap": jmap.way,
+                "--jmap-port": port}
 # The options of each verb; --admin is one of all.
 OPTIONS: dict[str, Kinds] = {
     "init": {**JOINS, "--partitions": number, "--from": text, "--restored": None},
@@ -49,7 +51,7 @@ def said_to_node(arguments: list[str]) -> Said:
     given = parse(said.verb, arguments[1:], known, lambda word: take_word(said, word))
     for name, option in (("admin", "--admin"), ("advertise", "--advertise"), ("zone", "--zone"),
                          ("partitions", "--partitions"), ("lost", "--lost"),
-                         ("with_host", "--with")):
+                         ("with_host", "--with"), ("jmap", "--jmap"), ("jmap_port", "--jmap-port")):
         if option in given:
             setattr(said, name, given[option][-1])
     said.domains = given.get("--domain", [])

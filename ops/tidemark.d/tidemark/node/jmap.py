@@ -1,0 +1,86 @@
+"""jmap.py: whether and how a new node serves JMAP: on a port of its own with TLS, or on loopback
+behind a web server."""
+from __future__ import annotations
+
+import errno
+import socket
+import sys
+
+from tidemark.configuration import Configuration
+from tidemark.messages import Trouble, Usage, say
+from tidemark.node.node import Said
+
+PORTS = {"https": 443, "proxy": 8080}
+WAYS = (*PORTS, "off")
+QUESTION = """\
+Serve JMAP, for webmails and phones?
+  https   on port 443, with the certificates of IMAP
+  proxy   on 127.0.0.1:8080, behind a web server such as nginx or Caddy
+  off     not now
+"""
+
+
+def way(option: str, value: str) -> str:
+    if value not in WAYS:
+        raise Usage("%s: '%s' is not https, proxy or off" % (option, value))
+    return value
+
+
+def ask() -> str:
+    print(QUESTION, end="", file=sys.stderr)
+    while True:
+        print("JMAP [off]: ", end="", file=sys.stderr, flush=True)
+        answer = sys.stdin.readline().strip().lower() or "off"
+        if answer in WAYS:
+            return answer
+
+
+def is_taken(host: str, port: int) -> bool:
+    """`host`: empty for all addresses."""
+    both = not host and socket.has_dualstack_ipv6()
+    try:
+        socket.create_server((host, port), family=socket.AF_INET6 if both else socket.AF_INET,
+                             dualstack_ipv6=both).close()
+    except OSError as e:
+        return e.errno == errno.EADDRINUSE
+    return False
+
+
+def choose(config: Configuration, said: Said) -> None:
+    """Before anything is changed. Afterwards said.jmap_lines is what the configuration gets."""
+    if said.jmap_port and said.jmap not in PORTS:
+        raise Usage("--jmap-port needs --jmap https or --jmap proxy")
+    if config.has("jmap"):
+        if said.jmap:
+            say("JMAP stays as %s says" % config.path)
+        return
+    if not said.jmap and not config.exists() and sys.stdin.isatty() and sys.stderr.isatty():
+        said.jmap = ask()
+    if said.jmap not in PORTS:
+        return
+    port = said.jmap_port or PORTS[said.jmap]
+    if said.jmap == "https" and is_taken("", port):
+        raise Trouble("another program has port %d. If it is a web server, put JMAP behind it with "
+                      "--jmap proxy; or choose another port with --jmap-port" % port)
+    if said.jmap == "proxy" and is_taken("127.0.0.1", port):
+        raise Trouble("another program has port %d; choose another one with --jmap-port" % port)
+    said.jmap_lines = ('jmap: {tls: "*:%d"}\n' if said.jmap == "https" else
+                       'jmap: {listen: "127.0.0.1:%d"}\n') % port
+
+
+def configure(config: Configuration, said: Said) -> bool:
+    """False: the configuration stays as it is."""
+    if not said.jmap_lines or config.has("jmap"):
+        return False
+    config.add(said.jmap_lines)
+    return True
+
+
+def explained(config: Configuration, host: str, manual: str) -> str:
+    """For a column of text that begins at 17."""
+    port, behind = config.listens("jmap", "tls").rpartition(":")[2], config.listens("jmap")
+    if port:
+        return "https://%s%s/.well-known/jmap" % (host, "" if port == "443" else ":" + port)
+    if behind:
+        return "at http://%s, for your web server:\n%17ssee \"JMAP\" in %s" % (behind, "", manual)
+    return "off; see \"JMAP\" in %s" % manual
