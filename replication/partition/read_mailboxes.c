@@ -19,11 +19,8 @@ static const Tm__EmailTerm *only_these(const Tm__Read *read)
 
 static bool is_in_question(const struct mailbox *m, const Tm__EmailTerm *only, const Tm__Asker *who)
 {
-	bool named = only == NULL;
-
-	for (size_t i = 0; !named && i < only->n_mailboxes; i++)
-		named = only->mailboxes[i] == m->id.v;
-	return named && m->pages->counters.exists > 0 && view_reads(m, who);
+	return email_term_names(only, m->id.v) && m->pages->counters.exists > 0 &&
+	       view_reads(m, who);
 }
 
 /* False: some are being loaded. */
@@ -186,30 +183,49 @@ static bool send_overview(struct partition *p, struct account *a, struct read_jo
 
 /* ---- what has changed ---- */
 
-static struct email_mailboxes mailboxes_of(const struct account *a)
+static struct email_mailboxes mailboxes_of(const struct account *a, const Tm__ReadEmailChanges *r)
 {
-	struct email_mailboxes all = { g_new(struct email_mailbox, g_hash_table_size(a->by_id)),
-				       0,
-				       { a->kept == NULL ? 0 : a->kept->id.v } };
+	struct email_mailboxes all = { NULL, 0 };
 	GHashTableIter it;
 	gpointer value;
 
+	if (r->kind < TM__READ_EMAIL_CHANGES__KIND__MAILBOXES)
+		return all;
+	all.at = g_new(struct email_mailbox, g_hash_table_size(a->by_id));
 	g_hash_table_iter_init(&it, a->by_id);
 	while (g_hash_table_iter_next(&it, NULL, &value)) {
 		const struct mailbox *m = value;
 
 		if (view_rights(m, NULL) != 0)
 			all.at[all.count++] =
-				(struct email_mailbox){ m->id, m->came, m->changed_row,
+				(struct email_mailbox){ m->id, g_strdup(m->name), m->came,
+							m->changed_row,
 							m->pages->counters.highestmodseq };
 	}
 	return all;
 }
 
-/* Else a client has to ask for everything. */
-static bool tells_since(const struct account *a, const Tm__EmailState *since)
+static struct email_departures departures_of(const struct partition *p, const struct account *a)
 {
-	return since != NULL &&
+	bool are_rows = p->flush.flushed_seq >= a->departed_seq.v;
+
+	return (struct email_departures){ a->departed_number,
+					  are_rows ? NULL : p->owner->node->db->flusher,
+					  { a->kept == NULL ? 0 : a->kept->id.v } };
+}
+
+/* Else a client has to ask for everything. */
+static bool tells_since(const struct account *a, const Tm__Read *read)
+{
+	const Tm__EmailState *since = NULL;
+
+	if (read->what_case == TM__READ__WHAT_EMAIL_CHANGES)
+		since = read->email_changes->since;
+	else if (read->what_case == TM__READ__WHAT_QUERY && read->query->since != NULL)
+		since = read->query->since;
+	else
+		return true;
+	return since != NULL && !asker_is_guest(read->asker) &&
 	       account_tells_since(a, (struct account_moment){ since->uidvalidity, since->number },
 				   clock_real_seconds());
 }
@@ -219,13 +235,16 @@ static bool tells_since(const struct account *a, const Tm__EmailState *since)
 static int make_reader(struct partition *p, const struct account *a, struct email_view **v,
 		       const Tm__Read *read, struct reader **ret)
 {
+	const struct email_departures d = departures_of(p, a);
+
 	switch ((int)read->what_case) {
 	case TM__READ__WHAT_EMAIL_CHANGES:
-		*ret = changes_reader_new(v, read->email_changes, p->owner->node->db->flusher,
-					  mailboxes_of(a));
+		*ret = changes_reader_new(v, read->email_changes, &d,
+					  mailboxes_of(a, read->email_changes),
+					  account_wants_follower(a, clock_real_seconds()));
 		return OK;
 	case TM__READ__WHAT_EMAILS: return emails_reader_new(v, read->emails, ret);
-	case TM__READ__WHAT_QUERY: return query_reader_new(v, read->query, ret);
+	case TM__READ__WHAT_QUERY: return query_reader_new(v, read->query, &d, ret);
 	case TM__READ__WHAT_MAIL_BYTES:
 		return mail_bytes_reader_new(v, read->mail_bytes, read->from, ret);
 	default: *ret = counts_reader_new(v); return OK;
@@ -274,8 +293,7 @@ bool read_of_mailboxes(struct partition *p, struct account *a, struct read_job *
 		return false;
 	if (listed && !j->read->mailboxes->counts)
 		return send_list(p, a, j, &who);
-	if (j->read->what_case == TM__READ__WHAT_EMAIL_CHANGES &&
-	    (asker_is_guest(who.asker) || !tells_since(a, j->read->email_changes->since))) {
+	if (!tells_since(a, j->read)) {
 		read_end(j, TM__OUTCOME__CHANGED, "That is not known any more");
 		return true;
 	}

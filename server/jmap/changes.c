@@ -1,167 +1,209 @@
-/* changes.c: /changes and /queryChanges (RFC 8620 5.2, 5.6) of Mailbox, Thread and Email. One read
- * tells of all three, as they have one state.
+/* changes.c: /changes (RFC 8620 5.2) of Mailbox, Thread and Email.
  *
- * Of queries only that is told whether anything has changed: to ask again is as fast. */
+ * If there are more changes than the client takes at once, its state says where it stands between
+ * two states of the account: "OLD.NUMBER.ID", with the number of the newer one and the last id that
+ * was told. */
+#include "server/jmap/changes.h"
+
 #include "server/jmap/ids.h"
+#include "server/jmap/jmap_limits.h"
 #include "server/jmap/mail_methods.h"
 #include "server/jmap/state.h"
 
+#include <glib.h>
 #include <string.h>
 
-static void refuse(struct jmap_call *c)
+/* ---- what is not known ---- */
+
+static void cannot_calculate(struct jmap_call *c, const Tm__OpResult *r)
 {
+	(void)r;
 	jmap_refuse(c, "cannotCalculateChanges", "Ask for everything again");
 }
 
-/* ---- ids ---- */
-
-static json_t *emails_json(ProtobufCBinaryData guids)
+/* From now on the account keeps what goes, so the client's next state will do. */
+static void follow(struct jmap_call *c, jmap_op_then *then)
 {
-	json_t *all = json_array();
-	char id[JMAP_ID_BYTES];
-
-	for (size_t at = 0; at + sizeof(guid) <= guids.len; at += sizeof(guid))
-		(void)json_array_append_new(all, json_string(jmap_email_id(guids.data + at, id)));
-	return all;
+	(void)jmap_op(c, TM__OP__WHAT_FOLLOW_ACCOUNT);
+	jmap_send_op(c, then);
 }
 
-static json_t *threads_json(const uint64_t *threads, size_t count)
+void changes_refuse(struct jmap_call *c, Tm__Outcome outcome)
 {
-	json_t *all = json_array();
-	char id[JMAP_ID_BYTES];
-
-	for (size_t i = 0; i < count; i++)
-		(void)json_array_append_new(all, json_string(jmap_thread_id(threads[i], id)));
-	return all;
+	if (outcome == TM__OUTCOME__CHANGED)
+		follow(c, cannot_calculate);
+	else
+		jmap_refuse_outcome(c, outcome);
 }
 
-static json_t *mailboxes_json(partition_id p, const uint64_t *mailboxes, size_t count)
+static Tm__EmailState *read_state(struct jmap_call *c, const char *text)
 {
-	json_t *all = json_array();
-	char id[JMAP_ID_BYTES];
+	Tm__EmailState *state = arena_alloc(jmap_arena(c), sizeof(*state));
 
-	for (size_t i = 0; i < count; i++)
-		(void)json_array_append_new(all, json_string(jmap_mailbox_id(p, mailboxes[i], id)));
-	return all;
+	return jmap_read_state(text, state) ? state : NULL;
+}
+
+Tm__EmailState *changes_since(struct jmap_call *c, const char *name)
+{
+	Tm__EmailState *state =
+		read_state(c, json_string_value(json_object_get(c->arguments, name)));
+
+	if (state == NULL)
+		follow(c, cannot_calculate);
+	return state;
+}
+
+/* ---- states between two ---- */
+
+static json_t *state_between(const Tm__EmailState *since, const Tm__EmailChanges *e)
+{
+	json_t *old = jmap_state(since);
+	char last[JMAP_ID_BYTES];
+	json_t *state =
+		json_sprintf("%s.%llu.%s", json_string_value(old), (unsigned long long)e->until,
+			     jmap_email_id(e->last.data, last));
+
+	json_decref(old);
+	return state;
+}
+
+/* False: it is no state of either kind. */
+static bool read_since(struct jmap_call *c, const char *text, Tm__ReadEmailChanges *ret)
+{
+	char **parts = g_strsplit(text, ".", 3);
+	guint count = g_strv_length(parts);
+	guint64 until = 0;
+	guid last;
+	bool is_between = count == 3 && jmap_read_email_id(parts[2], &last) &&
+			  g_ascii_string_to_unsigned(parts[1], 10, 1, INT64_MAX, &until, NULL);
+
+	if (is_between)
+		ret->after = arena_copy_bytes(jmap_arena(c), span_of(last.b, sizeof(last)));
+	ret->until = until;
+	ret->since = count == 1 || is_between ? read_state(c, parts[0]) : NULL;
+	g_strfreev(parts);
+	return ret->since != NULL;
 }
 
 /* ---- /changes ---- */
 
-static void set_lists(struct jmap_call *c, json_t *created, json_t *updated, json_t *destroyed)
+static json_t *ids_json(struct jmap_call *c, ProtobufCBinaryData ids)
 {
-	(void)json_object_set_new(c->result, "created", created);
-	(void)json_object_set_new(c->result, "updated", updated);
-	(void)json_object_set_new(c->result, "destroyed", destroyed);
-}
+	Tm__ReadEmailChanges__Kind kind = ((const Tm__ReadEmailChanges *)c->state)->kind;
+	json_t *all = json_array();
+	char id[JMAP_ID_BYTES];
 
-static void take(struct jmap_call *c, const Tm__EmailChanges *e)
-{
-	partition_id p = jmap_partition(c);
-
-	if (strcmp(c->method->name, "Email/changes") == 0) {
-		set_lists(c, emails_json(e->created), emails_json(e->updated),
-			  emails_json(e->destroyed));
-	} else if (strcmp(c->method->name, "Thread/changes") == 0) {
-		set_lists(c, threads_json(e->created_threads, e->n_created_threads),
-			  threads_json(e->updated_threads, e->n_updated_threads),
-			  threads_json(e->destroyed_threads, e->n_destroyed_threads));
-	} else {
-		set_lists(c, mailboxes_json(p, e->created_mailboxes, e->n_created_mailboxes),
-			  mailboxes_json(p, e->updated_mailboxes, e->n_updated_mailboxes),
-			  mailboxes_json(p, e->destroyed_mailboxes, e->n_destroyed_mailboxes));
-		(void)json_object_set_new(c->result, "updatedProperties", json_null());
+	for (size_t at = 0; at + sizeof(guid) <= ids.len; at += sizeof(guid)) {
+		if (kind == TM__READ_EMAIL_CHANGES__KIND__EMAILS)
+			(void)jmap_email_id(ids.data + at, id);
+		else if (kind == TM__READ_EMAIL_CHANGES__KIND__THREADS)
+			(void)jmap_thread_id(be64_get(ids.data + at), id);
+		else
+			(void)jmap_mailbox_id(jmap_partition(c), be64_get(ids.data + at), id);
+		(void)json_array_append_new(all, json_string(id));
 	}
+	return all;
 }
 
-/* With more than the client takes at once it asks for everything, which is not more. */
-static bool is_too_much(const struct jmap_call *c)
+static json_t *properties_json(const Tm__EmailChanges *e)
 {
-	const json_t *most = json_object_get(c->arguments, "maxChanges");
-	size_t count = json_array_size(json_object_get(c->result, "created")) +
-		       json_array_size(json_object_get(c->result, "updated")) +
-		       json_array_size(json_object_get(c->result, "destroyed"));
+	if (!e->only_counts || e->updated.len == 0)
+		return json_null();
+	return json_pack("[s,s,s,s]", "totalEmails", "unreadEmails", "totalThreads",
+			 "unreadThreads");
+}
 
-	return most != NULL && (json_int_t)count > json_integer_value(most);
+static void take(struct jmap_call *c, const Tm__EmailChanges *e, const Tm__EmailState *now)
+{
+	const Tm__ReadEmailChanges *asked = c->state;
+	bool is_between = e->last.len == sizeof(guid);
+	Tm__EmailState until = *now;
+
+	until.number = e->until;
+	(void)json_object_set(c->result, "oldState", json_object_get(c->arguments, "sinceState"));
+	(void)json_object_set_new(c->result, "newState",
+				  is_between ? state_between(asked->since, e) : jmap_state(&until));
+	(void)json_object_set_new(c->result, "hasMoreChanges",
+				  json_boolean(is_between || e->until != now->number));
+	(void)json_object_set_new(c->result, "created", ids_json(c, e->created));
+	(void)json_object_set_new(c->result, "updated", ids_json(c, e->updated));
+	(void)json_object_set_new(c->result, "destroyed", ids_json(c, e->destroyed));
+	if (asked->kind == TM__READ_EMAIL_CHANGES__KIND__MAILBOXES)
+		(void)json_object_set_new(c->result, "updatedProperties", properties_json(e));
+}
+
+static void on_followed(struct jmap_call *c, const Tm__OpResult *r)
+{
+	(void)r; /* else the next call tries it again */
+	jmap_answer(c);
 }
 
 static void on_changes(struct jmap_call *c, const Tm__ReadFrame *f)
 {
 	if (!f->end)
 		return;
-	if (f->outcome == TM__OUTCOME__CHANGED || f->outcome == TM__OUTCOME__TOO_MANY) {
-		refuse(c);
+	if (f->outcome != TM__OUTCOME__DONE || f->email_changes == NULL || f->state == NULL) {
+		changes_refuse(c, f->outcome);
 		return;
 	}
-	if (f->outcome != TM__OUTCOME__DONE || f->email_changes == NULL) {
-		jmap_refuse_outcome(c, f->outcome);
-		return;
-	}
-	take(c, f->email_changes);
-	(void)json_object_set(c->result, "oldState", json_object_get(c->arguments, "sinceState"));
-	(void)json_object_set_new(c->result, "newState", jmap_state(f->state));
-	(void)json_object_set_new(c->result, "hasMoreChanges", json_false());
-	if (is_too_much(c))
-		refuse(c);
+	take(c, f->email_changes, f->state);
+	if (f->email_changes->follow)
+		follow(c, on_followed);
 	else
 		jmap_answer(c);
 }
 
-/* From now on the account keeps what went. */
-static void on_followed(struct jmap_call *c, const Tm__OpResult *r)
+static Tm__ReadEmailChanges__Kind kind_of(const struct jmap_method *m)
 {
-	const char *since = json_string_value(json_object_get(c->arguments, "sinceState"));
-	Tm__EmailState *state = arena_alloc(jmap_arena(c), sizeof(*state));
-
-	(void)r;
-	if (!jmap_read_state(since, state)) {
-		refuse(c);
-		return;
-	}
-	jmap_read(c, TM__READ__WHAT_EMAIL_CHANGES)->email_changes->since = state;
-	jmap_send_read(c, on_changes);
+	if (strcmp(m->name, "Email/changes") == 0)
+		return TM__READ_EMAIL_CHANGES__KIND__EMAILS;
+	return strcmp(m->name, "Thread/changes") == 0 ? TM__READ_EMAIL_CHANGES__KIND__THREADS
+						      : TM__READ_EMAIL_CHANGES__KIND__MAILBOXES;
 }
 
+/* Clients pass the ids on to /get, so they get no more than that takes. */
 void jmap_changes(struct jmap_call *c)
 {
+	const char *since = json_string_value(json_object_get(c->arguments, "sinceState"));
 	const json_t *most = json_object_get(c->arguments, "maxChanges");
+	Tm__ReadEmailChanges *asked = c->state = arena_alloc(jmap_arena(c), sizeof(*asked));
 
-	if (most != NULL && json_integer_value(most) == 0) {
+	tm__read_email_changes__init(asked);
+	asked->kind = kind_of(c->method);
+	asked->most = JMAP_GET_MAX_OBJECTS;
+	if (most != NULL && json_integer_value(most) < asked->most)
+		asked->most = (uint32_t)json_integer_value(most);
+	if (asked->most == 0) {
 		jmap_refuse(c, "invalidArguments", "maxChanges is greater than 0");
-		return;
+	} else if (!read_since(c, since, asked)) {
+		follow(c, cannot_calculate);
+	} else {
+		*jmap_read(c, TM__READ__WHAT_EMAIL_CHANGES)->email_changes = *asked;
+		jmap_send_read(c, on_changes);
 	}
-	(void)jmap_op(c, TM__OP__WHAT_FOLLOW_ACCOUNT);
-	jmap_send_op(c, on_followed);
 }
 
 /* ---- /queryChanges ---- */
 
-static void on_state(struct jmap_call *c, const Tm__ReadFrame *f)
+void changes_add_item(json_t *added, const char *id, size_t index)
 {
-	json_t *since = json_object_get(c->arguments, "sinceQueryState");
-
-	if (f->end && (f->outcome != TM__OUTCOME__DONE || f->state == NULL)) {
-		jmap_refuse_outcome(c, f->outcome);
-		return;
-	}
-	if (!f->end)
-		return;
-	json_t *now = jmap_state(f->state);
-
-	if (!json_equal(since, now)) {
-		json_decref(now);
-		refuse(c);
-		return;
-	}
-	(void)json_object_set(c->result, "oldQueryState", since);
-	(void)json_object_set_new(c->result, "newQueryState", now);
-	(void)json_object_set_new(c->result, "removed", json_array());
-	(void)json_object_set_new(c->result, "added", json_array());
-	jmap_answer(c);
+	(void)json_array_append_new(added,
+				    json_pack("{s:s,s:I}", "id", id, "index", (json_int_t)index));
 }
 
-/* No Email is named, so the state is all that comes. */
-void jmap_query_changes(struct jmap_call *c)
+void changes_answer_query(struct jmap_call *c, json_t *removed, json_t *added, uint64_t total)
 {
-	(void)jmap_read(c, TM__READ__WHAT_EMAILS);
-	jmap_send_read(c, on_state);
+	const json_t *most = json_object_get(c->arguments, "maxChanges");
+	size_t count = json_array_size(removed) + json_array_size(added);
+
+	(void)json_object_set(c->result, "oldQueryState",
+			      json_object_get(c->arguments, "sinceQueryState"));
+	(void)json_object_set_new(c->result, "removed", removed);
+	(void)json_object_set_new(c->result, "added", added);
+	if (json_is_true(json_object_get(c->arguments, "calculateTotal")))
+		(void)json_object_set_new(c->result, "total", json_integer((json_int_t)total));
+	if (most != NULL && (json_int_t)count > json_integer_value(most))
+		jmap_refuse(c, "tooManyChanges", "There are %zu changes", count);
+	else
+		jmap_answer(c);
 }

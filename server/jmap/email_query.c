@@ -1,4 +1,5 @@
-/* email_query.c: Email/query (RFC 8621 4.4). */
+/* email_query.c: Email/query and Email/queryChanges (RFC 8621 4.4, 4.5). */
+#include "server/jmap/changes.h"
 #include "server/jmap/email_filter.h"
 #include "server/jmap/ids.h"
 #include "server/jmap/jmap_limits.h"
@@ -11,6 +12,38 @@ static void add_ids(json_t *ids, const ProtobufCBinaryData *guids)
 	for (size_t at = 0; at + sizeof(guid) <= guids->len; at += sizeof(guid))
 		(void)json_array_append_new(ids, json_string(jmap_email_id(guids->data + at, id)));
 }
+
+/* A read with filter and sort of the call. NULL: they are wrong; the call ends. */
+static Tm__QueryEmails *begin_query(struct jmap_call *c)
+{
+	Tm__QueryEmails *q = jmap_read(c, TM__READ__WHAT_QUERY)->query;
+	struct buf why = { 0 };
+	const char *error = email_filter_read(json_object_get(c->arguments, "filter"),
+					      jmap_partition(c), jmap_arena(c), q, &why);
+
+	if (error == NULL)
+		error = email_sort_read(json_object_get(c->arguments, "sort"), jmap_arena(c), q,
+					&why);
+	q->collapse_threads = json_is_true(json_object_get(c->arguments, "collapseThreads"));
+	if (error != NULL)
+		jmap_refuse(c, error, "%.*s", (int)why.bytes, why.at);
+	buf_free(&why);
+	return error == NULL ? q : NULL;
+}
+
+static void refuse(struct jmap_call *c, Tm__Outcome outcome)
+{
+	if (outcome == TM__OUTCOME__LIMIT)
+		jmap_refuse(c, "unsupportedFilter", "This would take too much memory");
+	else if (outcome != TM__OUTCOME__TOO_MANY)
+		changes_refuse(c, outcome);
+	else if (json_object_get(c->arguments, "maxChanges") != NULL)
+		jmap_refuse(c, "tooManyChanges", "Ask for the results again");
+	else
+		jmap_refuse(c, "cannotCalculateChanges", "Ask for the results again");
+}
+
+/* ---- Email/query ---- */
 
 static void take_found(struct jmap_call *c, const Tm__QueryAnswer *found)
 {
@@ -27,12 +60,8 @@ static void take_found(struct jmap_call *c, const Tm__QueryAnswer *found)
 
 static void on_found(struct jmap_call *c, const Tm__ReadFrame *f)
 {
-	if (f->end && f->outcome == TM__OUTCOME__LIMIT) {
-		jmap_refuse(c, "unsupportedFilter", "This would take too much memory");
-		return;
-	}
 	if (f->end && f->outcome != TM__OUTCOME__DONE) {
-		jmap_refuse_outcome(c, f->outcome);
+		refuse(c, f->outcome);
 		return;
 	}
 	if (f->found != NULL && f->found->anchor_missing) {
@@ -54,7 +83,6 @@ static bool put_page(struct jmap_call *c, Tm__QueryEmails *q)
 	guid id;
 
 	q->position = json_integer_value(json_object_get(c->arguments, "position"));
-	q->collapse_threads = json_is_true(json_object_get(c->arguments, "collapseThreads"));
 	q->has_limit = true;
 	q->limit = JMAP_QUERY_MAX_IDS;
 	if (limit != NULL && json_integer_value(limit) <= JMAP_QUERY_MAX_IDS)
@@ -72,24 +100,53 @@ static bool put_page(struct jmap_call *c, Tm__QueryEmails *q)
 
 void jmap_email_query(struct jmap_call *c)
 {
-	Tm__QueryEmails *q = jmap_read(c, TM__READ__WHAT_QUERY)->query;
-	struct buf why = { 0 };
-	const char *error = email_filter_read(json_object_get(c->arguments, "filter"),
-					      jmap_partition(c), jmap_arena(c), q, &why);
+	Tm__QueryEmails *q = begin_query(c);
 
-	if (error == NULL)
-		error = email_sort_read(json_object_get(c->arguments, "sort"), jmap_arena(c), q,
-					&why);
-	if (error == NULL && !put_page(c, q)) {
-		error = "anchorNotFound";
-		buf_puts(&why, "The anchor is no id of an Email");
+	if (q == NULL)
+		return;
+	if (!put_page(c, q)) {
+		jmap_refuse(c, "anchorNotFound", "The anchor is no id of an Email");
+		return;
 	}
-	if (error != NULL) {
-		jmap_refuse(c, error, "%.*s", (int)why.bytes, why.at);
-	} else {
-		(void)json_object_set_new(c->result, "ids", json_array());
-		(void)json_object_set_new(c->result, "canCalculateChanges", json_false());
-		jmap_send_read(c, on_found);
+	(void)json_object_set_new(c->result, "ids", json_array());
+	(void)json_object_set_new(c->result, "canCalculateChanges", json_true());
+	jmap_send_read(c, on_found);
+}
+
+/* ---- Email/queryChanges ---- */
+
+static void on_splices(struct jmap_call *c, const Tm__ReadFrame *f)
+{
+	const Tm__QueryAnswer *found = f->found;
+	char id[JMAP_ID_BYTES];
+
+	if (!f->end)
+		return;
+	if (f->outcome != TM__OUTCOME__DONE || found == NULL) {
+		refuse(c, f->outcome);
+		return;
 	}
-	buf_free(&why);
+	json_t *removed = json_array(), *added = json_array();
+
+	add_ids(removed, &found->removed);
+	for (size_t i = 0; i < found->n_indexes && i < found->guids.len / sizeof(guid); i++)
+		changes_add_item(added, jmap_email_id(found->guids.data + i * sizeof(guid), id),
+				 found->indexes[i]);
+	jmap_set_state(c, f, "newQueryState");
+	changes_answer_query(c, removed, added, found->total);
+}
+
+void jmap_email_query_changes(struct jmap_call *c)
+{
+	const char *up_to = json_string_value(json_object_get(c->arguments, "upToId"));
+	Tm__EmailState *since = changes_since(c, "sinceQueryState");
+	Tm__QueryEmails *q = since == NULL ? NULL : begin_query(c);
+	guid id;
+
+	if (q == NULL)
+		return;
+	q->since = since;
+	if (up_to != NULL && jmap_read_email_id(up_to, &id))
+		q->up_to = arena_copy_bytes(jmap_arena(c), span_of(id.b, sizeof(id.b)));
+	jmap_send_read(c, on_splices);
 }

@@ -9,14 +9,15 @@
 void jmap_mailbox_get(struct jmap_call *c);
 void jmap_mailbox_set(struct jmap_call *c);
 void jmap_mailbox_query(struct jmap_call *c);
+void jmap_mailbox_query_changes(struct jmap_call *c);
 void jmap_thread_get(struct jmap_call *c);
 void jmap_email_get(struct jmap_call *c);
 void jmap_email_set(struct jmap_call *c);
 void jmap_email_parse(struct jmap_call *c);
 void jmap_email_import(struct jmap_call *c);
 void jmap_changes(struct jmap_call *c);
-void jmap_query_changes(struct jmap_call *c);
 void jmap_email_query(struct jmap_call *c);
+void jmap_email_query_changes(struct jmap_call *c);
 void jmap_snippet_get(struct jmap_call *c);
 
 /* The partition of the account, which stands in the ids of its mailboxes. */

@@ -1,5 +1,6 @@
-/* mailbox_query.c: Mailbox/query (RFC 8621 2.3). An account has few mailboxes: all are listed, and
- * found here. */
+/* mailbox_query.c: Mailbox/query and Mailbox/queryChanges (RFC 8621 2.3, 2.4). An account has few
+ * mailboxes: all are listed, and found here. */
+#include "server/jmap/changes.h"
 #include "server/jmap/filter.h"
 #include "server/jmap/ids.h"
 #include "server/jmap/mail_methods.h"
@@ -196,13 +197,13 @@ static void answer_page(struct jmap_call *c, const GPtrArray *found)
 	}
 	(void)json_object_set_new(c->result, "ids", ids);
 	(void)json_object_set_new(c->result, "position", json_integer(at));
-	(void)json_object_set_new(c->result, "canCalculateChanges", json_false());
+	(void)json_object_set_new(c->result, "canCalculateChanges", json_true());
 	if (json_is_true(json_object_get(c->arguments, "calculateTotal")))
 		(void)json_object_set_new(c->result, "total", json_integer(found->len));
 	jmap_answer(c);
 }
 
-/* ---- the method ---- */
+/* ---- the methods ---- */
 
 static bool has_all_above(const GHashTable *in, const struct shown_mailbox *m)
 {
@@ -224,35 +225,120 @@ static void leave_out_orphans(GPtrArray *found)
 	g_hash_table_unref(in);
 }
 
-static void find(struct jmap_call *c, const struct mailboxes *m)
+static void drop_found(void *found)
+{
+	(void)g_ptr_array_free(found, TRUE);
+}
+
+/* The results in order. NULL: filter or sort are wrong; the call ends. */
+static GPtrArray *find(struct jmap_call *c, const struct mailboxes *m)
 {
 	const struct mailbox_tree *t = &m->tree;
 	struct mailbox_filter f = { .partition = jmap_partition(c) };
 	struct mailbox_order o = { json_object_get(c->arguments, "sort"),
 				   json_is_true(json_object_get(c->arguments, "sortAsTree")) };
 	const json_t *filter = json_object_get(c->arguments, "filter");
+
+	if (!is_sort(o.sort)) {
+		jmap_refuse(c, "unsupportedSort", "Mailboxes are sorted by name or sortOrder");
+		return NULL;
+	}
 	GPtrArray *found = g_ptr_array_new();
 
-	(void)json_object_set_new(c->result, "queryState", jmap_state(m->state));
-
+	jmap_at_end(c, drop_found, found);
 	for (size_t i = 0; i < t->count; i++)
 		if (filter == NULL || matches(&f, &t->at[i], filter))
 			g_ptr_array_add(found, &t->at[i]);
 	if (json_is_true(json_object_get(c->arguments, "filterAsTree")))
 		leave_out_orphans(found);
 	g_ptr_array_sort_with_data(found, compare, &o);
-	if (f.error != NULL)
-		jmap_refuse(c, f.error, "This is no condition: '%s'", f.what);
-	else
-		answer_page(c, found);
-	(void)g_ptr_array_free(found, TRUE);
+	if (f.error == NULL)
+		return found;
+	jmap_refuse(c, f.error, "This is no condition: '%s'", f.what);
+	return NULL;
+}
+
+static void query(struct jmap_call *c, const struct mailboxes *m)
+{
+	const GPtrArray *found = find(c, m);
+
+	if (found == NULL)
+		return;
+	(void)json_object_set_new(c->result, "queryState", jmap_state(m->state));
+	answer_page(c, found);
 }
 
 void jmap_mailbox_query(struct jmap_call *c)
 {
-	if (!is_sort(json_object_get(c->arguments, "sort"))) {
-		jmap_refuse(c, "unsupportedSort", "Mailboxes are sorted by name or sortOrder");
-		return;
+	mailboxes_read(c, false, query);
+}
+
+/* The mailboxes with these ids may stand elsewhere now; `removed` may be NULL. */
+static void loosen(struct jmap_call *c, ProtobufCBinaryData ids, GHashTable *loose, json_t *removed)
+{
+	char id[JMAP_ID_BYTES];
+
+	for (size_t at = 0; at + sizeof(guid) <= ids.len; at += sizeof(guid)) {
+		uint64_t number = be64_get(ids.data + at);
+
+		(void)g_hash_table_add(loose, GSIZE_TO_POINTER(number));
+		if (removed != NULL)
+			(void)json_array_append_new(
+				removed,
+				json_string(jmap_mailbox_id(jmap_partition(c), number, id)));
 	}
-	mailboxes_read(c, false, find);
+}
+
+static void splice(struct jmap_call *c, const GPtrArray *found, const Tm__EmailChanges *e)
+{
+	GHashTable *loose = g_hash_table_new(NULL, NULL);
+	json_t *removed = json_array(), *added = json_array();
+	char id[JMAP_ID_BYTES];
+
+	loosen(c, e->created, loose, NULL);
+	loosen(c, e->updated, loose, removed);
+	loosen(c, e->destroyed, loose, removed);
+	for (guint i = 0; i < found->len; i++) {
+		const struct shown_mailbox *m = g_ptr_array_index(found, i);
+
+		if (g_hash_table_contains(loose, GSIZE_TO_POINTER(m->id)))
+			changes_add_item(added, jmap_mailbox_id(jmap_partition(c), m->id, id), i);
+	}
+	g_hash_table_destroy(loose);
+	changes_answer_query(c, removed, added, found->len);
+}
+
+static void on_changes(struct jmap_call *c, const Tm__ReadFrame *f)
+{
+	if (!f->end)
+		return;
+	if (f->outcome != TM__OUTCOME__DONE || f->email_changes == NULL)
+		changes_refuse(c, f->outcome);
+	else if (f->email_changes->last.len > 0)
+		changes_refuse(c, TM__OUTCOME__CHANGED);
+	else
+		splice(c, c->state, f->email_changes);
+}
+
+static void query_changes(struct jmap_call *c, const struct mailboxes *m)
+{
+	GPtrArray *found = find(c, m);
+	Tm__EmailState *since = found == NULL ? NULL : changes_since(c, "sinceQueryState");
+
+	if (since == NULL)
+		return;
+	Tm__ReadEmailChanges *what = jmap_read(c, TM__READ__WHAT_EMAIL_CHANGES)->email_changes;
+
+	c->state = found;
+	what->since = since;
+	what->kind = TM__READ_EMAIL_CHANGES__KIND__MAILBOX_ROWS;
+	what->until = m->state->number;
+	what->most = EMAIL_CHANGES_TOLD_MAX;
+	(void)json_object_set_new(c->result, "newQueryState", jmap_state(m->state));
+	jmap_send_read(c, on_changes);
+}
+
+void jmap_mailbox_query_changes(struct jmap_call *c)
+{
+	mailboxes_read(c, false, query_changes);
 }

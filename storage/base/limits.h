@@ -87,8 +87,9 @@ enum {
 	EMAIL_TERMS_MAX = 2000,                    /* of one filter, */
 	EMAIL_FILTER_MAX_BYTES = 64 * 1024 * 1024, /* which takes a bit for each Email and term */
 	MAIL_RANGES_MAX = 10 * 1000,               /* of bytes, in one read */
-	EMAIL_CHANGES_TOLD_MAX = 50 * 1000,        /* Emails; beyond it all is asked for again */
-	EMAIL_CHANGES_MAX = 1000,                  /* in one op */
+	EMAIL_PAST_MAX_MESSAGES = 250 * 1000, /* changed since a state; 20 MB to look at them */
+	EMAIL_CHANGES_TOLD_MAX = 5000,        /* ids in one answer about changes */
+	EMAIL_CHANGES_MAX = 1000,             /* in one op */
 	EMAIL_HEADER_MAX_BYTES = 256 * 1024,
 	KEYWORD_MAX_BYTES = 250,
 	ID_FIELDS_MAX = 30,

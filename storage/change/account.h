@@ -94,7 +94,10 @@ struct account {
 	Tm__AccountRow *row;  /* malloc'ed by protobuf-c; NULL unless loaded */
 	uint64_t credentials; /* of `row` */
 	struct usage usage;
-	uint64_t number;         /* the highest modseq that was given in it (number.h) */
+	uint64_t number; /* the highest modseq that was given in it (number.h) */
+	/* No departure (storage/state/departures.h) has a higher number, or a later entry. */
+	uint64_t departed_number;
+	log_seq departed_seq;
 	struct usage work_usage; /* valid while has_work, as is the next */
 	uint64_t work_number;
 	struct quota quota; /* its own limits */

@@ -375,11 +375,27 @@ static void note_arrival(struct mailbox *m, const Tm__Record *r)
 		mailbox_note_arrival(m, kept != NULL && kept->id.v == r->messages_copied->source);
 }
 
+/* Does it leave something in table departure, if the account is followed? */
+static bool departs(const Tm__Record *r)
+{
+	if (r->what_case == TM__RECORD__WHAT_FLAGS_CHANGED)
+		return r->flags_changed->hidden.len + r->flags_changed->shown.len > 0;
+	return r->what_case == TM__RECORD__WHAT_MESSAGES_EXPUNGED ||
+	       r->what_case == TM__RECORD__WHAT_MAILBOX_DELETED;
+}
+
 static int after_commit(struct accounts *all, struct account *a, const Tm__Record *r, log_seq seq)
 {
 	uint64_t account, id = record_mailbox(r, &account);
 	struct mailbox *m = id == 0 ? NULL : account_mailbox(a, (mailbox_id){ id });
 
+	if (departs(r)) {
+		uint64_t number =
+			m == NULL ? a->usage.number : number_by_mailbox(&m->pages->counters);
+
+		a->departed_number = MAX(a->departed_number, number);
+		a->departed_seq = seq;
+	}
 	watch_changed(all->watches, a->as_watched, (modseq){ seq.v }, reader_of(r));
 	if (id == 0)
 		watch_changed(all->watches, account_as_watched(a->id), (modseq){ a->usage.listseq },

@@ -151,7 +151,6 @@ enum evaluated evaluate_change_account(struct evaluation *e, const Tm__ChangeAcc
 /* That one was there is written down once a day. */
 enum evaluated evaluate_follow_account(struct evaluation *e)
 {
-	enum { DAY_SECONDS = 24 * 60 * 60 };
 	struct account *a;
 	enum evaluated rc = eval_view(e, &a);
 
@@ -159,13 +158,12 @@ enum evaluated evaluate_follow_account(struct evaluation *e)
 		return rc;
 	if (!eval_knows(e, FEATURE_NUMBER))
 		return too_early(e);
-	bool followed = account_is_followed(a, e->now);
-	if (followed && e->now - a->row->follower_came < DAY_SECONDS)
+	if (!account_wants_follower(a, e->now))
 		return evaluated(e, TM__OUTCOME__DONE, NULL);
 	Tm__Record *r = changed_account(e, a);
 
 	r->account_changed->row->follower_came = e->now;
-	if (!followed)
+	if (!account_is_followed(a, e->now))
 		r->account_changed->row->followed = number_next(a) - 1;
 	eval_touch_account(e, a, true);
 	eval_add(e, r);

@@ -2,6 +2,8 @@
 
 #include "storage/base/limits.h"
 
+enum { DAY_SECONDS = 24 * 60 * 60 };
+
 uint64_t number_give(const struct account *a, struct mailbox_counters *c, bool apart)
 {
 	uint64_t next = number_next(a), newest = counters_newest(c);
@@ -72,9 +74,12 @@ struct account_moment account_moment_now(const struct account *a)
 
 bool account_is_followed(const struct account *a, int64_t now)
 {
-	const int64_t most = (int64_t)DEPARTURES_DAYS * 24 * 60 * 60;
+	return a->row->followed != 0 && now - a->row->follower_came < DEPARTURES_DAYS * DAY_SECONDS;
+}
 
-	return a->row->followed != 0 && now - a->row->follower_came < most;
+bool account_wants_follower(const struct account *a, int64_t now)
+{
+	return a->row->followed == 0 || now - a->row->follower_came >= DAY_SECONDS;
 }
 
 bool account_tells_since(const struct account *a, struct account_moment since, int64_t now)

@@ -55,6 +55,8 @@ struct account_moment account_moment_now(const struct account *a);
 /* Is it noted which mails go (storage/state/departures.h)? A program has asked for that within
  * DEPARTURES_DAYS (FollowAccount). */
 bool account_is_followed(const struct account *a, int64_t now);
+/* Would FollowAccount change something? It does once a day. */
+bool account_wants_follower(const struct account *a, int64_t now);
 /* Can it be told what has changed since then? Otherwise a client has to ask for everything. */
 bool account_tells_since(const struct account *a, struct account_moment since, int64_t now);
 

@@ -307,11 +307,11 @@ static uint32_t find_row(const struct mail_box *m, uint32_t uid)
 	return (uint32_t)b.lo;
 }
 
-uint32_t mail_box_email(const struct mail_box *m, uint32_t uid)
+const struct mail_row *mail_box_row(const struct mail_box *m, uint32_t uid)
 {
 	uint32_t at = find_row(m, uid);
 
-	return at < m->count && m->rows[at].uid == uid ? m->rows[at].email : 0;
+	return at < m->count && m->rows[at].uid == uid ? &m->rows[at] : NULL;
 }
 
 void mail_ids_add(struct mail_ids *x, uint32_t box, const struct mail_fact *f)
@@ -325,7 +325,7 @@ void mail_ids_add(struct mail_ids *x, uint32_t box, const struct mail_fact *f)
 	x->row_capacity += m->capacity - before;
 	memmove(m->rows + at + 1, m->rows + at, (m->count - at) * sizeof(*m->rows));
 	m->rows[at] = (struct mail_row){
-		f->uid, email_for(x, f, (struct mail_place){ .box = box, .uid = f->uid })
+		f->uid, email_for(x, f, (struct mail_place){ .box = box, .uid = f->uid }), f->came
 	};
 	m->count++;
 	x->row_count++;

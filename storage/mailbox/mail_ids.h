@@ -40,7 +40,8 @@ struct mail_fact {
 	int64_t received;
 	guid guid;
 	uint64_t thread;
-	uint32_t shape_chunks; /* as in its row */
+	uint64_t came; /* as in its row, like the next */
+	uint32_t shape_chunks;
 };
 
 /* One of an Email's messages. */
@@ -70,6 +71,7 @@ enum mail_mark {
 struct mail_row {
 	uint32_t uid;
 	uint32_t email;
+	uint64_t came;
 };
 
 struct mail_box {
@@ -87,8 +89,8 @@ uint32_t mail_ids_box(struct mail_ids *x, mailbox_id m);
 uint32_t mail_ids_boxes(const struct mail_ids *x); /* how many there are */
 /* Valid until another one is new. The caller may change `known` and `as_of`. */
 struct mail_box *mail_ids_box_at(struct mail_ids *x, uint32_t box);
-/* The Email of a message; 0: it is not there. */
-uint32_t mail_box_email(const struct mail_box *m, uint32_t uid);
+/* NULL: it is not there. */
+const struct mail_row *mail_box_row(const struct mail_box *m, uint32_t uid);
 /* Put a message in, if it is not there. It is cheap above all others. */
 void mail_ids_add(struct mail_ids *x, uint32_t box, const struct mail_fact *f);
 

@@ -18,6 +18,7 @@ static struct mail_fact fact_of(msg_uid uid, const struct message_info *m)
 				   .received = m->internaldate,
 				   .guid = m->guid,
 				   .thread = m->thread,
+				   .came = m->came,
 				   .shape_chunks = m->shape_chunks };
 }
 

@@ -123,8 +123,12 @@ static int take_found(struct email_search *s, const Tm__SearchAnswer *a)
 	const struct mail_box *m = mail_ids_box_at(s->v->ids, s->v->boxes[s->box].box);
 
 	for (uint32_t i = 0; i < uids.count; i++)
-		for (uint32_t uid = uids.at[i].lo; uid <= uids.at[i].hi; uid++)
-			bits_add(&s->q->found, mail_box_email(m, uid));
+		for (uint32_t uid = uids.at[i].lo; uid <= uids.at[i].hi; uid++) {
+			const struct mail_row *row = mail_box_row(m, uid);
+
+			if (row != NULL)
+				bits_add(&s->q->found, row->email);
+		}
 	mail_ids_unlock(s->v->ids);
 	uidset_free(&uids);
 	return rc;

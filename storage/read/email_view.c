@@ -142,6 +142,15 @@ bool email_is_there(const struct email_view *v, uint32_t email)
 	return p != NULL;
 }
 
+bool email_term_names(const Tm__EmailTerm *in, uint64_t mailbox)
+{
+	bool named = in == NULL;
+
+	for (size_t i = 0; !named && i < in->n_mailboxes; i++)
+		named = in->mailboxes[i] == mailbox;
+	return named;
+}
+
 /* ---- as bits ---- */
 
 struct bits email_bits(const struct email_view *v)

@@ -83,6 +83,9 @@ struct message_info email_mail(const struct email_view *v, uint32_t email);
 /* Is one of its messages visible? */
 bool email_is_there(const struct email_view *v, uint32_t email);
 
+/* Is this mailbox among those of an IN_MAILBOX? NULL names all. Needs no lock. */
+bool email_term_names(const Tm__EmailTerm *in, uint64_t mailbox);
+
 /* Does it name one flag or one keyword? NULL does not. */
 bool email_keyword_is_good(const Tm__EmailKeyword *k);
 /* Room for all Emails, and for all threads. */

@@ -1,12 +1,13 @@
-/* read_query.c: the reader behind Email/query (RFC 8621, 4.4): filter, order, and of the list the
- * part that is asked for. While it reads mails it gives empty frames, so that it can be cancelled
- * and others get the thread. */
+/* read_query.c: the reader behind Email/query and /queryChanges (RFC 8621, 4.4, 4.5): filter,
+ * order, and of the list the part that is asked for, or what has changed in it. While it reads
+ * mails it gives empty frames, so that it can be cancelled and others get the thread. */
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/read/email_order.h"
 #include "storage/read/email_readers.h"
 #include "storage/read/email_search.h"
+#include "storage/read/query_splices.h"
 
 #include <glib.h>
 
@@ -15,6 +16,7 @@ enum step { LEARNING, FILTERING, ORDERING, ANSWERING };
 struct query_reader {
 	struct reader r; /* first */
 	const Tm__QueryEmails *request;
+	Tm__QueryEmails whole; /* what the list is made of */
 	enum step step;
 	struct email_filter *filter;
 	struct email_question *question; /* NULL: there is none */
@@ -25,6 +27,13 @@ struct query_reader {
 	Tm__QueryAnswer answer;
 	struct buf guids; /* of the answer */
 	size_t given;
+
+	/* Of Email/queryChanges. */
+	struct email_departures departures;
+	struct email_period period;
+	struct email_past past;
+	struct query_splices splices;
+	bool is_too_much;
 };
 
 /* ---- which mailboxes ---- */
@@ -72,27 +81,34 @@ const Tm__EmailTerm *query_mailboxes(const Tm__QueryEmails *q)
 
 /* ---- the last lists ---- */
 
-/* What the whole list depends on: what is asked, but for the part of it, and the state of all
- * mailboxes that are read. */
+/* Without the part of it that is asked for. Changes are found before threads are collapsed. */
+static Tm__QueryEmails whole_list(const Tm__QueryEmails *q)
+{
+	Tm__QueryEmails whole = TM__QUERY_EMAILS__INIT;
+
+	whole.n_filter = q->n_filter;
+	whole.filter = q->filter;
+	whole.n_sort = q->n_sort;
+	whole.sort = q->sort;
+	whole.collapse_threads = q->collapse_threads && q->since == NULL;
+	return whole;
+}
+
+/* What the list depends on: what is asked, and the state of all mailboxes that are read. */
 static void make_key(struct query_reader *s)
 {
 	const struct email_view *v = s->r.emails;
-	Tm__QueryEmails q = *s->request;
 
-	q.position = q.anchor_offset = 0;
-	q.anchor.len = 0;
-	q.has_limit = false;
-	q.limit = 0;
 	buf_put_varint(&s->key, v->reader);
 	for (size_t i = 0; i < v->count; i++) {
 		buf_put_varint(&s->key, v->boxes[i].r.pin->id.v);
 		buf_put_varint(&s->key, v->boxes[i].changed.v);
 	}
 	buf_putc(&s->key, '\0'); /* no mailbox */
-	size_t bytes = tm__query_emails__get_packed_size(&q);
+	size_t bytes = tm__query_emails__get_packed_size(&s->whole);
 
 	buf_reserve(&s->key, bytes);
-	s->key.bytes += tm__query_emails__pack(&q, (uint8_t *)s->key.at + s->key.bytes);
+	s->key.bytes += tm__query_emails__pack(&s->whole, (uint8_t *)s->key.at + s->key.bytes);
 }
 
 /* ---- filter ---- */
@@ -173,6 +189,49 @@ static void take_part(struct query_reader *s, const struct email_list *l)
 		buf_put(&s->guids, emails[l->at[from + i]].guid.b, sizeof(guid));
 }
 
+/* ---- what has changed in it ---- */
+
+static int read_past(struct query_reader *s)
+{
+	size_t at = 0;
+
+	s->period = (struct email_period){ s->request->since->number, s->r.emails->state.number,
+					   find_needed(s->request, &at, 0) };
+	return email_past_read(s->r.emails, &s->departures, &s->period, &s->past);
+}
+
+static void take_splices(struct query_reader *s, const struct email_list *l)
+{
+	struct query_splices *x = &s->splices;
+
+	s->is_too_much = !query_splices_make(s->r.emails, s->request, l, &s->past, s->period.in, x);
+	s->answer.total = x->total;
+	s->answer.removed = (ProtobufCBinaryData){ x->removed.bytes, (uint8_t *)x->removed.at };
+	s->answer.guids = (ProtobufCBinaryData){ x->added.bytes, (uint8_t *)x->added.at };
+	s->answer.indexes = (uint32_t *)(void *)x->indexes->data;
+	s->answer.n_indexes = x->indexes->len;
+}
+
+static int give_splices(struct query_reader *s, Tm__ReadFrame *frame)
+{
+	if (s->is_too_much)
+		frame->outcome = TM__OUTCOME__TOO_MANY;
+	else
+		frame->found = &s->answer;
+	frame->end = true;
+	return 0;
+}
+
+/* ---- the list ---- */
+
+static void take_list(struct query_reader *s, const struct email_list *l)
+{
+	if (s->request->since != NULL)
+		take_splices(s, l);
+	else
+		take_part(s, l);
+}
+
 static int order(struct query_reader *s, uint64_t until)
 {
 	const struct email_view *v = s->r.emails;
@@ -183,7 +242,7 @@ static int order(struct query_reader *s, uint64_t until)
 	mail_ids_lock(v->ids);
 	struct email_list l = email_order_make(s->order, v, &s->all, &s->found);
 
-	take_part(s, kept_lists_put(mail_ids_lists(v->ids), buf_span(&s->key), l));
+	take_list(s, kept_lists_put(mail_ids_lists(v->ids), buf_span(&s->key), l));
 	mail_ids_unlock(v->ids);
 	s->step = ANSWERING;
 	return 0;
@@ -199,7 +258,7 @@ static void take_kept(struct query_reader *s)
 	const struct email_list *l = kept_lists_find(mail_ids_lists(x), buf_span(&s->key));
 
 	if (l != NULL)
-		take_part(s, l);
+		take_list(s, l);
 	mail_ids_unlock(x);
 	s->step = l != NULL ? ANSWERING : FILTERING;
 }
@@ -241,6 +300,8 @@ static int next(struct reader *r, Tm__ReadFrame *frame)
 			return rc;
 		if (email_filter_is_large(s->filter, r->emails))
 			return end_refused(frame, ERR_TOO_BIG);
+		if (s->request->since != NULL && (rc = read_past(s)) != OK)
+			return email_past_refuse(rc, frame);
 		take_kept(s);
 		if (s->step == FILTERING)
 			begin_filter(s);
@@ -253,7 +314,7 @@ static int next(struct reader *r, Tm__ReadFrame *frame)
 		if (rc > 0)
 			return 1;
 	}
-	return give(s, frame);
+	return s->request->since != NULL ? give_splices(s, frame) : give(s, frame);
 }
 
 static void free_reader(struct reader *r)
@@ -267,21 +328,26 @@ static void free_reader(struct reader *r)
 	bits_free(&s->found);
 	buf_free(&s->key);
 	buf_free(&s->guids);
+	email_past_free(&s->past);
+	query_splices_free(&s->splices);
 	g_free(s);
 }
 
-int query_reader_new(struct email_view **v, const Tm__QueryEmails *request, struct reader **ret)
+int query_reader_new(struct email_view **v, const Tm__QueryEmails *request,
+		     const struct email_departures *d, struct reader **ret)
 {
 	struct query_reader *s = g_new0(struct query_reader, 1);
 
 	s->r = (struct reader){ .next = next, .free = free_reader, .emails = *v };
 	*v = NULL;
 	s->request = request;
+	s->whole = whole_list(request);
+	s->departures = *d;
 	tm__query_answer__init(&s->answer);
 	int rc = email_filter_new(request, &s->filter);
 
 	if (rc == OK)
-		rc = email_order_new(request, &s->order);
+		rc = email_order_new(&s->whole, &s->order);
 	s->r.needs_store = email_filter_asks(s->filter) || email_order_asks(s->order);
 	if (rc == OK && request->anchor.len != 0 && request->anchor.len != sizeof(guid))
 		rc = ERR_BAD_INPUT;

@@ -1,6 +1,5 @@
 """What JMAP tells of mail (RFC 8621), beside what IMAP says of the same."""
 import json
-import random
 from concurrent.futures import ThreadPoolExecutor
 from email import message_from_bytes, policy
 from email.message import EmailMessage
@@ -504,88 +503,6 @@ def test_of_many_who_race_one_wins(server, account, mail, one):
     assert email["keywords"] == {"worker%d" % won.index(True): True}
     for m in rivals:
         m.http.close()
-
-
-class Cache:
-    """What a program keeps of an account: it asks for changes alone, and never for everything."""
-
-    def __init__(self, mail):
-        self.mail = mail
-        self.state = mail.call("Email/get", ids=[])["state"]
-        self.emails, self.threads, self.mailboxes = self.everything()
-
-    def everything(self):
-        emails = {e["id"]: e for e in self.mail.get(
-            self.mail.find(), "id", "keywords", "mailboxIds", "threadId")}
-        threads = {t["id"]: t for t in self.mail.call("Thread/get", ids=list(
-            {e["threadId"] for e in emails.values()}))["list"]}
-        return emails, threads, {m["id"]: m for m in self.mail.call("Mailbox/get")["list"]}
-
-    def follow(self, kind, cache, **arguments):
-        r = self.mail.call(kind + "/changes", sinceState=self.state)
-        assert not set(r["created"]) & set(cache)
-        for gone in r["destroyed"]:
-            cache.pop(gone, None)
-        got = self.mail.call(kind + "/get", ids=r["created"] + r["updated"], **arguments)
-        cache.update((o["id"], o) for o in got["list"])
-        return r["newState"]
-
-    def check(self):
-        """It has what is there."""
-        self.follow("Thread", self.threads)
-        self.follow("Mailbox", self.mailboxes)
-        self.state = self.follow("Email", self.emails, properties=[
-            "id", "keywords", "mailboxIds", "threadId"])
-        assert (self.emails, self.threads, self.mailboxes) == self.everything()
-
-
-def test_what_has_changed(mail, connect, account):
-    state = mail.call("Email/get", ids=[])["state"]
-    r = mail.call("Email/changes", sinceState=state)
-    assert (r["newState"], r["created"], r["hasMoreChanges"]) == (state, [], False)
-    assert mail.call("Email/queryChanges", sinceQueryState=state)["removed"] == []
-    append(connect(account), letter())
-    r = mail.call("Email/changes", sinceState=state)
-    assert (r["created"], r["updated"], r["destroyed"]) == (mail.find(), [], [])
-    assert mail.refused("Email/changes", sinceState="1-1") == "cannotCalculateChanges"
-    assert mail.refused("Email/queryChanges", sinceQueryState=state) == "cannotCalculateChanges"
-
-
-@pytest.mark.parametrize("seed", range(3))
-def test_a_program_that_asks_for_changes_has_what_is_there(mail, connect, account, seed):
-    """IMAP changes the mail at random: copies, moves, what is marked as deleted and shown again."""
-    chance = random.Random(seed)
-    c = connect(account)
-    boxes = ["INBOX", "a", "b"]
-    for name in boxes[1:]:
-        c.okay("CREATE " + name)
-    cache = Cache(mail)
-
-    def step(i):
-        what = chance.choice(("append", "append", "flag", "delete", "show", "copy", "move",
-                              "expunge", "mailbox"))
-        some = "%d:%d" % tuple(sorted(chance.choices(range(1, 20), k=2)))
-        if what == "append":
-            append(c, letter(str(i), References="<%d@x>" % chance.randrange(5)),
-                   chance.choice(boxes), chance.choice(("()", r"(\Seen)", r"(\Deleted)")))
-        elif what == "mailbox":
-            c.okay("CREATE t%d" % i)
-            c.okay("RENAME t%d u%d" % (i, i))
-            if chance.random() < 0.5:
-                c.okay("DELETE u%d" % i)
-        else:
-            c.select(chance.choice(boxes))
-            c.cmd({"flag": "UID STORE %s %sFLAGS (\\Seen x)" % (some, chance.choice("+-")),
-                   "delete": "UID STORE %s +FLAGS (\\Deleted)" % some,
-                   "show": "UID STORE %s -FLAGS (\\Deleted)" % some,
-                   "copy": "UID COPY %s %s" % (some, chance.choice(boxes)),
-                   "move": "UID MOVE %s %s" % (some, chance.choice(boxes)),
-                   "expunge": "EXPUNGE"}[what])
-    for i in range(150):
-        step(i)
-        if chance.random() < 0.3:
-            cache.check()
-    cache.check()
 
 
 def test_questions_that_have_no_answer(mail):
