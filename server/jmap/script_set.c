@@ -334,10 +334,7 @@ static void answer(struct jmap_call *c)
 
 	json_object_foreach (s->created, creation, object)
 		set_created(c, creation, string_at(object, "id"), json_incref(object));
-	for (size_t i = 0; i < G_N_ELEMENTS(outcomes); i++)
-		if (json_object_get(c->result, outcomes[i]) == NULL)
-			(void)json_object_set_new(c->result, outcomes[i], json_null());
-	jmap_answer(c);
+	set_answer_as_it_is(c);
 }
 
 static void on_scripts(struct jmap_call *c, const Tm__ReadFrame *f);

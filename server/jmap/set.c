@@ -180,7 +180,7 @@ bool set_take_unchanged(struct jmap_call *c, struct set_states *s, const Tm__Ema
 	return true;
 }
 
-void set_answer(struct jmap_call *c, const struct set_states *s)
+void set_answer_as_it_is(struct jmap_call *c)
 {
 	static const char *const all[] = { "created",    "updated",    "destroyed",
 					   "notCreated", "notUpdated", "notDestroyed" };
@@ -188,7 +188,12 @@ void set_answer(struct jmap_call *c, const struct set_states *s)
 	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
 		if (json_object_get(c->result, all[i]) == NULL)
 			(void)json_object_set_new(c->result, all[i], json_null());
+	jmap_answer(c);
+}
+
+void set_answer(struct jmap_call *c, const struct set_states *s)
+{
 	(void)json_object_set_new(c->result, "oldState", jmap_state(s->before));
 	(void)json_object_set_new(c->result, "newState", jmap_state(s->after));
-	jmap_answer(c);
+	set_answer_as_it_is(c);
 }

@@ -53,5 +53,7 @@ bool set_take_unchanged(struct jmap_call *c, struct set_states *s, const Tm__Ema
 
 /* The response. The call ends. */
 void set_answer(struct jmap_call *c, const struct set_states *s);
+/* Likewise, of a type that has put its own states into it, or has none. */
+void set_answer_as_it_is(struct jmap_call *c);
 
 #endif
