@@ -360,8 +360,8 @@ const struct option options[] = {
 	  .allowed = SERVICE_ALLOWED,
 	  .doc = "Passwords of accounts that have none here are checked by this HTTP service: it "
 		 "gets {\"username\", \"password\", \"real_rip\", \"service\"} by POST, and "
-		 "answers {\"success\": true} or false, as in mailcow. The service is imap, pop3 "
-		 "or sieve." },
+		 "answers {\"success\": true} or false, as in mailcow. The service is imap, "
+		 "jmap, pop3 or sieve." },
 	{ "users.url-ca", OPTION_STRING, AT(users.http_ca), .example = "/etc/tidemark/users.pem",
 	  .doc = "CA certificates for users.url, in PEM, or its own certificate if it is "
 		 "self-signed. Default: those of the system." },
@@ -434,12 +434,13 @@ const struct option options[] = {
 		 "limits.trusted are exempt." },
 	{ "limits.sessions-per-account", OPTION_NUMBER, AT(limits.sessions_per_account), .min = 1,
 	  .max = 10000000, .preset = "200", .reloadable = true,
-	  .doc = "Maximum number of concurrent IMAP sessions of one account on this node. A mail "
-		 "client opens one to ten." },
+	  .doc = "Maximum number of concurrent sessions of one account on this node, of all "
+		 "services; by JMAP each connection is one. A mail client opens one to ten." },
 	{ "limits.commands", OPTION_NUMBER, AT(limits.commands), .max = 1000000, .preset = "0",
 	  .reloadable = true,
 	  .doc = "Commands a second that all programs of one account together may send by one "
-		 "service (IMAP, POP3, ManageSieve) on this node, on average over a minute. Those "
+		 "service (IMAP, JMAP, POP3, ManageSieve) on this node, on average over a minute. "
+		 "Those "
 		 "who send more are answered later. 0 means any number. 1000 is more than mail "
 		 "programs ever send; programs that use mailboxes as queues may need more. "
 		 "Accounts "

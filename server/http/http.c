@@ -262,6 +262,16 @@ bool http_ends_connection(const struct http_session *s)
 	return s->must_close || !r->head.stays || (r->head.expects && !r->reading.is_complete);
 }
 
+/* Web servers in front open a connection for each request: the account's limits count for it. */
+static void close_after_answer(struct dialog *d)
+{
+	if (dialog_is_heard(d) && !front_is_stopping(d->client.front)) {
+		conn_count_command(d->conn);
+		conn_pace_to_the_end(d->conn);
+	}
+	dialog_close(d);
+}
+
 void http_done(struct http_session *s)
 {
 	struct http_request *r = s->request;
@@ -274,7 +284,7 @@ void http_done(struct http_session *s)
 		return; /* the rest comes and is thrown away */
 	free_request(s);
 	if (s->must_close)
-		dialog_close(&s->dialog);
+		close_after_answer(&s->dialog);
 }
 
 /* ---- the dialog ---- */

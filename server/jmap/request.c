@@ -145,6 +145,8 @@ static void begin_call(struct jmap_request *r, const json_t *call)
 	struct jmap_call *c = &r->call;
 	struct buf why = { 0 };
 
+	if (r->next > 1) /* the first call counts as the request */
+		conn_count_command(d->conn);
 	arena_reset(dialog_arena(d));
 	r->call_id = json_string_value(json_array_get(call, 2));
 	r->arguments = json_object();

@@ -141,18 +141,28 @@ void conn_set_watchdog(struct conn *c, uint64_t after_ms)
 
 /* ---- clients that do too much ---- */
 
+bool conn_is_paced(const struct conn *c)
+{
+	return c->state == CONN_OPEN || (c->state == CONN_CLOSING && c->paced_to_the_end);
+}
+
+void conn_pace_to_the_end(struct conn *c)
+{
+	c->paced_to_the_end = true;
+}
+
 static void conn_on_rested(struct loop_alarm *a)
 {
 	struct conn *c = conn_of((char *)a - offsetof(struct conn, rest));
 
 	c->resting = false;
-	if (c->state == CONN_OPEN)
+	if (conn_is_paced(c))
 		conn_flush_later(c); /* and then the handler goes on */
 }
 
 static void conn_rest(struct conn *c, uint64_t ms)
 {
-	if (ms == 0 || c->state != CONN_OPEN)
+	if (ms == 0 || !conn_is_paced(c))
 		return;
 	c->resting = c->full = true;
 	loop_alarm_set(c->loop, &c->rest, ms, conn_on_rested);

@@ -143,6 +143,8 @@ void conn_set_meter(struct conn *c, struct meter *m);
 void conn_speak_for(struct conn *c, struct span address, bool tls);
 /* A command was answered. */
 void conn_count_command(struct conn *c);
+/* What is sent after conn_close() is an answer and no good-bye: it comes at the meter's pace. */
+void conn_pace_to_the_end(struct conn *c);
 
 /* ---- facts ---- */
 

@@ -118,7 +118,7 @@ static void conn_settle(struct conn *c, bool progress)
 /* Its good-bye goes out at once. */
 static bool conn_rests(const struct conn *c)
 {
-	return c->resting && c->state == CONN_OPEN;
+	return c->resting && conn_is_paced(c);
 }
 
 void conn_send(struct conn *c)

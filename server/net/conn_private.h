@@ -63,6 +63,7 @@ struct conn {
 	struct loop_alarm watchdog; /* ours: handshake, stalled output, lingering */
 	struct meter *meter;        /* NULL: a stranger's */
 	struct loop_alarm rest;     /* until the client is served again */
+	bool paced_to_the_end;      /* it rests also while it closes */
 	bool resting;               /* `full` is true as well, which handlers know */
 	struct message moved;
 	struct loop *move_to;
@@ -118,6 +119,8 @@ void conn_watch_exactly(struct conn *c);
 void conn_set_watchdog(struct conn *c, uint64_t after_ms);
 /* So many bytes more came or went. */
 void conn_count_bytes(struct conn *c, size_t n);
+/* Does the meter hold its output back in this state? */
+bool conn_is_paced(const struct conn *c);
 /* A listener's: `from` was admitted and is counted. */
 struct conn *conn_accept(struct loop *l, int fd, const union net_address *from,
 			 const struct conn_handler *handler, void *data, struct tls *tls);

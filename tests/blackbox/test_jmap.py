@@ -2,12 +2,14 @@
 import json
 import signal
 import threading
+import time
 from http.client import IncompleteRead
 
 import pytest
 
 from jmapc import CORE, Jmap, jmap_server, say  # noqa: F401
 from test_account_show import Person
+from test_quota import ops_account
 from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
@@ -84,6 +86,42 @@ def test_passwords_need_tls_on_the_way_to_a_proxy(program, server):
     p = program(X_Forwarded_For="10.0.0.1, 192.0.2.7", X_Forwarded_Proto="https")
     assert p.session()["apiUrl"].startswith("https://")
     server.wait_log("service=jmap peer=192.0.2.7:")
+
+
+@pytest.mark.parametrize("connection", ("keep-alive", "close"))
+def test_each_call_counts_for_the_limits(program, server, account, connection):
+    """Also on a connection for each request, as nginx has it. 60 may come at once."""
+    server.admin.checked("PUT", "/accounts/%s/limits" % account.name, {"commands": 1})
+    p, begun = program(Connection=connection), time.monotonic()
+    assert len(p.call(*[["Core/echo", {}]] * 58)) == 58
+    for _ in range(4):
+        p.call(["Core/echo", {}])
+    assert time.monotonic() - begun > 0.9
+    today, = server.admin.checked("GET", "/accounts/" + account.name)["today"]
+    assert (today["service"], today["commands"]) == ("jmap", 62) and today["slowed"] > 0
+
+
+def test_blocked_accounts_and_other_networks(program, server, account):
+    def status(address):
+        p = program(X_Forwarded_For=address, X_Forwarded_Proto="https")
+        status = p.request("GET", "/.well-known/jmap")[0]
+        p.close()
+        return status
+
+    assert status("192.0.2.7") == status("198.51.100.7") == 200
+    ops_account(server, "networks", account.name, "192.0.2.0/24")
+    assert status("198.51.100.7") in (401, 403)
+    wait_until(lambda: status("192.0.2.7") == 200)
+    ops_account(server, "block", account.name, "Please call us")
+    wait_until(lambda: status("192.0.2.7") == 403)
+
+
+def test_no_push_subscription_can_be_made(program):
+    (_, made, _), (_, there, _) = program().call(
+        ["PushSubscription/set", {"create": {"a": {"url": "https://push.example.org/"}}}],
+        ["PushSubscription/get", {"ids": None}])
+    assert made["notCreated"]["a"]["type"] == "forbidden" and made["created"] is None
+    assert there == {"list": [], "notFound": []}
 
 
 def test_what_support_sees(server):
