@@ -25,6 +25,7 @@ WHOLE_LIMIT = 120.0   # ... until everything is whole again
 VERDICT_LIMIT = 240.0  # ... until the checker has its verdict, besides as long as it ran
 PREPARE_LIMIT = 60.0   # ... until its clients race
 GUESTS = ["ann", "bob"]  # demo shares its mailboxes with them
+JMAP_USER = "joe"
 # What a log may never say; and what it may say only if its disk was full or damaged.
 CRASH = re.compile(r"ERROR: \w+Sanitizer|runtime error:|Assertion .* failed|assertion failed")
 BAD = re.compile(r"level=error(?! msg=\"etcd is unreachable)")
@@ -51,10 +52,10 @@ class Chaos:
             self.say("on loopback, so nothing is cut, lost or late: " + why)
         small = [self.rng.randint(1, o.nodes)]
         try:
-            self.cluster = Cluster(o.nodes, o.etcd, net=self.net, small_disks=small)
+            self.cluster = Cluster(o.nodes, o.etcd, net=self.net, small_disks=small, jmap=True)
         except OSError as e:
             self.say("no disk gets full: " + str(e))
-            self.cluster = Cluster(o.nodes, o.etcd, net=self.net)
+            self.cluster = Cluster(o.nodes, o.etcd, net=self.net, jmap=True)
 
     def say(self, text):
         print("%6.1f %s" % (time.monotonic() - self.begun, text), flush=True)
@@ -67,14 +68,15 @@ class Chaos:
 
     def begin_checker(self):
         c = self.cluster
-        service = "imaps" if self.net else "imap"
-        servers = ["%s:%d" % (c.host(n), c.port(n, service)) for n in c.ids()]
-        self.endpoints = dict(zip(servers, c.ids()))
-        for name in GUESTS:
+        servers, jmap = ([c.nodes[n][service + "s" * bool(self.net)] for n in c.ids()]
+                         for service in ("imap", "jmap"))
+        self.endpoints = dict(zip(servers + jmap, c.ids() * 2))
+        for name in GUESTS + [JMAP_USER]:
             c.admin(c.ids()[0]).add(name, "demo")
         self.log = open(os.path.join(c.dir, "verify.log"), "w")
         return subprocess.Popen(
             [os.path.join(ROOT, "ops", "verify"), "--server", *servers, "--user", "demo",
+             "--jmap", *jmap, "--jmap-user", JMAP_USER,
              "--guests", *GUESTS, "--strict", "--seconds", str(self.options.seconds),
              "--seed", str(self.options.seed), "--clients", "3",
              "--history", os.path.join(c.dir, "history"),

@@ -40,8 +40,9 @@ def read(path, endpoints, excused):
 def is_error(op):
     if op.get("broken"):
         return False  # by itself, on purpose
-    if op["w"] == "rights" and op.get("why", "").startswith(SHOWN_OUT):
+    if op["w"] in ("rights", "jmap") and op.get("why", "").startswith(SHOWN_OUT):
         return False
     if op["r"] == "?":
         return not any(own in op.get("why", "") for own in OUR_OWN)
-    return op["r"] != "OK" and op.get("code", "").startswith(("UNAVAILABLE", "SERVERBUG"))
+    return op["r"] != "OK" and op.get("code", "").startswith(
+        ("UNAVAILABLE", "SERVERBUG", "serverUnavailable", "serverFail"))

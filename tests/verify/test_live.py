@@ -8,7 +8,8 @@ import time
 
 import pytest
 
-from server import ROOT, Server, binary
+from jmapc import serve
+from server import ROOT, binary
 
 ALONE = {"setup", "claims", "notes", "registers", "appends", "moves", "replicas"}
 NOT_EVERYWHERE = {"notes", "seen"}   # annotations of messages, and a \\Seen of everybody's own
@@ -18,7 +19,7 @@ NOT_EVERYWHERE = {"notes", "seen"}   # annotations of messages, and a \\Seen of 
 def server():
     if not os.path.exists(binary()):
         pytest.skip("%s is not built" % binary())
-    s = Server().start()
+    s = serve().start()
     for name in ("u", "ann", "joe"):
         s.admin.add(name, "p")
     yield s
@@ -39,6 +40,10 @@ def verdict(process):
 
 def account(port):
     return ("--server", "127.0.0.1:%d" % port, "--user", "u", "--password", "p")
+
+
+def jmap(server):
+    return "--jmap", "127.0.0.1:%d" % server.ports["jmap"]
 
 
 def test_a_server_that_runs(server, tmp_path):
@@ -63,6 +68,13 @@ def test_several_people(server):
     assert v["notes"]["shared mailboxes that stayed as they were meanwhile"] > 2
 
 
+def test_jmap_beside_imap(server, tmp_path):
+    code, v, err = verdict(start(*account(server.ports["imap"]), *jmap(server), "--only", "jmap",
+                                 "--seconds", 3, "--strict", "--history", tmp_path / "history"))
+    assert code == 0 and v["notes"]["caches of JMAP that were compared with IMAP"] >= 4, err
+    assert verdict(start("--check", tmp_path / "history"))[1]["notes"] == v["notes"]
+
+
 def test_with_tls(server):
     code, v, err = verdict(start(*account(server.ports["imaps"]), "--insecure", "--seconds", 1,
                                  "--only", "appends"))
@@ -72,7 +84,8 @@ def test_with_tls(server):
 
 
 def test_a_server_that_is_killed_meanwhile(server):
-    p = start(*account(server.ports["imap"]), "--seconds", 6, "--strict")
+    p = start(*account(server.ports["imap"]), *jmap(server), "--jmap-user", "joe", "--seconds", 6,
+              "--strict")
     time.sleep(3)
     server.kill()
     server.start()

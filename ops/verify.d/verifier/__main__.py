@@ -9,8 +9,8 @@ import sys
 import threading
 import time
 
-from . import (history, plot, work_appends, work_claims, work_moves, work_notes, work_registers,
-               work_replicas, work_rights, work_seen)
+from . import (history, plot, work_appends, work_claims, work_jmap, work_moves, work_notes,
+               work_registers, work_replicas, work_rights, work_seen)
 from .check import WORKLOADS, check, stalls, summary
 from .wire import Lost, Target, Unwilling, quote
 from .work import Run, Setup
@@ -19,7 +19,8 @@ ME = os.environ.get("ME", "ops/verify")  # as the person called it
 OPS_MOST = 400000    # ops of one run; a long one is paced so that its history fits into memory
 NEEDS = {"claims": {"CONDSTORE"}, "registers": {"CONDSTORE"}, "appends": set(),
          "moves": {"MOVE"}, "replicas": {"QRESYNC"}, "rights": {"ACL"}, "seen": {"ACL"},
-         "notes": {"CONDSTORE", "ANNOTATE-EXPERIMENT-1"}}
+         "notes": {"CONDSTORE", "ANNOTATE-EXPERIMENT-1"},
+         "jmap": {"CONDSTORE", "MOVE", "OBJECTID", "UIDPLUS"}}
 OF_SEVERAL = {"rights", "seen"}   # people
 EXIT_VIOLATED, EXIT_NO_VERDICT = 1, 2
 
@@ -47,7 +48,9 @@ def workloads(text):
 def options():
     p = argparse.ArgumentParser(prog=ME, add_help=False)
     p.add_argument("--server", action="append", nargs="+", type=endpoint, default=[])
+    p.add_argument("--jmap", action="extend", nargs="+", type=endpoint, default=[])
     p.add_argument("--user")
+    p.add_argument("--jmap-user")
     p.add_argument("--guests", action="extend", nargs="+", default=[])
     p.add_argument("--password", default=os.environ.get("IMAP_PASSWORD"))
     p.add_argument("--seconds", type=float, default=30.0)
@@ -66,8 +69,13 @@ def options():
     o.server = [e for some in o.server for e in some]
     if not o.check and (not o.server or o.user is None or o.password is None):
         p.error("--server, --user and a password are needed (see %s --help)" % ME)
+    is_chosen = o.only != list(WORKLOADS)
+    if "jmap" in o.only and not o.jmap:
+        if is_chosen:
+            p.error("jmap: --jmap is needed")
+        o.only.remove("jmap")
     if OF_SEVERAL & set(o.only) and not o.guests:
-        if o.only != list(WORKLOADS):
+        if is_chosen:
             p.error("%s: --guests are needed" % " ".join(sorted(OF_SEVERAL & set(o.only))))
         o.only = [w for w in o.only if w not in OF_SEVERAL]
     if o.clients < 2:
@@ -182,8 +190,15 @@ def name_of(c):
 
 def work(r, o):
     setup = Setup(r, 0)
-    clients, finish, judge = [], [], None
-    for name in o.only:
+    clients, finish, judges, setups = [], [], [], [setup]
+    if "jmap" in o.only:
+        by_imap, by_jmap = work_jmap.runs_of(r, o.jmap, o.jmap_user or o.user)
+        setups.append(Setup(by_imap, 1))
+        clients, judge = work_jmap.make_clients(by_imap, by_jmap, prepare(setups[1], work_jmap),
+                                                o.clients)
+        judges.append(judge)
+        setups[1].hang_up()
+    for name in (name for name in o.only if name != "jmap"):
         module = {"claims": work_claims, "registers": work_registers, "appends": work_appends,
                   "moves": work_moves, "replicas": work_replicas, "rights": work_rights,
                   "notes": work_notes, "seen": work_seen}[name]
@@ -192,18 +207,19 @@ def work(r, o):
         except work_seen.Common as e:
             r.history.head["skipped"][name] = str(e)
             continue
-        some, judge_too = make_clients(r, name, o.clients, made)
+        some, judge = make_clients(r, name, o.clients, made)
         clients += some
-        judge = judge_too or judge
+        judges += [judge] if judge else []
         if hasattr(module, "finish"):
             finish.append(module.finish)
     setup.hang_up()
-    go(r, clients, judge, o.seconds)
+    go(r, clients, judges, o.seconds)
     for end in finish:
         setup.patiently(lambda end=end: end(setup))
-    if not o.keep:
-        clear(setup)
-    setup.hang_up()
+    for each in setups:
+        if not o.keep:
+            clear(each)
+        each.hang_up()
 
 
 def prepare(setup, module):
@@ -237,18 +253,18 @@ def make_clients(r, name, n, made):
     return writers + followers, work_replicas.Judge(r, made)
 
 
-def go(r, clients, judge, seconds):
+def go(r, clients, judges, seconds):
     threads = [threading.Thread(target=c.live, daemon=True) for c in clients]
-    judging = threading.Thread(target=judge.live, daemon=True) if judge else None
-    for t in threads + ([judging] if judging else []):
+    judging = [threading.Thread(target=judge.live, daemon=True) for judge in judges]
+    for t in threads + judging:
         t.start()
     end = time.monotonic() + seconds
     while time.monotonic() < end and not r.failed:
         time.sleep(min(5.0, max(0.0, end - time.monotonic())))
         say("%6d ops" % len(r.history.ops))
     r.time_up.set()
-    if judging:
-        judging.join(120)
+    for t in judging:
+        t.join(120)
     r.over.set()
     for t in threads:
         t.join(r.target.timeout + 10)

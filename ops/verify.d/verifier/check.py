@@ -1,9 +1,11 @@
 """check.py: all checks of one history."""
-from . import check_back, check_boxes, check_keys, check_replicas, check_rights
+from . import (check_back, check_boxes, check_caches, check_emails, check_keys, check_replicas,
+               check_rights, check_states)
 from .history import UNKNOWN
 from .rules import Findings
 
-WORKLOADS = ("claims", "registers", "appends", "moves", "replicas", "rights", "notes", "seen")
+WORKLOADS = ("claims", "registers", "appends", "moves", "replicas", "rights", "notes", "seen",
+             "jmap")
 
 
 def check(head, ops):
@@ -19,6 +21,10 @@ def check(head, ops):
     check_boxes.moves(ops, findings)
     check_replicas.replicas(ops, findings)
     check_rights.rights(ops, strict, findings)
+    of_jmap = [op for op in ops if op["w"] == "jmap"]
+    check_caches.caches(of_jmap, findings)
+    check_emails.emails(of_jmap, findings)
+    check_states.states(of_jmap, strict, findings)
     check_back.backwards(ops, head.get("capabilities", ()), strict, findings)
     return findings
 
@@ -38,7 +44,8 @@ def stalls(ops, most=5):
     by_client = {}
     for op in ops:
         # to be refused is what guests are there for
-        if op["w"] in WORKLOADS and op["w"] != "rights" and op["k"] not in ("connect", "final"):
+        if op["w"] in WORKLOADS and op["w"] != "rights" and op["k"] not in (
+                "connect", "final", "truth") and op.get("code") != "stateMismatch":
             by_client.setdefault(op["c"], []).append(op)
     found = []
     for client, some in by_client.items():

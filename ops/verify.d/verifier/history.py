@@ -94,6 +94,8 @@ def line(op):
               for u, f, m in op.get("told", [])[:6]]
     if op.get("copyuid"):
         parts.append("COPYUID %(from)s %(to)s" % op["copyuid"])
+    parts += ["%s=%s" % (k, str(op[k])[:200]) for k in ("old", "state", "created", "updated",
+                                                        "destroyed") if op.get(k)]
     parts += [heard_word(w) for w in op.get("heard", [])[:6]]
     parts += ["%s=%s" % (k.upper(), v) for k, v in sorted((op.get("facts") or {}).items())]
     return " ".join(str(p) for p in parts if p != "")

@@ -74,6 +74,39 @@ RULES = {
     "right-refused": ("MUST", "RFC 4314 3.1: after SETACL the identifier is granted the permissions"),
     "changed-without-right": ("MUST", "RFC 4314 4: rights are checked before a command is executed; "
                               "this one took effect after they had been taken away"),
+    # JMAP
+    "cache-wrong-email": ("MUST", "RFC 8620 5.2: /changes allows a client to update its cache to "
+                          "match the new state on the server; RFC 8621 4.1.1"),
+    "cache-wrong-thread": ("MUST", "RFC 8620 5.2: updated has the ids of records that have been "
+                           "updated since the old state; RFC 8621 3"),
+    "cache-wrong-mailbox": ("MUST", "RFC 8620 5.2: updated has the ids of records that have been "
+                            "updated since the old state; RFC 8621 2.2: also their counts"),
+    "cache-wrong-list": ("MUST", "RFC 8620 5.6: /queryChanges allows a client to update a cached "
+                         "query to match the new state on the server"),
+    "list-differs": ("MUST", "RFC 8620 5.5: queryState MUST change if the results of the query have "
+                     "changed; 5.6: the spliced list is the new one"),
+    "list-total-wrong": ("MUST", "RFC 8620 5.6: total is the number of records in the results, if it "
+                         "is requested"),
+    "state-twice": ("MUST", "RFC 8620 5.1: if the data changes, the state string MUST change"),
+    "state-two-winners": ("MUST", "RFC 8620 5.3: ifInState must match the current state; otherwise "
+                          "the method is aborted"),
+    "mismatch-false": ("MUST", "RFC 8620 5.3: stateMismatch says that ifInState does not match the "
+                       "current state"),
+    "change-missed": ("MUST", "RFC 8620 5.2: updated has the ids of records that have been updated "
+                      "since the old state"),
+    "change-invented": ("MUST", "RFC 8620 5.2: the ids are of records that have been created, "
+                        "updated or destroyed since the old state"),
+    "changes-too-many": ("MUST", "RFC 8620 5.2: the server MUST NOT return more ids than maxChanges"),
+    "changes-refused": ("STRICT", "RFC 8620 5.2: servers SHOULD be able to calculate changes from "
+                        "any state string that was given to a client within the last 30 days"),
+    "state-back": ("STRICT", "RFC 8620 5.1: the state represents all the data of this type; one that "
+                   "comes back is a stale read"),
+    "set-lost": ("MUST", "RFC 8620 5.3: updated and destroyed name what was successfully done; "
+                 "3.6.2: after an error the state MUST NOT have changed"),
+    "email-lost": ("MUST", "RFC 8621 4.1.1: an Email MUST belong to one or more Mailboxes at all "
+                   "times, until it is destroyed"),
+    "email-from-nowhere": ("MUST", "RFC 8620 5.3: each creation makes one record, and one that is "
+                           "refused none"),
     # nothing goes back
     "highestmodseq-back": ("MUST", "RFC 7162 3.2: the per-mailbox mod-sequence is incremented; it "
                            "is the highest of all changes"),
