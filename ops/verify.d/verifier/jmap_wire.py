@@ -53,12 +53,15 @@ class JmapConnection:
     def close(self) -> None:
         self.http.close()
 
+    def is_connected(self) -> bool:
+        return self.http.sock is not None
+
     def request(self, url: str, body: Optional[Json] = None) -> Json:
         """It goes to this endpoint, whatever host the URL names."""
         data = None if body is None else json.dumps(body).encode()
         try:
             for _ in range(REDIRECTIONS):
-                if self.http.sock is None:
+                if not self.is_connected():
                     self.http.connect()
                 self.http.sock.settimeout(self.target.timeout)
                 self.http.request("POST" if data else "GET", urllib.parse.urlsplit(url).path, data,
