@@ -118,7 +118,7 @@ static void check_scripts(struct check *k, const struct config *c)
 					 .timeout_ms = c->sieve.timeout_ms,
 					 .spam_header = c->sieve.spam_header,
 					 .spam_score = c->sieve.spam_score,
-					 .sends = c->sieve.relay != NULL };
+					 .sends = c->sending.relay != NULL };
 	const struct script_names n = { .before = c->sieve.before.at,
 					.before_count = c->sieve.before.count,
 					.after = c->sieve.after.at,

@@ -489,6 +489,8 @@ static int open_all(struct server *s)
 	if (rc == OK)
 		rc = server_open_sieve(s);
 	if (rc == OK)
+		rc = server_open_relay(s);
+	if (rc == OK)
 		rc = open_fronts(s);
 	if (rc != OK)
 		return rc;

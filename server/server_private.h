@@ -44,7 +44,7 @@ struct server {
 	struct users *users; /* NULL: this server alone knows its accounts */
 	struct sieve *sieve; /* NULL: mail is not filtered */
 	struct script_files *script_files;
-	struct relay *relay; /* NULL: scripts send nothing */
+	struct relay *relay; /* NULL: nothing is sent */
 	struct auth *auth;
 	struct tls *tls;
 	struct imap_service *imap;
@@ -97,6 +97,7 @@ int server_open_users(struct server *s);
 
 /* 0 or an error, which the log has. */
 int server_open_sieve(struct server *s);
+int server_open_relay(struct server *s);
 /* Those that `c` names; `why` has what is wrong with them. */
 int server_read_scripts(struct server *s, const struct config *c, struct buf *why);
 

@@ -1,4 +1,4 @@
-/* server_sieve.c: the workers that run Sieve scripts, and the operator's scripts, as the
+/* server_sieve.c: the workers that run Sieve scripts, the operator's scripts, and the relay, as the
  * configuration names them. */
 #include "server/server_private.h"
 #include "server/sieve/relay.h"
@@ -6,9 +6,6 @@
 #include "server/sieve/sieve.h"
 #include "storage/base/err.h"
 #include "storage/base/logfmt.h"
-
-/* Who brings the mail waits for ten minutes (RFC 5321 4.5.3.2.6), often for less. */
-enum { RELAY_MILLISECONDS = 60 * 1000 };
 
 int server_read_scripts(struct server *s, const struct config *c, struct buf *why)
 {
@@ -28,12 +25,8 @@ int server_open_sieve(struct server *s)
 					 .timeout_ms = c->sieve.timeout_ms,
 					 .spam_header = c->sieve.spam_header,
 					 .spam_score = c->sieve.spam_score,
-					 .sends = c->sieve.relay != NULL,
+					 .sends = c->sending.relay != NULL,
 					 .metrics = s->metrics };
-	const struct relay_options relay = { .url = c->sieve.relay,
-					     .hostname = c->hostname,
-					     .timeout_ms = RELAY_MILLISECONDS,
-					     .metrics = s->metrics };
 	struct buf why = { 0 };
 
 	if (!c->sieve.enabled)
@@ -42,11 +35,20 @@ int server_open_sieve(struct server *s)
 	int rc = sieve_open(&o, &s->sieve);
 	if (rc == OK)
 		rc = server_read_scripts(s, c, &why);
-	if (rc == OK && c->sieve.relay != NULL)
-		rc = relay_open(&relay, &s->relay);
 	if (rc != OK)
 		log_error("cannot use the Sieve scripts", LOG_ERR(rc),
 			  LOG_SPAN("why", buf_span(&why)));
 	buf_free(&why);
 	return rc;
+}
+
+int server_open_relay(struct server *s)
+{
+	const struct config *c = &s->config;
+	const struct relay_options o = { .url = c->sending.relay,
+					 .hostname = c->hostname,
+					 .timeout_ms = c->sending.timeout_ms,
+					 .metrics = s->metrics };
+
+	return o.url == NULL ? OK : relay_open(&o, &s->relay);
 }

@@ -120,10 +120,15 @@ struct config {
 		struct config_strings domains;
 	} delivery;
 
+	struct {                   /* mail that leaves */
+		const char *relay; /* NULL: none does */
+		uint64_t timeout_ms;
+		uint64_t hour_max, day_max; /* of an account, by JMAP; 0: no limit */
+	} sending;
+
 	struct { /* scripts for incoming mail */
 		bool enabled;
 		struct config_strings before, after; /* files */
-		const char *relay;                   /* NULL: scripts send no mail */
 		uint64_t hour_max, day_max;          /* mails of an account; 0: no limit */
 		uint64_t timeout_ms;
 		const char *spam_header; /* NULL: spamtest is not there */

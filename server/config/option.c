@@ -181,6 +181,24 @@ const struct option options[] = {
 	  .doc = "What to do with mail for an account that is over quota. refuse: reject it "
 		 "permanently (552 5.2.2), so that the sender gets a bounce. defer: reject it "
 		 "temporarily (452 4.2.2), so that the mail server tries again for some days." },
+	{ "sending.relay", OPTION_STRING, AT(sending.relay), .max = URL_BYTES,
+	  .example = "smtp://127.0.0.1:25", .flaw = relay_flaw, .allowed = "smtp://HOST[:PORT]",
+	  .doc = "The mail server that sends mail for this one: what people send by JMAP, what "
+		 "Sieve "
+		 "scripts redirect, and vacation replies. It has to take mail from this machine "
+		 "without a login. Without it JMAP offers no sending, and scripts that send are "
+		 "refused. Its older name, sieve.relay, works as well." },
+	{ "sending.timeout", OPTION_DURATION, AT(sending.timeout_ms), .min = 100, .max = 240000,
+	  .preset = "50s",
+	  .doc = "How long that server may take for a mail. A web server in front of JMAP has to "
+		 "wait longer than this." },
+	{ "sending.mails-per-hour", OPTION_NUMBER, AT(sending.hour_max), .max = 1000000,
+	  .preset = "500", .reloadable = true,
+	  .doc = "How many mails one account may send by JMAP within an hour, on all nodes "
+		 "together, each recipient counted. 0: no limit. Its scripts have a limit of their "
+		 "own, sieve.mails-per-hour." },
+	{ "sending.mails-per-day", OPTION_NUMBER, AT(sending.day_max), .max = 10000000,
+	  .preset = "3000", .reloadable = true, .doc = "Likewise within 24 hours." },
 	{ "sieve.enabled", OPTION_BOOL, AT(sieve.enabled), .preset = "false",
 	  .doc = "Filter incoming mail with Sieve scripts: those of the next two options, and the "
 		 "active one of the account. Needs the package dovecot-sieve." },
@@ -191,10 +209,6 @@ const struct option options[] = {
 	{ "sieve.after", OPTION_STRINGS, AT(sieve.after), .max = CONFIG_LIST_MAX, .prefix = "/",
 	  .preset = "[]", .reloadable = true,
 	  .doc = "Likewise afterwards, for mail that is still to be kept in INBOX." },
-	{ "sieve.relay", OPTION_STRING, AT(sieve.relay), .max = URL_BYTES,
-	  .example = "smtp://127.0.0.1:25", .flaw = relay_flaw, .allowed = "smtp://HOST[:PORT]",
-	  .doc = "The mail server that sends what scripts redirect, and vacation replies. Without "
-		 "it scripts that do such things are refused." },
 	{ "sieve.mails-per-hour", OPTION_NUMBER, AT(sieve.hour_max), .max = 1000000,
 	  .preset = "500",
 	  .doc = "How many mails the scripts of one account may send within an hour, on all nodes "
@@ -613,6 +627,8 @@ static bool is_same_path(const char *a, const char *b)
 
 const struct option *option_find(const char *path)
 {
+	if (is_same_path("sieve.relay", path)) /* as protocol 5 called it */
+		path = "sending.relay";
 	for (size_t i = 0; i < option_count; i++)
 		if (is_same_path(options[i].path, path))
 			return &options[i];

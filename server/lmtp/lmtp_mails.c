@@ -27,14 +27,15 @@ static void log_unsent(const struct mails *s, const Tm__SieveMail *m, enum relay
 
 /* Only a redirected message has to arrive somewhere: a reply was tried, and that is all (RFC 5230
  * 4.7, RFC 5435 3.8). */
-static void on_said(void *data, enum relay_said said, const char *why)
+static void on_said(void *data, const struct relay_answer *answer)
 {
+	enum relay_said said = answer->said;
 	struct mails *s = data;
 	const Tm__SieveMail *m = s->o.answer->mails[s->at++];
 
 	lmtp_claim_tell(s->o.claim, m, said);
 	if (said != RELAY_SENT)
-		log_unsent(s, m, said, why);
+		log_unsent(s, m, said, answer->reply.text);
 	if (m->redirected && said == RELAY_UNAVAILABLE)
 		s->end = LMTP_MAILS_DEFERRED;
 	else if (m->redirected && said == RELAY_REFUSED && s->end == LMTP_MAILS_SENT)

@@ -1,23 +1,17 @@
-/* relay.c: each mail has a thread while it is sent, and a connection: libcurl waits for the answer
- * to a message, and to QUIT, wherever it stands, so one thread for all would let a slow server hold
- * up every delivery. */
+/* relay.c: each mail has a thread while it is sent, and a connection: with one thread for all a
+ * slow server would hold up every delivery. */
 #include "server/sieve/relay.h"
 
 #include "server/sieve/sieve_limits.h"
+#include "server/sieve/smtp_client.h"
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
 #include "storage/base/workpool.h"
 
-#include <curl/curl.h>
 #include <fcntl.h>
 #include <glib.h>
 #include <stdatomic.h>
-#include <string.h>
-#include <sys/socket.h>
-#include <sys/stat.h>
 #include <unistd.h>
-
-enum { SOCKETS_MAX = 8 }; /* of one mail, while the server's addresses are tried */
 
 struct relay {
 	/* Fixed. */
@@ -36,18 +30,12 @@ struct sending {
 	struct message back; /* to the loop */
 	struct relay *relay;
 	struct loop *loop;
-	void (*done)(void *data, enum relay_said said, const char *why);
+	void (*done)(void *data, const struct relay_answer *a);
 	void *data;
-	char *sender;
-	struct curl_slist *recipients;
-	int text;
-	off_t bytes, at; /* of the text */
+	struct relay_mail mail; /* of what follows */
+	char *sender, **recipients;
 	uint64_t until_ms;
-	int sockets[SOCKETS_MAX];
-	unsigned socket_count;
-	bool taken; /* by the server, whatever follows */
-	enum relay_said said;
-	char why[CURL_ERROR_SIZE];
+	struct relay_answer answer;
 };
 
 /* ---- the end of one ---- */
@@ -55,9 +43,10 @@ struct sending {
 static void sending_free(struct sending *m)
 {
 	g_free(m->sender);
-	curl_slist_free_all(m->recipients);
-	if (m->text >= 0)
-		(void)close(m->text);
+	g_strfreev(m->recipients);
+	g_free(m->answer.replies);
+	if (m->mail.text >= 0)
+		(void)close(m->mail.text);
 	g_free(m);
 }
 
@@ -71,7 +60,7 @@ static void deliver(struct message *m, void *receiver)
 	struct sending *s = sending_of(m);
 
 	(void)receiver;
-	s->done(s->data, s->said, s->why);
+	s->done(s->data, &s->answer);
 	sending_free(s);
 }
 
@@ -80,138 +69,41 @@ static void drop(struct message *m)
 	sending_free(sending_of(m));
 }
 
-static void end(struct sending *m, enum relay_said said)
+static void end(struct sending *m)
 {
-	m->said = said;
-	if (m->relay->said[said] != NULL)
-		counter_add(m->relay->said[said], 1);
+	struct counter *said = m->relay->said[m->answer.said];
+
+	if (said != NULL && !m->mail.is_submission)
+		counter_add(said, 1);
 	m->back = (struct message){ .deliver = deliver, .drop = drop };
-	inbox_force_one(loop_inbox(m->loop), &m->back); /* deliveries are bounded */
+	inbox_force_one(loop_inbox(m->loop), &m->back); /* callers are bounded */
 }
 
-/* ---- the connection ---- */
-
-static curl_socket_t open_socket(void *data, curlsocktype purpose, struct curl_sockaddr *a)
-{
-	struct sending *m = data;
-	int fd = m->socket_count == SOCKETS_MAX
-			 ? -1
-			 : socket(a->family, a->socktype | SOCK_CLOEXEC, a->protocol);
-
-	(void)purpose;
-	if (fd >= 0)
-		m->sockets[m->socket_count++] = fd;
-	return fd;
-}
-
-static int close_socket(void *data, curl_socket_t fd)
-{
-	struct sending *m = data;
-
-	for (unsigned i = 0; i < m->socket_count; i++)
-		if (m->sockets[i] == fd)
-			m->sockets[i--] = m->sockets[--m->socket_count];
-	return close(fd);
-}
-
-/* The server has taken the mail: there is nothing to wait for, as libcurl would after QUIT. */
-static size_t take_line(char *at, size_t one, size_t count, void *data)
-{
-	struct sending *m = data;
-	size_t n = one * count;
-
-	m->taken = m->taken || (m->at == m->bytes && n > 3 && at[0] == '2' && at[3] != '-');
-	for (unsigned i = 0; m->taken && i < m->socket_count; i++)
-		(void)shutdown(m->sockets[i], SHUT_RDWR);
-	return n;
-}
-
-static size_t give_text(char *at, size_t one, size_t count, void *data)
-{
-	struct sending *m = data;
-	ssize_t n = pread(m->text, at, one * count, m->at);
-
-	if (n < 0)
-		return CURL_READFUNC_ABORT;
-	m->at += n;
-	return (size_t)n;
-}
-
-/* It is asked each second. */
-static int shall_stop(void *data, curl_off_t a, curl_off_t b, curl_off_t c, curl_off_t d)
-{
-	const struct sending *m = data;
-
-	(void)a;
-	(void)b;
-	(void)c;
-	(void)d;
-	return atomic_load(&m->relay->closing);
-}
-
-/* ---- SMTP ---- */
-
-static void prepare(CURL *easy, struct sending *m, uint64_t left_ms)
-{
-	curl_easy_setopt(easy, CURLOPT_URL, m->relay->url);
-	curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "smtp");
-	curl_easy_setopt(easy, CURLOPT_PROXY, "");
-	curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
-	curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, (long)left_ms);
-	curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, m->why);
-	curl_easy_setopt(easy, CURLOPT_OPENSOCKETFUNCTION, open_socket);
-	curl_easy_setopt(easy, CURLOPT_OPENSOCKETDATA, m);
-	curl_easy_setopt(easy, CURLOPT_CLOSESOCKETFUNCTION, close_socket);
-	curl_easy_setopt(easy, CURLOPT_CLOSESOCKETDATA, m);
-	curl_easy_setopt(easy, CURLOPT_HEADERFUNCTION, take_line);
-	curl_easy_setopt(easy, CURLOPT_HEADERDATA, m);
-	curl_easy_setopt(easy, CURLOPT_NOPROGRESS, 0L);
-	curl_easy_setopt(easy, CURLOPT_XFERINFOFUNCTION, shall_stop);
-	curl_easy_setopt(easy, CURLOPT_XFERINFODATA, m);
-	curl_easy_setopt(easy, CURLOPT_MAIL_FROM, m->sender);
-	curl_easy_setopt(easy, CURLOPT_MAIL_RCPT, m->recipients);
-	curl_easy_setopt(easy, CURLOPT_UPLOAD, 1L);
-	curl_easy_setopt(easy, CURLOPT_INFILESIZE_LARGE, (curl_off_t)m->bytes);
-	curl_easy_setopt(easy, CURLOPT_READFUNCTION, give_text);
-	curl_easy_setopt(easy, CURLOPT_READDATA, m);
-}
-
-static enum relay_said send_mail(struct sending *m)
-{
-	uint64_t now = clock_boot_ms();
-	CURL *easy =
-		atomic_load(&m->relay->closing) || now >= m->until_ms ? NULL : curl_easy_init();
-	long status = 0;
-
-	if (easy == NULL)
-		return RELAY_UNAVAILABLE;
-	prepare(easy, m, m->until_ms - now);
-	CURLcode rc = curl_easy_perform(easy);
-	curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
-	curl_easy_cleanup(easy);
-	return rc == CURLE_OK || m->taken       ? RELAY_SENT
-	       : status >= 500 && status <= 599 ? RELAY_REFUSED
-						: RELAY_UNAVAILABLE;
-}
+/* ---- on its way ---- */
 
 static void run(struct job *j, unsigned worker)
 {
 	struct sending *m = (struct sending *)j;
+	const struct smtp_server server = { m->relay->url, m->until_ms, &m->relay->closing };
 
 	(void)worker;
-	end(m, send_mail(m));
+	smtp_client_send(&server, &m->mail, &m->answer);
+	end(m);
 }
 
 static void give_up(struct job *j)
 {
-	end((struct sending *)j, RELAY_UNAVAILABLE);
+	struct sending *m = (struct sending *)j;
+
+	m->answer.said = RELAY_UNAVAILABLE;
+	m->answer.reply = (struct relay_reply){ "too many mails wait for it" };
+	end(m);
 }
 
 void relay_send(struct relay *r, struct loop *l, const struct relay_mail *mail,
-		void (*done)(void *data, enum relay_said said, const char *why), void *data)
+		void (*done)(void *data, const struct relay_answer *a), void *data)
 {
 	struct sending *m = g_new0(struct sending, 1);
-	struct stat text;
 
 	m->job = (struct job){ .run = run, .drop = give_up };
 	m->relay = r;
@@ -219,14 +111,16 @@ void relay_send(struct relay *r, struct loop *l, const struct relay_mail *mail,
 	m->done = done;
 	m->data = data;
 	m->until_ms = clock_boot_ms() + r->options.timeout_ms;
-	m->sender = g_strdup(mail->sender);
+	m->mail = *mail;
+	m->mail.sender = m->sender = g_strdup(mail->sender);
+	m->mail.recipients = m->recipients = g_new0(char *, mail->count + 1);
 	for (size_t i = 0; i < mail->count; i++)
-		m->recipients = curl_slist_append(m->recipients, mail->recipients[i]);
-	m->text = fcntl(mail->text, F_DUPFD_CLOEXEC, 0);
-	bool there = m->text >= 0 && fstat(m->text, &text) == 0;
-	m->bytes = there ? text.st_size : 0;
-	if (!there || workpool_offer(r->threads, &m->job) < 0)
-		end(m, RELAY_UNAVAILABLE);
+		m->recipients[i] = g_strdup(mail->recipients[i]);
+	m->answer.replies = g_new0(struct relay_reply, mail->count);
+	if (mail->text >= 0)
+		m->mail.text = fcntl(mail->text, F_DUPFD_CLOEXEC, 0);
+	if ((mail->text >= 0 && m->mail.text < 0) || workpool_offer(r->threads, &m->job) < 0)
+		give_up(&m->job);
 }
 
 void relay_tell_limited(struct relay *r)

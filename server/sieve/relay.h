@@ -1,9 +1,11 @@
-/* relay.h: mails that scripts send go to one SMTP server, which the operator names; it sends them
- * on. In the flow: a delivery -> [relay] -> that server -> back to the loop that asked.
+/* relay.h: mails that scripts and JMAP clients send go to one SMTP server, which the operator
+ * names; it sends them on. In the flow: a delivery, a submission -> [relay] -> that server -> back
+ * to the loop that asked. A mail goes to all of its recipients or to none, and is tried once.
  * Several mails are on their way at a time; each has an answer within the timeout. */
 #ifndef SERVER_SIEVE_RELAY_H
 #define SERVER_SIEVE_RELAY_H
 
+#include "storage/base/bytes.h"
 #include "storage/base/loop.h"
 #include "storage/base/metrics.h"
 
@@ -39,13 +41,31 @@ struct relay_mail {
 	const char *sender; /* empty: <> */
 	char *const *recipients;
 	size_t count;
-	int text; /* a descriptor: lines that end in CR LF */
+	int text;                 /* a descriptor; or -1, and the text is */
+	struct span header, body; /* ... these two, which stay until done() */
+	bool is_submission; /* no script sends it; the server has to offer what its text needs */
 };
 
-/* All of it is copied. done() comes on the loop, once, never from within this call; `why` is the
- * server's answer, valid during the call. Thread: any. */
+enum { RELAY_REPLY_BYTES = 256 };
+
+/* "550 5.1.1 no such user": one line of ASCII. */
+struct relay_reply {
+	char text[RELAY_REPLY_BYTES];
+};
+
+struct relay_answer {
+	enum relay_said said;
+	bool may_be_sent;  /* RELAY_UNAVAILABLE: it has got all of the mail, and has not answered */
+	bool is_too_large; /* RELAY_REFUSED, since it takes no more than: */
+	uint64_t max_bytes;
+	struct relay_reply reply;    /* that has decided, or why there is none */
+	struct relay_reply *replies; /* to each recipient; empty: it was not asked */
+};
+
+/* The rest of `m` is copied. done() comes on the loop, once, never from within this call; the
+ * answer is valid during the call. Thread: any. */
 void relay_send(struct relay *r, struct loop *l, const struct relay_mail *m,
-		void (*done)(void *data, enum relay_said said, const char *why), void *data);
+		void (*done)(void *data, const struct relay_answer *a), void *data);
 /* For the metrics: one was not sent, since its account sends too many. Accepts NULL. */
 void relay_tell_limited(struct relay *r);
 

@@ -1,5 +1,6 @@
 """smtp_relay.py: an SMTP server that keeps what it gets, for tests; `answers` says what it does not
-take: {recipient: "451 later"}, and `silent` at which command it says nothing more."""
+take: {recipient: "451 later"}, or with "." for the end of a text. `silent` says at which command it
+says nothing more, or with "." that it takes a mail without a word. `gate` holds up that end."""
 import re
 import socketserver
 import threading
@@ -8,8 +9,9 @@ from ports import free_ports
 
 
 class Mail:
-    def __init__(self, sender, recipients, data):
+    def __init__(self, sender, recipients, data, parameters):
         self.sender, self.recipients, self.data = sender, recipients, data
+        self.parameters = parameters  # of MAIL
 
     def __repr__(self):
         return "<%s -> %s>" % (self.sender, self.recipients)
@@ -26,9 +28,20 @@ class Session(socketserver.StreamRequestHandler):
             lines.append(line[1:] if line.startswith(b"..") else line)
         return b"".join(lines)
 
+    def take(self, mail):
+        relay = self.server.relay
+        answer = relay.answers.get(".", "250 taken")
+        if answer.startswith("250"):
+            relay.mails.append(mail)
+        if relay.gate:
+            relay.reached.set()
+            relay.gate.wait()
+        if relay.silent != ".":
+            self.say(answer)
+
     def handle(self):
         relay = self.server.relay
-        sender, recipients = None, []
+        sender, recipients, parameters = None, [], []
         self.say("220 relay.example ESMTP")
         while line := self.rfile.readline().decode("utf-8"):
             verb = line.strip().upper()
@@ -38,9 +51,11 @@ class Session(socketserver.StreamRequestHandler):
                 return
             address = re.search("<(.*?)>", line)
             if verb.startswith(("EHLO", "HELO")):
-                self.say("250-relay.example\r\n250-SMTPUTF8\r\n250 8BITMIME")
+                self.say("".join("250-%s\r\n" % e for e in ["relay.example", *relay.offers])
+                         + "250 HELP")
             elif verb.startswith("MAIL"):
                 sender, recipients = address.group(1), []
+                parameters = line[address.end():].split()
                 self.say("250 ok")
             elif verb.startswith("RCPT"):
                 answer = relay.answers.get(address.group(1), "250 ok")
@@ -49,8 +64,7 @@ class Session(socketserver.StreamRequestHandler):
                 self.say(answer)
             elif verb == "DATA":
                 self.say("354 go on")
-                relay.mails.append(Mail(sender, recipients, self.data()))
-                self.say("250 taken")
+                self.take(Mail(sender, recipients, self.data(), parameters))
             elif verb == "QUIT":
                 self.say("221 bye")
                 return
@@ -61,11 +75,16 @@ class Session(socketserver.StreamRequestHandler):
 class Relay:
     def __init__(self):
         self.port = free_ports(1)[0]
-        self.mails = []
-        self.answers = {}
-        self.silent = None
         self.reached = threading.Event()
         self.listener = None
+        self.reset()
+
+    def reset(self):
+        self.mails = []
+        self.answers = {}
+        self.offers = ["SMTPUTF8", "8BITMIME"]
+        self.silent = self.gate = None
+        self.reached.clear()
 
     def start(self):
         socketserver.ThreadingTCPServer.allow_reuse_address = True
