@@ -5,6 +5,7 @@
 #include "server/admin/account_password.h"
 #include "server/admin/account_secret.h"
 #include "server/admin/account_show.h"
+#include "server/admin/addresses_route.h"
 #include "server/admin/app_password_routes.h"
 #include "server/admin/history_route.h"
 #include "server/admin/keep_route.h"
@@ -236,6 +237,7 @@ static const struct page {
 } pages[] = {
 	{ "", "GET, HEAD, PUT, DELETE", route_account },
 	{ "/access", "PUT", access_route },
+	{ "/addresses", "GET, HEAD, PUT", addresses_route },
 	{ "/groups", "PUT", put_groups },
 	{ "/history", "GET, HEAD", history_route },
 	{ "/import", "POST", allow_import },

@@ -13,6 +13,8 @@
  *   PUT    /accounts/NAME    {"password":..}               204, 404
  *   DELETE /accounts/NAME                                  204, 404
  *   POST   /accounts/NAME/kick    its sessions end; 204, 404
+ *   GET    /accounts/NAME/addresses  {"addresses":["info@example.org"]}
+ *   PUT    /accounts/NAME/addresses  the same             204, 404. addresses_route.c
  *   GET    /accounts/NAME/names   {"names":"INBOX.","own":true}
  *   PUT    /accounts/NAME/names   {"names":"INBOX."}       204, 404. names_route.c
  *   GET    /accounts/NAME/quota   {"name":..,"storage":{"used":..,"limit":..,"own":..},..}

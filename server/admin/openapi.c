@@ -51,6 +51,13 @@ static const struct operation {
 	  "again. "
 	  "What is not sent stays as it is.",
 	  "blocked:string? networks:[string]", 204, NULL, "404 409 503" },
+	{ "/accounts/{name}/addresses", "GET",
+	  "The addresses from which it may send by JMAP, beside its own.", NULL, 200,
+	  "addresses*:[string]", "404 503" },
+	{ "/accounts/{name}/addresses", "PUT",
+	  "The same from now on; *@example.org stands for all of a domain. A token for one domain "
+	  "can give only addresses of that.",
+	  "addresses*:[string]", 204, NULL, "404 409 503" },
 	{ "/accounts/{name}/groups", "PUT", "In which groups it is from now on.",
 	  "groups*:[string]", 204, NULL, "404 503" },
 	{ "/accounts/{name}/history", "GET",

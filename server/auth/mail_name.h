@@ -20,4 +20,14 @@ bool mail_domains_has(const struct mail_domains *d, struct span domain);
  * == NULL: it is no address, or of another domain. `c` may be NULL: there are none. */
 struct span mail_name_short(const struct config *c, struct span name);
 
+/* Can mail be sent to it (a Mailbox of RFC 5321 4.1.2, with UTF-8 as in RFC 6531)? */
+bool mail_address_is_valid(const char *address);
+/* ... and does it need no quotes? */
+bool mail_address_is_plain(const char *address);
+
+/* Addresses that the operator may give one account (ENTRY_ADDRESSES). */
+enum { MAIL_ADDRESSES_MAX = 50 };
+/* Those in the value of that annotation, a line each; g_strfreev() it. */
+char **mail_addresses_parse(struct span value);
+
 #endif

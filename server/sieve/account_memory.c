@@ -7,6 +7,7 @@
  * The first change begins with what was read before. */
 #include "server/sieve/account_memory.h"
 
+#include "server/front/account_entry.h"
 #include "server/front/ask.h"
 #include "server/front/front.h"
 #include "storage/base/clock.h"
@@ -137,16 +138,6 @@ static void decide(struct account_memory *m)
 
 /* ---- reading ---- */
 
-static struct span value_of(const Tm__MetadataList *all, const char *name)
-{
-	const Tm__ListedMetadata *own = all->n_mailboxes == 0 ? NULL : all->mailboxes[0];
-
-	for (size_t i = 0; own != NULL && i < own->n_entries; i++)
-		if (strcmp(own->entries[i]->name, name) == 0)
-			return span_of(own->entries[i]->value.data, own->entries[i]->value.len);
-	return (struct span){ 0 };
-}
-
 static void on_read(void *data, struct ask *a, const Tm__ReadFrame *f)
 {
 	struct account_memory *m = data;
@@ -159,8 +150,8 @@ static void on_read(void *data, struct ask *a, const Tm__ReadFrame *f)
 	m->known = true;
 	m->listseq = f->metadata->changed;
 	m->now.now = (int64_t)clock_real_seconds();
-	marks_parse(value_of(f->metadata, marks_entry), m->now.now, &m->now.marks);
-	sent_parse(value_of(f->metadata, sent_entry), m->now.now, &m->now.sent);
+	marks_parse(account_entry(f->metadata, marks_entry), m->now.now, &m->now.marks);
+	sent_parse(account_entry(f->metadata, sent_entry), m->now.now, &m->now.sent);
 	decide(m);
 }
 

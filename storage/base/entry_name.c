@@ -23,8 +23,11 @@ bool entry_name_is_within(const char *name, const char *asked, uint32_t depth)
 
 enum entry_room entry_name_room(const char *name)
 {
-	if (strcmp(name, ENTRY_SIEVE_DONE) == 0 || strcmp(name, ENTRY_SIEVE_SENT) == 0)
+	if (strcmp(name, ENTRY_SIEVE_DONE) == 0 || strcmp(name, ENTRY_SIEVE_SENT) == 0 ||
+	    entry_name_is_within(name, ENTRY_SENDING, UINT32_MAX))
 		return ENTRY_ROOM_MEMORY;
+	if (entry_name_is_within(name, ENTRY_JMAP, UINT32_MAX))
+		return ENTRY_ROOM_JMAP;
 	if (strcmp(name, ENTRY_SIEVE_LIST) == 0 ||
 	    entry_name_is_within(name, ENTRY_SIEVE_SCRIPTS, UINT32_MAX))
 		return ENTRY_ROOM_SCRIPTS;

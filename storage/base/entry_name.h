@@ -26,6 +26,20 @@
 #define ENTRY_SIEVE_DONE    "/private/vendor/tidemark/sieve/done"
 #define ENTRY_SIEVE_SENT    "/private/vendor/tidemark/sieve/sent"
 
+/* What JMAP clients set for the account: identities, the vacation response, and the reply that
+ * deliveries make of that. */
+#define ENTRY_JMAP       "/private/vendor/tidemark/jmap"
+#define ENTRY_IDENTITIES ENTRY_JMAP "/identity"
+#define ENTRY_VACATION   ENTRY_JMAP "/vacation"
+#define ENTRY_AWAY       ENTRY_JMAP "/away"
+
+/* What the server alone sets for the account, as no client of any release can set /shared ones
+ * there: the addresses that the operator has given it, what it has sent by JMAP, and how much. */
+#define ENTRY_SENDING     "/shared/vendor/tidemark/sending"
+#define ENTRY_ADDRESSES   ENTRY_SENDING "/addresses"
+#define ENTRY_SUBMISSIONS ENTRY_SENDING "/submission"
+#define ENTRY_SUBMITTED   ENTRY_SENDING "/count"
+
 /* Begins all that `tidemark import` notes, at mailboxes and at the account. */
 #define ENTRY_IMPORT "/private/vendor/tidemark/import"
 
@@ -33,7 +47,8 @@
 enum entry_room {
 	ENTRY_ROOM_MAILBOXES, /* and what people note at the account itself */
 	ENTRY_ROOM_SCRIPTS,
-	ENTRY_ROOM_MEMORY, /* of the scripts: so few that it needs no bound */
+	ENTRY_ROOM_MEMORY, /* of the scripts, and of sending: the server bounds it */
+	ENTRY_ROOM_JMAP,
 	ENTRY_ROOMS,
 };
 /* Of an annotation of the account itself. */

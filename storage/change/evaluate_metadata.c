@@ -175,9 +175,11 @@ static bool is_named_later(const Tm__SetMetadata *op, size_t i)
 	return false;
 }
 
-/* Of the account itself. How much its scripts have sent, it may not say itself. */
+/* Of the account itself. As whom it may send, and how much it has, it may not say itself. */
 static bool is_read_only(const struct setting *s, const char *name)
 {
+	if (entry_name_is_within(name, ENTRY_SENDING, UINT32_MAX))
+		return s->e->op->asker != NULL || !eval_knows(s->e, FEATURE_EMAILS);
 	return !entry_name_is_private(name) ||
 	       (s->e->op->asker != NULL && strcmp(name, ENTRY_SIEVE_SENT) == 0);
 }
@@ -233,6 +235,7 @@ static bool is_within_bounds(struct setting *s)
 		[ENTRY_ROOM_MAILBOXES] = { METADATA_ENTRIES_MAX, METADATA_ACCOUNT_MAX_BYTES },
 		[ENTRY_ROOM_SCRIPTS] = { METADATA_SCRIPTS_MAX, METADATA_SCRIPTS_MAX_BYTES },
 		[ENTRY_ROOM_MEMORY] = { SIZE_MAX, SIZE_MAX },
+		[ENTRY_ROOM_JMAP] = { METADATA_ENTRIES_MAX, METADATA_ACCOUNT_MAX_BYTES },
 	};
 	const struct weights was = weigh(s), *now = &s->now;
 

@@ -121,6 +121,8 @@ BODIES = {
     ("put", "/accounts/{name}/access"): [
         {}, {"blocked": 1}, {"networks": None}, {"more": 1}, {"networks": ["192.0.2.0/24"]},
         {"blocked": "why", "networks": []}, {"blocked": None}],
+    ("put", "/accounts/{name}/addresses"): [{}, {"addresses": None}, {"addresses": [1]},
+                                            {"addresses": ["a@example.org"]}, {"addresses": []}],
     ("put", "/accounts/{name}/groups"): [{}, {"groups": None}, {"groups": [1]}, {"groups": []}],
     ("put", "/accounts/{name}/keep-deleted"): [{}, {"days": "default"}, {"days": 1.5}, {"days": 3},
                                                {"days": None}],

@@ -30,6 +30,9 @@ def settings_of(there: Admin, was: dict[str, Any]) -> dict[str, dict[str, Any]]:
                        if isinstance(q, dict) and q["own"]},
              "access": {key: was[key] for key in ("blocked", "networks") if key in was}}
     found.update((key, {key: was[key]}) for key in ("groups", "names") if key in was)
+    addresses = there.ask("GET", page_of(was["name"], "/addresses"))
+    if addresses["addresses"]:
+        found["addresses"] = addresses
     return {page: value for page, value in found.items() if value}
 
 

@@ -23,6 +23,7 @@ Progress = Callable[[int], None]
 SPECIAL_USE = "/private/specialuse"
 OURS = "/private/vendor/tidemark/"
 SENT = OURS + "sieve/sent"  # by Sieve scripts, lately; the server alone sets it
+SENDING = "/shared/vendor/tidemark/sending/"  # likewise: as whom, what, and how much
 MADE = "Restored "  # so begin the folders that a restore makes
 # How Tidemark answers what known() asks. There may be a million of them.
 KNOWN = re.compile(rb'\d+ FETCH \(UID (\d+) FLAGS \(([^()]*)\) INTERNALDATE "([^"]*)" '
@@ -172,6 +173,7 @@ class Back:
         has_own = any(entry.startswith(OURS) for entry in here)  # Sieve scripts belong together
         for entry, value in annotations_of(self.then, name).items():
             if (entry not in here and entry not in (SPECIAL_USE, MARK, SENT)
+                    and not entry.startswith(SENDING)
                     and not (has_own and entry.startswith(OURS))):
                 self.change(b"SETMETADATA %s (%s %s)" % (wire_name(name), quote(entry),
                                                          quote(value)), name + " " + entry)

@@ -102,6 +102,13 @@ class Account:
     def networks(self) -> None:
         self.change("PUT", self.page + "/access", {"networks": self.said.words}, "changed")
 
+    def addresses(self) -> None:
+        page, words = self.page + "/addresses", self.said.words
+        if words:
+            self.change("PUT", page, {"addresses": [] if words == ["none"] else words}, "changed")
+        else:
+            self.ask("GET", page)
+
     def names(self) -> None:
         page, style = self.page + "/names", self.said.style
         if style is None:
@@ -152,6 +159,7 @@ VERBS: dict[str, Callable[[Account], None]] = {
     "delete": Account.delete, "kick": Account.kick, "groups": Account.groups,
     "block": Account.block, "unblock": Account.unblock, "networks": Account.networks,
     "names": Account.names, "keep-deleted": Account.keep_deleted, "limits": Account.limits,
+    "addresses": Account.addresses,
     "list": Account.list, "show": Account.show, "quota": Account.quota, "busy": Account.busy,
 }
 
@@ -159,8 +167,8 @@ VERBS: dict[str, Callable[[Account], None]] = {
 def main() -> int:
     if not sys.argv[1:] or not sys.argv[1]:
         raise Usage("a command is missing: add, passwd, app-password, import, delete, kick, "
-                    "groups, block, unblock, networks, names, keep-deleted, limits, list, busy, "
-                    "show or quota")
+                    "groups, block, unblock, networks, addresses, names, keep-deleted, limits, "
+                    "list, busy, show or quota")
     said = said_to_account(sys.argv[1:])
     if said.verb == "import":
         return importing.bring_all(admin_of(said), said)

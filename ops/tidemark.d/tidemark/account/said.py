@@ -19,7 +19,7 @@ UNITS = {"K": 1 << 10, "M": 1 << 20, "G": 1 << 30, "T": 1 << 40}
 LIMITS = {"--storage": "quota", "--messages": "quota", "--mailboxes": "quota",  # of which verb
           "--commands": "limits", "--traffic": "limits"}
 SIZES = ("--storage", "--traffic")
-TAKES_WORDS = ("groups", "networks")
+TAKES_WORDS = ("groups", "networks", "addresses")
 WITHOUT_NAME = ("list", "busy")
 
 
@@ -38,7 +38,7 @@ class Said:
     update: bool = False
     app: str = ""  # --new or --revoke, and
     label: str = ""
-    words: list[str] = field(default_factory=list)  # groups or networks
+    words: list[str] = field(default_factory=list)  # groups, networks or addresses
     why: str = ""
     style: Optional[str] = None
     days: Union[int, str] = ""  # or "default"; empty: it was not said

@@ -1,0 +1,15 @@
+/* account_entry.h: annotations of an account itself, in reads and ops. Pure; any thread. */
+#ifndef SERVER_FRONT_ACCOUNT_ENTRY_H
+#define SERVER_FRONT_ACCOUNT_ENTRY_H
+
+#include "proto/op.pb-c.h"
+#include "proto/read.pb-c.h"
+#include "storage/base/arena.h"
+#include "storage/base/bytes.h"
+
+/* Its value in the answer to a read of the account's own; empty if there is none. */
+struct span account_entry(const Tm__MetadataList *all, const char *name);
+/* One more change of `set`; both are copied. An empty value removes the entry. */
+void account_entry_set(struct arena *a, Tm__SetMetadata *set, const char *name, struct span value);
+
+#endif
