@@ -364,6 +364,7 @@ static void open_services(struct server *s)
 		s->jmap = jmap_create(&(struct jmap_options){
 			.accounts = s->imap->dialog.accounts,
 			.sieve = s->sieve,
+			.relay = s->relay,
 			.metrics = s->metrics,
 		});
 }

@@ -17,6 +17,7 @@ struct blob_load {
 	struct buf bytes;
 	unsigned memory;
 	bool is_missing;
+	bool may_work_later;
 };
 
 void blob_load_drop(struct jmap_session *s)
@@ -39,12 +40,56 @@ static void finish(struct jmap_session *s, bool found)
 	struct blob_load *l = s->load;
 
 	s->load = NULL;
+	s->loaded = l;
 	l->then(s, found ? &l->bytes : NULL);
 	struct blob_load *next = s->load;
 
 	s->load = l;
 	blob_load_drop(s);
 	s->load = next;
+}
+
+bool blob_load_may_work_later(const struct jmap_session *s)
+{
+	return s->loaded->may_work_later;
+}
+
+static struct kept_blob *kept_blob_new(struct jmap_session *s, struct buf *bytes)
+{
+	struct kept_blob *b = mem_zalloc(1, sizeof(*b));
+
+	b->bytes = *bytes;
+	*bytes = (struct buf){ 0 };
+	b->accounts = s->http.dialog.service->accounts;
+	b->account = mem_strdup(s->http.dialog.who.account);
+	return b;
+}
+
+struct kept_blob *blob_load_keep(struct jmap_session *s)
+{
+	struct kept_blob *b = kept_blob_new(s, &s->loaded->bytes);
+
+	b->memory = s->loaded->memory;
+	s->loaded->memory = 0;
+	return b;
+}
+
+void kept_blob_free(struct kept_blob **b)
+{
+	if (*b == NULL)
+		return;
+	if ((*b)->memory > 0)
+		account_sessions_give_memory((*b)->accounts, (*b)->account, (*b)->memory);
+	buf_free(&(*b)->bytes);
+	free((*b)->account);
+	free(*b);
+	*b = NULL;
+}
+
+/* Of each frame. */
+static void take_outcome(struct blob_load *l, const Tm__ReadFrame *f)
+{
+	l->may_work_later = l->may_work_later || f->outcome == TM__OUTCOME__UNAVAILABLE;
 }
 
 static bool has_memory(struct jmap_session *s, size_t bytes)
@@ -63,7 +108,7 @@ static void put(struct jmap_session *s, struct span bytes)
 	if (has_memory(s, l->bytes.bytes + bytes.bytes))
 		buf_put_span(&l->bytes, bytes);
 	else
-		l->is_missing = true;
+		l->is_missing = l->may_work_later = true;
 }
 
 static void decode(struct blob_load *l)
@@ -102,6 +147,7 @@ static void on_bytes(struct dialog *d, const Tm__ReadFrame *f)
 {
 	struct jmap_session *s = (struct jmap_session *)d;
 
+	take_outcome(s->load, f);
 	for (size_t i = 0; i < f->n_mail_pieces; i++) {
 		const Tm__MailPiece *p = f->mail_pieces[i];
 
@@ -136,6 +182,7 @@ static void on_shape(struct dialog *d, const Tm__ReadFrame *f)
 	struct jmap_session *s = (struct jmap_session *)d;
 	const struct shape *shape;
 
+	take_outcome(s->load, f);
 	if (f->emails != NULL && f->emails->n_emails > 0) {
 		const ProtobufCBinaryData *b = &f->emails->emails[0]->shape;
 
@@ -191,6 +238,7 @@ static void on_piece(struct dialog *d, const Tm__ReadFrame *f)
 
 	if (!f->end)
 		return;
+	take_outcome(l, f);
 	put(s, span_of(f->body.data, f->body.len));
 	if (f->outcome != TM__OUTCOME__DONE || f->body.len == 0 || l->is_missing)
 		finish(s, false);

@@ -16,4 +16,22 @@ typedef void blob_then(struct jmap_session *s, const struct buf *bytes);
 void blob_load(struct jmap_session *s, const struct jmap_blob *b, blob_then *then);
 void blob_load_drop(struct jmap_session *s);
 
+/* From within a then() without bytes: a leader or the account's memory was missing, not the
+ * blob. */
+bool blob_load_may_work_later(const struct jmap_session *s);
+
+/* Bytes that count for the memory of an account until they are freed; they may outlive the session.
+ */
+struct kept_blob {
+	struct buf bytes;
+	struct account_sessions *accounts;
+	char *account;
+	unsigned memory;
+};
+
+/* From within a then() with bytes: take them over. */
+struct kept_blob *blob_load_keep(struct jmap_session *s);
+/* Accepts NULL, leaves NULL. */
+void kept_blob_free(struct kept_blob **b);
+
 #endif

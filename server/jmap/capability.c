@@ -29,6 +29,13 @@ static json_t *mail(const struct jmap_offer *o)
 			 email_sort_options(), "mayCreateTopLevelMailbox", 1);
 }
 
+/* RFC 8621 1.3.2 */
+static json_t *submission(const struct jmap_offer *o)
+{
+	(void)o;
+	return json_pack("{s:i, s:{}}", "maxDelayedSend", 0, "submissionExtensions");
+}
+
 static json_t *nothing_more(const struct jmap_offer *o)
 {
 	(void)o;
@@ -44,6 +51,7 @@ static const struct {
 } capabilities[] = {
 	{ "urn:ietf:params:jmap:core", JMAP_CORE, core, NULL },
 	{ "urn:ietf:params:jmap:mail", JMAP_MAIL, NULL, mail },
+	{ "urn:ietf:params:jmap:submission", JMAP_SUBMISSION, NULL, submission },
 	{ "urn:ietf:params:jmap:quota", JMAP_QUOTA, NULL, nothing_more },
 	{ "urn:ietf:params:jmap:sieve", JMAP_SIEVE, jmap_sieve_server, jmap_sieve_account },
 };

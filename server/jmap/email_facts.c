@@ -3,8 +3,7 @@
 #include "server/jmap/blob.h"
 #include "server/jmap/ids.h"
 #include "server/jmap/keyword.h"
-
-#include <glib.h>
+#include "server/jmap/utc_date.h"
 
 static json_t *mailboxes_json(partition_id p, const Tm__Email *e)
 {
@@ -15,18 +14,6 @@ static json_t *mailboxes_json(partition_id p, const Tm__Email *e)
 		(void)json_object_set_new(all, jmap_mailbox_id(p, e->places[i]->mailbox, id),
 					  json_true());
 	return all;
-}
-
-static json_t *utc_json(int64_t unix_seconds)
-{
-	GDateTime *at = g_date_time_new_from_unix_utc(unix_seconds);
-	char *text = at == NULL ? NULL : g_date_time_format(at, "%Y-%m-%dT%H:%M:%SZ");
-	json_t *j = json_string(text == NULL ? "1970-01-01T00:00:00Z" : text);
-
-	g_free(text);
-	if (at != NULL)
-		g_date_time_unref(at);
-	return j;
 }
 
 static json_t *email_blob_json(const Tm__Email *e)
@@ -60,6 +47,6 @@ json_t *email_facts(partition_id p, const Tm__Email *e, unsigned want)
 	if ((want & EMAIL_SIZE) != 0)
 		(void)json_object_set_new(email, "size", json_integer((json_int_t)e->size));
 	if ((want & EMAIL_RECEIVED_AT) != 0)
-		(void)json_object_set_new(email, "receivedAt", utc_json(e->received));
+		(void)json_object_set_new(email, "receivedAt", utc_date_json(e->received));
 	return email;
 }

@@ -3,6 +3,7 @@
 #include "server/jmap/filter.h"
 #include "server/jmap/jmap_limits.h"
 #include "server/jmap/mail_methods.h"
+#include "server/jmap/utc_date.h"
 
 #include <glib.h>
 #include <string.h>
@@ -110,6 +111,24 @@ static const struct few_condition *condition_named(const struct few_type *t, con
 	return k->name == NULL ? NULL : k;
 }
 
+static bool fits(enum few_test test, const json_t *value)
+{
+	int64_t date;
+
+	if (test == FEW_BEFORE || test == FEW_NOT_BEFORE)
+		return utc_date_read(value, &date);
+	return test == FEW_SAME_BOOLEAN ? json_is_boolean(value)
+	       : test == FEW_ONE_OF     ? json_is_array(value)
+					: json_is_string(value);
+}
+
+static bool is_before(const json_t *date, const json_t *other)
+{
+	int64_t a, b;
+
+	return utc_date_read(date, &a) && utc_date_read(other, &b) && a < b;
+}
+
 /* The type of the error; NULL: the filter is good. Each of its parts is tried on each object, so
  * they are counted in *parts. */
 static const char *filter_fault(const struct few_type *t, const json_t *filter, size_t *parts)
@@ -131,9 +150,10 @@ static const char *filter_fault(const struct few_type *t, const json_t *filter, 
 	json_object_foreach ((json_t *)(uintptr_t)filter, name, value) {
 		const struct few_condition *k = condition_named(t, name);
 
-		if (k == NULL || json_string_length(value) > JMAP_FEW_FILTER_MAX_BYTES)
+		if (k == NULL || json_string_length(value) > JMAP_FEW_FILTER_MAX_BYTES ||
+		    json_array_size(value) > JMAP_GET_MAX_OBJECTS)
 			return "unsupportedFilter";
-		if (k->test == FEW_SAME_BOOLEAN ? !json_is_boolean(value) : !json_is_string(value))
+		if (!fits(k->test, value))
 			return "invalidArguments";
 	}
 	return NULL;
@@ -148,6 +168,9 @@ static bool passes(const struct few_condition *k, const json_t *object, const js
 	case FEW_SAME_BOOLEAN: break;
 	case FEW_CONTAINS: return filter_contains(json_string_value(has), json_string_value(value));
 	case FEW_HAS: return index_of(has, value) >= 0;
+	case FEW_ONE_OF: return index_of(value, has) >= 0;
+	case FEW_BEFORE: return is_before(has, value);
+	case FEW_NOT_BEFORE: return !is_before(has, value);
 	}
 	return json_equal(has, value);
 }
@@ -310,7 +333,7 @@ void few_query(struct jmap_call *c, const struct few_type *t, const json_t *all,
 
 /* What both lists begin with stays. The rest is removed, and added at its new place. */
 void few_query_changes(struct jmap_call *c, const struct few_type *t, const json_t *before,
-		       const json_t *all, const char *state)
+		       const json_t *gone, const json_t *all, const char *state)
 {
 	const json_t *most = json_object_get(c->arguments, "maxChanges");
 
@@ -325,6 +348,7 @@ void few_query_changes(struct jmap_call *c, const struct few_type *t, const json
 		(void)json_array_append_new(added,
 					    json_pack("{s:O,s:I}", "id", json_array_get(ids, at),
 						      "index", (json_int_t)at));
+	(void)json_array_extend(removed, (json_t *)(uintptr_t)gone);
 	size_t count = json_array_size(removed) + json_array_size(added);
 
 	set_total(c, ids);

@@ -18,6 +18,9 @@ enum few_test {
 	FEW_SAME_BOOLEAN,
 	FEW_CONTAINS, /* a part of a text, in any case */
 	FEW_HAS,      /* one of the texts in an array */
+	FEW_ONE_OF,   /* the condition is an array of ids */
+	FEW_BEFORE,   /* a UTCDate, as the next */
+	FEW_NOT_BEFORE,
 };
 
 struct few_condition {
@@ -36,8 +39,9 @@ struct few_type {
 
 void few_get(struct jmap_call *c, const struct few_type *t, const json_t *all, const char *state);
 void few_query(struct jmap_call *c, const struct few_type *t, const json_t *all, const char *state);
-/* `before`: the objects as of sinceQueryState. */
+/* `before`: the objects as of sinceQueryState; of those in the array `gone` (may be NULL) only
+ * the ids are known. */
 void few_query_changes(struct jmap_call *c, const struct few_type *t, const json_t *before,
-		       const json_t *all, const char *state);
+		       const json_t *gone, const json_t *all, const char *state);
 
 #endif

@@ -8,6 +8,7 @@
 #include "server/jmap/methods.h"
 #include "server/jmap/parse.h"
 #include "server/jmap/request.h"
+#include "server/jmap/sending.h"
 #include "server/jmap/ticket.h"
 
 #include <glib.h>
@@ -199,6 +200,8 @@ struct jmap *jmap_create(const struct jmap_options *o)
 
 	http_service_begin(&j->http, &site, o->accounts, o->metrics);
 	j->sieve = o->sieve;
+	if (o->relay != NULL)
+		j->sending = sending_service_new(o->relay, o->metrics);
 	j->calls = g_hash_table_new_full(g_str_hash, g_str_equal, NULL, g_free);
 	register_metrics(j, o->metrics);
 	return j;
@@ -215,6 +218,7 @@ void jmap_free(struct jmap **j)
 		return;
 	http_service_end(&(*j)->http);
 	g_hash_table_destroy((*j)->calls);
+	g_free((*j)->sending);
 	g_free(*j);
 	*j = NULL;
 }

@@ -15,11 +15,13 @@
 
 struct account_sessions;
 struct jmap;
+struct relay;
 struct sieve;
 
 struct jmap_options {
 	struct account_sessions *accounts;
 	struct sieve *sieve;     /* NULL: scripts are off */
+	struct relay *relay;     /* NULL: no mail is sent */
 	struct metrics *metrics; /* may be NULL */
 };
 

@@ -24,6 +24,15 @@ enum {
 
 	JMAP_FILE_NAME_MAX_BYTES = 255, /* of a download; a longer one loses its beginning */
 
+	JMAP_OBJECTS_MAX_ATTEMPTS = 100, /* to change annotations, while others change them */
+	JMAP_IDENTITIES_MAX = 100,
+	JMAP_IDENTITIES_MAX_BYTES = 512 * 1024,
+	JMAP_SUBMISSIONS_MAX = 50, /* that an account remembers */
+	JMAP_SUBMISSIONS_MAX_BYTES = 128 * 1024,
+	JMAP_SUBMISSION_MAX_BYTES = METADATA_VALUE_MAX_BYTES - 100, /* of one, without its id */
+	JMAP_SENT_MAX_RECIPIENTS = 100, /* as many as every SMTP server takes */
+	JMAP_SENT_HEADER_MAX_BYTES = EMAIL_HEADER_MAX_BYTES,
+
 	JMAP_PING_MIN_SECONDS = 30,
 	JMAP_PING_MAX_SECONDS = 3600,
 	JMAP_EVENTS_REST_MILLISECONDS = 500,        /* between two looks at the state */

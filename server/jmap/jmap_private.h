@@ -16,11 +16,13 @@ struct jmap_request;
 struct jmap_upload;
 struct blob_load;
 struct script_check;
+struct sending_service;
 
 struct jmap {
-	struct http_service http; /* first */
-	GHashTable *calls;        /* struct call_counters, by the name of the method */
-	struct sieve *sieve;      /* NULL: scripts are off */
+	struct http_service http;        /* first */
+	GHashTable *calls;               /* struct call_counters, by the name of the method */
+	struct sieve *sieve;             /* NULL: scripts are off */
+	struct sending_service *sending; /* NULL: no mail is sent */
 };
 
 /* One of these is under way at a time. */
@@ -31,6 +33,7 @@ struct jmap_session {
 	struct jmap_events *events;
 	struct jmap_upload *upload;
 	struct blob_load *load;     /* beside a request or a download */
+	struct blob_load *loaded;   /* while its then() runs */
 	struct script_check *check; /* of the call at hand */
 };
 

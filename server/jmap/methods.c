@@ -6,12 +6,13 @@
 extern const struct jmap_method jmap_core_methods[];
 extern const struct jmap_method jmap_mail_methods[];
 extern const struct jmap_method jmap_push_methods[];
+extern const struct jmap_method jmap_send_methods[];
 extern const struct jmap_method jmap_quota_methods[];
 extern const struct jmap_method jmap_script_methods[];
 
 static const struct jmap_method *const lists[] = {
-	jmap_core_methods,  jmap_mail_methods,   jmap_push_methods,
-	jmap_quota_methods, jmap_script_methods,
+	jmap_core_methods, jmap_mail_methods,  jmap_push_methods,
+	jmap_send_methods, jmap_quota_methods, jmap_script_methods,
 };
 
 const struct jmap_method *jmap_method_at(size_t n)

@@ -147,7 +147,7 @@ static void answer_query_changes(struct jmap_call *c, const struct gauges *now, 
 	struct gauges before;
 
 	if (take_state(c, "sinceQueryState", &before))
-		few_query_changes(c, &quota_type, objects_of(c, &before), objects_of(c, now),
+		few_query_changes(c, &quota_type, objects_of(c, &before), NULL, objects_of(c, now),
 				  state);
 }
 

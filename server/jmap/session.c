@@ -61,6 +61,8 @@ struct jmap_offer jmap_offer_of(const struct jmap_session *s)
 	struct jmap_offer o = { .capabilities = JMAP_CORE | JMAP_MAIL | JMAP_QUOTA,
 				.upload_max_bytes = message_limit(s->http.dialog.client.front) };
 
+	if (jmap_of(s)->sending != NULL)
+		o.capabilities |= JMAP_SUBMISSION;
 	if (jmap_of(s)->sieve != NULL) {
 		o.capabilities |= JMAP_SIEVE;
 		o.sieve_extensions = sieve_extensions(jmap_of(s)->sieve);

@@ -51,18 +51,32 @@ static void put(struct jmap_call *c, const char *kind, const char *id, json_t *w
 	(void)json_object_set_new(all, id, what);
 }
 
+json_t *set_error(const char *type, const char *why)
+{
+	return json_pack("{s:s, s:s}", "type", type, "description", why);
+}
+
+json_t *set_property_error(const char *property)
+{
+	return json_pack("{s:s, s:s, s:[s]}", "type", "invalidProperties", "description",
+			 "It cannot have this value", "properties", property);
+}
+
+void set_refuse_with(struct jmap_call *c, const char *kind, const char *id, json_t *error)
+{
+	put(c, kind, id, error);
+}
+
 void set_refuse(struct jmap_call *c, const char *kind, const char *id, const char *type,
 		const char *why)
 {
-	put(c, kind, id, json_pack("{s:s, s:s}", "type", type, "description", why));
+	put(c, kind, id, set_error(type, why));
 }
 
 void set_refuse_property(struct jmap_call *c, const char *kind, const char *id,
 			 const char *property)
 {
-	put(c, kind, id,
-	    json_pack("{s:s, s:s, s:[s]}", "type", "invalidProperties", "description",
-		      "It cannot have this value", "properties", property));
+	put(c, kind, id, set_property_error(property));
 }
 
 void set_refuse_blobs(struct jmap_call *c, const char *kind, const char *id, json_t *blobs)
@@ -180,7 +194,7 @@ bool set_take_unchanged(struct jmap_call *c, struct set_states *s, const Tm__Ema
 	return true;
 }
 
-void set_answer_as_it_is(struct jmap_call *c)
+void set_fill_lists(struct jmap_call *c)
 {
 	static const char *const all[] = { "created",    "updated",    "destroyed",
 					   "notCreated", "notUpdated", "notDestroyed" };
@@ -188,6 +202,11 @@ void set_answer_as_it_is(struct jmap_call *c)
 	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
 		if (json_object_get(c->result, all[i]) == NULL)
 			(void)json_object_set_new(c->result, all[i], json_null());
+}
+
+void set_answer_as_it_is(struct jmap_call *c)
+{
+	set_fill_lists(c);
 	jmap_answer(c);
 }
 

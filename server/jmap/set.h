@@ -20,9 +20,15 @@ bool set_is_small(struct jmap_call *c);
 /* That, and is ifInState a state of mail? */
 bool set_begin(struct jmap_call *c, struct set_states *s);
 
+/* A SetError; and one about a property. */
+json_t *set_error(const char *type, const char *why);
+json_t *set_property_error(const char *property);
+
 /* Why one object stays as it is: `kind` is "notCreated", "notUpdated" or "notDestroyed". */
 void set_refuse(struct jmap_call *c, const char *kind, const char *id, const char *type,
 		const char *why);
+/* The same with a SetError, whose reference is taken. */
+void set_refuse_with(struct jmap_call *c, const char *kind, const char *id, json_t *error);
 /* ... because of one property. */
 void set_refuse_property(struct jmap_call *c, const char *kind, const char *id,
 			 const char *property);
@@ -51,6 +57,8 @@ bool set_take(struct jmap_call *c, struct set_states *s, const Tm__OpResult *r);
 /* No op may have been needed: then the state is still this one. False: as of set_take(). */
 bool set_take_unchanged(struct jmap_call *c, struct set_states *s, const Tm__EmailState *now);
 
+/* The lists that the response does not have are null. */
+void set_fill_lists(struct jmap_call *c);
 /* The response. The call ends. */
 void set_answer(struct jmap_call *c, const struct set_states *s);
 /* Likewise, of a type that has put its own states into it, or has none. */

@@ -70,12 +70,6 @@ static enum lmtp_claimed look_for_others(const struct lmtp_claim *c, const struc
 
 /* ---- may it be sent? ---- */
 
-static bool is_too_much(const struct lmtp_claim *c, const struct sent *s, size_t more)
-{
-	return (c->o.hour_max > 0 && sent_within(s, 1) + more > c->o.hour_max) ||
-	       (c->o.day_max > 0 && sent_within(s, SENT_HOURS - 1) + more > c->o.day_max);
-}
-
 static enum verdict judge(const struct lmtp_claim *c, const Tm__SieveMail *m,
 			  const struct memory *now)
 {
@@ -85,7 +79,9 @@ static enum verdict judge(const struct lmtp_claim *c, const Tm__SieveMail *m,
 		return IN_CIRCLES;
 	if (!m->redirected && m->n_marks > 0 && marks_have(&now->marks, m->marks[0]->id))
 		return DROP;
-	return m->own && is_too_much(c, &now->sent, m->n_recipients) ? TOO_MANY : SEND;
+	return m->own && sent_is_too_much(&now->sent, m->n_recipients, c->o.hour_max, c->o.day_max)
+		       ? TOO_MANY
+		       : SEND;
 }
 
 /* That it went to somebody is noted when it has. */

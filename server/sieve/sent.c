@@ -39,6 +39,12 @@ uint64_t sent_within(const struct sent *s, unsigned hours)
 	return sum + s->count[hours] * left / HOUR;
 }
 
+bool sent_is_too_much(const struct sent *s, size_t more, uint64_t hour_max, uint64_t day_max)
+{
+	return (hour_max > 0 && sent_within(s, 1) + more > hour_max) ||
+	       (day_max > 0 && sent_within(s, SENT_HOURS - 1) + more > day_max);
+}
+
 void sent_add(struct sent *s, uint32_t count)
 {
 	s->count[0] = s->count[0] > UINT32_MAX - count ? UINT32_MAX : s->count[0] + count;
