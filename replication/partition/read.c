@@ -226,7 +226,7 @@ static void read_on(struct partition *p, const struct sight *s, struct read_job 
 	if (asks_messages(j) && misses_some(s, j->read, &p->owner->arena))
 		reader_miss_some(reader);
 	if (long_work && rest == 0 && j->read->what_case == TM__READ__WHAT_FETCH)
-		read_begin_fetch(p, j, reader);
+		read_begin_at_once(p, j, reader);
 	else if (long_work || rest != 0)
 		read_begin_run(p, j, reader);
 	else

@@ -251,6 +251,16 @@ static int make_reader(struct partition *p, const struct account *a, struct emai
 	}
 }
 
+/* What each Email/set begins with. The way to a thread and back would take longer. */
+static bool is_quick(const Tm__Read *read)
+{
+	enum { FEW_EMAILS = 64 };
+	const Tm__ReadEmails *e = read->emails;
+
+	return read->what_case == TM__READ__WHAT_EMAILS && e->n_guids <= FEW_EMAILS &&
+	       e->n_threads == 0 && !e->shapes && !e->previews && !e->headers;
+}
+
 bool read_is_of_mailboxes(const Tm__Read *read)
 {
 	switch ((int)read->what_case) {
@@ -305,9 +315,11 @@ bool read_of_mailboxes(struct partition *p, struct account *a, struct read_job *
 		email_view_free(&v);
 		return false;
 	}
-	if (make_reader(p, a, &v, j->read, &r) == OK)
-		read_begin_run(p, j, r);
-	else
+	if (make_reader(p, a, &v, j->read, &r) != OK)
 		read_end(j, TM__OUTCOME__CANNOT, "Invalid request");
+	else if (is_quick(j->read) && email_view_is_at_hand(r->emails))
+		read_begin_at_once(p, j, r);
+	else
+		read_begin_run(p, j, r);
 	return true;
 }

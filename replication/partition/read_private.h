@@ -31,7 +31,7 @@ void read_begin_run(struct partition *p, struct read_job *j, struct reader *read
 /* Short and without the store: all frames here and now. */
 void read_inline(struct partition *p, struct read_job *j, struct reader *reader);
 /* A few messages that are in memory are read faster than a thread wakes up. */
-void read_begin_fetch(struct partition *p, struct read_job *j, struct reader *reader);
+void read_begin_at_once(struct partition *p, struct read_job *j, struct reader *reader);
 /* The frame that waited for a proof of leadership. */
 void read_tell_frame(struct read_run *r);
 

@@ -203,7 +203,7 @@ void read_inline(struct partition *p, struct read_job *j, struct reader *reader)
 	reader_free(&reader);
 }
 
-void read_begin_fetch(struct partition *p, struct read_job *j, struct reader *reader)
+void read_begin_at_once(struct partition *p, struct read_job *j, struct reader *reader)
 {
 	Tm__ReadFrame f;
 	int more = j->credits > 0 ? reader_first_at_once(reader, &f) : ERR_WOULD_WAIT;

@@ -2,21 +2,26 @@
  * or not at all. The functions that decide these ops otherwise do it here, too. But IMAP leaves out
  * flags that may not be changed, and messages that have gone: here both refuse the group.
  *
- * It is alone in its batch, so that none of its ops wants the next one. */
+ * A small one shares its batch with others. If a part of it does not fit, all of it is taken back,
+ * and begins the next batch. */
 #include "storage/change/evaluate_parts.h"
 #include "storage/change/guest_view.h"
 #include "storage/change/rights.h"
 #include "storage/change/undo.h"
 
-#include <assert.h>
+enum { FEW_CHANGES = 64 }; /* more would too often be evaluated twice */
 
 static enum evaluated change_flags(struct evaluation *e, const Tm__StoreFlags *op)
 {
 	enum evaluated rc = evaluate_store_flags(e, op);
 
-	if (rc == EVALUATED && e->result->what_case == TM__OP_RESULT__WHAT_STORE &&
-	    e->result->store->missing.len > 0)
+	if (rc != EVALUATED || e->result->what_case != TM__OP_RESULT__WHAT_STORE)
+		return rc;
+	if (e->result->store->missing.len > 0)
 		return evaluated(e, TM__OUTCOME__GONE, NULL);
+	if (e->result->store->remaining.len > 0)
+		return e->batch->op_count > 0 ? NEXT_BATCH
+					      : evaluated(e, TM__OUTCOME__TOO_MANY, NULL);
 	return rc;
 }
 
@@ -110,6 +115,8 @@ static enum evaluated change_email(struct evaluation *e, struct account *a,
 	}
 	size_t bytes = *logged + record_bytes(e, u.record_count);
 
+	if (rc == EVALUATED && e->batch->op_count > 0 && bytes > batch_room(e->batch) / 2)
+		rc = NEXT_BATCH;
 	if (rc == EVALUATED && *ret == TM__OUTCOME__DONE && !eval_fits(e, bytes))
 		*ret = TM__OUTCOME__TOO_MANY;
 	if (*ret == TM__OUTCOME__DONE)
@@ -132,7 +139,6 @@ static enum evaluated change_all(struct evaluation *e, struct account *a,
 		rc = change_email(e, a, op->changes[r->n_outcomes], &logged,
 				  &r->outcomes[r->n_outcomes]);
 	undo_end(e, &u, rc == EVALUATED);
-	assert(rc != NEXT_BATCH);
 	return rc;
 }
 
@@ -147,7 +153,7 @@ enum evaluated evaluate_change_emails(struct evaluation *e, const Tm__ChangeEmai
 		return evaluated(e, TM__OUTCOME__CANNOT, NULL);
 	if (view_is_read_only(a, e->op->asker))
 		return evaluated(e, TM__OUTCOME__NO_PERMISSION, NULL);
-	if (e->batch->op_count > 0)
+	if (e->batch->op_count > 0 && op->n_changes > FEW_CHANGES)
 		return NEXT_BATCH;
 	Tm__EmailsResult *r = arena_alloc(e->arena, sizeof(*r));
 

@@ -26,6 +26,8 @@ void undo_begin(struct evaluation *e, struct account *a, struct undo *u)
 			    .touched = e->batch->touched,
 			    .record_count = e->record_count };
 	for (struct mailbox *m = u->touched; m != NULL; m = m->next_touched) {
+		if (m->account != a)
+			continue;
 		keep_pages(e, u, &m->work);
 		for (struct own_state *o = m->own; o != NULL; o = o->next)
 			keep_pages(e, u, &o->work);
@@ -55,9 +57,14 @@ static void forget_touched(struct evaluation *e, const struct undo *u)
  * never get one. */
 static void restore_threads(const struct evaluation *e)
 {
-	threads_clear(e->batch->threads);
+	const struct batch *b = e->batch;
+
+	threads_clear(b->threads);
+	for (size_t i = 0; i < b->entry.n_changes; i++)
+		for (size_t k = 0; k < b->changes[i]->n_records; k++)
+			threads_apply(b->threads, b->changes[i]->records[k], (log_seq){ 0 });
 	for (unsigned i = 0; i < e->record_count; i++)
-		threads_apply(e->batch->threads, e->records[i], (log_seq){ 0 });
+		threads_apply(b->threads, e->records[i], (log_seq){ 0 });
 }
 
 void undo_end(struct evaluation *e, struct undo *u, bool done)

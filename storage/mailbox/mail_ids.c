@@ -127,6 +127,11 @@ struct sort_index *mail_ids_sorted(struct mail_ids *x)
 	return x->sorted;
 }
 
+bool mail_ids_is_free(const struct mail_ids *x)
+{
+	return atomic_load(&x->refs) <= 2;
+}
+
 void mail_ids_lock(struct mail_ids *x)
 {
 	pthread_mutex_lock(&x->lock);

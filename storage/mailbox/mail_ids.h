@@ -30,6 +30,9 @@ struct mail_ids *mail_ids_ref(struct mail_ids *x);
 void mail_ids_unref(struct mail_ids **x); /* accepts NULL, leaves NULL */
 size_t mail_ids_bytes(const struct mail_ids *x);
 
+/* Is the caller's the only reference beside the account's? Then its lock is free, and stays so as
+ * long as the owner's loop makes no other. */
+bool mail_ids_is_free(const struct mail_ids *x);
 void mail_ids_lock(struct mail_ids *x);
 void mail_ids_unlock(struct mail_ids *x);
 

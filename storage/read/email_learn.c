@@ -174,6 +174,21 @@ static void note_left(const struct email_view *v)
 	mail_ids_note_left(v->ids, messages);
 }
 
+bool email_view_is_at_hand(struct email_view *v)
+{
+	bool known = true;
+
+	if (!mail_ids_is_free(v->ids))
+		return false;
+	number_boxes(v);
+	mail_ids_lock(v->ids);
+	for (size_t i = 0; i < v->count && known; i++)
+		known = pages_highest_uid(v->boxes[i].r.pin) <= known_up_to(v, &v->boxes[i]);
+	mail_ids_unlock(v->ids);
+	v->learnt = known ? v->count : 0;
+	return known;
+}
+
 int email_view_learn(struct email_view *v, uint64_t until)
 {
 	if (v->email_count != 0)

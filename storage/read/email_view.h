@@ -55,6 +55,9 @@ void email_view_stay(struct email_view *v, struct gone_rows *g);
  * negative: the store failed. Not under the lock. */
 int email_view_learn(struct email_view *v, uint64_t until);
 
+/* Would that neither wait nor read anything? Thread: the partition's loop. */
+bool email_view_is_at_hand(struct email_view *v);
+
 /* The stored shape of a mail (email_mail()); it lives in `a` and in `bytes`, which is replaced.
  * ERR_NOT_FOUND: the mail has gone. Not under the lock. */
 int email_read_shape(const struct email_view *v, const struct message_info *mail, struct buf *bytes,

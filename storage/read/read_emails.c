@@ -291,7 +291,9 @@ int emails_reader_new(struct email_view **v, const Tm__ReadEmails *request, stru
 {
 	struct emails_reader *s = g_new0(struct emails_reader, 1);
 
-	s->r = (struct reader){ .next = next, .free = free_reader, .emails = *v };
+	s->r = (struct reader){
+		.next = next, .free = free_reader, .emails = *v, .store = (*v)->store
+	};
 	*v = NULL;
 	s->request = request;
 	s->thread = g_array_new(FALSE, FALSE, sizeof(struct dated));

@@ -244,6 +244,72 @@ START_TEST(mailboxes_are_loaded_first)
 }
 END_TEST
 
+/* ---- several clients in one batch ---- */
+
+static struct op_call together[4];
+
+static void send_together(void)
+{
+	for (size_t i = 0; i < G_N_ELEMENTS(together); i++)
+		router_op(f.router, &together[i]);
+}
+
+/* A copy, since the fixture has room for one. */
+static void add_client(size_t i, Tm__Op__WhatCase what, void *body)
+{
+	memset(f.client, (int)(20 + i), sizeof(f.client));
+	set_op(what, body);
+	together[i].op = *(Tm__Op *)arena_copy_message(&f.arena, &f.op.op.base);
+}
+
+static void add_reply(size_t i, const char *body)
+{
+	uint8_t id[16] = { 2, (uint8_t)i };
+	uint64_t hashes[] = { 77, 100 + i };
+	Tm__Append a = TM__APPEND__INIT;
+	Tm__AppendMessage m = TM__APPEND_MESSAGE__INIT, *list = &m;
+
+	a.name = TEXT("INBOX");
+	a.n_messages = 1;
+	a.messages = &list;
+	m.guid = (ProtobufCBinaryData){ sizeof(id), id };
+	m.size = strlen(body);
+	m.body = (ProtobufCBinaryData){ m.size, (uint8_t *)TEXT(body) };
+	m.thread_hashes = hashes;
+	m.n_thread_hashes = G_N_ELEMENTS(hashes);
+	add_client(i, TM__OP__WHAT_APPEND, &a);
+}
+
+static uint64_t thread_of(guint i)
+{
+	return ((const Tm__Email *)g_ptr_array_index(got.emails, i))->thread;
+}
+
+START_TEST(what_is_refused_leaves_the_rest_of_its_batch)
+{
+	begin_with_mails();
+	add_reply(0, "bbbbb");
+	begin_change();
+	add_flags(1, FLAG_SEEN);
+	add_client(1, TM__OP__WHAT_CHANGE_EMAILS, &all.op);
+	begin();
+	begin_change();
+	add_flags(1, FLAG_FLAGGED);
+	add_expunge(2);
+	add_copy(1, "Nowhere", false);
+	add_client(2, TM__OP__WHAT_CHANGE_EMAILS, &all.op);
+	add_reply(3, "bbbbbb");
+	run(send_together);
+	for (size_t i = 1; i < G_N_ELEMENTS(together); i++)
+		while (sem_wait(&f.answered) != 0)
+			continue;
+	ck_assert_str_eq(mails(), "1/1 0/1 0/1 0/1 0/1 ");
+	ck_assert_uint_eq(thread_of(3), thread_of(4));
+	ck_assert_uint_ne(thread_of(2), thread_of(3));
+	teardown();
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("change_emails");
@@ -254,6 +320,7 @@ int main(void)
 	tcase_add_test(t, of_two_with_one_state_one_wins);
 	tcase_add_test(t, messages_that_are_gone_are_named);
 	tcase_add_test(t, mailboxes_are_loaded_first);
+	tcase_add_test(t, what_is_refused_leaves_the_rest_of_its_batch);
 	suite_add_tcase(s, t);
 	(void)r; /* nothing is random here */
 	return mail_run(s);
