@@ -15,6 +15,7 @@ static const char *const kinds[] = {
 	[JMAP_UNSIGNED] = "an integer that is not negative",
 	[JMAP_STRINGS] = "an array of strings",
 	[JMAP_IDS] = "an array of ids",
+	[JMAP_NAMES] = "an array of names",
 	[JMAP_OBJECT] = "an object",
 	[JMAP_ARRAY] = "an array",
 };
@@ -48,6 +49,7 @@ static bool is_kind(enum jmap_type type, const json_t *v)
 	case JMAP_INT: return is_int(v, -INT_MAX_VALUE);
 	case JMAP_UNSIGNED: return is_int(v, 0);
 	case JMAP_STRINGS:
+	case JMAP_NAMES:
 	case JMAP_IDS: return are_strings(v);
 	case JMAP_OBJECT: return json_is_object(v);
 	case JMAP_ARRAY: return json_is_array(v);
@@ -79,8 +81,10 @@ static const char *check_one(const struct jmap_argument *a, json_t *arguments, s
 		buf_printf(why, "%s has to be %s", a->name, kinds[a->type]);
 		return "invalidArguments";
 	}
-	if (a->type == JMAP_IDS && json_array_size(v) > JMAP_GET_MAX_OBJECTS) {
-		buf_printf(why, "%s has more than %d ids", a->name, JMAP_GET_MAX_OBJECTS);
+	size_t most = a->type == JMAP_IDS ? JMAP_GET_MAX_OBJECTS : JMAP_PROPERTIES_MAX;
+
+	if ((a->type == JMAP_IDS || a->type == JMAP_NAMES) && json_array_size(v) > most) {
+		buf_printf(why, "%s has more than %zu items", a->name, most);
 		return "requestTooLarge";
 	}
 	return NULL;

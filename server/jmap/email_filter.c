@@ -2,8 +2,10 @@
 
 #include "server/jmap/filter.h"
 #include "server/jmap/ids.h"
+#include "server/jmap/jmap_limits.h"
 #include "server/jmap/keyword.h"
 #include "server/jmap/phrase.h"
+#include "server/jmap/reference.h"
 #include "storage/base/limits.h"
 #include "storage/base/sort_key.h"
 #include "storage/query/search_program.h"
@@ -62,6 +64,7 @@ struct filter {
 	Tm__QueryEmails *to;
 	struct buf *why;
 	struct texts texts; /* of the condition at hand */
+	size_t words;       /* of all conditions */
 };
 
 static Tm__EmailTerm *add_term(struct filter *f, Tm__EmailTerm__Kind kind)
@@ -151,7 +154,7 @@ static bool has_keyword(struct filter *f, const char *name, const json_t *value)
 	};
 	size_t i = 0;
 
-	if (!json_is_string(value))
+	if (!json_is_string(value) || !keyword_is_valid(json_string_value(value)))
 		return false;
 	while (strcmp(all[i].name, name) != 0)
 		i++;
@@ -272,6 +275,7 @@ static const char *add_condition(struct filter *f, const json_t *condition)
 			error = add_property(f, name, value);
 		all->children += f->texts.count == before && f->to->n_filter > terms;
 	}
+	f->words += f->texts.count;
 	if (f->texts.count > 0) {
 		add_program(f);
 		all->children++;
@@ -280,6 +284,12 @@ static const char *add_condition(struct filter *f, const json_t *condition)
 }
 
 /* ---- operators ---- */
+
+static const char *refuse_large(struct buf *why)
+{
+	buf_puts(why, "The filter has too many conditions, words or levels");
+	return "unsupportedFilter";
+}
 
 static const char *add_filter(struct filter *f, const json_t *filter, unsigned levels)
 {
@@ -293,10 +303,8 @@ static const char *add_filter(struct filter *f, const json_t *filter, unsigned l
 	const char *error = NULL;
 	size_t i;
 
-	if (levels == 0 || f->to->n_filter + f->texts.count > SEARCH_KEYS_MAX / 2) {
-		buf_puts(f->why, "The filter has too many conditions, or too many levels");
-		return "unsupportedFilter";
-	}
+	if (levels == 0)
+		return refuse_large(f->why);
 	if (kind == FILTER_CONDITION)
 		return add_condition(f, filter);
 	if (kind == FILTER_BAD) {
@@ -315,8 +323,18 @@ const char *email_filter_read(const json_t *filter, partition_id p, struct arena
 			      Tm__QueryEmails *to, struct buf *why)
 {
 	struct filter f = { .partition = p, .arena = a, .to = to, .why = why };
+	size_t room = JMAP_EMAIL_FILTER_MAX_BYTES;
 
-	return filter == NULL ? NULL : add_filter(&f, filter, SEARCH_NESTING_MAX_LEVELS);
+	if (filter == NULL)
+		return NULL;
+	if (!jmap_weigh(filter, &room))
+		return refuse_large(why);
+	/* A condition has two levels below it. */
+	const char *error = add_filter(&f, filter, SEARCH_NESTING_MAX_LEVELS - 2);
+
+	if (error == NULL && to->n_filter + f.words > SEARCH_KEYS_MAX / 2)
+		return refuse_large(why);
+	return error;
 }
 
 /* ---- order ---- */
@@ -370,7 +388,7 @@ static const char *add_order(const json_t *comparator, struct arena *a, Tm__Emai
 		return refuse_sort(why, property);
 	if (collation != NULL && strcmp(collation, "i;unicode-casemap") != 0)
 		return refuse_sort(why, collation);
-	if (orders[i].key == 0 && word == NULL) {
+	if (orders[i].key == 0 && (word == NULL || !keyword_is_valid(word))) {
 		buf_printf(why, "'%s' needs a 'keyword'", property);
 		return "invalidArguments";
 	}

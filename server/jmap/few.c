@@ -11,7 +11,7 @@
 const struct jmap_argument few_get_arguments[] = {
 	{ "accountId", JMAP_ACCOUNT, true },
 	{ "ids", JMAP_IDS, false },
-	{ "properties", JMAP_STRINGS, false },
+	{ "properties", JMAP_NAMES, false },
 	{ NULL, JMAP_ANY, false },
 };
 

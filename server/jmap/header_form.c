@@ -135,6 +135,8 @@ json_t *header_text_json(struct span bytes)
 {
 	struct buf whole = { 0 };
 
+	if (bytes.bytes > 0 && g_utf8_validate_len(bytes.at, bytes.bytes, NULL))
+		return json_stringn_nocheck(bytes.at, bytes.bytes);
 	for (size_t i = 0; i < bytes.bytes; i++)
 		if (bytes.at[i] != '\0')
 			buf_putc(&whole, bytes.at[i]);
@@ -144,6 +146,22 @@ json_t *header_text_json(struct span bytes)
 	g_free(valid);
 	buf_free(&whole);
 	return j;
+}
+
+/* ASCII is normal. GLib sorts marks in square time, and no language has 30 in a row (UAX 15). */
+static bool is_worth_normalizing(const char *valid)
+{
+	enum { MARKS_MAX = 30 };
+	unsigned marks = 0;
+	bool is_ascii = true;
+
+	for (const char *p = valid; *p != '\0' && marks <= MARKS_MAX; p = g_utf8_next_char(p)) {
+		bool is_high = (unsigned char)*p >= 0x80;
+
+		is_ascii = is_ascii && !is_high;
+		marks = is_high && g_unichar_ismark(g_utf8_get_char(p)) ? marks + 1 : 0;
+	}
+	return !is_ascii && marks <= MARKS_MAX;
 }
 
 /* Without control characters, in normal form C. */
@@ -158,8 +176,9 @@ static json_t *clean_json(const struct buf *utf8)
 			buf_putc(&text, c);
 	}
 	char *valid = g_utf8_make_valid(text.at == NULL ? "" : text.at, (gssize)text.bytes);
-	char *normal = g_utf8_normalize(valid, -1, G_NORMALIZE_NFC);
-	json_t *j = json_string(g_strstrip(normal));
+	char *normal =
+		is_worth_normalizing(valid) ? g_utf8_normalize(valid, -1, G_NORMALIZE_NFC) : NULL;
+	json_t *j = json_string(g_strstrip(normal != NULL ? normal : valid));
 
 	g_free(normal);
 	g_free(valid);

@@ -19,6 +19,11 @@ enum {
 	JMAP_ANSWERS_MAX_BYTES = 128 * 1000 * 1000,   /* of a request, about */
 	JMAP_REFERENCES_MAX_BYTES = 10 * 1000 * 1000, /* that those of a request bring */
 
+	JMAP_PROPERTIES_MAX =
+		200, /* that a /get names; each header field is a pass over the header */
+	JMAP_EMAIL_FILTER_MAX_BYTES = 64 * 1024, /* as jmap_weigh() counts, like the next */
+	JMAP_MAILBOX_FILTER_MAX_BYTES =
+		4 * 1024,                 /* with the sort; each mailbox is held against it */
 	JMAP_FEW_FILTER_MAX_PARTS = 100,  /* of a query of quotas or scripts; as many to sort by */
 	JMAP_FEW_FILTER_MAX_BYTES = 1024, /* of a text in it */
 

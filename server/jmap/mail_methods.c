@@ -24,8 +24,10 @@ void jmap_set_missing(struct jmap_call *c, const char *ids, const char *id)
 	json_array_foreach (json_object_get(c->result, "list"), i, one)
 		(void)json_object_set(found, json_string_value(json_object_get(one, id)), one);
 	json_array_foreach (json_object_get(c->arguments, ids), i, one)
-		if (json_object_get(found, json_string_value(one)) == NULL)
+		if (json_object_get(found, json_string_value(one)) == NULL) {
 			(void)json_array_append(missing, one);
+			(void)json_object_set(found, json_string_value(one), one); /* once */
+		}
 	json_decref(found);
 	(void)json_object_set_new(c->result, "notFound", missing);
 }
@@ -60,15 +62,15 @@ void email_guids_put(struct arena *a, const json_t *ids, Tm__ReadEmails *what)
 static const struct jmap_argument get_arguments[] = {
 	{ "accountId", JMAP_ACCOUNT, true },
 	{ "ids", JMAP_IDS, false },
-	{ "properties", JMAP_STRINGS, false },
+	{ "properties", JMAP_NAMES, false },
 	{ NULL, JMAP_ANY, false },
 };
 
 static const struct jmap_argument email_get_arguments[] = {
 	{ "accountId", JMAP_ACCOUNT, true },
 	{ "ids", JMAP_IDS, false },
-	{ "properties", JMAP_STRINGS, false },
-	{ "bodyProperties", JMAP_STRINGS, false },
+	{ "properties", JMAP_NAMES, false },
+	{ "bodyProperties", JMAP_NAMES, false },
 	{ "fetchTextBodyValues", JMAP_BOOLEAN, false },
 	{ "fetchHTMLBodyValues", JMAP_BOOLEAN, false },
 	{ "fetchAllBodyValues", JMAP_BOOLEAN, false },
@@ -86,8 +88,8 @@ static const struct jmap_argument mailbox_set_arguments[] = {
 static const struct jmap_argument parse_arguments[] = {
 	{ "accountId", JMAP_ACCOUNT, true },
 	{ "blobIds", JMAP_IDS, true },
-	{ "properties", JMAP_STRINGS, false },
-	{ "bodyProperties", JMAP_STRINGS, false },
+	{ "properties", JMAP_NAMES, false },
+	{ "bodyProperties", JMAP_NAMES, false },
 	{ "fetchTextBodyValues", JMAP_BOOLEAN, false },
 	{ "fetchHTMLBodyValues", JMAP_BOOLEAN, false },
 	{ "fetchAllBodyValues", JMAP_BOOLEAN, false },

@@ -3,8 +3,10 @@
 #include "server/jmap/changes.h"
 #include "server/jmap/filter.h"
 #include "server/jmap/ids.h"
+#include "server/jmap/jmap_limits.h"
 #include "server/jmap/mail_methods.h"
 #include "server/jmap/mailboxes.h"
+#include "server/jmap/reference.h"
 #include "server/jmap/state.h"
 #include "storage/base/limits.h"
 
@@ -238,8 +240,13 @@ static GPtrArray *find(struct jmap_call *c, const struct mailboxes *m)
 	struct mailbox_order o = { json_object_get(c->arguments, "sort"),
 				   json_is_true(json_object_get(c->arguments, "sortAsTree")) };
 	const json_t *filter = json_object_get(c->arguments, "filter");
+	size_t room = JMAP_MAILBOX_FILTER_MAX_BYTES;
 
-	if (!is_sort(o.sort)) {
+	if (!jmap_weigh(filter, &room)) {
+		jmap_refuse(c, "unsupportedFilter", "The filter has too many conditions");
+		return NULL;
+	}
+	if (!jmap_weigh(o.sort, &room) || !is_sort(o.sort)) {
 		jmap_refuse(c, "unsupportedSort", "Mailboxes are sorted by name or sortOrder");
 		return NULL;
 	}

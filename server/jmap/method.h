@@ -68,7 +68,8 @@ enum jmap_type {
 	JMAP_INT,      /* within 2^53 */
 	JMAP_UNSIGNED, /* likewise */
 	JMAP_STRINGS,
-	JMAP_IDS, /* strings, at most JMAP_GET_MAX_OBJECTS; else requestTooLarge */
+	JMAP_IDS,   /* strings, at most JMAP_GET_MAX_OBJECTS; else requestTooLarge */
+	JMAP_NAMES, /* of properties: strings, at most JMAP_PROPERTIES_MAX; else requestTooLarge */
 	JMAP_OBJECT,
 	JMAP_ARRAY,
 };

@@ -330,7 +330,7 @@ json_t *part_json(const struct part_maker *m, const struct shape_part *p, bool d
 		want_size(m, p, part);
 	if (w->part_headers.count > 0 || (w->part & PART_HEADERS) != 0)
 		want_header(m, p, part);
-	if (!deep)
+	if (!deep && (w->part & PART_SUB_PARTS) == 0)
 		return part;
 	json_t *below = p->kind == SHAPE_MULTIPART ? json_array() : json_null();
 

@@ -35,7 +35,7 @@ static void push_set(struct jmap_call *c)
 /* They belong to no account, and have no state. */
 static const struct jmap_argument get_arguments[] = {
 	{ "ids", JMAP_IDS, false },
-	{ "properties", JMAP_STRINGS, false },
+	{ "properties", JMAP_NAMES, false },
 	{ NULL, JMAP_ANY, false },
 };
 

@@ -242,3 +242,50 @@ def test_what_is_made_is_as_it_was_told(mail):
     for m in mail.mailboxes().values():
         said = next((s for s in made.values() if s["id"] == m["id"]), {})
         assert said.items() <= m.items()
+
+
+# --- what would take the server's time or memory
+
+def nested(levels, filter):
+    for _ in range(levels):
+        filter = {"operator": "AND", "conditions": [filter]}
+    return filter
+
+
+def test_filters_and_properties_are_bounded(mail):
+    many = {"operator": "OR", "conditions": [{"name": "x"}] * 1000}
+    for filter in ({"text": "a " * 1500}, {"text": "a " * 4000000},
+                   {"inMailboxOtherThan": ["F0-1"] * 100000}):
+        assert mail.refused("Email/query", filter=filter) == "unsupportedFilter"
+        assert mail.refused("SearchSnippet/get", filter=filter, emailIds=[]) == "unsupportedFilter"
+    assert mail.refused("Mailbox/query", filter=many) == "unsupportedFilter"
+    assert mail.refused("Email/get", ids=[], properties=["header:x"] * 1000) == "requestTooLarge"
+    assert mail.call("Email/query", filter={"text": "a " * 900})["ids"] == []
+    assert mail.call("Email/query", filter=nested(46, {"notKeyword": "x"}))["ids"] == []
+
+
+def test_what_is_no_keyword_is_refused_for_good(mail):
+    assert mail.refused("Email/query", filter={"hasKeyword": ""}) == "invalidArguments"
+    assert mail.refused("Email/query", sort=[{"property": "hasKeyword",
+                                              "keyword": ""}]) == "invalidArguments"
+
+
+def test_a_subject_of_marks_stays_as_it_is(mail, connect, account):
+    """To put them in order would take minutes."""
+    marks = "a" + "\u0301\u0316" * 50000
+    c = connect(account)
+    for subject in (marks, "a\u0301"):
+        append(c, ("Subject: %s\r\n\r\nx\r\n" % subject).encode())
+    assert sorted(e["subject"] for e in mail.get(mail.find(), "subject")) == [marks, "\u00e1"]
+
+
+def test_a_thread_that_is_named_twice_is_told_once(mail, connect, account):
+    c = connect(account)
+    for _ in range(2):
+        append(c, letter(References="<one@x>"))
+    threads = [e["threadId"] for e in mail.get(mail.find(), "threadId")]
+    r = mail.call("Thread/get", ids=threads + ["none", "none"])
+    assert [sorted(t["emailIds"]) for t in r["list"]] == [sorted(mail.find())]
+    assert r["notFound"] == ["none"]
+    assert mail.call("Thread/get", ids=threads, properties=[])["list"] == [{"id": threads[0]}]
+    assert mail.refused("Thread/get", ids=threads, properties=["size"]) == "invalidArguments"
