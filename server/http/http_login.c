@@ -1,5 +1,6 @@
 /* http_login.c: each request says whose it is: by Basic (RFC 7617) with the account's password or
- * an application password, or by Bearer (RFC 6750) with an access token.
+ * an application password, or by Bearer (RFC 6750) with an access token. Programs that know Bearer
+ * alone show NAME:PASSWORD as the token; no access token has a colon.
  *
  * A proxy on this machine, or in a network that the operator trusts, speaks for its clients:
  * limits, delays and TLS are theirs. */
@@ -101,27 +102,34 @@ static struct span take_scheme(struct span words, const char *scheme)
 }
 
 /* False: it is no name with a password. */
+static bool log_in_plain(struct http_session *s, struct span text)
+{
+	const char *colon = text.bytes == 0 ? NULL : memchr(text.at, ':', text.bytes);
+
+	if (colon == NULL)
+		return false;
+	size_t n = (size_t)(colon - text.at);
+
+	dialog_log_in(&s->dialog, span_of(text.at, n), span_of(colon + 1, text.bytes - n - 1));
+	return true;
+}
+
+/* Likewise. */
 static bool log_in_basic(struct http_session *s, struct span base64)
 {
 	struct buf text = { 0 };
-	const char *colon = NULL;
+	bool is_login = base64_take(base64, &text) == OK && log_in_plain(s, buf_span(&text));
 
-	if (base64_take(base64, &text) == OK && text.bytes > 0)
-		colon = memchr(text.at, ':', text.bytes);
-	if (colon != NULL) {
-		size_t n = (size_t)(colon - text.at);
-
-		dialog_log_in(&s->dialog, span_of(text.at, n),
-			      span_of(colon + 1, text.bytes - n - 1));
-	}
 	buf_wipe(&text);
-	return colon != NULL;
+	return is_login;
 }
 
 static void log_in_bearer(struct http_session *s, struct span token)
 {
 	struct buf message = { 0 }, base64 = { 0 };
 
+	if (log_in_plain(s, token))
+		return;
 	buf_puts(&message, "n,,\x01"
 			   "auth=Bearer ");
 	buf_put_span(&message, token);

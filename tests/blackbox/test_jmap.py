@@ -50,6 +50,14 @@ def test_a_wrong_password(program):
     assert headers["WWW-Authenticate"].startswith("Basic ")
 
 
+def test_a_name_and_its_password_as_a_token(program, account):
+    """For programs that know Bearer alone, such as jmap-jam."""
+    p = program(Authorization="Bearer %s:%s" % (account.name, account.password))
+    assert p.session()["username"] == account.name
+    for wrong in (account.name + ":wrong", account.password):
+        assert program(Authorization="Bearer " + wrong).request("GET", "/.well-known/jmap")[0] == 401
+
+
 def test_another_password_counts_at_once(program, server, account):
     p = program()
     p.session()
