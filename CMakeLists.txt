@@ -155,7 +155,7 @@ room(server/session USES server/front server/auth server/net server/imap server/
 	replication/router storage/query)
 room(server/command USES server/front server/session server/auth server/imap storage/mail storage/query
 	server/config replication/router)
-room(server/sieve USES server/front server/session replication/router)
+room(server/sieve USES server/front server/auth server/session replication/router)
 room(server/lmtp USES server/front server/net server/session server/auth server/users server/sieve server/imap
 	replication/router)
 room(server/managesieve USES server/front server/net server/session server/auth server/config server/sieve
@@ -192,7 +192,8 @@ if(PIGEONHOLE AND PIGEONHOLE_LIBRARY)
 	file(GLOB WORKER CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/server/sieve/worker/*.c)
 	pkg_check_modules(GLIB REQUIRED IMPORTED_TARGET glib-2.0)
 	add_executable(tidemark-sieve ${WORKER} server/sieve/frame.c storage/base/buf.c
-		storage/base/base64.c storage/mail/base64_body.c storage/mail/charset.c
+		storage/base/base64.c storage/base/special_use.c storage/base/special_use_names.c
+		storage/mail/base64_body.c storage/mail/charset.c
 		storage/mail/encoded_words.c storage/mail/html_text.c storage/mail/html_reference.c
 		${CMAKE_BINARY_DIR}/gen/proto/sieve.pb-c.c)
 	add_dependencies(tidemark-sieve tm_proto html_names)

@@ -52,6 +52,7 @@ static const struct {
 	{ "urn:ietf:params:jmap:core", JMAP_CORE, core, NULL },
 	{ "urn:ietf:params:jmap:mail", JMAP_MAIL, NULL, mail },
 	{ "urn:ietf:params:jmap:submission", JMAP_SUBMISSION, NULL, submission },
+	{ "urn:ietf:params:jmap:vacationresponse", JMAP_VACATION, NULL, nothing_more },
 	{ "urn:ietf:params:jmap:quota", JMAP_QUOTA, NULL, nothing_more },
 	{ "urn:ietf:params:jmap:sieve", JMAP_SIEVE, jmap_sieve_server, jmap_sieve_account },
 };

@@ -6,6 +6,8 @@
 
 static const struct object_rules *rules_of(const struct jmap_call *c)
 {
+	if (c->method->needs == JMAP_VACATION)
+		return &vacation_rules;
 	return g_str_has_prefix(c->method->name, identity_type.name) ? &identity_rules
 								     : &submission_rules;
 }
@@ -46,5 +48,7 @@ const struct jmap_method jmap_send_methods[] = {
 	{ "EmailSubmission/queryChanges", JMAP_SUBMISSION, few_query_changes_arguments,
 	  jmap_submission_query_changes },
 	{ "EmailSubmission/set", JMAP_SUBMISSION, submission_set_arguments, jmap_submission_set },
+	{ "VacationResponse/get", JMAP_VACATION, few_get_arguments, get },
+	{ "VacationResponse/set", JMAP_VACATION, set_arguments, set },
 	{ NULL, 0, NULL, NULL },
 };

@@ -5,8 +5,8 @@
 
 #include "server/jmap/object_call.h"
 
-extern const struct object_type identity_type, submission_type;
-extern const struct object_rules identity_rules, submission_rules;
+extern const struct object_type identity_type, submission_type, vacation_type;
+extern const struct object_rules identity_rules, submission_rules, vacation_rules;
 
 void jmap_submission_set(struct jmap_call *c);
 void jmap_submission_query(struct jmap_call *c);

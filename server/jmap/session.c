@@ -62,7 +62,7 @@ struct jmap_offer jmap_offer_of(const struct jmap_session *s)
 				.upload_max_bytes = message_limit(s->http.dialog.client.front) };
 
 	if (jmap_of(s)->sending != NULL)
-		o.capabilities |= JMAP_SUBMISSION;
+		o.capabilities |= JMAP_SUBMISSION | (jmap_of(s)->sieve != NULL ? JMAP_VACATION : 0);
 	if (jmap_of(s)->sieve != NULL) {
 		o.capabilities |= JMAP_SIEVE;
 		o.sieve_extensions = sieve_extensions(jmap_of(s)->sieve);

@@ -335,7 +335,7 @@ static void closed(struct dialog *d, enum conn_end why)
 
 	(void)why;
 	lmtp_delivery_drop(&s->delivery);
-	scripts_read_drop(&s->scripts);
+	scripts_drop(&s->scripts);
 	if (waits)
 		dialog_go_on(d);
 }

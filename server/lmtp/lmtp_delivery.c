@@ -9,6 +9,7 @@
 #include "replication/router/upload.h"
 #include "server/lmtp/lmtp_filter.h"
 #include "server/lmtp/lmtp_origin.h"
+#include "server/sieve/scripts.h"
 #include "storage/base/arena.h"
 #include "storage/base/limits.h"
 #include "storage/base/mem.h"
@@ -115,12 +116,15 @@ void lmtp_recipient_set_names(struct lmtp_recipient *r, unsigned names)
 	r->names = names;
 }
 
-void lmtp_recipient_set_script(struct lmtp_recipient *r, struct span name, struct span text)
+void lmtp_recipient_set_scripts(struct lmtp_recipient *r, const struct scripts_result *read)
 {
-	assert(r->own.text == NULL);
-	r->own = (struct lmtp_script){ .name = must_strdup(name),
-				       .text = must_strdup(text),
-				       .bytes = text.bytes };
+	assert(r->own.text == NULL && r->own.away == NULL);
+	if (read->text.at != NULL)
+		r->own = (struct lmtp_script){ .name = must_strdup(read->name),
+					       .text = must_strdup(read->text),
+					       .bytes = read->text.bytes };
+	if (read->away.bytes > 0)
+		r->own.away = must_strdup(read->away);
 }
 
 void lmtp_recipient_free(struct lmtp_recipient *r)
@@ -131,6 +135,7 @@ void lmtp_recipient_free(struct lmtp_recipient *r)
 	free(r->folder);
 	free(r->own.name);
 	free(r->own.text);
+	free(r->own.away);
 	free(r->reason);
 	r->magic = 0;
 	free(r);
@@ -251,7 +256,7 @@ static void send_ready_ones(struct lmtp_delivery *d)
 		r->state = RECIPIENT_SENT;
 		d->in_flight++;
 		if (d->filtering != NULL &&
-		    (d->filtering->global->count > 0 || r->own.text != NULL))
+		    (d->filtering->global->count > 0 || r->own.text != NULL || r->own.away != NULL))
 			begin_filter(d, r);
 		else
 			send_append(d, r);

@@ -13,6 +13,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct scripts_result;
 struct lmtp_delivery;
 struct lmtp_filtering;
 struct lmtp_origin;
@@ -27,7 +28,7 @@ struct lmtp_recipient *lmtp_recipient_new(struct span address, const char *accou
 /* enum name_style: how the recipient's scripts call mailboxes. */
 void lmtp_recipient_set_names(struct lmtp_recipient *r, unsigned names);
 /* The script that looks at his mail; copied. */
-void lmtp_recipient_set_script(struct lmtp_recipient *r, struct span name, struct span text);
+void lmtp_recipient_set_scripts(struct lmtp_recipient *r, const struct scripts_result *read);
 void lmtp_recipient_free(struct lmtp_recipient *r);
 const char *lmtp_recipient_address(const struct lmtp_recipient *r);
 const char *lmtp_recipient_account(const struct lmtp_recipient *r);

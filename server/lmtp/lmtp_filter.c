@@ -557,7 +557,8 @@ static void run(struct filter *f)
 	const struct sieve_owner owner = { f, f->o.account, on_asks, on_ran };
 	size_t before = c->global->before_count, after = c->global->count - before;
 	struct span text = lmtp_copy_text(c->copy);
-	Tm__SieveScript own, **all = g_new(Tm__SieveScript *, c->global->count + 1);
+	Tm__SieveScript own, away = TM__SIEVE_SCRIPT__INIT;
+	Tm__SieveScript **all = g_new(Tm__SieveScript *, c->global->count + 1);
 	Tm__SieveRequest q;
 
 	tm__sieve_request__init(&q);
@@ -571,6 +572,11 @@ static void run(struct filter *f)
 		all[q.n_scripts++] = &own;
 	for (size_t i = 0; i < after; i++)
 		all[q.n_scripts++] = c->global->at[before + i];
+	if (f->o.own->away != NULL) {
+		away.text =
+			(ProtobufCBinaryData){ strlen(f->o.own->away), (uint8_t *)f->o.own->away };
+		q.away = &away;
+	}
 	q.sender = c->sender;
 	q.client_name = c->client_name;
 	q.client_address = c->client_address;
@@ -631,7 +637,8 @@ void lmtp_filter_begin(const struct lmtp_filter_options *o)
 	f->address = own_address(o);
 	front_client_init(&f->here, o->front, &ops, (client_id){ { 0 } });
 	f->places = lmtp_places_new(o->front, o->account, o->names);
-	if (o->common->global->want_marks || marks_are_wanted(span_of(o->own->text, o->own->bytes)))
+	if (o->common->global->want_marks || o->own->away != NULL ||
+	    marks_are_wanted(span_of(o->own->text, o->own->bytes)))
 		begin_memory(f);
 	else
 		run(f);

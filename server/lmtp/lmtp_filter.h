@@ -43,6 +43,7 @@ struct lmtp_sender {
 struct lmtp_script {
 	char *name, *text;
 	size_t bytes; /* of the text */
+	char *away;   /* the script of a vacation reply (away.h); NULL: none is due */
 };
 
 /* NULL if no script is there to look at it. `own`: some recipient has one of his own. */

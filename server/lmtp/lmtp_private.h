@@ -60,7 +60,7 @@ struct lmtp_session {
 	size_t recipient_count, recipient_capacity;
 	uint64_t script_bytes; /* of their own scripts */
 	struct candidates lookup;
-	struct scripts_read *scripts;   /* of the account; NULL: nobody asks */
+	struct scripts_call *scripts;   /* of the account; NULL: nobody asks */
 	struct lmtp_delivery *delivery; /* NULL: the message has not begun */
 	struct lmtp_data data;
 	struct buf text; /* unstuffed, on its way */

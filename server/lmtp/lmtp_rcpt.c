@@ -94,14 +94,21 @@ static void find_candidates(struct candidates *c, const struct lmtp_address *a, 
 
 static void on_account(struct dialog *d, const Tm__ReadFrame *f);
 
+static bool sends_replies(struct lmtp_session *s)
+{
+	return lmtp_of(s)->filters.sieve != NULL && lmtp_of(s)->filters.relay != NULL;
+}
+
 static void look_up(struct lmtp_session *s)
 {
-	static char script_list[] = SCRIPT_LIST_ENTRY;
+	static char script_list[] = SCRIPT_LIST_ENTRY, away[] = ENTRY_AWAY;
 	struct candidates *c = &s->lookup;
 	Tm__Read *r = dialog_read(&s->dialog, TM__READ__WHAT_ACCOUNT_ROW);
 
 	if (lmtp_of(s)->filters.sieve != NULL)
 		r->account_row->entry = script_list;
+	if (sends_replies(s))
+		r->account_row->or_entry = away;
 	r->account = c->names[c->at].at;
 	r->room_for = s->size;
 	dialog_send_read(&s->dialog, on_account);
@@ -172,22 +179,20 @@ static void on_newcomer(void *data, enum newcomer how, const char *account)
 	}
 }
 
-/* Of a recipient that is to get the mail: the script that will look at it. */
-static void on_script(void *data, Tm__Outcome outcome, struct span name, struct span script)
+/* Of a recipient that is to get the mail: the scripts that will look at it. */
+static void on_script(void *data, const struct scripts_result *r)
 {
 	struct lmtp_session *s = lmtp_session_of(data);
 
 	s->scripts = NULL;
-	s->script_bytes += script.bytes;
-	if (outcome != TM__OUTCOME__DONE) {
+	s->script_bytes += r->text.bytes + r->away.bytes;
+	if (r->outcome != TM__OUTCOME__DONE) {
 		looked_up(s, "451 4.3.0 temporary lookup failure, try again later");
 	} else if (s->script_bytes > SCRIPTS_MAX_BYTES) {
 		looked_up(s, "452 4.5.3 too many recipients");
 	} else {
 		add_recipient(s, false);
-		if (script.at != NULL)
-			lmtp_recipient_set_script(s->recipients[s->recipient_count - 1], name,
-						  script);
+		lmtp_recipient_set_scripts(s->recipients[s->recipient_count - 1], r);
 		looked_up(s, "250 2.1.5 ok");
 	}
 }
@@ -201,9 +206,12 @@ static void accept_recipient(struct lmtp_session *s, bool full, bool scripts)
 		add_recipient(s, full);
 		looked_up(s, "250 2.1.5 ok");
 	} else {
+		const struct scripts_wish wish = { .verb = SCRIPTS_GET_ACTIVE,
+						   .account = c->names[c->at].at,
+						   .with_away = sends_replies(s) };
+
 		dialog_wait(&s->dialog);
-		s->scripts = scripts_read_active(s->dialog.client.front, c->names[c->at].at,
-						 on_script, s);
+		s->scripts = scripts_ask(s->dialog.client.front, &wish, on_script, s);
 	}
 }
 

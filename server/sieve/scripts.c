@@ -10,8 +10,9 @@
 
 #include "server/front/ask.h"
 #include "server/front/front.h"
+#include "server/sieve/away.h"
 #include "server/sieve/script_entries.h"
-#include "storage/base/mem.h"
+#include "storage/base/clock.h"
 
 enum { ATTEMPTS_MAX = 20 };
 
@@ -52,25 +53,29 @@ static void read_scripts(struct scripts_call *c)
 
 	read->asker = c->asker;
 	script_entries_ask(ask_arena(c->ask), read->metadata, c->number);
+	if (c->wish.with_away)
+		away_ask(ask_arena(c->ask), read->metadata);
 	ask_send_read(c->ask, on_read, c);
 }
 
 static void get(struct scripts_call *c, const Tm__MetadataList *all, const struct script *s)
 {
-	struct buf text = { 0 };
+	struct scripts_result result = { .answer = SCRIPTS_MISSING };
+	struct buf text = { 0 }, away = { 0 };
 
 	if (s != NULL && s->number != c->number) {
 		c->number = s->number;
 		read_scripts(c);
 		return;
 	}
-	if (s == NULL || !script_entries_text(all, c->number, &text)) {
-		finish(c, SCRIPTS_MISSING);
-		return;
-	}
-	c->done(c->data, &(struct scripts_result){ .name = s->name,
-						   .text = text.bytes == 0 ? span_str("")
-									   : buf_span(&text) });
+	if (s != NULL && script_entries_text(all, c->number, &text))
+		result = (struct scripts_result){ .name = s->name,
+						  .text = text.bytes == 0 ? span_str("")
+									  : buf_span(&text) };
+	away_put_script(&away, all, (int64_t)clock_real_seconds());
+	result.away = buf_span(&away);
+	c->done(c->data, &result);
+	buf_free(&away);
 	buf_free(&text);
 }
 
@@ -258,43 +263,4 @@ void scripts_drop(struct scripts_call **c)
 
 	*c = NULL;
 	ask_drop(&a);
-}
-
-/* ---- for a delivery ---- */
-
-struct scripts_read {
-	struct scripts_call *call;
-	void (*done)(void *data, Tm__Outcome o, struct span name, struct span script);
-	void *data;
-};
-
-static void on_active(void *data, const struct scripts_result *result)
-{
-	struct scripts_read *r = data;
-	struct scripts_read was = *r;
-
-	free(r);
-	was.done(was.data, result->outcome, result->name, result->text);
-}
-
-struct scripts_read *scripts_read_active(struct front *f, const char *account,
-					 void (*done)(void *data, Tm__Outcome o, struct span name,
-						      struct span script),
-					 void *data)
-{
-	const struct scripts_wish wish = { .verb = SCRIPTS_GET_ACTIVE, .account = account };
-	struct scripts_read *r = mem_zalloc(1, sizeof(*r));
-
-	*r = (struct scripts_read){ .done = done, .data = data };
-	r->call = scripts_ask(f, &wish, on_active, r);
-	return r;
-}
-
-void scripts_read_drop(struct scripts_read **r)
-{
-	if (*r != NULL) {
-		scripts_drop(&(*r)->call);
-		free(*r);
-	}
-	*r = NULL;
 }

@@ -21,7 +21,7 @@ struct scripts_call;
 enum scripts_verb {
 	SCRIPTS_LIST,
 	SCRIPTS_GET,
-	SCRIPTS_GET_ACTIVE,
+	SCRIPTS_GET_ACTIVE, /* one read, or two if another than the account's first one is active */
 	SCRIPTS_HAVE_SPACE, /* for `bytes` of this name? */
 	SCRIPTS_PUT,        /* new, or instead of the one of that name */
 	SCRIPTS_ACTIVATE,   /* instead of the one that is; without a name: none */
@@ -38,6 +38,7 @@ struct scripts_wish {
 	struct span to; /* RENAME */
 	struct span text;
 	uint64_t bytes;
+	bool with_away; /* GET_ACTIVE */
 };
 
 enum scripts_answer {
@@ -56,6 +57,7 @@ struct scripts_result {
 	Tm__Outcome outcome;
 	struct script_list *list; /* LIST */
 	struct span name, text;   /* GET, GET_ACTIVE */
+	struct span away;         /* with_away: away_put_script(), also with SCRIPTS_MISSING */
 };
 
 typedef void scripts_done(void *data, const struct scripts_result *r);
@@ -64,17 +66,5 @@ struct scripts_call *scripts_ask(struct front *f, const struct scripts_wish *wis
 				 scripts_done *done, void *data);
 /* No done(). Accepts NULL, leaves NULL. A change that is under way may still happen. */
 void scripts_drop(struct scripts_call **c);
-
-/* ---- for a delivery ---- */
-
-struct scripts_read;
-
-/* The active script; script.at == NULL: there is none, or `o` is not DONE. It costs one read, or
- * two if another than the account's first script is active. */
-struct scripts_read *scripts_read_active(struct front *f, const char *account,
-					 void (*done)(void *data, Tm__Outcome o, struct span name,
-						      struct span script),
-					 void *data);
-void scripts_read_drop(struct scripts_read **r);
 
 #endif

@@ -144,22 +144,29 @@ static struct {
 	char name[64], text[64];
 } active;
 
-static void on_active(void *data, Tm__Outcome o, struct span name, struct span script)
+static void on_active(void *data, const struct scripts_result *r)
 {
 	(void)data;
 	active.there = true;
-	active.outcome = o;
-	(void)snprintf(active.name, sizeof(active.name), "%.*s", (int)name.bytes, name.at);
-	(void)snprintf(active.text, sizeof(active.text), "%.*s", (int)script.bytes,
-		       script.at == NULL ? "none" : script.at);
-	if (script.at == NULL)
+	active.outcome = r->outcome;
+	(void)snprintf(active.name, sizeof(active.name), "%.*s", (int)r->name.bytes, r->name.at);
+	(void)snprintf(active.text, sizeof(active.text), "%.*s", (int)r->text.bytes,
+		       r->text.at == NULL ? "none" : r->text.at);
+	if (r->text.at == NULL)
 		strcpy(active.text, "none");
+}
+
+static struct scripts_call *ask_active(const char *account)
+{
+	const struct scripts_wish w = { .verb = SCRIPTS_GET_ACTIVE, .account = account };
+
+	return scripts_ask(f.front, &w, on_active, NULL);
 }
 
 static const char *active_text(const char *account)
 {
 	active.there = false;
-	ck_assert_ptr_nonnull(scripts_read_active(f.front, account, on_active, NULL));
+	ck_assert_ptr_nonnull(ask_active(account));
 	await(&active.there);
 	return active.text;
 }
@@ -293,15 +300,15 @@ START_TEST(who_goes_away_hears_nothing)
 	const struct scripts_wish w = wish(SCRIPTS_PUT, "a", "keep;");
 	struct answer a = { 0 };
 	struct scripts_call *c = scripts_ask(f.front, &w, on_done, &a);
-	struct scripts_read *r = scripts_read_active(f.front, "ann", on_active, NULL);
+	struct scripts_call *r = ask_active("ann");
 
 	active.there = false;
 	scripts_drop(&c);
-	scripts_read_drop(&r);
+	scripts_drop(&r);
 	ck_assert_ptr_null(c);
 	ck_assert_ptr_null(r);
 	scripts_drop(&c);
-	scripts_read_drop(&r);
+	scripts_drop(&r);
 	ck_assert_str_eq(listed(), "");
 	ck_assert(!a.there && !active.there);
 }

@@ -9,7 +9,9 @@
 #include "server/sieve/worker/repair.h"
 #include "server/sieve/worker/steps.h"
 #include "server/sieve/worker/texts.h"
+#include "storage/base/flag_bits.h"
 #include "storage/base/mem.h"
+#include "storage/base/special_use.h"
 
 #include <ioloop.h>
 #include <istream.h>
@@ -353,11 +355,62 @@ static bool run_all(struct engine *e, struct run *r, const struct sieve_message_
 		r->own = r->own || !s->global;
 		more = run_one(e, all, s, s->global ? errors : own);
 	}
+	r->is_taken = !more && r->global;
+	r->commits = true;
 	bool good = sieve_multiscript_finish(&all, errors, 0, SIEVE_EXEC_OK) == SIEVE_EXEC_OK;
 	r->answer->own_bad = sieve_get_errors(own) > 0;
 	sieve_error_handler_unref(&own);
 	r->answer->own_text = take_text(&text);
 	return good && !r->answer->own_bad && sieve_get_errors(errors) == 0;
+}
+
+/* Junk, of "INBOX.Junk". */
+static const char *last_level(const char *mailbox)
+{
+	const char *at = mailbox + strlen(mailbox);
+
+	while (at > mailbox && at[-1] != '/' && at[-1] != '.')
+		at--;
+	return at;
+}
+
+/* Will a person read it, here or where it is sent on to? */
+static bool is_for_reading(const Tm__SieveAnswer *a)
+{
+	for (size_t i = 0; i < a->n_stores; i++) {
+		const Tm__SieveStore *s = a->stores[i];
+		unsigned use = special_use_bit(span_str(s->use)) |
+			       special_use_bit(span_str(s->mailbox)) |
+			       special_use_of_name(last_level(s->mailbox));
+
+		if ((use & (USE_JUNK | USE_TRASH)) == 0)
+			return true;
+	}
+	for (size_t i = 0; i < a->n_mails; i++)
+		if (a->mails[i]->redirected && a->mails[i]->own)
+			return true;
+	return false;
+}
+
+/* The account's vacation reply runs by itself: behind the others it would not see what they file.
+ * Its lines are no steps, and whatever goes wrong in it leaves the message where it is. */
+static void run_away(struct engine *e, struct run *r, const struct sieve_message_data *message,
+		     const struct sieve_script_env *env, struct sieve_error_handler *errors)
+{
+	size_t stores = r->answer->n_stores;
+
+	if (r->request->away == NULL || r->has_vacation || r->is_taken || r->answer->rejected ||
+	    !is_for_reading(r->answer))
+		return;
+	struct sieve_multiscript *all = sieve_multiscript_start_execute(e->sieve, message, env);
+
+	steps_of(e->event, NULL);
+	r->own = true;
+	r->last_mail = NULL;
+	(void)run_one(e, all, r->request->away, errors);
+	(void)sieve_multiscript_finish(&all, errors, 0, SIEVE_EXEC_OK);
+	while (r->answer->n_stores > stores)
+		tm__sieve_store__free_unpacked(r->answer->stores[--r->answer->n_stores], NULL);
 }
 
 static bool may_edit(const Tm__SieveRequest *q)
@@ -414,6 +467,7 @@ static bool run(struct engine *e, struct run *r, int fd, struct sieve_error_hand
 		r->hops = count_hops(m.mail);
 		good = run_all(e, r, &data, &env, errors);
 		mails_forget_sent(r);
+		run_away(e, r, &data, &env, errors);
 	}
 	close_message(e, &m);
 	if (own >= 0)

@@ -226,6 +226,8 @@ static enum sieve_duplicate_check_result marks_look(void *transaction,
 	bool seen = is_known(r->request, hash);
 
 	(void)transaction;
+	/* The test `duplicate` has asked before. */
+	r->has_vacation = r->has_vacation || (r->commits && !is_of_redirect(bytes));
 	if (is_of_redirect(bytes)) {
 		uint64_t message = hash_message(r->original);
 

@@ -22,9 +22,12 @@ struct run {
 	char *uses[SIEVE_ACTIONS_MAX]; /* of these; NULL: none was named */
 	char *missing_use;             /* the last mailbox that was asked for by one, and is none */
 	size_t created_count;
-	Tm__SieveMail *last_mail;                     /* the next mark belongs to it */
-	bool global;                                  /* the script that runs is the operator's */
-	bool own;                                     /* the user's has run */
+	Tm__SieveMail *last_mail; /* the next mark belongs to it */
+	bool global;              /* the script that runs is the operator's */
+	bool own;                 /* the user's has run */
+	bool commits;             /* all scripts have run, and their actions are done now */
+	bool has_vacation;        /* one of these, whether it replies or not */
+	bool is_taken;            /* a script of the operator's has had the last word */
 	uint64_t global_redirects[SIEVE_ACTIONS_MAX]; /* of the operator's scripts */
 	size_t global_redirect_count;
 };
