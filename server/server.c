@@ -46,6 +46,7 @@
 #include "storage/base/mem.h"
 #include "storage/base/metrics.h"
 #include "storage/base/thread.h"
+#include "storage/identity.h"
 
 #include <assert.h>
 #include <signal.h>
@@ -242,6 +243,8 @@ static int open_node(struct server *s)
 						      .body_seconds = s->options.collect_after };
 	int rc = node_open(&o, &s->node, &why);
 
+	if (rc == OK && !c->cluster.is_there && c->jmap.count + c->jmap_tls.count > 0)
+		rc = identity_refuse_older(c->data, &why); /* before a state is told */
 	if (rc != OK)
 		log_error("cannot open the data directory", LOG_STR("data", c->data), LOG_ERR(rc),
 			  LOG_SPAN("why", buf_span(&why)));

@@ -3,10 +3,13 @@
  *	cluster 1b4e28ba-2fa1-41d2-883f-0016d3cca427
  *	node 1
  *	partitions 256
- * Format 2 is that of a node that is one of several. */
+ * Format 2 is that of a node that is one of several. A node that is alone may have a fifth line,
+ *	protocol 6
+ * and then programs of older protocols refuse it. Those before 6 refuse any fifth line. */
 #include "storage/identity.h"
 
 #include "storage/base/err.h"
+#include "storage/base/features.h"
 #include "storage/base/file.h"
 
 #include <assert.h>
@@ -65,6 +68,18 @@ static int text_read(const char *path, char *text, size_t size)
 	return OK;
 }
 
+/* What follows the four lines. */
+static bool is_rest_known(const char *rest)
+{
+	unsigned protocol;
+	int end = 0;
+
+	/* NOLINTNEXTLINE(cert-err34-c): the width bounds the number */
+	if (sscanf(rest, " protocol %5u%n", &protocol, &end) == 1 && protocol > PROTOCOL_NEWEST)
+		return false;
+	return strspn(rest + end, "\n") == strlen(rest + end);
+}
+
 static int text_parse(const char *text, struct db_identity *ret)
 {
 	unsigned format;
@@ -76,7 +91,7 @@ static int text_parse(const char *text, struct db_identity *ret)
 	ret->clustered = n == 4 && format == FORMAT_CLUSTERED;
 	if (n != 4 || (format != FORMAT_ALONE && !ret->clustered) || strlen(ret->cluster) != 36 ||
 	    ret->node == 0 || ret->partitions == 0 || ret->partitions >= UINT16_MAX ||
-	    strspn(text + end, "\n") != strlen(text + end))
+	    !is_rest_known(text + end))
 		return ERR_BAD_INPUT;
 	return OK;
 }
@@ -133,6 +148,29 @@ int identity_open(const char *dir, unsigned partitions, struct db_identity *ret,
 	hex_put(id.boot, boot, sizeof(boot));
 	*ret = id;
 	return OK;
+}
+
+int identity_refuse_older(const char *dir, struct buf *why)
+{
+	char path[PATH_MAX_BYTES];
+	char text[TEXT_MAX_BYTES];
+	int rc = path_of(dir, "node", path);
+
+	if (rc == OK)
+		rc = text_read(path, text, sizeof(text));
+	if (rc == OK && strstr(text, "\nprotocol ") == NULL) {
+		struct buf more = { 0 };
+
+		buf_puts(&more, text);
+		while (more.bytes > 0 && more.at[more.bytes - 1] == '\n')
+			more.bytes--;
+		buf_printf(&more, "\nprotocol %d\n", FEATURE_NUMBER);
+		rc = file_replace(path, more.at, more.bytes);
+		buf_free(&more);
+	}
+	if (rc < 0)
+		buf_printf(why, "%s: %s", path, why_not(rc));
+	return rc;
 }
 
 /* ---- what it ran as ---- */

@@ -28,6 +28,10 @@ struct db_identity {
  * `why` has a line for people. */
 int identity_open(const char *dir, unsigned partitions, struct db_identity *ret, struct buf *why);
 
+/* From now on programs that count mod-sequences by mailbox refuse this directory, durably (AN4 in
+ * storage/change/number.h). For a node that is alone and open; a cluster has `finalize`. */
+int identity_refuse_older(const char *dir, struct buf *why);
+
 /* From now on this directory runs as `boot`, durably: DIR/boots holds the one that was registered
  * last, however long ago, and the newest others, BOOTS_KEPT in all. OK, ERR_NO_SPACE or ERR_IO. */
 int identity_begin(const char *dir, const char *boot);

@@ -222,6 +222,8 @@ START_TEST(other_files_are_refused)
 		"format 2\ncluster " CLUSTER "\nnode 1\npartitions 65535\n",
 		"format 2\ncluster x\nnode 1\npartitions 2\n",
 		"format 2\ncluster " CLUSTER "\nnode 1\npartitions 2\nmore\n",
+		"format 1\ncluster " CLUSTER "\nnode 1\npartitions 2\nprotocol 999\n",
+		"format 1\ncluster " CLUSTER "\nnode 1\npartitions 2\nprotocol 6\nmore\n",
 	};
 	struct db_identity id = identity_of(1);
 
