@@ -210,8 +210,7 @@ static struct email_departures departures_of(const struct partition *p, const st
 	bool are_rows = p->flush.flushed_seq >= a->departed_seq.v;
 
 	return (struct email_departures){ a->departed_number,
-					  are_rows ? NULL : p->owner->node->db->flusher,
-					  { a->kept == NULL ? 0 : a->kept->id.v } };
+					  are_rows ? NULL : p->owner->node->db->flusher };
 }
 
 /* Else a client has to ask for everything. */

@@ -79,7 +79,7 @@ void eval_take_out(struct evaluation *e, struct account *a, struct mailbox *m,
 	bool counts = !mailbox_is_kept(m);
 	struct uidset hidden = { 0 };
 
-	x->followed = account_is_followed(a, e->now) && eval_knows(e, FEATURE_NUMBER);
+	x->followed = mailbox_is_followed(m, e->now) && eval_knows(e, FEATURE_NUMBER);
 	c.bytes -= notes;
 	usage.bytes -= counts ? notes : 0;
 	pages_walk_start(now, uids, &w);

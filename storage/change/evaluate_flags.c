@@ -456,8 +456,8 @@ static enum evaluated store_prepared(struct store *s)
 	struct flag_groups *groups = s->e->groups;
 
 	s->shared = mailbox_now(s->mailbox);
-	s->followed = account_is_followed(s->mailbox->account, s->e->now) &&
-		      eval_knows(s->e, FEATURE_NUMBER);
+	s->followed =
+		mailbox_is_followed(s->mailbox, s->e->now) && eval_knows(s->e, FEATURE_NUMBER);
 	if (s->slots.new_count > 0 && s->own != NULL && s->own->work != NULL)
 		own_count(pages_writable(&s->own->work), s->shared); /* the names */
 	s->pages = own_pages(s->own, s->shared);

@@ -255,7 +255,7 @@ enum evaluated eval_delete(struct evaluation *e, struct account *a, struct mailb
 		d->purge = arena_alloc(e->arena, sizeof(*d->purge));
 		tm__purge_row__init(d->purge);
 		d->purge->number = u.number;
-		d->purge->followed = account_is_followed(a, e->now);
+		d->purge->followed = mailbox_is_followed(m, e->now);
 	}
 	eval_touch_account(e, a, true);
 	eval_add(e, r);

@@ -1,6 +1,7 @@
 #include "storage/change/number.h"
 
 #include "storage/base/limits.h"
+#include "storage/change/kept.h"
 
 enum { DAY_SECONDS = 24 * 60 * 60 };
 
@@ -75,6 +76,11 @@ struct account_moment account_moment_now(const struct account *a)
 bool account_is_followed(const struct account *a, int64_t now)
 {
 	return a->row->followed != 0 && now - a->row->follower_came < DEPARTURES_DAYS * DAY_SECONDS;
+}
+
+bool mailbox_is_followed(const struct mailbox *m, int64_t now)
+{
+	return account_is_followed(m->account, now) && !mailbox_is_kept(m);
 }
 
 bool account_wants_follower(const struct account *a, int64_t now)

@@ -14,6 +14,7 @@
  *   AN4  Versions before protocol 6 count by mailbox. One that leads for a while may give a number
  *        that another mailbox has given. The highest is above all of them even then, so modseqs go
  *        on rising. States are told only once the cluster is finalized: then none such can lead.
+ *        A node that is alone locks them out before it serves JMAP (identity_refuse_older()).
  *
  * Thread: the partition's loop. */
 #ifndef STORAGE_CHANGE_NUMBER_H
@@ -55,6 +56,8 @@ struct account_moment account_moment_now(const struct account *a);
 /* Is it noted which mails go (storage/state/departures.h)? A program has asked for that within
  * DEPARTURES_DAYS (FollowAccount). */
 bool account_is_followed(const struct account *a, int64_t now);
+/* The same of one of its mailboxes. JMAP never sees the one with deleted mail (kept.h). */
+bool mailbox_is_followed(const struct mailbox *m, int64_t now);
 /* Would FollowAccount change something? It does once a day. */
 bool account_wants_follower(const struct account *a, int64_t now);
 /* Can it be told what has changed since then? Otherwise a client has to ask for everything. */

@@ -82,7 +82,7 @@ static int take_departure(void *data, uint64_t number, mailbox_id m, const Tm__D
 {
 	struct looking *l = data;
 
-	if (number > l->v->state.number || m.v == l->departures->kept.v)
+	if (number > l->v->state.number)
 		return OK;
 	int rc = take_turns(l, (struct turn){ m.v, number, 0, true }, &row->hidden);
 

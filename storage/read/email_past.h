@@ -20,7 +20,6 @@
 struct email_departures {
 	uint64_t newest;         /* none has a higher number */
 	struct flusher *flusher; /* NULL: all are rows already */
-	mailbox_id kept; /* its mails are not there (storage/change/kept.h); 0: there is none */
 };
 
 struct email_period {
