@@ -3,7 +3,9 @@
  *	mailboxes --> what is created (email_create.c) --> the other Emails as they are -->
  *	what changes, as ops --> one ChangeEmails
  *
- * The ops name messages. If one has gone meanwhile, its Email is read again, and changed again. */
+ * The ops name messages. If one has gone meanwhile, or one may have been copied, its Email is read
+ * again, and changed again. Only the first tries mind copies: those of any mail count, and may go
+ * on for ever. */
 #include "server/jmap/email_facts.h"
 #include "server/jmap/ids.h"
 #include "server/jmap/jmap_limits.h"
@@ -17,7 +19,7 @@
 #include <glib.h>
 #include <string.h>
 
-enum { TRIES_MAX = 4 };
+enum { TRIES_MAX = 8, TRIES_MINDING_COPIES = 4 };
 
 struct email_set {
 	struct new_mails mails; /* first */
@@ -119,6 +121,25 @@ static void *next_alone(json_t *object, void *at, const json_t *other)
 	return at;
 }
 
+/* It leaves some mailboxes and relies on the others: another client may take it out of these. */
+static void add_stays(const struct email_set *s, struct arena *a, Tm__EmailChange *change,
+		      const Tm__Email *e, const json_t *to)
+{
+	char id[JMAP_ID_BYTES];
+
+	for (size_t i = 0; i < e->n_places; i++) {
+		uint64_t mailbox = e->places[i]->mailbox;
+
+		if (!is_first_there(e, i) ||
+		    json_object_get(to, jmap_mailbox_id(s->partition, mailbox, id)) == NULL)
+			continue;
+		Tm__StoreFlags *none = add_op(a, change, TM__OP__WHAT_STORE_FLAGS)->store_flags;
+
+		none->mailbox = mailbox;
+		none->uids = uids_in(a, e, mailbox);
+	}
+}
+
 /* Copies come first, while all is where it was. Who leaves a mailbox for another one moves. */
 static void add_places(struct email_set *s, struct arena *a, Tm__EmailChange *change,
 		       const Tm__Email *e, json_t *from, json_t *to)
@@ -132,6 +153,8 @@ static void add_places(struct email_set *s, struct arena *a, Tm__EmailChange *ch
 		leaves++;
 	for (void *i = more; i != NULL; i = next_alone(to, json_object_iter_next(to, i), from))
 		comes++;
+	if (leaves > 0)
+		add_stays(s, a, change, e, to);
 	for (; comes > leaves;
 	     comes--, more = next_alone(to, json_object_iter_next(to, more), from))
 		add_copy(a, change, e, e->places[0]->mailbox,
@@ -259,7 +282,7 @@ static void on_changed(struct jmap_call *c, const Tm__OpResult *r)
 		Tm__Outcome how = r->emails->outcomes[i];
 		bool destroyed = json_is_null(json_object_get(s->left, s->ids[i]));
 
-		if (how == TM__OUTCOME__GONE)
+		if (how == TM__OUTCOME__GONE || how == TM__OUTCOME__NO_MAILBOX)
 			continue; /* once more */
 		if (how != TM__OUTCOME__DONE)
 			refuse_one(c, s->ids[i], json_object_get(s->left, s->ids[i]), how);
@@ -269,10 +292,13 @@ static void on_changed(struct jmap_call *c, const Tm__OpResult *r)
 			set_updated(c, s->ids[i]);
 		(void)json_object_del(s->left, s->ids[i]);
 	}
-	if (json_object_size(s->left) > 0 && ++s->tries < TRIES_MAX)
-		read_emails(c);
-	else
+	if (json_object_size(s->left) == 0 || ++s->tries == TRIES_MAX) {
 		finish(c);
+		return;
+	}
+	if (!c->has_changed) /* the call begins again, with its ifInState */
+		s->states.before = s->states.after = NULL;
+	read_emails(c);
 }
 
 static void on_emails(struct jmap_call *c, const Tm__ReadFrame *f)
@@ -292,6 +318,8 @@ static void on_emails(struct jmap_call *c, const Tm__ReadFrame *f)
 	Tm__Op *op = jmap_op(c, TM__OP__WHAT_CHANGE_EMAILS);
 
 	*op->change_emails = *s->op;
+	if (s->tries < TRIES_MINDING_COPIES && s->states.expected == NULL && f->state != NULL)
+		op->change_emails->read_at = f->state->number;
 	set_ask_states(c, op, &s->states);
 	jmap_send_op(c, on_changed);
 }

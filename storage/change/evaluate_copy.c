@@ -340,6 +340,8 @@ static enum evaluated copy_all(struct copy *c)
 		return evaluated(e, TM__OUTCOME__LIMIT,
 				 "Too many different keywords in the target mailbox");
 	eval_touch_account(e, c->account, false);
+	if (!c->op->move || mailbox_is_kept(c->source))
+		c->account->copied_number = number_next(c->account);
 	const Tm__MessagesCopied *r = make_record(c, new_names, new_count);
 	if (c->seen.count > 0)
 		eval_own_changed(e, c->target, c->own,

@@ -4,6 +4,7 @@
  *
  * A small one shares its batch with others. If a part of it does not fit, all of it is taken back,
  * and begins the next batch. */
+#include "storage/base/err.h"
 #include "storage/change/evaluate_parts.h"
 #include "storage/change/guest_view.h"
 #include "storage/change/rights.h"
@@ -11,8 +12,30 @@
 
 enum { FEW_CHANGES = 64 }; /* more would too often be evaluated twice */
 
-static enum evaluated change_flags(struct evaluation *e, const Tm__StoreFlags *op)
+/* It needs no right to change anything. */
+static enum evaluated find_messages(struct evaluation *e, struct account *a,
+				    const Tm__StoreFlags *op)
 {
+	struct uidset uids = { 0 }, missing = { 0 };
+	struct mailbox *m;
+	enum evaluated rc = eval_mailbox(e, a, op->mailbox, &m);
+
+	if (m == NULL)
+		return rc;
+	if (uidset_decode(span_of(op->uids.data, op->uids.len), COPY_MESSAGES_MAX, &uids) == OK)
+		pages_missing(mailbox_now(m), &uids, &missing);
+	bool are_there = uids.count > 0 && missing.count == 0;
+
+	uidset_free(&missing);
+	uidset_free(&uids);
+	return evaluated(e, are_there ? TM__OUTCOME__DONE : TM__OUTCOME__GONE, NULL);
+}
+
+static enum evaluated change_flags(struct evaluation *e, struct account *a,
+				   const Tm__StoreFlags *op)
+{
+	if (op->system == 0 && op->n_keywords == 0)
+		return find_messages(e, a, op);
 	enum evaluated rc = evaluate_store_flags(e, op);
 
 	if (rc != EVALUATED || e->result->what_case != TM__OP_RESULT__WHAT_STORE)
@@ -73,7 +96,7 @@ static Tm__Outcome guest_may(const struct evaluation *e, const struct account *a
 
 /* ---- all of them ---- */
 
-static enum evaluated change(struct evaluation *e, const struct account *a, const Tm__Op *op)
+static enum evaluated change(struct evaluation *e, struct account *a, const Tm__Op *op)
 {
 	Tm__Outcome may = asker_is_guest(e->op->asker) ? guest_may(e, a, op) : TM__OUTCOME__DONE;
 
@@ -83,7 +106,7 @@ static enum evaluated change(struct evaluation *e, const struct account *a, cons
 	case TM__OP__WHAT_APPEND: return evaluate_append(e, op->append);
 	case TM__OP__WHAT_COPY_IN: return evaluate_copy_in(e, op->copy_in);
 	case TM__OP__WHAT_COPY: return evaluate_copy(e, op->copy);
-	case TM__OP__WHAT_STORE_FLAGS: return change_flags(e, op->store_flags);
+	case TM__OP__WHAT_STORE_FLAGS: return change_flags(e, a, op->store_flags);
 	case TM__OP__WHAT_EXPUNGE: return take_out(e, op->expunge);
 	default: return evaluated(e, TM__OUTCOME__CANNOT, NULL);
 	}
@@ -125,6 +148,12 @@ static enum evaluated change_email(struct evaluation *e, struct account *a,
 	return rc;
 }
 
+/* A copy that was undone has left a number that is not given yet. */
+static bool was_copied_since(const struct account *a, uint64_t number)
+{
+	return number != 0 && MIN(a->copied_number, number_next(a) - 1) > number;
+}
+
 /* What has to be loaded is asked for one by one, and then all begins again. */
 static enum evaluated change_all(struct evaluation *e, struct account *a,
 				 const Tm__ChangeEmails *op, Tm__EmailsResult *r)
@@ -134,6 +163,9 @@ static enum evaluated change_all(struct evaluation *e, struct account *a,
 	struct undo u;
 
 	r->outcomes = arena_alloc(e->arena, (op->n_changes + 1) * sizeof(*r->outcomes));
+	if (was_copied_since(a, op->read_at))
+		while (r->n_outcomes < op->n_changes)
+			r->outcomes[r->n_outcomes++] = TM__OUTCOME__GONE;
 	undo_begin(e, a, &u);
 	for (; r->n_outcomes < op->n_changes && rc == EVALUATED; r->n_outcomes++)
 		rc = change_email(e, a, op->changes[r->n_outcomes], &logged,

@@ -41,7 +41,7 @@ def server(tmp_path_factory):
 
 
 class Phone:
-    """It follows all three types, and a list. It also asks for all changes since its first state."""
+    """It follows all three types and a list, and at its end all since its first state."""
 
     def __init__(self, server, account):
         self.mail, self.states = Mail(server, account), {}
@@ -109,10 +109,12 @@ def guest(connect, new_account, account, c, phone):
 # --- commands
 
 @pytest.mark.parametrize("commands", [
-    ["RENAME Box Other", "RENAME Other a/b/c", "CREATE a", "RENAME a z", "DELETE z", "DELETE z/b/c"],
+    ["RENAME Box Other", "RENAME Other a/b/c", "CREATE a", "RENAME a z", "DELETE z",
+     "DELETE z/b/c"],
     ["RENAME INBOX Old", "DELETE Old"],
     ["FETCH 2 BODY[]", "FETCH 3 RFC822", "STORE 1:2 +FLAGS (\\Deleted)"],
-    ["UID REPLACE 2 Box {13+}\r\nSubject: r\r\n\n", "UID REPLACE 1 INBOX {13+}\r\nSubject: r\r\n\n"],
+    ["UID REPLACE 2 Box {13+}\r\nSubject: r\r\n\n",
+     "UID REPLACE 1 INBOX {13+}\r\nSubject: r\r\n\n"],
     ["SUBSCRIBE Box", 'SETMETADATA Box (/private/specialuse "\\\\Trash")', "UNSUBSCRIBE Box",
      "SETMETADATA Box (/private/specialuse NIL)"],
 ], ids=["names", "inbox", "reading", "replace", "folders"])
