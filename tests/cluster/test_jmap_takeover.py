@@ -4,6 +4,7 @@ import time
 
 from imapc import Lit
 from jmapc import CORE, MAIL, Jmap
+from test_jmap_ways import Phone, furnish
 
 LIMIT = 60.0  # seconds; a takeover on a busy machine
 LARGE = b"Subject: large\r\n\r\n" + b"".join(b"%08d\r\n" % n for n in range(400000))
@@ -68,7 +69,14 @@ def test_lists_and_downloads_go_on_when_the_leader_dies(cluster):
                                 args=(loader, loader.blob("large"), begun, parts))
     download.start()
     assert begun.wait(LIMIT)
-    cluster.kill(account.owner)
+    other = cluster.account(owner=account.owner)
+    c = cluster.connect(there, other)
+    furnish(c)
+    phone = Phone(Node(cluster, here), other)
+    for command in ("STORE 1:2 +FLAGS (\\Deleted)", "UID EXPUNGE 2", "DELETE Box"):
+        c.okay(command)
+    cluster.kill(account.owner)  # before these are rows
+    phone.follows()
     for _ in range(5):
         assert reader.page() == wanted
     assert cluster.owner(account.name) != account.owner
