@@ -50,7 +50,9 @@ static void on_piece(void *data, struct ask *a, const Tm__ReadFrame *f)
 		take(b, span_of(f->body.data, f->body.len));
 	else
 		b->done(b->all->session,
-			f->outcome == TM__OUTCOME__DONE ? TM__OUTCOME__UNAVAILABLE : f->outcome);
+			f->outcome == TM__OUTCOME__DONE || f->outcome == TM__OUTCOME__GONE
+				? TM__OUTCOME__UNAVAILABLE
+				: f->outcome);
 }
 
 static void ask_piece(struct binary_upload *b)

@@ -54,21 +54,27 @@ bool blob_load_may_work_later(const struct jmap_session *s)
 	return s->loaded->may_work_later;
 }
 
-static struct kept_blob *kept_blob_new(struct jmap_session *s, struct buf *bytes)
+struct kept_blob *kept_blob_new(const struct jmap_session *s)
 {
 	struct kept_blob *b = mem_zalloc(1, sizeof(*b));
 
-	b->bytes = *bytes;
-	*bytes = (struct buf){ 0 };
 	b->accounts = s->http.dialog.service->accounts;
 	b->account = mem_strdup(s->http.dialog.who.account);
 	return b;
 }
 
+bool kept_blob_weigh(struct kept_blob *b, size_t bytes)
+{
+	return account_sessions_take_memory(b->accounts, b->account, &b->memory,
+					    bytes / SESSION_MEMORY_UNIT_BYTES);
+}
+
 struct kept_blob *blob_load_keep(struct jmap_session *s)
 {
-	struct kept_blob *b = kept_blob_new(s, &s->loaded->bytes);
+	struct kept_blob *b = kept_blob_new(s);
 
+	b->bytes = s->loaded->bytes;
+	s->loaded->bytes = (struct buf){ 0 };
 	b->memory = s->loaded->memory;
 	s->loaded->memory = 0;
 	return b;

@@ -29,6 +29,10 @@ struct kept_blob {
 	unsigned memory;
 };
 
+/* Without bytes: to count those that lie elsewhere. */
+struct kept_blob *kept_blob_new(const struct jmap_session *s);
+/* It counts as so many at least. False: the account has no more memory. */
+bool kept_blob_weigh(struct kept_blob *b, size_t bytes);
 /* From within a then() with bytes: take them over. */
 struct kept_blob *blob_load_keep(struct jmap_session *s);
 /* Accepts NULL, leaves NULL. */

@@ -1,10 +1,12 @@
 /* email_create.c: the mails that Email/set describes, one after the other.
  *
  *	an object --> its mailboxes, keywords, date --> its blobs --> mail_make.h --> new_mails.h
- */
+ *
+ * The account's memory counts the blobs of the one at hand, and then its text instead. */
 #include "server/jmap/blob_load.h"
 #include "server/jmap/mail_make.h"
 #include "server/jmap/new_mails.h"
+#include "server/jmap/senders.h"
 #include "server/session/dialog.h"
 #include "server/session/message_limit.h"
 
@@ -13,11 +15,13 @@
 struct email_create {
 	const json_t *mailboxes;
 	void *next;        /* of the objects */
-	GHashTable *blobs; /* struct buf * by id, of the one at hand */
+	GHashTable *blobs; /* struct kept_blob * by id, of the one at hand */
 	json_t *wanted;    /* ids that are not there yet, from `at` on */
 	size_t at;
 	json_t *missing;
-	uint64_t room; /* of a mail: so much more may its files have */
+	uint64_t room;    /* of a mail: so much more may its files have */
+	size_t odd_bytes; /* of the blobs: what each has beyond the units that it counts for */
+	struct kept_blob *weight; /* of these; then of the text */
 	struct new_mail *mail;
 	jmap_step *then;
 };
@@ -32,10 +36,11 @@ static json_t *objects(const struct jmap_call *c)
 	return json_object_get(c->arguments, "create");
 }
 
-static void free_buf(void *data)
+static void free_blob(void *data)
 {
-	buf_free(data);
-	g_free(data);
+	struct kept_blob *b = data;
+
+	kept_blob_free(&b);
 }
 
 static void drop(void *data)
@@ -43,6 +48,7 @@ static void drop(void *data)
 	struct email_create *e = data;
 
 	g_hash_table_destroy(e->blobs);
+	kept_blob_free(&e->weight);
 	json_decref(e->wanted);
 	json_decref(e->missing);
 }
@@ -51,25 +57,33 @@ static void next(struct jmap_call *c);
 
 static struct span find_blob(void *data, const char *id)
 {
-	const struct buf *b = g_hash_table_lookup(((struct email_create *)data)->blobs, id);
+	const struct kept_blob *b = g_hash_table_lookup(((struct email_create *)data)->blobs, id);
 
-	return b == NULL ? (struct span){ NULL, 0 } : b->at == NULL ? span_str("") : buf_span(b);
+	if (b == NULL)
+		return (struct span){ NULL, 0 };
+	return b->bytes.at == NULL ? span_str("") : buf_span(&b->bytes);
 }
 
 static void make(struct jmap_call *c, const char *name, const json_t *object)
 {
 	struct email_create *e = create_of(c);
+	const struct front *f = c->dialog->client.front;
 	struct buf text = { 0 };
-	const char *at = strchr(c->account, '@');
-	const struct mail_blobs blobs = { find_blob, e, message_limit(c->dialog->client.front) };
-	const char *wrong = mail_make(object, at == NULL ? "localhost" : at + 1, &blobs, &text);
+	const struct mail_blobs blobs = { find_blob, e, message_limit(f) };
+	const char *domain = senders_domain(front_config(f), c->dialog->who.account);
+	const char *wrong = mail_make(object, domain, &blobs, &text);
 
-	if (wrong == NULL) {
+	g_hash_table_remove_all(e->blobs);
+	if (wrong == NULL && text.bytes > blobs.max_bytes)
+		wrong = mail_too_large;
+	if (wrong == NULL && kept_blob_weigh(e->weight, text.bytes)) {
 		new_mail_store(c, c->state, e->mail, &text, next);
 		return;
 	}
 	buf_free(&text);
-	if (wrong == mail_too_large)
+	if (wrong == NULL)
+		set_refuse_for_now(c, "notCreated", name);
+	else if (wrong == mail_too_large)
 		set_refuse_outcome(c, "notCreated", name, TM__OUTCOME__TOO_BIG);
 	else
 		set_refuse_property(c, "notCreated", name, wrong);
@@ -78,27 +92,35 @@ static void make(struct jmap_call *c, const char *name, const json_t *object)
 
 static void load(struct jmap_call *c);
 
+/* False: the account has no memory for it. */
+static bool keep(struct email_create *e, const char *id, struct kept_blob *b)
+{
+	e->room -= b->bytes.bytes;
+	e->odd_bytes += b->bytes.bytes % SESSION_MEMORY_UNIT_BYTES;
+	(void)g_hash_table_insert(e->blobs, g_strdup(id), b);
+	return kept_blob_weigh(e->weight, e->odd_bytes);
+}
+
 static void on_blob(struct jmap_session *s, const struct buf *bytes)
 {
 	struct jmap_call *c = jmap_call_of(s);
 	struct email_create *e = create_of(c);
 	json_t *id = json_array_get(e->wanted, e->at++);
+	const char *name = json_object_iter_key(e->next);
+	bool is_missing = bytes == NULL && !blob_load_may_work_later(s);
 
-	if (bytes == NULL) {
+	if (is_missing)
 		(void)json_array_append(e->missing, id);
-	} else if (bytes->bytes > e->room) {
-		set_refuse_outcome(c, "notCreated", json_object_iter_key(e->next),
-				   TM__OUTCOME__TOO_BIG);
+	if (bytes != NULL && bytes->bytes > e->room) {
+		set_refuse_outcome(c, "notCreated", name, TM__OUTCOME__TOO_BIG);
 		jmap_go_on(c, next);
-		return;
+	} else if (is_missing ||
+		   (bytes != NULL && keep(e, json_string_value(id), blob_load_keep(s)))) {
+		jmap_go_on(c, load);
 	} else {
-		struct buf *b = g_new0(struct buf, 1);
-
-		buf_put_span(b, buf_span(bytes));
-		e->room -= bytes->bytes;
-		(void)g_hash_table_insert(e->blobs, g_strdup(json_string_value(id)), b);
+		set_refuse_for_now(c, "notCreated", name);
+		jmap_go_on(c, next);
 	}
-	jmap_go_on(c, load);
 }
 
 /* The next blob; if all are there, the mail. */
@@ -128,11 +150,11 @@ static void begin(struct jmap_call *c)
 	const char *name = json_object_iter_key(e->next), *wrong;
 	const json_t *object = json_object_iter_value(e->next);
 
-	g_hash_table_remove_all(e->blobs);
+	e->weight = kept_blob_new(jmap_session_of_call(c));
 	json_decref(e->wanted);
 	(void)json_array_clear(e->missing);
 	e->wanted = mail_blob_ids(object);
-	e->at = 0;
+	e->at = e->odd_bytes = 0;
 	e->room = message_limit(c->dialog->client.front);
 	e->mail = new_mail_of(c, name, object, e->mailboxes, &wrong);
 	if (e->mail != NULL) {
@@ -147,6 +169,8 @@ static void next(struct jmap_call *c)
 {
 	struct email_create *e = create_of(c);
 
+	g_hash_table_remove_all(e->blobs);
+	kept_blob_free(&e->weight);
 	e->next = e->next == NULL ? json_object_iter(objects(c))
 				  : json_object_iter_next(objects(c), e->next);
 	if (e->next != NULL)
@@ -161,7 +185,7 @@ void emails_create(struct jmap_call *c, const json_t *mailboxes, jmap_step *then
 
 	e->mailboxes = mailboxes;
 	e->then = then;
-	e->blobs = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, free_buf);
+	e->blobs = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, free_blob);
 	e->missing = json_array();
 	jmap_at_end(c, drop, e);
 	((struct new_mails *)c->state)->create = e;

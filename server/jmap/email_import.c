@@ -1,9 +1,10 @@
 /* email_import.c: Email/import (RFC 8621 4.8): uploads become mail. */
 #include "server/jmap/blob_load.h"
-#include "server/jmap/header_form.h"
 #include "server/jmap/mail_methods.h"
 #include "server/jmap/mailboxes.h"
 #include "server/jmap/new_mails.h"
+
+#include <glib.h>
 
 struct email_import {
 	struct new_mails mails; /* first */
@@ -12,6 +13,7 @@ struct email_import {
 	json_t *mailboxes; /* names by id */
 	void *next;        /* of the mails */
 	struct new_mail *mail;
+	struct kept_blob *weight; /* of its bytes, while they go up */
 };
 
 static json_t *objects(const struct jmap_call *c)
@@ -29,26 +31,65 @@ static void finish(struct jmap_call *c)
 		set_answer(c, &i->states);
 }
 
+/* Does it begin with a header field? */
+static bool is_mail(struct span s)
+{
+	size_t name = 0, at;
+
+	while (name < s.bytes && g_ascii_isgraph(s.at[name]) && s.at[name] != ':')
+		name++;
+	for (at = name; at < s.bytes && (s.at[at] == ' ' || s.at[at] == '\t');)
+		at++;
+	return name > 0 && at < s.bytes && s.at[at] == ':';
+}
+
+/* Files that mail programs save may begin with the line of an mbox, which is no part of the
+ * mail. */
+static void drop_mbox_line(struct buf *b)
+{
+	const char *end = b->bytes > 5 && memcmp(b->at, "From ", 5) == 0 && !is_mail(buf_span(b))
+				  ? memchr(b->at, '\n', b->bytes)
+				  : NULL;
+
+	if (end != NULL)
+		buf_drop_front(b, (size_t)(end + 1 - b->at));
+}
+
 static void on_blob(struct jmap_session *s, const struct buf *bytes)
 {
 	struct jmap_call *c = jmap_call_of(s);
 	struct email_import *i = c->state;
-	struct buf copy = { 0 };
-
-	struct span rest = bytes == NULL ? (struct span){ NULL, 0 } : buf_span(bytes);
 	const char *name = json_object_iter_key(i->next);
-	struct header_field first;
 
-	if (bytes == NULL || !header_field_next(&rest, &first)) {
-		if (bytes == NULL)
-			set_refuse_property(c, "notCreated", name, "blobId");
-		else
-			set_refuse(c, "notCreated", name, "invalidEmail", "This is no mail");
-		jmap_go_on(c, next);
+	if (bytes != NULL) {
+		i->weight = blob_load_keep(s);
+		drop_mbox_line(&i->weight->bytes);
+	}
+	if (bytes != NULL && is_mail(buf_span(&i->weight->bytes))) {
+		new_mail_store(c, &i->mails, i->mail, &i->weight->bytes, next);
 		return;
 	}
-	buf_put_span(&copy, buf_span(bytes));
-	new_mail_store(c, &i->mails, i->mail, &copy, next);
+	if (bytes != NULL)
+		set_refuse(c, "notCreated", name, "invalidEmail", "This is no mail");
+	else if (blob_load_may_work_later(s))
+		set_refuse_for_now(c, "notCreated", name);
+	else
+		set_refuse_property(c, "notCreated", name, "blobId");
+	jmap_go_on(c, next);
+}
+
+/* NULL: it has none. */
+static const char *unknown_property(const json_t *object)
+{
+	static const char *const known[] = { "blobId", "mailboxIds", "keywords", "receivedAt",
+					     NULL };
+	const char *name;
+	json_t *value;
+
+	json_object_foreach ((json_t *)(uintptr_t)object, name, value)
+		if (!g_strv_contains(known, name))
+			return name;
+	return NULL;
 }
 
 static void begin(struct jmap_call *c)
@@ -62,6 +103,8 @@ static void begin(struct jmap_call *c)
 	i->mail = new_mail_of(c, name, object, i->mailboxes, &wrong);
 	if (i->mail != NULL && (id == NULL || !jmap_blob_read_id(span_str(id), &blob)))
 		wrong = "blobId";
+	if (wrong == NULL)
+		wrong = unknown_property(object);
 	if (wrong == NULL) {
 		blob_load(jmap_session_of_call(c), &blob, on_blob);
 		return;
@@ -74,6 +117,7 @@ static void next(struct jmap_call *c)
 {
 	struct email_import *i = c->state;
 
+	kept_blob_free(&i->weight);
 	i->next = i->next == NULL ? json_object_iter(objects(c))
 				  : json_object_iter_next(objects(c), i->next);
 	if (i->next != NULL)
@@ -93,7 +137,10 @@ static void on_mailboxes(struct jmap_call *c, const struct mailboxes *m)
 
 static void drop(void *data)
 {
-	json_decref(((struct email_import *)data)->mailboxes);
+	struct email_import *i = data;
+
+	json_decref(i->mailboxes);
+	kept_blob_free(&i->weight);
 }
 
 void jmap_email_import(struct jmap_call *c)

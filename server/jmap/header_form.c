@@ -34,6 +34,16 @@ static struct span without_end(struct span s)
 	return s;
 }
 
+struct span header_of_mail(struct span mail)
+{
+	struct span rest = mail;
+
+	while (rest.bytes > 0 && without_end(span_of(rest.at, MIN(rest.bytes, 2))).bytes > 0 &&
+	       rest.at[0] != '\n')
+		(void)take_lines(&rest);
+	return span_of(mail.at, mail.bytes - rest.bytes);
+}
+
 /* "Subject : x" was allowed once. */
 static struct span without_blanks(struct span s)
 {

@@ -13,6 +13,8 @@ struct header_field {
 	struct span value; /* raw: what stands behind the colon, folds and all, without its end */
 };
 
+/* What stands before the first empty line of a mail. */
+struct span header_of_mail(struct span mail);
 /* Takes the next field from the front of a header as it is stored; lines that are none are left
  * out. False: there is none. */
 bool header_field_next(struct span *header, struct header_field *ret);

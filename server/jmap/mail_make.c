@@ -18,6 +18,7 @@ struct maker {
 	const struct mail_blobs *blobs;
 	uint64_t room;  /* for so many bytes more */
 	json_t *fields; /* that the mail has: their names in lower case */
+	bool is_root;   /* the next part is the mail itself, whose fields stand with the mail's */
 	struct buf *out;
 	const char *wrong; /* NULL: nothing so far */
 };
@@ -25,6 +26,14 @@ struct maker {
 static const char *text_of(const json_t *object, const char *member)
 {
 	return json_string_value(json_object_get(object, member));
+}
+
+/* NULL: it is missing, or null. */
+static const json_t *member_of(const json_t *object, const char *member)
+{
+	const json_t *value = json_object_get(object, member);
+
+	return json_is_null(value) ? NULL : value;
 }
 
 /* ---- header fields ---- */
@@ -37,7 +46,8 @@ static bool put_addresses(struct buf *value, const json_t *list)
 	json_array_foreach (list, i, one) {
 		const char *email = text_of(one, "email");
 
-		if (email == NULL)
+		if (email == NULL ||
+		    (member_of(one, "name") != NULL && text_of(one, "name") == NULL))
 			return false;
 		if (i > 0)
 			buf_puts(value, ", ");
@@ -91,10 +101,14 @@ static bool put_date(struct buf *out, const char *name, const json_t *date)
 
 	if (at == NULL)
 		return false;
-	mail_field_date(out, name, g_date_time_to_unix(at),
-			(int)(g_date_time_get_utc_offset(at) / G_TIME_SPAN_MINUTE));
+	bool is_good = g_date_time_get_year(at) >= 1900 &&
+		       g_date_time_get_year(at) < 9999; /* RFC 5322 3.3 */
+
+	if (is_good)
+		mail_field_date(out, name, g_date_time_to_unix(at),
+				(int)(g_date_time_get_utc_offset(at) / G_TIME_SPAN_MINUTE));
 	g_date_time_unref(at);
-	return true;
+	return is_good;
 }
 
 static bool put_one(struct maker *m, const struct header_wanted *h, const json_t *value)
@@ -107,7 +121,7 @@ static bool put_one(struct maker *m, const struct header_wanted *h, const json_t
 	switch (h->form) {
 	case HEADER_RAW:
 		if (good)
-			buf_puts(&raw, text);
+			mail_field_verbatim(m->out, name, text);
 		break;
 	case HEADER_TEXT:
 		if (good)
@@ -119,7 +133,7 @@ static bool put_one(struct maker *m, const struct header_wanted *h, const json_t
 	case HEADER_MESSAGE_IDS: good = put_angles(&raw, value, " "); break;
 	case HEADER_URLS: good = put_angles(&raw, value, ", "); break;
 	}
-	if (good && h->form != HEADER_TEXT && h->form != HEADER_DATE) {
+	if (good && raw.bytes > 0) { /* an empty list is no field */
 		buf_putc(&raw, '\0');
 		mail_field_raw(m->out, name, raw.at);
 	}
@@ -150,14 +164,13 @@ static bool may_have(const struct header_wanted *h, bool is_part)
 	return is_part ? !span_is(h->field, "Content-Transfer-Encoding") : !is_content;
 }
 
-/* False: the object has this field already, or the mail. */
-static bool is_new(struct maker *m, const struct header_wanted *h, bool is_part)
+/* False: `fields` has it already. */
+static bool is_new(json_t *fields, struct span field)
 {
-	char *name = g_ascii_strdown(h->field.at, (gssize)h->field.bytes);
-	bool is_there = json_object_get(m->fields, name) != NULL;
+	char *name = g_ascii_strdown(field.at, (gssize)field.bytes);
+	bool is_there = json_object_get(fields, name) != NULL;
 
-	if (!is_part)
-		(void)json_object_set_new(m->fields, name, json_true());
+	(void)json_object_set_new(fields, name, json_true());
 	g_free(name);
 	return !is_there;
 }
@@ -181,7 +194,7 @@ static bool is_other_property(const char *name)
 	return false;
 }
 
-static void put_header(struct maker *m, const char *host)
+static void put_header(struct maker *m)
 {
 	const char *property;
 	json_t *value;
@@ -192,11 +205,15 @@ static void put_header(struct maker *m, const char *host)
 		if (json_is_null(value) || is_other_property(property))
 			continue;
 		if (!header_wanted_read(property, &h) || !may_have(&h, false) ||
-		    !is_new(m, &h, false) || !put_field(m, &h, value)) {
+		    !is_new(m->fields, h.field) || !put_field(m, &h, value)) {
 			m->wrong = property;
 			return;
 		}
 	}
+}
+
+static void put_missing_fields(struct maker *m, const char *host)
+{
 	if (!has_field(m, "message-id"))
 		mail_field_message_id(m->out, host);
 	if (!has_field(m, "date"))
@@ -207,34 +224,49 @@ static void put_header(struct maker *m, const char *host)
 
 /* ---- parts ---- */
 
-/* What a part may have, beside header fields, and how it looks. */
-static const struct {
+/* What a part may have, beside header fields; how it looks, and the field that it stands for. */
+static const struct member {
 	const char *name;
 	json_type type;
+	const char *field;
 } members[] = {
-	{ "partId", JSON_STRING },   { "blobId", JSON_STRING },      { "size", JSON_INTEGER },
-	{ "name", JSON_STRING },     { "type", JSON_STRING },        { "charset", JSON_STRING },
-	{ "cid", JSON_STRING },      { "disposition", JSON_STRING }, { "language", JSON_ARRAY },
-	{ "location", JSON_STRING }, { "subParts", JSON_ARRAY },
+	{ "partId", JSON_STRING, NULL },
+	{ "blobId", JSON_STRING, NULL },
+	{ "size", JSON_INTEGER, NULL },
+	{ "subParts", JSON_ARRAY, NULL },
+	{ "type", JSON_STRING, "Content-Type" },
+	{ "charset", JSON_STRING, "Content-Type" },
+	{ "name", JSON_STRING, "Content-Disposition" },
+	{ "disposition", JSON_STRING, "Content-Disposition" },
+	{ "cid", JSON_STRING, "Content-ID" },
+	{ "language", JSON_ARRAY, "Content-Language" },
+	{ "location", JSON_STRING, "Content-Location" },
 };
 
 static bool is_member(const char *name, const json_t *value)
 {
+	for (size_t i = 0; strcmp(name, "language") == 0 && i < json_array_size(value); i++)
+		if (!json_is_string(json_array_get(value, i)))
+			return false;
 	for (size_t i = 0; i < G_N_ELEMENTS(members); i++)
 		if (strcmp(members[i].name, name) == 0)
 			return json_typeof(value) == members[i].type;
 	return false;
 }
 
-/* Append the fields that it names itself. False: something in it is wrong. */
+/* Append the fields that it names itself. False: something in it is wrong, or said twice. */
 static bool put_part_fields(struct maker *m, const json_t *part, struct buf *fields)
 {
+	json_t *said = m->is_root ? json_incref(m->fields) : json_object(), *value;
 	bool good = json_is_object(part);
 	struct buf *out = m->out;
 	const char *name;
-	json_t *value;
 
+	m->is_root = false;
 	m->out = fields;
+	for (const struct member *k = members; k < members + G_N_ELEMENTS(members); k++)
+		if (k->field != NULL && member_of(part, k->name) != NULL)
+			(void)is_new(said, span_str(k->field));
 	json_object_foreach ((json_t *)(uintptr_t)part, name, value) {
 		struct header_wanted h;
 
@@ -242,12 +274,24 @@ static bool put_part_fields(struct maker *m, const json_t *part, struct buf *fie
 			continue;
 		if (g_str_has_prefix(name, "header:"))
 			good = header_wanted_read(name, &h) && may_have(&h, true) &&
-			       is_new(m, &h, true) && put_field(m, &h, value);
+			       is_new(said, h.field) && put_field(m, &h, value);
 		else
 			good = is_member(name, value);
 	}
 	m->out = out;
+	json_decref(said);
 	return good;
+}
+
+/* The value of one of these fields; .at NULL: it is not there. */
+static struct span field_of(struct span fields, const char *name)
+{
+	struct header_field f;
+
+	while (header_field_next(&fields, &f))
+		if (span_is(f.name, name))
+			return f.value;
+	return (struct span){ NULL, 0 };
 }
 
 /* Is there room for so much more? */
@@ -299,8 +343,7 @@ static void set_languages(struct mail_part *p, const json_t *languages)
 	size_t i;
 
 	json_array_foreach (languages, i, one)
-		buf_printf(&all, "%s%s", i > 0 ? ", " : "",
-			   json_is_string(one) ? json_string_value(one) : "");
+		buf_printf(&all, "%s%s", i > 0 ? ", " : "", json_string_value(one));
 	buf_putc(&all, '\0');
 	if (all.bytes > 1)
 		mail_part_set_field(p, "Content-Language", all.at);
@@ -322,7 +365,26 @@ static void set_fields(struct mail_part *p, const json_t *part, struct span own)
 		mail_part_set_charset(p, charset);
 	set_languages(p, json_object_get(part, "language"));
 	while (header_field_next(&own, &f))
-		mail_part_add_raw(p, f.name, f.value);
+		if (!span_is(f.name, "Content-Type")) /* new_part() */
+			mail_part_add_raw(p, f.name, f.value);
+}
+
+/* Of the type that it names, by its member or by its field; else of `type`. */
+static struct mail_part *new_part(const json_t *part, struct span fields, const char *type)
+{
+	struct span field = field_of(fields, "Content-Type");
+
+	if (text_of(part, "type") != NULL)
+		return mail_part_new(text_of(part, "type"));
+	if (field.at == NULL)
+		return mail_part_new(json_array_size(json_object_get(part, "subParts")) > 0
+					     ? "multipart/mixed"
+					     : type);
+	char *said = g_strstrip(g_strndup(field.at, field.bytes));
+	struct mail_part *p = mail_part_new(said);
+
+	g_free(said);
+	return p;
 }
 
 static struct mail_part *make_part(struct maker *m, const json_t *part, const char *type);
@@ -346,10 +408,9 @@ static bool add_parts(struct maker *m, struct mail_part *to, const json_t *parts
 /* NULL: it is wrong. */
 static struct mail_part *make_part(struct maker *m, const json_t *part, const char *type)
 {
-	const char *said = text_of(part, "type");
 	struct buf fields = { 0 };
 	bool good = put_part_fields(m, part, &fields) && take_room(m, PART_BYTES);
-	struct mail_part *p = good ? mail_part_new(said == NULL ? type : said) : NULL;
+	struct mail_part *p = good ? new_part(part, buf_span(&fields), type) : NULL;
 	const json_t *below = json_object_get(part, "subParts");
 
 	if (p != NULL && mail_part_has_parts(p))
@@ -384,15 +445,26 @@ static struct mail_part *join(const char *type, struct mail_part **parts, size_t
 	return all;
 }
 
+/* Of textBody, htmlBody or attachments; NULL: it is missing, or no list. */
+static const json_t *list_of(struct maker *m, const char *property)
+{
+	const json_t *list = member_of(m->email, property);
+
+	if (list != NULL && !json_is_array(list) && m->wrong == NULL)
+		m->wrong = property;
+	return json_array_size(list) == 0 ? NULL : list;
+}
+
 /* The one part of textBody or htmlBody; NULL: there is none, or it is wrong. */
 static struct mail_part *make_text(struct maker *m, const char *property, const char *type)
 {
-	const json_t *list = json_object_get(m->email, property);
+	const json_t *list = list_of(m, property);
 	const char *said = text_of(json_array_get(list, 0), "type");
 
-	if (list == NULL || json_is_null(list) || json_array_size(list) == 0)
+	if (list == NULL)
 		return NULL;
-	bool good = json_array_size(list) == 1 && (said == NULL || strcmp(said, type) == 0);
+	bool good =
+		json_array_size(list) == 1 && (said == NULL || g_ascii_strcasecmp(said, type) == 0);
 	struct mail_part *p = good ? make_part(m, json_array_get(list, 0), type) : NULL;
 
 	if (p == NULL && m->wrong == NULL)
@@ -400,24 +472,52 @@ static struct mail_part *make_text(struct maker *m, const char *property, const 
 	return p;
 }
 
-/* Text in two forms, and files behind it. */
+/* A picture that the HTML shows belongs beside that (RFC 2387). */
+static bool is_related(const json_t *file)
+{
+	const char *disposition = text_of(file, "disposition");
+
+	return text_of(file, "cid") != NULL &&
+	       (disposition == NULL || g_ascii_strcasecmp(disposition, "inline") == 0);
+}
+
+/* Without a disposition a text would be read as a part of the body. */
+static struct mail_part *make_file(struct maker *m, const json_t *file, bool is_inline)
+{
+	struct mail_part *p = make_part(m, file, "application/octet-stream");
+
+	if (p == NULL && m->wrong == NULL)
+		m->wrong = "attachments";
+	if (p != NULL && text_of(file, "disposition") == NULL &&
+	    (text_of(file, "name") != NULL || !mail_part_has_disposition(p)))
+		mail_part_set_file(p, is_inline ? "inline" : "attachment", text_of(file, "name"));
+	return p;
+}
+
+/* mixed(alternative(text, related(html, pictures)), files), without what is not needed. */
 static struct mail_part *make_flat(struct maker *m)
 {
-	const json_t *files = json_object_get(m->email, "attachments"), *one;
+	const json_t *files = list_of(m, "attachments"), *one;
 	size_t count = json_array_size(files), i;
-	struct mail_part *forms[2] = { make_text(m, "textBody", "text/plain"),
-				       make_text(m, "htmlBody", "text/html") };
-	struct mail_part **parts = g_new0(struct mail_part *, count + 1);
 
-	parts[0] = join("multipart/alternative", forms, 2);
+	m->is_root =
+		count + (list_of(m, "textBody") != NULL) + (list_of(m, "htmlBody") != NULL) == 1;
+	struct mail_part *forms[2] = { make_text(m, "textBody", "text/plain") };
+	struct mail_part **mixed = g_new0(struct mail_part *, count + 1);
+	struct mail_part **related = g_new0(struct mail_part *, count + 1);
+
+	related[0] = make_text(m, "htmlBody", "text/html");
 	json_array_foreach (files, i, one) {
-		parts[i + 1] = make_part(m, one, "application/octet-stream");
-		if (parts[i + 1] == NULL && m->wrong == NULL)
-			m->wrong = "attachments";
-	}
-	struct mail_part *all = join("multipart/mixed", parts, count + 1);
+		bool is_inline = related[0] != NULL && is_related(one);
 
-	g_free(parts);
+		(is_inline ? related : mixed)[i + 1] = make_file(m, one, is_inline);
+	}
+	forms[1] = join("multipart/related; type=\"text/html\"", related, count + 1);
+	mixed[0] = join("multipart/alternative", forms, 2);
+	struct mail_part *all = join("multipart/mixed", mixed, count + 1);
+
+	g_free(related);
+	g_free(mixed);
 	if (all != NULL)
 		return all;
 	all = mail_part_new("text/plain");
@@ -427,19 +527,26 @@ static struct mail_part *make_flat(struct maker *m)
 
 static void make(struct maker *m, const char *host)
 {
-	const json_t *structure = json_object_get(m->email, "bodyStructure");
+	const json_t *structure = member_of(m->email, "bodyStructure");
 	struct mail_part *root;
 
-	put_header(m, host);
+	put_header(m);
+	if (structure != NULL &&
+	    (list_of(m, "textBody") != NULL || list_of(m, "htmlBody") != NULL ||
+	     list_of(m, "attachments") != NULL))
+		m->wrong = "bodyStructure";
 	if (m->wrong != NULL)
 		return;
+	m->is_root = true;
 	root = structure == NULL ? make_flat(m) : make_part(m, structure, "text/plain");
 	if (root == NULL && m->wrong == NULL)
 		m->wrong = "bodyStructure";
-	if (m->wrong == NULL)
-		mail_part_write(root, m->out);
-	else
+	if (m->wrong != NULL) {
 		mail_part_free(root);
+		return;
+	}
+	put_missing_fields(m, host);
+	mail_part_write(root, m->out);
 }
 
 const char *mail_make(const json_t *email, const char *host, const struct mail_blobs *blobs,
@@ -447,11 +554,6 @@ const char *mail_make(const json_t *email, const char *host, const struct mail_b
 {
 	struct maker m = { .email = email, .blobs = blobs, .room = blobs->max_bytes, .out = out };
 
-	if (json_object_get(email, "bodyStructure") != NULL &&
-	    (json_object_get(email, "textBody") != NULL ||
-	     json_object_get(email, "htmlBody") != NULL ||
-	     json_object_get(email, "attachments") != NULL))
-		return "bodyStructure";
 	m.fields = json_object();
 	make(&m, host);
 	json_decref(m.fields);

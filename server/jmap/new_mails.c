@@ -124,9 +124,9 @@ struct new_mail *new_mail_of(struct jmap_call *c, const char *name, const json_t
 /* Of mail that comes without a date: when the last server got it. */
 static void take_received(struct new_mail *m)
 {
-	struct span header = buf_span(&m->bytes);
+	struct span header = header_of_mail(buf_span(&m->bytes));
 	struct mail_date d;
-	struct header_field f;
+	struct header_field f = { .name = { NULL, 0 } };
 
 	while (!m->has_date && header_field_next(&header, &f) && !span_is(f.name, "Received"))
 		;

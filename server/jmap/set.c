@@ -87,6 +87,11 @@ void set_refuse_blobs(struct jmap_call *c, const char *kind, const char *id, jso
 		      json_deep_copy(blobs)));
 }
 
+void set_refuse_for_now(struct jmap_call *c, const char *kind, const char *id)
+{
+	set_refuse(c, kind, id, "rateLimit", "The account is busy; try again later");
+}
+
 void set_refuse_outcome(struct jmap_call *c, const char *kind, const char *id, Tm__Outcome why)
 {
 	switch ((int)why) {

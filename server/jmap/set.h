@@ -34,6 +34,8 @@ void set_refuse_property(struct jmap_call *c, const char *kind, const char *id,
 			 const char *property);
 /* ... because there are no such blobs; an array of ids. */
 void set_refuse_blobs(struct jmap_call *c, const char *kind, const char *id, json_t *blobs);
+/* ... because a blob cannot be had now (blob_load_may_work_later()). */
+void set_refuse_for_now(struct jmap_call *c, const char *kind, const char *id);
 /* ... because the leader says so. */
 void set_refuse_outcome(struct jmap_call *c, const char *kind, const char *id, Tm__Outcome why);
 

@@ -11,17 +11,21 @@ static GMimeObject *object_of(struct mail_part *p)
 
 /* ---- header fields ---- */
 
-/* What GMime makes ends with a line feed; folds are line feeds, too. */
+/* What GMime makes ends with a line feed; folds are line feeds, too. Behind a full line it may
+ * fold for nothing, and a line of blanks ends the header for some programs. */
 static void put_lines(struct buf *out, const char *text)
 {
-	for (; *text != '\0'; text++) {
+	const char *end = text + strlen(text);
+
+	while (end > text && g_ascii_isspace(end[-1]))
+		end--;
+	for (; text < end; text++) {
 		if (*text == '\n')
 			buf_putc(out, '\r');
 		if (*text != '\r')
 			buf_putc(out, *text);
 	}
-	if (out->bytes == 0 || out->at[out->bytes - 1] != '\n')
-		buf_puts(out, "\r\n");
+	buf_puts(out, "\r\n");
 }
 
 static char *without_breaks(const char *text)
@@ -53,6 +57,30 @@ void mail_field_raw(struct buf *out, const char *name, const char *value)
 	g_free(folded);
 	g_free(field);
 	g_free(line);
+}
+
+/* No line is too long or empty, and none would begin another field (RFC 5322 2.1.1, 2.2.3). */
+static bool is_folded(const char *value, size_t before)
+{
+	enum { LINE_MAX_BYTES = 998 };
+
+	for (const char *at = value;; before = 0) {
+		size_t n = strcspn(at, "\r\n"), blanks = strspn(at, " \t");
+
+		if (before + n > LINE_MAX_BYTES || (at > value && (blanks == 0 || blanks == n)))
+			return false;
+		if (at[n] != '\r' || at[n + 1] != '\n')
+			return at[n] == '\0';
+		at += n + 2;
+	}
+}
+
+void mail_field_verbatim(struct buf *out, const char *name, const char *value)
+{
+	if (is_folded(value, strlen(name) + 2))
+		buf_printf(out, "%s:%s%s\r\n", name, strspn(value, " \t\r") == 0 ? " " : "", value);
+	else
+		mail_field_raw(out, name, value);
 }
 
 void mail_field_date(struct buf *out, const char *name, int64_t unix_seconds, int zone_minutes)
@@ -219,6 +247,11 @@ void mail_part_add_raw(struct mail_part *p, struct span name, struct span value)
 		raw.at);
 	buf_free(&raw);
 	g_free(field);
+}
+
+bool mail_part_has_disposition(struct mail_part *p)
+{
+	return g_mime_object_get_header(object_of(p), "Content-Disposition") != NULL;
 }
 
 bool mail_part_has_parts(const struct mail_part *p)

@@ -22,6 +22,9 @@
 void mail_field_text(struct buf *out, const char *name, const char *text);
 /* As it is, but for its folds. */
 void mail_field_raw(struct buf *out, const char *name, const char *value);
+/* With the folds that it has, if it is a good value with them; else as the one before. */
+void mail_field_verbatim(struct buf *out, const char *name, const char *value);
+/* The moment is within the years 1 to 9999. */
 void mail_field_date(struct buf *out, const char *name, int64_t unix_seconds, int zone_minutes);
 /* "<random@host>" */
 void mail_field_message_id(struct buf *out, const char *host);
@@ -48,6 +51,7 @@ void mail_part_set_charset(struct mail_part *p, const char *charset);
 void mail_part_set_field(struct mail_part *p, const char *name, const char *text);
 /* One more, as mail_field_...() have written it: what stands behind the colon. */
 void mail_part_add_raw(struct mail_part *p, struct span name, struct span value);
+bool mail_part_has_disposition(struct mail_part *p);
 /* Is it a multipart? */
 bool mail_part_has_parts(const struct mail_part *p);
 /* To a multipart, which owns it from now on. */

@@ -23,9 +23,13 @@ static int body_next(struct reader *reader, Tm__ReadFrame *frame)
 	memcpy(g.b, r->request->guid.data, sizeof(g.b));
 	int rc = store_body(reader->store, reader->partition, g, r->request->at, r->request->bytes,
 			    &r->piece);
-	if (rc != OK)
+	if (rc == ERR_NOT_FOUND ||
+	    rc == ERR_CORRUPT) /* collected, or shorter than the caller says */
+		frame->outcome = TM__OUTCOME__GONE;
+	else if (rc != OK)
 		return rc;
-	frame->body = (ProtobufCBinaryData){ r->piece.bytes, (uint8_t *)r->piece.at };
+	else
+		frame->body = (ProtobufCBinaryData){ r->piece.bytes, (uint8_t *)r->piece.at };
 	frame->end = true;
 	return 0;
 }
