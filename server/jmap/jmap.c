@@ -70,6 +70,14 @@ bool jmap_is_here(struct http_session *s)
 	return false;
 }
 
+/* Some webmails name mail alone, send with it, and take unknownMethod for success (rule B3). */
+static unsigned meant(struct http_session *s, unsigned using)
+{
+	if ((using & JMAP_MAIL) == 0)
+		return using;
+	return using | (jmap_offer_of(jmap_session_of(s)).capabilities & JMAP_SUBMISSION);
+}
+
 /* Pages of other sites can send forms with a browser's passwords, but no JSON. */
 static void post(struct http_session *s)
 {
@@ -97,7 +105,7 @@ static void post(struct http_session *s)
 	if (request == NULL)
 		refuse(s, status, &problem);
 	else
-		jmap_request_run(jmap_session_of(s), request, using, answer);
+		jmap_request_run(jmap_session_of(s), request, meant(s, using), answer);
 	buf_free(&problem.why);
 }
 

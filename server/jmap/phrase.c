@@ -33,5 +33,7 @@ bool phrase_next(const char **text, struct buf *ret)
 	}
 	if (end == NULL)
 		buf_put(ret, at, (size_t)(*text - at));
+	if (end == NULL && ret->bytes > 1 && ret->at[ret->bytes - 1] == '*')
+		ret->bytes--; /* a word is found within longer ones anyway */
 	return ret->bytes > 0;
 }

@@ -1,5 +1,5 @@
 /* phrase.h: what people type into a search field (RFC 8621 4.4.1): words that all have to be there,
- * and phrases in quotes. Pure. */
+ * and phrases in quotes. "word*" is "word": some webmails add that to each. Pure. */
 #ifndef SERVER_JMAP_PHRASE_H
 #define SERVER_JMAP_PHRASE_H
 

@@ -420,6 +420,7 @@ def test_a_query_finds_what_a_search_finds(mail, hundred, filter, search):
 
 
 def test_where_a_word_stands(mail, hundred):
+    assert mail.find(text="appl*") == mail.find(text="apples") != mail.find(text='"appl*"')
     found = mail.find(text="apples")[:2]
     r = mail.call("SearchSnippet/get", filter={"text": "apples"}, emailIds=found)
     assert [s["preview"] for s in r["list"]] == ["word%d and <mark>apples</mark> " % n

@@ -10,7 +10,7 @@ import pytest
 
 from imapc import Client
 from jmap_sender import SUBMISSION, Sender, envelope, new_sender, serve_sending
-from jmapc import CORE, Jmap, jmap_server  # noqa: F401
+from jmapc import CORE, MAIL, Jmap, jmap_server  # noqa: F401
 from smtp_relay import Relay
 from waiting import wait_until
 
@@ -216,6 +216,13 @@ def test_a_webmail_writes_sends_and_files_in_one_request(server, joe, relay):
         "smtpReply": "250 ok", "delivered": "unknown", "displayed": "unknown"}
     assert 'reply="250 taken"' in server.wait_log('msg="mail sent" account=%s ' % joe.name)
     assert server.admin.metrics()['tidemark_jmap_mails_total{outcome="sent"}'] >= 1
+
+
+def test_a_webmail_that_names_mail_alone_can_send(joe, relay):
+    joe.using = [CORE, MAIL]
+    assert joe.send()["id"] and len(relay.mails) == 1
+    joe.using = [CORE]
+    assert joe.refused("Identity/get") == "unknownMethod"
 
 
 def test_only_what_was_sent_is_destroyed(joe, relay):
