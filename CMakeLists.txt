@@ -164,7 +164,7 @@ room(server/pop3 USES server/front server/net server/session server/auth server/
 	replication/router)
 room(server/http USES server/front server/net server/session server/auth)
 room(server/jmap USES server/front server/net server/session server/auth server/http server/config
-	server/sieve storage/mail storage/query replication/router)
+	server/imap server/sieve storage/mail storage/query replication/router)
 room(server/admin USES server/front server/session server/auth server/config server/imap server/sieve
 	storage/change)
 

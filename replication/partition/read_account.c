@@ -15,10 +15,10 @@ enum { SYSTEM_NAMES_MAX = 1000 }; /* of a partition, that are kept */
 
 /* ---- quota ---- */
 
-static Tm__Quota *quota_of(const struct account *a, const struct quota_presets *presets,
-			   struct arena *arena)
+Tm__Quota *read_make_quota(struct partition *p, const struct account *a)
 {
-	struct quota limits = quota_in_force(&a->quota, presets);
+	struct arena *arena = &p->owner->arena;
+	struct quota limits = quota_in_force(&a->quota, node_quotas(p->owner->node));
 	Tm__Quota *q = arena_alloc(arena, sizeof(*q));
 
 	tm__quota__init(q);
@@ -327,6 +327,7 @@ bool read_make_sharing(struct partition *p, struct account *a, char *const *belo
 	ret->subscriptions =
 		names_below(a->subscriptions, below, count, arena, &ret->n_subscriptions);
 	ret->declined = names_below(a->declined, below, count, arena, &ret->n_declined);
+	ret->listseq = a->usage.listseq;
 	return take_owners(p, a, arena, ret);
 }
 
@@ -391,7 +392,7 @@ static void answer_quota(struct partition *p, const struct account *a, struct re
 	Tm__ReadFrame f = TM__READ_FRAME__INIT;
 	struct arena *arena = &p->owner->arena;
 
-	f.quota = quota_of(a, node_quotas(p->owner->node), arena);
+	f.quota = read_make_quota(p, a);
 	f.end = true;
 	read_send_frame(j, &f);
 	arena_reset(arena);

@@ -86,12 +86,15 @@ static struct email_view *take_view(struct partition *p, struct account *a,
 
 	v->index = db->index;
 	v->reader = who->reader;
+	v->readable = is_owner ? NULL : g_hash_table_new(NULL, NULL);
 	v->whole = only == NULL && is_owner;
 	take_state(a, who, &v->state);
 	g_hash_table_iter_init(&it, a->by_id);
 	while (g_hash_table_iter_next(&it, NULL, &value)) {
 		const struct mailbox *m = value;
 
+		if (!is_owner && view_reads(m, who->asker))
+			(void)g_hash_table_add(v->readable, GSIZE_TO_POINTER(m->id.v));
 		if (!is_in_question(m, only, who->asker))
 			continue;
 		const struct own_state *o = own_find(m->own, who->reader);
@@ -172,6 +175,7 @@ static bool send_overview(struct partition *p, struct account *a, struct read_jo
 		take_state(a, who, &state);
 		overview.arrived = view_arrived(a, who->asker);
 		f.state = &state;
+		f.quota = asker_is_guest(who->asker) ? NULL : read_make_quota(p, a);
 	}
 	f.overview = &overview;
 	f.end = true;
@@ -183,8 +187,12 @@ static bool send_overview(struct partition *p, struct account *a, struct read_jo
 
 /* ---- what has changed ---- */
 
-static struct email_mailboxes mailboxes_of(const struct account *a, const Tm__ReadEmailChanges *r)
+/* Of a guest's subscriptions it is only known whether some have changed. */
+static struct email_mailboxes mailboxes_of(const struct account *a, const Tm__Read *read)
 {
+	const Tm__ReadEmailChanges *r = read->email_changes;
+	bool resubscribed =
+		r->since->subscribed != (read->asker == NULL ? 0 : read->asker->subscribed);
 	struct email_mailboxes all = { NULL, 0 };
 	GHashTableIter it;
 	gpointer value;
@@ -196,25 +204,29 @@ static struct email_mailboxes mailboxes_of(const struct account *a, const Tm__Re
 	while (g_hash_table_iter_next(&it, NULL, &value)) {
 		const struct mailbox *m = value;
 
-		if (view_rights(m, NULL) != 0)
-			all.at[all.count++] =
-				(struct email_mailbox){ m->id, g_strdup(m->name), m->came,
-							m->changed_row,
-							m->pages->counters.highestmodseq };
+		if (view_rights(m, read->asker) == 0)
+			continue;
+		all.at[all.count++] = (struct email_mailbox){
+			m->id, g_strdup(m->name), m->came,
+			resubscribed ? UINT64_MAX : m->changed_row,
+			view_reads(m, read->asker) ? m->pages->counters.highestmodseq : 0
+		};
 	}
 	return all;
 }
 
-static struct email_departures departures_of(const struct partition *p, const struct account *a)
+/* What went with a higher number than the state's is not for this reader to see. */
+static struct email_departures departures_of(const struct partition *p, const struct account *a,
+					     const struct email_view *v)
 {
 	bool are_rows = p->flush.flushed_seq >= a->departed_seq.v;
 
-	return (struct email_departures){ a->departed_number,
+	return (struct email_departures){ MIN(a->departed_number, v->state.number),
 					  are_rows ? NULL : p->owner->node->db->flusher };
 }
 
 /* Else a client has to ask for everything. */
-static bool tells_since(const struct account *a, const Tm__Read *read)
+static bool tells_since(const struct account *a, const Tm__Read *read, const struct guest *who)
 {
 	const Tm__EmailState *since = NULL;
 
@@ -224,9 +236,12 @@ static bool tells_since(const struct account *a, const Tm__Read *read)
 		since = read->query->since;
 	else
 		return true;
-	return since != NULL && !asker_is_guest(read->asker) &&
-	       account_tells_since(a, (struct account_moment){ since->uidvalidity, since->number },
-				   clock_real_seconds());
+	if (since == NULL)
+		return false;
+	const struct account_moment then = { since->uidvalidity, since->number };
+
+	return asker_is_guest(who->asker) ? guest_tells_since(a, who, then, clock_real_seconds())
+					  : account_tells_since(a, then, clock_real_seconds());
 }
 
 /* ---- which of them ---- */
@@ -234,12 +249,11 @@ static bool tells_since(const struct account *a, const Tm__Read *read)
 static int make_reader(struct partition *p, const struct account *a, struct email_view **v,
 		       const Tm__Read *read, struct reader **ret)
 {
-	const struct email_departures d = departures_of(p, a);
+	const struct email_departures d = departures_of(p, a, *v);
 
 	switch ((int)read->what_case) {
 	case TM__READ__WHAT_EMAIL_CHANGES:
-		*ret = changes_reader_new(v, read->email_changes, &d,
-					  mailboxes_of(a, read->email_changes),
+		*ret = changes_reader_new(v, read->email_changes, &d, mailboxes_of(a, read),
 					  account_wants_follower(a, clock_real_seconds()));
 		return OK;
 	case TM__READ__WHAT_EMAILS: return emails_reader_new(v, read->emails, ret);
@@ -302,7 +316,7 @@ bool read_of_mailboxes(struct partition *p, struct account *a, struct read_job *
 		return false;
 	if (listed && !j->read->mailboxes->counts)
 		return send_list(p, a, j, &who);
-	if (!tells_since(a, j->read)) {
+	if (!tells_since(a, j->read, &who)) {
 		read_end(j, TM__OUTCOME__CHANGED, "That is not known any more");
 		return true;
 	}

@@ -47,6 +47,8 @@ bool read_make_list(struct partition *p, struct account *a, const struct read_jo
  * declined names that begin with one of `below`. False: as above. */
 bool read_make_sharing(struct partition *p, struct account *a, char *const *below, size_t count,
 		       Tm__MailboxList *ret);
+/* Likewise in the owner's arena. */
+Tm__Quota *read_make_quota(struct partition *p, const struct account *a);
 /* Is the reader's own HIGHESTMODSEQ of the mailbox known? Else it is being loaded or counted. */
 bool read_knows_own(struct partition *p, struct mailbox *m, uint64_t reader);
 /* Does an account in memory answer a search for somebody in a group? */

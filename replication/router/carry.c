@@ -28,7 +28,7 @@ struct carry {
 	Tm__Asker *reader; /* who `from_asker` was, if he is not asked for any more */
 	mailbox_id mailbox;
 	struct uidset uids;
-	bool move, some;
+	bool move, some, ahead_only;
 	client_id client; /* of the ops at the source */
 	client_id id;     /* of the CopyIn: the move's */
 	uint64_t number, copy_number;
@@ -259,6 +259,10 @@ static void copy_in(struct carry *c)
 
 	tm__copy_in__init(&c->copy_in);
 	cargo_fill(c->cargo, &c->copy_in);
+	if (c->ahead_only) {
+		finish_as(c, TM__OUTCOME__DONE, NULL);
+		return;
+	}
 	c->copy_in.target = c->to_mailbox;
 	c->copy_in.lasting = c->move;
 	op->what_case = TM__OP__WHAT_COPY_IN;
@@ -493,9 +497,15 @@ struct carry *carry_begin(struct router *r, const struct carry_order *o,
 	uidset_copy(&c->uids, o->uids);
 	c->move = o->move;
 	c->some = o->some;
+	c->ahead_only = o->ahead_only;
 	c->id = client_id_draw();
 	read_source(c, true);
 	return c;
+}
+
+const Tm__CopyIn *carry_cargo(const struct carry *c)
+{
+	return &c->copy_in;
 }
 
 void carry_drop(struct carry **c)

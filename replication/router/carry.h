@@ -29,12 +29,17 @@ struct carry_order {
 	const char *to_mailbox;
 	bool move;
 	bool some; /* messages that do not exist are left out; else it is GONE */
+	/* Only the chunks go ahead. The caller sends the CopyIn (carry_cargo()), within an op of
+	 * its own. */
+	bool ahead_only;
 };
 
 /* Copies *o. `done` is called once, never from within this call, unless it is dropped before. The
  * result is that of a Copy op within an account (UidResult); valid during the call. */
 struct carry *carry_begin(struct router *r, const struct carry_order *o,
 			  void (*done)(void *data, const Tm__OpResult *result), void *data);
+/* From within `done`, if that is DONE with `ahead_only`: all of the CopyIn but its target. */
+const Tm__CopyIn *carry_cargo(const struct carry *c);
 /* Nobody waits for it any more. Accepts NULL, leaves NULL. */
 void carry_drop(struct carry **c);
 /* struct router_door. */

@@ -1,5 +1,6 @@
 #include "server/jmap/blob_load.h"
 
+#include "server/jmap/account_open.h"
 #include "server/jmap/script_book.h"
 #include "server/session/account_sessions.h"
 #include "storage/base/err.h"
@@ -170,7 +171,7 @@ static void read_mail(struct jmap_session *s)
 {
 	struct dialog *d = &s->http.dialog;
 	struct arena *a = dialog_arena(d);
-	Tm__ReadMailBytes *what = dialog_read(d, TM__READ__WHAT_MAIL_BYTES)->mail_bytes;
+	Tm__ReadMailBytes *what = account_read(s, TM__READ__WHAT_MAIL_BYTES)->mail_bytes;
 	Tm__MailRange *range = arena_alloc(a, sizeof(*range));
 
 	tm__mail_range__init(range);
@@ -206,7 +207,7 @@ static void read_shape(struct jmap_session *s)
 {
 	struct dialog *d = &s->http.dialog;
 	struct arena *a = dialog_arena(d);
-	Tm__ReadEmails *what = dialog_read(d, TM__READ__WHAT_EMAILS)->emails;
+	Tm__ReadEmails *what = account_read(s, TM__READ__WHAT_EMAILS)->emails;
 
 	s->load->is_missing = true; /* until it comes */
 	what->shapes = true;
@@ -304,7 +305,9 @@ void blob_load(struct jmap_session *s, const struct jmap_blob *b, blob_then *the
 	l->range.bytes = MESSAGE_MAX_BYTES;
 	if (!dialog_is_heard(&s->http.dialog))
 		return; /* the session ends, and all that it has */
-	if (b->is_script)
+	if (b->is_script && s->shared != NULL)
+		finish(s, false);
+	else if (b->is_script)
 		read_script(&s->http.dialog);
 	else if (!b->is_upload && b->part_count > 0)
 		read_shape(s);

@@ -2,6 +2,7 @@
  *
  * In the flow: id -> [blob_load] -> the leader: where a part stands, and its bytes -> then().
  *
+ * Mails are those of the account at hand; uploads are in the client's own, whichever they are for.
  * What it takes counts for the account as requests do. One at a time in a session.
  * Thread: the loop of the connection. */
 #ifndef SERVER_JMAP_BLOB_LOAD_H

@@ -90,3 +90,11 @@ json_t *jmap_account_capabilities(const struct jmap_offer *o)
 						  capabilities[i].account(o));
 	return all;
 }
+
+json_t *jmap_shared_capabilities(const struct jmap_offer *o)
+{
+	json_t *all = mail(o);
+
+	(void)json_object_set_new(all, "mayCreateTopLevelMailbox", json_false());
+	return json_pack("{s:o}", "urn:ietf:params:jmap:mail", all);
+}

@@ -14,6 +14,7 @@ enum jmap_capability {
 	JMAP_VACATION = 8,
 	JMAP_QUOTA = 16,
 	JMAP_SIEVE = 32,
+	JMAP_OF_GUESTS = JMAP_CORE | JMAP_MAIL, /* what others' accounts have */
 };
 
 /* What a node offers, as it is configured. */
@@ -29,5 +30,7 @@ unsigned jmap_capability_named(const char *name);
 /* An object with what is to be known of each: of the server, and of an account. */
 json_t *jmap_server_capabilities(const struct jmap_offer *o);
 json_t *jmap_account_capabilities(const struct jmap_offer *o);
+/* ... of another's account. */
+json_t *jmap_shared_capabilities(const struct jmap_offer *o);
 
 #endif

@@ -7,7 +7,7 @@
  *
  * What is sent comes from strangers: it is an attachment, and never a page (jmap.c). */
 #include "server/http/http_range.h"
-#include "server/jmap/account.h"
+#include "server/jmap/account_open.h"
 #include "server/jmap/blob_load.h"
 #include "server/jmap/jmap_limits.h"
 #include "server/jmap/jmap_private.h"
@@ -43,6 +43,7 @@ void jmap_download_drop(struct jmap_session *s)
 	buf_free(&w->etag);
 	free(w);
 	s->download = NULL;
+	s->shared = NULL;
 }
 
 static void refuse(struct jmap_session *s, unsigned status, const char *detail)
@@ -177,7 +178,7 @@ static void finish(struct jmap_session *s)
 {
 	bool has_all = s->download->has_all;
 
-	if (s->download->is_missing) {
+	if (s->download->is_missing && !http_has_begun(&s->http)) {
 		refuse_missing(s);
 	} else if (s->download->is_counting && has_all) {
 		end_count(s);
@@ -201,6 +202,7 @@ static void on_bytes(struct dialog *d, const Tm__ReadFrame *f)
 			s->download->is_missing = true;
 		else
 			put_piece(s, f->mail_pieces[i]);
+	s->download->is_missing |= f->outcome == TM__OUTCOME__NO_MAILBOX; /* nothing is shared */
 	if (f->end)
 		finish(s);
 }
@@ -209,7 +211,7 @@ static void read_bytes(struct jmap_session *s)
 {
 	struct dialog *d = &s->http.dialog;
 	struct arena *a = dialog_arena(d);
-	Tm__ReadMailBytes *what = dialog_read(d, TM__READ__WHAT_MAIL_BYTES)->mail_bytes;
+	Tm__ReadMailBytes *what = account_read(s, TM__READ__WHAT_MAIL_BYTES)->mail_bytes;
 	Tm__MailRange *range = arena_alloc(a, sizeof(*range));
 
 	tm__mail_range__init(range);
@@ -272,7 +274,7 @@ static void on_shape(struct dialog *d, const Tm__ReadFrame *f)
 	}
 	if (!f->end)
 		return;
-	if (f->outcome != TM__OUTCOME__DONE)
+	if (f->outcome != TM__OUTCOME__DONE && f->outcome != TM__OUTCOME__NO_MAILBOX)
 		refuse(s, 503, "The mail cannot be read now, try again later");
 	else if (w->is_missing)
 		refuse_missing(s);
@@ -284,7 +286,7 @@ static void read_shape(struct jmap_session *s)
 {
 	struct dialog *d = &s->http.dialog;
 	struct arena *a = dialog_arena(d);
-	Tm__ReadEmails *what = dialog_read(d, TM__READ__WHAT_EMAILS)->emails;
+	Tm__ReadEmails *what = account_read(s, TM__READ__WHAT_EMAILS)->emails;
 
 	s->download->is_missing = true; /* until it comes */
 	what->shapes = true;
@@ -323,38 +325,54 @@ static bool take_name(struct span *path, struct buf *ret)
 }
 
 /* "ACCOUNT/BLOB/NAME". False: there can be no such thing. */
-static bool read_path(struct jmap_session *s)
+static bool read_path(struct jmap_session *s, struct buf *account)
 {
 	struct jmap_download *w = s->download;
 	struct span path = http_path_rest(&s->http);
-	struct buf account = { 0 }, blob = { 0 };
-	bool is_good = take_name(&path, &account) &&
-		       jmap_account_named(&s->http.dialog, account.at) != NULL &&
-		       take_name(&path, &blob) && jmap_blob_read_id(span_str(blob.at), &w->blob) &&
+	struct buf blob = { 0 };
+	bool is_good = take_name(&path, account) && take_name(&path, &blob) &&
+		       jmap_blob_read_id(span_str(blob.at), &w->blob) &&
 		       http_decode(path, &w->name);
 
 	buf_printf(&w->etag, "\"%s\"", is_good ? blob.at : "");
 	w->has_range = http_range_asked(http_head_of(&s->http), buf_span(&w->etag), &w->asked);
-	buf_free(&account);
 	buf_free(&blob);
 	return is_good;
 }
 
-void jmap_download_get(struct http_session *hs)
+static void on_account(struct jmap_session *s, Tm__Outcome outcome, struct jmap_shared *account)
 {
-	struct jmap_session *s = jmap_session_of(hs);
-	struct jmap_download *w = s->download = mem_zalloc(1, sizeof(*w));
+	const struct jmap_download *w = s->download;
 
-	w->bytes = UINT64_MAX;
-	w->range.bytes = MESSAGE_MAX_BYTES; /* what is behind its end is left out */
-	if (!http_query(http_head_of(hs)->query, "type", &w->type))
-		buf_reset(&w->type);
-	if (!read_path(s))
+	s->shared = account;
+	if (outcome == TM__OUTCOME__NO_MAILBOX)
 		refuse_missing(s);
+	else if (outcome != TM__OUTCOME__DONE)
+		refuse(s, 503, "The mail cannot be read now, try again later");
 	else if (w->blob.is_upload || w->blob.is_script)
 		blob_load(s, &w->blob, on_upload);
 	else if (w->blob.part_count > 0 || w->has_range)
 		read_shape(s);
 	else
 		read_bytes(s);
+	dialog_go_on(&s->http.dialog);
+}
+
+void jmap_download_get(struct http_session *hs)
+{
+	struct jmap_session *s = jmap_session_of(hs);
+	struct jmap_download *w = s->download = mem_zalloc(1, sizeof(*w));
+	struct buf account = { 0 };
+
+	w->bytes = UINT64_MAX;
+	w->range.bytes = MESSAGE_MAX_BYTES; /* what is behind its end is left out */
+	if (!http_query(http_head_of(hs)->query, "type", &w->type))
+		buf_reset(&w->type);
+	if (read_path(s, &account)) {
+		dialog_wait(&hs->dialog);
+		account_open(s, account.at, on_account);
+	} else {
+		refuse_missing(s);
+	}
+	buf_free(&account);
 }

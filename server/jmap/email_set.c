@@ -25,8 +25,9 @@ struct email_set {
 	struct new_mails mails; /* first */
 	struct set_states states;
 	partition_id partition;
-	json_t *mailboxes;    /* names by id */
-	json_t *left;         /* ids by what becomes of them: a patch, or null: destroyed */
+	json_t *mailboxes; /* names by id */
+	json_t *left;      /* ids by what becomes of them: a patch, or null: destroyed */
+	json_t *moved; /* by id: keywords as the client wants them, where a move may lose some */
 	Tm__ChangeEmails *op; /* NULL: not yet */
 	size_t op_bytes;
 	const char **ids; /* of its changes */
@@ -177,6 +178,27 @@ static void add_places(struct email_set *s, struct arena *a, Tm__EmailChange *ch
 
 /* ---- what is to be changed of an Email ---- */
 
+/* Keywords have no case, and are none by default. */
+static json_t *patched(const json_t *email, const json_t *patch)
+{
+	json_t *plain = json_object(), *value;
+	const char *path;
+
+	json_object_foreach ((json_t *)(uintptr_t)patch, path, value) {
+		char *lower =
+			g_str_has_prefix(path, "keywords/") ? g_ascii_strdown(path, -1) : NULL;
+		bool is_reset = strcmp(path, "keywords") == 0 && json_is_null(value);
+
+		(void)json_object_set_new(plain, lower != NULL ? lower : path,
+					  is_reset ? json_object() : json_incref(value));
+		g_free(lower);
+	}
+	json_t *after = patch_apply(email, plain);
+
+	json_decref(plain);
+	return after;
+}
+
 /* False: it is refused. */
 static bool plan_update(struct jmap_call *c, const char *id, const Tm__Email *e,
 			const json_t *patch, Tm__EmailChange *change)
@@ -185,7 +207,7 @@ static bool plan_update(struct jmap_call *c, const char *id, const Tm__Email *e,
 	struct email_set *s = c->state;
 	struct arena *a = jmap_arena(c);
 	json_t *before = email_facts(s->partition, e, EMAIL_FACTS_ALL);
-	json_t *after = patch_apply(before, patch);
+	json_t *after = patched(before, patch);
 	const char *wrong = after == NULL ? NULL : patch_difference(before, after, mutable);
 	json_t *keywords = clean_keywords(json_object_get(after, "keywords"));
 	json_t *mailboxes = clean_mailboxes(c, json_object_get(after, "mailboxIds"), s->mailboxes);
@@ -203,7 +225,11 @@ static bool plan_update(struct jmap_call *c, const char *id, const Tm__Email *e,
 
 		add_flags(a, change, e, had, keywords, TM__STORE_MODE__ADD);
 		add_flags(a, change, e, keywords, had, TM__STORE_MODE__REMOVE);
+		size_t of_flags = change->n_ops;
+
 		add_places(s, a, change, e, json_object_get(before, "mailboxIds"), mailboxes);
+		if (change->n_ops > of_flags && (c->shared != NULL || e->n_places > 1))
+			(void)json_object_set(s->moved, id, keywords);
 	}
 	bool planned = after != NULL && wrong == NULL;
 
@@ -255,6 +281,39 @@ static void plan(struct jmap_call *c, const Tm__Email *e)
 
 static void read_emails(struct jmap_call *c);
 
+static void ask_for(struct jmap_call *c, json_t *by_id, jmap_read_then *then)
+{
+	json_t *ids = json_array(), *value;
+	const char *id;
+
+	json_object_foreach (by_id, id, value)
+		(void)json_array_append_new(ids, json_string(id));
+	email_guids_put(jmap_arena(c), ids, jmap_read(c, TM__READ__WHAT_EMAILS)->emails);
+	json_decref(ids);
+	jmap_send_read(c, then);
+}
+
+/* A guest's copy lacks what the guest may not set (rule H5), and a message that goes may have been
+ * the only one with a keyword. The client is told. */
+static void on_moved(struct jmap_call *c, const Tm__ReadFrame *f)
+{
+	struct email_set *s = c->state;
+	char id[JMAP_ID_BYTES];
+
+	for (size_t i = 0; f->emails != NULL && i < f->emails->n_emails; i++) {
+		const Tm__Email *e = f->emails->emails[i];
+		json_t *keywords = keywords_json(e->system, e->keywords, e->n_keywords);
+
+		(void)jmap_email_id(e->guid.data, id);
+		if (json_object_get(json_object_get(c->result, "updated"), id) != NULL &&
+		    !json_equal(keywords, json_object_get(s->moved, id)))
+			set_updated_also(c, id, json_pack("{s:O}", "keywords", keywords));
+		json_decref(keywords);
+	}
+	if (f->end)
+		set_answer(c, &s->states);
+}
+
 static void finish(struct jmap_call *c)
 {
 	struct email_set *s = c->state;
@@ -263,7 +322,11 @@ static void finish(struct jmap_call *c)
 
 	json_object_foreach (s->left, id, patch)
 		refuse_one(c, id, patch, TM__OUTCOME__GONE);
-	if (set_take_unchanged(c, &s->states, s->seen))
+	if (!set_take_unchanged(c, &s->states, s->seen))
+		return;
+	if (json_object_size(s->moved) > 0)
+		ask_for(c, s->moved, on_moved);
+	else
 		set_answer(c, &s->states);
 }
 
@@ -271,6 +334,7 @@ static void on_changed(struct jmap_call *c, const Tm__OpResult *r)
 {
 	struct email_set *s = c->state;
 	const Tm__ChangeEmails *op = s->op;
+	bool again = false;
 
 	if (!set_take(c, &s->states, r))
 		return;
@@ -281,9 +345,14 @@ static void on_changed(struct jmap_call *c, const Tm__OpResult *r)
 	for (size_t i = 0; i < op->n_changes; i++) {
 		Tm__Outcome how = r->emails->outcomes[i];
 		bool destroyed = json_is_null(json_object_get(s->left, s->ids[i]));
+		bool has_moved = how == TM__OUTCOME__GONE || how == TM__OUTCOME__NO_MAILBOX;
 
-		if (how == TM__OUTCOME__GONE || how == TM__OUTCOME__NO_MAILBOX)
-			continue; /* once more */
+		if (has_moved && s->tries + 1 < TRIES_MAX) {
+			again = true;
+			continue;
+		}
+		if (has_moved) /* it keeps moving */
+			how = TM__OUTCOME__UNAVAILABLE;
 		if (how != TM__OUTCOME__DONE)
 			refuse_one(c, s->ids[i], json_object_get(s->left, s->ids[i]), how);
 		else if (destroyed)
@@ -292,7 +361,8 @@ static void on_changed(struct jmap_call *c, const Tm__OpResult *r)
 			set_updated(c, s->ids[i]);
 		(void)json_object_del(s->left, s->ids[i]);
 	}
-	if (json_object_size(s->left) == 0 || ++s->tries == TRIES_MAX) {
+	s->tries++;
+	if (!again) {
 		finish(c);
 		return;
 	}
@@ -328,21 +398,14 @@ static void read_emails(struct jmap_call *c)
 {
 	struct email_set *s = c->state;
 	struct arena *a = jmap_arena(c);
-	Tm__ReadEmails *what = jmap_read(c, TM__READ__WHAT_EMAILS)->emails;
 	size_t count = json_object_size(s->left);
-	json_t *ids = json_array(), *patch;
-	const char *id;
 
 	s->op = arena_alloc(a, sizeof(*s->op));
 	tm__change_emails__init(s->op);
 	s->op_bytes = 0;
 	s->op->changes = arena_alloc(a, (count + 1) * sizeof(*s->op->changes));
 	s->ids = arena_alloc(a, (count + 1) * sizeof(*s->ids));
-	json_object_foreach (s->left, id, patch)
-		(void)json_array_append_new(ids, json_string(id));
-	email_guids_put(a, ids, what);
-	json_decref(ids);
-	jmap_send_read(c, on_emails);
+	ask_for(c, s->left, on_emails);
 }
 
 /* An Email that is destroyed need not be updated. */
@@ -359,7 +422,7 @@ static void take_arguments(struct jmap_call *c, struct email_set *s)
 			set_refuse(c, "notUpdated", id, "invalidPatch", "This is no patch");
 	json_array_foreach (json_object_get(c->arguments, "destroy"), i, one) {
 		id = set_id(c, json_string_value(one));
-		if (json_object_get(s->left, id) != NULL)
+		if (json_is_object(json_object_get(s->left, id)))
 			set_refuse(c, "notUpdated", id, "willDestroy", "It is destroyed");
 		(void)json_object_set_new(s->left, id, json_null());
 	}
@@ -404,6 +467,7 @@ void jmap_email_set(struct jmap_call *c)
 	s->partition = jmap_partition(c);
 	s->mailboxes = json_object();
 	s->left = json_object();
+	s->moved = jmap_keep(c, json_object());
 	jmap_at_end(c, drop_set, s);
 	c->state = s;
 	mailboxes_read(c, false, on_mailboxes);

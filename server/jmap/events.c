@@ -1,14 +1,17 @@
-/* events.c: an answer without an end that tells each new state of the account (RFC 8620 7.3), as
- * browsers' EventSource reads it.
+/* events.c: an answer without an end that tells each new state of the client's accounts (RFC 8620
+ * 7.3), as browsers' EventSource reads it.
  *
  *	a change --> on_changed() --> look() --> the leader tells the state --> "event: state"
+ *	                                     `-> others' accounts (share_watch.h) --^
  *
  * The watch is registered first and the state is read afterwards, so no change is missed (rule W7).
- * Of many changes in a short time only the last is told. */
-#include "server/jmap/account.h"
+ * Of many changes in a short time only the last is told. Each look begins with the client's own
+ * account, which knows whether the login still counts, and who shares something. */
 #include "server/jmap/jmap_limits.h"
 #include "server/jmap/jmap_private.h"
-#include "server/jmap/state.h"
+#include "server/jmap/quota.h"
+#include "server/jmap/share_search.h"
+#include "server/jmap/share_watch.h"
 #include "storage/base/mem.h"
 
 #include <glib.h>
@@ -19,10 +22,11 @@ struct jmap_events {
 	struct front_client watch; /* first; all changes of the account */
 	struct jmap_session *session;
 	struct loop_timer *timer;
-	json_t *types;       /* that the client wants to hear of; as keys */
-	struct buf told;     /* the state that the client knows, with a NUL; empty: none yet */
+	struct told_states told;
+	struct share_watches *others;
 	bool ends_after_one; /* closeafter=state */
 	bool is_due, is_asking;
+	bool has_id;                          /* the client has one */
 	uint64_t ping_ms;                     /* between events; 0: none are wanted */
 	uint64_t event_ms, asked_ms, sent_ms; /* when the last event came, and anything at all */
 };
@@ -40,8 +44,8 @@ void jmap_events_drop(struct jmap_session *s)
 		return;
 	front_client_done(&e->watch);
 	loop_timer_free(&e->timer);
-	json_decref(e->types);
-	buf_free(&e->told);
+	share_watches_free(&e->others);
+	told_states_end(&e->told);
 	free(e);
 	s->events = NULL;
 }
@@ -69,46 +73,24 @@ static void put(struct jmap_events *e, const struct buf *text)
 	e->sent_ms = now_ms(e);
 }
 
-/* {"@type":"StateChange","changed":{ACCOUNT:{"Email":STATE}}} */
-static char *state_change(const struct jmap_events *e)
-{
-	struct buf id = { 0 };
-	json_t *types = json_object(), *v;
-	const char *name;
-
-	json_object_foreach (e->types, name, v)
-		(void)json_object_set_new(types, name, json_string(e->told.at));
-	jmap_put_account_id(&e->session->http.dialog, &id);
-	buf_putc(&id, '\0');
-	json_t *change =
-		json_pack("{s:s,s:{s:o}}", "@type", "StateChange", "changed", id.at, types);
-	char *text = json_dumps(change, JSON_COMPACT);
-
-	json_decref(change);
-	buf_free(&id);
-	return text;
-}
-
-static void put_state(struct jmap_events *e)
+/* An id alone is no event: with it the client says later what it knows. False: that was the last
+ * event. */
+static bool put_news(struct jmap_events *e)
 {
 	struct buf text = { 0 };
-	char *change = state_change(e);
+	bool is_event = told_states_put_news(&e->told, &text);
 
-	buf_printf(&text, "event: state\nid: %s\ndata: %s\n\n", e->told.at, change);
-	put(e, &text);
-	e->event_ms = e->sent_ms;
+	if (!is_event && !e->has_id) {
+		told_states_put_id(&e->told, &text);
+		buf_putc(&text, '\n');
+	}
+	if (text.bytes > 0)
+		put(e, &text);
+	if (is_event)
+		e->event_ms = e->sent_ms;
+	e->has_id = true;
 	buf_free(&text);
-	free(change);
-}
-
-/* An id alone is no event: with it the client says later what it knows. */
-static void put_id(struct jmap_events *e)
-{
-	struct buf text = { 0 };
-
-	buf_printf(&text, "id: %s\n\n", e->told.at);
-	put(e, &text);
-	buf_free(&text);
+	return !is_event || !e->ends_after_one;
 }
 
 static void put_ping(struct jmap_events *e)
@@ -146,18 +128,6 @@ static void wait(struct jmap_events *e)
 	loop_timer_start(e->timer, next > now ? next - now : 1, 0);
 }
 
-/* The client knows `was` and is told `told`. False: that was the last event. */
-static bool tell(struct jmap_events *e, const char *was)
-{
-	if (was[0] == '\0') {
-		put_id(e);
-	} else if (strcmp(was, e->told.at) != 0) {
-		put_state(e);
-		return !e->ends_after_one;
-	}
-	return true;
-}
-
 /* Not before the leader has answered: a client whose password counts no more is refused, and does
  * not come again. */
 static void begin_answer(struct http_session *s)
@@ -167,31 +137,51 @@ static void begin_answer(struct http_session *s)
 	http_begin(s, 200, "text/event-stream");
 }
 
-static void on_state(struct dialog *d, const Tm__ReadFrame *f)
+static void tell(struct jmap_events *e)
 {
-	struct jmap_events *e = ((struct jmap_session *)d)->events;
-	bool goes_on = true;
-
-	if (e == NULL) /* it has ended meanwhile */
-		return;
 	if (!http_has_begun(&e->session->http))
 		begin_answer(&e->session->http);
-	if (f->state != NULL) {
-		struct buf was = e->told;
-		json_t *state = jmap_state(f->state);
-
-		e->told = (struct buf){ 0 };
-		buf_put(&e->told, json_string_value(state), json_string_length(state) + 1);
-		json_decref(state);
-		goes_on = tell(e, was.bytes == 0 ? "" : was.at);
-		buf_free(&was);
-	}
-	e->is_asking = e->is_asking && !f->end;
-	e->is_due = e->is_due || (f->end && f->outcome != TM__OUTCOME__DONE);
-	if (goes_on)
+	if (put_news(e))
 		wait(e);
 	else
 		finish(e);
+}
+
+/* What changes once the answer has begun has to be news: so it waits for the first states of all
+ * accounts, but not for long. */
+static void tell_if_ready(struct jmap_events *e)
+{
+	if (http_has_begun(&e->session->http) || !share_watches_are_asking(e->others))
+		tell(e);
+}
+
+static void on_other(void *data, bool differs)
+{
+	struct jmap_events *e = data;
+
+	if (differs)
+		share_lists_expire(jmap_of(e->session)->shares,
+				   share_key_of(&e->session->http.dialog));
+	tell_if_ready(e);
+}
+
+static void on_state(struct dialog *d, const Tm__ReadFrame *f)
+{
+	struct jmap_events *e = ((struct jmap_session *)d)->events;
+
+	if (e == NULL) /* it has ended meanwhile */
+		return;
+	e->is_asking = false;
+	e->is_due = e->is_due || f->overview == NULL;
+	if (f->overview != NULL) {
+		told_states_take_mail(&e->told, e->told.own, f->state, f->overview->arrived, false);
+		told_states_take(&e->told, "Quota", jmap_quota_state(f->quota));
+		share_watches_look(e->others, &(struct jmap_guest){ d->client.front, d->who.account,
+								    f->overview });
+	}
+	if (!http_has_begun(&e->session->http))
+		loop_timer_start(e->timer, JMAP_EVENTS_OPEN_MILLISECONDS, 0);
+	tell_if_ready(e);
 }
 
 static void look(struct jmap_events *e)
@@ -202,7 +192,10 @@ static void look(struct jmap_events *e)
 	e->is_due = false;
 	e->is_asking = true;
 	e->asked_ms = now_ms(e);
-	(void)dialog_read(d, TM__READ__WHAT_EMAILS);
+	Tm__ReadOverview *what = dialog_read(d, TM__READ__WHAT_OVERVIEW)->overview;
+
+	what->state = true;
+	jmap_ask_sharing(what);
 	dialog_send_read(d, on_state);
 }
 
@@ -211,6 +204,10 @@ static void on_timer(void *data)
 	struct jmap_events *e = data;
 	uint64_t now = now_ms(e);
 
+	if (!http_has_begun(&e->session->http)) {
+		tell(e);
+		return;
+	}
 	if (conn_is_full(e->session->http.dialog.conn)) { /* the client has enough to read */
 		loop_timer_start(e->timer, JMAP_EVENTS_QUIET_MILLISECONDS, 0);
 		return;
@@ -224,14 +221,19 @@ static void on_timer(void *data)
 	wait(e);
 }
 
-static void on_changed(struct front_client *k, modseq newest)
+static void on_due(void *data)
 {
-	struct jmap_events *e = (struct jmap_events *)k;
+	struct jmap_events *e = data;
 
-	(void)newest;
 	e->is_due = true;
 	if (http_has_begun(&e->session->http))
 		wait(e);
+}
+
+static void on_changed(struct front_client *k, modseq newest)
+{
+	(void)newest;
+	on_due(k);
 }
 
 void jmap_events_prove(struct http_session *s)
@@ -265,21 +267,6 @@ static bool take_query(const struct http_session *s, const char *name, struct bu
 	return is_there;
 }
 
-/* "Email,Mailbox" or "*"; what else there may be never changes. */
-static json_t *read_types(const char *text)
-{
-	static const char *const types[] = { "Email", "EmailDelivery", "Mailbox", "Thread" };
-	json_t *ret = json_object();
-	char **wanted = g_strsplit(text, ",", 100);
-
-	for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++)
-		if (strcmp(text, "*") == 0 ||
-		    g_strv_contains((const char *const *)wanted, types[i]))
-			(void)json_object_set_new(ret, types[i], json_true());
-	g_strfreev(wanted);
-	return ret;
-}
-
 static uint64_t read_ping(const char *text)
 {
 	uint64_t seconds = strtoull(text, NULL, 10);
@@ -294,11 +281,16 @@ static bool read_query(const struct http_session *s, struct jmap_events *e)
 {
 	struct buf types = { 0 }, after = { 0 }, ping = { 0 };
 	bool is_good = take_query(s, "types", &types) && take_query(s, "closeafter", &after) &&
-		       take_query(s, "ping", &ping) && strspn(ping.at, "0123456789") > 0 &&
+		       take_query(s, "ping", &ping) && ping.at[0] != '\0' &&
+		       ping.at[strspn(ping.at, "0123456789")] == '\0' &&
 		       (strcmp(after.at, "no") == 0 || strcmp(after.at, "state") == 0);
 
 	if (is_good) {
-		e->types = read_types(types.at);
+		char own[JMAP_ID_BYTES];
+
+		told_states_begin(&e->told, jmap_own_id(&s->dialog, own), types.at,
+				  http_field(http_head_of(s), "Last-Event-ID"));
+		e->has_id = e->told.was_here;
 		e->ping_ms = read_ping(ping.at);
 		e->ends_after_one = after.at[0] == 's';
 	}
@@ -308,23 +300,14 @@ static bool read_query(const struct http_session *s, struct jmap_events *e)
 	return is_good;
 }
 
-/* What the client knows, if it was here before. */
-static void read_last_id(const struct http_session *s, struct jmap_events *e)
-{
-	struct span id = http_field(http_head_of(s), "Last-Event-ID");
-
-	if (id.bytes == 0)
-		return;
-	buf_put_span(&e->told, id);
-	buf_putc(&e->told, '\0');
-}
-
 static void begin(struct jmap_events *e)
 {
 	struct dialog *d = &e->session->http.dialog;
 
 	dialog_wait(d);
 	e->timer = loop_timer_new(d->loop, on_timer, e);
+	e->others = share_watches_new(
+		&(struct share_watcher){ d->client.front, &e->told, e, on_due, on_other });
 	e->event_ms = e->sent_ms = now_ms(e);
 	front_client_init(&e->watch, d->client.front, &watch_ops, d->client.id);
 	front_watch(&e->watch, d->who.account, &d->who.asker,
@@ -349,7 +332,6 @@ void jmap_events_get(struct http_session *hs)
 		http_refuse(hs, 503, "The server is shutting down");
 		return;
 	}
-	read_last_id(hs, e);
 	if (is_head) {
 		begin_answer(hs);
 		jmap_events_drop(s);

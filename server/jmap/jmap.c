@@ -2,6 +2,7 @@
 #include "server/jmap/jmap.h"
 
 #include "server/http/http_logins.h"
+#include "server/jmap/account_open.h"
 #include "server/jmap/blob_load.h"
 #include "server/jmap/jmap_limits.h"
 #include "server/jmap/jmap_private.h"
@@ -9,6 +10,7 @@
 #include "server/jmap/parse.h"
 #include "server/jmap/request.h"
 #include "server/jmap/sending.h"
+#include "server/jmap/share_list.h"
 #include "server/jmap/ticket.h"
 
 #include <glib.h>
@@ -173,6 +175,7 @@ static const struct http_route routes[] = {
 
 static void closed(struct http_session *s)
 {
+	account_open_closed(jmap_session_of(s));
 	jmap_request_closed(jmap_session_of(s));
 	jmap_events_closed(jmap_session_of(s));
 	jmap_upload_closed(jmap_session_of(s));
@@ -210,6 +213,7 @@ struct jmap *jmap_create(const struct jmap_options *o)
 	j->sieve = o->sieve;
 	if (o->relay != NULL)
 		j->sending = sending_service_new(o->relay, o->metrics);
+	j->shares = share_lists_new();
 	j->calls = g_hash_table_new_full(g_str_hash, g_str_equal, NULL, g_free);
 	register_metrics(j, o->metrics);
 	return j;
@@ -225,6 +229,7 @@ void jmap_free(struct jmap **j)
 	if (*j == NULL)
 		return;
 	http_service_end(&(*j)->http);
+	share_lists_free(&(*j)->shares);
 	g_hash_table_destroy((*j)->calls);
 	g_free((*j)->sending);
 	g_free(*j);

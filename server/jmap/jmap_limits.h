@@ -38,9 +38,15 @@ enum {
 	JMAP_SENT_MAX_RECIPIENTS = 100, /* as many as every SMTP server takes */
 	JMAP_SENT_HEADER_MAX_BYTES = EMAIL_HEADER_MAX_BYTES,
 
+	JMAP_SHARES_GOOD_MILLISECONDS = 5000, /* then a client's shares are looked for again */
+	JMAP_OWNER_GOOD_MILLISECONDS = 250, /* ... or after so long for each owner that is asked */
+
 	JMAP_PING_MIN_SECONDS = 30,
 	JMAP_PING_MAX_SECONDS = 3600,
-	JMAP_EVENTS_REST_MILLISECONDS = 500,        /* between two looks at the state */
+	JMAP_EVENTS_ID_MAX_BYTES = 8192,
+	JMAP_EVENTS_OPEN_MILLISECONDS =
+		2000,                        /* that a stream waits for others' accounts at first */
+	JMAP_EVENTS_REST_MILLISECONDS = 500, /* between two looks at the state */
 	JMAP_EVENTS_QUIET_MILLISECONDS = 30 * 1000, /* then a comment keeps the connection open */
 };
 

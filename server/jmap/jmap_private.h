@@ -10,19 +10,23 @@
 #include <glib.h>
 #include <jansson.h>
 
+struct jmap_blob;
 struct jmap_download;
 struct jmap_events;
 struct jmap_request;
 struct jmap_upload;
+struct account_opening;
 struct blob_load;
 struct script_check;
 struct sending_service;
+struct share_lists;
 
 struct jmap {
 	struct http_service http;        /* first */
 	GHashTable *calls;               /* struct call_counters, by the name of the method */
 	struct sieve *sieve;             /* NULL: scripts are off */
 	struct sending_service *sending; /* NULL: no mail is sent */
+	struct share_lists *shares;
 };
 
 /* One of these is under way at a time. */
@@ -32,9 +36,14 @@ struct jmap_session {
 	struct jmap_download *download;
 	struct jmap_events *events;
 	struct jmap_upload *upload;
-	struct blob_load *load;     /* beside a request or a download */
-	struct blob_load *loaded;   /* while its then() runs */
-	struct script_check *check; /* of the call at hand */
+	struct blob_load *load;          /* beside a request or a download */
+	struct blob_load *loaded;        /* while its then() runs */
+	struct script_check *check;      /* of the call at hand */
+	struct account_opening *opening; /* before any of these */
+	struct jmap_shared *shared; /* of the call or download at hand; NULL: the client's own */
+
+	/* session.c: the hash of the session resource, and of what that was made from. */
+	uint64_t resource, resource_from;
 };
 
 static inline struct jmap_session *jmap_session_of(struct http_session *s)
@@ -68,7 +77,7 @@ void jmap_session_get(struct http_session *s);
 /* What this node offers now. */
 struct jmap_offer jmap_offer_of(const struct jmap_session *s);
 /* Its state, which all responses name. */
-json_t *jmap_session_state(const struct jmap_session *s);
+json_t *jmap_session_state(struct jmap_session *s);
 
 /* ---- download.c ---- */
 
@@ -78,6 +87,11 @@ void jmap_download_drop(struct jmap_session *s);
 /* ---- upload.c ---- */
 
 void jmap_upload_post(struct http_session *s);
+/* Store these bytes, which are taken over, as an upload. `blob` is NULL unless that is DONE. Not
+ * called when the client has gone. */
+typedef void jmap_upload_then(struct jmap_session *s, Tm__Outcome outcome,
+			      const struct jmap_blob *blob);
+void jmap_upload_store(struct jmap_session *s, struct buf *bytes, jmap_upload_then *then);
 /* The connection is gone. */
 void jmap_upload_closed(struct jmap_session *s);
 void jmap_upload_drop(struct jmap_session *s);

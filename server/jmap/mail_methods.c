@@ -98,7 +98,7 @@ static const struct jmap_argument parse_arguments[] = {
 };
 
 static const struct jmap_argument copy_arguments[] = {
-	{ "fromAccountId", JMAP_STRING, true },
+	{ "fromAccountId", JMAP_ACCOUNT, true },
 	{ "ifFromInState", JMAP_STRING, false },
 	{ "accountId", JMAP_ACCOUNT, true },
 	{ "ifInState", JMAP_STRING, false },
@@ -183,7 +183,7 @@ const struct jmap_method jmap_mail_methods[] = {
 	{ "Email/changes", JMAP_MAIL, changes_arguments, jmap_changes },
 	{ "Email/queryChanges", JMAP_MAIL, query_changes_arguments, jmap_email_query_changes },
 	{ "Email/set", JMAP_MAIL, set_arguments, jmap_email_set },
-	{ "Email/copy", JMAP_MAIL, copy_arguments, jmap_no_other_account },
+	{ "Email/copy", JMAP_MAIL, copy_arguments, jmap_email_copy },
 	{ "Email/parse", JMAP_MAIL, parse_arguments, jmap_email_parse },
 	{ "Email/import", JMAP_MAIL, import_arguments, jmap_email_import },
 	{ "SearchSnippet/get", JMAP_MAIL, snippet_arguments, jmap_snippet_get },

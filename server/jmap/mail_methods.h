@@ -13,6 +13,7 @@ void jmap_mailbox_query_changes(struct jmap_call *c);
 void jmap_thread_get(struct jmap_call *c);
 void jmap_email_get(struct jmap_call *c);
 void jmap_email_set(struct jmap_call *c);
+void jmap_email_copy(struct jmap_call *c);
 void jmap_email_parse(struct jmap_call *c);
 void jmap_email_import(struct jmap_call *c);
 void jmap_changes(struct jmap_call *c);

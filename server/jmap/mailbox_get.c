@@ -34,70 +34,38 @@ static void leave_out(const struct mailbox_get *g, json_t *mailbox)
 			(void)json_object_del(mailbox, properties[i]);
 }
 
-static bool is_asked_for(const json_t *ids, const char *id)
-{
-	size_t i;
-	json_t *one;
-
-	json_array_foreach (ids, i, one)
-		if (strcmp(json_string_value(one), id) == 0)
-			return true;
-	return ids == NULL;
-}
-
-static void set_list(struct jmap_call *c, const struct mailbox_tree *t)
+static void add_mailbox(struct jmap_call *c, const struct mailboxes *all,
+			const struct shown_mailbox *m)
 {
 	const struct mailbox_get *g = c->state;
-	json_t *list = json_array();
+	json_t *mailbox = mailbox_json(g->partition, m);
 
-	for (size_t i = 0; i < t->count; i++) {
-		json_t *j = mailbox_json(g->partition, &t->at[i]);
-
-		if (is_asked_for(json_object_get(c->arguments, "ids"),
-				 json_string_value(json_object_get(j, "id"))))
-			(void)json_array_append_new(list, j);
-		else
-			json_decref(j);
-	}
-	(void)json_object_set_new(c->result, "list", list);
+	if (all->counts != NULL)
+		mailbox_add_counts(mailbox, m, all->counts);
+	leave_out(g, mailbox);
+	(void)json_array_append_new(json_object_get(c->result, "list"), mailbox);
 }
 
-static void set_counts(struct jmap_call *c, const Tm__MailboxCounts *counts)
-{
-	static const Tm__MailboxCount none = TM__MAILBOX_COUNT__INIT;
-	const struct mailbox_get *g = c->state;
-	json_t *mailbox;
-	size_t i;
-
-	json_array_foreach (json_object_get(c->result, "list"), i, mailbox) {
-		const char *id = json_string_value(json_object_get(mailbox, "id"));
-		const Tm__MailboxCount *n = &none;
-		char text[JMAP_ID_BYTES];
-
-		for (size_t k = 0; k < counts->n_mailboxes && n == &none; k++)
-			if (strcmp(jmap_mailbox_id(g->partition, counts->mailboxes[k]->mailbox,
-						   text),
-				   id) == 0)
-				n = counts->mailboxes[k];
-		(void)json_object_update_new(mailbox,
-					     json_pack("{s:I, s:I, s:I, s:I}", "totalEmails",
-						       (json_int_t)n->emails, "unreadEmails",
-						       (json_int_t)n->unread_emails, "totalThreads",
-						       (json_int_t)n->threads, "unreadThreads",
-						       (json_int_t)n->unread_threads));
-	}
-}
-
+/* Each once, in the order of the ids. */
 static void on_mailboxes(struct jmap_call *c, const struct mailboxes *m)
 {
-	json_t *mailbox;
+	const struct mailbox_get *g = c->state;
+	const json_t *ids = json_object_get(c->arguments, "ids"), *id;
+	bool *is_listed = arena_zalloc(jmap_arena(c), m->tree.count + 1);
 	size_t i;
 
-	set_list(c, &m->tree);
-	if (m->counts != NULL)
-		set_counts(c, m->counts);
-	json_array_foreach (json_object_get(c->result, "list"), i, mailbox)
-		leave_out(c->state, mailbox);
+	(void)json_object_set_new(c->result, "list", json_array());
+	for (i = 0; ids == NULL && i < m->tree.count; i++)
+		add_mailbox(c, m, &m->tree.at[i]);
+	json_array_foreach (ids, i, id) {
+		const struct shown_mailbox *one =
+			mailbox_tree_find(&m->tree, g->partition, json_string_value(id));
+
+		if (one == NULL || is_listed[one - m->tree.at])
+			continue;
+		is_listed[one - m->tree.at] = true;
+		add_mailbox(c, m, one);
+	}
 	(void)json_object_set_new(c->result, "state", jmap_state(m->state));
 	jmap_answer_found(c);
 }

@@ -1,478 +1,426 @@
 /* mailbox_set.c: Mailbox/set (RFC 8621 2.5).
  *
- *	all mailboxes --> the next object that can be done --> its ops --> all mailboxes --> ...
+ *	all mailboxes --> the next object that can be done --> one ChangeMailbox --> all mailboxes
  *
- * They are read again each time: a rename takes others along, and a parent may be new. */
-#include "server/jmap/ids.h"
+ * They are read again each time: a rename takes others along, a parent may be new, and the client
+ * is told what is not as it said. A guest's subscriptions stand in the guest's own account, so they
+ * follow the op there, one by one. */
+#include "server/jmap/account.h"
 #include "server/jmap/mail_methods.h"
-#include "server/jmap/mailboxes.h"
+#include "server/jmap/mailbox_wanted.h"
 #include "server/jmap/patch.h"
 #include "server/jmap/set.h"
-#include "storage/base/buf.h"
-#include "storage/base/entry_name.h"
 #include "storage/base/limits.h"
 
 #include <glib.h>
 #include <string.h>
 
-enum { TRIES_MAX = 100 }; /* to find mailboxes empty, while the account changes */
+static const char *const settable[] = { "name",         "parentId",  "role",
+					"isSubscribed", "sortOrder", NULL };
 
 struct mailbox_set {
 	struct set_states states;
 	partition_id partition;
 	json_t *create, *update; /* those that are left */
 	json_t *destroy;         /* likewise, as an object of nulls */
+	bool needs_counts;       /* an update names some */
+	const struct mailboxes *all;
 
 	/* The one at hand. */
 	const char *kind; /* "notCreated", ... */
 	const char *id;   /* as the client calls it */
-	const char *path; /* that it has, or gets */
-	bool subscribe, subscribed;
-	bool order; /* it gets another one: */
-	json_int_t sort_order;
-	unsigned tries;
-	Tm__EmailState *seen; /* when it was without mail; NULL: that does not matter */
+	Tm__ChangeMailbox op;
+	json_t *said;          /* what the client takes it to be afterwards */
+	json_t *subscriptions; /* of a guest that are still to change: booleans by path */
+	uint64_t done; /* its number, if it is created or updated and not yet told; else 0 */
 };
 
 static void next(struct jmap_call *c);
 
-/* ---- ops ---- */
+static bool is_any_left(const struct mailbox_set *s)
+{
+	return json_object_size(s->create) + json_object_size(s->update) +
+		       json_object_size(s->destroy) >
+	       0;
+}
 
-/* False: it stays as it is, or the call has ended. */
-static bool is_done(struct jmap_call *c, const Tm__OpResult *r)
+static void refuse(struct jmap_call *c, const char *type, const char *why)
+{
+	const struct mailbox_set *s = c->state;
+
+	set_refuse(c, s->kind, s->id, type, why);
+	jmap_go_on(c, next);
+}
+
+static void refuse_property(struct jmap_call *c, const char *name)
+{
+	const struct mailbox_set *s = c->state;
+
+	set_refuse_property(c, s->kind, s->id, name);
+	jmap_go_on(c, next);
+}
+
+/* ---- what became of it ---- */
+
+/* The properties that are not as the client said; of a new mailbox also those that it left out. */
+static void tell(struct jmap_call *c)
 {
 	struct mailbox_set *s = c->state;
-
-	if (!set_take(c, &s->states, r))
-		return false;
-	if (r->outcome == TM__OUTCOME__DONE)
-		return true;
-	set_refuse_outcome(c, s->kind, s->id, r->outcome);
-	next(c);
-	return false;
-}
-
-static void on_ordered(struct jmap_call *c, const Tm__OpResult *r)
-{
-	if (is_done(c, r))
-		next(c);
-}
-
-/* The last op of an object. */
-static void set_order(struct jmap_call *c)
-{
-	struct mailbox_set *s = c->state;
-	struct arena *a = jmap_arena(c);
-
-	if (!s->order) {
-		next(c);
-		return;
-	}
-	Tm__SetMetadata *m;
-	Tm__Op *op = jmap_op(c, TM__OP__WHAT_SET_METADATA);
-	Tm__SetMetadataEntry *e = arena_alloc(a, sizeof(*e));
-	struct buf text = { 0 };
-
-	tm__set_metadata_entry__init(e);
-	buf_printf(&text, "%lld", (long long)s->sort_order);
-	e->name = (char *)(uintptr_t)ENTRY_SORT_ORDER;
-	e->value = arena_copy_bytes(a, buf_span(&text));
-	buf_free(&text);
-	m = op->set_metadata;
-	m->mailbox = arena_strdup(a, span_str(s->path));
-	m->entries = arena_alloc(a, sizeof(e));
-	m->entries[m->n_entries++] = e;
-	set_ask_states(c, op, &s->states);
-	jmap_send_op(c, on_ordered);
-}
-
-static void on_subscribed(struct jmap_call *c, const Tm__OpResult *r)
-{
-	if (is_done(c, r))
-		set_order(c);
-}
-
-/* Behind all else, if its subscription changes. */
-static void subscribe(struct jmap_call *c)
-{
-	struct mailbox_set *s = c->state;
-
-	if (!s->subscribe) {
-		set_order(c);
-		return;
-	}
-	Tm__Op *op = jmap_op(c, TM__OP__WHAT_SUBSCRIBE);
-
-	op->subscribe->name = arena_strdup(jmap_arena(c), span_str(s->path));
-	op->subscribe->on = s->subscribed;
-	set_ask_states(c, op, &s->states);
-	jmap_send_op(c, on_subscribed);
-}
-
-/* What the client did not say. */
-static void on_created(struct jmap_call *c, const Tm__OpResult *r)
-{
-	struct mailbox_set *s = c->state;
+	const struct shown_mailbox *m = mailbox_tree_at(&s->all->tree, s->done);
 	char id[JMAP_ID_BYTES];
-
-	if (!is_done(c, r))
-		return;
-	(void)jmap_mailbox_id(s->partition, r->mailbox->mailbox, id);
-	const struct shown_mailbox m = { .id = r->mailbox->mailbox, .name = "", .path = s->path };
-	json_t *made = mailbox_json(s->partition, &m);
-
-	(void)json_object_del(made, "name");
-	(void)json_object_del(made, "parentId");
-	(void)json_object_del(made, "role");
-	(void)json_object_set_new(made, "isSubscribed", json_boolean(s->subscribed));
-	(void)json_object_set_new(made, "sortOrder", json_integer(s->sort_order));
-	(void)json_object_update_new(made, json_pack("{s:i, s:i, s:i, s:i}", "totalEmails", 0,
-						     "unreadEmails", 0, "totalThreads", 0,
-						     "unreadThreads", 0));
-	set_created(c, s->id, id, made);
-	s->subscribe = s->subscribed;
-	subscribe(c);
-}
-
-static void on_renamed(struct jmap_call *c, const Tm__OpResult *r)
-{
-	struct mailbox_set *s = c->state;
-
-	if (!is_done(c, r))
-		return;
-	set_updated(c, s->id);
-	subscribe(c);
-}
-
-static void on_deleted(struct jmap_call *c, const Tm__OpResult *r)
-{
-	struct mailbox_set *s = c->state;
-
-	if (s->seen != NULL && r->outcome == TM__OUTCOME__CHANGED) { /* mail may have come */
-		if (++s->tries < TRIES_MAX)
-			(void)json_object_set_new(s->destroy, s->id, json_null());
-		else
-			set_refuse(c, s->kind, s->id, "rateLimit", "The account keeps changing");
-		next(c);
-		return;
-	}
-	if (!is_done(c, r))
-		return;
-	set_destroyed(c, s->id);
-	next(c);
-}
-
-/* ---- what an object wants to be ---- */
-
-/* The path of a name below a parent; NULL: a property is wrong, which *wrong names. */
-static const char *path_of(struct jmap_call *c, const struct mailbox_tree *t, const json_t *object,
-			   const char *had, const char **wrong)
-{
-	struct mailbox_set *s = c->state;
-	const char *name = json_string_value(json_object_get(object, "name"));
-	const json_t *parent_id = json_object_get(object, "parentId");
-	const struct shown_mailbox *parent = NULL;
-
-	*wrong = "name";
-	if (name == NULL || *name == '\0' ||
-	    (strchr(name, '/') != NULL && (had == NULL || strcmp(name, had) != 0)))
-		return NULL;
-	*wrong = "parentId";
-	if (parent_id != NULL && !json_is_null(parent_id)) {
-		if (json_is_string(parent_id))
-			parent = mailbox_tree_find(t, s->partition,
-						   set_id(c, json_string_value(parent_id)));
-		if (parent == NULL)
-			return NULL;
-	}
-	char *normal = g_utf8_normalize(name, -1, G_NORMALIZE_NFC);
-	struct buf path = { 0 };
-
-	if (parent != NULL)
-		buf_printf(&path, "%s/", parent->path);
-	buf_puts(&path, normal);
-	const char *ret = arena_strdup(jmap_arena(c), buf_span(&path));
-
-	g_free(normal);
-	buf_free(&path);
-	return ret;
-}
-
-/* False: it is none. `had` -1: no order is no change. */
-static bool take_order(struct mailbox_set *s, const json_t *order, json_int_t had)
-{
-	s->sort_order = order == NULL || json_is_null(order) ? had : json_integer_value(order);
-	s->order = s->sort_order != had;
-	return order == NULL || json_is_null(order) ||
-	       (json_is_integer(order) && s->sort_order >= 0 && s->sort_order <= INT32_MAX);
-}
-
-static void create(struct jmap_call *c, const struct mailbox_tree *t, const json_t *object)
-{
-	static const char *const known[] = { "name",         "parentId",  "role",
-					     "isSubscribed", "sortOrder", NULL };
-	struct mailbox_set *s = c->state;
-	const char *role = json_string_value(json_object_get(object, "role"));
-	json_t *nothing = json_object();
-	const char *wrong = patch_difference(nothing, object, known);
-	const char *path = wrong == NULL ? path_of(c, t, object, NULL, &wrong) : NULL;
-	unsigned use = role == NULL ? 0 : mailbox_use_of_role(role);
-
-	json_decref(nothing);
-	if (path != NULL && role != NULL && use == 0) {
-		path = NULL;
-		wrong = "role";
-	} else if (path != NULL && !take_order(s, json_object_get(object, "sortOrder"), -1)) {
-		path = NULL;
-		wrong = "sortOrder";
-	}
-	if (path == NULL) {
-		set_refuse_property(c, s->kind, s->id, wrong);
-		next(c);
-		return;
-	}
-	if (!s->order)
-		s->sort_order = mailbox_preset_order(use);
-	s->path = path;
-	s->subscribed = !json_is_false(json_object_get(object, "isSubscribed"));
-	Tm__Op *op = jmap_op(c, TM__OP__WHAT_CREATE_MAILBOX);
-
-	op->create_mailbox->name = (char *)(uintptr_t)path;
-	op->create_mailbox->special_use = use;
-	set_ask_states(c, op, &s->states);
-	jmap_send_op(c, on_created);
-}
-
-static void rename_to(struct jmap_call *c, const struct shown_mailbox *m, const char *path)
-{
-	struct mailbox_set *s = c->state;
-
-	bool same = strcmp(path, m->path) == 0;
-
-	s->path = path;
-	if (!same && strcmp(m->path, "INBOX") == 0) { /* by IMAP its mail would go, and it stays */
-		set_refuse(c, s->kind, s->id, "forbidden", "This mailbox keeps its name");
-		next(c);
-		return;
-	}
-	if (same) {
-		set_updated(c, s->id);
-		subscribe(c);
-		return;
-	}
-	Tm__Op *op = jmap_op(c, TM__OP__WHAT_RENAME_MAILBOX);
-
-	op->rename_mailbox->from = arena_strdup(jmap_arena(c), span_str(m->path));
-	op->rename_mailbox->to = (char *)(uintptr_t)path;
-	set_ask_states(c, op, &s->states);
-	jmap_send_op(c, on_renamed);
-}
-
-static void update(struct jmap_call *c, const struct mailbox_tree *t, const struct shown_mailbox *m,
-		   const json_t *patch)
-{
-	static const char *const mutable[] = { "name", "parentId", "isSubscribed", "sortOrder",
-					       NULL };
-	struct mailbox_set *s = c->state;
-	json_t *before = mailbox_json(s->partition, m), *after = patch_apply(before, patch);
-	const char *wrong = after == NULL ? NULL : patch_difference(before, after, mutable);
-	const json_t *on = json_object_get(after, "isSubscribed");
-	bool same = after != NULL && wrong == NULL &&
-		    patch_difference(before, after, &mutable[2]) == NULL;
-	const char *path = NULL;
-
-	if (after != NULL && wrong == NULL && !json_is_boolean(on))
-		wrong = "isSubscribed";
-	if (after != NULL && wrong == NULL &&
-	    !take_order(s, json_object_get(after, "sortOrder"), m->sort_order))
-		wrong = "sortOrder";
-	if (after != NULL && wrong == NULL)
-		path = same ? arena_strdup(jmap_arena(c), span_str(m->path))
-			    : path_of(c, t, after, m->name, &wrong);
-	s->subscribed = json_is_true(on);
-	s->subscribe = s->subscribed != m->subscribed;
-	if (after == NULL)
-		set_refuse(c, s->kind, s->id, "invalidPatch", "This is no patch of it");
-	else if (path == NULL)
-		set_refuse_property(c, s->kind, s->id, wrong);
-	json_decref(before);
-	json_decref(after);
-	if (path == NULL)
-		next(c);
-	else
-		rename_to(c, m, path);
-}
-
-static bool has_child(const struct mailbox_tree *t, const struct shown_mailbox *m)
-{
-	for (size_t i = 0; i < t->count; i++)
-		if (t->at[i].parent == m)
-			return true;
-	return false;
-}
-
-static void destroy(struct jmap_call *c, const struct mailbox_tree *t,
-		    const struct shown_mailbox *m, const Tm__EmailState *now)
-{
-	struct mailbox_set *s = c->state;
-	bool with_mail = json_is_true(json_object_get(c->arguments, "onDestroyRemoveEmails"));
-
-	if (has_child(t, m) || (!m->is_empty && !with_mail)) {
-		if (has_child(t, m))
-			set_refuse_outcome(c, s->kind, s->id, TM__OUTCOME__HAS_CHILDREN);
-		else
-			set_refuse(c, s->kind, s->id, "mailboxHasEmail", "There is mail in it");
-		next(c);
-		return;
-	}
-	Tm__Op *op = jmap_op(c, TM__OP__WHAT_DELETE_MAILBOX);
-
-	op->delete_mailbox->name = arena_strdup(jmap_arena(c), span_str(m->path));
-	set_ask_states(c, op, &s->states);
-	s->seen = NULL;
-	if (!with_mail && op->state->expected == NULL)
-		op->state->expected = s->seen = arena_copy_message(jmap_arena(c), &now->base);
-	jmap_send_op(c, on_deleted);
-}
-
-/* ---- which one is next ---- */
-
-/* Its parent is not among those that will be created. */
-static bool can_be_created(const struct mailbox_set *s, const json_t *object)
-{
-	const char *parent = json_string_value(json_object_get(object, "parentId"));
-
-	return parent == NULL || *parent != '#' || json_object_get(s->create, parent + 1) == NULL;
-}
-
-/* Takes it out of those that are left. */
-static json_t *take(struct jmap_call *c, json_t *from, const char *id, const char *kind)
-{
-	struct mailbox_set *s = c->state;
-	json_t *object = json_incref(json_object_get(from, id));
-
-	s->id = arena_strdup(jmap_arena(c), span_str(id));
-	s->kind = kind;
-	s->subscribe = s->order = false;
-	(void)json_object_del(from, id);
-	return object;
-}
-
-static bool begin_create(struct jmap_call *c, const struct mailbox_tree *t)
-{
-	struct mailbox_set *s = c->state;
-	const char *id, *found = NULL;
-	json_t *object;
-
-	json_object_foreach (s->create, id, object)
-		if (found == NULL && (can_be_created(s, object)))
-			found = id;
-	if (found == NULL) /* each waits for another one: the first has no parent */
-		found = json_object_iter_key(json_object_iter(s->create));
-	if (found == NULL)
-		return false;
-	object = take(c, s->create, found, "notCreated");
-	create(c, t, object);
-	json_decref(object);
-	return true;
-}
-
-static bool begin_update(struct jmap_call *c, const struct mailbox_tree *t)
-{
-	struct mailbox_set *s = c->state;
-	void *first = json_object_iter(s->update);
-
-	if (first == NULL)
-		return false;
-	json_t *patch = take(c, s->update, json_object_iter_key(first), "notUpdated");
-	const struct shown_mailbox *m = mailbox_tree_find(t, s->partition, set_id(c, s->id));
-
-	if (m == NULL) {
-		set_refuse(c, s->kind, s->id, "notFound", "There is no such mailbox");
-		next(c);
-	} else {
-		update(c, t, m, patch);
-	}
-	json_decref(patch);
-	return true;
-}
-
-/* Of those that go, one with none of them below it: its path is the longest. */
-static const char *last_below(struct jmap_call *c, const struct mailbox_tree *t)
-{
-	struct mailbox_set *s = c->state;
-	const char *id, *found = NULL;
-	size_t longest = 0;
+	json_t *is = m == NULL
+			     ? json_pack("{s:s}", "id", jmap_mailbox_id(s->partition, s->done, id))
+			     : mailbox_json(s->partition, m);
 	json_t *value;
+	const char *name;
 
-	json_object_foreach (s->destroy, id, value) {
-		const struct shown_mailbox *m = mailbox_tree_find(t, s->partition, set_id(c, id));
-		size_t bytes = m == NULL ? 0 : strlen(m->path);
-
-		if (found != NULL && bytes <= longest)
-			continue;
-		found = id;
-		longest = bytes;
-	}
-	return found;
-}
-
-static bool begin_destroy(struct jmap_call *c, const struct mailbox_tree *t,
-			  const Tm__EmailState *now)
-{
-	struct mailbox_set *s = c->state;
-	const char *found = last_below(c, t);
-
-	if (found == NULL)
-		return false;
-	json_decref(take(c, s->destroy, found, "notDestroyed"));
-	const struct shown_mailbox *m = mailbox_tree_find(t, s->partition, set_id(c, s->id));
-
-	if (m == NULL) {
-		set_refuse(c, s->kind, s->id, "notFound", "There is no such mailbox");
-		next(c);
-	} else {
-		destroy(c, t, m, now);
-	}
-	return true;
+	if (m != NULL && s->op.mailbox == 0)
+		mailbox_add_counts(is, m, NULL);
+	json_object_foreach (s->said, name, value)
+		if (json_equal(value, json_object_get(is, name)))
+			(void)json_object_del(is, name);
+	(void)jmap_mailbox_id(s->partition, s->done, id);
+	s->done = 0;
+	if (s->op.mailbox == 0)
+		set_created(c, s->id, id, json_incref(is));
+	else
+		set_updated_also(c, id, json_object_size(is) > 0 ? json_incref(is) : json_null());
+	json_decref(is);
 }
 
 static void on_mailboxes(struct jmap_call *c, const struct mailboxes *m)
 {
 	struct mailbox_set *s = c->state;
 
-	if (begin_create(c, &m->tree) || begin_update(c, &m->tree) ||
-	    begin_destroy(c, &m->tree, m->state))
+	s->all = m;
+	if (s->done != 0)
+		tell(c);
+	jmap_go_on(c, next);
+}
+
+/* ---- a guest's subscriptions ---- */
+
+static void subscribe(struct jmap_call *c);
+
+static void on_subscribed(struct jmap_call *c, const Tm__OpResult *r)
+{
+	struct mailbox_set *s = c->state;
+	void *first = json_object_iter(s->subscriptions);
+	const char *path = json_object_iter_key(first);
+
+	if (r->outcome != TM__OUTCOME__DONE && r->outcome != TM__OUTCOME__LIMIT) {
+		jmap_refuse_outcome(c, r->outcome);
 		return;
-	if (set_take_unchanged(c, &s->states, m->state))
+	}
+	if (r->outcome == TM__OUTCOME__DONE) {
+		jmap_shared_subscribe(c->shared, path, json_is_true(json_object_iter_value(first)),
+				      jmap_arena(c));
+		s->states.after->subscribed = c->shared->asker.subscribed;
+	}
+	(void)json_object_del(s->subscriptions, path);
+	subscribe(c);
+}
+
+/* The last that a guest has destroyed may have been the last that was shared. */
+static void subscribe(struct jmap_call *c)
+{
+	struct mailbox_set *s = c->state;
+	void *first = json_object_iter(s->subscriptions);
+
+	if (first == NULL && s->done == 0 && !is_any_left(s)) {
 		set_answer(c, &s->states);
+		return;
+	}
+	if (first == NULL) {
+		mailboxes_read(c, s->needs_counts, on_mailboxes);
+		return;
+	}
+	Tm__Subscribe *op = dialog_op(c->dialog, TM__OP__WHAT_SUBSCRIBE)->subscribe;
+	char *name = g_strconcat(c->shared->prefix, json_object_iter_key(first), NULL);
+
+	op->name = arena_strdup(jmap_arena(c), span_str(name));
+	op->on = json_is_true(json_object_iter_value(first));
+	g_free(name);
+	jmap_send_op(c, on_subscribed);
+}
+
+/* Names that IMAP cannot have are left out. */
+static void want_subscription(struct jmap_call *c, const char *path, const char *below, bool on)
+{
+	const struct mailbox_set *s = c->state;
+	char *name = g_strconcat(path, below, NULL);
+
+	if (strlen(c->shared->prefix) + strlen(name) <= MAILBOX_NAME_MAX_BYTES)
+		(void)json_object_set_new(s->subscriptions, name, json_boolean(on));
+	g_free(name);
+}
+
+/* Those of the mailboxes below it move along. */
+static void plan_subscriptions(struct jmap_call *c, const struct shown_mailbox *m)
+{
+	struct mailbox_set *s = c->state;
+	const struct mailbox_tree *t = &s->all->tree;
+	bool moves = m != NULL && s->op.name[0] != '\0';
+	size_t bytes = moves ? strlen(m->path) : 0;
+
+	for (size_t i = 0; moves && i < t->count; i++) {
+		const char *path = t->at[i].path;
+
+		if (!t->at[i].subscribed || strncmp(path, m->path, bytes) != 0 ||
+		    (path[bytes] != '/' && path[bytes] != '\0'))
+			continue;
+		want_subscription(c, path, "", false);
+		want_subscription(c, s->op.name, path + bytes, true);
+	}
+	if (s->op.set_subscribed || s->op.destroy)
+		want_subscription(c, m == NULL || moves ? s->op.name : m->path, "",
+				  s->op.subscribed);
+	s->op.set_subscribed = s->op.subscribed = false;
+}
+
+/* ---- the op ---- */
+
+/* A guest may not see the mailbox that has the name. */
+static void refuse_twin(struct jmap_call *c)
+{
+	const struct mailbox_set *s = c->state;
+	const struct mailbox_tree *t = &s->all->tree;
+	char id[JMAP_ID_BYTES];
+	size_t i = 0;
+
+	while (i < t->count && strcmp(t->at[i].path, s->op.name) != 0)
+		i++;
+	if (i == t->count) {
+		refuse_property(c, "name");
+		return;
+	}
+	set_refuse_twin(c, s->kind, s->id, jmap_mailbox_id(s->partition, t->at[i].id, id));
+	jmap_go_on(c, next);
+}
+
+static void refuse_outcome(struct jmap_call *c, Tm__Outcome why)
+{
+	const struct mailbox_set *s = c->state;
+
+	switch ((int)why) {
+	case TM__OUTCOME__NAME_EXISTS: refuse_twin(c); break;
+	case TM__OUTCOME__USE_ATTR: refuse_property(c, "role"); break;
+	case TM__OUTCOME__CANNOT: refuse_property(c, "name"); break;
+	case TM__OUTCOME__TOO_MANY: refuse(c, "mailboxHasEmail", "There may be mail in it"); break;
+	case TM__OUTCOME__TOO_MANY_ENTRIES:
+	case TM__OUTCOME__LIMIT: refuse(c, "overQuota", "The account has no room for it"); break;
+	default:
+		set_refuse_outcome(c, s->kind, s->id, why);
+		jmap_go_on(c, next);
+		break;
+	}
+}
+
+static void on_changed(struct jmap_call *c, const Tm__OpResult *r)
+{
+	struct mailbox_set *s = c->state;
+	char id[JMAP_ID_BYTES];
+
+	if (!set_take(c, &s->states, r))
+		return;
+	if (r->outcome != TM__OUTCOME__DONE) {
+		(void)json_object_clear(s->subscriptions);
+		refuse_outcome(c, r->outcome);
+		return;
+	}
+	if (s->op.destroy)
+		set_destroyed(c, jmap_mailbox_id(s->partition, s->op.mailbox, id));
+	else
+		s->done = s->op.mailbox != 0 ? s->op.mailbox : r->mailbox->mailbox;
+	subscribe(c);
+}
+
+static void send_op(struct jmap_call *c, const struct shown_mailbox *m)
+{
+	struct mailbox_set *s = c->state;
+	Tm__Op *op = jmap_op(c, TM__OP__WHAT_CHANGE_MAILBOX);
+
+	if (c->shared != NULL)
+		plan_subscriptions(c, m);
+	op->change_mailbox = &s->op;
+	set_ask_states(c, op, &s->states);
+	jmap_send_op(c, on_changed);
+}
+
+/* ---- what an object wants to be ---- */
+
+/* A creation id is no news once it is resolved. Takes the reference. */
+static void take_said(struct jmap_call *c, json_t *said)
+{
+	struct mailbox_set *s = c->state;
+	const char *parent = json_string_value(json_object_get(said, "parentId"));
+
+	s->said = jmap_keep(c, said);
+	if (parent != NULL)
+		(void)json_object_set_new(said, "parentId", json_string(set_id(c, parent)));
+}
+
+/* A guest's new mailbox has the order that all have; the response says so. */
+static void create(struct jmap_call *c, json_t *object)
+{
+	struct mailbox_set *s = c->state;
+	json_t *wanted =
+		jmap_keep(c, json_pack("{s:n, s:n, s:b}", "parentId", "role", "isSubscribed", 1));
+	const char *wrong = patch_difference(NULL, object, settable);
+
+	(void)json_object_update(wanted, object);
+	if (wrong == NULL)
+		wrong = mailbox_wanted(c, NULL, wanted, &s->op);
+	if (wrong != NULL) {
+		refuse_property(c, wrong);
+		return;
+	}
+	s->op.set_order = s->op.set_order && c->shared == NULL;
+	take_said(c, json_copy(object));
+	send_op(c, NULL);
+}
+
+static void update(struct jmap_call *c, const struct shown_mailbox *m, const json_t *patch)
+{
+	struct mailbox_set *s = c->state;
+	json_t *before = jmap_keep(c, mailbox_json(s->partition, m));
+
+	mailbox_add_counts(before, m, s->all->counts);
+	json_t *after = patch_apply(before, patch);
+
+	if (after == NULL) {
+		refuse(c, "invalidPatch", "This is no patch of it");
+		return;
+	}
+	take_said(c, after);
+	const char *wrong = patch_difference(before, after, settable);
+
+	if (wrong == NULL)
+		wrong = mailbox_wanted(c, m, after, &s->op);
+	if (wrong == NULL)
+		send_op(c, m);
+	else
+		refuse_property(c, wrong);
+}
+
+static void destroy(struct jmap_call *c, const struct shown_mailbox *m)
+{
+	struct mailbox_set *s = c->state;
+
+	s->op.mailbox = m->id;
+	s->op.destroy = true;
+	s->op.with_mail = json_is_true(json_object_get(c->arguments, "onDestroyRemoveEmails"));
+	send_op(c, m);
+}
+
+/* ---- which one is next ---- */
+
+/* Takes it out of those that are left. */
+static json_t *take(struct jmap_call *c, json_t *from, const char *id, const char *kind)
+{
+	struct mailbox_set *s = c->state;
+	json_t *object = jmap_keep(c, json_incref(json_object_get(from, id)));
+
+	s->id = arena_strdup(jmap_arena(c), span_str(id));
+	s->kind = kind;
+	tm__change_mailbox__init(&s->op);
+	(void)json_object_del(from, id);
+	return object;
+}
+
+/* One whose parent is not among those that will be created. If each waits for another one, the
+ * first has no parent. */
+static const char *first_above(const struct mailbox_set *s)
+{
+	const char *id;
+	json_t *object;
+
+	json_object_foreach (s->create, id, object) {
+		const char *parent = json_string_value(json_object_get(object, "parentId"));
+
+		if (parent == NULL || *parent != '#' ||
+		    json_object_get(s->create, parent + 1) == NULL)
+			return id;
+	}
+	return json_object_iter_key(json_object_iter(s->create));
+}
+
+static const struct shown_mailbox *find(struct jmap_call *c, const char *id)
+{
+	const struct mailbox_set *s = c->state;
+
+	return mailbox_tree_find(&s->all->tree, s->partition, set_id(c, id));
+}
+
+/* Of those that go, one with none of them below it: its path is the longest. */
+static const char *last_below(struct jmap_call *c)
+{
+	const struct mailbox_set *s = c->state;
+	const char *id, *found = NULL;
+	size_t longest = 0;
+	json_t *value;
+
+	json_object_foreach (s->destroy, id, value) {
+		const struct shown_mailbox *m = find(c, id);
+
+		if (m == NULL)
+			return id;
+		if (strlen(m->path) <= longest)
+			continue;
+		found = id;
+		longest = strlen(m->path);
+	}
+	return found;
 }
 
 static void next(struct jmap_call *c)
 {
-	mailboxes_read(c, false, on_mailboxes);
+	struct mailbox_set *s = c->state;
+	void *updated = json_object_iter(s->update);
+
+	if (!is_any_left(s)) {
+		if (set_take_unchanged(c, &s->states, s->all->state))
+			set_answer(c, &s->states);
+		return;
+	}
+	if (json_object_size(s->create) > 0) {
+		create(c, take(c, s->create, first_above(s), "notCreated"));
+		return;
+	}
+	const json_t *patch =
+		updated != NULL ? take(c, s->update, json_object_iter_key(updated), "notUpdated")
+				: take(c, s->destroy, last_below(c), "notDestroyed");
+	const struct shown_mailbox *m = find(c, s->id);
+
+	if (m == NULL)
+		refuse(c, "notFound", "There is no such mailbox");
+	else if (updated != NULL)
+		update(c, m, patch);
+	else
+		destroy(c, m);
 }
 
-static void drop_set(void *data)
+static json_t *copy_of(struct jmap_call *c, const char *argument)
 {
-	struct mailbox_set *s = data;
+	json_t *all = json_object_get(c->arguments, argument);
 
-	json_decref(s->create);
-	json_decref(s->update);
-	json_decref(s->destroy);
+	return jmap_keep(c, all == NULL ? json_object() : json_copy(all));
 }
 
-static json_t *copy_of(const struct jmap_call *c, const char *argument)
+/* A whole object is a patch, too (RFC 8620 5.3). */
+static bool names_counts(const json_t *patch)
 {
-	const json_t *all = json_object_get(c->arguments, argument);
-
-	return all == NULL ? json_object() : json_copy((json_t *)(uintptr_t)all);
+	return json_object_get(patch, "totalEmails") != NULL ||
+	       json_object_get(patch, "unreadEmails") != NULL ||
+	       json_object_get(patch, "totalThreads") != NULL ||
+	       json_object_get(patch, "unreadThreads") != NULL;
 }
 
 void jmap_mailbox_set(struct jmap_call *c)
 {
 	struct mailbox_set *s = arena_zalloc(jmap_arena(c), sizeof(*s));
-	json_t *id;
+	const char *id;
+	json_t *one;
 	size_t i;
 
 	if (!set_begin(c, &s->states))
@@ -480,10 +428,12 @@ void jmap_mailbox_set(struct jmap_call *c)
 	s->partition = jmap_partition(c);
 	s->create = copy_of(c, "create");
 	s->update = copy_of(c, "update");
-	s->destroy = json_object();
-	json_array_foreach (json_object_get(c->arguments, "destroy"), i, id)
-		(void)json_object_set_new(s->destroy, json_string_value(id), json_null());
-	jmap_at_end(c, drop_set, s);
+	s->destroy = jmap_keep(c, json_object());
+	s->subscriptions = jmap_keep(c, json_object());
+	json_object_foreach (s->update, id, one)
+		s->needs_counts = s->needs_counts || names_counts(one);
+	json_array_foreach (json_object_get(c->arguments, "destroy"), i, one)
+		(void)json_object_set_new(s->destroy, json_string_value(one), json_null());
 	c->state = s;
-	next(c);
+	mailboxes_read(c, s->needs_counts, on_mailboxes);
 }

@@ -21,11 +21,12 @@ struct shown_mailbox {
 	const char *role;                   /* NULL: none. No two have the same */
 	unsigned sort_order;
 	bool subscribed;
-	bool is_empty; /* without mail */
+	unsigned rights; /* the client's: bits of enum right */
 };
 
 struct mailbox_tree {
 	struct shown_mailbox *at; /* each behind its parent */
+	struct shown_mailbox **by_id;
 	size_t count;
 };
 
@@ -34,13 +35,15 @@ struct mailbox_tree mailbox_tree_make(const Tm__MailboxList *l, struct arena *a)
 /* NULL: none has this id. `p`: the partition of the account. */
 const struct shown_mailbox *mailbox_tree_find(const struct mailbox_tree *t, partition_id p,
 					      const char *id);
+struct shown_mailbox *mailbox_tree_at(const struct mailbox_tree *t, uint64_t number);
 /* A Mailbox object without its counts. */
 json_t *mailbox_json(partition_id p, const struct shown_mailbox *m);
+/* Add them to it. `counts`: of all mailboxes; NULL: it has no mail. */
+void mailbox_add_counts(json_t *mailbox, const struct shown_mailbox *m,
+			const Tm__MailboxCounts *counts);
 /* Into an object: paths by id. */
 void mailbox_names_add(partition_id p, const struct mailbox_tree *t, json_t *to);
 /* "trash" -> its special use; 0: there is no such role, or nobody can give it. */
 unsigned mailbox_use_of_role(const char *role);
-/* The sortOrder of a mailbox for this use, or for none, if no program has given it another. */
-unsigned mailbox_preset_order(unsigned use);
 
 #endif

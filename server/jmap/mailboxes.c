@@ -1,5 +1,6 @@
 #include "server/jmap/mailboxes.h"
 
+#include "server/jmap/account.h"
 #include "storage/base/entry_name.h"
 
 #include <glib.h>
@@ -13,17 +14,16 @@ struct reading {
 /* A number that a program has given; anything else is left out. */
 static void take_order(struct mailbox_tree *t, const Tm__ListedMetadata *m)
 {
-	for (size_t i = 0; i < t->count; i++) {
-		const ProtobufCBinaryData *v = &m->entries[0]->value;
-		char text[16] = "";
-		guint64 order;
+	struct shown_mailbox *shown = mailbox_tree_at(t, m->mailbox);
+	const ProtobufCBinaryData *v = &m->entries[0]->value;
+	char text[16] = "";
+	guint64 order;
 
-		if (t->at[i].id != m->mailbox || v->len >= sizeof(text))
-			continue;
-		memcpy(text, v->data, v->len);
-		if (g_ascii_string_to_unsigned(text, 10, 0, INT32_MAX, &order, NULL))
-			t->at[i].sort_order = (unsigned)order;
-	}
+	if (shown == NULL || v->len == 0 || v->len >= sizeof(text))
+		return;
+	memcpy(text, v->data, v->len);
+	if (g_ascii_string_to_unsigned(text, 10, 0, INT32_MAX, &order, NULL))
+		shown->sort_order = (unsigned)order;
 }
 
 static void on_orders(struct jmap_call *c, const Tm__ReadFrame *f)
@@ -52,19 +52,35 @@ static void read_orders(struct jmap_call *c)
 	jmap_send_read(c, on_orders);
 }
 
+/* A guest's subscriptions stand in the guest's own account. */
+static struct mailbox_tree tree_of(const struct jmap_call *c, const Tm__MailboxList *list,
+				   struct arena *a)
+{
+	Tm__MailboxList *copy = arena_copy_message(a, &list->base);
+
+	if (c->shared != NULL) {
+		copy->subscriptions = c->shared->subscriptions;
+		copy->n_subscriptions = c->shared->subscription_count;
+	}
+	return mailbox_tree_make(copy, a);
+}
+
+/* The order is the owner's private annotation. */
 static void on_list(struct jmap_call *c, const Tm__ReadFrame *f)
 {
 	struct reading *r = c->reading;
 	struct arena *a = &r->arena;
 
 	if (f->list != NULL)
-		r->all.tree = mailbox_tree_make(arena_copy_message(a, &f->list->base), a);
+		r->all.tree = tree_of(c, f->list, a);
 	if (f->counts != NULL)
 		r->all.counts = arena_copy_message(a, &f->counts->base);
 	if (f->state != NULL)
 		r->all.state = arena_copy_message(a, &f->state->base);
 	if (f->end && f->outcome != TM__OUTCOME__DONE)
 		jmap_refuse_outcome(c, f->outcome);
+	else if (f->end && c->shared != NULL)
+		r->then(c, &r->all);
 	else if (f->end)
 		read_orders(c);
 }
@@ -92,4 +108,9 @@ void mailboxes_read(struct jmap_call *c, bool counts, mailboxes_then *then)
 	r->then = then;
 	jmap_read(c, TM__READ__WHAT_MAILBOXES)->mailboxes->counts = counts;
 	jmap_send_read(c, on_list);
+}
+
+const struct mailbox_tree *mailboxes_last(const struct jmap_call *c)
+{
+	return &((const struct reading *)c->reading)->all.tree;
 }

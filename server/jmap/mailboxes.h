@@ -20,5 +20,7 @@ struct mailboxes {
  * as the call. */
 typedef void mailboxes_then(struct jmap_call *c, const struct mailboxes *m);
 void mailboxes_read(struct jmap_call *c, bool counts, mailboxes_then *then);
+/* Those that the call has read last. */
+const struct mailbox_tree *mailboxes_last(const struct jmap_call *c);
 
 #endif

@@ -57,12 +57,13 @@
 
 struct dialog;
 struct jmap_call;
+struct jmap_shared;
 
 /* ---- what there is ---- */
 
 enum jmap_type {
 	JMAP_ANY,
-	JMAP_ACCOUNT, /* the id of an account that this client may use */
+	JMAP_ACCOUNT, /* accountId, fromAccountId: of an account that this client may use */
 	JMAP_STRING,
 	JMAP_BOOLEAN,
 	JMAP_INT,      /* within 2^53 */
@@ -99,6 +100,9 @@ struct jmap_call {
 	const struct jmap_method *method;
 	const json_t *arguments; /* an object; references are resolved, types are right */
 	const char *account;     /* whose mail: its name. NULL: no argument names an account */
+	/* What accountId and fromAccountId name (account.h); NULL: the client's own. Only methods
+	 * of JMAP_CORE and JMAP_MAIL get others. */
+	struct jmap_shared *shared, *shared_from;
 
 	/* For the method to write. */
 	json_t *result; /* an object; accountId stands in it, if the arguments name one */
@@ -125,6 +129,9 @@ json_t *jmap_keep(struct jmap_call *c, json_t *json);
 bool jmap_uses(const struct jmap_call *c, enum jmap_capability what);
 
 /* ---- asking the leader of the account ---- */
+
+/* From now on `account`, reads, ops and blobs are those of fromAccountId; false: of accountId. */
+void jmap_turn_to_source(struct jmap_call *c, bool source);
 
 /* As dialog_read(): fill in `what`, which is there, then send it. */
 Tm__Read *jmap_read(struct jmap_call *c, Tm__Read__WhatCase what);
@@ -166,8 +173,5 @@ void jmap_refuse(struct jmap_call *c, const char *type, const char *why, ...)
 	__attribute__((format(printf, 3, 4)));
 /* What the leader said was not DONE. The call ends, and says so if a part of it was done. */
 void jmap_refuse_outcome(struct jmap_call *c, Tm__Outcome outcome);
-
-/* Of the methods that copy from one account to another: each client has one here. */
-void jmap_no_other_account(struct jmap_call *c);
 
 #endif

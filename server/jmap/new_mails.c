@@ -1,13 +1,17 @@
 #include "server/jmap/new_mails.h"
 
+#include "replication/router/carry.h"
 #include "replication/router/upload.h"
+#include "server/jmap/account.h"
 #include "server/jmap/email_facts.h"
 #include "server/jmap/header_form.h"
 #include "server/jmap/ids.h"
 #include "server/jmap/keyword.h"
 #include "server/jmap/mail_methods.h"
+#include "server/jmap/mailboxes.h"
 #include "server/session/dialog.h"
 #include "server/session/message_limit.h"
+#include "storage/base/right_bits.h"
 #include "storage/mail/date.h"
 
 #include <glib.h>
@@ -23,6 +27,9 @@ struct new_mail {
 	struct keyword_flags flags;
 	bool has_date;
 	int64_t received;
+	guid guid; /* once its bytes are there, as is the next */
+	uint64_t size;
+	struct carry *carry;
 	struct upload *upload;
 	struct buf bytes;
 	size_t put;              /* so many are on their way */
@@ -119,6 +126,25 @@ struct new_mail *new_mail_of(struct jmap_call *c, const char *name, const json_t
 	return *wrong == NULL ? m : NULL;
 }
 
+bool new_mail_is_dated(const struct new_mail *m, int64_t received)
+{
+	return m->has_date && m->received != received;
+}
+
+static const struct shown_mailbox *mailbox_of(const struct new_mail *m, size_t i)
+{
+	return mailbox_tree_at(mailboxes_last(m->call), m->mailboxes[i]);
+}
+
+/* The leader decides again (rule A1). */
+static bool may_be_added(const struct new_mail *m)
+{
+	for (size_t i = 0; i < m->mailbox_count; i++)
+		if ((mailbox_of(m, i)->rights & RIGHT_INSERT) == 0)
+			return false;
+	return true;
+}
+
 /* ---- its bytes ---- */
 
 /* Of mail that comes without a date: when the last server got it. */
@@ -146,6 +172,7 @@ static void drop_mail(void *data)
 {
 	struct new_mail *m = data;
 
+	carry_drop(&m->carry);
 	upload_drop(&m->upload);
 	buf_free(&m->bytes);
 }
@@ -182,25 +209,58 @@ static Tm__AppendMessage *message_of(struct arena *a, const struct new_mail *m)
 	return message;
 }
 
-static Tm__EmailChange *change_of(struct arena *a, const struct new_mail *m)
+/* One op for each of its mailboxes. */
+static Tm__EmailChange *change_of(struct arena *a, const struct new_mail *m, Tm__Op__WhatCase what)
 {
 	Tm__EmailChange *change = arena_alloc(a, sizeof(*change));
-	Tm__AppendMessage **messages = arena_alloc(a, sizeof(*messages));
 
-	messages[0] = message_of(a, m);
 	tm__email_change__init(change);
 	change->ops = arena_alloc(a, m->mailbox_count * sizeof(*change->ops));
 	for (size_t i = 0; i < m->mailbox_count; i++) {
 		Tm__Op *op = change->ops[change->n_ops++] = arena_alloc(a, sizeof(*op));
 
 		tm__op__init(op);
-		op->what_case = TM__OP__WHAT_APPEND;
-		arena_add_member(a, &op->base, TM__OP__WHAT_APPEND);
-		op->append->mailbox = m->mailboxes[i];
-		op->append->messages = messages;
-		op->append->n_messages = 1;
+		op->what_case = what;
+		arena_add_member(a, &op->base, what);
 	}
 	return change;
+}
+
+static void plan_append(struct arena *a, struct new_mail *m)
+{
+	Tm__AppendMessage **messages = arena_alloc(a, sizeof(*messages));
+
+	messages[0] = message_of(a, m);
+	m->guid = upload_body(m->upload).guid;
+	m->size = messages[0]->size;
+	m->change = change_of(a, m, TM__OP__WHAT_APPEND);
+	for (size_t i = 0; i < m->mailbox_count; i++) {
+		Tm__Append *op = m->change->ops[i]->append;
+
+		op->mailbox = m->mailboxes[i];
+		op->messages = messages;
+		op->n_messages = 1;
+	}
+}
+
+/* `in` is of one message, which gets the keywords of the new mail. */
+static void plan_copy(struct arena *a, struct new_mail *m, Tm__CopyIn *in)
+{
+	Tm__CopiedFlags *flags = in->flags[0];
+
+	in->keywords = m->flags.names;
+	in->n_keywords = flags->n_keywords = m->flags.count;
+	flags->system = m->flags.system;
+	flags->keywords = arena_alloc(a, (m->flags.count + 1) * sizeof(*flags->keywords));
+	for (uint32_t i = 0; i < m->flags.count; i++)
+		flags->keywords[i] = i;
+	m->change = change_of(a, m, TM__OP__WHAT_COPY_IN);
+	for (size_t i = 0; i < m->mailbox_count; i++) {
+		Tm__CopyIn *op = m->change->ops[i]->copy_in;
+
+		*op = *in;
+		op->target = arena_strdup(a, span_str(mailbox_of(m, i)->path));
+	}
 }
 
 static void add(struct new_mails *all, struct new_mail *m)
@@ -213,16 +273,12 @@ static void add(struct new_mails *all, struct new_mail *m)
 	all->count++;
 }
 
-static void on_stored(void *data, Tm__Outcome outcome)
+/* DONE: its bytes are there, and it has its change. */
+static void end_mail(struct new_mail *m, Tm__Outcome outcome)
 {
-	struct new_mail *m = data;
-
 	buf_free(&m->bytes);
-	if (outcome == TM__OUTCOME__DONE) {
-		m->change = change_of(jmap_arena(m->call), m);
-		if (!set_fits(&m->all->op_bytes, m->change))
-			outcome = TM__OUTCOME__TOO_MANY;
-	}
+	if (outcome == TM__OUTCOME__DONE && !set_fits(&m->all->op_bytes, m->change))
+		outcome = TM__OUTCOME__TOO_MANY;
 	if (outcome == TM__OUTCOME__DONE)
 		add(m->all, m);
 	else
@@ -230,42 +286,117 @@ static void on_stored(void *data, Tm__Outcome outcome)
 	jmap_go_on(m->call, m->then);
 }
 
+/* False: it is refused. */
+static bool begin_mail(struct new_mail *m, struct new_mails *all, jmap_step *then)
+{
+	m->all = all;
+	m->then = then;
+	jmap_at_end(m->call, drop_mail, m);
+	if (!may_be_added(m))
+		end_mail(m, TM__OUTCOME__NO_PERMISSION);
+	else if (m->size > message_limit(m->call->dialog->client.front))
+		end_mail(m, TM__OUTCOME__TOO_BIG);
+	else
+		return true;
+	return false;
+}
+
+static void on_stored(void *data, Tm__Outcome outcome)
+{
+	struct new_mail *m = data;
+
+	if (outcome == TM__OUTCOME__DONE)
+		plan_append(jmap_arena(m->call), m);
+	end_mail(m, outcome);
+}
+
 void new_mail_store(struct jmap_call *c, struct new_mails *all, struct new_mail *m,
 		    struct buf *bytes, jmap_step *then)
 {
-	struct front *f = c->dialog->client.front;
 	const struct upload_owner owner = {
 		.data = m, .ready = put_more, .stored = on_stored, .counts = true
 	};
 
 	m->bytes = *bytes;
+	m->size = bytes->bytes;
 	*bytes = (struct buf){ 0 };
-	m->all = all;
-	m->then = then;
-	jmap_at_end(c, drop_mail, m);
-	if (m->bytes.bytes > message_limit(f)) {
-		buf_free(&m->bytes);
-		set_refuse_outcome(c, "notCreated", m->name, TM__OUTCOME__TOO_BIG);
-		jmap_go_on(c, then);
+	if (!begin_mail(m, all, then))
 		return;
-	}
 	take_received(m);
-	m->upload = upload_begin(front_router(f), c->account, m->bytes.bytes, true, &owner);
+	m->upload = upload_begin(front_router(c->dialog->client.front), c->account, m->bytes.bytes,
+				 true, &owner);
 	jmap_wait(c);
 	put_more(m);
 }
 
+static void on_carried(void *data, const Tm__OpResult *r)
+{
+	struct new_mail *m = data;
+	struct arena *a = jmap_arena(m->call);
+
+	if (r->outcome == TM__OUTCOME__DONE)
+		plan_copy(a, m, arena_copy_message(a, &carry_cargo(m->carry)->base));
+	m->carry = NULL;
+	end_mail(m, r->outcome);
+}
+
+void new_mail_copy(struct jmap_call *c, struct new_mails *all, struct new_mail *m,
+		   const Tm__Email *original, jmap_step *then)
+{
+	const struct visitor *who = &c->dialog->who;
+	const struct jmap_shared *from = c->shared_from;
+	struct uidset uid = { 0 };
+	const struct carry_order order = { .from_account = from == NULL ? who->account : from->name,
+					   .from_asker = from == NULL ? &who->asker : &from->asker,
+					   .mailbox = { original->places[0]->mailbox },
+					   .uids = &uid,
+					   .to_account = c->account,
+					   .to_mailbox = "",
+					   .ahead_only = true };
+
+	memcpy(m->guid.b, original->guid.data, sizeof(m->guid.b));
+	m->size = original->size;
+	if (!begin_mail(m, all, then))
+		return;
+	uidset_add(&uid, original->places[0]->uid);
+	m->carry = carry_begin(front_router(c->dialog->client.front), &order, on_carried, m);
+	uidset_free(&uid);
+	jmap_wait(c);
+}
+
 /* ---- the op ---- */
 
-/* One that was taken away at once is not there. */
+/* Keywords that a guest may not set are left out (rule H5), which the client has to know. */
+static void tell_created(const struct new_mail *m, const Tm__Email *e)
+{
+	bool has_all = e->n_places == 0 ||
+		       (e->system == m->flags.system && e->n_keywords == m->flags.count);
+	json_t *facts = email_facts(jmap_partition(m->call), e,
+				    EMAIL_BLOB_ID | EMAIL_THREAD_ID | EMAIL_SIZE |
+					    (has_all ? 0 : EMAIL_KEYWORDS));
+
+	set_created(m->call, m->name, json_string_value(json_object_get(facts, "id")), facts);
+}
+
+/* It is where the client may not read, or was taken away at once: its thread is not known. */
+static void tell_unseen(struct new_mail *m)
+{
+	Tm__Email e = TM__EMAIL__INIT;
+
+	e.guid = (ProtobufCBinaryData){ sizeof(m->guid.b), m->guid.b };
+	e.thread = be64_get(m->guid.b);
+	e.size = m->size;
+	tell_created(m, &e);
+}
+
 static void finish(struct jmap_call *c)
 {
 	struct new_mails *all = c->state;
 
-	for (const struct new_mail *m = all->first; m != NULL; m = m->next)
+	for (struct new_mail *m = all->first; m != NULL; m = m->next)
 		if (json_object_get(json_object_get(c->result, "created"), m->name) == NULL &&
 		    json_object_get(json_object_get(c->result, "notCreated"), m->name) == NULL)
-			set_refuse_outcome(c, "notCreated", m->name, TM__OUTCOME__GONE);
+			tell_unseen(m);
 	all->then(c);
 }
 
@@ -273,21 +404,10 @@ static void on_facts(struct jmap_call *c, const Tm__ReadFrame *f)
 {
 	struct new_mails *all = c->state;
 
-	for (size_t i = 0; f->emails != NULL && i < f->emails->n_emails; i++) {
-		const Tm__Email *e = f->emails->emails[i];
-		json_t *facts = email_facts(jmap_partition(c), e,
-					    EMAIL_BLOB_ID | EMAIL_THREAD_ID | EMAIL_SIZE);
-
-		for (const struct new_mail *m = all->first; m != NULL; m = m->next) {
-			struct uploaded up = upload_body(m->upload);
-
-			if (memcmp(up.guid.b, e->guid.data, sizeof(up.guid.b)) == 0)
-				set_created(c, m->name,
-					    json_string_value(json_object_get(facts, "id")),
-					    json_incref(facts));
-		}
-		json_decref(facts);
-	}
+	for (size_t i = 0; f->emails != NULL && i < f->emails->n_emails; i++)
+		for (const struct new_mail *m = all->first; m != NULL; m = m->next)
+			if (memcmp(m->guid.b, f->emails->emails[i]->guid.data, sizeof(guid)) == 0)
+				tell_created(m, f->emails->emails[i]);
 	if (f->end && f->outcome != TM__OUTCOME__DONE)
 		jmap_refuse_outcome(c, f->outcome);
 	else if (f->end)
@@ -304,11 +424,9 @@ static void read_facts(struct jmap_call *c, const Tm__EmailsResult *r)
 
 	what->guids = arena_alloc(a, all->count * sizeof(*what->guids));
 	for (const struct new_mail *m = all->first; m != NULL; m = m->next, i++) {
-		struct uploaded up = upload_body(m->upload);
-
 		if (r->outcomes[i] == TM__OUTCOME__DONE)
 			what->guids[what->n_guids++] =
-				arena_copy_bytes(a, span_of(up.guid.b, sizeof(up.guid.b)));
+				arena_copy_bytes(a, span_of(m->guid.b, sizeof(m->guid.b)));
 		else
 			set_refuse_outcome(c, "notCreated", m->name, r->outcomes[i]);
 	}

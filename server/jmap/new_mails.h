@@ -1,7 +1,8 @@
 /* new_mails.h: the mails that a call makes. Their bytes go up one after the other; then one op puts
  * each into its mailboxes, whole or not at all (ChangeEmails).
  *
- * In the flow: Email/import, Email/set -> [new_mails] -> the leader -> "created" and "notCreated".
+ * In the flow: Email/import, /copy, /set -> [new_mails] -> the leader -> "created" and
+ * "notCreated".
  *
  * Thread: the loop of the connection. */
 #ifndef SERVER_JMAP_NEW_MAILS_H
@@ -28,9 +29,15 @@ struct new_mails {
  * all that there are, by id. NULL: one of these is wrong, which *wrong names. */
 struct new_mail *new_mail_of(struct jmap_call *c, const char *name, const json_t *object,
 			     const json_t *mailboxes, const char **wrong);
-/* Send its bytes up, which are taken over, and call `then`. It is refused if they are too many. */
+/* Send its bytes up, which are taken over, and call `then`. It is refused if they are too many,
+ * or if the client may not add mail to one of its mailboxes. */
 void new_mail_store(struct jmap_call *c, struct new_mails *all, struct new_mail *m,
 		    struct buf *bytes, jmap_step *then);
+/* The same for a mail of fromAccountId, which keeps its id, thread and date (rule K4). */
+void new_mail_copy(struct jmap_call *c, struct new_mails *all, struct new_mail *m,
+		   const Tm__Email *original, jmap_step *then);
+/* Is it told to have another date? */
+bool new_mail_is_dated(const struct new_mail *m, int64_t received);
 /* Put all that was stored into its mailboxes, say what became of each, and call `then`; at once, if
  * there are none. */
 void new_mails_add(struct jmap_call *c, struct new_mails *all, jmap_step *then);

@@ -7,12 +7,13 @@
 #include "server/jmap/request.h"
 
 #include "replication/router/router.h"
-#include "server/jmap/account.h"
+#include "server/jmap/account_open.h"
 #include "server/jmap/arguments.h"
 #include "server/jmap/jmap_limits.h"
 #include "server/jmap/jmap_private.h"
 #include "server/jmap/methods.h"
 #include "server/jmap/reference.h"
+#include "server/jmap/share_search.h"
 #include "storage/base/mem.h"
 
 #include <assert.h>
@@ -100,21 +101,73 @@ static void drop_call(struct jmap_request *r)
 	json_decref(r->call.result);
 	json_decref(r->arguments);
 	r->call = (struct jmap_call){ 0 };
+	r->session->shared = NULL;
 	r->arguments = NULL;
 	r->is_pending = r->is_refused = false;
 }
 
-/* The account that the arguments name. False: the client may not use it. */
-static bool take_account(struct jmap_call *c)
-{
-	const json_t *id = json_object_get(c->arguments, "accountId");
+/* ---- its accounts ---- */
 
-	if (c->method->arguments == NULL || id == NULL)
-		return true;
-	c->account = jmap_account_named(c->dialog, json_string_value(id));
-	(void)json_object_set(c->result, "accountId", (json_t *)(uintptr_t)id);
-	return c->account != NULL;
+void jmap_turn_to_source(struct jmap_call *c, bool source)
+{
+	struct jmap_shared *at = source ? c->shared_from : c->shared;
+
+	session_of(c->dialog)->shared = at;
+	c->account = at == NULL ? c->dialog->who.account : at->name;
 }
+
+static void refuse_account(struct jmap_call *c, Tm__Outcome outcome, bool is_source)
+{
+	if (outcome != TM__OUTCOME__NO_MAILBOX)
+		jmap_refuse_outcome(c, outcome);
+	else
+		jmap_refuse(c, is_source ? "fromAccountNotFound" : "accountNotFound",
+			    "there is no such account, or it is not shared");
+}
+
+static void on_source(struct jmap_session *s, Tm__Outcome outcome, struct jmap_shared *account)
+{
+	struct jmap_call *c = jmap_call_of(s);
+
+	c->waits = false;
+	c->shared_from = account;
+	if (outcome != TM__OUTCOME__DONE)
+		refuse_account(c, outcome, true);
+	else
+		c->method->run(c);
+}
+
+/* Its id stands in the response. */
+static void open_account(struct jmap_call *c, const char *argument, account_then *then)
+{
+	json_t *id = json_object_get(c->arguments, argument);
+
+	(void)json_object_set(c->result, argument, id);
+	c->waits = true;
+	account_open(session_of(c->dialog), json_string_value(id), then);
+}
+
+static void on_account(struct jmap_session *s, Tm__Outcome outcome, struct jmap_shared *account)
+{
+	struct jmap_call *c = jmap_call_of(s);
+	const json_t *source = json_object_get(c->arguments, "fromAccountId");
+
+	c->waits = false;
+	c->shared = account;
+	jmap_turn_to_source(c, false);
+	if (outcome != TM__OUTCOME__DONE)
+		refuse_account(c, outcome, false);
+	else if (account != NULL && (c->method->needs & ~(unsigned)JMAP_OF_GUESTS) != 0)
+		jmap_refuse(c, "accountNotSupportedByMethod", "others share their mail alone");
+	else if (source == NULL)
+		c->method->run(c);
+	else if (json_equal(source, json_object_get(c->arguments, "accountId")))
+		jmap_refuse(c, "invalidArguments", "fromAccountId has to be another account");
+	else
+		open_account(c, "fromAccountId", on_source);
+}
+
+/* ---- its beginning ---- */
 
 /* Is all well with it? Else the type of an error, and why. */
 static const char *prepare(struct jmap_request *r, const json_t *call, struct buf *why)
@@ -132,10 +185,6 @@ static const char *prepare(struct jmap_request *r, const json_t *call, struct bu
 	fault = jmap_references_resolve(json_array_get(call, 1), &references, r->arguments, why);
 	if (fault == NULL)
 		fault = jmap_arguments_check(c->method->arguments, r->arguments, why);
-	if (fault == NULL && !take_account(c)) {
-		buf_puts(why, "there is no such account, or it is not shared");
-		return "accountNotFound";
-	}
 	return fault;
 }
 
@@ -154,10 +203,12 @@ static void begin_call(struct jmap_request *r, const json_t *call)
 	r->is_pending = true;
 	const char *fault = prepare(r, call, &why);
 
-	if (fault == NULL)
-		c->method->run(c);
-	else
+	if (fault != NULL)
 		jmap_refuse(c, fault, "%.*s", (int)why.bytes, why.at);
+	else if (c->method->arguments != NULL && json_object_get(c->arguments, "accountId") != NULL)
+		open_account(c, "accountId", on_account);
+	else
+		c->method->run(c);
 	buf_free(&why);
 }
 
@@ -229,6 +280,7 @@ void jmap_request_run(struct jmap_session *s, json_t *object, unsigned using,
 				    .room = JMAP_ANSWERS_MAX_BYTES };
 	s->request = r;
 	dialog_wait(&s->http.dialog);
+	share_search_if_due(jmap_of(s)->shares, &s->http.dialog);
 	next_calls(r);
 }
 
@@ -317,9 +369,18 @@ void jmap_refuse(struct jmap_call *c, const char *type, const char *why, ...)
 
 void jmap_refuse_outcome(struct jmap_call *c, Tm__Outcome outcome)
 {
+	struct jmap_session *s = session_of(c->dialog);
+	bool is_unshared = s->shared != NULL && outcome == TM__OUTCOME__NO_MAILBOX;
+
+	if (is_unshared)
+		share_lists_expire(jmap_of(s)->shares, share_key_of(c->dialog));
 	if (c->has_changed)
 		jmap_refuse(c, "serverPartialFail",
 			    "some of it was done; ask for what has changed");
+	else if (is_unshared)
+		refuse_account(c, outcome, s->shared == c->shared_from);
+	else if (s->shared != NULL && outcome == TM__OUTCOME__NO_PERMISSION)
+		jmap_refuse(c, "accountReadOnly", "nothing may be changed in this account");
 	else if (outcome == TM__OUTCOME__NO_PERMISSION)
 		jmap_refuse(c, "forbidden", "permission denied");
 	else
@@ -347,7 +408,7 @@ static void on_frame(struct dialog *d, const Tm__ReadFrame *f)
 
 Tm__Read *jmap_read(struct jmap_call *c, Tm__Read__WhatCase what)
 {
-	return dialog_read(c->dialog, what);
+	return account_read(session_of(c->dialog), what);
 }
 
 void jmap_send_read(struct jmap_call *c, jmap_read_then *then)
@@ -370,7 +431,14 @@ static void on_result(struct dialog *d, const Tm__OpResult *result)
 
 Tm__Op *jmap_op(struct jmap_call *c, Tm__Op__WhatCase what)
 {
-	return dialog_op(c->dialog, what);
+	struct jmap_shared *shared = session_of(c->dialog)->shared;
+	Tm__Op *op = dialog_op(c->dialog, what);
+
+	if (shared != NULL) {
+		op->account = (char *)(uintptr_t)shared->name;
+		op->asker = &shared->asker;
+	}
+	return op;
 }
 
 void jmap_send_op(struct jmap_call *c, jmap_op_then *then)

@@ -1,14 +1,17 @@
 /* session.c: the session resource (RFC 8620 2): which accounts a client may use, what it can do
  * with them, and by which URLs. */
 #include "server/config/config.h"
-#include "server/jmap/account.h"
+#include "server/jmap/account_open.h"
 #include "server/jmap/capability.h"
 #include "server/jmap/jmap_limits.h"
 #include "server/jmap/jmap_private.h"
+#include "server/jmap/share_search.h"
 #include "server/jmap/ticket.h"
 #include "server/session/message_limit.h"
 #include "server/sieve/sieve.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <xxhash.h>
 
@@ -91,73 +94,117 @@ static json_t *primary_accounts(const json_t *account, const char *id)
 	return all;
 }
 
+/* Without others' accounts. */
 static json_t *make(const struct jmap_session *s)
 {
-	struct buf id = { 0 };
+	char id[JMAP_ID_BYTES];
 	const struct jmap_offer offer = jmap_offer_of(s);
 	json_t *account = own_account(s, &offer);
 
-	jmap_put_account_id(&s->http.dialog, &id);
-	buf_putc(&id, '\0');
+	(void)jmap_own_id(&s->http.dialog, id);
 	json_t *session =
 		json_pack("{s:o,s:{s:O},s:o,s:s}", "capabilities", jmap_server_capabilities(&offer),
-			  "accounts", id.at, account, "primaryAccounts",
-			  primary_accounts(account, id.at), "username", s->http.dialog.who.account);
+			  "accounts", id, account, "primaryAccounts", primary_accounts(account, id),
+			  "username", s->http.dialog.who.account);
 	add_urls(s, session);
 	json_decref(account);
-	buf_free(&id);
 	return session;
+}
+
+static void add_shared(const struct jmap_session *s, const struct share_list *l, json_t *accounts)
+{
+	const struct jmap_offer offer = jmap_offer_of(s);
+	json_t *capabilities = jmap_shared_capabilities(&offer);
+
+	for (size_t i = 0; l != NULL && i < l->count; i++)
+		(void)json_object_set_new(accounts, l->at[i].id,
+					  json_pack("{s:s,s:b,s:b,s:O}", "name", l->at[i].owner,
+						    "isPersonal", 0, "isReadOnly",
+						    l->at[i].is_read_only, "accountCapabilities",
+						    capabilities));
+	json_decref(capabilities);
+}
+
+/* ---- its state ---- */
+
+/* Of all that make() depends on. A configuration is not freed while the server runs. */
+static uint64_t hash_of_sources(const struct jmap_session *s)
+{
+	const struct dialog *d = &s->http.dialog;
+	const struct jmap_offer offer = jmap_offer_of(s);
+	const uint64_t numbers[] = { (uintptr_t)front_config(d->client.front), offer.capabilities,
+				     offer.upload_max_bytes, http_is_secure(&s->http),
+				     jmap_ticket_hash(&s->http) };
+	struct span host = http_head_of(&s->http)->host;
+
+	return XXH3_64bits_withSeed(host.at, host.bytes, XXH3_64bits(numbers, sizeof(numbers)));
+}
+
+/* A connection makes the resource for this once, not for each request. */
+static json_t *state_of(struct jmap_session *s, const struct share_list *l)
+{
+	uint64_t from = hash_of_sources(s);
+	char state[17];
+
+	if (from != s->resource_from) {
+		json_t *session = make(s);
+		char *text = json_dumps(session, JSON_COMPACT | JSON_SORT_KEYS);
+
+		s->resource = XXH3_64bits(text, strlen(text));
+		s->resource_from = from;
+		free(text);
+		json_decref(session);
+	}
+	(void)snprintf(state, sizeof(state), "%016" PRIx64,
+		       s->resource ^ (l == NULL ? 0 : l->hash));
+	return json_string_nocheck(state);
+}
+
+json_t *jmap_session_state(struct jmap_session *s)
+{
+	struct share_list *l = share_lists_get(jmap_of(s)->shares, share_key_of(&s->http.dialog));
+	json_t *state = state_of(s, l);
+
+	share_list_drop(&l);
+	return state;
 }
 
 /* ---- the resource ---- */
 
-static json_t *state_of(const json_t *session)
-{
-	char *text = json_dumps(session, JSON_COMPACT | JSON_SORT_KEYS);
-	json_t *state =
-		json_sprintf("%016llx", (unsigned long long)XXH3_64bits(text, strlen(text)));
-
-	free(text);
-	return state;
-}
-
-json_t *jmap_session_state(const struct jmap_session *s)
-{
-	json_t *session = make(s), *state = state_of(session);
-
-	json_decref(session);
-	return state;
-}
-
 static void answer(struct jmap_session *s)
 {
+	struct share_list *l = share_lists_get(jmap_of(s)->shares, share_key_of(&s->http.dialog));
 	json_t *session = make(s);
 
-	(void)json_object_set_new(session, "state", state_of(session));
+	add_shared(s, l, json_object_get(session, "accounts"));
+	(void)json_object_set_new(session, "state", state_of(s, l));
 	char *text = json_dumps(session, JSON_COMPACT);
 	http_add_field(&s->http, "Cache-Control: no-cache, no-store, must-revalidate");
 	http_answer(&s->http, 200, "application/json", span_str(text));
 	free(text);
 	json_decref(session);
+	share_list_drop(&l);
 }
 
-/* The leader knows whether the client's login still counts (DI4). */
-static void on_row(struct dialog *d, const Tm__ReadFrame *f)
+/* Clients delete what a list leaves out (rule H7). */
+static void on_listed(struct jmap_session *s, Tm__Outcome outcome, struct jmap_shared *none)
 {
-	struct jmap_session *s = (struct jmap_session *)d;
-
-	if (f->end && f->outcome == TM__OUTCOME__DONE)
+	(void)none;
+	if (outcome == TM__OUTCOME__DONE)
 		answer(s);
-	else if (f->end)
-		http_refuse(&s->http, 503, "The account cannot be read now, try again later");
+	else
+		http_refuse(&s->http, 503, "The accounts cannot be read now, try again later");
+	dialog_go_on(&s->http.dialog);
 }
 
 /* Programs begin here, and will ask what has changed since. */
 static void on_followed(struct dialog *d, const Tm__OpResult *r)
 {
-	(void)r; /* the row tells whether it can be done at all */
-	(void)dialog_read(d, TM__READ__WHAT_ACCOUNT_ROW);
-	dialog_send_read(d, on_row);
+	(void)r; /* the read tells whether it can be done at all */
+	if (!dialog_is_heard(d))
+		return;
+	dialog_wait(d);
+	account_list((struct jmap_session *)d, on_listed);
 }
 
 void jmap_session_get(struct http_session *s)

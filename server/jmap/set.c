@@ -3,6 +3,8 @@
 #include "server/jmap/jmap_limits.h"
 #include "server/jmap/state.h"
 
+#include <glib.h>
+
 const struct jmap_argument set_arguments[] = {
 	{ "accountId", JMAP_ACCOUNT, true }, { "ifInState", JMAP_STRING, false },
 	{ "create", JMAP_OBJECT, false },    { "update", JMAP_OBJECT, false },
@@ -92,6 +94,13 @@ void set_refuse_for_now(struct jmap_call *c, const char *kind, const char *id)
 	set_refuse(c, kind, id, "rateLimit", "The account is busy; try again later");
 }
 
+void set_refuse_twin(struct jmap_call *c, const char *kind, const char *id, const char *existing)
+{
+	put(c, kind, id,
+	    json_pack("{s:s, s:s, s:s}", "type", "alreadyExists", "description",
+		      "The account has it already", "existingId", existing));
+}
+
 void set_refuse_outcome(struct jmap_call *c, const char *kind, const char *id, Tm__Outcome why)
 {
 	switch ((int)why) {
@@ -112,6 +121,11 @@ void set_refuse_outcome(struct jmap_call *c, const char *kind, const char *id, T
 	case TM__OUTCOME__NAME_EXISTS:
 		set_refuse(c, kind, id, "alreadyExists", "There is one of this name");
 		break;
+	case TM__OUTCOME__NO_PERMISSION:
+		set_refuse(c, kind, id, "forbidden", "Permission denied");
+		break;
+	case TM__OUTCOME__UNAVAILABLE:
+	case TM__OUTCOME__CHUNKS_MISSING: set_refuse_for_now(c, kind, id); break;
 	default: set_refuse(c, kind, id, "forbidden", "This cannot be done here"); break;
 	}
 }
@@ -125,6 +139,11 @@ void set_created(struct jmap_call *c, const char *name, const char *id, json_t *
 void set_updated(struct jmap_call *c, const char *id)
 {
 	put(c, "updated", id, json_null());
+}
+
+void set_updated_also(struct jmap_call *c, const char *id, json_t *properties)
+{
+	put(c, "updated", id, properties);
 }
 
 void set_destroyed(struct jmap_call *c, const char *id)
@@ -153,6 +172,12 @@ static bool refuse_state(struct jmap_call *c)
 	return false;
 }
 
+static bool is_same(const Tm__EmailState *a, const Tm__EmailState *b)
+{
+	return a->uidvalidity == b->uidvalidity && a->number == b->number &&
+	       a->subscribed == b->subscribed;
+}
+
 void set_ask_states(struct jmap_call *c, Tm__Op *op, const struct set_states *s)
 {
 	op->state = arena_alloc(jmap_arena(c), sizeof(*op->state));
@@ -169,6 +194,17 @@ bool set_fits(size_t *bytes, const Tm__EmailChange *e)
 	return *bytes <= PEER_FRAME_MAX_BYTES - FIXED_BYTES;
 }
 
+/* A guest may put mail where the guest's state does not show it. */
+static bool is_any_done(const Tm__OpResult *r)
+{
+	if (r->what_case != TM__OP_RESULT__WHAT_EMAILS)
+		return r->outcome == TM__OUTCOME__DONE;
+	for (size_t i = 0; i < r->emails->n_outcomes; i++)
+		if (r->emails->outcomes[i] == TM__OUTCOME__DONE)
+			return true;
+	return false;
+}
+
 bool set_take(struct jmap_call *c, struct set_states *s, const Tm__OpResult *r)
 {
 	struct arena *a = jmap_arena(c);
@@ -179,10 +215,11 @@ bool set_take(struct jmap_call *c, struct set_states *s, const Tm__OpResult *r)
 		jmap_refuse_outcome(c, r->outcome);
 		return false;
 	}
-	c->has_changed = c->has_changed || r->before->number != r->after->number;
+	c->has_changed = c->has_changed || !is_same(r->before, r->after) ||
+			 (c->shared != NULL && is_any_done(r));
 	if (s->before == NULL)
 		s->before = arena_copy_message(a, &r->before->base);
-	if (s->after == NULL || r->before->number == s->after->number)
+	if (s->after == NULL || is_same(r->before, s->after))
 		s->after = arena_copy_message(a, &r->after->base);
 	return true;
 }
@@ -193,18 +230,20 @@ bool set_take_unchanged(struct jmap_call *c, struct set_states *s, const Tm__Ema
 
 	if (s->before != NULL)
 		return true;
-	if (e != NULL && (e->uidvalidity != now->uidvalidity || e->number != now->number))
+	if (e != NULL && !is_same(e, now))
 		return refuse_state(c);
 	s->before = s->after = arena_copy_message(jmap_arena(c), &now->base);
 	return true;
 }
 
+/* /import and /copy only create. */
 void set_fill_lists(struct jmap_call *c)
 {
-	static const char *const all[] = { "created",    "updated",    "destroyed",
-					   "notCreated", "notUpdated", "notDestroyed" };
+	static const char *const all[] = { "created",    "notCreated", "updated",
+					   "notUpdated", "destroyed",  "notDestroyed" };
+	size_t count = g_str_has_suffix(c->method->name, "/set") ? G_N_ELEMENTS(all) : 2;
 
-	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
+	for (size_t i = 0; i < count; i++)
 		if (json_object_get(c->result, all[i]) == NULL)
 			(void)json_object_set_new(c->result, all[i], json_null());
 }
@@ -215,9 +254,15 @@ void set_answer_as_it_is(struct jmap_call *c)
 	jmap_answer(c);
 }
 
-void set_answer(struct jmap_call *c, const struct set_states *s)
+void set_complete(struct jmap_call *c, const struct set_states *s)
 {
 	(void)json_object_set_new(c->result, "oldState", jmap_state(s->before));
 	(void)json_object_set_new(c->result, "newState", jmap_state(s->after));
-	set_answer_as_it_is(c);
+	set_fill_lists(c);
+}
+
+void set_answer(struct jmap_call *c, const struct set_states *s)
+{
+	set_complete(c, s);
+	jmap_answer(c);
 }

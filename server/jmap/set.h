@@ -34,8 +34,10 @@ void set_refuse_property(struct jmap_call *c, const char *kind, const char *id,
 			 const char *property);
 /* ... because there are no such blobs; an array of ids. */
 void set_refuse_blobs(struct jmap_call *c, const char *kind, const char *id, json_t *blobs);
-/* ... because a blob cannot be had now (blob_load_may_work_later()). */
+/* ... because it cannot be done now, as with blob_load_may_work_later(). */
 void set_refuse_for_now(struct jmap_call *c, const char *kind, const char *id);
+/* ... because the object with this id is there already. */
+void set_refuse_twin(struct jmap_call *c, const char *kind, const char *id, const char *existing);
 /* ... because the leader says so. */
 void set_refuse_outcome(struct jmap_call *c, const char *kind, const char *id, Tm__Outcome why);
 
@@ -44,6 +46,8 @@ void set_created(struct jmap_call *c, const char *name, const char *id, json_t *
 /* It was updated; or destroyed. */
 void set_updated(struct jmap_call *c, const char *id);
 void set_destroyed(struct jmap_call *c, const char *id);
+/* It was updated, and these are not as the client has said. Takes the reference. */
+void set_updated_also(struct jmap_call *c, const char *id, json_t *properties);
 
 /* "#a" stands for what was created as "a"; any other id for itself. */
 const char *set_id(const struct jmap_call *c, const char *id);
@@ -61,6 +65,8 @@ bool set_take_unchanged(struct jmap_call *c, struct set_states *s, const Tm__Ema
 
 /* The lists that the response does not have are null. */
 void set_fill_lists(struct jmap_call *c);
+/* That, and it has its states. */
+void set_complete(struct jmap_call *c, const struct set_states *s);
 /* The response. The call ends. */
 void set_answer(struct jmap_call *c, const struct set_states *s);
 /* Likewise, of a type that has put its own states into it, or has none. */

@@ -3,6 +3,7 @@
 #include "storage/base/clock.h"
 
 #include <openssl/crypto.h>
+#include <xxhash.h>
 
 enum {
 	TICKET_WEEKS = 2,
@@ -31,20 +32,38 @@ static void seal(const struct http_session *s, struct span what, struct buf *out
 	buf_put_span(out, what);
 }
 
-void jmap_ticket_put(const struct http_session *s, struct buf *out)
+/* What the ticket says. */
+static void put_facts(const struct http_session *s, struct buf *what)
 {
 	const struct visitor *who = &s->dialog.who;
 	const uint64_t numbers[NUMBERS] = { this_week(), who->asker.account, who->asker.credentials,
 					    s->limits.commands, s->limits.bytes };
-	struct buf what = { 0 }, ticket = { 0 };
 
 	for (int i = 0; i < NUMBERS; i++) {
 		uint8_t number[8];
 
 		be64_put(number, numbers[i]);
-		buf_put(&what, number, sizeof(number));
+		buf_put(what, number, sizeof(number));
 	}
-	buf_puts(&what, who->account);
+	buf_puts(what, who->account);
+}
+
+uint64_t jmap_ticket_hash(const struct http_session *s)
+{
+	struct buf what = { 0 };
+
+	put_facts(s, &what);
+	uint64_t hash = XXH3_64bits(what.at, what.bytes);
+
+	buf_free(&what);
+	return hash;
+}
+
+void jmap_ticket_put(const struct http_session *s, struct buf *out)
+{
+	struct buf what = { 0 }, ticket = { 0 };
+
+	put_facts(s, &what);
 	seal(s, buf_span(&what), &ticket);
 	for (size_t i = 0; i < ticket.bytes; i++)
 		buf_printf(out, "%02x", (unsigned char)ticket.at[i]);

@@ -12,6 +12,8 @@
 
 /* Append that of the account that has logged in, in hexadecimal. */
 void jmap_ticket_put(const struct http_session *s, struct buf *out);
+/* Another number when that is another ticket; cheaper than to make it. */
+uint64_t jmap_ticket_hash(const struct http_session *s);
 /* Does the request's URL have one? Then *ret is the account; its name is in dialog_arena(). */
 bool jmap_ticket_read(struct http_session *s, struct auth_account *ret);
 

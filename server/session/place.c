@@ -13,7 +13,7 @@ static unsigned names_of(const struct session *s)
 	return s->parser.dialect.names;
 }
 
-static bool is_sharing(const struct front *f)
+bool place_sharing_on(const struct front *f)
 {
 	const struct config *config = front_config(f);
 
@@ -23,7 +23,7 @@ static bool is_sharing(const struct front *f)
 
 bool place_sharing(const struct session *s)
 {
-	return is_sharing(s->dialog.client.front);
+	return place_sharing_on(s->dialog.client.front);
 }
 
 static const struct config_strings *shared_accounts(const struct front *f)
@@ -49,9 +49,14 @@ bool place_is_public(const struct session *s, const char *account)
 	return is_public(s->dialog.client.front, account);
 }
 
+const char *place_namespace_on(const struct front *f, const char *account)
+{
+	return is_public(f, account) ? NAMESPACE_SHARED : NAMESPACE_OTHERS;
+}
+
 const char *place_namespace(const struct session *s, const char *account)
 {
-	return place_is_public(s, account) ? NAMESPACE_SHARED : NAMESPACE_OTHERS;
+	return place_namespace_on(s->dialog.client.front, account);
 }
 
 bool place_is_declined(char *const *declined, size_t count, struct span full)
@@ -109,7 +114,7 @@ struct place place_for(const struct front *f, const char *account, struct span u
 	struct span others = below(utf8, NAMESPACE_OTHERS);
 	struct span shared = below(utf8, NAMESPACE_SHARED);
 
-	if ((others.at == NULL && shared.at == NULL) || !is_sharing(f))
+	if ((others.at == NULL && shared.at == NULL) || !place_sharing_on(f))
 		return own;
 	if (others.at != NULL)
 		return of_another(account, others, a);

@@ -38,10 +38,12 @@ struct place place_for(const struct front *f, const char *account, struct span u
 		       struct arena *a);
 /* Are mailboxes shared here: is there anything but one's own? */
 bool place_sharing(const struct session *s);
+bool place_sharing_on(const struct front *f);
 /* Is it one of sharing.accounts? */
 bool place_is_public(const struct session *s, const char *account);
 /* Below which of the two a shared account's mailboxes stand. */
 const char *place_namespace(const struct session *s, const char *account);
+const char *place_namespace_on(const struct front *f, const char *account);
 /* Is such a name, or a level above it, among these, which are by name (rule H12)? */
 bool place_is_declined(char *const *declined, size_t count, struct span full);
 /* sharing.accounts. */

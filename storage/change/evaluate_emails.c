@@ -148,10 +148,15 @@ static enum evaluated change_email(struct evaluation *e, struct account *a,
 	return rc;
 }
 
-/* A copy that was undone has left a number that is not given yet. */
-static bool was_copied_since(const struct account *a, uint64_t number)
+/* A copy that was undone has left a number that is not given yet. A guest's state does not rise
+ * with copies to other mailboxes; of those in the batch it is not known where they went. */
+static bool was_copied_since(const struct account *a, const Tm__Asker *who, uint64_t number)
 {
-	return number != 0 && MIN(a->copied_number, number_next(a) - 1) > number;
+	uint64_t copied = MIN(a->copied_number, number_next(a) - 1);
+
+	if (asker_is_guest(who) && copied <= a->number)
+		copied = MIN(copied, view_arrived(a, who));
+	return number != 0 && copied > number;
 }
 
 /* What has to be loaded is asked for one by one, and then all begins again. */
@@ -163,7 +168,7 @@ static enum evaluated change_all(struct evaluation *e, struct account *a,
 	struct undo u;
 
 	r->outcomes = arena_alloc(e->arena, (op->n_changes + 1) * sizeof(*r->outcomes));
-	if (was_copied_since(a, op->read_at))
+	if (was_copied_since(a, e->op->asker, op->read_at))
 		while (r->n_outcomes < op->n_changes)
 			r->outcomes[r->n_outcomes++] = TM__OUTCOME__GONE;
 	undo_begin(e, a, &u);

@@ -171,17 +171,23 @@ bool guest_tells_since(const struct account *a, const struct guest *g, struct ac
 		       int64_t now)
 {
 	struct account_moment is = guest_moment(a, g, NULL);
-	bool tells = is.uidvalidity == since.uidvalidity && since.number <= is.number &&
-		     account_is_followed(a, now) && since.number >= a->row->followed;
+	uint32_t of_older = is.uidvalidity;
 	GHashTableIter it;
 	gpointer value;
 
 	g_hash_table_iter_init(&it, a->by_id);
-	while (tells && g_hash_table_iter_next(&it, NULL, &value)) {
-		const struct mailbox_counters *c = counters_of(value, g);
+	while (g_hash_table_iter_next(&it, NULL, &value)) {
+		const struct mailbox *m = value;
+		const struct mailbox_counters *c = counters_of(m, g);
+		unsigned rights = view_rights(m, g->asker);
 
-		tells = !view_reads(value, g->asker) ||
-			(since.number >= c->apart && !counts_alone(counters_newest(c)));
+		if (rights != 0 && m->came > since.number)
+			of_older -= hash_of(m->id.v, rights);
+		if ((rights & RIGHT_READ) != 0 &&
+		    (since.number < c->apart || counts_alone(counters_newest(c))))
+			return false;
 	}
-	return tells;
+	return (since.uidvalidity == of_older || since.uidvalidity == is.uidvalidity) &&
+	       since.number <= is.number && account_is_followed(a, now) &&
+	       since.number >= a->row->followed;
 }

@@ -41,7 +41,8 @@ struct account_moment guest_moment(const struct account *a, const struct guest *
 /* The same with a new mailbox, which is not in memory yet. */
 void guest_moment_add(struct account_moment *s, const struct guest *g, const Tm__MailboxRow *row,
 		      const Tm__RightsRow *rights);
-/* As account_tells_since(). */
+/* As account_tells_since(). Mailboxes that were made since then are no obstacle: all in them is
+ * new. */
 bool guest_tells_since(const struct account *a, const struct guest *g, struct account_moment since,
 		       int64_t now);
 

@@ -84,6 +84,8 @@ static int take_departure(void *data, uint64_t number, mailbox_id m, const Tm__D
 
 	if (number > l->v->state.number)
 		return OK;
+	if (l->v->readable != NULL && !g_hash_table_contains(l->v->readable, GSIZE_TO_POINTER(m.v)))
+		return OK;
 	int rc = take_turns(l, (struct turn){ m.v, number, 0, true }, &row->hidden);
 
 	if (rc == OK)

@@ -50,6 +50,8 @@ void email_view_free(struct email_view **vv)
 		gone_rows_leave(&v->boxes[i].r.gone);
 	}
 	mail_ids_unref(&v->ids);
+	if (v->readable != NULL)
+		g_hash_table_destroy(v->readable);
 	g_free(v->box_of);
 	g_free(v->boxes);
 	g_free(v);

@@ -16,6 +16,8 @@
 #include "storage/mailbox/mail_ids.h"
 #include "storage/read/reader_kinds.h"
 
+#include <glib.h>
+
 struct email_box {
 	struct reader r; /* its pin, and the rows that go meanwhile; it never runs */
 	uint32_t box;    /* mail_ids_box() */
@@ -37,7 +39,10 @@ struct email_view {
 	struct store *store;
 	partition_id partition;
 	account_id account;
-	uint64_t reader;          /* whose \Seen the pins have (own_state.h) */
+	uint64_t reader; /* whose \Seen the pins have (own_state.h) */
+	/* Of a guest: the numbers of all mailboxes that may be read, also of those that are left
+	 * out here. The view owns it. NULL: all may. */
+	GHashTable *readable;
 	struct text_index *index; /* NULL: there is none */
 };
 

@@ -88,6 +88,14 @@ static void count(struct pass *p, uint32_t box, Tm__MailboxCount *out)
 	}
 }
 
+static int by_number(const void *left, const void *right)
+{
+	uint64_t a = (*(const Tm__MailboxCount *const *)left)->mailbox;
+	uint64_t b = (*(const Tm__MailboxCount *const *)right)->mailbox;
+
+	return (a > b) - (a < b);
+}
+
 static void count_all(struct counts_reader *s, struct pass *p)
 {
 	Tm__MailboxCounts *a = &s->answer;
@@ -102,6 +110,7 @@ static void count_all(struct counts_reader *s, struct pass *p)
 		if (out->emails > 0)
 			a->mailboxes[a->n_mailboxes++] = out;
 	}
+	qsort(a->mailboxes, a->n_mailboxes, sizeof(*a->mailboxes), by_number);
 }
 
 static int next(struct reader *r, Tm__ReadFrame *frame)

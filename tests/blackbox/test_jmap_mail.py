@@ -23,7 +23,7 @@ class Mail:
 
     def __init__(self, server, account):
         self.http = Jmap(server, account.name, account.password)
-        self.id, = self.http.session()["accounts"]
+        self.id = self.http.session()["primaryAccounts"][MAIL]
 
     def call(self, name, **arguments):
         (said, answer, _), = self.http.call([name, {"accountId": self.id, **arguments}],
@@ -337,7 +337,7 @@ def test_a_tree_is_made_moved_and_taken_down(mail, connect, account):
     assert boxes["May"]["parentId"] is None and not boxes["May"]["isSubscribed"]
     r = mail.call("Mailbox/set", create={"last": {"name": "Last", "sortOrder": 500}},
                   update={may: {"sortOrder": 0}})
-    assert r["created"]["last"]["sortOrder"] == 500
+    assert mail.mailboxes()["Last"]["sortOrder"] == 500
     order = [{"property": "sortOrder"}]
     assert mail.call("Mailbox/query", sort=order)["ids"][::4] == [may, r["created"]["last"]["id"]]
     mail.call("Mailbox/set", destroy=[r["created"]["last"]["id"]])
@@ -350,6 +350,38 @@ def test_a_tree_is_made_moved_and_taken_down(mail, connect, account):
     assert r["destroyed"] == [may, year]
     assert mail.refused("Mailbox/set", ifInState=r["oldState"]) == "stateMismatch"
     assert set(mail.mailboxes()) == {"Inbox", "Müll"}
+
+
+def test_a_mailbox_changes_whole_or_not_at_all(mail, connect, account):
+    made = mail.call("Mailbox/set", create={
+        "a": {"name": "a"}, "b": {"name": "b", "parentId": "#a"},
+        "t": {"name": "Trash"}})["created"]
+    a, b, trash = (made[name]["id"] for name in "abt")
+    assert made["t"]["role"] == "trash" and made["b"]["myRights"] and "name" not in made["b"]
+    before = mail.mailboxes()
+    r = mail.call("Mailbox/set", update={a: {"name": "c", "sortOrder": 3, "role": "trash"}})
+    assert r["notUpdated"][a]["properties"] == ["role"] and mail.mailboxes() == before
+    r = mail.call("Mailbox/set", update={
+        trash: {"role": None}, a: {**before["a"], "name": "e\u0301", "role": "trash"}})
+    assert r["updated"][a] == {"name": "é", "sortOrder": mail.mailboxes()["é"]["sortOrder"]}
+    assert all(m["isSubscribed"] for m in mail.mailboxes().values())
+    assert len(connect(account).okay('LSUB "" *').all("LSUB")) == 3
+    state = r["newState"]
+    assert mail.call("Mailbox/set", update={b: {"sortOrder": 77}})["updated"] == {b: None}
+    assert mail.call("Mailbox/changes", sinceState=state)["updated"] == [b]
+
+
+def test_mailboxes_that_imap_could_not_have(mail):
+    a = mail.call("Mailbox/set", create={"a": {"name": "a"}})["created"]["a"]["id"]
+    for wrong in ({"name": "a\r\nb"}, {"name": "Other Users"}, {"name": "x" * 1001}, {"name": 1},
+                  {"role": 1}, {"role": "inbox"}, {"isSubscribed": "no"}, {"sortOrder": -1},
+                  {"id": a}, {"parentId": "#b"}):
+        r = mail.call("Mailbox/set", create={"b": {"name": "b", **wrong}})
+        assert r["notCreated"]["b"]["properties"] == list(wrong)
+    r = mail.call("Mailbox/set", create={"b": {"name": "inbox"}, "c": 1},
+                  update={a: {"parentId": a}})
+    assert r["notCreated"]["b"]["existingId"] == mail.mailboxes()["Inbox"]["id"]
+    assert r["notUpdated"][a]["properties"] == ["parentId"] and not r["created"]
 
 
 # --- Email/query
@@ -461,6 +493,18 @@ def test_marking_and_moving_a_mail(mail, one):
     assert (email["keywords"], email["mailboxIds"]) == ({"$flagged": True}, {box["work"]: True})
     assert mail.call("Email/set", destroy=[mail_id])["destroyed"] == [mail_id]
     assert mail.call("Email/get", ids=[mail_id])["notFound"] == [mail_id]
+
+
+def test_keywords_have_no_case_and_a_default(mail, one):
+    def after(patch):
+        assert mail.call("Email/set", update={email: patch})["updated"]
+        return mail.get([email], "keywords")[0]["keywords"]
+    email, = mail.find()
+    assert after({"keywords": {"$Seen": True, "A": True}}) == {"$seen": True, "a": True}
+    assert after({"keywords/$SEEN": None}) == {"a": True}
+    assert after({"keywords": None}) == {}
+    r = mail.call("Email/set", destroy=[email, email])
+    assert (r["destroyed"], r["notUpdated"]) == ([email], None)
 
 
 def test_each_mistake_is_named_and_harms_nothing_else(mail, one):

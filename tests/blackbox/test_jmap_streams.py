@@ -149,14 +149,35 @@ def test_events_tell_each_new_state(program, server, account, c, fill):
     (types,) = change["changed"].values()
     assert event["event"] == "state" and change["@type"] == "StateChange"
     assert set(types) == {"Email", "EmailDelivery", "Mailbox", "Thread"}
-    assert set(types.values()) == {event["id"]} and event["id"] != first
+    (state,) = set(types.values())
+    assert event["id"] != first
     # Who was away hears at once that something has changed, and may want to hear just that.
     again = Jmap(server, account.name, account.password)
     e = Events(again, types="Email,Foo", after="state", last=first)
     event = e.next()
-    assert list(json.loads(event["data"])["changed"].values()) == [{"Email": event["id"]}]
+    assert list(json.loads(event["data"])["changed"].values()) == [{"Email": state}]
     assert e.answer.read() == b""
     again.close()
+
+
+def test_only_new_mail_is_a_delivery(program, server, account, c, fill):
+    """RFC 8621 1.5: a phone sleeps through flags and moves."""
+    fill(c, n=1)
+    c.okay("CREATE Later")
+    c.select()
+    phone = Jmap(server, account.name, account.password)
+    everything, deliveries = Events(program), Events(phone, types="EmailDelivery")
+    everything.next(), deliveries.next()
+    c.okay("STORE 1 +FLAGS (\\Seen)")
+    c.okay("MOVE 1 Later")
+    (types,) = json.loads(everything.next()["data"])["changed"].values()
+    assert "EmailDelivery" not in types
+    fill(c, n=1)
+    while "EmailDelivery" not in types:
+        (types,) = json.loads(everything.next()["data"])["changed"].values()
+    assert list(json.loads(deliveries.next()["data"])["changed"].values()) == [
+        {"EmailDelivery": types["EmailDelivery"]}]
+    phone.close()
 
 
 def test_browsers_show_a_ticket(program, server, account, c, fill):
