@@ -214,6 +214,7 @@ def test_a_deleted_account_comes_back_with_its_passwords(place):
     admin.checked("PUT", "/accounts/joe/quota", {"messages": 7})
     admin.checked("PUT", "/accounts/joe/groups", {"groups": ["staff"]})
     admin.checked("PUT", "/accounts/joe/access", {"networks": ["127.0.0.0/8"]})
+    admin.checked("PUT", "/accounts/joe/addresses", {"addresses": ["info@example.org"]})
     with place.client() as c:
         append(c, ["mail"])
     place.ops("backup")
@@ -226,6 +227,7 @@ def test_a_deleted_account_comes_back_with_its_passwords(place):
         with imapc.Client(place.server.host, place.server.ports["imap"]) as c:
             c.login("joe", password)
             assert mails(c)[0].keys() == {"mail"}
+    assert admin.checked("GET", "/accounts/joe/addresses") == {"addresses": ["info@example.org"]}
     now = admin.list()
     for a, b in zip(was, now):
         assert {**a, "created": 0} == {**b, "created": 0}

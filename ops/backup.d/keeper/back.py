@@ -23,6 +23,7 @@ Progress = Callable[[int], None]
 SPECIAL_USE = "/private/specialuse"
 OURS = "/private/vendor/tidemark/"
 SENT = OURS + "sieve/sent"  # by Sieve scripts, lately; the server alone sets it
+JMAP = OURS + "jmap/"
 SENDING = "/shared/vendor/tidemark/sending/"  # likewise: as whom, what, and how much
 MADE = "Restored "  # so begin the folders that a restore makes
 # How Tidemark answers what known() asks. There may be a million of them.
@@ -170,11 +171,12 @@ class Back:
     def annotations(self, name: str) -> None:
         """Those that are missing now; of the account itself, if there is no name."""
         here = annotations_of(self.now, name)
-        has_own = any(entry.startswith(OURS) for entry in here)  # Sieve scripts belong together
+        # Sieve scripts belong together, and so do identities and the vacation response.
+        has_own = {entry.startswith(JMAP) for entry in here if entry.startswith(OURS)}
         for entry, value in annotations_of(self.then, name).items():
             if (entry not in here and entry not in (SPECIAL_USE, MARK, SENT)
                     and not entry.startswith(SENDING)
-                    and not (has_own and entry.startswith(OURS))):
+                    and not (entry.startswith(OURS) and entry.startswith(JMAP) in has_own)):
                 self.change(b"SETMETADATA %s (%s %s)" % (wire_name(name), quote(entry),
                                                          quote(value)), name + " " + entry)
 
