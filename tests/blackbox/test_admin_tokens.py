@@ -43,6 +43,10 @@ def test_a_control_panel_manages_one_domain(far):
         assert panel.call("put", "/accounts/" + name, {"password": "mine"})[0] == 403
         assert panel.call("post", "/accounts", {"name": name, "password": "mine"})[0] == 403
     assert panel.call("put", "/accounts/bob@example.org/groups", {"groups": ["staff"]})[0] == 403
+    for address, status in (("*@example.org", 204), ("ann@other.test", 403),
+                            ("ann@notexample.org", 403)):
+        assert panel.call("put", "/accounts/bob@example.org/addresses",
+                          {"addresses": [address]})[0] == status
     for path in "/cluster", "/sharing", "/metrics", "/copy":
         assert panel.call("get", path)[0] in (403, 404), path
     assert panel.do("Delete it", name="bob@example.org")[0]

@@ -10,6 +10,8 @@ import uuid
 
 import pytest
 
+from jmap_sender import new_sender
+from jmapc import serve
 from mails import simple_mail
 from ports import free_ports
 from programs import need, run, until
@@ -183,3 +185,31 @@ def test_postfix_returns_what_a_full_account_cannot_take(postfix, admin, connect
     c = connect(other, select="INBOX")
     until(lambda: len(inbox(c)) == 1, 60, "one mail; " + postfix.log())
     assert connect(full, select="INBOX").mirror.exists == 0
+
+
+def test_postfix_sends_for_jmap():
+    """As ops/README.md sets it up; the mail comes back to another account here."""
+    need("postfix")
+    if os.geteuid() != 0:
+        pytest.skip("needs root")
+    s = serve()
+    p = Postfix(s.ports["lmtp"])
+    s.extra += 'sending: {relay: "smtp://127.0.0.1:%d"}\n' % p.port
+    try:
+        s.start()
+        joe, ann = new_sender(s, "joe@example.test"), new_sender(s, "ann@example.test")
+        head = "From: $me\r\nBcc: ann@example.test\r\nSubject: Grüße\r\n\r\n".encode()
+        assert "id" in joe.send(head + ".\r\nGrüße\r\n".encode())
+        assert "queued as" in s.wait_log('msg="mail sent"')
+        error = joe.send(head + b"0123456789\r\n" * 900000)
+        assert (error["type"], error["maxSize"]) == ("tooLarge", 10240000)
+        error = joe.send(b"From: $me\r\nTo: ann@example.test, -x@example.test\r\n\r\n")
+        assert error["invalidRecipients"] == ["-x@example.test"]
+        until(lambda: ann.call("Email/query")["ids"], 60, p.log())
+        got, = ann.call("Email/get", ids=ann.call("Email/query")["ids"],
+                        properties=["subject", "bcc", "preview"])["list"]
+        assert (got["subject"], got["bcc"], got["preview"]) == ("Grüße", None, ". Grüße")
+    finally:
+        p.close()
+        assert s.stop() == 0
+        s.remove()
