@@ -168,7 +168,7 @@ void load_wrong(struct load *l, _Atomic(uint64_t) *what, const char *format, ...
 
 extern const struct mode mode_flags_own, mode_flags_shared, mode_flags_mixed, mode_claims,
 	mode_changedsince, mode_qresync, mode_append, mode_lmtp, mode_fetch, mode_idle, mode_select,
-	mode_connections, mode_day, mode_flags_people, mode_annotations, mode_list_own,
+	mode_noop, mode_connections, mode_day, mode_flags_people, mode_annotations, mode_list_own,
 	mode_list_shared;
 extern const struct mode mode_search, mode_sort, mode_sort_page, mode_thread, mode_conversation,
 	mode_saved, mode_list_status, mode_logins;

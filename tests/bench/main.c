@@ -26,6 +26,7 @@ static const struct mode *const modes[] = {
 	&mode_fetch,
 	&mode_idle,
 	&mode_select,
+	&mode_noop,
 	&mode_connections,
 	&mode_day,
 	&mode_list_own,

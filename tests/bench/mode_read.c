@@ -1,4 +1,4 @@
-/* mode_read.c: what changes nothing: fetching whole messages, and selecting a large mailbox. */
+/* mode_read.c: what changes nothing: fetching whole messages, selecting a large mailbox, NOOP. */
 #include "tests/bench/control.h"
 #include "tests/bench/text.h"
 
@@ -127,6 +127,20 @@ static enum answer answered_select(struct client *c, char *line)
 	return ANSWER_COUNTS;
 }
 
+/* ---- noop ---- */
+
+static bool next_noop(struct client *c)
+{
+	client_say(c, "NOOP");
+	return true;
+}
+
+static enum answer answered_noop(struct client *c, char *line)
+{
+	(void)c;
+	return response_ok(line) ? ANSWER_COUNTS : ANSWER_NO;
+}
+
 static void release(struct load *l)
 {
 	for (unsigned i = 0; i < l->options->clients; i++)
@@ -152,5 +166,16 @@ const struct mode mode_select = {
 	.next = next_select,
 	.untagged = untagged_select,
 	.answered = answered_select,
+	.free = release,
+};
+
+const struct mode mode_noop = {
+	.name = "noop",
+	.what = "NOOP in a selected mailbox: no command can be faster",
+	.prepare = prepare,
+	.enter = enter,
+	.next = next_noop,
+	.untagged = untagged_select,
+	.answered = answered_noop,
 	.free = release,
 };
