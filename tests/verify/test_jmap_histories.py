@@ -26,7 +26,8 @@ class JmapBook(Book):
             self.add("create", (0, 0.5), mail=mail)
         self.add("hide", (0.6, 0.7), mail=5, removes=True)
         self.boxes, self.cache = copy.deepcopy(BOXES), copy.deepcopy(CACHE)
-        self.add("truth", (100, 103), "judge", round=1, lasting=["A", "B"], boxes=self.boxes)
+        self.add("truth", (100, 103), "judge", round=1, until=102.5, lasting=["A", "B"],
+                 boxes=self.boxes)
         self.add("cache", (101, 101), "loader", round=1, fresh=True, **CACHE)
         self.add("cache", (102, 102), "cache-0", round=1, **self.cache)
 
@@ -65,6 +66,11 @@ def breaks(*rules):
 @breaks()
 def caches_that_are_right(b):
     pass
+
+
+@breaks()
+def a_cache_that_comes_late_may_know_more(b):
+    b.add("cache", (104, 104), "cache-1", round=1, **dict(CACHE, Email={}))
 
 
 @breaks("cache-wrong-email")

@@ -71,7 +71,7 @@ def caches(ops: list[Op], findings: Findings) -> None:
     compared = 0
     told: set[tuple[str, str, str]] = set()  # a cache that is wrong may stay so
     for truth in (op for op in ops if op["k"] == "truth"):
-        shown = rounds[truth["round"]]
+        shown = [cache for cache in rounds[truth["round"]] if cache["t0"] <= truth["until"]]
         expected = expected_of(truth, next((c["Mailbox"] for c in shown if c.get("fresh")), {}))
         for cache in shown:
             compared += not cache.get("fresh")

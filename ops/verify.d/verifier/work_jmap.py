@@ -6,8 +6,8 @@ and the followers catch up. If IMAP then says that nothing has changed, the roun
 
   cache  {round, Mailbox, Email, Thread: {id: record}, lists: {name: ids}}; the judge's has
          {fresh: true}
-  truth  {round, lasting: ids of two mailboxes, boxes: {id: [name, messages]}}; a message is
-         [number of the mail, EMAILID, THREADID, flags]
+  truth  {round, until: a cache that is shown later does not count, lasting: ids of two mailboxes,
+         boxes: {id: [name, messages]}}; a message is [number of the mail, EMAILID, THREADID, flags]
 """
 from __future__ import annotations
 
@@ -148,6 +148,7 @@ class Judge(Client):
         fresh.load(self.loader, self.stage.scope)
         write_cache(self.loader, fresh, self.stage.scope, self.number, fresh=True)
         self.ask_followers()
+        op["until"] = self.run.history.now()
         if self.marks() == before:
             own = len(self.run.target.own)
             op.update(round=self.number, lasting=self.stage.scope.lasting,
