@@ -9,6 +9,7 @@
  * account, which knows whether the login still counts, and who shares something. */
 #include "server/jmap/jmap_limits.h"
 #include "server/jmap/jmap_private.h"
+#include "server/jmap/noted_states.h"
 #include "server/jmap/quota.h"
 #include "server/jmap/share_search.h"
 #include "server/jmap/share_watch.h"
@@ -26,6 +27,8 @@ struct jmap_events {
 	struct share_watches *others;
 	bool ends_after_one; /* closeafter=state */
 	bool is_due, is_asking;
+	uint64_t listseq; /* of the account, and 1, as of which its annotations are read; 0: not */
+	enum noted_part part;                 /* of them, that is being read */
 	bool has_id;                          /* the client has one */
 	uint64_t ping_ms;                     /* between events; 0: none are wanted */
 	uint64_t event_ms, asked_ms, sent_ms; /* when the last event came, and anything at all */
@@ -151,7 +154,8 @@ static void tell(struct jmap_events *e)
  * accounts, but not for long. */
 static void tell_if_ready(struct jmap_events *e)
 {
-	if (http_has_begun(&e->session->http) || !share_watches_are_asking(e->others))
+	if (http_has_begun(&e->session->http) ||
+	    (!e->is_asking && !share_watches_are_asking(e->others)))
 		tell(e);
 }
 
@@ -165,23 +169,63 @@ static void on_other(void *data, bool differs)
 	tell_if_ready(e);
 }
 
+/* A look that has failed is repeated. */
+static void end_look(struct jmap_events *e, bool is_done)
+{
+	e->is_asking = false;
+	e->is_due = e->is_due || !is_done;
+	if (!is_done)
+		e->listseq = 0;
+	if (!http_has_begun(&e->session->http))
+		loop_timer_start(e->timer, JMAP_EVENTS_OPEN_MILLISECONDS, 0);
+	tell_if_ready(e);
+}
+
+static void read_noted(struct jmap_events *e, enum noted_part from);
+
+static void on_noted(struct dialog *d, const Tm__ReadFrame *f)
+{
+	struct jmap_events *e = ((struct jmap_session *)d)->events;
+
+	if (e == NULL) /* it has ended meanwhile */
+		return;
+	if (f->metadata == NULL) {
+		end_look(e, false);
+		return;
+	}
+	noted_states_take(e->session, &e->told, e->part, f->metadata);
+	read_noted(e, e->part + 1);
+}
+
+static void read_noted(struct jmap_events *e, enum noted_part from)
+{
+	e->part = from;
+	while (e->part < NOTED_PARTS && !noted_states_ask(e->session, &e->told, e->part))
+		e->part++;
+	if (e->part < NOTED_PARTS)
+		dialog_send_read(&e->session->http.dialog, on_noted);
+	else
+		end_look(e, true);
+}
+
 static void on_state(struct dialog *d, const Tm__ReadFrame *f)
 {
 	struct jmap_events *e = ((struct jmap_session *)d)->events;
 
 	if (e == NULL) /* it has ended meanwhile */
 		return;
-	e->is_asking = false;
-	e->is_due = e->is_due || f->overview == NULL;
-	if (f->overview != NULL) {
-		told_states_take_mail(&e->told, e->told.own, f->state, f->overview->arrived, false);
-		told_states_take(&e->told, "Quota", jmap_quota_state(f->quota));
-		share_watches_look(e->others, &(struct jmap_guest){ d->client.front, d->who.account,
-								    f->overview });
+	if (f->overview == NULL) {
+		end_look(e, false);
+		return;
 	}
-	if (!http_has_begun(&e->session->http))
-		loop_timer_start(e->timer, JMAP_EVENTS_OPEN_MILLISECONDS, 0);
-	tell_if_ready(e);
+	const struct jmap_guest guest = { d->client.front, d->who.account, f->overview };
+	bool is_known = e->listseq == f->overview->sharing->listseq + 1;
+
+	told_states_take_mail(&e->told, e->told.own, f->state, f->overview->arrived, false);
+	told_states_take(&e->told, "Quota", jmap_quota_state(f->quota));
+	share_watches_look(e->others, &guest);
+	e->listseq = f->overview->sharing->listseq + 1;
+	read_noted(e, is_known ? NOTED_PARTS : NOTED_OBJECTS);
 }
 
 static void look(struct jmap_events *e)

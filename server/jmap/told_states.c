@@ -68,14 +68,14 @@ void told_states_end(struct told_states *t)
 
 /* ---- news ---- */
 
-static bool is_wanted(const struct told_states *t, const char *type)
+bool told_states_want(const struct told_states *t, const char *type)
 {
 	return t->types == NULL || g_strv_contains((const char *const *)t->types, type);
 }
 
 static void add_news(struct told_states *t, const char *account, const char *type, json_t *state)
 {
-	if (!is_wanted(t, type))
+	if (!told_states_want(t, type))
 		return;
 	if (json_object_get(t->news, account) == NULL)
 		(void)json_object_set_new(t->news, account, json_object());
@@ -125,7 +125,7 @@ void told_states_take(struct told_states *t, const char *type, json_t *state)
 {
 	if (is_news(t, type, state, false))
 		add_news(t, t->own, type, state);
-	if (is_wanted(t, type))
+	if (told_states_want(t, type))
 		(void)json_object_set(t->known, type, state);
 	json_decref(state);
 }

@@ -24,6 +24,7 @@ struct told_states {
 void told_states_begin(struct told_states *t, const char *own, const char *types,
 		       struct span last_id);
 void told_states_end(struct told_states *t); /* accepts {0} */
+bool told_states_want(const struct told_states *t, const char *type);
 
 /* The state of an account's mail, and Overview.arrived. The first that is taken of an account is no
  * news to a new client, unless the account itself `is_new`. */

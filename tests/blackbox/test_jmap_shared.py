@@ -1,6 +1,8 @@
 """Others' accounts by JMAP (rules JG1 to JG8), beside what IMAP allows the same guest."""
 import json
 import random
+import socket
+from http.client import IncompleteRead
 
 import pytest
 
@@ -114,7 +116,7 @@ def test_the_session_lists_the_owners_that_share(team):
     assert team.others() == {}
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_the_state_of_the_session_follows_by_itself(team):
     alone = session_state(team.home)
     team.give("lr")
@@ -397,6 +399,46 @@ def test_it_takes_the_same_rights_as_by_imap(team, deed):
         begin_again(team, rights)
         assert bool(by_imap(team)) == may, rights
         team.guest.cmd("UNSELECT")
+
+
+def test_a_download_ends_with_the_right_to_read(team):
+    append(team.owner, b"Subject: large\r\n\r\n" + (b"x" * 998 + b"\r\n") * 30000, "Box")
+    team.share("lr", "Other")
+    shared = team.share("lr")
+    email, = shared.find(subject="large")
+    http = shared.http.http
+    http.sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65536)
+    http.request("GET", "/jmap/download/%s/B%s/file" % (shared.id, email[1:]),
+                 headers=shared.http.headers)
+    answer = http.getresponse()
+    assert answer.status == 200 and answer.read(1000)
+    team.give("l")
+    with pytest.raises(IncompleteRead):
+        answer.read()
+
+
+def test_clients_that_go_away_leave_nothing_behind(team, server):
+    shared = team.share(ALL)
+    inbox = team.home.mailboxes()["Inbox"]["id"]
+    calls = [["Blob/copy", {"accountId": team.home.id, "fromAccountId": shared.id,
+                            "blobIds": ["B" + team.email[1:]]}, "0"],
+             ["Email/copy", {"accountId": team.home.id, "fromAccountId": shared.id,
+                             "create": {"a": {"id": team.email, "mailboxIds": {inbox: True}}}},
+              "1"],
+             ["Email/query", {"accountId": "A0-999999"}, "2"]]
+    requests = [("POST", "/jmap/api", json.dumps({"using": [CORE, MAIL], "methodCalls": [call]}))
+                for call in calls]
+    requests += [("GET", "/.well-known/jmap", None), ("POST", "/jmap/upload/A0-999999", "x"),
+                 ("GET", "/jmap/download/%s/B%s/file" % (shared.id, team.email[1:]), None),
+                 ("GET", "/jmap/events?types=*&closeafter=no&ping=0", None)]
+    before = server.admin.metrics()["tidemark_jmap_sessions"]
+    for request in requests * 5:
+        gone = Jmap(server, team.bob.name, team.bob.password, Content_Type="application/json")
+        gone.http.request(*request, gone.headers)
+        gone.http.sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, b"\1" + b"\0" * 7)
+        gone.close()
+    wait_until(lambda: server.admin.metrics()["tidemark_jmap_sessions"] <= before, limit=30)
+    assert shared.find() == [team.email]
 
 
 def test_an_update_happens_whole_or_not_at_all(team):

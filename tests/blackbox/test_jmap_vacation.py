@@ -1,13 +1,16 @@
 """VacationResponse (RFC 8621 8), the whole way: set by JMAP, mail by LMTP, a reply at the relay."""
+import json
 from email import message_from_bytes, policy
 
 import pytest
 
 from imapc import Client
 from jmap_sender import VACATION, new_sender, serve_sending
+from jmapc import Jmap
 from lmtpc import Lmtp
 from mails import simple_mail
 from smtp_relay import Relay
+from test_jmap_streams import Events
 
 pytestmark = pytest.mark.tidemark_only
 OFF = {"id": "singleton", "isEnabled": False, "fromDate": None, "toDate": None, "subject": None,
@@ -158,3 +161,21 @@ def test_what_imap_writes_into_it_loses_no_mail(joe):
                       % (len(value), value))
         joe.replies()
     assert joe.count() == 3 and joe.jmap.call("VacationResponse/get")["list"] == [OFF]
+
+
+def test_events_tell_the_states_of_what_is_not_mail(running):
+    away = Away(*running)
+    joe, types = away.jmap, ("Identity", "VacationResponse", "SieveScript", "Quota")
+    joe.using += ["urn:ietf:params:jmap:sieve", "urn:ietf:params:jmap:quota"]
+    program = Jmap(joe.server, joe.name, joe.password)
+    stream = Events(program, types=",".join(types))
+    stream.next()
+    joe.update("Identity", joe.identity, name="Joe")
+    away.set(subject="Away")
+    away.script("keep;")
+    joe.server.admin.checked("PUT", "/accounts/%s/quota" % joe.name, {"messages": 10})
+    now, told = {kind: joe.call(kind + "/get")["state"] for kind in types}, {}
+    while told != now:
+        told.update(json.loads(stream.next()["data"])["changed"][joe.id])
+    program.close()
+    away.imap.close()

@@ -2,8 +2,13 @@
 import threading
 import time
 
+import pytest
+
 from imapc import Lit
 from jmapc import CORE, MAIL, Jmap
+from test_jmap_changes import state_of
+from test_jmap_mail import Mail, append, letter
+from test_jmap_shared import Shared
 from test_jmap_ways import Phone, furnish
 
 LIMIT = 60.0  # seconds; a takeover on a busy machine
@@ -82,3 +87,27 @@ def test_lists_and_downloads_go_on_when_the_leader_dies(cluster):
     assert cluster.owner(account.name) != account.owner
     download.join(LIMIT)
     assert b"".join(parts) == LARGE
+
+
+@pytest.mark.slow
+def test_a_guest_goes_on_when_the_owners_leader_dies(cluster):
+    """The guest's state counts what the guest has read, which the next leader has to load."""
+    ann = cluster.account()
+    here, there = cluster.others(ann.owner)
+    bob = cluster.account(owner=there)
+    owner = cluster.connect(there, ann)
+    for subject in ("one", "two"):
+        append(owner, letter(subject))
+    owner.okay("SETACL INBOX %s lrs" % bob.name)
+    home = Mail(Node(cluster, here), bob)
+    shared = Shared(home, ann)
+    (one, two), first = shared.find(), state_of(shared)
+    state = shared.call("Email/set", update={one: {"keywords/$seen": True}})["newState"]
+    cluster.kill(ann.owner)
+    assert shared.id in home.http.session()["accounts"]
+    assert shared.call("Mailbox/set")["newState"] == state
+    assert shared.call("Email/set", ifInState=state, update={two: {"keywords/$seen": True}})
+    assert set(shared.call("Email/changes", sinceState=first)["updated"]) == {one, two}
+    inbox = home.mailboxes()["Inbox"]["id"]
+    assert home.call("Email/copy", fromAccountId=shared.id,
+                     create={"a": {"id": one, "mailboxIds": {inbox: True}}})["created"]
