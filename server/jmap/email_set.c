@@ -178,7 +178,7 @@ static void add_places(struct email_set *s, struct arena *a, Tm__EmailChange *ch
 
 /* ---- what is to be changed of an Email ---- */
 
-/* Keywords have no case, and are none by default. */
+/* Keywords have no case, and are none by default. Webmails remove one by false (rule B3). */
 static json_t *patched(const json_t *email, const json_t *patch)
 {
 	json_t *plain = json_object(), *value;
@@ -189,6 +189,8 @@ static json_t *patched(const json_t *email, const json_t *patch)
 			g_str_has_prefix(path, "keywords/") ? g_ascii_strdown(path, -1) : NULL;
 		bool is_reset = strcmp(path, "keywords") == 0 && json_is_null(value);
 
+		if (lower != NULL && json_is_false(value))
+			value = json_null();
 		(void)json_object_set_new(plain, lower != NULL ? lower : path,
 					  is_reset ? json_object() : json_incref(value));
 		g_free(lower);

@@ -519,7 +519,7 @@ def test_each_mistake_is_named_and_harms_nothing_else(mail, one):
     assert error({"mailboxIds": {}}) == "invalidProperties"
     assert error({"mailboxIds/F1-999": True}) == "invalidProperties"
     assert error({"keywords/a b": True}) == "invalidProperties"
-    assert error({"keywords/$seen": False}) == "invalidProperties"
+    assert error({"keywords": {"$seen": False}}) == "invalidProperties"
     assert error({"keywords/a/b": True}) == "invalidPatch"
     assert error({"keywords": {}, "keywords/$seen": True}) == "invalidPatch"
     email, = mail.get([mail_id], "keywords", "mailboxIds", "threadId", "size")
@@ -555,3 +555,14 @@ def test_questions_that_have_no_answer(mail):
     assert mail.refused("Email/query", sort=[{"property": "colour"}]) == "unsupportedSort"
     assert mail.refused("Email/get", ids=None) == "requestTooLarge"
     assert mail.refused("Email/copy", fromAccountId=mail.id, create={}) == "invalidArguments"
+
+
+def test_webmails_remove_a_keyword_by_false(server, account, connect):
+    """Rule B3."""
+    connect(login=account).okay("APPEND INBOX (\\Seen \\Flagged) ", Lit(b"Subject: s\r\n\r\n"))
+    mail = Mail(server, account)
+    id, = mail.find()
+    patch = {"keywords/$seen": False, "keywords/$draft": False}
+    assert list(mail.call("Email/set", update={id: patch})["updated"]) == [id]
+    assert mail.get([id], "keywords")[0]["keywords"] == {"$flagged": True}
+    mail.http.close()
