@@ -201,6 +201,17 @@ static json_t *patched(const json_t *email, const json_t *patch)
 	return after;
 }
 
+static bool names_mailboxes(const json_t *patch)
+{
+	const char *path;
+	json_t *value;
+
+	json_object_foreach ((json_t *)(uintptr_t)patch, path, value)
+		if (g_str_has_prefix(path, "mailboxIds"))
+			return true;
+	return false;
+}
+
 /* False: it is refused. */
 static bool plan_update(struct jmap_call *c, const char *id, const Tm__Email *e,
 			const json_t *patch, Tm__EmailChange *change)
@@ -212,7 +223,9 @@ static bool plan_update(struct jmap_call *c, const char *id, const Tm__Email *e,
 	json_t *after = patched(before, patch);
 	const char *wrong = after == NULL ? NULL : patch_difference(before, after, mutable);
 	json_t *keywords = clean_keywords(json_object_get(after, "keywords"));
-	json_t *mailboxes = clean_mailboxes(c, json_object_get(after, "mailboxIds"), s->mailboxes);
+	json_t *places = json_object_get(after, "mailboxIds");
+	json_t *mailboxes = names_mailboxes(patch) ? clean_mailboxes(c, places, s->mailboxes)
+						   : json_incref(places);
 
 	if (after == NULL) {
 		set_refuse(c, "notUpdated", id, "invalidPatch", "This is no patch of it");
@@ -451,6 +464,21 @@ static void on_mailboxes(struct jmap_call *c, const struct mailboxes *m)
 	emails_create(c, s->mailboxes, change_others);
 }
 
+/* Most calls only mark or destroy mail, and their op tells the state. */
+static bool needs_mailboxes(const struct jmap_call *c)
+{
+	json_t *updates = json_object_get(c->arguments, "update"), *patch;
+	const char *id;
+
+	json_object_foreach (updates, id, patch)
+		if (!json_is_object(patch) || names_mailboxes(patch))
+			return true;
+	return json_object_size(json_object_get(c->arguments, "create")) > 0 ||
+	       json_object_size(updates) +
+			       json_array_size(json_object_get(c->arguments, "destroy")) ==
+		       0;
+}
+
 static void drop_set(void *data)
 {
 	struct email_set *s = data;
@@ -472,5 +500,8 @@ void jmap_email_set(struct jmap_call *c)
 	s->moved = jmap_keep(c, json_object());
 	jmap_at_end(c, drop_set, s);
 	c->state = s;
-	mailboxes_read(c, false, on_mailboxes);
+	if (needs_mailboxes(c))
+		mailboxes_read(c, false, on_mailboxes);
+	else
+		change_others(c);
 }
