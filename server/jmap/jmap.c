@@ -111,6 +111,22 @@ static void post(struct http_session *s)
 	buf_free(&problem.why);
 }
 
+static void on_moved(struct dialog *d)
+{
+	post((struct http_session *)d);
+}
+
+/* As IMAP does at SELECT. */
+static void move_and_post(struct http_session *s)
+{
+	struct loop *to = dialog_better_loop(&s->dialog, s->dialog.who.account);
+
+	if (to == NULL || !dialog_is_heard(&s->dialog))
+		post(s);
+	else
+		dialog_move(&s->dialog, to, on_moved);
+}
+
 /* ---- how many ---- */
 
 struct call_counters {
@@ -160,7 +176,7 @@ static const struct http_route routes[] = {
 	  .body_max_bytes = JMAP_REQUEST_MAX_BYTES,
 	  .too_large = "{\"type\":\"" PROBLEM "limit\",\"limit\":\"maxSizeRequest\",\"status\":413,"
 		       "\"detail\":\"the request is too large\"}",
-	  .run = post },
+	  .run = move_and_post },
 	{ .path = "/jmap/download/", .methods = HTTP_GET, .run = jmap_download_get },
 	{ .path = "/jmap/events",
 	  .methods = HTTP_GET,

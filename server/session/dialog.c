@@ -355,6 +355,16 @@ void dialog_say_more(struct dialog *d, bool (*more)(struct dialog *d))
 
 /* ---- to another loop ---- */
 
+struct loop *dialog_better_loop(const struct dialog *d, const char *account)
+{
+	const struct front_options *o = front_options(d->client.front);
+	int owner = router_owner_loop(front_router(d->client.front), account);
+
+	if (owner < 0 || (unsigned)owner >= o->loop_count || (unsigned)owner == loop_index(d->loop))
+		return NULL;
+	return o->loops[owner];
+}
+
 void dialog_move(struct dialog *d, struct loop *to, void (*moved)(struct dialog *d))
 {
 	assert(d->op_then == NULL && d->read_then == NULL && d->attempt == NULL);

@@ -188,6 +188,9 @@ bool dialog_take_line(struct dialog *d, struct span in);
 bool dialog_offers_tls(const struct dialog *d);
 void dialog_start_tls(struct dialog *d);
 
+/* The loop that leads the account's partition, where its ops and reads meet no other thread. NULL:
+ * it is this one, or on another node. */
+struct loop *dialog_better_loop(const struct dialog *d, const char *account);
 /* Take the connection, and the session with it, to another loop; `moved` is called there, unless
  * the connection ends on the way. No op or read is under way, and the protocol watches nothing. */
 void dialog_move(struct dialog *d, struct loop *to, void (*moved)(struct dialog *d));

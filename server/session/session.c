@@ -247,18 +247,16 @@ static void on_moved(struct dialog *d)
 
 void session_go_to(struct session *s, const char *account, plain_then *then)
 {
-	const struct front_options *o = front_options(s->dialog.client.front);
-	int owner = router_owner_loop(session_router(s), account);
+	struct loop *to = dialog_better_loop(&s->dialog, account);
 
-	if (owner < 0 || (unsigned)owner >= o->loop_count ||
-	    (unsigned)owner == loop_index(s->dialog.loop)) {
+	if (to == NULL) {
 		then(s, s->command);
 		return;
 	}
 	s->moved_then = then;
 	notify_leave_loop(s);
 	metadata_news_leave_loop(s);
-	dialog_move(&s->dialog, o->loops[owner], on_moved);
+	dialog_move(&s->dialog, to, on_moved);
 }
 
 bool session_has_selected(const struct session *s, const char *account, uint64_t mailbox)
