@@ -1,6 +1,7 @@
 """However mail is changed, a JMAP client hears of it: its state changes, and /changes leads it to
 what is there, or says that it cannot. No way passes the account's number by (rule S15)."""
 import os
+import random
 import subprocess
 
 import pytest
@@ -15,11 +16,13 @@ from test_backup import Place
 from test_import import OLD, bring, enter, moved, settle
 from test_jmap_changes import PROPERTIES, Cache, Results, everything, state_of
 from test_jmap_mail import Mail, append, letter
+from test_jmap_shared import Shared
 from test_sieve import WORKER
 from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 
+STEPS = 40
 SEEN = "/shared/vendor/tidemark/seen"
 SCRIPT = """require ["fileinto", "mailbox", "imap4flags", "copy"];
 if header "Subject" "filtered" { fileinto :create :copy :flags "\\\\Seen" "One/Two"; addflag "x"; }
@@ -43,8 +46,10 @@ def server(tmp_path_factory):
 class Phone:
     """It follows all three types and a list, and at its end all since its first state."""
 
-    def __init__(self, server, account):
+    def __init__(self, server, account, owner=None):
         self.mail, self.states = Mail(server, account), {}
+        if owner:
+            self.mail = Shared(self.mail, owner)
         self.load()
 
     def load(self):
@@ -193,6 +198,25 @@ def test_seen_of_each_reader_and_of_all(phone, guest, c):
         phone.follows(has_changed)
 
 
+def test_a_guest_follows_while_seen_and_rights_change(server, phone, guest, c, account, seed):
+    chance, name = random.Random(seed), guest.account.name
+    theirs = Phone(server, guest.account, account)
+    c.select("Box")
+    for _ in range(STEPS):
+        some = "%d:%d" % tuple(chance.choices(range(1, 5), k=2))
+        who, command = chance.choice([
+            *((who, "STORE %s %sFLAGS (\\Seen)" % (some, how))
+              for who in (c, guest) for how in "+-"),
+            (c, "SETMETADATA Box (%s %s)" % (SEEN, chance.choice(("own", "common")))),
+            (c, "SETACL Box %s %s" % (name, chance.choice(("lrswite", "lrswite", "lrwite")))),
+            (c, "MOVE %s Box" % some), (guest, "MOVE %s %s" % (some, guest.box))])
+        who.okay("NOOP")
+        who.cmd(command)
+        for each in phone, theirs:
+            follows_or_loads(each)
+    theirs.mail.http.close()
+
+
 # --- what the server does by itself
 
 @pytest.mark.skipif(not with_hooks(), reason="the days have to pass quickly")
@@ -236,7 +260,7 @@ def test_an_import_ends_older_states(phone, server, connect, account, c):
 
 def follows_or_loads(phone):
     (name, _, _), = phone.mail.http.call(
-        ["Email/changes", {"accountId": phone.mail.id, "sinceState": phone.first.state}],
+        ["Email/changes", {"accountId": phone.mail.id, "sinceState": phone.caches[0].state}],
         using=phone.mail.using)
     if name == "error":
         phone.loads_again()

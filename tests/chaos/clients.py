@@ -23,6 +23,8 @@ def read(path, endpoints, excused):
             node = endpoints.get(op.get("s"))
             start, end = began + op["t0"], began + op["t1"]
             count += 1
+            if op["w"] == "jmap" and op["k"] == "truth":
+                continue  # a whole round, which waits for other clients
             since_last = before.get((op["c"], op.get("n")), start)
             before[op["c"], op.get("n")] = end
             excuses = [may_err for n, since, until, may_err in excused
