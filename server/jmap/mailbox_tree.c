@@ -66,7 +66,8 @@ static int compare_ids(const void *left, const void *right)
 	return (a > b) - (a < b);
 }
 
-/* Others' INBOX has no role, and is subscribed only if the client says so (rule H8). */
+/* Of others' mailboxes only INBOX has a role, and it is subscribed only if the client says so
+ * (rule H8). */
 struct mailbox_tree mailbox_tree_make(const Tm__MailboxList *l, struct arena *a)
 {
 	struct mailbox_tree t = { arena_zalloc(a, (l->n_mailboxes + 1) * sizeof(*t.at)),
@@ -91,7 +92,7 @@ struct mailbox_tree mailbox_tree_make(const Tm__MailboxList *l, struct arena *a)
 		if (is_inbox(row))
 			m->name = "Inbox";
 		give_role(m, row, &given);
-		if (!is_own)
+		if (!is_own && !is_inbox(row))
 			m->role = NULL;
 		(void)g_hash_table_insert(by_name, row->name, m);
 	}

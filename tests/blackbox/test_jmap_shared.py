@@ -187,7 +187,7 @@ def test_public_mailboxes():
             return program.call([name, {"accountId": account, **arguments}],
                                 using=(CORE, MAIL))[0][1]
         inbox, = call("Mailbox/get")["list"]
-        assert (inbox["role"], inbox["isSubscribed"]) == (None, False)
+        assert (inbox["role"], inbox["isSubscribed"]) == ("inbox", False)
         assert call("Mailbox/set", update={inbox["id"]: {"isSubscribed": True}})["updated"]
         assert "Shared/board/INBOX" in names(joe, 'LIST (SUBSCRIBED) "" *')
         for c in (board, joe, program):
