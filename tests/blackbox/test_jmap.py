@@ -55,7 +55,8 @@ def test_a_name_and_its_password_as_a_token(program, account):
     p = program(Authorization="Bearer %s:%s" % (account.name, account.password))
     assert p.session()["username"] == account.name
     for wrong in (account.name + ":wrong", account.password):
-        assert program(Authorization="Bearer " + wrong).request("GET", "/.well-known/jmap")[0] == 401
+        p = program(Authorization="Bearer " + wrong)
+        assert p.request("GET", "/.well-known/jmap")[0] == 401
 
 
 def test_another_password_counts_at_once(program, server, account):
