@@ -7,7 +7,7 @@ from http.client import IncompleteRead
 
 import pytest
 
-from jmapc import CORE, Jmap, jmap_server, say  # noqa: F401
+from jmapc import CORE, Jmap, jmap_server, say, serve  # noqa: F401
 from test_account_show import Person
 from test_quota import ops_account
 from waiting import wait_until
@@ -123,6 +123,25 @@ def test_blocked_accounts_and_other_networks(program, server, account):
     wait_until(lambda: status("192.0.2.7") == 200)
     ops_account(server, "block", account.name, "Please call us")
     wait_until(lambda: status("192.0.2.7") == 403)
+
+
+@pytest.fixture
+def one_session():
+    s = serve("limits: {sessions-per-account: 1}\n").start()
+    yield s
+    assert s.stop() == 0
+    s.remove()
+
+
+def test_connections_count_as_sessions_of_the_account(one_session):
+    own = one_session
+    own.admin.add("joe", "pw")
+    first, second = Jmap(own, "joe", "pw"), Jmap(own, "joe", "pw")
+    first.session()
+    assert second.request("GET", "/.well-known/jmap")[0] == 429
+    first.close()
+    wait_until(lambda: second.request("GET", "/.well-known/jmap")[0] == 200)
+    second.close()
 
 
 def test_no_push_subscription_can_be_made(program):
