@@ -3,6 +3,7 @@ import json
 import random
 import socket
 from http.client import IncompleteRead
+from types import SimpleNamespace
 
 import pytest
 
@@ -192,6 +193,44 @@ def test_public_mailboxes():
         assert "Shared/board/INBOX" in names(joe, 'LIST (SUBSCRIBED) "" *')
         for c in (board, joe, program):
             c.close()
+    finally:
+        assert s.stop() == 0
+        s.remove()
+
+
+@pytest.mark.thorough
+def test_what_a_guest_has_done_outlasts_a_kill_and_sharing_can_be_off():
+    s = serve().start()
+    try:
+        def connect(account):
+            c = Client(s.host, s.ports["imap"])
+            c.login(account.name, account.password)
+            return c
+
+        def new_account(numbers=iter("12")):
+            account = SimpleNamespace(name="a" + next(numbers), password="secret")
+            s.admin.add(account.name, account.password)
+            return account
+
+        def restart():
+            for c in (team.owner, team.guest, team.own.http, team.home.http):
+                c.close()
+            s.kill()
+            s.start()
+        team = Team(s, connect, new_account)
+        shared = team.share(ALL)
+        made = team.own.call("Mailbox/set", create={"a": {"name": "a", "parentId": team.box}},
+                             update={team.box: {"name": "Bin", "role": "trash", "sortOrder": 4}})
+        assert made["created"] and made["updated"]
+        state = shared.call("Email/set", update={team.email: {"keywords/$seen": True}})["newState"]
+        before = everything(team.own), state_of(team.own), everything(shared)
+        restart()
+        assert shared.call("Mailbox/set", ifInState=state)["newState"] == state
+        assert (everything(team.own), state_of(team.own), everything(shared)) == before
+        s.extra += "sharing: {with: nobody}\n"
+        s.write_config()
+        restart()
+        assert team.others() == {} and shared.refused("Email/query") == "accountNotFound"
     finally:
         assert s.stop() == 0
         s.remove()
