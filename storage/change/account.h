@@ -98,8 +98,7 @@ struct account {
 	/* No departure (storage/state/departures.h) has a higher number, or a later entry. */
 	uint64_t departed_number;
 	log_seq departed_seq;
-	uint64_t
-		copied_number; /* no COPY has a higher one; a MOVE does not count */
+	uint64_t copied_number;  /* no COPY has a higher one; a MOVE does not count */
 	struct usage work_usage; /* valid while has_work, as is the next */
 	uint64_t work_number;
 	struct quota quota; /* its own limits */
