@@ -2,12 +2,15 @@
  *
  *	facts and structures of all --> their objects --> what only bytes can tell (part_json.h)
  */
+#include "server/jmap/email_get.h"
+
 #include "server/jmap/email_content.h"
 #include "server/jmap/email_facts.h"
 #include "server/jmap/ids.h"
 #include "server/jmap/jmap_limits.h"
 #include "server/jmap/mail_methods.h"
 #include "server/jmap/reference.h"
+#include "server/jmap/state.h"
 #include "storage/base/flag_bits.h"
 
 #include <glib.h>
@@ -18,6 +21,10 @@ struct email_get {
 	partition_id partition;
 	uint64_t room; /* for texts */
 	size_t left;   /* for all else; 0: it is too much */
+	json_t *list;
+	Tm__EmailState state;
+	void *caller; /* the state of the call */
+	email_objects_then *then;
 };
 
 /* ---- an Email ---- */
@@ -55,10 +62,18 @@ static void add_email(struct jmap_call *c, json_t *list, const Tm__Email *e)
 	json_decref(email);
 }
 
+static void on_bytes(struct jmap_call *c)
+{
+	struct email_get *g = c->state;
+
+	c->state = g->caller;
+	g->then(c, g->list, &g->state);
+}
+
 static void on_emails(struct jmap_call *c, const Tm__ReadFrame *f)
 {
 	struct email_get *g = c->state;
-	json_t *list = json_object_get(c->result, "list");
+	json_t *list = g->list;
 
 	if (f->end && f->outcome != TM__OUTCOME__DONE) {
 		jmap_refuse_outcome(c, f->outcome);
@@ -71,37 +86,54 @@ static void on_emails(struct jmap_call *c, const Tm__ReadFrame *f)
 	}
 	for (size_t i = 0; f->emails != NULL && i < f->emails->n_emails; i++)
 		add_email(c, list, f->emails->emails[i]);
-	jmap_set_state(c, f, "state");
+	if (f->state != NULL)
+		g->state = *f->state;
 	if (f->end && g->left == 0)
 		jmap_refuse_large(c);
 	else if (f->end)
-		mail_bytes_read(c, jmap_answer_found);
+		mail_bytes_read(c, on_bytes);
+}
+
+void email_objects_read(struct jmap_call *c, const json_t *ids, const struct email_wanted *w,
+			email_objects_then *then)
+{
+	struct email_get *g = arena_alloc(jmap_arena(c), sizeof(*g));
+	Tm__ReadEmails *what = jmap_read(c, TM__READ__WHAT_EMAILS)->emails;
+
+	*g = (struct email_get){ .wanted = *w,
+				 .partition = jmap_partition(c),
+				 .room = MIN(JMAP_VALUES_MAX_BYTES, jmap_room(c)),
+				 .left = jmap_room(c),
+				 .list = jmap_keep(c, json_array()),
+				 .caller = c->state,
+				 .then = then };
+	c->state = g;
+	email_guids_put(jmap_arena(c), ids, what);
+	what->shapes = email_wants_shape(w);
+	what->headers = email_wants_header(w);
+	what->previews = (w->email & EMAIL_PREVIEW) != 0;
+	jmap_send_read(c, on_emails);
+}
+
+/* ---- the method ---- */
+
+static void answer(struct jmap_call *c, json_t *list, const Tm__EmailState *state)
+{
+	(void)json_object_set(c->result, "list", list);
+	(void)json_object_set_new(c->result, "state", jmap_state(state));
+	jmap_answer_found(c);
 }
 
 void jmap_email_get(struct jmap_call *c)
 {
-	struct email_get *g = arena_zalloc(jmap_arena(c), sizeof(*g));
-	const char *bad = email_wanted_read(c->arguments, jmap_arena(c), &g->wanted);
+	struct email_wanted wanted;
+	const char *bad = email_wanted_read(c->arguments, jmap_arena(c), &wanted);
 	const json_t *ids = json_object_get(c->arguments, "ids");
 
-	if (bad != NULL) {
+	if (bad != NULL)
 		jmap_refuse(c, "invalidArguments", "There is no property '%s'", bad);
-		return;
-	}
-	if (ids == NULL) { /* all of them */
+	else if (ids == NULL) /* all of them */
 		jmap_refuse(c, "requestTooLarge", "Name the Emails; Email/query finds them");
-		return;
-	}
-	g->partition = jmap_partition(c);
-	g->left = jmap_room(c);
-	g->room = MIN(JMAP_VALUES_MAX_BYTES, g->left);
-	c->state = g;
-	(void)json_object_set_new(c->result, "list", json_array());
-	Tm__ReadEmails *what = jmap_read(c, TM__READ__WHAT_EMAILS)->emails;
-
-	email_guids_put(jmap_arena(c), ids, what);
-	what->shapes = email_wants_shape(&g->wanted);
-	what->headers = email_wants_header(&g->wanted);
-	what->previews = (g->wanted.email & EMAIL_PREVIEW) != 0;
-	jmap_send_read(c, on_emails);
+	else
+		email_objects_read(c, ids, &wanted, answer);
 }

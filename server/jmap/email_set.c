@@ -7,6 +7,7 @@
  * again, and changed again. Only the first tries mind copies: those of any mail count, and may go
  * on for ever. */
 #include "server/jmap/email_facts.h"
+#include "server/jmap/email_repeated.h"
 #include "server/jmap/ids.h"
 #include "server/jmap/jmap_limits.h"
 #include "server/jmap/keyword.h"
@@ -432,7 +433,7 @@ static void take_arguments(struct jmap_call *c, struct email_set *s)
 
 	json_object_foreach (json_object_get(c->arguments, "update"), id, one)
 		if (json_is_object(one))
-			(void)json_object_set(s->left, set_id(c, id), one);
+			(void)json_object_set_new(s->left, set_id(c, id), json_copy(one));
 		else
 			set_refuse(c, "notUpdated", id, "invalidPatch", "This is no patch");
 	json_array_foreach (json_object_get(c->arguments, "destroy"), i, one) {
@@ -450,7 +451,7 @@ static void change_others(struct jmap_call *c)
 
 	take_arguments(c, s);
 	if (json_object_size(s->left) > 0)
-		read_emails(c);
+		email_repeated_drop(c, s->left, read_emails);
 	else
 		finish(c);
 }

@@ -69,10 +69,6 @@ static const char *const email_default[] = {
 	"subject",    "sentAt",     "hasAttachment", "preview",
 	"bodyValues", "textBody",   "htmlBody",      "attachments",
 };
-static const char *const part_default[] = {
-	"partId",  "blobId",      "size", "name",     "type",
-	"charset", "disposition", "cid",  "language", "location"
-};
 
 static unsigned bit_of(const struct named *properties, const char *name)
 {
@@ -152,7 +148,15 @@ bool header_wanted_read(const char *property, struct header_wanted *ret)
 	return read_shortcut(property, ret) || read_header(property, ret);
 }
 
-static bool want_email(const char *property, struct arena *a, struct email_wanted *w)
+bool email_is_of_content(const char *property)
+{
+	struct header_wanted h;
+
+	return bit_of(email_properties, property) >= EMAIL_HEADERS ||
+	       header_wanted_read(property, &h);
+}
+
+bool email_want(const char *property, struct arena *a, struct email_wanted *w)
 {
 	unsigned bit = bit_of(email_properties, property);
 	struct header_wanted h;
@@ -182,14 +186,12 @@ static bool want_part(const char *property, struct arena *a, struct email_wanted
 
 typedef bool want_fn(const char *property, struct arena *a, struct email_wanted *w);
 
-static const char *read_list(const json_t *list, const char *const *preset, size_t preset_count,
-			     want_fn *want, struct arena *a, struct email_wanted *w)
+static const char *read_list(const json_t *list, want_fn *want, struct arena *a,
+			     struct email_wanted *w)
 {
 	size_t i;
 	json_t *one;
 
-	for (i = 0; list == NULL && i < preset_count; i++)
-		(void)want(preset[i], a, w);
 	json_array_foreach (list, i, one)
 		if (!want(json_string_value(one), a, w))
 			return json_string_value(one);
@@ -198,13 +200,16 @@ static const char *read_list(const json_t *list, const char *const *preset, size
 
 const char *email_wanted_read(const json_t *arguments, struct arena *a, struct email_wanted *ret)
 {
-	*ret = (struct email_wanted){ .email = 0 };
-	const char *bad = read_list(json_object_get(arguments, "properties"), email_default,
-				    G_N_ELEMENTS(email_default), want_email, a, ret);
+	const json_t *names = json_object_get(arguments, "properties");
+	const json_t *of_parts = json_object_get(arguments, "bodyProperties");
+
+	*ret = (struct email_wanted){ .part = of_parts == NULL ? PART_DEFAULT : 0 };
+	for (size_t i = 0; names == NULL && i < G_N_ELEMENTS(email_default); i++)
+		(void)email_want(email_default[i], a, ret);
+	const char *bad = read_list(names, email_want, a, ret);
 
 	if (bad == NULL)
-		bad = read_list(json_object_get(arguments, "bodyProperties"), part_default,
-				G_N_ELEMENTS(part_default), want_part, a, ret);
+		bad = read_list(of_parts, want_part, a, ret);
 	ret->text_values = json_is_true(json_object_get(arguments, "fetchTextBodyValues"));
 	ret->html_values = json_is_true(json_object_get(arguments, "fetchHTMLBodyValues"));
 	ret->all_values = json_is_true(json_object_get(arguments, "fetchAllBodyValues"));

@@ -52,6 +52,7 @@ enum part_property {
 	PART_LANGUAGE = 1 << 9,
 	PART_LOCATION = 1 << 10,
 	PART_SUB_PARTS = 1 << 11,
+	PART_DEFAULT = (PART_SUB_PARTS - 1) & ~PART_HEADERS, /* if the client does not say */
 };
 
 struct email_wanted {
@@ -65,6 +66,11 @@ struct email_wanted {
 
 /* "from", or "header:NAME[:asFORM][:all]". False: it is no field. */
 bool header_wanted_read(const char *property, struct header_wanted *ret);
+
+/* Is it a property that only the mail itself tells? */
+bool email_is_of_content(const char *property);
+/* One more, which outlives `w`. False: there is no such property. */
+bool email_want(const char *property, struct arena *a, struct email_wanted *w);
 
 /* From checked arguments of Email/get. NULL, or the property that is none. What it points to lives
  * in the arena, or as long as the arguments. */

@@ -566,3 +566,15 @@ def test_webmails_remove_a_keyword_by_false(server, account, connect):
     assert list(mail.call("Email/set", update={id: patch})["updated"]) == [id]
     assert mail.get([id], "keywords")[0]["keywords"] == {"$flagged": True}
     mail.http.close()
+
+
+def test_a_whole_email_is_a_patch(mail, connect, account):
+    m = letter(From="Ann <ann@example.org>")
+    m.add_attachment(b"\0\1", "application", "octet-stream", filename="two.bin")
+    append(connect(account), m)
+    email, = mail.call("Email/get", ids=mail.find(), fetchTextBodyValues=True)["list"]
+    r = mail.call("Email/set", update={email["id"]: {**email, "keywords": {"$seen": True}}})
+    assert list(r["updated"]) == [email["id"]]
+    r = mail.call("Email/set", update={email["id"]: {**email, "subject": "Another"}})
+    assert r["notUpdated"][email["id"]]["properties"] == ["subject"]
+    assert mail.get([email["id"]], "keywords")[0]["keywords"] == {"$seen": True}
