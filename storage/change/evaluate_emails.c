@@ -1,6 +1,7 @@
 /* evaluate_emails.c: ChangeEmails: ops on messages in groups, one for each Email, that happen whole
  * or not at all. The functions that decide these ops otherwise do it here, too. But IMAP leaves out
- * flags that may not be changed, and messages that have gone: here both refuse the group.
+ * flags that may not be changed, and messages that have gone: here both refuse the group, and
+ * so do messages that \Deleted hides.
  *
  * A small one shares its batch with others. If a part of it does not fit, all of it is taken back,
  * and begins the next batch. */
@@ -12,52 +13,54 @@
 
 enum { FEW_CHANGES = 64 }; /* more would too often be evaluated twice */
 
-/* It needs no right to change anything. */
-static enum evaluated find_messages(struct evaluation *e, struct account *a,
-				    const Tm__StoreFlags *op)
+/* DONE if all are there, and \Deleted hides none. */
+static enum evaluated find_messages(struct evaluation *e, struct account *a, uint64_t mailbox,
+				    ProtobufCBinaryData named)
 {
-	struct uidset uids = { 0 }, missing = { 0 };
+	struct uidset uids = { 0 };
+	struct pages_walk w;
+	const struct page_entry *p;
 	struct mailbox *m;
-	enum evaluated rc = eval_mailbox(e, a, op->mailbox, &m);
+	uint64_t shown = 0;
+	enum evaluated rc = eval_mailbox(e, a, mailbox, &m);
 
 	if (m == NULL)
 		return rc;
-	if (uidset_decode(span_of(op->uids.data, op->uids.len), COPY_MESSAGES_MAX, &uids) == OK)
-		pages_missing(mailbox_now(m), &uids, &missing);
-	bool are_there = uids.count > 0 && missing.count == 0;
+	if (uidset_decode(span_of(named.data, named.len), COPY_MESSAGES_MAX, &uids) == OK) {
+		pages_walk_start(mailbox_now(m), &uids, &w);
+		while ((p = pages_walk_next(&w)) != NULL)
+			shown += (flag_sets_system(mailbox_now(m)->sets, p->set) & FLAG_DELETED) ==
+				 0;
+	}
+	bool are_there = shown > 0 && shown == uidset_size(&uids);
 
-	uidset_free(&missing);
 	uidset_free(&uids);
 	return evaluated(e, are_there ? TM__OUTCOME__DONE : TM__OUTCOME__GONE, NULL);
 }
 
-static enum evaluated change_flags(struct evaluation *e, struct account *a,
-				   const Tm__StoreFlags *op)
+static enum evaluated find_named(struct evaluation *e, struct account *a, const Tm__Op *op)
 {
-	if (op->system == 0 && op->n_keywords == 0)
-		return find_messages(e, a, op);
+	switch ((int)op->what_case) {
+	case TM__OP__WHAT_COPY: return find_messages(e, a, op->copy->source, op->copy->uids);
+	case TM__OP__WHAT_STORE_FLAGS:
+		return find_messages(e, a, op->store_flags->mailbox, op->store_flags->uids);
+	case TM__OP__WHAT_EXPUNGE:
+		return find_messages(e, a, op->expunge->mailbox, op->expunge->uids);
+	default: return evaluated(e, TM__OUTCOME__DONE, NULL);
+	}
+}
+
+static enum evaluated change_flags(struct evaluation *e, const Tm__StoreFlags *op)
+{
+	if (op->system == 0 && op->n_keywords == 0) /* it needs no right to change anything */
+		return evaluated(e, TM__OUTCOME__DONE, NULL);
 	enum evaluated rc = evaluate_store_flags(e, op);
 
 	if (rc != EVALUATED || e->result->what_case != TM__OP_RESULT__WHAT_STORE)
 		return rc;
-	if (e->result->store->missing.len > 0)
-		return evaluated(e, TM__OUTCOME__GONE, NULL);
 	if (e->result->store->remaining.len > 0)
 		return e->batch->op_count > 0 ? NEXT_BATCH
 					      : evaluated(e, TM__OUTCOME__TOO_MANY, NULL);
-	return rc;
-}
-
-static enum evaluated take_out(struct evaluation *e, const Tm__Expunge *op)
-{
-	enum evaluated rc = evaluate_expunge(e, op);
-
-	if (rc != EVALUATED || e->result->what_case != TM__OP_RESULT__WHAT_UIDS)
-		return rc;
-	const ProtobufCBinaryData *went = &e->result->uids->uids;
-
-	if (!span_eq(span_of(went->data, went->len), span_of(op->uids.data, op->uids.len)))
-		return evaluated(e, TM__OUTCOME__GONE, NULL);
 	return rc;
 }
 
@@ -102,12 +105,16 @@ static enum evaluated change(struct evaluation *e, struct account *a, const Tm__
 
 	if (may != TM__OUTCOME__DONE)
 		return evaluated(e, may, NULL);
+	enum evaluated rc = find_named(e, a, op);
+
+	if (rc != EVALUATED || e->result->outcome != TM__OUTCOME__DONE)
+		return rc;
 	switch ((int)op->what_case) {
 	case TM__OP__WHAT_APPEND: return evaluate_append(e, op->append);
 	case TM__OP__WHAT_COPY_IN: return evaluate_copy_in(e, op->copy_in);
 	case TM__OP__WHAT_COPY: return evaluate_copy(e, op->copy);
-	case TM__OP__WHAT_STORE_FLAGS: return change_flags(e, a, op->store_flags);
-	case TM__OP__WHAT_EXPUNGE: return take_out(e, op->expunge);
+	case TM__OP__WHAT_STORE_FLAGS: return change_flags(e, op->store_flags);
+	case TM__OP__WHAT_EXPUNGE: return evaluate_expunge(e, op->expunge);
 	default: return evaluated(e, TM__OUTCOME__CANNOT, NULL);
 	}
 }

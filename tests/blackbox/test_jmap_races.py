@@ -37,10 +37,17 @@ def race(c, *clients):
 
     def run(client):
         for mail in mails:
-            start.wait(30)
-            client(*mail)
+            try:
+                start.wait(30)
+                client(*mail)
+            except threading.BrokenBarrierError:
+                return  # the other one says why
+            except BaseException:
+                start.abort()
+                raise
     with ThreadPoolExecutor(len(clients)) as pool:
         list(pool.map(run, clients))
+    assert not start.broken
 
 
 def test_two_moves_lose_no_mail(programs, c):
@@ -72,3 +79,19 @@ def test_a_copy_is_destroyed_as_well(programs, c):
     mail = programs[0]
     race(c, copier(c), lambda _, id: mail.call("Email/set", destroy=[id]))
     assert mail.find() == []
+
+
+def test_a_hidden_mail_is_not_changed(programs, c):
+    """What /set has changed was there in its oldState."""
+    mail = programs[0]
+
+    def hide(uid, _):
+        c.okay("NOOP")
+        c.okay("UID STORE %d +FLAGS (\\Deleted)" % uid)
+
+    def mark(_, id):
+        r = mail.call("Email/set", update={id: {"keywords/$seen": True}})
+        if r["updated"]:
+            changes = mail.call("Email/changes", sinceState=r["oldState"])
+            assert id in changes["updated"] + changes["destroyed"]
+    race(c, hide, mark)
