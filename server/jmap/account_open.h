@@ -11,7 +11,7 @@
 #define SERVER_JMAP_ACCOUNT_OPEN_H
 
 #include "server/jmap/account.h"
-#include "server/jmap/jmap_private.h"
+#include "server/jmap/service.h"
 
 /* DONE: `account` is in dialog_arena(); NULL for the client's own, which comes at once. NO_MAILBOX:
  * the client may use no such account. Not called when the client has gone. */

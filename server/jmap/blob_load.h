@@ -9,7 +9,7 @@
 #define SERVER_JMAP_BLOB_LOAD_H
 
 #include "server/jmap/blob.h"
-#include "server/jmap/jmap_private.h"
+#include "server/jmap/service.h"
 
 /* `bytes` is the callee's to read, until the call returns. NULL: there is no such blob, or it can't
  * be read now. May load the next one. Not called when the client has gone. */

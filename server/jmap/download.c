@@ -10,7 +10,7 @@
 #include "server/jmap/account_open.h"
 #include "server/jmap/blob_load.h"
 #include "server/jmap/jmap_limits.h"
-#include "server/jmap/jmap_private.h"
+#include "server/jmap/routes.h"
 #include "storage/base/err.h"
 #include "storage/base/mem.h"
 #include "storage/mail/transfer.h"

@@ -3,10 +3,10 @@
  *	an object --> its mailboxes, keywords, date --> its blobs --> mail_make.h --> new_mails.h
  *
  * The account's memory counts the blobs of the one at hand, and then its text instead. */
+#include "server/jmap/account.h"
 #include "server/jmap/blob_load.h"
 #include "server/jmap/mail_make.h"
 #include "server/jmap/new_mails.h"
-#include "server/jmap/senders.h"
 #include "server/session/dialog.h"
 #include "server/session/message_limit.h"
 
@@ -70,7 +70,7 @@ static void make(struct jmap_call *c, const char *name, const json_t *object)
 	const struct front *f = c->dialog->client.front;
 	struct buf text = { 0 };
 	const struct mail_blobs blobs = { find_blob, e, message_limit(f) };
-	const char *domain = senders_domain(front_config(f), c->dialog->who.account);
+	const char *domain = jmap_domain_of(front_config(f), c->dialog->who.account);
 	const char *wrong = mail_make(object, domain, &blobs, &text);
 
 	g_hash_table_remove_all(e->blobs);

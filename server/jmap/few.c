@@ -1,8 +1,8 @@
 #include "server/jmap/few.h"
 
 #include "server/jmap/filter.h"
+#include "server/jmap/get.h"
 #include "server/jmap/jmap_limits.h"
-#include "server/jmap/mail_methods.h"
 #include "server/jmap/utc_date.h"
 
 #include <glib.h>

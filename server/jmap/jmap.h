@@ -3,7 +3,7 @@
  * In the flow: conn -> server/http -> a route -> request -> method.h -> the leader of the account.
  *
  *	/.well-known/jmap                      the session resource: session.c
- *	/jmap/api                              requests: parse.c, request.c
+ *	/jmap/api                              requests: api.c, parse.c, request.c
  *	/jmap/download/ACCOUNT/BLOB/NAME       mails and their parts: download.c
  *	/jmap/events                           an event whenever the account changes: events.c
  *	/jmap/upload/ACCOUNT                   files for new mails and scripts: upload.c */

@@ -29,7 +29,7 @@
  *		{ "ids", JMAP_IDS, false },
  *		{ NULL, JMAP_ANY, false },
  *	};
- *	const struct jmap_method jmap_mailbox_methods[] = { // named in methods.c, too
+ *	const struct jmap_method jmap_mailbox_methods[] = { // named in jmap.c, too
  *		{ "Mailbox/get", JMAP_MAIL, get_arguments, mailbox_get },
  *		{ NULL, 0, NULL, NULL },
  *	};
@@ -48,7 +48,7 @@
 
 #include "proto/op.pb-c.h"
 #include "proto/read.pb-c.h"
-#include "server/jmap/capability.h"
+#include "server/jmap/offer.h"
 #include "storage/base/arena.h"
 
 #include <jansson.h>

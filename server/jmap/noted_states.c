@@ -1,5 +1,6 @@
 #include "server/jmap/noted_states.h"
 
+#include "server/jmap/routes.h"
 #include "server/jmap/script_book.h"
 #include "server/jmap/send_methods.h"
 #include "server/jmap/senders.h"

@@ -10,9 +10,8 @@
 #include "server/jmap/account_open.h"
 #include "server/jmap/arguments.h"
 #include "server/jmap/jmap_limits.h"
-#include "server/jmap/jmap_private.h"
-#include "server/jmap/methods.h"
 #include "server/jmap/reference.h"
+#include "server/jmap/service.h"
 #include "server/jmap/share_search.h"
 #include "storage/base/mem.h"
 
@@ -177,7 +176,7 @@ static const char *prepare(struct jmap_request *r, const json_t *call, struct bu
 	struct jmap_call *c = &r->call;
 	const char *fault;
 
-	c->method = jmap_method_find(name);
+	c->method = jmap_method_find(r->session, name);
 	if (c->method == NULL || (c->method->needs & ~r->using) != 0) {
 		buf_printf(why, "there is no method %.100s in what is used", name);
 		return "unknownMethod";
@@ -226,8 +225,7 @@ static void drop_request(struct jmap_request *r)
 
 static json_t *response_of(struct jmap_request *r)
 {
-	json_t *response = json_pack("{s:O,s:o}", "methodResponses", r->responses, "sessionState",
-				     jmap_session_state(r->session));
+	json_t *response = json_pack("{s:O}", "methodResponses", r->responses);
 
 	if (json_is_object(json_object_get(r->object, "createdIds")))
 		(void)json_object_set(response, "createdIds", r->created);
@@ -345,7 +343,7 @@ void jmap_answer_and_call(struct jmap_call *c, const char *name, json_t *argumen
 {
 	struct jmap_request *r = request_of(c);
 
-	r->using |= jmap_method_find(name)->needs;
+	r->using |= jmap_method_find(r->session, name)->needs;
 	(void)json_array_insert_new(json_object_get(r->object, "methodCalls"), r->next,
 				    json_pack("[s,o,s]", name, arguments, r->call_id));
 	c->has_changed = true;

@@ -11,8 +11,8 @@
 
 struct jmap_session;
 
-/* `response` is the object of RFC 8620 3.4, valid during the call only. The request is
- * over. Not called if the client has gone. */
+/* `response` is the object of RFC 8620 3.4 without sessionState, valid during the call only. The
+ * request is over. Not called if the client has gone. */
 typedef void jmap_request_done(struct jmap_session *s, json_t *response);
 
 /* Run the calls of a Request object that jmap_parse() has made, and which is the request's now. The

@@ -4,6 +4,7 @@
 #include "server/auth/mail_name.h"
 #include "server/config/config.h"
 #include "server/front/account_entry.h"
+#include "server/jmap/account.h"
 #include "server/session/dialog.h"
 #include "storage/base/entry_name.h"
 
@@ -11,36 +12,20 @@
 
 /* ---- what the configuration and the operator say ---- */
 
-static bool has_domains(const struct config *c)
-{
-	return c->delivery.recipients != CONFIG_RECIPIENTS_WHOLE_ADDRESS &&
-	       c->delivery.domains.count > 0;
-}
-
-const char *senders_domain(const struct config *c, const char *account)
-{
-	const char *at = strrchr(account, '@');
-
-	return at != NULL                         ? at + 1
-	       : c != NULL && has_domains(c)      ? c->delivery.domains.at[0]
-	       : c != NULL && c->hostname != NULL ? c->hostname
-						  : "localhost";
-}
-
 /* Of accounts without one in their names. That LMTP takes mail for any domain allows none. */
 static bool is_our_domain(const struct config *c, const char *domain)
 {
 	const struct mail_domains ours = { .at = c->delivery.domains.at,
 					   .count = c->delivery.domains.count };
 
-	return has_domains(c) ? mail_domains_has(&ours, span_str(domain))
-			      : span_is(span_str(domain), senders_domain(c, ""));
+	return jmap_has_domains(c) ? mail_domains_has(&ours, span_str(domain))
+				   : span_is(span_str(domain), jmap_domain_of(c, ""));
 }
 
 json_t *senders_listed(const struct config *c, const char *account, const Tm__MetadataList *read)
 {
 	char **given = mail_addresses_parse(account_entry(read, ENTRY_ADDRESSES));
-	char *domain = g_utf8_strdown(senders_domain(c, account), -1);
+	char *domain = g_utf8_strdown(jmap_domain_of(c, account), -1);
 	char *own = strchr(account, '@') != NULL ? g_strdup(account)
 						 : g_strconcat(account, "@", domain, NULL);
 	json_t *all = json_pack("[s]", own);

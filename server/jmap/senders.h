@@ -13,8 +13,6 @@ struct config;
 
 /* The account's own address, and the operator's from a read of ENTRY_ADDRESSES: an array. */
 json_t *senders_listed(const struct config *c, const char *account, const Tm__MetadataList *read);
-/* The domain of the account's own address. */
-const char *senders_domain(const struct config *c, const char *account);
 /* Does an identity with this `email` stand for the address? */
 bool senders_match(const char *email, const char *address);
 

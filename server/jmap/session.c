@@ -4,7 +4,7 @@
 #include "server/jmap/account_open.h"
 #include "server/jmap/capability.h"
 #include "server/jmap/jmap_limits.h"
-#include "server/jmap/jmap_private.h"
+#include "server/jmap/routes.h"
 #include "server/jmap/share_search.h"
 #include "server/jmap/ticket.h"
 #include "server/session/message_limit.h"

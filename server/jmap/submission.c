@@ -4,6 +4,7 @@
  *
  * Once a mail has left the call is never refused as a whole: the client has to hear of that
  * mail. */
+#include "server/jmap/account.h"
 #include "server/jmap/ids.h"
 #include "server/jmap/mail_methods.h"
 #include "server/jmap/patch.h"
@@ -235,7 +236,7 @@ static void on_mail(struct jmap_session *session, const struct buf *bytes)
 	s->stored = blob_load_keep(session);
 	json_t *error = outgoing_read(
 		buf_span(&s->stored->bytes),
-		senders_domain(front_config(c->dialog->client.front), c->account), &s->mail);
+		jmap_domain_of(front_config(c->dialog->client.front), c->account), &s->mail);
 
 	if (error == NULL)
 		error = envelope_make(json_is_object(given) ? given : NULL, &s->mail,

@@ -6,7 +6,7 @@
 
 #include "server/jmap/account_open.h"
 #include "server/jmap/blob.h"
-#include "server/jmap/jmap_private.h"
+#include "server/jmap/service.h"
 #include "server/session/message_limit.h"
 #include "storage/base/mem.h"
 

@@ -1,10 +1,9 @@
-/* jmap_private.h: the session's inside; for the files of this room alone. Thread: the loop of the
- * connection; struct jmap is fixed at start. */
-#ifndef SERVER_JMAP_JMAP_PRIVATE_H
-#define SERVER_JMAP_JMAP_PRIVATE_H
+/* service.h: what all connections of JMAP share, and what one of them has under way.
+ * Thread: the loop of the connection; struct jmap is fixed at start. */
+#ifndef SERVER_JMAP_SERVICE_H
+#define SERVER_JMAP_SERVICE_H
 
 #include "server/http/http.h"
-#include "server/jmap/jmap.h"
 #include "server/jmap/method.h"
 
 #include <glib.h>
@@ -20,10 +19,11 @@ struct blob_load;
 struct script_check;
 struct sending_service;
 struct share_lists;
+struct sieve;
 
 struct jmap {
 	struct http_service http;        /* first */
-	GHashTable *calls;               /* struct call_counters, by the name of the method */
+	GHashTable *methods;             /* service.c: by name, with their counters */
 	struct sieve *sieve;             /* NULL: scripts are off */
 	struct sending_service *sending; /* NULL: no mail is sent */
 	struct share_lists *shares;
@@ -56,7 +56,13 @@ static inline const struct jmap *jmap_of(const struct jmap_session *s)
 	return (const struct jmap *)s->http.dialog.service;
 }
 
-/* ---- jmap.c ---- */
+/* ---- service.c ---- */
+
+/* `lists` ends with NULL, and outlives the service. `m` may be NULL. Thread: main, as the next. */
+void jmap_methods_begin(struct jmap *j, const struct jmap_method *const *lists, struct metrics *m);
+void jmap_methods_end(struct jmap *j);
+/* NULL: there is none of this name. */
+const struct jmap_method *jmap_method_find(const struct jmap_session *s, const char *name);
 
 /* Do all nodes know mail as JMAP sees it? Else it is refused. */
 bool jmap_is_here(struct http_session *s);
@@ -70,20 +76,6 @@ void jmap_count_call(const struct jmap_session *s, const struct jmap_method *m, 
 struct jmap_call *jmap_call_of(struct jmap_session *s);
 struct jmap_session *jmap_session_of_call(struct jmap_call *c);
 
-/* ---- session.c ---- */
-
-/* GET of the session resource (RFC 8620 2). */
-void jmap_session_get(struct http_session *s);
-/* What this node offers now. */
-struct jmap_offer jmap_offer_of(const struct jmap_session *s);
-/* Its state, which all responses name. */
-json_t *jmap_session_state(struct jmap_session *s);
-
-/* ---- download.c ---- */
-
-void jmap_download_get(struct http_session *s);
-void jmap_download_drop(struct jmap_session *s);
-
 /* ---- upload.c ---- */
 
 void jmap_upload_post(struct http_session *s);
@@ -95,14 +87,5 @@ void jmap_upload_store(struct jmap_session *s, struct buf *bytes, jmap_upload_th
 /* The connection is gone. */
 void jmap_upload_closed(struct jmap_session *s);
 void jmap_upload_drop(struct jmap_session *s);
-
-/* ---- events.c ---- */
-
-void jmap_events_get(struct http_session *s);
-/* The client may be gone, which shows only if something is sent. */
-void jmap_events_prove(struct http_session *s);
-/* The connection is gone. */
-void jmap_events_closed(struct jmap_session *s);
-void jmap_events_drop(struct jmap_session *s);
 
 #endif

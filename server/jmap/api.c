@@ -1,0 +1,107 @@
+/* api.c: requests as they come and go by HTTP (RFC 8620 3.1). */
+#include "server/jmap/parse.h"
+#include "server/jmap/request.h"
+#include "server/jmap/routes.h"
+
+#include <glib.h>
+#include <stdlib.h>
+
+/* RFC 8620 3.6.1 */
+static void refuse(struct http_session *s, unsigned status, const struct jmap_problem *p)
+{
+	char *type = g_strconcat(JMAP_PROBLEM, p->type, NULL);
+	char *why = g_utf8_make_valid(p->why.at, (gssize)p->why.bytes);
+	json_t *problem =
+		json_pack("{s:s,s:i,s:s}", "type", type, "status", (int)status, "detail", why);
+
+	if (p->limit != NULL)
+		(void)json_object_set_new(problem, "limit", json_string(p->limit));
+	char *text = json_dumps(problem, JSON_COMPACT);
+	http_answer(s, status, "application/problem+json", span_str(text));
+	free(text);
+	json_decref(problem);
+	g_free(why);
+	g_free(type);
+}
+
+static int put_text(const char *text, size_t bytes, void *to)
+{
+	buf_put(to, text, bytes);
+	return 0;
+}
+
+static void answer(struct jmap_session *s, json_t *response)
+{
+	struct buf text = { 0 };
+
+	(void)json_object_set_new(response, "sessionState", jmap_session_state(s));
+	(void)json_dump_callback(response, put_text, &text, JSON_COMPACT);
+	http_answer(&s->http, 200, "application/json", buf_span(&text));
+	buf_free(&text);
+}
+
+/* "application/json; charset=utf-8", too. */
+static bool is_json(const struct http_head *h)
+{
+	static const char json[] = "application/json";
+	struct span type = http_field(h, "Content-Type");
+	size_t n = sizeof(json) - 1;
+
+	return type.bytes >= n && span_is(span_of(type.at, n), json) &&
+	       (type.bytes == n || type.at[n] == ';' || type.at[n] == ' ');
+}
+
+/* Some webmails name mail alone, send with it, and take unknownMethod for success (rule B3). */
+static unsigned meant(struct http_session *s, unsigned using)
+{
+	if ((using & JMAP_MAIL) == 0)
+		return using;
+	return using | (jmap_offer_of(jmap_session_of(s)).capabilities & JMAP_SUBMISSION);
+}
+
+/* Pages of other sites can send forms with a browser's passwords, but no JSON. */
+static void post(struct http_session *s)
+{
+	struct jmap_problem problem = { .type = "notJSON" };
+	unsigned using = 0, status = 415;
+	json_t *request = NULL;
+
+	if (!jmap_is_here(s))
+		return;
+	if (is_json(http_head_of(s))) {
+		struct buf text = http_take_body(s);
+
+		status = 400;
+		request = jmap_parse(buf_span(&text), &using, &problem);
+		buf_free(&text);
+	} else {
+		buf_puts(&problem.why, "the type of a request is application/json");
+	}
+	if (request != NULL && (using & ~jmap_offer_of(jmap_session_of(s)).capabilities) != 0) {
+		json_decref(request);
+		request = NULL;
+		problem.type = "unknownCapability";
+		buf_puts(&problem.why, "this server is not set up for all that the request uses");
+	}
+	if (request == NULL)
+		refuse(s, status, &problem);
+	else
+		jmap_request_run(jmap_session_of(s), request, meant(s, using), answer);
+	buf_free(&problem.why);
+}
+
+static void on_moved(struct dialog *d)
+{
+	post((struct http_session *)d);
+}
+
+/* The connection moves to the loop of its account, as one of IMAP does at SELECT. */
+void jmap_api_post(struct http_session *s)
+{
+	struct loop *to = dialog_better_loop(&s->dialog, s->dialog.who.account);
+
+	if (to == NULL || !dialog_is_heard(&s->dialog))
+		post(s);
+	else
+		dialog_move(&s->dialog, to, on_moved);
+}
