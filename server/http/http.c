@@ -42,17 +42,25 @@ bool http_is_secure(const struct http_session *s)
 	return conn_is_tls(s->dialog.conn);
 }
 
+static void free_body(struct http_session *s)
+{
+	struct http_request *r = s->request;
+
+	if (r->memory > 0)
+		account_sessions_give_memory(s->dialog.service->accounts, s->dialog.who.account,
+					     r->memory);
+	r->memory = 0;
+	buf_free(&r->body);
+}
+
 static void free_request(struct http_session *s)
 {
 	struct http_request *r = s->request;
 
 	if (r == NULL)
 		return;
-	if (r->memory > 0)
-		account_sessions_give_memory(s->dialog.service->accounts, s->dialog.who.account,
-					     r->memory);
+	free_body(s);
 	buf_free(&r->text);
-	buf_free(&r->body);
 	buf_free(&r->fields);
 	free(r);
 	s->request = NULL;
@@ -272,19 +280,21 @@ static void close_after_answer(struct dialog *d)
 	dialog_close(d);
 }
 
+/* The last request stays until the session ends: after bye() its route may still be at work. */
 void http_done(struct http_session *s)
 {
 	struct http_request *r = s->request;
 
 	r->is_done = true;
-	buf_free(&r->body);
+	free_body(s);
 	s->must_close = http_ends_connection(s);
 	s->dialog.partial = !r->reading.is_complete && !s->must_close;
 	if (s->dialog.partial)
 		return; /* the rest comes and is thrown away */
-	free_request(s);
 	if (s->must_close)
 		close_after_answer(&s->dialog);
+	else
+		free_request(s);
 }
 
 /* ---- the dialog ---- */

@@ -70,7 +70,7 @@ static struct buf *put_head(struct http_session *s, unsigned status, const char 
 	struct buf *out = dialog_out(&s->dialog);
 	struct http_request *r = s->request;
 
-	assert(!r->has_begun);
+	assert(!r->has_begun || !dialog_is_heard(&s->dialog)); /* bye() may have answered */
 	r->has_begun = true;
 	buf_printf(out, "HTTP/1.1 %u %s\r\n", status, reason(status));
 	put_date(out);

@@ -35,7 +35,8 @@ static inline const struct http_site *http_site_of(const struct http_session *s)
 void http_go_on(struct http_session *s);
 /* Is this answer the last one? */
 bool http_ends_connection(const struct http_session *s);
-/* The answer is complete. The request is gone, or what is left of its body is still to come. */
+/* The answer is complete. The request is gone, unless the connection ends or some of its body is
+ * still to come. */
 void http_done(struct http_session *s);
 
 /* ---- http_login.c ---- */

@@ -62,10 +62,13 @@ static void finish(struct jmap_events *e)
 	dialog_go_on(&s->http.dialog);
 }
 
+/* The session may wait for the end of a read, but no timer or watch shall find it meanwhile. */
 void jmap_events_closed(struct jmap_session *s)
 {
-	if (s->events != NULL)
-		dialog_go_on(&s->http.dialog);
+	if (s->events == NULL)
+		return;
+	jmap_events_drop(s);
+	dialog_go_on(&s->http.dialog);
 }
 
 /* ---- what is sent ---- */

@@ -95,6 +95,21 @@ def test_hanging_up_in_an_upload(server, mail):
     assert mail.download(mail.upload(b"here")["blobId"]) == b"here"
 
 
+def test_another_password_while_an_upload_is_stored(server, account):
+    """The account is beyond its limit, so the connection outlasts its refusal and the upload."""
+    server.admin.checked("PUT", "/accounts/%s/limits" % account.name, {"commands": 1})
+    mail = Mail(server, account)
+    address = server.host, server.ports["jmap"]
+    with socket.create_connection(address, timeout=30) as busy, \
+            socket.create_connection(address, timeout=30) as s:
+        busy.sendall(calls_bytes(mail, *[("Core/echo", {})] * 61))
+        s.sendall(request_bytes(mail, "/jmap/upload/" + mail.id, b"x" * 30000000, "image/png"))
+        server.admin.passwd(account.name, "another")
+        assert s.recv(12) in (b"HTTP/1.1 401", b"HTTP/1.1 201")
+    mail.http.close()
+    assert server.running()
+
+
 # --- too much of it
 
 def test_files_that_are_not_there_are_named(mail, inbox):
