@@ -113,18 +113,22 @@ static void prepare(struct jmap_call *c, jmap_step *then)
 	senders_check(c, addresses, then);
 }
 
-/* `before`: NULL for a new one. */
-static json_t *look_for_room(const struct jmap_call *c, const json_t *before, const json_t *after)
+/* `before`: NULL for a new one. All are measured once, as a call may name a thousand. */
+static json_t *take_room(struct jmap_call *c, const json_t *before, const json_t *after)
 {
 	enum { ADDED_BYTES = 100 }; /* id and mayDelete */
-	const json_t *all = ((const struct object_call *)c->state)->objects.all;
+	struct object_call *o = c->state;
+	const json_t *all = o->objects.all;
 	size_t was = before == NULL ? 0 : objects_bytes(before), bytes = objects_bytes(after);
 
+	if (o->bytes == 0)
+		o->bytes = objects_bytes(all);
 	if (bytes + ADDED_BYTES > METADATA_VALUE_MAX_BYTES)
 		return set_error("tooLarge", "An identity has at most 64 KiB, with its signatures");
 	if ((before == NULL && json_object_size(all) >= JMAP_IDENTITIES_MAX) ||
-	    (bytes > was && objects_bytes(all) - was + bytes > JMAP_IDENTITIES_MAX_BYTES))
+	    (bytes > was && o->bytes - was + bytes > JMAP_IDENTITIES_MAX_BYTES))
 		return set_error("overQuota", "The account has no room for more identities");
+	o->bytes = o->bytes - was + bytes + (before == NULL ? ADDED_BYTES : 0);
 	return NULL;
 }
 
@@ -142,7 +146,7 @@ static json_t *create(struct jmap_call *c, json_t *identity)
 	case SENDER_UNKNOWN: return set_error("serverUnavailable", "Try again later");
 	case SENDER_ALLOWED: break;
 	}
-	json_t *error = look_for_room(c, NULL, identity);
+	json_t *error = take_room(c, NULL, identity);
 
 	(void)json_object_set_new(identity, "mayDelete", json_true());
 	if (error == NULL)
@@ -158,7 +162,7 @@ static json_t *update(struct jmap_call *c, const json_t *before, json_t *after)
 
 	if (wrong == NULL)
 		wrong = mend(after);
-	return wrong != NULL ? set_property_error(wrong) : look_for_room(c, before, after);
+	return wrong != NULL ? set_property_error(wrong) : take_room(c, before, after);
 }
 
 static json_t *destroy(struct jmap_call *c, const json_t *identity)

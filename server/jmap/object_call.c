@@ -37,6 +37,7 @@ bool object_call_take(struct jmap_call *c, const Tm__ReadFrame *f)
 	o->senders.listed =
 		senders_listed(front_config(c->dialog->client.front), c->account, f->metadata);
 	objects_take(&o->objects, o->rules->type, f->metadata, o->senders.listed);
+	o->bytes = 0;
 	json_t *now = objects_state(&o->objects);
 
 	if (!c->has_changed || !json_equal(now, o->state)) {
@@ -136,9 +137,21 @@ static void create(struct jmap_call *c, const char *name, const json_t *given)
 	json_decref(object);
 }
 
-static void update(struct jmap_call *c, const char *id, const json_t *patch)
+static bool is_told(const struct jmap_call *c, const char *list, const char *id)
+{
+	return json_object_get(json_object_get(c->result, list), id) != NULL;
+}
+
+/* Creation ids can give an object many names, and each patch costs as much as the object. */
+static void update(struct jmap_call *c, const char *name, const json_t *patch)
 {
 	struct object_call *o = c->state;
+	const char *id = set_id(c, name);
+
+	if (is_told(c, "updated", id) || is_told(c, "notUpdated", id)) {
+		set_refuse(c, "notUpdated", name, "invalidPatch", "The object has another patch");
+		return;
+	}
 	const json_t *before = json_object_get(o->objects.all, id);
 	json_t *after = before == NULL ? NULL : patch_apply(before, patch);
 	json_t *error = before == NULL ? set_error("notFound", "There is no such object")
@@ -232,7 +245,7 @@ static void apply(struct jmap_call *c)
 		if (o->rules->create != NULL)
 			create(c, id, one);
 	json_object_foreach (json_object_get(c->arguments, "update"), id, one)
-		update(c, set_id(c, id), one);
+		update(c, id, one);
 	json_array_foreach (json_object_get(c->arguments, "destroy"), i, one)
 		destroy(c, set_id(c, json_string_value(one)));
 	if (!objects_have_changed(&o->objects)) {

@@ -33,6 +33,7 @@ struct object_call {
 	struct senders senders; /* first */
 	const struct object_rules *rules;
 	struct objects objects; /* as they were read last, and changed since */
+	size_t bytes;           /* for the rules: about objects_bytes() of all; 0 after a read */
 	json_t *old_state;      /* null: another client has changed something within the call */
 	json_t *state;          /* after what the call has done so far; NULL: nothing is read yet */
 	jmap_step *then;

@@ -110,6 +110,29 @@ def test_what_an_identity_cannot_be(joe):
     assert {e["type"] for e in r["notCreated"].values()} == {"overQuota"}
 
 
+def processor_seconds(server, work):
+    before = server.admin.metrics()["process_cpu_seconds_total"]
+    result = work()
+    return server.admin.metrics()["process_cpu_seconds_total"] - before, result
+
+
+def test_large_identities_do_not_slow_each_object_of_a_call(server, joe):
+    def create(count, **wish):
+        return processor_seconds(server, lambda: joe.call("Identity/set", create={
+            str(i): {"email": joe.address, **wish} for i in range(count)}))
+
+    few, r = create(8, bcc=[{"email": ""}] * 2600)
+    made = r["created"]
+    many, r = create(1000, name="x" * 5000)
+    assert len(r["notCreated"]) == 1000 and many < 10 * few + 1
+
+    names = {"k%d" % i: made["0"]["id"] for i in range(1000)}
+    _, answer = joe.http.post({"using": joe.using, "createdIds": names, "methodCalls": [[
+        "Identity/set", {"accountId": joe.id, "update": {"#" + k: {} for k in names}}, "0"]]})
+    r = answer["methodResponses"][0][1]
+    assert list(r["updated"]) == [made["0"]["id"]] and len(r["notUpdated"]) == 999
+
+
 def test_of_clients_with_one_state_one_wins(server, joe):
     state = joe.call("Identity/get")["state"]
 
