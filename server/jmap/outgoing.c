@@ -95,14 +95,20 @@ static json_t *with_quotes(json_t *email, struct span value)
 	return json_incref(email);
 }
 
+/* Quotes cost a pass over the field. So they are not looked for far behind the last recipient that
+ * a mail may have; what needs them there is no address. */
 static void add_recipients(struct outgoing *o, struct span value)
 {
 	json_t *list = header_form_json(value, HEADER_ADDRESSES), *one;
 	size_t i;
 
-	json_array_foreach (list, i, one)
-		(void)json_array_append_new(o->to,
-					    with_quotes(json_object_get(one, "email"), value));
+	json_array_foreach (list, i, one) {
+		json_t *email = json_object_get(one, "email");
+		bool is_near = json_array_size(o->to) < 4 * JMAP_SENT_MAX_RECIPIENTS;
+
+		(void)json_array_append_new(o->to, is_near ? with_quotes(email, value)
+							   : json_incref(email));
+	}
 	json_decref(list);
 }
 

@@ -294,6 +294,16 @@ def test_envelopes(joe, relay):
     assert relay.take() == [] and len(submissions(joe)) == 2
 
 
+def test_wrong_recipients_cost_no_more_than_others(server, joe, relay):
+    def send(address):
+        text = letter(b"Cc: %s\r\n" % (address * 50000))
+        return processor_seconds(server, lambda: joe.send(text))
+
+    good, _ = send(b"ab@c,")
+    wrong, error = send(b"a.@c,")
+    assert error["invalidRecipients"] == ["a.@c"] and wrong < 3 * good + 0.2
+
+
 def test_more_than_ascii(joe, relay):
     body, header = letter(body="Grüße\r\n".encode()), letter("Subject: Grüße\r\n".encode())
     to = [envelope(joe.address, a) for a in ("jürgen@example.com", "a@bücher.example")]
