@@ -163,8 +163,17 @@ room(server/managesieve USES server/front server/net server/session server/auth 
 room(server/pop3 USES server/front server/net server/session server/auth server/imap storage/mail server/config
 	replication/router)
 room(server/http USES server/front server/net server/session server/auth)
-room(server/jmap USES server/front server/net server/session server/auth server/http server/config
-	server/imap server/sieve storage/mail storage/query replication/router)
+room(server/jmap/form USES storage/mail)
+room(server/jmap/call USES server/jmap/form server/front server/net server/session server/auth server/http
+	server/config server/sieve storage/mail replication/router)
+room(server/jmap/mail USES server/jmap/form server/jmap/call server/front server/session server/config
+	server/imap storage/mail storage/query replication/router)
+room(server/jmap/send USES server/jmap/form server/jmap/call server/jmap/mail server/front server/session
+	server/auth server/config server/sieve storage/mail)
+room(server/jmap/script USES server/jmap/form server/jmap/call server/front server/session server/sieve)
+room(server/jmap USES server/jmap/form server/jmap/call server/jmap/mail server/jmap/send server/jmap/script
+	server/front server/net server/session server/auth server/http server/config server/sieve
+	storage/mail replication/router)
 room(server/admin USES server/front server/session server/auth server/config server/imap server/sieve
 	storage/change)
 

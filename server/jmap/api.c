@@ -1,6 +1,6 @@
 /* api.c: requests as they come and go by HTTP (RFC 8620 3.1). */
+#include "server/jmap/call/request.h"
 #include "server/jmap/parse.h"
-#include "server/jmap/request.h"
 #include "server/jmap/routes.h"
 
 #include <glib.h>

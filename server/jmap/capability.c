@@ -1,8 +1,8 @@
 #include "server/jmap/capability.h"
 
-#include "server/jmap/email_filter.h"
-#include "server/jmap/jmap_limits.h"
-#include "server/jmap/script_methods.h"
+#include "server/jmap/form/jmap_limits.h"
+#include "server/jmap/mail/email_filter.h"
+#include "server/jmap/script/script_methods.h"
 
 #include <stddef.h>
 #include <string.h>

@@ -3,7 +3,7 @@
 #ifndef SERVER_JMAP_CAPABILITY_H
 #define SERVER_JMAP_CAPABILITY_H
 
-#include "server/jmap/offer.h"
+#include "server/jmap/call/offer.h"
 
 #include <jansson.h>
 

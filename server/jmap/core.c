@@ -1,6 +1,6 @@
 /* core.c: the methods of urn:ietf:params:jmap:core (RFC 8620 4, 6.3). */
-#include "server/jmap/blob_load.h"
-#include "server/jmap/set.h"
+#include "server/jmap/call/blob_load.h"
+#include "server/jmap/call/set.h"
 
 extern const struct jmap_method jmap_core_methods[];
 

@@ -7,9 +7,9 @@
  *
  * What is sent comes from strangers: it is an attachment, and never a page (jmap.c). */
 #include "server/http/http_range.h"
-#include "server/jmap/account_open.h"
-#include "server/jmap/blob_load.h"
-#include "server/jmap/jmap_limits.h"
+#include "server/jmap/call/account_open.h"
+#include "server/jmap/call/blob_load.h"
+#include "server/jmap/form/jmap_limits.h"
 #include "server/jmap/routes.h"
 #include "storage/base/err.h"
 #include "storage/base/mem.h"

@@ -7,11 +7,11 @@
  * The watch is registered first and the state is read afterwards, so no change is missed (rule W7).
  * Of many changes in a short time only the last is told. Each look begins with the client's own
  * account, which knows whether the login still counts, and who shares something. */
-#include "server/jmap/jmap_limits.h"
+#include "server/jmap/call/share_search.h"
+#include "server/jmap/form/jmap_limits.h"
 #include "server/jmap/noted_states.h"
 #include "server/jmap/quota.h"
 #include "server/jmap/routes.h"
-#include "server/jmap/share_search.h"
 #include "server/jmap/share_watch.h"
 #include "storage/base/mem.h"
 

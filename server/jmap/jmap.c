@@ -2,13 +2,13 @@
 #include "server/jmap/jmap.h"
 
 #include "server/http/http_logins.h"
-#include "server/jmap/account_open.h"
-#include "server/jmap/blob_load.h"
-#include "server/jmap/jmap_limits.h"
-#include "server/jmap/request.h"
+#include "server/jmap/call/account_open.h"
+#include "server/jmap/call/blob_load.h"
+#include "server/jmap/call/request.h"
+#include "server/jmap/call/share_list.h"
+#include "server/jmap/form/jmap_limits.h"
 #include "server/jmap/routes.h"
-#include "server/jmap/sending.h"
-#include "server/jmap/share_list.h"
+#include "server/jmap/send/sending.h"
 #include "server/jmap/ticket.h"
 
 #include <glib.h>

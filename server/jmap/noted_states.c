@@ -1,9 +1,9 @@
 #include "server/jmap/noted_states.h"
 
+#include "server/jmap/call/script_book.h"
 #include "server/jmap/routes.h"
-#include "server/jmap/script_book.h"
-#include "server/jmap/send_methods.h"
-#include "server/jmap/senders.h"
+#include "server/jmap/send/send_methods.h"
+#include "server/jmap/send/senders.h"
 
 static const struct {
 	const struct object_type *type;

@@ -4,7 +4,7 @@
 #ifndef SERVER_JMAP_NOTED_STATES_H
 #define SERVER_JMAP_NOTED_STATES_H
 
-#include "server/jmap/service.h"
+#include "server/jmap/call/service.h"
 #include "server/jmap/told_states.h"
 
 /* One read for each, in this order. */

@@ -5,7 +5,7 @@
 #include "server/jmap/parse.h"
 
 #include "server/jmap/capability.h"
-#include "server/jmap/jmap_limits.h"
+#include "server/jmap/form/jmap_limits.h"
 
 #include <stdbool.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* push_subscription.c: PushSubscription/get and /set (RFC 8620 7.2). This server posts nothing to
  * addresses that clients name: there are no subscriptions, and none can be made. Clients learn that
  * from a SetError, and use the event source. */
-#include "server/jmap/set.h"
+#include "server/jmap/call/set.h"
 
 static void push_get(struct jmap_call *c)
 {

@@ -1,7 +1,7 @@
 /* quota.c: Quota/get, /changes, /query and /queryChanges (RFC 9425). Each is one read. */
 #include "server/jmap/quota.h"
 
-#include "server/jmap/few.h"
+#include "server/jmap/call/few.h"
 #include "storage/base/buf.h"
 #include "storage/base/quota.h"
 

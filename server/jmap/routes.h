@@ -3,7 +3,7 @@
 #ifndef SERVER_JMAP_ROUTES_H
 #define SERVER_JMAP_ROUTES_H
 
-#include "server/jmap/service.h"
+#include "server/jmap/call/service.h"
 
 /* ---- api.c ---- */
 

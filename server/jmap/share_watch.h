@@ -8,7 +8,7 @@
 #ifndef SERVER_JMAP_SHARE_WATCH_H
 #define SERVER_JMAP_SHARE_WATCH_H
 
-#include "server/jmap/account.h"
+#include "server/jmap/call/account.h"
 #include "server/jmap/told_states.h"
 
 struct share_watches;

@@ -1,7 +1,7 @@
 #include "server/jmap/told_states.h"
 
-#include "server/jmap/jmap_limits.h"
-#include "server/jmap/state.h"
+#include "server/jmap/form/jmap_limits.h"
+#include "server/jmap/form/state.h"
 
 #include <glib.h>
 #include <stdlib.h>

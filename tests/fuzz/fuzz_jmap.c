@@ -1,8 +1,8 @@
 /* JMAP's requests: whatever text comes, it is refused or is a Request object; and when each of its
  * calls answers with its arguments, no references make much out of little. */
-#include "server/jmap/jmap_limits.h"
+#include "server/jmap/form/jmap_limits.h"
+#include "server/jmap/form/reference.h"
 #include "server/jmap/parse.h"
-#include "server/jmap/reference.h"
 
 #include <stdlib.h>
 

@@ -1,6 +1,7 @@
-/* A mail that is to leave (server/jmap/outgoing.h): it is refused, or its header has one From, no
- * Bcc and no CR of its own, and its envelope has nothing that could end a command of SMTP. */
-#include "server/jmap/outgoing.h"
+/* A mail that is to leave (server/jmap/send/outgoing.h): it is refused, or its header has one
+ * From, no Bcc and no CR of its own, and its envelope has nothing that could end a command of
+ * SMTP. */
+#include "server/jmap/send/outgoing.h"
 #include "storage/mail/decode.h"
 
 #include <stdlib.h>

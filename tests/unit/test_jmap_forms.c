@@ -1,12 +1,12 @@
 /* What JMAP makes of headers, properties, filters and mailboxes (RFC 8621), without a server. */
 #include "tests/unit/mail_util.h"
 
-#include "server/jmap/email_filter.h"
-#include "server/jmap/email_wanted.h"
-#include "server/jmap/header_form.h"
-#include "server/jmap/highlight.h"
-#include "server/jmap/ids.h"
-#include "server/jmap/mailbox_tree.h"
+#include "server/jmap/form/header_form.h"
+#include "server/jmap/form/highlight.h"
+#include "server/jmap/form/ids.h"
+#include "server/jmap/mail/email_filter.h"
+#include "server/jmap/mail/email_wanted.h"
+#include "server/jmap/mail/mailbox_tree.h"
 #include "storage/base/flag_bits.h"
 #include "storage/base/sort_key.h"
 #include "storage/query/search_program.h"

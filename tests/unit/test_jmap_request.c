@@ -1,7 +1,7 @@
 /* Requests of JMAP: their calls, references and errors. */
 #include "tests/unit/jmap_play.h"
 
-#include "server/jmap/jmap_limits.h"
+#include "server/jmap/form/jmap_limits.h"
 #include "server/jmap/parse.h"
 
 START_TEST(what_is_said_comes_back)

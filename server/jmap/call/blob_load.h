@@ -1,0 +1,42 @@
+/* blob_load.h: a blob as a whole, in memory: to be taken apart, or put into a new mail.
+ *
+ * In the flow: id -> [blob_load] -> the leader: where a part stands, and its bytes -> then().
+ *
+ * Mails are those of the account at hand; uploads are in the client's own, whichever they are for.
+ * What it takes counts for the account as requests do. One at a time in a session.
+ * Thread: the loop of the connection. */
+#ifndef SERVER_JMAP_CALL_BLOB_LOAD_H
+#define SERVER_JMAP_CALL_BLOB_LOAD_H
+
+#include "server/jmap/call/service.h"
+#include "server/jmap/form/blob.h"
+
+/* `bytes` is the callee's to read, until the call returns. NULL: there is no such blob, or it can't
+ * be read now. May load the next one. Not called when the client has gone. */
+typedef void blob_then(struct jmap_session *s, const struct buf *bytes);
+void blob_load(struct jmap_session *s, const struct jmap_blob *b, blob_then *then);
+void blob_load_drop(struct jmap_session *s);
+
+/* From within a then() without bytes: a leader or the account's memory was missing, not the
+ * blob. */
+bool blob_load_may_work_later(const struct jmap_session *s);
+
+/* Bytes that count for the memory of an account until they are freed; they may outlive the session.
+ */
+struct kept_blob {
+	struct buf bytes;
+	struct account_sessions *accounts;
+	char *account;
+	unsigned memory;
+};
+
+/* Without bytes: to count those that lie elsewhere. */
+struct kept_blob *kept_blob_new(const struct jmap_session *s);
+/* It counts as so many at least. False: the account has no more memory. */
+bool kept_blob_weigh(struct kept_blob *b, size_t bytes);
+/* From within a then() with bytes: take them over. */
+struct kept_blob *blob_load_keep(struct jmap_session *s);
+/* Accepts NULL, leaves NULL. */
+void kept_blob_free(struct kept_blob **b);
+
+#endif

@@ -1,0 +1,268 @@
+#include "server/jmap/call/set.h"
+
+#include "server/jmap/form/jmap_limits.h"
+#include "server/jmap/form/state.h"
+
+#include <glib.h>
+
+const struct jmap_argument set_arguments[] = {
+	{ "accountId", JMAP_ACCOUNT, true }, { "ifInState", JMAP_STRING, false },
+	{ "create", JMAP_OBJECT, false },    { "update", JMAP_OBJECT, false },
+	{ "destroy", JMAP_STRINGS, false },  { NULL, JMAP_ANY, false },
+};
+
+bool set_is_small(struct jmap_call *c)
+{
+	size_t count = json_object_size(json_object_get(c->arguments, "create")) +
+		       json_object_size(json_object_get(c->arguments, "emails")) +
+		       json_object_size(json_object_get(c->arguments, "update")) +
+		       json_array_size(json_object_get(c->arguments, "destroy"));
+
+	if (count > JMAP_SET_MAX_OBJECTS)
+		jmap_refuse(c, "requestTooLarge", "At most %d objects can be changed in one call",
+			    JMAP_SET_MAX_OBJECTS);
+	return count <= JMAP_SET_MAX_OBJECTS;
+}
+
+bool set_begin(struct jmap_call *c, struct set_states *s)
+{
+	const char *state = json_string_value(json_object_get(c->arguments, "ifInState"));
+
+	*s = (struct set_states){ .expected = NULL };
+	if (!set_is_small(c))
+		return false;
+	if (state == NULL)
+		return true;
+	s->expected = arena_alloc(jmap_arena(c), sizeof(*s->expected));
+	if (jmap_read_state(state, s->expected))
+		return true;
+	jmap_refuse(c, "stateMismatch", "This is no state of the account");
+	return false;
+}
+
+/* ---- what became of each ---- */
+
+static void put(struct jmap_call *c, const char *kind, const char *id, json_t *what)
+{
+	json_t *all = json_object_get(c->result, kind);
+
+	if (all == NULL) {
+		all = json_object();
+		(void)json_object_set_new(c->result, kind, all);
+	}
+	(void)json_object_set_new(all, id, what);
+}
+
+json_t *set_error(const char *type, const char *why)
+{
+	return json_pack("{s:s, s:s}", "type", type, "description", why);
+}
+
+json_t *set_property_error(const char *property)
+{
+	return json_pack("{s:s, s:s, s:[s]}", "type", "invalidProperties", "description",
+			 "It cannot have this value", "properties", property);
+}
+
+void set_refuse_with(struct jmap_call *c, const char *kind, const char *id, json_t *error)
+{
+	put(c, kind, id, error);
+}
+
+void set_refuse(struct jmap_call *c, const char *kind, const char *id, const char *type,
+		const char *why)
+{
+	put(c, kind, id, set_error(type, why));
+}
+
+void set_refuse_property(struct jmap_call *c, const char *kind, const char *id,
+			 const char *property)
+{
+	put(c, kind, id, set_property_error(property));
+}
+
+void set_refuse_blobs(struct jmap_call *c, const char *kind, const char *id, json_t *blobs)
+{
+	put(c, kind, id,
+	    json_pack("{s:s, s:s, s:o}", "type", "blobNotFound", "description",
+		      "These files are not here, or not any more", "notFound",
+		      json_deep_copy(blobs)));
+}
+
+void set_refuse_for_now(struct jmap_call *c, const char *kind, const char *id)
+{
+	set_refuse(c, kind, id, "rateLimit", "The account is busy; try again later");
+}
+
+void set_refuse_twin(struct jmap_call *c, const char *kind, const char *id, const char *existing)
+{
+	put(c, kind, id,
+	    json_pack("{s:s, s:s, s:s}", "type", "alreadyExists", "description",
+		      "The account has it already", "existingId", existing));
+}
+
+void set_refuse_outcome(struct jmap_call *c, const char *kind, const char *id, Tm__Outcome why)
+{
+	switch ((int)why) {
+	case TM__OUTCOME__OVER_QUOTA:
+	case TM__OUTCOME__WASTE: set_refuse(c, kind, id, "overQuota", "The quota is full"); break;
+	case TM__OUTCOME__LIMIT:
+		set_refuse(c, kind, id, "tooManyKeywords", "A mailbox has no room for more");
+		break;
+	case TM__OUTCOME__GONE:
+	case TM__OUTCOME__NO_MAILBOX: set_refuse(c, kind, id, "notFound", "It is gone"); break;
+	case TM__OUTCOME__TOO_BIG: set_refuse(c, kind, id, "tooLarge", "It is too large"); break;
+	case TM__OUTCOME__TOO_MANY:
+		set_refuse(c, kind, id, "rateLimit", "These are too many changes for one call");
+		break;
+	case TM__OUTCOME__HAS_CHILDREN:
+		set_refuse(c, kind, id, "mailboxHasChild", "There are mailboxes below it");
+		break;
+	case TM__OUTCOME__NAME_EXISTS:
+		set_refuse(c, kind, id, "alreadyExists", "There is one of this name");
+		break;
+	case TM__OUTCOME__NO_PERMISSION:
+		set_refuse(c, kind, id, "forbidden", "Permission denied");
+		break;
+	case TM__OUTCOME__UNAVAILABLE:
+	case TM__OUTCOME__CHUNKS_MISSING: set_refuse_for_now(c, kind, id); break;
+	default: set_refuse(c, kind, id, "forbidden", "This cannot be done here"); break;
+	}
+}
+
+void set_created(struct jmap_call *c, const char *name, const char *id, json_t *object)
+{
+	put(c, "created", name, object);
+	jmap_set_created_id(c, name, id);
+}
+
+void set_updated(struct jmap_call *c, const char *id)
+{
+	put(c, "updated", id, json_null());
+}
+
+void set_updated_also(struct jmap_call *c, const char *id, json_t *properties)
+{
+	put(c, "updated", id, properties);
+}
+
+void set_destroyed(struct jmap_call *c, const char *id)
+{
+	json_t *all = json_object_get(c->result, "destroyed");
+
+	if (all == NULL) {
+		all = json_array();
+		(void)json_object_set_new(c->result, "destroyed", all);
+	}
+	(void)json_array_append_new(all, json_string(id));
+}
+
+const char *set_id(const struct jmap_call *c, const char *id)
+{
+	const char *created = id[0] == '#' ? jmap_created_id(c, id + 1) : NULL;
+
+	return created == NULL ? id : created;
+}
+
+/* ---- states ---- */
+
+static bool refuse_state(struct jmap_call *c)
+{
+	jmap_refuse(c, "stateMismatch", "The account has changed since then");
+	return false;
+}
+
+static bool is_same(const Tm__EmailState *a, const Tm__EmailState *b)
+{
+	return a->uidvalidity == b->uidvalidity && a->number == b->number &&
+	       a->subscribed == b->subscribed;
+}
+
+void set_ask_states(struct jmap_call *c, Tm__Op *op, const struct set_states *s)
+{
+	op->state = arena_alloc(jmap_arena(c), sizeof(*op->state));
+	tm__state_asked__init(op->state);
+	if (s->before == NULL)
+		op->state->expected = s->expected;
+}
+
+bool set_fits(size_t *bytes, const Tm__EmailChange *e)
+{
+	enum { FIXED_BYTES = 64 * 1024 };
+
+	*bytes += tm__email_change__get_packed_size(e) + sizeof(uint64_t);
+	return *bytes <= PEER_FRAME_MAX_BYTES - FIXED_BYTES;
+}
+
+/* A guest may put mail where the guest's state does not show it. */
+static bool is_any_done(const Tm__OpResult *r)
+{
+	if (r->what_case != TM__OP_RESULT__WHAT_EMAILS)
+		return r->outcome == TM__OUTCOME__DONE;
+	for (size_t i = 0; i < r->emails->n_outcomes; i++)
+		if (r->emails->outcomes[i] == TM__OUTCOME__DONE)
+			return true;
+	return false;
+}
+
+bool set_take(struct jmap_call *c, struct set_states *s, const Tm__OpResult *r)
+{
+	struct arena *a = jmap_arena(c);
+
+	if (r->outcome == TM__OUTCOME__CHANGED && r->before != NULL)
+		return refuse_state(c);
+	if (r->before == NULL || r->after == NULL) {
+		jmap_refuse_outcome(c, r->outcome);
+		return false;
+	}
+	c->has_changed = c->has_changed || !is_same(r->before, r->after) ||
+			 (c->shared != NULL && is_any_done(r));
+	if (s->before == NULL)
+		s->before = arena_copy_message(a, &r->before->base);
+	if (s->after == NULL || is_same(r->before, s->after))
+		s->after = arena_copy_message(a, &r->after->base);
+	return true;
+}
+
+bool set_take_unchanged(struct jmap_call *c, struct set_states *s, const Tm__EmailState *now)
+{
+	const Tm__EmailState *e = s->expected;
+
+	if (s->before != NULL)
+		return true;
+	if (e != NULL && !is_same(e, now))
+		return refuse_state(c);
+	s->before = s->after = arena_copy_message(jmap_arena(c), &now->base);
+	return true;
+}
+
+/* /import and /copy only create. */
+void set_fill_lists(struct jmap_call *c)
+{
+	static const char *const all[] = { "created",    "notCreated", "updated",
+					   "notUpdated", "destroyed",  "notDestroyed" };
+	size_t count = g_str_has_suffix(c->method->name, "/set") ? G_N_ELEMENTS(all) : 2;
+
+	for (size_t i = 0; i < count; i++)
+		if (json_object_get(c->result, all[i]) == NULL)
+			(void)json_object_set_new(c->result, all[i], json_null());
+}
+
+void set_answer_as_it_is(struct jmap_call *c)
+{
+	set_fill_lists(c);
+	jmap_answer(c);
+}
+
+void set_complete(struct jmap_call *c, const struct set_states *s)
+{
+	(void)json_object_set_new(c->result, "oldState", jmap_state(s->before));
+	(void)json_object_set_new(c->result, "newState", jmap_state(s->after));
+	set_fill_lists(c);
+}
+
+void set_answer(struct jmap_call *c, const struct set_states *s)
+{
+	set_complete(c, s);
+	jmap_answer(c);
+}

@@ -1,0 +1,157 @@
+/* upload.c: a file on its way into the account (RFC 8620 6.1). It is chunks without a message,
+ * which the leader collects after an hour. Also a file for another's account is kept in the
+ * client's own, and counts there: a guest takes no room from the owner until the guest adds a
+ * mail. */
+#include "replication/router/upload.h"
+
+#include "server/jmap/call/account_open.h"
+#include "server/jmap/call/service.h"
+#include "server/jmap/form/blob.h"
+#include "server/session/message_limit.h"
+#include "storage/base/mem.h"
+
+#include <stdlib.h>
+
+struct jmap_upload {
+	struct upload *upload;
+	struct jmap_session *session;
+	struct jmap_blob blob;
+	jmap_upload_then *then;
+	struct buf body;
+	size_t put; /* so much of the body is on its way */
+};
+
+void jmap_upload_drop(struct jmap_session *s)
+{
+	struct jmap_upload *u = s->upload;
+
+	if (u == NULL)
+		return;
+	upload_drop(&u->upload);
+	buf_free(&u->body);
+	free(u);
+	s->upload = NULL;
+}
+
+void jmap_upload_closed(struct jmap_session *s)
+{
+	if (s->upload == NULL)
+		return;
+	jmap_upload_drop(s);
+	dialog_go_on(&s->http.dialog);
+}
+
+/* ---- its bytes ---- */
+
+static void on_stored(void *data, Tm__Outcome outcome)
+{
+	const struct jmap_upload u = *(struct jmap_upload *)data;
+
+	jmap_upload_drop(u.session);
+	u.then(u.session, outcome, outcome == TM__OUTCOME__DONE ? &u.blob : NULL);
+}
+
+/* As long as there is room for more. */
+static void put_more(void *data)
+{
+	struct jmap_upload *u = data;
+	bool room = true;
+
+	while (room && u->put < u->body.bytes) {
+		size_t n = u->body.bytes - u->put;
+
+		n = n < MESSAGE_CHUNK_BYTES ? n : MESSAGE_CHUNK_BYTES;
+		u->put += n;
+		room = upload_put(u->upload, span_of(u->body.at + u->put - n, n));
+	}
+	if (room) /* else it is called again */
+		upload_finish(u->upload);
+}
+
+void jmap_upload_store(struct jmap_session *s, struct buf *bytes, jmap_upload_then *then)
+{
+	struct dialog *d = &s->http.dialog;
+	struct jmap_upload *u = s->upload = mem_zalloc(1, sizeof(*u));
+	const struct upload_owner owner = {
+		.data = u, .ready = put_more, .stored = on_stored, .counts = true
+	};
+	client_id secret = client_id_draw();
+
+	*u = (struct jmap_upload){ .session = s, .then = then, .body = *bytes };
+	*bytes = (struct buf){ 0 };
+	u->blob = (struct jmap_blob){ .is_upload = true, .size = u->body.bytes };
+	memcpy(u->blob.mail.b, secret.b, sizeof(secret.b));
+	if (u->body.bytes > message_limit(d->client.front)) {
+		on_stored(u, TM__OUTCOME__TOO_BIG);
+		return;
+	}
+	u->upload = upload_begin(front_router(d->client.front), d->who.account, u->body.bytes, true,
+				 &owner);
+	upload_set_guid(u->upload, jmap_blob_guid(&u->blob));
+	put_more(u);
+}
+
+/* ---- the request ---- */
+
+static json_t *type_json(const struct jmap_session *s)
+{
+	struct span type = http_field(http_head_of(&s->http), "Content-Type");
+	size_t n = 0;
+
+	while (n < type.bytes && type.at[n] >= ' ' && type.at[n] <= '~')
+		n++;
+	return n == 0 ? json_string("application/octet-stream") : json_stringn(type.at, n);
+}
+
+static void say(struct jmap_session *s, const struct jmap_blob *blob)
+{
+	struct span account = http_path_rest(&s->http);
+	struct buf id = { 0 };
+
+	jmap_blob_put_id(blob, &id);
+	json_t *j = json_pack("{s:s%, s:s%, s:o, s:I}", "accountId", account.at, account.bytes,
+			      "blobId", id.at, id.bytes, "type", type_json(s), "size",
+			      (json_int_t)blob->size);
+	char *text = json_dumps(j, JSON_COMPACT);
+
+	http_answer(&s->http, 201, "application/json", span_str(text));
+	free(text);
+	json_decref(j);
+	buf_free(&id);
+}
+
+static void answer(struct jmap_session *s, Tm__Outcome outcome, const struct jmap_blob *blob)
+{
+	if (blob != NULL)
+		say(s, blob);
+	else if (outcome == TM__OUTCOME__NO_MAILBOX)
+		http_refuse(&s->http, 404, "There is no such account");
+	else if (outcome == TM__OUTCOME__TOO_BIG)
+		http_refuse(&s->http, 413, "The file is too large for a mail");
+	else if (outcome == TM__OUTCOME__WASTE || outcome == TM__OUTCOME__OVER_QUOTA)
+		http_refuse(&s->http, 507, "The account has no room for this file");
+	else
+		http_refuse(&s->http, 503, "The file cannot be stored now, try again later");
+	dialog_go_on(&s->http.dialog);
+}
+
+static void on_account(struct jmap_session *s, Tm__Outcome outcome, struct jmap_shared *account)
+{
+	(void)account;
+	if (outcome != TM__OUTCOME__DONE) {
+		answer(s, outcome, NULL);
+		return;
+	}
+	struct buf body = http_take_body(&s->http);
+
+	jmap_upload_store(s, &body, answer);
+}
+
+void jmap_upload_post(struct http_session *s)
+{
+	if (!jmap_is_here(s))
+		return;
+	dialog_wait(&s->dialog);
+	account_open(jmap_session_of(s), arena_strdup(dialog_arena(&s->dialog), http_path_rest(s)),
+		     on_account);
+}

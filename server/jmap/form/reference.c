@@ -1,0 +1,185 @@
+#include "server/jmap/form/reference.h"
+
+#include <stdbool.h>
+#include <string.h>
+
+/* ---- how much it is ---- */
+
+enum { VALUE_BYTES = 16 }; /* about, as text and in memory */
+
+static bool take(size_t *left, size_t bytes)
+{
+	if (*left < bytes)
+		return false;
+	*left -= bytes;
+	return true;
+}
+
+/* What is shared counts each time. */
+bool jmap_weigh(const json_t *v, size_t *left)
+{
+	const char *name;
+	json_t *one;
+	size_t i;
+
+	if (!take(left, VALUE_BYTES + json_string_length(v)))
+		return false;
+	json_array_foreach (v, i, one)
+		if (!jmap_weigh(one, left))
+			return false;
+	json_object_foreach ((json_t *)(uintptr_t)v, name, one)
+		if (!take(left, strlen(name)) || !jmap_weigh(one, left))
+			return false;
+	return true;
+}
+
+/* ---- pointers (RFC 6901) ---- */
+
+/* The next token of *path, without its escapes; in `token`. */
+static void take_token(const char **path, struct buf *token)
+{
+	const char *p = *path + 1;
+
+	buf_reset(token);
+	for (; *p != '\0' && *p != '/'; p++)
+		if (p[0] == '~' && (p[1] == '0' || p[1] == '1'))
+			buf_putc(token, *++p == '0' ? '~' : '/');
+		else
+			buf_putc(token, *p);
+	buf_putc(token, '\0');
+	*path = p;
+}
+
+/* -1: it is none. */
+static ssize_t index_of(const char *token)
+{
+	size_t n = strspn(token, "0123456789"), v = 0;
+
+	if (n == 0 || n > 9 || token[n] != '\0' || (token[0] == '0' && n > 1))
+		return -1;
+	for (; *token != '\0'; token++)
+		v = v * 10 + (size_t)(*token - '0');
+	return (ssize_t)v;
+}
+
+static json_t *find(const json_t *in, const char *path);
+
+/* Of each item of `in`; arrays become one. */
+static json_t *find_each(const json_t *in, const char *path)
+{
+	json_t *all = json_array(), *one;
+	size_t i;
+
+	json_array_foreach (in, i, one) {
+		json_t *found = find(one, path);
+
+		if (found == NULL) {
+			json_decref(all);
+			return NULL;
+		}
+		if (json_is_array(found))
+			(void)json_array_extend(all, found);
+		else
+			(void)json_array_append(all, found);
+		json_decref(found);
+	}
+	return all;
+}
+
+/* A reference to it; NULL: there is none. */
+static json_t *find(const json_t *in, const char *path)
+{
+	struct buf token = { 0 };
+	json_t *found = NULL;
+
+	while (in != NULL && *path == '/') {
+		take_token(&path, &token);
+		if (json_is_array(in) && strcmp(token.at, "*") == 0) {
+			found = find_each(in, path);
+			in = NULL;
+		} else if (json_is_array(in)) {
+			ssize_t i = index_of(token.at);
+
+			in = i < 0 ? NULL : json_array_get(in, (size_t)i);
+		} else {
+			in = json_object_get(in, token.at);
+		}
+	}
+	buf_free(&token);
+	if (in != NULL && *path == '\0')
+		found = json_incref((json_t *)(uintptr_t)in);
+	return found;
+}
+
+/* ---- references ---- */
+
+/* What the first response to this call says, if it has this name. */
+static const json_t *response_to(const json_t *responses, const char *id, const char *name)
+{
+	json_t *one;
+	size_t i;
+
+	json_array_foreach (responses, i, one)
+		if (strcmp(json_string_value(json_array_get(one, 2)), id) == 0)
+			return strcmp(json_string_value(json_array_get(one, 0)), name) == 0
+				       ? json_array_get(one, 1)
+				       : NULL;
+	return NULL;
+}
+
+static json_t *resolve(const json_t *reference, const json_t *responses, struct buf *why)
+{
+	const char *id = json_string_value(json_object_get(reference, "resultOf"));
+	const char *name = json_string_value(json_object_get(reference, "name"));
+	const char *path = json_string_value(json_object_get(reference, "path"));
+
+	if (id == NULL || name == NULL || path == NULL) {
+		buf_puts(why, "a reference has resultOf, name and path");
+		return NULL;
+	}
+	const json_t *response = response_to(responses, id, name);
+	json_t *found = response == NULL ? NULL : find(response, path);
+
+	if (response == NULL)
+		buf_printf(why, "there is no response %.100s to %.100s", name, id);
+	else if (found == NULL)
+		buf_printf(why, "the response has nothing at %.200s", path);
+	return found;
+}
+
+/* Set the argument that `hashed` means. */
+static const char *set_referenced(json_t *to, const char *hashed, const json_t *reference,
+				  const struct jmap_references *r, struct buf *why)
+{
+	json_t *found = resolve(reference, r->responses, why);
+
+	if (found != NULL && jmap_weigh(found, r->left)) {
+		(void)json_object_set_new(to, hashed + 1, found);
+		return NULL;
+	}
+	if (found != NULL)
+		buf_puts(why, "the references of this request bring too much");
+	json_decref(found);
+	return "invalidResultReference";
+}
+
+const char *jmap_references_resolve(const json_t *given, const struct jmap_references *r,
+				    json_t *ret, struct buf *why)
+{
+	const char *name, *fault = NULL;
+	json_t *v;
+
+	json_object_foreach ((json_t *)(uintptr_t)given, name, v) {
+		if (name[0] != '#') {
+			(void)json_object_set(ret, name, v);
+		} else if (json_object_get(given, name + 1) != NULL) {
+			buf_printf(why, "%.100s is there twice", name + 1);
+			fault = "invalidArguments";
+		} else {
+			fault = set_referenced(ret, name, v, r, why);
+		}
+		if (fault != NULL)
+			break;
+	}
+	return fault;
+}

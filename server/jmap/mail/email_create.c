@@ -1,0 +1,193 @@
+/* email_create.c: the mails that Email/set describes, one after the other.
+ *
+ *	an object --> its mailboxes, keywords, date --> its blobs --> mail_make.h --> new_mails.h
+ *
+ * The account's memory counts the blobs of the one at hand, and then its text instead. */
+#include "server/jmap/call/account.h"
+#include "server/jmap/call/blob_load.h"
+#include "server/jmap/mail/mail_make.h"
+#include "server/jmap/mail/new_mails.h"
+#include "server/session/dialog.h"
+#include "server/session/message_limit.h"
+
+#include <glib.h>
+
+struct email_create {
+	const json_t *mailboxes;
+	void *next;        /* of the objects */
+	GHashTable *blobs; /* struct kept_blob * by id, of the one at hand */
+	json_t *wanted;    /* ids that are not there yet, from `at` on */
+	size_t at;
+	json_t *missing;
+	uint64_t room;    /* of a mail: so much more may its files have */
+	size_t odd_bytes; /* of the blobs: what each has beyond the units that it counts for */
+	struct kept_blob *weight; /* of these; then of the text */
+	struct new_mail *mail;
+	jmap_step *then;
+};
+
+static struct email_create *create_of(struct jmap_call *c)
+{
+	return ((struct new_mails *)c->state)->create;
+}
+
+static json_t *objects(const struct jmap_call *c)
+{
+	return json_object_get(c->arguments, "create");
+}
+
+static void free_blob(void *data)
+{
+	struct kept_blob *b = data;
+
+	kept_blob_free(&b);
+}
+
+static void drop(void *data)
+{
+	struct email_create *e = data;
+
+	g_hash_table_destroy(e->blobs);
+	kept_blob_free(&e->weight);
+	json_decref(e->wanted);
+	json_decref(e->missing);
+}
+
+static void next(struct jmap_call *c);
+
+static struct span find_blob(void *data, const char *id)
+{
+	const struct kept_blob *b = g_hash_table_lookup(((struct email_create *)data)->blobs, id);
+
+	if (b == NULL)
+		return (struct span){ NULL, 0 };
+	return b->bytes.at == NULL ? span_str("") : buf_span(&b->bytes);
+}
+
+static void make(struct jmap_call *c, const char *name, const json_t *object)
+{
+	struct email_create *e = create_of(c);
+	const struct front *f = c->dialog->client.front;
+	struct buf text = { 0 };
+	const struct mail_blobs blobs = { find_blob, e, message_limit(f) };
+	const char *domain = jmap_domain_of(front_config(f), c->dialog->who.account);
+	const char *wrong = mail_make(object, domain, &blobs, &text);
+
+	g_hash_table_remove_all(e->blobs);
+	if (wrong == NULL && text.bytes > blobs.max_bytes)
+		wrong = mail_too_large;
+	if (wrong == NULL && kept_blob_weigh(e->weight, text.bytes)) {
+		new_mail_store(c, c->state, e->mail, &text, next);
+		return;
+	}
+	buf_free(&text);
+	if (wrong == NULL)
+		set_refuse_for_now(c, "notCreated", name);
+	else if (wrong == mail_too_large)
+		set_refuse_outcome(c, "notCreated", name, TM__OUTCOME__TOO_BIG);
+	else
+		set_refuse_property(c, "notCreated", name, wrong);
+	jmap_go_on(c, next);
+}
+
+static void load(struct jmap_call *c);
+
+/* False: the account has no memory for it. */
+static bool keep(struct email_create *e, const char *id, struct kept_blob *b)
+{
+	e->room -= b->bytes.bytes;
+	e->odd_bytes += b->bytes.bytes % SESSION_MEMORY_UNIT_BYTES;
+	(void)g_hash_table_insert(e->blobs, g_strdup(id), b);
+	return kept_blob_weigh(e->weight, e->odd_bytes);
+}
+
+static void on_blob(struct jmap_session *s, const struct buf *bytes)
+{
+	struct jmap_call *c = jmap_call_of(s);
+	struct email_create *e = create_of(c);
+	json_t *id = json_array_get(e->wanted, e->at++);
+	const char *name = json_object_iter_key(e->next);
+	bool is_missing = bytes == NULL && !blob_load_may_work_later(s);
+
+	if (is_missing)
+		(void)json_array_append(e->missing, id);
+	if (bytes != NULL && bytes->bytes > e->room) {
+		set_refuse_outcome(c, "notCreated", name, TM__OUTCOME__TOO_BIG);
+		jmap_go_on(c, next);
+	} else if (is_missing ||
+		   (bytes != NULL && keep(e, json_string_value(id), blob_load_keep(s)))) {
+		jmap_go_on(c, load);
+	} else {
+		set_refuse_for_now(c, "notCreated", name);
+		jmap_go_on(c, next);
+	}
+}
+
+/* The next blob; if all are there, the mail. */
+static void load(struct jmap_call *c)
+{
+	struct email_create *e = create_of(c);
+	const char *id = json_string_value(json_array_get(e->wanted, e->at));
+	const char *name = json_object_iter_key(e->next);
+	struct jmap_blob blob;
+
+	if (id != NULL && jmap_blob_read_id(span_str(id), &blob)) {
+		blob_load(jmap_session_of_call(c), &blob, on_blob);
+	} else if (id != NULL) {
+		(void)json_array_append(e->missing, json_array_get(e->wanted, e->at++));
+		jmap_go_on(c, load);
+	} else if (json_array_size(e->missing) > 0) {
+		set_refuse_blobs(c, "notCreated", name, e->missing);
+		jmap_go_on(c, next);
+	} else {
+		make(c, name, json_object_iter_value(e->next));
+	}
+}
+
+static void begin(struct jmap_call *c)
+{
+	struct email_create *e = create_of(c);
+	const char *name = json_object_iter_key(e->next), *wrong;
+	const json_t *object = json_object_iter_value(e->next);
+
+	e->weight = kept_blob_new(jmap_session_of_call(c));
+	json_decref(e->wanted);
+	(void)json_array_clear(e->missing);
+	e->wanted = mail_blob_ids(object);
+	e->at = e->odd_bytes = 0;
+	e->room = message_limit(c->dialog->client.front);
+	e->mail = new_mail_of(c, name, object, e->mailboxes, &wrong);
+	if (e->mail != NULL) {
+		load(c);
+		return;
+	}
+	set_refuse_property(c, "notCreated", name, wrong);
+	jmap_go_on(c, next);
+}
+
+static void next(struct jmap_call *c)
+{
+	struct email_create *e = create_of(c);
+
+	g_hash_table_remove_all(e->blobs);
+	kept_blob_free(&e->weight);
+	e->next = e->next == NULL ? json_object_iter(objects(c))
+				  : json_object_iter_next(objects(c), e->next);
+	if (e->next != NULL)
+		begin(c);
+	else
+		new_mails_add(c, c->state, e->then);
+}
+
+void emails_create(struct jmap_call *c, const json_t *mailboxes, jmap_step *then)
+{
+	struct email_create *e = arena_zalloc(jmap_arena(c), sizeof(*e));
+
+	e->mailboxes = mailboxes;
+	e->then = then;
+	e->blobs = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, free_blob);
+	e->missing = json_array();
+	jmap_at_end(c, drop, e);
+	((struct new_mails *)c->state)->create = e;
+	jmap_go_on(c, next);
+}

@@ -1,0 +1,414 @@
+/* sending.c
+ *
+ *	change(note) --> submit() --> on_said() --> change(settle) --> end()
+ *
+ * A change reads the account's submissions, works on them and writes them; if another change came
+ * between, it begins again. */
+#include "server/jmap/send/sending.h"
+
+#include "server/config/config.h"
+#include "server/front/account_entry.h"
+#include "server/front/ask.h"
+#include "server/jmap/call/set.h"
+#include "server/jmap/form/jmap_limits.h"
+#include "server/jmap/form/utc_date.h"
+#include "server/jmap/send/send_methods.h"
+#include "server/sieve/relay.h"
+#include "server/sieve/sent.h"
+#include "storage/base/clock.h"
+#include "storage/base/logfmt.h"
+
+#include <glib.h>
+
+#define UNKNOWN_REPLY "451 4.4.2 It is not known whether the mail server has taken this mail"
+
+enum fate { SENT, REFUSED, UNAVAILABLE, UNKNOWN, LIMITED, FATES };
+
+struct sending_service {
+	struct relay *relay;
+	struct counter *mails[FATES]; /* NULL: nothing is counted */
+};
+
+struct sending {
+	struct front_client here; /* the server waits for us */
+	struct sending_order o;
+	char *account;
+	struct kept_blob *stored;
+	struct outgoing mail;
+	void (*done)(void *data, const struct sending_result *r); /* NULL: the caller has left */
+	void *data;
+	struct sending_result result;
+	enum fate fate;
+
+	/* A change. False: nothing is to be written. */
+	bool (*work)(struct sending *s);
+	void (*then)(struct sending *s, bool is_done);
+	unsigned attempts;
+	struct objects objects;
+	struct sent sent;
+	bool is_noted; /* it is a new submission */
+};
+
+struct sending_service *sending_service_new(struct relay *r, struct metrics *m)
+{
+	static const char *const labels[FATES] = {
+		[SENT] = "outcome=\"sent\"",
+		[REFUSED] = "outcome=\"refused\"",
+		[UNAVAILABLE] = "outcome=\"unavailable\"",
+		[UNKNOWN] = "outcome=\"unknown\"",
+		[LIMITED] = "outcome=\"limited\"",
+	};
+	struct sending_service *s = g_new0(struct sending_service, 1);
+
+	s->relay = r;
+	for (int i = 0; m != NULL && i < FATES; i++)
+		s->mails[i] =
+			metrics_counter(m, "tidemark_jmap_mails_total", labels[i],
+					"Mails that JMAP clients wanted to send, by outcome.");
+	return s;
+}
+
+static const json_t *envelope_of(const struct sending *s)
+{
+	return json_object_get(s->result.submission, "envelope");
+}
+
+static const char *text_of(const json_t *object, const char *member)
+{
+	return json_string_value(json_object_get(object, member));
+}
+
+static void end(struct sending *s, bool is_done)
+{
+	(void)is_done;
+	front_client_done(&s->here);
+	kept_blob_free(&s->stored);
+	if (s->done != NULL)
+		s->done(s->data, &s->result);
+	else
+		json_decref(s->result.error);
+	json_decref(s->result.submission);
+	json_decref(s->result.state);
+	objects_free(&s->objects);
+	outgoing_free(&s->mail);
+	g_free(s->account);
+	g_free(s);
+}
+
+/* ---- a change of the account's submissions ---- */
+
+static void read_all(struct sending *s, struct ask *a);
+
+static void on_written(void *data, struct ask *a, const Tm__OpResult *r)
+{
+	struct sending *s = data;
+
+	if (r->outcome == TM__OUTCOME__CHANGED && ++s->attempts < JMAP_OBJECTS_MAX_ATTEMPTS) {
+		read_all(s, a);
+		return;
+	}
+	if (r->outcome == TM__OUTCOME__DONE) {
+		json_decref(s->result.state);
+		s->result.state = objects_state(&s->objects);
+		s->result.has_changed = true;
+	}
+	s->then(s, r->outcome == TM__OUTCOME__DONE);
+}
+
+static void write_all(struct sending *s, struct ask *a)
+{
+	Tm__SetMetadata *set = ask_op(a, s->account, TM__OP__WHAT_SET_METADATA)->set_metadata;
+	struct buf count = { 0 };
+
+	objects_write(&s->objects, ask_arena(a), set);
+	sent_put(&s->sent, &count);
+	account_entry_set(ask_arena(a), set, ENTRY_SUBMITTED, buf_span(&count));
+	buf_free(&count);
+	ask_send_op(a, on_written, s);
+}
+
+static void on_read(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	struct sending *s = data;
+
+	if (f->outcome != TM__OUTCOME__DONE || f->metadata == NULL) {
+		s->then(s, false);
+		return;
+	}
+	objects_take(&s->objects, &submission_type, f->metadata, NULL);
+	sent_parse(account_entry(f->metadata, ENTRY_SUBMITTED), (int64_t)clock_real_seconds(),
+		   &s->sent);
+	json_t *now = objects_state(&s->objects);
+
+	s->result.has_others = s->result.has_others || !json_equal(now, s->result.state);
+	json_decref(s->result.state);
+	s->result.state = now;
+	if (s->work(s))
+		write_all(s, a);
+	else
+		s->then(s, true);
+}
+
+static void read_all(struct sending *s, struct ask *a)
+{
+	objects_ask(ask_arena(a), ask_read(a, s->account, TM__READ__WHAT_METADATA)->metadata,
+		    &submission_type, true);
+	ask_send_read(a, on_read, s);
+}
+
+static void change(struct sending *s, bool (*work)(struct sending *s),
+		   void (*then)(struct sending *s, bool is_done))
+{
+	s->work = work;
+	s->then = then;
+	s->attempts = 0;
+	read_all(s, ask_new(front_loop(s->o.front)));
+}
+
+/* ---- what became of it ---- */
+
+/* `replies`: one for each recipient; NULL: none has come. */
+static void set_status(json_t *submission, const struct relay_reply *replies)
+{
+	const json_t *envelope = json_object_get(submission, "envelope");
+	json_t *all = json_object();
+
+	for (size_t i = 0; i < envelope_count(envelope); i++)
+		(void)json_object_set_new(
+			all, envelope_recipient(envelope, i),
+			json_pack("{s:s,s:s,s:s}", "smtpReply",
+				  replies == NULL ? UNKNOWN_REPLY : replies[i].text, "delivered",
+				  "unknown", "displayed", "unknown"));
+	(void)json_object_set_new(submission, "deliveryStatus", all);
+	if (objects_bytes(submission) > JMAP_SUBMISSION_MAX_BYTES)
+		(void)json_object_set_new(submission, "deliveryStatus", json_null());
+}
+
+static void tell(struct sending *s, enum fate fate, const char *reply)
+{
+	static const char *const lines[FATES] = {
+		[SENT] = "mail sent",
+		[REFUSED] = "the relay refuses a mail",
+		[UNAVAILABLE] = "the relay takes no mail now",
+		[UNKNOWN] = "the relay has not said whether it takes a mail",
+		[LIMITED] = "an account sends too many mails",
+	};
+	const json_t *envelope = envelope_of(s);
+
+	s->fate = fate;
+	if (s->o.service->mails[fate] != NULL)
+		counter_add(s->o.service->mails[fate], 1);
+	log_at(fate == SENT ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, lines[fate],
+	       LOG_STR("account", s->account), LOG_STR("sender", envelope_sender(envelope)),
+	       LOG_STR("recipient", envelope_recipient(envelope, 0)),
+	       LOG_U64("recipients", envelope_count(envelope)),
+	       LOG_STR("email", text_of(s->result.submission, "emailId")), LOG_STR("reply", reply),
+	       LOG_END);
+}
+
+/* Programs show the description of this one to people. */
+static json_t *forbidden(const char *why, const char *reply)
+{
+	return json_pack("{s:s,s:s+}", "type", "forbiddenToSend", "description", why, reply);
+}
+
+static json_t *unknown_error(void)
+{
+	return forbidden("It is not known whether the mail was sent: the mail server has not "
+			 "confirmed it. If you send it again, it may arrive twice.",
+			 "");
+}
+
+static json_t *refusal_of(const struct sending *s, const struct relay_answer *a)
+{
+	const json_t *envelope = envelope_of(s);
+	json_t *wrong = json_array();
+	json_t *error = forbidden("Nothing was sent. The mail server refuses it: ", a->reply.text);
+
+	for (size_t i = 0; i < envelope_count(envelope); i++)
+		if (a->replies[i].text[0] == '5')
+			(void)json_array_append_new(wrong,
+						    json_string(envelope_recipient(envelope, i)));
+	if (a->is_too_large)
+		(void)json_object_update_new(error, json_pack("{s:s,s:I}", "type", "tooLarge",
+							      "maxSize", (json_int_t)a->max_bytes));
+	else if (json_array_size(wrong) > 0)
+		(void)json_object_update_new(error,
+					     json_pack("{s:s,s:O}", "type", "invalidRecipients",
+						       "invalidRecipients", wrong));
+	json_decref(wrong);
+	return error;
+}
+
+/* What may have left counts for the limit. */
+static bool settle(struct sending *s)
+{
+	if (s->fate == SENT)
+		objects_put(&s->objects, s->result.submission);
+	else
+		objects_remove(&s->objects, text_of(s->result.submission, "id"));
+	if (s->fate != SENT && s->fate != UNKNOWN)
+		sent_take_back(&s->sent, (uint32_t)envelope_count(envelope_of(s)));
+	return true;
+}
+
+static void on_said(void *data, const struct relay_answer *a)
+{
+	struct sending *s = data;
+
+	kept_blob_free(&s->stored);
+	s->result.is_relay_down = a->said == RELAY_UNAVAILABLE && a->reply.text[0] != '4';
+	if (a->said == RELAY_SENT) {
+		tell(s, SENT, a->reply.text);
+		(void)json_object_del(s->result.submission, "isUnknown");
+		set_status(s->result.submission, a->replies);
+	} else if (a->may_be_sent) {
+		tell(s, UNKNOWN, a->reply.text);
+		s->result.error = unknown_error();
+	} else if (a->said == RELAY_REFUSED) {
+		tell(s, REFUSED, a->reply.text);
+		s->result.error = refusal_of(s, a);
+	} else {
+		tell(s, UNAVAILABLE, a->reply.text);
+		s->result.error = forbidden("Nothing was sent; try again later. The mail server "
+					    "takes no mail now: ",
+					    a->reply.text);
+	}
+	/* A client that has left was not told that it is unknown: its next try has to be. */
+	if (s->fate == UNKNOWN && s->done == NULL)
+		end(s, true);
+	else
+		change(s, settle, end);
+}
+
+/* ---- before it leaves ---- */
+
+static void submit(struct sending *s, bool is_done)
+{
+	if (!is_done && s->result.error == NULL)
+		s->result.error = forbidden("Nothing was sent; try again later.", "");
+	if (!is_done || !s->is_noted) {
+		end(s, is_done);
+		return;
+	}
+	const json_t *envelope = envelope_of(s);
+	char *recipients[JMAP_SENT_MAX_RECIPIENTS];
+	const struct relay_mail mail = { .sender = envelope_sender(envelope),
+					 .recipients = recipients,
+					 .count = envelope_count(envelope),
+					 .text = -1,
+					 .header = buf_span(&s->mail.header),
+					 .body = s->mail.body,
+					 .is_submission = true };
+
+	for (size_t i = 0; i < mail.count; i++)
+		recipients[i] = (char *)(uintptr_t)envelope_recipient(envelope, i);
+	relay_send(s->o.service->relay, front_loop(s->o.front), &mail, on_said, s);
+}
+
+static bool is_true(const json_t *submission, const char *member)
+{
+	return json_is_true(json_object_get(submission, member));
+}
+
+/* An earlier one of the same mail, whose client has never heard of its end (rule JS5). */
+static json_t *find_earlier(const struct sending *s)
+{
+	const char *email = text_of(s->result.submission, "emailId"), *id;
+	json_t *one;
+
+	json_object_foreach (s->objects.all, id, one)
+		if (g_strcmp0(text_of(one, "emailId"), email) == 0 &&
+		    json_equal(json_object_get(one, "envelope"), envelope_of(s)) &&
+		    (is_true(one, "isUnknown") || (is_true(one, "isFiled") && s->o.is_filed)))
+			return one;
+	return NULL;
+}
+
+static bool is_too_much(const struct sending *s)
+{
+	const struct config *c = front_config(s->o.front);
+	size_t more = envelope_count(envelope_of(s));
+
+	return sent_is_too_much(&s->sent, more, c->sending.hour_max, c->sending.day_max);
+}
+
+/* The oldest ones go. */
+static void make_room(struct objects *o)
+{
+	while (json_object_size(o->all) >= JMAP_SUBMISSIONS_MAX ||
+	       objects_bytes(o->all) > JMAP_SUBMISSIONS_MAX_BYTES)
+		objects_remove(o, json_object_iter_key(json_object_iter(o->all)));
+}
+
+/* False: that has been sent, and is the answer. */
+static bool repeat(struct sending *s, json_t *earlier)
+{
+	if (!is_true(earlier, "isUnknown")) {
+		json_decref(s->result.submission);
+		s->result.submission = json_incref(earlier);
+		return false;
+	}
+	s->result.error = unknown_error();
+	objects_remove(&s->objects, text_of(earlier, "id"));
+	return true;
+}
+
+static bool note(struct sending *s)
+{
+	json_t *earlier = find_earlier(s), *submission = s->result.submission;
+
+	json_decref(s->result.error);
+	s->result.error = NULL;
+	s->is_noted = false;
+	s->result.is_mismatch = s->o.needs_state && s->result.has_others;
+	if (s->result.is_mismatch)
+		return false;
+	if (earlier != NULL)
+		return repeat(s, earlier);
+	if (is_too_much(s)) {
+		tell(s, LIMITED, "");
+		s->result.error = set_error("rateLimit", "Nothing was sent: this account has sent "
+							 "too many mails. Try again later.");
+		return false;
+	}
+	(void)json_object_update_new(submission,
+				     json_pack("{s:o,s:s,s:[],s:[],s:b,s:b}", "sendAt",
+					       utc_date_json(s->sent.now), "undoStatus", "final",
+					       "dsnBlobIds", "mdnBlobIds", "isUnknown", 1,
+					       "isFiled", s->o.is_filed));
+	set_status(submission, NULL);
+	make_room(&s->objects);
+	objects_add(&s->objects, 's', submission);
+	sent_add(&s->sent, (uint32_t)envelope_count(envelope_of(s)));
+	s->is_noted = true;
+	return true;
+}
+
+struct sending *sending_begin(const struct sending_order *o,
+			      void (*done)(void *data, const struct sending_result *r), void *data)
+{
+	static const struct front_client_ops asks_nothing = { .op_done = NULL };
+	struct sending *s = g_new0(struct sending, 1);
+
+	s->o = *o;
+	s->account = g_strdup(o->account);
+	s->stored = *o->stored;
+	*o->stored = NULL;
+	s->mail = *o->mail;
+	*o->mail = (struct outgoing){ .from = NULL };
+	s->done = done;
+	s->data = data;
+	s->result.submission = json_incref(o->submission);
+	s->result.state = json_deep_copy(o->state);
+	front_client_init(&s->here, o->front, &asks_nothing, (client_id){ { 0 } });
+	change(s, note, submit);
+	return s;
+}
+
+void sending_leave(struct sending **s)
+{
+	if (*s != NULL)
+		(*s)->done = NULL;
+	*s = NULL;
+}

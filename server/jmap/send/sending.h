@@ -1,0 +1,51 @@
+/* sending.h: one mail leaves (rules JS3 to JS5).
+ *
+ *	the account notes it, as of unknown fate --> the relay --> the account notes the answer
+ *
+ * It ends by itself, also if the client is gone, and the server waits for it.
+ * Thread: the loop of the connection. */
+#ifndef SERVER_JMAP_SEND_SENDING_H
+#define SERVER_JMAP_SEND_SENDING_H
+
+#include "server/jmap/call/blob_load.h"
+#include "server/jmap/send/outgoing.h"
+
+struct relay;
+struct sending;
+
+/* What all connections share. */
+struct sending_service;
+/* `m` may be NULL. Never NULL; g_free() it. */
+struct sending_service *sending_service_new(struct relay *r, struct metrics *m);
+
+struct sending_order {
+	const struct sending_service *service;
+	struct front *front;
+	const char *account;
+	json_t *submission;  /* identityId, emailId, threadId, envelope */
+	bool is_filed;       /* a draft, which the call changes or destroys once it is sent */
+	const json_t *state; /* of the account's submissions, as the caller knows it */
+	bool needs_state;    /* nothing is done in another one */
+
+	/* Taken over. */
+	struct kept_blob **stored;
+	struct outgoing *mail;
+};
+
+struct sending_result {
+	json_t *error;      /* a SetError, the callee's; NULL: it is sent */
+	json_t *submission; /* with all its properties */
+	json_t *state;
+	bool has_changed;   /* the state is another by this sending */
+	bool has_others;    /* ... by another client */
+	bool is_mismatch;   /* needs_state; there is no error and no submission */
+	bool is_relay_down; /* further mails would wait in vain */
+};
+
+/* done() comes once, never from within this call. The sending is gone then. */
+struct sending *sending_begin(const struct sending_order *o,
+			      void (*done)(void *data, const struct sending_result *r), void *data);
+/* No done(); it goes on. Accepts NULL, leaves NULL. */
+void sending_leave(struct sending **s);
+
+#endif

@@ -1,0 +1,177 @@
+/* vacation.c: VacationResponse (RFC 8621 8). Each change also writes or removes the reply that
+ * deliveries send (server/sieve/away.h), in the same op. */
+#include "server/front/account_entry.h"
+#include "server/jmap/call/set.h"
+#include "server/jmap/form/patch.h"
+#include "server/jmap/form/utc_date.h"
+#include "server/jmap/send/send_methods.h"
+#include "server/sieve/away.h"
+#include "storage/base/entry_name.h"
+#include "storage/base/limits.h"
+#include "storage/mail/html_text.h"
+#include "storage/mail/mail_build.h"
+
+#define SINGLETON "singleton"
+
+static const char *const properties[] = {
+	"id", "isEnabled", "fromDate", "toDate", "subject", "textBody", "htmlBody", NULL,
+};
+enum { FIRST_MUTABLE = 1, FIRST_DATE = 2, FIRST_TEXT = 4 };
+
+static const char *text_of(const json_t *vacation, const char *property)
+{
+	return json_string_value(json_object_get(vacation, property));
+}
+
+/* ---- what it looks like ---- */
+
+/* Give it what is missing. Returns the property that is wrong, or NULL. */
+static const char *mend(json_t *vacation)
+{
+	for (size_t i = FIRST_MUTABLE; properties[i] != NULL; i++) {
+		const json_t *value = json_object_get(vacation, properties[i]);
+		int64_t date;
+
+		if (value == NULL || json_is_null(value))
+			(void)json_object_set_new(vacation, properties[i],
+						  i < FIRST_DATE ? json_false() : json_null());
+		else if (i < FIRST_DATE   ? !json_is_boolean(value)
+			 : i < FIRST_TEXT ? !utc_date_read(value, &date)
+					  : !json_is_string(value))
+			return properties[i];
+	}
+	return NULL;
+}
+
+static void complete(struct objects *o, const json_t *listed)
+{
+	json_t *vacation = json_incref(json_object_get(o->all, SINGLETON));
+
+	(void)listed;
+	if (vacation == NULL || mend(vacation) != NULL) {
+		json_decref(vacation);
+		vacation = json_pack("{s:s}", "id", SINGLETON);
+		(void)mend(vacation);
+	}
+	(void)json_object_clear(o->all);
+	(void)json_object_set_new(o->all, SINGLETON, vacation);
+}
+
+const struct object_type vacation_type = { "VacationResponse", ENTRY_VACATION, complete };
+
+/* ---- the reply ---- */
+
+static struct mail_part *text_part(const char *type, struct span text)
+{
+	struct mail_part *p = mail_part_new(type);
+
+	mail_part_set_text(p, text);
+	return p;
+}
+
+static struct mail_part *plain_part(const char *text, const char *html)
+{
+	if (text != NULL || html == NULL)
+		return text_part("text/plain",
+				 span_str(text != NULL
+						  ? text
+						  : "I am away, and will read your mail later.\n"));
+	struct html_text *h = html_text_new(false);
+	struct buf words = { 0 };
+
+	html_text_feed(h, span_str(html), &words);
+	html_text_finish(h, &words);
+	html_text_free(&h);
+	struct mail_part *p = text_part("text/plain", buf_span(&words));
+
+	buf_free(&words);
+	return p;
+}
+
+static void put_reply(struct buf *out, const json_t *vacation)
+{
+	const char *html = text_of(vacation, "htmlBody");
+	struct mail_part *body = plain_part(text_of(vacation, "textBody"), html);
+	int64_t from = 0, until = INT64_MAX;
+
+	(void)utc_date_read(json_object_get(vacation, "fromDate"), &from);
+	(void)utc_date_read(json_object_get(vacation, "toDate"), &until);
+	away_put_head(out, from, until, text_of(vacation, "subject"));
+	if (html != NULL && html[0] != '\0') {
+		struct mail_part *plain = body;
+
+		body = mail_part_new("multipart/alternative");
+		mail_part_add(body, plain);
+		mail_part_add(body, text_part("text/html", span_str(html)));
+	}
+	mail_part_write(body, out);
+}
+
+static bool is_too_large(const json_t *vacation)
+{
+	struct buf reply = { 0 };
+
+	if (objects_bytes(vacation) > METADATA_VALUE_MAX_BYTES)
+		return true;
+	put_reply(&reply, vacation);
+	bool is = reply.bytes > METADATA_VALUE_MAX_BYTES;
+
+	buf_free(&reply);
+	return is;
+}
+
+/* ---- /set ---- */
+
+static json_t *refuse(void)
+{
+	return set_error("singleton", "An account has exactly one vacation response");
+}
+
+static json_t *create(struct jmap_call *c, json_t *vacation)
+{
+	(void)c;
+	(void)vacation;
+	return refuse();
+}
+
+static json_t *destroy(struct jmap_call *c, const json_t *vacation)
+{
+	(void)c;
+	(void)vacation;
+	return refuse();
+}
+
+static json_t *update(struct jmap_call *c, const json_t *before, json_t *after)
+{
+	const char *wrong = patch_difference(before, after, properties + FIRST_MUTABLE);
+
+	(void)c;
+	if (wrong == NULL)
+		wrong = mend(after);
+	if (wrong != NULL)
+		return set_property_error(wrong);
+	return is_too_large(after)
+		       ? set_error("tooLarge", "The reply has at most 64 KiB, as it is sent")
+		       : NULL;
+}
+
+static void write_reply(struct jmap_call *c, Tm__SetMetadata *set)
+{
+	const struct object_call *o = c->state;
+	const json_t *vacation = json_object_get(o->objects.all, SINGLETON);
+	struct buf reply = { 0 };
+
+	if (json_is_true(json_object_get(vacation, "isEnabled")))
+		put_reply(&reply, vacation);
+	account_entry_set(jmap_arena(c), set, ENTRY_AWAY, buf_span(&reply));
+	buf_free(&reply);
+}
+
+const struct object_rules vacation_rules = {
+	.type = &vacation_type,
+	.few = { .properties = properties },
+	.create = create,
+	.update = update,
+	.destroy = destroy,
+	.write = write_reply,
+};
