@@ -299,7 +299,10 @@ static void read_shape(struct jmap_session *s)
 static void on_upload(struct jmap_session *s, const struct buf *bytes)
 {
 	if (bytes == NULL) {
-		refuse_missing(s);
+		if (blob_load_may_work_later(s))
+			refuse(s, 503, "The file cannot be read now, try again later");
+		else
+			refuse_missing(s);
 		return;
 	}
 	if (!take_size(s, bytes->bytes))

@@ -304,3 +304,9 @@ def test_a_thread_that_is_named_twice_is_told_once(mail, connect, account):
     assert r["notFound"] == ["none"]
     assert mail.call("Thread/get", ids=threads, properties=[])["list"] == [{"id": threads[0]}]
     assert mail.refused("Thread/get", ids=threads, properties=["size"]) == "invalidArguments"
+
+
+def test_the_header_of_a_new_mail_is_bounded(mail, inbox):
+    r = mail.call("Email/set", create={"long": draft(inbox, subject="word " * 100000),
+                                       "short": draft(inbox, subject="word " * 1000)})
+    assert (r["notCreated"]["long"]["properties"], list(r["created"])) == (["subject"], ["short"])

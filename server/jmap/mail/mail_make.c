@@ -1,7 +1,9 @@
 #include "server/jmap/mail/mail_make.h"
 
 #include "server/jmap/form/header_form.h"
+#include "server/jmap/form/reference.h"
 #include "server/jmap/mail/email_wanted.h"
+#include "storage/base/limits.h"
 #include "storage/mail/date.h"
 #include "storage/mail/mail_build.h"
 
@@ -16,9 +18,10 @@ const char mail_too_large[] = "";
 struct maker {
 	const json_t *email;
 	const struct mail_blobs *blobs;
-	uint64_t room;  /* for so many bytes more */
-	json_t *fields; /* that the mail has: their names in lower case */
-	bool is_root;   /* the next part is the mail itself, whose fields stand with the mail's */
+	uint64_t room;      /* for so many bytes more */
+	size_t header_room; /* likewise, for the fields of the mail and its parts */
+	json_t *fields;     /* that the mail has: their names in lower case */
+	bool is_root; /* the next part is the mail itself, whose fields stand with the mail's */
 	struct buf *out;
 	const char *wrong; /* NULL: nothing so far */
 };
@@ -148,6 +151,8 @@ static bool put_field(struct maker *m, const struct header_wanted *h, const json
 	size_t i;
 	bool good = true;
 
+	if (!jmap_weigh(value, &m->header_room))
+		return false;
 	if (!h->all)
 		return json_is_null(value) || put_one(m, h, value);
 	json_array_foreach (value, i, one)
@@ -552,7 +557,11 @@ static void make(struct maker *m, const char *host)
 const char *mail_make(const json_t *email, const char *host, const struct mail_blobs *blobs,
 		      struct buf *out)
 {
-	struct maker m = { .email = email, .blobs = blobs, .room = blobs->max_bytes, .out = out };
+	struct maker m = { .email = email,
+			   .blobs = blobs,
+			   .room = blobs->max_bytes,
+			   .header_room = EMAIL_HEADER_MAX_BYTES,
+			   .out = out };
 
 	m.fields = json_object();
 	make(&m, host);

@@ -58,7 +58,9 @@ static void on_loaded(struct jmap_session *s, const struct buf *bytes)
 	struct script_check *k = s->check;
 	struct dialog *d = &s->http.dialog;
 
-	if (bytes == NULL) {
+	if (bytes == NULL && blob_load_may_work_later(s)) {
+		jmap_refuse(k->call, "serverUnavailable", "The script cannot be read now");
+	} else if (bytes == NULL) {
 		refuse(k, "blobNotFound", "This file is not here, or not any more");
 	} else if (bytes->bytes > SCRIPT_MAX_BYTES) {
 		refuse(k, "tooLarge", "The script is too large");
