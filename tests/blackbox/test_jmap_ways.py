@@ -370,15 +370,18 @@ def test_an_older_program_refuses_the_data(place):
 @pytest.mark.slow
 def test_restores(place):
     phone = Phone(place.server, Joe)
-    place.ops("backup")
     for commands, restore in ((EMPTY, ["undelete"]), (EMPTY, ["restore", "--into"]),
                               (["SELECT Box", "STORE 1:* +FLAGS (x)"], ["restore", "--flags"]),
                               ([], ["restore"])):
+        place.ops("backup")  # undelete may have made one in which the mail is gone
         say(place, *commands)
         phone.follows(bool(commands))
         place.ops(restore[0], "joe", *restore[1:])
         follows_or_loads(phone)
         assert len(phone.had["Email"]) >= 6
+    for n in range(5):
+        say(place, "SELECT INBOX", "STORE 2 FLAGS (lost%d)" % n)
+        phone.follows()
     data = place.server.path("restored")
     place.ops("restore", "--to", data)
     assert place.server.stop() == 0
@@ -386,7 +389,7 @@ def test_restores(place):
     os.rename(data, place.server.data)
     place.server.start()
     phone.mail.http.close()
-    for n in range(len(phone.states) + 10):  # the numbers of the lost changes are given again
+    for n in range(len(phone.states) + 20):  # the numbers of the lost changes are given again
         say(place, "SELECT INBOX", "STORE 2 FLAGS (n%d)" % n)
         phone.look()
     phone.loads_again()
