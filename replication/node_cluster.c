@@ -10,6 +10,7 @@
 #include "replication/transport/peer_protocol.h"
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
+#include "storage/base/hex.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/loop.h"
 #include "storage/base/mem.h"
@@ -140,12 +141,6 @@ static void on_node(const struct node_cluster *c, const struct node_row *row)
 			  LOG_STR("address", row->address));
 }
 
-static void put_hex(char *out, const uint8_t *at, size_t bytes)
-{
-	for (size_t i = 0; i < bytes; i++)
-		(void)snprintf(out + 2 * i, 3, "%02x", at[i]);
-}
-
 /* All of it, two digits a byte. */
 static bool take_hex(const char *text, uint8_t *ret, size_t bytes)
 {
@@ -167,7 +162,7 @@ static void give_secret(const struct node_cluster *c, const struct coordinator_r
 	struct coordinator_row next = *row;
 	struct coordinator *coordinator = c->node->coordinator;
 
-	put_hex(next.meta.secret, c->options->secret, sizeof(c->options->secret));
+	hex_write(next.meta.secret, c->options->secret, sizeof(c->options->secret));
 	(void)coordinator->write(coordinator, &next); /* if not now, at the next start */
 }
 

@@ -2,6 +2,7 @@
 
 #include "replication/transport/peer_protocol.h"
 #include "storage/base/clock.h"
+#include "storage/base/hex.h"
 #include "storage/base/metrics.h"
 
 #include <dirent.h>
@@ -119,8 +120,7 @@ static void put_build(struct buf *labels)
 	(void)dl_iterate_phdr(find_build_id, &id);
 	buf_printf(labels, "version=\"" TIDEMARK_VERSION "\",protocol=\"%d\",build=\"",
 		   peer_protocol());
-	for (size_t i = 0; i < id.bytes; i++)
-		buf_printf(labels, "%02x", (unsigned char)id.at[i]);
+	hex_put(labels, id.at, id.bytes);
 	buf_puts(labels, "\"");
 	buf_putc(labels, '\0');
 }

@@ -11,6 +11,7 @@
 #include "storage/base/err.h"
 #include "storage/base/features.h"
 #include "storage/base/file.h"
+#include "storage/base/hex.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -35,12 +36,6 @@ static void random_fill(uint8_t out[static RANDOM_BYTES])
 		abort();
 }
 
-static void hex_put(char *out, const uint8_t *at, size_t bytes)
-{
-	for (size_t i = 0; i < bytes; i++)
-		snprintf(out + 2 * i, 3, "%02x", at[i]);
-}
-
 /* RFC 4122, version 4. */
 static void uuid_draw(char out[static 37])
 {
@@ -50,7 +45,7 @@ static void uuid_draw(char out[static 37])
 	random_fill(r);
 	r[6] = (uint8_t)((r[6] & 0x0f) | 0x40);
 	r[8] = (uint8_t)((r[8] & 0x3f) | 0x80);
-	hex_put(hex, r, sizeof(r));
+	hex_write(hex, r, sizeof(r));
 	snprintf(out, 37, "%.8s-%.4s-%.4s-%.4s-%.12s", hex, hex + 8, hex + 12, hex + 16, hex + 20);
 }
 
@@ -145,7 +140,7 @@ int identity_open(const char *dir, unsigned partitions, struct db_identity *ret,
 		return rc;
 	}
 	random_fill(boot);
-	hex_put(id.boot, boot, sizeof(boot));
+	hex_write(id.boot, boot, sizeof(boot));
 	*ret = id;
 	return OK;
 }

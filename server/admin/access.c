@@ -5,6 +5,7 @@
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
 #include "storage/base/file.h"
+#include "storage/base/hex.h"
 #include "storage/base/logfmt.h"
 
 #include <arpa/inet.h>
@@ -31,8 +32,7 @@ int admin_make_token(const char *file)
 	if (access(file, F_OK) == 0)
 		return OK;
 	bool drawn = getrandom(random, sizeof(random), 0) == (ssize_t)sizeof(random);
-	for (size_t i = 0; i < sizeof(random); i++)
-		(void)snprintf(line + 2 * i, 3, "%02x", random[i]);
+	hex_write(line, random, sizeof(random));
 	line[sizeof(line) - 2] = '\n';
 	int rc = drawn ? file_replace(file, line, sizeof(line) - 1) : ERR_IO;
 	OPENSSL_cleanse(random, sizeof(random));

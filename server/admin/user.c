@@ -4,6 +4,7 @@
 #include "server/auth/account_name.h"
 #include "storage/base/err.h"
 #include "storage/base/file.h"
+#include "storage/base/hex.h"
 
 #include <fcntl.h>
 #include <openssl/crypto.h>
@@ -21,8 +22,7 @@ static void hash_of(struct span token, char ret[HASH_DIGITS + 1])
 	unsigned char hash[SHA256_DIGEST_LENGTH];
 
 	(void)SHA256((const unsigned char *)token.at, token.bytes, hash);
-	for (size_t i = 0; i < sizeof(hash); i++)
-		(void)snprintf(ret + 2 * i, 3, "%02x", hash[i]);
+	hex_write(ret, hash, sizeof(hash));
 }
 
 bool admin_user_narrow(struct admin_user *u, const char *domain)

@@ -1,6 +1,8 @@
 /* import_secret.c: the time until which it is good, and a code over that and the account. */
 #include "server/auth/import_secret.h"
 
+#include "storage/base/hex.h"
+
 #include <assert.h>
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
@@ -23,8 +25,7 @@ static void put(const uint8_t *key, struct span account, uint64_t until_ms, stru
 		 code, &bytes) == NULL)
 		abort();
 	buf_free(&what);
-	for (unsigned i = 0; i < bytes; i++)
-		buf_printf(out, "%02x", code[i]);
+	hex_put(out, code, bytes);
 }
 
 void import_secret_put(const uint8_t key[static IMPORT_KEY_BYTES], struct span account,

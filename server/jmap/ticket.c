@@ -1,6 +1,7 @@
 #include "server/jmap/ticket.h"
 
 #include "storage/base/clock.h"
+#include "storage/base/hex.h"
 
 #include <openssl/crypto.h>
 #include <xxhash.h>
@@ -65,8 +66,7 @@ void jmap_ticket_put(const struct http_session *s, struct buf *out)
 
 	put_facts(s, &what);
 	seal(s, buf_span(&what), &ticket);
-	for (size_t i = 0; i < ticket.bytes; i++)
-		buf_printf(out, "%02x", (unsigned char)ticket.at[i]);
+	hex_put(out, ticket.at, ticket.bytes);
 	buf_free(&what);
 	buf_free(&ticket);
 }

@@ -2,6 +2,7 @@
  * structure, annotations, and a preview of the text. */
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
+#include "storage/base/hex.h"
 #include "storage/mail/bodystructure.h"
 #include "storage/mail/date.h"
 #include "storage/mail/envelope.h"
@@ -36,8 +37,7 @@ static void put_ids(struct fetch_reader *f, const struct message_info *m)
 {
 	if ((f->items.simple & FETCH_EMAILID) != 0) {
 		buf_puts(&f->out, " EMAILID (M");
-		for (size_t i = 0; i < sizeof(m->guid.b); i++)
-			buf_printf(&f->out, "%02x", m->guid.b[i]);
+		hex_put(&f->out, m->guid.b, sizeof(m->guid.b));
 		buf_putc(&f->out, ')');
 	}
 	if ((f->items.simple & FETCH_THREADID) != 0)

@@ -2,6 +2,7 @@
 
 #include "storage/base/err.h"
 #include "storage/base/flag_bits.h"
+#include "storage/base/hex.h"
 #include "storage/mail/date.h"
 #include "storage/mail/decode.h"
 #include "storage/mail/fuzzy_match.h"
@@ -308,8 +309,7 @@ static bool has_id(const struct search_matcher *m, const struct search_node *n)
 		(void)snprintf(hex, sizeof(hex), "%016llx", (unsigned long long)m->info->thread);
 		return same_id(n->text, 'T', hex);
 	}
-	for (size_t i = 0; i < sizeof(guid); i++)
-		(void)snprintf(hex + 2 * i, 3, "%02x", m->info->guid.b[i]);
+	hex_write(hex, m->info->guid.b, sizeof(guid));
 	return same_id(n->text, 'M', hex);
 }
 

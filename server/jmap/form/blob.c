@@ -1,5 +1,7 @@
 #include "server/jmap/form/blob.h"
 
+#include "storage/base/hex.h"
+
 #include <glib.h>
 #include <inttypes.h>
 #include <string.h>
@@ -24,8 +26,7 @@ guid jmap_blob_guid(const struct jmap_blob *b)
 void jmap_blob_put_id(const struct jmap_blob *b, struct buf *out)
 {
 	buf_putc(out, b->is_upload ? 'U' : b->is_script ? 'S' : 'B');
-	for (size_t i = 0; i < sizeof(b->mail.b); i++)
-		buf_printf(out, "%02x", b->mail.b[i]);
+	hex_put(out, b->mail.b, sizeof(b->mail.b));
 	if (b->is_upload)
 		buf_printf(out, "_%" PRIu64, b->size);
 	for (size_t i = 0; i < b->part_count; i++)

@@ -1,6 +1,7 @@
 #include "server/jmap/form/ids.h"
 
 #include "storage/base/bytes.h"
+#include "storage/base/hex.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -8,8 +9,7 @@
 const char *jmap_email_id(const uint8_t mail[static 16], char text[static JMAP_ID_BYTES])
 {
 	text[0] = 'M';
-	for (size_t i = 0; i < 16; i++)
-		(void)snprintf(text + 1 + 2 * i, 3, "%02x", mail[i]);
+	hex_write(text + 1, mail, sizeof(guid));
 	return text;
 }
 
