@@ -52,16 +52,20 @@ void http_add_field(struct http_session *s, const char *fmt, ...)
 	g_free(text);
 }
 
+/* Made once a second. The names are English: the process has no other locale. */
 static void put_date(struct buf *out)
 {
+	static _Thread_local char field[64];
+	static _Thread_local time_t made;
 	time_t now = (time_t)clock_real_seconds();
 	struct tm utc;
-	char text[64];
 
-	/* The names are English: the process has no other locale. */
-	if (gmtime_r(&now, &utc) != NULL &&
-	    strftime(text, sizeof(text), "%a, %d %b %Y %H:%M:%S GMT", &utc) > 0)
-		buf_printf(out, "Date: %s\r\n", text);
+	if (now != made &&
+	    (gmtime_r(&now, &utc) == NULL ||
+	     strftime(field, sizeof(field), "Date: %a, %d %b %Y %H:%M:%S GMT\r\n", &utc) == 0))
+		field[0] = '\0';
+	made = now;
+	buf_puts(out, field);
 }
 
 /* All but the end of the head. */

@@ -1,5 +1,6 @@
 /* api.c: requests as they come and go by HTTP (RFC 8620 3.1). */
 #include "server/jmap/call/request.h"
+#include "server/jmap/form/json_text.h"
 #include "server/jmap/parse.h"
 #include "server/jmap/routes.h"
 
@@ -24,18 +25,12 @@ static void refuse(struct http_session *s, unsigned status, const struct jmap_pr
 	g_free(type);
 }
 
-static int put_text(const char *text, size_t bytes, void *to)
-{
-	buf_put(to, text, bytes);
-	return 0;
-}
-
 static void answer(struct jmap_session *s, json_t *response)
 {
 	struct buf text = { 0 };
 
 	(void)json_object_set_new(response, "sessionState", jmap_session_state(s));
-	(void)json_dump_callback(response, put_text, &text, JSON_COMPACT);
+	json_text_put(&text, response);
 	http_answer(&s->http, 200, "application/json", buf_span(&text));
 	buf_free(&text);
 }

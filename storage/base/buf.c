@@ -55,16 +55,19 @@ void buf_printf(struct buf *b, const char *fmt, ...)
 {
 	va_list ap;
 
+	buf_reserve(b, 1);
 	va_start(ap, fmt);
-	int n = vsnprintf(NULL, 0, fmt, ap);
+	int n = vsnprintf(b->at + b->bytes, b->capacity - b->bytes, fmt, ap);
 	va_end(ap);
 	assert(n >= 0);
 
-	buf_reserve(b, (size_t)n + 1);
-	va_start(ap, fmt);
-	int written = vsnprintf(b->at + b->bytes, (size_t)n + 1, fmt, ap);
-	va_end(ap);
-	assert(written == n);
+	if ((size_t)n >= b->capacity - b->bytes) {
+		buf_reserve(b, (size_t)n + 1);
+		va_start(ap, fmt);
+		int written = vsnprintf(b->at + b->bytes, (size_t)n + 1, fmt, ap);
+		va_end(ap);
+		assert(written == n);
+	}
 	b->bytes += (size_t)n;
 }
 

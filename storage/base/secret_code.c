@@ -1,9 +1,7 @@
 #include "storage/base/secret_code.h"
 
-#include <assert.h>
+#include <nettle/hmac.h>
 #include <openssl/crypto.h>
-#include <openssl/evp.h>
-#include <openssl/hmac.h>
 #include <openssl/rand.h>
 #include <stdlib.h>
 #include <sys/mman.h>
@@ -36,16 +34,25 @@ void secret_key_free(struct secret_key **k)
 	*k = NULL;
 }
 
+/* Each request of HTTP has one made. OpenSSL would first look for its digest, and allocate. */
+static void hmac_of(struct span key, struct span text, uint8_t ret[static SECRET_CODE_BYTES])
+{
+	struct hmac_sha256_ctx h;
+
+	hmac_sha256_set_key(&h, key.bytes, (const uint8_t *)key.at);
+	if (text.bytes > 0)
+		hmac_sha256_update(&h, text.bytes, (const uint8_t *)text.at);
+	hmac_sha256_digest(&h, SECRET_CODE_BYTES, ret);
+	OPENSSL_cleanse(&h, sizeof(h));
+}
+
 /* The secret's own HMAC is the key for that of the context. */
 void secret_code(const struct secret_key *k, struct span secret, struct span context,
 		 uint8_t ret[static SECRET_CODE_BYTES])
 {
 	uint8_t inner[SECRET_CODE_BYTES];
-	const unsigned char *p = HMAC(EVP_sha256(), k->bytes, sizeof(k->bytes),
-				      (const unsigned char *)secret.at, secret.bytes, inner, NULL);
-	const unsigned char *q = HMAC(EVP_sha256(), inner, sizeof(inner),
-				      (const unsigned char *)context.at, context.bytes, ret, NULL);
 
-	assert(p != NULL && q != NULL);
+	hmac_of(span_of(k->bytes, sizeof(k->bytes)), secret, inner);
+	hmac_of(span_of(inner, sizeof(inner)), context, ret);
 	OPENSSL_cleanse(inner, sizeof(inner));
 }

@@ -1,6 +1,7 @@
 /* JMAP's requests: whatever text comes, it is refused or is a Request object; and when each of its
  * calls answers with its arguments, no references make much out of little. */
 #include "server/jmap/form/jmap_limits.h"
+#include "server/jmap/form/json_text.h"
 #include "server/jmap/form/reference.h"
 #include "server/jmap/parse.h"
 
@@ -8,11 +9,20 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes);
 
-static int count(const char *text, size_t bytes, void *all)
+/* What is answered reads as Jansson would have written it. Returns its length. */
+static size_t check_text(const json_t *responses)
 {
-	(void)text;
-	*(size_t *)all += bytes;
-	return 0;
+	char *theirs = json_dumps(responses, JSON_COMPACT);
+	struct buf ours = { 0 };
+
+	json_text_put(&ours, responses);
+	size_t bytes = ours.bytes;
+
+	if (!span_eq(buf_span(&ours), span_str(theirs)))
+		abort();
+	buf_free(&ours);
+	free(theirs);
+	return bytes;
 }
 
 static void play(const json_t *calls, json_t *responses)
@@ -40,7 +50,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
 	struct jmap_problem problem;
 	unsigned using = 0;
-	size_t all = 0;
 	json_t *request =
 		jmap_parse(span_of(bytes == 0 ? (const void *)"" : data, bytes), &using, &problem);
 
@@ -54,8 +63,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 
 	play(json_object_get(request, "methodCalls"), responses);
 	/* A character may be written as "\u0001". */
-	(void)json_dump_callback(responses, count, &all, JSON_COMPACT);
-	if (all > 8 * (bytes + JMAP_REFERENCES_MAX_BYTES))
+	if (check_text(responses) > 8 * (bytes + JMAP_REFERENCES_MAX_BYTES))
 		abort();
 	json_decref(responses);
 	json_decref(request);
