@@ -19,6 +19,13 @@ bool router_knows(const struct router *r, enum feature f)
 	return true;
 }
 
+int router_owner_loop(const struct router *r, const char *account)
+{
+	(void)r;
+	(void)account;
+	return -1;
+}
+
 void router_read_credit(struct router *r, struct read_call *c, unsigned frames)
 {
 	(void)r;
