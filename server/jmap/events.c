@@ -246,6 +246,14 @@ static void look(struct jmap_events *e)
 	dialog_send_read(d, on_state);
 }
 
+/* Of a change that has come, if the client reads, and the last look is long enough ago. */
+static void look_if_due(struct jmap_events *e)
+{
+	if (e->is_due && !e->is_asking && !conn_is_full(e->session->http.dialog.conn) &&
+	    now_ms(e) >= e->asked_ms + JMAP_EVENTS_REST_MILLISECONDS)
+		look(e);
+}
+
 static void on_timer(void *data)
 {
 	struct jmap_events *e = data;
@@ -259,8 +267,7 @@ static void on_timer(void *data)
 		loop_timer_start(e->timer, JMAP_EVENTS_QUIET_MILLISECONDS, 0);
 		return;
 	}
-	if (e->is_due && !e->is_asking && now >= e->asked_ms + JMAP_EVENTS_REST_MILLISECONDS)
-		look(e);
+	look_if_due(e);
 	if (e->ping_ms > 0 && now >= e->event_ms + e->ping_ms)
 		put_ping(e);
 	else if (now >= e->sent_ms + JMAP_EVENTS_QUIET_MILLISECONDS)
@@ -279,8 +286,12 @@ static void on_due(void *data)
 
 static void on_changed(struct front_client *k, modseq newest)
 {
+	struct jmap_events *e = (struct jmap_events *)k;
+
 	(void)newest;
-	on_due(k);
+	on_due(e);
+	if (http_has_begun(&e->session->http) && dialog_is_heard(&e->session->http.dialog))
+		look_if_due(e);
 }
 
 void jmap_events_prove(struct http_session *s)
