@@ -101,7 +101,7 @@ static struct email_view *take_view(struct partition *p, struct account *a,
 		struct mailbox_pages *pin =
 			pages_pin(o != NULL && o->pages != NULL ? o->pages : m->pages);
 
-		email_view_add(v, &pin, m->uidvalidity, m->changed,
+		email_view_add(v, &pin, m->uidvalidity, m->changed, m->placed,
 			       is_owner && (m->special_use & USE_TRASH) != 0);
 	}
 	return v;

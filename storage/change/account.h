@@ -48,19 +48,21 @@ struct mailbox {
 	Tm__RightsRow *rights;      /* of others (rights.h); malloc'ed; NULL: they have none */
 	bool deleted;               /* takes no ops and no reads any more (S12) */
 
-	struct mailbox_pages *pages;  /* never NULL; without messages unless `loaded` */
-	struct mailbox_pages *work;   /* of the batch in evaluation or in flight, else NULL */
-	struct ring *ring;            /* NULL while the messages are not loaded */
-	struct vanished *vanished;    /* likewise */
-	struct all_uids all_uids;     /* of `pages`, when somebody selected it */
-	struct sort_index *sorted;    /* when somebody sorted it; NULL: nobody has */
-	struct own_state *own;        /* of readers who are there; counted, if it is not `loaded` */
-	bool loaded;                  /* the messages are there */
-	bool loading;                 /* a reader is at it */
-	struct uidset copied;         /* lately, to other mailboxes (kept.h) */
-	int64_t copied_since;         /* unix seconds */
-	uint64_t used_ms;             /* boot time of the last use; for the budget */
-	log_seq changed;              /* by this entry of the log; 0: not since it is in memory */
+	struct mailbox_pages *pages; /* never NULL; without messages unless `loaded` */
+	struct mailbox_pages *work;  /* of the batch in evaluation or in flight, else NULL */
+	struct ring *ring;           /* NULL while the messages are not loaded */
+	struct vanished *vanished;   /* likewise */
+	struct all_uids all_uids;    /* of `pages`, when somebody selected it */
+	struct sort_index *sorted;   /* when somebody sorted it; NULL: nobody has */
+	struct own_state *own;       /* of readers who are there; counted, if it is not `loaded` */
+	bool loaded;                 /* the messages are there */
+	bool loading;                /* a reader is at it */
+	struct uidset copied;        /* lately, to other mailboxes (kept.h) */
+	int64_t copied_since;        /* unix seconds */
+	uint64_t used_ms;            /* boot time of the last use; for the budget */
+	log_seq changed;             /* by this entry of the log; 0: not since it is in memory */
+	log_seq placed;              /* likewise, which messages it has without \Deleted */
+	uint64_t deleted_after; /* 1 + those with \Deleted after its last record; 0: not known */
 	struct mailbox *next_touched; /* list of the batch */
 };
 

@@ -384,6 +384,21 @@ static bool departs(const Tm__Record *r)
 	       r->what_case == TM__RECORD__WHAT_MAILBOX_DELETED;
 }
 
+/* A record of flags sets \Deleted or clears it, never both: so the count tells whether it did. */
+static void note_change(struct mailbox *m, const Tm__Record *r, log_seq seq)
+{
+	const Tm__CountersRow *c = record_counters(r);
+	uint64_t deleted_after = c == NULL ? 0 : (uint64_t)c->deleted + 1;
+	bool has_messages = r->what_case == TM__RECORD__WHAT_MESSAGES_ADDED ||
+			    r->what_case == TM__RECORD__WHAT_MESSAGES_COPIED ||
+			    r->what_case == TM__RECORD__WHAT_MESSAGES_EXPUNGED;
+
+	m->changed = seq;
+	if (has_messages || deleted_after == 0 || deleted_after != m->deleted_after)
+		m->placed = seq;
+	m->deleted_after = deleted_after;
+}
+
 static int after_commit(struct accounts *all, struct account *a, const Tm__Record *r, log_seq seq)
 {
 	uint64_t account, id = record_mailbox(r, &account);
@@ -405,7 +420,7 @@ static int after_commit(struct accounts *all, struct account *a, const Tm__Recor
 	if (r->what_case == TM__RECORD__WHAT_MESSAGES_COPIED)
 		kept_note_copies(a, r->messages_copied);
 	note_arrival(m, r);
-	m->changed = seq;
+	note_change(m, r, seq);
 	watch_changed(all->watches, m->id, (modseq){ counters_newest(&m->pages->counters) },
 		      reader_of(r));
 	if (!m->loaded)

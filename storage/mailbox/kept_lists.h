@@ -1,6 +1,6 @@
 /* kept_lists.h: the last answers to Email/query of an account, whole: the next page of one is there
  * already, however long its mails were searched. A list is found by what was asked and by the state
- * that it is about; a new one takes the place of the one used longest ago.
+ * that it depends on; a new one takes the place of the one used longest ago.
  *
  * Threads: under the lock of the mail_ids that its numbers are of. */
 #ifndef STORAGE_MAILBOX_KEPT_LISTS_H

@@ -70,12 +70,15 @@ int email_order_new(const Tm__QueryEmails *q, struct email_order **ret)
 			return ERR_BAD_INPUT;
 	struct email_order *o = g_new0(struct email_order, 1);
 
+	bool by_arrival = false;
+
 	o->query = q;
 	for (; o->count < q->n_sort; o->count++) {
 		o->at[o->count].is = q->sort[o->count];
 		o->needs_mails = o->needs_mails || needs_mails(key_of(&o->at[o->count]));
+		by_arrival = by_arrival || key_of(&o->at[o->count]) == SORT_ARRIVAL;
 	}
-	o->count++; /* newest first */
+	o->count += !by_arrival; /* newest first */
 	arena_init(&o->arena);
 	*ret = o;
 	return OK;
@@ -413,7 +416,8 @@ struct email_list email_order_make(struct email_order *o, const struct email_vie
 	for (uint32_t i = 0; i < s.count; i++)
 		l.at[i] = s.at[i].email;
 	for (uint32_t from = 0, i = 1; i <= l.count; i++) {
-		if (i < l.count && is_equal(o, emails, l.at[i - 1], l.at[i]))
+		if (i < l.count && s.at[i - 1].number == s.at[i].number &&
+		    is_equal(o, emails, l.at[i - 1], l.at[i]))
 			continue;
 		if (i - from > 1)
 			order_equals(v, l.at + from, i - from);

@@ -21,7 +21,7 @@ struct email_view *email_view_new(struct mail_ids *ids, struct store *store, par
 }
 
 void email_view_add(struct email_view *v, struct mailbox_pages **pin, uint32_t uidvalidity,
-		    log_seq changed, bool trash)
+		    log_seq changed, log_seq placed, bool trash)
 {
 	if (v->count == v->capacity) {
 		v->capacity = v->capacity == 0 ? 8 : v->capacity * 2;
@@ -29,7 +29,7 @@ void email_view_add(struct email_view *v, struct mailbox_pages **pin, uint32_t u
 	}
 	struct email_box *b = &v->boxes[v->count++];
 
-	*b = (struct email_box){ .trash = trash, .changed = changed };
+	*b = (struct email_box){ .trash = trash, .changed = changed, .placed = placed };
 	b->r.pin = *pin;
 	b->r.store = v->store;
 	b->r.partition = v->partition;
@@ -151,6 +151,25 @@ bool email_term_names(const Tm__EmailTerm *in, uint64_t mailbox)
 	for (size_t i = 0; !named && i < in->n_mailboxes; i++)
 		named = in->mailboxes[i] == mailbox;
 	return named;
+}
+
+static enum query_depends depends_by(const Tm__EmailKeyword *k)
+{
+	if (k == NULL)
+		return ON_PLACES;
+	return k->whose == TM__EMAIL_KEYWORD__WHOSE__OF_EMAIL ? ON_KEYWORDS
+							      : ON_KEYWORDS_OF_THREADS;
+}
+
+enum query_depends query_depends_on(const Tm__QueryEmails *q)
+{
+	enum query_depends most = ON_PLACES;
+
+	for (size_t i = 0; i < q->n_filter; i++)
+		most = MAX(most, depends_by(q->filter[i]->keyword));
+	for (size_t i = 0; i < q->n_sort; i++)
+		most = MAX(most, depends_by(q->sort[i]->keyword));
+	return most;
 }
 
 /* ---- as bits ---- */

@@ -23,6 +23,7 @@ struct email_box {
 	uint32_t box;    /* mail_ids_box() */
 	bool trash;
 	log_seq changed;  /* the last entry that changed the mailbox: names the state of the pin */
+	log_seq placed;   /* ... which of its messages are visible */
 	uint32_t scanned; /* state/ was read up to this UID */
 };
 
@@ -49,9 +50,9 @@ struct email_view {
 /* Without a mailbox. Takes a reference to `ids`. Never NULL. */
 struct email_view *email_view_new(struct mail_ids *ids, struct store *store, partition_id p,
 				  account_id a);
-/* Takes over *pin. The other two as in struct mailbox (storage/change/account.h). */
+/* Takes over *pin. The others as in struct mailbox (storage/change/account.h). */
 void email_view_add(struct email_view *v, struct mailbox_pages **pin, uint32_t uidvalidity,
-		    log_seq changed, bool trash);
+		    log_seq changed, log_seq placed, bool trash);
 void email_view_free(struct email_view **v); /* accepts NULL, leaves NULL */
 /* As reader_stay(). */
 void email_view_stay(struct email_view *v, struct gone_rows *g);
@@ -93,6 +94,10 @@ bool email_is_there(const struct email_view *v, uint32_t email);
 
 /* Is this mailbox among those of an IN_MAILBOX? NULL names all. Needs no lock. */
 bool email_term_names(const Tm__EmailTerm *in, uint64_t mailbox);
+
+/* On what the results of a query depend, beside the mails themselves. Needs no lock. */
+enum query_depends { ON_PLACES, ON_KEYWORDS, ON_KEYWORDS_OF_THREADS };
+enum query_depends query_depends_on(const Tm__QueryEmails *q);
 
 /* Does it name one flag or one keyword? NULL does not. */
 bool email_keyword_is_good(const Tm__EmailKeyword *k);

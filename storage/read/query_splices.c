@@ -11,29 +11,6 @@ struct splicing {
 	struct bits touched; /* threads with a loose Email, also one that has gone */
 };
 
-/* ---- what the order depends on ---- */
-
-enum depends { ON_PLACES, ON_KEYWORDS, ON_KEYWORDS_OF_THREADS };
-
-static enum depends depends_by(const Tm__EmailKeyword *k)
-{
-	if (k == NULL)
-		return ON_PLACES;
-	return k->whose == TM__EMAIL_KEYWORD__WHOSE__OF_EMAIL ? ON_KEYWORDS
-							      : ON_KEYWORDS_OF_THREADS;
-}
-
-static enum depends depends_of(const Tm__QueryEmails *q)
-{
-	enum depends most = ON_PLACES;
-
-	for (size_t i = 0; i < q->n_filter; i++)
-		most = MAX(most, depends_by(q->filter[i]->keyword));
-	for (size_t i = 0; i < q->n_sort; i++)
-		most = MAX(most, depends_by(q->sort[i]->keyword));
-	return most;
-}
-
 /* ---- the Emails that may have moved ---- */
 
 static void put_removed(struct splicing *s, guid g)
@@ -70,7 +47,7 @@ static void loosen_thread(struct splicing *s, uint32_t thread, const struct emai
 static void loosen(struct splicing *s, const struct email_past *past, const Tm__EmailTerm *in)
 {
 	const struct email_view *v = s->v;
-	enum depends depends = depends_of(s->q);
+	enum query_depends depends = query_depends_on(s->q);
 
 	for (guint i = 0; i < past->emails->len; i++) {
 		const struct changed_email *e =

@@ -40,13 +40,10 @@ struct query_reader {
 
 static bool looks_elsewhere(const Tm__QueryEmails *q)
 {
-	bool elsewhere = false;
+	bool elsewhere = query_depends_on(q) != ON_PLACES;
 
 	for (size_t i = 0; i < q->n_filter; i++)
-		elsewhere = elsewhere || q->filter[i]->kind == TM__EMAIL_TERM__KIND__HAS_KEYWORD ||
-			    q->filter[i]->kind == TM__EMAIL_TERM__KIND__NOT_ONLY_IN;
-	for (size_t i = 0; i < q->n_sort; i++)
-		elsewhere = elsewhere || q->sort[i]->key == 0;
+		elsewhere = elsewhere || q->filter[i]->kind == TM__EMAIL_TERM__KIND__NOT_ONLY_IN;
 	return elsewhere;
 }
 
@@ -94,15 +91,17 @@ static Tm__QueryEmails whole_list(const Tm__QueryEmails *q)
 	return whole;
 }
 
-/* What the list depends on: what is asked, and the state of all mailboxes that are read. */
+/* What the list depends on: what is asked, and the state of all mailboxes that are read. Most
+ * changes are flags, which most lists do not depend on. */
 static void make_key(struct query_reader *s)
 {
 	const struct email_view *v = s->r.emails;
+	bool by_flags = query_depends_on(&s->whole) != ON_PLACES;
 
 	buf_put_varint(&s->key, v->reader);
 	for (size_t i = 0; i < v->count; i++) {
 		buf_put_varint(&s->key, v->boxes[i].r.pin->id.v);
-		buf_put_varint(&s->key, v->boxes[i].changed.v);
+		buf_put_varint(&s->key, by_flags ? v->boxes[i].changed.v : v->boxes[i].placed.v);
 	}
 	buf_putc(&s->key, '\0'); /* no mailbox */
 	size_t bytes = tm__query_emails__get_packed_size(&s->whole);

@@ -221,3 +221,16 @@ def test_a_list_is_told_only_what_concerns_it(mail, connect, account):
     assert r["removed"] == before["ids"]
     assert r["added"] == [{"id": mail.find(subject="reply")[0], "index": 0}]
     assert mail.refused("Email/queryChanges", maxChanges=1, **since) == "tooManyChanges"
+
+
+def test_a_kept_list_follows_what_is_hidden(mail, connect, account):
+    c = connect(account)
+    for subject in "ab":
+        append(c, letter(subject))
+    (a,), (b,) = mail.find(subject="a"), mail.find(subject="b")
+    c.select("INBOX")
+    for stores, shown in ((["1 +FLAGS (\\Deleted)"], [b]), (["2 +FLAGS (\\Seen)"], [b]),
+                          (["1 FLAGS ()", "2 FLAGS (\\Deleted)"], [a]), (["1:2 FLAGS (x)"], [a, b])):
+        for store in stores:
+            c.okay("STORE " + store)
+        assert sorted(mail.find()) == sorted(shown)

@@ -379,7 +379,7 @@ static double best_time(Tm__Read__WhatCase what, void *body)
 
 	for (unsigned i = 0; i < 20; i++) {
 		arena_reset(&f.arena);
-		(void)store(inbox, ++uid, FLAG_FLAGGED, false, 0);
+		(void)store(inbox, ++uid, FLAG_DELETED, false, 0); /* no list is kept */
 		double took = time_of(what, body);
 
 		best = took < best ? took : best;
