@@ -26,7 +26,7 @@ class Copy:
         with open(os.path.join(original, "tidemarkd.yaml")) as f:
             text = f.read().replace(os.path.join(original, "mail"), self.path("mail"))
         before, self.imap = cluster.port(node), free_ports(10)[0]
-        for place in range(7):
+        for place in range(10):
             text = text.replace(str(before + place), str(self.imap + place))
         with open(self.path("tidemarkd.yaml"), "w") as f:
             f.write(text)
@@ -112,7 +112,7 @@ def neighbour(cluster, tmp_path):
     copy.cluster, copy.folder = cluster, str(tmp_path)
     with open(os.path.join(cluster.dir, "node1", "tidemarkd.yaml")) as f:
         text = f.read().replace(os.path.join(cluster.dir, "node1", "mail"), copy.path("mail"))
-    for place in range(7):
+    for place in range(10):
         text = text.replace(str(cluster.port(1) + place), str(base + place))
     with open(copy.path("tidemarkd.yaml"), "w") as f:
         f.write(text)
