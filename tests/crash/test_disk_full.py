@@ -113,7 +113,8 @@ def refused_and_readable(server, c):
     assert 1 in c.okay("UID SEARCH SUBJECT first").search()
     with books.connect(server, "claims") as other:
         assert other.mirror.exists == books.CLAIMS
-    assert server.admin.request("GET", "/readyz")[0] == 503
+    # The server may have won some room back by now, which the client that appends takes again.
+    wait_until(lambda: server.admin.request("GET", "/readyz")[0] == 503, limit=FULL_LIMIT)
     assert imapc.Client(server.host, server.ports["imap"]).close() is None
 
 
