@@ -92,6 +92,14 @@ def test_run_stop_and_run_again_on_the_same_data(node):
         login(ports, "ann", "one")
 
 
+def test_jmap_can_be_tried_out(node):
+    _, _, start = node
+    said = start("--jmap", free_ports(1)[0])
+    r = subprocess.run(["curl", "-sf", "-u", "demo:demo", said["jmap"] + "/.well-known/jmap"],
+                       stdout=subprocess.PIPE, check=True)
+    assert json.loads(r.stdout)["username"] == "demo"
+
+
 def in_terminal(*command):
     """(what a terminal shows, exit code)"""
     pid, fd = pty.fork()

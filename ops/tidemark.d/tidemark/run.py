@@ -24,7 +24,7 @@ READY_SECONDS = 60
 MANAGESIEVE = 14190
 SERVICES = ("imap", "imaps", "lmtp", "admin")
 OPTIONS: Kinds = {"--detach": None, "--restored": None, "--data": text, "--account": account,
-                  **{"--" + s: port for s in (*SERVICES, "managesieve")}}
+                  **{"--" + s: port for s in (*SERVICES, "managesieve", "jmap")}}
 
 
 @dataclass
@@ -43,7 +43,7 @@ def said_to_run(arguments: list[str]) -> Said:
     said = Said(accounts=given.get("--account", [DEMO]), detach="--detach" in given,
                 restored="--restored" in given, managesieve=given.get("--managesieve", [0])[-1])
     said.data = given.get("--data", [said.data])[-1]
-    said.ports.update((s, given["--" + s][-1]) for s in SERVICES if "--" + s in given)
+    said.ports.update((s, given["--" + s][-1]) for s in (*SERVICES, "jmap") if "--" + s in given)
     return said
 
 
@@ -162,6 +162,9 @@ def explain(server: Server) -> str:
         "  read   curl -u %s 'imap://%s/INBOX;MAILINDEX=1'" % (
             "demo:demo" if is_demo else user, server.at("imap")),
         "  talk   nc -C 127.0.0.1 %d" % ports["imap"]]
+    if "jmap" in ports:
+        lines.append("  jmap   curl -u %s http://%s/.well-known/jmap" % (
+            "demo:demo" if is_demo else user, server.at("jmap")))
     if "managesieve" in ports:
         lines.append("  filter %s put --sieve %s --admin %s %s NAME <FILE" % (
             command_of("sieve"), server.at("managesieve"), server.at("admin"), user))

@@ -13,8 +13,8 @@ def alone(data: str, tls: str, host: str, ports: dict[str, int]) -> str:
     lines += ['%s: {listen: "%s:%d"}' % (service, host, ports[service])
               for service in ("imap", "imaps", "lmtp", "admin")]
     if "jmap" in ports:
-        lines.append('jmap: {listen: "%s:%d", tls: "%s:%d"}' % (host, ports["jmap"], host,
-                                                                ports["jmaps"]))
+        secure = ', tls: "%s:%d"' % (host, ports["jmaps"]) if "jmaps" in ports else ""
+        lines.append('jmap: {listen: "%s:%d"%s}' % (host, ports["jmap"], secure))
     return "\n".join([*lines, "tls: {certificates: [{certificate: %s, key: %s}]}" % (
         quoted(tls + "/cert.pem"), quoted(tls + "/key.pem")),
         "auth: {plaintext_on_loopback: true}"]) + "\n"
