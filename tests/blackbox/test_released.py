@@ -1,11 +1,16 @@
 """Data of every released version are taken over: clients find what they had, and what is new."""
 import time
+from types import SimpleNamespace
 
 import pytest
 
 import released
 from imapc import Lit
+from jmapc import CORE
 from managesievec import needs_worker
+from ports import free_ports
+from test_jmap_changes import PROPERTIES, Cache, everything
+from test_jmap_mail import Mail
 
 pytestmark = pytest.mark.tidemark_only
 
@@ -15,10 +20,13 @@ def old(tmp_path):
     """old(protocol): (a server with that release's data, what clients found there before)."""
     made = []
 
-    def start(protocol):
+    def start(protocol, jmap=False):
         found = released.unpack(protocol, str(tmp_path))
         made.append(released.server(protocol, folder=str(tmp_path),
                                     args=["--collect-after", "1"]))
+        if jmap:
+            made[-1].ports["jmap"], = free_ports(1)
+            made[-1].extra += "jmap: {listen: '127.0.0.1:%d'}\n" % made[-1].ports["jmap"]
         return made[-1].start(), found
 
     yield start
@@ -68,3 +76,34 @@ def test_folders_of_older_accounts_are_subscribed_once(old):
 def test_sieve_scripts(old):
     s, _ = old(5)
     assert released.script(s) == (["filter*"], [[released.SCRIPT]])
+
+
+def joe_by_jmap(s):
+    return Mail(s, SimpleNamespace(name="joe", password=released.PASSWORD))
+
+
+@pytest.mark.parametrize("protocol", [1, 5])
+def test_jmap_shows_older_mail_and_follows_it(old, protocol):
+    """Its rows do not say with which number it came, and each mailbox has counted alone."""
+    s, _ = old(protocol, jmap=True)
+    mail, joe = joe_by_jmap(s), released.log_in(s, "joe")
+    caches = [Cache(mail, kind) for kind in PROPERTIES]
+    assert sorted((e["subject"], len(e["mailboxIds"])) for e in mail.get(
+        mail.find(), "subject", "mailboxIds")) == [("mail 1", 1), ("mail 3", 2), ("mail 4", 1)]
+    for commands in (["SELECT INBOX", "STORE 1 +FLAGS (new)"], ["SELECT Box", "MOVE 1 INBOX"],
+                     ["STORE 1 +FLAGS (\\Deleted)", "CLOSE"], ["RENAME Box Other"]):
+        for command in commands:
+            joe.okay(command)
+        assert {c.kind: c.catch_up(1) for c in caches} == everything(mail)
+
+
+@needs_worker
+def test_jmap_edits_older_scripts(old):
+    s, _ = old(5, jmap=True)
+    mail, using = joe_by_jmap(s), (CORE, "urn:ietf:params:jmap:sieve")
+    (_, got, _), = mail.http.call(["SieveScript/get", {"accountId": mail.id}], using=using)
+    script, = got["list"]
+    assert script["isActive"] and mail.download(script["blobId"]) == released.SCRIPT
+    mail.http.call(["SieveScript/set", {"accountId": mail.id, "create": {
+        "new": {"name": "second", "blobId": script["blobId"]}}}], using=using)
+    assert released.script(s) == (["filter*", "second"], [[released.SCRIPT]])
