@@ -18,7 +18,7 @@ install(DIRECTORY ops DESTINATION ${SHARED} USE_SOURCE_PERMISSIONS
 	PATTERN "*.timer" EXCLUDE
 	PATTERN "*.md" EXCLUDE
 	REGEX "/ops/(test|package|coverage.py|results.py)$" EXCLUDE)
-foreach(page ops server replication storage)
+foreach(page ops server server/jmap replication storage)
 	file(GLOB pages CONFIGURE_DEPENDS ${page}/*.md)
 	install(FILES ${pages} DESTINATION share/doc/tidemark/${page})
 endforeach()
