@@ -23,6 +23,15 @@ class Row:
         self.cold, self.ours = cold, ours
 
 
+# Modes that need an extension which a program does not have.
+LACKING = {"annotations": "dovecot", "sort-page": "cyrus"}
+
+
+def can_run(server, row):
+    program = server.key.split("-")[0]
+    return (program == "tidemark" or not row.ours) and LACKING.get(row.mode) != program
+
+
 def thousands(n):
     return "{:,}".format(n)
 
@@ -162,7 +171,7 @@ class Comparison:
         for k, row in enumerate(rows):
             first = (k + number) % len(servers)
             for server in servers[first:] + servers[:first]:
-                if server.key.startswith("tidemark") or not row.ours:
+                if can_run(server, row):
                     say("round %d of %d: %s: %s" % (number, self.o.rounds, row.name, server.key))
                     self.measure_row(server, row, number)
 
