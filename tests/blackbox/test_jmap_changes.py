@@ -230,7 +230,8 @@ def test_a_kept_list_follows_what_is_hidden(mail, connect, account):
     (a,), (b,) = mail.find(subject="a"), mail.find(subject="b")
     c.select("INBOX")
     for stores, shown in ((["1 +FLAGS (\\Deleted)"], [b]), (["2 +FLAGS (\\Seen)"], [b]),
-                          (["1 FLAGS ()", "2 FLAGS (\\Deleted)"], [a]), (["1:2 FLAGS (x)"], [a, b])):
+                          (["1 FLAGS ()", "2 FLAGS (\\Deleted)"], [a]),
+                          (["1:2 FLAGS (x)"], [a, b])):
         for store in stores:
             c.okay("STORE " + store)
         assert sorted(mail.find()) == sorted(shown)
