@@ -4,6 +4,7 @@
 
 #include <glib.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <string.h>
 
 enum {
@@ -13,22 +14,22 @@ enum {
 
 struct share_list *share_list_new(size_t room)
 {
-	return g_atomic_rc_box_alloc0(sizeof(struct share_list) + room * sizeof(struct share));
+	struct share_list *l = g_malloc0(sizeof(*l) + room * sizeof(struct share));
+
+	atomic_init(&l->refs, 1);
+	return l;
 }
 
-static void clear_list(gpointer data)
+void share_list_drop(struct share_list **ll)
 {
-	struct share_list *l = data;
+	struct share_list *l = *ll;
 
+	*ll = NULL;
+	if (l == NULL || atomic_fetch_sub(&l->refs, 1) != 1)
+		return;
 	for (size_t i = 0; i < l->count; i++)
 		g_free(l->at[i].owner);
-}
-
-void share_list_drop(struct share_list **l)
-{
-	if (*l != NULL)
-		g_atomic_rc_box_release_full(*l, clear_list);
-	*l = NULL;
+	g_free(l);
 }
 
 const struct share *share_list_find(const struct share_list *l, const char *id)
@@ -123,7 +124,7 @@ struct share_list *share_lists_get(struct share_lists *all, struct share_key k)
 	struct share_list *l = enter(all, k)->list;
 
 	if (l != NULL)
-		(void)g_atomic_rc_box_acquire(l);
+		atomic_fetch_add(&l->refs, 1);
 	leave(all);
 	return l;
 }

@@ -17,6 +17,7 @@ struct share {
 
 /* Not changed once it is kept. */
 struct share_list {
+	_Atomic uint32_t refs;
 	uint64_t begun_ns; /* when the search for it began; boot time */
 	uint64_t hash;     /* of the shares; 0: there are none */
 	bool is_whole;     /* each owner has answered, now or before */
