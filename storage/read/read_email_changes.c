@@ -6,6 +6,7 @@
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
+#include "storage/base/names.h"
 #include "storage/read/email_readers.h"
 
 #include <glib.h>
@@ -150,31 +151,18 @@ static void count_mailbox(const struct email_view *v, mailbox_id m, struct count
 }
 
 /* The names that have come or gone: what is below them has another parent. */
-static GHashTable *changed_names(const struct changes_reader *c)
+static GPtrArray *changed_names(const struct changes_reader *c)
 {
-	GHashTable *names = g_hash_table_new(g_str_hash, g_str_equal);
+	GPtrArray *names = g_ptr_array_new();
 
 	for (guint i = 0; i < c->past.mailboxes->len; i++)
-		(void)g_hash_table_add(
-			names, g_array_index(c->past.mailboxes, struct deleted_mailbox, i).name);
+		g_ptr_array_add(names,
+				g_array_index(c->past.mailboxes, struct deleted_mailbox, i).name);
 	for (size_t i = 0; i < c->boxes.count; i++)
 		if (MAX(c->boxes.at[i].came, c->boxes.at[i].changed) > c->period.since)
-			(void)g_hash_table_add(names, c->boxes.at[i].name);
+			g_ptr_array_add(names, c->boxes.at[i].name);
+	names_sort((char **)names->pdata, names->len);
 	return names;
-}
-
-static bool is_at_or_below(GHashTable *names, const char *name)
-{
-	char above[MAILBOX_NAME_MAX_BYTES + 1],
-		*end = above + g_strlcpy(above, name, sizeof(above));
-
-	for (end = MIN(end, above + MAILBOX_NAME_MAX_BYTES); end != NULL;
-	     end = strrchr(above, '/')) {
-		*end = '\0';
-		if (g_hash_table_contains(names, above))
-			return true;
-	}
-	return false;
 }
 
 static void find_counted(const struct changes_reader *c, struct counted *to)
@@ -196,14 +184,15 @@ static void find_counted(const struct changes_reader *c, struct counted *to)
 static void find_mailboxes(struct changes_reader *c, bool with_counts)
 {
 	struct counted counted = { thread_bits(c->r.emails), g_hash_table_new(NULL, NULL) };
-	GHashTable *names = changed_names(c);
+	GPtrArray *names = changed_names(c);
 
 	if (with_counts)
 		find_counted(c, &counted);
 	c->answer.only_counts = true;
 	for (size_t i = 0; i < c->boxes.count; i++) {
 		const struct email_mailbox *b = &c->boxes.at[i];
-		bool was = b->came <= c->period.since, other = is_at_or_below(names, b->name);
+		bool was = b->came <= c->period.since;
+		bool other = names_have_level((char **)names->pdata, names->len, span_str(b->name));
 
 		if (other || g_hash_table_contains(counted.mailboxes, GSIZE_TO_POINTER(b->id.v)))
 			add_number(c, b->id.v, was, b->came <= c->period.until);
@@ -216,7 +205,7 @@ static void find_mailboxes(struct changes_reader *c, bool with_counts)
 		if (m->number <= c->period.until)
 			add_number(c, m->id.v, true, false);
 	}
-	g_hash_table_destroy(names);
+	(void)g_ptr_array_free(names, TRUE);
 	g_hash_table_destroy(counted.mailboxes);
 	bits_free(&counted.threads);
 }
