@@ -238,8 +238,8 @@ static void quota_query_changes(struct jmap_call *c)
 }
 
 const struct jmap_method jmap_quota_methods[] = {
-	{ "Quota/get", JMAP_QUOTA, few_get_arguments, quota_get },
-	{ "Quota/changes", JMAP_QUOTA, few_changes_arguments, quota_changes },
+	{ "Quota/get", JMAP_QUOTA, get_arguments, quota_get },
+	{ "Quota/changes", JMAP_QUOTA, changes_arguments, quota_changes },
 	{ "Quota/query", JMAP_QUOTA, few_query_arguments, quota_query },
 	{ "Quota/queryChanges", JMAP_QUOTA, few_query_changes_arguments, quota_query_changes },
 	{ NULL, 0, NULL, NULL },

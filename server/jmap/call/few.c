@@ -8,20 +8,6 @@
 #include <glib.h>
 #include <string.h>
 
-const struct jmap_argument few_get_arguments[] = {
-	{ "accountId", JMAP_ACCOUNT, true },
-	{ "ids", JMAP_IDS, false },
-	{ "properties", JMAP_NAMES, false },
-	{ NULL, JMAP_ANY, false },
-};
-
-const struct jmap_argument few_changes_arguments[] = {
-	{ "accountId", JMAP_ACCOUNT, true },
-	{ "sinceState", JMAP_STRING, true },
-	{ "maxChanges", JMAP_UNSIGNED, false },
-	{ NULL, JMAP_ANY, false },
-};
-
 const struct jmap_argument few_query_arguments[] = {
 	{ "accountId", JMAP_ACCOUNT, true }, { "filter", JMAP_OBJECT, false },
 	{ "sort", JMAP_ARRAY, false },       { "position", JMAP_INT, false },

@@ -6,10 +6,8 @@
 #ifndef SERVER_JMAP_CALL_FEW_H
 #define SERVER_JMAP_CALL_FEW_H
 
-#include "server/jmap/call/method.h"
+#include "server/jmap/call/get.h"
 
-extern const struct jmap_argument few_get_arguments[];
-extern const struct jmap_argument few_changes_arguments[];
 extern const struct jmap_argument few_query_arguments[];
 extern const struct jmap_argument few_query_changes_arguments[];
 

@@ -3,6 +3,20 @@
 #include "server/jmap/form/state.h"
 #include "server/session/dialog.h"
 
+const struct jmap_argument get_arguments[] = {
+	{ "accountId", JMAP_ACCOUNT, true },
+	{ "ids", JMAP_IDS, false },
+	{ "properties", JMAP_NAMES, false },
+	{ NULL, JMAP_ANY, false },
+};
+
+const struct jmap_argument changes_arguments[] = {
+	{ "accountId", JMAP_ACCOUNT, true },
+	{ "sinceState", JMAP_STRING, true },
+	{ "maxChanges", JMAP_UNSIGNED, false },
+	{ NULL, JMAP_ANY, false },
+};
+
 partition_id jmap_partition(const struct jmap_call *c)
 {
 	return router_partition(front_router(c->dialog->client.front), c->account);

@@ -6,6 +6,10 @@
 #include "server/jmap/call/method.h"
 #include "storage/base/ids.h"
 
+/* accountId, ids, properties; and of /changes: accountId, sinceState, maxChanges. */
+extern const struct jmap_argument get_arguments[];
+extern const struct jmap_argument changes_arguments[];
+
 /* The partition of the account, which stands in the ids of its mailboxes. */
 partition_id jmap_partition(const struct jmap_call *c);
 /* Put the state of a frame about Emails into the answer, as `member`. */

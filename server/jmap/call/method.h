@@ -24,11 +24,6 @@
  *		jmap_send_read(c, on_list);
  *	}
  *
- *	static const struct jmap_argument get_arguments[] = {
- *		{ "accountId", JMAP_ACCOUNT, true },
- *		{ "ids", JMAP_IDS, false },
- *		{ NULL, JMAP_ANY, false },
- *	};
  *	const struct jmap_method jmap_mailbox_methods[] = { // named in jmap.c, too
  *		{ "Mailbox/get", JMAP_MAIL, get_arguments, mailbox_get },
  *		{ NULL, 0, NULL, NULL },

@@ -24,13 +24,6 @@ void email_guids_put(struct arena *a, const json_t *ids, Tm__ReadEmails *what)
 
 /* ---- what there is ---- */
 
-static const struct jmap_argument get_arguments[] = {
-	{ "accountId", JMAP_ACCOUNT, true },
-	{ "ids", JMAP_IDS, false },
-	{ "properties", JMAP_NAMES, false },
-	{ NULL, JMAP_ANY, false },
-};
-
 static const struct jmap_argument email_get_arguments[] = {
 	{ "accountId", JMAP_ACCOUNT, true },
 	{ "ids", JMAP_IDS, false },
@@ -98,13 +91,6 @@ static const struct jmap_argument query_changes_arguments[] = {
 	{ "collapseThreads", JMAP_BOOLEAN, false },
 	{ "sortAsTree", JMAP_BOOLEAN, false },
 	{ "filterAsTree", JMAP_BOOLEAN, false },
-	{ NULL, JMAP_ANY, false },
-};
-
-static const struct jmap_argument changes_arguments[] = {
-	{ "accountId", JMAP_ACCOUNT, true },
-	{ "sinceState", JMAP_STRING, true },
-	{ "maxChanges", JMAP_UNSIGNED, false },
 	{ NULL, JMAP_ANY, false },
 };
 

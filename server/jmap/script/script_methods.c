@@ -68,7 +68,7 @@ static void on_scripts(struct jmap_call *c, const Tm__ReadFrame *f)
 	json_t *all = jmap_keep(c, script_book_objects(b));
 	const char *state = json_string_value(jmap_keep(c, script_book_state(b)));
 
-	if (c->method->arguments == few_get_arguments)
+	if (c->method->arguments == get_arguments)
 		few_get(c, &script_type, all, state);
 	else
 		few_query(c, &script_type, all, state);
@@ -120,7 +120,7 @@ static const struct jmap_argument validate_arguments[] = {
 };
 
 const struct jmap_method jmap_script_methods[] = {
-	{ "SieveScript/get", JMAP_SIEVE, few_get_arguments, list_scripts },
+	{ "SieveScript/get", JMAP_SIEVE, get_arguments, list_scripts },
 	{ "SieveScript/query", JMAP_SIEVE, few_query_arguments, list_scripts },
 	{ "SieveScript/set", JMAP_SIEVE, script_set_arguments, jmap_script_set },
 	{ "SieveScript/validate", JMAP_SIEVE, validate_arguments, validate },

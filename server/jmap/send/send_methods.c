@@ -39,16 +39,16 @@ static const struct jmap_argument submission_set_arguments[] = {
 };
 
 const struct jmap_method jmap_send_methods[] = {
-	{ "Identity/get", JMAP_SUBMISSION, few_get_arguments, get },
-	{ "Identity/changes", JMAP_SUBMISSION, few_changes_arguments, changes },
+	{ "Identity/get", JMAP_SUBMISSION, get_arguments, get },
+	{ "Identity/changes", JMAP_SUBMISSION, changes_arguments, changes },
 	{ "Identity/set", JMAP_SUBMISSION, set_arguments, set },
-	{ "EmailSubmission/get", JMAP_SUBMISSION, few_get_arguments, get },
-	{ "EmailSubmission/changes", JMAP_SUBMISSION, few_changes_arguments, changes },
+	{ "EmailSubmission/get", JMAP_SUBMISSION, get_arguments, get },
+	{ "EmailSubmission/changes", JMAP_SUBMISSION, changes_arguments, changes },
 	{ "EmailSubmission/query", JMAP_SUBMISSION, few_query_arguments, jmap_submission_query },
 	{ "EmailSubmission/queryChanges", JMAP_SUBMISSION, few_query_changes_arguments,
 	  jmap_submission_query_changes },
 	{ "EmailSubmission/set", JMAP_SUBMISSION, submission_set_arguments, jmap_submission_set },
-	{ "VacationResponse/get", JMAP_VACATION, few_get_arguments, get },
+	{ "VacationResponse/get", JMAP_VACATION, get_arguments, get },
 	{ "VacationResponse/set", JMAP_VACATION, set_arguments, set },
 	{ NULL, 0, NULL, NULL },
 };
