@@ -422,7 +422,8 @@ def test_groups_count_together_and_none_hides_less_exact_ones(two):
            "(mailboxes (Lists/two Nowhere) (%s))" % (BOTH, BOTH))
     for name in ("Lists/one", "Spam", "Lists/two", "Box"):
         append(b, name)
-    got = statuses(hear(a, "STATUS", lambda r: r.values[0] == "Box"))
+    heard = a.idle_until(lambda got: len(statuses(got)) >= 2)  # in any order
+    got = statuses(heard + a.okay("NOOP").untagged)
     assert sorted(n for n, _ in got) == ["Box", "Lists/two"]
 
 
