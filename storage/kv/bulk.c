@@ -1,6 +1,7 @@
 #include "storage/kv/bulk.h"
 
 #include "storage/base/crash_point.h"
+#include "storage/base/direct_write.h"
 #include "storage/base/err.h"
 #include "storage/base/file.h"
 #include "storage/base/limits.h"
@@ -22,11 +23,6 @@
 enum { CACHED_BYTES = 8 << 20 }; /* of what was written last, and up to twice that */
 enum { DISK_PARTS = 256 };       /* a file is one at most */
 
-struct added {
-	struct span chunk;
-	uint64_t at;
-};
-
 struct bulk {
 	/* Fixed. */
 	char *dir;
@@ -47,8 +43,10 @@ struct bulk {
 	uint32_t number;    /* of the file that is written; 0: none */
 	uint64_t end;       /* behind what was added */
 	uint64_t kept_from; /* the page cache has let go of what is before */
-	struct added *added;
+	struct span *added; /* stands from `added_at` to `end` */
 	size_t added_count;
+	uint64_t added_at;
+	struct direct_write direct;
 };
 
 void bulk_place_put(uint8_t out[static BULK_PLACE_BYTES], const struct bulk_place *p)
@@ -159,6 +157,7 @@ void bulk_close(struct bulk **ret)
 	pthread_mutex_destroy(&b->lock);
 	free(b->needed);
 	free(b->added);
+	direct_write_free(&b->direct);
 	free(b->files);
 	free(b->dir);
 	free(b);
@@ -188,13 +187,15 @@ static void begin_adding(struct bulk *b)
 
 struct bulk_place bulk_add(struct bulk *b, struct span chunk)
 {
-	if (b->added_count == 0)
+	if (b->added_count == 0) {
 		begin_adding(b);
+		b->added_at = b->end;
+	}
 	b->added = mem_resize(b->added, b->added_count + 1, sizeof(b->added[0]));
 	struct bulk_place p = { b->number, (uint32_t)chunk.bytes, b->end,
 				XXH3_64bits(chunk.at, chunk.bytes) };
 
-	b->added[b->added_count++] = (struct added){ chunk, b->end };
+	b->added[b->added_count++] = chunk;
 	b->end += chunk.bytes;
 	return p;
 }
@@ -239,9 +240,8 @@ int bulk_write(struct bulk *b)
 
 	if (rc == OK && b->fd < 0)
 		rc = file_make(b);
-	for (size_t i = 0; rc == OK && i < b->added_count; i++)
-		rc = file_write(b->fd, b->added[i].at, b->added[i].chunk.at,
-				b->added[i].chunk.bytes);
+	if (rc == OK)
+		rc = direct_write(&b->direct, b->fd, b->added_at, b->added, b->added_count);
 	if (rc == OK)
 		rc = file_sync(b->fd);
 	if (rc < 0)
