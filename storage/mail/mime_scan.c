@@ -308,16 +308,51 @@ bool mime_scan_has_nul(const struct mime_scan *s)
 	return s->nul;
 }
 
+/* In blocks of a fixed length, which the compiler compares as vectors. */
+static uint64_t count_lines(struct span text)
+{
+	enum { BLOCK_BYTES = 128 };
+	uint64_t count = 0;
+	size_t at = 0;
+
+	for (; at + BLOCK_BYTES <= text.bytes; at += BLOCK_BYTES) {
+		uint8_t in_block = 0;
+
+		for (size_t i = 0; i < BLOCK_BYTES; i++)
+			in_block = (uint8_t)(in_block + (text.at[at + i] == '\n'));
+		count += in_block;
+	}
+	for (; at < text.bytes; at++)
+		count += text.at[at] == '\n';
+	return count;
+}
+
+/* How much of a body, from the beginning of a line on, is whole lines that cannot be boundaries. */
+static size_t plain_lines(const struct mime_scan *s, struct span bytes)
+{
+	if (s->in_header || s->at != s->line_at)
+		return 0;
+	const char *dash = s->boundary_count == 0 ? NULL : memchr(bytes.at, '-', bytes.bytes);
+	const char *lf =
+		memrchr(bytes.at, '\n', dash == NULL ? bytes.bytes : (size_t)(dash - bytes.at));
+
+	return lf == NULL ? 0 : (size_t)(lf - bytes.at) + 1;
+}
+
 void mime_scan_feed(struct mime_scan *s, struct span bytes)
 {
 	bool nul = bytes.bytes > 0 && memchr(bytes.at, '\0', bytes.bytes) != NULL;
 
 	while (bytes.bytes != 0) {
-		const char *lf = memchr(bytes.at, '\n', bytes.bytes);
+		size_t plain = plain_lines(s, bytes); /* taken like one line, and counted */
+		const char *lf =
+			plain > 0 ? bytes.at + plain - 1 : memchr(bytes.at, '\n', bytes.bytes);
 		size_t n = lf == NULL ? bytes.bytes : (size_t)(lf - bytes.at) + 1;
 
 		if (nul)
 			note_nul(s, span_of(bytes.at, n));
+		if (plain > 0)
+			s->lines += count_lines(span_of(bytes.at, plain - 1));
 		take(s, span_of(bytes.at, n), lf != NULL);
 		bytes = span_of(bytes.at + n, bytes.bytes - n);
 	}
