@@ -238,8 +238,10 @@ int indexer_mailbox(struct indexer *x, const struct waiting *w)
 
 	x->partition = w->key.partition;
 	store_set_pgen(x->store, store_pgen(x->o.store, x->partition));
-	int rc = indexer_sort(x, m); /* takes a fiftieth of the time */
-	while (rc == OK) {
+	int rc = OK;
+
+	/* A turn lasts as long as mail comes. What SORT needs takes a fiftieth of its time. */
+	while (rc == OK && (rc = indexer_sort(x, m)) == OK) {
 		if (!x->hurries && text_index_is_wanted(x->o.index)) {
 			rc = ERR_BUSY;
 			break;

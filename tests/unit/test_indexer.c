@@ -186,6 +186,42 @@ START_TEST(it_prepares_what_is_sorted)
 }
 END_TEST
 
+static void add_three_mails(void *data)
+{
+	struct node *n = data;
+
+	text_index_pause_by(n->db->index, NULL, NULL);
+	for (uint32_t uid = 2; uid <= 4; uid++)
+		add_mail(n, 1, uid, "Subject: b\r\n\r\noxen\r\n");
+}
+
+/* The turn of a mailbox lasts as long as an import into it does. */
+START_TEST(what_comes_during_a_turn_is_prepared_for_sorting)
+{
+	const struct waiting w = { .key = { { 0 }, { 1 } }, .account = { 1 }, .messages = 1 };
+	const struct indexed_mailbox box = { { 0 }, { 1 }, 1001, { 1 } };
+	struct fixture_dir dir = dir_make();
+	struct node n = { 0 };
+
+	(void)setenv("TIDEMARK_SORT_CHUNK_MESSAGES", "3", 1);
+	maker_init(&n.maker);
+	node_open(&n, &dir);
+	maker_begin(&n.maker, 10);
+	put_account(&n.maker, 1, "joe");
+	put_mailbox(&n.maker, 1, 1, "INBOX");
+	node_write(&n);
+	add_mail(&n, 1, 1, "Subject: a\r\n\r\nfoxes\r\n");
+	text_index_pause_by(n.db->index, add_three_mails, &n);
+	ck_assert_int_eq(indexer_mailbox(n.db->indexer, &w), OK);
+	ck_assert_uint_eq(known(&n, 1), 4);
+	ck_assert_uint_eq(text_index_sorted_known(n.db->index, box), 3);
+	node_close(&n);
+	arena_free(&n.maker.a);
+	dir_remove(&dir);
+	(void)unsetenv("TIDEMARK_SORT_CHUNK_MESSAGES");
+}
+END_TEST
+
 /* Also in the middle of its work: room is for what makes more of it. */
 START_TEST(it_waits_while_the_disk_is_short)
 {
@@ -292,6 +328,7 @@ int main(void)
 	tcase_set_timeout(t, 120);
 	tcase_add_test(t, it_follows_what_is_stored);
 	tcase_add_test(t, it_prepares_what_is_sorted);
+	tcase_add_test(t, what_comes_during_a_turn_is_prepared_for_sorting);
 	tcase_add_test(t, it_waits_while_the_disk_is_short);
 	tcase_add_test(t, what_is_searched_comes_first);
 	tcase_add_test(t, many_mails_do_not_wait);
