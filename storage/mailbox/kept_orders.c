@@ -3,6 +3,7 @@
 #include "storage/base/bisect.h"
 #include "storage/base/mem.h"
 #include "storage/mailbox/sort_index.h"
+#include "storage/mailbox/sort_order.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -28,7 +29,7 @@ static void sort_anew(struct kept_order *o, struct sort_index *x, struct span ke
 	const struct sort_row **rows;
 	uint32_t count = sort_index_rows(x, asked, &rows);
 
-	sort_index_sort(x, (const uint8_t *)keys.at, keys.bytes, rows, count);
+	sort_order_make(x, (const uint8_t *)keys.at, keys.bytes, rows, count);
 	make_room(o, count);
 	for (uint32_t i = 0; i < count; i++)
 		o->uids[i] = rows[i]->uid;
@@ -64,7 +65,7 @@ static void put_in(struct kept_order *o, struct sort_index *x, const struct uids
 
 		while (bisect_next(&b))
 			bisect_go(&b,
-				  sort_index_precedes(x, o->keys, o->key_count,
+				  sort_order_precedes(x, o->keys, o->key_count,
 						      sort_index_row(x, o->uids[b.at]), rows[i]));
 		memmove(o->uids + b.lo + 1, o->uids + b.lo, (o->count++ - b.lo) * sizeof(*o->uids));
 		o->uids[b.lo] = rows[i]->uid;

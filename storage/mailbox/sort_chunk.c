@@ -177,6 +177,7 @@ int sort_chunk_take(struct sort_index *x, struct span chunk)
 	c.at = rows;
 	if (good) {
 		(void)sort_index_intern(x, span_of("", 0)); /* has number 0 */
+		sort_index_expect(x, c.texts + 1, c.text_count - 1);
 		get_rows(&c, x);
 	}
 	free(c.texts);

@@ -20,8 +20,7 @@ enum {
 };
 
 struct text {
-	uint64_t head; /* the first 8 bytes, as a number */
-	size_t at;     /* in the pool */
+	size_t at; /* in the pool */
 	uint32_t bytes;
 };
 
@@ -166,22 +165,13 @@ static void grow_buckets(struct sort_index *x)
 	free(old);
 }
 
-static uint64_t head_of(struct span s)
-{
-	uint8_t first[8] = { 0 };
-
-	if (s.bytes > 0)
-		memcpy(first, s.at, s.bytes < sizeof(first) ? s.bytes : sizeof(first));
-	return be64_get(first);
-}
-
 static uint32_t put_text(struct sort_index *x, struct span s)
 {
 	if (x->text_count == x->text_capacity) {
 		x->text_capacity = x->text_capacity == 0 ? 64 : x->text_capacity * 2;
 		x->texts = mem_resize(x->texts, x->text_capacity, sizeof(*x->texts));
 	}
-	x->texts[x->text_count] = (struct text){ head_of(s), x->pool.bytes, (uint32_t)s.bytes };
+	x->texts[x->text_count] = (struct text){ x->pool.bytes, (uint32_t)s.bytes };
 	buf_put_span(&x->pool, s);
 	return x->text_count++;
 }
@@ -197,6 +187,19 @@ struct span sort_text_cut(struct span text, char *room)
 	return span_of(room, SORT_TEXT_MAX_BYTES);
 }
 
+static uint32_t hash_of(const struct sort_index *x, struct span s)
+{
+	return (uint32_t)XXH3_64bits_withSeed(s.at, s.bytes, x->seed);
+}
+
+void sort_index_expect(struct sort_index *x, const struct span *texts, uint32_t count)
+{
+	while ((x->text_count + count) * 2 >= x->bucket_count)
+		grow_buckets(x);
+	for (uint32_t i = 0; i < count; i++)
+		__builtin_prefetch(&x->buckets[hash_of(x, texts[i]) & (x->bucket_count - 1)]);
+}
+
 uint32_t sort_index_intern(struct sort_index *x, struct span s)
 {
 	char room[SORT_TEXT_MAX_BYTES];
@@ -208,7 +211,7 @@ uint32_t sort_index_intern(struct sort_index *x, struct span s)
 		return 0;
 	if (x->text_count * 2 >= x->bucket_count)
 		grow_buckets(x);
-	uint32_t hash = (uint32_t)XXH64(s.at, s.bytes, x->seed);
+	uint32_t hash = hash_of(x, s);
 	struct bucket *b = find_bucket(x, s, hash);
 
 	if (b->text == 0)
@@ -359,127 +362,6 @@ uint32_t sort_index_rows(struct sort_index *x, const struct uidset *uids,
 }
 
 /* ---- orders ---- */
-
-static int text_index(enum sort_key key)
-{
-	switch (key) {
-	case SORT_SUBJECT: return SORT_TEXT_SUBJECT;
-	case SORT_FROM: return SORT_TEXT_FROM;
-	case SORT_TO: return SORT_TEXT_TO;
-	case SORT_CC: return SORT_TEXT_CC;
-	case SORT_DISPLAY_FROM: return SORT_TEXT_DISPLAY_FROM;
-	case SORT_DISPLAY_TO: return SORT_TEXT_DISPLAY_TO;
-	case SORT_ARRIVAL:
-	case SORT_SIZE:
-	case SORT_DATE:
-	case SORT_NOTE:
-	case SORT_RELEVANCY:
-	case SORT_KEYS: break;
-	}
-	return -1;
-}
-
-static int64_t number_of(const struct sort_row *r, enum sort_key key)
-{
-	if (key == SORT_SIZE)
-		return r->size;
-	return key == SORT_DATE ? r->sent : r->arrival;
-}
-
-static int compare_texts(const struct sort_index *x, uint32_t a, uint32_t b)
-{
-	const struct text *s = &x->texts[a], *t = &x->texts[b];
-
-	if (a == b)
-		return 0;
-	if (s->head != t->head)
-		return s->head < t->head ? -1 : 1;
-	return span_compare(sort_index_text(x, a), sort_index_text(x, b));
-}
-
-int sort_index_compare(const struct sort_index *x, enum sort_key key, const struct sort_row *a,
-		       const struct sort_row *b)
-{
-	int text = text_index(key);
-
-	if (text >= 0)
-		return compare_texts(x, a->texts[text], b->texts[text]);
-	int64_t m = number_of(a, key), n = number_of(b, key);
-
-	return (m > n) - (m < n);
-}
-
-struct comparison {
-	const struct sort_index *x;
-	const uint8_t *keys;
-	size_t key_count;
-};
-
-static int compare_rows(const void *a, const void *b, void *data)
-{
-	const struct sort_row *r = *(const struct sort_row *const *)a;
-	const struct sort_row *s = *(const struct sort_row *const *)b;
-	const struct comparison *c = data;
-
-	for (size_t i = 0; i < c->key_count; i++) {
-		int how =
-			sort_index_compare(c->x, (enum sort_key)(c->keys[i] & ~SORT_REVERSE), r, s);
-
-		if (how != 0)
-			return (c->keys[i] & SORT_REVERSE) != 0 ? -how : how;
-	}
-	return (r->uid > s->uid) - (r->uid < s->uid);
-}
-
-/* What decides of most pairs, at hand. */
-struct ranked {
-	uint64_t rank;
-	const struct sort_row *row;
-};
-
-static uint64_t rank_of(const struct sort_index *x, uint8_t key, const struct sort_row *r)
-{
-	enum sort_key by = (enum sort_key)(key & ~SORT_REVERSE);
-	int text = text_index(by);
-	uint64_t rank = text >= 0 ? x->texts[r->texts[text]].head
-				  : (uint64_t)number_of(r, by) ^ (uint64_t)1 << 63;
-
-	return (key & SORT_REVERSE) != 0 ? ~rank : rank;
-}
-
-static int compare_ranked(const void *a, const void *b, void *data)
-{
-	const struct ranked *r = a, *s = b;
-
-	if (r->rank != s->rank)
-		return r->rank < s->rank ? -1 : 1;
-	return compare_rows(&r->row, &s->row, data);
-}
-
-void sort_index_sort(struct sort_index *x, const uint8_t *keys, size_t key_count,
-		     const struct sort_row **rows, uint32_t count)
-{
-	struct comparison c = { x, keys, key_count };
-
-	if (count < 2 || key_count == 0)
-		return;
-	struct ranked *ranked = mem_alloc(count * sizeof(*ranked));
-
-	for (uint32_t i = 0; i < count; i++)
-		ranked[i] = (struct ranked){ rank_of(x, keys[0], rows[i]), rows[i] };
-	qsort_r(ranked, count, sizeof(*ranked), compare_ranked, &c);
-	for (uint32_t i = 0; i < count; i++)
-		rows[i] = ranked[i].row;
-	free(ranked);
-}
-
-bool sort_index_precedes(const struct sort_index *x, const uint8_t *keys, size_t key_count,
-			 const struct sort_row *a, const struct sort_row *b)
-{
-	struct comparison c = { x, keys, key_count };
-
-	return compare_rows(&a, &b, &c) < 0;
-}
 
 uint32_t sort_index_sorted(struct sort_index *x, const uint8_t *keys, size_t key_count,
 			   const struct uidset *uids, const uint32_t **ret)

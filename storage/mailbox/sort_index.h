@@ -79,6 +79,8 @@ void sort_index_add(struct sort_index *x, const struct sort_facts *f);
 /* The same of texts that are there already. */
 uint32_t sort_index_intern(struct sort_index *x, struct span text);
 void sort_index_add_row(struct sort_index *x, const struct sort_row *r, const uint64_t *parents);
+/* These texts come next. Their places are fetched from memory all at once, not one by one. */
+void sort_index_expect(struct sort_index *x, const struct span *texts, uint32_t count);
 /* Only `exists` messages are left: forget the others if they are too many. `has` says which are
  * there, and is asked ascending. */
 void sort_index_tidy(struct sort_index *x, uint32_t exists, bool (*has)(void *data, uint32_t uid),
@@ -97,24 +99,11 @@ struct span sort_index_text(const struct sort_index *x, uint32_t n);
 /* One above the highest number of a text. */
 uint32_t sort_index_texts(const struct sort_index *x);
 
-/* Put rows from sort_index_rows() into the order of `keys` (enum sort_key, with SORT_REVERSE; no
- * SORT_NOTE or SORT_RELEVANCY); what is equal stays in the order of UIDs. */
-void sort_index_sort(struct sort_index *x, const uint8_t *keys, size_t key_count,
-		     const struct sort_row **rows, uint32_t count);
-
-/* Does row `a` come before row `b` in that order? */
-bool sort_index_precedes(const struct sort_index *x, const uint8_t *keys, size_t key_count,
-			 const struct sort_row *a, const struct sort_row *b);
-
 /* Those of `uids` that have a row, in the order of `keys`, which is kept (kept_orders.h): only what
  * has changed since the last time costs anything. All of `uids` have been looked at. Returns how
  * many; *ret is valid until the lock is given back. */
 uint32_t sort_index_sorted(struct sort_index *x, const uint8_t *keys, size_t key_count,
 			   const struct uidset *uids, const uint32_t **ret);
-
-/* By one key, other than these: as memcmp(). */
-int sort_index_compare(const struct sort_index *x, enum sort_key key, const struct sort_row *a,
-		       const struct sort_row *b);
 
 /* The last answer to THREAD of each kind, kept as long as the same messages are asked for. False:
  * it is not there. */

@@ -3,6 +3,8 @@
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
+#include "storage/base/rank_sort.h"
+#include "storage/mailbox/sort_order.h"
 #include "storage/read/sort_facts.h"
 
 #include <glib.h>
@@ -11,8 +13,6 @@
 enum {
 	FEW_PART = 8,    /* of the mails that are not known */
 	LOOK_MAILS = 64, /* between two looks at mail_ids */
-	DIGIT_BITS = 11, /* of a number, by which a list is sorted at a time */
-	DIGITS = 1 << DIGIT_BITS,
 };
 
 struct comparator {
@@ -224,7 +224,7 @@ static uint32_t *find_places(const struct email_order *o, const struct email_vie
 		by_number[rows[i]->uid] = rows[i];
 	count = sort_index_sorted(o->index, &k, 1, &numbers, &order);
 	for (uint32_t i = 0; i < count; i++) {
-		place += i == 0 || sort_index_compare(o->index, key, by_number[order[i - 1]],
+		place += i == 0 || sort_order_compare(o->index, key, by_number[order[i - 1]],
 						      by_number[order[i]]) != 0;
 		places[order[i]] = place;
 	}
@@ -263,56 +263,6 @@ static uint64_t number_of(const struct comparator *c, const struct mail_email *e
 	else
 		number = (uint64_t)emails[n].received ^ (uint64_t)1 << 63;
 	return is_descending(c) ? ~number : number;
-}
-
-/* ---- sorting ---- */
-
-struct item {
-	uint64_t number;
-	uint32_t email;
-};
-
-struct items {
-	struct item *at, *spare;
-	uint32_t count;
-};
-
-/* Equal ones keep their order. */
-static void sort_by_digit(struct items *s, uint64_t lowest, unsigned shift)
-{
-	uint32_t next[DIGITS] = { 0 }, before = 0;
-
-	for (uint32_t i = 0; i < s->count; i++)
-		next[(s->at[i].number - lowest) >> shift & (DIGITS - 1)]++;
-	for (unsigned d = 0; d < DIGITS; d++) {
-		uint32_t here = next[d];
-
-		next[d] = before;
-		before += here;
-	}
-	for (uint32_t i = 0; i < s->count; i++)
-		s->spare[next[(s->at[i].number - lowest) >> shift & (DIGITS - 1)]++] = s->at[i];
-	struct item *done = s->spare;
-
-	s->spare = s->at;
-	s->at = done;
-}
-
-static void sort_by_number(struct items *s)
-{
-	uint64_t lowest = UINT64_MAX, highest = 0;
-	bool sorted = true;
-
-	for (uint32_t i = 0; i < s->count; i++) {
-		uint64_t n = s->at[i].number;
-
-		sorted = sorted && n >= highest;
-		lowest = n < lowest ? n : lowest;
-		highest = n > highest ? n : highest;
-	}
-	for (unsigned shift = 0; !sorted && shift < 64 && (highest - lowest) >> shift != 0;
-	     shift += DIGIT_BITS)
-		sort_by_digit(s, lowest, shift);
 }
 
 /* ---- what is equal ---- */
@@ -374,16 +324,15 @@ static void order_equals(const struct email_view *v, uint32_t *at, uint32_t coun
 
 /* ---- the list ---- */
 
-static struct items items_of(const struct bits *found)
+/* With as much room again behind them, for rank_sort(). */
+static struct ranked *items_of(const struct bits *found, uint32_t count)
 {
-	struct items s = { .count = (uint32_t)bits_size(found) };
+	struct ranked *at = mem_resize(NULL, (size_t)count * 2, sizeof(*at));
 	struct bits_walk w = { .of = found };
 
-	s.at = mem_alloc(s.count * sizeof(*s.at));
-	s.spare = mem_alloc(s.count * sizeof(*s.spare));
-	for (uint32_t i = 0; bits_next(&w, &s.at[i].email); i++)
+	for (uint32_t i = 0; bits_next(&w, &at[i].item); i++)
 		continue;
-	return s;
+	return at;
 }
 
 /* Leave the first Email of each thread. */
@@ -404,27 +353,27 @@ struct email_list email_order_make(struct email_order *o, const struct email_vie
 				   const struct bits *all, const struct bits *found)
 {
 	const struct mail_email *emails = mail_ids_all(v->ids);
-	struct items s = items_of(found);
-	struct email_list l = { mem_alloc(s.count * sizeof(*l.at)), s.count };
+	uint32_t count = (uint32_t)bits_size(found);
+	struct ranked *items = items_of(found, count);
+	struct email_list l = { mem_alloc(count * sizeof(*l.at)), count };
 
 	prepare(o, v, all, found);
 	for (size_t c = o->count; c-- > 0;) {
-		for (uint32_t i = 0; i < s.count; i++)
-			s.at[i].number = number_of(&o->at[c], emails, s.at[i].email);
-		sort_by_number(&s);
+		for (uint32_t i = 0; i < count; i++)
+			items[i].rank = number_of(&o->at[c], emails, items[i].item);
+		rank_sort(items, items + count, count);
 	}
-	for (uint32_t i = 0; i < s.count; i++)
-		l.at[i] = s.at[i].email;
+	for (uint32_t i = 0; i < count; i++)
+		l.at[i] = items[i].item;
 	for (uint32_t from = 0, i = 1; i <= l.count; i++) {
-		if (i < l.count && s.at[i - 1].number == s.at[i].number &&
+		if (i < l.count && items[i - 1].rank == items[i].rank &&
 		    is_equal(o, emails, l.at[i - 1], l.at[i]))
 			continue;
 		if (i - from > 1)
 			order_equals(v, l.at + from, i - from);
 		from = i;
 	}
-	free(s.at);
-	free(s.spare);
+	free(items);
 	if (o->query->collapse_threads)
 		collapse(v, &l);
 	return l;

@@ -2,6 +2,7 @@
 
 #include "storage/base/mem.h"
 #include "storage/mail/collation.h"
+#include "storage/mailbox/sort_order.h"
 
 #include <stdlib.h>
 
@@ -99,7 +100,7 @@ static int compare(const void *a, const void *b, void *data)
 		} else if (key == SORT_RELEVANCY) {
 			how = (int)t->score - (int)s->score;
 		} else {
-			how = sort_index_compare(c->x, key, s->row, t->row);
+			how = sort_order_compare(c->x, key, s->row, t->row);
 		}
 		if (how != 0)
 			return (c->keys->data[i] & SORT_REVERSE) != 0 ? -how : how;

@@ -9,6 +9,7 @@
 #include "storage/mail/collation.h"
 #include "storage/mail/decode.h"
 #include "storage/mailbox/sort_chunk.h"
+#include "storage/mailbox/sort_order.h"
 #include "storage/read/sort_facts.h"
 #include "storage/read/thread_tree.h"
 
@@ -91,8 +92,8 @@ static void same_as_fresh(struct sort_index *x, struct sort_index *fresh, const 
 	for (unsigned i = 0; i < 2; i++)
 		keys[i] = (uint8_t)((1 + random_below(&r, SORT_KEYS - 1)) |
 				    (random_below(&r, 2) * SORT_REVERSE));
-	sort_index_sort(x, keys, 2, a, n);
-	sort_index_sort(fresh, keys, 2, b, n);
+	sort_order_make(x, keys, 2, a, n);
+	sort_order_make(fresh, keys, 2, b, n);
 	for (uint32_t i = 0; i < n; i++)
 		ck_assert_uint_eq(a[i]->uid, b[i]->uid);
 	free(a);
@@ -195,7 +196,7 @@ START_TEST(kept_orders_are_as_a_new_sort)
 		uint32_t count = sort_index_rows(x, &part, &rows);
 
 		ck_assert_uint_eq(sort_index_count(x, &part), count);
-		sort_index_sort(x, keys, 2, rows, count);
+		sort_order_make(x, keys, 2, rows, count);
 		ck_assert_uint_eq(sort_index_sorted(x, keys, 2, &part, &uids), count);
 		for (uint32_t i = 0; i < count; i++)
 			ck_assert_uint_eq(rows[i]->uid, uids[i]);
@@ -205,6 +206,58 @@ START_TEST(kept_orders_are_as_a_new_sort)
 	sort_index_unref(&x);
 	uidset_free(&asked);
 	uidset_free(&part);
+}
+END_TEST
+
+/* Texts that begin alike for long, are beginnings of each other, or end in NUL bytes. */
+static struct span similar_text(char at[static SORT_TEXT_MAX_BYTES])
+{
+	static const size_t lengths[] = { 0, 1, 6, 7, 8, 9, 14, 15, 16, 30, SORT_TEXT_MAX_BYTES };
+	size_t bytes = lengths[random_below(&r, G_N_ELEMENTS(lengths))];
+
+	memset(at, 'm', bytes);
+	for (uint32_t n = random_below(&r, 3); n > 0 && bytes > 0; n--) {
+		size_t from_end = random_below(&r, bytes < 9 ? (uint32_t)bytes : 9);
+
+		at[bytes - 1 - from_end] = "\0a\377"[random_below(&r, 3)];
+	}
+	return span_of(at, bytes);
+}
+
+START_TEST(many_rows_stand_as_their_pairs_compare)
+{
+	static const uint8_t all_keys[] = { SORT_SUBJECT, SORT_FROM, SORT_DATE, SORT_SIZE };
+	static const uint32_t counts[] = { 1, 2, 48, 49, 1000, 6000 };
+	struct sort_index *x = sort_index_new();
+	struct uidset uids = { 0 };
+
+	for (uint32_t uid = 1; uid <= counts[_i]; uid++) {
+		char texts[2][SORT_TEXT_MAX_BYTES];
+		struct sort_facts f = { .uid = uid, .size = random_below(&r, 3) };
+
+		f.sent = (int64_t)random_u64(&r) >> random_below(&r, 64);
+		f.texts[SORT_TEXT_SUBJECT] = similar_text(texts[0]);
+		f.texts[SORT_TEXT_FROM] = similar_text(texts[1]);
+		sort_index_add(x, &f);
+		uidset_add(&uids, uid);
+	}
+	for (unsigned round = 0; round < 30; round++) {
+		size_t key_count = 1 + round % 3;
+		const struct sort_row **rows;
+		uint32_t count = sort_index_rows(x, &uids, &rows), wrong = 0;
+		uint8_t keys[3];
+
+		for (size_t i = 0; i < key_count; i++)
+			keys[i] = (uint8_t)(all_keys[random_below(&r, sizeof(all_keys))] |
+					    random_below(&r, 2) * SORT_REVERSE);
+		sort_order_make(x, keys, key_count, rows, count);
+		for (uint32_t i = 1; i < count; i++)
+			wrong += !sort_order_precedes(x, keys, key_count, rows[i - 1], rows[i]);
+		ck_assert_uint_eq(wrong, 0);
+		free(rows);
+	}
+	uidset_free(&uids);
+	sort_index_unref(&x);
 }
 END_TEST
 
@@ -441,6 +494,7 @@ int main(void)
 	tcase_add_test(t, a_subject_of_many_parts_takes_no_time);
 	tcase_add_test(t, new_messages_go_where_a_new_sort_has_them);
 	tcase_add_test(t, kept_orders_are_as_a_new_sort);
+	tcase_add_loop_test(t, many_rows_stand_as_their_pairs_compare, 0, 6);
 	tcase_add_test(t, long_texts);
 	tcase_add_test(t, a_chunk_is_read_back);
 	tcase_add_test(t, damaged_chunks_are_refused_or_harmless);
