@@ -24,6 +24,8 @@ enum { STATE_BUFFER_BYTES = 32 << 20, STATE_BUFFERS_BYTES = 96 << 20 };
 enum { BODY_BUFFER_BYTES = 16 << 20 };
 /* What is written anew on a full disk shall have a place there: in small pieces. */
 enum { BODY_TABLE_BYTES = 8 << 20, PARTITIONS_LOOKED_AT = 64 };
+/* Files go to the disk while they are written. In one piece they would hold up the log's syncs. */
+enum { WRITE_BEHIND_BYTES = 256 << 10 };
 enum { LOOK_MILLISECONDS = 50, USERS_MILLISECONDS = 20, CLOSE_MAX_MILLISECONDS = 3000 };
 
 static const char *const family_names[ROCKS_FAMILIES] = { "small", "message", "flags",
@@ -108,6 +110,7 @@ static rocksdb_options_t *common_options(unsigned threads, bool filter)
 	rocksdb_options_set_skip_stats_update_on_db_open(o, 1);
 	rocksdb_options_set_info_log_level(o, NO_INFO_LOG);
 	rocksdb_options_set_keep_log_file_num(o, 2);
+	rocksdb_options_set_bytes_per_sync(o, WRITE_BEHIND_BYTES);
 	rocksdb_options_set_max_open_files(o, 1024);
 	rocksdb_options_set_compression(o, rocksdb_lz4_compression);
 	rocksdb_options_set_level_compaction_dynamic_level_bytes(o, 1);
