@@ -1,6 +1,7 @@
 #include "replication/replica/replica_wire.h"
 
 #include "proto/peer.pb-c.h"
+#include "storage/base/encode.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 
@@ -166,10 +167,7 @@ void replica_wire_put(const struct replica_message *m, partition_id p, struct bu
 	w.m.damaged = m->damaged;
 	put_config(&w, &m->config);
 	put_what(&w, m);
-	size_t bytes = tm__peer_message__get_packed_size(&w.m);
-
-	buf_reserve(out, bytes);
-	out->bytes += tm__peer_message__pack(&w.m, (uint8_t *)out->at + out->bytes);
+	encode_buf(out, &w.m.base);
 }
 
 /* ---- in ---- */

@@ -1,5 +1,6 @@
 #include "storage/base/arena.h"
 
+#include "storage/base/encode.h"
 #include "storage/base/mem.h"
 
 #include <assert.h>
@@ -135,11 +136,10 @@ void *arena_more(struct arena *a, void *at, size_t count, size_t bytes)
 
 void *arena_copy_message(struct arena *a, const ProtobufCMessage *m)
 {
-	size_t bytes = protobuf_c_message_get_packed_size(m);
-	uint8_t *packed = arena_alloc(a, bytes + 1);
+	struct span packed = encode_arena(a, m);
 
-	protobuf_c_message_pack(m, packed);
-	return protobuf_c_message_unpack(m->descriptor, &a->pb, bytes, packed);
+	return protobuf_c_message_unpack(m->descriptor, &a->pb, packed.bytes,
+					 (const uint8_t *)packed.at);
 }
 
 void arena_add_member(struct arena *a, ProtobufCMessage *to, unsigned field)
