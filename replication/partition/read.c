@@ -268,43 +268,51 @@ static bool has_children(const struct mailbox *m, const Tm__Asker *asker)
 	return found;
 }
 
-/* Changes S..S' and what vanished, from the same state that the data come from. */
+/* Changes S..S' and what vanished, from the same state that the data come from. Returns the UID
+ * from which rows are still to be told, or 0. */
+static uint32_t first_frame(const struct partition *p, struct mailbox *m, const Tm__Read *read,
+			    struct arena *a, Tm__ReadFrame *f)
+{
+	struct sight s = sight_of(p, m, read);
+	bool renumbered = read->uidvalidity != 0 && read->uidvalidity != m->uidvalidity;
+	uint32_t rest = 0;
+
+	tm__read_frame__init(f);
+	f->mailbox = m->id.v;
+	f->highestmodseq = s.pages->counters.highestmodseq;
+	if (read->known != NULL)
+		f->changes = changes_for(read, &s.source, mailbox_rights(m, read->asker), a, &rest);
+	if (f->changes != NULL && read->known->seen != 0)
+		f->changes->renumbered = renumbered;
+	if (f->changes != NULL && read->known->seen == 0 && m->former != NULL) {
+		f->changes->former = (uint32_t *)(void *)m->former->data;
+		f->changes->n_former = m->former->len;
+	}
+	if (f->changes != NULL && read->known->want_place) {
+		f->changes->special_use =
+			asker_is_guest(read->asker) ? 0 : m->special_use & USE_SHOWN;
+		f->changes->has_children = has_children(m, read->asker);
+	}
+	if (f->changes != NULL)
+		read_changed_notes(s.pages, read->known, node_reader(p->owner->node, read->asker),
+				   f->changes, a);
+	if (read->vanished != NULL && !renumbered) {
+		f->has_vanished = true;
+		f->vanished = read_vanished(&s.source, read->vanished, a);
+	}
+	return rest;
+}
+
 static void read_mailbox(struct partition *p, struct mailbox *m, struct read_job *j)
 {
-	Tm__ReadFrame f = TM__READ_FRAME__INIT;
+	Tm__ReadFrame f;
 	Tm__ReadPosition position = TM__READ_POSITION__INIT;
-	struct arena *a = &p->owner->arena;
-	uint32_t rest = 0;
 	struct sight s = sight_of(p, m, j->read);
+	uint32_t rest = first_frame(p, m, j->read, &p->owner->arena, &f);
 
-	f.mailbox = m->id.v;
-	if (j->read->known != NULL)
-		f.changes = changes_for(j->read, &s.source, mailbox_rights(m, j->read->asker), a,
-					&rest);
-	bool renumbered = j->read->uidvalidity != 0 && j->read->uidvalidity != m->uidvalidity;
-
-	if (f.changes != NULL && j->read->known->seen != 0)
-		f.changes->renumbered = renumbered;
-	if (f.changes != NULL && j->read->known->seen == 0 && m->former != NULL) {
-		f.changes->former = (uint32_t *)(void *)m->former->data;
-		f.changes->n_former = m->former->len;
-	}
-	if (f.changes != NULL && j->read->known->want_place) {
-		f.changes->special_use =
-			asker_is_guest(j->read->asker) ? 0 : m->special_use & USE_SHOWN;
-		f.changes->has_children = has_children(m, j->read->asker);
-	}
-	if (f.changes != NULL)
-		read_changed_notes(s.pages, j->read->known,
-				   node_reader(p->owner->node, j->read->asker), f.changes, a);
-	if (j->read->vanished != NULL && !renumbered) {
-		f.has_vanished = true;
-		f.vanished = read_vanished(&s.source, j->read->vanished, a);
-	}
 	position.changes_told = rest == 0;
-	position.modseq = s.pages->counters.highestmodseq;
+	position.modseq = f.highestmodseq;
 	f.position = &position;
-	f.highestmodseq = s.pages->counters.highestmodseq;
 	f.end = !asks_messages(j) && rest == 0;
 	bool more = !f.end;
 
@@ -312,9 +320,31 @@ static void read_mailbox(struct partition *p, struct mailbox *m, struct read_job
 		j->credits++; /* the first frame is free */
 		read_send_frame(j, &f);
 	}
-	arena_reset(a);
+	arena_reset(&p->owner->arena);
 	if (more)
 		read_on(p, &s, j, rest);
+}
+
+bool read_changes_now(struct partition *p, const Tm__Read *read, struct arena *a,
+		      Tm__ReadFrame *ret)
+{
+	const struct account *account = accounts_find(&p->accounts, read->account);
+
+	if (read->what_case != TM__READ__WHAT__NOT_SET || partition_leads_not(p) || p->stopped ||
+	    !partition_recovered(p) || partition_answers_until(p) != UINT64_MAX)
+		return false;
+	if (account == NULL || account->state != ACCOUNT_LOADED ||
+	    !account_lets_in(account, read->asker))
+		return false;
+	struct mailbox *m = read_mailbox_asked(account, read);
+
+	if (m == NULL || (mailbox_rights(m, read->asker) & RIGHT_READ) == 0 || !m->loaded ||
+	    read_needs_own(p, m, reader_of(p, read)))
+		return false;
+	bool whole = first_frame(p, m, read, a, ret) == 0;
+
+	ret->end = true;
+	return whole;
 }
 
 /* ---- which of them ---- */

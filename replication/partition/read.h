@@ -16,6 +16,12 @@ static inline bool read_is_for_node(const Tm__Read *read)
 /* Answer a NODE. */
 void read_node(const struct partition *p, struct read_job *j);
 
+/* The whole answer to a read that asks for a mailbox's changes alone, in `a` and until the mailbox
+ * changes. False: it has to be offered as any read, since it would wait, fail or take several
+ * frames. */
+bool read_changes_now(struct partition *p, const Tm__Read *read, struct arena *a,
+		      Tm__ReadFrame *ret);
+
 /* Answer the reads that wait. Part of partition_turn(). */
 void read_turn(struct partition *p);
 /* What was parked for a load looks again. */

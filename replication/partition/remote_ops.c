@@ -2,6 +2,7 @@
  * and done once. */
 #include "replication/partition/owner.h"
 #include "replication/partition/partition.h"
+#include "replication/partition/read.h"
 #include "replication/partition/remote_private.h"
 #include "storage/base/clock.h"
 #include "storage/base/encode.h"
@@ -77,10 +78,31 @@ static struct remote_ops *ops_of(const struct node *n, unsigned loop)
 	return remote_table_of(n, loop)->ops;
 }
 
-static void send_op_result(const struct remote_op *r, const Tm__OpResult *result)
+/* W9. Empty: the caller has to ask. */
+static ProtobufCBinaryData next_frame_of(struct remote_op *r)
 {
+	const Tm__Op *op = r->job.op;
+	const Tm__Read *read =
+		tm__read__unpack(&r->arena.pb, op->next_read.len, op->next_read.data);
+	struct partition *p = remote_partition(r->node, r->owner, op->partition);
+	struct span bytes = { 0 };
+	Tm__ReadFrame frame;
+
+	if (read != NULL && read_changes_now(p, read, &r->arena, &frame))
+		bytes = encode_arena(&r->arena, &frame.base);
+	if (bytes.bytes > PEER_SHORT_ANSWER_MAX_BYTES)
+		bytes.bytes = 0;
+	return (ProtobufCBinaryData){ bytes.bytes, (uint8_t *)(uintptr_t)bytes.at };
+}
+
+static void send_op_result(struct remote_op *r, const Tm__OpResult *result)
+{
+	Tm__OpResult sent = *result;
+
+	if (result->outcome == TM__OUTCOME__DONE && r->job.op->next_read.len > 0)
+		sent.next_frame = next_frame_of(r);
 	struct peer_frame *f =
-		peer_frame_new(r->node, PEER_OP_RESULT, r->owner, r->key.front, &result->base);
+		peer_frame_new(r->node, PEER_OP_RESULT, r->owner, r->key.front, &sent.base);
 
 	f->request = r->key.request;
 	peer_frame_force(f);

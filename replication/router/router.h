@@ -33,6 +33,11 @@ struct op_call {
 	 * those. */
 	void (*done)(struct op_call *c, const Tm__OpResult *result);
 	void (*is_late)(struct op_call *c);
+	/* The read of changes that is likely to follow (W9); NULL: none. */
+	const Tm__Read *next_read;
+
+	/* While the result is told: the whole answer to `next_read`, or NULL. */
+	const Tm__ReadFrame *next_frame;
 
 	/* The router's. */
 	struct op_job job;

@@ -3,6 +3,7 @@
  * that is what became of it (O4). */
 #include "replication/partition/owner.h"
 #include "replication/router/router_private.h"
+#include "storage/base/encode.h"
 #include "storage/base/limits.h"
 #include "storage/base/loop.h"
 
@@ -21,6 +22,7 @@ static void link_op(struct router *r, struct op_call *c)
 	c->outstanding = true;
 	atomic_fetch_add_explicit(&r->outstanding, 1, memory_order_relaxed);
 	c->late = false;
+	c->next_frame = NULL;
 	c->request = 0;
 	c->tried = 0;
 	c->refused = false;
@@ -92,6 +94,20 @@ void router_answer_refused_ops(struct router *r)
 
 /* ---- ops in frames ---- */
 
+static struct peer_frame *frame_of(struct router *r, const struct op_call *c, const Tm__Op *op)
+{
+	struct peer_address to =
+		router_target(r, (partition_id){ (uint16_t)op->partition }, c->asked);
+	uint8_t room[ENCODE_ROOM_BYTES];
+	Tm__Op sent = *op;
+	struct span read;
+
+	if (c->next_read != NULL && !c->withdrawing &&
+	    encode_into(&c->next_read->base, room, &read))
+		sent.next_read = (ProtobufCBinaryData){ read.bytes, (uint8_t *)(uintptr_t)read.at };
+	return peer_frame_new(r->node, PEER_OP, r->index, to, &sent.base);
+}
+
 /* To who leads, if anybody is known. False: there is no room for it. */
 static bool send_frame_of(struct router *r, struct op_call *c, const Tm__Op *op)
 {
@@ -106,8 +122,7 @@ static bool send_frame_of(struct router *r, struct op_call *c, const Tm__Op *op)
 	c->next_try_ms = now_ms + ROUTER_REFUSED_MILLISECONDS;
 	if (leader.v == 0)
 		return true;
-	struct peer_frame *f =
-		peer_frame_new(r->node, PEER_OP, r->index, router_target(r, p, leader), &op->base);
+	struct peer_frame *f = frame_of(r, c, op);
 
 	f->partition = p;
 	f->request = c->request;
@@ -224,6 +239,10 @@ static bool is_final(const struct op_call *c, const Tm__OpResult *result)
 
 static void take_result(struct router *r, struct op_call *c, const Tm__OpResult *result)
 {
+	const ProtobufCBinaryData *next = &result->next_frame;
+
+	if (result->outcome == TM__OUTCOME__DONE && c->next_read != NULL && next->len > 0)
+		c->next_frame = tm__read_frame__unpack(&r->arena.pb, next->len, next->data);
 	if (result->outcome == TM__OUTCOME__NOT_LEADER)
 		ask_elsewhere(r, c, result);
 	else if (is_final(c, result))

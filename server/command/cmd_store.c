@@ -249,7 +249,8 @@ static void on_stored(struct session *s, struct command *c, const Tm__OpResult *
 		go_on(s, c);
 		return;
 	}
-	if (is_up_to_date(s, r)) {
+	s->selected.contended = !is_up_to_date(s, r);
+	if (!s->selected.contended) {
 		note_for_contexts(s, r);
 		st->rows_tell = false;
 		if (c->tells == TELLS_ALL)
@@ -263,11 +264,11 @@ static void on_stored(struct session *s, struct command *c, const Tm__OpResult *
 	}
 	st->rows_tell = notify_tells_notes(s) && notify_tells_flags(s);
 	/* It has to live until the news are here. */
-	st->result = arena_copy_message(&c->arena, &r->base);
+	st->result = sync_is_at_hand(s) ? r : arena_copy_message(&c->arena, &r->base);
 	collect_touched(s, st, r);
 	sync_skip(s, &st->touched, 0, r->modseq != 0 ? r->modseq : r->before);
 	s->sync.before_rows = put_answers;
-	sync_now(s, on_news);
+	sync_after_op(s, on_news);
 }
 
 /* ---- sending ---- */
@@ -286,6 +287,8 @@ static void send_op(struct session *s, struct command *c, const struct uidset *u
 		op->what_case = TM__OP__WHAT_STORE_FLAGS;
 		op->store_flags = &st->what;
 	}
+	if (s->selected.contended)
+		sync_with_op(s);
 	session_send_op(s, on_stored);
 }
 

@@ -23,6 +23,7 @@ Tm__Op *dialog_op_on(struct dialog *d, const char *account, Tm__Asker *asker)
 	tm__op__init(&d->op.op);
 	d->op.op.account = (char *)(uintptr_t)account;
 	d->op.op.asker = asker;
+	d->op.next_read = NULL;
 	return &d->op.op;
 }
 

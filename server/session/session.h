@@ -85,6 +85,7 @@ struct selected {
 	uint32_t keywords_version; /* of the names that were told */
 	uint64_t modseq_sent;      /* the highest MODSEQ that went out */
 	bool owes_highest;         /* a lower [HIGHESTMODSEQ] went out while something was held */
+	bool contended;            /* others had changed something before the last STORE */
 };
 
 /* How the read under way is told; sync.c. */

@@ -148,11 +148,10 @@ static void begin(struct session *s, read_then *then)
 	y->claiming = false;
 	y->claims = 0;
 	y->skipped = false;
-	send(s);
 }
 
 /* The selected mailbox, as it was told. */
-static void read_selected(struct session *s, read_then *then)
+static void ask_of_selected(struct session *s)
 {
 	const struct selected *sel = &s->selected;
 
@@ -171,7 +170,13 @@ static void read_selected(struct session *s, read_then *then)
 	s->sync.mailbox = sel->mailbox;
 	s->sync.read_only = sel->read_only;
 	s->sync.selecting = false;
+}
+
+static void read_selected(struct session *s, read_then *then)
+{
+	ask_of_selected(s);
 	begin(s, then);
+	send(s);
 }
 
 void sync_send_read(struct session *s, read_then *then)
@@ -199,6 +204,7 @@ void sync_send_select(struct session *s, bool read_only, read_then *then)
 	s->sync.claimed_up_to = 0;
 	uidset_clear(&s->sync.recent);
 	begin(s, then);
+	send(s);
 }
 
 /* Answered, or not learnt now: then who waits for hints gets another one. */
@@ -220,4 +226,33 @@ void sync_now(struct session *s, plain_then *done)
 	s->command->wants_news = true;
 	(void)session_read(s);
 	sync_send_read(s, on_changes_only);
+}
+
+/* ---- with an op ---- */
+
+void sync_with_op(struct session *s)
+{
+	session_read(s)->known = &s->known;
+	ask_of_selected(s);
+	begin(s, on_changes_only);
+	s->dialog.op.next_read = &s->dialog.read.read;
+}
+
+bool sync_is_at_hand(const struct session *s)
+{
+	const Tm__ReadFrame *f = s->dialog.op.next_frame;
+
+	return f != NULL && f->end && f->changes != NULL && !wants_claim(s, f->changes);
+}
+
+void sync_after_op(struct session *s, plain_then *done)
+{
+	if (!sync_is_at_hand(s)) {
+		sync_now(s, done);
+		return;
+	}
+	assert(s->known.seen == view_seen(&s->selected.view).v); /* nothing was told meanwhile */
+	s->sync.done = done;
+	s->command->wants_news = true;
+	frame(s, s->command, s->dialog.op.next_frame);
 }

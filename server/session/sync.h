@@ -24,6 +24,14 @@ void sync_send_silent_read(struct session *s, read_then *then);
  * learnt now: then s->sync.outcome is not DONE. */
 void sync_now(struct session *s, plain_then *done);
 
+/* Between session_op_selected() and session_send_op(): sync_after_op() is likely to follow, so a
+ * leader on another node shall send the changes with the result (W9). */
+void sync_with_op(struct session *s);
+/* While the result is told: have they come with it? */
+bool sync_is_at_hand(const struct session *s);
+/* As sync_now(), while the result is told. If they are at hand, `done` is called from within. */
+void sync_after_op(struct session *s, plain_then *done);
+
 /* SELECT: session_read() has been filled in, with the name instead of a mailbox. `then` gets all
  * frames, the first with the changes, after \Recent was claimed if `read_only` is false; the
  * claimed UIDs are in s->sync.recent. */
