@@ -1,5 +1,6 @@
 """ops/backup, ops/restore and ops/undelete, as somebody uses them who has read the manual: whatever
 happened since, mail comes back as it was, and nothing that was given out is given out again."""
+import contextlib
 import glob
 import json
 import os
@@ -17,10 +18,12 @@ import imapc
 import moves
 from imapc import Lit
 from keeper import words
+from keeper.back import Known, known
 from keeper.pace import Done, Pace
+from keeper.present import Moment, Present
 from keeper.vault import Content, Run, Share
 from mails import simple_mail
-from mover.here import Usage
+from mover.here import Here, Usage
 from server import ROOT, Server, binary, with_hooks
 from waiting import wait_until
 
@@ -309,6 +312,25 @@ def test_what_was_deleted_comes_back(place):
             said, r = place.ops("undelete", "joe", *folder)
             assert r["added"] == back and r["backups"] <= 1, said
         assert mails(c, "-rf") == (was, 2) and mails(c)[1] == 1
+
+
+def test_lists_of_messages_are_read_without_the_general_parser(place, monkeypatch):
+    """That takes ten times as long, and a folder may have a million."""
+    with place.client() as c:
+        append(c, range(3))
+    here = Here(SimpleNamespace(admin="127.0.0.1:%d" % place.server.ports["admin"], token=None,
+                                server="127.0.0.1:%d" % place.server.ports["imap"], insecure=True))
+    monkeypatch.delattr("keeper.back.fetched")
+    with contextlib.closing(here.account("joe")) as joe:
+        assert [m.uid for m in known(joe.open("INBOX"))] == [1, 2, 3]
+
+
+def test_what_a_large_folder_has_lost_is_found_in_one_pass():
+    """Else it takes an hour."""
+    then = [Known(uid, "M%d" % uid, uid, 0, frozenset()) for uid in range(1, 300000)]
+    now = Present(SimpleNamespace(mailboxes=dict))
+    now.add(then[1:])
+    assert Moment(SimpleNamespace(mailboxes=dict), now).lost("INBOX", then) == then[:1]
 
 
 @with_and_without_history()

@@ -27,8 +27,8 @@ JMAP = OURS + "jmap/"
 SENDING = "/shared/vendor/tidemark/sending/"  # likewise: as whom, what, and how much
 MADE = "Restored "  # so begin the folders that a restore makes
 # How Tidemark answers what known() asks. There may be a million of them.
-KNOWN = re.compile(rb'\d+ FETCH \(UID (\d+) FLAGS \(([^()]*)\) INTERNALDATE "([^"]*)" '
-                   rb'RFC822.SIZE (\d+) EMAILID \((\w+)\)\)')
+KNOWN = re.compile(rb'\d+ FETCH \(UID (\d+) FLAGS \(([^()]*)\) MODSEQ \(\d+\) '
+                   rb'INTERNALDATE "([^"]*)" RFC822.SIZE (\d+) EMAILID \((\w+)\)\)')
 SIZES_MAX = 20      # that are searched for: with more, all messages are looked at
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 
-from keeper.back import Known, alike, known, known_of, pairs_by, read_texts
+from keeper.back import SIZES_MAX, Known, alike, known, known_of, pairs_by, read_texts
 from mover.tidemark import Tidemark
 
 
@@ -73,20 +73,27 @@ class Moment:
 
     def __init__(self, then: Tidemark, present: Present) -> None:
         self.then, self.present = then, present
-        self.there: set[str] = set()  # EMAILIDs of all folders, once they are needed
-        self.back: set[str] = set()   # EMAILIDs of pairs: what was there, and what stands for it
+        self.there: set[str] = set()  # EMAILIDs of all folders, as far as they were needed:
+        self.sizes: set[int] | None = set()  # those of these sizes; None: all
+        self.back: set[str] = set()  # EMAILIDs of pairs: what was there, and what stands for it
 
-    def emailids(self) -> set[str]:
-        if not self.there:
-            self.there = {m.emailid for name in self.then.mailboxes()
-                          for m in known(self.then.open(name))}
+    def emailids(self, sizes: set[int]) -> set[str]:
+        """At least those of these sizes."""
+        if self.sizes is None or sizes <= self.sizes:
+            return self.there
+        few = not self.sizes and len(sizes) <= SIZES_MAX  # a second question has more behind it
+        for name in self.then.mailboxes():
+            box = self.then.open(name)
+            self.there |= {m.emailid for m in (known_of(box, sizes) if few else known(box))}
+        self.sizes = sizes if few else None
         return self.there
 
     def lost(self, name: str, some: list[Known]) -> list[Known]:
         """Those of this folder's messages that are nowhere now."""
-        lost = [m for m in some if m.emailid not in self.present.emailids | self.back]
+        lost = [m for m in some
+                if m.emailid not in self.present.emailids and m.emailid not in self.back]
         like = [m for m in lost if (m.size, m.date) in self.present.like]
-        others = self.present.others(like, self.emailids()) if like else []
+        others = self.present.others(like, self.emailids({m.size for m in like}))
         others = [m for m in others if m.emailid not in self.back]
         if others:
             read_texts(self.then.open(name), like, self.present.texts)
