@@ -5,6 +5,7 @@
 #include "server/jmap/form/jmap_limits.h"
 #include "server/jmap/form/utc_date.h"
 
+#include <assert.h>
 #include <glib.h>
 #include <string.h>
 
@@ -147,6 +148,7 @@ static const char *filter_fault(const struct few_type *t, const json_t *filter, 
 
 static bool passes(const struct few_condition *k, const json_t *object, const json_t *value)
 {
+	assert(k != NULL); /* the filter was checked */
 	const json_t *has = json_object_get(object, k->property);
 
 	switch (k->test) {
