@@ -270,18 +270,19 @@ static bool has_children(const struct mailbox *m, const Tm__Asker *asker)
 
 /* Changes S..S' and what vanished, from the same state that the data come from. Returns the UID
  * from which rows are still to be told, or 0. */
-static uint32_t first_frame(const struct partition *p, struct mailbox *m, const Tm__Read *read,
-			    struct arena *a, Tm__ReadFrame *f)
+static uint32_t first_frame(const struct partition *p, const struct mailbox *m,
+			    const struct sight *s, const Tm__Read *read, struct arena *a,
+			    Tm__ReadFrame *f)
 {
-	struct sight s = sight_of(p, m, read);
 	bool renumbered = read->uidvalidity != 0 && read->uidvalidity != m->uidvalidity;
 	uint32_t rest = 0;
 
 	tm__read_frame__init(f);
 	f->mailbox = m->id.v;
-	f->highestmodseq = s.pages->counters.highestmodseq;
+	f->highestmodseq = s->pages->counters.highestmodseq;
 	if (read->known != NULL)
-		f->changes = changes_for(read, &s.source, mailbox_rights(m, read->asker), a, &rest);
+		f->changes =
+			changes_for(read, &s->source, mailbox_rights(m, read->asker), a, &rest);
 	if (f->changes != NULL && read->known->seen != 0)
 		f->changes->renumbered = renumbered;
 	if (f->changes != NULL && read->known->seen == 0 && m->former != NULL) {
@@ -294,11 +295,11 @@ static uint32_t first_frame(const struct partition *p, struct mailbox *m, const 
 		f->changes->has_children = has_children(m, read->asker);
 	}
 	if (f->changes != NULL)
-		read_changed_notes(s.pages, read->known, node_reader(p->owner->node, read->asker),
+		read_changed_notes(s->pages, read->known, node_reader(p->owner->node, read->asker),
 				   f->changes, a);
 	if (read->vanished != NULL && !renumbered) {
 		f->has_vanished = true;
-		f->vanished = read_vanished(&s.source, read->vanished, a);
+		f->vanished = read_vanished(&s->source, read->vanished, a);
 	}
 	return rest;
 }
@@ -308,7 +309,7 @@ static void read_mailbox(struct partition *p, struct mailbox *m, struct read_job
 	Tm__ReadFrame f;
 	Tm__ReadPosition position = TM__READ_POSITION__INIT;
 	struct sight s = sight_of(p, m, j->read);
-	uint32_t rest = first_frame(p, m, j->read, &p->owner->arena, &f);
+	uint32_t rest = first_frame(p, m, &s, j->read, &p->owner->arena, &f);
 
 	position.changes_told = rest == 0;
 	position.modseq = f.highestmodseq;
@@ -341,7 +342,8 @@ bool read_changes_now(struct partition *p, const Tm__Read *read, struct arena *a
 	if (m == NULL || (mailbox_rights(m, read->asker) & RIGHT_READ) == 0 || !m->loaded ||
 	    read_needs_own(p, m, reader_of(p, read)))
 		return false;
-	bool whole = first_frame(p, m, read, a, ret) == 0;
+	struct sight s = sight_of(p, m, read);
+	bool whole = first_frame(p, m, &s, read, a, ret) == 0;
 
 	ret->end = true;
 	return whole;
