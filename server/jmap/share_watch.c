@@ -1,6 +1,7 @@
 #include "server/jmap/share_watch.h"
 
 #include "server/front/ask.h"
+#include "storage/base/encode.h"
 
 #include <glib.h>
 #include <xxhash.h>
@@ -97,9 +98,9 @@ static void on_answer(void *data, struct ask *a, const Tm__ReadFrame *f)
 /* Groups, subscriptions and what is declined count for the state, too. */
 static uint64_t hash_of(const Tm__Asker *asker, struct arena *a)
 {
-	uint8_t *packed = arena_alloc(a, tm__asker__get_packed_size(asker));
+	struct span packed = encode_arena(a, &asker->base);
 
-	return XXH3_64bits(packed, tm__asker__pack(asker, packed));
+	return XXH3_64bits(packed.at, packed.bytes);
 }
 
 /* The watch comes first (rule W7). */

@@ -5,6 +5,7 @@
 #include "server/session/notify.h"
 #include "server/session/place.h"
 #include "storage/base/bisect.h"
+#include "storage/base/encode.h"
 #include "storage/base/entry_name.h"
 #include "storage/base/special_use.h"
 
@@ -322,10 +323,8 @@ static void take_list(struct metadata_news *n, const struct imap_command *c,
 		      const Tm__MetadataList *now)
 {
 	const struct metadata_known *known = *known_of(n);
-	size_t bytes = tm__metadata_list__get_packed_size(now);
-	uint8_t *at = arena_alloc(&n->arena, bytes + 1);
 
-	n->next = span_of(at, tm__metadata_list__pack(now, at));
+	n->next = encode_arena(&n->arena, &now->base);
 	n->next_listseq = now->changed;
 	if (known == NULL)
 		return; /* the first one: what is there is no news */

@@ -1,5 +1,6 @@
 /* evaluate_move.c: the source's side of a MOVE to another account: its messages go into the outbox,
  * and when it is known what became of them they are expunged, or stay (outbox.h). */
+#include "storage/base/encode.h"
 #include "storage/base/err.h"
 #include "storage/base/mistakes.h"
 #include "storage/change/evaluate_parts.h"
@@ -52,14 +53,9 @@ static uint64_t newest(const struct mailbox_pages *pages, const struct uidset *u
 
 static ProtobufCBinaryData pack_asker(struct evaluation *e, const Tm__Asker *a)
 {
-	ProtobufCBinaryData d = { 0 };
+	struct span packed = a == NULL ? (struct span){ 0 } : encode_arena(e->arena, &a->base);
 
-	if (a == NULL)
-		return d;
-	d.len = tm__asker__get_packed_size(a);
-	d.data = arena_alloc(e->arena, d.len + 1);
-	tm__asker__pack(a, d.data);
-	return d;
+	return (ProtobufCBinaryData){ packed.bytes, (uint8_t *)(uintptr_t)packed.at };
 }
 
 static enum evaluated begin(struct evaluation *e, const Tm__BeginMove *op, struct mailbox *m,
