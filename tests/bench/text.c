@@ -38,9 +38,11 @@ static void put_lines(struct buf *to, uint64_t n, size_t bytes)
 {
 	(void)pthread_once(&is_drawn, draw_letters);
 	for (uint64_t line = 0; bytes > 0; line++) {
+		const char *from = drawn + mix(n ^ (line << 32)) % (sizeof(drawn) - LINE_BYTES);
 		size_t some = bytes < LINE_BYTES ? bytes : LINE_BYTES;
 
-		buf_put(to, drawn + mix(n ^ (line << 32)) % (sizeof(drawn) - LINE_BYTES), some);
+		buf_put(to, from, LINE_BYTES); /* a constant length is copied much faster */
+		to->bytes -= LINE_BYTES - some;
 		bytes -= some;
 		if (bytes < 3) /* no line of nothing, and no CR alone */
 			continue;

@@ -103,7 +103,7 @@ bool wire_open(struct wire *w, const struct endpoint *e, SSL_CTX *tls)
 {
 	buf_reset(&w->in);
 	buf_reset(&w->out);
-	w->taken = 0;
+	w->taken = w->sent = 0;
 	w->tls = NULL;
 	if (connect_socket(w, e) && (tls == NULL || begin_tls(w, tls)))
 		return true;
@@ -121,7 +121,7 @@ void wire_close(struct wire *w)
 	w->fd = 0;
 	buf_free(&w->in);
 	buf_free(&w->out);
-	w->taken = 0;
+	w->taken = w->sent = 0;
 }
 
 /* ---- bytes ---- */
@@ -129,9 +129,12 @@ void wire_close(struct wire *w)
 /* As send(): -1 with EAGAIN if the socket takes nothing now. */
 static ssize_t send_some(struct wire *w)
 {
+	const char *at = w->out.at + w->sent;
+	size_t bytes = w->out.bytes - w->sent;
+
 	if (w->tls == NULL)
-		return send(w->fd, w->out.at, w->out.bytes, MSG_NOSIGNAL);
-	int rc = SSL_write(w->tls, w->out.at, (int)w->out.bytes);
+		return send(w->fd, at, bytes, MSG_NOSIGNAL);
+	int rc = SSL_write(w->tls, at, (int)bytes);
 
 	if (rc > 0)
 		return rc;
@@ -159,15 +162,17 @@ static ssize_t receive_some(struct wire *w, char *to, size_t room)
 
 bool wire_flush(struct wire *w)
 {
-	while (w->out.bytes > 0) {
+	while (w->sent < w->out.bytes) {
 		ssize_t n = send_some(w);
 
 		if (n < 0 && errno == EINTR)
 			continue;
 		if (n < 0)
 			return errno == EAGAIN;
-		buf_drop_front(&w->out, (size_t)n);
+		w->sent += (size_t)n;
 	}
+	buf_reset(&w->out);
+	w->sent = 0;
 	return true;
 }
 

@@ -22,6 +22,7 @@ struct wire {
 	SSL *tls; /* NULL: none */
 	struct buf in, out;
 	size_t taken; /* of `in`: responses that were handed out */
+	size_t sent;  /* of `out`, which is emptied when all is sent */
 	uint64_t tag; /* the last */
 };
 
