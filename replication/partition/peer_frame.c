@@ -77,7 +77,7 @@ struct peer_frame *peer_frame_new(struct node *n, enum peer_frame_kind kind, uns
 		make(n, kind, loop, to, small ? s.bytes : protobuf_c_message_get_packed_size(m));
 
 	if (!small)
-		protobuf_c_message_pack(m, f->at);
+		encode_sized(m, f->at, f->bytes);
 	else if (s.bytes > 0)
 		memcpy(f->at, s.at, s.bytes);
 	return f;

@@ -205,6 +205,14 @@ bool encode_into(const ProtobufCMessage *m, uint8_t room[static ENCODE_ROOM_BYTE
 	return !w.full;
 }
 
+void encode_sized(const ProtobufCMessage *m, uint8_t *to, size_t bytes)
+{
+	struct writer w = { .room = to, .at = to + bytes };
+
+	put_fields(&w, m);
+	assert(!w.full && w.at == to);
+}
+
 struct span encode_arena(struct arena *a, const ProtobufCMessage *m)
 {
 	uint8_t room[ENCODE_ROOM_BYTES];
@@ -215,7 +223,7 @@ struct span encode_arena(struct arena *a, const ProtobufCMessage *m)
 	size_t bytes = protobuf_c_message_get_packed_size(m);
 	uint8_t *at = arena_alloc(a, bytes);
 
-	protobuf_c_message_pack(m, at);
+	encode_sized(m, at, bytes);
 	return span_of(at, bytes);
 }
 
@@ -231,6 +239,6 @@ void encode_buf(struct buf *to, const ProtobufCMessage *m)
 	size_t bytes = protobuf_c_message_get_packed_size(m);
 
 	buf_reserve(to, bytes);
-	protobuf_c_message_pack(m, (uint8_t *)to->at + to->bytes);
+	encode_sized(m, (uint8_t *)to->at + to->bytes, bytes);
 	to->bytes += bytes;
 }
