@@ -30,6 +30,7 @@ struct batch *batch_take(struct batch_pool *pool, struct partition *p, partition
 	b->next = NULL;
 	b->packed_bytes = ENTRY_OVERHEAD_BYTES;
 	b->has_large = false;
+	b->is_closed = false;
 	b->evaluated = false;
 	b->logging = false;
 	b->orphan = false;
@@ -77,7 +78,7 @@ void batch_pool_free(struct batch_pool *pool)
 
 bool batch_is_full(const struct batch *b)
 {
-	return b->op_count == BATCH_OPS_MAX || batch_room(b) < 4096;
+	return b->is_closed || b->op_count == BATCH_OPS_MAX || batch_room(b) < 4096;
 }
 
 size_t batch_room(const struct batch *b)

@@ -35,6 +35,7 @@ struct batch {
 	Tm__Change *changes[BATCH_OPS_MAX];
 	ProtobufCBinaryData encoded[BATCH_OPS_MAX]; /* each change, but for large ones: */
 	bool has_large;      /* these are encoded when it is sealed, to be copied once only */
+	bool is_closed;      /* it takes no more ops, whatever room is left */
 	size_t packed_bytes; /* of the changes so far, without the entry's own few bytes */
 	bool evaluated;      /* not only chunks: W1 */
 	bool logging;        /* the log writer has it */

@@ -484,10 +484,15 @@ enum evaluated evaluate_put_chunk(struct evaluation *e, const Tm__PutChunk *op)
 {
 	if (op->guid.len != sizeof(guid) || op->bytes.len > MESSAGE_CHUNK_BYTES)
 		return evaluated(e, TM__OUTCOME__TOO_BIG, "Invalid chunk");
-	if (op->bytes.len + APPEND_FIXED_BYTES > batch_room(e->batch))
+	/* A whole chunk has an entry of its own: only then it is written once (log_entry_chunk()). */
+	bool is_whole = op->bytes.len == MESSAGE_CHUNK_BYTES;
+
+	if (op->bytes.len + APPEND_FIXED_BYTES > batch_room(e->batch) ||
+	    (is_whole && e->batch->entry.n_changes > 0))
 		return NEXT_BATCH;
 	if (!count_chunk(e, op))
 		return evaluated(e, TM__OUTCOME__WASTE, NULL);
+	e->batch->is_closed = is_whole;
 
 	Tm__Record *r = eval_record(e, TM__RECORD__WHAT_CHUNK_STORED);
 	Tm__ChunkStored *c = r->chunk_stored;

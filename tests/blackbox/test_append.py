@@ -185,6 +185,18 @@ def test_sizes_around_the_bounds_of_storage(c, size):
     assert items["BODY[]<%d>" % (size // 2)] == mail[size // 2:size // 2 + 100]
 
 
+@pytest.mark.tidemark_only
+@pytest.mark.parametrize("end", [1000, 40_000, 60_000])
+def test_whole_chunks_are_written_once_whatever_follows_them(c, admin, end):
+    """Else they stand in the log, and once more in RocksDB."""
+    whole = 3 * 128 * 1024
+    mail = (b"Subject: size\r\n\r\n" + b"0123456789abcd\r\n" * whole)[:whole + end]
+    before = admin.metrics()["tidemark_bulk_bytes"]
+    for _ in range(4):
+        c.okay("APPEND INBOX ", Lit(mail, plus=True))
+    assert admin.metrics()["tidemark_bulk_bytes"] - before >= 4 * whole
+
+
 # --- MULTIAPPEND
 
 @pytest.mark.needs("MULTIAPPEND")
