@@ -4,84 +4,82 @@
 #include "storage/base/file.h"
 #include "storage/base/mem.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <unistd.h>
+#include <sys/uio.h>
 
 enum {
-	PAGE_BYTES = 4096,
-	RUN_MIN_BYTES = 512 << 10, /* less does not pay for the second request, that of the edges */
-	STAGE_BYTES = 2 << 20,
+	RUN_MIN_BYTES = 512 << 10, /* less is soon read again, and better stays in the cache */
+	RUN_MAX_PARTS = 128,
 };
 
-/* What is left of a run. */
-struct run {
-	const struct span *part;
-	size_t taken; /* of that part */
-	uint64_t offset, end;
-};
-
-static void stage(struct run *r, uint8_t *to, size_t bytes)
+static size_t in_pages(struct span part)
 {
-	while (bytes > 0) {
-		size_t left = r->part->bytes - r->taken, n = left < bytes ? left : bytes;
-
-		memcpy(to, r->part->at + r->taken, n);
-		to += n;
-		bytes -= n;
-		r->taken = n < left ? r->taken + n : 0;
-		r->part += n == left;
-	}
+	return part.bytes + direct_gap(part.bytes);
 }
 
-/* Returns how much was written. The caller writes the rest through the cache, which also finds out
- * what is wrong with a disk that is full or broken. */
-static size_t write_pages(struct direct_write *d, int fd, uint64_t offset, size_t bytes)
+/* The whole pages of each part where they are, and a copy of its end. Returns the pieces' number. */
+static int cut_up(struct direct_write *d, const struct span *parts, size_t count, struct iovec *ret)
 {
-	int flags = fcntl(fd, F_GETFL);
+	int pieces = 0;
+
+	if (d->pages == NULL)
+		d->pages = mem_aligned(DIRECT_PAGE_BYTES, RUN_MAX_PARTS * DIRECT_PAGE_BYTES);
+	for (size_t i = 0; i < count; i++) {
+		size_t rest = parts[i].bytes % DIRECT_PAGE_BYTES, whole = parts[i].bytes - rest;
+		uint8_t *page = d->pages + i * DIRECT_PAGE_BYTES;
+
+		ret[pieces++] = (struct iovec){ (void *)(uintptr_t)parts[i].at, whole };
+		if (rest == 0)
+			continue;
+		memcpy(page, parts[i].at + whole, rest);
+		memset(page + rest, 0, DIRECT_PAGE_BYTES - rest);
+		ret[pieces++] = (struct iovec){ page, DIRECT_PAGE_BYTES };
+	}
+	return pieces;
+}
+
+/* False: not all was written. The caller writes it through the cache then, which also finds out what
+ * is wrong with a disk that is full or broken. */
+static bool write_directly(struct direct_write *d, int fd, uint64_t offset,
+			   const struct span *parts, size_t count)
+{
+	struct iovec pieces[2 * RUN_MAX_PARTS];
+	size_t bytes = 0;
 	ssize_t n = -1;
 
+	for (size_t i = 0; i < count; i++) {
+		if (direct_gap((uintptr_t)parts[i].at) != 0)
+			return false;
+		bytes += in_pages(parts[i]);
+	}
+	if (d->refused || bytes < RUN_MIN_BYTES)
+		return false;
+	int flags = fcntl(fd, F_GETFL);
+
 	if (flags >= 0 && fcntl(fd, F_SETFL, flags | O_DIRECT) == 0)
-		n = pwrite(fd, d->pages, bytes, (off_t)offset);
+		n = pwritev(fd, pieces, cut_up(d, parts, count, pieces), (off_t)offset);
 	d->refused = n < 0 && errno == EINVAL;
 	(void)fcntl(fd, F_SETFL, flags); /* the flags that it had are always taken */
-	return n < 0 ? 0 : (size_t)n;
-}
-
-/* Up to the next page, or whole pages, or what is behind the last one. */
-static int write_some(struct direct_write *d, int fd, struct run *r)
-{
-	uint64_t offset = r->offset, left = r->end - offset;
-	size_t bytes = left < STAGE_BYTES ? (size_t)left : STAGE_BYTES, done = 0;
-
-	if (offset % PAGE_BYTES != 0)
-		bytes = PAGE_BYTES - offset % PAGE_BYTES;
-	else if (bytes >= PAGE_BYTES)
-		bytes -= bytes % PAGE_BYTES;
-	stage(r, d->pages, bytes);
-	r->offset += bytes;
-	if (bytes >= PAGE_BYTES && !d->refused)
-		done = write_pages(d, fd, offset, bytes);
-	return file_write(fd, offset + done, d->pages + done, bytes - done);
+	return n == (ssize_t)bytes;
 }
 
 int direct_write(struct direct_write *d, int fd, uint64_t offset, const struct span *parts,
 		 size_t count)
 {
-	struct run r = { .part = parts, .offset = offset, .end = offset };
+	bool is_written = false;
 	int rc = OK;
 
-	for (size_t i = 0; i < count; i++)
-		r.end += parts[i].bytes;
-	if (d->refused || r.end - offset < RUN_MIN_BYTES) {
-		for (size_t i = 0; rc == OK && i < count; offset += parts[i++].bytes)
+	assert(direct_gap(offset) == 0);
+	for (size_t i = 0; rc == OK && i < count; offset += in_pages(parts[i++])) {
+		size_t run = count - i < RUN_MAX_PARTS ? count - i : RUN_MAX_PARTS;
+
+		if (i % RUN_MAX_PARTS == 0)
+			is_written = write_directly(d, fd, offset, parts + i, run);
+		if (!is_written)
 			rc = file_write(fd, offset, parts[i].at, parts[i].bytes);
-		return rc;
 	}
-	if (d->pages == NULL)
-		d->pages = mem_aligned(PAGE_BYTES, STAGE_BYTES);
-	while (rc == OK && r.offset < r.end)
-		rc = write_some(d, fd, &r);
 	return rc;
 }
 

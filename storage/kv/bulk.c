@@ -189,8 +189,9 @@ struct bulk_place bulk_add(struct bulk *b, struct span chunk)
 {
 	if (b->added_count == 0) {
 		begin_adding(b);
-		b->added_at = b->end;
+		b->added_at = b->end + direct_gap(b->end);
 	}
+	b->end += direct_gap(b->end);
 	b->added = mem_resize(b->added, b->added_count + 1, sizeof(b->added[0]));
 	struct bulk_place p = { b->number, (uint32_t)chunk.bytes, b->end,
 				XXH3_64bits(chunk.at, chunk.bytes) };

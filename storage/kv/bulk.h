@@ -1,7 +1,8 @@
 /* bulk.h: chunks of large bodies, written once: rows of log/ and of state/ only say where they
  * stand.
  *
- *	DIR/00000001.bulk   chunks behind each other, with nothing between them
+ *	DIR/00000001.bulk   chunks behind each other. Each begins at a page, with zeros before it;
+ *	                    in the files of older versions nothing is between them
  *
  * In the flow: log writer -> [bulk/] -> rows in log/ -> flusher -> rows in state/ (kv_bulk.h).
  *

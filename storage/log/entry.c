@@ -1,6 +1,8 @@
 /* entry.c: log entries, counted by reference. */
 #include "storage/log/entry.h"
 
+#include "storage/base/direct_write.h"
+#include "storage/base/encode.h"
 #include "storage/base/err.h"
 #include "storage/base/mem.h"
 #include "storage/log/wire_walk.h"
@@ -8,9 +10,12 @@
 #include <assert.h>
 #include <stdlib.h>
 
-struct log_entry *log_entry_alloc(partition_id p, log_seq seq, uint64_t version, size_t bytes)
+/* The byte at `chunk_at` begins a page, unless that is 0. */
+static struct log_entry *make(partition_id p, log_seq seq, uint64_t version, size_t bytes,
+			      size_t chunk_at)
 {
-	struct log_entry *e = mem_alloc(sizeof(*e) + bytes);
+	struct log_entry *e =
+		mem_alloc(sizeof(*e) + bytes + (chunk_at > 0 ? DIRECT_PAGE_BYTES : 0));
 
 	atomic_init(&e->refs, 1);
 	e->partition = p;
@@ -19,26 +24,15 @@ struct log_entry *log_entry_alloc(partition_id p, log_seq seq, uint64_t version,
 	e->place = (struct bulk_place){ 0 };
 	atomic_init(&e->placed, false);
 	e->bytes = bytes;
+	e->at = (uint8_t *)(e + 1);
+	if (chunk_at > 0)
+		e->at += direct_gap((uintptr_t)e->at + chunk_at);
 	return e;
 }
 
-struct log_entry *log_entry_new(partition_id p, log_seq seq, uint64_t version, struct span bytes)
+struct log_entry *log_entry_alloc(partition_id p, log_seq seq, uint64_t version, size_t bytes)
 {
-	struct log_entry *e = log_entry_alloc(p, seq, version, bytes.bytes);
-
-	if (bytes.bytes > 0)
-		memcpy(e->at, bytes.at, bytes.bytes);
-	return e;
-}
-
-struct log_entry *log_entry_pack(partition_id p, log_seq seq, uint64_t version,
-				 const Tm__LogEntry *m)
-{
-	struct log_entry *e = log_entry_alloc(p, seq, version, tm__log_entry__get_packed_size(m));
-	size_t packed = tm__log_entry__pack(m, e->at);
-
-	assert(packed == e->bytes);
-	return e;
+	return make(p, seq, version, bytes, 0);
 }
 
 struct log_entry *log_entry_ref(struct log_entry *e)
@@ -68,10 +62,10 @@ static const uint8_t chunk_fields[] = { 1, 1, 1, 4 };
 enum { CHUNK_LEVELS = sizeof(chunk_fields), FIELD_HEAD_MAX_BYTES = 11 };
 
 /* The entry, what it has at each level, and last the chunk itself. */
-static bool find_chunk(const struct log_entry *e, struct span at[static CHUNK_LEVELS + 1])
+static bool find_chunk(struct span entry, struct span at[static CHUNK_LEVELS + 1])
 {
-	at[0] = log_entry_span(e);
-	if (e->bytes < BULK_CHUNK_MIN_BYTES)
+	at[0] = entry;
+	if (entry.bytes < BULK_CHUNK_MIN_BYTES)
 		return false;
 	for (size_t i = 0; i < CHUNK_LEVELS; i++) {
 		struct wire_walk w = wire_walk_start(at[i], chunk_fields[i]);
@@ -79,14 +73,14 @@ static bool find_chunk(const struct log_entry *e, struct span at[static CHUNK_LE
 		if (!wire_walk_next(&w, &at[i + 1]) || at[i + 1].bytes < BULK_CHUNK_MIN_BYTES)
 			return false;
 	}
-	return e->bytes - at[CHUNK_LEVELS].bytes < BULK_CHUNK_MIN_BYTES;
+	return entry.bytes - at[CHUNK_LEVELS].bytes < BULK_CHUNK_MIN_BYTES;
 }
 
 bool log_entry_chunk(const struct log_entry *e, struct span *ret)
 {
 	struct span at[CHUNK_LEVELS + 1];
 
-	if (!find_chunk(e, at))
+	if (!find_chunk(log_entry_span(e), at))
 		return false;
 	*ret = at[CHUNK_LEVELS];
 	return true;
@@ -141,12 +135,53 @@ static Tm__ChunkStored *first_chunk(const Tm__LogEntry *m)
 	return m->changes[0]->records[0]->chunk_stored;
 }
 
+struct log_entry *log_entry_new(partition_id p, log_seq seq, uint64_t version, struct span bytes)
+{
+	struct span at[CHUNK_LEVELS + 1];
+	size_t chunk_at = find_chunk(bytes, at) ? (size_t)(at[CHUNK_LEVELS].at - bytes.at) : 0;
+	struct log_entry *e = make(p, seq, version, bytes.bytes, chunk_at);
+
+	if (bytes.bytes > 0)
+		memcpy(e->at, bytes.at, bytes.bytes);
+	return e;
+}
+
+/* Takes the pieces of an encoded entry, and only counts those before the chunk. */
+struct chunk_finder {
+	ProtobufCBuffer buffer; /* first */
+	size_t before;
+	bool found;
+};
+
+static void count_piece(ProtobufCBuffer *buffer, size_t bytes, const uint8_t *piece)
+{
+	struct chunk_finder *f = (struct chunk_finder *)buffer;
+
+	(void)piece;
+	f->found = f->found || bytes >= BULK_CHUNK_MIN_BYTES;
+	f->before += f->found ? 0 : bytes;
+}
+
+struct log_entry *log_entry_pack(partition_id p, log_seq seq, uint64_t version,
+				 const Tm__LogEntry *m)
+{
+	const Tm__ChunkStored *c = first_chunk(m);
+	struct chunk_finder f = { .buffer.append = count_piece };
+
+	if (c != NULL && c->bytes.len >= BULK_CHUNK_MIN_BYTES)
+		tm__log_entry__pack_to_buffer(m, &f.buffer);
+	struct log_entry *e = make(p, seq, version, tm__log_entry__get_packed_size(m), f.before);
+
+	encode_sized(&m->base, e->at, e->bytes);
+	return e;
+}
+
 /* NULL: it has to be decoded as a whole. */
 static Tm__LogEntry *decode_around_chunk(const struct log_entry *e, struct arena *a)
 {
 	struct span at[CHUNK_LEVELS + 1], rest;
 
-	if (!find_chunk(e, at))
+	if (!find_chunk(log_entry_span(e), at))
 		return NULL;
 	size_t room = e->bytes - at[CHUNK_LEVELS].bytes;
 	uint8_t *memory = arena_alloc(a, room);

@@ -1,4 +1,5 @@
 /* Log entries: what is decoded of them. */
+#include "storage/base/direct_write.h"
 #include "storage/base/err.h"
 #include "storage/log/entry.h"
 
@@ -66,6 +67,34 @@ START_TEST(a_large_chunk_is_not_copied)
 }
 END_TEST
 
+static void assert_chunk_begins_a_page(const struct log_entry *e)
+{
+	struct span chunk;
+
+	ck_assert(log_entry_chunk(e, &chunk));
+	ck_assert_uint_eq(direct_gap((uintptr_t)chunk.at), 0);
+}
+
+/* At the leader, which packs it, and at a follower, which copies it. */
+START_TEST(a_chunk_begins_a_page_of_memory)
+{
+	uint8_t *bytes = calloc(1, CHUNK_BYTES);
+	Tm__ChunkStored chunk = TM__CHUNK_STORED__INIT;
+
+	chunk.n = 1u << (7 * _i); /* more or less stands before it */
+	chunk.bytes = (ProtobufCBinaryData){ CHUNK_BYTES, bytes };
+	struct log_entry *e = entry_with(&chunk);
+	struct log_entry *copy = log_entry_new(e->partition, e->seq, e->version, log_entry_span(e));
+
+	assert_chunk_begins_a_page(e);
+	assert_chunk_begins_a_page(copy);
+	ck_assert(span_eq(log_entry_span(e), log_entry_span(copy)));
+	log_entry_unref(&e);
+	log_entry_unref(&copy);
+	free(bytes);
+}
+END_TEST
+
 START_TEST(what_is_cut_off_is_corrupt)
 {
 	uint8_t *bytes = calloc(1, CHUNK_BYTES);
@@ -93,6 +122,7 @@ int main(void)
 	TCase *t = tcase_create("entry");
 
 	tcase_add_test(t, a_large_chunk_is_not_copied);
+	tcase_add_loop_test(t, a_chunk_begins_a_page_of_memory, 0, 3);
 	tcase_add_test(t, what_is_cut_off_is_corrupt);
 	suite_add_tcase(s, t);
 	SRunner *r = srunner_create(s);
