@@ -1,13 +1,13 @@
 /* cmd_auth.c: LOGIN and AUTHENTICATE: the dialog does it, here are the answers.
  *
- * Steps: login_run() or authenticate_run() begins; login_answer() ends it. */
+ * Steps: login_run() or authenticate_run() begins; login_answer() ends it, after a success on the
+ * loop of the account. */
 #include "server/command/commands.h"
 
 static const struct {
 	enum response_status status;
 	const char *code;
 } answers[] = {
-	[AUTH_DONE] = { RESPONSE_OK, NULL },
 	[AUTH_FAILED] = { RESPONSE_NO, "AUTHENTICATIONFAILED" },
 	[AUTH_NOT_ALLOWED] = { RESPONSE_NO, "AUTHORIZATIONFAILED" },
 	[AUTH_BLOCKED] = { RESPONSE_NO, "CONTACTADMIN" },
@@ -20,11 +20,17 @@ static const struct {
 	[AUTH_TOO_MANY] = { RESPONSE_NO, "LIMIT" },
 };
 
+static void answer_done(struct session *s, struct command *c)
+{
+	session_answer(s, RESPONSE_OK, capabilities_code(s, c), auth_outcome_text(AUTH_DONE, NULL));
+}
+
 void login_answer(struct session *s, enum auth_outcome how, const char *text)
 {
-	const char *code = how == AUTH_DONE ? capabilities_code(s, s->command) : answers[how].code;
-
-	session_answer(s, answers[how].status, code, text);
+	if (how == AUTH_DONE)
+		session_go_to(s, s->dialog.who.account, answer_done);
+	else
+		session_answer(s, answers[how].status, answers[how].code, text);
 }
 
 void login_run(struct session *s, struct command *c)

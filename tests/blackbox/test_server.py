@@ -113,6 +113,14 @@ def test_metrics_are_prometheus(admin, connect, account):
         assert values[name] >= at_least, name
 
 
+def test_a_connection_is_on_its_accounts_loop_from_the_login_on(connect, account, admin):
+    clients = [connect(account) for _ in range(8)]
+    moves = admin.metrics()["tidemark_connection_moves_total"]
+    for c in clients:
+        c.select()
+    assert admin.metrics()["tidemark_connection_moves_total"] == moves
+
+
 def test_metrics_of_the_process_and_of_what_may_expire(server, admin):
     values, now = admin.metrics(), time.time()
     assert now - 86400 < values["process_start_time_seconds"] <= now + 1

@@ -137,17 +137,20 @@ def test_compress_inside_tls(connect, account, fill):
     assert len(c.okay("FETCH 1:* BODY.PEEK[]").fetches()) == 3
 
 
-def test_pipelined_tls_and_compress_over_a_select(connect, account, fill):
-    """--loops 4: the connection moves to another loop at SELECT, in the middle of the stream."""
+def test_pipelined_tls_and_compress_over_a_select(connect, account, new_account, fill):
+    """--loops 4: the connection moves to each owner's loop, in the middle of the stream."""
+    owners = [new_account() for _ in range(6)]
+    for i, owner in enumerate(owners):
+        c = connect(owner)
+        fill(c, "INBOX", i + 1)
+        c.okay("SETACL INBOX %s lr" % account.name)
     c = connect(account, port="imaps")
-    for i in range(6):
-        c.okay("CREATE box%d" % i)
-        fill(c, "box%d" % i, i + 1)
     c.compress()
     c.mirror.untagged = lambda *_: None  # several mailboxes are under way at once
     tags = []
-    for i in range(6):
-        tags.append((i, c.send("SELECT box%d" % i), c.send("FETCH 1:* UID")))
+    for i, owner in enumerate(owners):
+        tags.append((i, c.send('SELECT "Other Users/%s/INBOX"' % owner.name),
+                     c.send("FETCH 1:* UID")))
     for i, select, fetch in tags:
         assert c.wait(select).ok
         assert len(c.wait(fetch).fetches()) == i + 1
