@@ -3,10 +3,10 @@
  *
  *	plain_server DIR PORT NODES
  *
- * Each node is a process at a port from PORT on. It takes NOOP for a change: the leader of the
- * account sends a record to all nodes, each writes and syncs it, and then the client gets its OK.
- * One sync serves all that came meanwhile. There are no mailboxes, no rows and no sealed frames.
- * All other commands get OK at once, and STATUS finds one message. */
+ * Each node is a process at a port from PORT on. It takes NOOP and a small APPEND for a change: the
+ * leader of the account sends a record to all nodes, each writes and syncs it, and then the client
+ * gets its OK. One sync serves all that came meanwhile. There are no mailboxes, no rows and no sealed
+ * frames. All other commands get OK at once; STATUS finds one message, UID FETCH always the same. */
 #include <arpa/inet.h>
 #include <err.h>
 #include <fcntl.h>
@@ -21,17 +21,19 @@
 #include <unistd.h>
 
 enum { NODES_MAX = 3, CLIENTS_MAX = 256, PAGE_BYTES = 4096, LOG_BYTES = 16 << 20 };
-enum kind { CHANGE, APPEND, SYNCED, DONE };
+enum { COMMAND_MAX_BYTES = 8192, MAIL_BYTES = 2560, QUEUE_BYTES = 1 << 20 };
+enum kind { CHANGE, APPEND, SYNCED, DONE, MAIL };
 
 struct record {
 	enum kind kind;
 	int origin, client, leader;
-	char change[112]; /* about what the log has of a STORE */
+	unsigned mail;    /* records of kind MAIL that follow a CHANGE or an APPEND */
+	char change[108]; /* about what the log has of a STORE */
 };
 
 struct queue {
 	size_t count;
-	struct record at[NODES_MAX * CLIENTS_MAX];
+	struct record at[QUEUE_BYTES / sizeof(struct record)];
 };
 
 struct node {
@@ -55,9 +57,32 @@ static void read_queue(int fd, struct queue *q)
 {
 	ssize_t bytes = read(fd, q->at, sizeof(q->at));
 
-	if (bytes <= 0 || (size_t)bytes % sizeof(q->at[0]) != 0)
+	if (bytes <= 0)
 		errx(1, "a node has ended");
-	q->count = (size_t)bytes / sizeof(q->at[0]);
+	q->count = ((size_t)bytes - 1) / sizeof(q->at[0]) + 1;
+	size_t rest = q->count * sizeof(q->at[0]) - (size_t)bytes;
+
+	if (rest > 0 && recv(fd, (char *)q->at + bytes, rest, MSG_WAITALL) != (ssize_t)rest)
+		errx(1, "a node has ended");
+}
+
+static void put(struct queue *q, struct record r)
+{
+	unsigned mail = r.kind == CHANGE || r.kind == APPEND ? r.mail : 0;
+
+	q->at[q->count++] = r;
+	for (unsigned i = 0; i < mail; i++)
+		q->at[q->count++].kind = MAIL;
+}
+
+static void drop_mail(struct queue *q)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < q->count; i++)
+		if (q->at[i].kind != MAIL)
+			q->at[kept++] = q->at[i];
+	q->count = kept;
 }
 
 static void *write_log(void *data)
@@ -65,12 +90,14 @@ static void *write_log(void *data)
 	struct node *n = data;
 	static struct queue batch;
 
-	for (off_t at = 0;; at = (at + PAGE_BYTES) % (LOG_BYTES / 2)) {
+	for (size_t at = 0;;) {
 		read_queue(n->to_writer[0], &batch);
-		size_t pages = batch.count * sizeof(batch.at[0]) / PAGE_BYTES + 1;
+		size_t bytes = batch.count * sizeof(batch.at[0]);
 
-		if (pwrite(n->log, batch.at, pages * PAGE_BYTES, at) < 0 || fdatasync(n->log) < 0)
+		if (pwrite(n->log, batch.at, bytes, (off_t)at) < 0 || fdatasync(n->log) < 0)
 			err(1, "log");
+		at = (at + bytes) % (LOG_BYTES / 2);
+		drop_mail(&batch);
 		send_queue(n->from_writer[1], &batch);
 	}
 	return NULL;
@@ -78,7 +105,7 @@ static void *write_log(void *data)
 
 static void answer(int client, const char *before, const char *tag)
 {
-	char text[256];
+	char text[COMMAND_MAX_BYTES];
 	int bytes = snprintf(text, sizeof(text), "%s%s OK done\r\n", before, tag);
 
 	(void)send(client, text, (size_t)bytes, MSG_NOSIGNAL);
@@ -88,13 +115,13 @@ static void pass(struct node *n, int to, enum kind kind, struct record r)
 {
 	r.kind = kind;
 	if (to != n->self) {
-		n->out[to].at[n->out[to].count++] = r;
+		put(&n->out[to], r);
 	} else if (kind == CHANGE) {
 		n->syncs[r.origin][r.client] = 0;
 		for (int i = 0; i < n->count; i++)
 			pass(n, i, APPEND, r);
 	} else if (kind == APPEND) {
-		n->unwritten.at[n->unwritten.count++] = r;
+		put(&n->unwritten, r);
 	} else if (kind == DONE) {
 		answer(r.client, "", n->tags[r.client]);
 	} else if (++n->syncs[r.origin][r.client] == n->count) {
@@ -102,37 +129,57 @@ static void pass(struct node *n, int to, enum kind kind, struct record r)
 	}
 }
 
+static const char *untagged(const char *command)
+{
+	static char fetch[MAIL_BYTES + 64];
+
+	if (fetch[0] == '\0')
+		(void)snprintf(fetch, sizeof(fetch), "* 1 FETCH (BODY[] {%d}\r\n%*s)\r\n",
+			       MAIL_BYTES, MAIL_BYTES, "");
+	if (strncmp(command, " UID FETCH", 10) == 0)
+		return fetch;
+	if (strncmp(command, " STATUS", 7) == 0)
+		return "* STATUS x (MESSAGES 1 UIDNEXT 2)\r\n";
+	return strncmp(command, " CAPABILITY", 11) == 0 ? "* CAPABILITY LITERAL+\r\n" : "";
+}
+
+/* The load generator sends a command with one call, and loopback does not cut it. */
 static void take_command(struct node *n, int client)
 {
-	char line[256] = "";
+	static char line[COMMAND_MAX_BYTES];
 	char *tag = n->tags[client];
+	ssize_t bytes = recv(client, line, sizeof(line) - 1, 0);
 
-	if (recv(client, line, sizeof(line) - 1, 0) <= 0) {
+	if (bytes <= 0) {
 		close(client);
 		return;
 	}
-	(void)snprintf(tag, sizeof(n->tags[0]), "%.*s", (int)strcspn(line, " "), line);
-	if (strstr(line, " NOOP") != NULL) {
+	line[bytes] = '\0';
+	const char *command = line + strcspn(line, " ");
+
+	(void)snprintf(tag, sizeof(n->tags[0]), "%.*s", (int)(command - line), line);
+	if (strncmp(command, " NOOP", 5) == 0 || strncmp(command, " APPEND", 7) == 0) {
 		struct record r = { .origin = n->self, .client = client };
 
 		r.leader = n->leaders[client];
+		r.mail = (unsigned)((size_t)bytes / sizeof(r));
 		pass(n, r.leader, CHANGE, r);
 		return;
 	}
-	if (strstr(line, " LOGIN") != NULL) {
-		const char *user = line + strlen(tag);
+	if (strncmp(command, " LOGIN", 6) == 0) {
+		const char *number = command + strcspn(command, "0123456789");
 
-		n->leaders[client] =
-			(int)strtol(user + strcspn(user, "0123456789"), NULL, 10) / 3 % n->count;
+		n->leaders[client] = (int)strtol(number, NULL, 10) / 3 % n->count;
 	}
-	answer(client, strstr(line, " STATUS") ? "* STATUS x (MESSAGES 1 UIDNEXT 2)\r\n" : "", tag);
+	answer(client, untagged(command), tag);
 }
 
 static void watch(const struct node *n, int fd)
 {
 	struct epoll_event e = { .events = EPOLLIN, .data.fd = fd };
-	int on = 1;
+	int on = 1, room = QUEUE_BYTES;
 
+	(void)setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &room, sizeof(room));
 	(void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
 	if (fd >= CLIENTS_MAX || epoll_ctl(n->epoll, EPOLL_CTL_ADD, fd, &e) < 0)
 		errx(1, "too many connections");
@@ -153,6 +200,7 @@ static void take(struct node *n, int fd)
 			pass(n, in.at[i].leader, SYNCED, in.at[i]);
 	} else if (fd == n->peers[0] || fd == n->peers[1] || fd == n->peers[2]) {
 		read_queue(fd, &in);
+		drop_mail(&in);
 		for (size_t i = 0; i < in.count; i++)
 			pass(n, n->self, in.at[i].kind, in.at[i]);
 	} else {
@@ -181,6 +229,7 @@ static void run(struct node *n)
 
 	n->epoll = epoll_create1(0);
 	if (pipe(n->to_writer) < 0 || pipe(n->from_writer) < 0 ||
+	    fcntl(n->to_writer[1], F_SETPIPE_SZ, QUEUE_BYTES) < 0 ||
 	    pthread_create(&writer, NULL, write_log, n) != 0)
 		err(1, "the writer");
 	watch(n, n->listener);

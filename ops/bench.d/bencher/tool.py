@@ -32,12 +32,13 @@ def script(name, *args, **environment):
     return (done.stdout.strip().splitlines() or [""])[-1]
 
 
-def measure(mode, args, limit=3600):
+def measure(mode, args, limit=3600, stderr=None):
     """One run of the load generator: its JSON, in which "ok" tells whether all was right. What it
-    says on stderr goes there."""
+    says on stderr goes there, or to `stderr`."""
     command = [BENCH, mode] + [str(a) for a in args]
     try:
-        done = subprocess.run(command, stdout=subprocess.PIPE, text=True, timeout=limit)
+        done = subprocess.run(command, stdout=subprocess.PIPE, stderr=stderr, text=True,
+                              timeout=limit)
     except subprocess.TimeoutExpired:
         raise Failed("%s took longer than %d s" % (mode, limit)) from None
     if done.returncode not in (0, 1) or not done.stdout.strip():
@@ -90,7 +91,7 @@ def machine(directory):
 
 def busy_and_all():
     with open("/proc/stat") as f:
-        ticks = [int(x) for x in f.readline().split()[1:9]]
+        ticks = [int(x) for x in f.readline().split()[1:8]]  # not what the host takes
     return sum(ticks) - ticks[3], sum(ticks)
 
 
