@@ -19,7 +19,7 @@ static size_t in_pages(struct span part)
 	return part.bytes + direct_gap(part.bytes);
 }
 
-/* The whole pages of each part where they are, and a copy of its end. Returns the pieces' number. */
+/* The whole pages of each part where they are, and a copy of its end. Returns how many pieces. */
 static int cut_up(struct direct_write *d, const struct span *parts, size_t count, struct iovec *ret)
 {
 	int pieces = 0;
@@ -40,8 +40,8 @@ static int cut_up(struct direct_write *d, const struct span *parts, size_t count
 	return pieces;
 }
 
-/* False: not all was written. The caller writes it through the cache then, which also finds out what
- * is wrong with a disk that is full or broken. */
+/* False: not all was written. The caller writes it through the cache then, which also finds out
+ * what is wrong with a disk that is full or broken. */
 static bool write_directly(struct direct_write *d, int fd, uint64_t offset,
 			   const struct span *parts, size_t count)
 {

@@ -484,7 +484,7 @@ enum evaluated evaluate_put_chunk(struct evaluation *e, const Tm__PutChunk *op)
 {
 	if (op->guid.len != sizeof(guid) || op->bytes.len > MESSAGE_CHUNK_BYTES)
 		return evaluated(e, TM__OUTCOME__TOO_BIG, "Invalid chunk");
-	/* A whole chunk has an entry of its own: only then it is written once (log_entry_chunk()). */
+	/* Only in an entry of its own a whole chunk is written once (log_entry_chunk()). */
 	bool is_whole = op->bytes.len == MESSAGE_CHUNK_BYTES;
 
 	if (op->bytes.len + APPEND_FIXED_BYTES > batch_room(e->batch) ||

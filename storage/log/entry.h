@@ -32,8 +32,8 @@ struct log_entry {
 
 /* One reference; `bytes` of `at` are the caller's to fill before anybody else sees it. */
 struct log_entry *log_entry_alloc(partition_id p, log_seq seq, uint64_t version, size_t bytes);
-/* The same with a copy of the bytes. Here and below, the chunk of log_entry_chunk() begins at a page
- * of memory, so that the disk can take it from there (storage/base/direct_write.h). */
+/* The same with a copy of the bytes. Here and below, the chunk of log_entry_chunk() begins at a
+ * page of memory, so that the disk can take it from there (storage/base/direct_write.h). */
 struct log_entry *log_entry_new(partition_id p, log_seq seq, uint64_t version, struct span bytes);
 /* The same, packed from the message. */
 struct log_entry *log_entry_pack(partition_id p, log_seq seq, uint64_t version,

@@ -5,8 +5,9 @@
  *
  * Each node is a process at a port from PORT on. It takes NOOP and a small APPEND for a change: the
  * leader of the account sends a record to all nodes, each writes and syncs it, and then the client
- * gets its OK. One sync serves all that came meanwhile. There are no mailboxes, no rows and no sealed
- * frames. All other commands get OK at once; STATUS finds one message, UID FETCH always the same. */
+ * gets its OK. One sync serves all that came meanwhile. There are no mailboxes, no rows and no
+ * sealed frames. All other commands get OK at once. STATUS finds one message, and UID FETCH always
+ * gets the same. */
 #include <arpa/inet.h>
 #include <err.h>
 #include <fcntl.h>

@@ -1,5 +1,5 @@
 /* Long runs of bytes that go past the page cache: the file has exactly what was written, with zeros
- * in the gaps, wherever the parts stand in memory, and whatever the file system makes of O_DIRECT. */
+ * in the gaps, wherever the parts are in memory, whatever the file system makes of O_DIRECT. */
 #include "tests/unit/random.h"
 
 #include "storage/base/direct_write.h"
