@@ -62,6 +62,54 @@ void read_push(struct partition *p, struct read_job *j)
 	p->reads_last = j;
 }
 
+/* ---- who may read ---- */
+
+/* What somebody else than the owner may ask for at all; rights decide on it. */
+static bool is_for_guests(const Tm__Read *read)
+{
+	return read->what_case == TM__READ__WHAT__NOT_SET ||
+	       read->what_case == TM__READ__WHAT_FETCH ||
+	       read->what_case == TM__READ__WHAT_SEARCH || read->what_case == TM__READ__WHAT_SORT ||
+	       read->what_case == TM__READ__WHAT_COPIES || read->what_case == TM__READ__WHAT_LIST ||
+	       read->what_case == TM__READ__WHAT_METADATA ||
+	       read->what_case == TM__READ__WHAT_RIGHTS || read_is_of_mailboxes(read);
+}
+
+/* Of an account that is not being loaded. DONE: the client may read. */
+static Tm__Outcome account_access(const struct account *a, const Tm__Read *read)
+{
+	bool is_guest = asker_is_guest(read->asker);
+
+	if (a->state == ACCOUNT_ABSENT)
+		return is_guest ? TM__OUTCOME__NO_MAILBOX : TM__OUTCOME__NO_ACCOUNT;
+	if (!account_lets_in(a, read->asker))
+		return TM__OUTCOME__SIGNED_OUT;
+	return is_guest && !is_for_guests(read) ? TM__OUTCOME__NO_PERMISSION : TM__OUTCOME__DONE;
+}
+
+/* `m` may be NULL. Without rights a mailbox looks the same as none, also if it was selected. */
+static Tm__Outcome mailbox_access(const struct mailbox *m, const Tm__Read *read)
+{
+	unsigned rights = m == NULL ? 0 : mailbox_rights(m, read->asker);
+
+	if ((rights & RIGHT_READ) != 0)
+		return TM__OUTCOME__DONE;
+	return (rights & RIGHT_LOOKUP) != 0 && read->mailbox == 0 ? TM__OUTCOME__NO_PERMISSION
+								  : TM__OUTCOME__NO_MAILBOX;
+}
+
+/* True: the read has ended with that outcome. */
+static bool refuse(struct read_job *j, Tm__Outcome access)
+{
+	if (access == TM__OUTCOME__DONE)
+		return false;
+	if (access == TM__OUTCOME__NO_MAILBOX)
+		read_end(j, access, "No such mailbox");
+	else
+		read_end(j, access, access == TM__OUTCOME__NO_ACCOUNT ? "No such account" : "");
+	return true;
+}
+
 Tm__Outcome read_may_go_on(struct partition *p, const struct read_job *j, const struct reader *r)
 {
 	if (!asker_is_guest(j->read->asker))
@@ -72,8 +120,7 @@ Tm__Outcome read_may_go_on(struct partition *p, const struct read_job *j, const 
 		return TM__OUTCOME__NOT_LEADER;
 	if (read_is_of_mailboxes(j->read)) /* it begins again, without what was lost */
 		return read_sees_all(a, j->read, r) ? TM__OUTCOME__DONE : TM__OUTCOME__NOT_LEADER;
-	const struct mailbox *m = read_mailbox_asked(a, j->read);
-	bool may = m != NULL && (mailbox_rights(m, j->read->asker) & RIGHT_READ) != 0;
+	bool may = mailbox_access(read_mailbox_asked(a, j->read), j->read) == TM__OUTCOME__DONE;
 
 	return may ? TM__OUTCOME__DONE : TM__OUTCOME__NO_MAILBOX;
 }
@@ -334,12 +381,12 @@ bool read_changes_now(struct partition *p, const Tm__Read *read, struct arena *a
 	if (read->what_case != TM__READ__WHAT__NOT_SET || partition_leads_not(p) || p->stopped ||
 	    !partition_recovered(p) || partition_answers_until(p) != UINT64_MAX)
 		return false;
-	if (account == NULL || account->state != ACCOUNT_LOADED ||
-	    !account_lets_in(account, read->asker))
+	if (account == NULL || account->state == ACCOUNT_LOADING ||
+	    account_access(account, read) != TM__OUTCOME__DONE)
 		return false;
 	struct mailbox *m = read_mailbox_asked(account, read);
 
-	if (m == NULL || (mailbox_rights(m, read->asker) & RIGHT_READ) == 0 || !m->loaded ||
+	if (mailbox_access(m, read) != TM__OUTCOME__DONE || !m->loaded ||
 	    read_needs_own(p, m, reader_of(p, read)))
 		return false;
 	struct sight s = sight_of(p, m, read);
@@ -368,15 +415,9 @@ bool read_needs_own(struct partition *p, struct mailbox *m, uint64_t reader)
 static bool find_mailbox(struct partition *p, struct account *a, struct read_job *j)
 {
 	struct mailbox *m = read_mailbox_asked(a, j->read);
-	unsigned rights = m == NULL ? 0 : mailbox_rights(m, j->read->asker);
 
-	if ((rights & RIGHT_READ) == 0) {
-		if ((rights & RIGHT_LOOKUP) != 0 && j->read->mailbox == 0)
-			read_end(j, TM__OUTCOME__NO_PERMISSION, "");
-		else /* it looks the same, also to who had it selected */
-			read_end(j, TM__OUTCOME__NO_MAILBOX, "No such mailbox");
+	if (refuse(j, mailbox_access(m, j->read)))
 		return true;
-	}
 	m->used_ms = owner_now_ms(p->owner);
 	if (!m->loaded) {
 		load_mailbox(p, m);
@@ -386,17 +427,6 @@ static bool find_mailbox(struct partition *p, struct account *a, struct read_job
 		return false;
 	read_mailbox(p, m, j);
 	return true;
-}
-
-/* What somebody else than the owner may ask for at all; rights decide on it. */
-static bool is_for_guests(const Tm__Read *read)
-{
-	return read->what_case == TM__READ__WHAT__NOT_SET ||
-	       read->what_case == TM__READ__WHAT_FETCH ||
-	       read->what_case == TM__READ__WHAT_SEARCH || read->what_case == TM__READ__WHAT_SORT ||
-	       read->what_case == TM__READ__WHAT_COPIES || read->what_case == TM__READ__WHAT_LIST ||
-	       read->what_case == TM__READ__WHAT_METADATA ||
-	       read->what_case == TM__READ__WHAT_RIGHTS || read_is_of_mailboxes(read);
 }
 
 /* Only the server itself asks for that. */
@@ -450,24 +480,12 @@ static bool answer(struct partition *p, struct read_job *j)
 		return true;
 	}
 	a = partition_account(p, j->read->account);
-	switch (a->state) {
-	case ACCOUNT_LOADING: load_account(p, a); return false;
-	case ACCOUNT_ABSENT:
-		if (asker_is_guest(j->read->asker))
-			read_end(j, TM__OUTCOME__NO_MAILBOX, "No such mailbox");
-		else
-			read_end(j, TM__OUTCOME__NO_ACCOUNT, "No such account");
-		return true;
-	case ACCOUNT_LOADED: break;
+	if (a->state == ACCOUNT_LOADING) {
+		load_account(p, a);
+		return false;
 	}
-	if (!account_lets_in(a, j->read->asker)) {
-		read_end(j, TM__OUTCOME__SIGNED_OUT, "");
+	if (refuse(j, account_access(a, j->read)))
 		return true;
-	}
-	if (asker_is_guest(j->read->asker) && !is_for_guests(j->read)) {
-		read_end(j, TM__OUTCOME__NO_PERMISSION, "");
-		return true;
-	}
 	if (read_is_of_mailboxes(j->read))
 		return read_of_mailboxes(p, a, j);
 	switch ((int)j->read->what_case) {
