@@ -367,8 +367,10 @@ int main(void)
 
 	tcase_set_timeout(c, 120);
 	tcase_add_test(c, a_zone_is_lost);
-	tcase_add_test(c, ten_nodes_come);
-	tcase_add_test(c, a_rolling_restart);
+	if (getenv("TIDEMARK_LONG") != NULL) {
+		tcase_add_test(c, ten_nodes_come);
+		tcase_add_test(c, a_rolling_restart);
+	}
 	suite_add_tcase(s, c);
 	SRunner *run = srunner_create(s);
 	srunner_run_all(run, CK_NORMAL);
