@@ -4,6 +4,7 @@ import contextlib
 import glob
 import json
 import os
+import random
 import shlex
 import shutil
 import signal
@@ -523,17 +524,21 @@ def test_what_no_backup_has_is_told(place):
 
 class Disk:
     """A model: people make `wanted` changes a second, if the disk can do so many `alone`, or
-    `beside` a backup."""
+    `beside` a backup. Its speed changes by up to half, four times a second."""
 
     def __init__(self, alone, beside, wanted):
         self.alone, self.beside, self.wanted = alone, beside, wanted
-        self.now = self.worked = 0.0
+        self.now = self.worked = self.possible = 0.0
         self.done = Done()
 
     def pass_time(self, seconds, most):
-        changes = min(self.wanted, most) * seconds
-        self.now += seconds
-        self.done = Done(self.done.changes + changes, self.done.syncing + changes / most)
+        for _ in range(round(seconds / 0.02)):
+            speed = random.Random(int(self.now * 4)).uniform(0.5, 1.5)
+            changes = min(self.wanted, most * speed) * 0.02
+            self.now += 0.02
+            self.possible += min(self.wanted, self.alone * speed) * 0.02
+            self.done = Done(self.done.changes + changes,
+                             self.done.syncing + changes / (most * speed))
 
     def backup(self, seconds):
         """How much people lose."""
@@ -542,17 +547,18 @@ class Disk:
             self.pass_time(0.02, self.beside)
             self.worked += 0.02
             pace.rest()
-        return 1 - self.done.changes / (min(self.wanted, self.alone) * self.now)
+        return 1 - self.done.changes / self.possible
 
 
 @pytest.mark.parametrize("beside, wanted, works", [
-    (50, 10000, 0.1),    # all wait for the disk
-    (190, 10000, 0.75),  # they hardly notice the backup
+    (50, 10000, 0.07),   # all wait for the disk
+    (160, 10000, 0.2),
+    (190, 10000, 0.5),   # they hardly notice the backup
     (50, 5, 0.99)])      # the disk waits for them
 def test_people_lose_at_most_a_tenth_beside_a_backup(beside, wanted, works):
     disk = Disk(200, beside, wanted)
     lost = disk.backup(120)
-    assert lost < 0.11 and disk.worked > works * disk.now, (lost, disk.worked / disk.now)
+    assert lost < 0.08 and disk.worked > works * disk.now, (lost, disk.worked / disk.now)
 
 
 # ---- what else can happen ----

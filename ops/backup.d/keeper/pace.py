@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from mover.admin import Admin
 from tidemark.messages import Trouble
 
-LOSS_MAX = 0.08  # and what it takes to find that out
+LOSS_MAX = 0.06  # the rest of the tenth is for finding it out, and for a disk whose speed varies
 WORK_SECONDS = 0.4
 REST_SECONDS = 0.1     # so long it takes to see how it is without a backup
 REST_MAX_SECONDS = 8.0
