@@ -154,20 +154,19 @@ uint32_t batch_cut(struct batch *b, int64_t now, Tm__EntryPiece **ret)
 {
 	enum { PIECE_BYTES = LOG_ENTRY_MAX_BYTES - ENTRY_OVERHEAD_BYTES };
 	b->entry.when = now;
-	size_t bytes = tm__log_entry__get_packed_size(&b->entry);
-	uint8_t *at = arena_alloc(&b->arena, bytes);
+	struct span whole = encode_arena(&b->arena, &b->entry.base);
+	size_t bytes = whole.bytes;
 	uint32_t count = (uint32_t)((bytes + PIECE_BYTES - 1) / PIECE_BYTES);
 	Tm__EntryPiece *pieces = arena_alloc(&b->arena, count * sizeof(*pieces));
 
 	assert(count <= LOG_GROUP_MAX_ENTRIES);
-	tm__log_entry__pack(&b->entry, at);
 	for (uint32_t i = 0; i < count; i++) {
 		size_t from = (size_t)i * PIECE_BYTES;
 
 		tm__entry_piece__init(&pieces[i]);
 		pieces[i].index = i;
 		pieces[i].count = count;
-		pieces[i].bytes.data = at + from;
+		pieces[i].bytes.data = (uint8_t *)(uintptr_t)whole.at + from;
 		pieces[i].bytes.len = bytes - from < PIECE_BYTES ? bytes - from : PIECE_BYTES;
 	}
 	*ret = pieces;
