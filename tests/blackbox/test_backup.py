@@ -524,16 +524,16 @@ def test_what_no_backup_has_is_told(place):
 
 class Disk:
     """A model: people make `wanted` changes a second, if the disk can do so many `alone`, or
-    `beside` a backup. Its speed changes by up to half, four times a second."""
+    `beside` a backup. Four times a second its speed changes, by up to `varies`."""
 
-    def __init__(self, alone, beside, wanted):
-        self.alone, self.beside, self.wanted = alone, beside, wanted
+    def __init__(self, alone, beside, wanted, varies):
+        self.alone, self.beside, self.wanted, self.varies = alone, beside, wanted, varies
         self.now = self.worked = self.possible = 0.0
         self.done = Done()
 
     def pass_time(self, seconds, most):
         for _ in range(round(seconds / 0.02)):
-            speed = random.Random(int(self.now * 4)).uniform(0.5, 1.5)
+            speed = random.Random(int(self.now * 4)).uniform(1 - self.varies, 1 + self.varies)
             changes = min(self.wanted, most * speed) * 0.02
             self.now += 0.02
             self.possible += min(self.wanted, self.alone * speed) * 0.02
@@ -550,13 +550,14 @@ class Disk:
         return 1 - self.done.changes / self.possible
 
 
-@pytest.mark.parametrize("beside, wanted, works", [
-    (50, 10000, 0.07),   # all wait for the disk
-    (160, 10000, 0.2),
-    (190, 10000, 0.5),   # they hardly notice the backup
-    (50, 5, 0.99)])      # the disk waits for them
-def test_people_lose_at_most_a_tenth_beside_a_backup(beside, wanted, works):
-    disk = Disk(200, beside, wanted)
+@pytest.mark.parametrize("beside, wanted, varies, works", [
+    (50, 10000, 0.5, 0.07),   # all wait for the disk
+    (160, 10000, 0.5, 0.2),
+    (190, 10000, 0.5, 0.5),   # they hardly notice the backup
+    (190, 10000, 0, 0.75),
+    (50, 5, 0.5, 0.99)])      # the disk waits for them
+def test_people_lose_at_most_a_tenth_beside_a_backup(beside, wanted, varies, works):
+    disk = Disk(200, beside, wanted, varies)
     lost = disk.backup(120)
     assert lost < 0.08 and disk.worked > works * disk.now, (lost, disk.worked / disk.now)
 
