@@ -62,9 +62,9 @@ void read_push(struct partition *p, struct read_job *j)
 	p->reads_last = j;
 }
 
-/* ---- who may read ---- */
+/* ---- access ---- */
 
-/* What somebody else than the owner may ask for at all; rights decide on it. */
+/* What a guest may ask for at all; rights decide on it. */
 static bool is_for_guests(const Tm__Read *read)
 {
 	return read->what_case == TM__READ__WHAT__NOT_SET ||
