@@ -4,6 +4,7 @@
 #include "storage/base/direct_write.h"
 #include "storage/base/encode.h"
 #include "storage/base/err.h"
+#include "storage/base/huge_pool.h"
 #include "storage/base/mem.h"
 #include "storage/log/wire_walk.h"
 
@@ -14,10 +15,12 @@
 static struct log_entry *make(partition_id p, log_seq seq, uint64_t version, size_t bytes,
 			      size_t chunk_at)
 {
-	struct log_entry *e =
-		mem_alloc(sizeof(*e) + bytes + (chunk_at > 0 ? DIRECT_PAGE_BYTES : 0));
+	size_t all = sizeof(struct log_entry) + bytes + (chunk_at > 0 ? DIRECT_PAGE_BYTES : 0);
+	bool is_huge = chunk_at > 0 && bytes >= MESSAGE_CHUNK_BYTES && all <= HUGE_BLOCK_BYTES;
+	struct log_entry *e = is_huge ? huge_take() : mem_alloc(all);
 
 	atomic_init(&e->refs, 1);
+	e->is_huge = is_huge;
 	e->partition = p;
 	e->seq = seq;
 	e->version = version;
@@ -50,7 +53,9 @@ void log_entry_unref(struct log_entry **e)
 	uint32_t before = atomic_fetch_sub_explicit(&(*e)->refs, 1, memory_order_acq_rel);
 
 	assert(before > 0);
-	if (before == 1)
+	if (before == 1 && (*e)->is_huge)
+		huge_give(*e);
+	else if (before == 1)
 		free(*e);
 	*e = NULL;
 }

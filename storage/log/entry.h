@@ -17,6 +17,7 @@ struct log_entry {
 	_Atomic uint32_t refs;
 
 	/* Fixed when made; any thread may read. */
+	bool is_huge; /* its memory is a block of huge_pool.h */
 	partition_id partition;
 	log_seq seq;
 	uint64_t version; /* of the configuration in which it was first proposed */

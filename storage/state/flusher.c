@@ -5,6 +5,7 @@
 #include "storage/base/clock.h"
 #include "storage/base/crash_point.h"
 #include "storage/base/err.h"
+#include "storage/base/huge_pool.h"
 #include "storage/base/limits.h"
 #include "storage/base/mem.h"
 #include "storage/base/mistakes.h"
@@ -356,6 +357,7 @@ static void *flusher_run(void *data)
 		stop = fl->stopping;
 		pthread_mutex_unlock(&fl->lock);
 		flusher_look_at_room(fl);
+		(void)huge_trim(clock_boot_ms());
 		int rc = flusher_step(fl, clock_boot_ms(), force || stop, persist || stop);
 		pthread_mutex_lock(&fl->lock);
 		fl->answered = asked;
