@@ -99,6 +99,9 @@ def test_two_commands_make_a_mail_server(make_site, package):
     assert c.okay("SELECT INBOX").one("EXISTS").number == 1
     site.sh(1, "IMAP_PASSWORD=secret tidemark verify --server 127.0.0.1:993 --insecure --user joe "
             "--seconds 1 --clients 2")
+    # The unit lets the search index give way to clients.
+    assert "10" in site.sh(1, "awk '$2 == \"(indexer)\" { print $19 }' "
+                           "/proc/$(systemctl show -P MainPID tidemarkd)/task/*/stat").split()
     site.sh(1, "systemd-analyze verify tidemarkd.service && man -w tidemark-node tidemarkd.yaml")
     site.sh(1, "systemctl enable --now tidemark-backup.timer && systemctl start tidemark-backup && "
             "tidemark backup --check && tidemark undelete joe")
