@@ -20,6 +20,7 @@
 
 enum {
 	DEDUP_MEMORY_MILLISECONDS = 120 * 1000, /* longer than any op is repeated */
+	MANY_READS = 4,
 };
 
 /* ---- life ---- */
@@ -81,6 +82,8 @@ void partition_turn(struct partition *p)
 {
 	partition_answer_unproven(p);
 	partition_evaluate(p);
+	if (p->reads_waiting >= MANY_READS) /* the disk works while they are answered */
+		loop_send_now(p->owner->loop, log_inbox(p->owner->node->db->log));
 	read_turn(p);
 }
 

@@ -354,6 +354,12 @@ void loop_send_forced(struct loop *l, struct inbox *to, struct message *m)
 	loop_gather(l, to, m);
 }
 
+void loop_send_now(struct loop *l, struct inbox *to)
+{
+	loop_assert_mine(l);
+	inbox_put_reserved(to, &loop_port(l, to)->list);
+}
+
 /* Thread: any. */
 static void loop_wake(void *data)
 {

@@ -86,6 +86,8 @@ int loop_post_one(struct loop *to, struct message *m);
  * caller keeps the message. loop_send_forced() never fails (see inbox_force()). */
 int loop_send(struct loop *l, struct inbox *to, struct message *m);
 void loop_send_forced(struct loop *l, struct inbox *to, struct message *m);
+/* Hand over what was gathered for `to` so far, so that it can begin while this turn goes on. */
+void loop_send_now(struct loop *l, struct inbox *to);
 
 /* ---- phases ---- */
 

@@ -7,6 +7,7 @@
 #include <signal.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
+#include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -15,6 +16,7 @@ enum {
 	REST_MIN_NS = 1000,
 	REST_MAX_NS = 100 * 1000 * 1000,
 	REST_TIMES = 2,
+	PROMPT_SLICE_NS = 100 * 1000, /* the least that Linux takes */
 };
 
 int thread_start(pthread_t *ret, void *(*run)(void *data), void *data)
@@ -34,6 +36,29 @@ void thread_be_patient(bool patient)
 
 	/* Where it is not allowed, only speed is lost. */
 	(void)pthread_setschedparam(pthread_self(), patient ? SCHED_BATCH : SCHED_OTHER, &none);
+}
+
+/* The first version of the kernel's struct sched_attr, which the C library does not have. */
+struct scheduling {
+	uint32_t bytes, policy;
+	uint64_t flags;
+	int32_t nice;
+	uint32_t priority;
+	uint64_t slice_ns, deadline_ns, period_ns;
+};
+
+/* Since Linux 6.12 the thread with the shortest time slice goes first. Older kernels ignore the
+ * slice. No privilege is needed. */
+void thread_be_prompt(void)
+{
+	struct scheduling s;
+
+	if (syscall(SYS_sched_getattr, 0, &s, sizeof(s), 0) != 0)
+		return;
+	if (s.policy == SCHED_BATCH)
+		s.policy = SCHED_OTHER;
+	s.slice_ns = PROMPT_SLICE_NS;
+	(void)syscall(SYS_sched_setattr, 0, &s, 0);
 }
 
 /* A tenth of what others get. With less it may stand still for seconds where the cores are busy,

@@ -14,6 +14,10 @@ int thread_start(pthread_t *ret, void *(*run)(void *data), void *data);
  * one starts from now on. */
 void thread_be_patient(bool patient);
 
+/* A prompt thread works for a moment between waits, and others wait for it. When it wakes up it
+ * goes before the thread that has the core; its share of the cores stays the same. */
+void thread_be_prompt(void);
+
 /* This thread gets what all others leave. */
 void thread_be_last(void);
 

@@ -403,6 +403,7 @@ static void *writer_run(void *data)
 	struct log *l = data;
 
 	pthread_setname_np(pthread_self(), "log-writer");
+	thread_be_prompt();
 	while (!l->stop_seen || l->held.count > 0 || inbox_length(&l->inbox) > 0) {
 		/* Full: new writes wait in the inbox while the held batch is tried again. */
 		bool full = atomic_load(&l->full);

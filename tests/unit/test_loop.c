@@ -184,6 +184,31 @@ START_TEST(loops_pass_messages)
 }
 END_TEST
 
+START_TEST(gathered_messages_can_leave_early)
+{
+	struct message m[3] = { 0 };
+	struct inbox early, late;
+	struct loop *l;
+
+	inbox_init(&early, 8, NULL, NULL, NULL);
+	inbox_init(&late, 8, NULL, NULL, NULL);
+	ck_assert_int_eq(loop_create(0, &l), OK);
+	loop_send_forced(l, &early, &m[0]);
+	loop_send_forced(l, &late, &m[1]);
+	loop_send_now(l, &early);
+	loop_send_forced(l, &early, &m[2]);
+	ck_assert_uint_eq(inbox_take(&late).count, 0);
+	struct message_list first = inbox_take(&early);
+
+	ck_assert(first.count == 1 && first.first == &m[0]);
+	loop_stop(l);
+	loop_run(l); /* one turn */
+	ck_assert_ptr_eq(inbox_take(&early).first, &m[2]);
+	ck_assert_ptr_eq(inbox_take(&late).first, &m[1]);
+	loop_destroy(&l);
+}
+END_TEST
+
 static void drop_count(struct message *m)
 {
 	struct token *t = (struct token *)m;
@@ -280,6 +305,7 @@ int main(void)
 	tcase_set_timeout(t, 60);
 	tcase_add_test(t, phases_run_in_order);
 	tcase_add_test(t, loops_pass_messages);
+	tcase_add_test(t, gathered_messages_can_leave_early);
 	tcase_add_test(t, undelivered_messages_are_dropped);
 	tcase_add_test(t, timers_fire);
 	suite_add_tcase(s, t);

@@ -265,6 +265,13 @@ void loop_send_forced(struct loop *l, struct inbox *to, struct message *m)
 	gather(l, to, m);
 }
 
+void loop_send_now(struct loop *l, struct inbox *to)
+{
+	for (size_t i = 0; i < l->port_count; i++)
+		if (l->ports[i].to == to)
+			inbox_put_reserved(to, &l->ports[i].list);
+}
+
 void loop_add_phase(struct loop *l, enum loop_phase phase, void (*fn)(struct loop *l, void *data),
 		    void *data)
 {
