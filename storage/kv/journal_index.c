@@ -58,7 +58,7 @@ static struct journal_block *block_own(struct journal_index *x, size_t i)
 	return b;
 }
 
-static void block_insert(struct journal_index *x, size_t i)
+static void block_insert(struct journal_index *x, size_t i, struct journal_key border)
 {
 	struct journal_block *b = mem_alloc(sizeof(*b));
 
@@ -67,13 +67,16 @@ static void block_insert(struct journal_index *x, size_t i)
 	if (x->count == x->capacity) {
 		x->capacity = x->capacity == 0 ? 16 : 2 * x->capacity;
 		x->blocks = mem_resize(x->blocks, x->capacity, sizeof(struct journal_block *));
+		x->borders = mem_resize(x->borders, x->capacity, sizeof(x->borders[0]));
 	}
+	memmove(x->borders + i + 1, x->borders + i, (x->count - i) * sizeof(x->borders[0]));
+	x->borders[i] = border;
 	memmove(x->blocks + i + 1, x->blocks + i, (x->count - i) * sizeof(struct journal_block *));
 	x->blocks[i] = b;
 	x->count++;
 }
 
-/* The last block that does not begin behind the key; else the first. */
+/* The block in which the key is, or belongs. */
 static size_t block_of(const struct journal_index *x, struct journal_key key)
 {
 	size_t lo = 0, hi = x->count;
@@ -81,7 +84,7 @@ static size_t block_of(const struct journal_index *x, struct journal_key key)
 	while (hi - lo > 1) {
 		size_t middle = lo + (hi - lo) / 2;
 
-		if (is_before(key, x->blocks[middle]->at[0].key))
+		if (is_before(key, x->borders[middle]))
 			hi = middle;
 		else
 			lo = middle;
@@ -94,6 +97,8 @@ static unsigned entry_of(const struct journal_block *b, struct journal_key key)
 {
 	struct bisect in = bisect_all(b->count);
 
+	if (b->count > 0 && is_before(b->at[b->count - 1].key, key))
+		return b->count; /* as for most new ones */
 	while (bisect_next(&in))
 		bisect_go(&in, is_before(b->at[in.at].key, key));
 	return (unsigned)in.lo;
@@ -103,11 +108,13 @@ static unsigned entry_of(const struct journal_block *b, struct journal_key key)
 
 /* Entries come in ascending order for each partition: so a full block is cut where the new one
  * goes, which leaves full ones behind. */
-static void make_room(struct journal_index *x, size_t *block, unsigned *entry)
+static void make_room(struct journal_index *x, struct journal_key key, size_t *block,
+		      unsigned *entry)
 {
 	if (x->blocks[*block]->count < BLOCK_ENTRIES)
 		return;
-	block_insert(x, *block + 1);
+	block_insert(x, *block + 1,
+		     *entry < BLOCK_ENTRIES ? x->blocks[*block]->at[*entry].key : key);
 	struct journal_block *from = block_own(x, *block), *to = x->blocks[*block + 1];
 
 	to->count = from->count - *entry;
@@ -123,7 +130,7 @@ bool journal_index_put(struct journal_index *x, struct journal_key key, struct j
 		       struct journal_place *old)
 {
 	if (x->count == 0)
-		block_insert(x, 0);
+		block_insert(x, 0, key);
 	size_t i = block_of(x, key);
 	unsigned k = entry_of(x->blocks[i], key);
 
@@ -134,7 +141,7 @@ bool journal_index_put(struct journal_index *x, struct journal_key key, struct j
 		e->place = place;
 		return true;
 	}
-	make_room(x, &i, &k);
+	make_room(x, key, &i, &k);
 	struct journal_block *b = block_own(x, i);
 
 	memmove(b->at + k + 1, b->at + k, (b->count - k) * sizeof(b->at[0]));
@@ -173,10 +180,13 @@ void journal_index_drop(struct journal_index *x, struct journal_key lo, struct j
 	if (!is_before(lo, hi))
 		return;
 	for (; from < x->count && is_before(x->blocks[from]->at[0].key, hi); from++)
-		if (drop_within(x, from, lo, hi, fn, data))
+		if (drop_within(x, from, lo, hi, fn, data)) {
+			x->borders[to] = x->borders[from];
 			x->blocks[to++] = x->blocks[from];
+		}
 	if (to == from)
 		return;
+	memmove(x->borders + to, x->borders + from, (x->count - from) * sizeof(x->borders[0]));
 	memmove(x->blocks + to, x->blocks + from,
 		(x->count - from) * sizeof(struct journal_block *));
 	x->count -= from - to;
@@ -187,6 +197,7 @@ void journal_index_free(struct journal_index *x)
 	for (size_t i = 0; i < x->count; i++)
 		block_unref(x->blocks[i]);
 	free(x->blocks);
+	free(x->borders);
 	*x = (struct journal_index){ 0 };
 }
 

@@ -34,6 +34,9 @@ struct journal_entry {
 struct journal_block;
 struct journal_index {
 	struct journal_block **blocks; /* none is empty */
+	/* For each block but the first: a key above those of the block before, and not above its
+	 * own. A search reads these, which stand together, and only one block. */
+	struct journal_key *borders;
 	size_t count, capacity;
 };
 

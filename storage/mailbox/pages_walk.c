@@ -199,12 +199,20 @@ static uint32_t summary_seek(const struct page_summary *at, uint32_t from, uint3
 	return (uint32_t)b.lo;
 }
 
-static uint32_t entry_seek(const struct page *g, uint32_t from, uint32_t count, uint32_t uid)
+/* `uid` is at most the page's last. UIDs rise by one at least, so the summary bounds the place; in
+ * a page without gaps it names it, and the page is not read. */
+static uint32_t entry_seek(const struct page_summary *s, uint32_t from, uint32_t uid)
 {
-	struct bisect b = { .lo = from, .hi = count };
+	const struct page *g = s->at.page;
 
-	if (from < count && g->at[from].uid >= uid)
+	if (uid <= s->first)
 		return from;
+	uint32_t before = uid - s->first, behind = s->last - uid;
+	struct bisect b = { .lo = behind < s->count ? s->count - 1u - behind : 0,
+			    .hi = before < s->count ? before : s->count - 1u };
+
+	if (from >= b.hi || (from >= b.lo && g->at[from].uid >= uid))
+		return from; /* the near case */
 	while (bisect_next(&b))
 		bisect_go(&b, g->at[b.at].uid < uid);
 	return (uint32_t)b.lo;
@@ -226,7 +234,7 @@ void pages_seek(struct pages_cursor *c, uint32_t uid)
 	if (page != c->page)
 		*c = (struct pages_cursor){ p, dir, page, 0 };
 	if (page < d->count)
-		c->at = entry_seek(d->at[page].at.page, c->at, d->at[page].count, uid);
+		c->at = entry_seek(&d->at[page], c->at, uid);
 }
 
 const struct page_entry *pages_next(struct pages_cursor *c, uint32_t last)
