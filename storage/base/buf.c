@@ -6,6 +6,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#define TEN(d) d "0" d "1" d "2" d "3" d "4" d "5" d "6" d "7" d "8" d "9"
+static const char digit_pairs[] =
+	TEN("0") TEN("1") TEN("2") TEN("3") TEN("4") TEN("5") TEN("6") TEN("7") TEN("8") TEN("9");
+
 void buf_free(struct buf *b)
 {
 	if (b->at == NULL) /* mostly, where a connection has nothing to keep */
@@ -32,16 +36,23 @@ void buf_grow(struct buf *b, size_t more)
 	b->capacity = capacity;
 }
 
+/* Answers are mostly numbers: two digits cost one division. */
 void buf_put_u64(struct buf *b, uint64_t v)
 {
 	size_t digits = 1;
 
-	for (uint64_t left = v; left >= 10; left /= 10)
+	for (uint64_t above = 10; digits < 20 && v >= above; above *= 10)
 		digits++;
 	buf_reserve(b, digits);
 	b->bytes += digits;
-	for (char *at = b->at + b->bytes; digits > 0; digits--, v /= 10)
-		*--at = (char)('0' + v % 10);
+	char *at = b->at + b->bytes;
+
+	for (; v >= 10; v /= 100, digits -= 2) {
+		at -= 2;
+		memcpy(at, digit_pairs + 2 * (v % 100), 2);
+	}
+	if (digits > 0)
+		at[-1] = (char)('0' + v);
 }
 
 void buf_put_varint(struct buf *b, uint64_t v)

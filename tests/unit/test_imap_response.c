@@ -106,6 +106,29 @@ START_TEST(sets_and_ids)
 }
 END_TEST
 
+static void assert_number(uint64_t n)
+{
+	struct buf put = { 0 }, printed = { 0 };
+
+	buf_put_u64(&put, n);
+	buf_printf(&printed, "%llu", (unsigned long long)n);
+	ck_assert(span_eq(buf_span(&put), buf_span(&printed)));
+	buf_free(&put);
+	buf_free(&printed);
+}
+
+START_TEST(numbers_of_every_length)
+{
+	for (uint64_t n = 0; n < 1000; n++)
+		assert_number(n);
+	for (uint64_t n = UINT64_C(10000000000000000000); n > 0; n /= 10) {
+		assert_number(n - 1);
+		assert_number(n);
+	}
+	assert_number(UINT64_MAX);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("imap_response");
@@ -115,6 +138,7 @@ int main(void)
 	tcase_add_test(t, flags);
 	tcase_add_test(t, statuses);
 	tcase_add_test(t, sets_and_ids);
+	tcase_add_test(t, numbers_of_every_length);
 	suite_add_tcase(s, t);
 	SRunner *r = srunner_create(s);
 	srunner_run_all(r, CK_NORMAL);
