@@ -68,6 +68,11 @@ bool bulk_place_get(struct span bytes, struct bulk_place *ret)
 	return ret->bytes <= LOG_ENTRY_MAX_BYTES;
 }
 
+uint64_t bulk_sum(struct span chunk)
+{
+	return XXH3_64bits(chunk.at, chunk.bytes);
+}
+
 /* ---- opening ---- */
 
 static int ascending(const void *a, const void *b)
@@ -185,7 +190,7 @@ static void begin_adding(struct bulk *b)
 	b->kept_from = 0;
 }
 
-struct bulk_place bulk_add(struct bulk *b, struct span chunk)
+struct bulk_place bulk_add(struct bulk *b, struct span chunk, uint64_t sum)
 {
 	if (b->added_count == 0) {
 		begin_adding(b);
@@ -193,8 +198,7 @@ struct bulk_place bulk_add(struct bulk *b, struct span chunk)
 	}
 	b->end += direct_gap(b->end);
 	b->added = mem_resize(b->added, b->added_count + 1, sizeof(b->added[0]));
-	struct bulk_place p = { b->number, (uint32_t)chunk.bytes, b->end,
-				XXH3_64bits(chunk.at, chunk.bytes) };
+	struct bulk_place p = { b->number, (uint32_t)chunk.bytes, b->end, sum };
 
 	b->added[b->added_count++] = chunk;
 	b->end += chunk.bytes;
@@ -311,7 +315,7 @@ int bulk_read(struct bulk *b, const struct bulk_place *p, void *to)
 		return errno == ENOENT ? ERR_CORRUPT : ERR_IO;
 	rc = file_read(fd, p->at, to, p->bytes);
 	close(fd);
-	if (rc == OK && XXH3_64bits(to, p->bytes) != p->sum)
+	if (rc == OK && bulk_sum(span_of(to, p->bytes)) != p->sum)
 		rc = ERR_CORRUPT;
 	return rc;
 }

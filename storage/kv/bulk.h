@@ -40,6 +40,9 @@ void bulk_place_put(uint8_t out[static BULK_PLACE_BYTES], const struct bulk_plac
 /* False: bytes that are no place. */
 bool bulk_place_get(struct span bytes, struct bulk_place *ret);
 
+/* Thread: any; best the one that has the bytes in its cache. */
+uint64_t bulk_sum(struct span chunk);
+
 /* Makes the directory; its parent must exist. On failure `why` says what failed. On 0 *ret owns it:
  * bulk_close(). */
 int bulk_open(const char *dir, struct bulk **ret, struct buf *why);
@@ -47,8 +50,9 @@ void bulk_close(struct bulk **b); /* accepts NULL, leaves NULL */
 
 /* ---- the log writer's ---- */
 
-/* Where bulk_write() will put these bytes, which are the caller's until then. */
-struct bulk_place bulk_add(struct bulk *b, struct span chunk);
+/* Where bulk_write() will put these bytes, which are the caller's until then. `sum` is their
+ * bulk_sum(). */
+struct bulk_place bulk_add(struct bulk *b, struct span chunk, uint64_t sum);
 /* Write what was added, and sync it. OK, ERR_NO_SPACE (call again: the same places), ERR_IO. */
 int bulk_write(struct bulk *b);
 /* The files that rows of log/ refer to, and no others; in any order, also several times. */

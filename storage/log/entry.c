@@ -21,6 +21,7 @@ static struct log_entry *make(partition_id p, log_seq seq, uint64_t version, siz
 
 	atomic_init(&e->refs, 1);
 	e->is_huge = is_huge;
+	e->has_sum = false;
 	e->partition = p;
 	e->seq = seq;
 	e->version = version;
@@ -140,6 +141,16 @@ static Tm__ChunkStored *first_chunk(const Tm__LogEntry *m)
 	return m->changes[0]->records[0]->chunk_stored;
 }
 
+/* The log writer would have to fetch the chunk from memory for it, while the disk waits. */
+static void take_sum(struct log_entry *e)
+{
+	struct span chunk;
+
+	e->has_sum = log_entry_chunk(e, &chunk);
+	if (e->has_sum)
+		e->sum = bulk_sum(chunk);
+}
+
 struct log_entry *log_entry_new(partition_id p, log_seq seq, uint64_t version, struct span bytes)
 {
 	struct span at[CHUNK_LEVELS + 1];
@@ -148,6 +159,7 @@ struct log_entry *log_entry_new(partition_id p, log_seq seq, uint64_t version, s
 
 	if (bytes.bytes > 0)
 		memcpy(e->at, bytes.at, bytes.bytes);
+	take_sum(e);
 	return e;
 }
 
@@ -178,6 +190,7 @@ struct log_entry *log_entry_pack(partition_id p, log_seq seq, uint64_t version,
 	struct log_entry *e = make(p, seq, version, tm__log_entry__get_packed_size(m), f.before);
 
 	encode_sized(&m->base, e->at, e->bytes);
+	take_sum(e);
 	return e;
 }
 

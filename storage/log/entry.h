@@ -21,6 +21,8 @@ struct log_entry {
 	partition_id partition;
 	log_seq seq;
 	uint64_t version; /* of the configuration in which it was first proposed */
+	bool has_sum;
+	uint64_t sum; /* bulk_sum() of its chunk, taken while that was in the cache */
 
 	/* Where its chunk stands on this node (log_entry_chunk()), as soon as `placed` says so. The
 	 * log writer's until then. */

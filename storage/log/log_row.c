@@ -24,7 +24,7 @@ void log_row_put(struct kv_batch *to, struct log_entry *e, struct bulk *b, struc
 		kv_batch_put2(to, KV_LOG, key, span_of(head, VERSION_BYTES), log_entry_span(e));
 		return;
 	}
-	e->place = bulk_add(b, chunk);
+	e->place = bulk_add(b, chunk, e->has_sum ? e->sum : bulk_sum(chunk));
 	size_t before = (size_t)(chunk.at - (const char *)e->at), end = before + chunk.bytes;
 
 	be64_put(head, e->version | apart);

@@ -80,7 +80,8 @@ static void put(struct node *n, uint32_t i, bool place)
 
 	kv_batch_clear(n->batch);
 	if (place) {
-		struct bulk_place p = bulk_add(n->bulk, body_of(i, at));
+		struct span body = body_of(i, at);
+		struct bulk_place p = bulk_add(n->bulk, body, bulk_sum(body));
 
 		ck_assert_int_eq(bulk_write(n->bulk), OK);
 		kv_batch_put_place(n->batch, KV_BODY, key_of(i, key), &p);
@@ -262,7 +263,8 @@ START_TEST(what_the_log_needs_stays)
 	char *at = malloc(CHUNK_MAX), *got = malloc(CHUNK_MAX);
 
 	node_open(&n);
-	struct bulk_place p = bulk_add(n.bulk, body_of(1, at));
+	struct span body = body_of(1, at);
+	struct bulk_place p = bulk_add(n.bulk, body, bulk_sum(body));
 	bulk_log_needs_also(n.bulk, p.file);
 	ck_assert_int_eq(bulk_write(n.bulk), OK);
 	for (unsigned k = 0; k < 4 * PASS_STEPS; k++)
