@@ -112,7 +112,7 @@ void loop_undefer(struct loop *l, struct loop_deferred *d);
 /* A coarse timer: tens of thousands of them cost nothing while they do not fire; setting one that
  * is set to a later time is one store. Fires up to a second late, never early. {0} is idle. */
 struct loop_alarm {
-	struct loop_alarm *next; /* private to loop.c */
+	struct loop_alarm *next; /* private to loop_alarm.c */
 	struct loop_alarm **pprev;
 	uint64_t due_ms;
 	void (*fn)(struct loop_alarm *a);
