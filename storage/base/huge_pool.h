@@ -24,7 +24,7 @@ void *huge_take(void);
 void huge_give(void *block);
 
 /* Call it now and then. Huge pages that were unused for HUGE_KEEP_MILLISECONDS go back to the
- * system, but for the first. `now_ms` is of clock_boot_ms(). Returns how many the pool still has. */
+ * system, but for the first. `now_ms` is of clock_boot_ms(). Returns how many are left. */
 size_t huge_trim(uint64_t now_ms);
 
 #endif
