@@ -53,10 +53,9 @@ void thread_be_prompt(void)
 {
 	struct scheduling s;
 
+	thread_be_patient(false);
 	if (syscall(SYS_sched_getattr, 0, &s, sizeof(s), 0) != 0)
 		return;
-	if (s.policy == SCHED_BATCH)
-		s.policy = SCHED_OTHER;
 	s.slice_ns = PROMPT_SLICE_NS;
 	(void)syscall(SYS_sched_setattr, 0, &s, 0);
 }
