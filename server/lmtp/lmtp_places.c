@@ -8,7 +8,7 @@
 #include "server/front/ask.h"
 #include "server/front/front.h"
 #include "server/lmtp/lmtp_names.h"
-#include "server/session/place.h"
+#include "server/session/mailbox_ref.h"
 #include "storage/base/names.h"
 #include "storage/base/right_bits.h"
 #include "storage/base/special_use.h"

@@ -11,14 +11,9 @@
 #ifndef SERVER_SESSION_PLACE_H
 #define SERVER_SESSION_PLACE_H
 
-#include "server/config/namespaces.h"
 #include "server/imap/mailbox_name.h"
+#include "server/session/mailbox_ref.h"
 #include "server/session/session.h"
-
-struct place {
-	const char *account; /* session->dialog.who.account itself, if it is one's own */
-	const char *name;    /* NULL: a level above the mailboxes of others, which is none itself */
-};
 
 /* Of a good full name. What it points to lives in the session and in `a`. */
 struct place place_of(const struct session *s, struct span full, struct arena *a);
@@ -32,20 +27,12 @@ const char *place_subscription(const struct session *s, struct span full, struct
 const Tm__MailboxList *place_told(const struct session *s, const Tm__MailboxList *own,
 				  struct arena *a);
 
-/* The same as place_of() without a session, of a name as it is stored; who has kept own mailboxes
- * with such names is to look first. */
-struct place place_for(const struct front *f, const char *account, struct span utf8,
-		       struct arena *a);
 /* Are mailboxes shared here: is there anything but one's own? */
 bool place_sharing(const struct session *s);
-bool place_sharing_on(const struct front *f);
 /* Is it one of sharing.accounts? */
 bool place_is_public(const struct session *s, const char *account);
 /* Below which of the two a shared account's mailboxes stand. */
 const char *place_namespace(const struct session *s, const char *account);
-const char *place_namespace_on(const struct front *f, const char *account);
-/* Is such a name, or a level above it, among these, which are by name (rule H12)? */
-bool place_is_declined(char *const *declined, size_t count, struct span full);
 /* sharing.accounts. */
 const struct config_strings *place_shared_accounts(const struct session *s);
 

@@ -4,7 +4,7 @@
 #include "server/jmap/call/account.h"
 #include "server/jmap/call/set.h"
 #include "server/jmap/mail/mail_methods.h"
-#include "server/session/place.h"
+#include "server/session/mailbox_ref.h"
 
 #include <string.h>
 
