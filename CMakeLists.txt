@@ -94,10 +94,9 @@ target_compile_options(tm_proto PRIVATE -w)
 target_include_directories(tm_proto SYSTEM PUBLIC ${CMAKE_BINARY_DIR}/gen)
 target_link_libraries(tm_proto PUBLIC PkgConfig::LIBS)
 
-# The rooms of the source tree: each folder is a static library of its own, and its files include
-# their own room, storage/base, proto, and what stands behind USES here. tests/lint/includes reads
-# these lines; the linker holds them a second time. Files directly in storage/ and replication/ wire
-# their rooms together; server/*.c, the program, sees everything.
+# Each source folder is a static library, declared by room(). Its files may include headers of their
+# own folder, of storage/base, of proto and of the folders listed after USES. tests/lint/includes
+# enforces these lines. server/main, the program, may include everything.
 function(room dir)
 	cmake_parse_arguments(R "" "" "USES" ${ARGN})
 	string(REPLACE "/" "_" name tm_${dir})
@@ -122,7 +121,7 @@ add_custom_command(OUTPUT ${HTML_NAMES} VERBATIM DEPENDS storage/mail/html_names
 add_custom_target(html_names DEPENDS ${HTML_NAMES})
 add_dependencies(tm_storage_mail html_names)
 room(storage/query USES storage/mail)
-room(server/imap USES storage/mail storage/query)
+room(server/imap/syntax USES storage/mail storage/query)
 room(server/config)
 room(storage/kv)
 room(storage/log USES storage/kv)
@@ -131,67 +130,78 @@ room(storage/index USES storage/kv storage/mail)
 room(storage/mailbox)
 room(storage/change USES storage/mailbox storage/log)
 room(storage/read USES storage/mailbox storage/state storage/index storage/mail storage/query)
-room(storage USES storage/kv storage/log storage/state storage/index storage/mail storage/mailbox
+room(storage/indexer USES storage/kv storage/state storage/index storage/mail storage/mailbox
 	storage/read)
+room(storage/datadir USES storage/kv storage/log storage/state storage/indexer)
+room(storage/check USES storage/kv storage/state storage/datadir)
+room(storage/backup USES storage/kv storage/log storage/state storage/datadir)
 room(replication/coordinator)
 room(replication/replica USES replication/coordinator storage/log)
 room(replication/transport USES replication/coordinator)
 room(replication/placement USES replication/coordinator)
 room(replication/snapshot USES replication/coordinator replication/transport
-	storage storage/kv storage/log storage/state)
+	storage/datadir storage/kv storage/log storage/state)
 room(replication/partition USES replication/coordinator replication/replica replication/transport
-	replication/placement replication/snapshot storage storage/kv storage/log storage/state
-	storage/mailbox storage/change storage/read)
+	replication/placement replication/snapshot storage/datadir storage/indexer storage/kv
+	storage/log storage/state storage/mailbox storage/change storage/read)
 room(replication/router USES replication/partition replication/coordinator replication/transport
 	storage/change storage/mail)
 room(replication USES replication/coordinator replication/replica replication/transport
 	replication/placement replication/snapshot replication/partition replication/router
-	storage storage/kv storage/log storage/state storage/mailbox storage/change storage/read)
+	storage/datadir storage/kv storage/log storage/state storage/mailbox storage/change storage/read)
 room(server/net USES server/config)
 room(server/users)
 room(server/front USES replication/router)
 room(server/auth USES server/front server/net server/config server/users storage/change)
-room(server/session USES server/front server/auth server/net server/imap server/config
+room(server/dialog USES server/front server/auth server/net server/imap/syntax server/config
 	replication/router storage/query)
-room(server/command USES server/front server/session server/auth server/imap storage/mail storage/query
-	server/config replication/router)
-room(server/sieve USES server/front server/auth server/session replication/router)
-room(server/lmtp USES server/front server/net server/session server/auth server/users server/sieve server/imap
-	replication/router)
-room(server/managesieve USES server/front server/net server/session server/auth server/config server/sieve
-	replication/router)
-room(server/pop3 USES server/front server/net server/session server/auth server/imap storage/mail server/config
-	replication/router)
-room(server/http USES server/front server/net server/session server/auth)
+room(server/jobs USES server/front server/config storage/query)
+room(server/relay)
+room(server/imap/session USES server/dialog server/front server/auth server/net server/imap/syntax
+	server/config replication/router storage/query)
+# session.h compiles only in targets that link to this library, so other protocols cannot use it.
+target_compile_definitions(tm_server_imap_session PUBLIC TIDEMARK_USES_IMAP_SESSION)
+room(server/imap/command USES server/dialog server/front server/imap/session server/auth
+	server/imap/syntax storage/mail storage/query server/config replication/router)
+room(server/sieve USES server/front server/auth replication/router)
+room(server/lmtp USES server/front server/net server/dialog server/auth server/users server/sieve
+	server/relay server/imap/syntax replication/router)
+room(server/managesieve USES server/front server/net server/dialog server/auth server/config
+	server/sieve replication/router)
+room(server/pop3 USES server/front server/net server/dialog server/auth server/imap/syntax
+	storage/mail server/config replication/router)
+room(server/http USES server/front server/net server/dialog server/auth)
 room(server/jmap/form USES storage/mail)
-room(server/jmap/call USES server/jmap/form server/front server/net server/session server/auth server/http
-	server/config server/sieve storage/mail replication/router)
-room(server/jmap/mail USES server/jmap/form server/jmap/call server/front server/session server/config
-	server/imap storage/mail storage/query replication/router)
-room(server/jmap/send USES server/jmap/form server/jmap/call server/jmap/mail server/front server/session
-	server/auth server/config server/sieve storage/mail)
-room(server/jmap/script USES server/jmap/form server/jmap/call server/front server/session server/sieve)
-room(server/jmap USES server/jmap/form server/jmap/call server/jmap/mail server/jmap/send server/jmap/script
-	server/front server/net server/session server/auth server/http server/config server/sieve
-	storage/mail replication/router)
-room(server/admin USES server/front server/session server/auth server/config server/imap server/sieve
-	storage/change)
+room(server/jmap/call USES server/jmap/form server/front server/net server/dialog server/auth
+	server/http server/config server/sieve storage/mail replication/router)
+room(server/jmap/mail USES server/jmap/form server/jmap/call server/front server/dialog server/config
+	server/imap/syntax storage/mail storage/query replication/router)
+room(server/jmap/send USES server/jmap/form server/jmap/call server/jmap/mail server/front
+	server/dialog server/auth server/config server/sieve server/relay storage/mail)
+room(server/jmap/script USES server/jmap/form server/jmap/call server/front server/sieve)
+room(server/jmap USES server/jmap/form server/jmap/call server/jmap/mail server/jmap/send
+	server/jmap/script server/front server/net server/dialog server/auth server/http server/config
+	server/sieve storage/mail replication/router)
+room(server/admin USES server/front server/dialog server/jobs server/auth server/config
+	server/imap/syntax server/sieve storage/change)
+room(server/status USES server/admin server/config server/net replication replication/coordinator
+	replication/partition replication/placement replication/router replication/transport
+	storage/datadir)
 
-# Everything but the program's own files.
+# Everything except the program's own files.
 add_library(tm_server INTERFACE)
-target_link_libraries(tm_server INTERFACE tm_server_command tm_server_lmtp tm_server_admin
-	tm_server_managesieve tm_server_pop3 tm_server_jmap tm_server_sieve tm_replication)
+target_link_libraries(tm_server INTERFACE tm_server_imap_command tm_server_lmtp tm_server_admin
+	tm_server_managesieve tm_server_pop3 tm_server_jmap tm_server_sieve tm_server_status
+	tm_replication tm_storage_check tm_storage_backup)
 
-if(EXISTS ${CMAKE_SOURCE_DIR}/server/main.c)
-	file(GLOB MAIN CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/server/*.c)
-	add_executable(tidemarkd ${MAIN})
-	target_link_libraries(tidemarkd PRIVATE tm_server)
-	set_source_files_properties(${CMAKE_SOURCE_DIR}/server/main.c
-		${CMAKE_SOURCE_DIR}/server/process_metrics.c PROPERTIES
-		COMPILE_DEFINITIONS TIDEMARK_VERSION="${PROJECT_VERSION}")
-	if(JEMALLOC AND NOT TIDEMARK_SANITIZE_ADDRESS AND NOT TIDEMARK_SANITIZE_THREAD)
-		target_link_libraries(tidemarkd PRIVATE ${JEMALLOC})
-	endif()
+file(GLOB MAIN CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/server/main/*.c)
+add_executable(tidemarkd ${MAIN})
+target_link_libraries(tidemarkd PRIVATE tm_server)
+set_source_files_properties(${CMAKE_SOURCE_DIR}/server/main/main.c
+	${CMAKE_SOURCE_DIR}/server/status/process_metrics.c PROPERTIES
+	COMPILE_DEFINITIONS TIDEMARK_VERSION="${PROJECT_VERSION}")
+if(JEMALLOC AND NOT TIDEMARK_SANITIZE_ADDRESS AND NOT TIDEMARK_SANITIZE_THREAD)
+	target_link_libraries(tidemarkd PRIVATE ${JEMALLOC})
 endif()
 
 # The worker that runs Sieve scripts, a program of its own: only there Dovecot's libraries are used.
@@ -236,8 +246,8 @@ set(LIBS_test_transport tm_replication_transport)
 set(LIBS_test_transport_strangers tm_replication_transport)
 set(LIBS_test_storage_log tm_storage_log)
 set(LIBS_test_text_index tm_storage_index)
-set(LIBS_test_indexer tm_storage)
-set(LIBS_test_read_search tm_storage_read tm_server_imap)
+set(LIBS_test_indexer tm_storage_datadir)
+set(LIBS_test_read_search tm_storage_read tm_server_imap_syntax)
 set(LIBS_test_emails tm_replication)
 set(LIBS_test_email_model tm_replication)
 set(LIBS_test_body_lists tm_storage_mail)
@@ -276,7 +286,7 @@ if(CHECK_FOUND)
 	endforeach()
 endif()
 # The load generator.
-file(GLOB BENCH CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/bench/*.c)
+file(GLOB BENCH CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/ops/loadgen/*.c)
 add_executable(bench ${BENCH})
 target_link_libraries(bench PRIVATE tm_storage_base)
 
@@ -290,7 +300,7 @@ foreach(file ${SIM})
 	file(GLOB parts CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/sim/${name}/*.c)
 	add_executable(${name} ${file} ${parts} ${SIM_LIB})
 	target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR})
-	target_link_libraries(${name} PRIVATE tm_replication)
+	target_link_libraries(${name} PRIVATE tm_replication tm_storage_check tm_storage_backup)
 endforeach()
 # Drivers: every tests/*/*_driver.c is a program with which tests in Python reach one module.
 file(GLOB DRIVERS CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/*/*_driver.c)

@@ -6,7 +6,7 @@
 #include "storage/base/crash_point.h"
 #include "storage/base/err.h"
 #include "storage/base/mem.h"
-#include "storage/db.h"
+#include "storage/datadir/db.h"
 
 #include <assert.h>
 #include <glib.h>

@@ -14,7 +14,8 @@ if(TARGET tidemark-sieve)
 	install(TARGETS tidemark-sieve RUNTIME DESTINATION ${SHARED} OPTIONAL)
 endif()
 install(DIRECTORY ops DESTINATION ${SHARED} USE_SOURCE_PERMISSIONS
-	PATTERN __pycache__ EXCLUDE PATTERN install.d EXCLUDE PATTERN "*.service" EXCLUDE
+	PATTERN __pycache__ EXCLUDE PATTERN install.d EXCLUDE PATTERN loadgen EXCLUDE
+	PATTERN "*.service" EXCLUDE
 	PATTERN "*.timer" EXCLUDE
 	PATTERN "*.md" EXCLUDE
 	REGEX "/ops/(test|package|coverage.py|results.py)$" EXCLUDE)

@@ -2,7 +2,7 @@
 
 #include "replication/partition/shared.h"
 #include "storage/base/logfmt.h"
-#include "storage/indexer.h"
+#include "storage/indexer/indexer.h"
 #include "storage/kv/room.h"
 #include "storage/state/flusher.h"
 

@@ -4,7 +4,7 @@
 #include "storage/base/err.h"
 #include "storage/base/file.h"
 #include "storage/base/mem.h"
-#include "storage/identity.h"
+#include "storage/datadir/identity.h"
 
 #include <pthread.h>
 #include <stdio.h>

@@ -12,7 +12,7 @@
 #include "replication/transport/seal.h"
 #include "storage/base/features.h"
 #include "storage/base/quota.h"
-#include "storage/db.h"
+#include "storage/datadir/db.h"
 
 #include <stdatomic.h>
 #include <stdbool.h>

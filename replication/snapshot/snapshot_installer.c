@@ -3,7 +3,7 @@
 #include "storage/base/crash_point.h"
 #include "storage/base/err.h"
 #include "storage/base/mem.h"
-#include "storage/db.h"
+#include "storage/datadir/db.h"
 #include "storage/state/generation.h"
 
 #include <assert.h>

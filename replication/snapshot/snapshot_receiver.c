@@ -5,7 +5,7 @@
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/base/mem.h"
-#include "storage/db.h"
+#include "storage/datadir/db.h"
 #include "storage/state/generation.h"
 #include "storage/state/row_stream.h"
 

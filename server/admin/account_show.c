@@ -14,9 +14,9 @@
 #include "server/auth/mail_name.h"
 #include "server/config/config.h"
 #include "server/config/namespaces.h"
+#include "server/dialog/meters.h"
 #include "server/front/activity.h"
 #include "server/front/front.h"
-#include "server/session/meters.h"
 #include "server/sieve/script_list.h"
 #include "storage/base/err.h"
 

@@ -76,7 +76,7 @@ struct admin_options {
 	struct metrics *metrics;
 	uint32_t node;             /* this one's number */
 	struct activity *activity; /* server/front/activity.h */
-	struct meters *meters;     /* server/session/meters.h */
+	struct meters *meters;     /* server/dialog/meters.h */
 
 	void *data; /* for the callbacks, which run on admin's thread */
 	/* NULL: new clients are welcome. Else why not (a constant). */
@@ -93,7 +93,7 @@ struct admin_options {
 	 * ERR_BAD_INPUT: it can not be, *ret_why (a constant) says why; ERR_TIMED_OUT. */
 	int (*cluster_wish)(void *data, const struct admin_wish *w, const char **ret_why);
 	/* The page /copy (copy_routes.h): its JSON, the caller's; the others as in
-	 * storage/data_copy.h. copy_look NULL: there is no such page. */
+	 * storage/backup/data_copy.h. copy_look NULL: there is no such page. */
 	json_t *(*copy_look)(void *data);
 	int (*copy_begin)(void *data);
 	int (*copy_taken)(void *data, const char *name, int64_t oldest);

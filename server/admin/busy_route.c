@@ -2,7 +2,7 @@
 #include "server/admin/busy_route.h"
 
 #include "server/admin/pending.h"
-#include "server/session/meters.h"
+#include "server/dialog/meters.h"
 
 #include <microhttpd.h>
 

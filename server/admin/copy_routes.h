@@ -1,5 +1,5 @@
 /* copy_routes.h: the page /copy, for ops/backup: a copy of the data directory beside the data
- * (storage/data_copy.h). Private to server/admin.
+ * (storage/backup/data_copy.h). Private to server/admin.
  *
  *   POST   /copy    makes one, instead of the one that is there; 202
  *   GET    /copy    {"state":"none"|"in-work"|"ready"|"failed","directory":..,"error":..,

@@ -1,6 +1,6 @@
 #include "server/admin/history_json.h"
 
-#include "server/imap/response.h"
+#include "server/imap/syntax/response.h"
 #include "storage/base/err.h"
 #include "storage/base/flag_bits.h"
 #include "storage/base/limits.h"

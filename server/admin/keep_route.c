@@ -6,7 +6,7 @@
 #include "server/admin/request.h"
 #include "server/config/kept_days.h"
 #include "server/front/front.h"
-#include "server/session/kept_sweep.h"
+#include "server/jobs/kept_sweep.h"
 
 #include <microhttpd.h>
 

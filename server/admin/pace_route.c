@@ -7,8 +7,8 @@
 #include "server/admin/pending.h"
 #include "server/admin/request.h"
 #include "server/config/config.h"
+#include "server/dialog/meters.h"
 #include "server/front/front.h"
-#include "server/session/meters.h"
 
 #include <microhttpd.h>
 

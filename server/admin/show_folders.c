@@ -1,7 +1,7 @@
 #include "server/admin/show_folders.h"
 
-#include "server/imap/rights_text.h"
-#include "server/session/mailbox_ref.h"
+#include "server/dialog/mailbox_ref.h"
+#include "server/imap/syntax/rights_text.h"
 #include "storage/base/bisect.h"
 #include "storage/base/names.h"
 #include "storage/base/special_use.h"

@@ -4,9 +4,9 @@
  *
  * A request that is refused goes to http_done() at once. What is left of its body is thrown away,
  * or the connection ends if that is too much. */
+#include "server/dialog/account_sessions.h"
 #include "server/http/http_logins.h"
 #include "server/http/http_private.h"
-#include "server/session/account_sessions.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/mem.h"
 

@@ -22,8 +22,8 @@
 #ifndef SERVER_HTTP_HTTP_H
 #define SERVER_HTTP_HTTP_H
 
+#include "server/dialog/dialog.h"
 #include "server/http/http_parse.h"
-#include "server/session/dialog.h"
 
 struct http_logins;
 struct http_request;

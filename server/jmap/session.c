@@ -1,13 +1,13 @@
 /* session.c: the session resource (RFC 8620 2): which accounts a client may use, what it can do
  * with them, and by which URLs. */
 #include "server/config/config.h"
+#include "server/dialog/message_limit.h"
 #include "server/jmap/call/account_open.h"
 #include "server/jmap/call/share_search.h"
 #include "server/jmap/capability.h"
 #include "server/jmap/form/jmap_limits.h"
 #include "server/jmap/routes.h"
 #include "server/jmap/ticket.h"
-#include "server/session/message_limit.h"
 #include "server/sieve/sieve.h"
 
 #include <inttypes.h>

@@ -3,8 +3,8 @@
  *
  *	COMMAND --DATA--> IN_DATA ----- . ------> the delivery waits for all answers --> COMMAND
  *	   '------BDAT--> IN_CHUNK --(LAST)--^ */
+#include "server/dialog/message_limit.h"
 #include "server/lmtp/lmtp_private.h"
-#include "server/session/message_limit.h"
 #include "server/sieve/scripts.h"
 #include "storage/base/limits.h"
 #include "storage/base/mem.h"

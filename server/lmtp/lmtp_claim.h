@@ -6,8 +6,8 @@
 #define SERVER_LMTP_LMTP_CLAIM_H
 
 #include "proto/sieve.pb-c.h"
+#include "server/relay/relay.h"
 #include "server/sieve/account_memory.h"
-#include "server/sieve/relay.h"
 
 enum lmtp_claimed {
 	LMTP_CLAIMED,      /* the answer has lost the mails that are not to be sent */

@@ -8,7 +8,7 @@
 #include "proto/op.pb-c.h"
 #include "server/front/front.h"
 #include "server/lmtp/lmtp_copy.h"
-#include "server/sieve/relay.h"
+#include "server/relay/relay.h"
 #include "server/sieve/script_files.h"
 #include "server/sieve/sieve.h"
 

@@ -6,8 +6,8 @@
 #include "proto/sieve.pb-c.h"
 #include "server/front/front.h"
 #include "server/lmtp/lmtp_claim.h"
+#include "server/relay/relay.h"
 #include "server/sieve/frame.h"
-#include "server/sieve/relay.h"
 
 enum lmtp_mails_end {
 	LMTP_MAILS_SENT,

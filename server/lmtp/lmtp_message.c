@@ -1,11 +1,11 @@
 /* lmtp_message.c: DATA and BDAT: the message comes, goes to the delivery, and each recipient gets
  * its answer. */
+#include "server/dialog/caller.h"
 #include "server/lmtp/lmtp_date.h"
 #include "server/lmtp/lmtp_filter.h"
 #include "server/lmtp/lmtp_origin.h"
 #include "server/lmtp/lmtp_private.h"
 #include "server/lmtp/lmtp_seen.h"
-#include "server/session/caller.h"
 #include "storage/base/clock.h"
 #include "storage/base/logfmt.h"
 

@@ -1,6 +1,6 @@
 #include "server/lmtp/lmtp_names.h"
 
-#include "server/imap/mailbox_name.h"
+#include "server/imap/syntax/mailbox_name.h"
 #include "storage/base/name_style.h"
 
 #include <assert.h>

@@ -1,8 +1,8 @@
 #include "server/lmtp/lmtp_origin.h"
 
 #include "replication/router/label.h"
+#include "server/dialog/caller.h"
 #include "server/front/ask.h"
-#include "server/session/caller.h"
 
 #include <glib.h>
 #include <string.h>

@@ -5,10 +5,10 @@
  */
 #include "server/lmtp/lmtp_places.h"
 
+#include "server/dialog/mailbox_ref.h"
 #include "server/front/ask.h"
 #include "server/front/front.h"
 #include "server/lmtp/lmtp_names.h"
-#include "server/session/mailbox_ref.h"
 #include "storage/base/names.h"
 #include "storage/base/right_bits.h"
 #include "storage/base/special_use.h"

@@ -3,10 +3,10 @@
 #ifndef SERVER_LMTP_LMTP_PRIVATE_H
 #define SERVER_LMTP_LMTP_PRIVATE_H
 
+#include "server/dialog/dialog.h"
 #include "server/lmtp/lmtp.h"
 #include "server/lmtp/lmtp_delivery.h"
 #include "server/lmtp/lmtp_parse.h"
-#include "server/session/dialog.h"
 
 enum {
 	CANDIDATES_MAX = 4,

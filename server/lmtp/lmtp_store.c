@@ -7,7 +7,7 @@
 #include "server/lmtp/lmtp_store.h"
 
 #include "replication/router/upload.h"
-#include "server/imap/mailbox_name.h"
+#include "server/imap/syntax/mailbox_name.h"
 #include "server/lmtp/lmtp_origin.h"
 #include "storage/base/arena.h"
 #include "storage/base/mem.h"

@@ -2,9 +2,9 @@
 #ifndef SERVER_MANAGESIEVE_MANAGESIEVE_PRIVATE_H
 #define SERVER_MANAGESIEVE_MANAGESIEVE_PRIVATE_H
 
+#include "server/dialog/dialog.h"
 #include "server/managesieve/managesieve.h"
 #include "server/managesieve/managesieve_parse.h"
-#include "server/session/dialog.h"
 #include "server/sieve/scripts.h"
 #include "server/sieve/sieve.h"
 

@@ -1,6 +1,6 @@
 #include "server/pop3/maildrop.h"
 
-#include "server/imap/lexer.h"
+#include "server/imap/syntax/lexer.h"
 #include "server/pop3/pop3_limits.h"
 #include "storage/base/mem.h"
 

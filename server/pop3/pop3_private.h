@@ -3,11 +3,11 @@
 #ifndef SERVER_POP3_POP3_PRIVATE_H
 #define SERVER_POP3_POP3_PRIVATE_H
 
+#include "server/dialog/dialog.h"
+#include "server/dialog/part_text.h"
 #include "server/pop3/maildrop.h"
 #include "server/pop3/pop3.h"
 #include "server/pop3/pop3_parse.h"
-#include "server/session/dialog.h"
-#include "server/session/part_text.h"
 
 struct pop3 {
 	struct dialog_service dialog; /* first */

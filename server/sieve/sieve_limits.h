@@ -36,7 +36,6 @@ enum {
 	SIEVE_ACTIONS_MAX = 16, /* of one run */
 	SIEVE_REDIRECTS_MAX = 4,
 	SIEVE_HOPS_MAX = 50, /* Received fields of what is redirected: it goes in circles */
-	SIEVE_RELAY_AT_ONCE_MAX = 16, /* connections */
 };
 static_assert(SIEVE_ACTIONS_MAX < SIEVE_FRAME_FILES_MAX, "each may have a text of its own");
 

@@ -12,7 +12,8 @@
  *	wire <- name_swap_levels() -> full name <- name_put_full(), name_find_own() -> stored
  *
  * A full name always has "/" between its levels. Parsers and writers of names do the first step
- * (server/imap, session_put_name()), server/session/place.c the second. Pure; any thread. */
+ * (server/imap/syntax, session_put_name()), server/imap/session/place.c the second. Pure; any
+ * thread. */
 #ifndef STORAGE_BASE_NAME_STYLE_H
 #define STORAGE_BASE_NAME_STYLE_H
 

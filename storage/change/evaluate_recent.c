@@ -1,8 +1,8 @@
 /* evaluate_recent.c: ClaimRecent: one session, and no other, is told that these are \Recent (M6).
  *
  * A mailbox has one number for it, recent_from: messages from there on have been told to nobody. A
- * session that may (server/session/sync.h) raises it before it tells. What it was before is the
- * answer, so of two sessions that claim at the same moment each gets its own part. */
+ * session that may (server/imap/session/sync.h) raises it before it tells. What it was before is
+ * the answer, so of two sessions that claim at the same moment each gets its own part. */
 #include "storage/base/right_bits.h"
 #include "storage/change/evaluate_parts.h"
 

@@ -59,7 +59,7 @@ static size_t row_bytes(const Tm__RightsRow *row)
 }
 
 /* Whoever gets something for the first time was told before (NoteShare). Such a note goes when he
- * has nothing as of a later listseq (server/session/share_sweep.h): perhaps it has gone already. */
+ * has nothing as of a later listseq (server/jobs/share_sweep.h): perhaps it has gone already. */
 static bool is_noted(const struct account *a, const Tm__SetRights *op)
 {
 	return op->listseq == 0 || op->listseq == account_usage_now(a).listseq ||

@@ -1,7 +1,7 @@
 /* kept.h: the mailbox in which people find what was deleted lately (accounts.keep-deleted).
  *
  * It is a mailbox like any other, with USE_KEPT in its row. Whatever is expunged elsewhere moves
- * there, and stays until its days are over (server/session/keep_sweep.h).
+ * there, and stays until its days are over (server/jobs/keep_sweep.h).
  *
  *   KM1  A message is expunged and kept in one log entry, as by a MOVE, so no crash loses it.
  *   KM2  Everybody may read there, and take messages out by MOVE or COPY. Only the server itself

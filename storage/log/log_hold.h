@@ -1,6 +1,6 @@
 /* log_hold.h: entries that stay in the log though they are rows of state/ and on the disk: those
- * since the last copy of the data directory, for the next one (storage/data_copy.h). A truncation
- * goes so far only; the next one takes the rest.
+ * since the last copy of the data directory, for the next one (storage/backup/data_copy.h). A
+ * truncation goes so far only; the next one takes the rest.
  *
  * They are bounded: with more than LOG_HOLD_MAX_BYTES or LOG_HOLD_MAX_ENTRIES, after
  * LOG_HOLD_MAX_SECONDS without another copy, or when the disk is short, nothing is held any more.

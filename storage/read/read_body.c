@@ -1,5 +1,5 @@
 /* read_body.c: a piece of a body that went ahead in chunks. No message refers to it yet: the client
- * may have sent what can't be stored as it is (server/command/binary_upload.h). */
+ * may have sent what can't be stored as it is (server/imap/command/binary_upload.h). */
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/read/reader_kinds.h"

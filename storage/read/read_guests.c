@@ -1,5 +1,5 @@
 /* read_guests.c: guests of a partition's mailboxes, as their own rows name them; so that those of
- * deleted accounts go (server/session/guest_sweep.h). All from a snapshot: a guest who came just
+ * deleted accounts go (server/jobs/guest_sweep.h). All from a snapshot: a guest who came just
  * now waits for the next round. But where they have something is asked again when that has gone. */
 #include "storage/base/err.h"
 #include "storage/base/limits.h"

@@ -1,4 +1,4 @@
-"""A session that brings mail of another server (server/command/cmd_import.c): what clients of that
+"""A session that brings mail of another server (server/imap/command/cmd_import.c): what clients of that
 server then find, and that nobody else can do it."""
 import base64
 

@@ -57,7 +57,7 @@ def test_an_upgrade_node_by_node(make_cluster, old):
 
 
 def settled(cluster):
-    """Accounts whose first folders were looked at (server/session/settle_sweep.h)."""
+    """Accounts whose first folders were looked at (server/jobs/settle_sweep.h)."""
     return sum(cluster.admin(n).metrics()['tidemark_ops_total{op="SettleAccount"}']
                for n in cluster.ids())
 

@@ -3,9 +3,9 @@
  * chooses the property, the second the cuts or the answers. */
 #include "tests/unit/imap_dump.h"
 
-#include "server/imap/grammar_query.h"
-#include "server/imap/list_pattern.h"
-#include "server/imap/mutf7.h"
+#include "server/imap/syntax/grammar_query.h"
+#include "server/imap/syntax/list_pattern.h"
+#include "server/imap/syntax/mutf7.h"
 #include "storage/base/err.h"
 
 #include <stdlib.h>

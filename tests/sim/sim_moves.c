@@ -19,7 +19,7 @@
 #include "storage/base/mistakes.h"
 #include "storage/change/outbox.h"
 #include "storage/change/upload_table.h"
-#include "storage/check.h"
+#include "storage/check/check.h"
 
 #include <assert.h>
 #include <fcntl.h>

@@ -21,7 +21,7 @@
 #include "storage/base/mistakes.h"
 #include "storage/base/right_bits.h"
 #include "storage/change/account.h"
-#include "storage/check.h"
+#include "storage/check/check.h"
 
 #include <fcntl.h>
 #include <stdio.h>

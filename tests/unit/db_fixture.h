@@ -5,7 +5,7 @@
 #include "tests/unit/storage_fixture.h"
 #include "tests/unit/storage_records.h"
 
-#include "storage/db.h"
+#include "storage/datadir/db.h"
 
 /* What one node does with an entry: it is logged, and then pending. */
 static inline void is_logged(struct log_write *w, void *receiver)

@@ -3,8 +3,8 @@
 #ifndef TESTS_UNIT_IMAP_DUMP_H
 #define TESTS_UNIT_IMAP_DUMP_H
 
-#include "server/imap/parser.h"
-#include "server/imap/response.h"
+#include "server/imap/syntax/parser.h"
+#include "server/imap/syntax/response.h"
 
 #include <stdlib.h>
 

@@ -8,8 +8,8 @@
 #include "tests/unit/play_office.h"
 #include "tests/unit/play_world.h"
 
-#include "server/command/commands.h"
-#include "server/session/session.h"
+#include "server/imap/command/commands.h"
+#include "server/imap/session/session.h"
 
 #include <check.h>
 #include <glib.h>

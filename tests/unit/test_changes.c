@@ -1,7 +1,7 @@
 /* What came between two copies of a data directory is replayed up to a moment. */
 #include "tests/unit/storage_fixture.h"
 
-#include "storage/changes.h"
+#include "storage/backup/changes.h"
 #include "storage/log/log_hold.h"
 
 #include <string.h>

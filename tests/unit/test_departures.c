@@ -6,7 +6,7 @@
 #include "replication/partition/shared.h"
 #include "storage/base/flag_bits.h"
 #include "storage/change/number.h"
-#include "storage/check.h"
+#include "storage/check/check.h"
 #include "storage/state/departures.h"
 #include "storage/state/flusher.h"
 

@@ -1,8 +1,8 @@
 /* test_dialog.c: a small protocol of its own, to see what each gets from dialog.h. */
 #include "tests/unit/play.h"
 
-#include "server/session/account_sessions.h"
-#include "server/session/dialog.h"
+#include "server/dialog/account_sessions.h"
+#include "server/dialog/dialog.h"
 
 /* ---- the protocol ---- */
 

@@ -2,7 +2,7 @@
  * of another (generation.h). */
 #include "tests/unit/rows_fixture.h"
 
-#include "storage/db.h"
+#include "storage/datadir/db.h"
 
 enum { PIECES_MAX = 64, MESSAGES = 30 };
 

@@ -1,4 +1,4 @@
-#include "tests/bench/histogram.c"
+#include "ops/loadgen/histogram.c"
 
 #include <check.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* test_identity.c: who a node is: made once, read again, and never another. */
 #include "storage/base/err.h"
-#include "storage/identity.h"
+#include "storage/datadir/identity.h"
 
 #include <check.h>
 #include <fcntl.h>

@@ -2,8 +2,8 @@
  * Every good one is cut at every place, and none of its beginnings is called bad. */
 #include "tests/unit/imap_dump.h"
 
-#include "server/imap/command_table.h"
-#include "server/imap/grammar_query.h"
+#include "server/imap/syntax/command_table.h"
+#include "server/imap/syntax/grammar_query.h"
 
 #include <check.h>
 

@@ -1,6 +1,6 @@
 /* test_imap_limits.c: how much a command may have of anything, and what sets of messages mean. */
-#include "server/imap/command_table.h"
-#include "server/imap/grammar_query.h"
+#include "server/imap/syntax/command_table.h"
+#include "server/imap/syntax/grammar_query.h"
 #include "storage/base/limits.h"
 
 #include <check.h>

@@ -1,9 +1,9 @@
 /* test_imap_names.c: modified UTF-7, mailbox names, LIST patterns (against a plain recursion). */
 #include "tests/unit/random.h"
 
-#include "server/imap/list_pattern.h"
-#include "server/imap/mailbox_name.h"
-#include "server/imap/mutf7.h"
+#include "server/imap/syntax/list_pattern.h"
+#include "server/imap/syntax/mailbox_name.h"
+#include "server/imap/syntax/mutf7.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 

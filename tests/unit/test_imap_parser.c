@@ -2,7 +2,7 @@
  * commands, bounds. Each is also cut at every place and byte by byte. */
 #include "tests/unit/imap_dump.h"
 
-#include "server/imap/command_table.h"
+#include "server/imap/syntax/command_table.h"
 #include "storage/base/limits.h"
 
 #include <check.h>

@@ -1,5 +1,5 @@
 /* test_imap_response.c: answers as bytes. */
-#include "server/imap/response.h"
+#include "server/imap/syntax/response.h"
 #include "storage/base/special_use.h"
 
 #include <check.h>

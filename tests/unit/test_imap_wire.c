@@ -3,7 +3,7 @@
 #include "tests/unit/imap_dump.h"
 #include "tests/unit/random.h"
 
-#include "server/imap/command_table.h"
+#include "server/imap/syntax/command_table.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 

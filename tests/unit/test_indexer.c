@@ -4,8 +4,8 @@
 #include "tests/unit/storage_fixture.h"
 #include "tests/unit/storage_records.h"
 
-#include "storage/db.h"
-#include "storage/indexer_private.h"
+#include "storage/datadir/db.h"
+#include "storage/indexer/indexer_private.h"
 #include "storage/mail/decode.h"
 #include "storage/mail/mime_scan.h"
 #include "storage/mailbox/sort_chunk.h"

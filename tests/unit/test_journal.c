@@ -5,9 +5,9 @@
 #include "tests/unit/random.h"
 #include "tests/unit/storage_fixture.h"
 
+#include "storage/datadir/log_upgrade.h"
 #include "storage/kv/journal_files.h"
 #include "storage/kv/keys.h"
-#include "storage/log_upgrade.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -3,10 +3,10 @@
 #include "tests/unit/unwatched.h"
 
 #include "replication/router/upload.h"
+#include "server/dialog/dialog.h"
 #include "server/front/front.h"
 #include "server/lmtp/lmtp.h"
 #include "server/net/net.h"
-#include "server/session/dialog.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/base/logfmt.h"

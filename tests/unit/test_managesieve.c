@@ -4,10 +4,10 @@
 
 #include "server/auth/auth.h"
 #include "server/auth/scram.h"
+#include "server/dialog/account_sessions.h"
+#include "server/dialog/dialog.h"
 #include "server/managesieve/managesieve.h"
 #include "server/net/net.h"
-#include "server/session/account_sessions.h"
-#include "server/session/dialog.h"
 #include "server/sieve/scripts.h"
 #include "server/sieve/sieve.h"
 #include "storage/base/mem.h"

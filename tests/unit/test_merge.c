@@ -1,8 +1,8 @@
 /* One data directory of what several nodes had: of each partition the state that is furthest. */
 #include "tests/unit/rows_fixture.h"
 
-#include "storage/identity.h"
-#include "storage/merge.h"
+#include "storage/backup/merge.h"
+#include "storage/datadir/identity.h"
 
 enum { PARTITIONS = 6, MESSAGES = 5, BODY_BYTES = 100 * 1024 };
 

@@ -1,5 +1,5 @@
 /* test_message_url.c: which URLs mean a message here, and what they ask for. */
-#include "server/imap/message_url.h"
+#include "server/imap/syntax/message_url.h"
 #include "storage/base/name_style.h"
 
 #include <check.h>

@@ -1,6 +1,6 @@
 /* test_notify_filter.c: which events of which mailbox a NOTIFY asks for. */
-#include "server/imap/command_table.h"
-#include "server/session/notify_filter.h"
+#include "server/imap/session/notify_filter.h"
+#include "server/imap/syntax/command_table.h"
 
 #include <check.h>
 

@@ -10,7 +10,7 @@
 #include "storage/base/flag_bits.h"
 #include "storage/base/right_bits.h"
 #include "storage/change/number.h"
-#include "storage/check.h"
+#include "storage/check/check.h"
 
 #define TEXT(z) ((char *)(uintptr_t)(z))
 

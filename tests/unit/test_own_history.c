@@ -7,7 +7,7 @@
 #include "replication/partition/shared.h"
 #include "storage/base/entry_name.h"
 #include "storage/base/right_bits.h"
-#include "storage/check.h"
+#include "storage/check/check.h"
 #include "storage/mailbox/flag_sets.h"
 #include "storage/query/fetch_items.h"
 

@@ -1,9 +1,9 @@
 /* POP3 when something fails: what is said, what is deleted, and what a session leaves that dies. */
 #include "tests/unit/play.h"
 
+#include "server/dialog/dialog.h"
 #include "server/pop3/pop3.h"
 #include "server/pop3/pop3_limits.h"
-#include "server/session/dialog.h"
 
 static struct pop3 *pop3;
 static struct conn *c;

@@ -2,7 +2,7 @@
 #include "tests/unit/fake_store.h"
 #include "tests/unit/mail_util.h"
 
-#include "server/imap/grammar_query.h"
+#include "server/imap/syntax/grammar_query.h"
 #include "storage/base/limits.h"
 #include "storage/mail/decode.h"
 #include "storage/query/fetch_items.h"

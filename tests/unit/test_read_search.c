@@ -5,7 +5,7 @@
 #include "tests/unit/random.h"
 #include "tests/unit/storage_fixture.h"
 
-#include "server/imap/grammar_query.h"
+#include "server/imap/syntax/grammar_query.h"
 #include "storage/base/clock.h"
 #include "storage/mail/decode.h"
 #include "storage/query/search_program.h"

@@ -1,7 +1,7 @@
 /* LIST, LSUB, STATUS, CREATE, RENAME, APPEND. */
 #include "tests/unit/play.h"
 
-#include "server/command/assembly.h"
+#include "server/imap/command/assembly.h"
 
 static struct conn *c;
 

@@ -1,5 +1,5 @@
 /* test_shares.c: notes of who shares something with an account, and the listseq by which they go
- * (server/session/share_sweep.h). */
+ * (server/jobs/share_sweep.h). */
 #include "node_fixture.h"
 
 #include "storage/base/right_bits.h"

@@ -2,7 +2,7 @@
  * damaged. */
 #include "tests/unit/db_fixture.h"
 
-#include "storage/check.h"
+#include "storage/check/check.h"
 
 #include <stdatomic.h>
 

@@ -6,7 +6,7 @@
 #include "tests/unit/db_fixture.h"
 
 #include "storage/base/clock.h"
-#include "storage/check.h"
+#include "storage/check/check.h"
 
 #include <dirent.h>
 #include <fcntl.h>

@@ -3,7 +3,7 @@
 #include "tests/unit/store_node.h"
 
 #include "storage/base/crash_point.h"
-#include "storage/db.h"
+#include "storage/datadir/db.h"
 
 #include <signal.h>
 #include <sys/wait.h>

@@ -1,7 +1,7 @@
 /* test_view.c: random courses of a session's view against a plain list of messages. */
 #include "tests/unit/random.h"
 
-#include "server/session/view_cache.h"
+#include "server/imap/session/view_cache.h"
 #include "storage/base/err.h"
 
 #include <check.h>

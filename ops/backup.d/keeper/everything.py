@@ -2,7 +2,7 @@
 
 One node's backup is enough if it had every partition. With more nodes than copies none has: then
 the newest one becomes the data directory, and takes over what the others have alone, or later
-(storage/merge.h). So a cluster comes back whatever its size was, and on as many nodes as one likes.
+(storage/backup/merge.h). So a cluster comes back whatever its size was, and on as many nodes as one likes.
 """
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""node.py: the copy that a running node makes of its data directory (storage/data_copy.h)."""
+"""node.py: the copy that a running node makes of its data directory (storage/backup/data_copy.h)."""
 from __future__ import annotations
 
 import math

@@ -1,1 +1,1 @@
-"""The part of ops/bench that runs servers and makes reports. The load generator is tests/bench."""
+"""The part of ops/bench that runs servers and makes reports. The load generator is ops/loadgen."""

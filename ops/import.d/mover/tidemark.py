@@ -1,5 +1,5 @@
 """tidemark.py: an account of Tidemark, as the target. The session is one that may say which UIDs
-and mod-sequences messages get (server/command/cmd_import.c)."""
+and mod-sequences messages get (server/imap/command/cmd_import.c)."""
 from __future__ import annotations
 
 import base64

@@ -1,7 +1,7 @@
 #include "server/jmap/call/account.h"
 
 #include "server/config/config.h"
-#include "server/session/mailbox_ref.h"
+#include "server/dialog/mailbox_ref.h"
 #include "storage/base/names.h"
 
 #include <glib.h>

@@ -4,8 +4,8 @@
 #ifndef SERVER_JMAP_CALL_ACCOUNT_H
 #define SERVER_JMAP_CALL_ACCOUNT_H
 
+#include "server/dialog/dialog.h"
 #include "server/jmap/form/ids.h"
-#include "server/session/dialog.h"
 
 struct config;
 

@@ -1,7 +1,7 @@
 #include "server/jmap/call/account_open.h"
 
+#include "server/dialog/mailbox_ref.h"
 #include "server/jmap/call/share_search.h"
-#include "server/session/mailbox_ref.h"
 
 /* In dialog_arena(). */
 struct account_opening {

@@ -1,8 +1,8 @@
 #include "server/jmap/call/blob_load.h"
 
+#include "server/dialog/account_sessions.h"
 #include "server/jmap/call/account_open.h"
 #include "server/jmap/call/script_book.h"
-#include "server/session/account_sessions.h"
 #include "storage/base/err.h"
 #include "storage/base/mem.h"
 #include "storage/mail/mime_scan.h"

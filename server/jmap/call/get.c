@@ -1,7 +1,7 @@
 #include "server/jmap/call/get.h"
 
+#include "server/dialog/dialog.h"
 #include "server/jmap/form/state.h"
-#include "server/session/dialog.h"
 
 const struct jmap_argument get_arguments[] = {
 	{ "accountId", JMAP_ACCOUNT, true },

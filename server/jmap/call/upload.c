@@ -4,10 +4,10 @@
  * mail. */
 #include "replication/router/upload.h"
 
+#include "server/dialog/message_limit.h"
 #include "server/jmap/call/account_open.h"
 #include "server/jmap/call/service.h"
 #include "server/jmap/form/blob.h"
-#include "server/session/message_limit.h"
 #include "storage/base/mem.h"
 
 #include <stdlib.h>

@@ -3,12 +3,12 @@
  *	an object --> its mailboxes, keywords, date --> its blobs --> mail_make.h --> new_mails.h
  *
  * The account's memory counts the blobs of the one at hand, and then its text instead. */
+#include "server/dialog/dialog.h"
+#include "server/dialog/message_limit.h"
 #include "server/jmap/call/account.h"
 #include "server/jmap/call/blob_load.h"
 #include "server/jmap/mail/mail_make.h"
 #include "server/jmap/mail/new_mails.h"
-#include "server/session/dialog.h"
-#include "server/session/message_limit.h"
 
 #include <glib.h>
 

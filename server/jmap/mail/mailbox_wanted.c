@@ -1,10 +1,10 @@
 #include "server/jmap/mail/mailbox_wanted.h"
 
-#include "server/imap/mailbox_name.h"
+#include "server/dialog/mailbox_ref.h"
+#include "server/imap/syntax/mailbox_name.h"
 #include "server/jmap/call/account.h"
 #include "server/jmap/call/set.h"
 #include "server/jmap/mail/mail_methods.h"
-#include "server/session/mailbox_ref.h"
 
 #include <string.h>
 

@@ -2,6 +2,8 @@
 
 #include "replication/router/carry.h"
 #include "replication/router/upload.h"
+#include "server/dialog/dialog.h"
+#include "server/dialog/message_limit.h"
 #include "server/jmap/call/account.h"
 #include "server/jmap/form/header_form.h"
 #include "server/jmap/form/ids.h"
@@ -9,8 +11,6 @@
 #include "server/jmap/mail/email_facts.h"
 #include "server/jmap/mail/mail_methods.h"
 #include "server/jmap/mail/mailboxes.h"
-#include "server/session/dialog.h"
-#include "server/session/message_limit.h"
 #include "storage/base/right_bits.h"
 #include "storage/mail/date.h"
 

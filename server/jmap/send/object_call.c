@@ -1,9 +1,9 @@
 #include "server/jmap/send/object_call.h"
 
+#include "server/dialog/dialog.h"
 #include "server/jmap/call/set.h"
 #include "server/jmap/form/jmap_limits.h"
 #include "server/jmap/form/patch.h"
-#include "server/session/dialog.h"
 
 #include <glib.h>
 

@@ -3,9 +3,9 @@
 #include "server/auth/account_name.h"
 #include "server/auth/mail_name.h"
 #include "server/config/config.h"
+#include "server/dialog/dialog.h"
 #include "server/front/account_entry.h"
 #include "server/jmap/call/account.h"
-#include "server/session/dialog.h"
 #include "storage/base/entry_name.h"
 
 #include <glib.h>

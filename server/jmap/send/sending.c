@@ -13,7 +13,7 @@
 #include "server/jmap/form/jmap_limits.h"
 #include "server/jmap/form/utc_date.h"
 #include "server/jmap/send/send_methods.h"
-#include "server/sieve/relay.h"
+#include "server/relay/relay.h"
 #include "server/sieve/sent.h"
 #include "storage/base/clock.h"
 #include "storage/base/logfmt.h"

@@ -4,6 +4,7 @@
  *
  * Once a mail has left the call is never refused as a whole: the client has to hear of that
  * mail. */
+#include "server/dialog/dialog.h"
 #include "server/jmap/call/account.h"
 #include "server/jmap/call/set.h"
 #include "server/jmap/form/ids.h"
@@ -11,7 +12,6 @@
 #include "server/jmap/mail/mail_methods.h"
 #include "server/jmap/send/send_methods.h"
 #include "server/jmap/send/sending.h"
-#include "server/session/dialog.h"
 #include "storage/base/entry_name.h"
 #include "storage/base/flag_bits.h"
 

@@ -1,0 +1,16 @@
+/* text.h: the messages of the load generator. Message n of a run is always the same, so that it can
+ * be compared with what a server gives back. */
+#ifndef OPS_LOADGEN_TEXT_H
+#define OPS_LOADGEN_TEXT_H
+
+#include "storage/base/buf.h"
+
+#include <stdint.h>
+
+enum { TEXT_SIZE_MIN_BYTES = 256 };
+
+/* Append message n, whose size lies between these (in bytes, at least TEXT_SIZE_MIN_BYTES). */
+void text_put(struct buf *to, uint64_t n, unsigned size_min, unsigned size_max);
+unsigned text_size(uint64_t n, unsigned size_min, unsigned size_max);
+
+#endif

@@ -1,0 +1,25 @@
+/* dialog_private.h: between the files of dialog.h. Thread: the loop of the connection. */
+#ifndef SERVER_DIALOG_DIALOG_PRIVATE_H
+#define SERVER_DIALOG_DIALOG_PRIVATE_H
+
+#include "server/dialog/dialog.h"
+
+/* Around a call of the protocol that is no part of taking input: what was waited for has come. */
+void dialog_enter(struct dialog *d);
+/* Go on, unless it waits for something else now. `d` may be gone. */
+void dialog_leave(struct dialog *d);
+
+/* The connection is gone: end what is of no use any more. */
+void dialog_drop_login(struct dialog *d);
+void dialog_drop_read(struct dialog *d);
+
+/* There is room in the output: the next frames, or the next part. */
+void dialog_give_owed_credits(struct dialog *d);
+
+/* Answers of the front; dialog_ask.c. */
+void dialog_on_op_done(struct front_client *k, struct op_call *c, const Tm__OpResult *r);
+void dialog_on_op_late(struct front_client *k, struct op_call *c);
+void dialog_on_read_frame(struct front_client *k, struct read_call *c, const Tm__ReadFrame *f);
+struct dialog *dialog_of_client(struct front_client *k);
+
+#endif

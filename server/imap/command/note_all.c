@@ -1,0 +1,104 @@
+#include "server/imap/command/note_all.h"
+
+#include "storage/base/limits.h"
+
+#include <glib.h>
+
+/* One partition that is told. */
+struct noting {
+	struct op_call call; /* first */
+	char *account;
+};
+
+struct note_all {
+	struct front_client client; /* first */
+	char *identifier, *owner;
+	Tm__NoteShare what;
+	struct noting at[NOTES_AT_ONCE];
+	unsigned next; /* partition */
+	unsigned outstanding;
+	Tm__Outcome outcome;
+	void (*done)(void *data, Tm__Outcome outcome);
+	void *data;
+	bool dropped;
+};
+
+static void note_free(struct note_all *n)
+{
+	front_client_done(&n->client);
+	g_free(n->identifier);
+	g_free(n->owner);
+	g_free(n);
+}
+
+/* False: all have been told, or it makes no sense any more. */
+static bool tell_next(struct note_all *n, struct noting *one)
+{
+	const struct router *r = front_router(n->client.front);
+
+	one->account = n->outcome != TM__OUTCOME__DONE
+			       ? NULL
+			       : router_system_account(r, n->next, n->identifier);
+	if (one->account == NULL)
+		return false;
+	n->next++;
+	one->call = (struct op_call){ 0 };
+	tm__op__init(&one->call.op);
+	one->call.op.account = one->account;
+	one->call.op.what_case = TM__OP__WHAT_NOTE_SHARE;
+	one->call.op.note_share = &n->what;
+	n->outstanding++;
+	front_op(&n->client, &one->call);
+	return true;
+}
+
+static void on_told(struct front_client *k, struct op_call *c, const Tm__OpResult *r)
+{
+	struct note_all *n = (struct note_all *)k;
+	struct noting *one = (struct noting *)c;
+
+	if (r->outcome != TM__OUTCOME__DONE)
+		n->outcome = r->outcome == TM__OUTCOME__UNKNOWN_FATE ? TM__OUTCOME__UNAVAILABLE
+								     : r->outcome;
+	g_free(one->account);
+	n->outstanding--;
+	if (tell_next(n, one) || n->outstanding > 0)
+		return;
+	if (!n->dropped)
+		n->done(n->data, n->outcome);
+	else
+		note_free(n);
+}
+
+static const struct front_client_ops ops = { .op_done = on_told };
+
+struct note_all *note_all_begin(struct session *s, const char *identifier,
+				const Tm__NoteShare *what,
+				void (*done)(void *data, Tm__Outcome outcome), void *data)
+{
+	struct note_all *n = g_new0(struct note_all, 1);
+
+	n->identifier = g_strdup(identifier);
+	n->owner = g_strdup(what->owner);
+	n->what = *what;
+	n->what.owner = n->owner;
+	n->outcome = TM__OUTCOME__DONE;
+	n->done = done;
+	n->data = data;
+	front_client_init(&n->client, s->dialog.client.front, &ops, client_id_draw());
+	for (unsigned i = 0; i < NOTES_AT_ONCE && tell_next(n, &n->at[i]); i++)
+		;
+	return n;
+}
+
+void note_all_drop(struct note_all **nn)
+{
+	struct note_all *n = *nn;
+
+	if (n == NULL)
+		return;
+	*nn = NULL;
+	n->dropped = true;
+	if (n->outstanding == 0)
+		note_free(n);
+}

@@ -1,0 +1,218 @@
+#include "server/jobs/keep_sweep.h"
+
+#include "server/config/kept_days.h"
+#include "server/front/activity.h"
+#include "storage/base/crash_point.h"
+#include "storage/base/entry_name.h"
+#include "storage/base/flag_bits.h"
+#include "storage/base/limits.h"
+#include "storage/base/uidset.h"
+#include "storage/query/search_program.h"
+
+#include <time.h>
+
+enum { DAY_SECONDS = 86400 };
+
+struct rule {
+	uint64_t mailbox;
+	uint32_t days;
+	const char *name; /* of the mailbox, if it is to be followed */
+};
+
+/* One account; in the arena of its page. */
+struct keeper {
+	struct sweep *sweep;
+	const char *account;
+	uint32_t deleted_days; /* of mail in the mailbox for deleted mail; 0: there is none */
+	struct rule *rules;    /* of people, by mailbox; then those that are to be followed */
+	size_t count, next;
+	uint64_t removing; /* messages */
+};
+
+static void on_rules(void *data, struct ask *a, const Tm__ReadFrame *f);
+static void on_mailboxes(void *data, struct ask *a, const Tm__ReadFrame *f);
+static void on_found(void *data, struct ask *a, const Tm__ReadFrame *f);
+static void on_expunged(void *data, struct ask *a, const Tm__OpResult *r);
+
+static void list(const struct front *f, Tm__ListAccounts *l)
+{
+	(void)f;
+	(void)l; /* all of them */
+}
+
+/* ---- 1: what people have chosen ---- */
+
+static void look(void *data, struct sweep *s, struct ask *a, const Tm__ListedAccount *one)
+{
+	static char *entries[] = { (char *)(uintptr_t)ENTRY_KEEP };
+	struct keeper *k = arena_zalloc(ask_arena(a), sizeof(*k));
+	Tm__ReadMetadata *read = ask_read(a, one->name, TM__READ__WHAT_METADATA)->metadata;
+
+	(void)data;
+	k->sweep = s;
+	k->account = one->name;
+	k->deleted_days =
+		one->has_kept ? kept_days(front_config(sweep_front(s)), one->keep_deleted) : 0;
+	read->entries = entries;
+	read->n_entries = 1;
+	read->everywhere = true;
+	ask_send_read(a, on_rules, k);
+}
+
+static void on_rules(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	struct keeper *k = data;
+	const Tm__MetadataList *l = f->metadata;
+	const struct config *c = front_config(sweep_front(k->sweep));
+	size_t most = f->outcome == TM__OUTCOME__DONE && l != NULL ? l->n_mailboxes : 0;
+
+	k->rules = arena_alloc(ask_arena(a), (most + 1) * sizeof(*k->rules));
+	for (size_t i = 0; i < most; i++) {
+		const Tm__ListedMetadata *m = l->mailboxes[i];
+		struct rule *r = &k->rules[k->count];
+
+		r->mailbox = m->mailbox;
+		if (m->mailbox != 0 && m->n_entries > 0 &&
+		    entry_keep_days(span_of(m->entries[0]->value.data, m->entries[0]->value.len),
+				    &r->days))
+			k->count++;
+	}
+	if (f->outcome != TM__OUTCOME__DONE ||
+	    (k->count == 0 && k->deleted_days == 0 && c->accounts.keep_trash_ms == 0 &&
+	     c->accounts.keep_junk_ms == 0)) {
+		sweep_next(k->sweep, a);
+		return;
+	}
+	(void)ask_read(a, k->account, TM__READ__WHAT_LIST);
+	ask_send_read(a, on_mailboxes, k);
+}
+
+/* ---- 2: which mailboxes that is about ---- */
+
+static uint32_t rule_for(const struct keeper *k, const Tm__MailboxRow *m)
+{
+	const struct config *c = front_config(sweep_front(k->sweep));
+
+	if ((m->special_use & USE_KEPT) != 0)
+		return k->deleted_days;
+	for (size_t i = 0; i < k->count; i++)
+		if (k->rules[i].mailbox == m->id)
+			return k->rules[i].days;
+	if ((m->special_use & USE_TRASH) != 0)
+		return days_of_ms(c->accounts.keep_trash_ms);
+	return (m->special_use & USE_JUNK) != 0 ? days_of_ms(c->accounts.keep_junk_ms) : 0;
+}
+
+/* Those saved on the first day that is kept stay. */
+static void search(struct keeper *k, struct ask *a)
+{
+	const struct rule *r = &k->rules[k->next];
+	int64_t today = time(NULL) / DAY_SECONDS + TEST_BOUND("TIDEMARK_DAYS_AHEAD", 0);
+	struct search_node old = { .key = SEARCH_SAVED_BEFORE, .day = today - r->days };
+	const struct search_program p = { .root = &old };
+	struct uidset all = { 0 };
+	struct buf program = { 0 };
+	Tm__Read *read = ask_read(a, k->account, TM__READ__WHAT_SEARCH);
+
+	uidset_add_range(&all, 1, UINT32_MAX);
+	search_program_encode(&p, &program);
+	struct span text = arena_copy(ask_arena(a), buf_span(&program));
+	read->mailbox = r->mailbox;
+	read->search->program = (ProtobufCBinaryData){ text.bytes, (uint8_t *)(uintptr_t)text.at };
+	read->search->uids = uidset_encode_arena(&all, ask_arena(a));
+	uidset_free(&all);
+	buf_free(&program);
+	ask_send_read(a, on_found, k);
+}
+
+static void next_mailbox(struct keeper *k, struct ask *a)
+{
+	if (k->next == k->count || front_is_stopping(sweep_front(k->sweep)))
+		sweep_next(k->sweep, a);
+	else
+		search(k, a);
+}
+
+static void on_mailboxes(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	struct keeper *k = data;
+	const Tm__MailboxList *l = f->list;
+	size_t most = f->outcome == TM__OUTCOME__DONE && l != NULL ? l->n_mailboxes : 0;
+	struct rule *rules = arena_alloc(ask_arena(a), (most + 1) * sizeof(*rules));
+	size_t n = 0;
+
+	for (size_t i = 0; i < most; i++) {
+		const Tm__MailboxRow *m = l->mailboxes[i]->row;
+		uint32_t days = rule_for(k, m);
+
+		if (days > 0)
+			rules[n++] = (struct rule){ m->id, days,
+						    arena_strdup(ask_arena(a), span_str(m->name)) };
+	}
+	k->rules = rules;
+	k->count = n;
+	next_mailbox(k, a);
+}
+
+/* ---- 3: what has been there long enough goes, in slices ---- */
+
+static void on_found(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	struct keeper *k = data;
+	struct uidset found = { 0 }, slice = { 0 };
+
+	if (f->outcome == TM__OUTCOME__DONE && f->search != NULL)
+		(void)uidset_decode(span_of(f->search->uids.data, f->search->uids.len), UINT32_MAX,
+				    &found);
+	uidset_take_first(&found, OP_MESSAGES_MAX, &slice);
+	if (slice.count == 0) {
+		k->next++;
+		next_mailbox(k, a);
+	} else {
+		Tm__Expunge *e = ask_op(a, k->account, TM__OP__WHAT_EXPUNGE)->expunge;
+
+		e->mailbox = k->rules[k->next].mailbox;
+		e->uids = uidset_encode_arena(&slice, ask_arena(a));
+		k->removing = uidset_size(&slice);
+		sweep_count(k->sweep, (unsigned)k->removing);
+		ask_send_op(a, on_expunged, k);
+	}
+	uidset_free(&found);
+	uidset_free(&slice);
+}
+
+/* People may ask where it is. */
+static void remember(const struct keeper *k)
+{
+	const struct activity_event e = { .kind = ACTIVITY_CHANGE,
+					  .what = "expunged",
+					  .service = "rule",
+					  .detail = span_str(k->rules[k->next].name),
+					  .messages = k->removing };
+
+	activity_note(front_options(sweep_front(k->sweep))->activity, span_str(k->account), &e);
+}
+
+static void on_expunged(void *data, struct ask *a, const Tm__OpResult *r)
+{
+	struct keeper *k = data;
+
+	if (r->outcome == TM__OUTCOME__DONE)
+		remember(k);
+	k->next += r->outcome != TM__OUTCOME__DONE; /* else there may be more */
+	next_mailbox(k, a);
+}
+
+static const struct sweep_kind kind = {
+	.seconds = KEEP_SWEEP_SECONDS,
+	.needs = FEATURE_METADATA,
+	.said = "mail removed that was kept long enough",
+	.counted = "messages",
+	.list = list,
+	.account = look,
+};
+
+struct sweep *keep_sweep_new(struct front *f, unsigned seconds)
+{
+	return sweep_new(f, &kind, seconds, NULL);
+}

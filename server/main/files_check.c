@@ -1,0 +1,161 @@
+#include "server/main/files_check.h"
+
+#include "server/net/tls.h"
+#include "server/sieve/script_files.h"
+#include "server/sieve/sieve.h"
+#include "server/users/users.h"
+#include "storage/base/err.h"
+
+#include <errno.h>
+#include <glib.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+struct check {
+	const char *name;
+	struct buf *errors, *warnings;
+	int rc;
+};
+
+static void put_line(const struct check *k, struct buf *out, struct config_place at,
+		     const char *key, const struct buf *what)
+{
+	buf_printf(out, "%s:%u:%u: %s: ", k->name, at.line, at.column, key);
+	buf_put_span(out, buf_span(what));
+	buf_putc(out, '\n');
+}
+
+/* What was said of one file; both are empty afterwards. */
+static void tell_file(struct check *k, const char *key, struct config_place at, struct buf *why,
+		      struct buf *odd)
+{
+	if (why->bytes > 0) {
+		put_line(k, k->errors, at, key, why);
+		k->rc = ERR_BAD_INPUT;
+	}
+	if (odd->bytes > 0)
+		put_line(k, k->warnings, at, key, odd);
+	buf_free(why);
+	buf_free(odd);
+}
+
+/* `keys`: what the two files are called in the configuration. */
+static void check_pair(struct check *k, const char *const keys[static 2],
+		       const struct config_certificate *c)
+{
+	const struct tls_pair pair = { c->certificate, c->key };
+	struct buf why = { 0 }, odd = { 0 };
+	int rc = tls_check_certificate(c->certificate, &why, &odd);
+
+	tell_file(k, keys[0], c->certificate_at, &why, &odd);
+	if (rc != OK)
+		return;
+	(void)tls_check_key(&pair, &why);
+	tell_file(k, keys[1], c->key_at, &why, &odd);
+}
+
+static void check_clients(struct check *k, const struct config *c)
+{
+	struct buf why = { 0 }, none = { 0 };
+
+	if (c->tls.client_ca != NULL && tls_check_clients(c->tls.client_ca, NULL, &why) != OK)
+		tell_file(k, "tls.client-ca", config_where(c, "tls.client-ca"), &why, &none);
+	else if (c->tls.client_crl != NULL &&
+		 tls_check_clients(c->tls.client_ca, c->tls.client_crl, &why) != OK)
+		tell_file(k, "tls.client-crl", config_where(c, "tls.client-crl"), &why, &none);
+}
+
+/* `needed`: without it the server does not start; else it is worth a warning. */
+static void check_there(struct check *k, const struct config *c, const char *key, const char *file,
+			bool needed)
+{
+	struct buf why = { 0 }, odd = { 0 };
+
+	if (file == NULL || access(file, R_OK) == 0)
+		return;
+	buf_printf(needed ? &why : &odd, "%s: %s", file, g_strerror(errno));
+	tell_file(k, key, config_where(c, key), &why, &odd);
+}
+
+/* The systemd unit hides and protects what is not its own: it has to be told of another place. */
+static void check_data(struct check *k, const struct config *c)
+{
+	struct buf why = { 0 }, none = { 0 };
+	char *dir = g_strdup(c->data);
+	int rc;
+
+	while ((rc = access(dir, W_OK)) != 0 && errno == ENOENT) { /* it will be made */
+		char *above = g_path_get_dirname(dir);
+		g_free(dir);
+		dir = above;
+	}
+	if (rc != 0 && getenv("RUNTIME_DIRECTORY") != NULL)
+		buf_printf(&why,
+			   "%s: %s (if it belongs to this user, `tidemark node restart` lets the "
+			   "service write there)",
+			   dir, g_strerror(errno));
+	tell_file(k, "data", config_where(c, "data"), &why, &none);
+	g_free(dir);
+}
+
+static void check_users(struct check *k, const struct config *c)
+{
+	struct buf why = { 0 }, none = { 0 };
+
+	check_there(k, c, "users.dovecot-socket", c->users.dovecot, false);
+	check_there(k, c, "users.dovecot-userdb-socket", c->users.dovecot_find, false);
+	check_there(k, c, "users.url-ca", c->users.http_ca, true);
+	check_there(k, c, "oauth.ca", c->oauth.ca, true);
+	check_there(k, c, "oauth.client-secret-file", c->oauth.secret_file, true);
+	if (c->oauth.keys != NULL && users_check_keys(c->oauth.keys, &why) != OK)
+		tell_file(k, "oauth.keys", config_where(c, "oauth.keys"), &why, &none);
+}
+
+/* They are compiled by a worker of our own. */
+static void check_scripts(struct check *k, const struct config *c)
+{
+	const struct sieve_options o = { .hostname = c->hostname,
+					 .timeout_ms = c->sieve.timeout_ms,
+					 .spam_header = c->sieve.spam_header,
+					 .spam_score = c->sieve.spam_score,
+					 .sends = c->sending.relay != NULL };
+	const struct script_names n = { .before = c->sieve.before.at,
+					.before_count = c->sieve.before.count,
+					.after = c->sieve.after.at,
+					.after_count = c->sieve.after.count };
+	struct buf why = { 0 }, odd = { 0 };
+	struct script_files *files = script_files_new();
+	struct sieve *sieve = NULL;
+
+	if (c->sieve.enabled && sieve_open(&o, &sieve) == OK) {
+		if (sieve_extensions(sieve)[0] == '\0')
+			buf_puts(&odd, "no script can run; is dovecot-sieve installed?");
+		(void)script_files_read(files, sieve, &n, &why);
+		tell_file(k, "sieve", config_where(c, "sieve.enabled"), &why, &odd);
+	}
+	sieve_close(&sieve);
+	script_files_free(&files);
+}
+
+int files_check(const struct config *c, const char *name, struct buf *errors, struct buf *warnings)
+{
+	static const char *const own[] = { "tls.certificates", "tls.certificates" };
+	static const char *const etcd[] = { "cluster.etcd-cert", "cluster.etcd-key" };
+	struct check k = { name, errors, warnings, OK };
+	const struct config_certificate client = {
+		.certificate = c->cluster.etcd_cert,
+		.key = c->cluster.etcd_key,
+		.certificate_at = config_where(c, "cluster.etcd-cert"),
+		.key_at = config_where(c, "cluster.etcd-key"),
+	};
+
+	for (size_t i = 0; i < c->tls.certificate_count; i++)
+		check_pair(&k, own, &c->tls.certificates[i]);
+	check_clients(&k, c);
+	check_data(&k, c);
+	check_users(&k, c);
+	check_scripts(&k, c);
+	if (c->cluster.is_there)
+		check_pair(&k, etcd, &client);
+	return k.rc;
+}

@@ -1,0 +1,483 @@
+/* main.c: tidemarkd: options, signals, the beginning and the end. What is wired to what stands in
+ * server.c. */
+#include "replication/cluster_setup.h"
+#include "replication/transport/peer_protocol.h"
+#include "server/config/config.h"
+#include "server/main/cluster.h"
+#include "server/main/files_check.h"
+#include "server/main/passwords.h"
+#include "server/main/permissions.h"
+#include "server/main/restored.h"
+#include "server/main/server.h"
+#include "storage/backup/changes.h"
+#include "storage/backup/merge.h"
+#include "storage/base/err.h"
+#include "storage/base/limits.h"
+#include "storage/base/logfmt.h"
+#include "storage/base/thread.h"
+#include "storage/check/check.h"
+#include "storage/datadir/db.h"
+#include "storage/mail/decode.h"
+
+#include <getopt.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+/* The cluster does not want this node: it must not be started again (EX_CONFIG; systemd's
+ * RestartPreventExitStatus). */
+enum { EXIT_REFUSED = 78 };
+
+/* Of the end; below TimeoutStopSec of ops/systemd. */
+enum { STOP_MAX_SECONDS = 45 };
+
+static const char usage[] =
+	"usage: tidemarkd --config FILE [--check]   run the server, or only check the file\n"
+	"       tidemarkd --print-config            print a commented example of a configuration\n"
+	"       tidemarkd --config FILE --print-config\n"
+	"                   print what is in effect with this file, one OPTION=VALUE a line\n"
+	"       tidemarkd --version\n"
+	"       tidemarkd --check-store DIR         check the data of a stopped server\n"
+	"       tidemarkd --config FILE --create-cluster UUID --nodes N [--partitions P]\n"
+	"                   create a cluster in etcd, with this node as its first\n"
+	"       tidemarkd --config FILE --join UUID [--node ID]\n"
+	"                   join a cluster, as a new node or as node ID, if that has never run\n"
+	"                   (both commands print the node's ID, and can be repeated)\n"
+	"       tidemarkd --config FILE --restored [--uidvalidity-above N] [--whole]\n"
+	"                   run this once after restoring the data directory from a backup,\n"
+	"                   before the server starts: every mailbox gets a new UIDVALIDITY,\n"
+	"                   because clients may have seen changes that are newer than the backup,\n"
+	"                   and UIDVALIDITYs up to N, which it does not know of. --whole: "
+	"partitions\n"
+	"                   that are empty here were empty on all nodes of the cluster, too\n"
+	"       tidemarkd --config FILE --replay CHANGES --until SECONDS [--only PARTITION]\n"
+	"                   used by `tidemark restore`: bring a copy of a data directory to a\n"
+	"                   later moment, given as a Unix time\n"
+	"       tidemarkd --config FILE --merge DIR\n"
+	"                   used by `tidemark restore`: take over what another node of the same\n"
+	"                   cluster had, from a copy of its data directory; a line for each "
+	"partition\n"
+	"\n"
+	"  --accept-loss            serve partitions whose log is missing acknowledged changes:\n"
+	"                           what is left, with a new UIDVALIDITY for every mailbox\n"
+	"  --loops N                number of event loops, instead of the configured one\n"
+	"  --collect-after SECONDS  when to delete unused message bodies and surplus replicas,\n"
+	"                           instead of after an hour and ten minutes (for tests)\n"
+	"  --route local|remote|lossy\n"
+	"                           remote: use own partitions as if another node led them;\n"
+	"                           lossy: also lose and duplicate messages (for tests)\n";
+
+struct options {
+	const char *config;
+	const char *check_store;
+	const char *replay;        /* a file of changes */
+	partition_id only;         /* of one partition, if has_only */
+	const char *merge;         /* another data directory */
+	const char *create, *join; /* uuids */
+	unsigned nodes, partitions, node, above, until;
+	bool check, print_config, version, help, restored, whole, passwords, has_only;
+	struct server_options server;
+};
+
+static int bad_usage(const char *why)
+{
+	struct buf said = { 0 };
+
+	buf_printf(&said, "tidemarkd: %s\n%s", why, usage);
+	log_plain(LOG_LEVEL_ERROR, buf_span(&said));
+	buf_free(&said);
+	return EXIT_FAILURE;
+}
+
+static bool take_number(const char *value, unsigned max, unsigned *ret)
+{
+	char *end;
+	unsigned long n = strtoul(value, &end, 10);
+
+	*ret = (unsigned)n;
+	return value[0] >= '0' && value[0] <= '9' && *end == '\0' && n > 0 && n <= max;
+}
+
+static bool take_partition(const char *value, struct options *o)
+{
+	unsigned n = 0;
+
+	o->has_only = strcmp(value, "0") == 0 || take_number(value, UINT16_MAX - 1, &n);
+	o->only = (partition_id){ (uint16_t)n };
+	return o->has_only;
+}
+
+static bool take_cluster_option(int option, const char *value, struct options *o)
+{
+	switch (option) {
+	case 'C': o->create = value; return cluster_uuid_is_good(value);
+	case 'J': o->join = value; return cluster_uuid_is_good(value);
+	case 'N': return take_number(value, NODES_AT_ONCE_MAX, &o->nodes);
+	case 'P': return take_number(value, UINT16_MAX - 1, &o->partitions);
+	case 'I': return take_number(value, UINT32_MAX, &o->node);
+	case 'U': return take_number(value, UINT32_MAX, &o->above);
+	case 'T': return take_number(value, UINT32_MAX, &o->until);
+	case 'O': return take_partition(value, o);
+	default: return false;
+	}
+}
+
+static bool take_option(int option, const char *value, struct options *o)
+{
+	switch (option) {
+	case 'c': o->config = value; return true;
+	case 'k': o->check = true; return true;
+	case 'p': o->print_config = true; return true;
+	case 's': o->check_store = value; return true;
+	case 'y': o->replay = value; return true;
+	case 'm': o->merge = value; return true;
+	case 'w': o->whole = true; return true;
+	case 'W': o->passwords = true; return true;
+	case 'V': o->version = true; return true;
+	case 'h': o->help = true; return true;
+	case 'R': o->restored = true; return true;
+	case 'a': o->server.accept_loss = true; return true;
+	case 'l': return take_number(value, 64, &o->server.loops);
+	case 'b': return take_number(value, UINT32_MAX, &o->server.collect_after);
+	case 'r':
+		o->server.lossy = strcmp(value, "lossy") == 0;
+		o->server.route_remote = o->server.lossy || strcmp(value, "remote") == 0;
+		return o->server.route_remote || strcmp(value, "local") == 0;
+	default: return take_cluster_option(option, value, o);
+	}
+}
+
+static bool parse_options(int argc, char **argv, struct options *o)
+{
+	static const struct option known[] = {
+		{ "config", required_argument, NULL, 'c' },
+		{ "check", no_argument, NULL, 'k' },
+		{ "print-config", no_argument, NULL, 'p' },
+		{ "check-store", required_argument, NULL, 's' },
+		{ "version", no_argument, NULL, 'V' },
+		{ "help", no_argument, NULL, 'h' },
+		{ "restored", no_argument, NULL, 'R' },
+		{ "uidvalidity-above", required_argument, NULL, 'U' },
+		{ "replay", required_argument, NULL, 'y' },
+		{ "until", required_argument, NULL, 'T' },
+		{ "only", required_argument, NULL, 'O' },
+		{ "merge", required_argument, NULL, 'm' },
+		{ "whole", no_argument, NULL, 'w' },
+		{ "passwords", no_argument, NULL, 'W' },
+		{ "accept-loss", no_argument, NULL, 'a' },
+		{ "loops", required_argument, NULL, 'l' },
+		{ "collect-after", required_argument, NULL, 'b' },
+		{ "route", required_argument, NULL, 'r' },
+		{ "create-cluster", required_argument, NULL, 'C' },
+		{ "nodes", required_argument, NULL, 'N' },
+		{ "partitions", required_argument, NULL, 'P' },
+		{ "join", required_argument, NULL, 'J' },
+		{ "node", required_argument, NULL, 'I' },
+		{ NULL, 0, NULL, 0 },
+	};
+	int option;
+
+	while ((option = getopt_long(argc, argv, "", known, NULL)) != -1)
+		if (!take_option(option, optarg, o))
+			return false;
+	bool create = o->create != NULL, join = o->join != NULL;
+	return optind == argc && !(create && join) && create == (o->nodes > 0) &&
+	       (create || o->partitions == 0) && (join || o->node == 0) &&
+	       (o->restored || (o->above == 0 && !o->whole)) &&
+	       (o->replay != NULL) == (o->until > 0) && (o->replay != NULL || !o->has_only);
+}
+
+static void print_finding(void *data, const char *text)
+{
+	(void)data;
+	(void)printf("%s\n", text);
+}
+
+static int check_store(const char *dir)
+{
+	struct db_options o = { .dir = dir, .must_exist = true };
+	struct db *db = NULL;
+	struct buf why = { 0 };
+	struct check_result r = { 0 };
+	int rc = db_open(&o, &db, &why);
+
+	if (rc != OK)
+		(void)fprintf(stderr, "tidemarkd: %s: %s: %.*s\n", dir, err_name(rc),
+			      (int)why.bytes, why.at == NULL ? "" : why.at);
+	else
+		rc = check_db(db, print_finding, NULL, &r);
+	if (rc == OK)
+		(void)printf("%llu findings: %llu accounts, %llu mailboxes, %llu messages, "
+			     "%llu bodies, %llu log entries\n",
+			     (unsigned long long)r.findings, (unsigned long long)r.accounts,
+			     (unsigned long long)r.mailboxes, (unsigned long long)r.messages,
+			     (unsigned long long)r.bodies, (unsigned long long)r.log_entries);
+	db_close(&db);
+	buf_free(&why);
+	return rc == OK && r.findings == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
+static int load(const char *file, struct config *ret)
+{
+	struct buf errors = { 0 };
+	int rc = config_load(file, ret, &errors);
+
+	if (rc == OK) {
+		rc = cluster_files_check(ret, file, &errors);
+		if (rc != OK)
+			config_free(ret);
+	}
+	if (rc != OK)
+		log_plain(LOG_LEVEL_ERROR, buf_span(&errors));
+	buf_free(&errors);
+	return rc;
+}
+
+/* NULL: the example. */
+static int print_config(const struct config *c)
+{
+	struct buf out = { 0 };
+
+	if (c == NULL)
+		config_print_example(&out);
+	else
+		config_print(c, &out);
+	(void)fwrite(out.at, 1, out.bytes, stdout);
+	buf_free(&out);
+	return EXIT_SUCCESS;
+}
+
+/* --check: can the server use it, and is it meant? */
+static int check(const struct config *c, const char *file)
+{
+	struct buf errors = { 0 }, lines = { 0 }, warning = { 0 };
+	int rc = files_check(c, file, &errors, &lines);
+
+	(void)config_warn(c, &lines);
+	log_plain(LOG_LEVEL_ERROR, buf_span(&errors));
+	for (const char *at = lines.at, *end = at + lines.bytes; at < end;) {
+		const char *next = (const char *)memchr(at, '\n', (size_t)(end - at)) + 1;
+
+		buf_reset(&warning);
+		buf_printf(&warning, "warning: %.*s", (int)(next - at), at);
+		log_plain(LOG_LEVEL_WARN, buf_span(&warning));
+		at = next;
+	}
+	buf_free(&errors);
+	buf_free(&lines);
+	buf_free(&warning);
+	return rc == OK ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
+/* Thousands of connections, and RocksDB's files beside them. */
+static void raise_file_limit(void)
+{
+	struct rlimit l;
+
+	if (getrlimit(RLIMIT_NOFILE, &l) != 0 || l.rlim_cur == l.rlim_max)
+		return;
+	l.rlim_cur = l.rlim_max;
+	if (setrlimit(RLIMIT_NOFILE, &l) != 0)
+		log_warn("cannot raise the limit of open files");
+}
+
+/* Signals are taken by main alone, one after the other; threads inherit the mask. */
+static sigset_t block_signals(void)
+{
+	sigset_t set;
+
+	sigemptyset(&set);
+	sigaddset(&set, SIGTERM);
+	sigaddset(&set, SIGINT);
+	sigaddset(&set, SIGHUP);
+	(void)pthread_sigmask(SIG_BLOCK, &set, NULL);
+	(void)signal(SIGPIPE, SIG_IGN);
+	return set;
+}
+
+/* Of a command that does one thing: the exit code, and if it failed, the reason, which is freed. */
+static int end(int rc, struct buf *why)
+{
+	if (rc != OK)
+		(void)fprintf(stderr, "tidemarkd: %.*s\n", (int)why->bytes,
+			      why->at == NULL ? err_name(rc) : why->at);
+	buf_free(why);
+	return rc == OK ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
+/* --create-cluster, --join: one line of JSON says who this node is. */
+static int set_up(const struct config *config, const struct options *o)
+{
+	struct cluster_request request = {
+		.cluster = o->create != NULL ? o->create : o->join,
+		.create = o->create != NULL,
+		.nodes = o->nodes,
+		.partitions = o->partitions > 0 ? o->partitions : (unsigned)config->partitions,
+		.node = o->node,
+	};
+	struct buf out = { 0 }, why = { 0 };
+	int rc = cluster_set_up(config, &request, &out, &why);
+
+	if (rc == OK)
+		(void)printf("%.*s\n", (int)out.bytes, out.at);
+	buf_free(&out);
+	return end(rc, &why);
+}
+
+/* A disk that hangs or stays full keeps nobody from ending the process. */
+static void *end_anyway(void *data)
+{
+	(void)data;
+	(void)sleep(STOP_MAX_SECONDS);
+	log_error("shutdown timed out waiting for the disk; exiting anyway: all acknowledged "
+		  "changes are in the log",
+		  LOG_U64("seconds", STOP_MAX_SECONDS));
+	_exit(EXIT_FAILURE);
+}
+
+static void bound_the_end(void)
+{
+	pthread_t thread;
+
+	if (thread_start(&thread, end_anyway, NULL) == OK)
+		(void)pthread_detach(thread);
+}
+
+static int mark_restored(const struct config *config, const struct options *o)
+{
+	struct buf why = { 0 };
+	int rc = restored_mark(config->data, o->above, o->whole, &why);
+
+	if (rc == OK)
+		(void)printf("%s is marked as restored from a backup: start the server as usual\n",
+			     config->data);
+	else
+		(void)fprintf(stderr, "tidemarkd: %s: %.*s\n", err_name(rc), (int)why.bytes,
+			      why.at == NULL ? "" : why.at);
+	buf_free(&why);
+	return rc == OK ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
+static int replay(const struct config *config, const struct options *o)
+{
+	struct db_options d = { .dir = config->data, .must_exist = true };
+	struct db *db = NULL;
+	struct buf why = { 0 };
+	int rc = db_open(&d, &db, &why);
+
+	if (rc == OK)
+		rc = changes_replay(db, o->replay, o->until, o->has_only ? &o->only : NULL, &why);
+	db_close(&db);
+	return end(rc, &why);
+}
+
+/* What became of it, and how far it is here and there. */
+static void print_merged(const struct merged *m)
+{
+	(void)printf("%s %u %llu %llu %llu %llu\n", merged_name(m->what), m->partition.v,
+		     (unsigned long long)m->here.version, (unsigned long long)m->here.seq.v,
+		     (unsigned long long)m->there.version, (unsigned long long)m->there.seq.v);
+	(void)fflush(stdout); /* the reader tells how long it takes */
+}
+
+static int merge(const struct config *config, const char *dir)
+{
+	struct db_options t = { .dir = config->data, .must_exist = true };
+	struct db_options f = { .dir = dir, .must_exist = true };
+	struct db *to = NULL, *from = NULL;
+	struct buf why = { 0 };
+	int rc = db_open(&t, &to, &why);
+
+	if (rc == OK)
+		rc = db_open(&f, &from, &why);
+	if (rc == OK)
+		rc = merge_all(to, from, print_merged, &why);
+	db_close(&from);
+	db_close(&to);
+	return end(rc, &why);
+}
+
+static int print_passwords(const struct config *config)
+{
+	struct db_options d = { .dir = config->data, .must_exist = true };
+	struct db *db = NULL;
+	struct buf why = { 0 };
+	int rc = db_open(&d, &db, &why);
+
+	if (rc == OK)
+		rc = passwords_print(db);
+	db_close(&db);
+	return end(rc, &why);
+}
+
+static int run(struct config *config, const struct options *o)
+{
+	sigset_t signals = block_signals();
+	struct server *s = NULL;
+	int sig = 0;
+
+	log_set_level((enum log_level)config->log.level);
+	raise_file_limit();
+	mail_init();
+	int rc = permissions_check(config);
+	if (rc == OK)
+		rc = server_open(config, &o->server, &s);
+	if (rc == OK)
+		rc = server_start(s);
+	while (rc == OK && sigwait(&signals, &sig) == 0 && sig == SIGHUP)
+		server_reload(s, o->config);
+	if (rc == OK) {
+		log_info("stopping", LOG_U64("signal", (uint64_t)sig));
+		server_leave(s);
+		rc = server_failed(s) ? ERR_IO : OK; /* whoever restarts us shall do it */
+	}
+	bool refused = s != NULL && server_refused(s);
+	bound_the_end();
+	server_close(&s);
+	if (rc == OK)
+		log_info("stopped");
+	return refused ? EXIT_REFUSED : rc == OK ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
+int main(int argc, char **argv)
+{
+	struct options o = { 0 };
+	struct config config;
+
+	permissions_begin();
+	log_find_journal();
+	if (!parse_options(argc, argv, &o))
+		return bad_usage("unknown option or value");
+	if (o.help) {
+		(void)printf("%s", usage);
+		return EXIT_SUCCESS;
+	}
+	if (o.version) {
+		(void)printf("tidemarkd " TIDEMARK_VERSION ", protocol %d\n", peer_protocol());
+		return EXIT_SUCCESS;
+	}
+	if (o.print_config && o.config == NULL)
+		return print_config(NULL);
+	if (o.check_store != NULL)
+		return check_store(o.check_store);
+	if (o.config == NULL)
+		return bad_usage("--config FILE is missing");
+	if (load(o.config, &config) != OK)
+		return EXIT_FAILURE;
+	int status = o.print_config                       ? print_config(&config)
+		     : o.check                            ? check(&config, o.config)
+		     : o.replay != NULL                   ? replay(&config, &o)
+		     : o.merge != NULL                    ? merge(&config, o.merge)
+		     : o.passwords                        ? print_passwords(&config)
+		     : o.restored                         ? mark_restored(&config, &o)
+		     : o.create != NULL || o.join != NULL ? set_up(&config, &o)
+							  : run(&config, &o);
+	config_free(&config);
+	if (db_left_threads())
+		_exit(status);
+	return status;
+}

@@ -1,0 +1,75 @@
+#include "server/main/passwords.h"
+
+#include "storage/backup/changes.h"
+#include "storage/base/base64.h"
+#include "storage/base/err.h"
+#include "storage/base/wipe.h"
+#include "storage/state/store.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+
+static void put_bytes(struct buf *out, const ProtobufCBinaryData *b)
+{
+	buf_putc(out, ',');
+	base64_put(out, span_of(b->data, b->len));
+}
+
+/* As password_hash.h reads it: that of the best mechanism, which comes first. */
+static json_t *hash_json(const Tm__AccountRow *row)
+{
+	struct buf text = { 0 };
+
+	if (row->hash[0] != '\0')
+		return json_string(row->hash);
+	if (row->n_verifiers == 0)
+		return json_null();
+	const Tm__Verifier *v = row->verifiers[0];
+	for (size_t i = 1; i < row->n_verifiers; i++)
+		if (strcmp(row->verifiers[i]->mechanism, "SCRAM-SHA-256") == 0)
+			v = row->verifiers[i];
+	buf_printf(&text, "{%s}%u", v->mechanism, v->iterations);
+	put_bytes(&text, &v->salt);
+	put_bytes(&text, &v->stored_key);
+	put_bytes(&text, &v->server_key);
+	json_t *j = json_stringn(text.at, text.bytes);
+	buf_wipe(&text);
+	return j;
+}
+
+static int print_one(void *data, const Tm__AccountRow *row)
+{
+	json_t *apps = json_array();
+
+	(void)data;
+	for (size_t i = 0; i < row->n_app_passwords; i++)
+		(void)json_array_append_new(apps, json_pack("{s:s, s:s}", "name",
+							    row->app_passwords[i]->name, "hash",
+							    row->app_passwords[i]->hash));
+	json_t *j = json_pack("{s:s, s:o, s:o}", "name", row->name, "hash", hash_json(row),
+			      "app_passwords", apps);
+	int rc = json_dumpf(j, stdout, JSON_COMPACT) == 0 && putchar('\n') != EOF ? OK : ERR_IO;
+
+	json_decref(j);
+	return rc;
+}
+
+int passwords_print(struct db *db)
+{
+	struct store_snapshot *s = NULL;
+	struct db_partition part;
+	struct arena a;
+	int rc = OK;
+
+	for (unsigned p = 0; rc == OK && p < db->identity.partitions; p++)
+		rc = changes_settle(db, (partition_id){ (uint16_t)p }, &part);
+	arena_init(&a);
+	if (rc == OK)
+		rc = store_snapshot_open(db->store, &s);
+	for (unsigned p = 0; rc == OK && p < db->identity.partitions; p++)
+		rc = store_accounts(s, (partition_id){ (uint16_t)p }, &a, print_one, NULL);
+	store_snapshot_close(&s);
+	arena_free(&a);
+	return rc;
+}

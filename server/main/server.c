@@ -1,0 +1,749 @@
+/* server.c: everything is opened in its order, started, reloaded and closed. The admin ports are in
+ * server_admin.c, the good-bye to clients in server_stop.c. */
+#include "server/main/server.h"
+
+#include "replication/node.h"
+#include "replication/partition/peers.h"
+#include "server/admin/admin.h"
+#include "server/auth/auth.h"
+#include "server/dialog/dialog.h"
+#include "server/dialog/meters.h"
+#include "server/front/activity.h"
+#include "server/front/front.h"
+#include "server/imap/command/commands.h"
+#include "server/imap/syntax/mailbox_name.h"
+#include "server/jmap/jmap.h"
+#include "server/jobs/guest_sweep.h"
+#include "server/jobs/keep_sweep.h"
+#include "server/jobs/kept_sweep.h"
+#include "server/jobs/settle_sweep.h"
+#include "server/jobs/share_sweep.h"
+#include "server/lmtp/lmtp.h"
+#include "server/main/cluster.h"
+#include "server/main/secret.h"
+#include "server/main/server_limits.h"
+#include "server/main/server_private.h"
+#include "server/managesieve/managesieve.h"
+#include "server/net/listener.h"
+#include "server/net/net.h"
+#include "server/net/tls.h"
+#include "server/pop3/pop3.h"
+#include "server/relay/relay.h"
+#include "server/sieve/script_files.h"
+#include "server/sieve/sieve.h"
+#include "server/status/account_metrics.h"
+#include "server/status/certificate_metrics.h"
+#include "server/status/cluster_metrics.h"
+#include "server/status/node_metrics.h"
+#include "server/status/process_metrics.h"
+#include "server/status/reach.h"
+#include "server/status/systemd.h"
+#include "server/users/users.h"
+#include "storage/base/clock.h"
+#include "storage/base/err.h"
+#include "storage/base/logfmt.h"
+#include "storage/base/loop.h"
+#include "storage/base/mem.h"
+#include "storage/base/metrics.h"
+#include "storage/base/thread.h"
+#include "storage/datadir/identity.h"
+
+#include <assert.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+enum {
+	START_LIMIT_SECONDS = 600,
+	START_TOLD_SECONDS = 60,
+	NAP_MILLISECONDS = 5,
+	HAND_OVER_MILLISECONDS = 20 * 1000,
+};
+
+void server_nap(void)
+{
+	nanosleep(&(struct timespec){ .tv_nsec = NAP_MILLISECONDS * 1000000L }, NULL);
+}
+
+/* ---- what the configuration says, in the words of each part ---- */
+
+static struct auth_options auth_options(const struct server *s, const struct config *c)
+{
+	struct auth_options o = {
+		.mechanisms = (unsigned)c->auth.mechanisms,
+		.plaintext_on_loopback = c->auth.plaintext_on_loopback,
+		.iterations = (uint32_t)c->auth.iterations,
+		.failure_delay_ms = c->auth.failure_delay_ms,
+		.failure_delay_max_ms = c->auth.failure_delay_max_ms,
+		.masters = c->auth.masters.at,
+		.master_count = c->auth.masters.count,
+		.users = s->users,
+		.newcomers = c->users.create,
+		.threads = 2,
+		.metrics = s->metrics,
+	};
+
+	return o;
+}
+
+int server_with_tls(const struct config *c, int (*fn)(void *data, const struct tls_config *t),
+		    void *data)
+{
+	struct tls_config t = { .client_ca_file = c->tls.client_ca,
+				.client_crl_file = c->tls.client_crl,
+				.only_1_3 = c->tls.min_version == CONFIG_TLS_1_3 };
+	struct tls_pair own;
+	char cert[FILE_NAME_MAX_BYTES], key[FILE_NAME_MAX_BYTES];
+
+	if (c->tls.certificate_count == 0) {
+		const char *names[] = { "localhost", "127.0.0.1", "::1", c->hostname };
+
+		(void)snprintf(cert, sizeof(cert), "%s/self-signed.pem", c->data);
+		(void)snprintf(key, sizeof(key), "%s/self-signed.key", c->data);
+		int rc = tls_make_self_signed(cert, key, names, c->hostname == NULL ? 3 : 4);
+		if (rc != OK)
+			return rc;
+		own = (struct tls_pair){ cert, key };
+		t.pairs = &own;
+		t.count = 1;
+		return fn(data, &t);
+	}
+	struct tls_pair *pairs = mem_zalloc(c->tls.certificate_count, sizeof(*pairs));
+	for (size_t i = 0; i < c->tls.certificate_count; i++)
+		pairs[i] = (struct tls_pair){ c->tls.certificates[i].certificate,
+					      c->tls.certificates[i].key };
+	t.pairs = pairs;
+	t.count = c->tls.certificate_count;
+	int rc = fn(data, &t);
+	free(pairs);
+	return rc;
+}
+
+static int make_tls(void *data, const struct tls_config *t)
+{
+	struct server *s = data;
+	struct buf why = { 0 };
+	int rc = s->tls == NULL ? tls_create(t, &s->tls, &why) : tls_reload(s->tls, t, &why);
+
+	if (rc != OK)
+		log_error("cannot load TLS certificates", LOG_SPAN("why", buf_span(&why)));
+	buf_free(&why);
+	return rc;
+}
+
+/* ---- opening ---- */
+
+static void disk_failed(void *data)
+{
+	(void)data;
+	kill(getpid(), SIGTERM); /* an orderly end: what is not durable was not answered OK */
+}
+
+static void tell_seen(void *data, const char *account, struct arena *a, Tm__NodeAnswer *out)
+{
+	const struct server *s = data;
+
+	activity_tell(s->activity, account, a, out);
+	meters_tell(s->meters, account, a, out);
+}
+
+/* Nobody restarts what must not run. */
+static void refused(void *data)
+{
+	struct server *s = data;
+
+	atomic_store(&s->refused, true);
+	kill(getpid(), SIGTERM);
+}
+
+/* All nodes shall show the same of accounts that do not exist. Thread: loop 0. */
+static void secret_known(void *data, const uint8_t secret[32])
+{
+	struct server *s = data;
+
+	if (memcmp(s->cluster.secret, secret, sizeof(s->cluster.secret)) == 0)
+		return;
+	memcpy(s->cluster.secret, secret, sizeof(s->cluster.secret));
+	auth_set_secret(s->auth, secret);
+	if (secret_keep(s->config.data, secret) != OK)
+		log_warn("cannot save the cluster's secret in the data directory");
+}
+
+static int read_cluster(struct server *s)
+{
+	struct buf errors = { 0 };
+	int rc = cluster_options(&s->config, &s->cluster, &errors);
+
+	if (rc != OK)
+		log_error("cannot load the cluster key", LOG_SPAN("why", buf_span(&errors)));
+	else
+		atomic_store(&s->keys, s->cluster.key_generation * 16ull + s->cluster.keys.count);
+	buf_free(&errors);
+	s->cluster.metrics = s->metrics;
+	s->cluster.refused = refused;
+	s->cluster.secret_known = secret_known;
+	s->cluster.data = s;
+	return rc;
+}
+
+static bool has_folder(const struct server *s, const char *name)
+{
+	for (size_t i = 0; s->new_folders[i] != NULL; i++)
+		if (strcmp(s->new_folders[i], name) == 0)
+			return true;
+	return false;
+}
+
+/* As mailboxes are called inside; twice the same is once. */
+static void read_new_folders(struct server *s)
+{
+	const struct config_strings *from = &s->config.accounts.folders;
+	size_t n = 0;
+
+	for (size_t i = 0; i < from->count; i++) {
+		struct mailbox_name name;
+
+		mailbox_name_from_utf8(span_str(from->at[i]), &s->config.arena, &name);
+		const char *text = arena_strdup(&s->config.arena, name.utf8);
+		if (name.fault == MAILBOX_NAME_GOOD && !has_folder(s, text))
+			s->new_folders[n++] = text;
+	}
+}
+
+static int open_node(struct server *s)
+{
+	const struct config *c = &s->config;
+	struct buf why = { 0 };
+
+	read_new_folders(s);
+	/* Among others each change passes a dozen threads, on several nodes. */
+	thread_be_patient(c->cluster.is_there);
+	struct node_options o = {
+		.db = { .dir = c->data,
+			.partitions = (unsigned)c->partitions,
+			.cache_bytes = (size_t)c->memory.block_cache_bytes,
+			.index = c->search.index ? DB_INDEX_KEPT_UP : DB_INDEX_REMOVED },
+		.readers = (unsigned)c->readers,
+		.pages_bytes = (size_t)c->memory.pages_bytes,
+		.route_remote = s->options.route_remote,
+		.lossy = s->options.lossy,
+		.accept_loss = s->options.accept_loss,
+		.new_folders = s->new_folders,
+		.cluster = c->cluster.is_there ? &s->cluster : NULL,
+		.disk_failed = disk_failed,
+		.tell_seen = tell_seen,
+		.data = s,
+	};
+	o.unwanted_seconds = s->options.collect_after;
+	if (s->options.collect_after > 0)
+		o.janitor = (struct janitor_options){ .interval_ms = 1000,
+						      .body_seconds = s->options.collect_after };
+	int rc = node_open(&o, &s->node, &why);
+
+	if (rc == OK && !c->cluster.is_there && c->jmap.count + c->jmap_tls.count > 0)
+		rc = identity_refuse_older(c->data, &why); /* before a state is told */
+	if (rc != OK)
+		log_error("cannot open the data directory", LOG_STR("data", c->data), LOG_ERR(rc),
+			  LOG_SPAN("why", buf_span(&why)));
+	else if (c->search.index && s->node->db->index == NULL)
+		log_warn("cannot open the search index; text searches read every message until the "
+			 "next start",
+			 LOG_STR("data", c->data), LOG_STR("directory", "words"));
+	if (rc == OK)
+		s->copy = data_copy_new(s->node->db, c->data);
+	buf_free(&why);
+	return rc;
+}
+
+static int open_loops(struct server *s)
+{
+	s->loops = mem_zalloc(s->loop_count, sizeof(struct loop *));
+	s->fronts = mem_zalloc(s->loop_count, sizeof(struct front *));
+	for (unsigned i = 0; i < s->loop_count; i++) {
+		int rc = loop_create(i, &s->loops[i]);
+
+		if (rc != OK)
+			return rc;
+	}
+	return net_create(s->loops, s->loop_count, &s->net);
+}
+
+static int open_auth(struct server *s)
+{
+	int rc = server_open_users(s);
+	if (rc != OK)
+		return rc;
+	struct auth_options o = auth_options(s, &s->config);
+	rc = secret_load(s->config.data, o.secret);
+
+	if (rc != OK) {
+		log_error("cannot read the secret in the data directory", LOG_ERR(rc));
+		return rc;
+	}
+	memcpy(s->cluster.secret, o.secret, sizeof(o.secret));
+	return auth_create(&o, &s->auth);
+}
+
+static void open_sweeps(struct server *s)
+{
+	static struct sweep *(*const make[])(struct front * f, unsigned seconds) = {
+		share_sweep_new, guest_sweep_new, settle_sweep_new, keep_sweep_new, kept_sweep_new,
+	};
+
+	for (size_t i = 0; i < sizeof(make) / sizeof(make[0]); i++)
+		s->sweeps[i] = make[i](s->fronts[0], s->options.collect_after);
+}
+
+static void on_signed_out(void *server, account_id a, uint64_t credentials)
+{
+	const struct server *s = server;
+
+	if (s->jmap != NULL)
+		jmap_sign_out(s->jmap, a, credentials);
+}
+
+static int open_fronts(struct server *s)
+{
+	struct front_options o = {
+		.config = &s->config,
+		.auth = s->auth,
+		.tls = s->tls,
+		.metrics = s->metrics,
+		.loops = s->loops,
+		.loop_count = s->loop_count,
+		.activity = s->activity,
+		.meters = s->meters,
+		.signed_out = on_signed_out,
+		.data = s,
+	};
+	void **fronts = mem_zalloc(s->loop_count, sizeof(void *));
+
+	for (unsigned i = 0; i < s->loop_count; i++)
+		fronts[i] = s->fronts[i] = front_create(s->loops[i], &o);
+	int rc = node_attach(s->node, s->loops, s->loop_count, front_sink(), fronts);
+	free(fronts);
+	for (unsigned i = 0; rc == OK && i < s->loop_count; i++)
+		front_set_router(s->fronts[i], node_router(s->node, i));
+	if (rc == OK)
+		open_sweeps(s);
+	return rc;
+}
+
+static void open_services(struct server *s)
+{
+	struct lmtp_options o = {
+		.hostname = s->config.hostname,
+		.message_bytes = s->config.limits.message_bytes,
+		.whole_address = s->config.delivery.recipients == CONFIG_RECIPIENTS_WHOLE_ADDRESS,
+		.domains = s->config.delivery.domains.at,
+		.domain_count = s->config.delivery.domains.count,
+		.filters = { .sieve = s->sieve,
+			     .files = s->script_files,
+			     .relay = s->relay,
+			     .data = s->config.data,
+			     .hostname = s->config.hostname,
+			     .hour_max = s->config.sieve.hour_max,
+			     .day_max = s->config.sieve.day_max },
+		.metrics = s->metrics,
+	};
+
+	s->imap = imap_service_create(s->metrics);
+	s->lmtp = lmtp_create(&o);
+	if (s->config.managesieve.count > 0)
+		s->managesieve = managesieve_create(
+			&(struct managesieve_options){ .sieve = s->sieve,
+						       .accounts = s->imap->dialog.accounts,
+						       .metrics = s->metrics });
+	if (s->config.pop3.count + s->config.pop3s.count > 0)
+		s->pop3 = pop3_create(&(struct pop3_options){
+			.hostname = s->config.hostname,
+			.accounts = s->imap->dialog.accounts,
+			.metrics = s->metrics,
+		});
+	if (s->config.jmap.count + s->config.jmap_tls.count > 0)
+		s->jmap = jmap_create(&(struct jmap_options){
+			.accounts = s->imap->dialog.accounts,
+			.sieve = s->sieve,
+			.relay = s->relay,
+			.metrics = s->metrics,
+		});
+}
+
+/* ---- ports ---- */
+
+void server_log_not_listening(const char *service, const char *address, uint16_t port, int rc)
+{
+	log_error("cannot listen", LOG_STR("service", service), LOG_STR("address", address),
+		  LOG_U64("port", port),
+		  rc == ERR_EXISTS ? LOG_STR("error", "in use by another process") : LOG_ERR(rc));
+}
+
+static int listen_on(struct server *s, const char *service, const struct config_listens *on,
+		     const struct listener_options *like)
+{
+	for (size_t i = 0; i < on->count; i++) {
+		struct listener_options o = *like;
+		struct listener *l = NULL;
+
+		o.address = on->at[i].address;
+		o.port = on->at[i].port;
+		int rc = s->listener_count == LISTENERS_MAX ? ERR_TOO_BIG
+							    : listener_open(s->net, &o, &l);
+		if (rc != OK) {
+			server_log_not_listening(service, o.address, o.port, rc);
+			return rc;
+		}
+		s->listeners[s->listener_count++] = l;
+		log_info("listening", LOG_STR("service", service), LOG_STR("address", o.address),
+			 LOG_U64("port", listener_port(l)));
+	}
+	return OK;
+}
+
+static int open_ports(struct server *s)
+{
+	struct listener_options imap = {
+		.handler = &dialog_handler,
+		.data = &s->imap->dialog,
+		.logs_in = true,
+		.refusal = "* BYE [UNAVAILABLE] Too many connections, try again later\r\n",
+	};
+	struct listener_options imaps = imap;
+	struct listener_options pop3 = {
+		.handler = &dialog_handler,
+		.data = s->pop3,
+		.logs_in = true,
+		.refusal = "-ERR [SYS/TEMP] Too many connections, try again later\r\n",
+	};
+	struct listener_options pop3s = pop3;
+	struct listener_options lmtp = {
+		.handler = &dialog_handler,
+		.data = s->lmtp,
+		.refusal = "421 4.3.2 Too many connections, try again later\r\n",
+	};
+
+	struct listener_options managesieve = {
+		.handler = &dialog_handler,
+		.data = s->managesieve,
+		.logs_in = true,
+		.refusal = "BYE (TRYLATER) \"Too many connections, try again later\"\r\n",
+	};
+
+	struct listener_options jmap = {
+		.handler = &dialog_handler,
+		.data = s->jmap,
+		.logs_in = true,
+		.refusal = "HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\n"
+			   "Content-Length: 0\r\n\r\n",
+	};
+	struct listener_options jmap_tls = jmap;
+
+	struct config_listen file = { .address = s->config.delivery.socket };
+	struct config_listens socket = { &file, 1 };
+
+	imaps.tls = pop3s.tls = jmap_tls.tls = s->tls;
+	int rc = listen_on(s, "imap", &s->config.imap, &imap);
+	if (rc == OK)
+		rc = listen_on(s, "imaps", &s->config.imaps, &imaps);
+	if (rc == OK)
+		rc = listen_on(s, "pop3", &s->config.pop3, &pop3);
+	if (rc == OK)
+		rc = listen_on(s, "pop3s", &s->config.pop3s, &pop3s);
+	if (rc == OK)
+		rc = listen_on(s, "lmtp", &s->config.lmtp, &lmtp);
+	if (rc == OK && s->config.delivery.socket != NULL)
+		rc = listen_on(s, "lmtp", &socket, &lmtp);
+	if (rc == OK)
+		rc = listen_on(s, "managesieve", &s->config.managesieve, &managesieve);
+	if (rc == OK)
+		rc = listen_on(s, "jmap", &s->config.jmap, &jmap);
+	if (rc == OK)
+		rc = listen_on(s, "jmap", &s->config.jmap_tls, &jmap_tls);
+	return rc;
+}
+
+/* ---- life ---- */
+
+static unsigned count_loops(const struct server *s)
+{
+	long cores = sysconf(_SC_NPROCESSORS_ONLN);
+
+	if (s->options.loops > 0)
+		return s->options.loops;
+	if (s->config.loops > 0)
+		return (unsigned)s->config.loops;
+	return cores < 1 ? 1 : (unsigned)cores;
+}
+
+static int open_all(struct server *s)
+{
+	int rc = s->config.cluster.is_there ? read_cluster(s) : OK;
+
+	if (rc == OK)
+		rc = open_node(s);
+	if (rc == OK)
+		rc = open_loops(s);
+	if (rc == OK)
+		rc = server_with_tls(&s->config, make_tls, s);
+	if (rc == OK)
+		rc = open_auth(s);
+	if (rc == OK)
+		rc = server_open_sieve(s);
+	if (rc == OK)
+		rc = server_open_relay(s);
+	if (rc == OK)
+		rc = open_fronts(s);
+	if (rc != OK)
+		return rc;
+	process_metrics_register(s->metrics);
+	certificate_metrics_register(s->metrics, s->tls, &s->config);
+	node_metrics_register(s->metrics, s->node, s->net);
+	s->cluster_metrics = cluster_metrics_new(s->metrics, s->node);
+	s->reach = reach_new(s->node);
+	s->account_metrics = account_metrics_new(s->metrics, s->node);
+	open_services(s);
+	server_set_limits(&s->config, s->net, s->imap);
+	server_set_quotas(&s->config, s->node, s->lmtp);
+	server_set_pace(&s->config, s->meters);
+	server_set_sharing(&s->config, s->node, &s->sharing);
+	return open_ports(s);
+}
+
+int server_open(struct config *config, const struct server_options *o, struct server **ret)
+{
+	struct server *s = mem_zalloc(1, sizeof(*s));
+
+	s->config = *config;
+	*config = (struct config){ 0 };
+	s->options = *o;
+	s->metrics = metrics_create();
+	s->activity = activity_new();
+	s->meters = meters_new(s->metrics);
+	s->loop_count = count_loops(s);
+	int rc = open_all(s);
+	if (rc != OK) {
+		server_close(&s);
+		return rc;
+	}
+	*ret = s;
+	return OK;
+}
+
+bool server_failed(const struct server *s)
+{
+	return atomic_load(&s->node->disk_failure_told);
+}
+
+bool server_refused(const struct server *s)
+{
+	return atomic_load(&s->refused);
+}
+
+/* Signals are blocked until we are ready; the disk may have failed, too. */
+static bool is_told_to_stop(void)
+{
+	sigset_t pending;
+
+	return sigpending(&pending) == 0 &&
+	       (sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1);
+}
+
+/* One of several may have to wait for the coordinator, and follows meanwhile: that has no limit,
+ * and systemd is asked for more time again and again. */
+static int wait_until_ready(const struct server *s)
+{
+	uint64_t begun = clock_boot_ms(), told = begun;
+
+	while (!node_is_ready(s->node)) {
+		uint64_t now = clock_boot_ms();
+
+		if (s->node->peers == NULL && now > begun + START_LIMIT_SECONDS * 1000)
+			return ERR_TIMED_OUT;
+		if (now >= told + START_TOLD_SECONDS * 1000) {
+			told = now;
+			systemd_tell("EXTEND_TIMEOUT_USEC=600000000"); /* from now on */
+		}
+		if (is_told_to_stop())
+			return server_failed(s)    ? ERR_IO
+			       : server_refused(s) ? ERR_DENIED
+						   : ERR_CLOSED;
+		server_nap();
+	}
+	return OK;
+}
+
+int server_start(struct server *s)
+{
+	int rc = node_start(s->node);
+
+	s->started = rc == OK;
+	for (unsigned i = 0; rc == OK && i < s->loop_count; i++)
+		rc = loop_start(s->loops[i]);
+	if (rc == OK)
+		rc = server_open_admins(s);
+	if (rc == OK)
+		rc = wait_until_ready(s);
+	if (rc != OK) {
+		log_error("cannot start", LOG_ERR(rc));
+		return rc;
+	}
+	server_look_at_accounts(s->node, s->auth);
+	for (unsigned i = 0; i < s->listener_count; i++)
+		listener_start(s->listeners[i]);
+	s->ready = true;
+	log_info("ready", LOG_STR("data", s->config.data), LOG_U64("loops", s->loop_count));
+	systemd_tell("READY=1");
+	return OK;
+}
+
+static void say_changes(const struct server *s, const struct config *next)
+{
+	struct buf lines = { 0 };
+
+	if (config_reload_check(&s->config, next, &lines) > 0)
+		log_warn("some changed options take effect only after a restart",
+			 LOG_SPAN("options", buf_span(&lines)));
+	buf_free(&lines);
+}
+
+/* What other nodes say is opened with the new keys from now on, and ours sealed with the first. */
+static void reload_keys(struct server *s, const struct config *next)
+{
+	struct buf errors = { 0 };
+	struct seal_keys keys;
+	unsigned generation;
+
+	if (s->node->peers == NULL || !next->cluster.is_there)
+		return;
+	if (cluster_keys(next, &keys, &generation, &errors) == OK) {
+		peers_set_keys(s->node->peers, &keys);
+		atomic_store(&s->keys, generation * 16ull + keys.count);
+		log_info("cluster keys reloaded", LOG_U64("keys", keys.count));
+	} else {
+		log_error("cannot reload the cluster keys; keeping the current ones",
+			  LOG_SPAN("why", buf_span(&errors)));
+	}
+	explicit_bzero(&keys, sizeof(keys));
+	buf_free(&errors);
+}
+
+static void reload_scripts(struct server *s, const struct config *next)
+{
+	struct buf why = { 0 };
+
+	if (server_read_scripts(s, next, &why) != OK)
+		log_error("cannot reload the Sieve scripts; keeping the current ones",
+			  LOG_SPAN("why", buf_span(&why)));
+	buf_free(&why);
+}
+
+/* Takes `next` over. */
+static void use_reloaded(struct server *s, const struct config *next)
+{
+	struct reloaded *r = mem_zalloc(1, sizeof(*r));
+
+	r->config = *next;
+	r->before = s->reloaded;
+	config_keep_started(&s->config, &r->config);
+	s->reloaded = r;
+	server_set_sharing(&r->config, s->node, &r->sharing);
+	for (unsigned i = 0; i < s->loop_count; i++)
+		front_set_config(s->fronts[i], &r->config);
+}
+
+static void free_reloaded(struct server *s)
+{
+	while (s->reloaded != NULL) {
+		struct reloaded *r = s->reloaded;
+
+		s->reloaded = r->before;
+		config_free(&r->config);
+		free(r);
+	}
+}
+
+void server_reload(struct server *s, const char *file)
+{
+	struct config next;
+	struct buf errors = { 0 };
+
+	systemd_tell("RELOADING=1");
+	if (config_load(file, &next, &errors) != OK) {
+		log_error("cannot reload the configuration; keeping the current one",
+			  LOG_SPAN("why", buf_span(&errors)));
+	} else {
+		struct auth_options o = auth_options(s, &next);
+
+		say_changes(s, &next);
+		log_set_level((enum log_level)next.log.level);
+		auth_reload(s->auth, &o);
+		server_set_limits(&next, s->net, s->imap);
+		server_set_quotas(&next, s->node, s->lmtp);
+		server_set_pace(&next, s->meters);
+		server_look_at_accounts(s->node, s->auth);
+		reload_keys(s, &next);
+		reload_scripts(s, &next);
+		int tls = server_with_tls(&next, make_tls, s);
+		if (tls == OK) /* else the certificate is bad, or its key not there yet */
+			server_renew_admin(s, &next);
+		use_reloaded(s, &next);
+		if (tls == OK)
+			log_info("reloaded", LOG_STR("file", file));
+	}
+	buf_free(&errors);
+	systemd_tell("READY=1");
+}
+
+void server_close(struct server **ss)
+{
+	struct server *s = *ss;
+
+	if (s == NULL)
+		return;
+	systemd_tell("STOPPING=1");
+	if (s->started && !server_failed(s) && !server_refused(s))
+		node_hand_over_all(s->node, HAND_OVER_MILLISECONDS);
+	admin_close(&s->secure_admin);
+	for (unsigned i = 0; i < s->admin_count; i++)
+		admin_close(&s->admins[i]);
+	data_copy_free(&s->copy);
+	users_stop(s->users);
+	server_stop_threads(s);
+	users_close(&s->users);
+	sieve_close(&s->sieve);
+	relay_close(&s->relay);
+	auth_stop(s->auth);
+	node_close(&s->node);
+	for (size_t i = 0; i < sizeof(s->sweeps) / sizeof(s->sweeps[0]); i++)
+		sweep_free(&s->sweeps[i]);
+	for (unsigned i = 0; s->fronts != NULL && i < s->loop_count; i++)
+		front_free(&s->fronts[i]);
+	for (unsigned i = 0; s->loops != NULL && i < s->loop_count; i++)
+		loop_destroy(&s->loops[i]);
+	auth_free(&s->auth);
+	for (unsigned i = 0; i < s->listener_count; i++)
+		listener_free(&s->listeners[i]);
+	net_free(&s->net);
+	imap_service_free(&s->imap);
+	lmtp_free(&s->lmtp);
+	managesieve_free(&s->managesieve);
+	script_files_free(&s->script_files);
+	pop3_free(&s->pop3);
+	jmap_free(&s->jmap);
+	tls_free(&s->tls);
+	activity_free(&s->activity);
+	meters_free(&s->meters);
+	metrics_free(&s->metrics);
+	cluster_metrics_free(&s->cluster_metrics);
+	reach_free(&s->reach);
+	account_metrics_free(&s->account_metrics);
+	free_reloaded(s);
+	config_free(&s->config);
+	free(s->loops);
+	free(s->fronts);
+	free(s);
+	*ss = NULL;
+}

@@ -1,0 +1,282 @@
+/* server_admin.c: the admin ports of the server, and what they are told of it. */
+#include "replication/node.h"
+#include "replication/partition/disk_news.h"
+#include "server/admin/admin.h"
+#include "server/main/server_private.h"
+#include "server/status/cluster_json.h"
+#include "server/status/cluster_wish.h"
+#include "server/status/reach.h"
+#include "storage/base/err.h"
+#include "storage/base/logfmt.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* ---- what they ask; thread: admin's ---- */
+
+static const char *why_not_ready(void *data)
+{
+	const struct server *s = data;
+
+	if (!node_is_ready(s->node))
+		return "recovering";
+	if (disk_trouble(s->node) != NULL)
+		return disk_trouble(s->node);
+	if (atomic_load(&s->node->stopped) > 0)
+		return "some partitions are damaged";
+	return s->ready ? NULL : "starting";
+}
+
+/* ... or nothing that it could serve. */
+static const char *why_of_no_use(void *data)
+{
+	const struct server *s = data;
+	const char *why = why_not_ready(data);
+
+	return why == NULL ? reach_trouble(s->reach) : why;
+}
+
+/* For people: what a start waits for may need them. */
+static const char *tell_not_ready(void *data)
+{
+	const struct server *s = data;
+	struct coordinator_status c;
+
+	if (node_is_ready(s->node))
+		return why_of_no_use(data);
+	s->node->coordinator->status(s->node->coordinator, &c);
+	switch (c.health) {
+	case COORDINATOR_WELL:
+	case COORDINATOR_FULL: break;
+	case COORDINATOR_SILENT: return "recovering; etcd does not answer";
+	case COORDINATOR_STOPPED:
+		return "recovering; etcd has lost data: bring them back, or recover the cluster "
+		       "(tidemark node recover)";
+	}
+	return why_of_no_use(data);
+}
+
+/* A full disk is no reason: clients can read, and delete to make room. */
+static const char *why_not_serving(void *data)
+{
+	const struct server *s = data;
+
+	if (atomic_load(&s->leaving))
+		return "stopping";
+	return s->ready ? reach_trouble(s->reach) : "starting";
+}
+
+static void tell_status(void *data, struct buf *out)
+{
+	const struct server *s = data;
+
+	buf_printf(out,
+		   "{\"node\":%u,\"cluster\":\"%s\",\"partitions\":%u,\"recovered\":%u,"
+		   "\"stopped\":%u,\"ready\":%s}",
+		   s->node->db->identity.node, s->node->db->identity.cluster,
+		   s->node->partition_count, atomic_load(&s->node->settled),
+		   atomic_load(&s->node->stopped), why_not_ready(data) == NULL ? "true" : "false");
+}
+
+static json_t *tell_cluster(void *data)
+{
+	const struct server *s = data;
+	json_t *j = cluster_json(s->node, why_of_no_use(data));
+	uint64_t keys = atomic_load(&s->keys);
+
+	if (j != NULL && keys > 0) {
+		(void)json_object_set_new(j, "key", json_integer((json_int_t)(keys / 16)));
+		(void)json_object_set_new(j, "keys", json_integer((json_int_t)(keys % 16)));
+	}
+	return j;
+}
+
+static json_t *tell_cluster_owner(void *data, const char *account)
+{
+	const struct server *s = data;
+
+	return cluster_owner_json(s->node, account);
+}
+
+static int take_wish(void *data, const struct admin_wish *w, const char **ret_why)
+{
+	const struct server *s = data;
+
+	return cluster_wish(s->node, w, ret_why);
+}
+
+static json_t *tell_copy(void *data)
+{
+	static const char *const states[] = { [DATA_COPY_NONE] = "none",
+					      [DATA_COPY_IN_WORK] = "in-work",
+					      [DATA_COPY_READY] = "ready",
+					      [DATA_COPY_FAILED] = "failed" };
+	const struct server *s = data;
+	struct data_copy_facts f;
+
+	data_copy_look(s->copy, &f);
+	return json_pack("{s:s,s:s,s:s,s:I,s:s}", "state", states[f.state], "directory", f.path,
+			 "error", err_name(f.error), "uidvalidity", (json_int_t)f.uidvalidity,
+			 "after", f.after);
+}
+
+static int begin_copy(void *data)
+{
+	const struct server *s = data;
+
+	return data_copy_begin(s->copy);
+}
+
+static int take_copy(void *data, const char *name, int64_t oldest)
+{
+	const struct server *s = data;
+
+	return data_copy_taken(s->copy, name, oldest);
+}
+
+static int end_copy(void *data)
+{
+	const struct server *s = data;
+
+	return data_copy_end(s->copy);
+}
+
+static double last_backup(void *data)
+{
+	const struct server *s = data;
+
+	return (double)data_copy_taken_at(s->copy);
+}
+
+static double oldest_backup(void *data)
+{
+	const struct server *s = data;
+
+	return (double)data_copy_oldest(s->copy);
+}
+
+/* ---- opening ---- */
+
+static int open_one(struct server *s, const char *service, const struct admin_options *where,
+		    struct admin **ret)
+{
+	struct admin_options o = *where;
+
+	o.loop = s->loops[0];
+	o.partitions = s->node->partition_count;
+	o.names = (unsigned)s->config.accounts.names;
+	o.auth = s->auth;
+	o.metrics = s->metrics;
+	o.node = s->node->db->identity.node;
+	o.activity = s->activity;
+	o.meters = s->meters;
+	o.data = s;
+	o.not_ready = tell_not_ready;
+	o.not_serving = why_not_serving;
+	o.status = tell_status;
+	o.cluster = tell_cluster;
+	o.cluster_owner = tell_cluster_owner;
+	o.cluster_wish = take_wish;
+	o.copy_look = tell_copy;
+	o.copy_begin = begin_copy;
+	o.copy_taken = take_copy;
+	o.copy_end = end_copy;
+	int rc = admin_open(&o, ret);
+	if (rc != OK)
+		server_log_not_listening(service, o.socket == NULL ? o.address : o.socket, o.port,
+					 rc);
+	else
+		log_info("listening", LOG_STR("service", service),
+			 LOG_STR("address", o.socket == NULL ? o.address : o.socket),
+			 LOG_U64("port", admin_port(*ret)));
+	return rc;
+}
+
+static int open_admin(struct server *s, const struct admin_options *o)
+{
+	int rc = s->admin_count == ADMINS_MAX
+			 ? ERR_TOO_BIG
+			 : open_one(s, o->only_open_pages ? "metrics" : "admin", o,
+				    &s->admins[s->admin_count]);
+
+	s->admin_count += rc == OK;
+	return rc;
+}
+
+/* With the certificate that most clients see. */
+static int open_secure(void *data, const struct tls_config *t)
+{
+	struct server *s = data;
+	const struct config_listen *at = &s->config.admin_tls.at[0];
+	const struct admin_options o = { .address = at->address,
+					 .port = at->port,
+					 .certificate = t->pairs[0].cert_file,
+					 .key = t->pairs[0].key_file,
+					 .only_1_3 = t->only_1_3,
+					 .token_file = s->admin_token,
+					 .tokens_file = s->admin_tokens };
+
+	if (s->secure_admin != NULL && admin_is_current(s->secure_admin, &o))
+		return OK;
+	admin_close(&s->secure_admin);
+	return open_one(s, "admin over TLS", &o, &s->secure_admin);
+}
+
+void server_renew_admin(struct server *s, const struct config *now)
+{
+	if (s->config.admin_tls.count > 0)
+		(void)server_with_tls(now, open_secure, s);
+}
+
+/* As configured; else in the directory that systemd made for the service. */
+static int open_admin_socket(struct server *s)
+{
+	const char *dir = getenv("RUNTIME_DIRECTORY");
+	struct admin_options o = { .socket = s->config.admin_socket };
+
+	if (o.socket != NULL)
+		return open_admin(s, &o);
+	if (dir == NULL || *dir != '/')
+		return OK;
+	(void)snprintf(s->admin_socket, sizeof(s->admin_socket), "%.*s/admin.sock",
+		       (int)strcspn(dir, ":"), dir);
+	o.socket = s->admin_socket;
+	(void)open_admin(s, &o); /* nobody asked for it: the log says it */
+	return OK;
+}
+
+int server_open_admins(struct server *s)
+{
+	const struct config *c = &s->config;
+	int rc = OK;
+
+	metrics_callback(s->metrics, METRIC_GAUGE, "tidemark_backup_time_seconds", "",
+			 "When this node was last backed up, in seconds since 1970; 0: never.",
+			 last_backup, s);
+	metrics_callback(s->metrics, METRIC_GAUGE, "tidemark_backup_oldest_time_seconds", "",
+			 "When the oldest backup of this node that is kept was made, in seconds "
+			 "since 1970; 0: that is not known.",
+			 oldest_backup, s);
+	(void)snprintf(s->admin_token, sizeof(s->admin_token), "%s/admin-token", c->data);
+	(void)snprintf(s->admin_tokens, sizeof(s->admin_tokens), "%s/admin-tokens", c->data);
+	if (c->admin.count > 0 && admin_make_token(s->admin_token) != OK)
+		log_warn("cannot create the token for the admin port",
+			 LOG_STR("file", s->admin_token));
+	for (size_t i = 0; rc == OK && i < c->admin.count; i++) {
+		const struct admin_options o = { .address = c->admin.at[i].address,
+						 .port = c->admin.at[i].port,
+						 .token_file = s->admin_token,
+						 .tokens_file = s->admin_tokens };
+		rc = open_admin(s, &o);
+	}
+	if (rc == OK && c->admin_tls.count > 0)
+		rc = server_with_tls(c, open_secure, s);
+	for (size_t i = 0; rc == OK && i < c->metrics.count; i++) {
+		const struct admin_options o = { .address = c->metrics.at[i].address,
+						 .port = c->metrics.at[i].port,
+						 .only_open_pages = true };
+		rc = open_admin(s, &o);
+	}
+	return rc == OK ? open_admin_socket(s) : rc;
+}

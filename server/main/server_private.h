@@ -1,0 +1,109 @@
+/* server_private.h: what the parts of server.c know of each other. Thread: main, if nothing else is
+ * said. */
+#ifndef SERVER_MAIN_SERVER_PRIVATE_H
+#define SERVER_MAIN_SERVER_PRIVATE_H
+
+#include "replication/node.h"
+#include "server/config/config.h"
+#include "server/main/server.h"
+#include "server/net/tls.h"
+#include "storage/backup/data_copy.h"
+#include "storage/change/sharing.h"
+
+#include <stdatomic.h>
+#include <stdint.h>
+
+enum { LISTENERS_MAX = 64, ADMINS_MAX = 8, FILE_NAME_MAX_BYTES = 4096 };
+
+/* A configuration that a reload has read. Sessions use the newest one, and may still look at those
+ * before it, so all live as long as the server. */
+struct reloaded {
+	struct config config;
+	struct sharing_rules sharing;
+	struct reloaded *before;
+};
+
+struct server {
+	struct config config; /* of the start */
+	struct sharing_rules sharing;
+	struct reloaded *reloaded;
+	struct node_cluster_options cluster; /* if config.cluster.is_there */
+	struct server_options options;
+	struct metrics *metrics;
+	struct cluster_metrics *cluster_metrics;
+	struct account_metrics *account_metrics;
+	struct reach *reach;
+	struct activity *activity;
+	struct meters *meters;
+	struct node *node;
+	struct loop **loops;
+	unsigned loop_count;
+	struct front **fronts;
+	struct sweep *sweeps[5];
+	struct net *net;
+	struct users *users; /* NULL: this server alone knows its accounts */
+	struct sieve *sieve; /* NULL: mail is not filtered */
+	struct script_files *script_files;
+	struct relay *relay; /* NULL: nothing is sent */
+	struct auth *auth;
+	struct tls *tls;
+	struct imap_service *imap;
+	struct lmtp *lmtp;
+	struct managesieve *managesieve; /* NULL: it is off */
+	struct pop3 *pop3;               /* likewise */
+	struct jmap *jmap;               /* likewise */
+	struct listener *listeners[LISTENERS_MAX];
+	unsigned listener_count;
+	struct data_copy *copy;
+	struct admin *secure_admin; /* over TLS; NULL: it is off */
+	struct admin *admins[ADMINS_MAX];
+	unsigned admin_count;
+	const char *new_folders[NEW_FOLDERS_MAX + 1];
+	/* Files. */
+	char admin_token[FILE_NAME_MAX_BYTES], admin_tokens[FILE_NAME_MAX_BYTES];
+	char admin_socket[FILE_NAME_MAX_BYTES];
+	bool started;
+	_Atomic bool ready;
+	_Atomic bool leaving;  /* load balancers are told to send nobody any more */
+	_Atomic bool refused;  /* by the cluster */
+	_Atomic uint64_t keys; /* the generation that seals, times 16, and how many are live */
+};
+
+/* Between two looks at what is waited for. */
+void server_nap(void);
+/* Why a port could not be opened, in the words of who has to do something about it. */
+void server_log_not_listening(const char *service, const char *address, uint16_t port, int rc);
+
+/* ---- server_admin.c ---- */
+
+/* Open the admin ports, those of the metrics and the socket. The loops run. 0 or an error, which
+ * the log has. */
+int server_open_admins(struct server *s);
+/* The one over TLS is opened again if its certificate has changed. */
+void server_renew_admin(struct server *s, const struct config *now);
+
+/* ---- server.c ---- */
+
+/* Call with the certificates of the configuration, or self-signed ones in the data directory. */
+int server_with_tls(const struct config *c, int (*fn)(void *data, const struct tls_config *t),
+		    void *data);
+
+/* ---- server_users.c ---- */
+
+/* 0 or an error, which the log has. */
+int server_open_users(struct server *s);
+
+/* ---- server_sieve.c ---- */
+
+/* 0 or an error, which the log has. */
+int server_open_sieve(struct server *s);
+int server_open_relay(struct server *s);
+/* Those that `c` names; `why` has what is wrong with them. */
+int server_read_scripts(struct server *s, const struct config *c, struct buf *why);
+
+/* ---- server_stop.c ---- */
+
+/* Say good-bye to all clients, if the server has started, and end the loops. */
+void server_stop_threads(struct server *s);
+
+#endif

@@ -1,0 +1,148 @@
+#include "server/status/cluster_metrics.h"
+
+#include "replication/node.h"
+#include "server/status/cluster_json.h"
+#include "server/status/cluster_view.h"
+#include "storage/base/clock.h"
+#include "storage/base/limits.h"
+#include "storage/base/mem.h"
+#include "storage/base/metrics.h"
+
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+/* One value with a label: it knows which. */
+struct state_gauge {
+	struct cluster_metrics *all;
+	unsigned state;
+	char label[48];
+};
+
+struct cluster_metrics {
+	struct node *node;
+	struct state_gauge states[REPLICA_STOPPED + 1];
+	pthread_mutex_t lock; /* both below */
+	uint64_t taken_ms;    /* 0: never */
+	struct cluster_figures figures;
+};
+
+/* The figures, not older than they may be. While loops are stuck, the last ones. */
+static struct cluster_figures figures(struct cluster_metrics *c)
+{
+	const struct node_cluster_options *o = c->node->options.cluster;
+	uint64_t now = clock_boot_ms();
+
+	(void)pthread_mutex_lock(&c->lock);
+	if (c->taken_ms == 0 || now - c->taken_ms > CLUSTER_FIGURES_MILLISECONDS) {
+		struct cluster_view *v = cluster_view_take(c->node);
+
+		if (v != NULL)
+			cluster_view_sum(v, (node_id){ c->node->db->identity.node },
+					 o == NULL ? 1 : o->copies, &c->figures);
+		cluster_view_free(&v);
+		c->taken_ms = now;
+	}
+	struct cluster_figures f = c->figures;
+	(void)pthread_mutex_unlock(&c->lock);
+	return f;
+}
+
+static double in_state(void *data)
+{
+	const struct state_gauge *g = data;
+
+	return figures(g->all).by_state[g->state];
+}
+
+#define VALUE(field) \
+	static double get_##field(void *data) \
+	{ \
+		return (double)figures(data).field; \
+	}
+VALUE(led)
+VALUE(learning)
+VALUE(short_of_copies)
+VALUE(damaged)
+VALUE(unavailable)
+VALUE(peers_silent)
+VALUE(lag_max)
+VALUE(lag_sum)
+
+/* ---- etcd's members ---- */
+
+static struct coordinator_status coordinator(const struct cluster_metrics *c)
+{
+	struct coordinator_status s = { 0 };
+
+	if (c->node->coordinator != NULL)
+		c->node->coordinator->status(c->node->coordinator, &s);
+	return s;
+}
+
+static double get_missing(void *data)
+{
+	struct coordinator_status s = coordinator(data);
+
+	return s.members < s.members_wanted ? s.members_wanted - s.members : 0;
+}
+
+static double get_silent(void *data)
+{
+	return coordinator(data).members_silent;
+}
+
+static const struct {
+	const char *name, *help;
+	double (*value)(void *data);
+} gauges[] = {
+	{ "tidemark_partitions_led", "Partitions whose leader is this node.", get_led },
+	{ "tidemark_partitions_learning", "Partitions that are being copied to this node.",
+	  get_learning },
+	{ "tidemark_partitions_short_of_copies",
+	  "Partitions led by this node that have fewer replicas than configured (cluster.copies).",
+	  get_short_of_copies },
+	{ "tidemark_partitions_damaged", "Damaged replicas on this node.", get_damaged },
+	{ "tidemark_partitions_unavailable",
+	  "Partitions whose accounts this node cannot serve: they have no leader, or it does not "
+	  "reach it.",
+	  get_unavailable },
+	{ "tidemark_peers_silent", "Other nodes that do not answer this one.", get_peers_silent },
+	{ "tidemark_replica_lag_max_entries",
+	  "Largest replication lag of a follower, in log entries.", get_lag_max },
+	{ "tidemark_replica_lag_entries", "Total replication lag of all followers, in log entries.",
+	  get_lag_sum },
+	{ "tidemark_etcd_members_missing",
+	  "Members that etcd lacks: it should have three, and five from seven machines on.",
+	  get_missing },
+	{ "tidemark_etcd_members_silent", "Members of etcd that do not answer.", get_silent },
+};
+
+struct cluster_metrics *cluster_metrics_new(struct metrics *m, struct node *n)
+{
+	struct cluster_metrics *c = mem_zalloc(1, sizeof(*c));
+
+	c->node = n;
+	(void)pthread_mutex_init(&c->lock, NULL);
+	for (unsigned i = 0; i <= REPLICA_STOPPED; i++) {
+		struct state_gauge *g = &c->states[i];
+
+		g->all = c;
+		g->state = i;
+		(void)snprintf(g->label, sizeof(g->label), "state=\"%s\"", cluster_state_name(i));
+		metrics_callback(m, METRIC_GAUGE, "tidemark_replicas", g->label,
+				 "Replicas on this node, by state.", in_state, g);
+	}
+	for (unsigned i = 0; i < sizeof(gauges) / sizeof(gauges[0]); i++)
+		metrics_callback(m, METRIC_GAUGE, gauges[i].name, "", gauges[i].help,
+				 gauges[i].value, c);
+	return c;
+}
+
+void cluster_metrics_free(struct cluster_metrics **c)
+{
+	if (*c != NULL)
+		(void)pthread_mutex_destroy(&(*c)->lock);
+	free(*c);
+	*c = NULL;
+}

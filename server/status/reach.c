@@ -1,0 +1,80 @@
+#include "server/status/reach.h"
+
+#include "replication/node.h"
+#include "server/status/cluster_view.h"
+#include "storage/base/clock.h"
+#include "storage/base/limits.h"
+#include "storage/base/mem.h"
+
+#include <pthread.h>
+#include <stdlib.h>
+
+struct reach {
+	struct node *node;
+	pthread_mutex_t lock; /* all below */
+	uint64_t looked_ms;   /* 0: never */
+	uint64_t lacking_ms;  /* since when most accounts are not served; 0: they are */
+	bool is_cut_off;
+};
+
+static bool serves_most(const struct cluster_view *v)
+{
+	unsigned served = 0;
+
+	for (unsigned i = 0; i < v->partitions; i++)
+		served += v->at[i].served;
+	return 2 * served > v->partitions;
+}
+
+/* While loops are stuck, what was seen last counts. */
+static void look(struct reach *r, uint64_t now)
+{
+	struct cluster_view *v = cluster_view_take(r->node);
+
+	if (v == NULL)
+		return;
+	if (serves_most(v))
+		r->lacking_ms = 0;
+	else if (r->lacking_ms == 0)
+		r->lacking_ms = now;
+	r->is_cut_off = 2 * (v->peers_reached + 1) <= v->peers + 1;
+	cluster_view_free(&v);
+}
+
+const char *reach_trouble(struct reach *r)
+{
+	const char *why = NULL;
+
+	if (r->node->peers == NULL)
+		return NULL;
+	(void)pthread_mutex_lock(&r->lock);
+	uint64_t now = clock_boot_ms();
+
+	if (r->looked_ms == 0 || now - r->looked_ms > REACH_MILLISECONDS) {
+		look(r, now);
+		r->looked_ms = clock_boot_ms();
+	}
+	if (r->lacking_ms != 0 && r->is_cut_off)
+		why = "cut off from most of the other nodes";
+	else if (r->lacking_ms != 0 && now - r->lacking_ms >= TAKEOVER_PATIENCE_MILLISECONDS)
+		why = "most accounts are unavailable";
+	(void)pthread_mutex_unlock(&r->lock);
+	return why;
+}
+
+struct reach *reach_new(struct node *n)
+{
+	struct reach *r = mem_zalloc(1, sizeof(*r));
+
+	r->node = n;
+	(void)pthread_mutex_init(&r->lock, NULL);
+	return r;
+}
+
+void reach_free(struct reach **r)
+{
+	if (*r != NULL)
+		(void)pthread_mutex_destroy(&(*r)->lock);
+	free(*r);
+	*r = NULL;
+}

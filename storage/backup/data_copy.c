@@ -1,0 +1,438 @@
+#include "storage/backup/data_copy.h"
+
+#include "storage/backup/changes.h"
+#include "storage/base/clock.h"
+#include "storage/base/crash_point.h"
+#include "storage/base/err.h"
+#include "storage/base/file.h"
+#include "storage/base/mem.h"
+#include "storage/base/thread.h"
+#include "storage/kv/rocks_copy.h"
+#include "storage/log/log_hold.h"
+#include "storage/log/marks.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+enum { LOOK_SECONDS = 10 }; /* whether somebody still wants it */
+
+struct data_copy {
+	/* Fixed. */
+	struct db *db;
+	const char *dir;
+	char path[PATH_MAX_BYTES], made[PATH_MAX_BYTES]; /* DIR/copy, DIR/copy.new */
+
+	/* The thread's while it works. */
+	struct log_pos *at;                  /* C of each partition, or less */
+	char name[DATA_COPY_NAME_BYTES + 1]; /* of the last one that was taken; empty: the log is
+						not kept since then */
+	uint32_t uidvalidity;
+	char after[DATA_COPY_NAME_BYTES + 1];
+
+	_Atomic int64_t taken_at, oldest;
+
+	pthread_mutex_t lock; /* of: */
+	pthread_cond_t changed;
+	enum data_copy_state state;
+	int error;
+	bool closing;
+	bool has_thread; /* to be joined */
+	pthread_t thread;
+};
+
+static void copied_path(const struct data_copy *c, char ret[static PATH_MAX_BYTES + 32])
+{
+	(void)snprintf(ret, PATH_MAX_BYTES + 32, "%s/copied", c->dir);
+}
+
+/* DIR/copied: a name, on a line for each partition the place from which its log is kept, and since
+ * when there are backups. */
+static int write_copied(const struct data_copy *c, const char *name)
+{
+	char path[PATH_MAX_BYTES + 32];
+	struct buf text = { 0 };
+
+	copied_path(c, path);
+	buf_printf(&text, "%s\n", name);
+	for (unsigned i = 0; i < c->db->identity.partitions; i++)
+		buf_printf(&text, "%llu %llu\n", (unsigned long long)c->at[i].seq.v,
+			   (unsigned long long)c->at[i].version);
+	buf_printf(&text, "oldest %lld\n", (long long)c->oldest);
+	int rc = file_replace(path, text.at, text.bytes);
+	buf_free(&text);
+	return rc;
+}
+
+static bool read_place(FILE *f, struct log_pos *ret)
+{
+	char line[64], *end;
+
+	if (fgets(line, sizeof(line), f) == NULL)
+		return false;
+	ret->seq.v = strtoull(line, &end, 10);
+	ret->version = strtoull(end, &end, 10);
+	return *end == '\n';
+}
+
+/* False: the log does not have all that came since. */
+static bool read_copied(struct data_copy *c, FILE *f)
+{
+	char name[DATA_COPY_NAME_BYTES + 2];
+	bool whole = fgets(name, sizeof(name), f) != NULL;
+
+	for (unsigned i = 0; whole && i < c->db->identity.partitions; i++) {
+		struct log_bounds b;
+
+		log_bounds(c->db->log, (partition_id){ (uint16_t)i }, &b);
+		whole = read_place(f, &c->at[i]) && b.base.seq.v <= c->at[i].seq.v;
+	}
+	if (whole)
+		(void)snprintf(c->name, sizeof(c->name), "%.*s", (int)strcspn(name, "\n"), name);
+	return whole;
+}
+
+/* 0: it is of a release that did not write it. */
+static int64_t read_oldest(FILE *f)
+{
+	char line[DATA_COPY_NAME_BYTES + 2];
+	int64_t oldest = 0;
+
+	while (fgets(line, sizeof(line), f) != NULL)
+		if (strncmp(line, "oldest ", 7) == 0)
+			oldest = strtoll(line + 7, NULL, 10);
+	rewind(f);
+	return oldest;
+}
+
+/* As before the restart, unless that was long ago. */
+static void hold_again(struct data_copy *c)
+{
+	char path[PATH_MAX_BYTES + 32];
+	struct stat st;
+
+	copied_path(c, path);
+	FILE *f = fopen(path, "re");
+	if (f == NULL)
+		return;
+	c->taken_at = fstat(fileno(f), &st) == 0 ? st.st_mtime : 0;
+	c->oldest = read_oldest(f);
+	if (clock_real_seconds() < c->taken_at + LOG_HOLD_MAX_SECONDS && read_copied(c, f))
+		log_hold_set(log_hold_of(c->db->log), c->at);
+	(void)fclose(f);
+}
+
+/* ---- its user ---- */
+
+/* He has a lock on DIR/node as long as he lives. */
+static bool is_used(const struct data_copy *c)
+{
+	char path[PATH_MAX_BYTES + 32];
+
+	(void)snprintf(path, sizeof(path), "%s/node", c->dir);
+	int fd = open(path, O_RDONLY | O_CLOEXEC);
+	bool used = fd < 0 || flock(fd, LOCK_SH | LOCK_NB) < 0;
+
+	if (fd >= 0)
+		(void)close(fd);
+	return used;
+}
+
+/* Under the lock. Who was killed does not say that he needs it no more, and it keeps the room of
+ * all that is deleted meanwhile. */
+static void keep_while_used(struct data_copy *c)
+{
+	while (c->state == DATA_COPY_READY && !c->closing) {
+		struct timespec at;
+
+		(void)clock_gettime(CLOCK_MONOTONIC, &at);
+		at.tv_sec += LOOK_SECONDS;
+		if (pthread_cond_timedwait(&c->changed, &c->lock, &at) != ETIMEDOUT || is_used(c) ||
+		    c->state != DATA_COPY_READY)
+			continue;
+		rocks_dir_remove(c->path);
+		c->state = DATA_COPY_NONE;
+	}
+}
+
+struct data_copy *data_copy_new(struct db *db, const char *dir)
+{
+	struct data_copy *c = mem_zalloc(1, sizeof(*c));
+
+	c->db = db;
+	c->dir = dir;
+	(void)snprintf(c->path, sizeof(c->path), "%s/copy", dir);
+	(void)snprintf(c->made, sizeof(c->made), "%s/copy.new", dir);
+	(void)pthread_mutex_init(&c->lock, NULL);
+	pthread_condattr_t attr;
+	(void)pthread_condattr_init(&attr);
+	(void)pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
+	(void)pthread_cond_init(&c->changed, &attr);
+	(void)pthread_condattr_destroy(&attr);
+	c->at = mem_zalloc(db->identity.partitions, sizeof(*c->at));
+	hold_again(c);
+	if (!is_used(c)) {
+		rocks_dir_remove(c->made);
+		rocks_dir_remove(c->path);
+	}
+	return c;
+}
+
+/* ---- on its thread ---- */
+
+/* These are replaced when they change, never written again. */
+static int link_small(const struct data_copy *c)
+{
+	static const char *const names[] = { "node", "nodes", "secret", "self-signed.pem",
+					     "self-signed.key" };
+	char from[PATH_MAX_BYTES + 32], to[PATH_MAX_BYTES + 32];
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		(void)snprintf(from, sizeof(from), "%s/%s", c->dir, names[i]);
+		(void)snprintf(to, sizeof(to), "%s/%s", c->made, names[i]);
+		if (link(from, to) < 0 && errno != ENOENT)
+			return file_error();
+	}
+	return OK;
+}
+
+/* C of each partition, as the copy has it. */
+static int read_applied(struct data_copy *c)
+{
+	struct store_snapshot *s = NULL;
+	int rc = store_snapshot_open(c->db->store, &s);
+
+	c->uidvalidity = 0;
+	for (unsigned i = 0; rc == OK && i < c->db->identity.partitions; i++) {
+		Tm__PartitionRow row;
+
+		rc = store_partition(s, (partition_id){ (uint16_t)i }, &row);
+		if (rc < 0)
+			break;
+		c->at[i] = (struct log_pos){ { row.applied_seq }, row.applied_version };
+		if (row.last_uidvalidity > c->uidvalidity)
+			c->uidvalidity = row.last_uidvalidity;
+	}
+	store_snapshot_close(&s);
+	return rc;
+}
+
+static int write_marks(const struct data_copy *c)
+{
+	char path[PATH_MAX_BYTES + 32];
+	struct marks *marks = NULL;
+
+	(void)snprintf(path, sizeof(path), "%s/marks", c->made);
+	int rc = marks_open(path, c->db->identity.partitions, &marks);
+	for (unsigned i = 0; rc == OK && i < c->db->identity.partitions; i++)
+		if (c->at[i].seq.v > 0)
+			marks_set(marks, (partition_id){ (uint16_t)i }, c->at[i]);
+	if (rc == OK)
+		rc = marks_write(marks);
+	if (rc == OK)
+		rc = marks_sync(marks);
+	marks_close(&marks);
+	return rc;
+}
+
+/* Is the log kept since the copy before? If not, it is from now on, for the next one. */
+static bool hold_begins(struct data_copy *c, struct log_pos *before)
+{
+	struct log_hold *h = log_hold_of(c->db->log);
+
+	if (log_hold_get(h, before))
+		return true;
+	c->name[0] = '\0';
+	log_hold_set(h, c->at);
+	return false;
+}
+
+/* The copy is as good without them. */
+static void add_changes(struct data_copy *c, const struct log_pos *before)
+{
+	char path[PATH_MAX_BYTES + 32];
+
+	(void)snprintf(path, sizeof(path), "%s/changes", c->made);
+	if (c->name[0] != '\0' && changes_write(c->db, before, c->at, path) == OK)
+		memcpy(c->after, c->name, sizeof(c->after));
+}
+
+/* state/ and what belongs to it, while nothing is written there. */
+static int copy_state(struct data_copy *c, struct log_pos *before, bool *ret_held)
+{
+	int rc = flusher_hold(c->db->flusher); /* what was answered is in it */
+
+	if (rc == OK)
+		rc = read_applied(c);
+	*ret_held = rc == OK && hold_begins(c, before);
+	if (rc == OK)
+		rc = write_marks(c);
+	if (rc == OK)
+		rc = kv_copy(c->db->state_kv, c->made);
+	flusher_go_on(c->db->flusher);
+	return rc;
+}
+
+static int make_parts(struct data_copy *c, struct log_pos *before)
+{
+	bool held = false;
+	int rc = file_make_dir(c->made);
+
+	c->after[0] = '\0';
+	if (rc == OK)
+		rc = copy_state(c, before, &held);
+	if (rc == OK)
+		CRASH_POINT("copy.linked");
+	if (held && rc == OK)
+		add_changes(c, before);
+	return rc == OK ? link_small(c) : rc;
+}
+
+static void *run(void *data)
+{
+	struct data_copy *c = data;
+	struct log_pos *before = mem_zalloc(c->db->identity.partitions, sizeof(*before));
+
+	rocks_dir_remove(c->made);
+	rocks_dir_remove(c->path);
+	int rc = make_parts(c, before);
+	free(before);
+	if (rc == OK)
+		rc = file_rename(c->made, c->path);
+	if (rc < 0)
+		rocks_dir_remove(c->made);
+	(void)pthread_mutex_lock(&c->lock);
+	c->state = rc == OK ? DATA_COPY_READY : DATA_COPY_FAILED;
+	c->error = rc;
+	keep_while_used(c);
+	(void)pthread_mutex_unlock(&c->lock);
+	return NULL;
+}
+
+/* ---- anybody's ---- */
+
+/* Under the lock, which is free meanwhile: the thread has been told to end. */
+static void join(struct data_copy *c)
+{
+	if (!c->has_thread)
+		return;
+	c->has_thread = false;
+	(void)pthread_cond_signal(&c->changed);
+	(void)pthread_mutex_unlock(&c->lock);
+	(void)pthread_join(c->thread, NULL);
+	(void)pthread_mutex_lock(&c->lock);
+}
+
+void data_copy_free(struct data_copy **cc)
+{
+	struct data_copy *c = *cc;
+
+	if (c == NULL)
+		return;
+	(void)pthread_mutex_lock(&c->lock);
+	c->closing = true;
+	join(c);
+	(void)pthread_mutex_unlock(&c->lock);
+	(void)pthread_cond_destroy(&c->changed);
+	(void)pthread_mutex_destroy(&c->lock);
+	free(c->at);
+	free(c);
+	*cc = NULL;
+}
+
+int data_copy_begin(struct data_copy *c)
+{
+	int rc = ERR_BUSY;
+
+	(void)pthread_mutex_lock(&c->lock);
+	if (c->state != DATA_COPY_IN_WORK) {
+		c->state = DATA_COPY_IN_WORK; /* ends the thread of the one before */
+		join(c);
+		rc = thread_start(&c->thread, run, c);
+		c->has_thread = rc == OK;
+		c->state = rc == OK ? DATA_COPY_IN_WORK : DATA_COPY_FAILED;
+		c->error = rc;
+	}
+	(void)pthread_mutex_unlock(&c->lock);
+	return rc;
+}
+
+static void truncated(struct log_write *w, void *receiver)
+{
+	(void)receiver;
+	free(w);
+}
+
+/* Else a partition in which nothing happens any more would keep what was taken. It is on the disk
+ * as rows, since the copy was made of them (rule S6). Among others the owner truncates, as his
+ * peers may need more. */
+static void truncate_logs(const struct data_copy *c)
+{
+	for (unsigned i = 0; !c->db->identity.clustered && i < c->db->identity.partitions; i++) {
+		struct log_write *w = mem_alloc(sizeof(*w));
+
+		*w = (struct log_write){ .partition = { (uint16_t)i },
+					 .done = truncated,
+					 .truncate = true,
+					 .truncate_to = c->at[i] };
+		log_submit(c->db->log, w);
+	}
+}
+
+int data_copy_taken(struct data_copy *c, const char *name, int64_t oldest)
+{
+	size_t bytes = strlen(name);
+
+	if (bytes == 0 || bytes > DATA_COPY_NAME_BYTES || strpbrk(name, "\r\n") != NULL)
+		return ERR_BAD_INPUT;
+	(void)pthread_mutex_lock(&c->lock);
+	c->oldest = oldest;
+	int rc = c->state == DATA_COPY_READY ? write_copied(c, name) : ERR_NOT_FOUND;
+	if (rc == OK) {
+		memcpy(c->name, name, bytes + 1);
+		c->taken_at = clock_real_seconds();
+		log_hold_set(log_hold_of(c->db->log), c->at);
+		truncate_logs(c);
+	}
+	(void)pthread_mutex_unlock(&c->lock);
+	return rc;
+}
+
+int64_t data_copy_taken_at(const struct data_copy *c)
+{
+	return c->taken_at;
+}
+
+int64_t data_copy_oldest(const struct data_copy *c)
+{
+	return c->oldest;
+}
+
+int data_copy_end(struct data_copy *c)
+{
+	(void)pthread_mutex_lock(&c->lock);
+	int rc = c->state == DATA_COPY_IN_WORK ? ERR_BUSY : OK;
+
+	if (rc == OK) {
+		rocks_dir_remove(c->path);
+		c->state = DATA_COPY_NONE;
+	}
+	(void)pthread_mutex_unlock(&c->lock);
+	return rc;
+}
+
+void data_copy_look(struct data_copy *c, struct data_copy_facts *ret)
+{
+	(void)pthread_mutex_lock(&c->lock);
+	*ret = (struct data_copy_facts){ .state = c->state, .error = c->error, .path = c->path };
+	if (c->state == DATA_COPY_READY) {
+		ret->uidvalidity = c->uidvalidity;
+		memcpy(ret->after, c->after, sizeof(ret->after));
+	}
+	(void)pthread_mutex_unlock(&c->lock);
+}

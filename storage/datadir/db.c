@@ -1,0 +1,421 @@
+/* db.c: opens what a node has, in an order in which everything can be undone. */
+#include "storage/datadir/db.h"
+
+#include "storage/base/err.h"
+#include "storage/base/file.h"
+#include "storage/base/mem.h"
+#include "storage/datadir/identity.h"
+#include "storage/datadir/log_upgrade.h"
+#include "storage/kv/kv_bulk.h"
+#include "storage/kv/kv_journal.h"
+#include "storage/kv/kv_rocksdb.h"
+#include "storage/kv/rocks.h"
+#include "storage/log/marks.h"
+#include "storage/state/generation.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum {
+	STATE_CACHE_BYTES = 64 << 20,
+	PARTITIONS_DEFAULT = 256,
+	LOCK_WAIT_MILLISECONDS = 3000,
+	LOCK_ENDING_MILLISECONDS = 60 * 1000, /* for who is seen to end */
+	LOCK_STEP_MILLISECONDS = 20,
+	LOCK_PID_BYTES = 12,
+};
+
+static int path_of(const char *dir, const char *name, char ret[static PATH_MAX_BYTES])
+{
+	int n = snprintf(ret, PATH_MAX_BYTES, "%s/%s", dir, name);
+
+	return n > 0 && n < PATH_MAX_BYTES ? OK : ERR_BAD_INPUT;
+}
+
+/* A process that was killed has no main thread any more, but holds its files until the last of its
+ * threads has run once more. On busy cores that takes a while. */
+static bool owner_is_ending(int fd)
+{
+	char pid[LOCK_PID_BYTES + 1] = "", path[64], state = '\0';
+
+	if (pread(fd, pid, LOCK_PID_BYTES, 0) != LOCK_PID_BYTES)
+		return false; /* an older version does not say who it is */
+	(void)snprintf(path, sizeof(path), "/proc/%ld/stat", strtol(pid, NULL, 10));
+	FILE *f = fopen(path, "re");
+	if (f == NULL)
+		return false;
+	bool known = fscanf(f, "%*d (%*[^)]) %c", &state) == 1;
+	(void)fclose(f);
+	return known && state == 'Z';
+}
+
+static int lock_wait(int fd)
+{
+	int ms = 0;
+
+	while (flock(fd, LOCK_EX | LOCK_NB) < 0) {
+		if (errno != EWOULDBLOCK)
+			return -1;
+		if (ms >= (owner_is_ending(fd) ? LOCK_ENDING_MILLISECONDS : LOCK_WAIT_MILLISECONDS))
+			return -1;
+		(void)usleep(LOCK_STEP_MILLISECONDS * 1000);
+		ms += LOCK_STEP_MILLISECONDS;
+	}
+	return 0;
+}
+
+/* Only who waits for us wants to know: not on a full disk, if need be. */
+static void lock_sign(int fd)
+{
+	char pid[LOCK_PID_BYTES + 1];
+
+	(void)snprintf(pid, sizeof(pid), "%*d\n", LOCK_PID_BYTES - 1, (int)getpid());
+	(void)!pwrite(fd, pid, LOCK_PID_BYTES, 0);
+}
+
+static int lock_take(const char *dir, int *ret, struct buf *why)
+{
+	char path[PATH_MAX_BYTES];
+	int rc = path_of(dir, "lock", path);
+	int fd = rc < 0 ? -1 : open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+
+	if (fd < 0) {
+		buf_printf(why, "%s: %s", path, strerror(errno));
+		return ERR_IO;
+	}
+	if (lock_wait(fd) < 0) {
+		buf_printf(why, "%s is in use by another process", path);
+		close(fd);
+		return ERR_BUSY;
+	}
+	lock_sign(fd);
+	*ret = fd;
+	return OK;
+}
+
+static int log_kv_open(const struct db_options *o, struct kv **ret, struct buf *why)
+{
+	char path[PATH_MAX_BYTES];
+	int rc = path_of(o->dir, "log", path);
+
+	if (rc == OK)
+		rc = log_upgrade(o->dir, why);
+	return rc < 0 ? rc : kv_journal_open(&(struct kv_journal_options){ .dir = path }, ret, why);
+}
+
+static int bulk_of(const struct db_options *o, struct bulk **ret, struct buf *why)
+{
+	char path[PATH_MAX_BYTES];
+	int rc = path_of(o->dir, "bulk", path);
+
+	return rc < 0 ? rc : bulk_open(path, ret, why);
+}
+
+static int state_kv_open(const struct db_options *o, struct bulk *b, struct kv **ret,
+			 struct buf *why)
+{
+	char path[PATH_MAX_BYTES];
+	struct kv_rocksdb_options ko = {
+		.dir = path,
+		.cache_bytes = o->cache_bytes == 0 ? STATE_CACHE_BYTES : o->cache_bytes,
+		.threads = o->threads == 0 ? 2 : o->threads,
+	};
+	int rc = path_of(o->dir, "state", path);
+
+	if (rc == OK)
+		rc = kv_rocksdb_open(&ko, ret, why);
+	if (rc == OK)
+		*ret = kv_bulk_new(*ret, b);
+	return rc;
+}
+
+static int marks_of(struct db *db, const char *dir, bool renew, struct buf *why)
+{
+	char path[PATH_MAX_BYTES];
+	int rc = path_of(dir, "marks", path);
+
+	if (rc == OK)
+		rc = marks_open(path, db->identity.partitions, &db->marks);
+	if (rc == ERR_CORRUPT && renew) {
+		rc = marks_renew(path, db->identity.partitions);
+		if (rc == OK)
+			rc = marks_open(path, db->identity.partitions, &db->marks);
+	}
+	if (rc < 0)
+		buf_printf(why, "%s: %s", path, err_name(rc));
+	return rc;
+}
+
+static int open_files(struct db *db, const struct db_options *o, struct buf *why)
+{
+	int rc = lock_take(o->dir, &db->lock_fd, why);
+
+	db->room = room_new(o->dir);
+	if (rc == OK)
+		rc = identity_open(o->dir, o->must_exist ? 0 : o->partitions, &db->identity, why);
+	if (rc == OK)
+		rc = marks_of(db, o->dir, o->renew_marks, why);
+	if (rc == OK)
+		rc = log_kv_open(o, &db->log_kv, why);
+	if (rc == OK)
+		rc = bulk_of(o, &db->bulk, why);
+	if (rc == OK)
+		rc = state_kv_open(o, db->bulk, &db->state_kv, why);
+	return rc;
+}
+
+/* S9: what an install or a transfer left behind. With a full disk the next start does it; a damaged
+ * row on the way is a matter of who reads it. */
+static int sweep(struct db *db)
+{
+	unsigned swept;
+	int rc = generations_sweep(db->state_kv, db->store, &swept);
+
+	return rc == ERR_NO_SPACE || rc == ERR_CORRUPT ? OK : rc;
+}
+
+/* Nothing depends on it: if it can't be opened, searches read all mails. */
+static void open_index(struct db *db, const struct db_options *o)
+{
+	char path[PATH_MAX_BYTES];
+
+	if (o->index == DB_INDEX_LEFT || path_of(o->dir, "words", path) < 0)
+		return;
+	if (o->index == DB_INDEX_REMOVED) {
+		text_index_remove(path);
+		return;
+	}
+	if (text_index_open(path, &db->index) < 0)
+		return;
+	struct indexer_options io = {
+		.state = db->state_kv, .store = db->store, .index = db->index, .room = db->room
+	};
+	if (indexer_open(&io, &db->indexer) < 0)
+		text_index_close(&db->index);
+}
+
+/* What stands over the stores. */
+static int open_parts(struct db *db, const struct db_options *o)
+{
+	int rc = log_open(db->log_kv, db->marks, db->bulk, db->identity.partitions, &db->log);
+
+	if (rc == OK)
+		log_use_room(db->log, db->room);
+	db->young = young_new();
+	db->gone = gone_rows_new();
+	if (rc == OK)
+		rc = store_open(db->state_kv, db->young, db->identity.partitions, &db->store);
+	if (rc == OK)
+		rc = sweep(db);
+	if (rc == OK)
+		open_index(db, o);
+	if (rc == OK)
+		rc = flusher_open(&(struct flusher_options){ .state = db->state_kv,
+							     .young = db->young,
+							     .gone = db->gone,
+							     .log = db->log,
+							     .room = db->room,
+							     .flush_ms = o->flush_ms,
+							     .news = db->indexer == NULL
+									     ? NULL
+									     : indexer_note,
+							     .data = db->indexer },
+				  &db->flusher);
+	return rc;
+}
+
+static struct db *db_new(void)
+{
+	struct db *db = mem_zalloc(1, sizeof(*db));
+
+	db->lock_fd = -1;
+	return db;
+}
+
+int db_assemble(const struct db_identity *id, struct kv *log_kv, struct kv *state_kv,
+		struct marks *marks, struct db **ret)
+{
+	struct db *db = db_new();
+
+	db->identity = *id;
+	db->log_kv = log_kv;
+	db->state_kv = state_kv;
+	db->marks = marks;
+	db->stepped = true;
+	int rc = open_parts(db, &(struct db_options){ 0 });
+	if (rc == OK)
+		*ret = db;
+	else
+		db_close(&db);
+	return rc;
+}
+
+/* `again`: the disk was full, and there is more room now. */
+static int try_open(const struct db_options *from, struct db **ret, bool *again, struct buf *why)
+{
+	struct db_options o = *from;
+	struct db *db = db_new();
+
+	int rc = open_files(db, &o, why);
+	if (rc == OK) {
+		rc = open_parts(db, &o);
+		if (rc < 0)
+			buf_printf(why, "%s: cannot read the stored data: %s", o.dir, err_name(rc));
+	}
+	if (rc == ERR_IO) /* or was it that? */
+		room_look(db->room, 0);
+	*again = (rc == ERR_NO_SPACE || (rc == ERR_IO && room_is_short(db->room))) &&
+		 room_refused(db->room);
+	if (rc == OK)
+		*ret = db;
+	else
+		db_close(&db);
+	return rc;
+}
+
+int db_open(const struct db_options *from, struct db **ret, struct buf *why)
+{
+	struct db_options o = *from;
+	bool again;
+
+	if (o.partitions == 0)
+		o.partitions = PARTITIONS_DEFAULT;
+	if (!o.must_exist && file_make_dir(o.dir) < 0)
+		buf_printf(why, "%s: %s. ", o.dir, strerror(errno));
+	int rc = try_open(&o, ret, &again, why);
+	if (rc < 0 && again) {
+		buf_reset(why);
+		rc = try_open(&o, ret, &again, why);
+	}
+	return rc;
+}
+
+int db_start(struct db *db)
+{
+	if (db->stepped)
+		return OK;
+	int rc = log_start(db->log);
+	if (rc == OK)
+		rc = flusher_start(db->flusher);
+	return rc < 0 || db->indexer == NULL ? rc : indexer_start(db->indexer);
+}
+
+void db_close(struct db **ret)
+{
+	struct db *db = *ret;
+
+	if (db == NULL)
+		return;
+	indexer_stop(db->indexer);
+	if (db->flusher != NULL)
+		flusher_stop(db->flusher); /* what it cannot write, the log has */
+	log_close(&db->log);
+	flusher_close(&db->flusher);
+	indexer_close(&db->indexer);
+	text_index_close(&db->index);
+	store_close(&db->store);
+	young_free(&db->young);
+	gone_rows_free(&db->gone);
+	kv_close(&db->state_kv);
+	kv_close(&db->log_kv);
+	bulk_close(&db->bulk);
+	marks_close(&db->marks);
+	room_free(&db->room);
+	if (db->lock_fd >= 0)
+		close(db->lock_fd);
+	free(db);
+	*ret = NULL;
+}
+
+bool db_is_short(const struct db *db)
+{
+	return room_is_short(db->room) || log_is_full(db->log);
+}
+
+bool db_left_threads(void)
+{
+	return rocks_unburied() > 0;
+}
+
+/* ---- how log and state join ---- */
+
+static int version_of(void *data, struct log_entry **e)
+{
+	*(uint64_t *)data = (*e)->version;
+	return 1;
+}
+
+/* The version that the log has at C, which is within it. */
+static int version_at(struct db *db, const struct db_partition *part, uint64_t *ret)
+{
+	if (part->applied.seq.v == part->log.base.seq.v) {
+		*ret = part->log.base.version;
+		return OK;
+	}
+	return log_read(db->log, part->p.partition, part->applied.seq, version_of, ret);
+}
+
+/* S9: the state was installed, or dropped, and the log does not begin there yet. */
+static bool is_installing(const struct db_partition *part, const struct generation_pointer *g)
+{
+	if (!g->installed || part->applied.seq.v != g->pos.seq.v ||
+	    part->applied.version != g->pos.version)
+		return false;
+	return part->applied.seq.v < part->log.base.seq.v ||
+	       !log_pos_reaches(part->log.last, part->applied);
+}
+
+static int seam_of(struct db *db, struct db_partition *part)
+{
+	uint64_t version = 0;
+
+	part->seam = SEAM_BEHIND;
+	if (part->applied.seq.v > part->log.last.seq.v)
+		return OK;
+	part->seam = SEAM_DAMAGED;
+	if (part->applied.seq.v < part->log.base.seq.v)
+		return OK;
+	int rc = version_at(db, part, &version);
+	if (rc == OK && version == part->applied.version)
+		part->seam = SEAM_FINE;
+	return rc == ERR_NOT_FOUND || rc == ERR_CORRUPT ? OK : rc;
+}
+
+int db_partition(struct db *db, partition_id p, struct db_partition *ret)
+{
+	struct db_partition part = { .p = store_pgen(db->store, p) };
+	struct store_snapshot *s = NULL;
+	struct generation_pointer pointer;
+	int rc = generation_pointer_read(db->state_kv, p, &pointer);
+
+	log_bounds(db->log, p, &part.log);
+	part.mark = marks_get(db->marks, p);
+	if (rc == OK)
+		rc = store_snapshot_open(db->store, &s);
+	if (rc == OK)
+		rc = store_applied(s, p, &part.applied);
+	store_snapshot_close(&s);
+	if (rc < 0)
+		return rc;
+	part.installing = is_installing(&part, &pointer);
+	if (part.installing)
+		part.seam = SEAM_BEHIND;
+	else
+		rc = seam_of(db, &part);
+	if (part.installing && pointer.pos.seq.v == 0)
+		part.mark = (struct log_pos){ 0 }; /* dropped: what it acknowledged is over */
+	part.mark_damaged =
+		marks_damaged(db->marks, p) || (!part.installing && !marks_has(db->marks, p) &&
+						part.log.last.seq.v + part.applied.seq.v > 0);
+	part.short_of_mark = !log_pos_reaches(part.log.last, part.mark) &&
+			     !log_pos_reaches(part.applied, part.mark);
+	if (rc == OK)
+		*ret = part;
+	return rc;
+}

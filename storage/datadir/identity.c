@@ -1,0 +1,352 @@
+/* identity.c: DIR/node, four lines of text:
+ *	format 1
+ *	cluster 1b4e28ba-2fa1-41d2-883f-0016d3cca427
+ *	node 1
+ *	partitions 256
+ * Format 2 is that of a node that is one of several. A node that is alone may have a fifth line,
+ *	protocol 6
+ * and then programs of older protocols refuse it. Those before 6 refuse any fifth line. */
+#include "storage/datadir/identity.h"
+
+#include "storage/base/err.h"
+#include "storage/base/features.h"
+#include "storage/base/file.h"
+#include "storage/base/hex.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum {
+	FORMAT_ALONE = 1,
+	FORMAT_CLUSTERED = 2,
+	TEXT_MAX_BYTES = 256,
+	RANDOM_BYTES = 16,
+};
+
+static void random_fill(uint8_t out[static RANDOM_BYTES])
+{
+	if (getrandom(out, RANDOM_BYTES, 0) != RANDOM_BYTES)
+		abort();
+}
+
+/* RFC 4122, version 4. */
+static void uuid_draw(char out[static 37])
+{
+	uint8_t r[RANDOM_BYTES];
+	char hex[33];
+
+	random_fill(r);
+	r[6] = (uint8_t)((r[6] & 0x0f) | 0x40);
+	r[8] = (uint8_t)((r[8] & 0x3f) | 0x80);
+	hex_write(hex, r, sizeof(r));
+	snprintf(out, 37, "%.8s-%.4s-%.4s-%.4s-%.12s", hex, hex + 8, hex + 12, hex + 16, hex + 20);
+}
+
+static int text_read(const char *path, char *text, size_t size)
+{
+	int fd = open(path, O_RDONLY | O_CLOEXEC);
+
+	if (fd < 0)
+		return errno == ENOENT ? ERR_NOT_FOUND : ERR_IO;
+	ssize_t n = read(fd, text, size - 1);
+	close(fd);
+	if (n < 0)
+		return ERR_IO;
+	text[n] = '\0';
+	return OK;
+}
+
+/* What follows the four lines. */
+static bool is_rest_known(const char *rest)
+{
+	unsigned protocol;
+	int end = 0;
+
+	/* NOLINTNEXTLINE(cert-err34-c): the width bounds the number */
+	if (sscanf(rest, " protocol %5u%n", &protocol, &end) == 1 && protocol > PROTOCOL_NEWEST)
+		return false;
+	return strspn(rest + end, "\n") == strlen(rest + end);
+}
+
+static int text_parse(const char *text, struct db_identity *ret)
+{
+	unsigned format;
+	int end = 0;
+	/* NOLINTNEXTLINE(cert-err34-c): the widths bound the numbers */
+	int n = sscanf(text, "format %5u\ncluster %36s\nnode %9u\npartitions %5u%n", &format,
+		       ret->cluster, &ret->node, &ret->partitions, &end);
+
+	ret->clustered = n == 4 && format == FORMAT_CLUSTERED;
+	if (n != 4 || (format != FORMAT_ALONE && !ret->clustered) || strlen(ret->cluster) != 36 ||
+	    ret->node == 0 || ret->partitions == 0 || ret->partitions >= UINT16_MAX ||
+	    !is_rest_known(text + end))
+		return ERR_BAD_INPUT;
+	return OK;
+}
+
+static int identity_write(const char *path, const struct db_identity *id)
+{
+	char text[TEXT_MAX_BYTES];
+
+	snprintf(text, sizeof(text), "format %d\ncluster %s\nnode %u\npartitions %u\n",
+		 id->clustered ? FORMAT_CLUSTERED : FORMAT_ALONE, id->cluster, id->node,
+		 id->partitions);
+	return file_replace(path, text, strlen(text));
+}
+
+static int identity_make(const char *path, struct db_identity *id)
+{
+	uuid_draw(id->cluster);
+	id->node = 1;
+	return identity_write(path, id);
+}
+
+static int path_of(const char *dir, const char *name, char ret[static PATH_MAX_BYTES])
+{
+	return snprintf(ret, PATH_MAX_BYTES, "%s/%s", dir, name) < PATH_MAX_BYTES ? OK
+										  : ERR_BAD_INPUT;
+}
+
+static const char *why_not(int rc)
+{
+	return rc == ERR_BAD_INPUT   ? "not a valid node identity of this version"
+	       : rc == ERR_NOT_FOUND ? "there is no node here"
+				     : strerrordesc_np(errno);
+}
+
+int identity_open(const char *dir, unsigned partitions, struct db_identity *ret, struct buf *why)
+{
+	char path[PATH_MAX_BYTES];
+	char text[TEXT_MAX_BYTES];
+	struct db_identity id = { .partitions = partitions };
+	uint8_t boot[RANDOM_BYTES];
+
+	int rc = path_of(dir, "node", path);
+	if (rc == OK)
+		rc = text_read(path, text, sizeof(text));
+	if (rc == OK)
+		rc = text_parse(text, &id);
+	else if (rc == ERR_NOT_FOUND && partitions > 0)
+		rc = identity_make(path, &id);
+	if (rc < 0) {
+		buf_printf(why, "%s: %s", path, why_not(rc));
+		return rc;
+	}
+	random_fill(boot);
+	hex_write(id.boot, boot, sizeof(boot));
+	*ret = id;
+	return OK;
+}
+
+int identity_refuse_older(const char *dir, struct buf *why)
+{
+	char path[PATH_MAX_BYTES];
+	char text[TEXT_MAX_BYTES];
+	int rc = path_of(dir, "node", path);
+
+	if (rc == OK)
+		rc = text_read(path, text, sizeof(text));
+	if (rc == OK && strstr(text, "\nprotocol ") == NULL) {
+		struct buf more = { 0 };
+
+		buf_puts(&more, text);
+		while (more.bytes > 0 && more.at[more.bytes - 1] == '\n')
+			more.bytes--;
+		buf_printf(&more, "\nprotocol %d\n", FEATURE_NUMBER);
+		rc = file_replace(path, more.at, more.bytes);
+		buf_free(&more);
+	}
+	if (rc < 0)
+		buf_printf(why, "%s: %s", path, why_not(rc));
+	return rc;
+}
+
+/* ---- what it ran as ---- */
+
+/* Lines of 32 digits: the one that the coordinator knows, then the others, the newest last. An
+ * empty text: it never ran. */
+static int boots_read(const char *dir, char path[static PATH_MAX_BYTES],
+		      char text[static BOOTS_MAX_BYTES])
+{
+	int rc = path_of(dir, "boots", path);
+
+	text[0] = '\0';
+	if (rc == OK)
+		rc = text_read(path, text, BOOTS_MAX_BYTES);
+	return rc == ERR_NOT_FOUND ? OK : rc;
+}
+
+int identity_begin(const char *dir, const char *boot)
+{
+	char path[PATH_MAX_BYTES];
+	char text[BOOTS_MAX_BYTES];
+	int rc = boots_read(dir, path, text);
+
+	assert(strlen(boot) == BOOT_BYTES - 1);
+	if (rc < 0)
+		return rc;
+	size_t bytes = strlen(text) / BOOT_BYTES * BOOT_BYTES;
+	if (bytes == BOOTS_KEPT * BOOT_BYTES) {
+		bytes -= BOOT_BYTES; /* of the second: the first stands in the coordinator */
+		memmove(text + BOOT_BYTES, text + 2 * BOOT_BYTES, bytes - BOOT_BYTES);
+	}
+	snprintf(text + bytes, BOOT_BYTES + 1, "%s\n", boot);
+	return file_replace(path, text, strlen(text));
+}
+
+int identity_registered(const char *dir, const char *boot)
+{
+	char path[PATH_MAX_BYTES];
+	char text[BOOTS_MAX_BYTES], before[BOOT_BYTES];
+	int rc = boots_read(dir, path, text);
+	char *at = rc == OK ? strstr(text, boot) : NULL;
+
+	if (at == NULL || at == text)
+		return rc;
+	memcpy(before, text, BOOT_BYTES); /* changes places with this one, the newest */
+	memcpy(text, at, BOOT_BYTES);
+	memcpy(at, before, BOOT_BYTES);
+	return file_replace(path, text, strlen(text));
+}
+
+int identity_boots(const char *dir, char ret[static BOOTS_MAX_BYTES])
+{
+	char path[PATH_MAX_BYTES];
+
+	return boots_read(dir, path, ret);
+}
+
+bool identity_ran_as(const char *dir, const char *boot)
+{
+	char text[BOOTS_MAX_BYTES];
+
+	return identity_boots(dir, text) == OK && strlen(boot) == BOOT_BYTES - 1 &&
+	       strstr(text, boot) != NULL;
+}
+
+/* ---- one of several ---- */
+
+static bool is_same(const struct db_identity *a, const struct db_identity *b)
+{
+	return strcmp(a->cluster, b->cluster) == 0 && a->node == b->node &&
+	       a->partitions == b->partitions && a->clustered && b->clustered;
+}
+
+/* There is an identity: OK if it is this one. */
+static int compare(const char *path, const char *text, const struct db_identity *id,
+		   struct buf *why)
+{
+	struct db_identity old = { 0 };
+	int rc = text_parse(text, &old);
+
+	if (rc < 0) {
+		buf_printf(why, "%s: %s", path, why_not(rc));
+		return rc;
+	}
+	if (is_same(&old, id))
+		return OK;
+	buf_printf(why, "%s: belongs to node %u of cluster %s, with %u partitions%s", path,
+		   old.node, old.cluster, old.partitions,
+		   old.clustered ? "" : ", created as a standalone node");
+	return ERR_EXISTS;
+}
+
+bool identity_has_data(const char *dir)
+{
+	static const char *const kept[] = { "log", "state", "marks" };
+	char path[PATH_MAX_BYTES];
+
+	for (size_t i = 0; i < sizeof(kept) / sizeof(kept[0]); i++)
+		if (path_of(dir, kept[i], path) == OK && access(path, F_OK) == 0)
+			return true;
+	return false;
+}
+
+static bool has_run_among_others(const char *dir)
+{
+	char path[PATH_MAX_BYTES];
+
+	return path_of(dir, "boots", path) == OK && access(path, F_OK) == 0;
+}
+
+int identity_found(const char *dir, const struct db_identity *id, struct buf *why)
+{
+	char path[PATH_MAX_BYTES];
+	char text[TEXT_MAX_BYTES];
+	struct db_identity old = { 0 }, own = *id;
+	int rc = path_of(dir, "node", path);
+
+	if (rc == OK && has_run_among_others(dir)) {
+		buf_printf(why,
+			   "%s: this node was part of a cluster; if etcd has lost its data, "
+			   "recover the cluster; if this is a backup, run --restored first",
+			   dir);
+		return ERR_EXISTS;
+	}
+	if (rc != OK || text_read(path, text, sizeof(text)) != OK || text_parse(text, &old) != OK ||
+	    old.clustered)
+		return identity_join(dir, id, why);
+	old.clustered = own.clustered = true;
+	rc = is_same(&old, &own) ? identity_write(path, &own) : ERR_EXISTS;
+	if (rc == ERR_EXISTS)
+		buf_printf(why, "%s: belongs to a standalone node (%u of %s, with %u partitions)",
+			   path, old.node, old.cluster, old.partitions);
+	else if (rc < 0)
+		buf_printf(why, "%s: %s", path, why_not(rc));
+	return rc;
+}
+
+int identity_join(const char *dir, const struct db_identity *id, struct buf *why)
+{
+	char path[PATH_MAX_BYTES];
+	char text[TEXT_MAX_BYTES];
+	struct db_identity own = *id;
+	int rc = path_of(dir, "node", path);
+
+	own.clustered = true;
+	if (rc == OK)
+		rc = text_read(path, text, sizeof(text));
+	if (rc == OK)
+		return compare(path, text, &own, why);
+	if (rc == ERR_NOT_FOUND && identity_has_data(dir)) {
+		buf_printf(why,
+			   "%s: has a node's data, but its identity (the file `node`) is missing",
+			   dir);
+		return ERR_EXISTS; /* they are nobody's */
+	}
+	if (rc == ERR_NOT_FOUND)
+		rc = OK;
+	if (rc == OK)
+		rc = file_make_dir(dir);
+	if (rc == OK)
+		rc = identity_write(path, &own);
+	if (rc < 0)
+		buf_printf(why, "%s: %s", path, why_not(rc));
+	return rc;
+}
+
+int identity_leave(const char *dir, const struct db_identity *id, struct buf *why)
+{
+	/* What speaks of them. */
+	static const char *const others[] = { "addresses", "boots", "etcd", "nodes" };
+	struct db_identity own = *id;
+	char path[PATH_MAX_BYTES];
+	int rc = path_of(dir, "node", path);
+
+	own.clustered = false;
+	if (rc == OK)
+		rc = identity_make(path, &own);
+	if (rc < 0)
+		buf_printf(why, "%s: %s", path, why_not(rc));
+	for (size_t i = 0; rc == OK && i < sizeof(others) / sizeof(others[0]); i++)
+		if (path_of(dir, others[i], path) == OK)
+			(void)unlink(path);
+	return rc;
+}

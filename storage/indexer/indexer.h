@@ -1,0 +1,54 @@
+/* indexer.h: keeps the search index (storage/index) up with the mails of this node, behind
+ * everything else: one thread of low priority.
+ *
+ * In the flow: flusher -> [new mails, by mailbox -> their bodies out of state/] -> text_index. A
+ * mailbox has its turn when INDEX_TURN_MESSAGES wait or nothing came for INDEX_QUIET_MILLISECONDS,
+ * so an import is indexed while it comes in. One that a client has just searched comes before all
+ * others (index_wanted.h), and merges come last.
+ * A partition whose rows are others than the last time (at the start, after a transfer) is looked
+ * through as a whole; so is one of which too many mailboxes waited to be remembered.
+ *
+ *	IX1  What is in it was in state/, so it was committed: a UID below UIDNEXT gets no other
+ *	     mail while UIDVALIDITY is the same.
+ *	IX2  It reads state/ only, never young: it may be stopped for long wherever it is, and
+ *	     nobody shall wait for a lock of it.
+ *	IX3  If the partition's rows were replaced while it read them, what it made of them is
+ *	     thrown away: those that were not found may only have moved. */
+#ifndef STORAGE_INDEXER_INDEXER_H
+#define STORAGE_INDEXER_INDEXER_H
+
+#include "storage/index/text_index.h"
+#include "storage/kv/room.h"
+#include "storage/state/cut.h"
+#include "storage/state/store.h"
+
+struct indexer; /* opaque */
+
+struct indexer_options {
+	struct kv *state;
+	const struct store *store; /* says which generations are valid */
+	struct text_index *index;
+	struct room *room; /* may be NULL */
+};
+
+/* On 0 *ret owns it: indexer_close(). Thread: main. */
+int indexer_open(const struct indexer_options *o, struct indexer **ret);
+int indexer_start(struct indexer *x); /* the thread; 0 or ERR_IO */
+void indexer_stop(struct indexer *x); /* ends the thread, at once; accepts NULL */
+/* After the flusher has ended. Accepts NULL, leaves NULL. */
+void indexer_close(struct indexer **x);
+
+/* flusher_options.news; `indexer` is one. */
+void indexer_note(void *indexer, partition_id p, const struct cut_news *news, size_t count);
+
+struct indexer_figures {
+	struct text_index_figures index;
+	uint64_t waiting;   /* mails, as far as it knows */
+	uint64_t behind_ms; /* since when the first of them waits */
+};
+/* Thread: any. */
+void indexer_figures(struct indexer *x, struct indexer_figures *ret);
+/* How often the index was removed for its room. Never waits. Thread: any. */
+uint64_t indexer_given_up(const struct indexer *x);
+
+#endif

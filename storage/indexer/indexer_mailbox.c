@@ -1,0 +1,260 @@
+/* indexer_mailbox.c: the mails of one mailbox that are not in the index yet. */
+#include "storage/base/err.h"
+#include "storage/base/limits.h"
+#include "storage/indexer/indexer_private.h"
+#include "storage/mail/shape.h"
+
+#include <glib.h>
+
+struct mail {
+	msg_uid uid;
+	struct message_info info;
+};
+
+/* Not on its way down, and not while the disk is nearly full: others need that room. */
+static int may_go_on(const struct indexer *x)
+{
+	if (atomic_load(&x->stopping))
+		return ERR_CLOSED;
+	return indexer_has_room(x) ? OK : ERR_NO_SPACE;
+}
+
+static int read_body(void *data, uint64_t offset, size_t bytes, struct buf *out)
+{
+	struct indexer *x = data;
+	int rc = may_go_on(x);
+
+	if (rc < 0)
+		return rc;
+	return store_body(x->store, x->partition, x->guid, offset, bytes, out);
+}
+
+/* A copy costs next to nothing. */
+static int add_mail(struct indexer *x, struct index_writer *w, const struct mail *m)
+{
+	struct mail_source source = { .read = read_body, .data = x };
+
+	if (index_writer_add_copy(w, m->uid.v, m->info.guid))
+		return OK;
+	buf_reset(&x->shape);
+	arena_reset(&x->arena);
+	x->guid = m->info.guid;
+	int rc = store_shape(x->store, x->partition, &m->info, &x->shape);
+	if (rc == OK)
+		rc = shape_decode(buf_span(&x->shape), &x->arena, &source.shape);
+	return rc == OK ? index_writer_add(w, m->uid.v, m->info.guid, &source) : rc;
+}
+
+/* Is it gone, and not only its body? */
+static bool is_expunged(struct indexer *x, mailbox_id m, msg_uid uid)
+{
+	struct message_info info;
+
+	return store_message(x->store, x->partition, m, uid, &info) == ERR_NOT_FOUND;
+}
+
+static int keep_mail(void *data, msg_uid uid, const struct message_info *info)
+{
+	GArray *mails = data;
+	struct mail m = { uid, *info };
+
+	g_array_append_val(mails, m);
+	return mails->len == INDEX_BATCH_MESSAGES;
+}
+
+/* What is not in the index yet: the next mails, and up to which UID these are all. */
+static int find_mails(struct indexer *x, const struct waiting *w, struct indexed_mailbox *m,
+		      GArray *mails, uint32_t *upto)
+{
+	struct store_snapshot *s = NULL;
+	uint32_t uidnext = 0, known = 0;
+	int rc = store_snapshot_open(x->store, &s);
+
+	if (rc == OK)
+		rc = store_numbers(s, w->key.partition, w->account, w->key.mailbox, &m->uidvalidity,
+				   &uidnext);
+	if (rc == OK) {
+		known = text_index_known(x->o.index, *m);
+		*upto = uidnext - 1;
+		if (known < *upto)
+			rc = store_messages_from(s, w->key.partition, w->key.mailbox,
+						 (msg_uid){ known + 1 }, keep_mail, mails);
+	}
+	store_snapshot_close(&s);
+	if (mails->len == INDEX_BATCH_MESSAGES)
+		*upto = g_array_index(mails, struct mail, mails->len - 1).uid.v;
+	return rc == OK && known >= *upto ? ERR_NOT_FOUND : rc;
+}
+
+/* The mails up to the first that cannot be read: OK, or why that is so. */
+static int add_mails(struct indexer *x, struct index_writer *w, struct indexed_mailbox m,
+		     const GArray *mails, uint32_t *upto)
+{
+	for (guint i = 0; i < mails->len; i++) {
+		const struct mail *mail = &g_array_index(mails, struct mail, i);
+		int rc = may_go_on(x);
+
+		if (rc == OK)
+			rc = add_mail(x, w, mail);
+
+		indexer_give_way(x);
+		if (rc != OK && !(rc == ERR_NOT_FOUND && is_expunged(x, m.mailbox, mail->uid))) {
+			*upto = mail->uid.v - 1;
+			return rc;
+		}
+		if (index_writer_bytes(w) >= INDEX_WRITER_MAX_BYTES && i + 1 < mails->len) {
+			*upto = mail->uid.v;
+			return OK;
+		}
+	}
+	return OK;
+}
+
+static int write_segment(struct indexer *x, struct indexed_mailbox m, account_id a,
+			 const GArray *mails, uint32_t upto)
+{
+	struct index_writer *w = index_writer_new(x->o.index, m, a);
+	uint32_t generation = store_pgen(x->store, m.partition).generation;
+	int rc = add_mails(x, w, m, mails, &upto);
+	int written = OK;
+
+	if (store_pgen(x->o.store, m.partition).generation != generation)
+		rc = ERR_NOT_FOUND; /* IX3; it is looked through as a whole */
+	else if (may_go_on(x) == OK && upto > text_index_known(x->o.index, m))
+		written = index_writer_finish(&w, upto);
+	index_writer_free(&w);
+	return rc == OK ? written : rc;
+}
+
+static int keep_uid(void *data, const struct flags_row *row)
+{
+	uidset_add(data, row->uid);
+	return OK;
+}
+
+static int drop_expunged(struct indexer *x, struct indexed_mailbox m)
+{
+	struct store_snapshot *s = NULL;
+	struct uidset exist = { 0 };
+	int rc = text_index_must_drop(x->o.index, m);
+
+	if (rc <= 0)
+		return rc;
+	rc = store_snapshot_open(x->store, &s);
+	if (rc == OK)
+		rc = store_flags(s, m.partition, m.mailbox, keep_uid, &exist);
+	store_snapshot_close(&s);
+	if (rc == OK)
+		rc = text_index_drop(x->o.index, m, &exist);
+	uidset_free(&exist);
+	return rc;
+}
+
+/* ---- merges ---- */
+
+struct life {
+	struct indexer *x;
+	struct store_snapshot *snapshot;
+	partition_id partition;
+};
+
+static int lives(void *data, guid body)
+{
+	struct life *l = data;
+	int rc = may_go_on(l->x);
+
+	if (rc == OK)
+		rc = store_has_mail(l->snapshot, l->partition, body);
+	return rc == ERR_CORRUPT ? ERR_IO : rc; /* the index is not to blame */
+}
+
+int indexer_merge(struct indexer *x, partition_id p, account_id a, bool thorough)
+{
+	struct life l = { .x = x, .partition = p };
+	const struct index_life life = { lives, &l, thorough };
+	int rc = thorough ? 1 : text_index_merge(x->o.index, p, a, NULL);
+
+	if (rc <= 0)
+		return rc;
+	do {
+		if (!thorough && !x->hurries && text_index_is_wanted(x->o.index))
+			return ERR_BUSY;
+		rc = store_snapshot_open(x->store, &l.snapshot);
+		if (rc == OK)
+			rc = text_index_merge(x->o.index, p, a, &life);
+		store_snapshot_close(&l.snapshot);
+		indexer_give_way(x);
+	} while (rc > 0 && may_go_on(x) == OK);
+	return rc > 0 ? ERR_CLOSED : rc;
+}
+
+/* After an error the next segment brings it back. */
+static int merge_account(struct indexer *x, const struct mailbox_key key)
+{
+	int rc = indexer_merge(x, key.partition, (account_id){ key.mailbox.v }, false);
+
+	if (rc != ERR_BUSY)
+		g_hash_table_remove(x->unmerged, &key);
+	return rc;
+}
+
+/* What waits for the index comes first: searches miss that most. But the more segments there are,
+ * the more a search has to ask. */
+static int merge_later(struct indexer *x, partition_id p, account_id a)
+{
+	const struct mailbox_key key = { p, { a.v } };
+	struct unmerged *u = g_hash_table_lookup(x->unmerged, &key);
+
+	if (u == NULL) {
+		u = g_new(struct unmerged, 1);
+		*u = (struct unmerged){ .key = key };
+		g_hash_table_add(x->unmerged, u);
+	}
+	if (++u->segments < INDEX_UNMERGED_MAX &&
+	    g_hash_table_size(x->unmerged) <= INDEX_WAITING_MAX)
+		return OK;
+	return merge_account(x, key);
+}
+
+bool indexer_merge_next(struct indexer *x)
+{
+	GHashTableIter i;
+	gpointer at;
+
+	g_hash_table_iter_init(&i, x->unmerged);
+	if (!g_hash_table_iter_next(&i, &at, NULL))
+		return false;
+	const struct mailbox_key key = ((const struct unmerged *)at)->key;
+	store_set_pgen(x->store, store_pgen(x->o.store, key.partition));
+	(void)merge_account(x, key);
+	return true;
+}
+
+int indexer_mailbox(struct indexer *x, const struct waiting *w)
+{
+	struct indexed_mailbox m = { w->key.partition, w->key.mailbox, 0, w->account };
+	GArray *mails = g_array_new(FALSE, FALSE, sizeof(struct mail));
+	uint32_t upto = 0;
+
+	x->partition = w->key.partition;
+	store_set_pgen(x->store, store_pgen(x->o.store, x->partition));
+	int rc = OK;
+
+	/* A turn lasts as long as mail comes. What SORT needs takes a fiftieth of its time. */
+	while (rc == OK && (rc = indexer_sort(x, m)) == OK) {
+		if (!x->hurries && text_index_is_wanted(x->o.index)) {
+			rc = ERR_BUSY;
+			break;
+		}
+		g_array_set_size(mails, 0);
+		rc = find_mails(x, w, &m, mails, &upto);
+		if (rc == OK)
+			rc = write_segment(x, m, w->account, mails, upto);
+		if (rc == OK)
+			rc = drop_expunged(x, m);
+		if (rc == OK)
+			rc = merge_later(x, w->key.partition, w->account);
+	}
+	g_array_free(mails, TRUE);
+	return rc == ERR_NOT_FOUND ? OK : rc;
+}

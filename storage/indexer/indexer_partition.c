@@ -1,0 +1,187 @@
+/* indexer_partition.c: a partition and the index are compared as a whole. */
+#include "storage/base/clock.h"
+#include "storage/base/err.h"
+#include "storage/base/limits.h"
+#include "storage/indexer/indexer_private.h"
+
+#include <glib.h>
+
+/* ---- what is missing ---- */
+
+struct look {
+	struct indexer *x;
+	partition_id partition;
+	GArray *there; /* struct indexed_mailbox: what it has */
+};
+
+static int keep_there(void *data, account_id a, const Tm__MailboxRow *row)
+{
+	struct look *l = data;
+	struct indexed_mailbox m = { l->partition, { row->id }, row->uidvalidity, a };
+
+	g_array_append_val(l->there, m);
+	return atomic_load(&l->x->stopping) ? ERR_CLOSED : OK;
+}
+
+/* All mailboxes of a partition. */
+static int look_at(struct indexer *x, struct store_snapshot *s, partition_id p, GArray *there)
+{
+	struct look l = { x, p, there };
+
+	g_array_set_size(there, 0);
+	return store_mailboxes(s, p, &x->arena, keep_there, &l);
+}
+
+/* Does it have mails that are not in the index? Then it waits from now on. */
+static int note_mailbox(struct indexer *x, struct store_snapshot *s, struct indexed_mailbox m)
+{
+	struct waiting w = { .key = { m.partition, m.mailbox }, .account = m.account };
+	uint32_t uidvalidity, uidnext;
+	int rc = store_numbers(s, m.partition, m.account, m.mailbox, &uidvalidity, &uidnext);
+
+	if (rc != OK)
+		return rc;
+	uint32_t known = text_index_known(x->o.index, m);
+	if (known + 1 >= uidnext && !indexer_must_sort(x, m, uidnext))
+		return OK;
+	w.messages = known + 1 >= uidnext ? 0 : uidnext - 1 - known;
+	indexer_wait(x, &w);
+	return OK;
+}
+
+static int look_through(struct indexer *x, partition_id p, uint32_t generation, GArray *there)
+{
+	struct store_snapshot *s = NULL;
+
+	atomic_store(&x->looked_at[p.v], generation);
+	store_set_pgen(x->store, (struct pgen){ p, generation });
+	int rc = store_snapshot_open(x->store, &s);
+	if (rc == OK)
+		rc = look_at(x, s, p, there);
+	for (guint i = 0; rc == OK && i < there->len; i++)
+		rc = atomic_load(&x->stopping)
+			     ? ERR_CLOSED
+			     : note_mailbox(x, s, g_array_index(there, struct indexed_mailbox, i));
+	store_snapshot_close(&s);
+	return rc;
+}
+
+bool indexer_look(struct indexer *x)
+{
+	GArray *there = g_array_new(FALSE, FALSE, sizeof(struct indexed_mailbox));
+	bool any = false;
+
+	for (unsigned i = 0; i < store_partitions(x->store) && !atomic_load(&x->stopping); i++) {
+		struct pgen p = store_pgen(x->o.store, (partition_id){ (uint16_t)i });
+		bool full = g_hash_table_size(x->waiting) > INDEX_WAITING_MAX / 2;
+
+		if (p.generation == atomic_load(&x->looked_at[i]) || full)
+			continue;
+		any = true;
+		if (look_through(x, p.partition, p.generation, there) != OK)
+			atomic_store(&x->looked_at[i], 0);
+	}
+	g_array_free(there, TRUE);
+	return any;
+}
+
+/* ---- what is gone ---- */
+
+static int keep_mark(void *data, struct indexed_mailbox m)
+{
+	g_array_append_val((GArray *)data, m);
+	return OK;
+}
+
+static gint by_mailbox(gconstpointer va, gconstpointer vb)
+{
+	const struct indexed_mailbox *a = va, *b = vb;
+
+	if (a->partition.v != b->partition.v)
+		return a->partition.v < b->partition.v ? -1 : 1;
+	return (a->mailbox.v > b->mailbox.v) - (a->mailbox.v < b->mailbox.v);
+}
+
+/* `marks` are those of one partition, and both ascend. */
+static int forget_others(struct indexer *x, const struct indexed_mailbox *marks, size_t count,
+			 const GArray *there)
+{
+	int rc = OK;
+	guint n = 0;
+
+	for (size_t i = 0; rc == OK && i < count; i++) {
+		const struct indexed_mailbox *m = NULL;
+
+		for (; n < there->len; n++) {
+			m = &g_array_index(there, struct indexed_mailbox, n);
+			if (m->mailbox.v >= marks[i].mailbox.v)
+				break;
+		}
+		if (n == there->len || m->mailbox.v != marks[i].mailbox.v ||
+		    m->uidvalidity != marks[i].uidvalidity)
+			rc = text_index_forget(x->o.index, marks[i]);
+	}
+	return rc;
+}
+
+/* Of each account once: mailboxes come by account. */
+static int merge_all(struct indexer *x, const GArray *there)
+{
+	int rc = OK;
+
+	for (guint i = 0; rc == OK && i < there->len; i++) {
+		const struct indexed_mailbox *m = &g_array_index(there, struct indexed_mailbox, i);
+
+		if (i == 0 || m[-1].account.v != m->account.v)
+			rc = indexer_merge(x, m->partition, m->account, true);
+	}
+	return rc;
+}
+
+static int forget_gone(struct indexer *x)
+{
+	GArray *marks = g_array_new(FALSE, FALSE, sizeof(struct indexed_mailbox));
+	GArray *there = g_array_new(FALSE, FALSE, sizeof(struct indexed_mailbox));
+	struct store_snapshot *s = NULL;
+	int rc = text_index_each(x->o.index, keep_mark, marks);
+
+	g_array_sort(marks, by_mailbox);
+	for (guint i = 0, end; rc == OK && i < marks->len; i = end) {
+		const struct indexed_mailbox *first =
+			&g_array_index(marks, struct indexed_mailbox, i);
+
+		for (end = i + 1; end < marks->len; end++)
+			if (first[end - i].partition.v != first->partition.v)
+				break;
+		store_set_pgen(x->store, store_pgen(x->o.store, first->partition));
+		rc = store_snapshot_open(x->store, &s);
+		if (rc == OK)
+			rc = look_at(x, s, first->partition, there);
+		store_snapshot_close(&s);
+		if (rc == OK)
+			rc = merge_all(x, there);
+		g_array_sort(there, by_mailbox);
+		if (rc == OK)
+			rc = forget_others(x, first, end - i, there);
+	}
+	if (rc == OK)
+		rc = text_index_tidy(x->o.index);
+	g_array_free(marks, TRUE);
+	g_array_free(there, TRUE);
+	return rc;
+}
+
+bool indexer_forget(struct indexer *x)
+{
+	uint64_t now = clock_boot_ms();
+	bool first = x->next_sweep_ms == 0;
+
+	if (now < x->next_sweep_ms)
+		return false;
+	/* The index may have begun anew since the last time, or lost its end (X1, X2). */
+	for (unsigned i = 0; i < store_partitions(x->store) && !first; i++)
+		atomic_store(&x->looked_at[i], 0);
+	x->next_sweep_ms = now + INDEX_SWEEP_MILLISECONDS;
+	(void)forget_gone(x); /* else the next time */
+	return true;
+}

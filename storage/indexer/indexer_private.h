@@ -1,0 +1,93 @@
+/* indexer_private.h: the indexer's inside; for indexer*.c alone.
+ *
+ *   indexer.c             its thread: whose turn it is
+ *   indexer_mailbox.c     the mails of one mailbox
+ *   indexer_sorted.c      what SORT compares of them
+ *   indexer_partition.c   what a partition has that is not in the index, and the other way round
+ *
+ * Thread: the indexer's, if nothing else is said. */
+#ifndef STORAGE_INDEXER_INDEXER_PRIVATE_H
+#define STORAGE_INDEXER_INDEXER_PRIVATE_H
+
+#include "storage/base/hash_key.h"
+#include "storage/base/thread.h"
+#include "storage/indexer/indexer.h"
+
+#include <pthread.h>
+
+/* A mailbox with mails that are not in the index yet. */
+struct waiting {
+	struct mailbox_key key; /* first */
+	account_id account;
+	uint64_t messages;
+	uint64_t first_ms; /* boot time: since when the first of them waits */
+	uint64_t last_ms;  /* boot time; 0: its turn has come; to come: not before it */
+};
+
+/* An account with segments that may have to be merged. */
+struct unmerged {
+	struct mailbox_key key; /* first; of no mailbox, but of the account */
+	unsigned segments;      /* since the last time */
+};
+
+struct note;
+
+struct indexer {
+	struct indexer_options o;
+	struct store *store; /* our own, without young (IX2) */
+	uint64_t quiet_ms;
+	pthread_t thread;
+	bool started;
+	_Atomic bool stopping;
+
+	pthread_mutex_t lock; /* for naps alone: nobody else waits for it (IX2) */
+	pthread_cond_t changed;
+
+	/* The flusher adds, the thread takes all. */
+	_Atomic(struct note *) notes;
+	_Atomic unsigned note_count;
+	_Atomic uint32_t *looked_at; /* generation of each partition; 0: look again */
+
+	/* The thread's. */
+	GHashTable *waiting;        /* struct waiting */
+	GHashTable *unmerged;       /* struct unmerged */
+	_Atomic uint64_t messages;  /* in all of them and in notes; anyone reads */
+	_Atomic uint64_t oldest_ms; /* the first of all first_ms; 0: nothing waits; anyone reads */
+	uint64_t next_age_ms;       /* when it is looked for again */
+	uint64_t next_sweep_ms;
+	unsigned naps_in_need; /* one after the other */
+	_Atomic uint64_t given_up;
+	bool hurries; /* the mailbox at hand is wanted (text_index_want()) */
+	struct thread_pace pace;
+	struct arena arena; /* of the mail at hand */
+	struct buf shape;
+	partition_id partition;
+	guid guid;
+};
+
+/* What the index writes, and then merges, needs some for a while that others must not lack. */
+bool indexer_has_room(const struct indexer *x);
+/* After each piece of work: deliveries come first. */
+void indexer_give_way(void *indexer);
+/* It waits for its turn from now on. */
+void indexer_wait(struct indexer *x, const struct waiting *news);
+
+/* One segment after the other, until nothing is missing. ERR_BUSY: another mailbox is wanted. */
+int indexer_mailbox(struct indexer *x, const struct waiting *w);
+
+/* All slices of an account's merges that are due; `thorough`: see struct index_life. ERR_BUSY: a
+ * mailbox is wanted; this comes later. */
+int indexer_merge(struct indexer *x, partition_id p, account_id a, bool thorough);
+/* The merges of one account, while no mailbox has its turn. False: none is due. */
+bool indexer_merge_next(struct indexer *x);
+
+/* The chunks that a mailbox lacks, whatever its UIDVALIDITY is; are there any? */
+int indexer_sort(struct indexer *x, struct indexed_mailbox m);
+bool indexer_must_sort(const struct indexer *x, struct indexed_mailbox m, uint32_t uidnext);
+
+/* Partitions whose rows are others than the last time. False: there was none, or too much waits. */
+bool indexer_look(struct indexer *x);
+/* Deleted mailboxes, old UIDVALIDITYs, partitions that are elsewhere by now. False: not due. */
+bool indexer_forget(struct indexer *x);
+
+#endif
