@@ -75,7 +75,7 @@ help_if_asked() {
 }
 
 # Where Python finds what the scripts are made of.
-PARTS=$ROOT/ops/tidemark.d:$ROOT/ops/import.d:$ROOT/ops/backup.d:$ROOT/ops/bench.d:$ROOT/ops/verify.d
+PARTS=$ROOT/ops/python
 
 # start MODULE ARGUMENT...: from here on everything is Python, which a fresh machine may lack.
 start() {

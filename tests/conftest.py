@@ -16,8 +16,7 @@ import pytest
 HERE = os.path.dirname(os.path.abspath(__file__))
 BLACKBOX = os.path.join(HERE, "blackbox")
 sys.path.insert(0, BLACKBOX)
-sys.path += [os.path.join(os.path.dirname(HERE), "ops", folder)  # what operators' commands import
-             for folder in ("backup.d", "bench.d", "import.d", "tidemark.d", "verify.d")]
+sys.path.append(os.path.join(os.path.dirname(HERE), "ops", "python"))
 
 import imapc  # noqa: E402
 import lmtpc  # noqa: E402

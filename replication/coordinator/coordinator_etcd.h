@@ -12,7 +12,7 @@
  *	E9  members         etcd_members.c
  *
  * TLS: etcd_wire.c (set_tls); how etcd is started:
- * ops/tidemark.d/tidemark/etcd_arguments.py */
+ * ops/python/tidemark/etcd_arguments.py */
 #ifndef REPLICATION_COORDINATOR_COORDINATOR_ETCD_H
 #define REPLICATION_COORDINATOR_COORDINATOR_ETCD_H
 

@@ -1,5 +1,5 @@
 """imapc.py: a raw IMAP client for tests. It shares nothing with the one of our tools
-(ops/tidemark.d/tidemark/imap.py), so that neither can hide what the other gets wrong.
+(ops/python/tidemark/imap.py), so that neither can hide what the other gets wrong.
 
 It hides nothing: a test sends exact bytes and gets exact bytes, and, beside them, the same
 response as Python values. It is strict: what is not IMAP grammar raises ProtocolError, also in

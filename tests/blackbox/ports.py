@@ -8,9 +8,9 @@ import socket
 import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path.append(os.path.join(ROOT, "ops", "bench.d"))
+sys.path.append(os.path.join(ROOT, "ops", "python"))
 
-from bencher.servers import is_free  # noqa: E402
+from tidemark.bench.servers import is_free  # noqa: E402
 
 BLOCK = 1000
 BLOCKS = range(3000, 32000, BLOCK)

@@ -1,4 +1,4 @@
-"""The client with which operators' commands speak to a node (ops/tidemark.d/tidemark/admin.py)."""
+"""The client with which operators' commands speak to a node (ops/python/tidemark/admin.py)."""
 import http.server
 import socket
 import ssl

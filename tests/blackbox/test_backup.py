@@ -18,13 +18,13 @@ import pytest
 import imapc
 import moves
 from imapc import Lit
-from keeper import words
-from keeper.back import Known, known
-from keeper.pace import Done, Pace
-from keeper.present import Moment, Present
-from keeper.vault import Content, Run, Share
+from tidemark.backup import words
+from tidemark.backup.back import Known, known
+from tidemark.backup.pace import Done, Pace
+from tidemark.backup.present import Moment, Present
+from tidemark.backup.vault import Content, Run, Share
 from mails import simple_mail
-from mover.here import Here, Usage
+from tidemark.migrate.here import Here, Usage
 from server import ROOT, Server, binary, with_hooks
 from waiting import wait_until
 
@@ -321,7 +321,7 @@ def test_lists_of_messages_are_read_without_the_general_parser(place, monkeypatc
         append(c, range(3))
     here = Here(SimpleNamespace(admin="127.0.0.1:%d" % place.server.ports["admin"], token=None,
                                 server="127.0.0.1:%d" % place.server.ports["imap"], insecure=True))
-    monkeypatch.delattr("keeper.back.fetched")
+    monkeypatch.delattr("tidemark.backup.back.fetched")
     with contextlib.closing(here.account("joe")) as joe:
         assert [m.uid for m in known(joe.open("INBOX"))] == [1, 2, 3]
 

@@ -1,7 +1,7 @@
 """What ops/backup asks a server before it saves anything."""
 import pytest
 
-from keeper import node
+from tidemark.backup import node
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -5,10 +5,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from mover import bring, putting
-from mover.mail import Entry, Folder, Message, Result, State, timestamp
-from mover.repair import Repairing
-from mover.tidemark import ORIGIN, UIDL, Target
+from tidemark.migrate import bring, putting
+from tidemark.migrate.mail import Entry, Folder, Message, Result, State, timestamp
+from tidemark.migrate.repair import Repairing
+from tidemark.migrate.tidemark import ORIGIN, UIDL, Target
 from tidemark.imap import Lost, Refused
 
 pytestmark = pytest.mark.tidemark_only

@@ -5,7 +5,8 @@ import subprocess
 
 import pytest
 
-from tidemark import certificates, machine_certificates
+from tidemark import certificates
+from tidemark.node import machine_certificates
 from tidemark.machine import Machine
 
 pytestmark = pytest.mark.tidemark_only

@@ -1,5 +1,5 @@
-"""A session that brings mail of another server (server/imap/command/cmd_import.c): what clients of that
-server then find, and that nobody else can do it."""
+"""A session that brings mail of another server (server/imap/command/cmd_import.c): what clients
+of that server then find, and that nobody else can do it."""
 import base64
 
 import pytest

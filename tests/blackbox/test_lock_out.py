@@ -9,7 +9,7 @@ import subprocess
 
 import pytest
 
-from tidemark import machine_certificates
+from tidemark.node import machine_certificates
 from tidemark.certificates import make_ca, make_missing
 from tidemark.machine import Machine, read, write
 from tidemark.messages import Trouble

@@ -1,4 +1,4 @@
-"""This machine, as operators' commands see and change it (ops/tidemark.d/tidemark/machine.py and
+"""This machine, as operators' commands see and change it (ops/python/tidemark/machine.py and
 its neighbours). It is a folder here."""
 import getpass
 import os
@@ -9,11 +9,11 @@ import pytest
 
 from server import ROOT, binary
 from tidemark import machine as machines
-from tidemark import services as service_module
+from tidemark.node import services as service_module
 from tidemark.configuration import Configuration
 from tidemark.machine import Machine
 from tidemark.messages import Trouble
-from tidemark.services import Services
+from tidemark.node.services import Services
 
 pytestmark = pytest.mark.tidemark_only
 
@@ -105,6 +105,6 @@ def test_a_shell_function_is_called_by_its_name():
     script = """from tidemark import programs
 print(programs.shell('say "$1"; echo said', "ops/x"))"""
     r = subprocess.run([sys.executable, "-c", script], text=True, capture_output=True, check=True,
-                       env={**os.environ, "PYTHONPATH": os.path.join(ROOT, "ops", "tidemark.d"),
+                       env={**os.environ, "PYTHONPATH": os.path.join(ROOT, "ops", "python"),
                             "ME": "tidemark node", "TIDEMARK_CALLED": "tidemark"})
     assert (r.stdout, r.stderr) == ("said\n", "tidemark node: tidemark x\n")

@@ -13,16 +13,16 @@ from types import SimpleNamespace
 
 import pytest
 
-from mover import dovecot, many, script_names, scripts, to_maildir
-from mover.accounts import Account
-from mover.here import Here
-from mover.mail import Result
-from mover.nodes import Nodes
+from tidemark.migrate import dovecot, many, script_names, scripts, to_maildir
+from tidemark.migrate.accounts import Account
+from tidemark.migrate.here import Here
+from tidemark.migrate.mail import Result
+from tidemark.migrate.nodes import Nodes
 from server import ROOT
 from tidemark import imap
 
 pytestmark = pytest.mark.tidemark_only
-MODULES = ":".join(os.path.join(ROOT, "ops", folder) for folder in ("import.d", "tidemark.d"))
+MODULES = os.path.join(ROOT, "ops", "python")
 
 
 def test_values():
@@ -65,9 +65,9 @@ def test_the_sieve_port_of_another_server():
 
 STOPPED = """
 import os, signal, socket, sys, threading
-from mover import here, many
+from tidemark.migrate import here, many
 from tidemark import imap
-from mover.accounts import Account
+from tidemark.migrate.accounts import Account
 from tidemark.stopping import stop
 
 signal.signal(signal.SIGINT, signal.default_int_handler)

@@ -154,7 +154,7 @@ m.config = Configuration(sys.argv[1] + "/tidemarkd.yaml", sys.argv[2])
 explain_alone(m, [])"""
     r = subprocess.run(["/usr/bin/python3", "-c", script, str(tmp_path), binary()], text=True,
                        stderr=subprocess.PIPE, timeout=60,
-                       env=dict(os.environ, PYTHONPATH="ops/tidemark.d"))
+                       env=dict(os.environ, PYTHONPATH="ops/python"))
     assert r.returncode == 0 and all(text in r.stderr for text in said), r.stderr
 
 

@@ -1,4 +1,4 @@
-"""What people see of something that takes long (ops/tidemark.d/tidemark/progress.py)."""
+"""What people see of something that takes long (ops/python/tidemark/progress.py)."""
 import io
 import os
 import pty

@@ -1,7 +1,7 @@
 """What Dovecot's quota rules mean for an account here."""
 import pytest
 
-from mover import quota_rules
+from tidemark.migrate import quota_rules
 
 pytestmark = pytest.mark.tidemark_only
 

@@ -181,7 +181,7 @@ def test_each_picture_of_the_dashboard_has_data(server, account, connect, promet
 
 def test_the_dashboard_is_that_of_the_panels():
     made = subprocess.run([sys.executable, "-m", "tidemark.dashboard"], stdout=subprocess.PIPE,
-                          env=dict(os.environ, PYTHONPATH=os.path.join(ROOT, "ops", "tidemark.d")),
+                          env=dict(os.environ, PYTHONPATH=os.path.join(ROOT, "ops", "python")),
                           text=True, timeout=120).stdout
     with open(os.path.join(FOLDER, "dashboard.json")) as f:
         assert f.read() == made

@@ -23,7 +23,7 @@ from server import Admin, binary
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 sys.path.insert(0, os.path.join(ROOT, "ops"))
-sys.path.insert(0, os.path.join(ROOT, "ops", "tidemark.d"))
+sys.path.insert(0, os.path.join(ROOT, "ops", "python"))
 
 from tidemark import cluster_state  # noqa: E402
 from tidemark.etcd import Etcd, Silent  # noqa: E402

@@ -13,14 +13,15 @@ import tempfile
 
 FOLDER, CUT = os.environ["MACHINE"], int(os.environ["CUT"])
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path += [os.path.join(ROOT, "ops", folder) for folder in ("tidemark.d", "bench.d")]
+sys.path.append(os.path.join(ROOT, "ops", "python"))
 
-from tidemark import machine, machine_certificates, messages  # noqa: E402
+from tidemark import machine, messages  # noqa: E402
+from tidemark.node import machine_certificates  # noqa: E402
 from tidemark.admin import Admin, NoAnswer  # noqa: E402
 from tidemark.etcd import Etcd, Member  # noqa: E402
 from tidemark.node import __main__, init, invitation, join, node, restart, rotate_key  # noqa: E402
 from tidemark.node.node import Node  # noqa: E402
-from tidemark.services import Services  # noqa: E402
+from tidemark.node.services import Services  # noqa: E402
 
 HERE = "10.0.0.1"
 steps = 0

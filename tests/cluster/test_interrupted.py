@@ -379,10 +379,11 @@ def test_a_wait_is_as_long_as_it_should_be_when_the_clock_jumps():
 
 LOSE_ETCD = """
 import os, shutil, subprocess, sys
-from tidemark import etcd_member, machine, programs
+from tidemark import machine, programs
+from tidemark.node import etcd_member
 from tidemark.certificates import make_missing
 from tidemark.machine import Machine, read, write
-from tidemark.services import Services
+from tidemark.node.services import Services
 machine.ETCD_CLIENT_PORT, machine.ETCD_PEER_PORT = map(int, sys.argv[2:4])
 etcd_member.ETCD_CLIENT_PORT, etcd_member.ETCD_PEER_PORT = map(int, sys.argv[2:4])
 program = programs.etcd("etcd")
@@ -412,6 +413,6 @@ assert services.process.wait(60) == 1 and not member.has_begun()
 def test_an_etcd_that_has_lost_its_disk_creates_no_other(tmp_path):
     """The first one, which had to."""
     r = subprocess.run([sys.executable, "-c", LOSE_ETCD, str(tmp_path), *map(str, free_ports(2))],
-                       env=dict(os.environ, PYTHONPATH=os.path.join(ROOT, "ops", "tidemark.d")),
+                       env=dict(os.environ, PYTHONPATH=os.path.join(ROOT, "ops", "python")),
                        stdout=subprocess.PIPE, text=True, stderr=subprocess.STDOUT, timeout=180)
     assert r.returncode == 0, r.stdout + (tmp_path / "etc/tidemark/log").read_text()[-2000:]

@@ -182,10 +182,10 @@ def check_machine_joins(site):
 
 def age_certificates(site, number, days):
     """Those with which this machine reaches etcd end so soon."""
-    site.sh(number, """PYTHONPATH=ops/tidemark.d python3 -c '
+    site.sh(number, """PYTHONPATH=ops/python python3 -c '
 from tidemark.certificates import make_certificate
 from tidemark.machine import Machine
-from tidemark.machine_certificates import MachineCertificates
+from tidemark.node.machine_certificates import MachineCertificates
 mine = MachineCertificates(Machine(), "10.0.0.%d")
 for name in ("server", "client"):
     make_certificate(mine.machine.tls, name, mine.hosts(), "-days", "%d")

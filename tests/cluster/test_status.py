@@ -12,7 +12,7 @@ import pytest
 from clusters import ROOT
 from tidemark import cluster_state, cluster_wait, node_reports
 
-MODULES = ":".join(os.path.join(ROOT, "ops", folder) for folder in ("tidemark.d", "bench.d"))
+MODULES = os.path.join(ROOT, "ops", "python")
 
 
 @pytest.fixture

@@ -1,4 +1,4 @@
-"""Certificates for etcd, and what its members are started with (ops/tidemark.d/tidemark)."""
+"""Certificates for etcd, and what its members are started with (ops/python/tidemark)."""
 import base64
 import hashlib
 import os

@@ -1,4 +1,4 @@
-"""The client with which operators' commands speak to etcd (ops/tidemark.d/tidemark/etcd.py)."""
+"""The client with which operators' commands speak to etcd (ops/python/tidemark/etcd.py)."""
 import pytest
 
 from tidemark.etcd import Etcd, Silent, at, repeat, voters

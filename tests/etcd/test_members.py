@@ -11,10 +11,11 @@ import pytest
 
 import etcds
 from ports import free_ports
-from tidemark import etcd_joining, programs
+from tidemark import programs
+from tidemark.node import etcd_joining
 from tidemark.etcd import Etcd, Member, Silent
 from tidemark.etcd_arguments import arguments
-from tidemark.etcd_keeping import View
+from tidemark.node.etcd_keeping import View
 
 TOKEN = "members"
 

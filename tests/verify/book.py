@@ -1,5 +1,5 @@
 """book.py: histories written by hand, one call an op."""
-from verifier.check import check
+from tidemark.verify.check import check
 
 BOX = "verify-0-"
 

@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from verifier.linear import FAILED, READ, WRITE, Event, State, linearizable, shrink, step
+from tidemark.verify.linear import FAILED, READ, WRITE, Event, State, linearizable, shrink, step
 
 START = State(frozenset(), 1, True)
 

@@ -1,0 +1,98 @@
+"""Started by ops/backup, whose head explains the options."""
+from __future__ import annotations
+
+import json
+import os
+import sys
+import time
+
+from tidemark.backup.commands import admin_options, main
+from tidemark.backup.pace import Pace, done_by
+from tidemark.backup.taking import take
+from tidemark.backup.vault import Content, Share, Vault
+from tidemark.backup.words import PLACE, size_text, span_of, time_text
+from tidemark.migrate.admin import Admin
+from tidemark.messages import Trouble, complain, say
+from tidemark.progress import Progress
+
+AFFECTED_TOLD = 3
+NICE = 10  # people come first, also where no timer has begun it
+
+
+def save(vault: Vault, admin: Admin, keep: float) -> int:
+    began = time.monotonic()
+    os.nice(NICE)
+    t = take(vault, admin, keep, Pace(lambda: done_by(admin)).rest)
+    total = sum(content.size for content in t.run.files.values())
+    say("%s: saved %s, %s of it new, in %.1f s" % (
+        time_text(t.run.time), size_text(total), size_text(t.new), time.monotonic() - began))
+    if t.run.missing:
+        say("this node has %d of %d partitions: everything comes back only with backups of the "
+            "other nodes as well" % (t.run.partitions - t.run.missing, t.run.partitions))
+    if t.trouble:
+        say("warning: the server says: %s. No old backup is removed" % t.trouble)
+    if t.near:
+        say("warning: %s is on the same disk as the mail: you need a copy of it elsewhere for the "
+            "day when the disk fails" % vault.path)
+    print(json.dumps({"time": t.run.time, "bytes": total, "new": t.new, "removed": t.removed,
+                      "share": t.share.name}))
+    return 0
+
+
+def check(vault: Vault) -> int:
+    """Reads everything back."""
+    vault.open()
+    progress, problems, count = Progress("reading", 0, size_text), [], 0
+    for share in vault.shares():
+        with share.locked(False):
+            users: dict[str, dict[int, Content]] = {}
+            for at in share.times():
+                count += 1
+                try:
+                    for content in share.run(at).files.values():
+                        users.setdefault(content.file, {})[at] = content
+                except Trouble as e:
+                    problems.append(str(e))
+            problems += damaged(share, users, progress)
+    progress.end()
+    for problem in problems:
+        complain(problem)
+    if problems:
+        say("the next backup takes again what the server still has of that: then check once more")
+    else:
+        say("%d backups are complete and undamaged, %s" % (count, size_text(progress.done)))
+    print(json.dumps({"runs": count, "bytes": int(progress.done), "problems": len(problems)}))
+    return 1 if problems else 0
+
+
+def damaged(share: Share, users: dict[str, dict[int, Content]], progress: Progress) -> list[str]:
+    """`users`: of each file, the runs that need it; what one has of it, a later one has as well."""
+    found = []
+    longest = {file: max(runs.values(), key=lambda c: c.size) for file, runs in users.items()}
+    progress.total += sum(content.size for content in longest.values())
+    for file, runs in sorted(users.items()):
+        try:
+            for data in share.read(longest[file]):
+                progress.add(len(data))
+        except Trouble as e:
+            share.distrust(next(iter(runs.values())))
+            times = ", ".join(time_text(at) for at in sorted(runs)[:AFFECTED_TOLD])
+            more = len(runs) - AFFECTED_TOLD
+            found.append("%s: it belongs to the backup%s of %s%s" % (
+                e, "s" * (len(runs) > 1), times, " and %d more" % more if more > 0 else ""))
+    return found
+
+
+def run() -> int:
+    p = admin_options()
+    p.add_argument("--to", default=PLACE)
+    p.add_argument("--keep", default="0")
+    p.add_argument("--check", action="store_true")
+    options = p.parse_args()
+    os.umask(0o077)
+    vault = Vault(options.to)
+    return check(vault) if options.check else save(vault, Admin(options.admin),
+                                                   span_of(options.keep))
+
+
+sys.exit(main(run, "earlier backups are not affected, and the next one continues"))

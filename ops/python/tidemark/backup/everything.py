@@ -1,0 +1,247 @@
+"""everything.py: all accounts and mail as a new data directory.
+
+One node's backup is enough if it had every partition. With more nodes than copies none has: then
+the newest one becomes the data directory, and takes over what the others have alone, or later
+(storage/backup/merge.h). So a cluster comes back whatever its size was, and on as many nodes as
+one likes.
+"""
+from __future__ import annotations
+
+import json
+import os
+import pwd
+import shutil
+import subprocess
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+
+from tidemark.backup.choose import newest_before
+from tidemark.backup.unpack import Wanted, configured, die_with_parent, offline, unpack, unpacked
+from tidemark.backup.vault import Damaged, Run, Share, Vaults, sync_directory
+from tidemark.backup.words import size_text, time_text
+from tidemark.messages import Trouble, say
+from tidemark.progress import Progress
+
+USER = "tidemark"  # the server's, where it is installed
+UNFINISHED = "unfinished"
+MARGIN = 1 << 20   # how far the server passes over UIDVALIDITYs after a restore (LOSS_MARGIN)
+COPIES = 3         # of each partition, if the cluster did not say
+
+
+# ---- the directory ----
+
+def owner_of() -> tuple[int, int]:
+    """Who is to own a new data directory: for root the server's user, if there is one."""
+    if os.geteuid() == 0:
+        try:
+            user = pwd.getpwnam(USER)
+            return user.pw_uid, user.pw_gid
+        except KeyError:
+            pass
+    return os.geteuid(), os.getegid()
+
+
+def give(path: str, owner: tuple[int, int]) -> None:
+    for folder, _, names in os.walk(path):
+        os.chown(folder, *owner)
+        for name in names:
+            os.chown(os.path.join(folder, name), *owner)
+
+
+@contextmanager
+def whole_or_nothing(path: str) -> Iterator[str]:
+    """A place to work, whose files get to `path` when all are there and on the disk: no server can
+    start with a part of them, and who was broken off begins again."""
+    work = os.path.join(path, UNFINISHED)
+    if os.path.exists(path) and (not os.path.isdir(path)
+                                 or set(os.listdir(path)) - {UNFINISHED, "lost+found"}):
+        raise Trouble("%s exists and is not empty; move it away first, for example to %s.old"
+                      % (path, path.rstrip("/")))
+    shutil.rmtree(work, ignore_errors=True)
+    os.makedirs(work)
+    try:
+        yield work
+        os.sync()
+        for name in sorted(os.listdir(work), key=lambda name: name == "node"):
+            os.rename(os.path.join(work, name), os.path.join(path, name))
+    finally:
+        shutil.rmtree(work, ignore_errors=True)
+    sync_directory(path)
+
+
+def size_of(data: str) -> int:
+    """Of what people have there."""
+    return sum(os.path.getsize(os.path.join(folder, name)) for part in ("state", "bulk")
+               for folder, _, names in os.walk(os.path.join(data, part)) for name in names)
+
+
+# ---- which backups ----
+
+@dataclass
+class Part:
+    """What one node had."""
+    share: Share
+    run: Run
+
+    @property
+    def size(self) -> int:
+        return sum(content.size for content in self.run.files.values())
+
+
+def known_nodes(part: Part) -> tuple[int, dict[int, str]]:
+    """How many copies there were to be, and the cluster's nodes with their addresses."""
+    copies, nodes = COPIES, {}
+    content = part.run.files.get("nodes")
+    text = b"".join(part.share.read(content)).decode() if content else ""
+    for line in text.splitlines():
+        first, _, value = line.partition(" ")
+        if first == "copies":
+            copies = int(value)
+        elif first.isdigit() and (row := json.loads(value)).get("state") != "removed":
+            nodes[int(first)] = str(row.get("address", "")).rpartition(":")[0]
+    return copies, nodes
+
+
+def unseen(parts: list[Part]) -> str:
+    """Nodes of which there is no backup, if they are so many that nobody else may have had what
+    they had."""
+    copies, nodes = known_nodes(parts[0])
+    away = nodes.keys() - {part.run.node for part in parts}
+    if len(away) < copies:
+        return ""
+    return ", ".join("%d%s" % (node, " (%s)" % nodes[node] if nodes[node] else "")
+                     for node in sorted(away))
+
+
+def parts_at(vaults: Vaults, moment: float) -> list[Part]:
+    """Of the cluster that was backed up last, the newest first; of one node, if it had all."""
+    parts = [Part(share, share.run(at)) for at, share in newest_before(vaults, moment)]
+    if parts[0].run.missing == 0:
+        return parts[:1]
+    return [part for part in parts if part.run.cluster == parts[0].run.cluster]
+
+
+# ---- one out of several ----
+
+Place = tuple[int, int]  # in the log of a partition: version and number
+UNKNOWN = (0, 1)         # of what cannot be read: anything is better than nothing
+
+
+@dataclass
+class Merging:
+    """`work` becomes a data directory with what all nodes had."""
+    program: str
+    moment: float
+    work: str
+    progress: Progress
+    reached: list[int] = field(default_factory=list)             # of those that gave something
+    damaged: list[Part] = field(default_factory=list)
+    best: dict[int, Place] = field(default_factory=dict)  # the furthest state of a partition,
+    have: dict[int, Place] = field(default_factory=dict)  # and the one that is here
+
+    def all(self, parts: list[Part]) -> None:
+        for part in parts:
+            try:
+                if self.reached:
+                    self.add(part)
+                else:
+                    self.begin(part)
+            except Damaged as e:
+                say("%s: the backup of node %d is not used" % (e, part.run.node))
+                self.damaged.append(part)
+        if not self.reached:
+            raise Trouble("no backup is whole")
+
+    def begin(self, part: Part) -> None:
+        shutil.rmtree(self.work)  # what a damaged one has left
+        os.mkdir(self.work)
+        with part.share.locked(False):
+            self.reached.append(unpack(Wanted(part.share, part.run, self.moment), self.work, False,
+                                       self.program, self.progress.add))
+
+    def add(self, part: Part) -> None:
+        """Its files are copied, or linked, and then read."""
+        end = self.progress.done + part.size
+        with unpacked(self.program, Wanted(part.share, part.run, self.moment), self.progress.add,
+                      self.work) as (folder, reached):
+            taken, each = 0, part.size / part.run.partitions
+            self.progress.at(max(end, self.progress.done))
+            for what, partition, here, there in self.merge(folder):
+                self.have[partition] = here
+                self.best[partition] = max(self.best.get(partition, here), there)
+                taken += what == "taken"
+                self.progress.add(each)
+        if taken:
+            self.reached.append(reached)
+
+    def merge(self, folder: str) -> Iterator[tuple[str, int, Place, Place]]:
+        """What became of each partition, and how far it is here and there."""
+        with configured(self.work) as config, subprocess.Popen(
+                [self.program, "--config", config, "--merge", folder], text=True,
+                stdout=subprocess.PIPE, stderr=subprocess.PIPE,
+                preexec_fn=die_with_parent) as p:
+            assert p.stdout is not None and p.stderr is not None
+            for line in p.stdout:
+                what, *numbers = line.split()
+                partition, *places = map(int, numbers)
+                there = (places[2], places[3]) if what != "unreadable" or places[3] else UNKNOWN
+                yield what, partition, (places[0], places[1]), there
+            said = p.stderr.read().strip()
+        if p.returncode != 0:
+            raise Trouble(said or "putting the backups together failed (%d)" % p.returncode)
+
+    def problems(self, parts: list[Part]) -> list[str]:
+        """What did not come."""
+        behind = [p for p, place in self.best.items() if self.have[p] < place]
+        found = []
+        if behind:
+            found.append("accounts in %d of %d partitions (%s) are as they were in an earlier "
+                         "backup, or missing: the newest one is damaged"
+                         % (len(behind), parts[0].run.partitions, ", ".join(map(str, behind[:10]))))
+        good = [part for part in parts if part not in self.damaged]
+        if lost := unseen(good):
+            found.append("accounts that only these nodes had are missing: " + lost)
+        return found
+
+
+# ---- all of it ----
+
+def finish(program: str, work: str, parts: list[Part]) -> None:
+    """Each mailbox gets a new UIDVALIDITY at the next start, above all that ever were."""
+    floor = max(part.share.floor() for part in parts)
+    offline(program, work, "--restored", "--uidvalidity-above", str(max(floor, 1)),
+            *["--whole"] * (parts[0].run.missing > 0))
+    for part in parts:
+        part.share.raise_floor(max(floor, int(time.time())) + 2 * MARGIN)
+
+
+def restore_all(vaults: Vaults, moment: float, path: str, program: str, incomplete: bool) -> int:
+    parts, path = parts_at(vaults, moment), os.path.abspath(path)
+    if parts[0].run.missing > 0:
+        lost = unseen(parts)
+        if lost and not incomplete:
+            raise Trouble("there is no backup of these nodes here, and no other may have had all "
+                          "of their accounts: %s. Name the directories with theirs as well (--from "
+                          "DIR), or go on without (--incomplete)" % lost)
+        say("putting together what %d nodes had" % len(parts))
+    with whole_or_nothing(path) as work:
+        total = 2 * sum(part.size for part in parts) - parts[0].size
+        with Progress("restoring", total, size_text) as progress:
+            merging = Merging(program, moment, work, progress)
+            merging.all(parts)
+        finish(program, work, parts)
+        owner, size = owner_of(), size_of(work)
+        give(work, owner)
+        os.chown(path, *owner)
+    reached, problems = merging.reached, merging.problems(parts)
+    say("%s holds the state of %s%s, %s: a server can be started with it"
+        % (path, time_text(max(reached)),
+           " (of some accounts that of %s)" % time_text(min(reached))
+           if min(reached) < max(reached) else "", size_text(size)))
+    for problem in problems:
+        say(problem)
+    print(json.dumps({"time": max(reached), "data": path, "bytes": size, "nodes": len(parts),
+                      "problems": problems}))
+    return 1 if problems else 0

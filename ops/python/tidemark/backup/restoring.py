@@ -1,0 +1,171 @@
+"""Started by ops/restore, whose head explains the options."""
+from __future__ import annotations
+
+import argparse
+import fnmatch
+import os
+import sys
+import time
+from collections.abc import Iterable
+
+from tidemark.backup.anew import Passwords, make, passwords_in
+from tidemark.backup.back import MADE, Back
+from tidemark.backup.choose import near, newest_before
+from tidemark.backup.commands import main, server_options, tell, words_of
+from tidemark.backup.everything import restore_all
+from tidemark.backup.taking import catch_up
+from tidemark.backup.unpack import Wanted, past
+from tidemark.backup.vault import Share, Vaults
+from tidemark.backup.words import PLACE, moment_of, number_text, time_text
+from tidemark.migrate.here import Here, Usage
+from tidemark.migrate.mail import Result
+from tidemark.migrate.tidemark import Tidemark
+from tidemark.messages import Trouble, say
+from tidemark.progress import Progress
+
+
+class Restoring:
+    def __init__(self, options: argparse.Namespace, moment: float) -> None:
+        self.options, self.moment = options, moment
+        self.vaults, self.here = Vaults(options.source), Here(options)
+        self.results: list[Result] = []
+        self.near = ""
+        self.gone: set[str] = set()  # accounts that are made again
+        self.passwords: Passwords = {}
+
+    def folders(self, names: Iterable[str], at: int) -> list[str]:
+        """Those that are asked for; a * stands for anything."""
+        names, found = sorted(names), []
+        for wanted in self.options.folder or ["*"]:
+            some = [n for n in names if n == wanted or n.lower() == wanted.lower() == "inbox"
+                    or ("*" in wanted and fnmatch.fnmatchcase(n, wanted))]
+            if not some:
+                raise Trouble("there was no folder '%s' at %s, but: %s. If it was deleted, name an "
+                              "earlier time (--at)" % (wanted, time_text(at), near(wanted, names)))
+            found += [n for n in some if n not in found]
+        return found
+
+    def account(self, then: Tidemark, now: Tidemark, name: str, at: int) -> Result:
+        result = Result(name)
+        progress = Progress(name + ": putting back mails", 0, number_text)
+        back = Back(then, now, result, progress.add)
+        only_flags = self.options.flags and not self.options.into
+        beside = "" if self.options.into or only_flags else MADE + time.strftime(
+            "%Y-%m-%d %H.%M/", time.localtime(at))
+        folders = [folder for folder in self.folders(back.there, at)
+                   if self.options.folder or not folder.startswith(MADE)]
+        progress.total = sum(back.there[folder].state.messages for folder in folders)
+        with progress:
+            for folder in folders:
+                back.folder(folder, beside + folder, self.options.flags, not only_flags)
+            if self.options.into and not self.options.folder:
+                back.annotations("")
+        if self.options.flags:
+            say("%s: %d messages have the flags of %s again" % (name, result.changed,
+                                                                time_text(at)))
+        if only_flags:
+            return result
+        say("%s: %d messages of %s put back%s%s" % (
+            name, result.added, time_text(at), " into " + beside[:-1] if beside else "",
+            "; %d were there already" % (result.messages - result.added)
+            if result.messages > result.added else ""))
+        return result
+
+    def look(self, data: str) -> None:
+        if self.gone:
+            self.passwords = passwords_in(self.options.program, data)
+
+    def make(self, there: Here, names: set[str]) -> None:
+        """All of them, before some are given rights by others."""
+        listed = there.admin.ask("GET", "/accounts")["accounts"] if names else []
+        rows = {row["name"]: row for row in listed}
+        for name in sorted(names):
+            make(there.admin, self.here.admin, rows[name], self.passwords)
+            say("%s is there again, with the password that it had" % name)
+        self.gone -= names
+
+    def from_run(self, at: int, share: Share, wanted: list[str]) -> list[str]:
+        """The accounts that this run does not have."""
+        run = share.run(at)
+        one = self.here.admin.partition(wanted[0], run.partitions) if len(wanted) == 1 else None
+        with past(self.options.program, Wanted(share, run, self.moment, one),
+                  self.look) as (there, reached):
+            known = there.admin.accounts()
+            self.make(there, self.gone & known)
+            for name in wanted:
+                if name.lower() not in known:
+                    continue
+                then, now = there.account(name), self.here.account(name)
+                try:
+                    self.results.append(self.account(then, now, name, reached))
+                finally:
+                    then.close()
+                    now.close()
+            missing = [name for name in wanted if name.lower() not in known]
+            if missing:
+                self.near = near(missing[0], known)
+        return missing
+
+    def run(self) -> int:
+        wanted = list(dict.fromkeys(self.options.names))
+        self.vaults.open()
+        if self.options.at and all(s.times()[-1] < self.moment for s in self.vaults.shares()):
+            catch_up(self.vaults.all[0], self.here.admin)
+        runs = newest_before(self.vaults, self.moment)
+        self.gone = {name.lower() for name in wanted} - self.here.admin.accounts()
+        if self.gone and (not self.options.into or self.options.folder):
+            raise Trouble("there is no account %s now: --into, without --folder, makes it again as "
+                          "it was" % min(self.gone))
+        for at, share in runs:
+            if wanted:
+                wanted = self.from_run(at, share, wanted)
+        if wanted:
+            raise Trouble("there was no account %s at %s, but: %s. If it was deleted, name an "
+                          "earlier time (--at)" % (wanted[0], time_text(runs[0][0]), self.near))
+        return tell(self.results)
+
+
+def list_runs(vaults: Vaults) -> int:
+    vaults.open()
+    shares = vaults.shares()
+    if not shares:
+        raise Trouble("there is no backup in %s yet" % vaults.path)
+    for share in shares:
+        for at in share.times():
+            print(time_text(at) + ("  " + share.name if len(shares) > 1 else ""))
+    return 0
+
+
+def options_of() -> argparse.Namespace:
+    p = server_options()
+    p.add_argument("--from", dest="source", action="append")
+    p.add_argument("--incomplete", action="store_true")
+    p.add_argument("--list", action="store_true")
+    p.add_argument("--at")
+    p.add_argument("--to")
+    p.add_argument("--folder", action="append")
+    p.add_argument("--into", action="store_true")
+    p.add_argument("--flags", action="store_true")
+    p.add_argument("names", nargs="*")
+    options = p.parse_args(words_of(sys.argv[1:]))
+    if bool(options.to) == bool(options.names) and not options.list:
+        raise Usage("name accounts, or a new data directory for everything (--to)")
+    options.source = options.source or [PLACE]
+    return options
+
+
+def run() -> int:
+    options = options_of()
+    os.umask(0o077)
+    if options.list:
+        return list_runs(Vaults(options.source))
+    moment = moment_of(options.at) if options.at else float("inf")
+    if options.at:
+        say("looking for what there was at %s" % time_text(moment))
+    if options.to:
+        return restore_all(Vaults(options.source), moment, options.to, options.program,
+                           options.incomplete)
+    return Restoring(options, moment).run()
+
+
+sys.exit(main(run, "the same command goes on"))

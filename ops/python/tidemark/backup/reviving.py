@@ -1,0 +1,119 @@
+"""reviving.py: what an account had at a moment and has nowhere now comes back into its folder."""
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from tidemark.backup.back import MADE, Back, Known, known
+from tidemark.backup.elsewhere import Elsewhere, is_in
+from tidemark.backup.present import Moment, Present
+from tidemark.backup.unpack import Wanted, past
+from tidemark.backup.vanished import Last, Vanished, copied
+from tidemark.backup.vault import Share
+from tidemark.backup.words import counted, number_text
+from tidemark.migrate.here import Here
+from tidemark.migrate.mail import Result
+from tidemark.migrate.tidemark import Target, Tidemark
+from tidemark.admin import AdminError
+from tidemark.imap import Refused
+from tidemark.messages import say
+from tidemark.progress import Progress
+
+ALL = "1:*"
+
+
+class Reviving:
+    """`folders`: their names in lower case; none: all."""
+
+    def __init__(self, program: str, here: Here, account: str, folders: set[str]) -> None:
+        self.program, self.here, self.account, self.folders = program, here, account, folders
+        self.now = here.account(account)
+        self.present = Present(self.now)
+        self.elsewhere = Elsewhere(self.present)
+        boxes = self.present.boxes
+        self.names = {box.number: name for name, box in boxes.items()}
+        self.trash = next((name for name, box in boxes.items() if box.special_use == "\\Trash"),
+                          "Trash")
+        self.vanished = Vanished(boxes, self.trash)
+        self.result = Result(account)
+        self.kept: dict[str, int] = {}  # deleted mail that is still in a folder: UIDs by EMAILID
+        self.moments = 0  # that were looked at
+        self.drafts = "" if folders else next((  # a folder that is not looked at
+            name for name, box in boxes.items()
+            if box.special_use == "\\Drafts" and box.state.messages), "")
+
+    def is_wanted(self, box: Target) -> bool:
+        """Mail programs expunge old versions of drafts all the time."""
+        if self.folders:
+            return box.name.lower() in self.folders
+        return box.special_use != "\\Drafts" and not box.name.startswith(MADE)
+
+    @contextmanager
+    def account_at(self, share: Share, moment: float) -> Iterator[tuple[Tidemark | None, float]]:
+        """The account as it was, if it was there; and when that was."""
+        run = share.run(max(t for t in share.whole_times() if t <= moment))
+        only = self.here.admin.partition(self.account, run.partitions)
+        self.moments += 1
+        with past(self.program, Wanted(share, run, moment, only)) as (there, reached):
+            try:
+                then = there.account(self.account)
+            except AdminError as e:
+                if e.status != 404:
+                    raise
+                yield None, reached
+                return
+            try:
+                yield then, reached
+            finally:
+                then.close()
+
+    def folder(self, moment: Moment, share: Share, box: Target, at: float,
+               uids: str = ALL) -> list[Known]:
+        """What it had and nobody has now comes back. All of these messages that it had."""
+        name = box.name
+        here = known(moment.then.open(name), uids)
+        self.present.learn_sizes({m.size for m in here})
+        if self.folders or not is_in(name, self.trash):  # nobody misses it there
+            self.elsewhere.add(name, here, at)
+        lost = moment.lost(name, here)
+        if lost:
+            self.put_back(moment.then, box, lost)
+            self.present.add(lost)
+        if uids == ALL:
+            copies = len(self.vanished.missing(name, here))
+            self.vanished.add(box.state.uidvalidity, Last(name, at, share, len(here), copies))
+        return here
+
+    def put_back(self, then: Tidemark, box: Target, some: list[Known]) -> None:
+        """Also if the folder has another name now."""
+        with Progress("putting back mails", len(some), number_text) as progress:
+            back = Back(then, self.now, self.result, progress.add)
+            into = self.names.get(box.number, box.name)
+            kept = [m.emailid for m in some if m.emailid in self.kept]
+            back.put_back(then.open(box.name), box.name,
+                          [m for m in some if m.emailid not in self.kept], into)
+            self.take_out([self.kept.pop(emailid) for emailid in kept], into)
+        self.present.texts.update(back.texts)
+        self.vanished.came_back(box.name, some)
+
+    def take_out(self, uids: list[int], into: str) -> None:
+        """Of the folder where the server keeps deleted mail."""
+        if not uids:
+            return
+        try:
+            self.now.move(next(iter(self.now.closed)), sorted(uids), into)
+            self.result.added += len(uids)
+        except Refused as e:
+            self.result.problems.append("%s: %s" % (into, e.text))
+
+    def folders_back(self) -> None:
+        """Once all moments were looked at: those whose mails have copies elsewhere."""
+        for last in self.vanished.folders():
+            with self.account_at(last.share, last.time) as (then, _):
+                some = self.vanished.missing(last.name, copied(then, last.name)) if then else []
+                if then and some:
+                    self.put_back(then, then.mailboxes()[last.name], some)
+                    self.elsewhere.forget(last.name, some)
+                    say("%s: the folder %s is back, with %s elsewhere as well" % (
+                        self.account, last.name, counted(len(some), "mail that was",
+                                                         "mails that were")))

@@ -1,0 +1,137 @@
+"""taking.py: puts what is new of a node's data into the backup."""
+from __future__ import annotations
+
+import errno
+import glob
+import hashlib
+import os
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import dataclass
+
+from tidemark.backup.node import Copy, File, copy_of
+from tidemark.backup.unpack import remove_left
+from tidemark.backup.vault import NEW, Content, Run, Share, Vault
+from tidemark.backup.words import size_text
+from tidemark.migrate.admin import Admin
+from tidemark.messages import Trouble, say
+from tidemark.progress import Progress
+
+
+class Taking:
+    """Puts what is new of a copy into a share."""
+
+    def __init__(self, copy: Copy, share: Share) -> None:
+        self.copy, self.share = copy, share
+        self.progress = Progress("copying", 0, size_text)
+        newest = share.newest()
+        self.old = newest.files if newest is not None else {}
+
+    def before(self, file: File) -> Content | None:
+        """What the share has of it."""
+        old = self.old.get(file.name)
+        if (old is None or old.stamp != file.stamp or not self.share.has(old)
+                or old.size > file.size or (old.size < file.size and not file.grows)):
+            return None
+        return Content(old.file, old.stamp, list(old.pieces))
+
+    def content(self, file: File, content: Content | None) -> Content:
+        """`content`: what there is of it before."""
+        missing = file.size - (content.size if content else 0)
+        if content is None or missing > 0:
+            with open(os.path.join(self.copy.path, file.name), "rb") as f:
+                if file.grows:
+                    content = content or Content(name_of(file), file.stamp, [])
+                    self.share.extend(f, missing, content)
+                else:
+                    content = self.share.put(f, missing, file.stamp)
+            self.share.trust(content)
+            self.progress.add(missing)
+        if content.size != file.size:
+            raise Trouble("%s became shorter while it was read" % file.name)
+        return content
+
+    def run(self) -> Run:
+        who = self.copy.identity()
+        known = [(file, self.before(file)) for file in self.copy.files()]
+        self.progress.total = sum(file.size - (old.size if old else 0) for file, old in known)
+        with self.progress:
+            files = {file.name: self.content(file, old) for file, old in known}
+        return Run(self.copy.begun, self.copy.time, int(who["node"]), who["cluster"],
+                   int(who["partitions"]), self.copy.uidvalidity, self.copy.after, files,
+                   self.copy.state.missing)
+
+
+def name_of(file: File) -> str:
+    """Under which something is kept that grows."""
+    return hashlib.sha256(("%s %s" % (file.name, file.stamp)).encode()).hexdigest()
+
+
+def share_of(vault: Vault, copy: Copy) -> Share:
+    """Its folder is named by the node and its cluster."""
+    who = copy.identity()
+    share = vault.share("node%s-%s" % (who["node"], who["cluster"].split("-")[0]))
+    for path in (share.path, share.runs, share.files):
+        os.makedirs(path, exist_ok=True)
+    return share
+
+
+def clean(share: Share) -> None:
+    """What runs that were broken off have left."""
+    for path in glob.glob(os.path.join(glob.escape(share.files), NEW + "*")):
+        with suppress(OSError):
+            os.unlink(path)
+    remove_left(share)
+
+
+@dataclass
+class Taken:
+    run: Run
+    share: Share
+    new: int      # bytes
+    removed: int  # old runs
+    near: bool    # on the disk where the mail is
+    trouble: str  # of the server, or nothing
+
+
+def add(vault: Vault, copy: Copy, keep: float, rest: Callable[[], None]) -> Taken:
+    share = share_of(vault, copy)
+    share.rest = rest
+    with share.locked(True):
+        clean(share)
+        taking = Taking(copy, share)
+        try:
+            run = taking.run()
+        finally:
+            clean(share)
+        time.sleep(min(max(run.time - time.time(), 0), 1))  # it is named by a moment that is over
+        share.put_before(run.time)
+        share.add(run)
+        # What is damaged now may be whole in the old ones.
+        removed = (share.remove_before(time.time() - keep)
+                   if keep and not copy.state.trouble else 0)
+        copy.taken(share.name_of(run.time), share.times()[0])
+        near = os.stat(share.path).st_dev == os.stat(copy.path).st_dev
+    return Taken(run, share, int(taking.progress.done), removed, near, copy.state.trouble)
+
+
+def take(vault: Vault, admin: Admin, keep: float,
+         rest: Callable[[], None] = lambda: None) -> Taken:
+    """`keep`: seconds after which a run goes; 0: never. `rest`: Writing."""
+    vault.make()
+    try:
+        with copy_of(admin) as copy:
+            return add(vault, copy, keep, rest)
+    except OSError as e:
+        if e.errno in (errno.ENOSPC, errno.EDQUOT):
+            raise Trouble("%s is full; earlier backups there are not affected" % vault.path) from e
+        raise
+
+
+def catch_up(vault: Vault, admin: Admin) -> None:
+    """What came since the last run shall be there as well, if that is possible from here."""
+    try:
+        take(vault, admin, 0)
+    except (Trouble, OSError) as e:
+        say("what has changed since the last backup is not looked at: %s" % e)

@@ -1,0 +1,154 @@
+"""Started by ops/undelete, whose head explains the options.
+
+The history of the account says what was deleted lately, and when it was where (recalling.py). What
+was before it began is searched for in the backups (searching.py).
+"""
+from __future__ import annotations
+
+import argparse
+import os
+import shlex
+import sys
+import time
+
+from tidemark.backup.backups import Backups
+from tidemark.backup.choose import near
+from tidemark.backup.commands import admin_options, main, server_options, tell, words_of
+from tidemark.backup.elsewhere import Places, tell as tell_places
+from tidemark.backup.recalling import Recalling
+from tidemark.backup.remembered import Remembered
+from tidemark.backup.reviving import Reviving
+from tidemark.backup.searching import Searching
+from tidemark.backup.vault import Share, Vault
+from tidemark.backup.words import PLACE, counted, span_of, time_text
+from tidemark.migrate.admin import page_of
+from tidemark.migrate.here import Here
+from tidemark.admin import AdminError
+from tidemark.messages import Trouble, say
+
+NOW_SECONDS = 60   # what was backed up since is as good as now
+
+
+class Undeleting:
+    """One account."""
+
+    def __init__(self, reviving: Reviving, backups: Backups, since: float) -> None:
+        self.reviving, self.backups, self.since = reviving, backups, since
+        self.account = reviving.account
+        self.is_sure = True  # that nothing else is gone
+        self.looked = "from %s to now" % time_text(since)
+        self.names = set(reviving.present.boxes)
+        self.places: Places = {}
+
+    def remembered(self) -> Remembered:
+        r, boxes = self.reviving, self.reviving.present.boxes
+        try:
+            history = r.here.admin.get(page_of(self.account, "/history"))
+        except AdminError:  # a cluster that is not finalized has none
+            history = {"folders": [], "events": []}
+        return Remembered(history, self.since, r.folders, r.now.closed, {
+            name for name, box in boxes.items() if box.special_use == "\\Drafts"}, r.trash)
+
+    def all(self) -> None:
+        r, remembered = self.reviving, self.remembered()
+        began = max(remembered.began, self.backups.restored())
+        is_older = self.since < began and (began == float("inf") or self.backups.began() < began)
+        if is_older:
+            r.present.learn_all()
+        elif self.since < began:
+            self.looked = "from %s to now" % time_text(began)
+        recalling = Recalling(r, remembered, self.backups)
+        recalling.all()
+        self.is_sure = recalling.is_sure
+        self.names |= set().union(*remembered.called.values())
+        if is_older:
+            self.search(began)
+        r.folders_back()
+        self.check_folders()
+        say("%s: looked %s; %s" % (self.account, self.looked, self.found()))
+        self.places = r.elsewhere.places(r.trash)
+
+    def search(self, until: float) -> None:
+        """What the history does not know."""
+        searching = Searching(self.reviving)
+        shares = self.backups.shares_with(until)
+        for share in shares:
+            searching.all(share, self.since, until)
+        searching.tell_undecided()
+        self.is_sure = self.is_sure and searching.is_sure
+        self.names |= searching.names
+        self.looked = looked_at(shares, self.since)
+
+    def check_folders(self) -> None:
+        for folder in self.reviving.folders:
+            if folder not in {n.lower() for n in self.names}:
+                raise Trouble("there was no folder '%s'; there were: %s"
+                              % (folder, near(folder, self.names)))
+
+    # ---- what people read last ----
+
+    def found(self) -> str:
+        r = self.reviving
+        if r.result.added:
+            return "%s back" % counted(r.result.added, "deleted mail is", "deleted mails are")
+        if r.result.problems or not self.is_sure:
+            return "nothing came back"
+        if r.folders:
+            return "nothing was deleted for good from the folders that you named"
+        if r.drafts:
+            return "nothing was deleted for good; drafts are looked at only with --folder"
+        return "nothing was deleted for good"
+
+
+def looked_at(shares: list[Share], since: float) -> str:
+    """Where it was searched for in backups."""
+    times = [at for share in shares for at in share.whole_times()]
+    until = "now" if max(times) > time.time() - NOW_SECONDS else time_text(max(times))
+    return "from %s to %s" % (time_text(max(since, min(times))), until)
+
+
+def restore_command(options: argparse.Namespace, account: str, folder: str, at: float) -> str:
+    """With the same options, as far as they matter there."""
+    words = [account, "--folder", folder, "--at", time_text(at), "--into"]
+    for option, value, usual in (("--from", options.source, PLACE),
+                                 ("--server", options.server, "127.0.0.1:143"),
+                                 ("--admin", options.admin, admin_options().get_default("admin")),
+                                 ("--token", options.token, None)):
+        words += [option, value] if value != usual else []
+    words += ["--insecure"] if options.insecure else []
+    return "%s %s" % (os.environ["ME"].replace("undelete", "restore"), shlex.join(words))
+
+
+def undelete(options: argparse.Namespace, here: Here, backups: Backups, name: str,
+             since: float) -> Undeleting:
+    try:
+        reviving = Reviving(options.program, here, name, {f.lower() for f in options.folder})
+    except AdminError as e:
+        if e.status != 404:
+            raise
+        raise Trouble("there is no account %s; there are: %s"
+                      % (name, near(name, here.admin.accounts()))) from e
+    found = Undeleting(reviving, backups, since)
+    found.all()
+    tell_places(name, found.places, lambda *what: restore_command(options, name, *what))
+    return found
+
+
+def run() -> int:
+    p = server_options()
+    p.add_argument("--from", dest="source", default=PLACE)
+    p.add_argument("--folder", action="append", default=[])
+    p.add_argument("--since", default="3d")
+    p.add_argument("names", nargs="+")
+    options = p.parse_args(words_of(sys.argv[1:]))
+    since = time.time() - span_of(options.since)
+    here = Here(options)
+    backups = Backups(Vault(options.source), here.admin)
+    done = [undelete(options, here, backups, name, since) for name in options.names]
+    elsewhere = [{"account": u.account, "folder": folder, "messages": len(mails)}
+                 for u in done for folder, mails in u.places.items()]
+    return tell([u.reviving.result for u in done], {
+        "backups": sum(u.reviving.moments for u in done), "elsewhere": elsewhere})
+
+
+sys.exit(main(run, "the same command goes on"))

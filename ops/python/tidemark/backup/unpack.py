@@ -1,0 +1,242 @@
+"""unpack.py: a data directory out of a run, and a private server on it, to read from.
+
+The private server listens on loopback and on a socket of its own, takes no mail and keeps no search
+index. Large files are links into the backup, if that is possible: they are never changed there.
+"""
+from __future__ import annotations
+
+import argparse
+import ctypes
+import fcntl
+import json
+import os
+import shutil
+import signal
+import socket
+import subprocess
+import tempfile
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
+
+from tidemark.backup.vault import Content, Progress, Run, Share
+from tidemark.backup.words import size_text
+from tidemark.backup.writing import Writing
+from tidemark.migrate.here import Here
+from tidemark import progress as shown
+from tidemark.messages import Trouble
+
+UNCHANGED = (".sst", ".blob", ".bulk")  # files that a server reads, or removes
+CHANGES = "changes"
+TEMPORARY = "restore-"
+ELSEWHERE = "/var/tmp"
+ROOM_BYTES = 256 << 20  # that a server may write
+START_SECONDS = 600
+STOP_SECONDS = 60
+PR_SET_PDEATHSIG = 1
+
+
+def write(share: Share, content: Content, path: str, progress: Progress) -> None:
+    with open(path, "wb") as f:
+        out = Writing(f.fileno())
+        for data in share.read(content, path.endswith(".bulk")):
+            out.write(data)
+            progress(len(data))
+
+
+def place(share: Share, content: Content, path: str, links: bool, progress: Progress) -> None:
+    """With `links`, what a server never changes is not copied, if that is possible."""
+    os.makedirs(os.path.dirname(path), exist_ok=True)
+    if links and path.endswith(UNCHANGED):
+        with suppress(OSError):  # another disk
+            os.link(share.file_path(content.file), path)
+            progress(content.size)
+            return
+    write(share, content, path, progress)
+
+
+def later_changes(share: Share, run: Run) -> Run | None:
+    """The next run, if it knows all that has changed in between."""
+    later = next((at for at in share.whole_times() if at > run.time), None)
+    if later is None:
+        return None
+    found = share.run(later)
+    return found if found.after == share.name_of(run.time) else None
+
+
+def files_at(share: Share, run: Run, moment: float) -> tuple[dict[str, Content], int]:
+    """The files that are needed for the moment, and the moment that can be had."""
+    files = {name: content for name, content in run.files.items() if name != CHANGES}
+    later = later_changes(share, run) if moment > run.time else None
+    if later is None:
+        return files, run.time
+    for name, content in later.files.items():
+        if name == CHANGES or name.startswith("bulk/"):
+            if name in files and files[name].stamp != content.stamp:
+                return dict(run.files), run.time  # a name that came again: both are needed
+            files[name] = content
+    return files, int(min(moment, later.begun))
+
+
+@dataclass
+class Wanted:
+    """A node as it was at a moment, or as near to it as this run leads."""
+    share: Share
+    run: Run
+    moment: float
+    partition: int | None = None  # the others may be as they were when the run was made
+
+
+def unpack(wanted: Wanted, to: str, links: bool, program: str, progress: Progress) -> int:
+    """A data directory of the last moment that is not later; which one that is."""
+    run = wanted.run
+    files, reached = files_at(wanted.share, run, wanted.moment)
+    try:
+        for name, content in files.items():
+            place(wanted.share, content, os.path.join(to, name), links, progress)
+    except OSError as e:
+        raise Trouble("cannot copy the backup to %s: %s" % (to, e.strerror)) from e
+    changes = os.path.join(to, CHANGES)
+    if os.path.exists(changes):
+        if reached > run.time:
+            only = [] if wanted.partition is None else ["--only", str(wanted.partition)]
+            offline(program, to, "--replay", changes, "--until", str(reached - 1), *only)
+        os.unlink(changes)
+    return max(reached, run.time)
+
+
+def die_with_parent() -> None:
+    """Else who was killed and begins again has somebody beside him who writes to the same files."""
+    ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGTERM)
+
+
+@contextmanager
+def configured(data: str) -> Iterator[str]:
+    """A configuration that names a data directory, and nothing else."""
+    with tempfile.NamedTemporaryFile("w", suffix=".yaml") as config:
+        json.dump({"data": data}, config)
+        config.flush()
+        yield config.name
+
+
+def offline(program: str, data: str, *what: str) -> None:
+    """Let the server's program do something to a data directory, and end."""
+    with configured(data) as config:
+        done = subprocess.run([program, "--config", config, *what], text=True,
+                              stdout=subprocess.DEVNULL, stderr=subprocess.PIPE,
+                              preexec_fn=die_with_parent)
+    if done.returncode != 0:
+        raise Trouble(done.stderr.strip())
+
+
+# ---- a private server ----
+
+def temporary_in(share: Share, elsewhere: str) -> str:
+    """Beside the backup, where links work, if there is room."""
+    if shutil.disk_usage(share.path).free > ROOM_BYTES:
+        with suppress(OSError):  # it is read-only
+            return tempfile.mkdtemp(prefix=TEMPORARY, dir=share.path)
+    return tempfile.mkdtemp(prefix="tidemark-" + TEMPORARY, dir=elsewhere)
+
+
+def remove_left(share: Share) -> None:
+    """Those of restores that were killed."""
+    for name in os.listdir(share.path):
+        if name.startswith(TEMPORARY):
+            fd = os.open(os.path.join(share.path, name), os.O_RDONLY)
+            with suppress(BlockingIOError):
+                fcntl.flock(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                shutil.rmtree(os.path.join(share.path, name), ignore_errors=True)
+            os.close(fd)
+
+
+def free_port() -> int:
+    with socket.socket() as s:
+        s.bind(("127.0.0.1", 0))
+        return int(s.getsockname()[1])
+
+
+def as_if_alone(data: str, run: Run) -> None:
+    """What was a node of a cluster runs without the others."""
+    with open(os.path.join(data, "node"), "w", encoding="ascii") as f:
+        f.write("format 1\ncluster %s\nnode %d\npartitions %d\n"
+                % (run.cluster, run.node, run.partitions))
+
+
+def configure(folder: str, data: str, port: int) -> tuple[str, str]:
+    """The configuration, and the admin socket that it names."""
+    path, admin = (os.path.join(folder, name) for name in ("tidemarkd.yaml", "admin"))
+    with open(path, "w", encoding="utf-8") as f:
+        json.dump({"data": data, "imap": {"listen": "127.0.0.1:%d" % port}, "loops": 2,
+                   "imaps": {"listen": []}, "lmtp": {"listen": []}, "search": {"index": False},
+                   "admin": {"listen": [], "socket": admin}, "log": {"level": "warn"}}, f)
+    return path, admin
+
+
+def wait_ready(here: Here, process: subprocess.Popen[bytes], log: str) -> None:
+    end = time.monotonic() + START_SECONDS
+    while process.poll() is None and time.monotonic() < end:
+        if here.admin.is_ready():
+            return
+        time.sleep(0.02)
+    with open(log, encoding="utf-8", errors="replace") as f:
+        last = (f.read().strip().splitlines() or ["it does not say why"])[-1]
+    raise Trouble("the server that reads the backup did not start: %s" % last)
+
+
+@contextmanager
+def serving(program: str, data: str) -> Iterator[Here]:
+    """A server on a data directory, for this process alone."""
+    with tempfile.TemporaryDirectory(prefix="tidemark-") as folder:  # a socket's path is short
+        port = free_port()
+        config, admin = configure(folder, data, port)
+        here = Here(argparse.Namespace(admin=admin, token=None, insecure=True,
+                                       server="127.0.0.1:%d" % port))
+        log = os.path.join(folder, "log")
+        with open(log, "wb") as f:
+            process = subprocess.Popen([program, "--config", config], stdin=subprocess.DEVNULL,
+                                       stdout=f, stderr=f, start_new_session=True,
+                                       preexec_fn=die_with_parent)
+        try:
+            wait_ready(here, process, log)
+            yield here
+        finally:
+            process.terminate()
+            try:
+                process.wait(STOP_SECONDS)
+            except subprocess.TimeoutExpired:
+                process.kill()
+                process.wait()
+
+
+@contextmanager
+def unpacked(program: str, wanted: Wanted, progress: Progress,
+             elsewhere: str = ELSEWHERE) -> Iterator[tuple[str, int]]:
+    """A data directory for a while, and of when it is. `elsewhere`: where it is, if it cannot be
+    beside the backup."""
+    folder = temporary_in(wanted.share, elsewhere)
+    fd = os.open(folder, os.O_RDONLY)
+    try:
+        fcntl.flock(fd, fcntl.LOCK_EX)
+        with wanted.share.locked(False):
+            reached = unpack(wanted, folder, True, program, progress)
+        yield folder, reached
+    finally:
+        shutil.rmtree(folder, ignore_errors=True)
+        os.close(fd)
+
+
+@contextmanager
+def past(program: str, wanted: Wanted,
+         look: Callable[[str], None] = lambda _: None) -> Iterator[tuple[Here, int]]:
+    """The server as it was, and when that was. `look` may read its data directory before it
+    starts."""
+    size = sum(content.size for content in wanted.run.files.values())
+    progress = shown.Progress("reading the backup", size, size_text)
+    with unpacked(program, wanted, progress.add) as (folder, reached):
+        progress.end()
+        as_if_alone(folder, wanted.run)
+        look(folder)
+        with serving(program, folder) as here:
+            yield here, reached

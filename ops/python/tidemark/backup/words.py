@@ -1,0 +1,93 @@
+"""words.py: moments and sizes as people write and read them."""
+from __future__ import annotations
+
+import re
+import time
+from datetime import datetime, timedelta
+
+from tidemark.migrate.here import Usage
+
+AGO = re.compile(r"(\d+(?:\.\d+)?) *(s|m|min|h|d|w)[a-z]*(?: ago)?", re.I)
+SECONDS = {"s": 1, "m": 60, "min": 60, "h": 3600, "d": 86400, "w": 7 * 86400}
+CLOCK = re.compile(r"(?:(today|yesterday)[ ,]*(?:at )?)?(\d{1,2}):(\d\d)(?::(\d\d))?", re.I)
+EXAMPLES = '"2026-12-21 14:00", "yesterday 14:00", "14:00" or "3h"'
+DAY_SECONDS = 86400
+NIGHT_SECONDS = DAY_SECONDS // 2  # so long "23:56" is the last evening's
+PLACE = "/var/backups/tidemark"
+
+
+def span_of(text: str) -> float:
+    """Seconds: 3d, 12h, 90min; a number alone is days."""
+    found = AGO.fullmatch(text.strip())
+    if re.fullmatch(r"\d+(\.\d+)?", text.strip()):
+        return float(text) * DAY_SECONDS
+    if found is None:
+        raise Usage("'%s' is not a time such as 3d, 12h or 90min" % text)
+    return float(found.group(1)) * SECONDS[found.group(2).lower()]
+
+
+def local(at: datetime, text: str) -> float:
+    """A time of this machine's zone, which may be there twice or not at all."""
+    first, second = (at.replace(fold=fold).timestamp() for fold in (0, 1))
+    if datetime.fromtimestamp(first) != at:
+        raise Usage("'%s': there was no such time, since the clocks were put forward" % text)
+    if first != second:
+        east = datetime.fromtimestamp(first).astimezone().strftime("%z")
+        raise Usage("'%s' was there twice, since the clocks were put back: say which by its time "
+                    "zone, such as %s%s" % (text, at.isoformat(" "), east))
+    return first
+
+
+def moment_of(text: str, now: float | None = None) -> float:
+    """Seconds since 1970."""
+    now = time.time() if now is None else now
+    said = " ".join(text.replace(",", " ").split())
+    said = re.sub(r"^(\d\d?)\.(\d\d?)\.(\d{4})\b", lambda m: "%s-%02d-%02d" % (
+        m.group(3), int(m.group(2)), int(m.group(1))), said)  # 21.12.2026
+    if AGO.fullmatch(said):
+        return now - span_of(said.lower().removesuffix(" ago"))
+    clock = CLOCK.fullmatch(said)
+    try:
+        if clock is not None:
+            day = datetime.fromtimestamp(now).replace(microsecond=0)
+            day -= timedelta(days=(clock.group(1) or "").lower() == "yesterday")
+            hour, minute, second = (int(clock.group(i) or 0) for i in (2, 3, 4))
+            at = day.replace(hour=hour, minute=minute, second=second)
+        elif re.fullmatch(r"\d{4}-\d\d-\d\d", said):
+            raise Usage("'%s' is a whole day: add the time, such as \"%s 14:00\"" % (text, said))
+        else:
+            at = datetime.fromisoformat(said)
+    except ValueError:
+        raise Usage("'%s' is not a time: write %s" % (text, EXAMPLES)) from None
+    found = at.timestamp() if at.tzinfo else local(at, text)
+    if found > now + 1 and clock is not None and not clock.group(1):
+        before = local(at - timedelta(days=1), text)
+        if now - before > NIGHT_SECONDS:  # perhaps it is that time where the reader is, not here
+            raise Usage("'%s' is in the future: it is %s here. If you mean the day before: "
+                        "\"yesterday %s\"" % (text, time_text(now)[11:16], said))
+        return before
+    if found > now + 1:
+        raise Usage("'%s' is in the future" % text)
+    return found
+
+
+def time_text(at: float) -> str:
+    return time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(at))
+
+
+def size_text(size: float) -> str:
+    for unit in ("bytes", "KB", "MB", "GB"):
+        if size < 1000:
+            break
+        size /= 1000
+    else:
+        unit = "TB"
+    return "%.*f %s" % (0 if size >= 10 or unit == "bytes" else 1, size, unit)
+
+
+def number_text(number: float) -> str:
+    return "{:,.0f}".format(number)
+
+
+def counted(count: int, one: str, many: str) -> str:
+    return "%d %s" % (count, one if count == 1 else many)

@@ -1,0 +1,203 @@
+"""Started by ops/import, whose head explains the options."""
+from __future__ import annotations
+
+import argparse
+import getpass
+import os
+import secrets
+import sys
+from collections.abc import Callable
+from http import HTTPStatus
+
+from tidemark.migrate import dovecot
+from tidemark.migrate.accounts import Account
+from tidemark.migrate.bring import Bringing
+from tidemark.migrate.check import compare
+from tidemark.migrate.here import (Usage, accounts_of, connect, connect_sieve, main, options_of,
+                                   sieve_beside)
+from tidemark.migrate.imap_store import ImapStore
+from tidemark.migrate.mail import Result
+from tidemark.migrate.many import move_all
+from tidemark.migrate.names import STYLES
+from tidemark.migrate.nodes import Nodes
+from tidemark.migrate.repair import Repairing
+from tidemark.migrate.script_names import as_here
+from tidemark.migrate.scripts import BringingScripts, Scripts, bring_missing, compare_scripts
+from tidemark.migrate.survey import Look, Survey, is_as_before, keep
+from tidemark.migrate.tidemark import Tidemark
+from tidemark.admin import AdminError
+from tidemark.imap import Imap, Lost, quote
+
+
+def password_for(source: str, accounts: list[Account]) -> str:
+    """Of the master user, or of all accounts whose passwords the list does not say."""
+    if dovecot.is_here(source) or all(a.password for a in accounts):
+        return ""
+    password = os.environ.get("IMAP_PASSWORD")
+    if password is None and sys.stdin.isatty():
+        password = getpass.getpass("password for the other server: ")
+    elif password is None:
+        password = sys.stdin.readline().rstrip("\n")
+        if not password:
+            raise Usage("there is no password for the other server on stdin")
+    return password
+
+
+class Importing:
+    def __init__(self, options: argparse.Namespace, password: str) -> None:
+        self.options, self.here, self.password = options, Nodes(options), password
+        self.no_scripts = False  # the other server has none
+        self.survey: Survey | None = None  # where it can say who has news
+
+    def credentials(self, account: Account) -> tuple[str, str]:
+        """On the other server."""
+        user = account.there
+        if self.options.master and not account.password:
+            user += self.options.separator + self.options.master
+        return user, account.password or self.password
+
+    def store(self, account: Account) -> ImapStore:
+        store = dovecot.store_of(self.options.source, account.there)
+        if store is not None:
+            return store
+
+        def log_in() -> Imap:
+            imap = connect(self.options.source, self.options.insecure)
+            imap.ask(b"LOGIN %s %s" % tuple(map(quote, self.credentials(account))))
+            return imap
+        return ImapStore(log_in)
+
+    def keep_names(self, account: Account, store: ImapStore, result: Result) -> bool:
+        """Do programs see names here as they did there? Before its sessions: they end with a
+        change. What somebody has set for the account stays, unless --names says more."""
+        wanted: str | None = self.options.style or store.style
+        now, own = self.here.names(account.name)
+        if wanted is None or wanted == now or (own and not self.options.style):
+            return wanted == now
+        why = "tidemark account names %s %s" % (account.name, wanted)
+        if not self.options.check and not self.options.repair:
+            try:
+                self.here.set_names(account.name, wanted)
+                result.names = wanted
+                return True
+            except AdminError as e:
+                if e.status != HTTPStatus.CONFLICT:  # the cluster is not finalized
+                    raise
+                why = "%s; then %s" % (e, why)
+        result.problems.append("programs see other names of folders than there, and load them "
+                               "again: " + why)
+        return False
+
+    def has_news(self, there: Look, account: Account, result: Result) -> bool:
+        target = self.here.account(account.name)
+        try:
+            return not is_as_before(there, target, self.here.names(account.name)[0], result)
+        finally:
+            target.close()
+
+    def move(self, account: Account, result: Result, progress: Callable[[int], None]) -> None:
+        there = self.survey.look(account.there) if self.survey else None
+        if there and not self.has_news(there, account, result):
+            progress(result.messages)
+            return
+        store = self.store(account)
+        try:
+            same_names = self.keep_names(account, store, result)
+            target = self.here.account(account.name)
+            try:
+                if self.options.check:
+                    compare(store, target, result, progress)
+                elif self.options.repair:
+                    repairing = Repairing(store, target, result, progress)
+                    repairing.with_deleted = self.options.deleted
+                    repairing.all()
+                else:
+                    Bringing(store, target, result, progress).all()
+                self.move_scripts(account, store, target, result, same_names)
+                if there:
+                    keep(there, target, self.here.names(account.name)[0], result)
+            finally:
+                target.close()
+        finally:
+            store.close()
+
+    # ---- Sieve ----
+
+    def old_scripts(self, account: Account, store: ImapStore) -> Scripts | None:
+        """None: the other server has no ManageSieve."""
+        if isinstance(store, dovecot.DovecotStore):
+            return store.programs.scripts()
+        if self.no_scripts:
+            return None
+        address = self.options.old_sieve or sieve_beside(self.options.source)
+        try:
+            sieve = connect_sieve(address, self.options.insecure)
+        except Lost as e:
+            if self.options.old_sieve:
+                raise
+            self.no_scripts = True
+            print("%s: no Sieve scripts come along: %s" % (os.environ["ME"], e), file=sys.stderr)
+            return None
+        try:
+            sieve.log_in("PLAIN", "\0%s\0%s" % self.credentials(account))
+            return sieve.scripts()
+        finally:
+            sieve.close()
+
+    def move_scripts(self, account: Account, store: ImapStore, target: Tidemark,
+                     result: Result, same_names: bool) -> None:
+        there, copied = self.old_scripts(account, store), target.copied_scripts()
+        if there is None or not (there.texts or copied):
+            return
+        if not same_names:
+            there.texts = {name: as_here(text, store.delimiter, store.prefix)
+                           for name, text in there.texts.items()}
+        sieve = self.here.scripts(account.name)
+        try:
+            if self.options.check:
+                compare_scripts(there, sieve.scripts(), result)
+            elif self.options.repair:
+                bring_missing(there, sieve, () if self.options.deleted else copied, result)
+            else:
+                target.mark_scripts(BringingScripts(there, sieve, copied, result).all())
+        finally:
+            sieve.close()
+
+    # ---- accounts ----
+
+    def make_accounts(self, accounts: list[Account]) -> None:
+        """With passwords that nobody knows, until the operator sets others."""
+        there = self.here.accounts()
+        missing = [a.name for a in accounts if a.name.lower() not in there]
+        if missing and (self.options.check or not self.options.create):
+            raise Usage("%s: no such account here; with --create it is made"
+                        % ", ".join(missing[:5]))
+        for name in missing:
+            self.here.create(name, secrets.token_urlsafe(32))
+
+
+def run() -> int:
+    p = options_of()
+    p.add_argument("--from", dest="source", required=True)
+    p.add_argument("--old-sieve")
+    p.add_argument("--master")
+    p.add_argument("--separator", default="*")
+    p.add_argument("--create", action="store_true")
+    p.add_argument("--check", action="store_true")
+    p.add_argument("--repair", action="store_true")
+    p.add_argument("--deleted", action="store_true")
+    p.add_argument("--names", dest="style", choices=sorted(STYLES.values()))
+    options = p.parse_args()
+    if options.check and options.repair:
+        raise Usage("--check changes nothing; say --repair alone")
+    if options.deleted and not options.repair:
+        raise Usage("--deleted goes with --repair")
+    accounts = accounts_of(options)
+    importing = Importing(options, password_for(options.source, accounts))
+    importing.make_accounts(accounts)
+    if not (options.check or options.repair or options.style):
+        importing.survey = dovecot.survey_of(options.source, [a.there for a in accounts])
+    return move_all(importing.move, accounts, options.jobs)
+
+
+sys.exit(main(run))

@@ -1,0 +1,290 @@
+"""bring.py: makes an account of Tidemark a copy of one on another server.
+
+Both sides are compared and the differences made up for, so it can be broken off and repeated at any
+time, and each run takes what has changed since the last one: new, expunged and changed messages,
+renamed and deleted mailboxes. A mailbox that has not changed costs one line.
+
+What has come to Tidemark in another way is never removed: it is a problem that the report names.
+Copies are the messages below a UID that is kept with the mailbox (Copies); of later ones the date
+tells, and what has no message with its UID there is none.
+
+Mail comes to the other server all the time. UIDNEXT here is never above a message there that was
+not seen, or that could not come yet: it could not get its UID any more.
+"""
+from __future__ import annotations
+
+from collections.abc import Callable, Set
+
+from tidemark.migrate.adding import Adding, Copies, Progress, Seen
+from tidemark.migrate.copy_here import Copy
+from tidemark.migrate.mail import Entry, Folder, Mailbox, Result, State, Store
+from tidemark.migrate.putting import advised
+from tidemark.migrate.tidemark import Target, Tidemark
+from tidemark.imap import Refused
+
+
+def lower(flags: frozenset[str]) -> frozenset[str]:
+    return frozenset(f.lower() for f in flags)
+
+
+def others(box: Mailbox, copy: Copy, there: Set[int], copied: int) -> set[int]:
+    """Messages here that are no copies, though there may be some with their UIDs there."""
+    later = {uid for uid in copy.entries if uid >= copied and uid not in copy.moved}
+    if not later:
+        return set()
+    old, new = box.dates(max(copied, 1)), copy.box.dates(max(copied, 1))
+    return {uid for uid in later if uid in new
+            and (uid not in there or old.get(uid, new[uid]) != new[uid])}
+
+
+def changes(there: dict[int, Entry], copy: Copy) -> list[tuple[Entry, list[int]]]:
+    """UIDs by the flags that they are to get, those with the lowest mod-sequences first."""
+    groups: dict[tuple[int, frozenset[str]], list[int]] = {}
+    for uid in sorted(there.keys() & copy.entries.keys()):
+        here, modseq = copy.entries[uid], 0 if uid in copy.moved else there[uid].modseq
+        if lower(there[uid].flags) != lower(here.flags) or modseq not in (0, here.modseq):
+            groups.setdefault((modseq, there[uid].flags), []).append(uid)
+    return [(Entry(flags, modseq), uids)
+            for (modseq, flags), uids in sorted(groups.items(), key=lambda g: g[0][0])]
+
+
+class Bringing(Adding):
+    again = 3  # so often a mailbox is compared, if mail comes here meanwhile
+
+    def __init__(self, store: Store, target: Tidemark, result: Result, progress: Progress) -> None:
+        super().__init__(store, target, result, progress)
+        self.folders = store.folders()
+        self.states = store.states(self.folders)
+        self.closed = {f.name for f in self.folders} - self.states.keys()  # their copies stay
+        self.here = target.mailboxes()
+        self.waits: Refused | None = None  # what may work in a moment
+
+    def all(self) -> None:
+        self.look()
+        self.rename()
+        self.delete()
+        self.each(self.folder)
+        self.special_uses()
+        self.subscriptions()
+        if self.waits is not None:
+            raise self.waits
+
+    def look(self) -> None:
+        if "INBOX" not in self.states:  # it is always there: the rest would be wrong, too
+            raise Refused("INBOX", "the other server does not open it")
+        if self.is_empty_disk():
+            raise Refused("INBOX", "it is another one there, and there is no mail at all: is the "
+                                   "disk with the mail there? Nothing was changed. If it is right, "
+                                   "delete the account here and import it again")
+        for name in self.closed:
+            self.problem("%s: the other server does not open it. Look there why; the next run "
+                         "brings it" % name)
+        for name, wanted in self.store.instead.items():
+            self.result.remarks.append("%s: so it is called here, as the other server has two that "
+                                       "would be \"%s\"" % (name, wanted))
+        self.folders = [f for f in self.folders if f.name in self.states]
+
+    def is_empty_disk(self) -> bool:
+        """Dovecot makes a new INBOX where it finds none."""
+        inbox = self.here.get("INBOX")
+        return (inbox is not None and inbox.copied.uidvalidity != 0 and not self.is_copy("INBOX")
+                and any(box.state.messages for box in self.here.values() if box.copied.uidvalidity)
+                and not any(state.messages for state in self.states.values()))
+
+    def each(self, bring: Callable[[Folder], None]) -> None:
+        """One that is refused keeps none of the others away."""
+        for folder in self.folders:
+            self.result.folders += 1
+            self.result.messages += self.states[folder.name].messages
+            try:
+                self.settled(bring, folder)
+            except Refused as e:
+                if e.passes:  # the account is tried again; most likely others say the same
+                    self.waits = self.waits or e
+                else:
+                    self.problem("%s: %s" % (folder.name, advised(e)))
+
+    def settled(self, bring: Callable[[Folder], None], folder: Folder) -> None:
+        """Mail that comes here meanwhile takes UIDs: then the rest is looked at again."""
+        for left in reversed(range(self.again)):
+            try:
+                bring(folder)
+                return
+            except Refused as e:
+                if e.code != "ALREADYEXISTS" or left == 0:
+                    raise
+            self.here = self.target.mailboxes()
+
+    # ---- names ----
+
+    def is_copy(self, name: str) -> bool:
+        """Is the mailbox here a copy of the one there that has its name now?"""
+        there, here = self.states.get(name), self.here.get(name)
+        return (there is not None and here is not None
+                and here.copied.uidvalidity == there.uidvalidity)
+
+    def rename(self) -> None:
+        """A copy without its original, and an original without a copy, with one UIDVALIDITY."""
+        gone = self.target.gone()
+        for folder in sorted(self.folders, key=lambda f: f.name.count("/")):
+            validity = self.states[folder.name].uidvalidity
+            twins = [f for f in self.states if self.states[f].uidvalidity == validity]
+            old = [name for name, box in self.here.items()
+                   if box.copied.uidvalidity == validity and not self.is_copy(name)
+                   and name not in self.closed]
+            if (folder.name in self.here or len(twins) != 1 or len(old) != 1 or old[0] == "INBOX"
+                    or gone.get(folder.name, 0) >= validity):  # it comes anew, as it is there
+                continue
+            self.target.goes(self.here[old[0]])
+            self.target.rename(old[0], folder.name)
+            self.result.changed += 1
+            self.here = self.target.mailboxes()
+
+    def delete(self) -> None:
+        for name, box in list(self.here.items()):
+            if (box.copied.uidvalidity == 0 or self.is_copy(name) or name == "INBOX"
+                    or name in self.closed):
+                continue
+            if self.came_otherwise(box):
+                self.problem("%s: it is gone there, but has got mail here: it stays, for you to "
+                             "keep or delete" % name)
+                continue
+            self.target.goes(box)
+            self.target.delete(name)
+            self.result.removed += box.state.messages
+            del self.here[name]
+
+    def came_otherwise(self, box: Target) -> set[int]:
+        """Messages in a copy that are none."""
+        later = self.target.since(box.name, box.copied.uidnext)
+        return set(later) - self.target.origins(box.copied.uidvalidity, later).keys()
+
+    def special_uses(self) -> None:
+        """Here one mailbox has each. Dovecot lets several be "Sent": the one that has it here stays
+        it, else it is the one with most mail."""
+        self.here = self.target.mailboxes()
+        wanted: dict[str, list[Folder]] = {}
+        for folder in self.folders:
+            if folder.special_use and folder.name in self.here:
+                wanted.setdefault(folder.special_use, []).append(folder)
+        for use, folders in wanted.items():
+            if any(self.here[f.name].special_use == use for f in folders):
+                continue
+            best = max(folders, key=lambda f: self.states[f.name].messages)
+            for other in list(self.here.values()):
+                if other.special_use == use:
+                    self.replace(other)
+            self.target.use(best.name, use)
+            self.here[best.name].special_use = use
+
+    def replace(self, box: Target) -> None:
+        """Another mailbox has its special use there. The account was made with this one, so it goes
+        if nobody has used it: who has "Papierkorb" wants no "Trash" beside it."""
+        if box.copied.uidvalidity == 0 and box.state.uidnext <= 1 and box.name not in self.states:
+            self.target.delete(box.name)
+            del self.here[box.name]
+        else:
+            self.target.use(box.name, "")
+            box.special_use = ""
+
+    def subscriptions(self) -> None:
+        there, here = self.store.subscriptions(), self.target.subscriptions()
+        for name in sorted(there - here):
+            self.target.subscribe(name, True)
+        for name in sorted(here - there):
+            box = self.here.get(name)
+            if box is None or box.copied.uidvalidity != 0:  # others were made here
+                self.target.subscribe(name, False)
+
+    # ---- one mailbox ----
+
+    def folder(self, folder: Folder) -> None:
+        there, here = self.states[folder.name], self.here.get(folder.name)
+        if (here is not None and there.highestmodseq > 0 and here.copied == there
+                and here.state.uidnext <= max(there.uidnext, 1)):  # else other mail has come
+            self.progress(there.messages)
+            return
+        box = self.store.open(folder)
+        validity = self.begin(folder.name, box.state.uidvalidity, here)
+        same = here is not None and here.copied.uidvalidity == box.state.uidvalidity
+        seen = Seen(there, box)
+        copies, missing = self.compare(folder, box, seen, validity,
+                                       here.copied.uidnext if here and same else 0)
+        self.target.settle(folder.name, validity, seen.state)
+        self.target.note_missing(folder.name, seen.state.uidnext, missing)
+        if copies is not None:
+            copies.reach(seen.mark(), set())
+
+    def begin(self, name: str, uidvalidity: int, here: Target | None) -> int:
+        """Make it, if it is not there; its UIDVALIDITY here."""
+        if here is not None and here.copied.uidvalidity == uidvalidity:
+            return here.state.uidvalidity
+        if here is not None and name == "INBOX" and here.copied.uidvalidity != 0:
+            self.begin_inbox(here)
+            self.target.mark(name, State(uidvalidity, 0, 0))
+            return here.state.uidvalidity
+        if here is not None and here.copied.uidvalidity != 0:  # delete() has left it
+            raise Refused(name, "another mailbox had this name, and has got mail here: rename "
+                                "that, and the next run brings this one")
+        if here is not None and self.target.open(name).state.uidnext > 1:
+            raise Refused(name, "there is, or was, mail in it already that came in another way; "
+                                "--repair puts that of the other server beside it")
+        if here is not None and name != "INBOX":
+            self.target.goes(here)  # a program has made it, and nobody has used it
+            self.target.delete(name)
+        validity = self.target.make(name, uidvalidity)
+        if validity != uidvalidity:
+            self.result.remarks.append("%s: it was deleted here before, or its UIDVALIDITY is too "
+                                       "high, so clients load it again" % name)
+        self.target.mark(name, State(uidvalidity, 0, 0))
+        return validity
+
+    def begin_inbox(self, here: Target) -> None:
+        """The other server has begun it anew, with other UIDs. Here it cannot go: its copies do,
+        and what is there now gets new UIDs (compare)."""
+        others = self.came_otherwise(here)
+        copies = sorted(self.target.open(here.name).entries().keys() - others)
+        if copies:
+            self.target.select(here.name)
+            self.target.expunge(copies)
+            self.result.removed += len(copies)
+
+    def compare(self, folder: Folder, box: Mailbox, seen: Seen, validity: int,
+                copied: int) -> tuple[Copies | None, set[int]]:
+        """`copied`: below this UID all are copies. None: something is missing here, or did not come
+        from there, which each run says. And what is missing."""
+        name, there = folder.name, seen.entries
+        copy = Copy(self.target, name, seen.state.uidvalidity, there.keys())
+        strange = others(box, copy, there.keys(), copied)
+        if strange or copy.covered:
+            self.problem("%s: %d messages came here in another way: they stay, and nothing has to "
+                         "be done if that is right"
+                         % (name, len(strange) + len(copy.covered)))
+            self.target.mark(name, State(seen.state.uidvalidity, min(strange | copy.covered), 0))
+            copy.leave_out(strange)
+        self.follow(name, there, copy)
+        missing = sorted(there.keys() - copy.entries.keys())
+        new = [uid for uid in missing if uid >= copy.box.state.uidnext]
+        lost = len(missing) - len(new)
+        self.progress(len(there) - len(missing))
+        if lost > 0 and validity != seen.state.uidvalidity:  # no program knows UIDs from there
+            return None, self.add_as_new(folder, box, seen, missing)
+        if lost > 0:
+            self.problem("%s: %d messages are not here, and their UIDs are not free any more: "
+                         "--repair brings them under others" % (name, lost))
+        alone = not (strange or copy.covered)
+        copies = Copies(self.target, name, copy.box.state.uidnext, alone)
+        left = self.add(copies, folder, box, new, seen, validity) | (set(missing) - set(new))
+        return copies if alone and not left else None, left
+
+    def follow(self, name: str, there: dict[int, Entry], copy: Copy) -> None:
+        """What has gone there, and other flags."""
+        gone, changed = copy.entries.keys() - there.keys(), changes(there, copy)
+        if gone or changed:
+            self.target.select(name)
+        if gone:
+            self.target.expunge(copy.here(gone))
+            self.result.removed += len(gone)
+        for entry, uids in changed:
+            self.target.set_flags(copy.here(uids), entry)
+            self.result.changed += len(uids)

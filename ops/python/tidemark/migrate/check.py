@@ -1,0 +1,87 @@
+"""check.py: compares an account with the one that it was copied from, message by message."""
+from __future__ import annotations
+
+import hashlib
+
+from tidemark.migrate.adding import Progress, other_uidls
+from tidemark.migrate.bring import lower
+from tidemark.migrate.copy_here import Copy
+from tidemark.migrate.mail import Folder, Mailbox, Message, Result, Store, timestamp
+from tidemark.migrate.tidemark import Target, Tidemark
+
+DIFFERENCES_TOLD = 5
+
+
+def key(m: Message) -> tuple[bytes, int]:
+    return hashlib.sha256(m.body).digest(), timestamp(m.date)
+
+
+def compare_messages(there: Mailbox, target: Tidemark, name: str) -> list[str]:
+    old = there.entries()
+    copy = Copy(target, name, there.state.uidvalidity, old.keys())
+    new = copy.entries
+    missing = old.keys() - new.keys()
+    deleted = target.deleted(name, missing)
+    found = ["UID %d is missing here: --repair brings it" % uid
+             for uid in sorted(missing - deleted)]
+    found += ["UID %d was deleted here, or moved: --repair --deleted brings it back" % uid
+              for uid in sorted(deleted)]
+    found += ["UID %d is only here" % uid for uid in sorted(new.keys() - old.keys())]
+    both = sorted(old.keys() & new.keys())
+    found += ["UID %d has other flags: the next run without --check sets them" % uid
+              for uid in both if lower(old[uid].flags) != lower(new[uid].flags)]
+    right = {m.uid: key(m) for m in copy.box.messages(copy.here(both))}
+    for m in there.messages(both):
+        mine = right.get(copy.moved.get(m.uid, m.uid))
+        if mine is not None and mine != key(m):
+            text = mine[0] != key(m)[0]
+            found.append("UID %d has another %s" % (m.uid, "text" if text else "date"))
+    if name == "INBOX":
+        again = len(other_uidls(there, target, copy))
+        found += ["POP3 programs load %d messages again: --repair mends it" % again] * (again > 0)
+    found += ["UID %d cannot be read there, so it is not compared: %s" % fault
+              for fault in there.faults.items()]
+    return found
+
+
+def uses_differ(folders: list[Folder], here: dict[str, Target]) -> list[str]:
+    """Dovecot lets several mailboxes be "Sent"; here it is one of them."""
+    wanted: dict[str, list[str]] = {}
+    for folder in folders:
+        if folder.special_use:
+            wanted.setdefault(folder.special_use, []).append(folder.name)
+    return ["%s: it is not %s here: the next run without --check makes it so" % (names[0], use)
+            for use, names in wanted.items()
+            if not any(here[name].special_use == use for name in names if name in here)]
+
+
+def compare(store: Store, target: Tidemark, result: Result, progress: Progress) -> None:
+    folders, here = store.folders(), target.mailboxes()
+    states = store.states(folders)
+    for folder in folders:
+        box, there = here.get(folder.name), states.get(folder.name)
+        if box is None or there is None:
+            result.problems.append(
+                "%s: it is missing here: --repair brings it, unless it was deleted here"
+                % folder.name if box is None else
+                "%s: the other server does not open it: look there why" % folder.name)
+            continue
+        result.folders += 1
+        result.messages += there.messages
+        if box.state.uidvalidity != there.uidvalidity:
+            result.remarks.append("%s: its UIDVALIDITY is another here, so programs load it again"
+                                  % folder.name)
+        elif box.state.highestmodseq < there.highestmodseq or box.state.uidnext < there.uidnext:
+            result.problems.append("%s: UIDNEXT or HIGHESTMODSEQ is lower here: the next run "
+                                   "without --check raises it" % folder.name)
+        found = compare_messages(store.open(folder), target, folder.name)
+        result.problems += ["%s: %s" % (folder.name, text) for text in found[:DIFFERENCES_TOLD]]
+        if len(found) > DIFFERENCES_TOLD:
+            result.problems.append("%s: %d more differences"
+                                   % (folder.name, len(found) - DIFFERENCES_TOLD))
+        progress(there.messages)
+    result.problems += uses_differ(folders, here)
+    missing = store.subscriptions() ^ target.subscriptions()
+    if missing:
+        result.problems.append("subscriptions differ, which the next run without --check mends: %s"
+                               % ", ".join(sorted(missing)))

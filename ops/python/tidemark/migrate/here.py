@@ -1,0 +1,161 @@
+"""here.py: what ops/import and ops/export share: options and connections."""
+from __future__ import annotations
+
+import argparse
+import functools
+import os
+import re
+import ssl
+import sys
+from collections.abc import Callable
+
+from tidemark.migrate.accounts import Account, BadList, read_list
+from tidemark.migrate.admin import Admin
+from tidemark.migrate.managesieve import ManageSieve
+from tidemark.migrate.tidemark import MECHANISM, Tidemark
+from tidemark import admin
+from tidemark.imap import Imap, Lost, Refused, SocketStream, Unreachable
+from tidemark.messages import Trouble
+from tidemark.stopping import Stopped, stop
+
+CONNECT_SECONDS = 30.0
+SIEVE_PORT = 4190
+SIEVE_CONNECT_SECONDS = 10.0
+ANSWER_SECONDS = 600.0
+
+
+class Usage(Exception):
+    """The options make no sense together."""
+
+
+# ---- connections ----
+
+def split_address(text: str, port: int) -> tuple[str, int]:
+    host, colon, number = text.rpartition(":")
+    if not colon or "]" in number:
+        host, number = text, str(port)
+    if not re.fullmatch("[0-9]{1,5}", number) or not 0 < int(number) < 65536:
+        raise Usage("'%s' is not HOST:PORT" % text)
+    return host.strip("[]"), int(number)
+
+
+def sieve_beside(address: str) -> str:
+    """The usual port of the host that has IMAP there."""
+    return "[%s]" % split_address(address.rpartition("/")[2], 143)[0]
+
+
+def is_loopback(host: str) -> bool:
+    return host in ("localhost", "::1") or re.fullmatch(r"127(\.[0-9]+){3}", host) is not None
+
+
+@functools.cache  # to read all authorities takes 20 ms of a core
+def tls_for(host: str, insecure: bool) -> ssl.SSLContext:
+    tls = ssl.create_default_context()
+    if insecure or is_loopback(host):
+        tls.check_hostname, tls.verify_mode = False, ssl.CERT_NONE
+    return tls
+
+
+def connect_sieve(address: str, insecure: bool) -> ManageSieve:
+    """HOST[:PORT]: by STARTTLS, without TLS only on this machine."""
+    host, port = split_address(address, SIEVE_PORT)
+    what = "ManageSieve at %s:%d" % (host, port)
+    try:
+        stream = SocketStream(host, port, None, SIEVE_CONNECT_SECONDS)
+        sieve = ManageSieve(stream, what)
+        if not is_loopback(host):
+            sieve.start_tls(stream, tls_for(host, insecure))
+        stream.socket.settimeout(ANSWER_SECONDS)
+    except ssl.SSLError as e:
+        raise Refused(what, str(e)) from e
+    except OSError as e:
+        raise Unreachable("%s: %s" % (what, e.strerror or e)) from e
+    return sieve
+
+
+def connect(address: str, insecure: bool) -> Imap:
+    """imaps://HOST[:PORT], or HOST[:PORT]: by STARTTLS, without TLS only on this machine."""
+    at_once = address.startswith("imaps://")
+    host, port = split_address(address.removeprefix("imaps://").removeprefix("imap://"),
+                               993 if at_once else 143)
+    tls = tls_for(host, insecure)
+    try:
+        stream = SocketStream(host, port, tls if at_once else None, CONNECT_SECONDS)
+        imap = Imap(stream, "%s:%d" % (host, port))
+        if not at_once and not is_loopback(host):
+            imap.learn()
+            if not imap.can("STARTTLS"):
+                raise Refused(imap.what, "it has no STARTTLS; try imaps://%s" % host)
+            imap.start_tls(stream, tls)
+        stream.socket.settimeout(ANSWER_SECONDS)
+    except ssl.SSLError as e:
+        raise Refused("%s:%d" % (host, port), str(e)) from e
+    except OSError as e:
+        raise Unreachable("%s:%d: %s" % (host, port, e)) from e
+    return imap
+
+
+class Here:
+    """Tidemark, whose admin port opens each account."""
+
+    def __init__(self, options: argparse.Namespace) -> None:
+        if not options.admin.startswith("/"):
+            split_address(options.admin, 1080)
+        self.admin = Admin(options.admin, options.token or "")
+        self.server, self.insecure = options.server, options.insecure
+        self.options = options
+
+    def account(self, name: str) -> Tidemark:
+        return Tidemark(connect(self.server, self.insecure), name, self.admin.import_secret(name))
+
+    def scripts(self, name: str) -> ManageSieve:
+        """Refused, if it does not listen."""
+        where = self.options.sieve or sieve_beside(self.server)  # only ops/import has the option
+        try:
+            sieve = connect_sieve(where, self.insecure)
+        except Lost as e:
+            raise Refused(str(e), "is managesieve.listen set?") from e
+        if not sieve.capabilities.get("IMPLEMENTATION", "").startswith("Tidemark"):
+            sieve.close()  # most likely the Dovecot beside it
+            raise Refused(sieve.what, "another server listens there; say by --sieve where Tidemark "
+                          "does (managesieve.listen)")
+        sieve.log_in(MECHANISM, "%s\0%s" % (name, self.admin.import_secret(name)))
+        return sieve
+
+
+# ---- options ----
+
+def options_of() -> argparse.ArgumentParser:
+    p = argparse.ArgumentParser(prog=os.environ["ME"], add_help=False)
+    p.add_argument("--list")
+    p.add_argument("--server", default="127.0.0.1:143")
+    p.add_argument("--sieve")
+    p.add_argument("--admin", default=admin.usual())
+    p.add_argument("--token")
+    p.add_argument("--jobs", type=int, default=4)
+    p.add_argument("--insecure", action="store_true")
+    p.add_argument("names", nargs="*")
+    return p
+
+
+def accounts_of(options: argparse.Namespace) -> list[Account]:
+    accounts = [Account(name) for name in options.names]
+    if options.list:
+        accounts += read_list(options.list)
+    if not accounts:
+        raise Usage("which accounts? Name them, or give a --list")
+    return list({a.name.lower(): a for a in accounts}.values())  # each once
+
+
+def main(run: Callable[[], int]) -> int:
+    prog = os.environ["ME"]  # as it was called
+    try:
+        return run()
+    except (Usage, BadList, Trouble, Lost, Refused, OSError) as e:
+        print("%s: %s" % (prog, e), file=sys.stderr)
+        return 2
+    except Stopped:
+        return stop.exit_code()
+    except KeyboardInterrupt:  # before there were threads
+        print("\n%s: stopped" % prog, file=sys.stderr)
+        return 130

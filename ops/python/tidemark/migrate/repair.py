@@ -1,0 +1,96 @@
+"""repair.py: brings what is missing here, and changes nothing else, so that it can be said also
+when people work here already.
+
+What people have deleted here, or moved elsewhere, stays so: each run notes what has not come, and
+all else has been here. What came with a release that noted nothing counts as never here.
+
+A message gets the UID that it has there, if that is above all that were given here. Else it gets a
+new one and notes where it is from (copy_here.py), so that later runs know it. A mail program may
+know all UIDs that the other server has given, and those that it gives until the switch: none of
+these may mean another mail here. So new ones begin far above, and mail that came here in another
+way under such a UID gets a new one, too.
+"""
+from __future__ import annotations
+
+from tidemark.migrate.adding import Copies, Seen, other_uidls
+from tidemark.migrate.bring import Bringing, others
+from tidemark.migrate.copy_here import Copy
+from tidemark.migrate.mail import Folder, Mailbox, State
+from tidemark.imap import Refused
+
+ROOM = 100_000  # for mail that still comes to a mailbox of the other server
+
+
+class Repairing(Bringing):
+    again = 20  # people may get mail here meanwhile
+    with_deleted = False
+
+    def all(self) -> None:
+        self.look()
+        self.each(self.mend)
+        if self.waits is not None:
+            raise self.waits
+
+    def mend(self, folder: Folder) -> None:
+        name, here = folder.name, self.here.get(folder.name)
+        if (here is None and not self.with_deleted
+                and self.target.is_deleted(name, self.states[name].uidvalidity)):
+            self.stays_deleted(name, "it was deleted here: it stays so")
+            return
+        if here is None or (here.copied.uidvalidity == 0 and here.state.uidnext <= 1):
+            self.folder(folder)
+            return
+        box = self.store.open(folder)
+        seen = Seen(self.states[name], box)
+        there = seen.state
+        is_copy = here.copied.uidvalidity == there.uidvalidity
+        if here.copied.uidvalidity != 0 and not is_copy:
+            raise Refused(name, "another mailbox has this name there now: say it without --repair "
+                                "first")
+        copy = Copy(self.target, name, there.uidvalidity, seen.entries.keys())
+        strange = others(box, copy, seen.entries.keys(), here.copied.uidnext if is_copy else 0)
+        copy.leave_out(strange)
+        missing = self.never_here(name, seen.entries.keys() - copy.entries.keys())
+        left: set[int] = set()
+        self.progress(len(seen.entries) - len(missing))
+        if not is_copy:
+            self.target.mark(name, State(there.uidvalidity, 0, 0))
+        if here.state.uidvalidity == there.uidvalidity:  # else programs know no UID from there
+            free = [uid for uid in missing if uid >= copy.box.state.uidnext]
+            copies = Copies(self.target, name, copy.box.state.uidnext,
+                            not (strange or copy.covered))
+            left = self.add(copies, folder, box, free, seen, there.uidvalidity)
+            missing = missing[:len(missing) - len(free)]
+            self.make_way(name, there, strange | copy.covered, bool(missing))
+        left |= self.add_as_new(folder, box, seen, missing)
+        self.target.note_missing(name, there.uidnext, left)
+        if name == "INBOX":
+            self.name_as_there(box, copy)
+
+    def stays_deleted(self, name: str, text: str) -> None:
+        self.result.remarks.append("%s: %s; with --deleted as well it comes back" % (name, text))
+
+    def never_here(self, name: str, missing: set[int]) -> list[int]:
+        deleted = set() if self.with_deleted else self.target.deleted(name, missing)
+        if deleted:
+            self.stays_deleted(name, "%d messages were deleted here, or moved: that stays so"
+                               % len(deleted))
+        return sorted(missing - deleted)
+
+    def name_as_there(self, box: Mailbox, copy: Copy) -> None:
+        """For POP3 programs, which know messages by their UIDLs."""
+        uidls = other_uidls(box, self.target, copy)
+        self.target.set_uidls(copy.name, uidls)
+        self.result.changed += len(uidls)
+
+    def make_way(self, name: str, there: State, strange: set[int], more: bool) -> None:
+        """What follows gets UIDs that mean nothing to programs, if there is `more`."""
+        covering = sorted(uid for uid in strange if uid < there.uidnext)
+        above = there.uidnext + (ROOM if covering or more else 0)
+        if above > self.target.open(name).state.uidnext:
+            self.target.settle(name, there.uidvalidity, State(0, above, 0))
+        if covering:
+            self.target.move_up(name, covering)
+            self.result.changed += len(covering)
+            self.result.remarks.append("%s: %d messages that came here in another way had UIDs of "
+                                       "others there: they got new ones" % (name, len(covering)))

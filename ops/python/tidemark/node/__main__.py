@@ -1,0 +1,57 @@
+"""The program of ops/node, whose head explains the verbs.
+
+usage: python3 -m tidemark.node VERB [OPTION]...
+"""
+from __future__ import annotations
+
+import importlib
+import os
+import sys
+from contextlib import nullcontext
+
+from tidemark import messages
+from tidemark.etcd import Silent
+from tidemark.machine import Machine
+from tidemark.messages import Trouble, say
+from tidemark.node.leaving import forget_cluster
+from tidemark.node.locking import one_at_a_time
+from tidemark.node.node import Node, Said
+from tidemark.node.options import said_to_node
+from tidemark.node.services import Services
+
+
+def check_machine(machine: Machine, verb: str) -> None:
+    """Is it what the verb is for?"""
+    if verb in ("init", "join"):
+        return
+    if machine.is_alone() and verb not in ("status", "restart", "upgrade"):
+        raise Trouble("this machine is alone: ops/node init --advertise ADDRESS makes a cluster")
+    if not machine.is_node() and not machine.is_alone():
+        raise Trouble("this machine is not a node; run ops/node init or join first")
+
+
+def run(said: Said, machine: Machine) -> int:
+    changes_etcd = said.verb in ("join", "remove", "etcd", "recover") and not said.lost
+    with one_at_a_time(machine) if changes_etcd else nullcontext():
+        if machine.is_half_forgotten():
+            forget_cluster(Services(machine), keep_configuration=said.verb in ("init", "join"))
+            if said.verb == "remove":
+                say("this machine was removed from the cluster")
+                return 0
+        check_machine(machine, said.verb)
+        verb = importlib.import_module("tidemark.node." + said.verb.replace("-", "_"))
+        return int(verb.run(Node(machine, said.admin), said))
+
+
+def main(arguments: list[str]) -> int:
+    said = said_to_node(arguments)
+    if os.geteuid() != 0:
+        raise Trouble("this needs root")
+    try:
+        return run(said, Machine())
+    except Silent as e:
+        raise Trouble("etcd does not answer: %s" % e) from e
+
+
+if __name__ == "__main__":
+    messages.run(lambda: main(sys.argv[1:]))

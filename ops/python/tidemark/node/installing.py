@@ -1,0 +1,91 @@
+"""installing.py: programs, users and units on this machine. An installed copy has them already."""
+from __future__ import annotations
+
+import os
+import pwd
+import shutil
+import subprocess
+import glob
+
+from tidemark import programs
+from tidemark.machine import Machine, make_folder
+from tidemark.messages import Trouble
+from tidemark.node.services import Services
+
+UNITS = ("tidemarkd.service", "tidemark-etcd.service", "tidemark-members.service",
+         "tidemark-members.timer")
+SCRIPTS = "/usr/lib/tidemark/ops"  # in the units
+
+
+def install_program(source: str, target: str) -> None:
+    """At once, also over one that runs."""
+    os.makedirs(os.path.dirname(target), exist_ok=True)
+    try:
+        shutil.copyfile(source, target + ".new")
+        os.chmod(target + ".new", 0o755)
+        os.replace(target + ".new", target)
+    except OSError as e:
+        raise Trouble("cannot install %s: %s" % (target, e.strerror)) from e
+
+
+def install_tidemarkd(machine: Machine) -> None:
+    program = programs.tidemarkd()
+    if os.path.realpath(program) != machine.program:
+        install_program(program, machine.program)
+
+
+def install_etcd(machine: Machine) -> None:
+    for name in ("etcd", "etcdctl"):
+        target = os.path.join(machine.library, name)
+        if not os.access(target, os.X_OK):
+            install_program(programs.etcd(name), target)
+
+
+def make_user(name: str, home: str) -> None:
+    try:
+        pwd.getpwnam(name)
+    except KeyError:
+        command = ["useradd", "--system", "--user-group", "--no-create-home", "--home-dir", home,
+                   "--shell", "/usr/sbin/nologin", name]
+        if subprocess.run(command, check=False).returncode != 0:
+            raise Trouble("cannot create the user %s" % name) from None
+
+
+def install_units(services: Services) -> None:
+    """An installed copy has its own, which those of a checkout would hide."""
+    if not services.has_systemd:
+        return
+    machine, scripts = services.machine, programs.ROOT.replace("%", "%%") + "/ops"
+    for unit in UNITS:
+        target = os.path.join(machine.units, unit)
+        if not programs.is_installed():
+            with open(os.path.join(programs.ROOT, "ops/systemd", unit), encoding="utf-8") as f:
+                text = f.read().replace(SCRIPTS, scripts)
+            with open(target, "w", encoding="utf-8") as f:
+                f.write(text)
+        elif os.path.exists(target):
+            os.remove(target)
+    if not programs.is_installed():  # the units name the manual
+        os.makedirs(os.path.dirname(machine.manual), exist_ok=True)
+        for page in glob.glob(os.path.join(glob.escape(programs.ROOT), "ops/*.md")):
+            shutil.copy(page, os.path.dirname(machine.manual))
+    services.systemctl("daemon-reload")
+
+
+def install_service(services: Services) -> None:
+    machine = services.machine
+    install_tidemarkd(machine)
+    make_user("tidemark", "/var/lib/tidemark")
+    make_folder(machine.conf, 0o755)
+    make_folder(machine.data, 0o700, "tidemark")
+    install_units(services)
+
+
+def install_all(services: Services) -> None:
+    """With what a node of a cluster needs besides."""
+    machine = services.machine
+    install_service(services)
+    install_etcd(machine)
+    make_user("tidemark-etcd", machine.etcd_data)
+    make_folder(machine.tls, 0o755)
+    make_folder(machine.etcd_data, 0o700, "tidemark-etcd")

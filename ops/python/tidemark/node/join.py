@@ -1,0 +1,86 @@
+"""join.py: ops/node join: one more machine of a cluster."""
+from __future__ import annotations
+
+import os
+import sys
+
+from tidemark.node.etcd_member import EtcdMember, members_of, refresh_configuration
+from tidemark.node.installing import install_all
+from tidemark.machine import Machine, read, write
+from tidemark.node.machine_certificates import MachineCertificates
+from tidemark.messages import Trouble, Usage, complain, say
+from tidemark.node import jmap
+from tidemark.node.anew import begin_anew, check_address
+from tidemark.node.init import explain_jmap, write_cluster_configuration
+from tidemark.node.invitation import Invitation
+from tidemark.node.node import Node, Said
+
+JOINED_SECONDS = 60
+DAY = 86400
+
+
+def refuse_own_data(machine: Machine) -> None:
+    if not machine.uuid() and machine.data_says("node"):
+        raise Trouble("this machine has accounts and mail of its own, in %s. Let the others join "
+                      "it (ops/node init --advertise), or, if nothing of it is needed: systemctl "
+                      "stop tidemarkd; rm -r %s" % (machine.data, machine.data))
+
+
+def run(node: Node, said: Said) -> int:
+    if not said.advertise:
+        raise Usage("join: --advertise is missing")
+    check_address(said.advertise)
+    machine = node.machine
+    invitation = Invitation(machine, said)
+    begin_anew(node, said, invitation)
+    refuse_own_data(machine)
+    jmap.choose(machine.config, said)
+    is_known = bool(machine.uuid())  # the token was used before an interruption
+    if not is_known and not invitation.folder:
+        invitation.read()
+    os.umask(0o022)
+    say("installing")
+    install_all(node.services)
+    if not is_known:
+        invitation.take()
+    become_node(node, said)
+    say("starting the node")
+    node.start()
+    wait_joined(node)
+    explain_jmap(machine, said)
+    if sys.stderr.isatty():
+        follow_copies(node)
+    return 0
+
+
+def become_node(node: Node, said: Said) -> None:
+    machine = node.machine
+    MachineCertificates(machine, said.advertise).make()
+    write_cluster_configuration(machine, said, read(machine.file("etcd-urls")).split(","))
+    machine.run_once("--join", machine.uuid())
+    EtcdMember(node.services, said.advertise).grow()
+    refresh_configuration(machine)
+    write(machine.file("created"), "")
+
+
+def follow_copies(node: Node) -> None:
+    """For people; a program goes on at once."""
+    say("the cluster goes on by itself if you leave this with Ctrl-C")
+    try:
+        node.wait_until("balanced:%d" % node.id(), DAY)
+        say("this machine has its copies")
+    except KeyboardInterrupt:
+        print(file=sys.stderr)
+
+
+def wait_joined(node: Node) -> None:
+    """The second of three makes the mailboxes writable: programs that go on at once rely on it."""
+    try:
+        node.wait_until("joined", JOINED_SECONDS)
+    except Trouble as e:
+        complain(str(e))
+        say("until this node has copies of these partitions, their mail is read-only")
+    say("this machine is node %d; its partitions are being copied here (see ops/node status)" %
+        node.id())
+    if len(members_of(node.machine)) == 2:
+        say("both machines are needed until a third joins: without one, mail is soon unavailable")

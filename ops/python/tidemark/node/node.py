@@ -1,0 +1,148 @@
+"""node.py: the node of this machine, while verbs of ops/node look at it and change it."""
+from __future__ import annotations
+
+import json
+import sys
+from dataclasses import dataclass, field
+from typing import Optional
+
+from tidemark import cluster_wait
+from tidemark.admin import DEFAULT, Admin, Json
+from tidemark.etcd import Etcd, Silent
+from tidemark.machine import Machine
+from tidemark.messages import Trouble, as_called
+from tidemark.node.paths import allow_paths
+from tidemark.node.services import Services
+from tidemark.waiting import wait_for
+
+START_SECONDS = 600  # a start replays the log
+GLANCE_SECONDS = 3.0
+ETCD_SECONDS = 3     # a moment without etcd is an election there
+
+
+@dataclass
+class Said:
+    """What was said to ops/node."""
+    verb: str
+    admin: str = DEFAULT
+    advertise: str = ""
+    zone: str = ""
+    domains: list[str] = field(default_factory=list)
+    jmap: str = ""  # one of jmap.WAYS; empty: it was not said
+    jmap_port: int = 0
+    jmap_lines: str = ""  # for the configuration
+    partitions: int = 256
+    token: str = ""
+    lost: int = 0
+    stolen: int = 0
+    from_data: str = ""
+    is_backup: bool = False
+    with_host: str = ""
+    reports: list[str] = field(default_factory=list)
+    accept_loss: bool = False
+    undo: bool = False
+    shown: list[str] = field(default_factory=list)  # options of status.py
+
+
+def show(text: str) -> None:
+    """For people, with the names of commands as they are called here."""
+    print(as_called(text), file=sys.stderr, flush=True)
+
+
+class Node:
+    def __init__(self, machine: Machine, admin: str = DEFAULT) -> None:
+        self.machine, self.services = machine, Services(machine)
+        self.admin = Admin(admin)
+        self.glance = Admin(admin, seconds=GLANCE_SECONDS)
+
+    # ---- what it says ----
+
+    def page(self) -> Json:
+        return self.admin.get("/cluster")
+
+    def id(self) -> int:
+        return int(self.page()["node"])
+
+    def address_of(self, node: int) -> str:
+        """Its host; empty: there is no such node."""
+        return next((n["address"].rpartition(":")[0] for n in self.page().get("nodes", [])
+                     if n["id"] == node), "")
+
+    def wish(self, node: int, state: str) -> None:
+        """The cluster shall see to it that it is so."""
+        self.admin.post("/cluster/nodes/%d" % node, {"state": state})
+
+    # ---- its service ----
+
+    def runs(self) -> bool:
+        return self.services.runs("tidemarkd")
+
+    def answers(self) -> bool:
+        """It has started; /readyz may say no for what other machines lack."""
+        try:
+            return self.glance.get("/status").get("ready") is True
+        except Trouble:
+            return False
+
+    def start(self) -> None:
+        allow_paths(self.services)
+        self.services.start("tidemarkd")
+        self.wait_ready()
+
+    def restart(self) -> None:
+        """If it does not run, or is only just starting, it is started."""
+        if not self.runs():
+            self.start()
+            return
+        allow_paths(self.services)
+        self.services.restart("tidemarkd")
+        self.wait_ready()
+
+    def wait_ready(self) -> None:
+        if not self.services.has_systemd and self.machine.is_node():
+            self.services.restart("tidemark-members")  # with systemd a timer comes with the node
+        wait_for(START_SECONDS, lambda: self.answers() or not self.runs())
+        if not self.answers():
+            self.services.complain("tidemarkd")
+
+    # ---- its cluster: questions of cluster_state.py ----
+
+    def why_not(self, question: str) -> str:
+        """Empty: it is so."""
+        return cluster_wait.why_not(cluster_wait.nodes_of(self.admin.at), 0, question)
+
+    def wait_until(self, question: str, seconds: float) -> None:
+        cluster_wait.wait(cluster_wait.nodes_of(self.admin.at), seconds, question)
+
+    # ---- etcd ----
+
+    def etcd(self, urls: Optional[list[str]] = None) -> Etcd:
+        return Etcd(urls or self.machine.config.etcd_urls(), self.machine.tls, GLANCE_SECONDS)
+
+    def has_etcd(self, urls: Optional[list[str]] = None) -> bool:
+        try:
+            return self.etcd(urls).is_there()
+        except Silent:  # there are no certificates for it
+            return False
+
+    def waits_for_etcd(self) -> bool:
+        """It answers, perhaps after a moment."""
+        return wait_for(ETCD_SECONDS, self.has_etcd)
+
+    def need_coordinator(self) -> None:
+        """What moves, restarts or admits a node has to be settled in etcd."""
+        if not self.waits_for_etcd():
+            raise Trouble("etcd does not answer, and without it there is no failover: nothing was "
+                          "changed. First: systemctl start tidemark-etcd on the machines that have "
+                          "it (most of them must run); if it lost its data, ops/node recover")
+
+    def was_removed(self, node: int) -> bool:
+        """Etcd says so. Some URLs may be of an etcd that is no more."""
+        return any(self.is_removed_in([url], node) for url in self.machine.config.etcd_urls())
+
+    def is_removed_in(self, urls: list[str], node: int) -> bool:
+        try:
+            row = self.etcd(urls).get("/tidemark/%s/node/%d" % (self.machine.uuid(), node))
+            return row is not None and json.loads(row).get("state") == "removed"
+        except (Silent, ValueError):
+            return False

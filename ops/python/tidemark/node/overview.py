@@ -1,0 +1,95 @@
+"""overview.py: the program of ops/status: which server of this machine is meant, and how it is.
+
+usage: python3 -m tidemark.node.overview [OPTION]...
+"""
+from __future__ import annotations
+
+import os
+import re
+import shlex
+import sys
+from glob import iglob
+
+from tidemark import messages, status
+from tidemark.cluster.place import Place, made_of
+from tidemark.machine import Machine, read
+from tidemark.messages import Trouble
+from tidemark.node import __main__ as node_program
+from tidemark.options import SHOWS, Kinds, admin, parse, shown_of, text
+
+KNOWN: Kinds = {**SHOWS, "--admin": admin, "--data": text, "--dir": text}
+ADMIN = re.compile(r'^admin: \{listen: "(.*)"\}', re.M)  # as ops/run writes it
+NODE = re.compile(r"(.*)/node[0-9]+")  # a directory of ops/cluster
+
+Server = tuple[str, str]  # the option that names it (--data or --dir), and its directory
+
+
+def server_of(process: str) -> list[Server]:
+    """If ops/run or ops/cluster has started this one."""
+    try:
+        words = read(os.path.join(process, "cmdline")).split("\0")
+    except (OSError, ValueError):
+        return []
+    if "/tidemarkd" not in words[0] or "--config" not in words[:-2]:
+        return []
+    folder = os.path.dirname(words[words.index("--config") + 1])
+    of_cluster = NODE.fullmatch(folder)
+    if of_cluster:
+        return [("--dir", of_cluster.group(1))]
+    return [("--data", folder)] if os.path.exists(folder + "/tidemarkd.pid") else []
+
+
+def started_here() -> Server:
+    found = sorted({s for process in iglob("/proc/[0-9]*") for s in server_of(process)})
+    if not found:
+        raise Trouble("there is no mail server on this machine: ops/run starts one for trying out, "
+                      "ops/node init makes this machine one")
+    if len(found) > 1:
+        raise Trouble("several servers run here; choose one of these: " +
+                      ",".join("%s %s" % s for s in found))
+    return found[0]
+
+
+def call_as(command: str) -> None:
+    """What is said speaks of that command, which has more verbs."""
+    os.environ["ME"] = messages.me().removesuffix("status") + command
+
+
+# ---- each kind of server
+
+def show_cluster(folder: str, shown: list[str]) -> int:
+    if not os.path.isdir(folder):
+        raise Trouble("there is no directory %s" % folder)
+    folder = os.path.abspath(folder)
+    call_as("cluster")
+    return status.main(["--kind", "cluster", "--place", folder, *shown],
+                       Place(folder, made_of(folder)).processes)
+
+
+def show_run(folder: str, shown: list[str]) -> int:
+    found = ADMIN.search(read(os.path.join(folder, "tidemarkd.yaml")))
+    if found is None:
+        raise Trouble("no server was started on %s by ops/run" % folder)
+    nodes = [{"id": 1, "admin": found.group(1)}]
+    call_as("run --data " + shlex.quote(folder))
+    return status.main(["--kind", "run", "--place", folder, *shown],
+                       lambda: {"nodes": [dict(n) for n in nodes], "etcd": []})
+
+
+def main() -> int:
+    said = parse("", sys.argv[1:], KNOWN)
+    shown = shown_of(said)
+    kind, folder = next(((k, said[k][-1]) for k in ("--dir", "--data") if k in said), ("", ""))
+    if not kind and "--admin" not in said and not Machine().config.exists():
+        kind, folder = started_here()
+    if kind == "--dir":
+        return show_cluster(folder, shown)
+    if kind == "--data":
+        return show_run(folder, shown)
+    call_as("node")
+    at = ["--admin", said["--admin"][-1]] if "--admin" in said else []
+    return node_program.main(["status", *at, *shown])
+
+
+if __name__ == "__main__":
+    messages.run(main)

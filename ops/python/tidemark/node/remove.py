@@ -1,0 +1,70 @@
+"""remove.py: ops/node remove: this machine leaves its cluster, or a lost one does."""
+from __future__ import annotations
+
+from tidemark.node.etcd_member import EtcdMember, members_of, refresh_configuration, remove_member
+from tidemark.messages import Trouble, say
+from tidemark.node.leaving import forget_cluster
+from tidemark.node.node import Node, Said
+from tidemark.waiting import insist
+
+DAY = 86400
+NOTICE_SECONDS = 15  # until the others have noticed that it is gone
+
+
+def run(node: Node, said: Said) -> int:
+    if said.lost:
+        remove_lost(node, said.lost)
+    else:
+        remove_this(node)
+    return 0
+
+
+# ---- another one ----
+
+def remove_lost(node: Node, lost: int) -> None:
+    node.need_coordinator()
+    address = node.address_of(lost)
+    if not address:
+        raise Trouble("there is no node %d" % lost)
+    insist(NOTICE_SECONDS, lambda: node.wish(lost, "lost"))
+    remove_lost_member(node, lost, address)
+    refresh_configuration(node.machine)
+    node.wait_until("whole", DAY)
+
+
+def remove_lost_member(node: Node, lost: int, address: str) -> None:
+    """Its member of etcd, unless that is the one of a new machine with its address."""
+    if not any(n["address"].rpartition(":")[0] == address for n in node.page()["nodes"]
+               if n["state"] != "removed" and n["id"] != lost):
+        remove_member(node.machine, address)
+
+
+# ---- this one ----
+
+def remove_this(node: Node) -> None:
+    """What has been done already, before an interruption, is found done."""
+    machine = node.machine
+    number = machine.data_says("node")
+    if not number:
+        raise Trouble("this machine has lost the data of its node. On another one: ops/node remove "
+                      "--lost ID; then ops/node join makes this one a new node")
+    address = machine.address()
+    refresh_configuration(machine)  # soon its own member of etcd does not answer any more
+    node.need_coordinator()
+    if not node.was_removed(int(number)):
+        leave(node, int(number), EtcdMember(node.services, address).peer)
+    remove_member(machine, address)
+    forget_cluster(node.services)
+    say("node %s was removed from the cluster" % number)
+
+
+def leave(node: Node, number: int, peer: str) -> None:
+    if not node.runs():
+        raise Trouble("this node is not running; first: ops/node restart")
+    why = node.why_not("off:%d" % number)
+    if why:
+        raise Trouble("this node is not empty; drain it first (%s)" % why)
+    if [m.peer for m in members_of(node.machine)] == [peer]:
+        raise Trouble("the only member of etcd is on this machine; first, on another one: ops/node "
+                      "etcd")
+    node.wish(number, "removed")

@@ -1,0 +1,98 @@
+"""restart.py: ops/node restart: this node leads nothing while it is away."""
+from __future__ import annotations
+
+import re
+import subprocess
+
+from tidemark.node.etcd_member import EtcdMember, refresh_configuration
+from tidemark.node.installing import install_tidemarkd, install_units
+from tidemark.machine import Machine
+from tidemark.node.machine_certificates import MachineCertificates
+from tidemark.messages import Trouble, say
+from tidemark.node.hand_over import HandOver
+from tidemark.node.locking import one_at_a_time
+from tidemark.node.node import Node, Said
+from tidemark.programs import is_installed
+
+WHOLE_SECONDS = 300
+
+
+def run(node: Node, _: Said, brings_program: bool = False) -> int:
+    if node.machine.is_alone():
+        restart_alone(node, brings_program)
+        return 0
+    address = node.machine.address()
+    MachineCertificates(node.machine, address).renew()  # etcd refuses those that have ended
+    member = EtcdMember(node.services, address)
+    if not member.before():
+        member.keep()
+    if node.runs():
+        restart_running(node, brings_program)
+    else:
+        start_stopped(node, brings_program)
+    node.wait_until("whole", WHOLE_SECONDS)
+    if member.before():
+        with one_at_a_time(node.machine):  # the timer has seen it as well
+            member.follow_address()
+    return 0
+
+
+def restart_alone(node: Node, brings_program: bool) -> None:
+    if brings_program:
+        install_tidemarkd(node.machine)
+        install_units(node.services)
+    say("restarting; clients have to connect again")
+    node.restart()
+
+
+def restart_running(node: Node, brings_program: bool) -> None:
+    try:
+        number = node.id()
+    except Trouble as e:
+        raise Trouble("tidemarkd runs, but does not say how it is. If that lasts: systemctl "
+                      "restart tidemarkd") from e
+    node.need_coordinator()
+    why = node.why_not("spare:%d" % number)
+    if why:
+        raise Trouble("this node cannot be restarted now: %s. If it has to be, and its mail may be "
+                      "away for a moment: systemctl restart tidemarkd" % why)
+    take_program(node, brings_program)
+    refuse_older(node)
+    refresh_configuration(node.machine)
+    say("node %d: transferring leadership and restarting" % number)
+    with HandOver(node):
+        node.restart()
+
+
+def start_stopped(node: Node, brings_program: bool) -> None:
+    """No client loses anything by it."""
+    say("the node is not running; starting it")
+    take_program(node, brings_program)
+    refresh_configuration(node.machine)
+    if not node.waits_for_etcd():
+        say("etcd does not answer, and this node serves no client before it does: systemctl start "
+            "tidemark-etcd on the machines that have it")
+    node.start()
+
+
+def take_program(node: Node, brings_program: bool) -> None:
+    if brings_program or is_installed():
+        install_tidemarkd(node.machine)
+        install_units(node.services)
+
+
+def speaks(machine: Machine) -> int:
+    """The protocol of the program that is started next."""
+    version = subprocess.run([machine.program, "--version"], stdout=subprocess.PIPE, text=True,
+                             check=False).stdout
+    found = re.search(r"protocol (\d+)", version)
+    return int(found.group(1)) if found else 0
+
+
+def refuse_older(node: Node) -> None:
+    """After finalize an older program would be refused: better now than when none runs."""
+    final = int(node.page()["coordinator"].get("protocol", 0))
+    if speaks(node.machine) < final:
+        raise Trouble("%s is older than the version that this cluster was finalized for, and would "
+                      "be refused. The running one goes on; install a newer one before it ends" %
+                      node.machine.program)
