@@ -28,6 +28,8 @@ else()
 	# clang looks into protobuf-c's INIT macros (gcc does not), and dislikes assert(!"why").
 	add_compile_options(-Wno-cast-qual -Wno-string-conversion)
 endif()
+# A missing row in the tables of ops, records and reads is an error in every build.
+add_compile_options(-Werror=switch-enum)
 if(TIDEMARK_WERROR)
 	add_compile_options(-Werror)
 endif()

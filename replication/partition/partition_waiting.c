@@ -5,10 +5,10 @@
 #include "replication/partition/partition_private.h"
 #include "replication/partition/read.h"
 #include "replication/partition/shared.h"
-#include "storage/base/flag_bits.h"
 #include "storage/base/limits.h"
 #include "storage/base/metrics.h"
 #include "storage/base/mistakes.h"
+#include "storage/change/op_table.h"
 
 void op_refuse(struct op_job *j, Tm__Outcome outcome, const char *text)
 {
@@ -198,21 +198,6 @@ static void send_elsewhere(struct partition *p)
 		tell_elsewhere(p, op_pop(&p->ops_first));
 }
 
-/* What takes away, or comes before that: it may go on in the reserve of a full disk
- * (storage/kv/room.h). */
-static bool makes_room(const Tm__Op *op)
-{
-	if (op->what_case == TM__OP__WHAT_STORE_FLAGS)
-		return op->store_flags->mode != TM__STORE_MODE__REMOVE &&
-		       (op->store_flags->system & FLAG_DELETED) != 0;
-	if (op->what_case == TM__OP__WHAT_COPY)
-		return op->copy->move != 0; /* to the trash */
-	return op->what_case == TM__OP__WHAT_EXPUNGE || op->what_case == TM__OP__WHAT_END_MOVE ||
-	       op->what_case == TM__OP__WHAT_DELETE_MAILBOX ||
-	       op->what_case == TM__OP__WHAT_DELETE_ACCOUNT ||
-	       op->what_case == TM__OP__WHAT_WITHDRAW;
-}
-
 /* `all`, or what adds to the disk. */
 static void refuse_queues(struct partition *p, const char *why, bool all)
 {
@@ -223,7 +208,7 @@ static void refuse_queues(struct partition *p, const char *why, bool all)
 	while (p->ops_first != NULL) {
 		struct op_job *j = op_pop(&p->ops_first);
 
-		if (!all && makes_room(j->op))
+		if (!all && op_frees_space(j->op))
 			op_push(&kept, &kept_last, j);
 		else
 			refuse_waiting(p, j, why);

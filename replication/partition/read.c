@@ -4,6 +4,7 @@
 #include "replication/partition/owner.h"
 #include "replication/partition/partition_private.h"
 #include "replication/partition/read_private.h"
+#include "replication/partition/read_table.h"
 #include "replication/partition/shared.h"
 #include "storage/base/clock.h"
 #include "storage/base/limits.h"
@@ -64,17 +65,6 @@ void read_push(struct partition *p, struct read_job *j)
 
 /* ---- access ---- */
 
-/* What a guest may ask for at all; rights decide on it. */
-static bool is_for_guests(const Tm__Read *read)
-{
-	return read->what_case == TM__READ__WHAT__NOT_SET ||
-	       read->what_case == TM__READ__WHAT_FETCH ||
-	       read->what_case == TM__READ__WHAT_SEARCH || read->what_case == TM__READ__WHAT_SORT ||
-	       read->what_case == TM__READ__WHAT_COPIES || read->what_case == TM__READ__WHAT_LIST ||
-	       read->what_case == TM__READ__WHAT_METADATA ||
-	       read->what_case == TM__READ__WHAT_RIGHTS || read_is_of_mailboxes(read);
-}
-
 /* Of an account that is not being loaded. DONE: the client may read. */
 static Tm__Outcome account_access(const struct account *a, const Tm__Read *read)
 {
@@ -84,7 +74,8 @@ static Tm__Outcome account_access(const struct account *a, const Tm__Read *read)
 		return is_guest ? TM__OUTCOME__NO_MAILBOX : TM__OUTCOME__NO_ACCOUNT;
 	if (!account_lets_in(a, read->asker))
 		return TM__OUTCOME__SIGNED_OUT;
-	return is_guest && !is_for_guests(read) ? TM__OUTCOME__NO_PERMISSION : TM__OUTCOME__DONE;
+	return is_guest && !read_is_open_to_guests(read) ? TM__OUTCOME__NO_PERMISSION
+							 : TM__OUTCOME__DONE;
 }
 
 /* `m` may be NULL. Without rights a mailbox looks the same as none, also if it was selected. */
@@ -118,7 +109,8 @@ Tm__Outcome read_may_go_on(struct partition *p, const struct read_job *j, const 
 
 	if (partition_leads_not(p) || a == NULL || a->state == ACCOUNT_LOADING)
 		return TM__OUTCOME__NOT_LEADER;
-	if (read_is_of_mailboxes(j->read)) /* it begins again, without what was lost */
+	if (read_scope_of(j->read) ==
+	    READ_OF_MAILBOXES) /* it begins again, without what was lost */
 		return read_sees_all(a, j->read, r) ? TM__OUTCOME__DONE : TM__OUTCOME__NOT_LEADER;
 	bool may = mailbox_access(read_mailbox_asked(a, j->read), j->read) == TM__OUTCOME__DONE;
 
@@ -184,10 +176,7 @@ static uint64_t messages_asked(const struct mailbox_pages *pages, const Tm__Read
 
 static bool asks_messages(const struct read_job *j)
 {
-	return j->read->what_case == TM__READ__WHAT_FETCH ||
-	       j->read->what_case == TM__READ__WHAT_SEARCH ||
-	       j->read->what_case == TM__READ__WHAT_SORT ||
-	       j->read->what_case == TM__READ__WHAT_COPIES;
+	return read_scope_of(j->read) == READ_OF_MESSAGES;
 }
 
 /* Have only few messages changed since the CHANGEDSINCE of a FETCH? Then the reader looks at no
@@ -442,6 +431,34 @@ static void begin_history(struct partition *p, const struct account *a, struct r
 			history_reader_new(j->read->history, a->id, db->store, db->flusher, p->id));
 }
 
+static void begin_accounts(struct partition *p, struct read_job *j)
+{
+	const struct db *db = p->owner->node->db;
+
+	if (!read_found_member(p, j))
+		read_begin_run(p, j,
+			       accounts_reader_new(j->read->accounts, db->store, db->flusher,
+						   node_quotas(p->owner->node), p->id));
+}
+
+static void begin_guests(struct partition *p, struct read_job *j)
+{
+	const struct db *db = p->owner->node->db;
+
+	read_begin_run(p, j, guests_reader_new(j->read->guests, db->store, db->flusher, p->id));
+}
+
+static void begin_body(struct partition *p, struct read_job *j)
+{
+	read_begin_run(p, j, body_reader_new(j->read->body, p->owner->node->db->store, p->id));
+}
+
+/* `a` is NULL for the scopes that need no account. */
+static bool dispatch(struct partition *p, struct account *a, struct read_job *j)
+{
+	READ_RETURN_COLUMN(j->read, READ_ANSWER);
+}
+
 /* False: it has to wait for a load. */
 static bool answer(struct partition *p, struct read_job *j)
 {
@@ -455,48 +472,16 @@ static bool answer(struct partition *p, struct read_job *j)
 		read_end(j, TM__OUTCOME__DONE, "Cancelled");
 		return true;
 	}
-	if (j->read->what_case == TM__READ__WHAT_ACCOUNTS) {
-		if (read_found_member(p, j))
-			return true;
-		read_begin_run(p, j,
-			       accounts_reader_new(j->read->accounts, p->owner->node->db->store,
-						   p->owner->node->db->flusher,
-						   node_quotas(p->owner->node), p->id));
-		return true;
-	}
-	if (j->read->what_case == TM__READ__WHAT_GUESTS) {
-		read_begin_run(p, j,
-			       guests_reader_new(j->read->guests, p->owner->node->db->store,
-						 p->owner->node->db->flusher, p->id));
-		return true;
-	}
-	if (j->read->what_case == TM__READ__WHAT_NODE) {
-		read_node(p, j);
-		return true;
-	}
-	if (j->read->what_case == TM__READ__WHAT_BODY) {
-		read_begin_run(p, j,
-			       body_reader_new(j->read->body, p->owner->node->db->store, p->id));
-		return true;
-	}
+	enum read_scope scope = read_scope_of(j->read);
+
+	if (scope == READ_OF_PARTITION || scope == READ_OF_BODY)
+		return dispatch(p, NULL, j);
 	a = partition_account(p, j->read->account);
 	if (a->state == ACCOUNT_LOADING) {
 		load_account(p, a);
 		return false;
 	}
-	if (refuse(j, account_access(a, j->read)))
-		return true;
-	if (read_is_of_mailboxes(j->read))
-		return read_of_mailboxes(p, a, j);
-	switch ((int)j->read->what_case) {
-	case TM__READ__WHAT_RIGHTS:
-	case TM__READ__WHAT_LIST:
-	case TM__READ__WHAT_ACCOUNT_ROW:
-	case TM__READ__WHAT_QUOTA:
-	case TM__READ__WHAT_METADATA: return read_of_account(p, a, j);
-	case TM__READ__WHAT_HISTORY: begin_history(p, a, j); return true;
-	default: return find_mailbox(p, a, j);
-	}
+	return refuse(j, account_access(a, j->read)) || dispatch(p, a, j);
 }
 
 int partition_offer_read(struct partition *p, struct read_job *j)

@@ -332,7 +332,7 @@ bool read_make_sharing(struct partition *p, struct account *a, char *const *belo
 }
 
 /* False: it has to wait for a load. */
-static bool read_list(struct partition *p, struct account *a, struct read_job *j)
+bool read_list(struct partition *p, struct account *a, struct read_job *j)
 {
 	Tm__ReadFrame f = TM__READ_FRAME__INIT;
 	Tm__MailboxList list = TM__MAILBOX_LIST__INIT;
@@ -368,7 +368,7 @@ static void add_names(const struct account *a, const char *top, Tm__ReadFrame *f
 	g_free(below);
 }
 
-static void read_account_row(const struct partition *p, struct account *a, struct read_job *j)
+void read_account_row(const struct partition *p, struct account *a, struct read_job *j)
 {
 	Tm__ReadFrame f = TM__READ_FRAME__INIT;
 	const Tm__ReadAccount *what = j->read->account_row;
@@ -387,7 +387,7 @@ static void read_account_row(const struct partition *p, struct account *a, struc
 	arena_reset(arena);
 }
 
-static void answer_quota(struct partition *p, const struct account *a, struct read_job *j)
+void read_quota(struct partition *p, const struct account *a, struct read_job *j)
 {
 	Tm__ReadFrame f = TM__READ_FRAME__INIT;
 	struct arena *arena = &p->owner->arena;
@@ -407,7 +407,7 @@ static void end_unshared(struct read_job *j, unsigned rights)
 		read_end(j, TM__OUTCOME__NO_MAILBOX, "No such mailbox");
 }
 
-static void read_metadata(struct partition *p, struct account *a, struct read_job *j)
+void read_metadata(struct partition *p, struct account *a, struct read_job *j)
 {
 	const Tm__ReadMetadata *what = j->read->metadata;
 	bool of_mailbox = j->read->name[0] != '\0' && !what->everywhere;
@@ -433,7 +433,7 @@ static void read_metadata(struct partition *p, struct account *a, struct read_jo
 	arena_reset(&p->owner->arena);
 }
 
-static void read_rights(const struct account *a, struct read_job *j)
+void read_rights(const struct account *a, struct read_job *j)
 {
 	Tm__ReadFrame f = TM__READ_FRAME__INIT;
 	Tm__RightsAnswer answer = TM__RIGHTS_ANSWER__INIT;
@@ -493,18 +493,4 @@ bool read_found_member(struct partition *p, struct read_job *j)
 		}
 	}
 	return false;
-}
-
-/* ---- which of them ---- */
-
-bool read_of_account(struct partition *p, struct account *a, struct read_job *j)
-{
-	switch ((int)j->read->what_case) {
-	case TM__READ__WHAT_LIST: return read_list(p, a, j);
-	case TM__READ__WHAT_RIGHTS: read_rights(a, j); break;
-	case TM__READ__WHAT_ACCOUNT_ROW: read_account_row(p, a, j); break;
-	case TM__READ__WHAT_QUOTA: answer_quota(p, a, j); break;
-	default: read_metadata(p, a, j); break;
-	}
-	return true;
 }

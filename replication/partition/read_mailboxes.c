@@ -246,22 +246,37 @@ static bool tells_since(const struct account *a, const Tm__Read *read, const str
 
 /* ---- which of them ---- */
 
-static int make_reader(struct partition *p, const struct account *a, struct email_view **v,
-		       const Tm__Read *read, struct reader **ret)
+int read_start_emails(const struct read_start *s, struct reader **ret)
 {
-	const struct email_departures d = departures_of(p, a, *v);
+	return emails_reader_new(s->view, s->read->emails, ret);
+}
 
-	switch ((int)read->what_case) {
-	case TM__READ__WHAT_EMAIL_CHANGES:
-		*ret = changes_reader_new(v, read->email_changes, &d, mailboxes_of(a, read),
-					  account_wants_follower(a, clock_real_seconds()));
-		return OK;
-	case TM__READ__WHAT_EMAILS: return emails_reader_new(v, read->emails, ret);
-	case TM__READ__WHAT_QUERY: return query_reader_new(v, read->query, &d, ret);
-	case TM__READ__WHAT_MAIL_BYTES:
-		return mail_bytes_reader_new(v, read->mail_bytes, read->from, ret);
-	default: *ret = counts_reader_new(v); return OK;
-	}
+int read_start_query(const struct read_start *s, struct reader **ret)
+{
+	const struct email_departures d = departures_of(s->partition, s->account, *s->view);
+
+	return query_reader_new(s->view, s->read->query, &d, ret);
+}
+
+int read_start_mail_bytes(const struct read_start *s, struct reader **ret)
+{
+	return mail_bytes_reader_new(s->view, s->read->mail_bytes, s->read->from, ret);
+}
+
+int read_start_changes(const struct read_start *s, struct reader **ret)
+{
+	const struct email_departures d = departures_of(s->partition, s->account, *s->view);
+
+	*ret = changes_reader_new(s->view, s->read->email_changes, &d,
+				  mailboxes_of(s->account, s->read),
+				  account_wants_follower(s->account, clock_real_seconds()));
+	return OK;
+}
+
+int read_start_counts(const struct read_start *s, struct reader **ret)
+{
+	*ret = counts_reader_new(s->view);
+	return OK;
 }
 
 /* What each Email/set begins with. The way to a thread and back would take longer. */
@@ -272,19 +287,6 @@ static bool is_quick(const Tm__Read *read)
 
 	return read->what_case == TM__READ__WHAT_EMAILS && e->n_guids <= FEW_EMAILS &&
 	       e->n_threads == 0 && !e->shapes && !e->previews && !e->headers;
-}
-
-bool read_is_of_mailboxes(const Tm__Read *read)
-{
-	switch ((int)read->what_case) {
-	case TM__READ__WHAT_EMAILS:
-	case TM__READ__WHAT_QUERY:
-	case TM__READ__WHAT_MAIL_BYTES:
-	case TM__READ__WHAT_EMAIL_CHANGES:
-	case TM__READ__WHAT_MAILBOXES:
-	case TM__READ__WHAT_OVERVIEW: return true;
-	default: return false;
-	}
 }
 
 bool read_sees_all(const struct account *a, const Tm__Read *read, const struct reader *r)
@@ -298,7 +300,8 @@ bool read_sees_all(const struct account *a, const Tm__Read *read, const struct r
 	return true;
 }
 
-bool read_of_mailboxes(struct partition *p, struct account *a, struct read_job *j)
+bool read_of_mailboxes(struct partition *p, struct account *a, struct read_job *j,
+		       read_start_fn *start)
 {
 	const Tm__EmailTerm *only = only_these(j->read);
 	const struct guest who = { j->read->asker, node_reader(p->owner->node, j->read->asker),
@@ -328,7 +331,7 @@ bool read_of_mailboxes(struct partition *p, struct account *a, struct read_job *
 		email_view_free(&v);
 		return false;
 	}
-	if (make_reader(p, a, &v, j->read, &r) != OK)
+	if (start(&(struct read_start){ p, a, &v, j->read }, &r) != OK)
 		read_end(j, TM__OUTCOME__CANNOT, "Invalid request");
 	else if (is_quick(j->read) && email_view_is_at_hand(r->emails))
 		read_begin_at_once(p, j, r);

@@ -5,6 +5,7 @@
 
 #include "replication/partition/read.h"
 
+struct email_view;
 struct reader;
 
 /* By its number, or by its name if that is 0; NULL: there is none. */
@@ -37,8 +38,12 @@ void read_tell_frame(struct read_run *r);
 
 /* ---- read_account.c ---- */
 
-/* Answer a LIST, RIGHTS, ACCOUNT_ROW, QUOTA or METADATA. False: it has to wait for a load. */
-bool read_of_account(struct partition *p, struct account *a, struct read_job *j);
+/* These answer the reads of their names. read_list() returns false if it has to wait for a load. */
+bool read_list(struct partition *p, struct account *a, struct read_job *j);
+void read_rights(const struct account *a, struct read_job *j);
+void read_metadata(struct partition *p, struct account *a, struct read_job *j);
+void read_account_row(const struct partition *p, struct account *a, struct read_job *j);
+void read_quota(struct partition *p, const struct account *a, struct read_job *j);
 /* The account's mailboxes as the caller sees them; in the owner's arena. False: they have to be
  * loaded first. */
 bool read_make_list(struct partition *p, struct account *a, const struct read_job *j,
@@ -56,10 +61,25 @@ bool read_found_member(struct partition *p, struct read_job *j);
 
 /* ---- read_mailboxes.c ---- */
 
-/* Is it asked of several mailboxes at once, as JMAP does? */
-bool read_is_of_mailboxes(const Tm__Read *read);
-/* Answer such a read. False: it has to wait for a load. */
-bool read_of_mailboxes(struct partition *p, struct account *a, struct read_job *j);
+struct read_start {
+	struct partition *partition;
+	const struct account *account;
+	struct email_view **view; /* the new reader takes it over */
+	const Tm__Read *read;
+};
+
+/* Creates the reader for one kind of read. Returns an error if the request is invalid. */
+typedef int read_start_fn(const struct read_start *s, struct reader **ret);
+int read_start_emails(const struct read_start *s, struct reader **ret);
+int read_start_query(const struct read_start *s, struct reader **ret);
+int read_start_mail_bytes(const struct read_start *s, struct reader **ret);
+int read_start_changes(const struct read_start *s, struct reader **ret);
+int read_start_counts(const struct read_start *s, struct reader **ret);
+
+/* Answers a read of the scope READ_OF_MAILBOXES. Returns false if it has to wait for a load.
+ * `start` is NULL for the overview, which needs no reader. */
+bool read_of_mailboxes(struct partition *p, struct account *a, struct read_job *j,
+		       read_start_fn *start);
 /* May its guest still read all mailboxes that `r` reads? */
 bool read_sees_all(const struct account *a, const Tm__Read *read, const struct reader *r);
 

@@ -5,6 +5,7 @@
  *
  * Credits are a total, so that one that is lost or comes twice does no harm. */
 #include "replication/partition/read.h"
+#include "replication/partition/read_table.h"
 #include "replication/router/router_private.h"
 #include "storage/base/limits.h"
 #include "storage/base/logfmt.h"
@@ -230,8 +231,7 @@ static void local_read_reply(struct read_job *j, const Tm__ReadFrame *frame)
 /* Else it is about an account. */
 static bool names_partition(const Tm__Read *read)
 {
-	return read->what_case == TM__READ__WHAT_ACCOUNTS ||
-	       read->what_case == TM__READ__WHAT_GUESTS || read->what_case == TM__READ__WHAT_NODE;
+	return read_scope_of(read) == READ_OF_PARTITION;
 }
 
 void router_read(struct router *r, struct read_call *c)

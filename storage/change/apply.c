@@ -6,69 +6,36 @@
 #include "storage/change/evaluate_parts.h"
 #include "storage/change/kept.h"
 #include "storage/change/outbox.h"
+#include "storage/change/record_table.h"
 #include "storage/change/threads.h"
 #include "storage/change/upload_table.h"
 #include "storage/change/watch.h"
 
 #include <assert.h>
 
-/* Whose mailbox, and which, a record's messages are in; 0, 0 if it has none. */
-static uint64_t record_mailbox(const Tm__Record *r, uint64_t *account)
+static uint64_t record_account(const Tm__Record *r)
 {
-#define IN(field, mailbox_field) (*account = r->field->account, r->field->mailbox_field)
-	if (r->what_case == TM__RECORD__WHAT_MESSAGES_ADDED)
-		return IN(messages_added, mailbox);
-	if (r->what_case == TM__RECORD__WHAT_MESSAGES_COPIED)
-		return IN(messages_copied, target);
-	if (r->what_case == TM__RECORD__WHAT_FLAGS_CHANGED)
-		return IN(flags_changed, mailbox);
-	if (r->what_case == TM__RECORD__WHAT_MESSAGES_EXPUNGED)
-		return IN(messages_expunged, mailbox);
-	if (r->what_case == TM__RECORD__WHAT_RECENT_CLAIMED)
-		return IN(recent_claimed, mailbox);
-	if (r->what_case == TM__RECORD__WHAT_RIGHTS_CHANGED)
-		return IN(rights_changed, mailbox);
-	if (r->what_case == TM__RECORD__WHAT_NOTES_CHANGED)
-		return IN(notes_changed, mailbox);
-	if (r->what_case == TM__RECORD__WHAT_OWN_CHANGED)
-		return IN(own_changed, mailbox);
-#undef IN
-	*account = 0;
-	return 0;
+	RETURN_COLUMN(ACCOUNT, 0);
+}
+
+static uint64_t record_mailbox(const Tm__Record *r)
+{
+	RETURN_COLUMN(MAILBOX, 0);
 }
 
 static const Tm__CountersRow *record_counters(const Tm__Record *r)
 {
-	switch ((int)r->what_case) {
-	case TM__RECORD__WHAT_MESSAGES_ADDED: return r->messages_added->counters;
-	case TM__RECORD__WHAT_MESSAGES_COPIED: return r->messages_copied->counters;
-	case TM__RECORD__WHAT_FLAGS_CHANGED: return r->flags_changed->counters;
-	case TM__RECORD__WHAT_MESSAGES_EXPUNGED: return r->messages_expunged->counters;
-	case TM__RECORD__WHAT_RECENT_CLAIMED: return r->recent_claimed->counters;
-	case TM__RECORD__WHAT_RIGHTS_CHANGED: return r->rights_changed->counters;
-	case TM__RECORD__WHAT_NOTES_CHANGED: return r->notes_changed->counters;
-	case TM__RECORD__WHAT_OWN_CHANGED: return r->own_changed->counters;
-	default: return NULL;
-	}
+	RETURN_COLUMN(COUNTERS, NULL);
 }
 
 static const Tm__UsageRow *record_usage(const Tm__Record *r)
 {
-	switch ((int)r->what_case) {
-	case TM__RECORD__WHAT_MESSAGES_ADDED: return r->messages_added->usage;
-	case TM__RECORD__WHAT_MESSAGES_COPIED: return r->messages_copied->usage;
-	case TM__RECORD__WHAT_MESSAGES_EXPUNGED: return r->messages_expunged->usage;
-	case TM__RECORD__WHAT_MAILBOX_CREATED: return r->mailbox_created->usage;
-	case TM__RECORD__WHAT_MAILBOX_DELETED: return r->mailbox_deleted->usage;
-	case TM__RECORD__WHAT_MAILBOX_RENAMED: return r->mailbox_renamed->usage;
-	case TM__RECORD__WHAT_SUBSCRIBED: return r->subscribed->usage;
-	case TM__RECORD__WHAT_METADATA_CHANGED: return r->metadata_changed->usage;
-	case TM__RECORD__WHAT_RIGHTS_CHANGED: return r->rights_changed->usage;
-	case TM__RECORD__WHAT_NOTES_CHANGED: return r->notes_changed->usage;
-	case TM__RECORD__WHAT_SHARE_NOTED: return r->share_noted->usage;
-	case TM__RECORD__WHAT_ACCOUNT_CHANGED: return r->account_changed->usage;
-	default: return NULL;
-	}
+	RETURN_COLUMN(USAGE, NULL);
+}
+
+static const Tm__PartitionRow *record_partition_row(const Tm__Record *r)
+{
+	RETURN_COLUMN(PARTITION_ROW, NULL);
 }
 
 static void take_usage(struct usage *to, const Tm__UsageRow *row)
@@ -85,7 +52,7 @@ static void raise_number(struct account *a, uint64_t to)
 
 int apply_to_work(struct evaluation *e, const Tm__Record *r)
 {
-	uint64_t account, id = record_mailbox(r, &account);
+	uint64_t id = record_mailbox(r);
 	struct account *a = accounts_get(e->accounts, e->op->account, e->now_ms);
 
 	if (a->has_work) {
@@ -185,51 +152,36 @@ static int change_metadata(struct account *a, const Tm__MetadataChanged *r)
 	return rc;
 }
 
+static int forget_names(struct account *a, const Tm__NamesForgotten *r)
+{
+	account_forget_names(a, r->up_to);
+	return OK;
+}
+
+static int change_subscription(struct account *a, const Tm__Subscribed *r)
+{
+	account_subscribe(a, r->name, r->on);
+	account_decline(a, r->name, r->declined);
+	return change_row(a, r->mailbox);
+}
+
+static int change_quota(struct account *a, const Tm__QuotaChanged *r)
+{
+	a->quota = quota_of_row(r->row);
+	return OK;
+}
+
+static int note_share(struct account *a, const Tm__ShareNoted *r)
+{
+	account_note_share(a, r->owner, r->row);
+	return OK;
+}
+
 /* The effect on the names of a loaded account. */
 static int apply_names(struct account *a, const Tm__Record *r)
 {
 	take_usage(&a->usage, record_usage(r));
-	switch ((int)r->what_case) {
-	case TM__RECORD__WHAT_MAILBOX_CREATED: return create_mailbox(a, r->mailbox_created);
-	case TM__RECORD__WHAT_MAILBOX_DELETED: return delete_mailbox(a, r->mailbox_deleted);
-	case TM__RECORD__WHAT_MAILBOX_RENAMED: return rename_mailboxes(a, r->mailbox_renamed);
-	case TM__RECORD__WHAT_NAMES_FORGOTTEN:
-		account_forget_names(a, r->names_forgotten->up_to);
-		return OK;
-	case TM__RECORD__WHAT_SUBSCRIBED:
-		account_subscribe(a, r->subscribed->name, r->subscribed->on);
-		account_decline(a, r->subscribed->name, r->subscribed->declined);
-		return change_row(a, r->subscribed->mailbox);
-	case TM__RECORD__WHAT_QUOTA_CHANGED:
-		a->quota = quota_of_row(r->quota_changed->row);
-		return OK;
-	case TM__RECORD__WHAT_METADATA_CHANGED: return change_metadata(a, r->metadata_changed);
-	case TM__RECORD__WHAT_RIGHTS_CHANGED: return change_rights(a, r->rights_changed);
-	case TM__RECORD__WHAT_SHARE_NOTED:
-		account_note_share(a, r->share_noted->owner, r->share_noted->row);
-		return OK;
-	default: return OK;
-	}
-}
-
-/* Which account a record is about; 0: none. */
-static uint64_t record_account(const Tm__Record *r)
-{
-	uint64_t account;
-
-	if (record_mailbox(r, &account) != 0)
-		return account;
-	switch ((int)r->what_case) {
-	case TM__RECORD__WHAT_MAILBOX_CREATED: return r->mailbox_created->account;
-	case TM__RECORD__WHAT_MAILBOX_DELETED: return r->mailbox_deleted->account;
-	case TM__RECORD__WHAT_MAILBOX_RENAMED: return r->mailbox_renamed->account;
-	case TM__RECORD__WHAT_NAMES_FORGOTTEN: return r->names_forgotten->account;
-	case TM__RECORD__WHAT_SUBSCRIBED: return r->subscribed->account;
-	case TM__RECORD__WHAT_QUOTA_CHANGED: return r->quota_changed->account;
-	case TM__RECORD__WHAT_METADATA_CHANGED: return r->metadata_changed->account;
-	case TM__RECORD__WHAT_SHARE_NOTED: return r->share_noted->account;
-	default: return 0;
-	}
+	RETURN_COLUMN(EFFECT, OK);
 }
 
 static void take_values(struct accounts *all, const Tm__PartitionRow *row)
@@ -242,16 +194,6 @@ static void take_values(struct accounts *all, const Tm__PartitionRow *row)
 	all->values.renumber_below = row->renumber_below;
 	if (row->loss > all->values.loss)
 		all->values.loss = row->loss;
-}
-
-static void apply_values(struct accounts *all, const Tm__Record *r)
-{
-	if (r->what_case == TM__RECORD__WHAT_MAILBOX_CREATED)
-		take_values(all, r->mailbox_created->partition);
-	else if (r->what_case == TM__RECORD__WHAT_MAILBOX_RENAMED)
-		take_values(all, r->mailbox_renamed->partition);
-	else if (r->what_case == TM__RECORD__WHAT_ACCOUNT_CHANGED)
-		take_values(all, r->account_changed->partition);
 }
 
 /* ---- what follows from a change that is committed ---- */
@@ -401,7 +343,7 @@ static void note_change(struct mailbox *m, const Tm__Record *r, log_seq seq)
 
 static int after_commit(struct accounts *all, struct account *a, const Tm__Record *r, log_seq seq)
 {
-	uint64_t account, id = record_mailbox(r, &account);
+	uint64_t id = record_mailbox(r);
 	struct mailbox *m = id == 0 ? NULL : account_mailbox(a, (mailbox_id){ id });
 
 	if (departs(r)) {
@@ -470,7 +412,7 @@ static int apply_account(struct accounts *all, const Tm__Record *r, log_seq seq)
 
 int apply_committed(struct accounts *all, const Tm__Record *r, log_seq seq)
 {
-	apply_values(all, r);
+	take_values(all, record_partition_row(r));
 	threads_apply(all->threads, r, seq);
 	if (r->what_case == TM__RECORD__WHAT_ACCOUNT_CHANGED ||
 	    r->what_case == TM__RECORD__WHAT_ACCOUNT_DELETED)
@@ -504,7 +446,7 @@ int apply_committed(struct accounts *all, const Tm__Record *r, log_seq seq)
 
 int apply_loaded_account(struct account *a, const Tm__Record *r)
 {
-	uint64_t account, id = record_mailbox(r, &account);
+	uint64_t id = record_mailbox(r);
 
 	if (r->what_case == TM__RECORD__WHAT_ACCOUNT_CHANGED) {
 		if (r->account_changed->row != NULL &&
@@ -537,9 +479,9 @@ int apply_loaded_account(struct account *a, const Tm__Record *r)
 
 int apply_loaded_mailbox(struct mailbox *m, const Tm__Record *r)
 {
-	uint64_t account, id = record_mailbox(r, &account);
+	uint64_t id = record_mailbox(r);
 
-	if (id != m->id.v || account != m->account->id.v)
+	if (id != m->id.v || record_account(r) != m->account->id.v)
 		return OK;
 	int rc = apply_to_pages(m->pages, id, r);
 	/* The horizon is that of now: it may have moved past this one since. */

@@ -8,6 +8,7 @@
 #include "storage/base/err.h"
 #include "storage/change/evaluate_parts.h"
 #include "storage/change/guest_view.h"
+#include "storage/change/op_table.h"
 #include "storage/change/rights.h"
 #include "storage/change/undo.h"
 
@@ -38,18 +39,6 @@ static enum evaluated find_messages(struct evaluation *e, struct account *a, uin
 	return evaluated(e, are_there ? TM__OUTCOME__DONE : TM__OUTCOME__GONE, NULL);
 }
 
-static enum evaluated find_named(struct evaluation *e, struct account *a, const Tm__Op *op)
-{
-	switch ((int)op->what_case) {
-	case TM__OP__WHAT_COPY: return find_messages(e, a, op->copy->source, op->copy->uids);
-	case TM__OP__WHAT_STORE_FLAGS:
-		return find_messages(e, a, op->store_flags->mailbox, op->store_flags->uids);
-	case TM__OP__WHAT_EXPUNGE:
-		return find_messages(e, a, op->expunge->mailbox, op->expunge->uids);
-	default: return evaluated(e, TM__OUTCOME__DONE, NULL);
-	}
-}
-
 static enum evaluated change_flags(struct evaluation *e, const Tm__StoreFlags *op)
 {
 	if (op->system == 0 && op->n_keywords == 0) /* it needs no right to change anything */
@@ -78,45 +67,29 @@ static Tm__Outcome guest_may_in(const struct evaluation *e, const struct account
 							       : TM__OUTCOME__NO_PERMISSION;
 }
 
-static unsigned store_needs(const Tm__StoreFlags *op)
-{
-	bool others = (op->system & ~(uint32_t)FLAG_SEEN) != 0 || op->n_keywords > 0;
-
-	return ((op->system & FLAG_SEEN) != 0 ? RIGHT_SEEN : 0u) | (others ? RIGHT_WRITE : 0u);
-}
-
-/* Beside what the op itself needs. By IMAP an expunge has \Deleted before it. */
-static Tm__Outcome guest_may(const struct evaluation *e, const struct account *a, const Tm__Op *op)
-{
-	switch ((int)op->what_case) {
-	case TM__OP__WHAT_COPY: return guest_may_in(e, a, op->copy->source, 0);
-	case TM__OP__WHAT_STORE_FLAGS:
-		return guest_may_in(e, a, op->store_flags->mailbox, store_needs(op->store_flags));
-	case TM__OP__WHAT_EXPUNGE: return guest_may_in(e, a, op->expunge->mailbox, RIGHT_DELETE);
-	default: return TM__OUTCOME__DONE;
-	}
-}
-
 /* ---- all of them ---- */
 
 static enum evaluated change(struct evaluation *e, struct account *a, const Tm__Op *op)
 {
-	Tm__Outcome may = asker_is_guest(e->op->asker) ? guest_may(e, a, op) : TM__OUTCOME__DONE;
+	const struct op_step step = op_as_step(op);
 
-	if (may != TM__OUTCOME__DONE)
-		return evaluated(e, may, NULL);
-	enum evaluated rc = find_named(e, a, op);
+	if (step.kind == STEP_FORBIDDEN)
+		return evaluated(e, TM__OUTCOME__CANNOT, NULL);
+	if (step.kind == STEP_NAMES_MESSAGES) {
+		Tm__Outcome may = asker_is_guest(e->op->asker)
+					  ? guest_may_in(e, a, step.mailbox, step.rights)
+					  : TM__OUTCOME__DONE;
 
-	if (rc != EVALUATED || e->result->outcome != TM__OUTCOME__DONE)
-		return rc;
-	switch ((int)op->what_case) {
-	case TM__OP__WHAT_APPEND: return evaluate_append(e, op->append);
-	case TM__OP__WHAT_COPY_IN: return evaluate_copy_in(e, op->copy_in);
-	case TM__OP__WHAT_COPY: return evaluate_copy(e, op->copy);
-	case TM__OP__WHAT_STORE_FLAGS: return change_flags(e, op->store_flags);
-	case TM__OP__WHAT_EXPUNGE: return evaluate_expunge(e, op->expunge);
-	default: return evaluated(e, TM__OUTCOME__CANNOT, NULL);
+		if (may != TM__OUTCOME__DONE)
+			return evaluated(e, may, NULL);
+		enum evaluated rc = find_messages(e, a, step.mailbox, step.uids);
+
+		if (rc != EVALUATED || e->result->outcome != TM__OUTCOME__DONE)
+			return rc;
 	}
+	if (op->what_case == TM__OP__WHAT_STORE_FLAGS)
+		return change_flags(e, op->store_flags);
+	return op_dispatch(e, op);
 }
 
 /* Octets of the records from this one on. */

@@ -4,6 +4,7 @@
 #include "storage/base/err.h"
 #include "storage/change/apply.h"
 #include "storage/change/guest_view.h"
+#include "storage/change/op_table.h"
 #include "storage/change/rights.h"
 
 #include <assert.h>
@@ -35,11 +36,9 @@ ProtobufCBinaryData eval_copy_bytes(struct evaluation *e, struct span s)
 /* An account that does not exist answers a guest as one that shares nothing with him does. */
 static enum evaluated nothing_is_shared(struct evaluation *e)
 {
-	switch ((int)e->op->what_case) {
-	case TM__OP__WHAT_CREATE_MAILBOX:
-	case TM__OP__WHAT_RENAME_MAILBOX: return evaluated(e, TM__OUTCOME__NO_PERMISSION, NULL);
-	default: return evaluated(e, TM__OUTCOME__NO_MAILBOX, "No such mailbox");
-	}
+	if (op_access_of(e->op) == OP_GUESTS_NAMING)
+		return evaluated(e, TM__OUTCOME__NO_PERMISSION, NULL);
+	return evaluated(e, TM__OUTCOME__NO_MAILBOX, "No such mailbox");
 }
 
 enum evaluated eval_account(struct evaluation *e, struct account **ret)

@@ -1,0 +1,135 @@
+/* op_table.c: one row for each op. Each function of op_table.h reads one column. */
+#include "storage/change/op_table.h"
+
+#include "storage/base/flag_bits.h"
+#include "storage/base/right_bits.h"
+#include "storage/change/evaluate_parts.h"
+
+#include <stdlib.h>
+
+static bool append_has_uids(const Tm__Append *op)
+{
+	return op->n_messages > 0 && op->messages[0]->uid != 0;
+}
+
+static bool store_sets_deleted(const Tm__StoreFlags *op)
+{
+	return op->mode != TM__STORE_MODE__REMOVE && (op->system & FLAG_DELETED) != 0;
+}
+
+static unsigned store_rights(const Tm__StoreFlags *op)
+{
+	bool others = (op->system & ~(uint32_t)FLAG_SEEN) != 0 || op->n_keywords > 0;
+
+	return ((op->system & FLAG_SEEN) != 0 ? RIGHT_SEEN : 0u) | (others ? RIGHT_WRITE : 0u);
+}
+
+static enum evaluated unknown_op(struct evaluation *e)
+{
+	return evaluated(e, TM__OUTCOME__CANNOT, "Unknown operation");
+}
+
+/* clang-format off */
+#define NO_STEP ((struct op_step){ .kind = STEP_FORBIDDEN })
+#define ADDS ((struct op_step){ .kind = STEP_ADDS_MESSAGES })
+#define NAMES(mailbox, uids, rights) ((struct op_step){ STEP_NAMES_MESSAGES, mailbox, uids, rights })
+
+/* X(name, access, is an import, frees space, as a step of ChangeEmails, evaluation)
+ *
+ * The columns are expressions of `op` and `e`. A move frees space because clients delete by moving
+ * to the trash. An expunge as a step needs RIGHT_DELETE because no \Deleted flag precedes it.
+ * partition_evaluate.c handles WITHDRAW before the evaluation. */
+#define OP_TABLE(X) \
+	X(PUT_CHUNK, OP_OWNER_ONLY, false, false, NO_STEP, evaluate_put_chunk(e, op->put_chunk)) \
+	X(APPEND, OP_GUESTS, append_has_uids(op->append), false, ADDS, \
+	  evaluate_append(e, op->append)) \
+	X(COPY, OP_GUESTS, false, op->copy->move != 0, NAMES(op->copy->source, op->copy->uids, 0), \
+	  evaluate_copy(e, op->copy)) \
+	X(COPY_IN, OP_GUESTS, false, false, ADDS, evaluate_copy_in(e, op->copy_in)) \
+	X(BEGIN_MOVE, OP_GUESTS, false, false, NO_STEP, evaluate_begin_move(e, op->begin_move)) \
+	X(END_MOVE, OP_OWNER_ONLY, false, true, NO_STEP, evaluate_end_move(e, op->end_move)) \
+	X(STORE_FLAGS, OP_GUESTS, op->store_flags->modseq != 0, \
+	  store_sets_deleted(op->store_flags), \
+	  NAMES(op->store_flags->mailbox, op->store_flags->uids, store_rights(op->store_flags)), \
+	  evaluate_store_flags(e, op->store_flags)) \
+	X(STORE_NOTES, OP_GUESTS, false, false, NO_STEP, evaluate_store_notes(e, op->store_notes)) \
+	X(EXPUNGE, OP_GUESTS, op->expunge->imported, true, \
+	  NAMES(op->expunge->mailbox, op->expunge->uids, RIGHT_DELETE), \
+	  evaluate_expunge(e, op->expunge)) \
+	X(CLAIM_RECENT, OP_GUESTS, false, false, NO_STEP, \
+	  evaluate_claim_recent(e, op->claim_recent)) \
+	X(CHANGE_EMAILS, OP_GUESTS, false, false, NO_STEP, \
+	  evaluate_change_emails(e, op->change_emails)) \
+	X(CREATE_MAILBOX, OP_GUESTS_NAMING, false, false, NO_STEP, \
+	  evaluate_create_mailbox(e, op->create_mailbox)) \
+	X(IMPORT_MAILBOX, OP_OWNER_ONLY, false, false, NO_STEP, \
+	  evaluate_import_mailbox(e, op->import_mailbox)) \
+	X(DELETE_MAILBOX, OP_GUESTS, false, true, NO_STEP, \
+	  evaluate_delete_mailbox(e, op->delete_mailbox)) \
+	X(RENAME_MAILBOX, OP_GUESTS_NAMING, false, false, NO_STEP, \
+	  evaluate_rename_mailbox(e, op->rename_mailbox)) \
+	X(CHANGE_MAILBOX, OP_GUESTS, false, false, NO_STEP, \
+	  evaluate_change_mailbox(e, op->change_mailbox)) \
+	X(SUBSCRIBE, OP_OWNER_ONLY, false, false, NO_STEP, evaluate_subscribe(e, op->subscribe)) \
+	X(SET_METADATA, OP_GUESTS, false, false, NO_STEP, \
+	  evaluate_set_metadata(e, op->set_metadata)) \
+	X(SET_RIGHTS, OP_GUESTS, false, false, NO_STEP, evaluate_set_rights(e, op->set_rights)) \
+	X(NOTE_SHARE, OP_GUESTS, false, false, NO_STEP, evaluate_note_share(e, op->note_share)) \
+	X(FORGET_GUEST, OP_OWNER_ONLY, false, false, NO_STEP, \
+	  evaluate_forget_guest(e, op->forget_guest)) \
+	X(CREATE_ACCOUNT, OP_OWNER_ONLY, false, false, NO_STEP, \
+	  evaluate_create_account(e, op->create_account)) \
+	X(CHANGE_ACCOUNT, OP_OWNER_ONLY, false, false, NO_STEP, \
+	  evaluate_change_account(e, op->change_account)) \
+	X(DELETE_ACCOUNT, OP_OWNER_ONLY, false, true, NO_STEP, evaluate_delete_account(e)) \
+	X(SETTLE_ACCOUNT, OP_OWNER_ONLY, false, false, NO_STEP, evaluate_settle_account(e)) \
+	X(FOLLOW_ACCOUNT, OP_GUESTS, false, false, NO_STEP, evaluate_follow_account(e)) \
+	X(SET_QUOTA, OP_OWNER_ONLY, false, false, NO_STEP, evaluate_set_quota(e, op->set_quota)) \
+	X(NOTE_HISTORY, OP_OWNER_ONLY, false, false, NO_STEP, \
+	  evaluate_note_history(e, op->note_history)) \
+	X(KEEP_DELETED, OP_OWNER_ONLY, false, false, NO_STEP, \
+	  evaluate_keep_deleted(e, op->keep_deleted)) \
+	X(WITHDRAW, OP_OWNER_ONLY, false, true, NO_STEP, unknown_op(e)) \
+	X(_NOT_SET, OP_OWNER_ONLY, false, false, NO_STEP, unknown_op(e))
+
+/* Returns one column of the op's row. The switch has no default, so a missing row is an error. */
+#define RETURN_COLUMN(COLUMN) \
+	switch (op->what_case) { \
+	OP_TABLE(COLUMN) \
+	case _TM__OP__WHAT__CASE_IS_INT_SIZE: break; \
+	} \
+	abort()
+
+#define ACCESS(name, access, ...) case TM__OP__WHAT_##name: return access;
+#define IMPORT(name, access, import, ...) case TM__OP__WHAT_##name: return import;
+#define FREES(name, access, import, frees, ...) case TM__OP__WHAT_##name: return frees;
+#define STEP(name, access, import, frees, step, call) case TM__OP__WHAT_##name: return step;
+#define CALL(name, access, import, frees, step, call) case TM__OP__WHAT_##name: return call;
+/* clang-format on */
+
+/* NOLINTBEGIN(bugprone-branch-clone): rows repeat the values of a column. */
+enum op_access op_access_of(const Tm__Op *op)
+{
+	RETURN_COLUMN(ACCESS);
+}
+
+bool op_is_import(const Tm__Op *op)
+{
+	RETURN_COLUMN(IMPORT);
+}
+
+bool op_frees_space(const Tm__Op *op)
+{
+	RETURN_COLUMN(FREES);
+}
+
+struct op_step op_as_step(const Tm__Op *op)
+{
+	RETURN_COLUMN(STEP);
+}
+
+enum evaluated op_dispatch(struct evaluation *e, const Tm__Op *op)
+{
+	RETURN_COLUMN(CALL);
+}
+/* NOLINTEND(bugprone-branch-clone) */
