@@ -311,42 +311,18 @@ static void add(struct metrics *m, const struct row *rows, size_t count, void *d
 
 static void count_ops(struct metrics *m, struct node *n)
 {
-	static const struct {
-		Tm__Op__WhatCase what;
-		const char *labels;
-	} kinds[] = {
-		{ TM__OP__WHAT_PUT_CHUNK, "op=\"PutChunk\"" },
-		{ TM__OP__WHAT_APPEND, "op=\"Append\"" },
-		{ TM__OP__WHAT_COPY, "op=\"Copy\"" },
-		{ TM__OP__WHAT_STORE_FLAGS, "op=\"StoreFlags\"" },
-		{ TM__OP__WHAT_STORE_NOTES, "op=\"StoreNotes\"" },
-		{ TM__OP__WHAT_EXPUNGE, "op=\"Expunge\"" },
-		{ TM__OP__WHAT_CLAIM_RECENT, "op=\"ClaimRecent\"" },
-		{ TM__OP__WHAT_CREATE_MAILBOX, "op=\"CreateMailbox\"" },
-		{ TM__OP__WHAT_IMPORT_MAILBOX, "op=\"ImportMailbox\"" },
-		{ TM__OP__WHAT_DELETE_MAILBOX, "op=\"DeleteMailbox\"" },
-		{ TM__OP__WHAT_RENAME_MAILBOX, "op=\"RenameMailbox\"" },
-		{ TM__OP__WHAT_SUBSCRIBE, "op=\"Subscribe\"" },
-		{ TM__OP__WHAT_SET_METADATA, "op=\"SetMetadata\"" },
-		{ TM__OP__WHAT_CREATE_ACCOUNT, "op=\"CreateAccount\"" },
-		{ TM__OP__WHAT_CHANGE_ACCOUNT, "op=\"ChangeAccount\"" },
-		{ TM__OP__WHAT_DELETE_ACCOUNT, "op=\"DeleteAccount\"" },
-		{ TM__OP__WHAT_SETTLE_ACCOUNT, "op=\"SettleAccount\"" },
-		{ TM__OP__WHAT_SET_QUOTA, "op=\"SetQuota\"" },
-		{ TM__OP__WHAT_WITHDRAW, "op=\"Withdraw\"" },
-		{ TM__OP__WHAT_SET_RIGHTS, "op=\"SetRights\"" },
-		{ TM__OP__WHAT_NOTE_SHARE, "op=\"NoteShare\"" },
-		{ TM__OP__WHAT_FORGET_GUEST, "op=\"ForgetGuest\"" },
-		{ TM__OP__WHAT_NOTE_HISTORY, "op=\"NoteHistory\"" },
-		{ TM__OP__WHAT_KEEP_DELETED, "op=\"KeepDeleted\"" },
-		{ TM__OP__WHAT_CHANGE_EMAILS, "op=\"ChangeEmails\"" },
-		{ TM__OP__WHAT_CHANGE_MAILBOX, "op=\"ChangeMailbox\"" },
-	};
+	for (unsigned i = 0; i < tm__op__descriptor.n_fields; i++) {
+		const ProtobufCFieldDescriptor *field = &tm__op__descriptor.fields[i];
+		char labels[64];
 
-	for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
-		assert((unsigned)kinds[i].what < NODE_OP_KINDS);
-		n->ops[kinds[i].what] =
-			metrics_counter(m, "tidemark_ops_total", kinds[i].labels,
+		if ((field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) == 0)
+			continue;
+		const ProtobufCMessageDescriptor *op = field->descriptor;
+
+		assert(field->id < NODE_OP_KINDS);
+		g_snprintf(labels, sizeof(labels), "op=\"%s\"", op->short_name);
+		n->ops[field->id] =
+			metrics_counter(m, "tidemark_ops_total", labels,
 					"Write operations received by partitions of this node.");
 	}
 	n->reads = metrics_counter(m, "tidemark_reads_total", "",
