@@ -100,7 +100,8 @@ void control_open(struct control *c, struct load *l, unsigned account)
 	c->account = account;
 	while (!wire_open(&c->wire, &o->servers[i], l->tls))
 		if (++i == o->servers_count)
-			bench_die("%s:%s: no connection", o->servers[0].host, o->servers[0].port);
+			bench_die("cannot connect to %s:%s", o->servers[0].host,
+				  o->servers[0].port);
 	(void)next_line(c, &bytes);
 	load_user(o, account, user, sizeof(user));
 	if (!control_try(c, "LOGIN \"%s\" \"%s\"", user, o->password))
@@ -258,7 +259,7 @@ void control_fill(struct control *c, const char *mailbox, unsigned messages)
 		control_ask(c, "COPY 1:%u \"%s\"", more, mailbox);
 	}
 	if (!is_as_wanted(c, mailbox, messages))
-		bench_die("%s has not the %u messages that were put there", mailbox, messages);
+		bench_die("%s does not contain the %u appended messages", mailbox, messages);
 	(void)control_try(c, "EXAMINE \"%s\"", mailbox);
 }
 
@@ -270,7 +271,7 @@ bool control_fill_with(struct control *c, const char *mailbox, unsigned messages
 	if (is_as_wanted(c, mailbox, messages))
 		return false;
 	if ((c->load->can & CAN_LITERAL_PLUS) == 0)
-		bench_die("the server has no LITERAL+");
+		bench_die("the server does not support LITERAL+");
 	control_make(c, mailbox);
 	for (unsigned n = 0; n < messages;) {
 		unsigned more = (c->load->can & CAN_MULTIAPPEND) != 0 ? APPEND_MESSAGES : 1;

@@ -148,7 +148,7 @@ static void open_wire(const struct load *l, struct wire *w)
 
 	for (unsigned i = 0; !wire_open(w, &o->jmap[i], l->tls);)
 		if (++i == o->jmap_count)
-			bench_die("%s:%s: no connection", o->jmap[0].host, o->jmap[0].port);
+			bench_die("cannot connect to %s:%s", o->jmap[0].host, o->jmap[0].port);
 }
 
 static void wait_response(struct wire *w, struct http_response *ret)
@@ -204,7 +204,7 @@ static json_t *get_session(const struct load *l, const struct jmap_account *a)
 	json_t *session = r.status == 200 ? json_loads(r.body, 0, NULL) : NULL;
 
 	if (session == NULL)
-		bench_die("no session of JMAP: %u %.200s", r.status, r.body);
+		bench_die("cannot get the JMAP session: %u %.200s", r.status, r.body);
 	wire_close(&w);
 	return session;
 }
@@ -225,7 +225,7 @@ static void log_in(const struct load *l, unsigned account, struct jmap_account *
 
 	if (json_unpack(session, "{s:s,s?s,s:{s:s}}", "apiUrl", &api, "eventSourceUrl", &events,
 			"primaryAccounts", "urn:ietf:params:jmap:mail", &id) != 0)
-		bench_die("the session of %s names no account with mail", user);
+		bench_die("the JMAP session of %s lists no mail account", user);
 	a->id = g_strdup(id);
 	a->api = g_strdup(path_of(api));
 	a->events = g_strdup(path_of(events));

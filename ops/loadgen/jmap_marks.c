@@ -36,7 +36,7 @@ struct marker marker_of(const struct load *l, const struct marks *m, unsigned ac
 			unsigned first, unsigned sharers)
 {
 	if (sharers > l->options->messages)
-		bench_die("%s wants a message for each client of an account", l->mode->name);
+		bench_die("%s needs at least one message per client of an account", l->mode->name);
 	return (struct marker){ .account = &m->accounts[account],
 				.marks = m->of + (size_t)account * l->options->messages,
 				.first = first,

@@ -64,7 +64,7 @@ static void start_workers(struct load *l, struct worker *workers, pthread_barrie
 		w->tally.course = bench_alloc(slices, sizeof(*w->tally.course));
 		w->tally.slices = slices;
 		if (pthread_create(&w->thread, &attr, worker_run, w) != 0)
-			bench_die("a thread cannot be started");
+			bench_die("cannot start a thread");
 	}
 	(void)pthread_attr_destroy(&attr);
 }

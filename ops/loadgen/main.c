@@ -67,7 +67,7 @@ static void print_help(FILE *to)
 	(void)fputs("usage: bench MODE --server HOST:PORT --user U [option]...\n\n", to);
 	for (size_t i = 0; i < sizeof(modes) / sizeof(modes[0]); i++)
 		(void)fprintf(to, "  %-17s %s\n", modes[i]->name, modes[i]->what);
-	(void)fputs("\noptions (ops/bench --help says what they mean):\n ", to);
+	(void)fputs("\noptions (ops/bench --help explains them):\n ", to);
 	for (const struct option *o = known; o->name != NULL; o++)
 		(void)fprintf(to, " --%s", o->name);
 	(void)fputc('\n', to);
@@ -87,7 +87,7 @@ static unsigned take_number(const char *text, unsigned min)
 	unsigned long long n = strtoull(text, &end, 10);
 
 	if (end == text || *end != '\0' || n < min || n > INT32_MAX)
-		bench_die("'%s' is no number from %u on", text, min);
+		bench_die("'%s' is not a number of at least %u", text, min);
 	return (unsigned)n;
 }
 
@@ -97,7 +97,7 @@ static double take_real(const char *text)
 	double x = strtod(text, &end);
 
 	if (end == text || *end != '\0' || !(x >= 0) || x > 1e9)
-		bench_die("'%s' is no number", text);
+		bench_die("'%s' is not a number", text);
 	return x;
 }
 
@@ -118,7 +118,7 @@ static void take_at(struct load_options *o, char *text)
 	char *colon = strchr(text, ':');
 
 	if (colon == NULL)
-		bench_die("--at wants SECONDS:COMMAND");
+		bench_die("--at requires SECONDS:COMMAND");
 	*colon = '\0';
 	o->at_seconds = take_real(text);
 	o->at_command = colon + 1;
@@ -128,14 +128,14 @@ static void take_at(struct load_options *o, char *text)
 static void take_endpoint(struct endpoint *list, unsigned *count, char *text)
 {
 	if (*count == ENDPOINTS_MAX)
-		bench_die("at most %d servers", ENDPOINTS_MAX);
+		bench_die("--server may be given at most %d times", ENDPOINTS_MAX);
 	endpoint_parse(&list[(*count)++], text);
 }
 
 static void take_pid(struct load_options *o, const char *text)
 {
 	if (o->pids_count == PIDS_MAX)
-		bench_die("at most %d processes", PIDS_MAX);
+		bench_die("--pid may be given at most %d times", PIDS_MAX);
 	o->pids[o->pids_count++] = (int)take_number(text, 1);
 }
 
@@ -177,9 +177,9 @@ static void complete(struct load_options *o, const struct mode *m)
 	if ((m->wants & SPEAKS_JMAP) != 0 && o->jmap_count == 0)
 		bench_die("--jmap HOST:PORT is missing");
 	if (o->seconds < 0.1)
-		bench_die("--seconds: at least 0.1");
+		bench_die("--seconds must be at least 0.1");
 	if (o->at_command != NULL && o->at_seconds >= o->seconds)
-		bench_die("--at: later than the end");
+		bench_die("--at is later than the end of the run");
 	if (o->clients == 0)
 		o->clients = (m->wants & OPENS_ONLY) != 0 ? IDLE_CONNECTIONS : CLIENTS;
 	if (o->threads > o->clients)
@@ -196,7 +196,7 @@ static void complete(struct load_options *o, const struct mode *m)
 	if (!numbered || (m->wants & SHARED_ACCOUNT) != 0)
 		o->accounts = 1;
 	if ((m->wants & ONE_OWNER) != 0 && !numbered)
-		bench_die("%s wants several accounts: --user with %%u", m->name);
+		bench_die("%s needs several accounts: use --user with %%u", m->name);
 	if ((m->wants & ONE_ACTS) != 0 && o->rate == 0)
 		o->rate = IDLE_CHANGES_PER_SECOND;
 }
@@ -211,7 +211,7 @@ static void raise_limits(const struct load_options *o)
 	files.rlim_cur = files.rlim_max;
 	(void)setrlimit(RLIMIT_NOFILE, &files);
 	if (files.rlim_cur < o->clients + 64)
-		bench_die("at most %llu connections here (ulimit -n)",
+		bench_die("ulimit -n allows only %llu connections",
 			  (unsigned long long)files.rlim_cur - 64);
 }
 

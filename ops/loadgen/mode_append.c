@@ -139,7 +139,7 @@ static void prepare_lmtp(struct load *l)
 {
 	prepare(l);
 	if (l->options->lmtp_count == 0)
-		bench_die("lmtp wants --lmtp HOST:PORT");
+		bench_die("lmtp requires --lmtp HOST:PORT");
 	for (unsigned i = 0; i < l->options->accounts; i++) {
 		struct control k = { 0 };
 
@@ -238,10 +238,10 @@ static void verify_account(struct load *l, struct receiver *r, unsigned account,
 			    (unsigned long long)r->before + 1);
 	control_close(&k);
 	if (r->found < r->expected)
-		load_wrong(l, &l->lost, "%llu messages were taken, %llu are there",
+		load_wrong(l, &l->lost, "%llu messages were accepted, but %llu are stored",
 			   (unsigned long long)r->expected, (unsigned long long)r->found);
 	if (r->found > r->expected + r->unsure)
-		load_wrong(l, &l->doubled, "%llu messages were sent, %llu are there",
+		load_wrong(l, &l->doubled, "%llu messages were sent, but %llu are stored",
 			   (unsigned long long)(r->expected + r->unsure),
 			   (unsigned long long)r->found);
 }
@@ -254,7 +254,7 @@ static void verify_append(struct load *l)
 	for (unsigned i = 0; i < l->options->accounts; i++) {
 		verify_account(l, &all[i], i + 1, mailbox);
 		if (all[i].unsure == 0 && all[i].found_bytes != all[i].bytes)
-			load_wrong(l, &l->wrong, "%llu bytes were sent, %llu are there",
+			load_wrong(l, &l->wrong, "%llu bytes were sent, but %llu are stored",
 				   (unsigned long long)all[i].bytes,
 				   (unsigned long long)all[i].found_bytes);
 	}
@@ -270,7 +270,7 @@ static void verify_lmtp(struct load *l)
 	for (unsigned i = 0; i < l->options->accounts; i++) {
 		verify_account(l, &all[i], i + 1, "INBOX");
 		if (all[i].unsure == 0 && all[i].found_bytes < all[i].bytes)
-			load_wrong(l, &l->wrong, "%llu bytes were sent, %llu are there",
+			load_wrong(l, &l->wrong, "%llu bytes were sent, but %llu are stored",
 				   (unsigned long long)all[i].bytes,
 				   (unsigned long long)all[i].found_bytes);
 	}

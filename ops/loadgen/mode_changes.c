@@ -85,7 +85,7 @@ static void prepare(struct load *l)
 
 	if ((l->can & CAN_CONDSTORE) == 0 ||
 	    (l->mode == &mode_qresync && (l->can & CAN_QRESYNC) == 0))
-		bench_die("the server has no %s",
+		bench_die("the server does not support %s",
 			  l->mode == &mode_qresync ? "QRESYNC" : "CONDSTORE");
 	if (o->changes >= o->messages)
 		bench_die("--changes must be below --messages");
@@ -157,7 +157,8 @@ static enum answer answered(struct client *c, char *line)
 	if (!response_ok(line))
 		return ANSWER_NO;
 	if (r->told != expected || r->wrong > 0)
-		load_wrong(l, &l->wrong, "%u messages had changed, %u were told, %u of them wrong",
+		load_wrong(l, &l->wrong,
+			   "%u messages had changed, %u were reported, %u of them wrongly",
 			   expected, r->told, r->wrong);
 	return ANSWER_COUNTS;
 }
@@ -173,7 +174,7 @@ static void release(struct load *l)
 
 const struct mode mode_changedsince = {
 	.name = "changedsince",
-	.what = "a client comes back after some changes: FETCH (CHANGEDSINCE)",
+	.what = "a client resynchronizes after some changes: FETCH (CHANGEDSINCE)",
 	.prepare = prepare,
 	.enter = enter,
 	.next = next,
@@ -184,7 +185,7 @@ const struct mode mode_changedsince = {
 
 const struct mode mode_qresync = {
 	.name = "qresync",
-	.what = "a client comes back after some changes: SELECT (QRESYNC)",
+	.what = "a client resynchronizes after some changes: SELECT (QRESYNC)",
 	.prepare = prepare,
 	.enter = enter,
 	.next = next,

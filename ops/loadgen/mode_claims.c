@@ -73,7 +73,7 @@ static void prepare(struct load *l)
 	struct control k = { 0 };
 
 	if ((l->can & CAN_CONDSTORE) == 0)
-		bench_die("the server has no CONDSTORE");
+		bench_die("the server does not support CONDSTORE");
 	l->state = q;
 	(void)pthread_mutex_init(&q->lock, NULL);
 	q->messages = bench_alloc(n + 1, sizeof(*q->messages));
@@ -166,7 +166,7 @@ static void one_less(struct load *l)
 	for (unsigned i = 1; i <= l->options->messages; i++)
 		q->left -= q->messages[i].abandoned;
 	if (q->left == 0)
-		bench_die("no message is left; give it more --messages");
+		bench_die("no message is left; increase --messages");
 	q->round++;
 }
 

@@ -98,13 +98,13 @@ static enum answer answered(struct client *c, char *line)
 	if (!response_ok(line))
 		return ANSWER_NO;
 	if (!*(const bool *)c->state)
-		load_wrong(l, &l->wrong, "conversation: not all messages, or not in one thread");
+		load_wrong(l, &l->wrong, "conversation: messages are missing or not in one thread");
 	return ANSWER_COUNTS;
 }
 
 const struct mode mode_conversation = {
 	.name = "conversation",
-	.what = "a mailbox that is one long conversation is asked for its threads",
+	.what = "THREAD is run on a mailbox that is one long conversation",
 	.wants = SHARED_ACCOUNT,
 	.prepare = prepare,
 	.enter = enter,

@@ -103,7 +103,7 @@ static void say_append(struct client *c, enum folder f)
 	char name[64];
 
 	if (!plus)
-		bench_die("day wants LITERAL+");
+		bench_die("day requires LITERAL+");
 	folder_name(c, f, name, sizeof(name));
 	buf_printf(&c->wire.out, "a%llu APPEND \"%s\" {%u+}\r\n", (unsigned long long)++c->wire.tag,
 		   name, text_size(n, o->size_min, o->size_max));
@@ -118,7 +118,7 @@ static void say_move(struct client *c)
 
 	folder_name(c, ARCHIVE, name, sizeof(name));
 	if ((c->load->can & CAN_MOVE) == 0)
-		bench_die("day wants MOVE");
+		bench_die("day requires MOVE");
 	client_say(c, "UID MOVE %u \"%s\"", u->uid, name);
 }
 
@@ -262,7 +262,8 @@ static enum answer answered(struct client *c, char *line)
 	if (!response_ok(line))
 		return ANSWER_NO;
 	if ((u->kind == HEADERS || (u->kind == READ && u->step == 0)) && !u->text_came)
-		load_wrong(l, &l->wrong, "client %u: message %u did not come", c->index, u->uid);
+		load_wrong(l, &l->wrong, "client %u: message %u was not returned", c->index,
+			   u->uid);
 	if (!learn(u))
 		return ANSWER_COUNTS;
 	u->step++;
@@ -273,7 +274,7 @@ static enum answer answered(struct client *c, char *line)
 static void broken(struct client *c)
 {
 	(void)c;
-	bench_die("day keeps a model of each user, and cannot go on after a broken connection");
+	bench_die("day keeps a model of each user, and cannot continue after a broken connection");
 }
 
 /* ---- after ---- */
@@ -344,7 +345,7 @@ static void release(struct load *l)
 
 const struct mode mode_day = {
 	.name = "day",
-	.what = "a mix after published figures (the user \"normal\" of imaptest's profile)",
+	.what = "a realistic mix (the user \"normal\" of imaptest's profile)",
 	.kinds = { "deliver", "junk", "headers", "read", "reply", "delete", "move", "status",
 		   "return" },
 	.prepare = prepare,

@@ -130,9 +130,9 @@ static void prepare(struct load *l, unsigned mailboxes)
 	struct control k = { 0 };
 
 	if (o->messages < o->clients && mailboxes != o->clients)
-		bench_die("%s wants at least one message for each client", l->mode->name);
+		bench_die("%s needs at least one message for each client", l->mode->name);
 	if (mailboxes < owners(l))
-		bench_die("%s wants at least one mailbox for each account", l->mode->name);
+		bench_die("%s needs at least one mailbox for each account", l->mode->name);
 	f->mailboxes = bench_alloc(mailboxes, sizeof(*f->mailboxes));
 	f->count = mailboxes;
 	l->state = f;
@@ -168,7 +168,7 @@ static void prepare_shared(struct load *l)
 static void prepare_annotations(struct load *l)
 {
 	if ((l->can & CAN_ANNOTATE) == 0)
-		bench_die("the server has no annotations of messages (RFC 5257)");
+		bench_die("the server does not support message annotations (RFC 5257)");
 	prepare(l, 1);
 }
 
@@ -240,7 +240,7 @@ static uint32_t draw_message(struct client *c, const struct mailbox *m)
 		if ((m->flags[uid] & ABANDONED) == 0)
 			return uid;
 	}
-	bench_die("client %u: no message is left; give it more --messages", c->index);
+	bench_die("client %u: no message is left; increase --messages", c->index);
 }
 
 static void store(struct client *c)
@@ -351,11 +351,11 @@ static void check_row(struct control *k, char *line, size_t bytes)
 		return;
 	check->seen++;
 	if (modseq < m->modseq[uid] || (m->flags[uid] < ABANDONED && flagged != m->flags[uid]))
-		load_wrong(l, &l->lost, "%s: %s; answered was MODSEQ %llu, %s", m->name, line,
+		load_wrong(l, &l->lost, "%s: %s; the reply had MODSEQ %llu, %s", m->name, line,
 			   (unsigned long long)m->modseq[uid],
 			   (m->flags[uid] & FLAGGED) != 0 ? "flagged" : "not flagged");
 	else if (m->flags[uid] < ABANDONED && modseq != m->modseq[uid])
-		load_wrong(l, &l->wrong, "%s: %s; answered was MODSEQ %llu", m->name, line,
+		load_wrong(l, &l->wrong, "%s: %s; the reply had MODSEQ %llu", m->name, line,
 			   (unsigned long long)m->modseq[uid]);
 }
 
@@ -433,7 +433,7 @@ const struct mode mode_flags_shared = {
 
 const struct mode mode_flags_people = {
 	.name = "flags-people",
-	.what = "the same, and each client is somebody else: the mailbox is shared",
+	.what = "as flags-shared, with one account per client and a shared mailbox",
 	.wants = ONE_OWNER,
 	.prepare = prepare_shared,
 	.enter = enter,
@@ -461,7 +461,7 @@ const struct mode mode_annotations = {
 
 const struct mode mode_flags_mixed = {
 	.name = "flags-mixed",
-	.what = "clients go from mailbox to mailbox (Zipf) and set and clear flags there",
+	.what = "clients switch between mailboxes (Zipf) and set and clear flags",
 	.wants = FEW_ACCOUNTS,
 	.prepare = prepare_mixed,
 	.enter = enter,

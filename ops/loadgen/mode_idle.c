@@ -38,9 +38,9 @@ static void prepare(struct load *l)
 	struct control k = { 0 };
 
 	if ((l->can & CAN_IDLE) == 0)
-		bench_die("the server has no IDLE");
+		bench_die("the server does not support IDLE");
 	if (o->clients < 2)
-		bench_die("idle wants two clients or more");
+		bench_die("idle needs at least two clients");
 	l->state = n;
 	n->changed_us = bench_alloc(o->messages + 1, sizeof(*n->changed_us));
 	(void)snprintf(n->name, sizeof(n->name), "bench-idle-%u", o->messages);
@@ -131,7 +131,7 @@ static void verify(struct load *l)
 		const struct listener *s = l->clients[i].state;
 
 		if (s->told != n->changes)
-			load_wrong(l, &l->lost, "client %u was told of %llu changes of %llu", i,
+			load_wrong(l, &l->lost, "client %u was notified of %llu of %llu changes", i,
 				   (unsigned long long)s->told, (unsigned long long)n->changes);
 	}
 }
@@ -148,7 +148,7 @@ static void release(struct load *l)
 
 const struct mode mode_idle = {
 	.name = "idle",
-	.what = "one client changes flags, the others hear of it by IDLE",
+	.what = "one client changes flags, the others are notified by IDLE",
 	.wants = SHARED_ACCOUNT | ONE_ACTS,
 	.prepare = prepare,
 	.enter = enter,
@@ -226,7 +226,7 @@ static void verify_connections(struct load *l)
 
 const struct mode mode_connections = {
 	.name = "connections",
-	.what = "idle connections: the time to open them, the memory they take (--pid)",
+	.what = "idle connections: the time to open them and their memory use (--pid)",
 	.wants = OPENS_ONLY,
 	.prepare = prepare_connections,
 	.enter = enter_connections,

@@ -42,7 +42,7 @@ static void prepare(struct load *l)
 	struct events *e = l->state = bench_alloc(1, sizeof(*e));
 
 	if (o->clients < 2 || o->at_command != NULL)
-		bench_die("jmap-events wants two clients or more, and no --at");
+		bench_die("jmap-events needs at least two clients and does not support --at");
 	marks_make(l, &e->marks, jmap_accounts_open(l));
 	e->news = bench_alloc(o->accounts, sizeof(*e->news));
 	for (unsigned a = 0; a < o->accounts; a++)
@@ -136,7 +136,7 @@ static void verify(struct load *l)
 		const struct listener *s = l->clients[i].state;
 
 		if (is_behind(s))
-			load_wrong(l, &l->lost, "client %u was not told of the state %s", i,
+			load_wrong(l, &l->lost, "client %u was not notified of the state %s", i,
 				   s->news->marker.state);
 	}
 	marks_verify(l, &e->marks);
@@ -153,7 +153,7 @@ static void release(struct load *l)
 
 const struct mode mode_jmap_events = {
 	.name = "jmap-events",
-	.what = "one client changes mails, the others hear of it by EventSource",
+	.what = "one client changes messages, the others are notified by EventSource",
 	.wants = SPEAKS_JMAP | ONE_ACTS,
 	.prepare = prepare,
 	.enter = enter,

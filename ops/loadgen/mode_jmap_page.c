@@ -188,7 +188,7 @@ static void release(struct load *l)
 
 const struct mode mode_jmap_page =
 	PAGE_MODE("jmap-page", "Email/query: the newest 50 threads of a mailbox, with the total");
-const struct mode mode_jmap_page_mails =
-	PAGE_MODE("jmap-page-mails", "the same with Email/get of what a list shows of them");
+const struct mode mode_jmap_page_mails = PAGE_MODE(
+	"jmap-page-mails", "as jmap-page, plus Email/get of the properties that a list shows");
 const struct mode mode_jmap_page_changed =
 	PAGE_MODE("jmap-page-changed", "as jmap-page, with a change before each page");

@@ -66,7 +66,7 @@ const struct mode mode_jmap_seen_shared = {
 
 const struct mode mode_jmap_seen_own = {
 	.name = "jmap-seen-own",
-	.what = "each client in an account of its own",
+	.what = "as jmap-seen-shared, with one account per client",
 	.wants = SPEAKS_JMAP,
 	.prepare = prepare,
 	.enter = jmap_enter,
@@ -103,8 +103,9 @@ static enum answer changes_told(struct client *c, const char *answer)
 	bool is_answered = changes != NULL && jmap_string_of(answer, "\"newState\"", f->since);
 
 	if (is_answered && !are_changes_right(c, changes))
-		load_wrong(c->load, &c->load->wrong, "client %u changed %s, and was told %s",
-			   c->index, f->marker.account->emails[f->marker.n], answer);
+		load_wrong(c->load, &c->load->wrong,
+			   "client %u changed %s, but Email/changes returned %s", c->index,
+			   f->marker.account->emails[f->marker.n], answer);
 	json_decref(all);
 	return is_answered ? ANSWER_COUNTS : ANSWER_NO;
 }

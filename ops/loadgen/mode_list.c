@@ -86,9 +86,9 @@ static void prepare_shared(struct load *l)
 	struct control k = { 0 };
 
 	if (strstr(l->options->user, "%u") == NULL)
-		bench_die("%s wants several accounts: --user with %%u", l->mode->name);
+		bench_die("%s needs several accounts: use --user with %%u", l->mode->name);
 	if (owners > l->options->mailboxes)
-		bench_die("%s wants at least one mailbox for each account", l->mode->name);
+		bench_die("%s needs at least one mailbox for each account", l->mode->name);
 	for (unsigned i = 0; i < owners; i++) {
 		control_turn_to(&k, l, FIRST_OWNER + i);
 		sharing_learn(&k);
@@ -148,7 +148,7 @@ static enum answer answered(struct client *c, char *line)
 
 const struct mode mode_list_own = {
 	.name = "list-own",
-	.what = "one's own mailboxes are listed",
+	.what = "the user's own mailboxes are listed",
 	.wants = SHARED_ACCOUNT,
 	.prepare = prepare_own,
 	.enter = enter,
@@ -159,7 +159,7 @@ const struct mode mode_list_own = {
 
 const struct mode mode_list_status = {
 	.name = "list-status",
-	.what = "one's own mailboxes, full of mail, are listed with their counts",
+	.what = "the user's own mailboxes are listed with their message counts",
 	.wants = SHARED_ACCOUNT,
 	.prepare = prepare_own,
 	.enter = enter,

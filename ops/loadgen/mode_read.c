@@ -85,7 +85,7 @@ static enum answer answered_fetch(struct client *c, char *line)
 	if (!response_ok(line))
 		return ANSWER_NO;
 	if (!r->right)
-		load_wrong(l, &l->wrong, "message %u did not come as it was put there", r->uid);
+		load_wrong(l, &l->wrong, "message %u differs from the appended message", r->uid);
 	return ANSWER_COUNTS;
 }
 
@@ -160,7 +160,7 @@ const struct mode mode_fetch = {
 
 const struct mode mode_select = {
 	.name = "select",
-	.what = "a mailbox is selected again and again",
+	.what = "a mailbox is selected repeatedly",
 	.prepare = prepare,
 	.enter = enter,
 	.next = next_select,

@@ -165,13 +165,14 @@ static enum answer answered(struct client *c, char *line)
 	if (!response_ok(line))
 		return ANSWER_NO;
 	if (!s->right)
-		load_wrong(l, &l->wrong, "search: not the messages that have the text");
+		load_wrong(l, &l->wrong,
+			   "search: the result is not the set of messages that contain the text");
 	return ANSWER_COUNTS;
 }
 
 const struct mode mode_search = {
 	.name = "search",
-	.what = "a mailbox is searched for texts, rare and common ones in turns",
+	.what = "a mailbox is searched for texts, alternating rare and common ones",
 	.wants = FEW_ACCOUNTS,
 	.kinds = { "rare", "piece", "common", "two-words", "chinese" },
 	.prepare = prepare,

@@ -217,13 +217,13 @@ static enum answer answered(struct client *c, char *line)
 	if (!response_ok(line))
 		return ANSWER_NO;
 	if (!s->right)
-		load_wrong(l, &l->wrong, "%s: not all messages, or not in order", l->mode->name);
+		load_wrong(l, &l->wrong, "%s: messages are missing or out of order", l->mode->name);
 	return ANSWER_COUNTS;
 }
 
 const struct mode mode_sort = {
 	.name = "sort",
-	.what = "a mailbox is sorted by date, sender and subject in turns",
+	.what = "a mailbox is sorted by date, sender and subject in turn",
 	.wants = FEW_ACCOUNTS,
 	.kinds = { "date", "from", "subject" },
 	.prepare = prepare,
@@ -235,7 +235,7 @@ const struct mode mode_sort = {
 
 const struct mode mode_sort_page = {
 	.name = "sort-page",
-	.what = "pages of 50 messages of a mailbox, sorted by date, sender and subject in turns",
+	.what = "pages of 50 messages of a mailbox, sorted by date, sender and subject in turn",
 	.wants = FEW_ACCOUNTS,
 	.kinds = { "date", "from", "subject" },
 	.prepare = prepare,
@@ -247,7 +247,7 @@ const struct mode mode_sort_page = {
 
 const struct mode mode_thread = {
 	.name = "thread",
-	.what = "a mailbox is asked for its threads",
+	.what = "THREAD is run on a mailbox",
 	.wants = FEW_ACCOUNTS,
 	.prepare = prepare,
 	.enter = enter,

@@ -130,7 +130,7 @@ static void client_open(struct client *c)
 	c->opened_us = now_us();
 	if (!wire_open(&c->wire, e, lmtp ? NULL : c->load->tls)) {
 		if (!may_break(c->load))
-			bench_die("%s:%s: no connection", e->host, e->port);
+			bench_die("cannot connect to %s:%s", e->host, e->port);
 		c->server = (c->server + 1) % c->load->options->servers_count;
 		c->opened_us += RETRY_US;
 		return;
@@ -434,7 +434,8 @@ static void drive(struct worker *w)
 		turn(w, l->options->rate > 0 ? begin_due(w, now) : l->end_us);
 	while (any_busy(w)) {
 		if ((now = now_us()) > l->end_us + DRAIN_US)
-			bench_die("the last answers did not come within %d s", DRAIN_US / 1000000);
+			bench_die("the last answers did not arrive within %d s",
+				  DRAIN_US / 1000000);
 		turn(w, l->options->rate > 0 ? begin_due(w, now) : now + TURN_MAX_US);
 	}
 }

@@ -63,7 +63,7 @@ def test_annotations(server, users):
         there = "ANNOTATE-EXPERIMENT-1" in c.capabilities()
     code, result, said = finish(start(server, "annotations"))
     assert code == (0 if there else 2)
-    assert result["counted"] > 0 if there else "no annotations" in said
+    assert result["counted"] > 0 if there else "does not support message annotations" in said
 
 
 def test_tls_and_a_given_rate(server, users):
@@ -128,4 +128,4 @@ def test_a_wrong_page_fails(jmap):
 def test_a_server_that_is_not_there(server, users):
     run = subprocess.run([BENCH, "fetch", "--server", "127.0.0.1:1"], stdout=subprocess.PIPE,
                          stderr=subprocess.PIPE, text=True, timeout=LIMIT)
-    assert run.returncode == 2 and "no connection" in run.stderr and not run.stdout
+    assert run.returncode == 2 and "cannot connect" in run.stderr and not run.stdout

@@ -4,6 +4,8 @@ import os
 import subprocess
 import sys
 
+import pytest
+
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 
@@ -29,22 +31,30 @@ def test_medians_and_ratios_of_each_round(tmp_path):
     lines = [line("tidemark", n, per_second=v) for n, v in ((1, 1000), (2, 3000), (3, 2000))]
     lines += [line("dovecot-always", n, per_second=v) for n, v in ((1, 100), (2, 100), (3, 1000))]
     page, table = report(tmp_path, lines)
-    assert "| 2,000/s | 100/s | 10x (2.0 to 30) |" in table
-    assert "10 (2.0 to 30)" in page and "every result was right" in page
+    assert "| 2,000/s | 100/s | 20x (2.0 to 30) |" in table
+    assert "20 (2.0 to 30)" in page and "all results were correct" in page
+
+
+@pytest.mark.parametrize("mine, rival, cells", [
+    (9696, 1069, "| 9,700/s | 1,100/s | 8.8x |"), (156.3, 0.417, "| 160/s | 0.42/s | 380x |"),
+    (9.96, 39.8, "| 10/s | 40/s | 0.25x |")])
+def test_two_digits_and_a_ratio_that_follows_from_its_columns(tmp_path, mine, rival, cells):
+    lines = [line("tidemark", 1, per_second=mine), line("dovecot-always", 1, per_second=rival)]
+    assert cells in report(tmp_path, lines)[1]
 
 
 def test_less_is_better_for_latency(tmp_path):
     lines = [line("tidemark", 1, mode="idle", p99_us=2000),
              line("dovecot-always", 1, mode="idle", p99_us=500000)]
     _, table = report(tmp_path, lines)
-    assert "| 2.0 ms | 500.0 ms | 250x |" in table
+    assert "| 2.0 ms | 500 ms | 250x |" in table
 
 
 def test_a_wrong_result_is_said(tmp_path):
     lines = [line("tidemark", 1, per_second=10), line("cyrus", 1, per_second=9e9, ok=False, lost=3)]
     page, table = report(tmp_path, lines)
     assert "WRONG: 3 wrong results" in table
-    assert "3 lost" in page and "every result was right" not in page
+    assert "3 lost" in page and "all results were correct" not in page
 
 
 def growth_line(what, size, mode, **fields):
@@ -63,4 +73,4 @@ def test_a_job_that_grows_is_told_by_its_parts(tmp_path):
     lines = [growth_line("saved", n, "saved", job="message", server_cpu_us=n * 0.5)
              for n in (1000, 10000)]
     page, _ = report(tmp_path, lines)
-    assert "µs for each message" in page and "1,000: 0.5, 10,000: 0.5" in page
+    assert "µs per message" in page and "1,000: 0.5, 10,000: 0.5" in page

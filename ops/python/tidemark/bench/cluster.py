@@ -39,7 +39,7 @@ def main(argv):
     if o.kill_at is None:
         result = measure(o.mode, args)
     elif len(processes["nodes"]) < 3:
-        raise Failed("--kill-at wants a cluster of three nodes or more")
+        raise Failed("--kill-at requires a cluster of at least three nodes")
     else:
         account = o.user.replace("%u", "1")
         result = measure_with_kill(o.mode, args, os.path.abspath(o.cluster), account, o.kill_at)

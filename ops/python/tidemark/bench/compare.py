@@ -122,7 +122,8 @@ def chosen(o, jmap=False):
     names = o.servers.split(",") if o.servers else [s.key for s in servers]
     for name in names:
         if name not in [s.key for s in servers]:
-            raise Failed("no server '%s'; there are %s" % (name, ", ".join(s.key for s in servers)))
+            raise Failed("unknown server '%s'; choose from %s"
+                         % (name, ", ".join(s.key for s in servers)))
     return [s for s in everybody(jmap) if s.key in names]
 
 
@@ -186,7 +187,7 @@ class Comparison:
                 say(where + "latency at a given load: " + server.key)
                 self.measure_rates(server, number)
             if server.key == "tidemark-3" and re.search(self.o.rows, "kill"):
-                say(where + "the owner is killed")
+                say(where + "killing the leader")
                 self.measure_kill(server, number)
 
 

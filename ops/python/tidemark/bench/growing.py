@@ -18,7 +18,7 @@ def each(line: Line, field: str = "server_cpu_us") -> typing.Optional[float]:
 
 
 def unit(line: Line) -> str:
-    return "µs for each %s" % (line.get("job") or "operation")
+    return "µs per %s" % (line.get("job") or "operation")
 
 
 def axes(lines: list[Line]) -> typing.Iterator[tuple[str, list[tuple[str, list[Line]]]]]:
@@ -42,7 +42,7 @@ def table(lines: list[Line]) -> str:
             rows.append("<tr><td>%s</td><td>%s</td><td>%s</td></tr>" % (
                 html.escape("%s: %s" % (AXES[what].name, mode)), unit(runs[0]),
                 ", ".join(times)))
-    return ("<table class='left'><tr><th></th><th>processor time of the server</th><th></th></tr>"
+    return ("<table class='left'><tr><th></th><th>server CPU time</th><th></th></tr>"
             "%s</table>" % "".join(rows)) if rows else ""
 
 
@@ -52,10 +52,10 @@ def plots(lines: list[Line]) -> list[str]:
         if what == "connections":
             found += connection_plots(modes[0][1], AXES[what].name)
             continue
-        found += [draw(what, modes, "Processor time of the server", unit(modes[0][1][0]), each),
-                  draw(what, modes, "Time that a client waits", unit(modes[0][1][0]),
+        found += [draw(what, modes, "Server CPU time", unit(modes[0][1][0]), each),
+                  draw(what, modes, "Client latency", unit(modes[0][1][0]),
                        lambda x: each(x, "p50_us")),
-                  draw(what, modes, "Memory of the server", "MB",
+                  draw(what, modes, "Server memory", "MB",
                        lambda x: x["server_pss_kb"] / 1000 if "server_pss_kb" in x else None)]
     return found
 
@@ -72,8 +72,8 @@ def draw(what: str, modes: list[tuple[str, list[Line]]], title: str, y_name: str
 def connection_plots(lines: list[Line], name: str) -> list[str]:
     found = []
     for title, y_name, value in (
-            ("Memory of the server", "MB", lambda x: x.get("server_pss_kb", 0) / 1000),
-            ("Connections opened, logged in, selected", "a second",
+            ("Server memory", "MB", lambda x: x.get("server_pss_kb", 0) / 1000),
+            ("Connections opened, logged in, selected", "per second",
              lambda x: x["opening"]["per_second"])):
         plot = Plot(title, name, y_name, ticks_x=sorted({x["size"] for x in lines}))
         plot.add(title, COLOURS[0], [(x["size"], value(x)) for x in lines])

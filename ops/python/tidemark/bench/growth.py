@@ -26,7 +26,7 @@ def options(argv: list[str]) -> argparse.Namespace:
     o.only = o.only.split(",")
     for what in o.only:
         if what not in AXES:
-            raise Failed("--only: no '%s'; there are %s" % (what, ", ".join(AXES)))
+            raise Failed("--only: unknown value '%s'; choose from %s" % (what, ", ".join(AXES)))
     return o
 
 
@@ -61,7 +61,7 @@ class Growth:
         most = self.o.max
         if what == "connections" and most_connections() < min(most, AXES[what].most):
             most = most_connections()
-            say("at most {:,} connections here (ulimit -Hn)".format(most))
+            say("ulimit -Hn allows only {:,} connections".format(most))
         for n in sizes(what, most):
             for run in AXES[what].runs:
                 if accounts_of(run, n) > server.accounts:

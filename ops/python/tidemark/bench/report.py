@@ -42,7 +42,7 @@ def servers_of(lines):
 def about_machine(lines):
     for m in [line for line in lines if line["run"] == "machine"][:1]:
         return ("<p>%s, %d cores, Linux %s, %s. An fdatasync of 4 KiB takes %s µs here (median; "
-                "p95 %s µs), and the disk takes %s MB a second. The load generator and all servers "
+                "p95 %s µs), and the disk writes %s MB/s. The load generator and all servers "
                 "share this machine.</p>" % (
                     html.escape(m["cpu"]), m["cores"], html.escape(m["kernel"]), m["date"],
                     m["fsync_p50_us"], m["fsync_p95_us"], m["write_mb_per_second"]))
@@ -52,7 +52,7 @@ def about_machine(lines):
 def on_disk(table):
     rows = ["<tr><td>%s</td><td>%s</td></tr>" % (
         html.escape(table.labels[s]), html.escape(table.on_disk[s])) for s in table.servers]
-    return ("<table class='left'><tr><th>server</th><th>on disk when it says OK</th></tr>%s</table>"
+    return ("<table class='left'><tr><th>server</th><th>durable when the server replies OK</th></tr>%s</table>"
             % "".join(rows))
 
 
@@ -76,9 +76,9 @@ def cpu_table(table):
         c.cpu_us for c in cells.values())]
     if not rows:
         return ""
-    out = ["<h2>Processor time of the server for each operation</h2><p>Median of the rounds, of "
-           "all its processes together, in microseconds. It depends less than the speed on what "
-           "else the machine does.</p><table><tr><th></th>"]
+    out = ["<h2>Server CPU time per operation</h2><p>The median over the rounds, in microseconds, "
+           "summed over all processes of the server. Other load on the machine affects CPU time "
+           "less than throughput.</p><table><tr><th></th>"]
     out += ["<th>%s</th>" % html.escape(tables.SHORT[s]) for s in table.servers]
     out.append("</tr>")
     for row, cells in rows:
@@ -96,8 +96,8 @@ def ratio_table(table):
     pairs = [(m, r) for m in mine for r in tables.RIVALS if r in table.servers]
     if not pairs:
         return ""
-    out = ["<h2>How many times better</h2><p>The median of the rounds' ratios, and in brackets the "
-           "lowest and the highest. Above 1 Tidemark is faster, or needs less.</p>"
+    out = ["<h2>Ratios</h2><p>The ratio of the medians, and in parentheses the lowest and the "
+           "highest ratio of a single round. Above 1, Tidemark is better.</p>"
            "<table><tr><th></th>"]
     out += ["<th>%s<br><small>against</small> %s</th>" % (
         html.escape(tables.SHORT[m]), html.escape(tables.SHORT[r])) for m, r in pairs]
@@ -116,9 +116,9 @@ def against_clients(lines):
     """Throughput against clients."""
     plots = []
     for mode, title, name in (
-            ("flags-shared", "Flag updates, all in one mailbox", "updates a second"),
-            ("flags-own", "Flag updates, each in a mailbox of its own", "updates a second"),
-            ("claims", "Messages claimed from one queue", "claims a second")):
+            ("flags-shared", "Flag updates, all in one mailbox", "updates per second"),
+            ("flags-own", "Flag updates, one mailbox per client", "updates per second"),
+            ("claims", "Messages claimed from one queue", "claims per second")):
         some = [x for x in lines if x["run"] == "compare" and x.get("mode") == mode]
         clients = sorted({x["clients"] for x in some})
         if len(clients) < 2:
@@ -129,8 +129,8 @@ def against_clients(lines):
                      [(n, median([x for x in some if x["server"] == server and x["clients"] == n],
                                  "per_second")) for n in clients])
         plots.append(plot.draw())
-    return section("Throughput against clients", "Each client sends its next command when the last "
-                   "was answered. Both axes are logarithmic.", plots)
+    return section("Throughput by number of clients", "Each client sends its next command after "
+                   "the previous reply. Both axes are logarithmic.", plots)
 
 
 def against_load(lines):
@@ -138,16 +138,16 @@ def against_load(lines):
     some = [x for x in lines if x["run"] == "rates" and "failed" not in x]
     plots = []
     for field, name in (("p50_us", "median"), ("p99_us", "99th percentile")):
-        plot = Plot("Latency of flag updates, " + name, "updates a second that are asked for", "ms")
+        plot = Plot("Latency of flag updates, " + name, "offered updates per second", "ms")
         for server in servers_of(some):
             mine = [x for x in some if x["server"] == server]
             points = [(rate, median([x for x in mine if x["rate"] == rate], field))
                       for rate in sorted({x["rate"] for x in mine})]
             plot.add(tables.SHORT[server], COLOURS[server], [(x, y / 1000) for x, y in points])
         plots.append(plot.draw())
-    return section("Latency at a given load", "32 clients in one mailbox; operations begin when "
-                   "they are due, whether the server keeps up or not; latency counts from then. "
-                   "A line ends where its server does not keep up.", plots)
+    return section("Latency at a given load", "32 clients use one mailbox. Operations start on "
+                   "schedule even if the server falls behind, and latency counts from that time. "
+                   "A line ends where its server can no longer keep up.", plots)
 
 
 def killed(lines):
@@ -160,25 +160,25 @@ def killed(lines):
     times = [i * step for i in range(len(course["answered"]))]
     plots = []
     for field, scale, title, name, colour in (
-            ("answered", 1 / step, "Commands answered", "a second", "#1565c0"),
-            ("longest_us", 0.001, "The longest wait that ended then", "ms", "#c62828")):
+            ("answered", 1 / step, "Commands answered", "per second", "#1565c0"),
+            ("longest_us", 0.001, "Maximum latency", "ms", "#c62828")):
         plot = Plot(title, "seconds", name, log_x=False, log_y=False)
         plot.add(title, colour, [(t, v * scale) for t, v in zip(times, course[field])], area=True)
         plot.note(run["kill_at"], "SIGKILL")
         plots.append(plot.draw())
-    return section("The owner is killed", "%d clients change flags in one mailbox on three nodes, "
-                   "and the node that owns it is killed. The longest stall of a client: %s ms. "
+    return section("The leader is killed", "%d clients change flags in one mailbox on three nodes, "
+                   "and the leader of its partition is killed. The longest stall of a client: %s ms. "
                    "Commands answered NO: %d. Changes lost: %d; mod-sequences doubled: %d, "
-                   "reordered: %d. Shown is the median of %d runs." % (
+                   "reordered: %d. The plots show the median of %d runs." % (
                        run["clients"], "{:,.0f}".format(run["longest_stall_ms"]),
                        run["answered_no"], run["lost"], run["doubled"], run["reordered"],
                        len(runs)), plots)
 
 
 def growth(lines):
-    return section("Growth", "Tidemark alone, with more and more of one thing. A flat line is what "
-                   "one wants: the time for an operation, or, where the job itself grows, for each "
-                   "thing that it is about." + growing.table(lines), growing.plots(lines))
+    return section("Growth", "Each plot increases one dimension of the data and shows Tidemark's "
+                   "time per operation, or per item where the operation itself grows. A flat line "
+                   "is ideal." + growing.table(lines), growing.plots(lines))
 
 
 def section(title, text, plots):
@@ -191,7 +191,7 @@ def section(title, text, plots):
 def failures(lines):
     bad = [x for x in lines if not x.get("ok", True)]
     if not bad:
-        return "<p>Every run was verified at its end, and every result was right.</p>"
+        return "<p>Every run was verified at its end, and all results were correct.</p>"
     items = ["<li>%s, %s, round %s: %s</li>" % tuple(html.escape(str(v)) for v in (
         x.get("row") or "%s %s" % (x.get("size"), x.get("what")), x["server"], x.get("round", 1),
         x.get("failed") or ", ".join("%s %s" % (x[k], k) for k in (
@@ -204,7 +204,7 @@ def page(lines):
     table = tables.Table(lines)
     compared = ""
     if table.rows:
-        compared = ("<h2>What each server does</h2>" + on_disk(table) + value_table(table) +
+        compared = ("<h2>Results</h2>" + on_disk(table) + value_table(table) +
                     ratio_table(table) + cpu_table(table))
     return ("<!DOCTYPE html><html lang='en'><head><meta charset='utf-8'><title>Tidemark, measured"
             "</title><style>%s</style></head><body><h1>Tidemark, measured</h1>%s%s</body></html>\n"
@@ -219,7 +219,7 @@ def write(directory, files=None, to_html=None, to_markdown=None):
     files = files or [os.path.join(directory, n) for n in ("compare.jsonl", "growth.jsonl")
                       if os.path.exists(os.path.join(directory, n))]
     if not files:
-        raise Failed("nothing was measured yet; %s compare does" % ME)
+        raise Failed("there are no results yet; run %s compare first" % ME)
     lines = read_results(files)
     to_html = to_html or os.path.join(directory, "report.html")
     to_markdown = to_markdown or os.path.join(directory, "report.md")
@@ -227,7 +227,7 @@ def write(directory, files=None, to_html=None, to_markdown=None):
         f.write(page(lines))
     with open(to_markdown, "w", encoding="utf-8") as f:
         f.write(tables.markdown(tables.Table(lines)))
-    say("the report is %s, its table %s" % (to_html, to_markdown))
+    say("wrote the report to %s and its table to %s" % (to_html, to_markdown))
 
 
 def main(argv):

@@ -28,7 +28,7 @@ def free_ports():
     for first in range(20000, 32000, PORTS):
         if all(is_free(port) for port in range(first, first + PORTS)):
             return first
-    raise Failed("there are no %d free ports in a row from 20000 on" % PORTS)
+    raise Failed("cannot find %d consecutive free ports above 20000" % PORTS)
 
 
 class Peer:
@@ -104,7 +104,7 @@ class Tidemark:
         for t in threads:
             t.join()
         if failures:
-            raise Failed("an account cannot be made: " + failures[0])
+            raise Failed("cannot create an account: " + failures[0])
         self.accounts = wanted
 
     def make_accounts(self, numbers, failures):

@@ -1,17 +1,28 @@
 """table.py: medians over the rounds, and ratios with their spread."""
 import statistics
 
-# Mode -> (field, its name, how it is written, is more better?). Others: operations a second.
-METRICS = {
-    "idle": ("p99_us", "ms until 99 % have heard", lambda v: "%.1f ms" % (v / 1000), False),
-    "connections": ("connection_pss_kb", "memory of a connection", lambda v: "%.0f KB" % v, False),
-    "jmap-events": ("p99_us", "ms until 99 % have heard", lambda v: "%.1f ms" % (v / 1000), False),
-    **{mode: ("p50_us", "ms, the median", lambda v: "%.2f ms" % (v / 1000), False)
-       for mode in ("jmap-page", "jmap-page-mails", "jmap-page-changed", "jmap-changes")},
+
+def rounded(x):
+    """Rounds to two significant digits, which is all that a shared machine can reproduce."""
+    return float("%.2g" % x)
+
+
+def short(x):
+    x = rounded(x)
+    return "{:,.0f}".format(x) if x >= 10 else "%#.2g" % x
+
+
+# A metric is (field, factor from the field to the unit, unit, is more better?).
+PER_SECOND = ("per_second", 1, "/s", True)
+MEDIAN_MS = ("p50_us", 0.001, " ms", False)
+P99_MS = ("p99_us", 0.001, " ms", False)
+COLD = ("first_us", 0.001, " ms", False)
+METRICS = {  # by mode; all other modes count operations per second
+    "idle": P99_MS, "jmap-events": P99_MS, "connections": ("connection_pss_kb", 1, " KB", False),
+    **dict.fromkeys(("jmap-page", "jmap-page-mails", "jmap-page-changed", "jmap-changes"),
+                    MEDIAN_MS),
 }
-COLD = ("first_us", "ms for the first one", lambda v: "%.0f ms" % (v / 1000), False)
 LARGE_BYTES = 1000000    # from here on the bytes count, not the messages
-PER_SECOND = ("per_second", "a second", lambda v: "{:,.0f}/s".format(v), True)
 ORDER = ("tidemark", "tidemark-3", "dovecot-always", "dovecot", "cyrus")
 RIVALS = ("dovecot-always", "dovecot", "cyrus")
 SHORT = {"tidemark": "Tidemark", "tidemark-3": "Tidemark, three nodes",
@@ -24,7 +35,7 @@ def metric_of(line):
     if line.get("cold"):
         return COLD
     if line.get("mode") == "append" and size >= LARGE_BYTES:
-        return ("per_second", "MB a second", lambda v: "%.0f MB/s" % (v * size / 1e6), True)
+        return ("per_second", size / 1e6, " MB/s", True)
     return METRICS.get(line.get("mode"), PER_SECOND)
 
 
@@ -49,13 +60,13 @@ class Cell:
 
     def median(self):
         values = [v for v in self.values.values() if v is not None]
-        return statistics.median(values) if values else None
+        return rounded(statistics.median(values) * self.metric[1]) if values else None
 
     def text(self):
         value = self.median()
         if value is None:
             return "failed"
-        return self.metric[2](value) + (" (WRONG: %s)" % self.wrong if self.wrong else "")
+        return short(value) + self.metric[2] + (" (WRONG: %s)" % self.wrong if self.wrong else "")
 
 
 class Table:
@@ -73,7 +84,8 @@ class Table:
         self.servers = [s for s in ORDER if s in self.labels]
 
     def ratio(self, row, mine, other):
-        """(median, lowest, highest) over the rounds of how many times better `mine` is."""
+        """How many times better `mine` is: the ratio of the medians as they are printed, and
+        the lowest and the highest ratio of a single round."""
         a, b = self.rows[row].get(mine), self.rows[row].get(other)
         if a is None or b is None:
             return None
@@ -82,7 +94,10 @@ class Table:
             rival = b.values.get(number)
             if value and rival and value > 0 and rival > 0:
                 found.append(value / rival if a.metric[3] else rival / value)
-        return (statistics.median(found), min(found), max(found)) if found else None
+        if not (found and a.median() and b.median()):
+            return None
+        ratio = a.median() / b.median() if a.metric[3] else b.median() / a.median()
+        return ratio, min(ratio, *found), max(ratio, *found)
 
     def ratio_text(self, row, mine, other):
         r = self.ratio(row, mine, other)
@@ -91,10 +106,6 @@ class Table:
         if len(self.rows[row][mine].values) == 1:
             return short(r[0])
         return "%s (%s to %s)" % tuple(short(x) for x in r)
-
-
-def short(x):
-    return "%.0f" % x if x >= 10 else "%.1f" % x if x >= 1 else "%.2f" % x
 
 
 def is_jmap(row):
