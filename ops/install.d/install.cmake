@@ -23,6 +23,8 @@ foreach(page ops server server/jmap replication storage)
 	file(GLOB pages CONFIGURE_DEPENDS ${page}/*.md)
 	install(FILES ${pages} DESTINATION share/doc/tidemark/${page})
 endforeach()
+install(FILES README.md ARCHITECTURE.md DESTINATION share/doc/tidemark)
+install(DIRECTORY docs DESTINATION share/doc/tidemark)
 install(FILES ops/install.d/sysusers.conf DESTINATION lib/sysusers.d RENAME tidemark.conf)
 install(FILES ops/install.d/complete.bash DESTINATION share/bash-completion/completions
 	RENAME tidemark)
