@@ -94,13 +94,13 @@ read_secret() {
 	else
 		IFS= read -r SECRET || true # the last line may have no end
 	fi
-	[ -n "$SECRET" ] || usage "there is no $1 on stdin"
+	[ -n "$SECRET" ] || usage "no $1 was given on stdin"
 }
 
 # The old way still works.
 warn_secret_shown() { # WHAT
-	say "warning: every user of this machine can read $1 on the command line; leave it out, and it \
-is asked for or read from stdin"
+	say "warning: other users of this machine can see $1 on the command line; omit it there, and \
+enter it at the prompt or pass it on stdin"
 }
 
 # hide_password ARGUMENT...: sets ARGUMENTS to them without --password P, and IMAP_PASSWORD to P, so
@@ -231,7 +231,7 @@ etcd_binary() {
 # CMake itself fails below such a directory, with words that don't say why.
 check_root() {
 	[[ $ROOT != *[\"\\\;]* ]] ||
-		die "CMake cannot build in $ROOT: its name contains one of \" \\ ;"
+		die "CMake cannot build in $ROOT: the path contains a double quote, a backslash or a semicolon"
 }
 
 # build PRESET [TARGET...]: configure and build quietly; the compiler's words only if it fails.
@@ -242,11 +242,11 @@ build() {
 	umask 022
 	log=$ROOT/build/$preset.log
 	mkdir -p "$ROOT/build"
-	say "building $preset (some minutes the first time; $log)"
+	say "compiling the $preset build, which takes a few minutes the first time (log: $log)"
 	if ! (cd "$ROOT" && cmake --preset "$preset" && cmake --build "build/$preset" \
 		${1:+--target "$@"}) >"$log" 2>&1; then
 		tail -30 "$log" >&2
-		die "the $preset build failed; all of it is in $log"
+		die "the $preset build failed; the full log is in $log"
 	fi
 }
 
