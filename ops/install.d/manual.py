@@ -16,7 +16,7 @@ OPTION = re.compile(r"(?: {2})?#?([a-z][a-z-]*): *(.*)")
 OTHERS = {"tidemark": "tidemarkd(8), tidemarkd.yaml(5)",
           "tidemarkd": "tidemark(1), tidemarkd.yaml(5)",
           "tidemarkd.yaml": "tidemarkd(8), tidemark-node(1)"}
-PLACE = "The manual for operators is /usr/share/doc/tidemark/ops/README.md."
+PLACE = "The operator's manual starts at /usr/share/doc/tidemark/ops/README.md."
 
 
 def said(program: str, *arguments: str) -> str:
@@ -104,7 +104,7 @@ def command_page(name: str, text: str) -> str:
 
 def server_page(text: str) -> str:
     synopsis, rest = usage(text)
-    return page("tidemarkd", 8, "the IMAP server",
+    return page("tidemarkd", 8, "the Tidemark IMAP server",
                 [("SYNOPSIS", list(verbatim(synopsis.split("\n")))), ("OPTIONS", list(body(rest)))])
 
 
@@ -137,7 +137,7 @@ def options(lines: list[str]) -> Iterator[str]:
 def config_page(text: str) -> str:
     first, _, rest = text.partition("\n\n")
     opening = [roff(x[2:]) for x in first.split("\n")]
-    return page("tidemarkd.yaml", 5, "configuration of tidemarkd",
+    return page("tidemarkd.yaml", 5, "configuration file for tidemarkd",
                 [("DESCRIPTION", opening), ("OPTIONS", list(options(rest.split("\n"))))])
 
 
