@@ -35,7 +35,7 @@ def test_who_does_not_answer_is_named_in_one_line(tmp_path):
         Admin("127.0.0.1:%d" % port).get("/cluster")
     with pytest.raises(NoAnswer, match="No such file"):
         Admin(str(tmp_path / "socket")).get("/cluster")
-    with pytest.raises(Trouble, match="can't be read: No such file"):
+    with pytest.raises(Trouble, match="cannot read the token file .*: No such file"):
         Admin("127.0.0.1:%d" % port, str(tmp_path / "token")).get("/cluster")
     with socket.create_server(("127.0.0.1", 0)) as silent:
         with pytest.raises(NoAnswer, match="timed out"):

@@ -66,7 +66,7 @@ def test_what_a_machine_is(tmp_path):
     assert m.is_alone() and m.data == "/srv/much mail" and m.data_says("node") == ""
     machines.write(m.file("created"), "")
     assert m.is_node() and m.is_half_forgotten()
-    with pytest.raises(Trouble, match="no cluster.advertise"):
+    with pytest.raises(Trouble, match="cluster.advertise is not set"):
         m.address()
 
 

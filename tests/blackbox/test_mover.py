@@ -112,7 +112,7 @@ def test_control_c_waits_for_no_account(what, code):
                        text=True, env=dict(os.environ, ME="tidemark import",
                                            PYTHONPATH=MODULES))
     assert r.returncode == code
-    assert r.stderr.count("tidemark import: stopping; the same command goes on") == 1
+    assert r.stderr.count("tidemark import: stopping; run the same command again to resume") == 1
     ended_in_order = "0 of 2 accounts" in r.stderr
     assert ended_in_order == (what != "never_ends"), r.stderr
 

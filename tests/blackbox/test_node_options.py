@@ -36,11 +36,12 @@ def test_what_is_said():
     ("token --advertise a", "token: unknown option '--advertise'"),
     ("join one two", "join: unknown option 'two'"),
     ("join --advertise", "--advertise needs a value"),
-    ("join --advertise a/b", "--advertise: 'a/b' is not an address or name (IPv6 in brackets)"),
-    ("init --domain a@b", "--domain: 'a@b' is not a domain"),
-    ("init --partitions 0", "--partitions: '0' is not a number"),
+    ("join --advertise a/b",
+     "--advertise: 'a/b' is not an IP address or host name (put IPv6 addresses in brackets)"),
+    ("init --domain a@b", "--domain: 'a@b' is not a valid domain name"),
+    ("init --partitions 0", "--partitions: '0' is not a number from 1 to 99999"),
     ("join --jmap on", "--jmap: 'on' is not https, proxy or off"),
-    ("remove --lost x", "--lost: 'x' is not a number"),
+    ("remove --lost x", "--lost: 'x' is not a number from 1 to 99999"),
     ("lock-out x", "lock-out: unknown option 'x'"),
     ("restart --admin x", "--admin: 'x' is not HOST:PORT"),
 ])
@@ -92,6 +93,6 @@ def test_jmap_is_off_until_it_is_chosen(chosen, monkeypatch, options, typed, tol
 def test_a_port_for_jmap_that_is_taken(chosen, tmp_path, way):
     with socket.create_server(("127.0.0.1", 0)) as other:
         port = other.getsockname()[1]
-        with pytest.raises(Trouble, match="another program has port %d" % port):
+        with pytest.raises(Trouble, match="port %d is in use by another program" % port):
             chosen("--jmap %s --jmap-port %d" % (way, port))
     assert not list(tmp_path.iterdir())

@@ -80,7 +80,7 @@ def test_run_stop_and_run_again_on_the_same_data(node):
         with socket.create_connection(("127.0.0.1", ports["managesieve"]), 60) as s:
             assert s.recv(100).startswith(b'"IMPLEMENTATION"')
     assert login(ports, "ann", "one") == 0
-    start(code=1, text="already runs")
+    start(code=1, text="already running")
     assert json.loads(ops("status", "--data", data).splitlines()[-1])["healthy"]
     ops("stop", "--data", data)
     assert not json.loads(ops("status", "--data", data, code=3).splitlines()[-1])["healthy"]
@@ -126,7 +126,8 @@ def test_a_terminal_shows_tables(node):
     assert code == 0 and "\x1b[32mhealthy" in shown and "{" not in shown, shown
     ops("stop", "--data", data)
     shown, code = in_terminal("ops/status", "--data", str(data))
-    assert code == 3 and "the server does not answer" in shown and "ops/run --data" in shown, shown
+    assert code == 3 and "the server is not responding" in shown, shown
+    assert "ops/run --data" in shown, shown
 
 
 def test_what_it_says_can_be_pasted(node):
@@ -135,7 +136,8 @@ def test_what_it_says_can_be_pasted(node):
     start()
     r = subprocess.run(["ops/run", "--detach", "--data", data], stderr=subprocess.PIPE,
                        env=dict(os.environ, TIDEMARKD=binary()), timeout=120)
-    subprocess.run(["bash", "-c", r.stderr.decode().rpartition("; ")[2]], check=True, timeout=120)
+    command = r.stderr.decode().rpartition("; stop it with: ")[2]
+    subprocess.run(["bash", "-c", command], check=True, timeout=120)
     assert not (data / "tidemarkd.pid").exists()
 
 

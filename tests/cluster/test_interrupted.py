@@ -121,7 +121,8 @@ def test_what_is_refused_names_the_way_on(tmp_path):
     m.put(**MEMBER)
     m.runs("tidemarkd")
     m.run("restart", "Node.why_not = lambda *_: 'too few'", fails=True)
-    assert "now: too few. If it has to be" in m.said and "systemctl restart tidemarkd" in m.said
+    assert "now: too few. To restart it anyway" in m.said
+    assert "systemctl restart tidemarkd" in m.said
     m.run(INIT, fails=True)
     assert "ops/node token" in m.said and "ops/node join" in m.said
 
@@ -189,7 +190,7 @@ def test_a_machine_that_has_lost_its_disk_joins_again(tmp_path):
         was_cut = m.run(JOIN, cut=cut)
         if was_cut and not m.has("enabled.tidemarkd"):
             m.run(JOIN, fails=None)
-            if "ops/node restart starts it" in m.said:
+            if "To start that node, run `ops/node restart`" in m.said:
                 m.run("restart")
         assert m.has("enabled.tidemarkd") and m.read("etc/cluster") == "new\n"
         text = m.read("etc/tidemarkd.yaml")
@@ -208,7 +209,8 @@ socket.getaddrinfo = refuse"""
     for verb in ("init", "join"):
         m = Machine(tmp_path / verb)
         m.run(verb + " --advertise no-such-host.invalid", unknown, fails=True)
-        assert m.said.startswith("ops/node: --advertise: no-such-host.invalid is not known here: ")
+        assert m.said.startswith(
+            "ops/node: --advertise: cannot resolve no-such-host.invalid on this machine: ")
         assert m.said.count("\n") == 1 and not m.steps()
 
 
@@ -238,10 +240,11 @@ def test_only_a_machine_that_was_removed_joins_again(tmp_path):
     m.put(**MEMBER)
     m.is_one_of_three()
     m.run(JOIN, fails=True)
-    assert "ops/node restart starts it" in m.said and "mv %s/data " % tmp_path in m.said
+    assert "To start that node, run `ops/node restart`" in m.said
+    assert "mv %s/data " % tmp_path in m.said
     m.write("row", '{"state":"removed"}')
     m.run("status", fails=True)
-    assert "removed from the cluster; ops/node join makes" in m.said
+    assert "removed from the cluster; run `ops/node join` to rejoin" in m.said
     m.run(JOIN)
     assert m.read("data.removed/node").endswith("node 3\n") and m.has("active.tidemarkd")
 
@@ -292,7 +295,7 @@ def test_a_node_that_does_not_run_needs_not_be_told_of_a_new_etcd(tmp_path):
     m.is_one_of_three()
     m.write("members", members(2))
     m.run("recover --with 10.0.0.2")
-    assert "ops/node restart starts it" in m.said and "m1, " in m.read("members")
+    assert "start it with `ops/node restart`" in m.said and "m1, " in m.read("members")
 
 
 RECOVER = """
@@ -327,7 +330,7 @@ def test_a_new_etcd_that_nobody_was_told_of_is_used_when_recover_is_repeated(tmp
         if not was_cut:
             assert not m.has("etc/recovering")
             m.run("recover", RECOVER, fails=True)
-            assert "etcd works" in m.said
+            assert "etcd is still working" in m.said
             return
 
 

@@ -213,7 +213,7 @@ def check_key_changes(site):
     with concurrent.futures.ThreadPoolExecutor(3) as pool:
         said = list(pool.map(lambda n: site.sh(n, "ops/node rotate-key"), (3, 2, 4)))
     t.end()
-    assert all("now has generation 2" in x for x in said), said
+    assert all("new key has generation 2" in x for x in said), said
     assert t.longest < STALL_LIMIT, t.longest
     assert len({site.sh(n, "cat /etc/tidemark/cluster.key") for n in (2, 3, 4)}) == 1
     assert site.status(2)["healthy"]
@@ -222,9 +222,9 @@ def check_key_changes(site):
 def check_etcd_loses_everything(site):
     """On all machines. Whoever reads and writes notices nothing."""
     t = Tally(site.connect(4))
-    assert "etcd works" in site.sh(2, "ops/node recover", fails=True)
+    assert "etcd is still working" in site.sh(2, "ops/node recover", fails=True)
     lose_etcd(site, 2, 3, 4)
-    assert "no report of node 3, 4" in site.sh(2, "ops/node recover", fails=True)
+    assert "no report from node 3, 4" in site.sh(2, "ops/node recover", fails=True)
     recover_etcd(site, 2, 3, 4)
     t.end()
     assert t.longest < STALL_LIMIT, t.longest
@@ -347,7 +347,7 @@ def test_the_last_copy_is_lost(make_site):
         site.sh(n, "systemctl stop tidemark-etcd")
     report = site.sh(2, "ops/node report").strip()
     site.sh(1, "cat >/tmp/2.json <<'END'\n%s\nEND" % report)
-    assert "no report of node 3" in site.sh(1, "ops/node recover /tmp/2.json", fails=True)
+    assert "no report from node 3" in site.sh(1, "ops/node recover /tmp/2.json", fails=True)
     site.sh(1, "ops/node recover --accept-loss /tmp/2.json")
     site.sh(2, "ops/node recover --with 10.0.0.1")
     site.sh(1, "ops/node remove --lost 3")
@@ -400,10 +400,11 @@ def test_a_machine_changes_its_address(make_site):
     assert "https://10.0.0.33:7147" in [e["client"] for e in s["etcd"]] and len(s["etcd"]) == 3
     site.sh(3, change % "192.168.77.3" + "systemctl restart tidemarkd")
     end = time.monotonic() + SETTLE_LIMIT
-    while "node 3 is down: no answer at 192.168.77.3:" not in " ".join(site.status(1)["why"]):
+    while "node 3 is down: no response from 192.168.77.3:" not in " ".join(
+            site.status(1)["why"]):
         assert time.monotonic() < end, site.status(1)["why"]
         time.sleep(0.5)
-    assert "do they reach it at 192.168.77.3:" in " ".join(site.status(3)["why"])
+    assert "they can reach it at 192.168.77.3:" in " ".join(site.status(3)["why"])
     site.sh(3, change % "10.0.0.3" + "systemctl restart tidemarkd")
     s = site.wait_healthy(1, [1, 2, 3], MEMBER_LIMIT)
 
@@ -457,7 +458,8 @@ def test_a_node_that_was_alone_becomes_a_cluster(make_site):
     assert json.loads(site.sh(1, jmap))["apiUrl"] == "https://10.0.0.1/jmap/api"
     assert site.connect(1).okay("SELECT INBOX").codes()["HIGHESTMODSEQ"] == highest
     assert site.status(1)["healthy"]
-    assert "--advertise ADDRESS makes a cluster" in site.sh(1, "ops/node token", fails=True)
+    assert "to create a cluster, run `ops/node init --advertise ADDRESS`" in site.sh(
+        1, "ops/node token", fails=True)
     said = site.sh(1, "ops/node init --advertise 10.0.0.1")
     token = json.loads(said.splitlines()[-1])["tokens"][0]
     c = site.connect(1)
@@ -490,12 +492,12 @@ def test_a_token_admits_one_machine(make_site):
     wrong = "%s/%s.%s" % (place, secret[::-1], pin)
     assert "not valid" in site.sh(3, join % wrong, fails=True)
     other = "%s/%s.%s" % (place, secret, pin[::-1])
-    assert "refused this machine" in site.sh(3, join % other, fails=True)  # another server than it names
+    assert "does not match the token" in site.sh(3, join % other, fails=True)  # another server than it names
     site.sh(3, "ls /etc/tidemark/cluster*", fails=True)
     strangers_at(site, place)
     used = "printf %%s %s | curl -sk --data-binary @- https://%s/join -o /dev/null -w '%%{http_code}'"
     assert site.sh(2, used % (shlex.quote(secret), place)) == "200"
-    assert "refused this machine" in site.sh(3, join % tokens[0], fails=True)
+    assert "cannot redeem the token" in site.sh(3, join % tokens[0], fails=True)
     with site.outside():
         wait_closed(place)
 

@@ -43,7 +43,7 @@ def test_without_etcd_nothing_is_begun(cluster):
     cluster.ops("kill", "--etcd", 1)
     for verb in (["restart", "--node", a.owner], ["restart", "--rolling"], ["add"],
                  ["drain", "--node", 2], ["rotate-key"], ["finalize"]):
-        with pytest.raises(OpsError, match="etcd does not answer.*ops/cluster start"):
+        with pytest.raises(OpsError, match="etcd is not responding.*ops/cluster start"):
             cluster.ops(*verb, limit=30)
     cluster.ops("start", "--etcd", 1)
     t.end()

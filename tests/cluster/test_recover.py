@@ -169,7 +169,7 @@ def test_who_was_away_during_a_recovery_needs_no_other(make_cluster, leave, come
     before = [seen(cluster, a, 1) for a in made]
     empty_etcd(cluster)
     getattr(cluster, leave)(2)
-    with pytest.raises(OpsError, match="no report of node 2"):
+    with pytest.raises(OpsError, match="no report from node 2"):
         cluster.ops("recover")
     cluster.ops("recover", "--accept-loss")
     for a in made:
@@ -198,7 +198,7 @@ def test_the_last_member_is_lost(make_cluster):
         cluster.start(n)
     with pytest.raises(OpsError, match="last member of a partition"):
         cluster.ops("remove", "--node", 3, "--lost")
-    with pytest.raises(OpsError, match="no report of node 3"):
+    with pytest.raises(OpsError, match="no report from node 3"):
         cluster.ops("recover")
     cluster.ops("recover", "--accept-loss")
     cluster.ops("remove", "--node", 3, "--lost")
@@ -428,7 +428,8 @@ def test_a_report_of_better_times_is_refused(tmp_path):
     report = tmp_path / "2.json"
     now = {"node": 1, "nodes": [{"id": n, "state": "member", "address": "10.0.0.%d:1" % n,
                                  "here": True} for n in (1, 2)]}
-    for health, why in (("well", "made %s while it had etcd" % report), ("silent", None)):
+    for health, why in (("well", "created the report %s while it could still reach etcd" % report),
+                        ("silent", None)):
         report.write_text(json.dumps({"node": 2, "coordinator": {"health": health}}))
         with unittest.mock.patch("tidemark.node_reports.ask", return_value=now):
             if why:

@@ -56,8 +56,8 @@ def test_who_was_away_when_the_waiting_began_is_asked(says, state):
 
 @pytest.mark.parametrize("second, why", [
     ("member", ""),
-    ("draining", "a change needs 2 nodes (min-insync), and only node 3 would be left; "
-                 "add one first")])
+    ("draining", "writes require 2 nodes (min-insync), but only node 3 would remain; "
+                 "add a node first")])
 def test_a_node_that_others_need_cannot_leave(says, second, why):
     said = {"node": 1, "min_insync": 2, "nodes": [row(1), row(2, second), row(3)]}
     assert wait({"nodes": [{"id": 1, "admin": says(said)}], "etcd": []}, "left:1", 0) == why
@@ -67,7 +67,7 @@ def test_a_node_that_is_not_there_counts_for_nothing(says):
     said = {"node": 1, "min_insync": 2, "nodes": [row(1), row(2), row(3)]}
     nodes = [{"id": 1, "admin": says(said)}, {"id": 2}, {"id": 3, "admin": says({"node": 3})}]
     why = wait({"nodes": nodes, "etcd": []}, "left:1", 0)
-    assert "only node 3 would be left; start node 2 or add one first" in why
+    assert "only node 3 would remain; start node 2 or add a node first" in why
 
 
 def test_who_cannot_be_spared_for_a_drain_hears_how_to_end_it(says):
@@ -75,7 +75,7 @@ def test_who_cannot_be_spared_for_a_drain_hears_how_to_end_it(says):
     said = {"node": 1, "min_insync": 2, "partitions": [partition],
             "nodes": [row(1), row(2), row(3, "draining")]}
     why = wait({"nodes": [{"id": 1, "admin": says(said)}], "etcd": []}, "spare:1", 0)
-    assert "node 3 is being drained, which `drain --undo` takes back" in why
+    assert "node 3 is being drained, which you can cancel with `drain --undo`" in why
 
 
 def test_a_drain_that_was_taken_back_ends(says, monkeypatch):
@@ -108,8 +108,8 @@ def test_a_line_that_is_cut_makes_no_node_dead(cut_line):
     nodes = node_reports.known_to(cut_line)
     assert [n["state"] for n in nodes] == ["up", "up", "up"]
     said, _ = cluster_state.status({"nodes": nodes, "etcd": []})
-    assert said["why"] == ["node 1 and node 2 do not reach each other, though node 3 reaches both: "
-                           "is the line between them cut?"]
+    assert said["why"] == ["node 1 and node 2 cannot reach each other, but node 3 can reach both: "
+                           "check the network link"]
 
 
 SHOW = """import json, sys
@@ -130,10 +130,10 @@ def test_what_is_wrong_is_said_with_the_command_that_mends_it(cut_line):
     r = show(cut_line)
     assert r.returncode == 3
     assert json.loads(r.stdout.splitlines()[-1])["healthy"] is False  # programs rely on it
-    assert "1 thing is wrong" in r.stderr and "people notice" in r.stderr
-    assert "do not reach each other, though node 3 reaches both, since" in r.stderr
-    assert "(1 minute): is the line between them cut?" in r.stderr
-    assert "do this        look at the network: the ports 7143 to 7148" in r.stderr
+    assert ": 1 problem\n" in r.stderr and "user impact" in r.stderr
+    assert "cannot reach each other, but node 3 can reach both, since" in r.stderr
+    assert "(1 minute): check the network link" in r.stderr
+    assert "action       check that ports 7143 to 7148 are open" in r.stderr
     assert re.search(r"\n +2  up +1 +2 +10\.0\.0\.2\n", r.stderr)
     assert "\x1b" not in r.stderr
     quiet = show(cut_line, "--json")
@@ -147,8 +147,8 @@ def test_a_node_that_is_down_is_named_with_the_time(says):
                      for n in (1, 2)],
            "partitions": [partition(0, 1, [2], "leading")]}
     r = show(says({"/cluster": own, "/cluster/reach": {"nodes": []}}))
-    assert "wrong  node 2 is down" in r.stderr and "(2 hours)" in r.stderr
-    assert "ops/node restart     on the machine of node 2" in r.stderr
+    assert "problem  node 2 is down" in r.stderr and "(2 hours)" in r.stderr
+    assert "ops/node restart     # on the machine of node 2" in r.stderr
     assert "ops/node remove --lost 2" in r.stderr
 
 
@@ -159,8 +159,9 @@ def test_an_upgrade_that_was_not_finished_is_named(says):
                      for n in (1, 2)],
            "partitions": [partition(0, 1, [2], "leading")]}
     r = show(says({"/cluster": own, "/cluster/reach": {"nodes": []}}))
-    assert r.returncode == 0 and "soon   an older version runs on node 2" in r.stderr
-    assert "ops/node restart     on the machine of node 2" in r.stderr
+    assert r.returncode == 0
+    assert "warning  an older version of Tidemark is running on node 2" in r.stderr
+    assert "ops/node restart     # on the machine of node 2" in r.stderr
 
 
 def test_what_will_be_wrong_is_said_in_time():
@@ -175,7 +176,7 @@ tidemark_backup_time_seconds 0
     commands = troubles.commands_of("node", "tidemark node", "")
     found = [t.what for t in troubles.soon_of(1, figures.parse(text), commands)]
     assert found == ["node 1: the certificate for clients expires in 2 days",
-                     "node 1: 5 B of the disk are free", "node 1: there is no backup"]
+                     "node 1: only 5 B of disk space is free", "node 1: there is no backup"]
     assert not list(troubles.soon_of(1, figures.parse(""), commands))  # of a release before
 
 

@@ -36,7 +36,7 @@ def test_an_upgrade_node_by_node(make_cluster, old):
     both_ways(cluster, frames=min(old, 2))
     if old == 5:
         nothing_is_misunderstood(cluster)
-    with pytest.raises(OpsError, match="an older version runs on node 1, 3"):
+    with pytest.raises(OpsError, match="an older version of Tidemark is running on node 1, 3"):
         cluster.ops("finalize")
     t.end()
     assert t.longest < STALL_LIMIT, t.longest

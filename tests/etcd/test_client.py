@@ -54,9 +54,9 @@ def test_what_fails_says_why(etcd, three_members, tmp_path):
     assert not nowhere.is_there()
     with pytest.raises(Silent, match="127.0.0.1:1: .*refused"):
         repeat(1, lambda: nowhere.get("a"))
-    with pytest.raises(Silent, match="it took too long"):
+    with pytest.raises(Silent, match="the operation timed out"):
         repeat(1, lambda: None)
-    with pytest.raises(Silent, match="no member"):
+    with pytest.raises(Silent, match="no etcd endpoint"):
         Etcd([], three_members.folder).put("a", "b")
     with pytest.raises(Silent, match="certificates in .*No such file"):
         Etcd(etcd.urls, str(tmp_path))

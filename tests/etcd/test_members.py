@@ -144,7 +144,7 @@ def test_a_member_follows_its_machine_to_an_address_that_others_reach(here):
     v = view(4, [node(1, here=here), node(2, here=here), node(4)], [1, 2], has_data=True)
     v.members.append(Member("3", "m", "https://10.0.0.9:7148", "", False))
     v.known_as = "https://10.0.0.9:7148"
-    assert ("another address" in v.why()) == here and "removed" not in v.why()
+    assert ("address of this machine has changed" in v.why()) == here and "removed" not in v.why()
 
 
 def test_machines_that_are_away_or_leave_are_not_waited_for():

@@ -61,7 +61,7 @@ def why_of(body: bytes, status: int) -> str:
         return str(json.loads(body)["error"])
     except (ValueError, KeyError, TypeError):
         text = body.decode(errors="replace")[:SHOWN_CHARACTERS]
-        return ("the server answered %d %s" % (status, text)).strip()
+        return ("the admin port returned HTTP status %d %s" % (status, text)).strip()
 
 
 class Admin:
@@ -90,8 +90,8 @@ class Admin:
                 with open(self.token_file, encoding="ascii") as f:
                     headers["Authorization"] = "Bearer " + f.readline().strip()
             except (OSError, ValueError) as e:
-                raise Trouble("the token in %s can't be read: %s" % (
-                    self.token_file, getattr(e, "strerror", None) or "it is no token")) from e
+                raise Trouble("cannot read the token file %s: %s" % (
+                    self.token_file, getattr(e, "strerror", None) or "it is not ASCII")) from e
         return headers
 
     def text(self, method: str, path: str, body: Optional[Json] = None) -> str:
@@ -118,7 +118,7 @@ class Admin:
             found: Json = json.loads(said) if said.strip() else {}
             return found
         except ValueError as e:
-            raise Trouble("the admin port %s answers something else than JSON" % self.at) from e
+            raise Trouble("the response from the admin port %s is not valid JSON" % self.at) from e
 
     def get(self, path: str) -> Json:
         return self.ask("GET", path)

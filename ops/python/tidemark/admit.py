@@ -123,12 +123,12 @@ class Caller(http.server.BaseHTTPRequestHandler):
         elif not self.server.tokens.take(self.rfile.read(int(length))):
             self.refuse()
         else:
-            say("%s had a token and is let in" % self.client_address[0])
+            say("admitted %s, which presented a valid token" % self.client_address[0])
             self.answer(200, self.server.bundle)
 
     def refuse(self) -> None:
-        say("%s has no valid token" % self.client_address[0])
-        self.answer(403, b"this token is not valid, or not any more\n")
+        say("rejected %s, which did not present a valid token" % self.client_address[0])
+        self.answer(403, b"the token is not valid, has expired or was already used\n")
         self.take_rest()
 
     def take_rest(self) -> None:
@@ -192,12 +192,12 @@ def main() -> int:
     tokens = Tokens(given.tokens)
     door = open_door(given, tokens)
     drop_root(given.user)
-    say("waiting at %s" % given.listen)
+    say("listening on %s for machines with a token" % given.listen)
     door.timeout = LOOK_SECONDS
     while tokens.any_left():
         door.handle_request()
     door.server_close()
-    say("no token is valid any more")
+    say("exiting, because all tokens have been used or have expired")
     return 0
 
 

@@ -39,7 +39,7 @@ def openssl(folder: str, *arguments: str) -> bool:
                               stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
                               umask=0o077).returncode == 0
     except OSError as e:
-        raise Trouble("openssl in %s: %s" % (folder, e.strerror)) from e
+        raise Trouble("cannot run openssl in %s: %s" % (folder, e.strerror)) from e
 
 
 def sign(folder: str, name: str, subject: str, extensions: str, *options: str) -> bool:
@@ -81,7 +81,7 @@ def make_for_localhost(folder: str) -> None:
                    "ec_paramgen_curve:prime256v1", "-nodes", "-keyout", "key.pem", "-out",
                    "cert.pem", "-days", str(DAYS), "-subj", "/CN=localhost", "-addext",
                    "subjectAltName=DNS:localhost,IP:127.0.0.1"):
-        raise Trouble("openssl could not make a certificate in " + folder)
+        raise Trouble("openssl could not create a self-signed certificate in " + folder)
 
 
 def alternative_name(host: str) -> str:

@@ -18,7 +18,7 @@ Reason = tuple[str, Optional[Json], str]  # what is not so, of which partition, 
 
 WHY_MAX = 20
 IDS_MAX = 8
-ETCD_HEALTH = {"silent": "unreachable", "full": "out of space", "stopped": "not used any more"}
+ETCD_HEALTH = {"silent": "unreachable", "full": "out of space", "stopped": "no longer trusted"}
 QUESTIONS = {
     "serving": "every partition has a leader that serves",
     "whole": "... and all its members, and nothing moves",
@@ -130,14 +130,15 @@ class Cluster:
                 continue
             yield "serves", p, p.get("why") or self.why_not_led(p)
         if not self.partitions:
-            yield "no node answers", None, ""
+            yield "no node is responding", None, ""
 
     def why_not_led(self, p: Json) -> str:
         if not p["leader"]:
-            return "its configuration is unknown"
+            return "no node reports the partition configuration"
         if p["leader"] not in self.said:
-            return "node %d, its leader, does not answer" % p["leader"]
-        return "node %d, its leader, is %s" % (p["leader"], p.get("state", "not responding"))
+            return "the leader, node %d, is not responding" % p["leader"]
+        return "the leader, node %d, is not serving requests (state: %s)" % \
+            (p["leader"], p.get("state", "not responding"))
 
     def whole(self) -> Iterator[Reason]:
         yield from self.serving()
@@ -176,7 +177,7 @@ class Cluster:
         for n, said in sorted(self.said.items()):
             for p in said.get("partitions", []):
                 if p.get("damaged") or p.get("state") == "stopped":
-                    yield "damaged on node %d" % n, p, p.get("why") or "the replica stopped"
+                    yield "damaged on node %d" % n, p, p.get("why") or "the replica has stopped"
 
     def ready(self) -> Iterator[Reason]:
         for n, said in sorted(self.said.items()):
@@ -192,14 +193,15 @@ class Cluster:
             if {a, b} & (self.away() | alone):
                 continue
             both = [str(n) for n in silent if n not in (a, b) and not {a, b} & silent[n]]
-            yield "node %d and node %d do not reach each other%s: is the line between them cut?" % (
-                a, b, both and ", though node %s reaches both" % " and ".join(both) or ""), None, ""
+            yield "node %d and node %d cannot reach each other%s: check the network link" % (
+                a, b, both and ", but node %s can reach both" % " and ".join(both) or ""), None, ""
 
     def no_answer_at(self, node: Json) -> str:
         """Another machine: from here nothing can tell whether it runs."""
         address = self.rows.get(node["id"], {}).get("address", "")
-        return ": no answer at %s. If it runs, is its cluster.advertise right, and are these " \
-            "ports open?" % address if "host" in node and address else ""
+        return ": no response from %s. If the node is running, check its cluster.advertise " \
+            "setting and the firewall rules for the cluster ports" % address \
+            if "host" in node and address else ""
 
     def reached(self) -> Iterator[Reason]:
         """A node that is heard and does not answer has told the others a wrong address, or a
@@ -210,8 +212,9 @@ class Cluster:
                 if row["state"] != "removed" and row["here"] and not row.get("reached", True):
                     lost.setdefault((row["id"], row["address"]), []).append(str(n))
         for (node, address), by in lost.items():
-            yield "node %d is not reached by node %s at %s: is cluster.advertise there right, " \
-                "and are these ports open?" % (node, ", ".join(by), address), None, ""
+            yield "node %d cannot be reached from node %s at %s: check its cluster.advertise " \
+                "setting and the firewall rules for the cluster ports" % \
+                (node, ", ".join(by), address), None, ""
 
     def is_reached(self) -> Iterator[Reason]:
         """A node that has told the others a wrong address hears none of them."""
@@ -219,8 +222,9 @@ class Cluster:
             rows = [r for r in said.get("nodes", []) if r["state"] != "removed"]
             address = next((r["address"] for r in rows if r["id"] == n), "")
             if len(rows) > 1 and not any(r["here"] for r in rows if r["id"] != n):
-                yield "node %d hears no other node. If they run, do they reach it at %s " \
-                    "(cluster.advertise), and are these ports open?" % (n, address), None, ""
+                yield "node %d receives no heartbeats from other nodes. If they are running, " \
+                    "check that they can reach it at %s (cluster.advertise) and that the cluster " \
+                    "ports are open" % (n, address), None, ""
 
     def etcd_whole(self) -> Iterator[Reason]:
         """Etcd goes on without some of its members, but not without one more."""
@@ -228,32 +232,32 @@ class Cluster:
         for e in members:
             state = e.get("state", "up")
             if state == "joining":
-                yield "etcd is being given one more member, at %s" % e["client"], None, ""
+                yield "a new etcd member is joining at %s" % e["client"], None, ""
             elif state != "up":
-                yield "etcd member %s (%s) is %s: start it, or remove the node whose machine is " \
-                    "lost; mail stops when too few members are left" % (
-                        e["id"], e["client"], state), None, ""
+                yield "etcd member %s (%s) is %s: start it, or remove its node if the machine is " \
+                    "permanently lost. The cluster needs an etcd quorum to fail over" % \
+                    (e["id"], e["client"], state), None, ""
         wanted = max((int(s.get("coordinator", {}).get("members_wanted", 0))
                       for s in self.said.values()), default=0)
         if members and len(members) < wanted:
-            yield "etcd has %d of %d members: another machine becomes one within two minutes; if " \
-                "none does, run `%s etcd` on one that has none" % (
-                    len(members), wanted, os.environ.get("ME", "ops/node")), None, ""
+            yield "etcd has %d of %d members: another machine should become a member within two " \
+                "minutes. If none does, run `%s etcd` on a machine that is not an etcd member" % \
+                (len(members), wanted, os.environ.get("ME", "ops/node")), None, ""
 
     def writable(self) -> Iterator[Reason]:
         least = self.figure("min_insync", 1)
         for p in self.partitions:
             if p["leader"] and len(self.holders(p)) < least and not p.get("growing"):
-                yield "read-only", p, "%d of the %d replicas that a change needs" % (
-                    len(self.holders(p)), least)
+                yield "read-only", p, "only %d of the %d replicas required for writes " \
+                    "(min-insync)" % (len(self.holders(p)), least)
 
     def grown(self) -> Iterator[Reason]:
         """A cluster that begins with too few nodes takes changes all the same."""
         least = self.figure("min_insync", 1)
         for p in self.partitions:
             if p["leader"] and len(self.holders(p)) < least and p.get("growing"):
-                yield "not redundant yet", p, "changes are on %d disk%s only; add a node" % (
-                    len(self.holders(p)), "s" * (len(self.holders(p)) > 1))
+                yield "not redundant yet", p, "changes are stored on only %d disk%s; add a node" % \
+                    (len(self.holders(p)), "s" * (len(self.holders(p)) > 1))
 
     def joined(self) -> Iterator[Reason]:
         """With too few nodes for a change, nothing is to be waited for."""
@@ -265,20 +269,20 @@ class Cluster:
         least = self.figure("min_insync", 1)
         c = self.said.get(node, {}).get("coordinator", {})
         if c.get("health", "well") != "well":
-            yield "etcd is %s, so this node could not lead after a restart%s" % (
-                health_of_etcd(c), c.get("why") and " (%s)" % c["why"] or ""), None, ""
+            yield "etcd is %s, so this node could not become a leader after a restart%s" % \
+                (health_of_etcd(c), c.get("why") and " (%s)" % c["why"] or ""), None, ""
         for p in self.partitions:
             if node in self.holders(p) and len(self.holders(p)) - 1 < least:
-                yield "members", p, "below min-insync (%d) without it%s" % (
-                    least, self.undo_drain(node))
+                yield "members", p, "fewer than min-insync (%d) would remain without this " \
+                    "node%s" % (least, self.undo_drain(node))
         yield from self.serving()
 
     def undo_drain(self, node: int) -> str:
         """What would help, if others are on their way out."""
         others = [str(i) for i, r in sorted(self.rows.items())
                   if r.get("state") == "draining" and i != node]
-        return "; node %s is being drained, which `drain --undo` takes back" % (
-            " and ".join(others)) if others else ""
+        return "; node %s is being drained, which you can cancel with `drain --undo`" % \
+            " and ".join(others) if others else ""
 
     def left(self, node: int) -> Iterator[Reason]:
         """A node that is being drained already does not count, nor one that is not there: it
@@ -288,8 +292,10 @@ class Cluster:
         least = self.figure("min_insync", 1)
         if len(here) < least:
             start = ["start node %d or " % n for n in others if n not in here][:1]
-            yield "a change needs %d nodes (min-insync), and %s would be left; %sadd one first" % (
-                least, "only node %d" % here[0] if here else "none", "".join(start)), None, ""
+            yield "writes require %d nodes (min-insync), but %s would remain; " \
+                "%sadd a node first" % (
+                    least, "only node %d" % here[0] if here else "no node",
+                    "".join(start)), None, ""
 
     def off(self, node: int) -> Iterator[Reason]:
         for p in self.partitions:
@@ -317,8 +323,8 @@ class Cluster:
         if node not in members:
             yield "node %d has not joined yet" % node, None, ""
         elif max(counts.values()) - min(counts[n] for n in members) > 1:
-            yield "partitions are not spread evenly (node: partitions): %s" % ", ".join(
-                "%d: %d" % c for c in sorted(counts.items())), None, ""
+            yield "the partitions are not balanced yet (node: number of replicas): %s" % \
+                ", ".join("%d: %d" % c for c in sorted(counts.items())), None, ""
 
     def upgraded(self) -> Iterator[Reason]:
         """A node that is old itself would call what it speaks final, which changes nothing."""
@@ -326,7 +332,7 @@ class Cluster:
                   if r.get("state") != "removed"}
         if len(set(speaks.values())) > 1:
             old = [str(i) for i, p in speaks.items() if p < max(speaks.values())]
-            yield "an older version runs on node " + ", ".join(old), None, ""
+            yield "an older version of Tidemark is running on node " + ", ".join(old), None, ""
 
     def keys(self, generation: int, count: int) -> Iterator[Reason]:
         for n in self.processes["nodes"]:
@@ -345,7 +351,7 @@ class Cluster:
             for p in said.get("partitions", []):
                 if p.get("state") == "stopped" and waited_for.get(p["id"], -1) in (None, 0, n):
                     yield "cannot recover until node %d is replaced" % n, p, (
-                        p.get("why") or "the replica stopped")
+                        p.get("why") or "the replica has stopped")
 
     def given_up(self, what: str) -> Iterator[Reason]:
         """The operator does not want it, perhaps not any more."""

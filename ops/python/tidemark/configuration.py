@@ -9,11 +9,11 @@ import shutil
 import subprocess
 from typing import Any, Iterable
 
-BEGIN = """# Made by "tidemark node". What else there is to say: tidemarkd --print-config
+BEGIN = """# Created by "tidemark node". To list all options, run: tidemarkd --print-config
 data: %s
 #tls: {certificates: [{certificate: FILE, key: FILE}]}
 accounts: {folders: [Sent, Drafts, Trash, Junk]}
-limits: {commands: 2000, traffic: 200G} # of an account: a second, and a day
+limits: {commands: 2000, traffic: 200G} # per account: commands per second, bytes per day
 """
 DATA = re.compile(r"^data: *[\"']?(/[^\"'#\n]*[^\"'#\s])", re.M)
 ETCD = re.compile(r"^  etcd: .*", re.M)

@@ -75,7 +75,8 @@ class Etcd:
             self.context.load_cert_chain(os.path.join(tls, "client.pem"),
                                          os.path.join(tls, "client.key"))
         except OSError as e:
-            raise Silent("the certificates in %s: %s" % (tls, e.strerror or e)) from e
+            raise Silent("cannot load the etcd certificates in %s: %s" %
+                         (tls, e.strerror or e)) from e
 
     # ---- any call ----
 
@@ -97,7 +98,7 @@ class Etcd:
         return said
 
     def call(self, call: str, **body: Any) -> Json:
-        why = Silent("no member of etcd is known")
+        why = Silent("no etcd endpoint is configured")
         for url in self.urls:
             try:
                 return self.ask(url, call, body)
@@ -184,7 +185,7 @@ class Etcd:
 def repeat(seconds: float, step: Callable[[], Optional[Result]]) -> Result:
     """Until it returns something. When the time is over, Silent with the last reason why not."""
     end = time.monotonic() + seconds
-    why = Silent("it took too long")
+    why = Silent("the operation timed out")
     while time.monotonic() < end:
         try:
             result = step()

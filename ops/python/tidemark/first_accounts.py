@@ -13,7 +13,7 @@ def account(_: str, value: str) -> Account:
     """What --account says: NAME, whose password is asked for, or NAME:PASSWORD."""
     name, colon, password = value.partition(":")
     if not name or colon and not password:
-        raise Usage("--account: '%s' needs a name, and optionally :PASSWORD" % name)
+        raise Usage("--account: invalid value for account '%s'; use NAME or NAME:PASSWORD" % name)
     if not colon:
         return name, read_secret("password for " + name)
     if (name, password) != DEMO:

@@ -133,7 +133,7 @@ def parse(data: bytes) -> list[Value]:
         m = TOKEN.match(data, at)
         if m is None:
             if data[at:].strip():
-                raise Lost("no IMAP: %r" % data[at:at + 60])
+                raise Lost("the server sent invalid IMAP syntax: %r" % data[at:at + 60])
             break
         at = m.end()
         _, start, end, quoted, literal, atom = m.groups()
@@ -143,7 +143,7 @@ def parse(data: bytes) -> list[Value]:
             open_lists.append(inner)
         elif end:
             if len(open_lists) == 1:
-                raise Lost("no IMAP: a ) too many")
+                raise Lost("the server sent invalid IMAP syntax: unmatched closing parenthesis")
             open_lists.pop()
         elif quoted is not None:
             open_lists[-1].append(re.sub(rb"\\(.)", rb"\1", quoted))
@@ -213,7 +213,7 @@ class Connection:
     def begin_tls(self, stream: SocketStream, tls: ssl.SSLContext) -> None:
         """After the server has agreed."""
         if self.at < len(self.buffer):  # anyone may have sent it, and it would count as TLS
-            raise Refused(self.what, "it sent something between STARTTLS and TLS")
+            raise Refused(self.what, "the server sent unencrypted data after accepting STARTTLS")
         stream.start_tls(tls)
 
     def close(self) -> None:
@@ -254,7 +254,7 @@ class Imap(Connection):
         while (m := re.search(rb"\{(\d+)\}\r\n", data)) is not None:
             self.send(head + data[:m.end()])
             if not self.response().startswith(b"+"):
-                raise Lost("%s: a literal was refused" % self.what)
+                raise Lost("%s: the server refused to accept a literal" % self.what)
             head = data[m.end():m.end() + int(m.group(1))]
             data = data[m.end() + int(m.group(1)):]
         self.send(head + data + b"\r\n")

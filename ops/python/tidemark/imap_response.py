@@ -29,7 +29,7 @@ class Scanner:
         self.data, self.at = data, at
 
     def fail(self, why: str) -> NoImap:
-        return NoImap("%s at byte %d of %r" % (why, self.at, self.data[:SHOWN]))
+        return NoImap("%s at byte %d of the response %r" % (why, self.at, self.data[:SHOWN]))
 
     def values(self, in_code: bool = False) -> list[Value]:
         """All up to the end, or to the "]" of a response code."""
@@ -39,11 +39,11 @@ class Scanner:
                 in_code and len(open_lists) == 1 and self.data[self.at:self.at + 1] == b"]"):
             m = (CODE_TOKEN if in_code else TOKEN).match(self.data, self.at)
             if m is None:
-                raise self.fail("no value")
+                raise self.fail("expected a value")
             blanks, start, end, quoted, literal, atom = m.groups()
             # Lists of addresses and parts stand without blanks.
             if len(blanks) != (0 if is_first or end else 1) and not (start and not blanks):
-                raise self.fail("blanks")
+                raise self.fail("missing or extra space")
             self.at, is_first = m.end(), bool(start)
             if start:
                 inner: list[Value] = []
@@ -51,18 +51,18 @@ class Scanner:
                 open_lists.append(inner)
             elif end:
                 if len(open_lists) == 1:
-                    raise self.fail("a ) too many")
+                    raise self.fail("unmatched closing parenthesis")
                 open_lists.pop()
             else:
                 open_lists[-1].append(self.value(quoted, literal, atom))
         if len(open_lists) > 1:
-            raise self.fail("a ) is missing")
+            raise self.fail("missing closing parenthesis")
         return top
 
     def value(self, quoted: Optional[bytes], literal: Optional[bytes], atom: bytes) -> Value:
         if quoted is not None:
             if NO_STRING.search(quoted):
-                raise self.fail("no quoted string")
+                raise self.fail("invalid character or escape in a quoted string")
             return re.sub(rb"\\(.)", rb"\1", quoted)
         if literal is None:
             return value_of(atom)
@@ -87,18 +87,18 @@ class Response:
             return
         head = HEAD.match(data)
         if head is None:
-            raise NoImap("no response: %r" % data[:SHOWN])
+            raise NoImap("malformed response line: %r" % data[:SHOWN])
         self.kind, self.name = head.group(1).decode(), head.group(3).decode().upper()
         self.number = int(head.group(2)) if head.group(2) else None
         if self.kind != "*" and self.name not in STATUSES:
-            raise NoImap("a tag before what is no status: %r" % data[:SHOWN])
+            raise NoImap("tagged response is not a status response: %r" % data[:SHOWN])
         self.take(Scanner(data, head.end()))
 
     def take(self, scanner: Scanner) -> None:
         """What stands behind its name."""
         more = scanner.data[scanner.at:scanner.at + 1]
         if more not in (b"", b" "):
-            raise scanner.fail("no blank")
+            raise scanner.fail("expected a space")
         scanner.at += len(more)
         if self.name in STATUSES:
             self.take_status(scanner)
@@ -116,7 +116,7 @@ class Response:
             scanner.at += 1
             name, *self.code_args = scanner.values(in_code=True) or [None]
             if not isinstance(name, str) or scanner.data[scanner.at:scanner.at + 1] != b"]":
-                raise scanner.fail("no response code")
+                raise scanner.fail("malformed response code")
             self.code = name.upper()
             scanner.at += 1
             if self.code == "PERMANENTFLAGS":
@@ -126,17 +126,17 @@ class Response:
     def take_items(self, scanner: Scanner) -> None:
         values = scanner.values()
         if len(values) != 1 or not isinstance(values[0], list) or len(values[0]) % 2:
-            raise scanner.fail("no items")
+            raise scanner.fail("malformed list of FETCH items")
         for name, value in zip(values[0][::2], values[0][1::2]):
             if not isinstance(name, str) or name.upper() in self.items:
-                raise scanner.fail("an item without a name, or twice: %r" % name)
+                raise scanner.fail("invalid or duplicate FETCH item %r" % name)
             self.items[name.upper()] = value
         if "FLAGS" in self.items:
             check_flags(scanner, self.items["FLAGS"])
 
     def rest(self, text: bytes) -> str:
         if re.search(rb"[\r\n\x00]", text):
-            raise NoImap("CR, LF or NUL in a text: %r" % self.data[:SHOWN])
+            raise NoImap("response text contains CR, LF or NUL: %r" % self.data[:SHOWN])
         return text.decode("utf-8", "replace")
 
     def __repr__(self) -> str:
@@ -146,12 +146,12 @@ class Response:
 def check_flags(scanner: Scanner, flags: Value) -> None:
     """No flag twice, and none with a backslash that no RFC knows (RFC 3501, 9: flag-extension)."""
     if not isinstance(flags, list):
-        raise scanner.fail("no flags")
+        raise scanner.fail("expected a list of flags")
     lower = [str(f).lower() for f in flags]
     if len(set(lower)) != len(lower):
-        raise scanner.fail("a flag twice")
+        raise scanner.fail("duplicate flag")
     if any(f.startswith("\\") and f not in SYSTEM_FLAGS for f in lower):
-        raise scanner.fail("a flag that nobody knows")
+        raise scanner.fail("unknown system flag")
 
 
 class Result:

@@ -135,7 +135,7 @@ class Machine:
         """The address or name by which the others reach it."""
         address = self.config.advertise()
         if not address:
-            raise Trouble("%s has no cluster.advertise" % self.config.path)
+            raise Trouble("the option cluster.advertise is not set in %s" % self.config.path)
         return address
 
     def run_once(self, *options: str) -> str:
@@ -144,6 +144,6 @@ class Machine:
             as_user("tidemark", [self.program, "--config", self.config.path, *options]),
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True)
         if done.returncode != 0:
-            raise Trouble("this machine did not become a node; see the error above, then repeat "
-                          "this")
+            raise Trouble("could not set up this machine as a cluster node; fix the error above, "
+                          "then run this command again")
         return done.stdout

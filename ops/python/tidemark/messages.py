@@ -81,11 +81,11 @@ def read_secret(what: str) -> str:
     else:
         secret = sys.stdin.readline().removesuffix("\n")
     if not secret:
-        raise Usage("there is no %s on stdin" % what)
+        raise Usage("no %s was given on stdin" % what)
     return secret
 
 
 def warn_secret_shown(what: str) -> None:
     """The old way still works."""
-    say("warning: every user of this machine can read %s on the command line; leave it out, and it "
-        "is asked for or read from stdin" % what)
+    say("warning: other users of this machine can see %s on the command line; omit it there, and "
+        "enter it at the prompt or pass it on stdin" % what)

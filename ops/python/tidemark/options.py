@@ -16,7 +16,7 @@ def text(_: str, value: str) -> str:
 
 def number(option: str, value: str) -> int:
     if not re.fullmatch("[1-9][0-9]{0,4}", value):
-        raise Usage("%s: '%s' is not a number" % (option, value))
+        raise Usage("%s: '%s' is not a number from 1 to 99999" % (option, value))
     return int(value)
 
 
@@ -28,19 +28,20 @@ def port(option: str, value: str) -> int:
 
 def seconds(option: str, value: str) -> float:
     if not re.fullmatch(r"[0-9]{1,6}(\.[0-9]+)?", value):
-        raise Usage("%s: '%s' is not a number" % (option, value))
+        raise Usage("%s: '%s' is not a number of seconds" % (option, value))
     return float(value)
 
 
 def domain(option: str, value: str) -> str:
     if not re.fullmatch("[A-Za-z0-9.-]+", value):
-        raise Usage("%s: '%s' is not a domain" % (option, value))
+        raise Usage("%s: '%s' is not a valid domain name" % (option, value))
     return value
 
 
 def host(option: str, value: str) -> str:
     if not re.fullmatch(r"[A-Za-z0-9._-]+|\[[0-9a-fA-F:]+\]", value):
-        raise Usage("%s: '%s' is not an address or name (IPv6 in brackets)" % (option, value))
+        raise Usage("%s: '%s' is not an IP address or host name (put IPv6 addresses in brackets)" %
+                    (option, value))
     return value
 
 

@@ -12,7 +12,7 @@ from tidemark.panels import PANELS, Panel, Sample, points
 
 EVERY_SECONDS = 2.0
 COLOURS = ("#1565c0", "#c62828", "#2e7d32", "#ef6c00", "#6a1b9a", "#00838f", "#5d4037", "#455a64")
-UNITS = {"ops": "a second", "s": "seconds", "bytes": "bytes", "percentunit": "cores", "short": ""}
+UNITS = {"ops": "per second", "s": "seconds", "bytes": "bytes", "percentunit": "cores", "short": ""}
 STYLE = """body{font:15px system-ui,'DejaVu Sans',sans-serif;margin:24px;color:#1c2733}
 pre{background:#f4f6f8;padding:14px;overflow:auto}
 figure{display:inline-block;margin:0 12px 18px 0}

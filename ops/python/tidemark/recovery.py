@@ -253,7 +253,8 @@ def read_report(name: str) -> Json:
             return report
     except (ValueError, LookupError, TypeError):
         pass
-    raise Trouble("%s is no report: on its machine, %s report >FILE" % (name, me()))
+    raise Trouble("%s is not a valid node report; create one on the node's machine with `%s report "
+                  ">FILE`" % (name, me()))
 
 
 def reported(admin: str, files: list[str]) -> Json:
@@ -262,8 +263,9 @@ def reported(admin: str, files: list[str]) -> Json:
     for name in files:
         report = read_report(name)
         if report.get("coordinator", {}).get("health") == "well":
-            raise Trouble("node %d made %s while it had etcd, so more may have changed since: make "
-                          "it again (%s report)" % (report["node"], name, me()))
+            raise Trouble("node %d created the report %s while it could still reach etcd, so the "
+                          "report may be out of date; create a new one with `%s report`" %
+                          (report["node"], name, me()))
         known = [n for n in nodes if n["id"] == report["node"]]
         if not known:
             nodes.append({"id": report["node"], "report": report})
@@ -286,28 +288,30 @@ def uncertain(choices: list[Choice], reports: Reports, alone: bool) -> Optional[
     what = "%d partition%s (%s)" % (len(open_), "s" * (len(open_) > 1),
                                     some([c.partition for c in open_]))
     if not silent:
-        return "the logs of %s differ, or are incomplete on node %s; none is surely the newest" % (
-            what, some(damaged))
-    return "no report of node %s, which may have newer changes of %s: %s" % (
+        return "the newest replica of %s cannot be determined, because the logs on node %s " \
+            "differ or are incomplete" % (what, some(damaged))
+    return "there is no report from node %s, which may have newer changes in %s: %s" % (
         some(silent), what,
-        "get it (%s report)" % me() if alone else "start it")
+        "run `%s report` there and pass the output file to this command" % me() if alone else
+        "start the missing nodes")
 
 
 def decide(reports: Reports, accept_loss: bool, alone: bool) -> list[Choice]:
     choices = [p.choose() for p in reports.partitions()]
     if not choices:
-        raise Trouble("no node answers, so the state of the partitions is unknown")
+        raise Trouble("no node is responding, so the state of the partitions is unknown")
     gone = [c.partition for c in choices if not c.members]
     if gone:
-        raise Trouble("none of the reporting nodes has partitions %s" % some(gone))
+        raise Trouble("none of the reporting nodes has a replica of these partitions: %s" %
+                      some(gone))
     why = uncertain(choices, reports, alone)
     if why and not accept_loss:
-        raise Trouble("%s; or accept that changes may be lost (--accept-loss)" % why)
+        raise Trouble("%s. To continue and possibly lose changes, pass --accept-loss" % why)
     if why:
         say("continuing, although " + why.partition(": ")[0])
     if reports.copies:
-        say("the disk of node %s is an old copy; it gets from the others what it lacks" %
-            some(sorted(reports.copies)))
+        say("the data on node %s is an outdated copy; the missing changes will be copied from the "
+            "other nodes" % some(sorted(reports.copies)))
     return choices
 
 

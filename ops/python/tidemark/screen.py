@@ -10,7 +10,7 @@ from tidemark.terminal import Terminal, clean, size_text
 from tidemark.troubles import Trouble, line_of
 
 MOVES_SHOWN = 3
-NOTICE = "       people notice  "
+NOTICE = "         user impact  "
 BELOW_LINES = 8  # what is said beside troubles and nodes
 STATES = {"up": "green", "down": "red", "silent": "red", "paused": "red"}
 
@@ -20,7 +20,7 @@ def headline(terminal: Terminal, status: dict[str, Any], troubles: list[Trouble]
     wrong = sum(not t.soon and not t.follows for t in troubles)
     what = "1 node" if count == 1 else "%d nodes" % count
     if wrong:
-        said = terminal.paint("%d thing%s wrong" % (wrong, " is" if wrong == 1 else "s are"), "red")
+        said = terminal.paint("%d problem%s" % (wrong, "s" * (wrong > 1)), "red")
     elif not status["healthy"]:
         said = terminal.paint("NOT healthy", "red")
     else:
@@ -31,12 +31,12 @@ def headline(terminal: Terminal, status: dict[str, Any], troubles: list[Trouble]
 
 
 def lines_of_trouble(terminal: Terminal, t: Trouble) -> list[str]:
-    word = terminal.paint("soon ", "yellow") if t.soon else terminal.paint("wrong", "red")
+    word = terminal.paint("warning", "yellow") if t.soon else terminal.paint("problem", "red")
     if t.follows:
-        return terminal.folded("   so  ", clean(line_of(t))) + terminal.folded(NOTICE, t.notice)
-    head, *rest = terminal.folded("       ", clean(line_of(t)))
-    return [word + terminal.paint(head[5:], "bold"), *rest, *terminal.folded(NOTICE, t.notice),
-            *("       %-15s%s" % ("or" if n else "do this", command)  # whole, to be pasted
+        return terminal.folded(" effect  ", clean(line_of(t))) + terminal.folded(NOTICE, t.notice)
+    head, *rest = terminal.folded("         ", clean(line_of(t)))
+    return [word + terminal.paint(head[7:], "bold"), *rest, *terminal.folded(NOTICE, t.notice),
+            *("         %-13s%s" % ("or" if n else "action", command)  # whole, to be pasted
               for n, command in enumerate(t.do.split("\n")))]
 
 
@@ -46,7 +46,7 @@ def lines_of_troubles(terminal: Terminal, troubles: list[Trouble], room: int) ->
     for n, t in enumerate(troubles):
         more = [""] * (not t.follows) + lines_of_trouble(terminal, t)
         if n > 0 and len(out) + len(more) > room:
-            out.append("       ... and %d more" % (len(troubles) - n))
+            out.append("         ... and %d more" % (len(troubles) - n))
             break
         out += more
     return out
@@ -78,13 +78,13 @@ def lines_of_work(status: dict[str, Any]) -> list[str]:
         moves[MOVES_SHOWN:] = ["  ... and %d more" % (len(moves) - MOVES_SHOWN)]
     behind = sorted(((lag, p["id"], n) for p in status["partitions"]
                      for n, lag in (p["lag"] or {}).items() if lag > 0), reverse=True)
-    return moves + ["  partition %d: node %s is %d entries behind" % (p, n, lag)
-                    for lag, p, n in behind[:MOVES_SHOWN]]
+    return moves + ["  partition %d: the replica on node %s is %d log entries behind the leader" %
+                    (p, n, lag) for lag, p, n in behind[:MOVES_SHOWN]]
 
 
 def shared_line(names: list[str]) -> list[str]:
     some = ", ".join(map(clean, names[:WHY_MAX]))
-    return ["", "  shared with everybody, though sharing.accounts does not name them: %s%s" % (
+    return ["", "  accounts that share with all users but are not in sharing.accounts: %s%s" % (
         some, ", ..." * (len(names) > WHY_MAX))] if names else []
 
 
@@ -96,7 +96,7 @@ def screen(terminal: Terminal, status: dict[str, Any], cluster: Cluster,
     rows = [row_of(terminal, status, n, cluster, figures.get(n["id"], {})) for n in shown]
     room = terminal.height - len(shown) - BELOW_LINES
     more = ["  ... and %d more" % (len(nodes) - len(shown))] if len(nodes) > len(shown) else []
-    head = ["node", "state", "leads", "holds", "clients", "disk free", "address"]
+    head = ["node", "state", "leader of", "replicas", "clients", "disk free", "address"]
     return [headline(terminal, status, troubles), *lines_of_troubles(terminal, troubles, room), "",
             *terminal.table(head, rows), *more, *lines_of_etcd(terminal, status),
             *lines_of_work(status)]

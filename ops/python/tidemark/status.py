@@ -85,7 +85,7 @@ def show(given: argparse.Namespace, terminal: Terminal, look: Look) -> None:
 
 def write_page(given: argparse.Namespace, look: Look) -> None:
     if not given.quiet:
-        messages.say("watching the nodes for %g seconds" % given.seconds)
+        messages.say("collecting metrics from the nodes for %g seconds" % given.seconds)
     samples = watched(look.admins, given.seconds)
     troubles, figures = look.add_figures(given)
     plain = Terminal(io.StringIO())

@@ -56,8 +56,8 @@ class Stop:
         self.signal = number
         signal.alarm(END_SECONDS)
         with suppress(OSError):  # stderr may be closed
-            os.write(2, b"\n%s: stopping; the same command goes on later. Ctrl-C again ends it at "
-                        b"once\n" % os.environb[b"ME"])
+            os.write(2, b"\n%s: stopping; run the same command again to resume. Press Ctrl-C "
+                        b"again to exit immediately\n" % os.environb[b"ME"])
         self.came.set()
         for known in list(self.waiting):
             one = known()

@@ -26,8 +26,8 @@ def installed_data() -> str:
         with open(CONFIG, encoding="utf-8") as f:
             said = DATA.search(f.read())
     except OSError as e:
-        raise Trouble("there is no service here (%s); name the data directory with --data" %
-                      e.strerror) from e
+        raise Trouble("cannot read the configuration of the installed service (%s); specify the "
+                      "data directory with --data" % e.strerror) from e
     return said.group(1) if said else "/var/lib/tidemark"
 
 
@@ -53,7 +53,8 @@ class Tokens:
         if not os.path.isdir(data):
             raise Trouble("there is no directory %s" % data)
         if os.path.lexists(os.path.join(data, "tidemarkd.yaml")):  # ops/run was given this one
-            raise Trouble("the data directory of that server is %s" % os.path.join(data, "mail"))
+            raise Trouble("this directory was created by ops/run; the data directory to pass with "
+                          "--data is %s" % os.path.join(data, "mail"))
         self.data, self.path = data, os.path.join(data, "admin-tokens")
         self.lines: list[str] = []
         with suppress(FileNotFoundError), open(self.path, encoding="utf-8", opener=no_link) as f:
@@ -84,21 +85,23 @@ class Tokens:
 def given_token() -> str:
     token = sys.stdin.readline().strip()
     if not re.fullmatch(r"[!-~]{%d,%d}" % (MIN_CHARACTERS, MAX_CHARACTERS), token):
-        raise Trouble("a token has %d to %d characters, and no blanks" %
-                      (MIN_CHARACTERS, MAX_CHARACTERS))
+        raise Trouble("the token must be %d to %d printable ASCII characters long and must not "
+                      "contain spaces" % (MIN_CHARACTERS, MAX_CHARACTERS))
     return token
 
 
 def refuse_known(tokens: Tokens, name: str) -> None:
     if name in tokens.names():
-        raise Trouble("there is a token %s already; remove it first" % name)
+        raise Trouble("a token named %s already exists; remove it first" % name)
 
 
 def add(data: str, name: str, rights: str, given: bool) -> None:
     if not NAME.fullmatch(name):
-        raise Trouble("%r is no name for a token: letters, digits and . _ - @, at most 64" % name)
+        raise Trouble("%r is not a valid token name; use at most 64 letters, digits and the "
+                      "characters . _ - @, starting with a letter or digit" % name)
     if not RIGHTS.fullmatch(rights):
-        raise Trouble("%r: the rights are read, all or domain:example.org" % rights)
+        raise Trouble("%r is not a valid value for RIGHTS; use read, all or domain:example.org" %
+                      rights)
     refuse_known(Tokens(data), name)
     token = given_token() if given else secrets.token_urlsafe(32)
     digest = hashlib.sha256(token.encode()).hexdigest()
@@ -112,7 +115,7 @@ def add(data: str, name: str, rights: str, given: bool) -> None:
 
 def remove(data: str, name: str) -> None:
     if name not in Tokens(data).names():
-        raise Trouble("there is no token %s" % name)
+        raise Trouble("there is no token named %s" % name)
     with alone(data):
         tokens = Tokens(data)
         tokens.write(tokens.without(name))

@@ -40,8 +40,8 @@ class Commands:
     add: str
     log: str
     etcd: str
-    ports: str = ("look at the network: the ports 7143 to 7148 must be open both ways\n"
-                  "nc -vz ADDRESS 7143     on each, with the address of the other")
+    ports: str = ("check that ports 7143 to 7148 are open in both directions\n"
+                  "nc -vz ADDRESS 7143     # on each machine, with the other's address")
     backs_up: bool = False  # by a timer
 
 
@@ -51,38 +51,42 @@ def commands_of(kind: str, me: str, place: str) -> Commands:
         where = " --dir %s" % shlex.quote(place)
         return Commands(start="%s start%s --node {id}" % (me, where),
                         replace="%s remove%s --node {id} --lost" % (me, where),
-                        add="%s add%s" % (me, where), log="the file %s/node{id}/log" % place,
+                        add="%s add%s" % (me, where), log="%s/node{id}/log" % place,
                         etcd="%s start%s --etcd 1" % (me, where))
     if kind == "run":
-        log = "the file %s/tidemarkd.log" % place
+        log = "%s/tidemarkd.log" % place
         return Commands(start=me, replace=me, add=me, log=log, etcd=me)
-    return Commands(start="%s restart     on the machine of node {id}" % me,
+    return Commands(start="%s restart     # on the machine of node {id}" % me,
                     replace="%s remove --lost {id}" % me,
-                    add="%s token, then %s join on another machine" % (me, me),
+                    add="add a node: run `%s token` here, then `%s join` on the new machine" % (
+                        me, me),
                     log="journalctl -u tidemarkd -p warning",
-                    etcd="systemctl restart tidemark-etcd     on the machines that have it",
+                    etcd="systemctl restart tidemark-etcd     # on each etcd member",
                     backs_up=True)
 
 
-MORE = "nothing now. If one more node fails, mail may stop"
+MORE = "If another node fails, mail may become unavailable."
+DEFERRED = "Incoming mail waits in the MTA's queue."
 # Check of cluster_state.py -> what people notice, and which command helps.
 ADVICE = {
-    "running": ("a pause of 1 to 2 seconds when it began, now nothing. " + MORE[13:],
-                "{start}\n{replace}     if it is lost for good"),
-    "etcd_seen": ("nothing, until a node fails: then nobody takes over from it", "{etcd}"),
-    "undamaged": ("nothing, while other nodes have copies",
-                  "look at the disk ({log})\n{replace}     and then add a new one"),
-    "ready": ("what it leads may be slow or unavailable", "look at {log}"),
-    "connected": ("a pause of 1 to 2 seconds when it began", "{ports}"),
-    "reached": ("copies on that node do not begin", "{ports}"),
-    "is_reached": ("people who are connected to it can't use their mail", "{ports}"),
-    "etcd_whole": ("nothing now; mail stops when too few members are left", "{etcd}"),
-    "writable": ("these accounts can be read, not changed; new mail waits at the mail server",
-                 "start what is down\n{add}"),
-    "grown": ("nothing; but the mail is on one disk only", "{add}"),
-    "serving": ("these accounts can't be used; new mail for them waits at the mail server",
-                "start what is down\nlook at {log}"),
-    "copied": (MORE, "start what is down; what is being copied needs only time\n{add}"),
+    "running": ("Clients saw a pause of 1 to 2 seconds when the node failed. " + MORE,
+                "{start}\n{replace}     # if the node is permanently lost"),
+    "etcd_seen": ("None now, but failover is not possible if a node fails.", "{etcd}"),
+    "undamaged": ("None, as long as other nodes have intact replicas.",
+                  "check the disk and the log: {log}\n{replace}     # then add a new node"),
+    "ready": ("Accounts that this node leads may be slow or unavailable.", "check the log: {log}"),
+    "connected": ("Clients saw a pause of 1 to 2 seconds when the link failed.", "{ports}"),
+    "reached": ("Partitions cannot be copied to this node.", "{ports}"),
+    "is_reached": ("Users who are connected to this node cannot access their mail.", "{ports}"),
+    "etcd_whole": ("None now. If etcd loses its quorum, a node failure makes mail unavailable.",
+                   "{etcd}"),
+    "writable": ("The accounts in these partitions are read-only. " + DEFERRED,
+                 "start the nodes that are down\n{add}"),
+    "grown": ("None now, but a single disk failure would lose mail.", "{add}"),
+    "serving": ("The accounts in these partitions are unavailable. " + DEFERRED,
+                "start the nodes that are down\ncheck the log: {log}"),
+    "copied": ("None now. " + MORE,
+               "start any nodes that are down, and wait for the copying to finish\n{add}"),
 }
 
 
@@ -119,15 +123,15 @@ def troubles_of(cluster: Cluster, commands: Commands) -> list[Trouble]:
     effects = [t for check in found if check in follow for t in found[check]]
     for t in effects:
         t.follows = bool(causes)
-        t.what = re.sub(r" is down: start it.*", " does not answer here", t.what)
+        t.what = re.sub(r" is down: start it.*", " is not reachable from here", t.what)
     return causes + effects + [t for check in found if check not in CAUSES | follow
                                for t in found[check]]
 
 
 def of_one(commands: Commands) -> Trouble:
     """There is one node, and it is down: that says it all."""
-    return Trouble("the server does not answer", "nobody can use their mail; new mail waits at the "
-                   "mail server", told("{start}\nlook at {log}", commands, 1))
+    return Trouble("the server is not responding", "No user can access mail. " + DEFERRED,
+                   told("{start}\ncheck the log: {log}", commands, 1))
 
 
 def troubles_by(cluster: Cluster, check: str,
@@ -165,8 +169,8 @@ def told(do: str, commands: Commands, node: int) -> str:
 
 def upgrade_of(cluster: Cluster, commands: Commands) -> Iterator[Trouble]:
     for text in lines(cluster.upgraded()):
-        yield Trouble(text, "nothing; but what is new can't be used yet",
-                      "install the new version there\n" + told("{start}", commands, node_in(text)),
+        yield Trouble(text, "None, but the features of the new version are not available yet.",
+                      told("install the new version, then run: {start}", commands, node_in(text)),
                       soon=True)
 
 
@@ -178,26 +182,27 @@ def soon_of(node: int, f: Figures, commands: Commands) -> Iterator[Trouble]:
         if left < CERTIFICATE_SECONDS:
             yield Trouble("%s: the certificate for %s %s" % (
                 name, use, "expires in " + duration_text(left) if left > 0 else "has expired"),
-                "then mail programs refuse to connect" if use == "clients" else MORE,
-                "renew it, then systemctl reload tidemarkd" if use == "clients" else
-                told("{start}", commands, node), soon=True)
+                "Mail clients refuse to connect once the certificate has expired."
+                if use == "clients" else "None now. " + MORE,
+                "renew the certificate, then run: systemctl reload tidemarkd"
+                if use == "clients" else told("{start}", commands, node), soon=True)
     free, total = value(f, "tidemark_disk_free_bytes", 1), value(f, "tidemark_disk_total_bytes", 1)
     if free < total * DISK_SHARE:
-        yield Trouble("%s: %s of the disk are free" % (name, size_text(free)),
-                      "when it is full, new mail waits at the mail server",
-                      "make room\n%s" % commands.add, soon=True)
+        yield Trouble("%s: only %s of disk space is free" % (name, size_text(free)),
+                      "When the disk is full, incoming mail waits in the MTA's queue.",
+                      "free some disk space\n%s" % commands.add, soon=True)
     behind = value(f, "tidemark_search_index_behind_seconds")
     if behind > INDEX_SECONDS:
-        yield Trouble("%s: the search index is behind" % name, "searches for text are slow",
-                      "after an import it needs only time", now - behind, soon=True)
+        yield Trouble("%s: the search index is lagging" % name, "Full-text searches are slow.",
+                      "after an import, wait for the index to catch up", now - behind, soon=True)
     yield from backup_of(name, value(f, "tidemark_backup_time_seconds", -1), commands)
 
 
 def backup_of(name: str, at: float, commands: Commands) -> Iterator[Trouble]:
     if not commands.backs_up or at < 0 or time.time() - at < BACKUP_SECONDS:
         return
-    yield Trouble("%s: %s" % (name, "the last backup is old" if at else "there is no backup"),
-                  "nothing; but what is deleted or lost can't be brought back",
+    yield Trouble("%s: %s" % (name, "no backup has completed" if at else "there is no backup"),
+                  "None now, but mail that is not in a backup cannot be restored if it is lost.",
                   "journalctl -u tidemark-backup" if at else
                   "systemctl enable --now tidemark-backup.timer", at, soon=True)
 
@@ -207,6 +212,6 @@ def line_of(trouble: Trouble) -> str:
     if not trouble.since:
         return trouble.what
     head, colon, rest = trouble.what.partition(": ")
-    if " is " not in head and " not " not in head:
+    if not re.search(" (is|not|cannot) ", head):
         head, colon, rest = trouble.what, "", ""
     return "%s, %s%s%s" % (head, since_text(trouble.since), colon, rest)

@@ -37,9 +37,9 @@ def signal_one(cluster: Cluster, said: Said) -> int:
     """kill, stop, start, pause and resume, of a node or a member of etcd."""
     place, verb = cluster.place, said.verb
     if said.node and said.etcd:
-        raise Usage("%s: one at a time" % verb)
+        raise Usage("%s: specify either --node or --etcd, not both" % verb)
     if said.etcd and said.etcd not in place.members:
-        raise Trouble("there is no etcd %d" % said.etcd)
+        raise Trouble("there is no etcd member %d" % said.etcd)
     if verb == "start":
         start_one(cluster, said)
     elif said.etcd:
@@ -59,7 +59,7 @@ def start_one(cluster: Cluster, said: Said) -> None:
         cluster.start(node)
         cluster.wait_ready(node)
         if cluster.place.found_etcd_older(node):
-            say("node %d runs, but %s" % (node, ETCD_IS_OLDER))
+            say("node %d is running, but %s" % (node, ETCD_IS_OLDER))
     print_json(cluster.place.processes(states=False))
 
 
@@ -67,7 +67,7 @@ def finalize(cluster: Cluster, said: Said) -> int:
     changes.need_etcd(cluster, said.verb)
     why = cluster.why_not("upgraded")
     if why:
-        raise Trouble("not yet: " + why)
+        raise Trouble("cannot finalize the upgrade yet: " + why)
     answer = cluster.place.any_admin().text("POST", "/cluster/finalize", {}).rstrip("\n")
     if answer:
         print(answer)
@@ -78,7 +78,7 @@ def down(cluster: Cluster, _: Said) -> int:
     """Of etcd all members at once: the last one alone would look for the others."""
     cluster.nodes.stop_all(cluster.nodes.ids())
     cluster.place.etcds.stop_all(cluster.place.members)
-    say("stopped")
+    say("the cluster is stopped")
     return 0
 
 
@@ -101,7 +101,7 @@ def main() -> int:
         folder = os.path.realpath(said.dir)
         return VERBS[said.verb](Cluster(Place(folder, made_of(folder))), said)
     except Silent as e:
-        raise Trouble("etcd does not answer: %s" % e) from e
+        raise Trouble("the request to etcd failed: %s" % e) from e
 
 
 if __name__ == "__main__":

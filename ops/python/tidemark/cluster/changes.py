@@ -18,7 +18,8 @@ NOTICE_SECONDS = 15    # until the others have noticed that a node is gone
 
 def need_etcd(cluster: Cluster, verb: str) -> None:
     if not cluster.place.made.etcd:
-        raise Trouble("this is a single node; for %s make a cluster" % verb)
+        raise Trouble("the %s command requires a cluster that was created with at least two nodes" %
+                      verb)
     cluster.place.need_coordinator()
 
 
@@ -64,8 +65,8 @@ def join(cluster: Cluster, node: int) -> None:
     with open(cluster.nodes.file(node, "log"), encoding="utf-8", errors="replace") as f:
         log = f.read()
     if '"node":%d,' % node not in log:
-        raise Trouble("the cluster gave it another id than %d: %s" % (
-            node, log.rstrip("\n").rpartition("\n")[2]))
+        raise Trouble("the cluster did not assign the expected ID %d to the new node: %s" %
+                      (node, log.rstrip("\n").rpartition("\n")[2]))
 
 
 def add_node(cluster: Cluster) -> int:
@@ -99,7 +100,8 @@ def drain(cluster: Cluster, said: Said) -> int:
     node = need_node(cluster, said)
     if "--undo" in said.flags:
         cluster.wish(node, "member")
-        say("node %d stays, and is given partitions again" % node)
+        say("the drain of node %d is canceled; partitions will be assigned to the node again" %
+            node)
     else:
         why = cluster.why_not("left:%d" % node)
         if why:
@@ -115,11 +117,12 @@ def wish_gone(cluster: Cluster, node: int, is_lost: bool) -> None:
     if not is_lost:
         why = cluster.why_not("off:%d" % node)
         if why:
-            raise Trouble("node %d is not empty; drain it first (%s)" % (node, why))
+            raise Trouble("node %d still holds partitions; drain it first (%s)" % (node, why))
         cluster.wish(node, "removed")
         return
     if cluster.nodes.process(node).runs():
-        raise Trouble("node %d is running; --lost is for a node that never comes back" % node)
+        raise Trouble("node %d is still running; use --lost only for a node that is permanently "
+                      "lost" % node)
     insist(NOTICE_SECONDS, lambda: cluster.wish(node, "lost"))
 
 

@@ -12,8 +12,8 @@ from tidemark.waiting import wait_for
 
 READY_SECONDS = 120
 OLDER_EVERY = 8  # looks: the question takes its time
-ETCD_IS_OLDER = ("etcd has lost data (was it emptied?): start all nodes, then run ops/cluster "
-                 "recover")
+ETCD_IS_OLDER = ("etcd has lost data (it may have been emptied or restored from an old copy); "
+                 "start all nodes, then run `ops/cluster recover`")
 
 
 def find_binary(made_with: str = "", again: bool = False) -> str:
@@ -88,7 +88,8 @@ class Cluster:
         """`patience`: so long it may take until it can be spared."""
         if self.place.made.etcd:
             if self.nodes.process(node).is_gone():
-                raise Trouble("node %d is not running; ops/cluster start --node %d" % (node, node))
+                raise Trouble("node %d is not running; start it with `ops/cluster start --dir %s "
+                              "--node %d`" % (node, self.place.folder, node))
             self.place.need_coordinator()
             why = self.why_not("spare:%d" % node, patience)
             if why:

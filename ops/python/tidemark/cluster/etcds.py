@@ -91,4 +91,4 @@ class Etcds(Processes):
     def ready(self, member: int) -> None:
         if not wait_for(READY_SECONDS, lambda: self.answers(member)):
             show_end(self.place(member, "log"))
-            raise Trouble("etcd %d in %s does not answer" % (member, self.folder))
+            raise Trouble("etcd member %d in %s is not responding" % (member, self.folder))

@@ -30,11 +30,11 @@ def rotate(cluster: Cluster, said: Said) -> int:
     need_etcd(cluster, said.verb)
     for n in cluster.nodes.ids():
         if cluster.nodes.process(n).is_gone():
-            raise Trouble("node %d is not running: it would miss the new key" % n)
+            raise Trouble("node %d is not running and would miss the new key; start it first" % n)
     old = read(cluster.place.file("key")).partition("\n")[0]
     generation = int(old.partition(" ")[0]) + 1
     new = "%d %s" % (generation, new_key())
     for lines in ([old, new], [new, old], [new]):
         use_keys(cluster, lines)
-    say("the cluster key now has generation %d" % generation)
+    say("the cluster key was replaced; the new key has generation %d" % generation)
     return 0

@@ -93,5 +93,6 @@ class Nodes(Processes):
         print("\n".join(said), file=sys.stderr)
         if any("there is no node here" in line or "data directory was copied" in line
                for line in said):
-            say("if its disk was lost or is an old copy: ops/cluster remove --node %d --lost, then "
-                "add; the other nodes have copies of its mail" % node)
+            say("if the node's data is lost or is an outdated copy, run `ops/cluster remove --dir "
+                "%s --node %d --lost`, then `ops/cluster add`; the other nodes have replicas of "
+                "its mail" % (self.place, node))

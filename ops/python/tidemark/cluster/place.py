@@ -56,7 +56,7 @@ def made_of(folder: str) -> Made:
         raise Trouble("there is no cluster in %s" % folder)
     lines = text.split("\n")
     if len(lines) != 6 or not all(re.fullmatch("[0-9]{1,6}", line) for line in lines[1:5]):
-        raise Trouble("%s/cluster is damaged" % folder)
+        raise Trouble("the file %s/cluster is damaged" % folder)
     base, etcd, partitions, nodes = map(int, lines[1:5])
     return Made(lines[0], base, etcd, partitions, nodes, lines[5])
 
@@ -111,9 +111,10 @@ class Place:
         """What moves, restarts or admits a node has to be settled in etcd."""
         if self.members and not wait_for(COORDINATOR_SECONDS, lambda: any(
                 self.etcds.answers(m) for m in self.members)):
-            raise Trouble("etcd does not answer, and without it there is no failover: nothing was "
-                          "changed. First: ops/cluster start (or resume) --dir %s --etcd ID; if it "
-                          "lost its data, ops/cluster recover" % self.folder)
+            raise Trouble("etcd is not responding, and this command requires it; nothing was "
+                          "changed. Run `ops/cluster start --dir %s --etcd ID` (or `resume`, if "
+                          "etcd is paused). If etcd has lost its data, run `ops/cluster recover`" %
+                          self.folder)
 
     def found_etcd_older(self, node: int) -> bool:
         """Etcd was emptied, or restored from an old copy: the node waits for `recover`."""

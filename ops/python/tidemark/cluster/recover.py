@@ -41,13 +41,15 @@ def accept(cluster: Cluster) -> None:
     with ThreadPoolExecutor(len(nodes)) as pool:
         silent = [str(n) for n, heard in zip(nodes, pool.map(tell, nodes)) if not heard]
     if silent:
-        say("no answer from node %s, which joins again when it is back" % ",".join(silent))
+        say("node %s did not respond; it will rejoin the cluster when it is running again" %
+            ",".join(silent))
 
 
 def recover(cluster: Cluster, said: Said) -> int:
     place = cluster.place
     if not place.made.etcd:
-        raise Trouble("this is a single node; for %s make a cluster" % said.verb)
+        raise Trouble("the %s command requires a cluster that was created with at least two nodes" %
+                      said.verb)
     rows = known_rows(cluster, "--accept-loss" in said.flags)
     write(place.file("recovered"), "".join("%s %s\n" % row for row in rows), 0o600)
     say("creating a new etcd")

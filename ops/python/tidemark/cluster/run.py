@@ -64,14 +64,14 @@ class Server:
     def refuse_double_start(self) -> None:
         pid = self.process.pid()
         if pid:
-            raise Trouble("a server already runs on %s (pid %d); %s" % (
-                self.data, pid, self.stop_command()))
+            raise Trouble("a server is already running in %s (pid %d); stop it with: %s" %
+                          (self.data, pid, self.stop_command()))
         ports = [*self.said.ports.values(), *filter(None, [self.said.managesieve])]
         for number in ports:
             if is_used(number):
-                raise Trouble("port %d is in use; choose others (see --help)" % number)
+                raise Trouble("port %d is in use; choose another port (see --help)" % number)
         if len(set(ports)) < len(ports):
-            raise Trouble("the ports must differ")
+            raise Trouble("each service must have a different port")
 
     def stop_command(self) -> str:
         """To be pasted into a shell."""
@@ -89,8 +89,8 @@ class Server:
         at = os.path.dirname(self.binary)
         if not any(os.access(os.path.join(at, name), os.X_OK) for name in (
                 "tidemark-sieve", "../lib/tidemark/tidemark-sieve")):
-            say("there are no Sieve scripts: %s has no tidemark-sieve; install dovecot-dev and "
-                "dovecot-sieve, and build again" % at)
+            say("Sieve filtering is disabled, because %s does not contain tidemark-sieve; install "
+                "dovecot-dev and dovecot-sieve, then rebuild" % at)
             self.said.managesieve = 0
             return ""
         if not self.said.managesieve and not is_used(MANAGESIEVE):
@@ -105,7 +105,8 @@ class Server:
         with open(self.log, "ab") as log:
             if self.said.restored and subprocess.run([*command, "--restored"],
                                                      stdout=log).returncode != 0:
-                raise Trouble("%s cannot be used as a backup" % self.file("mail"))
+                raise Trouble("cannot use the backup in %s; see the log %s" %
+                              (self.file("mail"), self.log))
             self.child = self.process.start(command, log)
         wait_for(READY_SECONDS, lambda: self.has_ended() or self.admin.is_ready())
         if self.has_ended() or not self.admin.is_ready():
@@ -153,11 +154,11 @@ def explain(server: Server) -> str:
     lines = [
         "Tidemark is running (pid %d, mail in %s, log in %s)." % (
             server.process.pid(), server.data, server.log), "",
-        "In a mail program: IMAP server 127.0.0.1, port %d (STARTTLS or none) or %d (TLS," % (
-            ports["imap"], ports["imaps"]),
-        "self-signed), user %s.%s" % (
-            user, " Its password is demo; it is for trying out only." if is_demo else ""),
-        "By hand:",
+        "Mail client settings: IMAP server 127.0.0.1, port %d (STARTTLS or plain) or %d (TLS," %
+        (ports["imap"], ports["imaps"]),
+        "self-signed certificate), user %s.%s" %
+        (user, " The password is demo; use this account only for evaluation." if is_demo else ""),
+        "From the command line:",
         "  send   swaks --protocol LMTP --server %s --to %s@localhost" % (server.at("lmtp"), user),
         "  read   curl -u %s 'imap://%s/INBOX;MAILINDEX=1'" % (
             "demo:demo" if is_demo else user, server.at("imap")),

@@ -22,14 +22,15 @@ def main() -> int:
     process = Process(os.path.join(data, "tidemarkd.pid"), os.path.join(data, "tidemarkd.yaml"))
     known = read(process.pid_file)
     if not known:
-        raise Trouble("no server was started on %s by ops/run" % data)
+        raise Trouble("no server was started in %s by `ops/run`" % data)
     if not process.signal(signal.SIGTERM):
         process.forget()
-        raise Trouble("the server on %s is not running (pid %s is gone)" % (data, known))
+        raise Trouble("the server in %s is not running (process %s no longer exists)" %
+                      (data, known))
     if not wait_for(STOP_SECONDS, process.is_gone):
-        raise Trouble("pid %s did not stop within %d s" % (known, STOP_SECONDS))
+        raise Trouble("the server (pid %s) did not stop within %d s" % (known, STOP_SECONDS))
     process.forget()
-    say("stopped (pid %s)" % known)
+    say("stopped the server (pid %s)" % known)
     return 0
 
 

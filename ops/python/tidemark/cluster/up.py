@@ -44,7 +44,8 @@ def run(said: Said) -> int:
     if not os.path.exists(cluster.place.file("cluster")):
         make(cluster, said.data, "--jmap" in said.flags)
     elif "--jmap" in said.flags and not cluster.place.has_jmap():
-        raise Trouble("the cluster in %s was made without --jmap" % folder)
+        raise Trouble("cannot enable JMAP, because the cluster in %s was created without --jmap" %
+                      folder)
     start(cluster)
     while len(cluster.nodes.ids()) < grow:
         add_node(cluster)
@@ -61,16 +62,16 @@ def check(said: Said) -> None:
     if not said.nodes:
         raise Usage("up: --nodes is missing")
     if said.nodes > NODES_MAX:
-        raise Usage("--nodes: at most %d on one machine" % NODES_MAX)
+        raise Usage("--nodes: at most %d nodes can run on one machine" % NODES_MAX)
     if said.partitions > PARTITIONS_MAX:
-        raise Usage("--partitions: at most %d" % PARTITIONS_MAX)
+        raise Usage("--partitions: the maximum is %d" % PARTITIONS_MAX)
     if said.nodes == 1 and said.etcd:
-        raise Usage("one node needs no etcd")
+        raise Usage("--etcd cannot be used with --nodes 1, because a single node does not use etcd")
     said.etcd = said.etcd or int(said.nodes > 1)
     if said.etcd not in (0, 1, 3):
-        raise Usage("--etcd: 1 or 3")
+        raise Usage("--etcd: the number of etcd members must be 1 or 3")
     if said.base_port + 10 * said.nodes + PORTS - 1 > PORT_MAX:
-        raise Usage("--base-port: too high")
+        raise Usage("--base-port is too high: the nodes would need ports above 65535")
 
 
 def read_what_is_there(folder: str, said: Said) -> Made | None:
@@ -82,12 +83,13 @@ def read_what_is_there(folder: str, said: Said) -> Made | None:
     try:
         made = made_of(folder)
     except (Trouble, OSError, ValueError):
-        raise Trouble("%s was not made by ops/cluster: choose another directory" % path) from None
+        raise Trouble("%s was not created by `ops/cluster`; choose another directory" %
+                      path) from None
     if os.path.exists(os.path.join(folder, "created")):
         count = len(Place(folder, made).nodes.ids())
         if said.nodes not in (0, count):
-            say("starting the existing cluster of %d nodes; ops/cluster add or remove changes that"
-                % count)
+            say("starting the existing cluster of %d nodes and ignoring --nodes; use `ops/cluster "
+                "add` or `ops/cluster remove` to change its size" % count)
         return made
     if not said.nodes:
         said.nodes, said.etcd, said.base_port = made.nodes, made.etcd, made.base
@@ -105,8 +107,8 @@ def made_new(said: Said) -> Made:
     if not said.data:
         return Made(str(uuid.uuid4()), said.base_port, said.etcd, said.partitions, said.nodes, "")
     if data_says(said.data, "format") != "1":
-        raise Trouble("%s is not the data directory of a standalone node, or of ops/restore --to" %
-                      said.data)
+        raise Trouble("%s is neither the data directory of a standalone server nor a directory "
+                      "created by `ops/restore --to`" % said.data)
     with open(os.path.join(said.data, "lock"), "a", encoding="ascii") as lock:
         if not take_lock(lock, 0):
             raise Trouble("the node in %s is running; stop it first" % said.data)
@@ -120,7 +122,8 @@ def refuse_used_ports(made: Made) -> None:
     for first in range(made.base, made.base + 10 * (made.nodes + 1), 10):
         for port in range(first, first + PORTS):
             if is_used(port):
-                raise Trouble("port %d is in use; choose --base-port" % port)
+                raise Trouble("port %d is in use; choose another port range with --base-port" %
+                              port)
 
 
 def make(cluster: Cluster, data: str, jmap: bool) -> None:
@@ -162,7 +165,7 @@ def start(cluster: Cluster) -> None:
     for n in nodes:
         cluster.wait_ready(n)
     if any(cluster.place.found_etcd_older(n) for n in nodes):
-        raise Trouble("the nodes run, but " + ETCD_IS_OLDER)
+        raise Trouble("the nodes are running, but " + ETCD_IS_OLDER)
     cluster.wait(120, "serving")
 
 
@@ -178,10 +181,10 @@ def explain(cluster: Cluster, account: Account) -> None:
     command = command_of("cluster")
     where = "--dir " + shlex.quote(place.folder)
     print(as_called("\n".join([
-        "Tidemark runs as a cluster of %d nodes in %s." % (len(nodes), place.folder),
+        "Tidemark is running as a cluster of %d nodes in %s." % (len(nodes), place.folder),
         *("  node %d: %s" % (n, "  ".join("%s %s" % (s, place.at(n, s)) for s in shown))
           for n in nodes),
-        "Every node serves every account, e.g. %s. Try:" % user,
+        "Every node serves every account. For example, try these commands for %s:" % user,
         "  curl -u '%s' 'imap://%s/'" % (":".join(DEMO) if account == DEMO else user,
                                          place.at(place.any_node(), "imap")),
         "  %s owner %s --account %s" % (command, where, shlex.quote(user)),

@@ -25,9 +25,11 @@ def check_machine(machine: Machine, verb: str) -> None:
     if verb in ("init", "join"):
         return
     if machine.is_alone() and verb not in ("status", "restart", "upgrade"):
-        raise Trouble("this machine is alone: ops/node init --advertise ADDRESS makes a cluster")
+        raise Trouble("this command requires a cluster, but this machine is a standalone server; "
+                      "to create a cluster, run `ops/node init --advertise ADDRESS`")
     if not machine.is_node() and not machine.is_alone():
-        raise Trouble("this machine is not a node; run ops/node init or join first")
+        raise Trouble("this machine is not a node yet; run `ops/node init` or `ops/node join` "
+                      "first")
 
 
 def run(said: Said, machine: Machine) -> int:
@@ -46,11 +48,11 @@ def run(said: Said, machine: Machine) -> int:
 def main(arguments: list[str]) -> int:
     said = said_to_node(arguments)
     if os.geteuid() != 0:
-        raise Trouble("this needs root")
+        raise Trouble("this command must be run as root")
     try:
         return run(said, Machine())
     except Silent as e:
-        raise Trouble("etcd does not answer: %s" % e) from e
+        raise Trouble("the request to etcd failed: %s" % e) from e
 
 
 if __name__ == "__main__":

@@ -56,7 +56,7 @@ def make_tokens(services: Services, count: int, files: list[str]) -> list[str]:
     make_folder(machine.tokens, 0o700, "tidemark")
     urls = [m.client for m in members_of(machine) if m.client]
     if not urls:
-        raise Trouble("etcd does not answer")
+        raise Trouble("cannot create a token, because etcd is not responding")
     write(machine.file("etcd-urls"), ",".join(urls) + "\n")
     place = "%s:%d" % (machine.address(), ADMIT_PORT)
     pin = url_safe(pin_of(machine.tls, "server"))
@@ -67,7 +67,8 @@ def make_tokens(services: Services, count: int, files: list[str]) -> list[str]:
         write(os.path.join(machine.tokens, name), "%d\n" % (time.time() + VALID_SECONDS))
         made.append("%s/%s.%s" % (place, secret, pin))
     if not wait_for(OPEN_SECONDS, Door(services, files).is_open):
-        raise Trouble("nothing listens on port %d" % ADMIT_PORT)
+        raise Trouble("the service that admits other machines did not start listening on port %d" %
+                      ADMIT_PORT)
     return made
 
 
@@ -80,7 +81,8 @@ def withdraw_tokens(machine: Machine) -> None:
 def close_door(machine: Machine) -> None:
     withdraw_tokens(machine)
     if not wait_for(CLOSE_SECONDS, lambda: not listens(machine.address())):
-        raise Trouble("port %d is still open for machines that join" % ADMIT_PORT)
+        raise Trouble("the service that admits other machines did not stop and is still listening "
+                      "on port %d" % ADMIT_PORT)
 
 
 def listens(host: str) -> bool:
@@ -148,7 +150,7 @@ class Token:
 def read_token(text: str, verb: str) -> Token:
     found = TOKEN.fullmatch(text)
     if found is None:
-        raise Usage("%s: '%s' is not a token" % (verb, text))
+        raise Usage("%s: '%s' is not a valid token" % (verb, text))
     return Token(*found.groups())
 
 
@@ -159,18 +161,18 @@ def fetch(token: Token) -> bytes:
     try:
         server.connect()
         if url_safe(pin_of_peer(server.sock)) != token.pin:
-            raise Trouble("%s refused this machine: its key is not the one that the token names" %
-                          token.place)
+            raise Trouble("cannot redeem the token at %s: the server's public key does not match "
+                          "the token" % token.place)
         server.request("POST", "/join", token.secret)
         answer = server.getresponse()
         said = answer.read(BUNDLE_MAX_BYTES)
     except (OSError, http.client.HTTPException) as e:
-        raise Trouble("%s refused this machine: %s" % (
+        raise Trouble("cannot redeem the token at %s: the connection failed: %s" % (
             token.place, getattr(e, "strerror", None) or e)) from e
     finally:
         server.close()
     if answer.status != 200:
-        raise Trouble("%s refused this machine: %s" % (
+        raise Trouble("cannot redeem the token at %s: %s" % (
             token.place, said.decode(errors="replace").partition("\n")[0]))
     return said
 
@@ -196,5 +198,6 @@ def fetch_files(machine: Machine, token: Token, names: list[str], verb: str) -> 
         give_to("tidemark", os.path.join(folder, "cluster.key"))
     except (tarfile.TarError, KeyError, ValueError) as e:
         shutil.rmtree(folder)
-        raise Trouble("the token of %s is not for %s" % (token.place, verb)) from e
+        raise Trouble("the token from %s was not issued for the %s command" %
+                      (token.place, verb)) from e
     return folder

@@ -27,8 +27,8 @@ def check_address(host: str) -> None:
     try:
         socket.getaddrinfo(host.strip("[]"), None)
     except (OSError, UnicodeError) as e:
-        raise Trouble("--advertise: %s is not known here: %s" % (
-            host, getattr(e, "strerror", None) or "it is no name")) from e
+        raise Trouble("--advertise: cannot resolve %s on this machine: %s" %
+                      (host, getattr(e, "strerror", None) or "invalid host name")) from e
 
 
 def begin_anew(node: Node, said: Said, invitation: Optional[Invitation] = None) -> None:
@@ -36,15 +36,16 @@ def begin_anew(node: Node, said: Said, invitation: Optional[Invitation] = None) 
     if not machine.is_node():
         return
     if is_of_use(node, said):
-        raise Trouble("this machine is already a node; see ops/node status")
+        raise Trouble("this machine is already a cluster node; see `ops/node status`")
     own = brings_own_data(node, said)
     number = machine.data_says("node")
     if number and not own and not node.was_removed(int(number)) and \
             not (invitation and invitation.has_no(int(number))):
         if invitation:
             invitation.refuse()
-        raise Trouble("this machine is already node %s of a cluster; ops/node restart starts it. "
-                      "If it is to begin again, put its data aside: mv %s %s.old; then repeat "
-                      "this" % (number, machine.data, machine.data))
-    say("this machine was a node before, and becomes a new one")
+        raise Trouble("this machine is already node %s of a cluster. To start that node, run "
+                      "`ops/node restart`. To set up a new node instead, move the old data aside "
+                      "with `mv %s %s.old`, then run this command again" %
+                      (number, machine.data, machine.data))
+    say("this machine was a cluster node before; setting it up as a new node")
     forget_cluster(node.services, keep_configuration=True, keep_data=own)

@@ -12,7 +12,8 @@ def run(node: Node, said: Said) -> int:
     node.need_coordinator()
     if said.undo:
         node.wish(number, "member")
-        say("node %d stays, and is given partitions again" % number)
+        say("the drain of node %d is canceled; partitions will be assigned to the node again" %
+            number)
         return 0
     why = node.why_not("left:%d" % number)
     if why:

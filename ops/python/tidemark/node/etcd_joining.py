@@ -64,12 +64,13 @@ def promote(etcd: Etcd, peer: str) -> None:
     def step() -> Optional[bool]:
         mine = at(etcd.members(), peer)
         if mine is None:
-            raise Trouble("this machine is no member of etcd any more")
+            raise Trouble("this machine is no longer an etcd member")
         if mine.learner:
             etcd.promote(mine)
         return None if mine.learner else True
     try:
         repeat(PROMOTE_SECONDS, step)
     except Silent as e:
-        raise Trouble("the new member of etcd does not get what the others have: %s. Do they reach "
-                      "this machine at %s?" % (e, peer.removeprefix("https://"))) from e
+        raise Trouble("the new etcd member did not catch up with the other members: %s. Check that "
+                      "they can reach this machine at %s" %
+                      (e, peer.removeprefix("https://"))) from e

@@ -80,11 +80,11 @@ class View:
         if self.mine.get("state") != "member":
             return ""
         if self.is_member():
-            return "" if self.has_data else "this machine's member of etcd has lost its data"
+            return "" if self.has_data else "the etcd member on this machine has lost its data"
         if self.has_moved():
-            return "this machine has another address now" if self.is_reached() else ""
+            return "the address of this machine has changed" if self.is_reached() else ""
         if self.has_data:
-            return "this machine's member of etcd was removed"
+            return "the etcd member on this machine was removed from etcd"
         if self.is_missing() and (self.is_first() or self.missing_seconds > OTHERS_SECONDS):
             return "etcd has %d of %d members" % (len(voters(self.members)), self.wanted)
         return ""
@@ -165,7 +165,7 @@ class Keeper:
         try:
             return self.keep()
         except (Silent, Trouble, OSError) as e:
-            say("cannot look after etcd's members: %s" % e)
+            say("cannot maintain the etcd membership: %s" % e)
             return 1
 
 
@@ -173,7 +173,8 @@ def replace(etcd: Etcd, view: View) -> None:
     """One that is lost makes room, if all others are there."""
     lost = view.lost()[0]
     if all(etcd.answers(m) for m in voters(view.members) if m != lost):
-        say("the member of etcd at %s is away for good; replacing it" % lost.host)
+        say("the etcd member at %s has been unreachable for longer than cluster.replace-after; "
+            "replacing it" % lost.host)
         etcd.remove(lost)
         view.members = etcd.members()
 

@@ -110,7 +110,7 @@ class EtcdMember:
         self.clear()
         initial = join(self.etcd(), self.name, self.peer, wanted)
         if initial:
-            say("adding a member to etcd")
+            say("adding this machine as an etcd member")
             self.write_arguments(initial, "existing")
         elif at(self.etcd().members(), self.peer) is None:
             return  # there are enough
@@ -137,12 +137,13 @@ class EtcdMember:
         member = at(self.etcd().members(), before) if before else None
         if member is None:
             return
-        say("etcd moves to %s" % self.address)
+        say("changing the address of this machine's etcd member to %s" % self.address)
         MachineCertificates(self.machine, self.address).make_anew()
         try:
             self.etcd().move(member, self.peer)
         except Silent as e:
-            raise Trouble("etcd does not take the new address of its member here; try again") from e
+            raise Trouble("etcd did not accept the new address of this machine's etcd member; try "
+                          "again") from e
         self.keep()
         self.services.restart(SERVICE)
         self.wait_ready()
@@ -182,4 +183,5 @@ def remove_member(machine: Machine, host: str) -> None:
         except Silent:
             return False
     if not wait_for(REMOVE_SECONDS, is_gone):
-        raise Trouble("etcd did not remove its member at %s; try again when it answers" % host)
+        raise Trouble("cannot remove the etcd member at %s; try again when etcd is responding" %
+                      host)

@@ -9,7 +9,7 @@ def run(node: Node, _: Said) -> int:
     node.need_coordinator()
     why = node.why_not("upgraded")
     if why:
-        raise Trouble("not yet: " + why)
+        raise Trouble("cannot finalize the upgrade yet: " + why)
     said = node.admin.text("POST", "/cluster/finalize", {}).strip()
     if said:
         print(said)

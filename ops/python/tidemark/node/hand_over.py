@@ -20,7 +20,7 @@ class HandOver:
     def __init__(self, node: Node) -> None:
         self.node = node
         self.total = self.led() or 0
-        self.progress = Progress("handing over", self.total)
+        self.progress = Progress("transferring leadership", self.total)
         self.is_over = threading.Event()
         self.thread = threading.Thread(target=self.watch, daemon=True)
 

@@ -33,16 +33,17 @@ def run(node: Node, said: Said) -> int:
             raise Trouble("there is no directory %s" % said.from_data)  # nor has it moved already
         begin_anew(node, said)
     if node.machine.is_node():
-        raise Trouble("this machine is already a node; see ops/node status. Others join it with "
-                      "what ops/node token prints. If it has lost its disk: ops/node join makes it "
-                      "a new one, init --from DIR brings back a backup")
+        raise Trouble("this machine is already a cluster node; see `ops/node status`. To add "
+                      "another machine, run `ops/node token`. If this machine has lost its disk, "
+                      "run `ops/node join` to rejoin as a new node, or `ops/node init --from DIR` "
+                      "to restore a backup")
     if said.zone and not said.advertise:
-        raise Usage("--zone is for a cluster: --advertise is missing")
+        raise Usage("--zone applies only to a cluster and requires --advertise")
     if said.advertise:
         check_address(said.advertise)
     jmap.choose(node.machine.config, said)
     os.umask(0o022)
-    say("installing")
+    say("installing the service")
     if said.advertise:
         begin_cluster(node, said)
     else:
@@ -74,14 +75,14 @@ def begin_alone(node: Node, said: Said) -> None:
 def explain_alone(machine: Machine, domains: list[str]) -> None:
     host = host_name(domains)
     show("""\
-This machine is a mail server now, and is one again after each reboot.
-  accounts       ops/account add NAME       asks for the password
-  mail programs  IMAP server %s, port %s
+The mail server is running and will start automatically at boot.
+  accounts       create one with `ops/account add NAME`, which prompts for the password
+  mail clients   IMAP server %s, port %s
   JMAP           %s
   incoming mail  %s
-  certificate    signed by itself until %s names yours:
+  certificate    self-signed until you configure your own in %s;
                  see "Certificates" in %s
-  more machines  ops/node init --advertise ADDRESS    makes this one the first of a cluster""" % (
+  cluster        to make this machine the first node, run `ops/node init --advertise ADDRESS`""" % (
         host, ports_text(machine), jmap.explained(machine.config, host, machine.manual),
         lmtp_text(machine), machine.config.path, machine.manual))
 
@@ -113,11 +114,11 @@ def ports_text(machine: Machine) -> str:
 def lmtp_text(machine: Machine) -> str:
     at = machine.config.listens("lmtp")
     if not at:
-        return "none, as lmtp.listen says"
+        return "not accepted over TCP, because lmtp.listen is empty"
     if re.match(r"0\.0\.0\.0:|\[::\]:", at):
         at = "127.0.0.1:" + at.rpartition(":")[2]
-    return "by LMTP at %s. In Postfix's main.cf:\n%17svirtual_transport = lmtp:inet:%s" % (
-        at, "", at)
+    return "over LMTP at %s. Add this line to Postfix's main.cf:\n" \
+        "%17svirtual_transport = lmtp:inet:%s" % (at, "", at)
 
 
 # ---- the first of a cluster
@@ -171,10 +172,11 @@ def write_cluster_configuration(machine: Machine, said: Said, etcd: list[str]) -
 
 def explain_cluster(tokens: list[str]) -> None:
     show("\n".join([
-        "This machine is the first of the cluster. On two others, now or within an hour:",
-        *("  ops/node join --advertise ADDRESS     and when it asks: " + t for t in tokens),
-        "Until the first of them has copies, all mail is on this machine's disk only.",
-        "Create accounts with ops/account add NAME; check the cluster with ops/node status."]))
+        "This machine is the first node of the cluster. Within an hour, run one of these commands "
+        "on each of two other machines:",
+        *("  ops/node join --advertise ADDRESS     # token to enter: " + t for t in tokens),
+        "Until a second node has its replicas, all mail is stored only on this machine.",
+        "Create accounts with `ops/account add NAME`. Check the cluster with `ops/node status`."]))
 
 
 # ---- with data that are there already
@@ -199,7 +201,8 @@ def take_over(machine: Machine, said: Said) -> None:
         except FileNotFoundError:
             pass
         except OSError:
-            raise Trouble("%s is not empty" % data) from None
+            raise Trouble("cannot move the data to %s, because that directory is not empty" %
+                          data) from None
         try:
             shutil.move(folder, data)
         except OSError as e:

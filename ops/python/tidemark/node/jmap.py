@@ -13,10 +13,10 @@ from tidemark.node.node import Said
 PORTS = {"https": 443, "proxy": 8080}
 WAYS = (*PORTS, "off")
 QUESTION = """\
-Serve JMAP, for webmails and phones?
-  https   on port 443, with the certificates of IMAP
-  proxy   on 127.0.0.1:8080, behind a web server such as nginx or Caddy
-  off     not now
+Do you want to serve JMAP, which some webmail and mobile clients use?
+  https   serve JMAP on port 443, with the same certificates as IMAP
+  proxy   serve JMAP on 127.0.0.1:8080, behind a reverse proxy such as nginx or Caddy
+  off     do not serve JMAP (you can enable it later)
 """
 
 
@@ -52,7 +52,7 @@ def choose(config: Configuration, said: Said) -> None:
         raise Usage("--jmap-port needs --jmap https or --jmap proxy")
     if config.has("jmap"):
         if said.jmap:
-            say("JMAP stays as %s says" % config.path)
+            say("ignoring --jmap, because JMAP is already configured in %s" % config.path)
         return
     if not said.jmap and not config.exists() and sys.stdin.isatty() and sys.stderr.isatty():
         said.jmap = ask()
@@ -60,10 +60,12 @@ def choose(config: Configuration, said: Said) -> None:
         return
     port = said.jmap_port or PORTS[said.jmap]
     if said.jmap == "https" and is_taken("", port):
-        raise Trouble("another program has port %d. If it is a web server, put JMAP behind it with "
-                      "--jmap proxy; or choose another port with --jmap-port" % port)
+        raise Trouble("port %d is in use by another program. If that program is a web server, run "
+                      "JMAP behind it with --jmap proxy. Otherwise choose another port with "
+                      "--jmap-port" % port)
     if said.jmap == "proxy" and is_taken("127.0.0.1", port):
-        raise Trouble("another program has port %d; choose another one with --jmap-port" % port)
+        raise Trouble("port %d is in use by another program; choose another port with --jmap-port" %
+                      port)
     said.jmap_lines = ('jmap: {tls: "*:%d"}\n' if said.jmap == "https" else
                        'jmap: {listen: "127.0.0.1:%d"}\n') % port
 
@@ -82,5 +84,6 @@ def explained(config: Configuration, host: str, manual: str) -> str:
     if port:
         return "https://%s%s/.well-known/jmap" % (host, "" if port == "443" else ":" + port)
     if behind:
-        return "at http://%s, for your web server:\n%17ssee \"JMAP\" in %s" % (behind, "", manual)
+        return "at http://%s, for your reverse proxy;\n%17ssee \"JMAP\" in %s" % (
+            behind, "", manual)
     return "off; see \"JMAP\" in %s" % manual

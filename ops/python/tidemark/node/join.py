@@ -21,9 +21,10 @@ DAY = 86400
 
 def refuse_own_data(machine: Machine) -> None:
     if not machine.uuid() and machine.data_says("node"):
-        raise Trouble("this machine has accounts and mail of its own, in %s. Let the others join "
-                      "it (ops/node init --advertise), or, if nothing of it is needed: systemctl "
-                      "stop tidemarkd; rm -r %s" % (machine.data, machine.data))
+        raise Trouble("this machine cannot join a cluster, because it has its own accounts and "
+                      "mail in %s. To keep them, run `ops/node init --advertise ADDRESS` here and "
+                      "let the other machines join. To delete them, run: systemctl stop tidemarkd; "
+                      "rm -r %s" % (machine.data, machine.data))
 
 
 def run(node: Node, said: Said) -> int:
@@ -39,7 +40,7 @@ def run(node: Node, said: Said) -> int:
     if not is_known and not invitation.folder:
         invitation.read()
     os.umask(0o022)
-    say("installing")
+    say("installing the service")
     install_all(node.services)
     if not is_known:
         invitation.take()
@@ -65,10 +66,11 @@ def become_node(node: Node, said: Said) -> None:
 
 def follow_copies(node: Node) -> None:
     """For people; a program goes on at once."""
-    say("the cluster goes on by itself if you leave this with Ctrl-C")
+    say("waiting for the partitions to be copied; if you press Ctrl-C, the copy continues in the "
+        "background")
     try:
         node.wait_until("balanced:%d" % node.id(), DAY)
-        say("this machine has its copies")
+        say("this node now has all its replicas")
     except KeyboardInterrupt:
         print(file=sys.stderr)
 
@@ -79,8 +81,9 @@ def wait_joined(node: Node) -> None:
         node.wait_until("joined", JOINED_SECONDS)
     except Trouble as e:
         complain(str(e))
-        say("until this node has copies of these partitions, their mail is read-only")
-    say("this machine is node %d; its partitions are being copied here (see ops/node status)" %
+        say("mail in these partitions is read-only until they have been copied to this node")
+    say("this machine is now node %d; partitions are being copied to it (see `ops/node status`)" %
         node.id())
     if len(members_of(node.machine)) == 2:
-        say("both machines are needed until a third joins: without one, mail is soon unavailable")
+        say("both machines are needed until a third machine joins: if either one fails, mail soon "
+            "becomes unavailable")

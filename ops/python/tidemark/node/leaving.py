@@ -30,9 +30,9 @@ def put_data_aside(machine: Machine) -> None:
     try:
         os.rename(machine.data, to)
     except OSError as e:
-        raise Trouble("cannot move %s to %s. If a disk is mounted there, move away what is on it; "
-                      "then repeat this" % (machine.data, to)) from e
-    say("the data of the old node are kept in %s" % to)
+        raise Trouble("cannot move %s to %s. If the directory is a mount point, move its contents "
+                      "elsewhere, then run this command again" % (machine.data, to)) from e
+    say("the data of the old node was moved to %s" % to)
 
 
 def forget_cluster(services: Services, keep_configuration: bool = False,

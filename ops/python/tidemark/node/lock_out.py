@@ -66,15 +66,16 @@ def keep(machine: Machine, folder: str) -> None:
 def draw(node: Node, stolen: int) -> None:
     machine = node.machine
     if stolen == node.id():
-        raise Trouble("this is node %d; run this on a machine that you still control" % stolen)
+        raise Trouble("node %d cannot lock itself out; run this command on a machine that you "
+                      "still control" % stolen)
     address = node.address_of(stolen)
     if not address:
         raise Trouble("there is no node %d" % stolen)
     line = read(machine.file("cluster.key"))
     if "\n" in line:
-        raise Trouble("another new key is on its way, which waits for node %d: ops/node remove "
-                      "--lost %d, let ops/node rotate-key end, then do this again" % (
-                          stolen, stolen))
+        raise Trouble("a key rotation is in progress and is waiting for node %d. Run `ops/node "
+                      "remove --lost %d`, let `ops/node rotate-key` finish, then run this command "
+                      "again" % (stolen, stolen))
     folder = machine.file("lock-out.new")
     shutil.rmtree(folder, ignore_errors=True)
     os.mkdir(folder, 0o700)
@@ -96,13 +97,14 @@ def invite(node: Node, steps: LockSteps, stolen: Stolen) -> None:
     close_door(node.machine)
     nodes = steps.nodes()
     if not nodes:
-        raise Trouble("the node did not list the members of the cluster; try again")
+        raise Trouble("the local node did not return the list of cluster nodes; try again")
     if len(nodes) == 1:
         return
     tokens = make_tokens(node.services, len(nodes) - 1, [stolen.file(name) for name in FILES])
     show("\n".join([
-        "On each of the other machines, now or within an hour (they wait for each other):",
-        *("  ops/node lock-out     and when it asks: " + t for t in tokens)]))
+        "Within an hour, run one of these commands on each of the other machines (the commands "
+        "wait for each other):",
+        *("  ops/node lock-out     # token to enter: " + t for t in tokens)]))
     print_tokens(tokens)
 
 

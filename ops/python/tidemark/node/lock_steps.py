@@ -108,7 +108,7 @@ class LockSteps:
         if not self.node.services.runs(SERVICE):
             return
         if not wait_for(ANSWER_SECONDS, self.all_members_answer):
-            say("not all etcd members answer; continuing")
+            say("some etcd members are not responding; continuing anyway")
         self.node.services.restart(SERVICE)
         EtcdMember(self.node.services, self.machine.address()).wait_ready()
 
@@ -125,11 +125,13 @@ class LockSteps:
     def step(self, step: int, keys: list[str]) -> None:
         use_keys(self.node, keys)
         if not wait_for(ANSWER_SECONDS, lambda: self.tell(step)):
-            raise Trouble("etcd does not answer")
-        say("step %d of %d; waiting until all machines have done it" % (step, STEPS))
+            raise Trouble("cannot record the progress of the lock-out, because etcd is not "
+                          "responding")
+        say("step %d of %d is done here; waiting for the other machines to finish it" %
+            (step, STEPS))
         if not self.wait_done(step):
-            raise Trouble("not all machines have finished this step; run this on each of them, "
-                          "then here again")
+            raise Trouble("not all machines have finished this step; run `ops/node lock-out` on "
+                          "each of the other machines, then run it here again")
         write(self.file("step"), "%d\n" % step)
 
     def run(self) -> None:
@@ -144,7 +146,9 @@ class LockSteps:
             self.step(2, [old, self.key])
         if over < 3:
             if not self.wait_done(3, below=self.node.id()):
-                raise Trouble("a machine with a lower id is stuck")
+                raise Trouble("timed out waiting for a node with a lower ID to finish step 3; "
+                              "check that `ops/node lock-out` is running on every machine, then "
+                              "run it here again")
             self.trust(self.file("ca.pem"))
             self.step(3, [old, self.key])
         if over < 4:

@@ -18,5 +18,5 @@ def one_at_a_time(machine: Machine) -> Iterator[None]:
     path = os.path.join(machine.run, "tidemark-node.lock")
     with open(path, "w", encoding="ascii") as lock:
         if not take_lock(lock, LOCK_SECONDS):
-            raise Trouble("another ops/node command is at work on this machine; try again later")
+            raise Trouble("another `ops/node` command is running on this machine; try again later")
         yield

@@ -62,5 +62,5 @@ class MachineCertificates:
             return
         if any(certificates.expires_within(self.machine.tls, name, RENEW_SECONDS)
                for name in certificates.USAGES):
-            say("the certificates for etcd expire within a year; renewing them")
+            say("this machine's etcd certificates expire within a year; renewing them")
             self.make_anew()

@@ -132,9 +132,10 @@ class Node:
     def need_coordinator(self) -> None:
         """What moves, restarts or admits a node has to be settled in etcd."""
         if not self.waits_for_etcd():
-            raise Trouble("etcd does not answer, and without it there is no failover: nothing was "
-                          "changed. First: systemctl start tidemark-etcd on the machines that have "
-                          "it (most of them must run); if it lost its data, ops/node recover")
+            raise Trouble("etcd is not responding, and this command requires it; nothing was "
+                          "changed. Run `systemctl start tidemark-etcd` on the etcd members (a "
+                          "majority must be running). If etcd has lost its data, run `ops/node "
+                          "recover`")
 
     def was_removed(self, node: int) -> bool:
         """Etcd says so. Some URLs may be of an etcd that is no more."""

@@ -42,11 +42,11 @@ def server_of(process: str) -> list[Server]:
 def started_here() -> Server:
     found = sorted({s for process in iglob("/proc/[0-9]*") for s in server_of(process)})
     if not found:
-        raise Trouble("there is no mail server on this machine: ops/run starts one for trying out, "
-                      "ops/node init makes this machine one")
+        raise Trouble("no Tidemark server was found on this machine; run `ops/run` to start a test "
+                      "server, or `ops/node init` to set up the service")
     if len(found) > 1:
-        raise Trouble("several servers run here; choose one of these: " +
-                      ",".join("%s %s" % s for s in found))
+        raise Trouble("several servers are running on this machine; choose one by passing one of "
+                      "these options: " + ", ".join("%s %s" % s for s in found))
     return found[0]
 
 
@@ -69,7 +69,7 @@ def show_cluster(folder: str, shown: list[str]) -> int:
 def show_run(folder: str, shown: list[str]) -> int:
     found = ADMIN.search(read(os.path.join(folder, "tidemarkd.yaml")))
     if found is None:
-        raise Trouble("no server was started on %s by ops/run" % folder)
+        raise Trouble("no server was started in %s by `ops/run`" % folder)
     nodes = [{"id": 1, "admin": found.group(1)}]
     call_as("run --data " + shlex.quote(folder))
     return status.main(["--kind", "run", "--place", folder, *shown],

@@ -19,8 +19,8 @@ ROWS = "recovering"
 def run(node: Node, said: Said) -> int:
     address = node.machine.address()
     if said.with_host == address:
-        raise Trouble("--with names another machine, where ops/node recover has created the new "
-                      "etcd")
+        raise Trouble("--with must name the other machine on which `ops/node recover` created the "
+                      "new etcd, not this machine")
     if said.with_host:
         follow(node, address, "https://%s:%d" % (said.with_host, ETCD_CLIENT_PORT))
         return 0
@@ -29,7 +29,8 @@ def run(node: Node, said: Said) -> int:
         recover(node, said, member)
     accept(node, member.client)
     os.remove(node.machine.file(ROWS))
-    say("now on each of the other machines: ops/node recover --with " + address)
+    say("the new etcd is running; now run this command on each of the other machines: ops/node "
+        "recover --with " + address)
     return 0
 
 
@@ -57,9 +58,9 @@ def is_used(node: Node) -> bool:
 def recover(node: Node, said: Said, member: EtcdMember) -> None:
     machine = node.machine
     if is_used(node):
-        raise Trouble("etcd works, and what the nodes report may change. If a partition has to be "
-                      "recovered all the same, stop it first, on each machine: systemctl stop "
-                      "tidemark-etcd")
+        raise Trouble("etcd is still working, so the nodes' reports could change during the "
+                      "recovery. To recover a partition anyway, first run `systemctl stop "
+                      "tidemark-etcd` on every machine")
     # What is missing is said before anything has changed.
     rows = list(rows_of(machine.uuid(), reported(node.admin.at, said.reports), said.accept_loss,
                         alone=True))
@@ -72,7 +73,8 @@ def recover(node: Node, said: Said, member: EtcdMember) -> None:
     try:
         Etcd([member.client], machine.tls, CALL_SECONDS).put_all(rows)
     except Silent as e:
-        raise Trouble("etcd at %s does not take its rows: %s" % (member.client, e)) from e
+        raise Trouble("cannot write the recovered cluster state to etcd at %s: %s" %
+                      (member.client, e)) from e
 
 
 # ---- the others
@@ -80,7 +82,7 @@ def recover(node: Node, said: Said, member: EtcdMember) -> None:
 def follow(node: Node, address: str, url: str) -> None:
     machine = node.machine
     if not node.has_etcd([url]):
-        raise Trouble("no new etcd answers at " + url)
+        raise Trouble("the new etcd is not responding at " + url)
     machine.config.set_etcd_urls([url])
     # It may have come in before an interruption, and cannot come back empty.
     remove_member(machine, address)
@@ -96,4 +98,4 @@ def accept(node: Node, url: str) -> None:
     if node.runs():
         node.admin.post("/cluster/accept", {"etcd": url})
     else:
-        say("the node is not running; ops/node restart starts it")
+        say("the node is not running; start it with `ops/node restart`")

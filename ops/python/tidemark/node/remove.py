@@ -46,8 +46,8 @@ def remove_this(node: Node) -> None:
     machine = node.machine
     number = machine.data_says("node")
     if not number:
-        raise Trouble("this machine has lost the data of its node. On another one: ops/node remove "
-                      "--lost ID; then ops/node join makes this one a new node")
+        raise Trouble("the node data on this machine is missing. Run `ops/node remove --lost ID` "
+                      "on another machine, then run `ops/node join` here to rejoin as a new node")
     address = machine.address()
     refresh_configuration(machine)  # soon its own member of etcd does not answer any more
     node.need_coordinator()
@@ -60,11 +60,11 @@ def remove_this(node: Node) -> None:
 
 def leave(node: Node, number: int, peer: str) -> None:
     if not node.runs():
-        raise Trouble("this node is not running; first: ops/node restart")
+        raise Trouble("this node must be running to be removed; start it with `ops/node restart`")
     why = node.why_not("off:%d" % number)
     if why:
-        raise Trouble("this node is not empty; drain it first (%s)" % why)
+        raise Trouble("this node still holds partitions; drain it first (%s)" % why)
     if [m.peer for m in members_of(node.machine)] == [peer]:
-        raise Trouble("the only member of etcd is on this machine; first, on another one: ops/node "
-                      "etcd")
+        raise Trouble("this machine is the only etcd member; run `ops/node etcd` on another "
+                      "machine first")
     node.wish(number, "removed")

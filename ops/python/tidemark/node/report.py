@@ -14,7 +14,7 @@ def misses_etcd(node: Node) -> bool:
 
 def run(node: Node, _: Said) -> int:
     if node.has_etcd():
-        say("etcd works, so this is no report for ops/node recover")
+        say("etcd is still working, so `ops/node recover` will not accept this report")
     else:
         wait_for(MISS_SECONDS, lambda: misses_etcd(node))
     print(node.admin.text("GET", "/cluster").rstrip("\n"))

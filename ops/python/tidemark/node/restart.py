@@ -41,7 +41,7 @@ def restart_alone(node: Node, brings_program: bool) -> None:
     if brings_program:
         install_tidemarkd(node.machine)
         install_units(node.services)
-    say("restarting; clients have to connect again")
+    say("restarting the server; all clients will have to reconnect")
     node.restart()
 
 
@@ -49,13 +49,13 @@ def restart_running(node: Node, brings_program: bool) -> None:
     try:
         number = node.id()
     except Trouble as e:
-        raise Trouble("tidemarkd runs, but does not say how it is. If that lasts: systemctl "
-                      "restart tidemarkd") from e
+        raise Trouble("tidemarkd is running but does not report its status on the admin port. If "
+                      "this persists, run `systemctl restart tidemarkd`") from e
     node.need_coordinator()
     why = node.why_not("spare:%d" % number)
     if why:
-        raise Trouble("this node cannot be restarted now: %s. If it has to be, and its mail may be "
-                      "away for a moment: systemctl restart tidemarkd" % why)
+        raise Trouble("this node cannot be restarted now: %s. To restart it anyway, which may make "
+                      "some mail briefly unavailable, run `systemctl restart tidemarkd`" % why)
     take_program(node, brings_program)
     refuse_older(node)
     refresh_configuration(node.machine)
@@ -70,8 +70,8 @@ def start_stopped(node: Node, brings_program: bool) -> None:
     take_program(node, brings_program)
     refresh_configuration(node.machine)
     if not node.waits_for_etcd():
-        say("etcd does not answer, and this node serves no client before it does: systemctl start "
-            "tidemark-etcd on the machines that have it")
+        say("etcd is not responding, and this node cannot serve clients until it does; run "
+            "`systemctl start tidemark-etcd` on the etcd members")
     node.start()
 
 
@@ -93,6 +93,6 @@ def refuse_older(node: Node) -> None:
     """After finalize an older program would be refused: better now than when none runs."""
     final = int(node.page()["coordinator"].get("protocol", 0))
     if speaks(node.machine) < final:
-        raise Trouble("%s is older than the version that this cluster was finalized for, and would "
-                      "be refused. The running one goes on; install a newer one before it ends" %
-                      node.machine.program)
+        raise Trouble("%s is older than the version for which this cluster was finalized, so the "
+                      "cluster would reject it. The node was not restarted. Install a newer "
+                      "version before the next restart" % node.machine.program)

@@ -44,7 +44,8 @@ def seal(way: str, text: str, key: str) -> str:
     finally:
         os.close(reader)
     if done.returncode != 0:
-        raise Trouble("this machine's key differs from that of the machine that began")
+        raise Trouble("cannot decrypt the new key: this machine's cluster key differs from the key "
+                      "on the machine that started the rotation")
     return done.stdout
 
 
@@ -91,10 +92,10 @@ class Rotation:
     def step(self, generation: int, step: int, lines: list[str]) -> None:
         use_keys(self.node, lines)
         self.tell(generation, str(step))
-        say("step %d of 3; waiting until all machines have done it" % step)
+        say("step %d of 3 is done here; waiting for the other machines to finish it" % step)
         if not wait_for(WAIT_SECONDS, lambda: self.is_done(generation, step)):
-            raise Trouble("not all machines have finished this step; run this on each of them, "
-                          "then here again")
+            raise Trouble("not all machines have finished this step; run `ops/node rotate-key` on "
+                          "each of the other machines, then run it here again")
 
     def run(self) -> int:
         """The generation that there is afterwards."""
@@ -123,5 +124,5 @@ class Rotation:
 def run(node: Node, _: Said) -> int:
     node.need_coordinator()
     withdraw_tokens(node.machine)  # they would give a key that is on its way out
-    say("the cluster key now has generation %d" % Rotation(node).run())
+    say("the cluster key was replaced; the new key has generation %d" % Rotation(node).run())
     return 0

@@ -86,7 +86,7 @@ class Services:
                             "-u", name], stdout=sys.stderr, check=False)
         else:
             show_end(self.log_of(name), SHOWN_LINES)
-        raise Trouble("%s is not running" % name)
+        raise Trouble("%s is not running; see its log lines above" % name)
 
     # ---- without systemd ----
 

@@ -30,12 +30,12 @@ def why_silent(node: Node) -> Trouble:
     """It does not run."""
     number = node.machine.data_says("node")
     if not number:
-        return Trouble("this machine has lost the data of its node. On another one: ops/node "
-                       "remove --lost ID; then ops/node join makes this one a new node")
+        return Trouble("the node data on this machine is missing. Run `ops/node remove --lost ID` "
+                       "on another machine, then run `ops/node join` here to rejoin as a new node")
     if node.was_removed(int(number)):
-        return Trouble("node %s was removed from the cluster; ops/node join makes this machine a "
-                       "new one" % number)
-    return Trouble("node %s is not running; ops/node restart starts it" % number)
+        return Trouble("node %s was removed from the cluster; run `ops/node join` to rejoin as a "
+                       "new node" % number)
+    return Trouble("node %s is not running; start it with `ops/node restart`" % number)
 
 
 def run(node: Node, said: Said) -> int:

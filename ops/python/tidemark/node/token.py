@@ -8,9 +8,10 @@ from tidemark.node.node import Node, Said
 
 def run(node: Node, _: Said) -> int:
     if node.machine.has("lock-out"):
-        raise Trouble("a machine is being locked out; try again when that has finished")
+        raise Trouble("cannot create a token while `ops/node lock-out` is in progress; try again "
+                      "when it has finished")
     tokens = make_tokens(node.services, 1, files_of_cluster(node.machine))
-    say("within an hour, on one more machine: ops/node join --advertise ADDRESS")
-    say("and when it asks: " + tokens[0])
+    say("within an hour, run this command on the new machine: ops/node join --advertise ADDRESS")
+    say("enter this token at the prompt: " + tokens[0])
     print_tokens(tokens)
     return 0
