@@ -203,7 +203,7 @@ def test_too_many_sessions(person):
 
 def test_one_screen_and_nothing_odd(person):
     kim = person("kim")
-    assert "What is odd" not in kim.screen()
+    assert "Warnings" not in kim.screen()
     with kim.client("Round\\\"cube") as c:
         c.okay("CREATE Trash")
         c.okay("UNSUBSCRIBE Trash")

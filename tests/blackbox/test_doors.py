@@ -73,7 +73,7 @@ def test_the_tools_come_by_port_socket_and_token(doors):
     account("passwd", "ann", "--admin", port, password="two\n")
     names = json.loads(account("list", "--admin", port, "--token", doors.token))["accounts"]
     assert "ann" in [a["name"] for a in names]
-    assert "cannot be read" in account("list", "--admin", port, "--token", "/nowhere", code=1)
+    assert "cannot read the file" in account("list", "--admin", port, "--token", "/nowhere", code=1)
     account("delete", "ann", "--admin", doors.socket)
 
 

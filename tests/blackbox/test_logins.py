@@ -165,7 +165,7 @@ def test_of_a_system_only_people_are_imported(connect, admin, server, name):
     text = "\n".join(line.replace("%s", HASHES["yescrypt"]) for line in shadow)
     r = ops_account(server, "import", "-", text=text)
     assert json.loads(r.stdout) == {"added": 1, "changed": 0, "existing": 0, "failed": 0}
-    assert "left out 5 users of the system, or who cannot log in: root, daemon, " in r.stderr
+    assert "skipped 5 system users or users who cannot log in: root, daemon, " in r.stderr
     assert plain(connect(), name + "-a", PASSWORD).ok
 
     passwd = ["root:x:0:0:root:/root:/bin/bash", "nobody:x:65534:65534:nobody:/:/usr/sbin/nologin",

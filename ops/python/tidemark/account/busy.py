@@ -38,5 +38,5 @@ def lines(terminal: Terminal, accounts: list[dict[str, Any]]) -> list[str]:
     rows = [[clean(a["name"]), a["service"], "%.1f" % a["commands"], size_text(a["traffic"])]
             for a in accounts[-SHOWN:]]
     if not rows:
-        return ["no program does anything here just now"]
-    return terminal.table(["account", "service", "commands a second", "traffic a second"], rows)
+        return ["no clients are active on this node right now"]
+    return terminal.table(["account", "service", "commands/s", "traffic/s"], rows)

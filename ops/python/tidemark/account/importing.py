@@ -124,7 +124,8 @@ def bring(admin: Admin, line: Line, said: Said, closed: set[str]) -> str:
         try:
             admin.ask("PUT", path + "/quota", line.quota.limits)
         except Refused as e:
-            raise Refused(e.status, "it is there, but not its quota: %s" % e) from e
+            raise Refused(e.status, "the account exists, but its quota could not be set: %s"
+                                    % e) from e
     return done
 
 
@@ -134,7 +135,7 @@ def read(path: str) -> list[tuple[int, Optional[Line]]]:
     try:
         lines = text.decode("utf-8-sig").splitlines()
     except UnicodeDecodeError as e:
-        raise Trouble("%s is not UTF-8 in line %d" % (
+        raise Trouble("%s: line %d is not valid UTF-8" % (
             path, text.count(b"\n", 0, e.start) + 1)) from e
     return [(number, parse(one)) for number, one in enumerate(lines, 1)]
 
@@ -147,7 +148,7 @@ def people(lines: list[tuple[int, Optional[Line]]]) -> list[tuple[int, Line]]:
     """Those who get an account here; says how many do not."""
     out = [line.name for _, line in lines if line is not None and not line.may_log_in]
     if out:
-        say("left out %d users of the system, or who cannot log in: %s" % (len(out), some(out)))
+        say("skipped %d system users or users who cannot log in: %s" % (len(out), some(out)))
     return [(number, line) for number, line in lines if line is not None and line.may_log_in]
 
 
@@ -159,16 +160,17 @@ def closed_accounts(admin: Admin) -> set[str]:
 def advise(lines: list[Line], count: dict[str, int], update: bool) -> None:
     """What a list cannot say here, and what to do."""
     if count["existing"] and not update:
-        say("%d accounts were here already, and keep password and quota: with --update they "
-            "get those of the list" % count["existing"])
+        say("%d accounts already existed and keep their passwords and quotas; use --update to "
+            "apply the values from the list" % count["existing"])
     blocked = [line.name for line in lines if line.access.blocked is not None]
     if blocked:
-        say("%d accounts are blocked, as they were there (nologin); tidemark account unblock "
-            "opens one: %s" % (len(blocked), some(blocked)))
+        say("%d accounts are blocked because they have nologin set in the list (use tidemark "
+            "account unblock to allow logins): %s" % (len(blocked), some(blocked)))
     uncounted = [line.name for line in lines if line.quota.uncounted]
     if uncounted:
-        say("%d accounts had folders without a limit (quota_rule=..:ignore). Here all "
-            "folders count; see tidemark account quota: %s" % (len(uncounted), some(uncounted)))
+        say("%d accounts had folders that were exempt from the quota (quota_rule=..:ignore). In "
+            "Tidemark all folders count toward the quota, so check these accounts with tidemark "
+            "account quota: %s" % (len(uncounted), some(uncounted)))
 
 
 def advise_names(admin: Admin, account: str) -> None:
@@ -184,15 +186,16 @@ def advise_names(admin: Admin, account: str) -> None:
         return
     here = admin.get("/accounts/%s/names" % path_part(account))
     if (here["names"], here["own"]) != (style, False):
-        say("folders are called %s in the Dovecot here. tidemark import keeps that for each "
-            "account that it copies; for all others say accounts: {names: %s} in tidemarkd.yaml"
+        say("the Dovecot on this machine uses folder names such as %s. tidemark import keeps this "
+            "naming style for each account that it copies; for all other accounts, set accounts: "
+            "{names: %s} in tidemarkd.yaml"
             % (names.example(style), style))
 
 
 def bring_all(admin: Admin, said: Said) -> int:
     signal.signal(signal.SIGINT, signal.SIG_DFL)  # Ctrl-C waits for no thread
     if said.name != "-" and not os.access(said.name, os.R_OK):
-        raise Usage("%s cannot be read" % said.name)
+        raise Usage("cannot read the file %s" % said.name)
     count = {"added": 0, "changed": 0, "existing": 0, "failed": 0}
     new = ""
     closed = closed_accounts(admin) if said.update else set()

@@ -46,7 +46,7 @@ class Said:
 
 def limit_of(verb: str, option: str, value: str) -> Limit:
     if verb != LIMITS[option]:
-        raise Usage("%s is an option of %s only" % (option, LIMITS[option]))
+        raise Usage("%s is valid only with the %s command" % (option, LIMITS[option]))
     if value in ("none", "default"):
         return None if value == "none" else value
     size = SIZE.fullmatch(value.upper()) if option in SIZES else None
@@ -55,15 +55,16 @@ def limit_of(verb: str, option: str, value: str) -> Limit:
     elif re.fullmatch("0|[1-9][0-9]{0,14}", value):
         number = int(value)
     else:
-        raise Usage("%s: '%s' is not a number, none or default" % (option, value))
+        raise Usage("%s: '%s' is not a valid limit; specify a number, none or default"
+                    % (option, value))
     if number == 0:
-        raise Usage("%s: 0 would refuse everything; use none for no limit" % option)
+        raise Usage("%s: a limit of 0 would allow nothing; use none for no limit" % option)
     return number
 
 
 def days_of(word: str) -> Union[int, str]:
     if word != "default" and not re.fullmatch("[0-9]{1,4}", word):
-        raise Usage("'%s' is not a number of days, or default" % word)
+        raise Usage("'%s' is not a valid retention; specify a number of days or default" % word)
     return word if word == "default" else int(word)
 
 
@@ -79,7 +80,7 @@ def take_word(said: Said, word: str) -> None:
     elif said.verb == "keep-deleted" and said.days == "":
         said.days = days_of(word)
     else:
-        raise Usage("one account at a time")
+        raise Usage("too many arguments; specify only one account")
 
 
 def take_flag(said: Said, option: str) -> bool:
@@ -120,19 +121,20 @@ def check(said: Said) -> None:
     if said.admin:
         admin("--admin", said.admin)
     if said.token and not os.access(said.token, os.R_OK):
-        raise Usage("--token: %s cannot be read" % said.token)
+        raise Usage("--token: cannot read the file %s" % said.token)
     if verb not in WITHOUT_NAME and not said.name:
-        raise Usage("the name of the %s is missing" % ("list" if verb == "import" else "account"))
+        raise Usage("the name of the %s is missing" % ("file" if verb == "import" else "account"))
     if said.clear and (verb != "quota" or said.limits):
-        raise Usage("--clear is an option of quota, without others")
+        raise Usage("--clear is valid only with the quota command, and cannot be combined with new "
+                    "limits")
     if said.secret_is != "password" and verb not in ("add", "passwd"):
-        raise Usage("--hash and --no-password are options of add and passwd")
+        raise Usage("--hash and --no-password are valid only with the add and passwd commands")
     if (said.scheme or said.update) and verb != "import":
-        raise Usage("--scheme and --update are options of import")
+        raise Usage("--scheme and --update are valid only with the import command")
     if said.json and verb not in ("list", "show", "busy"):
-        raise Usage("--json is an option of list, show and busy")
+        raise Usage("--json is valid only with the list, show and busy commands")
     if said.app and verb != "app-password":
-        raise Usage("%s is an option of app-password" % said.app)
+        raise Usage("%s is valid only with the app-password command" % said.app)
 
 
 def said_to_account(arguments: list[str]) -> Said:

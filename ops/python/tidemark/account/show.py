@@ -10,44 +10,44 @@ Item = dict[str, Any]
 REASONS = {  # of a login that failed
     "password": "wrong password",
     "no-account": "no such account",
-    "refused-elsewhere": "refused by the server that checks passwords",
-    "other-server": "the server that checks passwords did not answer",
+    "refused-elsewhere": "rejected by the external authentication server",
+    "other-server": "the external authentication server did not respond",
     "blocked": "the account is blocked",
-    "network": "not from this network",
+    "network": "login from this network is not allowed",
     "expired": "the password has expired",
-    "token": "not a valid token",
-    "tls": "no TLS",
-    "too-many": "too many attempts at once",
+    "token": "invalid token",
+    "tls": "the client did not use TLS",
+    "too-many": "too many concurrent login attempts",
     "sessions": "too many sessions",
     "unavailable": "the account could not be read",
-    "not-allowed": "may not act for another account",
-    "mechanism": "a mechanism that is not offered",
-    "malformed": "not understood",
-    "cancelled": "broken off by the program",
+    "not-allowed": "not authorized to log in as another user",
+    "mechanism": "unsupported authentication mechanism",
+    "malformed": "malformed authentication request",
+    "cancelled": "canceled by the client",
 }
 FILTERS = {  # what deliveries did, and what the text beside it is
-    "error": "error in a script",
-    "refused": "mail refused",
-    "discarded": "discarded, from",
-    "redirected": "sent on, none kept, to",
+    "error": "Sieve script error",
+    "refused": "message rejected",
+    "discarded": "discarded a message from",
+    "redirected": "redirected (no local copy) to",
     "sent": "sent to",
-    "filed": "put into",
-    "not-sent": "not sent to",
+    "filed": "filed into",
+    "not-sent": "could not send to",
 }
 CHANGES = {
     "moved": "moved",
-    "expunged": "deleted for good",
+    "expunged": "expunged",
     "folder-deleted": "folder deleted",
     "folder-renamed": "folder renamed",
 }
 HIDDEN = {  # why an account does not see what is shared with it
     "declined": "declined",
-    "lookup-missing": "not visible: right l is missing",
-    "earlier-account": "not visible: was for an earlier account of that name",
+    "lookup-missing": "not visible: the lookup right (l) is missing",
+    "earlier-account": "not visible: shared with a deleted account of the same name",
     "no-account": "no such account",
-    "sharing-off": "not visible: sharing is off",
-    "parent-hidden": "its parent is hidden",
-    "not-subscribed": "not subscribed there",
+    "sharing-off": "not visible: sharing is disabled",
+    "parent-hidden": "the parent folder is hidden",
+    "not-subscribed": "the guest is not subscribed",
 }
 
 
@@ -64,7 +64,7 @@ def program_of(item: Item) -> str:
 
 
 def doer_of(change: Item) -> str:
-    rule = "the rule for how long mail stays there"
+    rule = "the folder's retention rule"
     return program_of(change) or (rule if change["service"] == "rule" else change["service"])
 
 
@@ -75,7 +75,7 @@ def folder_rows(account: Item) -> Iterator[list[str]]:
                   for s in f["shared_with"]]
         is_hidden = not f["subscribed"] and f["name"] != "INBOX"  # which all programs show
         yield [clean(f["name"]), str(f["messages"]), str(f["unread"] or ""), size_text(f["bytes"]),
-               "counts in no quota" if f["deleted_mail"] else clean(f["special_use"] or ""),
+               "exempt from quota" if f["deleted_mail"] else clean(f["special_use"] or ""),
                "not subscribed" if is_hidden else "",
                ", ".join(shares)]
 
@@ -98,16 +98,16 @@ def limits_text(today: Item) -> str:
     """ "at most 1,000 commands a second, 200 GB a day" """
     most = []
     if today["commands_limit"]:
-        most.append("{:,} commands a second".format(today["commands_limit"]))
+        most.append("{:,} commands per second".format(today["commands_limit"]))
     if today["traffic_limit"]:
-        most.append(size_text(today["traffic_limit"]) + " a day")
-    return "at most " + ", ".join(most) if most else ""
+        most.append(size_text(today["traffic_limit"]) + " per day")
+    return "limit: " + ", ".join(most) if most else ""
 
 
 def today_rows(account: Item) -> Iterator[list[str]]:
     for t in account["today"]:
         yield [t["service"], "{:,}".format(t["commands"]), size_text(t["traffic"]),
-               "served later %dx" % t["slowed"] if t["slowed"] else "", limits_text(t),
+               "throttled %dx" % t["slowed"] if t["slowed"] else "", limits_text(t),
                "node %d" % t["node"]]
 
 
@@ -122,7 +122,7 @@ def failure_rows(account: Item) -> Iterator[list[str]]:
         if e["tried"] and e["tried"] != account["name"]:
             why += ": " + clean(e["tried"])
             if "@" in e["tried"] and "@" not in account["name"]:
-                why += " (a whole address)"
+                why += " (login name includes a domain)"
         elif e["detail"]:
             why += ": " + clean(e["detail"])
         yield [at(e["last"]), e["service"], clean(e["address"]), why, times(e)]
@@ -135,7 +135,7 @@ def filter_rows(account: Item) -> Iterator[list[str]]:
 
 def change_rows(account: Item) -> Iterator[list[str]]:
     for e in account["changes"]:
-        mails = "{:,} mails".format(e["messages"]) if e["messages"] else ""
+        mails = "{:,} messages".format(e["messages"]) if e["messages"] else ""
         yield [at(e["last"]), CHANGES.get(e["what"], e["what"]), mails, clean(e["detail"]),
                doer_of(e), clean(e["address"])]
 
@@ -147,20 +147,20 @@ def script_rows(account: Item) -> Iterator[list[str]]:
 
 def app_rows(account: Item) -> Iterator[list[str]]:
     for a in account["app_passwords"]:
-        yield [clean(a["name"]), "made " + at(a["created"]), "used " + at(a["last_used"])]
+        yield [clean(a["name"]), "created " + at(a["created"]), "last used " + at(a["last_used"])]
 
 
 Rows = Callable[[Item], Iterator[list[str]]]
 SECTIONS: list[tuple[str, list[str], Rows]] = [
-    ("Folders", ["folder", "mails", "unread", "size", "use", "", "shared with"], folder_rows),
-    ("Shared by others", ["by", "folder", "rights", ""], received_rows),
-    ("Sessions now", ["since", "", "address", "program", ""], session_rows),
-    ("Programs today", ["", "commands", "traffic", "", "", ""], today_rows),
-    ("Last logins", ["last", "", "address", "program", ""], login_rows),
-    ("Failed logins", ["last", "", "address", "why", ""], failure_rows),
+    ("Folders", ["folder", "messages", "unread", "size", "use", "", "shared with"], folder_rows),
+    ("Shared by other users", ["owner", "folder", "rights", ""], received_rows),
+    ("Current sessions", ["since", "", "address", "client", ""], session_rows),
+    ("Client activity today", ["", "commands", "traffic", "", "", ""], today_rows),
+    ("Recent logins", ["last", "", "address", "client", ""], login_rows),
+    ("Failed logins", ["last", "", "address", "reason", ""], failure_rows),
     ("Filters", ["script", "size", ""], script_rows),
-    ("Deliveries and filters lately", ["last", "", "", ""], filter_rows),
-    ("Changes lately", ["last", "", "", "", "by", "address"], change_rows),
+    ("Recent deliveries and filter actions", ["last", "", "", ""], filter_rows),
+    ("Recent changes", ["last", "", "", "", "by", "address"], change_rows),
     ("Application passwords", ["name", "", ""], app_rows),
 ]
 
@@ -168,7 +168,7 @@ SECTIONS: list[tuple[str, list[str], Rows]] = [
 def usage_text(account: Item) -> str:
     """ "4.9 GB of 5.0 GB, 12,345 mails, 7 folders" """
     parts = []
-    for what, unit in (("storage", ""), ("messages", " mails"), ("mailboxes", " folders")):
+    for what, unit in (("storage", ""), ("messages", " messages"), ("mailboxes", " folders")):
         found = account["quota"][what]
         shown = [format(n, ",") if unit else size_text(n)
                  for n in (found["used"], found["limit"]) if n is not None]
@@ -177,9 +177,9 @@ def usage_text(account: Item) -> str:
 
 
 def title(terminal: Terminal, account: Item) -> list[str]:
-    facts = ["since " + at(account["created"])]
+    facts = ["created " + at(account["created"])]
     if not account["password"]:
-        facts.append("no password here")
+        facts.append("no local password")
     if account["groups"]:
         facts.append("groups: " + clean(", ".join(account["groups"])))
     if account["networks"]:
@@ -191,7 +191,7 @@ def title(terminal: Terminal, account: Item) -> list[str]:
 def lines(terminal: Terminal, account: Item) -> list[str]:
     out = title(terminal, account)
     if account["odd"]:
-        out += ["", terminal.paint("What is odd", "red")]
+        out += ["", terminal.paint("Warnings", "red")]
     for one in account["odd"]:
         out += terminal.folded("  - ", clean(one["text"]))
     for name, head, rows_of in SECTIONS:

@@ -30,6 +30,6 @@ def lines(terminal: Terminal, accounts: list[dict[str, Any]]) -> list[str]:
     total = size_text(sum(a.get("storage", 0) for a in accounts))
     rows = [row_of(terminal, a) for a in sorted(accounts, key=lambda a: (
         share_of(a) >= NEARLY, a.get("storage", 0)))]
-    head = ["account", "mails", "size", "of its quota", "groups", ""]
+    head = ["account", "messages", "size", "quota used", "groups", ""]
     return [*(terminal.table(head, rows) if rows else []), "",
             "%d accounts, %s" % (len(accounts), total)]
