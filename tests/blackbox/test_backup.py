@@ -202,7 +202,7 @@ def test_what_several_nodes_had_is_put_together(place):
         data = place.server.path("restored%d" % damaged)
         said, r = place.ops("restore", "--to", data, "--from", vaults[0])
         assert r["nodes"] == 2 and not r["problems"], said
-        assert ("is not used" in said) == damaged, said
+        assert ("skipping the backup of node" in said) == damaged, said
         other = place.started_with(data)
         try:
             with place.client(other) as c:
@@ -288,7 +288,7 @@ def test_one_folder_as_it_was_before_an_accident(place):
         said, r = place.ops("restore", "joe", "--folder", "Work", "--at", moment)
         assert r["added"] == 2 and not r["problems"]
         beside = "Restored %s/Work" % moment[:-3].replace(":", ".")
-        assert beside.split("/")[0] in said and "what there was at " + moment in said
+        assert beside.split("/")[0] in said and "for the state at " + moment in said
         assert mails(c, beside) == (was, 2) and mails(c, "Work") == (here, 2)
 
         uidnext = int(c.select("Work").codes()["UIDNEXT"][0])
@@ -348,12 +348,12 @@ def test_undeleting_says_where_mail_is_that_was_moved(place):
         c.okay("MOVE 1 Work")
         said, r = place.ops("undelete", "joe")
         assert r["added"] == 0
-        assert " to now; nothing was deleted for good\n" in said
-        assert "3 mails are in Trash, which were in INBOX\n" in said
-        assert "1 mail is in Work, which was in INBOX\n" in said
+        assert " to now; no messages were permanently deleted\n" in said
+        assert "3 messages were moved to Trash from INBOX\n" in said
+        assert "1 message was moved to Work from INBOX\n" in said
         assert r["elsewhere"] == [{"account": "joe", "folder": "Trash", "messages": 3},
                                   {"account": "joe", "folder": "Work", "messages": 1}]
-        command = shlex.split(said.splitlines()[-1].split(" lacks now: ")[1])
+        command = shlex.split(said.splitlines()[-1].split(" no longer contains: ")[1])
         assert command[0] == "ops/restore"
         subprocess.run(command, cwd=ROOT, env=dict(os.environ, TIDEMARKD=binary()), check=True)
         assert mails(c) == (was, 5)
@@ -448,7 +448,7 @@ def test_what_only_a_backup_in_between_has(place):
             for back in (20, 0):
                 said, r = place.ops("undelete", "joe", "--since", "1h")
                 assert r["added"] == back, said
-                assert "not decided" not in said
+                assert "possible loss" not in said
             assert mails(c, folder) == (was, 20)
 
 
@@ -518,8 +518,8 @@ def test_what_no_backup_has_is_told(place):
         place.vault = here
         said, r = place.ops("undelete", "joe", "--since", "1h")
         assert r["added"] == 0
-        assert ("no backup has 1 mail of INBOX, deleted at 20" in said) != (
-            "messages that came to INBOX after 20" in said and ": 1. No backup has them" in said)
+        assert ("cannot recover 1 message from INBOX (deleted at 20" in said) != (
+            "no backup contains 1 messages that arrived in INBOX after 20" in said)
 
 
 class Disk:
@@ -567,7 +567,7 @@ def test_people_lose_at_most_a_tenth_beside_a_backup(beside, wanted, varies, wor
 @pytest.mark.parametrize("clock, text, wanted", [
     ("00:04", "23:56", "2026-12-20 23:56:00"), ("00:04", "0:03", "2026-12-21 00:03:00"),
     ("00:04", "today 23:56", "in the future"), ("09:00", "21:30", "2026-12-20 21:30:00"),
-    ("15:30", "16:00", 'it is 15:30 here. If you mean the day before: "yesterday 16:00"')])
+    ("15:30", "16:00", 'on this machine is 15:30); for the previous day, use "yesterday 16:00"')])
 def test_a_time_alone_is_the_last_one(clock, text, wanted):
     now = time.mktime(time.strptime("2026-12-21 " + clock, "%Y-%m-%d %H:%M"))
     try:
@@ -580,8 +580,8 @@ def test_a_time_alone_is_the_last_one(clock, text, wanted):
     ("2026-12-21 14:00", "2026-12-21 14:00:00"), ("21.12.2026, 14:00", "2026-12-21 14:00:00"),
     ("yesterday 9:05", "2026-12-20 09:05:00"), ("90 min ago", "2026-12-21 14:00:00"),
     ("2026-12-21 13:00Z", "2026-12-21 14:00:00"), ("16:00", "in the future"),
-    ("2026-12-20", "is a whole day"), ("03/04/2026 10:00", "is not a time"),
-    ("2026-10-25 02:30", "was there twice"), ("2026-03-29 02:30", "there was no such time")])
+    ("2026-12-20", "has no time of day"), ("03/04/2026 10:00", "is not a valid time"),
+    ("2026-10-25 02:30", "is ambiguous"), ("2026-03-29 02:30", "does not exist in this time")])
 def test_times_as_people_write_them(text, wanted, monkeypatch):
     monkeypatch.setenv("TZ", "Europe/Berlin")
     time.tzset()
@@ -709,7 +709,7 @@ def test_an_account_that_was_deleted(place):
     place.ops("backup")
     place.server.admin.delete("joe")
     said, _ = place.ops("restore", "joe", code=1)
-    assert "makes it again as it was" in said
+    assert "to recreate it from the backup" in said
     place.server.admin.add("joe", "secret")
     _, r = place.ops("restore", "joe", "--into")
     assert r["added"] == 1 and not r["problems"]
@@ -730,7 +730,7 @@ def test_a_full_disk(place):
             for _ in range(80):
                 c.okay("APPEND INBOX ", Lit(os.urandom(60000).hex(), plus=True))
             said, _ = place.ops("backup", code=1)
-            assert place.vault + " is full" in said
+            assert "no space is left in the backup directory " + place.vault in said
             assert place.ops("backup", "--check")[1]["problems"] == 0
             expunge(c)
             assert place.ops("restore", "joe", "--into")[1]["added"] == 10
@@ -793,7 +793,7 @@ def test_one_damaged_message_does_not_take_the_others_away(place):
         f.write(b"damage")
     data = place.server.path("restored")
     said, _ = place.ops("restore", "--to", data)
-    assert path in said and "some large messages are lost" in said
+    assert path in said and "some large messages cannot be restored" in said
     other = place.started_with(data)
     try:
         with place.client(other) as c:
@@ -820,9 +820,9 @@ def test_a_copy_that_was_made_during_a_backup(place):
         expunge(c)
         place.vault = copy
         said, r = place.ops("restore", "joe", "--into")
-        assert "is not complete here" in said and r["added"] == 1
+        assert "is incomplete in this directory" in said and r["added"] == 1
         data = place.server.path("restored")
-        assert "is not complete here" in place.ops("restore", "--to", data)[0]
+        assert "is incomplete in this directory" in place.ops("restore", "--to", data)[0]
 
 
 @pytest.mark.slow
@@ -875,17 +875,17 @@ def test_mistakes_get_clear_words(place, tmp_path):
 
     refused("restore", "joe", words="there is no backup in")
     place.ops("backup")
-    refused("restore", "ann", words="no account ann")
-    refused("restore", "joe", "--folder", "Inbxo", words="but: INBOX")
-    refused("restore", "joe", "--at", "2026-12-01", words="is a whole day", code=2)
-    refused("restore", "joe", "--at", "12/01/2026 10:00", words="is not a time", code=2)
-    refused("restore", "joe", "--at", "2001-01-01 10:00", words="the first one is of")
+    refused("restore", "ann", words="the account ann does not exist")
+    refused("restore", "joe", "--folder", "Inbxo", words="at that time include: INBOX")
+    refused("restore", "joe", "--at", "2026-12-01", words="has no time of day", code=2)
+    refused("restore", "joe", "--at", "12/01/2026 10:00", words="is not a valid time", code=2)
+    refused("restore", "joe", "--at", "2001-01-01 10:00", words="the oldest backup is from")
     refused("restore", "joe", "--at", "2101-01-01 10:00", words="in the future", code=2)
-    refused("undelete", "joe", "--since", "monday", words="is not a time such as", code=2)
+    refused("undelete", "joe", "--since", "monday", words="is not a duration such as", code=2)
     refused("restore", "--to", place.server.data, words="is not empty")
     place.vault = str(tmp_path)
     (tmp_path / "letter").write_text("")
-    refused("backup", words="has other files in it")
+    refused("backup", words="is not a backup directory and is not empty")
 
 
 @pytest.mark.slow

@@ -27,5 +27,5 @@ def test_damaged_partitions_are_told():
 
 def test_it_does_not_wait_for_ever(monkeypatch):
     monkeypatch.setattr(node, "MAKING_SECONDS", -1)
-    with pytest.raises(node.Trouble, match="has not recovered"):
+    with pytest.raises(node.Trouble, match="did not finish its startup recovery"):
         node.state_of(Admin("recovering"))

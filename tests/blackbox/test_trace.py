@@ -203,7 +203,7 @@ def test_who_read_it_in_a_shared_folder():
             b.okay("EXPUNGE")
         text = trace(own, "ann")[1]
         assert "marked as read, marked as deleted in INBOX" in text
-        assert "deleted from INBOX\n%21s  by Phone 2 (IMAP) of bob" % "" in text
+        assert "deleted from INBOX\n%21s  by Phone 2 (IMAP) logged in as bob" % "" in text
 
 
 def test_what_people_write_does_nothing_to_a_terminal():
@@ -225,7 +225,7 @@ def test_what_is_not_to_be_remembered():
         server.admin.add("ann", "pw")
         deliver(server, "ann", simple_mail(subject="secret"))
         code, text = trace(server, "ann")
-        assert code == 1 and "nothing is remembered" in text
+        assert code == 1 and "has no history yet" in text
 
 
 def test_who_was_there_before_all_that_is_remembered():

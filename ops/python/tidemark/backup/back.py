@@ -178,7 +178,8 @@ class Back:
                     and not entry.startswith(SENDING)
                     and not (entry.startswith(OURS) and entry.startswith(JMAP) in has_own)):
                 self.change(b"SETMETADATA %s (%s %s)" % (wire_name(name), quote(entry),
-                                                         quote(value)), name + " " + entry)
+                                                         quote(value)),
+                            "%s: cannot restore the annotation %s" % (name or "account", entry))
 
     def rights(self, name: str) -> None:
         """What others might do with a folder."""
@@ -187,7 +188,7 @@ class Back:
             for who, rights in zip(values[::2], values[1::2]):
                 if who.lower() != self.result.account.lower():
                     self.change(b"SETACL %s %s %s" % (wire_name(name), quote(who), quote(rights)),
-                                "%s: rights of %s" % (name, who))
+                                "%s: cannot restore the access rights of %s" % (name, who))
 
     def folder(self, name: str, into: str, flags: bool, messages: bool) -> None:
         """With `messages`, what was in it and is not in `into` is put there; with `flags` the
@@ -253,7 +254,7 @@ class Back:
             self.now.put(into, [heads[m.uid] for m in batch], [m.body for m in batch])
         except Refused as e:
             if len(batch) == 1:
-                self.result.problems.append("%s: a message of %s: %s"
+                self.result.problems.append("%s: cannot restore the message dated %s: %s"
                                             % (into, batch[0].date.strip(), e.text))
                 return
             middle = len(batch) // 2

@@ -24,16 +24,17 @@ def save(vault: Vault, admin: Admin, keep: float) -> int:
     os.nice(NICE)
     t = take(vault, admin, keep, Pace(lambda: done_by(admin)).rest)
     total = sum(content.size for content in t.run.files.values())
-    say("%s: saved %s, %s of it new, in %.1f s" % (
+    say("%s: backed up %s (%s new) in %.1f s" % (
         time_text(t.run.time), size_text(total), size_text(t.new), time.monotonic() - began))
     if t.run.missing:
-        say("this node has %d of %d partitions: everything comes back only with backups of the "
-            "other nodes as well" % (t.run.partitions - t.run.missing, t.run.partitions))
+        say("this node holds only %d of %d partitions; a full restore also needs the backups of "
+            "the other nodes" % (t.run.partitions - t.run.missing, t.run.partitions))
     if t.trouble:
-        say("warning: the server says: %s. No old backup is removed" % t.trouble)
+        say("warning: no old backups are deleted, because the server reports a problem: %s"
+            % t.trouble)
     if t.near:
-        say("warning: %s is on the same disk as the mail: you need a copy of it elsewhere for the "
-            "day when the disk fails" % vault.path)
+        say("warning: the backup directory %s is on the same disk as the mail; keep a copy "
+            "elsewhere in case this disk fails" % vault.path)
     print(json.dumps({"time": t.run.time, "bytes": total, "new": t.new, "removed": t.removed,
                       "share": t.share.name}))
     return 0
@@ -42,7 +43,7 @@ def save(vault: Vault, admin: Admin, keep: float) -> int:
 def check(vault: Vault) -> int:
     """Reads everything back."""
     vault.open()
-    progress, problems, count = Progress("reading", 0, size_text), [], 0
+    progress, problems, count = Progress("checking backups", 0, size_text), [], 0
     for share in vault.shares():
         with share.locked(False):
             users: dict[str, dict[int, Content]] = {}
@@ -58,9 +59,11 @@ def check(vault: Vault) -> int:
     for problem in problems:
         complain(problem)
     if problems:
-        say("the next backup takes again what the server still has of that: then check once more")
+        say("the next backup copies the damaged files again if the server still has them; run "
+            "--check again after that backup")
     else:
-        say("%d backups are complete and undamaged, %s" % (count, size_text(progress.done)))
+        say("%d backups are complete and undamaged (%s checked)"
+            % (count, size_text(progress.done)))
     print(json.dumps({"runs": count, "bytes": int(progress.done), "problems": len(problems)}))
     return 1 if problems else 0
 
@@ -78,7 +81,7 @@ def damaged(share: Share, users: dict[str, dict[int, Content]], progress: Progre
             share.distrust(next(iter(runs.values())))
             times = ", ".join(time_text(at) for at in sorted(runs)[:AFFECTED_TOLD])
             more = len(runs) - AFFECTED_TOLD
-            found.append("%s: it belongs to the backup%s of %s%s" % (
+            found.append("%s; this file is needed by the backup%s of %s%s" % (
                 e, "s" * (len(runs) > 1), times, " and %d more" % more if more > 0 else ""))
     return found
 
@@ -95,4 +98,4 @@ def run() -> int:
                                                    span_of(options.keep))
 
 
-sys.exit(main(run, "earlier backups are not affected, and the next one continues"))
+sys.exit(main(run, "earlier backups are not affected, and you can run the backup again"))

@@ -20,7 +20,7 @@ def newest_before(vault: Vault | Vaults, moment: float) -> list[tuple[int, Share
              if (times := [at for at in share.whole_times() if at <= moment])]
     if not found:
         first = min(share.whole_times()[0] for share in shares)
-        raise Trouble("there is no backup of %s or before; the first one is of %s"
+        raise Trouble("there is no backup from %s or earlier; the oldest backup is from %s"
                       % (time_text(moment), time_text(first)))
     return sorted(found, key=lambda f: -f[0])
 
@@ -29,7 +29,7 @@ def near(name: str, names: Iterable[str]) -> str:
     """What may have been meant."""
     known = {n.lower(): n for n in names}
     found = difflib.get_close_matches(name.lower(), known, 5, 0.5) or sorted(known)[:10]
-    return ", ".join(known[n] for n in found) or "nothing"
+    return ", ".join(known[n] for n in found) or "none"
 
 
 def reach(share: Share, first: float, last: float) -> float | None:

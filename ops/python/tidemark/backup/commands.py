@@ -69,6 +69,6 @@ def main(run: Callable[[], int], stopped: str) -> int:
         complain("%s%s" % (e.filename + ": " if e.filename else "", e.strerror or e))
     except KeyboardInterrupt:
         print(file=sys.stderr)
-        say("stopped; " + stopped)
+        say("interrupted; " + stopped)
         return 130
     return 1

@@ -93,16 +93,17 @@ def tell(account: str, found: Places, restore: Callable[[str, float], str]) -> N
     moment."""
     for name, mails in list(found.items())[:FOLDERS_MAX]:
         sources = sources_of(mails)
-        more = " and others" if len(sources) > SOURCES_MAX else ""
-        say("%s: %s in %s, which %s in %s%s" % (
-            account, counted(len(mails), "mail is", "mails are"), name,
-            "was" if len(mails) == 1 else "were", ", ".join(sources[:SOURCES_MAX]), more))
+        more = " and other folders" if len(sources) > SOURCES_MAX else ""
+        say("%s: %s moved to %s from %s%s" % (
+            account, counted(len(mails), "message was", "messages were"), name,
+            ", ".join(sources[:SOURCES_MAX]), more))
     if len(found) > FOLDERS_MAX:
-        say("%s: others are in %s" % (account, counted(len(found) - FOLDERS_MAX, "more folder",
-                                                       "more folders")))
+        say("%s: other messages were moved to %s" % (
+            account, counted(len(found) - FOLDERS_MAX, "more folder", "more folders")))
     if found:
         mails = next(iter(found.values()))
         source = sources_of(mails)[0]
         at = best_moment(mails, source)
-        say("%s: move them back in the mail program, or get copies of all that %s had at %s and "
-            "lacks now: %s" % (account, source, time_text(at), restore(source, at)))
+        say("%s: move these messages back with a mail client, or restore copies of all messages "
+            "that %s contained at %s and no longer contains: %s"
+            % (account, source, time_text(at), restore(source, at)))

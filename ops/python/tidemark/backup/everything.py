@@ -57,7 +57,7 @@ def whole_or_nothing(path: str) -> Iterator[str]:
     work = os.path.join(path, UNFINISHED)
     if os.path.exists(path) and (not os.path.isdir(path)
                                  or set(os.listdir(path)) - {UNFINISHED, "lost+found"}):
-        raise Trouble("%s exists and is not empty; move it away first, for example to %s.old"
+        raise Trouble("%s exists and is not empty; rename it first, for example to %s.old"
                       % (path, path.rstrip("/")))
     shutil.rmtree(work, ignore_errors=True)
     os.makedirs(work)
@@ -149,10 +149,10 @@ class Merging:
                 else:
                     self.begin(part)
             except Damaged as e:
-                say("%s: the backup of node %d is not used" % (e, part.run.node))
+                say("%s; skipping the backup of node %d" % (e, part.run.node))
                 self.damaged.append(part)
         if not self.reached:
-            raise Trouble("no backup is whole")
+            raise Trouble("cannot restore: the backups of all nodes are damaged")
 
     def begin(self, part: Part) -> None:
         shutil.rmtree(self.work)  # what a damaged one has left
@@ -190,19 +190,19 @@ class Merging:
                 yield what, partition, (places[0], places[1]), there
             said = p.stderr.read().strip()
         if p.returncode != 0:
-            raise Trouble(said or "putting the backups together failed (%d)" % p.returncode)
+            raise Trouble(said or "merging the backups failed with exit code %d" % p.returncode)
 
     def problems(self, parts: list[Part]) -> list[str]:
         """What did not come."""
         behind = [p for p, place in self.best.items() if self.have[p] < place]
         found = []
         if behind:
-            found.append("accounts in %d of %d partitions (%s) are as they were in an earlier "
-                         "backup, or missing: the newest one is damaged"
+            found.append("accounts in %d of %d partitions (%s) were restored from an older backup "
+                         "or are missing, because the newest backup is damaged"
                          % (len(behind), parts[0].run.partitions, ", ".join(map(str, behind[:10]))))
         good = [part for part in parts if part not in self.damaged]
         if lost := unseen(good):
-            found.append("accounts that only these nodes had are missing: " + lost)
+            found.append("accounts that were stored only on these nodes are missing: " + lost)
         return found
 
 
@@ -222,10 +222,10 @@ def restore_all(vaults: Vaults, moment: float, path: str, program: str, incomple
     if parts[0].run.missing > 0:
         lost = unseen(parts)
         if lost and not incomplete:
-            raise Trouble("there is no backup of these nodes here, and no other may have had all "
-                          "of their accounts: %s. Name the directories with theirs as well (--from "
-                          "DIR), or go on without (--incomplete)" % lost)
-        say("putting together what %d nodes had" % len(parts))
+            raise Trouble("some accounts may exist only in the missing backups of these nodes: %s. "
+                          "Add the directories with those backups (--from DIR), or restore without "
+                          "those accounts (--incomplete)" % lost)
+        say("merging the backups of %d nodes" % len(parts))
     with whole_or_nothing(path) as work:
         total = 2 * sum(part.size for part in parts) - parts[0].size
         with Progress("restoring", total, size_text) as progress:
@@ -236,9 +236,9 @@ def restore_all(vaults: Vaults, moment: float, path: str, program: str, incomple
         give(work, owner)
         os.chown(path, *owner)
     reached, problems = merging.reached, merging.problems(parts)
-    say("%s holds the state of %s%s, %s: a server can be started with it"
+    say("%s now contains the state of %s%s, %s; you can start a server with this data directory"
         % (path, time_text(max(reached)),
-           " (of some accounts that of %s)" % time_text(min(reached))
+           " (for some accounts, the state of %s)" % time_text(min(reached))
            if min(reached) < max(reached) else "", size_text(size)))
     for problem in problems:
         say(problem)

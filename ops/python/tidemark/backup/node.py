@@ -79,8 +79,8 @@ def alone(directory: str) -> Iterator[None]:
     try:
         fd = os.open(os.path.join(directory, "node"), os.O_RDONLY)
     except OSError as e:
-        raise Trouble("cannot read the data directory %s (%s); this needs root, or the server's "
-                      "user, on its machine" % (directory, e.strerror)) from e
+        raise Trouble("cannot read the data directory %s (%s); run the command on the server's "
+                      "machine, as root or as the server's user" % (directory, e.strerror)) from e
     try:
         take_lock(fd, True, "another backup of this node is running")
         yield
@@ -92,10 +92,11 @@ def wait_for_copy(admin: Admin) -> dict[str, object]:
     end = time.monotonic() + MAKING_SECONDS
     while (facts := admin.ask("GET", "/copy"))["state"] == "in-work":
         if time.monotonic() > end:
-            raise Trouble("the server did not finish its copy within %d s" % MAKING_SECONDS)
+            raise Trouble("the server did not finish its snapshot of the data directory within %d s"
+                          % MAKING_SECONDS)
         time.sleep(LOOK_SECONDS)
     if facts["state"] != "ready":
-        raise Trouble("the server could not copy its data: %s" % (
+        raise Trouble("the server could not create a snapshot of its data directory: %s" % (
             "its disk is full" if facts["error"] == "no-space" else facts["error"]))
     return dict(facts)
 
@@ -105,7 +106,8 @@ def state_of(admin: Admin) -> State:
     end = time.monotonic() + MAKING_SECONDS
     while (said := admin.ask("GET", "/cluster"))["why"] in ("recovering", "starting"):
         if time.monotonic() > end:
-            raise Trouble("the server has not recovered within %d s" % MAKING_SECONDS)
+            raise Trouble("the server did not finish its startup recovery within %d s"
+                          % MAKING_SECONDS)
         time.sleep(LOOK_SECONDS)
     learning = sum(p["learner"] == said["node"] for p in said["partitions"])
     return State(len(said["elsewhere"]) + learning, said["why"])
@@ -118,9 +120,10 @@ def copy_of(admin: Admin) -> Iterator[Copy]:
         path = str(admin.ask("GET", "/copy")["directory"])
     except AdminError as e:
         if e.status == 404:
-            raise Trouble("the server is an older version: restart it") from e
+            raise Trouble("the running server is an older version that does not support backups; "
+                          "restart the server to run the installed version") from e
         if e.status == 0:
-            raise Trouble("the server does not answer, and only a running one can be backed up: %s"
+            raise Trouble("the server does not respond, and a backup needs a running server: %s"
                           % e) from e
         raise
     with alone(os.path.dirname(path)):

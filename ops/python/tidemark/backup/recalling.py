@@ -160,7 +160,8 @@ class Recalling:
             for visit in chosen:
                 gone += self.look(share, visit)
         if not self.is_sure:
-            say("%s: there may be more: say it again" % self.account)
+            say("%s: there may be more deleted messages; run the command again to continue the "
+                "search" % self.account)
         self.tell_lost(gone)
 
     def tell_lost(self, gone: list[Gone]) -> None:
@@ -171,10 +172,10 @@ class Recalling:
         for name, some in sorted(folders.items()):
             mails = sum(g.uid != ALL for g in some)
             first, last = (time_text(end(g.left for g in some)) for end in (min, max))
-            when = "at " + first if first == last else "from %s to %s" % (first, last)
-            say("%s: no backup has %s %s, deleted %s" % (
-                self.account, counted(mails, "mail of", "mails of") if mails else "all of", name,
-                when))
+            when = "at " + first if first == last else "between %s and %s" % (first, last)
+            what = counted(mails, "message", "messages") + " from" if mails else "the whole folder"
+            say("%s: cannot recover %s %s (deleted %s): not found in any backup" % (
+                self.account, what, name, when))
             self.is_sure = False
 
     # ---- what was moved ----

@@ -40,14 +40,15 @@ class Restoring:
             some = [n for n in names if n == wanted or n.lower() == wanted.lower() == "inbox"
                     or ("*" in wanted and fnmatch.fnmatchcase(n, wanted))]
             if not some:
-                raise Trouble("there was no folder '%s' at %s, but: %s. If it was deleted, name an "
-                              "earlier time (--at)" % (wanted, time_text(at), near(wanted, names)))
+                raise Trouble("there was no folder '%s' at %s; folders at that time include: %s. "
+                              "If the folder was deleted, specify an earlier time with --at"
+                              % (wanted, time_text(at), near(wanted, names)))
             found += [n for n in some if n not in found]
         return found
 
     def account(self, then: Tidemark, now: Tidemark, name: str, at: int) -> Result:
         result = Result(name)
-        progress = Progress(name + ": putting back mails", 0, number_text)
+        progress = Progress(name + ": restoring messages", 0, number_text)
         back = Back(then, now, result, progress.add)
         only_flags = self.options.flags and not self.options.into
         beside = "" if self.options.into or only_flags else MADE + time.strftime(
@@ -61,13 +62,13 @@ class Restoring:
             if self.options.into and not self.options.folder:
                 back.annotations("")
         if self.options.flags:
-            say("%s: %d messages have the flags of %s again" % (name, result.changed,
-                                                                time_text(at)))
+            say("%s: reset the flags of %d messages to their state at %s"
+                % (name, result.changed, time_text(at)))
         if only_flags:
             return result
-        say("%s: %d messages of %s put back%s%s" % (
+        say("%s: restored %d messages as of %s%s%s" % (
             name, result.added, time_text(at), " into " + beside[:-1] if beside else "",
-            "; %d were there already" % (result.messages - result.added)
+            "; %d were already present" % (result.messages - result.added)
             if result.messages > result.added else ""))
         return result
 
@@ -81,7 +82,7 @@ class Restoring:
         rows = {row["name"]: row for row in listed}
         for name in sorted(names):
             make(there.admin, self.here.admin, rows[name], self.passwords)
-            say("%s is there again, with the password that it had" % name)
+            say("recreated the account %s with its previous password" % name)
         self.gone -= names
 
     def from_run(self, at: int, share: Share, wanted: list[str]) -> list[str]:
@@ -114,14 +115,15 @@ class Restoring:
         runs = newest_before(self.vaults, self.moment)
         self.gone = {name.lower() for name in wanted} - self.here.admin.accounts()
         if self.gone and (not self.options.into or self.options.folder):
-            raise Trouble("there is no account %s now: --into, without --folder, makes it again as "
-                          "it was" % min(self.gone))
+            raise Trouble("the account %s does not exist; to recreate it from the backup, use "
+                          "--into without --folder" % min(self.gone))
         for at, share in runs:
             if wanted:
                 wanted = self.from_run(at, share, wanted)
         if wanted:
-            raise Trouble("there was no account %s at %s, but: %s. If it was deleted, name an "
-                          "earlier time (--at)" % (wanted[0], time_text(runs[0][0]), self.near))
+            raise Trouble("there was no account %s at %s; accounts at that time include: %s. If "
+                          "the account was deleted, specify an earlier time with --at"
+                          % (wanted[0], time_text(runs[0][0]), self.near))
         return tell(self.results)
 
 
@@ -149,7 +151,8 @@ def options_of() -> argparse.Namespace:
     p.add_argument("names", nargs="*")
     options = p.parse_args(words_of(sys.argv[1:]))
     if bool(options.to) == bool(options.names) and not options.list:
-        raise Usage("name accounts, or a new data directory for everything (--to)")
+        raise Usage("specify either the accounts to restore, or --to with a new data directory for "
+                    "a full restore")
     options.source = options.source or [PLACE]
     return options
 
@@ -161,11 +164,11 @@ def run() -> int:
         return list_runs(Vaults(options.source))
     moment = moment_of(options.at) if options.at else float("inf")
     if options.at:
-        say("looking for what there was at %s" % time_text(moment))
+        say("searching the backups for the state at %s" % time_text(moment))
     if options.to:
         return restore_all(Vaults(options.source), moment, options.to, options.program,
                            options.incomplete)
     return Restoring(options, moment).run()
 
 
-sys.exit(main(run, "the same command goes on"))
+sys.exit(main(run, "run the same command again to continue"))

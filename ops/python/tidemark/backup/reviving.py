@@ -86,7 +86,7 @@ class Reviving:
 
     def put_back(self, then: Tidemark, box: Target, some: list[Known]) -> None:
         """Also if the folder has another name now."""
-        with Progress("putting back mails", len(some), number_text) as progress:
+        with Progress("restoring messages", len(some), number_text) as progress:
             back = Back(then, self.now, self.result, progress.add)
             into = self.names.get(box.number, box.name)
             kept = [m.emailid for m in some if m.emailid in self.kept]
@@ -104,7 +104,8 @@ class Reviving:
             self.now.move(next(iter(self.now.closed)), sorted(uids), into)
             self.result.added += len(uids)
         except Refused as e:
-            self.result.problems.append("%s: %s" % (into, e.text))
+            self.result.problems.append("%s: cannot move the deleted messages back: %s"
+                                        % (into, e.text))
 
     def folders_back(self) -> None:
         """Once all moments were looked at: those whose mails have copies elsewhere."""
@@ -114,6 +115,6 @@ class Reviving:
                 if then and some:
                     self.put_back(then, then.mailboxes()[last.name], some)
                     self.elsewhere.forget(last.name, some)
-                    say("%s: the folder %s is back, with %s elsewhere as well" % (
-                        self.account, last.name, counted(len(some), "mail that was",
-                                                         "mails that were")))
+                    say("%s: recovered the folder %s, including %s also in other folders" % (
+                        self.account, last.name, counted(len(some), "message that was",
+                                                         "messages that were")))

@@ -174,7 +174,8 @@ class Searching:
             if moment is None:
                 self.undecided.append(gap)
             elif left == 0 or (blind == 0 and gap.is_blind()):
-                say("%s: there may be more: say it again for one --folder, or with a later --since"
+                say("%s: there may be more deleted messages; run the command again for a single "
+                    "--folder, or with a shorter --since"
                     % self.account)
                 self.is_sure = False
                 return
@@ -196,16 +197,18 @@ class Searching:
             if gap.seconds > COPY_SECONDS and not any(
                     gap.first.time < at < gap.last.time for at in self.times):
                 for name in gap.first.deleted(gap.last):
-                    self.not_decided("%s was deleted after %s and before %s: what came to it in "
-                                     "between is in no backup", name, [gap])
+                    self.not_decided("the folder %s was deleted between %s and %s; messages that "
+                                     "arrived in it during that time are not in any "
+                                     "backup", name, [gap])
         for name, found in sorted(gone.items()):
-            self.not_decided("messages that came to %%s after %%s and had left it by %%s: %d. No "
-                             "backup has them: if they were not moved, they are lost"
+            self.not_decided("no backup contains %d messages that arrived in %%s after %%s and "
+                             "were removed before %%s. Unless they were moved to another folder, "
+                             "they are lost"
                              % sum(count for count, _ in found), name, [gap for _, gap in found])
 
     def not_decided(self, text: str, name: str, gaps: list[Gap]) -> None:
         self.is_sure = False
-        say("%s: not decided: %s" % (self.account, text % (
+        say("%s: possible loss: %s" % (self.account, text % (
             name, time_text(min(gap.first.time for gap in gaps)),
             time_text(max(gap.last.time for gap in gaps)))))
 

@@ -95,7 +95,7 @@ class Story:
             self.flagged(e)
 
     def folder(self, number: int) -> str:
-        return self.names.get(number, "a folder that is gone")
+        return self.names.get(number, "a deleted folder")
 
     def folders(self, mail: Mail) -> list[str]:
         """Where it is now."""

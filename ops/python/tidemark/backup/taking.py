@@ -49,7 +49,7 @@ class Taking:
             self.share.trust(content)
             self.progress.add(missing)
         if content.size != file.size:
-            raise Trouble("%s became shorter while it was read" % file.name)
+            raise Trouble("the file %s became shorter while the backup was reading it" % file.name)
         return content
 
     def run(self) -> Run:
@@ -125,7 +125,8 @@ def take(vault: Vault, admin: Admin, keep: float,
             return add(vault, copy, keep, rest)
     except OSError as e:
         if e.errno in (errno.ENOSPC, errno.EDQUOT):
-            raise Trouble("%s is full; earlier backups there are not affected" % vault.path) from e
+            raise Trouble("no space is left in the backup directory %s; earlier backups are not "
+                          "affected" % vault.path) from e
         raise
 
 
@@ -134,4 +135,4 @@ def catch_up(vault: Vault, admin: Admin) -> None:
     try:
         take(vault, admin, 0)
     except (Trouble, OSError) as e:
-        say("what has changed since the last backup is not looked at: %s" % e)
+        say("changes since the last backup are not included, because a new backup failed: %s" % e)

@@ -25,8 +25,8 @@ FLAGS = {  # what people call it when it is set, and when it is cleared
     "$forwarded": ("marked as forwarded", "no longer marked as forwarded"),
     "$junk": ("marked as junk", "no longer marked as junk"),
     "junk": ("marked as junk", "no longer marked as junk"),
-    "$notjunk": ("marked as no junk", "no longer marked as no junk"),
-    "nonjunk": ("marked as no junk", "no longer marked as no junk"),
+    "$notjunk": ("marked as not junk", "no longer marked as not junk"),
+    "nonjunk": ("marked as not junk", "no longer marked as not junk"),
 }
 FLAG_STEPS = 8  # of a mail that are told one by one
 JOINED_SECONDS = 60
@@ -40,13 +40,13 @@ def shown(text: str) -> str:
 def who_text(who: dict[str, Any], account: str) -> str:
     if not who:
         return "the server"
-    program = shown(who.get("program") or "a program that does not say its name")
+    program = shown(who.get("program") or "an unidentified client")
     if who.get("service") == "lmtp":
-        text = "mail server " + shown(who.get("program", ""))
+        text = "MTA " + shown(who.get("program", ""))
     else:
         text = "%s (%s)" % (program, who.get("service", "").upper())
     if who.get("account", account) != account:
-        text += " of " + shown(who["account"])
+        text += " logged in as " + shown(who["account"])
     text += ", " + who["address"] if "address" in who else ""
     return text + (", session %d" % who["session"] if "session" in who else "")
 
@@ -63,7 +63,7 @@ def flags_text(step: Step) -> str:
                      [flag_text(f, False) for f in step.cleared]) or "other flags changed"
     text += " in " + shown(step.folder)
     if step.some:
-        return "perhaps %s: one of %d such changes until %s" % (
+        return "possibly %s: the history groups %d such changes up to %s" % (
             text, step.changes, time_text(step.until or step.when)[11:])
     if step.changes:
         text += ", %d times" % step.changes
@@ -81,9 +81,9 @@ def what_text(step: Step, about: dict[str, Any]) -> str:
         flags = ["already " + flag_text(f, True) for f in about.get("flags", ())]
         if decision.startswith(("filed into " + folder, "kept in " + folder)):
             return ", ".join([decision, *flags])
-        return ", ".join(["came into " + folder, *flags, *([decision] if decision else [])])
+        return ", ".join(["arrived in " + folder, *flags, *([decision] if decision else [])])
     if step.what == "not-kept":
-        return decision or "not kept"
+        return decision or "not stored"
     if step.what == "folder-deleted":
         return "deleted with the folder %s" % folder
     return "%s from %s%s" % (step.what, folder, " to " + to if to else "")
@@ -91,9 +91,9 @@ def what_text(step: Step, about: dict[str, Any]) -> str:
 
 def title(about: dict[str, Any]) -> str:
     if not about:
-        return "A mail that came before all that is remembered"
+        return "A message that arrived before the account history begins"
     parts = ['"%s"' % shown(about["subject"]) if "subject" in about
-             else "A mail without a subject"]
+             else "A message without a subject"]
     sender = about.get("from") or about.get("sender")
     parts += ["from " + shown(sender)] if sender else []
     parts += [size_text(about["size"])] if "size" in about else []
@@ -144,18 +144,18 @@ def print_mails(story: Story, mails: Iterable[Mail], account: str) -> None:
     for same in together.values():
         mail = same[0]
         print(title(mail.about) if len(same) == 1 else
-              "%d mails that came before all that is remembered" % len(same))
+              "%d messages that arrived before the account history begins" % len(same))
         for step in shortened(joined(mail.steps)):
             if step is None:
-                print("%21s  ... older changes of flags: see --json" % "")
+                print("%21s  ... older flag changes omitted; use --json to see them" % "")
             else:
                 print_step(step, mail.about, account)
         folders = [shown(name) for name in story.folders(mail)]
-        print("  now: %s\n" % ("in " + ", ".join(folders) if folders else "in no folder"))
+        print("  now: %s\n" % ("in " + ", ".join(folders) if folders else "not in any folder"))
 
 
 def options() -> argparse.Namespace:
-    p = argparse.ArgumentParser(parents=[admin_options()], add_help=False)
+    p = admin_options()
     p.add_argument("account")
     which = p.add_mutually_exclusive_group()
     which.add_argument("--message-id", default="")
@@ -171,7 +171,7 @@ def run() -> int:
     o = options()
     asked = bool(o.message_id or o.subject or o.folder)
     if "" in (o.account, o.since):
-        raise Usage("an option is empty")
+        raise Usage("the account name and --since must not be empty")
     since = moment_of(o.since) if o.since else 0 if asked else time.time() - DAY_SECONDS
     history = Admin(o.admin, o.token or "").get(page_of(o.account, "/history"))
     story = Story(history)
@@ -183,10 +183,11 @@ def run() -> int:
     else:
         print_mails(story, mails, history["name"])
     if not mails:
-        say("no such mail. If it was sent after %s, it did not get here: ask the mail server in "
-            "front. What came before, and was not touched since, is where it was"
+        say("no matching message found. If the message was sent after %s, it never reached "
+            "Tidemark: check the log of your MTA. Older messages are listed only if they have "
+            "changed since then"
             % time_text(story.began) if story.began else
-            "nothing is remembered of this account yet")
+            "this account has no history yet")
     return 0 if mails else 1
 
 

@@ -65,7 +65,7 @@ class Undeleting:
             self.search(began)
         r.folders_back()
         self.check_folders()
-        say("%s: looked %s; %s" % (self.account, self.looked, self.found()))
+        say("%s: searched %s; %s" % (self.account, self.looked, self.found()))
         self.places = r.elsewhere.places(r.trash)
 
     def search(self, until: float) -> None:
@@ -82,7 +82,7 @@ class Undeleting:
     def check_folders(self) -> None:
         for folder in self.reviving.folders:
             if folder not in {n.lower() for n in self.names}:
-                raise Trouble("there was no folder '%s'; there were: %s"
+                raise Trouble("there was no folder '%s'; known folders include: %s"
                               % (folder, near(folder, self.names)))
 
     # ---- what people read last ----
@@ -90,14 +90,14 @@ class Undeleting:
     def found(self) -> str:
         r = self.reviving
         if r.result.added:
-            return "%s back" % counted(r.result.added, "deleted mail is", "deleted mails are")
+            return "recovered %s" % counted(r.result.added, "deleted message", "deleted messages")
         if r.result.problems or not self.is_sure:
-            return "nothing came back"
+            return "no messages were recovered"
         if r.folders:
-            return "nothing was deleted for good from the folders that you named"
+            return "no messages were permanently deleted from the specified folders"
         if r.drafts:
-            return "nothing was deleted for good; drafts are looked at only with --folder"
-        return "nothing was deleted for good"
+            return "no messages were permanently deleted (drafts are searched only with --folder)"
+        return "no messages were permanently deleted"
 
 
 def looked_at(shares: list[Share], since: float) -> str:
@@ -126,7 +126,7 @@ def undelete(options: argparse.Namespace, here: Here, backups: Backups, name: st
     except AdminError as e:
         if e.status != 404:
             raise
-        raise Trouble("there is no account %s; there are: %s"
+        raise Trouble("there is no account %s; existing accounts include: %s"
                       % (name, near(name, here.admin.accounts()))) from e
     found = Undeleting(reviving, backups, since)
     found.all()
@@ -151,4 +151,4 @@ def run() -> int:
         "backups": sum(u.reviving.moments for u in done), "elsewhere": elsewhere})
 
 
-sys.exit(main(run, "the same command goes on"))
+sys.exit(main(run, "run the same command again to continue"))

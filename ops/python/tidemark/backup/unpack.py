@@ -181,8 +181,8 @@ def wait_ready(here: Here, process: subprocess.Popen[bytes], log: str) -> None:
             return
         time.sleep(0.02)
     with open(log, encoding="utf-8", errors="replace") as f:
-        last = (f.read().strip().splitlines() or ["it does not say why"])[-1]
-    raise Trouble("the server that reads the backup did not start: %s" % last)
+        last = (f.read().strip().splitlines() or ["its log is empty"])[-1]
+    raise Trouble("the temporary server that reads the backup did not start: %s" % last)
 
 
 @contextmanager

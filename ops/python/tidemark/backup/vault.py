@@ -90,7 +90,7 @@ def take_lock(fd: int, to_write: bool, why_not: str) -> None:
     try:
         fcntl.flock(fd, fcntl.LOCK_EX | fcntl.LOCK_NB if to_write else fcntl.LOCK_SH)
     except BlockingIOError:
-        raise Trouble(why_not + "; try again when it has ended") from None
+        raise Trouble(why_not + "; try again when it has finished") from None
 
 
 # ---- files that a power cut does not take back ----
@@ -191,7 +191,7 @@ class Share:
         if not self.whole:
             times = self.whole = self.times()
             while times and not self.is_whole(times[-1]):
-                say("the backup of %s is not complete here" % time_text(times[-1]))
+                say("the backup from %s is incomplete in this directory" % time_text(times[-1]))
                 times = times[:-1]
             self.whole = times or self.whole
         return self.whole
@@ -308,11 +308,13 @@ class Share:
                         continue
                     if not what_there_is:
                         raise Damaged("%s is damaged" % path)
-                    say("warning: %s is damaged: some large messages are lost" % path)
+                    say("warning: the backup file %s is damaged; some large messages cannot be "
+                        "restored" % path)
         except OSError as e:
             if not what_there_is:
                 raise Damaged("%s: %s" % (path, e.strerror)) from e
-            say("warning: %s: %s: large messages are lost" % (path, e.strerror))
+            say("warning: cannot read the backup file %s (%s); the large messages in it cannot be "
+                "restored" % (path, e.strerror))
 
     # ---- what is not needed ----
 
@@ -357,7 +359,8 @@ class Vault:
             names = set(os.listdir(self.path))
             if "format" not in names:
                 if names - {"lost+found", "format.new"}:
-                    raise Trouble("%s has other files in it; choose a new or empty directory"
+                    raise Trouble("%s is not a backup directory and is not empty; choose a new or "
+                                  "empty directory"
                                   % self.path)
                 os.chmod(self.path, 0o700)
                 with suppress(FileNotFoundError):  # another node makes it at this very moment
@@ -373,7 +376,8 @@ class Vault:
         except OSError as e:
             raise Trouble("there is no backup in %s (%s)" % (self.path, e.strerror)) from e
         if text != FORMAT:
-            raise Trouble("%s is of another version of Tidemark: %r" % (self.path, text[:40]))
+            raise Trouble("the backups in %s were written by another version of Tidemark; their "
+                          "format is %r" % (self.path, text[:40]))
 
     def share(self, name: str) -> Share:
         return Share(os.path.join(self.path, name))

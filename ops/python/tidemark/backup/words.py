@@ -22,7 +22,7 @@ def span_of(text: str) -> float:
     if re.fullmatch(r"\d+(\.\d+)?", text.strip()):
         return float(text) * DAY_SECONDS
     if found is None:
-        raise Usage("'%s' is not a time such as 3d, 12h or 90min" % text)
+        raise Usage("'%s' is not a duration such as 3d, 12h or 90min" % text)
     return float(found.group(1)) * SECONDS[found.group(2).lower()]
 
 
@@ -30,11 +30,12 @@ def local(at: datetime, text: str) -> float:
     """A time of this machine's zone, which may be there twice or not at all."""
     first, second = (at.replace(fold=fold).timestamp() for fold in (0, 1))
     if datetime.fromtimestamp(first) != at:
-        raise Usage("'%s': there was no such time, since the clocks were put forward" % text)
+        raise Usage("the time '%s' does not exist in this time zone, because the clocks were put "
+                    "forward" % text)
     if first != second:
         east = datetime.fromtimestamp(first).astimezone().strftime("%z")
-        raise Usage("'%s' was there twice, since the clocks were put back: say which by its time "
-                    "zone, such as %s%s" % (text, at.isoformat(" "), east))
+        raise Usage("the time '%s' is ambiguous, because the clocks were put back; add the UTC "
+                    "offset, as in %s%s" % (text, at.isoformat(" "), east))
     return first
 
 
@@ -54,17 +55,18 @@ def moment_of(text: str, now: float | None = None) -> float:
             hour, minute, second = (int(clock.group(i) or 0) for i in (2, 3, 4))
             at = day.replace(hour=hour, minute=minute, second=second)
         elif re.fullmatch(r"\d{4}-\d\d-\d\d", said):
-            raise Usage("'%s' is a whole day: add the time, such as \"%s 14:00\"" % (text, said))
+            raise Usage("'%s' has no time of day; add one, as in \"%s 14:00\"" % (text, said))
         else:
             at = datetime.fromisoformat(said)
     except ValueError:
-        raise Usage("'%s' is not a time: write %s" % (text, EXAMPLES)) from None
+        raise Usage("'%s' is not a valid time; use a format such as %s"
+                    % (text, EXAMPLES)) from None
     found = at.timestamp() if at.tzinfo else local(at, text)
     if found > now + 1 and clock is not None and not clock.group(1):
         before = local(at - timedelta(days=1), text)
         if now - before > NIGHT_SECONDS:  # perhaps it is that time where the reader is, not here
-            raise Usage("'%s' is in the future: it is %s here. If you mean the day before: "
-                        "\"yesterday %s\"" % (text, time_text(now)[11:16], said))
+            raise Usage("'%s' is in the future (the time on this machine is %s); for the previous "
+                        "day, use \"yesterday %s\"" % (text, time_text(now)[11:16], said))
         return before
     if found > now + 1:
         raise Usage("'%s' is in the future" % text)
