@@ -139,7 +139,7 @@ def test_a_server_that_lies(server):
 
 def test_wrong_calls_and_nobody_there():
     code, v, err = verdict(start("--server", "127.0.0.1:1", "--user", "u", "--password", "p"))
-    assert code == 2 and "no endpoint answers" in v["error"]
+    assert code == 2 and "no endpoint responds" in v["error"]
     p = start("--server", "127.0.0.1")
     assert p.wait(30) != 0
     p.communicate()

@@ -23,6 +23,21 @@ NEEDS = {"claims": {"CONDSTORE"}, "registers": {"CONDSTORE"}, "appends": set(),
          "jmap": {"CONDSTORE", "MOVE", "OBJECTID", "UIDPLUS"}}
 OF_SEVERAL = {"rights", "seen"}   # people
 EXIT_VIOLATED, EXIT_NO_VERDICT = 1, 2
+# The text that users read for a key of "notes" in the JSON verdict.
+NOTE_TEXTS = {
+    "notes won": "annotation claims won",
+    "notes lost (MODIFIED)": "annotation claims lost (MODIFIED)",
+    "replicas compared with the mailbox": "QRESYNC client caches compared with the mailbox",
+    "commands without the right to them": "commands sent without the required ACL right",
+    "shared mailboxes that stayed as they were meanwhile":
+        "checks that a shared mailbox did not change while its guest had no write access",
+    "caches of JMAP that were compared with IMAP": "JMAP client caches compared with IMAP",
+    "answers cannotCalculateChanges": "cannotCalculateChanges responses",
+    "answers with hasMoreChanges": "responses with hasMoreChanges",
+    "spliced lists that were compared with a query":
+        "Email/queryChanges results compared with Email/query",
+    "states that several clients raced for, and one won": "ifInState races that had a winner",
+}
 
 
 def say(text):
@@ -68,18 +83,19 @@ def options():
     o = p.parse_args()
     o.server = [e for some in o.server for e in some]
     if not o.check and (not o.server or o.user is None or o.password is None):
-        p.error("--server, --user and a password are needed (see %s --help)" % ME)
+        p.error("--server, --user and a password are required (see %s --help)" % ME)
     is_chosen = o.only != list(WORKLOADS)
     if "jmap" in o.only and not o.jmap:
         if is_chosen:
-            p.error("jmap: --jmap is needed")
+            p.error("the jmap workload requires --jmap")
         o.only.remove("jmap")
     if OF_SEVERAL & set(o.only) and not o.guests:
         if is_chosen:
-            p.error("%s: --guests are needed" % " ".join(sorted(OF_SEVERAL & set(o.only))))
+            p.error("these workloads require --guests: %s"
+                    % " ".join(sorted(OF_SEVERAL & set(o.only))))
         o.only = [w for w in o.only if w not in OF_SEVERAL]
     if o.clients < 2:
-        p.error("--clients: at least 2")
+        p.error("--clients must be at least 2")
     return o
 
 
@@ -92,7 +108,7 @@ def main():
         say(str(e))
         print(json.dumps({"ok": False, "error": str(e)}))
         return EXIT_NO_VERDICT
-    say("%d ops; checking" % len(ops))
+    say("checking a history of %d operations" % len(ops))
     findings = check(head, ops)
     verdict = make_verdict(head, ops, findings, failed)
     if o.plot:
@@ -121,11 +137,12 @@ def run(o):
     for name in list(o.only):
         missing = NEEDS[name] - target.capabilities
         if missing:
-            head["skipped"][name] = "the server has no " + " ".join(sorted(missing))
+            head["skipped"][name] = "the server does not support " + " ".join(sorted(missing))
             o.only.remove(name)
-    say("seed %d, %s, for %g s: %s" % (seed, head["server"], o.seconds, ", ".join(o.only)))
+    say("seed %d, server: %s, running for %g s: %s"
+        % (seed, head["server"], o.seconds, ", ".join(o.only)))
     for name, why in head["skipped"].items():
-        say("%s is skipped: %s" % (name, why))
+        say("skipping the %s workload: %s" % (name, why))
     r = Run(target, history.History(head, o.history), seed, o.seconds,
             o.seconds * o.clients * len(o.only) / OPS_MOST, "%sverify-%08x-" % (
                 target.own, random.SystemRandom().randrange(1 << 32)))
@@ -158,7 +175,7 @@ def who_is_there(target):
             return capabilities, name_of(c) if "ID" in capabilities else "a server without ID"
         finally:
             c.close()
-    raise Unwilling("no endpoint answers: %s" % last)
+    raise Unwilling("no endpoint responds: %s" % last)
 
 
 def namespaces(c):
@@ -170,7 +187,8 @@ def namespaces(c):
 def others_of(spaces, capabilities):
     """(what comes before the owner in the name of others' mailboxes, what after it)"""
     if "ACL" not in capabilities or not spaces[1]:
-        raise Unwilling("the server shares nothing: it has no ACL, or no namespace of other users")
+        raise Unwilling("cannot test shared mailboxes: the server lacks the ACL extension or an "
+                        "Other Users namespace")
     prefix, separator = map(text_of, spaces[1][0][:2])
     return prefix, separator
 
@@ -229,7 +247,7 @@ def prepare(setup, module):
             setup.patiently(lambda: None)
         return module.prepare(setup) if hasattr(module, "prepare") else None
     except Lost as e:
-        raise Unwilling("preparation failed: %s" % e)
+        raise Unwilling("cannot prepare the test mailboxes: %s" % e)
 
 
 def make_clients(r, name, n, made):
@@ -261,7 +279,7 @@ def go(r, clients, judges, seconds):
     end = time.monotonic() + seconds
     while time.monotonic() < end and not r.failed:
         time.sleep(min(5.0, max(0.0, end - time.monotonic())))
-        say("%6d ops" % len(r.history.ops))
+        say("%6d operations so far" % len(r.history.ops))
     r.time_up.set()
     for t in judging:
         t.join(120)
@@ -303,25 +321,26 @@ def make_verdict(head, ops, findings, failed):
 
 def tell(v):
     for name, row in v["workloads"].items():
-        say("%-10s %7d ops, %d OK, %d refused, %d of unknown outcome" % (
+        say("%-10s %7d operations: %d OK, %d rejected, %d with unknown outcome" % (
             name, row["ops"], row["ok"], row["refused"], row["unknown"]))
     for name, why in v["skipped"].items():
         say("%-10s skipped: %s" % (name, why))
     for text, number in list(v["notes"].items()) + list(v["complaints"].items()):
-        say("note: %s: %d" % (text, number))
+        say("note: %s: %d" % (NOTE_TEXTS.get(text, text), number))
     for s in v["stalls"][:1]:
         say("longest stall: %.3f s at %.3f s (%s, %s)" % (s["seconds"], s["at"], s["client"], s["op"]))
     for violation in v["violations"]:
         say("VIOLATED %s (%s): %s" % (violation["rule"], violation["level"], violation["what"]))
-        say("  rests on " + violation["rests_on"])
+        say("  requirement: " + violation["rests_on"])
         for op in violation["ops"]:
             say("  " + op)
     for rule, number in v["rules"].items():
-        say("%s: %d times" % (rule, number))
+        say("%s: violated %d times" % (rule, number))
     for text in v["undecided"]:
-        say("undecided: " + text)
+        say("inconclusive: " + text)
     say("no violations found" if v["ok"] else
-        "%d violations" % v["violated"] if v["violated"] else "no verdict")
+        "%d violations" % v["violated"] if v["violated"] else
+        "no verdict: some checks were inconclusive")
 
 
 if __name__ == "__main__":

@@ -75,13 +75,13 @@ class Box:
     def below(self, rule, what, bound, op, name, exclusive=False):
         value, known = op["facts"].get(what), self.known(bound, op)
         if value is not None and known and value < known[0] + exclusive:
-            self.violation(rule, "%s %d had been told, then %s is %d" % (
+            self.violation(rule, "the server reported %s %d, and later reported %s %d" % (
                 name, known[0], {"high": "HIGHESTMODSEQ", "next": "UIDNEXT"}[what], value),
                 known[1], op)
 
     def another_validity(self, op):
         known = self.known("validity", op)
-        what = "UIDVALIDITY was %d, then %d" % (known[0], op["facts"]["validity"])
+        what = "UIDVALIDITY changed from %d to %d" % (known[0], op["facts"]["validity"])
         if op["facts"]["validity"] < known[0]:
             self.violation("uidvalidity-back", what, known[1], op)
         elif self.strict:

@@ -51,7 +51,7 @@ class Appends:
             self.one(op)
         known = {t for op in self.appends for t in op["tokens"]}
         for token in set(self.there) - known:
-            self.violation("append-from-nowhere", "UID %d (%s) was not appended by anybody" % (
+            self.violation("append-from-nowhere", "UID %d (%s) was not appended by any client" % (
                 self.there[token][0][0], token), self.final)
 
     def one(self, op):
@@ -61,13 +61,16 @@ class Appends:
                 self.violation("append-twice", "%s is in the mailbox %d times: UIDs %s" % (
                     token, n, [u for u, _ in self.there[token]]), op, self.slim(token))
             elif n == 0 and op["r"] == "OK":
-                self.violation("append-lost", "%s was answered OK, but is missing" % token, op,
+                self.violation("append-lost", "the APPEND of %s returned OK, but the message is "
+                                              "missing" % token, op,
                                self.slim(token))
             elif n and op["r"] in ("NO", "BAD"):
-                self.violation("append-after-no", "%s was refused, but is in the mailbox" % token, op,
+                self.violation("append-after-no", "the APPEND of %s was rejected, but the message "
+                                                  "is in the mailbox" % token, op,
                                self.slim(token))
         if op["r"] == UNKNOWN and 0 in count and any(count):
-            self.violation("multiappend-torn", "only some of %s are in the mailbox" % op["tokens"], op,
+            self.violation("multiappend-torn", "only some of the messages %s of one MULTIAPPEND "
+                                               "are in the mailbox" % op["tokens"], op,
                            self.slim(*op["tokens"]))
         if op["r"] == "OK" and count == [1] * len(count):
             self.exact(op)
@@ -77,10 +80,10 @@ class Appends:
         for k, token in enumerate(op["tokens"]):
             uid, size = self.there[token][0]
             if size is not None and size != op["sizes"][k]:
-                self.violation("append-damaged", "%s had %d bytes, and has %d" % (
-                    token, op["sizes"][k], size), op, self.slim(token))
+                self.violation("append-damaged", "%s was appended with %d bytes, but now has %d"
+                               % (token, op["sizes"][k], size), op, self.slim(token))
             if "uids" in op and (len(op["uids"]) != len(op["tokens"]) or op["uids"][k] != uid):
-                self.violation("appenduid-false", "%s has UID %d, APPENDUID said %s" % (
+                self.violation("appenduid-false", "%s has UID %d, but APPENDUID reported %s" % (
                     token, uid, op["uids"]), op, self.slim(token))
 
     def slim(self, *tokens):
@@ -97,7 +100,7 @@ class Appends:
             added.append((op["uids"], op))
             for uid in op["uids"]:
                 if uid in owner:
-                    self.violation("uid-twice", "UID %d was told for two messages" % uid,
+                    self.violation("uid-twice", "UID %d was reported for two messages" % uid,
                                    owner[uid], op)
                 owner[uid] = op
         ascending(added, "appends", self.findings)
@@ -112,8 +115,9 @@ class Appends:
                 expected.update((u, told[at][1]) for u in told[at][1]["uids"])
                 at += 1
             for uid in sorted(set(expected) - set(look["uids"]))[:1]:
-                self.violation("append-not-seen", "UID %d was answered OK at %.4f and not found in "
-                               "a session that selected the mailbox at %.4f" % (
+                self.violation("append-not-seen", "the APPEND of UID %d returned OK at %.4f, but a "
+                                                  "session that selected the mailbox at %.4f did "
+                                                  "not see the message" % (
                                    uid, expected[uid]["t1"], look["since"]),
                                expected[uid], dict(look, uids=[]))
 
@@ -151,7 +155,7 @@ class Moves:
         for start, token in sorted(self.first.items()):
             self.one(start, token)
         for token in set(self.places) - tokens:
-            self.violation("append-from-nowhere", "%s at %s: no client put it there" % (
+            self.violation("append-from-nowhere", "%s is at %s, but no client put it there" % (
                 token, self.places[token]), *self.where([token]))
 
     def follow(self):
@@ -161,10 +165,11 @@ class Moves:
             pairs = self.pairs(op)
             for source, target in pairs:
                 if source in self.went:
-                    self.violation("moved-by-two", "two clients were told that they had moved %s "
-                                   "UID %d" % source, self.went[source][1], op)
+                    self.violation("moved-by-two", "the server confirmed to two clients that they "
+                                                   "had moved %s UID %d"
+                                                   % source, self.went[source][1], op)
                 elif target in arrived:
-                    self.violation("uid-twice", "%s UID %d was told for two messages" % target,
+                    self.violation("uid-twice", "%s UID %d was reported for two messages" % target,
                                    arrived[target], op)
                 self.went.setdefault(source, (target, op))
                 arrived[target] = op
@@ -200,13 +205,13 @@ class Moves:
         there = self.places[token]
         last = way[-1:] + self.perhaps[place] + self.where([token])
         if not there:
-            self.violation("message-lost", "%s is in no mailbox; it was last told at %s UID %d" % (
-                token, *place), *last)
+            self.violation("message-lost", "%s is not in any mailbox; it was last reported at %s "
+                           "UID %d" % (token, *place), *last)
         elif len(there) > 1:
-            self.violation("message-doubled", "%s is at %s" % (
+            self.violation("message-doubled", "%s exists more than once: at %s" % (
                 token, " and ".join("%s UID %d" % p for p in sorted(there))), *last)
         elif there != [place] and not self.perhaps[place]:
-            self.violation("copyuid-false", "%s was told at %s UID %d and is at %s UID %d" % (
+            self.violation("copyuid-false", "%s was reported at %s UID %d, but is at %s UID %d" % (
                 token, *place, *there[0]), *last)
 
     def where(self, tokens):
@@ -230,10 +235,11 @@ class Moves:
         for op in copies:
             for source, (_, uid) in self.pairs(op):
                 if uid in told:
-                    self.violation("uid-twice", "UID %d was told for two copies" % uid, told[uid],
+                    self.violation("uid-twice", "UID %d was reported for two copies"
+                                                % uid, told[uid],
                                    op)
                 elif uid not in there:
-                    self.violation("copy-lost", "the copy with UID %d is not there" % uid, op)
+                    self.violation("copy-lost", "the copy with UID %d is missing" % uid, op)
                 elif tokens.get(source, there[uid]) != there[uid]:
                     self.violation("copyuid-false", "the copy with UID %d is %s, not %s" % (
                         uid, there[uid], tokens[source]), op)

@@ -79,12 +79,13 @@ def caches(ops: list[Op], findings: Findings) -> None:
                 if (cache["c"], kind, key) not in told:
                     told.add((cache["c"], kind, key))
                     findings.violation(
-                        RULE_OF[kind], "jmap", "%s has %s for %s, and IMAP says %s" % (
+                        RULE_OF[kind], "jmap",
+                        "the client %s has cached %s for %s, but IMAP returns %s" % (
                             cache["c"], cache[kind].get(key), key, expected[kind].get(key)),
                         [*about(ops, cache, key), slim(cache), slim(truth)])
     findings.note("caches of JMAP that were compared with IMAP", compared)
     if not compared and any(op["k"] == "connect" for op in ops):
-        findings.undecided.append("jmap: no cache could be compared with what IMAP says")
+        findings.undecided.append("jmap: no JMAP client cache could be compared with the IMAP data")
 
 
 def differences(cache: Op, expected: dict[str, Records]) -> list[tuple[str, str]]:

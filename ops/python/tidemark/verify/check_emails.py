@@ -30,10 +30,10 @@ def emails(ops: list[Op], findings: Findings) -> None:
         number = record[0]
         found = None if number in wrong else fault(by_mail[number], look, record[3])
         if ids.setdefault(number, key) != key and number not in wrong:
-            found = "email-from-nowhere", "is there twice", by_mail[number][:1]
+            found = "email-from-nowhere", "exists twice", by_mail[number][:1]
         if found:
             wrong.add(number)
-            findings.violation(found[0], "jmap", "mail %s (%s) %s" % (number, key, found[1]),
+            findings.violation(found[0], "jmap", "message %s (%s) %s" % (number, key, found[1]),
                                [*found[2], slim(look)])
     none_lost(ops, by_mail, findings)
 
@@ -51,17 +51,17 @@ def fault(changing: list[Op], look: Op, keywords: list[str]) -> Optional[tuple[s
     """(rule, what, ops) if the mail cannot have been seen so."""
     before = [op for op in changing if op["t0"] <= look["t1"]]
     if not any(op["k"] == "create" and op["r"] in ("OK", UNKNOWN) for op in before):
-        return "email-from-nowhere", "was never created", before[:1]
+        return "email-from-nowhere", "exists, but was never created", before[:1]
     if any(op["k"] in ("hide", "expunge") for op in before):
         return None
     for op in before:
         if op["k"] == "destroy" and op["r"] == "OK" and op["t1"] < look["t0"]:
-            return "set-lost", "was destroyed, and is there", [op]
+            return "set-lost", "was destroyed, but still exists", [op]
     marks = [op for op in before if op["k"] == "mark" and op["keyword"][0] != "$"]
     for keyword in sorted({op["keyword"] for op in marks}):
         some = [op for op in marks if op["keyword"] == keyword]
         if (keyword in keywords) not in possible(some, look):
-            return "set-lost", "%s the keyword %s" % (
+            return "set-lost", "unexpectedly %s the keyword %s" % (
                 "has" if keyword in keywords else "lacks", keyword), some[-3:]
     return None
 
@@ -89,5 +89,6 @@ def none_lost(ops: list[Op], by_mail: dict[int, list[Op]], findings: Findings) -
             created = kept.pop(number)
             if not any(op.get("removes") and op["t0"] <= truth["t1"] and
                        (op["r"] != "NO" or op["k"] != "destroy") for op in by_mail[number]):
-                findings.violation("email-lost", "jmap", "mail %d is gone, and nothing removed it"
+                findings.violation("email-lost", "jmap", "message %d is missing, but no client "
+                                                         "removed it"
                                    % number, [created, *by_mail[number][1:][-4:], slim(truth)])

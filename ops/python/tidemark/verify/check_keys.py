@@ -41,7 +41,8 @@ class Keys:
                 if flags is not None:
                     before = flags_at.setdefault((uid, modseq), (flags, op))
                     if before[0] != flags:
-                        self.violation("modseq-twice", "message %d had (%s) and (%s) with MODSEQ %d"
+                        self.violation("modseq-twice", "message %d was reported with both the "
+                                                       "flags (%s) and the flags (%s) at MODSEQ %d"
                                        % (uid, before[0], flags, modseq), before[1], op)
                 if op.get("uid") != uid:  # only what a STORE assigned to its message
                     continue
@@ -72,7 +73,8 @@ class Keys:
 
     def compare(self, uid, modseq, op, others, own):
         if own and modseq < own[0]:
-            self.violation("modseq-back", "a session was told MODSEQ %d of message %d, later %d"
+            self.violation("modseq-back", "a session received MODSEQ %d for message %d, and later "
+                                          "the lower value %d"
                            % (own[0], uid, modseq), own[1], op)
         elif others and modseq < others[0]:
             if not self.is_current(op):
@@ -80,8 +82,9 @@ class Keys:
                                    "had been told (allowed)" % self.workload)
                 return
             rule = "modseq-back" if others[1]["k"] == "read" else "stale-read"
-            self.violation(rule, "MODSEQ %d of message %d had been told before this read, which "
-                           "shows %d" % (others[0], uid, modseq), others[1], op)
+            self.violation(rule, "the server had reported MODSEQ %d for message %d before this "
+                                 "read, which returned %d"
+                                 % (others[0], uid, modseq), others[1], op)
 
     # --- the whole of one message
 
@@ -93,13 +96,15 @@ class Keys:
         for uid, some in sorted(events.items()):
             verdict = linear.linearizable(some, start)
             if verdict is None:
-                self.findings.undecided.append("%s: message %s, %d ops: too many of unknown outcome"
+                self.findings.undecided.append("%s: message %s has %d operations, and too many of "
+                                               "them have an unknown outcome"
                                                % (self.workload, uid, len(some)))
             elif not verdict:
                 few = linear.shrink(some, start)
                 ops = list({id(e.op): e.op for e in few}.values())
-                self.violation(rule, "no order of these ops on message %s explains what they were "
-                               "told%s" % (uid, "" if len(ops) < len(some) else " (not shrunk)"),
+                self.violation(rule, "no sequential order of these operations on message %s "
+                                     "explains their responses%s"
+                                     % (uid, "" if len(ops) < len(some) else " (not minimized)"),
                                *ops)
 
     def reads(self, op, add, value):
@@ -165,8 +170,8 @@ def winners(keys):
         if op["k"] == "claim" and op["r"] == "OK" and op["won"]:
             won[op["uid"]].append(op)
             if not any(t[0] == op["uid"] and t[2] is not None for t in op.get("told", ())):
-                keys.violation("claim-without-modseq", "the claim of message %d was answered OK "
-                               "without its MODSEQ" % op["uid"], op)
+                keys.violation("claim-without-modseq", "the claim of message %d returned OK "
+                                                       "without a MODSEQ" % op["uid"], op)
         elif op["k"] == "release" and op["r"] in ("OK", UNKNOWN):
             released[op["uid"]].append(op)
     for uid, some in won.items():
@@ -181,11 +186,11 @@ def two(keys, uid, a, b, released):
     if any(r["t0"] < end and ended(r) > begin for r in released):
         return
     if a["limit"] == b["limit"]:
-        keys.violation("two-winners", "both won message %d with UNCHANGEDSINCE %d" % (
-            uid, a["limit"]), a, b)
+        keys.violation("two-winners", "two clients both won the claim of message %d with "
+                       "UNCHANGEDSINCE %d" % (uid, a["limit"]), a, b)
     else:
-        keys.violation("held-by-two", "message %d was claimed by %s and not given back when %s "
-                       "claimed it, too" % (uid, a["c"], b["c"]), a, b)
+        keys.violation("held-by-two", "message %d was still claimed by %s when %s also claimed it"
+                                      % (uid, a["c"], b["c"]), a, b)
 
 
 # --- everybody's own \\Seen
@@ -262,13 +267,16 @@ def from_nowhere(keys):
         for uid, flags, _ in op.get("told", ()):
             by = stored[uid].get(flags)
             if flags and by is None:
-                keys.violation("flags-from-nowhere", "message %d has (%s), which nobody stored" %
+                keys.violation("flags-from-nowhere", "message %d has the flags (%s), which no "
+                                                     "client stored" %
                                (uid, flags), op)
             elif by is not None and by["t0"] > op["t1"]:
-                keys.violation("flags-from-nowhere", "message %d has (%s) before they are stored" %
+                keys.violation("flags-from-nowhere", "message %d had the flags (%s) before any "
+                                                     "client stored them" %
                                (uid, flags), op, by)
             elif by is not None and refused(by):
-                keys.violation("flags-from-nowhere", "message %d has (%s), whose STORE was refused"
+                keys.violation("flags-from-nowhere", "message %d has the flags (%s) from a "
+                                                     "rejected STORE"
                                % (uid, flags), by, op)
 
 

@@ -27,7 +27,8 @@ def replicas(ops, findings):
         vanished_alive(some, truths, findings)
         compared += follow(some, still, mine, findings)
     if by_client and not compared:
-        findings.undecided.append("replicas: the mailbox never came to rest")
+        findings.undecided.append("replicas: the mailbox was never idle long enough to compare the "
+                                  "client caches")
     findings.note("replicas compared with the mailbox", compared)
 
 

@@ -72,7 +72,8 @@ def refused(op: Op, right: str, given: List[Op], findings: Findings) -> None:
     if (before and before[-1]["r"] == "OK" and right in before[-1]["rights"]
             and before[-1]["t1"] < op["t0"] and all(o["r"] == "OK" for o in before)
             and op.get("code", "").split(" ")[0] in ("NOPERM", "NONEXISTENT", "TRYCREATE")):
-        findings.violation("right-refused", "rights", "%s was refused, with the right '%s' given"
+        findings.violation("right-refused", "rights", "%s was rejected although the right '%s' had "
+                                                      "been granted"
                            % (op["k"], right), [before[-1], op])
 
 
@@ -90,9 +91,9 @@ def stays_as_it_is(given: List[Op], all_ops: List[Op], findings: Findings) -> in
         if a["messages"] != b["messages"]:
             suspects = [o for o in all_ops if o["k"] in ("append", "store") and
                         o["t0"] < b["t1"] and ended(o) > before[-1]["t1"]]
-            findings.violation("changed-without-right", "rights", "the mailbox changed when nobody "
-                               "had the right to do it", [before[-1], slim(a, b), slim(b, a)]
-                               + suspects[-3:])
+            findings.violation("changed-without-right", "rights",
+                               "the mailbox changed while no guest had the right to change it",
+                               [before[-1], slim(a, b), slim(b, a)] + suspects[-3:])
     return compared
 
 

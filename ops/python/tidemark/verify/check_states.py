@@ -28,7 +28,8 @@ def states(ops: list[Op], strict: bool, findings: Findings) -> None:
         never_back(done, findings)
     for op in ops:
         if op.get("code") == "cannotCalculateChanges" and op["k"] == "changes" and strict:
-            findings.violation("changes-refused", "jmap", "a young state is of no use", [op])
+            findings.violation("changes-refused", "jmap", "the server cannot calculate changes "
+                                                          "from a recent state", [op])
         elif op.get("code") == "cannotCalculateChanges":
             findings.note("answers cannotCalculateChanges")
 
@@ -41,17 +42,19 @@ def one_content(done: list[Op], findings: Findings) -> None:
             for key, record in op["got"].items():
                 was, other = first.setdefault((op["type"], op["state"], key), (record, op))
                 if was != record:
-                    findings.violation("state-twice", "jmap", "in state %s, %s is %s and %s" % (
-                        op["state"], key, was, record), [other, op])
+                    findings.violation("state-twice", "jmap", "in the same state %s, the record %s "
+                                       "was returned as both %s and %s"
+                                       % (op["state"], key, was, record), [other, op])
         elif op["k"] in ("query", "splice"):
             was, other = first.setdefault(("list", op["state"], op["list"]), (op["ids"], op))
             spliced += other["k"] != op["k"]
             if op.get("total", len(op["ids"])) != len(op["ids"]):
-                findings.violation("list-total-wrong", "jmap", "the total of %d ids is %s" % (
-                    len(op["ids"]), op["total"]), [op])
+                findings.violation("list-total-wrong", "jmap", "the query result has %d ids, but "
+                                   "its total is %s" % (len(op["ids"]), op["total"]), [op])
             if was != op["ids"]:
-                findings.violation("list-differs", "jmap", "in state %s the list is %s and %s" % (
-                    op["state"], was, op["ids"]), [other, op])
+                findings.violation("list-differs", "jmap", "in the same query state %s, the result "
+                                   "was both %s and %s" % (op["state"], was, op["ids"]),
+                                   [other, op])
     findings.note("spliced lists that were compared with a query", spliced)
 
 
@@ -66,16 +69,19 @@ def one_winner(ops: list[Op], findings: Findings) -> None:
     for state, some in races.items():
         winners = [op for op in some if op["r"] == "OK"]
         if len(winners) > 1:
-            findings.violation("state-two-winners", "jmap", "two changes were made in state %s"
+            findings.violation("state-two-winners", "jmap", "two changes succeeded with the same "
+                                                            "ifInState %s"
                                % state, winners[:2])
         for op in some:
             if op["r"] == "OK" and (op["old"] not in (None, state) or op["state"] == state):
-                findings.violation("state-two-winners", "jmap", "a change in state %s led from %s "
-                                   "to %s" % (state, op["old"], op["state"]), [op])
+                findings.violation("state-two-winners", "jmap",
+                                   "a change with ifInState %s reported oldState %s and newState %s"
+                                   % (state, op["old"], op["state"]), [op])
             later = last_seen.get(state)
             if op.get("code") == "stateMismatch" and later and later["t0"] > op["t1"]:
-                findings.violation("mismatch-false", "jmap", "the state was %s before and "
-                                   "afterwards" % state, [op, later])
+                findings.violation("mismatch-false", "jmap", "the server returned stateMismatch, "
+                                                             "but the state was %s both before and "
+                                                             "after the call" % state, [op, later])
     findings.note("states that several clients raced for, and one won", sum(
         len(some) > 1 and any(op["r"] == "OK" for op in some) for some in races.values()))
 
@@ -87,12 +93,14 @@ def told_by(op: Op) -> list[str]:
 def one_answer(op: Op, findings: Findings) -> None:
     told = told_by(op)
     if op["most"] is not None and len(told) > op["most"]:
-        findings.violation("changes-too-many", "jmap", "%d ids came" % len(told), [op])
+        findings.violation("changes-too-many", "jmap", "the server returned %d ids, more than "
+                                                       "maxChanges" % len(told), [op])
     if op["state"] == op["since"] and (told or op["more"]):
-        findings.violation("change-invented", "jmap", "there are changes, and the state is the "
-                           "same", [op])
+        findings.violation("change-invented", "jmap", "the server reported changes, but the state "
+                                                      "did not change", [op])
     if "must" in op and op["must"] not in told and not op["more"]:
-        findings.violation("change-missed", "jmap", "%s was changed in state %s, and is not told"
+        findings.violation("change-missed", "jmap", "%s was changed after state %s, but /changes "
+                                                    "did not report it"
                            % (op["must"], op["since"]), [op])
     findings.note("answers with hasMoreChanges", int(op["more"]))
 
@@ -113,8 +121,9 @@ def nothing_invented(ops: list[Op], findings: Findings) -> None:
             some = changing[numbers[key]]
             if not overlaps(some, op) and not (any(o.get("passing") for o in some) and
                                                overlaps(folders, op)):
-                findings.violation("change-invented", "jmap", "%s is told, and nothing has changed "
-                                   "it since state %s" % (key, op["since"]), [*some[-2:], op])
+                findings.violation("change-invented", "jmap",
+                                   "/changes reported %s, but no client has changed it since state "
+                                   "%s" % (key, op["since"]), [*some[-2:], op])
 
 
 def overlaps(changing: list[Op], asked: Op) -> bool:
@@ -142,5 +151,5 @@ def never_back(done: list[Op], findings: Findings) -> None:
                 over[state] = other
         for op in some:
             if op["state"] in over and op["t0"] > over[op["state"]]["t1"]:
-                findings.violation("state-back", "jmap", "the state %s was over, and is back"
+                findings.violation("state-back", "jmap", "the outdated state %s was returned again"
                                    % op["state"], [over.pop(op["state"]), op])

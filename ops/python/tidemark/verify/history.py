@@ -67,13 +67,14 @@ def read(path):
                 value = json.loads(line)
                 if number == 1:
                     if value.get("verify") != 1:
-                        raise ValueError("no head")
+                        raise ValueError("the header line is missing")
                     head = value
                 else:
                     value["t0"], value["c"], value["k"], value["r"]
                     ops.append(value)
             except (ValueError, KeyError, AttributeError, TypeError) as e:
-                raise ValueError("%s line %d is not a line of a history (%s)" % (path, number, e))
+                raise ValueError("%s line %d is not a valid history record (%s)"
+                                 % (path, number, e))
     if head is None:
         raise ValueError("%s is empty" % path)
     return head, ops

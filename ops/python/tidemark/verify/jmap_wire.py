@@ -81,7 +81,7 @@ class JmapConnection:
     def enter(self) -> None:
         session = self.request("/.well-known/jmap")
         if MAIL not in session.get("primaryAccounts", {}):
-            raise Unwilling("JMAP: the session has no account with mail")
+            raise Unwilling("JMAP: the session has no primary mail account")
         self.api, self.account_id = session["apiUrl"], session["primaryAccounts"][MAIL]
 
     def call(self, method: str, arguments: Json) -> tuple[str, Json]:

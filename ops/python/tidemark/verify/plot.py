@@ -16,11 +16,12 @@ def page(head, ops, verdict):
              ".unknown{fill:#000}.grid{stroke:#ddd}pre{background:#f4f4f4;padding:8px;",
              "overflow-x:auto}</style></head><body>",
              "<h1>%s</h1>" % html.escape("ops/verify: " + (
-                 "no violations found" if verdict["ok"] else "NOT fine")),
-             "<p>%s; seed %s; %d ops.</p>" % (html.escape(", ".join(head.get("servers", []))),
-                                              head.get("seed"), len(ops)),
-             "<p>Red: the slowest op of a moment; blue: the median; black: connections that broke "
-             "with an op under way. Seconds, logarithmic.</p>", chart(ops), stall_table(ops),
+                 "no violations found" if verdict["ok"] else "violations or inconclusive checks")),
+             "<p>%s; seed %s; %d operations.</p>" % (
+                 html.escape(", ".join(head.get("servers", []))), head.get("seed"), len(ops)),
+             "<p>Latency is shown on a logarithmic scale. Red marks the slowest operation in each "
+             "interval, and blue marks the median. Black marks connections that broke while an "
+             "operation was in flight.</p>", chart(ops), stall_table(ops),
              violations(verdict), "</body></html>"]
     return "\n".join(parts)
 
@@ -33,7 +34,7 @@ def chart(ops):
     for k, workload in enumerate(rows):
         top = TOP + k * (HEIGHT + GAP)
         some = [o for o in ops if o["w"] == workload and o["k"] not in ("connect", "final", "idle")]
-        out.append("<text x='%d' y='%d' style='font-weight:bold'>%s (%d ops)</text>" % (
+        out.append("<text x='%d' y='%d' style='font-weight:bold'>%s (%d operations)</text>" % (
             LEFT, top - 8, workload, len(some)))
         out += grid(top, end) + columns(some, top, end)
     return "\n".join(out + ["</svg>"])

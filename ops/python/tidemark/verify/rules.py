@@ -23,20 +23,22 @@ RULES = {
     "modseq-back": ("MUST", "RFC 7162 3.1: the mod-sequence of the second completed operation MUST "
                     "be greater than that of the first"),
     "stale-read": ("MUST", "RFC 3501 6.1.2: NOOP polls for message status updates; a change that "
-                   "was answered OK before it is told or shown after it"),
-    "flags-from-nowhere": ("MUST", "RFC 3501 2.3.2: a flag is set by adding its name and cleared by "
-                           "removing it; nobody stored these flags"),
+                           "was acknowledged before the NOOP must be visible after it"),
+    "flags-from-nowhere": ("MUST", "RFC 3501 2.3.2: a flag is set by adding its name and cleared "
+                                   "by removing it; no client stored these flags"),
     "registers-not-linearizable": ("MUST", "RFC 3501 6.4.6 and RFC 7162 3.1.3: each STORE takes "
-                                   "effect once, between its sending and its OK, a NO never"),
-    "seen-not-linearizable": ("MUST", "RFC 3501 6.4.6: each STORE takes effect once, between its "
-                              "sending and its OK; here each person has a \\Seen of his own"),
+                                           "effect once, between the command and its OK; a "
+                                           "rejected STORE has no effect"),
+    "seen-not-linearizable": ("MUST", "RFC 3501 6.4.6: each STORE takes effect once, between the "
+                                      "command and its OK; on this server each user has a separate "
+                                      "\\Seen flag"),
     # appends
     "append-lost": ("MUST", "RFC 3501 6.3.11: OK - append completed; a new message is at the end of "
                     "the mailbox"),
     "append-twice": ("MUST", "RFC 3501 6.3.11: APPEND appends the literal as a (one) new message"),
     "append-after-no": ("MUST", "RFC 3501 6.3.11: if the append is unsuccessful, the mailbox MUST "
                         "be restored to its state before the APPEND attempt"),
-    "append-from-nowhere": ("MUST", "RFC 3501 6.3.11: nobody appended this message"),
+    "append-from-nowhere": ("MUST", "RFC 3501 6.3.11: no client appended this message"),
     "append-damaged": ("MUST", "RFC 3501 6.3.11: the literal argument is appended; its size differs"),
     "append-not-seen": ("MUST", "RFC 3501 6.3.1: EXISTS and UIDs are those of the mailbox at its "
                         "selection, which began after the APPEND was answered OK"),
@@ -54,7 +56,7 @@ RULES = {
     "message-doubled": ("SHOULD", "RFC 6851 3.3: the server SHOULD NOT leave any message in both "
                         "mailboxes"),
     "moved-by-two": ("SHOULD", "RFC 6851 3.3: each message SHOULD either be moved or unaffected; "
-                     "two clients were both told that they had moved it"),
+                     "the server confirmed the same move to two clients"),
     "copyuid-false": ("MUST", "RFC 4315 3: COPYUID contains the UIDs assigned to the copied "
                       "messages, in the order of the source set"),
     "copy-lost": ("MUST", "RFC 3501 6.4.7: COPY copies the messages to the end of the mailbox; it "
@@ -67,13 +69,13 @@ RULES = {
     "message-missed": ("MUST", "RFC 7162 3.2: the client doesn't lose any changes (a message)"),
     "flags-missed": ("MUST", "RFC 7162 3.2: the client doesn't lose any changes (flags); 3.1.4.1"),
     "vanished-alive": ("MUST", "RFC 7162 3.2.10: VANISHED reports UIDs that have been permanently "
-                       "removed; this one is there"),
+                       "removed; this message still exists"),
     # rights
     "right-outlived": ("MUST", "RFC 4314 4: before executing a command, a server MUST check which "
-                       "rights are required to perform it; they had been taken away"),
+                       "rights are required to perform it; they had been revoked"),
     "right-refused": ("MUST", "RFC 4314 3.1: after SETACL the identifier is granted the permissions"),
     "changed-without-right": ("MUST", "RFC 4314 4: rights are checked before a command is executed; "
-                              "this one took effect after they had been taken away"),
+                              "this command took effect after they had been revoked"),
     # JMAP
     "cache-wrong-email": ("MUST", "RFC 8620 5.2: /changes allows a client to update its cache to "
                           "match the new state on the server; RFC 8621 4.1.1"),
@@ -99,14 +101,14 @@ RULES = {
     "changes-too-many": ("MUST", "RFC 8620 5.2: the server MUST NOT return more ids than maxChanges"),
     "changes-refused": ("STRICT", "RFC 8620 5.2: servers SHOULD be able to calculate changes from "
                         "any state string that was given to a client within the last 30 days"),
-    "state-back": ("STRICT", "RFC 8620 5.1: the state represents all the data of this type; one that "
-                   "comes back is a stale read"),
+    "state-back": ("STRICT", "RFC 8620 5.1: the state represents all the data of this type; an old "
+                             "state that reappears indicates a stale read"),
     "set-lost": ("MUST", "RFC 8620 5.3: updated and destroyed name what was successfully done; "
                  "3.6.2: after an error the state MUST NOT have changed"),
     "email-lost": ("MUST", "RFC 8621 4.1.1: an Email MUST belong to one or more Mailboxes at all "
                    "times, until it is destroyed"),
-    "email-from-nowhere": ("MUST", "RFC 8620 5.3: each creation makes one record, and one that is "
-                           "refused none"),
+    "email-from-nowhere": ("MUST", "RFC 8620 5.3: each successful creation makes one record, and a "
+                                   "rejected creation makes none"),
     # nothing goes back
     "highestmodseq-back": ("MUST", "RFC 7162 3.2: the per-mailbox mod-sequence is incremented; it "
                            "is the highest of all changes"),
@@ -115,7 +117,7 @@ RULES = {
     "uidnext-back": ("MUST", "RFC 3501 2.3.1.1: messages that arrive later have a UID greater than "
                      "or equal to UIDNEXT, which MUST change whenever messages are added"),
     "uidnext-below-told": ("MUST", "RFC 3501 2.3.1.1: UIDNEXT MUST change whenever messages are "
-                           "added; this one has been there"),
+                           "added; this UID had already been assigned"),
     "uidvalidity-back": ("MUST", "RFC 3501 2.3.1.1: the UIDVALIDITY MUST be greater than the one "
                          "used in the earlier session"),
     "uidvalidity-changed": ("STRICT", "RFC 3501 2.3.1.1: UIDs SHOULD persist at all times"),

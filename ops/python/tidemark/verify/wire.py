@@ -108,7 +108,7 @@ class Connection:
             raise
         except Lost as e:
             if isinstance(e.__cause__, TimeoutError):
-                raise Lost("no answer within %g s" % self.target.timeout) from e
+                raise Lost("no response within %g s" % self.target.timeout) from e
             raise Lost(str(e).removeprefix(": ")) from e
 
     def sort_in(self, r: Response) -> None:
@@ -116,7 +116,7 @@ class Connection:
             self.loose.append(r)
             return
         if not self.pending or self.pending[0] != r.kind:
-            text = "answered out of order, %s were before: %r" % (self.pending, r)
+            text = "response out of order (pending tags: %s): %r" % (self.pending, r)
             self.target.complain(text[:300])
             raise Lost(text[:300])
         self.pending.pop(0)
@@ -192,7 +192,7 @@ class Connection:
 
     def start_tls(self) -> None:
         if not self.cmd("STARTTLS").ok:
-            raise Unwilling("the server has STARTTLS and refuses it")
+            raise Unwilling("the server advertises STARTTLS but rejects the command")
         try:
             self.line.begin_tls(self.stream, self.target.context())
         except (OSError, imap.Refused) as e:

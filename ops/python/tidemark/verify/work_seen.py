@@ -62,7 +62,7 @@ def prepare(setup: Setup) -> None:
     setup.select(box)
     setup.do("try", box, "UID STORE 1 -FLAGS (\\Seen)")
     if common:
-        raise Common("\\Seen is common to all who share a mailbox")
+        raise Common("the server has one \\Seen flag for all users of a shared mailbox")
 
 
 def make_clients(run: Run, n: int) -> List[Client]:
