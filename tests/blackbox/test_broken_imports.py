@@ -302,7 +302,7 @@ def test_a_repair_brings_all_that_other_mail_keeps_away(events, name):
             there.deliver(name)
             for how in (bring.Bringing, Repairing, bring.Bringing):
                 _, result = run(there, here, how=how)
-            assert not any("not here" in text for text in result.problems)
+            assert not any("missing in Tidemark" in text for text in result.problems)
             for box, old in there.boxes.items():
                 new, same = here.boxes[box].texts, here.boxes[box].validity == old.validity
                 assert sorted(t for t in new.values() if t != OTHER) == sorted(old.texts.values())
@@ -318,7 +318,7 @@ def test_copies_stay_when_the_other_disk_is_not_there():
     before = texts(here)
     gone = There()
     gone.boxes = {"INBOX": Box(validity=99)}
-    with pytest.raises(Refused, match="is the disk"):
+    with pytest.raises(Refused, match="mail storage is mounted"):
         run(gone, here)
     assert texts(here) == before
     assert run(there, here)[1].problems == []

@@ -57,7 +57,7 @@ def test_the_sieve_port_of_another_server():
 
     thread = threading.Thread(target=serve)
     thread.start()
-    with pytest.raises(imap.Refused, match="another server"):
+    with pytest.raises(imap.Refused, match="this server is not Tidemark"):
         here.scripts("joe")
     thread.join()
     assert said == [b""]
@@ -130,7 +130,8 @@ def import_from(tmp_path, accounts):
 
 
 def test_a_password_is_asked_for_only_if_one_is_missing(tmp_path):
-    assert "no password for the other server" in import_from(tmp_path, "joe,joe,secret\nann\n")
+    assert "password for the source server on stdin" in import_from(tmp_path,
+                                                                    "joe,joe,secret\nann\n")
     assert "no answer from the admin" in import_from(tmp_path, "joe,joe,secret\nann,ann,word\n")
 
 
@@ -212,7 +213,8 @@ def test_no_filter_stops_because_its_new_version_is_not_valid_here():
     m.run("a", a="keep;")
     for _ in range(2):
         problem, = m.run("a", a="odd thing;").problems
-        assert "Sieve script a: it filters the mail there, but not here: line 1" in problem
+        assert ("Sieve script a: the script is active on the source server, but Tidemark rejected "
+                "it: line 1") in problem
         texts, active = m.state()
         assert (texts.pop("a"), active) == ("keep;", "a")
         (name, text), = texts.items()
@@ -228,8 +230,8 @@ def test_scripts_that_were_made_here_stay():
     m.here.texts, m.here.active = {"a": b"stop;", "mine": b"keep;"}, "mine"
     problems = m.run("b", a="keep;", b="keep;").problems
     assert [p.partition(";")[0] for p in problems] == [
-        "Sieve script a: there is another one here, which stays",
-        "Sieve script mine: it was made here and stays the active one"]
+        "Sieve script a: Tidemark has a different script with this name, which was kept",
+        "Sieve script mine: this script was created or changed in Tidemark and remains active"]
     assert m.state() == ({"a": "stop;", "mine": "keep;", "b": "keep;"}, "mine")
 
 
@@ -331,7 +333,7 @@ def test_a_full_disk_is_waited_for_once(quick):
 
     results = moved(1000, move)
     assert quick.now < 200
-    assert all("Disk full: when that is mended, the same command goes on" in r.problems[0]
+    assert all("Disk full; fix this problem, then run the same command again" in r.problems[0]
                for r in results)
     full[0] = False
     assert all(r.added == 1 and not r.problems for r in moved(3, move))

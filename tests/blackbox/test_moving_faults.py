@@ -63,7 +63,7 @@ def test_folders_that_look_the_same(dovecot, server):
         fill(c, box, count)
     c.okay("SUBSCRIBE " + two)
     _, said = bring(dovecot, server, p.name)
-    assert "twice: Entwürfe (2): so it is called here" in said
+    assert "twice: Entwürfe (2): the folder was given this name" in said
     here, there = contents(at(server, p)), contents(c)
     assert here[one] == there[one]
     assert here[one + " (2)"] == there[two] and here[one + " (2)/b"] == there[two + "/b"]
@@ -104,13 +104,13 @@ def test_a_damaged_mail_keeps_no_others_away(dovecot, server):
     pairs = [damage(dovecot, p, n) for n in (3, 4, 7)]
     report, said = bring(dovecot, server, p.name, code=1)
     assert report["added"] == 8
-    assert said.count("damaged: INBOX: message with UID ") == 3
+    assert said.count("damaged: INBOX: the source server cannot read the message with UID ") == 3
     assert "S=3" in said and "--repair" in said  # its file, and what to do
     remove(at(server, p), 2)  # by its owner: that stays so
     for bad, good in pairs:
         os.rename(bad, good)  # Dovecot takes them for new ones
     report, said = bring(dovecot, server, p.name, more=["--repair"])
-    assert report["added"] == 3 and "INBOX: 1 messages were deleted here" in said
+    assert report["added"] == 3 and "INBOX: 1 messages were deleted or moved in Tidemark" in said
     remove(at(dovecot, p), 2)
     assert texts(contents(at(server, p))) == texts(contents(at(dovecot, p)))
 
@@ -130,14 +130,14 @@ def test_a_repair_brings_what_is_missing(dovecot, server):
     here.okay(r"UID STORE 1 FLAGS (mine)")
     here.okay("DELETE gone")
     _, said = bring(dovecot, server, p.name, more=["--check"], code=1)
-    assert "INBOX: UID 2 was deleted here, or moved: --repair --deleted brings it back" in said
+    assert "INBOX: UID 2 was deleted or moved in Tidemark; use --repair --deleted to copy" in said
     ids = unique_ids(dovecot, p)
     report, said = bring(dovecot, server, p.name, more=["--repair"])
-    assert report["added"] == 0 and "INBOX: 2 messages were deleted here, or moved" in said
-    assert "gone: it was deleted here" in said
+    assert report["added"] == 0 and "INBOX: 2 messages were deleted or moved in Tidemark" in said
+    assert "gone: the folder was deleted in Tidemark" in said
 
     report, said = bring(dovecot, server, p.name, more=["--repair", "--deleted"])
-    assert report["added"] == 4 and "INBOX: 2 messages came under new UIDs" in said
+    assert report["added"] == 4 and "INBOX: 2 messages got new UIDs because" in said
     assert texts(contents(at(server, p))) == texts(contents(c))
     assert contents(at(server, p))["INBOX"][1][0] == {"mine"}  # nothing else is changed
     assert sorted(unique_ids(server, p).values()) == sorted(ids.values())
@@ -188,7 +188,8 @@ def test_unique_ids_where_pop3_shows_less(dovecot, server):
     here.okay("UID STORE 2:3 ANNOTATION (/vendor/tidemark/pop3-uidl (value.priv NIL))")
     assert unique_ids(server, p) != found
     _, said = bring(dovecot, server, p.name, source="dovecot:" + config, more=["--check"], code=1)
-    assert "POP3 programs load 2 messages again: --repair" in said
+    assert ("2 messages have a different UIDL in Tidemark, so POP3 clients will download them "
+            "again; use --repair") in said
     bring(dovecot, server, p.name, source="dovecot:" + config, more=["--repair"])
     assert unique_ids(server, p) == found
 
@@ -250,7 +251,8 @@ def test_folders_that_a_program_has_made_here(dovecot, server):
     fill(here, "Work", 1, first=50)
     program.synchronise(c)
     _, said = bring(dovecot, server, p.name, code=1)
-    assert "early: Work: there is, or was, mail in it already" in said and "--repair" in said
+    assert "early: Work: this folder in Tidemark contains, or once contained, messages" in said
+    assert "--repair" in said
     bring(dovecot, server, p.name, more=["--repair"])
     assert program.synchronise(at(server, p))[:2] == (3, 1)
     assert len(contents(at(server, p))["Work"]) == 3

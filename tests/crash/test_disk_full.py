@@ -132,7 +132,7 @@ def test_an_import_goes_on_when_there_is_room(make_server, small_disk):
                     n, os.urandom(size // 2).hex().encode()), plus=True))
         ballast = fill(small_disk)
         _, said = moves.bring(dovecot, server, *(p.name for p in people), code=1)
-        assert "when that is mended, the same command goes on" in said
+        assert "fix this problem, then run the same command again" in said
         os.remove(ballast)
         wait_until(lambda: not is_full(server), limit=RESUME_LIMIT)
         moves.bring(dovecot, server, *(p.name for p in people))

@@ -35,11 +35,11 @@ def password_for(source: str, accounts: list[Account]) -> str:
         return ""
     password = os.environ.get("IMAP_PASSWORD")
     if password is None and sys.stdin.isatty():
-        password = getpass.getpass("password for the other server: ")
+        password = getpass.getpass("password for the source server: ")
     elif password is None:
         password = sys.stdin.readline().rstrip("\n")
         if not password:
-            raise Usage("there is no password for the other server on stdin")
+            raise Usage("expected the password for the source server on stdin")
     return password
 
 
@@ -74,7 +74,7 @@ class Importing:
         now, own = self.here.names(account.name)
         if wanted is None or wanted == now or (own and not self.options.style):
             return wanted == now
-        why = "tidemark account names %s %s" % (account.name, wanted)
+        why = "run tidemark account names %s %s" % (account.name, wanted)
         if not self.options.check and not self.options.repair:
             try:
                 self.here.set_names(account.name, wanted)
@@ -84,8 +84,8 @@ class Importing:
                 if e.status != HTTPStatus.CONFLICT:  # the cluster is not finalized
                     raise
                 why = "%s; then %s" % (e, why)
-        result.problems.append("programs see other names of folders than there, and load them "
-                               "again: " + why)
+        result.problems.append("folder names differ from those on the source server, so clients "
+                               "will download the folders again: " + why)
         return False
 
     def has_news(self, there: Look, account: Account, result: Result) -> bool:
@@ -136,7 +136,8 @@ class Importing:
             if self.options.old_sieve:
                 raise
             self.no_scripts = True
-            print("%s: no Sieve scripts come along: %s" % (os.environ["ME"], e), file=sys.stderr)
+            print("%s: Sieve scripts are not imported, because the source server's ManageSieve is "
+                  "unreachable: %s" % (os.environ["ME"], e), file=sys.stderr)
             return None
         try:
             sieve.log_in("PLAIN", "\0%s\0%s" % self.credentials(account))
@@ -170,7 +171,7 @@ class Importing:
         there = self.here.accounts()
         missing = [a.name for a in accounts if a.name.lower() not in there]
         if missing and (self.options.check or not self.options.create):
-            raise Usage("%s: no such account here; with --create it is made"
+            raise Usage("%s: no such account in Tidemark; use --create to create missing accounts"
                         % ", ".join(missing[:5]))
         for name in missing:
             self.here.create(name, secrets.token_urlsafe(32))
@@ -189,9 +190,9 @@ def run() -> int:
     p.add_argument("--names", dest="style", choices=sorted(STYLES.values()))
     options = p.parse_args()
     if options.check and options.repair:
-        raise Usage("--check changes nothing; say --repair alone")
+        raise Usage("--check and --repair cannot be used together")
     if options.deleted and not options.repair:
-        raise Usage("--deleted goes with --repair")
+        raise Usage("--deleted is valid only with --repair")
     accounts = accounts_of(options)
     importing = Importing(options, password_for(options.source, accounts))
     importing.make_accounts(accounts)

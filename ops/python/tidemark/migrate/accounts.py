@@ -47,13 +47,13 @@ def read_list(path: str) -> list[Account]:
         if not found and row[0].lower() in ("name", "account", "user", "username", "mailbox"):
             continue
         if not row[0] or len(row) > 3:
-            raise BadList("%s, line %d: expected NAME, and perhaps its name and its password on "
-                          "the other server" % (path, number))
+            raise BadList("%s, line %d: expected NAME, optionally followed by the login name and "
+                          "password on the source server" % (path, number))
         if row[0].lower() in seen:
-            raise BadList("%s, line %d: %s is in line %d, too"
+            raise BadList("%s, line %d: the account %s is already listed in line %d"
                           % (path, number, row[0], seen[row[0].lower()]))
         seen[row[0].lower()] = number
         found.append(Account(*row))
     if not found:
-        raise BadList("%s: there is no account in it" % path)
+        raise BadList("%s: the file lists no accounts" % path)
     return found

@@ -96,11 +96,11 @@ class Adding:
         if left - box.faults.keys():
             left = left & self.store.open(folder).entries().keys()
         for uid in sorted(left)[:FAULTS_TOLD]:
-            self.problem("%s: message with UID %d: the other server cannot read it. Mend it there; "
-                         "then --repair brings it. %s"
+            self.problem("%s: the source server cannot read the message with UID %d. Fix the "
+                         "message on the source server, then copy it with --repair. %s"
                          % (folder.name, uid, box.faults.get(uid, "")))
         if len(left) > FAULTS_TOLD:
-            self.problem("%s: %d more that it cannot read"
+            self.problem("%s: the source server cannot read %d more messages"
                          % (folder.name, len(left) - FAULTS_TOLD))
         return left
 
@@ -121,6 +121,7 @@ class Adding:
             self.progress(len(batch))
         came = len(uids) - len(left) - len(putting.impossible)
         if came:
-            self.result.remarks.append("%s: %d messages came under new UIDs, as theirs were not "
-                                       "free: programs load these again" % (name, came))
+            self.result.remarks.append("%s: %d messages got new UIDs because their original UIDs "
+                                       "were no longer available; clients will download them again"
+                                       % (name, came))
         return self.unread(folder, box, left) | putting.impossible

@@ -71,17 +71,19 @@ class Bringing(Adding):
 
     def look(self) -> None:
         if "INBOX" not in self.states:  # it is always there: the rest would be wrong, too
-            raise Refused("INBOX", "the other server does not open it")
+            raise Refused("INBOX", "the source server cannot open this folder")
         if self.is_empty_disk():
-            raise Refused("INBOX", "it is another one there, and there is no mail at all: is the "
-                                   "disk with the mail there? Nothing was changed. If it is right, "
-                                   "delete the account here and import it again")
+            raise Refused("INBOX", "the source server has a new INBOX and no mail at all; check "
+                                   "that its mail storage is mounted. Nothing was changed. If the "
+                                   "account really is empty, delete it in Tidemark and import it "
+                                   "again")
         for name in self.closed:
-            self.problem("%s: the other server does not open it. Look there why; the next run "
-                         "brings it" % name)
+            self.problem("%s: the source server cannot open this folder; check that server's log, "
+                         "then run the import again" % name)
         for name, wanted in self.store.instead.items():
-            self.result.remarks.append("%s: so it is called here, as the other server has two that "
-                                       "would be \"%s\"" % (name, wanted))
+            self.result.remarks.append("%s: the folder was given this name because two folders on "
+                                       "the source server would both be named \"%s\""
+                                       % (name, wanted))
         self.folders = [f for f in self.folders if f.name in self.states]
 
     def is_empty_disk(self) -> bool:
@@ -146,8 +148,9 @@ class Bringing(Adding):
                     or name in self.closed):
                 continue
             if self.came_otherwise(box):
-                self.problem("%s: it is gone there, but has got mail here: it stays, for you to "
-                             "keep or delete" % name)
+                self.problem("%s: the folder was deleted on the source server, but has received "
+                             "new mail in Tidemark; it was kept, so delete it yourself if it is "
+                             "not needed" % name)
                 continue
             self.target.goes(box)
             self.target.delete(name)
@@ -224,18 +227,20 @@ class Bringing(Adding):
             self.target.mark(name, State(uidvalidity, 0, 0))
             return here.state.uidvalidity
         if here is not None and here.copied.uidvalidity != 0:  # delete() has left it
-            raise Refused(name, "another mailbox had this name, and has got mail here: rename "
-                                "that, and the next run brings this one")
+            raise Refused(name, "an older folder with this name has received new mail in Tidemark; "
+                                "rename that folder, then run the import again")
         if here is not None and self.target.open(name).state.uidnext > 1:
-            raise Refused(name, "there is, or was, mail in it already that came in another way; "
-                                "--repair puts that of the other server beside it")
+            raise Refused(name, "this folder in Tidemark contains, or once contained, messages "
+                                "that were not imported; use --repair to add the source server's "
+                                "messages to it")
         if here is not None and name != "INBOX":
             self.target.goes(here)  # a program has made it, and nobody has used it
             self.target.delete(name)
         validity = self.target.make(name, uidvalidity)
         if validity != uidvalidity:
-            self.result.remarks.append("%s: it was deleted here before, or its UIDVALIDITY is too "
-                                       "high, so clients load it again" % name)
+            self.result.remarks.append("%s: the folder got a new UIDVALIDITY, because it was "
+                                       "deleted in Tidemark earlier or its original UIDVALIDITY is "
+                                       "too high; clients will download it again" % name)
         self.target.mark(name, State(uidvalidity, 0, 0))
         return validity
 
@@ -257,8 +262,8 @@ class Bringing(Adding):
         copy = Copy(self.target, name, seen.state.uidvalidity, there.keys())
         strange = others(box, copy, there.keys(), copied)
         if strange or copy.covered:
-            self.problem("%s: %d messages came here in another way: they stay, and nothing has to "
-                         "be done if that is right"
+            self.problem("%s: %d messages in Tidemark did not come from the import; they were "
+                         "kept, and no action is needed if you expect them"
                          % (name, len(strange) + len(copy.covered)))
             self.target.mark(name, State(seen.state.uidvalidity, min(strange | copy.covered), 0))
             copy.leave_out(strange)
@@ -270,8 +275,8 @@ class Bringing(Adding):
         if lost > 0 and validity != seen.state.uidvalidity:  # no program knows UIDs from there
             return None, self.add_as_new(folder, box, seen, missing)
         if lost > 0:
-            self.problem("%s: %d messages are not here, and their UIDs are not free any more: "
-                         "--repair brings them under others" % (name, lost))
+            self.problem("%s: %d messages are missing in Tidemark, and their UIDs are no longer "
+                         "available; use --repair to copy them with new UIDs" % (name, lost))
         alone = not (strange or copy.covered)
         copies = Copies(self.target, name, copy.box.state.uidnext, alone)
         left = self.add(copies, folder, box, new, seen, validity) | (set(missing) - set(new))

@@ -22,24 +22,28 @@ def compare_messages(there: Mailbox, target: Tidemark, name: str) -> list[str]:
     new = copy.entries
     missing = old.keys() - new.keys()
     deleted = target.deleted(name, missing)
-    found = ["UID %d is missing here: --repair brings it" % uid
+    found = ["UID %d is missing in Tidemark; use --repair to copy it" % uid
              for uid in sorted(missing - deleted)]
-    found += ["UID %d was deleted here, or moved: --repair --deleted brings it back" % uid
+    found += ["UID %d was deleted or moved in Tidemark; use --repair --deleted to copy it again"
+              % uid
               for uid in sorted(deleted)]
-    found += ["UID %d is only here" % uid for uid in sorted(new.keys() - old.keys())]
+    found += ["UID %d exists only in Tidemark" % uid for uid in sorted(new.keys() - old.keys())]
     both = sorted(old.keys() & new.keys())
-    found += ["UID %d has other flags: the next run without --check sets them" % uid
+    found += ["UID %d has different flags in Tidemark; run the import without --check to update "
+              "them" % uid
               for uid in both if lower(old[uid].flags) != lower(new[uid].flags)]
     right = {m.uid: key(m) for m in copy.box.messages(copy.here(both))}
     for m in there.messages(both):
         mine = right.get(copy.moved.get(m.uid, m.uid))
         if mine is not None and mine != key(m):
             text = mine[0] != key(m)[0]
-            found.append("UID %d has another %s" % (m.uid, "text" if text else "date"))
+            found.append("UID %d has %s in Tidemark"
+                         % (m.uid, "different content" if text else "a different date"))
     if name == "INBOX":
         again = len(other_uidls(there, target, copy))
-        found += ["POP3 programs load %d messages again: --repair mends it" % again] * (again > 0)
-    found += ["UID %d cannot be read there, so it is not compared: %s" % fault
+        found += ["%d messages have a different UIDL in Tidemark, so POP3 clients will download "
+                  "them again; use --repair to fix the UIDLs" % again] * (again > 0)
+    found += ["UID %d was not compared, because the source server cannot read it: %s" % fault
               for fault in there.faults.items()]
     return found
 
@@ -50,7 +54,8 @@ def uses_differ(folders: list[Folder], here: dict[str, Target]) -> list[str]:
     for folder in folders:
         if folder.special_use:
             wanted.setdefault(folder.special_use, []).append(folder.name)
-    return ["%s: it is not %s here: the next run without --check makes it so" % (names[0], use)
+    return ["%s: the folder lacks the special-use attribute %s in Tidemark; run the import without "
+            "--check to set it" % (names[0], use)
             for use, names in wanted.items()
             if not any(here[name].special_use == use for name in names if name in here)]
 
@@ -62,18 +67,22 @@ def compare(store: Store, target: Tidemark, result: Result, progress: Progress) 
         box, there = here.get(folder.name), states.get(folder.name)
         if box is None or there is None:
             result.problems.append(
-                "%s: it is missing here: --repair brings it, unless it was deleted here"
+                "%s: the folder is missing in Tidemark; --repair copies it, unless it was deleted "
+                "in Tidemark"
                 % folder.name if box is None else
-                "%s: the other server does not open it: look there why" % folder.name)
+                "%s: the source server cannot open this folder; check that server's log"
+                % folder.name)
             continue
         result.folders += 1
         result.messages += there.messages
         if box.state.uidvalidity != there.uidvalidity:
-            result.remarks.append("%s: its UIDVALIDITY is another here, so programs load it again"
+            result.remarks.append("%s: the folder has a different UIDVALIDITY in Tidemark, so "
+                                  "clients will download it again"
                                   % folder.name)
         elif box.state.highestmodseq < there.highestmodseq or box.state.uidnext < there.uidnext:
-            result.problems.append("%s: UIDNEXT or HIGHESTMODSEQ is lower here: the next run "
-                                   "without --check raises it" % folder.name)
+            result.problems.append("%s: UIDNEXT or HIGHESTMODSEQ is lower in Tidemark than on the "
+                                   "source server; run the import without --check to raise it"
+                                   % folder.name)
         found = compare_messages(store.open(folder), target, folder.name)
         result.problems += ["%s: %s" % (folder.name, text) for text in found[:DIFFERENCES_TOLD]]
         if len(found) > DIFFERENCES_TOLD:
@@ -83,5 +92,6 @@ def compare(store: Store, target: Tidemark, result: Result, progress: Progress) 
     result.problems += uses_differ(folders, here)
     missing = store.subscriptions() ^ target.subscriptions()
     if missing:
-        result.problems.append("subscriptions differ, which the next run without --check mends: %s"
+        result.problems.append("the subscriptions of these folders differ (run the import without "
+                               "--check to update them): %s"
                                % ", ".join(sorted(missing)))

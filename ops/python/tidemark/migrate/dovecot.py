@@ -67,7 +67,7 @@ class Programs:
                            % uidl_format(*self.config)],
                           "UIDL\r\nQUIT\r\n")
         if out and "\r\n.\r\n" not in out:  # else POP3 is not installed
-            raise Refused("Dovecot's POP3", "[UNAVAILABLE] it tells no UIDLs: " + out.strip())
+            raise Refused("Dovecot's POP3", "[UNAVAILABLE] the UIDL command failed: " + out.strip())
         found, kept = {}, set()
         for uidl in re.findall(r"^\d+ (\S+)\r$", out, re.M):
             m = re.fullmatch(r"(.+):(\d+):%d" % uidvalidity, uidl)
@@ -96,7 +96,8 @@ class Running(Programs):
                               stderr=subprocess.PIPE)
         if done.returncode not in (0, os.EX_USAGE):
             why = done.stderr.decode("utf-8", "replace").strip().splitlines()
-            raise Refused("doveadm " + " ".join(command), why[-1] if why else "it failed")
+            raise Refused("doveadm " + " ".join(command),
+                          why[-1] if why else "the command failed without an error message")
         return "" if done.returncode else done.stdout.decode("utf-8", "surrogateescape")
 
     def scripts(self) -> Scripts:
@@ -139,7 +140,8 @@ class Files(Programs):
         except OSError as e:
             raise Refused(root, str(e.strerror)) from e
         if owner.st_uid == 0:
-            raise Refused(root, "it belongs to root, as whom Dovecot reads no mail: chown it")
+            raise Refused(root, "the directory belongs to root, and Dovecot does not read mail as "
+                                "root; chown it to the mail user")
         self.folder = tempfile.TemporaryDirectory(prefix="tidemark-import-")
         os.chmod(self.folder.name, 0o755)
         config = os.path.join(self.folder.name, "dovecot.conf")
@@ -171,7 +173,8 @@ def log_in(programs: Running | Files, log: IO[bytes]) -> Imap:
         return Imap(ProcessStream(programs.command("imap"), log.fileno(), programs.options),
                     "Dovecot")
     except Lost as e:
-        raise Refused("Dovecot does not serve %s" % programs.user, said(log) or str(e)) from e
+        raise Refused("Dovecot cannot open the account %s" % programs.user,
+                      said(log) or str(e)) from e
 
 
 class DovecotMailbox(ImapMailbox):

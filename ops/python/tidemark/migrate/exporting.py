@@ -33,7 +33,7 @@ def run() -> int:
     p.add_argument("--to", required=True)
     options = p.parse_args()
     if not options.to.startswith("maildir:"):
-        raise Usage("--to: say maildir:/path/%u")
+        raise Usage("--to must have the form maildir:/path/%u")
     here = Nodes(options)
     os.umask(0o077)  # it is mail
 

@@ -85,7 +85,8 @@ def connect(address: str, insecure: bool) -> Imap:
         if not at_once and not is_loopback(host):
             imap.learn()
             if not imap.can("STARTTLS"):
-                raise Refused(imap.what, "it has no STARTTLS; try imaps://%s" % host)
+                raise Refused(imap.what, "the server does not offer STARTTLS; try imaps://%s"
+                                         % host)
             imap.start_tls(stream, tls)
         stream.socket.settimeout(ANSWER_SECONDS)
     except ssl.SSLError as e:
@@ -114,11 +115,12 @@ class Here:
         try:
             sieve = connect_sieve(where, self.insecure)
         except Lost as e:
-            raise Refused(str(e), "is managesieve.listen set?") from e
+            raise Refused(str(e), "check that managesieve.listen is set in Tidemark's "
+                                  "configuration") from e
         if not sieve.capabilities.get("IMPLEMENTATION", "").startswith("Tidemark"):
             sieve.close()  # most likely the Dovecot beside it
-            raise Refused(sieve.what, "another server listens there; say by --sieve where Tidemark "
-                          "does (managesieve.listen)")
+            raise Refused(sieve.what, "this server is not Tidemark; use --sieve to specify "
+                                      "Tidemark's ManageSieve address (managesieve.listen)")
         sieve.log_in(MECHANISM, "%s\0%s" % (name, self.admin.import_secret(name)))
         return sieve
 
@@ -143,7 +145,7 @@ def accounts_of(options: argparse.Namespace) -> list[Account]:
     if options.list:
         accounts += read_list(options.list)
     if not accounts:
-        raise Usage("which accounts? Name them, or give a --list")
+        raise Usage("no accounts specified; pass account names or --list FILE")
     return list({a.name.lower(): a for a in accounts}.values())  # each once
 
 
@@ -157,5 +159,5 @@ def main(run: Callable[[], int]) -> int:
     except Stopped:
         return stop.exit_code()
     except KeyboardInterrupt:  # before there were threads
-        print("\n%s: stopped" % prog, file=sys.stderr)
+        print("\n%s: interrupted" % prog, file=sys.stderr)
         return 130

@@ -75,7 +75,8 @@ class ImapMailbox:
         before = self.state
         self.examine()
         if self.state.uidvalidity != before.uidvalidity:
-            raise Refused(self.folder.name, "it has become another mailbox meanwhile")
+            raise Refused(self.folder.name, "the folder's UIDVALIDITY changed while the folder was "
+                                            "being read")
         self.state = before
         return why
 

@@ -15,9 +15,10 @@ def run() -> int:
     options = options_of().parse_intermixed_args(words[:end])
     verb, *names = [*options.names, *words[end + 1:]] or [""]
     if verb not in NAMES:
-        raise Usage("list, get, put, activate or delete?")
+        raise Usage("specify a command: list, get, put, activate or delete")
     if len(names) != NAMES[verb]:
-        raise Usage("%s: which account%s?" % (verb, "" if NAMES[verb] == 1 else " and script"))
+        raise Usage("%s: expected an account name%s"
+                    % (verb, "" if NAMES[verb] == 1 else " and a script name"))
     try:
         sieve = Here(options).scripts(names[0])
         if verb == "list":

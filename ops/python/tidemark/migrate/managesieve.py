@@ -37,7 +37,7 @@ class ManageSieve(Connection):
                 code = values[1][0] if len(values) > 1 and isinstance(values[1], list) else ""
                 raise Refused(self.what, "[%s] %s" % (code, text_of(text).strip()))
             if status:
-                raise Lost("%s: it speaks no ManageSieve" % self.what)
+                raise Lost("%s: the server's response is not valid ManageSieve" % self.what)
             found.append(values)
 
     def ask(self, command: str, *strings: bytes) -> list[list[Value]]:

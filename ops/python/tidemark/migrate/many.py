@@ -72,7 +72,7 @@ def attempt(move: Move, account: Account, result: Result, progress: Progress) ->
         result.problems.append(str(e))
         return e
     except (ValueError, LookupError, TypeError) as e:
-        result.problems.append("an answer makes no sense: %r" % e)
+        result.problems.append("cannot parse a server response: %r" % e)
     return None
 
 

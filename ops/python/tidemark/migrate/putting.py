@@ -20,16 +20,17 @@ LARGEST_BYTES = 1 << 30  # MESSAGE_MAX_BYTES: no operator can allow more
 OF_MESSAGES = ("TOOBIG", "LIMIT", "ANNOTATE")  # codes that speak of some message
 
 WHAT_TO_DO = {
-    "UNAVAILABLE": "when that is mended, the same command goes on",
-    "TOOBIG": "raise limits.message-size, and the same command goes on",
-    "OVERQUOTA": "raise its quota, and the same command goes on",
-    "ALREADYEXISTS": "mail comes here in another way; when it does not, the same command goes on",
+    "UNAVAILABLE": "fix this problem, then run the same command again",
+    "TOOBIG": "raise limits.message-size, then run the same command again",
+    "OVERQUOTA": "raise the account's quota, then run the same command again",
+    "ALREADYEXISTS": "other mail is arriving in this folder in Tidemark; stop those deliveries, "
+                     "then run the same command again",
 }
 
 
 def advised(e: Refused) -> str:
     """What was refused, and what to do."""
-    return e.text + (": " + WHAT_TO_DO[e.code] if e.code in WHAT_TO_DO else "")
+    return e.text + ("; " + WHAT_TO_DO[e.code] if e.code in WHAT_TO_DO else "")
 
 
 def batches(messages: Iterator[Message]) -> Iterator[list[Message]]:
@@ -78,16 +79,18 @@ class Putting:
                 self.target.append(self.name, [m], {m.uid: replace(entry, flags=system)},
                                    origin)
                 self.count([m])
-                self.result.remarks.append("%s: it came without its keywords: %s"
+                self.result.remarks.append("%s: copied without its keywords: %s"
                                            % (what, why.text))
                 return {m.uid}
             except Refused as e:
                 why = e
         if not why.bad and len(m.body) <= LARGEST_BYTES:
-            raise Refused(what, "[%s] UID %d, %d bytes, and what came after it, have to wait: %s"
+            raise Refused(what, "[%s] the message with UID %d (%d bytes) and all later messages "
+                                "were not copied yet: %s"
                           % (why.code, m.uid, len(m.body), why.text))
         self.impossible.add(m.uid)
-        self.result.problems.append("%s: it cannot be here: %s. It stays on the other server"
+        self.result.problems.append("%s: Tidemark cannot store this message: %s. The message "
+                                    "remains only on the source server"
                                     % (what, why.text))
         return set()
 

@@ -55,8 +55,8 @@ class Reading:
         except (Refused, Lost) as e:
             why = self.go_on(e)
             if witnesses and not any(self.reads(uid) for uid in witnesses):
-                raise Refused("UID %d" % uids[0], "the other server reads no mail now: " + why) \
-                    from e
+                raise Refused("UID %d" % uids[0],
+                              "the source server currently cannot read any message: " + why) from e
             self.faults[uids[0]] = why
 
     def reads(self, uid: int) -> bool:

@@ -35,7 +35,7 @@ class Repairing(Bringing):
         name, here = folder.name, self.here.get(folder.name)
         if (here is None and not self.with_deleted
                 and self.target.is_deleted(name, self.states[name].uidvalidity)):
-            self.stays_deleted(name, "it was deleted here: it stays so")
+            self.stays_deleted(name, "the folder was deleted in Tidemark and was not copied again")
             return
         if here is None or (here.copied.uidvalidity == 0 and here.state.uidnext <= 1):
             self.folder(folder)
@@ -45,8 +45,8 @@ class Repairing(Bringing):
         there = seen.state
         is_copy = here.copied.uidvalidity == there.uidvalidity
         if here.copied.uidvalidity != 0 and not is_copy:
-            raise Refused(name, "another mailbox has this name there now: say it without --repair "
-                                "first")
+            raise Refused(name, "this name now belongs to a different folder on the source server; "
+                                "run the import without --repair first")
         copy = Copy(self.target, name, there.uidvalidity, seen.entries.keys())
         strange = others(box, copy, seen.entries.keys(), here.copied.uidnext if is_copy else 0)
         copy.leave_out(strange)
@@ -68,12 +68,13 @@ class Repairing(Bringing):
             self.name_as_there(box, copy)
 
     def stays_deleted(self, name: str, text: str) -> None:
-        self.result.remarks.append("%s: %s; with --deleted as well it comes back" % (name, text))
+        self.result.remarks.append("%s: %s; add --deleted to copy deleted mail too" % (name, text))
 
     def never_here(self, name: str, missing: set[int]) -> list[int]:
         deleted = set() if self.with_deleted else self.target.deleted(name, missing)
         if deleted:
-            self.stays_deleted(name, "%d messages were deleted here, or moved: that stays so"
+            self.stays_deleted(name, "%d messages were deleted or moved in Tidemark and were not "
+                                     "copied again"
                                % len(deleted))
         return sorted(missing - deleted)
 
@@ -92,5 +93,6 @@ class Repairing(Bringing):
         if covering:
             self.target.move_up(name, covering)
             self.result.changed += len(covering)
-            self.result.remarks.append("%s: %d messages that came here in another way had UIDs of "
-                                       "others there: they got new ones" % (name, len(covering)))
+            self.result.remarks.append("%s: %d messages that did not come from the import got new "
+                                       "UIDs, because the source server uses their UIDs for other "
+                                       "messages" % (name, len(covering)))

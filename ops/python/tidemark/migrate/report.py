@@ -60,12 +60,13 @@ def tell(results: list[Result]) -> None:
         for text in r.remarks + r.problems:
             print("%s: %s" % (r.account, text), file=sys.stderr)
     for style in sorted({r.names for r in results} - {""}):
-        print("%d accounts show folders to programs as the other server did (%s): tidemark account "
-              "names changes that, and accounts.names is for all others"
+        print("%d accounts now use the source server's folder naming style (%s). Use tidemark "
+              "account names to change the style of an account; accounts.names sets the style of "
+              "all other accounts"
               % (sum(r.names == style for r in results), names.example(style)), file=sys.stderr)
     left = [r.left_out for r in results if r.left_out]
     if left:
-        print("%d accounts were not looked at: %s: when that is mended, the same command goes on"
+        print("%d accounts were skipped: %s; fix this problem, then run the same command again"
               % (len(left), left[0]), file=sys.stderr)
     total = {key: sum(int(getattr(r, key)) for r in results)
              for key in ("folders", "messages", "added", "changed", "removed", "bytes",

@@ -121,8 +121,8 @@ class BringingScripts:
             if old is None or old == text or self.is_copy(name):
                 self.bring(name, text, old)
             else:
-                self.problem(name, "there is another one here, which stays; delete it to get that "
-                                   "of the other server")
+                self.problem(name, "Tidemark has a different script with this name, which was "
+                                   "kept; delete it to import the source server's version")
         self.activate()
         for name in self.copied.keys() - self.now.keys():
             if self.is_copy(name) and name != self.here.active:
@@ -139,7 +139,7 @@ class BringingScripts:
             self.now[name] = digest(text)
             self.result.scripts += 1
         except Refused as e:
-            filters = "it filters the mail there, but not here: "
+            filters = "the script is active on the source server, but Tidemark rejected it: "
             self.problem(name, (filters if name == self.there.active else "") + e.text)
             if old is not None:
                 self.now[name] = digest(old)
@@ -156,8 +156,8 @@ class BringingScripts:
         if now == then or (then and self.now.get(then) != digest(self.there.texts[then])):
             return
         if now and not self.is_copy(now):
-            self.problem(now, "it was made here and stays the active one; tidemark sieve "
-                              "activate changes that")
+            self.problem(now, "this script was created or changed in Tidemark and remains active; "
+                              "use tidemark sieve activate to activate another script")
             return
         self.target.activate(then)
         self.here.active = then
@@ -175,7 +175,8 @@ def bring_missing(there: Scripts, target: Keeper, deleted: Container[str],
             result.added += 1
         except Refused as e:
             target.put(name + FLAWED, as_comment(text, e.text))
-            result.problems.append("Sieve script %s: it does not work here: %s" % (name, e.text))
+            result.problems.append("Sieve script %s: Tidemark rejected the script: %s"
+                                   % (name, e.text))
     result.scripts += len(there.texts)
 
 
@@ -183,9 +184,11 @@ def compare_scripts(there: Scripts, here: Scripts, result: Result) -> None:
     result.scripts += len(there.texts)
     for name, text in there.texts.items():
         if here.texts.get(name) != text:
-            result.problems.append("Sieve script %s: it is %s" % (
-                name, "another one here: if nobody has changed it here, the next run without "
-                "--check brings it" if name in here.texts else "missing here: --repair brings it"))
+            result.problems.append("Sieve script %s: the script %s" % (
+                name, "differs in Tidemark; an import without --check updates it, unless it was "
+                "changed in Tidemark" if name in here.texts else
+                "is missing in Tidemark; use --repair to copy it"))
     if there.active != here.active:
-        result.problems.append("Sieve script %s: it is active there, but not here: see tidemark "
-                               "sieve activate" % (there.active or "(none)"))
+        result.problems.append("Sieve script %s: the script is active on the source server, but "
+                               "not in Tidemark; use tidemark sieve activate to change the active "
+                               "script" % (there.active or "(none)"))

@@ -121,14 +121,15 @@ class Exporting:
         """Those that have got a folder, as they were then."""
         for name in boxes:
             if has_other_mail(self.path(name)):
-                raise Refused(self.root, "%s has mail in it that was not exported; name another "
-                                         "directory" % name)
+                raise Refused(self.root, "the folder %s already contains mail that does not come "
+                                         "from an export; choose another directory" % name)
         used: dict[str, str] = {}
         written: dict[str, State] = {}
         for name, box in boxes.items():
             folder = folder_of(name)
             if folder in used:
-                self.result.problems.append("%s: a Maildir cannot tell it from %s: rename it"
+                self.result.problems.append("%s: this folder would have the same Maildir name as "
+                                            "%s; rename one of the two folders"
                                             % (name, used[folder]))
                 continue
             used[folder] = name
@@ -147,7 +148,8 @@ class Exporting:
             if not name.startswith(".") or name in folders or not os.path.isdir(path + "/cur"):
                 continue
             if has_other_mail(path):
-                self.result.problems.append("%s stays: it has mail in it that was not exported"
+                self.result.problems.append("%s was not removed, because it contains mail that "
+                                            "does not come from an export"
                                             % path)
             else:
                 shutil.rmtree(path)
@@ -200,7 +202,8 @@ class Exporting:
         for entry in entries.values():
             found.update(dict.fromkeys(f for f in sorted(entry.flags) if not f.startswith("\\")))
         if len(found) > KEYWORDS_MAX:
-            self.result.problems.append("%s: a Maildir has no more than %d keywords; lost are %s"
+            self.result.problems.append("%s: a Maildir folder supports at most %d keywords; these "
+                                        "keywords were not exported: %s"
                                         % (name, KEYWORDS_MAX, " ".join([*found][KEYWORDS_MAX:])))
         return {k: chr(ord("a") + i) for i, k in enumerate([*found][:KEYWORDS_MAX])}
 
@@ -213,7 +216,8 @@ class Exporting:
 
     def raise_numbers(self, states: dict[str, State]) -> None:
         if shutil.which("doveadm") is None:
-            self.result.problems.append("HIGHESTMODSEQ is not in it: doveadm is not installed")
+            self.result.problems.append("cannot set HIGHESTMODSEQ in the Maildir, because doveadm "
+                                        "is not installed")
             return
         files = Files(self.user, self.place)
         try:
@@ -223,9 +227,9 @@ class Exporting:
                 odd = [name for name, state in states.items()
                        if not dovecot_log.begin(self.path(name), state.highestmodseq)]
             if odd:
-                self.result.problems.append("%s: programs that were offline have to load these "
-                                            "folders anew: Dovecot's log is of a kind that is not "
-                                            "known here" % ", ".join(odd))
+                self.result.problems.append("%s: Dovecot's index log has an unknown format, so "
+                                            "clients that were offline must download these folders "
+                                            "again" % ", ".join(odd))
             for name, state in states.items():
                 self.doveadm(files, "update", "--min-highest-modseq", str(state.highestmodseq),
                              "--min-next-uid", str(state.uidnext),
