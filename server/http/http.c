@@ -117,10 +117,12 @@ static void begin_request(struct http_session *s)
 	if (r->head.method == HTTP_OPTIONS) {
 		answer_options(s);
 	} else if (r->route == NULL) {
-		http_refuse(s, 404, "There is nothing here");
+		http_refuse(s, 404, "No resource exists at this URL");
 	} else if (!takes_method(r->route, r->head.method)) {
 		add_methods(s, "Allow");
-		http_refuse(s, 405, "This method is not for this URL");
+		http_refuse(s, 405,
+			    "This URL does not support the request's HTTP method; see the Allow "
+			    "header");
 	} else if (http_log_in(s)) {
 		http_go_on(s);
 	}
@@ -133,7 +135,7 @@ static void refuse_large(struct http_session *s)
 	const char *own = s->request->route->too_large;
 
 	if (own == NULL)
-		http_refuse(s, 413, "The request is too large");
+		http_refuse(s, 413, "The request body is too large");
 	else
 		http_answer(s, 413, "application/problem+json", span_str(own));
 }
@@ -172,7 +174,9 @@ static bool keep_body(struct http_session *s, struct span part)
 	if (bytes > r->route->body_max_bytes)
 		refuse_large(s);
 	else if (!has_memory(s, bytes))
-		http_refuse(s, 503, "Other requests of this account take too much memory");
+		http_refuse(s, 503,
+			    "Other requests of this account are using too much memory; try again "
+			    "later");
 	else {
 		buf_put_span(&r->body, part);
 		return true;
@@ -195,7 +199,7 @@ static void refuse_body(struct http_session *s)
 	if (s->request->is_done)
 		dialog_close(&s->dialog);
 	else
-		http_refuse(s, 400, "The body has no end that can be found");
+		http_refuse(s, 400, "The chunked encoding of the request body is malformed");
 }
 
 static bool take_body(struct http_session *s, struct span in)
@@ -228,9 +232,10 @@ static void refuse_head(struct http_session *s, int status)
 {
 	s->must_close = true;
 	http_refuse(s, (unsigned)-status,
-		    status == -400   ? "This is no request of HTTP/1.1"
-		    : status == -431 ? "The header is too long"
-				     : "This is not known here");
+		    status == -400   ? "The request is not a valid HTTP/1.1 request"
+		    : status == -431 ? "The request header is too large"
+				     : "The request uses an HTTP version or feature that this "
+				       "server does not support");
 }
 
 static bool take_head(struct http_session *s, struct span in)

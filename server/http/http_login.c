@@ -149,7 +149,8 @@ static void begin_login(struct http_session *s, struct span words)
 	if (bearer.at != NULL)
 		log_in_bearer(s, bearer);
 	else if (basic.at == NULL || !log_in_basic(s, basic))
-		http_ask_for_login(s, "The login cannot be understood");
+		http_ask_for_login(s, "The Authorization header does not contain valid Basic or "
+				      "Bearer credentials");
 }
 
 /* False: the account has too many sessions. */
@@ -181,11 +182,11 @@ static bool is_known_by_url(struct http_session *s)
 	dialog_log_out(&s->dialog);
 	s->shown_until_ms = 0;
 	if (r->knows == NULL || !dialog_takes_passwords(&s->dialog) || !r->knows(s, &who)) {
-		http_ask_for_login(s, "Log in first");
+		http_ask_for_login(s, "Authentication is required");
 		return false;
 	}
 	if (!enter(s, &who)) {
-		refuse(s, AUTH_TOO_MANY, "Too many sessions of this account");
+		refuse(s, AUTH_TOO_MANY, "This account has too many open sessions");
 		return false;
 	}
 	return true;

@@ -70,13 +70,14 @@ static void post(struct http_session *s)
 		request = jmap_parse(buf_span(&text), &using, &problem);
 		buf_free(&text);
 	} else {
-		buf_puts(&problem.why, "the type of a request is application/json");
+		buf_puts(&problem.why, "The request's Content-Type must be application/json");
 	}
 	if (request != NULL && (using & ~jmap_offer_of(jmap_session_of(s)).capabilities) != 0) {
 		json_decref(request);
 		request = NULL;
 		problem.type = "unknownCapability";
-		buf_puts(&problem.why, "this server is not set up for all that the request uses");
+		buf_puts(&problem.why,
+			 "'using' lists a capability that is not enabled on this server");
 	}
 	if (request == NULL)
 		refuse(s, status, &problem);

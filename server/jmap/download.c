@@ -54,7 +54,7 @@ static void refuse(struct jmap_session *s, unsigned status, const char *detail)
 
 static void refuse_missing(struct jmap_session *s)
 {
-	refuse(s, 404, "The account has no such mail or part");
+	refuse(s, 404, "The requested blob does not exist in this account");
 }
 
 /* ---- the head ---- */
@@ -128,7 +128,7 @@ static bool take_size(struct jmap_session *s, uint64_t size)
 	if (!w->has_range || http_range_within(&w->asked, size, &w->from, &w->bytes))
 		return true;
 	http_add_field(&s->http, "Content-Range: bytes */%llu", (unsigned long long)size);
-	refuse(s, 416, "The range is outside of the file");
+	refuse(s, 416, "The requested byte range is outside the blob");
 	return false;
 }
 
@@ -183,7 +183,7 @@ static void finish(struct jmap_session *s)
 	} else if (s->download->is_counting && has_all) {
 		end_count(s);
 	} else if (!http_has_begun(&s->http)) {
-		refuse(s, 503, "The mail cannot be read now, try again later");
+		refuse(s, 503, "The message cannot be read right now; try again later");
 	} else {
 		jmap_download_drop(s);
 		if (has_all)
@@ -275,7 +275,7 @@ static void on_shape(struct dialog *d, const Tm__ReadFrame *f)
 	if (!f->end)
 		return;
 	if (f->outcome != TM__OUTCOME__DONE && f->outcome != TM__OUTCOME__NO_MAILBOX)
-		refuse(s, 503, "The mail cannot be read now, try again later");
+		refuse(s, 503, "The message cannot be read right now; try again later");
 	else if (w->is_missing)
 		refuse_missing(s);
 	else
@@ -300,7 +300,7 @@ static void on_upload(struct jmap_session *s, const struct buf *bytes)
 {
 	if (bytes == NULL) {
 		if (blob_load_may_work_later(s))
-			refuse(s, 503, "The file cannot be read now, try again later");
+			refuse(s, 503, "The blob cannot be read right now; try again later");
 		else
 			refuse_missing(s);
 		return;
@@ -351,7 +351,7 @@ static void on_account(struct jmap_session *s, Tm__Outcome outcome, struct jmap_
 	if (outcome == TM__OUTCOME__NO_MAILBOX)
 		refuse_missing(s);
 	else if (outcome != TM__OUTCOME__DONE)
-		refuse(s, 503, "The mail cannot be read now, try again later");
+		refuse(s, 503, "The message cannot be read right now; try again later");
 	else if (w->blob.is_upload || w->blob.is_script)
 		blob_load(s, &w->blob, on_upload);
 	else if (w->blob.part_count > 0 || w->has_range)

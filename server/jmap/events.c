@@ -382,7 +382,9 @@ void jmap_events_get(struct http_session *hs)
 	e->session = s;
 	if (!read_query(hs, e)) {
 		jmap_events_drop(s);
-		http_refuse(hs, 400, "types, closeafter (state, no) and ping are needed");
+		http_refuse(hs, 400,
+			    "The URL must have valid query parameters 'types', 'closeafter' "
+			    "('state' or 'no') and 'ping'");
 		return;
 	}
 	if (front_is_stopping(s->http.dialog.client.front)) {

@@ -34,7 +34,7 @@ static const struct http_route routes[] = {
 	  .body_max_bytes = JMAP_REQUEST_MAX_BYTES,
 	  .too_large =
 		  "{\"type\":\"" JMAP_PROBLEM "limit\",\"limit\":\"maxSizeRequest\",\"status\":413,"
-		  "\"detail\":\"the request is too large\"}",
+		  "\"detail\":\"The request exceeds maxSizeRequest\"}",
 	  .run = jmap_api_post },
 	{ .path = "/jmap/download/", .methods = HTTP_GET, .run = jmap_download_get },
 	{ .path = "/jmap/events",

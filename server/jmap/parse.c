@@ -100,8 +100,8 @@ static bool take_using(const json_t *names, unsigned *using, struct jmap_problem
 		if (bit != 0)
 			continue;
 		refuse(p, name == NULL ? "notRequest" : "unknownCapability",
-		       name == NULL ? "using has to be an array of strings"
-				    : "this server does not have the capability ");
+		       name == NULL ? "'using' must be an array of strings"
+				    : "This server does not support the capability ");
 		buf_puts(&p->why, name == NULL ? "" : name);
 		return false;
 	}
@@ -112,13 +112,13 @@ static bool take_using(const json_t *names, unsigned *using, struct jmap_problem
 static const char *fault_of(const json_t *r)
 {
 	if (!json_is_object(r))
-		return "a request is an object";
+		return "The request must be a JSON object";
 	if (!json_is_array(json_object_get(r, "using")))
-		return "using has to be an array of strings";
+		return "'using' must be an array of strings";
 	if (!are_calls(json_object_get(r, "methodCalls")))
-		return "methodCalls has to be an array of [name, arguments, id]";
+		return "'methodCalls' must be an array of [name, arguments, call id]";
 	if (!are_created_ids(json_object_get(r, "createdIds")))
-		return "createdIds has to be an object of strings";
+		return "'createdIds' must be an object whose values are strings";
 	return NULL;
 }
 
@@ -131,7 +131,8 @@ static bool check(const json_t *r, unsigned *using, struct jmap_problem *p)
 		return false;
 	}
 	if (json_array_size(json_object_get(r, "methodCalls")) > JMAP_REQUEST_MAX_CALLS) {
-		refuse_limit(p, "maxCallsInRequest", "too many method calls");
+		refuse_limit(p, "maxCallsInRequest",
+			     "'methodCalls' has more calls than maxCallsInRequest allows");
 		return false;
 	}
 	return take_using(json_object_get(r, "using"), using, p);
@@ -143,15 +144,17 @@ json_t *jmap_parse(struct span text, unsigned *using, struct jmap_problem *probl
 
 	*problem = (struct jmap_problem){ 0 };
 	if (text.bytes > JMAP_REQUEST_MAX_BYTES)
-		return refuse_limit(problem, "maxSizeRequest", "the request is too large");
+		return refuse_limit(problem, "maxSizeRequest",
+				    "The request exceeds maxSizeRequest");
 	if (is_huge(text))
-		return refuse_limit(problem, "maxSizeRequest", "the request has too many values");
+		return refuse_limit(problem, "maxSizeRequest",
+				    "The request contains too many JSON values");
 	json_t *r =
 		json_loadb(text.at, text.bytes, JSON_REJECT_DUPLICATES | JSON_DECODE_ANY, &error);
 
 	if (r == NULL) {
 		refuse(problem, "notJSON", "");
-		buf_printf(&problem->why, "line %d: %s", error.line, error.text);
+		buf_printf(&problem->why, "Invalid JSON at line %d: %s", error.line, error.text);
 	} else if (!check(r, using, problem)) {
 		json_decref(r);
 		r = NULL;

@@ -23,12 +23,13 @@ static void push_set(struct jmap_call *c)
 		return;
 	json_object_foreach (json_object_get(c->arguments, "create"), id, one)
 		set_refuse(c, "notCreated", id, "forbidden",
-			   "This server has no push subscriptions; use eventSourceUrl");
+			   "This server does not support push subscriptions; use eventSourceUrl "
+			   "instead");
 	json_object_foreach (json_object_get(c->arguments, "update"), id, one)
-		set_refuse(c, "notUpdated", id, "notFound", "There is no such subscription");
+		set_refuse(c, "notUpdated", id, "notFound", "The push subscription does not exist");
 	json_array_foreach (json_object_get(c->arguments, "destroy"), i, one)
 		set_refuse(c, "notDestroyed", json_string_value(one), "notFound",
-			   "There is no such subscription");
+			   "The push subscription does not exist");
 	set_answer_as_it_is(c);
 }
 

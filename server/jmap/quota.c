@@ -99,7 +99,8 @@ static bool take_state(struct jmap_call *c, const char *argument, struct gauges 
 
 	json_decref(same);
 	if (!is_state)
-		jmap_refuse(c, "cannotCalculateChanges", "This is no state of the quotas");
+		jmap_refuse(c, "cannotCalculateChanges",
+			    "The given state is not a valid Quota state string");
 	return is_state;
 }
 
@@ -161,7 +162,7 @@ static void answer_changes(struct jmap_call *c, const struct gauges *now, const 
 
 	(void)state;
 	if (room == 0) {
-		jmap_refuse(c, "invalidArguments", "maxChanges is greater than 0");
+		jmap_refuse(c, "invalidArguments", "Argument 'maxChanges' must be greater than 0");
 		return;
 	}
 	if (!take_state(c, "sinceState", &g))

@@ -193,7 +193,8 @@ static void on_listed(struct jmap_session *s, Tm__Outcome outcome, struct jmap_s
 	if (outcome == TM__OUTCOME__DONE)
 		answer(s);
 	else
-		http_refuse(&s->http, 503, "The accounts cannot be read now, try again later");
+		http_refuse(&s->http, 503,
+			    "The list of accounts cannot be read right now; try again later");
 	dialog_go_on(&s->http.dialog);
 }
 

@@ -8,11 +8,11 @@
 
 static const char *const kinds[] = {
 	[JMAP_ANY] = "anything",
-	[JMAP_ACCOUNT] = "the id of an account",
+	[JMAP_ACCOUNT] = "an account id",
 	[JMAP_STRING] = "a string",
 	[JMAP_BOOLEAN] = "true or false",
 	[JMAP_INT] = "an integer",
-	[JMAP_UNSIGNED] = "an integer that is not negative",
+	[JMAP_UNSIGNED] = "a non-negative integer",
 	[JMAP_STRINGS] = "an array of strings",
 	[JMAP_IDS] = "an array of ids",
 	[JMAP_NAMES] = "an array of names",
@@ -74,17 +74,17 @@ static const char *check_one(const struct jmap_argument *a, json_t *arguments, s
 		return NULL;
 	}
 	if (v == NULL) {
-		buf_printf(why, "%s is missing", a->name);
+		buf_printf(why, "Required argument '%s' is missing", a->name);
 		return "invalidArguments";
 	}
 	if (!is_kind(a->type, v)) {
-		buf_printf(why, "%s has to be %s", a->name, kinds[a->type]);
+		buf_printf(why, "Argument '%s' must be %s", a->name, kinds[a->type]);
 		return "invalidArguments";
 	}
 	size_t most = a->type == JMAP_IDS ? JMAP_GET_MAX_OBJECTS : JMAP_PROPERTIES_MAX;
 
 	if ((a->type == JMAP_IDS || a->type == JMAP_NAMES) && json_array_size(v) > most) {
-		buf_printf(why, "%s has more than %zu items", a->name, most);
+		buf_printf(why, "Argument '%s' has more than %zu items", a->name, most);
 		return "requestTooLarge";
 	}
 	return NULL;
@@ -101,7 +101,7 @@ const char *jmap_arguments_check(const struct jmap_argument *want, json_t *argum
 	json_object_foreach (arguments, name, v) {
 		if (find(want, name) != NULL)
 			continue;
-		buf_printf(why, "there is no argument %.100s", name);
+		buf_printf(why, "Unknown argument '%.100s'", name);
 		return "invalidArguments";
 	}
 	for (; want->name != NULL && fault == NULL; want++)

@@ -54,7 +54,8 @@ static json_t *wanted_properties(struct jmap_call *c, const struct few_type *t)
 	json_array_foreach (names, i, one) {
 		if (!g_strv_contains(t->properties, json_string_value(one))) {
 			json_decref(wanted);
-			jmap_refuse(c, "invalidArguments", "There is no property '%.100s'",
+			jmap_refuse(c, "invalidArguments",
+				    "Unknown property '%.100s' in 'properties'",
 				    json_string_value(one));
 			return NULL;
 		}
@@ -244,9 +245,13 @@ static bool is_query(struct jmap_call *c, const struct few_type *t)
 	const char *fault = filter == NULL ? NULL : filter_fault(t, filter, &parts);
 
 	if (fault != NULL)
-		jmap_refuse(c, fault, "This filter cannot be used here");
+		jmap_refuse(c, fault,
+			    "Argument 'filter' is malformed, is too large, or uses a condition "
+			    "that this method does not support");
 	else if ((fault = sort_fault(t, json_object_get(c->arguments, "sort"))) != NULL)
-		jmap_refuse(c, fault, "This order cannot be used here");
+		jmap_refuse(c, fault,
+			    "Argument 'sort' is malformed, is too long, or uses a property or "
+			    "collation that this method does not support");
 	return fault == NULL;
 }
 
@@ -316,7 +321,7 @@ void few_query(struct jmap_call *c, const struct few_type *t, const json_t *all,
 	if (has_anchor)
 		jmap_answer(c);
 	else
-		jmap_refuse(c, "anchorNotFound", "The anchor is not among the results");
+		jmap_refuse(c, "anchorNotFound", "The id in 'anchor' is not in the query results");
 }
 
 /* What both lists begin with stays. The rest is removed, and added at its new place. */
@@ -346,7 +351,7 @@ void few_query_changes(struct jmap_call *c, const struct few_type *t, const json
 				     json_object_get(c->arguments, "sinceQueryState"),
 				     "newQueryState", state, "removed", removed, "added", added));
 	if (most != NULL && (json_int_t)count > json_integer_value(most))
-		jmap_refuse(c, "tooManyChanges", "There are more changes than maxChanges");
+		jmap_refuse(c, "tooManyChanges", "The number of changes exceeds 'maxChanges'");
 	else
 		jmap_answer(c);
 }

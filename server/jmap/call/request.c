@@ -121,7 +121,8 @@ static void refuse_account(struct jmap_call *c, Tm__Outcome outcome, bool is_sou
 		jmap_refuse_outcome(c, outcome);
 	else
 		jmap_refuse(c, is_source ? "fromAccountNotFound" : "accountNotFound",
-			    "there is no such account, or it is not shared");
+			    "The account in '%s' does not exist or is not shared with you",
+			    is_source ? "fromAccountId" : "accountId");
 }
 
 static void on_source(struct jmap_session *s, Tm__Outcome outcome, struct jmap_shared *account)
@@ -157,11 +158,13 @@ static void on_account(struct jmap_session *s, Tm__Outcome outcome, struct jmap_
 	if (outcome != TM__OUTCOME__DONE)
 		refuse_account(c, outcome, false);
 	else if (account != NULL && (c->method->needs & ~(unsigned)JMAP_OF_GUESTS) != 0)
-		jmap_refuse(c, "accountNotSupportedByMethod", "others share their mail alone");
+		jmap_refuse(c, "accountNotSupportedByMethod",
+			    "Shared accounts support only JMAP Mail methods");
 	else if (source == NULL)
 		c->method->run(c);
 	else if (json_equal(source, json_object_get(c->arguments, "accountId")))
-		jmap_refuse(c, "invalidArguments", "fromAccountId has to be another account");
+		jmap_refuse(c, "invalidArguments",
+			    "'fromAccountId' must be different from 'accountId'");
 	else
 		open_account(c, "fromAccountId", on_source);
 }
@@ -178,7 +181,9 @@ static const char *prepare(struct jmap_request *r, const json_t *call, struct bu
 
 	c->method = jmap_method_find(r->session, name);
 	if (c->method == NULL || (c->method->needs & ~r->using) != 0) {
-		buf_printf(why, "there is no method %.100s in what is used", name);
+		buf_printf(why,
+			   "Method '%.100s' is unknown, or its capability is not listed in 'using'",
+			   name);
 		return "unknownMethod";
 	}
 	fault = jmap_references_resolve(json_array_get(call, 1), &references, r->arguments, why);
@@ -325,7 +330,8 @@ size_t jmap_room(struct jmap_call *c)
 
 void jmap_refuse_large(struct jmap_call *c)
 {
-	jmap_refuse(c, "requestTooLarge", "the answer would be too large; ask for less at once");
+	jmap_refuse(c, "requestTooLarge",
+		    "The response would be too large; request fewer objects or properties");
 }
 
 /* What was changed is told, whatever it takes. */
@@ -373,16 +379,19 @@ void jmap_refuse_outcome(struct jmap_call *c, Tm__Outcome outcome)
 	if (is_unshared)
 		share_lists_expire(jmap_of(s)->shares, share_key_of(c->dialog));
 	if (c->has_changed)
-		jmap_refuse(c, "serverPartialFail",
-			    "some of it was done; ask for what has changed");
+		jmap_refuse(
+			c, "serverPartialFail",
+			"Only some of the changes were applied; resynchronize to find out which");
 	else if (is_unshared)
 		refuse_account(c, outcome, s->shared == c->shared_from);
 	else if (s->shared != NULL && outcome == TM__OUTCOME__NO_PERMISSION)
-		jmap_refuse(c, "accountReadOnly", "nothing may be changed in this account");
+		jmap_refuse(c, "accountReadOnly",
+			    "You have read-only access to this shared account");
 	else if (outcome == TM__OUTCOME__NO_PERMISSION)
-		jmap_refuse(c, "forbidden", "permission denied");
+		jmap_refuse(c, "forbidden", "Permission denied");
 	else
-		jmap_refuse(c, "serverUnavailable", "try again later");
+		jmap_refuse(c, "serverUnavailable",
+			    "The account is temporarily unavailable; try again later");
 }
 
 /* ---- the leader ---- */

@@ -4,7 +4,7 @@ bool jmap_is_here(struct http_session *s)
 {
 	if (router_knows(front_router(s->dialog.client.front), FEATURE_EMAILS))
 		return true;
-	http_refuse(s, 503, "The cluster is being upgraded; JMAP is there after that");
+	http_refuse(s, 503, "JMAP is unavailable until the cluster upgrade is complete");
 	return false;
 }
 

@@ -4,6 +4,7 @@
 #include "server/jmap/form/state.h"
 
 #include <glib.h>
+#include <string.h>
 
 const struct jmap_argument set_arguments[] = {
 	{ "accountId", JMAP_ACCOUNT, true }, { "ifInState", JMAP_STRING, false },
@@ -36,7 +37,7 @@ bool set_begin(struct jmap_call *c, struct set_states *s)
 	s->expected = arena_alloc(jmap_arena(c), sizeof(*s->expected));
 	if (jmap_read_state(state, s->expected))
 		return true;
-	jmap_refuse(c, "stateMismatch", "This is no state of the account");
+	jmap_refuse(c, "stateMismatch", "'ifInState' is not a valid state string for this account");
 	return false;
 }
 
@@ -58,10 +59,12 @@ json_t *set_error(const char *type, const char *why)
 	return json_pack("{s:s, s:s}", "type", type, "description", why);
 }
 
-json_t *set_property_error(const char *property)
+json_t *set_property_error(const struct property_rule *rules, const char *property)
 {
-	return json_pack("{s:s, s:s, s:[s]}", "type", "invalidProperties", "description",
-			 "It cannot have this value", "properties", property);
+	while (rules->property != NULL && strcmp(rules->property, property) != 0)
+		rules++;
+	return json_pack("{s:s, s:s+++, s:[s]}", "type", "invalidProperties", "description",
+			 "Property '", property, "' ", rules->requirement, "properties", property);
 }
 
 void set_refuse_with(struct jmap_call *c, const char *kind, const char *id, json_t *error)
@@ -76,16 +79,16 @@ void set_refuse(struct jmap_call *c, const char *kind, const char *id, const cha
 }
 
 void set_refuse_property(struct jmap_call *c, const char *kind, const char *id,
-			 const char *property)
+			 const struct property_rule *rules, const char *property)
 {
-	put(c, kind, id, set_property_error(property));
+	put(c, kind, id, set_property_error(rules, property));
 }
 
 void set_refuse_blobs(struct jmap_call *c, const char *kind, const char *id, json_t *blobs)
 {
 	put(c, kind, id,
 	    json_pack("{s:s, s:s, s:o}", "type", "blobNotFound", "description",
-		      "These files are not here, or not any more", "notFound",
+		      "The blobs listed in 'notFound' do not exist or have expired", "notFound",
 		      json_deep_copy(blobs)));
 }
 
@@ -98,35 +101,50 @@ void set_refuse_twin(struct jmap_call *c, const char *kind, const char *id, cons
 {
 	put(c, kind, id,
 	    json_pack("{s:s, s:s, s:s}", "type", "alreadyExists", "description",
-		      "The account has it already", "existingId", existing));
+		      "The object already exists in this account; see 'existingId'", "existingId",
+		      existing));
 }
 
 void set_refuse_outcome(struct jmap_call *c, const char *kind, const char *id, Tm__Outcome why)
 {
 	switch ((int)why) {
 	case TM__OUTCOME__OVER_QUOTA:
-	case TM__OUTCOME__WASTE: set_refuse(c, kind, id, "overQuota", "The quota is full"); break;
+	case TM__OUTCOME__WASTE:
+		set_refuse(c, kind, id, "overQuota", "The account is over quota");
+		break;
 	case TM__OUTCOME__LIMIT:
-		set_refuse(c, kind, id, "tooManyKeywords", "A mailbox has no room for more");
+		set_refuse(c, kind, id, "tooManyKeywords",
+			   "A mailbox has reached its limit of distinct keywords or UIDs");
 		break;
 	case TM__OUTCOME__GONE:
-	case TM__OUTCOME__NO_MAILBOX: set_refuse(c, kind, id, "notFound", "It is gone"); break;
-	case TM__OUTCOME__TOO_BIG: set_refuse(c, kind, id, "tooLarge", "It is too large"); break;
+	case TM__OUTCOME__NO_MAILBOX:
+		set_refuse(c, kind, id, "notFound",
+			   "The object, or a mailbox that it refers to, does not exist");
+		break;
+	case TM__OUTCOME__TOO_BIG:
+		set_refuse(c, kind, id, "tooLarge", "The object exceeds the server's size limit");
+		break;
 	case TM__OUTCOME__TOO_MANY:
-		set_refuse(c, kind, id, "rateLimit", "These are too many changes for one call");
+		set_refuse(
+			c, kind, id, "rateLimit",
+			"The call contains too many changes; send this change in a separate call");
 		break;
 	case TM__OUTCOME__HAS_CHILDREN:
-		set_refuse(c, kind, id, "mailboxHasChild", "There are mailboxes below it");
+		set_refuse(c, kind, id, "mailboxHasChild",
+			   "The mailbox has child mailboxes; destroy or move them first");
 		break;
 	case TM__OUTCOME__NAME_EXISTS:
-		set_refuse(c, kind, id, "alreadyExists", "There is one of this name");
+		set_refuse(c, kind, id, "alreadyExists", "A mailbox with this name already exists");
 		break;
 	case TM__OUTCOME__NO_PERMISSION:
 		set_refuse(c, kind, id, "forbidden", "Permission denied");
 		break;
 	case TM__OUTCOME__UNAVAILABLE:
 	case TM__OUTCOME__CHUNKS_MISSING: set_refuse_for_now(c, kind, id); break;
-	default: set_refuse(c, kind, id, "forbidden", "This cannot be done here"); break;
+	default:
+		set_refuse(c, kind, id, "forbidden",
+			   "The server does not allow this change to the object");
+		break;
 	}
 }
 
@@ -168,7 +186,7 @@ const char *set_id(const struct jmap_call *c, const char *id)
 
 static bool refuse_state(struct jmap_call *c)
 {
-	jmap_refuse(c, "stateMismatch", "The account has changed since then");
+	jmap_refuse(c, "stateMismatch", "The account's current state does not match 'ifInState'");
 	return false;
 }
 

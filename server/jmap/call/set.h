@@ -20,9 +20,15 @@ bool set_is_small(struct jmap_call *c);
 /* That, and is ifInState a state of mail? */
 bool set_begin(struct jmap_call *c, struct set_states *s);
 
+/* The requirement that a property must meet, worded to follow "Property 'NAME' ". A table of rules
+ * ends with a row whose `property` is NULL; that row applies to all other properties. */
+struct property_rule {
+	const char *property, *requirement;
+};
+
 /* A SetError; and one about a property. */
 json_t *set_error(const char *type, const char *why);
-json_t *set_property_error(const char *property);
+json_t *set_property_error(const struct property_rule *rules, const char *property);
 
 /* Why one object stays as it is: `kind` is "notCreated", "notUpdated" or "notDestroyed". */
 void set_refuse(struct jmap_call *c, const char *kind, const char *id, const char *type,
@@ -31,7 +37,7 @@ void set_refuse(struct jmap_call *c, const char *kind, const char *id, const cha
 void set_refuse_with(struct jmap_call *c, const char *kind, const char *id, json_t *error);
 /* ... because of one property. */
 void set_refuse_property(struct jmap_call *c, const char *kind, const char *id,
-			 const char *property);
+			 const struct property_rule *rules, const char *property);
 /* ... because there are no such blobs; an array of ids. */
 void set_refuse_blobs(struct jmap_call *c, const char *kind, const char *id, json_t *blobs);
 /* ... because it cannot be done now, as with blob_load_may_work_later(). */

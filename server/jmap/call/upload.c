@@ -125,13 +125,16 @@ static void answer(struct jmap_session *s, Tm__Outcome outcome, const struct jma
 	if (blob != NULL)
 		say(s, blob);
 	else if (outcome == TM__OUTCOME__NO_MAILBOX)
-		http_refuse(&s->http, 404, "There is no such account");
+		http_refuse(
+			&s->http, 404,
+			"The account in the upload URL does not exist or is not shared with you");
 	else if (outcome == TM__OUTCOME__TOO_BIG)
-		http_refuse(&s->http, 413, "The file is too large for a mail");
+		http_refuse(&s->http, 413, "The upload exceeds the maximum message size");
 	else if (outcome == TM__OUTCOME__WASTE || outcome == TM__OUTCOME__OVER_QUOTA)
-		http_refuse(&s->http, 507, "The account has no room for this file");
+		http_refuse(&s->http, 507, "The upload would exceed the account's storage limit");
 	else
-		http_refuse(&s->http, 503, "The file cannot be stored now, try again later");
+		http_refuse(&s->http, 503,
+			    "The upload cannot be stored right now; try again later");
 	dialog_go_on(&s->http.dialog);
 }
 

@@ -134,16 +134,20 @@ static json_t *resolve(const json_t *reference, const json_t *responses, struct 
 	const char *path = json_string_value(json_object_get(reference, "path"));
 
 	if (id == NULL || name == NULL || path == NULL) {
-		buf_puts(why, "a reference has resultOf, name and path");
+		buf_puts(why, "A result reference must have the string properties 'resultOf', "
+			      "'name' and 'path'");
 		return NULL;
 	}
 	const json_t *response = response_to(responses, id, name);
 	json_t *found = response == NULL ? NULL : find(response, path);
 
 	if (response == NULL)
-		buf_printf(why, "there is no response %.100s to %.100s", name, id);
+		buf_printf(why,
+			   "The result reference matches no earlier '%.100s' response with the "
+			   "call id '%.100s'",
+			   name, id);
 	else if (found == NULL)
-		buf_printf(why, "the response has nothing at %.200s", path);
+		buf_printf(why, "The referenced response has no value at the path '%.200s'", path);
 	return found;
 }
 
@@ -158,7 +162,7 @@ static const char *set_referenced(json_t *to, const char *hashed, const json_t *
 		return NULL;
 	}
 	if (found != NULL)
-		buf_puts(why, "the references of this request bring too much");
+		buf_puts(why, "The result references in this request resolve to too much data");
 	json_decref(found);
 	return "invalidResultReference";
 }
@@ -173,7 +177,10 @@ const char *jmap_references_resolve(const json_t *given, const struct jmap_refer
 		if (name[0] != '#') {
 			(void)json_object_set(ret, name, v);
 		} else if (json_object_get(given, name + 1) != NULL) {
-			buf_printf(why, "%.100s is there twice", name + 1);
+			buf_printf(why,
+				   "Argument '%.100s' is given both as a value and as a result "
+				   "reference",
+				   name + 1);
 			fault = "invalidArguments";
 		} else {
 			fault = set_referenced(ret, name, v, r, why);

@@ -18,7 +18,9 @@
 static void cannot_calculate(struct jmap_call *c, const Tm__OpResult *r)
 {
 	(void)r;
-	jmap_refuse(c, "cannotCalculateChanges", "Ask for everything again");
+	jmap_refuse(c, "cannotCalculateChanges",
+		    "The server cannot calculate changes since the given state; discard cached "
+		    "data and fetch it again");
 }
 
 /* From now on the account keeps what goes, so the client's next state will do. */
@@ -174,7 +176,7 @@ void jmap_changes(struct jmap_call *c)
 	if (most != NULL && json_integer_value(most) < asked->most)
 		asked->most = (uint32_t)json_integer_value(most);
 	if (asked->most == 0) {
-		jmap_refuse(c, "invalidArguments", "maxChanges is greater than 0");
+		jmap_refuse(c, "invalidArguments", "Argument 'maxChanges' must be greater than 0");
 	} else if (!read_since(c, since, asked)) {
 		follow(c, cannot_calculate);
 	} else {
@@ -203,7 +205,8 @@ void changes_answer_query(struct jmap_call *c, json_t *removed, json_t *added, u
 	if (json_is_true(json_object_get(c->arguments, "calculateTotal")))
 		(void)json_object_set_new(c->result, "total", json_integer((json_int_t)total));
 	if (most != NULL && (json_int_t)count > json_integer_value(most))
-		jmap_refuse(c, "tooManyChanges", "There are %zu changes", count);
+		jmap_refuse(c, "tooManyChanges",
+			    "There are %zu changes, which exceeds 'maxChanges'", count);
 	else
 		jmap_answer(c);
 }

@@ -26,6 +26,14 @@ struct email_copy {
 	struct kept_blob *weight; /* of its bytes, while they go up */
 };
 
+static const struct property_rule property_rules[] = {
+	{ "id", "must be the id of the Email to copy" },
+	{ "mailboxIds", RULE_MAILBOX_IDS },
+	{ "keywords", RULE_KEYWORDS },
+	{ "receivedAt", RULE_UTC_DATE },
+	{ NULL, "cannot be set by Email/copy" },
+};
+
 static json_t *objects(const struct jmap_call *c)
 {
 	return json_object_get(c->arguments, "create");
@@ -136,9 +144,10 @@ static void begin(struct jmap_call *c)
 	const char *wrong = id[0] == '\0' ? "id" : original == NULL ? NULL : take_mail(c, original);
 
 	if (wrong != NULL) {
-		set_refuse_property(c, "notCreated", name, wrong);
+		set_refuse_property(c, "notCreated", name, property_rules, wrong);
 	} else if (original == NULL) {
-		set_refuse(c, "notCreated", name, "notFound", "There is no such Email");
+		set_refuse(c, "notCreated", name, "notFound",
+			   "The Email in 'id' does not exist in the source account");
 	} else if (json_object_get(e->twins, id) != NULL) {
 		set_refuse_twin(c, "notCreated", name, id);
 	} else {
@@ -221,7 +230,7 @@ static void on_originals(struct jmap_call *c, const Tm__ReadFrame *f)
 		jmap_refuse_outcome(c, f->outcome);
 	} else if (expected != NULL && !json_equal(expected, jmap_keep(c, jmap_state(f->state)))) {
 		jmap_refuse(c, "stateMismatch",
-			    "The account of the originals has changed since then");
+			    "The source account's current state does not match 'ifFromInState'");
 	} else {
 		jmap_turn_to_source(c, false);
 		read_emails(c, on_twins);

@@ -26,6 +26,19 @@ struct email_create {
 	jmap_step *then;
 };
 
+static const struct property_rule property_rules[] = {
+	{ "mailboxIds", RULE_MAILBOX_IDS },
+	{ "keywords", RULE_KEYWORDS },
+	{ "receivedAt", RULE_UTC_DATE },
+	{ "bodyStructure", "must be a valid EmailBodyPart, and cannot be combined with 'textBody', "
+			   "'htmlBody' or 'attachments'" },
+	{ "textBody", "must be an array with one valid EmailBodyPart of type text/plain" },
+	{ "htmlBody", "must be an array with one valid EmailBodyPart of type text/html" },
+	{ "attachments", "must be an array of valid EmailBodyPart objects" },
+	{ NULL, "cannot be set on a new Email, repeats a header field, or has an invalid or "
+		"oversized value" },
+};
+
 static struct email_create *create_of(struct jmap_call *c)
 {
 	return ((struct new_mails *)c->state)->create;
@@ -86,7 +99,7 @@ static void make(struct jmap_call *c, const char *name, const json_t *object)
 	else if (wrong == mail_too_large)
 		set_refuse_outcome(c, "notCreated", name, TM__OUTCOME__TOO_BIG);
 	else
-		set_refuse_property(c, "notCreated", name, wrong);
+		set_refuse_property(c, "notCreated", name, property_rules, wrong);
 	jmap_go_on(c, next);
 }
 
@@ -161,7 +174,7 @@ static void begin(struct jmap_call *c)
 		load(c);
 		return;
 	}
-	set_refuse_property(c, "notCreated", name, wrong);
+	set_refuse_property(c, "notCreated", name, property_rules, wrong);
 	jmap_go_on(c, next);
 }
 

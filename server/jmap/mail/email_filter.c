@@ -238,10 +238,10 @@ static const char *add_property(struct filter *f, const char *name, const json_t
 			continue;
 		if (conditions[i].add(f, name, value))
 			return NULL;
-		buf_printf(f->why, "This is no value for '%s'", name);
+		buf_printf(f->why, "Filter condition '%s' has an invalid value", name);
 		return "invalidArguments";
 	}
-	buf_printf(f->why, "There is no condition '%s'", name);
+	buf_printf(f->why, "Unknown filter condition '%s'", name);
 	return "unsupportedFilter";
 }
 
@@ -287,7 +287,7 @@ static const char *add_condition(struct filter *f, const json_t *condition)
 
 static const char *refuse_large(struct buf *why)
 {
-	buf_puts(why, "The filter has too many conditions, words or levels");
+	buf_puts(why, "Argument 'filter' has too many conditions, search words or nesting levels");
 	return "unsupportedFilter";
 }
 
@@ -308,8 +308,8 @@ static const char *add_filter(struct filter *f, const json_t *filter, unsigned l
 	if (kind == FILTER_CONDITION)
 		return add_condition(f, filter);
 	if (kind == FILTER_BAD) {
-		buf_puts(f->why, "A filter is an object, with an operator and its conditions or "
-				 "with neither");
+		buf_puts(f->why, "A filter must be an object: either a FilterOperator with a valid "
+				 "'operator' and 'conditions', or a FilterCondition with neither");
 		return "invalidArguments";
 	}
 	add_term(f, kinds[kind])->children = (uint32_t)json_array_size(below);
@@ -366,7 +366,10 @@ json_t *email_sort_options(void)
 
 static const char *refuse_sort(struct buf *why, const char *what)
 {
-	buf_printf(why, "Emails cannot be sorted by %s", what);
+	buf_printf(why,
+		   "Argument 'sort' uses '%s', which is not a supported sort property or collation "
+		   "for Emails",
+		   what);
 	return "unsupportedSort";
 }
 
@@ -379,7 +382,7 @@ static const char *add_order(const json_t *comparator, struct arena *a, Tm__Emai
 	size_t i = 0;
 
 	if (property == NULL) {
-		buf_puts(why, "A comparator has a 'property'");
+		buf_puts(why, "Each comparator in 'sort' must have a string 'property'");
 		return "invalidArguments";
 	}
 	while (i < G_N_ELEMENTS(orders) && strcmp(orders[i].property, property) != 0)
@@ -389,7 +392,8 @@ static const char *add_order(const json_t *comparator, struct arena *a, Tm__Emai
 	if (collation != NULL && strcmp(collation, "i;unicode-casemap") != 0)
 		return refuse_sort(why, collation);
 	if (orders[i].key == 0 && (word == NULL || !keyword_is_valid(word))) {
-		buf_printf(why, "'%s' needs a 'keyword'", property);
+		buf_printf(why, "The comparator '%s' in 'sort' requires a valid 'keyword'",
+			   property);
 		return "invalidArguments";
 	}
 	o->key = orders[i].key;
@@ -405,8 +409,10 @@ const char *email_sort_read(const json_t *sort, struct arena *a, Tm__QueryEmails
 	size_t count = json_array_size(sort);
 	const char *error = NULL;
 
-	if (count > SORT_CRITERIA_MAX)
-		return refuse_sort(why, "so many properties");
+	if (count > SORT_CRITERIA_MAX) {
+		buf_printf(why, "Argument 'sort' has more than %d comparators", SORT_CRITERIA_MAX);
+		return "unsupportedSort";
+	}
 	to->sort = arena_alloc(a, (count + 1) * sizeof(*to->sort));
 	for (to->n_sort = 0; to->n_sort < count && error == NULL; to->n_sort++) {
 		Tm__EmailOrder *o = arena_alloc(a, sizeof(*o));

@@ -131,9 +131,11 @@ void jmap_email_get(struct jmap_call *c)
 	const json_t *ids = json_object_get(c->arguments, "ids");
 
 	if (bad != NULL)
-		jmap_refuse(c, "invalidArguments", "There is no property '%s'", bad);
+		jmap_refuse(c, "invalidArguments",
+			    "Unknown property '%s' in 'properties' or 'bodyProperties'", bad);
 	else if (ids == NULL) /* all of them */
-		jmap_refuse(c, "requestTooLarge", "Name the Emails; Email/query finds them");
+		jmap_refuse(c, "requestTooLarge",
+			    "Argument 'ids' must not be null; use Email/query to find Email ids");
 	else
 		email_objects_read(c, ids, &wanted, answer);
 }

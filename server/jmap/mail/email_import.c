@@ -16,6 +16,14 @@ struct email_import {
 	struct kept_blob *weight; /* of its bytes, while they go up */
 };
 
+static const struct property_rule property_rules[] = {
+	{ "blobId", "must be the id of an existing blob" },
+	{ "mailboxIds", RULE_MAILBOX_IDS },
+	{ "keywords", RULE_KEYWORDS },
+	{ "receivedAt", RULE_UTC_DATE },
+	{ NULL, "is not a property of an EmailImport object" },
+};
+
 static json_t *objects(const struct jmap_call *c)
 {
 	return json_object_get(c->arguments, "emails");
@@ -70,11 +78,13 @@ static void on_blob(struct jmap_session *s, const struct buf *bytes)
 		return;
 	}
 	if (bytes != NULL)
-		set_refuse(c, "notCreated", name, "invalidEmail", "This is no mail");
+		set_refuse(c, "notCreated", name, "invalidEmail",
+			   "The blob in 'blobId' is not an email message: it does not begin with a "
+			   "header field");
 	else if (blob_load_may_work_later(s))
 		set_refuse_for_now(c, "notCreated", name);
 	else
-		set_refuse_property(c, "notCreated", name, "blobId");
+		set_refuse_property(c, "notCreated", name, property_rules, "blobId");
 	jmap_go_on(c, next);
 }
 
@@ -109,7 +119,7 @@ static void begin(struct jmap_call *c)
 		blob_load(jmap_session_of_call(c), &blob, on_blob);
 		return;
 	}
-	set_refuse_property(c, "notCreated", name, wrong);
+	set_refuse_property(c, "notCreated", name, property_rules, wrong);
 	jmap_go_on(c, next);
 }
 

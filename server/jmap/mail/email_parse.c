@@ -169,7 +169,8 @@ void jmap_email_parse(struct jmap_call *c)
 	const char *bad = email_wanted_read(c->arguments, jmap_arena(c), &p->wanted);
 
 	if (bad != NULL) {
-		jmap_refuse(c, "invalidArguments", "There is no property '%s'", bad);
+		jmap_refuse(c, "invalidArguments",
+			    "Unknown property '%s' in 'properties' or 'bodyProperties'", bad);
 		return;
 	}
 	if (json_object_get(c->arguments, "properties") == NULL)

@@ -34,13 +34,18 @@ static Tm__QueryEmails *begin_query(struct jmap_call *c)
 static void refuse(struct jmap_call *c, Tm__Outcome outcome)
 {
 	if (outcome == TM__OUTCOME__LIMIT)
-		jmap_refuse(c, "unsupportedFilter", "This would take too much memory");
+		jmap_refuse(c, "unsupportedFilter",
+			    "The query would use too much memory; use a narrower 'filter'");
 	else if (outcome != TM__OUTCOME__TOO_MANY)
 		changes_refuse(c, outcome);
 	else if (json_object_get(c->arguments, "maxChanges") != NULL)
-		jmap_refuse(c, "tooManyChanges", "Ask for the results again");
+		jmap_refuse(c, "tooManyChanges",
+			    "The query results have too many changes for 'maxChanges' or the "
+			    "server's limit; run Email/query again");
 	else
-		jmap_refuse(c, "cannotCalculateChanges", "Ask for the results again");
+		jmap_refuse(
+			c, "cannotCalculateChanges",
+			"The query results have too many changes to list; run Email/query again");
 }
 
 /* ---- Email/query ---- */
@@ -65,7 +70,7 @@ static void on_found(struct jmap_call *c, const Tm__ReadFrame *f)
 		return;
 	}
 	if (f->found != NULL && f->found->anchor_missing) {
-		jmap_refuse(c, "anchorNotFound", "The anchor is not among the results");
+		jmap_refuse(c, "anchorNotFound", "The id in 'anchor' is not in the query results");
 		return;
 	}
 	if (f->found != NULL)
@@ -105,7 +110,7 @@ void jmap_email_query(struct jmap_call *c)
 	if (q == NULL)
 		return;
 	if (!put_page(c, q)) {
-		jmap_refuse(c, "anchorNotFound", "The anchor is no id of an Email");
+		jmap_refuse(c, "anchorNotFound", "Argument 'anchor' is not a valid Email id");
 		return;
 	}
 	(void)json_object_set_new(c->result, "ids", json_array());

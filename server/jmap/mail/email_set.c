@@ -213,6 +213,12 @@ static bool names_mailboxes(const json_t *patch)
 	return false;
 }
 
+static const struct property_rule property_rules[] = {
+	{ "mailboxIds", RULE_MAILBOX_IDS },
+	{ "keywords", RULE_KEYWORDS },
+	{ NULL, "cannot be updated; only 'keywords' and 'mailboxIds' of an Email can change" },
+};
+
 /* False: it is refused. */
 static bool plan_update(struct jmap_call *c, const char *id, const Tm__Email *e,
 			const json_t *patch, Tm__EmailChange *change)
@@ -229,9 +235,10 @@ static bool plan_update(struct jmap_call *c, const char *id, const Tm__Email *e,
 						   : json_incref(places);
 
 	if (after == NULL) {
-		set_refuse(c, "notUpdated", id, "invalidPatch", "This is no patch of it");
+		set_refuse(c, "notUpdated", id, "invalidPatch",
+			   "The update is not a valid PatchObject for this Email");
 	} else if (wrong != NULL || keywords == NULL || mailboxes == NULL) {
-		set_refuse_property(c, "notUpdated", id,
+		set_refuse_property(c, "notUpdated", id, property_rules,
 				    wrong != NULL      ? wrong
 				    : keywords == NULL ? "keywords"
 						       : "mailboxIds");
@@ -435,11 +442,13 @@ static void take_arguments(struct jmap_call *c, struct email_set *s)
 		if (json_is_object(one))
 			(void)json_object_set_new(s->left, set_id(c, id), json_copy(one));
 		else
-			set_refuse(c, "notUpdated", id, "invalidPatch", "This is no patch");
+			set_refuse(c, "notUpdated", id, "invalidPatch",
+				   "The update must be a PatchObject (a JSON object)");
 	json_array_foreach (json_object_get(c->arguments, "destroy"), i, one) {
 		id = set_id(c, json_string_value(one));
 		if (json_is_object(json_object_get(s->left, id)))
-			set_refuse(c, "notUpdated", id, "willDestroy", "It is destroyed");
+			set_refuse(c, "notUpdated", id, "willDestroy",
+				   "The Email was not updated because the same call destroys it");
 		(void)json_object_set_new(s->left, id, json_null());
 	}
 }

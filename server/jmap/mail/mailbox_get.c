@@ -82,7 +82,7 @@ void jmap_mailbox_get(struct jmap_call *c)
 		unsigned bit = bit_of(json_string_value(one));
 
 		if (bit == 0) {
-			jmap_refuse(c, "invalidArguments", "There is no property '%s'",
+			jmap_refuse(c, "invalidArguments", "Unknown property '%s' in 'properties'",
 				    json_string_value(one));
 			return;
 		}

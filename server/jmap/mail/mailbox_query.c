@@ -181,7 +181,7 @@ static void answer_page(struct jmap_call *c, const GPtrArray *found)
 
 	if (anchor != NULL && (at = place_of(found, jmap_partition(c), anchor)) < 0) {
 		json_decref(ids);
-		jmap_refuse(c, "anchorNotFound", "The anchor is not among the results");
+		jmap_refuse(c, "anchorNotFound", "The id in 'anchor' is not in the query results");
 		return;
 	}
 	if (anchor != NULL)
@@ -243,11 +243,13 @@ static GPtrArray *find(struct jmap_call *c, const struct mailboxes *m)
 	size_t room = JMAP_MAILBOX_FILTER_MAX_BYTES;
 
 	if (!jmap_weigh(filter, &room)) {
-		jmap_refuse(c, "unsupportedFilter", "The filter has too many conditions");
+		jmap_refuse(c, "unsupportedFilter", "Argument 'filter' has too many conditions");
 		return NULL;
 	}
 	if (!jmap_weigh(o.sort, &room) || !is_sort(o.sort)) {
-		jmap_refuse(c, "unsupportedSort", "Mailboxes are sorted by name or sortOrder");
+		jmap_refuse(c, "unsupportedSort",
+			    "Argument 'sort' is malformed, too long or unsupported; mailboxes can "
+			    "be sorted only by 'name' and 'sortOrder'");
 		return NULL;
 	}
 	GPtrArray *found = g_ptr_array_new();
@@ -261,7 +263,7 @@ static GPtrArray *find(struct jmap_call *c, const struct mailboxes *m)
 	g_ptr_array_sort_with_data(found, compare, &o);
 	if (f.error == NULL)
 		return found;
-	jmap_refuse(c, f.error, "This is no condition: '%s'", f.what);
+	jmap_refuse(c, f.error, "Filter condition '%s' is unknown or has an invalid value", f.what);
 	return NULL;
 }
 

@@ -18,6 +18,18 @@
 static const char *const settable[] = { "name",         "parentId",  "role",
 					"isSubscribed", "sortOrder", NULL };
 
+static const struct property_rule property_rules[] = {
+	{ "name", "must be a valid mailbox name without '/' that is not in use, not reserved and "
+		  "not too long; the Inbox cannot be renamed, moved or destroyed" },
+	{ "parentId", "must be null or the id of an existing mailbox other than this mailbox and "
+		      "its descendants" },
+	{ "role", "must be null or a supported role that no other mailbox has; the Inbox's role "
+		  "cannot change" },
+	{ "isSubscribed", "must be true or false" },
+	{ "sortOrder", "must be an integer from 0 to 2147483647" },
+	{ NULL, "is unknown or read-only" },
+};
+
 struct mailbox_set {
 	struct set_states states;
 	partition_id partition;
@@ -56,7 +68,7 @@ static void refuse_property(struct jmap_call *c, const char *name)
 {
 	const struct mailbox_set *s = c->state;
 
-	set_refuse_property(c, s->kind, s->id, name);
+	set_refuse_property(c, s->kind, s->id, property_rules, name);
 	jmap_go_on(c, next);
 }
 
@@ -206,9 +218,17 @@ static void refuse_outcome(struct jmap_call *c, Tm__Outcome why)
 	case TM__OUTCOME__NAME_EXISTS: refuse_twin(c); break;
 	case TM__OUTCOME__USE_ATTR: refuse_property(c, "role"); break;
 	case TM__OUTCOME__CANNOT: refuse_property(c, "name"); break;
-	case TM__OUTCOME__TOO_MANY: refuse(c, "mailboxHasEmail", "There may be mail in it"); break;
+	case TM__OUTCOME__TOO_MANY:
+		refuse(c, "mailboxHasEmail",
+		       "The mailbox may still contain messages; set 'onDestroyRemoveEmails' to "
+		       "true to destroy it anyway");
+		break;
 	case TM__OUTCOME__TOO_MANY_ENTRIES:
-	case TM__OUTCOME__LIMIT: refuse(c, "overQuota", "The account has no room for it"); break;
+	case TM__OUTCOME__LIMIT:
+		refuse(c, "overQuota",
+		       "The change would exceed the account's limit on mailboxes, subscriptions or "
+		       "annotations");
+		break;
 	default:
 		set_refuse_outcome(c, s->kind, s->id, why);
 		jmap_go_on(c, next);
@@ -289,7 +309,7 @@ static void update(struct jmap_call *c, const struct shown_mailbox *m, const jso
 	json_t *after = patch_apply(before, patch);
 
 	if (after == NULL) {
-		refuse(c, "invalidPatch", "This is no patch of it");
+		refuse(c, "invalidPatch", "The update is not a valid PatchObject for this Mailbox");
 		return;
 	}
 	take_said(c, after);
@@ -393,7 +413,7 @@ static void next(struct jmap_call *c)
 	const struct shown_mailbox *m = find(c, s->id);
 
 	if (m == NULL)
-		refuse(c, "notFound", "There is no such mailbox");
+		refuse(c, "notFound", "The mailbox does not exist");
 	else if (updated != NULL)
 		update(c, m, patch);
 	else

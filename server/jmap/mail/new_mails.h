@@ -51,4 +51,10 @@ json_t *clean_mailboxes(const struct jmap_call *c, const json_t *ids, const json
 /* In lower case. NULL: one is no keyword. */
 json_t *clean_keywords(const json_t *keywords);
 
+/* Requirements (struct property_rule) that several Email methods share. */
+#define RULE_MAILBOX_IDS \
+	"must list at least one mailbox, and map only ids of existing mailboxes to true"
+#define RULE_KEYWORDS "must map valid keywords to true"
+#define RULE_UTC_DATE "must be a UTCDate such as 2024-05-01T12:00:00Z"
+
 #endif

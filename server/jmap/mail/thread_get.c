@@ -90,9 +90,12 @@ void jmap_thread_get(struct jmap_call *c)
 		read_properties(json_object_get(c->arguments, "properties"), wants_emails);
 
 	if (bad != NULL) {
-		jmap_refuse(c, "invalidArguments", "There is no property '%.100s'", bad);
+		jmap_refuse(c, "invalidArguments", "Unknown property '%.100s' in 'properties'",
+			    bad);
 	} else if (ids == NULL) {
-		jmap_refuse(c, "requestTooLarge", "Name the Threads");
+		jmap_refuse(
+			c, "requestTooLarge",
+			"Argument 'ids' must not be null; list the ids of the Threads to fetch");
 	} else {
 		(void)json_object_set_new(c->result, "list", json_array());
 		put_threads(jmap_arena(c), ids, jmap_read(c, TM__READ__WHAT_EMAILS)->emails);

@@ -49,7 +49,8 @@ static void on_checked(void *data, enum sieve_verdict v, struct span said)
 		refuse(k, "invalidSieve", g_strchomp(why));
 		g_free(why);
 	} else {
-		jmap_refuse(k->call, "serverUnavailable", "The script cannot be checked now");
+		jmap_refuse(k->call, "serverUnavailable",
+			    "The Sieve script cannot be validated right now; try again later");
 	}
 }
 
@@ -59,15 +60,16 @@ static void on_loaded(struct jmap_session *s, const struct buf *bytes)
 	struct dialog *d = &s->http.dialog;
 
 	if (bytes == NULL && blob_load_may_work_later(s)) {
-		jmap_refuse(k->call, "serverUnavailable", "The script cannot be read now");
+		jmap_refuse(k->call, "serverUnavailable",
+			    "The Sieve script cannot be read right now; try again later");
 	} else if (bytes == NULL) {
-		refuse(k, "blobNotFound", "This file is not here, or not any more");
+		refuse(k, "blobNotFound", "The blob in 'blobId' does not exist or has expired");
 	} else if (bytes->bytes > SCRIPT_MAX_BYTES) {
-		refuse(k, "tooLarge", "The script is too large");
+		refuse(k, "tooLarge", "The script in 'blobId' exceeds the maximum script size");
 	} else if (bytes->bytes == 0) {
 		refuse(k, "invalidSieve", "line 1: error: the script is empty");
 	} else if (!g_utf8_validate(bytes->at, (gssize)bytes->bytes, NULL)) {
-		refuse(k, "invalidSieve", "The script is not text in UTF-8");
+		refuse(k, "invalidSieve", "The script in 'blobId' is not valid UTF-8");
 	} else {
 		buf_reset(&k->text);
 		buf_put_span(&k->text, buf_span(bytes));
@@ -83,9 +85,9 @@ void script_check_blob(struct script_check *k, const char *blob, script_checked 
 
 	k->then = then;
 	if (!jmap_blob_read_id(span_str(blob), &b)) {
-		refuse(k, "blobNotFound", "This is no id of a file");
+		refuse(k, "blobNotFound", "'blobId' is not a valid blob id");
 	} else if (b.is_upload && b.part_count == 0 && b.size > SCRIPT_MAX_BYTES) {
-		refuse(k, "tooLarge", "The script is too large");
+		refuse(k, "tooLarge", "The script in 'blobId' exceeds the maximum script size");
 	} else {
 		jmap_wait(k->call);
 		blob_load(jmap_session_of_call(k->call), &b, on_loaded);

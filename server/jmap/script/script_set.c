@@ -49,9 +49,16 @@ static bool refuse(const struct subject *u, const char *type, const char *why)
 	return false;
 }
 
+static const struct property_rule property_rules[] = {
+	{ "name",
+	  "must be null or a non-empty string of at most 512 bytes without control characters" },
+	{ "blobId", "must be the id of a blob that contains the script" },
+	{ NULL, "is unknown or read-only" },
+};
+
 static bool refuse_property(const struct subject *u, const char *property)
 {
-	set_refuse_property(u->call, u->kind, u->id, property);
+	set_refuse_property(u->call, u->kind, u->id, property_rules, property);
 	return false;
 }
 
@@ -92,7 +99,7 @@ static bool take_name(const struct subject *u, const json_t *given, const struct
 
 	if (other == NULL || other == old || !s->checks_names)
 		return true;
-	(void)refuse(u, "alreadyExists", "There is a script of this name");
+	(void)refuse(u, "alreadyExists", "A script with this 'name' already exists");
 	(void)json_object_set_new(refusal_of(u), "existingId", script_book_id(other));
 	return false;
 }
@@ -123,7 +130,8 @@ static bool take_text(const struct subject *u, const json_t *blob, const struct 
 		return false;
 	}
 	if (!has_room(s, old, json_string_length(text)))
-		return refuse(u, "overQuota", "The account has no room for more scripts");
+		return refuse(u, "overQuota",
+			      "The account's Sieve scripts would exceed their storage limit");
 	*ret = script_text_of(span_of(json_string_value(text), json_string_length(text)));
 	return true;
 }
@@ -163,7 +171,8 @@ static void create(struct jmap_call *c, const char *creation, const json_t *give
 	if (wrong != NULL) {
 		(void)refuse_property(&u, wrong);
 	} else if (s->after.list.count == SCRIPTS_MAX) {
-		(void)refuse(&u, "overQuota", "The account has too many scripts");
+		(void)refuse(&u, "overQuota",
+			     "The account already has the maximum number of Sieve scripts");
 	} else if (take_name(&u, json_object_get(given, "name"), NULL, &name) &&
 		   take_text(&u, json_object_get(given, "blobId"), NULL, &text)) {
 		struct script *made = script_list_add(&s->after.list, s->before->listseq + 1);
@@ -203,7 +212,9 @@ static void update_to(const struct subject *u, struct script *old, const json_t 
 	    (!json_equal(blob, json_object_get(was, "blobId")) && !take_text(u, blob, old, &text)))
 		return;
 	if (s->is_full && name.bytes > old->name.bytes) {
-		(void)refuse(u, "overQuota", "The account has no room for a longer name");
+		(void)refuse(u, "overQuota",
+			     "The longer 'name' would exceed the storage limit for the account's "
+			     "Sieve scripts");
 		return;
 	}
 	store(s, old, name, text);
@@ -223,13 +234,14 @@ static void update(struct jmap_call *c, const char *id, const json_t *patch)
 	struct script *old = script_named(c, id);
 
 	if (old == NULL) {
-		(void)refuse(&u, "notFound", "There is no such script");
+		(void)refuse(&u, "notFound", "The script does not exist");
 		return;
 	}
 	json_t *was = script_book_object(&s->after, old), *wanted = patch_apply(was, patch);
 
 	if (wanted == NULL)
-		(void)refuse(&u, "invalidPatch", "This is no patch of a script");
+		(void)refuse(&u, "invalidPatch",
+			     "The update is not a valid PatchObject for this SieveScript");
 	else
 		update_to(&u, old, was, wanted);
 	json_decref(wanted);
@@ -242,9 +254,10 @@ static void destroy(struct jmap_call *c, const char *id)
 	struct script *old = script_named(c, id);
 
 	if (old == NULL) {
-		set_refuse(c, "notDestroyed", id, "notFound", "There is no such script");
+		set_refuse(c, "notDestroyed", id, "notFound", "The script does not exist");
 	} else if (old->active) {
-		set_refuse(c, "notDestroyed", id, "sieveIsActive", "Deactivate the script first");
+		set_refuse(c, "notDestroyed", id, "sieveIsActive",
+			   "The active script cannot be destroyed; deactivate it first");
 	} else {
 		json_t *real = script_book_id(old);
 
@@ -368,7 +381,8 @@ static void on_scripts(struct jmap_call *c, const Tm__ReadFrame *f)
 	s->before = before;
 	(void)json_object_set_new(c->result, "oldState", old);
 	if (expected != NULL && !json_equal(expected, old)) {
-		jmap_refuse(c, "stateMismatch", "The scripts have changed since then");
+		jmap_refuse(c, "stateMismatch",
+			    "The current SieveScript state does not match 'ifInState'");
 		return;
 	}
 	plan(c, false); /* two scripts may swap their names (RFC 8620 5.3) */
@@ -395,7 +409,7 @@ static void on_checked(struct jmap_call *c, const char *error, struct span text)
 
 	if (error == NULL && s->bytes + text.bytes > METADATA_SCRIPTS_MAX_BYTES) {
 		error = "overQuota";
-		text = span_str("The account has no room for more scripts");
+		text = span_str("The account's Sieve scripts would exceed their storage limit");
 	}
 	s->bytes += error == NULL ? text.bytes : 0;
 	(void)json_object_iter_set_new(s->blobs, s->next,

@@ -15,6 +15,16 @@ static const char *const properties[] = {
 	"mayDelete", NULL,
 };
 
+static const struct property_rule property_rules[] = {
+	{ "email", "must be a string, and cannot change after the identity is created" },
+	{ "name", "must be a string" },
+	{ "textSignature", "must be a string" },
+	{ "htmlSignature", "must be a string" },
+	{ "replyTo", "must be null or an array of EmailAddress objects" },
+	{ "bcc", "must be null or an array of EmailAddress objects" },
+	{ NULL, "is unknown or read-only" },
+};
+
 /* ---- what one looks like ---- */
 
 static bool mend_addresses(json_t *list)
@@ -124,10 +134,12 @@ static json_t *take_room(struct jmap_call *c, const json_t *before, const json_t
 	if (o->bytes == 0)
 		o->bytes = objects_bytes(all);
 	if (bytes + ADDED_BYTES > METADATA_VALUE_MAX_BYTES)
-		return set_error("tooLarge", "An identity has at most 64 KiB, with its signatures");
+		return set_error("tooLarge",
+				 "An identity, including its signatures, must not exceed 64 KiB");
 	if ((before == NULL && json_object_size(all) >= JMAP_IDENTITIES_MAX) ||
 	    (bytes > was && o->bytes - was + bytes > JMAP_IDENTITIES_MAX_BYTES))
-		return set_error("overQuota", "The account has no room for more identities");
+		return set_error("overQuota", "The account has reached its limit on the number or "
+					      "total size of identities");
 	o->bytes = o->bytes - was + bytes + (before == NULL ? ADDED_BYTES : 0);
 	return NULL;
 }
@@ -139,11 +151,15 @@ static json_t *create(struct jmap_call *c, json_t *identity)
 									     : mend(identity);
 
 	if (wrong != NULL)
-		return set_property_error(wrong);
+		return set_property_error(property_rules, wrong);
 	switch (senders_allow(c, json_string_value(json_object_get(identity, "email")))) {
 	case SENDER_FORBIDDEN:
-		return set_error("forbiddenFrom", "This account may not send from this address");
-	case SENDER_UNKNOWN: return set_error("serverUnavailable", "Try again later");
+		return set_error("forbiddenFrom",
+				 "This account is not allowed to send from the address in 'email'");
+	case SENDER_UNKNOWN:
+		return set_error(
+			"serverUnavailable",
+			"The address in 'email' cannot be verified right now; try again later");
 	case SENDER_ALLOWED: break;
 	}
 	json_t *error = take_room(c, NULL, identity);
@@ -162,7 +178,8 @@ static json_t *update(struct jmap_call *c, const json_t *before, json_t *after)
 
 	if (wrong == NULL)
 		wrong = mend(after);
-	return wrong != NULL ? set_property_error(wrong) : take_room(c, before, after);
+	return wrong != NULL ? set_property_error(property_rules, wrong)
+			     : take_room(c, before, after);
 }
 
 static json_t *destroy(struct jmap_call *c, const json_t *identity)
@@ -170,7 +187,8 @@ static json_t *destroy(struct jmap_call *c, const json_t *identity)
 	(void)c;
 	return json_is_true(json_object_get(identity, "mayDelete"))
 		       ? NULL
-		       : set_error("forbidden", "The account has this address from the operator");
+		       : set_error("forbidden", "This identity cannot be destroyed because the "
+						"operator assigned its address to the account");
 }
 
 const struct object_rules identity_rules = {

@@ -95,7 +95,7 @@ static void answer_changes(struct jmap_call *c)
 	const json_t *most = json_object_get(c->arguments, "maxChanges");
 
 	if (most != NULL && json_integer_value(most) == 0) {
-		jmap_refuse(c, "invalidArguments", "maxChanges is greater than 0");
+		jmap_refuse(c, "invalidArguments", "Argument 'maxChanges' must be greater than 0");
 		return;
 	}
 	json_t *changes =
@@ -105,7 +105,9 @@ static void answer_changes(struct jmap_call *c)
 	if (json_object_update_new(c->result, changes) == 0)
 		jmap_answer(c);
 	else
-		jmap_refuse(c, "cannotCalculateChanges", "Ask for everything again");
+		jmap_refuse(c, "cannotCalculateChanges",
+			    "The server cannot calculate changes since 'sinceState'; discard "
+			    "cached data and fetch it again");
 }
 
 void object_changes(struct jmap_call *c, const struct object_rules *r)
@@ -120,7 +122,8 @@ static void create(struct jmap_call *c, const char *name, const json_t *given)
 {
 	const struct object_call *o = c->state;
 	json_t *object = json_is_object(given) ? json_deep_copy(given) : NULL, *value;
-	json_t *error = object == NULL ? set_error("invalidProperties", "This is no object")
+	json_t *error = object == NULL ? set_error("invalidProperties",
+						   "Each value in 'create' must be a JSON object")
 				       : o->rules->create(c, object);
 	const char *property;
 
@@ -149,14 +152,16 @@ static void update(struct jmap_call *c, const char *name, const json_t *patch)
 	const char *id = set_id(c, name);
 
 	if (is_told(c, "updated", id) || is_told(c, "notUpdated", id)) {
-		set_refuse(c, "notUpdated", name, "invalidPatch", "The object has another patch");
+		set_refuse(c, "notUpdated", name, "invalidPatch",
+			   "The call updates the same object more than once");
 		return;
 	}
 	const json_t *before = json_object_get(o->objects.all, id);
 	json_t *after = before == NULL ? NULL : patch_apply(before, patch);
-	json_t *error = before == NULL ? set_error("notFound", "There is no such object")
+	json_t *error = before == NULL ? set_error("notFound", "No object with this id exists")
 			: after == NULL
-				? set_error("invalidPatch", "This is no patch of the object")
+				? set_error("invalidPatch",
+					    "The update is not a valid PatchObject for this object")
 				: o->rules->update(c, before, after);
 
 	if (error != NULL)
@@ -172,7 +177,7 @@ static void destroy(struct jmap_call *c, const char *id)
 {
 	struct object_call *o = c->state;
 	const json_t *object = json_object_get(o->objects.all, id);
-	json_t *error = object == NULL ? set_error("notFound", "There is no such object")
+	json_t *error = object == NULL ? set_error("notFound", "No object with this id exists")
 				       : o->rules->destroy(c, object);
 
 	if (error != NULL) {
@@ -208,10 +213,11 @@ static void fail(struct jmap_call *c, Tm__Outcome outcome)
 	}
 	forget(c);
 	json_object_foreach (json_object_get(c->arguments, "update"), id, one)
-		set_refuse(c, "notUpdated", id, "serverUnavailable", "Try again later");
+		set_refuse(c, "notUpdated", id, "serverUnavailable",
+			   "The account is temporarily unavailable; try again later");
 	json_array_foreach (json_object_get(c->arguments, "destroy"), i, one)
 		set_refuse(c, "notDestroyed", json_string_value(one), "serverUnavailable",
-			   "Try again later");
+			   "The account is temporarily unavailable; try again later");
 	((struct object_call *)c->state)->then(c);
 }
 
@@ -268,7 +274,7 @@ bool object_call_is_in_state(struct jmap_call *c)
 	if (expected == NULL || c->has_changed ||
 	    json_equal(expected, ((struct object_call *)c->state)->state))
 		return true;
-	jmap_refuse(c, "stateMismatch", "Something has changed since then");
+	jmap_refuse(c, "stateMismatch", "The current state does not match 'ifInState'");
 	return false;
 }
 

@@ -161,20 +161,23 @@ json_t *outgoing_read(struct span mail, const char *domain, struct outgoing *ret
 	struct header_field f;
 
 	if (header.bytes > JMAP_SENT_HEADER_MAX_BYTES)
-		return invalid("headers",
-			       "The header is too large, or has a line that is no field");
+		return invalid("headers", "The message header is too large or contains a line that "
+					  "is not a header field");
 	if (mail.bytes > 0 && memchr(mail.at, '\0', mail.bytes) != NULL)
-		return invalid("bodyStructure", "SMTP cannot carry a mail with a NUL");
+		return invalid("bodyStructure",
+			       "The message contains a NUL byte, which SMTP cannot transmit");
 	while (header_field_next(&header, &f)) {
 		const char *wrong = take_field(ret, &f);
 
 		if (wrong != NULL)
-			return invalid(wrong, "From and Sender stand once, each with one address");
+			return invalid(wrong, "From and Sender may each appear only once, and "
+					      "every From, Sender, Resent-From and Resent-Sender "
+					      "field must contain exactly one address");
 		has_id = has_id || span_is(f.name, "Message-ID");
 		has_date = has_date || span_is(f.name, "Date");
 	}
 	if (ret->from == NULL)
-		return invalid("from", "The mail has no From");
+		return invalid("from", "The message has no From header field");
 	if (ret->sender == NULL)
 		ret->sender = json_incref(ret->from);
 	if (!has_id)
@@ -267,13 +270,16 @@ static json_t *recipients_fault(const json_t *list)
 		if (!mail_address_is_valid(email_of(one)))
 			(void)json_array_append(wrong, json_object_get(one, "email"));
 	if (json_array_size(list) == 0) {
-		error = set_error("noRecipients", "The mail has no recipient");
+		error = set_error("noRecipients", "The message has no recipients");
 	} else if (json_array_size(list) > JMAP_SENT_MAX_RECIPIENTS) {
-		error = set_error("tooManyRecipients", "The mail has too many recipients");
+		error = set_error("tooManyRecipients",
+				  "The message has more recipients than 'maxRecipients' allows");
 		(void)json_object_set_new(error, "maxRecipients",
 					  json_integer(JMAP_SENT_MAX_RECIPIENTS));
 	} else if (json_array_size(wrong) > 0) {
-		error = set_error("invalidRecipients", "These are no mail addresses");
+		error = set_error("invalidRecipients",
+				  "The recipients listed in 'invalidRecipients' are not valid "
+				  "email addresses");
 		(void)json_object_set(error, "invalidRecipients", wrong);
 	}
 	json_decref(wrong);

@@ -20,7 +20,8 @@
 
 #include <glib.h>
 
-#define UNKNOWN_REPLY "451 4.4.2 It is not known whether the mail server has taken this mail"
+#define UNKNOWN_REPLY \
+	"451 4.4.2 It is not known whether the outgoing mail server accepted this message"
 
 enum fate { SENT, REFUSED, UNAVAILABLE, UNKNOWN, LIMITED, FATES };
 
@@ -62,9 +63,9 @@ struct sending_service *sending_service_new(struct relay *r, struct metrics *m)
 
 	s->relay = r;
 	for (int i = 0; m != NULL && i < FATES; i++)
-		s->mails[i] =
-			metrics_counter(m, "tidemark_jmap_mails_total", labels[i],
-					"Mails that JMAP clients wanted to send, by outcome.");
+		s->mails[i] = metrics_counter(
+			m, "tidemark_jmap_mails_total", labels[i],
+			"Messages that JMAP clients submitted for sending, by outcome.");
 	return s;
 }
 
@@ -214,8 +215,8 @@ static json_t *forbidden(const char *why, const char *reply)
 
 static json_t *unknown_error(void)
 {
-	return forbidden("It is not known whether the mail was sent: the mail server has not "
-			 "confirmed it. If you send it again, it may arrive twice.",
+	return forbidden("It is not known whether the message was sent, because the outgoing mail "
+			 "server did not confirm it. If you send it again, it may arrive twice.",
 			 "");
 }
 
@@ -223,7 +224,8 @@ static json_t *refusal_of(const struct sending *s, const struct relay_answer *a)
 {
 	const json_t *envelope = envelope_of(s);
 	json_t *wrong = json_array();
-	json_t *error = forbidden("Nothing was sent. The mail server refuses it: ", a->reply.text);
+	json_t *error = forbidden(
+		"Nothing was sent. The outgoing mail server rejected the message: ", a->reply.text);
 
 	for (size_t i = 0; i < envelope_count(envelope); i++)
 		if (a->replies[i].text[0] == '5')
@@ -270,8 +272,8 @@ static void on_said(void *data, const struct relay_answer *a)
 		s->result.error = refusal_of(s, a);
 	} else {
 		tell(s, UNAVAILABLE, a->reply.text);
-		s->result.error = forbidden("Nothing was sent; try again later. The mail server "
-					    "takes no mail now: ",
+		s->result.error = forbidden("Nothing was sent; try again later. The outgoing mail "
+					    "server is not accepting messages right now: ",
 					    a->reply.text);
 	}
 	/* A client that has left was not told that it is unknown: its next try has to be. */
@@ -286,7 +288,9 @@ static void on_said(void *data, const struct relay_answer *a)
 static void submit(struct sending *s, bool is_done)
 {
 	if (!is_done && s->result.error == NULL)
-		s->result.error = forbidden("Nothing was sent; try again later.", "");
+		s->result.error = forbidden(
+			"Nothing was sent because of a temporary server problem. Try again later.",
+			"");
 	if (!is_done || !s->is_noted) {
 		end(s, is_done);
 		return;
@@ -368,8 +372,9 @@ static bool note(struct sending *s)
 		return repeat(s, earlier);
 	if (is_too_much(s)) {
 		tell(s, LIMITED, "");
-		s->result.error = set_error("rateLimit", "Nothing was sent: this account has sent "
-							 "too many mails. Try again later.");
+		s->result.error =
+			set_error("rateLimit", "Nothing was sent, because this account has reached "
+					       "its sending rate limit. Try again later.");
 		return false;
 	}
 	(void)json_object_update_new(submission,

@@ -118,6 +118,15 @@ static bool is_followed(const struct jmap_call *c, const char *name)
 
 static void next(struct jmap_call *c);
 
+static const struct property_rule create_rules[] = {
+	{ "identityId", "must be the id of an existing Identity" },
+	{ "emailId", "must be the id of an existing Email" },
+	{ "envelope", "must be null or contain only 'mailFrom' and 'rcptTo', with addresses that "
+		      "have no SMTP parameters" },
+	{ "undoStatus", "cannot be 'canceled' in a new submission" },
+	{ NULL, "is unknown or read-only" },
+};
+
 static void refuse(struct jmap_call *c, json_t *error)
 {
 	const struct submitting *s = c->state;
@@ -128,7 +137,10 @@ static void refuse(struct jmap_call *c, json_t *error)
 
 static void refuse_for_now(struct jmap_call *c)
 {
-	refuse(c, set_error("forbiddenToSend", "Nothing was sent; try again later."));
+	refuse(c,
+	       set_error(
+		       "forbiddenToSend",
+		       "Nothing was sent because of a temporary server problem. Try again later."));
 }
 
 static void say_created(struct jmap_call *c, const json_t *submission)
@@ -161,7 +173,8 @@ static void on_sent(void *data, const struct sending_result *r)
 		s->call.old_state = json_null();
 	}
 	if (r->is_mismatch)
-		jmap_refuse(c, "stateMismatch", "Something has changed since then");
+		jmap_refuse(c, "stateMismatch",
+			    "The current EmailSubmission state does not match 'ifInState'");
 	else if (r->error != NULL)
 		refuse(c, r->error);
 	else
@@ -207,12 +220,12 @@ static void on_checked(struct jmap_call *c)
 	json_array_foreach (s->mail.authors, i, one)
 		from = from == SENDER_ALLOWED ? senders_allow(c, json_string_value(one)) : from;
 	if (from == SENDER_FORBIDDEN)
-		refuse(c,
-		       set_error("forbiddenFrom", "From has to be the address of the identity, and "
-						  "one from which this account may send"));
+		refuse(c, set_error("forbiddenFrom",
+				    "The From address must match the identity's address, and this "
+				    "account must be allowed to send from it"));
 	else if (sender == SENDER_FORBIDDEN)
-		refuse(c, set_error("forbiddenMailFrom",
-				    "This account may not send from the address in mailFrom"));
+		refuse(c, set_error("forbiddenMailFrom", "This account is not allowed to send from "
+							 "the envelope's 'mailFrom' address"));
 	else if (from == SENDER_UNKNOWN || sender == SENDER_UNKNOWN)
 		refuse_for_now(c);
 	else
@@ -230,7 +243,7 @@ static void on_mail(struct jmap_session *session, const struct buf *bytes)
 		if (blob_load_may_work_later(session))
 			refuse_for_now(c);
 		else
-			refuse(c, set_property_error("emailId"));
+			refuse(c, set_property_error(create_rules, "emailId"));
 		return;
 	}
 	s->stored = blob_load_keep(session);
@@ -269,7 +282,7 @@ static void on_email(struct jmap_call *c, const Tm__ReadFrame *f)
 	if (f->outcome != TM__OUTCOME__DONE)
 		refuse_for_now(c);
 	else if (json_object_get(s->submission, "threadId") == NULL)
-		refuse(c, set_property_error("emailId"));
+		refuse(c, set_property_error(create_rules, "emailId"));
 	else
 		blob_load(jmap_session_of_call(c), &s->blob, on_mail);
 }
@@ -308,7 +321,7 @@ static void begin(struct jmap_call *c)
 	const char *wrong = take_given(c, json_object_iter_value(s->next));
 
 	if (wrong != NULL) {
-		refuse(c, set_property_error(wrong));
+		refuse(c, set_property_error(create_rules, wrong));
 	} else if (s->is_relay_down) {
 		refuse_for_now(c);
 	} else {
@@ -348,6 +361,11 @@ static void next(struct jmap_call *c)
 
 /* ---- /set ---- */
 
+static const struct property_rule update_rules[] = {
+	{ "undoStatus", "must be 'final', because messages are sent immediately" },
+	{ NULL, "cannot be changed after the message is submitted" },
+};
+
 static json_t *update(struct jmap_call *c, const json_t *before, json_t *after)
 {
 	static const char *const mutable[] = { "undoStatus", NULL };
@@ -356,10 +374,11 @@ static json_t *update(struct jmap_call *c, const json_t *before, json_t *after)
 
 	note_email(c->state, before);
 	if (wrong == NULL && g_strcmp0(status, "canceled") == 0)
-		return set_error("cannotUnsend", "The mail has left");
+		return set_error("cannotUnsend", "The message has already been sent, so "
+						 "'undoStatus' cannot be set to 'canceled'");
 	if (wrong == NULL && g_strcmp0(status, "final") != 0)
 		wrong = "undoStatus";
-	return wrong == NULL ? NULL : set_property_error(wrong);
+	return wrong == NULL ? NULL : set_property_error(update_rules, wrong);
 }
 
 static json_t *destroy(struct jmap_call *c, const json_t *submission)
@@ -466,7 +485,9 @@ static void answer_query_changes(struct jmap_call *c)
 		&o->objects, json_object_get(c->arguments, "sinceQueryState"), SIZE_MAX);
 
 	if (changes == NULL) {
-		jmap_refuse(c, "cannotCalculateChanges", "Ask for everything again");
+		jmap_refuse(c, "cannotCalculateChanges",
+			    "The server cannot calculate changes since 'sinceQueryState'; run the "
+			    "query again");
 		return;
 	}
 	json_t *all = list_without(o, NULL);

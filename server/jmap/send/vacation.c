@@ -18,6 +18,16 @@ static const char *const properties[] = {
 };
 enum { FIRST_MUTABLE = 1, FIRST_DATE = 2, FIRST_TEXT = 4 };
 
+static const struct property_rule property_rules[] = {
+	{ "isEnabled", "must be true or false" },
+	{ "fromDate", "must be null or a UTCDate such as 2024-05-01T12:00:00Z" },
+	{ "toDate", "must be null or a UTCDate such as 2024-05-01T12:00:00Z" },
+	{ "subject", "must be null or a string" },
+	{ "textBody", "must be null or a string" },
+	{ "htmlBody", "must be null or a string" },
+	{ NULL, "is unknown or read-only" },
+};
+
 static const char *text_of(const json_t *vacation, const char *property)
 {
 	return json_string_value(json_object_get(vacation, property));
@@ -72,10 +82,10 @@ static struct mail_part *text_part(const char *type, struct span text)
 static struct mail_part *plain_part(const char *text, const char *html)
 {
 	if (text != NULL || html == NULL)
-		return text_part("text/plain",
-				 span_str(text != NULL
-						  ? text
-						  : "I am away, and will read your mail later.\n"));
+		return text_part(
+			"text/plain",
+			span_str(text != NULL ? text
+					      : "I am away and will read your message later.\n"));
 	struct html_text *h = html_text_new(false);
 	struct buf words = { 0 };
 
@@ -124,7 +134,8 @@ static bool is_too_large(const json_t *vacation)
 
 static json_t *refuse(void)
 {
-	return set_error("singleton", "An account has exactly one vacation response");
+	return set_error("singleton", "The vacation response is a singleton: it can be updated, "
+				      "but not created or destroyed");
 }
 
 static json_t *create(struct jmap_call *c, json_t *vacation)
@@ -149,9 +160,11 @@ static json_t *update(struct jmap_call *c, const json_t *before, json_t *after)
 	if (wrong == NULL)
 		wrong = mend(after);
 	if (wrong != NULL)
-		return set_property_error(wrong);
+		return set_property_error(property_rules, wrong);
 	return is_too_large(after)
-		       ? set_error("tooLarge", "The reply has at most 64 KiB, as it is sent")
+		       ? set_error(
+				 "tooLarge",
+				 "The vacation reply, encoded as a message, must not exceed 64 KiB")
 		       : NULL;
 }
 
