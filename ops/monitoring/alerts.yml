@@ -1,10 +1,12 @@
-# Alerts of Tidemark for Prometheus (rule_files). Jobs are called tidemark..., one for each cluster:
+# Prometheus alerting rules for Tidemark. List this file under rule_files. Define one scrape job for
+# each cluster, with a name that begins with "tidemark":
 #
 #	scrape_configs:
 #	  - job_name: tidemark
 #	    static_configs: [{targets: ["10.0.0.1:1081", "10.0.0.2:1081", "10.0.0.3:1081"]}]
 #
-# critical: people notice it now, or will if one more thing fails. warning: within days.
+# Severity "critical" means that users are affected now, or will be after one more failure.
+# Severity "warning" means that the problem needs attention within days.
 groups:
   - name: tidemark
     rules:
@@ -13,10 +15,12 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
+          summary: "Tidemark node {{ $labels.instance }} is down or unreachable"
           description: >-
-            Others take over what it led; people connected to it had to connect again. Look there:
-            systemctl status tidemarkd. If the machine is lost: tidemark node remove --lost ID.
+            Prometheus cannot scrape this node. If the node is down, its partitions fail over to the
+            other nodes of the cluster, and its clients have to reconnect. Run
+            `systemctl status tidemarkd` on the node. If the machine is permanently lost, run
+            `tidemark node remove --lost ID` on another node.
           runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#a-lost-damaged-or-stolen-node
 
       - alert: TidemarkNodesCutOff
@@ -24,10 +28,10 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} gets no answer from {{ $value }} other nodes"
+          summary: "Node {{ $labels.instance }} cannot reach {{ $value }} other nodes"
           description: >-
-            They are down, or the line between them is cut. tidemark status says who does not hear
-            whom.
+            The other nodes are down, or the network between the nodes has failed. Run
+            `tidemark status` to see which nodes cannot reach each other.
           runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#failures
 
       - alert: TidemarkPartitionWithoutLeader
@@ -35,10 +39,10 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} partitions have no leader that {{ $labels.instance }} reaches"
+          summary: "{{ $value }} partitions have no leader that {{ $labels.instance }} can reach"
           description: >-
-            The people whose accounts are there can neither read nor get mail. tidemark status says
-            why, and what to start or repair.
+            Users whose accounts are in these partitions can neither read nor receive mail through
+            this node. Run `tidemark status` to see the cause and which nodes to start or repair.
           runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#failures
 
       - alert: TidemarkCopyDamaged
@@ -46,21 +50,23 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} copies on {{ $labels.instance }} are damaged"
+          summary: "{{ $value }} partition replicas on {{ $labels.instance }} are damaged"
           description: >-
-            Others serve these accounts. Look at the disk, and replace the node as if it were lost.
+            Replicas on other nodes serve the affected accounts. Check this node's disk, then
+            replace the node by following the procedure for a lost node.
           runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#a-lost-damaged-or-stolen-node
 
-      # After ten minutes without a node the others make new copies (cluster.replace-after).
+      # When a node has been down for ten minutes (cluster.replace-after), the other nodes create
+      # new replicas of its partitions.
       - alert: TidemarkCopiesMissing
         expr: tidemark_partitions_short_of_copies > 0
         for: 20m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} partitions that {{ $labels.instance }} leads lack a copy"
+          summary: "{{ $value }} partitions led by {{ $labels.instance }} have too few replicas"
           description: >-
-            One more failure may cost people their access. Start the node that is down, or add one:
-            tidemark node join.
+            One more node failure may make the accounts in these partitions unavailable. Start the
+            node that is down, or add a new node with `tidemark node join`.
           runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#a-lost-damaged-or-stolen-node
 
       - alert: TidemarkDiskFull
@@ -68,10 +74,11 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "The disk of {{ $labels.instance }} is full"
+          summary: "The data disk of {{ $labels.instance }} is full"
           description: >-
-            New mail waits at the mail server; people can read and delete. Make room: the node goes
-            on by itself.
+            New messages are deferred and stay in the queue of the MTA. Users can still read and
+            delete messages. Free some disk space; the node then resumes accepting writes
+            automatically.
           runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#a-full-disk
 
       - alert: TidemarkDiskFillsUp
@@ -79,10 +86,11 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "The disk of {{ $labels.instance }} will be full within 24 hours"
+          summary: "The data disk of {{ $labels.instance }} will be full within 24 hours"
           description: >-
-            That is the pace of the last six hours. Make room, enlarge the disk, or add a node. Who
-            uses how much: tidemark account list.
+            This forecast is based on the growth of disk usage in the last six hours. Free some
+            space, enlarge the disk, or add a node. `tidemark account list` shows how much storage
+            each account uses.
           runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#a-full-disk
 
       - alert: TidemarkSlowDisk
@@ -92,10 +100,12 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Writes to the disk of {{ $labels.instance }} take {{ $value | humanizeDuration }}"
+          summary: "Disk writes on {{ $labels.instance }} take {{ $value | humanizeDuration }} (99th
+            percentile)"
           description: >-
-            Each change of mail waits for one. Look for what else uses the disk, for a battery of its
-            controller that is empty, or for a disk that dies (smartctl -a).
+            Every change to a mailbox waits for a write to the log on disk, so clients see slow
+            responses. Check for other processes that use the disk, for a dead battery in the disk
+            controller, and for a failing disk (`smartctl -a`).
           runbook_url: file:///usr/share/doc/tidemark/ops/monitoring.md#metrics
 
       - alert: TidemarkCertificateExpires
@@ -103,11 +113,12 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "A certificate for {{ $labels.use }} on {{ $labels.instance }} expires in
+          summary: "The TLS certificate for {{ $labels.use }} on {{ $labels.instance }} expires in
             {{ $value | humanizeDuration }}"
           description: >-
-            After that mail programs refuse to connect, or the node loses etcd. Renew it, then
-            systemctl reload tidemarkd.
+            When the certificate expires, mail clients will refuse to connect or, if it is an etcd
+            certificate, the node will lose its connection to etcd. Renew the certificate, then run
+            `systemctl reload tidemarkd`.
           runbook_url: file:///usr/share/doc/tidemark/ops/README.md#certificates
 
       - alert: TidemarkMailDeferred
@@ -117,10 +128,11 @@ groups:
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the incoming mail is deferred"
+          summary: "{{ $value | humanizePercentage }} of incoming messages are being deferred"
           description: >-
-            It waits at the mail server, which returns it after some days. The log says why:
-            journalctl -u tidemarkd -p warning. Often a disk is full, or accounts have no leader.
+            Deferred messages stay in the queue of the MTA, which retries them and bounces them
+            after several days. Common causes are a full disk and partitions without a leader. Run
+            `journalctl -u tidemarkd -p warning` to find the cause in the log.
           runbook_url: file:///usr/share/doc/tidemark/ops/monitoring.md#metrics
 
       - alert: TidemarkMailRefused
@@ -130,9 +142,10 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the incoming mail is refused"
+          summary: "{{ $value | humanizePercentage }} of incoming messages are being rejected"
           description: >-
-            Its senders get it back. Mostly accounts are full: tidemark account list shows them.
+            Rejected messages bounce back to their senders. The usual cause is accounts that are
+            over quota. Run `tidemark account list` to find these accounts.
           runbook_url: file:///usr/share/doc/tidemark/ops/people.md#quotas
 
       - alert: TidemarkManyFailedLogins
@@ -140,10 +153,11 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value | humanize }} logins a second fail"
+          summary: "{{ $value | humanize }} logins per second are failing"
           description: >-
-            Somebody guesses passwords, or a program has an old one. From where:
-            journalctl -u tidemarkd -g "not authenticated". fail2ban can lock them out.
+            An attacker may be guessing passwords, or a client may be using an outdated password.
+            Run `journalctl -u tidemarkd -g "not authenticated"` to see the client addresses.
+            fail2ban can block these addresses automatically.
           runbook_url: file:///usr/share/doc/tidemark/ops/people.md#fail2ban
 
       - alert: TidemarkEtcdAway
@@ -151,10 +165,11 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} can't use etcd"
+          summary: "Node {{ $labels.instance }} cannot use etcd"
           description: >-
-            People notice nothing until a node fails as well: then nobody takes over from it. Look
-            there: systemctl status tidemark-etcd. tidemark status says what is wrong.
+            Users are not affected yet, but failover does not work without etcd: if a node fails
+            now, no other node takes over its partitions. Run `tidemark status` to see the cause,
+            and `systemctl status tidemark-etcd` on the machines that run etcd.
           runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#a-lost-etcd
 
       - alert: TidemarkEtcdShortOfMembers
@@ -162,10 +177,11 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "etcd lacks {{ $value }} members"
+          summary: "{{ $value }} etcd members are missing or unreachable"
           description: >-
-            It may stop if it loses one more. Start etcd on the machine that tidemark status names,
-            or remove that machine.
+            etcd may lose its quorum if one more member fails. Run `tidemark status` to see which
+            machine is affected. Then start etcd on that machine, or remove the machine from the
+            cluster.
           runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#a-lost-etcd
 
       - alert: TidemarkVersionsDiffer
@@ -173,22 +189,22 @@ groups:
         for: 6h
         labels: {severity: warning}
         annotations:
-          summary: "The nodes of {{ $labels.job }} run {{ $value }} different versions"
+          summary: "The nodes of {{ $labels.job }} run {{ $value }} different Tidemark versions"
           description: >-
-            An upgrade has not been finished. Install the package everywhere, then
-            tidemark node restart on each machine.
+            A rolling upgrade has not been completed. Install the new package on all machines, then
+            run `tidemark node restart` on each machine in turn.
           runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#upgrade-and-the-way-back
 
-      # With the timer there is one every hour.
+      # tidemark-backup.timer makes a backup every hour.
       - alert: TidemarkBackupOld
         expr: time() - tidemark_backup_time_seconds > 3 * 3600
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has no backup of the last three hours"
+          summary: "Node {{ $labels.instance }} has not been backed up in the last three hours"
           description: >-
-            Look why: journalctl -u tidemark-backup. To begin with backups:
-            systemctl enable --now tidemark-backup.timer.
+            Run `journalctl -u tidemark-backup` to see why backups are failing. If backups are not
+            set up yet, enable them with `systemctl enable --now tidemark-backup.timer`.
           runbook_url: file:///usr/share/doc/tidemark/ops/backup.md#backup-and-restore
 
       - alert: TidemarkSearchIndexBehind
@@ -196,9 +212,10 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "The search index of {{ $labels.instance }} is
-            {{ $value | humanizeDuration }} behind"
+          summary: "The search index on {{ $labels.instance }} is {{ $value | humanizeDuration }}
+            behind"
           description: >-
-            Searches for text are slow in new mail. After an import that is normal, and passes; else
-            the node has too little processor time, or its disk is full.
+            Full-text searches are slow for messages that are not indexed yet. A backlog is normal
+            after an import and clears by itself. Otherwise, the node is short of CPU time or its
+            disk is full.
           runbook_url: file:///usr/share/doc/tidemark/ops/monitoring.md#metrics
