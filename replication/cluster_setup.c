@@ -251,8 +251,8 @@ static int read_versions(struct talk *t, unsigned nodes, unsigned partitions, st
 		return OK;
 	if (nodes > 1) {
 		buf_printf(why,
-			   "%s already holds mail: create the cluster with one node, then let "
-			   "others join",
+			   "%s already contains mail: create the cluster with one node, then join "
+			   "the other nodes to it",
 			   o.dir);
 		return ERR_EXISTS;
 	}
@@ -455,8 +455,8 @@ static bool is_elsewhere(const struct talk *t, struct buf *why)
 		    strcmp(row->address, address) != 0)
 			continue;
 		buf_printf(why,
-			   "node %u already uses the address %s; if it is lost, first, on another "
-			   "machine: tidemark node remove --lost %u",
+			   "node %u already uses the address %s; if that node is lost, first run "
+			   "this on another machine: tidemark node remove --lost %u",
 			   row->id.v, address, row->id.v);
 		return false;
 	}
@@ -469,13 +469,13 @@ static int join(struct talk *t, node_id wish, struct db_identity *ret, struct bu
 	int rc;
 
 	if (t->meta.revision == 0) {
-		buf_printf(why, "etcd has no cluster %s", t->setup->cluster);
+		buf_printf(why, "etcd has no cluster with the UUID %s", t->setup->cluster);
 		return ERR_NOT_FOUND;
 	}
 	if (t->meta.meta.protocol > peer_protocol()) {
 		buf_printf(why,
-			   "the cluster uses protocol %u, but this program only supports up to %d; "
-			   "upgrade it",
+			   "the cluster uses protocol %u, but this tidemarkd only supports up to "
+			   "%d; upgrade Tidemark on this machine",
 			   t->meta.meta.protocol, peer_protocol());
 		return ERR_UNSUPPORTED;
 	}

@@ -70,11 +70,12 @@ static int check_company(const struct node *n, struct buf *why)
 	if (id->clustered == (n->options.cluster != NULL))
 		return OK;
 	buf_printf(why,
-		   id->clustered ? "the data directory belongs to node %u of cluster %s, but the "
-				   "configuration has no section `cluster`"
-				 : "the data directory belongs to a standalone node (%u of %s), "
-				   "but the configuration has a section `cluster`; `tidemark node "
-				   "init --advertise ADDRESS` makes it the first of a cluster",
+		   id->clustered
+			   ? "the data directory belongs to node %u of cluster %s, but the "
+			     "configuration has no `cluster` section"
+			   : "the data directory belongs to a standalone node (%u of %s), but the "
+			     "configuration has a `cluster` section; run `tidemark node init "
+			     "--advertise ADDRESS` to make this node the first node of a cluster",
 		   id->node, id->cluster);
 	return ERR_BAD_INPUT;
 }

@@ -454,7 +454,8 @@ static void prepare(struct etcd *e)
 static int options_check(const struct coordinator_etcd_options *o, struct buf *why)
 {
 	if (o->endpoint_count == 0 || o->endpoint_count > ETCD_ENDPOINTS_MAX) {
-		buf_printf(why, "etcd: between 1 and %d endpoints", ETCD_ENDPOINTS_MAX);
+		buf_printf(why, "etcd: the number of endpoints must be between 1 and %d",
+			   ETCD_ENDPOINTS_MAX);
 		return ERR_BAD_INPUT;
 	}
 	for (unsigned i = 0; i < o->endpoint_count; i++) {

@@ -223,7 +223,7 @@ static const char *why_refused(const struct partition *p, bool *all)
 	if (!p->replica.cramped)
 		return "Not enough replicas of this mailbox are available";
 	*all = !partition_lacks_room(p); /* nothing can be written to a disk that hangs */
-	return *all ? "The disk of another node does not answer" : disks_full;
+	return *all ? "The disk of another node is not responding" : disks_full;
 }
 
 /* What cannot be made durable is refused at once, while it is certain that nothing happened. True:

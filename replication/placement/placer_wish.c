@@ -48,9 +48,9 @@ static int check_removal(const struct placer *p, const struct placer_wish *w,
 	*why = "the cluster's state is still being loaded; try again";
 	if (!p->complete)
 		return ERR_BUSY;
-	*why = "the node may be the last member of a partition: start it, or another member, or, "
-	       "if "
-	       "their disks are gone, first recover without them (recover --accept-loss)";
+	*why = "the node may hold the last replica of a partition: start this node or another node "
+	       "with a replica; if their disks are lost, first run `tidemark node recover "
+	       "--accept-loss`";
 	if (w->lost)
 		return is_last_member(p, n->row.id) ? ERR_EXISTS : OK;
 	*why = "the node still has partitions; drain it first";
@@ -128,7 +128,7 @@ static void attempt(struct placer *p, struct open_wish *w)
 	rc = w->attempts > WISH_ATTEMPTS_MAX ? ERR_BUSY : c->write(c, &row);
 	if (rc != OK)
 		end(w, rc,
-		    rc == ERR_BUSY ? "too many changes at once; try again"
+		    rc == ERR_BUSY ? "too many concurrent changes to the cluster; try again"
 				   : "this node is not in a cluster");
 }
 

@@ -497,7 +497,7 @@ int heartbeat_open(const struct heartbeat_options *o, struct heartbeat **ret)
 	h->round_trip = metrics_histogram(o->link.metrics, "tidemark_heartbeat_round_trip_seconds",
 					  NULL, "Round-trip time of heartbeats to other nodes.");
 	h->late = metrics_counter(o->link.metrics, "tidemark_heartbeat_late_total", NULL,
-				  "Heartbeats that this node was more than 300 ms late to send.");
+				  "Heartbeats that this node sent more than 300 ms late.");
 	h->clear_ms = clock_boot_ms();
 	h->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	int rc = h->wake_fd < 0 ? ERR_IO : open_link(h);

@@ -208,16 +208,17 @@ void access_check(struct access *a, struct request *r, const char *method)
 			       "the Host header must be localhost or the address of this port",
 			       user);
 	else if (!is_known(a, r, &user))
-		refuse_request(
-			a, r, MHD_HTTP_UNAUTHORIZED,
-			a->only_tokens
-				? "not authorized: this needs a token (tidemark token)"
-				: "not authorized: this needs root or the server's own user on its "
-				  "machine, or the token in the file admin-token of the data "
-				  "directory",
-			user);
+		refuse_request(a, r, MHD_HTTP_UNAUTHORIZED,
+			       a->only_tokens
+				       ? "not authorized: this request needs a token (see "
+					 "`tidemark token`)"
+				       : "not authorized: run this as root or as the server's user "
+					 "on the server's machine, or send the token in the file "
+					 "admin-token of the data directory",
+			       user);
 	else if (!admin_user_may(r, method))
-		refuse_request(a, r, MHD_HTTP_FORBIDDEN, "this token may not do that",
+		refuse_request(a, r, MHD_HTTP_FORBIDDEN,
+			       "this token does not have the right to make this request",
 			       LOG_STR("token", r->user.name));
 	else if (changes && header_of(r, MHD_HTTP_HEADER_ORIGIN) != NULL)
 		refuse_request(a, r, MHD_HTTP_FORBIDDEN, "requests from browsers are not allowed",

@@ -80,9 +80,11 @@ void access_route(struct account_routes *a, struct request *r, const char *metho
 
 	(void)method;
 	if (!is_good(j))
-		request_error(r, MHD_HTTP_BAD_REQUEST,
-			      "send {\"blocked\":\"why\",\"networks\":[\"192.0.2.0/24\",..]}, or "
-			      "one of them; null and [] allow it again");
+		request_error(
+			r, MHD_HTTP_BAD_REQUEST,
+			"invalid request body: send "
+			"{\"blocked\":\"REASON\",\"networks\":[\"192.0.2.0/24\",..]} or one of "
+			"these keys; \"blocked\":null and \"networks\":[] remove the restrictions");
 	if (p != NULL)
 		send_change(p, j);
 	json_decref(j);

@@ -33,9 +33,11 @@ static void get_accounts(struct account_routes *a, struct request *r)
 	struct pending *p = NULL;
 
 	if (domain != NULL && !admin_user_narrow(&sees, domain))
-		request_error(r, MHD_HTTP_BAD_REQUEST, "the domain is no name of one");
+		request_error(r, MHD_HTTP_BAD_REQUEST,
+			      "the domain parameter is not a valid domain name");
 	else if (r->user.right == ADMIN_DOMAIN && strcmp(sees.domain, r->user.domain) != 0)
-		request_error(r, MHD_HTTP_FORBIDDEN, "this token is for another domain");
+		request_error(r, MHD_HTTP_FORBIDDEN,
+			      "this token is restricted to a different domain");
 	else
 		p = pending_about_all(a, r);
 	if (p != NULL)
@@ -68,7 +70,7 @@ static void create_account(struct account_routes *a, struct request *r,
 		request_error(r, MHD_HTTP_BAD_REQUEST, fault);
 	else if (!admin_user_has(&r->user, buf_span(&normal)))
 		request_error(r, MHD_HTTP_FORBIDDEN,
-			      "this token is for accounts of another domain");
+			      "this token is restricted to the accounts of a different domain");
 	else
 		p = pending_about(a, r, buf_span(&normal));
 	if (p != NULL)
@@ -94,9 +96,10 @@ static void take_password(struct account_routes *a, struct request *r, const str
 	if (!account_secret_take(r, name == NULL, &root, &s)) {
 		request_error(
 			r, MHD_HTTP_BAD_REQUEST,
-			name == NULL ? "send {\"name\":..,\"password\":..}, or \"hash\" instead of "
-				       "\"password\""
-				     : "send {\"password\":..} or {\"hash\":..}");
+			name == NULL
+				? "invalid request body: send {\"name\":..,\"password\":..}, or "
+				  "\"hash\" instead of \"password\""
+				: "invalid request body: send {\"password\":..} or {\"hash\":..}");
 	} else if (account_secret_fault(&s) != NULL) {
 		char *why = g_strdup_printf("invalid password: %s", account_secret_fault(&s));
 		request_error(r, MHD_HTTP_BAD_REQUEST, why);
@@ -279,7 +282,7 @@ static void route_one(struct account_routes *a, struct request *r, const char *m
 			page = &pages[i];
 	if (page == &pages[0] && *path != '\0')
 		request_error(r, MHD_HTTP_NOT_FOUND,
-			      "there is no such page, and no account has a slash in its name");
+			      "no such route; note that account names cannot contain a slash");
 	else if (has_method(page->methods, method))
 		page->run(a, r, method, account);
 	else

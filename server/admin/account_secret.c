@@ -56,6 +56,6 @@ const char *account_secret_fault(const struct account_secret *s)
 	if (s->hash != NULL)
 		return password_hash_fault(span_str(s->hash));
 	return is_hash_of_other_servers(s->password)
-		       ? "it is the hash of a password; send it as \"hash\" instead of \"password\""
+		       ? "the value is a password hash; send it as \"hash\" instead of \"password\""
 		       : NULL;
 }

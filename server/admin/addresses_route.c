@@ -58,12 +58,13 @@ static void put_addresses(struct account_routes *a, struct request *r, struct sp
 	struct pending *p = refusal == 0 ? pending_about(a, r, name) : NULL;
 
 	if (refusal == MHD_HTTP_FORBIDDEN)
-		request_error(r, MHD_HTTP_FORBIDDEN, "this token is for addresses of one domain");
+		request_error(r, MHD_HTTP_FORBIDDEN,
+			      "this token can only assign addresses in its own domain");
 	else if (refusal != 0)
-		request_error(
-			r, MHD_HTTP_BAD_REQUEST,
-			"send {\"addresses\":[\"info@example.org\",\"*@example.net\",..]}: at "
-			"most 50 mail addresses");
+		request_error(r, MHD_HTTP_BAD_REQUEST,
+			      "invalid request body: send "
+			      "{\"addresses\":[\"info@example.org\",\"*@example.net\",..]} with at "
+			      "most 50 email addresses");
 	if (p != NULL)
 		send_change(p, buf_span(&lines));
 	buf_free(&lines);

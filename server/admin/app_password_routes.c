@@ -68,13 +68,13 @@ static void on_changed(void *data, struct ask *a, const Tm__OpResult *r)
 				       app->password[0] == '\0' ? NULL : app->password));
 	} else if (r->outcome == TM__OUTCOME__NAME_EXISTS) {
 		pending_error(p, MHD_HTTP_CONFLICT,
-			      "there is an application password of this name");
+			      "an application password with this name already exists");
 	} else if (r->outcome == TM__OUTCOME__NO_MAILBOX) {
 		pending_error(p, MHD_HTTP_NOT_FOUND, "no such application password");
 	} else if (r->outcome == TM__OUTCOME__LIMIT) {
 		pending_error(p, MHD_HTTP_CONFLICT,
 			      "the account has too many application passwords, or too many with "
-			      "hashes of another server");
+			      "hashes imported from another server");
 	} else {
 		pending_failed(p, r->outcome);
 	}
@@ -181,9 +181,10 @@ static void add_app(struct account_routes *a, struct request *r, struct span acc
 	struct pending *p;
 
 	if (json_object_size(j) != (s.hash == NULL ? 1 : 2) || !is_app_name(name))
-		request_error(r, MHD_HTTP_BAD_REQUEST,
-			      "send {\"name\":\"phone\"}, without a slash in the name, or also the "
-			      "\"hash\" that another server had of it");
+		request_error(
+			r, MHD_HTTP_BAD_REQUEST,
+			"invalid request body: send {\"name\":\"phone\"} with no slash in the "
+			"name; add \"hash\" to import a password hash from another server");
 	else if (s.hash != NULL && account_secret_fault(&s) != NULL)
 		request_error(r, MHD_HTTP_BAD_REQUEST, account_secret_fault(&s));
 	else if ((p = pending_about(a, r, account)) != NULL)

@@ -21,7 +21,7 @@ static void get_cluster(struct request *r, const struct admin_options *o)
 
 	if (j == NULL)
 		request_error(r, MHD_HTTP_SERVICE_UNAVAILABLE,
-			      "the server is overloaded: a thread does not answer");
+			      "the server is overloaded: a thread is not responding");
 	else
 		request_json(r, MHD_HTTP_OK, j);
 }
@@ -42,7 +42,7 @@ static void get_owner(struct request *r, const struct admin_options *o, const ch
 	buf_free(&normal);
 	if (j == NULL)
 		request_error(r, MHD_HTTP_SERVICE_UNAVAILABLE,
-			      "the server is overloaded: a thread does not answer");
+			      "the server is overloaded: a thread is not responding");
 	else
 		request_json(r, MHD_HTTP_OK, j);
 }
@@ -63,7 +63,7 @@ static void answer_wish(struct request *r, int rc, const char *why)
 
 static void wish(struct request *r, const struct admin_options *o, const struct admin_wish *w)
 {
-	const char *why = "not possible";
+	const char *why = "the cluster cannot make this change";
 	int rc = o->cluster_wish == NULL ? ERR_UNSUPPORTED : o->cluster_wish(o->data, w, &why);
 
 	answer_wish(r, rc, why);

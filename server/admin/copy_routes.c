@@ -10,11 +10,12 @@ static void answer(struct request *r, int rc, int status)
 	if (rc == OK)
 		r->status = status;
 	else if (rc == ERR_BUSY)
-		request_error(r, MHD_HTTP_CONFLICT, "a copy is being made");
+		request_error(r, MHD_HTTP_CONFLICT,
+			      "a copy of the data directory is already in progress");
 	else if (rc == ERR_NOT_FOUND)
-		request_error(r, MHD_HTTP_NOT_FOUND, "there is no copy");
+		request_error(r, MHD_HTTP_NOT_FOUND, "no copy of the data directory exists");
 	else if (rc == ERR_BAD_INPUT)
-		request_error(r, MHD_HTTP_BAD_REQUEST, "not a name");
+		request_error(r, MHD_HTTP_BAD_REQUEST, "invalid backup name");
 	else
 		request_error(r, MHD_HTTP_SERVICE_UNAVAILABLE,
 			      rc == ERR_NO_SPACE ? "the disk is full" : err_name(rc));

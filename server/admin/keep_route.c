@@ -58,8 +58,8 @@ static void put_days(struct account_routes *a, struct request *r, struct span na
 
 	if (!good)
 		request_error(r, MHD_HTTP_BAD_REQUEST,
-			      "send {\"days\":N}; 0: no folder for deleted mail; null: as the "
-			      "configuration says");
+			      "invalid request body: send {\"days\":N}; 0 turns off the folder for "
+			      "deleted mail, and null uses the configured default");
 	if (p == NULL)
 		return;
 	Tm__ChangeAccount *c = ask_op(p->ask, p->name, TM__OP__WHAT_CHANGE_ACCOUNT)->change_account;

@@ -41,8 +41,8 @@ static void put_names(struct account_routes *a, struct request *r, struct span n
 
 	if (!good)
 		request_error(r, MHD_HTTP_BAD_REQUEST,
-			      "send {\"names\":..}: \"/\", \".\", \"INBOX/\" or \"INBOX.\"; null: "
-			      "as the configuration says");
+			      "invalid request body: send {\"names\":..} with \"/\", \".\", "
+			      "\"INBOX/\" or \"INBOX.\"; null uses the configured default");
 	if (p == NULL)
 		return;
 	Tm__ChangeAccount *c = ask_op(p->ask, p->name, TM__OP__WHAT_CHANGE_ACCOUNT)->change_account;

@@ -10,7 +10,7 @@
 
 #define TEXT     "text" /* an answer that is no JSON, also if it is a 503 */
 #define PASSWORD "password/:string? hash/:string"
-#define PRESET   "null: as the server's configuration says."
+#define PRESET   "null selects the default from the server's configuration."
 
 static const struct operation {
 	const char *path, *method, *summary;
@@ -19,129 +19,155 @@ static const struct operation {
 	const char *answer;
 	const char *faults; /* statuses that it has besides those of all */
 } operations[] = {
-	{ "/healthz", "GET", "Does the process live?", NULL, 200, TEXT, "" },
-	{ "/readyz", "GET", "Is everything recovered, and the disk in order?", NULL, 200, TEXT,
+	{ "/healthz", "GET", "Check that the process is alive.", NULL, 200, TEXT, "" },
+	{ "/readyz", "GET",
+	  "Check that the node has finished recovery and that its disk is healthy.", NULL, 200,
+	  TEXT, "503" },
+	{ "/serving", "GET",
+	  "Check that the node accepts new clients. Intended for load balancers.", NULL, 200, TEXT,
 	  "503" },
-	{ "/serving", "GET", "Are new clients welcome? For load balancers.", NULL, 200, TEXT,
-	  "503" },
-	{ "/metrics", "GET", "Metrics in Prometheus' text format.", NULL, 200, TEXT, "" },
-	{ "/status", "GET", "This node in a few words.", NULL, 200,
+	{ "/metrics", "GET", "Get metrics in the Prometheus text format.", NULL, 200, TEXT, "" },
+	{ "/status", "GET", "Get a short status summary of this node.", NULL, 200,
 	  "node*:integer cluster*:string partitions*:integer recovered*:integer stopped*:integer "
 	  "ready*:boolean",
 	  "" },
-	{ "/openapi.json", "GET", "This description.", NULL, 200, "", "" },
-	{ "/accounts", "GET", "All accounts. A token for a domain sees those of the domain.", NULL,
-	  200, "accounts*:[ListedAccount]", "400 503" },
+	{ "/openapi.json", "GET", "Get this OpenAPI description.", NULL, 200, "", "" },
+	{ "/accounts", "GET",
+	  "List all accounts. A domain token sees only the accounts of its domain.", NULL, 200,
+	  "accounts*:[ListedAccount]", "400 503" },
 	{ "/accounts", "POST",
-	  "Create an account, with a password, or the hash that another server had of it "
-	  "({SCHEME}...). Password null: it has none. The answer has the name in lower case.",
+	  "Create an account with a password, or with a password hash from another server "
+	  "({SCHEME}...). A null password creates an account without a password. The response "
+	  "contains the name in lower case.",
 	  "name*:string " PASSWORD, 201, "name*:string", "409 503" },
 	{ "/accounts/{name}", "GET",
-	  "All that support needs about it: what is odd, usage, folders, sessions, failed logins, "
-	  "scripts, groups, who may log in.",
+	  "Get the details of an account for support staff: warnings, usage, folders, sessions, "
+	  "failed logins, scripts, groups and login restrictions.",
 	  NULL, 200, "Account", "404 503" },
 	{ "/accounts/{name}", "PUT",
-	  "Change its password, as when it is created. Its sessions end.", PASSWORD, 204, NULL,
-	  "404 409 503" },
-	{ "/accounts/{name}", "DELETE", "Delete it with all its mail.", NULL, 204, NULL,
+	  "Change an account's password, given in the same way as when creating an account. The "
+	  "account's sessions are closed.",
+	  PASSWORD, 204, NULL, "404 409 503" },
+	{ "/accounts/{name}", "DELETE", "Delete an account with all its mail.", NULL, 204, NULL,
 	  "404 503" },
 	{ "/accounts/{name}/access", "PUT",
-	  "Block it, with a reason in one line that is told to who logs in, or name the networks "
-	  "(192.0.2.0/24) from which one may log in. blocked null, and networks [], allow it "
-	  "again. "
-	  "What is not sent stays as it is.",
+	  "Block an account, or restrict its logins to certain networks (192.0.2.0/24). blocked is "
+	  "a one-line reason that is shown to clients that try to log in. Setting blocked to null "
+	  "and networks to [] removes the restrictions. Omitted keys are left unchanged.",
 	  "blocked:string? networks:[string]", 204, NULL, "404 409 503" },
 	{ "/accounts/{name}/addresses", "GET",
-	  "The addresses from which it may send by JMAP, beside its own.", NULL, 200,
-	  "addresses*:[string]", "404 503" },
+	  "List the addresses that an account may send from by JMAP, in addition to its own "
+	  "address.",
+	  NULL, 200, "addresses*:[string]", "404 503" },
 	{ "/accounts/{name}/addresses", "PUT",
-	  "The same from now on; *@example.org stands for all of a domain. A token for one domain "
-	  "can give only addresses of that.",
+	  "Set the addresses that an account may send from by JMAP. *@example.org means all "
+	  "addresses of a domain. A domain token can only assign addresses in its own domain.",
 	  "addresses*:[string]", 204, NULL, "404 409 503" },
-	{ "/accounts/{name}/groups", "PUT", "In which groups it is from now on.",
+	{ "/accounts/{name}/groups", "PUT", "Set the groups that an account belongs to.",
 	  "groups*:[string]", 204, NULL, "404 503" },
 	{ "/accounts/{name}/history", "GET",
-	  "What happened to its mail, the oldest first, and who did it: what came, was moved or "
-	  "deleted (events), and which flags were set and cleared (flags).",
+	  "Get an account's history, oldest first, including who made each change. events lists "
+	  "messages that arrived or were moved or deleted; flags lists flag changes.",
 	  NULL, 200, "name*:string folders*:[HistoryFolder] events*:[Event] flags*:[Flagging]",
 	  "404 409 503" },
 	{ "/accounts/{name}/keep-deleted", "GET",
-	  "For how many days its owner finds deleted mail in a folder. 0: there is none. own: it "
-	  "was set for this account.",
+	  "Get the number of days for which expunged messages stay in the account's folder for "
+	  "deleted mail. 0 means that there is no such folder. own is true if the value was set "
+	  "for this account.",
 	  NULL, 200, "days*:days own*:boolean", "404 409 503" },
 	{ "/accounts/{name}/keep-deleted", "PUT",
-	  "The same from now on. With 0 the folder goes, with all that is in it. " PRESET,
+	  "Set the number of days for which expunged messages stay in the account's folder for "
+	  "deleted mail. 0 deletes the folder with its contents. " PRESET,
 	  "days*:days?", 204, NULL, "404 409 503" },
-	{ "/accounts/{name}/kick", "POST", "End its sessions; it can log in again.", NULL, 204,
-	  NULL, "404 409 503" },
+	{ "/accounts/{name}/kick", "POST",
+	  "Close all sessions of an account. Its clients can log in again.", NULL, 204, NULL,
+	  "404 409 503" },
 	{ "/accounts/{name}/import", "POST",
-	  "A secret with which `tidemark import` logs in to this node for five minutes.", NULL, 200,
-	  "secret*:string", "404 503" },
+	  "Get a secret that lets `tidemark import` log in to the account on this node for five "
+	  "minutes.",
+	  NULL, 200, "secret*:string", "404 503" },
 	{ "/accounts/{name}/limits", "GET",
-	  "How much its programs may do by one service on a node: commands a second, bytes a day "
-	  "(traffic).",
+	  "Get an account's rate limits, which apply per service and node: commands per second, "
+	  "and bytes per day (traffic).",
 	  NULL, 200, "Limits", "404 409 503" },
 	{ "/accounts/{name}/limits", "PUT",
-	  "Change these limits, or one of them. They count from the next login on.",
+	  "Change one or both rate limits of an account. The new limits apply from the next login.",
 	  "commands:limit traffic:limit", 200, "Limits", "404 409 503" },
 	{ "/accounts/{name}/names", "GET",
-	  "How its programs see names of mailboxes: what separates folders, and whether all are "
-	  "below INBOX. own: it was set for this account.",
+	  "Get the style in which an account's clients see mailbox names: the hierarchy separator, "
+	  "and whether all mailboxes are below INBOX. own is true if the style was set for this "
+	  "account.",
 	  NULL, 200, "names*:/|.|INBOX/|INBOX. own*:boolean", "404 409 503" },
-	{ "/accounts/{name}/names", "PUT", "The same from now on. " PRESET,
+	{ "/accounts/{name}/names", "PUT",
+	  "Set the style in which an account's clients see mailbox names. " PRESET,
 	  "names*:/|.|INBOX/|INBOX.?", 204, NULL, "404 409 503" },
-	{ "/accounts/{name}/quota", "GET", "Its usage and limits.", NULL, 200, "Quota",
-	  "404 409 503" },
+	{ "/accounts/{name}/quota", "GET", "Get an account's quota usage and limits.", NULL, 200,
+	  "Quota", "404 409 503" },
 	{ "/accounts/{name}/quota", "PUT",
-	  "New limits, or some of them. storage: bytes; it is rounded up to 1024.",
+	  "Change some or all quota limits of an account. storage is in bytes and is rounded up to "
+	  "a multiple of 1024.",
 	  "storage:limit messages:limit mailboxes:limit", 200, "Quota", "404 409 503" },
-	{ "/accounts/{name}/quota", "DELETE", "Its limits are those of the configuration again.",
-	  NULL, 200, "Quota", "404 409 503" },
+	{ "/accounts/{name}/quota", "DELETE",
+	  "Reset an account's quota limits to the configured defaults.", NULL, 200, "Quota",
+	  "404 409 503" },
 	{ "/accounts/{name}/app-passwords", "GET",
-	  "Its application passwords, without the secrets.", NULL, 200,
+	  "List an account's application passwords, without the secrets.", NULL, 200,
 	  "app_passwords*:[AppPassword]", "404 503" },
 	{ "/accounts/{name}/app-passwords", "POST",
-	  "One more. The answer has the password, which is shown once; not if its hash was sent, "
-	  "which another server had of it.",
+	  "Add an application password. The response contains the generated password, which is "
+	  "shown only once. If the request contains a hash from another server, no password is "
+	  "generated.",
 	  "name*:string hash:string", 200, "name*:string password:string", "404 409 503" },
-	{ "/accounts/{name}/app-passwords/{app}", "DELETE", "Revoke it. All sessions end.", NULL,
-	  200, "name*:string", "404 409 503" },
+	{ "/accounts/{name}/app-passwords/{app}", "DELETE",
+	  "Revoke an application password. All sessions of the account are closed.", NULL, 200,
+	  "name*:string", "404 409 503" },
 	{ "/busy", "GET",
-	  "What the programs of each account did today by this node, for each service: commands "
-	  "and bytes. A token for a domain sees its accounts.",
+	  "List today's commands and bytes on this node, per account and service. A domain token "
+	  "sees only the accounts of its domain.",
 	  NULL, 200, "accounts*:[Busy]", "" },
 	{ "/sharing", "GET",
-	  "Accounts that share mailboxes with everybody, though the configuration does not name "
-	  "them.",
+	  "List the accounts that share mailboxes with all users although they are not in "
+	  "sharing.accounts.",
 	  NULL, 200, "anyone*:[string]", "503" },
 	{ "/cluster", "GET",
-	  "What this node knows of partitions, nodes and etcd. Later versions say more.", NULL, 200,
+	  "Get this node's view of the partitions, the nodes and etcd. Later versions may add "
+	  "fields.",
+	  NULL, 200,
 	  "node*:integer cluster*:string boot*:string partition_count*:integer protocol*:integer "
 	  "ready*:boolean why*:string min_insync:integer copies:integer replace_after_ms:integer "
 	  "nodes:[object] placer:object boots:[string] coordinator*:object partitions*:[object] "
 	  "elsewhere*:[object]",
 	  "503" },
-	{ "/cluster/reach", "GET", "Which nodes do not answer each other.", NULL, 200,
+	{ "/cluster/reach", "GET", "List the nodes that cannot reach each other.", NULL, 200,
 	  "nodes*:[Reach]", "503" },
-	{ "/cluster/owner/{name}", "GET", "The partition of an account, and who leads it.", NULL,
-	  200, "partition*:integer leader*:integer", "503" },
+	{ "/cluster/owner/{name}", "GET",
+	  "Get the partition of an account, and the leader of that partition.", NULL, 200,
+	  "partition*:integer leader*:integer", "503" },
 	{ "/cluster/nodes/{id}", "POST",
-	  "Use `tidemark node` instead, which waits and says what to do next.",
+	  "Change the state of a node. Prefer `tidemark node`, which waits for the result and "
+	  "prints the next step.",
 	  "state*:member|draining|removed|lost", 204, NULL, "404 409 503" },
-	{ "/cluster/accept", "POST", "Use `tidemark node recover` instead. etcd: where it is now.",
+	{ "/cluster/accept", "POST",
+	  "Recover the cluster after etcd has lost data. etcd is the new etcd endpoint. Prefer "
+	  "`tidemark node recover`.",
 	  "etcd:string", 204, NULL, "409 503" },
 	{ "/cluster/finalize", "POST",
-	  "Use `tidemark node finalize` instead: after an upgrade of all nodes.", NULL, 204, NULL,
-	  "409 503" },
-	{ "/copy", "GET", "What is known of the copy of the data directory. For `tidemark backup`.",
-	  NULL, 200,
+	  "Finalize an upgrade after all nodes have been upgraded. Prefer `tidemark node "
+	  "finalize`.",
+	  NULL, 204, NULL, "409 503" },
+	{ "/copy", "GET",
+	  "Get the state of the copy of the data directory that `tidemark backup` uses.", NULL, 200,
 	  "state*:none|in-work|ready|failed directory*:string error*:string uidvalidity*:integer "
 	  "after*:string",
 	  "" },
-	{ "/copy", "POST", "Begin such a copy.", NULL, 202, NULL, "409 503" },
-	{ "/copy", "PUT", "A backup was made of it; oldest: when the oldest one there is from.",
+	{ "/copy", "POST", "Start making a copy of the data directory.", NULL, 202, NULL,
+	  "409 503" },
+	{ "/copy", "PUT",
+	  "Record that a backup was made from the copy. oldest is the time of the oldest retained "
+	  "backup.",
 	  "taken*:string oldest:time", 204, NULL, "404 409 503" },
-	{ "/copy", "DELETE", "Remove the copy.", NULL, 204, NULL, "404 409 503" },
+	{ "/copy", "DELETE", "Remove the copy of the data directory.", NULL, 204, NULL,
+	  "404 409 503" },
 };
 
 /* ---- parameters ---- */
@@ -150,7 +176,7 @@ static const char *parameter_text(const char *name)
 {
 	if (strcmp(name, "app") == 0)
 		return "The name of an application password.";
-	return strcmp(name, "id") == 0 ? "The number of a node." : "The name of an account.";
+	return strcmp(name, "id") == 0 ? "The ID of a node." : "The name of an account.";
 }
 
 static json_t *parameter_json(const char *name, const char *in, const char *text)
@@ -173,8 +199,8 @@ static json_t *parameters_of(const struct operation *o)
 	}
 	if (strcmp(o->path, "/accounts") == 0 && strcmp(o->method, "GET") == 0)
 		(void)json_array_append_new(
-			all,
-			parameter_json("domain", "query", "Only the accounts of this domain."));
+			all, parameter_json("domain", "query",
+					    "List only the accounts of this domain."));
 	return all;
 }
 
@@ -218,7 +244,7 @@ static json_t *tokens_of(const struct operation *o)
 /* "For tokens with these rights: read, all." */
 static json_t *tokens_text(const json_t *names)
 {
-	GString *text = g_string_new("For tokens with these rights:");
+	GString *text = g_string_new("Allowed for tokens with these rights:");
 	size_t i;
 	const json_t *name;
 
@@ -235,18 +261,16 @@ static const struct fault {
 	int status;
 	const char *description;
 } faults[] = {
-	{ 400, "What was sent is not as described; the text says what to send." },
-	{ 401, "The token is missing, or counts no more." },
-	{ 403, "This token may not do that." },
-	{ 404, "There is no such account, or no such thing of it." },
-	{ 409,
-	  "It exists already, there is no room for it, or it does not fit the state of things. "
-	  "The text says which." },
-	{ 413, "The body is too large." },
+	{ 400, "The request is invalid. The error text describes the expected input." },
+	{ 401, "The token is missing or no longer valid." },
+	{ 403, "The token does not have the right to make this request." },
+	{ 404, "The account or the requested object does not exist." },
+	{ 409, "The object already exists, a limit has been reached, or the request conflicts with "
+	       "the current state. The error text gives the reason." },
+	{ 413, "The request body is too large." },
 	{ 415, "The Content-Type of the body is not application/json." },
-	{ 503,
-	  "Not possible now; try again later. The text says if it is unknown whether something "
-	  "was changed." },
+	{ 503, "Temporarily unavailable; try again later. If it is unknown whether the change was "
+	       "made, the error text says so." },
 };
 
 static bool has_fault(const struct operation *o, int status)
@@ -315,7 +339,9 @@ static json_t *responses_of(const struct operation *o)
 			all, status,
 			fault_json(faults[i].description, is_text && faults[i].status == 503));
 	}
-	(void)json_object_set_new(all, "default", fault_json("Why not.", false));
+	(void)json_object_set_new(
+		all, "default",
+		fault_json("The request failed. The error text gives the reason.", false));
 	return all;
 }
 
@@ -372,13 +398,12 @@ static json_t *paths_json(void)
 
 static json_t *description(void)
 {
-	json_t *info =
-		json_pack("{s:s, s:s, s:s}", "title", "Tidemark", "version", "1", "description",
-			  "Accounts and the cluster. `tidemark token` makes tokens; one with the "
-			  "right domain "
-			  "is for the accounts of one domain, whose names end with @ and the "
-			  "domain. Names in "
-			  "a path are percent-encoded. Later versions may add to answers.");
+	json_t *info = json_pack(
+		"{s:s, s:s, s:s}", "title", "Tidemark", "version", "1", "description",
+		"The admin API manages accounts and the cluster. Create tokens with `tidemark "
+		"token`. A domain token (a token with the right `domain`) is restricted to the "
+		"accounts whose names end in @ and its domain. Names in a path must be "
+		"percent-encoded. Later versions may add fields to responses.");
 
 	return json_pack("{s:s, s:o, s:[{s:[]}], s:{s:{s:{s:s, s:s}}, s:o}, s:o}", "openapi",
 			 "3.0.3", "info", info, "security", "token", "components",

@@ -20,7 +20,8 @@ static json_t *limit_schema(void)
 	return json_pack("{s:[{s:s, s:i, s:b}, {s:s, s:[s]}], s:s}", "oneOf", "type", "integer",
 			 "minimum", 1, "nullable", 1, "type", "string", "enum", "default",
 			 "description",
-			 "null: no limit. \"default\": that of the server's configuration.");
+			 "null means no limit. \"default\" selects the limit from the server's "
+			 "configuration.");
 }
 
 /* "a|b" */
@@ -156,97 +157,110 @@ json_t *openapi_body(const char *properties)
 static const struct named {
 	const char *name, *description, *properties;
 } schemas[] = {
-	{ "Error", "What is wrong, for people.", "error*:string" },
+	{ "Error", "A human-readable description of the error.", "error*:string" },
 	{ "ListedAccount",
-	  "storage and messages: what it has. quota: its limits; null: none. What is not there is "
-	  "as usual: it is not blocked, and in no group.",
+	  "storage and messages are the account's usage. quota contains its limits; null means no "
+	  "limit. An omitted field has its default: for example, the account is not blocked and "
+	  "belongs to no group.",
 	  "name*:string created*:time storage:bytes messages:integer quota:QuotaLimits "
 	  "groups:[string] blocked:string names:string networks:[string]" },
-	{ "QuotaLimits", "null: no limit. storage: bytes.",
+	{ "QuotaLimits", "Quota limits. null means no limit. storage is in bytes.",
 	  "storage*:integer? messages*:integer? mailboxes*:integer?" },
 	{ "Usage",
-	  "limit: null: none. own: it was set for this account; else it is that of the server's "
-	  "configuration.",
+	  "Usage of one resource. A null limit means no limit. own is true if the limit was set "
+	  "for this account, and false if it comes from the server's configuration.",
 	  "used*:integer limit*:integer? own*:boolean" },
-	{ "Quota", "storage: bytes.",
+	{ "Quota", "An account's quota usage and limits. storage is in bytes.",
 	  "name*:string storage*:Usage messages*:Usage mailboxes*:Usage" },
 	{ "Limit",
-	  "null: none. own: it was set for this account; else it is that of the server's "
-	  "configuration.",
+	  "One rate limit. null means no limit. own is true if the limit was set for this account, "
+	  "and false if it comes from the server's configuration.",
 	  "limit*:integer? own*:boolean" },
-	{ "Limits", "commands: in a second. traffic: bytes a day.",
+	{ "Limits",
+	  "An account's rate limits. commands is per second; traffic is in bytes per day.",
 	  "commands*:Limit traffic*:Limit" },
-	{ "AppPassword", "last_used: null: never.", "name*:string created*:time last_used*:time?" },
+	{ "AppPassword",
+	  "An application password. last_used is null if the password was never used.",
+	  "name*:string created*:time last_used*:time?" },
 	{ "Account",
-	  "odd: what needs attention; begin there. password: it has one. blocked: why it may not "
-	  "log in; null: it is not blocked. networks: from where one may log in; empty: from "
-	  "everywhere. more_sessions: so many are not in the list. today: since midnight UTC. "
-	  "logins, failures (of logins), filters and changes (of mail and folders): what the nodes "
-	  "remember, the newest first. nodes_missing: nodes that did not answer.",
+	  "odd lists warnings that need attention; read these first. password is true if the "
+	  "account has a password. blocked is the reason why the account is blocked, or null. "
+	  "networks lists the networks that logins are allowed from; an empty list allows all "
+	  "networks. more_sessions is the number of sessions omitted from the list. today covers "
+	  "the time since midnight UTC. logins, failures (failed logins), filters and changes (to "
+	  "messages and folders) list recent events that the nodes remember, newest first. "
+	  "nodes_missing lists the nodes that did not answer.",
 	  "name*:string created*:time password*:boolean blocked*:string? networks*:[string] "
 	  "groups*:[string] app_passwords*:[AppPassword] quota*:Quota folders*:[Folder] "
 	  "shared_by_others*:[Received] scripts*:[Script] sessions*:[Session] "
 	  "more_sessions*:integer today*:[Today] logins*:[Happening] failures*:[Happening] "
 	  "filters*:[Happening] changes*:[Happening] nodes_missing*:[integer] odd*:[Odd]" },
-	{ "Odd", "what: a word for programs. text: a sentence for people.",
+	{ "Odd",
+	  "A warning. The field `what` is a machine-readable code; text is a human-readable "
+	  "sentence.",
 	  "what*:string text*:string" },
 	{ "Folder",
-	  "special_use: such as \\Sent. deleted_mail: it is the folder in which the owner finds "
-	  "deleted mail.",
+	  "special_use is an attribute such as \\Sent. deleted_mail is true for the folder from "
+	  "which the owner can recover deleted mail.",
 	  "name*:string messages*:integer unread*:integer bytes*:bytes special_use*:string? "
 	  "deleted_mail*:boolean subscribed*:boolean created*:time uidvalidity*:integer "
 	  "shared_with*:[Guest]" },
 	{ "Guest",
-	  "who: an account, a group ($staff) or anyone. rights: letters of RFC 4314. visible: its "
-	  "programs can list the folder. why: a word for what is in the way; null: nothing.",
+	  "The field `who` is an account, a group ($staff) or anyone. rights contains the letters "
+	  "of RFC 4314. visible is true if the guest's clients can list the folder. The field "
+	  "`why` is a code for the reason why the folder may be hidden, or null.",
 	  "who*:string rights*:string visible:boolean why:string?" },
-	{ "Received", "A folder of another account that is shared with this one. As in Guest.",
+	{ "Received",
+	  "A folder that another account shares with this account. The fields have the same "
+	  "meaning as in Guest.",
 	  "owner*:string folder*:string rights*:string visible*:boolean why*:string?" },
 	{ "Script", "A Sieve script.", "name*:string bytes*:bytes active*:boolean" },
-	{ "Session", "program: as it calls itself; it may be empty.",
+	{ "Session",
+	  "An open session. program is the name that the client reports; it may be empty.",
 	  "node*:integer service*:string address*:string program*:string since*:time" },
 	{ "Today",
-	  "What its programs did by one service on a node. slowed: so often they had to wait, "
-	  "because they did too much.",
+	  "Today's activity of an account's clients for one service on one node. slowed is the "
+	  "number of times that the clients were throttled by a rate limit.",
 	  "node*:integer service*:string commands*:integer traffic*:bytes slowed*:integer "
 	  "commands_limit*:integer? traffic_limit*:integer?" },
 	{ "Happening",
-	  "what: a word for programs. tried: the name with which a client tried to log in. "
-	  "messages: so many were concerned. large: many at once. Texts may be empty.",
+	  "A recent event. The field `what` is a machine-readable code. tried is the name with "
+	  "which a client tried to log in. messages is the number of messages affected. large is "
+	  "true for a bulk change. Strings may be empty.",
 	  "what*:string service*:string address*:string program*:string detail*:string "
 	  "tried*:string large*:boolean times*:integer messages*:integer first*:time last*:time" },
-	{ "HistoryFolder", "Of those that there are now.", "id*:integer name*:string" },
+	{ "HistoryFolder", "A folder that currently exists.", "id*:integer name*:string" },
 	{ "Event",
-	  "folder, other_folder: ids of folders; one that is not in the list is gone. copied: "
-	  "mails "
-	  "are in folder now, too, and came from other_folder. expunged: they are gone from "
-	  "folder; "
-	  "if they were moved, other_folder has them. not-kept: a filter discarded or refused a "
-	  "mail. uids: 1:3,5 as in IMAP; other_uids: in other_folder, in the same order. name, "
-	  "new_name: of a folder that was deleted or renamed.",
+	  "folder and other_folder are folder ids; an id that is not in the list of folders "
+	  "belongs to a deleted folder. copied means that messages were copied from other_folder "
+	  "to folder. expunged means that messages were removed from folder; if they were moved, "
+	  "other_folder is the destination. not-kept means that a filter discarded or rejected a "
+	  "message. uids is a set as in IMAP (1:3,5); other_uids lists the UIDs in other_folder in "
+	  "the same order. name and new_name are the names of a deleted or renamed folder.",
 	  "number*:integer when*:time "
 	  "what*:came|copied|expunged|folder-deleted|folder-renamed|not-kept|unknown "
 	  "folder:integer modseq:integer uids:string other_folder:integer other_uids:string "
 	  "name:string new_name:string who:Visitor mails:[Mail]" },
 	{ "Flagging",
-	  "Flags that were set and cleared, from when to until. some: uids are only some of the "
-	  "messages.",
+	  "Flags that were set and cleared between the times `when` and `until`. If `some` is "
+	  "true, uids lists only some of the affected messages.",
 	  "when*:time until*:time what*:string changes*:integer folder:integer modseq:integer "
 	  "last_modseq:integer uids:string some:boolean set:[string] cleared:[string] "
 	  "who:Visitor" },
 	{ "Visitor",
-	  "Who did it, as far as it is known. account: that logged in. session: its number in the "
-	  "log.",
+	  "The client that made a change, as far as it is known. account is the account that "
+	  "logged in. session is the session number in the log.",
 	  "service:string program:string address:string account:string session:integer" },
 	{ "Mail",
-	  "sender, recipient, queue_id: what the mail server said that brought it. decision: what "
-	  "a "
-	  "filter did with it.",
+	  "sender, recipient and queue_id are the values reported by the MTA that delivered the "
+	  "message. decision describes what a Sieve filter did with the message.",
 	  "message_id:string subject:string from:string size:bytes sender:string recipient:string "
 	  "queue_id:string decision:string flags:[string]" },
-	{ "Busy", "By one service, since midnight UTC.",
+	{ "Busy", "An account's activity for one service since midnight UTC.",
 	  "name*:string service*:string commands*:integer traffic*:bytes" },
-	{ "Reach", "silent: ids of nodes that do not answer it. etcd: 0: it reaches etcd.",
+	{ "Reach",
+	  "silent lists the IDs of the nodes that this node cannot reach. etcd is 0 if this node "
+	  "can reach etcd.",
 	  "node*:integer silent*:[integer] etcd*:integer" },
 };
 

@@ -67,8 +67,9 @@ static void put_limits(struct account_routes *a, struct request *r, struct span 
 	json_decref(j);
 	if (!good)
 		request_error(r, MHD_HTTP_BAD_REQUEST,
-			      "send {\"commands\":N,\"traffic\":BYTES}, or one of them; null is no "
-			      "limit, \"default\" that of the configuration");
+			      "invalid request body: send {\"commands\":N,\"traffic\":BYTES} or "
+			      "one of these keys; null means no limit, and \"default\" uses the "
+			      "configured limit");
 	if (p == NULL)
 		return;
 	*ask_op(p->ask, p->name, TM__OP__WHAT_CHANGE_ACCOUNT)->change_account = limits;

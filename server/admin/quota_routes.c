@@ -60,9 +60,11 @@ static void put_quota(struct account_routes *a, struct request *r, struct span n
 
 	json_decref(j);
 	if (!good)
-		request_error(r, MHD_HTTP_BAD_REQUEST,
-			      "send {\"storage\":BYTES,\"messages\":N,\"mailboxes\":N}, or some of "
-			      "it; null is no limit, \"default\" that of the configuration");
+		request_error(
+			r, MHD_HTTP_BAD_REQUEST,
+			"invalid request body: send "
+			"{\"storage\":BYTES,\"messages\":N,\"mailboxes\":N} or some of these keys; "
+			"null means no limit, and \"default\" uses the configured limit");
 	if (p != NULL)
 		set_quota(p, about, &limits);
 }

@@ -77,7 +77,7 @@ static const char *when_of(const json_t *one, char ret[static WHEN_BYTES])
 	if (times == 1)
 		(void)g_snprintf(ret, WHEN_BYTES, "at %s", last);
 	else
-		(void)g_snprintf(ret, WHEN_BYTES, "%lld times, last at %s", times, last);
+		(void)g_snprintf(ret, WHEN_BYTES, "%lld times, most recently at %s", times, last);
 	return ret;
 }
 
@@ -104,7 +104,7 @@ static char *who_of(const json_t *one)
 	const char *service = string_of(one, "service");
 
 	if (*program == '\0')
-		program = strcmp(service, "pop3") == 0 ? "a POP3 program" : "a program";
+		program = strcmp(service, "pop3") == 0 ? "a POP3 client" : "a client";
 	return *address == '\0' ? g_strdup(program)
 				: g_strdup_printf("%s from %s", program, address);
 }
@@ -122,18 +122,20 @@ static const char *reason_of(const char *what)
 	static const char *const reasons[][2] = {
 		{ "password", "the password is wrong" },
 		{ "blocked", "the account is blocked" },
-		{ "network", "it may not log in from there (account networks)" },
-		{ "other-server", "the server that checks its password did not answer" },
-		{ "refused-elsewhere", "the server that checks its password refused it" },
+		{ "network", "the client's address is not in the account's allowed networks "
+			     "(tidemark account networks)" },
+		{ "other-server", "the external authentication server did not answer" },
+		{ "refused-elsewhere", "the external authentication server rejected the login" },
 		{ "expired", "the password has expired" },
 		{ "token", "the token is not valid" },
-		{ "tls", "the program uses no TLS" },
-		{ "too-many", "too many attempts at once" },
+		{ "tls", "the client did not use TLS" },
+		{ "too-many", "there were too many concurrent login attempts" },
 		{ "sessions", "the account has too many sessions (limits.sessions-per-account)" },
 		{ "unavailable", "the account could not be read" },
-		{ "not-allowed", "it may not act for another account" },
-		{ "mechanism", "the program asks for a mechanism that is not offered" },
-		{ "no-account", "there is no account of this name" },
+		{ "not-allowed", "the user is not allowed to log in as another account" },
+		{ "mechanism",
+		  "the client requested an authentication mechanism that is not offered" },
+		{ "no-account", "no account has this name" },
 	};
 
 	for (size_t i = 0; i < sizeof(reasons) / sizeof(reasons[0]); i++)
@@ -153,7 +155,8 @@ static void check_tried(const json_t *a, const json_t *f, json_t *odd)
 	char when[WHEN_BYTES];
 
 	say(odd, "wrong-name",
-	    "Somebody at %s tries to log in as %s, which is no account: this one is called %s (%s)",
+	    "A client at %s tried to log in as %s, but no account has that name; this account's "
+	    "name is %s (%s)",
 	    string_of(f, "address"), tried, name, when_of(f, when));
 }
 
@@ -184,11 +187,11 @@ static void check_failures(const json_t *a, json_t *odd)
 			check_tried(a, f, odd);
 		else if (times >= MANY_FAILURES)
 			say(odd, "logins-fail",
-			    "Logins from %s failed %lld times since %s, last %s: %s%s",
+			    "Logins from %s failed %lld times since %s, most recently at %s: %s%s",
 			    string_of(f, "address"), times, time_of(f, "first", first),
 			    time_of(f, "last", last), reason_of(string_of(f, "what")),
 			    strcmp(string_of(f, "what"), "password") == 0
-				    ? ", perhaps an old one in a phone or program"
+				    ? "; a phone or mail client may still have an old password"
 				    : "");
 		else if (!is_over(a, f))
 			say(odd, "login-failed", "The last login from %s failed at %s: %s",
@@ -224,10 +227,11 @@ static void check_resource(const json_t *a, const char *name, const char *of_fol
 	if (limit <= 0 || (double)used * 100 < (double)limit * FULL_PERCENT)
 		return;
 	if (most != NULL && used > 0)
-		holds = g_strdup_printf("; %s holds %.0f %% of it", string_of(most, "name"),
+		holds = g_strdup_printf("; the folder %s accounts for %.0f %% of the usage",
+					string_of(most, "name"),
 					(double)admin_json_number(most, of_folder) * 100 /
 						(double)used);
-	say(odd, "quota", "The account is at %.0f %% of its limit of %s%s",
+	say(odd, "quota", "The account is at %.0f %% of its %s quota%s",
 	    (double)used * 100 / (double)limit, name, holds == NULL ? "" : holds);
 	g_free(holds);
 }
@@ -245,18 +249,20 @@ static void say_invisible(json_t *odd, const char *owner, const char *folder, co
 			  const char *why)
 {
 	static const char *const reasons[][2] = {
-		{ "declined", "%s has declined to see %s of %s (hides it; subscribing to it brings "
-			      "it back)" },
-		{ "lookup-missing", "%s does not see %s of %s: the right l is missing" },
-		{ "earlier-account", "%s does not see %s of %s: it was shared with an earlier "
-				     "account of that name; share it again" },
-		{ "no-account", "%s does not see %s of %s: there is no such account" },
-		{ "sharing-off", "%s does not see %s of %s: sharing is off (sharing.with)" },
-		{ "parent-hidden",
-		  "%s may see %s of %s, but not the folder above it: some programs "
-		  "show neither" },
-		{ "not-subscribed", "%s has not subscribed to %s of %s: some programs show only "
-				    "folders that are subscribed" },
+		{ "declined", "%s has hidden the shared folder %s of %s; subscribing to the folder "
+			      "makes it visible again" },
+		{ "lookup-missing",
+		  "%s cannot see the folder %s of %s: the lookup right (l) is missing" },
+		{ "earlier-account", "%s cannot see the folder %s of %s: it was shared with an "
+				     "earlier account of the same name; share it again" },
+		{ "no-account", "%s cannot see the folder %s of %s: the account it is shared with "
+				"does not exist" },
+		{ "sharing-off",
+		  "%s cannot see the folder %s of %s: sharing is turned off (sharing.with)" },
+		{ "parent-hidden", "%s has access to the folder %s of %s, but not to its parent "
+				   "folder: some clients show neither folder" },
+		{ "not-subscribed", "%s has not subscribed to the folder %s of %s: some clients "
+				    "show only subscribed folders" },
 	};
 
 	for (size_t i = 0; i < sizeof(reasons) / sizeof(reasons[0]); i++) {
@@ -294,8 +300,8 @@ static void check_folders(const json_t *a, json_t *odd)
 		if (*string_of(f, "special_use") != '\0' &&
 		    !json_is_true(json_object_get(f, "subscribed")))
 			say(odd, "not-subscribed",
-			    "%s (%s) is not subscribed: some programs do not show it, or make "
-			    "another",
+			    "The folder %s (%s) is not subscribed: some clients will hide it or "
+			    "create a duplicate",
 			    string_of(f, "name"), string_of(f, "special_use"));
 	}
 }
@@ -314,15 +320,15 @@ static void say_change(json_t *odd, const json_t *c)
 		say(odd, "folder-deleted", "Folder %s was deleted by %s at %s", detail, who, at);
 	else if (strcmp(what, "folder-renamed") == 0)
 		say(odd, "folder-renamed",
-		    "Folder %s was renamed by %s at %s: programs download it again", detail, who,
-		    at);
+		    "Folder %s was renamed by %s at %s: clients will download it again", detail,
+		    who, at);
 	else if (strcmp(what, "moved") == 0)
-		say(odd, "moved", "%s mails were moved, %s, by %s at %s%s", n, detail, who, at,
-		    json_is_true(json_object_get(c, "large")) ? ": programs download them again"
+		say(odd, "moved", "%s messages were moved (%s) by %s at %s%s", n, detail, who, at,
+		    json_is_true(json_object_get(c, "large")) ? ": clients will download them again"
 							      : "");
 	else if (strcmp(what, "expunged") == 0)
-		say(odd, "expunged", "%s mails were deleted for good, %s, by %s at %s", n, detail,
-		    who, at);
+		say(odd, "expunged", "%s messages were permanently deleted (%s) by %s at %s", n,
+		    detail, who, at);
 	g_free(who);
 }
 
@@ -355,7 +361,7 @@ static void check_uidvalidity(const json_t *a, json_t *odd)
 {
 	json_int_t now = clock_real_seconds(), newest = 0;
 	const json_t *f, *one = NULL;
-	char others[NUMBER_BYTES + 16] = "", at_time[TIME_BYTES];
+	char others[NUMBER_BYTES + 24] = "", at_time[TIME_BYTES];
 	size_t at, count = 0;
 
 	json_array_foreach (json_object_get(a, "folders"), at, f) {
@@ -370,20 +376,20 @@ static void check_uidvalidity(const json_t *a, json_t *odd)
 	if (count == 0)
 		return;
 	if (count > 1)
-		(void)g_snprintf(others, sizeof(others), " and %zu others", count - 1);
+		(void)g_snprintf(others, sizeof(others), " and %zu other folders", count - 1);
 	say(odd, "uidvalidity",
-	    "%s%s got a new UIDVALIDITY at %s: programs download all of it again",
+	    "%s%s got a new UIDVALIDITY at %s: clients will download all messages there again",
 	    string_of(one, "name"), others, time_text(newest, at_time));
 }
 
 static void check_filters(const json_t *a, json_t *odd)
 {
 	static const char *const words[][2] = {
-		{ "error", "A filter has an error (%s): mails stay in INBOX" },
-		{ "refused", "Mails were refused: %s" },
-		{ "discarded", "A filter discarded mails from %s" },
-		{ "redirected", "A filter sends mails on to %s and keeps none here" },
-		{ "not-sent", "A filter could not send a mail to %s" },
+		{ "error", "A Sieve filter has an error (%s): messages are delivered to INBOX" },
+		{ "refused", "Incoming messages were rejected: %s" },
+		{ "discarded", "A Sieve filter discarded messages from %s" },
+		{ "redirected", "A Sieve filter redirects messages to %s without keeping a copy" },
+		{ "not-sent", "A Sieve filter could not send a message to %s" },
 	};
 	const json_t *f;
 	size_t at;
@@ -415,13 +421,14 @@ static void check_pace(const json_t *a, json_t *odd)
 		if (admin_json_number(t, "slowed") == 0)
 			continue;
 		say(odd, "slowed",
-		    "Its programs (%s) are served later on node %lld today: %s commands, %.1f GB%s",
+		    "The account's %s clients were throttled on node %lld today: %s commands, %.1f "
+		    "GB%s",
 		    string_of(t, "service"), (long long)admin_json_number(t, "node"),
 		    count_of(admin_json_number(t, "commands"), commands),
 		    (double)admin_json_number(t, "traffic") / (1 << 30),
 		    most > 0 && admin_json_number(t, "traffic") > most
-			    ? ", which is more than limits.traffic allows"
-			    : ", more a second than limits.commands allows");
+			    ? ", which exceeds limits.traffic"
+			    : "; the command rate exceeded limits.commands");
 	}
 }
 
@@ -432,7 +439,8 @@ static void check_nodes(const json_t *a, json_t *odd)
 
 	json_array_foreach (json_object_get(a, "nodes_missing"), at, n)
 		say(odd, "node-missing",
-		    "Node %lld can't be asked: its sessions and what it has seen are missing here",
+		    "Node %lld is unreachable, so its sessions and recent activity are missing "
+		    "from this report",
 		    (long long)json_integer_value(n));
 }
 
@@ -444,7 +452,7 @@ static void cut(json_t *odd, size_t most)
 	for (; json_array_size(odd) > most; more++)
 		(void)json_array_remove(odd, json_array_size(odd) - 1);
 	if (more > 0)
-		say(odd, "more", "... and %zu more like these", more);
+		say(odd, "more", "... and %zu more warnings of this kind", more);
 }
 
 json_t *show_odd(const json_t *account)

@@ -164,13 +164,14 @@ const char *account_name_fault(struct span name)
 	if (is_for_programs(name))
 		return "invalid account name: it must not begin with a hyphen, nor be . or ..";
 	if (name.at[0] == '$' || span_is(name, "anyone"))
-		return "invalid account name: in rights to mailboxes it means a group or everybody";
+		return "invalid account name: 'anyone' and names that begin with $ are reserved "
+		       "for mailbox access rights";
 	for (const char *p = name.at; p < end; p = g_utf8_next_char(p)) {
 		gunichar c = g_utf8_get_char(p);
 
 		if (!is_allowed(c))
-			return "invalid account name: it has an invisible character, or one that "
-			       "is not allowed";
+			return "invalid account name: it contains an invisible or disallowed "
+			       "character";
 		bool ends = c == '.' || c == '@';
 		if (ends && is_disguised(&word))
 			break;
@@ -180,7 +181,7 @@ const char *account_name_fault(struct span name)
 			return "invalid account name: it mixes letters of different scripts in one "
 			       "word";
 	}
-	return is_disguised(&word)
-		       ? "invalid account name: a word in another script looks like Latin letters"
-		       : NULL;
+	return is_disguised(&word) ? "invalid account name: it contains a word in a non-Latin "
+				     "script that looks like Latin letters"
+				   : NULL;
 }

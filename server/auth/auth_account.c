@@ -43,7 +43,7 @@ static char *refusal_of(const struct auth_attempt *t, const Tm__AccountRow *row)
 	for (size_t i = 0; known && !allowed && i < row->n_networks; i++)
 		allowed = network_parse(span_str(row->networks[i]), &one) == OK &&
 			  network_has(&one, here.address);
-	return allowed ? NULL : g_strdup("This account may not log in from here");
+	return allowed ? NULL : g_strdup("This account is not allowed to log in from your network");
 }
 
 static void take_who(struct auth_attempt *t, const Tm__AccountRow *row)
@@ -476,7 +476,7 @@ static bool has_own_password(const struct auth_attempt *t, const Tm__AccountRow 
 static void on_entered(struct auth_attempt *t, const Tm__AccountRow *row)
 {
 	if (row == NULL && t->not_here) {
-		t->why = g_strdup("The mail of this account is on another server");
+		t->why = g_strdup("This account's mail is stored on another server");
 		attempt_finish(t, AUTH_BLOCKED);
 		return;
 	}

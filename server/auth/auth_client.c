@@ -32,7 +32,7 @@ const char *auth_outcome_text(enum auth_outcome outcome, const struct auth_accou
 	case AUTH_CANCELLED: return "Authentication cancelled";
 	case AUTH_UNSUPPORTED: return "Unsupported authentication mechanism";
 	case AUTH_NEEDS_TLS: return "TLS required";
-	case AUTH_TOO_MANY: return "Too many attempts at once, try again later";
+	case AUTH_TOO_MANY: return "Too many concurrent login attempts, try again later";
 	}
 	return "";
 }

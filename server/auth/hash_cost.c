@@ -11,8 +11,8 @@
 enum { PASSES_MAX = 8, PASSES_OF_SCRYPT = 4 };
 enum { BCRYPT_COST_MAX = 15, ARGON2_LANES_MAX = 16 /* each is a thread */ };
 
-static const char too_many_rounds[] = "it takes too many rounds";
-static const char too_much_memory[] = "it needs too much memory";
+static const char too_many_rounds[] = "the hash uses too many rounds";
+static const char too_much_memory[] = "the hash needs too much memory to verify";
 
 static const char *memory_fault(uint64_t kib, uint64_t passes)
 {
@@ -52,7 +52,7 @@ static const char *yescrypt_fault(const char *parameters)
 	unsigned r = n < ONE_LETTER ? digit(parameters[2]) : 64;
 
 	if (r >= ONE_LETTER || parameters[3] != '$')
-		return "its yescrypt has unusual parameters";
+		return "the yescrypt hash has unsupported parameters";
 	return blocks_fault(n + 1, r + 1, 1);
 }
 
@@ -73,7 +73,7 @@ static const char *scrypt_fault(const char *parameters)
 
 	for (int i = 0; i < DIGITS; i++)
 		if (digit(parameters[i]) == 64)
-			return "it is not a hash of scrypt";
+			return "the value is not a valid scrypt hash";
 	return blocks_fault(digit(parameters[0]), number(parameters + 1), number(parameters + 6));
 }
 
@@ -118,7 +118,7 @@ const char *hash_cost_fault_crypt(const char *hash)
 	for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++)
 		if (strncmp(hash, kinds[i].begins, strlen(kinds[i].begins)) == 0)
 			return kinds[i].fault(hash + strlen(kinds[i].begins));
-	return "its kind is not supported";
+	return "the hash type is not supported";
 }
 
 /* ---- Argon2 ---- */
@@ -134,8 +134,8 @@ const char *hash_cost_fault_argon2(const char *hash)
 	for (const char *p = hash; *p != '\0'; p++)
 		dollars += *p == '$';
 	if (lanes == NULL || dollars < 4 || dollars > 5)
-		return "it is not a hash of Argon2";
+		return "the value is not a valid Argon2 hash";
 	if (strtoul(lanes + 3, NULL, 10) > ARGON2_LANES_MAX)
-		return "it takes too many threads";
+		return "the hash needs too many threads to verify";
 	return memory_fault(strtoul(memory + 3, NULL, 10), strtoul(times + 3, NULL, 10));
 }

@@ -119,10 +119,12 @@ static const char *decode(struct parsed *p, struct span encoding, struct span te
 	else if (encoding.bytes == 0)
 		buf_put_span(&p->value, text);
 	else
-		return "what follows the dot of its scheme is neither b64 nor hex";
+		return "the encoding suffix of the hash scheme must be .b64 or .hex";
 	buf_putc(&p->value, '\0');
 	p->value.bytes--;
-	return rc == OK ? NULL : "it is not written as its scheme says (.b64, .hex)";
+	return rc == OK
+		       ? NULL
+		       : "the hash is not in the encoding that its scheme specifies (.b64 or .hex)";
 }
 
 /* On NULL `ret` owns memory: release(). Else it says what is wrong. */
@@ -134,9 +136,9 @@ static const char *parse(struct span hash, struct parsed *ret)
 
 	*ret = (struct parsed){ 0 };
 	if (hash.bytes == 0)
-		return "it is empty";
+		return "the hash is empty";
 	if (hash.bytes > PASSWORD_HASH_MAX_BYTES)
-		return "it is too long";
+		return "the hash is too long";
 	if (end != NULL) {
 		name = span_of(hash.at + 1, (size_t)(end - hash.at) - 1);
 		encoding = take_encoding(&name);
@@ -144,7 +146,7 @@ static const char *parse(struct span hash, struct parsed *ret)
 	}
 	ret->scheme = scheme_of(name);
 	if (ret->scheme == NULL)
-		return "its scheme is not supported";
+		return "the hash scheme is not supported";
 	return decode(ret, encoding, hash);
 }
 
@@ -198,11 +200,11 @@ static bool check_digest(const struct parsed *p, struct span password)
 static const char *crypt_fault(const char *hash)
 {
 	if (*hash == '!' || *hash == '*')
-		return "the account is locked where it comes from";
+		return "the hash marks the account as locked on the source system";
 	int known = crypt_checksalt(hash);
 	if (known == CRYPT_SALT_INVALID || known == CRYPT_SALT_METHOD_DISABLED ||
 	    (*hash != '$' && strlen(hash) != 13))
-		return "it is not a hash that crypt(3) knows";
+		return "the hash is not in a format that crypt(3) supports";
 	return *hash == '$' ? hash_cost_fault_crypt(hash) : NULL;
 }
 
@@ -313,18 +315,21 @@ static const char *value_fault(const struct parsed *p)
 	const char *why = NULL;
 
 	switch (p->scheme->kind) {
-	case KIND_PLAIN: return p->value.bytes == 0 ? "it is empty" : NULL;
+	case KIND_PLAIN: return p->value.bytes == 0 ? "the hash is empty" : NULL;
 	case KIND_CRYPT: return crypt_fault(p->value.at);
 	case KIND_ARGON2: return hash_cost_fault_argon2(p->value.at);
-	case KIND_SCRAM: return take_scram(p, &v) ? NULL : "it is not a SCRAM verifier";
+	case KIND_SCRAM:
+		return take_scram(p, &v) ? NULL : "the value is not a valid SCRAM verifier";
 	case KIND_PBKDF2:
-		why = take_pbkdf2(p->value.at, &pbkdf2) == OK ? NULL : "it is not one of PBKDF2";
+		why = take_pbkdf2(p->value.at, &pbkdf2) == OK
+			      ? NULL
+			      : "the value is not a valid PBKDF2 hash";
 		buf_free(&pbkdf2.key);
 		return why;
 	case KIND_DIGEST:
 	case KIND_SALTED: break;
 	}
-	why = take_digest(p, &raw) == OK ? NULL : "it has not the length of its scheme";
+	why = take_digest(p, &raw) == OK ? NULL : "the hash has the wrong length for its scheme";
 	buf_free(&raw);
 	return why;
 }
@@ -335,10 +340,10 @@ const char *password_hash_fault(struct span hash)
 	const char *why = parse(hash, &p);
 
 	if (why == NULL && strlen(p.value.at) != p.value.bytes && p.scheme->md == NULL)
-		why = "it has a NUL";
+		why = "the hash contains a NUL character";
 	if (why == NULL && p.scheme->begins != NULL &&
 	    strncmp(p.value.at, p.scheme->begins, strlen(p.scheme->begins)) != 0)
-		why = "it is of another scheme than it says";
+		why = "the hash does not match the scheme that its prefix names";
 	if (why == NULL)
 		why = value_fault(&p);
 	release(&p);

@@ -10,8 +10,7 @@
 #include <unistd.h>
 
 static const char allowed[] =
-	"one or two lines of a generation (a number from 1) and 64 hexadecimal "
-	"digits";
+	"one or two lines, each with a generation number (1 or higher) and 64 hexadecimal digits";
 
 struct place {
 	const char *name;
@@ -35,7 +34,8 @@ static int take_key(struct span digits, uint8_t key[static CLUSTER_KEY_BYTES], s
 
 		if (high < 0 || low < 0) {
 			p->column += i + (high >= 0);
-			return refuse(p, "is not a hexadecimal digit");
+			return refuse(
+				p, "the key contains a character that is not a hexadecimal digit");
 		}
 		key[i / 2] = (uint8_t)(high << 4 | low);
 	}
@@ -50,10 +50,10 @@ static int take_line(struct span line, struct cluster_key *ret, struct place *p)
 	while (n < line.bytes && line.at[n] >= '0' && line.at[n] <= '9' && generation <= UINT32_MAX)
 		generation = generation * 10 + (uint64_t)(line.at[n++] - '0');
 	if (generation == 0 || generation > UINT32_MAX)
-		return refuse(p, "does not begin with a generation (a number)");
+		return refuse(p, "the line does not begin with a generation number");
 	p->column += n;
 	if (n == line.bytes || line.at[n] != ' ')
-		return refuse(p, "no space after the generation");
+		return refuse(p, "the generation number is not followed by a space");
 	p->column++;
 	if (ret->count == CLUSTER_KEYS_MAX)
 		return refuse(p, "there are more than two keys");
@@ -113,7 +113,8 @@ static int read_open(int fd, const char *file, char *text, size_t *bytes, struct
 		return refuse_file(file, strerrordesc_np(errno), errors);
 	if ((st.st_mode & S_IRWXO) != 0)
 		return refuse_file(file,
-				   "readable by every user; allowed: owner and group (chmod o=)",
+				   "the key file is readable by every user; allowed: owner and "
+				   "group (chmod o=)",
 				   errors);
 	*bytes = 0;
 	do {
@@ -123,7 +124,7 @@ static int read_open(int fd, const char *file, char *text, size_t *bytes, struct
 	if (n < 0)
 		return refuse_file(file, strerrordesc_np(errno), errors);
 	if (*bytes > CLUSTER_KEY_FILE_MAX_BYTES)
-		return refuse_file(file, "is too large for a key file", errors);
+		return refuse_file(file, "the file is too large to be a key file", errors);
 	return OK;
 }
 

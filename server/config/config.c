@@ -103,8 +103,9 @@ static bool is_null(struct config_reader *r)
 static bool is_odd(struct config_reader *r, const char *path)
 {
 	if (is(r, YAML_ALIAS_EVENT)) {
-		config_tell(r, mark(r), path,
-			    "aliases are not supported; put a value with * in quotes");
+		config_tell(
+			r, mark(r), path,
+			"YAML aliases are not supported; put a value that begins with * in quotes");
 		drop(r);
 		return true;
 	}
@@ -157,7 +158,7 @@ static void take_certificate(struct config_reader *r, const struct option *o)
 		if (!cert && !span_eq(scalar(r), span_str("key")))
 			config_tell_option(r, mark(r), o, "has an unknown key");
 		else if (*to != NULL)
-			config_tell_option(r, mark(r), o, "has a key twice");
+			config_tell_option(r, mark(r), o, "has a duplicate key");
 		drop(r);
 		take_certificate_field(r, o, to, cert ? &one.certificate_at : &one.key_at);
 	}
@@ -329,7 +330,7 @@ static void read_group(struct config_reader *r, const char *group)
 	}
 	if (r->event.type != YAML_MAPPING_START_EVENT) {
 		struct buf line = { 0 };
-		buf_puts(&line, "is not a mapping; allowed below it: ");
+		buf_puts(&line, "must be a mapping of options; allowed: ");
 		option_put_keys(group, &line);
 		buf_putc(&line, '\0');
 		config_tell(r, mark(r), group, line.at);

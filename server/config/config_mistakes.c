@@ -84,14 +84,14 @@ void config_tell_syntax(struct config_reader *r)
 	if (r->yaml.error == YAML_READER_ERROR)
 		text_place(r->text, r->yaml.problem_offset, &at.line, &at.column);
 	if (r->yaml.error == YAML_READER_ERROR && strstr(r->yaml.problem, "control") == NULL)
-		buf_puts(&line, "is not UTF-8; save the file as UTF-8");
+		buf_puts(&line, "the file is not valid UTF-8; save it as UTF-8");
 	else
-		buf_printf(&line, "not YAML: %s%s%s",
-			   r->yaml.problem == NULL ? "too deep" : r->yaml.problem,
+		buf_printf(&line, "invalid YAML: %s%s%s",
+			   r->yaml.problem == NULL ? "nested too deeply" : r->yaml.problem,
 			   r->yaml.context == NULL ? "" : " ",
 			   r->yaml.context == NULL ? "" : r->yaml.context);
 	if (r->yaml.context != NULL && strstr(r->yaml.context, "alias") != NULL)
-		buf_puts(&line, "; put a value with * in quotes");
+		buf_puts(&line, "; put a value that begins with * in quotes");
 	buf_putc(&line, '\0');
 	config_tell(r, at, "", line.at);
 	buf_free(&line);

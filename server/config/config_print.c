@@ -63,8 +63,8 @@ static void put_group(struct buf *out, const struct option *o, struct span group
 {
 	if (o->apart)
 		put_comment(out, "",
-			    "Settings of a cluster; uncomment this section to make the node part "
-			    "of one. Without it, it is a standalone node.");
+			    "Cluster settings. Uncomment this section to make the node part of a "
+			    "cluster. Without this section, the node runs standalone.");
 	buf_printf(out, "%s%.*s:\n", o->apart ? "#" : "", (int)group.bytes, group.at);
 }
 
@@ -74,8 +74,8 @@ void config_print_example(struct buf *out)
 
 	put_comment(out, "",
 		    "The configuration of tidemarkd, in YAML: every option with its default and "
-		    "the allowed values. Only `data` is required. Units of sizes are K, M, G, T "
-		    "(powers of 1024), those of durations ms, s, m, h, d. `tidemarkd --config FILE "
+		    "the allowed values. Only `data` is required. Sizes take the units K, M, G, T "
+		    "(powers of 1024), and durations take ms, s, m, h, d. `tidemarkd --config FILE "
 		    "--check` validates a file.");
 	buf_putc(out, '\n');
 	for (size_t i = 0; i < option_count; i++) {

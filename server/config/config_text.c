@@ -29,7 +29,7 @@ int text_read_file(const char *file, struct buf *out, struct buf *errors)
 			   strerrordesc_np(errno));
 	(void)fclose(f);
 	if (rc == OK && out->bytes > CONFIG_FILE_MAX_BYTES) {
-		buf_printf(errors, "%s:1:1: is larger than %d bytes\n", file,
+		buf_printf(errors, "%s:1:1: the file is larger than %d bytes\n", file,
 			   CONFIG_FILE_MAX_BYTES);
 		rc = ERR_BAD_INPUT;
 	}
@@ -44,11 +44,11 @@ static bool begins_with(struct span text, const char *bytes, size_t n)
 const char *text_strip(struct span *text)
 {
 	if (begins_with(*text, "\xff\xfe\0\0", 4) || begins_with(*text, "\0\0\xfe\xff", 4))
-		return "is UTF-32; save the file as UTF-8";
+		return "the file is encoded in UTF-32; save it as UTF-8";
 	/* Without a mark: what is ASCII has a zero in each pair. */
 	if (begins_with(*text, "\xff\xfe", 2) || begins_with(*text, "\xfe\xff", 2) ||
 	    (text->bytes >= 2 && (text->at[0] == '\0') != (text->at[1] == '\0')))
-		return "is UTF-16; save the file as UTF-8";
+		return "the file is encoded in UTF-16; save it as UTF-8";
 	if (begins_with(*text, "\xef\xbb\xbf", 3))
 		*text = span_of(text->at + 3, text->bytes - 3);
 	return NULL;
@@ -90,12 +90,12 @@ const char *text_odd_space(struct span text, size_t line, size_t *ret_column)
 		at++;
 	*ret_column = (size_t)(at - begin);
 	if (left > *ret_column && *at == '\t')
-		return "is indented with a tab; YAML allows spaces only";
+		return "the line is indented with a tab; YAML allows spaces only";
 	const char *end = memchr(begin, '\n', left);
 	size_t bytes = end == NULL ? left : (size_t)(end - begin), unused;
 	at = memmem(begin, bytes, "\xc2\xa0", 2);
 	if (at == NULL)
 		return NULL;
 	text_place(text, (size_t)(at - text.at), &unused, ret_column);
-	return "has a no-break space; use an ordinary space";
+	return "the line contains a no-break space; use an ordinary space";
 }

@@ -100,13 +100,14 @@ void config_check_together(struct config_reader *r)
 	option_find_clashes(c, tell_clash, r);
 	check_proxy_ports(r);
 	if (c->managesieve.count > 0 && !c->sieve.enabled)
-		tell_pair(r, "managesieve.listen", "sieve.enabled",
-			  "needs sieve.enabled: true, to check the scripts");
+		tell_pair(
+			r, "managesieve.listen", "sieve.enabled",
+			"requires sieve.enabled: true, so that uploaded scripts can be validated");
 	if (c->users.create && c->users.dovecot == NULL && c->users.http == NULL &&
 	    c->oauth.url == NULL && c->oauth.keys == NULL && c->oauth.keys_url == NULL)
 		tell_pair(r, "users.create-accounts", "users.dovecot-socket",
-			  "needs a server that knows them: users.dovecot-socket, users.url, "
-			  "oauth.keys, oauth.keys-url or oauth.introspection-url");
+			  "requires an external source of users: set users.dovecot-socket, "
+			  "users.url, oauth.keys, oauth.keys-url or oauth.introspection-url");
 	if (c->auth.failure_delay_ms > c->auth.failure_delay_max_ms)
 		tell_pair(r, "auth.failure-delay", "auth.failure-delay-max",
 			  "must not be greater than auth.failure-delay-max");
@@ -120,12 +121,12 @@ static size_t warn_of_tokens(const struct config *c, struct buf *lines)
 
 	if (any && c->oauth.audience == NULL) {
 		buf_puts(lines, "oauth.audience is not set, so access tokens that were issued for "
-				"other programs open mailboxes\n");
+				"other applications are accepted for login\n");
 		count++;
 	}
 	if (any && c->oauth.issuer == NULL) {
 		buf_puts(lines, "oauth.issuer is not set, so access tokens of other tenants of the "
-				"same service open mailboxes\n");
+				"same identity provider are accepted for login\n");
 		count++;
 	}
 	return count;
@@ -139,7 +140,7 @@ size_t config_warn(const struct config *c, struct buf *lines)
 	    c->delivery.domains.count > 0)
 		return count;
 	buf_puts(lines, "lmtp.domains is empty, so mail for joe at any domain is delivered to the "
-			"account joe; set it to your domain, or if you have several, set "
-			"lmtp.recipients to whole-address\n");
+			"account joe; set lmtp.domains to your domain or, if you have several "
+			"domains, set lmtp.recipients to whole-address\n");
 	return count + 1;
 }

@@ -44,7 +44,7 @@ static const char *folder_flaw(struct span text)
 	for (size_t i = 0; i < text.bytes; i++)
 		if (text.at[i] == '/' || (unsigned char)text.at[i] < ' ')
 			return "has an invalid character";
-	return span_is(text, "INBOX") ? "always exists" : NULL;
+	return span_is(text, "INBOX") ? "must not be INBOX, which always exists" : NULL;
 }
 
 static const char *port_flaw(struct span text)
@@ -66,7 +66,7 @@ static const char *service_flaw(struct span text)
 					    "http://localhost" };
 
 	if (text.bytes != 0 && memchr(text.at, '@', text.bytes) != NULL)
-		return "has a user name or password, which the log would show";
+		return "contains a user name or password, which would appear in the log";
 	for (size_t i = 0; i < sizeof(fine) / sizeof(fine[0]); i++) {
 		size_t n = strlen(fine[i]);
 		if (text.bytes < n || !span_is(span_of(text.at, n), fine[i]))
@@ -74,15 +74,15 @@ static const char *service_flaw(struct span text)
 		if (i == 0 ? text.bytes > n : text.bytes == n || strchr(":/", text.at[n]) != NULL)
 			return NULL;
 	}
-	return "is unencrypted to another machine: anybody between could read or change what is "
-	       "said";
+	return "is not an HTTPS or loopback URL, so its traffic could be read or modified in "
+	       "transit";
 }
 
 static const char *field_flaw(struct span text)
 {
 	for (size_t i = 0; i < text.bytes; i++)
 		if (text.at[i] <= ' ' || text.at[i] > '~' || text.at[i] == ':')
-			return "is not the name of a header field";
+			return "is not a valid header field name";
 	return NULL;
 }
 
@@ -116,10 +116,10 @@ static const char *site_flaw(struct span text)
 			continue;
 		for (size_t j = n; j < text.bytes; j++)
 			if (strchr(LETTERS_AND_DIGITS "-._:[]", text.at[j]) == NULL)
-				return "has more than a host name and a port";
+				return "must contain only a scheme, a host name and a port";
 		return NULL;
 	}
-	return "is not the URL of a web site";
+	return "is not an http:// or https:// URL";
 }
 
 static const char *path_flaw(struct span text)
@@ -163,8 +163,8 @@ const struct option options[] = {
 		 "make sure that only your mail servers can reach them." },
 	{ "lmtp.socket", OPTION_STRING, AT(delivery.socket), .prefix = "/",
 	  .example = "/run/tidemarkd/lmtp.sock",
-	  .doc = "The same as a Unix socket, for a mail server on this machine. Every program here "
-		 "may connect to it that can reach its directory." },
+	  .doc = "Path of a Unix socket for LMTP, for an MTA on this machine. Any local process "
+		 "that can access the socket's directory can connect." },
 	{ "lmtp.recipients", OPTION_CHOICE, AT(delivery.recipients), .choices = recipient_choices,
 	  .preset = "any-domain",
 	  .doc = "How recipients are matched to accounts. any-domain: mail for joe@example.org "
@@ -183,70 +183,78 @@ const struct option options[] = {
 		 "temporarily (452 4.2.2), so that the mail server tries again for some days." },
 	{ "sending.relay", OPTION_STRING, AT(sending.relay), .max = URL_BYTES,
 	  .example = "smtp://127.0.0.1:25", .flaw = relay_flaw, .allowed = "smtp://HOST[:PORT]",
-	  .doc = "The mail server that sends mail for this one: what people send by JMAP, what "
-		 "Sieve "
-		 "scripts redirect, and vacation replies. It has to take mail from this machine "
-		 "without a login. Without it JMAP offers no sending, and scripts that send are "
-		 "refused. Its older name, sieve.relay, works as well." },
+	  .doc = "The SMTP server (relay) for outgoing mail: messages that users send by JMAP, "
+		 "Sieve redirects and vacation replies. The relay must accept mail from this "
+		 "machine without authentication. If no relay is set, JMAP does not offer sending, "
+		 "and Sieve scripts that send mail are rejected. The older name of this option, "
+		 "sieve.relay, also works." },
 	{ "sending.timeout", OPTION_DURATION, AT(sending.timeout_ms), .min = 100, .max = 240000,
 	  .preset = "50s",
-	  .doc = "How long that server may take for a mail. A web server in front of JMAP has to "
-		 "wait longer than this." },
+	  .doc = "Timeout for submitting one message to the relay. A reverse proxy in front of "
+		 "JMAP needs a longer timeout than this." },
 	{ "sending.mails-per-hour", OPTION_NUMBER, AT(sending.hour_max), .max = 1000000,
 	  .preset = "500", .reloadable = true,
-	  .doc = "How many mails one account may send by JMAP within an hour, on all nodes "
-		 "together, each recipient counted. 0: no limit. Its scripts have a limit of their "
-		 "own, sieve.mails-per-hour." },
+	  .doc = "Maximum number of messages that one account may send by JMAP per hour, across "
+		 "all nodes. Each recipient counts as one message. 0 means no limit. Sieve scripts "
+		 "have a separate limit, sieve.mails-per-hour." },
 	{ "sending.mails-per-day", OPTION_NUMBER, AT(sending.day_max), .max = 10000000,
-	  .preset = "3000", .reloadable = true, .doc = "Likewise within 24 hours." },
+	  .preset = "3000", .reloadable = true,
+	  .doc = "Like sending.mails-per-hour, but per 24 hours." },
 	{ "sieve.enabled", OPTION_BOOL, AT(sieve.enabled), .preset = "false",
-	  .doc = "Filter incoming mail with Sieve scripts: those of the next two options, and the "
-		 "active one of the account. Needs the package dovecot-sieve." },
+	  .doc = "Filter incoming mail with Sieve scripts: the global scripts in sieve.before and "
+		 "sieve.after, and the account's active script. Requires the package "
+		 "dovecot-sieve." },
 	{ "sieve.before", OPTION_STRINGS, AT(sieve.before), .max = CONFIG_LIST_MAX, .prefix = "/",
 	  .preset = "[]", .reloadable = true,
-	  .doc = "Files with scripts that run for all mail, before that of the account, in this "
-		 "order. What one of them files, discards or rejects, the next ones do not see." },
+	  .doc = "Files with global scripts that run for every message, in this order, before the "
+		 "account's script. If a script files, discards or rejects a message, later "
+		 "scripts do not run." },
 	{ "sieve.after", OPTION_STRINGS, AT(sieve.after), .max = CONFIG_LIST_MAX, .prefix = "/",
 	  .preset = "[]", .reloadable = true,
-	  .doc = "Likewise afterwards, for mail that is still to be kept in INBOX." },
+	  .doc = "Files with global scripts that run after the account's script, for messages that "
+		 "would still be kept in INBOX." },
 	{ "sieve.mails-per-hour", OPTION_NUMBER, AT(sieve.hour_max), .max = 1000000,
 	  .preset = "500",
-	  .doc = "How many mails the scripts of one account may send within an hour, on all nodes "
-		 "together: what they redirect, replies and notifications, each recipient counted. "
-		 "Of what is more, redirected mail stays in INBOX, and the rest is not sent. 0: no "
-		 "limit. What your own scripts redirect is not counted." },
+	  .doc = "Maximum number of messages that the Sieve scripts of one account may send per "
+		 "hour, across all nodes: redirects, replies and notifications. Each recipient "
+		 "counts as one message. Over the limit, redirected messages stay in INBOX, and "
+		 "replies and notifications are not sent. 0 means no limit. Redirects by global "
+		 "scripts are not counted." },
 	{ "sieve.mails-per-day", OPTION_NUMBER, AT(sieve.day_max), .max = 10000000,
-	  .preset = "3000", .doc = "Likewise within 24 hours." },
+	  .preset = "3000", .doc = "Like sieve.mails-per-hour, but per 24 hours." },
 	{ "sieve.timeout", OPTION_DURATION, AT(sieve.timeout_ms), .min = 100, .max = 60000,
 	  .preset = "10s",
-	  .doc = "Processor time that the scripts may take for one mail. Scripts that take longer "
-		 "are stopped, and the mail is delivered to INBOX. An account that uses up three "
-		 "times as much within a few minutes has only half a second for each mail until "
-		 "that is forgotten." },
+	  .doc = "CPU time that Sieve scripts may use for one message. Scripts that take longer "
+		 "are stopped, and the message is delivered to INBOX. An account that uses three "
+		 "times this amount within a few minutes is temporarily limited to half a second "
+		 "per message." },
 	{ "sieve.spam-header", OPTION_STRING, AT(sieve.spam_header), .max = 100,
 	  .example = "X-Spam-Score", .flaw = field_flaw, .allowed = "the name of a header field",
-	  .doc = "The header field in which the spam filter in front says how likely a mail is "
-		 "spam: a number, or in a field with \"Level\" in its name a row of stars. Scripts "
-		 "can use the test spamtest (RFC 5235) then." },
+	  .doc = "The header field in which your spam filter reports a message's spam score: a "
+		 "number or, if the field's name contains \"Level\", a row of stars. Setting this "
+		 "option enables the Sieve test spamtest (RFC 5235)." },
 	{ "sieve.spam-score", OPTION_NUMBER, AT(sieve.spam_score), .min = 1, .max = 1000,
 	  .preset = "15",
-	  .doc = "The number, or stars, that stand there for certain spam: spamtest is 10." },
+	  .doc = "The score, or number of stars, that means certain spam. spamtest maps this score "
+		 "to 10." },
 	{ "managesieve.listen", OPTION_LISTENS, AT(managesieve), .max = CONFIG_LIST_MAX,
 	  .preset = "[]",
-	  .doc = "Addresses to listen on for ManageSieve with STARTTLS, by which people change "
+	  .doc = "Addresses to listen on for ManageSieve with STARTTLS, which lets users edit "
 		 "their Sieve scripts. The usual port is 4190." },
 	{ "jmap.tls", OPTION_LISTENS, AT(jmap_tls), .max = CONFIG_LIST_MAX, .preset = "[]",
 	  .doc = "Addresses to listen on for JMAP over HTTPS, usually \"*:443\". JMAP is off "
 		 "unless "
 		 "this or the next option is set." },
 	{ "jmap.listen", OPTION_LISTENS, AT(jmap), .max = CONFIG_LIST_MAX, .preset = "[]",
-	  .doc = "Likewise over HTTP, for a web server in front that has the certificates, such as "
-		 "\"127.0.0.1:8080\". It has to send X-Forwarded-For and X-Forwarded-Proto, which "
-		 "are believed from this machine and from limits.trusted." },
+	  .doc = "Addresses to listen on for JMAP over plain HTTP, such as \"127.0.0.1:8080\", for "
+		 "a reverse proxy that terminates TLS. The proxy must send X-Forwarded-For and "
+		 "X-Forwarded-Proto. These headers are trusted only from this machine and from "
+		 "limits.trusted." },
 	{ "jmap.url", OPTION_STRING, AT(jmap_url), .max = URL_BYTES, .flaw = site_flaw,
 	  .allowed = "https://HOST[:PORT]", .example = "https://mail.example.org",
 	  .reloadable = true,
-	  .doc = "How clients reach JMAP. Defaults to the name that each of them has called." },
+	  .doc = "The base URL at which clients reach JMAP. Defaults to the host name in each "
+		 "client's request." },
 	{ "about.admin", OPTION_STRING, AT(about.admin), .max = 1000, .flaw = uri_flaw,
 	  .example = "mailto:postmaster@example.org", .allowed = "a URI such as mailto:NAME",
 	  .reloadable = true,
@@ -263,46 +271,46 @@ const struct option options[] = {
 		 "rights (ACL) of each mailbox." },
 	{ "sharing.with", OPTION_CHOICE, AT(sharing.with), .choices = sharing_choices,
 	  .preset = "everybody", .reloadable = true,
-	  .doc = "With whom people may share their mailboxes. everybody: with all accounts and "
-		 "groups. domain: with groups, and with accounts of their own domain (what stands "
-		 "behind the @ of the name). nobody: sharing is off, and what is shared is not "
-		 "shown. Accounts in sharing.accounts may share with all but if it is off." },
+	  .doc = "Limits whom users may share their mailboxes with. 'everybody': all accounts and "
+		 "groups. 'domain': groups, and accounts in the user's own domain (the part of the "
+		 "name after the @). 'nobody': sharing is off, and mailboxes that are already "
+		 "shared are hidden. Accounts in sharing.accounts may share with all accounts "
+		 "unless sharing is off." },
 	{ "sharing.anyone", OPTION_CHOICE, AT(sharing.anyone), .choices = anyone_choices,
 	  .preset = "public", .reloadable = true,
-	  .doc = "Who may share mailboxes with `anyone`, which puts them into everybody's folder "
-		 "list. public: only accounts in sharing.accounts. everybody: all accounts. What "
-		 "is shared already stays." },
+	  .doc = "Which accounts may share mailboxes with `anyone`, which adds the mailboxes to "
+		 "every user's folder list. 'public': only accounts in sharing.accounts. "
+		 "'everybody': all accounts. Mailboxes that are already shared stay shared." },
 	{ "sharing.mailboxes", OPTION_NUMBER, AT(sharing.mailboxes), .max = 1000000,
 	  .preset = "1000", .reloadable = true,
-	  .doc = "How many mailboxes an account may share, unless it is in sharing.accounts. 0: "
-		 "any number." },
+	  .doc = "Maximum number of mailboxes that an account may share, unless it is in "
+		 "sharing.accounts. 0 means no limit." },
 	{ "sharing.seen", OPTION_CHOICE, AT(sharing.seen), .choices = seen_choices, .preset = "own",
 	  .reloadable = true,
-	  .doc = "Who marks mail as read in mailboxes that are shared from now on. own: everybody "
-		 "for themselves, so that each has an own count of unread mail. common: what one "
-		 "has read is read for all. The owner of a mailbox can choose otherwise (METADATA "
-		 "entry /shared/vendor/tidemark/seen)." },
+	  .doc = "How the \\Seen flag works in mailboxes that are shared from now on. 'own': each "
+		 "user has a private \\Seen flag and unread count. 'common': a message that one "
+		 "user has read is marked as read for all users. The owner of a mailbox can "
+		 "override this setting (METADATA entry /shared/vendor/tidemark/seen)." },
 	{ "history.days", OPTION_NUMBER, AT(history.days), .max = 3650, .preset = "30",
 	  .reloadable = true,
-	  .doc = "How long the server remembers what happened to the mail of each account, and who "
-		 "did it: what came, and was copied, moved, flagged, deleted, discarded or refused "
-		 "(tidemark trace). Of an account that has more than 5 MB of this the oldest is "
-		 "forgotten earlier. 0: nothing is remembered, and what was is removed within an "
-		 "hour. Use the same on all nodes." },
+	  .doc = "How long the account history is kept (tidemark trace). The history records which "
+		 "messages arrived or were copied, moved, flagged, deleted, discarded or rejected, "
+		 "and by whom. If an account's history exceeds 5 MB, its oldest events are removed "
+		 "early. 0 turns the history off and removes existing events within an hour. Use "
+		 "the same value on all nodes." },
 	{ "history.subjects", OPTION_BOOL, AT(history.subjects), .preset = "true",
 	  .reloadable = true,
-	  .doc = "Whether subjects are remembered, too. Without them mail is found by Message-ID, "
-		 "sender, folder and time." },
+	  .doc = "Whether the account history also records subjects. Without subjects, messages "
+		 "can be found by Message-ID, sender, folder and time." },
 	{ "admin.listen", OPTION_LISTENS, AT(admin), .max = 1, .preset = "127.0.0.1:1080",
-	  .doc = "Address of the admin port: health, metrics and account management by HTTP. "
-		 "Health and metrics are open to everybody; the rest needs root or this server's "
-		 "user on this machine, or the token in the data directory (admin-token). There is "
-		 "no TLS: keep it on loopback." },
+	  .doc = "Address of the admin port: health checks, metrics and account management over "
+		 "HTTP. Health checks and metrics need no authentication. Other requests must come "
+		 "from root or this server's user on this machine, or carry the token in the data "
+		 "directory (admin-token). There is no TLS: keep this port on loopback." },
 	{ "admin.tls", OPTION_LISTENS, AT(admin_tls), .max = 1, .preset = "[]",
-	  .doc = "The admin port over TLS, for programs on other machines, such as a control "
-		 "panel. "
-		 "All that call it need a token (tidemark token). It has the first of "
-		 "tls.certificates." },
+	  .doc = "Address of the admin port over TLS, for programs on other machines, such as a "
+		 "control panel. Every request needs a token (tidemark token). The port uses the "
+		 "first certificate in tls.certificates." },
 	{ "admin.metrics", OPTION_LISTENS, AT(metrics), .max = 1, .preset = "[]",
 	  .doc = "Address of a second HTTP port with health and metrics only, for monitoring from "
 		 "other machines." },
@@ -361,79 +369,77 @@ const struct option options[] = {
 	{ "users.dovecot-socket", OPTION_STRING, AT(users.dovecot), .max = UNIX_PATH_BYTES,
 	  .example = "/run/dovecot/tidemark-client", .flaw = path_flaw,
 	  .allowed = "the path of a Unix socket",
-	  .doc = "Passwords of accounts that have none here are checked by this Dovecot: an "
-		 "authentication socket whose name ends in -client." },
+	  .doc = "Authentication socket of a Dovecot server (its name ends in -client). Dovecot "
+		 "checks the passwords of accounts that have no password in Tidemark." },
 	{ "users.dovecot-userdb-socket", OPTION_STRING, AT(users.dovecot_find),
 	  .max = UNIX_PATH_BYTES, .example = "/run/dovecot/tidemark-userdb", .flaw = path_flaw,
 	  .allowed = "the path of a Unix socket",
-	  .doc = "This socket of the same Dovecot, whose name ends in -userdb, tells which "
-		 "accounts "
-		 "exist. With users.create-accounts, mail for new ones is accepted then." },
+	  .doc = "The userdb socket of the same Dovecot server (its name ends in -userdb), used to "
+		 "look up which accounts exist. With users.create-accounts, mail for accounts that "
+		 "only Dovecot knows is then accepted." },
 	{ "users.url", OPTION_STRING, AT(users.http), .max = URL_BYTES,
 	  .example = "https://mail.example.org:9082/", .flaw = service_flaw,
 	  .allowed = SERVICE_ALLOWED,
-	  .doc = "Passwords of accounts that have none here are checked by this HTTP service: it "
-		 "gets {\"username\", \"password\", \"real_rip\", \"service\"} by POST, and "
-		 "answers {\"success\": true} or false, as in mailcow. The service is imap, "
-		 "jmap, pop3 or sieve." },
+	  .doc = "URL of an HTTP service that checks the passwords of accounts that have no "
+		 "password in Tidemark. The service receives {\"username\", \"password\", "
+		 "\"real_rip\", \"service\"} by POST, and answers {\"success\": true} or false, as "
+		 "in mailcow. The value of \"service\" is imap, jmap, pop3 or sieve." },
 	{ "users.url-ca", OPTION_STRING, AT(users.http_ca), .example = "/etc/tidemark/users.pem",
-	  .doc = "CA certificates for users.url, in PEM, or its own certificate if it is "
-		 "self-signed. Default: those of the system." },
+	  .doc = "CA certificates for users.url, in PEM, or the service's own certificate if it is "
+		 "self-signed. Defaults to the system's CA certificates." },
 	{ "users.create-accounts", OPTION_BOOL, AT(users.create), .preset = "false",
-	  .doc = "Create accounts that only such a server knows, at their first login, and at "
-		 "their first mail if users.dovecot-userdb-socket is set." },
+	  .doc = "Automatically create accounts that only an external authentication server knows: "
+		 "at their first login or, if users.dovecot-userdb-socket is set, at their first "
+		 "delivery." },
 	{ "users.timeout", OPTION_DURATION, AT(users.timeout_ms), .min = 100, .max = 60000,
 	  .preset = "10s",
-	  .doc = "How long a client waits for these servers, and those of oauth; then its login is "
-		 "answered [UNAVAILABLE]. Dovecot answers wrong passwords after some seconds "
-		 "only." },
+	  .doc = "Timeout for requests to external authentication servers, including OAuth "
+		 "servers. After the timeout, the login fails with [UNAVAILABLE]. Note that "
+		 "Dovecot delays its answer to a wrong password by several seconds." },
 	{ "users.cache", OPTION_DURATION, AT(users.fresh_ms), .max = 86400000, .preset = "1m",
-	  .doc = "How long a correct password is remembered for an address and a service, so that "
-		 "the server is not asked again. A password that was changed there, or an account "
-		 "that was blocked, works that much longer here, unless the new password is used "
-		 "before." },
+	  .doc = "How long a correct password is cached for a client address and a service, so "
+		 "that the external server is not queried again. After a password is changed or an "
+		 "account is blocked on that server, the old password keeps working here for this "
+		 "long, unless the new password is used first." },
 	{ "users.cache-when-down", OPTION_DURATION, AT(users.down_ms), .max = 2592000000,
 	  .preset = "1d",
-	  .doc = "How long it is good enough while the server is down: there is no connection, or "
-		 "none of its answers came for 30 seconds. Logins with other passwords are "
-		 "answered "
-		 "[UNAVAILABLE] then." },
+	  .doc = "How long a cached password stays valid while the external server is down, which "
+		 "means that the connection fails or the server has not answered for 30 seconds. "
+		 "During an outage, logins with other passwords fail with [UNAVAILABLE]." },
 	{ "oauth.introspection-url", OPTION_STRING, AT(oauth.url), .max = URL_BYTES,
 	  .example = "https://login.example.org/oauth/introspect", .flaw = service_flaw,
 	  .allowed = SERVICE_ALLOWED,
-	  .doc = "Access tokens are checked by this service (RFC 7662)." },
+	  .doc = "URL of the token introspection service (RFC 7662) that validates access "
+		 "tokens." },
 	{ "oauth.ca", OPTION_STRING, AT(oauth.ca), .example = "/etc/tidemark/oauth.pem",
-	  .doc = "CA certificates for oauth.introspection-url and oauth.keys-url, in PEM. Default: "
-		 "those of the system." },
+	  .doc = "CA certificates for oauth.introspection-url and oauth.keys-url, in PEM. Defaults "
+		 "to the system's CA certificates." },
 	{ "oauth.client-id", OPTION_STRING, AT(oauth.client), .max = 1000, .example = "tidemark",
-	  .doc = "The name by which this server logs in there." },
+	  .doc = "The client ID with which Tidemark authenticates to the introspection service." },
 	{ "oauth.client-secret-file", OPTION_STRING, AT(oauth.secret_file),
 	  .example = "/etc/tidemark/oauth.secret",
-	  .doc = "A file whose first line is the password for it." },
+	  .doc = "A file whose first line is the client secret for the introspection service." },
 	{ "oauth.keys", OPTION_STRING, AT(oauth.keys), .example = "/etc/tidemark/oauth.jwks",
-	  .doc = "Public keys of the service that signs access tokens, as JWKS or PEM: JSON Web "
-		 "Tokens (RFC 7519) are checked with them, without asking anybody." },
+	  .doc = "Public keys of the service that signs access tokens, as JWKS or PEM. JSON Web "
+		 "Tokens (RFC 7519) are validated locally with these keys." },
 	{ "oauth.keys-url", OPTION_STRING, AT(oauth.keys_url), .max = URL_BYTES,
 	  .example = "https://login.example.org/oauth/jwks", .flaw = service_flaw,
 	  .allowed = SERVICE_ALLOWED,
-	  .doc = "Where the service publishes these keys (jwks_uri). They are fetched each day, "
-		 "and "
-		 "when a token names a new one, at most once a minute; while it does not answer "
-		 "the "
-		 "old ones count." },
+	  .doc = "URL at which the identity provider publishes its public keys (jwks_uri). The "
+		 "keys are fetched daily, and at most once a minute when a token names an unknown "
+		 "key. While the URL does not answer, the previous keys stay in use." },
 	{ "oauth.issuer", OPTION_STRING, AT(oauth.issuer), .max = 1000,
 	  .example = "https://login.example.org",
-	  .doc = "The issuer (iss) that tokens must have. Without it tokens of other tenants of "
-		 "the "
-		 "same service open mailboxes, too." },
+	  .doc = "The issuer (iss) that tokens must have. If this is not set, tokens of other "
+		 "tenants of the same identity provider are also accepted." },
 	{ "oauth.audience", OPTION_STRING, AT(oauth.audience), .max = 1000, .example = "tidemark",
-	  .doc = "The audience (aud) that tokens must have. Without it a token that was issued for "
-		 "another program opens the mailbox, too." },
+	  .doc = "The audience (aud) that tokens must have. If this is not set, tokens that were "
+		 "issued for other applications are also accepted." },
 	{ "oauth.scope", OPTION_STRING, AT(oauth.scope), .max = 1000, .example = "mail",
 	  .doc = "A scope that tokens must have." },
 	{ "oauth.account-claim", OPTION_STRING, AT(oauth.claim), .max = 100, .preset = "email",
-	  .doc = "What a token says of its owner that is the name of his account: email, username, "
-		 "preferred_username, sub. An email that the token calls unverified "
+	  .doc = "The token claim that contains the account name, such as email, username, "
+		 "preferred_username or sub. An email that the token marks as unverified "
 		 "(email_verified: false) is not accepted." },
 	{ "limits.connections", OPTION_NUMBER, AT(limits.connections), .min = 1, .max = 10000000,
 	  .preset = "20000", .reloadable = true,
@@ -444,30 +450,31 @@ const struct option options[] = {
 		 "network)." },
 	{ "limits.connections-before-login", OPTION_NUMBER, AT(limits.connections_before_login),
 	  .min = 1, .max = 10000000, .preset = "100", .reloadable = true,
-	  .doc = "Maximum number of these that have not logged in yet. This machine and "
-		 "limits.trusted are exempt." },
+	  .doc = "Maximum number of connections from one address that have not logged in yet. This "
+		 "machine and limits.trusted are exempt." },
 	{ "limits.sessions-per-account", OPTION_NUMBER, AT(limits.sessions_per_account), .min = 1,
 	  .max = 10000000, .preset = "200", .reloadable = true,
 	  .doc = "Maximum number of concurrent sessions of one account on this node, of all "
 		 "services; by JMAP each connection is one. A mail client opens one to ten." },
 	{ "limits.commands", OPTION_NUMBER, AT(limits.commands), .max = 1000000, .preset = "0",
 	  .reloadable = true,
-	  .doc = "Commands a second that all programs of one account together may send by one "
-		 "service (IMAP, JMAP, POP3, ManageSieve) on this node, on average over a minute. "
-		 "Those "
-		 "who send more are answered later. 0 means any number. 1000 is more than mail "
-		 "programs ever send; programs that use mailboxes as queues may need more. "
-		 "Accounts "
-		 "may have another limit (tidemark account limits), as for the next option." },
+	  .doc = "Rate limit: commands per second that all clients of one account together may "
+		 "send to one service (IMAP, JMAP, POP3, ManageSieve) on this node, averaged over "
+		 "a minute. Responses to clients over the limit are delayed. 0 means no limit. "
+		 "Mail clients never reach 1000; applications that use mailboxes as queues may "
+		 "need more. This limit and limits.traffic can be overridden per account (tidemark "
+		 "account limits)." },
 	{ "limits.traffic", OPTION_SIZE, AT(limits.traffic), .max = (uint64_t)1 << 60,
 	  .preset = "0", .reloadable = true,
-	  .doc = "Bytes a day (UTC) that they may send and receive together: 200G, for example. "
-		 "Beyond that all of them together get some 64 KB a second. 0 means any number." },
+	  .doc = "Bytes per day (UTC) that all clients of one account together may send and "
+		 "receive through one service on this node, for example 200G. Over the limit, "
+		 "these clients are throttled to about 64 KB per second in total. 0 means no "
+		 "limit." },
 	{ "limits.trusted", OPTION_NETWORKS, AT(limits.trusted), .max = CONFIG_LIST_MAX,
 	  .preset = "[]", .reloadable = true,
-	  .doc = "Networks of webmail servers, from which many users connect: failed "
-		 "logins of one user do not delay the others. Web servers in front of JMAP count "
-		 "as well. This machine is always included." },
+	  .doc = "Networks of webmail servers, from which many users connect: failed logins of one "
+		 "user do not delay the others. Also list reverse proxies in front of JMAP here. "
+		 "This machine is always included." },
 	{ "limits.message-size", OPTION_SIZE, AT(limits.message_bytes), .min = 1024,
 	  .max = MESSAGE_MAX_BYTES, .preset = "64M",
 	  .doc = "Maximum size of a message, at most 1G." },
@@ -479,51 +486,53 @@ const struct option options[] = {
 	{ "proxy.networks", OPTION_NETWORKS, AT(proxy.networks), .max = CONFIG_LIST_MAX,
 	  .preset = "[]", .reloadable = true,
 	  .doc = "Load balancers in front of this node. Each of their connections to a mail "
-		 "service must begin with a PROXY header (version 1 or 2), which names the client: "
-		 "limits, logs and delays after failed logins then count for the client." },
+		 "service must begin with a PROXY header (version 1 or 2), which gives the "
+		 "client's address. Limits, logs and delays after failed logins then use that "
+		 "address." },
 	{ "proxy.ports", OPTION_STRINGS, AT(proxy.ports), .max = CONFIG_LIST_MAX, .flaw = port_flaw,
 	  .allowed = "a port of a mail service", .preset = "[]", .reloadable = true,
-	  .doc = "The ports that load balancers connect to, if other programs on the same machines "
-		 "use the rest without a PROXY header. [] means all ports." },
+	  .doc = "The ports that load balancers connect to. Set this if other programs on the load "
+		 "balancers' machines connect to the remaining ports without a PROXY header. [] "
+		 "means all ports." },
 	{ "proxy.drain-time", OPTION_DURATION, AT(proxy.drain_ms), .max = 600 * 1000, .preset = "0",
 	  .doc = "Time between the moment when a node that is being stopped answers 503 at "
 		 "/serving and the moment when it closes its ports: long enough for the load "
 		 "balancer to notice." },
 	{ "accounts.folders", OPTION_STRINGS, AT(accounts.folders), .max = NEW_FOLDERS_MAX,
 	  .flaw = folder_flaw, .allowed = "a name without \"/\"", .preset = "[]",
-	  .doc = "Mailboxes that a new account has beside INBOX, such as Sent, Drafts, Trash and "
-		 "Junk. They get the special uses that their names tell, in the common languages. "
-		 "Should be the same on all nodes." },
+	  .doc = "Mailboxes that a new account gets in addition to INBOX, such as Sent, Drafts, "
+		 "Trash and Junk. Their special-use attributes are derived from their names, in "
+		 "the common languages. Should be the same on all nodes." },
 	{ "accounts.names", OPTION_CHOICE, AT(accounts.names), .choices = name_styles,
 	  .preset = "/",
-	  .doc = "How mail programs see the names of mailboxes, for accounts that came from "
-		 "another "
-		 "server and shall find them as they were there. \"/\": Lists/C. \".\": Lists.C. "
-		 "\"INBOX/\" and \"INBOX.\": INBOX/Lists/C and INBOX.Lists.C. Accounts may have "
-		 "another setting (tidemark account names). Must be the same on all nodes." },
+	  .doc = "How mailbox names appear to mail clients, so that accounts migrated from another "
+		 "server keep their familiar names. \"/\": Lists/C. \".\": Lists.C. \"INBOX/\" and "
+		 "\"INBOX.\": INBOX/Lists/C and INBOX.Lists.C. Can be overridden per account "
+		 "(tidemark account names). Must be the same on all nodes." },
 	{ "accounts.keep-trash", OPTION_DURATION, AT(accounts.keep_trash_ms),
 	  .max = UINT64_C(36500) * 86400000, .preset = "0", .reloadable = true,
-	  .doc = "How long deleted mail stays in the folder Trash (special use \\Trash): 30d, for "
-		 "example. Then it is removed. 0: for ever. Counted in whole days, from the day on "
-		 "which it came into the folder. People can set another number of days for each of "
-		 "their folders (METADATA entry /shared/vendor/tidemark/keep)." },
+	  .doc = "How long messages stay in the Trash folder (special use \\Trash) before they are "
+		 "expunged, for example 30d. 0 means forever. The time is counted in whole days "
+		 "from the day on which the message entered the folder. Users can set a different "
+		 "number of days for each of their folders (METADATA entry "
+		 "/shared/vendor/tidemark/keep)." },
 	{ "accounts.keep-junk", OPTION_DURATION, AT(accounts.keep_junk_ms),
 	  .max = UINT64_C(36500) * 86400000, .preset = "0", .reloadable = true,
-	  .doc = "The same for spam (special use \\Junk)." },
+	  .doc = "How long messages stay in the spam folder (special use \\Junk), counted as for "
+		 "Trash." },
 	{ "accounts.keep-deleted", OPTION_DURATION, AT(accounts.keep_deleted_ms),
 	  .max = UINT64_C(3650) * 86400000, .preset = "0", .reloadable = true,
-	  .doc = "How long people find in a folder of their own what was deleted for good: 14d, "
-		 "for "
-		 "example. They can read it there, and move it out again. It counts in no quota, "
-		 "but "
-		 "takes no more room than the account's quota allows for other mail. 0: there is "
-		 "no "
-		 "such folder, and those that there were go with all that is in them. Accounts may "
-		 "have another setting (tidemark account keep-deleted). Must be the same on all "
+	  .doc = "How long expunged messages stay in a recovery folder, for example 14d. Users can "
+		 "read the messages there and move them back. The folder does not count toward the "
+		 "quota, but its size is limited to the size of the account's quota. 0 turns the "
+		 "folder off and deletes existing recovery folders with their contents. Can be "
+		 "overridden per account (tidemark account keep-deleted). Must be the same on all "
 		 "nodes." },
 	{ "accounts.deleted-folder", OPTION_STRING, AT(accounts.deleted_folder), .max = 200,
 	  .flaw = folder_flaw, .allowed = "a name without \"/\"", .preset = "Deleted mail",
-	  .reloadable = true, .doc = "What that folder is called where it is made from now on." },
+	  .reloadable = true,
+	  .doc = "The name of newly created recovery folders for expunged messages. Existing "
+		 "folders keep their names." },
 	{ "quota.storage", OPTION_SIZE, AT(quota.bytes), .max = (uint64_t)1 << 60, .preset = "0",
 	  .reloadable = true,
 	  .doc = "Default quota: total size of the mail of an account that has no limit of its own "

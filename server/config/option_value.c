@@ -203,7 +203,7 @@ int option_take(const struct option *o, struct span text, bool plain, struct con
 	case OPTION_BOOL: return take_bool(text, plain, to, why);
 	case OPTION_NUMBER:
 		if (!plain)
-			return bad(why, text, "is a string");
+			return bad(why, text, "is a quoted string, but must be a number");
 		return take_quantity(o, text, to, why);
 	case OPTION_SIZE:
 	case OPTION_DURATION: return take_quantity(o, text, to, why);

@@ -75,7 +75,7 @@ static void on_done(void *data, enum auth_outcome how, const struct auth_account
 	if (dialog_is_heard(d)) {
 		if (how == AUTH_DONE && !visitor_enter(&d->who, d->conn, d->id, who)) {
 			how = AUTH_TOO_MANY;
-			text = "Too many sessions of this account";
+			text = "This account has too many open sessions";
 		}
 		d->service->protocol->login_done(d, how, text, who);
 	}

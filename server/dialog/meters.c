@@ -49,10 +49,9 @@ struct meters *meters_new(struct metrics *m)
 	(void)pthread_mutex_init(&ms->lock, NULL);
 	ms->rows = g_hash_table_new_full(hash, equal, g_free, NULL);
 	ms->prune_at = METERS_MAX;
-	ms->slowed = metrics_counter(
-		m, "tidemark_clients_slowed_total", NULL,
-		"Times that a client was served later, because its account did more than "
-		"limits.commands or limits.traffic allow.");
+	ms->slowed = metrics_counter(m, "tidemark_clients_slowed_total", NULL,
+				     "Times that a client was throttled because its account "
+				     "exceeded limits.commands or limits.traffic.");
 	return ms;
 }
 

@@ -183,7 +183,7 @@ static void run_mail(struct lmtp_session *s, const struct lmtp_command *c)
 static void run_xforward(struct lmtp_session *s, const struct lmtp_command *c)
 {
 	if (s->in_mail) {
-		lmtp_reply(s, "503 5.5.1 not within a mail");
+		lmtp_reply(s, "503 5.5.1 not allowed during a mail transaction");
 		return;
 	}
 	if (c->client_name.at != NULL) {

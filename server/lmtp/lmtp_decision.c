@@ -19,8 +19,8 @@ static const char *verb_of(const char *action)
 		const char *action, *verb;
 	} verbs[] = {
 		{ "fileinto", "filed into " }, { "keep", "kept in " },
-		{ "discard", "discarded" },    { "redirect", "sent on to " },
-		{ "reject", "refused" },       { "ereject", "refused" },
+		{ "discard", "discarded" },    { "redirect", "redirected to " },
+		{ "reject", "auto-replied" },  { "ereject", "auto-replied" },
 		{ "vacation", "answered" },    { "notify", "announced" },
 	};
 

@@ -273,9 +273,9 @@ static void remember_refusal(const struct lmtp_delivery *d, const struct lmtp_re
 	if (r->reason != NULL)
 		return; /* the filter has said which line it was */
 	if (r->outcome == TM__OUTCOME__OVER_QUOTA)
-		why = g_strdup("refused: the account is full");
+		why = g_strdup("refused: the account is over quota");
 	else if (r->outcome == TM__OUTCOME__TOO_BIG)
-		why = g_strdup("refused: the mail is too large");
+		why = g_strdup("refused: the message is too large");
 	if (why != NULL)
 		lmtp_origin_note(d->origin, d->front, r->account, m, r->address, why);
 	g_free(why);

@@ -273,7 +273,7 @@ static void put_kept(const struct filter *f, struct buf *text)
 	else if (f->must_keep)
 		buf_puts(text, "a filter failed");
 	else if (f->o.own->text != NULL)
-		buf_printf(text, "no line of the filter \"%s\" applied", f->o.own->name);
+		buf_printf(text, "no rule of the filter \"%s\" matched", f->o.own->name);
 }
 
 /* For the history; of a mail that is stored nowhere it is all that is left. */
@@ -386,9 +386,8 @@ static void on_told_of_limits(void *data)
 
 static void on_claim(struct filter *f)
 {
-	static const char why[] =
-		"It sends too many mails. What it redirects beyond the limit stays "
-		"in your INBOX.";
+	static const char why[] = "The script sends too many messages. Messages that it redirects "
+				  "beyond the limit stay in your INBOX.";
 
 	if (lmtp_claim_is_limited(f->claim) && has_own(f))
 		tell_owner(f, why, 1, on_told_of_limits);
@@ -543,7 +542,7 @@ static void on_ran(void *data, enum sieve_end how, Tm__SieveAnswer *a,
 	if (!a->good)
 		log_trouble(f, "a Sieve script has an error", a->own_bad ? a->own_text : a->text);
 	if (f->without_own)
-		tell_owner(f, "It takes too much time or memory.", 0, on_told);
+		tell_owner(f, "The script takes too much time or memory.", 0, on_told);
 	else if (a->own_bad)
 		tell_owner(f, a->own_text, 0, on_told);
 	else

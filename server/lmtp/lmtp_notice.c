@@ -80,9 +80,10 @@ static void put_mail(const struct notice *n, struct buf *out)
 	buf_put_span(out, n->o.name);
 	buf_puts(out, "\":\r\n\r\n");
 	put_lines(out, n->o.why);
-	buf_puts(out,
-		 "\r\nNo mail is lost: what the script can't decide is delivered to your INBOX."
-		 "\r\nPlease correct the script, or deactivate it. You get this message once.\r\n");
+	buf_puts(out, "\r\n"
+		      "No mail is lost: messages that the script cannot process are delivered\r\n"
+		      "to your INBOX. Please correct the script or deactivate it.\r\n"
+		      "This notice is sent only once.\r\n");
 }
 
 static void deliver(struct notice *n)

@@ -144,7 +144,7 @@ int cluster_set_up(const struct config *c, const struct cluster_request *request
 	int rc;
 
 	if (!c->cluster.is_there) {
-		buf_puts(why, "the configuration has no section `cluster`");
+		buf_puts(why, "the configuration has no `cluster` section");
 		return ERR_BAD_INPUT;
 	}
 	rc = cluster_options(c, &options, why);

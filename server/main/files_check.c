@@ -91,8 +91,8 @@ static void check_data(struct check *k, const struct config *c)
 	}
 	if (rc != 0 && getenv("RUNTIME_DIRECTORY") != NULL)
 		buf_printf(&why,
-			   "%s: %s (if it belongs to this user, `tidemark node restart` lets the "
-			   "service write there)",
+			   "%s: %s (if the service's user owns this directory, run `tidemark node "
+			   "restart` to give the systemd service write access to it)",
 			   dir, g_strerror(errno));
 	tell_file(k, "data", config_where(c, "data"), &why, &none);
 	g_free(dir);
@@ -129,7 +129,8 @@ static void check_scripts(struct check *k, const struct config *c)
 
 	if (c->sieve.enabled && sieve_open(&o, &sieve) == OK) {
 		if (sieve_extensions(sieve)[0] == '\0')
-			buf_puts(&odd, "no script can run; is dovecot-sieve installed?");
+			buf_puts(&odd, "Sieve scripts cannot run; check that the dovecot-sieve "
+				       "package is installed");
 		(void)script_files_read(files, sieve, &n, &why);
 		tell_file(k, "sieve", config_where(c, "sieve.enabled"), &why, &odd);
 	}

@@ -36,40 +36,41 @@ enum { EXIT_REFUSED = 78 };
 enum { STOP_MAX_SECONDS = 45 };
 
 static const char usage[] =
-	"usage: tidemarkd --config FILE [--check]   run the server, or only check the file\n"
-	"       tidemarkd --print-config            print a commented example of a configuration\n"
+	"usage: tidemarkd --config FILE [--check]   run the server, or only validate the file\n"
+	"       tidemarkd --print-config            print a commented example configuration\n"
 	"       tidemarkd --config FILE --print-config\n"
-	"                   print what is in effect with this file, one OPTION=VALUE a line\n"
+	"                   print the effective configuration, one OPTION=VALUE per line\n"
 	"       tidemarkd --version\n"
-	"       tidemarkd --check-store DIR         check the data of a stopped server\n"
+	"       tidemarkd --check-store DIR         check a stopped server's data directory\n"
 	"       tidemarkd --config FILE --create-cluster UUID --nodes N [--partitions P]\n"
-	"                   create a cluster in etcd, with this node as its first\n"
+	"                   create a cluster in etcd, with this node as its first node\n"
 	"       tidemarkd --config FILE --join UUID [--node ID]\n"
-	"                   join a cluster, as a new node or as node ID, if that has never run\n"
-	"                   (both commands print the node's ID, and can be repeated)\n"
+	"                   join a cluster as a new node, or as node ID if that node has never\n"
+	"                   run (both commands print the node's ID and are safe to repeat)\n"
 	"       tidemarkd --config FILE --restored [--uidvalidity-above N] [--whole]\n"
 	"                   run this once after restoring the data directory from a backup,\n"
-	"                   before the server starts: every mailbox gets a new UIDVALIDITY,\n"
-	"                   because clients may have seen changes that are newer than the backup,\n"
-	"                   and UIDVALIDITYs up to N, which it does not know of. --whole: "
-	"partitions\n"
-	"                   that are empty here were empty on all nodes of the cluster, too\n"
+	"                   before you start the server. Every mailbox gets a new UIDVALIDITY,\n"
+	"                   because clients may have seen changes newer than the backup.\n"
+	"                   --uidvalidity-above: choose values above N, the highest UIDVALIDITY\n"
+	"                   that clients may have seen. --whole: confirm that partitions that\n"
+	"                   are empty here were empty on all other nodes of the cluster too\n"
 	"       tidemarkd --config FILE --replay CHANGES --until SECONDS [--only PARTITION]\n"
-	"                   used by `tidemark restore`: bring a copy of a data directory to a\n"
-	"                   later moment, given as a Unix time\n"
+	"                   used by `tidemark restore`: roll a copy of a data directory forward\n"
+	"                   to a point in time, given as a Unix time\n"
 	"       tidemarkd --config FILE --merge DIR\n"
-	"                   used by `tidemark restore`: take over what another node of the same\n"
-	"                   cluster had, from a copy of its data directory; a line for each "
-	"partition\n"
+	"                   used by `tidemark restore`: merge in the partitions from DIR, a copy\n"
+	"                   of the data directory of another node of the same cluster; prints\n"
+	"                   one line for each partition\n"
 	"\n"
-	"  --accept-loss            serve partitions whose log is missing acknowledged changes:\n"
-	"                           what is left, with a new UIDVALIDITY for every mailbox\n"
-	"  --loops N                number of event loops, instead of the configured one\n"
-	"  --collect-after SECONDS  when to delete unused message bodies and surplus replicas,\n"
-	"                           instead of after an hour and ten minutes (for tests)\n"
+	"  --accept-loss            serve the remaining data of partitions whose log has lost\n"
+	"                           acknowledged changes; their mailboxes get a new UIDVALIDITY\n"
+	"  --loops N                number of event loops; overrides the configuration\n"
+	"  --collect-after SECONDS  delay before deleting unused message bodies (default: one\n"
+	"                           hour) and surplus replicas (default: ten minutes); for tests\n"
 	"  --route local|remote|lossy\n"
-	"                           remote: use own partitions as if another node led them;\n"
-	"                           lossy: also lose and duplicate messages (for tests)\n";
+	"                           for tests. remote: access this node's partitions as if\n"
+	"                           another node led them; lossy: also drop and duplicate\n"
+	"                           internal requests and replies\n";
 
 struct options {
 	const char *config;
@@ -451,7 +452,8 @@ int main(int argc, char **argv)
 	permissions_begin();
 	log_find_journal();
 	if (!parse_options(argc, argv, &o))
-		return bad_usage("unknown option or value");
+		return bad_usage(
+			"unknown option, invalid value, or invalid combination of options");
 	if (o.help) {
 		(void)printf("%s", usage);
 		return EXIT_SUCCESS;
@@ -465,7 +467,7 @@ int main(int argc, char **argv)
 	if (o.check_store != NULL)
 		return check_store(o.check_store);
 	if (o.config == NULL)
-		return bad_usage("--config FILE is missing");
+		return bad_usage("--config FILE is required");
 	if (load(o.config, &config) != OK)
 		return EXIT_FAILURE;
 	int status = o.print_config                       ? print_config(&config)

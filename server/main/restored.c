@@ -74,8 +74,9 @@ static int check_whole(struct db *db, const char *dir, struct buf *why)
 	if (missing == 0)
 		return OK;
 	buf_printf(why,
-		   "this node had only %u of %u partitions; others (%u, ...) are on other nodes. "
-		   "`tidemark restore --to` puts the backups of several nodes together",
+		   "this node held only %u of the %u partitions; the others (the first is "
+		   "partition %u) are on other nodes. Use `tidemark restore --to` to combine the "
+		   "backups of several nodes",
 		   db->identity.partitions - missing, db->identity.partitions, first);
 	return ERR_UNSUPPORTED;
 }

@@ -51,8 +51,8 @@ static const char *tell_not_ready(void *data)
 	case COORDINATOR_FULL: break;
 	case COORDINATOR_SILENT: return "recovering; etcd does not answer";
 	case COORDINATOR_STOPPED:
-		return "recovering; etcd has lost data: bring them back, or recover the cluster "
-		       "(tidemark node recover)";
+		return "recovering; etcd has lost data: restore etcd's data, or recover the "
+		       "cluster (tidemark node recover)";
 	}
 	return why_of_no_use(data);
 }
@@ -251,13 +251,14 @@ int server_open_admins(struct server *s)
 	const struct config *c = &s->config;
 	int rc = OK;
 
-	metrics_callback(s->metrics, METRIC_GAUGE, "tidemark_backup_time_seconds", "",
-			 "When this node was last backed up, in seconds since 1970; 0: never.",
-			 last_backup, s);
-	metrics_callback(s->metrics, METRIC_GAUGE, "tidemark_backup_oldest_time_seconds", "",
-			 "When the oldest backup of this node that is kept was made, in seconds "
-			 "since 1970; 0: that is not known.",
-			 oldest_backup, s);
+	metrics_callback(
+		s->metrics, METRIC_GAUGE, "tidemark_backup_time_seconds", "",
+		"Time of this node's last backup, in seconds since 1970; 0 if there is none.",
+		last_backup, s);
+	metrics_callback(
+		s->metrics, METRIC_GAUGE, "tidemark_backup_oldest_time_seconds", "",
+		"Time of this node's oldest retained backup, in seconds since 1970; 0 if unknown.",
+		oldest_backup, s);
 	(void)snprintf(s->admin_token, sizeof(s->admin_token), "%s/admin-token", c->data);
 	(void)snprintf(s->admin_tokens, sizeof(s->admin_tokens), "%s/admin-tokens", c->data);
 	if (c->admin.count > 0 && admin_make_token(s->admin_token) != OK)

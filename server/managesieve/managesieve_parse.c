@@ -100,7 +100,7 @@ static bool take_quoted(struct reading *r, struct span *ret)
 			i++;
 		to[n++] = r->in.at[i];
 	}
-	return fail(r, "a quoted string has no end");
+	return fail(r, "a quoted string is not terminated");
 }
 
 static bool take_literal(struct reading *r, struct span *ret)

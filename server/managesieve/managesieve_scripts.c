@@ -12,24 +12,24 @@ static const struct {
 	const char *code, *text;
 } refusals[] = {
 	[SCRIPTS_MISSING] = { "NONEXISTENT", "There is no script of that name" },
-	[SCRIPTS_EXISTS] = { "ALREADYEXISTS", "There is a script of that name already" },
+	[SCRIPTS_EXISTS] = { "ALREADYEXISTS", "A script with that name already exists" },
 	[SCRIPTS_IN_USE] = { "ACTIVE", "The active script cannot be deleted" },
 	[SCRIPTS_TOO_MANY] = { "QUOTA/MAXSCRIPTS", "Too many scripts" },
 	[SCRIPTS_TOO_BIG] = { "QUOTA/MAXSIZE", "The script is too big" },
-	[SCRIPTS_FULL] = { "QUOTA", "The account has no room for more scripts" },
+	[SCRIPTS_FULL] = { "QUOTA", "The account's storage limit for scripts would be exceeded" },
 };
 
 static const char *done_text(enum managesieve_verb v)
 {
 	switch (v) {
-	case MANAGESIEVE_HAVESPACE: return "There is room for it";
-	case MANAGESIEVE_PUTSCRIPT: return "The script is stored";
+	case MANAGESIEVE_HAVESPACE: return "There is enough space for the script";
+	case MANAGESIEVE_PUTSCRIPT: return "Script stored";
 	case MANAGESIEVE_CHECKSCRIPT: return "The script is valid";
 	case MANAGESIEVE_LISTSCRIPTS: return "Scripts listed";
-	case MANAGESIEVE_SETACTIVE: return "The active script is changed";
-	case MANAGESIEVE_GETSCRIPT: return "This is the script";
-	case MANAGESIEVE_DELETESCRIPT: return "The script is deleted";
-	case MANAGESIEVE_RENAMESCRIPT: return "The script is renamed";
+	case MANAGESIEVE_SETACTIVE: return "Active script changed";
+	case MANAGESIEVE_GETSCRIPT: return "Script retrieved";
+	case MANAGESIEVE_DELETESCRIPT: return "Script deleted";
+	case MANAGESIEVE_RENAMESCRIPT: return "Script renamed";
 	case MANAGESIEVE_AUTHENTICATE:
 	case MANAGESIEVE_STARTTLS:
 	case MANAGESIEVE_LOGOUT:

@@ -37,7 +37,7 @@ static void utf8(struct pop3_session *s, const struct pop3_command *c)
 static void noop(struct pop3_session *s, const struct pop3_command *c)
 {
 	(void)c;
-	pop3_ok(s, "Nothing done");
+	pop3_ok(s, "NOOP completed");
 }
 
 static void quit(struct pop3_session *s, const struct pop3_command *c)

@@ -51,7 +51,7 @@ static bool take_number(struct span *s, uint32_t *ret)
 static const char *nothing(struct span args, struct pop3_command *c)
 {
 	(void)c;
-	return without_blanks(args).bytes == 0 ? NULL : "this command has no arguments";
+	return without_blanks(args).bytes == 0 ? NULL : "this command takes no arguments";
 }
 
 static const char *message(struct span args, struct pop3_command *c)

@@ -81,8 +81,9 @@ static void on_sending(struct dialog *d, const Tm__ReadFrame *f)
 		return;
 	if (!s->begun)
 		pop3_err(s, f->outcome == TM__OUTCOME__DONE ? NULL : "SYS/TEMP",
-			 f->outcome == TM__OUTCOME__DONE ? "The message was deleted meanwhile"
-							 : "The message is not available now");
+			 f->outcome == TM__OUTCOME__DONE
+				 ? "The message was deleted by another session"
+				 : "The message is temporarily unavailable");
 	if (s->begun && !s->complete)
 		dialog_close(d);
 }

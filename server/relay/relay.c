@@ -95,7 +95,7 @@ static void give_up(struct job *j)
 	struct sending *m = (struct sending *)j;
 
 	m->answer.said = RELAY_UNAVAILABLE;
-	m->answer.reply = (struct relay_reply){ "too many mails wait for it" };
+	m->answer.reply = (struct relay_reply){ "too many messages are waiting for the relay" };
 	end(m);
 }
 
@@ -139,7 +139,7 @@ static void register_metrics(struct relay *r, struct metrics *m)
 	};
 
 	static const char name[] = "tidemark_sieve_mails_total";
-	static const char help[] = "Mails that Sieve scripts sent by the relay.";
+	static const char help[] = "Messages that Sieve scripts sent through the relay.";
 
 	if (m == NULL)
 		return;

@@ -110,15 +110,17 @@ static const struct {
 	const char *name, *help;
 	double (*value)(void *data);
 } gauges[] = {
-	{ "tidemark_accounts",
-	  "Accounts that this node leads. This and the next three are updated once a minute.",
+	{ "tidemark_accounts", "Accounts that this node leads. Updated once a minute.",
 	  get_accounts },
 	{ "tidemark_accounts_mail_bytes",
-	  "Total size of the messages in the accounts that this node leads.", get_bytes },
-	{ "tidemark_accounts_messages", "Messages in the accounts that this node leads.",
-	  get_messages },
+	  "Total size of the messages in the accounts that this node leads. Updated once a minute.",
+	  get_bytes },
+	{ "tidemark_accounts_messages",
+	  "Messages in the accounts that this node leads. Updated once a minute.", get_messages },
 	{ "tidemark_accounts_full",
-	  "Accounts led by this node that have used 95 % of their quota or more.", get_full },
+	  "Accounts led by this node that have used 95 % of their quota or more. Updated once a "
+	  "minute.",
+	  get_full },
 };
 
 struct account_metrics *account_metrics_new(struct metrics *m, struct node *n)

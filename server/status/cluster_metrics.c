@@ -104,18 +104,19 @@ static const struct {
 	  get_short_of_copies },
 	{ "tidemark_partitions_damaged", "Damaged replicas on this node.", get_damaged },
 	{ "tidemark_partitions_unavailable",
-	  "Partitions whose accounts this node cannot serve: they have no leader, or it does not "
-	  "reach it.",
+	  "Partitions that this node cannot serve, because they have no leader or the leader is "
+	  "unreachable.",
 	  get_unavailable },
-	{ "tidemark_peers_silent", "Other nodes that do not answer this one.", get_peers_silent },
+	{ "tidemark_peers_silent", "Other nodes that this node cannot reach.", get_peers_silent },
 	{ "tidemark_replica_lag_max_entries",
 	  "Largest replication lag of a follower, in log entries.", get_lag_max },
 	{ "tidemark_replica_lag_entries", "Total replication lag of all followers, in log entries.",
 	  get_lag_sum },
 	{ "tidemark_etcd_members_missing",
-	  "Members that etcd lacks: it should have three, and five from seven machines on.",
+	  "Missing etcd members. etcd should have three members, or five in a cluster of seven or "
+	  "more machines.",
 	  get_missing },
-	{ "tidemark_etcd_members_silent", "Members of etcd that do not answer.", get_silent },
+	{ "tidemark_etcd_members_silent", "etcd members that are unreachable.", get_silent },
 };
 
 struct cluster_metrics *cluster_metrics_new(struct metrics *m, struct node *n)

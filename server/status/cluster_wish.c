@@ -118,7 +118,7 @@ int cluster_wish(struct node *n, const struct admin_wish *w, const char **ret_wh
 		if (node_placer(n) == NULL)
 			return ERR_UNSUPPORTED;
 		if (w->etcd != NULL && !etcd_endpoint_is_good(w->etcd)) {
-			*ret_why = "etcd is at no such place: https://HOST:PORT";
+			*ret_why = "invalid etcd endpoint: expected https://HOST:PORT";
 			return ERR_BAD_INPUT;
 		}
 		n->coordinator->accept(n->coordinator, w->etcd);

@@ -215,9 +215,9 @@ static const struct row node_rows[] = {
 	{ METRIC_COUNTER, "tidemark_log_bytes_total", "Bytes of log entries written.", log_bytes },
 	{ METRIC_COUNTER, "tidemark_log_full_retries_total",
 	  "Log writes retried because the disk was full.", log_full_retries },
-	{ METRIC_GAUGE, "tidemark_log_full", "1 while the disk is full, else 0.", log_full },
+	{ METRIC_GAUGE, "tidemark_log_full", "1 while the disk is full, otherwise 0.", log_full },
 	{ METRIC_GAUGE, "tidemark_disk_free_bytes",
-	  "Free space on the disk of the data directory, without the reserve.", room_free_bytes },
+	  "Free space on the disk of the data directory, excluding the reserve.", room_free_bytes },
 	{ METRIC_GAUGE, "tidemark_disk_total_bytes", "Size of the disk of the data directory.",
 	  room_total_bytes },
 	{ METRIC_GAUGE, "tidemark_disk_reserve_bytes",
@@ -271,9 +271,11 @@ static const struct row node_rows[] = {
 	{ METRIC_GAUGE, "tidemark_search_index_messages", "Messages in the search index.",
 	  index_mails },
 	{ METRIC_GAUGE, "tidemark_search_index_waiting",
-	  "Messages that are not in the search index yet; searches read them.", index_waiting },
+	  "Messages that are not in the search index yet; searches have to scan them.",
+	  index_waiting },
 	{ METRIC_GAUGE, "tidemark_search_index_behind_seconds",
-	  "How long the first of them has waited.", index_behind },
+	  "How long the oldest unindexed message has been waiting for the search index.",
+	  index_behind },
 };
 
 static const struct row net_rows[] = {
@@ -285,7 +287,7 @@ static const struct row net_rows[] = {
 	{ METRIC_COUNTER, "tidemark_connections_refused_total",
 	  "Connections refused because of a limit.", net_refused },
 	{ METRIC_COUNTER, "tidemark_connections_refused_before_login_total",
-	  "Connections refused because too many from the same address had not logged in.",
+	  "Connections refused because their address had too many unauthenticated connections.",
 	  net_refused_strangers },
 	{ METRIC_COUNTER, "tidemark_accept_failures_total",
 	  "Connections that could not be accepted, for lack of file descriptors or memory.",
@@ -338,5 +340,5 @@ void node_metrics_register(struct metrics *m, struct node *n, struct net *net)
 	add(m, net_rows, sizeof(net_rows) / sizeof(net_rows[0]), net);
 	count_ops(m, n);
 	log_measure(n->db->log, metrics_histogram(m, "tidemark_log_fsync_seconds", "",
-						  "Latency of log writes, with fsync."));
+						  "Latency of log writes, including fsync."));
 }

@@ -79,13 +79,14 @@ static const struct {
 	const char *name, *help;
 	double (*value)(void *data);
 } rows[] = {
-	{ METRIC_COUNTER, "process_cpu_seconds_total", "Processor time of the process.",
+	{ METRIC_COUNTER, "process_cpu_seconds_total", "CPU time used by the process.",
 	  cpu_seconds },
 	{ METRIC_GAUGE, "process_open_fds", "Open file descriptors.", open_files },
-	{ METRIC_GAUGE, "process_max_fds", "How many file descriptors may be open.", max_files },
-	{ METRIC_GAUGE, "process_virtual_memory_bytes", "Size of the address space.",
-	  virtual_bytes },
-	{ METRIC_GAUGE, "process_resident_memory_bytes", "Memory in use.", resident_bytes },
+	{ METRIC_GAUGE, "process_max_fds", "Maximum number of open file descriptors.", max_files },
+	{ METRIC_GAUGE, "process_virtual_memory_bytes",
+	  "Size of the process's virtual address space.", virtual_bytes },
+	{ METRIC_GAUGE, "process_resident_memory_bytes", "Resident memory of the process.",
+	  resident_bytes },
 };
 
 /* ---- the program ---- */
@@ -133,12 +134,13 @@ void process_metrics_register(struct metrics *m)
 		metrics_callback(m, rows[i].kind, rows[i].name, "", rows[i].help, rows[i].value,
 				 NULL);
 	gauge_set(metrics_gauge(m, "process_start_time_seconds", "",
-				"When the process started, in seconds since 1970."),
+				"Start time of the process, in seconds since 1970."),
 		  clock_real_seconds());
 	put_build(&labels);
-	gauge_set(metrics_gauge(m, "tidemark_build_info", labels.at,
-				"Always 1. `protocol`: the newest that it speaks with other nodes; "
-				"`build`: equal for equal programs."),
-		  1);
+	gauge_set(
+		metrics_gauge(m, "tidemark_build_info", labels.at,
+			      "Always 1. The label `protocol` is the newest cluster protocol that "
+			      "this node supports; `build` is the same for identical builds."),
+		1);
 	buf_free(&labels);
 }

@@ -284,7 +284,7 @@ static void look_for_name(struct dovecot_auth *d, struct ask *q)
 static void take_name(struct dovecot_auth *d, struct ask *q, bool exists)
 {
 	if (exists)
-		q->why = g_strdup("This account may not log in from here");
+		q->why = g_strdup("This account is not allowed to log in from your network");
 	users_answer(d->users, q, exists ? USERS_BLOCKED : USERS_YES, NULL);
 }
 

@@ -132,7 +132,7 @@ int token_keys_load(const char *file, struct token_keys **ret, struct buf *why)
 	struct token_keys *k = token_keys_take(span_of(text, bytes), false);
 	g_free(text);
 	if (k == NULL) {
-		buf_printf(why, "%s has no key: neither a JWK, a JWKS, nor a public key in PEM",
+		buf_printf(why, "%s contains no key: expected a JWK, a JWKS or a public key in PEM",
 			   file);
 		return ERR_BAD_INPUT;
 	}

@@ -424,7 +424,7 @@ static void count_answers(struct users *u, struct metrics *m)
 
 	for (int i = 0; m != NULL && i <= USERS_UNAVAILABLE; i++)
 		u->said[i] = metrics_counter(m, "tidemark_users_answers_total", labels[i],
-					     "Answers about accounts that another server knows.");
+					     "Answers from external authentication servers.");
 }
 
 static void free_all(struct users *u)

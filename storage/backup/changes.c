@@ -237,8 +237,9 @@ int changes_replay(struct db *db, const char *path, int64_t until, const partiti
 	(void)fclose(f);
 	if (rc < 0)
 		buf_printf(why, "%s: %s", path,
-			   rc == ERR_BAD_INPUT ? "not a file of changes of this version"
-			   : rc == ERR_MISSING ? "it does not belong to this data directory"
+			   rc == ERR_BAD_INPUT
+				   ? "not a file of changes in a format that this version supports"
+			   : rc == ERR_MISSING ? "the file does not belong to this data directory"
 					       : err_name(rc));
 	return rc;
 }

@@ -103,7 +103,7 @@ int merge_all(struct db *to, struct db *from, void (*told)(const struct merged *
 	int rc = OK;
 
 	if (strcmp(a->cluster, b->cluster) != 0 || a->partitions != b->partitions) {
-		buf_printf(why, "these data directories are of different clusters");
+		buf_printf(why, "the two data directories belong to different clusters");
 		return ERR_BAD_INPUT;
 	}
 	for (uint16_t p = 0; rc == OK && p < a->partitions; p++) {

@@ -174,10 +174,11 @@ static bool take_owned(struct census *c, const struct key_parts *k, struct span 
 static void end_history(struct census *c)
 {
 	if (c->history.said != c->history.found)
-		census_say(c, "the history of account %llu has %llu bytes, not %llu",
-			   (unsigned long long)c->history.account,
-			   (unsigned long long)c->history.found,
-			   (unsigned long long)c->history.said);
+		census_say(
+			c,
+			"the history of account %llu has %llu bytes, but its recorded size is %llu",
+			(unsigned long long)c->history.account,
+			(unsigned long long)c->history.found, (unsigned long long)c->history.said);
 	c->history = (struct census_history){ 0 };
 }
 
@@ -344,8 +345,10 @@ static int take_row(void *data, struct span key, struct span value)
 		census_say(r->c, "unknown key of %zu bytes in column family %d", key.bytes,
 			   (int)r->family);
 	else if (k.p.generation != (k.table == TABLE_POINTER ? 0 : generation))
-		census_say(r->c, "a row of table %s belongs to generation %u", table_name(k.table),
-			   k.p.generation);
+		census_say(r->c,
+			   "a row of table %s belongs to generation %u, which is not the "
+			   "partition's current generation",
+			   table_name(k.table), k.p.generation);
 	else if (!take(r->c, &k, value))
 		census_say(
 			r->c,

@@ -23,15 +23,17 @@ static int log_entry_check(void *data, struct log_entry **e)
 
 	l->entries++;
 	if ((*e)->version < l->version)
-		census_say(l->c, "log: seq %llu has version %llu after %llu", (ull)(*e)->seq.v,
-			   (ull)(*e)->version, (ull)l->version);
+		census_say(l->c,
+			   "log: entry %llu has version %llu, which is lower than the preceding "
+			   "version %llu",
+			   (ull)(*e)->seq.v, (ull)(*e)->version, (ull)l->version);
 	l->version = (*e)->version;
 	if ((*e)->seq.v <= l->applied || l->stopped)
 		return OK;
 	int rc = cut_add(l->cut, *e); /* never written */
 	if (rc != ERR_CORRUPT)
 		return rc;
-	census_say(l->c, "log: seq %llu cannot be applied to the stored state", (ull)(*e)->seq.v);
+	census_say(l->c, "log: entry %llu cannot be applied to the stored state", (ull)(*e)->seq.v);
 	l->stopped = true;
 	return OK;
 }
@@ -48,7 +50,8 @@ static int check_entries(struct db *db, struct census *c, const struct db_partit
 		rc = log_read(db->log, c->p.partition, (log_seq){ part->log.base.seq.v + 1 },
 			      log_entry_check, &l);
 	if (rc == ERR_CORRUPT || rc == ERR_NOT_FOUND) {
-		census_say(c, "log: a gap or a damaged row after %llu entries", (ull)l.entries);
+		census_say(c, "log: a gap or a damaged row follows the first %llu entries",
+			   (ull)l.entries);
 		rc = OK;
 	}
 	*entries += l.entries;
@@ -62,20 +65,21 @@ static int check_log(struct db *db, struct census *c, uint64_t *entries)
 	int rc = db_partition(db, c->p.partition, &part);
 
 	if (rc == ERR_CORRUPT) {
-		census_say(c, "its row, or its record of the log, is damaged");
+		census_say(c, "the partition's state row or its log metadata is damaged");
 		return OK;
 	}
 	if (rc < 0)
 		return rc;
 	if (part.seam == SEAM_DAMAGED)
 		census_say(c,
-			   "log %llu..%llu does not continue the stored state, which ends at %llu",
+			   "log entries %llu..%llu do not continue the stored state, which ends at "
+			   "entry %llu",
 			   (ull)part.log.base.seq.v, (ull)part.log.last.seq.v,
 			   (ull)part.applied.seq.v);
 	if (part.short_of_mark)
 		census_say(c,
-			   "log ends at %llu (version %llu), but %llu (version %llu) was "
-			   "acknowledged",
+			   "the log ends at entry %llu (version %llu), but entry %llu (version "
+			   "%llu) was acknowledged",
 			   (ull)part.log.last.seq.v, (ull)part.log.last.version,
 			   (ull)part.mark.seq.v, (ull)part.mark.version);
 	return check_entries(db, c, &part, entries);

@@ -190,8 +190,8 @@ static void check_mailboxes(struct census *c)
 				   m[i].name.at);
 	}
 	if (c->counters.count != c->mailboxes.count)
-		census_say(c, "%zu mailboxes have %zu rows of counters", c->mailboxes.count,
-			   c->counters.count);
+		census_say(c, "there are %zu mailboxes, but %zu rows of mailbox counters",
+			   c->mailboxes.count, c->counters.count);
 }
 
 static void check_rights(struct census *c)
@@ -202,7 +202,10 @@ static void check_rights(struct census *c)
 		const struct census_mailbox *m = mailbox_find(c, r[i].mailbox);
 
 		if (m == NULL || m->account.v != r[i].account.v)
-			census_say(c, "rights to mailbox %llu, which is gone", (ull)r[i].mailbox.v);
+			census_say(
+				c,
+				"access rights are stored for mailbox %llu, which does not exist",
+				(ull)r[i].mailbox.v);
 	}
 }
 
@@ -228,18 +231,20 @@ static void check_usage(struct census *c)
 			messages += n[j].row->exists;
 		}
 		if (!has_account(c, u[i].account))
-			census_say(c, "usage counters of account %llu, which does not exist",
-				   (ull)u[i].account.v);
+			census_say(
+				c,
+				"usage counters are stored for account %llu, which does not exist",
+				(ull)u[i].account.v);
 		if (bytes != u[i].bytes || messages != u[i].messages)
 			census_say(c,
-				   "account %llu: its usage counters say %llu messages, %llu "
-				   "bytes; its mailboxes have %llu, %llu",
+				   "account %llu: its usage counters show %llu messages and %llu "
+				   "bytes, but its mailboxes contain %llu messages and %llu bytes",
 				   (ull)u[i].account.v, (ull)u[i].messages, (ull)u[i].bytes,
 				   (ull)messages, (ull)bytes);
 	}
 	if (c->usages.count != c->accounts.count)
-		census_say(c, "%zu accounts have %zu rows of usage", c->accounts.count,
-			   c->usages.count);
+		census_say(c, "there are %zu accounts, but %zu rows of usage counters",
+			   c->accounts.count, c->usages.count);
 }
 
 /* ---- messages and flags ---- */
@@ -258,8 +263,10 @@ static void compare_number(struct census *c, const struct sums *s, const char *w
 			   uint64_t is)
 {
 	if (said != is)
-		census_say(c, "mailbox %llu: %s is %llu, its rows say %llu", (ull)s->mailbox.v,
-			   what, (ull)said, (ull)is);
+		census_say(c,
+			   "mailbox %llu: the counter %s is %llu, but the mailbox's rows add up to "
+			   "%llu",
+			   (ull)s->mailbox.v, what, (ull)said, (ull)is);
 }
 
 static void compare_sums(struct census *c, const struct sums *s)
@@ -274,20 +281,25 @@ static void compare_sums(struct census *c, const struct sums *s)
 	compare_number(c, s, "bytes", n->row->bytes, s->bytes);
 	compare_number(c, s, "deleted_bytes", n->row->deleted_bytes, s->deleted_bytes);
 	if (s->uid >= n->row->uidnext)
-		census_say(c, "mailbox %llu: uidnext is %u, but there is uid %u", (ull)s->mailbox.v,
-			   n->row->uidnext, s->uid);
+		census_say(c, "mailbox %llu: uidnext is %u, but a message has uid %u",
+			   (ull)s->mailbox.v, n->row->uidnext, s->uid);
 	if (s->highest > n->row->highestmodseq)
-		census_say(c, "mailbox %llu: highestmodseq is %llu, but a message has %llu",
+		census_say(c, "mailbox %llu: highestmodseq is %llu, but a message has modseq %llu",
 			   (ull)s->mailbox.v, (ull)n->row->highestmodseq, (ull)s->highest);
 	if (s->own_highest > n->row->highestmodseq && s->own_highest > n->row->given)
-		census_say(c, "mailbox %llu: an annotation has modseq %llu, which was never given",
+		census_say(c,
+			   "mailbox %llu: an annotation has modseq %llu, which was never assigned",
 			   (ull)s->mailbox.v, (ull)s->own_highest);
 	if (n->row->given != 0 && n->row->given < n->row->highestmodseq)
-		census_say(c, "mailbox %llu: highestmodseq is %llu, but only %llu was given",
-			   (ull)s->mailbox.v, (ull)n->row->highestmodseq, (ull)n->row->given);
+		census_say(
+			c,
+			"mailbox %llu: highestmodseq is %llu, but the last modseq assigned is %llu",
+			(ull)s->mailbox.v, (ull)n->row->highestmodseq, (ull)n->row->given);
 	if (n->row->recent_from == 0 || n->row->recent_from > n->row->uidnext)
-		census_say(c, "mailbox %llu: recent_from is %u, uidnext %u", (ull)s->mailbox.v,
-			   n->row->recent_from, n->row->uidnext);
+		census_say(
+			c,
+			"mailbox %llu: recent_from is %u, which is not between 1 and uidnext (%u)",
+			(ull)s->mailbox.v, n->row->recent_from, n->row->uidnext);
 }
 
 static void sum_up(struct sums *s, const struct census_flags *f)
@@ -353,17 +365,20 @@ static void check_pairs(struct census *c)
 			    : j == c->flags.count  ? -1
 						   : by_message(&m[i], &other);
 		if (order != 0)
-			census_say(c, "mailbox %llu, uid %u: only its row of table %s exists",
+			census_say(c,
+				   "mailbox %llu, uid %u: the message needs a row in the tables "
+				   "message and flags, but has one only in table %s",
 				   (ull)(order < 0 ? m[i].mailbox.v : other.mailbox.v),
 				   order < 0 ? m[i].uid.v : other.uid.v,
 				   order < 0 ? "message" : "flags");
 		else if (m[i].info.size != f[j].size)
 			census_say(c,
-				   "mailbox %llu, uid %u: its size is %llu in message, %u in flags",
+				   "mailbox %llu, uid %u: the message's size is %llu in table "
+				   "message, but %u in table flags",
 				   (ull)m[i].mailbox.v, m[i].uid.v, (ull)m[i].info.size, f[j].size);
 		if (order <= 0 && !has_owner(c, m[i].mailbox) &&
 		    (i == 0 || m[i - 1].mailbox.v != m[i].mailbox.v))
-			census_say(c, "messages of mailbox %llu, which does not exist",
+			census_say(c, "messages are stored for mailbox %llu, which does not exist",
 				   (ull)m[i].mailbox.v);
 		i += order <= 0;
 		j += order >= 0;
@@ -386,14 +401,14 @@ static void check_keywords(struct census *c)
 
 	for (size_t i = 0; i < c->keywords.count; i++)
 		if (!has_owner(c, k[i].mailbox))
-			census_say(c, "a keyword of mailbox %llu, which does not exist",
+			census_say(c, "a keyword is stored for mailbox %llu, which does not exist",
 				   (ull)k[i].mailbox.v);
 	for (size_t i = 0; i < c->slots.count; i++) {
 		bool named = c->keywords.count > 0 &&
 			     bsearch(&s[i], k, c->keywords.count, sizeof(*k), by_slot) != NULL;
 
 		if (!named && !is_purged(c, s[i].mailbox))
-			census_say(c, "mailbox %llu: keyword slot %u is in use and has no name",
+			census_say(c, "mailbox %llu: keyword slot %u is in use but has no name",
 				   (ull)s[i].mailbox.v, s[i].slot);
 	}
 }
@@ -406,7 +421,9 @@ static void check_metadata(struct census *c)
 	for (size_t i = 0; i < c->metadata.count; i++)
 		if (m[i].mailbox.v != 0 ? !has_owner(c, m[i].mailbox)
 					: !has_account(c, m[i].account))
-			census_say(c, "an annotation of account %llu, mailbox %llu, which is gone",
+			census_say(c,
+				   "an annotation is stored for account %llu, mailbox %llu, which "
+				   "does not exist",
 				   (ull)m[i].account.v, (ull)m[i].mailbox.v);
 }
 
@@ -421,7 +438,9 @@ static void check_notes(struct census *c)
 
 		if (at == c->messages.count || m[at].mailbox.v != n[i].mailbox.v ||
 		    m[at].uid.v != n[i].uid.v)
-			census_say(c, "an annotation of mailbox %llu, uid %u, which is gone",
+			census_say(c,
+				   "an annotation is stored for mailbox %llu, uid %u, which does "
+				   "not exist",
 				   (ull)n[i].mailbox.v, n[i].uid.v);
 	}
 }
@@ -439,8 +458,8 @@ static void check_own(struct census *c)
 
 		if (!has_owner(c, o[i].mailbox) || (!any && counters_find(c, o[i].mailbox) != NULL))
 			census_say(c,
-				   "mailbox %llu: a reader's row about uids from %u on, of which "
-				   "there are none",
+				   "mailbox %llu: per-user flags are stored for uids from %u on, "
+				   "but no such messages exist",
 				   (ull)o[i].mailbox.v, o[i].page * OWN_PAGE_MESSAGES);
 	}
 }
@@ -460,17 +479,19 @@ static void check_gone(struct census *c, const struct census_vanished *v)
 
 		if (i < c->messages.count && m[i].mailbox.v == v->mailbox.v &&
 		    m[i].uid.v <= range.hi)
-			census_say(c, "mailbox %llu: uid %u has vanished but exists",
+			census_say(c,
+				   "mailbox %llu: uid %u is recorded as expunged, but the message "
+				   "still exists",
 				   (ull)v->mailbox.v, m[i].uid.v);
 	}
 	if (it.corrupt || range.lo == 0)
-		census_say(c, "mailbox %llu: the vanished row of modseq %llu is damaged",
+		census_say(c, "mailbox %llu: the expunge record with modseq %llu is damaged",
 			   (ull)v->mailbox.v, (ull)v->modseq.v);
 	if (n != NULL && (range.hi >= n->row->uidnext || v->modseq.v > n->row->highestmodseq ||
 			  v->modseq.v <= n->row->horizon))
 		census_say(c,
-			   "mailbox %llu: vanished row of modseq %llu, up to uid %u, with horizon "
-			   "%llu, highestmodseq %llu, uidnext %u",
+			   "mailbox %llu: the expunge record with modseq %llu and uids up to %u is "
+			   "out of range (horizon %llu, highestmodseq %llu, uidnext %u)",
 			   (ull)v->mailbox.v, (ull)v->modseq.v, range.hi, (ull)n->row->horizon,
 			   (ull)n->row->highestmodseq, n->row->uidnext);
 }
@@ -482,7 +503,9 @@ static void check_vanished(struct census *c)
 
 	for (size_t i = 0; i < c->vanished.count; i++) {
 		if (!has_owner(c, v[i].mailbox))
-			census_say(c, "a vanished row of mailbox %llu, which does not exist",
+			census_say(c,
+				   "an expunge record is stored for mailbox %llu, which does not "
+				   "exist",
 				   (ull)v[i].mailbox.v);
 		check_gone(c, &v[i]);
 	}
@@ -494,7 +517,9 @@ static void check_vanished(struct census *c)
 		for (; at < c->vanished.count && v[at].mailbox.v == n[i].mailbox.v; at++)
 			rows++;
 		if (rows != n[i].row->vanished_rows)
-			census_say(c, "mailbox %llu: %u vanished rows, the counters say %u",
+			census_say(c,
+				   "mailbox %llu: there are %u expunge records, but the mailbox's "
+				   "counters show %u",
 				   (ull)n[i].mailbox.v, rows, n[i].row->vanished_rows);
 	}
 }
@@ -530,11 +555,13 @@ static void check_bodyrefs(struct census *c)
 			    : j == c->bodyrefs.count ? -1
 						     : by_body(&m[i], &other);
 		if (order != 0)
-			census_say(c, "mailbox %llu, uid %u: %s",
-				   (ull)(order < 0 ? m[i].mailbox.v : other.mailbox.v),
-				   order < 0 ? m[i].uid.v : other.uid.v,
-				   order < 0 ? "no reference to its body"
-					     : "a reference to a body, but no message");
+			census_say(
+				c, "mailbox %llu, uid %u: %s",
+				(ull)(order < 0 ? m[i].mailbox.v : other.mailbox.v),
+				order < 0 ? m[i].uid.v : other.uid.v,
+				order < 0
+					? "the message has no reference to its body"
+					: "a reference to a body exists, but the message does not");
 		i += order <= 0;
 		j += order >= 0;
 	}
@@ -567,7 +594,7 @@ static bool body_fits(const struct census_body *b, uint32_t chunks, bool shape, 
 /* The body (or shape) of each message is there, whole, and no candidate. */
 static void check_bodies(struct census *c, const struct census_list *list, bool shape)
 {
-	const char *what = shape ? "shape" : "body";
+	const char *what = shape ? "MIME structure" : "body";
 	const struct census_message *m = c->messages.at;
 
 	for (size_t i = 0; i < c->messages.count; i++) {
@@ -578,14 +605,16 @@ static void check_bodies(struct census *c, const struct census_list *list, bool 
 								sizeof(*b), by_guid_of_body);
 
 		if (b == NULL && (shape || info->size > 0))
-			census_say(c, "mailbox %llu, uid %u: its %s is missing",
+			census_say(c, "mailbox %llu, uid %u: the message's %s is missing",
 				   (ull)m[i].mailbox.v, m[i].uid.v, what);
 		else if (b != NULL && !body_fits(b, shape ? info->shape_chunks : info->chunks,
 						 shape, info->size))
-			census_say(c, "mailbox %llu, uid %u: its %s is incomplete",
+			census_say(c, "mailbox %llu, uid %u: the message's %s is incomplete",
 				   (ull)m[i].mailbox.v, m[i].uid.v, what);
 		if (!shape && candidate_find(c, info->guid) != NULL)
-			census_say(c, "mailbox %llu, uid %u: its body is marked for deletion",
+			census_say(c,
+				   "mailbox %llu, uid %u: the message exists, but its body is "
+				   "marked for deletion",
 				   (ull)m[i].mailbox.v, m[i].uid.v);
 	}
 }
@@ -603,7 +632,7 @@ static void check_unreferenced(struct census *c, const struct census_list *list,
 			census_say(c,
 				   "a %s of %llu bytes belongs to no message and is not marked for "
 				   "deletion",
-				   shape ? "shape" : "body", (ull)b[i].bytes);
+				   shape ? "MIME structure" : "body", (ull)b[i].bytes);
 	}
 }
 

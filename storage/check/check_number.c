@@ -61,16 +61,16 @@ void check_number(struct census *c)
 		    number == 0) /* of an older version; the account went, too */
 			continue;
 		if (p[i].number > number)
-			census_say(
-				c,
-				"account %llu is at number %llu, but deleted mailbox %llu at %llu",
-				(ull)p[i].account.v, (ull)number, (ull)p[i].mailbox.v,
-				(ull)p[i].number);
+			census_say(c,
+				   "account %llu has modseq %llu, but its deleted mailbox %llu has "
+				   "the higher modseq %llu",
+				   (ull)p[i].account.v, (ull)number, (ull)p[i].mailbox.v,
+				   (ull)p[i].number);
 		if (highest_in(c, p[i].mailbox) >= p[i].number)
-			census_say(
-				c,
-				"deleted mailbox %llu went with number %llu, but has modseq %llu",
-				(ull)p[i].mailbox.v, (ull)p[i].number,
-				(ull)highest_in(c, p[i].mailbox));
+			census_say(c,
+				   "mailbox %llu was deleted at account modseq %llu, but contains "
+				   "modseq %llu, which is not lower",
+				   (ull)p[i].mailbox.v, (ull)p[i].number,
+				   (ull)highest_in(c, p[i].mailbox));
 	}
 }

@@ -116,7 +116,8 @@ static int path_of(const char *dir, const char *name, char ret[static PATH_MAX_B
 
 static const char *why_not(int rc)
 {
-	return rc == ERR_BAD_INPUT   ? "not a valid node identity of this version"
+	return rc == ERR_BAD_INPUT
+		       ? "not a node identity file in a format that this version supports"
 	       : rc == ERR_NOT_FOUND ? "there is no node here"
 				     : strerrordesc_np(errno);
 }
@@ -317,7 +318,8 @@ int identity_join(const char *dir, const struct db_identity *id, struct buf *why
 		return compare(path, text, &own, why);
 	if (rc == ERR_NOT_FOUND && identity_has_data(dir)) {
 		buf_printf(why,
-			   "%s: has a node's data, but its identity (the file `node`) is missing",
+			   "%s: the directory contains a node's data, but its identity (the file "
+			   "`node`) is missing",
 			   dir);
 		return ERR_EXISTS; /* they are nobody's */
 	}

@@ -31,9 +31,8 @@ static const struct {
 	[TM__OUTCOME__NOT_LEADER] = { "UNAVAILABLE",
 				      "Temporarily unavailable; nothing was changed" },
 	[TM__OUTCOME__CHANGED] = { "UNAVAILABLE", "The account is being changed, try again" },
-	[TM__OUTCOME__WASTE] = { "LIMIT",
-				 "Deleted mail and unfinished uploads still take too much space; "
-				 "please try again in a few minutes" },
+	[TM__OUTCOME__WASTE] = { "LIMIT", "Deleted mail and unfinished uploads are still using too "
+					  "much space; please try again in a few minutes" },
 	[TM__OUTCOME__NO_ROOM] = { "UNAVAILABLE", "Disk full; nothing was changed" },
 	[TM__OUTCOME__USE_ATTR] = { "USEATTR", "Special use already assigned or not supported" },
 	[TM__OUTCOME__TOO_MANY_NOTES] = { "ANNOTATE TOOMANY", "Too many annotations" },
@@ -112,8 +111,8 @@ void answer_no_level(struct session *s)
 	session_answer(s, RESPONSE_NO, "CANNOT",
 		       (names & NAMES_BELOW_INBOX) != 0
 			       ? command_text(s->command,
-					      "Mailboxes cannot be created at this level; their "
-					      "names begin with %s",
+					      "Mailboxes cannot be created at this level; mailbox "
+					      "names must begin with %s",
 					      name_styles[names])
 			       : "Mailboxes cannot be created at this level");
 }

@@ -103,7 +103,7 @@ static bool begin_message(struct assembly *a, struct command *c)
 	}
 	if (!has_memory(a, 0)) {
 		assembly_refuse(s, c, RESPONSE_NO, "LIMIT",
-				"Too many messages in unfinished commands of this account");
+				"This account has too many messages in unfinished commands");
 		return false;
 	}
 	a->uploads = arena_more(&c->arena, a->uploads, a->count, sizeof(*a->uploads));
@@ -173,7 +173,7 @@ static void refuse_url(struct assembly *a, struct command *c)
 			buf_putc(text, (char)ch);
 	}
 	assembly_refuse(a->session, c, RESPONSE_NO, answer_keep(c, text),
-			"There is no such message or part");
+			"The referenced message or part does not exist");
 }
 
 /* What a URL means can't be found out now; else it means nothing. */

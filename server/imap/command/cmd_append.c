@@ -85,8 +85,10 @@ static void on_expunged(struct session *s, struct command *c, const Tm__OpResult
 	if (session_ends_with(s, r->outcome, true))
 		return;
 	if (r->outcome != TM__OUTCOME__DONE)
-		answer_failed(s, r->outcome, "The new message is there, and so is the old one",
-			      ABOUT_MAILBOX);
+		answer_failed(
+			s, r->outcome,
+			"The new message was stored, but the old message could not be removed",
+			ABOUT_MAILBOX);
 	else
 		end_replace(s, c);
 }
@@ -126,7 +128,7 @@ static void on_appended(struct session *s, struct command *c, const Tm__OpResult
 		return;
 	}
 	response_status(session_out(s), span_str("*"), RESPONSE_OK, code,
-			"The new message is there");
+			"Replacement message stored");
 	if (st->what.replaced != 0)
 		end_replace(s, c);
 	else

@@ -42,7 +42,7 @@ static void end(struct session *s, struct command *c)
 		response_status(session_out(s), (struct span){ 0 }, RESPONSE_NO,
 				command_text(c, "NOUPDATE \"%.*s\"", (int)c->imap->tag.bytes,
 					     c->imap->tag.at),
-				"Only changes of the selected mailbox are told");
+				"Updates are sent only for the selected mailbox");
 	session_answer(s, RESPONSE_OK, NULL, "ESEARCH completed");
 }
 
@@ -260,7 +260,7 @@ static const char *is_bad(const struct session *s, const struct args_search *a, 
 	if ((a->want & SEARCH_RETURN_UPDATE) != 0 && !session_is_selected(s))
 		return "UPDATE needs a selected mailbox";
 	if ((a->want & SEARCH_RETURN_SAVE) != 0 && kinds != bit(FILTER_SELECTED))
-		return "SAVE is for the selected mailbox alone";
+		return "SAVE is allowed only when searching just the selected mailbox";
 	return NULL;
 }
 

@@ -109,7 +109,7 @@ static void complete(struct session *s, struct command *c)
 	c->synced = true;
 	if (st->unknown_encoding) {
 		session_answer(s, RESPONSE_NO, "UNKNOWN-CTE",
-			       "The content-transfer-encoding of a part is not known");
+			       "A message part has an unknown Content-Transfer-Encoding");
 		return;
 	}
 	bool by_number = !c->imap->uid && !saved;

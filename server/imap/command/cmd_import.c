@@ -39,10 +39,9 @@ void import_run(struct session *s, struct command *c)
 		return;
 	}
 	if (!session_knows(s, FEATURE_IMPORT)) {
-		session_answer(
-			s, RESPONSE_NO, "CANNOT",
-			"Mail of other servers can be taken over when all nodes are upgraded "
-			"and the cluster is finalized");
+		session_answer(s, RESPONSE_NO, "CANNOT",
+			       "Importing from other servers is not available until all nodes are "
+			       "upgraded and the cluster is finalized");
 		return;
 	}
 	tm__import_mailbox__init(what);

@@ -347,7 +347,7 @@ static void ask_entries(struct session *s, struct command *c)
 	}
 	if (metadata_nil_bytes(asked) * st->annotated_count > LIST_ENTRIES_MAX_BYTES) {
 		session_answer(s, RESPONSE_NO, "LIMIT",
-			       "Too many metadata entries for so many mailboxes");
+			       "Too many metadata entries requested for this number of mailboxes");
 		return;
 	}
 	r = session_read(s);

@@ -150,7 +150,7 @@ void setmetadata_run(struct session *s, struct command *c)
 		return;
 	if (place.account != s->dialog.who.account && has_private(a)) {
 		session_answer(s, RESPONSE_NO, "METADATA NOPRIVATE",
-			       "Others' mailboxes have no private entries");
+			       "Private entries are not supported on other users' mailboxes");
 		return;
 	}
 	tm__set_metadata__init(what);

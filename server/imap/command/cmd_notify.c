@@ -68,7 +68,7 @@ void notify_run(struct session *s, struct command *c)
 			       "NOTIFY is not available until all nodes are upgraded "
 			       "(tidemark node finalize)");
 	} else if (has_too_many_names(a)) {
-		session_answer(s, RESPONSE_NO, "NOTIFICATIONOVERFLOW", "Too many names");
+		session_answer(s, RESPONSE_NO, "NOTIFICATIONOVERFLOW", "Too many mailbox names");
 	} else if (a->group_count == 0) {
 		notify_none(s);
 		session_answer(s, RESPONSE_OK, NULL, "NOTIFY completed");

@@ -202,7 +202,8 @@ static void on_group(void *data, Tm__Outcome outcome)
 		return;
 	if (outcome != TM__OUTCOME__DONE)
 		answer_failed(s, outcome,
-			      outcome == TM__OUTCOME__NO_ACCOUNT ? "Nobody is in this group" : NULL,
+			      outcome == TM__OUTCOME__NO_ACCOUNT ? "The group has no members"
+								 : NULL,
 			      ABOUT_MAILBOX);
 	else
 		tell_all(s);
@@ -303,11 +304,12 @@ static void on_found(void *data, Tm__Outcome outcome, const char *name, account_
 		return;
 	}
 	if (outcome != TM__OUTCOME__DONE) {
-		answer_failed(s, outcome,
-			      outcome == TM__OUTCOME__LIMIT
-				      ? "Too many unknown names, try again later"
-				      : NULL,
-			      ABOUT_MAILBOX);
+		answer_failed(
+			s, outcome,
+			outcome == TM__OUTCOME__LIMIT
+				? "Too many attempts with unknown account names, try again later"
+				: NULL,
+			ABOUT_MAILBOX);
 		return;
 	}
 	if (is_negative(st->identifier)) { /* these go by the name */
@@ -597,7 +599,7 @@ static void begin(struct session *s, struct command *c, const struct mailbox_nam
 	if (!place_sharing(s)) {
 		session_answer(s, RESPONSE_NO, "CANNOT",
 			       session_knows(s, FEATURE_SHARING)
-				       ? "Mailboxes are not shared on this server"
+				       ? "Mailbox sharing is disabled on this server"
 				       : "ACL is not available until all nodes are upgraded and "
 					 "the cluster is finalized");
 		return;

@@ -209,7 +209,8 @@ static bool answer_threads(struct session *s, struct command *c)
 		buf_putc(out, ' ');
 	if (!put_threads(s, buf_span(&st->list), out)) {
 		out->bytes = before;
-		searching_fail(s, c, "UNAVAILABLE", "The mailbox changes too fast, try again");
+		searching_fail(s, c, "UNAVAILABLE",
+			       "The mailbox is changing too quickly, try again");
 		return false;
 	}
 	buf_puts(out, "\r\n");

@@ -22,7 +22,8 @@ const char *rights_policy_refusal(const struct session *s, const char *owner,
 	if (strcmp(identifier, "anyone") == 0)
 		return c->sharing.anyone == CONFIG_ANYONE_EVERYBODY
 			       ? NULL
-			       : "Only accounts with public mailboxes may share with anyone";
+			       : "Only accounts with public mailboxes may share with the "
+				 "identifier 'anyone'";
 	if (c->sharing.with == CONFIG_SHARING_DOMAIN &&
 	    strcmp(domain_of(owner), domain_of(identifier)) != 0)
 		return "Mailboxes can only be shared within a domain";

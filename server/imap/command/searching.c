@@ -118,7 +118,8 @@ static bool check_charset(struct session *s, struct command *c)
 
 	if (st->program.charset.bytes > 0 && c->imap->kind == CMD_SEARCH && s->utf8_accept &&
 	    !s->rev2) { /* SORT cannot do without, IMAP4rev2 allows it */
-		session_answer(s, RESPONSE_BAD, NULL, "No CHARSET after ENABLE UTF8=ACCEPT");
+		session_answer(s, RESPONSE_BAD, NULL,
+			       "CHARSET is not allowed after ENABLE UTF8=ACCEPT");
 		return false;
 	}
 	if (span_is(st->program.charset, "US-ASCII"))
@@ -167,7 +168,8 @@ bool searching_may(struct session *s, struct command *c)
 
 	st->program = c->imap->u.search.program;
 	if ((c->imap->u.search.want & SEARCH_RETURN_UPDATE) != 0 && contexts_has(s, c->imap->tag)) {
-		session_answer(s, RESPONSE_BAD, NULL, "This tag has a search with UPDATE already");
+		session_answer(s, RESPONSE_BAD, NULL,
+			       "A search with UPDATE is already active for this tag");
 		return false;
 	}
 	if (!check_charset(s, c))

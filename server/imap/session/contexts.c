@@ -109,7 +109,7 @@ void contexts_say_refused(struct session *s, struct command *c, struct span tag)
 {
 	response_status(session_out(s), (struct span){ 0 }, RESPONSE_NO,
 			command_text(c, "NOUPDATE \"%.*s\"", (int)tag.bytes, tag.at),
-			"Too many searches or messages to be told of changes");
+			"Updates are not available: too many active searches or messages");
 }
 
 void contexts_cancel(struct session *s, struct span tag)

@@ -158,7 +158,8 @@ static void give_up(struct session *s)
 {
 	if (s->notify->established)
 		response_status(session_out(s), (struct span){ 0 }, RESPONSE_OK,
-				"NOTIFICATIONOVERFLOW", "No mailbox is watched any more");
+				"NOTIFICATIONOVERFLOW",
+				"Notifications have been turned off for all mailboxes");
 	clear(s->notify);
 }
 

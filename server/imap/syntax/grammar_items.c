@@ -109,7 +109,7 @@ static enum parse header_fields(struct cursor *c, struct arena *a, struct sectio
 	TRY(lex_space(c));
 	TRY(lex_list_more(c, true, &more));
 	if (!more)
-		return lex_bad(c, "Expected names of header fields");
+		return lex_bad(c, "Expected header field names");
 	for (; more;) {
 		if (s->field_count == capacity) {
 			capacity = capacity == 0 ? 8 : 2 * capacity;
@@ -227,11 +227,11 @@ static enum parse preview(struct cursor *c, bool in_list)
 	while (more) {
 		TRY(lex_word_is(&ahead, "LAZY", &lazy));
 		if (!lazy)
-			return in_list ? lex_bad(c, "Unknown modifier of PREVIEW") : PARSE_OK;
+			return in_list ? lex_bad(c, "Unknown PREVIEW modifier") : PARSE_OK;
 		TRY(lex_list_more(&ahead, false, &more));
 	}
 	if (!lazy)
-		return lex_bad(c, "Expected a modifier of PREVIEW");
+		return lex_bad(c, "Expected a PREVIEW modifier");
 	c->at = ahead.at;
 	return PARSE_OK;
 }
@@ -242,7 +242,7 @@ static enum parse binary(struct cursor *c, struct parts *p, struct fetch_part pa
 	TRY(lex_char(c, '['));
 	TRY(section(c, p->a, &part.section));
 	if (part.section.kind != SECTION_WHOLE)
-		return lex_bad(c, "Only numbers name a section of BINARY");
+		return lex_bad(c, "A BINARY section may contain only part numbers");
 	if (part.form == FETCH_FORM_BINARY)
 		TRY(partial(c, &part));
 	return add_part(c, p, part);

@@ -117,7 +117,7 @@ static enum parse entry_type(struct cursor *c, unsigned *ret)
 	       : span_is(type, "priv")   ? NOTE_VALUE_PRIV
 	       : span_is(type, "shared") ? NOTE_VALUE_SHARED
 					 : 0u;
-	return *ret != 0 ? PARSE_OK : lex_bad(c, "MODSEQ entry type is not all, priv or shared");
+	return *ret != 0 ? PARSE_OK : lex_bad(c, "MODSEQ entry type must be all, priv or shared");
 }
 
 /* [entry-name SP entry-type-req SP] mod-sequence-valzer (RFC 7162, 3.1.5): flags share the modseq

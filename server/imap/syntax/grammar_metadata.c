@@ -73,7 +73,7 @@ static enum parse depth_option(struct cursor *c, struct entries_asked *args)
 	else if (span_is(word, "infinity"))
 		args->depth = UINT32_MAX;
 	else
-		return lex_bad(c, "DEPTH is 0, 1 or infinity");
+		return lex_bad(c, "DEPTH must be 0, 1 or infinity");
 	return PARSE_OK;
 }
 

@@ -51,7 +51,8 @@ static const char *name_flaw(struct span name)
 		return NULL;
 	if (!is_section_part(section))
 		return "Invalid part specifier in an entry name";
-	return section.bytes + 1 == name.bytes ? "A body part has entries, but no value" : NULL;
+	return section.bytes + 1 == name.bytes ? "Entry name must continue after the part specifier"
+					       : NULL;
 }
 
 enum parse note_name_parse(struct cursor *c, struct arena *a, struct span *ret)
@@ -206,7 +207,7 @@ static enum parse att_value(struct cursor *c, struct arena *a, struct span name,
 	TRY(lex_nstring8(c, a, &one.value));
 	if (one.value.at != NULL && is_flag_of_part(name) &&
 	    !(one.value.bytes == 1 && (one.value.at[0] == '0' || one.value.at[0] == '1')))
-		return lex_bad(c, "The value of this entry is 0, 1 or NIL");
+		return lex_bad(c, "The value of this entry must be 0, 1 or NIL");
 	if (l->count == 2 * NOTES_MAX)
 		return lex_bad(c, "Too many annotations in one command");
 	add_set(a, l, one);

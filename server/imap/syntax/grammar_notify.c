@@ -84,7 +84,7 @@ static enum parse attributes(struct cursor *c, struct arena *a, const struct not
 	if (ch != '(')
 		return PARSE_OK;
 	if (!is_of_selected(g))
-		return lex_bad(c, "Only SELECTED takes attributes of new messages");
+		return lex_bad(c, "Fetch attributes for MessageNew are allowed only with SELECTED");
 	*c = next;
 	args->has_items = true;
 	return fetch_items_parse(c, a, &args->items);
@@ -113,9 +113,9 @@ static enum parse check(struct cursor *c, const struct notify_group *g)
 	const unsigned both = NOTIFY_MESSAGE_NEW | NOTIFY_MESSAGE_EXPUNGE;
 
 	if ((g->events & NOTIFY_OF_MESSAGES) != 0 && (g->events & both) != both)
-		return lex_bad(c, "Events of messages need MessageNew and MessageExpunge");
+		return lex_bad(c, "Message events require both MessageNew and MessageExpunge");
 	if (is_of_selected(g) && (g->events & ~(unsigned)NOTIFY_OF_MESSAGES) != 0)
-		return lex_bad(c, "SELECTED takes events of messages only");
+		return lex_bad(c, "SELECTED allows only message events");
 	return PARSE_OK;
 }
 

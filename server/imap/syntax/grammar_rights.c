@@ -28,6 +28,5 @@ enum parse grammar_setacl(struct cursor *c, struct arena *a, struct imap_command
 		args->mode = text.at[0] == '+' ? STORE_ADD : STORE_REMOVE;
 		text = span_of(text.at + 1, text.bytes - 1);
 	}
-	return rights_text_get(text, &args->rights) ? PARSE_OK
-						    : lex_bad(c, "There is no such right");
+	return rights_text_get(text, &args->rights) ? PARSE_OK : lex_bad(c, "Unknown access right");
 }

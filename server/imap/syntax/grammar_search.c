@@ -14,7 +14,7 @@ enum parse take_partial(struct cursor *c, struct partial_range *ret)
 	TRY(lex_char(c, ':'));
 	TRY(lex_if_char(c, '-', &negative));
 	if (negative != ret->backwards)
-		return lex_bad(c, "PARTIAL counts from the first or from the last, not from both");
+		return lex_bad(c, "Both ends of a PARTIAL range must have the same sign");
 	return lex_nz_number(c, &ret->to);
 }
 

@@ -214,7 +214,8 @@ enum parse lex_quoted(struct cursor *c, struct arena *a, struct span *ret)
 			if (++p == c->end)
 				return PARSE_MORE;
 			if (*p != '"' && *p != '\\')
-				return lex_bad(c, "Only \" and \\ follow a \\ in a quoted string");
+				return lex_bad(
+					c, "A \\ in a quoted string must be followed by \" or \\");
 			escapes++;
 		}
 		if (*p == '\r' || *p == '\n' || *p == '\0')

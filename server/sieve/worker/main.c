@@ -188,7 +188,8 @@ int main(int argc, char **argv)
 {
 	if (argc != 3 && argc != 5) {
 		(void)fprintf(stderr, "usage: tidemark-sieve HOSTNAME sends|keeps [HEADER SCORE]\n"
-				      "tidemarkd starts it; it is of no use alone\n");
+				      "This helper is started by tidemarkd and is not meant to be "
+				      "run directly.\n");
 		return 2;
 	}
 	const struct engine_options o = { .hostname = argv[1],
