@@ -231,7 +231,7 @@ static void check_resource(const json_t *a, const char *name, const char *of_fol
 					string_of(most, "name"),
 					(double)admin_json_number(most, of_folder) * 100 /
 						(double)used);
-	say(odd, "quota", "The account is at %.0f %% of its %s quota%s",
+	say(odd, "quota", "The account is at %.0f %% of its quota for %s%s",
 	    (double)used * 100 / (double)limit, name, holds == NULL ? "" : holds);
 	g_free(holds);
 }
@@ -320,7 +320,7 @@ static void say_change(json_t *odd, const json_t *c)
 		say(odd, "folder-deleted", "Folder %s was deleted by %s at %s", detail, who, at);
 	else if (strcmp(what, "folder-renamed") == 0)
 		say(odd, "folder-renamed",
-		    "Folder %s was renamed by %s at %s: clients will download it again", detail,
+		    "A folder was renamed (%s) by %s at %s: clients will download it again", detail,
 		    who, at);
 	else if (strcmp(what, "moved") == 0)
 		say(odd, "moved", "%s messages were moved (%s) by %s at %s%s", n, detail, who, at,

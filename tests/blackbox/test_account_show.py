@@ -91,7 +91,7 @@ def test_my_mail_is_gone(person):
     for n in 1, 2, 3:
         pop.okay("DELE %d" % n)
     pop.okay("QUIT")
-    assert "3 mails were deleted for good, INBOX, by a POP3 program" in joe.screen()
+    assert "3 messages were permanently deleted (INBOX) by a POP3 client" in joe.screen()
     with joe.client("Phone") as c:
         c.okay("CREATE Plans")
         c.okay("DELETE Plans")
@@ -110,7 +110,7 @@ def test_the_filter_is_strange(person):
     assert ann.deliver() == [250]
     shown = ann.json()
     assert [(s["name"], s["active"]) for s in shown["scripts"]] == [("Holidays", True)]
-    assert "A filter has an error" in ann.odd()["filter"]
+    assert "A Sieve filter has an error" in ann.odd()["filter"]
 
 
 def test_my_colleague_does_not_see_the_folder(person):
@@ -120,16 +120,17 @@ def test_my_colleague_does_not_see_the_folder(person):
             c.okay("CREATE " + name)
         c.okay("SETACL Plans cy r")
         c.okay("SETACL Work/Deep cy lr")
-    assert "cy does not see Plans of bob: the right l is missing" in bob.screen()
-    assert "cy may see Work/Deep of bob, but not the folder above it" in cy.screen()
+    assert "cy cannot see the folder Plans of bob: the lookup right (l) is missing" in bob.screen()
+    assert ("cy has access to the folder Work/Deep of bob, but not to its parent folder"
+            in cy.screen())
     with bob.client() as c:
         c.okay("SETACL Plans cy lr")
-    assert "cy has not subscribed to Plans of bob" in cy.screen()
+    assert "cy has not subscribed to the folder Plans of bob" in cy.screen()
     with cy.client() as c:
         c.okay('SUBSCRIBE "Other Users/bob/Plans"')
         assert "Plans of bob" not in bob.screen()
         c.okay('DELETEACL "Other Users/bob/Plans" cy')  # that is how one declines
-    assert "cy has declined to see Plans of bob" in bob.screen()
+    assert "cy has hidden the shared folder Plans of bob" in bob.screen()
     [share] = [f for f in cy.json()["shared_by_others"] if f["folder"] == "Plans"]
     assert share["owner"] == "bob" and share["rights"] == "lr" and share["why"] == "declined"
 
@@ -143,8 +144,8 @@ def test_quota_exceeded(person):
     dan.server.admin.checked("PUT", "/accounts/dan/quota", {"messages": 10})
     assert dan.deliver(2) == [250, 552]
     odd = dan.odd()
-    assert odd["quota"] == ("The account is at 100 % of its limit of messages; "
-                            "Trash holds 90 % of it")
+    assert odd["quota"] == ("The account is at 100 % of its quota for messages; "
+                            "the folder Trash accounts for 90 % of the usage")
     assert "mailbox full" in odd["refused"]
 
 
@@ -158,8 +159,9 @@ def test_my_phone_downloads_everything_again(person):
         c.okay("NOOP")
         c.okay("MOVE 1:* Archive")
         c.okay("RENAME Archive Archives")
-    assert "120 mails were moved, INBOX to Archive, by Roundcube 1.6 from 127.0.0.1" in eve.screen()
-    assert "Folder Archive to Archives was renamed by Roundcube" in eve.screen()
+    assert ("120 messages were moved (INBOX to Archive) by Roundcube 1.6 from 127.0.0.1"
+            in eve.screen())
+    assert "A folder was renamed (Archive to Archives) by Roundcube" in eve.screen()
 
 
 def test_i_cannot_log_in(person):
@@ -170,13 +172,14 @@ def test_i_cannot_log_in(person):
     shown = fay.screen()
     assert "Logins from 127.0.0.1 failed 4 times" in shown and "the password is wrong" in shown
     assert len(said) == 1  # the client learns nothing
-    assert "tries to log in as fay@elsewhere.example.org, which is no account" in shown
+    assert "tried to log in as fay@elsewhere.example.org, but no account has that name" in shown
 
 
 def test_who_typed_another_name_is_told_with_whom_he_may_have_meant(person):
     hal = person("hal@example.org")
     hal.refused(name="hal")
-    assert "log in as hal, which is no account: this one is called hal@example.org" in hal.screen()
+    assert ("log in as hal, but no account has that name; this account's name is hal@example.org"
+            in hal.screen())
 
 
 def test_blocked_or_from_elsewhere(person):
@@ -195,7 +198,7 @@ def test_too_many_sessions(person):
     jan = person("jan")
     open_ones = [jan.client() for _ in range(4)]
     r = jan.refused("pw")
-    assert "Too many sessions" in r
+    assert "too many open sessions" in r
     for c in open_ones:
         c.close()
     assert "the account has too many sessions" in jan.screen()

@@ -31,12 +31,12 @@ def test_a_control_panel_manages_one_domain(far):
     panel = Panel(far, token(far, "panel", "domain:Example.org"))
     far.admin.add("ann@other.test", "pw")
     assert panel.do("Create an account", {"name": "bob@example.org", "password": "pw"})[0]
-    assert panel.do("New limits", {"storage": 5120000}, name="bob@example.org")[0]
-    good, said = panel.do("Its usage", name="Bob@example.org")
+    assert panel.do("Change some or all quota", {"storage": 5120000}, name="bob@example.org")[0]
+    good, said = panel.do("Get an account's quota", name="Bob@example.org")
     assert good and said["storage"]["limit"] == 5120000
-    good, said = panel.do("One more", {"name": "phone"}, name="bob@example.org")
+    good, said = panel.do("Add an application password", {"name": "phone"}, name="bob@example.org")
     assert good and len(said["password"]) > 10
-    good, said = panel.do("All accounts")
+    good, said = panel.do("List all accounts")
     assert good and [a["name"] for a in said["accounts"]] == ["bob@example.org"]
 
     for name in "ann@other.test", "example.org", "ann@notexample.org":
@@ -49,7 +49,7 @@ def test_a_control_panel_manages_one_domain(far):
                           {"addresses": [address]})[0] == status
     for path in "/cluster", "/sharing", "/metrics", "/copy":
         assert panel.call("get", path)[0] in (403, 404), path
-    assert panel.do("Delete it", name="bob@example.org")[0]
+    assert panel.do("Delete an account", name="bob@example.org")[0]
     far.wait_log('msg="admin change" by=panel from=127.0.0.1 method=DELETE '
                  'path=/accounts/bob@example.org status=204')
 
@@ -66,7 +66,7 @@ def test_a_mail_address_leads_to_no_account_of_others(far):
 def test_who_may_only_look(far):
     grafana = Panel(far, token(far, "grafana", "read"))
     assert "tidemark_" in grafana.call("get", "/metrics")[1]
-    assert grafana.do("All accounts")[0]
+    assert grafana.do("List all accounts")[0]
     assert grafana.call("post", "/accounts", {"name": "eve", "password": "pw"})[0] == 403
     for path in "/copy", "/accounts/ann/history":
         assert grafana.call("get", path)[0] == 403, path
@@ -85,7 +85,7 @@ def test_a_token_that_was_removed_counts_no_more(far):
     given = "a-token-that-another-machine-has-made"
     assert token(far, "gone", "all", "--given", given=given + "\n") == ""
     panel = Panel(far, given)
-    assert panel.do("What this node knows")[0]
+    assert panel.do("Get this node's view")[0]
     subprocess.run([os.path.join(ROOT, "ops", "token"), "remove", "--data", far.data, "gone"],
                    check=True)
     assert panel.call("get", "/cluster")[0] == 401

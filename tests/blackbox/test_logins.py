@@ -88,7 +88,7 @@ def test_a_passwd_file_is_imported(connect, admin, server, name):
     r = ops_account(server, "import", "-", text=text)
     assert r.returncode == 1
     assert json.loads(r.stdout) == {"added": 4, "changed": 0, "existing": 0, "failed": 2}
-    assert "line 7, %s-e: invalid password: its scheme is not supported" % name in r.stderr
+    assert "line 7, %s-e: invalid password: the hash scheme is not supported" % name in r.stderr
     assert "line 8, a b: invalid account name" in r.stderr
     assert all(plain(connect(), name + "-" + one, PASSWORD).ok for one in "abc")
     assert not plain(connect(), name + "-d", PASSWORD).ok
@@ -182,7 +182,7 @@ def test_application_passwords(connect, account, server):
     tablet = json.loads(ops_account(server, "app-password", account.name,
                                     "--new", "tablet").stdout)
     r = ops_account(server, "app-password", account.name, "--new", "phone")
-    assert "there is an application password" in r.stderr
+    assert "an application password with this name already exists" in r.stderr
     c = connect()
     assert plain(c, account.name, phone["password"]).ok
     assert plain(connect(), account.name, tablet["password"]).ok
@@ -221,7 +221,7 @@ def test_few_application_passwords_have_hashes_of_another_server(connect, accoun
     for i in range(5):
         admin.checked("POST", page, {"name": "old%d" % i, "hash": HASHES["bcrypt"]})
     status, said, _ = admin.request("POST", page, {"name": "old5", "hash": HASHES["bcrypt"]})
-    assert status == 409 and b"with hashes of another server" in said
+    assert status == 409 and b"with hashes imported from another server" in said
     admin.checked("POST", page, {"name": "new"})
     assert plain(connect(), account.name, PASSWORD).ok
     assert not plain(connect(), account.name, "wrong").ok

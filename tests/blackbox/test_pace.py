@@ -52,7 +52,7 @@ def test_who_polls_too_fast_is_answered_later(server, connect, admin, account):
         counted, odd = today(admin, account)
         assert counted["slowed"] > 0 and counted["commands"] >= CREDIT
         assert counted["commands_limit"] == 1 and counted["traffic_limit"] is None
-        assert "more a second than limits.commands allows" in odd["slowed"]
+        assert "the command rate exceeded limits.commands" in odd["slowed"]
     assert admin.metrics()["tidemark_clients_slowed_total"] > 0
 
 

@@ -142,8 +142,8 @@ def test_others_change_the_mailbox_meanwhile(pop, account, c, fill):
     fill(c, n=1)
     before = p.table("UIDL")
     assert sorted(before) == [1, 2, 3]
-    assert "deleted meanwhile" in p.err("RETR 1")
-    assert "deleted meanwhile" in p.err("TOP 1 0")
+    assert "deleted by another session" in p.err("RETR 1")
+    assert "deleted by another session" in p.err("TOP 1 0")
     p.many("RETR 3")
     p.okay("DELE 2")
     p.okay("DELE 3")

@@ -117,7 +117,7 @@ def test_an_account_sends_so_many_mails_an_hour(sending, relay):
     mails = sending.mails("joe")
     assert len(relay.take()) == HOUR_MAX and len(mails) == 3
     [notice] = told(mails)
-    assert b"too many mails" in notice
+    assert b"too many messages" in notice
     sending.server.wait_log("send too many mails")
     assert not sending.client("joe").cmd(
         'SETMETADATA "" (/private/vendor/tidemark/sieve/sent NIL)').ok
@@ -177,4 +177,4 @@ def test_who_asks_where_his_mail_is_hears_that_it_was_sent_on(sending, relay):
     assert [[(f["what"], f["detail"]) for f in s["filters"]] for s in shown] == [
         [("redirected", 'zoe@example.org (filter "mine", line 1)')],
         [("sent", 'zac@example.org (filter "mine", line 1)')]]
-    assert "keeps none here" in shown[0]["odd"][0]["text"] and shown[1]["odd"] == []
+    assert "without keeping a copy" in shown[0]["odd"][0]["text"] and shown[1]["odd"] == []

@@ -117,7 +117,7 @@ def test_what_filters_did():
                        "junk": ("not-kept", [], "discarded%s 3" % script),
                        "no": ("not-kept", [], "refused%s 4: Not here" % script),
                        "kept": ("came", ["INBOX"], None),
-                       "too much": ("not-kept", [], "refused: the account is full")}
+                       "too much": ("not-kept", [], "refused: the account is over quota")}
 
 
 OWN = b"""\
@@ -158,7 +158,7 @@ def test_the_line_of_a_persons_filter():
         invoice, hello = mails(server, "ann")
         assert invoice["decision"] == 'filed into Work by the filter "main", line 5'
         assert invoice["flags"] == ["\\Seen"]
-        assert hello["decision"] == 'no line of the filter "main" applied'
+        assert hello["decision"] == 'no rule of the filter "main" matched'
 
 
 def flags(mail):

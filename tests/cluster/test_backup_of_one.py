@@ -133,6 +133,6 @@ def test_nodes_that_have_only_a_part(make_cluster, tmp_path):
         shutil.copytree(cluster.data(1), alone.data)
         r = subprocess.run(alone.command() + ["--restored"], text=True, stdout=subprocess.PIPE,
                            stderr=subprocess.STDOUT, timeout=300)
-        assert r.returncode != 0 and "puts the backups of several nodes together" in r.stdout
+        assert r.returncode != 0 and "to combine the backups of several nodes" in r.stdout
     finally:
         alone.remove()

@@ -342,7 +342,7 @@ def test_the_last_copy_is_lost(make_site):
     kill_node(site, 3)
     for n in (1, 2):
         site.sh(n, "systemctl start tidemarkd")
-    assert "last member" in site.sh(1, "ops/node remove --lost 3", fails=True)
+    assert "last replica" in site.sh(1, "ops/node remove --lost 3", fails=True)
     for n in (1, 2, 3):
         site.sh(n, "systemctl stop tidemark-etcd")
     report = site.sh(2, "ops/node report").strip()
@@ -432,7 +432,7 @@ def test_mail_on_another_disk(make_site, place):
     site.connect(1).okay("SELECT INBOX")
     site.sh(1, "sed -i 's|^data: .*|data: /srv/other|' /etc/tidemark/tidemarkd.yaml")
     site.sh(1, "systemctl restart tidemarkd", fails=True)
-    assert "`tidemark node restart` lets the service write" in site.journal(1)
+    assert "`tidemark node restart` to give the systemd service write" in site.journal(1)
     site.sh(1, "ops/node restart && test -s /srv/other/node && "
             "! grep -F '%s' /etc/systemd/system/tidemarkd.service.d/paths.conf" % place)
 

@@ -196,7 +196,7 @@ def test_the_last_member_is_lost(make_cluster):
     cluster.kill(3)
     for n in (1, 2):
         cluster.start(n)
-    with pytest.raises(OpsError, match="last member of a partition"):
+    with pytest.raises(OpsError, match="last replica of a partition"):
         cluster.ops("remove", "--node", 3, "--lost")
     with pytest.raises(OpsError, match="no report from node 3"):
         cluster.ops("recover")

@@ -188,7 +188,7 @@ def test_without_etcd_or_section(etcd, tmp_path):
     text = open(n.config).read()
     with open(n.config, "w") as f:
         f.write("data: %s\n" % n.data)
-    assert "no section" in n.must_not("--join", etcd.cluster)
+    assert "no `cluster` section" in n.must_not("--join", etcd.cluster)
     with open(n.config, "w") as f:
         f.write(text.replace(etcd.url(), "https://127.0.0.1:1"))
     assert "does not answer" in n.must_not("--join", etcd.cluster)
@@ -213,4 +213,4 @@ def test_one_of_several_never_runs_alone(etcd, tmp_path):
     with open(n.config, "w") as f:
         f.write("data: %s\nimap: {listen: []}\nimaps: {listen: []}\nlmtp: {listen: []}\n"
                 "admin: {listen: []}\n" % n.data)
-    assert "has no section `cluster`" in n.must_not()
+    assert "has no `cluster` section" in n.must_not()

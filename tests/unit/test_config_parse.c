@@ -187,15 +187,15 @@ START_TEST(mistakes_say_where_and_what_is_allowed)
 	refuse("data: /d\npartitions: 65535\n", /* the last number names none */
 	       "t.yaml:2:13: partitions: \"65535\" is out of range; allowed: a number from 1 to "
 	       "65534\n");
-	refuse("data: /d\nloops: \"5\"\n",
-	       "t.yaml:2:8: loops: \"5\" is a string; allowed: a number from 0 to 1024\n");
+	refuse("data: /d\nloops: \"5\"\n", "t.yaml:2:8: loops: \"5\" is a quoted string, but must "
+					   "be a number; allowed: a number from 0 to 1024\n");
 	refuse("data: /d\nlog: {lvel: info}\n",
 	       "t.yaml:2:7: log.lvel: unknown option; allowed: level\n");
 	refuse("data: /d\nlog: {level: loud}\n",
 	       "t.yaml:2:14: log.level: \"loud\" is not one of the choices; allowed: debug, info, "
 	       "warn, error\n");
 	refuse("data: /d\nlog: 5\n",
-	       "t.yaml:2:6: log: is not a mapping; allowed below it: level\n");
+	       "t.yaml:2:6: log: must be a mapping of options; allowed: level\n");
 	refuse("data: /d\ndata: /e\n", "t.yaml:2:1: data: is set twice; first on line 1\n");
 	refuse("data: /d\nlog: {level: info}\nlog: {level: warn}\n",
 	       "t.yaml:3:1: log: is set twice; first on line 2\n");
@@ -211,8 +211,9 @@ START_TEST(mistakes_say_where_and_what_is_allowed)
 	       "t.yaml:2:8: auth.failure-delay: must not be greater than "
 	       "auth.failure-delay-max\n");
 	refuse("data: /d\nimap: {listen: *:143}\n",
-	       "t.yaml:2:17: not YAML: did not find expected "
-	       "alphabetic or numeric character while scanning an alias; put a value with * in "
+	       "t.yaml:2:17: invalid YAML: did not find expected "
+	       "alphabetic or numeric character while scanning an alias; put a value that begins "
+	       "with * in "
 	       "quotes\n");
 	refuse("data: /d\nimap:\n  listen: localhost:143\n",
 	       "t.yaml:3:11: imap.listen: \"localhost:143\" is not ADDRESS:PORT; allowed: "
@@ -232,7 +233,8 @@ START_TEST(mistakes_say_where_and_what_is_allowed)
 	       "sharing, "
 	       "history, admin, tls, auth, users, oauth, limits, proxy, accounts, quota, "
 	       "search, log, memory, cluster\n"
-	       "t.yaml:2:7: data: aliases are not supported; put a value with * in quotes\n");
+	       "t.yaml:2:7: data: aliases are not supported; put a value that begins with * in "
+	       "quotes\n");
 }
 END_TEST
 
@@ -381,14 +383,14 @@ START_TEST(keys_of_a_cluster)
 	ck_assert_uint_eq(key.at[1].generation, 8);
 	ck_assert_uint_eq(key.at[1].key[1], 0xfe);
 	refuse_key("", "k:1:1: the file has no key; allowed: one or two lines");
-	refuse_key(HEX32 HEX32, "k:1:1: does not begin with a generation (a number)");
-	refuse_key("x " HEX32 HEX32, "k:1:1: does not begin");
-	refuse_key("99999999999999999999 " HEX32 HEX32, "k:1:1: does not begin");
-	refuse_key("1", "k:1:2: no space after");
+	refuse_key(HEX32 HEX32, "k:1:1: the line does not begin with a generation number");
+	refuse_key("x " HEX32 HEX32, "k:1:1: the line does not begin");
+	refuse_key("99999999999999999999 " HEX32 HEX32, "k:1:1: the line does not begin");
+	refuse_key("1", "k:1:2: the generation number is not followed by a space");
 	refuse_key("1 " HEX32, "k:1:3: the key does not have 64 digits");
 	refuse_key("1 " HEX32 HEX32 " ", "k:1:3: the key does not have 64 digits");
 	refuse_key("\n12 " HEX32 "000102030405060708090a0b0c0d0e0g",
-		   "k:2:67: is not a hexadecimal digit");
+		   "k:2:67: the key contains a character that is not a hexadecimal digit");
 	refuse_key("1 " HEX32 HEX32 "\n1 " HEX32 HEX32,
 		   "k:2:3: both keys have the same generation");
 	refuse_key("1 " HEX32 HEX32 "\n2 " HEX32 HEX32 "\n3 " HEX32 HEX32,
@@ -422,7 +424,7 @@ END_TEST
 START_TEST(broken_yaml_ends_with_one_line)
 {
 	ck_assert_int_eq(parse("data: [\n"), ERR_BAD_INPUT);
-	ck_assert_ptr_nonnull(strstr(errors.at, "t.yaml:2:1: not YAML: "));
+	ck_assert_ptr_nonnull(strstr(errors.at, "t.yaml:2:1: invalid YAML: "));
 	ck_assert_int_eq(parse("data: /d\n--- \ndata: /e\n"), ERR_BAD_INPUT);
 	ck_assert_ptr_nonnull(strstr(errors.at, "only one YAML document"));
 	ck_assert_int_eq(parse("[]\n"), ERR_BAD_INPUT);
@@ -452,12 +454,13 @@ START_TEST(what_is_not_utf_8_is_called_so)
 	ck_assert_uint_eq(config.loops, 3);
 	for (size_t i = 0; i < 3; i++) {
 		ck_assert_int_eq(parse_bytes(utf_16[i], i < 2 ? 12 : 10), ERR_BAD_INPUT);
-		ck_assert_str_eq(errors.at, "t.yaml:1:1: is UTF-16; save the file as UTF-8\n");
+		ck_assert_str_eq(errors.at,
+				 "t.yaml:1:1: the file is encoded in UTF-16; save it as UTF-8\n");
 	}
 	refuse("data: /d\nhostname: a\xff\n",
-	       "t.yaml:2:12: is not UTF-8; save the file as UTF-8\n");
+	       "t.yaml:2:12: the file is not valid UTF-8; save it as UTF-8\n");
 	refuse("data: /d\n# \xc3\xa4 caf\xe9\n",
-	       "t.yaml:2:8: is not UTF-8; save the file as UTF-8\n");
+	       "t.yaml:2:8: the file is not valid UTF-8; save it as UTF-8\n");
 }
 END_TEST
 
@@ -472,11 +475,12 @@ START_TEST(tabs_are_called_so)
 	};
 
 	for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++)
-		refuse(wrong[i], "t.yaml:3:1: is indented with a tab; YAML allows spaces only\n");
+		refuse(wrong[i],
+		       "t.yaml:3:1: the line is indented with a tab; YAML allows spaces only\n");
 	refuse("data: /d\nimap:\n  listen:\n  - '*:1'\n  \t- '*:2'\n",
-	       "t.yaml:5:3: is indented with a tab; YAML allows spaces only\n");
+	       "t.yaml:5:3: the line is indented with a tab; YAML allows spaces only\n");
 	refuse("loops: 1\ndata:\xc2\xa0/d\nhostname: h\n",
-	       "t.yaml:2:6: has a no-break space; use an ordinary space\n");
+	       "t.yaml:2:6: the line contains a no-break space; use an ordinary space\n");
 	/* Within brackets it does no harm, nor behind a value. */
 	ck_assert_int_eq(parse("data: /d\t\nimap: {\n\tlisten: [\n\t'*:1']}\t# x\n"), OK);
 }

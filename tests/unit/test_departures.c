@@ -236,7 +236,7 @@ END_TEST
 static void find(void *data, const char *text)
 {
 	(void)data;
-	ck_assert_msg(strstr(text, "its shape is missing") != NULL, "%s", text);
+	ck_assert_msg(strstr(text, "the message's MIME structure is missing") != NULL, "%s", text);
 }
 
 static void rows_fit(void)

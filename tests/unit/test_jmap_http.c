@@ -33,9 +33,9 @@ START_TEST(strangers_are_asked_who_they_are)
 	     "\r\n"); /* alice:wrong */
 	answers("401", "Authentication failed");
 	asks("GET /.well-known/jmap HTTP/1.1\r\n" HOST "Authorization: Basic ?\r\n\r\n");
-	answers("401", "cannot be understood");
+	answers("401", "does not contain valid Basic or Bearer credentials");
 	asks("GET /.well-known/jmap HTTP/1.1\r\n" HOST "Authorization: Digest a\r\n\r\n");
-	answers("401", "cannot be understood");
+	answers("401", "does not contain valid Basic or Bearer credentials");
 	ck_assert(!fake_conn_is_closed(jmap_conn));
 }
 END_TEST
@@ -133,7 +133,7 @@ END_TEST
 START_TEST(the_body_of_a_refused_request_is_skipped)
 {
 	asks("POST /jmap/api HTTP/1.1\r\n" HOST JSON "Content-Length: 29\r\n\r\n{\"using\"");
-	answers("401", "Log in");
+	answers("401", "Authentication is required");
 	asks(":[],\"methodCalls\":[]}GET /nothing HTTP/1.1\r\n" HOST "\r\n");
 	answers("404", "");
 }

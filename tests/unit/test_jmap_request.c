@@ -17,7 +17,8 @@ START_TEST(each_call_has_its_answer_in_order)
 	jmap_talk("[\"Core/echo\",{},\"a\"],[\"Foo/bar\",{},\"b\"],[\"Core/echo\",{\"x\":1},\"a\"]",
 		  "[[\"Core/echo\",{},\"a\"],"
 		  "[\"error\",{\"type\":\"unknownMethod\",\"description\":"
-		  "\"there is no method Foo/bar in what is used\"},\"b\"],"
+		  "\"Method 'Foo/bar' is unknown, or its capability is not listed in "
+		  "'using'\"},\"b\"],"
 		  "[\"Core/echo\",{\"x\":1},\"a\"]]");
 }
 END_TEST

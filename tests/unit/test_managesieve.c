@@ -230,11 +230,11 @@ START_TEST(scripts_are_looked_at_first)
 	expect("CHECKSCRIPT \"wrong\"\r\n", "NO {28}\r\nline 1: error\r\nline 2: error\r\n");
 	expect("CHECKSCRIPT \"odd\"\r\n", "OK (WARNINGS) \"line 1: warning\"\r\n");
 	expect("PUTSCRIPT \"a\" \"odd\"\r\nSETACTIVE \"a\"\r\nLISTSCRIPTS\r\n",
-	       "OK (WARNINGS) \"line 1: warning\"\r\nOK \"The active script is changed\"\r\n"
+	       "OK (WARNINGS) \"line 1: warning\"\r\nOK \"Active script changed\"\r\n"
 	       "\"a\" ACTIVE\r\nOK \"Scripts listed\"\r\n");
 	expect("PUTSCRIPT \"a\" \"wrong\"\r\nGETSCRIPT \"a\"\r\n",
 	       "NO {34}\r\na: line 1: error\r\na: line 2: error\r\n"
-	       "{3}\r\nodd\r\nOK \"This is the script\"\r\n");
+	       "{3}\r\nodd\r\nOK \"Script retrieved\"\r\n");
 	expect("CHECKSCRIPT \"\"\r\n", "OK \"The script is valid\"\r\n");
 }
 END_TEST
@@ -259,7 +259,7 @@ START_TEST(what_is_too_big_is_read_away)
 	(void)snprintf(head, sizeof(head), "PUTSCRIPT \"a\" {%zu+}\r\n", sizeof(big) - 1);
 	send_all(span_str(head));
 	send_all(span_of(big, sizeof(big) - 1));
-	expect("\r\n", "OK \"The script is stored\"\r\n");
+	expect("\r\n", "OK \"Script stored\"\r\n");
 	expect("NOOP {999999999+}\r\n", "BYE (QUOTA/MAXSIZE) \"The literal is too big\"\r\n");
 }
 END_TEST
@@ -287,7 +287,7 @@ START_TEST(a_stop_comes_after_the_answer)
 	hold = false;
 	front_stop(f.front, false);
 	loop_defer(f.loop, &held->deferred, answer_check);
-	expect("", "OK \"The script is stored\"\r\n"
+	expect("", "OK \"Script stored\"\r\n"
 		   "BYE (TRYLATER) \"The server is shutting down\"\r\n");
 }
 END_TEST

@@ -334,7 +334,7 @@ static void share(void)
 static void no_finding(void *data, const char *text)
 {
 	(void)data;
-	ck_assert_msg(strstr(text, "its shape is missing") != NULL, "%s", text);
+	ck_assert_msg(strstr(text, "the message's MIME structure is missing") != NULL, "%s", text);
 }
 
 /* What each has for himself is about messages that exist. */

@@ -124,8 +124,10 @@ START_TEST(what_would_take_minutes_or_gigabytes_is_refused)
 	} costs[] = {
 		{ "$y$jDT$abcdefgh1234$O2cIhzv/cSnG8F3gYkOvrKuXojoEoV5IhmKHg37yrSA", NULL },
 		{ "$y$jET$abcdefgh1234$O2cIhzv/cSnG8F3gYkOvrKuXojoEoV5IhmKHg37yrSA", "memory" },
-		{ "$y$jz5$abcdefgh1234$O2cIhzv/cSnG8F3gYkOvrKuXojoEoV5IhmKHg37yrSA", "unusual" },
-		{ "$y$j75/$abcdefgh1234$O2cIhzv/cSnG8F3gYkOvrKuXojoEoV5IhmKHg37yrSA", "unusual" },
+		{ "$y$jz5$abcdefgh1234$O2cIhzv/cSnG8F3gYkOvrKuXojoEoV5IhmKHg37yrSA",
+		  "unsupported parameters" },
+		{ "$y$j75/$abcdefgh1234$O2cIhzv/cSnG8F3gYkOvrKuXojoEoV5IhmKHg37yrSA",
+		  "unsupported parameters" },
 		{ "$7$EU..../....abcdefgh$x", NULL },
 		{ "$7$FU..../....abcdefgh$x", "memory" },
 		{ "$7$zU..../....abcdefgh$x", "memory" },
@@ -142,7 +144,8 @@ START_TEST(what_would_take_minutes_or_gigabytes_is_refused)
 		{ "{ARGON2ID}$argon2id$v=19$m=64,t=99999999999999999999,p=1$c2FsdHNhbHQ$DfFZ",
 		  "rounds" },
 		{ "{ARGON2ID}$argon2id$v=19$m=65536,t=3,p=17$c2FsdHNhbHQ$DfFZ", "threads" },
-		{ "{ARGON2ID}$argon2id$v=19$m=65536,t=3$c2FsdHNhbHQ$DfFZ", "not a hash" },
+		{ "{ARGON2ID}$argon2id$v=19$m=65536,t=3$c2FsdHNhbHQ$DfFZ",
+		  "not a valid Argon2 hash" },
 	};
 
 	for (size_t i = 0; i < sizeof(costs) / sizeof(costs[0]); i++) {

@@ -93,7 +93,7 @@ START_TEST(a_message_that_breaks_off_has_no_end)
 {
 	log_in();
 	fake_fail_read(TM__OUTCOME__UNAVAILABLE);
-	talk(c, "RETR 1\r\n", "-ERR [SYS/TEMP] The message is not available now\r\n");
+	talk(c, "RETR 1\r\n", "-ERR [SYS/TEMP] The message is temporarily unavailable\r\n");
 	talk(c, "RETR 1\r\n", "+OK 11 octets\r\na: b\r\n\r\n..\r\n.\r\n");
 	ck_assert(!fake_conn_is_closed(c));
 }

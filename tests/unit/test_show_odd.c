@@ -66,7 +66,7 @@ static json_t *quota(json_int_t used, json_int_t limit)
 START_TEST(nearly_full)
 {
 	ck_assert_str_eq(text_of(quota(98, 100), "quota"),
-			 "The account is at 98 % of its limit of storage");
+			 "The account is at 98 % of its quota for storage");
 	ck_assert_str_eq(text_of(quota(89, 100), "quota"), "");
 	ck_assert_str_eq(text_of(quota(100, 0), "quota"), ""); /* null: no limit */
 }
@@ -99,7 +99,7 @@ START_TEST(many_of_a_kind_are_counted)
 					    json_pack("{s:s, s:s, s:b}", "name", "Trash",
 						      "special_use", "\\Trash", "subscribed", 0));
 	ck_assert_str_eq(text_of(json_pack("{s:o}", "folders", folders), "more"),
-			 "... and 42 more like these");
+			 "... and 42 more warnings of this kind");
 	ck_assert_uint_eq(json_array_size(odd), 9);
 }
 END_TEST
