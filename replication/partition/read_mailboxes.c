@@ -320,7 +320,8 @@ bool read_of_mailboxes(struct partition *p, struct account *a, struct read_job *
 	if (listed && !j->read->mailboxes->counts)
 		return send_list(p, a, j, &who);
 	if (!tells_since(a, j->read, &who)) {
-		read_end(j, TM__OUTCOME__CHANGED, "That is not known any more");
+		read_end(j, TM__OUTCOME__CHANGED,
+			 "The changes since that state are no longer available");
 		return true;
 	}
 	if (!are_there(p, a, only, &who))

@@ -75,7 +75,7 @@ static void start_next(struct read_run *r)
 
 	j->run = NULL;
 	run_free(&r);
-	read_end(j, TM__OUTCOME__UNAVAILABLE, "Too many reads at once, try again later");
+	read_end(j, TM__OUTCOME__UNAVAILABLE, "Too many concurrent reads, try again later");
 }
 
 void read_send_frame(struct read_job *j, Tm__ReadFrame *f)

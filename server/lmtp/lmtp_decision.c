@@ -18,10 +18,10 @@ static const char *verb_of(const char *action)
 	static const struct verb {
 		const char *action, *verb;
 	} verbs[] = {
-		{ "fileinto", "filed into " }, { "keep", "kept in " },
-		{ "discard", "discarded" },    { "redirect", "redirected to " },
-		{ "reject", "auto-replied" },  { "ereject", "auto-replied" },
-		{ "vacation", "answered" },    { "notify", "announced" },
+		{ "fileinto", "filed into " },  { "keep", "kept in " },
+		{ "discard", "discarded" },     { "redirect", "redirected to " },
+		{ "reject", "refused" },        { "ereject", "refused" },
+		{ "vacation", "auto-replied" }, { "notify", "notification sent" },
 	};
 
 	for (size_t i = 0; i < sizeof(verbs) / sizeof(verbs[0]); i++)

@@ -394,7 +394,7 @@ static enum evaluated check_messages(struct evaluation *e, const Tm__Append *op)
 	if (op->n_messages == 0)
 		return evaluated(e, TM__OUTCOME__CANNOT, "Nothing to append");
 	if (op->n_messages > APPEND_MESSAGES_MAX)
-		return evaluated(e, TM__OUTCOME__TOO_MANY, "Too many messages at once");
+		return evaluated(e, TM__OUTCOME__TOO_MANY, "Too many messages in one command");
 	for (size_t i = 0; i < op->n_messages; i++) {
 		const Tm__AppendMessage *m = op->messages[i];
 
@@ -441,7 +441,7 @@ static enum evaluated take_in(struct append *a)
 	if (!modseqs_are_low(op))
 		return evaluated(e, TM__OUTCOME__LIMIT, eval_modseq_too_high);
 	if (!uids_are_free(a))
-		return evaluated(e, TM__OUTCOME__NAME_EXISTS, "A message has this UID, or had it");
+		return evaluated(e, TM__OUTCOME__NAME_EXISTS, "This UID is or was in use");
 	if (mailbox_now(a->mailbox)->counters.uidnext > UINT32_MAX - APPEND_MESSAGES_MAX)
 		return evaluated(e, TM__OUTCOME__LIMIT, "The mailbox has no UIDs left");
 	if (!threads_are_there(a))

@@ -18,11 +18,11 @@
 
 enum { UIDVALIDITIES_LEFT = 1 << 20 };
 
-const char eval_no_imports[] = "Mail of other servers can be taken over when all nodes are "
+const char eval_no_imports[] = "Importing from other servers is not available until all nodes are "
 			       "upgraded and the cluster is finalized";
 
-const char eval_modseq_too_high[] = "The mod-sequence of the other server is too high: it would "
-				    "leave none for changes here";
+const char eval_modseq_too_high[] = "The imported mod-sequence is too high: it would leave none "
+				    "for later changes";
 
 bool eval_may_import_modseq(uint64_t q)
 {

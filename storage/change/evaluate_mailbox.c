@@ -172,7 +172,7 @@ enum evaluated evaluate_create_mailbox(struct evaluation *e, const Tm__CreateMai
 	if (op->special_use != 0 &&
 	    asker_is_guest(e->op->asker)) /* the owner's mail would go there */
 		return evaluated(e, TM__OUTCOME__USE_ATTR,
-				 "Only its owner can give a mailbox a special use");
+				 "Only the owner can assign a special use to a mailbox");
 	if (account_mailbox_named(a, op->name) != NULL)
 		return evaluated(e, TM__OUTCOME__NAME_EXISTS, "Mailbox already exists");
 	if (!account_has_room(a, 1, strlen(op->name)))
@@ -392,7 +392,7 @@ enum evaluated evaluate_rename_mailbox(struct evaluation *e, const Tm__RenameMai
 	if (!account_has_room(r.account, 1, strlen(op->to)))
 		return evaluated(e, TM__OUTCOME__LIMIT, "Too many mailboxes");
 	if (strcmp(op->from, "INBOX") == 0 && asker_is_guest(e->op->asker))
-		return evaluated(e, TM__OUTCOME__CANNOT, "Only its owner can rename INBOX");
+		return evaluated(e, TM__OUTCOME__CANNOT, "Only the owner can rename INBOX");
 	if (strcmp(op->from, "INBOX") == 0)
 		return rename_inbox(e, r.account, op->to);
 	r.from_bytes = strlen(op->from);

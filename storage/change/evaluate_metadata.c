@@ -123,7 +123,7 @@ static bool set_seen(struct setting *s, const Tm__SetMetadataEntry *to)
 		return false;
 	}
 	if (!to->remove && !span_is(value, "own") && !span_is(value, "common")) {
-		(void)evaluated(e, TM__OUTCOME__CANNOT, "The value must be own or common");
+		(void)evaluated(e, TM__OUTCOME__CANNOT, "The value must be \"own\" or \"common\"");
 		return false;
 	}
 	s->seen = to;

@@ -109,7 +109,7 @@ static enum evaluated begin_or_refuse(struct evaluation *e, const Tm__BeginMove 
 		return NEXT_BATCH;
 	if (outbox_count(e->accounts->outbox) >= OUTBOX_MOVES_MAX)
 		return evaluated(e, TM__OUTCOME__LIMIT,
-				 "Too many moves to other accounts at once, try again later");
+				 "Too many concurrent moves to other accounts, try again later");
 	return begin(e, op, m, uids);
 }
 

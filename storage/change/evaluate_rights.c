@@ -49,7 +49,8 @@ bool eval_may_share_more(struct evaluation *e, const struct account *a)
 		shared += ((const struct mailbox *)value)->rights != NULL;
 	if (sharing_has_room(e->rules, a->name, shared))
 		return true;
-	(void)evaluated(e, TM__OUTCOME__LIMIT, "The account shares as many mailboxes as it may");
+	(void)evaluated(e, TM__OUTCOME__LIMIT,
+			"The account has reached its limit of shared mailboxes");
 	return false;
 }
 
@@ -90,7 +91,8 @@ enum evaluated evaluate_set_rights(struct evaluation *e, const Tm__SetRights *op
 
 	Tm__RightsRow *row = rights_set(m->rights, op, e->arena);
 	if (row_bytes(row) > RIGHTS_MAX_BYTES && row_bytes(row) > row_bytes(m->rights))
-		return evaluated(e, TM__OUTCOME__LIMIT, "Too many identifiers have rights to it");
+		return evaluated(e, TM__OUTCOME__LIMIT,
+				 "The mailbox's access control list is too large");
 	if (row_bytes(row) + row_bytes(m->rights) + 1024 > batch_room(e->batch) &&
 	    e->batch->op_count > 0)
 		return NEXT_BATCH;
@@ -174,7 +176,8 @@ enum evaluated evaluate_note_share(struct evaluation *e, const Tm__NoteShare *op
 	if (known == NULL &&
 	    (!account_has_room(a, 1, strlen(op->owner)) ||
 	     (a->name[0] == '/' && g_tree_nnodes(a->shares) >= SHARES_WITH_ALL_MAX)))
-		return evaluated(e, TM__OUTCOME__LIMIT, "Too many share something with it");
+		return evaluated(e, TM__OUTCOME__LIMIT,
+				 "Too many accounts share mailboxes with this user or group");
 
 	Tm__Record *r = eval_record(e, TM__RECORD__WHAT_SHARE_NOTED);
 	Tm__ShareNoted *s = r->share_noted;
