@@ -121,8 +121,10 @@ def test_each_alert_has_a_test_and_a_section_of_the_manual():
 
 def anchors(page):
     with open(os.path.join(ROOT, page)) as f:
-        return {re.sub(r"[^a-z0-9 -]", "", line.lstrip("#").strip().lower()).replace(" ", "-")
-                for line in f if line.startswith("#")}
+        text = f.read()
+    return set(re.findall(r'<a id="(.*?)">', text)) | {
+        re.sub(r"[^a-z0-9 -]", "", heading.lower()).replace(" ", "-")
+        for heading in re.findall(r"^#+ (.*)", text, re.M)}
 
 
 # --- the dashboard
