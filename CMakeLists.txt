@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(tidemark VERSION 0.9.0 LANGUAGES C)
+project(tidemark VERSION 0.10.0 LANGUAGES C)
 
 set(CMAKE_C_STANDARD 17)
 set(CMAKE_C_EXTENSIONS OFF)
@@ -329,7 +329,7 @@ if(NOT TIDEMARK_FUZZ)
 		target_link_libraries(replay_${what} PRIVATE tm_server)
 		add_test(NAME replay_${what}
 			COMMAND replay_${what} ${CMAKE_SOURCE_DIR}/tests/fuzz/corpus/${what}
-				${CMAKE_SOURCE_DIR}/tests/mail/mime_emails)
+				${CMAKE_SOURCE_DIR}/tests/mail)
 	endforeach()
 else()
 	foreach(file ${FUZZ})

@@ -5,16 +5,16 @@
  * says whether it may be (router_knows()), an evaluation (eval_knows()), and elsewhere in
  * replication node_knows(). A node that is alone knows everything. Pure.
  *
- * To add a feature, add a line with its name and the version of the next release, the last one
- * below. All that is new has that one version. Ask both where an op or a read is sent, since an
+ * To add a feature, add a line with its name and the version after the last released one, and raise
+ * PROTOCOL_NEWEST to that version. Check the feature both where an op or a read is sent, because an
  * older leader ignores fields that it does not know, and where a record is written. */
 #ifndef STORAGE_BASE_FEATURES_H
 #define STORAGE_BASE_FEATURES_H
 
 #include <stdbool.h>
 
-/* Each feature is the version of the protocol that it came with. Released are 1 and 5: what they
- * speak is closed. 2 to 4 never were, and know what 1 knows. */
+/* Each feature is the version of the protocol that it came with. Released are 1, 5 and 6: what
+ * they speak is closed. 2 to 4 never were, and know what 1 knows. */
 enum feature {
 	FEATURE_LARGE = 5,    /* messages above MESSAGE_PRESET_BYTES, log entries in groups */
 	FEATURE_QUOTAS = 5,   /* limits of accounts */
@@ -44,7 +44,7 @@ enum feature {
 	FEATURE_PACE = 6,    /* limits of its own for what an account's programs do */
 	FEATURE_EMAILS = 6,  /* reads of mail as RFC 8621 sees it */
 	FEATURE_NUMBER = 6,  /* what came, changed and went says with which number */
-	PROTOCOL_NEWEST = 6, /* of the next release; its features stand above this line */
+	PROTOCOL_NEWEST = 6, /* the highest version above */
 };
 
 /* `protocol`: the version that the cluster is finalized for. */

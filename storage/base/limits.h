@@ -1,5 +1,6 @@
-/* limits.h: every bound the server has, so that "how much can a client make us hold?" has one
- * answer. Units last in the name. */
+/* limits.h: the limits that several modules share. HTTP, JMAP, POP3 and Sieve have their own
+ * headers of limits, and a limit that only one module uses is defined there. Units come last in a
+ * name. */
 #ifndef STORAGE_BASE_LIMITS_H
 #define STORAGE_BASE_LIMITS_H
 

@@ -2,7 +2,7 @@
 import history
 import pytest
 
-RELEASES = {1: "0b78bc4", 5: "235d6ea"}  # the protocol that it speaks: its commit
+RELEASES = {1: "0b78bc4", 5: "235d6ea", 6: "d3e4ba9d"}  # by protocol: 0.8.0, 0.9.0 and 0.9.1
 
 
 def program(protocol):

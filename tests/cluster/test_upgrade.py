@@ -19,12 +19,13 @@ def protocols(cluster):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("old", [*releases.RELEASES, NOW])
-def test_an_upgrade_node_by_node(make_cluster, old):
-    before = {"TIDEMARKD": binary(), "TIDEMARK_PROTOCOL": str(old)}
-    after = {"TIDEMARKD": binary(), "TIDEMARK_PROTOCOL": str(NOW + 1 if old == NOW else NOW)}
-    if old != NOW:
-        before["TIDEMARKD"] = releases.program(old)
+@pytest.mark.parametrize("release", [*releases.RELEASES, "current"])
+def test_an_upgrade_node_by_node(make_cluster, release):
+    is_current = release == "current"
+    old = NOW if is_current else release
+    before = {"TIDEMARKD": binary() if is_current else releases.program(old),
+              "TIDEMARK_PROTOCOL": str(old)}
+    after = {"TIDEMARKD": binary(), "TIDEMARK_PROTOCOL": str(NOW + 1 if is_current else NOW)}
     new = int(after["TIDEMARK_PROTOCOL"])
     cluster = make_cluster(program=before["TIDEMARKD"])
     assert protocols(cluster) == [old] * 3
@@ -36,8 +37,9 @@ def test_an_upgrade_node_by_node(make_cluster, old):
     both_ways(cluster, frames=min(old, 2))
     if old == 5:
         nothing_is_misunderstood(cluster)
-    with pytest.raises(OpsError, match="an older version of Tidemark is running on node 1, 3"):
-        cluster.ops("finalize")
+    if old < new:
+        with pytest.raises(OpsError, match="an older version of Tidemark is running on node 1, 3"):
+            cluster.ops("finalize")
     t.end()
     assert t.longest < STALL_LIMIT, t.longest
     cluster.ops("restart", "--rolling")
@@ -48,9 +50,10 @@ def test_an_upgrade_node_by_node(make_cluster, old):
     the_old_version_may_come_back(cluster, before, after)
     cluster.ops("finalize")
     cluster.wait_until(lambda _: new_things(cluster, a) == {None}, what="finalized everywhere")
-    if old != NOW:
+    if old < 6:
         cluster.wait_until(lambda _: settled(cluster) > 0, what="older accounts are settled")
-    the_old_version_is_refused(cluster, before, after)
+    if old < new:
+        the_old_version_is_refused(cluster, before, after)
     cluster.wait_healthy()
     for n in cluster.ids():
         assert subjects(cluster.connect(n, a, select="INBOX")) == t.done
