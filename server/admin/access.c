@@ -183,17 +183,48 @@ static bool is_json(const struct request *r)
 
 /* ---- all of it ---- */
 
-static void refuse_request(struct access *a, struct request *r, int status, const char *why,
-			   struct log_field user)
+static void log_refusal(struct access *a, const struct request *r, const char *why,
+			struct log_field user)
 {
 	bool is_known = user.kind != LOG_KIND_END;
 	uint64_t left_out;
 
-	request_error(r, status, why);
 	if (log_limit_allows(&a->refusals, clock_boot_ms(), &left_out))
 		log_warn("admin request refused", LOG_STR("path", r->path.at), LOG_STR("why", why),
 			 is_known ? user : LOG_LEFT_OUT(left_out),
 			 is_known ? LOG_LEFT_OUT(left_out) : LOG_END);
+}
+
+static void refuse_request(struct access *a, struct request *r, int status, const char *why,
+			   struct log_field user)
+{
+	request_error(r, status, why);
+	log_refusal(a, r, why, user);
+}
+
+/* These two log the wording of earlier releases, because operators' log filters match it. */
+static void refuse_unknown(struct access *a, struct request *r, struct log_field user)
+{
+	request_error(r, MHD_HTTP_UNAUTHORIZED,
+		      a->only_tokens
+			      ? "not authorized: this request needs a token (see `tidemark token`)"
+			      : "not authorized: run this as root or as the server's user "
+				"on the server's machine, or send the token in the file "
+				"admin-token of the data directory");
+	log_refusal(a, r,
+		    a->only_tokens
+			    ? "not authorized: this needs a token (tidemark token)"
+			    : "not authorized: this needs root or the server's own user on its "
+			      "machine, or the token in the file admin-token of the data "
+			      "directory",
+		    user);
+}
+
+static void refuse_token(struct access *a, struct request *r)
+{
+	request_error(r, MHD_HTTP_FORBIDDEN,
+		      "this token does not have the right to make this request");
+	log_refusal(a, r, "this token may not do that", LOG_STR("token", r->user.name));
 }
 
 void access_check(struct access *a, struct request *r, const char *method)
@@ -208,18 +239,9 @@ void access_check(struct access *a, struct request *r, const char *method)
 			       "the Host header must be localhost or the address of this port",
 			       user);
 	else if (!is_known(a, r, &user))
-		refuse_request(a, r, MHD_HTTP_UNAUTHORIZED,
-			       a->only_tokens
-				       ? "not authorized: this request needs a token (see "
-					 "`tidemark token`)"
-				       : "not authorized: run this as root or as the server's user "
-					 "on the server's machine, or send the token in the file "
-					 "admin-token of the data directory",
-			       user);
+		refuse_unknown(a, r, user);
 	else if (!admin_user_may(r, method))
-		refuse_request(a, r, MHD_HTTP_FORBIDDEN,
-			       "this token does not have the right to make this request",
-			       LOG_STR("token", r->user.name));
+		refuse_token(a, r);
 	else if (changes && header_of(r, MHD_HTTP_HEADER_ORIGIN) != NULL)
 		refuse_request(a, r, MHD_HTTP_FORBIDDEN, "requests from browsers are not allowed",
 			       user);

@@ -95,7 +95,7 @@ static void give_up(struct job *j)
 	struct sending *m = (struct sending *)j;
 
 	m->answer.said = RELAY_UNAVAILABLE;
-	m->answer.reply = (struct relay_reply){ "too many messages are waiting for the relay" };
+	m->answer.reply = (struct relay_reply){ "too many mails wait for it" };
 	end(m);
 }
 

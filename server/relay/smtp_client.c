@@ -44,7 +44,7 @@ static bool wait_for(struct talk *t, short event)
 	while (!atomic_load(t->server->closing) && clock_boot_ms() < t->server->until_ms)
 		if (poll(&p, 1, LOOK_MILLISECONDS) > 0)
 			return true;
-	give_up(t, RELAY_UNAVAILABLE, "the relay did not answer in time");
+	give_up(t, RELAY_UNAVAILABLE, "no answer in time");
 	return false;
 }
 
@@ -211,7 +211,7 @@ static bool send_text(struct talk *t)
 		put_piece(&t->out, s, &last);
 	}
 	if (s.at == NULL) {
-		give_up(t, RELAY_UNAVAILABLE, "the message cannot be read");
+		give_up(t, RELAY_UNAVAILABLE, "the mail cannot be read");
 		return false;
 	}
 	buf_puts(&t->out, last == '\n' || last == '\r' ? ".\r\n" : "\r\n.\r\n");
@@ -250,14 +250,14 @@ static const char *obstacle(struct talk *t, bool utf8)
 
 	for (size_t i = 0; i <= m->count; i++)
 		if (strpbrk(i == m->count ? m->sender : m->recipients[i], "\r\n") != NULL)
-			return "an address contains a line break";
+			return "an address has a line break";
 	t->answer->is_too_large = t->answer->max_bytes > 0 && t->bytes > t->answer->max_bytes;
 	if (t->answer->is_too_large)
-		return "the message is too large";
+		return "the mail is too large";
 	if (utf8 && !t->takes_utf8)
-		return "the relay does not support UTF-8 in addresses or header fields (SMTPUTF8)";
+		return "it takes no addresses or header fields with UTF-8 (SMTPUTF8)";
 	if (m->is_submission && t->has_8bit && !t->takes_8bit)
-		return "the relay does not support 8-bit messages (8BITMIME)";
+		return "it takes no mail with 8 bits (8BITMIME)";
 	return NULL;
 }
 
@@ -408,7 +408,7 @@ void smtp_client_send(const struct smtp_server *s, const struct relay_mail *m,
 	t->mail = m;
 	t->answer = ret;
 	if (easy == NULL) {
-		give_up(t, RELAY_UNAVAILABLE, "too many messages are waiting for the relay");
+		give_up(t, RELAY_UNAVAILABLE, "too many mails wait for it");
 	} else if (greet(t, easy, s->until_ms - now)) {
 		if (transact(t))
 			(void)send(t->socket, quit, sizeof(quit) - 1, MSG_NOSIGNAL | MSG_DONTWAIT);

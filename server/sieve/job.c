@@ -63,7 +63,7 @@ static void tell_checked(const struct job *j)
 		text = span_str(j->answer->text);
 	} else if (j->end == SIEVE_STOPPED) {
 		v = SIEVE_BAD;
-		text = span_str("error: the script takes too much time or memory to compile\n");
+		text = span_str("error: the script takes too much time or memory to be read\n");
 	}
 	j->checked(j->owner.data, v, text);
 }

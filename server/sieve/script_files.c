@@ -81,8 +81,7 @@ static int read_file(struct script_set *set, const char *file, struct buf *why)
 		return ERR_BAD_INPUT;
 	}
 	if (bytes > SIEVE_SCRIPT_MAX_BYTES) {
-		buf_printf(why, "%s: the script is larger than %d bytes\n", file,
-			   SIEVE_SCRIPT_MAX_BYTES);
+		buf_printf(why, "%s: is larger than %d bytes\n", file, SIEVE_SCRIPT_MAX_BYTES);
 		g_free(text);
 		return ERR_BAD_INPUT;
 	}

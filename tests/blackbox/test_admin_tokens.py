@@ -49,6 +49,7 @@ def test_a_control_panel_manages_one_domain(far):
                           {"addresses": [address]})[0] == status
     for path in "/cluster", "/sharing", "/metrics", "/copy":
         assert panel.call("get", path)[0] in (403, 404), path
+    far.wait_log('why="this token may not do that" token=panel')
     assert panel.do("Delete an account", name="bob@example.org")[0]
     far.wait_log('msg="admin change" by=panel from=127.0.0.1 method=DELETE '
                  'path=/accounts/bob@example.org status=204')

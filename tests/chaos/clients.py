@@ -8,7 +8,7 @@ Told = namedtuple("Told", "ops longest errors")
 ANSWER_LIMIT = 30.0 + 10.0 + 10.0
 OUR_OWN = ("no answer within", "timed out", "Connection refused")  # the client lost its patience
 
-SHOWN_OUT = "BYE The mailbox was deleted or is no longer shared with you"
+SHOWN_OUT = "BYE The mailbox was deleted, or is not shared any more"
 
 
 def read(path, endpoints, excused):

@@ -290,7 +290,7 @@ static const char *mailbox_gone(const struct session *s)
 {
 	return s->selected.account == s->dialog.who.account
 		       ? "The mailbox was deleted"
-		       : "The mailbox was deleted or is no longer shared with you";
+		       : "The mailbox was deleted, or is not shared any more";
 }
 
 void session_unselect(struct session *s)

@@ -69,7 +69,7 @@ static const struct smtp_address *parse_utf8(const char *text, const char **erro
 	if (open != NULL && end > open && end[1] == '\0')
 		text = t_strdup_until(open + 1, end);
 	if (!uni_utf8_str_is_valid(text)) {
-		*error_r = "the address is not valid UTF-8";
+		*error_r = "it is not UTF-8";
 		return NULL;
 	}
 	return smtp_address_parse_mailbox(pool_datastack_create(), text, 0, &a, error_r) < 0 ? NULL

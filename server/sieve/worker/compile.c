@@ -47,7 +47,7 @@ static void look_at_command(struct look *l, const struct sieve_ast_node *n)
 	if (l->sends || strcasecmp(n->identifier, "redirect") != 0)
 		return;
 	sieve_error(l->errors, sieve_error_script_location(l->script, n->source_line),
-		    "redirect is not available: this server is not configured to send mail");
+		    "redirect is not available: this server sends no mail");
 	l->good = false;
 }
 

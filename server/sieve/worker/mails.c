@@ -105,12 +105,12 @@ static int finish(const struct sieve_script_env *env, void *handle, const char *
 	if (w->mail->text > 0 && w->mail->redirected && r->hops > SIEVE_HOPS_MAX) {
 		frame_files_close(&r->texts, r->texts.count - 1);
 		give_up(env, w);
-		*ret_error = "the message is in a mail loop";
+		*ret_error = "the message goes in circles";
 		return 0; /* never: so it is kept */
 	}
 	if (w->mail->text == 0) {
 		give_up(env, w);
-		*ret_error = "the message is too large";
+		*ret_error = "the mail is too large";
 		return -1;
 	}
 	w->mail->own = r->own;
