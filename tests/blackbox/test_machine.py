@@ -1,15 +1,17 @@
 """This machine, as operators' commands see and change it (ops/python/tidemark/machine.py and
 its neighbours). It is a folder here."""
+import contextlib
 import getpass
 import os
 import subprocess
 import sys
+from types import SimpleNamespace
 
 import pytest
 
 from server import ROOT, binary
 from tidemark import machine as machines
-from tidemark.node import services as service_module
+from tidemark.node import restart, services as service_module
 from tidemark.configuration import Configuration
 from tidemark.machine import Machine
 from tidemark.messages import Trouble
@@ -68,6 +70,25 @@ def test_what_a_machine_is(tmp_path):
     assert m.is_node() and m.is_half_forgotten()
     with pytest.raises(Trouble, match="cluster.advertise is not set"):
         m.address()
+
+
+RELEASE_0_8_0 = "printf 'tidemarkd: unknown option or value\\nusage: tidemarkd ..\\n' >&2; exit 1"
+
+
+@pytest.mark.parametrize("script, finalized, refusal", [
+    (RELEASE_0_8_0, 1, None), (RELEASE_0_8_0, 5, "is older than"),
+    ("echo tidemarkd 0.9.0, protocol 5", 5, None),
+    ("echo tidemarkd 0.9.0, protocol 5", 6, "is older than"),
+    ("echo missing library >&2; exit 127", 1, "was not restarted: missing library")])
+def test_a_rollback_is_possible_until_the_upgrade_is_finalized(tmp_path, script, finalized,
+                                                               refusal):
+    program = tmp_path / "tidemarkd"
+    program.write_text("#!/bin/sh\n%s\n" % script)
+    program.chmod(0o755)
+    node = SimpleNamespace(machine=SimpleNamespace(program=str(program)),
+                           page=lambda: {"coordinator": {"protocol": finalized}})
+    with pytest.raises(Trouble, match=refusal) if refusal else contextlib.nullcontext():
+        restart.refuse_older(node)
 
 
 def test_a_service_without_systemd(tmp_path, monkeypatch):

@@ -83,10 +83,14 @@ def take_program(node: Node, brings_program: bool) -> None:
 
 def speaks(machine: Machine) -> int:
     """The protocol of the program that is started next."""
-    version = subprocess.run([machine.program, "--version"], stdout=subprocess.PIPE, text=True,
-                             check=False).stdout
-    found = re.search(r"protocol (\d+)", version)
-    return int(found.group(1)) if found else 0
+    done = subprocess.run([machine.program, "--version"], capture_output=True, text=True,
+                          check=False)
+    if found := re.search(r"protocol (\d+)", done.stdout):
+        return int(found.group(1))
+    if "usage: tidemarkd" in done.stderr:
+        return 1  # release 0.8.0, which has no --version
+    raise Trouble("`%s --version` failed, so the node was not restarted: %s" %
+                  (machine.program, done.stderr.strip() or "exit code %d" % done.returncode))
 
 
 def refuse_older(node: Node) -> None:
