@@ -4,6 +4,7 @@ import json
 import os
 import signal
 import subprocess
+import time
 
 import pytest
 
@@ -226,6 +227,19 @@ def test_what_is_not_to_be_remembered():
         deliver(server, "ann", simple_mail(subject="secret"))
         code, text = trace(server, "ann")
         assert code == 1 and "has no history yet" in text
+
+
+def test_an_empty_result_names_the_option_that_may_have_hidden_the_message():
+    with open_server() as server:
+        server.admin.add("ann", "pw")
+        deliver(server, "ann", simple_mail(subject="invoice"))
+        later = time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(time.time() + 1))
+        for options, wanted in ((["--subject", "invoice", "--since", later], "an earlier --since"),
+                                (["--subject", "letter"], "history.subjects"),
+                                (["--folder", "Work"], "Omit --folder"),
+                                (["--message-id", "letter@example.org"], "your MTA")):
+            code, text = trace(server, "ann", *options)
+            assert code == 1 and wanted in text and ("MTA" in text) == ("MTA" in wanted), text
 
 
 def test_who_was_there_before_all_that_is_remembered():

@@ -167,6 +167,25 @@ def options() -> argparse.Namespace:
     return p.parse_args(words_of(sys.argv[1:]))
 
 
+def why_nothing_matches(story: Story, o: argparse.Namespace, since: float) -> str:
+    """Points to the MTA only if neither the period nor a filter can have hidden the message."""
+    if not story.began:
+        return "this account has no history yet"
+    if any(chosen(story, o.message_id, o.subject, o.folder)):
+        return ("no matching message has an event since %s; use an earlier --since to see older "
+                "events" % time_text(since))
+    history = "the account history, which begins at %s," % time_text(story.began)
+    if o.subject:
+        return ("%s has no message with this subject. Subjects are recorded only while "
+                "history.subjects is true; try --message-id" % history)
+    if o.folder:
+        return ("%s has no message in a folder with exactly this name. Omit --folder to see the "
+                "messages of all folders" % history)
+    return ("%s has no %s. If the message was sent after that time, check in the log of your MTA "
+            "whether the message was delivered to this account"
+            % (history, "message with this Message-ID" if o.message_id else "messages"))
+
+
 def run() -> int:
     o = options()
     asked = bool(o.message_id or o.subject or o.folder)
@@ -183,11 +202,7 @@ def run() -> int:
     else:
         print_mails(story, mails, history["name"])
     if not mails:
-        say("no matching message found. If the message was sent after %s, it never reached "
-            "Tidemark: check the log of your MTA. Older messages are listed only if they have "
-            "changed since then"
-            % time_text(story.began) if story.began else
-            "this account has no history yet")
+        say(why_nothing_matches(story, o, since))
     return 0 if mails else 1
 
 
