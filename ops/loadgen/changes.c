@@ -13,7 +13,7 @@ static void reserve(struct changes *c, size_t more)
 		room *= 2;
 	c->at = realloc(c->at, room * sizeof(*c->at));
 	if (c->at == NULL)
-		bench_die("no memory");
+		bench_die("out of memory");
 	c->room = room;
 }
 

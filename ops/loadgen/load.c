@@ -134,7 +134,7 @@ static void watch_run(struct load *l, struct result *r)
 	sleep_until(l->end_us);
 	r->after = process_usage(o->pids, o->pids_count, true);
 	if (command != 0 && (waitpid(command, &status, 0) != command || status != 0))
-		bench_die("this failed: %s", o->at_command);
+		bench_die("the command of --at failed: %s", o->at_command);
 }
 
 static void run_workers(struct load *l, struct tally *total, struct result *r)
@@ -144,7 +144,7 @@ static void run_workers(struct load *l, struct tally *total, struct result *r)
 	pthread_barrier_t ready;
 
 	if (pthread_barrier_init(&ready, NULL, o->threads + 1) != 0)
-		bench_die("no barrier");
+		bench_die("cannot create a thread barrier");
 	start_workers(l, workers, &ready);
 	(void)pthread_barrier_wait(&ready);
 	l->begin_us = now_us() + (uint64_t)(o->warm_up * 1e6);

@@ -128,7 +128,8 @@ static void take_at(struct load_options *o, char *text)
 static void take_endpoint(struct endpoint *list, unsigned *count, char *text)
 {
 	if (*count == ENDPOINTS_MAX)
-		bench_die("--server may be given at most %d times", ENDPOINTS_MAX);
+		bench_die("--server, --lmtp and --jmap may each be given at most %d times",
+			  ENDPOINTS_MAX);
 	endpoint_parse(&list[(*count)++], text);
 }
 

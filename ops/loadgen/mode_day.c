@@ -49,7 +49,7 @@ static void add_mail(struct user *u)
 		u->room = u->room > 0 ? u->room * 2 : 1024;
 		u->mails = realloc(u->mails, u->room);
 		if (u->mails == NULL)
-			bench_die("no memory");
+			bench_die("out of memory");
 	}
 	u->mails[++u->uids] = 0;
 	u->counts[INBOX]++;

@@ -101,7 +101,7 @@ static enum answer check(struct load *l, const struct jmap_account *a, const cha
 			   jmap_response(all, 1, "error") == NULL;
 
 	if (is_answered && !is_page_right(l, a, all))
-		load_wrong(l, &l->wrong, "this is not the first page: %s", answer);
+		load_wrong(l, &l->wrong, "Email/query did not return the first page: %s", answer);
 	json_decref(all);
 	return is_answered ? ANSWER_COUNTS : ANSWER_NO;
 }
@@ -121,7 +121,7 @@ static void prepare(struct load *l)
 	marks_make(l, &p->marks, accounts);
 	find_page(p, l->options->messages);
 	if (check(l, accounts, first) == ANSWER_NO)
-		bench_die("no page: %.300s", first);
+		bench_die("Email/query failed: %.300s", first);
 	g_free(first);
 	for (unsigned i = 0; i < l->options->clients; i++) {
 		struct viewer *v = l->clients[i].state = bench_alloc(1, sizeof(*v));

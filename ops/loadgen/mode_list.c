@@ -141,7 +141,7 @@ static enum answer answered(struct client *c, char *line)
 	if (!response_ok(line))
 		return ANSWER_NO;
 	if (*count != l->options->mailboxes)
-		load_wrong(l, &l->wrong, "%u mailboxes were listed, there are %u", *count,
+		load_wrong(l, &l->wrong, "LIST returned %u mailboxes instead of %u", *count,
 			   l->options->mailboxes);
 	return ANSWER_COUNTS;
 }

@@ -86,7 +86,7 @@ static enum answer answered(struct client *c, char *line)
 	if (s->what == SAVE)
 		s->saved = s->seen;
 	if (s->seen != s->saved || s->saved == 0)
-		load_wrong(l, &l->wrong, "$ has %llu messages, %llu were saved",
+		load_wrong(l, &l->wrong, "the saved result $ has %llu messages instead of %llu",
 			   (unsigned long long)s->seen, (unsigned long long)s->saved);
 	return ANSWER_COUNTS;
 }

@@ -31,7 +31,7 @@ void *bench_alloc(size_t count, size_t bytes)
 	void *p = calloc(count > 0 ? count : 1, bytes);
 
 	if (p == NULL)
-		bench_die("no memory");
+		bench_die("out of memory");
 	return p;
 }
 
@@ -62,7 +62,7 @@ void endpoint_parse(struct endpoint *e, char *text)
 	e->host = text;
 	e->port = colon + 1;
 	if (getaddrinfo(e->host, e->port, &hints, &list) != 0)
-		bench_die("%s:%s: no such address", e->host, e->port);
+		bench_die("cannot resolve %s:%s", e->host, e->port);
 	memcpy(&e->address, list->ai_addr, list->ai_addrlen);
 	e->address_bytes = list->ai_addrlen;
 	freeaddrinfo(list);
@@ -90,7 +90,7 @@ static bool begin_tls(struct wire *w, SSL_CTX *tls)
 {
 	w->tls = SSL_new(tls);
 	if (w->tls == NULL || SSL_set_fd(w->tls, w->fd) != 1)
-		bench_die("no memory for TLS");
+		bench_die("out of memory for TLS");
 	int rc = SSL_connect(w->tls);
 
 	if (rc == 1 || SSL_get_error(w->tls, rc) == SSL_ERROR_WANT_READ)

@@ -148,8 +148,8 @@ static const struct operation {
 	  "prints the next step.",
 	  "state*:member|draining|removed|lost", 204, NULL, "404 409 503" },
 	{ "/cluster/accept", "POST",
-	  "Recover the cluster after etcd has lost data. etcd is the new etcd endpoint. Prefer "
-	  "`tidemark node recover`.",
+	  "Recover the cluster after etcd has lost data. The field `etcd` is the URL of the new "
+	  "etcd. Prefer `tidemark node recover`.",
 	  "etcd:string", 204, NULL, "409 503" },
 	{ "/cluster/finalize", "POST",
 	  "Finalize an upgrade after all nodes have been upgraded. Prefer `tidemark node "

@@ -155,7 +155,7 @@ const struct option options[] = {
 	  .doc = "Addresses to listen on for IMAP over implicit TLS." },
 	{ "pop3.listen", OPTION_LISTENS, AT(pop3), .max = CONFIG_LIST_MAX, .preset = "[]",
 	  .doc = "Addresses to listen on for POP3 with STLS, usually \"*:110\". POP3 is off unless "
-		 "this or the next option is set." },
+		 "pop3.listen or pop3s.listen is set." },
 	{ "pop3s.listen", OPTION_LISTENS, AT(pop3s), .max = CONFIG_LIST_MAX, .preset = "[]",
 	  .doc = "Addresses to listen on for POP3 over implicit TLS, usually \"*:995\"." },
 	{ "lmtp.listen", OPTION_LISTENS, AT(lmtp), .max = CONFIG_LIST_MAX, .preset = "127.0.0.1:24",
@@ -244,7 +244,7 @@ const struct option options[] = {
 	{ "jmap.tls", OPTION_LISTENS, AT(jmap_tls), .max = CONFIG_LIST_MAX, .preset = "[]",
 	  .doc = "Addresses to listen on for JMAP over HTTPS, usually \"*:443\". JMAP is off "
 		 "unless "
-		 "this or the next option is set." },
+		 "jmap.tls or jmap.listen is set." },
 	{ "jmap.listen", OPTION_LISTENS, AT(jmap), .max = CONFIG_LIST_MAX, .preset = "[]",
 	  .doc = "Addresses to listen on for JMAP over plain HTTP, such as \"127.0.0.1:8080\", for "
 		 "a reverse proxy that terminates TLS. The proxy must send X-Forwarded-For and "
@@ -525,9 +525,9 @@ const struct option options[] = {
 	  .doc = "How long expunged messages stay in a recovery folder, for example 14d. Users can "
 		 "read the messages there and move them back. The folder does not count toward the "
 		 "quota, but its size is limited to the size of the account's quota. 0 turns the "
-		 "folder off and deletes existing recovery folders with their contents. Can be "
-		 "overridden per account (tidemark account keep-deleted). Must be the same on all "
-		 "nodes." },
+		 "feature off: existing recovery folders receive no more messages and are deleted "
+		 "after 30 days. Can be overridden per account (tidemark account keep-deleted). "
+		 "Must be the same on all nodes." },
 	{ "accounts.deleted-folder", OPTION_STRING, AT(accounts.deleted_folder), .max = 200,
 	  .flaw = folder_flaw, .allowed = "a name without \"/\"", .preset = "Deleted mail",
 	  .reloadable = true,
@@ -537,7 +537,7 @@ const struct option options[] = {
 	  .reloadable = true,
 	  .doc = "Default quota: total size of the mail of an account that has no limit of its own "
 		 "(tidemark account quota). 0 means no limit. Must be the same on all nodes, like "
-		 "the next two options." },
+		 "quota.messages and quota.mailboxes." },
 	{ "quota.messages", OPTION_NUMBER, AT(quota.messages), .max = (uint64_t)1 << 60,
 	  .preset = "0", .reloadable = true,
 	  .doc = "Default quota: number of messages of an account. 0 means no limit." },
@@ -569,7 +569,7 @@ const struct option options[] = {
 	  .doc = "Client certificate of this node for etcd, in PEM." },
 	{ "cluster.etcd-key", OPTION_STRING, AT(cluster.etcd_key),
 	  .example = "/etc/tidemark/etcd.key", .required = true, .apart = true,
-	  .doc = "Private key of that certificate, in PEM." },
+	  .doc = "Private key of this node's client certificate for etcd, in PEM." },
 	{ "cluster.key", OPTION_STRING, AT(cluster.key), .example = "/etc/tidemark/cluster.key",
 	  .required = true, .apart = true, .reloadable = true,
 	  .doc = "File with the cluster key, which encrypts the traffic between nodes: one or two "

@@ -42,8 +42,9 @@ static enum evaluated begin(struct evaluation *e, struct account *a, const char 
 	const char *name = free_name(e, a, wanted);
 
 	if (name == NULL || !account_has_room(a, 2, 2 * strlen(name)))
-		return evaluated(e, TM__OUTCOME__LIMIT,
-				 "No unused name is available for the Deleted mail folder");
+		return evaluated(
+			e, TM__OUTCOME__LIMIT,
+			"The account has no room or no unused name for the Deleted mail folder");
 	(void)eval_create(e, a, name, USE_KEPT);
 	eval_subscribe(e, a, name, true, false); /* else programs do not show it */
 	note_in_row(e, a, true, 0);

@@ -201,7 +201,7 @@ def soon_of(node: int, f: Figures, commands: Commands) -> Iterator[Trouble]:
 def backup_of(name: str, at: float, commands: Commands) -> Iterator[Trouble]:
     if not commands.backs_up or at < 0 or time.time() - at < BACKUP_SECONDS:
         return
-    yield Trouble("%s: %s" % (name, "no backup has completed" if at else "there is no backup"),
+    yield Trouble(name + (": no new backup has completed" if at else ": there is no backup"),
                   "None now, but mail that is not in a backup cannot be restored if it is lost.",
                   "journalctl -u tidemark-backup" if at else
                   "systemctl enable --now tidemark-backup.timer", at, soon=True)

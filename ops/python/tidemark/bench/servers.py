@@ -146,14 +146,14 @@ def everybody(jmap=False):
     port = free_ports()
     dovecots = [
         Peer("dovecot", "Dovecot, mail_fsync=optimized (its default)",
-             "mail that came in; flags only in the page cache", "dovecot", port + 200),
-        Peer("dovecot-always", "Dovecot, mail_fsync=always", "everything, one copy", "dovecot",
+             "new messages, but not flag changes", "dovecot", port + 200),
+        Peer("dovecot-always", "Dovecot, mail_fsync=always", "all changes, on one disk", "dovecot",
              port + 210, "always"),
     ]
     return dovecots * (not jmap) + [
-        Peer("cyrus", "Cyrus", "everything, one copy", "cyrus", port + 220, jmap=jmap),
-        Tidemark("tidemark", "Tidemark, one node", "everything, one copy", 1, port, jmap=jmap),
+        Peer("cyrus", "Cyrus", "all changes, on one disk", "cyrus", port + 220, jmap=jmap),
+        Tidemark("tidemark", "Tidemark, one node", "all changes, on one disk", 1, port, jmap=jmap),
         Tidemark("tidemark-3", "Tidemark, three nodes",
-                 "everything, on each node that is in sync: three copies, at least two", 3,
+                 "all changes, on every in-sync replica (normally three, at least two)", 3,
                  port + 100, jmap=jmap),
     ]

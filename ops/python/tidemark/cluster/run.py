@@ -105,8 +105,8 @@ class Server:
         with open(self.log, "ab") as log:
             if self.said.restored and subprocess.run([*command, "--restored"],
                                                      stdout=log).returncode != 0:
-                raise Trouble("cannot use the backup in %s; see the log %s" %
-                              (self.file("mail"), self.log))
+                raise Trouble("cannot use the backup in %s; see the error above" %
+                              self.file("mail"))
             self.child = self.process.start(command, log)
         wait_for(READY_SECONDS, lambda: self.has_ended() or self.admin.is_ready())
         if self.has_ended() or not self.admin.is_ready():

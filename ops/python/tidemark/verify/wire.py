@@ -108,7 +108,7 @@ class Connection:
             raise
         except Lost as e:
             if isinstance(e.__cause__, TimeoutError):
-                raise Lost("no response within %g s" % self.target.timeout) from e
+                raise Lost("no answer within %g s" % self.target.timeout) from e
             raise Lost(str(e).removeprefix(": ")) from e
 
     def sort_in(self, r: Response) -> None:
