@@ -117,8 +117,9 @@ groups:
             {{ $value | humanizeDuration }}"
           description: >-
             When the certificate expires, mail clients will refuse to connect or, if it is an etcd
-            certificate, the node will lose its connection to etcd. Renew the certificate, then run
-            `systemctl reload tidemarkd`.
+            certificate, the node will lose its connection to etcd. Renew a mail certificate and
+            run `systemctl reload tidemarkd`. To renew an etcd certificate, run
+            `tidemark node restart`.
           runbook_url: file:///usr/share/doc/tidemark/ops/README.md#certificates
 
       - alert: TidemarkMailDeferred
