@@ -34,7 +34,7 @@ def old(tmp_path):
         assert s.stop() == 0
 
 
-@pytest.mark.parametrize("protocol", [1, 5])
+@pytest.mark.parametrize("protocol", [1, 5, 6])
 def test_all_is_there_and_goes_on(old, protocol):
     s, found = old(protocol)
     assert released.read(s, protocol) == found
@@ -82,7 +82,7 @@ def joe_by_jmap(s):
     return Mail(s, SimpleNamespace(name="joe", password=released.PASSWORD))
 
 
-@pytest.mark.parametrize("protocol", [1, 5])
+@pytest.mark.parametrize("protocol", [1, 5, 6])
 def test_jmap_shows_older_mail_and_follows_it(old, protocol):
     """Its rows do not say with which number it came, and each mailbox has counted alone."""
     s, _ = old(protocol, jmap=True)
