@@ -232,7 +232,7 @@ static void refuse_head(struct http_session *s, int status)
 {
 	s->must_close = true;
 	http_refuse(s, (unsigned)-status,
-		    status == -400   ? "The request is not a valid HTTP/1.1 request"
+		    status == -400   ? "The request is not a valid HTTP request"
 		    : status == -431 ? "The request header is too large"
 				     : "The request uses an HTTP version or feature that this "
 				       "server does not support");

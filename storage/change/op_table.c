@@ -32,7 +32,7 @@ static enum evaluated unknown_op(struct evaluation *e)
 /* clang-format off */
 #define NO_STEP ((struct op_step){ .kind = STEP_FORBIDDEN })
 #define ADDS ((struct op_step){ .kind = STEP_ADDS_MESSAGES })
-#define NAMES(mailbox, uids, rights) ((struct op_step){ STEP_NAMES_MESSAGES, mailbox, uids, rights })
+#define NAMES(box, uids, rights) ((struct op_step){ STEP_NAMES_MESSAGES, box, uids, rights })
 
 /* X(name, access, is an import, frees space, as a step of ChangeEmails, evaluation)
  *

@@ -15,7 +15,8 @@
 /* clang-format off */
 #define RECORD_TABLE(X) \
 	X(MESSAGES_ADDED, messages_added, m->account, m->mailbox, m->counters, m->usage, NULL, OK) \
-	X(MESSAGES_COPIED, messages_copied, m->account, m->target, m->counters, m->usage, NULL, OK) \
+	X(MESSAGES_COPIED, messages_copied, m->account, m->target, m->counters, m->usage, \
+	  NULL, OK) \
 	X(FLAGS_CHANGED, flags_changed, m->account, m->mailbox, m->counters, NULL, NULL, OK) \
 	X(MESSAGES_EXPUNGED, messages_expunged, m->account, m->mailbox, m->counters, m->usage, \
 	  NULL, OK) \
