@@ -188,7 +188,7 @@ class Person:
 
 
 def test_every_command_is_here():
-    with open(os.path.join(ROOT, "server", "command", "commands.c")) as f:
+    with open(os.path.join(ROOT, "server", "imap", "command", "commands.c")) as f:
         commands = set(re.findall(r'\[CMD_\w+\] = \{ "(\w+)"', f.read()))
     used = {re.sub("^2:", "", step).split()[0] for step in STEPS}
     assert commands - NAMELESS - {"NAMESPACE"} == used - NAMELESS

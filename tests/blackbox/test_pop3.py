@@ -165,7 +165,7 @@ def test_more_messages_than_fit_the_output(pop, account, c):
     for _ in range(4):
         assert p.line().startswith("+OK 15000 messages")
         assert p.lines().count(b"\r\n") == 15000
-    assert p.line() == "+OK Nothing done"
+    assert p.line() == "+OK NOOP completed"
 
 
 # ---- lines ----

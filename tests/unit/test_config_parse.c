@@ -233,7 +233,8 @@ START_TEST(mistakes_say_where_and_what_is_allowed)
 	       "sharing, "
 	       "history, admin, tls, auth, users, oauth, limits, proxy, accounts, quota, "
 	       "search, log, memory, cluster\n"
-	       "t.yaml:2:7: data: aliases are not supported; put a value that begins with * in "
+	       "t.yaml:2:7: data: YAML aliases are not supported; put a value that begins with * "
+	       "in "
 	       "quotes\n");
 }
 END_TEST
