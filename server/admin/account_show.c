@@ -111,8 +111,12 @@ static void on_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 		fail(s, f->outcome);
 		return;
 	}
+	const struct router *router = front_router(front_of(s->pending->accounts->loop));
+
 	set(s, "name", json_string(s->pending->name));
 	s->asker = asker_of(s, row);
+	set(s, "partition", json_integer(router_partition(router, s->pending->name).v));
+	set(s, "id", json_integer((json_int_t)row->id));
 	set(s, "created", json_integer(row->created));
 	set(s, "password", json_boolean(row->n_verifiers > 0 || row->hash[0] != '\0'));
 	set(s, "blocked", row->blocked[0] == '\0' ? json_null() : json_string(row->blocked));

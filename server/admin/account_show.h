@@ -2,7 +2,7 @@
  * "I can't log in". As JSON:
  *
  *	"odd"             [{"what":..,"text":..},..]: what needs attention, the worst first
- *	"name" ..         created, password, blocked, networks, groups, app_passwords
+ *	"name" ..         partition, id, created, password, blocked, networks, groups, app_passwords
  *	"quota"           as the page /accounts/NAME/quota
  *	"folders", "shared_by_others"    show_folders.h
  *	"scripts"         [{"name":..,"bytes":..,"active":..},..]

@@ -189,8 +189,10 @@ static const struct named {
 	  "networks. more_sessions is the number of sessions omitted from the list. today covers "
 	  "the time since midnight UTC. logins, failures (failed logins), filters and changes (to "
 	  "messages and folders) list recent events that the nodes remember, newest first. "
-	  "nodes_missing lists the nodes that did not answer.",
-	  "name*:string created*:time password*:boolean blocked*:string? networks*:[string] "
+	  "nodes_missing lists the nodes that did not answer. partition and id together identify "
+	  "the account; a new account that reuses the name has a different id.",
+	  "name*:string partition*:integer id*:integer "
+	  "created*:time password*:boolean blocked*:string? networks*:[string] "
 	  "groups*:[string] app_passwords*:[AppPassword] quota*:Quota folders*:[Folder] "
 	  "shared_by_others*:[Received] scripts*:[Script] sessions*:[Session] "
 	  "more_sessions*:integer today*:[Today] logins*:[Happening] failures*:[Happening] "

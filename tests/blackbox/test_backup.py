@@ -20,6 +20,7 @@ import moves
 from imapc import Lit
 from tidemark.backup import words
 from tidemark.backup.back import Known, known
+from tidemark.backup.identity import Identity
 from tidemark.backup.pace import Done, Pace
 from tidemark.backup.present import Moment, Present
 from tidemark.backup.vault import Content, Run, Share
@@ -225,8 +226,8 @@ def test_a_deleted_account_comes_back_with_its_passwords(place):
     was = admin.list()
     admin.delete("joe")
     assert "--into" in place.ops("restore", "joe", code=1)[0]
-    _, r = place.ops("restore", "joe", "--into")
-    assert r["added"] == 1 and not r["problems"]
+    said, r = place.ops("restore", "joe", "--into")
+    assert r["added"] == 1 and not r["problems"] and "earlier account" not in said
     for password in ("secret", phone["password"]):
         with imapc.Client(place.server.host, place.server.ports["imap"]) as c:
             c.login("joe", password)
@@ -313,6 +314,51 @@ def test_what_was_deleted_comes_back(place):
             said, r = place.ops("undelete", "joe", *folder)
             assert r["added"] == back and r["backups"] <= 1, said
         assert mails(c, "-rf") == (was, 2) and mails(c)[1] == 1
+
+
+def test_undelete_skips_an_earlier_account_and_restore_warns(place):
+    with place.client() as c:
+        append(c, ["private"])
+    place.ops("backup")
+    backed_up = time.time()
+    wait_until(lambda: int(time.time()) > backed_up)  # Backups are named by the second.
+    place.server.admin.delete("joe")
+    place.server.admin.add("joe", "secret")
+    said, r = place.ops("undelete", "joe")
+    assert r["added"] == 0 and "skipping the backups of an earlier account" in said
+    with place.client() as c:
+        assert mails(c) == ({}, 0)
+    first = place.ops("restore", "--list")[1].splitlines()[0]
+    said, r = place.ops("restore", "joe", "--at", first)
+    assert r["added"] == 1 and "warning: the backup holds an earlier account" in said
+
+
+def test_accounts_created_in_the_same_second_differ_by_their_ids():
+    first, second, of_old_node = Identity(7, (3, 1)), Identity(7, (3, 2)), Identity(7, None)
+    assert first.is_same(first) and not first.is_same(second)
+    assert first.is_same(of_old_node) and not Identity(8, (3, 1)).is_same(of_old_node)
+
+
+@pytest.mark.slow
+def test_undelete_shares_no_folder_with_a_reused_name(place):
+    admin = place.server.admin
+    with place.client() as c:
+        c.okay("CREATE Work")
+        append(c, ["plan"], "Work")
+        for name in "ann", "bob":
+            admin.add(name, "secret")
+            c.okay("SETACL Work %s lr" % name)
+        next_second()
+        place.ops("backup")
+        assert "earlier account" not in place.ops("restore", "joe", "--into")[0]
+        next_second()
+        admin.delete("bob")
+        admin.add("bob", "secret")
+        c.okay("DELETE Work")
+        said, r = place.ops("undelete", "joe")
+        assert r["added"] == 1 and "not sharing Work with bob" in said
+    work, = [f for f in admin.checked("GET", "/accounts/joe")["folders"] if f["name"] == "Work"]
+    assert "ann" in json.dumps(work) and "bob" not in json.dumps(work)
 
 
 def test_lists_of_messages_are_read_without_the_general_parser(place, monkeypatch):

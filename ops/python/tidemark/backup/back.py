@@ -143,8 +143,11 @@ def annotations_of(account: Tidemark, name: str) -> dict[str, bytes]:
 class Back:
     """From one account, as it was, into one that is in use."""
 
-    def __init__(self, then: Tidemark, now: Tidemark, result: Result, progress: Progress) -> None:
+    def __init__(self, then: Tidemark, now: Tidemark, result: Result, progress: Progress,
+                 may_grant: Callable[[str, str], bool] = lambda folder, identifier: True) -> None:
+        """`may_grant` decides whether an identifier gets its rights to a recreated folder."""
         self.then, self.now, self.result, self.progress = then, now, result, progress
+        self.may_grant = may_grant
         self.texts: dict[str, bytes] = {}  # of what was put back: see read_texts()
         self.there, self.here = then.mailboxes(), now.mailboxes()
 
@@ -186,7 +189,7 @@ class Back:
         for answer in self.then.imap.ask(b"GETACL " + wire_name(name)):
             values = [text_of(v) for v in parse(answer)[2:]] if answer[:4] == b"ACL " else []
             for who, rights in zip(values[::2], values[1::2]):
-                if who.lower() != self.result.account.lower():
+                if who.lower() != self.result.account.lower() and self.may_grant(name, who):
                     self.change(b"SETACL %s %s %s" % (wire_name(name), quote(who), quote(rights)),
                                 "%s: cannot restore the access rights of %s" % (name, who))
 

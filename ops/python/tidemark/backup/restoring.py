@@ -13,6 +13,7 @@ from tidemark.backup.back import MADE, Back
 from tidemark.backup.choose import near, newest_before
 from tidemark.backup.commands import main, server_options, tell, words_of
 from tidemark.backup.everything import restore_all
+from tidemark.backup.identity import identity_of
 from tidemark.backup.taking import catch_up
 from tidemark.backup.unpack import Wanted, past
 from tidemark.backup.vault import Share, Vaults
@@ -85,6 +86,14 @@ class Restoring:
             say("recreated the account %s with its previous password" % name)
         self.gone -= names
 
+    def warn_if_earlier(self, there: Here, name: str) -> None:
+        """Warns if the backup's account with this name is not the current account."""
+        then, now = identity_of(there.admin, name), identity_of(self.here.admin, name)
+        if not then.is_same(now):
+            say("%s: warning: the backup holds an earlier account with this name (created %s). "
+                "Restoring it into the current account (created %s), which may belong to a "
+                "different user" % (name, time_text(then.created), time_text(now.created)))
+
     def from_run(self, at: int, share: Share, wanted: list[str]) -> list[str]:
         """The accounts that this run does not have."""
         run = share.run(at)
@@ -92,10 +101,13 @@ class Restoring:
         with past(self.options.program, Wanted(share, run, self.moment, one),
                   self.look) as (there, reached):
             known = there.admin.accounts()
-            self.make(there, self.gone & known)
+            recreated = self.gone & known
+            self.make(there, recreated)
             for name in wanted:
                 if name.lower() not in known:
                     continue
+                if name.lower() not in recreated:
+                    self.warn_if_earlier(there, name)
                 then, now = there.account(name), self.here.account(name)
                 try:
                     self.results.append(self.account(then, now, name, reached))

@@ -6,11 +6,13 @@ from contextlib import contextmanager
 
 from tidemark.backup.back import MADE, Back, Known, known
 from tidemark.backup.elsewhere import Elsewhere, is_in
+from tidemark.backup.identity import identity_of, is_name_reused
 from tidemark.backup.present import Moment, Present
 from tidemark.backup.unpack import Wanted, past
 from tidemark.backup.vanished import Last, Vanished, copied
 from tidemark.backup.vault import Share
-from tidemark.backup.words import counted, number_text
+from tidemark.backup.words import counted, number_text, time_text
+from tidemark.migrate.admin import Admin
 from tidemark.migrate.here import Here
 from tidemark.migrate.mail import Result
 from tidemark.migrate.tidemark import Target, Tidemark
@@ -24,10 +26,13 @@ ALL = "1:*"
 
 class Reviving:
     """`folders`: their names in lower case; none: all."""
+    backup: tuple[Admin, float]  # the server and the time of the backup that account_at() has open
 
     def __init__(self, program: str, here: Here, account: str, folders: set[str]) -> None:
         self.program, self.here, self.account, self.folders = program, here, account, folders
         self.now = here.account(account)
+        self.identity = identity_of(here.admin, account)
+        self.has_skipped_earlier = False
         self.present = Present(self.now)
         self.elsewhere = Elsewhere(self.present)
         boxes = self.present.boxes
@@ -50,7 +55,8 @@ class Reviving:
 
     @contextmanager
     def account_at(self, share: Share, moment: float) -> Iterator[tuple[Tidemark | None, float]]:
-        """The account as it was, if it was there; and when that was."""
+        """The account as it was, if it was there; and when that was. An earlier account with the
+        same name is treated as absent."""
         run = share.run(max(t for t in share.whole_times() if t <= moment))
         only = self.here.admin.partition(self.account, run.partitions)
         self.moments += 1
@@ -63,9 +69,30 @@ class Reviving:
                 yield None, reached
                 return
             try:
-                yield then, reached
+                self.backup = there.admin, reached
+                yield then if self.is_in_backup(there.admin) else None, reached
             finally:
                 then.close()
+
+    def is_in_backup(self, backup: Admin) -> bool:
+        """Returns whether the backup's account with this name is the current account."""
+        found = identity_of(backup, self.account)
+        if found.is_same(self.identity):
+            return True
+        if not self.has_skipped_earlier:
+            self.has_skipped_earlier = True
+            say("%s: skipping the backups of an earlier account with this name (created %s)"
+                % (self.account, time_text(found.created)))
+        return False
+
+    def may_grant(self, folder: str, identifier: str) -> bool:
+        """Returns False for the name of a deleted account that another account has reused."""
+        if (identifier == "anyone" or identifier.startswith(("$", "-"))
+                or not is_name_reused(self.here.admin, *self.backup, identifier)):
+            return True
+        say("%s: not sharing %s with %s, because the rights belonged to an earlier account with "
+            "that name" % (self.account, folder, identifier))
+        return False
 
     def folder(self, moment: Moment, share: Share, box: Target, at: float,
                uids: str = ALL) -> list[Known]:
@@ -87,7 +114,7 @@ class Reviving:
     def put_back(self, then: Tidemark, box: Target, some: list[Known]) -> None:
         """Also if the folder has another name now."""
         with Progress("restoring messages", len(some), number_text) as progress:
-            back = Back(then, self.now, self.result, progress.add)
+            back = Back(then, self.now, self.result, progress.add, self.may_grant)
             into = self.names.get(box.number, box.name)
             kept = [m.emailid for m in some if m.emailid in self.kept]
             back.put_back(then.open(box.name), box.name,

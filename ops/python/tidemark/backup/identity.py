@@ -1,0 +1,59 @@
+"""identity.py: distinguishes accounts that had the same name at different times."""
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from tidemark.admin import AdminError
+from tidemark.migrate.admin import Admin, page_of
+
+
+@dataclass(frozen=True)
+class Identity:
+    """The values that never change during the life of an account.
+
+    The id alone is not enough, because another cluster uses the same ids. The creation time alone
+    is not enough, because a script can recreate an account within one second.
+    """
+    created: int
+    id: tuple[int, int] | None  # the partition and the id in it; None if the node is too old
+
+    def is_same(self, other: Identity) -> bool:
+        return self.created == other.created and (
+            self.id is None or other.id is None or self.id == other.id)
+
+
+def identity_of(admin: Admin, name: str) -> Identity:
+    """Returns the identity of the account that has this name now. Raises an AdminError with the
+    status 404 if there is no such account."""
+    try:
+        account = admin.get(page_of(name))
+    except AdminError as e:
+        if e.status != 409:  # The route is not available until the cluster is finalized.
+            raise
+        account = next((a for a in admin.get("/accounts")["accounts"]
+                        if a["name"] == name.lower()), {})
+        if not account:
+            raise
+    return Identity(account["created"],
+                    (account["partition"], account["id"]) if "id" in account else None)
+
+
+def find_identity(admin: Admin, name: str) -> Identity | None:
+    """Like identity_of(), but returns None if there is no such account."""
+    try:
+        return identity_of(admin, name)
+    except AdminError as e:
+        if e.status != 404:
+            raise
+        return None
+
+
+def is_name_reused(now: Admin, backup: Admin, backup_time: float, name: str) -> bool:
+    """Returns whether the name now belongs to a different account than in the backup."""
+    current = find_identity(now, name)
+    if current is None:
+        return False
+    earlier = find_identity(backup, name)
+    if earlier is None:  # The backup of a cluster node may lack the account's partition.
+        return current.created > backup_time
+    return not current.is_same(earlier)
