@@ -262,7 +262,7 @@ static void read_upload(struct jmap_session *s)
 	Tm__ReadBody *what = dialog_read(d, TM__READ__WHAT_BODY)->body;
 	uint64_t left = l->blob.size - l->bytes.bytes;
 
-	guid g = jmap_blob_guid(&l->blob);
+	guid g = jmap_blob_guid(&l->blob, (account_id){ d->who.asker.account });
 
 	what->guid = arena_copy_bytes(dialog_arena(d), span_of(g.b, sizeof(g.b)));
 	what->at = l->bytes.bytes;

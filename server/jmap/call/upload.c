@@ -75,19 +75,18 @@ void jmap_upload_store(struct jmap_session *s, struct buf *bytes, jmap_upload_th
 	const struct upload_owner owner = {
 		.data = u, .ready = put_more, .stored = on_stored, .counts = true
 	};
-	client_id secret = client_id_draw();
+	const account_id user = { d->who.asker.account };
 
 	*u = (struct jmap_upload){ .session = s, .then = then, .body = *bytes };
 	*bytes = (struct buf){ 0 };
-	u->blob = (struct jmap_blob){ .is_upload = true, .size = u->body.bytes };
-	memcpy(u->blob.mail.b, secret.b, sizeof(secret.b));
+	u->blob = jmap_blob_new_upload(user, u->body.bytes);
 	if (u->body.bytes > message_limit(d->client.front)) {
 		on_stored(u, TM__OUTCOME__TOO_BIG);
 		return;
 	}
 	u->upload = upload_begin(front_router(d->client.front), d->who.account, u->body.bytes, true,
 				 &owner);
-	upload_set_guid(u->upload, jmap_blob_guid(&u->blob));
+	upload_set_guid(u->upload, jmap_blob_guid(&u->blob, user));
 	put_more(u);
 }
 

@@ -6,7 +6,27 @@
 #include <inttypes.h>
 #include <string.h>
 
-guid jmap_blob_guid(const struct jmap_blob *b)
+/* An upload's secret: random bytes (8) | marker (3) | low bytes of the account id (5) */
+enum { SECRET_MARKER_AT = 8, SECRET_ACCOUNT_AT = 11 };
+static const uint8_t secret_marker[SECRET_ACCOUNT_AT - SECRET_MARKER_AT] = { 0xac, 0xc0, 0x1d };
+
+static void bind_secret(guid *secret, account_id account)
+{
+	be64_put(secret->b + SECRET_MARKER_AT, account.v);
+	memcpy(secret->b + SECRET_MARKER_AT, secret_marker, sizeof(secret_marker));
+}
+
+struct jmap_blob jmap_blob_new_upload(account_id uploader, uint64_t size)
+{
+	struct jmap_blob b = { .is_upload = true, .size = size };
+	client_id random = client_id_draw();
+
+	memcpy(b.mail.b, random.b, SECRET_MARKER_AT);
+	bind_secret(&b.mail, uploader);
+	return b;
+}
+
+guid jmap_blob_guid(const struct jmap_blob *b, account_id user)
 {
 	uint8_t hash[32];
 	gsize bytes = sizeof(hash);
@@ -14,9 +34,11 @@ guid jmap_blob_guid(const struct jmap_blob *b)
 
 	if (!b->is_upload)
 		return g;
+	if (memcmp(g.b + SECRET_MARKER_AT, secret_marker, sizeof(secret_marker)) == 0)
+		bind_secret(&g, user);
 	GChecksum *sum = g_checksum_new(G_CHECKSUM_SHA256);
 
-	g_checksum_update(sum, b->mail.b, sizeof(b->mail.b));
+	g_checksum_update(sum, g.b, sizeof(g.b));
 	g_checksum_get_digest(sum, hash, &bytes);
 	g_checksum_free(sum);
 	memcpy(g.b, hash, sizeof(g.b));

@@ -1,0 +1,60 @@
+"""An account is identified by its id: a new account gets nothing from a deleted account that had
+the same name. test_backup.py tests the same for undelete and restore."""
+import itertools
+import json
+
+import pytest
+
+from jmap_sender import Sender, new_sender, serve_sending
+from smtp_relay import Relay
+
+pytestmark = pytest.mark.tidemark_only
+
+MESSAGE = b"From: a@example.com\r\nSubject: private\r\n\r\nprivate\r\n"
+
+
+@pytest.fixture(scope="module")
+def relay():
+    r = Relay()
+    r.start()
+    yield r
+    r.stop()
+
+
+@pytest.fixture(scope="module")
+def server(relay):
+    s = serve_sending(relay).start()
+    yield s
+    assert s.stop() == 0
+    s.remove()
+
+
+def recreate(server, name):
+    server.admin.delete(name)
+    server.admin.add(name, "pw")
+
+
+def name_in_same_partition(server, name):
+    def partition(account):
+        return server.admin.checked("GET", "/cluster/owner/" + account)["partition"]
+    wanted = partition(name)
+    return next(n for n in map("neighbour{}".format, itertools.count()) if partition(n) == wanted)
+
+
+def test_only_the_uploader_can_use_an_upload(server):
+    """RFC 8620 6.1."""
+    def download(user):
+        return user.http.request("GET", "/jmap/download/%s/%s/x" % (user.id, blob))[::2]
+
+    def assert_is_missing(user):
+        assert download(user)[0] == 404
+        assert user.call("Email/parse", blobIds=[blob])["notFound"] == [blob]
+        assert user.call("Email/import", emails={"k": {
+            "blobId": blob, "mailboxIds": {user.inbox: True}}})["notCreated"]
+
+    bob = new_sender(server, "uploader")
+    blob = json.loads(bob.http.request("POST", "/jmap/upload/" + bob.id, MESSAGE)[2])["blobId"]
+    assert download(bob) == (200, MESSAGE)
+    assert_is_missing(new_sender(server, name_in_same_partition(server, bob.name)))
+    recreate(server, bob.name)
+    assert_is_missing(Sender(server, bob.name))
