@@ -56,6 +56,8 @@ enum evaluated eval_account(struct evaluation *e, struct account **ret)
 	}
 	if (a->names_in_flight)
 		return NEXT_BATCH;
+	if (e->op->account_id != 0 && e->op->account_id != a->id.v)
+		return evaluated(e, TM__OUTCOME__NO_ACCOUNT, "No such account");
 	if (!account_lets_in(a, e->op->asker))
 		return evaluated(e, TM__OUTCOME__SIGNED_OUT, NULL);
 	*ret = a;

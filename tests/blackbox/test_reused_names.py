@@ -1,12 +1,15 @@
 """An account is identified by its id: a new account gets nothing from a deleted account that had
 the same name. test_backup.py tests the same for undelete and restore."""
+import contextlib
 import itertools
 import json
+import threading
 
 import pytest
 
 from jmap_sender import Sender, new_sender, serve_sending
 from smtp_relay import Relay
+from test_jmap_sending import begin_sending
 
 pytestmark = pytest.mark.tidemark_only
 
@@ -58,3 +61,27 @@ def test_only_the_uploader_can_use_an_upload(server):
     assert_is_missing(new_sender(server, name_in_same_partition(server, bob.name)))
     recreate(server, bob.name)
     assert_is_missing(Sender(server, bob.name))
+
+
+@contextlib.contextmanager
+def held(relay):
+    """The relay delays its reply to a message until the block ends."""
+    relay.reset()
+    relay.gate = threading.Event()
+    try:
+        yield
+    finally:
+        relay.gate.set()
+
+
+def test_a_submission_at_the_relay_is_not_recorded_in_the_new_account(server, relay):
+    bob = new_sender(server, "submitter")
+    with held(relay):
+        connection = begin_sending(bob, {"identityId": bob.identity, "emailId": bob.draft()})
+        assert relay.reached.wait(60)
+        recreate(server, bob.name)
+    connection.close()
+    # The server finishes its submissions before it stops.
+    assert server.stop() == 0
+    server.start()
+    assert Sender(server, bob.name).call("EmailSubmission/get")["list"] == []

@@ -118,9 +118,11 @@ static void on_written(void *data, struct ask *a, const Tm__OpResult *r)
 
 static void write_all(struct sending *s, struct ask *a)
 {
-	Tm__SetMetadata *set = ask_op(a, s->account, TM__OP__WHAT_SET_METADATA)->set_metadata;
+	Tm__Op *op = ask_op(a, s->account, TM__OP__WHAT_SET_METADATA);
+	Tm__SetMetadata *set = op->set_metadata;
 	struct buf count = { 0 };
 
+	op->account_id = s->o.account_id.v;
 	objects_write(&s->objects, ask_arena(a), set);
 	sent_put(&s->sent, &count);
 	account_entry_set(ask_arena(a), set, ENTRY_SUBMITTED, buf_span(&count));
@@ -132,7 +134,9 @@ static void on_read(void *data, struct ask *a, const Tm__ReadFrame *f)
 {
 	struct sending *s = data;
 
-	if (f->outcome != TM__OUTCOME__DONE || f->metadata == NULL) {
+	/* The account may have been deleted, and its name reused, while the relay was busy. */
+	if (f->outcome != TM__OUTCOME__DONE || f->metadata == NULL ||
+	    f->metadata->account != s->o.account_id.v) {
 		s->then(s, false);
 		return;
 	}

@@ -22,6 +22,7 @@ struct sending_order {
 	const struct sending_service *service;
 	struct front *front;
 	const char *account;
+	account_id account_id;
 	json_t *submission;  /* identityId, emailId, threadId, envelope */
 	bool is_filed;       /* a draft, which the call changes or destroys once it is sent */
 	const json_t *state; /* of the account's submissions, as the caller knows it */

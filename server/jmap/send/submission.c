@@ -188,6 +188,7 @@ static void send_mail(struct jmap_call *c)
 		.service = ((const struct jmap *)c->dialog->service)->sending,
 		.front = c->dialog->client.front,
 		.account = c->account,
+		.account_id = { c->dialog->who.asker.account },
 		.submission = s->submission,
 		.is_filed = s->is_draft && is_followed(c, json_object_iter_key(s->next)),
 		.state = s->call.state,
