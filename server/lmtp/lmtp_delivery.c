@@ -32,6 +32,7 @@ struct lmtp_recipient {
 	uint32_t magic;
 	char *address;
 	char *account;
+	account_id account_id;
 	char *folder; /* NULL: INBOX */
 	unsigned names;
 	struct lmtp_script own;
@@ -95,7 +96,7 @@ static char *must_strdup(struct span s)
 	return z;
 }
 
-struct lmtp_recipient *lmtp_recipient_new(struct span address, const char *account,
+struct lmtp_recipient *lmtp_recipient_new(struct span address, const char *account, account_id id,
 					  const char *folder, bool full)
 {
 	struct lmtp_recipient *r = mem_zalloc(1, sizeof(*r));
@@ -103,6 +104,7 @@ struct lmtp_recipient *lmtp_recipient_new(struct span address, const char *accou
 	r->magic = RECIPIENT_MAGIC;
 	r->address = must_strdup(address);
 	r->account = must_strdup(span_str(account));
+	r->account_id = id;
 	r->folder = folder == NULL ? NULL : must_strdup(span_str(folder));
 	if (full) {
 		r->state = RECIPIENT_KNOWN;
@@ -221,6 +223,7 @@ static void send_append(struct lmtp_delivery *d, struct lmtp_recipient *r)
 	r->append.messages = &r->message;
 	r->append.n_messages = 1;
 	r->call.op.account = r->account;
+	r->call.op.account_id = r->account_id.v;
 	r->call.op.what_case = TM__OP__WHAT_APPEND;
 	r->call.op.append = &r->append;
 	front_client_init(&r->client, d->front, &recipient_ops, client_id_draw());
@@ -237,6 +240,7 @@ static void begin_filter(struct lmtp_delivery *d, struct lmtp_recipient *r)
 					       .origin = d->origin,
 					       .address = r->address,
 					       .account = r->account,
+					       .account_id = r->account_id,
 					       .folder = r->folder,
 					       .names = r->names,
 					       .own = &r->own,
@@ -277,7 +281,9 @@ static void remember_refusal(const struct lmtp_delivery *d, const struct lmtp_re
 	else if (r->outcome == TM__OUTCOME__TOO_BIG)
 		why = g_strdup("refused: the message is too large");
 	if (why != NULL)
-		lmtp_origin_note(d->origin, d->front, r->account, m, r->address, why);
+		lmtp_origin_note(d->origin, d->front,
+				 &(struct lmtp_addressee){ r->account, r->account_id, r->address },
+				 m, why);
 	g_free(why);
 }
 

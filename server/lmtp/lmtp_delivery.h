@@ -23,7 +23,7 @@ struct lmtp_recipient; /* opaque */
 
 /* `address`: as the client wrote it; `account`: normalised; `folder`: NULL for INBOX. All copied.
  * `full`: nothing is sent there, the answer is OVER_QUOTA. */
-struct lmtp_recipient *lmtp_recipient_new(struct span address, const char *account,
+struct lmtp_recipient *lmtp_recipient_new(struct span address, const char *account, account_id id,
 					  const char *folder, bool full);
 /* enum name_style: how the recipient's scripts call mailboxes. */
 void lmtp_recipient_set_names(struct lmtp_recipient *r, unsigned names);

@@ -147,6 +147,7 @@ static void store(struct filter *f, Tm__SieveStore *const *stores, size_t count)
 {
 	const struct lmtp_store_options o = { .front = f->o.front,
 					      .account = f->o.account,
+					      .account_id = f->o.account_id,
 					      .origin = f->o.origin,
 					      .address = f->o.address,
 					      .decision = f->decision,
@@ -293,8 +294,10 @@ static void decide(struct filter *f)
 	f->decision = text.bytes == 0 ? NULL : g_strndup(text.at, text.bytes);
 	buf_free(&text);
 	if (a->rejected || (a->n_stores == 0 && !f->must_keep))
-		lmtp_origin_note(f->o.origin, f->o.front, f->o.account, f->o.message, f->o.address,
-				 f->decision);
+		lmtp_origin_note(
+			f->o.origin, f->o.front,
+			&(struct lmtp_addressee){ f->o.account, f->o.account_id, f->o.address },
+			f->o.message, f->decision);
 }
 
 static void refuse(struct filter *f)
@@ -336,6 +339,7 @@ static void tell_owner(struct filter *f, const char *why, unsigned about, void (
 	const struct lmtp_script *own = f->o.own;
 	const struct lmtp_notice_options o = { .front = f->o.front,
 					       .account = f->o.account,
+					       .account_id = f->o.account_id,
 					       .address = f->address,
 					       .hostname = f->o.common->by->hostname,
 					       .name = span_str(own->name),
@@ -435,7 +439,7 @@ static void begin_claim(struct filter *f)
 	const struct lmtp_filters *by = f->o.common->by;
 
 	if (f->memory == NULL)
-		f->memory = account_memory_new(f->o.front, f->o.account);
+		f->memory = account_memory_new(f->o.front, f->o.account, f->o.account_id);
 	const struct lmtp_claim_options o = { .account = f->o.account,
 					      .memory = f->memory,
 					      .relay = by->relay,
@@ -612,7 +616,7 @@ static void on_memory(void *data, Tm__Outcome outcome)
 static void begin_memory(struct filter *f)
 {
 	if (f->memory == NULL)
-		f->memory = account_memory_new(f->o.front, f->o.account);
+		f->memory = account_memory_new(f->o.front, f->o.account, f->o.account_id);
 	account_memory_read(f->memory, on_memory, f);
 }
 

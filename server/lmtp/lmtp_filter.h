@@ -59,6 +59,7 @@ struct lmtp_filter_options {
 	struct lmtp_origin *origin;
 	const char *address; /* as in RCPT */
 	const char *account;
+	account_id account_id;
 	const char *folder; /* of the address; NULL: INBOX */
 	unsigned names;     /* enum name_style, in the scripts */
 	const struct lmtp_script *own;

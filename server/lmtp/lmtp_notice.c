@@ -105,6 +105,7 @@ static void deliver(struct notice *n)
 	n->stores = &n->store;
 	const struct lmtp_store_options o = { .front = n->o.front,
 					      .account = n->o.account,
+					      .account_id = n->o.account_id,
 					      .stores = &n->stores,
 					      .count = 1,
 					      .texts = &n->texts,
@@ -140,6 +141,6 @@ void lmtp_notice_begin(const struct lmtp_notice_options *o)
 
 	n->o = *o;
 	n->id = XXH64(o->script.at, o->script.bytes, o->about);
-	n->memory = account_memory_new(o->front, o->account);
+	n->memory = account_memory_new(o->front, o->account, o->account_id);
 	account_memory_change(n->memory, note, on_noted, n);
 }

@@ -11,6 +11,7 @@
 struct lmtp_notice_options {
 	struct front *front;
 	const char *account;
+	account_id account_id;
 	const char *address;  /* of the account */
 	const char *hostname; /* of the server */
 	struct span name, script;

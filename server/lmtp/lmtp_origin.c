@@ -103,8 +103,8 @@ void lmtp_origin_tell(struct lmtp_origin *o, const Tm__AppendMessage *m, const c
 		to->decision = (char *)(uintptr_t)decision;
 }
 
-void lmtp_origin_note(struct lmtp_origin *o, struct front *f, const char *account,
-		      const Tm__AppendMessage *m, const char *recipient, const char *decision)
+void lmtp_origin_note(struct lmtp_origin *o, struct front *f, const struct lmtp_addressee *to,
+		      const Tm__AppendMessage *m, const char *decision)
 {
 	Tm__Arrival arrival, read;
 	Tm__AppendMessage none = TM__APPEND_MESSAGE__INIT;
@@ -119,9 +119,10 @@ void lmtp_origin_note(struct lmtp_origin *o, struct front *f, const char *accoun
 		m = &none;
 	}
 	struct ask *a = ask_new(front_loop(f));
-	Tm__Op *op = ask_op(a, account, TM__OP__WHAT_NOTE_HISTORY);
+	Tm__Op *op = ask_op(a, to->account, TM__OP__WHAT_NOTE_HISTORY);
 
-	lmtp_origin_tell(o, m, recipient, decision, &arrival);
+	op->account_id = to->account_id.v;
+	lmtp_origin_tell(o, m, to->address, decision, &arrival);
 	op->note_history->arrival = arena_copy_message(ask_arena(a), &arrival.base);
 	op->who = arena_copy_message(ask_arena(a), &o->who->base);
 	ask_needs(a, FEATURE_HISTORY);

@@ -16,6 +16,12 @@ struct lmtp_origin {
 	char *queue_id;   /* NULL: not looked for yet */
 };
 
+struct lmtp_addressee {
+	const char *account;
+	account_id account_id;
+	const char *address; /* as in RCPT */
+};
+
 /* `who` is taken over. Never NULL. */
 struct lmtp_origin *lmtp_origin_new(Tm__Visitor *who, struct span sender);
 /* Accepts NULL, leaves NULL. */
@@ -29,7 +35,7 @@ void lmtp_origin_tell(struct lmtp_origin *o, const Tm__AppendMessage *m, const c
 		      const char *decision, Tm__Arrival *to);
 /* The same, if it is in no mailbox of the account: that is all that is left of it. `m` may be NULL.
  */
-void lmtp_origin_note(struct lmtp_origin *o, struct front *f, const char *account,
-		      const Tm__AppendMessage *m, const char *recipient, const char *decision);
+void lmtp_origin_note(struct lmtp_origin *o, struct front *f, const struct lmtp_addressee *to,
+		      const Tm__AppendMessage *m, const char *decision);
 
 #endif

@@ -42,6 +42,7 @@ struct candidates {
 	struct buf address;
 	struct buf folder; /* with a NUL behind */
 	unsigned style;    /* enum name_style, of the one that was found */
+	account_id id;     /* of the account that was found */
 };
 
 struct lmtp_session {

@@ -130,7 +130,7 @@ static void add_recipient(struct lmtp_session *s, bool full)
 	bool has_folder = c->with_folder[c->at] && c->folder.bytes != 0;
 	char *folder = has_folder ? folder_of(c) : NULL;
 	struct lmtp_recipient *r =
-		lmtp_recipient_new(buf_span(&c->address), c->names[c->at].at, folder, full);
+		lmtp_recipient_new(buf_span(&c->address), c->names[c->at].at, c->id, folder, full);
 
 	g_free(folder);
 	lmtp_recipient_set_names(r, c->style);
@@ -234,6 +234,7 @@ static void on_account(struct dialog *d, const Tm__ReadFrame *f)
 			looked_up(s, "550 5.2.1 account disabled");
 			return;
 		}
+		c->id.v = f->account->id;
 		c->style = account_names(d->client.front, f->account->names);
 		accept_recipient(s, full, f->has_entry);
 	} else if (f->outcome != TM__OUTCOME__NO_ACCOUNT) {

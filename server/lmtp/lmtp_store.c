@@ -85,6 +85,8 @@ static Tm__Op *begin_op(struct store *s, Tm__Op__WhatCase what)
 	s->call.op.account = (char *)(uintptr_t)s->account;
 	if (is_others(s))
 		s->call.op.asker = (Tm__Asker *)(uintptr_t)lmtp_places_guest(s->o.places);
+	else
+		s->call.op.account_id = s->o.account_id.v;
 	s->call.op.what_case = what;
 	return &s->call.op;
 }

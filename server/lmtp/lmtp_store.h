@@ -16,6 +16,7 @@
 struct lmtp_store_options {
 	struct front *front;
 	const char *account;
+	account_id account_id;
 	struct lmtp_origin *origin;       /* NULL: the server itself has written it */
 	const char *address, *decision;   /* of the recipient; what the scripts did with it */
 	const Tm__AppendMessage *message; /* as it came, uploaded */

@@ -25,6 +25,7 @@ struct account_memory {
 	uint32_t magic;
 	struct front *front;
 	char *account;
+	account_id account_id;
 	struct memory now;
 	bool known;       /* `now` is as the account had it... */
 	uint64_t listseq; /* ...at this one */
@@ -40,13 +41,14 @@ struct account_memory {
 
 static char marks_entry[] = MARKS_ENTRY, sent_entry[] = SENT_ENTRY;
 
-struct account_memory *account_memory_new(struct front *f, const char *account)
+struct account_memory *account_memory_new(struct front *f, const char *account, account_id id)
 {
 	struct account_memory *m = mem_zalloc(1, sizeof(*m));
 
 	m->magic = MEMORY_MAGIC;
 	m->front = f;
 	m->account = g_strdup(account);
+	m->account_id = id;
 	return m;
 }
 
@@ -114,9 +116,11 @@ static Tm__SetMetadataEntry *new_entry(struct ask *a, char *name, struct buf *va
 static void write_all(struct account_memory *m)
 {
 	struct ask *a = ask_new(front_loop(m->front));
-	Tm__SetMetadata *set = ask_op(a, m->account, TM__OP__WHAT_SET_METADATA)->set_metadata;
+	Tm__Op *op = ask_op(a, m->account, TM__OP__WHAT_SET_METADATA);
+	Tm__SetMetadata *set = op->set_metadata;
 	struct buf marks = { 0 }, sent = { 0 };
 
+	op->account_id = m->account_id.v;
 	marks_put(&m->now.marks, &marks);
 	if (sent_within(&m->now.sent, SENT_HOURS - 1) > 0)
 		sent_put(&m->now.sent, &sent);

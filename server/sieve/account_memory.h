@@ -8,6 +8,7 @@
 #include "proto/op.pb-c.h"
 #include "server/sieve/marks.h"
 #include "server/sieve/sent.h"
+#include "storage/base/ids.h"
 
 struct account_memory; /* as one delivery knows it */
 struct front;
@@ -19,7 +20,7 @@ struct memory {
 };
 
 /* Nothing is read yet. `account` is copied. */
-struct account_memory *account_memory_new(struct front *f, const char *account);
+struct account_memory *account_memory_new(struct front *f, const char *account, account_id id);
 /* Not while a call is under way. Accepts NULL, leaves NULL. */
 void account_memory_free(struct account_memory **m);
 

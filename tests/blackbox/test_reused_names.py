@@ -3,16 +3,21 @@ the same name. test_backup.py tests the same for undelete and restore."""
 import contextlib
 import itertools
 import json
+import os
 import threading
 
 import pytest
 
+import imapc
 from jmap_sender import Sender, new_sender, serve_sending
+from lmtpc import Lmtp
+from managesievec import WORKER
 from smtp_relay import Relay
 from test_jmap_sending import begin_sending
 
 pytestmark = pytest.mark.tidemark_only
 
+HAS_SIEVE = os.path.exists(WORKER)
 MESSAGE = b"From: a@example.com\r\nSubject: private\r\n\r\nprivate\r\n"
 
 
@@ -26,7 +31,7 @@ def relay():
 
 @pytest.fixture(scope="module")
 def server(relay):
-    s = serve_sending(relay).start()
+    s = serve_sending(relay, more="sieve: {enabled: true}\n" if HAS_SIEVE else "").start()
     yield s
     assert s.stop() == 0
     s.remove()
@@ -85,3 +90,45 @@ def test_a_submission_at_the_relay_is_not_recorded_in_the_new_account(server, re
     assert server.stop() == 0
     server.start()
     assert Sender(server, bob.name).call("EmailSubmission/get")["list"] == []
+
+
+def log_in(server, name):
+    c = imapc.Client(server.host, server.ports["imap"])
+    c.login(name, "pw")
+    return c
+
+
+def activate(server, name, script):
+    index = b"1 %d * mine\n" % len(script)
+    with log_in(server, name) as c:
+        c.okay(b'SETMETADATA "" (/private/vendor/tidemark/sieve/list {%d+}\r\n%s'
+               b" /private/vendor/tidemark/sieve/script/1 {%d+}\r\n%s)"
+               % (len(index), index, len(script), script))
+
+
+@pytest.mark.parametrize("name, script", [
+    ("plain", b""),
+    ("filed", b'require ["fileinto", "mailbox"]; fileinto :create "Private";'),
+    ("discarded", b"discard;"),
+    ("failed", b'require "fileinto"; fileinto "Nowhere/\x01";')],
+    ids=["plain", "filed", "discarded", "failed"])
+def test_a_delivery_in_progress_does_not_reach_the_new_account(server, name, script):
+    def contents():
+        shown = server.admin.checked("GET", "/accounts/" + name)
+        return shown["folders"], server.admin.checked("GET", "/accounts/%s/history" % name)
+
+    if script and not HAS_SIEVE:
+        pytest.skip("built without dovecot-dev")
+    server.admin.add(name, "pw")
+    if script:
+        activate(server, name, script)
+    with Lmtp(server.host, server.ports["lmtp"]) as m:
+        m.lhlo()
+        m.okay("MAIL FROM:<a@example.com>")
+        m.okay("RCPT TO:<%s>" % name)
+        recreate(server, name)
+        before = contents()
+        assert m.cmd("DATA").code == 354
+        m.send_raw(MESSAGE + b".\r\n")
+        assert m.reply().code == (250 if name == "discarded" else 550)
+    assert contents() == before
