@@ -24,7 +24,8 @@ void read_node(const struct partition *p, struct read_job *j)
 	said.node = n->db->identity.node;
 	said.etcd = etcd.health;
 	if (j->read->node->account[0] != '\0' && n->options.tell_seen != NULL)
-		n->options.tell_seen(n->options.data, j->read->node->account, arena, &said);
+		n->options.tell_seen(n->options.data, j->read->node->account,
+				     (account_id){ j->read->node->account_id }, arena, &said);
 	f.node = &said;
 	f.end = true;
 	read_send_frame(j, &f);

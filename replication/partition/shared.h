@@ -81,7 +81,8 @@ struct node_options {
 	void (*disk_failed)(void *data);
 	/* Add to `out` what is known here of an account beside its mail; NULL: nothing is. What it
 	 * adds is in the arena. Thread: any. */
-	void (*tell_seen)(void *data, const char *account, struct arena *a, Tm__NodeAnswer *out);
+	void (*tell_seen)(void *data, const char *account, account_id id, struct arena *a,
+			  Tm__NodeAnswer *out);
 	void *data;
 };
 

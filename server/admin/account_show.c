@@ -365,15 +365,16 @@ static void on_node(void *data, const Tm__NodeAnswer *said, Tm__Outcome outcome)
 static void ask_nodes(struct show *s)
 {
 	const struct account_routes *a = s->pending->accounts;
+	const account_id id = { s->asker->account };
 	Tm__NodeAnswer said = TM__NODE_ANSWER__INIT;
 
 	said.node = a->node;
-	activity_tell(a->activity, s->pending->name, arena_of(s), &said);
-	meters_tell(a->meters, s->pending->name, arena_of(s), &said);
+	activity_tell(a->activity, s->pending->name, id, arena_of(s), &said);
+	meters_tell(a->meters, s->pending->name, id, arena_of(s), &said);
 	show_happened_begin(s->to);
 	show_happened_add(s->to, &said);
 	if (s->nodes.count > 0)
-		node_round_begin(s->pending->ask, &s->nodes, s->pending->name, on_node, s);
+		node_round_begin(s->pending->ask, &s->nodes, s->pending->name, id, on_node, s);
 	else
 		next(s);
 }

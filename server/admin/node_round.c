@@ -5,6 +5,7 @@
 struct node_round {
 	struct ask *ask;
 	char *account;
+	account_id account_id;
 	struct node_choice nodes;
 	size_t asked;
 	node_round_then *then;
@@ -35,6 +36,7 @@ static void ask_next(struct node_round *w)
 
 	read->node->node = w->nodes.ids[w->asked++];
 	read->node->account = w->account;
+	read->node->account_id = w->account_id.v;
 	ask_needs(w->ask, w->account[0] == '\0' ? FEATURE_SILENT : FEATURE_SEEN);
 	ask_send_read(w->ask, on_node, w);
 }
@@ -57,7 +59,7 @@ static void on_node(void *data, struct ask *a, const Tm__ReadFrame *f)
 }
 
 void node_round_begin(struct ask *a, const struct node_choice *nodes, const char *account,
-		      node_round_then *then, void *data)
+		      account_id id, node_round_then *then, void *data)
 {
 	struct node_round *w = arena_zalloc(ask_arena(a), sizeof(*w));
 
@@ -65,6 +67,7 @@ void node_round_begin(struct ask *a, const struct node_choice *nodes, const char
 	w->ask = a;
 	w->nodes = *nodes;
 	w->account = arena_strdup(ask_arena(a), span_str(account));
+	w->account_id = id;
 	w->then = then;
 	w->data = data;
 	ask_next(w);

@@ -46,7 +46,7 @@ static void begin(struct account_routes *a, struct request *r, const json_t *clu
 	struct reach_question *q = arena_zalloc(ask_arena(p->ask), sizeof(*q));
 	q->pending = p;
 	q->said = json_array();
-	node_round_begin(p->ask, &nodes, "", on_node, q);
+	node_round_begin(p->ask, &nodes, "", (account_id){ 0 }, on_node, q);
 }
 
 bool reach_route(struct account_routes *a, struct request *r, const struct admin_options *o,

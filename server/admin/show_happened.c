@@ -3,6 +3,7 @@
 #include "server/admin/admin_json.h"
 #include "server/front/activity.h"
 
+#include <glib.h>
 #include <string.h>
 
 /* By kind. */
@@ -107,6 +108,18 @@ static void count(json_t *one, const Tm__Happening *h)
 		set_number(one, "last", h->last);
 }
 
+/* Returns whether a record without an account id was made before the account existed. Such a record
+ * may belong to an earlier account with the same name. Times have a resolution of one second, so a
+ * login that failed because the name did not exist is recognized by its cause. */
+static bool predates_account(const json_t *account, const Tm__Happening *h)
+{
+	const char *name = json_string_value(json_object_get(account, "name"));
+
+	return h->account_id == 0 &&
+	       (h->last < admin_json_number(account, "created") ||
+		(strcmp(h->what, "no-account") == 0 && g_strcmp0(h->tried, name) == 0));
+}
+
 void show_happened_add(json_t *to, const Tm__NodeAnswer *node)
 {
 	add_sessions(to, node);
@@ -115,6 +128,8 @@ void show_happened_add(json_t *to, const Tm__NodeAnswer *node)
 		const Tm__Happening *h = node->happened[i];
 
 		if (h->kind >= ACTIVITY_KINDS) /* of a later release */
+			continue;
+		if (predates_account(to, h))
 			continue;
 		json_t *list = json_object_get(to, lists[h->kind]);
 		json_t *one = happening_json(h);

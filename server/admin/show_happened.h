@@ -10,6 +10,7 @@
 /* Add the lists "sessions", "logins", "failures", "filters" and "changes" to the object `to`. */
 void show_happened_begin(json_t *to);
 /* ... and to these what one node says. What several have seen is counted together. */
+/* `to` must already have the account's "name" and "created". */
 void show_happened_add(json_t *to, const Tm__NodeAnswer *node);
 /* The newest first. */
 void show_happened_end(json_t *to);

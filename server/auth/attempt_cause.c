@@ -34,6 +34,7 @@ void attempt_remember(const struct auth_attempt *t, enum auth_outcome outcome)
 	struct activity *a = front_options(t->peer.front)->activity;
 	const struct activity_event e = {
 		.kind = ACTIVITY_FAILURE,
+		.account_id = t->who.id,
 		.what = cause_of(t, outcome),
 		.service = t->peer.service,
 		.address = t->address,

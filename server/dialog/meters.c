@@ -16,6 +16,7 @@ enum { DAY_SECONDS = 86400 };
 struct row {
 	struct meter meter; /* first */
 	struct meter_limits own;
+	account_id account_id; /* of the newest account that has logged in with this name */
 	char account[];
 };
 
@@ -136,7 +137,14 @@ void meters_begin(struct conn *c, const char *service, const struct auth_account
 		return;
 	(void)pthread_mutex_lock(&ms->lock);
 	struct row *r = row_of(ms, who->name, service);
-	r->own = who->limits;
+	/* Ids only increase. A lower id is a cached login or a ticket of a deleted account, which
+	 * the leader will refuse. */
+	if (who->id.v > r->account_id.v) {
+		r->account_id = who->id;
+		meter_reset(&r->meter);
+	}
+	if (who->id.v == r->account_id.v)
+		r->own = who->limits;
 	apply_limits(ms, r);
 	conn_set_meter(c, who->imports ? NULL : &r->meter); /* all mail of the account comes */
 	(void)pthread_mutex_unlock(&ms->lock);
@@ -158,7 +166,8 @@ static Tm__Metered *metered(const struct meter *m, struct arena *arena)
 	return out;
 }
 
-void meters_tell(struct meters *ms, const char *account, struct arena *arena, Tm__NodeAnswer *out)
+void meters_tell(struct meters *ms, const char *account, account_id id, struct arena *arena,
+		 Tm__NodeAnswer *out)
 {
 	static const char *const services[] = { "imap", "pop3", "managesieve", "jmap" };
 
@@ -170,7 +179,7 @@ void meters_tell(struct meters *ms, const char *account, struct arena *arena, Tm
 		const struct meter key = { .account = account, .service = services[i] };
 		struct row *r = g_hash_table_lookup(ms->rows, &key);
 
-		if (r == NULL)
+		if (r == NULL || (id.v != 0 && id.v != r->account_id.v))
 			continue;
 		meter_look(&r->meter, clock_boot_ms());
 		out->metered[out->n_metered++] = metered(&r->meter, arena);

@@ -9,6 +9,7 @@
 #include "proto/read.pb-c.h"
 #include "server/net/meter.h"
 #include "storage/base/arena.h"
+#include "storage/base/ids.h"
 
 struct auth_account;
 struct conn;
@@ -25,8 +26,10 @@ void meters_set_limits(struct meters *m, const struct meter_limits *l);
 /* A client has logged in: what it does counts for this account. `service`: a constant. */
 void meters_begin(struct conn *c, const char *service, const struct auth_account *who);
 
-/* Add what this account did today; what it points to is in the arena. */
-void meters_tell(struct meters *m, const char *account, struct arena *arena, Tm__NodeAnswer *out);
+/* Adds the account's usage of today to `out`, allocated in the arena. Unless `id` is 0, omits the
+ * usage of an account with a different id. */
+void meters_tell(struct meters *m, const char *account, account_id id, struct arena *arena,
+		 Tm__NodeAnswer *out);
 /* All of today; `each` is called under the lock. */
 void meters_each(struct meters *m, void (*each)(void *data, const struct meter *one), void *data);
 

@@ -29,12 +29,13 @@ static struct activity *activity_of(const struct conn *c)
 }
 
 /* The password was right, but the account has too many sessions already. */
-static void refuse(const struct visitor *v, const struct conn *c, const char *account)
+static void refuse(const struct visitor *v, const struct conn *c, const struct auth_account *who)
 {
 	char address[CONN_ADDRESS_BYTES];
 
-	activity_note(activity_of(c), span_str(account),
+	activity_note(activity_of(c), who->name,
 		      &(struct activity_event){ .kind = ACTIVITY_FAILURE,
+						.account_id = who->id,
 						.what = "sessions",
 						.service = v->service,
 						.address = conn_peer_address(c, address) });
@@ -62,7 +63,7 @@ bool visitor_enter(struct visitor *v, struct conn *c, session_id id, const struc
 	assert(v->account == NULL);
 	log_login(v, c, id, may ? "logged in" : "too many sessions", name);
 	if (!may) {
-		refuse(v, c, name);
+		refuse(v, c, who);
 		g_free(name);
 		return false;
 	}
@@ -71,6 +72,7 @@ bool visitor_enter(struct visitor *v, struct conn *c, session_id id, const struc
 	v->seen = activity_enter(
 		activity_of(c), name,
 		&(struct activity_event){ .kind = ACTIVITY_LOGIN,
+					  .account_id = who->id,
 					  .what = "login",
 					  .service = who->imports ? "import" : v->service,
 					  .address = conn_peer_address(c, address),

@@ -14,6 +14,7 @@
 
 struct happening {
 	struct happening *next;
+	account_id account_id; /* 0: unknown */
 	const char *what, *service;
 	char *address, *program, *detail; /* never NULL */
 	uint64_t times, messages;
@@ -36,6 +37,7 @@ struct book {
 struct activity_session {
 	struct activity *of;
 	struct activity_session *next, *before; /* of the same account */
+	account_id account_id;
 	char *account, *address, *program;
 	const char *service;
 	int64_t since;
@@ -65,6 +67,7 @@ static struct happening *happening_new(const struct activity_event *e)
 {
 	struct happening *h = g_new0(struct happening, 1);
 
+	h->account_id = e->account_id;
 	h->what = e->what;
 	h->service = e->service == NULL ? "" : e->service;
 	h->address = keep_string(e->address);
@@ -91,7 +94,8 @@ static size_t happening_bytes(const struct happening *h)
 
 static bool is_again(const struct happening *old, const struct happening *h)
 {
-	return h->first - old->last < ACTIVITY_QUIET_SECONDS && strcmp(old->what, h->what) == 0 &&
+	return old->account_id.v == h->account_id.v &&
+	       h->first - old->last < ACTIVITY_QUIET_SECONDS && strcmp(old->what, h->what) == 0 &&
 	       strcmp(old->service, h->service) == 0 && strcmp(old->address, h->address) == 0 &&
 	       strcmp(old->program, h->program) == 0 && strcmp(old->detail, h->detail) == 0;
 }
@@ -287,6 +291,7 @@ struct activity_session *activity_enter(struct activity *a, const char *account,
 
 	s->of = a;
 	s->account = g_strdup(account);
+	s->account_id = login->account_id;
 	s->service = login->service;
 	s->address = keep_string(login->address);
 	s->program = keep_string(login->program);
@@ -302,6 +307,7 @@ struct activity_session *activity_enter(struct activity *a, const char *account,
 static void name_login(struct activity *a, const struct activity_session *s)
 {
 	const struct activity_event login = { .kind = ACTIVITY_LOGIN,
+					      .account_id = s->account_id,
 					      .what = "login",
 					      .service = s->service,
 					      .address = s->address,
@@ -310,8 +316,8 @@ static void name_login(struct activity *a, const struct activity_session *s)
 	struct happening **at = o == NULL ? NULL : &o->newest[ACTIVITY_LOGIN];
 
 	while (at != NULL && *at != NULL &&
-	       ((*at)->program[0] != '\0' || (*at)->service != s->service ||
-		strcmp((*at)->address, s->address) != 0))
+	       ((*at)->account_id.v != s->account_id.v || (*at)->program[0] != '\0' ||
+		(*at)->service != s->service || strcmp((*at)->address, s->address) != 0))
 		at = &(*at)->next;
 	if (at == NULL || *at == NULL)
 		return;
@@ -364,6 +370,7 @@ static Tm__Happening *tell_happening(const struct happening *h, int kind, struct
 
 	tm__happening__init(to);
 	to->kind = (uint32_t)kind;
+	to->account_id = h->account_id.v;
 	to->what = tell_text(arena, h->what);
 	to->service = tell_text(arena, h->service);
 	to->address = tell_text(arena, h->address);
@@ -407,7 +414,12 @@ static void tell_strangers(const struct activity *a, const char *account, struct
 	}
 }
 
-void activity_tell(struct activity *a, const char *account, struct arena *arena,
+static bool is_other_account(account_id recorded, account_id wanted)
+{
+	return recorded.v != 0 && wanted.v != 0 && recorded.v != wanted.v;
+}
+
+void activity_tell(struct activity *a, const char *account, account_id id, struct arena *arena,
 		   Tm__NodeAnswer *out)
 {
 	if (a == NULL)
@@ -417,13 +429,17 @@ void activity_tell(struct activity *a, const char *account, struct arena *arena,
 
 	for (int k = 0; o != NULL && k < ACTIVITY_KINDS; k++)
 		for (const struct happening *h = o->newest[k]; h != NULL; h = h->next)
-			(void)tell_happening(h, k, arena, out);
+			if (!is_other_account(h->account_id, id))
+				(void)tell_happening(h, k, arena, out);
 	tell_strangers(a, account, arena, out);
 	for (const struct activity_session *s = g_hash_table_lookup(a->here, account); s != NULL;
-	     s = s->next)
+	     s = s->next) {
+		if (is_other_account(s->account_id, id))
+			continue;
 		if (out->n_sessions < ACTIVITY_SESSIONS_TOLD_MAX)
 			tell_session(s, arena, out);
 		else
 			out->more_sessions++;
+	}
 	(void)pthread_mutex_unlock(&a->lock);
 }

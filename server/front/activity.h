@@ -13,6 +13,7 @@
 #include "proto/read.pb-c.h"
 #include "storage/base/arena.h"
 #include "storage/base/bytes.h"
+#include "storage/base/ids.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -32,6 +33,9 @@ enum activity_kind {
 
 struct activity_event {
 	enum activity_kind kind;
+	/* Set this if it is known. Otherwise only the time of the event distinguishes accounts that
+	 * had the same name. */
+	account_id account_id;
 	const char *what;    /* a constant, as the next */
 	const char *service; /* NULL: none */
 	const char *address; /* NULL: none */
@@ -58,8 +62,9 @@ void activity_name(struct activity *a, struct activity_session *s, const char *p
 /* Accepts NULL, leaves NULL. */
 void activity_leave(struct activity_session **s);
 
-/* Add it all; what it points to is in the arena. */
-void activity_tell(struct activity *a, const char *account, struct arena *arena,
+/* Adds the records and sessions of the name to `out`, allocated in the arena. Unless `id` is 0,
+ * omits those that belong to an account with a different id. */
+void activity_tell(struct activity *a, const char *account, account_id id, struct arena *arena,
 		   Tm__NodeAnswer *out);
 
 #endif

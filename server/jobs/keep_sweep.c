@@ -23,6 +23,7 @@ struct rule {
 struct keeper {
 	struct sweep *sweep;
 	const char *account;
+	account_id account_id;
 	uint32_t deleted_days; /* of mail in the mailbox for deleted mail; 0: there is none */
 	struct rule *rules;    /* of people, by mailbox; then those that are to be followed */
 	size_t count, next;
@@ -51,6 +52,7 @@ static void look(void *data, struct sweep *s, struct ask *a, const Tm__ListedAcc
 	(void)data;
 	k->sweep = s;
 	k->account = one->name;
+	k->account_id.v = one->id;
 	k->deleted_days =
 		one->has_kept ? kept_days(front_config(sweep_front(s)), one->keep_deleted) : 0;
 	read->entries = entries;
@@ -185,6 +187,7 @@ static void on_found(void *data, struct ask *a, const Tm__ReadFrame *f)
 static void remember(const struct keeper *k)
 {
 	const struct activity_event e = { .kind = ACTIVITY_CHANGE,
+					  .account_id = k->account_id,
 					  .what = "expunged",
 					  .service = "rule",
 					  .detail = span_str(k->rules[k->next].name),

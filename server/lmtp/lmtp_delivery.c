@@ -153,6 +153,11 @@ const char *lmtp_recipient_account(const struct lmtp_recipient *r)
 	return r->account;
 }
 
+account_id lmtp_recipient_account_id(const struct lmtp_recipient *r)
+{
+	return r->account_id;
+}
+
 const char *lmtp_recipient_reason(const struct lmtp_recipient *r)
 {
 	return r->reason;

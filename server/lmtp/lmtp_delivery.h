@@ -32,6 +32,7 @@ void lmtp_recipient_set_scripts(struct lmtp_recipient *r, const struct scripts_r
 void lmtp_recipient_free(struct lmtp_recipient *r);
 const char *lmtp_recipient_address(const struct lmtp_recipient *r);
 const char *lmtp_recipient_account(const struct lmtp_recipient *r);
+account_id lmtp_recipient_account_id(const struct lmtp_recipient *r);
 /* Why the account's scripts have rejected the message; NULL: they have not. */
 const char *lmtp_recipient_reason(const struct lmtp_recipient *r);
 

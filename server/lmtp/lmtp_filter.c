@@ -220,7 +220,7 @@ static void remember(const struct filter *f, const char *what, struct span said)
 		buf_puts(&text, ")");
 	}
 	buf_putc(&text, '\0');
-	lmtp_seen(f->o.front, f->o.account, what, text.at);
+	lmtp_seen(f->o.front, f->o.account, f->o.account_id, what, text.at);
 	buf_free(&text);
 }
 
@@ -330,7 +330,7 @@ static void log_trouble(const struct filter *f, const char *what, const char *te
 {
 	log_warn(what, LOG_STR("account", f->o.account), LOG_STR("recipient", f->o.address),
 		 LOG_STR("why", text));
-	lmtp_seen(f->o.front, f->o.account, "error", text);
+	lmtp_seen(f->o.front, f->o.account, f->o.account_id, "error", text);
 }
 
 /* Of what is wrong with the script. */
@@ -371,6 +371,7 @@ static void send_mails(struct filter *f)
 	const struct lmtp_mails_options o = { .front = f->o.front,
 					      .relay = f->o.common->by->relay,
 					      .account = f->o.account,
+					      .account_id = f->o.account_id,
 					      .claim = f->claim,
 					      .answer = f->answer,
 					      .texts = &f->texts,

@@ -21,7 +21,7 @@ static void log_unsent(const struct mails *s, const Tm__SieveMail *m, enum relay
 		 LOG_STR("account", s->o.account), LOG_STR("recipient", m->recipients[0]),
 		 LOG_STR("why", why));
 	char *text = g_strdup_printf("%s: %s", m->recipients[0], why);
-	lmtp_seen(s->o.front, s->o.account, "not-sent", text);
+	lmtp_seen(s->o.front, s->o.account, s->o.account_id, "not-sent", text);
 	g_free(text);
 }
 

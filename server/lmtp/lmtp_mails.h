@@ -20,6 +20,7 @@ struct lmtp_mails_options {
 	struct front *front;
 	struct relay *relay;
 	const char *account;
+	account_id account_id;
 	struct lmtp_claim *claim;      /* is told how it goes */
 	const Tm__SieveAnswer *answer; /* with a mail at least */
 	const struct frame_files *texts;

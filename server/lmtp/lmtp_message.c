@@ -128,7 +128,8 @@ static void remember_refused(struct lmtp_session *s, const struct lmtp_recipient
 	char *text = g_strdup_printf("%s, from %.*s", why, (int)s->sender.bytes,
 				     s->sender.bytes == 0 ? "" : s->sender.at);
 
-	lmtp_seen(s->dialog.client.front, lmtp_recipient_account(r), "refused", text);
+	lmtp_seen(s->dialog.client.front, lmtp_recipient_account(r), lmtp_recipient_account_id(r),
+		  "refused", text);
 	g_free(text);
 }
 

@@ -3,9 +3,12 @@
 #ifndef SERVER_LMTP_LMTP_SEEN_H
 #define SERVER_LMTP_LMTP_SEEN_H
 
+#include "storage/base/ids.h"
+
 struct front;
 
 /* `what`: a constant; `text`: for people. */
-void lmtp_seen(struct front *f, const char *account, const char *what, const char *text);
+void lmtp_seen(struct front *f, const char *account, account_id id, const char *what,
+	       const char *text);
 
 #endif

@@ -142,12 +142,13 @@ static void disk_failed(void *data)
 	kill(getpid(), SIGTERM); /* an orderly end: what is not durable was not answered OK */
 }
 
-static void tell_seen(void *data, const char *account, struct arena *a, Tm__NodeAnswer *out)
+static void tell_seen(void *data, const char *account, account_id id, struct arena *a,
+		      Tm__NodeAnswer *out)
 {
 	const struct server *s = data;
 
-	activity_tell(s->activity, account, a, out);
-	meters_tell(s->meters, account, a, out);
+	activity_tell(s->activity, account, id, a, out);
+	meters_tell(s->meters, account, id, a, out);
 }
 
 /* Nobody restarts what must not run. */

@@ -24,6 +24,15 @@ void meter_set_limits(struct meter *m, const struct meter_limits *l)
 	set(&m->bytes_max, l->bytes);
 }
 
+void meter_reset(struct meter *m)
+{
+	set(&m->commands, 0);
+	set(&m->bytes, 0);
+	set(&m->waits, 0);
+	set(&m->commands_paid, 0);
+	set(&m->bytes_paid, 0);
+}
+
 static void begin_day(struct meter *m, uint64_t ended, uint64_t now_ms)
 {
 	uint64_t next = ended + ((now_ms - ended) / DAY_MILLISECONDS + 1) * DAY_MILLISECONDS;

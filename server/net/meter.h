@@ -49,6 +49,8 @@ struct meter {
 };
 
 void meter_set_limits(struct meter *m, const struct meter_limits *l);
+/* Clears today's usage and any delay that it has caused. */
+void meter_reset(struct meter *m);
 
 /* One more command, or so many more bytes. In how many ms the client may go on; 0: now. */
 uint64_t meter_command(struct meter *m, uint64_t now_ms);

@@ -69,6 +69,7 @@ static void remember_deleted(const struct pop3_session *s)
 		      &(struct activity_event){
 			      .kind = s->deleted >= ACTIVITY_LARGE_MESSAGES ? ACTIVITY_LARGE
 									    : ACTIVITY_CHANGE,
+			      .account_id = { who->asker.account },
 			      .what = "expunged",
 			      .service = "pop3",
 			      .address = address,

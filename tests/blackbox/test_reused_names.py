@@ -132,3 +132,36 @@ def test_a_delivery_in_progress_does_not_reach_the_new_account(server, name, scr
         m.send_raw(MESSAGE + b".\r\n")
         assert m.reply().code == (250 if name == "discarded" else 550)
     assert contents() == before
+
+
+def test_the_new_account_has_its_own_activity_and_usage(server):
+    def fail_login():
+        with imapc.Client(server.host, server.ports["imap"]) as c:
+            assert c.cmd("LOGIN active wrong").no
+
+    def activity():
+        shown = server.admin.checked("GET", "/accounts/active")
+        return {key: shown[key] for key in keys if shown[key]}
+
+    keys = {"sessions", "logins", "failures", "filters", "changes", "today"}
+    server.admin.add("active", "pw")
+    server.admin.checked("PUT", "/accounts/active/quota", {"messages": 1})
+    with Lmtp(server.host, server.ports["lmtp"]) as m:
+        m.lhlo()
+        assert [m.deliver(["active"], MESSAGE)[1][0].code for _ in range(2)] == [250, 552]
+    fail_login()
+    old = log_in(server, "active")
+    old.okay("CREATE Private")
+    old.okay("DELETE Private")
+    for _ in range(20):
+        old.okay("NOOP")
+    assert activity().keys() == keys
+    server.admin.delete("active")
+    fail_login()
+    server.admin.add("active", "pw")
+    assert activity() == {}
+    with log_in(server, "active"):
+        shown = activity()
+    assert [login["times"] for login in shown["logins"]] == [1]
+    assert len(shown["sessions"]) == 1 and shown["today"][0]["commands"] < 20
+    old.close()

@@ -36,7 +36,7 @@ static void fail_login(const char *account, const char *address)
 static const Tm__NodeAnswer *ask(const char *account)
 {
 	said = (Tm__NodeAnswer)TM__NODE_ANSWER__INIT;
-	activity_tell(a, account, &arena, &said);
+	activity_tell(a, account, (account_id){ 0 }, &arena, &said);
 	return &said;
 }
 

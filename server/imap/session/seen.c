@@ -31,10 +31,13 @@ void seen_change(const struct session *s, const char *account, const struct seen
 	if (s->dialog.conn == NULL || activity_of(s) == NULL ||
 	    (change->messages == 0 && !g_str_has_prefix(change->what, "folder-")))
 		return;
+	bool is_own = strcmp(account, s->dialog.who.account) == 0;
+
 	put_detail(s, account, change, &detail);
 	activity_note(activity_of(s), span_str(account),
 		      &(struct activity_event){
 			      .kind = large ? ACTIVITY_LARGE : ACTIVITY_CHANGE,
+			      .account_id = { is_own ? s->dialog.who.asker.account : 0 },
 			      .what = change->what,
 			      .service = "imap",
 			      .address = conn_peer_address(s->dialog.conn, address),
