@@ -203,8 +203,7 @@ static json_t *import_secret(const struct pending *p, const Tm__AccountRow *row)
 {
 	struct buf secret = { 0 };
 
-	(void)row; /* it is there */
-	auth_allow_import(p->accounts->auth, span_str(p->name), &secret);
+	auth_allow_import(p->accounts->auth, span_str(p->name), (account_id){ row->id }, &secret);
 	log_info("import allowed", LOG_STR("account", p->name));
 	json_t *j = json_pack("{s:s%}", "secret", secret.at, secret.bytes);
 	buf_free(&secret);

@@ -19,6 +19,7 @@ struct auth_attempt {
 	struct auth_owner owner;
 	const char *mechanism; /* for the log */
 	bool imports;          /* by a secret of import_secret.h, which was right */
+	account_id import_id;  /* the account that this secret was issued for */
 	bool login_command;    /* what is malformed is just a wrong name or password */
 
 	/* The loop's. */

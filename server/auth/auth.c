@@ -343,9 +343,9 @@ const char *auth_mechanism_name(struct span name, enum auth_mechanism *ret)
 	return NULL;
 }
 
-void auth_allow_import(const struct auth *a, struct span account, struct buf *out)
+void auth_allow_import(const struct auth *a, struct span account, account_id id, struct buf *out)
 {
-	import_secret_put(a->import_key, account, clock_boot_ms(), out);
+	import_secret_put(a->import_key, account, id, clock_boot_ms(), out);
 }
 
 /* ---- new passwords ---- */

@@ -161,7 +161,7 @@ void attempt_give(struct auth_attempt *t, const Tm__AccountRow *row)
 /* The secret was right: nothing is left to compute. */
 static void finish_import(struct auth_attempt *t, const Tm__AccountRow *row)
 {
-	if (row == NULL) {
+	if (row == NULL || row->id != t->import_id.v) {
 		attempt_finish(t, AUTH_FAILED);
 		return;
 	}

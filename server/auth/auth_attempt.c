@@ -504,8 +504,9 @@ static struct auth_attempt *start_import(struct auth *a, const struct auth_peer 
 
 		t->imports = true;
 		set_name(t, raw);
-		t->imports = !t->no_such_name && import_secret_opens(a->import_key, attempt_name(t),
-								     secret, clock_boot_ms());
+		t->imports = !t->no_such_name &&
+			     import_secret_opens(a->import_key, attempt_name(t), secret,
+						 clock_boot_ms(), &t->import_id);
 		if (t->imports)
 			queue(t);
 		else

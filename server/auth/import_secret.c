@@ -1,4 +1,5 @@
-/* import_secret.c: the time until which it is good, and a code over that and the account. */
+/* import_secret.c: a secret consists of its expiry time, the account id, and an HMAC of these and
+ * the account name. */
 #include "server/auth/import_secret.h"
 
 #include "storage/base/hex.h"
@@ -10,15 +11,20 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { CODE_BYTES = 32, SECRET_TEXT_BYTES = 16 + 2 * CODE_BYTES };
+enum {
+	CODE_BYTES = 32,
+	NUMBER_DIGITS = 16,
+	SECRET_TEXT_BYTES = 2 * NUMBER_DIGITS + 2 * CODE_BYTES
+};
 
-static void put(const uint8_t *key, struct span account, uint64_t until_ms, struct buf *out)
+static void put(const uint8_t *key, struct span account, account_id id, uint64_t until_ms,
+		struct buf *out)
 {
 	uint8_t code[CODE_BYTES];
 	unsigned bytes = sizeof(code);
 	struct buf what = { 0 };
 
-	buf_printf(&what, "%016llx", (unsigned long long)until_ms);
+	buf_printf(&what, "%016llx%016llx", (unsigned long long)until_ms, (unsigned long long)id.v);
 	buf_put_span(out, buf_span(&what));
 	buf_put_span(&what, account);
 	if (HMAC(EVP_sha256(), key, IMPORT_KEY_BYTES, (const unsigned char *)what.at, what.bytes,
@@ -29,36 +35,38 @@ static void put(const uint8_t *key, struct span account, uint64_t until_ms, stru
 }
 
 void import_secret_put(const uint8_t key[static IMPORT_KEY_BYTES], struct span account,
-		       uint64_t now_ms, struct buf *out)
+		       account_id id, uint64_t now_ms, struct buf *out)
 {
-	put(key, account, now_ms + UINT64_C(1000) * IMPORT_SECRET_SECONDS, out);
+	put(key, account, id, now_ms + UINT64_C(1000) * IMPORT_SECRET_SECONDS, out);
 }
 
-static bool until(struct span secret, uint64_t *ret)
+static bool parse_number(const char digits[static NUMBER_DIGITS], uint64_t *ret)
 {
-	char text[17] = { 0 };
+	char text[NUMBER_DIGITS + 1] = { 0 };
 
-	if (secret.bytes != SECRET_TEXT_BYTES)
-		return false;
-	memcpy(text, secret.at, 16);
-	if (strspn(text, "0123456789abcdef") != 16)
+	memcpy(text, digits, NUMBER_DIGITS);
+	if (strspn(text, "0123456789abcdef") != NUMBER_DIGITS)
 		return false;
 	*ret = strtoull(text, NULL, 16);
 	return true;
 }
 
 bool import_secret_opens(const uint8_t key[static IMPORT_KEY_BYTES], struct span account,
-			 struct span secret, uint64_t now_ms)
+			 struct span secret, uint64_t now_ms, account_id *ret)
 {
 	struct buf right = { 0 };
 	uint64_t until_ms;
+	account_id id;
 
-	if (!until(secret, &until_ms))
+	if (secret.bytes != SECRET_TEXT_BYTES || !parse_number(secret.at, &until_ms) ||
+	    !parse_number(secret.at + NUMBER_DIGITS, &id.v))
 		return false;
-	put(key, account, until_ms, &right);
+	put(key, account, id, until_ms, &right);
 	bool opens =
 		CRYPTO_memcmp(right.at, secret.at, SECRET_TEXT_BYTES) == 0 && now_ms < until_ms;
 
 	buf_free(&right);
+	if (opens)
+		*ret = id;
 	return opens;
 }

@@ -9,6 +9,7 @@
 
 #include "storage/base/buf.h"
 #include "storage/base/bytes.h"
+#include "storage/base/ids.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -19,9 +20,10 @@ enum { IMPORT_KEY_BYTES = 32, IMPORT_SECRET_SECONDS = 300 };
 
 /* Append it, in hexadecimal. `account`: normalised; `now_ms`: boot time. */
 void import_secret_put(const uint8_t key[static IMPORT_KEY_BYTES], struct span account,
-		       uint64_t now_ms, struct buf *out);
-/* Is it this account's, and not too old? */
+		       account_id id, uint64_t now_ms, struct buf *out);
+/* Returns whether the secret was issued for this name and has not expired. If so, *ret is the id of
+ * the account that it was issued for, which the caller must compare with the account's row. */
 bool import_secret_opens(const uint8_t key[static IMPORT_KEY_BYTES], struct span account,
-			 struct span secret, uint64_t now_ms);
+			 struct span secret, uint64_t now_ms, account_id *ret);
 
 #endif

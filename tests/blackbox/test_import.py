@@ -206,7 +206,7 @@ def test_only_who_has_the_secret(server, connect, account, new_account):
     c.okay("SELECT INBOX")
     assert c.cmd(r"STORE 1 (IMPORTED 4) FLAGS (\Seen)").bad
     secret = server.admin.checked("POST", "/accounts/%s/import" % account.name)
-    for name, word in ((new_account().name, secret["secret"]), (account.name, "0" * 80),
+    for name, word in ((new_account().name, secret["secret"]), (account.name, "0" * 96),
                        (account.name, "x"), ("nobody-there", secret["secret"])):
         token = base64.b64encode(("%s\0%s" % (name, word)).encode()).decode()
         r = connect().cmd("AUTHENTICATE X-TIDEMARK-IMPORT " + token)

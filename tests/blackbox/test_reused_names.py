@@ -1,5 +1,6 @@
 """An account is identified by its id: a new account gets nothing from a deleted account that had
 the same name. test_backup.py tests the same for undelete and restore."""
+import base64
 import contextlib
 import itertools
 import json
@@ -165,3 +166,16 @@ def test_the_new_account_has_its_own_activity_and_usage(server):
     assert [login["times"] for login in shown["logins"]] == [1]
     assert len(shown["sessions"]) == 1 and shown["today"][0]["commands"] < 20
     old.close()
+
+
+def test_an_import_secret_does_not_open_the_new_account(server):
+    def authenticate():
+        with imapc.Client(server.host, server.ports["imap"]) as c:
+            return c.cmd("AUTHENTICATE X-TIDEMARK-IMPORT " + response)
+
+    server.admin.add("imported", "pw")
+    secret = server.admin.checked("POST", "/accounts/imported/import")["secret"]
+    response = base64.b64encode(b"imported\0" + secret.encode()).decode()
+    assert not authenticate().no
+    recreate(server, "imported")
+    assert authenticate().no
