@@ -24,6 +24,26 @@ static unsigned store_rights(const Tm__StoreFlags *op)
 	return ((op->system & FLAG_SEEN) != 0 ? RIGHT_SEEN : 0u) | (others ? RIGHT_WRITE : 0u);
 }
 
+/* Flag changes may accompany a deletion: clients mark a message as seen when they move it to the
+ * trash. An op without steps passes, so that the client learns that its Emails do not exist. */
+static bool emails_free_space(const Tm__ChangeEmails *op)
+{
+	bool frees = false, sets_flags = false;
+
+	for (size_t i = 0; i < op->n_changes; i++)
+		for (size_t k = 0; k < op->changes[i]->n_ops; k++) {
+			const Tm__Op *step = op->changes[i]->ops[k];
+
+			if (op_frees_space(step))
+				frees = true;
+			else if (step->what_case == TM__OP__WHAT_STORE_FLAGS)
+				sets_flags = true;
+			else
+				return false;
+		}
+	return frees || !sets_flags;
+}
+
 static enum evaluated unknown_op(struct evaluation *e)
 {
 	return evaluated(e, TM__OUTCOME__CANNOT, "Unknown operation");
@@ -58,7 +78,7 @@ static enum evaluated unknown_op(struct evaluation *e)
 	  evaluate_expunge(e, op->expunge)) \
 	X(CLAIM_RECENT, OP_GUESTS, false, false, NO_STEP, \
 	  evaluate_claim_recent(e, op->claim_recent)) \
-	X(CHANGE_EMAILS, OP_GUESTS, false, false, NO_STEP, \
+	X(CHANGE_EMAILS, OP_GUESTS, false, emails_free_space(op->change_emails), NO_STEP, \
 	  evaluate_change_emails(e, op->change_emails)) \
 	X(CREATE_MAILBOX, OP_GUESTS_NAMING, false, false, NO_STEP, \
 	  evaluate_create_mailbox(e, op->create_mailbox)) \
@@ -68,9 +88,10 @@ static enum evaluated unknown_op(struct evaluation *e)
 	  evaluate_delete_mailbox(e, op->delete_mailbox)) \
 	X(RENAME_MAILBOX, OP_GUESTS_NAMING, false, false, NO_STEP, \
 	  evaluate_rename_mailbox(e, op->rename_mailbox)) \
-	X(CHANGE_MAILBOX, OP_GUESTS, false, false, NO_STEP, \
+	X(CHANGE_MAILBOX, OP_GUESTS, false, op->change_mailbox->destroy, NO_STEP, \
 	  evaluate_change_mailbox(e, op->change_mailbox)) \
-	X(SUBSCRIBE, OP_OWNER_ONLY, false, false, NO_STEP, evaluate_subscribe(e, op->subscribe)) \
+	X(SUBSCRIBE, OP_OWNER_ONLY, false, !op->subscribe->on && !op->subscribe->decline, NO_STEP, \
+	  evaluate_subscribe(e, op->subscribe)) \
 	X(SET_METADATA, OP_GUESTS, false, false, NO_STEP, \
 	  evaluate_set_metadata(e, op->set_metadata)) \
 	X(SET_RIGHTS, OP_GUESTS, false, false, NO_STEP, evaluate_set_rights(e, op->set_rights)) \

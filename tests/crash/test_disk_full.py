@@ -4,6 +4,7 @@ import subprocess
 import tempfile
 import threading
 import time
+from types import SimpleNamespace
 
 import pytest
 
@@ -12,8 +13,11 @@ import dovecots
 import imapc
 import lmtpc
 import moves
-from conftest import consistent
+from conftest import EXTRA, consistent
 from imapc import Lit
+from ports import free_ports
+from test_jmap_mail import Mail, append, letter
+from test_jmap_shared import Shared
 from waiting import wait_until
 
 SIZE = 300 * 1024 * 1024
@@ -116,6 +120,50 @@ def refused_and_readable(server, c):
     # The server may have won some room back by now, which the client that appends takes again.
     wait_until(lambda: server.admin.request("GET", "/readyz")[0] == 503, limit=FULL_LIMIT)
     assert imapc.Client(server.host, server.ports["imap"]).close() is None
+
+
+def test_jmap_can_delete_and_must_retry_other_changes(make_server, small_disk):
+    port, = free_ports(1)
+    server = make_server(parent=small_disk, extra=EXTRA + "jmap: {listen: '127.0.0.1:%d'}\n" % port)
+    server.ports["jmap"] = port
+    server.start()
+    ida, tom = (SimpleNamespace(name=name, password=books.PASSWORD) for name in ("ida", "tom"))
+    for account in ida, tom:
+        server.admin.add(account.name, account.password)
+    with books.connect(server, user="ida") as c:
+        for name in "Trash", "Old", "Team":
+            c.okay("CREATE " + name)
+        c.okay("SETACL Team tom lrx")
+        for name in "INBOX", "INBOX", "Old":
+            append(c, letter(), name)
+    with books.connect(server, user="tom") as c:
+        c.okay('SUBSCRIBE "Other Users/ida/Team"')
+    mail, guest = Mail(server, ida), Shared(Mail(server, tom), ida)
+    box = {name: m["id"] for name, m in mail.mailboxes().items()}
+    first, second = mail.find(inMailbox=box["Inbox"])
+    draft = {"new": {"mailboxIds": {box["Inbox"]: True}, "subject": "draft"}}
+    ballast = fill(small_disk)
+    wait_until(lambda: is_full(server), limit=FULL_LIMIT)
+
+    for change in ({"create": draft}, {"create": draft, "destroy": [first]},
+                   {"update": {first: {"keywords/$seen": True}}},
+                   {"update": {first: {"mailboxIds/" + box["Trash"]: True}}}):
+        assert mail.refused("Email/set", **change) == "serverUnavailable", change
+    assert mail.refused("Mailbox/set", create={"new": {"name": "New"}}) == "serverUnavailable"
+
+    to_trash = {"mailboxIds": {box["Trash"]: True}, "keywords/$seen": True}
+    assert mail.call("Email/set", update={first: to_trash})["updated"]
+    assert len(mail.call("Email/set", destroy=[first, second])["destroyed"]) == 2
+    assert mail.call("Email/set", destroy=[first])["notDestroyed"][first]["type"] == "notFound"
+    assert mail.call("Mailbox/set", destroy=[box["Old"]], onDestroyRemoveEmails=True)["destroyed"]
+    assert guest.call("Mailbox/set", destroy=[box["Team"]])["destroyed"]
+    assert mail.find() == [] and is_full(server)
+
+    os.remove(ballast)
+    wait_until(lambda: not is_full(server), limit=RESUME_LIMIT)
+    assert mail.call("Email/set", create=draft)["created"]
+    assert server.stop() == 0
+    consistent(server)
 
 
 @pytest.mark.skipif(not dovecots.here(), reason="no Dovecot, or not root")

@@ -140,6 +140,9 @@ void set_refuse_outcome(struct jmap_call *c, const char *kind, const char *id, T
 		set_refuse(c, kind, id, "forbidden", "Permission denied");
 		break;
 	case TM__OUTCOME__UNAVAILABLE:
+	case TM__OUTCOME__NO_ROOM:
+	case TM__OUTCOME__WITHDRAWN:
+	case TM__OUTCOME__UNKNOWN_FATE:
 	case TM__OUTCOME__CHUNKS_MISSING: set_refuse_for_now(c, kind, id); break;
 	default:
 		set_refuse(c, kind, id, "forbidden",

@@ -273,10 +273,21 @@ static void add(struct new_mails *all, struct new_mail *m)
 	all->count++;
 }
 
+/* A full disk fails the whole call. Otherwise a call that replaces a draft would continue, and
+ * destroy the old version without having stored the new one. */
+static void refuse_disk_full(struct jmap_call *c)
+{
+	jmap_refuse_outcome(c, TM__OUTCOME__NO_ROOM);
+}
+
 /* DONE: its bytes are there, and it has its change. */
 static void end_mail(struct new_mail *m, Tm__Outcome outcome)
 {
 	buf_free(&m->bytes);
+	if (outcome == TM__OUTCOME__NO_ROOM) {
+		jmap_go_on(m->call, refuse_disk_full);
+		return;
+	}
 	if (outcome == TM__OUTCOME__DONE && !set_fits(&m->all->op_bytes, m->change))
 		outcome = TM__OUTCOME__TOO_MANY;
 	if (outcome == TM__OUTCOME__DONE)
