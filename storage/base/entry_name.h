@@ -43,7 +43,7 @@
 /* Begins all that `tidemark import` notes, at mailboxes and at the account. */
 #define ENTRY_IMPORT "/private/vendor/tidemark/import"
 
-/* What takes no room from each other: guests can fill that of all mailboxes. */
+/* What takes no room from each other: guests can fill half of that of all mailboxes. */
 enum entry_room {
 	ENTRY_ROOM_MAILBOXES, /* and what people note at the account itself */
 	ENTRY_ROOM_SCRIPTS,

@@ -238,14 +238,16 @@ static bool is_within_bounds(struct setting *s)
 		[ENTRY_ROOM_JMAP] = { METADATA_ENTRIES_MAX, METADATA_ACCOUNT_MAX_BYTES },
 	};
 	const struct weights was = weigh(s), *now = &s->now;
+	/* The second half of each limit is reserved for the owner. */
+	const size_t divisor = asker_is_guest(s->e->op->asker) ? 2 : 1;
 
 	for (int i = 0; i < ENTRY_ROOMS; i++) {
-		if (now->count[i] > most[i].count && now->count[i] > was.count[i]) {
+		if (now->count[i] > most[i].count / divisor && now->count[i] > was.count[i]) {
 			(void)evaluated(s->e, TM__OUTCOME__TOO_MANY_ENTRIES,
 					"Too many metadata entries in this mailbox");
 			return false;
 		}
-		if (now->bytes[i] > most[i].bytes && now->bytes[i] > was.bytes[i]) {
+		if (now->bytes[i] > most[i].bytes / divisor && now->bytes[i] > was.bytes[i]) {
 			(void)evaluated(s->e, TM__OUTCOME__TOO_MANY_ENTRIES,
 					"Metadata limit of the account reached");
 			return false;
@@ -295,18 +297,23 @@ static enum evaluated set_metadata(struct setting *s)
 	return done(s);
 }
 
-/* Guests: only what is for all. */
+/* Guests may set only shared entries. The retention period deletes messages, so changing it
+ * requires the rights to delete them. */
 static bool may_set(struct evaluation *e, const struct mailbox *m, const Tm__SetMetadata *op)
 {
 	if (!asker_is_guest(e->op->asker) && (m == NULL || !mailbox_is_kept(m)))
 		return true;
 	if (m != NULL && !eval_may(e, m, RIGHT_LOOKUP | RIGHT_WRITE))
 		return false;
-	for (size_t i = 0; i < op->n_entries; i++)
+	for (size_t i = 0; i < op->n_entries; i++) {
 		if (m == NULL || entry_name_is_private(op->entries[i]->name)) {
 			(void)evaluated(e, TM__OUTCOME__NO_PERMISSION, NULL);
 			return false;
 		}
+		if (strcmp(op->entries[i]->name, ENTRY_KEEP) == 0 &&
+		    !eval_may(e, m, RIGHT_DELETE | RIGHT_EXPUNGE))
+			return false;
+	}
 	return true;
 }
 

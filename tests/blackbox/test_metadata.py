@@ -436,3 +436,32 @@ def test_notify_decides_whose_annotations_are_told(people):
     put(people.owner, "Box", '/shared/x "1"')
     people.guest.okay("NOTIFY SET (PERSONAL (MailboxMetadataChange))")
     assert not news(people.guest.okay("NOOP"))
+
+
+@pytest.mark.tidemark_only
+def test_a_guest_needs_the_rights_to_delete_to_change_the_retention_period(people):
+    entry = "/shared/vendor/tidemark/keep"
+    put(people.owner, "Box", entry + ' "0"')
+    for rights in "lrw", "lrwt", "lrwe":
+        people.give(rights)
+        for value in '"1"', "NIL":
+            r = people.guest.cmd('SETMETADATA %s (/shared/comment "x" %s %s)'
+                                 % (people.box, entry.upper(), value))
+            assert r.no and r.code == "NOPERM", (rights, value, r)
+    assert get(people.owner, "Box", entry) == {entry: "0"}
+    people.give("lrwte")
+    people.guest.okay('SETMETADATA %s (%s "1")' % (people.box, entry))
+
+
+@pytest.mark.tidemark_only
+@pytest.mark.parametrize("sizes", [[1], [60000, 5000, 400, 1]], ids=["entries", "bytes"])
+def test_a_guest_cannot_use_up_the_owners_metadata_limits(people, sizes):
+    people.give("lrw")
+    count = 0
+    for size in sizes:
+        while (r := people.guest.cmd("SETMETADATA %s (/shared/n%d " % (people.box, count),
+                                     Lit(b"x" * size, plus=True), ")")).ok:
+            count += 1
+        assert code(r) == ("NO", "METADATA", ["TOOMANY"])
+    people.owner.okay("SETMETADATA Box (/private/comment ", Lit(b"x" * 60000, plus=True), ")")
+    people.guest.okay("SETMETADATA %s (/shared/n0 NIL)" % people.box)
