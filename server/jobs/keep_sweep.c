@@ -9,13 +9,14 @@
 #include "storage/base/uidset.h"
 #include "storage/query/search_program.h"
 
+#include <string.h>
 #include <time.h>
 
 enum { DAY_SECONDS = 86400 };
 
 struct rule {
 	uint64_t mailbox;
-	uint32_t days;
+	uint32_t days;    /* 0: nothing is deleted */
 	const char *name; /* of the mailbox, if it is to be followed */
 };
 
@@ -27,6 +28,7 @@ struct keeper {
 	uint32_t deleted_days; /* of mail in the mailbox for deleted mail; 0: there is none */
 	struct rule *rules;    /* of people, by mailbox; then those that are to be followed */
 	size_t count, next;
+	uint64_t listseq;  /* of the account when its rules were read */
 	uint64_t removing; /* messages */
 };
 
@@ -41,11 +43,17 @@ static void list(const struct front *f, Tm__ListAccounts *l)
 	(void)l; /* all of them */
 }
 
+static int64_t today(void)
+{
+	return time(NULL) / DAY_SECONDS + TEST_BOUND("TIDEMARK_DAYS_AHEAD", 0);
+}
+
 /* ---- 1: what people have chosen ---- */
 
 static void look(void *data, struct sweep *s, struct ask *a, const Tm__ListedAccount *one)
 {
-	static char *entries[] = { (char *)(uintptr_t)ENTRY_KEEP };
+	static char *entries[] = { (char *)(uintptr_t)ENTRY_KEEP,
+				   (char *)(uintptr_t)ENTRY_RULE_CHANGE };
 	struct keeper *k = arena_zalloc(ask_arena(a), sizeof(*k));
 	Tm__ReadMetadata *read = ask_read(a, one->name, TM__READ__WHAT_METADATA)->metadata;
 
@@ -56,9 +64,28 @@ static void look(void *data, struct sweep *s, struct ask *a, const Tm__ListedAcc
 	k->deleted_days =
 		one->has_kept ? kept_days(front_config(sweep_front(s)), one->keep_deleted) : 0;
 	read->entries = entries;
-	read->n_entries = 1;
+	read->n_entries = sizeof(entries) / sizeof(entries[0]);
 	read->everywhere = true;
 	ask_send_read(a, on_rules, k);
+}
+
+/* Returns whether the entries of a mailbox override the configuration, and if so sets *ret to the
+ * retention period. During the grace period, the retention period is 0. */
+static bool own_days(const Tm__ListedMetadata *m, uint32_t *ret)
+{
+	bool found = false;
+
+	for (size_t i = 0; i < m->n_entries; i++) {
+		struct span value = span_of(m->entries[i]->value.data, m->entries[i]->value.len);
+
+		if (strcmp(m->entries[i]->name, ENTRY_KEEP) == 0) {
+			found = entry_keep_days(value, ret);
+		} else if (today() - entry_rule_change(value).day <= RETENTION_GRACE_DAYS) {
+			*ret = 0;
+			return true;
+		}
+	}
+	return found;
 }
 
 static void on_rules(void *data, struct ask *a, const Tm__ReadFrame *f)
@@ -74,17 +101,16 @@ static void on_rules(void *data, struct ask *a, const Tm__ReadFrame *f)
 		struct rule *r = &k->rules[k->count];
 
 		r->mailbox = m->mailbox;
-		if (m->mailbox != 0 && m->n_entries > 0 &&
-		    entry_keep_days(span_of(m->entries[0]->value.data, m->entries[0]->value.len),
-				    &r->days))
+		if (m->mailbox != 0 && own_days(m, &r->days))
 			k->count++;
 	}
-	if (f->outcome != TM__OUTCOME__DONE ||
+	if (f->outcome != TM__OUTCOME__DONE || l == NULL ||
 	    (k->count == 0 && k->deleted_days == 0 && c->accounts.keep_trash_ms == 0 &&
 	     c->accounts.keep_junk_ms == 0)) {
 		sweep_next(k->sweep, a);
 		return;
 	}
+	k->listseq = l->changed;
 	(void)ask_read(a, k->account, TM__READ__WHAT_LIST);
 	ask_send_read(a, on_mailboxes, k);
 }
@@ -109,8 +135,7 @@ static uint32_t rule_for(const struct keeper *k, const Tm__MailboxRow *m)
 static void search(struct keeper *k, struct ask *a)
 {
 	const struct rule *r = &k->rules[k->next];
-	int64_t today = time(NULL) / DAY_SECONDS + TEST_BOUND("TIDEMARK_DAYS_AHEAD", 0);
-	struct search_node old = { .key = SEARCH_SAVED_BEFORE, .day = today - r->days };
+	struct search_node old = { .key = SEARCH_SAVED_BEFORE, .day = today() - r->days };
 	const struct search_program p = { .root = &old };
 	struct uidset all = { 0 };
 	struct buf program = { 0 };
@@ -139,7 +164,9 @@ static void on_mailboxes(void *data, struct ask *a, const Tm__ReadFrame *f)
 {
 	struct keeper *k = data;
 	const Tm__MailboxList *l = f->list;
-	size_t most = f->outcome == TM__OUTCOME__DONE && l != NULL ? l->n_mailboxes : 0;
+	/* A special use that was assigned between the two reads would miss its grace period. */
+	bool is_current = f->outcome == TM__OUTCOME__DONE && l != NULL && l->listseq == k->listseq;
+	size_t most = is_current ? l->n_mailboxes : 0;
 	struct rule *rules = arena_alloc(ask_arena(a), (most + 1) * sizeof(*rules));
 	size_t n = 0;
 

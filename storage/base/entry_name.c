@@ -51,3 +51,23 @@ bool entry_keep_days(struct span value, uint32_t *ret)
 	*ret = days;
 	return true;
 }
+
+struct rule_change entry_rule_change(struct span value)
+{
+	uint64_t numbers[2] = { 0, 0 };
+	size_t n = 0;
+
+	for (size_t i = 0; i < value.bytes; i++) {
+		char c = value.at[i];
+
+		if (c == ' ' && n == 0)
+			n++;
+		else if (c >= '0' && c <= '9' && numbers[n] <= UINT32_MAX)
+			numbers[n] = numbers[n] * 10 + (uint64_t)(c - '0');
+		else
+			return (struct rule_change){ 0 };
+	}
+	if (n == 0 || numbers[0] > UINT32_MAX || numbers[1] > UINT32_MAX)
+		return (struct rule_change){ 0 };
+	return (struct rule_change){ (uint32_t)numbers[0], (uint32_t)numbers[1] };
+}

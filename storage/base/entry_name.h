@@ -17,6 +17,10 @@
 /* The one that says how many days mail stays in a mailbox; 0: for ever. */
 #define ENTRY_KEEP "/shared/vendor/tidemark/keep"
 
+/* Records when the retention period or the special use of a non-empty mailbox last changed (struct
+ * rule_change). Only the server sets and reads this entry, and it counts toward no limit. */
+#define ENTRY_RULE_CHANGE "/private/vendor/tidemark/rule-change"
+
 /* Where JMAP programs show a mailbox among the others (sortOrder, RFC 8621 2). */
 #define ENTRY_SORT_ORDER "/private/vendor/tidemark/sort-order"
 
@@ -60,5 +64,13 @@ bool entry_name_is_within(const char *name, const char *asked, uint32_t depth);
 
 /* "30" or "30d". False: it is something else. */
 bool entry_keep_days(struct span value, uint32_t *ret);
+
+/* The value of ENTRY_RULE_CHANGE, stored as two decimal numbers with a space between them. */
+struct rule_change {
+	uint32_t day;     /* since 1970, in UTC */
+	uint32_t uidnext; /* of the mailbox at that time */
+};
+/* Parses the value. Returns zeros, which mean that nothing changed, if the value is malformed. */
+struct rule_change entry_rule_change(struct span value);
 
 #endif

@@ -114,6 +114,7 @@ enum {
 	/* Mailboxes. */
 	MAILBOX_NAME_MAX_BYTES = 1000,
 	MAILBOX_LEVELS_MAX = 100,
+	RETENTION_GRACE_DAYS = 7,       /* whole days until a changed retention rule takes effect */
 	KEPT_LEFT_SECONDS = 30 * 86400, /* that it stays after it was turned off for all */
 	KEPT_COPIED_SECONDS = 3600, /* that a copy counts as a move, if its source is expunged */
 	NEW_FOLDERS_MAX = 12,       /* that an account begins with */

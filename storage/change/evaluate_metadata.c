@@ -8,7 +8,10 @@
 #include "storage/change/rights.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <string.h>
+
+enum { DAY_SECONDS = 86400 };
 
 /* How many a mailbox has, and what those of the account weigh. */
 struct weights {
@@ -82,6 +85,32 @@ static Tm__MetadataRow *new_row(struct evaluation *e, struct span value, uint64_
 	row->value = eval_copy_bytes(e, value);
 	row->changed = changed;
 	return row;
+}
+
+/* Returns whether the record changes how the messages of `m` are deleted. */
+static bool changes_rule(const Tm__MetadataChanged *out, const struct mailbox *m)
+{
+	uint32_t uses = out->mailbox == NULL ? 0 : out->mailbox->special_use ^ m->special_use;
+
+	for (size_t i = 0; i < out->n_entries; i++)
+		if (strcmp(out->entries[i]->name, ENTRY_KEEP) == 0)
+			return true;
+	return (uses & (USE_TRASH | USE_JUNK | USE_DRAFTS)) != 0;
+}
+
+/* Adds ENTRY_RULE_CHANGE to a complete record if it is due. The record must have space for one more
+ * entry. `m` is NULL for the account's own entries and for a mailbox that is being created. */
+static void record_rule_change(struct evaluation *e, Tm__MetadataChanged *out,
+			       const struct mailbox *m)
+{
+	char value[32];
+
+	if (m == NULL || mailbox_now(m)->counters.exists == 0 || !changes_rule(out, m))
+		return;
+	(void)snprintf(value, sizeof(value), "%u %u", (uint32_t)(e->now / DAY_SECONDS),
+		       mailbox_now(m)->counters.uidnext);
+	add_entry(e, out, m->id.v, READER_OWNER, ENTRY_RULE_CHANGE)->row =
+		new_row(e, span_str(value), out->usage->listseq);
 }
 
 /* ---- SETMETADATA ---- */
@@ -204,7 +233,8 @@ static bool set_all(struct setting *s)
 
 		if (is_named_later(s->op, i))
 			continue;
-		if (s->mailbox == NULL && is_read_only(s, to->name)) {
+		if (strcmp(to->name, ENTRY_RULE_CHANGE) == 0 ||
+		    (s->mailbox == NULL && is_read_only(s, to->name))) {
 			(void)evaluated(s->e, TM__OUTCOME__CANNOT, "This entry is read-only");
 			return false;
 		}
@@ -275,7 +305,7 @@ static enum evaluated set_metadata(struct setting *s)
 
 	s->out = r->metadata_changed;
 	s->out->account = s->account->id.v;
-	s->out->entries = arena_alloc(e->arena, s->op->n_entries * sizeof(*s->out->entries));
+	s->out->entries = arena_alloc(e->arena, (s->op->n_entries + 1) * sizeof(*s->out->entries));
 	s->changed = account_usage_now(s->account).listseq + 1;
 	if (s->op->expected != 0 && s->op->expected != s->changed)
 		return evaluated(e, TM__OUTCOME__CHANGED, NULL);
@@ -292,6 +322,7 @@ static enum evaluated set_metadata(struct setting *s)
 	if (s->out->n_entries == 0 && s->out->mailbox == NULL)
 		return done(s); /* all of it is so already */
 	s->out->usage = eval_next_listseq(e, s->account);
+	record_rule_change(e, s->out, s->mailbox);
 	eval_touch_account(e, s->account, true);
 	eval_add(e, r);
 	return done(s);
@@ -374,10 +405,11 @@ void eval_annotate(struct evaluation *e, struct account *a, Tm__MailboxRow *row,
 	out->account = a->id.v;
 	out->mailbox = row;
 	out->usage = eval_next_listseq(e, a);
-	out->entries = arena_alloc(e->arena, sizeof(*out->entries));
+	out->entries = arena_alloc(e->arena, 2 * sizeof(*out->entries));
 	if (name != NULL)
 		add_entry(e, out, row->id, READER_OWNER, name)->row =
 			new_row(e, value, out->usage->listseq);
+	record_rule_change(e, out, account_mailbox(a, (mailbox_id){ row->id }));
 	eval_touch_account(e, a, true);
 	eval_add(e, r);
 }

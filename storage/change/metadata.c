@@ -56,7 +56,9 @@ size_t metadata_bytes(const struct metadata *m, enum entry_room room)
 
 enum entry_room metadata_room(uint64_t mailbox, const char *name)
 {
-	return mailbox == 0 ? entry_name_room(name) : ENTRY_ROOM_MAILBOXES;
+	if (mailbox == 0)
+		return entry_name_room(name);
+	return strcmp(name, ENTRY_RULE_CHANGE) == 0 ? ENTRY_ROOM_MEMORY : ENTRY_ROOM_MAILBOXES;
 }
 
 static size_t *count_of(struct metadata *m, const struct metadata_entry *e)

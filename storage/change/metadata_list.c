@@ -4,6 +4,8 @@
 #include "storage/base/right_bits.h"
 #include "storage/base/special_use.h"
 
+#include <string.h>
+
 struct listing {
 	const struct account *account;
 	const Tm__ReadMetadata *request;
@@ -18,6 +20,9 @@ static bool is_asked(const struct listing *l, const char *name)
 
 	if (asker_is_guest(l->who) && entry_name_is_private(name))
 		return false;
+	if (strcmp(name, ENTRY_RULE_CHANGE) == 0 &&
+	    (l->who != NULL || r->n_entries == 0 || r->depth != 0))
+		return false; /* only the server reads it, by its exact name */
 	for (size_t i = 0; i < r->n_entries; i++)
 		if (entry_name_is_within(name, r->entries[i], r->depth))
 			return true;

@@ -37,7 +37,7 @@ def server(tmp_path_factory):
     s = serve('sieve: {enabled: true, before: "%s"}\n' % script if os.path.exists(WORKER) else "")
     if with_hooks():
         s.args += ["--collect-after", "1"]
-        s.env["TIDEMARK_DAYS_AHEAD"] = "2"
+        s.env["TIDEMARK_DAYS_AHEAD"] = "8"
     yield s.start()
     assert s.stop() == 0
     s.remove()

@@ -2,14 +2,19 @@
 want it; what came into them later stays."""
 import contextlib
 import time
+from types import SimpleNamespace
 
 import pytest
 
 from imapc import Client
+from jmapc import serve
 from server import Server, with_hooks
+from test_jmap_mail import Mail
+from test_metadata import get
 
 pytestmark = [pytest.mark.tidemark_only,
               pytest.mark.skipif(not with_hooks(), reason="the days have to pass quickly")]
+RULE_CHANGE = "/private/vendor/tidemark/rule-change"
 RULES = "accounts: {folders: [Trash, Junk], keep-trash: 30d}\n"
 
 
@@ -77,3 +82,40 @@ def test_a_rule_that_means_nothing_is_refused():
             r = c.cmd('SETMETADATA Trash (/shared/vendor/tidemark/keep "%s")' % value)
             assert r.status == "NO", value
         c.okay("SETMETADATA Trash (/shared/vendor/tidemark/keep NIL)")
+
+
+def test_a_new_rule_or_role_spares_old_mail_for_seven_days():
+    s = serve("accounts: {keep-trash: 1d, keep-junk: 1d}\n")
+    s.args += ["--collect-after", "1"]
+    s.env["TIDEMARK_DAYS_AHEAD"] = "6"  # midnight may pass during the test
+    folders = "ByRule", "ByImap", "ByJmap"
+    try:
+        s.start().admin.add("joe", "pw")
+        with Client(s.host, s.ports["imap"]) as c:
+            c.login("joe", "pw")
+            for name in *folders, "Witness":
+                c.okay("CREATE " + name)
+            fill(c, *folders)
+            c.okay('SETMETADATA ByRule (/shared/vendor/tidemark/keep "1")')
+            c.okay('SETMETADATA ByImap (/private/specialuse "\\\\Trash")')
+            mail = Mail(s, SimpleNamespace(name="joe", password="pw"))
+            change = {mail.mailboxes()["ByJmap"]["id"]: {"role": "junk"}}
+            assert mail.call("Mailbox/set", update=change)["updated"]
+            mail.http.close()
+
+            # The sweep visits mailboxes in the order of their names, so Witness is the last one.
+            c.okay('SETMETADATA Witness (/shared/vendor/tidemark/keep "1")')
+            fill(c, "Witness")
+            is_emptied(s, c, "Witness")
+            assert [left(c, name) for name in folders] == [1, 1, 1]
+            assert c.cmd("SETMETADATA ByRule (%s NIL)" % RULE_CHANGE).no
+            assert get(c, "ByRule", RULE_CHANGE) == {RULE_CHANGE: None}
+        assert s.stop() == 0
+        s.env["TIDEMARK_DAYS_AHEAD"] = "8"
+        s.start()
+        with Client(s.host, s.ports["imap"]) as c:
+            c.login("joe", "pw")
+            for name in folders:
+                is_emptied(s, c, name)
+    finally:
+        s.remove()
