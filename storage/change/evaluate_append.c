@@ -444,6 +444,9 @@ static enum evaluated take_in(struct append *a)
 		return evaluated(e, TM__OUTCOME__NAME_EXISTS, "This UID is or was in use");
 	if (mailbox_now(a->mailbox)->counters.uidnext > UINT32_MAX - APPEND_MESSAGES_MAX)
 		return evaluated(e, TM__OUTCOME__LIMIT, "The mailbox has no UIDs left");
+	if (a->replaced_in != NULL &&
+	    (rc = eval_prepare_keep(e, a->replaced_in, &a->replaced, bytes)) != EVALUATED)
+		return rc;
 	if (!threads_are_there(a))
 		return NEEDS_THREADS;
 	if (!take_keywords(a))
@@ -452,8 +455,10 @@ static enum evaluated take_in(struct append *a)
 	eval_touch_account(e, a->account, false);
 	uploads_are_mail(a);
 	make_record(a);
-	if (a->replaced_in != NULL)
+	if (a->replaced_in != NULL) {
+		eval_keep(e, a->replaced_in, &a->replaced);
 		eval_take_out(e, a->account, a->replaced_in, &a->replaced);
+	}
 	return evaluated(e, TM__OUTCOME__DONE, NULL);
 }
 

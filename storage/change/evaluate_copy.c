@@ -336,9 +336,16 @@ static enum evaluated copy_all(struct copy *c)
 			"Too many messages for one command while the cluster is being upgraded");
 	if (mailbox_now(c->target)->counters.uidnext > UINT32_MAX - COPY_MESSAGES_MAX)
 		return evaluated(e, TM__OUTCOME__LIMIT, "The mailbox has no UIDs left");
+	bool keeps = c->op->move && mailbox_is_exempt(c->target); /* KM6 */
+	enum evaluated rc = keeps ? eval_prepare_keep(e, c->source, &c->uids, bytes) : EVALUATED;
+
+	if (rc != EVALUATED)
+		return rc;
 	if (!map_keywords(c, &new_names, &new_count))
 		return evaluated(e, TM__OUTCOME__LIMIT,
 				 "Too many different keywords in the target mailbox");
+	if (keeps) /* first, because the history takes the last copy as the target of the move */
+		eval_keep(e, c->source, &c->uids);
 	eval_touch_account(e, c->account, false);
 	if (!c->op->move || mailbox_is_kept(c->source))
 		c->account->copied_number = number_next(c->account);
@@ -397,7 +404,7 @@ static void make_room(const struct copy *c)
 	struct pages_cursor at;
 	const struct page_entry *m;
 
-	if (most == QUOTA_NONE)
+	if (most == QUOTA_NONE || c->source == c->target) /* the copies replace their sources */
 		return;
 	uint64_t bytes = had->counters.bytes + message_bytes(c);
 	uint64_t over = bytes > most ? bytes - most : 0;
@@ -435,30 +442,43 @@ static void keep_all(struct copy *c)
 	(void)make_record(c, new_names, new_count);
 }
 
-enum evaluated eval_keep(struct evaluation *e, struct account *a, struct mailbox *from,
-			 const struct uidset *uids)
+/* Returns the copy to the recovery folder. The caller frees its `uids`, which may be empty. */
+static struct copy recovery_copy(struct evaluation *e, struct mailbox *from,
+				 const struct uidset *uids)
 {
-	struct mailbox *to = kept_for(a, from);
-
-	if (to == NULL)
-		return EVALUATED;
-	enum evaluated rc = eval_pages(e, to);
-	if (rc != EVALUATED || mailbox_now(to)->counters.uidnext > UINT32_MAX - COPY_MESSAGES_MAX)
-		return rc;
 	struct copy c = { .e = e,
-			  .account = a,
+			  .account = from->account,
 			  .source = from,
-			  .target = to,
-			  .rights = RIGHTS_ALL & ~(unsigned)RIGHT_DELETE,
-			  .from = own_find(from->own, e->reader) };
+			  .target = from->account->kept,
+			  .rights = RIGHTS_ALL & ~(unsigned)RIGHT_DELETE };
 
+	if (c.target == NULL ||
+	    mailbox_now(c.target)->counters.uidnext > UINT32_MAX - COPY_MESSAGES_MAX)
+		return c;
+	c.from = own_find(from->own, e->reader);
 	uidset_copy(&c.uids, uids);
-	kept_leave_out_copied(from, e->now, &c.uids);
-	if (c.uids.count > 0 && e->batch->op_count > 0 &&
-	    batch_room(e->batch) < 2 * record_bytes(&c))
+	kept_select(from, e->now, &c.uids);
+	return c;
+}
+
+enum evaluated eval_prepare_keep(struct evaluation *e, struct mailbox *from,
+				 const struct uidset *uids, size_t other_bytes)
+{
+	struct copy c = recovery_copy(e, from, uids);
+	enum evaluated rc = c.uids.count > 0 ? eval_pages(e, c.target) : EVALUATED;
+
+	if (rc == EVALUATED && c.uids.count > 0 && e->batch->op_count > 0 &&
+	    batch_room(e->batch) < other_bytes + 2 * record_bytes(&c))
 		rc = NEXT_BATCH;
-	else if (c.uids.count > 0)
-		keep_all(&c);
 	uidset_free(&c.uids);
 	return rc;
+}
+
+void eval_keep(struct evaluation *e, struct mailbox *from, const struct uidset *uids)
+{
+	struct copy c = recovery_copy(e, from, uids);
+
+	if (c.uids.count > 0)
+		keep_all(&c);
+	uidset_free(&c.uids);
 }

@@ -137,11 +137,13 @@ enum evaluated evaluate_expunge(struct evaluation *e, const Tm__Expunge *op)
 		return NEXT_BATCH;
 	}
 
-	rc = uids.count > 0 ? eval_keep(e, m->account, m, &uids) : EVALUATED;
+	rc = mailbox_is_kept(m) ? EVALUATED : eval_prepare_keep(e, m, &uids, 0);
 	if (rc != EVALUATED) {
 		uidset_free(&uids);
 		return rc;
 	}
+	if (!mailbox_is_kept(m))
+		eval_keep(e, m, &uids);
 
 	Tm__UidResult *res = arena_alloc(e->arena, sizeof(*res));
 	tm__uid_result__init(res);

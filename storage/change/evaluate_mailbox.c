@@ -190,19 +190,23 @@ enum evaluated evaluate_create_mailbox(struct evaluation *e, const Tm__CreateMai
 	return evaluated(e, TM__OUTCOME__DONE, NULL);
 }
 
-/* They can be found after it is gone. */
-static enum evaluated keep_messages(struct evaluation *e, struct account *a, struct mailbox *m)
+/* Deletes a mailbox whose messages stay recoverable. One record keeps COPY_MESSAGES_MAX at most. */
+static enum evaluated keep_and_delete(struct evaluation *e, struct account *a, struct mailbox *m)
 {
 	struct uidset all = { 0 };
-
-	if (kept_for(a, m) == NULL)
-		return EVALUATED;
 	enum evaluated rc = eval_pages(e, m);
+
 	if (rc != EVALUATED)
 		return rc;
 	pages_uids(mailbox_now(m), 1, &all);
-	if (all.count > 0)
-		rc = eval_keep(e, a, m, &all);
+	kept_select(m, e->now, &all);
+	if (uidset_size(&all) > COPY_MESSAGES_MAX) {
+		rc = evaluated(e, TM__OUTCOME__LIMIT,
+			       "The mailbox has too many messages; expunge them first");
+	} else if ((rc = eval_prepare_keep(e, m, &all, 0)) == EVALUATED) {
+		eval_keep(e, m, &all);
+		rc = eval_delete(e, a, m);
+	}
 	uidset_free(&all);
 	return rc;
 }
@@ -226,8 +230,7 @@ enum evaluated evaluate_delete_mailbox(struct evaluation *e, const Tm__DeleteMai
 		return evaluated(e, TM__OUTCOME__CANNOT, "INBOX cannot be deleted");
 	if (outbox_has_mailbox(e->accounts->outbox, m->id))
 		return AFTER_MOVE;
-	rc = keep_messages(e, a, m);
-	return rc == EVALUATED ? eval_delete(e, a, m) : rc;
+	return a->kept == NULL || a->kept == m ? eval_delete(e, a, m) : keep_and_delete(e, a, m);
 }
 
 enum evaluated eval_delete(struct evaluation *e, struct account *a, struct mailbox *m)

@@ -144,6 +144,7 @@ static void expunge(struct evaluation *e, struct mailbox *m, const struct outgoi
 	uidset_copy(&there, &o->uids);
 	pages_missing(mailbox_now(m), &there, &missing);
 	uidset_subtract(&there, &missing);
+	eval_keep(e, m, &there); /* KM6 */
 	if (there.count > 0)
 		eval_take_out(e, m->account, m, &there);
 	res->source_modseq = mailbox_now(m)->counters.highestmodseq;
@@ -168,8 +169,12 @@ enum evaluated evaluate_end_move(struct evaluation *e, const Tm__EndMove *op)
 		if (rc != EVALUATED)
 			return rc;
 	}
-	if (e->batch->op_count > 0 && batch_room(e->batch) < MOVE_FIXED_BYTES + o->row->uids.len)
+	size_t bytes = MOVE_FIXED_BYTES + o->row->uids.len;
+
+	if (e->batch->op_count > 0 && batch_room(e->batch) < bytes)
 		return NEXT_BATCH;
+	if (m != NULL && (rc = eval_prepare_keep(e, m, &o->uids, bytes)) != EVALUATED)
+		return rc;
 	note(e, a, op->move, NULL);
 	if (m != NULL)
 		expunge(e, m, o, res);

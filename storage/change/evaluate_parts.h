@@ -62,10 +62,13 @@ void eval_subscribe(struct evaluation *e, struct account *a, const char *name, b
 /* Expunge messages that exist, as a record; at least one. */
 void eval_take_out(struct evaluation *e, struct account *a, struct mailbox *m,
 		   const struct uidset *uids);
-/* Before that: where the account keeps what is deleted (kept.h), they are copied there. If it is
- * not EVALUATED, nothing was done. */
-enum evaluated eval_keep(struct evaluation *e, struct account *a, struct mailbox *from,
-			 const struct uidset *uids);
+/* Checks that eval_keep() can run in this batch, alongside `other_bytes` of the op's other records.
+ * Changes nothing. Unless it returns EVALUATED, the op must return the same value. */
+enum evaluated eval_prepare_keep(struct evaluation *e, struct mailbox *from,
+				 const struct uidset *uids, size_t other_bytes);
+/* Copies messages that are about to leave `from` to the recovery folder, if they must be kept
+ * (kept.h). Requires eval_prepare_keep(), and cannot fail. */
+void eval_keep(struct evaluation *e, struct mailbox *from, const struct uidset *uids);
 /* Delete it with all that is in it, as records and the op's result. */
 enum evaluated eval_delete(struct evaluation *e, struct account *a, struct mailbox *m);
 /* Does a mailbox other than `except` (may be NULL) have one of these special uses? */

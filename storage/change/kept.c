@@ -21,12 +21,14 @@ unsigned mailbox_move_needs(const struct mailbox *m)
 	return RIGHT_READ | RIGHT_DELETE | (mailbox_is_kept(m) ? 0u : (unsigned)RIGHT_EXPUNGE);
 }
 
-struct mailbox *kept_for(const struct account *a, const struct mailbox *from)
+static bool is_enabled(const struct account *a)
 {
-	if (a->kept == NULL || a->row->kept_until != 0 ||
-	    (from->special_use & (USE_KEPT | USE_DRAFTS | USE_JUNK)) != 0)
-		return NULL;
-	return a->kept;
+	return a->kept != NULL && a->row->kept_until == 0;
+}
+
+static bool is_ordinary(const struct mailbox *m)
+{
+	return m != NULL && !mailbox_is_kept(m) && !mailbox_is_exempt(m);
 }
 
 uint64_t kept_left_out(const struct account *a)
@@ -40,7 +42,7 @@ void kept_note_copies(const struct account *a, const Tm__MessagesCopied *r)
 	const struct mailbox *to = account_mailbox(a, (mailbox_id){ r->target });
 	struct uidset uids = { 0 };
 
-	if (from == NULL || to == NULL || kept_for(a, from) == NULL || kept_for(a, to) == NULL)
+	if (!is_enabled(a) || !is_ordinary(from) || !is_ordinary(to))
 		return;
 	if (r->savedate >= from->copied_since + KEPT_COPIED_SECONDS) {
 		uidset_clear(&from->copied);
@@ -52,8 +54,24 @@ void kept_note_copies(const struct account *a, const Tm__MessagesCopied *r)
 	uidset_free(&uids);
 }
 
-void kept_leave_out_copied(const struct mailbox *m, int64_t now, struct uidset *uids)
+/* Returns the lowest UID of an exempt mailbox that is not kept (KM6). */
+static uint32_t first_exempt_uid(const struct mailbox *m)
 {
-	if (m->copied.count > 0 && now < m->copied_since + 2 * KEPT_COPIED_SECONDS)
-		uidset_subtract(uids, &m->copied);
+	const struct metadata_entry *e =
+		metadata_find(m->account->metadata, m->id.v, READER_OWNER, ENTRY_RULE_CHANGE);
+	uint32_t uid = e == NULL ? 0 : entry_rule_change(e->value).uidnext;
+
+	return uid == 0 ? 1 : uid;
+}
+
+void kept_select(const struct mailbox *from, int64_t now, struct uidset *uids)
+{
+	if (!is_enabled(from->account)) {
+		uidset_clear(uids);
+		return;
+	}
+	if (mailbox_is_exempt(from))
+		uidset_remove_range(uids, first_exempt_uid(from), UINT32_MAX);
+	if (from->copied.count > 0 && now < from->copied_since + 2 * KEPT_COPIED_SECONDS)
+		uidset_subtract(uids, &from->copied);
 }

@@ -8,9 +8,13 @@
  *        puts some in, or expunges them.
  *   KM3  Nothing there counts for a quota; but it holds no more than the quota allows elsewhere.
  *   KM4  What has been copied to another mailbox just before is not kept: that is how programs
- *        without MOVE move mail. Its copy will be. Drafts and spam are not kept either.
+ *        without MOVE move mail. Its copy will be. Drafts and spam are not kept either (KM6).
  *   KM5  If the configuration wants none any more, the mailbox stays for KEPT_LEFT_SECONDS. So a
  *        node with an older configuration, or a slip of the operator's, takes nothing away.
+ *   KM6  Expunges in Drafts and Junk are not kept, so no message becomes exempt without leaving a
+ *        copy. A MOVE to Drafts, to Junk or to another account keeps a copy, even if its source is
+ *        this mailbox. Messages that were in a mailbox before it got one of these special uses are
+ *        kept when they are expunged (ENTRY_RULE_CHANGE).
  *
  * An account without such a mailbox pays one comparison for an EXPUNGE.
  * Thread: the partition's loop. */
@@ -31,14 +35,18 @@ unsigned mailbox_rights(const struct mailbox *m, const Tm__Asker *who);
 /* What MOVE needs at its source (RFC 6851 4.2). */
 unsigned mailbox_move_needs(const struct mailbox *m);
 
-/* Where goes what is expunged in `from`? NULL: nowhere. */
-struct mailbox *kept_for(const struct account *a, const struct mailbox *from);
+/* Returns whether messages that arrive in `m` can be expunged without being kept (KM6). */
+static inline bool mailbox_is_exempt(const struct mailbox *m)
+{
+	return (m->special_use & (USE_DRAFTS | USE_JUNK)) != 0;
+}
+
 /* How many of its mailboxes count for no quota. */
 uint64_t kept_left_out(const struct account *a);
 
 /* Copies were committed: their sources need not be kept for a while. */
 void kept_note_copies(const struct account *a, const Tm__MessagesCopied *r);
-/* Take those out of `uids`, which are about to be expunged. */
-void kept_leave_out_copied(const struct mailbox *m, int64_t now, struct uidset *uids);
+/* Reduces `uids`, which are about to leave `from`, to the messages that must be kept. */
+void kept_select(const struct mailbox *from, int64_t now, struct uidset *uids);
 
 #endif

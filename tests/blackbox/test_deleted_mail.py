@@ -254,3 +254,91 @@ def test_the_configuration_gives_it_to_all_and_it_is_emptied():
         with imapc.Client(s.host, s.ports["imap"]) as c:
             c.login("ann", "pw")
             assert subjects(c, "Lost") == ["longer"]
+
+
+@pytest.fixture
+def thief(connect, admin, account):
+    """A session of an account with one message in the recovery folder and one in INBOX."""
+    admin.checked("PUT", "/accounts/%s/keep-deleted" % account.name, {"days": 14})
+    admin.checked("PUT", "/accounts/%s/quota" % account.name, {"storage": 100 * 1024})
+    c = connect(account)
+    put(c, "deleted")
+    delete(c)
+    put(c, "live")
+    return c
+
+
+def move_all(c, target):
+    for source in FOLDER, "INBOX":
+        c.okay("SELECT " + source)
+        c.okay("MOVE 1:* " + target)
+
+
+@pytest.mark.parametrize("use", ["Junk", "Drafts"])
+@pytest.mark.parametrize("detour", [False, True])
+def test_mail_cannot_be_destroyed_through_junk_or_drafts(thief, use, detour):
+    thief.okay("CREATE Sink (USE (\\%s))" % use)
+    put(thief, "not worth keeping", mailbox="Sink")
+    if detour:
+        thief.okay("SELECT " + FOLDER)
+        thief.okay("MOVE 1:* INBOX")
+        thief.select()
+        thief.okay("MOVE 1:* Sink")
+    else:
+        move_all(thief, "Sink")
+    assert len(subjects(thief, "Sink")) == 3
+    delete(thief, "Sink")
+    assert subjects(thief) == ["deleted", "live"]
+
+
+@pytest.mark.parametrize("ending", [
+    ["STORE 1:* +FLAGS (\\Deleted)", "EXPUNGE"], ["UNSELECT", "DELETE Sink"],
+    ["MOVE 1:* Sink", "STORE 1:* +FLAGS (\\Deleted)", "EXPUNGE"]],
+    ids=["expunge", "delete", "move"])
+def test_a_new_special_use_does_not_expose_old_mail(thief, ending):
+    thief.okay("CREATE Sink")
+    move_all(thief, "Sink")
+    thief.okay('SETMETADATA Sink (/private/specialuse "\\\\Junk")')
+    put(thief, "spam", mailbox="Sink")
+    thief.okay("SELECT Sink")
+    for command in ending:
+        thief.okay(command)
+    assert subjects(thief) == ["deleted", "live"]
+
+
+def test_mail_cannot_be_destroyed_by_replace(thief):
+    thief.select()
+    thief.okay("REPLACE 1 INBOX ", imapc.Lit(simple_mail(subject="empty"), plus=True))
+    assert subjects(thief) == ["deleted", "live"]
+
+
+def test_mail_cannot_be_destroyed_through_another_account(thief, account, connect, new_account):
+    other = new_account()
+    accomplice = connect(other)
+    accomplice.okay("SETACL INBOX %s lri" % account.name)
+    move_all(thief, '"Other Users/%s/INBOX"' % other.name)
+    assert subjects(accomplice, "INBOX") == subjects(thief) == ["deleted", "live"]
+
+
+def test_a_move_out_of_a_full_recovery_folder_purges_nothing(thief):
+    thief.okay("CREATE Junk")
+    large = simple_mail(subject="large", body="x" * 60000)
+    thief.okay("APPEND INBOX ", imapc.Lit(large, plus=True))
+    delete(thief)
+    thief.okay("SELECT " + FOLDER)
+    thief.okay("MOVE 3 Junk")
+    assert subjects(thief) == ["deleted", "large", "live"]
+
+
+@pytest.mark.slow
+def test_a_folder_with_more_mail_than_can_be_kept_is_not_deleted(connect, keeping):
+    c = connect(keeping)
+    c.okay("CREATE Big")
+    put(c, "padding")
+    c.select()
+    for _ in range(16):
+        c.okay("COPY 1:* INBOX")
+    for _ in range(2):
+        c.okay("COPY 1:* Big")
+    assert c.cmd("DELETE Big").code == "LIMIT"
+    assert "Big" in names(c)

@@ -13,6 +13,7 @@ from mails import simple_mail
 from popc import Pop
 from server import Server, with_hooks
 from test_backup import Place
+from test_deleted_mail import subjects
 from test_import import OLD, bring, enter, moved, settle
 from test_jmap_changes import PROPERTIES, Cache, Results, everything, state_of
 from test_jmap_mail import Mail, append, letter
@@ -238,6 +239,22 @@ def test_the_folder_for_deleted_mail(phone, c, admin, account):
         phone.follows(has_changed)
     admin.checked("PUT", page, {"days": 0})
     phone.follows(False)
+
+
+@pytest.mark.parametrize("way", ["move", "role"])
+def test_jmap_cannot_destroy_mail_through_junk(phone, c, admin, account, way):
+    admin.checked("PUT", "/accounts/%s/keep-deleted" % account.name, {"days": 14})
+    mail = phone.mail
+    box = mail.mailboxes()["Box"]["id"]
+    emails = mail.find()
+    steps = [("Mailbox/set", {box: {"role": "junk"}}),
+             ("Email/set", {email: {"mailboxIds": {box: True}} for email in emails})]
+    for method, update in steps if way == "move" else reversed(steps):
+        assert not mail.call(method, update=update)["notUpdated"]
+        phone.follows()
+    assert not mail.call("Email/set", destroy=emails)["notDestroyed"]
+    phone.follows()
+    assert set(subjects(c)) == {"s%d" % n for n in range(6)}
 
 
 # --- imports

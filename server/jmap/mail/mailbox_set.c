@@ -225,9 +225,13 @@ static void refuse_outcome(struct jmap_call *c, Tm__Outcome why)
 		break;
 	case TM__OUTCOME__TOO_MANY_ENTRIES:
 	case TM__OUTCOME__LIMIT:
-		refuse(c, "overQuota",
-		       "The change would exceed the account's limit on mailboxes, subscriptions or "
-		       "annotations");
+		if (s->op.destroy)
+			refuse(c, "mailboxHasEmail",
+			       "The mailbox has too many Emails; destroy them first");
+		else
+			refuse(c, "overQuota",
+			       "The change would exceed the account's limit on mailboxes, "
+			       "subscriptions or annotations");
 		break;
 	default:
 		set_refuse_outcome(c, s->kind, s->id, why);
