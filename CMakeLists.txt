@@ -159,7 +159,8 @@ room(replication USES replication/coordinator replication/replica replication/tr
 room(server/net USES server/config)
 room(server/users)
 room(server/front USES replication/router)
-room(server/auth USES server/front server/net server/config server/users storage/change)
+room(server/auth USES server/front server/net server/config server/users storage/change
+	storage/mail)
 room(server/dialog USES server/front server/auth server/net server/imap/syntax server/config
 	replication/router storage/query)
 room(server/jobs USES server/front server/config storage/query)
@@ -182,7 +183,7 @@ room(server/jmap/form USES storage/mail)
 room(server/jmap/call USES server/jmap/form server/front server/net server/dialog server/auth
 	server/http server/config server/sieve storage/mail replication/router)
 room(server/jmap/mail USES server/jmap/form server/jmap/call server/front server/dialog server/config
-	server/imap/syntax storage/mail storage/query replication/router)
+	server/auth server/imap/syntax storage/mail storage/query replication/router)
 room(server/jmap/send USES server/jmap/form server/jmap/call server/jmap/mail server/front
 	server/dialog server/auth server/config server/sieve server/relay storage/mail)
 room(server/jmap/script USES server/jmap/form server/jmap/call server/front server/sieve)

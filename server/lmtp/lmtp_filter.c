@@ -372,6 +372,8 @@ static void send_mails(struct filter *f)
 					      .relay = f->o.common->by->relay,
 					      .account = f->o.account,
 					      .account_id = f->o.account_id,
+					      .own_address = f->address,
+					      .recipient = f->o.address,
 					      .claim = f->claim,
 					      .answer = f->answer,
 					      .texts = &f->texts,

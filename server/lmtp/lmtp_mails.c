@@ -1,14 +1,19 @@
 #include "server/lmtp/lmtp_mails.h"
 
 #include "server/lmtp/lmtp_seen.h"
+#include "server/lmtp/lmtp_sender.h"
+#include "storage/base/err.h"
+#include "storage/base/file.h"
 #include "storage/base/logfmt.h"
 
 #include <glib.h>
+#include <sys/stat.h>
 
 struct mails {
 	struct lmtp_mails_options o;
 	size_t at;
 	enum lmtp_mails_end end;
+	struct buf text; /* the current message, if its sender is checked */
 };
 
 static void next(struct mails *s);
@@ -33,6 +38,7 @@ static void on_said(void *data, const struct relay_answer *answer)
 	struct mails *s = data;
 	const Tm__SieveMail *m = s->o.answer->mails[s->at++];
 
+	buf_free(&s->text);
 	lmtp_claim_tell(s->o.claim, m, said);
 	if (said != RELAY_SENT)
 		log_unsent(s, m, said, answer->reply.text);
@@ -43,17 +49,67 @@ static void on_said(void *data, const struct relay_answer *answer)
 	next(s);
 }
 
+static void send_current(struct mails *s, const char *sender, int file)
+{
+	const Tm__SieveMail *m = s->o.answer->mails[s->at];
+	const struct relay_mail mail = { .sender = sender,
+					 .recipients = m->recipients,
+					 .count = m->n_recipients,
+					 .text = file,
+					 .body = buf_span(&s->text) };
+
+	relay_send(s->o.relay, front_loop(s->o.front), &mail, on_said, s);
+}
+
+/* An empty envelope sender stays empty, because it prevents mail loops. */
+static void on_sender_checked(void *data, const char *author)
+{
+	struct mails *s = data;
+
+	send_current(s, s->o.answer->mails[s->at]->sender[0] == '\0' ? "" : author, -1);
+}
+
+/* The limits on scripts and on headers bound the size of a message that a script composes. */
+static bool read_text(int file, struct buf *out)
+{
+	struct stat st;
+
+	if (fstat(file, &st) < 0 || st.st_size == 0)
+		return false;
+	buf_reserve(out, (size_t)st.st_size);
+	out->bytes = (size_t)st.st_size;
+	return file_read(file, 0, out->at, out->bytes) == OK;
+}
+
+/* Redirected messages and the messages of the operator's scripts keep their senders. */
+static void check_and_send(struct mails *s)
+{
+	static const struct relay_answer unreadable = { .said = RELAY_UNAVAILABLE,
+							.reply = { "the message cannot be read" } };
+	const Tm__SieveMail *m = s->o.answer->mails[s->at];
+	int file = s->o.texts->at[m->text - 1];
+	const struct lmtp_sender_options check = { .front = s->o.front,
+						   .account = s->o.account,
+						   .own_address = s->o.own_address,
+						   .recipient = s->o.recipient,
+						   .text = &s->text,
+						   .done = on_sender_checked,
+						   .data = s };
+
+	if (m->redirected || !m->own)
+		send_current(s, m->sender, file);
+	else if (read_text(file, &s->text))
+		lmtp_sender_check(&check);
+	else
+		on_said(s, &unreadable);
+}
+
 static void next(struct mails *s)
 {
 	const Tm__SieveAnswer *a = s->o.answer;
 
 	if (s->at < a->n_mails && s->end != LMTP_MAILS_DEFERRED) {
-		const Tm__SieveMail *m = a->mails[s->at];
-		const struct relay_mail mail = { .sender = m->sender,
-						 .recipients = m->recipients,
-						 .count = m->n_recipients,
-						 .text = s->o.texts->at[m->text - 1] };
-		relay_send(s->o.relay, front_loop(s->o.front), &mail, on_said, s);
+		check_and_send(s);
 		return;
 	}
 	const struct lmtp_mails_options o = s->o;

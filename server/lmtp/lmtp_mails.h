@@ -21,10 +21,11 @@ struct lmtp_mails_options {
 	struct relay *relay;
 	const char *account;
 	account_id account_id;
-	struct lmtp_claim *claim;      /* is told how it goes */
-	const Tm__SieveAnswer *answer; /* with a mail at least */
+	const char *own_address, *recipient; /* see lmtp_sender.h */
+	struct lmtp_claim *claim;            /* is told how it goes */
+	const Tm__SieveAnswer *answer;       /* with a mail at least */
 	const struct frame_files *texts;
-	/* Once, never from within lmtp_mails_begin(). */
+	/* Called once, as the last action; possibly from within lmtp_mails_begin(). */
 	void (*done)(void *data, enum lmtp_mails_end end);
 	void *data;
 };

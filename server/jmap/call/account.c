@@ -30,22 +30,6 @@ bool jmap_is_own_id(const struct dialog *d, const char *id)
 	return strcmp(jmap_own_id(d, own), id) == 0;
 }
 
-bool jmap_has_domains(const struct config *c)
-{
-	return c->delivery.recipients != CONFIG_RECIPIENTS_WHOLE_ADDRESS &&
-	       c->delivery.domains.count > 0;
-}
-
-const char *jmap_domain_of(const struct config *c, const char *account)
-{
-	const char *at = strrchr(account, '@');
-
-	return at != NULL                         ? at + 1
-	       : c != NULL && jmap_has_domains(c) ? c->delivery.domains.at[0]
-	       : c != NULL && c->hostname != NULL ? c->hostname
-						  : "localhost";
-}
-
 /* ---- others' accounts ---- */
 
 void jmap_ask_sharing(Tm__ReadOverview *what)

@@ -7,18 +7,12 @@
 #include "server/dialog/dialog.h"
 #include "server/jmap/form/ids.h"
 
-struct config;
-
 /* Each returns `text`. */
 const char *jmap_account_id(const struct front *f, const char *name, uint64_t number,
 			    char text[static JMAP_ID_BYTES]);
 /* Of the account that has logged in. */
 const char *jmap_own_id(const struct dialog *d, char text[static JMAP_ID_BYTES]);
 bool jmap_is_own_id(const struct dialog *d, const char *id);
-/* Does LMTP take mail for some domains only? */
-bool jmap_has_domains(const struct config *c);
-/* The domain of the account's own address. `c` may be NULL. */
-const char *jmap_domain_of(const struct config *c, const char *account);
 
 /* ---- others' accounts ---- */
 

@@ -3,6 +3,7 @@
  *	an object --> its mailboxes, keywords, date --> its blobs --> mail_make.h --> new_mails.h
  *
  * The account's memory counts the blobs of the one at hand, and then its text instead. */
+#include "server/auth/sender_rule.h"
 #include "server/dialog/dialog.h"
 #include "server/dialog/message_limit.h"
 #include "server/jmap/call/account.h"
@@ -83,7 +84,7 @@ static void make(struct jmap_call *c, const char *name, const json_t *object)
 	const struct front *f = c->dialog->client.front;
 	struct buf text = { 0 };
 	const struct mail_blobs blobs = { find_blob, e, message_limit(f) };
-	const char *domain = jmap_domain_of(front_config(f), c->dialog->who.account);
+	const char *domain = sender_domain_of(front_config(f), c->dialog->who.account);
 	const char *wrong = mail_make(object, domain, &blobs, &text);
 
 	g_hash_table_remove_all(e->blobs);

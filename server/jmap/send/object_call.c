@@ -33,9 +33,7 @@ bool object_call_take(struct jmap_call *c, const Tm__ReadFrame *f)
 
 	if (f->outcome != TM__OUTCOME__DONE || f->metadata == NULL)
 		return false;
-	json_decref(o->senders.listed);
-	o->senders.listed =
-		senders_listed(front_config(c->dialog->client.front), c->account, f->metadata);
+	senders_take(&o->senders, c, f->metadata);
 	objects_take(&o->objects, o->rules->type, f->metadata, o->senders.listed);
 	o->bytes = 0;
 	json_t *now = objects_state(&o->objects);

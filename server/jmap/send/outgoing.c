@@ -1,10 +1,10 @@
 #include "server/jmap/send/outgoing.h"
 
 #include "server/auth/mail_name.h"
+#include "server/auth/sender_rule.h"
 #include "server/jmap/call/set.h"
 #include "server/jmap/form/header_form.h"
 #include "server/jmap/form/jmap_limits.h"
-#include "server/jmap/send/senders.h"
 #include "storage/mail/mail_build.h"
 
 #include <glib.h>
@@ -40,42 +40,13 @@ static size_t measure_header(struct span mail, struct span *body)
 	return (size_t)(at - mail.at);
 }
 
-/* How many "@" stand outside of quotes and comments; 0 if one of these has no end. */
-static unsigned count_addresses(struct span value)
-{
-	unsigned count = 0, comments = 0;
-	bool is_quoted = false;
-
-	for (size_t i = 0; i < value.bytes; i++) {
-		char c = value.at[i];
-
-		if (c == '\\' && (is_quoted || comments > 0))
-			i++;
-		else if (c == '"' && comments == 0)
-			is_quoted = !is_quoted;
-		else if (c == '(' && !is_quoted)
-			comments++;
-		else if (c == ')' && comments > 0)
-			comments--;
-		else
-			count += c == '@' && !is_quoted && comments == 0;
-	}
-	return is_quoted || comments > 0 ? 0 : count;
-}
-
-/* The one address of a field; NULL: it has none, or more. Our parser forgives much, and may skip
- * what other programs show as the author. */
+/* Returns the only address of a field, or NULL. */
 static json_t *author_of(struct span value)
 {
-	json_t *list = header_form_json(value, HEADER_ADDRESSES);
-	json_t *email = json_object_get(json_array_get(list, 0), "email");
-	bool is_one = json_array_size(list) == 1 && count_addresses(value) == 1 &&
-		      mail_address_is_valid(json_string_value(email)) &&
-		      memmem(value.at, value.bytes, json_string_value(email),
-			     json_string_length(email)) != NULL;
+	char *address = sender_of_field(value);
+	json_t *email = address == NULL ? NULL : json_string(address);
 
-	email = is_one ? json_incref(email) : NULL;
-	json_decref(list);
+	g_free(address);
 	return email;
 }
 
@@ -289,7 +260,7 @@ static json_t *recipients_fault(const json_t *list)
 /* An identity for a whole domain has no address of its own. */
 static const char *sender_of(const struct outgoing *mail, const char *identity)
 {
-	if (senders_match(identity, json_string_value(mail->sender)))
+	if (sender_matches(identity, json_string_value(mail->sender)))
 		return json_string_value(mail->sender);
 	return identity[0] == '*' ? json_string_value(mail->from) : identity;
 }

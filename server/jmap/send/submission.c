@@ -4,6 +4,7 @@
  *
  * Once a mail has left the call is never refused as a whole: the client has to hear of that
  * mail. */
+#include "server/auth/sender_rule.h"
 #include "server/dialog/dialog.h"
 #include "server/jmap/call/account.h"
 #include "server/jmap/call/set.h"
@@ -212,7 +213,7 @@ static void on_checked(struct jmap_call *c)
 {
 	struct submitting *s = c->state;
 	const json_t *envelope = json_object_get(s->submission, "envelope"), *one;
-	enum sender_right from = senders_match(identity_email(s), json_string_value(s->mail.from))
+	enum sender_right from = sender_matches(identity_email(s), json_string_value(s->mail.from))
 					 ? SENDER_ALLOWED
 					 : SENDER_FORBIDDEN;
 	enum sender_right sender = senders_allow(c, envelope_sender(envelope));
@@ -250,7 +251,7 @@ static void on_mail(struct jmap_session *session, const struct buf *bytes)
 	s->stored = blob_load_keep(session);
 	json_t *error = outgoing_read(
 		buf_span(&s->stored->bytes),
-		jmap_domain_of(front_config(c->dialog->client.front), c->account), &s->mail);
+		sender_domain_of(front_config(c->dialog->client.front), c->account), &s->mail);
 
 	if (error == NULL)
 		error = envelope_make(json_is_object(given) ? given : NULL, &s->mail,

@@ -87,6 +87,21 @@ static bool has(struct istream *text, const char *wanted)
 	return memmem(at, bytes < HEAD_BYTES ? bytes : HEAD_BYTES, wanted, strlen(wanted)) != NULL;
 }
 
+/* Pigeonhole marks a redirected message in the second line, after its X-Sieve field. A script can
+ * put the same text anywhere later in a reply or a notification. */
+static bool is_redirect(struct istream *text)
+{
+	static const char field[] = "\nX-Sieve-Redirected-From:";
+	const unsigned char *at;
+	size_t bytes;
+
+	(void)i_stream_read_bytes(text, &at, &bytes, HEAD_BYTES);
+	const unsigned char *end = bytes == 0 ? NULL : memchr(at, '\n', bytes);
+
+	return end != NULL && bytes - (size_t)(end - at) >= sizeof(field) - 1 &&
+	       memcmp(end, field, sizeof(field) - 1) == 0;
+}
+
 static int finish(const struct sieve_script_env *env, void *handle, const char **ret_error)
 {
 	struct run *r = run_of(env);
@@ -97,7 +112,7 @@ static int finish(const struct sieve_script_env *env, void *handle, const char *
 
 	if (whole) {
 		i_stream_seek(in, 0);
-		w->mail->redirected = has(in, "X-Sieve-Redirected-From:");
+		w->mail->redirected = is_redirect(in);
 		notifies = !w->mail->redirected && has(in, "auto-notified");
 		w->mail->text = text_add(&r->texts, in);
 	}

@@ -38,6 +38,17 @@ static const char *target_of(const struct run *r, const char *action)
 	return "";
 }
 
+/* Actions run after all scripts have finished, so only the step reveals that a reply or a
+ * notification comes from a global script. Names of users' scripts cannot contain a slash. */
+static void attribute_last_mail(const struct run *r, const Tm__SieveStep *s)
+{
+	const Tm__SieveAnswer *a = r->answer;
+	bool composes = strcmp(s->action, "notify") == 0 || strcmp(s->action, "vacation") == 0;
+
+	if (composes && a->n_mails > 0 && strchr(s->script, '/') != NULL)
+		a->mails[a->n_mails - 1]->own = false;
+}
+
 /* "NAME: line 12", or "line 12" of a script without a name. What no line asks for has no place. */
 static void add_step(struct run *r, const char *action, const char *place)
 {
@@ -56,6 +67,7 @@ static void add_step(struct run *r, const char *action, const char *place)
 	s->script[at - place > 2 ? at - place - 2 : 0] = '\0';
 	s->line = (uint32_t)strtoul(at + sizeof(word) - 1, NULL, 10);
 	run_add((void ***)&r->answer->steps, &r->answer->n_steps, s);
+	attribute_last_mail(r, s);
 }
 
 static bool on_event(struct event *e, enum event_callback_type type, struct failure_context *ctx,

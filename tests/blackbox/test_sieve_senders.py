@@ -1,0 +1,100 @@
+"""Rule JS1 for Sieve: a user's script cannot send in the name of another customer."""
+import re
+
+import pytest
+
+from imapc import Client
+from jmap_sender import new_sender, serve_sending
+from lmtpc import Lmtp
+from mails import simple_mail
+from smtp_relay import Relay
+from test_sieve import pytestmark  # noqa: F401
+
+ANN = "ann@a.example"
+GLOBAL_SCRIPT = """require "enotify";
+if header "Subject" "alert" { notify :from "alerts@hoster.example" "mailto:x@example.com"; }
+"""
+REQUIRE = 'require ["enotify", "vacation", "encoded-character"];\n'
+
+
+@pytest.fixture(scope="module")
+def running(tmp_path_factory):
+    relay = Relay()
+    relay.start()
+    script = tmp_path_factory.mktemp("sieve") / "global.sieve"
+    script.write_text(GLOBAL_SCRIPT)
+    s = serve_sending(relay, more='sieve: {enabled: true, before: "%s"}\n' % script).start()
+    s.admin.add(ANN, "pw")
+    yield s, relay
+    assert s.stop() == 0
+    s.remove()
+    relay.stop()
+
+
+@pytest.fixture
+def joe(running):
+    user = new_sender(running[0])
+    yield user
+    user.http.close()
+
+
+def run_script(running, user, script, sender="visitor@example.com", **mail):
+    """Delivers a message, and returns the envelope sender and the author fields that were sent."""
+    server, relay = running
+    text = (REQUIRE + script).encode()
+    with Client(server.host, server.ports["imap"]) as c:
+        c.login(user.name, "pw")
+        for entry, value in (b"script/1", text), (b"list", b"1 %d * mine\n" % len(text)):
+            c.okay(b'SETMETADATA "" (/private/vendor/tidemark/sieve/%s {%d+}\r\n%s)'
+                   % (entry, len(value), value))
+    with Lmtp(server.host, server.ports["lmtp"]) as m:
+        m.lhlo()
+        reply, = m.deliver([user.address], simple_mail(**{"to": user.address, **mail}), sender)[1]
+    assert reply.code == 250
+    sent, = relay.take()
+    header = sent.data.partition(b"\r\n\r\n")[0].decode()
+    return sent.sender, re.findall(r"(?im)^(?:Resent-)?(?:From|Sender)\s*:[^\r]*", header)
+
+
+@pytest.mark.parametrize("arguments", [
+    ':from "%s"' % ANN, ':from "Ann <%s>"' % ANN,
+    ':from "%s" :message "X-Sieve-Redirected-From: x"' % ANN])
+def test_a_notification_gets_the_own_address(running, joe, arguments):
+    script = 'notify %s "mailto:x@example.com";' % arguments
+    assert run_script(running, joe, script) == (joe.address, ["From: <%s>" % joe.address])
+
+
+@pytest.mark.parametrize("arguments", [
+    ':from "%s" "Away"' % ANN, ':addresses "%s" "Away"' % ANN,
+    ':mime "From: %s\r\nsender : %s\r\nResent-From: %s\r\n\r\nAway"' % (ANN, ANN, ANN),
+    ':mime "X-Note: x${hex:0d}Sender: %s\r\n\r\nAway"' % ANN])
+def test_a_vacation_reply_gets_the_own_address(running, joe, arguments):
+    to = ANN if ":addresses" in arguments else joe.address
+    assert run_script(running, joe, "vacation %s;" % arguments, to=to) == (
+        "", ["From: <%s>" % joe.address])
+
+
+def test_scripts_and_jmap_allow_the_same_addresses(running, joe):
+    joe.give("info@a.example", "*@shop.example")
+    running[0].admin.add(joe.name + "+boss", "pw")
+    for address, is_allowed in (
+            ("info@a.example", True), ("any@shop.example", True), (joe.name + "@example.net", True),
+            (joe.name + "+x@example.org", True), (joe.name + "+boss@example.org", False),
+            (joe.name + "@a.example", False)):
+        assert ("id" in joe.create("Identity", email=address)) == is_allowed
+        script = 'notify :from "Joe <%s>" "mailto:x@example.com";' % address
+        assert run_script(running, joe, script) == (
+            (address, ["From: Joe <%s>" % address]) if is_allowed else
+            (joe.address, ["From: <%s>" % joe.address]))
+
+
+def test_an_empty_envelope_sender_stays_empty(running, joe):
+    script = 'notify :from "%s" "mailto:x@example.com";' % ANN
+    assert run_script(running, joe, script, sender="") == ("", ["From: <%s>" % joe.address])
+
+
+def test_redirects_and_global_scripts_keep_their_senders(running, joe):
+    sender, authors = run_script(running, joe, 'redirect "x@example.com";', sender=ANN)
+    assert sender == ANN and len(authors) == 1 and joe.name not in authors[0]
+    assert run_script(running, joe, "keep;", subject="alert") == (
+        "alerts@hoster.example", ["From: alerts@hoster.example"])
