@@ -82,6 +82,11 @@ bool dialog_is_heard(const struct dialog *d)
 	return d->conn != NULL && !conn_is_closing(d->conn);
 }
 
+bool dialog_has_hung_up(const struct dialog *d)
+{
+	return !dialog_is_heard(d) || conn_input_ended(d->conn);
+}
+
 struct buf *dialog_out(struct dialog *d)
 {
 	d->answered = true;

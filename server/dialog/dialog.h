@@ -173,6 +173,9 @@ struct buf *dialog_out(struct dialog *d);
 struct arena *dialog_arena(struct dialog *d);
 /* Is the client there to hear it? */
 bool dialog_is_heard(const struct dialog *d);
+/* Returns true if the client has closed at least its sending side. TCP does not reveal whether such
+ * a client still reads, so a reply may be lost. */
+bool dialog_has_hung_up(const struct dialog *d);
 /* The command at hand was none. Too many in a row are no accident, and end it. */
 void dialog_count_bad(struct dialog *d);
 /* All is said: the connection ends once that is sent. */

@@ -105,7 +105,7 @@ void jmap_free(struct jmap **j)
 	http_service_end(&(*j)->http);
 	share_lists_free(&(*j)->shares);
 	jmap_methods_end(*j);
-	g_free((*j)->sending);
+	sending_service_free(&(*j)->sending);
 	g_free(*j);
 	*j = NULL;
 }

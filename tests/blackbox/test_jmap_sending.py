@@ -1,4 +1,5 @@
 """Identities and submissions (RFC 8621 6, 7), with a relay that shows what leaves."""
+import http.client
 import json
 import socket
 import struct
@@ -424,6 +425,40 @@ def test_a_client_that_lost_its_answer_does_not_send_twice(joe, relay):
     assert len(relay.take()) == 1
     joe.calls("EmailSubmission/set", create={"k": wish}, **then)  # no draft: this is on purpose
     assert len(relay.take()) == 1
+
+
+@pytest.mark.parametrize("then", [{}, {"onSuccessUpdateEmail": {"#k": {"keywords/$draft": None}}}])
+def test_a_retry_after_an_orderly_close_does_not_send_twice(joe, relay, then):
+    """Rule JS5. A proxy or a client that gives up sends FIN, not RST."""
+    wish = {"identityId": joe.identity, "emailId": joe.draft()}
+    relay.gate = threading.Event()
+    with begin_sending(joe, wish, **then) as lost:
+        assert relay.reached.wait(60)
+        lost.shutdown(socket.SHUT_WR)
+        first, = submissions(joe)
+        relay.gate.set()
+        while lost.recv(4096):  # until the server has finished the call
+            pass
+    again = joe.calls("EmailSubmission/set", create={"k": wish}, **then)[0][1]
+    assert again["created"]["k"]["id"] == first["id"] and len(relay.take()) == 1
+    joe.calls("EmailSubmission/set", create={"k": wish}, **then)  # this one is intentional
+    assert len(relay.take()) == 1
+
+
+def test_a_retry_waits_for_a_submission_in_progress(joe, relay):
+    """Rule JS5. The server has not noticed that the first connection is broken."""
+    wish = {"identityId": joe.identity, "emailId": joe.draft()}
+    relay.gate = threading.Event()
+    with begin_sending(joe, wish):
+        assert relay.reached.wait(60)
+        first, = submissions(joe)
+        with begin_sending(joe, wish) as retry:
+            joe.server.wait_log('repeated submission" account=%s ' % joe.name)
+            relay.gate.set()
+            response = http.client.HTTPResponse(retry)
+            response.begin()
+            again = json.load(response)["methodResponses"][0][1]
+    assert again["created"]["k"]["id"] == first["id"] and len(relay.take()) == 1
 
 
 # --- what was sent

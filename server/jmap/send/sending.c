@@ -7,6 +7,7 @@
 #include "server/jmap/send/sending.h"
 
 #include "server/config/config.h"
+#include "server/dialog/dialog.h"
 #include "server/front/account_entry.h"
 #include "server/front/ask.h"
 #include "server/jmap/call/set.h"
@@ -19,15 +20,21 @@
 #include "storage/base/logfmt.h"
 
 #include <glib.h>
+#include <pthread.h>
 
 #define UNKNOWN_REPLY \
 	"451 4.4.2 It is not known whether the outgoing mail server accepted this message"
+
+enum { RECHECK_MILLISECONDS = 200 }; /* while a retry waits for the original submission */
 
 enum fate { SENT, REFUSED, UNAVAILABLE, UNKNOWN, LIMITED, FATES };
 
 struct sending_service {
 	struct relay *relay;
 	struct counter *mails[FATES]; /* NULL: nothing is counted */
+
+	pthread_mutex_t lock;
+	GPtrArray *in_flight; /* under the lock: the flight_key of each sending on this node */
 };
 
 struct sending {
@@ -47,7 +54,13 @@ struct sending {
 	unsigned attempts;
 	struct objects objects;
 	struct sent sent;
-	bool is_noted; /* it is a new submission */
+	bool is_noted;    /* it is a new submission */
+	char *flight_key; /* of the new submission; NULL if there is none */
+
+	/* Only for a retry (rule JS5). */
+	char *earlier_id; /* of the original submission */
+	bool must_wait;   /* the original is still in flight */
+	struct loop_alarm recheck;
 };
 
 struct sending_service *sending_service_new(struct relay *r, struct metrics *m)
@@ -62,11 +75,56 @@ struct sending_service *sending_service_new(struct relay *r, struct metrics *m)
 	struct sending_service *s = g_new0(struct sending_service, 1);
 
 	s->relay = r;
+	(void)pthread_mutex_init(&s->lock, NULL);
+	s->in_flight = g_ptr_array_new();
 	for (int i = 0; m != NULL && i < FATES; i++)
 		s->mails[i] = metrics_counter(
 			m, "tidemark_jmap_mails_total", labels[i],
 			"Messages that JMAP clients submitted for sending, by outcome.");
 	return s;
+}
+
+void sending_service_free(struct sending_service **s)
+{
+	if (*s == NULL)
+		return;
+	(void)g_ptr_array_free((*s)->in_flight, TRUE);
+	(void)pthread_mutex_destroy(&(*s)->lock);
+	g_free(*s);
+	*s = NULL;
+}
+
+/* Registers the id of the submission that `s` is about to send. NULL ends the registration. */
+static void set_in_flight(struct sending *s, const char *id)
+{
+	struct sending_service *service = s->o.service;
+
+	(void)pthread_mutex_lock(&service->lock);
+	(void)g_ptr_array_remove_fast(service->in_flight, s->flight_key);
+	g_free(s->flight_key);
+	s->flight_key = id == NULL ? NULL : g_strconcat(s->account, " ", id, NULL);
+	if (s->flight_key != NULL)
+		g_ptr_array_add(service->in_flight, s->flight_key);
+	(void)pthread_mutex_unlock(&service->lock);
+}
+
+static bool is_in_flight(const struct sending *s, const char *id)
+{
+	struct sending_service *service = s->o.service;
+	char *key = g_strconcat(s->account, " ", id, NULL);
+
+	(void)pthread_mutex_lock(&service->lock);
+	bool is_found =
+		g_ptr_array_find_with_equal_func(service->in_flight, key, g_str_equal, NULL);
+
+	(void)pthread_mutex_unlock(&service->lock);
+	g_free(key);
+	return is_found;
+}
+
+static bool client_has_left(const struct sending *s)
+{
+	return s->done == NULL || dialog_has_hung_up(s->o.dialog);
 }
 
 static const json_t *envelope_of(const struct sending *s)
@@ -82,6 +140,7 @@ static const char *text_of(const json_t *object, const char *member)
 static void end(struct sending *s, bool is_done)
 {
 	(void)is_done;
+	set_in_flight(s, NULL);
 	front_client_done(&s->here);
 	kept_blob_free(&s->stored);
 	if (s->done != NULL)
@@ -92,6 +151,7 @@ static void end(struct sending *s, bool is_done)
 	json_decref(s->result.state);
 	objects_free(&s->objects);
 	outgoing_free(&s->mail);
+	g_free(s->earlier_id);
 	g_free(s->account);
 	g_free(s);
 }
@@ -249,6 +309,8 @@ static json_t *refusal_of(const struct sending *s, const struct relay_answer *a)
 /* What may have left counts for the limit. */
 static bool settle(struct sending *s)
 {
+	if (s->o.is_draft && client_has_left(s)) /* so that find_earlier() recognizes the retry */
+		(void)json_object_set_new(s->result.submission, "isFiled", json_true());
 	if (s->fate == SENT)
 		objects_put(&s->objects, s->result.submission);
 	else
@@ -281,7 +343,7 @@ static void on_said(void *data, const struct relay_answer *a)
 					    a->reply.text);
 	}
 	/* A client that has left was not told that it is unknown: its next try has to be. */
-	if (s->fate == UNKNOWN && s->done == NULL)
+	if (s->fate == UNKNOWN && client_has_left(s))
 		end(s, true);
 	else
 		change(s, settle, end);
@@ -289,8 +351,29 @@ static void on_said(void *data, const struct relay_answer *a)
 
 /* ---- before it leaves ---- */
 
+static bool note(struct sending *s);
+static void submit(struct sending *s, bool is_done);
+
+static void on_recheck(struct loop_alarm *a)
+{
+	struct sending *s = (struct sending *)((char *)a - offsetof(struct sending, recheck));
+
+	s->must_wait = false;
+	if (s->done == NULL)
+		end(s, true);
+	else
+		change(s, note, submit);
+}
+
 static void submit(struct sending *s, bool is_done)
 {
+	if (s->must_wait) {
+		loop_alarm_set(front_loop(s->o.front), &s->recheck, RECHECK_MILLISECONDS,
+			       on_recheck);
+		return;
+	}
+	if (!is_done && s->result.error == NULL && s->earlier_id != NULL)
+		s->result.error = unknown_error();
 	if (!is_done && s->result.error == NULL)
 		s->result.error = forbidden(
 			"Nothing was sent because of a temporary server problem. Try again later.",
@@ -325,10 +408,12 @@ static json_t *find_earlier(const struct sending *s)
 	const char *email = text_of(s->result.submission, "emailId"), *id;
 	json_t *one;
 
+	if (s->earlier_id != NULL)
+		return json_object_get(s->objects.all, s->earlier_id);
 	json_object_foreach (s->objects.all, id, one)
 		if (g_strcmp0(text_of(one, "emailId"), email) == 0 &&
 		    json_equal(json_object_get(one, "envelope"), envelope_of(s)) &&
-		    (is_true(one, "isUnknown") || (is_true(one, "isFiled") && s->o.is_filed)))
+		    (is_true(one, "isUnknown") || (is_true(one, "isFiled") && s->o.is_draft)))
 			return one;
 	return NULL;
 }
@@ -349,16 +434,36 @@ static void make_room(struct objects *o)
 		objects_remove(o, json_object_iter_key(json_object_iter(o->all)));
 }
 
-/* False: that has been sent, and is the answer. */
+/* Makes the earlier submission the result. Returns true if that submission has changed. */
+static bool return_earlier(struct sending *s, json_t *earlier)
+{
+	json_decref(s->result.submission);
+	s->result.submission = json_incref(earlier);
+	if (s->o.is_filed || !is_true(earlier, "isFiled") || client_has_left(s))
+		return false;
+	/* The Email stays a draft, and the client's next submission of it is intentional. */
+	(void)json_object_set_new(earlier, "isFiled", json_false());
+	objects_put(&s->objects, earlier);
+	return true;
+}
+
+/* Handles a retry of `earlier`. Returns true if the account's submissions have changed. */
 static bool repeat(struct sending *s, json_t *earlier)
 {
-	if (!is_true(earlier, "isUnknown")) {
-		json_decref(s->result.submission);
-		s->result.submission = json_incref(earlier);
-		return false;
+	if (s->earlier_id == NULL) {
+		s->earlier_id = g_strdup(text_of(earlier, "id"));
+		log_info("repeated submission", LOG_STR("account", s->account),
+			 LOG_STR("submission", s->earlier_id));
 	}
+	if (!is_true(earlier, "isUnknown"))
+		return return_earlier(s, earlier);
+	s->must_wait = is_in_flight(s, s->earlier_id);
+	if (s->must_wait)
+		return false;
 	s->result.error = unknown_error();
-	objects_remove(&s->objects, text_of(earlier, "id"));
+	if (client_has_left(s)) /* the next retry must get the warning */
+		return false;
+	objects_remove(&s->objects, s->earlier_id);
 	return true;
 }
 
@@ -369,11 +474,16 @@ static bool note(struct sending *s)
 	json_decref(s->result.error);
 	s->result.error = NULL;
 	s->is_noted = false;
+	set_in_flight(s, NULL);
 	s->result.is_mismatch = s->o.needs_state && s->result.has_others;
 	if (s->result.is_mismatch)
 		return false;
 	if (earlier != NULL)
 		return repeat(s, earlier);
+	if (s->earlier_id != NULL) { /* the original failed, but the relay may have accepted it */
+		s->result.error = unknown_error();
+		return false;
+	}
 	if (is_too_much(s)) {
 		tell(s, LIMITED, "");
 		s->result.error =
@@ -389,6 +499,7 @@ static bool note(struct sending *s)
 	set_status(submission, NULL);
 	make_room(&s->objects);
 	objects_add(&s->objects, 's', submission);
+	set_in_flight(s, text_of(submission, "id"));
 	sent_add(&s->sent, (uint32_t)envelope_count(envelope_of(s)));
 	s->is_noted = true;
 	return true;

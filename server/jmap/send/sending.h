@@ -10,20 +10,25 @@
 #include "server/jmap/call/blob_load.h"
 #include "server/jmap/send/outgoing.h"
 
+struct dialog;
 struct relay;
 struct sending;
 
 /* What all connections share. */
 struct sending_service;
-/* `m` may be NULL. Never NULL; g_free() it. */
+/* `m` may be NULL. Never NULL. */
 struct sending_service *sending_service_new(struct relay *r, struct metrics *m);
+/* Accepts NULL, leaves NULL. */
+void sending_service_free(struct sending_service **s);
 
 struct sending_order {
-	const struct sending_service *service;
+	struct sending_service *service;
 	struct front *front;
+	const struct dialog *dialog; /* valid until done() or sending_leave() */
 	const char *account;
 	account_id account_id;
-	json_t *submission;  /* identityId, emailId, threadId, envelope */
+	json_t *submission; /* identityId, emailId, threadId, envelope */
+	bool is_draft;
 	bool is_filed;       /* a draft, which the call changes or destroys once it is sent */
 	const json_t *state; /* of the account's submissions, as the caller knows it */
 	bool needs_state;    /* nothing is done in another one */

@@ -21,6 +21,7 @@ struct submitting {
 	struct objects identities;
 	json_t *emails; /* ids, by those of the submissions that the call has seen */
 	bool is_relay_down;
+	bool has_sent; /* a submission of this call has succeeded */
 
 	/* The one at hand. */
 	void *next;
@@ -89,7 +90,11 @@ static void answer(struct jmap_call *c)
 		if ((email = email_of(c, json_string_value(one))) != NULL &&
 		    !has_text(destroy, email))
 			(void)json_array_append_new(destroy, json_string(email));
-	bool follows = json_object_size(update) + json_array_size(destroy) > 0;
+	/* The Email must stay a draft if the response may be lost, because that is how the client's
+	 * retry is recognized (rule JS5). */
+	bool may_retry =
+		((const struct submitting *)c->state)->has_sent && dialog_has_hung_up(c->dialog);
+	bool follows = !may_retry && json_object_size(update) + json_array_size(destroy) > 0;
 	json_t *arguments =
 		json_pack("{s:O,s:o,s:o}", "accountId", json_object_get(c->arguments, "accountId"),
 			  "update", update, "destroy", destroy);
@@ -155,6 +160,7 @@ static void say_created(struct jmap_call *c, const json_t *submission)
 			(void)json_object_set(news, *p, json_object_get(submission, *p));
 	set_created(c, json_object_iter_key(s->next), text_of(submission, "id"), news);
 	note_email(s, submission);
+	s->has_sent = true;
 	c->has_changed = true;
 	jmap_go_on(c, next);
 }
@@ -188,9 +194,11 @@ static void send_mail(struct jmap_call *c)
 	const struct sending_order order = {
 		.service = ((const struct jmap *)c->dialog->service)->sending,
 		.front = c->dialog->client.front,
+		.dialog = c->dialog,
 		.account = c->account,
 		.account_id = { c->dialog->who.asker.account },
 		.submission = s->submission,
+		.is_draft = s->is_draft,
 		.is_filed = s->is_draft && is_followed(c, json_object_iter_key(s->next)),
 		.state = s->call.state,
 		.needs_state =
