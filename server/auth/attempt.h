@@ -20,6 +20,7 @@ struct auth_attempt {
 	const char *mechanism; /* for the log */
 	bool imports;          /* by a secret of import_secret.h, which was right */
 	account_id import_id;  /* the account that this secret was issued for */
+	bool has_ticket;       /* `who` holds the id and the credentials that the ticket states */
 	bool login_command;    /* what is malformed is just a wrong name or password */
 
 	/* The loop's. */

@@ -149,6 +149,11 @@ struct auth_attempt *auth_login(struct auth *a, const struct auth_peer *p, struc
  * there was none. */
 struct auth_attempt *auth_start(struct auth *a, const struct auth_peer *p, struct span mechanism,
 				struct span initial, const struct auth_owner *owner);
+/* Logs in with a ticket whose signature the caller has verified. The name, id and credentials of
+ * `ticket` must still be the account's; the login restrictions then apply as for a password. */
+struct auth_attempt *auth_ticket_login(struct auth *a, const struct auth_peer *p,
+				       const struct auth_account *ticket,
+				       const struct auth_owner *owner);
 /* The line that answered a challenge, without CRLF; AUTH_MALFORMED above AUTH_LINE_MAX_BYTES. */
 void auth_respond(struct auth_attempt *t, struct span line);
 /* The connection is gone: no done(). Accepts NULL, leaves NULL. */

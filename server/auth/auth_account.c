@@ -170,6 +170,21 @@ static void finish_import(struct auth_attempt *t, const Tm__AccountRow *row)
 	attempt_finish(t, AUTH_DONE);
 }
 
+static void admit(struct auth_attempt *t);
+
+/* An outdated ticket is not a guessed password, so it is not logged for fail2ban. */
+static void check_ticket(struct auth_attempt *t, const Tm__AccountRow *row)
+{
+	if (row == NULL || row->id != t->who.id.v ||
+	    account_credentials(row) != t->who.credentials) {
+		attempt_tell(t, AUTH_FAILED);
+		attempt_end(t);
+		return;
+	}
+	take_who(t, row);
+	admit(t);
+}
+
 static void on_entered(struct auth_attempt *t, const Tm__AccountRow *row);
 
 static void on_account(struct auth_attempt *t, const Tm__ReadFrame *f)
@@ -185,6 +200,8 @@ static void on_account(struct auth_attempt *t, const Tm__ReadFrame *f)
 	}
 	if (!there && f->outcome != TM__OUTCOME__NO_ACCOUNT)
 		attempt_finish(t, AUTH_UNAVAILABLE);
+	else if (t->has_ticket)
+		check_ticket(t, there ? f->account : NULL);
 	else if (t->entering)
 		on_entered(t, there ? f->account : NULL);
 	else
@@ -367,7 +384,8 @@ static void on_gone(void *data)
 
 void attempt_ask(struct auth_attempt *t)
 {
-	enum users_about about = sasl_takes_tokens(t->sasl) ? USERS_TOKEN : USERS_PASSWORD;
+	bool has_token = t->sasl != NULL && sasl_takes_tokens(t->sasl);
+	enum users_about about = has_token ? USERS_TOKEN : USERS_PASSWORD;
 	const struct users_question q = {
 		.about = t->admitting ? USERS_ACCESS : about,
 		.account = t->name.at,

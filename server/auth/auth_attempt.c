@@ -354,6 +354,8 @@ static void process(struct auth_attempt *t)
 		attempt_finish(t, t->fate);
 	else if (t->imports)
 		attempt_look_up(t);
+	else if (t->has_ticket)
+		attempt_read_row(t, t->name.at);
 	else if (t->state == LAST_CLIENT)
 		t->input.bytes == 0 ? attempt_enter(t) : attempt_finish(t, AUTH_MALFORMED);
 	else if (t->state == REFUSED)
@@ -532,6 +534,21 @@ struct auth_attempt *auth_start(struct auth *a, const struct auth_peer *p, struc
 		queue_fate(t, AUTH_MALFORMED);
 	else
 		begin(t, initial);
+	return t;
+}
+
+struct auth_attempt *auth_ticket_login(struct auth *a, const struct auth_peer *p,
+				       const struct auth_account *ticket,
+				       const struct auth_owner *owner)
+{
+	struct auth_attempt *t = attempt_new(a, p, owner, "ticket");
+
+	t->has_ticket = true;
+	t->who.id = ticket->id;
+	t->who.credentials = ticket->credentials;
+	buf_put_span(&t->name, ticket->name);
+	buf_putc(&t->name, '\0');
+	queue(t);
 	return t;
 }
 

@@ -245,6 +245,8 @@ void dialog_put_mechanisms(const struct dialog *d, const char *before, struct bu
 
 /* A name with its password. */
 void dialog_log_in(struct dialog *d, struct span name, struct span password);
+/* Logs in with a verified ticket; see auth_ticket_login(). */
+void dialog_ticket_login(struct dialog *d, const struct auth_account *ticket);
 /* First the name, and then its password; false: there was no name. */
 void dialog_user(struct dialog *d, struct span name);
 bool dialog_pass(struct dialog *d, struct span password);

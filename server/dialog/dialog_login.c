@@ -110,6 +110,16 @@ void dialog_log_in(struct dialog *d, struct span name, struct span password)
 	wipe(password);
 }
 
+void dialog_ticket_login(struct dialog *d, const struct auth_account *ticket)
+{
+	const struct auth_owner owner = { d, on_challenge, on_done };
+	char address[CONN_ADDRESS_BYTES];
+	const struct auth_peer p = peer_of(d, address);
+
+	assert(d->who.account == NULL);
+	d->attempt = auth_ticket_login(auth_of(d), &p, ticket, &owner);
+}
+
 bool dialog_enter_again(struct dialog *d, const struct auth_account *who)
 {
 	return visitor_enter(&d->who, d->conn, d->id, who);

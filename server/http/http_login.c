@@ -174,22 +174,20 @@ static bool is_known(struct http_session *s)
 }
 
 /* Without an Authorization field. */
-static bool is_known_by_url(struct http_session *s)
+static void log_in_by_url(struct http_session *s)
 {
 	const struct http_route *r = s->request->route;
-	struct auth_account who;
+	struct dialog *d = &s->dialog;
+	struct auth_account ticket;
 
-	dialog_log_out(&s->dialog);
+	dialog_log_out(d);
 	s->shown_until_ms = 0;
-	if (r->knows == NULL || !dialog_takes_passwords(&s->dialog) || !r->knows(s, &who)) {
+	if (r->knows == NULL || !dialog_takes_passwords(d) || !r->knows(s, &ticket)) {
 		http_ask_for_login(s, "Authentication is required");
-		return false;
+		return;
 	}
-	if (!enter(s, &who)) {
-		refuse(s, AUTH_TOO_MANY, "This account has too many open sessions");
-		return false;
-	}
-	return true;
+	visitor_name(&d->who, d->client.front, http_field(http_head_of(s), "User-Agent"));
+	dialog_ticket_login(d, &ticket);
 }
 
 bool http_log_in(struct http_session *s)
@@ -200,8 +198,10 @@ bool http_log_in(struct http_session *s)
 	char address[CONN_ADDRESS_BYTES];
 
 	find_client(s);
-	if (words.at == NULL)
-		return is_known_by_url(s);
+	if (words.at == NULL) {
+		log_in_by_url(s);
+		return false;
+	}
 	http_logins_mac(logins_of(s), words, conn_peer_address(d->conn, address), mac);
 	if (d->who.account != NULL && now_ms(s) < s->shown_until_ms &&
 	    memcmp(mac, s->shown, sizeof(mac)) == 0)
@@ -227,7 +227,10 @@ void http_login_done(struct dialog *d, enum auth_outcome how, const char *text,
 	struct http_session *s = http_session_of(d);
 
 	if (how == AUTH_DONE) {
-		s->shown_until_ms = http_logins_keep(logins_of(s), s->shown, who, now_ms(s));
+		/* After a ticket, `shown` belongs to an earlier request and must not be cached. */
+		if (http_field(http_head_of(s), "Authorization").at != NULL)
+			s->shown_until_ms =
+				http_logins_keep(logins_of(s), s->shown, who, now_ms(s));
 		s->limits = who->limits;
 		http_go_on(s);
 	} else {

@@ -33,7 +33,7 @@ static void seal(const struct http_session *s, struct span what, struct buf *out
 	buf_put_span(out, what);
 }
 
-/* What the ticket says. */
+/* Appends the ticket's contents. Only nodes of release 0.9.1 read the limits. */
 static void put_facts(const struct http_session *s, struct buf *what)
 {
 	const struct visitor *who = &s->dialog.who;
@@ -105,7 +105,6 @@ static bool take_account(struct http_session *s, struct span what, struct auth_a
 		.name = arena_copy(dialog_arena(&s->dialog), span_of(what.at + n, what.bytes - n)),
 		.id = { numbers[1] },
 		.credentials = numbers[2],
-		.limits = { numbers[3], numbers[4] },
 	};
 	return this_week() - numbers[0] < TICKET_WEEKS;
 }

@@ -3,7 +3,8 @@
  *
  * It opens nothing but events, which say that something has changed, and not what. All nodes know
  * it. It is worthless as soon as the account has another password, is blocked, or may log in from
- * other addresses (rule C7), and after TICKET_WEEKS. Thread: the loop of the connection. */
+ * other addresses (rule C7), and after TICKET_WEEKS. Each use is a login (auth_ticket_login()).
+ * Thread: the loop of the connection. */
 #ifndef SERVER_JMAP_TICKET_H
 #define SERVER_JMAP_TICKET_H
 

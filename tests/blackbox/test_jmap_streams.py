@@ -199,6 +199,47 @@ def test_browsers_show_a_ticket(program, server, account, c, fill):
     browser.close()
 
 
+def ticket_path(program):
+    ticket = program.session()["eventSourceUrl"].partition("&ticket=")[2]
+    return "/jmap/events?types=*&closeafter=state&ping=0&ticket=" + ticket
+
+
+def test_a_ticket_obeys_the_login_restrictions(server, account):
+    def client_at(address):
+        return Jmap(server, account.name, account.password, X_Forwarded_For=address,
+                    X_Forwarded_Proto="https")
+
+    def status(method, address):
+        browser = client_at(address)
+        del browser.headers["Authorization"]
+        browser.http.request(method, path, headers=browser.headers)
+        result = browser.http.getresponse().status
+        browser.close()
+        return result
+
+    access = "/accounts/%s/access" % account.name
+    server.admin.checked("PUT", access, {"networks": ["192.0.2.0/24"]})
+    office = client_at("192.0.2.7")
+    path = ticket_path(office)
+    office.close()
+    for method in "GET", "HEAD":
+        assert (status(method, "192.0.2.8"), status(method, "198.51.100.1")) == (200, 403)
+    failure, = server.admin.checked("GET", "/accounts/" + account.name)["failures"]
+    assert (failure["what"], failure["address"]) == ("network", "198.51.100.1")
+    server.admin.checked("PUT", access, {"blocked": "Please call us"})
+    assert status("GET", "192.0.2.8") == status("HEAD", "192.0.2.8") == 401
+
+
+def test_a_ticket_does_not_validate_a_wrong_password(program, server, account):
+    browser = Jmap(server, account.name, "wrong")
+    assert browser.request("GET", "/.well-known/jmap")[0] == 401
+    browser.http.request("HEAD", ticket_path(program))
+    response = browser.http.getresponse()
+    assert (response.status, response.read()) == (200, b"")
+    assert browser.request("GET", "/.well-known/jmap")[0] == 401
+    browser.close()
+
+
 def test_who_has_gone_is_forgotten(program, server):
     def there():
         return server.admin.metrics()["tidemark_jmap_sessions"]
