@@ -4,6 +4,7 @@
 
 #include "server/admin/pending.h"
 #include "server/admin/request.h"
+#include "server/admin/restrictions.h"
 #include "server/config/network.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
@@ -52,9 +53,9 @@ static bool is_good(const json_t *j)
 	       (networks == NULL || are_networks(networks));
 }
 
-static void send_change(struct pending *p, const json_t *j)
+static void send_change(struct pending *p, enum admin_right right, const json_t *j)
 {
-	Tm__ChangeAccount *c = ask_op(p->ask, p->name, TM__OP__WHAT_CHANGE_ACCOUNT)->change_account;
+	Tm__ChangeAccount change = TM__CHANGE_ACCOUNT__INIT, *c = &change;
 	const json_t *blocked = json_object_get(j, "blocked");
 	const json_t *networks = json_object_get(j, "networks");
 	struct arena *arena = ask_arena(p->ask);
@@ -68,9 +69,7 @@ static void send_change(struct pending *p, const json_t *j)
 	for (size_t i = 0; i < count; i++)
 		c->networks[c->n_networks++] = arena_strdup(
 			arena, span_str(json_string_value(json_array_get(networks, i))));
-	ask_needs(p->ask, FEATURE_ACCESS); /* others would let in whom this keeps out */
-	p->change = "who may log in to an account changed";
-	ask_send_op(p->ask, pending_changed, p);
+	restrictions_change(p, right, c);
 }
 
 void access_route(struct account_routes *a, struct request *r, const char *method, struct span name)
@@ -86,6 +85,6 @@ void access_route(struct account_routes *a, struct request *r, const char *metho
 			"{\"blocked\":\"REASON\",\"networks\":[\"192.0.2.0/24\",..]} or one of "
 			"these keys; \"blocked\":null and \"networks\":[] remove the restrictions");
 	if (p != NULL)
-		send_change(p, j);
+		send_change(p, r->user.right, j);
 	json_decref(j);
 }

@@ -13,6 +13,7 @@
 #include "server/admin/pace_route.h"
 #include "server/admin/pending.h"
 #include "server/admin/quota_routes.h"
+#include "server/admin/restrictions.h"
 #include "server/auth/account_name.h"
 #include "server/auth/auth.h"
 #include "storage/base/err.h"
@@ -48,11 +49,8 @@ static void delete_account(struct account_routes *a, struct request *r, struct s
 {
 	struct pending *p = pending_about(a, r, name);
 
-	if (p == NULL)
-		return;
-	(void)ask_op(p->ask, p->name, TM__OP__WHAT_DELETE_ACCOUNT);
-	p->change = "account deleted";
-	ask_send_op(p->ask, pending_changed, p);
+	if (p != NULL)
+		restrictions_delete_account(p, r->user.right);
 }
 
 /* ---- passwords ---- */
@@ -213,8 +211,11 @@ static json_t *import_secret(const struct pending *p, const Tm__AccountRow *row)
 static void allow_import(struct account_routes *a, struct request *r, const char *method,
 			 struct span name)
 {
+	struct pending *p = pending_about(a, r, name);
+
 	(void)method;
-	pending_tell_account(pending_about(a, r, name), import_secret);
+	if (p != NULL)
+		restrictions_allow_import(p, r->user.right, import_secret);
 }
 
 /* ---- routes ---- */

@@ -124,6 +124,8 @@ static bool is_of_domain(const struct request *r, const char *method)
 	if (*rest == '\0') /* the lists have these accounts only; who is made is looked at */
 		return true;
 	size_t n = strcspn(++rest, "/");
+	if (strcmp(rest + n, "/limits") == 0 && !request_is_get(method))
+		return false; /* rate limits protect the operator's nodes and other customers */
 	return strcmp(rest + n, "/groups") != 0 && admin_user_has(&r->user, span_of(rest, n));
 }
 

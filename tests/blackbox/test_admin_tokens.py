@@ -64,6 +64,42 @@ def test_a_mail_address_leads_to_no_account_of_others(far):
     assert panel.call("get", page)[0] == 404
 
 
+def test_a_domain_token_cannot_end_a_suspension(far):
+    panel = Panel(far, token(far, "suspended", "domain:unpaid.test"))
+    page = "/accounts/joe@unpaid.test"
+    far.admin.add("joe@unpaid.test", "pw")
+    assert panel.call("put", page + "/access", {"blocked": "x" * 200})[0] == 204
+    assert panel.call("post", page + "/import", {})[0] == 200
+    assert panel.call("put", page + "/access", {"blocked": None, "networks": []})[0] == 204
+    assert panel.call("get", page)[1]["blocked"] is None
+
+    assert panel.call("put", page + "/access", {"blocked": "Unpaid"})[0] == 204
+    far.admin.checked("PUT", page + "/access", {"blocked": "Unpaid"})
+    for method, path, body in (("put", "/access", {"blocked": None}),
+                               ("put", "/access", {"blocked": "Mine now"}),
+                               ("post", "/import", {}), ("delete", "", None)):
+        assert panel.call(method, page + path, body)[0] == 403, (method, path, body)
+    assert panel.call("put", page, {"password": "new"})[0] == 204
+    assert panel.call("put", page + "/quota", {"messages": 5})[0] == 200
+    assert panel.call("get", page)[1]["blocked"] == "Unpaid"
+    far.admin.checked("PUT", page + "/access", {"blocked": None})
+    assert panel.call("delete", page)[0] == 204
+
+
+def test_a_domain_token_cannot_lift_networks_or_rate_limits(far):
+    panel = Panel(far, token(far, "limited", "domain:abuse.test"))
+    page, office = "/accounts/joe@abuse.test", ["192.0.2.0/24"]
+    far.admin.add("joe@abuse.test", "pw")
+    far.admin.checked("PUT", page + "/access", {"networks": office})
+    far.admin.checked("PUT", page + "/limits", {"commands": 5})
+    for networks, status in ([], 403), (["0.0.0.0/0"], 403), (office, 204):
+        assert panel.call("put", page + "/access", {"networks": networks})[0] == status
+    assert panel.call("post", page + "/import", {})[0] == 403
+    assert panel.call("put", page + "/limits", {"commands": None})[0] == 403
+    assert panel.call("get", page + "/limits")[1]["commands"]["limit"] == 5
+    assert panel.call("get", page)[1]["networks"] == office
+
+
 def test_who_may_only_look(far):
     grafana = Panel(far, token(far, "grafana", "read"))
     assert "tidemark_" in grafana.call("get", "/metrics")[1]
