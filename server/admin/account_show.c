@@ -344,7 +344,7 @@ static void ask_scripts(struct show *s)
 
 static void take_node(struct show *s, const Tm__NodeAnswer *said)
 {
-	show_happened_add(s->to, said);
+	show_happened_add(s->to, &s->user, said);
 	for (size_t i = json_array_size(s->missing); i > 0; i--)
 		if (json_integer_value(json_array_get(s->missing, i - 1)) == said->node)
 			(void)json_array_remove(s->missing, i - 1);
@@ -372,7 +372,7 @@ static void ask_nodes(struct show *s)
 	activity_tell(a->activity, s->pending->name, id, arena_of(s), &said);
 	meters_tell(a->meters, s->pending->name, id, arena_of(s), &said);
 	show_happened_begin(s->to);
-	show_happened_add(s->to, &said);
+	show_happened_add(s->to, &s->user, &said);
 	if (s->nodes.count > 0)
 		node_round_begin(s->pending->ask, &s->nodes, s->pending->name, id, on_node, s);
 	else

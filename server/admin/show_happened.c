@@ -67,11 +67,29 @@ static void add_today(json_t *to, const Tm__NodeAnswer *node)
 
 /* ---- what happened ---- */
 
-static json_t *happening_json(const Tm__Happening *h)
+/* A failed login with an unknown name is reported for every account that the client may have meant.
+ * A name without a domain may belong to a user of any customer. */
+static bool is_visible(const struct admin_user *user, const Tm__Happening *h)
+{
+	return user->right != ADMIN_DOMAIN || h->tried[0] == '\0' ||
+	       admin_user_has(user, span_str(h->tried));
+}
+
+/* The details of a delivery name the account's correspondents, and script errors can quote a
+ * message. A read token sees only the folders into which messages were filed. */
+static const char *visible_detail(const struct admin_user *user, const Tm__Happening *h)
+{
+	bool is_private = h->kind == ACTIVITY_FILTER && strcmp(h->what, "filed") != 0;
+
+	return is_private && user->right == ADMIN_READ ? "(hidden)" : h->detail;
+}
+
+static json_t *happening_json(const struct admin_user *user, const Tm__Happening *h)
 {
 	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:b}", "what", h->what, "service",
 			 h->service, "address", h->address, "program", h->program, "detail",
-			 h->detail, "tried", h->tried, "large", h->kind == ACTIVITY_LARGE);
+			 visible_detail(user, h), "tried", h->tried, "large",
+			 h->kind == ACTIVITY_LARGE);
 }
 
 static bool is_same(const json_t *a, const json_t *b)
@@ -120,7 +138,7 @@ static bool predates_account(const json_t *account, const Tm__Happening *h)
 		(strcmp(h->what, "no-account") == 0 && g_strcmp0(h->tried, name) == 0));
 }
 
-void show_happened_add(json_t *to, const Tm__NodeAnswer *node)
+void show_happened_add(json_t *to, const struct admin_user *user, const Tm__NodeAnswer *node)
 {
 	add_sessions(to, node);
 	add_today(to, node);
@@ -129,10 +147,10 @@ void show_happened_add(json_t *to, const Tm__NodeAnswer *node)
 
 		if (h->kind >= ACTIVITY_KINDS) /* of a later release */
 			continue;
-		if (predates_account(to, h))
+		if (predates_account(to, h) || !is_visible(user, h))
 			continue;
 		json_t *list = json_object_get(to, lists[h->kind]);
-		json_t *one = happening_json(h);
+		json_t *one = happening_json(user, h);
 		json_t *had = find_same(list, one);
 
 		if (had == NULL)

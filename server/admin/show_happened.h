@@ -4,14 +4,16 @@
 #define SERVER_ADMIN_SHOW_HAPPENED_H
 
 #include "proto/read.pb-c.h"
+#include "server/admin/user.h"
 
 #include <jansson.h>
 
 /* Add the lists "sessions", "logins", "failures", "filters" and "changes" to the object `to`. */
 void show_happened_begin(json_t *to);
-/* ... and to these what one node says. What several have seen is counted together. */
-/* `to` must already have the account's "name" and "created". */
-void show_happened_add(json_t *to, const Tm__NodeAnswer *node);
+/* ... and to these what one node says. What several have seen is counted together. Events and
+ * details that `user` may not see are omitted. `to` must already have the account's "name" and
+ * "created". */
+void show_happened_add(json_t *to, const struct admin_user *user, const Tm__NodeAnswer *node);
 /* The newest first. */
 void show_happened_end(json_t *to);
 
