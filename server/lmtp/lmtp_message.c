@@ -106,11 +106,34 @@ static const char *cut_line(char *line)
 	return g_strdelimit(g_strstrip(line), "\r\n", ' ');
 }
 
+/* Returns the reason as text that is safe in an MTA's log and in a bounce. Control characters other
+ * than LF become spaces, and format characters such as bidi overrides are removed. */
+static char *sanitize_reason(const char *reason, bool allows_utf8)
+{
+	char *valid = g_utf8_make_valid(reason, -1);
+	GString *safe = g_string_new(NULL);
+
+	for (const char *p = valid; *p != '\0'; p = g_utf8_next_char(p)) {
+		gunichar c = g_utf8_get_char(p);
+		GUnicodeType type = g_unichar_type(c);
+
+		if ((type == G_UNICODE_CONTROL && c != '\n') || type == G_UNICODE_LINE_SEPARATOR ||
+		    type == G_UNICODE_PARAGRAPH_SEPARATOR)
+			g_string_append_c(safe, ' ');
+		else if (type != G_UNICODE_FORMAT)
+			g_string_append_unichar(safe, c);
+	}
+	char *text = allows_utf8 ? g_strdup(safe->str) : g_str_to_ascii(safe->str, "C");
+
+	(void)g_string_free(safe, TRUE);
+	g_free(valid);
+	return text;
+}
+
 /* RFC 5429 2.1: the reason in the answer, a line of it in each. */
 static void put_rejection(struct lmtp_session *s, const struct lmtp_recipient *r)
 {
-	const char *reason = lmtp_recipient_reason(r);
-	char *text = s->utf8 ? g_strdup(reason) : g_str_to_ascii(reason, "C");
+	char *text = sanitize_reason(lmtp_recipient_reason(r), s->utf8);
 	struct buf *out = dialog_out(&s->dialog);
 	char **lines = g_strsplit_set(g_strstrip(text), "\n", REASON_MAX_LINES);
 	unsigned count = g_strv_length(lines);

@@ -112,7 +112,7 @@ static size_t utf8_shown(struct span s)
 	}
 	bool odd = c < least[n] || c > 0x10ffff || (c >= 0xd800 && c <= 0xdfff) ||
 		   (c >= 0x200b && c <= 0x200f) || (c >= 0x2028 && c <= 0x202e) ||
-		   (c >= 0x2066 && c <= 0x2069) || c == 0xfeff;
+		   (c >= 0x2066 && c <= 0x2069) || c == 0x61c || c == 0xfeff;
 	return odd ? 0 : n;
 }
 

@@ -225,6 +225,16 @@ def test_what_programs_call_themselves_changes_no_terminal(person):
         assert "?[31mred??line" in lee.ops()
 
 
+def test_bidi_controls_do_not_reach_the_terminal(person):
+    mia, name = person("mia"), "a\u202eb\u2066c\u061cd\x9be\u2028\u00e9"
+    with imapc.Client(mia.server.host, mia.server.ports["imap"]) as c:
+        c.okay('ID ("name" ', imapc.Lit(name.encode()), ")")
+        c.login("mia", "pw")
+        assert "a?b?c?d?e?\u00e9" in mia.ops()
+        text = mia.ops("--json")
+    assert text.rstrip("\n").isprintable() and json.loads(text)["logins"][0]["program"] == name
+
+
 def test_no_such_account(server):
     assert server.admin.request("GET", "/accounts/nobody")[0] == 404
     assert server.admin.request("GET", "/accounts/a%2fb")[0] in (400, 404)

@@ -241,6 +241,13 @@ def test_discard_and_reject(s):
     assert s.mails("dan") == []
 
 
+@pytest.mark.parametrize("utf8", [False, True])
+def test_a_rejection_contains_no_control_characters(s, utf8):
+    s.activate("rex", 'require "reject"; reject "a\x1b[2Jb\x07c\x7fd\x9be\u202ef\u2028g\r\nh";')
+    [answer] = s.deliver("rex", utf8=utf8)
+    assert answer.lines == ["5.7.1 a [2Jb c d ef g", "5.7.1 h"]
+
+
 def test_a_folder_that_is_missing(s):
     assert codes(s.deliver("eve", "missing")) == [250]
     assert len(s.mails("eve")) == 1

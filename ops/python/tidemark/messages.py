@@ -9,6 +9,8 @@ import re
 import sys
 from typing import Any, Callable, NoReturn
 
+from tidemark.terminal import clean, clean_json
+
 
 class Trouble(Exception):
     """What the caller has to know, in one line. It ends the command with 1."""
@@ -40,12 +42,13 @@ def as_called(text: str) -> str:
 
 def say(text: str, priority: str = "") -> None:
     name = me()
-    print(priority + (name + ": " if name else "") + as_called(text), file=sys.stderr, flush=True)
+    text = clean(as_called(text), keep="\n\t")
+    print(priority + (name + ": " if name else "") + text, file=sys.stderr, flush=True)
 
 
 def print_json(said: dict[str, Any]) -> None:
     """The last line on stdout: programs rely on it."""
-    print(json.dumps(said, separators=(",", ":"), ensure_ascii=False), flush=True)
+    print(clean_json(json.dumps(said, separators=(",", ":"), ensure_ascii=False)), flush=True)
 
 
 def complain(text: str) -> None:

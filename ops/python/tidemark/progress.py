@@ -13,7 +13,7 @@ import time
 from types import TracebackType
 from typing import Callable, Optional, TextIO
 
-from tidemark.terminal import cut
+from tidemark.terminal import clean, cut
 
 REDRAW_SECONDS = 0.2
 LINE_SECONDS = 5.0    # where there is no terminal; later more seldom:
@@ -72,7 +72,7 @@ class Progress:
         """A line that stays."""
         with self.lock:
             self.clear()
-            self.out.write(text + "\n")
+            self.out.write(clean(text, keep="\n\t") + "\n")
             self.out.flush()
 
     def end(self) -> None:
@@ -106,7 +106,7 @@ class Progress:
         elif self.figure and self.done:
             parts.append(self.figure(self.done))
         parts += [self.detail] if self.detail else []
-        return self.what + (": " if parts else "") + ", ".join(parts)
+        return clean(self.what + (": " if parts else "") + ", ".join(parts))
 
     def pause(self, now: float) -> float:
         if self.is_terminal:

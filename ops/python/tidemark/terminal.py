@@ -2,21 +2,31 @@
 plain."""
 from __future__ import annotations
 
+import json
 import os
 import re
 import shutil
 import textwrap
 import time
-from typing import TextIO
+import unicodedata
+from typing import Callable, TextIO
 
 COLOURS = {"red": "1;31", "yellow": "33", "green": "32", "bold": "1", "dim": "2"}
 PAINT = re.compile(r"\x1b\[[0-9;]*m")
-HIDDEN = re.compile(r"[\x00-\x1f\x7f-\x9f]")  # names may come from anybody
+# Controls, format characters such as bidi overrides, line separators and lone surrogates.
+UNSAFE_CATEGORIES = {"Cc", "Cf", "Zl", "Zp", "Cs"}
 
 
-def clean(text: object) -> str:
-    """Without what would change the terminal."""
-    return HIDDEN.sub("?", str(text))
+def clean(text: object, replace: Callable[[str], str] = lambda _: "?", keep: str = "") -> str:
+    """Replaces each character that could control a terminal or reorder its text, except for the
+    characters in `keep`. All text from users and remote servers must pass through this function."""
+    return "".join(replace(c) if c not in keep and unicodedata.category(c) in UNSAFE_CATEGORIES
+                   else c for c in str(text))
+
+
+def clean_json(text: str) -> str:
+    """Escapes the unsafe characters in JSON text, without changing its value."""
+    return clean(text, lambda c: json.dumps(c)[1:-1], keep="\n")
 
 
 def width_of(text: str) -> int:

@@ -11,7 +11,7 @@ from tidemark.account import busy, importing, show, table
 from tidemark.account.said import Said, said_to_account
 from tidemark.admin import DEFAULT, SOCKET, Admin, path_part
 from tidemark.messages import Trouble, Usage, print_json, read_secret, run, warn_secret_shown
-from tidemark.terminal import Terminal
+from tidemark.terminal import Terminal, clean_json
 
 LOOK_SECONDS = 2.0
 
@@ -40,7 +40,7 @@ class Account:
         """What the server answers is for programs."""
         answer = self.admin.text(method, page, body).removesuffix("\n")
         if answer:
-            print(answer)
+            print(clean_json(answer))
 
     def change(self, method: str, page: str, body: Any, done: str) -> None:
         self.admin.text(method, page, body)

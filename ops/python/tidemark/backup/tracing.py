@@ -15,6 +15,7 @@ from tidemark.backup.words import DAY_SECONDS, moment_of, size_text, time_text
 from tidemark.migrate.admin import Admin, page_of
 from tidemark.migrate.here import Usage
 from tidemark.messages import say
+from tidemark.terminal import clean
 
 FLAGS = {  # what people call it when it is set, and when it is cleared
     "\\Seen": ("marked as read", "marked as unread"),
@@ -34,7 +35,7 @@ JOINED_SECONDS = 60
 
 def shown(text: str) -> str:
     """What others wrote, so that it does nothing to a terminal."""
-    return "".join(c if c.isprintable() else c.encode("unicode_escape").decode() for c in text)
+    return clean(text, lambda c: c.encode("unicode_escape").decode())
 
 
 def who_text(who: dict[str, Any], account: str) -> str:
@@ -47,7 +48,7 @@ def who_text(who: dict[str, Any], account: str) -> str:
         text = "%s (%s)" % (program, who.get("service", "").upper())
     if who.get("account", account) != account:
         text += " logged in as " + shown(who["account"])
-    text += ", " + who["address"] if "address" in who else ""
+    text += ", " + shown(who["address"]) if "address" in who else ""
     return text + (", session %d" % who["session"] if "session" in who else "")
 
 

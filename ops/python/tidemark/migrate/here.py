@@ -17,6 +17,7 @@ from tidemark import admin
 from tidemark.imap import Imap, Lost, Refused, SocketStream, Unreachable
 from tidemark.messages import Trouble
 from tidemark.stopping import Stopped, stop
+from tidemark.terminal import clean
 
 CONNECT_SECONDS = 30.0
 SIEVE_PORT = 4190
@@ -154,7 +155,7 @@ def main(run: Callable[[], int]) -> int:
     try:
         return run()
     except (Usage, BadList, Trouble, Lost, Refused, OSError) as e:
-        print("%s: %s" % (prog, e), file=sys.stderr)
+        print(clean("%s: %s" % (prog, e), keep="\n\t"), file=sys.stderr)
         return 2
     except Stopped:
         return stop.exit_code()

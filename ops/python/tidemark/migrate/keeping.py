@@ -5,8 +5,18 @@ import sys
 
 from tidemark.migrate.here import Here, Usage, main, options_of
 from tidemark.imap import Lost, Refused
+from tidemark.terminal import clean
 
 NAMES = {"list": 1, "get": 2, "put": 2, "activate": 2, "delete": 2}  # the account is one
+
+
+def print_script(script: bytes) -> None:
+    """Writes the exact bytes to a file or a pipe, and a sanitized copy to a terminal."""
+    if sys.stdout.isatty():
+        text = script.decode(errors="replace").replace("\r\n", "\n")
+        sys.stdout.write(clean(text, keep="\n\t"))
+    else:
+        sys.stdout.buffer.write(script)
 
 
 def run() -> int:
@@ -24,9 +34,9 @@ def run() -> int:
         if verb == "list":
             scripts = sieve.scripts()
             for name in scripts.texts:
-                print(name + (" *" if name == scripts.active else ""))
+                print(clean(name) + (" *" if name == scripts.active else ""))
         elif verb == "get":
-            sys.stdout.buffer.write(sieve.get(names[1]))
+            print_script(sieve.get(names[1]))
         elif verb == "put":
             sieve.put(names[1], sys.stdin.buffer.read())
         elif verb == "activate":

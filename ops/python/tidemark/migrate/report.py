@@ -10,6 +10,7 @@ from tidemark.migrate import names
 from tidemark.migrate.mail import Result
 from tidemark import progress
 from tidemark.stopping import stop
+from tidemark.terminal import clean
 
 LINE_SECONDS = 0.5
 
@@ -58,7 +59,7 @@ def tell(results: list[Result]) -> None:
     """A line for each problem and remark, and everything as one line of JSON."""
     for r in results:
         for text in r.remarks + r.problems:
-            print("%s: %s" % (r.account, text), file=sys.stderr)
+            print(clean("%s: %s" % (r.account, text)), file=sys.stderr)
     for style in sorted({r.names for r in results} - {""}):
         print("%d accounts now use the source server's folder naming style (%s). Use tidemark "
               "account names to change the style of an account; accounts.names sets the style of "
@@ -67,7 +68,7 @@ def tell(results: list[Result]) -> None:
     left = [r.left_out for r in results if r.left_out]
     if left:
         print("%d accounts were skipped: %s; fix this problem, then run the same command again"
-              % (len(left), left[0]), file=sys.stderr)
+              % (len(left), clean(left[0])), file=sys.stderr)
     total = {key: sum(int(getattr(r, key)) for r in results)
              for key in ("folders", "messages", "added", "changed", "removed", "bytes",
                          "scripts")}
