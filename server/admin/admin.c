@@ -6,6 +6,7 @@
 
 #include "server/admin/access.h"
 #include "server/admin/account_routes.h"
+#include "server/admin/admin_connections.h"
 #include "server/admin/busy_route.h"
 #include "server/admin/cluster_routes.h"
 #include "server/admin/copy_routes.h"
@@ -38,6 +39,7 @@ struct admin {
 	struct counter *requests;
 	struct account_routes *accounts;
 	struct access access;
+	struct admin_connections connections;
 	char *certificate, *key; /* g_free(); what is in the files */
 };
 
@@ -151,6 +153,8 @@ static enum MHD_Result on_request(void *data, struct MHD_Connection *connection,
 		if (!r->admin->options.only_open_pages &&
 		    (!open_page_is(r) || r->admin->access.only_tokens))
 			access_check(&r->admin->access, r, method);
+		if (r->user.right != ADMIN_NOTHING)
+			admin_connections_trust(&r->admin->connections, r->connection);
 		return MHD_YES;
 	}
 	if (*upload_bytes != 0) {
@@ -210,10 +214,11 @@ static struct MHD_Daemon *start_daemon(struct admin *a, int fd)
 	return MHD_start_daemon(a->key == NULL ? flags : flags | MHD_USE_TLS, 0, NULL, NULL,
 				on_request, a, MHD_OPTION_LISTEN_SOCKET, fd,
 				MHD_OPTION_URI_LOG_CALLBACK, on_uri, a, MHD_OPTION_NOTIFY_COMPLETED,
-				on_completed, a, MHD_OPTION_CONNECTION_LIMIT,
-				(unsigned)ADMIN_CONNECTIONS_MAX, MHD_OPTION_CONNECTION_TIMEOUT,
-				(unsigned)ADMIN_IDLE_MAX_SECONDS, MHD_OPTION_ARRAY,
-				a->key == NULL ? no_tls : tls, MHD_OPTION_END);
+				on_completed, a, MHD_OPTION_NOTIFY_CONNECTION,
+				admin_connections_notify, &a->connections,
+				MHD_OPTION_CONNECTION_LIMIT, (unsigned)ADMIN_CONNECTIONS_MAX,
+				MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)ADMIN_IDLE_MAX_SECONDS,
+				MHD_OPTION_ARRAY, a->key == NULL ? no_tls : tls, MHD_OPTION_END);
 }
 
 static char *text_of(const char *file)

@@ -463,7 +463,8 @@ enum {
 
 	/* Admin. */
 	ADMIN_BODY_MAX_BYTES = 16 * 1024,
-	ADMIN_CONNECTIONS_MAX = 64,
+	ADMIN_CONNECTIONS_MAX = 256,
+	ADMIN_CONNECTIONS_SPARE = 32, /* of these, kept free by closing unauthenticated ones */
 	ADMIN_IDLE_MAX_SECONDS = 30,
 	ACCOUNTS_PAGE_MAX = 300, /* names in one answer */
 	ACCOUNT_LIST_READS = 16, /* partitions asked at once */

@@ -1,6 +1,8 @@
 """Programs on other machines: the admin port over TLS, with tokens that may do more or less."""
 import argparse
 import concurrent.futures
+import contextlib
+import http.client
 import os
 import shutil
 import signal
@@ -115,6 +117,37 @@ def test_without_a_token_there_is_nothing(far):
         stranger.token = said
         for path in "/healthz", "/metrics", "/accounts", "/openapi.json", "/":
             assert stranger.call("get", path)[0] == 401
+
+
+def test_silent_connections_do_not_lock_out_a_panel(far):
+    """Neither a new connection, nor an established one, nor a slow one from another address."""
+    headers = {"Authorization": "Bearer " + token(far, "patient", "read")}
+    trust = ssl.create_default_context(cafile=far.path("ca.pem"))
+    port = far.ports["far"]
+
+    def connect(stack, source):
+        plain = socket.create_connection(("127.0.0.1", port), 10, (source, 0))
+        return stack.enter_context(plain)
+
+    def start_tls(stack, plain):
+        c = http.client.HTTPSConnection("localhost", port, context=trust)
+        c.sock = stack.enter_context(trust.wrap_socket(plain, server_hostname="localhost"))
+        return c
+
+    def status(c):
+        c.request("GET", "/healthz", headers=headers)
+        response = c.getresponse()
+        response.read()
+        return response.status
+
+    with contextlib.ExitStack() as stack:
+        established = start_tls(stack, connect(stack, "127.0.0.1"))
+        assert status(established) == 200
+        slow = connect(stack, "127.0.0.2")
+        silent = [connect(stack, "127.0.0.1") for _ in range(400)]
+        assert status(start_tls(stack, connect(stack, "127.0.0.1"))) == 200
+        assert silent[0].recv(100)[:1] in (b"", b"\x15")  # closed, possibly with a TLS alert
+        assert status(established) == status(start_tls(stack, slow)) == 200
 
 
 def test_a_token_that_was_removed_counts_no_more(far):
