@@ -130,10 +130,18 @@ static void begin_request(struct http_session *s)
 
 /* ---- the body ---- */
 
+static uint64_t body_limit(const struct http_session *s)
+{
+	const struct http_route *r = s->request->route;
+
+	return r->body_limit != NULL ? r->body_limit(s->dialog.client.front) : r->body_max_bytes;
+}
+
 static void refuse_large(struct http_session *s)
 {
 	const char *own = s->request->route->too_large;
 
+	s->request->is_oversized = true;
 	if (own == NULL)
 		http_refuse(s, 413, "The request body is too large");
 	else
@@ -144,7 +152,7 @@ void http_go_on(struct http_session *s)
 {
 	struct http_request *r = s->request;
 
-	if (r->reading.left > r->route->body_max_bytes) {
+	if (r->reading.left > body_limit(s)) {
 		refuse_large(s);
 	} else if (r->reading.is_complete) {
 		r->route->run(s);
@@ -171,7 +179,7 @@ static bool keep_body(struct http_session *s, struct span part)
 	struct http_request *r = s->request;
 	size_t bytes = r->body.bytes + part.bytes;
 
-	if (bytes > r->route->body_max_bytes)
+	if (bytes > body_limit(s))
 		refuse_large(s);
 	else if (!has_memory(s, bytes))
 		http_refuse(s, 503,
@@ -186,8 +194,10 @@ static bool keep_body(struct http_session *s, struct span part)
 
 static void skip_body(struct http_session *s, size_t bytes, bool is_complete)
 {
-	s->request->unread += bytes;
-	if (s->request->unread > HTTP_UNREAD_MAX_BYTES)
+	struct http_request *r = s->request;
+
+	r->unread += bytes;
+	if (r->unread > (r->is_oversized ? HTTP_OVERSIZED_UNREAD_MAX_BYTES : HTTP_UNREAD_MAX_BYTES))
 		dialog_close(&s->dialog);
 	else if (is_complete)
 		free_request(s);

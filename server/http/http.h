@@ -33,6 +33,8 @@ struct http_route {
 	const char *path; /* one that ends with "/" also means all below it. NULL: the last route */
 	unsigned methods; /* enum http_method; GET is HEAD, too */
 	size_t body_max_bytes;
+	/* Returns the limit instead, if the limit depends on the configuration. May be NULL. */
+	uint64_t (*body_limit)(const struct front *f);
 	const char *too_large; /* what is then said, in JSON; NULL: the usual */
 	/* Does the URL itself say who asks? For who can't send an Authorization field. NULL: no. */
 	bool (*knows)(struct http_session *s, struct auth_account *ret);

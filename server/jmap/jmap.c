@@ -1,6 +1,7 @@
 /* jmap.c: which methods there are, and what there is by which URL. */
 #include "server/jmap/jmap.h"
 
+#include "server/dialog/message_limit.h"
 #include "server/http/http_logins.h"
 #include "server/jmap/call/account_open.h"
 #include "server/jmap/call/blob_load.h"
@@ -43,7 +44,10 @@ static const struct http_route routes[] = {
 	  .run = jmap_events_get },
 	{ .path = "/jmap/upload/",
 	  .methods = HTTP_POST,
-	  .body_max_bytes = MESSAGE_MAX_BYTES,
+	  .body_limit = message_limit,
+	  .too_large =
+		  "{\"type\":\"" JMAP_PROBLEM "limit\",\"limit\":\"maxSizeUpload\",\"status\":413,"
+		  "\"detail\":\"The upload exceeds the maximum message size\"}",
 	  .run = jmap_upload_post },
 	{ .path = NULL },
 };

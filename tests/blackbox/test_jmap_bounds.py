@@ -1,0 +1,53 @@
+"""The memory and the work of a JMAP request are bounded, and large mail still works."""
+import json
+import socket
+
+import pytest
+
+from jmapc import CORE, TIMEOUT, jmap_server  # noqa: F401
+from test_jmap_mail import Mail
+
+pytestmark = pytest.mark.tidemark_only
+
+MIB = 1024 * 1024
+
+
+@pytest.fixture
+def server(jmap_server):  # noqa: F811
+    return jmap_server
+
+
+@pytest.fixture
+def mail(server, account):
+    m = Mail(server, account)
+    yield m
+    m.http.close()
+
+
+def send(server, mail, line, *fields, body=b""):
+    """Sends a request on a new connection that has a small receive buffer."""
+    s = socket.socket()
+    s.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65536)
+    s.settimeout(TIMEOUT)
+    s.connect((server.host, server.ports["jmap"]))
+    s.sendall("\r\n".join([line + " HTTP/1.1", "Host: x", *fields, "Authorization: " +
+                           mail.http.headers["Authorization"], "", ""]).encode() + body)
+    return s
+
+
+def status_of(s):
+    return int(s.recv(12, socket.MSG_WAITALL)[9:])
+
+
+def test_an_oversized_upload_is_refused_before_its_body(server, mail):
+    limit = mail.http.session()["capabilities"][CORE]["maxSizeUpload"]
+    for size, status in (limit + 1, 413), (limit, 100):
+        with send(server, mail, "POST /jmap/upload/" + mail.id, "Content-Length: %d" % size,
+                  "Expect: 100-continue") as s:
+            assert status_of(s) == status
+
+
+def test_a_client_that_sends_all_of_an_oversized_upload_gets_the_error(mail):
+    status, _, body = mail.http.request("POST", "/jmap/upload/" + mail.id, bytes(70 * MIB))
+    assert (status, json.loads(body)["limit"]) == (413, "maxSizeUpload")
+    assert mail.upload(b"small")["size"] == 5
