@@ -51,3 +51,13 @@ def test_a_client_that_sends_all_of_an_oversized_upload_gets_the_error(mail):
     status, _, body = mail.http.request("POST", "/jmap/upload/" + mail.id, bytes(70 * MIB))
     assert (status, json.loads(body)["limit"]) == (413, "maxSizeUpload")
     assert mail.upload(b"small")["size"] == 5
+
+
+def test_references_are_charged_for_the_values_that_they_traverse(mail):
+    def resolve(count):
+        reference = {"resultOf": "0", "name": "Core/echo", "path": "/a/*"}
+        return mail.http.call(["Core/echo", {"a": [[]] * 10000}],
+                              ["Core/echo", {"#%d" % i: reference for i in range(count)}])[1][1]
+    assert resolve(10) == {str(i): [] for i in range(10)}
+    error = resolve(10000)
+    assert error.get("type") == "invalidResultReference" and "too much" in error["description"]

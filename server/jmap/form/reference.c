@@ -7,12 +7,13 @@
 
 enum { VALUE_BYTES = 16 }; /* about, as text and in memory */
 
+/* Leaves nothing if `bytes` is more than is left. */
 static bool take(size_t *left, size_t bytes)
 {
-	if (*left < bytes)
-		return false;
-	*left -= bytes;
-	return true;
+	bool fits = bytes <= *left;
+
+	*left = fits ? *left - bytes : 0;
+	return fits;
 }
 
 /* What is shared counts each time. */
@@ -62,18 +63,19 @@ static ssize_t index_of(const char *token)
 	return (ssize_t)v;
 }
 
-static json_t *find(const json_t *in, const char *path);
+static json_t *find(const json_t *in, const char *path, size_t *left);
 
 /* Of each item of `in`; arrays become one. */
-static json_t *find_each(const json_t *in, const char *path)
+static json_t *find_each(const json_t *in, const char *path, size_t *left)
 {
 	json_t *all = json_array(), *one;
 	size_t i;
 
 	json_array_foreach (in, i, one) {
-		json_t *found = find(one, path);
+		json_t *found = find(one, path, left);
 
-		if (found == NULL) {
+		if (found == NULL || !take(left, VALUE_BYTES + json_array_size(found))) {
+			json_decref(found);
 			json_decref(all);
 			return NULL;
 		}
@@ -86,16 +88,19 @@ static json_t *find_each(const json_t *in, const char *path)
 	return all;
 }
 
-/* A reference to it; NULL: there is none. */
-static json_t *find(const json_t *in, const char *path)
+/* Returns a new reference to the value at `path`, or NULL if there is no such value or *left is
+ * used up. Each step is charged to *left, because a long search may have a small result. */
+static json_t *find(const json_t *in, const char *path, size_t *left)
 {
 	struct buf token = { 0 };
 	json_t *found = NULL;
 
 	while (in != NULL && *path == '/') {
 		take_token(&path, &token);
-		if (json_is_array(in) && strcmp(token.at, "*") == 0) {
-			found = find_each(in, path);
+		if (!take(left, VALUE_BYTES + token.bytes)) {
+			in = NULL;
+		} else if (json_is_array(in) && strcmp(token.at, "*") == 0) {
+			found = find_each(in, path, left);
 			in = NULL;
 		} else if (json_is_array(in)) {
 			ssize_t i = index_of(token.at);
@@ -127,7 +132,7 @@ static const json_t *response_to(const json_t *responses, const char *id, const 
 	return NULL;
 }
 
-static json_t *resolve(const json_t *reference, const json_t *responses, struct buf *why)
+static json_t *resolve(const json_t *reference, const struct jmap_references *r, struct buf *why)
 {
 	const char *id = json_string_value(json_object_get(reference, "resultOf"));
 	const char *name = json_string_value(json_object_get(reference, "name"));
@@ -138,15 +143,15 @@ static json_t *resolve(const json_t *reference, const json_t *responses, struct 
 			      "'name' and 'path'");
 		return NULL;
 	}
-	const json_t *response = response_to(responses, id, name);
-	json_t *found = response == NULL ? NULL : find(response, path);
+	const json_t *response = response_to(r->responses, id, name);
+	json_t *found = response == NULL ? NULL : find(response, path, r->left);
 
 	if (response == NULL)
 		buf_printf(why,
 			   "The result reference matches no earlier '%.100s' response with the "
 			   "call id '%.100s'",
 			   name, id);
-	else if (found == NULL)
+	else if (found == NULL && *r->left > 0)
 		buf_printf(why, "The referenced response has no value at the path '%.200s'", path);
 	return found;
 }
@@ -155,13 +160,13 @@ static json_t *resolve(const json_t *reference, const json_t *responses, struct 
 static const char *set_referenced(json_t *to, const char *hashed, const json_t *reference,
 				  const struct jmap_references *r, struct buf *why)
 {
-	json_t *found = resolve(reference, r->responses, why);
+	json_t *found = resolve(reference, r, why);
 
 	if (found != NULL && jmap_weigh(found, r->left)) {
 		(void)json_object_set_new(to, hashed + 1, found);
 		return NULL;
 	}
-	if (found != NULL)
+	if (why->bytes == 0)
 		buf_puts(why, "The result references in this request resolve to too much data");
 	json_decref(found);
 	return "invalidResultReference";
