@@ -42,15 +42,19 @@ bool http_is_secure(const struct http_session *s)
 	return conn_is_tls(s->dialog.conn);
 }
 
+/* The first unit is the session's own. */
+bool http_charge_memory(struct http_session *s, size_t bytes)
+{
+	return account_sessions_take_memory(s->dialog.service->accounts, s->dialog.who.account,
+					    &s->memory_units, bytes / SESSION_MEMORY_UNIT_BYTES);
+}
+
 static void free_body(struct http_session *s)
 {
-	struct http_request *r = s->request;
-
-	if (r->memory > 0)
-		account_sessions_give_memory(s->dialog.service->accounts, s->dialog.who.account,
-					     r->memory);
-	r->memory = 0;
-	buf_free(&r->body);
+	account_sessions_give_memory(s->dialog.service->accounts, s->dialog.who.account,
+				     s->memory_units);
+	s->memory_units = 0;
+	buf_free(&s->request->body);
 }
 
 static void free_request(struct http_session *s)
@@ -164,15 +168,6 @@ void http_go_on(struct http_session *s)
 	}
 }
 
-/* The first unit is the session's own. */
-static bool has_memory(struct http_session *s, size_t bytes)
-{
-	struct http_request *r = s->request;
-
-	return account_sessions_take_memory(s->dialog.service->accounts, s->dialog.who.account,
-					    &r->memory, bytes / SESSION_MEMORY_UNIT_BYTES);
-}
-
 /* False: it was refused. */
 static bool keep_body(struct http_session *s, struct span part)
 {
@@ -181,7 +176,7 @@ static bool keep_body(struct http_session *s, struct span part)
 
 	if (bytes > body_limit(s))
 		refuse_large(s);
-	else if (!has_memory(s, bytes))
+	else if (!http_charge_memory(s, bytes))
 		http_refuse(s, 503,
 			    "Other requests of this account are using too much memory; try again "
 			    "later");

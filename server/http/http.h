@@ -71,6 +71,7 @@ struct http_session {
 	struct dialog dialog;         /* first */
 	struct http_request *request; /* NULL: none is under way */
 	bool must_close;              /* after the answer */
+	unsigned memory_units;        /* charged to the account by http_charge_memory() */
 
 	/* What the client has shown last, and when it has to be looked at again. */
 	uint8_t shown[32];
@@ -85,6 +86,9 @@ const struct http_head *http_head_of(const struct http_session *s);
 struct span http_path_rest(const struct http_session *s);
 /* The caller's from now on. */
 struct buf http_take_body(struct http_session *s);
+/* Raises the memory that is charged to the account for this request to `bytes`, until the request
+ * is answered. Returns false if the account's memory limit does not allow that. */
+bool http_charge_memory(struct http_session *s, size_t bytes);
 /* Does the client, or the server in front, speak TLS? */
 bool http_is_secure(const struct http_session *s);
 

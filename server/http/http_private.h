@@ -11,7 +11,6 @@ struct http_request {
 
 	struct http_body reading;
 	struct buf body;
-	unsigned memory;   /* units of it, of the account */
 	uint64_t unread;   /* bytes of a body that nobody wants */
 	bool is_oversized; /* the body exceeds the route's limit */
 

@@ -91,6 +91,7 @@ static void part_open(struct mime_scan *s, struct shape_part *parent, struct sha
 	struct shape_part *p = arena_zalloc(s->fields.arena, sizeof(*p));
 
 	p->parent = parent;
+	p->index = before == NULL ? 0 : before->index + 1;
 	p->header_at = at;
 	p->header_lines = lines; /* MS3 */
 	if (before != NULL)

@@ -387,6 +387,7 @@ static bool get_children(struct reader *r, struct shape_part *p)
 	for (size_t i = 0; i < count; i++, at = &(*at)->next) {
 		if (!get_part(r, p, from, to, at))
 			return false;
+		(*at)->index = (uint32_t)i;
 		from = shape_body_at(*at) + (*at)->body_bytes;
 	}
 	if (count != 0)

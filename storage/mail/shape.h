@@ -47,6 +47,7 @@ struct shape_part {
 	struct shape_part *parent; /* NULL for the message itself */
 	struct shape_part *child;  /* first child */
 	struct shape_part *next;   /* next sibling */
+	uint32_t index;            /* among its siblings, from 0; not encoded */
 	enum shape_kind kind;
 
 	/* Byte positions in the stored message. The header includes its blank line, if there is

@@ -4,8 +4,8 @@ import socket
 
 import pytest
 
-from jmapc import CORE, TIMEOUT, jmap_server  # noqa: F401
-from test_jmap_mail import Mail
+from jmapc import CORE, MAIL, TIMEOUT, jmap_server  # noqa: F401
+from test_jmap_mail import Mail, append, wire
 
 pytestmark = pytest.mark.tidemark_only
 
@@ -61,3 +61,30 @@ def test_references_are_charged_for_the_values_that_they_traverse(mail):
     assert resolve(10) == {str(i): [] for i in range(10)}
     error = resolve(10000)
     assert error.get("type") == "invalidResultReference" and "too much" in error["description"]
+
+
+def multipart(parts):
+    return (b"Content-Type: multipart/mixed; boundary=b\r\n\r\n" +
+            b"".join(b"--b\r\n" + part + b"\r\n" for part in parts) + b"--b--\r\n")
+
+
+def test_a_response_of_too_many_header_fields_is_refused(mail, connect, account):
+    append(connect(account), multipart([b"a:\r\n" * 60000 + b"\r\ntext"] * 4))
+    get = {"accountId": mail.id, "ids": mail.find(), "properties": ["bodyStructure"]}
+    responses = mail.http.call(
+        ["Core/echo", {}], ["Email/get", {**get, "bodyProperties": ["headers"]}],
+        ["Mailbox/set", {"accountId": mail.id, "create": {"a": {"name": "late"}}}],
+        using=(CORE, MAIL))
+    assert [r[1].get("type") for r in responses] == [None, "requestTooLarge", "requestTooLarge"]
+    assert "late" not in mail.mailboxes()
+    email, = mail.call("Email/get", **get)["list"]
+    assert [p["partId"] for p in email["bodyStructure"]["subParts"]] == ["1", "2", "3", "4"]
+
+
+def test_a_full_page_of_ordinary_emails_fits(mail, connect, account):
+    header = b"".join(b"X-Field-%d: %s\r\n" % (i, b"v" * 60) for i in range(50))
+    message = b"From: a@b.example\r\nTo: c@d.example\r\nSubject: s\r\n%s\r\ntext\r\n" % header
+    connect(account).okay("APPEND INBOX", *[" ", wire(message)] * 1000)
+    emails = mail.get(mail.find(), "headers", "from", "to", "subject", "mailboxIds", "keywords",
+                      "preview", "textBody", "htmlBody", "bodyValues", fetchAllBodyValues=True)
+    assert [len(e["headers"]) for e in emails] == [53] * 1000

@@ -36,6 +36,10 @@
  *   JM2  If the client goes away meanwhile no frame of a read comes any more, and the call is
  *        dropped. So what a method keeps belongs to the call: c->result, jmap_arena(), or
  *        jmap_at_end().
+ *   JM3  A method whose response can be much larger than its arguments charges each piece with
+ *        jmap_charge() or jmap_append(), and stops building when a charge fails. The method need
+ *        not report that failure: its read is cancelled, and the call is refused instead of the
+ *        next frame, jmap_send_read() or jmap_answer().
  *
  * Thread: the loop of the connection. */
 #ifndef SERVER_JMAP_CALL_METHOD_H
@@ -103,10 +107,14 @@ struct jmap_call {
 	json_t *result; /* an object; accountId stands in it, if the arguments name one */
 	void *state;    /* whatever it needs until it answers; from jmap_arena() */
 
+	/* The sum of jmap_charge(). A method that discards all that it has built resets the sum. */
+	size_t charged_bytes;
+
 	void *reading;    /* mailboxes.c */
 	bool has_changed; /* set.c: something was done already */
 
 	/* Those of request.c. */
+	bool is_out_of_memory;    /* jmap_charge() has failed */
 	bool waits;               /* jmap_wait() */
 	struct jmap_steps *steps; /* jmap_go_on() is on the stack */
 	jmap_op_then *op_then;
@@ -158,9 +166,13 @@ void jmap_answer(struct jmap_call *c);
  * call id (RFC 8620 5.4, RFC 8621 7.5). Takes the reference to `arguments`. */
 void jmap_answer_and_call(struct jmap_call *c, const char *name, json_t *arguments);
 
-/* So much may c->result still take, as jmap_weigh() counts it (reference.h). */
-size_t jmap_room(struct jmap_call *c);
-/* It takes more. The call ends. */
+/* Charges `bytes` more to the request and to the memory of the logged-in account (JM3). Returns
+ * false if this charge or an earlier charge of the call has failed. */
+bool jmap_charge(struct jmap_call *c, size_t bytes);
+/* Charges for `value` and appends it to `array`. Takes the reference, and drops the value if the
+ * charge fails. */
+void jmap_append(struct jmap_call *c, json_t *array, json_t *value);
+/* Ends a call whose charge has failed. */
 void jmap_refuse_large(struct jmap_call *c);
 
 /* An error of RFC 8620 3.6.2, or of the method; `why` is for programmers. The call ends. */

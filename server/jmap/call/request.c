@@ -12,6 +12,7 @@
 #include "server/jmap/call/service.h"
 #include "server/jmap/call/share_search.h"
 #include "server/jmap/form/jmap_limits.h"
+#include "server/jmap/form/json_text.h"
 #include "server/jmap/form/reference.h"
 #include "storage/base/mem.h"
 
@@ -36,11 +37,12 @@ struct jmap_request {
 	jmap_request_done *done;
 	json_t *object;
 	json_t *responses;
-	json_t *created;   /* ids by what the client calls them */
-	unsigned using;    /* enum jmap_capability */
-	size_t next;       /* of the calls */
-	size_t references; /* so much may they still bring */
-	size_t room;       /* ... and the answers take */
+	json_t *created;       /* ids by what the client calls them */
+	unsigned using;        /* enum jmap_capability */
+	size_t next;           /* of the calls */
+	size_t references;     /* so much may they still bring */
+	size_t charged_bytes;  /* for the Request object and the calls that have ended */
+	bool is_next_implicit; /* jmap_answer_and_call() has inserted the next call */
 
 	struct jmap_call call;
 	const char *call_id;
@@ -97,6 +99,7 @@ static void drop_call(struct jmap_request *r)
 		r->call.steps->ended = true;
 	for (struct jmap_end *e = r->call.ends; e != NULL; e = e->next)
 		e->drop(e->data);
+	r->charged_bytes += r->call.charged_bytes;
 	json_decref(r->call.result);
 	json_decref(r->arguments);
 	r->call = (struct jmap_call){ 0 };
@@ -192,12 +195,16 @@ static const char *prepare(struct jmap_request *r, const json_t *call, struct bu
 	return fault;
 }
 
+/* A request that is out of memory starts no further call, except for an implicit call, which
+ * completes a change that has already been made. */
 static void begin_call(struct jmap_request *r, const json_t *call)
 {
 	struct dialog *d = &r->session->http.dialog;
 	struct jmap_call *c = &r->call;
 	struct buf why = { 0 };
+	bool is_implicit = r->is_next_implicit;
 
+	r->is_next_implicit = false;
 	if (r->next > 1) /* the first call counts as the request */
 		conn_count_command(d->conn);
 	arena_reset(dialog_arena(d));
@@ -209,6 +216,8 @@ static void begin_call(struct jmap_request *r, const json_t *call)
 
 	if (fault != NULL)
 		jmap_refuse(c, fault, "%.*s", (int)why.bytes, why.at);
+	else if (!is_implicit && !jmap_charge(c, 0))
+		jmap_refuse_large(c);
 	else if (c->method->arguments != NULL && json_object_get(c->arguments, "accountId") != NULL)
 		open_account(c, "accountId", on_account);
 	else
@@ -280,7 +289,7 @@ void jmap_request_run(struct jmap_session *s, json_t *object, unsigned using,
 				    .created = json_is_object(created) ? json_incref(created)
 								       : json_object(),
 				    .references = JMAP_REFERENCES_MAX_BYTES,
-				    .room = JMAP_ANSWERS_MAX_BYTES };
+				    .charged_bytes = json_cost_bytes(object) };
 	s->request = r;
 	dialog_wait(&s->http.dialog);
 	share_search_if_due(jmap_of(s)->shares, &s->http.dialog);
@@ -323,21 +332,56 @@ static void end_call(struct jmap_call *c)
 		next_calls(r);
 }
 
-size_t jmap_room(struct jmap_call *c)
+static size_t charged_total(struct jmap_call *c)
 {
-	return request_of(c)->room;
+	return request_of(c)->charged_bytes + c->charged_bytes;
+}
+
+/* Returns true if the request would fail even without the account's other requests. */
+static bool is_too_large(struct jmap_call *c)
+{
+	return charged_total(c) > JMAP_MEMORY_MAX_BYTES;
+}
+
+bool jmap_charge(struct jmap_call *c, size_t bytes)
+{
+	if (c->is_out_of_memory)
+		return false;
+	c->charged_bytes += bytes;
+	c->is_out_of_memory = is_too_large(c) ||
+			      !http_charge_memory(&session_of(c->dialog)->http, charged_total(c));
+	return !c->is_out_of_memory;
+}
+
+void jmap_append(struct jmap_call *c, json_t *array, json_t *value)
+{
+	if (jmap_charge(c, json_member_cost_bytes(NULL, value)))
+		(void)json_array_append_new(array, value);
+	else
+		json_decref(value);
 }
 
 void jmap_refuse_large(struct jmap_call *c)
 {
-	jmap_refuse(c, "requestTooLarge",
-		    "The response would be too large; request fewer objects or properties");
+	assert(c->is_out_of_memory);
+	if (c->has_changed)
+		jmap_refuse_outcome(c, TM__OUTCOME__TOO_BIG); /* serverPartialFail */
+	else if (is_too_large(c))
+		jmap_refuse(c, "requestTooLarge",
+			    "The response would be too large; request fewer objects or properties");
+	else
+		jmap_refuse(c, "serverUnavailable",
+			    "Other requests of this account are using too much memory; try again "
+			    "later");
 }
 
-/* What was changed is told, whatever it takes. */
+/* Charges the part of the result that the method has not charged. A change is reported even if
+ * that charge fails. */
 void jmap_answer(struct jmap_call *c)
 {
-	if (!jmap_weigh(c->result, &request_of(c)->room) && !c->has_changed) {
+	size_t bytes = c->is_out_of_memory ? 0 : json_cost_bytes(c->result);
+
+	if (!jmap_charge(c, bytes - MIN(bytes, c->charged_bytes)) && !c->has_changed) {
 		jmap_refuse_large(c);
 		return;
 	}
@@ -352,6 +396,7 @@ void jmap_answer_and_call(struct jmap_call *c, const char *name, json_t *argumen
 	r->using |= jmap_method_find(r->session, name)->needs;
 	(void)json_array_insert_new(json_object_get(r->object, "methodCalls"), r->next,
 				    json_pack("[s,o,s]", name, arguments, r->call_id));
+	r->is_next_implicit = true;
 	c->has_changed = true;
 	jmap_answer(c);
 }
@@ -409,7 +454,12 @@ static void on_frame(struct dialog *d, const Tm__ReadFrame *f)
 {
 	struct jmap_call *c = &session_of(d)->request->call;
 
-	c->read_then(c, f);
+	if (!c->is_out_of_memory)
+		c->read_then(c, f);
+	else if (f->end)
+		jmap_refuse_large(c);
+	else
+		dialog_cancel_read(d);
 	check_waits(d);
 }
 
@@ -422,6 +472,10 @@ void jmap_send_read(struct jmap_call *c, jmap_read_then *then)
 {
 	if (!dialog_is_heard(c->dialog)) { /* no answer would come */
 		end_call(c);
+		return;
+	}
+	if (c->is_out_of_memory) {
+		jmap_refuse_large(c);
 		return;
 	}
 	c->read_then = then;

@@ -16,7 +16,8 @@ enum {
 
 	JMAP_REQUEST_MAX_VALUES = 200 * 1000, /* commas and brackets: some 50 MB in memory */
 	JMAP_REQUEST_MAX_LEVELS = 100,
-	JMAP_ANSWERS_MAX_BYTES = 128 * 1000 * 1000,   /* of a request, about */
+	/* The memory of one request with its responses. See jmap_charge(). */
+	JMAP_MEMORY_MAX_BYTES = ACCOUNT_MEMORY_MAX_UNITS * SESSION_MEMORY_UNIT_BYTES,
 	JMAP_REFERENCES_MAX_BYTES = 10 * 1000 * 1000, /* that those of a request bring */
 
 	JMAP_PROPERTIES_MAX =

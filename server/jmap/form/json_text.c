@@ -2,17 +2,32 @@
 
 #include <stdlib.h>
 
+static bool needs_escape(char c)
+{
+	return (unsigned char)c < ' ' || c == '"' || c == '\\';
+}
+
+/* Returns the character that follows the backslash in the escape sequence for `c`. */
+static char escape_letter(char c)
+{
+	switch (c) {
+	case '"':
+	case '\\': return c;
+	case '\b': return 'b';
+	case '\f': return 'f';
+	case '\n': return 'n';
+	case '\r': return 'r';
+	case '\t': return 't';
+	default: return 'u';
+	}
+}
+
 static void put_escaped(struct buf *out, char c)
 {
-	static const char plain[] = "\"\\\b\f\n\r\t", letters[] = "\"\\bfnrt";
-	const char *known = memchr(plain, c, sizeof(plain) - 1);
+	static const char hex[] = "0123456789ABCDEF";
+	const char text[] = { '\\', escape_letter(c), '0', '0', hex[(c >> 4) & 15], hex[c & 15] };
 
-	if (known == NULL) {
-		buf_printf(out, "\\u%04X", (unsigned)c);
-		return;
-	}
-	buf_putc(out, '\\');
-	buf_putc(out, letters[known - plain]);
+	buf_put(out, text, text[1] == 'u' ? sizeof(text) : 2);
 }
 
 static void put_string(struct buf *out, const char *at, size_t bytes)
@@ -21,7 +36,7 @@ static void put_string(struct buf *out, const char *at, size_t bytes)
 
 	buf_putc(out, '"');
 	for (size_t i = 0; i < bytes; i++) {
-		if ((unsigned char)at[i] >= ' ' && at[i] != '"' && at[i] != '\\')
+		if (!needs_escape(at[i]))
 			continue;
 		buf_put(out, at + done, i - done);
 		put_escaped(out, at[i]);
@@ -84,4 +99,61 @@ void json_text_put(struct buf *out, const json_t *value)
 	case JSON_FALSE: buf_puts(out, "false"); break;
 	case JSON_NULL: buf_puts(out, "null"); break;
 	}
+}
+
+/* ---- cost ---- */
+
+/* The sizes of Jansson's allocations on a 64-bit system, including malloc's overhead. */
+enum {
+	OBJECT_COST_BYTES = 224,
+	MEMBER_COST_BYTES = 80,
+	ARRAY_COST_BYTES = 128,
+	ITEM_COST_BYTES = 16,
+	STRING_COST_BYTES = 80,
+	NUMBER_COST_BYTES = 32,
+};
+
+static size_t escaped_bytes(struct span text)
+{
+	size_t bytes = text.bytes;
+
+	for (size_t i = 0; i < text.bytes; i++)
+		if (needs_escape(text.at[i]))
+			bytes += escape_letter(text.at[i]) == 'u' ? 5 : 1;
+	return bytes;
+}
+
+size_t json_member_cost_bytes(const char *name, const json_t *value)
+{
+	return json_cost_bytes(value) +
+	       (name == NULL ? ITEM_COST_BYTES : MEMBER_COST_BYTES + escaped_bytes(span_str(name)));
+}
+
+size_t json_cost_bytes(const json_t *value)
+{
+	size_t bytes = 0, i;
+	const char *name;
+	json_t *member;
+
+	if (value == NULL)
+		return 0;
+	switch (json_typeof(value)) {
+	case JSON_OBJECT:
+		json_object_foreach ((json_t *)(uintptr_t)value, name, member)
+			bytes += json_member_cost_bytes(name, member);
+		return OBJECT_COST_BYTES + bytes;
+	case JSON_ARRAY:
+		json_array_foreach (value, i, member)
+			bytes += json_member_cost_bytes(NULL, member);
+		return ARRAY_COST_BYTES + bytes;
+	case JSON_STRING:
+		return STRING_COST_BYTES +
+		       escaped_bytes(span_of(json_string_value(value), json_string_length(value)));
+	case JSON_INTEGER:
+	case JSON_REAL: return NUMBER_COST_BYTES;
+	case JSON_TRUE:
+	case JSON_FALSE:
+	case JSON_NULL: break;
+	}
+	return 0;
 }

@@ -9,4 +9,10 @@
 
 void json_text_put(struct buf *out, const json_t *value);
 
+/* Estimates the memory that a value takes, in bytes. The estimate is also an upper bound for the
+ * length of the value's text. A shared value counts each time that it occurs. */
+size_t json_cost_bytes(const json_t *value);
+/* Likewise for one member of an object, or for one item of an array if `name` is NULL. */
+size_t json_member_cost_bytes(const char *name, const json_t *value);
+
 #endif

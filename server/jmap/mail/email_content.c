@@ -6,7 +6,7 @@ static json_t *list_json(const struct part_maker *m, const struct body_list *l)
 {
 	json_t *list = json_array();
 
-	for (size_t i = 0; i < l->count; i++)
+	for (size_t i = 0; i < l->count && !m->call->is_out_of_memory; i++)
 		(void)json_array_append_new(list, part_json(m, l->at[i], false));
 	return list;
 }
@@ -67,9 +67,9 @@ void email_content(const struct part_maker *m, struct span header, const struct 
 {
 	struct arena a;
 
-	headers_to_json(&m->wanted->headers, header, email);
+	headers_to_json(m->call, &m->wanted->headers, header, email);
 	if ((m->wanted->email & EMAIL_HEADERS) != 0)
-		(void)json_object_set_new(email, "headers", all_headers_json(header));
+		(void)json_object_set_new(email, "headers", all_headers_json(m->call, header));
 	if (s == NULL)
 		return;
 	arena_init(&a);

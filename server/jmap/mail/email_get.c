@@ -6,21 +6,18 @@
 
 #include "server/jmap/form/ids.h"
 #include "server/jmap/form/jmap_limits.h"
-#include "server/jmap/form/reference.h"
+#include "server/jmap/form/json_text.h"
 #include "server/jmap/form/state.h"
 #include "server/jmap/mail/email_content.h"
 #include "server/jmap/mail/email_facts.h"
 #include "server/jmap/mail/mail_methods.h"
 #include "storage/base/flag_bits.h"
 
-#include <glib.h>
-
 struct email_get {
 	struct mail_bytes bytes; /* first */
 	struct email_wanted wanted;
 	partition_id partition;
 	uint64_t room; /* for texts */
-	size_t left;   /* for all else; 0: it is too much */
 	json_t *list;
 	Tm__EmailState state;
 	void *caller; /* the state of the call */
@@ -41,6 +38,8 @@ static json_t *email_json(struct jmap_call *c, const Tm__Email *e)
 	memcpy(m.of.mail.b, e->guid.data, sizeof(m.of.mail.b));
 	if ((g->wanted.email & EMAIL_PREVIEW) != 0)
 		(void)json_object_set_new(email, "preview", header_text_json(span_str(e->preview)));
+	if (!jmap_charge(c, json_member_cost_bytes(NULL, email)))
+		return email;
 	arena_init(&a);
 	if (email_wants_shape(&g->wanted))
 		(void)shape_decode(span_of(e->shape.data, e->shape.len), &a, &shape);
@@ -49,25 +48,15 @@ static json_t *email_json(struct jmap_call *c, const Tm__Email *e)
 	return email;
 }
 
-/* More than the answer can take is not kept, either. */
-static void add_email(struct jmap_call *c, json_t *list, const Tm__Email *e)
-{
-	struct email_get *g = c->state;
-	json_t *email = g->left == 0 ? NULL : email_json(c, e);
-
-	if (email != NULL && !jmap_weigh(email, &g->left))
-		g->left = 0;
-	if (g->left > 0)
-		(void)json_array_append(list, email);
-	json_decref(email);
-}
-
 static void on_bytes(struct jmap_call *c)
 {
 	struct email_get *g = c->state;
 
 	c->state = g->caller;
-	g->then(c, g->list, &g->state);
+	if (c->is_out_of_memory)
+		jmap_refuse_large(c);
+	else
+		g->then(c, g->list, &g->state);
 }
 
 static void on_emails(struct jmap_call *c, const Tm__ReadFrame *f)
@@ -82,15 +71,14 @@ static void on_emails(struct jmap_call *c, const Tm__ReadFrame *f)
 	if (f->emails != NULL && f->emails->begins) {
 		(void)json_array_clear(list);
 		g->bytes = (struct mail_bytes){ .first = NULL };
-		g->left = jmap_room(c);
+		c->charged_bytes = 0;
 	}
-	for (size_t i = 0; f->emails != NULL && i < f->emails->n_emails; i++)
-		add_email(c, list, f->emails->emails[i]);
+	for (size_t i = 0; f->emails != NULL && i < f->emails->n_emails && !c->is_out_of_memory;
+	     i++)
+		(void)json_array_append_new(list, email_json(c, f->emails->emails[i]));
 	if (f->state != NULL)
 		g->state = *f->state;
-	if (f->end && g->left == 0)
-		jmap_refuse_large(c);
-	else if (f->end)
+	if (f->end)
 		mail_bytes_read(c, on_bytes);
 }
 
@@ -102,8 +90,7 @@ void email_objects_read(struct jmap_call *c, const json_t *ids, const struct ema
 
 	*g = (struct email_get){ .wanted = *w,
 				 .partition = jmap_partition(c),
-				 .room = MIN(JMAP_VALUES_MAX_BYTES, jmap_room(c)),
-				 .left = jmap_room(c),
+				 .room = JMAP_VALUES_MAX_BYTES,
 				 .list = jmap_keep(c, json_array()),
 				 .caller = c->state,
 				 .then = then };

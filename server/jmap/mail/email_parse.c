@@ -2,7 +2,7 @@
  * mail that another one has as a file. */
 #include "server/jmap/call/blob_load.h"
 #include "server/jmap/form/jmap_limits.h"
-#include "server/jmap/form/reference.h"
+#include "server/jmap/form/json_text.h"
 #include "server/jmap/mail/email_content.h"
 #include "server/jmap/mail/email_facts.h"
 #include "server/jmap/mail/mail_methods.h"
@@ -17,7 +17,6 @@ struct email_parse {
 	struct email_wanted wanted;
 	struct jmap_blob blob;
 	uint64_t room; /* for texts */
-	size_t left;   /* for all else; 0: it is too much */
 	size_t next;   /* of the ids */
 };
 
@@ -111,9 +110,9 @@ static bool parse(struct jmap_call *c, const struct buf *mail)
 		json_t *email = json_object();
 
 		set_facts(p, id_at_hand(c), mail, s, email);
-		email_content(&m, header, s, email);
+		if (jmap_charge(c, json_member_cost_bytes(id_at_hand(c), email)))
+			email_content(&m, header, s, email);
 		mail_bytes_take(&p->bytes, buf_span(mail));
-		p->left = jmap_weigh(email, &p->left) ? p->left : 0;
 		if (!json_is_object(json_object_get(c->result, "parsed")))
 			(void)json_object_set_new(c->result, "parsed", json_object());
 		(void)json_object_set_new(json_object_get(c->result, "parsed"), id_at_hand(c),
@@ -137,7 +136,7 @@ static void on_blob(struct jmap_session *s, const struct buf *mail)
 	else if (!parse(c, mail))
 		list(c, "notParsable");
 	p->next++;
-	if (p->left == 0)
+	if (c->is_out_of_memory)
 		jmap_refuse_large(c);
 	else
 		jmap_go_on(c, next);
@@ -175,8 +174,7 @@ void jmap_email_parse(struct jmap_call *c)
 	}
 	if (json_object_get(c->arguments, "properties") == NULL)
 		p->wanted.email &= ~(unsigned)EMAIL_FACTS_ALL;
-	p->left = jmap_room(c);
-	p->room = MIN(JMAP_VALUES_MAX_BYTES, p->left);
+	p->room = JMAP_VALUES_MAX_BYTES;
 	c->state = p;
 	(void)json_object_set_new(c->result, "parsed", json_null());
 	(void)json_object_set_new(c->result, "notParsable", json_null());

@@ -43,7 +43,7 @@ static void add_mailbox(struct jmap_call *c, const struct mailboxes *all,
 	if (all->counts != NULL)
 		mailbox_add_counts(mailbox, m, all->counts);
 	leave_out(g, mailbox);
-	(void)json_array_append_new(json_object_get(c->result, "list"), mailbox);
+	jmap_append(c, json_object_get(c->result, "list"), mailbox);
 }
 
 /* Each once, in the order of the ids. */
@@ -55,7 +55,7 @@ static void on_mailboxes(struct jmap_call *c, const struct mailboxes *m)
 	size_t i;
 
 	(void)json_object_set_new(c->result, "list", json_array());
-	for (i = 0; ids == NULL && i < m->tree.count; i++)
+	for (i = 0; ids == NULL && i < m->tree.count && !c->is_out_of_memory; i++)
 		add_mailbox(c, m, &m->tree.at[i]);
 	json_array_foreach (ids, i, id) {
 		const struct shown_mailbox *one =

@@ -2,6 +2,7 @@
 
 #include "server/jmap/form/blob.h"
 #include "server/jmap/form/jmap_limits.h"
+#include "server/jmap/form/json_text.h"
 #include "storage/mail/decode.h"
 #include "storage/mail/transfer.h"
 
@@ -9,17 +10,17 @@
 
 /* ---- header fields ---- */
 
-static json_t *found_json(const struct header_wanted *w, struct span header)
+static json_t *found_json(struct jmap_call *c, const struct header_wanted *w, struct span header)
 {
 	json_t *all = json_array();
 	struct header_field f;
 
-	while (header_field_next(&header, &f)) {
+	while (!c->is_out_of_memory && header_field_next(&header, &f)) {
 		if (!span_eq_nocase(f.name, w->field))
 			continue;
 		if (!w->all) /* the last one counts */
 			(void)json_array_clear(all);
-		(void)json_array_append_new(all, header_form_json(f.value, w->form));
+		jmap_append(c, all, header_form_json(f.value, w->form));
 	}
 	if (w->all)
 		return all;
@@ -29,21 +30,24 @@ static json_t *found_json(const struct header_wanted *w, struct span header)
 	return one;
 }
 
-void headers_to_json(const struct headers_wanted *w, struct span header, json_t *into)
+void headers_to_json(struct jmap_call *c, const struct headers_wanted *w, struct span header,
+		     json_t *into)
 {
 	for (size_t i = 0; i < w->count; i++)
-		(void)json_object_set_new(into, w->at[i].property, found_json(&w->at[i], header));
+		if (jmap_charge(c, json_member_cost_bytes(w->at[i].property, NULL)))
+			(void)json_object_set_new(into, w->at[i].property,
+						  found_json(c, &w->at[i], header));
 }
 
-json_t *all_headers_json(struct span header)
+json_t *all_headers_json(struct jmap_call *c, struct span header)
 {
 	json_t *all = json_array();
 	struct header_field f;
 
-	while (header_field_next(&header, &f))
-		(void)json_array_append_new(all, json_pack("{s:o, s:o}", "name",
-							   header_text_json(f.name), "value",
-							   header_text_json(f.value)));
+	while (!c->is_out_of_memory && header_field_next(&header, &f))
+		jmap_append(c, all,
+			    json_pack("{s:o, s:o}", "name", header_text_json(f.name), "value",
+				      header_text_json(f.value)));
 	return all;
 }
 
@@ -70,13 +74,8 @@ static struct jmap_blob blob_of(const struct part_maker *m, const struct shape_p
 	if (b.part_count + levels + 1 > MIME_NESTING_MAX_LEVELS)
 		levels = 0;
 	b.part_count += levels;
-	for (size_t i = b.part_count; levels > 0; levels--, p = p->parent) {
-		uint32_t number = 1;
-
-		for (const struct shape_part *s = p->parent->child; s != p; s = s->next)
-			number++;
-		b.parts[--i] = number;
-	}
+	for (size_t i = b.part_count; levels > 0; levels--, p = p->parent)
+		b.parts[--i] = p->index + 1;
 	if (b.part_count == m->of.part_count && p->kind != SHAPE_MULTIPART)
 		b.parts[b.part_count++] = 1;
 	return b;
@@ -181,6 +180,7 @@ static void want_size(const struct part_maker *m, const struct shape_part *p, js
 
 struct header_bytes {
 	struct wanted_bytes bytes;
+	struct jmap_call *call;
 	const struct email_wanted *wanted;
 	json_t *part;
 	struct buf header;
@@ -198,10 +198,10 @@ static void take_header(struct wanted_bytes *w, struct span piece, bool end)
 	buf_put_span(&h->header, piece);
 	if (!end)
 		return;
-	headers_to_json(&h->wanted->part_headers, buf_span(&h->header), h->part);
+	headers_to_json(h->call, &h->wanted->part_headers, buf_span(&h->header), h->part);
 	if ((h->wanted->part & PART_HEADERS) != 0)
 		(void)json_object_set_new(h->part, "headers",
-					  all_headers_json(buf_span(&h->header)));
+					  all_headers_json(h->call, buf_span(&h->header)));
 	buf_free(&h->header);
 }
 
@@ -212,6 +212,7 @@ static void want_header(const struct part_maker *m, const struct shape_part *p, 
 	h->bytes = (struct wanted_bytes){ m->of.mail, p->header_at,
 					  MIN(p->header_bytes, EMAIL_HEADER_MAX_BYTES), take_header,
 					  NULL };
+	h->call = m->call;
 	h->wanted = m->wanted;
 	h->part = part;
 	jmap_at_end(m->call, drop_header, h);
@@ -319,6 +320,8 @@ json_t *part_json(const struct part_maker *m, const struct shape_part *p, bool d
 {
 	const struct email_wanted *w = m->wanted;
 	json_t *part = json_object();
+	const struct arena *arena = jmap_arena(m->call);
+	size_t arena_bytes = arena->used_bytes;
 
 	set_ids(m, p, part);
 	for (size_t i = 0; i < G_N_ELEMENTS(facts); i++)
@@ -330,12 +333,14 @@ json_t *part_json(const struct part_maker *m, const struct shape_part *p, bool d
 		want_size(m, p, part);
 	if (w->part_headers.count > 0 || (w->part & PART_HEADERS) != 0)
 		want_header(m, p, part);
-	if (!deep && (w->part & PART_SUB_PARTS) == 0)
+	if (!jmap_charge(m->call,
+			 json_member_cost_bytes(NULL, part) + arena->used_bytes - arena_bytes) ||
+	    (!deep && (w->part & PART_SUB_PARTS) == 0))
 		return part;
 	json_t *below = p->kind == SHAPE_MULTIPART ? json_array() : json_null();
 
-	for (const struct shape_part *s = p->child; p->kind == SHAPE_MULTIPART && s != NULL;
-	     s = s->next)
+	for (const struct shape_part *s = p->child;
+	     p->kind == SHAPE_MULTIPART && s != NULL && !m->call->is_out_of_memory; s = s->next)
 		(void)json_array_append_new(below, part_json(m, s, true));
 	(void)json_object_set_new(part, "subParts", below);
 	return part;
@@ -345,6 +350,7 @@ json_t *part_json(const struct part_maker *m, const struct shape_part *p, bool d
 
 struct value_wanted {
 	struct wanted_bytes bytes;
+	struct jmap_call *call;
 	struct shape_part part; /* what its decoder wants to know of it */
 	struct shape_param charset;
 	struct text_decoder *decoder; /* NULL: nothing has come yet */
@@ -416,12 +422,16 @@ static void finish_value(struct value_wanted *v)
 static void take_value(struct wanted_bytes *w, struct span piece, bool end)
 {
 	struct value_wanted *v = (struct value_wanted *)w;
+	uint64_t max_bytes = MIN(v->max_bytes, *v->room);
+	uint64_t charged_bytes = MIN(v->text.bytes, max_bytes);
 
+	if (v->call->is_out_of_memory)
+		return;
 	if (v->decoder == NULL)
 		v->decoder = text_decoder_new(&v->part);
-	if (v->text.bytes / 2 <= *v->room) /* else there is no room for more of it */
+	if (v->text.bytes / 2 <= max_bytes) /* else there is no room for more of it */
 		text_decoder_feed(v->decoder, piece, &v->text);
-	if (end)
+	if (jmap_charge(v->call, MIN(v->text.bytes, max_bytes) - charged_bytes) && end)
 		finish_value(v);
 }
 
@@ -445,10 +455,16 @@ void part_add_value(const struct part_maker *m, const struct shape_part *p, json
 {
 	/* No encoding takes more than so many bytes for one. */
 	enum { STORED_TIMES = 12, STORED_MORE_BYTES = 4096 };
-	const char *id = part_id(m, p);
+	enum { OBJECT_BYTES = 640 }; /* of an EmailBodyValue without its text */
 	uint64_t max = m->wanted->value_max_bytes;
+	const struct arena *arena = jmap_arena(m->call);
+	size_t arena_bytes = arena->used_bytes;
 
-	if (p->kind != SHAPE_TEXT || json_object_get(values, id) != NULL)
+	if (p->kind != SHAPE_TEXT || m->call->is_out_of_memory)
+		return;
+	const char *id = part_id(m, p);
+
+	if (json_object_get(values, id) != NULL)
 		return;
 	struct value_wanted *v = arena_zalloc(jmap_arena(m->call), sizeof(*v));
 
@@ -458,9 +474,11 @@ void part_add_value(const struct part_maker *m, const struct shape_part *p, json
 					      v->max_bytes * STORED_TIMES + STORED_MORE_BYTES),
 					  take_value, NULL };
 	keep_part(jmap_arena(m->call), p, v);
+	v->call = m->call;
 	v->room = m->room;
 	v->value = json_object();
 	(void)json_object_set_new(values, id, v->value);
 	jmap_at_end(m->call, drop_value, v);
 	mail_bytes_add(m->bytes, &v->bytes);
+	(void)jmap_charge(m->call, OBJECT_BYTES + arena->used_bytes - arena_bytes);
 }

@@ -1,5 +1,7 @@
 /* part_json.h: the parts of a mail as JMAP tells them (RFC 8621 4.1.4), from its stored structure.
  * What only its bytes can tell comes later (mail_bytes.h) and is put into the same objects.
+ * All functions charge the call for the values that they build, and leave these values incomplete
+ * if a charge fails (JM3).
  * Thread: the loop of the connection. */
 #ifndef SERVER_JMAP_MAIL_PART_JSON_H
 #define SERVER_JMAP_MAIL_PART_JSON_H
@@ -24,8 +26,9 @@ json_t *part_json(const struct part_maker *m, const struct shape_part *p, bool d
 void part_add_value(const struct part_maker *m, const struct shape_part *p, json_t *values);
 
 /* Put fields of a header into an object, as properties. */
-void headers_to_json(const struct headers_wanted *w, struct span header, json_t *into);
+void headers_to_json(struct jmap_call *c, const struct headers_wanted *w, struct span header,
+		     json_t *into);
 /* All of them, in order. */
-json_t *all_headers_json(struct span header);
+json_t *all_headers_json(struct jmap_call *c, struct span header);
 
 #endif

@@ -168,16 +168,19 @@ static void on_emails(struct jmap_call *c, const Tm__ReadFrame *f)
 	if (f->emails != NULL && f->emails->begins) {
 		(void)json_array_clear(list);
 		s->bytes = (struct mail_bytes){ .first = NULL };
+		c->charged_bytes = 0;
 	}
-	for (size_t i = 0; f->emails != NULL && i < f->emails->n_emails; i++) {
+	for (size_t i = 0; f->emails != NULL && i < f->emails->n_emails && !c->is_out_of_memory;
+	     i++) {
 		const Tm__Email *e = f->emails->emails[i];
 		struct span header = span_of(e->header.data, e->header.len);
 		json_t *snippet =
 			json_pack("{s:s, s:o, s:n}", "emailId", jmap_email_id(e->guid.data, id),
 				  "subject", subject_json(s, header), "preview");
 
-		(void)json_array_append_new(list, snippet);
-		want_text(c, e, snippet);
+		jmap_append(c, list, snippet);
+		if (!c->is_out_of_memory)
+			want_text(c, e, snippet);
 	}
 	if (f->end)
 		mail_bytes_read(c, answer);

@@ -34,13 +34,15 @@ static void on_threads(struct jmap_call *c, const Tm__ReadFrame *f)
 		jmap_refuse_outcome(c, f->outcome);
 		return;
 	}
-	if (f->emails != NULL && f->emails->begins)
+	if (f->emails != NULL && f->emails->begins) {
 		(void)json_array_clear(list);
+		c->charged_bytes = 0;
+	}
 	for (size_t i = 0; f->emails != NULL && i < f->emails->n_emails; i++) {
 		const Tm__Email *e = f->emails->emails[i];
 
-		(void)json_array_append_new(thread_of(list, jmap_thread_id(e->thread, thread)),
-					    json_string(jmap_email_id(e->guid.data, id)));
+		jmap_append(c, thread_of(list, jmap_thread_id(e->thread, thread)),
+			    json_string(jmap_email_id(e->guid.data, id)));
 	}
 	jmap_set_state(c, f, "state");
 	if (f->end)
