@@ -1,4 +1,5 @@
 """The memory and the work of a JMAP request are bounded, and large mail still works."""
+import itertools
 import json
 import socket
 
@@ -88,3 +89,17 @@ def test_a_full_page_of_ordinary_emails_fits(mail, connect, account):
     emails = mail.get(mail.find(), "headers", "from", "to", "subject", "mailboxIds", "keywords",
                       "preview", "textBody", "htmlBody", "bodyValues", fetchAllBodyValues=True)
     assert [len(e["headers"]) for e in emails] == [53] * 1000
+
+
+def test_each_spelling_of_a_header_property_is_charged(mail, connect, account):
+    append(connect(account), b"Resent-Cc: x@y\r\nSubject: s\r\nresent-cc: %s\r\n\r\ntext\r\n" %
+           b",\r\n ".join([b"a@b"] * 2000))
+    names = ["".join(c) for c in itertools.product(*zip("resent", "RESENT"), "-", "cC", "cC")]
+    spellings = ["header:%s:asAddresses" % name for name in names[:199]]
+    assert mail.refused("Email/get", ids=mail.find(), properties=spellings) == "requestTooLarge"
+    email, = mail.get(mail.find(), spellings[0], "subject", spellings[1] + ":all", spellings[2],
+                      spellings[0], "header:RESENT-CC:all", "header:Resent-To")
+    assert len(email[spellings[0]]) == 2000 and email[spellings[0]] == email[spellings[2]]
+    assert [len(field) for field in email[spellings[1] + ":all"]] == [1, 2000]
+    assert email["header:RESENT-CC:all"][0] == " x@y"
+    assert (email["subject"], email["header:Resent-To"]) == ("s", None)

@@ -20,8 +20,7 @@ enum {
 	JMAP_MEMORY_MAX_BYTES = ACCOUNT_MEMORY_MAX_UNITS * SESSION_MEMORY_UNIT_BYTES,
 	JMAP_REFERENCES_MAX_BYTES = 10 * 1000 * 1000, /* that those of a request bring */
 
-	JMAP_PROPERTIES_MAX =
-		200, /* that a /get names; each header field is a pass over the header */
+	JMAP_PROPERTIES_MAX = 200,               /* that a /get names */
 	JMAP_EMAIL_FILTER_MAX_BYTES = 64 * 1024, /* as jmap_weigh() counts, like the next */
 	JMAP_MAILBOX_FILTER_MAX_BYTES =
 		4 * 1024,                 /* with the sort; each mailbox is held against it */

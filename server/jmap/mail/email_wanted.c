@@ -1,5 +1,6 @@
 #include "server/jmap/mail/email_wanted.h"
 
+#include <assert.h>
 #include <glib.h>
 
 struct named {
@@ -77,10 +78,56 @@ static unsigned bit_of(const struct named *properties, const char *name)
 	return properties->bit;
 }
 
+/* Orders field names by length first, because most comparisons end there. */
+static int compare_names(struct span a, struct span b)
+{
+	if (a.bytes != b.bytes)
+		return a.bytes < b.bytes ? -1 : 1;
+	for (size_t i = 0; i < a.bytes; i++) {
+		int order =
+			ascii_lower((unsigned char)a.at[i]) - ascii_lower((unsigned char)b.at[i]);
+
+		if (order != 0)
+			return order;
+	}
+	return 0;
+}
+
+/* Returns the index of the first property that does not sort before `h`. */
+static size_t lower_bound(const struct headers_wanted *w, const struct header_wanted *h)
+{
+	size_t low = 0, high = w->count;
+
+	while (low < high) {
+		size_t middle = low + (high - low) / 2;
+		const struct header_wanted *m = &w->at[middle];
+		int order = compare_names(m->field, h->field);
+
+		if (order == 0)
+			order = m->form != h->form ? (int)m->form - (int)h->form : m->all - h->all;
+		if (order < 0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
+
+size_t headers_wanted_find(const struct headers_wanted *w, struct span field)
+{
+	static_assert(HEADER_RAW == 0, "no form sorts before HEADER_RAW");
+	size_t i = lower_bound(w, &(struct header_wanted){ .field = field, .form = HEADER_RAW });
+
+	return i < w->count && span_eq_nocase(w->at[i].field, field) ? i : w->count;
+}
+
 static void add_header(struct headers_wanted *to, struct arena *a, struct header_wanted h)
 {
+	size_t i = lower_bound(to, &h);
+
 	to->at = arena_more(a, to->at, to->count, sizeof(*to->at));
-	to->at[to->count++] = h;
+	memmove(&to->at[i + 1], &to->at[i], (to->count++ - i) * sizeof(*to->at));
+	to->at[i] = h;
 }
 
 /* Takes ":all" or ":asDate" from the end. */

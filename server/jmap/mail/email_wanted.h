@@ -16,6 +16,7 @@ struct header_wanted {
 	bool all; /* a list of all fields of that name; else the last one */
 };
 
+/* Sorted by field name, so that the spellings of a property are adjacent. */
 struct headers_wanted {
 	struct header_wanted *at;
 	size_t count;
@@ -66,6 +67,9 @@ struct email_wanted {
 
 /* "from", or "header:NAME[:asFORM][:all]". False: it is no field. */
 bool header_wanted_read(const char *property, struct header_wanted *ret);
+
+/* Returns the index of the first property for this field name, or w->count if there is none. */
+size_t headers_wanted_find(const struct headers_wanted *w, struct span field);
 
 /* Is it a property that only the mail itself tells? */
 bool email_is_of_content(const char *property);

@@ -3,6 +3,7 @@
 #include "server/jmap/form/blob.h"
 #include "server/jmap/form/jmap_limits.h"
 #include "server/jmap/form/json_text.h"
+#include "storage/base/mem.h"
 #include "storage/mail/decode.h"
 #include "storage/mail/transfer.h"
 
@@ -10,33 +11,62 @@
 
 /* ---- header fields ---- */
 
-static json_t *found_json(struct jmap_call *c, const struct header_wanted *w, struct span header)
+/* The raw values of all header fields that have one name, in order. */
+struct field_values {
+	struct span *at;
+	size_t count;
+};
+
+/* Builds the value of a property, and charges the call for that value. */
+static json_t *property_json(struct jmap_call *c, const struct header_wanted *w,
+			     const struct field_values *values)
 {
-	json_t *all = json_array();
-	struct header_field f;
+	json_t *value = w->all ? json_array()
+			: values->count == 0
+				? json_null()
+				: header_form_json(values->at[values->count - 1], w->form);
 
-	while (!c->is_out_of_memory && header_field_next(&header, &f)) {
-		if (!span_eq_nocase(f.name, w->field))
-			continue;
-		if (!w->all) /* the last one counts */
-			(void)json_array_clear(all);
-		jmap_append(c, all, header_form_json(f.value, w->form));
-	}
-	if (w->all)
-		return all;
-	json_t *one = json_array_size(all) == 0 ? json_null() : json_incref(json_array_get(all, 0));
-
-	json_decref(all);
-	return one;
+	(void)jmap_charge(c, json_member_cost_bytes(w->property, value));
+	for (size_t i = 0; w->all && i < values->count && !c->is_out_of_memory; i++)
+		jmap_append(c, value, header_form_json(values->at[i], w->form));
+	return value;
 }
 
+/* Reads the header once, and parses a field once for all spellings of a property. */
 void headers_to_json(struct jmap_call *c, const struct headers_wanted *w, struct span header,
 		     json_t *into)
 {
-	for (size_t i = 0; i < w->count; i++)
-		if (jmap_charge(c, json_member_cost_bytes(w->at[i].property, NULL)))
-			(void)json_object_set_new(into, w->at[i].property,
-						  found_json(c, &w->at[i], header));
+	if (w->count == 0 || c->is_out_of_memory)
+		return;
+	struct field_values *found = mem_zalloc(w->count, sizeof(*found));
+	json_t *value = NULL;
+	struct header_field f;
+	struct arena a;
+
+	arena_init(&a);
+	while (header_field_next(&header, &f)) {
+		size_t i = headers_wanted_find(w, f.name);
+
+		if (i == w->count)
+			continue;
+		found[i].at = arena_more(&a, found[i].at, found[i].count, sizeof(*found[i].at));
+		found[i].at[found[i].count++] = f.value;
+	}
+	for (size_t i = 0; i < w->count && !c->is_out_of_memory; i++) {
+		const struct header_wanted *h = &w->at[i];
+		bool is_same_field = i > 0 && span_eq_nocase(h->field, h[-1].field);
+
+		if (is_same_field)
+			found[i] = found[i - 1];
+		if (is_same_field && h->form == h[-1].form && h->all == h[-1].all)
+			(void)jmap_charge(c,
+					  json_member_cost_bytes(h->property, json_incref(value)));
+		else
+			value = property_json(c, h, &found[i]);
+		(void)json_object_set_new(into, h->property, value);
+	}
+	arena_free(&a);
+	free(found);
 }
 
 json_t *all_headers_json(struct jmap_call *c, struct span header)
