@@ -103,3 +103,21 @@ def test_each_spelling_of_a_header_property_is_charged(mail, connect, account):
     assert [len(field) for field in email[spellings[1] + ":all"]] == [1, 2000]
     assert email["header:RESENT-CC:all"][0] == " x@y"
     assert (email["subject"], email["header:Resent-To"]) == ("s", None)
+
+
+def test_parse_reads_as_much_of_a_header_as_get(mail):
+    blob = mail.upload(b"a:\r\n" * 600000 + b"\r\ntext\r\n")["blobId"]
+    email = mail.call("Email/parse", blobIds=[blob],
+                      properties=["headers", "preview"])["parsed"][blob]
+    assert (len(email["headers"]), email["preview"]) == (256 * 1024 // 4, "text")
+
+
+@pytest.mark.slow
+def test_parse_counts_its_blob_and_takes_a_large_message(mail):
+    blob = mail.upload(multipart([b"a:\r\n" * 60000 + b"\r\ntext",
+                                  b"\r\n" + (b"x" * 78 + b"\r\n") * 500000]))["blobId"]
+    parse = {"blobIds": [blob], "properties": ["textBody", "bodyValues"]}
+    assert mail.refused("Email/parse", bodyProperties=["headers"], **parse) == "requestTooLarge"
+    email = mail.call("Email/parse", fetchAllBodyValues=True, **parse)["parsed"][blob]
+    assert [(len(v["value"]), v["isTruncated"]) for v in email["bodyValues"].values()] == [
+        (4, False), (16 * MIB - 4, True)]

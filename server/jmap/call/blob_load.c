@@ -16,6 +16,8 @@ struct blob_load {
 	struct section_range range; /* of the mail as it is stored */
 	enum transfer_kind kind;
 	struct buf bytes;
+	struct mime_scan *scan; /* for a part of an upload: scans the pieces as they arrive */
+	struct arena arena;     /* of the scan */
 	unsigned memory;
 	bool is_missing;
 	bool may_work_later;
@@ -30,6 +32,8 @@ void blob_load_drop(struct jmap_session *s)
 	if (l->memory > 0)
 		account_sessions_give_memory(s->http.dialog.service->accounts,
 					     s->http.dialog.who.account, l->memory);
+	mime_scan_free(&l->scan);
+	arena_free(&l->arena);
 	buf_free(&l->bytes);
 	free(l);
 	s->load = NULL;
@@ -222,13 +226,7 @@ static void read_shape(struct jmap_session *s)
 /* Nobody has looked into it yet. */
 static bool take_part(struct blob_load *l)
 {
-	struct arena a;
-
-	arena_init(&a);
-	bool found = find(l, mime_scan_whole(&a, buf_span(&l->bytes)));
-
-	arena_free(&a);
-	if (!found)
+	if (!find(l, mime_scan_finish(l->scan)))
 		return false;
 	buf_drop_front(&l->bytes, l->range.offset);
 	l->bytes.bytes = l->range.bytes;
@@ -247,6 +245,8 @@ static void on_piece(struct dialog *d, const Tm__ReadFrame *f)
 		return;
 	take_outcome(l, f);
 	put(s, span_of(f->body.data, f->body.len));
+	if (l->scan != NULL)
+		mime_scan_feed(l->scan, span_of(f->body.data, f->body.len));
 	if (f->outcome != TM__OUTCOME__DONE || f->body.len == 0 || l->is_missing)
 		finish(s, false);
 	else if (l->bytes.bytes < l->blob.size)
@@ -303,6 +303,9 @@ void blob_load(struct jmap_session *s, const struct jmap_blob *b, blob_then *the
 
 	*l = (struct blob_load){ .blob = *b, .then = then, .kind = TRANSFER_AS_IT_IS };
 	l->range.bytes = MESSAGE_MAX_BYTES;
+	arena_init(&l->arena);
+	if (b->is_upload && b->part_count > 0)
+		l->scan = mime_scan_new(&l->arena);
 	if (!dialog_is_heard(&s->http.dialog))
 		return; /* the session ends, and all that it has */
 	if (b->is_script && s->shared != NULL)

@@ -109,6 +109,9 @@ struct jmap_call {
 
 	/* The sum of jmap_charge(). A method that discards all that it has built resets the sum. */
 	size_t charged_bytes;
+	/* The size of a blob that the method holds while it charges. The blob is already charged to
+	 * the account (blob_load.h), but also counts toward the limit of the request. */
+	size_t blob_bytes;
 
 	void *reading;    /* mailboxes.c */
 	bool has_changed; /* set.c: something was done already */

@@ -340,7 +340,11 @@ static size_t charged_total(struct jmap_call *c)
 /* Returns true if the request would fail even without the account's other requests. */
 static bool is_too_large(struct jmap_call *c)
 {
-	return charged_total(c) > JMAP_MEMORY_MAX_BYTES;
+	/* The blob is charged in whole units. The connection's own unit is always available. */
+	size_t blob_bytes = c->blob_bytes - c->blob_bytes % SESSION_MEMORY_UNIT_BYTES;
+
+	return charged_total(c) >= SESSION_MEMORY_UNIT_BYTES &&
+	       charged_total(c) + blob_bytes > JMAP_MEMORY_MAX_BYTES;
 }
 
 bool jmap_charge(struct jmap_call *c, size_t bytes)

@@ -12,12 +12,22 @@
 
 #include <glib.h>
 
+/* Scanning this many bytes of short header lines takes some tens of milliseconds. */
+enum { SLICE_BYTES = 2 * 1024 * 1024 };
+
 struct email_parse {
 	struct mail_bytes bytes; /* first */
 	struct email_wanted wanted;
 	struct jmap_blob blob;
 	uint64_t room; /* for texts */
 	size_t next;   /* of the ids */
+
+	/* The blob that is being parsed. */
+	struct kept_blob *mail;
+	size_t scanned_bytes;
+	struct mime_scan *scan;   /* NULL: the scan is complete */
+	struct arena arena;       /* for its MIME structure */
+	struct loop_timer *timer; /* starts the next slice */
 };
 
 static const char *id_at_hand(const struct jmap_call *c)
@@ -94,16 +104,13 @@ static void set_facts(const struct email_parse *p, const char *id, const struct 
 }
 
 /* A mail has a field at least. */
-static bool parse(struct jmap_call *c, const struct buf *mail)
+static bool parse(struct jmap_call *c, const struct buf *mail, const struct shape *s)
 {
 	struct email_parse *p = c->state;
 	const struct part_maker m = { c, &p->wanted, p->blob, &p->bytes, &p->room };
 	struct header_field first;
-	struct arena a;
-
-	arena_init(&a);
-	const struct shape *s = mime_scan_whole(&a, buf_span(mail));
-	struct span header = span_of(mail->at, (size_t)s->root->header_bytes), rest = header;
+	struct span header = span_of(mail->at, MIN(s->root->header_bytes, EMAIL_HEADER_MAX_BYTES));
+	struct span rest = header;
 	bool is_mail = header_field_next(&rest, &first);
 
 	if (is_mail) {
@@ -112,13 +119,11 @@ static bool parse(struct jmap_call *c, const struct buf *mail)
 		set_facts(p, id_at_hand(c), mail, s, email);
 		if (jmap_charge(c, json_member_cost_bytes(id_at_hand(c), email)))
 			email_content(&m, header, s, email);
-		mail_bytes_take(&p->bytes, buf_span(mail));
 		if (!json_is_object(json_object_get(c->result, "parsed")))
 			(void)json_object_set_new(c->result, "parsed", json_object());
 		(void)json_object_set_new(json_object_get(c->result, "parsed"), id_at_hand(c),
 					  email);
 	}
-	arena_free(&a);
 	return is_mail;
 }
 
@@ -126,20 +131,80 @@ static bool parse(struct jmap_call *c, const struct buf *mail)
 
 static void next(struct jmap_call *c);
 
+static void drop_scan(void *data)
+{
+	struct email_parse *p = data;
+
+	loop_timer_free(&p->timer);
+	mime_scan_free(&p->scan);
+	arena_free(&p->arena);
+	kept_blob_free(&p->mail);
+}
+
+/* Scans the next slice of the blob, and builds the Email after the last slice. */
+static void scan_slice(struct jmap_call *c)
+{
+	struct email_parse *p = c->state;
+	const struct buf *mail = &p->mail->bytes;
+	size_t bytes = MIN(mail->bytes - p->scanned_bytes, SLICE_BYTES);
+
+	if (bytes > 0)
+		mime_scan_feed(p->scan, span_of(mail->at + p->scanned_bytes, bytes));
+	p->scanned_bytes += bytes;
+	if (p->scanned_bytes < mail->bytes)
+		return;
+	if (!parse(c, mail, mime_scan_finish(p->scan)))
+		list(c, "notParsable");
+	mime_scan_free(&p->scan);
+}
+
+/* Does one slice of the work on a blob in each turn of the loop, so that other clients are served
+ * in between: first the scan, and then the properties that need the bytes of the parts. */
+static void parse_slice(void *data)
+{
+	struct jmap_call *c = data;
+	struct email_parse *p = c->state;
+
+	if (p->scan != NULL)
+		scan_slice(c);
+	bool is_done = p->scan == NULL &&
+		       mail_bytes_take(&p->bytes, buf_span(&p->mail->bytes), SLICE_BYTES);
+
+	if (c->is_out_of_memory) {
+		jmap_refuse_large(c);
+		return;
+	}
+	if (!is_done) {
+		if (p->timer == NULL)
+			p->timer = loop_timer_new(c->dialog->loop, parse_slice, c);
+		loop_timer_start(p->timer, 1, 0);
+		jmap_wait(c);
+		return;
+	}
+	c->blob_bytes = 0;
+	drop_scan(p);
+	p->next++;
+	jmap_go_on(c, next);
+}
+
 static void on_blob(struct jmap_session *s, const struct buf *mail)
 {
 	struct jmap_call *c = jmap_call_of(s);
 	struct email_parse *p = c->state;
 
-	if (mail == NULL)
+	if (mail != NULL) {
+		p->mail = blob_load_keep(s);
+		p->scanned_bytes = 0;
+		p->scan = mime_scan_new(&p->arena);
+		c->blob_bytes = p->mail->bytes.bytes;
+		parse_slice(c);
+	} else if (blob_load_may_work_later(s)) {
+		jmap_refuse_outcome(c, TM__OUTCOME__UNAVAILABLE);
+	} else {
 		list(c, "notFound");
-	else if (!parse(c, mail))
-		list(c, "notParsable");
-	p->next++;
-	if (c->is_out_of_memory)
-		jmap_refuse_large(c);
-	else
+		p->next++;
 		jmap_go_on(c, next);
+	}
 }
 
 static void next(struct jmap_call *c)
@@ -175,6 +240,8 @@ void jmap_email_parse(struct jmap_call *c)
 	if (json_object_get(c->arguments, "properties") == NULL)
 		p->wanted.email &= ~(unsigned)EMAIL_FACTS_ALL;
 	p->room = JMAP_VALUES_MAX_BYTES;
+	arena_init(&p->arena);
+	jmap_at_end(c, drop_scan, p);
 	c->state = p;
 	(void)json_object_set_new(c->result, "parsed", json_null());
 	(void)json_object_set_new(c->result, "notParsable", json_null());

@@ -2,6 +2,8 @@
 
 #include "storage/base/limits.h"
 
+#include <glib.h>
+
 void mail_bytes_add(struct mail_bytes *b, struct wanted_bytes *w)
 {
 	w->next = NULL;
@@ -73,13 +75,20 @@ void mail_bytes_read(struct jmap_call *c, void (*then)(struct jmap_call *c))
 	ask(c);
 }
 
-void mail_bytes_take(struct mail_bytes *b, struct span mail)
+bool mail_bytes_take(struct mail_bytes *b, struct span mail, size_t max_bytes)
 {
-	for (struct wanted_bytes *w = b->first; w != NULL; w = b->first) {
-		size_t at = w->at < mail.bytes ? (size_t)w->at : mail.bytes;
-		size_t left = mail.bytes - at;
+	for (size_t done = 0; b->first != NULL && done < max_bytes;) {
+		struct wanted_bytes *w = b->first;
+		size_t at = MIN(w->at + b->taken_bytes, mail.bytes);
+		size_t left = MIN(w->bytes - b->taken_bytes, mail.bytes - at);
+		size_t bytes = MIN(left, READ_FRAME_MAX_BYTES);
+		bool is_last = bytes == left;
 
-		b->first = w->next;
-		w->take(w, span_of(mail.at + at, w->bytes < left ? (size_t)w->bytes : left), true);
+		b->taken_bytes = is_last ? 0 : b->taken_bytes + bytes;
+		if (is_last)
+			b->first = w->next;
+		w->take(w, span_of(mail.at + at, bytes), is_last);
+		done += bytes;
 	}
+	return b->first == NULL;
 }

@@ -27,6 +27,7 @@ struct wanted_bytes {
 struct mail_bytes {
 	struct wanted_bytes *first, *last;
 	void (*then)(struct jmap_call *c);
+	uint64_t taken_bytes; /* of `first`, by mail_bytes_take() */
 };
 
 void mail_bytes_add(struct mail_bytes *b, struct wanted_bytes *w);
@@ -34,7 +35,8 @@ void mail_bytes_add(struct mail_bytes *b, struct wanted_bytes *w);
  * read the call is refused instead. */
 void mail_bytes_read(struct jmap_call *c, void (*then)(struct jmap_call *c));
 
-/* The same from the mail itself, for one that the leader does not have. */
-void mail_bytes_take(struct mail_bytes *b, struct span mail);
+/* The same from the mail itself, for one that the leader does not have. Stops after about
+ * `max_bytes`, and returns false if the caller has to call again for the rest. */
+bool mail_bytes_take(struct mail_bytes *b, struct span mail, size_t max_bytes);
 
 #endif
