@@ -121,3 +121,39 @@ def test_parse_counts_its_blob_and_takes_a_large_message(mail):
     email = mail.call("Email/parse", fetchAllBodyValues=True, **parse)["parsed"][blob]
     assert [(len(v["value"]), v["isTruncated"]) for v in email["bodyValues"].values()] == [
         (4, False), (16 * MIB - 4, True)]
+
+
+def test_mailbox_set_does_not_list_all_mailboxes_for_each_object(server, mail):
+    def counted_set(**arguments):
+        before = server.admin.metrics()["tidemark_reads_total"]
+        response = mail.call("Mailbox/set", **arguments)
+        assert server.admin.metrics()["tidemark_reads_total"] - before < 50
+        return response
+
+    create = {}
+    for i in range(50):
+        create["child%d" % i] = {"name": "child", "parentId": "#top%d" % i}
+        create["top%d" % i] = {"name": "top%d" % i}
+        create["twin%d" % i] = {"name": "top%d" % i}
+    r = counted_set(create={**create, "x": {"name": "x", "parentId": "#y"},
+                            "y": {"name": "y", "parentId": "#x"}})
+    ids = {name: m["id"] for name, m in r["created"].items()}
+    parents = {m["id"]: m["parentId"] for m in mail.call("Mailbox/get")["list"]}
+    for i in range(50):
+        top = ids["top%d" % i]
+        assert parents[ids["child%d" % i]] == r["notCreated"]["twin%d" % i]["existingId"] == top
+    assert r["notCreated"]["x"]["properties"] == r["notCreated"]["y"]["properties"] == ["parentId"]
+    r = counted_set(update={i: {"isSubscribed": False} for i in ids.values()})
+    assert r["updated"] == dict.fromkeys(ids.values())
+    assert sorted(counted_set(destroy=list(ids.values()))["destroyed"]) == sorted(ids.values())
+
+
+def test_mailbox_set_sees_its_own_earlier_changes(mail):
+    r = mail.call("Mailbox/set",
+                  create={"a": {"name": "a"}, "b": {"name": "b", "parentId": "#a"},
+                          "c": {"name": "c"}, "d": {"name": "d"}},
+                  update={"#a": {"name": "renamed"}, "#c": {"parentId": "#b"}}, destroy=["#d"])
+    assert (r["notCreated"], r["notUpdated"], r["notDestroyed"]) == (None, None, None)
+    boxes = mail.mailboxes()
+    assert boxes["c"]["parentId"] == boxes["b"]["id"] and not {"a", "d"} & set(boxes)
+    assert boxes["b"]["parentId"] == boxes["renamed"]["id"]

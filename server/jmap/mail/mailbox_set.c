@@ -1,10 +1,13 @@
 /* mailbox_set.c: Mailbox/set (RFC 8621 2.5).
  *
- *	all mailboxes --> the next object that can be done --> one ChangeMailbox --> all mailboxes
+ *	all mailboxes --> one ChangeMailbox for each object --> all mailboxes --> the response
  *
- * They are read again each time: a rename takes others along, a parent may be new, and the client
- * is told what is not as it said. A guest's subscriptions stand in the guest's own account, so they
- * follow the op there, one by one. */
+ * The response lists the properties that differ from the request, so it needs the mailboxes as they
+ * are after the ops. Between two ops, the mailboxes are read again only if the next object may
+ * depend on a change: see needs_reading().
+ *
+ * A guest's subscriptions stand in the guest's own account, so they follow the op there, one by
+ * one. */
 #include "server/jmap/call/account.h"
 #include "server/jmap/call/set.h"
 #include "server/jmap/form/patch.h"
@@ -30,6 +33,14 @@ static const struct property_rule property_rules[] = {
 	{ NULL, "is unknown or read-only" },
 };
 
+/* A mailbox that was created or updated after the mailboxes were last read. */
+struct changed_mailbox {
+	uint64_t number;
+	const char *creation_id; /* NULL: it was updated */
+	const char *path;        /* empty if an update has left it unchanged */
+	json_t *requested;       /* the properties that the client expects */
+};
+
 struct mailbox_set {
 	struct set_states states;
 	partition_id partition;
@@ -37,6 +48,11 @@ struct mailbox_set {
 	json_t *destroy;         /* likewise, as an object of nulls */
 	bool needs_counts;       /* an update names some */
 	const struct mailboxes *all;
+	struct changed_mailbox *changed;
+	size_t changed_count;
+	uint64_t modseq; /* of the account, after the last read or op */
+	bool is_stale;   /* `all` may also be wrong about mailboxes that are not in `changed` */
+	bool is_destroy_sorted;
 
 	/* The one at hand. */
 	const char *kind; /* "notCreated", ... */
@@ -44,7 +60,6 @@ struct mailbox_set {
 	Tm__ChangeMailbox op;
 	json_t *said;          /* what the client takes it to be afterwards */
 	json_t *subscriptions; /* of a guest that are still to change: booleans by path */
-	uint64_t done; /* its number, if it is created or updated and not yet told; else 0 */
 };
 
 static void next(struct jmap_call *c);
@@ -75,26 +90,24 @@ static void refuse_property(struct jmap_call *c, const char *name)
 /* ---- what became of it ---- */
 
 /* The properties that are not as the client said; of a new mailbox also those that it left out. */
-static void tell(struct jmap_call *c)
+static void tell(struct jmap_call *c, const struct changed_mailbox *changed)
 {
-	struct mailbox_set *s = c->state;
-	const struct shown_mailbox *m = mailbox_tree_at(&s->all->tree, s->done);
+	const struct mailbox_set *s = c->state;
+	const struct shown_mailbox *m = mailbox_tree_at(&s->all->tree, changed->number);
 	char id[JMAP_ID_BYTES];
-	json_t *is = m == NULL
-			     ? json_pack("{s:s}", "id", jmap_mailbox_id(s->partition, s->done, id))
-			     : mailbox_json(s->partition, m);
+
+	(void)jmap_mailbox_id(s->partition, changed->number, id);
+	json_t *is = m == NULL ? json_pack("{s:s}", "id", id) : mailbox_json(s->partition, m);
 	json_t *value;
 	const char *name;
 
-	if (m != NULL && s->op.mailbox == 0)
+	if (m != NULL && changed->creation_id != NULL)
 		mailbox_add_counts(is, m, NULL);
-	json_object_foreach (s->said, name, value)
+	json_object_foreach (changed->requested, name, value)
 		if (json_equal(value, json_object_get(is, name)))
 			(void)json_object_del(is, name);
-	(void)jmap_mailbox_id(s->partition, s->done, id);
-	s->done = 0;
-	if (s->op.mailbox == 0)
-		set_created(c, s->id, id, json_incref(is));
+	if (changed->creation_id != NULL)
+		set_created(c, changed->creation_id, id, json_incref(is));
 	else
 		set_updated_also(c, id, json_object_size(is) > 0 ? json_incref(is) : json_null());
 	json_decref(is);
@@ -105,8 +118,11 @@ static void on_mailboxes(struct jmap_call *c, const struct mailboxes *m)
 	struct mailbox_set *s = c->state;
 
 	s->all = m;
-	if (s->done != 0)
-		tell(c);
+	s->modseq = m->state->number;
+	s->is_stale = false;
+	for (size_t i = 0; i < s->changed_count; i++)
+		tell(c, &s->changed[i]);
+	s->changed_count = 0;
 	jmap_go_on(c, next);
 }
 
@@ -133,18 +149,13 @@ static void on_subscribed(struct jmap_call *c, const Tm__OpResult *r)
 	subscribe(c);
 }
 
-/* The last that a guest has destroyed may have been the last that was shared. */
 static void subscribe(struct jmap_call *c)
 {
 	struct mailbox_set *s = c->state;
 	void *first = json_object_iter(s->subscriptions);
 
-	if (first == NULL && s->done == 0 && !is_any_left(s)) {
-		set_answer(c, &s->states);
-		return;
-	}
 	if (first == NULL) {
-		mailboxes_read(c, s->needs_counts, on_mailboxes);
+		jmap_go_on(c, next);
 		return;
 	}
 	Tm__Subscribe *op = dialog_op(c->dialog, TM__OP__WHAT_SUBSCRIBE)->subscribe;
@@ -198,15 +209,19 @@ static void refuse_twin(struct jmap_call *c)
 	const struct mailbox_set *s = c->state;
 	const struct mailbox_tree *t = &s->all->tree;
 	char id[JMAP_ID_BYTES];
-	size_t i = 0;
+	uint64_t twin = 0;
 
-	while (i < t->count && strcmp(t->at[i].path, s->op.name) != 0)
-		i++;
-	if (i == t->count) {
+	for (size_t i = 0; twin == 0 && i < s->changed_count; i++)
+		if (strcmp(s->changed[i].path, s->op.name) == 0)
+			twin = s->changed[i].number;
+	for (size_t i = 0; twin == 0 && i < t->count; i++)
+		if (strcmp(t->at[i].path, s->op.name) == 0)
+			twin = t->at[i].id;
+	if (twin == 0) {
 		refuse_property(c, "name");
 		return;
 	}
-	set_refuse_twin(c, s->kind, s->id, jmap_mailbox_id(s->partition, t->at[i].id, id));
+	set_refuse_twin(c, s->kind, s->id, jmap_mailbox_id(s->partition, twin, id));
 	jmap_go_on(c, next);
 }
 
@@ -240,6 +255,24 @@ static void refuse_outcome(struct jmap_call *c, Tm__Outcome why)
 	}
 }
 
+/* Records the mailbox that the op has created or updated. A rename changes the paths of other
+ * mailboxes, and a change of role may give the old role to another mailbox. */
+static void add_changed(struct jmap_call *c, const Tm__OpResult *r)
+{
+	struct mailbox_set *s = c->state;
+	bool is_new = s->op.mailbox == 0;
+	uint64_t number = is_new ? r->mailbox->mailbox : s->op.mailbox;
+	char id[JMAP_ID_BYTES];
+
+	s->changed = arena_more(jmap_arena(c), s->changed, s->changed_count, sizeof(*s->changed));
+	s->changed[s->changed_count++] =
+		(struct changed_mailbox){ number, is_new ? s->id : NULL, s->op.name, s->said };
+	if (is_new)
+		jmap_set_created_id(c, s->id, jmap_mailbox_id(s->partition, number, id));
+	else if (s->op.name[0] != '\0' || s->op.set_use)
+		s->is_stale = true;
+}
+
 static void on_changed(struct jmap_call *c, const Tm__OpResult *r)
 {
 	struct mailbox_set *s = c->state;
@@ -247,6 +280,8 @@ static void on_changed(struct jmap_call *c, const Tm__OpResult *r)
 
 	if (!set_take(c, &s->states, r))
 		return;
+	s->is_stale = r->before->number != s->modseq; /* another client has changed the account */
+	s->modseq = r->after->number;
 	if (r->outcome != TM__OUTCOME__DONE) {
 		(void)json_object_clear(s->subscriptions);
 		refuse_outcome(c, r->outcome);
@@ -255,7 +290,7 @@ static void on_changed(struct jmap_call *c, const Tm__OpResult *r)
 	if (s->op.destroy)
 		set_destroyed(c, jmap_mailbox_id(s->partition, s->op.mailbox, id));
 	else
-		s->done = s->op.mailbox != 0 ? s->op.mailbox : r->mailbox->mailbox;
+		add_changed(c, r);
 	subscribe(c);
 }
 
@@ -352,21 +387,74 @@ static json_t *take(struct jmap_call *c, json_t *from, const char *id, const cha
 	return object;
 }
 
-/* One whose parent is not among those that will be created. If each waits for another one, the
- * first has no parent. */
-static const char *first_above(const struct mailbox_set *s)
+static const char *first_id(json_t *objects)
 {
+	return json_object_iter_key(json_object_iter(objects));
+}
+
+static const char *parent_id_of(const json_t *objects, const char *id)
+{
+	return json_string_value(json_object_get(json_object_get(objects, id), "parentId"));
+}
+
+struct ranked_id {
 	const char *id;
-	json_t *object;
+	json_int_t rank;
+};
 
-	json_object_foreach (s->create, id, object) {
-		const char *parent = json_string_value(json_object_get(object, "parentId"));
+static int compare_ranks(const void *left, const void *right, void *unused)
+{
+	json_int_t a = ((const struct ranked_id *)left)->rank;
+	json_int_t b = ((const struct ranked_id *)right)->rank;
 
-		if (parent == NULL || *parent != '#' ||
-		    json_object_get(s->create, parent + 1) == NULL)
-			return id;
-	}
-	return json_object_iter_key(json_object_iter(s->create));
+	(void)unused;
+	return (a > b) - (a < b);
+}
+
+/* Returns a copy of `objects` whose members are sorted, stably, by their integers in `ranks`. */
+static json_t *sorted_by_rank(struct jmap_call *c, json_t *objects, const json_t *ranks)
+{
+	struct ranked_id *ids =
+		arena_alloc(jmap_arena(c), (json_object_size(objects) + 1) * sizeof(*ids));
+	json_t *sorted = jmap_keep(c, json_object()), *object;
+	const char *id;
+	size_t count = 0;
+
+	json_object_foreach (objects, id, object)
+		ids[count++] =
+			(struct ranked_id){ id, json_integer_value(json_object_get(ranks, id)) };
+	g_qsort_with_data(ids, (int)count, sizeof(*ids), compare_ranks, NULL);
+	for (size_t i = 0; i < count; i++)
+		(void)json_object_set(sorted, ids[i].id, json_object_get(objects, ids[i].id));
+	return sorted;
+}
+
+/* Returns the number of ancestors that an object has in `create`, and caches it in `depths`. The
+ * objects of a cycle get arbitrary depths, and are later refused for their missing parents. */
+static json_int_t depth_of(const json_t *create, const char *id, json_t *depths)
+{
+	json_t *depth = json_object_get(depths, id);
+
+	if (depth != NULL)
+		return json_integer_value(depth);
+	const char *parent = parent_id_of(create, id);
+
+	depth = json_integer(0);
+	(void)json_object_set_new(depths, id, depth);
+	if (parent != NULL && *parent == '#' && json_object_get(create, parent + 1) != NULL)
+		(void)json_integer_set(depth, depth_of(create, parent + 1, depths) + 1);
+	return json_integer_value(depth);
+}
+
+/* Orders new mailboxes level by level, so that each level needs only one read. */
+static json_t *parents_first(struct jmap_call *c, json_t *create)
+{
+	json_t *depths = jmap_keep(c, json_object()), *object;
+	const char *id;
+
+	json_object_foreach (create, id, object)
+		(void)depth_of(create, id, depths);
+	return sorted_by_rank(c, create, depths);
 }
 
 static const struct shown_mailbox *find(struct jmap_call *c, const char *id)
@@ -376,44 +464,78 @@ static const struct shown_mailbox *find(struct jmap_call *c, const char *id)
 	return mailbox_tree_find(&s->all->tree, s->partition, set_id(c, id));
 }
 
-/* Of those that go, one with none of them below it: its path is the longest. */
-static const char *last_below(struct jmap_call *c)
+/* Orders the mailboxes to destroy by descending length of their paths. */
+static json_t *children_first(struct jmap_call *c, json_t *destroy)
 {
-	const struct mailbox_set *s = c->state;
-	const char *id, *found = NULL;
-	size_t longest = 0;
-	json_t *value;
+	json_t *ranks = jmap_keep(c, json_object()), *value;
+	const char *id;
 
-	json_object_foreach (s->destroy, id, value) {
+	json_object_foreach (destroy, id, value) {
 		const struct shown_mailbox *m = find(c, id);
 
-		if (m == NULL)
-			return id;
-		if (strlen(m->path) <= longest)
-			continue;
-		found = id;
-		longest = strlen(m->path);
+		if (m != NULL)
+			(void)json_object_set_new(ranks, id,
+						  json_integer(-(json_int_t)strlen(m->path)));
 	}
-	return found;
+	return sorted_by_rank(c, destroy, ranks);
+}
+
+/* Returns true if `id`, which may be NULL, names a mailbox that has changed since the last read. */
+static bool is_changed(struct jmap_call *c, const char *id)
+{
+	const struct mailbox_set *s = c->state;
+	uint64_t number;
+
+	if (id == NULL || !jmap_read_mailbox_id(s->partition, set_id(c, id), &number))
+		return false;
+	for (size_t i = 0; i < s->changed_count; i++)
+		if (s->changed[i].number == number)
+			return true;
+	return false;
+}
+
+/* Returns true if the next object, or the response, needs the mailboxes as they are now. Nothing is
+ * read after the last destruction, because a guest may have no shared mailbox left. */
+static bool needs_reading(struct jmap_call *c)
+{
+	const struct mailbox_set *s = c->state;
+
+	if (s->is_stale && is_any_left(s))
+		return true;
+	if (s->changed_count == 0)
+		return false;
+	if (json_object_size(s->create) > 0)
+		return is_changed(c, parent_id_of(s->create, first_id(s->create)));
+	if (json_object_size(s->update) > 0)
+		return s->changed[0].creation_id != NULL || is_changed(c, first_id(s->update));
+	return true;
 }
 
 static void next(struct jmap_call *c)
 {
 	struct mailbox_set *s = c->state;
-	void *updated = json_object_iter(s->update);
+	const char *updated = first_id(s->update);
 
+	if (needs_reading(c)) {
+		mailboxes_read(c, s->needs_counts, on_mailboxes);
+		return;
+	}
 	if (!is_any_left(s)) {
 		if (set_take_unchanged(c, &s->states, s->all->state))
 			set_answer(c, &s->states);
 		return;
 	}
 	if (json_object_size(s->create) > 0) {
-		create(c, take(c, s->create, first_above(s), "notCreated"));
+		create(c, take(c, s->create, first_id(s->create), "notCreated"));
 		return;
 	}
-	const json_t *patch =
-		updated != NULL ? take(c, s->update, json_object_iter_key(updated), "notUpdated")
-				: take(c, s->destroy, last_below(c), "notDestroyed");
+	if (updated == NULL && !s->is_destroy_sorted) {
+		s->destroy = children_first(c, s->destroy);
+		s->is_destroy_sorted = true;
+	}
+	const json_t *patch = updated != NULL
+				      ? take(c, s->update, updated, "notUpdated")
+				      : take(c, s->destroy, first_id(s->destroy), "notDestroyed");
 	const struct shown_mailbox *m = find(c, s->id);
 
 	if (m == NULL)
@@ -450,7 +572,7 @@ void jmap_mailbox_set(struct jmap_call *c)
 	if (!set_begin(c, &s->states))
 		return;
 	s->partition = jmap_partition(c);
-	s->create = copy_of(c, "create");
+	s->create = parents_first(c, copy_of(c, "create"));
 	s->update = copy_of(c, "update");
 	s->destroy = jmap_keep(c, json_object());
 	s->subscriptions = jmap_keep(c, json_object());
