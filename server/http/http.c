@@ -49,12 +49,25 @@ bool http_charge_memory(struct http_session *s, size_t bytes)
 					    &s->memory_units, bytes / SESSION_MEMORY_UNIT_BYTES);
 }
 
-static void free_body(struct http_session *s)
+/* Returns to the account all memory beyond `bytes`. */
+static void release_memory(struct http_session *s, size_t bytes)
 {
+	size_t units = bytes / SESSION_MEMORY_UNIT_BYTES;
+
+	if (s->memory_units <= units)
+		return;
 	account_sessions_give_memory(s->dialog.service->accounts, s->dialog.who.account,
-				     s->memory_units);
-	s->memory_units = 0;
-	buf_free(&s->request->body);
+				     s->memory_units - (unsigned)units);
+	s->memory_units = (unsigned)units;
+}
+
+/* After an answer, only the output that the client has not read stays charged. The dialog takes no
+ * further request, which could be another account's, before has_room() has released that charge. */
+static void charge_only_output(struct http_session *s)
+{
+	struct conn *c = s->dialog.conn;
+
+	release_memory(s, c != NULL && conn_is_full(c) ? conn_out_bytes(c) : 0);
 }
 
 static void free_request(struct http_session *s)
@@ -63,7 +76,7 @@ static void free_request(struct http_session *s)
 
 	if (r == NULL)
 		return;
-	free_body(s);
+	buf_free(&r->body);
 	buf_free(&r->text);
 	buf_free(&r->fields);
 	free(r);
@@ -296,7 +309,8 @@ void http_done(struct http_session *s)
 	struct http_request *r = s->request;
 
 	r->is_done = true;
-	free_body(s);
+	buf_free(&r->body);
+	charge_only_output(s);
 	s->must_close = http_ends_connection(s);
 	s->dialog.partial = !r->reading.is_complete && !s->must_close;
 	if (s->dialog.partial)
@@ -341,8 +355,18 @@ static void end(struct dialog *d)
 
 	if (http_site_of(s)->end != NULL)
 		http_site_of(s)->end(s);
-	if (!dialog_is_waiting(d))
-		free_request(s);
+	if (dialog_is_waiting(d))
+		return;
+	free_request(s);
+	release_memory(s, 0);
+}
+
+static void has_room(struct dialog *d)
+{
+	struct http_session *s = http_session_of(d);
+
+	if (s->request == NULL || s->request->is_done)
+		release_memory(s, 0);
 }
 
 static void prove(struct dialog *d)
@@ -375,6 +399,7 @@ void http_service_begin(struct http_service *h, const struct http_site *site,
 		.bye = bye,
 		.closed = closed,
 		.end = end,
+		.has_room = has_room,
 		.prove = prove,
 	};
 	h->logins = http_logins_new();

@@ -86,8 +86,8 @@ const struct http_head *http_head_of(const struct http_session *s);
 struct span http_path_rest(const struct http_session *s);
 /* The caller's from now on. */
 struct buf http_take_body(struct http_session *s);
-/* Raises the memory that is charged to the account for this request to `bytes`, until the request
- * is answered. Returns false if the account's memory limit does not allow that. */
+/* Raises the memory that is charged to the account for this request to `bytes`, until the client
+ * has read the answer. Returns false if the account's memory limit does not allow that. */
 bool http_charge_memory(struct http_session *s, size_t bytes);
 /* Does the client, or the server in front, speak TLS? */
 bool http_is_secure(const struct http_session *s);

@@ -307,6 +307,7 @@ static void on_upload(struct jmap_session *s, const struct buf *bytes)
 	}
 	if (!take_size(s, bytes->bytes))
 		return;
+	blob_load_charge_to_answer(s);
 	put_wanted(s, buf_span(bytes));
 	jmap_download_drop(s);
 	http_end(&s->http);

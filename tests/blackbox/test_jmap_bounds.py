@@ -1,12 +1,14 @@
 """The memory and the work of a JMAP request are bounded, and large mail still works."""
+import http.client
 import itertools
 import json
 import socket
 
 import pytest
 
-from jmapc import CORE, MAIL, TIMEOUT, jmap_server  # noqa: F401
+from jmapc import CORE, MAIL, TIMEOUT, Jmap, jmap_server  # noqa: F401
 from test_jmap_mail import Mail, append, wire
+from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 
@@ -157,3 +159,34 @@ def test_mailbox_set_sees_its_own_earlier_changes(mail):
     boxes = mail.mailboxes()
     assert boxes["c"]["parentId"] == boxes["b"]["id"] and not {"a", "d"} & set(boxes)
     assert boxes["b"]["parentId"] == boxes["renamed"]["id"]
+
+
+@pytest.mark.parametrize("connection", (
+    "keep-alive", pytest.param("close", marks=pytest.mark.slow)))
+def test_an_unread_download_stays_charged(server, mail, connection):
+    path = "/jmap/download/%s/%s/file" % (mail.id, mail.upload(bytes(40 * MIB))["blobId"])
+    with send(server, mail, "GET " + path, "Connection: " + connection) as unread:
+        response = http.client.HTTPResponse(unread)
+        response.begin()
+        assert (response.status, mail.http.request("HEAD", path)[0]) == (200, 503)
+        assert "Inbox" in mail.mailboxes()
+        assert len(response.read()) == 40 * MIB
+        wait_until(lambda: mail.http.request("HEAD", path)[0] == 200)
+
+
+@pytest.mark.slow
+def test_unread_responses_stay_charged_to_their_account_only(server, mail):
+    echo = ["Core/echo", {"a": "x" * 9 * MIB}, "0"]
+    body = json.dumps({"using": [CORE], "methodCalls": [echo]}).encode()
+    unread = []
+    for _ in range(6):
+        unread.append(send(server, mail, "POST /jmap/api", "Content-Type: application/json",
+                           "Content-Length: %d" % len(body), body=body))
+        assert status_of(unread[-1]) == 200
+    assert mail.http.call(echo)[0][1].get("type") == "serverUnavailable"
+    server.admin.add("neighbour", "pw")
+    neighbour = Jmap(server, "neighbour", "pw")
+    assert neighbour.call(echo) == [echo]
+    for s in *unread, neighbour:
+        s.close()
+    wait_until(lambda: mail.http.call(echo) == [echo])

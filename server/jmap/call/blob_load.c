@@ -59,6 +59,12 @@ bool blob_load_may_work_later(const struct jmap_session *s)
 	return s->loaded->may_work_later;
 }
 
+void blob_load_charge_to_answer(struct jmap_session *s)
+{
+	s->http.memory_units += s->loaded->memory;
+	s->loaded->memory = 0;
+}
+
 struct kept_blob *kept_blob_new(const struct jmap_session *s)
 {
 	struct kept_blob *b = mem_zalloc(1, sizeof(*b));

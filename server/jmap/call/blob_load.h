@@ -21,6 +21,10 @@ void blob_load_drop(struct jmap_session *s);
  * blob. */
 bool blob_load_may_work_later(const struct jmap_session *s);
 
+/* From within a then() that copies the bytes into the HTTP answer: keeps them charged to the
+ * account until the client has read that answer. */
+void blob_load_charge_to_answer(struct jmap_session *s);
+
 /* Bytes that count for the memory of an account until they are freed; they may outlive the session.
  */
 struct kept_blob {
