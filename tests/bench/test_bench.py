@@ -122,7 +122,7 @@ def test_a_wrong_page_fails(jmap):
     """The newest mail is hidden."""
     jmap("jmap-page", "--messages", "60", meddle=["bench-jmap-60", "*", "+FLAGS", r"\Deleted"])
     code, result, said = jmap("jmap-page", "--messages", "60")
-    assert code == 1 and result["wrong"] > 0 and "not the first page" in said
+    assert code == 1 and result["wrong"] > 0 and "did not return the first page" in said
 
 
 def test_a_server_that_is_not_there(server, users):
