@@ -37,8 +37,8 @@ static const struct operation {
 	  "accounts*:[ListedAccount]", "400 503" },
 	{ "/accounts", "POST",
 	  "Create an account with a password, or with a password hash from another server "
-	  "({SCHEME}...). A null password creates an account without a password. The response "
-	  "contains the name in lower case.",
+	  "({SCHEME}...). A null `password` creates an account without a password. The response "
+	  "contains the `name` in lower case.",
 	  "name*:string " PASSWORD, 201, "name*:string", "409 503" },
 	{ "/accounts/{name}", "GET",
 	  "Get the details of an account for support staff: warnings, usage, folders, sessions, "
@@ -51,9 +51,9 @@ static const struct operation {
 	{ "/accounts/{name}", "DELETE", "Delete an account with all its mail.", NULL, 204, NULL,
 	  "404 503" },
 	{ "/accounts/{name}/access", "PUT",
-	  "Block an account, or restrict its logins to certain networks (192.0.2.0/24). blocked is "
-	  "a one-line reason that is shown to clients that try to log in. Setting blocked to null "
-	  "and networks to [] removes the restrictions. Omitted keys are left unchanged. A "
+	  "Block an account, or restrict its logins to certain networks (192.0.2.0/24). `blocked` "
+	  "is a one-line reason that is shown to clients that try to log in. Setting `blocked` to "
+	  "null and `networks` to [] removes the restrictions. Omitted keys are left unchanged. A "
 	  "domain token cannot change the operator's block or an existing list of networks, and a "
 	  "note is appended to its reason.",
 	  "blocked:string? networks:[string]", 204, NULL, "404 409 503" },
@@ -68,13 +68,13 @@ static const struct operation {
 	{ "/accounts/{name}/groups", "PUT", "Set the groups that an account belongs to.",
 	  "groups*:[string]", 204, NULL, "404 503" },
 	{ "/accounts/{name}/history", "GET",
-	  "Get an account's history, oldest first, including who made each change. events lists "
-	  "messages that arrived or were moved or deleted; flags lists flag changes.",
+	  "Get an account's history, oldest first, including who made each change. `events` lists "
+	  "messages that arrived or were moved or deleted; `flags` lists flag changes.",
 	  NULL, 200, "name*:string folders*:[HistoryFolder] events*:[Event] flags*:[Flagging]",
 	  "404 409 503" },
 	{ "/accounts/{name}/keep-deleted", "GET",
 	  "Get the number of days for which expunged messages stay in the account's folder for "
-	  "deleted mail. 0 means that there is no such folder. own is true if the value was set "
+	  "deleted mail. 0 means that there is no such folder. `own` is true if the value was set "
 	  "for this account.",
 	  NULL, 200, "days*:days own*:boolean", "404 409 503" },
 	{ "/accounts/{name}/keep-deleted", "PUT",
@@ -89,16 +89,16 @@ static const struct operation {
 	  "minutes.",
 	  NULL, 200, "secret*:string", "404 503" },
 	{ "/accounts/{name}/limits", "GET",
-	  "Get an account's rate limits, which apply per service and node: commands per second, "
-	  "and bytes per day (traffic).",
+	  "Get an account's rate limits, which apply per service and node: `commands` is in "
+	  "commands per second, and `traffic` is in bytes per day.",
 	  NULL, 200, "Limits", "404 409 503" },
 	{ "/accounts/{name}/limits", "PUT",
 	  "Change one or both rate limits of an account. The new limits apply from the next login.",
 	  "commands:limit traffic:limit", 200, "Limits", "404 409 503" },
 	{ "/accounts/{name}/names", "GET",
-	  "Get the style in which an account's clients see mailbox names: the hierarchy separator, "
-	  "and whether all mailboxes are below INBOX. own is true if the style was set for this "
-	  "account.",
+	  "Get the style in which an account's clients see mailbox names: the hierarchy "
+	  "separator, and whether all mailboxes are below INBOX. `own` is true if the style was "
+	  "set for this account.",
 	  NULL, 200, "names*:/|.|INBOX/|INBOX. own*:boolean", "404 409 503" },
 	{ "/accounts/{name}/names", "PUT",
 	  "Set the style in which an account's clients see mailbox names. " PRESET,
@@ -106,8 +106,8 @@ static const struct operation {
 	{ "/accounts/{name}/quota", "GET", "Get an account's quota usage and limits.", NULL, 200,
 	  "Quota", "404 409 503" },
 	{ "/accounts/{name}/quota", "PUT",
-	  "Change some or all quota limits of an account. storage is in bytes and is rounded up to "
-	  "a multiple of 1024.",
+	  "Change some or all quota limits of an account. `storage` is in bytes and is rounded up "
+	  "to a multiple of 1024.",
 	  "storage:limit messages:limit mailboxes:limit", 200, "Quota", "404 409 503" },
 	{ "/accounts/{name}/quota", "DELETE",
 	  "Reset an account's quota limits to the configured defaults.", NULL, 200, "Quota",
@@ -116,8 +116,8 @@ static const struct operation {
 	  "List an account's application passwords, without the secrets.", NULL, 200,
 	  "app_passwords*:[AppPassword]", "404 503" },
 	{ "/accounts/{name}/app-passwords", "POST",
-	  "Add an application password. The response contains the generated password, which is "
-	  "shown only once. If the request contains a hash from another server, no password is "
+	  "Add an application password. The response contains the generated `password`, which is "
+	  "shown only once. If the request contains a `hash` from another server, no password is "
 	  "generated.",
 	  "name*:string hash:string", 200, "name*:string password:string", "404 409 503" },
 	{ "/accounts/{name}/app-passwords/{app}", "DELETE",
@@ -129,7 +129,7 @@ static const struct operation {
 	  NULL, 200, "accounts*:[Busy]", "" },
 	{ "/sharing", "GET",
 	  "List the accounts that share mailboxes with all users although they are not in "
-	  "sharing.accounts.",
+	  "`sharing.accounts`.",
 	  NULL, 200, "anyone*:[string]", "503" },
 	{ "/cluster", "GET",
 	  "Get this node's view of the partitions, the nodes and etcd. Later versions may add "
@@ -165,8 +165,8 @@ static const struct operation {
 	{ "/copy", "POST", "Start making a copy of the data directory.", NULL, 202, NULL,
 	  "409 503" },
 	{ "/copy", "PUT",
-	  "Record that a backup was made from the copy. oldest is the time of the oldest retained "
-	  "backup.",
+	  "Record that a backup was made from the copy. `oldest` is the time of the oldest "
+	  "retained backup.",
 	  "taken*:string oldest:time", 204, NULL, "404 409 503" },
 	{ "/copy", "DELETE", "Remove the copy of the data directory.", NULL, 204, NULL,
 	  "404 409 503" },
@@ -263,16 +263,16 @@ static const struct fault {
 	int status;
 	const char *description;
 } faults[] = {
-	{ 400, "The request is invalid. The error text describes the expected input." },
+	{ 400, "The request is invalid. The `error` field describes the expected input." },
 	{ 401, "The token is missing or no longer valid." },
 	{ 403, "The token does not have the right to make this request." },
 	{ 404, "The account or the requested object does not exist." },
 	{ 409, "The object already exists, a limit has been reached, or the request conflicts with "
-	       "the current state. The error text gives the reason." },
+	       "the current state. The `error` field gives the reason." },
 	{ 413, "The request body is too large." },
 	{ 415, "The Content-Type of the body is not application/json." },
 	{ 503, "Temporarily unavailable; try again later. If it is unknown whether the change was "
-	       "made, the error text says so." },
+	       "made, the `error` field says so." },
 };
 
 static bool has_fault(const struct operation *o, int status)
@@ -343,7 +343,7 @@ static json_t *responses_of(const struct operation *o)
 	}
 	(void)json_object_set_new(
 		all, "default",
-		fault_json("The request failed. The error text gives the reason.", false));
+		fault_json("The request failed. The `error` field gives the reason.", false));
 	return all;
 }
 

@@ -159,38 +159,39 @@ static const struct named {
 } schemas[] = {
 	{ "Error", "A human-readable description of the error.", "error*:string" },
 	{ "ListedAccount",
-	  "storage and messages are the account's usage. quota contains its limits; null means no "
-	  "limit. An omitted field has its default: for example, the account is not blocked and "
-	  "belongs to no group.",
+	  "`storage` and `messages` are the account's usage. `quota` contains its limits; null "
+	  "means no limit. An omitted field has its default: for example, the account is not "
+	  "blocked and belongs to no group.",
 	  "name*:string created*:time storage:bytes messages:integer quota:QuotaLimits "
 	  "groups:[string] blocked:string names:string networks:[string]" },
-	{ "QuotaLimits", "Quota limits. null means no limit. storage is in bytes.",
+	{ "QuotaLimits", "Quota limits. null means no limit. `storage` is in bytes.",
 	  "storage*:integer? messages*:integer? mailboxes*:integer?" },
 	{ "Usage",
-	  "Usage of one resource. A null limit means no limit. own is true if the limit was set "
-	  "for this account, and false if it comes from the server's configuration.",
+	  "Usage of one resource. A null `limit` means no limit. `own` is true if the limit was "
+	  "set for this account, and false if it comes from the server's configuration.",
 	  "used*:integer limit*:integer? own*:boolean" },
-	{ "Quota", "An account's quota usage and limits. storage is in bytes.",
+	{ "Quota", "An account's quota usage and limits. `storage` is in bytes.",
 	  "name*:string storage*:Usage messages*:Usage mailboxes*:Usage" },
 	{ "Limit",
-	  "One rate limit. null means no limit. own is true if the limit was set for this account, "
-	  "and false if it comes from the server's configuration.",
+	  "One rate limit. null means no limit. `own` is true if the limit was set for this "
+	  "account, and false if it comes from the server's configuration.",
 	  "limit*:integer? own*:boolean" },
 	{ "Limits",
-	  "An account's rate limits. commands is per second; traffic is in bytes per day.",
+	  "An account's rate limits. `commands` is per second; `traffic` is in bytes per day.",
 	  "commands*:Limit traffic*:Limit" },
 	{ "AppPassword",
-	  "An application password. last_used is null if the password was never used.",
+	  "An application password. `last_used` is null if the password was never used.",
 	  "name*:string created*:time last_used*:time?" },
 	{ "Account",
-	  "odd lists warnings that need attention; read these first. password is true if the "
-	  "account has a password. blocked is the reason why the account is blocked, or null. "
-	  "networks lists the networks that logins are allowed from; an empty list allows all "
-	  "networks. more_sessions is the number of sessions omitted from the list. today covers "
-	  "the time since midnight UTC. logins, failures (failed logins), filters and changes (to "
-	  "messages and folders) list recent events that the nodes remember, newest first. "
-	  "nodes_missing lists the nodes that did not answer. partition and id together identify "
-	  "the account; a new account that reuses the name has a different id.",
+	  "`odd` lists warnings that need attention; read these first. `password` is true if the "
+	  "account has a password. `blocked` is the reason why the account is blocked, or null. "
+	  "`networks` lists the networks that logins are allowed from; an empty list allows all "
+	  "networks. `more_sessions` is the number of sessions omitted from `sessions`. `today` "
+	  "covers the time since midnight UTC. `logins`, `failures` (failed logins), `filters` "
+	  "and `changes` (to messages and folders) list recent events that the nodes remember, "
+	  "newest first. `nodes_missing` lists the nodes that did not answer. `partition` and "
+	  "`id` together identify the account; a new account that reuses the name has a different "
+	  "`id`.",
 	  "name*:string partition*:integer id*:integer "
 	  "created*:time password*:boolean blocked*:string? networks*:[string] "
 	  "groups*:[string] app_passwords*:[AppPassword] quota*:Quota folders*:[Folder] "
@@ -198,71 +199,72 @@ static const struct named {
 	  "more_sessions*:integer today*:[Today] logins*:[Happening] failures*:[Happening] "
 	  "filters*:[Happening] changes*:[Happening] nodes_missing*:[integer] odd*:[Odd]" },
 	{ "Odd",
-	  "A warning. The field `what` is a machine-readable code; text is a human-readable "
+	  "A warning. The field `what` is a machine-readable code; `text` is a human-readable "
 	  "sentence.",
 	  "what*:string text*:string" },
 	{ "Folder",
-	  "special_use is an attribute such as \\Sent. deleted_mail is true for the folder from "
-	  "which the owner can recover deleted mail.",
+	  "`special_use` is an attribute such as \\Sent. `deleted_mail` is true for the folder "
+	  "from which the owner can recover deleted mail.",
 	  "name*:string messages*:integer unread*:integer bytes*:bytes special_use*:string? "
 	  "deleted_mail*:boolean subscribed*:boolean created*:time uidvalidity*:integer "
 	  "shared_with*:[Guest]" },
 	{ "Guest",
-	  "The field `who` is an account, a group ($staff) or anyone. rights contains the letters "
-	  "of RFC 4314. visible is true if the guest's clients can list the folder. The field "
-	  "`why` is a code for the reason why the folder may be hidden, or null.",
+	  "The field `who` is an account, a group ($staff) or anyone. `rights` contains the "
+	  "letters of RFC 4314. `visible` is true if the guest's clients can list the folder. The "
+	  "field `why` is a code for the reason why the folder may be hidden, or null.",
 	  "who*:string rights*:string visible:boolean why:string?" },
 	{ "Received",
 	  "A folder that another account shares with this account. The fields have the same "
-	  "meaning as in Guest.",
+	  "meaning as in `Guest`.",
 	  "owner*:string folder*:string rights*:string visible*:boolean why*:string?" },
 	{ "Script", "A Sieve script.", "name*:string bytes*:bytes active*:boolean" },
 	{ "Session",
-	  "An open session. program is the name that the client reports; it may be empty.",
+	  "An open session. `program` is the name that the client reports; it may be empty.",
 	  "node*:integer service*:string address*:string program*:string since*:time" },
 	{ "Today",
-	  "Today's activity of an account's clients for one service on one node. slowed is the "
+	  "Today's activity of an account's clients for one service on one node. `slowed` is the "
 	  "number of times that the clients were throttled by a rate limit.",
 	  "node*:integer service*:string commands*:integer traffic*:bytes slowed*:integer "
 	  "commands_limit*:integer? traffic_limit*:integer?" },
 	{ "Happening",
-	  "A recent event. The field `what` is a machine-readable code. tried is the name with "
-	  "which a client tried to log in. messages is the number of messages affected. large is "
-	  "true for a bulk change. Strings may be empty.",
+	  "A recent event. The field `what` is a machine-readable code. `tried` is the name with "
+	  "which a client tried to log in. `messages` is the number of messages affected. `large` "
+	  "is true for a bulk change. Strings may be empty.",
 	  "what*:string service*:string address*:string program*:string detail*:string "
 	  "tried*:string large*:boolean times*:integer messages*:integer first*:time last*:time" },
 	{ "HistoryFolder", "A folder that currently exists.", "id*:integer name*:string" },
 	{ "Event",
-	  "folder and other_folder are folder ids; an id that is not in the list of folders "
-	  "belongs to a deleted folder. copied means that messages were copied from other_folder "
-	  "to folder. expunged means that messages were removed from folder; if they were moved, "
-	  "other_folder is the destination. not-kept means that a filter discarded or rejected a "
-	  "message. uids is a set as in IMAP (1:3,5); other_uids lists the UIDs in other_folder in "
-	  "the same order. name and new_name are the names of a deleted or renamed folder.",
+	  "`folder` and `other_folder` are folder ids; an id that is not in `folders` belongs to "
+	  "a deleted folder. In `what`, the value `copied` means that messages were copied from "
+	  "`other_folder` to `folder`. `expunged` means that messages were removed from `folder`; "
+	  "if they were moved, `other_folder` is the destination. `not-kept` means that a filter "
+	  "discarded or rejected a message. `uids` is a set as in IMAP (1:3,5); `other_uids` "
+	  "lists the UIDs in `other_folder` in the same order. `name` and `new_name` are the "
+	  "names of a deleted or renamed folder.",
 	  "number*:integer when*:time "
 	  "what*:came|copied|expunged|folder-deleted|folder-renamed|not-kept|unknown "
 	  "folder:integer modseq:integer uids:string other_folder:integer other_uids:string "
 	  "name:string new_name:string who:Visitor mails:[Mail]" },
 	{ "Flagging",
 	  "Flags that were set and cleared between the times `when` and `until`. If `some` is "
-	  "true, uids lists only some of the affected messages.",
+	  "true, `uids` lists only some of the affected messages.",
 	  "when*:time until*:time what*:string changes*:integer folder:integer modseq:integer "
 	  "last_modseq:integer uids:string some:boolean set:[string] cleared:[string] "
 	  "who:Visitor" },
 	{ "Visitor",
-	  "The client that made a change, as far as it is known. account is the account that "
-	  "logged in. session is the session number in the log.",
+	  "The client that made a change, as far as it is known. `account` is the account that "
+	  "logged in. `session` is the session number in the log.",
 	  "service:string program:string address:string account:string session:integer" },
 	{ "Mail",
-	  "sender, recipient and queue_id are the values reported by the MTA that delivered the "
-	  "message. decision describes what a Sieve filter did with the message.",
+	  "`sender`, `recipient` and `queue_id` are the values reported by the MTA that delivered "
+	  "the message. `decision` describes what a Sieve filter did with the message.",
 	  "message_id:string subject:string from:string size:bytes sender:string recipient:string "
 	  "queue_id:string decision:string flags:[string]" },
 	{ "Busy", "An account's activity for one service since midnight UTC.",
 	  "name*:string service*:string commands*:integer traffic*:bytes" },
 	{ "Reach",
-	  "silent lists the IDs of the nodes that this node cannot reach. etcd is 0 if this node "
-	  "can reach etcd.",
+	  "`silent` lists the IDs of the nodes that this node cannot reach. `etcd` is 0 if this "
+	  "node can reach etcd.",
 	  "node*:integer silent*:[integer] etcd*:integer" },
 };
 

@@ -52,9 +52,14 @@ void config_tell_option(struct config_reader *r, yaml_mark_t at, const struct op
 void config_tell_unknown(struct config_reader *r, yaml_mark_t at, const char *group,
 			 const char *path)
 {
+	const char *key = path + strlen(group) + (group[0] == '\0' ? 0 : 1);
 	struct buf line = { 0 };
 
-	buf_puts(&line, "unknown option; allowed: ");
+	buf_puts(&line, "unknown option; ");
+	if (strchr(key, '.') != NULL)
+		buf_puts(&line, "nest the keys instead of joining them with a dot, as in "
+				"\"quota: {storage: 5G}\"; ");
+	buf_puts(&line, "allowed: ");
 	option_put_keys(group, &line);
 	buf_putc(&line, '\0');
 	config_tell(r, at, path, line.at);

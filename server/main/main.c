@@ -82,6 +82,7 @@ struct options {
 	partition_id only;         /* of one partition, if has_only */
 	const char *merge;         /* another data directory */
 	const char *create, *join; /* uuids */
+	const char *stray;         /* the first argument that belongs to no option */
 	unsigned nodes, partitions, node, above, until;
 	bool check, print_config, version, help, restored, whole, passwords, has_only;
 	struct server_options server;
@@ -95,6 +96,20 @@ static int bad_usage(const char *why)
 	log_plain(LOG_LEVEL_ERROR, buf_span(&said));
 	buf_free(&said);
 	return EXIT_FAILURE;
+}
+
+static int bad_options(const struct options *o)
+{
+	char why[512];
+
+	if (o->stray == NULL)
+		return bad_usage(
+			"unknown option, invalid value, or invalid combination of options");
+	(void)snprintf(why, sizeof(why),
+		       "unexpected argument '%.300s'; to specify the configuration file, use "
+		       "--config FILE",
+		       o->stray);
+	return bad_usage(why);
 }
 
 static bool take_number(const char *value, unsigned max, unsigned *ret)
@@ -188,6 +203,7 @@ static bool parse_options(int argc, char **argv, struct options *o)
 	while ((option = getopt_long(argc, argv, "", known, NULL)) != -1)
 		if (!take_option(option, optarg, o))
 			return false;
+	o->stray = optind < argc ? argv[optind] : NULL;
 	bool create = o->create != NULL, join = o->join != NULL;
 	return optind == argc && !(create && join) && create == (o->nodes > 0) &&
 	       (create || o->partitions == 0) && (join || o->node == 0) &&
@@ -455,8 +471,7 @@ int main(int argc, char **argv)
 	permissions_begin();
 	log_find_journal();
 	if (!parse_options(argc, argv, &o))
-		return bad_usage(
-			"unknown option, invalid value, or invalid combination of options");
+		return bad_options(&o);
 	if (o.help) {
 		(void)printf("%s", usage);
 		return EXIT_SUCCESS;

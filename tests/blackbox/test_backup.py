@@ -394,7 +394,7 @@ def test_undeleting_says_where_mail_is_that_was_moved(place):
         c.okay("MOVE 1 Work")
         said, r = place.ops("undelete", "joe")
         assert r["added"] == 0
-        assert " to now; no messages were permanently deleted\n" in said
+        assert " to now; there is nothing to recover\n" in said
         assert "3 messages were moved to Trash from INBOX\n" in said
         assert "1 message was moved to Work from INBOX\n" in said
         assert r["elsewhere"] == [{"account": "joe", "folder": "Trash", "messages": 3},
@@ -565,7 +565,7 @@ def test_what_no_backup_has_is_told(place):
         said, r = place.ops("undelete", "joe", "--since", "1h")
         assert r["added"] == 0
         assert ("cannot recover 1 message from INBOX (deleted at 20" in said) != (
-            "no backup contains 1 messages that arrived in INBOX after 20" in said)
+            "no backup contains 1 message that arrived in INBOX after 20" in said)
 
 
 class Disk:

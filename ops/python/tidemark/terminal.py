@@ -106,7 +106,7 @@ def duration_text(seconds: float) -> str:
         if seconds >= 2 * length or (unit == "minute" and seconds >= length):
             count = int(seconds / length)
             return "%d %s%s" % (count, unit, "s" * (count > 1))
-    return "%d seconds" % seconds
+    return "%d second%s" % (seconds, "s" * (int(seconds) != 1))
 
 
 def time_text(at: float) -> str:

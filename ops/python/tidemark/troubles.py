@@ -69,13 +69,13 @@ MORE = "If another node fails, mail may become unavailable."
 DEFERRED = "Incoming mail waits in the MTA's queue."
 # Check of cluster_state.py -> what people notice, and which command helps.
 ADVICE = {
-    "running": ("Clients saw a pause of 1 to 2 seconds when the node failed. " + MORE,
+    "running": ("A node failure pauses clients for 1 to 2 seconds during failover. " + MORE,
                 "{start}\n{replace}     # if the node is permanently lost"),
     "etcd_seen": ("None now, but failover is not possible if a node fails.", "{etcd}"),
     "undamaged": ("None, as long as other nodes have intact replicas.",
                   "check the disk and the log: {log}\n{replace}     # then add a new node"),
     "ready": ("Accounts that this node leads may be slow or unavailable.", "check the log: {log}"),
-    "connected": ("Clients saw a pause of 1 to 2 seconds when the link failed.", "{ports}"),
+    "connected": ("A link failure pauses clients for 1 to 2 seconds during failover.", "{ports}"),
     "reached": ("Partitions cannot be copied to this node.", "{ports}"),
     "is_reached": ("Users who are connected to this node cannot access their mail.", "{ports}"),
     "etcd_whole": ("None now. If etcd loses its quorum, a node failure makes mail unavailable.",

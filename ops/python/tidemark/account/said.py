@@ -1,6 +1,7 @@
 """said.py: what was said to ops/account."""
 from __future__ import annotations
 
+import ipaddress
 import math
 import os
 import re
@@ -54,6 +55,9 @@ def limit_of(verb: str, option: str, value: str) -> Limit:
         number = math.ceil(Decimal(size.group(1).replace(",", ".")) * UNITS[size.group(2)])
     elif re.fullmatch("0|[1-9][0-9]{0,14}", value):
         number = int(value)
+    elif option in SIZES:
+        raise Usage("%s: '%s' is not a valid limit; specify a number of bytes, a size with the "
+                    "unit K, M, G or T (such as 5G), none or default" % (option, value))
     else:
         raise Usage("%s: '%s' is not a valid limit; specify a number, none or default"
                     % (option, value))
@@ -68,17 +72,32 @@ def days_of(word: str) -> Union[int, str]:
     return word if word == "default" else int(word)
 
 
+def network_of(word: str) -> str:
+    try:
+        given = ipaddress.ip_interface(word)
+    except ValueError:
+        raise Usage("'%s' is not a valid network; specify an IP address or a network such as "
+                    "192.0.2.0/24 or 2001:db8::/32" % word) from None
+    if int(given.ip) != int(given.network.network_address):
+        raise Usage("'%s' is not a valid network, because it has host bits set; did you mean %s?"
+                    % (word, given.network))
+    return word
+
+
 def take_word(said: Said, word: str) -> None:
     if not said.name:
         said.name = word
     elif said.verb in TAKES_WORDS:
-        said.words.append(word)
+        said.words.append(network_of(word) if said.verb == "networks" else word)
     elif said.verb == "block" and not said.why:
         said.why = word
     elif said.verb == "names" and said.style is None:
         said.style = word
     elif said.verb == "keep-deleted" and said.days == "":
         said.days = days_of(word)
+    elif said.verb == "quota":
+        raise Usage("unexpected argument '%s'; specify one account, and set its limits with "
+                    "--storage SIZE, --messages N or --mailboxes N" % word)
     else:
         raise Usage("too many arguments; specify only one account")
 

@@ -10,7 +10,7 @@ from tidemark.backup.commands import admin_options, main
 from tidemark.backup.pace import Pace, done_by
 from tidemark.backup.taking import take
 from tidemark.backup.vault import Content, Share, Vault
-from tidemark.backup.words import PLACE, size_text, span_of, time_text
+from tidemark.backup.words import PLACE, counted, size_text, span_of, time_text
 from tidemark.migrate.admin import Admin
 from tidemark.messages import Trouble, complain, say
 from tidemark.progress import Progress
@@ -62,8 +62,8 @@ def check(vault: Vault) -> int:
         say("the next backup copies the damaged files again if the server still has them; run "
             "--check again after that backup")
     else:
-        say("%d backups are complete and undamaged (%s checked)"
-            % (count, size_text(progress.done)))
+        say("%s complete and undamaged (%s checked)"
+            % (counted(count, "backup is", "backups are"), size_text(progress.done)))
     print(json.dumps({"runs": count, "bytes": int(progress.done), "problems": len(problems)}))
     return 1 if problems else 0
 

@@ -236,9 +236,10 @@ def restore_all(vaults: Vaults, moment: float, path: str, program: str, incomple
         give(work, owner)
         os.chown(path, *owner)
     reached, problems = merging.reached, merging.problems(parts)
-    say("%s now contains the state of %s%s, %s; you can start a server with this data directory"
+    say("%s now contains the data as of %s%s. Its size is %s. You can start a server with this "
+        "data directory"
         % (path, time_text(max(reached)),
-           " (for some accounts, the state of %s)" % time_text(min(reached))
+           " (for some accounts, as of %s)" % time_text(min(reached))
            if min(reached) < max(reached) else "", size_text(size)))
     for problem in problems:
         say(problem)

@@ -17,7 +17,7 @@ from tidemark.backup.identity import identity_of
 from tidemark.backup.taking import catch_up
 from tidemark.backup.unpack import Wanted, past
 from tidemark.backup.vault import Share, Vaults
-from tidemark.backup.words import PLACE, moment_of, number_text, time_text
+from tidemark.backup.words import PLACE, counted, moment_of, number_text, time_text
 from tidemark.migrate.here import Here, Usage
 from tidemark.migrate.mail import Result
 from tidemark.migrate.tidemark import Tidemark
@@ -63,13 +63,14 @@ class Restoring:
             if self.options.into and not self.options.folder:
                 back.annotations("")
         if self.options.flags:
-            say("%s: reset the flags of %d messages to their state at %s"
-                % (name, result.changed, time_text(at)))
+            say("%s: reset the flags of %s to their state at %s"
+                % (name, counted(result.changed, "message", "messages"), time_text(at)))
         if only_flags:
             return result
-        say("%s: restored %d messages as of %s%s%s" % (
-            name, result.added, time_text(at), " into " + beside[:-1] if beside else "",
-            "; %d were already present" % (result.messages - result.added)
+        say("%s: restored %s as of %s%s%s" % (
+            name, counted(result.added, "message", "messages"), time_text(at),
+            " into " + beside[:-1] if beside else "",
+            "; %s already present" % counted(result.messages - result.added, "was", "were")
             if result.messages > result.added else ""))
         return result
 

@@ -142,6 +142,6 @@ class Reviving:
                 if then and some:
                     self.put_back(then, then.mailboxes()[last.name], some)
                     self.elsewhere.forget(last.name, some)
-                    say("%s: recovered the folder %s, including %s also in other folders" % (
-                        self.account, last.name, counted(len(some), "message that was",
-                                                         "messages that were")))
+                    say("%s: recovered the folder %s; %s in other folders" % (
+                        self.account, last.name, counted(len(some), "of its messages also exists",
+                                                         "of its messages also exist")))

@@ -14,7 +14,7 @@ from tidemark.backup.choose import reach
 from tidemark.backup.present import Moment
 from tidemark.backup.reviving import Reviving
 from tidemark.backup.vault import Share
-from tidemark.backup.words import time_text
+from tidemark.backup.words import counted, time_text
 from tidemark.migrate.tidemark import Tidemark
 from tidemark.imap import Refused
 from tidemark.messages import Trouble, say
@@ -201,10 +201,10 @@ class Searching:
                                      "arrived in it during that time are not in any "
                                      "backup", name, [gap])
         for name, found in sorted(gone.items()):
-            self.not_decided("no backup contains %d messages that arrived in %%s after %%s and "
-                             "were removed before %%s. Unless they were moved to another folder, "
-                             "they are lost"
-                             % sum(count for count, _ in found), name, [gap for _, gap in found])
+            messages = counted(sum(count for count, _ in found), "message", "messages")
+            self.not_decided("no backup contains %s that arrived in %%s after %%s and left that "
+                             "folder before %%s. Such messages are lost unless they were moved to "
+                             "another folder" % messages, name, [gap for _, gap in found])
 
     def not_decided(self, text: str, name: str, gaps: list[Gap]) -> None:
         self.is_sure = False

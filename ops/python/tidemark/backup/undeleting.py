@@ -94,10 +94,10 @@ class Undeleting:
         if r.result.problems or not self.is_sure:
             return "no messages were recovered"
         if r.folders:
-            return "no messages were permanently deleted from the specified folders"
+            return "there is nothing to recover in the specified folders"
         if r.drafts:
-            return "no messages were permanently deleted (drafts are searched only with --folder)"
-        return "no messages were permanently deleted"
+            return "there is nothing to recover (drafts are searched only with --folder)"
+        return "there is nothing to recover"
 
 
 def looked_at(shares: list[Share], since: float) -> str:
