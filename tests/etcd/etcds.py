@@ -208,6 +208,7 @@ class Proxy:
         self.delay = 0.0
         self.holds = threading.Event()  # something has come and is kept back
         self.socks = []
+        self.lock = threading.Lock()
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.url = "https://127.0.0.1:%d" % self.listener.getsockname()[1]
         threading.Thread(target=self._accept, daemon=True).start()
@@ -226,7 +227,12 @@ class Proxy:
             except OSError:
                 client.close()
                 continue
-            self.socks += [client, server]
+            with self.lock:  # cut() may have run while this connection was being opened
+                if self.refuse:
+                    client.close()
+                    server.close()
+                    continue
+                self.socks += [client, server]
             for args in ((client, server, "hold_requests"), (server, client, "hold_answers")):
                 threading.Thread(target=self._pump, args=args, daemon=True).start()
 
@@ -264,13 +270,14 @@ class Proxy:
             return b""
 
     def cut(self):
-        self.refuse = True
-        for s in self.socks:
+        with self.lock:
+            self.refuse = True
+            socks, self.socks = self.socks, []
+        for s in socks:
             try:
                 s.shutdown(socket.SHUT_RDWR)
             except OSError:
                 pass
-        self.socks = []
 
     def end(self):
         self.hold_answers = self.hold_requests = False
