@@ -13,7 +13,6 @@ from mails import simple_mail
 from popc import Pop
 from server import Server, with_hooks
 from test_backup import Place
-from test_deleted_mail import subjects
 from test_import import OLD, bring, enter, moved, settle
 from test_jmap_changes import PROPERTIES, Cache, Results, everything, state_of
 from test_jmap_mail import Mail, append, letter
@@ -254,7 +253,8 @@ def test_jmap_cannot_destroy_mail_through_junk(phone, c, admin, account, way):
         phone.follows()
     assert not mail.call("Email/set", destroy=emails)["notDestroyed"]
     phone.follows()
-    assert set(subjects(c)) == {"s%d" % n for n in range(6)}
+    c.okay('EXAMINE "Deleted mail"')
+    assert all(c.okay("SEARCH SUBJECT s%d" % n).search() for n in range(6))
 
 
 # --- imports

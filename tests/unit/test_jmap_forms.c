@@ -140,6 +140,14 @@ static const char *wanted_of(const char *arguments, struct email_wanted *w)
 	return email_wanted_read(j, &a, w);
 }
 
+static const struct header_wanted *header_named(const struct email_wanted *w, const char *field)
+{
+	size_t i = headers_wanted_find(&w->headers, span_str(field));
+
+	ck_assert_uint_lt(i, w->headers.count);
+	return &w->headers.at[i];
+}
+
 START_TEST(properties_of_header_fields)
 {
 	struct email_wanted w;
@@ -148,11 +156,12 @@ START_TEST(properties_of_header_fields)
 				     "\"header:x-b:all\",\"header:x-c\"]}",
 				     &w));
 	ck_assert_uint_eq(w.headers.count, 4);
-	ck_assert_uint_eq(w.headers.at[0].form, HEADER_TEXT);
-	ck_assert(w.headers.at[1].all && w.headers.at[1].form == HEADER_DATE);
-	ck_assert(span_eq(w.headers.at[1].field, span_str("X-A")));
-	ck_assert(w.headers.at[2].all && w.headers.at[2].form == HEADER_RAW);
-	ck_assert(!w.headers.at[3].all && email_wants_header(&w) && !email_wants_shape(&w));
+	ck_assert_uint_eq(header_named(&w, "Subject")->form, HEADER_TEXT);
+	ck_assert(header_named(&w, "x-a")->all && header_named(&w, "x-a")->form == HEADER_DATE);
+	ck_assert(span_eq(header_named(&w, "x-a")->field, span_str("X-A")));
+	ck_assert(header_named(&w, "x-b")->all && header_named(&w, "x-b")->form == HEADER_RAW);
+	ck_assert(!header_named(&w, "x-c")->all && email_wants_header(&w) &&
+		  !email_wants_shape(&w));
 }
 END_TEST
 
