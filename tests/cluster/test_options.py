@@ -50,8 +50,8 @@ def test_fewer_than_min_insync_take_no_changes(make_cluster):
     c = cluster.connect(1, a, select="INBOX")
     cluster.kill(2)
     cluster.wait_until(lambda s: all(len(p["followers"]) == 1 for p in s["partitions"]))
+    under_way = cluster.connect(1, a)  # after the kill, a login works only until the lease ends
     cluster.kill(3)
-    under_way = cluster.connect(1, a)
     tag = under_way.send("APPEND INBOX ", Lit(simple_mail(subject="tally 9"), plus=True))
     cluster.wait_until(lambda s: all(not p["followers"] and p["state"] == "leading"
                                      for p in s["partitions"]), ALONE_LIMIT, "read-only")
