@@ -254,7 +254,8 @@ def test_jmap_cannot_destroy_mail_through_junk(phone, c, admin, account, way):
     assert not mail.call("Email/set", destroy=emails)["notDestroyed"]
     phone.follows()
     c.okay('EXAMINE "Deleted mail"')
-    assert all(c.okay("SEARCH SUBJECT s%d" % n).search() for n in range(6))
+    found = [c.okay("SEARCH SUBJECT s%d" % n).search() for n in range(6)]
+    assert all(found) and sorted(sum(found, [])) == sorted(c.okay("SEARCH ALL").search())
 
 
 # --- imports
