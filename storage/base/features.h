@@ -44,7 +44,14 @@ enum feature {
 	FEATURE_PACE = 6,    /* limits of its own for what an account's programs do */
 	FEATURE_EMAILS = 6,  /* reads of mail as RFC 8621 sees it */
 	FEATURE_NUMBER = 6,  /* what came, changed and went says with which number */
-	PROTOCOL_NEWEST = 6, /* the highest version above */
+
+	FEATURE_REPAIR = 7,     /* nodes fetch intact copies of damaged data from each other */
+	FEATURE_ERASURE = 7,    /* deleted data is erased from all files by a deadline */
+	FEATURE_UPLOADS = 7,    /* uploads have a quota and can be deleted early */
+	FEATURE_SET_BY = 7,     /* an account records who has set each restriction */
+	FEATURE_ATOMIC_SET = 7, /* the leader evaluates a whole JMAP update */
+	FEATURE_CAUSES = 7,     /* the history records the cause of each event */
+	PROTOCOL_NEWEST = 7,    /* the highest version above */
 };
 
 /* `protocol`: the version that the cluster is finalized for. */

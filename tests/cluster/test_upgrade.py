@@ -11,7 +11,7 @@ from test_failures import STALL_LIMIT, Tally, subjects
 from test_recover import empty_etcd
 from test_sharing import box_of
 
-NOW = 6  # the protocol that this version speaks
+NOW = 7  # the protocol that this version speaks
 
 
 def protocols(cluster):
