@@ -73,7 +73,7 @@ set(CMAKE_C_FLAGS_DEBUG "-O1")
 
 pkg_check_modules(LIBS REQUIRED IMPORTED_TARGET libuv openssl zlib glib-2.0 gmime-3.0 libgsasl
 	libprotobuf-c rocksdb libmicrohttpd jansson libcurl yaml-0.1 libxxhash nanomsg libargon2 nettle
-	cjose)
+	cjose libidn2)
 find_library(ROARING roaring REQUIRED)
 find_library(CRYPT crypt REQUIRED)
 find_library(JEMALLOC jemalloc)

@@ -1,0 +1,15 @@
+/* idna.h: converts between the two spellings of an international domain name, bücher.example and
+ * xn--bcher-kva.example. The rules are those of IDNA2008 with the nontransitional mapping of
+ * UTS 46, so faß.example and fass.example are different domains. Pure; thread: any. */
+#ifndef STORAGE_BASE_IDNA_H
+#define STORAGE_BASE_IDNA_H
+
+/* Returns the ASCII spelling of a UTF-8 domain, for g_free(). An ASCII domain is returned
+ * unchanged. Returns NULL if the domain is not ASCII and has no valid ASCII spelling. */
+char *idna_to_ascii(const char *domain);
+
+/* Returns the lowercase Unicode spelling of a domain in either spelling, for g_free(). Returns NULL
+ * if the domain is not valid, for example if an "xn--" label is not the encoding of any label. */
+char *idna_to_unicode(const char *domain);
+
+#endif
