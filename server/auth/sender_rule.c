@@ -2,8 +2,10 @@
 
 #include "server/auth/account_name.h"
 #include "server/auth/mail_name.h"
+#include "server/auth/recipient_names.h"
 #include "server/config/config.h"
 #include "storage/base/limits.h"
+#include "storage/base/names.h"
 #include "storage/mail/address.h"
 
 #include <glib.h>
@@ -81,37 +83,21 @@ bool sender_matches(const char *pattern, const char *address)
 	return matches;
 }
 
-/* Returns the account names that LMTP tries for the address, in the order of lmtp_rcpt.c. */
-static GPtrArray *claimants_of(const struct config *c, const char *address)
-{
-	char *plain = without_detail(address);
-	const char *forms[] = { address, plain };
-	GPtrArray *names = g_ptr_array_new_with_free_func(g_free);
-
-	for (size_t i = 0; i < G_N_ELEMENTS(forms); i++) {
-		size_t local_bytes = strcspn(forms[i], "@");
-
-		g_ptr_array_add(names, g_strdup(forms[i]));
-		if (is_local_domain(c, forms[i] + local_bytes + 1))
-			g_ptr_array_add(names, g_strndup(forms[i], local_bytes));
-	}
-	g_free(plain);
-	return names;
-}
-
-/* Returns the claimants that precede `account`, or NULL if `account` is not a claimant. */
+/* Returns the names that precede `account` among the address's recipient names, or NULL if
+ * `account` is not one of them. */
 static char **claimants_before(const struct config *c, const char *account, const char *address)
 {
-	GPtrArray *names = claimants_of(c, address);
-	guint position = 0;
+	const char *at = strchr(address, '@');
+	struct recipient_names names =
+		recipient_names_of(span_of(address, (size_t)(at - address)), span_str(at + 1),
+				   is_local_domain(c, at + 1));
+	char **before = NULL;
 
-	if (!g_ptr_array_find_with_equal_func(names, account, g_str_equal, &position)) {
-		g_ptr_array_unref(names);
-		return NULL;
-	}
-	g_ptr_array_set_size(names, (gint)position);
-	g_ptr_array_add(names, NULL);
-	return (char **)g_ptr_array_free(names, FALSE);
+	for (size_t i = 0; before == NULL && i < names.count; i++)
+		if (strcmp(names.at[i], account) == 0)
+			before = names_copy(names.at, i);
+	recipient_names_free(&names);
+	return before;
 }
 
 char **sender_rivals(const struct config *c, const char *account, char *const *assigned,

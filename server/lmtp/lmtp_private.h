@@ -3,13 +3,13 @@
 #ifndef SERVER_LMTP_LMTP_PRIVATE_H
 #define SERVER_LMTP_LMTP_PRIVATE_H
 
+#include "server/auth/recipient_names.h"
 #include "server/dialog/dialog.h"
 #include "server/lmtp/lmtp.h"
 #include "server/lmtp/lmtp_delivery.h"
 #include "server/lmtp/lmtp_parse.h"
 
 enum {
-	CANDIDATES_MAX = 4,
 	VERBS = LMTP_UNKNOWN + 1,
 	SCRIPTS_MAX_BYTES = 16 << 20, /* of all recipients of a message */
 };
@@ -35,9 +35,7 @@ enum session_state { COMMAND, IN_DATA, IN_CHUNK };
 
 /* Whose mail is it? The accounts that may be meant, the most exact first. */
 struct candidates {
-	struct buf names[CANDIDATES_MAX]; /* normalised, with a NUL behind */
-	bool with_folder[CANDIDATES_MAX]; /* user+folder was taken apart for it */
-	size_t count;
+	struct recipient_names names;
 	size_t at; /* the one that is looked up */
 	struct buf address;
 	struct buf folder; /* with a NUL behind */

@@ -1,6 +1,5 @@
 /* lmtp_rcpt.c: RCPT: whose mail is it? What may be meant by an address is asked for, account by
  * account, the most exact first. */
-#include "server/auth/account_name.h"
 #include "server/auth/auth.h"
 #include "server/auth/mail_name.h"
 #include "server/auth/newcomer.h"
@@ -11,44 +10,15 @@
 #include "storage/base/limits.h"
 #include "storage/base/mem.h"
 
-#include <assert.h>
 #include <glib.h>
 #include <stdlib.h>
 
 void lmtp_candidates_free(struct candidates *c)
 {
-	for (size_t i = 0; i < CANDIDATES_MAX; i++)
-		buf_free(&c->names[i]);
+	recipient_names_free(&c->names);
 	buf_free(&c->address);
 	buf_free(&c->folder);
 	*c = (struct candidates){ 0 };
-}
-
-static void add_candidate(struct candidates *c, struct span name, bool with_folder)
-{
-	struct buf *to = &c->names[c->count];
-
-	assert(c->count < CANDIDATES_MAX);
-	if (account_name_normalise(name, to) < 0)
-		return; /* no account can be called so */
-	buf_putc(to, '\0');
-	c->with_folder[c->count++] = with_folder;
-}
-
-static void add_candidates(struct candidates *c, struct span local, struct span domain,
-			   bool with_folder, bool whole_only)
-{
-	struct buf whole = { 0 };
-
-	if (domain.bytes != 0) {
-		buf_put_span(&whole, local);
-		buf_putc(&whole, '@');
-		buf_put_span(&whole, domain);
-		add_candidate(c, buf_span(&whole), with_folder);
-		buf_free(&whole);
-	}
-	if (domain.bytes == 0 || !whole_only)
-		add_candidate(c, local, with_folder);
 }
 
 /* A folder that can not be one is left away: then it is INBOX. */
@@ -75,20 +45,17 @@ static bool is_ours(const struct lmtp *lm, struct span domain)
 	return mail_domains_has(&ours, domain);
 }
 
-/* joe+lists@example.org: the accounts joe+lists@example.org, joe+lists, joe@example.org, joe. */
-static void find_candidates(struct candidates *c, const struct lmtp_address *a, bool whole_only)
+static void find_candidates(struct candidates *c, const struct lmtp_address *a,
+			    bool is_local_domain)
 {
 	struct buf local = { 0 };
 
 	lmtp_put_local(&local, a);
 	buf_put_span(&c->address, a->whole);
-	add_candidates(c, buf_span(&local), a->domain, false, whole_only);
+	c->names = recipient_names_of(buf_span(&local), a->domain, is_local_domain);
 	const char *plus = local.bytes == 0 ? NULL : memchr(local.at, '+', local.bytes);
-	if (plus != NULL) {
-		size_t n = (size_t)(plus - local.at);
-		set_folder(c, span_of(plus + 1, local.bytes - n - 1));
-		add_candidates(c, span_of(local.at, n), a->domain, true, whole_only);
-	}
+	if (plus != NULL)
+		set_folder(c, span_of(plus + 1, local.bytes - (size_t)(plus - local.at) - 1));
 	buf_free(&local);
 }
 
@@ -109,7 +76,7 @@ static void look_up(struct lmtp_session *s)
 		r->account_row->entry = script_list;
 	if (sends_replies(s))
 		r->account_row->or_entry = away;
-	r->account = c->names[c->at].at;
+	r->account = c->names.at[c->at];
 	r->room_for = s->size;
 	dialog_send_read(&s->dialog, on_account);
 }
@@ -127,10 +94,10 @@ static char *folder_of(const struct candidates *c)
 static void add_recipient(struct lmtp_session *s, bool full)
 {
 	struct candidates *c = &s->lookup;
-	bool has_folder = c->with_folder[c->at] && c->folder.bytes != 0;
+	bool has_folder = c->at >= c->names.with_detail && c->folder.bytes != 0;
 	char *folder = has_folder ? folder_of(c) : NULL;
 	struct lmtp_recipient *r =
-		lmtp_recipient_new(buf_span(&c->address), c->names[c->at].at, c->id, folder, full);
+		lmtp_recipient_new(buf_span(&c->address), c->names.at[c->at], c->id, folder, full);
 
 	g_free(folder);
 	lmtp_recipient_set_names(r, c->style);
@@ -155,7 +122,7 @@ static void looked_up(struct lmtp_session *s, const char *answer)
 
 static void try_next(struct lmtp_session *s)
 {
-	if (++s->lookup.at < s->lookup.count)
+	if (++s->lookup.at < s->lookup.names.count)
 		look_up(s);
 	else
 		looked_up(s, "550 5.1.1 no such account");
@@ -164,13 +131,13 @@ static void try_next(struct lmtp_session *s)
 static void on_newcomer(void *data, enum newcomer how, const char *account)
 {
 	struct lmtp_session *s = lmtp_session_of(data);
-	struct buf *name = &s->lookup.names[s->lookup.at];
+	char **name = &s->lookup.names.at[s->lookup.at];
 
 	if (!dialog_is_heard(&s->dialog)) {
 		dialog_go_on(&s->dialog);
 	} else if (how == NEWCOMER_HERE) {
-		buf_reset(name);
-		buf_put(name, account, strlen(account) + 1);
+		g_free(*name);
+		*name = g_strdup(account);
 		look_up(s);
 	} else if (how == NEWCOMER_UNKNOWN) {
 		try_next(s);
@@ -207,7 +174,7 @@ static void accept_recipient(struct lmtp_session *s, bool full, bool scripts)
 		looked_up(s, "250 2.1.5 ok");
 	} else {
 		const struct scripts_wish wish = { .verb = SCRIPTS_GET_ACTIVE,
-						   .account = c->names[c->at].at,
+						   .account = c->names.at[c->at],
 						   .with_away = sends_replies(s) };
 
 		dialog_wait(&s->dialog);
@@ -243,7 +210,7 @@ static void on_account(struct dialog *d, const Tm__ReadFrame *f)
 		try_next(s);
 	} else { /* another server may know it */
 		dialog_wait(d);
-		newcomer_find(users, d->client.front, c->names[c->at].at, &asker);
+		newcomer_find(users, d->client.front, c->names.at[c->at], &asker);
 	}
 }
 
@@ -258,8 +225,8 @@ void lmtp_run_rcpt(struct lmtp_session *s, const struct lmtp_command *c)
 	} else if (!s->utf8 && lmtp_has_8bit(c->address.whole)) {
 		lmtp_reply(s, "553 5.6.7 address requires the SMTPUTF8 parameter of MAIL");
 	} else {
-		find_candidates(&s->lookup, &c->address, !is_ours(lmtp_of(s), c->address.domain));
-		if (s->lookup.count == 0) {
+		find_candidates(&s->lookup, &c->address, is_ours(lmtp_of(s), c->address.domain));
+		if (s->lookup.names.count == 0) {
 			lmtp_candidates_free(&s->lookup);
 			lmtp_reply(s, "550 5.1.1 no such account");
 			return;

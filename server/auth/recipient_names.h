@@ -1,0 +1,27 @@
+/* recipient_names.h: the account names that a mail address can stand for, in order of precedence.
+ * The first of these accounts that exists receives the address's mail, and may send from it.
+ * Pure; thread: any. */
+#ifndef SERVER_AUTH_RECIPIENT_NAMES_H
+#define SERVER_AUTH_RECIPIENT_NAMES_H
+
+#include "storage/base/bytes.h"
+
+#include <stdbool.h>
+
+enum { RECIPIENT_NAMES_MAX = 4 };
+
+struct recipient_names {
+	char *at[RECIPIENT_NAMES_MAX]; /* normalised; owned */
+	size_t count;
+	size_t with_detail; /* the names before this index keep the address's +detail suffix */
+};
+
+/* Returns joe+lists@example.org, joe+lists, joe@example.org and joe for joe+lists@example.org,
+ * except for invalid names. `local` is unquoted, and `domain` may be empty. The names without the
+ * domain are included only if `is_local_domain` is true or `domain` is empty. */
+struct recipient_names recipient_names_of(struct span local, struct span domain,
+					  bool is_local_domain);
+/* Frees the names and leaves an empty list. */
+void recipient_names_free(struct recipient_names *names);
+
+#endif
