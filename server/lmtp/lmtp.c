@@ -223,9 +223,6 @@ static void reply_fault(struct lmtp_session *s, const struct lmtp_command *c)
 		return;
 	case LMTP_BAD_PARAMETER: reply_bad(s, "501 5.5.4 invalid parameter"); return;
 	case LMTP_UNKNOWN_PARAMETER: reply_bad(s, "555 5.5.4 unknown parameter"); return;
-	case LMTP_NEEDS_UTF8:
-		reply_bad(s, "553 5.6.7 address requires the SMTPUTF8 parameter");
-		return;
 	}
 }
 

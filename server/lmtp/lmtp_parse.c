@@ -38,14 +38,6 @@ static bool take_number(struct span s, uint64_t *ret)
 	return true;
 }
 
-bool lmtp_has_8bit(struct span s)
-{
-	for (size_t i = 0; i < s.bytes; i++)
-		if ((unsigned char)s.at[i] >= 0x80)
-			return true;
-	return false;
-}
-
 static bool is_control(char c)
 {
 	return (unsigned char)c < 0x20 || c == 0x7f;
@@ -221,9 +213,6 @@ static void parse_path(struct span args, const char *word, struct lmtp_command *
 	}
 	if (c->fault == LMTP_FINE && c->verb == LMTP_RCPT && c->address.whole.bytes == 0)
 		c->fault = LMTP_BAD_ADDRESS;
-	if (c->fault == LMTP_FINE && c->verb == LMTP_MAIL && !c->utf8 &&
-	    lmtp_has_8bit(c->address.whole))
-		c->fault = LMTP_NEEDS_UTF8;
 }
 
 static void parse_bdat(struct span args, struct lmtp_command *c)

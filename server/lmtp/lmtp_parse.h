@@ -34,7 +34,6 @@ enum lmtp_fault {
 	LMTP_BAD_ADDRESS,       /* 501 5.1.3, of a sender 5.1.7 */
 	LMTP_BAD_PARAMETER,     /* 501 5.5.4: a known parameter with a wrong value, or twice */
 	LMTP_UNKNOWN_PARAMETER, /* 555 5.5.4 */
-	LMTP_NEEDS_UTF8,        /* 553 5.6.7: 8-bit without SMTPUTF8 */
 };
 
 /* An address; the spans point into the line. */
@@ -60,8 +59,6 @@ struct lmtp_command {
 /* Understand a line. Never fails: see `fault`. */
 void lmtp_parse_command(struct span line, struct lmtp_command *ret);
 
-/* Are there octets above 127 in it? */
-bool lmtp_has_8bit(struct span s);
 /* The local part without quotes and backslashes. */
 void lmtp_put_local(struct buf *out, const struct lmtp_address *a);
 

@@ -222,8 +222,6 @@ void lmtp_run_rcpt(struct lmtp_session *s, const struct lmtp_command *c)
 		lmtp_reply(s, "503 5.5.1 message transfer already started");
 	} else if (s->recipient_count >= LMTP_RECIPIENTS_MAX) {
 		lmtp_reply(s, "452 4.5.3 too many recipients");
-	} else if (!s->utf8 && lmtp_has_8bit(c->address.whole)) {
-		lmtp_reply(s, "553 5.6.7 address requires the SMTPUTF8 parameter of MAIL");
 	} else {
 		find_candidates(&s->lookup, &c->address, is_ours(lmtp_of(s), c->address.domain));
 		if (s->lookup.names.count == 0) {

@@ -361,6 +361,19 @@ def test_every_reply_has_an_enhanced_code(lmtp, account):
 
 
 @pytest.mark.tidemark_only
+@pytest.mark.tidemark_only
+def test_utf8_addresses_need_no_parameter(lmtp, connect, account):
+    """Postfix passes them on if its own client sent no SMTPUTF8."""
+    m = lmtp()
+    m.lhlo()
+    _, (reply,) = m.deliver([account.name + "+grüße"], MAIL, sender="jürgen@far.test")
+    assert reply.code == 250
+    c = connect(account)
+    c.select()
+    (_, items), = c.okay("FETCH 1 BODY.PEEK[]").fetches()
+    assert items["BODY[]"].startswith("Return-Path: <jürgen@far.test>".encode())
+
+
 def test_smtputf8_address(lmtp, admin, connect):
     name = "jörg" + uuid.uuid4().hex[:8]
     admin.add(name, "pw")

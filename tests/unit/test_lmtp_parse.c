@@ -57,7 +57,7 @@ START_TEST(mail)
 	ck_assert_int_eq(parse("MAIL FROM:<a@b> SMTPUTF8").fault, LMTP_FINE);
 	ck_assert(parse("MAIL FROM:<\xc3\xa4@b> SMTPUTF8").utf8);
 	ck_assert_int_eq(parse("MAIL FROM:<\xc3\xa4@b> SMTPUTF8").fault, LMTP_FINE);
-	ck_assert_int_eq(parse("MAIL FROM:<\xc3\xa4@b>").fault, LMTP_NEEDS_UTF8);
+	ck_assert_int_eq(parse("MAIL FROM:<\xc3\xa4@b>").fault, LMTP_FINE);
 
 	static const struct {
 		const char *line;
