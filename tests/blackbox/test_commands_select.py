@@ -196,3 +196,13 @@ def test_select_of_a_noselect_parent_is_no(c):
     parent = names.get("parent", names.get(b"parent"))
     if parent and any(f.lower() in (r"\noselect", r"\nonexistent") for f in parent):
         assert c.cmd("SELECT parent").no
+
+
+def test_expunging_a_recent_message_updates_the_count(connect, account):
+    c = connect(account)
+    for _ in range(2):
+        c.okay("APPEND INBOX {14+}\r\nSubject: x\r\n\r\n")
+    assert c.select().one("RECENT").number == 2
+    c.okay("STORE 1 +FLAGS.SILENT (\\Deleted)")
+    assert [(u.number, u.name) for u in c.okay("EXPUNGE").untagged] == [(1, "EXPUNGE"),
+                                                                        (1, "RECENT")]

@@ -163,7 +163,7 @@ def test_flags_and_expunges_between_commands(two, fill):
     assert got.number == 2 and got.items["UID"] == 2
     assert {"\\Deleted", "mine"} <= set(got.items["FLAGS"])
     b.okay("EXPUNGE")
-    assert hear(a, "EXPUNGE")[-1].number == 2
+    assert [(r.number, r.name) for r in hear(a, "RECENT")] == [(2, "EXPUNGE"), (2, "RECENT")]
     quiet(a)
 
 

@@ -223,7 +223,7 @@ def test_expunge_is_held_for_numbers(pair):
     assert not a.okay("UID SORT (ARRIVAL) UTF-8 1:3").has("EXPUNGE")
     r = a.okay("UID SORT (ARRIVAL) UTF-8 ALL")
     assert r.expunged() == [1] and r.sorted() == [2, 3]
-    assert [u.name for u in r.untagged] == ["EXPUNGE", "SORT"]
+    assert [u.name for u in r.untagged if u.name != "RECENT"] == ["EXPUNGE", "SORT"]
 
 
 def test_new_mail_is_announced_and_sorted(pair):

@@ -107,7 +107,8 @@ START_TEST(renames_inbox_by_moving)
 	say(c, "a SELECT INBOX\r\n");
 	fake_conn_take(c);
 	talk(c, "b RENAME INBOX old\r\n",
-	     "* 3 EXPUNGE\r\n* 2 EXPUNGE\r\n* 1 EXPUNGE\r\nb OK RENAME completed\r\n");
+	     "* 3 EXPUNGE\r\n* 2 EXPUNGE\r\n* 1 EXPUNGE\r\n* 0 RECENT\r\nb OK RENAME "
+	     "completed\r\n");
 	talk(c, "d STATUS old (MESSAGES)\r\n",
 	     "* STATUS old (MESSAGES 3)\r\nd OK STATUS completed\r\n");
 }

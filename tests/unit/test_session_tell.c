@@ -75,7 +75,7 @@ START_TEST(follows_the_table)
 		ck_assert_str_eq(got, want.at);
 	}
 	if (k->own != NULL && !k->expunge)
-		talk(c, "b NOOP\r\n", "* 1 EXPUNGE\r\nb OK NOOP completed\r\n");
+		talk(c, "b NOOP\r\n", "* 1 EXPUNGE\r\n* 3 RECENT\r\nb OK NOOP completed\r\n");
 	buf_free(&want);
 	buf_free(&line);
 }
@@ -103,7 +103,7 @@ START_TEST(highestmodseq_stays_below_what_is_held)
 	     "* 3 FETCH (UID 3 FLAGS (\\Recent \\Flagged) MODSEQ (6))\r\n"
 	     "a OK [HIGHESTMODSEQ 4] FETCH completed\r\n");
 	talk(c, "b STATUS INBOX (HIGHESTMODSEQ)\r\n",
-	     "* VANISHED 1\r\n* STATUS INBOX (HIGHESTMODSEQ 6)\r\n"
+	     "* VANISHED 1\r\n* 2 RECENT\r\n* STATUS INBOX (HIGHESTMODSEQ 6)\r\n"
 	     "b OK [HIGHESTMODSEQ 6] STATUS completed\r\n");
 	talk(c, "c NOOP\r\n", "c OK NOOP completed\r\n");
 }
@@ -121,7 +121,8 @@ START_TEST(highestmodseq_is_just_below_what_is_held)
 	     "* 2 FETCH (UID 2 FLAGS (\\Draft \\Recent) MODSEQ (5))\r\n"
 	     "* 3 FETCH (UID 3 FLAGS (\\Recent \\Flagged) MODSEQ (7))\r\n"
 	     "a OK [HIGHESTMODSEQ 5] FETCH completed\r\n");
-	talk(c, "b NOOP\r\n", "* VANISHED 1\r\nb OK [HIGHESTMODSEQ 7] NOOP completed\r\n");
+	talk(c, "b NOOP\r\n",
+	     "* VANISHED 1\r\n* 2 RECENT\r\nb OK [HIGHESTMODSEQ 7] NOOP completed\r\n");
 }
 END_TEST
 
@@ -150,7 +151,7 @@ START_TEST(gone_messages)
 	     "* 2 FETCH (UID 2)\r\n* 1 FETCH (UID 1)\r\n"
 	     "b OK [EXPUNGEISSUED] Some of the messages no longer exist\r\n");
 	talk(c, "c COPY 1:2 INBOX\r\n",
-	     "* 1 EXPUNGE\r\n"
+	     "* 1 EXPUNGE\r\n* 2 RECENT\r\n"
 	     "c NO [EXPUNGEISSUED] Some of the messages no longer exist\r\n");
 	world_expunge("INBOX", 2);
 	talk(c, "d UID COPY 2:3 INBOX\r\n",
@@ -179,7 +180,8 @@ START_TEST(old_session_gets_the_full_set)
 	world_flag("INBOX", 3, "\\Seen");
 	world_unload("INBOX");
 	talk(c, "a NOOP\r\n",
-	     "* VANISHED 2\r\n* 2 FETCH (UID 3 FLAGS (\\Seen \\Recent) MODSEQ (6))\r\n"
+	     "* VANISHED 2\r\n* 2 RECENT\r\n* 2 FETCH (UID 3 FLAGS (\\Seen \\Recent) MODSEQ "
+	     "(6))\r\n"
 	     "a OK NOOP completed\r\n");
 }
 END_TEST
@@ -208,7 +210,7 @@ START_TEST(idle_tells_at_once)
 	expect(c, "* 4 EXISTS\r\n* 4 RECENT\r\n");
 	world_expunge("INBOX", 1);
 	fake_run();
-	expect(c, "* VANISHED 1\r\n");
+	expect(c, "* VANISHED 1\r\n* 3 RECENT\r\n");
 	talk(c, "DONE\r\n", "a OK [HIGHESTMODSEQ 7] IDLE completed\r\n");
 	world_append("INBOX", "", "z");
 	fake_run();

@@ -59,13 +59,16 @@ static void put_expunge(void *data, seqno n)
 	buf_puts(out, " EXPUNGE\r\n");
 }
 
-void tell_held(struct session *s)
+/* Returns true if the number of recent messages has changed. */
+static bool put_held(struct session *s)
 {
 	struct view *v = &s->selected.view;
 	struct uidset *gone = &session_scratch(s)->sync_set;
 
 	if (!view_holds(v))
-		return;
+		return false;
+	uint32_t recent = tell_recent_count(s);
+
 	contexts_tell_gone(s, view_held(v));
 	if (s->qresync) {
 		view_tell_vanished(v, gone);
@@ -75,6 +78,13 @@ void tell_held(struct session *s)
 	}
 	uidset_subtract(&s->selected.recent, gone);
 	uidset_subtract(&s->saved, gone);
+	return tell_recent_count(s) != recent;
+}
+
+void tell_held(struct session *s)
+{
+	if (put_held(s))
+		tell_recent(s);
 }
 
 static int take_gone(struct session *s, const Tm__Changes *ch)
@@ -246,7 +256,7 @@ int tell_changes(struct session *s, const Tm__Changes *ch)
 	struct selected *sel = &s->selected;
 	struct command *c = s->command;
 	plain_then *before_rows = s->sync.before_rows;
-	bool grew = false;
+	bool grew = false, lost_recent = false;
 	int rc;
 
 	contexts_note_changes(s, ch);
@@ -255,15 +265,15 @@ int tell_changes(struct session *s, const Tm__Changes *ch)
 		tell_names(s, ch);
 	rc = take_gone(s, ch);
 	if (rc == OK && c->tells == TELLS_ALL)
-		tell_held(s);
+		lost_recent = put_held(s);
 	if (rc == OK)
 		rc = take_new(s, ch, &grew);
 	if (rc < 0)
 		return rc;
-	if (grew) {
+	if (grew)
 		tell_exists(s);
+	if (grew || lost_recent)
 		tell_recent(s);
-	}
 	view_advance(&sel->view, (modseq){ ch->highestmodseq }, ch->uidnext);
 	if (ch->renumbered) {
 		response_ok_number(session_out(s), "UIDVALIDITY", ch->uidvalidity, "Renamed");

@@ -11,7 +11,8 @@
  * what is not stays held. ERR_CORRUPT if the answer contradicts itself. */
 int tell_changes(struct session *s, const Tm__Changes *changes);
 
-/* What is held, as VANISHED or EXPUNGE; "$" and \Recent lose it. */
+/* What is held, as VANISHED or EXPUNGE; "$" and \Recent lose it. RECENT follows if the
+ * number of recent messages has changed. */
 void tell_held(struct session *s);
 /* FLAGS and PERMANENTFLAGS. */
 void tell_names(struct session *s, const Tm__Changes *changes);
