@@ -114,16 +114,40 @@ static bool is_odd(struct config_reader *r, const char *path)
 
 /* ---- values ---- */
 
-static void take(struct config_reader *r, const struct option *o)
+static void take_text(struct config_reader *r, const struct option *o, struct span text,
+		      yaml_mark_t at)
 {
 	struct buf why = { 0 };
 
-	if (option_take(o, scalar(r), is_plain(r), r->c, &why) < 0) {
+	if (option_take(o, text, is_plain(r), r->c, &why) < 0) {
 		buf_putc(&why, '\0');
-		config_tell_option(r, mark(r), o, why.at);
+		config_tell_option(r, at, o, why.at);
+	} else {
+		const char *doubt = option_doubt(o, text, r->c);
+
+		if (doubt != NULL)
+			config_tell_doubt(r, at, o, text, doubt);
 	}
 	buf_free(&why);
+}
+
+static void take(struct config_reader *r, const struct option *o)
+{
+	take_text(r, o, scalar(r), mark(r));
 	drop(r);
+}
+
+/* Adds the values in `text`, such as "a, b", to a list option. */
+static void take_values(struct config_reader *r, const struct option *o, struct span text,
+			yaml_mark_t at, bool is_item)
+{
+	struct span rest = o->has_blanks ? text : text_with_plain_spaces(&r->c->arena, text);
+	struct span value = option_next_value(o, &rest, is_item);
+
+	if (value.bytes == 0)
+		take_text(r, o, value, at); /* reports the missing value */
+	for (; value.bytes != 0; value = option_next_value(o, &rest, is_item))
+		take_text(r, o, value, at);
 }
 
 static struct config_place place_of(yaml_mark_t at)
@@ -208,7 +232,9 @@ static void take_list(struct config_reader *r, const struct option *o)
 	else
 		((struct config_listens *)option_at(o, r->c))->count = 0;
 	if (is(r, YAML_SCALAR_EVENT)) {
-		take(r, o);
+		take_values(r, o, scalar(r), mark(r), false);
+		r->open_list = o;
+		drop(r);
 		return;
 	}
 	drop(r);
@@ -216,7 +242,8 @@ static void take_list(struct config_reader *r, const struct option *o)
 		if (is_odd(r, o->path))
 			continue;
 		if (r->event.type == YAML_SCALAR_EVENT) {
-			take(r, o);
+			take_values(r, o, scalar(r), mark(r), true);
+			drop(r);
 		} else {
 			config_tell_option(r, mark(r), o,
 					   "has a list item that is not a single value");
@@ -288,6 +315,26 @@ static bool first_group(struct config_reader *r, const char *path)
 
 static void read_group(struct config_reader *r, const char *group);
 
+/* YAML reads b in "{domains: a, b}" as a key without a value, but b continues the list. The key is
+ * the present event. */
+static void read_unknown_key(struct config_reader *r, const char *group, const char *path,
+			     const struct option *list)
+{
+	struct span key = arena_copy(&r->c->arena, scalar(r));
+	yaml_mark_t at = mark(r);
+	size_t end = r->event.end_mark.index;
+
+	drop(r);
+	if (list != NULL && is_null(r) && scalar(r).bytes == 0 &&
+	    !text_has_colon_at(r->text, end)) {
+		take_values(r, list, key, at, true);
+		r->open_list = list;
+	} else {
+		config_tell_unknown(r, at, group, path);
+	}
+	skip(r);
+}
+
 /* The key is the present event; its value follows. */
 static void read_key(struct config_reader *r, const char *group)
 {
@@ -298,7 +345,9 @@ static void read_key(struct config_reader *r, const char *group)
 	assert(n >= 0 && n < PATH_MAX_BYTES);
 	bool dotted = memchr(key.at, '.', key.bytes) != NULL;
 	const struct option *o = dotted ? NULL : option_find(path);
+	const struct option *list = r->open_list;
 
+	r->open_list = NULL;
 	if (o != NULL && first_time(r, o, mark(r))) {
 		drop(r);
 		read_value(r, o);
@@ -313,8 +362,10 @@ static void read_key(struct config_reader *r, const char *group)
 			skip(r);
 		return;
 	}
-	if (o == NULL)
-		config_tell_unknown(r, mark(r), group, path);
+	if (o == NULL) {
+		read_unknown_key(r, group, path, list);
+		return;
+	}
 	drop(r);
 	skip(r);
 }
@@ -348,6 +399,7 @@ static void read_group(struct config_reader *r, const char *group)
 		skip(r);
 		skip(r);
 	}
+	r->open_list = NULL;
 	drop(r);
 }
 
@@ -455,11 +507,13 @@ int config_parse(struct span text, const char *name, struct config *ret, struct 
 	if (r.error_count == 0) {
 		set_hostname(c);
 		keep_places(c, &r);
+		c->doubts = arena_copy(&c->arena, buf_span(&r.doubts));
 		*ret = *c;
 		ret->arena.pb.allocator_data = &ret->arena;
 	} else {
 		arena_free(&c->arena);
 	}
+	buf_free(&r.doubts);
 	free(c);
 	return r.error_count == 0 ? OK : ERR_BAD_INPUT;
 }

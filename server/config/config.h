@@ -64,6 +64,7 @@ enum config_mechanism {
 struct config {
 	struct arena arena;
 	const struct config_place *places; /* config_where() */
+	struct span doubts;                /* one line for each value that is probably a mistake */
 
 	const char *data;     /* the data directory */
 	const char *hostname; /* in greetings and Received; default: the machine's */
@@ -219,7 +220,7 @@ void config_free(struct config *c);
  * is a valid configuration itself. */
 void config_print_example(struct buf *out);
 
-/* What is allowed and hardly meant: one line for each; returns how many. */
+/* What is allowed and hardly meant, including `doubts`: one line for each; returns how many. */
 size_t config_warn(const struct config *c, struct buf *lines);
 
 /* A reload (SIGHUP) may change only some options. Append one line for each option that differs

@@ -49,6 +49,17 @@ void config_tell_option(struct config_reader *r, yaml_mark_t at, const struct op
 	buf_free(&line);
 }
 
+void config_tell_doubt(struct config_reader *r, yaml_mark_t at, const struct option *o,
+		       struct span text, const char *doubt)
+{
+	size_t from = r->doubts.bytes;
+
+	buf_printf(&r->doubts, "%s:%zu:%zu: %s: \"%.*s\" %s", r->name, at.line + 1, at.column + 1,
+		   o->path, (int)text.bytes, text.at, doubt);
+	clean(&r->doubts, from);
+	buf_putc(&r->doubts, '\n');
+}
+
 void config_tell_unknown(struct config_reader *r, yaml_mark_t at, const char *group,
 			 const char *path)
 {

@@ -75,8 +75,9 @@ void config_print_example(struct buf *out)
 	put_comment(out, "",
 		    "The configuration of tidemarkd, in YAML: every option with its default and "
 		    "the allowed values. Only `data` is required. Sizes take the units K, M, G, T "
-		    "(powers of 1024), and durations take ms, s, m, h, d. `tidemarkd --config FILE "
-		    "--check` validates a file.");
+		    "(powers of 1024), and durations take ms, s, m (minutes), h, d. Lists are "
+		    "written as [a, b] or as a, b. `tidemarkd --config FILE --check` "
+		    "validates a file.");
 	buf_putc(out, '\n');
 	for (size_t i = 0; i < option_count; i++) {
 		struct span group = group_of(&options[i]);

@@ -20,7 +20,9 @@ struct config_reader {
 	struct config *c;
 	struct buf *errors;
 	size_t error_count;
-	yaml_mark_t seen[OPTIONS_MAX]; /* where each option was set; line UINT_MAX: not yet */
+	struct buf doubts;              /* becomes config.doubts */
+	const struct option *open_list; /* set by the previous key from a scalar, or NULL */
+	yaml_mark_t seen[OPTIONS_MAX];  /* where each option was set; line UINT_MAX: not yet */
 	struct {
 		char path[PATH_MAX_BYTES];
 		size_t line;
@@ -35,6 +37,9 @@ void config_tell(struct config_reader *r, yaml_mark_t at, const char *path, cons
 /* With what is allowed. */
 void config_tell_option(struct config_reader *r, yaml_mark_t at, const struct option *o,
 			const char *what);
+/* Records a warning about the accepted value `text`. */
+void config_tell_doubt(struct config_reader *r, yaml_mark_t at, const struct option *o,
+		       struct span text, const char *doubt);
 void config_tell_unknown(struct config_reader *r, yaml_mark_t at, const char *group,
 			 const char *path);
 /* False: there is no odd space in this line. */

@@ -67,6 +67,28 @@ void text_place(struct span text, size_t offset, size_t *ret_line, size_t *ret_c
 	}
 }
 
+struct span text_with_plain_spaces(struct arena *a, struct span text)
+{
+	char *copy = arena_strdup(a, text);
+
+	for (char *at = copy; (at = strstr(at, "\xc2\xa0")) != NULL;)
+		at[0] = at[1] = ' ';
+	return span_of(copy, text.bytes);
+}
+
+bool text_has_colon_at(struct span text, size_t index)
+{
+	size_t characters = 0;
+
+	for (size_t i = 0; i < text.bytes; i++) {
+		if (((unsigned char)text.at[i] & 0xc0) == 0x80)
+			continue;
+		if (characters++ >= index && text.at[i] != ' ')
+			return text.at[i] == ':';
+	}
+	return false;
+}
+
 /* Its first byte; NULL: there are not so many lines. */
 static const char *line_at(struct span text, size_t line)
 {

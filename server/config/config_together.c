@@ -136,6 +136,9 @@ size_t config_warn(const struct config *c, struct buf *lines)
 {
 	size_t count = warn_of_tokens(c, lines);
 
+	buf_put_span(lines, c->doubts);
+	for (size_t i = 0; i < c->doubts.bytes; i++)
+		count += c->doubts.at[i] == '\n';
 	if (c->delivery.recipients == CONFIG_RECIPIENTS_WHOLE_ADDRESS ||
 	    c->delivery.domains.count > 0)
 		return count;

@@ -6,18 +6,28 @@
 
 #include <stdint.h>
 
-/* Those that have begun count. */
-static inline uint32_t days_of_ms(uint64_t ms)
-{
-	const uint64_t day_ms = 86400 * 1000;
+enum { RETENTION_MAX_DAYS = 36500 };
 
-	return (uint32_t)((ms + day_ms - 1) / day_ms);
+/* Retention is counted in days, so such a period is a mistake, such as 6m for six months. */
+static inline bool retention_is_too_short(uint64_t ms)
+{
+	return ms != 0 && ms < UINT64_C(3600) * 1000;
+}
+
+/* Returns a configured retention period in days, rounded up. A period that is too short becomes the
+ * longest one, which deletes nothing. Unlike 0, it leaves the folder for deleted mail enabled. */
+static inline uint32_t retention_days(uint64_t ms)
+{
+	const uint64_t day_ms = UINT64_C(86400) * 1000;
+
+	return retention_is_too_short(ms) ? RETENTION_MAX_DAYS
+					  : (uint32_t)((ms + day_ms - 1) / day_ms);
 }
 
 /* In days; 0: there is no mailbox for it. `own`: as the account has it in its AccountRow. */
 static inline uint32_t kept_days(const struct config *c, uint32_t own)
 {
-	return own != 0 ? own - 1 : days_of_ms(c->accounts.keep_deleted_ms);
+	return own != 0 ? own - 1 : retention_days(c->accounts.keep_deleted_ms);
 }
 
 #endif

@@ -205,12 +205,12 @@ const struct option options[] = {
 		 "sieve.after, and the account's active script. Requires the package "
 		 "dovecot-sieve." },
 	{ "sieve.before", OPTION_STRINGS, AT(sieve.before), .max = CONFIG_LIST_MAX, .prefix = "/",
-	  .preset = "[]", .reloadable = true,
+	  .has_blanks = true, .preset = "[]", .reloadable = true,
 	  .doc = "Files with global scripts that run for every message, in this order, before the "
 		 "account's script. If a script files, discards or rejects a message, later "
 		 "scripts do not run." },
 	{ "sieve.after", OPTION_STRINGS, AT(sieve.after), .max = CONFIG_LIST_MAX, .prefix = "/",
-	  .preset = "[]", .reloadable = true,
+	  .has_blanks = true, .preset = "[]", .reloadable = true,
 	  .doc = "Files with global scripts that run after the account's script, for messages that "
 		 "would still be kept in INBOX." },
 	{ "sieve.mails-per-hour", OPTION_NUMBER, AT(sieve.hour_max), .max = 1000000,
@@ -499,7 +499,8 @@ const struct option options[] = {
 		 "/serving and the moment when it closes its ports: long enough for the load "
 		 "balancer to notice." },
 	{ "accounts.folders", OPTION_STRINGS, AT(accounts.folders), .max = NEW_FOLDERS_MAX,
-	  .flaw = folder_flaw, .allowed = "a name without \"/\"", .preset = "[]",
+	  .has_blanks = true, .flaw = folder_flaw, .allowed = "a name without \"/\"",
+	  .preset = "[]",
 	  .doc = "Mailboxes that a new account gets in addition to INBOX, such as Sent, Drafts, "
 		 "Trash and Junk. Their special-use attributes are derived from their names, in "
 		 "the common languages. Should be the same on all nodes." },
@@ -509,24 +510,25 @@ const struct option options[] = {
 		 "server keep their familiar names. \"/\": Lists/C. \".\": Lists.C. \"INBOX/\" and "
 		 "\"INBOX.\": INBOX/Lists/C and INBOX.Lists.C. Can be overridden per account "
 		 "(tidemark account names). Must be the same on all nodes." },
-	{ "accounts.keep-trash", OPTION_DURATION, AT(accounts.keep_trash_ms),
+	{ "accounts.keep-trash", OPTION_DURATION, AT(accounts.keep_trash_ms), .is_retention = true,
 	  .max = UINT64_C(36500) * 86400000, .preset = "0", .reloadable = true,
 	  .doc = "How long messages stay in the Trash folder (special use \\Trash) before they are "
-		 "expunged, for example 30d. 0 means forever. The time is counted in whole days "
-		 "from the day on which the message entered the folder. Users can set a different "
-		 "number of days for each of their folders (METADATA entry "
-		 "/shared/vendor/tidemark/keep)." },
-	{ "accounts.keep-junk", OPTION_DURATION, AT(accounts.keep_junk_ms),
+		 "expunged, for example 30d. 0 means forever, and so does a time under an hour. "
+		 "The time is counted in whole days from the day on which the message entered the "
+		 "folder. Users can set a different number of days for each of their folders "
+		 "(METADATA entry /shared/vendor/tidemark/keep)." },
+	{ "accounts.keep-junk", OPTION_DURATION, AT(accounts.keep_junk_ms), .is_retention = true,
 	  .max = UINT64_C(36500) * 86400000, .preset = "0", .reloadable = true,
 	  .doc = "How long messages stay in the spam folder (special use \\Junk), counted as for "
 		 "Trash." },
 	{ "accounts.keep-deleted", OPTION_DURATION, AT(accounts.keep_deleted_ms),
-	  .max = UINT64_C(3650) * 86400000, .preset = "0", .reloadable = true,
+	  .is_retention = true, .max = UINT64_C(3650) * 86400000, .preset = "0", .reloadable = true,
 	  .doc = "How long expunged messages stay in a recovery folder, for example 14d. Users can "
 		 "read the messages there and move them back. The folder does not count toward the "
 		 "quota, but its size is limited to the size of the account's quota. 0 turns the "
 		 "feature off: existing recovery folders receive no more messages and are deleted "
-		 "after 30 days. Can be overridden per account (tidemark account keep-deleted). "
+		 "after 30 days. A time under an hour keeps the messages forever. Can be "
+		 "overridden per account (tidemark account keep-deleted). "
 		 "Must be the same on all nodes." },
 	{ "accounts.deleted-folder", OPTION_STRING, AT(accounts.deleted_folder), .max = 200,
 	  .flaw = folder_flaw, .allowed = "a name without \"/\"", .preset = "Deleted mail",

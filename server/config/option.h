@@ -43,6 +43,8 @@ struct option {
 	const char *allowed;
 	bool required; /* if `apart`: in its group, if that is there */
 	bool reloadable;
+	bool has_blanks;   /* STRINGS: a value may contain blanks, like a file or folder name */
+	bool is_retention; /* DURATION: mail is deleted after this time (retention_days()) */
 	bool apart;      /* the group may be left out as a whole, and is a comment in the example */
 	const char *doc; /* sentences */
 };
@@ -66,12 +68,28 @@ void option_find_clashes(const struct config *c,
 				      unsigned port),
 			 void *data);
 
+/* ---- numbers, sizes and durations (option_quantity.c) ---- */
+
+/* Parses a value of one of these three types. Returns what is wrong with it, or NULL. */
+const char *option_parse_quantity(const struct option *o, struct span text, uint64_t *ret);
+/* Returns the text that follows the number. */
+struct span option_unit_of(struct span text);
+/* Appends the value in the largest unit that divides it. */
+void option_put_quantity(const struct option *o, uint64_t value, struct buf *out);
+
 /* ---- values (option_value.c) ---- */
+
+/* Removes the first value from `rest`, a scalar of a list option such as "a, b", and returns it.
+ * Returns an empty span if no value is left. `is_item`: the scalar is an item of a YAML list. */
+struct span option_next_value(const struct option *o, struct span *rest, bool is_item);
 
 /* Take one scalar. `plain`: it was written without quotes. For SET, STRINGS, LISTENS the value is
  * added to what is there. ERR_BAD_INPUT: `why` says what is wrong with it. */
 int option_take(const struct option *o, struct span text, bool plain, struct config *c,
 		struct buf *why);
+/* Returns what looks like a mistake in a value that option_take() has just accepted, or NULL. The
+ * result continues a sentence that starts with the value. */
+const char *option_doubt(const struct option *o, struct span text, const struct config *c);
 /* "a number from 1 to 64" */
 void option_put_allowed(const struct option *o, struct buf *out);
 /* How much of struct config the value takes. */

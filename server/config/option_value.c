@@ -7,21 +7,6 @@
 #include <arpa/inet.h>
 #include <assert.h>
 
-struct unit {
-	const char *name;
-	uint64_t factor;
-};
-
-/* The largest first, for printing. */
-static const struct unit size_units[] = { { "T", (uint64_t)1 << 40 },
-					  { "G", (uint64_t)1 << 30 },
-					  { "M", (uint64_t)1 << 20 },
-					  { "K", (uint64_t)1 << 10 },
-					  { "", 1 },
-					  { NULL, 0 } };
-static const struct unit duration_units[] = { { "d", 86400000 }, { "h", 3600000 }, { "m", 60000 },
-					      { "s", 1000 },     { "ms", 1 },      { NULL, 0 } };
-
 static int bad(struct buf *why, struct span text, const char *what)
 {
 	buf_putc(why, '"');
@@ -49,36 +34,11 @@ static bool take_digits(struct span *text, uint64_t *ret)
 	return n != 0;
 }
 
-static const struct unit *units_of(const struct option *o)
-{
-	static const struct unit none[] = { { "", 1 }, { NULL, 0 } };
-
-	if (o->type == OPTION_SIZE)
-		return size_units;
-	return o->type == OPTION_DURATION ? duration_units : none;
-}
-
 static int take_quantity(const struct option *o, struct span text, uint64_t *to, struct buf *why)
 {
-	struct span rest = text;
-	uint64_t v;
+	const char *fault = option_parse_quantity(o, text, to);
 
-	if (!take_digits(&rest, &v))
-		return bad(why, text,
-			   o->type == OPTION_NUMBER ? "is not a number"
-			   : o->type == OPTION_SIZE ? "is not a size"
-						    : "is not a duration");
-	const struct unit *u = units_of(o);
-	while (u->name != NULL && !span_is(rest, u->name))
-		u++;
-	if (u->name == NULL && !(v == 0 && rest.bytes == 0))
-		return bad(why, text,
-			   o->type == OPTION_NUMBER ? "is not a number" : "has no valid unit");
-	uint64_t factor = u->name == NULL ? 1 : u->factor;
-	if (v > o->max / factor || v * factor > o->max || v * factor < o->min)
-		return bad(why, text, "is out of range");
-	*to = v * factor;
-	return OK;
+	return fault == NULL ? OK : bad(why, text, fault);
 }
 
 static int take_bool(struct span text, bool plain, bool *to, struct buf *why)
@@ -217,19 +177,51 @@ int option_take(const struct option *o, struct span text, bool plain, struct con
 	return ERR_BAD_INPUT;
 }
 
-static void put_quantity(const struct option *o, uint64_t v, struct buf *out)
-{
-	const struct unit *u = units_of(o);
+/* ---- several values in one scalar ---- */
 
-	if (v == 0) {
-		buf_putc(out, '0');
-		return;
-	}
-	while (v % u->factor != 0)
-		u++;
-	buf_put_u64(out, v / u->factor);
-	buf_puts(out, u->name);
+static bool is_separator(char c)
+{
+	return c == ',' || c == ';' || c == ' ' || c == '\t' || c == '\n' || c == '\r';
 }
+
+/* Returns true if the separators `gap`, which `after` follows, end a value. */
+static bool ends_value(const struct option *o, struct span gap, struct span after)
+{
+	if (!o->has_blanks || after.bytes == 0)
+		return true;
+	if (o->prefix != NULL)
+		return after.bytes >= strlen(o->prefix) &&
+		       memcmp(after.at, o->prefix, strlen(o->prefix)) == 0;
+	for (size_t i = 0; i < gap.bytes; i++)
+		if (gap.at[i] != ' ')
+			return true;
+	return false;
+}
+
+struct span option_next_value(const struct option *o, struct span *rest, bool is_item)
+{
+	const char *start = rest->at, *end = start + rest->bytes;
+	bool is_literal = is_item && o->has_blanks;
+
+	while (!is_literal && start < end && is_separator(*start))
+		start++;
+	const char *stop = is_literal ? end : start;
+
+	while (stop < end) {
+		const char *after = stop;
+
+		while (after < end && is_separator(*after))
+			after++;
+		if (after > stop && ends_value(o, span_of(stop, (size_t)(after - stop)),
+					       span_of(after, (size_t)(end - after))))
+			break;
+		stop = after > stop ? after : stop + 1;
+	}
+	*rest = span_of(stop, (size_t)(end - stop));
+	return span_of(start, (size_t)(stop - start));
+}
+
+/* ---- printing ---- */
 
 static void put_choices(const struct option *o, struct buf *out)
 {
@@ -243,9 +235,9 @@ static void put_choices(const struct option *o, struct buf *out)
 static void put_range(const struct option *o, const char *what, const char *units, struct buf *out)
 {
 	buf_printf(out, "a %s from ", what);
-	put_quantity(o, o->min, out);
+	option_put_quantity(o, o->min, out);
 	buf_puts(out, " to ");
-	put_quantity(o, o->max, out);
+	option_put_quantity(o, o->max, out);
 	buf_puts(out, units);
 }
 
@@ -368,7 +360,7 @@ void option_put_value(const struct option *o, const struct config *c, struct buf
 	case OPTION_BOOL: buf_puts(out, *(const bool *)at ? "true" : "false"); return;
 	case OPTION_NUMBER:
 	case OPTION_SIZE:
-	case OPTION_DURATION: put_quantity(o, *(const uint64_t *)at, out); return;
+	case OPTION_DURATION: option_put_quantity(o, *(const uint64_t *)at, out); return;
 	case OPTION_CHOICE: buf_puts(out, o->choices[*(const uint64_t *)at]); return;
 	case OPTION_SET: put_set(o, *(const uint64_t *)at, out); return;
 	case OPTION_NETWORKS:

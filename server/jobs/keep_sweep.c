@@ -127,8 +127,8 @@ static uint32_t rule_for(const struct keeper *k, const Tm__MailboxRow *m)
 		if (k->rules[i].mailbox == m->id)
 			return k->rules[i].days;
 	if ((m->special_use & USE_TRASH) != 0)
-		return days_of_ms(c->accounts.keep_trash_ms);
-	return (m->special_use & USE_JUNK) != 0 ? days_of_ms(c->accounts.keep_junk_ms) : 0;
+		return retention_days(c->accounts.keep_trash_ms);
+	return (m->special_use & USE_JUNK) != 0 ? retention_days(c->accounts.keep_junk_ms) : 0;
 }
 
 /* Those saved on the first day that is kept stay. */

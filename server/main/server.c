@@ -576,8 +576,20 @@ static int wait_until_ready(const struct server *s)
 	return OK;
 }
 
+static void log_doubts(const struct config *c)
+{
+	for (size_t start = 0, i = 0; i < c->doubts.bytes; i++) {
+		if (c->doubts.at[i] != '\n')
+			continue;
+		log_warn("a value in the configuration is probably a mistake",
+			 LOG_SPAN("why", span_of(c->doubts.at + start, i - start)));
+		start = i + 1;
+	}
+}
+
 int server_start(struct server *s)
 {
+	log_doubts(&s->config);
 	int rc = node_start(s->node);
 
 	s->started = rc == OK;
@@ -679,6 +691,7 @@ void server_reload(struct server *s, const char *file)
 		struct auth_options o = auth_options(s, &next);
 
 		say_changes(s, &next);
+		log_doubts(&next);
 		log_set_level((enum log_level)next.log.level);
 		auth_reload(s->auth, &o);
 		server_set_limits(&next, s->net, s->imap);

@@ -453,7 +453,9 @@ static int load_secret(struct users *u, struct buf *why)
 		return ERR_BAD_INPUT;
 	}
 	u->client_secret[strcspn(u->client_secret, "\r\n")] = '\0';
-	u->options.token_secret = u->client_secret;
+	/* Windows editors may write a byte-order mark. */
+	u->options.token_secret =
+		u->client_secret + (g_str_has_prefix(u->client_secret, "\xef\xbb\xbf") ? 3 : 0);
 	return OK;
 }
 

@@ -11,6 +11,7 @@ from jmapc import serve
 from server import Server, with_hooks
 from test_jmap_mail import Mail
 from test_metadata import get
+from waiting import wait_until
 
 pytestmark = [pytest.mark.tidemark_only,
               pytest.mark.skipif(not with_hooks(), reason="the days have to pass quickly")]
@@ -74,6 +75,20 @@ def test_mail_stays_for_all_its_days():
         fill(c, "Trash", "Lists")
         is_emptied(s, c, "Lists")
         assert left(c, "Trash") == 1
+
+
+def test_minutes_that_were_meant_as_months_delete_nothing():
+    with logged_in(400, "accounts: {folders: Trash, keep-trash: 6m, keep-deleted: 3m}\n") as (s, c):
+        for option in ("keep-trash", "keep-deleted"):
+            assert "m means minutes" in s.wait_log("accounts." + option)
+        wait_until(lambda: c.okay('LIST "" "Deleted mail"').has("LIST"))
+        c.okay("CREATE Witness")
+        c.okay('SETMETADATA Witness (/shared/vendor/tidemark/keep "1")')
+        fill(c, "Trash")
+        for expired in (1, 2):  # The second sweep starts after the first one has ended.
+            fill(c, "Witness")
+            is_emptied(s, c, "Witness")
+            assert (left(c, "Trash"), left(c, '"Deleted mail"')) == (1, expired)
 
 
 def test_a_rule_that_means_nothing_is_refused():

@@ -178,6 +178,70 @@ START_TEST(tokens_for_anybody_are_warned_of)
 }
 END_TEST
 
+static const struct {
+	const char *text, *printed; /* a line of the file, and the line of config_print() */
+	const char *warning;
+} spellings[] = {
+	{ "lmtp:\n  domains: a.org, b.org", "lmtp.domains=[\"a.org\", \"b.org\"]", NULL },
+	{ "lmtp:\n  domains: a.org\u00a0b.org ;", "lmtp.domains=[\"a.org\", \"b.org\"]", NULL },
+	{ "lmtp: {domains: [\"a.org,b.org\"]}", "lmtp.domains=[\"a.org\", \"b.org\"]", NULL },
+	{ "lmtp: {domains: ü.org, b.org, c.org, listen: []}",
+	  "lmtp.domains=[\"ü.org\", \"b.org\", \"c.org\"]", NULL },
+	{ "lmtp: {domains: \"@a.org\"}", "lmtp.domains=[\"@a.org\"]", "matches no recipient" },
+	{ "auth:\n  master-users: a, b", "auth.master-users=[\"a\", \"b\"]", NULL },
+	{ "auth:\n  mechanisms: plain login", "auth.mechanisms=[PLAIN, LOGIN]", NULL },
+	{ "limits:\n  trusted: ::1, 10.0.0.0/8", "limits.trusted=[\"::1\", \"10.0.0.0/8\"]", NULL },
+	{ "imap:\n  listen: 0.0.0.0:1, [::1]:2", "imap.listen=[\"0.0.0.0:1\", \"[::1]:2\"]", NULL },
+	{ "sieve:\n  before: /a b,c, /d", "sieve.before=[\"/a b,c\", \"/d\"]", NULL },
+	{ "accounts:\n  folders: Sent Items, B", "folders=[\"Sent Items\", \"B\"]", NULL },
+	{ "accounts:\n  folders: [\"A, B\"]", "accounts.folders=[\"A, B\"]", NULL },
+	{ "accounts:\n  folders: Sent Trash", "folders=[\"Sent Trash\"]", "is one folder" },
+	{ "quota: {storage: 2GB}", "quota.storage=2G\n", NULL },
+	{ "quota: {storage: 1.5 gib}", "quota.storage=1536M\n", NULL },
+	{ "quota: {storage: 500}", "quota.storage=500\n", "is a number of bytes" },
+	{ "accounts: {keep-junk: 2 weeks}", "accounts.keep-junk=14d\n", NULL },
+	{ "accounts: {keep-junk: 120m}", "accounts.keep-junk=2h\n", "m means minutes" },
+	{ "accounts: {keep-junk: 30s}", "accounts.keep-junk=30s\n", "no messages are deleted" },
+	{ "accounts: {keep-deleted: 3M}", "accounts.keep-deleted=3m\n",
+	  "t.yaml:2:26: accounts.keep-deleted: \"3M\" is less than an hour, because m means" },
+	{ "limits: {idle-time: 40m}", "limits.idle-time=40m\n", NULL },
+};
+
+START_TEST(values_are_read_as_operators_write_them)
+{
+	struct buf printed = { 0 };
+	char text[200];
+
+	(void)snprintf(text, sizeof(text), "data: /d\n%s\n", spellings[_i].text);
+	ck_assert_msg(parse(text) == OK, "%s", errors.at);
+	config_print(&config, &printed);
+	buf_putc(&printed, '\0');
+	ck_assert_msg(strstr(printed.at, spellings[_i].printed) != NULL, "%s", text);
+	if (spellings[_i].warning == NULL)
+		ck_assert_str_eq(config.doubts.at, "");
+	else
+		ck_assert_ptr_nonnull(strstr(config.doubts.at, spellings[_i].warning));
+	buf_free(&printed);
+}
+END_TEST
+
+START_TEST(ambiguous_values_are_refused)
+{
+	static const char *const lines[] = {
+		"quota: {storage: \"1,024M\"}",      "quota: {storage: 1.5}",
+		"quota: {storage: 99999999999999T}", "quota: {messages: 1.5}",
+		"accounts: {keep-trash: 3 months}",  "lmtp: {domains: a.org, recipient: }",
+		"lmtp: {domains: \", \"}",           "lmtp: {over-quota: defer, a.org}",
+	};
+	char text[200];
+
+	for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
+		(void)snprintf(text, sizeof(text), "data: /d\n%s\n", lines[i]);
+		ck_assert_msg(parse(text) == ERR_BAD_INPUT, "%s", text);
+	}
+}
+END_TEST
+
 START_TEST(mistakes_say_where_and_what_is_allowed)
 {
 	refuse("data: /d\nloops: many\n",
@@ -638,6 +702,9 @@ int main(void)
 	tcase_add_test(t, all_types_are_read);
 	tcase_add_test(t, mistakes_say_where_and_what_is_allowed);
 	tcase_add_test(t, networks);
+	tcase_add_loop_test(t, values_are_read_as_operators_write_them, 0,
+			    sizeof(spellings) / sizeof(spellings[0]));
+	tcase_add_test(t, ambiguous_values_are_refused);
 	tcase_add_test(t, mail_for_any_domain_is_warned_of);
 	tcase_add_test(t, tokens_for_anybody_are_warned_of);
 	tcase_add_test(t, a_cluster_is_there_or_not);
