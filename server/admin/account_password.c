@@ -51,7 +51,7 @@ static void create(const struct setting *s, struct ask *a)
 	if (s->hash != NULL) {
 		c->hash = s->hash;
 		c->password = account_password_number();
-		ask_needs(a, FEATURE_LOGINS); /* else it would have no password */
+		ask_needs(a, password_hash_feature(span_str(s->hash)));
 	}
 	ask_send_op(a, on_created, p);
 }
@@ -65,7 +65,7 @@ static void change(const struct setting *s, struct ask *a)
 	if (s->hash != NULL) {
 		c->hash = s->hash;
 		c->password = account_password_number();
-		ask_needs(a, FEATURE_LOGINS);
+		ask_needs(a, password_hash_feature(span_str(s->hash)));
 	}
 	p->change = "account changed";
 	ask_send_op(a, pending_changed, p);

@@ -144,6 +144,8 @@ static void add(struct pending *p, const char *name, const char *hash)
 	struct app *app = app_of(p, name, "application password added");
 
 	change_of(app)->app_password->hash = hash_of(app, hash);
+	if (hash != NULL)
+		ask_needs(p->ask, password_hash_feature(span_str(hash)));
 	ask_send_op(p->ask, on_changed, app);
 }
 

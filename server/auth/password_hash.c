@@ -1,6 +1,7 @@
 #include "server/auth/password_hash.h"
 
 #include "server/auth/hash_cost.h"
+#include "server/auth/passlib_hash.h"
 #include "storage/base/base64.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
@@ -10,6 +11,7 @@
 #include <argon2.h>
 #include <crypt.h>
 #include <glib.h>
+#include <nettle/md5.h>
 #include <nettle/pbkdf2.h>
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
@@ -23,13 +25,15 @@ enum kind {
 	KIND_SALTED,
 	KIND_ARGON2,
 	KIND_PBKDF2,
-	KIND_SCRAM
+	KIND_SCRAM,
+	KIND_CRAM_MD5,
+	KIND_PASSLIB,
 };
 
 struct scheme {
 	const char *name;
 	enum kind kind;
-	const EVP_MD *(*md)(void); /* DIGEST, SALTED */
+	const EVP_MD *(*md)(void); /* DIGEST, SALTED, CRAM_MD5 */
 	const char *begins;        /* CRYPT, ARGON2: what the hash has to begin with; may be NULL */
 };
 
@@ -59,7 +63,11 @@ static const struct scheme schemes[] = {
 	{ "PBKDF2", KIND_PBKDF2, NULL, "$1$" },
 	{ "SCRAM-SHA-1", KIND_SCRAM, NULL, NULL },
 	{ "SCRAM-SHA-256", KIND_SCRAM, NULL, NULL },
+	{ "CRAM-MD5", KIND_CRAM_MD5, EVP_md5, NULL },
+	{ "HMAC-MD5", KIND_CRAM_MD5, EVP_md5, NULL },
+	{ "ARGON2", KIND_ARGON2, NULL, "$argon2id$" },
 };
+static const struct scheme passlib = { "", KIND_PASSLIB, NULL, NULL };
 enum { SCHEMES = sizeof(schemes) / sizeof(schemes[0]), PBKDF2_KEY_BYTES = 20, SALT_BYTES = 16 };
 
 /* A hash, taken apart. */
@@ -67,6 +75,7 @@ struct parsed {
 	const struct scheme *scheme;
 	struct buf value; /* decoded if it was said how; with a NUL behind that does not count */
 	bool decoded;
+	bool is_inferred; /* the value names the scheme, and the prefix is missing or less exact */
 };
 
 /* ---- taking it apart ---- */
@@ -127,6 +136,21 @@ static const char *decode(struct parsed *p, struct span encoding, struct span te
 		       : "the hash is not in the encoding that its scheme specifies (.b64 or .hex)";
 }
 
+static void infer_scheme(struct parsed *p)
+{
+	const struct scheme *named = p->scheme;
+	bool is_open = strcmp(named->name, "CRYPT") == 0 || strcmp(named->name, "ARGON2") == 0;
+
+	if ((named->kind == KIND_CRYPT || named->kind == KIND_PBKDF2) &&
+	    passlib_hash_is(p->value.at))
+		p->scheme = &passlib;
+	else if (is_open && g_str_has_prefix(p->value.at, "$argon2id$"))
+		p->scheme = scheme_of(span_str("ARGON2ID"));
+	else if (is_open && g_str_has_prefix(p->value.at, "$argon2i$"))
+		p->scheme = scheme_of(span_str("ARGON2I"));
+	p->is_inferred = p->scheme != named;
+}
+
 /* On NULL `ret` owns memory: release(). Else it says what is wrong. */
 static const char *parse(struct span hash, struct parsed *ret)
 {
@@ -147,7 +171,11 @@ static const char *parse(struct span hash, struct parsed *ret)
 	ret->scheme = scheme_of(name);
 	if (ret->scheme == NULL)
 		return "the hash scheme is not supported";
-	return decode(ret, encoding, hash);
+	const char *why = decode(ret, encoding, hash);
+
+	if (why == NULL)
+		infer_scheme(ret);
+	return why;
 }
 
 static void release(struct parsed *p)
@@ -161,16 +189,18 @@ static void release(struct parsed *p)
  * length says it. */
 static int take_digest(const struct parsed *p, struct buf *ret)
 {
-	size_t n = (size_t)EVP_MD_get_size(p->scheme->md());
+	bool is_salted = p->scheme->kind == KIND_SALTED;
+	size_t digests = p->scheme->kind == KIND_CRAM_MD5 ? 2 : 1;
+	size_t n = digests * (size_t)EVP_MD_get_size(p->scheme->md());
 	int rc = OK;
 
 	if (p->decoded)
 		buf_put_span(ret, buf_span(&p->value));
-	else if (p->scheme->kind == KIND_DIGEST && p->value.bytes == 2 * n)
+	else if (!is_salted && p->value.bytes == 2 * n)
 		rc = hex_take(buf_span(&p->value), ret);
 	else
 		rc = base64_take(buf_span(&p->value), ret);
-	if (rc == OK && (ret->bytes < n || (p->scheme->kind == KIND_DIGEST && ret->bytes != n)))
+	if (rc == OK && (ret->bytes < n || (!is_salted && ret->bytes != n)))
 		rc = ERR_BAD_INPUT;
 	return rc;
 }
@@ -192,6 +222,44 @@ static bool check_digest(const struct parsed *p, struct span password)
 	}
 	buf_free(&raw);
 	buf_wipe(&text);
+	return same;
+}
+
+/* ---- CRAM-MD5: the states of MD5 after the outer and the inner key block of HMAC ---- */
+
+static void put_hmac_state(const uint8_t key[static MD5_BLOCK_SIZE], uint8_t pad,
+			   uint8_t out[static MD5_DIGEST_SIZE])
+{
+	uint8_t block[MD5_BLOCK_SIZE];
+	struct md5_ctx md5;
+
+	for (size_t i = 0; i < sizeof(block); i++)
+		block[i] = key[i] ^ pad;
+	md5_init(&md5);
+	md5_update(&md5, sizeof(block), block);
+	for (size_t i = 0; i < MD5_DIGEST_SIZE; i++)
+		out[i] = (uint8_t)(md5.state[i / 4] >> (8 * (i % 4)));
+	OPENSSL_cleanse(block, sizeof(block));
+	OPENSSL_cleanse(&md5, sizeof(md5));
+}
+
+static bool check_cram_md5(const struct parsed *p, struct span password)
+{
+	enum { OUTER_PAD = 0x5c, INNER_PAD = 0x36 }; /* RFC 2104 */
+	uint8_t key[MD5_BLOCK_SIZE] = { 0 }, given[2 * MD5_DIGEST_SIZE];
+	struct buf raw = { 0 };
+
+	if (password.bytes <= sizeof(key))
+		memcpy(key, password.at, password.bytes);
+	else if (EVP_Digest(password.at, password.bytes, key, NULL, EVP_md5(), NULL) != 1)
+		return false;
+	put_hmac_state(key, OUTER_PAD, given);
+	put_hmac_state(key, INNER_PAD, given + MD5_DIGEST_SIZE);
+	bool same = take_digest(p, &raw) == OK && CRYPTO_memcmp(given, raw.at, sizeof(given)) == 0;
+
+	OPENSSL_cleanse(key, sizeof(key));
+	OPENSSL_cleanse(given, sizeof(given));
+	buf_wipe(&raw);
 	return same;
 }
 
@@ -326,6 +394,8 @@ static const char *value_fault(const struct parsed *p)
 			      : "the value is not a valid PBKDF2 hash";
 		buf_free(&pbkdf2.key);
 		return why;
+	case KIND_PASSLIB: return passlib_hash_fault(p->value.at);
+	case KIND_CRAM_MD5:
 	case KIND_DIGEST:
 	case KIND_SALTED: break;
 	}
@@ -364,6 +434,8 @@ static bool check(const struct parsed *p, const char *password)
 		return argon2_verify(p->value.at, password, n,
 				     p->scheme->begins[8] == 'd' ? Argon2_id : Argon2_i) ==
 		       ARGON2_OK;
+	case KIND_CRAM_MD5: return check_cram_md5(p, span_str(password));
+	case KIND_PASSLIB: return passlib_hash_check(p->value.at, span_str(password));
 	case KIND_PBKDF2: return check_pbkdf2(p->value.at, span_str(password));
 	case KIND_SCRAM: return take_scram(p, &v) && scram_check_password(&v, span_str(password));
 	}
@@ -385,6 +457,15 @@ bool password_hash_check(struct span hash, struct span password)
 	OPENSSL_cleanse(text, password.bytes);
 	free(text);
 	return same;
+}
+
+enum feature password_hash_feature(struct span hash)
+{
+	struct parsed p;
+	bool is_new = parse(hash, &p) == NULL && (p.is_inferred || p.scheme->kind == KIND_CRAM_MD5);
+
+	release(&p);
+	return is_new ? FEATURE_HASHES : FEATURE_LOGINS;
 }
 
 bool password_hash_is_plain(struct span hash, struct buf *password)

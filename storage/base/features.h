@@ -51,6 +51,7 @@ enum feature {
 	FEATURE_SET_BY = 7,     /* an account records who has set each restriction */
 	FEATURE_ATOMIC_SET = 7, /* the leader evaluates a whole JMAP update */
 	FEATURE_CAUSES = 7,     /* the history records the cause of each event */
+	FEATURE_HASHES = 7,     /* CRAM-MD5 password hashes, and those of Python's Passlib */
 	PROTOCOL_NEWEST = 7,    /* the highest version above */
 };
 

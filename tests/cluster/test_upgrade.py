@@ -1,5 +1,7 @@
 """A cluster gets a new version node by node: from each release to this one, and from this one to
 the next, which is this one as well, told to speak the protocol's next version."""
+from types import SimpleNamespace
+
 import pytest
 
 import releases
@@ -37,6 +39,8 @@ def test_an_upgrade_node_by_node(make_cluster, release):
     both_ways(cluster, frames=min(old, 2))
     if old == 5:
         nothing_is_misunderstood(cluster)
+    if old < 7:
+        assert add_with_new_hash(cluster) == 409
     if old < new:
         with pytest.raises(OpsError, match="an older version of Tidemark is running on node 1, 3"):
             cluster.ops("finalize")
@@ -50,6 +54,9 @@ def test_an_upgrade_node_by_node(make_cluster, release):
     the_old_version_may_come_back(cluster, before, after)
     cluster.ops("finalize")
     cluster.wait_until(lambda _: new_things(cluster, a) == {None}, what="finalized everywhere")
+    cluster.wait_until(lambda _: add_with_new_hash(cluster) == 201, what="new hashes are accepted")
+    for n in cluster.ids():
+        cluster.connect(n, SimpleNamespace(name="cram", password="pass"))
     if old < 6:
         cluster.wait_until(lambda _: settled(cluster) > 0, what="older accounts are settled")
     if old < new:
@@ -57,6 +64,12 @@ def test_an_upgrade_node_by_node(make_cluster, release):
     cluster.wait_healthy()
     for n in cluster.ids():
         assert subjects(cluster.connect(n, a, select="INBOX")) == t.done
+
+
+def add_with_new_hash(cluster):
+    """Nodes before protocol 7 could not check it, so its user could not log in there."""
+    cram = "{CRAM-MD5}ff5d74b19e3cb9b2b9f4fcb548fe023aeb44f67f231a5a89714d08b5fec22b78"
+    return cluster.admin(2).request("POST", "/accounts", {"name": "cram", "hash": cram})[0]
 
 
 def settled(cluster):

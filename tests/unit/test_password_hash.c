@@ -1,5 +1,5 @@
-/* Hashes as other servers keep them. They were made by doveadm pw, openssl passwd, and crypt(3),
- * all of the password "Grüße 1". */
+/* Hashes as other servers keep them. They were made by doveadm pw, openssl passwd, crypt(3) and
+ * Passlib, all of the password "Grüße 1". */
 #include "server/auth/known_passwords.h"
 #include "server/auth/password_check.h"
 #include "server/auth/password_hash.h"
@@ -55,8 +55,20 @@ static const char *const hashes[] = {
 	"zwRndD95VYUUeDNYBzqnyeVpmJH2iltVh2xYH+va1A8=",
 	"{CLEARTEXT}" PASSWORD,
 	"{plain.hex}4772c3bcc39f652031",
+	/* From here on, they need FEATURE_HASHES. */
+	"{CRAM-MD5}f19bc1d6a7430e2adc353f1fb48b5370f177f9f9fe0e3ba847251b785e85effe",
+	"{HMAC-MD5.B64}8ZvB1qdDDircNT8ftItTcPF3+fn+DjuoRyUbeF6F7/4=",
+	"$bcrypt-sha256$v=2,t=2b,r=4$KD6ZIDzZJOFJYY6gno3fTu$g75xqSz9dV7J.d8ybwp/GRfy6RHr4Z.",
+	"$bcrypt-sha256$2b,4$.OE9ef3s9wwGvbdamW/KOe$q8YtJAOK8pYZ4ehMXc6RlF/M2SIbtVi",
+	"{BLF-CRYPT}$bcrypt-sha256$2a,4$lHCtuY25fkjlFAihDCkBkO$Hla8w3whu1Ro4w/2dj81qy2qyinMW6W",
+	"$pbkdf2$100$7X3v/Z/TWst5j7GWMgbg3A$ceCPqIIJHY8OvbApF9ISNHPFMQM",
+	"$pbkdf2-sha256$100$9L63dk6p1VpL6R3D.H/PWQ$wADVnDnRUo5yHTwfd1aqm7OGG0I4.MDzCqgCMyXx0Ao",
+	"{PBKDF2}$pbkdf2-sha512$100$5dy7tzZGKEUoJcT4v7eWUg$6lUVVeP8vwSsy7dq.BFh55RxHC3zXkkB7z89amoX"
+	"/bD1Y8LDYfSOkUatJY4FQbwiFwjpiJJ7jgFuFDR0OGus1Q",
+	"$argon2i$v=19$m=32768,t=4,p=1$kK6phXb8hotWALKvZgMoeA$CPGzs8dFCazdczd8VrpoCKj179UGnxFFrfkYt"
+	"IA+x34",
 };
-enum { HASHES = sizeof(hashes) / sizeof(hashes[0]) };
+enum { HASHES = sizeof(hashes) / sizeof(hashes[0]), NEWER_HASHES = 9 };
 
 START_TEST(each_kind_knows_right_from_wrong)
 {
@@ -66,8 +78,22 @@ START_TEST(each_kind_knows_right_from_wrong)
 	ck_assert_msg(why == NULL, "%s: %s", hashes[_i], why);
 	ck_assert_msg(password_hash_check(hash, span_str(PASSWORD)), "%s", hashes[_i]);
 	ck_assert(!password_hash_check(hash, span_str("g" PASSWORD)));
+	ck_assert_int_eq(password_hash_feature(hash),
+			 _i < HASHES - NEWER_HASHES ? FEATURE_LOGINS : FEATURE_HASHES);
 	ck_assert(!password_hash_check(hash, span_str("")));
 	ck_assert(!password_hash_check(hash, span_of(PASSWORD "\0x", sizeof(PASSWORD) + 1)));
+}
+END_TEST
+
+START_TEST(cram_md5_hashes_a_long_password_first)
+{
+	struct span hash = span_str(
+		"{CRAM-MD5}8103bb3a2a4b96a9ca9cce4efecc8d22ebe7163dff7401afb5aa16d4edcf9f1f");
+	char password[70];
+
+	memset(password, 'x', sizeof(password));
+	ck_assert(password_hash_check(hash, span_of(password, sizeof(password))));
+	ck_assert(!password_hash_check(hash, span_of(password, sizeof(password) - 1)));
 }
 END_TEST
 
@@ -103,6 +129,13 @@ START_TEST(what_cannot_be_used_is_refused)
 		"{SCRAM-SHA-256}4096,x",
 		"{SCRAM-SHA-256}",
 		"{PLAIN.hex}00",
+		"{CRAM-MD5}66a3b97330f7d94ed84bf9b7cb634e2c",
+		"$bcrypt-sha256$",
+		"$bcrypt-sha256$2b,31$.OE9ef3s9wwGvbdamW/KOe$q8YtJAOK8pYZ4ehMXc6RlF/M2SIbtVi",
+		"$bcrypt-sha256$2b,4$.OE9ef3s9wwGvbdamW/KOe$",
+		"$pbkdf2$100$7X3v$",
+		"$pbkdf2$0$7X3v$ceCPqIIJHY8OvbApF9ISNHPFMQM",
+		"$pbkdf2$999999999$7X3v$ceCPqIIJHY8OvbApF9ISNHPFMQM",
 	};
 	char text[PASSWORD_HASH_MAX_BYTES + 20];
 
@@ -289,6 +322,7 @@ int main(void)
 
 	tcase_set_timeout(tc, 120);
 	tcase_add_loop_test(tc, each_kind_knows_right_from_wrong, 0, HASHES);
+	tcase_add_test(tc, cram_md5_hashes_a_long_password_first);
 	tcase_add_test(tc, what_cannot_be_used_is_refused);
 	tcase_add_test(tc, what_would_take_minutes_or_gigabytes_is_refused);
 	tcase_add_test(tc, usual_costs_are_taken);
