@@ -17,6 +17,7 @@
 #include "server/auth/account_name.h"
 #include "server/auth/auth.h"
 #include "storage/base/err.h"
+#include "storage/base/idna.h"
 #include "storage/base/limits.h"
 #include "storage/base/logfmt.h"
 
@@ -36,7 +37,7 @@ static void get_accounts(struct account_routes *a, struct request *r)
 	if (domain != NULL && !admin_user_narrow(&sees, domain))
 		request_error(r, MHD_HTTP_BAD_REQUEST,
 			      "the domain parameter is not a valid domain name");
-	else if (r->user.right == ADMIN_DOMAIN && strcmp(sees.domain, r->user.domain) != 0)
+	else if (r->user.right == ADMIN_DOMAIN && !idna_same(sees.domain, r->user.domain))
 		request_error(r, MHD_HTTP_FORBIDDEN,
 			      "this token is restricted to a different domain");
 	else
@@ -62,15 +63,16 @@ static void create_account(struct account_routes *a, struct request *r,
 	const char *fault = account_name_normalise(span_str(s->name), &normal) == OK
 				    ? account_name_fault(buf_span(&normal))
 				    : "invalid account name";
+	struct span name = buf_span(&normal);
 	struct pending *p = NULL;
 
 	if (fault != NULL)
 		request_error(r, MHD_HTTP_BAD_REQUEST, fault);
-	else if (!admin_user_has(&r->user, buf_span(&normal)))
+	else if (!admin_user_has(&r->user, name))
 		request_error(r, MHD_HTTP_FORBIDDEN,
 			      "this token is restricted to the accounts of a different domain");
-	else
-		p = pending_about(a, r, buf_span(&normal));
+	else if (pending_resolve(a, r, &name)) /* the other spelling then exists already */
+		p = pending_about(a, r, name);
 	if (p != NULL)
 		account_password_set(p, true, s);
 	buf_free(&normal);
@@ -270,6 +272,8 @@ static void route_one(struct account_routes *a, struct request *r, const char *m
 	const char *path = name + strcspn(name, "/");
 	struct span account = span_of(name, (size_t)(path - name));
 
+	if (!pending_resolve(a, r, &account))
+		return;
 	if (strncmp(path, apps, sizeof(apps) - 1) == 0) {
 		path += sizeof(apps) - 1;
 		if (*path == '\0' || *path == '/') {

@@ -55,7 +55,8 @@ static void route(struct request *r, const char *method)
 		  (!openapi_route(r, method) && !account_route(a->accounts, r, method) &&
 		   !sharing_route(a->accounts, r, method) && !busy_route(a->accounts, r, method) &&
 		   !reach_route(a->accounts, r, &a->options, method) &&
-		   !cluster_route(r, &a->options, method) && !copy_route(r, &a->options, method))))
+		   !cluster_route(a->accounts, r, &a->options, method) &&
+		   !copy_route(r, &a->options, method))))
 		request_error(r, MHD_HTTP_NOT_FOUND, "not found");
 }
 
@@ -190,6 +191,7 @@ static void on_completed(void *data, struct MHD_Connection *connection, void **c
 		OPENSSL_cleanse(r->body.at, r->body.capacity); /* there was a password in it */
 	buf_free(&r->body);
 	buf_free(&r->path);
+	buf_free(&r->account);
 	buf_free(&r->answer);
 	r->magic = 0;
 	free(r);

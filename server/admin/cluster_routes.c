@@ -1,5 +1,6 @@
 #include "server/admin/cluster_routes.h"
 
+#include "server/admin/pending.h"
 #include "server/auth/account_name.h"
 #include "storage/base/err.h"
 
@@ -26,12 +27,15 @@ static void get_cluster(struct request *r, const struct admin_options *o)
 		request_json(r, MHD_HTTP_OK, j);
 }
 
-static void get_owner(struct request *r, const struct admin_options *o, const char *name)
+static void get_owner(struct account_routes *a, struct request *r, const struct admin_options *o,
+		      struct span name)
 {
 	struct buf normal = { 0 };
 	json_t *j = NULL;
 
-	if (r->bad_path || account_name_normalise(span_str(name), &normal) < 0) {
+	if (!pending_resolve(a, r, &name))
+		return;
+	if (r->bad_path || account_name_normalise(name, &normal) < 0) {
 		request_error(r, MHD_HTTP_BAD_REQUEST, "invalid account name");
 		buf_free(&normal);
 		return;
@@ -134,7 +138,8 @@ static void post(struct request *r, const struct admin_options *o, const char *m
 		request_not_allowed(r, "POST");
 }
 
-bool cluster_route(struct request *r, const struct admin_options *o, const char *method)
+bool cluster_route(struct account_routes *a, struct request *r, const struct admin_options *o,
+		   const char *method)
 {
 	bool is_get = request_is_get(method);
 	const char *rest = request_below(r, "/cluster");
@@ -147,7 +152,7 @@ bool cluster_route(struct request *r, const struct admin_options *o, const char 
 	else if (*rest == '\0')
 		request_not_allowed(r, "GET, HEAD");
 	else if ((name = rest_of(r, "/cluster/owner/")) != NULL && is_get)
-		get_owner(r, o, name);
+		get_owner(a, r, o, span_str(name));
 	else if (name != NULL)
 		request_not_allowed(r, "GET, HEAD");
 	else if ((name = rest_of(r, "/cluster/nodes/")) != NULL &&

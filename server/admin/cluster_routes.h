@@ -14,10 +14,12 @@
 #ifndef SERVER_ADMIN_CLUSTER_ROUTES_H
 #define SERVER_ADMIN_CLUSTER_ROUTES_H
 
+#include "server/admin/account_routes.h"
 #include "server/admin/admin.h"
 #include "server/admin/request.h"
 
 /* False: the path is none of these. Thread: admin's. */
-bool cluster_route(struct request *r, const struct admin_options *o, const char *method);
+bool cluster_route(struct account_routes *a, struct request *r, const struct admin_options *o,
+		   const char *method);
 
 #endif

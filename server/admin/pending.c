@@ -1,9 +1,11 @@
 #include "server/admin/pending.h"
 
 #include "server/auth/account_name.h"
+#include "server/auth/stored_name.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/mem.h"
 
+#include <glib.h>
 #include <microhttpd.h>
 #include <stdlib.h>
 
@@ -183,6 +185,53 @@ void pending_changed(void *data, struct ask *a, const Tm__OpResult *result)
 	if (r != NULL)
 		r->status = MHD_HTTP_NO_CONTENT;
 	end_answer(p, r);
+}
+
+/* ---- the spelling of the name ---- */
+
+static void on_stored_name(void *data, struct ask *a, Tm__Outcome outcome, const char *name)
+{
+	struct pending *p = data;
+
+	(void)a;
+	if (outcome != TM__OUTCOME__DONE && outcome != TM__OUTCOME__NO_ACCOUNT) {
+		pending_failed(p, outcome);
+		return;
+	}
+	struct request *r = begin_answer(p);
+
+	if (r != NULL)
+		buf_puts(&r->account, name);
+	end_answer(p, r);
+}
+
+static bool has_two_spellings(struct span name)
+{
+	struct buf normal = { 0 };
+	bool is_valid = account_name_normalise(name, &normal) == 0;
+
+	buf_putc(&normal, '\0');
+	char *other = is_valid ? account_name_respelled(normal.at) : NULL;
+	bool has_two = other != NULL;
+
+	g_free(other);
+	buf_free(&normal);
+	return has_two;
+}
+
+bool pending_resolve(struct account_routes *a, struct request *r, struct span *name)
+{
+	if (r->account.bytes != 0) {
+		*name = buf_span(&r->account);
+		return true;
+	}
+	if (!has_two_spellings(*name))
+		return true;
+	struct pending *p = pending_about(a, r, *name);
+
+	if (p != NULL)
+		stored_name_find(p->ask, p->name, on_stored_name, p);
+	return false;
 }
 
 /* ---- life ---- */

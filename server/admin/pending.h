@@ -60,6 +60,11 @@ struct pending {
 struct pending *pending_about(struct account_routes *a, struct request *r, struct span name);
 struct pending *pending_about_all(struct account_routes *a, struct request *r);
 
+/* Replaces *name with the spelling under which the account is stored, if there is such an account,
+ * and returns true. Returns false if the request is answered or has to wait for the lookup. After
+ * the lookup the request is routed again, so the caller must not have changed anything yet. */
+bool pending_resolve(struct account_routes *a, struct request *r, struct span *name);
+
 /* ---- answers: one of them, once; thread: any ---- */
 
 void pending_json(struct pending *p, int status, json_t *j); /* steals j */

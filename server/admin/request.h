@@ -29,6 +29,7 @@ struct request {
 	bool too_big;   /* the body is */
 	bool suspended; /* in this call; its answer comes in a later one */
 	struct buf body;
+	struct buf account;          /* its stored name, from pending_resolve(); or empty */
 	struct pending *pending;     /* what it waits for */
 	struct request *prev, *next; /* in waiting */
 

@@ -5,6 +5,7 @@
 #include "storage/base/err.h"
 #include "storage/base/file.h"
 #include "storage/base/hex.h"
+#include "storage/base/idna.h"
 
 #include <fcntl.h>
 #include <openssl/crypto.h>
@@ -102,13 +103,15 @@ bool admin_user_find(const char *file, struct span token, struct admin_user *ret
 bool admin_user_has(const struct admin_user *u, struct span account)
 {
 	struct buf name = { 0 };
-	size_t n = strlen(u->domain);
 
 	if (u->right != ADMIN_DOMAIN)
 		return u->right == ADMIN_ALL;
-	bool has = account_name_normalise(account, &name) == OK && name.bytes > n + 1 &&
-		   name.at[name.bytes - n - 1] == '@' &&
-		   memcmp(name.at + name.bytes - n, u->domain, n) == 0;
+	bool is_valid = account_name_normalise(account, &name) == OK;
+
+	buf_putc(&name, '\0');
+	const char *at = is_valid ? strrchr(name.at, '@') : NULL;
+	bool has = at != NULL && at != name.at && idna_same(at + 1, u->domain);
+
 	buf_free(&name);
 	return has;
 }

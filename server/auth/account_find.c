@@ -1,7 +1,9 @@
 /* account_find.c: turn of the throttle -> row of the name -> row of the other name -> [another
- * server]. Both rows are read in any case. */
+ * server]. An international domain adds the row of the name's other spelling. All rows are read in
+ * any case. */
 #include "server/auth/account_find.h"
 
+#include "server/auth/account_name.h"
 #include "server/auth/auth_private.h"
 #include "server/auth/mail_name.h"
 #include "server/front/ask.h"
@@ -17,14 +19,16 @@ struct account_find {
 	struct account_find_options options;
 	struct auth *auth; /* NULL: nobody logs in here, so nobody waits */
 	char *asker, *name, *other;
+	char *respelled;         /* NULL: `name` has one spelling, or the other has been read */
 	account_id id, other_id; /* 0: there is none */
 
 	struct throttle_turn turn;
 	bool refused;
 	struct loop_timer *timer;
 	struct ask *ask; /* NULL: none is under way */
-	bool second;     /* it is about the other name */
-	bool asking;     /* another server: it cannot be taken back */
+	bool is_reading_respelled;
+	bool second; /* it is about the other name */
+	bool asking; /* another server: it cannot be taken back */
 	bool dropped;
 };
 
@@ -39,6 +43,7 @@ static void find_free(struct account_find *f)
 	g_free(f->asker);
 	g_free(f->name);
 	g_free(f->other);
+	g_free(f->respelled);
 	g_free(f);
 }
 
@@ -106,6 +111,16 @@ static void ask_others(struct account_find *f)
 
 static void read_row(struct account_find *f, struct ask *a, const char *name);
 
+static void finish_respelled(struct account_find *f, bool exists)
+{
+	if (exists && f->id.v == 0) {
+		g_free(f->name);
+		f->name = g_steal_pointer(&f->respelled);
+	}
+	g_clear_pointer(&f->respelled, g_free);
+	f->is_reading_respelled = false;
+}
+
 /* The ask has ended when this returns, unless it asks once more. */
 static void on_row(void *data, struct ask *a, const Tm__ReadFrame *frame)
 {
@@ -115,10 +130,15 @@ static void on_row(void *data, struct ask *a, const Tm__ReadFrame *frame)
 
 	assert(f->magic == FIND_MAGIC);
 	f->ask = NULL;
-	if (there)
+	if (f->is_reading_respelled)
+		finish_respelled(f, there);
+	if (there && id->v == 0)
 		id->v = frame->account->id;
 	if (!there && frame->outcome != TM__OUTCOME__NO_ACCOUNT && f->id.v == 0) {
 		end(f, frame->outcome, NULL, (account_id){ 0 });
+	} else if (f->respelled != NULL) {
+		f->is_reading_respelled = true;
+		read_row(f, a, f->respelled);
 	} else if (!f->second && f->other != NULL) {
 		f->second = true;
 		read_row(f, a, f->other);
@@ -171,6 +191,7 @@ struct account_find *account_find_begin(const struct account_find_options *o)
 	f->auth = front_options(o->front)->auth;
 	f->asker = g_strdup(o->asker);
 	f->name = g_strdup(o->name);
+	f->respelled = account_name_respelled(o->name);
 	f->other = other.at == NULL ? NULL : g_strndup(other.at, other.bytes);
 	f->timer = loop_timer_new(front_loop(o->front), on_timer, f);
 	take_turn(f, f->auth == NULL ? 0

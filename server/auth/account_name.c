@@ -1,9 +1,11 @@
 #include "server/auth/account_name.h"
 
 #include "storage/base/err.h"
+#include "storage/base/idna.h"
 #include "storage/base/limits.h"
 
 #include <glib.h>
+#include <string.h>
 
 enum spelling { SPELLING_ASCII, SPELLING_OTHER, SPELLING_BAD };
 
@@ -72,4 +74,34 @@ int account_name_normalise(struct span raw, struct buf *out)
 	case SPELLING_BAD: break;
 	}
 	return ERR_BAD_INPUT;
+}
+
+char *account_name_respelled(const char *name)
+{
+	const char *at = strrchr(name, '@');
+
+	if (at == NULL || (g_str_is_ascii(at) && strstr(at, "xn--") == NULL))
+		return NULL;
+	char *domain = g_str_is_ascii(at) ? idna_to_unicode(at + 1) : idna_to_ascii(at + 1);
+	char *other =
+		domain == NULL ? NULL : g_strdup_printf("%.*s@%s", (int)(at - name), name, domain);
+	struct buf normal = { 0 };
+
+	if (other != NULL &&
+	    (strcmp(other, name) == 0 || account_name_normalise(span_str(other), &normal) != OK ||
+	     !span_eq(buf_span(&normal), span_str(other))))
+		g_clear_pointer(&other, g_free);
+	buf_free(&normal);
+	g_free(domain);
+	return other;
+}
+
+bool account_name_same(const char *a, const char *b)
+{
+	const char *at_a = strrchr(a, '@'), *at_b = strrchr(b, '@');
+
+	if (at_a == NULL || at_b == NULL)
+		return strcmp(a, b) == 0;
+	return span_eq(span_of(a, (size_t)(at_a - a)), span_of(b, (size_t)(at_b - b))) &&
+	       idna_same(at_a + 1, at_b + 1);
 }

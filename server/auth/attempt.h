@@ -31,8 +31,11 @@ struct auth_attempt {
 	bool has_fate;     /* to be said once we are out of the owner's call */
 	enum auth_outcome fate;
 	unsigned steps;
-	struct buf name;         /* normalised, with a NUL behind */
-	struct buf other;        /* likewise, what it may mean as a mail address; or empty */
+	struct buf name;  /* normalised, with a NUL behind */
+	struct buf other; /* likewise, what it may mean as a mail address; or empty */
+	char *ascii_name; /* `name` with its domain in ASCII; NULL if that is `name` itself */
+	char *respelled;  /* while attempt_find_row() reads both spellings: the other one */
+	bool is_reading_respelled, has_given_spelling;
 	bool weighing;           /* which of the two it is: */
 	bool found_whole;        /* the first, */
 	Tm__AccountRow *found;   /* with this row; NULL: there is none yet */
@@ -108,6 +111,11 @@ void attempt_refuse_token(struct auth_attempt *t);
 void attempt_find_other(struct auth_attempt *t);
 /* What counts for the throttle as the account, whoever that is. */
 struct span attempt_throttled(const struct auth_attempt *t);
+/* Returns the name in one fixed spelling, whether or not the account exists. */
+struct span attempt_ascii_name(const struct auth_attempt *t);
+/* Reads the row of the account that logs in or, while `entering`, of the account that is entered.
+ * If that account is stored under the other spelling of its domain, its name is replaced first. */
+void attempt_find_row(struct auth_attempt *t);
 /* A row has come. True: it goes on from here, in the end with attempt_give(). */
 bool attempt_weigh(struct auth_attempt *t, const Tm__ReadFrame *f);
 

@@ -99,7 +99,7 @@ static struct span pretended(const struct auth_attempt *t)
 	struct span other = buf_span(&t->other);
 
 	if (other.bytes == 0 || !auth_pretends_one(t->auth, other))
-		return attempt_name(t);
+		return attempt_ascii_name(t);
 	other.bytes--; /* its NUL */
 	return other;
 }
@@ -244,7 +244,7 @@ void attempt_read_row(struct auth_attempt *t, const char *account)
 
 void attempt_look_up(struct auth_attempt *t)
 {
-	if (!t->imports && sasl_takes_tokens(t->sasl)) {
+	if (sasl_takes_tokens(t->sasl)) {
 		buf_put_span(&t->secret, sasl_token(t->sasl));
 		attempt_ask(t);
 	} else if (t->no_such_name) {
@@ -252,7 +252,7 @@ void attempt_look_up(struct auth_attempt *t)
 		t->elsewhere = false;
 		attempt_step(t);
 	} else {
-		attempt_read_row(t, t->name.at);
+		attempt_find_row(t);
 	}
 }
 
@@ -268,7 +268,7 @@ static bool take_called(struct auth_attempt *t, const char *called)
 	buf_putc(&name, '\0');
 	bool same = good && strcmp(name.at, t->name.at) == 0;
 	if ((sasl_takes_tokens(t->sasl) && t->name.at[0] != '\0') || t->acts_for.bytes != 0)
-		good = same;
+		good = good && account_name_same(name.at, t->name.at);
 	if (good && !same) {
 		buf_reset(&t->name);
 		buf_put_span(&t->name, buf_span(&name));
@@ -523,7 +523,10 @@ static void on_entered(struct auth_attempt *t, const Tm__AccountRow *row)
 
 void attempt_enter(struct auth_attempt *t)
 {
-	if (t->acts_for.bytes != 0 && t->check.app != NULL) { /* some program has it */
+	/* An application password belongs to a program. The other spelling of a master user's name
+	 * may be a different account, so the final name is checked again. */
+	if (t->acts_for.bytes != 0 &&
+	    (t->check.app != NULL || !administrators_has(t->auth->masters, t->name.at))) {
 		attempt_finish(t, AUTH_NOT_ALLOWED);
 		return;
 	}
@@ -532,5 +535,5 @@ void attempt_enter(struct auth_attempt *t)
 		return;
 	}
 	t->entering = true;
-	attempt_read_row(t, entered(t));
+	attempt_find_row(t);
 }

@@ -4,7 +4,12 @@
  *
  *	row of bert@example.org -> row of bert -> [does another server know the first?] -> a step
  *
+ * A name with an international domain is first replaced by the spelling that exists:
+ *
+ *	row of kim@xn--bcher-kva.example -> row of kim@bücher.example -> as above
+ *
  * All is asked in any case, so that time does not tell which names there are. */
+#include "server/auth/account_name.h"
 #include "server/auth/attempt.h"
 #include "server/auth/mail_name.h"
 
@@ -13,11 +18,20 @@
 
 enum { OTHER_MILLISECONDS = 1000 }; /* for a row that only time is taken for */
 
+static char *ascii_spelling_of(const char *name)
+{
+	const char *at = strrchr(name, '@');
+
+	return at == NULL || g_str_is_ascii(at) ? NULL : account_name_respelled(name);
+}
+
 /* A certificate and a token are for the name that they state; so is what a master user enters. */
 void attempt_find_other(struct auth_attempt *t)
 {
 	struct span other = mail_name_short(front_config(t->peer.front), attempt_name(t));
 
+	if (!t->no_such_name)
+		t->ascii_name = ascii_spelling_of(t->name.at);
 	if (other.at == NULL || t->imports || t->no_such_name || t->acts_for.bytes != 0 ||
 	    sasl_takes_tokens(t->sasl) || strcmp(t->mechanism, "EXTERNAL") == 0)
 		return;
@@ -25,12 +39,17 @@ void attempt_find_other(struct auth_attempt *t)
 	buf_putc(&t->other, '\0');
 }
 
-/* Both spellings fail together. */
+struct span attempt_ascii_name(const struct auth_attempt *t)
+{
+	return t->ascii_name != NULL ? span_str(t->ascii_name) : attempt_name(t);
+}
+
+/* All spellings fail together. */
 struct span attempt_throttled(const struct auth_attempt *t)
 {
 	struct span other = mail_name_short(front_config(t->peer.front), attempt_name(t));
 
-	return other.at == NULL ? attempt_name(t) : other;
+	return other.at == NULL ? attempt_ascii_name(t) : other;
 }
 
 static Tm__AccountRow *copy_row(const Tm__AccountRow *row)
@@ -61,6 +80,46 @@ static void limit_time(struct auth_attempt *t)
 
 	t->timer = loop_timer_new(l, on_slow, t);
 	loop_timer_start(t->timer, OTHER_MILLISECONDS, 0);
+}
+
+static struct buf *wanted_name(struct auth_attempt *t)
+{
+	return t->entering && t->acts_for.bytes != 0 ? &t->acts_for : &t->name;
+}
+
+void attempt_find_row(struct auth_attempt *t)
+{
+	assert(t->respelled == NULL && !t->is_reading_respelled);
+	t->respelled = account_name_respelled(wanted_name(t)->at);
+	attempt_read_row(t, wanted_name(t)->at);
+}
+
+static void weigh_spelling(struct auth_attempt *t, Tm__Outcome outcome)
+{
+	bool exists = outcome == TM__OUTCOME__DONE;
+	bool is_decided = t->is_reading_respelled && t->has_given_spelling;
+	struct buf *name = wanted_name(t);
+
+	loop_timer_free(&t->timer);
+	if (!is_decided && !exists && outcome != TM__OUTCOME__NO_ACCOUNT) {
+		attempt_finish(t, AUTH_UNAVAILABLE);
+		return;
+	}
+	if (!t->is_reading_respelled) {
+		t->is_reading_respelled = true;
+		t->has_given_spelling = exists;
+		attempt_read_row(t, t->respelled);
+		if (exists)
+			limit_time(t);
+		return;
+	}
+	if (!is_decided && exists) {
+		buf_reset(name);
+		buf_put(name, t->respelled, strlen(t->respelled) + 1);
+	}
+	g_clear_pointer(&t->respelled, g_free);
+	t->is_reading_respelled = false;
+	attempt_read_row(t, name->at);
 }
 
 static void keep(struct auth_attempt *t, const Tm__ReadFrame *f)
@@ -143,6 +202,10 @@ bool attempt_weigh(struct auth_attempt *t, const Tm__ReadFrame *f)
 {
 	bool there = f->outcome == TM__OUTCOME__DONE && f->account != NULL;
 
+	if (t->respelled != NULL) {
+		weigh_spelling(t, f->outcome);
+		return true;
+	}
 	if (t->other.bytes == 0 || t->entering)
 		return false;
 	if (!t->weighing) { /* this is the row of the whole name */

@@ -43,6 +43,8 @@ void attempt_free(struct auth_attempt *t)
 	buf_wipe(&t->secret);
 	buf_free(&t->name);
 	buf_free(&t->other);
+	g_free(t->ascii_name);
+	g_free(t->respelled);
 	if (t->found != NULL)
 		tm__account_row__free_unpacked(t->found, NULL);
 	buf_free(&t->acts_for);
@@ -280,6 +282,17 @@ static void wait_or_read(struct auth_attempt *t)
 
 /* ---- a response ---- */
 
+/* Returns true if a master user has this name in either spelling. */
+static bool may_be_master(const struct auth_attempt *t, const char *name)
+{
+	char *other = account_name_respelled(name);
+	bool is_listed = administrators_has(t->auth->masters, name) ||
+			 (other != NULL && administrators_has(t->auth->masters, other));
+
+	g_free(other);
+	return is_listed;
+}
+
 /* "joe*support": support wants to be joe. Without such a master user it is a name as any other. */
 static bool split_master(const struct auth_attempt *t, struct span raw, struct span *ret_for)
 {
@@ -293,7 +306,7 @@ static bool split_master(const struct auth_attempt *t, struct span raw, struct s
 	size_t n = (size_t)(star - raw.at);
 	bool is = account_name_normalise(span_of(star + 1, raw.bytes - n - 1), &master) == OK;
 	buf_putc(&master, '\0');
-	is = is && administrators_has(t->auth->masters, master.at);
+	is = is && may_be_master(t, master.at);
 	buf_free(&master);
 	if (is)
 		*ret_for = span_of(raw.at, n);
@@ -323,7 +336,7 @@ static void set_name(struct auth_attempt *t, struct span raw)
 /* May he act for the one whom he has named? */
 static bool may_act(const struct auth_attempt *t)
 {
-	return t->acts_for.bytes == 0 || administrators_has(t->auth->masters, t->name.at);
+	return t->acts_for.bytes == 0 || (!t->no_such_name && may_be_master(t, t->name.at));
 }
 
 static void find_name(struct auth_attempt *t)
@@ -352,9 +365,7 @@ static void process(struct auth_attempt *t)
 {
 	if (t->has_fate)
 		attempt_finish(t, t->fate);
-	else if (t->imports)
-		attempt_look_up(t);
-	else if (t->has_ticket)
+	else if (t->imports || t->has_ticket) /* both are bound to the stored name */
 		attempt_read_row(t, t->name.at);
 	else if (t->state == LAST_CLIENT)
 		t->input.bytes == 0 ? attempt_enter(t) : attempt_finish(t, AUTH_MALFORMED);
@@ -486,6 +497,25 @@ static void begin(struct auth_attempt *t, struct span initial)
 		queue(t);
 }
 
+/* The secret was issued for the stored name, which may be the other spelling. */
+static bool is_import_secret(struct auth_attempt *t, struct span secret)
+{
+	char *other = account_name_respelled(t->name.at);
+	uint64_t now_ms = clock_boot_ms();
+	bool opens = import_secret_opens(t->auth->import_key, attempt_name(t), secret, now_ms,
+					 &t->import_id);
+
+	if (!opens && other != NULL &&
+	    import_secret_opens(t->auth->import_key, span_str(other), secret, now_ms,
+				&t->import_id)) {
+		opens = true;
+		buf_reset(&t->name);
+		buf_put(&t->name, other, strlen(other) + 1);
+	}
+	g_free(other);
+	return opens;
+}
+
 /* The account, a NUL, the secret. */
 static struct auth_attempt *start_import(struct auth *a, const struct auth_peer *p,
 					 struct span initial, const struct auth_owner *owner)
@@ -506,9 +536,7 @@ static struct auth_attempt *start_import(struct auth *a, const struct auth_peer 
 
 		t->imports = true;
 		set_name(t, raw);
-		t->imports = !t->no_such_name &&
-			     import_secret_opens(a->import_key, attempt_name(t), secret,
-						 clock_boot_ms(), &t->import_id);
+		t->imports = !t->no_such_name && is_import_secret(t, secret);
 		if (t->imports)
 			queue(t);
 		else

@@ -1,6 +1,7 @@
 #include "server/auth/mail_name.h"
 
 #include "server/config/config.h"
+#include "storage/base/idna.h"
 
 #include <glib.h>
 #include <string.h>
@@ -10,9 +11,11 @@ enum { ADDRESS_MAX_BYTES = 254, LABEL_MAX_BYTES = 63 }; /* RFC 5321 4.5.3.1 */
 bool mail_domains_has(const struct mail_domains *d, struct span domain)
 {
 	bool has = d->count == 0;
+	char *text = has ? NULL : g_strndup(domain.at, domain.bytes);
 
-	for (size_t i = 0; !has && i < d->count; i++)
-		has = span_eq_nocase(domain, span_str(d->at[i]));
+	for (size_t i = 0; !has && text != NULL && i < d->count; i++)
+		has = idna_same(text, d->at[i]);
+	g_free(text);
 	return has && !d->none;
 }
 

@@ -1,6 +1,7 @@
 #include "server/auth/newcomer.h"
 
 #include "server/auth/account_name.h"
+#include "server/auth/stored_name.h"
 #include "server/front/ask.h"
 #include "storage/base/err.h"
 #include "storage/base/logfmt.h"
@@ -43,12 +44,24 @@ static void on_created(void *data, struct ask *a, const Tm__OpResult *result)
 }
 
 /* Without a password: the other server has it. */
-static void create(struct coming *n)
+static void on_stored_name(void *data, struct ask *a, Tm__Outcome outcome, const char *name)
 {
-	struct ask *a = ask_new(front_loop(n->front));
+	struct coming *n = data;
 
+	g_free(n->account);
+	n->account = g_strdup(name);
+	if (outcome != TM__OUTCOME__NO_ACCOUNT) {
+		end(n, outcome == TM__OUTCOME__DONE ? NEWCOMER_HERE : NEWCOMER_UNAVAILABLE);
+		return;
+	}
 	(void)ask_op(a, n->account, TM__OP__WHAT_CREATE_ACCOUNT);
 	ask_send_op(a, on_created, n);
+}
+
+/* The account may already exist under the other spelling of its domain. */
+static void create(struct coming *n)
+{
+	stored_name_find(ask_new(front_loop(n->front)), n->account, on_stored_name, n);
 }
 
 static struct coming *coming_new(struct front *f, const char *account,

@@ -20,12 +20,18 @@ static void add_name(struct recipient_names *names, struct span raw)
 static void add_address(struct recipient_names *names, struct span local, struct span domain)
 {
 	struct buf address = { 0 };
+	size_t first = names->count;
 
 	buf_put_span(&address, local);
 	buf_putc(&address, '@');
 	buf_put_span(&address, domain);
 	add_name(names, buf_span(&address));
 	buf_free(&address);
+	char *other = names->count > first ? account_name_respelled(names->at[first]) : NULL;
+
+	if (other != NULL)
+		add_name(names, span_str(other));
+	g_free(other);
 }
 
 static void add_forms(struct recipient_names *names, struct span local, struct span domain,

@@ -8,7 +8,7 @@
 
 #include <stdbool.h>
 
-enum { RECIPIENT_NAMES_MAX = 4 };
+enum { RECIPIENT_NAMES_MAX = 6 };
 
 struct recipient_names {
 	char *at[RECIPIENT_NAMES_MAX]; /* normalised; owned */
@@ -17,8 +17,9 @@ struct recipient_names {
 };
 
 /* Returns joe+lists@example.org, joe+lists, joe@example.org and joe for joe+lists@example.org,
- * except for invalid names. `local` is unquoted, and `domain` may be empty. The names without the
- * domain are included only if `is_local_domain` is true or `domain` is empty. */
+ * except for invalid names. A name with an international domain is followed by its other spelling.
+ * `local` is unquoted, and `domain` may be empty. The names without the domain are included only if
+ * `is_local_domain` is true or `domain` is empty. */
 struct recipient_names recipient_names_of(struct span local, struct span domain,
 					  bool is_local_domain);
 /* Frees the names and leaves an empty list. */

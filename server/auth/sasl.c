@@ -217,8 +217,10 @@ static bool same_account(struct span a, struct span b)
 {
 	struct buf x = { 0 }, y = { 0 };
 
-	bool same = account_name_normalise(a, &x) == OK && account_name_normalise(b, &y) == OK &&
-		    span_eq(buf_span(&x), buf_span(&y));
+	bool same = account_name_normalise(a, &x) == OK && account_name_normalise(b, &y) == OK;
+	buf_putc(&x, '\0');
+	buf_putc(&y, '\0');
+	same = same && account_name_same(x.at, y.at);
 	buf_free(&x);
 	buf_free(&y);
 	return same;

@@ -4,6 +4,7 @@
 #include "server/auth/mail_name.h"
 #include "server/auth/recipient_names.h"
 #include "server/config/config.h"
+#include "storage/base/idna.h"
 #include "storage/base/limits.h"
 #include "storage/base/names.h"
 #include "storage/mail/address.h"
@@ -35,7 +36,7 @@ const char *sender_domain_of(const struct config *c, const char *account)
 static bool is_local_domain(const struct config *c, const char *domain)
 {
 	if (!has_listed_domains(c))
-		return span_is(span_str(domain), sender_domain_of(c, ""));
+		return idna_same(domain, sender_domain_of(c, ""));
 	const struct mail_domains listed = { .at = c->delivery.domains.at,
 					     .count = c->delivery.domains.count };
 
@@ -66,8 +67,8 @@ static char *without_detail(const char *address)
 static bool covers(const char *pattern, const char *address)
 {
 	if (g_str_has_prefix(pattern, "*@"))
-		return g_strcmp0(pattern + 1, strchr(address, '@')) == 0;
-	return strcmp(pattern, address) == 0;
+		return idna_same(pattern + 2, strchr(address, '@') + 1);
+	return account_name_same(pattern, address);
 }
 
 bool sender_matches(const char *pattern, const char *address)

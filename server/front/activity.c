@@ -6,6 +6,7 @@
 
 #include "storage/base/bytes.h"
 #include "storage/base/clock.h"
+#include "storage/base/idna.h"
 #include "storage/base/limits.h"
 
 #include <glib.h>
@@ -197,7 +198,7 @@ static bool may_be_meant(const char *tried, const char *account)
 {
 	const char *a = strrchr(tried, '@'), *b = strrchr(account, '@');
 
-	return a == NULL || b == NULL || g_ascii_strcasecmp(a, b) == 0;
+	return a == NULL || b == NULL || idna_same(a + 1, b + 1);
 }
 
 /* ---- for all ---- */

@@ -43,3 +43,18 @@ char *idna_to_unicode(const char *domain)
 	g_free(ascii);
 	return result;
 }
+
+bool idna_same(const char *a, const char *b)
+{
+	if (g_ascii_strcasecmp(a, b) == 0)
+		return true;
+	if (g_str_is_ascii(a) && g_str_is_ascii(b))
+		return false;
+	char *ascii_a = idna_to_ascii(a), *ascii_b = idna_to_ascii(b);
+	bool is_same =
+		ascii_a != NULL && ascii_b != NULL && g_ascii_strcasecmp(ascii_a, ascii_b) == 0;
+
+	g_free(ascii_a);
+	g_free(ascii_b);
+	return is_same;
+}

@@ -4,6 +4,8 @@
 #ifndef STORAGE_BASE_IDNA_H
 #define STORAGE_BASE_IDNA_H
 
+#include <stdbool.h>
+
 /* Returns the ASCII spelling of a UTF-8 domain, for g_free(). An ASCII domain is returned
  * unchanged. Returns NULL if the domain is not ASCII and has no valid ASCII spelling. */
 char *idna_to_ascii(const char *domain);
@@ -11,5 +13,8 @@ char *idna_to_ascii(const char *domain);
 /* Returns the lowercase Unicode spelling of a domain in either spelling, for g_free(). Returns NULL
  * if the domain is not valid, for example if an "xn--" label is not the encoding of any label. */
 char *idna_to_unicode(const char *domain);
+
+/* Returns true if the two domains differ at most in case and spelling. */
+bool idna_same(const char *a, const char *b);
 
 #endif

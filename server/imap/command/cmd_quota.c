@@ -11,9 +11,12 @@
 #include "server/imap/session/place.h"
 #include "storage/base/logfmt.h"
 
+#include <glib.h>
+
 #define ROOT_PREFIX "user/"
 
 struct quota_state {
+	bool is_respelled; /* `account` is the other spelling of the requested name */
 	char *account;
 	const char *done; /* the text of the tagged OK */
 	Tm__ReadQuota read;
@@ -77,6 +80,27 @@ static void answer_no_root(struct session *s)
 	session_answer(s, RESPONSE_NO, "NONEXISTENT", "No such quota root");
 }
 
+/* Switches to the other spelling of the account's domain. Returns false if there is none left. */
+static bool take_respelled(struct command *c)
+{
+	struct quota_state *st = c->state;
+	char *other = st->is_respelled ? NULL : account_name_respelled(st->account);
+
+	if (other == NULL)
+		return false;
+	st->account = arena_strdup(&c->arena, span_str(other));
+	st->is_respelled = true;
+	g_free(other);
+	return true;
+}
+
+static bool is_own(const struct session *s, const char *account)
+{
+	return strcmp(account, s->dialog.who.account) == 0;
+}
+
+static void read_quota(struct session *s, struct command *c);
+
 static void on_quota(struct session *s, struct command *c, const Tm__ReadFrame *f)
 {
 	struct quota_state *st = c->state;
@@ -85,7 +109,9 @@ static void on_quota(struct session *s, struct command *c, const Tm__ReadFrame *
 		put_quota(s, st->account, f->quota);
 	if (!f->end)
 		return;
-	if (f->outcome == TM__OUTCOME__NO_ACCOUNT)
+	if (f->outcome == TM__OUTCOME__NO_ACCOUNT && !is_own(s, st->account) && take_respelled(c))
+		read_quota(s, c);
+	else if (f->outcome == TM__OUTCOME__NO_ACCOUNT)
 		answer_no_root(s);
 	else if (f->outcome != TM__OUTCOME__DONE)
 		answer_failed(s, f->outcome, f->text, ABOUT_MAILBOX);
@@ -94,11 +120,6 @@ static void on_quota(struct session *s, struct command *c, const Tm__ReadFrame *
 }
 
 /* ---- which account ---- */
-
-static bool is_own(const struct session *s, const char *account)
-{
-	return strcmp(account, s->dialog.who.account) == 0;
-}
 
 /* Whose quota root this is, in the command's arena; NULL: there is none of that name for this
  * session. */
@@ -188,13 +209,17 @@ void getquotaroot_run(struct session *s, struct command *c)
 	read_quota(s, c);
 }
 
+static void set_quota(struct session *s, struct command *c);
+
 static void on_set(struct session *s, struct command *c, const Tm__OpResult *r)
 {
 	const struct quota_state *st = c->state;
 
 	if (session_ends_with(s, r->outcome, false))
 		return;
-	if (r->outcome == TM__OUTCOME__NO_ACCOUNT) {
+	if (r->outcome == TM__OUTCOME__NO_ACCOUNT && take_respelled(c)) {
+		set_quota(s, c);
+	} else if (r->outcome == TM__OUTCOME__NO_ACCOUNT) {
 		answer_no_root(s);
 	} else if (r->outcome != TM__OUTCOME__DONE) {
 		answer_failed(s, r->outcome, r->text, ABOUT_MAILBOX);

@@ -29,6 +29,7 @@ struct rights_state {
 	Tm__ReadRights read;
 	Tm__ReadAccount read_account;
 	const char *identifier; /* normalised */
+	const char *respelled;  /* its other spelling; NULL: there is none */
 	Tm__RightsEntry entry;
 	Tm__SetRights set;
 	Tm__NoteShare note;
@@ -349,16 +350,17 @@ static void look_for_account(struct session *s, struct command *c)
 }
 
 /* Rights are taken away from what stands there, whether it still exists or not. */
-static void find_account(struct session *s, struct command *c)
+static void read_account(struct session *s, struct command *c,
+			 void (*then)(struct session *, struct command *, const Tm__ReadFrame *))
 {
 	struct rights_state *st = c->state;
-	Tm__Read *r = session_read_of(s, st->identifier);
+	Tm__Read *r = session_read_of(s, st->identifier + is_negative(st->identifier));
 
 	tm__read_account__init(&st->read_account);
 	r->asker = NULL; /* the server wants to know */
 	r->what_case = TM__READ__WHAT_ACCOUNT_ROW;
 	r->account_row = &st->read_account;
-	session_send_read(s, on_account);
+	session_send_read(s, then);
 }
 
 static bool has_entry(const Tm__RightsRow *row, const char *identifier)
@@ -400,6 +402,36 @@ static bool gives_more(const struct command *c, const Tm__RightsRow *row)
 	return !gives_nothing(c) && (c->imap->u.rights.rights & ~had) != 0;
 }
 
+static const char *respelled_identifier(struct command *c, const char *identifier)
+{
+	const char *name = identifier + is_negative(identifier);
+	char *other = is_account(name) ? account_name_respelled(identifier) : NULL;
+	const char *copy = other == NULL ? NULL : arena_strdup(&c->arena, span_str(other));
+
+	g_free(other);
+	return copy;
+}
+
+/* The other spelling has an entry. It is meant unless the given spelling is a second account. */
+static void on_given_spelling(struct session *s, struct command *c, const Tm__ReadFrame *f)
+{
+	struct rights_state *st = c->state;
+
+	if (!f->end)
+		return;
+	if (f->outcome != TM__OUTCOME__DONE && f->outcome != TM__OUTCOME__NO_ACCOUNT) {
+		answer_failed(s, f->outcome, f->text, ABOUT_MAILBOX);
+		return;
+	}
+	if (f->outcome == TM__OUTCOME__NO_ACCOUNT)
+		st->identifier = st->respelled;
+	st->entry.identifier = (char *)(uintptr_t)st->identifier;
+	if (is_account(st->identifier))
+		read_account(s, c, on_account);
+	else
+		note(s, c);
+}
+
 static void begin_set(struct session *s, struct command *c, const Tm__RightsAnswer *r)
 {
 	struct rights_state *st = c->state;
@@ -415,8 +447,12 @@ static void begin_set(struct session *s, struct command *c, const Tm__RightsAnsw
 	const char *other = other_identifier(s, c);
 	bool takes = c->imap->kind == CMD_DELETEACL || c->imap->u.rights.mode == STORE_REMOVE ||
 		     c->imap->u.rights.rights == 0;
-	if (takes && other != NULL && !has_entry(r->row, st->identifier) &&
-	    has_entry(r->row, other))
+	bool is_absent = takes && !has_entry(r->row, st->identifier);
+
+	st->respelled = respelled_identifier(c, st->identifier);
+	bool has_respelled = is_absent && st->respelled != NULL && has_entry(r->row, st->respelled);
+
+	if (is_absent && !has_respelled && other != NULL && has_entry(r->row, other))
 		st->identifier = other;
 	tm__rights_entry__init(&st->entry);
 	st->entry.identifier = (char *)(uintptr_t)st->identifier;
@@ -425,10 +461,12 @@ static void begin_set(struct session *s, struct command *c, const Tm__RightsAnsw
 		answer_owner(s, c);
 	else if (more && st->refusal != NULL)
 		session_answer(s, RESPONSE_NO, "NOPERM", st->refusal);
-	else if (!takes && (is_account(st->identifier) || other != NULL))
+	else if (!takes && (is_account(st->identifier) || other != NULL || st->respelled != NULL))
 		look_for_account(s, c);
+	else if (has_respelled)
+		read_account(s, c, on_given_spelling);
 	else if (is_account(st->identifier))
-		find_account(s, c);
+		read_account(s, c, on_account);
 	else
 		note(s, c);
 }
@@ -471,7 +509,7 @@ static bool declines(const struct session *s, const struct command *c, const Tm_
 	const struct rights_state *st = c->state;
 
 	return c->imap->kind == CMD_DELETEACL &&
-	       strcmp(st->identifier, s->dialog.who.account) == 0 &&
+	       account_name_same(st->identifier, s->dialog.who.account) &&
 	       (r->mine & (RIGHT_LOOKUP | RIGHT_READ)) != 0;
 }
 

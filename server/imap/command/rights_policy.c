@@ -2,6 +2,7 @@
 
 #include "server/config/config.h"
 #include "server/imap/session/place.h"
+#include "storage/base/idna.h"
 
 #include <string.h>
 
@@ -25,7 +26,7 @@ const char *rights_policy_refusal(const struct session *s, const char *owner,
 			       : "Only accounts with public mailboxes may share with the "
 				 "identifier 'anyone'";
 	if (c->sharing.with == CONFIG_SHARING_DOMAIN &&
-	    strcmp(domain_of(owner), domain_of(identifier)) != 0)
+	    !idna_same(domain_of(owner), domain_of(identifier)))
 		return "Mailboxes can only be shared within a domain";
 	return NULL;
 }
