@@ -93,6 +93,7 @@ read_secret() {
 		IFS= read -r -s -p "$1: " SECRET && echo >&2
 	else
 		IFS= read -r SECRET || true # the last line may have no end
+		SECRET=${SECRET%$'\r'} SECRET=${SECRET#$'\xef\xbb\xbf'} # as Windows saves files
 	fi
 	[ -n "$SECRET" ] || usage "no $1 was given on stdin"
 }

@@ -15,7 +15,7 @@ from waiting import wait_until
 pytestmark = pytest.mark.tidemark_only
 
 PASSWORD = "Gr\u00fc\u00dfe 1"
-# By doveadm pw, and by crypt(3) the yescrypt one.
+# By doveadm pw, by crypt(3) the yescrypt one, and by Passlib that of Mailu.
 HASHES = {
     "yescrypt": "$y$j75$abcdefgh1234$O2cIhzv/cSnG8F3gYkOvrKuXojoEoV5IhmKHg37yrSA",
     "bcrypt": "{BLF-CRYPT}$2y$05$CGDn4XynMUUR/YQmhbvwGeWnYLAbAY3ZjQ7DWNTqFAuFyhKAyhKIK",
@@ -24,6 +24,8 @@ HASHES = {
     "ssha": "{SSHA}1z6yFootF4Q76jBN9wc3uWrC/cQkizhU",
     "md5": "{PLAIN-MD5}66a3b97330f7d94ed84bf9b7cb634e2c",
     "md5 as a digest": "{MD5}66a3b97330f7d94ed84bf9b7cb634e2c",
+    "cram": "{CRAM-MD5}f19bc1d6a7430e2adc353f1fb48b5370f177f9f9fe0e3ba847251b785e85effe",
+    "mailu": "$bcrypt-sha256$v=2,t=2b,r=4$KD6ZIDzZJOFJYY6gno3fTu$g75xqSz9dV7J.d8ybwp/GRfy6RHr4Z.",
     "plain": "{PLAIN}" + PASSWORD,
     "scram": "{SCRAM-SHA-256}4096,MpGkxPDBWpsDsf0BcgQmTA==,"
              "Ca/Uxh2xxksoii1y5aIuUPnHnT9xkZuEtKoXrxDM0LE=,"
@@ -100,6 +102,14 @@ def test_a_passwd_file_is_imported(connect, admin, server, name):
     r = ops_account(server, "import", "-", "--update", "--scheme", "PLAIN", text=name + "-d:new")
     assert json.loads(r.stdout) == {"added": 0, "changed": 1, "existing": 0, "failed": 0}
     assert plain(connect(), name + "-d", "new").ok
+
+
+def test_a_spreadsheet_is_imported(connect, admin, server, name):
+    text = "sep=;\r\nemail;password;quota;\r\n%s@example.org;Sommer2026;500MB;\r\n;;;\r\n" % name
+    r = ops_account(server, "import", "-", text=text)
+    assert json.loads(r.stdout) == {"added": 1, "changed": 0, "existing": 0, "failed": 0}
+    assert plain(connect(), name + "@example.org", "Sommer2026").ok
+    assert " of 500 MB" in ops_account(server, "show", name + "@example.org").stdout
 
 
 def test_who_may_log_in(connect, admin, server, name):

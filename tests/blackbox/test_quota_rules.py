@@ -17,6 +17,17 @@ pytestmark = pytest.mark.tidemark_only
     ("userdb_quota_rule=*:storage=1G userdb_quota_rule2=Trash:ignore", {"storage": 1 << 30},
      ["Trash"]),
     ("userdb_quota_rule=*:storage=0 userdb_quota_rule2=Trash:storage=+1M", {}, []),
+    ("userdb_quota_rule=*:storage=2GB", {"storage": 2 << 30}, []),
+    ("userdb_quota_rule=*:bytes=500mib", {"storage": 500 << 20}, []),
+    ("userdb_quota_rule=*:storage=1.5 GB nologin", {"storage": 3 << 29}, []),
+    ("userdb_quota_rule=*:500MB", {"storage": 500 << 20}, []),
+    ("storage=2GB", {"storage": 2 << 30}, []),
+    ("userdb_quota=maildir:storage=1024", {"storage": 1 << 20}, []),
+    ("userdb_quota_storage_extra=1G userdb_quota_storage_size=2G userdb_quota_message_count=9",
+     {"storage": 3 << 30, "messages": 9}, []),
+    ("userdb_quota_storage_size=unlimited userdb_quota_grace=10%", {}, []),
+    ("userdb_quota_storage_size=1G userdb_namespace/inbox/mailbox/Trash/quota_ignore=yes",
+     {"storage": 1 << 30}, ["Trash"]),
     ("userdb_quota_rule=Trash:storage=+100M", {}, []), ("", {}, [])])
 def test_quota_rules(rules, limits, uncounted):
     found = quota_rules.quota_of(rules)

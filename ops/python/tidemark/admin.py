@@ -51,6 +51,13 @@ def usual() -> str:
     return SOCKET if os.path.exists(SOCKET) else DEFAULT
 
 
+def address_of(text: str) -> str:
+    """Accepts a port alone, as `ops/run --admin` does, and the URL that a browser shows."""
+    if text.isascii() and text.isdigit():
+        return "127.0.0.1:" + text
+    return text.removeprefix("http://").rstrip("/") if text.startswith("http://") else text
+
+
 def path_part(name: str) -> str:
     """One part of a path, such as the name of an account."""
     return urllib.parse.quote(name, safe="", errors="surrogateescape")
@@ -71,7 +78,7 @@ class Admin:
                  seconds: float = CALL_SECONDS) -> None:
         """`at`: HOST:PORT, https://HOST:PORT, or the path of its Unix socket. `token_file` is for
         a node that is not on this machine, or has no socket here: its admin-token."""
-        self.at, self.token_file, self.seconds = at, token_file, seconds
+        self.at, self.token_file, self.seconds = address_of(at), token_file, seconds
 
     def connection(self) -> http.client.HTTPConnection:
         if self.at.startswith("/"):
@@ -87,8 +94,9 @@ class Admin:
                    "Host": "localhost"}  # whatever name leads there
         if self.token_file:
             try:
-                with open(self.token_file, encoding="ascii") as f:
-                    headers["Authorization"] = "Bearer " + f.readline().strip()
+                with open(self.token_file, encoding="utf-8-sig") as f:
+                    token = next((line.strip() for line in f if line.strip()), "")
+                headers["Authorization"] = "Bearer " + token.encode("ascii").decode()
             except (OSError, ValueError) as e:
                 raise Trouble("cannot read the token file %s: %s" % (
                     self.token_file, getattr(e, "strerror", None) or "it is not ASCII")) from e

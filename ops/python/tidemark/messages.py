@@ -46,6 +46,10 @@ def say(text: str, priority: str = "") -> None:
     print(priority + (name + ": " if name else "") + text, file=sys.stderr, flush=True)
 
 
+def counted(count: int, one: str, many: str) -> str:
+    return "%d %s" % (count, one if count == 1 else many)
+
+
 def print_json(said: dict[str, Any]) -> None:
     """The last line on stdout: programs rely on it."""
     print(clean_json(json.dumps(said, separators=(",", ":"), ensure_ascii=False)), flush=True)
@@ -77,12 +81,25 @@ def run(main: Callable[[], int]) -> NoReturn:
     sys.exit(code)
 
 
+def read_secret_line(what: str) -> str:
+    """Returns the next line of stdin that is not empty, without a line end or byte-order mark."""
+    try:
+        lines = (line.removeprefix("\ufeff").rstrip("\r\n")
+                 for line in iter(sys.stdin.readline, ""))
+        secret = next((line for line in lines if line), "")
+        if b"\0" not in secret.encode():
+            return secret
+    except UnicodeError:
+        pass
+    raise Usage("the %s on stdin is not in UTF-8; save the file as UTF-8" % what)
+
+
 def read_secret(what: str) -> str:
     """A line of stdin, which a terminal does not show."""
     if sys.stdin.isatty():
         secret = getpass.getpass(what + ": ", sys.stderr)
     else:
-        secret = sys.stdin.readline().removesuffix("\n")
+        secret = read_secret_line(what)
     if not secret:
         raise Usage("no %s was given on stdin" % what)
     return secret

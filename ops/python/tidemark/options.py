@@ -4,6 +4,8 @@ from __future__ import annotations
 import re
 from typing import Any, Callable, Mapping, Optional
 
+from tidemark.account_names import ascii_domain
+from tidemark.admin import address_of
 from tidemark.messages import Usage
 
 Check = Callable[[str, str], Any]  # takes the option and its value; Usage, if that can't be
@@ -33,9 +35,9 @@ def seconds(option: str, value: str) -> float:
 
 
 def domain(option: str, value: str) -> str:
-    if not re.fullmatch("[A-Za-z0-9.-]+", value):
+    if not re.fullmatch(r"([^\W_]|[.-])+", value):
         raise Usage("%s: '%s' is not a valid domain name" % (option, value))
-    return value
+    return value if value.isascii() else ascii_domain(value)
 
 
 def host(option: str, value: str) -> str:
@@ -46,9 +48,9 @@ def host(option: str, value: str) -> str:
 
 
 def admin(option: str, value: str) -> str:
-    if not re.fullmatch(r"/.*|([^:/\s]+|\[[^\]\s]+\]):[0-9]{1,5}", value):
+    if not re.fullmatch(r"/.*|([^:/\s]+|\[[^\]\s]+\]):[0-9]{1,5}", address_of(value)):
         raise Usage("%s: '%s' is not HOST:PORT" % (option, value))
-    return value
+    return address_of(value)
 
 
 # Those of every command that shows how a cluster is, for status.py.

@@ -91,14 +91,19 @@ class Terminal:
 
 # ---- values ----
 
-def size_text(size: float) -> str:
+def size_text(size: float, base: int = 1000) -> str:
     for unit in ("B", "KB", "MB", "GB"):
-        if size < 1000:
+        if size < base:
             break
-        size /= 1000
+        size /= base
     else:
         unit = "TB"
     return "%.*f %s" % (0 if size >= 10 or unit == "B" else 1, size, unit)
+
+
+def mail_size(size: float) -> str:
+    """Formats an account's usage or limit in powers of 1024, as limits are specified."""
+    return size_text(size, 1024)
 
 
 def duration_text(seconds: float) -> str:

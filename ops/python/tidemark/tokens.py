@@ -5,12 +5,11 @@ import hashlib
 import os
 import re
 import secrets
-import sys
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
 from tidemark.configuration import DATA
-from tidemark.messages import Trouble, run
+from tidemark.messages import Trouble, read_secret_line, run
 from tidemark.waiting import take_lock
 
 CONFIG = "/etc/tidemark/tidemarkd.yaml"
@@ -83,7 +82,7 @@ class Tokens:
 
 
 def given_token() -> str:
-    token = sys.stdin.readline().strip()
+    token = read_secret_line("token").strip()
     if not re.fullmatch(r"[!-~]{%d,%d}" % (MIN_CHARACTERS, MAX_CHARACTERS), token):
         raise Trouble("the token must be %d to %d printable ASCII characters long and must not "
                       "contain spaces" % (MIN_CHARACTERS, MAX_CHARACTERS))

@@ -7,7 +7,7 @@ from __future__ import annotations
 import sys
 from typing import Any, Callable
 
-from tidemark.account import busy, importing, show, table
+from tidemark.account import busy, importing, show, table, user_list
 from tidemark.account.said import Said, said_to_account
 from tidemark.admin import DEFAULT, SOCKET, Admin, path_part
 from tidemark.messages import Trouble, Usage, print_json, read_secret, run, warn_secret_shown
@@ -94,7 +94,7 @@ class Account:
 
     def block(self) -> None:
         self.change("PUT", self.page + "/access",
-                    {"blocked": self.said.why or importing.BLOCKED}, "blocked")
+                    {"blocked": self.said.why or user_list.BLOCKED}, "blocked")
 
     def unblock(self) -> None:
         self.change("PUT", self.page + "/access", {"blocked": None}, "unblocked")

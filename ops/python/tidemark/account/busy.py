@@ -5,7 +5,7 @@ import time
 from typing import Any
 
 from tidemark.admin import Admin
-from tidemark.terminal import Terminal, clean, size_text
+from tidemark.terminal import Terminal, clean, mail_size
 
 SECONDS = 5.0
 SHOWN = 20
@@ -35,7 +35,7 @@ def look(admin: Admin) -> list[dict[str, Any]]:
 
 
 def lines(terminal: Terminal, accounts: list[dict[str, Any]]) -> list[str]:
-    rows = [[clean(a["name"]), a["service"], "%.1f" % a["commands"], size_text(a["traffic"])]
+    rows = [[clean(a["name"]), a["service"], "%.1f" % a["commands"], mail_size(a["traffic"])]
             for a in accounts[-SHOWN:]]
     if not rows:
         return ["no clients are active on this node right now"]

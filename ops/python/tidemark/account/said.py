@@ -2,21 +2,18 @@
 from __future__ import annotations
 
 import ipaddress
-import math
 import os
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field
-from decimal import Decimal
 from typing import Optional, Union
 
 from tidemark.messages import Usage
 from tidemark.options import admin
+from tidemark.sizes import parse_size
 
 Limit = Union[int, str, None]  # None: there is none; "default": that of the configuration
 
-SIZE = re.compile(r"([0-9]{1,12}(?:[.,][0-9]{1,3})?) ?([KMGT])I?B?")
-UNITS = {"K": 1 << 10, "M": 1 << 20, "G": 1 << 30, "T": 1 << 40}
 LIMITS = {"--storage": "quota", "--messages": "quota", "--mailboxes": "quota",  # of which verb
           "--commands": "limits", "--traffic": "limits"}
 SIZES = ("--storage", "--traffic")
@@ -50,9 +47,9 @@ def limit_of(verb: str, option: str, value: str) -> Limit:
         raise Usage("%s is valid only with the %s command" % (option, LIMITS[option]))
     if value in ("none", "default"):
         return None if value == "none" else value
-    size = SIZE.fullmatch(value.upper()) if option in SIZES else None
-    if size:
-        number = math.ceil(Decimal(size.group(1).replace(",", ".")) * UNITS[size.group(2)])
+    size = parse_size(value) if option in SIZES else None
+    if size is not None:
+        number = size
     elif re.fullmatch("0|[1-9][0-9]{0,14}", value):
         number = int(value)
     elif option in SIZES:
@@ -67,9 +64,10 @@ def limit_of(verb: str, option: str, value: str) -> Limit:
 
 
 def days_of(word: str) -> Union[int, str]:
-    if word != "default" and not re.fullmatch("[0-9]{1,4}", word):
+    days = re.fullmatch("([0-9]{1,4}) ?(d|days?)?", word, re.I)
+    if word != "default" and days is None:
         raise Usage("'%s' is not a valid retention; specify a number of days or default" % word)
-    return word if word == "default" else int(word)
+    return word if days is None else int(days[1])
 
 
 def network_of(word: str) -> str:
@@ -88,7 +86,8 @@ def take_word(said: Said, word: str) -> None:
     if not said.name:
         said.name = word
     elif said.verb in TAKES_WORDS:
-        said.words.append(network_of(word) if said.verb == "networks" else word)
+        said.words += [network_of(one) if said.verb == "networks" else one
+                       for one in re.findall(r"[^\s,;]+", word) or [word]]
     elif said.verb == "block" and not said.why:
         said.why = word
     elif said.verb == "names" and said.style is None:

@@ -3,7 +3,7 @@ from __future__ import annotations
 
 from typing import Any, Callable, Iterator
 
-from tidemark.terminal import Terminal, clean, size_text, time_text
+from tidemark.terminal import Terminal, clean, mail_size, time_text
 
 Item = dict[str, Any]
 
@@ -74,7 +74,7 @@ def folder_rows(account: Item) -> Iterator[list[str]]:
                                  ", " + HIDDEN.get(s["why"], s["why"]) if s.get("why") else "")
                   for s in f["shared_with"]]
         is_hidden = not f["subscribed"] and f["name"] != "INBOX"  # which all programs show
-        yield [clean(f["name"]), str(f["messages"]), str(f["unread"] or ""), size_text(f["bytes"]),
+        yield [clean(f["name"]), str(f["messages"]), str(f["unread"] or ""), mail_size(f["bytes"]),
                "exempt from quota" if f["deleted_mail"] else clean(f["special_use"] or ""),
                "not subscribed" if is_hidden else "",
                ", ".join(shares)]
@@ -100,13 +100,13 @@ def limits_text(today: Item) -> str:
     if today["commands_limit"]:
         most.append("{:,} commands per second".format(today["commands_limit"]))
     if today["traffic_limit"]:
-        most.append(size_text(today["traffic_limit"]) + " per day")
+        most.append(mail_size(today["traffic_limit"]) + " per day")
     return "limit: " + ", ".join(most) if most else ""
 
 
 def today_rows(account: Item) -> Iterator[list[str]]:
     for t in account["today"]:
-        yield [t["service"], "{:,}".format(t["commands"]), size_text(t["traffic"]),
+        yield [t["service"], "{:,}".format(t["commands"]), mail_size(t["traffic"]),
                "throttled %dx" % t["slowed"] if t["slowed"] else "", limits_text(t),
                "node %d" % t["node"]]
 
@@ -142,7 +142,7 @@ def change_rows(account: Item) -> Iterator[list[str]]:
 
 def script_rows(account: Item) -> Iterator[list[str]]:
     for s in account["scripts"]:
-        yield [clean(s["name"]), size_text(s["bytes"]), "active" if s["active"] else ""]
+        yield [clean(s["name"]), mail_size(s["bytes"]), "active" if s["active"] else ""]
 
 
 def app_rows(account: Item) -> Iterator[list[str]]:
@@ -170,7 +170,7 @@ def usage_text(account: Item) -> str:
     parts = []
     for what, unit in (("storage", ""), ("messages", " messages"), ("mailboxes", " folders")):
         found = account["quota"][what]
-        shown = [format(n, ",") if unit else size_text(n)
+        shown = [format(n, ",") if unit else mail_size(n)
                  for n in (found["used"], found["limit"]) if n is not None]
         parts.append(" of ".join(shown) + (unit[:-1] if shown[-1] == "1" else unit))
     return ", ".join(parts)

@@ -3,7 +3,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from tidemark.terminal import Terminal, clean, size_text
+from tidemark.messages import counted
+from tidemark.terminal import Terminal, clean, mail_size
 
 FULL, NEARLY = 0.95, 0.8
 
@@ -21,15 +22,15 @@ def row_of(terminal: Terminal, account: dict[str, Any]) -> list[str]:
     colour = "red" if share >= FULL else "yellow" if share >= NEARLY else ""
     blocked = account.get("blocked")
     return [clean(account["name"]), str(account.get("messages", "")),
-            size_text(account.get("storage", 0)), terminal.paint(used, colour) if colour else used,
+            mail_size(account.get("storage", 0)), terminal.paint(used, colour) if colour else used,
             clean(", ".join(account.get("groups") or [])),
             terminal.paint("blocked: " + clean(blocked), "red") if blocked else ""]
 
 
 def lines(terminal: Terminal, accounts: list[dict[str, Any]]) -> list[str]:
-    total = size_text(sum(a.get("storage", 0) for a in accounts))
+    total = mail_size(sum(a.get("storage", 0) for a in accounts))
     rows = [row_of(terminal, a) for a in sorted(accounts, key=lambda a: (
         share_of(a) >= NEARLY, a.get("storage", 0)))]
     head = ["account", "messages", "size", "quota used", "groups", ""]
     return [*(terminal.table(head, rows) if rows else []), "",
-            "%d accounts, %s" % (len(accounts), total)]
+            "%s, %s" % (counted(len(accounts), "account", "accounts"), total)]

@@ -17,6 +17,7 @@ from tidemark.migrate.imap_store import ImapMailbox, flags_of, text_of
 from tidemark.migrate.mail import Entry, Message, Result, timestamp
 from tidemark.migrate.putting import batches
 from tidemark.migrate.tidemark import MARK, Target, Tidemark, flags_text, wire_name
+from tidemark.account_names import name_key
 from tidemark.imap import Refused, Value, fetched, parse, quote, set_text
 
 Progress = Callable[[int], None]
@@ -189,7 +190,7 @@ class Back:
         for answer in self.then.imap.ask(b"GETACL " + wire_name(name)):
             values = [text_of(v) for v in parse(answer)[2:]] if answer[:4] == b"ACL " else []
             for who, rights in zip(values[::2], values[1::2]):
-                if who.lower() != self.result.account.lower() and self.may_grant(name, who):
+                if name_key(who) != name_key(self.result.account) and self.may_grant(name, who):
                     self.change(b"SETACL %s %s %s" % (wire_name(name), quote(who), quote(rights)),
                                 "%s: cannot restore the access rights of %s" % (name, who))
 

@@ -10,7 +10,7 @@ from tidemark.backup.commands import admin_options, main
 from tidemark.backup.pace import Pace, done_by
 from tidemark.backup.taking import take
 from tidemark.backup.vault import Content, Share, Vault
-from tidemark.backup.words import PLACE, counted, size_text, span_of, time_text
+from tidemark.backup.words import PLACE, counted, retention_of, size_text, time_text
 from tidemark.migrate.admin import Admin
 from tidemark.messages import Trouble, complain, say
 from tidemark.progress import Progress
@@ -95,7 +95,7 @@ def run() -> int:
     os.umask(0o077)
     vault = Vault(options.to)
     return check(vault) if options.check else save(vault, Admin(options.admin),
-                                                   span_of(options.keep))
+                                                   retention_of(options.keep))
 
 
 sys.exit(main(run, "earlier backups are not affected, and you can run the backup again"))

@@ -21,6 +21,7 @@ from tidemark.backup.words import PLACE, counted, moment_of, number_text, time_t
 from tidemark.migrate.here import Here, Usage
 from tidemark.migrate.mail import Result
 from tidemark.migrate.tidemark import Tidemark
+from tidemark.account_names import has_two_spellings, stored_name
 from tidemark.messages import Trouble, say
 from tidemark.progress import Progress
 
@@ -85,7 +86,7 @@ class Restoring:
         for name in sorted(names):
             make(there.admin, self.here.admin, rows[name], self.passwords)
             say("recreated the account %s with its previous password" % name)
-        self.gone -= names
+        self.gone = {name for name in self.gone if stored_name(name, names) is None}
 
     def warn_if_earlier(self, there: Here, name: str) -> None:
         """Warns if the backup's account with this name is not the current account."""
@@ -98,16 +99,17 @@ class Restoring:
     def from_run(self, at: int, share: Share, wanted: list[str]) -> list[str]:
         """The accounts that this run does not have."""
         run = share.run(at)
-        one = self.here.admin.partition(wanted[0], run.partitions) if len(wanted) == 1 else None
+        is_one = len(wanted) == 1 and not has_two_spellings(wanted[0])
+        one = self.here.admin.partition(wanted[0], run.partitions) if is_one else None
         with past(self.options.program, Wanted(share, run, self.moment, one),
                   self.look) as (there, reached):
             known = there.admin.accounts()
-            recreated = self.gone & known
+            recreated = {stored_name(name, known) or "" for name in self.gone} - {""}
             self.make(there, recreated)
             for name in wanted:
-                if name.lower() not in known:
+                if stored_name(name, known) is None:
                     continue
-                if name.lower() not in recreated:
+                if stored_name(name, known) not in recreated:
                     self.warn_if_earlier(there, name)
                 then, now = there.account(name), self.here.account(name)
                 try:
@@ -115,7 +117,7 @@ class Restoring:
                 finally:
                     then.close()
                     now.close()
-            missing = [name for name in wanted if name.lower() not in known]
+            missing = [name for name in wanted if stored_name(name, known) is None]
             if missing:
                 self.near = near(missing[0], known)
         return missing
@@ -126,7 +128,8 @@ class Restoring:
         if self.options.at and all(s.times()[-1] < self.moment for s in self.vaults.shares()):
             catch_up(self.vaults.all[0], self.here.admin)
         runs = newest_before(self.vaults, self.moment)
-        self.gone = {name.lower() for name in wanted} - self.here.admin.accounts()
+        existing = self.here.admin.accounts()
+        self.gone = {name.lower() for name in wanted if stored_name(name, existing) is None}
         if self.gone and (not self.options.into or self.options.folder):
             raise Trouble("the account %s does not exist; to recreate it from the backup, use "
                           "--into without --folder" % min(self.gone))

@@ -6,12 +6,19 @@ import time
 from datetime import datetime, timedelta
 
 from tidemark.migrate.here import Usage
+from tidemark.messages import counted as counted  # noqa: F401 - the backup commands use it
+from tidemark.messages import say
 
-AGO = re.compile(r"(\d+(?:\.\d+)?) *(s|m|min|h|d|w)[a-z]*(?: ago)?", re.I)
-SECONDS = {"s": 1, "m": 60, "min": 60, "h": 3600, "d": 86400, "w": 7 * 86400}
+DAY_SECONDS = 86400
+# Months and years have their greatest length, so that a period is never too short.
+UNITS = {"s sec secs second seconds": 1, "m min mins minute minutes": 60,
+         "h hr hrs hour hours": 3600, "d day days": DAY_SECONDS,
+         "w wk wks week weeks": 7 * DAY_SECONDS, "mo mon month months": 31 * DAY_SECONDS,
+         "y yr yrs year years": 366 * DAY_SECONDS}
+SECONDS = {name: seconds for names, seconds in UNITS.items() for name in names.split()}
+AGO = re.compile(r"(\d+(?:\.\d+)?) *(%s)(?: ago)?" % "|".join(SECONDS), re.I)
 CLOCK = re.compile(r"(?:(today|yesterday)[ ,]*(?:at )?)?(\d{1,2}):(\d\d)(?::(\d\d))?", re.I)
 EXAMPLES = '"2026-12-21 14:00", "yesterday 14:00", "14:00" or "3h"'
-DAY_SECONDS = 86400
 NIGHT_SECONDS = DAY_SECONDS // 2  # so long "23:56" is the last evening's
 PLACE = "/var/backups/tidemark"
 
@@ -23,7 +30,18 @@ def span_of(text: str) -> float:
         return float(text) * DAY_SECONDS
     if found is None:
         raise Usage("'%s' is not a duration such as 3d, 12h or 90min" % text)
+    if found.group(2).lower() == "m":
+        say("warning: in '%s', m means minutes; for months, write %smonths" % (text, found[1]))
     return float(found.group(1)) * SECONDS[found.group(2).lower()]
+
+
+def retention_of(text: str) -> float:
+    """Like span_of(), but returns 0, which keeps everything, if m was probably meant as months."""
+    seconds = span_of(text)
+    if 0 < seconds < SECONDS["h"] and text.strip().lower().endswith("m"):
+        say("no backups are deleted, because '%s' is less than an hour" % text)
+        return 0
+    return seconds
 
 
 def local(at: datetime, text: str) -> float:
@@ -89,7 +107,3 @@ def size_text(size: float) -> str:
 
 def number_text(number: float) -> str:
     return "{:,.0f}".format(number)
-
-
-def counted(count: int, one: str, many: str) -> str:
-    return "%d %s" % (count, one if count == 1 else many)

@@ -25,8 +25,10 @@ from tidemark.migrate.script_names import as_here
 from tidemark.migrate.scripts import BringingScripts, Scripts, bring_missing, compare_scripts
 from tidemark.migrate.survey import Look, Survey, is_as_before, keep
 from tidemark.migrate.tidemark import Tidemark
+from tidemark.account_names import name_key, stored_name
 from tidemark.admin import AdminError
 from tidemark.imap import Imap, Lost, quote
+from tidemark.messages import read_secret_line
 
 
 def password_for(source: str, accounts: list[Account]) -> str:
@@ -37,7 +39,7 @@ def password_for(source: str, accounts: list[Account]) -> str:
     if password is None and sys.stdin.isatty():
         password = getpass.getpass("password for the source server: ")
     elif password is None:
-        password = sys.stdin.readline().rstrip("\n")
+        password = read_secret_line("password")
         if not password:
             raise Usage("expected the password for the source server on stdin")
     return password
@@ -169,7 +171,13 @@ class Importing:
     def make_accounts(self, accounts: list[Account]) -> None:
         """With passwords that nobody knows, until the operator sets others."""
         there = self.here.accounts()
-        missing = [a.name for a in accounts if a.name.lower() not in there]
+        missing = [a.name for a in accounts if stored_name(a.name, there) is None]
+        first: dict[str, str] = {}
+        for a in accounts:
+            other = first.setdefault(stored_name(a.name, there) or name_key(a.name), a.name)
+            if other != a.name:
+                raise Usage("%s and %s are the same account in Tidemark; use --list to import one "
+                            "of them under another name" % (other, a.name))
         if missing and (self.options.check or not self.options.create):
             raise Usage("%s: no such account in Tidemark; use --create to create missing accounts"
                         % ", ".join(missing[:5]))

@@ -2,8 +2,10 @@
 by hand or save from a spreadsheet."""
 from __future__ import annotations
 
-import csv
 from dataclasses import dataclass
+
+from tidemark.account_names import normal_name
+from tidemark.lists import Table, kind_of, name_fault, read_table
 
 
 class BadList(Exception):
@@ -21,39 +23,35 @@ class Account:
         return self.old or self.name
 
 
-def read_text(path: str) -> str:
-    with open(path, "rb") as f:
-        data = f.read()
-    encoding = "utf-16" if data[:2] in (b"\xff\xfe", b"\xfe\xff") else "utf-8-sig"
-    try:
-        return data.decode(encoding)
-    except UnicodeDecodeError:
-        return data.decode("latin-1")
+def columns_of(table: Table) -> tuple[int, int | None, int | None]:
+    """Returns the columns of the name, the old name and the password. Columns with an unknown
+    heading keep the meaning of their position."""
+    kinds = [kind_of(cell) for cell in table.heading] or ["name", "old", "password"]
+    old, password = table.column("old"), table.column("password")
+    if kinds[0] != "name":
+        return table.column("name") or 0, old, password
+    if old is None and kinds[1:2] in ([], [None], ["name"], ["old"]):
+        old = 1
+    if password is None and kinds[2:3] in ([], [None], ["password"]):
+        password = 2
+    return 0, old, password
 
 
 def read_list(path: str) -> list[Account]:
-    """NAME [OLD-NAME [PASSWORD]] on each line, separated by commas, semicolons or tabs. A first
-    line of headings, empty lines and lines that begin with # say nothing."""
-    lines = read_text(path).splitlines()
-    text = [line if line.strip() and not line.lstrip().startswith("#") else "" for line in lines]
-    first = next((line for line in text if line), "")
-    delimiter = next((d for d in "\t;," if d in first), ",")
+    """Reads rows of NAME [OLD-NAME [PASSWORD]], or the columns that a heading names."""
+    table = read_table(path)
+    name_column, old_column, password_column = columns_of(table)
     found: list[Account] = []
     seen: dict[str, int] = {}
-    for number, line in enumerate(text, 1):
-        if not line:
-            continue
-        row = [cell.strip() for cell in next(csv.reader([line], delimiter=delimiter))]
-        if not found and row[0].lower() in ("name", "account", "user", "username", "mailbox"):
-            continue
-        if not row[0] or len(row) > 3:
+    for row in table.rows:
+        name = table.name_in(row, name_column)
+        if name_fault(name) or len(row.cells) > max(3, len(table.heading)):
             raise BadList("%s, line %d: expected NAME, optionally followed by the login name and "
-                          "password on the source server" % (path, number))
-        if row[0].lower() in seen:
+                          "password on the source server" % (path, row.number))
+        if seen.setdefault(normal_name(name), row.number) != row.number:
             raise BadList("%s, line %d: the account %s is already listed in line %d"
-                          % (path, number, row[0], seen[row[0].lower()]))
-        seen[row[0].lower()] = number
-        found.append(Account(*row))
+                          % (path, row.number, name, seen[normal_name(name)]))
+        found.append(Account(name, row.cell(old_column).strip(), row.cell(password_column)))
     if not found:
         raise BadList("%s: the file lists no accounts" % path)
     return found

@@ -14,6 +14,7 @@ from tidemark.migrate.admin import Admin
 from tidemark.migrate.managesieve import ManageSieve
 from tidemark.migrate.tidemark import MECHANISM, Tidemark
 from tidemark import admin
+from tidemark.account_names import normal_name
 from tidemark.imap import Imap, Lost, Refused, SocketStream, Unreachable
 from tidemark.messages import Trouble
 from tidemark.stopping import Stopped, stop
@@ -102,7 +103,7 @@ class Here:
 
     def __init__(self, options: argparse.Namespace) -> None:
         if not options.admin.startswith("/"):
-            split_address(options.admin, 1080)
+            split_address(admin.address_of(options.admin), 1080)
         self.admin = Admin(options.admin, options.token or "")
         self.server, self.insecure = options.server, options.insecure
         self.options = options
@@ -147,7 +148,7 @@ def accounts_of(options: argparse.Namespace) -> list[Account]:
         accounts += read_list(options.list)
     if not accounts:
         raise Usage("no accounts specified; pass account names or --list FILE")
-    return list({a.name.lower(): a for a in accounts}.values())  # each once
+    return list({normal_name(a.name): a for a in accounts}.values())  # each once
 
 
 def main(run: Callable[[], int]) -> int:

@@ -1,0 +1,256 @@
+"""user_list.py: converts the rows of the list that ops/account import reads into accounts.
+
+A row is a line of a passwd-file (NAME:HASH:UID:GID:GECOS:HOME:SHELL:EXTRA), or a row of a table
+with the columns NAME, PASSWORD and EXTRA, or with the columns that its heading names.
+"""
+from __future__ import annotations
+
+import pwd
+import re
+from typing import NamedTuple
+
+from tidemark.account_names import name_key
+from tidemark.lists import HEADING_UNIT, SEPARATORS, Row, Table, name_fault, read_table
+from tidemark.messages import say
+from tidemark.migrate.quota_rules import BadQuota, Quota, quota_of
+from tidemark.sizes import parse_size
+
+MEANS_NOTHING = ("", "x", "*", "!", "!!", "!*", "NULL", r"\N")  # where a hash would stand
+NO_QUOTA = ("", "-", "-1", "none", "unlimited", "default", "null", r"\n")
+SHADOW = re.compile(r"[^:]+:[^:]*(:-?\d*){7}$")
+PASSWD = re.compile(r"[^:]+:[^:]*:(\d+):\d+:[^:]*:/[^:]*:/[^:]*$")  # with a shell
+PASSWD_FIELDS = 8
+PEOPLE_FROM = 1000  # as in /etc/login.defs
+NOBODY = 65534
+BLOCKED = "This account is blocked"
+
+HASH = re.compile(r"[!*]*(\{[\w.-]+\}|\$[\w-]+\$.*\$)")  # It names its scheme, and may be locked.
+DES_HASH = re.compile(r"[./0-9A-Za-z]{12}[.26AEIMQUYcgkosw]")
+DIGEST = re.compile(r"\*?[0-9A-Fa-f]{32,}|[+/0-9A-Za-z]{22,}={1,2}|[+/0-9A-Za-z]{32,}")
+COMMAS_IN_HASH = {"$argon2": 2, "{SCRAM-": 3, "$bcrypt-sha256$v": 2, "$bcrypt-sha256$2": 1}
+
+
+class Access(NamedTuple):
+    """Who may log in, as the admin port takes it."""
+    blocked: str | None  # why, if it is
+    networks: list[str]  # from where; none: from everywhere
+
+
+class Line(NamedTuple):
+    number: int
+    name: str
+    hash: str | None  # as the admin port takes it; None: there is no password
+    quota: Quota
+    access: Access
+
+
+class UserList(NamedTuple):
+    lines: list[Line]
+    faults: list[str]   # one message for each rejected line, without its password
+    skipped: list[str]  # system users, and users who cannot log in
+
+
+class Fields(NamedTuple):
+    """A row whose cells have their meaning, but are not checked yet."""
+    row: Row
+    name: str
+    password: str
+    extra: str         # Dovecot's extra fields
+    quota: str         # a size, or Dovecot's quota settings
+    unknown: list[str]  # cells without a heading and without a known meaning
+
+
+class BadLine(Exception):
+    """The row cannot be imported."""
+
+
+# ---- cells ----
+
+def passwd_fields(row: Row) -> Fields:
+    is_open_ended = len(row.cells) == 2 and not re.search(r":(\{[\w.-]+\})?\$", row.text)
+    text = row.text if is_open_ended else row.text.rstrip(SEPARATORS + " ")
+    name, password, *rest = (text + ":").split(":", PASSWD_FIELDS - 1)
+    extra = rest[-1][:-1] if len(rest) == PASSWD_FIELDS - 2 else ""
+    return Fields(row, name.strip(), password.strip(), extra, ":".join(rest), [])
+
+
+def rejoin_hash(row: Row, column: int) -> None:
+    """Repairs a hash that contains commas and is not quoted."""
+    first = row.cell(column)
+    commas = next((n for mark, n in COMMAS_IN_HASH.items() if mark in first), 0)
+    if row.separator == "," and commas and "," not in first and HASH.match(first + "$"):
+        row.cells[column:column + commas + 1] = [",".join(row.cells[column:column + commas + 1])]
+
+
+def is_settings(cell: str) -> bool:
+    return re.search(r"(^|\s)(nologin\b|(userdb_|quota|allow_nets)\S*=|(storage|bytes|messages)=)",
+                     cell) is not None
+
+
+def table_fields(table: Table, row: Row) -> Fields:
+    password = table.column("password") if table.heading else 1
+    if password is not None:
+        rejoin_hash(row, password)
+    others = [cell for cell in row.cells[len(table.heading) or 2:] if cell]
+    extra = " ".join(cell for at, cell in enumerate(row.cells)
+                     if at not in (0, password) and is_settings(cell))
+    sizes = [cell for cell in others if parse_size(cell) is not None]
+    quota, column = sizes[0] if sizes else "", table.column("quota")
+    if column is not None:
+        unit = HEADING_UNIT.search(table.heading[column])
+        quota = row.cell(column).strip()
+        quota += unit[1] if unit and re.fullmatch(r"[\d.,]+", quota) else ""
+    if quota.lower() in NO_QUOTA or is_settings(quota):
+        quota = ""
+    return Fields(row, table.name_in(row, table.column("name") or 0), row.cell(password), extra,
+                  extra + (" quota_rule=*:" + quota.replace(" ", "") if quota else ""),
+                  [cell for cell in others if cell not in sizes[:1] and not is_settings(cell)])
+
+
+def name_hash_column(table: Table) -> None:
+    """A column of hashes holds the passwords, whatever its heading is."""
+    for at in range(len(table.heading)):
+        if table.column("password") is None and any(HASH.match(row.cell(at)) for row in table.rows):
+            table.heading[at] = "hash"
+
+
+def fields_of(table: Table, row: Row) -> Fields:
+    is_passwd = row.separator == ":" and table.column("password") in (None, 1)
+    return passwd_fields(row) if is_passwd else table_fields(table, row)
+
+
+# ---- passwords ----
+
+def has_plaintext(table: Table, rows: list[Fields]) -> bool:
+    """Returns whether the password column is known to hold plaintext. One hash rules that out,
+    because a word such as "disabled" among hashes must not become a password."""
+    column = table.column("password")
+    if column is not None and re.search("hash|crypt", table.heading[column], re.I):
+        return False
+    given = [f for f in rows if f.password not in MEANS_NOTHING]
+    if any(HASH.match(f.password) or (f.row.separator == ":" and column is None) for f in given):
+        return False
+    digests = sum(bool(DES_HASH.fullmatch(f.password) or DIGEST.fullmatch(f.password))
+                  for f in given)
+    return 2 * digests < len(given)
+
+
+def hash_of(fields: Fields, scheme: str, is_plaintext: bool) -> str | None:
+    password = fields.password
+    if password in MEANS_NOTHING:
+        return None
+    if is_plaintext:
+        if fields.unknown:
+            raise BadLine("the line has more columns than NAME and PASSWORD; add a heading row "
+                          "that names the columns, and quote passwords that contain a separator")
+        return "{PLAIN}" + password
+    if scheme and not re.match(r"\{[\w.-]+\}", password):
+        password = "{%s}%s" % (scheme, password)
+    if fields.unknown and fields.row.separator != "\t" and re.match(r"\{(PLAIN|CLEAR(TEXT)?)\}",
+                                                                    password, re.I):
+        raise BadLine("the line has too many columns; quote passwords that contain a separator")
+    if HASH.match(password) or password[0] in "!*$" or (
+            DES_HASH.fullmatch(password) and fields.row.separator in ":\t"):
+        return password
+    raise BadLine("the password has no {SCHEME} prefix; specify its scheme with --scheme, such as "
+                  "--scheme PLAIN for plaintext passwords")
+
+
+# ---- other fields ----
+
+def access_of(extra: str) -> Access:
+    """Of Dovecot's fields: "nologin=y reason=.. allow_nets=192.0.2.0/24,local"."""
+    fields = dict(word.partition("=")[::2] for word in extra.split())
+    networks: list[str] = []
+    for one in fields.get("allow_nets", "").split(","):
+        networks += ["127.0.0.0/8", "::1"] if one == "local" else [one] if one else []
+    blocked = fields.get("reason") or BLOCKED
+    return Access(blocked if "nologin" in fields else None, networks)
+
+
+def is_person(number: int) -> bool:
+    return number >= PEOPLE_FROM and number != NOBODY
+
+
+def is_person_here(name: str) -> bool:
+    """/etc/shadow has no numbers; users of the system are the same on most machines."""
+    try:
+        return is_person(pwd.getpwnam(name).pw_uid)
+    except (KeyError, ValueError):
+        return True
+
+
+def may_log_in(fields: Fields) -> bool:
+    """The files of a system also name who is no person, or has no password. Others mean all whom
+    they name, and another server may check their passwords."""
+    password = fields.password
+    if SHADOW.match(fields.row.text):  # a locked hash has a "!" before it
+        return (password not in MEANS_NOTHING and password[0] not in "!*"
+                and is_person_here(fields.name))
+    passwd = PASSWD.match(fields.row.text)
+    return passwd is None or password not in MEANS_NOTHING or is_person(int(passwd.group(1)))
+
+
+def is_misplaced(table: Table, fields: Fields) -> bool:
+    """Detects PASSWORD,NAME."""
+    return (not table.heading and "@" not in fields.name and fields.row.separator != ":"
+            and re.fullmatch(r"[\w.+-]+@[\w.-]+\.[^\W\d]{2,}", fields.password) is not None)
+
+
+def line_of(fields: Fields, scheme: str, is_plaintext: bool) -> Line:
+    try:
+        quota = quota_of(fields.quota)
+    except BadQuota as e:
+        raise BadLine("'%s' is not a valid quota; specify a size with a unit, such as 2G"
+                      % e) from e
+    return Line(fields.row.number, fields.name, hash_of(fields, scheme, is_plaintext), quota,
+                access_of(fields.extra))
+
+
+# ---- the list ----
+
+def warn_of_columns(table: Table, rows: list[Fields]) -> None:
+    used = {table.column(kind) for kind in ("name", "password", "domain", "quota")}
+    ignored = [cell for at, cell in enumerate(table.heading) if cell and at not in used]
+    if ignored and not any(f.row.separator == ":" for f in rows):
+        say("ignored the columns with these headings: " + ", ".join(ignored))
+    unknown = [f.row.number for f in rows if f.unknown]
+    if unknown:
+        say("warning: line %d has a column whose meaning is unknown; add a heading row such as "
+            "name,password,quota" % unknown[0])
+
+
+def read_users(path: str, scheme: str) -> UserList:
+    """`scheme`: of passwords without a {SCHEME} prefix; empty if it was not specified."""
+    table = read_table(path, SEPARATORS + ":")
+    name_hash_column(table)
+    rows = [fields_of(table, row) for row in table.rows]
+    if not rows:
+        say("warning: the list contains no accounts")
+    warn_of_columns(table, rows)
+    is_plaintext = not scheme and has_plaintext(table, rows)
+    if is_plaintext:
+        say("the list contains no password hashes, so its passwords are read as plaintext")
+    found = UserList([], [], [f.name for f in rows if not may_log_in(f)])
+    first: dict[str, Line] = {}
+    for fields in filter(may_log_in, rows):
+        number, fault = fields.row.number, name_fault(fields.name)
+        if fault is None and len(fields.name.split()) > 1 and not fields.password:
+            fault = "invalid account name: it contains a space"
+        if fault is None and is_misplaced(table, fields):
+            fault = ("the mail address is not in the first column; add a heading row that names "
+                     "the columns, such as password,email")
+        if fault is not None:
+            found.faults.append("line %d: %s" % (number, fault))
+            continue
+        try:
+            line = line_of(fields, scheme, is_plaintext)
+            earlier = first.setdefault(name_key(line.name), line)
+            if earlier[2:] != line[2:]:
+                raise BadLine("the account is already listed in line %d, with other values"
+                              % earlier.number)
+            if earlier is line:
+                found.lines.append(line)
+        except BadLine as e:
+            found.faults.append("line %d, %s: %s" % (number, fields.name, e))
+    return found

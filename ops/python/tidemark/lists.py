@@ -1,0 +1,225 @@
+"""lists.py: reads lists of accounts that users write by hand, export from a database or save from a
+spreadsheet. It removes everything that is not data; the caller gives the cells their meaning."""
+from __future__ import annotations
+
+import codecs
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+
+from tidemark.messages import Trouble, say
+
+SEPARATORS = "\t,;|"
+HINT = re.compile(r'"?sep=(.)"?[\t,;|]*', re.I)  # Excel's way to name the separator
+# Empty rows, rules, comments, and the frames that Markdown and SQL clients add.
+NO_DATA = re.compile(r'[-+=\s,;|:"]*|"?#.*|```\w*|\(\d+ rows?\)')
+QUOTED = re.compile(r' *"((?:[^"]|"")*)" *')
+UNCLOSED = re.compile(r' *"(?:[^"]|"")*')
+ADDRESS = re.compile(r"[^\s,;|:\"]+@[\w.-]+")
+QUOTED_LINES_MAX = 50
+TITLE_ROWS_MAX = 10
+
+# The headings of each kind of column, without spaces and punctuation. Earlier words are preferred.
+HEADINGS = {
+    "name": "username user login loginname account accountname mailbox benutzername benutzer konto "
+            "postfach utilisateur identifiant usuario email emailaddress emailadresse mail "
+            "mailaddress mailadresse address adresse adresseemail courriel correo userid name "
+            "usernames users accounts mailboxes emails addresses names".split(),
+    "password": "password passwordhash hash pass passwd pwd pw crypt passwort kennwort motdepasse "
+                "contraseña oldpassword sourcepassword userpassword".split(),
+    "old": "oldname old olduser oldusername oldlogin oldaccount source sourcename".split(),
+    "domain": ["domain"],
+    "quota": "quota storage quotabytes mailboxquota mailboxsize size speicher kontingent".split(),
+}
+HEADING_UNIT = re.compile(r"[\s_(\[]+(?:in )?([KMGT]i?B|bytes)[)\]]?$", re.I)
+
+
+@dataclass
+class Row:
+    number: int       # of its first line in the file
+    text: str
+    separator: str    # empty if the row has only one cell
+    cells: list[str]  # without empty cells at the end
+
+    def cell(self, index: int | None) -> str:
+        return self.cells[index] if index is not None and index < len(self.cells) else ""
+
+
+@dataclass
+class Table:
+    rows: list[Row]
+    heading: list[str] = field(default_factory=list)
+
+    def column(self, kind: str) -> int | None:
+        """Returns the index of the column whose heading is one of HEADINGS[kind]."""
+        words = [heading_word(cell) for cell in self.heading]
+        return next((words.index(word) for word in HEADINGS[kind] if word in words), None)
+
+    def name_in(self, row: Row, column: int) -> str:
+        """Returns the account name, completed by the column "domain" if there is one."""
+        name, domain = row.cell(column).strip(), row.cell(self.column("domain")).strip()
+        return name + "@" + domain if name and domain and "@" not in name else name
+
+
+def heading_word(cell: str) -> str:
+    word = re.sub(r"[\W_]", "", HEADING_UNIT.sub("", cell).lower())
+    is_password = re.fullmatch(r"[a-z]*passwor[dt](plain|clear)?(text)?", word)
+    return "userpassword" if is_password and word not in HEADINGS["password"] else word
+
+
+def kind_of(cell: str) -> str | None:
+    """Returns the kind of column that has this heading."""
+    return next((kind for kind, words in HEADINGS.items() if heading_word(cell) in words), None)
+
+
+def name_fault(name: str) -> str | None:
+    """Detects a name that still contains other cells, such as a password. The result does not
+    repeat the name."""
+    if not name:
+        return "the account name is missing"
+    if re.search(r'[\t,;|:"]', name) or ("@" in name and not is_domain(name.rpartition("@")[2])):
+        return ("the first column is not an account name; separate the columns with commas, "
+                "semicolons or tabs")
+    return None
+
+
+def is_domain(text: str) -> bool:
+    return re.fullmatch(r"([A-Za-z0-9_.-]|[^\x00-\x7f\s])+", text) is not None
+
+
+# ---- text ----
+
+def decode(data: bytes, path: str) -> list[str]:
+    """Returns the lines. Only CR and LF end a line, because a password may contain anything."""
+    if data.startswith((b"PK\x03\x04", b"\xd0\xcf\x11\xe0")):
+        raise Trouble("%s is a spreadsheet or an archive; save the list as CSV" % path)
+    if data.startswith((codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE)):
+        encoding = "utf-32"
+    elif data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+        encoding = "utf-16"
+    else:
+        encoding = {0: "utf-16-be", 1: "utf-16-le"}.get(data.find(b"\0"), "")
+    try:
+        data = data.decode(encoding).encode() if encoding else data
+    except UnicodeDecodeError as e:
+        raise Trouble("%s is not a text file; save the list as CSV in UTF-8" % path) from e
+    lines, guessed = [], []
+    for number, line in enumerate(data.splitlines(), 1):
+        try:
+            lines.append(line.decode().lstrip("\ufeff"))
+        except UnicodeDecodeError:
+            lines.append(line.decode("cp1252", "replace"))
+            guessed.append(number)
+    if guessed:
+        say("warning: %s is not in UTF-8 (first in line %d), so it is read as Windows-1252"
+            % (path, guessed[0]))
+    return lines
+
+
+# ---- cells ----
+
+def first_separator(text: str, separators: str) -> str:
+    """Account names contain no separators, so the first one in the row is not part of a cell."""
+    quoted = QUOTED.match(text)
+    return next((c for c in text[quoted.end() if quoted else 0:] if c in separators), "")
+
+
+def split_cells(text: str, separator: str) -> list[str] | None:
+    """Returns None if the last cell has no closing quote. Only quoted cells keep their spaces."""
+    cells, at = [], 0
+    while at <= len(text):
+        quoted = QUOTED.match(text, at) if separator != ":" else None
+        if quoted and text[quoted.end():quoted.end() + 1] in ("", separator):
+            cells.append(quoted[1].replace('""', '"'))
+            at = quoted.end() + 1
+        elif separator != ":" and UNCLOSED.fullmatch(text, at):
+            return None
+        else:
+            end = text.find(separator, at) if separator else -1
+            end = len(text) if end < 0 else end
+            cells.append(text[at:end].strip())
+            at = end + 1
+    while cells and not cells[-1].strip():
+        cells.pop()
+    return cells
+
+
+def rows_of(lines: list[str], separators: str, path: str) -> Iterator[Row]:
+    hinted, at = "", 0
+    while at < len(lines):
+        text, number = lines[at], at + 1
+        at += 1
+        hint = HINT.fullmatch(text.strip(" "))
+        hinted = hint[1] if hint else hinted
+        if hint or NO_DATA.fullmatch(text.strip()):
+            continue
+        separator = hinted or first_separator(text, separators)
+        while (cells := split_cells(text, separator)) is None:
+            if at == len(lines) or at - number == QUOTED_LINES_MAX:
+                raise Trouble("%s, line %d: a quotation mark is not closed" % (path, number))
+            text += "\n" + lines[at]
+            at += 1
+        yield Row(number, text.strip(), separator, cells)
+
+
+# ---- the heading ----
+
+def is_heading(row: Row, has_addresses: bool) -> bool:
+    """`has_addresses`: later rows contain mail addresses. An account may be called "user" or
+    "mail", so the other cells must look like headings too."""
+    cells = [cell for cell in row.cells if cell]
+    kinds = [kind_of(cell) for cell in cells]
+    if "name" not in kinds or "@" in row.text:
+        return False
+    if sum(kind is not None for kind in kinds) > 1:
+        return True
+    if row.separator == ":":
+        return False
+    return all(re.fullmatch(r"([^\W\d]|[ ()-])+", cell) for cell in cells) and (
+        has_addresses or heading_word(cells[0]) != "mail")
+
+
+def is_unknown_heading(rows: list[Row]) -> bool:
+    """Returns whether the first row consists of words, above a column of mail addresses."""
+    first = rows[0]
+    return (len(rows) > 1 and first.separator != ":"
+            and all(ADDRESS.fullmatch(row.cell(0)) for row in rows[1:])
+            and all(re.fullmatch(r"([^\W\d]|[ '()-])*", cell) for cell in first.cells)
+            and (first.cells[0][:1].isupper() or any(map(kind_of, first.cells))))
+
+
+def is_title(row: Row) -> bool:
+    return row.separator != ":" and len(row.cells) == 1 or " " in row.cell(0).strip()
+
+
+def split_heading(rows: list[Row]) -> Table:
+    """Removes the heading, the title rows above it and its repetitions."""
+    has_addresses = any(ADDRESS.fullmatch(cell) for row in rows[:100] for cell in row.cells)
+    found = None
+    for at, row in enumerate(rows[:TITLE_ROWS_MAX]):
+        if is_heading(row, has_addresses) and (at == 0 or len(row.cells) > 1 or has_addresses):
+            found = at
+            if len(row.cells) > 1:
+                break
+        elif any(ADDRESS.fullmatch(cell) for cell in row.cells) or not is_title(row) or (
+                not has_addresses and " " not in row.text):
+            break
+    if found is None and rows and is_unknown_heading(rows):
+        say("skipped the heading in line %d" % rows[0].number)
+        return Table(rows[1:])
+    if found is None:
+        return Table(rows)
+    heading = rows[found]
+    say("skipped the heading in line %d" % heading.number)
+    return Table([row for row in rows[found + 1:] if row.cells != heading.cells], heading.cells)
+
+
+def read_table(path: str, separators: str = SEPARATORS) -> Table:
+    """Reads the file, or stdin if `path` is "-". Each row may use any of `separators`."""
+    with open(0 if path == "-" else path, "rb") as f:
+        lines = decode(f.read(), path)
+    rows = [row for row in rows_of(lines, separators, path) if row.cells]
+    while rows and all(row.separator != ":" and not row.cells[0] for row in rows):
+        for row in rows:  # The table starts in a later column, or is drawn with "|".
+            del row.cells[0]
+    return split_heading(rows)
