@@ -258,15 +258,15 @@ def test_mail_that_came_later_stays(dovecot, server):
     old.okay(r"UID STORE 1 +FLAGS (\Deleted)")
     old.okay("EXPUNGE")
     _, said = bring(dovecot, server, p.name, code=1)
-    assert "INBOX: 1 messages in Tidemark did not come from the import" in said
-    assert "quiet: 1 messages in Tidemark did not come from the import" in said
+    assert "INBOX: 1 message in Tidemark did not come from the import" in said
+    assert "quiet: 1 message in Tidemark did not come from the import" in said
     assert new_is_here() == [True, True]
     assert sorted(contents(at(server, p))["INBOX"]) == [2, 3, 4]
 
     fill(old, "INBOX", 2, first=40)  # UIDs 4 and 5
     for _ in range(2):
         _, said = bring(dovecot, server, p.name, code=1)
-        assert "INBOX: 1 messages are missing in Tidemark" in said
+        assert "INBOX: 1 message is missing in Tidemark" in said
         assert new_is_here() == [True, True]
         here, there = contents(at(server, p))["INBOX"], contents(old)["INBOX"]
         assert sorted(here) == [2, 3, 4, 5] and here[5] == there[5]

@@ -110,7 +110,7 @@ def test_a_damaged_mail_keeps_no_others_away(dovecot, server):
     for bad, good in pairs:
         os.rename(bad, good)  # Dovecot takes them for new ones
     report, said = bring(dovecot, server, p.name, more=["--repair"])
-    assert report["added"] == 3 and "INBOX: 1 messages were deleted or moved in Tidemark" in said
+    assert report["added"] == 3 and "INBOX: 1 message was deleted or moved in Tidemark" in said
     remove(at(dovecot, p), 2)
     assert texts(contents(at(server, p))) == texts(contents(at(dovecot, p)))
 

@@ -74,7 +74,7 @@ def test_programs_go_on(dovecot, server, tmp_path, program):
     assert sum(isinstance(v, int) for v in before.values()) > 3 * len(FOLDERS)
 
     _, said = bring(dovecot, server, name)
-    assert "1 accounts now use the source server's folder naming style (INBOX.Lists.Old)" in said
+    assert "1 account now uses the source server's folder naming style (INBOX.Lists.Old)" in said
     bring(dovecot, server, name, more=["--check"])
     here = at(server, name)
     assert model.synchronise(here) == (0, 0, 0)

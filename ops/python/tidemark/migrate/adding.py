@@ -9,6 +9,7 @@ from tidemark.migrate.copy_here import Copy
 from tidemark.migrate.mail import Entry, Folder, Mailbox, Result, State, Store
 from tidemark.migrate.putting import Putting, batches
 from tidemark.migrate.tidemark import ORIGIN, UIDL, Notes, Tidemark
+from tidemark.messages import counted
 
 FAULTS_TOLD = 5
 
@@ -100,8 +101,8 @@ class Adding:
                          "message on the source server, then copy it with --repair. %s"
                          % (folder.name, uid, box.faults.get(uid, "")))
         if len(left) > FAULTS_TOLD:
-            self.problem("%s: the source server cannot read %d more messages"
-                         % (folder.name, len(left) - FAULTS_TOLD))
+            self.problem("%s: the source server cannot read %s" % (folder.name, counted(
+                len(left) - FAULTS_TOLD, "more message", "more messages")))
         return left
 
     def add_as_new(self, folder: Folder, box: Mailbox, seen: Seen, uids: list[int]) -> set[int]:
@@ -121,7 +122,9 @@ class Adding:
             self.progress(len(batch))
         came = len(uids) - len(left) - len(putting.impossible)
         if came:
-            self.result.remarks.append("%s: %d messages got new UIDs because their original UIDs "
-                                       "were no longer available; clients will download them again"
-                                       % (name, came))
+            self.result.remarks.append("%s: %s" % (name, counted(
+                came, "message got a new UID because its original UID was no longer available; "
+                "clients will download it again",
+                "messages got new UIDs because their original UIDs were no longer available; "
+                "clients will download them again")))
         return self.unread(folder, box, left) | putting.impossible

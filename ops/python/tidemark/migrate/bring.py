@@ -21,6 +21,7 @@ from tidemark.migrate.mail import Entry, Folder, Mailbox, Result, State, Store
 from tidemark.migrate.putting import advised
 from tidemark.migrate.tidemark import Target, Tidemark
 from tidemark.imap import Refused
+from tidemark.messages import counted
 
 
 def lower(flags: frozenset[str]) -> frozenset[str]:
@@ -46,6 +47,11 @@ def changes(there: dict[int, Entry], copy: Copy) -> list[tuple[Entry, list[int]]
             groups.setdefault((modseq, there[uid].flags), []).append(uid)
     return [(Entry(flags, modseq), uids)
             for (modseq, flags), uids in sorted(groups.items(), key=lambda g: g[0][0])]
+
+
+def stale_subscriptions(only_here: set[str], here: dict[str, Target]) -> set[str]:
+    """A folder that was created in Tidemark, as by accounts.folders, keeps its subscription."""
+    return {name for name in only_here if name not in here or here[name].copied.uidvalidity != 0}
 
 
 class Bringing(Adding):
@@ -194,10 +200,8 @@ class Bringing(Adding):
         there, here = self.store.subscriptions(), self.target.subscriptions()
         for name in sorted(there - here):
             self.target.subscribe(name, True)
-        for name in sorted(here - there):
-            box = self.here.get(name)
-            if box is None or box.copied.uidvalidity != 0:  # others were made here
-                self.target.subscribe(name, False)
+        for name in sorted(stale_subscriptions(here - there, self.here)):
+            self.target.subscribe(name, False)
 
     # ---- one mailbox ----
 
@@ -262,9 +266,12 @@ class Bringing(Adding):
         copy = Copy(self.target, name, seen.state.uidvalidity, there.keys())
         strange = others(box, copy, there.keys(), copied)
         if strange or copy.covered:
-            self.problem("%s: %d messages in Tidemark did not come from the import; they were "
-                         "kept, and no action is needed if you expect them"
-                         % (name, len(strange) + len(copy.covered)))
+            self.problem("%s: %s" % (name, counted(
+                len(strange) + len(copy.covered),
+                "message in Tidemark did not come from the import; it was kept, and no action is "
+                "needed if you expect it",
+                "messages in Tidemark did not come from the import; they were kept, and no action "
+                "is needed if you expect them")))
             self.target.mark(name, State(seen.state.uidvalidity, min(strange | copy.covered), 0))
             copy.leave_out(strange)
         self.follow(name, there, copy)
@@ -275,8 +282,11 @@ class Bringing(Adding):
         if lost > 0 and validity != seen.state.uidvalidity:  # no program knows UIDs from there
             return None, self.add_as_new(folder, box, seen, missing)
         if lost > 0:
-            self.problem("%s: %d messages are missing in Tidemark, and their UIDs are no longer "
-                         "available; use --repair to copy them with new UIDs" % (name, lost))
+            self.problem("%s: %s" % (name, counted(
+                lost, "message is missing in Tidemark, and its UID is no longer available; use "
+                "--repair to copy it with a new UID",
+                "messages are missing in Tidemark, and their UIDs are no longer available; use "
+                "--repair to copy them with new UIDs")))
         alone = not (strange or copy.covered)
         copies = Copies(self.target, name, copy.box.state.uidnext, alone)
         left = self.add(copies, folder, box, new, seen, validity) | (set(missing) - set(new))

@@ -4,10 +4,11 @@ from __future__ import annotations
 import hashlib
 
 from tidemark.migrate.adding import Progress, other_uidls
-from tidemark.migrate.bring import lower
+from tidemark.migrate.bring import lower, stale_subscriptions
 from tidemark.migrate.copy_here import Copy
 from tidemark.migrate.mail import Folder, Mailbox, Message, Result, Store, timestamp
 from tidemark.migrate.tidemark import Target, Tidemark
+from tidemark.messages import counted
 
 DIFFERENCES_TOLD = 5
 
@@ -41,8 +42,10 @@ def compare_messages(there: Mailbox, target: Tidemark, name: str) -> list[str]:
                          % (m.uid, "different content" if text else "a different date"))
     if name == "INBOX":
         again = len(other_uidls(there, target, copy))
-        found += ["%d messages have a different UIDL in Tidemark, so POP3 clients will download "
-                  "them again; use --repair to fix the UIDLs" % again] * (again > 0)
+        found += ["%s again; use --repair to fix the UIDLs" % counted(
+            again, "message has a different UIDL in Tidemark, so POP3 clients will download it",
+            "messages have a different UIDL in Tidemark, so POP3 clients will download them")
+        ] * (again > 0)
     found += ["UID %d was not compared, because the source server cannot read it: %s" % fault
               for fault in there.faults.items()]
     return found
@@ -86,11 +89,13 @@ def compare(store: Store, target: Tidemark, result: Result, progress: Progress) 
         found = compare_messages(store.open(folder), target, folder.name)
         result.problems += ["%s: %s" % (folder.name, text) for text in found[:DIFFERENCES_TOLD]]
         if len(found) > DIFFERENCES_TOLD:
-            result.problems.append("%s: %d more differences"
-                                   % (folder.name, len(found) - DIFFERENCES_TOLD))
+            result.problems.append("%s: %s" % (folder.name, counted(
+                len(found) - DIFFERENCES_TOLD, "more difference", "more differences")))
         progress(there.messages)
     result.problems += uses_differ(folders, here)
-    missing = store.subscriptions() ^ target.subscriptions()
+    subscribed, subscribed_here = store.subscriptions(), target.subscriptions()
+    missing = (subscribed - subscribed_here) | stale_subscriptions(
+        subscribed_here - subscribed - target.closed, here)
     if missing:
         result.problems.append("the subscriptions of these folders differ (run the import without "
                                "--check to update them): %s"

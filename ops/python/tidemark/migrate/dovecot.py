@@ -4,15 +4,17 @@ account's mail is, or it is named (maildir:/backup/%u), and nothing has to run."
 from __future__ import annotations
 
 import functools
+import glob
 import json
 import os
 import re
 import subprocess
 import tempfile
+from collections.abc import Iterator
 from typing import IO, Any
 
 from tidemark.migrate.imap_store import ImapMailbox, ImapStore
-from tidemark.migrate.mail import Folder
+from tidemark.migrate.mail import Folder, Message
 from tidemark.migrate.scripts import NOTHING, Scripts, home_of, of_home
 from tidemark.migrate.survey import Survey
 from tidemark.imap import Imap, Lost, ProcessStream, Refused
@@ -30,11 +32,20 @@ namespace inbox {
   separator = /
 }
 """
+# Dovecot 2.4 has renamed the plugin that decompresses mail.
+CONFIG += "mail_plugins = %s\n" % (
+    "mail_compress" if glob.glob("/usr/lib*/dovecot/**/*_mail_compress_plugin.so", recursive=True)
+    else "zlib")
+# The first bytes of gzip, bzip2, xz, zstd, both framings of LZ4, and Dovecot's mail_crypt.
+ENCODED = re.compile(rb"\x1f\x8b|BZh[1-9]1AY&SY|\xfd7zXZ|\x28\xb5\x2f\xfd|Dovecot-LZ4\r"
+                     rb"|\x04\x22\x4d\x18|CRYPTED\x03\x07")
+NOT_DECODED = ("the file is compressed or encrypted, and Dovecot did not decode it; import with "
+               "--from dovecot from a configuration that has the necessary plugin and keys")
 
 
 @functools.cache
 def uidl_format(*config: str) -> str:
-    """As Dovecot's configuration has it; all accounts have the same."""
+    """Returns the format of the accounts for which the userdb sets none."""
     out = subprocess.run(["doveconf", *config, "-f", "service=pop3", "-h", "pop3_uidl_format"],
                          check=False, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL).stdout
     return out.decode().strip() or "%08Xu%08Xv"
@@ -60,11 +71,14 @@ class Programs:
 
     # ---- POP3 ----
 
+    def uidl_format(self) -> str:
+        return uidl_format(*self.config)
+
     def uidls(self, uidvalidity: int) -> tuple[dict[int, str], set[str]]:
         """What POP3 clients see, by UID; and those that are kept with a message, whose UID they do
         not tell. POP3 may show fewer messages than IMAP, so each is asked to name its own."""
         out = self.output([*self.command("pop3"), "-o", "pop3_uidl_format=%s:%%u:%%v"
-                           % uidl_format(*self.config)],
+                           % self.uidl_format()],
                           "UIDL\r\nQUIT\r\n")
         if out and "\r\n.\r\n" not in out:  # else POP3 is not installed
             raise Refused("Dovecot's POP3", "[UNAVAILABLE] the UIDL command failed: " + out.strip())
@@ -99,6 +113,10 @@ class Running(Programs):
             raise Refused("doveadm " + " ".join(command),
                           why[-1] if why else "the command failed without an error message")
         return "" if done.returncode else done.stdout.decode("utf-8", "surrogateescape")
+
+    def uidl_format(self) -> str:
+        own = self.ask("user", "-x", "service=pop3", "-f", "pop3_uidl_format", "--", self.user)
+        return own.strip() or super().uidl_format()
 
     def scripts(self) -> Scripts:
         """Dovecot knows where they are. One that was never managed is a file in the home."""
@@ -181,6 +199,13 @@ class DovecotMailbox(ImapMailbox):
     def __init__(self, store: DovecotStore, folder: Folder) -> None:
         super().__init__(store.imap, folder, store.again)
         self.programs = store.programs
+
+    def read(self, uids: list[int]) -> Iterator[Message]:
+        for message in super().read(uids):
+            if ENCODED.match(message.body):
+                self.faults[message.uid] = NOT_DECODED
+            else:
+                yield message
 
     def uidls(self) -> dict[int, str]:
         """As POP3 clients see them. Without Dovecot's POP3 there are no such clients."""

@@ -17,6 +17,7 @@ from tidemark.migrate.bring import Bringing, others
 from tidemark.migrate.copy_here import Copy
 from tidemark.migrate.mail import Folder, Mailbox, State
 from tidemark.imap import Refused
+from tidemark.messages import counted
 
 ROOM = 100_000  # for mail that still comes to a mailbox of the other server
 
@@ -73,9 +74,9 @@ class Repairing(Bringing):
     def never_here(self, name: str, missing: set[int]) -> list[int]:
         deleted = set() if self.with_deleted else self.target.deleted(name, missing)
         if deleted:
-            self.stays_deleted(name, "%d messages were deleted or moved in Tidemark and were not "
-                                     "copied again"
-                               % len(deleted))
+            self.stays_deleted(name, counted(
+                len(deleted), "message was deleted or moved in Tidemark and was not copied again",
+                "messages were deleted or moved in Tidemark and were not copied again"))
         return sorted(missing - deleted)
 
     def name_as_there(self, box: Mailbox, copy: Copy) -> None:
@@ -93,6 +94,8 @@ class Repairing(Bringing):
         if covering:
             self.target.move_up(name, covering)
             self.result.changed += len(covering)
-            self.result.remarks.append("%s: %d messages that did not come from the import got new "
-                                       "UIDs, because the source server uses their UIDs for other "
-                                       "messages" % (name, len(covering)))
+            self.result.remarks.append("%s: %s" % (name, counted(
+                len(covering), "message that did not come from the import got a new UID, because "
+                "the source server uses its UID for another message",
+                "messages that did not come from the import got new UIDs, because the source "
+                "server uses their UIDs for other messages")))

@@ -9,6 +9,7 @@ import time
 from tidemark.migrate import names
 from tidemark.migrate.mail import Result
 from tidemark import progress
+from tidemark.messages import counted
 from tidemark.stopping import stop
 from tidemark.terminal import clean
 
@@ -38,7 +39,7 @@ class Progress:
 
     def speed(self) -> str:
         seconds = max(time.monotonic() - self.began, 0.001)
-        return "%d messages, %d/s" % (self.messages, self.messages / seconds)
+        return "%s, %d/s" % (counted(self.messages, "message", "messages"), self.messages / seconds)
 
     def write(self) -> None:
         while not self.over.wait(LINE_SECONDS):
@@ -51,7 +52,8 @@ class Progress:
         self.shown.end()
         share = self.done / self.accounts
         bar = "#" * int(20 * share) + "." * (20 - int(20 * share))
-        print("[%s] %d of %d accounts, %s" % (bar, self.done, self.accounts, self.speed()),
+        print("[%s] %d of %s, %s" % (bar, self.done, counted(self.accounts, "account", "accounts"),
+                                     self.speed()),
               file=sys.stderr)
 
 
@@ -61,14 +63,16 @@ def tell(results: list[Result]) -> None:
         for text in r.remarks + r.problems:
             print(clean("%s: %s" % (r.account, text)), file=sys.stderr)
     for style in sorted({r.names for r in results} - {""}):
-        print("%d accounts now use the source server's folder naming style (%s). Use tidemark "
+        print("%s the source server's folder naming style (%s). Use tidemark "
               "account names to change the style of an account; accounts.names sets the style of "
               "all other accounts"
-              % (sum(r.names == style for r in results), names.example(style)), file=sys.stderr)
+              % (counted(sum(r.names == style for r in results), "account now uses",
+                         "accounts now use"), names.example(style)), file=sys.stderr)
     left = [r.left_out for r in results if r.left_out]
     if left:
-        print("%d accounts were skipped: %s; fix this problem, then run the same command again"
-              % (len(left), clean(left[0])), file=sys.stderr)
+        print("%s skipped: %s; fix this problem, then run the same command again"
+              % (counted(len(left), "account was", "accounts were"), clean(left[0])),
+              file=sys.stderr)
     total = {key: sum(int(getattr(r, key)) for r in results)
              for key in ("folders", "messages", "added", "changed", "removed", "bytes",
                          "scripts")}
