@@ -124,6 +124,8 @@ def test_a_terminal_shows_tables(node):
     assert '"accounts"' in in_terminal("ops/account", "list", "--json", *at)[0]
     shown, code = in_terminal("ops/status", "--data", str(data))
     assert code == 0 and "\x1b[32mhealthy" in shown and "{" not in shown, shown
+    for command in (["status"], ["node", "status"]):
+        assert json.loads(ops(*command, "--quiet", *at))["healthy"]
     ops("stop", "--data", data)
     shown, code = in_terminal("ops/status", "--data", str(data))
     assert code == 3 and "the server is not responding" in shown, shown

@@ -18,6 +18,7 @@ from tidemark.node.locking import one_at_a_time
 from tidemark.node.node import Node, Said
 from tidemark.node.options import said_to_node
 from tidemark.node.services import Services
+from tidemark.node.status import show_server
 
 
 def check_machine(machine: Machine, verb: str) -> None:
@@ -47,10 +48,14 @@ def run(said: Said, machine: Machine) -> int:
 
 def main(arguments: list[str]) -> int:
     said = said_to_node(arguments)
+    machine = Machine()
+    if said.verb == "status" and "--admin" in arguments and not (
+            machine.is_node() or machine.is_alone()):
+        return show_server(said.admin, said.shown)
     if os.geteuid() != 0:
         raise Trouble("this command must be run as root")
     try:
-        return run(said, Machine())
+        return run(said, machine)
     except Silent as e:
         raise Trouble("the request to etcd failed: %s" % e) from e
 

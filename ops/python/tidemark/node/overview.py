@@ -24,23 +24,31 @@ NODE = re.compile(r"(.*)/node[0-9]+")  # a directory of ops/cluster
 Server = tuple[str, str]  # the option that names it (--data or --dir), and its directory
 
 
-def server_of(process: str) -> list[Server]:
-    """If ops/run or ops/cluster has started this one."""
+def server_of(process: str, admin_at: str = "") -> list[Server]:
+    """If ops/run or ops/cluster has started this one, with the admin port `admin_at` if given."""
     try:
         words = read(os.path.join(process, "cmdline")).split("\0")
+        if "/tidemarkd" not in words[0] or "--config" not in words[:-2]:
+            return []
+        config = words[words.index("--config") + 1]
+        if admin_at and admin_at.replace("localhost:", "127.0.0.1:") not in ADMIN.findall(
+                read(config)):
+            return []
     except (OSError, ValueError):
         return []
-    if "/tidemarkd" not in words[0] or "--config" not in words[:-2]:
-        return []
-    folder = os.path.dirname(words[words.index("--config") + 1])
+    folder = os.path.dirname(config)
     of_cluster = NODE.fullmatch(folder)
     if of_cluster:
         return [("--dir", of_cluster.group(1))]
     return [("--data", folder)] if os.path.exists(folder + "/tidemarkd.pid") else []
 
 
+def servers_here(admin_at: str = "") -> list[Server]:
+    return sorted({s for process in iglob("/proc/[0-9]*") for s in server_of(process, admin_at)})
+
+
 def started_here() -> Server:
-    found = sorted({s for process in iglob("/proc/[0-9]*") for s in server_of(process)})
+    found = servers_here()
     if not found:
         raise Trouble("no Tidemark server was found on this machine; run `ops/run` to start a test "
                       "server, or `ops/node init` to set up the service")
@@ -80,7 +88,10 @@ def main() -> int:
     said = parse("", sys.argv[1:], KNOWN)
     shown = shown_of(said)
     kind, folder = next(((k, said[k][-1]) for k in ("--dir", "--data") if k in said), ("", ""))
-    if not kind and "--admin" not in said and not Machine().config.exists():
+    if not kind and "--admin" in said:
+        found = servers_here(said["--admin"][-1])
+        kind, folder = found[0] if len(found) == 1 else ("", "")
+    elif not kind and not Machine().config.exists():
         kind, folder = started_here()
     if kind == "--dir":
         return show_cluster(folder, shown)

@@ -2,7 +2,7 @@
 from __future__ import annotations
 
 from tidemark import status
-from tidemark.admin import Json
+from tidemark.admin import Admin, Json
 from tidemark.etcd import Silent
 from tidemark.messages import Trouble, complain
 from tidemark.node.node import Node, Said
@@ -36,6 +36,13 @@ def why_silent(node: Node) -> Trouble:
         return Trouble("node %s was removed from the cluster; run `ops/node join` to rejoin as a "
                        "new node" % number)
     return Trouble("node %s is not running; start it with `ops/node restart`" % number)
+
+
+def show_server(admin: str, shown: list[str]) -> int:
+    """Shows a server that is not this machine's service, as its admin port describes it."""
+    if len(Admin(admin).get("/cluster").get("nodes", [])) > 1:
+        return status.main(["--of", admin, *shown], lambda: {"nodes": [], "etcd": []})
+    return status.main(shown, lambda: {"nodes": [{"id": 1, "admin": admin}], "etcd": []})
 
 
 def run(node: Node, said: Said) -> int:
