@@ -78,7 +78,7 @@ static struct span last_value(const struct http_head *h, const char *name)
 		if (span_is(h->fields[i].name, name))
 			list = h->fields[i].value;
 	for (size_t i = list.bytes; i > 0; i--)
-		if (list.at[i - 1] == ',' || list.at[i - 1] == ' ')
+		if (list.at[i - 1] == ',' || list.at[i - 1] == ' ' || list.at[i - 1] == '\t')
 			return span_of(list.at + i, list.bytes - i);
 	return list;
 }

@@ -315,15 +315,23 @@ bool conn_is_trusted(const struct conn *c)
 	return c->client.is_there ? c->client.is_trusted : c->guest.trusted || conn_is_loopback(c);
 }
 
+/* Parses an address as proxies write it: bare, with a port ("192.0.2.1:5"), or in brackets with or
+ * without a port ("[2001:db8::1]:5"). The port and an IPv6 zone are ignored. */
 static void read_address(struct span text, union net_address *ret)
 {
 	char z[CONN_ADDRESS_BYTES] = "";
+	char *host = z;
 
 	*ret = (union net_address){ 0 }; /* "unknown" */
 	memcpy(z, text.at, text.bytes < sizeof(z) ? text.bytes : sizeof(z) - 1);
-	if (inet_pton(AF_INET, z, &ret->v4.sin_addr) == 1)
+	if (z[0] == '[')
+		host++;
+	else if (strchr(z, ':') == strrchr(z, ':'))
+		z[strcspn(z, ":")] = '\0';
+	host[strcspn(host, "]%")] = '\0';
+	if (inet_pton(AF_INET, host, &ret->v4.sin_addr) == 1)
 		ret->family = AF_INET;
-	else if (inet_pton(AF_INET6, z, &ret->v6.sin6_addr) == 1)
+	else if (inet_pton(AF_INET6, host, &ret->v6.sin6_addr) == 1)
 		ret->family = AF_INET6;
 }
 

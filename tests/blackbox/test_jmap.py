@@ -97,6 +97,15 @@ def test_passwords_need_tls_on_the_way_to_a_proxy(program, server):
     server.wait_log("service=jmap peer=192.0.2.7:")
 
 
+@pytest.mark.parametrize("written, address", [
+    ("192.0.2.10:50123", "192.0.2.10"), ("10.0.0.1:1,\t192.0.2.11:2", "192.0.2.11"),
+    ("2001:db8::a", "[2001:db8::a]"), ("[2001:db8::b]", "[2001:db8::b]"),
+    ("[2001:db8::c]:50123", "[2001:db8::c]"), ("fe80::d%eth0", "[fe80::d]")])
+def test_a_proxy_may_add_a_port_to_the_address(program, server, account, written, address):
+    program(X_Forwarded_For=written, X_Forwarded_Proto="https").session()
+    server.wait_log("account=%s service=jmap peer=%s:" % (account.name, address))
+
+
 @pytest.mark.parametrize("connection", ("keep-alive", "close"))
 def test_each_call_counts_for_the_limits(program, server, account, connection):
     """Also on a connection for each request, as nginx has it. 60 may come at once."""
