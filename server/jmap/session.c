@@ -28,7 +28,14 @@ static void put_base(const struct jmap_session *s, struct buf *out)
 		buf_puts(out, config->jmap_url);
 		return;
 	}
-	buf_puts(out, http_is_secure(&s->http) ? "https://" : "http://");
+	bool secure = http_is_secure(&s->http);
+	struct span port = span_str(secure ? ":443" : ":80");
+
+	/* Some clients send credentials only to URLs that begin as the one that the user entered. */
+	if (host.bytes > port.bytes &&
+	    memcmp(host.at + host.bytes - port.bytes, port.at, port.bytes) == 0)
+		host.bytes -= port.bytes;
+	buf_puts(out, secure ? "https://" : "http://");
 	buf_put_span(out, host.bytes > 0 ? host : span_str("localhost"));
 }
 

@@ -106,6 +106,13 @@ def test_a_proxy_may_add_a_port_to_the_address(program, server, account, written
     server.wait_log("account=%s service=jmap peer=%s:" % (account.name, address))
 
 
+@pytest.mark.parametrize("host, base", [("mail.example.org:443", "https://mail.example.org"),
+                                        ("mail.example.org:8443", "https://mail.example.org:8443")])
+def test_urls_omit_the_default_port_that_a_proxy_adds(program, host, base):
+    session = program(Host=host, X_Forwarded_For="192.0.2.7", X_Forwarded_Proto="https").session()
+    assert session["apiUrl"] == base + "/jmap/api"
+
+
 @pytest.mark.parametrize("connection", ("keep-alive", "close"))
 def test_each_call_counts_for_the_limits(program, server, account, connection):
     """Also on a connection for each request, as nginx has it. 60 may come at once."""
