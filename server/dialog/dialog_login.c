@@ -122,7 +122,9 @@ void dialog_ticket_login(struct dialog *d, const struct auth_account *ticket)
 
 bool dialog_enter_again(struct dialog *d, const struct auth_account *who)
 {
-	return visitor_enter(&d->who, d->conn, d->id, who);
+	d->who.resumed = true;
+	d->who.resumed = visitor_enter(&d->who, d->conn, d->id, who);
+	return d->who.resumed;
 }
 
 void dialog_authenticate(struct dialog *d, struct span mechanism, struct span initial)

@@ -61,7 +61,8 @@ bool visitor_enter(struct visitor *v, struct conn *c, session_id id, const struc
 	bool may = account_sessions_enter(v->sessions, name);
 
 	assert(v->account == NULL);
-	log_login(v, c, id, may ? "logged in" : "too many sessions", name);
+	if (!v->resumed || !may)
+		log_login(v, c, id, may ? "logged in" : "too many sessions", name);
 	if (!may) {
 		refuse(v, c, who);
 		g_free(name);

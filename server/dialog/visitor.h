@@ -17,6 +17,7 @@ struct visitor {
 	char *account;              /* NULL: a stranger; lower case, NFC */
 	char *program;              /* as the client calls itself; NULL: it has not */
 	bool present;               /* it counts as one of the account's sessions */
+	bool resumed; /* The login was verified and logged for an earlier HTTP request. */
 	struct activity_session *seen;
 	Tm__Asker asker;     /* for each op and read: the account may be another's by now */
 	Tm__Visitor *caller; /* for the history; visitor_caller() */

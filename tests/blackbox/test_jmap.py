@@ -126,6 +126,17 @@ def test_each_call_counts_for_the_limits(program, server, account, connection):
     assert (today["service"], today["commands"]) == ("jmap", 62) and today["slowed"] > 0
 
 
+def test_a_connection_for_each_request_does_not_flood_the_log(program, server, account):
+    p = program(Connection="close")
+    for _ in range(20):
+        p.call(["Core/echo", {}])
+    program(X_Forwarded_For="192.0.2.99", X_Forwarded_Proto="https").session()
+    server.wait_log("account=%s service=jmap peer=192.0.2.99:" % account.name)
+    lines = [line for line in server.log_tail(1000).splitlines()
+             if 'msg="logged ' in line and "account=%s " % account.name in line]
+    assert len(lines) <= 3, lines  # two logins, and the end of the first connection
+
+
 def test_blocked_accounts_and_other_networks(program, server, account):
     def status(address):
         p = program(X_Forwarded_For=address, X_Forwarded_Proto="https")
