@@ -8,18 +8,29 @@
 /* ---- words for types ---- */
 
 static const struct word {
-	const char *name, *type, *description;
+	const char *name, *description;
 } words[] = {
-	{ "time", "integer", "Seconds since 1970." },
-	{ "bytes", "integer", "Bytes." },
-	{ "days", "integer", "Days." },
+	{ "integer", NULL },
+	{ "time", "Seconds since 1970." },
+	{ "bytes", "Bytes." },
+	{ "days", "Days." },
 };
+
+/* Without the format, code generators choose a 32-bit type. `description` may be NULL. */
+static json_t *integer_schema(const char *description)
+{
+	return json_pack("{s:s, s:s, s:s*}", "type", "integer", "format", "int64", "description",
+			 description);
+}
 
 static json_t *limit_schema(void)
 {
-	return json_pack("{s:[{s:s, s:i, s:b}, {s:s, s:[s]}], s:s}", "oneOf", "type", "integer",
-			 "minimum", 1, "nullable", 1, "type", "string", "enum", "default",
-			 "description",
+	json_t *number = integer_schema(NULL);
+
+	(void)json_object_set_new(number, "minimum", json_integer(1));
+	(void)json_object_set_new(number, "nullable", json_true());
+	return json_pack("{s:[o, {s:s, s:[s]}], s:s}", "oneOf", number, "type", "string", "enum",
+			 "default", "description",
 			 "null means no limit. \"default\" selects the limit from the server's "
 			 "configuration.");
 }
@@ -40,8 +51,7 @@ static json_t *plain_schema(const char *type)
 {
 	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
 		if (strcmp(words[i].name, type) == 0)
-			return json_pack("{s:s, s:s}", "type", words[i].type, "description",
-					 words[i].description);
+			return integer_schema(words[i].description);
 	if (strcmp(type, "limit") == 0)
 		return limit_schema();
 	if (g_ascii_isupper(*type))

@@ -91,6 +91,13 @@ def test_pages_have_the_described_methods(panels):
     assert len(set(ids)) == len(ids)
 
 
+def test_integers_are_described_as_64_bits_wide(panels):
+    schemas = []
+    json.loads(json.dumps(panels["all"].doc), object_hook=lambda o: schemas.append(o) or o)
+    formats = [s.get("format") for s in schemas if s.get("type") == "integer"]
+    assert len(formats) > 50 and set(formats) == {"int64"}
+
+
 def test_every_page_of_an_account_is_described(panels):
     panel = panels["all"]
     with open(os.path.join(ROOT, "server", "admin", "account_routes.c")) as f:
