@@ -9,13 +9,13 @@
 #include "server/main/permissions.h"
 #include "server/main/restored.h"
 #include "server/main/server.h"
+#include "server/main/store_check.h"
 #include "storage/backup/changes.h"
 #include "storage/backup/merge.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/thread.h"
-#include "storage/check/check.h"
 #include "storage/datadir/db.h"
 #include "storage/mail/decode.h"
 
@@ -41,7 +41,9 @@ static const char usage[] =
 	"       tidemarkd --config FILE --print-config\n"
 	"                   print the effective configuration, one OPTION=VALUE per line\n"
 	"       tidemarkd --version\n"
-	"       tidemarkd --check-store DIR         check a stopped server's data directory\n"
+	"       tidemarkd --check-store DIR [--digests]\n"
+	"                   check a stopped server's data directory. --digests: also print\n"
+	"                   the log position and a hash of the rows of each partition\n"
 	"       tidemarkd --config FILE --create-cluster UUID --nodes N [--partitions P]\n"
 	"                   create a cluster in etcd, with this node as its first node\n"
 	"       tidemarkd --config FILE --join UUID [--node ID]\n"
@@ -84,7 +86,7 @@ struct options {
 	const char *create, *join; /* uuids */
 	const char *stray;         /* the first argument that belongs to no option */
 	unsigned nodes, partitions, node, above, until;
-	bool check, print_config, version, help, restored, whole, passwords, has_only;
+	bool check, print_config, version, help, restored, whole, passwords, has_only, digests;
 	struct server_options server;
 };
 
@@ -152,6 +154,7 @@ static bool take_option(int option, const char *value, struct options *o)
 	case 'k': o->check = true; return true;
 	case 'p': o->print_config = true; return true;
 	case 's': o->check_store = value; return true;
+	case 'd': o->digests = true; return true;
 	case 'y': o->replay = value; return true;
 	case 'm': o->merge = value; return true;
 	case 'w': o->whole = true; return true;
@@ -177,6 +180,7 @@ static bool parse_options(int argc, char **argv, struct options *o)
 		{ "check", no_argument, NULL, 'k' },
 		{ "print-config", no_argument, NULL, 'p' },
 		{ "check-store", required_argument, NULL, 's' },
+		{ "digests", no_argument, NULL, 'd' },
 		{ "version", no_argument, NULL, 'V' },
 		{ "help", no_argument, NULL, 'h' },
 		{ "restored", no_argument, NULL, 'R' },
@@ -207,38 +211,9 @@ static bool parse_options(int argc, char **argv, struct options *o)
 	bool create = o->create != NULL, join = o->join != NULL;
 	return optind == argc && !(create && join) && create == (o->nodes > 0) &&
 	       (create || o->partitions == 0) && (join || o->node == 0) &&
+	       (o->check_store != NULL || !o->digests) &&
 	       (o->restored || (o->above == 0 && !o->whole)) &&
 	       (o->replay != NULL) == (o->until > 0) && (o->replay != NULL || !o->has_only);
-}
-
-static void print_finding(void *data, const char *text)
-{
-	(void)data;
-	(void)printf("%s\n", text);
-}
-
-static int check_store(const char *dir)
-{
-	struct db_options o = { .dir = dir, .must_exist = true };
-	struct db *db = NULL;
-	struct buf why = { 0 };
-	struct check_result r = { 0 };
-	int rc = db_open(&o, &db, &why);
-
-	if (rc != OK)
-		(void)fprintf(stderr, "tidemarkd: %s: %s: %.*s\n", dir, err_name(rc),
-			      (int)why.bytes, why.at == NULL ? "" : why.at);
-	else
-		rc = check_db(db, print_finding, NULL, &r);
-	if (rc == OK)
-		(void)printf("%llu findings: %llu accounts, %llu mailboxes, %llu messages, "
-			     "%llu bodies, %llu log entries\n",
-			     (unsigned long long)r.findings, (unsigned long long)r.accounts,
-			     (unsigned long long)r.mailboxes, (unsigned long long)r.messages,
-			     (unsigned long long)r.bodies, (unsigned long long)r.log_entries);
-	db_close(&db);
-	buf_free(&why);
-	return rc == OK && r.findings == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
 static int load(const char *file, struct config *ret)
@@ -483,7 +458,7 @@ int main(int argc, char **argv)
 	if (o.print_config && o.config == NULL)
 		return print_config(NULL);
 	if (o.check_store != NULL)
-		return check_store(o.check_store);
+		return store_check(o.check_store, o.digests);
 	if (o.config == NULL)
 		return bad_usage("--config FILE is required");
 	if (load(o.config, &config) != OK)

@@ -9,8 +9,10 @@
 #include "storage/state/flaggings.h"
 #include "storage/state/generation.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <xxhash.h>
 
 enum { FINDING_MAX_BYTES = 400 };
 
@@ -330,6 +332,19 @@ static bool take(struct census *c, const struct key_parts *k, struct span value)
 	return false;
 }
 
+/* The digest omits what may differ between correct replicas: the generation, and the value of a
+ * candidate, whose time depends on the flush batches if the leader's clock has gone back. */
+static void add_to_digest(struct census *c, enum table table, struct span key, struct span value)
+{
+	if (table == TABLE_POINTER)
+		return;
+	assert(key.bytes > KEY_GENERATION_BYTES);
+	c->digest = XXH3_64bits_withSeed(key.at + KEY_GENERATION_BYTES,
+					 key.bytes - KEY_GENERATION_BYTES, c->digest);
+	if (table != TABLE_CANDIDATE)
+		c->digest = XXH3_64bits_withSeed(value.at, value.bytes, c->digest);
+}
+
 struct reading {
 	struct census *c;
 	enum kv_family family;
@@ -355,6 +370,8 @@ static int take_row(void *data, struct span key, struct span value)
 			"a row of table %s cannot be decoded (account %llu, mailbox %llu, uid %u)",
 			table_name(k.table), (unsigned long long)k.account.v,
 			(unsigned long long)k.mailbox.v, k.uid.v);
+	else
+		add_to_digest(r->c, k.table, key, value);
 	return OK;
 }
 

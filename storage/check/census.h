@@ -126,6 +126,7 @@ struct census {
 		notes, rights, own;
 	struct census_history history; /* while reading, as the next */
 	struct flags_row row;
+	uint64_t digest; /* See struct partition_digest. */
 
 	void (*finding)(void *data, const char *text);
 	void *data;

@@ -3,6 +3,7 @@
 #include "storage/check/check.h"
 
 #include "storage/base/err.h"
+#include "storage/base/mem.h"
 #include "storage/check/check_census.h"
 #include "storage/state/cut.h"
 
@@ -133,7 +134,7 @@ static int check_strangers(struct db *db, struct strangers *s)
 }
 
 static int check_partition(struct db *db, partition_id p, struct strangers *s,
-			   struct check_result *r)
+			   struct check_result *r, struct partition_digest *digest)
 {
 	struct census c;
 	int rc = census_read(db->state_kv, store_pgen(db->store, p), s->finding, s->data, &c);
@@ -145,6 +146,10 @@ static int check_partition(struct db *db, partition_id p, struct strangers *s,
 	}
 	if (rc < 0)
 		return rc;
+	*digest = (struct partition_digest){
+		.applied = { { c.partition.applied_seq }, c.partition.applied_version },
+		.digest = c.digest,
+	};
 	check_census(&c);
 	rc = check_log(db, &c, &r->log_entries);
 	add_up(&c, r);
@@ -152,17 +157,29 @@ static int check_partition(struct db *db, partition_id p, struct strangers *s,
 	return rc;
 }
 
-int check_db(struct db *db, void (*finding)(void *data, const char *text), void *data,
-	     struct check_result *ret)
+int check_db_digests(struct db *db, void (*finding)(void *data, const char *text), void *data,
+		     struct check_result *ret, struct partition_digest *digests)
 {
 	struct check_result r = { 0 };
 	struct strangers s = { finding, data, 0 };
 	int rc = check_strangers(db, &s);
 
 	r.findings = s.count;
-	for (unsigned p = 0; rc == OK && p < db->identity.partitions; p++)
-		rc = check_partition(db, (partition_id){ (uint16_t)p }, &s, &r);
+	for (unsigned p = 0; rc == OK && p < db->identity.partitions; p++) {
+		digests[p] = (struct partition_digest){ 0 };
+		rc = check_partition(db, (partition_id){ (uint16_t)p }, &s, &r, &digests[p]);
+	}
 	if (rc == OK)
 		*ret = r;
+	return rc;
+}
+
+int check_db(struct db *db, void (*finding)(void *data, const char *text), void *data,
+	     struct check_result *ret)
+{
+	struct partition_digest *digests = mem_zalloc(db->identity.partitions, sizeof(*digests));
+	int rc = check_db_digests(db, finding, data, ret, digests);
+
+	free(digests);
 	return rc;
 }

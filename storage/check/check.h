@@ -20,8 +20,17 @@ struct check_result {
 	uint64_t message_bytes;
 };
 
+/* Replicas of a partition that have the same `applied` position must have the same digest. */
+struct partition_digest {
+	struct log_pos applied; /* C; the seq is 0 if the partition is empty or unreadable. */
+	uint64_t digest;        /* A hash of all rows, including the message bodies. */
+};
+
 /* `finding` is called with one line for people for each inconsistency. Negative only if it could
- * not be read at all. No thread of `db` may run. */
+ * not be read at all. No thread of `db` may run. `digests` has one element for each partition. */
+int check_db_digests(struct db *db, void (*finding)(void *data, const char *text), void *data,
+		     struct check_result *ret, struct partition_digest *digests);
+/* Does the same without returning the digests. For tests. */
 int check_db(struct db *db, void (*finding)(void *data, const char *text), void *data,
 	     struct check_result *ret);
 

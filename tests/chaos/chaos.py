@@ -17,6 +17,7 @@ sys.path[:0] = [os.path.join(ROOT, "tests", "cluster"), os.path.join(ROOT, "test
 import clients  # noqa: E402
 import matrix  # noqa: E402
 import nets  # noqa: E402
+import replicas  # noqa: E402
 from clusters import Cluster  # noqa: E402
 from faults import Faults  # noqa: E402
 
@@ -146,14 +147,18 @@ class Chaos:
 
     def look_at_disks(self):
         self.cluster.ops("down")
-        for node in self.cluster.ids():
-            r = subprocess.run([os.path.join(ROOT, "ops", "check"), "--data",
-                                self.cluster.data(node)],
-                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-            if r.returncode != 0 and node in self.faults.damaged and "damaged" in r.stdout:
+        reports = {node: replicas.check(self.cluster.data(node)) for node in self.cluster.ids()}
+        for node, report in reports.items():
+            if report["consistent"]:
+                continue
+            if node in self.faults.damaged and "damaged" in report["text"]:
                 self.say("ops/check has found the damage of node %d" % node)
-            elif r.returncode != 0:
-                self.fail("ops/check of node %d: %s" % (node, r.stdout[-2000:]))
+            else:
+                self.fail("ops/check of node %d: %s" % (node, report["text"][-2000:]))
+        compared, differences = replicas.compare(reports)
+        self.say("compared the replicas of %d partitions" % compared)
+        if differences or not compared:
+            self.fail("replicas differ, or none could be compared: %s" % differences[:5])
 
     def run(self):
         self.begun = time.monotonic()

@@ -8,6 +8,7 @@ import pytest
 
 import ledger
 import matrix
+import replicas
 from clusters import ROOT, Account
 
 sys.path.append(os.path.join(ROOT, "tests", "chaos"))
@@ -56,7 +57,11 @@ def test_a_session_that_hangs_is_noticed_unless_its_node_was_hit(excused, errors
 def played():
     m = matrix.Matrix()
     yield m
-    m.end()
+    try:
+        if m.field and os.environ.get("TIDEMARK_LONG"):
+            replicas.assert_identical(m.field)
+    finally:
+        m.end()
 
 
 @pytest.mark.parametrize("action, failure", [

@@ -5,6 +5,7 @@ from types import SimpleNamespace
 import pytest
 
 import releases
+import replicas
 from clusters import OpsError
 from imapc import Lit
 from mails import simple_mail
@@ -64,6 +65,7 @@ def test_an_upgrade_node_by_node(make_cluster, release):
     cluster.wait_healthy()
     for n in cluster.ids():
         assert subjects(cluster.connect(n, a, select="INBOX")) == t.done
+    replicas.assert_identical(cluster)
 
 
 def add_with_new_hash(cluster):

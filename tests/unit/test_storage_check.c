@@ -344,6 +344,49 @@ START_TEST(a_log_that_lost_its_end_is_found)
 }
 END_TEST
 
+static uint64_t digest_of(struct node *n)
+{
+	struct partition_digest *all = calloc(n->db->identity.partitions, sizeof(*all));
+	struct check_result r;
+	bool loud = true;
+
+	ck_assert_int_eq(check_db_digests(n->db, print, &loud, &r, all), OK);
+	ck_assert_uint_eq(r.findings, 0);
+	ck_assert_uint_eq(all[0].applied.seq.v, 9);
+	uint64_t digest = all[0].digest;
+	free(all);
+	return digest;
+}
+
+static int change_first_byte(void *data, struct span key, struct span value)
+{
+	char first = (char)(value.at[0] ^ 1);
+
+	kv_batch_put2(data, KV_BODY, key, span_of(&first, 1),
+		      span_of(value.at + 1, value.bytes - 1));
+	return 1;
+}
+
+START_TEST(one_different_byte_of_a_body_changes_the_digest)
+{
+	struct node n;
+
+	node_make(&n);
+	node_flush(&n);
+	uint64_t before = digest_of(&n);
+	ck_assert_uint_eq(digest_of(&n), before);
+	struct kv_batch *batch = kv_batch_new(n.db->state_kv);
+	ck_assert_int_eq(kv_iterate(n.db->state_kv, NULL, KV_BODY,
+				    (struct kv_range){ span_of("\0\0", 2), span_of("\0\1", 2) },
+				    change_first_byte, batch),
+			 OK);
+	ck_assert_int_eq(kv_write(n.db->state_kv, batch, false), OK);
+	kv_batch_free(&batch);
+	ck_assert_uint_ne(digest_of(&n), before);
+	node_free(&n);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("storage_check");
@@ -354,6 +397,7 @@ int main(void)
 	tcase_add_test(t, nothing_is_above_its_accounts_number);
 	tcase_add_test(t, any_missing_row_is_found);
 	tcase_add_test(t, a_log_that_lost_its_end_is_found);
+	tcase_add_test(t, one_different_byte_of_a_body_changes_the_digest);
 	suite_add_tcase(s, t);
 	SRunner *r = srunner_create(s);
 	srunner_run_all(r, CK_NORMAL);
