@@ -145,10 +145,17 @@ static bool is_file(const struct shape_part *p)
 
 	if (above == NULL || span_is(p->disposition, "attachment"))
 		return true;
-	bool embedded = span_is(shape_subtype(above), "related") && p->id.at != NULL;
-	bool signature = span_is(shape_subtype(above), "signed") && p != above->child;
+	if (span_is(shape_subtype(above), "signed") && p != above->child)
+		return false;
+	bool is_related = span_is(shape_subtype(above), "related"), has_id = p->id.at != NULL;
+	bool is_inline = span_is(p->disposition, "inline");
 
-	return !span_is(p->disposition, "inline") && !embedded && !signature;
+	if (!is_inline && !(is_related && has_id))
+		return true;
+	/* Apple Mail marks documents and photos as inline, and may give documents a Content-ID. */
+	if (is_media(p))
+		return has_name(p) && !is_related && !has_id;
+	return has_name(p) || (!is_related && p->kind != SHAPE_TEXT);
 }
 
 bool shape_has_file(const struct shape *s, struct arena *a)

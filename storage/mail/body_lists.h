@@ -24,7 +24,7 @@ struct body_lists {
 void body_lists_make(const struct shape *s, struct arena *a, struct body_lists *ret);
 
 /* Does a list of mails mark this one, because there is a file that people would save? Not for what
- * belongs to the text (inline, or an image of a page) or to a signature. What it needs stays in the
+ * belongs to the text (such as an image of a page) or to a signature. What it needs stays in the
  * arena. */
 bool shape_has_file(const struct shape *s, struct arena *a);
 

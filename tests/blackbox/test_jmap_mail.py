@@ -92,6 +92,14 @@ def parts(part):
 
 # --- Email/get
 
+def test_an_inline_document_is_an_attachment(mail, connect, account):
+    m = letter()
+    m.add_attachment(b"%PDF", "application", "pdf", disposition="inline", filename="a.pdf")
+    append(connect(account), m)
+    email, = mail.get(mail.find(hasAttachment=True), "hasAttachment")
+    assert email["hasAttachment"]
+
+
 def test_each_part_is_as_large_as_its_file(mail, connect, account):
     files = {"a.txt": b"short", "none": b"", "Grüße.bin": bytes(range(256)) * 40,
              "lines.bin": b"x" * 57 * 3, "one.bin": b"\xff"}

@@ -152,8 +152,15 @@ START_TEST(images_of_a_page_and_signatures_are_no_files)
 	ck_assert(!lists_of("related(hA jB@)").has_file);
 	check_lists("signed(pA sB)", "A", "A", "B");
 	ck_assert(!lists_of("signed(pA sB)").has_file);
-	ck_assert(!lists_of("mixed(pA xB.)").has_file);
-	ck_assert(lists_of("mixed(pA xB. xC)").has_file);
+	ck_assert(!lists_of("related(hA jB@#)").has_file);
+	ck_assert(!lists_of("mixed(pA jB#)").has_file); /* shown in the body */
+	ck_assert(!lists_of("mixed(pA pB.)").has_file);
+	ck_assert(lists_of("mixed(pA xB.)").has_file);
+	ck_assert(lists_of("mixed(pA xB#)").has_file);
+	ck_assert(lists_of("mixed(pA pB#)").has_file);
+	ck_assert(lists_of("mixed(pA mB.)").has_file);
+	ck_assert(lists_of("alternative(pA related(hB xC@#))").has_file);
+	ck_assert(lists_of("alternative(pA mixed(hB jC# hD))").has_file);
 	ck_assert(lists_of("related(hA jB@!)").has_file);
 }
 END_TEST
