@@ -5,6 +5,7 @@
 #include "storage/base/err.h"
 #include "storage/base/file.h"
 #include "storage/base/logfmt.h"
+#include "storage/mail/ascii_domains.h"
 
 #include <glib.h>
 #include <sys/stat.h>
@@ -13,7 +14,7 @@ struct mails {
 	struct lmtp_mails_options o;
 	size_t at;
 	enum lmtp_mails_end end;
-	struct buf text; /* the current message, if its sender is checked */
+	struct buf text; /* the current message, unless it is redirected */
 };
 
 static void next(struct mails *s);
@@ -61,12 +62,24 @@ static void send_current(struct mails *s, const char *sender, int file)
 	relay_send(s->o.relay, front_loop(s->o.front), &mail, on_said, s);
 }
 
+/* Sends a message that a script has composed. The header of a redirected message is not converted,
+ * because that would break its DKIM signature. */
+static void send_composed(struct mails *s, const char *sender)
+{
+	struct buf ascii = { 0 };
+
+	mail_put_ascii_domains(&ascii, buf_span(&s->text));
+	buf_free(&s->text);
+	s->text = ascii;
+	send_current(s, sender, -1);
+}
+
 /* An empty envelope sender stays empty, because it prevents mail loops. */
 static void on_sender_checked(void *data, const char *author)
 {
 	struct mails *s = data;
 
-	send_current(s, s->o.answer->mails[s->at]->sender[0] == '\0' ? "" : author, -1);
+	send_composed(s, s->o.answer->mails[s->at]->sender[0] == '\0' ? "" : author);
 }
 
 /* The limits on scripts and on headers bound the size of a message that a script composes. */
@@ -96,12 +109,14 @@ static void check_and_send(struct mails *s)
 						   .done = on_sender_checked,
 						   .data = s };
 
-	if (m->redirected || !m->own)
+	if (m->redirected)
 		send_current(s, m->sender, file);
-	else if (read_text(file, &s->text))
+	else if (!read_text(file, &s->text))
+		on_said(s, &unreadable);
+	else if (m->own)
 		lmtp_sender_check(&check);
 	else
-		on_said(s, &unreadable);
+		send_composed(s, m->sender);
 }
 
 static void next(struct mails *s)

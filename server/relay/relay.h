@@ -64,6 +64,10 @@ struct relay_answer {
 	struct relay_reply *replies; /* to each recipient; empty: it was not asked */
 };
 
+/* Returns whether the relay has permanently refused the recipient at `index`, of `count`, because
+ * of that recipient's address and not because of the sender or this server. */
+bool relay_refuses_recipient(const struct relay_answer *a, size_t count, size_t index);
+
 /* The rest of `m` is copied. done() comes on the loop, once, never from within this call; the
  * answer is valid during the call. Thread: any. */
 void relay_send(struct relay *r, struct loop *l, const struct relay_mail *m,

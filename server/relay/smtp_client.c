@@ -5,6 +5,7 @@
 
 #include "storage/base/buf.h"
 #include "storage/base/clock.h"
+#include "storage/base/idna.h"
 
 #include <curl/curl.h>
 #include <errno.h>
@@ -220,27 +221,35 @@ static bool send_text(struct talk *t)
 
 /* ---- the envelope ---- */
 
-/* A domain can be written without, for a server that knows no UTF-8. */
-static bool needs_utf8(const struct talk *t, const char *address)
+/* Returns the address with its domain in ASCII where possible, for g_free(). A message that is
+ * submitted with SMTPUTF8 bounces at every later server without that extension. */
+static char *with_ascii_domain(const char *address)
 {
-	const char *at = t->takes_utf8 ? NULL : strrchr(address, '@');
+	const char *at = strrchr(address, '@');
+	char *domain = at == NULL ? NULL : idna_to_ascii(at + 1);
+	char *path = domain == NULL
+			     ? g_strdup(address)
+			     : g_strdup_printf("%.*s@%s", (int)(at - address), address, domain);
 
-	for (const char *p = address; *p != '\0' && p != at; p++)
-		if ((unsigned char)*p >= 0x80)
-			return true;
-	return false;
+	g_free(domain);
+	return path;
+}
+
+static bool needs_utf8(const char *address)
+{
+	char *path = with_ascii_domain(address);
+	bool is_ascii = g_str_is_ascii(path);
+
+	g_free(path);
+	return !is_ascii;
 }
 
 static void put_path(struct talk *t, const char *address)
 {
-	const char *at = t->takes_utf8 ? NULL : strrchr(address, '@');
-	char *domain = at == NULL || g_str_is_ascii(at) ? NULL : g_hostname_to_ascii(at + 1);
+	char *path = with_ascii_domain(address);
 
-	if (domain == NULL)
-		buf_printf(&t->out, "<%s>", address);
-	else
-		buf_printf(&t->out, "<%.*s@%s>", (int)(at - address), address, domain);
-	g_free(domain);
+	buf_printf(&t->out, "<%s>", path);
+	g_free(path);
 }
 
 /* NULL: the server may be asked to take it. */
@@ -264,10 +273,10 @@ static const char *obstacle(struct talk *t, bool utf8)
 static bool say_sender(struct talk *t)
 {
 	const struct relay_mail *m = t->mail;
-	bool utf8 = needs_utf8(t, m->sender) || (m->is_submission && t->has_8bit_header);
+	bool utf8 = needs_utf8(m->sender) || (m->is_submission && t->has_8bit_header);
 
 	for (size_t i = 0; i < m->count; i++)
-		utf8 = utf8 || needs_utf8(t, m->recipients[i]);
+		utf8 = utf8 || needs_utf8(m->recipients[i]);
 	const char *why = obstacle(t, utf8);
 
 	if (why != NULL) {

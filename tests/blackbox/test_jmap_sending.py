@@ -314,8 +314,57 @@ def test_more_than_ascii(joe, relay):
     assert [r.get("type") for r in got] == ["forbiddenToSend"] * 3 + [None]
     assert [(m.parameters, m.recipients[0]) for m in relay.take()] == [
         (["BODY=8BITMIME"], "ann@example.com"), (["BODY=8BITMIME", "SMTPUTF8"], "ann@example.com"),
-        (["SMTPUTF8"], "jürgen@example.com"), (["SMTPUTF8"], "a@bücher.example"),
+        (["SMTPUTF8"], "jürgen@example.com"), ([], "a@xn--bcher-kva.example"),
         ([], "a@xn--bcher-kva.example")]
+
+
+def test_international_domains_need_no_smtputf8(joe, relay):
+    to = [{"name": "info@müller.example", "email": "info@müller.example"},
+          {"email": "b@far.example"}]
+    email = joe.create("Email", mailboxIds={joe.inbox: True}, to=to,
+                       cc=[{"email": "c@FAß.example"}], **{"from": [{"email": joe.address}]})["id"]
+    assert "id" in joe.create("EmailSubmission", identityId=joe.identity, emailId=email)
+    assert "id" in joe.send(letter('Reply-To: "a@b" (c@d)\r\n <e@例え.テスト>\r\n'.encode()))
+    composed, imported = relay.take()
+    assert composed.recipients == [
+        "info@xn--mller-kva.example", "b@far.example", "c@xn--fa-hia.example"]
+    assert b"<info@xn--mller-kva.example>" in composed.data and composed.data.isascii()
+    assert b'"a@b" (c@d)\r\n <e@xn--r8jz45g.xn--zckzah>\r\n' in imported.data
+    assert composed.parameters == imported.parameters == []
+    assert joe.call("Email/get", ids=[email])["list"][0]["to"][0] == to[0]
+    invalid = "a@ü-.example"
+    assert joe.send(envelope=envelope(joe.address, invalid))["invalidRecipients"] == [invalid]
+
+
+def test_a_refusal_at_rcpt_blames_only_a_wrong_recipient(joe, relay):
+    def blames(reply, *accepted):
+        relay.answers = {"sender@example.com": reply}
+        error = joe.send(envelope=envelope(joe.address, *accepted, "sender@example.com"))
+        assert error["description"].endswith(reply)
+        assert error["type"] in ("invalidRecipients", "forbiddenToSend")
+        return error.get("invalidRecipients") == ["sender@example.com"]
+    for reply in ("553 5.7.1 <joe@example.org>: Sender address rejected: not logged in",
+                  "550 5.1.0 <joe@example.org>: Sender address rejected: User unknown",
+                  "554 5.7.1 <sender@example.com>: Relay access denied",
+                  "504 5.5.2 <host>: Helo command rejected: need fully-qualified hostname",
+                  "550 relay not permitted", "550 Sender verify failed", "530 Must log in"):
+        assert not blames(reply, "ann@example.com"), reply
+    for reply in ("550 5.1.1 <sender@example.com>: User unknown in relay recipient table",
+                  "504 5.5.2 <sender@example.com>: Recipient address rejected: need an address",
+                  "550 Unrouteable address"):
+        assert blames(reply), reply
+    policy = "554 5.7.1 <sender@example.com>: Recipient address rejected: Access denied"
+    assert blames(policy, "ann@example.com") and not blames(policy)
+
+
+def test_two_updates_of_an_identity_both_remain(server, joe):
+    clients = {"name": joe, "textSignature": Sender(server, joe.name)}
+    with ThreadPoolExecutor(2) as pool:
+        for value in "abcdefghij":
+            assert not any(pool.map(lambda p, value=value: clients[p].update(
+                "Identity", joe.identity, **{p: value}), clients))
+            identity, = joe.call("Identity/get")["list"]
+            assert identity["name"] == identity["textSignature"] == value
 
 
 def test_an_account_sends_so_many_mails_an_hour(server, joe, relay):

@@ -38,8 +38,8 @@ def joe(running):
     user.http.close()
 
 
-def run_script(running, user, script, sender="visitor@example.com", **mail):
-    """Delivers a message, and returns the envelope sender and the author fields that were sent."""
+def sent_by_script(running, user, script, sender="visitor@example.com", **mail):
+    """Delivers a message, and returns the one that the script has sent."""
     server, relay = running
     text = (REQUIRE + script).encode()
     with Client(server.host, server.ports["imap"]) as c:
@@ -49,9 +49,16 @@ def run_script(running, user, script, sender="visitor@example.com", **mail):
                    % (entry, len(value), value))
     with Lmtp(server.host, server.ports["lmtp"]) as m:
         m.lhlo()
-        reply, = m.deliver([user.address], simple_mail(**{"to": user.address, **mail}), sender)[1]
+        reply, = m.deliver([user.address], simple_mail(**{"to": user.address, **mail}), sender,
+                           "" if sender.isascii() else " SMTPUTF8")[1]
     assert reply.code == 250
     sent, = relay.take()
+    return sent
+
+
+def run_script(*arguments, **more):
+    """Returns the envelope sender and the author fields of the message that the script has sent."""
+    sent = sent_by_script(*arguments, **more)
     header = sent.data.partition(b"\r\n\r\n")[0].decode()
     return sent.sender, re.findall(r"(?im)^(?:Resent-)?(?:From|Sender)\s*:[^\r]*", header)
 
@@ -98,3 +105,13 @@ def test_redirects_and_global_scripts_keep_their_senders(running, joe):
     assert sender == ANN and len(authors) == 1 and joe.name not in authors[0]
     assert run_script(running, joe, "keep;", subject="alert") == (
         "alerts@hoster.example", ["From: alerts@hoster.example"])
+
+
+@pytest.mark.parametrize("script", [
+    'redirect "info@müller.example";', 'notify "mailto:info@m%C3%BCller.example";',
+    'vacation "Away";'])
+def test_an_international_domain_needs_no_smtputf8(running, joe, script):
+    sent = sent_by_script(running, joe, script, "info@müller.example")
+    assert sent.recipients == ["info@xn--mller-kva.example"]
+    assert "SMTPUTF8" not in sent.parameters
+    assert script.startswith("redirect") or re.search(rb"\nTo: <?info@xn--mller-kva\.", sent.data)

@@ -33,7 +33,8 @@ virtual_mailbox_domains = example.test
 default_transport = error:nothing leaves this machine
 virtual_transport = lmtp:inet:127.0.0.1:{lmtp}
 smtpd_sender_restrictions =
-    check_sender_access inline:{{ {{stranger@example.org=reject_unverified_recipient}} }}
+    check_sender_access inline:{{ {{stranger@example.org=reject_unverified_recipient}},
+    {{barred@example.test=reject}} }}
 unverified_recipient_reject_code = 550
 address_verify_negative_refresh_time = 1m
 address_verify_negative_expire_time = 1m
@@ -209,6 +210,8 @@ def test_postfix_sends_for_jmap():
         assert (error["type"], error["maxSize"]) == ("tooLarge", 10240000)
         error = joe.send(b"From: $me\r\nTo: ann@example.test, -x@example.test\r\n\r\n")
         assert error["invalidRecipients"] == ["-x@example.test"]
+        error = new_sender(s, "barred@example.test").send(head)
+        assert error["type"] == "forbiddenToSend" and "Sender address" in error["description"]
         until(lambda: ann.call("Email/query")["ids"], 60, p.log())
         got, = ann.call("Email/get", ids=ann.call("Email/query")["ids"],
                         properties=["subject", "bcc", "preview"])["list"]

@@ -5,6 +5,8 @@
 #include "server/jmap/call/set.h"
 #include "server/jmap/form/header_form.h"
 #include "server/jmap/form/jmap_limits.h"
+#include "storage/base/idna.h"
+#include "storage/mail/ascii_domains.h"
 #include "storage/mail/mail_build.h"
 
 #include <glib.h>
@@ -155,6 +157,11 @@ json_t *outgoing_read(struct span mail, const char *domain, struct outgoing *ret
 		mail_field_message_id(&ret->header, domain);
 	if (!has_date)
 		mail_field_date(&ret->header, "Date", g_get_real_time() / G_USEC_PER_SEC, 0);
+	struct buf ascii = { 0 };
+
+	mail_put_ascii_domains(&ascii, buf_span(&ret->header));
+	buf_free(&ret->header);
+	ret->header = ascii;
 	buf_puts(&ret->header, "\r\n");
 	return NULL;
 }
@@ -232,13 +239,22 @@ static bool is_among(const json_t *list, const char *email)
 	return false;
 }
 
+static bool is_deliverable(const char *email)
+{
+	char *domain = mail_address_is_valid(email) ? idna_to_ascii(strrchr(email, '@') + 1) : NULL;
+	bool is_valid = domain != NULL;
+
+	g_free(domain);
+	return is_valid;
+}
+
 static json_t *recipients_fault(const json_t *list)
 {
 	json_t *wrong = json_array(), *error = NULL, *one;
 	size_t i;
 
 	json_array_foreach (list, i, one)
-		if (!mail_address_is_valid(email_of(one)))
+		if (!is_deliverable(email_of(one)))
 			(void)json_array_append(wrong, json_object_get(one, "email"));
 	if (json_array_size(list) == 0) {
 		error = set_error("noRecipients", "The message has no recipients");

@@ -292,7 +292,7 @@ static json_t *refusal_of(const struct sending *s, const struct relay_answer *a)
 		"Nothing was sent. The outgoing mail server rejected the message: ", a->reply.text);
 
 	for (size_t i = 0; i < envelope_count(envelope); i++)
-		if (a->replies[i].text[0] == '5')
+		if (relay_refuses_recipient(a, envelope_count(envelope), i))
 			(void)json_array_append_new(wrong,
 						    json_string(envelope_recipient(envelope, i)));
 	if (a->is_too_large)
