@@ -333,7 +333,7 @@ static int publish_account(struct load *l)
 	int rc = replay_pending(l, account_record, a);
 	a->number = number_by_rows(a);
 	a->loaded = (log_seq){ l->partition->apply_next.v - 1 };
-	a->departed_number = a->copied_number = a->number;
+	a->departed_number = a->loaded_number = a->number;
 	a->departed_seq = a->loaded;
 	accounts_index(&l->partition->accounts, a);
 	return rc;

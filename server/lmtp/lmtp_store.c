@@ -278,6 +278,8 @@ static void create(struct store *s)
 	tm__create_mailbox__init(&s->create);
 	s->create.name = s->name;
 	s->create.special_use = special_use_bit(span_str(now(s)->use));
+	if (!router_knows(front_router(s->o.front), FEATURE_ATOMIC_SET))
+		s->create.special_use &= ~(uint32_t)USE_IMPORTANT;
 	begin_op(s, TM__OP__WHAT_CREATE_MAILBOX)->create_mailbox = &s->create;
 	send_op(s, on_created);
 }

@@ -22,8 +22,9 @@ enum special_use {
 	USE_JUNK = 1 << 4,
 	USE_SENT = 1 << 5,
 	USE_TRASH = 1 << 6,
-	USE_SHOWN = (1 << 7) - 1,
 	USE_KEPT = 1 << 7, /* no client knows it: what was deleted lately (storage/change/kept.h) */
+	USE_IMPORTANT = 1 << 8, /* RFC 8457; needs FEATURE_ATOMIC_SET */
+	USE_SHOWN = (USE_KEPT - 1) | USE_IMPORTANT,
 };
 
 #endif

@@ -91,6 +91,7 @@ enum {
 	EMAIL_PAST_MAX_MESSAGES = 250 * 1000, /* changed since a state; 20 MB to look at them */
 	EMAIL_CHANGES_TOLD_MAX = 5000,        /* ids in one answer about changes */
 	EMAIL_CHANGES_MAX = 1000,             /* in one op */
+	MAILBOX_CHANGES_MAX = 1000,           /* in one op */
 	EMAIL_HEADER_MAX_BYTES = 256 * 1024,
 	KEYWORD_MAX_BYTES = 250,
 	ID_FIELDS_MAX = 30,

@@ -4,9 +4,9 @@ static const struct {
 	unsigned bit;
 	const char *name;
 } uses[] = {
-	{ USE_ALL, "\\All" },         { USE_ARCHIVE, "\\Archive" }, { USE_DRAFTS, "\\Drafts" },
-	{ USE_FLAGGED, "\\Flagged" }, { USE_JUNK, "\\Junk" },       { USE_SENT, "\\Sent" },
-	{ USE_TRASH, "\\Trash" },
+	{ USE_ALL, "\\All" },         { USE_ARCHIVE, "\\Archive" },     { USE_DRAFTS, "\\Drafts" },
+	{ USE_FLAGGED, "\\Flagged" }, { USE_JUNK, "\\Junk" },           { USE_SENT, "\\Sent" },
+	{ USE_TRASH, "\\Trash" },     { USE_IMPORTANT, "\\Important" },
 };
 
 enum { USES = sizeof(uses) / sizeof(uses[0]) };

@@ -1,4 +1,4 @@
-/* special_use.h: the names of the special uses (RFC 6154). Pure; any thread. */
+/* special_use.h: the names of the special uses (RFC 6154, RFC 8457). Pure; any thread. */
 #ifndef STORAGE_BASE_SPECIAL_USE_H
 #define STORAGE_BASE_SPECIAL_USE_H
 

@@ -40,6 +40,7 @@ static void mailbox_free(gpointer data)
 	mailbox_set_rights(m, NULL);
 	g_clear_pointer(&m->former, g_array_unref);
 	uidset_free(&m->copied);
+	g_free(m->new_copies);
 	g_free(m->name);
 	g_free(m);
 }
@@ -117,6 +118,11 @@ struct mailbox *account_mailbox(const struct account *a, mailbox_id id)
 struct mailbox *account_mailbox_named(const struct account *a, const char *name)
 {
 	return g_tree_lookup(a->by_name, name);
+}
+
+struct mailbox *account_target(const struct account *a, uint64_t id, const char *name)
+{
+	return id != 0 ? account_mailbox(a, (mailbox_id){ id }) : account_mailbox_named(a, name);
 }
 
 struct mailbox *account_mailbox_above(const struct account *a, const char *name)
@@ -224,11 +230,17 @@ struct mailbox *account_add_mailbox(struct account *a, const Tm__MailboxRow *row
 	return m;
 }
 
+void account_release_name(struct account *a, const struct mailbox *m)
+{
+	if (account_mailbox_named(a, m->name) == m)
+		g_tree_steal(a->by_name, m->name);
+}
+
 void account_rename_mailbox(struct account *a, struct mailbox *m, const Tm__MailboxRow *row)
 {
 	char *old = m->name;
 
-	g_tree_steal(a->by_name, old);
+	account_release_name(a, m);
 	take_row(m, row);
 	g_tree_replace(a->by_name, m->name, m);
 	g_hash_table_remove(a->tombstones, m->name);

@@ -42,11 +42,12 @@ struct mailbox {
 	uint32_t uidvalidity;
 	uint32_t special_use;
 	int64_t created;
-	uint64_t came, changed_row; /* the account's numbers in its row */
-	uint64_t arrived, entered;  /* no new mail came with a higher number; nor a copy */
-	GArray *former;             /* of its row; uint32_t; NULL: empty */
-	Tm__RightsRow *rights;      /* of others (rights.h); malloc'ed; NULL: they have none */
-	bool deleted;               /* takes no ops and no reads any more (S12) */
+	uint64_t came, changed_row;    /* the account's numbers in its row */
+	uint64_t arrived, entered;     /* no new mail came with a higher number; nor a copy */
+	struct new_copies *new_copies; /* NULL: it has received none since it was loaded */
+	GArray *former;                /* of its row; uint32_t; NULL: empty */
+	Tm__RightsRow *rights;         /* of others (rights.h); malloc'ed; NULL: they have none */
+	bool deleted;                  /* takes no ops and no reads any more (S12) */
 
 	struct mailbox_pages *pages; /* never NULL; without messages unless `loaded` */
 	struct mailbox_pages *work;  /* of the batch in evaluation or in flight, else NULL */
@@ -100,7 +101,7 @@ struct account {
 	/* No departure (storage/state/departures.h) has a higher number, or a later entry. */
 	uint64_t departed_number;
 	log_seq departed_seq;
-	uint64_t copied_number;  /* no COPY has a higher one; a MOVE does not count */
+	uint64_t loaded_number;  /* `number` when the account was loaded (new_copies.h) */
 	struct usage work_usage; /* valid while has_work, as is the next */
 	uint64_t work_number;
 	struct quota quota; /* its own limits */
@@ -130,6 +131,8 @@ void account_set_absent(struct account *a);
 /* NULL if there is none (or it is deleted). */
 struct mailbox *account_mailbox(const struct account *a, mailbox_id id);
 struct mailbox *account_mailbox_named(const struct account *a, const char *name);
+/* Returns the mailbox with this id or, if the id is 0, with this name; NULL if there is none. */
+struct mailbox *account_target(const struct account *a, uint64_t id, const char *name);
 /* May it have `more` names, that add `bytes` bytes? */
 bool account_has_room(const struct account *a, size_t more, size_t bytes);
 /* The nearest that exists above this name; NULL: none does. */
@@ -146,6 +149,8 @@ struct mailbox *account_add_mailbox(struct account *a, const Tm__MailboxRow *row
 void mailbox_note_arrival(struct mailbox *m, bool is_new);
 /* As its row says it, in the arena; the name is the mailbox's own. */
 Tm__MailboxRow *mailbox_to_row(const struct mailbox *m, struct arena *a);
+/* Frees the mailbox's name for another mailbox. account_rename_mailbox() must follow. */
+void account_release_name(struct account *a, const struct mailbox *m);
 void account_rename_mailbox(struct account *a, struct mailbox *m, const Tm__MailboxRow *row);
 /* Its messages are known: from a reader (takes the three over), or none, if it is new. */
 void mailbox_set_loaded(struct mailbox *m, struct mailbox_pages **pages,

@@ -107,6 +107,7 @@ static int delete_mailbox(struct account *a, const Tm__MailboxDeleted *r)
 	return OK;
 }
 
+/* All old names are released first, because a new name may be the old name of another mailbox. */
 static int rename_mailboxes(struct account *a, const Tm__MailboxRenamed *r)
 {
 	for (size_t i = 0; i < r->n_mailboxes; i++) {
@@ -118,7 +119,12 @@ static int rename_mailboxes(struct account *a, const Tm__MailboxRenamed *r)
 			return ERR_CORRUPT;
 		if (one->tombstone != NULL)
 			account_set_tombstone(a, one->old_name, one->tombstone->uidvalidity);
-		account_rename_mailbox(a, m, one->row);
+		account_release_name(a, m);
+	}
+	for (size_t i = 0; i < r->n_mailboxes; i++) {
+		const Tm__MailboxRow *row = r->mailboxes[i]->row;
+
+		account_rename_mailbox(a, account_mailbox(a, (mailbox_id){ row->id }), row);
 	}
 	return OK;
 }

@@ -37,14 +37,18 @@ static enum evaluated load_own(struct evaluation *e, const struct account *a, co
 static struct account_moment guest_after(const struct evaluation *e, const struct account *a,
 					 const struct guest *g)
 {
-	const struct mailbox *gone = NULL;
+	GHashTable *gone = g_hash_table_new(NULL, NULL);
 
 	for (unsigned i = 0; i < e->record_count; i++)
 		if (e->records[i]->what_case == TM__RECORD__WHAT_MAILBOX_DELETED)
-			gone = account_mailbox(
-				a, (mailbox_id){ e->records[i]->mailbox_deleted->mailbox });
+			(void)g_hash_table_add(
+				gone,
+				account_mailbox(
+					a,
+					(mailbox_id){ e->records[i]->mailbox_deleted->mailbox }));
 	struct account_moment s = guest_moment(a, g, gone);
 
+	g_hash_table_destroy(gone);
 	for (unsigned i = 0; i < e->record_count; i++) {
 		const Tm__Record *r = e->records[i];
 

@@ -38,10 +38,8 @@ static bool is_subscribed(const struct mailbox_change *c, const char *name)
 /* Of a name whose mailbox has its new row in another record. */
 static void set_subscription(const struct mailbox_change *c, const char *name, bool on)
 {
-	if (is_subscribed(c, name) == on)
-		return;
-	eval_subscribe(c->e, c->account, name, on, false);
-	c->e->records[c->e->record_count - 1]->subscribed->mailbox = NULL;
+	if (is_subscribed(c, name) != on)
+		eval_subscribe_name(c->e, c->account, name, on);
 }
 
 /* No new name is one of the old ones: the rename would have been refused. */
@@ -65,10 +63,11 @@ static bool may_do_rest(const struct mailbox_change *c)
 	const Tm__ChangeMailbox *op = c->op;
 	const char *name = c->mailbox == NULL || op->name[0] != '\0' ? op->name : c->mailbox->name;
 	Tm__Outcome why = TM__OUTCOME__DONE;
+	size_t annotated = 0;
 
 	if (asker_is_guest(c->e->op->asker) && (op->set_use || op->set_subscribed || op->set_order))
 		why = TM__OUTCOME__NO_PERMISSION;
-	else if (op->set_use && ((op->special_use & ~(uint32_t)USE_SHOWN) != 0 ||
+	else if (op->set_use && (!eval_knows_uses(c->e, op->special_use) ||
 				 eval_use_is_taken(c->account, op->special_use, c->mailbox)))
 		why = TM__OUTCOME__USE_ATTR;
 	else if (op->subscribed && !account_has_room(c->account, 2, 2 * strlen(name)))
@@ -78,7 +77,7 @@ static bool may_do_rest(const struct mailbox_change *c)
 		return false;
 	}
 	return !op->set_order || eval_may_annotate(c->e, c->account, op->mailbox, ENTRY_SORT_ORDER,
-						   span_str(c->order));
+						   span_str(c->order), &annotated);
 }
 
 /* `row`: the mailbox as it is by now. */
@@ -152,10 +151,8 @@ static bool has_child(const struct mailbox_change *c)
 	return found;
 }
 
-/* A guest who may not read it is not told whether it is empty. */
 static enum evaluated destroy(const struct mailbox_change *c)
 {
-	const struct mailbox_counters *has = &mailbox_now(c->mailbox)->counters;
 	Tm__DeleteMailbox op = TM__DELETE_MAILBOX__INIT;
 
 	if (!eval_may(c->e, c->mailbox, RIGHT_DELETE_MAILBOX))
@@ -164,8 +161,7 @@ static enum evaluated destroy(const struct mailbox_change *c)
 		return evaluated(c->e, TM__OUTCOME__NO_PERMISSION, NULL);
 	if (has_child(c))
 		return evaluated(c->e, TM__OUTCOME__HAS_CHILDREN, NULL);
-	if (!c->op->with_mail &&
-	    (has->exists > has->deleted || !view_reads(c->mailbox, c->e->op->asker)))
+	if (!c->op->with_mail && view_may_have_mail(c->mailbox, c->e->op->asker))
 		return evaluated(c->e, TM__OUTCOME__TOO_MANY, NULL);
 	op.name = c->mailbox->name;
 	enum evaluated rc = evaluate_delete_mailbox(c->e, &op);
@@ -173,6 +169,21 @@ static enum evaluated destroy(const struct mailbox_change *c)
 	if (is_done(c->e, rc))
 		set_subscription(c, op.name, false);
 	return rc;
+}
+
+bool eval_is_based_on_current(struct evaluation *e, const struct account *a,
+			      const Tm__ChangeMailbox *op)
+{
+	for (size_t i = 0; i < op->n_based_on; i++) {
+		const struct mailbox *m =
+			account_mailbox(a, (mailbox_id){ op->based_on[i]->mailbox });
+
+		if (m == NULL || m->changed_row != op->based_on[i]->changed) {
+			(void)evaluated(e, TM__OUTCOME__CHANGED, NULL);
+			return false;
+		}
+	}
+	return true;
 }
 
 enum evaluated evaluate_change_mailbox(struct evaluation *e, const Tm__ChangeMailbox *op)
@@ -190,7 +201,7 @@ enum evaluated evaluate_change_mailbox(struct evaluation *e, const Tm__ChangeMai
 	if (op->mailbox != 0 && (c.mailbox == NULL || view_rights(c.mailbox, e->op->asker) == 0))
 		return evaluated(e, TM__OUTCOME__NO_MAILBOX, "No such mailbox");
 	(void)snprintf(c.order, sizeof(c.order), "%u", op->order);
-	if (!may_do_rest(&c))
+	if (!eval_is_based_on_current(e, c.account, op) || !may_do_rest(&c))
 		return EVALUATED;
 	if (c.mailbox == NULL)
 		return create(&c);

@@ -3,6 +3,7 @@
 #include "storage/base/err.h"
 #include "storage/change/evaluate_parts.h"
 #include "storage/change/kept.h"
+#include "storage/change/new_copies.h"
 #include "storage/change/noting.h"
 #include "storage/change/outbox.h"
 #include "storage/change/own.h"
@@ -57,7 +58,7 @@ static enum evaluated find_source(struct copy *c)
 /* After the source: who may not take the messages learns nothing about the target. */
 static enum evaluated find_target(struct copy *c)
 {
-	struct mailbox *m = account_mailbox_named(c->account, c->op->target);
+	struct mailbox *m = account_target(c->account, c->op->target_mailbox, c->op->target);
 
 	if (m == NULL)
 		return evaluated(c->e, TM__OUTCOME__NO_MAILBOX, "No such mailbox");
@@ -347,8 +348,7 @@ static enum evaluated copy_all(struct copy *c)
 	if (keeps) /* first, because the history takes the last copy as the target of the move */
 		eval_keep(e, c->source, &c->uids);
 	eval_touch_account(e, c->account, false);
-	if (!c->op->move || mailbox_is_kept(c->source))
-		c->account->copied_number = number_next(c->account);
+	new_copies_add(c->target, c->source, &c->uids, c->op->move);
 	const Tm__MessagesCopied *r = make_record(c, new_names, new_count);
 	if (c->seen.count > 0)
 		eval_own_changed(e, c->target, c->own,

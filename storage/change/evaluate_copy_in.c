@@ -4,6 +4,7 @@
 #include "storage/base/err.h"
 #include "storage/change/arrival.h"
 #include "storage/change/evaluate_parts.h"
+#include "storage/change/new_copies.h"
 #include "storage/change/own.h"
 #include "storage/change/rights.h"
 #include "storage/change/upload_table.h"
@@ -259,7 +260,7 @@ static enum evaluated find_target(struct copy_in *c)
 
 	if (c->account == NULL)
 		return rc;
-	struct mailbox *m = account_mailbox_named(c->account, c->op->target);
+	struct mailbox *m = account_target(c->account, c->op->target_mailbox, c->op->target);
 	if (m == NULL)
 		return evaluated(e, TM__OUTCOME__NO_MAILBOX, "No such mailbox");
 	if (!eval_may(e, m, RIGHT_INSERT))
@@ -304,6 +305,7 @@ enum evaluated evaluate_copy_in(struct evaluation *e, const Tm__CopyIn *op)
 				 "Too many different keywords in the target mailbox");
 	take_flags(&c);
 	eval_touch_account(e, c.account, false);
+	new_copies_add_unknown(c.target);
 	make_record(&c);
 	uidset_free(&c.seen);
 	return evaluated(e, TM__OUTCOME__DONE, NULL);

@@ -6,17 +6,19 @@
  * A small one shares its batch with others. If a part of it does not fit, all of it is taken back,
  * and begins the next batch. */
 #include "storage/base/err.h"
+#include "storage/change/email_keywords.h"
 #include "storage/change/evaluate_parts.h"
 #include "storage/change/guest_view.h"
+#include "storage/change/new_copies.h"
 #include "storage/change/op_table.h"
 #include "storage/change/rights.h"
 #include "storage/change/undo.h"
 
 enum { FEW_CHANGES = 64 }; /* more would too often be evaluated twice */
 
-/* DONE if all are there, and \Deleted hides none. */
+/* DONE if all are there, \Deleted hides none, and none is among those that were `copied`. */
 static enum evaluated find_messages(struct evaluation *e, struct account *a, uint64_t mailbox,
-				    ProtobufCBinaryData named)
+				    ProtobufCBinaryData named, message_filter copied)
 {
 	struct uidset uids = { 0 };
 	struct pages_walk w;
@@ -33,7 +35,8 @@ static enum evaluated find_messages(struct evaluation *e, struct account *a, uin
 			shown += (flag_sets_system(mailbox_now(m)->sets, p->set) & FLAG_DELETED) ==
 				 0;
 	}
-	bool are_there = shown > 0 && shown == uidset_size(&uids);
+	bool are_there = shown > 0 && shown == uidset_size(&uids) &&
+			 (message_filter_of(m->id, &uids) & copied) == 0;
 
 	uidset_free(&uids);
 	return evaluated(e, are_there ? TM__OUTCOME__DONE : TM__OUTCOME__GONE, NULL);
@@ -69,10 +72,12 @@ static Tm__Outcome guest_may_in(const struct evaluation *e, const struct account
 
 /* ---- all of them ---- */
 
-static enum evaluated change(struct evaluation *e, struct account *a, const Tm__Op *op)
+static enum evaluated change(struct evaluation *e, struct account *a, const Tm__Op *op,
+			     message_filter copied)
 {
 	const struct op_step step = op_as_step(op);
 
+	tm__op_result__init(e->result);
 	if (step.kind == STEP_FORBIDDEN)
 		return evaluated(e, TM__OUTCOME__CANNOT, NULL);
 	if (step.kind == STEP_NAMES_MESSAGES) {
@@ -82,7 +87,7 @@ static enum evaluated change(struct evaluation *e, struct account *a, const Tm__
 
 		if (may != TM__OUTCOME__DONE)
 			return evaluated(e, may, NULL);
-		enum evaluated rc = find_messages(e, a, step.mailbox, step.uids);
+		enum evaluated rc = find_messages(e, a, step.mailbox, step.uids, copied);
 
 		if (rc != EVALUATED || e->result->outcome != TM__OUTCOME__DONE)
 			return rc;
@@ -90,6 +95,44 @@ static enum evaluated change(struct evaluation *e, struct account *a, const Tm__
 	if (op->what_case == TM__OP__WHAT_STORE_FLAGS)
 		return change_flags(e, op->store_flags);
 	return op_dispatch(e, op);
+}
+
+static bool has_succeeded(const struct evaluation *e, enum evaluated rc)
+{
+	return rc == EVALUATED && e->result->outcome == TM__OUTCOME__DONE;
+}
+
+/* Applies the mode and the flags of `flags` to all messages of the Email. */
+static enum evaluated store_in_all(struct evaluation *e, struct account *a,
+				   const Tm__KeywordsUpdate *update, Tm__StoreFlags flags,
+				   message_filter copied)
+{
+	enum evaluated rc = EVALUATED;
+	Tm__Op op = TM__OP__INIT;
+
+	op.what_case = TM__OP__WHAT_STORE_FLAGS;
+	op.store_flags = &flags;
+	for (size_t i = 0; i < update->n_messages && has_succeeded(e, rc); i++) {
+		flags.mailbox = update->messages[i]->mailbox;
+		flags.uids = update->messages[i]->uids;
+		rc = change(e, a, &op, copied);
+	}
+	return rc;
+}
+
+/* Only the difference is stored, so a guest needs no right for a keyword that stays as it is. The
+ * first pass has no flags; it checks that the messages exist. */
+static enum evaluated update_keywords(struct evaluation *e, struct account *a,
+				      const Tm__KeywordsUpdate *update, message_filter copied)
+{
+	Tm__StoreFlags add = TM__STORE_FLAGS__INIT, remove = TM__STORE_FLAGS__INIT;
+	enum evaluated rc = store_in_all(e, a, update, add, copied);
+
+	if (has_succeeded(e, rc))
+		rc = eval_keywords_difference(e, a, update, &add, &remove);
+	if (has_succeeded(e, rc))
+		rc = store_in_all(e, a, update, add, 0);
+	return has_succeeded(e, rc) ? store_in_all(e, a, update, remove, 0) : rc;
 }
 
 /* Octets of the records from this one on. */
@@ -104,18 +147,19 @@ static size_t record_bytes(const struct evaluation *e, unsigned from)
 
 /* One Email. *ret is DONE, or why nothing of it was done. *logged are the octets of all so far. */
 static enum evaluated change_email(struct evaluation *e, struct account *a,
-				   const Tm__EmailChange *c, size_t *logged, Tm__Outcome *ret)
+				   const Tm__EmailChange *c, message_filter copied, size_t *logged,
+				   Tm__Outcome *ret)
 {
 	enum evaluated rc = EVALUATED;
 	struct undo u;
 
-	*ret = TM__OUTCOME__DONE;
+	tm__op_result__init(e->result);
 	undo_begin(e, a, &u);
-	for (size_t i = 0; i < c->n_ops && rc == EVALUATED && *ret == TM__OUTCOME__DONE; i++) {
-		tm__op_result__init(e->result);
-		rc = change(e, a, c->ops[i]);
-		*ret = e->result->outcome;
-	}
+	if (c->keywords != NULL)
+		rc = update_keywords(e, a, c->keywords, copied);
+	for (size_t i = 0; i < c->n_ops && has_succeeded(e, rc); i++)
+		rc = change(e, a, c->ops[i], copied);
+	*ret = e->result->outcome;
 	size_t bytes = *logged + record_bytes(e, u.record_count);
 
 	if (rc == EVALUATED && e->batch->op_count > 0 && bytes > batch_room(e->batch) / 2)
@@ -128,32 +172,20 @@ static enum evaluated change_email(struct evaluation *e, struct account *a,
 	return rc;
 }
 
-/* A copy that was undone has left a number that is not given yet. A guest's state does not rise
- * with copies to other mailboxes; of those in the batch it is not known where they went. */
-static bool was_copied_since(const struct account *a, const Tm__Asker *who, uint64_t number)
-{
-	uint64_t copied = MIN(a->copied_number, number_next(a) - 1);
-
-	if (asker_is_guest(who) && copied <= a->number)
-		copied = MIN(copied, view_arrived(a, who));
-	return number != 0 && copied > number;
-}
-
 /* What has to be loaded is asked for one by one, and then all begins again. */
 static enum evaluated change_all(struct evaluation *e, struct account *a,
 				 const Tm__ChangeEmails *op, Tm__EmailsResult *r)
 {
 	enum evaluated rc = EVALUATED;
+	message_filter copied =
+		op->read_at == 0 ? 0 : new_copies_since(a, e->op->asker, op->read_at);
 	size_t logged = 0;
 	struct undo u;
 
 	r->outcomes = arena_alloc(e->arena, (op->n_changes + 1) * sizeof(*r->outcomes));
-	if (was_copied_since(a, e->op->asker, op->read_at))
-		while (r->n_outcomes < op->n_changes)
-			r->outcomes[r->n_outcomes++] = TM__OUTCOME__GONE;
 	undo_begin(e, a, &u);
 	for (; r->n_outcomes < op->n_changes && rc == EVALUATED; r->n_outcomes++)
-		rc = change_email(e, a, op->changes[r->n_outcomes], &logged,
+		rc = change_email(e, a, op->changes[r->n_outcomes], copied, &logged,
 				  &r->outcomes[r->n_outcomes]);
 	undo_end(e, &u, rc == EVALUATED);
 	return rc;

@@ -8,6 +8,7 @@
  * record for everybody, one for himself, or both with the same modseq. */
 #include "storage/base/err.h"
 #include "storage/change/evaluate_parts.h"
+#include "storage/change/new_copies.h"
 #include "storage/change/noting.h"
 #include "storage/change/outbox.h"
 #include "storage/change/own.h"
@@ -357,6 +358,8 @@ static void make_record(struct store *s)
 	Tm__Record *r = eval_record(e, TM__RECORD__WHAT_FLAGS_CHANGED);
 	Tm__FlagsChanged *c = r->flags_changed;
 
+	if (s->shown.count > 0)
+		new_copies_add_unknown(s->mailbox);
 	s->modseq = next_modseq(s);
 	c->account = s->mailbox->account->id.v;
 	c->mailbox = s->mailbox->id.v;

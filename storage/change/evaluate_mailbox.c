@@ -62,6 +62,9 @@ Tm__MailboxRow *eval_mailbox_row(struct evaluation *e, const struct mailbox *m)
  * more. */
 static void forget_names(struct evaluation *e, const struct account *a)
 {
+	for (unsigned i = 0; i < e->record_count; i++)
+		if (e->records[i]->what_case == TM__RECORD__WHAT_NAMES_FORGOTTEN)
+			return;
 	uint32_t up_to = eval_knows(e, FEATURE_FORGET) ? account_names_to_forget(a) : 0;
 
 	if (up_to == 0)
@@ -85,13 +88,21 @@ static enum evaluated mailbox_result(struct evaluation *e, uint64_t id, uint32_t
 	return evaluated(e, TM__OUTCOME__DONE, NULL);
 }
 
-static uint64_t create(struct evaluation *e, struct account *a, const char *name,
-		       uint32_t special_use, uint32_t uidvalidity)
+static const Tm__RightsRow *inherited_rights(struct evaluation *e, const struct account *a,
+					     const char *name)
+{
+	const struct mailbox *above = account_mailbox_above(a, name);
+
+	return above == NULL ? NULL : sharing_inherited(e->rules, a->name, above->rights, e->arena);
+}
+
+static const Tm__MailboxRow *create(struct evaluation *e, struct account *a, const char *name,
+				    uint32_t special_use, uint32_t uidvalidity,
+				    const Tm__RightsRow *rights)
 {
 	Tm__Record *r = eval_record(e, TM__RECORD__WHAT_MAILBOX_CREATED);
 	Tm__MailboxCreated *c = r->mailbox_created;
 	struct mailbox_counters counters = { .uidnext = 1, .highestmodseq = 1, .recent_from = 1 };
-	const struct mailbox *above = account_mailbox_above(a, name);
 
 	c->row = arena_alloc(e->arena, sizeof(*c->row));
 	tm__mailbox_row__init(c->row);
@@ -104,8 +115,7 @@ static uint64_t create(struct evaluation *e, struct account *a, const char *name
 	if (eval_knows(e, FEATURE_NUMBER))
 		c->row->came = c->row->changed = number_next(a);
 	c->usage = eval_next_listseq(e, a);
-	if (above != NULL)
-		c->rights = sharing_inherited(e->rules, a->name, above->rights, e->arena);
+	c->rights = rights_copy(rights, e->arena);
 	if (c->rights != NULL && eval_knows(e, FEATURE_SHARING) && e->own_seen) {
 		counters.own_seen = true;
 		counters.given = counters.highestmodseq;
@@ -115,13 +125,20 @@ static uint64_t create(struct evaluation *e, struct account *a, const char *name
 	eval_touch_account(e, a, true);
 	eval_add(e, r);
 	(void)mailbox_result(e, c->row->id, c->row->uidvalidity);
-	return c->row->id;
+	return c->row;
+}
+
+const Tm__MailboxRow *eval_create_with_rights(struct evaluation *e, struct account *a,
+					      const char *name, uint32_t special_use,
+					      const Tm__RightsRow *rights)
+{
+	return create(e, a, name, special_use, new_uidvalidity(e, a, name), rights);
 }
 
 uint64_t eval_create(struct evaluation *e, struct account *a, const char *name,
 		     uint32_t special_use)
 {
-	return create(e, a, name, special_use, new_uidvalidity(e, a, name));
+	return eval_create_with_rights(e, a, name, special_use, inherited_rights(e, a, name))->id;
 }
 
 enum evaluated eval_create_as(struct evaluation *e, struct account *a, const char *name,
@@ -131,7 +148,7 @@ enum evaluated eval_create_as(struct evaluation *e, struct account *a, const cha
 
 	if (uidvalidity > v->last_uidvalidity)
 		v->last_uidvalidity = uidvalidity;
-	(void)create(e, a, name, 0, uidvalidity);
+	(void)create(e, a, name, 0, uidvalidity, inherited_rights(e, a, name));
 	return EVALUATED;
 }
 
@@ -153,9 +170,14 @@ bool eval_use_is_taken(const struct account *a, uint32_t uses, const struct mail
 }
 
 /* A program that gives "Trash" no special use means it all the same, and the next one looks for it. */
+uint32_t eval_obvious_use(const struct evaluation *e, const char *name)
+{
+	return asker_is_guest(e->op->asker) ? 0 : special_use_of_name(name);
+}
+
 static uint32_t obvious_use(const struct evaluation *e, const struct account *a, const char *name)
 {
-	unsigned use = asker_is_guest(e->op->asker) ? 0 : special_use_of_name(name);
+	unsigned use = eval_obvious_use(e, name);
 
 	return use != 0 && eval_use_is_taken(a, use, NULL) ? 0 : use;
 }
@@ -177,38 +199,68 @@ enum evaluated evaluate_create_mailbox(struct evaluation *e, const Tm__CreateMai
 		return evaluated(e, TM__OUTCOME__NAME_EXISTS, "Mailbox already exists");
 	if (!account_has_room(a, 1, strlen(op->name)))
 		return evaluated(e, TM__OUTCOME__LIMIT, "Too many mailboxes");
+	if (!eval_knows_uses(e, op->special_use))
+		return evaluated(e, TM__OUTCOME__USE_ATTR, "Unknown special use");
 	if (op->special_use != 0 && eval_use_is_taken(a, op->special_use, NULL))
 		return evaluated(e, TM__OUTCOME__USE_ATTR,
 				 "A mailbox with this special use already exists");
 	const struct mailbox *above = account_mailbox_above(a, op->name);
 
 	if (!has_room(e, a) ||
-	    (above != NULL && above->rights != NULL && !eval_may_share_more(e, a)))
+	    (above != NULL && above->rights != NULL && !eval_may_share_more(e, a, 1)))
 		return EVALUATED;
 	eval_create(e, a, op->name,
 		    op->special_use != 0 ? op->special_use : obvious_use(e, a, op->name));
 	return evaluated(e, TM__OUTCOME__DONE, NULL);
 }
 
-/* Deletes a mailbox whose messages stay recoverable. One record keeps COPY_MESSAGES_MAX at most. */
-static enum evaluated keep_and_delete(struct evaluation *e, struct account *a, struct mailbox *m)
+static bool has_messages_to_keep(const struct mailbox *m)
+{
+	return m->account->kept != NULL && m->account->kept != m &&
+	       mailbox_now(m)->counters.exists > 0;
+}
+
+static struct uidset messages_to_keep(const struct evaluation *e, const struct mailbox *m)
 {
 	struct uidset all = { 0 };
+
+	pages_uids(mailbox_now(m), 1, &all);
+	kept_select(m, e->now, &all);
+	return all;
+}
+
+/* One op keeps COPY_MESSAGES_MAX at most. */
+enum evaluated eval_prepare_delete(struct evaluation *e, struct mailbox *m, uint64_t *kept_count)
+{
+	if (outbox_has_mailbox(e->accounts->outbox, m->id))
+		return AFTER_MOVE;
+	if (!has_messages_to_keep(m))
+		return EVALUATED;
 	enum evaluated rc = eval_pages(e, m);
 
 	if (rc != EVALUATED)
 		return rc;
-	pages_uids(mailbox_now(m), 1, &all);
-	kept_select(m, e->now, &all);
-	if (uidset_size(&all) > COPY_MESSAGES_MAX) {
+	struct uidset kept = messages_to_keep(e, m);
+
+	*kept_count += uidset_size(&kept);
+	if (*kept_count > COPY_MESSAGES_MAX)
 		rc = evaluated(e, TM__OUTCOME__LIMIT,
 			       "The mailbox has too many messages; expunge them first");
-	} else if ((rc = eval_prepare_keep(e, m, &all, 0)) == EVALUATED) {
-		eval_keep(e, m, &all);
-		rc = eval_delete(e, a, m);
-	}
-	uidset_free(&all);
+	else
+		rc = eval_prepare_keep(e, m, &kept, 0);
+	uidset_free(&kept);
 	return rc;
+}
+
+enum evaluated eval_keep_and_delete(struct evaluation *e, struct account *a, struct mailbox *m)
+{
+	if (has_messages_to_keep(m)) {
+		struct uidset kept = messages_to_keep(e, m);
+
+		eval_keep(e, m, &kept);
+		uidset_free(&kept);
+	}
+	return eval_delete(e, a, m);
 }
 
 enum evaluated evaluate_delete_mailbox(struct evaluation *e, const Tm__DeleteMailbox *op)
@@ -228,9 +280,12 @@ enum evaluated evaluate_delete_mailbox(struct evaluation *e, const Tm__DeleteMai
 		return EVALUATED;
 	if (strcmp(m->name, "INBOX") == 0)
 		return evaluated(e, TM__OUTCOME__CANNOT, "INBOX cannot be deleted");
-	if (outbox_has_mailbox(e->accounts->outbox, m->id))
-		return AFTER_MOVE;
-	return a->kept == NULL || a->kept == m ? eval_delete(e, a, m) : keep_and_delete(e, a, m);
+	uint64_t kept_count = 0;
+
+	rc = eval_prepare_delete(e, m, &kept_count);
+	if (rc != EVALUATED || e->result->outcome != TM__OUTCOME__DONE)
+		return rc;
+	return eval_keep_and_delete(e, a, m);
 }
 
 enum evaluated eval_delete(struct evaluation *e, struct account *a, struct mailbox *m)
@@ -302,29 +357,45 @@ static char *new_name(const struct rename *r, const struct mailbox *m)
 	return name;
 }
 
-static Tm__RenamedMailbox *renamed(struct rename *r, const struct mailbox *m)
+/* The UIDVALIDITY of a name only rises, also if another mailbox gives the name up in this op. */
+Tm__RenamedMailbox *eval_renamed(struct evaluation *e, const struct mailbox *m, char *name)
 {
-	struct arena *arena = r->e->arena;
-	Tm__RenamedMailbox *out = arena_alloc(arena, sizeof(*out));
-	char *name = new_name(r, m);
+	Tm__RenamedMailbox *out = arena_alloc(e->arena, sizeof(*out));
+	const struct mailbox *holder = account_mailbox_named(m->account, name);
 
 	tm__renamed_mailbox__init(out);
-	out->old_name = eval_strdup(r->e, m->name);
-	out->row = eval_mailbox_row(r->e, m);
+	out->old_name = eval_strdup(e, m->name);
+	out->row = eval_mailbox_row(e, m);
 	out->row->name = name;
-	if (account_tombstone(r->account, name) >= m->uidvalidity)
-		out->row->uidvalidity = new_uidvalidity(r->e, r->account, name);
-	out->tombstone = arena_alloc(arena, sizeof(*out->tombstone));
+	if (holder != m && (account_tombstone(m->account, name) >= m->uidvalidity ||
+			    (holder != NULL && holder->uidvalidity >= m->uidvalidity)))
+		out->row->uidvalidity = new_uidvalidity(e, m->account, name);
+	out->tombstone = arena_alloc(e->arena, sizeof(*out->tombstone));
 	tm__tombstone_row__init(out->tombstone);
 	out->tombstone->uidvalidity = m->uidvalidity;
 	return out;
 }
 
+void eval_rename(struct evaluation *e, struct account *a, Tm__RenamedMailbox **mailboxes,
+		 size_t count)
+{
+	Tm__Record *rec = eval_record(e, TM__RECORD__WHAT_MAILBOX_RENAMED);
+	Tm__MailboxRenamed *out = rec->mailbox_renamed;
+
+	out->account = a->id.v;
+	out->n_mailboxes = count;
+	out->mailboxes = mailboxes;
+	out->usage = eval_next_listseq(e, a);
+	out->partition = eval_partition_row(e);
+	eval_touch_account(e, a, true);
+	eval_add(e, rec);
+	forget_names(e, a);
+}
+
 static enum evaluated rename_all(struct rename *r)
 {
 	struct evaluation *e = r->e;
-	Tm__Record *rec = eval_record(e, TM__RECORD__WHAT_MAILBOX_RENAMED);
-	Tm__MailboxRenamed *out = rec->mailbox_renamed;
+	Tm__RenamedMailbox **all = arena_alloc(e->arena, r->moved->len * sizeof(*all));
 	const struct mailbox *first = g_ptr_array_index(r->moved, 0);
 
 	for (guint i = 0; i < r->moved->len; i++) {
@@ -336,17 +407,13 @@ static enum evaluated rename_all(struct rename *r)
 		if (account_mailbox_named(r->account, name) != NULL)
 			return evaluated(e, TM__OUTCOME__NAME_EXISTS, "Mailbox already exists");
 	}
-	out->account = r->account->id.v;
-	out->n_mailboxes = r->moved->len;
-	out->mailboxes = arena_alloc(e->arena, out->n_mailboxes * sizeof(*out->mailboxes));
-	for (guint i = 0; i < r->moved->len; i++)
-		out->mailboxes[i] = renamed(r, g_ptr_array_index(r->moved, i));
-	out->usage = eval_next_listseq(e, r->account);
-	out->partition = eval_partition_row(e);
-	eval_touch_account(e, r->account, true);
-	eval_add(e, rec);
-	forget_names(e, r->account);
-	return mailbox_result(e, first->id.v, out->mailboxes[0]->row->uidvalidity);
+	for (guint i = 0; i < r->moved->len; i++) {
+		const struct mailbox *m = g_ptr_array_index(r->moved, i);
+
+		all[i] = eval_renamed(e, m, new_name(r, m));
+	}
+	eval_rename(e, r->account, all, r->moved->len);
+	return mailbox_result(e, first->id.v, all[0]->row->uidvalidity);
 }
 
 static enum evaluated rename_collected(struct rename *r)
@@ -424,6 +491,14 @@ void eval_subscribe(struct evaluation *e, struct account *a, const char *name, b
 	r->subscribed->usage = eval_next_listseq(e, a);
 	eval_touch_account(e, a, true);
 	eval_add(e, r);
+}
+
+void eval_subscribe_name(struct evaluation *e, struct account *a, const char *name, bool on)
+{
+	if ((g_tree_lookup(a->subscriptions, name) != NULL) == on)
+		return;
+	eval_subscribe(e, a, name, on, false);
+	e->records[e->record_count - 1]->subscribed->mailbox = NULL;
 }
 
 enum evaluated evaluate_subscribe(struct evaluation *e, const Tm__Subscribe *op)

@@ -122,7 +122,8 @@ static bool set_use(struct setting *s, const Tm__SetMetadataEntry *to)
 	const struct mailbox *m = s->mailbox;
 	unsigned uses = 0;
 
-	if (!to->remove && !special_use_parse(span_of(to->value.data, to->value.len), &uses)) {
+	if (!to->remove && (!special_use_parse(span_of(to->value.data, to->value.len), &uses) ||
+			    !eval_knows_uses(e, uses))) {
 		(void)evaluated(e, TM__OUTCOME__USE_ATTR, "Unknown special use");
 		return false;
 	}
@@ -383,14 +384,15 @@ enum evaluated evaluate_set_metadata(struct evaluation *e, const Tm__SetMetadata
 /* ---- one annotation beside other changes ---- */
 
 bool eval_may_annotate(struct evaluation *e, const struct account *a, uint64_t mailbox,
-		       const char *name, struct span value)
+		       const char *name, struct span value, size_t *added_bytes)
 {
 	size_t bytes = metadata_bytes(a->metadata, ENTRY_ROOM_MAILBOXES);
 
 	if (mailbox != 0 && metadata_find(a->metadata, mailbox, READER_OWNER, name) != NULL)
 		return true;
+	*added_bytes += metadata_weight(name, value.bytes);
 	if ((mailbox == 0 || count_entries(a, mailbox, NULL) < METADATA_ENTRIES_MAX) &&
-	    bytes + metadata_weight(name, value.bytes) <= METADATA_ACCOUNT_MAX_BYTES)
+	    bytes + *added_bytes <= METADATA_ACCOUNT_MAX_BYTES)
 		return true;
 	(void)evaluated(e, TM__OUTCOME__TOO_MANY_ENTRIES, "Metadata limit reached");
 	return false;

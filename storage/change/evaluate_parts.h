@@ -11,6 +11,13 @@ static inline bool eval_knows(const struct evaluation *e, enum feature f)
 	return protocol_has(e->protocol, f);
 }
 
+/* Returns whether clients may assign these special uses. */
+static inline bool eval_knows_uses(const struct evaluation *e, uint32_t uses)
+{
+	return (uses & ~(uint32_t)USE_SHOWN) == 0 &&
+	       ((uses & USE_IMPORTANT) == 0 || eval_knows(e, FEATURE_ATOMIC_SET));
+}
+
 /* One function per op, in the file of its family. */
 enum evaluated evaluate_store_flags(struct evaluation *e, const Tm__StoreFlags *op);
 enum evaluated evaluate_store_notes(struct evaluation *e, const Tm__StoreNotes *op);
@@ -41,6 +48,7 @@ enum evaluated evaluate_follow_account(struct evaluation *e);
 enum evaluated evaluate_note_history(struct evaluation *e, const Tm__NoteHistory *op);
 enum evaluated evaluate_change_emails(struct evaluation *e, const Tm__ChangeEmails *op);
 enum evaluated evaluate_change_mailbox(struct evaluation *e, const Tm__ChangeMailbox *op);
+enum evaluated evaluate_change_mailboxes(struct evaluation *e, const Tm__ChangeMailboxes *op);
 
 /* A new account without a mailbox, as a record; there is none of its name. */
 void eval_create_account(struct evaluation *e, struct account *a, const Tm__CreateAccount *op);
@@ -48,7 +56,11 @@ void eval_create_account(struct evaluation *e, struct account *a, const Tm__Crea
  * id. */
 uint64_t eval_create(struct evaluation *e, struct account *a, const char *name,
 		     uint32_t special_use);
-/* The same with the UIDVALIDITY that it has on another server, and the op's result. */
+/* Like eval_create(), with the given rights for guests (NULL: none). Returns the mailbox's row. */
+const Tm__MailboxRow *eval_create_with_rights(struct evaluation *e, struct account *a,
+					      const char *name, uint32_t special_use,
+					      const Tm__RightsRow *rights);
+/* Like eval_create(), with the UIDVALIDITY that it has on another server, and the op's result. */
 enum evaluated eval_create_as(struct evaluation *e, struct account *a, const char *name,
 			      uint32_t uidvalidity);
 /* Why mail of other servers is refused while not all nodes know it. */
@@ -59,6 +71,16 @@ extern const char eval_modseq_too_high[];
 /* Subscribe to a name, or end that, as a record. */
 void eval_subscribe(struct evaluation *e, struct account *a, const char *name, bool on,
 		    bool declined);
+/* Changes a subscription, if necessary, of a name whose mailbox has its row in another record. */
+void eval_subscribe_name(struct evaluation *e, struct account *a, const char *name, bool on);
+/* Describes the renaming of one mailbox for eval_rename(). `name` is in the arena. */
+Tm__RenamedMailbox *eval_renamed(struct evaluation *e, const struct mailbox *m, char *name);
+/* Renames mailboxes, as a record. Their new names are free once all of them are renamed. */
+void eval_rename(struct evaluation *e, struct account *a, Tm__RenamedMailbox **mailboxes,
+		 size_t count);
+/* Checks ChangeMailbox.based_on. If it returns false, the outcome is set. */
+bool eval_is_based_on_current(struct evaluation *e, const struct account *a,
+			      const Tm__ChangeMailbox *op);
 /* Expunge messages that exist, as a record; at least one. */
 void eval_take_out(struct evaluation *e, struct account *a, struct mailbox *m,
 		   const struct uidset *uids);
@@ -71,6 +93,13 @@ enum evaluated eval_prepare_keep(struct evaluation *e, struct mailbox *from,
 void eval_keep(struct evaluation *e, struct mailbox *from, const struct uidset *uids);
 /* Delete it with all that is in it, as records and the op's result. */
 enum evaluated eval_delete(struct evaluation *e, struct account *a, struct mailbox *m);
+/* Prepares eval_keep_and_delete(), which may follow if this returns EVALUATED with the outcome
+ * DONE. *kept_count is the number of messages that the op copies to the recovery folder so far. */
+enum evaluated eval_prepare_delete(struct evaluation *e, struct mailbox *m, uint64_t *kept_count);
+/* Like eval_delete(), but the messages stay recoverable (kept.h). */
+enum evaluated eval_keep_and_delete(struct evaluation *e, struct account *a, struct mailbox *m);
+/* Returns the special use that the name of a new mailbox implies, or 0. */
+uint32_t eval_obvious_use(const struct evaluation *e, const char *name);
 /* Does a mailbox other than `except` (may be NULL) have one of these special uses? */
 bool eval_use_is_taken(const struct account *a, uint32_t uses, const struct mailbox *except);
 /* A mailbox's row, to be changed. */
@@ -78,9 +107,9 @@ Tm__MailboxRow *eval_mailbox_row(struct evaluation *e, const struct mailbox *m);
 /* The account's usage, with the next listseq. */
 Tm__UsageRow *eval_next_listseq(struct evaluation *e, struct account *a);
 /* Is there room for one more annotation of this mailbox, or for another value? 0: of a new one.
- * False: the answer is said. */
+ * *added_bytes sums up the op's new annotations. False: the answer is said. */
 bool eval_may_annotate(struct evaluation *e, const struct account *a, uint64_t mailbox,
-		       const char *name, struct span value);
+		       const char *name, struct span value, size_t *added_bytes);
 /* Set it, as a record that also has the mailbox's new row. `name` NULL: the row alone. */
 void eval_annotate(struct evaluation *e, struct account *a, Tm__MailboxRow *row, const char *name,
 		   struct span value);
@@ -115,8 +144,8 @@ enum evaluated eval_own_mailbox(struct evaluation *e, uint64_t id, struct mailbo
 enum evaluated eval_pages(struct evaluation *e, struct mailbox *m);
 /* What who asks may do with it: bits of enum right. */
 unsigned eval_rights(const struct evaluation *e, const struct mailbox *m);
-/* May the account share one more mailbox? False: the answer is said. */
-bool eval_may_share_more(struct evaluation *e, const struct account *a);
+/* May the account share `more` mailboxes, at least one? False: the answer is said. */
+bool eval_may_share_more(struct evaluation *e, const struct account *a, size_t more);
 /* Has the caller all of `needs`? False: the answer is said; a caller who may not look it up is
  * told that it does not exist. */
 bool eval_may(struct evaluation *e, const struct mailbox *m, unsigned needs);

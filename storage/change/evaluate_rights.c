@@ -38,7 +38,7 @@ bool eval_may_create(struct evaluation *e, const struct account *a, const char *
 	return false;
 }
 
-bool eval_may_share_more(struct evaluation *e, const struct account *a)
+bool eval_may_share_more(struct evaluation *e, const struct account *a, size_t more)
 {
 	GHashTableIter it;
 	gpointer value;
@@ -47,7 +47,7 @@ bool eval_may_share_more(struct evaluation *e, const struct account *a)
 	g_hash_table_iter_init(&it, a->by_id);
 	while (g_hash_table_iter_next(&it, NULL, &value))
 		shared += ((const struct mailbox *)value)->rights != NULL;
-	if (sharing_has_room(e->rules, a->name, shared))
+	if (sharing_has_room(e->rules, a->name, shared + more - 1))
 		return true;
 	(void)evaluated(e, TM__OUTCOME__LIMIT,
 			"The account has reached its limit of shared mailboxes");
@@ -97,7 +97,7 @@ enum evaluated evaluate_set_rights(struct evaluation *e, const Tm__SetRights *op
 	    e->batch->op_count > 0)
 		return NEXT_BATCH;
 	bool begins = m->rights == NULL && row != NULL; /* to be shared */
-	if (begins && !eval_may_share_more(e, a))
+	if (begins && !eval_may_share_more(e, a, 1))
 		return EVALUATED;
 	const struct mailbox_counters *now = &mailbox_now(m)->counters;
 	bool own = begins ? eval_wants_own_seen(e, m) : now->own_seen;

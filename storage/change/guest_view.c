@@ -35,6 +35,13 @@ bool view_reads(const struct mailbox *m, const Tm__Asker *who)
 	return (view_rights(m, who) & RIGHT_READ) != 0;
 }
 
+bool view_may_have_mail(const struct mailbox *m, const Tm__Asker *who)
+{
+	const struct mailbox_counters *has = &mailbox_now(m)->counters;
+
+	return has->exists > has->deleted || !view_reads(m, who);
+}
+
 static bool any_mailbox(const struct account *a, const Tm__Asker *who,
 			bool (*fits)(unsigned rights))
 {
@@ -129,8 +136,7 @@ static uint32_t hash_of(uint64_t mailbox, unsigned rights)
 	return (uint32_t)XXH3_64bits_withSeed(bytes, sizeof(bytes), rights);
 }
 
-struct account_moment guest_moment(const struct account *a, const struct guest *g,
-				   const struct mailbox *gone)
+struct account_moment guest_moment(const struct account *a, const struct guest *g, GHashTable *gone)
 {
 	const struct mailbox *inbox = account_mailbox_named(a, "INBOX");
 	struct account_moment s = { hash_of(inbox == NULL ? 0 : inbox->uidvalidity, 0),
@@ -141,7 +147,9 @@ struct account_moment guest_moment(const struct account *a, const struct guest *
 	g_hash_table_iter_init(&it, a->by_id);
 	while (g_hash_table_iter_next(&it, NULL, &value)) {
 		const struct mailbox *m = value;
-		unsigned rights = m == gone ? 0 : view_rights(m, g->asker);
+		unsigned rights = gone != NULL && g_hash_table_contains(gone, m)
+					  ? 0
+					  : view_rights(m, g->asker);
 
 		if (rights == 0)
 			continue;

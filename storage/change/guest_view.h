@@ -17,6 +17,8 @@
 unsigned view_rights(const struct mailbox *m, const Tm__Asker *who);
 /* Does the caller see its mail? */
 bool view_reads(const struct mailbox *m, const Tm__Asker *who);
+/* Returns whether the mailbox has an Email, or the caller may not know that it is empty. */
+bool view_may_have_mail(const struct mailbox *m, const Tm__Asker *who);
 /* Does the caller see a mailbox of the account? */
 bool view_is_open(const struct account *a, const Tm__Asker *who);
 /* May the caller change nothing at all? */
@@ -35,9 +37,9 @@ struct guest {
 /* May the guest's own modseq in this mailbox count for the state? Then what the guest has there has
  * to be loaded or counted first. */
 bool guest_needs_own(const struct mailbox *m, const struct guest *g);
-/* GV1, GV2. `gone` is left out; it may be NULL. */
+/* GV1, GV2. The mailboxes in the set `gone` are left out; it may be NULL. */
 struct account_moment guest_moment(const struct account *a, const struct guest *g,
-				   const struct mailbox *gone);
+				   GHashTable *gone);
 /* The same with a new mailbox, which is not in memory yet. */
 void guest_moment_add(struct account_moment *s, const struct guest *g, const Tm__MailboxRow *row,
 		      const Tm__RightsRow *rights);

@@ -30,7 +30,8 @@ static bool emails_free_space(const Tm__ChangeEmails *op)
 {
 	bool frees = false, sets_flags = false;
 
-	for (size_t i = 0; i < op->n_changes; i++)
+	for (size_t i = 0; i < op->n_changes; i++) {
+		sets_flags = sets_flags || op->changes[i]->keywords != NULL;
 		for (size_t k = 0; k < op->changes[i]->n_ops; k++) {
 			const Tm__Op *step = op->changes[i]->ops[k];
 
@@ -41,7 +42,16 @@ static bool emails_free_space(const Tm__ChangeEmails *op)
 			else
 				return false;
 		}
+	}
 	return frees || !sets_flags;
+}
+
+static bool only_deletes_mailboxes(const Tm__ChangeMailboxes *op)
+{
+	for (size_t i = 0; i < op->n_changes; i++)
+		if (!op->changes[i]->destroy)
+			return false;
+	return true;
 }
 
 static enum evaluated unknown_op(struct evaluation *e)
@@ -90,6 +100,8 @@ static enum evaluated unknown_op(struct evaluation *e)
 	  evaluate_rename_mailbox(e, op->rename_mailbox)) \
 	X(CHANGE_MAILBOX, OP_GUESTS, false, op->change_mailbox->destroy, NO_STEP, \
 	  evaluate_change_mailbox(e, op->change_mailbox)) \
+	X(CHANGE_MAILBOXES, OP_GUESTS, false, only_deletes_mailboxes(op->change_mailboxes), \
+	  NO_STEP, evaluate_change_mailboxes(e, op->change_mailboxes)) \
 	X(SUBSCRIBE, OP_OWNER_ONLY, false, !op->subscribe->on && !op->subscribe->decline, NO_STEP, \
 	  evaluate_subscribe(e, op->subscribe)) \
 	X(SET_METADATA, OP_GUESTS, false, false, NO_STEP, \

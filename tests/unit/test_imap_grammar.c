@@ -240,7 +240,8 @@ static const struct example selects[] = {
 	{ "CREATE MySpecial (USE (\\Drafts \\Sent))", "CREATE 'MySpecial' use=36" }, /* RFC 6154 */
 	{ "CREATE x (USE (\\All \\Archive \\Flagged \\Junk \\Trash))", "CREATE 'x' use=91" },
 	{ "CREATE x (USE ())", "CREATE 'x' use=0" },
-	{ "CREATE x (USE (\\Important))", "CREATE 'x' use=0?" },
+	{ "CREATE x (USE (\\Important))", "CREATE 'x' use=256" },
+	{ "CREATE x (USE (\\Unheard))", "CREATE 'x' use=0?" },
 	{ "CREATE x (USE (Drafts))", "BAD Expected a flag" },
 	{ "CREATE x (USE)", "BAD Missing space" },
 	{ "CREATE x ()", "BAD Expected a CREATE parameter" },

@@ -127,6 +127,19 @@ static const Tm__OpResult *change_mailbox_op(void)
 	return op(TM__OP__WHAT_CHANGE_MAILBOX, &c);
 }
 
+static const Tm__OpResult *change_mailboxes_op(void)
+{
+	Tm__ChangeMailboxes all = TM__CHANGE_MAILBOXES__INIT;
+	Tm__ChangeMailbox c = TM__CHANGE_MAILBOX__INIT, *changes = &c;
+
+	c.mailbox = now.inbox;
+	c.set_order = true;
+	c.order = 8;
+	all.changes = &changes;
+	all.n_changes = 1;
+	return op(TM__OP__WHAT_CHANGE_MAILBOXES, &all);
+}
+
 static const Tm__OpResult *store_notes_op(void)
 {
 	Tm__StoreNotes s = TM__STORE_NOTES__INIT;
@@ -495,6 +508,7 @@ static const struct line {
 	{ TM__OP__WHAT_EXPUNGE, expunge_op, NONE },
 	{ TM__OP__WHAT_CLAIM_RECENT, claim_recent_op, NONE }, /* a flag of sessions alone */
 	{ TM__OP__WHAT_CHANGE_MAILBOX, change_mailbox_op, DRAWS },
+	{ TM__OP__WHAT_CHANGE_MAILBOXES, change_mailboxes_op, DRAWS },
 	{ TM__OP__WHAT_CREATE_MAILBOX, create_box_op, DRAWS },
 	{ TM__OP__WHAT_RENAME_MAILBOX, rename_op, DRAWS },
 	{ TM__OP__WHAT_SUBSCRIBE, subscribe_op, DRAWS },

@@ -46,7 +46,8 @@ void create_run(struct session *s, struct command *c)
 		answer_bad_name(s, &a->mailbox);
 		return;
 	}
-	if (a->unknown_use) {
+	if (a->unknown_use ||
+	    ((a->special_use & USE_IMPORTANT) != 0 && !session_knows(s, FEATURE_ATOMIC_SET))) {
 		session_answer(s, RESPONSE_NO, "USEATTR", "Unknown special use");
 		return;
 	}

@@ -25,8 +25,8 @@ struct followed_mailbox {
 	char *name;
 	uint64_t id; /* 0: just made by this session, and known by its name */
 	struct mailbox_numbers now;
+	uint16_t uses;   /* special ones */
 	uint8_t events;  /* enum notify_event */
-	uint8_t uses;    /* special ones */
 	uint8_t owed;    /* enum status_item: they differ from what the client knows */
 	bool readable;   /* has `now` */
 	bool told;       /* the client knows them, but for what is owed */

@@ -340,7 +340,7 @@ static void take_mailbox(struct comparing *c, GHashTable *by_id, size_t i,
 	}
 	m->name = g_strdup(from->row->name);
 	m->id = from->row->id;
-	m->uses = from->rights == 0 ? (uint8_t)from->row->special_use : 0;
+	m->uses = from->rights == 0 ? (uint16_t)from->row->special_use : 0;
 	m->readable = from->counters != NULL;
 	m->events = (uint8_t)followed_wants(c->f, m->name);
 	if (was != NULL && (was->events & NOTIFY_OF_MESSAGES) == 0)
