@@ -75,6 +75,7 @@ struct config {
 	struct config_listens imap, imaps, pop3, pop3s, lmtp, managesieve, jmap, jmap_tls, admin,
 		admin_tls, metrics;
 	const char *jmap_url; /* NULL: as clients call this server */
+	bool jmap_workarounds;
 	const char *admin_socket;
 
 	struct {

@@ -255,6 +255,12 @@ const struct option options[] = {
 	  .reloadable = true,
 	  .doc = "The base URL at which clients reach JMAP. Defaults to the host name in each "
 		 "client's request." },
+	{ "jmap.client-workarounds", OPTION_BOOL, AT(jmap_workarounds), .preset = "false",
+	  .reloadable = true,
+	  .doc = "Deviate from the JMAP RFCs as far as the clients aerc and Twake Mail need it. "
+		 "Uploads are then answered with HTTP status 200 instead of 201, and a few "
+		 "nonstandard property names are accepted. Newly generated configurations enable "
+		 "this option." },
 	{ "about.admin", OPTION_STRING, AT(about.admin), .max = 1000, .flaw = uri_flaw,
 	  .example = "mailto:postmaster@example.org", .allowed = "a URI such as mailto:NAME",
 	  .reloadable = true,

@@ -6,6 +6,7 @@
 
 #include "server/jmap/capability.h"
 #include "server/jmap/form/jmap_limits.h"
+#include "server/jmap/form/json_nul.h"
 
 #include <stdbool.h>
 #include <string.h>
@@ -55,6 +56,20 @@ static bool is_huge(struct span text)
 	return false;
 }
 
+static json_t *load_json(struct span text, json_error_t *error)
+{
+	enum { FLAGS = JSON_REJECT_DUPLICATES | JSON_DECODE_ANY | JSON_ALLOW_NUL };
+	json_t *value = json_loadb(text.at, text.bytes, FLAGS, error);
+	struct buf copy = { 0 };
+
+	if (value != NULL || json_error_code(error) != json_error_null_byte_in_key)
+		return value;
+	json_put_without_nul_names(&copy, text);
+	value = json_loadb(copy.at, copy.bytes, FLAGS, error);
+	buf_free(&copy);
+	return value;
+}
+
 /* ---- the object ---- */
 
 static bool is_call(const json_t *v)
@@ -80,7 +95,7 @@ static bool are_created_ids(json_t *v)
 	json_t *one;
 
 	json_object_foreach (v, name, one)
-		if (!json_is_string(one))
+		if (json_c_string(one) == NULL)
 			return false;
 	return v == NULL || json_is_null(v) || json_is_object(v);
 }
@@ -93,7 +108,7 @@ static bool take_using(const json_t *names, unsigned *using, struct jmap_problem
 
 	*using = 0;
 	json_array_foreach (names, i, one) {
-		const char *name = json_string_value(one);
+		const char *name = json_c_string(one);
 		unsigned bit = name == NULL ? 0 : jmap_capability_named(name);
 
 		*using |= bit;
@@ -149,8 +164,7 @@ json_t *jmap_parse(struct span text, unsigned *using, struct jmap_problem *probl
 	if (is_huge(text))
 		return refuse_limit(problem, "maxSizeRequest",
 				    "The request contains too many JSON values");
-	json_t *r =
-		json_loadb(text.at, text.bytes, JSON_REJECT_DUPLICATES | JSON_DECODE_ANY, &error);
+	json_t *r = load_json(text, &error);
 
 	if (r == NULL) {
 		refuse(problem, "notJSON", "");

@@ -70,7 +70,7 @@ class Sender:
         text = text or b"From: $me\r\nTo: ann@example.com\r\nSubject: Hi\r\n\r\nHello.\r\n"
         status, _, body = self.http.request("POST", "/jmap/upload/" + self.id,
                                             text.replace(b"$me", self.address.encode()))
-        assert status == 201, body
+        assert status in (200, 201), body  # 200: jmap.client-workarounds
         return self.call("Email/import", emails={"k": {
             "blobId": json.loads(body)["blobId"], "mailboxIds": {self.inbox: True},
             "keywords": {"$draft": True}}})["created"]["k"]["id"]

@@ -51,7 +51,7 @@ class Mail:
     def upload(self, data, type="application/octet-stream"):
         status, _, body = self.http.request("POST", "/jmap/upload/" + self.id, data,
                                             **{"Content-Type": type})
-        assert status == 201, body
+        assert status in (200, 201), body  # 200: jmap.client-workarounds
         return json.loads(body)
 
     def download(self, blob):

@@ -6,6 +6,7 @@ import pytest
 
 from jmapc import jmap_server  # noqa: F401
 from test_jmap_mail import Mail, wire
+from test_jmap_shared import Shared
 
 pytestmark = pytest.mark.tidemark_only
 
@@ -95,3 +96,69 @@ def test_a_hidden_mail_is_not_changed(programs, c):
             changes = mail.call("Email/changes", sinceState=r["oldState"])
             assert id in changes["updated"] + changes["destroyed"]
     race(c, hide, mark)
+
+
+def updater(mail, patch):
+    def update(_, id):
+        assert mail.call("Email/set", update={id: patch})["updated"]
+    return update
+
+
+def all_keywords(mail):
+    return {frozenset(e["keywords"]) for e in mail.get(mail.find(), "keywords")}
+
+
+def test_one_of_two_sets_of_keywords_remains(programs, c):
+    race(c, updater(programs[0], {"keywords": {"red": True}}),
+         updater(programs[1], {"keywords": {"blue": True}}))
+    assert all_keywords(programs[0]) <= {frozenset(["red"]), frozenset(["blue"])}
+
+
+def test_a_patch_also_sets_what_seemed_to_be_set(programs, c):
+    c.okay("STORE 1:* FLAGS (a)")
+
+    def store(uid, _):
+        c.okay("NOOP")
+        c.okay("UID STORE %d FLAGS (c)" % uid)
+    race(c, store, updater(programs[0], {"keywords/a": True, "keywords/b": True}))
+    assert all_keywords(programs[0]) <= {frozenset("c"), frozenset("abc")}
+
+
+def test_a_guest_and_the_owner_replace_keywords(server, new_account, account, programs, c):
+    guest = new_account()
+    c.okay("SETACL INBOX %s lrsw" % guest.name)
+    race(c, updater(programs[0], {"keywords": {"red": True}}),
+         updater(Shared(Mail(server, guest), account), {"keywords": {"blue": True}}))
+    assert all_keywords(programs[0]) <= {frozenset(["red"]), frozenset(["blue"])}
+
+
+def test_one_of_two_sets_of_mailboxes_remains(programs, c):
+    c.okay("CREATE Other")
+    inbox, box, other = (programs[0].mailboxes()[name]["id"] for name in ("Inbox", "Box", "Other"))
+    race(c, updater(programs[0], {"mailboxIds": {inbox: True, box: True}}),
+         updater(programs[1], {"mailboxIds": {inbox: True, other: True}}))
+    assert {len(e["mailboxIds"]) for e in programs[0].get(programs[0].find(), "mailboxIds")} == {2}
+
+
+def test_a_rename_and_a_move_of_one_mailbox_both_remain(programs, c):
+    parent = programs[0].mailboxes()["Box"]["id"]
+    made = programs[0].call("Mailbox/set", create={
+        str(uid): {"name": "old%d" % uid} for uid in range(1, MAILS + 1)})["created"]
+
+    def changer(mail, patch_of):
+        return lambda uid, _: mail.call("Mailbox/set", update={made[str(uid)]["id"]: patch_of(uid)})
+    race(c, changer(programs[0], lambda uid: {"name": "new%d" % uid}),
+         changer(programs[1], lambda uid: {"parentId": parent}))
+    assert {name for name, m in programs[0].mailboxes().items() if m["parentId"] == parent} == {
+        "new%d" % uid for uid in range(1, MAILS + 1)}
+
+
+def test_a_new_child_follows_its_renamed_parent(programs, c):
+    parent = programs[0].mailboxes()["Box"]["id"]
+
+    def rename(uid, _):
+        c.okay("NOOP")
+        c.okay("RENAME Box%s Box%d" % (uid - 1 or "", uid))
+    race(c, rename, lambda uid, _: programs[0].call(
+        "Mailbox/set", create={"a": {"name": "child%d" % uid, "parentId": parent}}))
+    assert sum(m["parentId"] == parent for m in programs[0].mailboxes().values()) == MAILS

@@ -137,7 +137,7 @@ static const char *wanted_of(const char *arguments, struct email_wanted *w)
 	arena_init(&a);
 	j = json_loads(arguments, 0, NULL);
 	ck_assert_ptr_nonnull(j);
-	return email_wanted_read(j, &a, w);
+	return email_wanted_read(j, false, &a, w);
 }
 
 static const struct header_wanted *header_named(const struct email_wanted *w, const char *field)

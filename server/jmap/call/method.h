@@ -133,6 +133,8 @@ void jmap_at_end(struct jmap_call *c, void (*drop)(void *data), void *data);
 json_t *jmap_keep(struct jmap_call *c, json_t *json);
 /* Does the request name this in `using`? */
 bool jmap_uses(const struct jmap_call *c, enum jmap_capability what);
+/* Returns whether jmap.client-workarounds is on (rule B3). */
+bool jmap_has_workarounds(const struct jmap_call *c);
 
 /* ---- asking the leader of the account ---- */
 

@@ -7,11 +7,13 @@
 #include "server/jmap/call/request.h"
 
 #include "replication/router/router.h"
+#include "server/config/config.h"
 #include "server/jmap/call/account_open.h"
 #include "server/jmap/call/arguments.h"
 #include "server/jmap/call/service.h"
 #include "server/jmap/call/share_search.h"
 #include "server/jmap/form/jmap_limits.h"
+#include "server/jmap/form/json_nul.h"
 #include "server/jmap/form/json_text.h"
 #include "server/jmap/form/reference.h"
 #include "storage/base/mem.h"
@@ -45,7 +47,7 @@ struct jmap_request {
 	bool is_next_implicit; /* jmap_answer_and_call() has inserted the next call */
 
 	struct jmap_call call;
-	const char *call_id;
+	json_t *call_id;
 	json_t *arguments; /* its own, with references resolved */
 	bool is_running;   /* next_calls() is on the stack */
 	bool is_pending;   /* the call has not ended */
@@ -91,6 +93,11 @@ json_t *jmap_keep(struct jmap_call *c, json_t *json)
 bool jmap_uses(const struct jmap_call *c, enum jmap_capability what)
 {
 	return (session_of(c->dialog)->request->using & what) != 0;
+}
+
+bool jmap_has_workarounds(const struct jmap_call *c)
+{
+	return front_config(c->dialog->client.front)->jmap_workarounds;
 }
 
 static void drop_call(struct jmap_request *r)
@@ -182,7 +189,9 @@ static const char *prepare(struct jmap_request *r, const json_t *call, struct bu
 	struct jmap_call *c = &r->call;
 	const char *fault;
 
-	c->method = jmap_method_find(r->session, name);
+	c->method = json_c_string(json_array_get(call, 0)) == NULL
+			    ? NULL
+			    : jmap_method_find(r->session, name);
 	if (c->method == NULL || (c->method->needs & ~r->using) != 0) {
 		buf_printf(why,
 			   "Method '%.100s' is unknown, or its capability is not listed in 'using'",
@@ -190,8 +199,13 @@ static const char *prepare(struct jmap_request *r, const json_t *call, struct bu
 		return "unknownMethod";
 	}
 	fault = jmap_references_resolve(json_array_get(call, 1), &references, r->arguments, why);
-	if (fault == NULL)
-		fault = jmap_arguments_check(c->method->arguments, r->arguments, why);
+	if (fault != NULL || c->method->arguments == NULL)
+		return fault;
+	bool has_nul = json_invalidate_nul(r->arguments);
+
+	fault = jmap_arguments_check(c->method->arguments, r->arguments, why);
+	if (fault != NULL && has_nul)
+		buf_puts(why, "; strings must not contain NUL");
 	return fault;
 }
 
@@ -208,7 +222,7 @@ static void begin_call(struct jmap_request *r, const json_t *call)
 	if (r->next > 1) /* the first call counts as the request */
 		conn_count_command(d->conn);
 	arena_reset(dialog_arena(d));
-	r->call_id = json_string_value(json_array_get(call, 2));
+	r->call_id = json_array_get(call, 2);
 	r->arguments = json_object();
 	*c = (struct jmap_call){ .dialog = d, .arguments = r->arguments, .result = json_object() };
 	r->is_pending = true;
@@ -318,7 +332,7 @@ static void respond(struct jmap_call *c, const char *name, json_t *arguments)
 	struct jmap_request *r = request_of(c);
 
 	(void)json_array_append_new(r->responses,
-				    json_pack("[s,o,s]", name, arguments, r->call_id));
+				    json_pack("[s,o,O]", name, arguments, r->call_id));
 }
 
 static void end_call(struct jmap_call *c)
@@ -399,7 +413,7 @@ void jmap_answer_and_call(struct jmap_call *c, const char *name, json_t *argumen
 
 	r->using |= jmap_method_find(r->session, name)->needs;
 	(void)json_array_insert_new(json_object_get(r->object, "methodCalls"), r->next,
-				    json_pack("[s,o,s]", name, arguments, r->call_id));
+				    json_pack("[s,o,O]", name, arguments, r->call_id));
 	r->is_next_implicit = true;
 	c->has_changed = true;
 	jmap_answer(c);

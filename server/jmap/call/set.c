@@ -1,6 +1,9 @@
 #include "server/jmap/call/set.h"
 
+#include "server/dialog/dialog.h"
+#include "server/jmap/call/account.h"
 #include "server/jmap/form/jmap_limits.h"
+#include "server/jmap/form/patch.h"
 #include "server/jmap/form/state.h"
 
 #include <glib.h>
@@ -59,12 +62,44 @@ json_t *set_error(const char *type, const char *why)
 	return json_pack("{s:s, s:s}", "type", type, "description", why);
 }
 
+json_t *set_properties_error(const struct property_rule *rules, json_t *properties)
+{
+	enum { DESCRIBED_MAX = 10 };
+	struct buf why = { 0 };
+	const char *name;
+	json_t *value;
+
+	if (json_object_size(properties) == 0)
+		return NULL;
+	json_t *names = json_array();
+
+	json_object_foreach (properties, name, value) {
+		const struct property_rule *rule = rules;
+
+		(void)json_array_append_new(names, json_string(name));
+		if (json_array_size(names) > DESCRIBED_MAX)
+			continue;
+		while (rule->property != NULL && strcmp(rule->property, name) != 0)
+			rule++;
+		buf_printf(&why, "%sProperty '%s' %s", why.bytes > 0 ? ". " : "", name,
+			   rule->requirement);
+	}
+	json_t *error = json_pack("{s:s, s:s%, s:o}", "type", "invalidProperties", "description",
+				  why.at, why.bytes, "properties", names);
+
+	buf_free(&why);
+	return error;
+}
+
 json_t *set_property_error(const struct property_rule *rules, const char *property)
 {
-	while (rules->property != NULL && strcmp(rules->property, property) != 0)
-		rules++;
-	return json_pack("{s:s, s:s+++, s:[s]}", "type", "invalidProperties", "description",
-			 "Property '", property, "' ", rules->requirement, "properties", property);
+	json_t *one = json_object();
+
+	property_add(one, property);
+	json_t *error = set_properties_error(rules, one);
+
+	json_decref(one);
+	return error;
 }
 
 void set_refuse_with(struct jmap_call *c, const char *kind, const char *id, json_t *error)
@@ -82,6 +117,12 @@ void set_refuse_property(struct jmap_call *c, const char *kind, const char *id,
 			 const struct property_rule *rules, const char *property)
 {
 	put(c, kind, id, set_property_error(rules, property));
+}
+
+void set_refuse_properties(struct jmap_call *c, const char *kind, const char *id,
+			   const struct property_rule *rules, json_t *properties)
+{
+	put(c, kind, id, set_properties_error(rules, properties));
 }
 
 void set_refuse_blobs(struct jmap_call *c, const char *kind, const char *id, json_t *blobs)
@@ -205,6 +246,26 @@ void set_ask_states(struct jmap_call *c, Tm__Op *op, const struct set_states *s)
 	tm__state_asked__init(op->state);
 	if (s->before == NULL)
 		op->state->expected = s->expected;
+}
+
+bool set_leader_is_atomic(const struct jmap_call *c)
+{
+	return router_knows(front_router(c->dialog->client.front), FEATURE_ATOMIC_SET);
+}
+
+/* An ifInState that still applies is as good: states only advance, so it is the one that was read,
+ * or it fails. */
+void set_require_state(struct jmap_call *c, Tm__Op *op, const Tm__EmailState *state)
+{
+	if (op->state->expected != NULL)
+		return;
+	op->state->expected = arena_copy_message(jmap_arena(c), &state->base);
+	op->state->expected->subscribed = c->shared == NULL ? 0 : c->shared->asker.subscribed;
+}
+
+bool set_is_conflict(const struct set_states *s, const Tm__OpResult *r)
+{
+	return r->outcome == TM__OUTCOME__CHANGED && (s->expected == NULL || s->before != NULL);
 }
 
 bool set_fits(size_t *bytes, const Tm__EmailChange *e)

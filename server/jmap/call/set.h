@@ -29,6 +29,8 @@ struct property_rule {
 /* A SetError; and one about a property. */
 json_t *set_error(const char *type, const char *why);
 json_t *set_property_error(const struct property_rule *rules, const char *property);
+/* Returns the SetError for a set of properties (property_add()), or NULL if the set is empty. */
+json_t *set_properties_error(const struct property_rule *rules, json_t *properties);
 
 /* Why one object stays as it is: `kind` is "notCreated", "notUpdated" or "notDestroyed". */
 void set_refuse(struct jmap_call *c, const char *kind, const char *id, const char *type,
@@ -38,6 +40,9 @@ void set_refuse_with(struct jmap_call *c, const char *kind, const char *id, json
 /* ... because of one property. */
 void set_refuse_property(struct jmap_call *c, const char *kind, const char *id,
 			 const struct property_rule *rules, const char *property);
+/* ... because of a set of properties, which is not empty. */
+void set_refuse_properties(struct jmap_call *c, const char *kind, const char *id,
+			   const struct property_rule *rules, json_t *properties);
 /* ... because there are no such blobs; an array of ids. */
 void set_refuse_blobs(struct jmap_call *c, const char *kind, const char *id, json_t *blobs);
 /* ... because it cannot be done now, as with blob_load_may_work_later(). */
@@ -61,6 +66,13 @@ const char *set_id(const struct jmap_call *c, const char *id);
 /* Of an op of the call, before it is sent: it says its states, and the first one is done in the
  * expected state only. */
 void set_ask_states(struct jmap_call *c, Tm__Op *op, const struct set_states *s);
+/* Returns whether the leader evaluates updates as a whole (FEATURE_ATOMIC_SET). */
+bool set_leader_is_atomic(const struct jmap_call *c);
+/* After set_ask_states(): makes the op conditional on the state from which it was computed. */
+void set_require_state(struct jmap_call *c, Tm__Op *op, const Tm__EmailState *state);
+/* Returns whether the op did nothing because it was computed from outdated data. The caller then
+ * reads again instead of calling set_take(). A failed ifInState is not such a conflict. */
+bool set_is_conflict(const struct set_states *s, const Tm__OpResult *r);
 /* May this be in the same op, which has so many bytes? It has more then. */
 bool set_fits(size_t *bytes, const Tm__EmailChange *e);
 /* Its answer. False: the call has been refused, since the state was another. */

@@ -4,6 +4,7 @@
  * mail. */
 #include "replication/router/upload.h"
 
+#include "server/config/config.h"
 #include "server/dialog/message_limit.h"
 #include "server/jmap/call/account_open.h"
 #include "server/jmap/call/service.h"
@@ -112,8 +113,10 @@ static void say(struct jmap_session *s, const struct jmap_blob *blob)
 			      "blobId", id.at, id.bytes, "type", type_json(s), "size",
 			      (json_int_t)blob->size);
 	char *text = json_dumps(j, JSON_COMPACT);
+	/* Rule B3: aerc accepts only 200. */
+	bool is_ok = front_config(s->http.dialog.client.front)->jmap_workarounds;
 
-	http_answer(&s->http, 201, "application/json", span_str(text));
+	http_answer(&s->http, is_ok ? 200 : 201, "application/json", span_str(text));
 	free(text);
 	json_decref(j);
 	buf_free(&id);

@@ -2,6 +2,7 @@
 
 #include "storage/base/buf.h"
 
+#include <glib.h>
 #include <string.h>
 
 /* Takes the next part of a JSON Pointer: "a~1b" is "a/b". False: it was the last one. */
@@ -67,13 +68,29 @@ static bool is_in(const char *const *names, const char *name)
 	return *names != NULL;
 }
 
-const char *patch_difference(const json_t *before, const json_t *after, const char *const *except)
+char *patch_first_name(const char *path)
+{
+	struct buf token = { 0 };
+
+	(void)take_token(&path, &token);
+	char *name = g_strdup(token.at);
+
+	buf_free(&token);
+	return name;
+}
+
+void property_add(json_t *properties, const char *name)
+{
+	(void)json_object_set_new(properties, name, json_true());
+}
+
+void patch_differences(const json_t *before, const json_t *after, const char *const *except,
+		       json_t *properties)
 {
 	const char *name;
 	json_t *value;
 
 	json_object_foreach ((json_t *)(uintptr_t)after, name, value)
 		if (!is_in(except, name) && !json_equal(value, json_object_get(before, name)))
-			return name;
-	return NULL;
+			property_add(properties, name);
 }

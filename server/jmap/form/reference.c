@@ -1,5 +1,7 @@
 #include "server/jmap/form/reference.h"
 
+#include "server/jmap/form/json_nul.h"
+
 #include <stdbool.h>
 #include <string.h>
 
@@ -119,13 +121,13 @@ static json_t *find(const json_t *in, const char *path, size_t *left)
 /* ---- references ---- */
 
 /* What the first response to this call says, if it has this name. */
-static const json_t *response_to(const json_t *responses, const char *id, const char *name)
+static const json_t *response_to(const json_t *responses, const json_t *id, const char *name)
 {
 	json_t *one;
 	size_t i;
 
 	json_array_foreach (responses, i, one)
-		if (strcmp(json_string_value(json_array_get(one, 2)), id) == 0)
+		if (json_equal(json_array_get(one, 2), id))
 			return strcmp(json_string_value(json_array_get(one, 0)), name) == 0
 				       ? json_array_get(one, 1)
 				       : NULL;
@@ -135,15 +137,16 @@ static const json_t *response_to(const json_t *responses, const char *id, const 
 static json_t *resolve(const json_t *reference, const struct jmap_references *r, struct buf *why)
 {
 	const char *id = json_string_value(json_object_get(reference, "resultOf"));
-	const char *name = json_string_value(json_object_get(reference, "name"));
-	const char *path = json_string_value(json_object_get(reference, "path"));
+	const char *name = json_c_string(json_object_get(reference, "name"));
+	const char *path = json_c_string(json_object_get(reference, "path"));
 
 	if (id == NULL || name == NULL || path == NULL) {
 		buf_puts(why, "A result reference must have the string properties 'resultOf', "
 			      "'name' and 'path'");
 		return NULL;
 	}
-	const json_t *response = response_to(r->responses, id, name);
+	const json_t *response =
+		response_to(r->responses, json_object_get(reference, "resultOf"), name);
 	json_t *found = response == NULL ? NULL : find(response, path, r->left);
 
 	if (response == NULL)

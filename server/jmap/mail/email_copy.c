@@ -116,23 +116,22 @@ static void bring(struct jmap_call *c, const char *id, const Tm__Email *original
 	blob_load(jmap_session_of_call(c), &blob, on_blob);
 }
 
-/* Keywords that the client does not name are the original's. Returns what is wrong, or NULL. */
-static const char *take_mail(struct jmap_call *c, const Tm__Email *original)
+/* Keywords that the client does not name are the original's. Adds to the set `wrong`. */
+static void take_mail(struct jmap_call *c, const Tm__Email *original, json_t *wrong)
 {
 	static const char *const known[] = { "id", "mailboxIds", "keywords", "receivedAt", NULL };
 	struct email_copy *e = c->state;
 	json_t *object = json_object_iter_value(e->next);
-	json_t *wanted = json_pack(
-		"{s:o}", "keywords",
-		keywords_json(original->system, original->keywords, original->n_keywords));
-	const char *wrong = patch_difference(NULL, object, known);
+	json_t *wanted = json_object();
 
+	if (original != NULL)
+		(void)json_object_set_new(
+			wanted, "keywords",
+			keywords_json(original->system, original->keywords, original->n_keywords));
+	patch_differences(NULL, object, known, wrong);
 	(void)json_object_update(wanted, object);
-	if (wrong == NULL)
-		e->mail =
-			new_mail_of(c, json_object_iter_key(e->next), wanted, e->mailboxes, &wrong);
+	e->mail = new_mail_of(c, json_object_iter_key(e->next), wanted, e->mailboxes, wrong);
 	json_decref(wanted);
-	return wrong;
 }
 
 static void begin(struct jmap_call *c)
@@ -141,10 +140,14 @@ static void begin(struct jmap_call *c)
 	const char *name = json_object_iter_key(e->next);
 	const char *id = original_of(c, json_object_iter_value(e->next));
 	const Tm__Email *original = g_hash_table_lookup(e->originals, id);
-	const char *wrong = id[0] == '\0' ? "id" : original == NULL ? NULL : take_mail(c, original);
+	json_t *wrong = jmap_keep(c, json_object());
 
-	if (wrong != NULL) {
-		set_refuse_property(c, "notCreated", name, property_rules, wrong);
+	if (id[0] == '\0')
+		property_add(wrong, "id");
+	if (id[0] == '\0' || original != NULL)
+		take_mail(c, original, wrong);
+	if (json_object_size(wrong) > 0) {
+		set_refuse_properties(c, "notCreated", name, property_rules, wrong);
 	} else if (original == NULL) {
 		set_refuse(c, "notCreated", name, "notFound",
 			   "The Email in 'id' does not exist in the source account");

@@ -20,6 +20,7 @@ struct email_create {
 	json_t *wanted;    /* ids that are not there yet, from `at` on */
 	size_t at;
 	json_t *missing;
+	json_t *wrong;    /* a set of the invalid properties of the one at hand */
 	uint64_t room;    /* of a mail: so much more may its files have */
 	size_t odd_bytes; /* of the blobs: what each has beyond the units that it counts for */
 	struct kept_blob *weight; /* of these; then of the text */
@@ -65,6 +66,7 @@ static void drop(void *data)
 	kept_blob_free(&e->weight);
 	json_decref(e->wanted);
 	json_decref(e->missing);
+	json_decref(e->wrong);
 }
 
 static void next(struct jmap_call *c);
@@ -73,9 +75,8 @@ static struct span find_blob(void *data, const char *id)
 {
 	const struct kept_blob *b = g_hash_table_lookup(((struct email_create *)data)->blobs, id);
 
-	if (b == NULL)
-		return (struct span){ NULL, 0 };
-	return b->bytes.at == NULL ? span_str("") : buf_span(&b->bytes);
+	/* The blobs of an Email that is already known to be invalid are not loaded. */
+	return b == NULL || b->bytes.at == NULL ? span_str("") : buf_span(&b->bytes);
 }
 
 static void make(struct jmap_call *c, const char *name, const json_t *object)
@@ -84,23 +85,25 @@ static void make(struct jmap_call *c, const char *name, const json_t *object)
 	const struct front *f = c->dialog->client.front;
 	struct buf text = { 0 };
 	const struct mail_blobs blobs = { find_blob, e, message_limit(f) };
-	const char *domain = sender_domain_of(front_config(f), c->dialog->who.account);
-	const char *wrong = mail_make(object, domain, &blobs, &text);
+	const struct mail_options options = {
+		sender_domain_of(front_config(f), c->dialog->who.account), jmap_has_workarounds(c)
+	};
+	bool fits = mail_make(object, &options, &blobs, e->wrong, &text) &&
+		    text.bytes <= blobs.max_bytes;
+	bool is_valid = json_object_size(e->wrong) == 0;
 
 	g_hash_table_remove_all(e->blobs);
-	if (wrong == NULL && text.bytes > blobs.max_bytes)
-		wrong = mail_too_large;
-	if (wrong == NULL && kept_blob_weigh(e->weight, text.bytes)) {
+	if (is_valid && fits && kept_blob_weigh(e->weight, text.bytes)) {
 		new_mail_store(c, c->state, e->mail, &text, next);
 		return;
 	}
 	buf_free(&text);
-	if (wrong == NULL)
-		set_refuse_for_now(c, "notCreated", name);
-	else if (wrong == mail_too_large)
+	if (!is_valid)
+		set_refuse_properties(c, "notCreated", name, property_rules, e->wrong);
+	else if (!fits)
 		set_refuse_outcome(c, "notCreated", name, TM__OUTCOME__TOO_BIG);
 	else
-		set_refuse_property(c, "notCreated", name, property_rules, wrong);
+		set_refuse_for_now(c, "notCreated", name);
 	jmap_go_on(c, next);
 }
 
@@ -161,7 +164,7 @@ static void load(struct jmap_call *c)
 static void begin(struct jmap_call *c)
 {
 	struct email_create *e = create_of(c);
-	const char *name = json_object_iter_key(e->next), *wrong;
+	const char *name = json_object_iter_key(e->next);
 	const json_t *object = json_object_iter_value(e->next);
 
 	e->weight = kept_blob_new(jmap_session_of_call(c));
@@ -170,13 +173,12 @@ static void begin(struct jmap_call *c)
 	e->wanted = mail_blob_ids(object);
 	e->at = e->odd_bytes = 0;
 	e->room = message_limit(c->dialog->client.front);
-	e->mail = new_mail_of(c, name, object, e->mailboxes, &wrong);
-	if (e->mail != NULL) {
+	(void)json_object_clear(e->wrong);
+	e->mail = new_mail_of(c, name, object, e->mailboxes, e->wrong);
+	if (e->mail != NULL)
 		load(c);
-		return;
-	}
-	set_refuse_property(c, "notCreated", name, property_rules, wrong);
-	jmap_go_on(c, next);
+	else /* to find the other invalid properties */
+		make(c, name, object);
 }
 
 static void next(struct jmap_call *c)
@@ -201,6 +203,7 @@ void emails_create(struct jmap_call *c, const json_t *mailboxes, jmap_step *then
 	e->then = then;
 	e->blobs = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, free_blob);
 	e->missing = json_array();
+	e->wrong = json_object();
 	jmap_at_end(c, drop, e);
 	((struct new_mails *)c->state)->create = e;
 	jmap_go_on(c, next);

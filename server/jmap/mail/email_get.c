@@ -114,7 +114,8 @@ static void answer(struct jmap_call *c, json_t *list, const Tm__EmailState *stat
 void jmap_email_get(struct jmap_call *c)
 {
 	struct email_wanted wanted;
-	const char *bad = email_wanted_read(c->arguments, jmap_arena(c), &wanted);
+	const char *bad =
+		email_wanted_read(c->arguments, jmap_has_workarounds(c), jmap_arena(c), &wanted);
 	const json_t *ids = json_object_get(c->arguments, "ids");
 
 	if (bad != NULL)

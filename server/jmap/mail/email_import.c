@@ -1,5 +1,6 @@
 /* email_import.c: Email/import (RFC 8621 4.8): uploads become mail. */
 #include "server/jmap/call/blob_load.h"
+#include "server/jmap/form/patch.h"
 #include "server/jmap/mail/mail_methods.h"
 #include "server/jmap/mail/mailboxes.h"
 #include "server/jmap/mail/new_mails.h"
@@ -88,38 +89,26 @@ static void on_blob(struct jmap_session *s, const struct buf *bytes)
 	jmap_go_on(c, next);
 }
 
-/* NULL: it has none. */
-static const char *unknown_property(const json_t *object)
+static void begin(struct jmap_call *c)
 {
 	static const char *const known[] = { "blobId", "mailboxIds", "keywords", "receivedAt",
 					     NULL };
-	const char *name;
-	json_t *value;
-
-	json_object_foreach ((json_t *)(uintptr_t)object, name, value)
-		if (!g_strv_contains(known, name))
-			return name;
-	return NULL;
-}
-
-static void begin(struct jmap_call *c)
-{
 	struct email_import *i = c->state;
-	const char *name = json_object_iter_key(i->next), *wrong;
+	const char *name = json_object_iter_key(i->next);
 	const json_t *object = json_object_iter_value(i->next);
 	const char *id = json_string_value(json_object_get(object, "blobId"));
+	json_t *wrong = jmap_keep(c, json_object());
 	struct jmap_blob blob;
 
-	i->mail = new_mail_of(c, name, object, i->mailboxes, &wrong);
-	if (i->mail != NULL && (id == NULL || !jmap_blob_read_id(span_str(id), &blob)))
-		wrong = "blobId";
-	if (wrong == NULL)
-		wrong = unknown_property(object);
-	if (wrong == NULL) {
+	if (id == NULL || !jmap_blob_read_id(span_str(id), &blob))
+		property_add(wrong, "blobId");
+	patch_differences(NULL, object, known, wrong);
+	i->mail = new_mail_of(c, name, object, i->mailboxes, wrong);
+	if (i->mail != NULL) {
 		blob_load(jmap_session_of_call(c), &blob, on_blob);
 		return;
 	}
-	set_refuse_property(c, "notCreated", name, property_rules, wrong);
+	set_refuse_properties(c, "notCreated", name, property_rules, wrong);
 	jmap_go_on(c, next);
 }
 

@@ -230,7 +230,8 @@ static void next(struct jmap_call *c)
 void jmap_email_parse(struct jmap_call *c)
 {
 	struct email_parse *p = arena_zalloc(jmap_arena(c), sizeof(*p));
-	const char *bad = email_wanted_read(c->arguments, jmap_arena(c), &p->wanted);
+	const char *bad =
+		email_wanted_read(c->arguments, jmap_has_workarounds(c), jmap_arena(c), &p->wanted);
 
 	if (bad != NULL) {
 		jmap_refuse(c, "invalidArguments",

@@ -195,6 +195,26 @@ bool header_wanted_read(const char *property, struct header_wanted *ret)
 	return read_shortcut(property, ret) || read_header(property, ret);
 }
 
+bool header_workaround_read(const char *property, struct header_wanted *ret)
+{
+	static const struct {
+		const char *property, *field;
+	} all[] = {
+		{ "header:List-Unsubscribe:asText", "List-Unsubscribe" },
+		{ "header:Return-Path:asText", "Return-Path" },
+	};
+
+	for (size_t i = 0; i < G_N_ELEMENTS(all); i++) {
+		if (strcmp(all[i].property, property) == 0) {
+			*ret = (struct header_wanted){ .property = all[i].property,
+						       .field = span_str(all[i].field),
+						       .form = HEADER_TEXT };
+			return true;
+		}
+	}
+	return false;
+}
+
 bool email_is_of_content(const char *property)
 {
 	struct header_wanted h;
@@ -211,7 +231,8 @@ bool email_want(const char *property, struct arena *a, struct email_wanted *w)
 	w->email |= bit;
 	if (bit != 0)
 		return true;
-	if (!header_wanted_read(property, &h))
+	if (!header_wanted_read(property, &h) &&
+	    !(w->has_workarounds && header_workaround_read(property, &h)))
 		return false;
 	add_header(&w->headers, a, h);
 	return true;
@@ -245,12 +266,14 @@ static const char *read_list(const json_t *list, want_fn *want, struct arena *a,
 	return NULL;
 }
 
-const char *email_wanted_read(const json_t *arguments, struct arena *a, struct email_wanted *ret)
+const char *email_wanted_read(const json_t *arguments, bool has_workarounds, struct arena *a,
+			      struct email_wanted *ret)
 {
 	const json_t *names = json_object_get(arguments, "properties");
 	const json_t *of_parts = json_object_get(arguments, "bodyProperties");
 
-	*ret = (struct email_wanted){ .part = of_parts == NULL ? PART_DEFAULT : 0 };
+	*ret = (struct email_wanted){ .part = of_parts == NULL ? PART_DEFAULT : 0,
+				      .has_workarounds = has_workarounds };
 	for (size_t i = 0; names == NULL && i < G_N_ELEMENTS(email_default); i++)
 		(void)email_want(email_default[i], a, ret);
 	const char *bad = read_list(names, email_want, a, ret);

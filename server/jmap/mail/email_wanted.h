@@ -62,11 +62,14 @@ struct email_wanted {
 	unsigned part; /* enum part_property */
 	struct headers_wanted part_headers;
 	bool text_values, html_values, all_values; /* which are in bodyValues */
+	bool has_workarounds;                      /* jmap.client-workarounds */
 	uint64_t value_max_bytes;                  /* 0: no limit */
 };
 
 /* "from", or "header:NAME[:asFORM][:all]". False: it is no field. */
 bool header_wanted_read(const char *property, struct header_wanted *ret);
+/* Likewise, for the properties that only jmap.client-workarounds allows (rule B3). */
+bool header_workaround_read(const char *property, struct header_wanted *ret);
 
 /* Returns the index of the first property for this field name, or w->count if there is none. */
 size_t headers_wanted_find(const struct headers_wanted *w, struct span field);
@@ -78,7 +81,8 @@ bool email_want(const char *property, struct arena *a, struct email_wanted *w);
 
 /* From checked arguments of Email/get. NULL, or the property that is none. What it points to lives
  * in the arena, or as long as the arguments. */
-const char *email_wanted_read(const json_t *arguments, struct arena *a, struct email_wanted *ret);
+const char *email_wanted_read(const json_t *arguments, bool has_workarounds, struct arena *a,
+			      struct email_wanted *ret);
 
 /* Does a header have to be read for these? */
 static inline bool email_wants_header(const struct email_wanted *w)

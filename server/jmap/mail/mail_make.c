@@ -1,6 +1,7 @@
 #include "server/jmap/mail/mail_make.h"
 
 #include "server/jmap/form/header_form.h"
+#include "server/jmap/form/patch.h"
 #include "server/jmap/form/reference.h"
 #include "server/jmap/mail/email_wanted.h"
 #include "storage/base/limits.h"
@@ -13,8 +14,6 @@
 /* What GMime needs for one takes as much room. */
 enum { PART_BYTES = 4096 };
 
-const char mail_too_large[] = "";
-
 struct maker {
 	const json_t *email;
 	const struct mail_blobs *blobs;
@@ -23,7 +22,9 @@ struct maker {
 	json_t *fields;     /* that the mail has: their names in lower case */
 	bool is_root; /* the next part is the mail itself, whose fields stand with the mail's */
 	struct buf *out;
-	const char *wrong; /* NULL: nothing so far */
+	json_t *wrong; /* a set of property names */
+	bool is_too_large;
+	bool has_workarounds;
 };
 
 static const char *text_of(const json_t *object, const char *member)
@@ -209,11 +210,12 @@ static void put_header(struct maker *m)
 
 		if (json_is_null(value) || is_other_property(property))
 			continue;
-		if (!header_wanted_read(property, &h) || !may_have(&h, false) ||
-		    !is_new(m->fields, h.field) || !put_field(m, &h, value)) {
-			m->wrong = property;
-			return;
-		}
+		bool is_field = header_wanted_read(property, &h) ||
+				(m->has_workarounds && header_workaround_read(property, &h));
+
+		if (!is_field || !may_have(&h, false) || !is_new(m->fields, h.field) ||
+		    !put_field(m, &h, value))
+			property_add(m->wrong, property);
 	}
 }
 
@@ -303,10 +305,10 @@ static struct span field_of(struct span fields, const char *name)
 static bool take_room(struct maker *m, size_t bytes)
 {
 	if (bytes > m->room)
-		m->wrong = mail_too_large;
+		m->is_too_large = true;
 	else
 		m->room -= bytes;
-	return m->wrong != mail_too_large;
+	return !m->is_too_large;
 }
 
 /* The text of a bodyValue, which is whole; NULL: there is none. */
@@ -450,13 +452,20 @@ static struct mail_part *join(const char *type, struct mail_part **parts, size_t
 	return all;
 }
 
+/* A part also fails if there is no room for it. */
+static void blame_part(struct maker *m, const char *property)
+{
+	if (!m->is_too_large)
+		property_add(m->wrong, property);
+}
+
 /* Of textBody, htmlBody or attachments; NULL: it is missing, or no list. */
 static const json_t *list_of(struct maker *m, const char *property)
 {
 	const json_t *list = member_of(m->email, property);
 
-	if (list != NULL && !json_is_array(list) && m->wrong == NULL)
-		m->wrong = property;
+	if (list != NULL && !json_is_array(list))
+		property_add(m->wrong, property);
 	return json_array_size(list) == 0 ? NULL : list;
 }
 
@@ -472,8 +481,8 @@ static struct mail_part *make_text(struct maker *m, const char *property, const 
 		json_array_size(list) == 1 && (said == NULL || g_ascii_strcasecmp(said, type) == 0);
 	struct mail_part *p = good ? make_part(m, json_array_get(list, 0), type) : NULL;
 
-	if (p == NULL && m->wrong == NULL)
-		m->wrong = property;
+	if (p == NULL)
+		blame_part(m, property);
 	return p;
 }
 
@@ -491,8 +500,8 @@ static struct mail_part *make_file(struct maker *m, const json_t *file, bool is_
 {
 	struct mail_part *p = make_part(m, file, "application/octet-stream");
 
-	if (p == NULL && m->wrong == NULL)
-		m->wrong = "attachments";
+	if (p == NULL)
+		blame_part(m, "attachments");
 	if (p != NULL && text_of(file, "disposition") == NULL &&
 	    (text_of(file, "name") != NULL || !mail_part_has_disposition(p)))
 		mail_part_set_file(p, is_inline ? "inline" : "attachment", text_of(file, "name"));
@@ -539,14 +548,12 @@ static void make(struct maker *m, const char *host)
 	if (structure != NULL &&
 	    (list_of(m, "textBody") != NULL || list_of(m, "htmlBody") != NULL ||
 	     list_of(m, "attachments") != NULL))
-		m->wrong = "bodyStructure";
-	if (m->wrong != NULL)
-		return;
+		property_add(m->wrong, "bodyStructure");
 	m->is_root = true;
 	root = structure == NULL ? make_flat(m) : make_part(m, structure, "text/plain");
-	if (root == NULL && m->wrong == NULL)
-		m->wrong = "bodyStructure";
-	if (m->wrong != NULL) {
+	if (root == NULL)
+		blame_part(m, "bodyStructure");
+	if (m->is_too_large || json_object_size(m->wrong) > 0) {
 		mail_part_free(root);
 		return;
 	}
@@ -554,19 +561,21 @@ static void make(struct maker *m, const char *host)
 	mail_part_write(root, m->out);
 }
 
-const char *mail_make(const json_t *email, const char *host, const struct mail_blobs *blobs,
-		      struct buf *out)
+bool mail_make(const json_t *email, const struct mail_options *o, const struct mail_blobs *blobs,
+	       json_t *wrong, struct buf *out)
 {
 	struct maker m = { .email = email,
 			   .blobs = blobs,
 			   .room = blobs->max_bytes,
 			   .header_room = EMAIL_HEADER_MAX_BYTES,
-			   .out = out };
+			   .out = out,
+			   .wrong = wrong,
+			   .has_workarounds = o->has_workarounds };
 
 	m.fields = json_object();
-	make(&m, host);
+	make(&m, o->host);
 	json_decref(m.fields);
-	return m.wrong;
+	return !m.is_too_large;
 }
 
 /* ---- blobs ---- */

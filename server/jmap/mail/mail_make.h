@@ -15,10 +15,15 @@ struct mail_blobs {
 	void *data;
 	uint64_t max_bytes; /* of all parts together */
 };
-/* Append it. NULL, or the property that is wrong. `host`: of its Message-ID. */
-const char *mail_make(const json_t *email, const char *host, const struct mail_blobs *blobs,
-		      struct buf *out);
-/* Instead of a property: its parts are too large, or too many. */
-extern const char mail_too_large[];
+
+struct mail_options {
+	const char *host;     /* of its Message-ID */
+	bool has_workarounds; /* jmap.client-workarounds */
+};
+
+/* Appends the message, unless it adds invalid properties to the set `wrong` or that set is not
+ * empty. Returns false if the parts are too large or too many. */
+bool mail_make(const json_t *email, const struct mail_options *o, const struct mail_blobs *blobs,
+	       json_t *wrong, struct buf *out);
 
 #endif

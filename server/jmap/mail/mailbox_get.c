@@ -12,7 +12,11 @@ static const char *const properties[] = {
 };
 enum { COUNTED_FROM = 7 }; /* the last four are counted */
 
+/* Twake Mail requests these extensions of another server (rule B3). They are always null. */
+static const char *const workarounds[] = { "namespace", "rights", NULL };
+
 struct mailbox_get {
+	json_t *nulls; /* the requested workarounds */
 	unsigned want; /* bits by index */
 	partition_id partition;
 };
@@ -43,6 +47,7 @@ static void add_mailbox(struct jmap_call *c, const struct mailboxes *all,
 	if (all->counts != NULL)
 		mailbox_add_counts(mailbox, m, all->counts);
 	leave_out(g, mailbox);
+	(void)json_object_update(mailbox, g->nulls);
 	jmap_append(c, json_object_get(c->result, "list"), mailbox);
 }
 
@@ -77,11 +82,15 @@ void jmap_mailbox_get(struct jmap_call *c)
 	json_t *one;
 	size_t i;
 
+	g->nulls = jmap_keep(c, json_object());
 	g->want = names == NULL ? ~0u : 0;
 	json_array_foreach (names, i, one) {
 		unsigned bit = bit_of(json_string_value(one));
 
-		if (bit == 0) {
+		if (jmap_has_workarounds(c) &&
+		    g_strv_contains(workarounds, json_string_value(one))) {
+			(void)json_object_set_new(g->nulls, json_string_value(one), json_null());
+		} else if (bit == 0) {
 			jmap_refuse(c, "invalidArguments", "Unknown property '%s' in 'properties'",
 				    json_string_value(one));
 			return;

@@ -1,6 +1,12 @@
 /* mailbox_set.c: Mailbox/set (RFC 8621 2.5).
  *
- *	all mailboxes --> one ChangeMailbox for each object --> all mailboxes --> the response
+ *	all mailboxes --> one ChangeMailboxes --> one ChangeMailbox for each object that is left -->
+ *	all mailboxes --> the response
+ *
+ * If the final state is not valid, the first op changes nothing, and all objects are left (rule
+ * JE11). An op is computed again if another client has changed the mailboxes that it is based on. A
+ * leader without FEATURE_ATOMIC_SET can only check for changes of the whole account, which may
+ * never cease, so only the first tries request that check.
  *
  * The response lists the properties that differ from the request, so it needs the mailboxes as they
  * are after the ops. Between two ops, the mailboxes are read again only if the next object may
@@ -10,16 +16,17 @@
  * one. */
 #include "server/jmap/call/account.h"
 #include "server/jmap/call/set.h"
+#include "server/jmap/form/jmap_limits.h"
 #include "server/jmap/form/patch.h"
 #include "server/jmap/mail/mail_methods.h"
-#include "server/jmap/mail/mailbox_wanted.h"
+#include "server/jmap/mail/mailbox_plan.h"
 #include "storage/base/limits.h"
 
+#include <assert.h>
 #include <glib.h>
 #include <string.h>
 
-static const char *const settable[] = { "name",         "parentId",  "role",
-					"isSubscribed", "sortOrder", NULL };
+enum { OLD_TRIES_IN_STATE = 16 };
 
 static const struct property_rule property_rules[] = {
 	{ "name", "must be a valid mailbox name without '/' that is not in use, not reserved and "
@@ -44,21 +51,24 @@ struct changed_mailbox {
 struct mailbox_set {
 	struct set_states states;
 	partition_id partition;
-	json_t *create, *update; /* those that are left */
-	json_t *destroy;         /* likewise, as an object of nulls */
-	bool needs_counts;       /* an update names some */
+	struct mailbox_objects left;
+	bool needs_counts; /* an update names some */
 	const struct mailboxes *all;
 	struct changed_mailbox *changed;
 	size_t changed_count;
-	uint64_t modseq; /* of the account, after the last read or op */
-	bool is_stale;   /* `all` may also be wrong about mailboxes that are not in `changed` */
+	Tm__EmailState state; /* after the last read or op */
+	bool is_stale; /* `all` may also be wrong about mailboxes that are not in `changed` */
 	bool is_destroy_sorted;
+	bool may_plan;             /* one op for all objects has yet to be tried */
+	struct mailbox_plan *plan; /* of that op, while it is in flight */
+	unsigned conflicts;        /* of the current op */
 
 	/* The one at hand. */
 	const char *kind; /* "notCreated", ... */
 	const char *id;   /* as the client calls it */
-	Tm__ChangeMailbox op;
-	json_t *said;          /* what the client takes it to be afterwards */
+	json_t *given;    /* its object or patch; NULL once it has its result */
+	struct mailbox_wanted wanted;
+	struct arena arena;    /* of wanted.op */
 	json_t *subscriptions; /* of a guest that are still to change: booleans by path */
 };
 
@@ -66,16 +76,17 @@ static void next(struct jmap_call *c);
 
 static bool is_any_left(const struct mailbox_set *s)
 {
-	return json_object_size(s->create) + json_object_size(s->update) +
-		       json_object_size(s->destroy) >
+	return json_object_size(s->left.create) + json_object_size(s->left.update) +
+		       json_object_size(s->left.destroy) >
 	       0;
 }
 
 static void refuse(struct jmap_call *c, const char *type, const char *why)
 {
-	const struct mailbox_set *s = c->state;
+	struct mailbox_set *s = c->state;
 
 	set_refuse(c, s->kind, s->id, type, why);
+	s->given = NULL;
 	jmap_go_on(c, next);
 }
 
@@ -98,11 +109,15 @@ static void tell(struct jmap_call *c, const struct changed_mailbox *changed)
 
 	(void)jmap_mailbox_id(s->partition, changed->number, id);
 	json_t *is = m == NULL ? json_pack("{s:s}", "id", id) : mailbox_json(s->partition, m);
+	const char *parent = json_string_value(json_object_get(changed->requested, "parentId"));
 	json_t *value;
 	const char *name;
 
 	if (m != NULL && changed->creation_id != NULL)
 		mailbox_add_counts(is, m, NULL);
+	if (parent != NULL) /* a creation id is no news once it is resolved */
+		(void)json_object_set_new(changed->requested, "parentId",
+					  json_string(set_id(c, parent)));
 	json_object_foreach (changed->requested, name, value)
 		if (json_equal(value, json_object_get(is, name)))
 			(void)json_object_del(is, name);
@@ -118,7 +133,7 @@ static void on_mailboxes(struct jmap_call *c, const struct mailboxes *m)
 	struct mailbox_set *s = c->state;
 
 	s->all = m;
-	s->modseq = m->state->number;
+	s->state = *m->state;
 	s->is_stale = false;
 	for (size_t i = 0; i < s->changed_count; i++)
 		tell(c, &s->changed[i]);
@@ -183,7 +198,7 @@ static void plan_subscriptions(struct jmap_call *c, const struct shown_mailbox *
 {
 	struct mailbox_set *s = c->state;
 	const struct mailbox_tree *t = &s->all->tree;
-	bool moves = m != NULL && s->op.name[0] != '\0';
+	bool moves = m != NULL && s->wanted.op.name[0] != '\0';
 	size_t bytes = moves ? strlen(m->path) : 0;
 
 	for (size_t i = 0; moves && i < t->count; i++) {
@@ -193,12 +208,12 @@ static void plan_subscriptions(struct jmap_call *c, const struct shown_mailbox *
 		    (path[bytes] != '/' && path[bytes] != '\0'))
 			continue;
 		want_subscription(c, path, "", false);
-		want_subscription(c, s->op.name, path + bytes, true);
+		want_subscription(c, s->wanted.op.name, path + bytes, true);
 	}
-	if (s->op.set_subscribed || s->op.destroy)
-		want_subscription(c, m == NULL || moves ? s->op.name : m->path, "",
-				  s->op.subscribed);
-	s->op.set_subscribed = s->op.subscribed = false;
+	if (s->wanted.op.set_subscribed || s->wanted.op.destroy)
+		want_subscription(c, m == NULL || moves ? s->wanted.op.name : m->path, "",
+				  s->wanted.op.subscribed);
+	s->wanted.op.set_subscribed = s->wanted.op.subscribed = false;
 }
 
 /* ---- the op ---- */
@@ -212,10 +227,10 @@ static void refuse_twin(struct jmap_call *c)
 	uint64_t twin = 0;
 
 	for (size_t i = 0; twin == 0 && i < s->changed_count; i++)
-		if (strcmp(s->changed[i].path, s->op.name) == 0)
+		if (strcmp(s->changed[i].path, s->wanted.op.name) == 0)
 			twin = s->changed[i].number;
 	for (size_t i = 0; twin == 0 && i < t->count; i++)
-		if (strcmp(t->at[i].path, s->op.name) == 0)
+		if (strcmp(t->at[i].path, s->wanted.op.name) == 0)
 			twin = t->at[i].id;
 	if (twin == 0) {
 		refuse_property(c, "name");
@@ -240,7 +255,7 @@ static void refuse_outcome(struct jmap_call *c, Tm__Outcome why)
 		break;
 	case TM__OUTCOME__TOO_MANY_ENTRIES:
 	case TM__OUTCOME__LIMIT:
-		if (s->op.destroy)
+		if (s->wanted.op.destroy)
 			refuse(c, "mailboxHasEmail",
 			       "The mailbox has too many Emails; destroy them first");
 		else
@@ -255,141 +270,266 @@ static void refuse_outcome(struct jmap_call *c, Tm__Outcome why)
 	}
 }
 
-/* Records the mailbox that the op has created or updated. A rename changes the paths of other
- * mailboxes, and a change of role may give the old role to another mailbox. */
-static void add_changed(struct jmap_call *c, const Tm__OpResult *r)
+/* Records what an op has done to the mailbox with this number. `id` is the client's. */
+static void add_done(struct jmap_call *c, const char *id, const struct mailbox_wanted *w,
+		     uint64_t number)
 {
 	struct mailbox_set *s = c->state;
-	bool is_new = s->op.mailbox == 0;
-	uint64_t number = is_new ? r->mailbox->mailbox : s->op.mailbox;
-	char id[JMAP_ID_BYTES];
+	struct arena *a = jmap_arena(c);
+	bool is_new = w->op.mailbox == 0;
+	char text[JMAP_ID_BYTES];
 
-	s->changed = arena_more(jmap_arena(c), s->changed, s->changed_count, sizeof(*s->changed));
+	(void)jmap_mailbox_id(s->partition, number, text);
+	if (w->op.destroy) {
+		set_destroyed(c, text);
+		return;
+	}
+	s->changed = arena_more(a, s->changed, s->changed_count, sizeof(*s->changed));
 	s->changed[s->changed_count++] =
-		(struct changed_mailbox){ number, is_new ? s->id : NULL, s->op.name, s->said };
+		(struct changed_mailbox){ number, is_new ? arena_strdup(a, span_str(id)) : NULL,
+					  arena_strdup(a, span_str(w->op.name)),
+					  jmap_keep(c, json_incref(w->requested)) };
+	/* A rename changes the paths of other mailboxes, and a change of role may give the old role
+	 * to another mailbox. */
 	if (is_new)
-		jmap_set_created_id(c, s->id, jmap_mailbox_id(s->partition, number, id));
-	else if (s->op.name[0] != '\0' || s->op.set_use)
+		jmap_set_created_id(c, id, text);
+	else if (w->op.name[0] != '\0' || w->op.set_use)
 		s->is_stale = true;
+}
+
+/* As set_take(). */
+static bool take_result(struct jmap_call *c, const Tm__OpResult *r)
+{
+	struct mailbox_set *s = c->state;
+
+	if (!set_take(c, &s->states, r))
+		return false;
+	s->is_stale = r->before->number != s->state.number; /* by another client */
+	s->state.number = r->after->number;
+	s->state.uidvalidity = r->after->uidvalidity;
+	return true;
 }
 
 static void on_changed(struct jmap_call *c, const Tm__OpResult *r)
 {
 	struct mailbox_set *s = c->state;
-	char id[JMAP_ID_BYTES];
+	bool is_conflict = set_is_conflict(&s->states, r);
 
-	if (!set_take(c, &s->states, r))
-		return;
-	s->is_stale = r->before->number != s->modseq; /* another client has changed the account */
-	s->modseq = r->after->number;
-	if (r->outcome != TM__OUTCOME__DONE) {
+	if (r->outcome != TM__OUTCOME__DONE)
 		(void)json_object_clear(s->subscriptions);
-		refuse_outcome(c, r->outcome);
+	if (is_conflict && ++s->conflicts < JMAP_OBJECTS_MAX_ATTEMPTS) {
+		mailboxes_read(c, s->needs_counts, on_mailboxes);
 		return;
 	}
-	if (s->op.destroy)
-		set_destroyed(c, jmap_mailbox_id(s->partition, s->op.mailbox, id));
-	else
-		add_changed(c, r);
-	subscribe(c);
+	s->given = NULL;
+	if (is_conflict) {
+		s->is_stale = true;
+		refuse_outcome(c, TM__OUTCOME__UNAVAILABLE);
+	} else if (!take_result(c, r)) {
+		return;
+	} else if (r->outcome != TM__OUTCOME__DONE) {
+		refuse_outcome(c, r->outcome);
+	} else {
+		add_done(c, s->id, &s->wanted,
+			 s->wanted.op.mailbox != 0 ? s->wanted.op.mailbox : r->mailbox->mailbox);
+		subscribe(c);
+	}
 }
 
-static void send_op(struct jmap_call *c, const struct shown_mailbox *m)
+/* `m` is the mailbox, unless it is created; `parent` is its new parent, if it gets a new path. */
+static void send_op(struct jmap_call *c, const struct shown_mailbox *m,
+		    const struct shown_mailbox *parent)
 {
 	struct mailbox_set *s = c->state;
 	Tm__Op *op = jmap_op(c, TM__OP__WHAT_CHANGE_MAILBOX);
 
 	if (c->shared != NULL)
 		plan_subscriptions(c, m);
-	op->change_mailbox = &s->op;
+	op->change_mailbox = &s->wanted.op;
 	set_ask_states(c, op, &s->states);
+	if (set_leader_is_atomic(c)) {
+		mailbox_wanted_base_on(&s->wanted, s->wanted.now, &s->arena);
+		mailbox_wanted_base_on(&s->wanted, parent, &s->arena);
+	} else if ((s->wanted.now != NULL || parent != NULL) && s->conflicts < OLD_TRIES_IN_STATE) {
+		set_require_state(c, op, &s->state);
+	}
 	jmap_send_op(c, on_changed);
 }
 
-/* ---- what an object wants to be ---- */
+/* ---- one object ---- */
 
-/* A creation id is no news once it is resolved. Takes the reference. */
-static void take_said(struct jmap_call *c, json_t *said)
+static const struct shown_mailbox *find(struct jmap_call *c, const char *id)
 {
-	struct mailbox_set *s = c->state;
-	const char *parent = json_string_value(json_object_get(said, "parentId"));
+	const struct mailbox_set *s = c->state;
 
-	s->said = jmap_keep(c, said);
-	if (parent != NULL)
-		(void)json_object_set_new(said, "parentId", json_string(set_id(c, parent)));
+	return mailbox_tree_find(&s->all->tree, s->partition, set_id(c, id));
 }
 
-/* A guest's new mailbox has the order that all have; the response says so. */
-static void create(struct jmap_call *c, json_t *object)
+/* Gives the op its path among the current mailboxes. Returns the parent if the path is new. */
+static const struct shown_mailbox *place_mailbox(struct jmap_call *c)
 {
 	struct mailbox_set *s = c->state;
-	json_t *wanted =
-		jmap_keep(c, json_pack("{s:n, s:n, s:b}", "parentId", "role", "isSubscribed", 1));
-	const char *wrong = patch_difference(NULL, object, settable);
+	struct mailbox_wanted *w = &s->wanted;
+	const struct shown_mailbox *parent = w->parent_id == NULL ? NULL : find(c, w->parent_id);
 
-	(void)json_object_update(wanted, object);
-	if (wrong == NULL)
-		wrong = mailbox_wanted(c, NULL, wanted, &s->op);
-	if (wrong != NULL) {
-		refuse_property(c, wrong);
-		return;
-	}
-	s->op.set_order = s->op.set_order && c->shared == NULL;
-	take_said(c, json_copy(object));
-	send_op(c, NULL);
+	if (w->parent_id != NULL && parent == NULL)
+		property_add(w->wrong, "parentId");
+	else if (mailbox_wanted_stays(w, parent))
+		return NULL;
+	for (const struct shown_mailbox *above = parent; above != NULL; above = above->parent)
+		if (above == w->now)
+			property_add(w->wrong, "parentId");
+	/* Without a valid parent, the name is checked below an arbitrary one. */
+	mailbox_wanted_set_path(c, w,
+				json_object_get(w->wrong, "parentId") != NULL ? "x"
+				: parent == NULL                              ? NULL
+									      : parent->path,
+				&s->arena);
+	return parent;
 }
 
-static void update(struct jmap_call *c, const struct shown_mailbox *m, const json_t *patch)
+/* A role that another mailbox has is left to the leader, unless the object is refused anyway. */
+static void add_taken_role(struct jmap_call *c)
 {
 	struct mailbox_set *s = c->state;
-	json_t *before = jmap_keep(c, mailbox_json(s->partition, m));
+	const char *role = json_string_value(json_object_get(s->wanted.requested, "role"));
 
-	mailbox_add_counts(before, m, s->all->counts);
-	json_t *after = patch_apply(before, patch);
+	for (size_t i = 0; role != NULL && i < s->all->tree.count; i++)
+		if (&s->all->tree.at[i] != s->wanted.now &&
+		    g_strcmp0(s->all->tree.at[i].role, role) == 0)
+			property_add(s->wanted.wrong, "role");
+}
 
-	if (after == NULL) {
+/* Creates the mailbox at hand, or updates `m`. */
+static void change(struct jmap_call *c, const struct shown_mailbox *m)
+{
+	struct mailbox_set *s = c->state;
+
+	if (!mailbox_wanted_read(c, s->all, m, s->given, &s->wanted)) {
 		refuse(c, "invalidPatch", "The update is not a valid PatchObject for this Mailbox");
 		return;
 	}
-	take_said(c, after);
-	const char *wrong = patch_difference(before, after, settable);
+	const struct shown_mailbox *parent = place_mailbox(c);
 
-	if (wrong == NULL)
-		wrong = mailbox_wanted(c, m, after, &s->op);
-	if (wrong == NULL)
-		send_op(c, m);
-	else
-		refuse_property(c, wrong);
+	if (json_object_size(s->wanted.wrong) == 0) {
+		send_op(c, m, parent);
+		return;
+	}
+	add_taken_role(c);
+	set_refuse_properties(c, s->kind, s->id, property_rules, s->wanted.wrong);
+	s->given = NULL;
+	jmap_go_on(c, next);
 }
 
 static void destroy(struct jmap_call *c, const struct shown_mailbox *m)
 {
+	Tm__ChangeMailbox *op = &((struct mailbox_set *)c->state)->wanted.op;
+
+	tm__change_mailbox__init(op);
+	op->mailbox = m->id;
+	op->destroy = true;
+	op->with_mail = json_is_true(json_object_get(c->arguments, "onDestroyRemoveEmails"));
+	send_op(c, m, NULL);
+}
+
+/* Processes the object at hand, for the first time or after a conflict. */
+static void process(struct jmap_call *c)
+{
+	struct mailbox_set *s = c->state;
+	bool is_new = strcmp(s->kind, "notCreated") == 0;
+	const struct shown_mailbox *m = is_new ? NULL : find(c, s->id);
+
+	mailbox_wanted_free(&s->wanted);
+	arena_reset(&s->arena);
+	if (m == NULL && !is_new)
+		refuse(c, "notFound", "The mailbox does not exist");
+	else if (strcmp(s->kind, "notDestroyed") == 0)
+		destroy(c, m);
+	else
+		change(c, m);
+}
+
+/* ---- all objects in one op ---- */
+
+static void add_plan(struct jmap_call *c, const Tm__MailboxesResult *r)
+{
+	struct mailbox_set *s = c->state;
+	const char *path;
+	json_t *is_on;
+	size_t index = 0;
+
+	assert(r->n_mailboxes == s->plan->op.n_changes);
+	for (size_t i = 0; i < s->plan->count; i++) {
+		const struct planned_mailbox *m = s->plan->mailboxes[i];
+
+		if (m->is_superseded)
+			set_updated(c, set_id(c, m->id));
+		else
+			add_done(c, m->id, &m->wanted, r->mailboxes[index++]);
+		(void)json_object_del(m->list, m->id);
+	}
+	json_object_foreach (s->plan->subscriptions, path, is_on)
+		want_subscription(c, path, "", json_is_true(is_on));
+	s->is_stale = true;
+}
+
+static void on_all_changed(struct jmap_call *c, const Tm__OpResult *r)
+{
+	struct mailbox_set *s = c->state;
+	bool is_conflict = set_is_conflict(&s->states, r);
+	/* A refused op is not counted, so that ifInState also applies to the next one. */
+	bool is_refused = r->before != NULL && r->outcome != TM__OUTCOME__DONE &&
+			  r->outcome != TM__OUTCOME__CHANGED;
+
+	if (is_conflict && ++s->conflicts == JMAP_OBJECTS_MAX_ATTEMPTS) {
+		jmap_refuse_outcome(c, TM__OUTCOME__UNAVAILABLE);
+		return;
+	}
+	if (is_conflict || is_refused)
+		s->is_stale = true;
+	else if (take_result(c, r))
+		add_plan(c, r->mailboxes);
+	else
+		return;
+	s->may_plan = is_conflict;
+	mailbox_plan_free(&s->plan);
+	subscribe(c);
+}
+
+/* Returns false if the objects are to be processed one by one. */
+static bool send_plan(struct jmap_call *c)
+{
 	struct mailbox_set *s = c->state;
 
-	s->op.mailbox = m->id;
-	s->op.destroy = true;
-	s->op.with_mail = json_is_true(json_object_get(c->arguments, "onDestroyRemoveEmails"));
-	send_op(c, m);
+	s->plan = mailbox_plan_make(c, s->all, &s->left);
+	s->may_plan = s->plan != NULL;
+	if (s->plan == NULL)
+		return false;
+	Tm__Op *op = jmap_op(c, TM__OP__WHAT_CHANGE_MAILBOXES);
+
+	op->change_mailboxes = &s->plan->op;
+	set_ask_states(c, op, &s->states);
+	jmap_send_op(c, on_all_changed);
+	return true;
 }
 
 /* ---- which one is next ---- */
 
-/* Takes it out of those that are left. */
-static json_t *take(struct jmap_call *c, json_t *from, const char *id, const char *kind)
-{
-	struct mailbox_set *s = c->state;
-	json_t *object = jmap_keep(c, json_incref(json_object_get(from, id)));
-
-	s->id = arena_strdup(jmap_arena(c), span_str(id));
-	s->kind = kind;
-	tm__change_mailbox__init(&s->op);
-	(void)json_object_del(from, id);
-	return object;
-}
-
 static const char *first_id(json_t *objects)
 {
 	return json_object_iter_key(json_object_iter(objects));
+}
+
+/* Makes the first of these objects the one at hand. */
+static void take_first(struct jmap_call *c, json_t *from, const char *kind)
+{
+	struct mailbox_set *s = c->state;
+
+	s->id = arena_strdup(jmap_arena(c), span_str(first_id(from)));
+	s->given = jmap_keep(c, json_incref(json_object_get(from, s->id)));
+	s->kind = kind;
+	s->conflicts = 0;
+	(void)json_object_del(from, s->id);
 }
 
 static const char *parent_id_of(const json_t *objects, const char *id)
@@ -457,13 +597,6 @@ static json_t *parents_first(struct jmap_call *c, json_t *create)
 	return sorted_by_rank(c, create, depths);
 }
 
-static const struct shown_mailbox *find(struct jmap_call *c, const char *id)
-{
-	const struct mailbox_set *s = c->state;
-
-	return mailbox_tree_find(&s->all->tree, s->partition, set_id(c, id));
-}
-
 /* Orders the mailboxes to destroy by descending length of their paths. */
 static json_t *children_first(struct jmap_call *c, json_t *destroy)
 {
@@ -504,18 +637,21 @@ static bool needs_reading(struct jmap_call *c)
 		return true;
 	if (s->changed_count == 0)
 		return false;
-	if (json_object_size(s->create) > 0)
-		return is_changed(c, parent_id_of(s->create, first_id(s->create)));
-	if (json_object_size(s->update) > 0)
-		return s->changed[0].creation_id != NULL || is_changed(c, first_id(s->update));
+	if (json_object_size(s->left.create) > 0)
+		return is_changed(c, parent_id_of(s->left.create, first_id(s->left.create)));
+	if (json_object_size(s->left.update) > 0)
+		return s->changed[0].creation_id != NULL || is_changed(c, first_id(s->left.update));
 	return true;
 }
 
 static void next(struct jmap_call *c)
 {
 	struct mailbox_set *s = c->state;
-	const char *updated = first_id(s->update);
 
+	if (s->given != NULL) {
+		process(c);
+		return;
+	}
 	if (needs_reading(c)) {
 		mailboxes_read(c, s->needs_counts, on_mailboxes);
 		return;
@@ -525,25 +661,30 @@ static void next(struct jmap_call *c)
 			set_answer(c, &s->states);
 		return;
 	}
-	if (json_object_size(s->create) > 0) {
-		create(c, take(c, s->create, first_id(s->create), "notCreated"));
+	if (s->may_plan && s->conflicts == 0)
+		s->left.destroy = children_first(c, s->left.destroy);
+	if (s->may_plan && send_plan(c))
 		return;
-	}
-	if (updated == NULL && !s->is_destroy_sorted) {
-		s->destroy = children_first(c, s->destroy);
+	if (json_object_size(s->left.create) > 0) {
+		take_first(c, s->left.create, "notCreated");
+	} else if (json_object_size(s->left.update) > 0) {
+		take_first(c, s->left.update, "notUpdated");
+	} else {
+		if (!s->is_destroy_sorted)
+			s->left.destroy = children_first(c, s->left.destroy);
 		s->is_destroy_sorted = true;
+		take_first(c, s->left.destroy, "notDestroyed");
 	}
-	const json_t *patch = updated != NULL
-				      ? take(c, s->update, updated, "notUpdated")
-				      : take(c, s->destroy, first_id(s->destroy), "notDestroyed");
-	const struct shown_mailbox *m = find(c, s->id);
+	process(c);
+}
 
-	if (m == NULL)
-		refuse(c, "notFound", "The mailbox does not exist");
-	else if (updated != NULL)
-		update(c, m, patch);
-	else
-		destroy(c, m);
+static void drop_set(void *data)
+{
+	struct mailbox_set *s = data;
+
+	mailbox_plan_free(&s->plan);
+	mailbox_wanted_free(&s->wanted);
+	arena_free(&s->arena);
 }
 
 static json_t *copy_of(struct jmap_call *c, const char *argument)
@@ -572,14 +713,17 @@ void jmap_mailbox_set(struct jmap_call *c)
 	if (!set_begin(c, &s->states))
 		return;
 	s->partition = jmap_partition(c);
-	s->create = parents_first(c, copy_of(c, "create"));
-	s->update = copy_of(c, "update");
-	s->destroy = jmap_keep(c, json_object());
+	s->left.create = parents_first(c, copy_of(c, "create"));
+	s->left.update = copy_of(c, "update");
+	s->left.destroy = jmap_keep(c, json_object());
 	s->subscriptions = jmap_keep(c, json_object());
-	json_object_foreach (s->update, id, one)
+	json_object_foreach (s->left.update, id, one)
 		s->needs_counts = s->needs_counts || names_counts(one);
 	json_array_foreach (json_object_get(c->arguments, "destroy"), i, one)
-		(void)json_object_set_new(s->destroy, json_string_value(one), json_null());
+		(void)json_object_set_new(s->left.destroy, json_string_value(one), json_null());
+	s->may_plan = set_leader_is_atomic(c);
+	arena_init(&s->arena);
+	jmap_at_end(c, drop_set, s);
 	c->state = s;
 	mailboxes_read(c, s->needs_counts, on_mailboxes);
 }

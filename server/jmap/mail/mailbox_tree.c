@@ -20,7 +20,11 @@ static const struct {
 	{ USE_TRASH, "trash" },
 	{ USE_FLAGGED, "flagged" },
 	{ USE_ALL, "all" },
+	{ USE_IMPORTANT, "important" },
 };
+
+/* Clients have cached the default orders, so they never change. The last roles share one. */
+enum { ORDER_WITHOUT_ROLE = 9 };
 
 static bool is_inbox(const Tm__MailboxRow *row)
 {
@@ -30,7 +34,7 @@ static bool is_inbox(const Tm__MailboxRow *row)
 /* The first role that is still free. */
 static void give_role(struct shown_mailbox *m, const Tm__MailboxRow *row, unsigned *given)
 {
-	m->sort_order = G_N_ELEMENTS(roles) + 1;
+	m->sort_order = ORDER_WITHOUT_ROLE;
 	for (unsigned i = 0; i < G_N_ELEMENTS(roles); i++) {
 		bool has = i == 0 ? is_inbox(row) : (row->special_use & roles[i].use) != 0;
 
@@ -38,7 +42,7 @@ static void give_role(struct shown_mailbox *m, const Tm__MailboxRow *row, unsign
 			continue;
 		*given |= 1u << i;
 		m->role = roles[i].name;
-		m->sort_order = i + 1;
+		m->sort_order = MIN(i + 1, ORDER_WITHOUT_ROLE - 1);
 		return;
 	}
 }
@@ -84,6 +88,7 @@ struct mailbox_tree mailbox_tree_make(const Tm__MailboxList *l, struct arena *a)
 		bool is_own = l->mailboxes[i]->rights == 0;
 
 		m->id = row->id;
+		m->changed = row->changed;
 		m->path = row->name;
 		m->rights = is_own ? RIGHTS_ALL : l->mailboxes[i]->rights;
 		m->subscribed =

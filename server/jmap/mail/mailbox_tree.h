@@ -15,6 +15,7 @@
 
 struct shown_mailbox {
 	uint64_t id;
+	uint64_t changed; /* as in its row */
 	const char *name;
 	const char *path;                   /* as IMAP has it */
 	const struct shown_mailbox *parent; /* NULL: it is at the top */

@@ -3,75 +3,76 @@
 #include "server/dialog/mailbox_ref.h"
 #include "server/imap/syntax/mailbox_name.h"
 #include "server/jmap/call/account.h"
-#include "server/jmap/call/set.h"
+#include "server/jmap/form/patch.h"
 #include "server/jmap/mail/mail_methods.h"
 
 #include <string.h>
 
 /* ---- where it stands ---- */
 
-/* False: it names no mailbox. */
-static bool find_parent(struct jmap_call *c, const json_t *id, const struct shown_mailbox **ret)
-{
-	*ret = NULL;
-	if (json_is_string(id))
-		*ret = mailbox_tree_find(mailboxes_last(c), jmap_partition(c),
-					 set_id(c, json_string_value(id)));
-	return *ret != NULL || json_is_null(id);
-}
-
 /* By IMAP it has to be reached under this name, and no other mailbox. */
-static bool is_reachable(struct jmap_call *c, struct span path)
+static bool is_reachable(struct jmap_call *c, struct span path, struct arena *a)
 {
 	if (c->shared != NULL)
 		return strlen(c->shared->prefix) + path.bytes <= MAILBOX_NAME_MAX_BYTES;
-	struct place p = place_for(c->dialog->client.front, c->account, path, jmap_arena(c));
+	struct place p = place_for(c->dialog->client.front, c->account, path, a);
 
 	return p.account == c->account && p.name != NULL && span_eq(span_str(p.name), path);
 }
 
-/* By the rules of IMAP. NULL: no mailbox can be called so. */
-static char *path_of(struct jmap_call *c, const struct shown_mailbox *parent, struct span name)
+void mailbox_wanted_set_path(struct jmap_call *c, struct mailbox_wanted *w, const char *parent_path,
+			     struct arena *a)
 {
 	struct mailbox_name checked;
 	struct buf path = { 0 };
 
-	if (parent != NULL)
-		buf_printf(&path, "%s/", parent->path);
-	buf_put_span(&path, name);
-	mailbox_name_from_utf8(buf_span(&path), jmap_arena(c), &checked);
-	char *good = checked.fault == MAILBOX_NAME_GOOD && is_reachable(c, checked.utf8)
-			     ? arena_strdup(jmap_arena(c), checked.utf8)
-			     : NULL;
-
+	if (parent_path != NULL)
+		buf_printf(&path, "%s/", parent_path);
+	buf_put_span(&path, w->name);
+	mailbox_name_from_utf8(buf_span(&path), a, &checked);
+	if (checked.fault == MAILBOX_NAME_GOOD && is_reachable(c, checked.utf8, a))
+		w->op.name = arena_strdup(a, checked.utf8);
+	else
+		property_add(w->wrong, "name");
 	buf_free(&path);
-	return good;
+}
+
+static bool keeps_name(const struct mailbox_wanted *w)
+{
+	return w->now != NULL && span_eq(w->name, span_str(w->now->name));
+}
+
+bool mailbox_wanted_stays(const struct mailbox_wanted *w, const struct shown_mailbox *parent)
+{
+	return keeps_name(w) && parent == w->now->parent;
+}
+
+void mailbox_wanted_base_on(struct mailbox_wanted *w, const struct shown_mailbox *m,
+			    struct arena *a)
+{
+	if (m == NULL)
+		return;
+	Tm__MailboxVersion *version = arena_alloc(a, sizeof(*version));
+
+	tm__mailbox_version__init(version);
+	version->mailbox = m->id;
+	version->changed = m->changed;
+	w->op.based_on = arena_more(a, w->op.based_on, w->op.n_based_on, sizeof(version));
+	w->op.based_on[w->op.n_based_on++] = version;
 }
 
 /* A name keeps the "/" of levels without a mailbox (rule JE3), but gets none. */
-static const char *take_place(struct jmap_call *c, const struct shown_mailbox *now,
-			      const json_t *wanted, Tm__ChangeMailbox *op)
+static void take_place(struct mailbox_wanted *w, const json_t *wanted)
 {
-	const json_t *said = json_object_get(wanted, "name");
-	struct span name = span_of(json_string_value(said), json_string_length(said));
-	bool is_kept = now != NULL && span_eq(name, span_str(now->name));
-	const struct shown_mailbox *parent;
+	const json_t *name = json_object_get(wanted, "name");
+	const json_t *parent = json_object_get(wanted, "parentId");
 
-	if (name.bytes == 0 || (!is_kept && memchr(name.at, '/', name.bytes) != NULL))
-		return "name";
-	if (!find_parent(c, json_object_get(wanted, "parentId"), &parent))
-		return "parentId";
-	if (is_kept && parent == now->parent)
-		return NULL;
-	for (const struct shown_mailbox *above = parent; above != NULL; above = above->parent)
-		if (above == now)
-			return "parentId";
-	char *path = path_of(c, parent, name);
-
-	if (path == NULL)
-		return "name";
-	op->name = path;
-	return NULL;
+	w->name = span_str(json_is_string(name) ? json_string_value(name) : "");
+	w->parent_id = json_string_value(parent);
+	if (w->name.bytes == 0 || (!keeps_name(w) && strchr(w->name.at, '/') != NULL))
+		property_add(w->wrong, "name");
+	if (w->parent_id == NULL && !json_is_null(parent))
+		property_add(w->wrong, "parentId");
 }
 
 /* ---- the rest ---- */
@@ -100,19 +101,58 @@ static bool take_order(const struct shown_mailbox *now, const json_t *order, Tm_
 	       (json_is_integer(order) && number >= 0 && number <= INT32_MAX);
 }
 
-const char *mailbox_wanted(struct jmap_call *c, const struct shown_mailbox *now,
-			   const json_t *wanted, Tm__ChangeMailbox *op)
+/* `wanted` has all settable properties, except that a new mailbox may lack `sortOrder`. */
+static void take_properties(struct mailbox_wanted *w, const json_t *wanted)
 {
 	const json_t *subscribed = json_object_get(wanted, "isSubscribed");
+	Tm__ChangeMailbox *op = &w->op;
 
-	op->mailbox = now == NULL ? 0 : now->id;
+	op->mailbox = w->now == NULL ? 0 : w->now->id;
 	op->subscribed = json_is_true(subscribed);
-	op->set_subscribed = now == NULL || op->subscribed != now->subscribed;
+	op->set_subscribed = w->now == NULL || op->subscribed != w->now->subscribed;
+	take_place(w, wanted);
+	if (!take_role(w->now, json_object_get(wanted, "role"), op))
+		property_add(w->wrong, "role");
+	if (!take_order(w->now, json_object_get(wanted, "sortOrder"), op))
+		property_add(w->wrong, "sortOrder");
 	if (!json_is_boolean(subscribed))
-		return "isSubscribed";
-	if (!take_role(now, json_object_get(wanted, "role"), op))
-		return "role";
-	if (!take_order(now, json_object_get(wanted, "sortOrder"), op))
-		return "sortOrder";
-	return take_place(c, now, wanted, op);
+		property_add(w->wrong, "isSubscribed");
+}
+
+bool mailbox_wanted_read(struct jmap_call *c, const struct mailboxes *all,
+			 const struct shown_mailbox *now, json_t *given, struct mailbox_wanted *ret)
+{
+	static const char *const settable[] = { "name",         "parentId",  "role",
+						"isSubscribed", "sortOrder", NULL };
+	json_t *before = NULL, *wanted;
+
+	*ret = (struct mailbox_wanted){ .now = now, .wrong = json_object() };
+	tm__change_mailbox__init(&ret->op);
+	if (now == NULL) {
+		ret->requested = json_copy(given);
+		wanted = json_pack("{s:n, s:n, s:b}", "parentId", "role", "isSubscribed", 1);
+		(void)json_object_update(wanted, given);
+	} else {
+		before = mailbox_json(jmap_partition(c), now);
+		mailbox_add_counts(before, now, all->counts);
+		ret->requested = patch_apply(before, given);
+		wanted = json_incref(ret->requested);
+	}
+	if (wanted != NULL) {
+		take_properties(ret, wanted);
+		patch_differences(before, wanted, settable, ret->wrong);
+	}
+	/* A guest's new mailbox gets the default order, which the response reports. */
+	if (now == NULL && c->shared != NULL)
+		ret->op.set_order = false;
+	json_decref(before);
+	json_decref(wanted);
+	return ret->requested != NULL;
+}
+
+void mailbox_wanted_free(struct mailbox_wanted *w)
+{
+	json_decref(w->requested);
+	json_decref(w->wrong);
+	*w = (struct mailbox_wanted){ .now = NULL };
 }

@@ -8,6 +8,7 @@
 #include "server/jmap/form/header_form.h"
 #include "server/jmap/form/ids.h"
 #include "server/jmap/form/keyword.h"
+#include "server/jmap/form/patch.h"
 #include "server/jmap/mail/email_facts.h"
 #include "server/jmap/mail/mail_methods.h"
 #include "server/jmap/mail/mailboxes.h"
@@ -103,7 +104,7 @@ static bool take_date(struct new_mail *m, const json_t *date)
 }
 
 struct new_mail *new_mail_of(struct jmap_call *c, const char *name, const json_t *object,
-			     const json_t *mailboxes, const char **wrong)
+			     const json_t *mailboxes, json_t *wrong)
 {
 	struct new_mail *m = arena_zalloc(jmap_arena(c), sizeof(*m));
 	json_t *said = json_object_get(object, "keywords"), *none = json_object();
@@ -112,18 +113,20 @@ struct new_mail *new_mail_of(struct jmap_call *c, const char *name, const json_t
 
 	m->call = c;
 	m->name = arena_strdup(jmap_arena(c), span_str(name));
-	*wrong = ids == NULL                                            ? "mailboxIds"
-		 : keywords == NULL                                     ? "keywords"
-		 : !take_date(m, json_object_get(object, "receivedAt")) ? "receivedAt"
-									: NULL;
-	if (*wrong == NULL) {
+	if (ids == NULL)
+		property_add(wrong, "mailboxIds");
+	if (keywords == NULL)
+		property_add(wrong, "keywords");
+	if (!take_date(m, json_object_get(object, "receivedAt")))
+		property_add(wrong, "receivedAt");
+	if (json_object_size(wrong) == 0) {
 		take_mailboxes(m, ids);
 		m->flags = keywords_flags(jmap_arena(c), keywords, NULL);
 	}
 	json_decref(none);
 	json_decref(keywords);
 	json_decref(ids);
-	return *wrong == NULL ? m : NULL;
+	return json_object_size(wrong) == 0 ? m : NULL;
 }
 
 bool new_mail_is_dated(const struct new_mail *m, int64_t received)
@@ -260,6 +263,8 @@ static void plan_copy(struct arena *a, struct new_mail *m, Tm__CopyIn *in)
 
 		*op = *in;
 		op->target = arena_strdup(a, span_str(mailbox_of(m, i)->path));
+		if (set_leader_is_atomic(m->call))
+			op->target_mailbox = m->mailboxes[i];
 	}
 }
 

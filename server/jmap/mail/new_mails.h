@@ -26,9 +26,10 @@ struct new_mails {
 };
 
 /* What a new mail is told to be: `object` has mailboxIds, keywords and receivedAt; `mailboxes` has
- * all that there are, by id. NULL: one of these is wrong, which *wrong names. */
+ * all that there are, by id. Adds the invalid ones to the set `wrong`; returns NULL unless that set
+ * is empty. */
 struct new_mail *new_mail_of(struct jmap_call *c, const char *name, const json_t *object,
-			     const json_t *mailboxes, const char **wrong);
+			     const json_t *mailboxes, json_t *wrong);
 /* Send its bytes up, which are taken over, and call `then`. It is refused if they are too many,
  * or if the client may not add mail to one of its mailboxes. */
 void new_mail_store(struct jmap_call *c, struct new_mails *all, struct new_mail *m,

@@ -10,6 +10,7 @@
 #include "server/jmap/script/script_check.h"
 #include "server/jmap/script/script_methods.h"
 
+#include <assert.h>
 #include <glib.h>
 #include <stdio.h>
 
@@ -56,10 +57,28 @@ static const struct property_rule property_rules[] = {
 	{ NULL, "is unknown or read-only" },
 };
 
-static bool refuse_property(const struct subject *u, const char *property)
+static const char *const writable[] = { "name", "blobId", NULL };
+
+/* Returns false after refusing a script that has invalid properties. */
+static bool check_properties(const struct subject *u, const json_t *was, const json_t *wanted)
 {
-	set_refuse_property(u->call, u->kind, u->id, property_rules, property);
-	return false;
+	const json_t *name = json_object_get(wanted, "name");
+	json_t *wrong = json_object();
+	struct buf checked = { 0 };
+
+	patch_differences(was, wanted, writable, wrong);
+	if (name != NULL && !json_is_null(name) &&
+	    !script_name_put(span_of(json_string_value(name), json_string_length(name)), &checked))
+		property_add(wrong, "name");
+	if (!json_is_string(json_object_get(wanted, "blobId")))
+		property_add(wrong, "blobId");
+	bool is_valid = json_object_size(wrong) == 0;
+
+	if (!is_valid)
+		set_refuse_properties(u->call, u->kind, u->id, property_rules, wrong);
+	buf_free(&checked);
+	json_decref(wrong);
+	return is_valid;
 }
 
 static json_t *refusal_of(const struct subject *u)
@@ -91,8 +110,7 @@ static bool take_name(const struct subject *u, const json_t *given, const struct
 		*ret = free_name(u->call);
 		return true;
 	}
-	if (!script_name_put(span_of(json_string_value(given), json_string_length(given)), &name))
-		return refuse_property(u, "name");
+	(void)script_name_put(span_str(json_string_value(given)), &name);
 	*ret = arena_copy(jmap_arena(u->call), buf_span(&name));
 	buf_free(&name);
 	const struct script *other = script_list_find(&s->after.list, *ret);
@@ -117,11 +135,9 @@ static bool take_text(const struct subject *u, const json_t *blob, const struct 
 		      struct script_text *ret)
 {
 	const struct script_set *s = u->call->state;
-	const json_t *text =
-		json_is_string(blob) ? json_object_get(s->blobs, json_string_value(blob)) : NULL;
+	const json_t *text = json_object_get(s->blobs, json_string_value(blob));
 
-	if (text == NULL)
-		return refuse_property(u, "blobId");
+	assert(text != NULL); /* note_blobs() */
 	if (json_is_object(text)) {
 		(void)refuse(u, string_at(text, "type"), string_at(text, "description"));
 		if (strcmp(string_at(text, "type"), "blobNotFound") == 0)
@@ -156,21 +172,19 @@ static struct script *script_named(struct jmap_call *c, const char *id)
 
 /* ---- create, update, destroy ---- */
 
-static const char *const writable[] = { "name", "blobId", NULL };
-
 static void create(struct jmap_call *c, const char *creation, const json_t *given)
 {
 	const struct subject u = { c, "notCreated", creation };
 	struct script_set *s = c->state;
 	json_t *presets = json_pack("{s:b}", "isActive", 0);
-	const char *wrong = patch_difference(presets, given, writable);
+	bool is_valid = check_properties(&u, presets, given);
 	struct script_text text;
 	struct span name;
 
 	json_decref(presets);
-	if (wrong != NULL) {
-		(void)refuse_property(&u, wrong);
-	} else if (s->after.list.count == SCRIPTS_MAX) {
+	if (!is_valid)
+		return;
+	if (s->after.list.count == SCRIPTS_MAX) {
 		(void)refuse(&u, "overQuota",
 			     "The account already has the maximum number of Sieve scripts");
 	} else if (take_name(&u, json_object_get(given, "name"), NULL, &name) &&
@@ -200,15 +214,12 @@ static void update_to(const struct subject *u, struct script *old, const json_t 
 {
 	struct script_set *s = u->call->state;
 	const json_t *blob = json_object_get(wanted, "blobId");
-	const char *wrong = patch_difference(was, wanted, writable), *id = string_at(was, "id");
+	const char *id = string_at(was, "id");
 	struct script_text text = s->after.texts[old->number];
 	struct span name;
 
-	if (wrong != NULL) {
-		(void)refuse_property(u, wrong);
-		return;
-	}
-	if (!take_name(u, json_object_get(wanted, "name"), old, &name) ||
+	if (!check_properties(u, was, wanted) ||
+	    !take_name(u, json_object_get(wanted, "name"), old, &name) ||
 	    (!json_equal(blob, json_object_get(was, "blobId")) && !take_text(u, blob, old, &text)))
 		return;
 	if (s->is_full && name.bytes > old->name.bytes) {

@@ -17,9 +17,9 @@ static const char *const properties[] = {
 
 static const struct property_rule property_rules[] = {
 	{ "email", "must be a string, and cannot change after the identity is created" },
-	{ "name", "must be a string" },
-	{ "textSignature", "must be a string" },
-	{ "htmlSignature", "must be a string" },
+	{ "name", "must be a string without NUL" },
+	{ "textSignature", "must be a string without NUL" },
+	{ "htmlSignature", "must be a string without NUL" },
 	{ "replyTo", "must be null or an array of EmailAddress objects" },
 	{ "bcc", "must be null or an array of EmailAddress objects" },
 	{ NULL, "is unknown or read-only" },
@@ -44,32 +44,35 @@ static bool mend_addresses(json_t *list)
 	return json_is_array(list);
 }
 
-/* Give it what is missing. Returns the property that is wrong, or NULL. */
-static const char *mend(json_t *identity)
+/* Give it what is missing. Adds invalid properties to the set `wrong`, which may be NULL, and
+ * returns whether there are none. */
+static bool mend(json_t *identity, json_t *wrong)
 {
 	static const char *const texts[] = { "name", "textSignature", "htmlSignature" };
 	static const char *const lists[] = { "replyTo", "bcc" };
-	const char *name;
-	json_t *value;
+	json_t *found = json_object(), *value;
 
-	json_object_foreach (identity, name, value)
-		if (!g_strv_contains(properties, name))
-			return name;
+	patch_differences(NULL, identity, properties, found);
 	for (size_t i = 0; i < G_N_ELEMENTS(texts); i++) {
 		value = json_object_get(identity, texts[i]);
 		if (value == NULL || json_is_null(value))
 			(void)json_object_set_new(identity, texts[i], json_string(""));
 		else if (!json_is_string(value))
-			return texts[i];
+			property_add(found, texts[i]);
 	}
 	for (size_t i = 0; i < G_N_ELEMENTS(lists); i++) {
 		value = json_object_get(identity, lists[i]);
 		if (value == NULL)
 			(void)json_object_set_new(identity, lists[i], json_null());
 		else if (!json_is_null(value) && !mend_addresses(value))
-			return lists[i];
+			property_add(found, lists[i]);
 	}
-	return json_is_string(json_object_get(identity, "email")) ? NULL : "email";
+	if (!json_is_string(json_object_get(identity, "email")))
+		property_add(found, "email");
+	bool is_valid = json_object_size(found) == 0;
+
+	(void)json_object_update_new(wrong, found);
+	return is_valid;
 }
 
 static void add_listed(struct objects *o, json_t *all, json_t *email)
@@ -82,7 +85,7 @@ static void add_listed(struct objects *o, json_t *all, json_t *email)
 		identity = json_pack("{s:s}", "id", id);
 	(void)json_object_set(identity, "email", email);
 	(void)json_object_set_new(identity, "mayDelete", json_false());
-	(void)mend(identity);
+	(void)mend(identity, NULL);
 	(void)json_object_set_new(all, id, identity);
 	o->base = XXH32(id, strlen(id), o->base);
 	g_free(id);
@@ -99,7 +102,7 @@ static void complete(struct objects *o, const json_t *listed)
 	json_object_foreach_safe(o->all, next, id, one)
 	{
 		(void)json_object_set_new(one, "mayDelete", json_true());
-		if (mend(one) != NULL)
+		if (!mend(one, NULL))
 			(void)json_object_del(o->all, id);
 	}
 	json_array_foreach (listed, i, one)
@@ -146,12 +149,18 @@ static json_t *take_room(struct jmap_call *c, const json_t *before, const json_t
 
 static json_t *create(struct jmap_call *c, json_t *identity)
 {
-	const char *wrong = json_object_get(identity, "id") != NULL          ? "id"
-			    : json_object_get(identity, "mayDelete") != NULL ? "mayDelete"
-									     : mend(identity);
+	json_t *wrong = json_object();
 
-	if (wrong != NULL)
-		return set_property_error(property_rules, wrong);
+	if (json_object_get(identity, "id") != NULL)
+		property_add(wrong, "id");
+	if (json_object_get(identity, "mayDelete") != NULL)
+		property_add(wrong, "mayDelete");
+	(void)mend(identity, wrong);
+	json_t *error = set_properties_error(property_rules, wrong);
+
+	json_decref(wrong);
+	if (error != NULL)
+		return error;
 	switch (senders_allow(c, json_string_value(json_object_get(identity, "email")))) {
 	case SENDER_FORBIDDEN:
 		return set_error("forbiddenFrom",
@@ -162,8 +171,7 @@ static json_t *create(struct jmap_call *c, json_t *identity)
 			"The address in 'email' cannot be verified right now; try again later");
 	case SENDER_ALLOWED: break;
 	}
-	json_t *error = take_room(c, NULL, identity);
-
+	error = take_room(c, NULL, identity);
 	(void)json_object_set_new(identity, "mayDelete", json_true());
 	if (error == NULL)
 		objects_add(&((struct object_call *)c->state)->objects, 'i', identity);
@@ -174,12 +182,14 @@ static json_t *update(struct jmap_call *c, const json_t *before, json_t *after)
 {
 	static const char *const mutable[] = { "name",          "replyTo",       "bcc",
 					       "textSignature", "htmlSignature", NULL };
-	const char *wrong = patch_difference(before, after, mutable);
+	json_t *wrong = json_object();
 
-	if (wrong == NULL)
-		wrong = mend(after);
-	return wrong != NULL ? set_property_error(property_rules, wrong)
-			     : take_room(c, before, after);
+	patch_differences(before, after, mutable, wrong);
+	(void)mend(after, wrong);
+	json_t *error = set_properties_error(property_rules, wrong);
+
+	json_decref(wrong);
+	return error != NULL ? error : take_room(c, before, after);
 }
 
 static json_t *destroy(struct jmap_call *c, const json_t *identity)

@@ -193,7 +193,7 @@ static bool is_address(const json_t *address)
 		(json_is_object(parameters) && json_object_size(parameters) == 0));
 }
 
-bool envelope_is_valid(const json_t *envelope)
+static bool envelope_is_valid(const json_t *envelope)
 {
 	const json_t *to = json_object_get(envelope, "rcptTo"), *one;
 	size_t i;
@@ -203,6 +203,20 @@ bool envelope_is_valid(const json_t *envelope)
 			return false;
 	return json_object_size(envelope) == 2 && json_is_array(to) &&
 	       is_address(json_object_get(envelope, "mailFrom"));
+}
+
+json_t *envelope_read(json_t *given, bool has_workarounds)
+{
+	json_t *envelope = json_copy(given), *misspelled = json_object_get(given, "mailfrom");
+
+	if (has_workarounds && misspelled != NULL && json_object_get(given, "mailFrom") == NULL) {
+		(void)json_object_set(envelope, "mailFrom", misspelled); /* aerc (rule B3) */
+		(void)json_object_del(envelope, "mailfrom");
+	}
+	if (envelope_is_valid(envelope))
+		return envelope;
+	json_decref(envelope);
+	return NULL;
 }
 
 const char *envelope_sender(const json_t *envelope)

@@ -22,8 +22,9 @@ struct outgoing {
 json_t *outgoing_read(struct span mail, const char *domain, struct outgoing *ret);
 void outgoing_free(struct outgoing *o);
 
-/* Has it the form of an Envelope? No SMTP extension is offered, so it has no parameters. */
-bool envelope_is_valid(const json_t *envelope);
+/* Returns a copy of a client's Envelope, or NULL if it is invalid. No SMTP extension is offered, so
+ * it has no parameters. `has_workarounds` is jmap.client-workarounds. */
+json_t *envelope_read(json_t *given, bool has_workarounds);
 /* The client's one, or if that is NULL the mail's, in *ret, with each recipient once. Returns NULL,
  * or a SetError about the recipients. */
 json_t *envelope_make(const json_t *given, const struct outgoing *mail, const char *identity,

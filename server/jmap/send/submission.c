@@ -26,6 +26,7 @@ struct submitting {
 	/* The one at hand. */
 	void *next;
 	json_t *submission;
+	json_t *envelope; /* the client's; NULL: it gave none */
 	struct jmap_blob blob;
 	bool is_draft;
 	struct kept_blob *stored;
@@ -246,7 +247,6 @@ static void on_mail(struct jmap_session *session, const struct buf *bytes)
 {
 	struct jmap_call *c = jmap_call_of(session);
 	struct submitting *s = c->state;
-	const json_t *given = json_object_get(json_object_iter_value(s->next), "envelope");
 	json_t *envelope = NULL;
 
 	if (bytes == NULL) {
@@ -262,8 +262,7 @@ static void on_mail(struct jmap_session *session, const struct buf *bytes)
 		sender_domain_of(front_config(c->dialog->client.front), c->account), &s->mail);
 
 	if (error == NULL)
-		error = envelope_make(json_is_object(given) ? given : NULL, &s->mail,
-				      identity_email(s), &envelope);
+		error = envelope_make(s->envelope, &s->mail, identity_email(s), &envelope);
 	(void)json_object_set_new(s->submission, "envelope", envelope);
 	if (error != NULL) {
 		refuse(c, error);
@@ -297,41 +296,43 @@ static void on_email(struct jmap_call *c, const Tm__ReadFrame *f)
 		blob_load(jmap_session_of_call(c), &s->blob, on_mail);
 }
 
-/* Returns the property that is wrong, or NULL. */
-static const char *take_given(struct jmap_call *c, json_t *given)
+/* Returns the SetError for invalid properties, or NULL. */
+static json_t *take_given(struct jmap_call *c, const json_t *given)
 {
+	static const char *const known[] = { "identityId", "emailId", "envelope", "undoStatus",
+					     NULL };
 	struct submitting *s = c->state;
 	const char *identity = text_of(given, "identityId"), *email = text_of(given, "emailId");
-	const char *name;
-	json_t *value;
+	json_t *envelope = json_object_get(given, "envelope"), *wrong = json_object();
 
 	if (identity == NULL || json_object_get(s->identities.all, set_id(c, identity)) == NULL)
-		return "identityId";
+		property_add(wrong, "identityId");
 	if (email == NULL || !jmap_read_email_id(set_id(c, email), &s->blob.mail))
-		return "emailId";
-	json_object_foreach (given, name, value) {
-		bool is_good =
-			strcmp(name, "envelope") == 0
-				? json_is_null(value) || envelope_is_valid(value)
-				: strcmp(name, "identityId") == 0 || strcmp(name, "emailId") == 0;
+		property_add(wrong, "emailId");
+	if (json_is_object(envelope))
+		s->envelope = envelope_read(envelope, jmap_has_workarounds(c));
+	if (s->envelope == NULL && envelope != NULL && !json_is_null(envelope))
+		property_add(wrong, "envelope");
+	/* Some programs say what they would like; it is final all the same. */
+	if (g_strcmp0(text_of(given, "undoStatus"), "canceled") == 0)
+		property_add(wrong, "undoStatus");
+	patch_differences(NULL, given, known, wrong);
+	json_t *error = set_properties_error(create_rules, wrong);
 
-		/* Some programs say what they would like; it is final all the same. */
-		if (!is_good && (strcmp(name, "undoStatus") != 0 ||
-				 g_strcmp0(json_string_value(value), "canceled") == 0))
-			return name;
-	}
-	s->submission = json_pack("{s:s,s:s}", "identityId", set_id(c, identity), "emailId",
-				  set_id(c, email));
-	return NULL;
+	json_decref(wrong);
+	if (error == NULL)
+		s->submission = json_pack("{s:s,s:s}", "identityId", set_id(c, identity), "emailId",
+					  set_id(c, email));
+	return error;
 }
 
 static void begin(struct jmap_call *c)
 {
 	struct submitting *s = c->state;
-	const char *wrong = take_given(c, json_object_iter_value(s->next));
+	json_t *error = take_given(c, json_object_iter_value(s->next));
 
-	if (wrong != NULL) {
-		refuse(c, set_property_error(create_rules, wrong));
+	if (error != NULL) {
+		refuse(c, error);
 	} else if (s->is_relay_down) {
 		refuse_for_now(c);
 	} else {
@@ -349,7 +350,8 @@ static void forget_one(struct submitting *s)
 	outgoing_free(&s->mail);
 	kept_blob_free(&s->stored);
 	json_decref(s->submission);
-	s->submission = NULL;
+	json_decref(s->envelope);
+	s->submission = s->envelope = NULL;
 }
 
 static void next(struct jmap_call *c)
@@ -379,16 +381,21 @@ static const struct property_rule update_rules[] = {
 static json_t *update(struct jmap_call *c, const json_t *before, json_t *after)
 {
 	static const char *const mutable[] = { "undoStatus", NULL };
-	const char *wrong = patch_difference(before, after, mutable);
 	const char *status = text_of(after, "undoStatus");
+	bool cancels = g_strcmp0(status, "canceled") == 0;
+	json_t *wrong = json_object();
 
 	note_email(c->state, before);
-	if (wrong == NULL && g_strcmp0(status, "canceled") == 0)
+	patch_differences(before, after, mutable, wrong);
+	if (!cancels && g_strcmp0(status, "final") != 0)
+		property_add(wrong, "undoStatus");
+	json_t *error = set_properties_error(update_rules, wrong);
+
+	json_decref(wrong);
+	if (error == NULL && cancels)
 		return set_error("cannotUnsend", "The message has already been sent, so "
 						 "'undoStatus' cannot be set to 'canceled'");
-	if (wrong == NULL && g_strcmp0(status, "final") != 0)
-		wrong = "undoStatus";
-	return wrong == NULL ? NULL : set_property_error(update_rules, wrong);
+	return error;
 }
 
 static json_t *destroy(struct jmap_call *c, const json_t *submission)

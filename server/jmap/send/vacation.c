@@ -22,9 +22,9 @@ static const struct property_rule property_rules[] = {
 	{ "isEnabled", "must be true or false" },
 	{ "fromDate", "must be null or a UTCDate such as 2024-05-01T12:00:00Z" },
 	{ "toDate", "must be null or a UTCDate such as 2024-05-01T12:00:00Z" },
-	{ "subject", "must be null or a string" },
-	{ "textBody", "must be null or a string" },
-	{ "htmlBody", "must be null or a string" },
+	{ "subject", "must be null or a string without NUL" },
+	{ "textBody", "must be null or a string without NUL" },
+	{ "htmlBody", "must be null or a string without NUL" },
 	{ NULL, "is unknown or read-only" },
 };
 
@@ -35,9 +35,12 @@ static const char *text_of(const json_t *vacation, const char *property)
 
 /* ---- what it looks like ---- */
 
-/* Give it what is missing. Returns the property that is wrong, or NULL. */
-static const char *mend(json_t *vacation)
+/* Give it what is missing. Adds invalid properties to the set `wrong`, which may be NULL, and
+ * returns whether there are none. */
+static bool mend(json_t *vacation, json_t *wrong)
 {
+	json_t *found = json_object();
+
 	for (size_t i = FIRST_MUTABLE; properties[i] != NULL; i++) {
 		const json_t *value = json_object_get(vacation, properties[i]);
 		int64_t date;
@@ -48,9 +51,12 @@ static const char *mend(json_t *vacation)
 		else if (i < FIRST_DATE   ? !json_is_boolean(value)
 			 : i < FIRST_TEXT ? !utc_date_read(value, &date)
 					  : !json_is_string(value))
-			return properties[i];
+			property_add(found, properties[i]);
 	}
-	return NULL;
+	bool is_valid = json_object_size(found) == 0;
+
+	(void)json_object_update_new(wrong, found);
+	return is_valid;
 }
 
 static void complete(struct objects *o, const json_t *listed)
@@ -58,10 +64,10 @@ static void complete(struct objects *o, const json_t *listed)
 	json_t *vacation = json_incref(json_object_get(o->all, SINGLETON));
 
 	(void)listed;
-	if (vacation == NULL || mend(vacation) != NULL) {
+	if (vacation == NULL || !mend(vacation, NULL)) {
 		json_decref(vacation);
 		vacation = json_pack("{s:s}", "id", SINGLETON);
-		(void)mend(vacation);
+		(void)mend(vacation, NULL);
 	}
 	(void)json_object_clear(o->all);
 	(void)json_object_set_new(o->all, SINGLETON, vacation);
@@ -154,13 +160,16 @@ static json_t *destroy(struct jmap_call *c, const json_t *vacation)
 
 static json_t *update(struct jmap_call *c, const json_t *before, json_t *after)
 {
-	const char *wrong = patch_difference(before, after, properties + FIRST_MUTABLE);
+	json_t *wrong = json_object();
 
 	(void)c;
-	if (wrong == NULL)
-		wrong = mend(after);
-	if (wrong != NULL)
-		return set_property_error(property_rules, wrong);
+	patch_differences(before, after, properties + FIRST_MUTABLE, wrong);
+	(void)mend(after, wrong);
+	json_t *error = set_properties_error(property_rules, wrong);
+
+	json_decref(wrong);
+	if (error != NULL)
+		return error;
 	return is_too_large(after)
 		       ? set_error(
 				 "tooLarge",
