@@ -89,6 +89,13 @@ def test_jmap_is_off_until_it_is_chosen(chosen, monkeypatch, options, typed, tol
     assert chosen(options, typed).startswith(told)
 
 
+def test_a_new_configuration_enables_the_client_workarounds(chosen, monkeypatch, tmp_path):
+    monkeypatch.setattr(jmap, "is_taken", lambda *_: False)
+    chosen("--jmap proxy")
+    config = Configuration(str(tmp_path / "tidemarkd.yaml"), binary())
+    assert config.value("jmap.client-workarounds") == "true"
+
+
 @pytest.mark.parametrize("way", ("https", "proxy"))
 def test_a_port_for_jmap_that_is_taken(chosen, tmp_path, way):
     with socket.create_server(("127.0.0.1", 0)) as other:

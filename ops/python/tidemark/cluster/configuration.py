@@ -3,18 +3,31 @@ or at `host`. It is spelt so that every version knows it, but for JMAP."""
 from __future__ import annotations
 
 import os
+import re
+import subprocess
 
 from tidemark.configuration import quoted
 
+WORKAROUNDS = "client-workarounds: true"
+WORKAROUNDS_PROTOCOL = 7  # of the first release that has this option
 
-def alone(data: str, tls: str, host: str, ports: dict[str, int]) -> str:
-    """`tls`: the folder with cert.pem and key.pem. `ports`: by service."""
+
+def knows_workarounds(binary: str) -> bool:
+    version = subprocess.run([binary, "--version"], capture_output=True, text=True, check=False)
+    protocol = re.search(r"protocol (\d+)", version.stdout)
+    return protocol is not None and int(protocol.group(1)) >= WORKAROUNDS_PROTOCOL
+
+
+def alone(data: str, tls: str, host: str, ports: dict[str, int], workarounds: bool) -> str:
+    """`tls`: the folder with cert.pem and key.pem. `ports`: by service. `workarounds`: the value of
+    jmap.client-workarounds."""
     lines = ["data: " + quoted(data)]
     lines += ['%s: {listen: "%s:%d"}' % (service, host, ports[service])
               for service in ("imap", "imaps", "lmtp", "admin")]
     if "jmap" in ports:
         secure = ', tls: "%s:%d"' % (host, ports["jmaps"]) if "jmaps" in ports else ""
-        lines.append('jmap: {listen: "%s:%d"%s}' % (host, ports["jmap"], secure))
+        more = secure + (", " + WORKAROUNDS if workarounds else "")
+        lines.append('jmap: {listen: "%s:%d"%s}' % (host, ports["jmap"], more))
     return "\n".join([*lines, "tls: {certificates: [{certificate: %s, key: %s}]}" % (
         quoted(tls + "/cert.pem"), quoted(tls + "/key.pem")),
         "auth: {plaintext_on_loopback: true}"]) + "\n"

@@ -3,7 +3,7 @@
     cluster         what it was made with: uuid, base port, members of etcd, partitions, nodes,
                     binary
     created         once the rows in etcd and the nodes' identities are there
-    jmap            if its nodes serve JMAP
+    jmap            if its nodes serve JMAP; not empty if they enable jmap.client-workarounds
     net             see net.py
     key             the cluster key: one or two lines "GENERATION 64-HEX-DIGITS"
     cert.pem        and key.pem, for IMAP
@@ -76,6 +76,9 @@ class Place:
 
     def has_jmap(self) -> bool:
         return os.path.exists(self.file("jmap"))
+
+    def has_jmap_workarounds(self) -> bool:
+        return self.has_jmap() and os.path.getsize(self.file("jmap")) > 0
 
     def ports(self, node: int) -> dict[str, int]:
         """By service. Bulk and heartbeats have the two behind control."""

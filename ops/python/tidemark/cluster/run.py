@@ -13,7 +13,8 @@ from typing import NoReturn, Optional
 
 from tidemark import certificates, programs
 from tidemark.admin import Admin
-from tidemark.cluster.configuration import alone
+from tidemark.cluster.configuration import WORKAROUNDS, alone, knows_workarounds
+from tidemark.configuration import Configuration
 from tidemark.first_accounts import DEMO, Account, account, put_account
 from tidemark.messages import Trouble, command_of, complain, print_json, run, say
 from tidemark.options import Kinds, parse, port, text
@@ -79,8 +80,15 @@ class Server:
 
     # ---- its start ----
 
+    def wants_workarounds(self) -> bool:
+        """A server that has served JMAP without jmap.client-workarounds continues to do so."""
+        before = Configuration(self.config, self.binary)
+        is_off = before.has("jmap") and WORKAROUNDS not in before.text()
+        return "jmap" in self.said.ports and not is_off and knows_workarounds(self.binary)
+
     def write_config(self) -> None:
-        config = alone(self.file("mail"), self.data, "127.0.0.1", self.said.ports)
+        config = alone(self.file("mail"), self.data, "127.0.0.1", self.said.ports,
+                       self.wants_workarounds())
         with open(self.config, "w", encoding="utf-8") as f:
             f.write(config + self.sieve_config())
 

@@ -66,8 +66,8 @@ def choose(config: Configuration, said: Said) -> None:
     if said.jmap == "proxy" and is_taken("127.0.0.1", port):
         raise Trouble("port %d is in use by another program; choose another port with --jmap-port" %
                       port)
-    said.jmap_lines = ('jmap: {tls: "*:%d"}\n' if said.jmap == "https" else
-                       'jmap: {listen: "127.0.0.1:%d"}\n') % port
+    address = ('tls: "*:%d"' if said.jmap == "https" else 'listen: "127.0.0.1:%d"') % port
+    said.jmap_lines = "jmap: {%s, client-workarounds: true}\n" % address
 
 
 def configure(config: Configuration, said: Said) -> bool:
