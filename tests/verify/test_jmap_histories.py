@@ -270,6 +270,24 @@ def a_mail_is_created_twice(b):
     b.add("get", (1, 2), type="Email", state="s", got={"other": [2, "T", ["A"], []]})
 
 
+# --- concurrent updates
+
+def duel(b, keywords):
+    b.add("duel", (1, 2), before={"keywords": {"old": True}}, after={"keywords": keywords},
+          patches=[{"keywords": {"red": True}}, {"keywords/blue": True, "keywords/old": None}])
+
+
+@breaks()
+def concurrent_updates_take_effect_in_either_order(b):
+    duel(b, {"red": True})
+    duel(b, {"red": True, "blue": True})
+
+
+@breaks("set-not-atomic")
+def concurrent_updates_are_mixed(b):
+    duel(b, {"blue": True})
+
+
 # --- all of them
 
 @pytest.mark.parametrize("name", sorted(CASES))

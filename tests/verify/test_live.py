@@ -72,6 +72,7 @@ def test_jmap_beside_imap(server, tmp_path):
     code, v, err = verdict(start(*account(server.ports["imap"]), *jmap(server), "--only", "jmap",
                                  "--seconds", 3, "--strict", "--history", tmp_path / "history"))
     assert code == 0 and v["notes"]["caches of JMAP that were compared with IMAP"] >= 4, err
+    assert v["notes"]["pairs of concurrent JMAP updates that were compared with both orders"] > 0
     assert verdict(start("--check", tmp_path / "history"))[1]["notes"] == v["notes"]
 
 

@@ -1,6 +1,6 @@
 """check.py: all checks of one history."""
-from . import (check_back, check_boxes, check_caches, check_emails, check_keys, check_replicas,
-               check_rights, check_states)
+from . import (check_back, check_boxes, check_caches, check_duels, check_emails, check_keys,
+               check_replicas, check_rights, check_states)
 from .history import UNKNOWN
 from .rules import Findings
 
@@ -24,6 +24,7 @@ def check(head, ops):
     of_jmap = [op for op in ops if op["w"] == "jmap"]
     check_caches.caches(of_jmap, findings)
     check_emails.emails(of_jmap, findings)
+    check_duels.duels(of_jmap, findings)
     check_states.states(of_jmap, strict, findings)
     check_back.backwards(ops, head.get("capabilities", ()), strict, findings)
     return findings

@@ -105,6 +105,8 @@ RULES = {
                              "state that reappears indicates a stale read"),
     "set-lost": ("MUST", "RFC 8620 5.3: updated and destroyed name what was successfully done; "
                  "3.6.2: after an error the state MUST NOT have changed"),
+    "set-not-atomic": ("MUST", "RFC 8620 5.3: each update is an atomic unit, so concurrent updates "
+                       "must have the result of some order of them"),
     "email-lost": ("MUST", "RFC 8621 4.1.1: an Email MUST belong to one or more Mailboxes at all "
                    "times, until it is destroyed"),
     "email-from-nowhere": ("MUST", "RFC 8620 5.3: each successful creation makes one record, and a "

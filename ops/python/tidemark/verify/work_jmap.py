@@ -19,6 +19,7 @@ from typing import Any, Optional
 from tidemark.imap import Lost
 
 from .jmap_cache import LISTS, TYPES, Cache, Scope
+from .jmap_duels import Duelist
 from .jmap_wire import JmapClient, JmapTarget, Json
 from .jmap_writers import BOXES, ImapWriter, JmapWriter, Racer, Stage, box_of
 from .wire import flags_text, quote
@@ -215,5 +216,6 @@ def make_clients(by_imap: Run, by_jmap: Run, stage: Stage, n: int) -> tuple[list
     return [*(ImapWriter(by_imap, k, stage) for k in writers),
             *(JmapWriter(by_jmap, k, stage) for k in writers),
             *(Racer(by_jmap, k, stage, start) for k in range(RACERS)),
+            Duelist(by_jmap, stage),
             *(Follower(by_jmap, k, stage.scope, rounds) for k in range(n))], Judge(
                 by_imap, by_jmap, stage, rounds)
