@@ -7,6 +7,7 @@
 #include "storage/base/logfmt.h"
 #include "storage/base/loop.h"
 #include "storage/base/mem.h"
+#include "storage/base/time_units.h"
 #include "storage/base/workpool.h"
 #include "storage/change/upload_table.h"
 #include "storage/kv/room.h"
@@ -20,7 +21,6 @@
 enum {
 	RECORDS_MAX = JANITOR_PURGES_MAX + 2 + JANITOR_HISTORIES_MAX,
 	SPREAD = 64,
-	DAY_SECONDS = 24 * 3600,
 };
 
 struct purge {

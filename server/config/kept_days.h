@@ -3,6 +3,7 @@
 #define SERVER_CONFIG_KEPT_DAYS_H
 
 #include "server/config/config.h"
+#include "storage/base/time_units.h"
 
 #include <stdint.h>
 
@@ -18,10 +19,9 @@ static inline bool retention_is_too_short(uint64_t ms)
  * longest one, which deletes nothing. Unlike 0, it leaves the folder for deleted mail enabled. */
 static inline uint32_t retention_days(uint64_t ms)
 {
-	const uint64_t day_ms = UINT64_C(86400) * 1000;
-
-	return retention_is_too_short(ms) ? RETENTION_MAX_DAYS
-					  : (uint32_t)((ms + day_ms - 1) / day_ms);
+	return retention_is_too_short(ms)
+		       ? RETENTION_MAX_DAYS
+		       : (uint32_t)((ms + DAY_MILLISECONDS - 1) / DAY_MILLISECONDS);
 }
 
 /* In days; 0: there is no mailbox for it. `own`: as the account has it in its AccountRow. */

@@ -6,12 +6,11 @@
 #include "storage/base/clock.h"
 #include "storage/base/limits.h"
 #include "storage/base/metrics.h"
+#include "storage/base/time_units.h"
 
 #include <glib.h>
 #include <pthread.h>
 #include <string.h>
-
-enum { DAY_SECONDS = 86400 };
 
 struct row {
 	struct meter meter; /* first */

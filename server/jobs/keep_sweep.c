@@ -6,13 +6,12 @@
 #include "storage/base/entry_name.h"
 #include "storage/base/flag_bits.h"
 #include "storage/base/limits.h"
+#include "storage/base/time_units.h"
 #include "storage/base/uidset.h"
 #include "storage/query/search_program.h"
 
 #include <string.h>
 #include <time.h>
-
-enum { DAY_SECONDS = 86400 };
 
 struct rule {
 	uint64_t mailbox;

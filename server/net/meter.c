@@ -3,10 +3,9 @@
 #include "storage/base/limits.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/metrics.h"
+#include "storage/base/time_units.h"
 
 #include <stddef.h>
-
-enum { DAY_MILLISECONDS = 86400 * 1000 };
 
 static uint64_t get(const _Atomic uint64_t *a)
 {

@@ -2,6 +2,7 @@
  * an op of these is the last of its account in a batch, so it sees all that came before. */
 #include "storage/base/entry_name.h"
 #include "storage/base/special_use.h"
+#include "storage/base/time_units.h"
 #include "storage/change/evaluate_parts.h"
 #include "storage/change/kept.h"
 #include "storage/change/own.h"
@@ -10,8 +11,6 @@
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
-
-enum { DAY_SECONDS = 86400 };
 
 /* How many a mailbox has, and what those of the account weigh. */
 struct weights {

@@ -1,9 +1,8 @@
 #include "storage/change/number.h"
 
 #include "storage/base/limits.h"
+#include "storage/base/time_units.h"
 #include "storage/change/kept.h"
-
-enum { DAY_SECONDS = 24 * 60 * 60 };
 
 uint64_t number_give(const struct account *a, struct mailbox_counters *c, bool apart)
 {

@@ -1,8 +1,9 @@
 #include "storage/mail/date.h"
 
 #include "storage/base/err.h"
+#include "storage/base/time_units.h"
 
-enum { DAY_SECONDS = 24 * 3600, ZONE_MAX_MINUTES = 1439 };
+enum { ZONE_MAX_MINUTES = 1439 };
 
 static const char months[] = "jan feb mar apr may jun jul aug sep oct nov dec ";
 

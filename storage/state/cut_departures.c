@@ -4,10 +4,11 @@
 #include "storage/base/err.h"
 #include "storage/base/flag_bits.h"
 #include "storage/base/limits.h"
+#include "storage/base/time_units.h"
 #include "storage/state/cut_private.h"
 #include "storage/state/departures.h"
 
-enum { ROW_OVERHEAD_BYTES = 40, DAY_SECONDS = 24 * 60 * 60 };
+enum { ROW_OVERHEAD_BYTES = 40 };
 
 static struct span key_of(struct key *k, const struct cut *c, uint64_t account, uint64_t number)
 {
