@@ -48,7 +48,8 @@ enum feature {
 	FEATURE_REPAIR = 7,     /* nodes fetch intact copies of damaged data from each other */
 	FEATURE_ERASURE = 7,    /* deleted data is erased from all files by a deadline */
 	FEATURE_UPLOADS = 7,    /* uploads have a quota and can be deleted early */
-	FEATURE_SET_BY = 7,     /* an account records who has set each restriction */
+	FEATURE_SET_BY = 7,     /* an account records who has set its networks */
+	FEATURE_OVERFLOW = 7,   /* a full recovery folder purges nothing */
 	FEATURE_ATOMIC_SET = 7, /* the leader evaluates a whole JMAP update */
 	FEATURE_CAUSES = 7,     /* the history records the cause of each event */
 	FEATURE_HASHES = 7,     /* CRAM-MD5 password hashes, and those of Python's Passlib */

@@ -2,6 +2,7 @@
 
 #include "storage/base/right_bits.h"
 #include "storage/change/evaluate_parts.h"
+#include "storage/change/kept.h"
 #include "storage/log/added.h"
 
 static void set_result(struct evaluation *e, const struct mailbox *m,
@@ -67,6 +68,7 @@ const Tm__MessagesAdded *eval_arrive(struct evaluation *e, const struct arrival 
 	}
 	c.bytes += a->notes->bytes;
 	usage.bytes += a->notes->bytes;
+	kept_note_arrival(e, a->mailbox, &c);
 	c.uidnext = added_uid(added, a->count - 1) + 1;
 	usage.messages += a->count;
 	added->n_new_names = a->names->new_count;

@@ -188,6 +188,7 @@ static Tm__MessagesCopied *make_record(struct copy *c, Tm__KeywordName **new_nam
 		     c->counters.bytes - mailbox_now(c->target)->counters.bytes);
 	c->counters.bytes += c->notes.bytes;
 	c->usage.bytes += mailbox_is_kept(c->target) ? 0 : c->notes.bytes;
+	kept_note_arrival(e, c->target, &c->counters);
 	c->counters.uidnext += (uint32_t)uidset_size(&c->uids);
 	x->modseq = eval_next_modseq(e, c->account, &c->counters);
 	x->came = eval_knows(e, FEATURE_NUMBER) ? number_by_mailbox(&c->counters) : 0;
@@ -337,7 +338,8 @@ static enum evaluated copy_all(struct copy *c)
 			"Too many messages for one command while the cluster is being upgraded");
 	if (mailbox_now(c->target)->counters.uidnext > UINT32_MAX - COPY_MESSAGES_MAX)
 		return evaluated(e, TM__OUTCOME__LIMIT, "The mailbox has no UIDs left");
-	bool keeps = c->op->move && mailbox_is_exempt(c->target); /* KM6 */
+	bool keeps = c->op->move &&
+		     (mailbox_is_exempt(c->target) || kept_is_full(e, c->account)); /* KM6, KM7 */
 	enum evaluated rc = keeps ? eval_prepare_keep(e, c->source, &c->uids, bytes) : EVALUATED;
 
 	if (rc != EVALUATED)
@@ -395,7 +397,7 @@ enum evaluated evaluate_copy(struct evaluation *e, const Tm__Copy *op)
 
 /* ---- what is expunged, and kept (kept.h) ---- */
 
-/* It holds no more than the account's mail may: the oldest go. */
+/* Purges the oldest messages of a full recovery folder, as nodes before FEATURE_OVERFLOW do. */
 static void make_room(const struct copy *c)
 {
 	uint64_t most = bytes_allowed(c);
@@ -434,7 +436,8 @@ static void keep_all(struct copy *c)
 		c->uids = newest;
 	}
 	eval_touch_account(c->e, c->account, false);
-	make_room(c);
+	if (!eval_knows(c->e, FEATURE_OVERFLOW))
+		make_room(c);
 	if (!map_keywords(c, &new_names, &new_count)) {
 		c->rights &= ~(unsigned)RIGHT_WRITE;
 		(void)map_keywords(c, &new_names, &new_count);
@@ -457,7 +460,7 @@ static struct copy recovery_copy(struct evaluation *e, struct mailbox *from,
 		return c;
 	c.from = own_find(from->own, e->reader);
 	uidset_copy(&c.uids, uids);
-	kept_select(from, e->now, &c.uids);
+	kept_select(e, from, &c.uids);
 	return c;
 }
 

@@ -225,7 +225,7 @@ static struct uidset messages_to_keep(const struct evaluation *e, const struct m
 	struct uidset all = { 0 };
 
 	pages_uids(mailbox_now(m), 1, &all);
-	kept_select(m, e->now, &all);
+	kept_select(e, m, &all);
 	return all;
 }
 

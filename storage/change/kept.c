@@ -2,6 +2,7 @@
 
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
+#include "storage/change/evaluate_parts.h"
 #include "storage/change/rights.h"
 
 /* Of those who may read there. */
@@ -42,7 +43,8 @@ void kept_note_copies(const struct account *a, const Tm__MessagesCopied *r)
 	const struct mailbox *to = account_mailbox(a, (mailbox_id){ r->target });
 	struct uidset uids = { 0 };
 
-	if (!is_enabled(a) || !is_ordinary(from) || !is_ordinary(to))
+	if (!is_enabled(a) || !is_ordinary(from) || !is_ordinary(to) ||
+	    r->counters->overflow_uid != 0)
 		return;
 	if (r->savedate >= from->copied_since + KEPT_COPIED_SECONDS) {
 		uidset_clear(&from->copied);
@@ -64,14 +66,36 @@ static uint32_t first_exempt_uid(const struct mailbox *m)
 	return uid == 0 ? 1 : uid;
 }
 
-void kept_select(const struct mailbox *from, int64_t now, struct uidset *uids)
+bool kept_is_full(const struct evaluation *e, const struct account *a)
 {
+	if (!is_enabled(a) || !eval_knows(e, FEATURE_OVERFLOW))
+		return false;
+	uint64_t limit = quota_in_force(&a->quota, e->presets).limit[QUOTA_BYTES];
+
+	return limit != QUOTA_NONE && mailbox_now(a->kept)->counters.bytes >= limit;
+}
+
+void kept_note_arrival(const struct evaluation *e, const struct mailbox *m,
+		       struct mailbox_counters *counters)
+{
+	if (mailbox_is_kept(m) || !kept_is_full(e, m->account))
+		counters->overflow_uid = 0;
+	else if (counters->overflow_uid == 0)
+		counters->overflow_uid = counters->uidnext;
+}
+
+void kept_select(const struct evaluation *e, const struct mailbox *from, struct uidset *uids)
+{
+	uint32_t overflow_uid = mailbox_now(from)->counters.overflow_uid;
+
 	if (!is_enabled(from->account)) {
 		uidset_clear(uids);
 		return;
 	}
 	if (mailbox_is_exempt(from))
 		uidset_remove_range(uids, first_exempt_uid(from), UINT32_MAX);
-	if (from->copied.count > 0 && now < from->copied_since + 2 * KEPT_COPIED_SECONDS)
+	if (overflow_uid != 0 && kept_is_full(e, from->account))
+		uidset_remove_range(uids, overflow_uid, UINT32_MAX);
+	if (from->copied.count > 0 && e->now < from->copied_since + 2 * KEPT_COPIED_SECONDS)
 		uidset_subtract(uids, &from->copied);
 }

@@ -6,7 +6,8 @@
  *   KM1  A message is expunged and kept in one log entry, as by a MOVE, so no crash loses it.
  *   KM2  Everybody may read there, and take messages out by MOVE or COPY. Only the server itself
  *        puts some in, or expunges them.
- *   KM3  Nothing there counts for a quota; but it holds no more than the quota allows elsewhere.
+ *   KM3  Nothing there counts for a quota. It is full when it holds as much as the quota allows
+ *        elsewhere (KM7).
  *   KM4  What has been copied to another mailbox just before is not kept: that is how programs
  *        without MOVE move mail. Its copy will be. Drafts and spam are not kept either (KM6).
  *   KM5  If the configuration wants none any more, the mailbox stays for KEPT_LEFT_SECONDS. So a
@@ -15,6 +16,11 @@
  *        copy. A MOVE to Drafts, to Junk or to another account keeps a copy, even if its source is
  *        this mailbox. Messages that were in a mailbox before it got one of these special uses are
  *        kept when they are expunged (ENTRY_RULE_CHANGE).
+ *   KM7  A full folder purges nothing, because a client could then destroy mail by flooding it.
+ *        Instead, messages that arrive in the account while it is full are not kept for as long as
+ *        it is full (CountersRow.overflow_uid). As in KM6, a MOVE then keeps a copy, and a COPY
+ *        does not count for KM4. The older messages fit the quota, so the folder stays below twice
+ *        that. Before FEATURE_OVERFLOW, a full folder purges its oldest messages.
  *
  * An account without such a mailbox pays one comparison for an EXPUNGE.
  * Thread: the partition's loop. */
@@ -24,6 +30,8 @@
 #include "proto/record.pb-c.h"
 #include "storage/base/right_bits.h"
 #include "storage/change/account.h"
+
+struct evaluation;
 
 static inline bool mailbox_is_kept(const struct mailbox *m)
 {
@@ -47,6 +55,11 @@ uint64_t kept_left_out(const struct account *a);
 /* Copies were committed: their sources need not be kept for a while. */
 void kept_note_copies(const struct account *a, const Tm__MessagesCopied *r);
 /* Reduces `uids`, which are about to leave `from`, to the messages that must be kept. */
-void kept_select(const struct mailbox *from, int64_t now, struct uidset *uids);
+void kept_select(const struct evaluation *e, const struct mailbox *from, struct uidset *uids);
+/* Returns whether messages that arrive in the account now are exempt under KM7. */
+bool kept_is_full(const struct evaluation *e, const struct account *a);
+/* Messages are about to arrive in `m`. Updates its new counters, before their uidnext rises. */
+void kept_note_arrival(const struct evaluation *e, const struct mailbox *m,
+		       struct mailbox_counters *counters);
 
 #endif

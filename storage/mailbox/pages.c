@@ -34,6 +34,7 @@ struct mailbox_counters counters_of_row(const Tm__CountersRow *row)
 		.seen_chosen = row->seen_chosen,
 		.apart = row->apart,
 		.mine = row->mine,
+		.overflow_uid = row->overflow_uid,
 	};
 }
 
@@ -57,6 +58,7 @@ void counters_to_row(const struct mailbox_counters *c, Tm__CountersRow *row)
 	row->seen_chosen = c->seen_chosen;
 	row->apart = c->apart;
 	row->mine = c->mine;
+	row->overflow_uid = c->overflow_uid;
 }
 
 /* ---- life ---- */

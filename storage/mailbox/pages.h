@@ -56,7 +56,8 @@ struct mailbox_counters {
 	uint32_t vanished_rows;
 	uint32_t recent_from;
 	uint32_t keywords_version;
-	uint64_t given; /* the next six: see CountersRow */
+	uint32_t overflow_uid; /* this and the following: see CountersRow */
+	uint64_t given;
 	uint64_t floor;
 	bool own_seen;
 	bool seen_chosen;

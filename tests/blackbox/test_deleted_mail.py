@@ -149,9 +149,9 @@ def test_the_quota_counts_it_once(admin, connect, keeping):
         assert used() == before
     c.okay("SELECT " + FOLDER)
     sizes = [r["RFC822.SIZE"] for r in c.okay("FETCH 1:* RFC822.SIZE").by_number().values()]
-    assert 60000 < sum(sizes) <= 100 * 1024  # the oldest went
-    c.okay("UID MOVE 1:* INBOX")
-    assert used()[0] == sum(sizes)
+    assert 100 * 1024 < sum(sizes) < 200 * 1024  # it was full after two turns
+    c.okay("MOVE 1:2 INBOX")
+    assert used()[0] == sum(sizes[:2])
 
 
 def test_other_sessions_follow_it(connect, admin, account):
@@ -328,6 +328,53 @@ def test_a_move_out_of_a_full_recovery_folder_purges_nothing(thief):
     thief.okay("SELECT " + FOLDER)
     thief.okay("MOVE 3 Junk")
     assert subjects(thief) == ["deleted", "large", "live"]
+
+
+def flood(c, turns):
+    c.okay("CREATE Flood")
+    for _ in range(turns):
+        c.okay("APPEND Flood ", imapc.Lit(simple_mail("flood", body="x" * 60000), plus=True))
+        delete(c, "Flood")
+
+
+@pytest.mark.parametrize("commands", [
+    [], ["MOVE 1:* Flood"], ["COPY 1:* Flood"], ["RENAME INBOX Flood/Old"],
+    ["SELECT " + FOLDER, "MOVE 1 Flood"]], ids=["delete", "move", "copy", "rename", "recover"])
+def test_a_flood_destroys_no_older_mail(thief, commands):
+    flood(thief, 5)
+    for command in ["SELECT INBOX", *commands]:
+        thief.okay(command)
+    for name in sorted(set(names(thief)) - {"Deleted mail"}):
+        put(thief, "flood", mailbox=name)
+        delete(thief, name)
+    assert subjects(thief) == ["deleted", "flood", "flood", "live"]
+
+
+def test_a_folder_with_room_keeps_new_mail_again(thief, admin, account):
+    flood(thief, 2)
+    put(thief, "while full")
+    admin.checked("PUT", "/accounts/%s/quota" % account.name, {"storage": 200 * 1024})
+    put(thief, "later")
+    delete(thief)
+    assert subjects(thief) == ["deleted", "flood", "flood", "later", "live", "while full"]
+
+
+@pytest.mark.slow
+def test_a_full_folder_stays_bounded_across_a_restart():
+    with server_that_keeps(0, "keep-deleted: 14d") as s:
+        s.admin.add("joe", "pw")
+        s.admin.checked("PUT", "/accounts/joe/keep-deleted", {"days": 14})
+        s.admin.checked("PUT", "/accounts/joe/quota", {"storage": 100 * 1024})
+        with imapc.Client(s.host, s.ports["imap"]) as c:
+            c.login("joe", "pw")
+            put(c, "old")
+            flood(c, 2)
+            put(c, "while full")
+        assert s.stop() == 0
+        with imapc.Client(s.start().host, s.ports["imap"]) as c:
+            c.login("joe", "pw")
+            delete(c)
+            assert subjects(c) == ["flood", "flood", "old"]
 
 
 @pytest.mark.slow
