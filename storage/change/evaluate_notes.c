@@ -1,6 +1,7 @@
 /* evaluate_notes.c: what becomes of annotations of messages; see noting.h. All values that an op
  * sets in one message are counted together. */
 #include "storage/change/evaluate_parts.h"
+#include "storage/change/kept.h"
 #include "storage/change/noting.h"
 #include "storage/change/rights.h"
 
@@ -10,6 +11,9 @@
 enum {
 	UID_BOUND_BYTES = 12,   /* one more uid in a set */
 	ENTRY_BOUND_BYTES = 64, /* an entry without name and value */
+
+	GUEST_QUOTA_DIVISOR = 100,  /* guests can annotate a mailbox up to this part of the quota */
+	OWNER_RESERVE_DIVISOR = 10, /* and cannot use this last part of the quota */
 };
 
 static struct span value_of(const Tm__NoteValue *v)
@@ -94,7 +98,9 @@ static bool may_set(struct evaluation *e, const struct mailbox *m, Tm__NoteValue
 			(void)evaluated(e, TM__OUTCOME__CANNOT, "Invalid annotation");
 			return false;
 		}
-		needs |= values[i]->shared ? RIGHT_NOTE : 0u;
+		/* No client has this right in the recovery folder, which is outside the quota. */
+		if (values[i]->shared || (mailbox_is_kept(m) && !values[i]->remove))
+			needs |= RIGHT_NOTE;
 	}
 	return count == 0 || eval_may(e, m, needs);
 }
@@ -271,9 +277,24 @@ struct note_effect noting_look(struct noting *n, uint32_t uid)
 	return effect;
 }
 
+/* Returns the storage quota if the caller is a guest who cannot use it up by adding messages, and
+ * must not do so with annotations. Otherwise returns QUOTA_NONE. */
+static uint64_t protected_quota(const struct evaluation *e, const struct mailbox *m)
+{
+	if (!asker_is_guest(e->op->asker) || (eval_rights(e, m) & RIGHT_INSERT) != 0)
+		return QUOTA_NONE;
+	return quota_in_force(&m->account->quota, e->presets).limit[QUOTA_BYTES];
+}
+
 static bool mailbox_has_room(struct evaluation *e, const struct mailbox *m, uint64_t more)
 {
-	if (mailbox_now(m)->notes.bytes + more <= NOTES_MAILBOX_MAX_BYTES)
+	/* The second half of the limit is reserved for the owner. */
+	uint64_t most = NOTES_MAILBOX_MAX_BYTES / (asker_is_guest(e->op->asker) ? 2u : 1u);
+	uint64_t quota = protected_quota(e, m);
+
+	if (quota != QUOTA_NONE && quota / GUEST_QUOTA_DIVISOR < most)
+		most = quota / GUEST_QUOTA_DIVISOR;
+	if (mailbox_now(m)->notes.bytes + more <= most)
 		return true;
 	(void)evaluated(e, TM__OUTCOME__TOO_MANY_NOTES, "Too many annotations in this mailbox");
 	return false;
@@ -282,7 +303,10 @@ static bool mailbox_has_room(struct evaluation *e, const struct mailbox *m, uint
 bool noting_fits(const struct noting *n)
 {
 	struct quota more = { { [QUOTA_BYTES] = n->more - n->less } };
+	uint64_t quota = protected_quota(n->e, n->mailbox);
 
+	if (quota != QUOTA_NONE)
+		more.limit[QUOTA_BYTES] += quota / OWNER_RESERVE_DIVISOR;
 	if (n->too_many) {
 		(void)evaluated(n->e, TM__OUTCOME__TOO_MANY_NOTES,
 				"Too many annotations of a message");

@@ -805,3 +805,22 @@ def test_data_of_the_version_before_take_annotations(tmp_path):
         assert notes(c) == {"/comment": "x"}
     finally:
         s.remove()
+
+
+@pytest.mark.tidemark_only
+def test_a_guest_cannot_use_up_the_quota(connect, admin, new_account, fill):
+    def annotate(session, name):
+        return session.cmd('STORE 1 ANNOTATION (/%s (value.priv "%s"))' % (name, "x" * 4000))
+
+    owner, reader = new_account(), new_account()
+    admin.checked("PUT", "/accounts/%s/quota" % owner.name, {"storage": 1000 * 1024})
+    c = connect(owner)
+    fill(c)
+    c.okay("SETACL INBOX %s lr" % reader.name)
+    guest = connect(reader, select="Other Users/%s/INBOX" % owner.name)
+    assert [annotate(guest, name).status for name in "abc"] == ["OK", "OK", "NO"]
+    guest.okay("STORE 1 ANNOTATION (/b (value.priv NIL))")
+    fill(c, mails=[b"Subject: large\r\n\r\n" + b"x" * (900 * 1024)])
+    assert annotate(guest, "b").code == "OVERQUOTA"
+    c.select()
+    assert annotate(c, "mine").ok

@@ -377,6 +377,12 @@ def test_a_full_folder_stays_bounded_across_a_restart():
             assert subjects(c) == ["flood", "flood", "old"]
 
 
+def test_annotations_there_are_refused(thief):
+    """The folder is outside the quota, so an expunge would not give their space back."""
+    thief.okay("SELECT " + FOLDER)
+    assert thief.cmd('STORE 1 ANNOTATION (/comment (value.priv "x"))').code == "NOPERM"
+
+
 @pytest.mark.slow
 def test_a_folder_with_more_mail_than_can_be_kept_is_not_deleted(connect, keeping):
     c = connect(keeping)
