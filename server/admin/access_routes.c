@@ -69,7 +69,8 @@ static void send_change(struct pending *p, enum admin_right right, const json_t 
 	for (size_t i = 0; i < count; i++)
 		c->networks[c->n_networks++] = arena_strdup(
 			arena, span_str(json_string_value(json_array_get(networks, i))));
-	restrictions_change(p, right, c);
+	p->change = "who may log in to an account changed";
+	restrictions_change(p, right, c, pending_changed);
 }
 
 void access_route(struct account_routes *a, struct request *r, const char *method, struct span name)

@@ -20,6 +20,7 @@
 #include "storage/base/idna.h"
 #include "storage/base/limits.h"
 #include "storage/base/logfmt.h"
+#include "storage/change/account.h"
 
 #include <glib.h>
 #include <jansson.h>
@@ -203,7 +204,8 @@ static json_t *import_secret(const struct pending *p, const Tm__AccountRow *row)
 {
 	struct buf secret = { 0 };
 
-	auth_allow_import(p->accounts->auth, span_str(p->name), (account_id){ row->id }, &secret);
+	auth_allow_import(p->accounts->auth, span_str(p->name), (account_id){ row->id },
+			  account_credentials(row), &secret);
 	log_info("import allowed", LOG_STR("account", p->name));
 	json_t *j = json_pack("{s:s%}", "secret", secret.at, secret.bytes);
 	buf_free(&secret);

@@ -31,6 +31,7 @@
 #ifndef SERVER_ADMIN_ADMIN_H
 #define SERVER_ADMIN_ADMIN_H
 
+#include "server/auth/administrators.h"
 #include "server/auth/auth.h"
 #include "storage/base/buf.h"
 #include "storage/base/loop.h"
@@ -73,6 +74,7 @@ struct admin_options {
 	unsigned partitions;           /* in which there may be accounts */
 	unsigned names; /* enum name_style, of accounts that have none of their own */
 	struct auth *auth;
+	struct administrators *administrators; /* auth.administrators; may be NULL */
 	struct metrics *metrics;
 	uint32_t node;             /* this one's number */
 	struct activity *activity; /* server/front/activity.h */

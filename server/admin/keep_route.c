@@ -4,6 +4,7 @@
 
 #include "server/admin/pending.h"
 #include "server/admin/request.h"
+#include "server/admin/restrictions.h"
 #include "server/config/kept_days.h"
 #include "server/front/front.h"
 #include "server/jobs/kept_sweep.h"
@@ -62,14 +63,13 @@ static void put_days(struct account_routes *a, struct request *r, struct span na
 			      "deleted mail, and null uses the configured default");
 	if (p == NULL)
 		return;
-	Tm__ChangeAccount *c = ask_op(p->ask, p->name, TM__OP__WHAT_CHANGE_ACCOUNT)->change_account;
+	Tm__ChangeAccount change = TM__CHANGE_ACCOUNT__INIT;
 
-	c->set_keep_deleted = true;
-	c->keep_deleted = days;
+	change.set_keep_deleted = true;
+	change.keep_deleted = days;
 	p->days = days;
 	p->change = "how long deleted mail can be found changed";
-	ask_needs(p->ask, FEATURE_KEPT);
-	ask_send_op(p->ask, on_set, p);
+	restrictions_change(p, r->user.right, &change, on_set);
 }
 
 void keep_route(struct account_routes *a, struct request *r, const char *method, struct span name)

@@ -54,7 +54,7 @@ static const struct operation {
 	  "Block an account, or restrict its logins to certain networks (192.0.2.0/24). `blocked` "
 	  "is a one-line reason that is shown to clients that try to log in. Setting `blocked` to "
 	  "null and `networks` to [] removes the restrictions. Omitted keys are left unchanged. A "
-	  "domain token cannot change the operator's block or an existing list of networks, and a "
+	  "domain token cannot change the operator's block or list of networks, and a "
 	  "note is appended to its reason.",
 	  "blocked:string? networks:[string]", 204, NULL, "404 409 503" },
 	{ "/accounts/{name}/addresses", "GET",

@@ -1,6 +1,8 @@
 #include "server/admin/pending.h"
 
 #include "server/auth/account_name.h"
+#include "server/auth/administrators.h"
+#include "server/auth/auth.h"
 #include "server/auth/stored_name.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/mem.h"
@@ -68,6 +70,14 @@ static struct pending *wait_with(struct account_routes *a, struct request *r, st
 	return p;
 }
 
+/* These accounts have power over all domains. A domain token that could set their passwords, or
+ * create them, would gain that power. */
+static bool is_privileged(const struct account_routes *a, const char *name)
+{
+	return auth_is_master(a->auth, name) ||
+	       (a->administrators != NULL && administrators_has(a->administrators, name));
+}
+
 struct pending *pending_about(struct account_routes *a, struct request *r, struct span name)
 {
 	struct buf normal = { 0 };
@@ -81,6 +91,12 @@ struct pending *pending_about(struct account_routes *a, struct request *r, struc
 	char *copy = arena_strdup(ask_arena(ask), buf_span(&normal));
 
 	buf_free(&normal);
+	if (r->user.right == ADMIN_DOMAIN && r->method[0] != '\0' && is_privileged(a, copy)) {
+		request_error(r, MHD_HTTP_FORBIDDEN,
+			      "this token cannot change a master user or an administrator");
+		ask_drop(&ask);
+		return NULL;
+	}
 	return wait_with(a, r, ask, copy);
 }
 
@@ -241,6 +257,7 @@ struct account_routes *account_routes_new(const struct admin_options *o)
 	struct account_routes *a = mem_zalloc(1, sizeof(*a));
 
 	a->auth = o->auth;
+	a->administrators = o->administrators;
 	a->loop = o->loop;
 	a->partitions = o->partitions;
 	a->names = o->names;

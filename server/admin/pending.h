@@ -22,6 +22,7 @@
 struct account_routes {
 	/* Fixed. */
 	struct auth *auth;
+	struct administrators *administrators;
 	struct loop *loop;
 	unsigned partitions;
 	unsigned names; /* admin_options.names, as the next */
@@ -56,7 +57,7 @@ struct pending {
 };
 
 /* From now on the request waits for one of the answers below. NULL: it is answered, since no
- * account can be called so, or the server stops. */
+ * account can be called so, the token may not change that account, or the server stops. */
 struct pending *pending_about(struct account_routes *a, struct request *r, struct span name);
 struct pending *pending_about_all(struct account_routes *a, struct request *r);
 

@@ -3,6 +3,7 @@
  * rejects the op if the operator has changed the restrictions since the read. */
 #include "server/admin/restrictions.h"
 
+#include "server/front/front.h"
 #include "storage/base/limits.h"
 #include "storage/change/account.h"
 
@@ -19,6 +20,7 @@ struct restricted_request {
 	struct pending *pending;
 	enum restricted_action action;
 	Tm__ChangeAccount change; /* for ACTION_CHANGE */
+	ask_op_then *done;
 	Tm__Asker expected;
 };
 
@@ -27,9 +29,14 @@ static bool is_blocked_by_operator(const Tm__AccountRow *row)
 	return row->blocked[0] != '\0' && !g_str_has_suffix(row->blocked, DOMAIN_BLOCK_SUFFIX);
 }
 
+static bool has_operator_networks(const Tm__AccountRow *row)
+{
+	return row->n_networks > 0 && !row->networks_by_domain;
+}
+
 static bool keeps_networks(const Tm__AccountRow *row, const Tm__ChangeAccount *change)
 {
-	if (!change->set_networks || row->n_networks == 0)
+	if (!change->set_networks || !has_operator_networks(row))
 		return true;
 	bool is_same = change->n_networks == row->n_networks;
 
@@ -44,8 +51,8 @@ static const char *refusal_for(const struct restricted_request *q, const Tm__Acc
 	if (is_blocked_by_operator(row))
 		return "this token cannot make this request while the operator blocks the account";
 	if (q->action == ACTION_CHANGE && !keeps_networks(row, &q->change))
-		return "this token cannot change or remove an account's existing list of networks";
-	if (q->action == ACTION_IMPORT && row->n_networks > 0)
+		return "this token cannot change or remove the operator's list of networks";
+	if (q->action == ACTION_IMPORT && has_operator_networks(row))
 		return "this token cannot import into an account that is restricted to networks";
 	return NULL;
 }
@@ -62,11 +69,11 @@ static void send_op(struct restricted_request *q, Tm__Asker *expected)
 	} else {
 		op = ask_op(p->ask, p->name, TM__OP__WHAT_CHANGE_ACCOUNT);
 		*op->change_account = q->change;
-		ask_needs(p->ask, FEATURE_ACCESS); /* older nodes would ignore the restrictions */
-		p->change = "who may log in to an account changed";
+		/* Older nodes would ignore the change. */
+		ask_needs(p->ask, q->change.set_keep_deleted ? FEATURE_KEPT : FEATURE_ACCESS);
 	}
 	op->asker = expected;
-	ask_send_op(p->ask, pending_changed, p);
+	ask_send_op(p->ask, q->done, p);
 }
 
 static void on_row(void *data, struct ask *a, const Tm__ReadFrame *f)
@@ -87,6 +94,9 @@ static void on_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 	} else if (q->action == ACTION_IMPORT) {
 		pending_json(p, MHD_HTTP_OK, p->tell(p, row));
 	} else {
+		q->change.networks_by_domain =
+			q->change.n_networks > 0 && !has_operator_networks(row) &&
+			router_knows(front_router(front_of(p->accounts->loop)), FEATURE_SET_BY);
 		tm__asker__init(&q->expected);
 		q->expected.account = row->id;
 		q->expected.credentials = account_credentials(row);
@@ -100,6 +110,7 @@ static struct restricted_request *request_new(struct pending *p, enum restricted
 
 	q->pending = p;
 	q->action = action;
+	q->done = pending_changed;
 	return q;
 }
 
@@ -129,10 +140,12 @@ static char *with_domain_suffix(struct arena *arena, const char *reason)
 	return arena_strdup(arena, span_str(text));
 }
 
-void restrictions_change(struct pending *p, enum admin_right right, const Tm__ChangeAccount *change)
+void restrictions_change(struct pending *p, enum admin_right right, const Tm__ChangeAccount *change,
+			 ask_op_then *done)
 {
 	struct restricted_request *q = request_new(p, ACTION_CHANGE);
 
+	q->done = done;
 	q->change = *change;
 	if (right == ADMIN_DOMAIN && change->blocked[0] != '\0')
 		q->change.blocked = with_domain_suffix(ask_arena(p->ask), change->blocked);

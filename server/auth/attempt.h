@@ -17,11 +17,11 @@ struct auth_attempt {
 	struct auth_peer peer; /* its address is `address` */
 	char address[ADDRESS_BYTES];
 	struct auth_owner owner;
-	const char *mechanism; /* for the log */
-	bool imports;          /* by a secret of import_secret.h, which was right */
-	account_id import_id;  /* the account that this secret was issued for */
-	bool has_ticket;       /* `who` holds the id and the credentials that the ticket states */
-	bool login_command;    /* what is malformed is just a wrong name or password */
+	const char *mechanism;     /* for the log */
+	bool imports;              /* by a secret of import_secret.h, which was right */
+	struct import_grant grant; /* of that secret */
+	bool has_ticket;    /* `who` holds the id and the credentials that the ticket states */
+	bool login_command; /* what is malformed is just a wrong name or password */
 
 	/* The loop's. */
 	enum attempt_state state;
@@ -45,6 +45,7 @@ struct auth_attempt {
 	char **reserved, **own_names; /* namespace_tops(), and what the account has of these */
 	struct buf acts_for; /* the account that a master user logs in to, as `name`; empty:
 				       * his own */
+	bool checks_master;  /* a master user's token is right; the master's own row is read */
 	bool entering;       /* he is right; the account that he gets is looked up */
 	bool made;           /* it was not there, and another server knows it */
 	bool elsewhere;      /* another server says whether he is right, */

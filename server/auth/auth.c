@@ -343,9 +343,16 @@ const char *auth_mechanism_name(struct span name, enum auth_mechanism *ret)
 	return NULL;
 }
 
-void auth_allow_import(const struct auth *a, struct span account, account_id id, struct buf *out)
+void auth_allow_import(const struct auth *a, struct span account, account_id id,
+		       uint64_t credentials, struct buf *out)
 {
-	import_secret_put(a->import_key, account, id, clock_boot_ms(), out);
+	import_secret_put(a->import_key, account, (struct import_grant){ id, credentials },
+			  clock_boot_ms(), out);
+}
+
+bool auth_is_master(const struct auth *a, const char *account)
+{
+	return administrators_has(a->masters, account);
 }
 
 /* ---- new passwords ---- */

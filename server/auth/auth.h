@@ -161,7 +161,10 @@ void auth_drop(struct auth_attempt **t);
 
 /* Append the secret with which a tool may bring this account's mail (import_secret.h); the name is
  * normalised. Thread: any. */
-void auth_allow_import(const struct auth *a, struct span account, account_id id, struct buf *out);
+void auth_allow_import(const struct auth *a, struct span account, account_id id,
+		       uint64_t credentials, struct buf *out);
+/* Returns whether the account is a master user. The name is normalized. Thread: any. */
+bool auth_is_master(const struct auth *a, const char *account);
 /* A code over `what` that all nodes make alike, and nobody else can; each `purpose` has its own.
  * Thread: any. */
 void auth_sign(const struct auth *a, const char *purpose, struct span what, uint8_t ret[static 32]);

@@ -161,7 +161,8 @@ void attempt_give(struct auth_attempt *t, const Tm__AccountRow *row)
 /* The secret was right: nothing is left to compute. */
 static void finish_import(struct auth_attempt *t, const Tm__AccountRow *row)
 {
-	if (row == NULL || row->id != t->import_id.v) {
+	if (row == NULL || row->id != t->grant.id.v ||
+	    account_credentials(row) != t->grant.credentials) {
 		attempt_finish(t, AUTH_FAILED);
 		return;
 	}
@@ -186,6 +187,7 @@ static void check_ticket(struct auth_attempt *t, const Tm__AccountRow *row)
 }
 
 static void on_entered(struct auth_attempt *t, const Tm__AccountRow *row);
+static void on_master(struct auth_attempt *t, const Tm__AccountRow *row);
 
 static void on_account(struct auth_attempt *t, const Tm__ReadFrame *f)
 {
@@ -204,6 +206,8 @@ static void on_account(struct auth_attempt *t, const Tm__ReadFrame *f)
 		check_ticket(t, there ? f->account : NULL);
 	else if (t->entering)
 		on_entered(t, there ? f->account : NULL);
+	else if (t->checks_master)
+		on_master(t, there ? f->account : NULL);
 	else
 		attempt_give(t, there ? f->account : NULL);
 }
@@ -425,6 +429,13 @@ void attempt_refuse(struct auth_attempt *t)
 
 /* ---- the account that he enters ---- */
 
+static void finish_restricted(struct auth_attempt *t)
+{
+	t->why = g_steal_pointer(&t->refusal);
+	t->cause = t->blocked_here ? "blocked" : "network";
+	attempt_finish(t, AUTH_BLOCKED);
+}
+
 /* He is right. An account whose password another server has may be blocked there: whom that one has
  * not just let in, it has to be asked about. */
 static void admit(struct auth_attempt *t)
@@ -432,9 +443,7 @@ static void admit(struct auth_attempt *t)
 	bool let_in = t->elsewhere && t->check.app == NULL;
 
 	if (t->refusal != NULL && t->acts_for.bytes == 0) {
-		t->why = g_steal_pointer(&t->refusal);
-		t->cause = t->blocked_here ? "blocked" : "network";
-		attempt_finish(t, AUTH_BLOCKED);
+		finish_restricted(t);
 		return;
 	}
 	t->admitting = !t->has_password && !let_in && t->acts_for.bytes == 0 &&
@@ -521,6 +530,15 @@ static void on_entered(struct auth_attempt *t, const Tm__AccountRow *row)
 	admit(t);
 }
 
+/* `row` is NULL if only the token's issuer knows the master user. */
+static void on_master(struct auth_attempt *t, const Tm__AccountRow *row)
+{
+	if (row != NULL)
+		take_who(t, row);
+	attempt_enter(t);
+}
+
+/* A master user ignores the restrictions of the entered account, but not the master's own. */
 void attempt_enter(struct auth_attempt *t)
 {
 	/* An application password belongs to a program. The other spelling of a master user's name
@@ -528,6 +546,15 @@ void attempt_enter(struct auth_attempt *t)
 	if (t->acts_for.bytes != 0 &&
 	    (t->check.app != NULL || !administrators_has(t->auth->masters, t->name.at))) {
 		attempt_finish(t, AUTH_NOT_ALLOWED);
+		return;
+	}
+	if (t->acts_for.bytes != 0 && sasl_takes_tokens(t->sasl) && !t->checks_master) {
+		t->checks_master = true;
+		attempt_read_row(t, t->name.at);
+		return;
+	}
+	if (t->acts_for.bytes != 0 && t->refusal != NULL) {
+		finish_restricted(t);
 		return;
 	}
 	if (t->acts_for.bytes == 0 && t->who.id.v != 0) {

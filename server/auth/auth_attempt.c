@@ -503,11 +503,10 @@ static bool is_import_secret(struct auth_attempt *t, struct span secret)
 	char *other = account_name_respelled(t->name.at);
 	uint64_t now_ms = clock_boot_ms();
 	bool opens = import_secret_opens(t->auth->import_key, attempt_name(t), secret, now_ms,
-					 &t->import_id);
+					 &t->grant);
 
 	if (!opens && other != NULL &&
-	    import_secret_opens(t->auth->import_key, span_str(other), secret, now_ms,
-				&t->import_id)) {
+	    import_secret_opens(t->auth->import_key, span_str(other), secret, now_ms, &t->grant)) {
 		opens = true;
 		buf_reset(&t->name);
 		buf_put(&t->name, other, strlen(other) + 1);

@@ -2,6 +2,7 @@
 #include "replication/node.h"
 #include "replication/partition/disk_news.h"
 #include "server/admin/admin.h"
+#include "server/imap/session/session.h"
 #include "server/main/server_private.h"
 #include "server/status/cluster_json.h"
 #include "server/status/cluster_wish.h"
@@ -167,6 +168,7 @@ static int open_one(struct server *s, const char *service, const struct admin_op
 	o.partitions = s->node->partition_count;
 	o.names = (unsigned)s->config.accounts.names;
 	o.auth = s->auth;
+	o.administrators = s->imap->administrators;
 	o.metrics = s->metrics;
 	o.node = s->node->db->identity.node;
 	o.activity = s->activity;

@@ -89,13 +89,15 @@ static Tm__Record *changed_account(struct evaluation *e, const struct account *a
 	return r;
 }
 
-static void change_access(Tm__AccountRow *row, const Tm__ChangeAccount *op)
+static void change_access(const struct evaluation *e, Tm__AccountRow *row,
+			  const Tm__ChangeAccount *op)
 {
 	if (op->set_blocked)
 		row->blocked = op->blocked;
 	if (op->set_networks) {
 		row->n_networks = op->n_networks;
 		row->networks = op->networks;
+		row->networks_by_domain = op->networks_by_domain && eval_knows(e, FEATURE_SET_BY);
 	}
 }
 
@@ -129,7 +131,7 @@ enum evaluated evaluate_change_account(struct evaluation *e, const Tm__ChangeAcc
 		row->n_groups = op->n_groups;
 		row->groups = op->groups;
 	} else if (op->set_blocked || op->set_networks) {
-		change_access(row, op);
+		change_access(e, row, op);
 	} else if (op->set_names) {
 		row->names = op->names;
 	} else if (op->set_keep_deleted) {

@@ -102,6 +102,17 @@ def test_a_domain_token_cannot_lift_networks_or_rate_limits(far):
     assert panel.call("get", page)[1]["networks"] == office
 
 
+def test_a_domain_token_manages_its_own_networks(far):
+    panel = Panel(far, token(far, "office", "domain:office.test"))
+    page = "/accounts/joe@office.test/access"
+    far.admin.add("joe@office.test", "pw")
+    for networks in ["192.0.2.0/24"], ["198.51.100.0/24"], [], ["192.0.2.0/24"]:
+        assert panel.call("put", page, {"networks": networks})[0] == 204
+    far.admin.checked("PUT", page, {"networks": networks})  # the operator takes the list over
+    assert panel.call("put", page, {"networks": networks})[0] == 204
+    assert panel.call("put", page, {"networks": []})[0] == 403
+
+
 def test_who_may_only_look(far):
     grafana = Panel(far, token(far, "grafana", "read"))
     assert "tidemark_" in grafana.call("get", "/metrics")[1]
