@@ -494,6 +494,20 @@ def test_a_retry_after_an_orderly_close_does_not_send_twice(joe, relay, then):
     assert len(relay.take()) == 1
 
 
+@pytest.mark.parametrize("then", [{}, {"onSuccessUpdateEmail": {"#k": {"keywords/$draft": None}}}])
+def test_a_retry_after_an_unnoticed_break_does_not_send_twice(joe, relay, then):
+    """Rule JS5. The server has written its response, but the client never reads it."""
+    wish = {"identityId": joe.identity, "emailId": joe.draft()}
+    with begin_sending(joe, wish, **then) as lost:
+        lost.recv(1, socket.MSG_PEEK)
+    first, = submissions(joe)
+    again = joe.calls("EmailSubmission/set", create={"k": wish}, **then)[0][1]
+    assert again["created"]["k"]["id"] == first["id"] and len(relay.take()) == 1
+    assert "connection" not in first
+    joe.calls("EmailSubmission/set", create={"k": wish}, **then)  # this one is intentional
+    assert len(relay.take()) == 1
+
+
 def test_a_retry_waits_for_a_submission_in_progress(joe, relay):
     """Rule JS5. The server has not noticed that the first connection is broken."""
     wish = {"identityId": joe.identity, "emailId": joe.draft()}

@@ -25,7 +25,10 @@
 #define UNKNOWN_REPLY \
 	"451 4.4.2 It is not known whether the outgoing mail server accepted this message"
 
-enum { RECHECK_MILLISECONDS = 200 }; /* while a retry waits for the original submission */
+enum {
+	RECHECK_MILLISECONDS = 200, /* while a retry waits for the original submission */
+	RETRY_SECONDS = 5 * 60,     /* in which a repetition on a new connection is a retry */
+};
 
 enum fate { SENT, REFUSED, UNAVAILABLE, UNKNOWN, LIMITED, FATES };
 
@@ -58,8 +61,9 @@ struct sending {
 	char *flight_key; /* of the new submission; NULL if there is none */
 
 	/* Only for a retry (rule JS5). */
-	char *earlier_id; /* of the original submission */
-	bool must_wait;   /* the original is still in flight */
+	json_int_t connection; /* identifies the client's connection among those of all nodes */
+	char *earlier_id;      /* of the original submission */
+	bool must_wait;        /* the original is still in flight */
 	struct loop_alarm recheck;
 };
 
@@ -402,6 +406,18 @@ static bool is_true(const json_t *submission, const char *member)
 	return json_is_true(json_object_get(submission, member));
 }
 
+/* Returns whether the response for this submission of a draft may have been lost although the
+ * server has sent it. A client that still uses the same connection has received it. */
+static bool may_be_unanswered(const struct sending *s, const json_t *submission)
+{
+	const json_t *connection = json_object_get(submission, "connection");
+	json_t *oldest = utc_date_json(s->sent.now - RETRY_SECONDS);
+	bool is_recent = g_strcmp0(text_of(submission, "sendAt"), json_string_value(oldest)) >= 0;
+
+	json_decref(oldest);
+	return is_recent && connection != NULL && json_integer_value(connection) != s->connection;
+}
+
 /* An earlier one of the same mail, whose client has never heard of its end (rule JS5). */
 static json_t *find_earlier(const struct sending *s)
 {
@@ -413,7 +429,8 @@ static json_t *find_earlier(const struct sending *s)
 	json_object_foreach (s->objects.all, id, one)
 		if (g_strcmp0(text_of(one, "emailId"), email) == 0 &&
 		    json_equal(json_object_get(one, "envelope"), envelope_of(s)) &&
-		    (is_true(one, "isUnknown") || (is_true(one, "isFiled") && s->o.is_draft)))
+		    (is_true(one, "isUnknown") || (is_true(one, "isFiled") && s->o.is_draft) ||
+		     may_be_unanswered(s, one)))
 			return one;
 	return NULL;
 }
@@ -439,10 +456,13 @@ static bool return_earlier(struct sending *s, json_t *earlier)
 {
 	json_decref(s->result.submission);
 	s->result.submission = json_incref(earlier);
-	if (s->o.is_filed || !is_true(earlier, "isFiled") || client_has_left(s))
+	if (client_has_left(s))
 		return false;
-	/* The Email stays a draft, and the client's next submission of it is intentional. */
-	(void)json_object_set_new(earlier, "isFiled", json_false());
+	/* The client's next submission of the Email on this connection is intentional. */
+	if (json_object_get(earlier, "connection") != NULL)
+		(void)json_object_set_new(earlier, "connection", json_integer(s->connection));
+	if (!s->o.is_filed) /* the Email stays a draft */
+		(void)json_object_set_new(earlier, "isFiled", json_false());
 	objects_put(&s->objects, earlier);
 	return true;
 }
@@ -496,6 +516,8 @@ static bool note(struct sending *s)
 					       utc_date_json(s->sent.now), "undoStatus", "final",
 					       "dsnBlobIds", "mdnBlobIds", "isUnknown", 1,
 					       "isFiled", s->o.is_filed));
+	if (s->o.is_draft)
+		(void)json_object_set_new(submission, "connection", json_integer(s->connection));
 	set_status(submission, NULL);
 	make_room(&s->objects);
 	objects_add(&s->objects, 's', submission);
@@ -503,6 +525,14 @@ static bool note(struct sending *s)
 	sent_add(&s->sent, (uint32_t)envelope_count(envelope_of(s)));
 	s->is_noted = true;
 	return true;
+}
+
+/* Session ids repeat on other nodes, and ports repeat over time, so both are combined. */
+static json_int_t connection_of(const struct dialog *d)
+{
+	char peer[CONN_ADDRESS_BYTES];
+
+	return (uint32_t)(d->id.v ^ (d->conn == NULL ? 0 : g_str_hash(conn_peer(d->conn, peer))));
 }
 
 struct sending *sending_begin(const struct sending_order *o,
@@ -517,6 +547,7 @@ struct sending *sending_begin(const struct sending_order *o,
 	*o->stored = NULL;
 	s->mail = *o->mail;
 	*o->mail = (struct outgoing){ .from = NULL };
+	s->connection = connection_of(o->dialog);
 	s->done = done;
 	s->data = data;
 	s->result.submission = json_incref(o->submission);
