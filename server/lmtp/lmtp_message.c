@@ -8,6 +8,7 @@
 #include "server/lmtp/lmtp_seen.h"
 #include "storage/base/clock.h"
 #include "storage/base/logfmt.h"
+#include "storage/base/printable.h"
 
 #include <assert.h>
 #include <glib.h>
@@ -106,27 +107,13 @@ static const char *cut_line(char *line)
 	return g_strdelimit(g_strstrip(line), "\r\n", ' ');
 }
 
-/* Returns the reason as text that is safe in an MTA's log and in a bounce. Control characters other
- * than LF become spaces, and format characters such as bidi overrides are removed. */
+/* Returns the reason as text that is safe in an MTA's log and in a bounce. */
 static char *sanitize_reason(const char *reason, bool allows_utf8)
 {
-	char *valid = g_utf8_make_valid(reason, -1);
-	GString *safe = g_string_new(NULL);
+	char *safe = printable_text(reason, true);
+	char *text = allows_utf8 ? g_strdup(safe) : g_str_to_ascii(safe, "C");
 
-	for (const char *p = valid; *p != '\0'; p = g_utf8_next_char(p)) {
-		gunichar c = g_utf8_get_char(p);
-		GUnicodeType type = g_unichar_type(c);
-
-		if ((type == G_UNICODE_CONTROL && c != '\n') || type == G_UNICODE_LINE_SEPARATOR ||
-		    type == G_UNICODE_PARAGRAPH_SEPARATOR)
-			g_string_append_c(safe, ' ');
-		else if (type != G_UNICODE_FORMAT)
-			g_string_append_unichar(safe, c);
-	}
-	char *text = allows_utf8 ? g_strdup(safe->str) : g_str_to_ascii(safe->str, "C");
-
-	(void)g_string_free(safe, TRUE);
-	g_free(valid);
+	g_free(safe);
 	return text;
 }
 

@@ -6,10 +6,12 @@
 #include "storage/base/flag_bits.h"
 #include "storage/base/limits.h"
 #include "storage/base/mem.h"
+#include "storage/base/printable.h"
 #include "storage/state/flaggings.h"
 #include "storage/state/generation.h"
 
 #include <assert.h>
+#include <glib.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <xxhash.h>
@@ -25,8 +27,11 @@ void census_say(struct census *c, const char *fmt, ...)
 	va_start(args, fmt);
 	vsnprintf(text + n, sizeof(text) - (size_t)n, fmt, args);
 	va_end(args);
+	char *printable = printable_text(text, false); /* users choose the names in it */
+
 	c->findings++;
-	c->finding(c->data, text);
+	c->finding(c->data, printable);
+	g_free(printable);
 }
 
 static void *list_add(struct census_list *l, size_t size)

@@ -315,6 +315,28 @@ START_TEST(any_missing_row_is_found)
 }
 END_TEST
 
+static void count_printable_name(void *data, const char *text)
+{
+	*(unsigned *)data += strstr(text, "mailbox a [2Jb c belongs") != NULL;
+}
+
+START_TEST(names_in_findings_cannot_control_a_terminal)
+{
+	struct node n;
+	struct check_result r;
+	unsigned count = 0;
+
+	node_make(&n);
+	maker_begin(&n.maker, 200);
+	put_mailbox(&n.maker, 77, 9, "a\x1b[2J\u200fb\nc");
+	node_commit(&n);
+	node_flush(&n);
+	ck_assert_int_eq(check_db(n.db, count_printable_name, &count, &r), OK);
+	ck_assert_uint_eq(count, 1);
+	node_free(&n);
+}
+END_TEST
+
 START_TEST(a_log_that_lost_its_end_is_found)
 {
 	struct node n;
@@ -396,6 +418,7 @@ int main(void)
 	tcase_add_test(t, fine_at_every_moment);
 	tcase_add_test(t, nothing_is_above_its_accounts_number);
 	tcase_add_test(t, any_missing_row_is_found);
+	tcase_add_test(t, names_in_findings_cannot_control_a_terminal);
 	tcase_add_test(t, a_log_that_lost_its_end_is_found);
 	tcase_add_test(t, one_different_byte_of_a_body_changes_the_digest);
 	suite_add_tcase(s, t);
