@@ -150,7 +150,8 @@ static void drop_mails(struct lmtp_claim *c)
 	a->n_mails = left;
 }
 
-/* Without a mark there is no reply; the rest waits, if the account can be asked later. */
+/* Without a mark there is no reply. Other messages wait if the account can be asked later, because
+ * each retry of the delivery would send them again. A deleted account sends nothing. */
 static void go_on_without(struct lmtp_claim *c, Tm__Outcome outcome)
 {
 	const Tm__SieveAnswer *a = c->o.answer;
@@ -160,9 +161,11 @@ static void go_on_without(struct lmtp_claim *c, Tm__Outcome outcome)
 		 LOG_STR("account", c->o.account));
 	for (size_t i = 0; i < a->n_mails; i++) {
 		const Tm__SieveMail *m = a->mails[i];
+		bool sends =
+			(m->redirected || m->n_marks == 0) && outcome != TM__OUTCOME__NO_ACCOUNT;
 
-		waits = waits || m->redirected;
-		c->verdicts[i] = m->redirected || m->n_marks == 0 ? SEND : DROP;
+		waits = waits || sends;
+		c->verdicts[i] = sends ? SEND : DROP;
 	}
 	c->how = waits && lmtp_store_is_temporary(outcome) ? LMTP_CLAIM_FAILED : LMTP_CLAIMED;
 }

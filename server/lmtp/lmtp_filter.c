@@ -377,6 +377,7 @@ static void send_mails(struct filter *f)
 					      .claim = f->claim,
 					      .answer = f->answer,
 					      .texts = &f->texts,
+					      .original = f->o.common->copy,
 					      .done = on_mailed,
 					      .data = f };
 

@@ -2,22 +2,32 @@
 
 #include "server/lmtp/lmtp_seen.h"
 #include "server/lmtp/lmtp_sender.h"
-#include "storage/base/err.h"
-#include "storage/base/file.h"
 #include "storage/base/logfmt.h"
 #include "storage/mail/ascii_domains.h"
 
 #include <glib.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 
 struct mails {
 	struct lmtp_mails_options o;
 	size_t at;
 	enum lmtp_mails_end end;
-	struct buf text; /* the current message, unless it is redirected */
+
+	/* The current message, if its header is checked or converted. */
+	struct span mapped;
+	struct buf header; /* a copy, which the check rewrites */
+	struct span body;  /* in `mapped` */
 };
 
 static void next(struct mails *s);
+
+static void unmap_file(struct span *mapped)
+{
+	if (mapped->bytes > 0)
+		(void)munmap((void *)(uintptr_t)mapped->at, mapped->bytes);
+	*mapped = (struct span){ 0 };
+}
 
 static void log_unsent(const struct mails *s, const Tm__SieveMail *m, enum relay_said said,
 		       const char *why)
@@ -39,7 +49,9 @@ static void on_said(void *data, const struct relay_answer *answer)
 	struct mails *s = data;
 	const Tm__SieveMail *m = s->o.answer->mails[s->at++];
 
-	buf_free(&s->text);
+	buf_free(&s->header);
+	s->body = (struct span){ 0 };
+	unmap_file(&s->mapped);
 	lmtp_claim_tell(s->o.claim, m, said);
 	if (said != RELAY_SENT)
 		log_unsent(s, m, said, answer->reply.text);
@@ -57,44 +69,62 @@ static void send_current(struct mails *s, const char *sender, int file)
 					 .recipients = m->recipients,
 					 .count = m->n_recipients,
 					 .text = file,
-					 .body = buf_span(&s->text) };
+					 .header = buf_span(&s->header),
+					 .body = s->body };
 
 	relay_send(s->o.relay, front_loop(s->o.front), &mail, on_said, s);
 }
 
-/* Sends a message that a script has composed. The header of a redirected message is not converted,
- * because that would break its DKIM signature. */
-static void send_composed(struct mails *s, const char *sender)
+/* The header of a redirected message is not converted, because that would break its DKIM
+ * signature. */
+static void send_with_header(struct mails *s, const char *sender)
 {
-	struct buf ascii = { 0 };
+	if (!s->o.answer->mails[s->at]->redirected) {
+		struct buf ascii = { 0 };
 
-	mail_put_ascii_domains(&ascii, buf_span(&s->text));
-	buf_free(&s->text);
-	s->text = ascii;
+		mail_put_ascii_domains(&ascii, buf_span(&s->header));
+		buf_free(&s->header);
+		s->header = ascii;
+	}
 	send_current(s, sender, -1);
 }
 
-/* An empty envelope sender stays empty, because it prevents mail loops. */
+/* An empty envelope sender stays empty, because it prevents mail loops. A redirect keeps its
+ * envelope sender, which no script can change. */
 static void on_sender_checked(void *data, const char *author)
 {
 	struct mails *s = data;
+	const Tm__SieveMail *m = s->o.answer->mails[s->at];
 
-	send_composed(s, s->o.answer->mails[s->at]->sender[0] == '\0' ? "" : author);
+	send_with_header(s, m->redirected || m->sender[0] == '\0' ? m->sender : author);
 }
 
-/* The limits on scripts and on headers bound the size of a message that a script composes. */
-static bool read_text(int file, struct buf *out)
+/* Returns an empty span if the file cannot be mapped. */
+static struct span map_file(int file)
 {
 	struct stat st;
 
 	if (fstat(file, &st) < 0 || st.st_size == 0)
-		return false;
-	buf_reserve(out, (size_t)st.st_size);
-	out->bytes = (size_t)st.st_size;
-	return file_read(file, 0, out->at, out->bytes) == OK;
+		return (struct span){ 0 };
+	void *at = mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, file, 0);
+
+	return at == MAP_FAILED ? (struct span){ 0 } : span_of(at, (size_t)st.st_size);
 }
 
-/* Redirected messages and the messages of the operator's scripts keep their senders. */
+/* A script can edit the header before it redirects the message. */
+static bool has_original_authors(const struct mails *s)
+{
+	struct span original = lmtp_copy_text(s->o.original), mapped = { 0 };
+
+	if (original.bytes == 0)
+		original = mapped = map_file(lmtp_copy_file(s->o.original));
+	bool are_same = lmtp_same_authors(s->mapped, original);
+
+	unmap_file(&mapped);
+	return are_same;
+}
+
+/* The messages of the operator's scripts keep their senders, and so do unedited redirects. */
 static void check_and_send(struct mails *s)
 {
 	static const struct relay_answer unreadable = { .said = RELAY_UNAVAILABLE,
@@ -105,18 +135,27 @@ static void check_and_send(struct mails *s)
 						   .account = s->o.account,
 						   .own_address = s->o.own_address,
 						   .recipient = s->o.recipient,
-						   .text = &s->text,
+						   .text = &s->header,
 						   .done = on_sender_checked,
 						   .data = s };
+	bool needs_header = m->own || !m->redirected;
 
-	if (m->redirected)
-		send_current(s, m->sender, file);
-	else if (!read_text(file, &s->text))
+	if (needs_header)
+		s->mapped = map_file(file);
+	if (needs_header && s->mapped.bytes == 0) {
 		on_said(s, &unreadable);
-	else if (m->own)
-		lmtp_sender_check(&check);
-	else
-		send_composed(s, m->sender);
+	} else if (!needs_header || (m->redirected && has_original_authors(s))) {
+		send_current(s, m->sender, file);
+	} else {
+		size_t bytes = lmtp_header_bytes(s->mapped);
+
+		buf_put(&s->header, s->mapped.at, bytes);
+		s->body = span_of(s->mapped.at + bytes, s->mapped.bytes - bytes);
+		if (m->own)
+			lmtp_sender_check(&check);
+		else
+			send_with_header(s, m->sender);
+	}
 }
 
 static void next(struct mails *s)

@@ -6,6 +6,7 @@
 #include "proto/sieve.pb-c.h"
 #include "server/front/front.h"
 #include "server/lmtp/lmtp_claim.h"
+#include "server/lmtp/lmtp_copy.h"
 #include "server/relay/relay.h"
 #include "server/sieve/frame.h"
 
@@ -25,6 +26,7 @@ struct lmtp_mails_options {
 	struct lmtp_claim *claim;            /* is told how it goes */
 	const Tm__SieveAnswer *answer;       /* with a mail at least */
 	const struct frame_files *texts;
+	struct lmtp_copy *original; /* the message as it arrived */
 	/* Called once, as the last action; possibly from within lmtp_mails_begin(). */
 	void (*done)(void *data, enum lmtp_mails_end end);
 	void *data;

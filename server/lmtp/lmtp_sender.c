@@ -68,6 +68,43 @@ static bool names_an_author(struct span field)
 	       span_is(name, "Resent-Sender");
 }
 
+/* Appends the fields that name an author. Line endings are omitted, since they may be converted. */
+static void put_authors(struct span message, struct buf *out)
+{
+	struct span field;
+
+	while (next_field(&message, &field)) {
+		if (!names_an_author(field))
+			continue;
+		for (size_t i = 0; i < field.bytes; i++)
+			if (field.at[i] != '\r' && field.at[i] != '\n')
+				buf_putc(out, field.at[i]);
+		buf_putc(out, '\n');
+	}
+}
+
+bool lmtp_same_authors(struct span a, struct span b)
+{
+	struct buf of_a = { 0 }, of_b = { 0 };
+
+	put_authors(a, &of_a);
+	put_authors(b, &of_b);
+	bool are_same = span_eq(buf_span(&of_a), buf_span(&of_b));
+
+	buf_free(&of_a);
+	buf_free(&of_b);
+	return are_same;
+}
+
+size_t lmtp_header_bytes(struct span message)
+{
+	struct span rest = message, field;
+
+	while (next_field(&rest, &field))
+		continue;
+	return message.bytes - rest.bytes;
+}
+
 static void find_author(struct sender_check *c)
 {
 	static const char prefix[] = "From:";

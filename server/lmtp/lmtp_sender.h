@@ -1,5 +1,5 @@
 /* lmtp_sender.h: applies rule JS1 to a vacation reply or a notification that a user's Sieve script
- * has composed.
+ * has composed, and to a redirected message whose author the script has edited.
  *
  * A script can choose the author with :from, with :addresses, and with header fields in a :mime
  * text, so the check examines the finished message. A From field that the account may not use is
@@ -24,5 +24,10 @@ struct lmtp_sender_options {
 	void *data;
 };
 void lmtp_sender_check(const struct lmtp_sender_options *o);
+
+/* Returns whether the two messages have the same fields that name an author. */
+bool lmtp_same_authors(struct span a, struct span b);
+/* Returns the size of the message's header, without the empty line. */
+size_t lmtp_header_bytes(struct span message);
 
 #endif
