@@ -92,6 +92,16 @@ def test_run_stop_and_run_again_on_the_same_data(node):
         login(ports, "ann", "one")
 
 
+def test_a_second_run_does_not_reset_the_demo_password(node):
+    ports, data, start = node
+    start()
+    ops("account", "passwd", "demo", "--password", "mine", "--admin",
+        "127.0.0.1:%d" % ports["admin"])
+    ops("stop", "--data", data)
+    start()
+    assert login(ports, "demo", "mine") == 0
+
+
 def test_jmap_can_be_tried_out(node):
     _, _, start = node
     said = start("--jmap", free_ports(1)[0])

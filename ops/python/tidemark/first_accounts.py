@@ -21,6 +21,12 @@ def account(_: str, value: str) -> Account:
     return name, password
 
 
+def default_accounts(admin: Admin) -> list[Account]:
+    """Returns the accounts to create if the command names none. A server that already has accounts
+    must not get one with a known password, nor have the password of its demo account reset."""
+    return [] if admin.get("/accounts")["accounts"] else [DEMO]
+
+
 def put_account(admin: Admin, one: Account) -> None:
     """It is made, or gets this password if it is there."""
     name, password = one

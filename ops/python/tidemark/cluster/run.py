@@ -15,7 +15,7 @@ from tidemark import certificates, programs
 from tidemark.admin import Admin
 from tidemark.cluster.configuration import WORKAROUNDS, alone, knows_workarounds
 from tidemark.configuration import Configuration
-from tidemark.first_accounts import DEMO, Account, account, put_account
+from tidemark.first_accounts import DEMO, Account, account, default_accounts, put_account
 from tidemark.messages import Trouble, command_of, complain, print_json, run, say
 from tidemark.options import Kinds, parse, port, text
 from tidemark.process import Process, is_used, show_end
@@ -41,7 +41,7 @@ class Said:
 
 def said_to_run(arguments: list[str]) -> Said:
     given = parse("", arguments, OPTIONS)
-    said = Said(accounts=given.get("--account", [DEMO]), detach="--detach" in given,
+    said = Said(accounts=given.get("--account", []), detach="--detach" in given,
                 restored="--restored" in given, managesieve=given.get("--managesieve", [0])[-1])
     said.data = given.get("--data", [said.data])[-1]
     said.ports.update((s, given["--" + s][-1]) for s in (*SERVICES, "jmap") if "--" + s in given)
@@ -135,6 +135,7 @@ class Server:
 
     def make_accounts(self) -> None:
         """Without them the server is of no use as it is."""
+        self.said.accounts = self.said.accounts or default_accounts(self.admin)
         for one in self.said.accounts:
             try:
                 put_account(self.admin, one)
@@ -157,7 +158,7 @@ class Server:
 # ---- what is said ----
 
 def explain(server: Server) -> str:
-    ports, (user, password) = server.said.ports, server.said.accounts[0]
+    ports, (user, password) = server.said.ports, (server.said.accounts or [("NAME", "")])[0]
     is_demo = (user, password) == DEMO
     lines = [
         "Tidemark is running (pid %d, mail in %s, log in %s)." % (

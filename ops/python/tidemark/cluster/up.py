@@ -15,7 +15,7 @@ from tidemark.cluster.configuration import WORKAROUNDS, knows_workarounds
 from tidemark.cluster.keys import new_key
 from tidemark.cluster.place import Made, Place, made_of
 from tidemark.cluster.said import Said
-from tidemark.first_accounts import DEMO, Account, put_account
+from tidemark.first_accounts import DEMO, Account, default_accounts, put_account
 from tidemark.machine import data_says, write
 from tidemark.messages import Trouble, Usage, as_called, command_of, print_json, say
 from tidemark.process import is_used
@@ -34,8 +34,6 @@ def run(said: Said) -> int:
         check(said)
         grow = said.nodes if said.data else 0
         made = made_new(said)
-    if not said.accounts and not said.data:
-        said.accounts = [DEMO]
     try:
         os.makedirs(folder, exist_ok=True)
     except OSError:
@@ -50,6 +48,9 @@ def run(said: Said) -> int:
     start(cluster)
     while len(cluster.nodes.ids()) < grow:
         add_node(cluster)
+    if not said.accounts and not said.data:
+        insist(ACCOUNT_SECONDS,
+               lambda: said.accounts.extend(default_accounts(cluster.place.any_admin())))
     for account in said.accounts:
         make_account(cluster, account)
     explain(cluster, said.accounts[0] if said.accounts else ("NAME", ""))
