@@ -1,0 +1,261 @@
+"""guard_admin.py: the rows of test_guards.py for each admin route with each token scope."""
+import http.client
+import json
+import uuid
+
+import imapc
+from guard_site import BLOCK, DOMAIN, ELSEWHERE, MASTER, OTHER_CUSTOMER, SCOPES, Row
+from panel import Panel
+
+ANY, OPERATOR = ("read", "domain", "all"), ("all",)
+MONITOR, MANAGER = ("read", "all"), ("domain", "all")
+
+# The scopes that may call each route, and a body. The server's own table is not consulted, so that
+# a new route needs a decision. None of these bodies changes the cluster.
+ROUTES = {
+    "GET /healthz": (MONITOR, None),
+    "GET /readyz": (MONITOR, None),
+    "GET /serving": (MONITOR, None),
+    "GET /metrics": (MONITOR, None),
+    "GET /status": (MONITOR, None),
+    "GET /openapi.json": (ANY, None),
+    "GET /accounts": (ANY, None),
+    "POST /accounts": (MANAGER, {"name": "{name}", "password": "pw"}),
+    "GET /accounts/{name}": (ANY, None),
+    "PUT /accounts/{name}": (MANAGER, {"password": "pw"}),
+    "DELETE /accounts/{name}": (MANAGER, None),
+    "PUT /accounts/{name}/access": (MANAGER, {"blocked": None, "networks": ["127.0.0.0/8"]}),
+    "GET /accounts/{name}/addresses": (ANY, None),
+    "PUT /accounts/{name}/addresses": (MANAGER, {"addresses": ["info@" + DOMAIN]}),
+    "PUT /accounts/{name}/groups": (OPERATOR, {"groups": ["staff"]}),
+    "GET /accounts/{name}/history": (MANAGER, None),
+    "GET /accounts/{name}/keep-deleted": (ANY, None),
+    "PUT /accounts/{name}/keep-deleted": (MANAGER, {"days": 3}),
+    "POST /accounts/{name}/kick": (MANAGER, None),
+    "POST /accounts/{name}/import": (MANAGER, None),
+    "GET /accounts/{name}/limits": (ANY, None),
+    "PUT /accounts/{name}/limits": (OPERATOR, {"commands": 777}),
+    "GET /accounts/{name}/names": (ANY, None),
+    "PUT /accounts/{name}/names": (MANAGER, {"names": "."}),
+    "GET /accounts/{name}/quota": (ANY, None),
+    "PUT /accounts/{name}/quota": (MANAGER, {"messages": 1}),
+    "DELETE /accounts/{name}/quota": (MANAGER, None),
+    "GET /accounts/{name}/app-passwords": (ANY, None),
+    "POST /accounts/{name}/app-passwords": (MANAGER, {"name": "phone"}),
+    "DELETE /accounts/{name}/app-passwords/{app}": (MANAGER, None),
+    "GET /busy": (ANY, None),
+    "GET /sharing": (MONITOR, None),
+    "GET /cluster": (MONITOR, None),
+    "GET /cluster/reach": (MONITOR, None),
+    "GET /cluster/owner/{name}": (MONITOR, None),
+    "POST /cluster/nodes/{id}": (OPERATOR, {}),
+    "POST /cluster/accept": (OPERATOR, {"etcd": 0}),
+    "POST /cluster/finalize": (OPERATOR, None),
+    "GET /copy": (OPERATOR, None),
+    "POST /copy": (OPERATOR, None),
+    "PUT /copy": (OPERATOR, {}),
+    "DELETE /copy": (OPERATOR, None),
+}
+# A domain token gets 403 for these routes while the operator restricts the account.
+REFUSED_IF_BLOCKED = {"DELETE /accounts/{name}", "PUT /accounts/{name}/access",
+                      "PUT /accounts/{name}/keep-deleted", "POST /accounts/{name}/import"}
+REFUSED_WITH_NETWORKS = {"PUT /accounts/{name}/access", "POST /accounts/{name}/import"}
+OPEN_PAGES = {"/healthz", "/readyz", "/serving", "/metrics", "/status"}  # except on admin.tls
+LISTS = "GET /accounts", "GET /busy"
+
+
+def request(site, route, scope, name, body=None):
+    """Returns the status and the text of the response."""
+    method, path = route.split()
+    body = ROUTES[route][1] if body is None else body
+    headers = {"Authorization": "Bearer " + site.tokens[scope], "Content-Type": "application/json"}
+    c = site.keep(http.client.HTTPConnection(*site.address("admin"), timeout=60))
+    c.request(method, path.format(name=name, app="old", id=1),
+              None if body is None else json.dumps(body).replace("{name}", name), headers)
+    response = c.getresponse()
+    return response.status, response.read().decode()
+
+
+def settings_of(site, user):
+    """Returns all that the admin port reports about the account, except for ids and times."""
+    def stable(pairs):
+        return {k: v for k, v in pairs if k not in ("id", "created", "uidvalidity", "now")}
+
+    return {route: json.loads(request(site, route, "all", user.name)[1], object_pairs_hook=stable)
+            for route in ROUTES if route.startswith("GET /accounts/")}
+
+
+class Route(Row):
+    measures_memory = False
+
+    def __init__(self, route, scope):
+        self.route, self.scope = route, scope
+        self.name, self.covers = "admin-%s-%s" % (route.replace(" ", "-"), scope), [
+            "route %s %s" % (route, scope), "listener admin.listen"]
+        scopes, self.body = ROUTES[route]
+        self.is_allowed, self.changes = scope in scopes, not route.startswith("GET")
+        self.names_account = route.split()[1].startswith("/accounts/") or route == "POST /accounts"
+        for guards, reason in self.exemptions():
+            vars(self).update(dict.fromkeys(guards.split(), reason))
+
+    def exemptions(self):
+        """Yields the guards that do not apply, with the reason; a later reason overrides."""
+        if not self.route.endswith("/addresses"):
+            yield "sender", "The route does not affect sender addresses."
+        if not self.route.endswith("/quota"):
+            yield "quota", "The route stores no mail and changes no quota."
+        if self.body is None:
+            yield "memory", "The route takes no body."
+        if not self.changes:
+            yield "sender quota history", "The route changes nothing."
+        if not self.names_account:
+            yield "blocked networks reused_name", "The route is not about one account."
+        if not self.names_account and self.changes:
+            yield "full_disk", "The route changes the cluster or makes a backup, but no account."
+        if not self.is_allowed:
+            yield ("blocked networks reused_name sender quota full_disk memory history",
+                   "Tokens with this scope cannot call the route, as the cell for rights checks.")
+
+    def is_slow(self, guard):
+        return guard != "rights" and not (self.scope == "domain" and self.changes and
+                                          guard in ("blocked", "networks", "sender"))
+
+    def call(self, site, name, body=None):
+        return request(site, self.route, self.scope, name, body)[0]
+
+    def new_user(self, site, messages=0):
+        user = site.user(messages)
+        if "{app}" in self.route:
+            site.admin.checked("POST", user.page + "/app-passwords", {"name": "old"})
+        return user
+
+    def rights(self, site):
+        if (path := self.route.split()[1]) in OPEN_PAGES:
+            panel = Panel(site.server, None)
+            panel.token = site.tokens[self.scope]
+            assert panel.call("get", path)[0] == (200 if self.is_allowed else 403)
+            return
+        missing = "%s@%s" % (uuid.uuid4().hex, DOMAIN)
+        assert (self.call(site, missing) == 403) != self.is_allowed
+        if self.scope != "domain" or not self.is_allowed:
+            return
+        if self.route in LISTS:
+            with imapc.Client(*site.address("imap")) as c:
+                c.login(OTHER_CUSTOMER, "pw")
+                assert OTHER_CUSTOMER in request(site, self.route, "all", "")[1]
+                assert OTHER_CUSTOMER not in request(site, self.route, "domain", "")[1]
+        elif self.names_account:
+            for name in OTHER_CUSTOMER, "ann@not" + DOMAIN, DOMAIN, "ann@%s.example" % DOMAIN:
+                assert self.call(site, name) == 403, name
+            if self.changes:  # the token's domain contains a master user
+                assert request(site, self.route, "hoster", MASTER,
+                               {"addresses": []} if "addresses" in self.route else None)[0] == 403
+
+    def check_restriction(self, site, restriction, refused):
+        """The route works for a restricted account. Only the operator lifts the restriction."""
+        user = self.new_user(site)
+        user.put("/access", restriction)
+        status = self.call(site, user.name)
+        if self.scope == "domain" and self.route in refused:
+            assert status == 403
+        else:
+            assert status == 409 if self.route == "POST /accounts" else status < 300
+        if status < 300 and self.route in ("DELETE /accounts/{name}",
+                                           "PUT /accounts/{name}/access"):
+            return
+        with imapc.Client(*site.address("imap")) as c:
+            assert c.cmd("LOGIN %s pw" % user.name).code == "CONTACTADMIN"
+
+    def blocked(self, site):
+        self.check_restriction(site, BLOCK, REFUSED_IF_BLOCKED)
+
+    def networks(self, site):
+        self.check_restriction(site, ELSEWHERE, REFUSED_WITH_NETWORKS)
+
+    def reused_name(self, site):
+        """Nothing that the route has stored or would show reaches the next account."""
+        user = site.user()
+        new = settings_of(site, user)
+        assert site.deliver(user) == 250
+        user.imap("CREATE Private")
+        for route in [self.route] if self.changes else ROUTES:
+            if route.startswith(("PUT /accounts/", "POST /accounts/")):
+                assert request(site, route, self.scope if self.changes else "all",
+                               user.name)[0] < 300
+        deleter, creator = (self.scope if self.route == route else "all"
+                            for route in ("DELETE /accounts/{name}", "POST /accounts"))
+        assert request(site, "DELETE /accounts/{name}", deleter, user.name)[0] == 204
+        if self.route != "POST /accounts":
+            assert self.call(site, user.name) == 404
+        assert request(site, "POST /accounts", creator, user.name)[0] == 201
+        assert settings_of(site, user) == new
+
+    def sender(self, site):
+        user = site.user()
+        for address in OTHER_CUSTOMER, "*@other.example", "*@not" + DOMAIN:
+            status = self.call(site, user.name, {"addresses": ["info@" + DOMAIN, address]})
+            assert status == (403 if self.scope == "domain" else 204)
+
+    def quota(self, site):
+        """A changed quota applies immediately, and deletes nothing."""
+        user = site.user(messages=2)
+        user.put("/quota", {"messages": 2 if self.body is None else None})
+        assert self.call(site, user.name) == 200 and user.used() == 2
+        assert site.deliver(user) == (250 if self.body is None else 552)
+
+    def full_disk(self, site):
+        """Reads and the deletion of an account work. Other changes are refused for now."""
+        user = self.new_user(site)
+        yield
+        status = self.call(site, user.name)
+        writes = self.changes and self.route not in ("DELETE /accounts/{name}",
+                                                     "POST /accounts/{name}/import")
+        if self.route != "GET /serving":  # its answer depends on the other nodes
+            assert status == 503 if writes or self.route == "GET /readyz" else status < 300
+
+    def memory(self, site):
+        assert self.call(site, "large@" + DOMAIN, {"padding": "x" * 100_000}) == 413
+
+    def history(self, site):
+        """The log names the token that made a change."""
+        user = self.new_user(site)
+        status = self.call(site, user.name)
+        method, path = self.route.format(name=user.name, app="old", id=1).split()
+        site.server.wait_log('msg="admin change" by=%s from=127.0.0.1 method=%s path=%s status=%d'
+                             % (self.scope, method, path, status))
+
+
+class ExtraListener(Row):
+    blocked = networks = reused_name = sender = quota = full_disk = memory = history = (
+        "The listener serves the same routes as admin.listen, or fewer. Each route has its rows.")
+
+    def __init__(self, listener):
+        self.name, self.covers = listener, ["listener " + listener]
+
+
+class TlsListener(ExtraListener):
+    def rights(self, site):
+        """Unlike admin.listen, this listener does not trust local users."""
+        for route in ROUTES:
+            method, path = route.format(name=OTHER_CUSTOMER, app="old", id=1).split()
+            assert Panel(site.server, None).call(method, path)[0] == 401, route
+
+    def is_slow(self, guard):
+        return True
+
+
+class MetricsListener(ExtraListener):
+    def rights(self, site):
+        served = set()
+        for route in ROUTES:
+            c = site.keep(http.client.HTTPConnection(*site.address("metrics"), timeout=60))
+            c.request(*route.format(name=OTHER_CUSTOMER, app="old", id=1).split(),
+                      headers={"Authorization": "Bearer " + site.tokens["all"]})
+            if c.getresponse().status < 400:
+                served.add(route.split()[1])
+        assert served == OPEN_PAGES
+
+
+def rows():
+    return [*(Route(route, scope) for route in ROUTES for scope in SCOPES),
+            TlsListener("admin.tls"), MetricsListener("admin.metrics")]
