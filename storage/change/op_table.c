@@ -54,6 +54,14 @@ static bool only_deletes_mailboxes(const Tm__ChangeMailboxes *op)
 	return true;
 }
 
+/* The operator must be able to block the account that fills the disk, and to remove a recovery
+ * folder, without which deleting mail frees nothing. */
+static bool account_change_frees_space(const Tm__ChangeAccount *op)
+{
+	return (op->set_blocked && op->blocked[0] != '\0') ||
+	       (op->set_keep_deleted && op->keep_deleted == 1);
+}
+
 static enum evaluated unknown_op(struct evaluation *e)
 {
 	return evaluated(e, TM__OUTCOME__CANNOT, "Unknown operation");
@@ -112,15 +120,15 @@ static enum evaluated unknown_op(struct evaluation *e)
 	  evaluate_forget_guest(e, op->forget_guest)) \
 	X(CREATE_ACCOUNT, OP_OWNER_ONLY, false, false, NO_STEP, \
 	  evaluate_create_account(e, op->create_account)) \
-	X(CHANGE_ACCOUNT, OP_OWNER_ONLY, false, false, NO_STEP, \
-	  evaluate_change_account(e, op->change_account)) \
+	X(CHANGE_ACCOUNT, OP_OWNER_ONLY, false, account_change_frees_space(op->change_account), \
+	  NO_STEP, evaluate_change_account(e, op->change_account)) \
 	X(DELETE_ACCOUNT, OP_OWNER_ONLY, false, true, NO_STEP, evaluate_delete_account(e)) \
 	X(SETTLE_ACCOUNT, OP_OWNER_ONLY, false, false, NO_STEP, evaluate_settle_account(e)) \
 	X(FOLLOW_ACCOUNT, OP_GUESTS, false, false, NO_STEP, evaluate_follow_account(e)) \
 	X(SET_QUOTA, OP_OWNER_ONLY, false, false, NO_STEP, evaluate_set_quota(e, op->set_quota)) \
 	X(NOTE_HISTORY, OP_OWNER_ONLY, false, false, NO_STEP, \
 	  evaluate_note_history(e, op->note_history)) \
-	X(KEEP_DELETED, OP_OWNER_ONLY, false, false, NO_STEP, \
+	X(KEEP_DELETED, OP_OWNER_ONLY, false, op->keep_deleted->name[0] == '\0', NO_STEP, \
 	  evaluate_keep_deleted(e, op->keep_deleted)) \
 	X(WITHDRAW, OP_OWNER_ONLY, false, true, NO_STEP, unknown_op(e)) \
 	X(_NOT_SET, OP_OWNER_ONLY, false, false, NO_STEP, unknown_op(e))

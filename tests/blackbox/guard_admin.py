@@ -61,6 +61,7 @@ REFUSED_IF_BLOCKED = {"DELETE /accounts/{name}", "PUT /accounts/{name}/access",
                       "PUT /accounts/{name}/keep-deleted", "POST /accounts/{name}/import"}
 REFUSED_WITH_NETWORKS = {"PUT /accounts/{name}/access", "POST /accounts/{name}/import"}
 OPEN_PAGES = {"/healthz", "/readyz", "/serving", "/metrics", "/status"}  # except on admin.tls
+REMEDIES = {"PUT /accounts/{name}/access": BLOCK, "PUT /accounts/{name}/keep-deleted": {"days": 0}}
 LISTS = "GET /accounts", "GET /busy"
 
 
@@ -117,6 +118,8 @@ class Route(Row):
                    "Tokens with this scope cannot call the route, as the cell for rights checks.")
 
     def is_slow(self, guard):
+        if guard == "full_disk":
+            return self.route not in REMEDIES
         return guard != "rights" and not (self.scope == "domain" and self.changes and
                                           guard in ("blocked", "networks", "sender"))
 
@@ -204,14 +207,19 @@ class Route(Row):
         assert site.deliver(user) == (250 if self.body is None else 552)
 
     def full_disk(self, site):
-        """Reads and the deletion of an account work. Other changes are refused for now."""
+        """Reads and the remedies for a full disk work. Other changes are refused for now."""
         user = self.new_user(site)
+        if self.route == "PUT /accounts/{name}/keep-deleted":
+            user.put("/keep-deleted", {"days": 14})
         yield
         status = self.call(site, user.name)
         writes = self.changes and self.route not in ("DELETE /accounts/{name}",
                                                      "POST /accounts/{name}/import")
         if self.route != "GET /serving":  # its answer depends on the other nodes
             assert status == 503 if writes or self.route == "GET /readyz" else status < 300
+        if self.route in REMEDIES:
+            assert self.call(site, user.name, REMEDIES[self.route]) == 204
+            assert "Deleted mail" not in [folder["name"] for folder in user.get()["folders"]]
 
     def memory(self, site):
         assert self.call(site, "large@" + DOMAIN, {"padding": "x" * 100_000}) == 413
