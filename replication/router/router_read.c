@@ -358,7 +358,9 @@ static void tick_read(struct router *r, struct read_call *c, uint64_t now_ms)
 	if (!(c->in_frames || c->must_ask) || now_ms < c->next_try_ms)
 		return;
 	c->next_try_ms = now_ms + router_repeat_ms(r);
-	if (now_ms >= c->deadline_ms)
+	/* No other node takes over a read that is for a particular node. */
+	if (now_ms >= c->deadline_ms ||
+	    (read_is_for_node(&c->read) && !node_reaches(r->node, c->asked)))
 		end_later(r, c, TM__OUTCOME__UNAVAILABLE);
 	else if (c->must_ask)
 		(void)ask(r, c);
