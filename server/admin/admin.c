@@ -7,6 +7,7 @@
 #include "server/admin/access.h"
 #include "server/admin/account_routes.h"
 #include "server/admin/admin_connections.h"
+#include "server/admin/audit.h"
 #include "server/admin/busy_route.h"
 #include "server/admin/cluster_routes.h"
 #include "server/admin/copy_routes.h"
@@ -26,8 +27,6 @@
 #include <assert.h>
 #include <glib.h>
 #include <microhttpd.h>
-#include <net/if.h>
-#include <netdb.h>
 #include <openssl/crypto.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -112,24 +111,6 @@ static enum MHD_Result send_answer(struct request *r)
 	return rc;
 }
 
-/* What was changed here, by whom and from where. */
-static void log_change(const struct request *r)
-{
-	const union MHD_ConnectionInfo *i =
-		MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
-	const struct sockaddr *from = i == NULL ? NULL : i->client_addr;
-	char address[INET6_ADDRSTRLEN + IF_NAMESIZE + 1] = "";
-
-	if (from != NULL && (from->sa_family == AF_INET || from->sa_family == AF_INET6))
-		(void)getnameinfo(from,
-				  from->sa_family == AF_INET ? sizeof(struct sockaddr_in)
-							     : sizeof(struct sockaddr_in6),
-				  address, sizeof(address), NULL, 0, NI_NUMERICHOST);
-	log_info("admin change", LOG_STR("by", r->user.name), LOG_STR("from", address),
-		 LOG_STR("method", r->method), LOG_STR("path", r->path.at),
-		 LOG_U64("status", (uint64_t)r->status));
-}
-
 static void take_body(struct request *r, const char *at, size_t bytes)
 {
 	if (r->body.bytes + bytes > ADMIN_BODY_MAX_BYTES)
@@ -171,7 +152,7 @@ static enum MHD_Result on_request(void *data, struct MHD_Connection *connection,
 	}
 	if (r->method[0] != '\0' && r->user.right != ADMIN_NOTHING &&
 	    r->status != MHD_HTTP_FORBIDDEN) /* else the log has it already */
-		log_change(r);
+		audit_log(r);
 	return send_answer(r);
 }
 

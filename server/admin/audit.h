@@ -1,0 +1,12 @@
+/* audit.h: the log line for a request that changes something. Private to server/admin.
+ * Thread: admin's. */
+#ifndef SERVER_ADMIN_AUDIT_H
+#define SERVER_ADMIN_AUDIT_H
+
+#include "server/admin/request.h"
+
+/* Logs who made the request, from which address, and what it changed. The request has its answer.
+ * Passwords and hashes are never logged. */
+void audit_log(const struct request *r);
+
+#endif
