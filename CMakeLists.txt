@@ -185,7 +185,8 @@ room(server/jmap/call USES server/jmap/form server/front server/net server/dialo
 room(server/jmap/mail USES server/jmap/form server/jmap/call server/front server/dialog server/config
 	server/auth server/imap/syntax storage/mail storage/query replication/router)
 room(server/jmap/send USES server/jmap/form server/jmap/call server/jmap/mail server/front
-	server/dialog server/auth server/config server/sieve server/relay storage/mail)
+	server/dialog server/auth server/config server/sieve server/relay storage/mail
+	replication/router)
 room(server/jmap/script USES server/jmap/form server/jmap/call server/front server/sieve)
 room(server/jmap USES server/jmap/form server/jmap/call server/jmap/mail server/jmap/send
 	server/jmap/script server/front server/net server/dialog server/auth server/http server/config

@@ -26,6 +26,7 @@ struct carry {
 	char *from_account, *to_account, *to_mailbox;
 	Tm__Asker *from_asker, *to_asker;
 	Tm__Asker *reader; /* who `from_asker` was, if he is not asked for any more */
+	Tm__Visitor *who;  /* NULL: unknown */
 	mailbox_id mailbox;
 	struct uidset uids;
 	bool move, some, ahead_only;
@@ -38,6 +39,7 @@ struct carry {
 	struct read_call read;
 	Tm__ReadCopies request;
 	Tm__CopyIn copy_in;
+	Tm__Cause cause;
 	Tm__BeginMove begin_move;
 	Tm__EndMove end_move;
 	Tm__Withdraw withdraw;
@@ -126,6 +128,9 @@ static Tm__Op *new_op(struct carry *c, const char *account, const Tm__Asker *ask
 	tm__op__init(&c->op.op);
 	c->op.op.account = (char *)(uintptr_t)account;
 	c->op.op.asker = (Tm__Asker *)(uintptr_t)asker;
+	/* Without its cause, the end of a move would look like a deletion by this client. */
+	if (router_knows(c->router, FEATURE_CAUSES))
+		c->op.op.who = c->who;
 	return &c->op.op;
 }
 
@@ -253,12 +258,28 @@ static void give_up(struct carry *c, Tm__Outcome outcome, const char *text)
 		finish(c);
 }
 
+/* Describes the source of the messages for the history of the target. */
+static Tm__Cause *make_cause(struct carry *c)
+{
+	ProtobufCBinaryData uids = uidset_encode_arena(cargo_uids(c->cargo), &c->arena);
+
+	tm__cause__init(&c->cause);
+	c->cause.kind = c->move ? TM__CAUSE_KIND__MOVED_IN : TM__CAUSE_KIND__COPIED_IN;
+	c->cause.account = c->from_account;
+	c->cause.mailbox = c->mailbox.v;
+	if (uids.len <= HISTORY_SOURCE_UIDS_MAX_BYTES)
+		c->cause.uids = uids;
+	return &c->cause;
+}
+
 static void copy_in(struct carry *c)
 {
 	Tm__Op *op = new_op(c, c->to_account, c->to_asker);
 
 	tm__copy_in__init(&c->copy_in);
 	cargo_fill(c->cargo, &c->copy_in);
+	if (router_knows(c->router, FEATURE_CAUSES))
+		c->copy_in.cause = make_cause(c);
 	if (c->ahead_only) {
 		finish_as(c, TM__OUTCOME__DONE, NULL);
 		return;
@@ -493,6 +514,10 @@ struct carry *carry_begin(struct router *r, const struct carry_order *o,
 	c->data = data;
 	c->from_asker = copy_asker(c, o->from_asker);
 	c->to_asker = copy_asker(c, o->to_asker);
+	if (o->who != NULL) {
+		c->who = arena_copy_message(&c->arena, &o->who->base);
+		c->who->once = true; /* the ops have their own client ids */
+	}
 	c->mailbox = o->mailbox;
 	uidset_copy(&c->uids, o->uids);
 	c->move = o->move;
@@ -515,6 +540,18 @@ void carry_drop(struct carry **c)
 	*c = NULL;
 }
 
+/* Of the client that began an interrupted move, the outbox knows only the account. */
+static Tm__Visitor *interrupted_mover(struct carry *c)
+{
+	Tm__Visitor *who = arena_alloc(&c->arena, sizeof(*who));
+	bool is_guest = c->from_asker != NULL && c->from_asker->name[0] != '\0';
+
+	tm__visitor__init(who);
+	who->account = is_guest ? c->from_asker->name : c->from_account;
+	who->once = true;
+	return who;
+}
+
 /* Whoever began it has most likely sent the chunks: they are sent again only if some are missing.
  */
 void carry_finish_move(struct router *r, partition_id p, const struct outgoing *m)
@@ -533,5 +570,6 @@ void carry_finish_move(struct router *r, partition_id p, const struct outgoing *
 		c->to_asker = tm__asker__unpack(&c->arena.pb, row->asker.len, row->asker.data);
 	if (row->reader.len > 0)
 		c->from_asker = tm__asker__unpack(&c->arena.pb, row->reader.len, row->reader.data);
+	c->who = interrupted_mover(c);
 	read_source(c, false);
 }

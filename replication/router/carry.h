@@ -27,6 +27,7 @@ struct carry_order {
 	const char *to_account;
 	const Tm__Asker *to_asker;
 	const char *to_mailbox;
+	const Tm__Visitor *who; /* for the history of both accounts; may be NULL */
 	bool move;
 	bool some; /* messages that do not exist are left out; else it is GONE */
 	/* Only the chunks go ahead. The caller sends the CopyIn (carry_cargo()), within an op of

@@ -1,6 +1,5 @@
 /* account_show.c: one question after the other: steps[]. Each step puts what it learns into the
- * answer, and ends with next(). Further sources of what happened, such as a history of the account
- * that outlives the nodes' memories, are further steps: they add to "changes" and "filters". */
+ * answer, and ends with next(). */
 #include "server/admin/account_show.h"
 
 #include "server/admin/admin_json.h"
@@ -10,6 +9,7 @@
 #include "server/admin/quota_json.h"
 #include "server/admin/show_folders.h"
 #include "server/admin/show_happened.h"
+#include "server/admin/show_history.h"
 #include "server/admin/show_odd.h"
 #include "server/auth/mail_name.h"
 #include "server/config/config.h"
@@ -42,6 +42,8 @@ struct show {
 	Tm__MailboxList *list;
 	struct person *people;
 	size_t person_count, person;
+	bool has_history;
+	struct show_history *history; /* while it is read */
 	unsigned step;
 };
 
@@ -115,6 +117,7 @@ static void on_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 
 	set(s, "name", json_string(s->pending->name));
 	s->asker = asker_of(s, row);
+	s->has_history = router_remembers(router);
 	set(s, "partition", json_integer(router_partition(router, s->pending->name).v));
 	set(s, "id", json_integer((json_int_t)row->id));
 	set(s, "created", json_integer(row->created));
@@ -379,6 +382,54 @@ static void ask_nodes(struct show *s)
 		next(s);
 }
 
+/* ---- the account history ---- */
+
+static void on_history(void *data, struct ask *a, const Tm__ReadFrame *f);
+
+/* `last` is the last row of the previous page, or NULL. */
+static void ask_history_page(struct show *s, const Tm__HistoryEntry *last)
+{
+	Tm__ReadHistory *what =
+		ask_read(s->pending->ask, s->pending->name, TM__READ__WHAT_HISTORY)->history;
+
+	if (last != NULL) {
+		what->after = last->number;
+		what->mailbox = last->mailbox;
+	}
+	ask_send_read(s->pending->ask, on_history, s);
+}
+
+/* If the history cannot be read, the report has the events that the nodes remember. */
+static void on_history(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	struct show *s = data;
+	const Tm__HistoryAnswer *page = f->outcome == TM__OUTCOME__DONE ? f->history : NULL;
+
+	(void)a;
+	if (page != NULL) {
+		show_history_add(s->history, page);
+		if (page->more && page->n_entries > 0) {
+			ask_history_page(s, page->entries[page->n_entries - 1]);
+			return;
+		}
+		show_history_put(s->history, s->to);
+		set(s, "history", json_true());
+	}
+	show_history_free(&s->history);
+	next(s);
+}
+
+static void ask_history(struct show *s)
+{
+	set(s, "history", json_false());
+	if (!s->has_history) {
+		next(s);
+		return;
+	}
+	s->history = show_history_new(s->pending->name, &s->user);
+	ask_history_page(s, NULL);
+}
+
 /* ---- all of it ---- */
 
 static void finish(struct show *s)
@@ -392,7 +443,8 @@ static void finish(struct show *s)
 static void next(struct show *s)
 {
 	static void (*const steps[])(struct show * s) = {
-		ask_row, ask_quota, ask_list, ask_people, ask_scripts, ask_nodes, finish,
+		ask_row,     ask_quota, ask_list,    ask_people,
+		ask_scripts, ask_nodes, ask_history, finish,
 	};
 
 	steps[s->step++](s);

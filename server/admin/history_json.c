@@ -15,6 +15,14 @@ static const char *const kinds[] = {
 	[TM__HISTORY_KIND__FOLDER_DELETED] = "folder-deleted",
 	[TM__HISTORY_KIND__FOLDER_RENAMED] = "folder-renamed",
 	[TM__HISTORY_KIND__NOT_KEPT] = "not-kept",
+	[TM__HISTORY_KIND__DEFERRED] = "deferred",
+	[TM__HISTORY_KIND__SUBMITTED] = "submitted",
+};
+
+static const char *const causes[] = {
+	[TM__CAUSE_KIND__REQUESTED] = "requested",  [TM__CAUSE_KIND__MOVED_OUT] = "moved-out",
+	[TM__CAUSE_KIND__MOVED_IN] = "moved-in",    [TM__CAUSE_KIND__COPIED_IN] = "copied-in",
+	[TM__CAUSE_KIND__NEW_VERSION] = "replaced", [TM__CAUSE_KIND__RECOVERY_FULL] = "folder-full",
 };
 
 static void put_text(json_t *to, const char *key, const char *text)
@@ -92,10 +100,31 @@ static json_t *mail_json(const Tm__Arrival *a)
 	put_text(j, "queue_id", a->queue_id);
 	put_text(j, "decision", a->decision);
 	put_names(j, "flags", a->system, (const char *const *)a->keywords, a->n_keywords);
+	if (a->n_actions > 0)
+		(void)json_object_set_new(j, "actions", json_array());
+	for (size_t i = 0; i < a->n_actions; i++)
+		(void)json_array_append_new(json_object_get(j, "actions"),
+					    json_pack("{s:s, s:s}", "what", a->actions[i]->what,
+						      "detail", a->actions[i]->detail));
 	return j;
 }
 
-json_t *history_event_json(const Tm__HistoryEntry *entry, const Tm__HistoryEvent *e)
+static json_t *cause_json(const struct admin_user *user, const Tm__Cause *c)
+{
+	bool known = (size_t)c->kind < sizeof(causes) / sizeof(causes[0]);
+	json_t *j = json_pack("{s:s}", "what", known ? causes[c->kind] : "unknown");
+
+	put_text(j, "account", c->account);
+	if (!admin_user_has(user, span_str(c->account))) /* its folders are private */
+		return j;
+	put_text(j, "name", c->name);
+	put_number(j, "folder", c->mailbox);
+	put_uids(j, "uids", c->uids);
+	return j;
+}
+
+json_t *history_event_json(const struct admin_user *user, const Tm__HistoryEntry *entry,
+			   const Tm__HistoryEvent *e)
 {
 	bool known = (size_t)e->kind < sizeof(kinds) / sizeof(kinds[0]) && kinds[e->kind] != NULL;
 	json_t *j = json_pack("{s:I, s:I, s:s}", "number", (json_int_t)entry->number, "when",
@@ -110,6 +139,10 @@ json_t *history_event_json(const Tm__HistoryEntry *entry, const Tm__HistoryEvent
 	put_text(j, "new_name", e->new_name);
 	if (e->who != NULL)
 		(void)json_object_set_new(j, "who", who_json(e->who));
+	if (e->cause != NULL)
+		(void)json_object_set_new(j, "cause", cause_json(user, e->cause));
+	if (e->at_limit)
+		(void)json_object_set_new(j, "at_limit", json_true());
 	if (e->n_arrivals > 0)
 		(void)json_object_set_new(j, "mails", json_array());
 	for (size_t i = 0; i < e->n_arrivals; i++)

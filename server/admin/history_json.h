@@ -4,11 +4,13 @@
 #define SERVER_ADMIN_HISTORY_JSON_H
 
 #include "proto/read.pb-c.h"
+#include "server/admin/user.h"
 
 #include <jansson.h>
 
 /* One of the events of this entry; the caller owns the result. */
-json_t *history_event_json(const Tm__HistoryEntry *entry, const Tm__HistoryEvent *e);
+json_t *history_event_json(const struct admin_user *user, const Tm__HistoryEntry *entry,
+			   const Tm__HistoryEvent *e);
 /* Likewise, flags that changed. */
 json_t *history_flagging_json(const Tm__FlaggingEntry *entry, const Tm__Flagging *e);
 

@@ -2,29 +2,35 @@
 
 #include "server/admin/history_json.h"
 #include "server/admin/pending.h"
+#include "storage/base/flag_bits.h"
 
 #include <microhttpd.h>
 
 /* In the arena of the request. */
 struct history {
 	struct pending *pending;
+	struct admin_user user;
 	json_t *mailboxes, *events, *flags;
 	Tm__ReadHistory next; /* where the next page begins */
 };
 
 /* ---- pages ---- */
 
+static json_t *folder_json(const Tm__MailboxRow *m)
+{
+	return json_pack("{s:I, s:s, s:b, s:b}", "id", (json_int_t)m->id, "name", m->name,
+			 "deleted_mail", (m->special_use & USE_KEPT) != 0, "sent_mail",
+			 (m->special_use & USE_SENT) != 0);
+}
+
 static void take_page(const struct history *h, const Tm__HistoryAnswer *page)
 {
 	for (size_t i = 0; i < page->n_mailboxes; i++)
-		(void)json_array_append_new(h->mailboxes,
-					    json_pack("{s:I, s:s}", "id",
-						      (json_int_t)page->mailboxes[i]->id, "name",
-						      page->mailboxes[i]->name));
+		(void)json_array_append_new(h->mailboxes, folder_json(page->mailboxes[i]));
 	for (size_t i = 0; i < page->n_entries; i++)
 		for (size_t k = 0; k < page->entries[i]->row->n_events; k++)
 			(void)json_array_append_new(
-				h->events, history_event_json(page->entries[i],
+				h->events, history_event_json(&h->user, page->entries[i],
 							      page->entries[i]->row->events[k]));
 }
 
@@ -100,7 +106,8 @@ void history_route(struct account_routes *a, struct request *r, const char *meth
 		return;
 	struct history *h = arena_zalloc(ask_arena(p->ask), sizeof(*h));
 
-	*h = (struct history){ p, json_array(), json_array(), json_array(),
-			       TM__READ_HISTORY__INIT };
+	*h = (struct history){
+		p, r->user, json_array(), json_array(), json_array(), TM__READ_HISTORY__INIT
+	};
 	read_page(h);
 }

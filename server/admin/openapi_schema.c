@@ -198,8 +198,10 @@ static const struct named {
 	  "`networks` lists the networks that logins are allowed from; an empty list allows all "
 	  "networks. `more_sessions` is the number of sessions omitted from `sessions`. `today` "
 	  "covers the time since midnight UTC. `logins`, `failures` (failed logins), `filters` "
-	  "and `changes` (to messages and folders) list recent events that the nodes remember, "
-	  "newest first. `nodes_missing` lists the nodes that did not answer. `partition` and "
+	  "and `changes` (to messages and folders) list recent events, newest first. If "
+	  "`history` is true, `filters` and `changes` come from the account history. All other "
+	  "events are complete only since `activity_since`, when a node last started. "
+	  "`nodes_missing` lists the nodes that did not answer. `partition` and "
 	  "`id` together identify the account; a new account that reuses the name has a different "
 	  "`id`.",
 	  "name*:string partition*:integer id*:integer "
@@ -207,6 +209,7 @@ static const struct named {
 	  "groups*:[string] app_passwords*:[AppPassword] quota*:Quota folders*:[Folder] "
 	  "shared_by_others*:[Received] scripts*:[Script] sessions*:[Session] "
 	  "more_sessions*:integer today*:[Today] logins*:[Happening] failures*:[Happening] "
+	  "history*:boolean activity_since*:time "
 	  "filters*:[Happening] changes*:[Happening] nodes_missing*:[integer] odd*:[Odd]" },
 	{ "Odd",
 	  "A warning. The field `what` is a machine-readable code; `text` is a human-readable "
@@ -238,11 +241,23 @@ static const struct named {
 	  "commands_limit*:integer? traffic_limit*:integer?" },
 	{ "Happening",
 	  "A recent event. The field `what` is a machine-readable code. `tried` is the name with "
-	  "which a client tried to log in. `messages` is the number of messages affected. `large` "
+	  "which a client tried to log in, or the address of a failed delivery. `guest` is the "
+	  "other account that made a change. "
+	  "`messages` is the number of messages affected. `large` "
 	  "is true for a bulk change. Strings may be empty.",
 	  "what*:string service*:string address*:string program*:string detail*:string "
+	  "guest:string "
 	  "tried*:string large*:boolean times*:integer messages*:integer first*:time last*:time" },
-	{ "HistoryFolder", "A folder that currently exists.", "id*:integer name*:string" },
+	{ "HistoryFolder", "A folder that currently exists.",
+	  "id*:integer name*:string deleted_mail*:boolean sent_mail*:boolean" },
+	{ "Cause",
+	  "Why messages arrived or were expunged. For a copy or a move between accounts, `account` "
+	  "is the other account, `name` is the target folder, and `folder` and `uids` identify the "
+	  "source. A domain token sees these three only for the accounts of its domain.",
+	  "what*:requested|moved-out|moved-in|copied-in|replaced|folder-full|unknown "
+	  "account:string name:string folder:integer uids:string" },
+	{ "Action", "One result of a delivery or a submission, as in `Happening`.",
+	  "what*:string detail*:string" },
 	{ "Event",
 	  "`folder` and `other_folder` are folder ids; an id that is not in `folders` belongs to "
 	  "a deleted folder. In `what`, the value `copied` means that messages were copied from "
@@ -250,11 +265,14 @@ static const struct named {
 	  "if they were moved, `other_folder` is the destination. `not-kept` means that a filter "
 	  "discarded or rejected a message. `uids` is a set as in IMAP (1:3,5); `other_uids` "
 	  "lists the UIDs in `other_folder` in the same order. `name` and `new_name` are the "
-	  "names of a deleted or renamed folder.",
+	  "names of a deleted or renamed folder. `deferred` means that the MTA must retry a "
+	  "delivery, and `submitted` that a JMAP client tried to send a message. If `at_limit` is "
+	  "true, further failed deliveries of that hour may be missing.",
 	  "number*:integer when*:time "
-	  "what*:came|copied|expunged|folder-deleted|folder-renamed|not-kept|unknown "
+	  "what*:came|copied|expunged|folder-deleted|folder-renamed|not-kept|deferred|submitted|"
+	  "unknown "
 	  "folder:integer modseq:integer uids:string other_folder:integer other_uids:string "
-	  "name:string new_name:string who:Visitor mails:[Mail]" },
+	  "name:string new_name:string who:Visitor mails:[Mail] cause:Cause at_limit:boolean" },
 	{ "Flagging",
 	  "Flags that were set and cleared between the times `when` and `until`. If `some` is "
 	  "true, `uids` lists only some of the affected messages.",
@@ -269,7 +287,7 @@ static const struct named {
 	  "`sender`, `recipient` and `queue_id` are the values reported by the MTA that delivered "
 	  "the message. `decision` describes what a Sieve filter did with the message.",
 	  "message_id:string subject:string from:string size:bytes sender:string recipient:string "
-	  "queue_id:string decision:string flags:[string]" },
+	  "queue_id:string decision:string flags:[string] actions:[Action]" },
 	{ "Busy", "An account's activity for one service since midnight UTC.",
 	  "name*:string service*:string commands*:integer traffic*:bytes" },
 	{ "Reach",

@@ -138,8 +138,23 @@ static bool predates_account(const json_t *account, const Tm__Happening *h)
 		(strcmp(h->what, "no-account") == 0 && g_strcmp0(h->tried, name) == 0));
 }
 
+json_t *show_happened_put(json_t *list, const struct admin_user *user, const Tm__Happening *h)
+{
+	json_t *one = happening_json(user, h);
+	json_t *had = find_same(list, one);
+
+	if (had == NULL) {
+		(void)json_array_append(list, one);
+		had = one;
+	}
+	count(had, h);
+	json_decref(one);
+	return had;
+}
+
 void show_happened_add(json_t *to, const struct admin_user *user, const Tm__NodeAnswer *node)
 {
+	set_number(to, "activity_since", MAX(admin_json_number(to, "activity_since"), node->since));
 	add_sessions(to, node);
 	add_today(to, node);
 	for (size_t i = 0; i < node->n_happened; i++) {
@@ -149,14 +164,28 @@ void show_happened_add(json_t *to, const struct admin_user *user, const Tm__Node
 			continue;
 		if (predates_account(to, h) || !is_visible(user, h))
 			continue;
-		json_t *list = json_object_get(to, lists[h->kind]);
-		json_t *one = happening_json(user, h);
+		(void)show_happened_put(json_object_get(to, lists[h->kind]), user, h);
+	}
+}
+
+void show_happened_unite(json_t *list, const json_t *more)
+{
+	size_t at;
+	json_t *one;
+
+	json_array_foreach (more, at, one) {
 		json_t *had = find_same(list, one);
 
-		if (had == NULL)
+		if (had == NULL) {
 			(void)json_array_append(list, one);
-		count(had == NULL ? one : had, h);
-		json_decref(one);
+			continue;
+		}
+		json_int_t last =
+			MAX(admin_json_number(had, "last"), admin_json_number(one, "last"));
+
+		if (admin_json_number(one, "times") > admin_json_number(had, "times"))
+			(void)json_object_update(had, one);
+		set_number(had, "last", last);
 	}
 }
 

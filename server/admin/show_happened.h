@@ -14,6 +14,11 @@ void show_happened_begin(json_t *to);
  * details that `user` may not see are omitted. `to` must already have the account's "name" and
  * "created". */
 void show_happened_add(json_t *to, const struct admin_user *user, const Tm__NodeAnswer *node);
+/* Counts `h` in one of the lists, and returns the item, which the list owns. */
+json_t *show_happened_put(json_t *list, const struct admin_user *user, const Tm__Happening *h);
+/* Adds the items of `more` to `list`. Both lists count the same events, so of two equal items the
+ * one with the higher count remains. */
+void show_happened_unite(json_t *list, const json_t *more);
 /* The newest first. */
 void show_happened_end(json_t *to);
 

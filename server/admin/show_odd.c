@@ -19,7 +19,7 @@ enum {
 	NUMBER_BYTES = 32,
 	WHEN_BYTES = 80,
 	RENUMBERED_SECONDS = 3600, /* UIDVALIDITYs may be so much ahead of the time */
-	RENUMBERED_TOLD_SECONDS = 7 * 86400
+	RECENT_SECONDS = 7 * 86400 /* older events cause no warning */
 };
 
 /* ---- words ---- */
@@ -81,6 +81,23 @@ static const char *when_of(const json_t *one, char ret[static WHEN_BYTES])
 	return ret;
 }
 
+/* "at 10:15", or "between 09:00 and 10:15" */
+static const char *period_of(const json_t *one, char ret[static WHEN_BYTES])
+{
+	char first[TIME_BYTES], last[TIME_BYTES];
+
+	if (strcmp(time_of(one, "first", first), time_of(one, "last", last)) == 0)
+		(void)g_snprintf(ret, WHEN_BYTES, "at %s", last);
+	else
+		(void)g_snprintf(ret, WHEN_BYTES, "between %s and %s", first, last);
+	return ret;
+}
+
+static bool is_recent(const json_t *one)
+{
+	return admin_json_number(one, "last") > clock_real_seconds() - RECENT_SECONDS;
+}
+
 /* 20,000 */
 static const char *count_of(json_int_t n, char ret[static NUMBER_BYTES])
 {
@@ -104,7 +121,10 @@ static char *who_of(const json_t *one)
 	const char *service = string_of(one, "service");
 
 	if (*program == '\0')
-		program = strcmp(service, "pop3") == 0 ? "a POP3 client" : "a client";
+		program = strcmp(service, "pop3") == 0   ? "a POP3 client"
+			  : strcmp(service, "rule") == 0 ? "the folder's retention rule"
+			  : *service == '\0'             ? "a client or the server"
+							 : "a client";
 	return *address == '\0' ? g_strdup(program)
 				: g_strdup_printf("%s from %s", program, address);
 }
@@ -308,41 +328,85 @@ static void check_folders(const json_t *a, json_t *odd)
 
 /* ---- mails ---- */
 
-static void say_change(json_t *odd, const json_t *c)
+/* "a client from 192.0.2.7 at 10:15" is `by`. */
+static void say_messages(json_t *odd, const json_t *c, const char *by, bool is_recoverable)
+{
+	const char *what = string_of(c, "what");
+	json_int_t count = admin_json_number(c, "messages");
+	bool is_move = strcmp(what, "moved") == 0;
+	char n[NUMBER_BYTES];
+	const char *verb = is_move                        ? "moved"
+			   : strcmp(what, "removed") == 0 ? "moved or deleted"
+			   : is_recoverable               ? "deleted"
+							  : "permanently deleted";
+
+	say(odd, what, "%s %s %s (%s) by %s%s", count_of(count, n),
+	    count == 1 ? "message was" : "messages were", verb, string_of(c, "detail"), by,
+	    is_move && json_is_true(json_object_get(c, "large"))
+		    ? ": clients will download them again"
+		    : "");
+}
+
+static void say_change(json_t *odd, const json_t *c, bool is_recoverable)
 {
 	const char *what = string_of(c, "what"), *detail = string_of(c, "detail");
+	char when[WHEN_BYTES];
 	char *who = who_of(c);
-	char n[NUMBER_BYTES], at[TIME_BYTES];
+	char *by = g_strconcat(who, " ", period_of(c, when), NULL);
 
-	(void)count_of(admin_json_number(c, "messages"), n);
-	(void)time_of(c, "last", at);
 	if (strcmp(what, "folder-deleted") == 0)
-		say(odd, "folder-deleted", "Folder %s was deleted by %s at %s", detail, who, at);
+		say(odd, "folder-deleted", "Folder %s was deleted by %s", detail, by);
 	else if (strcmp(what, "folder-renamed") == 0)
 		say(odd, "folder-renamed",
-		    "A folder was renamed (%s) by %s at %s: clients will download it again", detail,
-		    who, at);
-	else if (strcmp(what, "moved") == 0)
-		say(odd, "moved", "%s messages were moved (%s) by %s at %s%s", n, detail, who, at,
-		    json_is_true(json_object_get(c, "large")) ? ": clients will download them again"
-							      : "");
-	else if (strcmp(what, "expunged") == 0)
-		say(odd, "expunged", "%s messages were permanently deleted (%s) by %s at %s", n,
-		    detail, who, at);
+		    "A folder was renamed (%s) by %s: clients will download it again", detail, by);
+	else
+		say_messages(odd, c, by, is_recoverable);
+	g_free(by);
 	g_free(who);
 }
 
-/* Single mails come and go; a POP3 program that takes them away is what people do not know. */
+/* Returns whether users expect a retention rule in the folder, as in Trash and Junk. */
+static bool is_emptied_as_usual(const json_t *a, const char *name)
+{
+	const json_t *f;
+	size_t at;
+
+	json_array_foreach (json_object_get(a, "folders"), at, f)
+		if (strcmp(string_of(f, "name"), name) == 0)
+			return json_is_true(json_object_get(f, "deleted_mail")) ||
+			       strstr(string_of(f, "special_use"), "\\Trash") != NULL ||
+			       strstr(string_of(f, "special_use"), "\\Junk") != NULL;
+	return false;
+}
+
+static bool has_deleted_mail(const json_t *a)
+{
+	const json_t *f;
+	size_t at;
+
+	json_array_foreach (json_object_get(a, "folders"), at, f)
+		if (json_is_true(json_object_get(f, "deleted_mail")))
+			return true;
+	return false;
+}
+
+/* Users know of the single messages that they move and delete. They do not know of those that a
+ * POP3 client, a retention rule or another user takes away. */
 static void check_changes(const json_t *a, json_t *odd)
 {
 	const json_t *c;
 	size_t at;
 
 	json_array_foreach (json_object_get(a, "changes"), at, c) {
-		if (json_is_true(json_object_get(c, "large")) ||
-		    strcmp(string_of(c, "service"), "pop3") == 0 ||
-		    strncmp(string_of(c, "what"), "folder-", strlen("folder-")) == 0)
-			say_change(odd, c);
+		const char *service = string_of(c, "service");
+		bool is_rule = strcmp(service, "rule") == 0;
+
+		if (!is_recent(c) || (is_rule && is_emptied_as_usual(a, string_of(c, "detail"))))
+			continue;
+		if (json_is_true(json_object_get(c, "large")) || is_rule ||
+		    strcmp(service, "pop3") == 0 || *string_of(c, "guest") != '\0' ||
+		    g_str_has_prefix(string_of(c, "what"), "folder-"))
+			say_change(odd, c, has_deleted_mail(a));
 	}
 }
 
@@ -367,7 +431,7 @@ static void check_uidvalidity(const json_t *a, json_t *odd)
 	json_array_foreach (json_object_get(a, "folders"), at, f) {
 		json_int_t when = renumbered_at(f, now);
 
-		if (when == 0 || when < now - RENUMBERED_TOLD_SECONDS)
+		if (when == 0 || when < now - RECENT_SECONDS)
 			continue;
 		count++;
 		one = when > newest ? f : one;
@@ -384,28 +448,38 @@ static void check_uidvalidity(const json_t *a, json_t *odd)
 
 static void check_filters(const json_t *a, json_t *odd)
 {
-	static const char *const words[][2] = {
-		{ "error", "A Sieve filter has an error (%s): messages are delivered to INBOX" },
-		{ "refused", "Incoming messages were rejected: %s" },
-		{ "discarded", "A Sieve filter discarded messages from %s" },
-		{ "redirected", "A Sieve filter redirects messages to %s without keeping a copy" },
-		{ "not-sent", "A Sieve filter could not send a message to %s" },
+	static const struct {
+		const char *what, *warning, *before, *after; /* the detail is between the two */
+	} texts[] = {
+		{ "error", "filter", "A Sieve filter has an error (",
+		  "): messages are delivered to INBOX" },
+		{ "refused", "refused", "Incoming messages were rejected: ", "" },
+		{ "deferred", "deferred",
+		  "Incoming messages were deferred: ", "; the MTA retries them" },
+		{ "recipient-unknown", "recipient-unknown", "Messages to ",
+		  " were rejected, because no account has that address" },
+		{ "recipient-deferred", "deferred", "Messages to ",
+		  " were deferred, because the account could not be looked up; the MTA retries "
+		  "them" },
+		{ "discarded", "filter", "A Sieve filter discarded messages from ", "" },
+		{ "redirected", "filter", "A Sieve filter redirects messages to ",
+		  " without keeping a copy" },
+		{ "not-sent", "filter", "A Sieve filter could not send a message to ", "" },
+		{ "submission-failed", "submission-failed",
+		  "A JMAP client could not send a message to ", "" },
 	};
 	const json_t *f;
 	size_t at;
 	char when[WHEN_BYTES];
 
 	json_array_foreach (json_object_get(a, "filters"), at, f) {
-		for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
-			if (strcmp(words[i][0], string_of(f, "what")) != 0)
-				continue;
-			char **parts = g_strsplit(words[i][1], "%s", 2);
+		const char *tried = string_of(f, "tried");
 
-			say(odd, strcmp(words[i][0], "refused") == 0 ? "refused" : "filter",
-			    "%s%s%s (%s)", parts[0], string_of(f, "detail"), parts[1],
-			    when_of(f, when));
-			g_strfreev(parts);
-		}
+		for (size_t i = 0; is_recent(f) && i < G_N_ELEMENTS(texts); i++)
+			if (strcmp(texts[i].what, string_of(f, "what")) == 0)
+				say(odd, texts[i].warning, "%s%s%s (%s)", texts[i].before,
+				    *tried != '\0' ? tried : string_of(f, "detail"), texts[i].after,
+				    when_of(f, when));
 	}
 }
 

@@ -36,12 +36,17 @@ Tm__Op *dialog_op(struct dialog *d, Tm__Op__WhatCase what)
 	return op;
 }
 
+Tm__Visitor *dialog_caller(struct dialog *d)
+{
+	return visitor_caller(&d->who, d->conn, d->id);
+}
+
 void dialog_send_op(struct dialog *d, dialog_op_then *then)
 {
 	assert(d->op_then == NULL && d->op.op.what_case != TM__OP__WHAT__NOT_SET);
 	if (d->client.last_number == 0)
 		d->client.id = client_id_draw();
-	d->client.who = visitor_caller(&d->who, d->conn, d->id);
+	d->client.who = dialog_caller(d);
 	d->op_then = then;
 	front_op(&d->client, &d->op);
 }

@@ -45,6 +45,8 @@ struct activity_session {
 };
 
 struct activity {
+	int64_t since; /* fixed */
+
 	pthread_mutex_t lock; /* all below */
 	struct book accounts, strangers;
 	GHashTable *here; /* account -> its newest session */
@@ -222,6 +224,7 @@ struct activity *activity_new(void)
 	struct activity *a = g_new0(struct activity, 1);
 
 	(void)pthread_mutex_init(&a->lock, NULL);
+	a->since = clock_real_seconds();
 	open_book(&a->accounts, ACTIVITY_MAX_BYTES);
 	open_book(&a->strangers, ACTIVITY_STRANGERS_MAX_BYTES);
 	a->here = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
@@ -399,17 +402,17 @@ static void tell_session(const struct activity_session *s, struct arena *arena, 
 	out->sessions[out->n_sessions++] = to;
 }
 
-static void tell_strangers(const struct activity *a, const char *account, struct arena *arena,
-			   Tm__NodeAnswer *out)
+static void tell_strangers(const struct activity *a, const char *account, int kind,
+			   struct arena *arena, Tm__NodeAnswer *out)
 {
 	char *key = arena_strdup(arena, short_of(span_str(account)));
 	const struct about *o = g_hash_table_lookup(a->strangers.by_name, key);
-	const struct happening *h = o == NULL ? NULL : o->newest[ACTIVITY_FAILURE];
+	const struct happening *h = o == NULL ? NULL : o->newest[kind];
 
 	for (; h != NULL; h = h->next) {
 		if (!may_be_meant(h->detail, account))
 			continue;
-		Tm__Happening *to = tell_happening(h, ACTIVITY_FAILURE, arena, out);
+		Tm__Happening *to = tell_happening(h, kind, arena, out);
 		to->tried = to->detail;
 		to->detail = (char *)(uintptr_t) "";
 	}
@@ -432,7 +435,9 @@ void activity_tell(struct activity *a, const char *account, account_id id, struc
 		for (const struct happening *h = o->newest[k]; h != NULL; h = h->next)
 			if (!is_other_account(h->account_id, id))
 				(void)tell_happening(h, k, arena, out);
-	tell_strangers(a, account, arena, out);
+	tell_strangers(a, account, ACTIVITY_FAILURE, arena, out);
+	tell_strangers(a, account, ACTIVITY_FILTER, arena, out);
+	out->since = a->since;
 	for (const struct activity_session *s = g_hash_table_lookup(a->here, account); s != NULL;
 	     s = s->next) {
 		if (is_other_account(s->account_id, id))

@@ -49,8 +49,8 @@ void activity_free(struct activity **a); /* accepts NULL, leaves NULL */
 
 /* `account`: normalised, without a NUL. */
 void activity_note(struct activity *a, struct span account, const struct activity_event *e);
-/* Somebody has tried this name, which no account has. It is told with the accounts that he may have
- * meant: of joe@example.org with joe, and the other way round. */
+/* Records a login or a delivery that found no account for this name. It is reported with the
+ * accounts that may have been meant: joe@example.org with joe, and the other way round. */
 void activity_note_stranger(struct activity *a, struct span name, const struct activity_event *e);
 
 /* Somebody has logged in; that is noted, too. `program` may be NULL. The caller owns what it gets:

@@ -10,6 +10,7 @@
 #include "storage/base/uidset.h"
 #include "storage/query/search_program.h"
 
+#include <stdio.h>
 #include <string.h>
 #include <time.h>
 
@@ -184,6 +185,21 @@ static void on_mailboxes(void *data, struct ask *a, const Tm__ReadFrame *f)
 
 /* ---- 3: what has been there long enough goes, in slices ---- */
 
+/* Names the rule in the account history. */
+static Tm__Visitor *rule_as_visitor(const struct rule *r, struct arena *a)
+{
+	Tm__Visitor *who = arena_alloc(a, sizeof(*who));
+	char text[64];
+
+	(void)snprintf(text, sizeof(text), "the folder's retention rule (%u day%s)", r->days,
+		       r->days == 1 ? "" : "s");
+	tm__visitor__init(who);
+	who->service = arena_strdup(a, span_str("rule"));
+	who->program = arena_strdup(a, span_str(text));
+	who->once = true;
+	return who;
+}
+
 static void on_found(void *data, struct ask *a, const Tm__ReadFrame *f)
 {
 	struct keeper *k = data;
@@ -197,8 +213,11 @@ static void on_found(void *data, struct ask *a, const Tm__ReadFrame *f)
 		k->next++;
 		next_mailbox(k, a);
 	} else {
-		Tm__Expunge *e = ask_op(a, k->account, TM__OP__WHAT_EXPUNGE)->expunge;
+		Tm__Op *op = ask_op(a, k->account, TM__OP__WHAT_EXPUNGE);
+		Tm__Expunge *e = op->expunge;
 
+		if (router_remembers(front_router(sweep_front(k->sweep))))
+			op->who = rule_as_visitor(&k->rules[k->next], ask_arena(a));
 		e->mailbox = k->rules[k->next].mailbox;
 		e->uids = uidset_encode_arena(&slice, ask_arena(a));
 		k->removing = uidset_size(&slice);

@@ -43,6 +43,10 @@ static void register_metrics(struct lmtp *lm, struct metrics *m)
 	lm->delivered = outcome_counter(m, "outcome=\"delivered\"");
 	lm->refused = outcome_counter(m, "outcome=\"refused\"");
 	lm->deferred = outcome_counter(m, "outcome=\"deferred\"");
+	lm->unknown = outcome_counter(m, "outcome=\"unknown-recipient\"");
+	lm->deferred_over_quota =
+		metrics_counter(m, "tidemark_lmtp_deferred_over_quota_total", NULL,
+				"Deliveries that were deferred because the account is over quota.");
 	lm->bytes = metrics_counter(m, "tidemark_lmtp_message_bytes_total", NULL,
 				    "Bytes of messages received by LMTP.");
 	lm->delivery_time =

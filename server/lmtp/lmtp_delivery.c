@@ -9,6 +9,7 @@
 #include "replication/router/upload.h"
 #include "server/lmtp/lmtp_filter.h"
 #include "server/lmtp/lmtp_origin.h"
+#include "server/lmtp/lmtp_store.h"
 #include "server/sieve/scripts.h"
 #include "storage/base/arena.h"
 #include "storage/base/limits.h"
@@ -37,6 +38,7 @@ struct lmtp_recipient {
 	unsigned names;
 	struct lmtp_script own;
 	char *reason; /* of the scripts, to reject it; NULL: they don't */
+	struct lmtp_report report;
 
 	/* Once it belongs to a delivery. */
 	struct lmtp_delivery *delivery;
@@ -105,6 +107,9 @@ struct lmtp_recipient *lmtp_recipient_new(struct span address, const char *accou
 	r->address = must_strdup(address);
 	r->account = must_strdup(span_str(account));
 	r->account_id = id;
+	r->report = (struct lmtp_report){ .account = r->account,
+					  .account_id = id,
+					  .address = r->address };
 	r->folder = folder == NULL ? NULL : must_strdup(span_str(folder));
 	if (full) {
 		r->state = RECIPIENT_KNOWN;
@@ -139,6 +144,7 @@ void lmtp_recipient_free(struct lmtp_recipient *r)
 	free(r->own.text);
 	free(r->own.away);
 	free(r->reason);
+	lmtp_report_free(&r->report);
 	r->magic = 0;
 	free(r);
 }
@@ -151,11 +157,6 @@ const char *lmtp_recipient_address(const struct lmtp_recipient *r)
 const char *lmtp_recipient_account(const struct lmtp_recipient *r)
 {
 	return r->account;
-}
-
-account_id lmtp_recipient_account_id(const struct lmtp_recipient *r)
-{
-	return r->account_id;
 }
 
 const char *lmtp_recipient_reason(const struct lmtp_recipient *r)
@@ -220,7 +221,7 @@ static void send_append(struct lmtp_delivery *d, struct lmtp_recipient *r)
 	r->copy = r->part->message;
 	r->message = &r->copy;
 	if (r->copy.arrival != NULL) {
-		lmtp_origin_tell(d->origin, &r->part->message, r->address, NULL, &r->arrival);
+		lmtp_origin_tell(d->origin, d->front, &r->part->message, &r->report, &r->arrival);
 		r->copy.arrival = &r->arrival;
 	}
 	r->append.name = r->folder != NULL ? r->folder : inbox;
@@ -243,6 +244,7 @@ static void begin_filter(struct lmtp_delivery *d, struct lmtp_recipient *r)
 	const struct lmtp_filter_options o = { .front = d->front,
 					       .common = d->filtering,
 					       .origin = d->origin,
+					       .report = &r->report,
 					       .address = r->address,
 					       .account = r->account,
 					       .account_id = r->account_id,
@@ -272,24 +274,51 @@ static void send_ready_ones(struct lmtp_delivery *d)
 	}
 }
 
-/* Not if it comes again. */
-static void remember_refusal(const struct lmtp_delivery *d, const struct lmtp_recipient *r)
+const char *lmtp_recipient_obstacle(const struct lmtp_recipient *r, Tm__Outcome outcome)
 {
+	static const struct {
+		Tm__Outcome outcome;
+		const char *text;
+	} texts[] = {
+		{ TM__OUTCOME__OVER_QUOTA, "the account is over quota" },
+		{ TM__OUTCOME__TOO_BIG, "the message is too large" },
+		{ TM__OUTCOME__NO_ACCOUNT, "no such account" },
+		{ TM__OUTCOME__NO_ROOM, "the server's disk is full" },
+		{ TM__OUTCOME__UNKNOWN_FATE,
+		  "the server did not confirm that it stored the message" },
+	};
+
+	assert(outcome != TM__OUTCOME__DONE);
+	if (r->report.obstacle != NULL)
+		return r->report.obstacle;
+	for (size_t i = 0; i < G_N_ELEMENTS(texts); i++)
+		if (texts[i].outcome == outcome)
+			return texts[i].text;
+	return lmtp_store_is_temporary(outcome) ? "the account's partition is unavailable"
+						: "the account has reached a limit";
+}
+
+void lmtp_recipient_record_failure(struct lmtp_recipient *r, bool is_deferred)
+{
+	const struct lmtp_delivery *d = r->delivery;
 	const Tm__AppendMessage *m =
 		r->part == NULL || r->part->upload == NULL ? NULL : &r->part->message;
-	char *why = NULL;
+	const char *what = is_deferred ? "deferred" : "refused";
+	const char *why = lmtp_recipient_obstacle(r, r->outcome);
+	char *detail = g_strdup_printf("%s, from %s",
+				       r->outcome == TM__OUTCOME__OVER_QUOTA ? "mailbox full" : why,
+				       d->origin->sender);
 
-	if (r->reason != NULL)
-		return; /* the filter has said which line it was */
-	if (r->outcome == TM__OUTCOME__OVER_QUOTA)
-		why = g_strdup("refused: the account is over quota");
-	else if (r->outcome == TM__OUTCOME__TOO_BIG)
-		why = g_strdup("refused: the message is too large");
-	if (why != NULL)
-		lmtp_origin_note(d->origin, d->front,
-				 &(struct lmtp_addressee){ r->account, r->account_id, r->address },
-				 m, why);
-	g_free(why);
+	assert(r->state == RECIPIENT_KNOWN && r->reason == NULL);
+	lmtp_report_drop(&r->report, "filed");
+	lmtp_seen(d->front, &r->report, what, detail);
+	g_free(detail);
+	if (r->report.obstacle == NULL && lmtp_store_is_temporary(r->outcome))
+		return; /* the partition would not accept the note either */
+	g_free(r->report.decision);
+	r->report.decision = g_strdup_printf("%s: %s", what, why);
+	lmtp_origin_note(d->origin, d->front, m, &r->report,
+			 is_deferred ? TM__HISTORY_KIND__DEFERRED : TM__HISTORY_KIND__NOT_KEPT);
 }
 
 /* Send what may be sent, answer what may be answered. May free `d`. */
@@ -304,9 +333,8 @@ static void go_on(struct lmtp_delivery *d)
 	}
 	send_ready_ones(d);
 	while (d->answered < d->count && d->recipients[d->answered]->state == RECIPIENT_KNOWN) {
-		const struct lmtp_recipient *r = d->recipients[d->answered++];
+		struct lmtp_recipient *r = d->recipients[d->answered++];
 
-		remember_refusal(d, r);
 		owner.answer(owner.data, r, r->outcome);
 	}
 	if (d->answered == d->count) {

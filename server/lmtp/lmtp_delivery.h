@@ -32,16 +32,20 @@ void lmtp_recipient_set_scripts(struct lmtp_recipient *r, const struct scripts_r
 void lmtp_recipient_free(struct lmtp_recipient *r);
 const char *lmtp_recipient_address(const struct lmtp_recipient *r);
 const char *lmtp_recipient_account(const struct lmtp_recipient *r);
-account_id lmtp_recipient_account_id(const struct lmtp_recipient *r);
 /* Why the account's scripts have rejected the message; NULL: they have not. */
 const char *lmtp_recipient_reason(const struct lmtp_recipient *r);
+/* Returns why the delivery ended with `outcome`, which is not DONE, as a constant for operators. */
+const char *lmtp_recipient_obstacle(const struct lmtp_recipient *r, Tm__Outcome outcome);
+/* Records a refusal or a deferral for `tidemark trace` and `tidemark account show`. Only from
+ * within owner.answer(), and not for a message that the scripts rejected. */
+void lmtp_recipient_record_failure(struct lmtp_recipient *r, bool is_deferred);
 
 struct lmtp_delivery_owner {
 	void *data;
 	/* A full window has room again: go on reading. */
 	void (*ready)(void *data);
 	/* How it ended for the next recipient. Valid during the call only. */
-	void (*answer)(void *data, const struct lmtp_recipient *r, Tm__Outcome outcome);
+	void (*answer)(void *data, struct lmtp_recipient *r, Tm__Outcome outcome);
 	/* All were answered; the delivery is gone. */
 	void (*done)(void *data);
 };

@@ -54,7 +54,6 @@ struct filter {
 	struct front_client here;   /* from the beginning to the end: the server waits for us */
 	struct lmtp_places *places; /* that the scripts mean */
 	char *asked;                /* the last one */
-	char *decision;             /* for the history; NULL: the scripts had none */
 };
 
 /* ---- what recipients have in common ---- */
@@ -117,9 +116,15 @@ static void end(struct filter *f, Tm__Outcome outcome, const char *reason)
 	g_free(f->marks);
 	lmtp_places_free(&f->places);
 	g_free(f->asked);
-	g_free(f->decision);
 	f->magic = 0;
 	g_free(f);
+}
+
+/* Defers the message. `why` is a constant. */
+static void defer(struct filter *f, const char *why)
+{
+	f->o.report->obstacle = why;
+	end(f, TM__OUTCOME__UNAVAILABLE, NULL);
 }
 
 static void on_claim_ended(void *data)
@@ -149,8 +154,7 @@ static void store(struct filter *f, Tm__SieveStore *const *stores, size_t count)
 					      .account = f->o.account,
 					      .account_id = f->o.account_id,
 					      .origin = f->o.origin,
-					      .address = f->o.address,
-					      .decision = f->decision,
+					      .report = f->o.report,
 					      .message = f->o.message,
 					      .stores = stores,
 					      .count = count,
@@ -220,7 +224,7 @@ static void remember(const struct filter *f, const char *what, struct span said)
 		buf_puts(&text, ")");
 	}
 	buf_putc(&text, '\0');
-	lmtp_seen(f->o.front, f->o.account, f->o.account_id, what, text.at);
+	lmtp_seen(f->o.front, f->o.report, what, text.at);
 	buf_free(&text);
 }
 
@@ -240,7 +244,8 @@ static void log_result(const struct filter *f)
 	for (size_t i = 0; i < a->n_stores; i++)
 		put_word(&into, place_name(f, a->stores[i]->mailbox));
 	for (size_t i = 0; i < a->n_mails; i++)
-		put_word(&to, a->mails[i]->recipients[0]);
+		if (i >= 64 || (f->o.report->unsent >> i & 1) == 0)
+			put_word(&to, a->mails[i]->recipients[0]);
 	if (to.bytes > 0)
 		remember(f, is_sent_away(f) ? "redirected" : "sent", buf_span(&to));
 	if (is_filed(a))
@@ -272,12 +277,13 @@ static void put_kept(const struct filter *f, struct buf *text)
 	if (f->without_own || f->answer->own_bad)
 		buf_printf(text, "the filter \"%s\" failed", f->o.own->name);
 	else if (f->must_keep)
-		buf_puts(text, "a filter failed");
+		buf_puts(text, f->answer->good ? "a filter could not redirect the message"
+					       : "a filter failed");
 	else if (f->o.own->text != NULL)
 		buf_printf(text, "no rule of the filter \"%s\" matched", f->o.own->name);
 }
 
-/* For the history; of a mail that is stored nowhere it is all that is left. */
+/* Puts the decision of the scripts into the report. */
 static void decide(struct filter *f)
 {
 	const Tm__SieveAnswer *a = f->answer;
@@ -290,14 +296,9 @@ static void decide(struct filter *f)
 	}
 	if (a->rejected)
 		buf_printf(&text, ": %s", a->reason);
-	g_free(f->decision);
-	f->decision = text.bytes == 0 ? NULL : g_strndup(text.at, text.bytes);
+	g_free(f->o.report->decision);
+	f->o.report->decision = text.bytes == 0 ? NULL : g_strndup(text.at, text.bytes);
 	buf_free(&text);
-	if (a->rejected || (a->n_stores == 0 && !f->must_keep))
-		lmtp_origin_note(
-			f->o.origin, f->o.front,
-			&(struct lmtp_addressee){ f->o.account, f->o.account_id, f->o.address },
-			f->o.message, f->decision);
 }
 
 static void refuse(struct filter *f)
@@ -307,6 +308,8 @@ static void refuse(struct filter *f)
 	decide(f);
 	buf_printf(&text, "rejected by a filter, from %s", f->o.common->sender);
 	remember(f, "refused", buf_span(&text));
+	lmtp_origin_note(f->o.origin, f->o.front, f->o.message, f->o.report,
+			 TM__HISTORY_KIND__NOT_KEPT);
 	buf_free(&text);
 }
 
@@ -330,7 +333,7 @@ static void log_trouble(const struct filter *f, const char *what, const char *te
 {
 	log_warn(what, LOG_STR("account", f->o.account), LOG_STR("recipient", f->o.address),
 		 LOG_STR("why", text));
-	lmtp_seen(f->o.front, f->o.account, f->o.account_id, "error", text);
+	lmtp_seen(f->o.front, f->o.report, "error", text);
 }
 
 /* Of what is wrong with the script. */
@@ -359,6 +362,8 @@ static void on_mailed(void *data, enum lmtp_mails_end how)
 	struct filter *f = data;
 
 	if (how == LMTP_MAILS_DEFERRED) {
+		f->o.report->obstacle =
+			"a filter redirects the message, but the relay is unavailable";
 		finish(f, TM__OUTCOME__UNAVAILABLE);
 		return;
 	}
@@ -371,7 +376,7 @@ static void send_mails(struct filter *f)
 	const struct lmtp_mails_options o = { .front = f->o.front,
 					      .relay = f->o.common->by->relay,
 					      .account = f->o.account,
-					      .account_id = f->o.account_id,
+					      .report = f->o.report,
 					      .own_address = f->address,
 					      .recipient = f->o.address,
 					      .claim = f->claim,
@@ -414,7 +419,7 @@ static void on_pause(struct loop_alarm *a)
 static void wait_for_another(struct filter *f)
 {
 	if (f->pauses++ == PAUSES_MAX) {
-		end(f, TM__OUTCOME__UNAVAILABLE, NULL);
+		defer(f, "another delivery of the same message is still in progress");
 		return;
 	}
 	forget_answer(f);
@@ -539,7 +544,7 @@ static void on_ran(void *data, enum sieve_end how, Tm__SieveAnswer *a,
 	f->answer = a;
 	f->texts = *texts;
 	if (how == SIEVE_ABSENT) {
-		end(f, TM__OUTCOME__UNAVAILABLE, NULL);
+		defer(f, "the server cannot run Sieve scripts");
 		return;
 	}
 	if (how == SIEVE_STOPPED) {

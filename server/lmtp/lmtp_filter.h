@@ -13,6 +13,7 @@
 #include "server/sieve/sieve.h"
 
 struct lmtp_origin;
+struct lmtp_report;
 
 /* What the server has for it. */
 struct lmtp_filters {
@@ -57,7 +58,8 @@ struct lmtp_filter_options {
 	struct front *front;
 	const struct lmtp_filtering *common;
 	struct lmtp_origin *origin;
-	const char *address; /* as in RCPT */
+	struct lmtp_report *report; /* is filled in */
+	const char *address;        /* as in RCPT */
 	const char *account;
 	account_id account_id;
 	const char *folder; /* of the address; NULL: INBOX */

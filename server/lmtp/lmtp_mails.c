@@ -1,6 +1,5 @@
 #include "server/lmtp/lmtp_mails.h"
 
-#include "server/lmtp/lmtp_seen.h"
 #include "server/lmtp/lmtp_sender.h"
 #include "storage/base/logfmt.h"
 #include "storage/mail/ascii_domains.h"
@@ -37,7 +36,7 @@ static void log_unsent(const struct mails *s, const Tm__SieveMail *m, enum relay
 		 LOG_STR("account", s->o.account), LOG_STR("recipient", m->recipients[0]),
 		 LOG_STR("why", why));
 	char *text = g_strdup_printf("%s: %s", m->recipients[0], why);
-	lmtp_seen(s->o.front, s->o.account, s->o.account_id, "not-sent", text);
+	lmtp_seen(s->o.front, s->o.report, "not-sent", text);
 	g_free(text);
 }
 
@@ -53,8 +52,10 @@ static void on_said(void *data, const struct relay_answer *answer)
 	s->body = (struct span){ 0 };
 	unmap_file(&s->mapped);
 	lmtp_claim_tell(s->o.claim, m, said);
-	if (said != RELAY_SENT)
+	if (said != RELAY_SENT) {
 		log_unsent(s, m, said, answer->reply.text);
+		s->o.report->unsent |= s->at <= 64 ? UINT64_C(1) << (s->at - 1) : 0;
+	}
 	if (m->redirected && said == RELAY_UNAVAILABLE)
 		s->end = LMTP_MAILS_DEFERRED;
 	else if (m->redirected && said == RELAY_REFUSED && s->end == LMTP_MAILS_SENT)

@@ -7,6 +7,7 @@
 #include "server/front/front.h"
 #include "server/lmtp/lmtp_claim.h"
 #include "server/lmtp/lmtp_copy.h"
+#include "server/lmtp/lmtp_seen.h"
 #include "server/relay/relay.h"
 #include "server/sieve/frame.h"
 
@@ -21,7 +22,7 @@ struct lmtp_mails_options {
 	struct front *front;
 	struct relay *relay;
 	const char *account;
-	account_id account_id;
+	struct lmtp_report *report;
 	const char *own_address, *recipient; /* see lmtp_sender.h */
 	struct lmtp_claim *claim;            /* is told how it goes */
 	const Tm__SieveAnswer *answer;       /* with a mail at least */

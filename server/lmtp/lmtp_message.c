@@ -5,7 +5,6 @@
 #include "server/lmtp/lmtp_filter.h"
 #include "server/lmtp/lmtp_origin.h"
 #include "server/lmtp/lmtp_private.h"
-#include "server/lmtp/lmtp_seen.h"
 #include "storage/base/clock.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/printable.h"
@@ -132,34 +131,28 @@ static void put_rejection(struct lmtp_session *s, const struct lmtp_recipient *r
 	g_free(text);
 }
 
-static void remember_refused(struct lmtp_session *s, const struct lmtp_recipient *r,
-			     const char *why)
-{
-	char *text = g_strdup_printf("%s, from %.*s", why, (int)s->sender.bytes,
-				     s->sender.bytes == 0 ? "" : s->sender.at);
-
-	lmtp_seen(s->dialog.client.front, lmtp_recipient_account(r), lmtp_recipient_account_id(r),
-		  "refused", text);
-	g_free(text);
-}
-
-static void on_answer(void *data, const struct lmtp_recipient *r, Tm__Outcome outcome)
+static void on_answer(void *data, struct lmtp_recipient *r, Tm__Outcome outcome)
 {
 	struct lmtp_session *s = lmtp_session_of(data);
 	bool rejected = lmtp_recipient_reason(r) != NULL;
-	const char *code = "550 5.7.1";
+	const char *code = "550 5.7.1", *why = "rejected by a filter";
 	int kind = rejected ? 5 : outcome_reply(lmtp_of(s), outcome, &code);
 
 	counter_add(kind == 2   ? lmtp_of(s)->delivered
 		    : kind == 5 ? lmtp_of(s)->refused
 				: lmtp_of(s)->deferred,
 		    1);
+	if (kind == 4 && outcome == TM__OUTCOME__OVER_QUOTA)
+		counter_add(lmtp_of(s)->deferred_over_quota, 1);
+	if (kind != 2 && !rejected) { /* a filter records its own rejection */
+		why = lmtp_recipient_obstacle(r, outcome);
+		lmtp_recipient_record_failure(r, kind == 4);
+	}
 	log_info(kind == 2 ? "delivered" : "not delivered", LOG_SESSION(s->dialog.id),
 		 LOG_STR("account", lmtp_recipient_account(r)),
 		 LOG_STR("recipient", lmtp_recipient_address(r)),
-		 LOG_SPAN("sender", buf_span(&s->sender)), LOG_STR("reply", code));
-	if (kind != 2 && !rejected) /* else the filter has said it */
-		remember_refused(s, r, outcome_text(outcome, kind));
+		 LOG_SPAN("sender", buf_span(&s->sender)), LOG_STR("reply", code),
+		 kind == 2 ? LOG_END : LOG_STR("why", why));
 	if (rejected)
 		put_rejection(s, r);
 	else

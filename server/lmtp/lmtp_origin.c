@@ -2,7 +2,7 @@
 
 #include "replication/router/label.h"
 #include "server/dialog/caller.h"
-#include "server/front/ask.h"
+#include "server/front/history_note.h"
 
 #include <glib.h>
 #include <string.h>
@@ -88,8 +88,8 @@ static struct span queue_id_of(struct span header)
 
 /* ---- telling ---- */
 
-void lmtp_origin_tell(struct lmtp_origin *o, const Tm__AppendMessage *m, const char *recipient,
-		      const char *decision, Tm__Arrival *to)
+void lmtp_origin_tell(struct lmtp_origin *o, const struct front *f, const Tm__AppendMessage *m,
+		      struct lmtp_report *report, Tm__Arrival *to)
 {
 	if (o->queue_id == NULL)
 		o->queue_id = label_text(queue_id_of(buf_span(&o->head)));
@@ -98,13 +98,17 @@ void lmtp_origin_tell(struct lmtp_origin *o, const Tm__AppendMessage *m, const c
 		*to = *m->arrival;
 	to->sender = o->sender;
 	to->queue_id = o->queue_id;
-	to->recipient = (char *)(uintptr_t)recipient;
-	if (decision != NULL)
-		to->decision = (char *)(uintptr_t)decision;
+	to->recipient = (char *)(uintptr_t)report->address;
+	if (report->decision != NULL)
+		to->decision = report->decision;
+	if (report->action_count > 0 && router_knows(front_router(f), FEATURE_CAUSES)) {
+		to->actions = report->actions;
+		to->n_actions = report->action_count;
+	}
 }
 
-void lmtp_origin_note(struct lmtp_origin *o, struct front *f, const struct lmtp_addressee *to,
-		      const Tm__AppendMessage *m, const char *decision)
+void lmtp_origin_note(struct lmtp_origin *o, struct front *f, const Tm__AppendMessage *m,
+		      struct lmtp_report *report, Tm__HistoryKind kind)
 {
 	Tm__Arrival arrival, read;
 	Tm__AppendMessage none = TM__APPEND_MESSAGE__INIT;
@@ -118,14 +122,8 @@ void lmtp_origin_note(struct lmtp_origin *o, struct front *f, const struct lmtp_
 		none.arrival = &read;
 		m = &none;
 	}
-	struct ask *a = ask_new(front_loop(f));
-	Tm__Op *op = ask_op(a, to->account, TM__OP__WHAT_NOTE_HISTORY);
-
-	op->account_id = to->account_id.v;
-	lmtp_origin_tell(o, m, to->address, decision, &arrival);
-	op->note_history->arrival = arena_copy_message(ask_arena(a), &arrival.base);
-	op->who = arena_copy_message(ask_arena(a), &o->who->base);
-	ask_needs(a, FEATURE_HISTORY);
-	ask_send_op(a, NULL, NULL);
+	lmtp_origin_tell(o, f, m, report, &arrival);
+	history_note_send(f, &(struct history_note){ report->account, report->account_id, kind,
+						     &arrival, o->who });
 	label_free(&label);
 }

@@ -6,6 +6,7 @@
 
 #include "proto/op.pb-c.h"
 #include "server/front/front.h"
+#include "server/lmtp/lmtp_seen.h"
 #include "storage/base/buf.h"
 
 struct lmtp_origin {
@@ -16,12 +17,6 @@ struct lmtp_origin {
 	char *queue_id;   /* NULL: not looked for yet */
 };
 
-struct lmtp_addressee {
-	const char *account;
-	account_id account_id;
-	const char *address; /* as in RCPT */
-};
-
 /* `who` is taken over. Never NULL. */
 struct lmtp_origin *lmtp_origin_new(Tm__Visitor *who, struct span sender);
 /* Accepts NULL, leaves NULL. */
@@ -29,13 +24,13 @@ void lmtp_origin_free(struct lmtp_origin **o);
 /* The next bytes of the message, as it came. */
 void lmtp_origin_hear(struct lmtp_origin *o, struct span bytes);
 
-/* What is known of the message, which was uploaded as `m`, with its envelope. *to borrows from all
- * of them. `decision`: what was done with it, for people; NULL: nothing special. */
-void lmtp_origin_tell(struct lmtp_origin *o, const Tm__AppendMessage *m, const char *recipient,
-		      const char *decision, Tm__Arrival *to);
-/* The same, if it is in no mailbox of the account: that is all that is left of it. `m` may be NULL.
- */
-void lmtp_origin_note(struct lmtp_origin *o, struct front *f, const struct lmtp_addressee *to,
-		      const Tm__AppendMessage *m, const char *decision);
+/* Describes the message, which was uploaded as `m`, with its envelope and the report, for an op
+ * that stores it. *to borrows from all of them. */
+void lmtp_origin_tell(struct lmtp_origin *o, const struct front *f, const Tm__AppendMessage *m,
+		      struct lmtp_report *report, Tm__Arrival *to);
+/* Records the same in the history if the message is in no mailbox of the account. `m` may be NULL.
+ * `kind` is NOT_KEPT or DEFERRED. */
+void lmtp_origin_note(struct lmtp_origin *o, struct front *f, const Tm__AppendMessage *m,
+		      struct lmtp_report *report, Tm__HistoryKind kind);
 
 #endif

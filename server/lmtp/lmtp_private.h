@@ -25,7 +25,8 @@ struct lmtp {
 	_Atomic bool defers_over_quota;
 
 	struct counter *commands[VERBS];
-	struct counter *delivered, *refused, *deferred;
+	struct counter *delivered, *refused, *deferred, *unknown;
+	struct counter *deferred_over_quota;
 	struct counter *bytes;
 	struct histogram *delivery_time; /* from the end of the message to the last answer */
 };
@@ -38,6 +39,7 @@ struct candidates {
 	struct recipient_names names;
 	size_t at; /* the one that is looked up */
 	struct buf address;
+	bool is_foreign;   /* only an account with the whole address as its name matches */
 	struct buf folder; /* with a NUL behind */
 	unsigned style;    /* enum name_style, of the one that was found */
 	account_id id;     /* of the account that was found */

@@ -4,10 +4,12 @@
 #include "server/auth/mail_name.h"
 #include "server/auth/newcomer.h"
 #include "server/dialog/account_names.h"
+#include "server/front/activity.h"
 #include "server/lmtp/lmtp_names.h"
 #include "server/lmtp/lmtp_private.h"
 #include "server/sieve/scripts.h"
 #include "storage/base/limits.h"
+#include "storage/base/logfmt.h"
 #include "storage/base/mem.h"
 
 #include <glib.h>
@@ -52,6 +54,7 @@ static void find_candidates(struct candidates *c, const struct lmtp_address *a,
 
 	lmtp_put_local(&local, a);
 	buf_put_span(&c->address, a->whole);
+	c->is_foreign = !is_local_domain;
 	c->names = recipient_names_of(buf_span(&local), a->domain, is_local_domain);
 	const char *plus = local.bytes == 0 ? NULL : memchr(local.at, '+', local.bytes);
 	if (plus != NULL)
@@ -113,19 +116,56 @@ static void add_recipient(struct lmtp_session *s, bool full)
 
 static void looked_up(struct lmtp_session *s, const char *answer)
 {
-	if (answer[0] == '4') /* the mail server keeps the mail, and tries again */
-		counter_add(lmtp_of(s)->deferred, 1);
 	lmtp_candidates_free(&s->lookup);
 	lmtp_reply(s, answer);
 	dialog_go_on(&s->dialog);
 }
 
+/* Counts, logs and remembers a recipient that is not accepted, and sends the reply. `what` is a
+ * constant for `tidemark account show`; NULL if users need not know. */
+static void refuse(struct lmtp_session *s, const char *code, const char *text, const char *what,
+		   const char *why)
+{
+	const struct candidates *c = &s->lookup;
+	char *answer = g_strconcat(code, " ", text, NULL);
+
+	counter_add(code[0] == '4' ? lmtp_of(s)->deferred : lmtp_of(s)->unknown, 1);
+	log_info("not delivered", LOG_SESSION(s->dialog.id),
+		 LOG_SPAN("recipient", buf_span(&c->address)),
+		 LOG_SPAN("sender", buf_span(&s->sender)), LOG_STR("reply", code),
+		 LOG_STR("why", why));
+	if (what != NULL && c->names.count > 0)
+		activity_note_stranger(
+			front_options(s->dialog.client.front)->activity, span_str(c->names.at[0]),
+			&(struct activity_event){ .kind = ACTIVITY_FILTER, .what = what });
+	lmtp_candidates_free(&s->lookup);
+	lmtp_reply(s, answer);
+	g_free(answer);
+}
+
+static void refuse_unknown(struct lmtp_session *s)
+{
+	refuse(s, "550 5.1.1", "no such account", "recipient-unknown",
+	       s->lookup.is_foreign && !lmtp_of(s)->whole_address
+		       ? "no such account, and the domain is not in lmtp.domains"
+		       : "no such account");
+}
+
+static void defer_recipient(struct lmtp_session *s, const char *why)
+{
+	refuse(s, "451 4.3.0", "temporary lookup failure, try again later", "recipient-deferred",
+	       why);
+	dialog_go_on(&s->dialog);
+}
+
 static void try_next(struct lmtp_session *s)
 {
-	if (++s->lookup.at < s->lookup.names.count)
+	if (++s->lookup.at < s->lookup.names.count) {
 		look_up(s);
-	else
-		looked_up(s, "550 5.1.1 no such account");
+		return;
+	}
+	refuse_unknown(s);
+	dialog_go_on(&s->dialog);
 }
 
 static void on_newcomer(void *data, enum newcomer how, const char *account)
@@ -142,7 +182,7 @@ static void on_newcomer(void *data, enum newcomer how, const char *account)
 	} else if (how == NEWCOMER_UNKNOWN) {
 		try_next(s);
 	} else {
-		looked_up(s, "451 4.3.0 temporary lookup failure, try again later");
+		defer_recipient(s, "the external authentication server did not answer");
 	}
 }
 
@@ -154,9 +194,11 @@ static void on_script(void *data, const struct scripts_result *r)
 	s->scripts = NULL;
 	s->script_bytes += r->text.bytes + r->away.bytes;
 	if (r->outcome != TM__OUTCOME__DONE) {
-		looked_up(s, "451 4.3.0 temporary lookup failure, try again later");
+		defer_recipient(s, "the account's partition is unavailable");
 	} else if (s->script_bytes > SCRIPTS_MAX_BYTES) {
-		looked_up(s, "452 4.5.3 too many recipients");
+		refuse(s, "452 4.5.3", "too many recipients", NULL,
+		       "too many recipients with scripts");
+		dialog_go_on(&s->dialog);
 	} else {
 		add_recipient(s, false);
 		lmtp_recipient_set_scripts(s->recipients[s->recipient_count - 1], r);
@@ -198,14 +240,15 @@ static void on_account(struct dialog *d, const Tm__ReadFrame *f)
 
 	if ((full || f->outcome == TM__OUTCOME__DONE) && f->account != NULL) {
 		if (f->account->disabled) {
-			looked_up(s, "550 5.2.1 account disabled");
+			refuse(s, "550 5.2.1", "account disabled", NULL, "the account is disabled");
+			dialog_go_on(d);
 			return;
 		}
 		c->id.v = f->account->id;
 		c->style = account_names(d->client.front, f->account->names);
 		accept_recipient(s, full, f->has_entry);
 	} else if (f->outcome != TM__OUTCOME__NO_ACCOUNT) {
-		looked_up(s, "451 4.3.0 temporary lookup failure, try again later");
+		defer_recipient(s, "the account's partition is unavailable");
 	} else if (users == NULL || !users_know(users, USERS_NAME)) {
 		try_next(s);
 	} else { /* another server may know it */
@@ -224,11 +267,9 @@ void lmtp_run_rcpt(struct lmtp_session *s, const struct lmtp_command *c)
 		lmtp_reply(s, "452 4.5.3 too many recipients");
 	} else {
 		find_candidates(&s->lookup, &c->address, is_ours(lmtp_of(s), c->address.domain));
-		if (s->lookup.names.count == 0) {
-			lmtp_candidates_free(&s->lookup);
-			lmtp_reply(s, "550 5.1.1 no such account");
-			return;
-		}
-		look_up(s);
+		if (s->lookup.names.count == 0)
+			refuse_unknown(s);
+		else
+			look_up(s);
 	}
 }

@@ -24,6 +24,7 @@ struct store {
 	struct lmtp_store_options o;
 	size_t at;           /* of o.stores */
 	size_t done;         /* that are durable */
+	bool has_own_copy;   /* one of those is in the recipient's account */
 	const char *account; /* whose the mailbox is */
 	char *name;          /* of it; in the arena */
 
@@ -114,6 +115,9 @@ static void end(struct store *s, Tm__Outcome outcome)
 {
 	const struct lmtp_store_options o = s->o;
 
+	if (outcome == TM__OUTCOME__DONE && !s->has_own_copy && o.origin != NULL)
+		lmtp_origin_note(o.origin, o.front, o.message, o.report,
+				 TM__HISTORY_KIND__NOT_KEPT);
 	upload_drop(&s->upload);
 	arena_free(&s->arena);
 	s->magic = 0;
@@ -134,6 +138,7 @@ static void on_appended(struct store *s, Tm__Outcome outcome)
 {
 	if (outcome == TM__OUTCOME__DONE) {
 		s->done++;
+		s->has_own_copy = s->has_own_copy || !is_others(s);
 	} else if (outcome == TM__OUTCOME__LIMIT && s->message.n_keywords > 0) {
 		s->message.n_keywords = 0; /* the mailbox has no room for their names */
 		append(s);
@@ -170,8 +175,9 @@ static void append(struct store *s)
 static void fill(struct store *s)
 {
 	if (s->o.origin != NULL && s->message.arrival != NULL) {
-		lmtp_origin_tell(s->o.origin, &s->message, s->o.address, s->o.decision,
-				 &s->arrival);
+		lmtp_origin_tell(s->o.origin, s->o.front, &s->message, s->o.report, &s->arrival);
+		if (is_others(s) || s->has_own_copy) /* the account counts each action once */
+			s->arrival.n_actions = 0;
 		s->message.arrival = &s->arrival;
 	}
 	s->message.system = now(s)->system;

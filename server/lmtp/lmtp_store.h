@@ -12,13 +12,15 @@
 #include "server/lmtp/lmtp_places.h"
 #include "server/sieve/frame.h"
 
+struct lmtp_report;
+
 /* All of it stays until done(). */
 struct lmtp_store_options {
 	struct front *front;
 	const char *account;
 	account_id account_id;
 	struct lmtp_origin *origin;       /* NULL: the server itself has written it */
-	const char *address, *decision;   /* of the recipient; what the scripts did with it */
+	struct lmtp_report *report;       /* NULL if `origin` is */
 	const Tm__AppendMessage *message; /* as it came, uploaded */
 	Tm__SieveStore *const *stores;
 	size_t count;

@@ -270,6 +270,12 @@ enum {
 	DEPARTURES_DAYS = 30,            /* so long they are kept, and an account is followed */
 	HISTORY_TEXT_MAX_BYTES = 200,    /* of a subject, a Message-ID, an address, a name */
 	HISTORY_PAGE_MAX_BYTES = 64 * 1024,
+	HISTORY_ACTIONS_MAX = 4, /* of one delivery */
+	HISTORY_SOURCE_UIDS_MAX_BYTES = 1024,
+	/* Failed deliveries to one account (storage/change/undelivered.h). */
+	UNDELIVERED_MAX_BYTES = 1 << 20, /* in addition to HISTORY_MAX_BYTES */
+	UNDELIVERED_HOUR_MAX_EVENTS = 300,
+	UNDELIVERED_SENDER_HOUR_MAX_EVENTS = 30,
 	/* Who set and cleared flags (storage/state/flaggings.h). */
 	FLAGGING_MAX_BYTES = 1 << 20, /* of each account; then half goes, first what machines did */
 	FLAGGING_ROWS_MAX = 1024,     /* mailboxes of an account in an hour */

@@ -20,6 +20,7 @@
 #include "storage/base/ids.h"
 #include "storage/base/quota.h"
 #include "storage/change/metadata.h"
+#include "storage/change/undelivered.h"
 #include "storage/change/waste.h"
 #include "storage/mailbox/all_uids.h"
 #include "storage/mailbox/mail_ids.h"
@@ -106,6 +107,7 @@ struct account {
 	uint64_t work_number;
 	struct quota quota; /* its own limits */
 	struct waste waste; /* as the leader knows it */
+	struct undelivered undelivered;
 	bool has_work;
 	bool names_in_flight; /* a batch that changes names is in flight: nothing else meanwhile */
 	GTree *by_name;       /* char * -> struct mailbox *; owns them */

@@ -57,6 +57,7 @@ const Tm__MessagesAdded *eval_arrive(struct evaluation *e, const struct arrival 
 	added->mailbox = a->mailbox->id.v;
 	added->modseq = next_modseq(e, a, &c);
 	added->first_uid = a->messages[0]->uid != 0 ? a->messages[0]->uid : c.uidnext;
+	added->cause = eval_records_causes(e) ? a->cause : NULL;
 	added->n_messages = a->count;
 	added->messages = a->messages;
 	for (size_t i = 0; i < a->count; i++) {

@@ -12,6 +12,7 @@ struct arrival {
 	size_t count;
 	const struct slots *names; /* keywords that are new to the mailbox */
 	const struct new_notes *notes;
+	Tm__Cause *cause; /* for the history; may be NULL */
 };
 
 /* Makes the record, with what the messages count, and the op's result: their UIDs. */

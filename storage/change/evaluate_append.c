@@ -17,7 +17,8 @@
 enum {
 	APPEND_FIXED_BYTES = 2048,
 	MESSAGE_FIXED_BYTES = 88,
-	ARRIVAL_MAX_BYTES = 7 * (HISTORY_TEXT_MAX_BYTES + 3) + 16,
+	ARRIVAL_MAX_BYTES = 7 * (HISTORY_TEXT_MAX_BYTES + 3) + 16 +
+			    HISTORY_ACTIONS_MAX * 2 * (HISTORY_TEXT_MAX_BYTES + 5),
 };
 /* Ids of one message that get a row when many come at once: its own and those right before it. */
 enum { THREAD_ROWS_OF_MANY = 4 };
@@ -272,7 +273,7 @@ static void make_record(struct append *a)
 		messages[i] = added_message(a, i);
 	const Tm__MessagesAdded *added =
 		eval_arrive(a->e, &(struct arrival){ a->account, a->mailbox, messages, count,
-						     &a->names, &a->notes });
+						     &a->names, &a->notes, NULL });
 
 	if (a->own != NULL)
 		set_own_seen(a, added);
@@ -457,7 +458,8 @@ static enum evaluated take_in(struct append *a)
 	make_record(a);
 	if (a->replaced_in != NULL) {
 		eval_keep(e, a->replaced_in, &a->replaced);
-		eval_take_out(e, a->account, a->replaced_in, &a->replaced);
+		eval_take_out(e, a->account, a->replaced_in, &a->replaced)->kind =
+			TM__CAUSE_KIND__NEW_VERSION;
 	}
 	return evaluated(e, TM__OUTCOME__DONE, NULL);
 }

@@ -417,7 +417,8 @@ static void make_room(const struct copy *c)
 		over -= m->size < over ? m->size : over;
 	}
 	if (oldest.count > 0)
-		eval_take_out(c->e, c->account, c->target, &oldest);
+		eval_take_out(c->e, c->account, c->target, &oldest)->kind =
+			TM__CAUSE_KIND__RECOVERY_FULL;
 	uidset_free(&oldest);
 }
 

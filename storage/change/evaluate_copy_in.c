@@ -67,6 +67,8 @@ static size_t record_bytes(const Tm__CopyIn *op)
 {
 	size_t bytes = COPY_IN_FIXED_BYTES;
 
+	if (op->cause != NULL)
+		bytes += tm__cause__get_packed_size(op->cause);
 	for (size_t i = 0; i < op->n_keywords; i++)
 		bytes += strlen(op->keywords[i]) + 16;
 	for (size_t i = 0; i < op->n_messages; i++)
@@ -246,7 +248,7 @@ static void make_record(struct copy_in *c)
 		messages[i] = added_message(c, i);
 	const Tm__MessagesAdded *added =
 		eval_arrive(c->e, &(struct arrival){ c->account, c->target, messages, count,
-						     &c->names, &c->notes });
+						     &c->names, &c->notes, c->op->cause });
 
 	if (c->seen.count > 0)
 		eval_own_changed(c->e, c->target, c->own,

@@ -64,9 +64,10 @@ static uint64_t annotated(struct evaluation *e, const struct mailbox_pages *p,
 	return bytes;
 }
 
-void eval_take_out(struct evaluation *e, struct account *a, struct mailbox *m,
-		   const struct uidset *uids)
+Tm__Cause *eval_take_out(struct evaluation *e, struct account *a, struct mailbox *m,
+			 const struct uidset *uids)
 {
+	Tm__Cause *cause = arena_alloc(e->arena, sizeof(*cause));
 	struct mailbox_pages *now = mailbox_now(m);
 	struct mailbox_counters c = now->counters;
 	struct usage usage = account_usage_now(a);
@@ -110,7 +111,10 @@ void eval_take_out(struct evaluation *e, struct account *a, struct mailbox *m,
 	count_vanished(m, &c, x);
 	x->counters = eval_counters(e, &c);
 	x->usage = eval_usage(e, &usage);
+	tm__cause__init(cause);
+	x->cause = eval_records_causes(e) ? cause : NULL;
 	eval_add(e, r);
+	return cause;
 }
 
 enum evaluated evaluate_expunge(struct evaluation *e, const Tm__Expunge *op)

@@ -145,8 +145,13 @@ static void expunge(struct evaluation *e, struct mailbox *m, const struct outgoi
 	pages_missing(mailbox_now(m), &there, &missing);
 	uidset_subtract(&there, &missing);
 	eval_keep(e, m, &there); /* KM6 */
-	if (there.count > 0)
-		eval_take_out(e, m->account, m, &there);
+	if (there.count > 0) {
+		Tm__Cause *cause = eval_take_out(e, m->account, m, &there);
+
+		cause->kind = TM__CAUSE_KIND__MOVED_OUT;
+		cause->account = eval_strdup(e, eval_history_text(e, o->row->to_account));
+		cause->name = eval_strdup(e, eval_history_text(e, o->row->to_mailbox));
+	}
 	res->source_modseq = mailbox_now(m)->counters.highestmodseq;
 	uidset_free(&there);
 	uidset_free(&missing);

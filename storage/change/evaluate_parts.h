@@ -81,9 +81,10 @@ void eval_rename(struct evaluation *e, struct account *a, Tm__RenamedMailbox **m
 /* Checks ChangeMailbox.based_on. If it returns false, the outcome is set. */
 bool eval_is_based_on_current(struct evaluation *e, const struct account *a,
 			      const Tm__ChangeMailbox *op);
-/* Expunge messages that exist, as a record; at least one. */
-void eval_take_out(struct evaluation *e, struct account *a, struct mailbox *m,
-		   const struct uidset *uids);
+/* Expunge messages that exist, as a record; at least one. Returns the record's cause, which is
+ * REQUESTED unless the caller changes it. */
+Tm__Cause *eval_take_out(struct evaluation *e, struct account *a, struct mailbox *m,
+			 const struct uidset *uids);
 /* Checks that eval_keep() can run in this batch, alongside `other_bytes` of the op's other records.
  * Changes nothing. Unless it returns EVALUATED, the op must return the same value. */
 enum evaluated eval_prepare_keep(struct evaluation *e, struct mailbox *from,
@@ -158,6 +159,10 @@ Tm__Record *eval_record(struct evaluation *e, Tm__Record__WhatCase what);
 bool eval_fits(const struct evaluation *e, size_t bytes);
 /* What the history may say of a message that came; NULL: nothing. */
 Tm__Arrival *eval_arrival(const struct evaluation *e, const Tm__Arrival *said);
+/* Returns whether records may have the history fields of FEATURE_CAUSES. */
+bool eval_records_causes(const struct evaluation *e);
+/* Returns `text`, or a copy that is cut to the length that the history allows. */
+char *eval_history_text(const struct evaluation *e, const char *text);
 /* The next modseq of a mailbox, for a change that everybody is told. Nothing else is to raise it:
  * the account's other mailboxes draw from the same number (number.h). */
 uint64_t eval_next_modseq(const struct evaluation *e, const struct account *a,

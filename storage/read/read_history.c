@@ -70,7 +70,8 @@ static int take_name(void *data, Tm__MailboxRow *row)
 	return OK;
 }
 
-/* Rows are written a second behind what was answered: that has to be there. */
+/* Rows are written a second behind what was answered: that has to be there. On a full disk the
+ * flush fails, and the rows that exist are still worth reading. */
 static int history_next(struct reader *reader, Tm__ReadFrame *frame)
 {
 	struct history_reader *r = (struct history_reader *)reader;
@@ -78,7 +79,7 @@ static int history_next(struct reader *reader, Tm__ReadFrame *frame)
 	bool first = r->from.number == 0 && !r->flags;
 	int rc = first ? flusher_flush_now(r->flusher, false) : OK;
 
-	if (rc == OK)
+	if (rc == OK || rc == ERR_NO_SPACE)
 		rc = store_snapshot_open(reader->store, &s);
 	if (rc == OK && first)
 		rc = store_mailbox_names(s, reader->partition, r->from.account, &r->arena,

@@ -5,6 +5,9 @@
  * mod-sequences. Row 0 counts the others. When they take more than HISTORY_MAX_BYTES the older half
  * goes, within the same entry: so each replica has the same rows, however it cuts the log.
  *
+ * Rows about failed deliveries are counted separately and have their own limit, so that a sender
+ * cannot displace other events with them.
+ *
  * The first change of a client says who it is, and table visitor keeps that as long as its results.
  * Each event has a copy: it can be read when the client is long forgotten. */
 #include "storage/base/err.h"
@@ -23,6 +26,7 @@ struct remembered { /* a row that is being made */
 struct sum {              /* row 0 of an account */
 	uint64_t account; /* first: the key */
 	uint64_t bytes;
+	uint64_t undelivered_bytes; /* a part of `bytes` */
 	int64_t oldest;
 };
 
@@ -175,10 +179,15 @@ Tm__HistoryEvent *cut_remember(struct cut *c, uint64_t account, uint64_t mailbox
 
 void cut_history_noted(struct cut *c, const Tm__HistoryNoted *r)
 {
-	Tm__HistoryEvent *e = cut_remember(c, r->account, 0, TM__HISTORY_KIND__NOT_KEPT);
+	bool has_kind = r->kind != TM__HISTORY_KIND__NO_EVENT;
+	Tm__HistoryEvent *e =
+		cut_remember(c, r->account, 0, has_kind ? r->kind : TM__HISTORY_KIND__NOT_KEPT);
 
 	if (e == NULL || r->arrival == NULL)
 		return;
+	if (has_kind && r->kind != TM__HISTORY_KIND__SUBMITTED)
+		row_of(c, r->account, 0)->undelivered = true;
+	e->at_limit = r->at_limit;
 	e->arrivals = arena_alloc(&c->arena, sizeof(*e->arrivals));
 	e->arrivals[e->n_arrivals++] = r->arrival;
 }
@@ -204,6 +213,7 @@ static int sum_of(struct cut *c, uint64_t account, struct sum **ret)
 	(*ret)->account = account;
 	if (row != NULL) {
 		(*ret)->bytes = row->bytes;
+		(*ret)->undelivered_bytes = row->undelivered_bytes;
 		(*ret)->oldest = row->oldest;
 	}
 	g_hash_table_insert(c->history.sums, &(*ret)->account, *ret);
@@ -218,6 +228,7 @@ static gboolean put_sum(gpointer key, gpointer value, gpointer data)
 
 	(void)key;
 	row.bytes = s->bytes;
+	row.undelivered_bytes = s->undelivered_bytes;
 	row.oldest = s->oldest;
 	cut_put_or_delete(
 		c, TABLE_HISTORY,
@@ -237,6 +248,7 @@ struct old_row {
 	uint64_t number;
 	uint64_t bytes;
 	int64_t when;
+	bool undelivered;
 };
 
 struct old_rows {
@@ -256,7 +268,7 @@ static int take_old(void *data, struct span key, struct span value)
 	o->at = arena_more(&o->arena, o->at, o->count, sizeof(*o->at));
 	o->at[o->count++] =
 		(struct old_row){ parts.modseq.v, value.bytes + HISTORY_ROW_OVERHEAD_BYTES,
-				  row->events[0]->when };
+				  row->events[0]->when, row->undelivered };
 	arena_reset(&o->row);
 	return OK;
 }
@@ -274,6 +286,19 @@ static struct kv_range rows_below(struct cut *c, account_id a, uint64_t number)
 				  key_history(&c->key2, c->p, a, number, (mailbox_id){ 0 }) };
 }
 
+static void subtract(struct sum *s, const struct old_row *row)
+{
+	s->bytes -= MIN(row->bytes, s->bytes);
+	if (row->undelivered)
+		s->undelivered_bytes -= MIN(row->bytes, s->undelivered_bytes);
+}
+
+/* Returns the size to which HISTORY_MAX_BYTES applies. */
+static uint64_t main_bytes(const struct sum *s)
+{
+	return s->bytes - MIN(s->undelivered_bytes, s->bytes);
+}
+
 /* The oldest rows go until no more than `keep` bytes are left, and none from before `before`. What
  * an entry did stays or goes as a whole. */
 static void forget_old(struct cut *c, struct sum *s, const struct old_rows *o, uint64_t keep,
@@ -281,21 +306,33 @@ static void forget_old(struct cut *c, struct sum *s, const struct old_rows *o, u
 {
 	size_t i = 0;
 
-	if (o->count > 0)
-		qsort(o->at, o->count, sizeof(*o->at), by_number);
-	for (; i < o->count && (s->bytes > keep || o->at[i].when < before ||
+	for (; i < o->count && (main_bytes(s) > keep || o->at[i].when < before ||
 				(i > 0 && o->at[i].number == o->at[i - 1].number));
 	     i++)
-		s->bytes -= o->at[i].bytes < s->bytes ? o->at[i].bytes : s->bytes;
+		subtract(s, &o->at[i]);
 	s->oldest = i < o->count ? o->at[i].when : 0;
 	if (i == o->count)
-		s->bytes = 0;
+		s->bytes = s->undelivered_bytes = 0;
 	if (i > 0)
 		overlay_delete_range(
 			c->rows, TABLE_HISTORY,
 			rows_below(c, (account_id){ s->account }, o->at[i - 1].number + 1));
 }
 
+/* Deletes the older half of the rows about failed deliveries. */
+static void forget_undelivered(struct cut *c, struct sum *s, const struct old_rows *o)
+{
+	for (size_t i = 0; i < o->count && s->undelivered_bytes > UNDELIVERED_MAX_BYTES / 2; i++) {
+		if (!o->at[i].undelivered)
+			continue;
+		subtract(s, &o->at[i]);
+		overlay_delete(c->rows, TABLE_HISTORY,
+			       key_history(&c->key, c->p, (account_id){ s->account },
+					   o->at[i].number, (mailbox_id){ 0 }));
+	}
+}
+
+/* If the failed deliveries exceed their limit, only they are deleted. */
 static int forget(struct cut *c, struct sum *s, uint64_t keep, int64_t before)
 {
 	struct old_rows o = { .count = 0 };
@@ -305,7 +342,11 @@ static int forget(struct cut *c, struct sum *s, uint64_t keep, int64_t before)
 	int rc = overlay_iterate(c->rows, TABLE_HISTORY,
 				 rows_below(c, (account_id){ s->account }, UINT64_MAX), take_old,
 				 &o);
-	if (rc == OK)
+	if (rc == OK && o.count > 0)
+		qsort(o.at, o.count, sizeof(*o.at), by_number);
+	if (rc == OK && s->undelivered_bytes > UNDELIVERED_MAX_BYTES)
+		forget_undelivered(c, s, &o);
+	else if (rc == OK)
 		forget_old(c, s, &o, keep, before);
 	arena_free(&o.row);
 	arena_free(&o.arena);
@@ -350,7 +391,10 @@ int cut_history_put(struct cut *c)
 		if (s->bytes == 0)
 			s->oldest = c->when;
 		s->bytes += value.bytes + HISTORY_ROW_OVERHEAD_BYTES;
-		if (s->bytes > HISTORY_MAX_BYTES)
+		if (r->row.undelivered)
+			s->undelivered_bytes += value.bytes + HISTORY_ROW_OVERHEAD_BYTES;
+		if (main_bytes(s) > HISTORY_MAX_BYTES ||
+		    s->undelivered_bytes > UNDELIVERED_MAX_BYTES)
 			rc = forget(c, s, HISTORY_MAX_BYTES / 2, 0);
 	}
 	c->history.first = NULL;

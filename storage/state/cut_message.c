@@ -173,6 +173,7 @@ static void remember_added(struct cut *c, const Tm__MessagesAdded *r)
 	}
 	e->modseq = r->modseq;
 	e->uids = uidset_encode_arena(&uids, &c->arena);
+	e->cause = r->cause;
 	uidset_free(&uids);
 }
 
@@ -535,6 +536,27 @@ static int prune(struct cut *c, const Tm__MessagesExpunged *r)
 	return rc;
 }
 
+/* One change can move some messages and delete others. A record without a cause does not
+ * distinguish the two, because replicas of earlier releases must write the same rows. */
+static bool is_move(const Tm__MessagesCopied *copy, const Tm__MessagesExpunged *r)
+{
+	struct uidset_iter it;
+	struct uid_range first, gone;
+
+	if (copy == NULL || copy->source != r->mailbox)
+		return false;
+	if (r->cause == NULL)
+		return true;
+	uidset_iter_init(&it, data_span(copy->source_uids));
+	if (!uidset_iter_next(&it, &first))
+		return false;
+	uidset_iter_init(&it, data_span(r->uids));
+	while (uidset_iter_next(&it, &gone))
+		if (gone.lo <= first.lo && first.lo <= gone.hi)
+			return true;
+	return false;
+}
+
 static void remember_expunged(struct cut *c, const Tm__MessagesExpunged *r)
 {
 	const Tm__MessagesCopied *moved = c->history.copied;
@@ -546,7 +568,8 @@ static void remember_expunged(struct cut *c, const Tm__MessagesExpunged *r)
 		return;
 	e->modseq = r->modseq;
 	e->uids = r->uids;
-	if (moved != NULL && moved->source == r->mailbox)
+	e->cause = r->cause;
+	if (is_move(moved, r))
 		e->other = moved->target;
 }
 

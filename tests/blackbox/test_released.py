@@ -11,6 +11,7 @@ from managesievec import needs_worker
 from ports import free_ports
 from test_jmap_changes import PROPERTIES, Cache, everything
 from test_jmap_mail import Mail
+from test_trace import trace
 
 pytestmark = pytest.mark.tidemark_only
 
@@ -32,6 +33,18 @@ def old(tmp_path):
     yield start
     for s in made:
         assert s.stop() == 0
+
+
+def test_the_history_of_an_earlier_release_is_read_and_continued(old):
+    s, _ = old(6)
+    assert s.admin.checked("GET", "/accounts/joe")["history"]
+    joe = released.log_in(s, "joe")
+    joe.okay("SELECT Box")
+    joe.okay("MOVE 1 INBOX")
+    *older, new = [e for e in s.admin.checked("GET", "/accounts/joe/history")["events"]
+                   if e["what"] == "expunged"]
+    assert new["cause"] == {"what": "requested"} and not [e for e in older if "cause" in e]
+    assert trace(s, "joe", "--folder", "Box")[0] == 0
 
 
 @pytest.mark.parametrize("protocol", [1, 5, 6])

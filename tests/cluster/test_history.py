@@ -1,6 +1,10 @@
 """What happened to a mail, and who did it, outlives the node that led its account."""
+import pytest
+
+import releases
 from imapc import Lit
 from mails import simple_mail
+from server import binary
 
 
 def events(cluster, node, account):
@@ -29,3 +33,30 @@ def test_history_outlives_the_leader(cluster):
         assert events(cluster, node, account) == [
             ("came", "Phone"), (["\\Seen"], "Webmail"), (["\\Flagged", "urgent"], "Phone"),
             (["\\Seen"], "Webmail"), (["\\Deleted"], "Phone"), ("expunged", "Phone")]
+        change, = cluster.admin(node).checked("GET", "/accounts/" + account.name)["changes"]
+        assert (change["what"], change["program"]) == ("expunged", "Phone")
+
+
+@pytest.mark.slow
+def test_causes_are_recorded_only_after_finalize(make_cluster):
+    def move_out(via, owner):
+        """Returns the event in the shared folder."""
+        office, bob = cluster.account(owner=owner), cluster.account(owner=owner % 3 + 1)
+        a, b = cluster.connect(via, office), cluster.connect(via, bob)
+        a.okay("APPEND INBOX ", Lit(simple_mail(), plus=True))
+        a.okay("SETACL INBOX %s lrswte" % bob.name)
+        b.okay('SELECT "Other Users/%s/INBOX"' % office.name)
+        b.okay("MOVE 1 INBOX")
+        admin = cluster.admin(2)
+        change, = admin.checked("GET", "/accounts/" + office.name)["changes"]
+        event = admin.checked("GET", "/accounts/%s/history" % office.name)["events"][-1]
+        return change["what"], change.get("guest") == bob.name, "cause" in event
+
+    cluster = make_cluster(program=releases.program(6))
+    cluster.env.update(TIDEMARKD=binary())
+    cluster.ops("restart", "--node", 2)
+    for via, owner in (1, 2), (2, 1), (2, 2):
+        assert move_out(via, owner) == ("removed", False, False)
+    cluster.ops("restart", "--rolling")
+    cluster.ops("finalize")
+    cluster.wait_until(lambda _: move_out(1, 3) == ("moved", True, True), what="finalized")

@@ -18,6 +18,7 @@ from imapc import Lit
 from ports import free_ports
 from test_jmap_mail import Mail, append, letter
 from test_jmap_shared import Shared
+from test_trace import deliver, trace
 from waiting import wait_until
 
 SIZE = 300 * 1024 * 1024
@@ -85,6 +86,7 @@ def start_appending(server, load):
 
 def test_full_and_back(make_server, small_disk):
     server = make_server(parent=small_disk).start()
+    server.admin.add("sue", books.PASSWORD)
     book = books.Book()
     load = books.Load(server, book, 1)
     with books.connect(server, "INBOX") as c:
@@ -93,6 +95,7 @@ def test_full_and_back(make_server, small_disk):
         appending, ends = start_appending(server, load)
         wait_until(lambda: is_full(server), limit=FULL_LIMIT)
         refused_and_readable(server, c)
+        deferral_is_explained(server)
         os.remove(ballast)
         wait_until(lambda: not is_full(server), limit=RESUME_LIMIT)
         load.ending.set()
@@ -106,6 +109,12 @@ def test_full_and_back(make_server, small_disk):
     books.check(server, book)
     assert server.stop() == 0
     consistent(server)
+
+
+def deferral_is_explained(server):
+    """Support can use the account history, although it takes no more events."""
+    wait_until(lambda: deliver(server, "sue", b"Subject: x\r\n\r\nx\r\n")[0].code == 452)
+    assert "deferred: the server's disk is full, from ann@" in trace(server, "sue")[1]
 
 
 def refused_and_readable(server, c):

@@ -72,6 +72,39 @@ static void fill(struct history *h, uint32_t mails)
 	look(h);
 }
 
+static void add_refusal(struct history *h, int64_t when)
+{
+	static char decision[8000];
+
+	memset(decision, 'd', sizeof(decision) - 1);
+	begin_change(h, when, PHONE, NULL);
+	Tm__HistoryNoted *n = MAKE(&h->maker, HistoryNoted, history_noted, HISTORY_NOTED);
+
+	n->account = 1;
+	n->kind = TM__HISTORY_KIND__NOT_KEPT;
+	n->arrival = arena_alloc(&h->maker.a, sizeof(*n->arrival));
+	tm__arrival__init(n->arrival);
+	n->arrival->decision = decision;
+	add_entry(h);
+}
+
+START_TEST(failed_deliveries_displace_no_other_events)
+{
+	struct history h;
+
+	history_make(&h, 50);
+	put_inbox(&h);
+	add_mail(&h, 100, 1, "first");
+	for (int i = 0; i < (HISTORY_MAX_BYTES + UNDELIVERED_MAX_BYTES) / 8000 + 10; i++)
+		add_refusal(&h, 101 + i);
+	look(&h);
+	ck_assert_str_eq(only_event(&h, 0)->arrivals[0]->subject, "first");
+	ck_assert_uint_le(h.total, UNDELIVERED_MAX_BYTES / 8000 + 1);
+	ck_assert_uint_ge(h.total, UNDELIVERED_MAX_BYTES / 8000 / 3);
+	history_free(&h);
+}
+END_TEST
+
 START_TEST(the_oldest_goes_however_the_log_is_cut)
 {
 	const uint32_t mails = HISTORY_MAX_BYTES / 8000 * 3 / 2;
@@ -192,6 +225,7 @@ int main(void)
 
 	tcase_add_loop_test(t, who_did_what, 1, 4);
 	tcase_add_test(t, the_oldest_goes_however_the_log_is_cut);
+	tcase_add_test(t, failed_deliveries_displace_no_other_events);
 	tcase_add_test(t, what_is_old_is_forgotten);
 	tcase_add_loop_test(t, nothing_is_left_of_a_deleted_account, 1, 4);
 	tcase_add_test(t, a_large_tree_is_renamed);

@@ -186,6 +186,7 @@ static void carry(struct session *s, struct command *c)
 					.to_account = st->place.account,
 					.to_asker = session_asker(s, st->place.account),
 					.to_mailbox = st->place.name,
+					.who = dialog_caller(&s->dialog),
 					.move = st->move,
 					.some = c->imap->uid,
 				},

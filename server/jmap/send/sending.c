@@ -13,6 +13,7 @@
 #include "server/jmap/call/set.h"
 #include "server/jmap/form/jmap_limits.h"
 #include "server/jmap/form/utc_date.h"
+#include "server/jmap/send/send_history.h"
 #include "server/jmap/send/send_methods.h"
 #include "server/relay/relay.h"
 #include "server/sieve/sent.h"
@@ -44,6 +45,7 @@ struct sending {
 	struct front_client here; /* the server waits for us */
 	struct sending_order o;
 	char *account;
+	struct arena arena; /* for o.who */
 	struct kept_blob *stored;
 	struct outgoing mail;
 	void (*done)(void *data, const struct sending_result *r); /* NULL: the caller has left */
@@ -157,6 +159,7 @@ static void end(struct sending *s, bool is_done)
 	outgoing_free(&s->mail);
 	g_free(s->earlier_id);
 	g_free(s->account);
+	arena_free(&s->arena);
 	g_free(s);
 }
 
@@ -262,9 +265,19 @@ static void tell(struct sending *s, enum fate fate, const char *reply)
 		[UNKNOWN] = "the relay has not said whether it takes a mail",
 		[LIMITED] = "an account sends too many mails",
 	};
+	static const char *const results[FATES] = {
+		[SENT] = "accepted by the relay",
+		[REFUSED] = "not sent: the relay refused the message",
+		[UNAVAILABLE] = "not sent: the relay is unavailable",
+		[UNKNOWN] = "possibly not sent: the relay did not confirm the message",
+		[LIMITED] = "not sent: the account has reached its sending rate limit",
+	};
 	const json_t *envelope = envelope_of(s);
 
 	s->fate = fate;
+	send_history_record(s->o.front,
+			    &(struct send_attempt){ s->account, s->o.account_id, s->o.who, &s->mail,
+						    envelope, fate == SENT, results[fate], reply });
 	if (s->o.service->mails[fate] != NULL)
 		counter_add(s->o.service->mails[fate], 1);
 	log_at(fate == SENT ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, lines[fate],
@@ -543,6 +556,8 @@ struct sending *sending_begin(const struct sending_order *o,
 
 	s->o = *o;
 	s->account = g_strdup(o->account);
+	arena_init(&s->arena);
+	s->o.who = o->who == NULL ? NULL : arena_copy_message(&s->arena, &o->who->base);
 	s->stored = *o->stored;
 	*o->stored = NULL;
 	s->mail = *o->mail;

@@ -27,7 +27,8 @@ struct sending_order {
 	const struct dialog *dialog; /* valid until done() or sending_leave() */
 	const char *account;
 	account_id account_id;
-	json_t *submission; /* identityId, emailId, threadId, envelope */
+	const Tm__Visitor *who; /* for the history; copied. May be NULL */
+	json_t *submission;     /* identityId, emailId, threadId, envelope */
 	bool is_draft;
 	bool is_filed;       /* a draft, which the call changes or destroys once it is sent */
 	const json_t *state; /* of the account's submissions, as the caller knows it */

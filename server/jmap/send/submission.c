@@ -11,6 +11,7 @@
 #include "server/jmap/form/ids.h"
 #include "server/jmap/form/patch.h"
 #include "server/jmap/mail/mail_methods.h"
+#include "server/jmap/send/send_history.h"
 #include "server/jmap/send/send_methods.h"
 #include "server/jmap/send/sending.h"
 #include "storage/base/entry_name.h"
@@ -142,6 +143,25 @@ static void refuse(struct jmap_call *c, json_t *error)
 	jmap_go_on(c, next);
 }
 
+/* Refuses a message that has been read, and records the reason in the history. */
+static void refuse_message(struct jmap_call *c, json_t *error)
+{
+	const struct submitting *s = c->state;
+	const char *description = text_of(error, "description");
+	const struct send_attempt attempt = {
+		.account = c->account,
+		.account_id = { c->dialog->who.asker.account },
+		.who = dialog_caller(c->dialog),
+		.mail = &s->mail,
+		.envelope = json_object_get(s->submission, "envelope"),
+		.result = "not sent",
+		.reply = description != NULL ? description : text_of(error, "type"),
+	};
+
+	send_history_record(c->dialog->client.front, &attempt);
+	refuse(c, error);
+}
+
 static void refuse_for_now(struct jmap_call *c)
 {
 	refuse(c,
@@ -198,6 +218,7 @@ static void send_mail(struct jmap_call *c)
 		.dialog = c->dialog,
 		.account = c->account,
 		.account_id = { c->dialog->who.asker.account },
+		.who = dialog_caller(c->dialog),
 		.submission = s->submission,
 		.is_draft = s->is_draft,
 		.is_filed = s->is_draft && is_followed(c, json_object_iter_key(s->next)),
@@ -231,12 +252,14 @@ static void on_checked(struct jmap_call *c)
 	json_array_foreach (s->mail.authors, i, one)
 		from = from == SENDER_ALLOWED ? senders_allow(c, json_string_value(one)) : from;
 	if (from == SENDER_FORBIDDEN)
-		refuse(c, set_error("forbiddenFrom",
-				    "The From address must match the identity's address, and this "
-				    "account must be allowed to send from it"));
+		refuse_message(
+			c, set_error("forbiddenFrom",
+				     "The From address must match the identity's address, and this "
+				     "account must be allowed to send from it"));
 	else if (sender == SENDER_FORBIDDEN)
-		refuse(c, set_error("forbiddenMailFrom", "This account is not allowed to send from "
-							 "the envelope's 'mailFrom' address"));
+		refuse_message(c, set_error("forbiddenMailFrom",
+					    "This account is not allowed to send from "
+					    "the envelope's 'mailFrom' address"));
 	else if (from == SENDER_UNKNOWN || sender == SENDER_UNKNOWN)
 		refuse_for_now(c);
 	else
@@ -265,7 +288,7 @@ static void on_mail(struct jmap_session *session, const struct buf *bytes)
 		error = envelope_make(s->envelope, &s->mail, identity_email(s), &envelope);
 	(void)json_object_set_new(s->submission, "envelope", envelope);
 	if (error != NULL) {
-		refuse(c, error);
+		refuse_message(c, error);
 		return;
 	}
 	json_t *addresses = json_copy(s->mail.authors);

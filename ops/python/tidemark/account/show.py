@@ -33,10 +33,17 @@ FILTERS = {  # what deliveries did, and what the text beside it is
     "sent": "sent to",
     "filed": "filed into",
     "not-sent": "could not send to",
+    "deferred": "message deferred",
+    "not-stored": "message not stored",
+    "recipient-unknown": "rejected, no account for",
+    "recipient-deferred": "deferred, lookup failed for",
+    "submitted": "sent by JMAP to",
+    "submission-failed": "JMAP could not send to",
 }
 CHANGES = {
     "moved": "moved",
     "expunged": "expunged",
+    "removed": "moved or expunged",
     "folder-deleted": "folder deleted",
     "folder-renamed": "folder renamed",
 }
@@ -65,7 +72,8 @@ def program_of(item: Item) -> str:
 
 def doer_of(change: Item) -> str:
     rule = "the folder's retention rule"
-    return program_of(change) or (rule if change["service"] == "rule" else change["service"])
+    return program_of(change) or (rule if change["service"] == "rule"
+                                  else change["service"] or "not recorded")
 
 
 def folder_rows(account: Item) -> Iterator[list[str]]:
@@ -130,12 +138,14 @@ def failure_rows(account: Item) -> Iterator[list[str]]:
 
 def filter_rows(account: Item) -> Iterator[list[str]]:
     for e in account["filters"]:
-        yield [at(e["last"]), FILTERS.get(e["what"], e["what"]), clean(e["detail"]), times(e)]
+        yield [at(e["last"]), FILTERS.get(e["what"], e["what"]), clean(e["tried"] or e["detail"]),
+               times(e)]
 
 
 def change_rows(account: Item) -> Iterator[list[str]]:
     for e in account["changes"]:
-        mails = "{:,} messages".format(e["messages"]) if e["messages"] else ""
+        count = e["messages"]
+        mails = "{:,} message{}".format(count, "s" * (count > 1)) if count else ""
         yield [at(e["last"]), CHANGES.get(e["what"], e["what"]), mails, clean(e["detail"]),
                doer_of(e), clean(e["address"])]
 
@@ -188,6 +198,17 @@ def title(terminal: Terminal, account: Item) -> list[str]:
             "  " + usage_text(account)]
 
 
+def coverage(account: Item) -> str:
+    """Says which events a restart has removed from the report."""
+    since = "only since %s, when a node last started." % at(account["activity_since"])
+    if account["history"]:
+        return ("Changes, deliveries and filter actions are from the account history. Logins, "
+                "failed logins, and deliveries that failed during an outage or found no account "
+                "are complete " + since)
+    return ("The account history is turned off or unavailable, so changes by JMAP are missing, and "
+            "all other activity is complete " + since)
+
+
 def lines(terminal: Terminal, account: Item) -> list[str]:
     out = title(terminal, account)
     if account["odd"]:
@@ -198,4 +219,6 @@ def lines(terminal: Terminal, account: Item) -> list[str]:
         rows = list(rows_of(account))
         if rows:
             out += ["", terminal.paint(name, "bold"), *terminal.table(head, rows)]
+    if "activity_since" in account:  # nodes before 0.11.0 do not report it
+        out += ["", *terminal.folded("", coverage(account))]
     return out

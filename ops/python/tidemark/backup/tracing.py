@@ -5,154 +5,20 @@ import argparse
 import json
 import sys
 import time
-from collections.abc import Iterable
-from dataclasses import replace
+from collections import Counter
 from typing import Any
 
+from tidemark.admin import AdminError
 from tidemark.backup.commands import admin_options, main, words_of
-from tidemark.backup.story import Mail, Step, Story, chosen
-from tidemark.backup.words import DAY_SECONDS, moment_of, size_text, time_text
+from tidemark.backup.linking import linked, name_from_sources
+from tidemark.backup.story import Mail, Step, Story
+from tidemark.backup.trace_text import ATTEMPTS, print_attempts, print_folder_steps, print_mails
+from tidemark.backup.words import DAY_SECONDS, counted, moment_of, time_text
 from tidemark.migrate.admin import Admin, page_of
 from tidemark.migrate.here import Usage
 from tidemark.messages import say
-from tidemark.terminal import clean
 
-FLAGS = {  # what people call it when it is set, and when it is cleared
-    "\\Seen": ("marked as read", "marked as unread"),
-    "\\Flagged": ("flagged", "flag removed"),
-    "\\Deleted": ("marked as deleted", "no longer marked as deleted"),
-    "\\Answered": ("marked as answered", "no longer marked as answered"),
-    "\\Draft": ("marked as a draft", "no longer marked as a draft"),
-    "$forwarded": ("marked as forwarded", "no longer marked as forwarded"),
-    "$junk": ("marked as junk", "no longer marked as junk"),
-    "junk": ("marked as junk", "no longer marked as junk"),
-    "$notjunk": ("marked as not junk", "no longer marked as not junk"),
-    "nonjunk": ("marked as not junk", "no longer marked as not junk"),
-}
-FLAG_STEPS = 8  # of a mail that are told one by one
-JOINED_SECONDS = 60
-
-
-def shown(text: str) -> str:
-    """What others wrote, so that it does nothing to a terminal."""
-    return clean(text, lambda c: c.encode("unicode_escape").decode())
-
-
-def who_text(who: dict[str, Any], account: str) -> str:
-    if not who:
-        return "the server"
-    program = shown(who.get("program") or "an unidentified client")
-    if who.get("service") == "lmtp":
-        text = "MTA " + shown(who.get("program", ""))
-    else:
-        text = "%s (%s)" % (program, who.get("service", "").upper())
-    if who.get("account", account) != account:
-        text += " logged in as " + shown(who["account"])
-    text += ", " + shown(who["address"]) if "address" in who else ""
-    return text + (", session %d" % who["session"] if "session" in who else "")
-
-
-def flag_text(name: str, on: bool) -> str:
-    known = FLAGS.get(name) or FLAGS.get(name.lower())
-    if known:
-        return known[0 if on else 1]
-    return ("tagged \"%s\"" if on else "tag \"%s\" removed") % shown(name)
-
-
-def flags_text(step: Step) -> str:
-    text = ", ".join([flag_text(f, True) for f in step.set] +
-                     [flag_text(f, False) for f in step.cleared]) or "other flags changed"
-    text += " in " + shown(step.folder)
-    if step.some:
-        return "possibly %s: the history groups %d such changes up to %s" % (
-            text, step.changes, time_text(step.until or step.when)[11:])
-    if step.changes:
-        text += ", %d times" % step.changes
-    if step.changes or step.until > step.when + JOINED_SECONDS:
-        text += " until %s" % time_text(step.until or step.when)[11:]
-    return text
-
-
-def what_text(step: Step, about: dict[str, Any]) -> str:
-    folder, to = shown(step.folder), shown(step.to)
-    decision = shown(about.get("decision", ""))
-    if step.what == "flagged":
-        return flags_text(step)
-    if step.what == "came":
-        flags = ["already " + flag_text(f, True) for f in about.get("flags", ())]
-        if decision.startswith(("filed into " + folder, "kept in " + folder)):
-            return ", ".join([decision, *flags])
-        return ", ".join(["arrived in " + folder, *flags, *([decision] if decision else [])])
-    if step.what == "not-kept":
-        return decision or "not stored"
-    if step.what == "folder-deleted":
-        return "deleted with the folder %s" % folder
-    return "%s from %s%s" % (step.what, folder, " to " + to if to else "")
-
-
-def title(about: dict[str, Any]) -> str:
-    if not about:
-        return "A message that arrived before the account history begins"
-    parts = ['"%s"' % shown(about["subject"]) if "subject" in about
-             else "A message without a subject"]
-    sender = about.get("from") or about.get("sender")
-    parts += ["from " + shown(sender)] if sender else []
-    parts += [size_text(about["size"])] if "size" in about else []
-    parts += ["<%s>" % shown(about["message_id"])] if "message_id" in about else []
-    parts += ["queue id " + shown(about["queue_id"])] if "queue_id" in about else []
-    return ", ".join(parts)
-
-
-def joined(steps: Iterable[Step]) -> list[Step]:
-    """Flags that one program changed at once are told at once."""
-    told: list[Step] = []
-    for s in steps:
-        last = told[-1] if told else None
-        if (last and s.what == last.what == "flagged" and (s.who, s.folder) == (
-                last.who, last.folder) and not s.some and not last.some
-                and s.when <= last.when + JOINED_SECONDS
-                and not (set(s.set) & set(last.cleared) or set(s.cleared) & set(last.set))):
-            told[-1] = replace(last, set=last.set + s.set, cleared=last.cleared + s.cleared,
-                               until=max(last.until, s.until), modseq=s.modseq)
-        else:
-            told.append(s)
-    return told
-
-
-def shortened(steps: list[Step]) -> Iterable[Step | None]:
-    """Of flags the newest changes. None: here some were left out."""
-    flags = [i for i, s in enumerate(steps) if s.what == "flagged"]
-    left_out = set(flags[:-FLAG_STEPS])
-    for i, s in enumerate(steps):
-        if i not in left_out:
-            yield s
-        elif i - 1 not in left_out:
-            yield None
-
-
-def print_step(step: Step, about: dict[str, Any], account: str) -> None:
-    modseq = ", mod-sequence %d" % step.modseq if step.modseq else ""
-    print("  %s  %s\n%21s  by %s%s" % (time_text(step.when), what_text(step, about), "",
-                                       who_text(dict(step.who), account), modseq))
-
-
-def print_mails(story: Story, mails: Iterable[Mail], account: str) -> None:
-    """Old mails that had the same fate are told together."""
-    together: dict[Any, list[Mail]] = {}
-    for mail in mails:
-        key = id(mail) if mail.about else (tuple(mail.steps), *story.folders(mail))
-        together.setdefault(key, []).append(mail)
-    for same in together.values():
-        mail = same[0]
-        print(title(mail.about) if len(same) == 1 else
-              "%d messages that arrived before the account history begins" % len(same))
-        for step in shortened(joined(mail.steps)):
-            if step is None:
-                print("%21s  ... older flag changes omitted; use --json to see them" % "")
-            else:
-                print_step(step, mail.about, account)
-        folders = [shown(name) for name in story.folders(mail)]
-        print("  now: %s\n" % ("in " + ", ".join(folders) if folders else "not in any folder"))
+Json = dict[str, Any]
 
 
 def options() -> argparse.Namespace:
@@ -162,49 +28,117 @@ def options() -> argparse.Namespace:
     which.add_argument("--message-id", default="")
     which.add_argument("--subject", default="")
     which.add_argument("--folder", default="")
+    p.add_argument("--address", default="")
     p.add_argument("--since")
     p.add_argument("--token")
     p.add_argument("--json", action="store_true")
     return p.parse_args(words_of(sys.argv[1:]))
 
 
-def why_nothing_matches(story: Story, o: argparse.Namespace, since: float) -> str:
+def matches(mail: Mail, o: argparse.Namespace, folders: set[int]) -> bool:
+    """`folders` are those that --folder names."""
+    about = mail.about
+    addresses = " ".join(about.get(key, "") for key in ("from", "sender", "recipient"))
+    return ((not o.message_id or about.get("message_id") == o.message_id.strip(" <>"))
+            and o.subject.casefold() in about.get("subject", "").casefold()
+            and o.address.casefold() in addresses.casefold()
+            and (not o.folder or any(folders.intersection(s.folders) for s in mail.steps)))
+
+
+def last_time(mail: Mail) -> int:
+    return max(max(s.when, s.until) for s in mail.steps)
+
+
+def folder_steps(story: Story, o: argparse.Namespace, since: float) -> list[Step]:
+    """Returns deletions and renames of folders, which also affect messages without any event."""
+    if o.message_id or o.subject or o.address:
+        return []
+    named = story.called(o.folder)
+    return [s for s in story.folder_steps
+            if s.when >= since and (not o.folder or s.folders[0] in named)]
+
+
+def unrecorded_attempts(report: Json, history: Json, o: argparse.Namespace,
+                        since: float) -> list[Json]:
+    """Returns the failed deliveries that the nodes remember and that the history lacks."""
+    recorded = Counter((a["what"], a["detail"]) for e in history["events"]
+                       for about in e.get("mails", ()) for a in about.get("actions", ()))
+    has_old_notes = any(f["what"] == "not-stored" for f in report["filters"])
+    found = [{**f, "times": f["times"] - recorded[f["what"], f["detail"]]}
+             for f in report["filters"] if f["what"] in ATTEMPTS and f["last"] >= since
+             and not (has_old_notes and f["what"] in ("refused", "discarded"))
+             and (f["tried"] or o.address.casefold() in f["detail"].casefold())]
+    return [f for f in found if f["times"] > 0 and not o.folder]
+
+
+def why_nothing_matches(story: Story, o: argparse.Namespace, history: Json) -> str:
     """Points to the MTA only if neither the period nor a filter can have hidden the message."""
     if not story.began:
         return "this account has no history yet"
-    if any(chosen(story, o.message_id, o.subject, o.folder)):
-        return ("no matching message has an event since %s; use an earlier --since to see older "
-                "events" % time_text(since))
-    history = "the account history, which begins at %s," % time_text(story.began)
-    if o.subject:
-        return ("%s has no message with this subject. Subjects are recorded only while "
-                "history.subjects is true; try --message-id" % history)
+    text = "the account history, which begins at %s, has no " % time_text(story.began)
     if o.folder:
-        return ("%s has no message in a folder with exactly this name. Omit --folder to see the "
-                "messages of all folders" % history)
-    return ("%s has no %s. If the message was sent after that time, check in the log of your MTA "
-            "whether the message was delivered to this account"
-            % (history, "message with this Message-ID" if o.message_id else "messages"))
+        return text + ("message in a folder with exactly this name. Omit --folder to see the "
+                       "messages of all folders")
+    if o.subject:
+        text += ("message with this subject. Subjects are recorded only while history.subjects is "
+                 "true; try --message-id or --address")
+    else:
+        text += ("%s. If the message was sent after that time, check in the log of your MTA "
+                 "whether the message was delivered to this account" % (
+                     "message with this Message-ID" if o.message_id
+                     else "message from or to this address" if o.address else "messages"))
+    if nameless := sum(not m.about for m in story.mails):
+        text += (". The history also has events of %s whose subject and sender are unknown; use "
+                 "--folder or only --since to see them" % counted(nameless, "message", "messages"))
+    if limited := [e["when"] for e in history["events"] if e.get("at_limit")]:
+        text += (". Too many deliveries failed in the hour of %s for all of them to be recorded; "
+                 "see the server's log" % time_text(limited[-1]))
+    return text
+
+
+def story_of(admin: Admin, account: str) -> Story | None:
+    try:
+        return Story({**admin.get(page_of(account, "/history")), "flags": []})
+    except AdminError:
+        return None
 
 
 def run() -> int:
     o = options()
-    asked = bool(o.message_id or o.subject or o.folder)
+    asked = bool(o.message_id or o.subject or o.folder or o.address)
     if "" in (o.account, o.since):
         raise Usage("the account name and --since must not be empty")
     since = moment_of(o.since) if o.since else 0 if asked else time.time() - DAY_SECONDS
-    history = Admin(o.admin, o.token or "").get(page_of(o.account, "/history"))
+    admin = Admin(o.admin, o.token or "")
+    report = admin.get(page_of(o.account, ""))
+    name = report["name"]
+    history = admin.get(page_of(name, "/history"))
     story = Story(history)
-    mails = list(chosen(story, o.message_id, o.subject, o.folder, since))
+    name_from_sources(story.mails, lambda account: story_of(admin, account))
+    named = story.called(o.folder)
+    matching = [m for m in linked(story.mails) if matches(m, o, named)]
+    mails = [m for m in matching if last_time(m) >= since]
+    folders = folder_steps(story, o, since)
+    is_answered = bool(mails and (o.message_id or o.subject))
+    attempts = [] if is_answered else unrecorded_attempts(report, history, o, since)
     if o.json:
-        print(json.dumps({"account": history["name"], "since": story.began, "mails": [
+        print(json.dumps({"account": name, "since": story.began, "mails": [
             {**m.about, "steps": [s.json() for s in m.steps], "folders": story.folders(m)}
-            for m in mails]}))
+            for m in mails], "folder_steps": [s.json() for s in folders], "attempts": attempts}))
     else:
-        print_mails(story, mails, history["name"])
-    if not mails:
-        say(why_nothing_matches(story, o, since))
-    return 0 if mails else 1
+        print_mails(story, mails, name, {f["id"] for f in history["folders"] if f.get("sent_mail")})
+        print_folder_steps(folders, name)
+        print_attempts(attempts)
+    if mails or folders:
+        return 0
+    if matching:
+        say("no matching message has an event since %s; use an earlier --since to see older events"
+            % time_text(since))
+    elif attempts:
+        say("no stored message matches; the message may be one of the failed deliveries above")
+    else:
+        say(why_nothing_matches(story, o, history))
+    return 1
 
 
 if __name__ == "__main__":
