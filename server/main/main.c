@@ -20,6 +20,7 @@
 #include "storage/mail/decode.h"
 
 #include <getopt.h>
+#include <glib.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
@@ -56,9 +57,10 @@ static const char usage[] =
 	"                   --uidvalidity-above: choose values above N, the highest UIDVALIDITY\n"
 	"                   that clients may have seen. --whole: confirm that partitions that\n"
 	"                   are empty here were empty on all other nodes of the cluster too\n"
-	"       tidemarkd --config FILE --replay CHANGES --until SECONDS [--only PARTITION]\n"
+	"       tidemarkd --config FILE --replay CHANGES --until SECONDS\n"
+	"                 [--only PARTITION [--last-entry N]]\n"
 	"                   used by `tidemark restore`: roll a copy of a data directory forward\n"
-	"                   to a point in time, given as a Unix time\n"
+	"                   to a point in time, given as a Unix time, but not beyond log entry N\n"
 	"       tidemarkd --config FILE --merge DIR\n"
 	"                   used by `tidemark restore`: merge in the partitions from DIR, a copy\n"
 	"                   of the data directory of another node of the same cluster; prints\n"
@@ -86,6 +88,7 @@ struct options {
 	const char *create, *join; /* uuids */
 	const char *stray;         /* the first argument that belongs to no option */
 	unsigned nodes, partitions, node, above, until;
+	guint64 last_entry;
 	bool check, print_config, version, help, restored, whole, passwords, has_only, digests;
 	struct server_options server;
 };
@@ -143,6 +146,7 @@ static bool take_cluster_option(int option, const char *value, struct options *o
 	case 'U': return take_number(value, UINT32_MAX, &o->above);
 	case 'T': return take_number(value, UINT32_MAX, &o->until);
 	case 'O': return take_partition(value, o);
+	case 'L': return g_ascii_string_to_unsigned(value, 10, 1, UINT64_MAX, &o->last_entry, NULL);
 	default: return false;
 	}
 }
@@ -188,6 +192,7 @@ static bool parse_options(int argc, char **argv, struct options *o)
 		{ "replay", required_argument, NULL, 'y' },
 		{ "until", required_argument, NULL, 'T' },
 		{ "only", required_argument, NULL, 'O' },
+		{ "last-entry", required_argument, NULL, 'L' },
 		{ "merge", required_argument, NULL, 'm' },
 		{ "whole", no_argument, NULL, 'w' },
 		{ "passwords", no_argument, NULL, 'W' },
@@ -213,7 +218,8 @@ static bool parse_options(int argc, char **argv, struct options *o)
 	       (create || o->partitions == 0) && (join || o->node == 0) &&
 	       (o->check_store != NULL || !o->digests) &&
 	       (o->restored || (o->above == 0 && !o->whole)) &&
-	       (o->replay != NULL) == (o->until > 0) && (o->replay != NULL || !o->has_only);
+	       (o->replay != NULL) == (o->until > 0) && (o->replay != NULL || !o->has_only) &&
+	       (o->has_only || o->last_entry == 0);
 }
 
 static int load(const char *file, struct config *ret)
@@ -365,7 +371,10 @@ static int replay(const struct config *config, const struct options *o)
 	int rc = db_open(&d, &db, &why);
 
 	if (rc == OK)
-		rc = changes_replay(db, o->replay, o->until, o->has_only ? &o->only : NULL, &why);
+		rc = changes_replay(db, o->replay,
+				    (struct replay_limit){ o->until, o->has_only ? &o->only : NULL,
+							   o->last_entry },
+				    &why);
 	db_close(&db);
 	return end(rc, &why);
 }

@@ -57,8 +57,7 @@ int changes_write(struct db *db, const struct log_pos *from, const struct log_po
 
 struct replay {
 	struct db *db;
-	int64_t until;
-	const partition_id *only; /* NULL: all */
+	struct replay_limit limit;
 
 	/* Of the partition at hand. */
 	bool has_partition;
@@ -138,7 +137,8 @@ static int is_later(const struct replay *r, const struct log_entry *e, bool *ret
 	arena_init(&a);
 	int rc = log_entry_decode(e, &a, &entry);
 	if (rc == OK)
-		*ret = entry->when > r->until;
+		*ret = entry->when > r->limit.until ||
+		       (r->limit.last_entry != 0 && e->seq.v > r->limit.last_entry);
 	arena_free(&a);
 	return rc;
 }
@@ -193,7 +193,7 @@ static int read_row(struct replay *r, FILE *f, struct buf *row, bool *ret_more)
 	uint32_t bytes = n < sizeof(head) ? UINT32_MAX : be32_get(head + 10);
 	if (bytes > ROW_MAX_BYTES)
 		return ERR_CORRUPT;
-	if (r->only != NULL && r->only->v != be16_get(head))
+	if (r->limit.only != NULL && r->limit.only->v != be16_get(head))
 		return skip(f, bytes);
 	buf_reset(row);
 	buf_reserve(row, bytes);
@@ -220,10 +220,9 @@ static int read_rows(struct replay *r, FILE *f)
 	return rc;
 }
 
-int changes_replay(struct db *db, const char *path, int64_t until, const partition_id *only,
-		   struct buf *why)
+int changes_replay(struct db *db, const char *path, struct replay_limit limit, struct buf *why)
 {
-	struct replay r = { .db = db, .until = until, .only = only };
+	struct replay r = { .db = db, .limit = limit };
 	FILE *f = fopen(path, "re");
 
 	if (f == NULL) {

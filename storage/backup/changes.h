@@ -14,12 +14,16 @@
 int changes_write(struct db *db, const struct log_pos *from, const struct log_pos *to,
 		  const char *path);
 
+struct replay_limit {
+	int64_t until;            /* unix seconds, by the clocks of the leaders; inclusive */
+	const partition_id *only; /* NULL: all partitions */
+	uint64_t last_entry;      /* of the partition `only`; inclusive. 0: no limit */
+};
+
 /* Put into the logs of a database that is not started what such a file has behind C, up to the
- * moment `until` (unix seconds, by the clocks of those who led; inclusive): the next start replays
- * it. `only`: of this partition; NULL: of all. On failure `why` has a line for people, and the data
- * directory is of no use. Thread: main. */
-int changes_replay(struct db *db, const char *path, int64_t until, const partition_id *only,
-		   struct buf *why);
+ * limit: the next start replays it. On failure `why` has a line for people, and the data directory
+ * is of no use. Thread: main. */
+int changes_replay(struct db *db, const char *path, struct replay_limit limit, struct buf *why);
 /* What was replayed becomes rows at once, for who reads them without a start. Thread: main. */
 int changes_settle(struct db *db, partition_id p, struct db_partition *ret);
 

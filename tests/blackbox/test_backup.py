@@ -27,6 +27,7 @@ from tidemark.backup.vault import Content, Run, Share
 from mails import simple_mail
 from tidemark.migrate.here import Here, Usage
 from server import ROOT, Server, binary, with_hooks
+from test_trace import trace
 from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
@@ -566,6 +567,56 @@ def test_what_no_backup_has_is_told(place):
         assert r["added"] == 0
         assert ("cannot recover 1 message from INBOX (deleted at 20" in said) != (
             "no backup contains 1 message that arrived in INBOX after 20" in said)
+
+
+def come_and_go(place, c, names, folder="INBOX"):
+    """Adds and expunges each message, until that has happened within one second. Returns the
+    number of messages."""
+    def is_brief():
+        came, expunged = place.server.admin.checked("GET", "/accounts/joe/history")["events"][-2:]
+        return came["when"] == expunged["when"]
+
+    count = 0
+    for name in names:
+        while True:
+            count += 1
+            append(c, ["%s%d" % (name, count)], folder)
+            expunge(c, "*")
+            if is_brief():
+                break
+    return count
+
+
+def test_undelete_finds_messages_that_existed_for_less_than_a_second(place):
+    with place.client() as c:
+        place.ops("backup")
+        count = come_and_go(place, c, "ab")
+        said, r = place.ops("undelete", "joe")
+        assert r["added"] == count == mails(c)[1] and "cannot" not in said, said
+    text = trace(place.server, "joe", "--subject", "a1")[1]
+    assert text.count('"a1"') == 1 and "restored to INBOX" in text, text
+    assert "by tidemark undelete (IMAP)" in text
+
+
+@pytest.mark.slow
+def test_undelete_reports_no_loss_of_a_folder_that_it_recovers(place):
+    """No backup has the folder, but Deleted mail has its messages."""
+    admin = place.server.admin
+    admin.checked("PUT", "/accounts/joe/keep-deleted", {"days": 7})
+    wait_until(lambda: any(f["deleted_mail"]
+                           for f in admin.checked("GET", "/accounts/joe")["folders"]))
+    with place.client() as c:
+        place.ops("backup")
+        c.okay("CREATE Work")
+        append(c, "abc", "Work")
+        c.okay("DELETE Work")
+        here, place.vault = place.vault, place.server.path("another")
+        place.ops("backup")  # takes the changes since the first backup
+        place.vault = here
+        for back in 3, 0:
+            said, r = place.ops("undelete", "joe")
+            assert r["added"] == back and "cannot" not in said, said
+        assert mails(c, "Work")[1] == 3
 
 
 class Disk:

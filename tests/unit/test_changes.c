@@ -84,7 +84,9 @@ START_TEST(up_to_a_moment)
 	ck_assert_int_eq(changes_write(db, none, all, path), OK);
 	db_close(&db);
 	db = db_make(&to);
-	ck_assert_int_eq(changes_replay(db, path, FIRST_WHEN + 8, NULL, &why), OK);
+	ck_assert_int_eq(
+		changes_replay(db, path, (struct replay_limit){ .until = FIRST_WHEN + 8 }, &why),
+		OK);
 	db_close(&db);
 	db = db_make(&to); /* it is on the disk */
 	ck_assert_uint_eq(bounds_of(db, 0).last.seq.v, 0);
@@ -95,7 +97,11 @@ START_TEST(up_to_a_moment)
 	dir_remove(&to);
 	to = dir_make();
 	db = db_make(&to);
-	ck_assert_int_eq(changes_replay(db, path, INT64_MAX, &(partition_id){ 2 }, &why), OK);
+	ck_assert_int_eq(changes_replay(db, path,
+					(struct replay_limit){ .until = INT64_MAX,
+							       .only = &(partition_id){ 2 } },
+					&why),
+			 OK);
 	ck_assert_uint_eq(bounds_of(db, 1).last.seq.v, 0);
 	ck_assert_uint_eq(bounds_of(db, 2).last.seq.v, 5);
 	db_close(&db);
@@ -112,7 +118,9 @@ static void replay_bytes(const char *path, const void *at, size_t bytes, int wan
 	FILE *f = fopen(path, "we");
 
 	ck_assert(f != NULL && fwrite(at, 1, bytes, f) == bytes && fclose(f) == 0);
-	ck_assert_int_eq(changes_replay(db, path, INT64_MAX, NULL, &why), wanted);
+	ck_assert_int_eq(
+		changes_replay(db, path, (struct replay_limit){ .until = INT64_MAX }, &why),
+		wanted);
 	ck_assert(why.bytes > 0);
 	buf_free(&why);
 	db_close(&db);

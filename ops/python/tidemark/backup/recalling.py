@@ -5,13 +5,14 @@ import sys
 from bisect import bisect
 from collections import Counter, defaultdict
 from dataclasses import dataclass
+from functools import cache
 
 from tidemark.backup.back import known
 from tidemark.backup.backups import Backups
 from tidemark.backup.present import Moment
 from tidemark.backup.remembered import ALL, Gone, Remembered
 from tidemark.backup.reviving import Reviving
-from tidemark.backup.unpack import files_at
+from tidemark.backup.unpack import files_at, later_changes
 from tidemark.backup.vault import Share
 from tidemark.backup.words import counted, time_text
 from tidemark.migrate.tidemark import wire_name
@@ -27,17 +28,19 @@ class Visit:
     at: float
     begun: float
     some: list[Gone]
+    entry: int = 0  # if not 0, the log is replayed up to this entry, from the last run before `at`
 
 
 class Visits:
     """To what one node has saved: as few as can be, also of a queue that lost a million mails."""
 
     def __init__(self, share: Share) -> None:
-        self.share = share
+        self.share, self.times = share, share.whole_times()
         self.known: dict[int, tuple[int, int]] = {}  # by run: see reach()
+        self.has_changes = cache(lambda at: later_changes(share, share.run(at)) is not None)
         self.runs: list[Visit] = []
         self.between: list[Visit] = []  # some changes have to be replayed first
-        self.never: list[Gone] = []     # these are not there
+        self.never: list[Gone] = []     # these are not there at any whole second
 
     def reach(self, at: int) -> tuple[int, int]:
         """When a run was begun, and the last moment to which changes lead from it."""
@@ -48,14 +51,13 @@ class Visits:
 
     def add(self, gone: Gone) -> None:
         """In the order in which they were deleted: so the last visit is before that."""
-        times = self.share.whole_times()
-        before = bisect(times, gone.left)
+        before = bisect(self.times, gone.left)
         if before == 0:
             self.never.append(gone)
             return
-        begun, last = self.reach(times[before - 1])
+        begun, last = self.reach(self.times[before - 1])
         if gone.came < begun:
-            self.visit(self.runs, gone, times[before - 1], begun)
+            self.visit(self.runs, gone, self.times[before - 1], begun)
         elif gone.came < min(last, gone.left):
             self.visit(self.between, gone, *[min(last, gone.left)] * 2)
         else:
@@ -67,10 +69,38 @@ class Visits:
             visits.append(Visit(at, begun, []))
         visits[-1].some.append(gone)
 
-    def chosen(self, most: int) -> list[Visit]:
-        """Those with the most mails, the latest first."""
-        some = sorted(self.runs + self.between, key=lambda v: -len(v.some))[:most]
-        return sorted(some, key=lambda v: -v.at)
+    def by_times(self, gone: list[Gone]) -> tuple[list[Visit], list[Gone]]:
+        """Returns visits at whole seconds, and the messages that existed at none of them."""
+        for g in sorted(gone, key=lambda g: g.left):
+            self.add(g)
+        return self.runs + self.between, self.never
+
+    def base_of(self, gone: Gone, during: bool) -> int:
+        """Returns the run from which the log leads to the arrival of a message, or 0. That is the
+        last run before the arrival, or, with `during`, the run that was in progress."""
+        at = bisect(self.times, gone.came) - (not during)
+        if gone.entries[0] == 0 or not 0 <= at < len(self.times):
+            return 0
+        if during:
+            return self.times[at] if self.reach(self.times[at])[0] <= gone.came else 0
+        return self.times[at] if self.has_changes(self.times[at]) else 0
+
+    def by_entries(self, gone: list[Gone], during: bool) -> tuple[list[Visit], list[Gone]]:
+        """Like by_times(), for messages that arrived and were deleted within one second. A visit
+        is at the log entry in which the last of its messages arrived."""
+        visits: list[Visit] = []
+        rest = []
+        for g in sorted(gone, key=lambda g: g.entries[1]):
+            base = self.base_of(g, during)
+            if base == 0:
+                rest.append(g)
+                continue
+            if (not visits or visits[-1].at != base
+                    or g.entries[0] >= visits[-1].some[0].entries[1]):
+                visits.append(Visit(base, base, []))
+            visits[-1].some.append(g)
+            visits[-1].entry = max(visits[-1].entry, g.entries[0])
+        return visits, rest
 
 
 class Recalling:
@@ -79,7 +109,9 @@ class Recalling:
         self.account = reviving.account
         self.at_once: dict[str, list[int]] = defaultdict(list)  # kept mails by their folders
         self.waiting: dict[str, list[int]] = defaultdict(list)  # likewise, if these are gone
-        self.is_sure = True
+        self.looks_left = LOOKS_MAX
+        self.is_complete = True  # no visit was skipped
+        self.lost: list[Gone] = []
 
     # ---- what the server still has ----
 
@@ -122,7 +154,7 @@ class Recalling:
     def look(self, share: Share, visit: Visit) -> list[Gone]:
         """Those that were not there after all."""
         r, missed = self.reviving, []
-        with r.account_at(share, visit.at) as (then, reached):
+        with r.account_at(share, visit.at, visit.entry) as (then, reached):
             if then is None:
                 return visit.some
             moment = Moment(then, r.present)
@@ -148,35 +180,45 @@ class Recalling:
             return []
         return self.backups.shares_with(max(g.came for g in gone))
 
+    def look_at(self, share: Share, visits: list[Visit], missing: list[Gone]) -> list[Gone]:
+        """Makes the visits with the most messages, the latest first. Returns `missing` and the
+        messages that were not found."""
+        chosen = sorted(visits, key=lambda v: -len(v.some))[:self.looks_left]
+        self.is_complete = self.is_complete and len(chosen) == len(visits)
+        self.looks_left -= len(chosen)
+        return missing + [g for visit in sorted(chosen, key=lambda v: (-v.at, -v.entry))
+                          for g in self.look(share, visit)]
+
     def from_backups(self, gone: list[Gone]) -> None:
-        left = LOOKS_MAX
         for share in self.shares_for(gone):
             visits = Visits(share)
-            for g in sorted(gone, key=lambda g: g.left):
-                visits.add(g)
-            gone, chosen = visits.never, visits.chosen(left)
-            self.is_sure = self.is_sure and len(chosen) == len(visits.runs + visits.between)
-            left -= len(chosen)
-            for visit in chosen:
-                gone += self.look(share, visit)
-        if not self.is_sure:
+            gone = self.look_at(share, *visits.by_times(gone))
+            for during in False, True:
+                gone = self.look_at(share, *visits.by_entries(gone, during))
+        self.lost = [g for g in gone if g.uid != ALL or self.remembered.needs_backup(g.folder)]
+
+    @property
+    def is_sure(self) -> bool:
+        """Whether all deleted messages that the history knows of are back."""
+        return self.is_complete and not self.lost
+
+    def tell_lost(self) -> None:
+        """Reports the messages that are not back. Call it after all recovery has been reported."""
+        if not self.is_complete:
             say("%s: there may be more deleted messages; run the command again to continue the "
                 "search" % self.account)
-        self.tell_lost(gone)
-
-    def tell_lost(self, gone: list[Gone]) -> None:
-        """What came after one backup and went before the next."""
         folders: dict[str, list[Gone]] = defaultdict(list)
-        for g in gone:
+        for g in self.lost:
             folders[self.remembered.story.folder(g.folder)].append(g)
         for name, some in sorted(folders.items()):
             mails = sum(g.uid != ALL for g in some)
             first, last = (time_text(end(g.left for g in some)) for end in (min, max))
             when = "at " + first if first == last else "between %s and %s" % (first, last)
-            what = counted(mails, "message", "messages") + " from" if mails else "the whole folder"
+            what = (counted(mails, "message", "messages") + " from" if mails
+                    else "the other messages of the folder" if name in self.waiting
+                    else "the whole folder")
             say("%s: cannot recover %s %s (deleted %s): not found in any backup" % (
                 self.account, what, name, when))
-            self.is_sure = False
 
     # ---- what was moved ----
 

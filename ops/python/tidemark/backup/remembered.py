@@ -24,6 +24,7 @@ class Gone:
     uid: int
     came: int
     left: int
+    entries: tuple[int, int] = (0, 0)  # as in Stay
 
     def was_there(self, begun: float, at: float) -> bool:
         """What is as of `at` has all that changed before `begun`."""
@@ -48,6 +49,7 @@ class Remembered:
         for e in self.events:
             if e["what"] == "folder-renamed":
                 self.called[e["folder"]] |= {e["name"].lower(), e["new_name"].lower()}
+        self.back = returned(self.story.mails)
         self.folders = {gone.folder: gone for gone in self.deleted_folders()}
 
     @property
@@ -64,20 +66,22 @@ class Remembered:
 
     def deleted_folders(self) -> Iterator[Gone]:
         """Also those that were thrown into the trash before: they were deleted then."""
-        changed: dict[int, int] = {}
+        changed: dict[int, tuple[int, int]] = {}  # the time and the log entry of the last change
         thrown: dict[int, Gone] = {}
         for e in self.events:
             folder, when = e.get("folder", 0), int(e["when"])
+            came, entry = changed.get(folder, (0, 0))
+            whole = Gone(folder, ALL, came, when, (entry, e["number"]))
             if e["what"] == "folder-renamed":
                 if is_in(e["new_name"], self.trash) and not is_in(e["name"], self.trash):
-                    thrown[folder] = Gone(folder, ALL, changed.get(folder, 0), when)
+                    thrown[folder] = whole
                 else:
                     thrown.pop(folder, None)
             elif e["what"] == "folder-deleted":
-                gone = thrown.get(folder) or Gone(folder, ALL, changed.get(folder, 0), when)
+                gone = thrown.get(folder) or whole
                 if when >= self.since and self.is_wanted(folder):
                     yield gone
-            changed[folder] = when
+            changed[folder] = when, e["number"]
 
     def last_stay(self, mail: Mail) -> Stay | None:
         """In the folder from which it was deleted, if that was lately."""
@@ -89,14 +93,21 @@ class Remembered:
 
     def deleted(self) -> Iterator[tuple[Gone, int]]:
         """And the UID that a mail has where deleted mail is kept, or 0."""
-        back = returned(self.story.mails)
         for i, mail in enumerate(self.story.mails):
             stay = self.last_stay(mail)
-            if stay is None or i in back or {folder for folder, _ in mail.places} - self.kept:
+            if (stay is None or i in self.back
+                    or {folder for folder, _ in mail.places} - self.kept):
                 continue
             kept = next((uid for _, uid in mail.places), 0)
             if kept or not self.went_with_folder(stay):
-                yield Gone(stay.folder, stay.uid, stay.came, stay.left), kept
+                yield Gone(stay.folder, stay.uid, stay.came, stay.left, stay.entries), kept
+
+    def needs_backup(self, folder: int) -> bool:
+        """Returns False if the server kept a deleted folder's messages, and all still exist."""
+        mails = {i: mail for i, mail in enumerate(self.story.mails)
+                 if any(s.folder == folder and self.went_with_folder(s) for s in mail.stays)}
+        return not (any(s.folder in self.kept for mail in mails.values() for s in mail.stays)
+                    and all(mail.places or i in self.back for i, mail in mails.items()))
 
     # ---- what was moved ----
 

@@ -54,13 +54,15 @@ class Reviving:
         return box.special_use != "\\Drafts" and not box.name.startswith(MADE)
 
     @contextmanager
-    def account_at(self, share: Share, moment: float) -> Iterator[tuple[Tidemark | None, float]]:
+    def account_at(self, share: Share, moment: float,
+                   entry: int = 0) -> Iterator[tuple[Tidemark | None, float]]:
         """The account as it was, if it was there; and when that was. An earlier account with the
-        same name is treated as absent."""
+        same name is treated as absent. With `entry`, the changes after the last run before `moment`
+        are replayed up to that log entry."""
         run = share.run(max(t for t in share.whole_times() if t <= moment))
         only = self.here.admin.partition(self.account, run.partitions)
         self.moments += 1
-        with past(self.program, Wanted(share, run, moment, only)) as (there, reached):
+        with past(self.program, Wanted(share, run, moment, only, entry)) as (there, reached):
             try:
                 then = there.account(self.account)
             except AdminError as e:

@@ -66,6 +66,7 @@ class Undeleting:
         r.folders_back()
         self.check_folders()
         say("%s: searched %s; %s" % (self.account, self.looked, self.found()))
+        recalling.tell_lost()
         self.places = r.elsewhere.places(r.trash)
 
     def search(self, until: float) -> None:

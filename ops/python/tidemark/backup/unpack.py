@@ -14,6 +14,7 @@ import shutil
 import signal
 import socket
 import subprocess
+import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator
@@ -35,6 +36,7 @@ ROOM_BYTES = 256 << 20  # that a server may write
 START_SECONDS = 600
 STOP_SECONDS = 60
 PR_SET_PDEATHSIG = 1
+UNTIL_MAX = 2**32 - 1
 
 
 def write(share: Share, content: Content, path: str, progress: Progress) -> None:
@@ -86,12 +88,13 @@ class Wanted:
     run: Run
     moment: float
     partition: int | None = None  # the others may be as they were when the run was made
+    entry: int = 0  # the last log entry of `partition` that is wanted, instead of `moment`
 
 
 def unpack(wanted: Wanted, to: str, links: bool, program: str, progress: Progress) -> int:
     """A data directory of the last moment that is not later; which one that is."""
     run = wanted.run
-    files, reached = files_at(wanted.share, run, wanted.moment)
+    files, reached = files_at(wanted.share, run, sys.maxsize if wanted.entry else wanted.moment)
     try:
         for name, content in files.items():
             place(wanted.share, content, os.path.join(to, name), links, progress)
@@ -99,7 +102,11 @@ def unpack(wanted: Wanted, to: str, links: bool, program: str, progress: Progres
         raise Trouble("cannot copy the backup to %s: %s" % (to, e.strerror)) from e
     changes = os.path.join(to, CHANGES)
     if os.path.exists(changes):
-        if reached > run.time:
+        if wanted.entry:
+            offline(program, to, "--replay", changes, "--until", str(UNTIL_MAX),
+                    "--only", str(wanted.partition), "--last-entry", str(wanted.entry))
+            reached = int(wanted.moment)
+        elif reached > run.time:
             only = [] if wanted.partition is None else ["--only", str(wanted.partition)]
             offline(program, to, "--replay", changes, "--until", str(reached - 1), *only)
         os.unlink(changes)

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import base64
 import json
+import os
+import re
 from collections.abc import Iterable
 from dataclasses import astuple, dataclass, field
 
@@ -54,6 +56,8 @@ class Tidemark:
         message = base64.b64encode(("%s\0%s" % (account, secret)).encode()).decode()
         imap.ask("AUTHENTICATE %s %s" % (MECHANISM, message))
         imap.learn()
+        command = re.split("[ /]", os.environ.get("ME", "import"))[-1]
+        imap.ask('ID ("name" "tidemark %s")' % command)  # for the account history
         _, _, self.others = namespaces(imap)
         self.closed: set[str] = set()  # mailboxes into which no client can put anything
 
