@@ -164,6 +164,20 @@ def test_an_upgrade_that_was_not_finished_is_named(says):
     assert "ops/node restart     # on the machine of node 2" in r.stderr
 
 
+@pytest.mark.parametrize("kind, states, action", [
+    ("cluster", "up up down", "ops/x start --dir /c --etcd 3"),
+    ("cluster", "up paused up", "ops/x resume --dir /c --etcd 2"),
+    ("node", "up down up", "systemctl restart tidemark-etcd     # on 192.0.2.2")])
+def test_the_advice_names_the_etcd_member_that_is_down(says, kind, states, action):
+    from tidemark import troubles
+    members = [{"id": i, "client": "https://192.0.2.%d:2379" % i, "state": state}
+               for i, state in enumerate(states.split(), 1)]
+    said = {"node": 1, "nodes": [], "coordinator": {"health": "silent"}}
+    cluster = cluster_state.Cluster({"nodes": [{"id": 1, "admin": says(said)}], "etcd": members})
+    found = troubles.troubles_of(cluster, troubles.commands_of(kind, "ops/x", "/c"))
+    assert [t.do for t in found if "etcd" in t.what] == [action, action]
+
+
 def test_what_will_be_wrong_is_said_in_time():
     from tidemark import figures, troubles
     text = """\

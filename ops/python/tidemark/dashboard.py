@@ -8,10 +8,16 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from tidemark.panels import PANELS, Panel
+from tidemark.panels import OUTCOME_COLORS, PANELS, Panel
 
 SOURCE = {"type": "prometheus", "uid": "${source}"}
 WIDTH, HEIGHT, ACROSS = 8, 7, 3  # of a panel, in Grafana's grid of 24 columns
+
+
+def color_overrides(panel: Panel) -> list[dict[str, Any]]:
+    return [{"matcher": {"id": "byName", "options": outcome},
+             "properties": [{"id": "color", "value": {"mode": "fixed", "fixedColor": color}}]}
+            for outcome, color in OUTCOME_COLORS.items() if panel.by == "outcome"]
 
 
 def panel_json(number: int, panel: Panel) -> dict[str, Any]:
@@ -19,7 +25,8 @@ def panel_json(number: int, panel: Panel) -> dict[str, Any]:
         "id": number + 1, "type": "timeseries", "title": panel.title, "datasource": SOURCE,
         "gridPos": {"x": number % ACROSS * WIDTH, "y": number // ACROSS * HEIGHT, "w": WIDTH,
                     "h": HEIGHT},
-        "fieldConfig": {"defaults": {"unit": panel.unit, "min": 0}, "overrides": []},
+        "fieldConfig": {"defaults": {"unit": panel.unit, "min": 0},
+                        "overrides": color_overrides(panel)},
         "targets": [{"refId": "A", "datasource": SOURCE, "expr": panel.query(),
                      "legendFormat": "{{%s}}" % panel.by}],
     }

@@ -3,15 +3,17 @@ server keeps figures for it, so the nodes are watched for a while."""
 from __future__ import annotations
 
 import html
+import itertools
 import time
 
 from tidemark.svg import Plot
 
 from tidemark.figures import figures_of_all
-from tidemark.panels import PANELS, Panel, Sample, points
+from tidemark.panels import OUTCOME_COLORS, PANELS, Panel, Sample, points
 
 EVERY_SECONDS = 2.0
-COLOURS = ("#1565c0", "#c62828", "#2e7d32", "#ef6c00", "#6a1b9a", "#00838f", "#5d4037", "#455a64")
+COLOURS = ("#1565c0", "#6a1b9a", "#00acc1", "#5d4037", "#c0a000", "#78909c", "#000000", "#b39ddb",
+           "#90caf9")
 UNITS = {"ops": "per second", "s": "seconds", "bytes": "bytes", "percentunit": "cores", "short": ""}
 STYLE = """body{font:15px system-ui,'DejaVu Sans',sans-serif;margin:24px;color:#1c2733}
 pre{background:#f4f6f8;padding:14px;overflow:auto}
@@ -35,8 +37,10 @@ def picture(panel: Panel, samples: list[Sample]) -> str:
     """Nothing, if no node has such figures."""
     plot = Plot(panel.title, "seconds", UNITS[panel.unit], log_x=False, log_y=False)
     begun = samples[0][0]
-    for n, (line, values) in enumerate(sorted(points(panel, samples).items())):
-        plot.add(line, COLOURS[n % len(COLOURS)], [(at - begun, max(v, 0)) for at, v in values])
+    colours = itertools.cycle(COLOURS)
+    for line, values in sorted(points(panel, samples).items()):
+        plot.add(line, OUTCOME_COLORS.get(line) or next(colours),
+                 [(at - begun, max(v, 0)) for at, v in values])
     return str(plot.draw())
 
 

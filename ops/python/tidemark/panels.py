@@ -10,6 +10,11 @@ from tidemark.figures import Figure, Figures
 PERCENTILE = 0.99
 Sample = tuple[float, dict[int, Figures]]  # when, and what each node said
 Points = list[tuple[float, float]]
+# Lines of outcomes have fixed colors: green for success, red for failure, and orange for a failure
+# that is retried. No other line is red or green.
+OUTCOME_COLORS = {"delivered": "#2e7d32", "ok": "#2e7d32", "refused": "#c62828",
+                  "failed": "#c62828", "deferred": "#ef6c00", "unavailable": "#ef6c00",
+                  "unknown-recipient": "#880e4f"}
 
 
 @dataclass(frozen=True)

@@ -10,6 +10,7 @@ import shlex
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass
+from urllib.parse import urlsplit
 
 from tidemark.cluster_state import Cluster, lines
 from tidemark.figures import Figures, value
@@ -34,12 +35,15 @@ class Trouble:
 
 @dataclass
 class Commands:
-    """How nodes are started here, and what the scripts are called. {id} is a node."""
+    """How nodes are started here, and what the scripts are called. {id} is a node. {member} is an
+    etcd member, and {host} is its address."""
     start: str
     replace: str
     add: str
     log: str
-    etcd: str
+    etcd: str    # starts a member
+    resume: str = ""       # a paused node; empty: as `start`
+    resume_etcd: str = ""  # a paused member; empty: as `etcd`
     ports: str = ("check that ports 7143 to 7148 are open in both directions\n"
                   "nc -vz ADDRESS 7143     # on each machine, with the other's address")
     backs_up: bool = False  # by a timer
@@ -52,7 +56,9 @@ def commands_of(kind: str, me: str, place: str) -> Commands:
         return Commands(start="%s start%s --node {id}" % (me, where),
                         replace="%s remove%s --node {id} --lost" % (me, where),
                         add="%s add%s" % (me, where), log="%s/node{id}/log" % place,
-                        etcd="%s start%s --etcd 1" % (me, where))
+                        etcd="%s start%s --etcd {member}" % (me, where),
+                        resume="%s resume%s --node {id}" % (me, where),
+                        resume_etcd="%s resume%s --etcd {member}" % (me, where))
     if kind == "run":
         log = "%s/tidemarkd.log" % place
         return Commands(start=me, replace=me, add=me, log=log, etcd=me)
@@ -61,7 +67,7 @@ def commands_of(kind: str, me: str, place: str) -> Commands:
                     add="add a node: run `%s token` here, then `%s join` on the new machine" % (
                         me, me),
                     log="journalctl -u tidemarkd -p warning",
-                    etcd="systemctl restart tidemark-etcd     # on each etcd member",
+                    etcd="systemctl restart tidemark-etcd     # on {host}",
                     backs_up=True)
 
 
@@ -143,7 +149,32 @@ def troubles_by(cluster: Cluster, check: str,
         if check == "running":
             node = sorted(cluster.away())[min(n, len(cluster.away()) - 1)]
             since = silent_since(cluster, node)
-        yield Trouble(text, notice, told(do, commands, node), since)
+        is_paused = any(row["id"] == node and row.get("state") == "paused"
+                        for row in cluster.processes["nodes"])
+        if do == "{etcd}":
+            action = etcd_action(cluster, commands, text)
+        elif check == "running" and is_paused and commands.resume:
+            action = told("{resume}", commands, node)
+        else:
+            action = told(do, commands, node)
+        yield Trouble(text, notice, action, since)
+
+
+def etcd_action(cluster: Cluster, commands: Commands, problem: str) -> str:
+    """Returns the commands that start the member that the problem names, or all that are down."""
+    members = cluster.processes.get("etcd", [])
+    down = [m for m in members if m.get("state", "up") not in ("up", "joining")]
+    if problem.startswith(("a new etcd member", "etcd has ")):
+        return "wait two minutes, then check the log: " + told("{log}", commands, 0)
+    down = [m for m in down if problem.startswith("etcd member %s " % m["id"])] or down
+    if not members:  # the list of members comes from etcd
+        return commands.etcd.replace("{member}", "ID").replace("{host}", "each etcd member")
+    if not down:
+        return "check the network path to etcd, and the log: " + told("{log}", commands, 0)
+    hosts = ", ".join(urlsplit(m["client"]).hostname or str(m["id"]) for m in down)
+    each = [(m["state"] == "paused" and commands.resume_etcd or commands.etcd)
+            .replace("{member}", str(m["id"])).replace("{host}", hosts) for m in down]
+    return "; ".join(dict.fromkeys(each))
 
 
 def alike(lines: list[str]) -> list[str]:
