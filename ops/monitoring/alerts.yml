@@ -7,13 +7,22 @@
 #
 # Severity "critical" means that users are affected now, or will be after one more failure.
 # Severity "warning" means that the problem needs attention within days.
+#
+# With the inhibition rules of alertmanager.yml, one cause sends one notification. The rules use
+# three labels:
+#
+#   problem             names the failure that this alert reports
+#   covered_by          lists the problems that mute this alert, if they occur in the same cluster
+#   covered_on_node_by  lists the problems that mute this alert, if they occur on the same node
+#
+# Give an alert a longer `for` than the alerts that cover it.
 groups:
   - name: tidemark
     rules:
       - alert: TidemarkNodeDown
         expr: up{job=~"tidemark.*"} == 0
         for: 2m
-        labels: {severity: critical}
+        labels: {severity: critical, problem: node-down}
         annotations:
           summary: "Tidemark node {{ $labels.instance }} is down or unreachable"
           description: >-
@@ -25,8 +34,8 @@ groups:
 
       - alert: TidemarkNodesCutOff
         expr: tidemark_peers_silent > 0
-        for: 2m
-        labels: {severity: critical}
+        for: 3m
+        labels: {severity: critical, problem: network, covered_by: node-down no-leader}
         annotations:
           summary: "Node {{ $labels.instance }} cannot reach {{ $value }} other nodes"
           description: >-
@@ -37,7 +46,7 @@ groups:
       - alert: TidemarkPartitionWithoutLeader
         expr: tidemark_partitions_unavailable > 0
         for: 1m
-        labels: {severity: critical}
+        labels: {severity: critical, problem: no-leader}
         annotations:
           summary: "{{ $value }} partitions have no leader that {{ $labels.instance }} can reach"
           description: >-
@@ -48,7 +57,7 @@ groups:
       - alert: TidemarkCopyDamaged
         expr: tidemark_partitions_damaged > 0
         for: 5m
-        labels: {severity: critical}
+        labels: {severity: critical, problem: damaged}
         annotations:
           summary: "{{ $value }} partition replicas on {{ $labels.instance }} are damaged"
           description: >-
@@ -61,7 +70,7 @@ groups:
       - alert: TidemarkCopiesMissing
         expr: tidemark_partitions_short_of_copies > 0
         for: 20m
-        labels: {severity: warning}
+        labels: {severity: warning, covered_by: node-down network no-leader damaged disk-full}
         annotations:
           summary: "{{ $value }} partitions led by {{ $labels.instance }} have too few replicas"
           description: >-
@@ -72,7 +81,7 @@ groups:
       - alert: TidemarkDiskFull
         expr: tidemark_log_full == 1
         for: 1m
-        labels: {severity: critical}
+        labels: {severity: critical, problem: disk-full}
         annotations:
           summary: "The data disk of {{ $labels.instance }} is full"
           description: >-
@@ -84,7 +93,7 @@ groups:
       - alert: TidemarkDiskFillsUp
         expr: predict_linear(tidemark_disk_free_bytes[6h], 24 * 3600) < 0
         for: 1h
-        labels: {severity: warning}
+        labels: {severity: warning, problem: disk-filling, covered_on_node_by: disk-full}
         annotations:
           summary: "The data disk of {{ $labels.instance }} will be full within 24 hours"
           description: >-
@@ -93,12 +102,24 @@ groups:
             each account uses.
           runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#a-full-disk
 
+      - alert: TidemarkDiskAlmostFull
+        expr: tidemark_disk_free_bytes / tidemark_disk_total_bytes < 0.1
+        for: 15m
+        labels: {severity: warning, covered_on_node_by: disk-full disk-filling}
+        annotations:
+          summary: "Only {{ $value | humanizePercentage }} of the data disk of
+            {{ $labels.instance }} is free"
+          description: >-
+            When the disk is full, new messages are deferred. Free some space, enlarge the disk, or
+            add a node. `tidemark account list` shows how much storage each account uses.
+          runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#a-full-disk
+
       - alert: TidemarkSlowDisk
         expr: >-
           histogram_quantile(0.99,
           sum by (job, instance, le) (rate(tidemark_log_fsync_seconds_bucket[5m]))) > 0.1
         for: 10m
-        labels: {severity: warning}
+        labels: {severity: warning, covered_on_node_by: disk-full}
         annotations:
           summary: "Disk writes on {{ $labels.instance }} take {{ $value | humanizeDuration }} (99th
             percentile)"
@@ -122,32 +143,132 @@ groups:
             `tidemark node restart`.
           runbook_url: file:///usr/share/doc/tidemark/ops/README.md#certificates
 
+      - alert: TidemarkAllMailRefused
+        expr: >-
+          count by (job) ((sum by (job, instance)
+          (increase(tidemark_lmtp_deliveries_total{outcome=~"refused|unknown-recipient"}[15m]))
+          >= 5) / sum by (job, instance) (increase(tidemark_lmtp_deliveries_total[15m])) > 0.9)
+        for: 5m
+        labels: {severity: critical, problem: all-refused}
+        annotations:
+          summary: "{{ $value }} nodes of {{ $labels.job }} reject almost all incoming messages"
+          description: >-
+            Rejected messages bounce and are not delivered later. Common causes are a domain that
+            is missing from lmtp.domains, and a server-wide Sieve script that rejects messages. Run
+            `journalctl -u tidemarkd -g 'not delivered.*reply="5'` on each node; the field "why" has
+            the cause.
+          runbook_url: file:///usr/share/doc/tidemark/ops/monitoring.md#logs
+
+      - alert: TidemarkRelayUnavailable
+        expr: >-
+          sum by (job) (increase(tidemark_jmap_mails_total{outcome=~"unavailable|unknown"}[15m]))
+          >= 5
+          or sum by (job) (increase(tidemark_sieve_mails_total{outcome="unavailable"}[15m])) >= 5
+        for: 5m
+        labels: {severity: critical, problem: relay}
+        annotations:
+          summary: "The outgoing SMTP relay of {{ $labels.job }} does not accept messages"
+          description: >-
+            JMAP clients cannot send, and messages that Sieve scripts redirect are deferred. Run
+            `journalctl -u tidemarkd -g 'the relay (takes no|has not)'` to see the error, and check
+            the server that sending.relay names.
+          runbook_url: file:///usr/share/doc/tidemark/ops/monitoring.md#other-metrics-to-watch
+
+      - alert: TidemarkPasswordServerDown
+        expr: >-
+          count by (job) ((sum by (job, instance)
+          (increase(tidemark_users_answers_total{answer="unavailable"}[5m])) >= 3)
+          / sum by (job, instance) (increase(tidemark_users_answers_total[5m])) > 0.5)
+        for: 2m
+        labels: {severity: critical, problem: password-server}
+        annotations:
+          summary: "{{ $value }} nodes of {{ $labels.job }} get no answer from the password server"
+          description: >-
+            Users cannot log in unless their login is cached. Check Dovecot's authentication
+            service with its database, or the HTTP service. Run
+            `journalctl -u tidemarkd -g 'no (answer|connection)|outcome=unavailable'` to see the
+            errors and the affected accounts.
+          runbook_url: file:///usr/share/doc/tidemark/ops/monitoring.md#logs
+
+      # The next alerts look back in time. These two rules keep them from reporting the effects of a
+      # problem after it has ended, when it no longer mutes them.
+      - record: job:tidemark_problem_ended:15m
+        expr: >-
+          count by (job, problem) (max_over_time(ALERTS{problem!="", alertstate="firing"}[15m]))
+          unless count by (job, problem) (ALERTS{problem!="", alertstate="firing"})
+
+      - record: job:tidemark_problem_ended:1h
+        expr: >-
+          count by (job, problem) (max_over_time(ALERTS{problem!="", alertstate="firing"}[1h]))
+          unless count by (job, problem) (ALERTS{problem!="", alertstate="firing"})
+
+      # An MTA retries one message at most four times in 15 minutes. Deferrals for accounts that are
+      # over quota are not a failure of the server.
       - alert: TidemarkMailDeferred
         expr: >-
-          sum by (job) (rate(tidemark_lmtp_deliveries_total{outcome="deferred"}[15m]))
-          / sum by (job) (rate(tidemark_lmtp_deliveries_total[15m])) > 0.05
+          (sum by (job) (increase(tidemark_lmtp_deliveries_total{outcome="deferred"}[15m]))
+          - (sum by (job) (increase(tidemark_lmtp_deferred_over_quota_total[15m]))
+          or 0 * count by (job) (tidemark_lmtp_deliveries_total)) >= 5)
+          / sum by (job) (increase(tidemark_lmtp_deliveries_total[15m])) > 0.05
+          unless on (job) job:tidemark_problem_ended:15m{
+          problem=~"node-down|network|no-leader|disk-full|password-server|relay"}
         for: 10m
-        labels: {severity: critical}
+        labels:
+          severity: critical
+          covered_by: node-down network no-leader disk-full password-server relay
         annotations:
           summary: "{{ $value | humanizePercentage }} of incoming messages are being deferred"
           description: >-
             Deferred messages stay in the queue of the MTA, which retries them and bounces them
-            after several days. Common causes are a full disk and partitions without a leader. Run
-            `journalctl -u tidemarkd -p warning` to find the cause in the log.
-          runbook_url: file:///usr/share/doc/tidemark/ops/monitoring.md#metrics
+            after several days. Run `journalctl -u tidemarkd -g 'not delivered.*reply="4'` on each
+            node; the field "why" has the cause.
+          runbook_url: file:///usr/share/doc/tidemark/ops/monitoring.md#logs
 
       - alert: TidemarkMailRefused
         expr: >-
-          sum by (job) (rate(tidemark_lmtp_deliveries_total{outcome="refused"}[1h]))
-          / sum by (job) (rate(tidemark_lmtp_deliveries_total[1h])) > 0.1
+          (sum by (job) (increase(tidemark_lmtp_deliveries_total{outcome="refused"}[1h])) >= 5)
+          / sum by (job) (increase(tidemark_lmtp_deliveries_total[1h])) > 0.1
+          unless on (job) job:tidemark_problem_ended:1h{problem="all-refused"}
         for: 30m
-        labels: {severity: warning}
+        labels: {severity: warning, covered_by: all-refused}
         annotations:
           summary: "{{ $value | humanizePercentage }} of incoming messages are being rejected"
           description: >-
-            Rejected messages bounce back to their senders. The usual cause is accounts that are
-            over quota. Run `tidemark account list` to find these accounts.
+            Rejected messages bounce back to their senders. The usual causes are accounts that are
+            over quota, and Sieve scripts. Run
+            `journalctl -u tidemarkd -g 'not delivered.*reply="5'` to see the accounts and causes.
           runbook_url: file:///usr/share/doc/tidemark/ops/people.md#quotas
+
+      - alert: TidemarkManyUnknownRecipients
+        expr: >-
+          (sum by (job)
+          (increase(tidemark_lmtp_deliveries_total{outcome="unknown-recipient"}[1h])) >= 20)
+          / sum by (job) (increase(tidemark_lmtp_deliveries_total[1h])) > 0.25
+          unless on (job) job:tidemark_problem_ended:1h{problem="all-refused"}
+        for: 30m
+        labels: {severity: warning, covered_by: all-refused}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of incoming mail is for unknown recipients"
+          description: >-
+            A domain may be missing from lmtp.domains, or the MTA may not check recipients. Run
+            `journalctl -u tidemarkd -g 'not delivered.*reply="550 5.1.1'` to see the addresses.
+          runbook_url: file:///usr/share/doc/tidemark/ops/monitoring.md#logs
+
+      - alert: TidemarkLoginsUnavailable
+        expr: >-
+          (sum by (job) (increase(tidemark_auth_attempts_total{outcome="unavailable"}[5m])) >= 3)
+          / sum by (job) (increase(tidemark_auth_attempts_total[5m])) > 0.1
+          unless on (job) job:tidemark_problem_ended:15m{
+          problem=~"password-server|no-leader|network"}
+        for: 8m
+        labels: {severity: critical, covered_by: password-server no-leader network}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of logins fail because of a server problem"
+          description: >-
+            The nodes cannot check passwords or tokens. Run
+            `journalctl -u tidemarkd -g 'outcome=unavailable'` to see the affected accounts, and
+            `tidemark account show NAME` to see the reason.
+          runbook_url: file:///usr/share/doc/tidemark/ops/people.md#complaints
 
       - alert: TidemarkManyFailedLogins
         expr: sum by (job) (rate(tidemark_auth_attempts_total{outcome="failed"}[5m])) > 1
@@ -163,8 +284,8 @@ groups:
 
       - alert: TidemarkEtcdAway
         expr: tidemark_coordinator_health != 0
-        for: 2m
-        labels: {severity: critical}
+        for: 4m
+        labels: {severity: critical, problem: etcd, covered_by: node-down network no-leader}
         annotations:
           summary: "Node {{ $labels.instance }} cannot use etcd"
           description: >-
@@ -176,7 +297,7 @@ groups:
       - alert: TidemarkEtcdShortOfMembers
         expr: tidemark_etcd_members_missing + tidemark_etcd_members_silent > 0
         for: 15m
-        labels: {severity: warning}
+        labels: {severity: warning, covered_by: node-down network no-leader etcd}
         annotations:
           summary: "{{ $value }} etcd members are missing or unreachable"
           description: >-
@@ -200,7 +321,7 @@ groups:
       - alert: TidemarkBackupOld
         expr: time() - tidemark_backup_time_seconds > 3 * 3600
         for: 30m
-        labels: {severity: warning}
+        labels: {severity: warning, covered_on_node_by: disk-full}
         annotations:
           summary: "Node {{ $labels.instance }} has not been backed up in the last three hours"
           description: >-
@@ -211,7 +332,7 @@ groups:
       - alert: TidemarkSearchIndexBehind
         expr: tidemark_search_index_behind_seconds > 3600
         for: 15m
-        labels: {severity: warning}
+        labels: {severity: warning, covered_on_node_by: disk-full}
         annotations:
           summary: "The search index on {{ $labels.instance }} is {{ $value | humanizeDuration }}
             behind"

@@ -21,13 +21,12 @@ from server import ROOT
 
 FOLDER = os.path.join(ROOT, "ops", "monitoring")
 ALERTS = os.path.join(FOLDER, "alerts.yml")
-UNPACKED = os.path.join(ROOT, "build", "prometheus", "usr", "bin")  # by ops/test
 
 pytestmark = pytest.mark.tidemark_only
 
 
-def tool(name):
-    path = os.path.join(UNPACKED, name)
+def tool(name, package="prometheus"):
+    path = os.path.join(ROOT, "build", package, "usr", "bin", name)  # unpacked by ops/test
     path = path if os.path.exists(path) else shutil.which(name)
     return path or pytest.skip("%s is not there" % name)
 
@@ -44,9 +43,19 @@ def disk(slow, all_of_them=1000):
                 ("0.1", all_of_them - slow), ("0.2", all_of_them), ("+Inf", all_of_them))}
 
 
-def mail(**outcomes):
-    return {'tidemark_lmtp_deliveries_total{job="tidemark",outcome="%s"}' % outcome:
-            "0+%dx600" % count for outcome, count in outcomes.items()}
+def counters(name, label, **rates):
+    """Counters of one node that rise by so much each minute."""
+    return {'%s{job="tidemark",instance="a",%s="%s"}' % (name, label, value.replace("_", "-")):
+            "0+%gx600" % rate for value, rate in rates.items()}
+
+
+def mail(**rates):
+    return counters("tidemark_lmtp_deliveries_total", "outcome", **rates)
+
+
+def free_space(percent):
+    return {"tidemark_disk_free_bytes" + A: "%dx600" % percent,
+            "tidemark_disk_total_bytes" + A: "100x600"}
 
 
 def builds(*names):
@@ -54,7 +63,7 @@ def builds(*names):
             for at in enumerate(names)}
 
 
-# Alert -> what makes it ring, and what does not; one value a minute for ten hours.
+# Alert -> what makes it ring, then cases that do not; one value a minute for ten hours.
 CASES = {
     "NodeDown": ({"up" + A: "0x600"}, {"up" + A: "1x600", 'up{job="other"}': "0x600"}),
     "NodesCutOff": ({"tidemark_peers_silent" + A: "1x600"}, {"tidemark_peers_silent" + A: "0x600"}),
@@ -67,12 +76,29 @@ CASES = {
     "DiskFull": ({"tidemark_log_full" + A: "1x600"}, {"tidemark_log_full" + A: "0x600"}),
     "DiskFillsUp": ({"tidemark_disk_free_bytes" + A: "1500000-1000x600"},
                     {"tidemark_disk_free_bytes" + A: "9900000-1000x600"}),
+    "DiskAlmostFull": (free_space(6), free_space(12)),
     "SlowDisk": (disk(slow=50), disk(slow=5)),
     "CertificateExpires": (
         {'tidemark_certificate_expiry_time_seconds{use="etcd"}': "%dx600" % (13 * DAY)},
         {'tidemark_certificate_expiry_time_seconds{use="etcd"}': "%dx600" % (15 * DAY)}),
-    "MailDeferred": (mail(delivered=90, deferred=10), mail(delivered=99, deferred=1, refused=50)),
-    "MailRefused": (mail(delivered=80, refused=20), mail(delivered=99, refused=1, deferred=50)),
+    "AllMailRefused": (mail(delivered=0, unknown_recipient=1),
+                       mail(delivered=5, unknown_recipient=5), mail(delivered=0, refused=0.1)),
+    "RelayUnavailable": (counters("tidemark_jmap_mails_total", "outcome", unavailable=1),
+                         counters("tidemark_jmap_mails_total", "outcome", sent=9, unavailable=0.1)),
+    "PasswordServerDown": (counters("tidemark_users_answers_total", "answer", yes=0, unavailable=1),
+                           counters("tidemark_users_answers_total", "answer", no=9, unavailable=1)),
+    "MailDeferred": (mail(delivered=90, deferred=10), mail(delivered=99, deferred=1, refused=50),
+                     mail(delivered=0, deferred=0.2),  # the retries of one message
+                     mail(delivered=90, deferred=10)
+                     | {"tidemark_lmtp_deferred_over_quota_total" + A: "0+10x600"},
+                     mail(delivered=90, deferred=10) | {"tidemark_log_full" + A: "1x590 0x9"}),
+    "MailRefused": (mail(delivered=80, refused=20), mail(delivered=99, refused=1, deferred=50),
+                    mail(delivered=0, refused=0.02)),
+    "ManyUnknownRecipients": (mail(delivered=5, unknown_recipient=5),
+                              mail(delivered=50, unknown_recipient=5)),
+    "LoginsUnavailable": (counters("tidemark_auth_attempts_total", "outcome", ok=1, unavailable=1),
+                          counters("tidemark_auth_attempts_total", "outcome", ok=99,
+                                   unavailable=1)),
     "ManyFailedLogins": ({'tidemark_auth_attempts_total{job="x",outcome="failed"}': "0+90x600"},
                          {'tidemark_auth_attempts_total{job="x",outcome="failed"}': "0+30x600",
                           'tidemark_auth_attempts_total{job="x",outcome="ok"}': "0+9000x600"}),
@@ -90,21 +116,27 @@ CASES = {
 }
 
 
-def promtool_case(alert, series, rings):
-    """A test of promtool: is the alert firing after ten hours?"""
-    expression = 'count(ALERTS{alertname="Tidemark%s",alertstate="firing"})' % alert
-    return {"interval": "1m", "name": "%s %s" % (alert, "rings" if rings else "does not ring"),
-            "input_series": [{"series": name, "values": v} for name, v in series.items()],
-            "promql_expr_test": [{"expr": expression, "eval_time": "600m",
-                                  "exp_samples": [{"labels": "{}", "value": 1}] * rings}]}
+def in_job(series, suffix):
+    """Returns the name of the series with a suffix in its job label."""
+    name, _, labels = series.rstrip("}").partition("{")
+    if 'job="' not in labels:
+        labels = 'job="tidemark",' + labels
+    return "%s{%s}" % (name, re.sub(r'job="(\w+)"', r'job="\1-%s"' % suffix, labels))
 
 
 def test_each_alert_rings_when_it_should(tmp_path):
-    tests = [promtool_case(alert, series, rings) for alert, pair in CASES.items()
-             for series, rings in zip(pair, (True, False))]
+    """Is the alert firing after ten hours? Each case is a cluster of its own."""
+    inputs, checks = [], []
+    for alert, cases in CASES.items():
+        for i, series in enumerate(cases):
+            suffix = "%s%d" % (alert, i)
+            inputs += [{"series": in_job(name, suffix), "values": v} for name, v in series.items()]
+            checks.append({"expr": 'count(ALERTS{alertname="Tidemark%s",alertstate="firing",'
+                                   'job=~".*-%s"})' % (alert, suffix), "eval_time": "600m",
+                           "exp_samples": [{"labels": "{}", "value": 1}] * (i == 0)})
     path = tmp_path / "tests.yml"
-    path.write_text(json.dumps({"rule_files": [ALERTS], "evaluation_interval": "5m",
-                                "tests": tests}))
+    path.write_text(json.dumps({"rule_files": [ALERTS], "evaluation_interval": "5m", "tests": [
+        {"interval": "1m", "input_series": inputs, "promql_expr_test": checks}]}))
     r = subprocess.run([tool("promtool"), "test", "rules", path], capture_output=True, text=True,
                        timeout=300)
     assert r.returncode == 0, r.stdout + r.stderr
@@ -199,4 +231,9 @@ def test_a_page_has_the_same_pictures(server, account, connect, tmp_path):
     assert r.returncode == 0, r.stderr
     text = page.read_text()
     assert "1 node, " in text and "healthy" in text
+    colors = {name: color for color, name in re.findall(
+        r"stroke='#(\w+)' stroke-width='3'/></svg> ([\w-]+)</span>", text)}
+    is_green = {name: int(colors[name][2:4], 16) > int(colors[name][:2], 16)
+                for name in ("delivered", "ok", "refused", "failed")}
+    assert is_green == {"delivered": True, "ok": True, "refused": False, "failed": False}
     assert not [title for title in queries() if "class='title'" not in text or title not in text]

@@ -82,7 +82,7 @@ def test_an_installed_copy_is_whole(tmp_path):
         assert "usage: tidemark %s" % name in run("tidemark", name, "--help", **env).stdout
         page = top / "share" / "man" / "man1" / ("tidemark-%s.1" % name)
         assert "tidemark %s" % name in page.read_text()
-    for name in ("alerts.yml", "dashboard.json"):
+    for name in ("alerts.yml", "alertmanager.yml", "dashboard.json"):
         assert (top / "lib/tidemark/ops/monitoring" / name).exists()
     assert "imap.listen" in (top / "share/man/man5/tidemarkd.yaml.5").read_text()
     script = """. "$0"; COMP_WORDS=(tidemark account qu); COMP_CWORD=2; _tidemark
