@@ -7,6 +7,7 @@
 #include "server/main/files_check.h"
 #include "server/main/passwords.h"
 #include "server/main/permissions.h"
+#include "server/main/process_memory.h"
 #include "server/main/restored.h"
 #include "server/main/server.h"
 #include "server/main/store_check.h"
@@ -454,6 +455,7 @@ int main(int argc, char **argv)
 
 	permissions_begin();
 	log_find_journal();
+	process_memory_log_exhaustion();
 	if (!parse_options(argc, argv, &o))
 		return bad_options(&o);
 	if (o.help) {

@@ -31,7 +31,7 @@ static char *map_page(void)
 			 MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 
 	if (all == MAP_FAILED)
-		abort();
+		mem_exhausted();
 	size_t before = -(uintptr_t)all % HUGE_PAGE_BYTES;
 	char *at = all + before;
 

@@ -6,13 +6,19 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* Ends the process because an allocation has failed. */
+_Noreturn void mem_exhausted(void);
+/* Sets the function that mem_exhausted() calls first. It must not allocate. Call this before any
+ * thread starts. */
+void mem_on_exhausted(void (*report)(void));
+
 /* Not cleared. */
 static inline void *mem_alloc(size_t bytes)
 {
 	void *p = malloc(bytes > 0 ? bytes : 1);
 
 	if (p == NULL)
-		abort();
+		mem_exhausted();
 	return p;
 }
 
@@ -22,7 +28,7 @@ static inline void *mem_zalloc(size_t count, size_t bytes)
 	void *p = calloc(count > 0 ? count : 1, bytes > 0 ? bytes : 1);
 
 	if (p == NULL)
-		abort();
+		mem_exhausted();
 	return p;
 }
 
@@ -32,7 +38,7 @@ static inline void *mem_aligned(size_t alignment, size_t bytes)
 	void *p = aligned_alloc(alignment, bytes);
 
 	if (p == NULL)
-		abort();
+		mem_exhausted();
 	return memset(p, 0, bytes);
 }
 
@@ -41,7 +47,7 @@ static inline void *mem_resize(void *p, size_t count, size_t bytes)
 	void *q = reallocarray(p, count > 0 ? count : 1, bytes);
 
 	if (q == NULL)
-		abort();
+		mem_exhausted();
 	return q;
 }
 
@@ -51,7 +57,7 @@ static inline char *mem_strndup(const char *text, size_t bytes)
 	char *copy = strndup(text, bytes);
 
 	if (copy == NULL)
-		abort();
+		mem_exhausted();
 	return copy;
 }
 
