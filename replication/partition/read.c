@@ -497,6 +497,10 @@ int partition_offer_read(struct partition *p, struct read_job *j)
 	return OK;
 }
 
+/* Many sessions of one account may each request a long list. The reads that are left after this time
+ * wait for the next turn of the loop, so that other clients are served in between. */
+enum { TURN_SLICE_MILLISECONDS = 10 };
+
 void read_turn(struct partition *p)
 {
 	struct read_job *list = p->reads_first;
@@ -520,7 +524,8 @@ void read_turn(struct partition *p)
 	if (list == NULL || !partition_recovered(p))
 		return;
 	uint64_t until = partition_answers_until(p);
-	bool unproven = false;
+	uint64_t slice_end_ms = clock_boot_ms() + TURN_SLICE_MILLISECONDS;
+	bool unproven = false, is_slice_over = false;
 
 	p->reads_first = NULL;
 	while (list != NULL) {
@@ -532,12 +537,18 @@ void read_turn(struct partition *p)
 			unproven = true;
 			continue;
 		}
+		if (is_slice_over) {
+			read_push(p, j);
+			owner_ready(p->owner, p);
+			continue;
+		}
 		p->reads_waiting--;
 		if (!answer(p, j)) {
 			p->reads_waiting++;
 			j->next = p->parked_reads;
 			p->parked_reads = j;
 		}
+		is_slice_over = list != NULL && clock_boot_ms() >= slice_end_ms;
 	}
 	if (unproven)
 		partition_ask_round(p);
