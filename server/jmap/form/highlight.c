@@ -12,6 +12,8 @@ static gunichar folded(gunichar c)
 {
 	gunichar parts[G_UNICHAR_MAX_DECOMPOSITION_LENGTH];
 
+	if (c < 0x80)
+		return g_ascii_isspace((char)c) ? ' ' : (gunichar)g_ascii_tolower((char)c);
 	if (g_unichar_combining_class(c) != 0)
 		return 0;
 	(void)g_unichar_fully_decompose(c, FALSE, parts, G_N_ELEMENTS(parts));
@@ -36,29 +38,40 @@ void highlight_add(struct highlights *m, struct arena *a, struct span phrase)
 	m->at[m->count++] = w;
 }
 
+/* The work on one text is linear in its length: each byte adds this many steps. Trying a word costs
+ * one step, and folding a character costs more. No word is found after the steps are used up. */
+enum { STEPS_PER_BYTE = 32, STEPS_PER_TEXT = 20 * 1000, FOLD_STEPS = 16 };
+
+struct word_search {
+	const struct highlights *words;
+	int64_t steps_left;
+};
+
 /* Where the word ends that begins at `at`; NULL: it does not. */
-static const char *word_end(const struct marked_word *w, const char *at)
+static const char *word_end(struct word_search *s, const struct marked_word *w, const char *at)
 {
 	for (size_t i = 0; i < w->count; at = g_utf8_next_char(at)) {
 		gunichar c = *at == '\0' ? 0 : folded(g_utf8_get_char(at));
 
+		s->steps_left -= (unsigned char)*at < 0x80 ? 2 : FOLD_STEPS;
 		if (*at == '\0' || (c != 0 && c != w->at[i]))
 			return NULL;
 		i += c != 0;
 	}
-	while (*at != '\0' && folded(g_utf8_get_char(at)) == 0)
-		at = g_utf8_next_char(at);
+	for (; *at != '\0' && folded(g_utf8_get_char(at)) == 0; at = g_utf8_next_char(at))
+		s->steps_left -= FOLD_STEPS;
 	return at;
 }
 
 /* The longest one. */
-static const char *hit_end(const struct highlights *m, const char *at)
+static const char *hit_end(struct word_search *s, const char *at)
 {
+	const struct highlights *m = s->words;
 	const char *longest = NULL;
 	gunichar first = *at == '\0' ? 0 : folded(g_utf8_get_char(at));
 
-	for (size_t i = 0; i < m->count; i++) {
-		const char *end = first == m->at[i].at[0] ? word_end(&m->at[i], at) : NULL;
+	for (size_t i = 0; i < m->count && s->steps_left-- > 0; i++) {
+		const char *end = first == m->at[i].at[0] ? word_end(s, &m->at[i], at) : NULL;
 
 		if (end > longest)
 			longest = end;
@@ -101,13 +114,12 @@ static void put_html(struct buf *out, const char *at, const char *end)
 }
 
 /* From `at` on, as much as there is room for. */
-static void put_marked(const struct highlights *m, const char *at, size_t max_bytes,
-		       struct buf *out)
+static void put_marked(struct word_search *s, const char *at, size_t max_bytes, struct buf *out)
 {
 	size_t whole = out->bytes, begun = out->bytes;
 
 	while (*at != '\0' && whole - begun <= max_bytes) {
-		const char *hit = hit_end(m, at);
+		const char *hit = hit_end(s, at);
 		const char *end = hit == NULL ? g_utf8_next_char(at) : hit;
 
 		buf_puts(out, hit == NULL ? "" : "<mark>");
@@ -139,14 +151,17 @@ bool highlight_put(const struct highlights *m, struct span utf8, size_t max_byte
 {
 	char *text = one_line(utf8);
 	const char *hit = text;
+	const int64_t steps = STEPS_PER_TEXT + STEPS_PER_BYTE * (int64_t)strlen(text);
+	struct word_search s = { m, steps };
 
-	while (*hit != '\0' && hit_end(m, hit) == NULL)
+	while (*hit != '\0' && hit_end(&s, hit) == NULL)
 		hit = g_utf8_next_char(hit);
 	bool found = *hit != '\0';
 
+	s.steps_left = steps;
 	if (found)
-		put_marked(m, strlen(text) <= max_bytes ? text : begin_before(text, hit), max_bytes,
-			   out);
+		put_marked(&s, strlen(text) <= max_bytes ? text : begin_before(text, hit),
+			   max_bytes, out);
 	g_free(text);
 	return found;
 }
