@@ -153,32 +153,25 @@ struct mail_part *mail_part_new(const char *type)
 	return (struct mail_part *)o;
 }
 
+/* GMime would copy the content, and could only write all of it at once. So it gets only the headers. */
+struct content {
+	struct span bytes;
+	GMimeContentEncoding encoding;
+};
+static const char content_key[] = "tidemark-content";
+
 static void set_content(struct mail_part *p, struct span bytes, GMimeContentEncoding encoding)
 {
-	GMimeStream *s =
-		g_mime_stream_mem_new_with_buffer(bytes.at == NULL ? "" : bytes.at, bytes.bytes);
-	GMimeDataWrapper *w =
-		g_mime_data_wrapper_new_with_stream(s, GMIME_CONTENT_ENCODING_DEFAULT);
+	const struct content c = { bytes, encoding };
 
-	g_mime_part_set_content((GMimePart *)p, w);
+	g_object_set_data_full((GObject *)p, content_key, g_memdup2(&c, sizeof(c)), g_free);
 	g_mime_part_set_content_encoding((GMimePart *)p, encoding);
-	g_object_unref(w);
-	g_object_unref(s);
 }
 
-/* Lines end with CRLF before they are encoded (RFC 2045, 6.7). */
 void mail_part_set_text(struct mail_part *p, struct span utf8)
 {
-	struct buf lines = { 0 };
-
-	for (size_t i = 0; i < utf8.bytes; i++) {
-		if (utf8.at[i] == '\n' && (i == 0 || utf8.at[i - 1] != '\r'))
-			buf_putc(&lines, '\r');
-		buf_putc(&lines, utf8.at[i]);
-	}
 	g_mime_object_set_content_type_parameter(object_of(p), "charset", "utf-8");
-	set_content(p, buf_span(&lines), GMIME_CONTENT_ENCODING_QUOTEDPRINTABLE);
-	buf_free(&lines);
+	set_content(p, utf8, GMIME_CONTENT_ENCODING_QUOTEDPRINTABLE);
 }
 
 void mail_part_set_bytes(struct mail_part *p, struct span bytes)
@@ -265,23 +258,144 @@ void mail_part_add(struct mail_part *to, struct mail_part *p)
 	g_object_unref(p);
 }
 
-void mail_part_write(struct mail_part *p, struct buf *out)
-{
-	GMimeFormatOptions *dos = g_mime_format_options_new();
-	GMimeStream *s = g_mime_stream_mem_new();
-
-	g_mime_format_options_set_newline_format(dos, GMIME_NEWLINE_FORMAT_DOS);
-	(void)g_mime_object_write_to_stream(object_of(p), dos, s);
-	GByteArray *all = g_mime_stream_mem_get_byte_array((GMimeStreamMem *)s);
-
-	buf_put(out, all->data, all->len);
-	g_object_unref(s);
-	g_mime_format_options_free(dos);
-	mail_part_free(p);
-}
-
 void mail_part_free(struct mail_part *p)
 {
 	if (p != NULL)
 		g_object_unref(p);
+}
+
+/* ---- writing ---- */
+
+/* A content, with the headers and boundaries that precede it. */
+struct segment {
+	struct buf before;
+	struct content content; /* what is left of it */
+};
+
+struct mail_writer {
+	GArray *segments; /* struct segment; the last one has no content */
+	guint next;
+	bool is_open;           /* the content of segment `next` has begun */
+	GMimeEncoding encoder;  /* of that content */
+	char last_in, last_out; /* its last bytes before and after encoding */
+};
+
+static struct segment *last_segment(const struct mail_writer *w)
+{
+	return &g_array_index(w->segments, struct segment, w->segments->len - 1);
+}
+
+static void add_segments(struct mail_writer *w, GMimeObject *o, GMimeFormatOptions *dos)
+{
+	const struct content *content = g_object_get_data((GObject *)o, content_key);
+	char *header = g_mime_object_get_headers(o, dos);
+
+	buf_printf(&last_segment(w)->before, "%s\r\n", header);
+	g_free(header);
+	if (content != NULL) {
+		last_segment(w)->content = *content;
+		g_array_set_size(w->segments, w->segments->len + 1);
+	}
+	if (!GMIME_IS_MULTIPART(o))
+		return;
+	GMimeMultipart *parts = (GMimeMultipart *)o;
+	const char *boundary = g_mime_multipart_get_boundary(parts);
+
+	for (int i = 0; i < g_mime_multipart_get_count(parts); i++) {
+		buf_printf(&last_segment(w)->before, "--%s\r\n", boundary);
+		add_segments(w, g_mime_multipart_get_part(parts, i), dos);
+		buf_puts(&last_segment(w)->before, "\r\n");
+	}
+	buf_printf(&last_segment(w)->before, "--%s--\r\n", boundary);
+}
+
+struct mail_writer *mail_writer_new(struct mail_part *p)
+{
+	struct mail_writer *w = g_new0(struct mail_writer, 1);
+	GMimeFormatOptions *dos = g_mime_format_options_new();
+
+	g_mime_format_options_set_newline_format(dos, GMIME_NEWLINE_FORMAT_DOS);
+	w->segments = g_array_new(FALSE, TRUE, sizeof(struct segment));
+	g_array_set_size(w->segments, 1);
+	add_segments(w, object_of(p), dos);
+	g_mime_format_options_free(dos);
+	mail_part_free(p);
+	return w;
+}
+
+void mail_writer_free(struct mail_writer **w)
+{
+	if (*w == NULL)
+		return;
+	for (guint i = 0; i < (*w)->segments->len; i++)
+		buf_free(&g_array_index((*w)->segments, struct segment, i).before);
+	(void)g_array_free((*w)->segments, TRUE);
+	g_free(*w);
+	*w = NULL;
+}
+
+/* Appends the text with CRLF for each bare LF. *last is the byte before the text, and is updated. */
+static void put_with_crlf(struct buf *out, struct span text, char *last)
+{
+	while (text.bytes > 0) {
+		const char *feed = memchr(text.at, '\n', text.bytes);
+		size_t n = feed == NULL ? text.bytes : (size_t)(feed - text.at);
+
+		buf_put(out, text.at, n);
+		if (n > 0)
+			*last = text.at[n - 1];
+		if (feed == NULL)
+			return;
+		buf_puts(out, *last == '\r' ? "\n" : "\r\n");
+		*last = '\n';
+		text = span_of(feed + 1, text.bytes - n - 1);
+	}
+}
+
+/* The lines of a text end with CRLF before they are encoded (RFC 2045, 6.7). */
+static void encode_piece(struct mail_writer *w, struct content *c, struct buf *out)
+{
+	enum { PIECE_BYTES = 32 * 1024 };
+	struct span piece = span_of(c->bytes.at, MIN(c->bytes.bytes, PIECE_BYTES));
+	struct buf lines = { 0 };
+
+	c->bytes = span_of(piece.at + piece.bytes, c->bytes.bytes - piece.bytes);
+	if (c->encoding == GMIME_CONTENT_ENCODING_QUOTEDPRINTABLE) {
+		put_with_crlf(&lines, piece, &w->last_in);
+		piece = buf_span(&lines);
+	}
+	char *encoded = g_malloc(g_mime_encoding_outlen(&w->encoder, piece.bytes) + 1);
+	size_t bytes = c->bytes.bytes > 0
+			       ? g_mime_encoding_step(&w->encoder, piece.at, piece.bytes, encoded)
+			       : g_mime_encoding_flush(&w->encoder, piece.at, piece.bytes, encoded);
+
+	put_with_crlf(out, span_of(encoded, bytes), &w->last_out);
+	g_free(encoded);
+	buf_free(&lines);
+}
+
+bool mail_writer_put(struct mail_writer *w, struct buf *out, size_t until_bytes)
+{
+	while (w->next < w->segments->len && out->bytes < until_bytes) {
+		struct segment *s = &g_array_index(w->segments, struct segment, w->next);
+
+		if (!w->is_open) {
+			buf_put_span(out, buf_span(&s->before));
+			g_mime_encoding_init_encode(&w->encoder, s->content.encoding);
+			w->last_in = w->last_out = '\0';
+		}
+		if (s->content.bytes.bytes > 0)
+			encode_piece(w, &s->content, out);
+		w->is_open = s->content.bytes.bytes > 0;
+		w->next += !w->is_open;
+	}
+	return w->next < w->segments->len;
+}
+
+void mail_part_write(struct mail_part *p, struct buf *out)
+{
+	struct mail_writer *w = mail_writer_new(p);
+
+	(void)mail_writer_put(w, out, SIZE_MAX);
+	mail_writer_free(&w);
 }

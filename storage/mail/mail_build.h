@@ -40,7 +40,7 @@ struct mail_part; /* opaque */
 
 /* "multipart/mixed", "text/plain", "image/png". NULL: it is no type. */
 struct mail_part *mail_part_new(const char *type);
-/* In UTF-8, or any bytes; copied. Neither of a multipart. */
+/* In UTF-8, or any bytes. They must stay valid until the part is written. Neither of a multipart. */
 void mail_part_set_text(struct mail_part *p, struct span utf8);
 void mail_part_set_bytes(struct mail_part *p, struct span bytes);
 /* "inline", "attachment"; the name people see, in UTF-8; each may be NULL. */
@@ -59,5 +59,13 @@ void mail_part_add(struct mail_part *to, struct mail_part *p);
 /* Header and body, with CRLF; the part is gone then. */
 void mail_part_write(struct mail_part *p, struct buf *out);
 void mail_part_free(struct mail_part *p); /* accepts NULL */
+
+/* Writes the same text in pieces, and encodes only one piece at a time. Takes over the part. */
+struct mail_writer;
+struct mail_writer *mail_writer_new(struct mail_part *p);
+/* Appends text until `out` has at least `until_bytes`. Returns false if the text is complete. */
+bool mail_writer_put(struct mail_writer *w, struct buf *out, size_t until_bytes);
+/* Accepts NULL, leaves NULL. */
+void mail_writer_free(struct mail_writer **w);
 
 #endif

@@ -85,7 +85,8 @@ static struct mail_part *text_part(const char *type, struct span text)
 	return p;
 }
 
-static struct mail_part *plain_part(const char *text, const char *html)
+/* The part may refer to `words`, an empty buffer. */
+static struct mail_part *plain_part(const char *text, const char *html, struct buf *words)
 {
 	if (text != NULL || html == NULL)
 		return text_part(
@@ -93,21 +94,18 @@ static struct mail_part *plain_part(const char *text, const char *html)
 			span_str(text != NULL ? text
 					      : "I am away and will read your message later.\n"));
 	struct html_text *h = html_text_new(false);
-	struct buf words = { 0 };
 
-	html_text_feed(h, span_str(html), &words);
-	html_text_finish(h, &words);
+	html_text_feed(h, span_str(html), words);
+	html_text_finish(h, words);
 	html_text_free(&h);
-	struct mail_part *p = text_part("text/plain", buf_span(&words));
-
-	buf_free(&words);
-	return p;
+	return text_part("text/plain", buf_span(words));
 }
 
 static void put_reply(struct buf *out, const json_t *vacation)
 {
 	const char *html = text_of(vacation, "htmlBody");
-	struct mail_part *body = plain_part(text_of(vacation, "textBody"), html);
+	struct buf words = { 0 };
+	struct mail_part *body = plain_part(text_of(vacation, "textBody"), html, &words);
 	int64_t from = 0, until = INT64_MAX;
 
 	(void)utc_date_read(json_object_get(vacation, "fromDate"), &from);
@@ -121,6 +119,7 @@ static void put_reply(struct buf *out, const json_t *vacation)
 		mail_part_add(body, text_part("text/html", span_str(html)));
 	}
 	mail_part_write(body, out);
+	buf_free(&words);
 }
 
 static bool is_too_large(const json_t *vacation)
