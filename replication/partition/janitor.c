@@ -40,6 +40,7 @@ struct search {
 	partition_id partition;
 	struct store *store;
 	int64_t bodies_before, results_before, lasting_before; /* unix seconds */
+	int64_t uploads_before; /* JMAP uploads have a quota, and need not be deleted early */
 	int64_t history_before;
 	int64_t departures_before;
 	bool look_at_results; /* and at histories */
@@ -104,6 +105,8 @@ static int found_body(void *data, guid g, const struct candidate_row *row)
 {
 	struct search *s = data;
 
+	if (row->uploader != 0 && row->when >= s->uploads_before)
+		return OK;
 	if (s->body_count == JANITOR_BODIES_MAX || s->chunks >= JANITOR_CHUNKS_MAX) {
 		s->more = true;
 		return 1;
@@ -193,8 +196,8 @@ static int look(struct search *s)
 
 	arena_init(&a);
 	if (rc == OK)
-		rc = store_candidates(snapshot, s->partition, s->bodies_before,
-				      JANITOR_BODIES_MAX + 1, found_body, s);
+		rc = store_candidates(snapshot, s->partition, s->bodies_before, SIZE_MAX,
+				      found_body, s);
 	if (rc == OK)
 		rc = store_purges(snapshot, s->partition, found_purge, s);
 	if (rc == OK)
@@ -461,6 +464,7 @@ static void begin(struct janitor *j, uint64_t now_ms)
 	s->is_early = !lacks_room(j) && much_waits(j);
 	s->bodies_before = now - (is_hurried(j) ? BODY_COLLECT_SHORT_SECONDS
 						: janitor_body_seconds(j->options));
+	s->uploads_before = s->is_early ? now - janitor_body_seconds(o) : s->bodies_before;
 	s->results_before = now - or_default(o->dedup_seconds, DEDUP_KEEP_SECONDS);
 	s->lasting_before = now - DEDUP_LASTING_SECONDS;
 	s->history_before = history_before(p->owner->node, now);

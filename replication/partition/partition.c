@@ -167,6 +167,8 @@ void partition_start(struct partition *p, struct partition_start *s)
 	find_versions(s, &versions);
 	p->accounts.values = s->values;
 	int rc = partition_read_outbox(p);
+	if (rc == OK)
+		rc = partition_read_uploads(p);
 	p->remembered = s->config;
 	p->begin = s->begin;
 	p->begin_at = s->applied;

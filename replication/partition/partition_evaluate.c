@@ -119,6 +119,7 @@ static enum taken evaluate_into(struct partition *p, struct batch *b, struct op_
 		.groups = owner_flag_groups(p->owner),
 		.protocol = atomic_load(&p->owner->node->protocol),
 		.presets = node_quotas(p->owner->node),
+		.upload_quota_bytes = atomic_load(&p->owner->node->upload_quota_bytes),
 		.own_seen = atomic_load(&p->owner->node->own_seen),
 		.rules = atomic_load(&p->owner->node->sharing),
 		.new_folders = p->owner->node->options.new_folders,

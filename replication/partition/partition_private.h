@@ -78,6 +78,9 @@ void partition_truncate(struct partition *p);
 /* Each tick: is this copy one too many, and has been for long? Then it is deleted. */
 void partition_drop_unwanted(struct partition *p, uint64_t now_ms);
 
+/* Replaces the list of JMAP uploads (upload_quota.h) with the one in the rows. */
+int partition_read_uploads(struct partition *p);
+
 /* The moves that are under way, from the rows as they are now. */
 int partition_read_outbox(struct partition *p);
 /* Each second, while it leads. */

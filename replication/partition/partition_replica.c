@@ -314,6 +314,8 @@ void partition_on_installed(struct partition *p, struct log_pos pos, struct pgen
 	outbox_free(&p->accounts.outbox);
 	p->accounts.outbox = outbox_new();
 	rc = partition_read_outbox(p);
+	if (rc == OK)
+		rc = partition_read_uploads(p);
 	entry_group_reset(&p->group);
 	p->flush.p = pgen;
 	p->fresh = true; /* S11 */

@@ -131,6 +131,7 @@ struct node {
 	_Atomic bool own_seen;         /* \Seen of mailboxes that are shared from now on */
 	_Atomic unsigned history_days; /* that what happened is remembered; 0: not at all */
 	_Atomic bool history_subjects; /* with what people wrote */
+	_Atomic uint64_t upload_quota_bytes;         /* of each account; 0: no limit */
 	const struct sharing_rules *_Atomic sharing; /* at first NULL */
 	_Atomic unsigned settled;                    /* partitions that are recovered or given up */
 	_Atomic unsigned stopped;                    /* of these, given up */

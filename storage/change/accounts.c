@@ -2,6 +2,7 @@
 
 #include "storage/change/outbox.h"
 #include "storage/change/threads.h"
+#include "storage/change/upload_quota.h"
 #include "storage/change/upload_table.h"
 #include "storage/change/watch.h"
 
@@ -13,6 +14,7 @@ void accounts_open(struct accounts *a)
 		.threads = threads_new(),
 		.watches = watches_new(),
 		.uploads = upload_table_new(),
+		.upload_quota = upload_quota_new(),
 		.outbox = outbox_new(),
 	};
 }
@@ -25,6 +27,7 @@ void accounts_close(struct accounts *a)
 	threads_free(&a->threads);
 	watches_free(&a->watches);
 	upload_table_free(&a->uploads);
+	upload_quota_free(&a->upload_quota);
 	outbox_free(&a->outbox);
 }
 

@@ -11,6 +11,7 @@
 
 struct outbox;
 struct threads;
+struct upload_quota;
 struct upload_table;
 struct watches;
 
@@ -31,6 +32,7 @@ struct accounts {
 	struct threads *threads;        /* committed */
 	struct watches *watches;
 	struct upload_table *uploads;
+	struct upload_quota *upload_quota;
 	struct outbox *outbox; /* committed */
 	struct waste waste;    /* of all accounts */
 };

@@ -8,6 +8,7 @@
 #include "storage/change/outbox.h"
 #include "storage/change/record_table.h"
 #include "storage/change/threads.h"
+#include "storage/change/upload_quota.h"
 #include "storage/change/upload_table.h"
 #include "storage/change/watch.h"
 
@@ -416,6 +417,28 @@ static int apply_account(struct accounts *all, const Tm__Record *r, log_seq seq)
 	return OK;
 }
 
+static void apply_chunk(struct accounts *all, const Tm__ChunkStored *c)
+{
+	guid g;
+
+	upload_table_stored(all->uploads, c);
+	if (c->uploader == 0 || c->guid.len != sizeof(g.b))
+		return;
+	memcpy(g.b, c->guid.data, sizeof(g.b));
+	upload_quota_add(all->upload_quota, (account_id){ c->uploader }, g, c->n + 1, c->when);
+}
+
+static void forget_body(struct accounts *all, ProtobufCBinaryData id)
+{
+	guid g;
+
+	if (id.len != sizeof(g.b))
+		return;
+	memcpy(g.b, id.data, sizeof(g.b));
+	upload_table_forget(all->uploads, id);
+	upload_quota_remove(all->upload_quota, g);
+}
+
 int apply_committed(struct accounts *all, const Tm__Record *r, log_seq seq)
 {
 	take_values(all, record_partition_row(r));
@@ -426,12 +449,12 @@ int apply_committed(struct accounts *all, const Tm__Record *r, log_seq seq)
 	if (r->what_case == TM__RECORD__WHAT_OUTBOX_CHANGED)
 		return outbox_apply(all->outbox, r->outbox_changed);
 	if (r->what_case == TM__RECORD__WHAT_CHUNK_STORED) {
-		upload_table_stored(all->uploads, r->chunk_stored);
+		apply_chunk(all, r->chunk_stored);
 		return OK;
 	}
 	if (r->what_case == TM__RECORD__WHAT_BODIES_COLLECTED) {
 		for (size_t i = 0; i < r->bodies_collected->n_guids; i++)
-			upload_table_forget(all->uploads, r->bodies_collected->guids[i]);
+			forget_body(all, r->bodies_collected->guids[i]);
 		return OK;
 	}
 

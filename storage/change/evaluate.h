@@ -36,6 +36,7 @@ struct evaluation {
 	unsigned protocol;          /* eval_knows() */
 	/* Limits of accounts that have none of their own. NULL: not all nodes know quotas yet. */
 	const struct quota_presets *presets;
+	uint64_t upload_quota_bytes;       /* of each account; 0: no limit */
 	const struct sharing_rules *rules; /* NULL: everything may be shared */
 	bool own_seen;                     /* \Seen is each reader's own where nobody has chosen */
 	bool remembers;                    /* it gets into the accounts' history */

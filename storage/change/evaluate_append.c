@@ -8,6 +8,7 @@
 #include "storage/change/own.h"
 #include "storage/change/rights.h"
 #include "storage/change/threads.h"
+#include "storage/change/upload_quota.h"
 #include "storage/change/upload_table.h"
 #include "storage/log/added.h"
 
@@ -487,6 +488,35 @@ static bool count_chunk(struct evaluation *e, const Tm__PutChunk *op)
 	return true;
 }
 
+/* Counts the chunk toward the upload quota, and deletes the oldest uploads beyond that quota. Chunks
+ * are evaluated while earlier ones are in flight, so the tables change before the commit. If the
+ * entry is lost, the janitor deletes these uploads when they expire. */
+static void enforce_upload_quota(struct evaluation *e, const Tm__PutChunk *op)
+{
+	enum { DELETED_MAX = 16 }; /* each frees at least as much as the chunk adds */
+	struct upload_quota *q = e->accounts->upload_quota;
+	const account_id uploader = { op->uploader };
+	ProtobufCBinaryData *deleted = arena_alloc(e->arena, DELETED_MAX * sizeof(*deleted));
+	size_t count = 0;
+	guid g;
+
+	memcpy(g.b, op->guid.data, sizeof(g.b));
+	upload_quota_add(q, uploader, g, op->n + 1, e->now);
+	while (count < DELETED_MAX && e->upload_quota_bytes > 0 &&
+	       upload_quota_excess(q, uploader, e->upload_quota_bytes, &g)) {
+		deleted[count] = eval_copy_bytes(e, span_of(g.b, sizeof(g.b)));
+		upload_table_forget(e->accounts->uploads, deleted[count++]);
+		upload_quota_remove(q, g);
+	}
+	if (count == 0)
+		return;
+	Tm__Record *r = eval_record(e, TM__RECORD__WHAT_BODIES_COLLECTED);
+
+	r->bodies_collected->guids = deleted;
+	r->bodies_collected->n_guids = count;
+	eval_add(e, r);
+}
+
 enum evaluated evaluate_put_chunk(struct evaluation *e, const Tm__PutChunk *op)
 {
 	if (op->guid.len != sizeof(guid) || op->bytes.len > MESSAGE_CHUNK_BYTES)
@@ -497,7 +527,12 @@ enum evaluated evaluate_put_chunk(struct evaluation *e, const Tm__PutChunk *op)
 	if (op->bytes.len + APPEND_FIXED_BYTES > batch_room(e->batch) ||
 	    (is_whole && e->batch->entry.n_changes > 0))
 		return NEXT_BATCH;
-	if (!count_chunk(e, op))
+	bool is_upload = op->uploader != 0 && eval_knows(e, FEATURE_UPLOADS);
+
+	if (is_upload && op->last &&
+	    !upload_table_has_chunks(e->accounts->uploads, op->guid, op->n))
+		return evaluated(e, TM__OUTCOME__CHUNKS_MISSING, NULL);
+	if (!is_upload && !count_chunk(e, op))
 		return evaluated(e, TM__OUTCOME__WASTE, NULL);
 	e->batch->is_closed = is_whole;
 
@@ -508,6 +543,9 @@ enum evaluated evaluate_put_chunk(struct evaluation *e, const Tm__PutChunk *op)
 	c->n = op->n;
 	c->bytes = op->bytes;
 	c->when = e->now;
+	c->uploader = is_upload ? op->uploader : 0;
 	eval_add(e, r);
+	if (is_upload)
+		enforce_upload_quota(e, op);
 	return evaluated(e, TM__OUTCOME__DONE, NULL);
 }

@@ -138,6 +138,7 @@ static const struct record_kind {
 	const ProtobufCMessageDescriptor *descriptor;
 } kinds[] = {
 	[TM__RECORD__WHAT_CHUNK_STORED] = { &tm__chunk_stored__descriptor },
+	[TM__RECORD__WHAT_BODIES_COLLECTED] = { &tm__bodies_collected__descriptor },
 	[TM__RECORD__WHAT_MESSAGES_ADDED] = { &tm__messages_added__descriptor },
 	[TM__RECORD__WHAT_MESSAGES_COPIED] = { &tm__messages_copied__descriptor },
 	[TM__RECORD__WHAT_FLAGS_CHANGED] = { &tm__flags_changed__descriptor },

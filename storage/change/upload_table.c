@@ -112,6 +112,18 @@ bool upload_table_complete(const struct upload_table *t, const Tm__AppendMessage
 	return u != NULL && u->body.count == m->chunks && u->shape.count == m->shape_chunks;
 }
 
+bool upload_table_has_chunks(const struct upload_table *t, ProtobufCBinaryData g, uint32_t count)
+{
+	struct open_upload *u = g_hash_table_lookup(t->by_guid, g.data);
+
+	if (count > (u == NULL ? 0 : u->body.count))
+		return false;
+	for (uint32_t n = 0; n < count; n++)
+		if ((*word_of(&u->body, n) & UINT64_C(1) << (n % WORD_BITS)) == 0)
+			return false;
+	return true;
+}
+
 bool upload_table_has(const struct upload_table *t, guid g)
 {
 	return g_hash_table_contains(t->by_guid, &g);

@@ -20,6 +20,8 @@ void upload_table_free(struct upload_table **t);
 void upload_table_stored(struct upload_table *t, const Tm__ChunkStored *c);
 /* Are all chunks of the message's body and shape there? True also if it needs none. */
 bool upload_table_complete(const struct upload_table *t, const Tm__AppendMessage *m);
+/* Returns true if the first `count` chunks of the body are stored. */
+bool upload_table_has_chunks(const struct upload_table *t, ProtobufCBinaryData g, uint32_t count);
 /* Does somebody count on chunks of it? */
 bool upload_table_has(const struct upload_table *t, guid g);
 /* Its chunks are gone. Accepts bytes that are no guid. */

@@ -61,6 +61,7 @@ static int resolve(struct cut *c, const struct touched *t)
 	row.when = t->when > row.when ? t->when : row.when;
 	row.chunks = t->chunks > row.chunks ? t->chunks : row.chunks;
 	row.shape_chunks = t->shape_chunks > row.shape_chunks ? t->shape_chunks : row.shape_chunks;
+	row.uploader = t->uploader != 0 ? t->uploader : row.uploader;
 	overlay_put(c->rows, TABLE_CANDIDATE, key_candidate(&c->key, c->p, t->guid),
 		    span_of(bytes, candidate_row_put(bytes, &row)));
 	return OK;
@@ -101,6 +102,7 @@ int cut_chunk_stored(struct cut *c, const Tm__ChunkStored *r)
 	struct touched *t = cut_touch_body(c, g, r->when);
 	uint32_t *chunks = r->shape ? &t->shape_chunks : &t->chunks;
 	*chunks = r->n + 1 > *chunks ? r->n + 1 : *chunks;
+	t->uploader = r->uploader != 0 ? r->uploader : t->uploader;
 	return OK;
 }
 

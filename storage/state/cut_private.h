@@ -27,6 +27,7 @@ struct touched {
 	guid guid; /* first: the key */
 	int64_t when;
 	uint32_t chunks, shape_chunks; /* at least as many rows */
+	uint64_t uploader;             /* as in struct candidate_row */
 };
 
 struct remembered;

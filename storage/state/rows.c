@@ -245,7 +245,8 @@ size_t candidate_row_put(uint8_t out[static CANDIDATE_ROW_MAX_BYTES], const stru
 	size_t n = varint_put(out, (uint64_t)r->when);
 
 	n += varint_put(out + n, r->chunks);
-	return n + varint_put(out + n, r->shape_chunks);
+	n += varint_put(out + n, r->shape_chunks);
+	return r->uploader == 0 ? n : n + varint_put(out + n, r->uploader);
 }
 
 int candidate_row_get(struct span bytes, struct candidate_row *ret)
@@ -255,11 +256,15 @@ int candidate_row_get(struct span bytes, struct candidate_row *ret)
 	uint64_t when;
 	uint64_t chunks;
 	uint64_t shape_chunks;
+	uint64_t uploader = 0;
 
 	if (!varint_get(&at, end, &when) || !varint_get(&at, end, &chunks) ||
-	    !varint_get(&at, end, &shape_chunks) || at != end || chunks > UINT32_MAX ||
+	    !varint_get(&at, end, &shape_chunks) || chunks > UINT32_MAX ||
 	    shape_chunks > UINT32_MAX)
 		return ERR_CORRUPT;
-	*ret = (struct candidate_row){ (int64_t)when, (uint32_t)chunks, (uint32_t)shape_chunks };
+	if (at != end && (!varint_get(&at, end, &uploader) || uploader == 0 || at != end))
+		return ERR_CORRUPT;
+	*ret = (struct candidate_row){ (int64_t)when, (uint32_t)chunks, (uint32_t)shape_chunks,
+				       uploader };
 	return OK;
 }

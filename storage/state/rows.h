@@ -78,8 +78,9 @@ struct candidate_row {
 	int64_t when;    /* unix seconds, of the record: collected BODY_COLLECT_SECONDS later */
 	uint32_t chunks; /* rows in table body */
 	uint32_t shape_chunks; /* rows in table shape */
+	uint64_t uploader;     /* since protocol 7: the account whose JMAP upload it is; 0: none */
 };
-enum { CANDIDATE_ROW_MAX_BYTES = 10 + 5 + 5 };
+enum { CANDIDATE_ROW_MAX_BYTES = 10 + 5 + 5 + 10 };
 size_t candidate_row_put(uint8_t out[static CANDIDATE_ROW_MAX_BYTES],
 			 const struct candidate_row *r);
 int candidate_row_get(struct span bytes, struct candidate_row *ret);
