@@ -239,6 +239,17 @@ groups:
             `journalctl -u tidemarkd -g 'not delivered.*reply="5'` to see the accounts and causes.
           runbook_url: file:///usr/share/doc/tidemark/ops/people.md#quotas
 
+      - alert: TidemarkClientMemoryShort
+        expr: rate(tidemark_client_memory_refusals_total{limit="node"}[10m]) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is refusing commands for lack of memory"
+          description: >-
+            Clients hold more than half of the node's memory budget. The log lines "memory limit
+            reached" name the refused accounts. Block abusive accounts, or raise `memory.clients`.
+          runbook_url: file:///usr/share/doc/tidemark/ops/monitoring.md#metrics
+
       - alert: TidemarkManyUnknownRecipients
         expr: >-
           (sum by (job)

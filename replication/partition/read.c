@@ -497,9 +497,9 @@ int partition_offer_read(struct partition *p, struct read_job *j)
 	return OK;
 }
 
-/* Many sessions of one account may each request a long list. The reads that are left after this time
- * wait for the next turn of the loop, so that other clients are served in between. */
-enum { TURN_SLICE_MILLISECONDS = 10 };
+/* Many sessions of one account may each request a long list. The reads that are left after this
+ * time wait for the next turn of the loop, so that other clients are served in between. */
+enum { TURN_SLICE_MILLISECONDS = 5 };
 
 void read_turn(struct partition *p)
 {

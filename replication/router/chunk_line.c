@@ -21,7 +21,10 @@ struct chunk_line {
 	struct chunk *spare;
 	unsigned count;
 	size_t bytes;
+	size_t memory_bytes; /* the capacity of all buffers */
 	Tm__Outcome failed;
+	account_id uploader;
+	bool is_last;
 	bool counts;
 	bool dropped; /* only waits for what is outstanding */
 };
@@ -45,20 +48,27 @@ static struct chunk *chunk_take(struct chunk_line *l)
 
 	if (c != NULL) {
 		l->spare = c->next;
+		l->memory_bytes -= c->bytes.capacity;
 		return c;
 	}
 	return mem_zalloc(1, sizeof(*c));
 }
 
-static void line_free(struct chunk_line *l)
+static void free_spares(struct chunk_line *l)
 {
 	while (l->spare != NULL) {
 		struct chunk *c = l->spare;
 
 		l->spare = c->next;
+		l->memory_bytes -= c->bytes.capacity;
 		buf_free(&c->bytes);
 		free(c);
 	}
+}
+
+static void line_free(struct chunk_line *l)
+{
+	free_spares(l);
 	free(l->account);
 	free(l);
 }
@@ -79,6 +89,8 @@ static void chunk_done(struct op_call *call, const Tm__OpResult *result)
 	l->spare = c;
 	if (result->outcome != TM__OUTCOME__DONE && l->failed == TM__OUTCOME__DONE)
 		l->failed = failure_of(result->outcome);
+	if (l->count == 0) /* the client may stall */
+		free_spares(l);
 	if (!l->dropped)
 		l->answered(l->data);
 	else if (l->count == 0)
@@ -88,6 +100,12 @@ static void chunk_done(struct op_call *call, const Tm__OpResult *result)
 void chunk_line_counts(struct chunk_line *l)
 {
 	l->counts = true;
+}
+
+void chunk_line_set_uploader(struct chunk_line *l, account_id uploader, bool is_last)
+{
+	l->uploader = uploader;
+	l->is_last = is_last;
 }
 
 static void chunk_send(struct chunk_line *l, struct chunk *c, guid g, bool shape, uint32_t n)
@@ -104,9 +122,12 @@ static void chunk_send(struct chunk_line *l, struct chunk *c, guid g, bool shape
 	c->put.shape = shape;
 	c->put.n = n;
 	c->put.counts = l->counts;
+	c->put.uploader = l->uploader.v;
+	c->put.last = l->is_last;
 	c->put.bytes = (ProtobufCBinaryData){ c->bytes.bytes, (uint8_t *)c->bytes.at };
 	l->count++;
 	l->bytes += c->bytes.bytes;
+	l->memory_bytes += c->bytes.capacity;
 	router_op(l->router, &c->call);
 }
 
@@ -138,6 +159,11 @@ unsigned chunk_line_count(const struct chunk_line *l)
 size_t chunk_line_bytes(const struct chunk_line *l)
 {
 	return l->bytes;
+}
+
+size_t chunk_line_memory_bytes(const struct chunk_line *l)
+{
+	return l->memory_bytes;
 }
 
 Tm__Outcome chunk_line_outcome(const struct chunk_line *l)

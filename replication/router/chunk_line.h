@@ -14,6 +14,9 @@ struct chunk_line *chunk_line_new(struct router *r, const char *account,
 				  void (*answered)(void *data), void *data);
 /* What it brings from now on counts for the account, which may have too much already (WASTE). */
 void chunk_line_counts(struct chunk_line *l);
+/* Makes all further chunks part of a JMAP upload of this account. `is_last` must be set for the
+ * final chunk, which is sent after all others were answered. */
+void chunk_line_set_uploader(struct chunk_line *l, account_id uploader, bool is_last);
 /* Copies what it is given. */
 void chunk_line_put(struct chunk_line *l, guid g, bool shape, uint32_t n, struct span bytes);
 /* Takes `bytes` over, and leaves an empty buffer there: one that it has done with, if there is. */
@@ -21,6 +24,8 @@ void chunk_line_give(struct chunk_line *l, guid g, bool shape, uint32_t n, struc
 /* Chunks and bytes that are not answered yet. */
 unsigned chunk_line_count(const struct chunk_line *l);
 size_t chunk_line_bytes(const struct chunk_line *l);
+/* Returns the size of all its buffers, including those that it keeps for reuse. */
+size_t chunk_line_memory_bytes(const struct chunk_line *l);
 /* DONE: none has failed. A chunk without a message is nothing: whatever came of it, nothing
  * happened. */
 Tm__Outcome chunk_line_outcome(const struct chunk_line *l);

@@ -19,13 +19,17 @@ struct upload {
 	struct upload_owner owner;
 	char *account;
 	guid guid;
-	uint64_t size; /* so far */
+	account_id uploader;     /* 0: it is a message */
+	uint64_t expected_bytes; /* 0: not known */
+	uint64_t size;           /* so far */
+	char *payer;             /* owner.payer.account */
+	struct memory_charge charge;
 	bool chunked;
 	bool all_in_chunks; /* the shape, too: many messages share one entry */
 	bool finished;      /* all bytes came */
 	bool told;          /* owner.stored was called, with `outcome` */
 	bool was_full;
-	Tm__Outcome outcome;
+	Tm__Outcome outcome; /* DONE until something fails */
 
 	struct buf body;         /* inline, or the chunk that is being filled */
 	struct chunk_line *line; /* NULL: nothing went ahead, or all is durable */
@@ -61,6 +65,40 @@ static unsigned window_chunks(const struct upload *u)
 	return wide ? UPLOAD_WIDE_WINDOW_CHUNKS : UPLOAD_WINDOW_CHUNKS;
 }
 
+/* ---- memory ---- */
+
+/* Returns the memory without which it cannot continue: one chunk that is being filled, one in
+ * flight, and the MIME structure. */
+static size_t required_bytes(const struct upload *u)
+{
+	uint64_t size = MAX(u->size, u->expected_bytes);
+
+	if (u->finished || u->outcome != TM__OUTCOME__DONE)
+		return 0;
+	return (size <= MESSAGE_INLINE_MAX_BYTES ? 0 : MIN(size, 2 * MESSAGE_CHUNK_BYTES)) +
+	       u->arena.used_bytes;
+}
+
+static size_t held_bytes(const struct upload *u)
+{
+	enum { FIXED_BYTES = 768 }; /* this struct, the label and the names */
+
+	return FIXED_BYTES + u->body.capacity + u->shape.capacity + u->arena.used_bytes +
+	       u->binary_arena.used_bytes + u->hash_count * sizeof(*u->hashes) +
+	       (u->line == NULL ? 0 : chunk_line_memory_bytes(u->line));
+}
+
+static void reserve_memory(struct upload *u)
+{
+	if (!memory_charge_raise(&u->charge, u->owner.payer, required_bytes(u)))
+		u->outcome = TM__OUTCOME__UNAVAILABLE;
+}
+
+static bool is_memory_tight(const struct upload *u)
+{
+	return outstanding(u) > 0 && memory_pressure(u->owner.payer) != MEMORY_AMPLE;
+}
+
 static void count(struct upload *u)
 {
 	size_t now = u->line == NULL ? 0 : chunk_line_bytes(u->line);
@@ -68,17 +106,26 @@ static void count(struct upload *u)
 	if (u->owner.unstored_bytes != NULL)
 		*u->owner.unstored_bytes += now - u->counted;
 	u->counted = now;
+	memory_charge_force(&u->charge, u->owner.payer, MAX(required_bytes(u), held_bytes(u)));
 }
+
+/* ---- sending ---- */
+
+static void send_body(struct upload *u);
 
 static void tell_stored(struct upload *u)
 {
 	if (!u->finished || u->told || outstanding(u) > 0)
 		return;
+	if (u->uploader.v != 0 && u->body.bytes > 0 && u->outcome == TM__OUTCOME__DONE) {
+		send_body(u); /* the last chunk */
+		return;
+	}
 	u->told = true;
-	u->outcome = u->line == NULL ? TM__OUTCOME__DONE : chunk_line_outcome(u->line);
 	chunk_line_drop(&u->line); /* with the buffers that it keeps for more */
 	if (u->shape_chunks > 0)
 		buf_free(&u->shape);
+	count(u);
 	u->owner.stored(u->owner.data, u->outcome);
 }
 
@@ -86,8 +133,10 @@ static void chunk_answered(void *data)
 {
 	struct upload *u = data;
 
+	if (u->outcome == TM__OUTCOME__DONE)
+		u->outcome = chunk_line_outcome(u->line);
 	count(u);
-	if (u->was_full && outstanding(u) < window_chunks(u) / 2) {
+	if (u->was_full && outstanding(u) < window_chunks(u) / 2 && !is_memory_tight(u)) {
 		u->was_full = false;
 		u->owner.ready(u->owner.data);
 		return; /* it may have dropped us */
@@ -107,6 +156,8 @@ static struct chunk_line *line_of(struct upload *u)
 
 static void send_body(struct upload *u)
 {
+	if (u->uploader.v != 0 && router_knows(u->router, FEATURE_UPLOADS))
+		chunk_line_set_uploader(line_of(u), u->uploader, u->finished);
 	chunk_line_give(line_of(u), u->guid, false, u->chunks++, &u->body);
 	count(u);
 }
@@ -129,16 +180,22 @@ struct upload *upload_begin(struct router *r, const char *account, uint64_t byte
 	u->router = r;
 	u->owner = *owner;
 	u->account = mem_strdup(account);
+	u->payer = owner->payer.account == NULL ? NULL : mem_strdup(owner->payer.account);
+	u->owner.payer.account = u->payer;
+	u->expected_bytes = bytes;
+	u->outcome = TM__OUTCOME__DONE;
 	u->all_in_chunks = in_chunks;
 	u->chunked = in_chunks || bytes > MESSAGE_INLINE_MAX_BYTES;
 	draw_guid(&u->guid);
 	arena_init(&u->arena);
 	arena_init(&u->binary_arena);
 	u->scan = mime_scan_new(&u->arena);
+	reserve_memory(u);
 	return u;
 }
 
-/* A chunk is filled where it will be sent from. */
+/* A chunk is filled where it will be sent from. A JMAP upload holds a full chunk back until it
+ * knows whether that chunk is the last one. */
 static void fill_chunks(struct upload *u, struct span bytes)
 {
 	while (bytes.bytes > 0) {
@@ -149,35 +206,51 @@ static void fill_chunks(struct upload *u, struct span bytes)
 			buf_reserve(&u->body, room);
 		buf_put(&u->body, bytes.at, n);
 		bytes = span_of(bytes.at + n, bytes.bytes - n);
-		if (n == room)
+		if (n == room && (u->uploader.v == 0 || bytes.bytes > 0))
 			send_body(u);
 	}
 }
 
-void upload_set_guid(struct upload *u, guid g)
+void upload_set_blob(struct upload *u, guid g, account_id uploader)
 {
-	assert(u->size == 0);
+	assert(u->size == 0 && u->chunked && uploader.v != 0);
 	u->guid = g;
+	u->uploader = uploader;
+	mime_scan_free(&u->scan);
+	arena_free(&u->arena);
 }
 
 bool upload_put(struct upload *u, struct span bytes)
 {
 	assert(!u->finished);
-	mime_scan_feed(u->scan, bytes);
 	u->size += bytes.bytes;
+	reserve_memory(u);
+	if (u->outcome != TM__OUTCOME__DONE) {
+		u->was_full = false;
+		return true;
+	}
+	if (u->scan != NULL)
+		mime_scan_feed(u->scan, bytes);
 	if (u->size > MESSAGE_INLINE_MAX_BYTES)
 		u->chunked = true;
 	if (u->chunked)
 		fill_chunks(u, bytes);
 	else
 		buf_put_span(&u->body, bytes);
-	u->was_full = outstanding(u) >= window_chunks(u);
+	reserve_memory(u); /* the structure may have grown */
+	count(u);
+	u->was_full = outstanding(u) >= window_chunks(u) || is_memory_tight(u);
 	return !u->was_full;
 }
 
 bool upload_is_full(const struct upload *u)
 {
 	return u->was_full;
+}
+
+Tm__Outcome upload_outcome(const struct upload *u)
+{
+	return u->outcome;
 }
 
 static void keep_hashes(struct upload *u, const struct shape *s)
@@ -204,8 +277,6 @@ static void make_shape(struct upload *u)
 	keep_hashes(u, s);
 	if (router_remembers(u->router))
 		label_take(&u->label, s);
-	mime_scan_free(&u->scan);
-	arena_free(&u->arena);
 	if (u->shape.bytes <= SHAPE_INLINE_MAX_BYTES && !u->all_in_chunks)
 		return;
 	for (size_t at = 0; at < u->shape.bytes; at += MESSAGE_CHUNK_BYTES) {
@@ -221,12 +292,18 @@ static void make_shape(struct upload *u)
 void upload_finish(struct upload *u)
 {
 	assert(!u->finished);
-	if (u->chunked && u->body.bytes > 0)
-		send_body(u);
-	if (u->chunked)
-		buf_free(&u->body);
-	make_shape(u);
+	if (u->uploader.v == 0 && u->outcome == TM__OUTCOME__DONE) {
+		if (u->chunked && u->body.bytes > 0)
+			send_body(u);
+		if (u->chunked)
+			buf_free(&u->body);
+		make_shape(u);
+	}
+	mime_scan_free(&u->scan);
+	arena_free(&u->arena);
 	u->finished = true;
+	u->was_full = false;
+	count(u);
 	/* With chunks the last answer tells; without, there is nothing to wait for. */
 	tell_stored(u);
 }
@@ -283,6 +360,8 @@ void upload_drop(struct upload **uu)
 	buf_free(&u->shape);
 	free(u->hashes);
 	label_free(&u->label);
+	memory_charge_lower(&u->charge, 0);
+	free(u->payer);
 	free(u->account);
 	free(u);
 }

@@ -4,12 +4,16 @@
  * UPLOAD_WIDE_WINDOW_CHUNKS on a node that is alone and has little else to do. Of what is durable
  * only the thread hashes stay in memory. The MIME scanner (storage/mail/mime_scan.h) runs over the
  * same bytes, once.
+ *
+ * An upload charges its memory to owner.payer. If memory is tight, the window shrinks to one chunk.
+ * If even that is refused, the upload discards its input and ends with UNAVAILABLE.
  * Thread: the loop of the session that uploads. */
 #ifndef REPLICATION_ROUTER_UPLOAD_H
 #define REPLICATION_ROUTER_UPLOAD_H
 
 #include "proto/op.pb-c.h"
 #include "replication/router/router.h"
+#include "storage/base/memory_budget.h"
 #include "storage/mail/binary_parts.h"
 
 struct upload; /* opaque */
@@ -26,6 +30,7 @@ struct upload_owner {
 	size_t *unstored_bytes;
 	/* It counts for the account, whose owner uploads it (PutChunk). */
 	bool counts;
+	struct memory_payer payer; /* copied */
 };
 
 /* Begin a message of `bytes` (0: not known yet, LMTP) for `account`. `in_chunks` forces chunks
@@ -33,12 +38,15 @@ struct upload_owner {
  * Never fails.*/
 struct upload *upload_begin(struct router *r, const char *account, uint64_t bytes, bool in_chunks,
 			    const struct upload_owner *owner);
-/* It is called so, and not by a name of its own. Before the first upload_put(). */
-void upload_set_guid(struct upload *u, guid g);
+/* Makes it a JMAP upload with this guid, which counts toward the upload quota of `uploader`. Such
+ * an upload is not scanned, and never becomes a message. Call it before the first upload_put(). */
+void upload_set_blob(struct upload *u, guid g, account_id uploader);
 /* The next bytes. False: the window is full; they were taken all the same, but do not read the
  * socket on before owner->ready. */
 bool upload_put(struct upload *u, struct span bytes);
 bool upload_is_full(const struct upload *u);
+/* Returns DONE unless the upload has already failed. */
+Tm__Outcome upload_outcome(const struct upload *u);
 /* All bytes came. owner->stored is called once; from within this call if nothing is outstanding. */
 void upload_finish(struct upload *u);
 /* Does it hold a NUL, so far? */

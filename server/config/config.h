@@ -174,6 +174,7 @@ struct config {
 	/* Of accounts without limits of their own; 0: none. */
 	struct {
 		uint64_t bytes, messages, mailboxes;
+		uint64_t upload_bytes; /* of every account */
 	} quota;
 
 	struct {
@@ -187,6 +188,7 @@ struct config {
 	struct {
 		uint64_t pages_bytes;
 		uint64_t block_cache_bytes;
+		uint64_t clients_bytes; /* 0: automatic */
 	} memory;
 
 	/* The node is one of several; else (`is_there` is false) it is alone. */

@@ -552,6 +552,11 @@ const struct option options[] = {
 	{ "quota.mailboxes", OPTION_NUMBER, AT(quota.mailboxes), .max = (uint64_t)1 << 60,
 	  .preset = "0", .reloadable = true,
 	  .doc = "Default quota: number of mailboxes of an account. 0 means no limit." },
+	{ "quota.uploads", OPTION_SIZE, AT(quota.upload_bytes), .max = (uint64_t)1 << 40,
+	  .preset = "256M", .reloadable = true,
+	  .doc = "Total size of the JMAP uploads of one account. Beyond it, the account's oldest "
+		 "uploads are deleted. At least four times limits.message-size is always "
+		 "allowed." },
 	{ "search.index", OPTION_BOOL, AT(search.index), .preset = "true",
 	  .doc = "Keep an index of the words of all messages, so that text searches need not read "
 		 "them. It is built in the background. false removes it." },
@@ -564,6 +569,12 @@ const struct option options[] = {
 	{ "memory.block-cache", OPTION_SIZE, AT(memory.block_cache_bytes), .min = 1024 * 1024,
 	  .max = (uint64_t)1 << 44, .preset = "256M",
 	  .doc = "Size of the RocksDB block cache, for index rows and small messages." },
+	{ "memory.clients", OPTION_SIZE, AT(memory.clients_bytes), .max = (uint64_t)1 << 44,
+	  .preset = "0", .reloadable = true,
+	  .doc = "Memory for the unfinished commands and unread responses of all clients. When "
+		 "half "
+		 "of it is in use, accounts that hold much memory get temporary errors. 0 means a "
+		 "quarter of the memory that the process may use, but at least 160M." },
 	{ "cluster.etcd", OPTION_STRINGS, AT(cluster.etcd), .max = ETCD_ENDPOINTS_MAX,
 	  .prefix = "https://", .example = "[\"https://10.0.0.1:2379\"]", .required = true,
 	  .apart = true,

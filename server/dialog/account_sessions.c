@@ -1,14 +1,11 @@
 #include "server/dialog/account_sessions.h"
 
-#include "storage/base/limits.h"
-
 #include <assert.h>
 #include <glib.h>
 #include <pthread.h>
 
 struct used {
 	uint64_t sessions;
-	unsigned memory; /* units; those of a command that outlives its session, too */
 };
 
 struct account_sessions {
@@ -60,13 +57,6 @@ static struct used *used_of(const struct account_sessions *a, const char *accoun
 	return u;
 }
 
-static void forget_if_unused(const struct account_sessions *a, const char *account,
-			     const struct used *u)
-{
-	if (u->sessions == 0 && u->memory == 0)
-		g_hash_table_remove(a->used, account);
-}
-
 bool account_sessions_enter(struct account_sessions *a, const char *account)
 {
 	(void)pthread_mutex_lock(&a->lock);
@@ -86,31 +76,7 @@ void account_sessions_leave(struct account_sessions *a, const char *account)
 	struct used *u = used_of(a, account);
 	assert(u->sessions > 0);
 	u->sessions--;
-	forget_if_unused(a, account, u);
-	(void)pthread_mutex_unlock(&a->lock);
-}
-
-bool account_sessions_take_memory(struct account_sessions *a, const char *account, unsigned *taken,
-				  size_t units)
-{
-	if (*taken >= units)
-		return true;
-	(void)pthread_mutex_lock(&a->lock);
-	struct used *u = used_of(a, account);
-	for (; *taken < units && u->memory < ACCOUNT_MEMORY_MAX_UNITS; ++*taken)
-		u->memory++;
-	(void)pthread_mutex_unlock(&a->lock);
-	return *taken >= units;
-}
-
-void account_sessions_give_memory(struct account_sessions *a, const char *account, unsigned units)
-{
-	if (units == 0)
-		return;
-	(void)pthread_mutex_lock(&a->lock);
-	struct used *u = used_of(a, account);
-	assert(u->memory >= units);
-	u->memory -= units;
-	forget_if_unused(a, account, u);
+	if (u->sessions == 0)
+		g_hash_table_remove(a->used, account);
 	(void)pthread_mutex_unlock(&a->lock);
 }

@@ -1,6 +1,5 @@
-/* account_sessions.h: how many sessions each account has on this node, and how much memory their
- * unfinished commands take together, so that one user cannot use up the server. Thread: any, for
- * everything here; a short lock at login and at the end. */
+/* account_sessions.h: how many sessions each account has on this node, so that one user cannot use
+ * up the server. Thread: any, for everything here; a short lock at login and at the end. */
 #ifndef SERVER_DIALOG_ACCOUNT_SESSIONS_H
 #define SERVER_DIALOG_ACCOUNT_SESSIONS_H
 
@@ -20,11 +19,5 @@ void account_sessions_set_max(struct account_sessions *a, uint64_t max);
 /* One more; false: it has as many as it may. */
 bool account_sessions_enter(struct account_sessions *a, const char *account);
 void account_sessions_leave(struct account_sessions *a, const char *account);
-
-/* Raise *taken to `units` of SESSION_MEMORY_UNIT_BYTES. False: the account has
- * ACCOUNT_MEMORY_MAX_UNITS before that; it keeps what it got. */
-bool account_sessions_take_memory(struct account_sessions *a, const char *account, unsigned *taken,
-				  size_t units);
-void account_sessions_give_memory(struct account_sessions *a, const char *account, unsigned units);
 
 #endif

@@ -271,6 +271,7 @@ static void end(struct dialog *d)
 
 static void free_dialog(struct dialog *d)
 {
+	dialog_lower_charge(d, 0);
 	visitor_free(&d->who);
 	arena_free(&d->arena);
 	buf_free(&d->unheard);
@@ -511,6 +512,11 @@ static void on_drained(struct conn *c)
 	drive(d);
 }
 
+static enum conn_buffer_policy on_buffers(struct conn *c, size_t bytes)
+{
+	return dialog_charge_buffers(dialog_of(c), bytes);
+}
+
 static void on_deadline(struct conn *c)
 {
 	struct dialog *d = dialog_of(c);
@@ -536,6 +542,7 @@ static void on_closed(struct conn *c, enum conn_end why)
 	gauge_add(d->service->sessions, -1);
 	(void)visitor_caller(&d->who, c, d->id); /* for what it still does */
 	visitor_gone(&d->who);
+	memory_charge_lower(&d->buffers, 0);
 	d->conn = NULL;
 	d->loop = conn_loop(c);
 	d->listening = d->challenged = false;
@@ -556,6 +563,7 @@ const struct conn_handler dialog_handler = {
 	.on_eof = on_eof,
 	.on_tls = on_tls,
 	.on_drained = on_drained,
+	.on_buffers = on_buffers,
 	.on_deadline = on_deadline,
 	.on_moved = on_moved,
 	.on_closed = on_closed,

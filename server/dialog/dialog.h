@@ -139,6 +139,8 @@ struct dialog {
 	bool partial;
 
 	/* The dialog's own. */
+	struct memory_charge work;    /* dialog_charge() */
+	struct memory_charge buffers; /* of the connection */
 	struct arena arena;
 	struct line_reader lines;
 	struct buf unheard; /* what is said when the client is gone */
@@ -197,6 +199,21 @@ struct loop *dialog_better_loop(const struct dialog *d, const char *account);
 /* Take the connection, and the session with it, to another loop; `moved` is called there, unless
  * the connection ends on the way. No op or read is under way, and the protocol watches nothing. */
 void dialog_move(struct dialog *d, struct loop *to, void (*moved)(struct dialog *d));
+
+/* ---- memory (memory_budget.h) ---- */
+
+/* Returns the account that has logged in, as the payer of a charge. The dialog itself charges the
+ * buffers of the connection. */
+struct memory_payer dialog_payer(const struct dialog *d);
+/* Raises the charge for the protocol's own data to `bytes`. Returns false if that is refused. */
+bool dialog_charge(struct dialog *d, size_t bytes);
+/* Lowers that charge to at most `bytes`. The end of the dialog releases the rest. */
+void dialog_lower_charge(struct dialog *d, size_t bytes);
+/* Moves that charge into the empty charge *to, for memory that outlives the dialog. */
+void dialog_hand_over_charge(struct dialog *d, struct memory_charge *to);
+/* Charges for a response of `bytes` that the caller is about to write in one piece. Returns false
+ * if that is refused. */
+bool dialog_reserve_output(struct dialog *d, size_t bytes);
 
 /* ---- waiting ---- */
 

@@ -22,4 +22,7 @@ void dialog_on_op_late(struct front_client *k, struct op_call *c);
 void dialog_on_read_frame(struct front_client *k, struct read_call *c, const Tm__ReadFrame *f);
 struct dialog *dialog_of_client(struct front_client *k);
 
+/* dialog_memory.c: handles conn_handler.on_buffers. */
+enum conn_buffer_policy dialog_charge_buffers(struct dialog *d, size_t bytes);
+
 #endif

@@ -22,6 +22,7 @@
 #include "replication/router/router.h"
 #include "storage/base/ids.h"
 #include "storage/base/loop.h"
+#include "storage/base/memory_budget.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -37,13 +38,14 @@ struct tls;
 
 /* What the loops of a process share; immutable while they run, but for what is said. */
 struct front_options {
-	const struct config *config; /* at first; front_set_config() */
-	struct auth *auth;           /* may be NULL where nobody logs in */
-	struct tls *tls;             /* STARTTLS; NULL: not offered */
-	struct metrics *metrics;     /* may be NULL */
-	struct activity *activity;   /* what is seen of accounts; NULL: nobody remembers */
-	struct meters *meters;       /* what clients do; NULL: it is not counted */
-	struct loop *const *loops;   /* all of them, by index */
+	const struct config *config;  /* at first; front_set_config() */
+	struct auth *auth;            /* may be NULL where nobody logs in */
+	struct tls *tls;              /* STARTTLS; NULL: not offered */
+	struct metrics *metrics;      /* may be NULL */
+	struct activity *activity;    /* what is seen of accounts; NULL: nobody remembers */
+	struct meters *meters;        /* what clients do; NULL: it is not counted */
+	struct memory_budget *memory; /* NULL: clients may use any amount */
+	struct loop *const *loops;    /* all of them, by index */
 	unsigned loop_count;
 	/* As of a front_client, once on each loop and before its clients; may be NULL. */
 	void (*signed_out)(void *data, account_id a, uint64_t credentials);

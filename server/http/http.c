@@ -2,9 +2,8 @@
  *
  *	head --> begin_request() --> login --> http_go_on() --> body --> run() --> http_done()
  *
- * A request that is refused goes to http_done() at once. What is left of its body is thrown away,
- * or the connection ends if that is too much. */
-#include "server/dialog/account_sessions.h"
+ * A request that is refused goes to http_done() at once. If some of its body is left, the
+ * connection ends (HT4). */
 #include "server/http/http_logins.h"
 #include "server/http/http_private.h"
 #include "storage/base/logfmt.h"
@@ -40,34 +39,6 @@ struct buf http_take_body(struct http_session *s)
 bool http_is_secure(const struct http_session *s)
 {
 	return conn_is_tls(s->dialog.conn);
-}
-
-/* The first unit is the session's own. */
-bool http_charge_memory(struct http_session *s, size_t bytes)
-{
-	return account_sessions_take_memory(s->dialog.service->accounts, s->dialog.who.account,
-					    &s->memory_units, bytes / SESSION_MEMORY_UNIT_BYTES);
-}
-
-/* Returns to the account all memory beyond `bytes`. */
-static void release_memory(struct http_session *s, size_t bytes)
-{
-	size_t units = bytes / SESSION_MEMORY_UNIT_BYTES;
-
-	if (s->memory_units <= units)
-		return;
-	account_sessions_give_memory(s->dialog.service->accounts, s->dialog.who.account,
-				     s->memory_units - (unsigned)units);
-	s->memory_units = (unsigned)units;
-}
-
-/* After an answer, only the output that the client has not read stays charged. The dialog takes no
- * further request, which could be another account's, before has_room() has released that charge. */
-static void charge_only_output(struct http_session *s)
-{
-	struct conn *c = s->dialog.conn;
-
-	release_memory(s, c != NULL && conn_is_full(c) ? conn_out_bytes(c) : 0);
 }
 
 static void free_request(struct http_session *s)
@@ -158,90 +129,75 @@ static void refuse_large(struct http_session *s)
 {
 	const char *own = s->request->route->too_large;
 
-	s->request->is_oversized = true;
 	if (own == NULL)
 		http_refuse(s, 413, "The request body is too large");
 	else
 		http_answer(s, 413, "application/problem+json", span_str(own));
 }
 
+uint64_t http_body_bytes(const struct http_session *s)
+{
+	return s->request->reading.left;
+}
+
+void http_stream_body(struct http_session *s)
+{
+	struct http_request *r = s->request;
+
+	if (r->head.expects && !r->reading.is_complete && dialog_is_heard(&s->dialog))
+		buf_puts(conn_out(s->dialog.conn), "HTTP/1.1 100 Continue\r\n\r\n");
+	s->dialog.partial = true;
+}
+
 void http_go_on(struct http_session *s)
 {
 	struct http_request *r = s->request;
 
-	if (r->reading.left > body_limit(s)) {
+	if (r->reading.left > body_limit(s))
 		refuse_large(s);
-	} else if (r->reading.is_complete) {
+	else if (r->reading.is_complete || r->route->take_body != NULL)
 		r->route->run(s);
-	} else {
-		if (r->head.expects)
-			buf_puts(conn_out(s->dialog.conn), "HTTP/1.1 100 Continue\r\n\r\n");
-		r->head.expects = false;
-		s->dialog.partial = true;
-	}
-}
-
-/* False: it was refused. */
-static bool keep_body(struct http_session *s, struct span part)
-{
-	struct http_request *r = s->request;
-	size_t bytes = r->body.bytes + part.bytes;
-
-	if (bytes > body_limit(s))
-		refuse_large(s);
-	else if (!http_charge_memory(s, bytes))
-		http_refuse(s, 503,
-			    "Other requests of this account are using too much memory; try again "
-			    "later");
-	else {
-		buf_put_span(&r->body, part);
-		return true;
-	}
-	return false;
-}
-
-static void skip_body(struct http_session *s, size_t bytes, bool is_complete)
-{
-	struct http_request *r = s->request;
-
-	r->unread += bytes;
-	if (r->unread > (r->is_oversized ? HTTP_OVERSIZED_UNREAD_MAX_BYTES : HTTP_UNREAD_MAX_BYTES))
-		dialog_close(&s->dialog);
-	else if (is_complete)
-		free_request(s);
-}
-
-static void refuse_body(struct http_session *s)
-{
-	s->must_close = true;
-	if (s->request->is_done)
-		dialog_close(&s->dialog);
 	else
-		http_refuse(s, 400, "The chunked encoding of the request body is malformed");
+		http_stream_body(s);
+}
+
+static void keep_body(struct http_session *s, struct span part)
+{
+	struct http_request *r = s->request;
+
+	if (!dialog_charge(&s->dialog, r->body_bytes)) {
+		http_refuse_for_memory(s);
+		return;
+	}
+	buf_put_span(&r->body, part);
+	if (r->reading.is_complete)
+		r->route->run(s);
 }
 
 static bool take_body(struct http_session *s, struct span in)
 {
 	struct http_request *r = s->request;
-	struct span part;
-	ssize_t used = http_body_take(&r->reading, in, &part);
+	struct span part = { "", 0 };
+	ssize_t used = r->reading.is_complete ? 0 : http_body_take(&r->reading, in, &part);
 	bool is_complete = r->reading.is_complete;
 
 	if (used < 0) {
-		refuse_body(s);
+		s->must_close = true;
+		http_refuse(s, 400, "The chunked encoding of the request body is malformed");
 		return true;
 	}
+	if (used == 0 && !is_complete)
+		return false;
 	conn_consume(s->dialog.conn, (size_t)used);
 	s->dialog.partial = !is_complete;
-	if (r->is_done) {
-		skip_body(s, (size_t)used, is_complete);
-		return used > 0;
-	}
-	if (!keep_body(s, part))
-		return true;
-	if (is_complete)
-		r->route->run(s);
-	return used > 0;
+	r->body_bytes += part.bytes;
+	if (r->body_bytes > body_limit(s))
+		refuse_large(s);
+	else if (r->route->take_body != NULL)
+		r->route->take_body(s, part, is_complete);
+	else
+		keep_body(s, part);
+	return true;
 }
 
 /* ---- taking ---- */
@@ -285,12 +241,11 @@ static bool take(struct dialog *d, struct span in)
 	return s->request == NULL ? take_head(s, in) : take_body(s, in);
 }
 
-/* A client that waits for "100 Continue" may send its body or not, which nobody can tell. */
 bool http_ends_connection(const struct http_session *s)
 {
 	const struct http_request *r = s->request;
 
-	return s->must_close || !r->head.stays || (r->head.expects && !r->reading.is_complete);
+	return s->must_close || !r->head.stays || !r->reading.is_complete; /* HT4 */
 }
 
 /* Web servers in front open a connection for each request: the account's limits count for it. */
@@ -310,11 +265,11 @@ void http_done(struct http_session *s)
 
 	r->is_done = true;
 	buf_free(&r->body);
-	charge_only_output(s);
+	dialog_lower_charge(&s->dialog, 0);
 	s->must_close = http_ends_connection(s);
-	s->dialog.partial = !r->reading.is_complete && !s->must_close;
-	if (s->dialog.partial)
-		return; /* the rest comes and is thrown away */
+	s->dialog.partial = false;
+	if (!r->reading.is_complete && dialog_is_heard(&s->dialog))
+		conn_drain_at_close(s->dialog.conn);
 	if (s->must_close)
 		close_after_answer(&s->dialog);
 	else
@@ -358,15 +313,6 @@ static void end(struct dialog *d)
 	if (dialog_is_waiting(d))
 		return;
 	free_request(s);
-	release_memory(s, 0);
-}
-
-static void has_room(struct dialog *d)
-{
-	struct http_session *s = http_session_of(d);
-
-	if (s->request == NULL || s->request->is_done)
-		release_memory(s, 0);
 }
 
 static void prove(struct dialog *d)
@@ -399,7 +345,6 @@ void http_service_begin(struct http_service *h, const struct http_site *site,
 		.bye = bye,
 		.closed = closed,
 		.end = end,
-		.has_room = has_room,
 		.prove = prove,
 	};
 	h->logins = http_logins_new();

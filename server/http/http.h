@@ -17,6 +17,9 @@
  *   HT2  A route answers once, in run() or later; until then the dialog has to wait for something.
  *   HT3  Each request shows who sends it. What was right is remembered for HTTP_LOGIN_SECONDS, here
  *        as an HMAC; the leader refuses it as soon as the account has another password.
+ *   HT4  An answer that is sent before the request's body was read ends the connection. A proxy
+ *        stops sending that body, so the bytes that follow could be another client's request.
+ *   HT5  The end of an answer releases the request's dialog_charge().
  *
  * Thread: the loop of the connection. */
 #ifndef SERVER_HTTP_HTTP_H
@@ -39,6 +42,10 @@ struct http_route {
 	/* Does the URL itself say who asks? For who can't send an Authorization field. NULL: no. */
 	bool (*knows)(struct http_session *s, struct auth_account *ret);
 	void (*run)(struct http_session *s);
+	/* If it is set, the body is streamed: run() is called before the body, and either answers
+	 * or calls http_stream_body(). This function gets each piece, and may make the dialog
+	 * wait. */
+	void (*take_body)(struct http_session *s, struct span piece, bool is_last);
 };
 
 struct http_site {
@@ -71,7 +78,6 @@ struct http_session {
 	struct dialog dialog;         /* first */
 	struct http_request *request; /* NULL: none is under way */
 	bool must_close;              /* after the answer */
-	unsigned memory_units;        /* charged to the account by http_charge_memory() */
 
 	/* What the client has shown last, and when it has to be looked at again. */
 	uint8_t shown[32];
@@ -86,9 +92,10 @@ const struct http_head *http_head_of(const struct http_session *s);
 struct span http_path_rest(const struct http_session *s);
 /* The caller's from now on. */
 struct buf http_take_body(struct http_session *s);
-/* Raises the memory that is charged to the account for this request to `bytes`, until the client
- * has read the answer. Returns false if the account's memory limit does not allow that. */
-bool http_charge_memory(struct http_session *s, size_t bytes);
+/* Starts the calls of take_body(), when the dialog stops waiting. */
+void http_stream_body(struct http_session *s);
+/* Returns the Content-Length before the body is read, or 0 if the body is chunked. */
+uint64_t http_body_bytes(const struct http_session *s);
 /* Does the client, or the server in front, speak TLS? */
 bool http_is_secure(const struct http_session *s);
 
@@ -101,6 +108,8 @@ void http_add_field(struct http_session *s, const char *fmt, ...)
 void http_answer(struct http_session *s, unsigned status, const char *type, struct span body);
 /* An error, as RFC 7807 has it. */
 void http_refuse(struct http_session *s, unsigned status, const char *detail);
+/* Answers 503 after a memory charge was refused. */
+void http_refuse_for_memory(struct http_session *s);
 
 /* Or part by part. If it breaks off before http_end(), the client sees that. */
 void http_begin(struct http_session *s, unsigned status, const char *type);

@@ -33,6 +33,7 @@ static const char *reason(unsigned status)
 		{ 501, "Unsupported" },
 		{ 503, "Service Unavailable" },
 		{ 505, "HTTP Version Not Supported" },
+		{ 507, "Insufficient Storage" },
 	};
 
 	for (size_t i = 0; i < sizeof(reasons) / sizeof(reasons[0]); i++)
@@ -110,6 +111,12 @@ void http_refuse(struct http_session *s, unsigned status, const char *detail)
 	free(text);
 	json_decref(problem);
 	g_free(valid);
+}
+
+void http_refuse_for_memory(struct http_session *s)
+{
+	http_add_field(s, "Retry-After: 5");
+	http_refuse(s, 503, MEMORY_REFUSAL);
 }
 
 /* HTTP/1.0 knows no chunks: there the end of the connection is that of the body. */

@@ -9,10 +9,6 @@ enum {
 	HTTP_FIELDS_MAX = 100,
 	HTTP_CHUNK_LINE_MAX_BYTES = 1024, /* its size, with what may stand behind it */
 	HTTP_TRAILER_MAX_BYTES = 8 * 1024,
-	/* Of a refused body, which is thrown away: who sends it reads the answer only then. */
-	HTTP_UNREAD_MAX_BYTES = 16 * 1024 * 1024,
-	/* The same for a logged-in client's body that exceeds the route's limit. */
-	HTTP_OVERSIZED_UNREAD_MAX_BYTES = 2 * MESSAGE_PRESET_BYTES,
 	HTTP_IDLE_MAX_SECONDS = 5 * 60, /* between requests */
 	HTTP_LOGIN_SECONDS = 5 * 60,    /* that a login is remembered */
 	HTTP_LOGINS_MAX = 32 * 1024,

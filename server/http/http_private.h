@@ -11,8 +11,7 @@ struct http_request {
 
 	struct http_body reading;
 	struct buf body;
-	uint64_t unread;   /* bytes of a body that nobody wants */
-	bool is_oversized; /* the body exceeds the route's limit */
+	uint64_t body_bytes; /* so far, also of a streamed body */
 
 	struct buf fields;          /* more of the answer */
 	bool has_begun, is_chunked; /* the answer */
@@ -35,8 +34,7 @@ static inline const struct http_site *http_site_of(const struct http_session *s)
 void http_go_on(struct http_session *s);
 /* Is this answer the last one? */
 bool http_ends_connection(const struct http_session *s);
-/* The answer is complete. The request is gone, unless the connection ends or some of its body is
- * still to come. */
+/* The answer is complete. The request is gone, unless the connection ends. */
 void http_done(struct http_session *s);
 
 /* ---- http_login.c ---- */

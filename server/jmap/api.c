@@ -1,7 +1,7 @@
 /* api.c: requests as they come and go by HTTP (RFC 8620 3.1). */
 #include "server/jmap/call/request.h"
 #include "server/jmap/form/json_text.h"
-#include "server/jmap/parse.h"
+#include "server/jmap/parse_job.h"
 #include "server/jmap/routes.h"
 
 #include <glib.h>
@@ -25,13 +25,41 @@ static void refuse(struct http_session *s, unsigned status, const struct jmap_pr
 	g_free(type);
 }
 
+void jmap_api_drop(struct jmap_session *s)
+{
+	json_writer_free(&s->response);
+}
+
+static bool send_more(struct dialog *d)
+{
+	struct jmap_session *s = (struct jmap_session *)d;
+	struct buf text = { 0 };
+	bool has_more = json_writer_put(s->response, &text, SESSION_OUTPUT_LOW_BYTES);
+
+	http_put(&s->http, buf_span(&text));
+	buf_free(&text);
+	if (!has_more) {
+		jmap_api_drop(s);
+		http_end(&s->http);
+	}
+	return has_more;
+}
+
+/* A large response is converted to text only as fast as the client reads it. */
 static void answer(struct jmap_session *s, json_t *response)
 {
 	struct buf text = { 0 };
 
 	(void)json_object_set_new(response, "sessionState", jmap_session_state(s));
-	json_text_put(&text, response);
-	http_answer(&s->http, 200, "application/json", buf_span(&text));
+	s->response = json_writer_new(response);
+	if (json_writer_put(s->response, &text, SESSION_OUTPUT_HIGH_BYTES)) {
+		http_begin(&s->http, 200, "application/json");
+		http_put(&s->http, buf_span(&text));
+		dialog_say_more(&s->http.dialog, send_more);
+	} else {
+		jmap_api_drop(s);
+		http_answer(&s->http, 200, "application/json", buf_span(&text));
+	}
 	buf_free(&text);
 }
 
@@ -54,36 +82,51 @@ static unsigned meant(struct http_session *s, unsigned using)
 	return using | (jmap_offer_of(jmap_session_of(s)).capabilities & JMAP_SUBMISSION);
 }
 
+static void on_parsed(struct jmap_session *s, json_t *request, unsigned using,
+		      struct jmap_problem *problem)
+{
+	if (request != NULL && (using & ~jmap_offer_of(s).capabilities) == 0) {
+		jmap_request_run(s, request, meant(&s->http, using), answer);
+		return;
+	}
+	if (request != NULL) {
+		json_decref(request);
+		problem->type = "unknownCapability";
+		buf_puts(&problem->why,
+			 "'using' lists a capability that is not enabled on this server");
+	}
+	refuse(&s->http, 400, problem);
+	dialog_go_on(&s->http.dialog);
+}
+
+void jmap_api_closed(struct jmap_session *s)
+{
+	if (parse_job_cancel(s))
+		dialog_go_on(&s->http.dialog);
+}
+
 /* Pages of other sites can send forms with a browser's passwords, but no JSON. */
 static void post(struct http_session *s)
 {
-	struct jmap_problem problem = { .type = "notJSON" };
-	unsigned using = 0, status = 415;
-	json_t *request = NULL;
-
 	if (!jmap_is_here(s))
 		return;
-	if (is_json(http_head_of(s))) {
-		struct buf text = http_take_body(s);
+	if (!is_json(http_head_of(s))) {
+		struct jmap_problem problem = { .type = "notJSON" };
 
-		status = 400;
-		request = jmap_parse(buf_span(&text), &using, &problem);
-		buf_free(&text);
-	} else {
 		buf_puts(&problem.why, "The request's Content-Type must be application/json");
+		refuse(s, 415, &problem);
+		buf_free(&problem.why);
+		return;
 	}
-	if (request != NULL && (using & ~jmap_offer_of(jmap_session_of(s)).capabilities) != 0) {
-		json_decref(request);
-		request = NULL;
-		problem.type = "unknownCapability";
-		buf_puts(&problem.why,
-			 "'using' lists a capability that is not enabled on this server");
+	struct buf text = http_take_body(s);
+
+	if (dialog_charge(&s->dialog, jmap_parse_cost_bytes(buf_span(&text)))) {
+		dialog_wait(&s->dialog);
+		parse_job_begin(jmap_session_of(s), text, on_parsed);
+	} else {
+		buf_free(&text);
+		http_refuse_for_memory(s);
 	}
-	if (request == NULL)
-		refuse(s, status, &problem);
-	else
-		jmap_request_run(jmap_session_of(s), request, meant(s, using), answer);
-	buf_free(&problem.why);
 }
 
 static void on_moved(struct dialog *d)

@@ -10,12 +10,11 @@
 static json_t *core(const struct jmap_offer *o)
 {
 	return json_pack("{s:I,s:i,s:i,s:i,s:i,s:i,s:i,s:[s]}", "maxSizeUpload",
-			 (json_int_t)o->upload_max_bytes, "maxConcurrentUpload",
-			 JMAP_REQUESTS_AT_ONCE, "maxSizeRequest", JMAP_REQUEST_MAX_BYTES,
-			 "maxConcurrentRequests", JMAP_REQUESTS_AT_ONCE, "maxCallsInRequest",
-			 JMAP_REQUEST_MAX_CALLS, "maxObjectsInGet", JMAP_GET_MAX_OBJECTS,
-			 "maxObjectsInSet", JMAP_SET_MAX_OBJECTS, "collationAlgorithms",
-			 "i;unicode-casemap");
+			 (json_int_t)o->upload_max_bytes, "maxConcurrentUpload", UPLOADS_AT_ONCE,
+			 "maxSizeRequest", JMAP_REQUEST_MAX_BYTES, "maxConcurrentRequests",
+			 JMAP_REQUESTS_AT_ONCE, "maxCallsInRequest", JMAP_REQUEST_MAX_CALLS,
+			 "maxObjectsInGet", JMAP_GET_MAX_OBJECTS, "maxObjectsInSet",
+			 JMAP_SET_MAX_OBJECTS, "collationAlgorithms", "i;unicode-casemap");
 }
 
 /* RFC 8621 1.3.1; null: any number. Attachments grow by a third in base64, and by its line ends. */

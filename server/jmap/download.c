@@ -1,35 +1,29 @@
-/* download.c: a mail, or one of its parts without its transfer encoding (RFC 8620 6.2), as it comes
- * from the leader.
+/* download.c: streams a blob to the client (RFC 8620 6.2).
  *
- *	jmap_download_get() --> the shape says where the part stands --> its bytes --> http_put()
+ *	jmap_download_get() --> blob_locate() --> blob_read() --> http_put()
  *
  * A range of an encoded part takes two reads: the first one counts its decoded bytes.
  *
  * What is sent comes from strangers: it is an attachment, and never a page (jmap.c). */
 #include "server/http/http_range.h"
 #include "server/jmap/call/account_open.h"
-#include "server/jmap/call/blob_load.h"
+#include "server/jmap/call/blob_read.h"
 #include "server/jmap/form/jmap_limits.h"
 #include "server/jmap/routes.h"
-#include "storage/base/err.h"
 #include "storage/base/mem.h"
-#include "storage/mail/transfer.h"
 
 #include <stdlib.h>
 
 struct jmap_download {
 	struct jmap_blob blob;
 	struct buf name, type, etag;
-	struct section_range range; /* of the message as it is stored */
-	struct transfer transfer;   /* how it is encoded there */
-	bool is_missing, has_all;
+	struct blob_extent extent;
 
 	bool has_range, is_counting;
 	struct http_range asked;
-	uint64_t size;         /* of the whole file, if there is a range */
-	uint64_t from, bytes;  /* what is sent of it */
-	uint64_t passed;       /* where the next bytes stand in it */
-	struct transfer fresh; /* `transfer` before the first read */
+	uint64_t size;        /* of the whole file, if there is a range */
+	uint64_t from, bytes; /* what is sent of it */
+	uint64_t passed;      /* where the next bytes stand in it */
 };
 
 void jmap_download_drop(struct jmap_session *s)
@@ -133,7 +127,7 @@ static bool take_size(struct jmap_session *s, uint64_t size)
 }
 
 /* Of the next bytes of the file, those that are wanted. */
-static void put_wanted(struct jmap_session *s, struct span next)
+static bool put_wanted(struct jmap_session *s, struct span next)
 {
 	struct jmap_download *w = s->download;
 	uint64_t at = MAX(w->from, w->passed),
@@ -144,173 +138,57 @@ static void put_wanted(struct jmap_session *s, struct span next)
 	if (!w->is_counting && at < end)
 		http_put(&s->http, span_of(next.at + (at - w->passed), end - at));
 	w->passed += next.bytes;
-}
-
-static void put_piece(struct jmap_session *s, const Tm__MailPiece *p)
-{
-	struct jmap_download *w = s->download;
-	struct buf decoded = { 0 };
-
-	transfer_feed(&w->transfer, span_of(p->bytes.data, p->bytes.len), &decoded);
-	if (p->last)
-		transfer_finish(&w->transfer, &decoded);
-	put_wanted(s, buf_span(&decoded));
-	buf_free(&decoded);
-	w->has_all = p->last;
-}
-
-static void read_bytes(struct jmap_session *s);
-
-static void end_count(struct jmap_session *s)
-{
-	struct jmap_download *w = s->download;
-
-	if (!take_size(s, w->passed))
-		return;
-	w->is_counting = w->has_all = false;
-	w->passed = 0;
-	w->transfer = w->fresh;
-	read_bytes(s);
-}
-
-/* If it breaks off, so does the answer. */
-static void finish(struct jmap_session *s)
-{
-	bool has_all = s->download->has_all;
-
-	if (s->download->is_missing && !http_has_begun(&s->http)) {
-		refuse_missing(s);
-	} else if (s->download->is_counting && has_all) {
-		end_count(s);
-	} else if (!http_has_begun(&s->http)) {
-		refuse(s, 503, "The message cannot be read right now; try again later");
-	} else {
-		jmap_download_drop(s);
-		if (has_all)
-			http_end(&s->http);
-		else
-			dialog_close(&s->http.dialog);
-	}
-}
-
-static void on_bytes(struct dialog *d, const Tm__ReadFrame *f)
-{
-	struct jmap_session *s = (struct jmap_session *)d;
-
-	for (size_t i = 0; i < f->n_mail_pieces; i++)
-		if (f->mail_pieces[i]->missing)
-			s->download->is_missing = true;
-		else
-			put_piece(s, f->mail_pieces[i]);
-	s->download->is_missing |= f->outcome == TM__OUTCOME__NO_MAILBOX; /* nothing is shared */
-	if (f->end)
-		finish(s);
-}
-
-static void read_bytes(struct jmap_session *s)
-{
-	struct dialog *d = &s->http.dialog;
-	struct arena *a = dialog_arena(d);
-	Tm__ReadMailBytes *what = account_read(s, TM__READ__WHAT_MAIL_BYTES)->mail_bytes;
-	Tm__MailRange *range = arena_alloc(a, sizeof(*range));
-
-	tm__mail_range__init(range);
-	range->guid = arena_copy_bytes(a, span_of(s->download->blob.mail.b, sizeof(guid)));
-	range->at = s->download->range.offset;
-	range->bytes = s->download->range.bytes;
-	what->ranges = arena_alloc(a, sizeof(*what->ranges));
-	what->ranges[0] = range;
-	what->n_ranges = 1;
-	dialog_send_read(d, on_bytes);
-}
-
-/* ---- where a part stands ---- */
-
-/* False: there is no such part. */
-static bool find_part(struct jmap_download *w, struct span encoded, struct arena *a)
-{
-	const struct section section = { .kind = SECTION_WHOLE,
-					 .parts = w->blob.parts,
-					 .part_count = w->blob.part_count };
-	const struct shape *shape = NULL;
-
-	if (shape_decode(encoded, a, &shape) != OK ||
-	    section_find(shape, &section, &w->range) != OK)
-		return false;
-	enum transfer_kind kind = transfer_kind_of(shape, &section);
-
-	if (w->blob.part_count == 0 || kind == TRANSFER_UNKNOWN)
-		kind = TRANSFER_AS_IT_IS;
-	transfer_init(&w->transfer, kind);
-	w->fresh = w->transfer;
-	w->is_counting = w->has_range && kind != TRANSFER_AS_IT_IS;
 	return true;
 }
 
-/* Of what is not encoded the leader sends the range alone. */
-static void read_part(struct jmap_session *s)
+static void refuse_result(struct jmap_session *s, enum blob_result result)
 {
-	struct jmap_download *w = s->download;
-
-	if (w->has_range && !w->is_counting) {
-		if (!take_size(s, w->range.bytes))
-			return;
-		w->range.offset += w->from;
-		w->range.bytes = w->bytes;
-		w->passed = w->from;
-	}
-	read_bytes(s);
-}
-
-static void on_shape(struct dialog *d, const Tm__ReadFrame *f)
-{
-	struct jmap_session *s = (struct jmap_session *)d;
-	struct jmap_download *w = s->download;
-
-	for (size_t i = 0; f->emails != NULL && i < f->emails->n_emails; i++) {
-		const ProtobufCBinaryData *shape = &f->emails->emails[i]->shape;
-
-		w->is_missing = !find_part(w, span_of(shape->data, shape->len), dialog_arena(d));
-	}
-	if (!f->end)
-		return;
-	if (f->outcome != TM__OUTCOME__DONE && f->outcome != TM__OUTCOME__NO_MAILBOX)
-		refuse(s, 503, "The message cannot be read right now; try again later");
-	else if (w->is_missing)
+	if (result == BLOB_MISSING)
 		refuse_missing(s);
 	else
-		read_part(s);
+		refuse(s, 503, "The blob cannot be read right now; try again later");
 }
 
-static void read_shape(struct jmap_session *s)
+/* If the read breaks off, so does the answer. */
+static void on_read(struct jmap_session *s, enum blob_result result)
 {
-	struct dialog *d = &s->http.dialog;
-	struct arena *a = dialog_arena(d);
-	Tm__ReadEmails *what = account_read(s, TM__READ__WHAT_EMAILS)->emails;
+	struct jmap_download *w = s->download;
 
-	s->download->is_missing = true; /* until it comes */
-	what->shapes = true;
-	what->guids = arena_alloc(a, sizeof(*what->guids));
-	what->guids[0] = arena_copy_bytes(a, span_of(s->download->blob.mail.b, sizeof(guid)));
-	what->n_guids = 1;
-	dialog_send_read(d, on_shape);
+	if (result != BLOB_DONE && http_has_begun(&s->http)) {
+		jmap_download_drop(s);
+		dialog_close(&s->http.dialog);
+	} else if (result != BLOB_DONE) {
+		refuse_result(s, result);
+	} else if (!w->is_counting) {
+		if (!http_has_begun(&s->http))
+			begin(s);
+		jmap_download_drop(s);
+		http_end(&s->http);
+	} else if (take_size(s, w->passed)) {
+		w->is_counting = false;
+		w->passed = 0;
+		blob_read(s, &w->blob, &w->extent, put_wanted, on_read);
+	}
 }
 
-static void on_upload(struct jmap_session *s, const struct buf *bytes)
+/* If the size is known, only the requested range is read. */
+static void on_located(struct jmap_session *s, enum blob_result result)
 {
-	if (bytes == NULL) {
-		if (blob_load_may_work_later(s))
-			refuse(s, 503, "The blob cannot be read right now; try again later");
-		else
-			refuse_missing(s);
+	struct jmap_download *w = s->download;
+
+	if (result != BLOB_DONE) {
+		refuse_result(s, result);
 		return;
 	}
-	if (!take_size(s, bytes->bytes))
-		return;
-	blob_load_charge_to_answer(s);
-	put_wanted(s, buf_span(bytes));
-	jmap_download_drop(s);
-	http_end(&s->http);
+	w->is_counting = w->has_range && !w->extent.has_size;
+	if (w->has_range && w->extent.has_size) {
+		if (!take_size(s, w->extent.range.bytes))
+			return;
+		w->extent.range.offset += w->from;
+		w->extent.range.bytes = w->bytes;
+		w->passed = w->from;
+	}
+	blob_read(s, &w->blob, &w->extent, put_wanted, on_read);
 }
 
 /* ---- the URL ---- */
@@ -346,19 +224,15 @@ static bool read_path(struct jmap_session *s, struct buf *account)
 
 static void on_account(struct jmap_session *s, Tm__Outcome outcome, struct jmap_shared *account)
 {
-	const struct jmap_download *w = s->download;
+	struct jmap_download *w = s->download;
 
 	s->shared = account;
 	if (outcome == TM__OUTCOME__NO_MAILBOX)
 		refuse_missing(s);
 	else if (outcome != TM__OUTCOME__DONE)
-		refuse(s, 503, "The message cannot be read right now; try again later");
-	else if (w->blob.is_upload || w->blob.is_script)
-		blob_load(s, &w->blob, on_upload);
-	else if (w->blob.part_count > 0 || w->has_range)
-		read_shape(s);
+		refuse_result(s, BLOB_UNAVAILABLE);
 	else
-		read_bytes(s);
+		blob_locate(s, &w->blob, w->has_range, &w->extent, on_located);
 	dialog_go_on(&s->http.dialog);
 }
 
@@ -369,10 +243,12 @@ void jmap_download_get(struct http_session *hs)
 	struct buf account = { 0 };
 
 	w->bytes = UINT64_MAX;
-	w->range.bytes = MESSAGE_MAX_BYTES; /* what is behind its end is left out */
 	if (!http_query(http_head_of(hs)->query, "type", &w->type))
 		buf_reset(&w->type);
-	if (read_path(s, &account)) {
+	if (!memory_admits(dialog_payer(&hs->dialog))) {
+		jmap_download_drop(s);
+		http_refuse_for_memory(hs);
+	} else if (read_path(s, &account)) {
 		dialog_wait(&hs->dialog);
 		account_open(s, account.at, on_account);
 	} else {

@@ -5,6 +5,7 @@
 #include "server/http/http_logins.h"
 #include "server/jmap/call/account_open.h"
 #include "server/jmap/call/blob_load.h"
+#include "server/jmap/call/blob_read.h"
 #include "server/jmap/call/request.h"
 #include "server/jmap/call/share_list.h"
 #include "server/jmap/form/jmap_limits.h"
@@ -48,13 +49,15 @@ static const struct http_route routes[] = {
 	  .too_large =
 		  "{\"type\":\"" JMAP_PROBLEM "limit\",\"limit\":\"maxSizeUpload\",\"status\":413,"
 		  "\"detail\":\"The upload exceeds the maximum message size\"}",
-	  .run = jmap_upload_post },
+	  .run = jmap_upload_post,
+	  .take_body = jmap_upload_take },
 	{ .path = NULL },
 };
 
 static void closed(struct http_session *s)
 {
 	account_open_closed(jmap_session_of(s));
+	jmap_api_closed(jmap_session_of(s));
 	jmap_request_closed(jmap_session_of(s));
 	jmap_events_closed(jmap_session_of(s));
 	jmap_upload_closed(jmap_session_of(s));
@@ -67,6 +70,8 @@ static void end(struct http_session *s)
 	jmap_events_drop(jmap_session_of(s));
 	jmap_upload_drop(jmap_session_of(s));
 	blob_load_drop(jmap_session_of(s));
+	blob_read_drop(jmap_session_of(s));
+	jmap_api_drop(jmap_session_of(s));
 }
 
 /* Web pages of all sites may ask, and have to bring the password themselves. What is sent is data:
@@ -90,6 +95,7 @@ struct jmap *jmap_create(const struct jmap_options *o)
 
 	http_service_begin(&j->http, &site, o->accounts, o->metrics);
 	j->sieve = o->sieve;
+	j->parsers = o->parsers;
 	if (o->relay != NULL)
 		j->sending = sending_service_new(o->relay, o->metrics);
 	j->shares = share_lists_new();

@@ -18,7 +18,12 @@ struct jmap;
 struct relay;
 struct sieve;
 
+struct workpool;
+
 struct jmap_options {
+	/* Parses large requests. Close it after the loops have ended, and before they are
+	 * destroyed. NULL: the loops parse all requests. */
+	struct workpool *parsers;
 	struct account_sessions *accounts;
 	struct sieve *sieve;     /* NULL: scripts are off */
 	struct relay *relay;     /* NULL: no mail is sent */

@@ -9,6 +9,7 @@
 #include "server/jmap/form/json_nul.h"
 
 #include <stdbool.h>
+#include <stdint.h>
 #include <string.h>
 
 static json_t *refuse(struct jmap_problem *p, const char *type, const char *why)
@@ -35,8 +36,8 @@ static const char *skip_string(const char *p, const char *end)
 	return p;
 }
 
-/* Is it more than a request can need? */
-static bool is_huge(struct span text)
+/* Returns the number of values, or SIZE_MAX if it is more than a request can need. */
+static size_t count_values(struct span text)
 {
 	const char *end = text.at + text.bytes;
 	size_t values = 0, levels = 0;
@@ -51,9 +52,17 @@ static bool is_huge(struct span text)
 		else if (*p == ',')
 			values++;
 		if (values > JMAP_REQUEST_MAX_VALUES || levels > JMAP_REQUEST_MAX_LEVELS)
-			return true;
+			return SIZE_MAX;
 	}
-	return false;
+	return values;
+}
+
+size_t jmap_parse_cost_bytes(struct span text)
+{
+	enum { VALUE_BYTES = 128 };
+	size_t values = count_values(text);
+
+	return values == SIZE_MAX ? 0 : text.bytes + values * VALUE_BYTES;
 }
 
 static json_t *load_json(struct span text, json_error_t *error)
@@ -161,7 +170,7 @@ json_t *jmap_parse(struct span text, unsigned *using, struct jmap_problem *probl
 	if (text.bytes > JMAP_REQUEST_MAX_BYTES)
 		return refuse_limit(problem, "maxSizeRequest",
 				    "The request exceeds maxSizeRequest");
-	if (is_huge(text))
+	if (count_values(text) == SIZE_MAX)
 		return refuse_limit(problem, "maxSizeRequest",
 				    "The request contains too many JSON values");
 	json_t *r = load_json(text, &error);

@@ -18,5 +18,7 @@ struct jmap_problem {
  * it uses are here, and `using` are their bits. NULL: `problem` says why, and its text is the
  * caller's. */
 json_t *jmap_parse(struct span text, unsigned *using, struct jmap_problem *problem);
+/* Estimates the memory that jmap_parse() will allocate for this text. */
+size_t jmap_parse_cost_bytes(struct span text);
 
 #endif

@@ -10,6 +10,10 @@
 #define JMAP_PROBLEM "urn:ietf:params:jmap:error:"
 
 void jmap_api_post(struct http_session *s);
+/* Stops waiting to parse a request, because the connection is gone. */
+void jmap_api_closed(struct jmap_session *s);
+/* Frees a response that is still being sent, if there is one. */
+void jmap_api_drop(struct jmap_session *s);
 
 /* ---- session.c ---- */
 

@@ -16,6 +16,8 @@ struct lmtp_copy {
 	int fd;
 	bool on_disk, lost;
 	uint64_t bytes;
+	struct memory_payer payer;
+	struct memory_charge charge;
 };
 
 struct lmtp_copy *lmtp_copy_new(const char *dir)
@@ -25,6 +27,11 @@ struct lmtp_copy *lmtp_copy_new(const char *dir)
 	c->dir = dir;
 	c->fd = -1;
 	return c;
+}
+
+void lmtp_copy_set_payer(struct lmtp_copy *c, struct memory_payer payer)
+{
+	c->payer = payer;
 }
 
 static void give_up(struct lmtp_copy *c)
@@ -61,6 +68,7 @@ static bool move_to_disk(struct lmtp_copy *c)
 	(void)close(c->fd);
 	c->fd = fd;
 	c->on_disk = true;
+	memory_charge_lower(&c->charge, 0);
 	return true;
 }
 
@@ -74,9 +82,11 @@ static void make_file(struct lmtp_copy *c)
 
 static void put_to_file(struct lmtp_copy *c, struct span bytes)
 {
-	bool large = c->bytes + bytes.bytes > SIEVE_MEMORY_MAX_BYTES;
+	uint64_t size = c->bytes + bytes.bytes;
+	bool must_move = !c->on_disk && (size > SIEVE_MEMORY_MAX_BYTES ||
+					 !memory_charge_raise(&c->charge, c->payer, size));
 
-	if ((large && !c->on_disk && !move_to_disk(c)) || !write_all(c->fd, bytes))
+	if ((must_move && !move_to_disk(c)) || !write_all(c->fd, bytes))
 		give_up(c);
 }
 
@@ -112,6 +122,7 @@ void lmtp_copy_free(struct lmtp_copy **c)
 	if ((*c)->fd >= 0)
 		(void)close((*c)->fd);
 	buf_free(&(*c)->text);
+	memory_charge_lower(&(*c)->charge, 0);
 	g_free(*c);
 	*c = NULL;
 }

@@ -37,6 +37,7 @@ struct lmtp_recipient {
 	char *folder; /* NULL: INBOX */
 	unsigned names;
 	struct lmtp_script own;
+	struct memory_charge script_charge;
 	char *reason; /* of the scripts, to reject it; NULL: they don't */
 	struct lmtp_report report;
 
@@ -56,7 +57,8 @@ struct lmtp_recipient {
 struct part {
 	struct lmtp_delivery *delivery;
 	partition_id id;
-	struct upload *upload; /* NULL: given up */
+	char shared_payer[sizeof("(partition 65535)")]; /* see payer_of() */
+	struct upload *upload;                          /* NULL: given up */
 	bool blocked;
 	uint64_t blocked_since_ms;
 	struct arena arena;
@@ -123,9 +125,11 @@ void lmtp_recipient_set_names(struct lmtp_recipient *r, unsigned names)
 	r->names = names;
 }
 
-void lmtp_recipient_set_scripts(struct lmtp_recipient *r, const struct scripts_result *read)
+void lmtp_recipient_set_scripts(struct lmtp_recipient *r, const struct scripts_result *read,
+				struct memory_charge charge)
 {
 	assert(r->own.text == NULL && r->own.away == NULL);
+	r->script_charge = charge;
 	if (read->text.at != NULL)
 		r->own = (struct lmtp_script){ .name = must_strdup(read->name),
 					       .text = must_strdup(read->text),
@@ -143,6 +147,7 @@ void lmtp_recipient_free(struct lmtp_recipient *r)
 	free(r->own.name);
 	free(r->own.text);
 	free(r->own.away);
+	memory_charge_lower(&r->script_charge, 0);
 	free(r->reason);
 	lmtp_report_free(&r->report);
 	r->magic = 0;
@@ -460,6 +465,16 @@ static void on_stall(struct loop_alarm *a)
 		tell_ready(d);
 }
 
+/* A message for several recipients is charged to none of them, so that one account at its limit
+ * does not defer the message for the others. */
+static struct memory_payer payer_of(const struct part *p)
+{
+	const struct lmtp_delivery *d = p->delivery;
+
+	return (struct memory_payer){ front_options(d->front)->memory,
+				      d->count == 1 ? d->recipients[0]->account : p->shared_payer };
+}
+
 static struct part *part_of(struct lmtp_delivery *d, const struct lmtp_recipient *r)
 {
 	partition_id id = router_partition(front_router(d->front), r->account);
@@ -470,7 +485,10 @@ static struct part *part_of(struct lmtp_delivery *d, const struct lmtp_recipient
 	struct part *p = &d->parts[d->part_count++];
 	*p = (struct part){ .delivery = d, .id = id };
 	arena_init(&p->arena);
-	const struct upload_owner owner = { p, on_ready, on_stored, NULL, false };
+	(void)g_snprintf(p->shared_payer, sizeof(p->shared_payer), "(partition %u)", id.v);
+	const struct upload_owner owner = {
+		.data = p, .ready = on_ready, .stored = on_stored, .payer = payer_of(p)
+	};
 	p->upload = upload_begin(front_router(d->front), r->account, 0, false, &owner);
 	return p;
 }
@@ -515,6 +533,8 @@ struct lmtp_delivery *lmtp_delivery_begin(const struct lmtp_delivery_options *o)
 		if (d->recipients[i]->state != RECIPIENT_KNOWN)
 			d->recipients[i]->part = part_of(d, d->recipients[i]);
 	}
+	if (d->filtering != NULL && d->part_count > 0)
+		lmtp_copy_set_payer(d->filtering->copy, payer_of(&d->parts[0]));
 	(void)put_to_parts(d, o->head); /* it fits any window */
 	return d;
 }

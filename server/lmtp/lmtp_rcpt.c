@@ -190,6 +190,9 @@ static void on_newcomer(void *data, enum newcomer how, const char *account)
 static void on_script(void *data, const struct scripts_result *r)
 {
 	struct lmtp_session *s = lmtp_session_of(data);
+	const struct memory_payer payer = { dialog_payer(&s->dialog).budget,
+					    s->lookup.names[s->lookup.at].at };
+	struct memory_charge charge = { 0 };
 
 	s->scripts = NULL;
 	s->script_bytes += r->text.bytes + r->away.bytes;
@@ -199,9 +202,13 @@ static void on_script(void *data, const struct scripts_result *r)
 		refuse(s, "452 4.5.3", "too many recipients", NULL,
 		       "too many recipients with scripts");
 		dialog_go_on(&s->dialog);
+	} else if (!memory_charge_raise(&charge, payer, r->text.bytes + r->away.bytes)) {
+		refuse(s, "452 4.3.1", "insufficient memory, try again later", "recipient-deferred",
+		       "the memory limit is reached");
+		dialog_go_on(&s->dialog);
 	} else {
 		add_recipient(s, false);
-		lmtp_recipient_set_scripts(s->recipients[s->recipient_count - 1], r);
+		lmtp_recipient_set_scripts(s->recipients[s->recipient_count - 1], r, charge);
 		looked_up(s, "250 2.1.5 ok");
 	}
 }

@@ -238,7 +238,11 @@ static void send_text(void *data)
 
 static void begin_message(struct store *s)
 {
-	const struct upload_owner owner = { s, send_text, on_stored, NULL, false };
+	const struct upload_owner owner = { .data = s,
+					    .ready = send_text,
+					    .stored = on_stored,
+					    .payer = { front_options(s->o.front)->memory,
+						       s->o.account } };
 
 	if (file_to_send(s) < 0) {
 		s->message = *s->o.message;

@@ -46,6 +46,7 @@
 #include "storage/base/mem.h"
 #include "storage/base/metrics.h"
 #include "storage/base/thread.h"
+#include "storage/base/workpool.h"
 #include "storage/datadir/identity.h"
 
 #include <assert.h>
@@ -317,6 +318,7 @@ static int open_fronts(struct server *s)
 		.loop_count = s->loop_count,
 		.activity = s->activity,
 		.meters = s->meters,
+		.memory = s->memory,
 		.signed_out = on_signed_out,
 		.data = s,
 	};
@@ -364,13 +366,17 @@ static void open_services(struct server *s)
 			.accounts = s->imap->dialog.accounts,
 			.metrics = s->metrics,
 		});
-	if (s->config.jmap.count + s->config.jmap_tls.count > 0)
-		s->jmap = jmap_create(&(struct jmap_options){
-			.accounts = s->imap->dialog.accounts,
-			.sieve = s->sieve,
-			.relay = s->relay,
-			.metrics = s->metrics,
-		});
+	if (s->config.jmap.count + s->config.jmap_tls.count == 0)
+		return;
+	if (workpool_open("json", 2, CONNECTIONS_MAX, &s->jmap_parsers) != OK)
+		log_warn("cannot start the threads that parse large JMAP requests");
+	s->jmap = jmap_create(&(struct jmap_options){
+		.parsers = s->jmap_parsers,
+		.accounts = s->imap->dialog.accounts,
+		.sieve = s->sieve,
+		.relay = s->relay,
+		.metrics = s->metrics,
+	});
 }
 
 /* ---- ports ---- */
@@ -509,6 +515,7 @@ static int open_all(struct server *s)
 	server_set_limits(&s->config, s->net, s->imap);
 	server_set_quotas(&s->config, s->node, s->lmtp);
 	server_set_pace(&s->config, s->meters);
+	server_set_memory(&s->config, s->memory);
 	server_set_sharing(&s->config, s->node, &s->sharing);
 	return open_ports(s);
 }
@@ -523,6 +530,7 @@ int server_open(struct config *config, const struct server_options *o, struct se
 	s->metrics = metrics_create();
 	s->activity = activity_new();
 	s->meters = meters_new(s->metrics);
+	s->memory = memory_budget_new(s->metrics);
 	s->loop_count = count_loops(s);
 	int rc = open_all(s);
 	if (rc != OK) {
@@ -697,6 +705,7 @@ void server_reload(struct server *s, const char *file)
 		server_set_limits(&next, s->net, s->imap);
 		server_set_quotas(&next, s->node, s->lmtp);
 		server_set_pace(&next, s->meters);
+		server_set_memory(&next, s->memory);
 		server_look_at_accounts(s->node, s->auth);
 		reload_keys(s, &next);
 		reload_scripts(s, &next);
@@ -730,6 +739,7 @@ void server_close(struct server **ss)
 	sieve_close(&s->sieve);
 	relay_close(&s->relay);
 	auth_stop(s->auth);
+	workpool_close(&s->jmap_parsers);
 	node_close(&s->node);
 	for (size_t i = 0; i < sizeof(s->sweeps) / sizeof(s->sweeps[0]); i++)
 		sweep_free(&s->sweeps[i]);
@@ -750,6 +760,7 @@ void server_close(struct server **ss)
 	tls_free(&s->tls);
 	activity_free(&s->activity);
 	meters_free(&s->meters);
+	memory_budget_free(&s->memory);
 	metrics_free(&s->metrics);
 	cluster_metrics_free(&s->cluster_metrics);
 	reach_free(&s->reach);

@@ -8,11 +8,13 @@
 #include "server/dialog/meters.h"
 #include "server/imap/session/session.h"
 #include "server/lmtp/lmtp.h"
+#include "server/main/process_memory.h"
 #include "server/net/net.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/mem.h"
+#include "storage/base/memory_budget.h"
 #include "storage/change/logins.h"
 #include "storage/change/sharing.h"
 
@@ -57,6 +59,23 @@ void server_set_limits(const struct config *c, struct net *net, const struct ima
 			   c->auth.administrators.count);
 }
 
+void server_set_memory(const struct config *c, struct memory_budget *b)
+{
+	enum { AUTOMATIC_PARTS = 4, AUTOMATIC_MIN_BYTES = ACCOUNT_MEMORY_MAX_BYTES / 2 * 5 };
+	enum { REQUEST_BYTES = 1024 * 1024 };
+	uint64_t bytes = c->memory.clients_bytes;
+
+	if (bytes == 0) {
+		bytes = process_memory_max_bytes() / AUTOMATIC_PARTS;
+		bytes = MAX(bytes, AUTOMATIC_MIN_BYTES);
+	}
+	/* JMAP holds a whole message in memory to parse or to send it. The rest is for the
+	 * request. */
+	uint64_t message_bytes = c->limits.message_bytes + REQUEST_BYTES;
+
+	memory_budget_set_limits(b, bytes, MAX(message_bytes, ACCOUNT_MEMORY_MAX_BYTES));
+}
+
 void server_set_quotas(const struct config *c, struct node *n, struct lmtp *l)
 {
 	const uint64_t said[QUOTA_RESOURCES] = { [QUOTA_BYTES] = c->quota.bytes,
@@ -67,6 +86,11 @@ void server_set_quotas(const struct config *c, struct node *n, struct lmtp *l)
 	for (int i = 0; i < QUOTA_RESOURCES; i++)
 		q.limit[i] = said[i] == 0 ? QUOTA_NONE : said[i];
 	quota_presets_set(&n->quotas, &q);
+	uint64_t upload_bytes = c->limits.message_bytes + MESSAGE_CHUNK_BYTES - 1;
+
+	upload_bytes -= upload_bytes % MESSAGE_CHUNK_BYTES; /* uploads count in whole chunks */
+	atomic_store(&n->upload_quota_bytes,
+		     MAX(c->quota.upload_bytes, UPLOADS_AT_ONCE * upload_bytes));
 	lmtp_set_over_quota(l, c->delivery.over_quota == CONFIG_OVER_QUOTA_DEFER);
 }
 

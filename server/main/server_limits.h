@@ -8,6 +8,7 @@
 struct auth;
 struct imap_service;
 struct lmtp;
+struct memory_budget;
 struct meters;
 struct net;
 struct node;
@@ -16,6 +17,7 @@ struct sharing_rules;
 /* At the start, and at each reload. */
 void server_set_limits(const struct config *c, struct net *net, const struct imap_service *imap);
 void server_set_quotas(const struct config *c, struct node *n, struct lmtp *l);
+void server_set_memory(const struct config *c, struct memory_budget *b);
 void server_set_pace(const struct config *c, struct meters *m);
 /* `c` and `rules`, which is filled, outlive the node. */
 void server_set_sharing(const struct config *c, struct node *n, struct sharing_rules *rules);

@@ -35,6 +35,8 @@ struct server {
 	struct reach *reach;
 	struct activity *activity;
 	struct meters *meters;
+	struct memory_budget *memory;
+	struct workpool *jmap_parsers;
 	struct node *node;
 	struct loop **loops;
 	unsigned loop_count;

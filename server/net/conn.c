@@ -45,6 +45,7 @@ const char *conn_end_name(enum conn_end why)
 	case CONN_END_COMPRESS: return "compress";
 	case CONN_END_ERROR: return "error";
 	case CONN_END_STOPPING: return "stopping";
+	case CONN_END_MEMORY: return "memory";
 	}
 	return "unknown";
 }
@@ -140,6 +141,22 @@ void conn_set_watchdog(struct conn *c, uint64_t after_ms)
 }
 
 /* ---- clients that do too much ---- */
+
+void conn_report_buffers(struct conn *c)
+{
+	if (!c->opened || c->arrived || c->handler->on_buffers == NULL ||
+	    (c->state != CONN_OPEN && c->state != CONN_CLOSING))
+		return;
+	enum conn_buffer_policy policy =
+		c->handler->on_buffers(c, c->input_held.bytes + c->out.bytes + c->wire_out.bytes);
+	bool was_hurried = c->hurried;
+
+	c->hurried = policy == CONN_BUFFERS_HURRY;
+	if (policy == CONN_BUFFERS_DROP)
+		conn_abort(c, CONN_END_MEMORY);
+	else if (c->hurried != was_hurried && c->blocked && !conn_in_handshake(c))
+		conn_set_watchdog(c, conn_stall_ms(c));
+}
 
 bool conn_is_paced(const struct conn *c)
 {
@@ -602,6 +619,11 @@ void conn_close(struct conn *c)
 	conn_flush_later(c);
 }
 
+void conn_drain_at_close(struct conn *c)
+{
+	c->drains = true;
+}
+
 /* All is sent. Closing with unread input would send an RST, which can eat what the peer has not
  * read yet; so we say that we are done and wait a little for the peer to close. */
 void conn_finish(struct conn *c)
@@ -614,7 +636,8 @@ void conn_finish(struct conn *c)
 		conn_abort(c, CONN_END_CLOSED);
 		return;
 	}
-	conn_set_watchdog(c, CONN_LINGER_SECONDS * UINT64_C(1000));
+	conn_set_watchdog(c,
+			  (c->drains ? CONN_DRAIN_SECONDS : CONN_LINGER_SECONDS) * UINT64_C(1000));
 	conn_watch(c);
 }
 

@@ -14,9 +14,9 @@
  * SESSION_OUTPUT_HIGH_BYTES (conn_is_full()) producers pause until on_drained(), which comes once
  * less than SESSION_OUTPUT_LOW_BYTES are left, and the connection reads no more input itself.
  *
- * End: after conn_close() and conn_abort() no handler but on_closed() is called. on_closed() is the
- * last call, exactly once per opened connection, never from inside another conn_ function. An idle
- * connection holds no buffers. */
+ * End: after conn_close() and conn_abort() only on_buffers() and on_closed() are called.
+ * on_closed() is the last call, exactly once per opened connection, never from inside another conn_
+ * function. An idle connection holds no buffers. */
 #ifndef SERVER_NET_CONN_H
 #define SERVER_NET_CONN_H
 
@@ -41,9 +41,17 @@ enum conn_end {
 	CONN_END_COMPRESS, /* the peer's deflate stream is broken */
 	CONN_END_ERROR,    /* the socket failed otherwise */
 	CONN_END_STOPPING, /* the loop ends */
+	CONN_END_MEMORY,   /* CONN_BUFFERS_DROP */
 };
 /* "closed", "peer", ... for logs. */
 const char *conn_end_name(enum conn_end why);
+
+/* What a connection does about the memory that its buffers hold. */
+enum conn_buffer_policy {
+	CONN_BUFFERS_KEEP,
+	CONN_BUFFERS_HURRY, /* the peer may stall only for SESSION_WRITE_STALL_SHORT_SECONDS */
+	CONN_BUFFERS_DROP,  /* the connection is aborted */
+};
 
 /* NULL where nothing needs to be done. */
 struct conn_handler {
@@ -57,6 +65,9 @@ struct conn_handler {
 	/* The handshake of conn_start_tls() is done. */
 	void (*on_tls)(struct conn *c);
 	void (*on_drained)(struct conn *c);
+	/* After reading or sending, the buffers hold `bytes` of input and output. Also called while
+	 * the connection is closing. It must not call a conn_ function. */
+	enum conn_buffer_policy (*on_buffers)(struct conn *c, size_t bytes);
 	/* The time of conn_set_deadline() is over. The deadline is cleared. */
 	void (*on_deadline)(struct conn *c);
 	/* On the new loop, the first call there. on_input() follows if there is input. */
@@ -106,6 +117,9 @@ bool conn_is_full(struct conn *c);
 
 /* Send what is there, then close in peace. Input is read no more. */
 void conn_close(struct conn *c);
+/* Makes conn_close() discard the peer's input for up to CONN_DRAIN_SECONDS, so that a peer that is
+ * still sending can read the last response (RFC 9112, section 9.6). */
+void conn_drain_at_close(struct conn *c);
 /* Close at once; unsent output is lost. `why` is what on_closed() is told. */
 void conn_abort(struct conn *c, enum conn_end why);
 bool conn_is_closing(const struct conn *c);

@@ -280,6 +280,7 @@ void conn_pump(struct conn *c)
 	conn_deliver(c);
 	conn_keep_input(c);
 	conn_tell_ended(c);
+	conn_report_buffers(c);
 	conn_watch(c);
 	nl->in_hand = NULL;
 }
@@ -310,7 +311,7 @@ static void conn_linger(struct conn *c, ssize_t n)
 {
 	if (n > 0)
 		c->lingered_bytes += (size_t)n;
-	if (n == 0 || c->lingered_bytes > CONN_LINGER_MAX_BYTES)
+	if (n == 0 || (!c->drains && c->lingered_bytes > CONN_LINGER_MAX_BYTES))
 		conn_abort(c, CONN_END_CLOSED);
 }
 

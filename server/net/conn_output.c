@@ -91,7 +91,11 @@ uint64_t conn_stall_ms(const struct conn *c)
 {
 	uint64_t ms = atomic_load_explicit(&c->nl->net->stall_ms, memory_order_relaxed);
 
-	return c->state == CONN_CLOSING ? ms / 10 + 1 : ms;
+	if (c->state == CONN_CLOSING)
+		ms = ms / 10 + 1;
+	if (c->hurried && ms > SESSION_WRITE_STALL_SHORT_SECONDS * UINT64_C(1000))
+		ms = SESSION_WRITE_STALL_SHORT_SECONDS * UINT64_C(1000);
+	return ms;
 }
 
 /* Give back what is empty; watch for a peer that does not read. */
@@ -165,6 +169,7 @@ static bool conn_say_goodbye(struct conn *c)
 
 static void conn_after_send(struct conn *c)
 {
+	conn_report_buffers(c);
 	if (c->state == CONN_CLOSING && conn_say_goodbye(c)) {
 		conn_finish(c);
 		return;

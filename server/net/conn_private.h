@@ -87,10 +87,12 @@ struct conn {
 	struct buf input_held;    /* where input is kept */
 	size_t input_max;
 	size_t lingered_bytes;
+	bool drains; /* conn_drain_at_close() */
 
 	/* Output. */
 	bool full;    /* above the high mark, on_drained() is owed */
 	bool blocked; /* the kernel takes no more; UV_WRITABLE is armed */
+	bool hurried; /* CONN_BUFFERS_HURRY */
 	struct buf out;
 	size_t out_sent; /* of `out` */
 	struct buf wire_out;
@@ -117,6 +119,8 @@ static inline bool conn_in_handshake(const struct conn *c)
 void conn_watch(struct conn *c);
 void conn_watch_exactly(struct conn *c);
 void conn_set_watchdog(struct conn *c, uint64_t after_ms);
+/* Calls on_buffers() and follows its policy. The connection may be dead afterwards. */
+void conn_report_buffers(struct conn *c);
 /* So many bytes more came or went. */
 void conn_count_bytes(struct conn *c, size_t n);
 /* Does the meter hold its output back in this state? */

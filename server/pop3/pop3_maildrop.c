@@ -28,6 +28,13 @@ static void on_opening(struct dialog *d, const Tm__ReadFrame *f)
 {
 	struct pop3_session *s = pop3_session_of(d);
 
+	/* The list doubles when it grows. */
+	if (!dialog_charge(d, 2 * (s->drop.count + f->n_pieces) * sizeof(*s->drop.at) +
+				      s->drop.arena.used_bytes)) {
+		pop3_err(s, "SYS/TEMP", MEMORY_REFUSAL);
+		dialog_close(d);
+		return;
+	}
 	if (f->changes != NULL) {
 		s->drop.uidvalidity = f->changes->uidvalidity;
 		maildrop_set_former(&s->drop, f->changes->former, f->changes->n_former);

@@ -97,6 +97,10 @@ void pop3_retr(struct pop3_session *s, const struct pop3_command *c)
 
 	if (m == NULL)
 		return;
+	if (!memory_admits(dialog_payer(&s->dialog))) {
+		pop3_err(s, "SYS/TEMP", MEMORY_REFUSAL);
+		return;
+	}
 	s->sent_uid = m->uid;
 	uidset_add(&one, m->uid);
 	pop3_begin_read(s, &one, &items)->mailbox = s->inbox.v;

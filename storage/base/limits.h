@@ -18,9 +18,10 @@ enum {
 	SESSION_BAD_COMMANDS_MAX = 20,          /* in a row, in each protocol; then BYE */
 	SESSION_OUTPUT_HIGH_BYTES = 256 * 1024, /* above: producers pause, commands are not run */
 	SESSION_OUTPUT_LOW_BYTES = 64 * 1024,
-	SESSION_LOGIN_MAX_SECONDS = 180,         /* from the greeting to the login */
-	SESSION_IDLE_MAX_SECONDS = 31 * 60,      /* after login (RFC 3501 5.4: at least 30 min) */
-	SESSION_WRITE_STALL_MAX_SECONDS = 300,   /* a client that reads nothing */
+	SESSION_LOGIN_MAX_SECONDS = 180,        /* from the greeting to the login */
+	SESSION_IDLE_MAX_SECONDS = 31 * 60,     /* after login (RFC 3501 5.4: at least 30 min) */
+	SESSION_WRITE_STALL_MAX_SECONDS = 300,  /* a client that reads nothing */
+	SESSION_WRITE_STALL_SHORT_SECONDS = 10, /* ... while its account is over its memory limit */
 	SESSION_LITERAL_STALL_MAX_SECONDS = 300, /* a client that stops in the middle of one */
 	SESSION_OP_DEADLINE_SECONDS = 30,
 	SESSION_PROOF_MILLISECONDS = 1000, /* in a long command, to a client that may have gone */
@@ -35,6 +36,7 @@ enum {
 	CONN_PUMP_MAX_BYTES = 256 * 1024,   /* inflated per connection and turn */
 	CONN_LINGER_SECONDS = 2,            /* reads on after our close, so no RST eats it */
 	CONN_LINGER_MAX_BYTES = 1024 * 1024,
+	CONN_DRAIN_SECONDS = 30, /* the same for conn_drain_at_close(), with any number of bytes */
 	CONN_DEFLATE_IDLE_SECONDS = 10, /* then an idle compressor is thrown away */
 	TLS_HANDSHAKE_MAX_SECONDS = 30,
 	PROXY_HEADER_MAX_BYTES = 16 * 1024, /* a client certificate may stand in it */
@@ -149,6 +151,8 @@ enum {
 	MESSAGE_INLINE_MAX_BYTES = 64 * 1024,    /* larger bodies go ahead in chunks */
 	MESSAGE_CHUNK_BYTES = 128 * 1024,
 	UPLOAD_WINDOW_CHUNKS = 8,
+	UPLOADS_AT_ONCE =
+		4, /* JMAP uploads of the maximum size that the upload quota always holds */
 	UPLOAD_WIDE_WINDOW_CHUNKS = 32, /* on a node that is alone and has little else to do */
 	SHAPE_INLINE_MAX_BYTES = 4 * 1024,
 	SHAPE_MAX_BYTES = 256 * 1024,
@@ -178,11 +182,8 @@ enum {
 	OWN_PAGE_MESSAGES = 256, /* UIDs of a row of what one reader has for himself: stored so */
 	OP_MESSAGES_MAX = 10000,
 	COPY_MESSAGES_MAX = 100 * 1000,
-	/* What unfinished commands of one account may take on a node, beyond one unit for each
-	 * session: of what is not durable yet, or for messages that were named. */
-	SESSION_MEMORY_UNIT_BYTES = 1024 * 1024,
-	SESSION_MEMORY_UNIT_MESSAGES = 512, /* with 2 KiB each */
-	ACCOUNT_MEMORY_MAX_UNITS = 64,
+	/* For the unfinished commands and unread responses of one account (memory_budget.h). */
+	ACCOUNT_MEMORY_MAX_BYTES = 64 * 1024 * 1024,
 	APPEND_MESSAGES_MAX = 10 * 1000,  /* SAVELIMIT (RFC 9738), which is about both */
 	CATENATE_PIECES_MAX = 1000,       /* of one message */
 	CARRY_WINDOW_BYTES = 1024 * 1024, /* of a copy to another account: bodies on their way */

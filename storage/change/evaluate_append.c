@@ -488,9 +488,9 @@ static bool count_chunk(struct evaluation *e, const Tm__PutChunk *op)
 	return true;
 }
 
-/* Counts the chunk toward the upload quota, and deletes the oldest uploads beyond that quota. Chunks
- * are evaluated while earlier ones are in flight, so the tables change before the commit. If the
- * entry is lost, the janitor deletes these uploads when they expire. */
+/* Counts the chunk toward the upload quota, and deletes the oldest uploads beyond that quota.
+ * Chunks are evaluated while earlier ones are in flight, so the tables change before the commit. If
+ * the entry is lost, the janitor deletes these uploads when they expire. */
 static void enforce_upload_quota(struct evaluation *e, const Tm__PutChunk *op)
 {
 	enum { DELETED_MAX = 16 }; /* each frees at least as much as the chunk adds */

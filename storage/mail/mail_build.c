@@ -153,7 +153,8 @@ struct mail_part *mail_part_new(const char *type)
 	return (struct mail_part *)o;
 }
 
-/* GMime would copy the content, and could only write all of it at once. So it gets only the headers. */
+/* GMime would copy the content, and could only write all of it at once. So it gets only the
+ * headers. */
 struct content {
 	struct span bytes;
 	GMimeContentEncoding encoding;
@@ -334,7 +335,8 @@ void mail_writer_free(struct mail_writer **w)
 	*w = NULL;
 }
 
-/* Appends the text with CRLF for each bare LF. *last is the byte before the text, and is updated. */
+/* Appends the text with CRLF for each bare LF. *last is the byte before the text, and is
+ * updated. */
 static void put_with_crlf(struct buf *out, struct span text, char *last)
 {
 	while (text.bytes > 0) {

@@ -40,7 +40,8 @@ struct mail_part; /* opaque */
 
 /* "multipart/mixed", "text/plain", "image/png". NULL: it is no type. */
 struct mail_part *mail_part_new(const char *type);
-/* In UTF-8, or any bytes. They must stay valid until the part is written. Neither of a multipart. */
+/* In UTF-8, or any bytes. They must stay valid until the part is written. Neither of a
+ * multipart. */
 void mail_part_set_text(struct mail_part *p, struct span utf8);
 void mail_part_set_bytes(struct mail_part *p, struct span bytes);
 /* "inline", "attachment"; the name people see, in UTF-8; each may be NULL. */

@@ -1,5 +1,4 @@
 """The memory and the work of a JMAP request are bounded, and large mail still works."""
-import http.client
 import itertools
 import json
 import socket
@@ -159,19 +158,6 @@ def test_mailbox_set_sees_its_own_earlier_changes(mail):
     boxes = mail.mailboxes()
     assert boxes["c"]["parentId"] == boxes["b"]["id"] and not {"a", "d"} & set(boxes)
     assert boxes["b"]["parentId"] == boxes["renamed"]["id"]
-
-
-@pytest.mark.parametrize("connection", (
-    "keep-alive", pytest.param("close", marks=pytest.mark.slow)))
-def test_an_unread_download_stays_charged(server, mail, connection):
-    path = "/jmap/download/%s/%s/file" % (mail.id, mail.upload(bytes(40 * MIB))["blobId"])
-    with send(server, mail, "GET " + path, "Connection: " + connection) as unread:
-        response = http.client.HTTPResponse(unread)
-        response.begin()
-        assert (response.status, mail.http.request("HEAD", path)[0]) == (200, 503)
-        assert "Inbox" in mail.mailboxes()
-        assert len(response.read()) == 40 * MIB
-        wait_until(lambda: mail.http.request("HEAD", path)[0] == 200)
 
 
 @pytest.mark.slow

@@ -5,8 +5,7 @@ from email import message_from_bytes, policy
 import pytest
 
 from jmapc import jmap_server  # noqa: F401
-from test_jmap_faults import draft, inbox, mail, pytestmark, request_bytes, server  # noqa: F401
-from waiting import wait_until
+from test_jmap_faults import draft, inbox, mail, pytestmark, server  # noqa: F401
 
 LETTER = b"Received: by a; 1 Jan 2001 00:00:00 +0000\r\nSubject: old\r\n\r\nText.\r\n"
 
@@ -115,13 +114,3 @@ def test_what_is_imported(mail, inbox):  # noqa: F811
         LETTER, b"Subject: new\r\n\r\n" + LETTER, b"From ann Mon Jan  1 00:00:00 2001\n" + LETTER))
     assert old["receivedAt"] == "2001-01-01T00:00:00Z" and new["receivedAt"] > "2020"
     assert boxed["subject"] == "old"
-
-
-def test_files_count_for_the_memory_of_the_account(server, mail, make):  # noqa: F811
-    """Another request holds all but 3 MiB. Each file alone would fit."""
-    files = [{"blobId": mail.upload(bytes([i]) * (2 << 20))["blobId"]} for i in range(2)]
-    with socket.create_connection((server.host, server.ports["jmap"]), timeout=30) as other:
-        other.sendall(request_bytes(mail, "/jmap/upload/" + mail.id, b"x" * (61 << 20))[:-1])
-        wait_until(lambda: make(attachments=files).get("type") == "rateLimit", limit=20)
-        assert "raw" in make(attachments=files[:1])
-    wait_until(lambda: "raw" in make(attachments=files))

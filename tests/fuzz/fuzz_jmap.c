@@ -13,9 +13,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes);
 static size_t check_text(const json_t *responses)
 {
 	char *theirs = json_dumps(responses, JSON_COMPACT);
+	struct json_writer *w = json_writer_new((json_t *)(uintptr_t)responses);
 	struct buf ours = { 0 };
 
-	json_text_put(&ours, responses);
+	while (json_writer_put(w, &ours, ours.bytes + 1)) /* in the smallest pieces */
+		;
+	json_writer_free(&w);
 	size_t bytes = ours.bytes;
 
 	if (!span_eq(buf_span(&ours), span_str(theirs)))

@@ -281,6 +281,11 @@ void conn_set_meter(struct conn *c, struct meter *m)
 	(void)m;
 }
 
+void conn_drain_at_close(struct conn *c)
+{
+	(void)c;
+}
+
 void conn_pace_to_the_end(struct conn *c)
 {
 	(void)c;

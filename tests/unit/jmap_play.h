@@ -47,6 +47,21 @@ static const char *jmap_body(const char *status)
 	return end + 4;
 }
 
+/* Parses the body of the answer, which has the status 200 and may be chunked. */
+static json_t *jmap_answer_json(void)
+{
+	const char *body = jmap_body("200");
+	GString *text = g_string_new(body[0] == '{' ? body : "");
+	char *data;
+
+	for (size_t n; body[0] != '{' && (n = strtoul(body, &data, 16)) > 0; body = data + n + 4)
+		g_string_append_len(text, data + 2, (gssize)n);
+	json_t *answer = json_loads(text->str, 0, NULL);
+
+	g_string_free(text, TRUE);
+	return answer;
+}
+
 /* Send these calls, and return the responses. */
 static const char *jmap_responses(const char *calls)
 {
@@ -62,7 +77,7 @@ static const char *jmap_responses(const char *calls)
 					strlen(body), body);
 
 	say(jmap_conn, request);
-	json_t *answer = json_loads(jmap_body("200"), 0, NULL);
+	json_t *answer = jmap_answer_json();
 
 	free(jmap_said);
 	jmap_said = json_dumps(json_object_get(answer, "methodResponses"), JSON_COMPACT);

@@ -130,12 +130,11 @@ START_TEST(strangers_send_no_bodies)
 }
 END_TEST
 
-START_TEST(the_body_of_a_refused_request_is_skipped)
+START_TEST(an_answer_before_the_body_ends_the_connection)
 {
 	asks("POST /jmap/api HTTP/1.1\r\n" HOST JSON "Content-Length: 29\r\n\r\n{\"using\"");
-	answers("401", "Authentication is required");
-	asks(":[],\"methodCalls\":[]}GET /nothing HTTP/1.1\r\n" HOST "\r\n");
-	answers("404", "");
+	answers("401", "Connection: close");
+	ck_assert(fake_conn_is_closed(jmap_conn));
 }
 END_TEST
 
@@ -212,7 +211,7 @@ int main(void)
 	tcase_add_test(t, requests_follow_each_other);
 	tcase_add_test(t, a_body_in_pieces);
 	tcase_add_test(t, strangers_send_no_bodies);
-	tcase_add_test(t, the_body_of_a_refused_request_is_skipped);
+	tcase_add_test(t, an_answer_before_the_body_ends_the_connection);
 	tcase_add_test(t, what_is_too_large);
 	tcase_add_test(t, methods_and_types);
 	tcase_add_test(t, a_head_alone);

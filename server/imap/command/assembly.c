@@ -1,6 +1,5 @@
 #include "server/imap/command/assembly.h"
 
-#include "server/dialog/account_sessions.h"
 #include "server/imap/command/answer.h"
 #include "storage/base/limits.h"
 
@@ -17,26 +16,15 @@ void assembly_refuse(struct session *s, struct command *c, enum response_status 
 
 /* ---- one upload ---- */
 
-/* Has it memory for what is not durable, and for what is known of all its messages? The first unit
- * comes with the session. */
-static bool has_memory(struct assembly *a, size_t unstored_bytes)
-{
-	struct session *s = a->session;
-	size_t units = a->count / SESSION_MEMORY_UNIT_MESSAGES +
-		       unstored_bytes / SESSION_MEMORY_UNIT_BYTES;
-
-	return account_sessions_take_memory(s->dialog.service->accounts, s->dialog.who.account,
-					    &a->memory, units);
-}
-
 /* However many messages there are, and however small, no more than this waits in memory. */
 static bool is_full(struct assembly *a)
 {
 	return a->open ? upload_is_full(a->uploads[a->count - 1])
 		       : a->unstored_bytes > APPEND_UNSTORED_MAX_BYTES ||
 				 a->count - a->stored >= APPEND_UNSTORED_MAX_MESSAGES ||
-				 (a->unstored_bytes >= SESSION_MEMORY_UNIT_BYTES &&
-				  !has_memory(a, a->unstored_bytes));
+				 (a->stored < a->count &&
+				  memory_pressure(dialog_payer(&a->session->dialog)) !=
+					  MEMORY_AMPLE);
 }
 
 /* There may be room again. */
@@ -87,8 +75,10 @@ static const struct append_message *message_at_hand(const struct assembly *a,
 static bool begin_message(struct assembly *a, struct command *c)
 {
 	const struct append_message *m = &c->imap->u.append.messages[a->count];
-	struct upload_owner owner = { a, on_ready, on_stored, &a->unstored_bytes, true };
 	struct session *s = a->session;
+	struct upload_owner owner = { a,         on_ready,
+				      on_stored, &a->unstored_bytes,
+				      true,      dialog_payer(&s->dialog) };
 
 	if (a->worst != TM__OUTCOME__DONE) { /* the rest would come for nothing */
 		assembly_refuse(s, c, RESPONSE_NO, answer_code(a->worst, ABOUT_TARGET),
@@ -101,16 +91,18 @@ static bool begin_message(struct assembly *a, struct command *c)
 				"Too many messages in one command");
 		return false;
 	}
-	if (!has_memory(a, 0)) {
-		assembly_refuse(s, c, RESPONSE_NO, "LIMIT",
-				"This account has too many messages in unfinished commands");
+	if (a->count > 0 && !memory_admits(owner.payer)) {
+		assembly_refuse(s, c, RESPONSE_NO, "LIMIT", MEMORY_REFUSAL);
 		return false;
 	}
 	a->uploads = arena_more(&c->arena, a->uploads, a->count, sizeof(*a->uploads));
 	a->uploads[a->count] =
 		upload_begin(session_router(s), a->account, m->piece_count == 0 ? m->bytes : 0,
 			     a->count > 0, &owner);
-	a->count++;
+	if (upload_outcome(a->uploads[a->count++]) != TM__OUTCOME__DONE) {
+		assembly_refuse(s, c, RESPONSE_NO, "UNAVAILABLE", MEMORY_REFUSAL);
+		return false;
+	}
 	a->open = true;
 	a->piece = 0;
 	a->bytes = 0;
@@ -286,8 +278,5 @@ void assembly_free(struct assembly *a)
 {
 	for (uint32_t i = 0; i < a->count; i++)
 		upload_drop(&a->uploads[i]);
-	account_sessions_give_memory(a->session->dialog.service->accounts,
-				     a->session->dialog.who.account, a->memory);
-	a->memory = 0;
 	url_text_free(&a->url);
 }

@@ -27,7 +27,6 @@ struct assembly {
 	uint32_t count;          /* that were begun */
 	uint32_t stored;         /* whose chunks are durable */
 	size_t unstored_bytes;   /* of the others */
-	unsigned memory;         /* units that the account has for it (account_sessions.h) */
 	Tm__Outcome worst;       /* of the uploads */
 	bool nul;                /* some literal holds one, */
 	bool nul_allowed;        /* and all that do are literal8 */
@@ -47,8 +46,8 @@ struct assembly {
 
 /* Take what the command has by now, up to the literal that comes, or all of it. `then` is called
  * when that is done, also from within this call, unless the command was refused. While more than
- * APPEND_UNSTORED_MAX_BYTES are not durable no message is begun, nor while the commands of the
- * account take as much memory as they may together. */
+ * APPEND_UNSTORED_MAX_BYTES are not durable no message is begun. If memory is tight, only one
+ * message is in flight at a time. */
 void assembly_go_on(struct assembly *a, struct command *c, plain_then *then);
 /* A piece of the literal. */
 void assembly_literal(struct assembly *a, struct command *c, struct span bytes, bool end);

@@ -107,7 +107,9 @@ static void on_stored(void *data, Tm__Outcome outcome);
 static void next_message(struct binary_upload *b)
 {
 	struct assembly *a = b->all;
-	struct upload_owner owner = { b, on_ready, on_stored, &a->unstored_bytes, true };
+	struct upload_owner owner = { b,         on_ready,
+				      on_stored, &a->unstored_bytes,
+				      true,      dialog_payer(&a->session->dialog) };
 
 	while (b->message < a->count && !upload_has_nul(a->uploads[b->message]))
 		b->message++;

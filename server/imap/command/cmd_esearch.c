@@ -152,7 +152,10 @@ static void choose(struct session *s, struct command *c, const struct list_sourc
 	struct list_tree tree = { 0 };
 	unsigned kinds = kinds_of(a);
 
-	list_tree_make(sources, count, &c->arena, &tree);
+	if (!list_tree_make(sources, count, &c->arena, &tree)) {
+		session_answer(s, RESPONSE_NO, "LIMIT", LIST_TREE_TOO_LARGE);
+		return;
+	}
 	for (uint32_t i = 0; i < a->source_count; i++) {
 		const struct mailbox_filter *f = &a->sources[i];
 

@@ -45,8 +45,8 @@ struct list_state {
 	struct list_counted *first, **last;
 	struct list_annotated *annotated, **last_annotated;
 	size_t annotated_count;
-	const char *code; /* of the tag */
-	bool too_long;    /* to match so many names with such patterns would hold up others */
+	const char *code;    /* of the tag */
+	const char *refusal; /* with `code`, the text of a NO; NULL: there is none */
 };
 
 /* ---- choosing ---- */
@@ -369,15 +369,49 @@ static bool takes_too_long(const struct command *c, const struct list_tree *t)
 	return bytes * steps > LIST_STEPS_MAX;
 }
 
+static bool refuse(struct list_state *st, const char *code, const char *text)
+{
+	st->code = code;
+	st->refusal = text;
+	return false;
+}
+
+static size_t list_bytes(const Tm__MailboxList *l)
+{
+	size_t bytes = (l->n_mailboxes + l->n_subscriptions) * sizeof(struct list_node);
+
+	for (size_t i = 0; i < l->n_mailboxes; i++)
+		bytes += strlen(l->mailboxes[i]->row->name);
+	for (size_t i = 0; i < l->n_subscriptions; i++)
+		bytes += strlen(l->subscriptions[i]);
+	return bytes;
+}
+
+/* Returns false if the command is refused. The parent levels are charged when they are known. */
+static bool make_tree(struct session *s, struct command *c, const struct list_source *sources,
+		      size_t count, struct list_tree *ret)
+{
+	struct list_state *st = c->state;
+	size_t bytes = 0;
+
+	for (size_t i = 0; i < count; i++)
+		bytes += list_bytes(sources[i].list);
+	if (!dialog_reserve_output(&s->dialog, bytes))
+		return refuse(st, "UNAVAILABLE", MEMORY_REFUSAL);
+	if (!list_tree_make(sources, count, &c->arena, ret))
+		return refuse(st, "LIMIT", LIST_TREE_TOO_LARGE);
+	if (takes_too_long(c, ret))
+		return refuse(st, "LIMIT", "Too many patterns for this number of mailboxes");
+	return dialog_reserve_output(&s->dialog, ret->bytes > bytes ? ret->bytes - bytes : 0) ||
+	       refuse(st, "UNAVAILABLE", MEMORY_REFUSAL);
+}
+
 static void put_all(struct session *s, struct command *c, const struct list_source *sources,
 		    size_t count)
 {
-	struct list_state *st = c->state;
 	struct list_tree tree = { 0 };
 
-	list_tree_make(sources, count, &c->arena, &tree);
-	st->too_long = takes_too_long(c, &tree);
-	if (st->too_long)
+	if (!make_tree(s, c, sources, count, &tree))
 		return;
 	if (c->imap->kind == CMD_LSUB) {
 		choose(c, &tree, LIST_SELECT_SUBSCRIBED);
@@ -392,9 +426,8 @@ static void go_on(struct session *s, struct command *c)
 {
 	const struct list_state *st = c->state;
 
-	if (st->too_long)
-		session_answer(s, RESPONSE_NO, "LIMIT",
-			       "Too many patterns for this number of mailboxes");
+	if (st->refusal != NULL)
+		session_answer(s, RESPONSE_NO, st->code, st->refusal);
 	else
 		ask_entries(s, c);
 }

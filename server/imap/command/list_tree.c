@@ -5,6 +5,7 @@
 
 #include <glib.h>
 #include <stdlib.h>
+#include <xxhash.h>
 
 struct making {
 	struct arena *arena;
@@ -14,14 +15,13 @@ struct making {
 	size_t capacity;
 };
 
+/* The seed differs between processes, so a client cannot choose names that collide. */
 static guint span_hash(gconstpointer v)
 {
+	static const char seed;
 	const struct span *s = v;
-	guint h = 5381;
 
-	for (size_t i = 0; i < s->bytes; i++)
-		h = h * 33 + (unsigned char)s->at[i];
-	return h;
+	return (guint)XXH3_64bits_withSeed(s->at, s->bytes, (uintptr_t)&seed);
 }
 
 static gboolean span_equal(gconstpointer a, gconstpointer b)
@@ -43,6 +43,7 @@ static void add(struct making *m, struct list_node *n)
 		m->capacity = capacity;
 	}
 	t->nodes[t->count++] = n;
+	t->bytes += sizeof(*n) + n->name.bytes;
 	g_hash_table_insert(m->by_name, &n->name, n);
 }
 
@@ -83,6 +84,7 @@ static struct list_node *node_of(struct making *m, struct span name)
 /* "/" sorts below everything, so that inferiors follow their parent directly. */
 static int by_name(const void *va, const void *vb)
 {
+	enum { BLOCK_BYTES = 32 }; /* names may share a long prefix */
 	const struct list_node *a = *(const struct list_node *const *)va;
 	const struct list_node *b = *(const struct list_node *const *)vb;
 	size_t n = a->name.bytes < b->name.bytes ? a->name.bytes : b->name.bytes;
@@ -91,7 +93,11 @@ static int by_name(const void *va, const void *vb)
 
 	if (a_inbox != b_inbox)
 		return a_inbox ? -1 : 1;
-	for (size_t i = 0; i < n; i++) {
+	size_t i = 0;
+
+	while (i + BLOCK_BYTES <= n && memcmp(a->name.at + i, b->name.at + i, BLOCK_BYTES) == 0)
+		i += BLOCK_BYTES;
+	for (; i < n; i++) {
 		int ca = a->name.at[i] == '/' ? 0 : (unsigned char)a->name.at[i];
 		int cb = b->name.at[i] == '/' ? 0 : (unsigned char)b->name.at[i];
 
@@ -139,11 +145,17 @@ static bool can_be_named(struct span name)
 	return name.bytes <= MAILBOX_NAME_MAX_BYTES && levels <= MAILBOX_LEVELS_MAX;
 }
 
+/* Each level of a name is a node, so the tree can be a hundred times as large as the names. */
+static bool fits(const struct list_tree *t)
+{
+	return t->bytes <= 4 * (size_t)ACCOUNT_NAMES_MAX_BYTES;
+}
+
 static void add_source(struct making *m, const struct list_source *s)
 {
 	const Tm__MailboxList *list = s->list;
 
-	for (size_t i = 0; i < list->n_mailboxes; i++) {
+	for (size_t i = 0; i < list->n_mailboxes && fits(m->tree); i++) {
 		struct span name = full_name(m, s, list->mailboxes[i]->row->name);
 
 		if (s->above != NULL && (!can_be_named(name) || is_declined(m, name)))
@@ -158,7 +170,7 @@ static void add_source(struct making *m, const struct list_source *s)
 		for (n = n->parent; n != NULL && !n->has_children; n = n->parent)
 			n->has_children = true;
 	}
-	for (size_t i = 0; i < list->n_subscriptions; i++)
+	for (size_t i = 0; i < list->n_subscriptions && fits(m->tree); i++)
 		node_of(m, span_str(list->subscriptions[i]))->subscribed = true;
 }
 
@@ -174,7 +186,7 @@ static GHashTable *declined_of(const Tm__MailboxList *own, struct arena *a)
 	return all;
 }
 
-void list_tree_make(const struct list_source *sources, size_t count, struct arena *a,
+bool list_tree_make(const struct list_source *sources, size_t count, struct arena *a,
 		    struct list_tree *ret)
 {
 	struct making m = { .arena = a, .tree = ret };
@@ -189,8 +201,9 @@ void list_tree_make(const struct list_source *sources, size_t count, struct aren
 	if (m.declined != NULL)
 		g_hash_table_destroy(m.declined);
 	g_hash_table_destroy(m.by_name);
-	if (ret->count > 0)
+	if (ret->count > 0 && fits(ret))
 		qsort(ret->nodes, ret->count, sizeof(ret->nodes[0]), by_name);
+	return fits(ret);
 }
 
 struct list_node *list_tree_find(const struct list_tree *t, struct span name)

@@ -32,7 +32,10 @@ struct list_node {
 struct list_tree {
 	struct list_node **nodes; /* INBOX first, then by name, inferiors behind their parents */
 	size_t count;
+	size_t bytes; /* of the nodes and their names */
 };
+
+#define LIST_TREE_TOO_LARGE "Too many mailbox names and hierarchy levels"
 
 /* The mailboxes of one account. */
 struct list_source {
@@ -44,8 +47,8 @@ struct list_source {
 };
 
 /* One's own mailboxes come first; they say which of the others' are not to be seen. The names'
- * bytes stay the lists', or live in `a`. */
-void list_tree_make(const struct list_source *sources, size_t count, struct arena *a,
+ * bytes stay the lists', or live in `a`. Returns false if the tree would be too large. */
+bool list_tree_make(const struct list_source *sources, size_t count, struct arena *a,
 		    struct list_tree *ret);
 /* NULL: there is no such name. */
 struct list_node *list_tree_find(const struct list_tree *t, struct span name);

@@ -19,6 +19,7 @@ enum cmd_needs {
 	NEEDS_AUTH = 1 << 1,
 	NEEDS_SELECTED = 1 << 2,
 	WRITES_SELECTED = 1 << 3, /* not after EXAMINE */
+	NEEDS_MEMORY = 1 << 4,    /* its response can be large */
 };
 
 /* What may be told of the selected mailbox while it runs (T2). */

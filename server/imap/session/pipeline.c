@@ -145,6 +145,7 @@ void session_drop_command(struct session *s)
 		return;
 	if (c->release != NULL)
 		c->release(s, c);
+	dialog_lower_charge(&s->dialog, 0);
 	s->command = NULL;
 	s->dialog.partial = false;
 	s->changed_then = NULL;
@@ -293,6 +294,15 @@ static bool is_denied(const struct session *s, const struct command *c)
 	return (c->def->needs & WRITES_SELECTED) != 0 && s->selected.examined;
 }
 
+/* The parser's memory is bounded for each command, and is charged after parsing. APPEND has been
+ * charged before each message. */
+static bool has_memory(struct session *s, const struct command *c)
+{
+	return c->def->message != NULL ||
+	       (dialog_charge(&s->dialog, c->arena.used_bytes) &&
+		((c->def->needs & NEEDS_MEMORY) == 0 || memory_admits(dialog_payer(&s->dialog))));
+}
+
 static void run(struct session *s)
 {
 	struct command *c = s->command;
@@ -303,6 +313,8 @@ static void run(struct session *s)
 		session_answer_now(s, RESPONSE_BAD, NULL, fault);
 	else if (is_denied(s, c))
 		session_answer(s, RESPONSE_NO, "READ-ONLY", "Mailbox is read-only");
+	else if (!has_memory(s, c))
+		session_answer_now(s, RESPONSE_NO, "UNAVAILABLE", MEMORY_REFUSAL);
 	else
 		c->def->run(s, c);
 }
@@ -339,6 +351,8 @@ static void ask_literal(struct session *s, const struct append_message *message)
 	dialog_wait(&s->dialog);
 	if (fault != NULL)
 		session_refuse_literal(s, RESPONSE_BAD, NULL, fault);
+	else if (!dialog_charge(&s->dialog, c->arena.used_bytes))
+		session_refuse_literal(s, RESPONSE_NO, "LIMIT", MEMORY_REFUSAL);
 	else if (message != NULL)
 		c->def->message_comes(s, c, message->bytes);
 	else

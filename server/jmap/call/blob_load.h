@@ -1,6 +1,6 @@
 /* blob_load.h: a blob as a whole, in memory: to be taken apart, or put into a new mail.
  *
- * In the flow: id -> [blob_load] -> the leader: where a part stands, and its bytes -> then().
+ * In the flow: id -> [blob_load] -> blob_read.h -> then().
  *
  * Mails are those of the account at hand; uploads are in the client's own, whichever they are for.
  * What it takes counts for the account as requests do. One at a time in a session.
@@ -21,23 +21,13 @@ void blob_load_drop(struct jmap_session *s);
  * blob. */
 bool blob_load_may_work_later(const struct jmap_session *s);
 
-/* From within a then() that copies the bytes into the HTTP answer: keeps them charged to the
- * account until the client has read that answer. */
-void blob_load_charge_to_answer(struct jmap_session *s);
-
 /* Bytes that count for the memory of an account until they are freed; they may outlive the session.
  */
 struct kept_blob {
 	struct buf bytes;
-	struct account_sessions *accounts;
-	char *account;
-	unsigned memory;
+	struct memory_charge charge;
 };
 
-/* Without bytes: to count those that lie elsewhere. */
-struct kept_blob *kept_blob_new(const struct jmap_session *s);
-/* It counts as so many at least. False: the account has no more memory. */
-bool kept_blob_weigh(struct kept_blob *b, size_t bytes);
 /* From within a then() with bytes: take them over. */
 struct kept_blob *blob_load_keep(struct jmap_session *s);
 /* Accepts NULL, leaves NULL. */

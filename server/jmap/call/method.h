@@ -154,7 +154,8 @@ void jmap_send_op(struct jmap_call *c, jmap_op_then *then);
 void jmap_wait(struct jmap_call *c);
 
 /* One of many steps, as many as the client wants. Each may answer at once; it begins when the one
- * before it has returned, so the stack does not grow. The last thing that a step does. */
+ * before it has returned, so the stack does not grow. After JMAP_SLICE_MILLISECONDS, it begins in a
+ * later turn of the loop. The last thing that a step does. */
 typedef void jmap_step(struct jmap_call *c);
 void jmap_go_on(struct jmap_call *c, jmap_step *next);
 

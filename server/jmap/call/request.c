@@ -16,6 +16,7 @@
 #include "server/jmap/form/json_nul.h"
 #include "server/jmap/form/json_text.h"
 #include "server/jmap/form/reference.h"
+#include "storage/base/clock.h"
 #include "storage/base/mem.h"
 
 #include <assert.h>
@@ -44,6 +45,7 @@ struct jmap_request {
 	size_t next;           /* of the calls */
 	size_t references;     /* so much may they still bring */
 	size_t charged_bytes;  /* for the Request object and the calls that have ended */
+	size_t calls_bytes;    /* of these, for the part of the Request that the response omits */
 	bool is_next_implicit; /* jmap_answer_and_call() has inserted the next call */
 
 	struct jmap_call call;
@@ -52,6 +54,10 @@ struct jmap_request {
 	bool is_running;   /* next_calls() is on the stack */
 	bool is_pending;   /* the call has not ended */
 	bool is_refused;   /* it ends with an error */
+
+	struct loop_timer
+		*timer;          /* resumes the request after yield(); NULL: it has never yielded */
+	jmap_step *resumed_step; /* NULL: the next call follows */
 };
 
 static struct jmap_session *session_of(struct dialog *d)
@@ -244,6 +250,7 @@ static void begin_call(struct jmap_request *r, const json_t *call)
 static void drop_request(struct jmap_request *r)
 {
 	drop_call(r);
+	loop_timer_free(&r->timer);
 	json_decref(r->object);
 	json_decref(r->responses);
 	json_decref(r->created);
@@ -267,6 +274,7 @@ static void finish(struct jmap_request *r)
 	bool is_heard = dialog_is_heard(&s->http.dialog);
 	json_t *response = is_heard ? response_of(r) : NULL;
 
+	dialog_lower_charge(&s->http.dialog, r->charged_bytes - r->calls_bytes);
 	drop_request(r);
 	if (is_heard)
 		done(s, response);
@@ -274,17 +282,49 @@ static void finish(struct jmap_request *r)
 	dialog_go_on(&s->http.dialog);
 }
 
+static void next_calls(struct jmap_request *r);
+
+static void resume(void *data)
+{
+	struct jmap_request *r = data;
+
+	if (r->resumed_step == NULL)
+		next_calls(r);
+	else
+		jmap_go_on(&r->call, r->resumed_step);
+}
+
+/* If the work that began at `began_ms` has used up its time slice, schedules `step` for a later
+ * turn of the loop and returns true. */
+static bool yield(struct jmap_request *r, uint64_t began_ms, jmap_step *step)
+{
+	struct dialog *d = &r->session->http.dialog;
+
+	if (clock_boot_ms() - began_ms < JMAP_SLICE_MILLISECONDS || !dialog_is_heard(d))
+		return false;
+	if (r->timer == NULL)
+		r->timer = loop_timer_new(d->loop, resume, r);
+	r->resumed_step = step;
+	loop_timer_start(r->timer, 1, 0);
+	return true;
+}
+
 /* When the client has gone nothing more is begun. */
 static void next_calls(struct jmap_request *r)
 {
 	const json_t *calls = json_object_get(r->object, "methodCalls");
+	uint64_t began_ms = clock_boot_ms();
+	bool has_yielded = false;
 
 	r->is_running = true;
-	while (!r->is_pending && r->next < json_array_size(calls) &&
-	       dialog_is_heard(&r->session->http.dialog))
+	while (!r->is_pending && !has_yielded && r->next < json_array_size(calls) &&
+	       dialog_is_heard(&r->session->http.dialog)) {
 		begin_call(r, json_array_get(calls, r->next++));
+		has_yielded = !r->is_pending && r->next < json_array_size(calls) &&
+			      yield(r, began_ms, NULL);
+	}
 	r->is_running = false;
-	if (!r->is_pending)
+	if (!r->is_pending && !has_yielded)
 		finish(r);
 }
 
@@ -304,6 +344,7 @@ void jmap_request_run(struct jmap_session *s, json_t *object, unsigned using,
 								       : json_object(),
 				    .references = JMAP_REFERENCES_MAX_BYTES,
 				    .charged_bytes = json_cost_bytes(object) };
+	r->calls_bytes = r->charged_bytes - json_cost_bytes(created);
 	s->request = r;
 	dialog_wait(&s->http.dialog);
 	share_search_if_due(jmap_of(s)->shares, &s->http.dialog);
@@ -331,6 +372,7 @@ static void respond(struct jmap_call *c, const char *name, json_t *arguments)
 {
 	struct jmap_request *r = request_of(c);
 
+	r->charged_bytes += strlen(r->call_id);
 	(void)json_array_append_new(r->responses,
 				    json_pack("[s,o,O]", name, arguments, r->call_id));
 }
@@ -354,11 +396,9 @@ static size_t charged_total(struct jmap_call *c)
 /* Returns true if the request would fail even without the account's other requests. */
 static bool is_too_large(struct jmap_call *c)
 {
-	/* The blob is charged in whole units. The connection's own unit is always available. */
-	size_t blob_bytes = c->blob_bytes - c->blob_bytes % SESSION_MEMORY_UNIT_BYTES;
-
-	return charged_total(c) >= SESSION_MEMORY_UNIT_BYTES &&
-	       charged_total(c) + blob_bytes > JMAP_MEMORY_MAX_BYTES;
+	/* The account's limit leaves room for a small response beside the largest blob. */
+	return charged_total(c) > 16 * (size_t)MEMORY_SMALL_BYTES &&
+	       charged_total(c) + c->blob_bytes > JMAP_MEMORY_MAX_BYTES;
 }
 
 bool jmap_charge(struct jmap_call *c, size_t bytes)
@@ -366,8 +406,7 @@ bool jmap_charge(struct jmap_call *c, size_t bytes)
 	if (c->is_out_of_memory)
 		return false;
 	c->charged_bytes += bytes;
-	c->is_out_of_memory = is_too_large(c) ||
-			      !http_charge_memory(&session_of(c->dialog)->http, charged_total(c));
+	c->is_out_of_memory = is_too_large(c) || !dialog_charge(c->dialog, charged_total(c));
 	return !c->is_out_of_memory;
 }
 
@@ -388,9 +427,7 @@ void jmap_refuse_large(struct jmap_call *c)
 		jmap_refuse(c, "requestTooLarge",
 			    "The response would be too large; request fewer objects or properties");
 	else
-		jmap_refuse(c, "serverUnavailable",
-			    "Other requests of this account are using too much memory; try again "
-			    "later");
+		jmap_refuse(c, "serverUnavailable", MEMORY_REFUSAL);
 }
 
 /* Charges the part of the result that the method has not charged. A change is reported even if
@@ -427,6 +464,7 @@ void jmap_refuse(struct jmap_call *c, const char *type, const char *why, ...)
 	va_start(args, why);
 	char *text = g_strdup_vprintf(why, args), *valid = g_utf8_make_valid(text, -1);
 	va_end(args);
+	request_of(c)->charged_bytes += strlen(valid);
 	respond(c, "error", json_pack("{s:s,s:s}", "type", type, "description", valid));
 	g_free(valid);
 	g_free(text);
@@ -465,7 +503,7 @@ static void check_waits(struct dialog *d)
 	const struct jmap_request *r = session_of(d)->request;
 
 	assert(r == NULL || !r->is_pending || r->call.waits || d->read_then != NULL ||
-	       d->op_then != NULL);
+	       d->op_then != NULL || d->more != NULL);
 }
 
 static void on_frame(struct dialog *d, const Tm__ReadFrame *f)
@@ -538,10 +576,16 @@ void jmap_go_on(struct jmap_call *c, jmap_step *next)
 		return;
 	}
 	struct jmap_steps *steps = c->steps = mem_zalloc(1, sizeof(*steps));
+	uint64_t began_ms = clock_boot_ms();
 
 	for (; next != NULL && !steps->ended; next = steps->next) {
 		steps->next = NULL;
 		next(c);
+		if (!steps->ended && steps->next != NULL &&
+		    yield(request_of(c), began_ms, steps->next)) {
+			jmap_wait(c);
+			break;
+		}
 	}
 	if (!steps->ended)
 		c->steps = NULL;

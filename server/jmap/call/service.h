@@ -16,10 +16,14 @@ struct jmap_request;
 struct jmap_upload;
 struct account_opening;
 struct blob_load;
+struct blob_reader;
+struct json_writer;
+struct parse_job;
 struct script_check;
 struct sending_service;
 struct share_lists;
 struct sieve;
+struct workpool;
 
 struct jmap {
 	struct http_service http;        /* first */
@@ -27,6 +31,7 @@ struct jmap {
 	struct sieve *sieve;             /* NULL: scripts are off */
 	struct sending_service *sending; /* NULL: no mail is sent */
 	struct share_lists *shares;
+	struct workpool *parsers; /* as in struct jmap_options */
 };
 
 /* One of these is under way at a time. */
@@ -36,7 +41,10 @@ struct jmap_session {
 	struct jmap_download *download;
 	struct jmap_events *events;
 	struct jmap_upload *upload;
-	struct blob_load *load;          /* beside a request or a download */
+	struct parse_job *parsing;       /* before `request` */
+	struct json_writer *response;    /* of a request that has ended */
+	struct blob_reader *reader;      /* for a download or for `load` */
+	struct blob_load *load;          /* beside a request */
 	struct blob_load *loaded;        /* while its then() runs */
 	struct script_check *check;      /* of the call at hand */
 	struct account_opening *opening; /* before any of these */
@@ -79,6 +87,7 @@ struct jmap_session *jmap_session_of_call(struct jmap_call *c);
 /* ---- upload.c ---- */
 
 void jmap_upload_post(struct http_session *s);
+void jmap_upload_take(struct http_session *s, struct span piece, bool is_last);
 /* Store these bytes, which are taken over, as an upload. `blob` is NULL unless that is DONE. Not
  * called when the client has gone. */
 typedef void jmap_upload_then(struct jmap_session *s, Tm__Outcome outcome,

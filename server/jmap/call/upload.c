@@ -1,7 +1,7 @@
 /* upload.c: a file on its way into the account (RFC 8620 6.1). It is chunks without a message,
- * which the leader collects after an hour. Also a file for another's account is kept in the
- * client's own, and counts there: a guest takes no room from the owner until the guest adds a
- * mail. */
+ * which the leader collects after an hour, or earlier beyond the upload quota. Also a file for
+ * another's account is kept in the client's own, and counts there: a guest takes no room from the
+ * owner until the guest adds a mail. */
 #include "replication/router/upload.h"
 
 #include "server/config/config.h"
@@ -18,8 +18,8 @@ struct jmap_upload {
 	struct jmap_session *session;
 	struct jmap_blob blob;
 	jmap_upload_then *then;
-	struct buf body;
-	size_t put; /* so much of the body is on its way */
+	struct buf body; /* of jmap_upload_store() */
+	size_t put;      /* so much of the body is on its way */
 };
 
 void jmap_upload_drop(struct jmap_session *s)
@@ -69,26 +69,39 @@ static void put_more(void *data)
 		upload_finish(u->upload);
 }
 
-void jmap_upload_store(struct jmap_session *s, struct buf *bytes, jmap_upload_then *then)
+/* `bytes` is 0 if the size is not known yet. */
+static struct jmap_upload *begin(struct jmap_session *s, uint64_t bytes, void (*ready)(void *data),
+				 jmap_upload_then *then)
 {
 	struct dialog *d = &s->http.dialog;
 	struct jmap_upload *u = s->upload = mem_zalloc(1, sizeof(*u));
-	const struct upload_owner owner = {
-		.data = u, .ready = put_more, .stored = on_stored, .counts = true
-	};
+	const struct upload_owner owner = { .data = u,
+					    .ready = ready,
+					    .stored = on_stored,
+					    .counts = true,
+					    .payer = dialog_payer(d) };
 	const account_id user = { d->who.asker.account };
 
-	*u = (struct jmap_upload){ .session = s, .then = then, .body = *bytes };
+	*u = (struct jmap_upload){ .session = s,
+				   .then = then,
+				   .blob = jmap_blob_new_upload(user, 0) };
+	u->upload =
+		upload_begin(front_router(d->client.front), d->who.account, bytes, true, &owner);
+	upload_set_blob(u->upload, jmap_blob_guid(&u->blob, user), user);
+	return u;
+}
+
+void jmap_upload_store(struct jmap_session *s, struct buf *bytes, jmap_upload_then *then)
+{
+	struct jmap_upload *u = begin(s, bytes->bytes, put_more, then);
+
+	u->body = *bytes;
 	*bytes = (struct buf){ 0 };
-	u->blob = jmap_blob_new_upload(user, u->body.bytes);
-	if (u->body.bytes > message_limit(d->client.front)) {
+	u->blob.size = u->body.bytes;
+	if (u->body.bytes > message_limit(s->http.dialog.client.front))
 		on_stored(u, TM__OUTCOME__TOO_BIG);
-		return;
-	}
-	u->upload = upload_begin(front_router(d->client.front), d->who.account, u->body.bytes, true,
-				 &owner);
-	upload_set_guid(u->upload, jmap_blob_guid(&u->blob, user));
-	put_more(u);
+	else
+		put_more(u);
 }
 
 /* ---- the request ---- */
@@ -140,6 +153,25 @@ static void answer(struct jmap_session *s, Tm__Outcome outcome, const struct jma
 	dialog_go_on(&s->http.dialog);
 }
 
+static void resume_body(void *data)
+{
+	dialog_go_on(&((struct jmap_upload *)data)->session->http.dialog);
+}
+
+void jmap_upload_take(struct http_session *s, struct span piece, bool is_last)
+{
+	struct jmap_upload *u = jmap_session_of(s)->upload;
+	bool has_room = upload_put(u->upload, piece);
+
+	u->blob.size += piece.bytes;
+	if (is_last || !has_room)
+		dialog_wait(&s->dialog);
+	if (upload_outcome(u->upload) != TM__OUTCOME__DONE)
+		on_stored(u, upload_outcome(u->upload));
+	else if (is_last)
+		upload_finish(u->upload);
+}
+
 static void on_account(struct jmap_session *s, Tm__Outcome outcome, struct jmap_shared *account)
 {
 	(void)account;
@@ -147,9 +179,15 @@ static void on_account(struct jmap_session *s, Tm__Outcome outcome, struct jmap_
 		answer(s, outcome, NULL);
 		return;
 	}
-	struct buf body = http_take_body(&s->http);
+	const struct jmap_upload *u = begin(s, http_body_bytes(&s->http), resume_body, answer);
 
-	jmap_upload_store(s, &body, answer);
+	if (upload_outcome(u->upload) == TM__OUTCOME__DONE) {
+		http_stream_body(&s->http);
+	} else {
+		jmap_upload_drop(s);
+		http_refuse_for_memory(&s->http);
+	}
+	dialog_go_on(&s->http.dialog);
 }
 
 void jmap_upload_post(struct http_session *s)

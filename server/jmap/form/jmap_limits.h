@@ -8,16 +8,18 @@
 enum {
 	JMAP_REQUEST_MAX_BYTES = 10 * 1000 * 1000, /* maxSizeRequest */
 	JMAP_REQUEST_MAX_CALLS = 64,               /* maxCallsInRequest */
-	JMAP_REQUESTS_AT_ONCE = 10,                /* maxConcurrentRequests: by connection one */
-	JMAP_GET_MAX_OBJECTS = 1000,               /* maxObjectsInGet */
-	JMAP_SET_MAX_OBJECTS = 1000,               /* maxObjectsInSet */
-	JMAP_QUERY_MAX_IDS = 100 * 1000,           /* in one answer */
-	JMAP_VALUES_MAX_BYTES = 16 * 1024 * 1024,  /* texts (bodyValues) of one Email/get */
+	JMAP_REQUESTS_AT_ONCE = 4, /* maxConcurrentRequests: so many of the largest fit in memory */
+	JMAP_GET_MAX_OBJECTS = 1000,              /* maxObjectsInGet */
+	JMAP_SET_MAX_OBJECTS = 1000,              /* maxObjectsInSet */
+	JMAP_QUERY_MAX_IDS = 100 * 1000,          /* in one answer */
+	JMAP_VALUES_MAX_BYTES = 16 * 1024 * 1024, /* texts (bodyValues) of one Email/get */
 
 	JMAP_REQUEST_MAX_VALUES = 200 * 1000, /* commas and brackets: some 50 MB in memory */
 	JMAP_REQUEST_MAX_LEVELS = 100,
 	/* The memory of one request with its responses. See jmap_charge(). */
-	JMAP_MEMORY_MAX_BYTES = ACCOUNT_MEMORY_MAX_UNITS * SESSION_MEMORY_UNIT_BYTES,
+	JMAP_MEMORY_MAX_BYTES = ACCOUNT_MEMORY_MAX_BYTES,
+	JMAP_SLICE_MILLISECONDS = 30, /* then a request lets other clients be served */
+	JMAP_NEW_PARTS_MAX = 1000,    /* body parts of a new Email */
 	JMAP_REFERENCES_MAX_BYTES = 10 * 1000 * 1000, /* that those of a request bring */
 
 	JMAP_PROPERTIES_MAX = 200,               /* that a /get names */

@@ -1,5 +1,8 @@
 #include "server/jmap/form/json_text.h"
 
+#include "storage/base/mem.h"
+
+#include <glib.h>
 #include <stdlib.h>
 
 static bool needs_escape(char c)
@@ -30,11 +33,10 @@ static void put_escaped(struct buf *out, char c)
 	buf_put(out, text, text[1] == 'u' ? sizeof(text) : 2);
 }
 
-static void put_string(struct buf *out, const char *at, size_t bytes)
+static void put_characters(struct buf *out, const char *at, size_t bytes)
 {
 	size_t done = 0;
 
-	buf_putc(out, '"');
 	for (size_t i = 0; i < bytes; i++) {
 		if (!needs_escape(at[i]))
 			continue;
@@ -43,33 +45,6 @@ static void put_string(struct buf *out, const char *at, size_t bytes)
 		done = i + 1;
 	}
 	buf_put(out, at + done, bytes - done);
-	buf_putc(out, '"');
-}
-
-static void put_object(struct buf *out, json_t *object)
-{
-	char before = '{';
-
-	for (void *at = json_object_iter(object); at != NULL;
-	     at = json_object_iter_next(object, at)) {
-		buf_putc(out, before);
-		put_string(out, json_object_iter_key(at), json_object_iter_key_len(at));
-		buf_putc(out, ':');
-		json_text_put(out, json_object_iter_value(at));
-		before = ',';
-	}
-	buf_puts(out, before == '{' ? "{}" : "}");
-}
-
-static void put_array(struct buf *out, const json_t *array)
-{
-	size_t count = json_array_size(array);
-
-	for (size_t i = 0; i < count; i++) {
-		buf_putc(out, i == 0 ? '[' : ',');
-		json_text_put(out, json_array_get(array, i));
-	}
-	buf_puts(out, count == 0 ? "[]" : "]");
 }
 
 /* Only Core/echo has fractions. */
@@ -85,20 +60,104 @@ static void put_number(struct buf *out, const json_t *number)
 	free(text);
 }
 
-void json_text_put(struct buf *out, const json_t *value)
+/* ---- in pieces ---- */
+
+enum { STRING_PIECE_BYTES = 16 * 1024 };
+
+/* An object, array or string whose text has begun. */
+struct open_value {
+	json_t *value;
+	size_t done;  /* members, items or bytes */
+	void *member; /* of an object: the next one */
+};
+
+struct json_writer {
+	json_t *root;
+	bool has_begun;
+	struct open_value *stack; /* outermost first */
+	size_t depth, capacity;
+};
+
+static void open_value(struct json_writer *w, json_t *value, char first, struct buf *out)
+{
+	if (w->depth == w->capacity) {
+		w->capacity = 2 * w->capacity + 16;
+		w->stack = mem_resize(w->stack, w->capacity, sizeof(*w->stack));
+	}
+	w->stack[w->depth++] = (struct open_value){ value, 0, json_object_iter(value) };
+	buf_putc(out, first);
+}
+
+static void begin_value(struct json_writer *w, json_t *value, struct buf *out)
 {
 	switch (json_typeof(value)) {
-	case JSON_OBJECT: put_object(out, (json_t *)(uintptr_t)value); break;
-	case JSON_ARRAY: put_array(out, value); break;
-	case JSON_STRING:
-		put_string(out, json_string_value(value), json_string_length(value));
-		break;
+	case JSON_OBJECT: open_value(w, value, '{', out); break;
+	case JSON_ARRAY: open_value(w, value, '[', out); break;
+	case JSON_STRING: open_value(w, value, '"', out); break;
 	case JSON_INTEGER:
 	case JSON_REAL: put_number(out, value); break;
 	case JSON_TRUE: buf_puts(out, "true"); break;
 	case JSON_FALSE: buf_puts(out, "false"); break;
 	case JSON_NULL: buf_puts(out, "null"); break;
 	}
+}
+
+/* Writes the next member, item or piece of the innermost open value, or closes that value. */
+static void continue_value(struct json_writer *w, struct buf *out)
+{
+	struct open_value *v = &w->stack[w->depth - 1];
+
+	if (v->done < json_string_length(v->value)) {
+		size_t bytes = MIN(json_string_length(v->value) - v->done, STRING_PIECE_BYTES);
+
+		put_characters(out, json_string_value(v->value) + v->done, bytes);
+		v->done += bytes;
+	} else if (v->done < json_array_size(v->value)) {
+		if (v->done > 0)
+			buf_putc(out, ',');
+		begin_value(w, json_array_get(v->value, v->done++), out);
+	} else if (v->member != NULL) {
+		void *member = v->member;
+
+		v->member = json_object_iter_next(v->value, member);
+		buf_puts(out, v->done++ > 0 ? ",\"" : "\"");
+		put_characters(out, json_object_iter_key(member), json_object_iter_key_len(member));
+		buf_puts(out, "\":");
+		begin_value(w, json_object_iter_value(member), out);
+	} else {
+		buf_puts(out, json_is_string(v->value)  ? "\""
+			      : json_is_array(v->value) ? "]"
+							: "}");
+		w->depth--;
+	}
+}
+
+struct json_writer *json_writer_new(json_t *value)
+{
+	struct json_writer *w = mem_zalloc(1, sizeof(*w));
+
+	w->root = json_incref(value);
+	return w;
+}
+
+void json_writer_free(struct json_writer **w)
+{
+	if (*w == NULL)
+		return;
+	json_decref((*w)->root);
+	free((*w)->stack);
+	free(*w);
+	*w = NULL;
+}
+
+bool json_writer_put(struct json_writer *w, struct buf *out, size_t until_bytes)
+{
+	if (!w->has_begun)
+		begin_value(w, w->root, out);
+	w->has_begun = true;
+	while (w->depth > 0 && out->bytes < until_bytes)
+		continue_value(w, out);
+	return w->depth > 0;
 }
 
 /* ---- cost ---- */

@@ -6,8 +6,15 @@
 #include "storage/base/buf.h"
 
 #include <jansson.h>
+#include <stdbool.h>
 
-void json_text_put(struct buf *out, const json_t *value);
+/* Writes a value in pieces. The writer holds a reference to the value, which must not change. */
+struct json_writer;
+struct json_writer *json_writer_new(json_t *value);
+/* Appends text until `out` has at least `until_bytes`. Returns false if the text is complete. */
+bool json_writer_put(struct json_writer *w, struct buf *out, size_t until_bytes);
+/* Accepts NULL, leaves NULL. */
+void json_writer_free(struct json_writer **w);
 
 /* Estimates the memory that a value takes, in bytes. The estimate is also an upper bound for the
  * length of the value's text. A shared value counts each time that it occurs. */

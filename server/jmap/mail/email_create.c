@@ -2,7 +2,7 @@
  *
  *	an object --> its mailboxes, keywords, date --> its blobs --> mail_make.h --> new_mails.h
  *
- * The account's memory counts the blobs of the one at hand, and then its text instead. */
+ * The account's memory counts the blobs of the one at hand. Its text is streamed. */
 #include "server/auth/sender_rule.h"
 #include "server/dialog/dialog.h"
 #include "server/dialog/message_limit.h"
@@ -20,10 +20,8 @@ struct email_create {
 	json_t *wanted;    /* ids that are not there yet, from `at` on */
 	size_t at;
 	json_t *missing;
-	json_t *wrong;    /* a set of the invalid properties of the one at hand */
-	uint64_t room;    /* of a mail: so much more may its files have */
-	size_t odd_bytes; /* of the blobs: what each has beyond the units that it counts for */
-	struct kept_blob *weight; /* of these; then of the text */
+	json_t *wrong; /* a set of the invalid properties of the one at hand */
+	uint64_t room; /* of a mail: so much more may its files have */
 	struct new_mail *mail;
 	jmap_step *then;
 };
@@ -63,7 +61,6 @@ static void drop(void *data)
 	struct email_create *e = data;
 
 	g_hash_table_destroy(e->blobs);
-	kept_blob_free(&e->weight);
 	json_decref(e->wanted);
 	json_decref(e->missing);
 	json_decref(e->wrong);
@@ -88,35 +85,22 @@ static void make(struct jmap_call *c, const char *name, const json_t *object)
 	const struct mail_options options = {
 		sender_domain_of(front_config(f), c->dialog->who.account), jmap_has_workarounds(c)
 	};
-	bool fits = mail_make(object, &options, &blobs, e->wrong, &text) &&
-		    text.bytes <= blobs.max_bytes;
-	bool is_valid = json_object_size(e->wrong) == 0;
+	struct mail_writer *rest = mail_make(object, &options, &blobs, e->wrong, &text);
 
-	g_hash_table_remove_all(e->blobs);
-	if (is_valid && fits && kept_blob_weigh(e->weight, text.bytes)) {
+	if (rest != NULL) {
+		new_mail_set_rest(e->mail, rest);
 		new_mail_store(c, c->state, e->mail, &text, next);
 		return;
 	}
 	buf_free(&text);
-	if (!is_valid)
+	if (json_object_size(e->wrong) > 0)
 		set_refuse_properties(c, "notCreated", name, property_rules, e->wrong);
-	else if (!fits)
-		set_refuse_outcome(c, "notCreated", name, TM__OUTCOME__TOO_BIG);
 	else
-		set_refuse_for_now(c, "notCreated", name);
+		set_refuse_outcome(c, "notCreated", name, TM__OUTCOME__TOO_BIG);
 	jmap_go_on(c, next);
 }
 
 static void load(struct jmap_call *c);
-
-/* False: the account has no memory for it. */
-static bool keep(struct email_create *e, const char *id, struct kept_blob *b)
-{
-	e->room -= b->bytes.bytes;
-	e->odd_bytes += b->bytes.bytes % SESSION_MEMORY_UNIT_BYTES;
-	(void)g_hash_table_insert(e->blobs, g_strdup(id), b);
-	return kept_blob_weigh(e->weight, e->odd_bytes);
-}
 
 static void on_blob(struct jmap_session *s, const struct buf *bytes)
 {
@@ -131,8 +115,12 @@ static void on_blob(struct jmap_session *s, const struct buf *bytes)
 	if (bytes != NULL && bytes->bytes > e->room) {
 		set_refuse_outcome(c, "notCreated", name, TM__OUTCOME__TOO_BIG);
 		jmap_go_on(c, next);
-	} else if (is_missing ||
-		   (bytes != NULL && keep(e, json_string_value(id), blob_load_keep(s)))) {
+	} else if (bytes != NULL) {
+		e->room -= bytes->bytes;
+		(void)g_hash_table_insert(e->blobs, g_strdup(json_string_value(id)),
+					  blob_load_keep(s));
+		jmap_go_on(c, load);
+	} else if (is_missing) {
 		jmap_go_on(c, load);
 	} else {
 		set_refuse_for_now(c, "notCreated", name);
@@ -167,11 +155,10 @@ static void begin(struct jmap_call *c)
 	const char *name = json_object_iter_key(e->next);
 	const json_t *object = json_object_iter_value(e->next);
 
-	e->weight = kept_blob_new(jmap_session_of_call(c));
 	json_decref(e->wanted);
 	(void)json_array_clear(e->missing);
 	e->wanted = mail_blob_ids(object);
-	e->at = e->odd_bytes = 0;
+	e->at = 0;
 	e->room = message_limit(c->dialog->client.front);
 	(void)json_object_clear(e->wrong);
 	e->mail = new_mail_of(c, name, object, e->mailboxes, e->wrong);
@@ -186,7 +173,6 @@ static void next(struct jmap_call *c)
 	struct email_create *e = create_of(c);
 
 	g_hash_table_remove_all(e->blobs);
-	kept_blob_free(&e->weight);
 	e->next = e->next == NULL ? json_object_iter(objects(c))
 				  : json_object_iter_next(objects(c), e->next);
 	if (e->next != NULL)

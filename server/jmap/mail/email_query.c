@@ -5,12 +5,12 @@
 #include "server/jmap/mail/email_filter.h"
 #include "server/jmap/mail/mail_methods.h"
 
-static void add_ids(json_t *ids, const ProtobufCBinaryData *guids)
+static void add_ids(struct jmap_call *c, json_t *ids, const ProtobufCBinaryData *guids)
 {
 	char id[JMAP_ID_BYTES];
 
 	for (size_t at = 0; at + sizeof(guid) <= guids->len; at += sizeof(guid))
-		(void)json_array_append_new(ids, json_string(jmap_email_id(guids->data + at, id)));
+		jmap_append(c, ids, json_string(jmap_email_id(guids->data + at, id)));
 }
 
 /* A read with filter and sort of the call. NULL: they are wrong; the call ends. */
@@ -54,9 +54,11 @@ static void take_found(struct jmap_call *c, const Tm__QueryAnswer *found)
 {
 	json_t *ids = json_object_get(c->result, "ids");
 
-	if (found->begins)
+	if (found->begins) {
 		(void)json_array_clear(ids);
-	add_ids(ids, &found->guids);
+		c->charged_bytes = 0;
+	}
+	add_ids(c, ids, &found->guids);
 	(void)json_object_set_new(c->result, "position", json_integer((json_int_t)found->position));
 	if (json_is_true(json_object_get(c->arguments, "calculateTotal")))
 		(void)json_object_set_new(c->result, "total",
@@ -133,7 +135,7 @@ static void on_splices(struct jmap_call *c, const Tm__ReadFrame *f)
 	}
 	json_t *removed = json_array(), *added = json_array();
 
-	add_ids(removed, &found->removed);
+	add_ids(c, removed, &found->removed);
 	for (size_t i = 0; i < found->n_indexes && i < found->guids.len / sizeof(guid); i++)
 		changes_add_item(added, jmap_email_id(found->guids.data + i * sizeof(guid), id),
 				 found->indexes[i]);

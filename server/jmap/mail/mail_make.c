@@ -1,6 +1,7 @@
 #include "server/jmap/mail/mail_make.h"
 
 #include "server/jmap/form/header_form.h"
+#include "server/jmap/form/jmap_limits.h"
 #include "server/jmap/form/patch.h"
 #include "server/jmap/form/reference.h"
 #include "server/jmap/mail/email_wanted.h"
@@ -11,16 +12,14 @@
 #include <glib.h>
 #include <string.h>
 
-/* What GMime needs for one takes as much room. */
-enum { PART_BYTES = 4096 };
-
 struct maker {
 	const json_t *email;
 	const struct mail_blobs *blobs;
 	uint64_t room;      /* for so many bytes more */
 	size_t header_room; /* likewise, for the fields of the mail and its parts */
-	json_t *fields;     /* that the mail has: their names in lower case */
-	bool is_root; /* the next part is the mail itself, whose fields stand with the mail's */
+	size_t part_count;
+	json_t *fields; /* that the mail has: their names in lower case */
+	bool is_root;   /* the next part is the mail itself, whose fields stand with the mail's */
 	struct buf *out;
 	json_t *wrong; /* a set of property names */
 	bool is_too_large;
@@ -151,7 +150,11 @@ static bool put_field(struct maker *m, const struct header_wanted *h, const json
 	const json_t *one;
 	size_t i;
 	bool good = true;
+	size_t name_bytes = h->field.bytes * MAX(json_array_size(value) * h->all, 1);
 
+	if (name_bytes > m->header_room)
+		return false;
+	m->header_room -= name_bytes;
 	if (!jmap_weigh(value, &m->header_room))
 		return false;
 	if (!h->all)
@@ -261,6 +264,15 @@ static bool is_member(const char *name, const json_t *value)
 	return false;
 }
 
+/* Returns true if the member's value becomes part of a header field. */
+static bool is_written(const char *name)
+{
+	for (size_t i = 0; i < G_N_ELEMENTS(members); i++)
+		if (strcmp(members[i].name, name) == 0)
+			return members[i].field != NULL;
+	return false;
+}
+
 /* Append the fields that it names itself. False: something in it is wrong, or said twice. */
 static bool put_part_fields(struct maker *m, const json_t *part, struct buf *fields)
 {
@@ -283,7 +295,8 @@ static bool put_part_fields(struct maker *m, const json_t *part, struct buf *fie
 			good = header_wanted_read(name, &h) && may_have(&h, true) &&
 			       is_new(said, h.field) && put_field(m, &h, value);
 		else
-			good = is_member(name, value);
+			good = is_member(name, value) &&
+			       (!is_written(name) || jmap_weigh(value, &m->header_room));
 	}
 	m->out = out;
 	json_decref(said);
@@ -416,7 +429,10 @@ static bool add_parts(struct maker *m, struct mail_part *to, const json_t *parts
 static struct mail_part *make_part(struct maker *m, const json_t *part, const char *type)
 {
 	struct buf fields = { 0 };
-	bool good = put_part_fields(m, part, &fields) && take_room(m, PART_BYTES);
+
+	if (++m->part_count > JMAP_NEW_PARTS_MAX)
+		m->is_too_large = true;
+	bool good = !m->is_too_large && put_part_fields(m, part, &fields);
 	struct mail_part *p = good ? new_part(part, buf_span(&fields), type) : NULL;
 	const json_t *below = json_object_get(part, "subParts");
 
@@ -539,7 +555,7 @@ static struct mail_part *make_flat(struct maker *m)
 	return all;
 }
 
-static void make(struct maker *m, const char *host)
+static struct mail_writer *make(struct maker *m, const char *host)
 {
 	const json_t *structure = member_of(m->email, "bodyStructure");
 	struct mail_part *root;
@@ -555,14 +571,14 @@ static void make(struct maker *m, const char *host)
 		blame_part(m, "bodyStructure");
 	if (m->is_too_large || json_object_size(m->wrong) > 0) {
 		mail_part_free(root);
-		return;
+		return NULL;
 	}
 	put_missing_fields(m, host);
-	mail_part_write(root, m->out);
+	return mail_writer_new(root);
 }
 
-bool mail_make(const json_t *email, const struct mail_options *o, const struct mail_blobs *blobs,
-	       json_t *wrong, struct buf *out)
+struct mail_writer *mail_make(const json_t *email, const struct mail_options *o,
+			      const struct mail_blobs *blobs, json_t *wrong, struct buf *out)
 {
 	struct maker m = { .email = email,
 			   .blobs = blobs,
@@ -573,9 +589,10 @@ bool mail_make(const json_t *email, const struct mail_options *o, const struct m
 			   .has_workarounds = o->has_workarounds };
 
 	m.fields = json_object();
-	make(&m, o->host);
+	struct mail_writer *writer = make(&m, o->host);
+
 	json_decref(m.fields);
-	return !m.is_too_large;
+	return writer;
 }
 
 /* ---- blobs ---- */

@@ -7,6 +7,8 @@
 
 #include <jansson.h>
 
+struct mail_writer;
+
 /* The blobs that its parts name, each once: an array of strings. */
 json_t *mail_blob_ids(const json_t *email);
 
@@ -21,9 +23,10 @@ struct mail_options {
 	bool has_workarounds; /* jmap.client-workarounds */
 };
 
-/* Appends the message, unless it adds invalid properties to the set `wrong` or that set is not
- * empty. Returns false if the parts are too large or too many. */
-bool mail_make(const json_t *email, const struct mail_options *o, const struct mail_blobs *blobs,
-	       json_t *wrong, struct buf *out);
+/* Appends the first header fields to `out`, and returns a writer for the rest, which refers to
+ * `email` and to the blobs. Adds invalid properties to the set `wrong`. Returns NULL if that set is
+ * not empty, or if the parts are too large or too many. */
+struct mail_writer *mail_make(const json_t *email, const struct mail_options *o,
+			      const struct mail_blobs *blobs, json_t *wrong, struct buf *out);
 
 #endif

@@ -82,30 +82,47 @@ static bool matches(struct mailbox_filter *f, const struct shown_mailbox *m, con
 
 /* ---- order ---- */
 
+/* A comparator after the first one for the same property can never decide. */
 struct mailbox_order {
-	const json_t *sort; /* checked */
+	struct {
+		bool by_name, is_descending;
+	} keys[2];
+	size_t key_count;
 	bool as_tree;
+	const struct shown_mailbox *first; /* of the tree */
+	const char **names;                /* collation keys, by position in the tree */
 };
 
-static int compare_by(const char *property, const struct shown_mailbox *a,
-		      const struct shown_mailbox *b)
+/* `sort` has been checked. */
+static struct mailbox_order order_of(const json_t *sort, bool as_tree)
 {
-	if (strcmp(property, "sortOrder") == 0)
-		return (a->sort_order > b->sort_order) - (a->sort_order < b->sort_order);
-	return g_utf8_collate(a->name, b->name);
+	struct mailbox_order o = { .as_tree = as_tree };
+	const json_t *one;
+	size_t i;
+
+	json_array_foreach (sort, i, one) {
+		bool by_name =
+			strcmp(json_string_value(json_object_get(one, "property")), "name") == 0;
+
+		if (o.key_count == 2 || (o.key_count == 1 && o.keys[0].by_name == by_name))
+			continue;
+		o.keys[o.key_count].by_name = by_name;
+		o.keys[o.key_count++].is_descending =
+			json_is_false(json_object_get(one, "isAscending"));
+	}
+	return o;
 }
 
 static int compare_alone(const struct mailbox_order *o, const struct shown_mailbox *a,
 			 const struct shown_mailbox *b)
 {
-	const json_t *one;
-	size_t i;
-
-	json_array_foreach (o->sort, i, one) {
-		int c = compare_by(json_string_value(json_object_get(one, "property")), a, b);
+	for (size_t i = 0; i < o->key_count; i++) {
+		int c = o->keys[i].by_name
+				? strcmp(o->names[a - o->first], o->names[b - o->first])
+				: (a->sort_order > b->sort_order) - (a->sort_order < b->sort_order);
 
 		if (c != 0)
-			return json_is_false(json_object_get(one, "isAscending")) ? -c : c;
+			return o->keys[i].is_descending ? -c : c;
 	}
 	return (a > b) - (a < b); /* as they stand in the tree */
 }
@@ -125,10 +142,10 @@ static int compare(const void *left, const void *right, void *order)
 	const struct shown_mailbox *a = *(const struct shown_mailbox *const *)left;
 	const struct shown_mailbox *b = *(const struct shown_mailbox *const *)right;
 	const struct mailbox_order *o = order;
-	unsigned deep_a = depth_of(a), deep_b = depth_of(b);
 
-	if (!o->as_tree)
+	if (!o->as_tree || a->parent == b->parent)
 		return compare_alone(o, a, b);
+	unsigned deep_a = depth_of(a), deep_b = depth_of(b);
 	int deeper = (deep_a > deep_b) - (deep_a < deep_b);
 
 	for (; deep_a > deep_b; deep_a--)
@@ -218,12 +235,14 @@ static bool has_all_above(const GHashTable *in, const struct shown_mailbox *m)
 static void leave_out_orphans(GPtrArray *found)
 {
 	GHashTable *in = g_hash_table_new(NULL, NULL);
+	guint kept = 0;
 
 	for (guint i = 0; i < found->len; i++)
 		(void)g_hash_table_add(in, g_ptr_array_index(found, i));
-	for (guint i = found->len; i-- > 0;)
-		if (!has_all_above(in, g_ptr_array_index(found, i)))
-			(void)g_ptr_array_remove_index(found, i);
+	for (guint i = 0; i < found->len; i++)
+		if (has_all_above(in, found->pdata[i]))
+			found->pdata[kept++] = found->pdata[i];
+	g_ptr_array_set_size(found, (gint)kept);
 	g_hash_table_unref(in);
 }
 
@@ -232,49 +251,91 @@ static void drop_found(void *found)
 	(void)g_ptr_array_free(found, TRUE);
 }
 
-/* The results in order. NULL: filter or sort are wrong; the call ends. */
-static GPtrArray *find(struct jmap_call *c, const struct mailboxes *m)
+typedef void found_then(struct jmap_call *c, const struct mailboxes *m, GPtrArray *found);
+
+struct mailbox_search {
+	const struct mailboxes *all;
+	struct mailbox_filter filter;
+	struct mailbox_order order;
+	size_t next; /* in the tree */
+	GPtrArray *found;
+	found_then *then;
+};
+
+static void sort_found(struct jmap_call *c)
 {
-	const struct mailbox_tree *t = &m->tree;
-	struct mailbox_filter f = { .partition = jmap_partition(c) };
-	struct mailbox_order o = { json_object_get(c->arguments, "sort"),
-				   json_is_true(json_object_get(c->arguments, "sortAsTree")) };
+	struct mailbox_search *s = c->state;
+
+	if (json_is_true(json_object_get(c->arguments, "filterAsTree")))
+		leave_out_orphans(s->found);
+	g_ptr_array_sort_with_data(s->found, compare, &s->order);
+	s->then(c, s->all, s->found);
+}
+
+/* A long filter over many mailboxes takes seconds, so each step tests only a few. */
+static void filter_some(struct jmap_call *c)
+{
+	enum { STEP_MAILBOXES = 16 };
+	struct mailbox_search *s = c->state;
+	const struct mailbox_tree *t = &s->all->tree;
 	const json_t *filter = json_object_get(c->arguments, "filter");
+
+	for (size_t end = MIN(s->next + STEP_MAILBOXES, t->count); s->next < end; s->next++) {
+		char *key = g_utf8_collate_key(t->at[s->next].name, -1);
+
+		s->order.names[s->next] = arena_strdup(jmap_arena(c), span_str(key));
+		g_free(key);
+		if (filter == NULL || matches(&s->filter, &t->at[s->next], filter))
+			g_ptr_array_add(s->found, &t->at[s->next]);
+	}
+	if (s->filter.error != NULL)
+		jmap_refuse(c, s->filter.error,
+			    "Filter condition '%s' is unknown or has an invalid value",
+			    s->filter.what);
+	else
+		jmap_go_on(c, s->next < t->count ? filter_some : sort_found);
+}
+
+/* Calls `then` with the results in order, or ends the call if the filter or the sort is wrong. */
+static void find(struct jmap_call *c, const struct mailboxes *m, found_then *then)
+{
+	const json_t *sort = json_object_get(c->arguments, "sort");
 	size_t room = JMAP_MAILBOX_FILTER_MAX_BYTES;
 
-	if (!jmap_weigh(filter, &room)) {
+	if (!jmap_weigh(json_object_get(c->arguments, "filter"), &room)) {
 		jmap_refuse(c, "unsupportedFilter", "Argument 'filter' has too many conditions");
-		return NULL;
+		return;
 	}
-	if (!jmap_weigh(o.sort, &room) || !is_sort(o.sort)) {
+	if (!jmap_weigh(sort, &room) || !is_sort(sort)) {
 		jmap_refuse(c, "unsupportedSort",
 			    "Argument 'sort' is malformed, too long or unsupported; mailboxes can "
 			    "be sorted only by 'name' and 'sortOrder'");
-		return NULL;
+		return;
 	}
-	GPtrArray *found = g_ptr_array_new();
+	struct mailbox_search *s = c->state = arena_alloc(jmap_arena(c), sizeof(*s));
 
-	jmap_at_end(c, drop_found, found);
-	for (size_t i = 0; i < t->count; i++)
-		if (filter == NULL || matches(&f, &t->at[i], filter))
-			g_ptr_array_add(found, &t->at[i]);
-	if (json_is_true(json_object_get(c->arguments, "filterAsTree")))
-		leave_out_orphans(found);
-	g_ptr_array_sort_with_data(found, compare, &o);
-	if (f.error == NULL)
-		return found;
-	jmap_refuse(c, f.error, "Filter condition '%s' is unknown or has an invalid value", f.what);
-	return NULL;
+	*s = (struct mailbox_search){
+		.all = m,
+		.filter = { .partition = jmap_partition(c) },
+		.order = order_of(sort, json_is_true(json_object_get(c->arguments, "sortAsTree"))),
+		.found = g_ptr_array_new(),
+		.then = then,
+	};
+	s->order.first = m->tree.at;
+	s->order.names = arena_alloc(jmap_arena(c), m->tree.count * sizeof(*s->order.names));
+	jmap_at_end(c, drop_found, s->found);
+	jmap_go_on(c, filter_some);
+}
+
+static void answer_query(struct jmap_call *c, const struct mailboxes *m, GPtrArray *found)
+{
+	(void)json_object_set_new(c->result, "queryState", jmap_state(m->state));
+	answer_page(c, found);
 }
 
 static void query(struct jmap_call *c, const struct mailboxes *m)
 {
-	const GPtrArray *found = find(c, m);
-
-	if (found == NULL)
-		return;
-	(void)json_object_set_new(c->result, "queryState", jmap_state(m->state));
-	answer_page(c, found);
+	find(c, m, answer_query);
 }
 
 void jmap_mailbox_query(struct jmap_call *c)
@@ -329,10 +390,9 @@ static void on_changes(struct jmap_call *c, const Tm__ReadFrame *f)
 		splice(c, c->state, f->email_changes);
 }
 
-static void query_changes(struct jmap_call *c, const struct mailboxes *m)
+static void read_changes(struct jmap_call *c, const struct mailboxes *m, GPtrArray *found)
 {
-	GPtrArray *found = find(c, m);
-	Tm__EmailState *since = found == NULL ? NULL : changes_since(c, "sinceQueryState");
+	Tm__EmailState *since = changes_since(c, "sinceQueryState");
 
 	if (since == NULL)
 		return;
@@ -345,6 +405,11 @@ static void query_changes(struct jmap_call *c, const struct mailboxes *m)
 	what->most = EMAIL_CHANGES_TOLD_MAX;
 	(void)json_object_set_new(c->result, "newQueryState", jmap_state(m->state));
 	jmap_send_read(c, on_changes);
+}
+
+static void query_changes(struct jmap_call *c, const struct mailboxes *m)
+{
+	find(c, m, read_changes);
 }
 
 void jmap_mailbox_query_changes(struct jmap_call *c)

@@ -1,14 +1,17 @@
 #include "server/jmap/mail/mailboxes.h"
 
+#include "server/dialog/dialog.h"
 #include "server/jmap/call/account.h"
 #include "storage/base/entry_name.h"
 
 #include <glib.h>
 
 struct reading {
-	struct arena arena; /* what was read last */
+	struct arena arena;          /* what was read last */
+	struct memory_charge charge; /* for the arena */
 	struct mailboxes all;
 	mailboxes_then *then;
+	bool is_refused; /* the charge */
 };
 
 /* A number that a program has given; anything else is left out. */
@@ -65,19 +68,34 @@ static struct mailbox_tree tree_of(const struct jmap_call *c, const Tm__MailboxL
 	return mailbox_tree_make(copy, a);
 }
 
+/* The arena gets the list encoded, decoded, and as a tree. */
+static bool charge_for(struct jmap_call *c, const Tm__MailboxList *list)
+{
+	enum { MAILBOX_BYTES = 384 };
+	struct reading *r = c->reading;
+
+	return memory_charge_raise(&r->charge, dialog_payer(c->dialog),
+				   2 * tm__mailbox_list__get_packed_size(list) +
+					   list->n_mailboxes * MAILBOX_BYTES);
+}
+
 /* The order is the owner's private annotation. */
 static void on_list(struct jmap_call *c, const Tm__ReadFrame *f)
 {
 	struct reading *r = c->reading;
 	struct arena *a = &r->arena;
 
-	if (f->list != NULL)
+	if (f->list != NULL && !charge_for(c, f->list))
+		r->is_refused = true;
+	else if (f->list != NULL)
 		r->all.tree = tree_of(c, f->list, a);
 	if (f->counts != NULL)
 		r->all.counts = arena_copy_message(a, &f->counts->base);
 	if (f->state != NULL)
 		r->all.state = arena_copy_message(a, &f->state->base);
-	if (f->end && f->outcome != TM__OUTCOME__DONE)
+	if (f->end && r->is_refused)
+		jmap_refuse_outcome(c, TM__OUTCOME__UNAVAILABLE);
+	else if (f->end && f->outcome != TM__OUTCOME__DONE)
 		jmap_refuse_outcome(c, f->outcome);
 	else if (f->end && c->shared != NULL)
 		r->then(c, &r->all);
@@ -87,7 +105,10 @@ static void on_list(struct jmap_call *c, const Tm__ReadFrame *f)
 
 static void drop(void *data)
 {
-	arena_free(&((struct reading *)data)->arena);
+	struct reading *r = data;
+
+	arena_free(&r->arena);
+	memory_charge_lower(&r->charge, 0);
 }
 
 static struct reading *begin(struct jmap_call *c)

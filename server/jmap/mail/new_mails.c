@@ -14,6 +14,7 @@
 #include "server/jmap/mail/mailboxes.h"
 #include "storage/base/right_bits.h"
 #include "storage/mail/date.h"
+#include "storage/mail/mail_build.h"
 
 #include <glib.h>
 #include <string.h>
@@ -33,8 +34,9 @@ struct new_mail {
 	struct carry *carry;
 	struct upload *upload;
 	struct buf bytes;
-	size_t put;              /* so many are on their way */
-	Tm__EmailChange *change; /* what puts it into its mailboxes */
+	size_t put;               /* so many are on their way */
+	struct mail_writer *rest; /* refills `bytes`; NULL: nothing follows */
+	Tm__EmailChange *change;  /* what puts it into its mailboxes */
 	jmap_step *then;
 };
 
@@ -153,7 +155,8 @@ static bool may_be_added(const struct new_mail *m)
 /* Of mail that comes without a date: when the last server got it. */
 static void take_received(struct new_mail *m)
 {
-	struct span header = header_of_mail(buf_span(&m->bytes));
+	struct span header =
+		header_of_mail(span_of(m->bytes.at, MIN(m->bytes.bytes, EMAIL_HEADER_MAX_BYTES)));
 	struct mail_date d;
 	struct header_field f = { .name = { NULL, 0 } };
 
@@ -177,22 +180,49 @@ static void drop_mail(void *data)
 
 	carry_drop(&m->carry);
 	upload_drop(&m->upload);
+	mail_writer_free(&m->rest);
 	buf_free(&m->bytes);
+}
+
+void new_mail_set_rest(struct new_mail *m, struct mail_writer *rest)
+{
+	m->rest = rest;
+}
+
+static void end_mail(struct new_mail *m, Tm__Outcome outcome);
+
+/* Replaces the bytes that were uploaded with the writer's next ones. */
+static void refill(struct new_mail *m)
+{
+	buf_reset(&m->bytes);
+	m->put = 0;
+	if (!mail_writer_put(m->rest, &m->bytes, MESSAGE_CHUNK_BYTES))
+		mail_writer_free(&m->rest);
+	m->size += m->bytes.bytes;
 }
 
 static void put_more(void *data)
 {
 	struct new_mail *m = data;
-	bool room = true;
 
-	while (room && m->put < m->bytes.bytes) {
+	while (m->put < m->bytes.bytes || m->rest != NULL) {
+		if (m->put == m->bytes.bytes)
+			refill(m);
+		Tm__Outcome outcome = m->size > message_limit(m->call->dialog->client.front)
+					      ? TM__OUTCOME__TOO_BIG
+					      : upload_outcome(m->upload);
 		size_t n = MIN(m->bytes.bytes - m->put, MESSAGE_CHUNK_BYTES);
 
+		if (outcome != TM__OUTCOME__DONE) {
+			upload_drop(&m->upload);
+			end_mail(m, outcome);
+			return;
+		}
 		m->put += n;
-		room = upload_put(m->upload, span_of(m->bytes.at + m->put - n, n));
+		if (!upload_put(m->upload, span_of(m->bytes.at + m->put - n, n)))
+			return;
 	}
-	if (room)
-		upload_finish(m->upload);
+	upload_finish(m->upload);
 }
 
 /* ---- its ops ---- */
@@ -289,6 +319,7 @@ static void refuse_disk_full(struct jmap_call *c)
 static void end_mail(struct new_mail *m, Tm__Outcome outcome)
 {
 	buf_free(&m->bytes);
+	mail_writer_free(&m->rest);
 	if (outcome == TM__OUTCOME__NO_ROOM) {
 		jmap_go_on(m->call, refuse_disk_full);
 		return;
@@ -329,9 +360,11 @@ static void on_stored(void *data, Tm__Outcome outcome)
 void new_mail_store(struct jmap_call *c, struct new_mails *all, struct new_mail *m,
 		    struct buf *bytes, jmap_step *then)
 {
-	const struct upload_owner owner = {
-		.data = m, .ready = put_more, .stored = on_stored, .counts = true
-	};
+	const struct upload_owner owner = { .data = m,
+					    .ready = put_more,
+					    .stored = on_stored,
+					    .counts = true,
+					    .payer = dialog_payer(c->dialog) };
 
 	m->bytes = *bytes;
 	m->size = bytes->bytes;

@@ -11,6 +11,7 @@
 #include "server/jmap/call/set.h"
 #include "storage/base/buf.h"
 
+struct mail_writer;
 struct new_mail;
 
 struct email_create;
@@ -34,7 +35,10 @@ struct new_mail *new_mail_of(struct jmap_call *c, const char *name, const json_t
  * or if the client may not add mail to one of its mailboxes. */
 void new_mail_store(struct jmap_call *c, struct new_mails *all, struct new_mail *m,
 		    struct buf *bytes, jmap_step *then);
-/* The same for a mail of fromAccountId, which keeps its id, thread and date (rule K4). */
+/* Before new_mail_store(): the writer, which is taken over, supplies the bytes after those. */
+void new_mail_set_rest(struct new_mail *m, struct mail_writer *rest);
+/* The same as new_mail_store() for a mail of fromAccountId, which keeps its id, thread and date
+ * (rule K4). */
 void new_mail_copy(struct jmap_call *c, struct new_mails *all, struct new_mail *m,
 		   const Tm__Email *original, jmap_step *then);
 /* Is it told to have another date? */

@@ -1,0 +1,133 @@
+"""All protocols charge one memory budget, with a limit for each account and one for the node."""
+import json
+import resource
+import smtplib
+import socket
+
+import pytest
+
+from imapc import Client, Lit
+from jmapc import CORE, serve
+from test_jmap_bounds import MIB, send, status_of
+from test_jmap_mail import Mail
+from test_jmap_uploads import Login, charged, running
+from waiting import wait_until
+
+pytestmark = pytest.mark.tidemark_only
+
+MESSAGE = b"Subject: large\r\n\r\n" + (b"x" * 998 + b"\r\n") * 100
+REFUSALS = 'tidemark_client_memory_refusals_total{limit="%s"}'
+
+
+def imap(node, login):
+    c = Client(node.host, node.ports["imap"])
+    c.okay("LOGIN %s %s" % (login.name, login.password))
+    return c
+
+
+def hold(node, client, size):
+    """Starts a request that makes the node hold `size` bytes."""
+    before = charged(node)
+    s = send(node, client, "POST /jmap/api", "Content-Length: %d" % (size + 1), body=bytes(size))
+    wait_until(lambda: charged(node) >= before + size)
+    return s
+
+
+def deliver(node, *names):
+    with smtplib.LMTP(node.host, node.ports["lmtp"]) as lmtp:
+        try:
+            lmtp.sendmail("a@example.org", names, MESSAGE)
+        except smtplib.SMTPDataError as e:
+            return e.smtp_code
+    return 250
+
+
+def test_a_full_node_refuses_the_large_account_and_serves_the_modest_one():
+    with running(serve("memory: {clients: 32M}\n")) as node:
+        greedy, modest = Login(node, "greedy"), Login(node, "modest")
+        client, c = Mail(node, greedy), imap(node, greedy)
+        blob = client.upload(MESSAGE)["blobId"]
+        c.okay("APPEND INBOX ", Lit(MESSAGE))
+        c.select()
+        held = [hold(node, client, 8 * MIB), hold(node, client, 8 * MIB),
+                hold(node, Mail(node, Login(node, "third")), 64 * 1024)]
+
+        assert b"NO [UNAVAILABLE]" in c.cmd("APPEND INBOX ", Lit(MESSAGE)).tagged.raw
+        assert b"NO [UNAVAILABLE]" in c.cmd("FETCH 1 BODY[]").tagged.raw
+        assert client.http.request("POST", "/jmap/upload/" + client.id, MESSAGE)[0] == 503
+        assert client.http.request("GET", "/jmap/download/%s/%s/f" % (client.id, blob))[0] == 503
+        assert deliver(node, "greedy") == 451
+        with socket.create_connection((node.host, node.ports["pop3"]), timeout=30) as s:
+            s.sendall(b"USER greedy\r\nPASS secret\r\nRETR 1\r\nQUIT\r\n")
+            assert b"-ERR [SYS/TEMP]" in s.makefile("rb").read()
+        assert c.okay("NOOP") and "Inbox" in client.mailboxes()
+        assert node.admin.metrics()[REFUSALS % "node"] >= 6
+        assert "account=greedy" in node.wait_log("memory limit reached")
+
+        neighbour, other = imap(node, modest), Mail(node, modest)
+        neighbour.okay("APPEND INBOX ", Lit(MESSAGE))
+        neighbour.select()
+        neighbour.okay("FETCH 1 BODY[]")
+        assert other.download(other.upload(MESSAGE)["blobId"]) == MESSAGE
+        assert deliver(node, "modest") == 250
+
+        for s in held:
+            s.close()
+        wait_until(lambda: charged(node) == 0)
+        assert c.okay("FETCH 1 BODY[]") and deliver(node, "greedy") == 250
+
+
+@pytest.mark.slow
+def test_attachments_count_toward_the_limit_of_the_account():
+    """Other requests hold all but 4 MiB. Each file alone fits."""
+    with running(serve("memory: {clients: 1G}\n")) as node:
+        client = Mail(node, Login(node, "ann"))
+        files = [{"blobId": client.upload(bytes([i]) * 3 * MIB)["blobId"]} for i in range(2)]
+
+        def error(attachments):
+            r = client.call("Email/set", create={"d": {"attachments": attachments, "mailboxIds": {
+                client.mailboxes()["Inbox"]["id"]: True}}})
+            return r["notCreated"] and r["notCreated"]["d"]["type"]
+        held = [hold(node, client, size * MIB) for size in [9] * 6 + [7]]
+        assert (error(files), error(files[:1])) == ("rateLimit", None)
+        assert node.admin.metrics()[REFUSALS % "account"] == 1
+        held.pop().close()
+        wait_until(lambda: error(files) is None)
+
+
+def test_unread_input_is_charged():
+    with running(serve()) as node:
+        c = imap(node, Login(node, "ann"))
+        c.send_raw(b"a SEARCH" + (b" TEXT {60000+}\r\n" + b"x" * 60000) * 3)
+        wait_until(lambda: charged(node) > 100000)
+        c.close()
+        wait_until(lambda: charged(node) == 0)
+
+
+def is_sanitized(node):
+    with open("/proc/%d/maps" % node.process.pid) as f:
+        return "san.so" in f.read()
+
+
+@pytest.mark.slow
+def test_the_default_budget_follows_the_limit_of_the_process_and_exhaustion_is_logged():
+    node = serve().start()
+    try:
+        if is_sanitized(node):
+            pytest.skip("sanitizers need unlimited address space")
+        client = Mail(node, Login(node, "ann"))
+        resource.prlimit(node.process.pid, resource.RLIMIT_CORE, (0, 0))
+        resource.prlimit(node.process.pid, resource.RLIMIT_AS, (1024 * MIB, 1024 * MIB))
+        node.signal(1)
+        wait_until(lambda: node.admin.metrics()["tidemark_client_memory_limit_bytes"] == 256 * MIB)
+        resource.prlimit(node.process.pid, resource.RLIMIT_AS, (MIB, MIB))
+        body = json.dumps({"using": [CORE], "methodCalls": [
+            ["Core/echo", {"a": "x" * 9 * MIB}, "0"]]}).encode()
+        with pytest.raises((OSError, ValueError)):
+            for _ in range(6):
+                status_of(send(node, client, "POST /jmap/api", "Content-Type: application/json",
+                               "Content-Length: %d" % len(body), body=body))
+        assert "level=error" in node.wait_log("out of memory")
+    finally:
+        node.kill()
+        node.remove()
