@@ -163,9 +163,14 @@ enum list_match list_pattern_match(const struct list_pattern *p, struct span utf
 		return LIST_NO;
 	memset(row, 0, p->words * sizeof(row[0]));
 	row[0] = 1 | (p->wild[0] & 1) << 1;
-	for (size_t i = 0; i < utf8.bytes; i++)
+	bool ends_with_star = p->bytes > 0 && row_has(p->star, p->bytes - 1);
+
+	for (size_t i = 0; i < utf8.bytes; i++) {
+		if (ends_with_star && row_has(row, p->bytes - 1))
+			return LIST_MATCH; /* whatever follows */
 		if (!row_take(p, row, (unsigned char)utf8.at[i], i < no_case))
 			return LIST_NO;
+	}
 	if (row_has(row, p->bytes))
 		return LIST_MATCH;
 	(void)row_take(p, row, '/', false);

@@ -150,7 +150,7 @@ void mailbox_name_put(struct buf *out, struct span utf8, bool plain)
 		quoted_put(out, utf8);
 		return;
 	}
-	if (plain) {
+	if (plain || is_plain(utf8, '&')) {
 		astring_put(out, utf8);
 		return;
 	}
