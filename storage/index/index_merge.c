@@ -370,6 +370,18 @@ static int is_half_gone(struct text_index *x, struct index_owner o, const struct
 	return rc < 0 ? rc : half;
 }
 
+/* Returns 1 if any message of the segment is deleted, 0 or an error. */
+static int has_deleted_mail(struct text_index *x, struct index_owner o,
+			    const struct index_segment *s, const struct index_life *life)
+{
+	struct living l = { .life = life };
+	int rc = s->id < *life->erase_below ? ask_range(x, o, s->lo, s->hi, &l) : OK;
+	bool has = l.asked > uidset_size(&l.exist);
+
+	uidset_free(&l.exist);
+	return rc < 0 ? rc : has;
+}
+
 /* The smallest INDEX_MERGE_SEGMENTS neighbours of which none has more mails than the others
  * together, so that each mail is moved a few times only. How many, from *at on. */
 static uint32_t choose(const struct index_list *l, uint32_t *at)
@@ -400,11 +412,14 @@ static int look_for_work(struct text_index *x, struct index_owner o, const struc
 	uint32_t at = 0, count = 0;
 	int rc = index_list_read(x->kv, NULL, o, &l);
 
+	if (life != NULL && life->erase_below != NULL && *life->erase_below == 0)
+		*life->erase_below = l.next_id;
 	if (rc == OK)
 		count = choose(&l, &at);
 	for (uint32_t i = 0;
 	     rc == OK && count == 0 && life != NULL && life->thorough && i < l.count; i++) {
-		rc = is_half_gone(x, o, &l.at[i], life);
+		rc = life->erase_below != NULL ? has_deleted_mail(x, o, &l.at[i], life)
+					       : is_half_gone(x, o, &l.at[i], life);
 		at = i;
 		count = rc > 0;
 		rc = rc < 0 ? rc : OK;

@@ -20,6 +20,7 @@
 #include "storage/mail/text_match.h"
 
 struct text_index;
+struct kv_erasure;
 
 /* While its UIDVALIDITY is the same, a UID never means another mail: the index is never wrong. */
 struct indexed_mailbox {
@@ -68,6 +69,9 @@ struct index_life {
 	int (*lives)(void *data, guid body);
 	void *data;
 	bool thorough; /* look also for segments of which half is gone */
+	/* If not NULL, `thorough` rewrites every segment with a lower id that contains any deleted
+	 * message. The first slice replaces 0 by the next id, so that the merges come to an end. */
+	uint32_t *erase_below;
 };
 /* A slice of a merge of an account's neighbouring segments, if one is due: some 50 ms. What is gone
  * is left out. 1: call again; 0: none is due. `life` NULL: only says whether one is. */
@@ -84,6 +88,14 @@ int text_index_each(struct text_index *x, int (*fn)(void *data, struct indexed_m
 		    void *data);
 /* Once in a while: accounts without a mailbox leave it. */
 int text_index_tidy(struct text_index *x);
+
+/* ---- erasure ---- */
+
+/* Deletes the text that no other function finds: the index of the previous format, unfinished
+ * segments, and the sort keys of unknown mailboxes, or with `all_sort_keys` of all mailboxes. */
+int text_index_delete_leftovers(struct text_index *x, bool all_sort_keys);
+/* One step of kv_erase(), and kv_new_manifest() after the last one. */
+int text_index_erase(struct text_index *x, struct kv_erasure *e);
 
 /* ---- what SORT compares ---- */
 

@@ -219,8 +219,7 @@ static void give_up_if_needed(struct indexer *x)
 	if (++x->naps_in_need < INDEX_SPARED_SECONDS || index.disk_bytes < INDEX_SPARED_BYTES / 8)
 		return;
 	text_index_clear(x->o.index);
-	for (unsigned i = 0; i < store_partitions(x->store); i++)
-		atomic_store(&x->looked_at[i], 0);
+	indexer_look_again(x);
 	atomic_fetch_add(&x->given_up, 1);
 	x->naps_in_need = 0;
 }
@@ -237,6 +236,8 @@ static void *run(void *data)
 		bool rests = !indexer_has_room(x);
 
 		text_index_rest(x->o.index, rests);
+		if (indexer_serve_erasure(x))
+			continue;
 		if (rests) {
 			give_up_if_needed(x);
 			nap(x);

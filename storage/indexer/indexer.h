@@ -41,6 +41,19 @@ void indexer_close(struct indexer **x);
 /* flusher_options.news; `indexer` is one. */
 void indexer_note(void *indexer, partition_id p, const struct cut_news *news, size_t count);
 
+/* One step of the index's part of an erasure pass. */
+struct index_erasure {
+	struct kv_erasure *progress;
+	bool includes_messages; /* not only deleted mailboxes and accounts */
+	bool may_clear;         /* without free space, delete the whole index */
+
+	int result; /* as of kv_erase() */
+	_Atomic bool is_done;
+};
+/* Lets the indexer's thread take the step. `e` is the indexer's until e->is_done, or until
+ * indexer_stop(). Thread: any one. */
+void indexer_erase(struct indexer *x, struct index_erasure *e);
+
 struct indexer_figures {
 	struct text_index_figures index;
 	uint64_t waiting;   /* mails, as far as it knows */

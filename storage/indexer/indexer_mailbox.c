@@ -168,10 +168,13 @@ static int lives(void *data, guid body)
 	return rc == ERR_CORRUPT ? ERR_IO : rc; /* the index is not to blame */
 }
 
-int indexer_merge(struct indexer *x, partition_id p, account_id a, bool thorough)
+int indexer_merge(struct indexer *x, partition_id p, account_id a, enum merge_scope scope)
 {
 	struct life l = { .x = x, .partition = p };
-	const struct index_life life = { lives, &l, thorough };
+	bool thorough = scope != MERGE_NEIGHBOURS;
+	uint32_t erase_below = 0;
+	const struct index_life life = { lives, &l, thorough,
+					 scope == MERGE_ANY_DELETED ? &erase_below : NULL };
 	int rc = thorough ? 1 : text_index_merge(x->o.index, p, a, NULL);
 
 	if (rc <= 0)
@@ -191,7 +194,7 @@ int indexer_merge(struct indexer *x, partition_id p, account_id a, bool thorough
 /* After an error the next segment brings it back. */
 static int merge_account(struct indexer *x, const struct mailbox_key key)
 {
-	int rc = indexer_merge(x, key.partition, (account_id){ key.mailbox.v }, false);
+	int rc = indexer_merge(x, key.partition, (account_id){ key.mailbox.v }, MERGE_NEIGHBOURS);
 
 	if (rc != ERR_BUSY)
 		g_hash_table_remove(x->unmerged, &key);

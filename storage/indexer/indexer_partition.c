@@ -85,6 +85,12 @@ bool indexer_look(struct indexer *x)
 	return any;
 }
 
+void indexer_look_again(struct indexer *x)
+{
+	for (unsigned i = 0; i < store_partitions(x->store); i++)
+		atomic_store(&x->looked_at[i], 0);
+}
+
 /* ---- what is gone ---- */
 
 static int keep_mark(void *data, struct indexed_mailbox m)
@@ -125,7 +131,7 @@ static int forget_others(struct indexer *x, const struct indexed_mailbox *marks,
 }
 
 /* Of each account once: mailboxes come by account. */
-static int merge_all(struct indexer *x, const GArray *there)
+static int merge_all(struct indexer *x, const GArray *there, enum merge_scope scope)
 {
 	int rc = OK;
 
@@ -133,12 +139,12 @@ static int merge_all(struct indexer *x, const GArray *there)
 		const struct indexed_mailbox *m = &g_array_index(there, struct indexed_mailbox, i);
 
 		if (i == 0 || m[-1].account.v != m->account.v)
-			rc = indexer_merge(x, m->partition, m->account, true);
+			rc = indexer_merge(x, m->partition, m->account, scope);
 	}
 	return rc;
 }
 
-static int forget_gone(struct indexer *x)
+int indexer_forget_now(struct indexer *x, enum merge_scope scope)
 {
 	GArray *marks = g_array_new(FALSE, FALSE, sizeof(struct indexed_mailbox));
 	GArray *there = g_array_new(FALSE, FALSE, sizeof(struct indexed_mailbox));
@@ -159,7 +165,7 @@ static int forget_gone(struct indexer *x)
 			rc = look_at(x, s, first->partition, there);
 		store_snapshot_close(&s);
 		if (rc == OK)
-			rc = merge_all(x, there);
+			rc = merge_all(x, there, scope);
 		g_array_sort(there, by_mailbox);
 		if (rc == OK)
 			rc = forget_others(x, first, end - i, there);
@@ -179,9 +185,9 @@ bool indexer_forget(struct indexer *x)
 	if (now < x->next_sweep_ms)
 		return false;
 	/* The index may have begun anew since the last time, or lost its end (X1, X2). */
-	for (unsigned i = 0; i < store_partitions(x->store) && !first; i++)
-		atomic_store(&x->looked_at[i], 0);
+	if (!first)
+		indexer_look_again(x);
 	x->next_sweep_ms = now + INDEX_SWEEP_MILLISECONDS;
-	(void)forget_gone(x); /* else the next time */
+	(void)indexer_forget_now(x, MERGE_HALF_DELETED); /* else the next time */
 	return true;
 }

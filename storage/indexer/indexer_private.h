@@ -3,6 +3,7 @@
  *   indexer.c             its thread: whose turn it is
  *   indexer_mailbox.c     the mails of one mailbox
  *   indexer_sorted.c      what SORT compares of them
+ *   indexer_erase.c       its part of an erasure pass
  *   indexer_partition.c   what a partition has that is not in the index, and the other way round
  *
  * Thread: the indexer's, if nothing else is said. */
@@ -43,6 +44,8 @@ struct indexer {
 	pthread_mutex_t lock; /* for naps alone: nobody else waits for it (IX2) */
 	pthread_cond_t changed;
 
+	_Atomic(struct index_erasure *) erasure; /* the eraser sets it, the thread takes it */
+
 	/* The flusher adds, the thread takes all. */
 	_Atomic(struct note *) notes;
 	_Atomic unsigned note_count;
@@ -75,9 +78,11 @@ void indexer_wait(struct indexer *x, const struct waiting *news);
 /* One segment after the other, until nothing is missing. ERR_BUSY: another mailbox is wanted. */
 int indexer_mailbox(struct indexer *x, const struct waiting *w);
 
-/* All slices of an account's merges that are due; `thorough`: see struct index_life. ERR_BUSY: a
- * mailbox is wanted; this comes later. */
-int indexer_merge(struct indexer *x, partition_id p, account_id a, bool thorough);
+/* Which segments are rewritten, in addition to neighbours of a similar size. */
+enum merge_scope { MERGE_NEIGHBOURS, MERGE_HALF_DELETED, MERGE_ANY_DELETED };
+/* All slices of an account's merges that are due. ERR_BUSY: a mailbox is wanted; this comes later.
+ */
+int indexer_merge(struct indexer *x, partition_id p, account_id a, enum merge_scope scope);
 /* The merges of one account, while no mailbox has its turn. False: none is due. */
 bool indexer_merge_next(struct indexer *x);
 
@@ -89,5 +94,12 @@ bool indexer_must_sort(const struct indexer *x, struct indexed_mailbox m, uint32
 bool indexer_look(struct indexer *x);
 /* Deleted mailboxes, old UIDVALIDITYs, partitions that are elsewhere by now. False: not due. */
 bool indexer_forget(struct indexer *x);
+/* The same immediately. */
+int indexer_forget_now(struct indexer *x, enum merge_scope scope);
+/* Makes indexer_look() compare all partitions with the index again. */
+void indexer_look_again(struct indexer *x);
+
+/* Takes the step that indexer_erase() waits for. False: there is none. */
+bool indexer_serve_erasure(struct indexer *x);
 
 #endif

@@ -1,5 +1,6 @@
 #include "storage/kv/bulk_sweep.h"
 
+#include "storage/base/direct_write.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/base/mem.h"
@@ -21,6 +22,10 @@ static const char lowest[] = "\0", highest[] = "\xff\xff";
 struct counted {
 	struct bulk_file file;
 	uint64_t live;
+	uint64_t gaps;  /* zeros between the live chunks and the next page boundaries */
+	bool is_packed; /* an older release wrote it, without gaps */
+	bool is_erased; /* it had no deleted chunk at some time during the current erasure */
+	bool has_unreadable_chunk;
 	bool moves;           /* out of it, whatever is left */
 	bool waits;           /* ... when the log needs it no more */
 	uint64_t empty_since; /* bulk_now(); 0: it is not, as far as we know */
@@ -32,6 +37,7 @@ struct bulk_sweep {
 	_Atomic bool hinted;
 	_Atomic unsigned deleted; /* since the last pass: chunks, about */
 	unsigned steps;           /* since the last pass */
+	uint32_t erase_up_to;     /* the last file that the current erasure covers; 0: none */
 
 	/* A pass. */
 	struct counted *files; /* ascending */
@@ -130,6 +136,7 @@ static void begin(struct bulk_sweep *s)
 		files[i].file = now[i];
 		if (before != NULL) {
 			files[i].moves = before->moves;
+			files[i].is_erased = before->is_erased;
 			files[i].empty_since = before->empty_since;
 		}
 	}
@@ -166,8 +173,12 @@ static int look(void *data, struct span key, struct span value)
 	if (!bulk_place_get(value, &p))
 		return ERR_CORRUPT;
 	struct counted *c = counted_of(s, p.file);
-	if (c != NULL && !(c->moves && move(s, key, &p)))
+	if (c != NULL && !(c->moves && move(s, key, &p))) {
 		c->live += p.bytes;
+		c->has_unreadable_chunk = c->moves;
+		c->gaps += direct_gap(p.bytes);
+		c->is_packed = c->is_packed || direct_gap(p.at) != 0;
+	}
 	kv_key_above(&s->next, key);
 	return ++s->seen == STEP_PLACES || s->moved >= STEP_BYTES;
 }
@@ -184,6 +195,16 @@ static bool is_sparse(const struct bulk_sweep *s, const struct counted *c)
 	return c->live < c->file.bytes - third || c->file.bytes < bulk_file_bytes(s->bulk) / 8;
 }
 
+static bool has_deleted_chunks(const struct counted *c)
+{
+	return c->live + (c->is_packed ? 0 : c->gaps) < c->file.bytes;
+}
+
+static bool awaits_erasure(const struct bulk_sweep *s, const struct counted *c)
+{
+	return c->file.number <= s->erase_up_to && !c->is_erased;
+}
+
 static void pass_at_once(struct bulk_sweep *s)
 {
 	bulk_sweep_hint(s);
@@ -192,7 +213,10 @@ static void pass_at_once(struct bulk_sweep *s)
 
 static void judge(struct bulk_sweep *s, struct counted *c)
 {
-	if ((c->live == 0 && c->file.settled) || c->moves || !is_sparse(s, c))
+	if (awaits_erasure(s, c) && c->file.settled && !has_deleted_chunks(c))
+		c->is_erased = true;
+	if ((c->live == 0 && c->file.settled) || c->moves ||
+	    !(is_sparse(s, c) || awaits_erasure(s, c)))
 		return;
 	c->moves = c->file.settled && c->live <= s->room;
 	c->waits = !c->file.settled;
@@ -288,5 +312,55 @@ int bulk_sweep_step(struct bulk_sweep *s)
 		s->passing = false;
 		bulk_sweep_hint(s);
 	}
+	return rc;
+}
+
+/* ---- erasure ---- */
+
+/* Returns 0 if no file is left, 1 if another pass makes progress, or the reason for waiting. */
+static int erasure_outlook(const struct bulk_sweep *s)
+{
+	int rc = 0;
+
+	for (size_t i = 0; i < s->count; i++) {
+		const struct counted *c = &s->files[i];
+
+		if (!awaits_erasure(s, c))
+			continue;
+		if (c->empty_since != 0)
+			rc = ERR_BUSY;
+		else if (!c->file.settled)
+			rc = ERR_WOULD_WAIT;
+		else if (!c->moves)
+			rc = ERR_NO_SPACE;
+		else if (c->has_unreadable_chunk)
+			rc = ERR_CORRUPT;
+		else
+			return 1;
+	}
+	return rc;
+}
+
+int bulk_sweep_erase(struct bulk_sweep *s, struct kv_erasure *e)
+{
+	if (e->stage == 0) { /* counts from before the start prove nothing */
+		for (size_t i = 0; i < s->count; i++)
+			s->files[i].is_erased = false;
+		s->passing = false;
+		s->erase_up_to = (uint32_t)e->last_file;
+		e->stage = 1;
+	}
+	if (!s->passing)
+		pass_at_once(s);
+	s->moved = 0;
+	int rc = bulk_sweep_step(s);
+
+	e->written_bytes = s->moved;
+	if (rc < 0 || s->passing)
+		return rc < 0 ? rc : 1;
+	remove_empty(s);
+	rc = erasure_outlook(s);
+	if (rc == 0)
+		s->erase_up_to = 0;
 	return rc;
 }

@@ -27,5 +27,7 @@ bool bulk_sweep_lacks_room(const struct bulk_sweep *s);
 /* A small piece of the work; every second or so. OK, or what the disk said: the pass is given up,
  * another begins later. */
 int bulk_sweep_step(struct bulk_sweep *s);
+/* Implements kv_erase_bulk(): a file that contains any deleted chunk is emptied and removed. */
+int bulk_sweep_erase(struct bulk_sweep *s, struct kv_erasure *e);
 
 #endif

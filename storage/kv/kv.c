@@ -199,6 +199,23 @@ int kv_copy(struct kv *kv, const char *to)
 	return rc < 0 ? rc : kv->ops->copy(kv, to);
 }
 
+int kv_erase(struct kv *kv, struct kv_erasure *e)
+{
+	e->written_bytes = 0;
+	return kv->ops->erase(kv, e);
+}
+
+int kv_erase_bulk(struct kv *kv, struct kv_erasure *e)
+{
+	e->written_bytes = 0;
+	return kv->ops->erase_bulk(kv, e);
+}
+
+int kv_new_manifest(struct kv *kv)
+{
+	return kv->ops->new_manifest(kv);
+}
+
 bool kv_is_unreadable(const struct kv *kv)
 {
 	return kv->unreadable;

@@ -52,6 +52,21 @@ typedef int (*kv_row_fn)(void *data, struct span key, struct span value);
 /* The i-th key of a kv_get_many() has this value. Keys that are not there are left out. */
 typedef int (*kv_found_fn)(void *data, size_t i, struct span value);
 
+/* The progress of kv_erase(); {0} at the start. To resume after a restart, keep the first three
+ * fields and any prefix of `next`. The owner frees `next`. */
+struct kv_erasure {
+	unsigned stage;
+	unsigned family;
+	uint64_t last_file; /* files up to this number have to be replaced */
+	struct buf next;    /* the key at which the next step continues */
+
+	uint64_t sequence;  /* of the newest write at the start */
+	uint64_t last_blob; /* blob files up to this number are being copied */
+
+	const _Atomic bool *cancel; /* ends a step early when it becomes true; may be NULL */
+	uint64_t written_bytes;     /* by the last step */
+};
+
 struct kv_ops {
 	void (*close)(struct kv *kv);
 	int (*snapshot)(struct kv *kv, struct kv_snapshot **ret);
@@ -87,6 +102,9 @@ struct kv_ops {
 	int (*reopen)(struct kv *kv, struct kv **ret);
 	int (*replace)(struct kv *kv, struct kv **with);
 	uint32_t (*epoch)(struct kv *kv);
+	int (*erase)(struct kv *kv, struct kv_erasure *e);
+	int (*erase_bulk)(struct kv *kv, struct kv_erasure *e);
+	int (*new_manifest)(struct kv *kv);
 };
 
 /* The head of every back end's own struct. */
@@ -179,6 +197,21 @@ bool kv_is_unreadable(const struct kv *kv);
 /* A number of the back end for /metrics ("rocksdb.estimate-live-data-size"), all families summed;
  * false if it does not know it. */
 bool kv_figure(struct kv *kv, const char *name, uint64_t *ret);
+
+/* ---- erasure: deleted rows leave the files ---- */
+
+/* Takes one step toward removing all rows that were deleted before the first step from the files.
+ * Returns 1 if more steps are needed and 0 at the end. After an error the step can be repeated;
+ * ERR_BUSY means that a reader still needs old data. Blocks. Thread: for log/ the log writer,
+ * otherwise any one. */
+int kv_erase(struct kv *kv, struct kv_erasure *e);
+/* Likewise for the files of bulk/ up to e->last_file, which the caller sets. ERR_WOULD_WAIT means
+ * that the log still refers to one of them. Thread: as for kv_tidy(). */
+int kv_erase_bulk(struct kv *kv, struct kv_erasure *e);
+/* Replaces the RocksDB instance without losing a row, because its manifest quotes keys of files
+ * that no longer exist. The old directory is gone when rocks_unburied() is 0. Thread: as for
+ * kv_tidy(). */
+int kv_new_manifest(struct kv *kv);
 
 /* Where a walk goes on behind a key: *ret becomes the lowest key above it. */
 static inline void kv_key_above(struct buf *ret, struct span key)

@@ -440,6 +440,23 @@ static bool figure(struct kv *kv, const char *name, uint64_t *ret)
 	return k->state->ops->figure(k->state, name, ret);
 }
 
+/* ---- erasure ---- */
+
+static int erase_state(struct kv *kv, struct kv_erasure *e)
+{
+	return noted(bulk_of(kv), kv_erase(bulk_of(kv)->state, e));
+}
+
+static int erase_bulk(struct kv *kv, struct kv_erasure *e)
+{
+	return noted(bulk_of(kv), bulk_sweep_erase(bulk_of(kv)->sweep, e));
+}
+
+static int new_manifest(struct kv *kv)
+{
+	return noted(bulk_of(kv), kv_new_manifest(bulk_of(kv)->state));
+}
+
 /* ---- opened again ---- */
 
 static int must_reopen(struct kv *kv)
@@ -514,6 +531,9 @@ static const struct kv_ops ops = {
 	.reopen = reopen,
 	.replace = replace,
 	.epoch = epoch,
+	.erase = erase_state,
+	.erase_bulk = erase_bulk,
+	.new_manifest = new_manifest,
 };
 
 struct kv *kv_bulk_new(struct kv *state, struct bulk *b)

@@ -32,6 +32,7 @@
 
 enum { SPARE_FILES = 4, SLACK_SEGMENTS = 4, CARRY_BYTES = 64 << 10, READ_AHEAD_BYTES = 64 << 10 };
 enum { LEFT_PART = 16 }; /* of a file's bytes: little is left */
+enum { ERASE_STEP_BYTES = 256 << 10 };
 
 struct segment {
 	struct journal_file file;
@@ -63,9 +64,10 @@ struct kv_journal {
 	struct journal_file *spare; /* needed by nobody */
 	size_t spare_count;
 	struct journal_page page;
-	bool begun;  /* the last segment is of this run */
-	bool frugal; /* room is wanted */
-	int failed;  /* what the disk said when nobody was there to be told: the next write is */
+	bool begun;   /* the last segment is of this run */
+	bool frugal;  /* room is wanted */
+	bool erasing; /* no file is reused or kept for reuse */
+	int failed;   /* what the disk said when nobody was there to be told: the next write is */
 	uint32_t unsure; /* at open: no later write says that what stands from here on was synced */
 	uint32_t newest; /* the highest number that was given */
 	uint32_t stamp;
@@ -157,7 +159,7 @@ static int segment_begin(struct kv_journal *k)
 
 	set_aside(k);
 	uint32_t number = ++k->newest;
-	if (k->spare_count > 0)
+	if (k->spare_count > 0 && !k->erasing)
 		f = k->spare[--k->spare_count];
 	else
 		rc = journal_file_make(k->dir, number, &f);
@@ -181,7 +183,7 @@ static int segment_begin(struct kv_journal *k)
 	pthread_mutex_unlock(&k->lock);
 	k->begun = true;
 	k->stamp = 0;
-	while (k->spare_count > (k->frugal ? 0 : SPARE_FILES))
+	while (k->spare_count > (k->frugal || k->erasing ? 0 : SPARE_FILES))
 		journal_file_close(&k->spare[--k->spare_count], k->dir);
 	return OK;
 }
@@ -542,6 +544,43 @@ static uint64_t journal_tidy(struct kv *kv, bool hurry)
 	return 0;
 }
 
+/* Replaces all files. A reused file keeps old rows after its end, so the live rows move to new
+ * files, and the start of one more segment then deletes the old files. */
+static int journal_erase(struct kv *kv, struct kv_erasure *e)
+{
+	struct kv_journal *k = journal_of(kv);
+	int rc = k->failed;
+
+	k->erasing = true;
+	if (rc == OK && e->stage == 0) {
+		e->last_file = k->newest;
+		rc = segment_begin(k);
+		e->stage = rc == OK;
+		return rc < 0 ? rc : 1;
+	}
+	if (rc < 0)
+		return rc;
+	set_aside(k);
+	const struct segment oldest = k->segments[0];
+
+	if (oldest.file.number > e->last_file) {
+		rc = segment_begin(k);
+		k->erasing = rc < 0;
+		return rc;
+	}
+	if (oldest.bytes == 0)
+		return ERR_BUSY;
+	k->carrying = false;
+	rc = carry_some(k, ERASE_STEP_BYTES, true);
+	if (rc < 0)
+		k->failed = rc;
+	e->written_bytes = rows_of(k->carried)->bytes - JOURNAL_PAGE_BYTES;
+	if (rc == OK && k->segments[0].file.number == oldest.file.number &&
+	    k->segments[0].bytes == oldest.bytes)
+		return k->kv.unreadable ? ERR_CORRUPT : ERR_NO_SPACE;
+	return rc < 0 ? rc : 1;
+}
+
 /* ---- opening ---- */
 
 /* Take in the batches of the newest segment that are whole, and say where they end. */
@@ -677,6 +716,7 @@ static const struct kv_ops journal_ops = {
 	.batch_delete_range = journal_batch_delete_range,
 	.write = journal_write,
 	.tidy = journal_tidy,
+	.erase = journal_erase,
 };
 
 int kv_journal_open(const struct kv_journal_options *o, struct kv **ret, struct buf *why)

@@ -20,6 +20,10 @@ struct kv_rocksdb {
 	_Atomic(struct rocks *) now;
 	_Atomic bool deleted; /* bodies, since room is scarce, as far as we know */
 
+	/* Held by the thread that relies on RocksDB's options for blob garbage collection. */
+	pthread_mutex_t blob_options;
+	bool was_collecting_reset; /* an erasure step has turned it off; under that lock */
+
 	/* The flusher's. */
 	double collects;  /* from so much of the blob files, the oldest; see kv_rocks_tidy() */
 	bool hurries;     /* as set_hurry() was told */
@@ -62,5 +66,11 @@ int kv_rocks_row(const rocksdb_iterator_t *it, kv_row_fn fn, void *data);
 
 uint64_t kv_rocks_tidy(struct kv *kv, bool hurry);
 void kv_rocks_rest(struct kv *kv, bool rests);
+/* Makes compactions copy the live values out of this share of the blob files, the oldest. */
+void kv_rocks_collect_blobs(struct rocks *r, double share);
+
+/* ---- kv_rocks_erase.c: likewise ---- */
+
+int kv_rocks_erase(struct kv *kv, struct kv_erasure *e);
 
 #endif

@@ -49,8 +49,7 @@ static void set_options(struct rocks *r, int family, size_t count, const char *c
 	(void)rocks_err(err, NULL); /* what is there stays where it is: no harm */
 }
 
-/* What compactions meet in this share of the blob files, the oldest, they copy. */
-static void set_collecting(struct kv_rocksdb *k, struct rocks *r, double share)
+void kv_rocks_collect_blobs(struct rocks *r, double share)
 {
 	static const char *const names[] = { "enable_blob_garbage_collection",
 					     "blob_garbage_collection_age_cutoff" };
@@ -58,8 +57,13 @@ static void set_collecting(struct kv_rocksdb *k, struct rocks *r, double share)
 	const char *values[] = { share > 0 ? "true" : "false", cutoff };
 
 	(void)snprintf(cutoff, sizeof(cutoff), "%.6f", share);
+	set_options(r, KV_BODY, 2, names, values);
+}
+
+static void set_collecting(struct kv_rocksdb *k, struct rocks *r, double share)
+{
 	if (share < k->collects || share > k->collects)
-		set_options(r, KV_BODY, 2, names, values);
+		kv_rocks_collect_blobs(r, share);
 	k->collects = share;
 }
 
@@ -179,9 +183,15 @@ static uint64_t hurry_on(struct kv_rocksdb *k, struct rocks *r)
 uint64_t kv_rocks_tidy(struct kv *kv, bool hurry)
 {
 	struct kv_rocksdb *k = kv_rocks_of(kv);
-	struct rocks *r = kv_rocks_enter(k);
 	uint64_t wanted = 0;
 
+	if (pthread_mutex_trylock(&k->blob_options) != 0)
+		return 0; /* an erasure step is doing the same work */
+	struct rocks *r = kv_rocks_enter(k);
+
+	if (k->was_collecting_reset)
+		k->collects = 0;
+	k->was_collecting_reset = false;
 	if (atomic_load(&r->broken) == OK && hurry) {
 		wanted = hurry_on(k, r);
 	} else if (atomic_load(&r->broken) == OK) {
@@ -191,6 +201,7 @@ uint64_t kv_rocks_tidy(struct kv *kv, bool hurry)
 		set_collecting(k, r, wants_collecting(k) ? 0.5 : 0);
 	}
 	kv_rocks_leave(r);
+	pthread_mutex_unlock(&k->blob_options);
 	return wanted;
 }
 

@@ -75,6 +75,7 @@ static void kv_rocks_close(struct kv *kv)
 		rocksdb_readoptions_destroy(k->newest[t]);
 	if (!k->beside)
 		rocksdb_cache_destroy(k->cache);
+	pthread_mutex_destroy(&k->blob_options);
 	free(k->dir);
 	free(k);
 }
@@ -247,6 +248,28 @@ static int rocks_replace(struct kv *kv, struct kv **with)
 	return OK;
 }
 
+static int rocks_new_manifest(struct kv *kv)
+{
+	struct kv_rocksdb *k = kv_rocks_of(kv);
+	struct rocks *r = kv_rocks_enter(k);
+	struct kv *next = NULL;
+	char dir[PATH_MAX];
+	int rc = rocks_pause(r);
+
+	if (rc < 0)
+		return written(k, r, rc);
+	rc = rocks_reopen(kv, &next);
+	if (rc == OK)
+		rc = rocks_replace(kv, &next);
+	if (rc < 0) {
+		kv_close(&next);
+		(void)snprintf(dir, sizeof(dir), "%s.new", k->dir);
+		rocks_copy_undo(r, dir);
+	}
+	rocks_resume(r, rc == OK);
+	return written(k, r, rc);
+}
+
 static uint32_t rocks_epoch(struct kv *kv)
 {
 	struct rocks *r = kv_rocks_enter(kv_rocks_of(kv));
@@ -282,6 +305,8 @@ static const struct kv_ops rocks_ops = {
 	.reopen = rocks_reopen,
 	.replace = rocks_replace,
 	.epoch = rocks_epoch,
+	.erase = kv_rocks_erase,
+	.new_manifest = rocks_new_manifest,
 };
 
 static int kv_rocks_open(const struct rocks_options *o, bool beside, struct kv **ret,
@@ -297,6 +322,7 @@ static int kv_rocks_open(const struct rocks_options *o, bool beside, struct kv *
 	k->cache = o->cache;
 	k->beside = beside;
 	k->deleted = true;
+	pthread_mutex_init(&k->blob_options, NULL);
 	for (int t = 0; t < ROCKS_TIERS; t++) {
 		k->newest[t] = rocksdb_readoptions_create();
 		rocksdb_readoptions_set_read_tier(k->newest[t], tiers[t]);

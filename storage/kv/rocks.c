@@ -27,6 +27,7 @@ enum { BODY_TABLE_BYTES = 8 << 20, PARTITIONS_LOOKED_AT = 64 };
 /* Files go to the disk while they are written. In one piece they would hold up the log's syncs. */
 enum { WRITE_BEHIND_BYTES = 256 << 10 };
 enum { LOOK_MILLISECONDS = 50, USERS_MILLISECONDS = 20, CLOSE_MAX_MILLISECONDS = 3000 };
+enum { REWRITE_POLL_MILLISECONDS = 5 };
 
 static const char *const family_names[ROCKS_FAMILIES] = { "small", "message", "flags",
 							  "body",  "places",  "default" };
@@ -40,6 +41,12 @@ static _Atomic unsigned living, unburied;
 unsigned rocks_unburied(void)
 {
 	return atomic_load(&unburied);
+}
+
+const char *rocks_family_name(unsigned family)
+{
+	assert(family < ROCKS_FAMILIES);
+	return family_names[family];
 }
 
 int rocks_err(char *text, struct buf *why)
@@ -312,6 +319,8 @@ static void *bury_run(void *data)
 	while (atomic_load(&r->users) > 0)
 		wait_some(USERS_MILLISECONDS);
 	end_db(r);
+	close(r->dir_fd);
+	r->dir_fd = -1;
 	if (r->away != NULL)
 		rocks_dir_remove(r->away);
 	atomic_fetch_sub(&unburied, 1);
@@ -552,6 +561,129 @@ int rocks_compact(struct rocks *r, enum kv_family f, struct kv_range range, bool
 	}
 	give_turn(r);
 	return told(rc);
+}
+
+int rocks_pause(struct rocks *r)
+{
+	int rc = take_turn(r);
+
+	if (rc < 0)
+		return told(rc);
+	rc = flush_all(r);
+	if (rc < 0)
+		give_turn(r);
+	return told(rc);
+}
+
+void rocks_resume(struct rocks *r, bool is_replaced)
+{
+	if (is_replaced)
+		break_off(r, ERR_NO_SPACE);
+	give_turn(r);
+}
+
+/* A compaction on its own thread, because it may never return after an error (RK2). */
+struct rewrite {
+	struct rocks *rocks;
+	struct rocks_range range;
+	_Atomic unsigned holders; /* the thread and its starter */
+};
+
+static void rewrite_release(struct rewrite *w)
+{
+	if (atomic_fetch_sub(&w->holders, 1) > 1)
+		return;
+	buf_free(&w->range.lo);
+	buf_free(&w->range.hi);
+	free(w);
+}
+
+static void *rewrite_run(void *data)
+{
+	struct rewrite *w = data;
+	struct rocks *r = w->rocks;
+	const struct rocks_range *c = &w->range;
+	rocksdb_compactoptions_t *o = rocksdb_compactoptions_create();
+
+	pthread_setname_np(pthread_self(), "state-rewrite");
+	rocksdb_compactoptions_set_bottommost_level_compaction(o, FORCE_OPTIMIZED);
+	rocksdb_compactoptions_set_exclusive_manual_compaction(o, 0);
+	rocksdb_compact_range_cf_opt(r->db, r->handles[c->family], o, c->lo.at, c->lo.bytes,
+				     c->hi.at, c->hi.bytes);
+	rocksdb_compactoptions_destroy(o);
+	rewrite_release(w);
+	atomic_fetch_sub(&r->users, 1);
+	return NULL;
+}
+
+/* A compaction starts with a flush if unflushed rows are in its range, and RK1 forbids writes until
+ * that flush is over. A deletion in the range makes the flush certain, so that the flush counter
+ * shows when it is over. The turn is the caller's, and everything is flushed. */
+static int rewrite_start(struct rocks *r, struct rewrite *w)
+{
+	rocksdb_writebatch_t *b = rocksdb_writebatch_create();
+	static const char padding[64]; /* no row's key ends with that many NUL bytes */
+	struct buf key = { 0 };
+	pthread_t thread;
+
+	buf_put_span(&key, buf_span(&w->range.lo));
+	buf_put(&key, padding, sizeof(padding));
+	rocksdb_writebatch_delete_cf(b, r->handles[w->range.family], key.at, key.bytes);
+	buf_free(&key);
+	int rc = put_down(r, b);
+	rocksdb_writebatch_destroy(b);
+	if (rc == OK)
+		rc = count_flush(r);
+	if (rc < 0)
+		return rc;
+	atomic_fetch_add(&r->users, 1);
+	w->holders++;
+	if (thread_start(&thread, rewrite_run, w) != OK) {
+		w->holders--;
+		atomic_fetch_sub(&r->users, 1);
+		return ERR_NO_MEMORY;
+	}
+	(void)pthread_detach(thread);
+	while (w->holders > 1 && flushes_found(r) != r->flushes && !has_error(r))
+		wait_some(REWRITE_POLL_MILLISECONDS);
+	return rocks_broken(r);
+}
+
+/* Takes the turn, because no flush works while manual compactions are disabled. */
+static void rewrite_cancel(struct rocks *r)
+{
+	if (take_turn(r) < 0)
+		return;
+	rocksdb_disable_manual_compaction(r->db);
+	rocksdb_enable_manual_compaction(r->db);
+	give_turn(r);
+}
+
+int rocks_rewrite(struct rocks *r, enum kv_family f, struct kv_range range,
+		  const _Atomic bool *cancel)
+{
+	int rc = rocks_pause(r);
+
+	if (rc < 0)
+		return rc;
+	struct rewrite *w = mem_zalloc(1, sizeof(*w));
+
+	w->rocks = r;
+	w->holders = 1;
+	w->range.family = f;
+	buf_put_span(&w->range.lo, range.lo);
+	buf_put_span(&w->range.hi, range.hi);
+	rc = rewrite_start(r, w);
+	rocks_resume(r, false);
+	while (rc == OK && w->holders > 1 && !has_error(r) && atomic_load(&r->broken) == OK) {
+		if (cancel != NULL && *cancel) {
+			rewrite_cancel(r);
+			rc = ERR_CLOSED;
+		}
+		wait_some(REWRITE_POLL_MILLISECONDS);
+	}
+	rewrite_release(w);
+	return rc == OK && (has_error(r) || atomic_load(&r->broken) != OK) ? ERR_NO_SPACE : rc;
 }
 
 /* The turn is the caller's, and everything flushed: RocksDB's own flush (RK1) is not wanted. */

@@ -69,6 +69,7 @@ struct rocks_options {
 	bool still; /* no compactions */
 };
 
+const char *rocks_family_name(unsigned family);
 /* RocksDB's words become a code of ours; takes the string. */
 int rocks_err(char *text, struct buf *why);
 
@@ -90,6 +91,15 @@ int rocks_flush(struct rocks *r);
 /* The same, and what was deleted of a range leaves the disk. `whole`: also tables that have nothing
  * deleted are written anew, so that their values leave old blob files (kv_rocks_tidy()). */
 int rocks_compact(struct rocks *r, enum kv_family f, struct kv_range range, bool whole);
+/* Rewrites all tables that overlap a range, including its upper bound, down to the last level.
+ * Unlike rocks_compact(), it lets other threads write meanwhile. A tombstone may quote range.lo.
+ * Returns ERR_CLOSED if *cancel (which may be NULL) became true. */
+int rocks_rewrite(struct rocks *r, enum kv_family f, struct kv_range range,
+		  const _Atomic bool *cancel);
+/* Flushes, and on OK keeps all writers waiting until rocks_resume(). If `is_replaced`, they then
+ * fail with ERR_NO_SPACE, and repeat their write on the new instance. */
+int rocks_pause(struct rocks *r);
+void rocks_resume(struct rocks *r, bool is_replaced);
 /* How much of the tables of bodies may be written anew at a time, when all of one partition are. */
 bool rocks_tables_beside(struct rocks *r, uint64_t *ret);
 /* The oldest blob files that have `least` to `most` bytes together, as many as can be: the number

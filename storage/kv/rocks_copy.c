@@ -123,13 +123,18 @@ int rocks_copy(struct rocks *r, const char *to)
 	if (rc == OK && fsync(fd) < 0)
 		rc = file_error();
 	close(fd);
-	if (rc < 0) {
-		err = NULL;
-		rocksdb_enable_file_deletions(r->db, 0, &err);
-		(void)rocks_err(err, NULL);
-		rocks_dir_remove(to);
-	}
+	if (rc < 0)
+		rocks_copy_undo(r, to);
 	return rc;
+}
+
+void rocks_copy_undo(struct rocks *r, const char *to)
+{
+	char *err = NULL;
+
+	rocksdb_enable_file_deletions(r->db, 0, &err);
+	(void)rocks_err(err, NULL);
+	rocks_dir_remove(to);
 }
 
 /* ---- its directory ---- */

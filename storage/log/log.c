@@ -28,7 +28,8 @@ enum { HOMES_MAX = 64 };
 /* What the newest batch, written or being written, makes of a partition's log. */
 struct track {
 	struct log_bounds bounds;
-	bool marked; /* in this batch: its mark is to be set */
+	struct log_pos wanted_base; /* of the last truncation, which the hold may have limited */
+	bool marked;                /* in this batch: its mark is to be set */
 };
 
 struct home {
@@ -148,6 +149,7 @@ static void do_begin(struct log *l, const struct log_write *w)
 	log_bulk_drop(l->chunks, w->partition, (log_seq){ UINT64_MAX });
 	b->base = w->base;
 	b->last = w->base;
+	l->tracks[w->partition.v].wanted_base = w->base;
 	if (!w->keep_mark)
 		touch(l, w->partition);
 }
@@ -160,6 +162,8 @@ static void do_cut(struct log *l, const struct log_write *w)
 	drop_entries(l, w->partition, (log_seq){ w->cut_to.seq.v + 1 },
 		     (log_seq){ b->last.seq.v + 1 });
 	b->last = w->cut_to;
+	log_bulk_cut(l->chunks, w->partition, w->cut_to.seq);
+	log_bulk_drop(l->chunks, w->partition, b->base.seq);
 	if (!w->keep_mark)
 		touch(l, w->partition);
 }
@@ -179,16 +183,19 @@ static void do_append(struct log *l, struct log_entry *e, bool keep_mark)
 
 /* Up to the end of the log at most: a truncation can be overtaken by a new beginning. What is held
  * goes with a later one. */
-static void do_truncate(struct log *l, const struct log_write *w)
+static void do_truncate(struct log *l, partition_id p, struct log_pos wanted)
 {
-	struct log_bounds *b = &l->tracks[w->partition.v].bounds;
-	struct log_pos to = log_hold_limit(l->hold, w->partition, w->truncate_to, l->room);
+	struct track *t = &l->tracks[p.v];
+	struct log_bounds *b = &t->bounds;
+	struct log_pos to = log_hold_limit(l->hold, p, wanted, l->room);
 
+	if (wanted.seq.v > t->wanted_base.seq.v && wanted.seq.v <= b->last.seq.v)
+		t->wanted_base = wanted;
 	if (to.seq.v <= b->base.seq.v || to.seq.v > b->last.seq.v)
 		return;
-	drop_entries(l, w->partition, (log_seq){ b->base.seq.v + 1 }, (log_seq){ to.seq.v + 1 });
-	put_base(l, w->partition, to);
-	log_bulk_drop(l->chunks, w->partition, to.seq);
+	drop_entries(l, p, (log_seq){ b->base.seq.v + 1 }, (log_seq){ to.seq.v + 1 });
+	put_base(l, p, to);
+	log_bulk_drop(l->chunks, p, to.seq);
 	b->base = to;
 }
 
@@ -208,7 +215,9 @@ static void batch_add(struct log *l, struct log_write *w)
 		do_append(l, w->entries[i], w->keep_mark);
 	}
 	if (w->truncate)
-		do_truncate(l, w);
+		do_truncate(l, w->partition, w->truncate_to);
+	for (unsigned i = 0; w->resume_truncations && i < l->partitions; i++)
+		do_truncate(l, (partition_id){ (uint16_t)i }, l->tracks[i].wanted_base);
 	count(&l->writes, 1);
 	count(&l->entries, w->count);
 }
@@ -311,6 +320,8 @@ static void post_back(struct log *l, int result)
 
 		if (result == OK)
 			tell_places(w);
+		if (result == OK && w->erasure != NULL)
+			w->erasure_result = kv_erase(l->kv, w->erasure);
 		w->result = result;
 		w->message.deliver = write_deliver;
 		if (w->home == NULL)

@@ -75,6 +75,9 @@ struct log_write {
 	size_t count;
 	bool truncate; /* drop the entries up to truncate_to, which is durable in state/ */
 	struct log_pos truncate_to;
+	bool resume_truncations;    /* of all partitions, as far as log_hold.h has delayed them */
+	struct kv_erasure *erasure; /* take one step of kv_erase() after the write; or NULL */
+	int erasure_result;         /* of that step */
 
 	/* The answer: OK, ERR_IO, ERR_CLOSED (shut down before it was written). */
 	int result;
@@ -101,7 +104,8 @@ void log_close(struct log **l);
 /* Start the thread. 0 or ERR_IO. */
 int log_start(struct log *l);
 
-/* Thread: any, before log_start() or for a partition that has no write under way. */
+/* Thread: the log writer; any, before log_start() or for a partition that has no write under
+ * way. */
 void log_bounds(const struct log *l, partition_id p, struct log_bounds *ret);
 
 /* Every entry from `from` on (0: from the first that is there), ascending, as stored; the callback

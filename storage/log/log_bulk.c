@@ -40,8 +40,14 @@ static void need_add(struct log_bulk *lb, partition_id p, log_seq seq, uint32_t 
 	n->at[n->count - 1].last = seq.v;
 }
 
-/* Entries that were cut and came again may be in a later file: the earlier one is kept a little
- * longer then. */
+void log_bulk_cut(struct log_bulk *lb, partition_id p, log_seq last)
+{
+	struct needs *n = &lb->needs[p.v];
+
+	for (size_t i = n->count; i > 0 && n->at[i - 1].last > last.v; i--)
+		n->at[i - 1].last = last.v;
+}
+
 void log_bulk_drop(struct log_bulk *lb, partition_id p, log_seq up_to)
 {
 	struct needs *n = &lb->needs[p.v];

@@ -20,6 +20,8 @@ void log_bulk_close(struct log_bulk **lb); /* accepts NULL, leaves NULL */
 void log_bulk_put(struct log_bulk *lb, struct kv_batch *to, struct log_entry *e);
 /* The batch drops the entries of a partition up to this one. */
 void log_bulk_drop(struct log_bulk *lb, partition_id p, log_seq up_to);
+/* The entries after `last` were discarded. */
+void log_bulk_cut(struct log_bulk *lb, partition_id p, log_seq last);
 /* Before the batch is written: as bulk_write(). */
 int log_bulk_write(struct log_bulk *lb);
 /* The batch is on the disk. */

@@ -49,6 +49,13 @@ void log_hold_set(struct log_hold *h, const struct log_pos *from)
 	(void)pthread_mutex_unlock(&h->lock);
 }
 
+void log_hold_release(struct log_hold *h)
+{
+	(void)pthread_mutex_lock(&h->lock);
+	h->holds = false;
+	(void)pthread_mutex_unlock(&h->lock);
+}
+
 bool log_hold_get(struct log_hold *h, struct log_pos *ret)
 {
 	(void)pthread_mutex_lock(&h->lock);

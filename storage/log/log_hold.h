@@ -25,6 +25,8 @@ void log_hold_free(struct log_hold **h); /* accepts NULL, leaves NULL */
 
 /* From now on the entries behind from[p] of each partition p are held. */
 void log_hold_set(struct log_hold *h, const struct log_pos *from);
+/* Holds nothing until the next log_hold_set(). */
+void log_hold_release(struct log_hold *h);
 /* Where that is; false: nothing is held. */
 bool log_hold_get(struct log_hold *h, struct log_pos *ret);
 

@@ -349,7 +349,7 @@ static int lives(void *data, guid body)
 
 static void merge(struct text_index *x, uint32_t upto, bool thorough)
 {
-	const struct index_life life = { lives, NULL, thorough };
+	const struct index_life life = { .lives = lives, .thorough = thorough };
 	struct uidset exist = { 0 };
 
 	while (text_index_merge(x, box.partition, joe, &life) > 0)
