@@ -142,6 +142,7 @@ room(storage/indexer USES storage/kv storage/state storage/index storage/mail st
 room(storage/datadir USES storage/kv storage/log storage/state storage/indexer)
 room(storage/check USES storage/kv storage/state storage/datadir)
 room(storage/backup USES storage/kv storage/log storage/state storage/datadir)
+room(storage/erase USES storage/kv storage/log storage/state storage/datadir storage/backup)
 room(replication/coordinator)
 room(replication/replica USES replication/coordinator storage/log)
 room(replication/transport USES replication/coordinator)
@@ -150,7 +151,7 @@ room(replication/snapshot USES replication/coordinator replication/transport
 	storage/datadir storage/kv storage/log storage/state)
 room(replication/partition USES replication/coordinator replication/replica replication/transport
 	replication/placement replication/snapshot storage/datadir storage/indexer storage/kv
-	storage/log storage/state storage/mailbox storage/change storage/read)
+	storage/log storage/state storage/mailbox storage/change storage/read storage/erase)
 room(replication/router USES replication/partition replication/coordinator replication/transport
 	storage/change storage/mail)
 room(replication USES replication/coordinator replication/replica replication/transport
@@ -163,7 +164,7 @@ room(server/auth USES server/front server/net server/config server/users storage
 	storage/mail)
 room(server/dialog USES server/front server/auth server/net server/imap/syntax server/config
 	replication/router storage/query)
-room(server/jobs USES server/front server/config storage/query)
+room(server/jobs USES server/front server/config storage/query storage/erase)
 room(server/relay)
 room(server/imap/session USES server/dialog server/front server/auth server/net server/imap/syntax
 	server/config replication/router storage/query)
@@ -195,7 +196,7 @@ room(server/admin USES server/front server/dialog server/jobs server/auth server
 	server/imap/syntax server/sieve storage/change)
 room(server/status USES server/admin server/config server/net replication replication/coordinator
 	replication/partition replication/placement replication/router replication/transport
-	storage/datadir)
+	storage/datadir storage/erase)
 
 # Everything except the program's own files.
 add_library(tm_server INTERFACE)

@@ -340,6 +340,18 @@ groups:
             set up yet, enable them with `systemctl enable --now tidemark-backup.timer`.
           runbook_url: file:///usr/share/doc/tidemark/ops/backup.md#backup-and-restore
 
+      - alert: TidemarkErasureOverdue
+        expr: tidemark_erasure_pending_seconds > (tidemark_erasure_deadline_seconds > 0)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.instance }} still has data that was deleted
+            {{ $value | humanizeDuration }} ago"
+          description: >-
+            The deadline for erasing deleted data has passed. Search the node's log for "erasure is
+            delayed" to see the reason. If there is no such line, increase erasure.rate.
+          runbook_url: file:///usr/share/doc/tidemark/ops/erasure.md#an-overdue-erasure
+
       - alert: TidemarkSearchIndexBehind
         expr: tidemark_search_index_behind_seconds > 3600
         for: 15m

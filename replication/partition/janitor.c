@@ -1,5 +1,6 @@
 #include "replication/partition/janitor.h"
 
+#include "replication/partition/janitor_erasure.h"
 #include "replication/partition/owner.h"
 #include "replication/partition/shared.h"
 #include "storage/base/clock.h"
@@ -43,15 +44,17 @@ struct search {
 	int64_t uploads_before; /* JMAP uploads have a quota, and need not be deleted early */
 	int64_t history_before;
 	int64_t departures_before;
-	bool look_at_results; /* and at histories */
-	bool is_early;        /* since much waits */
+	bool look_at_results;            /* and at histories */
+	bool is_early;                   /* since much waits */
+	struct janitor_erasure *erasure; /* NULL: the round is not part of one */
 
 	/* The loader's, then the loop's. */
 	int result;
-	bool more, more_results; /* there is more than fits one round */
+	bool more, more_bodies, more_results; /* there is more than fits one round */
 	uint64_t chunks;
 	size_t body_count, result_count, purge_count;
 	guid bodies[JANITOR_BODIES_MAX];
+	uint8_t body_kinds[JANITOR_BODIES_MAX]; /* enum body_kind */
 	client_id clients[JANITOR_RESULTS_MAX];
 	uint64_t numbers[JANITOR_RESULTS_MAX];
 	struct purge purges[JANITOR_PURGES_MAX];
@@ -68,6 +71,7 @@ struct janitor {
 	log_seq last;             /* of our newest record */
 	uint64_t next_ms;         /* 0: not set yet */
 	uint64_t next_results_ms;
+	struct janitor_erasure erasure;
 };
 
 static uint32_t or_default(uint32_t value, uint32_t fallback)
@@ -86,6 +90,7 @@ struct janitor *janitor_new(struct partition *p, const struct janitor_options *o
 
 	j->partition = p;
 	j->options = o;
+	janitor_erasure_init(&j->erasure, p);
 	return j;
 }
 
@@ -104,13 +109,18 @@ void janitor_free(struct janitor **j)
 static int found_body(void *data, guid g, const struct candidate_row *row)
 {
 	struct search *s = data;
+	enum body_kind kind = row->when < s->bodies_before ? BODY_EXPIRED : BODY_IGNORED;
 
-	if (row->uploader != 0 && row->when >= s->uploads_before)
+	if (s->erasure != NULL)
+		kind = janitor_erasure_classify(s->erasure, g, row, kind);
+	if (kind == BODY_IGNORED)
 		return OK;
 	if (s->body_count == JANITOR_BODIES_MAX || s->chunks >= JANITOR_CHUNKS_MAX) {
 		s->more = true;
+		s->more_bodies = true;
 		return 1;
 	}
+	s->body_kinds[s->body_count] = (uint8_t)kind;
 	s->chunks += row->chunks + row->shape_chunks;
 	s->bodies[s->body_count++] = g;
 	return OK;
@@ -120,7 +130,11 @@ static int found_result(void *data, client_id c, const Tm__DedupRow *row)
 {
 	struct search *s = data;
 
-	if (row->when >= (row->lasting ? s->lasting_before : s->results_before))
+	int expires = s->erasure == NULL ? 0 : janitor_erasure_expires(s->erasure, c, row);
+
+	if (expires < 0)
+		return expires;
+	if (expires == 0 && row->when >= (row->lasting ? s->lasting_before : s->results_before))
 		return OK;
 	if (s->result_count == JANITOR_RESULTS_MAX) {
 		s->more_results = true;
@@ -135,6 +149,8 @@ static int found_purge(void *data, account_id a, mailbox_id m)
 {
 	struct search *s = data;
 
+	if (s->erasure != NULL)
+		janitor_erasure_note_purge(s->erasure, m, s->purge_count == JANITOR_PURGES_MAX);
 	if (s->purge_count == JANITOR_PURGES_MAX) {
 		s->more = true;
 		return 1;
@@ -158,6 +174,8 @@ static int found_history(void *data, account_id a, int64_t oldest)
 {
 	struct search *s = data;
 
+	if (s->erasure != NULL && janitor_erasure_forgets(s->erasure, oldest, s->history_before))
+		return take_history(s, a);
 	if (s->history_before != INT64_MAX && oldest >= s->history_before - DAY_SECONDS)
 		return OK;
 	return take_history(s, a);
@@ -195,8 +213,11 @@ static int look(struct search *s)
 	int rc = store_snapshot_open(s->store, &snapshot);
 
 	arena_init(&a);
+	if (rc == OK && s->erasure != NULL)
+		rc = janitor_erasure_begin_scan(s->erasure, snapshot);
 	if (rc == OK)
-		rc = store_candidates(snapshot, s->partition, s->bodies_before, SIZE_MAX,
+		rc = store_candidates(snapshot, s->partition,
+				      s->erasure != NULL ? INT64_MAX : s->bodies_before, SIZE_MAX,
 				      found_body, s);
 	if (rc == OK)
 		rc = store_purges(snapshot, s->partition, found_purge, s);
@@ -250,6 +271,14 @@ static bool found_nothing(const struct search *s)
 	return s->body_count + s->result_count + s->purge_count + s->history_count == 0;
 }
 
+static void end_erasure_scan(const struct search *s)
+{
+	if (s->erasure != NULL)
+		janitor_erasure_end_scan(s->erasure,
+					 s->more_bodies ? &s->bodies[s->body_count - 1] : NULL,
+					 s->more_results);
+}
+
 static void deliver(struct message *m, void *receiver)
 {
 	struct search *s = search_of(m);
@@ -263,6 +292,8 @@ static void deliver(struct message *m, void *receiver)
 	else if (s->result != OK)
 		log_warn("garbage collection scan failed; will retry", LOG_PARTITION(p->id),
 			 LOG_ERR(s->result));
+	if (s->result == OK && found_nothing(s))
+		end_erasure_scan(s);
 	if (s->result != OK || found_nothing(s)) {
 		free(s);
 		return;
@@ -305,9 +336,13 @@ static Tm__Record *evaluate_bodies(const struct partition *p, struct search *s, 
 	r->guids = alloc(a, s->body_count, sizeof(*r->guids));
 	for (size_t i = 0; i < s->body_count; i++) {
 		const guid *g = &s->bodies[i];
+		bool is_needed = upload_table_has(p->accounts.uploads, *g) ||
+				 (s->is_early && gone_rows_has_body(p->owner->node->db->gone, *g));
 
-		if (upload_table_has(p->accounts.uploads, *g) ||
-		    (s->is_early && gone_rows_has_body(p->owner->node->db->gone, *g)))
+		if (s->erasure != NULL)
+			is_needed = !janitor_erasure_collects(s->erasure, *g, s->body_kinds[i],
+							      is_needed);
+		if (is_needed)
 			continue;
 		r->guids[r->n_guids++] = copy(a, g->b, sizeof(g->b));
 	}
@@ -394,6 +429,7 @@ Tm__Change *janitor_evaluate(struct janitor *j, struct arena *a)
 	j->at_once = (s->more || s->more_results) && c->n_records > 0;
 	if (s->more_results)
 		j->next_results_ms = 0;
+	end_erasure_scan(s);
 	j->found = NULL;
 	free(s);
 	CRASH_POINT("janitor.evaluated");
@@ -443,8 +479,9 @@ void janitor_age_uploads(const struct janitor *j, struct upload_table *t)
 static int64_t history_before(const struct node *n, int64_t now)
 {
 	unsigned days = atomic_load(&n->history_days);
+	int64_t seconds = (int64_t)days * DAY_SECONDS, most = atomic_load(&n->history_max_seconds);
 
-	return days == 0 ? INT64_MAX : now - (int64_t)days * DAY_SECONDS;
+	return days == 0 ? INT64_MAX : now - (most > 0 && most < seconds ? most : seconds);
 }
 
 static void begin(struct janitor *j, uint64_t now_ms)
@@ -469,7 +506,8 @@ static void begin(struct janitor *j, uint64_t now_ms)
 	s->lasting_before = now - DEDUP_LASTING_SECONDS;
 	s->history_before = history_before(p->owner->node, now);
 	s->departures_before = now - (DEPARTURES_DAYS + 1) * DAY_SECONDS;
-	s->look_at_results = now_ms >= j->next_results_ms;
+	s->erasure = janitor_erasure_prepare(&j->erasure) ? &j->erasure : NULL;
+	s->look_at_results = now_ms >= j->next_results_ms || s->erasure != NULL;
 	if (workpool_offer(p->owner->node->loaders, &s->job) != OK) {
 		free(s); /* a full pool: with the next tick */
 		return;
@@ -492,9 +530,16 @@ void janitor_tick(struct janitor *j, uint64_t now_ms)
 		j->next_ms = now_ms + JANITOR_HURRY_MILLISECONDS;
 	if (j->searching != NULL || j->found != NULL)
 		return;
+	if (janitor_erasure_start(&j->erasure))
+		j->last.v = j->partition->apply_next.v - 1;
 	/* The rows of the last round would be found again. */
 	if (atomic_load(&j->partition->flush.flushed_seq) < j->last.v)
 		return;
-	if (j->at_once || now_ms >= j->next_ms)
+	if (j->at_once || now_ms >= j->next_ms || janitor_erasure_is_due(&j->erasure, now_ms))
 		begin(j, now_ms);
+}
+
+bool janitor_erase(struct janitor *j, uint64_t *ticket)
+{
+	return janitor_erasure_request(&j->erasure, ticket);
 }

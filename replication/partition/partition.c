@@ -15,6 +15,7 @@
 #include "storage/change/apply.h"
 #include "storage/change/batch.h"
 #include "storage/change/watch.h"
+#include "storage/erase/eraser.h"
 
 #include <assert.h>
 
@@ -252,6 +253,19 @@ static void age_dedup(struct partition *p, uint64_t now_ms)
 					    : p->flushed_ms);
 }
 
+/* Returns whether this replica of a cluster learns of all deletions. */
+static bool is_in_sync(const struct partition *p)
+{
+	const struct replica *r = &p->replica;
+	const struct node *n = p->owner->node;
+
+	if (n->peers == NULL || p->stopped)
+		return false;
+	return r->state == REPLICA_LEADING ||
+	       (r->state == REPLICA_FOLLOWING && configuration_has_member(&r->config, r->self) &&
+		node_reaches(n, r->config.leader));
+}
+
 void partition_tick(struct partition *p, uint64_t now_ms)
 {
 	partition_expire_waiting(p, now_ms);
@@ -260,6 +274,8 @@ void partition_tick(struct partition *p, uint64_t now_ms)
 	threads_age(p->accounts.threads,
 		    (log_seq){ load_lowest_hold(p, atomic_load(&p->flush.flushed_seq)) });
 	janitor_age_uploads(p->janitor, p->accounts.uploads);
+	if (is_in_sync(p))
+		eraser_note_in_sync(p->owner->node->eraser, p->id);
 	if (partition_recovered(p) && !p->stopped) {
 		janitor_tick(p->janitor, now_ms);
 		partition_finish_moves(p, now_ms);

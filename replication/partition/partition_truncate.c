@@ -1,12 +1,14 @@
 /* partition_truncate.c: the log of a replica among others is cut by its owner, not by the flusher:
  * behind what is on the disk in state/ (S6) some of it is kept for peers that were away, and all
  * that a snapshot under way will need (S10). While room is scarce nothing is kept for others: the
- * log also keeps the bodies that came ahead (bulk/), whoever has deleted them. */
+ * log also keeps the bodies that came ahead (bulk/), whoever has deleted them. An erasure pass also
+ * overrides what is kept for others. */
 #include "replication/partition/owner.h"
 #include "replication/partition/partition_private.h"
 #include "replication/partition/shared.h"
 #include "replication/partition/snapshot.h"
 #include "storage/base/loop.h"
+#include "storage/erase/eraser.h"
 #include "storage/kv/room.h"
 
 struct truncation {
@@ -37,9 +39,11 @@ static log_seq least(log_seq a, log_seq b)
 static log_seq not_needed(const struct partition *p)
 {
 	log_seq to = { atomic_load(&p->flush.persisted_seq) };
+	log_seq kept = log_keep_from(&p->keep, owner_now_ms(p->owner));
+	log_seq erased = eraser_log_limit(p->owner->node->eraser, p->id);
 
 	if (!room_is_scarce(p->owner->node->db->room))
-		to = least(to, log_keep_from(&p->keep, owner_now_ms(p->owner)));
+		to = least(to, erased.v > kept.v ? erased : kept);
 	to = least(to, snapshot_hold(p));
 	return least(to, p->replica.applied);
 }

@@ -6,13 +6,16 @@
  * A node that was left out because its disk is full does not hear what is deleted, and would stay
  * full. So it does not wait as long if all members have plenty of room, and are enough for changes:
  * then it is taken on again, and gets what is left. If that is too much for its disk, this happens
- * once in PARTITION_UNWANTED_SECONDS. */
+ * once in PARTITION_UNWANTED_SECONDS.
+ *
+ * Such a copy does not hear of deleted accounts either, so an erasure shortens the wait as well. */
 #include "replication/partition/owner.h"
 #include "replication/partition/partition_private.h"
 #include "replication/partition/peers.h"
 #include "replication/partition/shared.h"
 #include "replication/transport/heartbeat.h"
 #include "storage/base/limits.h"
+#include "storage/erase/eraser.h"
 #include "storage/kv/room.h"
 
 /* One that is not heard may be gone, and then this copy is needed. */
@@ -75,7 +78,9 @@ void partition_drop_unwanted(struct partition *p, uint64_t now_ms)
 	}
 	if (p->unwanted_ms == 0)
 		p->unwanted_ms = now_ms;
-	if (now_ms < p->unwanted_ms + (in_the_way ? short_patience_ms(p) : patience_ms(p)))
+	bool is_urgent = in_the_way || eraser_awaits_replica(p->owner->node->eraser, p->id);
+
+	if (now_ms < p->unwanted_ms + (is_urgent ? short_patience_ms(p) : patience_ms(p)))
 		return;
 	if (in_the_way)
 		p->made_room_ms = now_ms;

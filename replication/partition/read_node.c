@@ -1,9 +1,12 @@
-/* read_node.c: what this node sees of the others, for one that may not reach them itself. */
+/* read_node.c: reads that nodes send each other about their own state: which nodes this one
+ * reaches, and how far an erasure is. */
+#include "replication/partition/janitor.h"
 #include "replication/partition/owner.h"
 #include "replication/partition/peers.h"
 #include "replication/partition/read_private.h"
 #include "replication/partition/shared.h"
 #include "replication/transport/heartbeat.h"
+#include "storage/erase/eraser.h"
 
 void read_node(const struct partition *p, struct read_job *j)
 {
@@ -26,8 +29,27 @@ void read_node(const struct partition *p, struct read_job *j)
 	if (j->read->node->account[0] != '\0' && n->options.tell_seen != NULL)
 		n->options.tell_seen(n->options.data, j->read->node->account,
 				     (account_id){ j->read->node->account_id }, arena, &said);
+	if (j->read->node->erasure != 0 && n->eraser != NULL) {
+		struct erasure_answer erasure = eraser_request(n->eraser, j->read->node->erasure);
+
+		said.erasure_done = erasure.is_done;
+		said.erasure_activity = arena_strdup(arena, span_str(erasure.activity));
+	}
 	f.node = &said;
 	f.end = true;
 	read_send_frame(j, &f);
 	arena_reset(arena);
+}
+
+void read_erasure(struct partition *p, struct read_job *j)
+{
+	Tm__ReadFrame f = TM__READ_FRAME__INIT;
+	Tm__ErasureAnswer answer = TM__ERASURE_ANSWER__INIT;
+
+	answer.ticket = j->read->erasure->ticket;
+	answer.done = janitor_erase(p->janitor, &answer.ticket);
+	answer.seq = p->apply_next.v - 1;
+	f.erasure = &answer;
+	f.end = true;
+	read_send_frame(j, &f);
 }

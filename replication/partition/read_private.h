@@ -36,6 +36,10 @@ void read_begin_at_once(struct partition *p, struct read_job *j, struct reader *
 /* The frame that waited for a proof of leadership. */
 void read_tell_frame(struct read_run *r);
 
+/* ---- read_node.c ---- */
+
+void read_erasure(struct partition *p, struct read_job *j);
+
 /* ---- read_account.c ---- */
 
 /* These answer the reads of their names. read_list() returns false if it has to wait for a load. */

@@ -21,6 +21,7 @@ enum { NODE_OP_KINDS = 256 }; /* above the highest Tm__Op.what_case */
 
 struct change_sink;
 struct counter;
+struct eraser;
 struct node;
 struct loop;
 struct node_cluster;
@@ -118,7 +119,8 @@ struct node {
 	struct peers *peers;
 	struct snapshot_bounds snapshot_bounds;
 	struct renumber_wanted *renumber_wanted;
-	uint64_t boot; /* the first 16 digits of its boot id */
+	struct eraser *eraser; /* the server's; may be NULL */
+	uint64_t boot;         /* the first 16 digits of its boot id */
 	const struct change_sink *sink;
 	const struct router_door *door;
 	struct counter *ops[NODE_OP_KINDS]; /* by Tm__Op.what_case; NULL: nobody counts */
@@ -131,7 +133,9 @@ struct node {
 	_Atomic bool own_seen;         /* \Seen of mailboxes that are shared from now on */
 	_Atomic unsigned history_days; /* that what happened is remembered; 0: not at all */
 	_Atomic bool history_subjects; /* with what people wrote */
-	_Atomic uint64_t upload_quota_bytes;         /* of each account; 0: no limit */
+	_Atomic uint64_t upload_quota_bytes; /* of each account; 0: no limit */
+	_Atomic bool erases_messages;        /* an erasure includes deleted messages */
+	_Atomic int64_t history_max_seconds; /* the limit that this puts on the history; 0: none */
 	const struct sharing_rules *_Atomic sharing; /* at first NULL */
 	_Atomic unsigned settled;                    /* partitions that are recovered or given up */
 	_Atomic unsigned stopped;                    /* of these, given up */

@@ -86,8 +86,10 @@ static void run_finish(struct snapshot_work *w)
 		i->result = read_row(i);
 	if (i->result == OK)
 		i->result = generation_delete(db->state_kv, i->old);
-	if (i->result == OK)
-		CRASH_POINT("install.deleted");
+	if (i->result != OK)
+		return;
+	deletions_add_copy(db->deletions);
+	CRASH_POINT("install.deleted");
 }
 
 /* ---- the loop ---- */

@@ -177,8 +177,10 @@ static void run_delete(struct snapshot_work *w)
 	struct snapshot_receiver *r = receiver_of(w);
 
 	r->result = OK;
-	if (r->sink.to.generation != 0) /* it was drawn */
-		r->result = generation_delete(r->ways.db->state_kv, r->sink.to);
+	if (r->sink.to.generation == 0) /* none was drawn */
+		return;
+	r->result = generation_delete(r->ways.db->state_kv, r->sink.to);
+	deletions_add_copy(r->ways.db->deletions);
 }
 
 /* ---- the loop ---- */

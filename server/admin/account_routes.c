@@ -7,6 +7,7 @@
 #include "server/admin/account_show.h"
 #include "server/admin/addresses_route.h"
 #include "server/admin/app_password_routes.h"
+#include "server/admin/erase_routes.h"
 #include "server/admin/history_route.h"
 #include "server/admin/keep_route.h"
 #include "server/admin/names_route.h"
@@ -245,6 +246,7 @@ static const struct page {
 	{ "", "GET, HEAD, PUT, DELETE", route_account },
 	{ "/access", "PUT", access_route },
 	{ "/addresses", "GET, HEAD, PUT", addresses_route },
+	{ "/erase", "POST", erase_route },
 	{ "/groups", "PUT", put_groups },
 	{ "/history", "GET, HEAD", history_route },
 	{ "/import", "POST", allow_import },

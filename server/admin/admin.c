@@ -11,6 +11,7 @@
 #include "server/admin/busy_route.h"
 #include "server/admin/cluster_routes.h"
 #include "server/admin/copy_routes.h"
+#include "server/admin/erase_routes.h"
 #include "server/admin/listen.h"
 #include "server/admin/open_pages.h"
 #include "server/admin/openapi.h"
@@ -53,6 +54,7 @@ static void route(struct request *r, const char *method)
 		 (a->options.only_open_pages ||
 		  (!openapi_route(r, method) && !account_route(a->accounts, r, method) &&
 		   !sharing_route(a->accounts, r, method) && !busy_route(a->accounts, r, method) &&
+		   !erasure_route(a->accounts, r, method) &&
 		   !reach_route(a->accounts, r, &a->options, method) &&
 		   !cluster_route(a->accounts, r, &a->options, method) &&
 		   !copy_route(r, &a->options, method))))

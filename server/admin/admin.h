@@ -20,6 +20,7 @@
  *   GET    /accounts/NAME/quota   {"name":..,"storage":{"used":..,"limit":..,"own":..},..}
  *   PUT    /accounts/NAME/quota   {"storage":..,"messages":..,"mailboxes":..}, or some of it; 200
  *   DELETE /accounts/NAME/quota   as the configuration says again; 200, as GET. quota_json.h
+ *   POST   /accounts/NAME/erase, GET /erasures/ID    erase_routes.h
  *          /cluster...         cluster_routes.h
  *          /copy               copy_routes.h
  *

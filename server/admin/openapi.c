@@ -65,6 +65,12 @@ static const struct operation {
 	  "Set the addresses that an account may send from by JMAP. *@example.org means all "
 	  "addresses of a domain. A domain token can only assign addresses in its own domain.",
 	  "addresses*:[string]", 204, NULL, "404 409 503" },
+	{ "/accounts/{name}/erase", "POST",
+	  "Start erasing a deleted account from the files of all nodes, together with all other "
+	  "deleted accounts. If an account with this name exists, the request fails unless "
+	  "`earlier` is true; the existing account is never changed. Follow the progress at "
+	  "/erasures/{id}.",
+	  "earlier:boolean", 202, "Erasure", "404 409 503" },
 	{ "/accounts/{name}/groups", "PUT", "Set the groups that an account belongs to.",
 	  "groups*:[string]", 204, NULL, "404 503" },
 	{ "/accounts/{name}/history", "GET",
@@ -127,6 +133,10 @@ static const struct operation {
 	  "List today's commands and bytes on this node, per account and service. A domain token "
 	  "sees only the accounts of its domain.",
 	  NULL, 200, "accounts*:[Busy]", "" },
+	{ "/erasures/{id}", "GET",
+	  "Get the progress of an erasure. A node that has missed the erasure, or has restarted, "
+	  "starts it now.",
+	  NULL, 200, "Erasure", "409 503" },
 	{ "/sharing", "GET",
 	  "List the accounts that share mailboxes with all users although they are not in "
 	  "`sharing.accounts`.",
@@ -178,7 +188,8 @@ static const char *parameter_text(const char *name)
 {
 	if (strcmp(name, "app") == 0)
 		return "The name of an application password.";
-	return strcmp(name, "id") == 0 ? "The ID of a node." : "The name of an account.";
+	return strcmp(name, "id") == 0 ? "The ID of the node or the erasure."
+				       : "The name of an account.";
 }
 
 static json_t *parameter_json(const char *name, const char *in, const char *text)

@@ -290,6 +290,12 @@ static const struct named {
 	  "queue_id:string decision:string flags:[string] actions:[Action]" },
 	{ "Busy", "An account's activity for one service since midnight UTC.",
 	  "name*:string service*:string commands*:integer traffic*:bytes" },
+	{ "Erasure", "`done` is true when the erasure is done on all nodes.",
+	  "id*:integer done*:boolean nodes*:[NodeErasure]" },
+	{ "NodeErasure",
+	  "`activity` describes for people what the node is doing or waiting for. A node that is "
+	  "not `reached` has not confirmed the erasure.",
+	  "node*:integer reached*:boolean done*:boolean activity*:string" },
 	{ "Reach",
 	  "`silent` lists the IDs of the nodes that this node cannot reach. `etcd` is 0 if this "
 	  "node can reach etcd.",

@@ -129,6 +129,8 @@ static bool is_of_domain(const struct request *r, const char *method)
 	size_t n = strcspn(++rest, "/");
 	if (strcmp(rest + n, "/limits") == 0 && !request_is_get(method))
 		return false; /* rate limits protect the operator's nodes and other customers */
+	if (strcmp(rest + n, "/erase") == 0)
+		return false; /* it makes all nodes rewrite their files */
 	return strcmp(rest + n, "/groups") != 0 && admin_user_has(&r->user, span_of(rest, n));
 }
 
@@ -146,7 +148,7 @@ bool admin_user_may(const struct request *r, const char *method)
 	case ADMIN_NOTHING: return false;
 	case ADMIN_READ:
 		return request_is_get(method) && request_below(r, "/copy") == NULL &&
-		       !is_history(r);
+		       request_below(r, "/erasures") == NULL && !is_history(r);
 	case ADMIN_DOMAIN: return is_of_domain(r, method);
 	case ADMIN_ALL: return true;
 	}

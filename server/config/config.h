@@ -111,6 +111,11 @@ struct config {
 		bool subjects;
 	} history;
 
+	struct { /* storage/erase/eraser.h */
+		uint64_t deadline_ms, bytes_per_second;
+		bool messages;
+	} erasure;
+
 	struct { /* what the server says of itself to who asks by GETMETADATA; NULL: nothing */
 		const char *admin, *comment;
 	} about;

@@ -56,6 +56,16 @@ static void check_cluster(struct config_reader *r)
 			  "must not be greater than cluster.copies");
 }
 
+static void check_erasure(struct config_reader *r)
+{
+	const uint64_t day_ms = UINT64_C(86400000);
+
+	if (r->c->erasure.deadline_ms > 0 && r->c->erasure.deadline_ms < day_ms)
+		tell_pair(r, "erasure.deadline", "erasure.deadline", "must be at least 1d, or 0");
+	else if (r->c->erasure.deadline_ms == 0 && r->c->erasure.messages)
+		tell_pair(r, "erasure.messages", "erasure.deadline", "needs an erasure.deadline");
+}
+
 static void tell_clash(void *data, const char *path, const char *other, unsigned port)
 {
 	char text[128];
@@ -97,6 +107,7 @@ void config_check_together(struct config_reader *r)
 	check_required(r);
 	if (c->cluster.is_there)
 		check_cluster(r);
+	check_erasure(r);
 	option_find_clashes(c, tell_clash, r);
 	check_proxy_ports(r);
 	if (c->managesieve.count > 0 && !c->sieve.enabled)

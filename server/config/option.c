@@ -308,6 +308,20 @@ const struct option options[] = {
 	  .reloadable = true,
 	  .doc = "Whether the account history also records subjects. Without subjects, messages "
 		 "can be found by Message-ID, sender, folder and time." },
+	{ "erasure.deadline", OPTION_DURATION, AT(erasure.deadline_ms),
+	  .max = UINT64_C(3650) * 86400000, .preset = "30d", .reloadable = true,
+	  .doc = "Time after which a deleted account is in no file of this node and in no new "
+		 "backup. The node starts to rewrite its files after half of this time. At least "
+		 "1d; with 0, only `tidemark account erase` erases data. Use the same value on all "
+		 "nodes." },
+	{ "erasure.messages", OPTION_BOOL, AT(erasure.messages), .preset = "false",
+	  .reloadable = true,
+	  .doc = "Whether erasure.deadline also applies to expunged messages. If true, the node "
+		 "rewrites its files about four times per deadline, and keeps the account history "
+		 "for at most a quarter of the deadline. Use the same value on all nodes." },
+	{ "erasure.rate", OPTION_SIZE, AT(erasure.bytes_per_second), .min = 1024,
+	  .max = (uint64_t)1 << 40, .preset = "32M", .reloadable = true,
+	  .doc = "Average number of bytes per second that an erasure pass writes." },
 	{ "admin.listen", OPTION_LISTENS, AT(admin), .max = 1, .preset = "127.0.0.1:1080",
 	  .doc = "Address of the admin port: health checks, metrics and account management over "
 		 "HTTP. Health checks and metrics need no authentication. Other requests must come "

@@ -265,6 +265,11 @@ Tm__Read *ask_read(struct ask *a, const char *account, Tm__Read__WhatCase what)
 	return read;
 }
 
+partition_id ask_partition_of(struct ask *a, const char *account)
+{
+	return router_partition(front_router(front_of(a->loop)), account);
+}
+
 void ask_needs(struct ask *a, enum feature f)
 {
 	ask_checked(a)->needs = f;

@@ -27,6 +27,7 @@
 #include "proto/read.pb-c.h"
 #include "storage/base/arena.h"
 #include "storage/base/features.h"
+#include "storage/base/ids.h"
 
 struct ask;
 struct loop;
@@ -47,6 +48,8 @@ struct arena *ask_arena(struct ask *a);
 Tm__Op *ask_op(struct ask *a, const char *account, Tm__Op__WhatCase what);
 /* Likewise. `account` NULL: read->partition says where (ACCOUNTS, GUESTS, NODE). */
 Tm__Read *ask_read(struct ask *a, const char *account, Tm__Read__WhatCase what);
+/* Returns the partition of an account name. Only in a callback whose outcome is not UNAVAILABLE. */
+partition_id ask_partition_of(struct ask *a, const char *account);
 /* Unless all nodes know it the question is not sent, and answered CANNOT. */
 void ask_needs(struct ask *a, enum feature f);
 

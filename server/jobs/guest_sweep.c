@@ -11,6 +11,9 @@ struct guests {
 	struct front *front;
 	unsigned partition;
 	unsigned forgotten;
+	bool has_failed;
+	guests_then *then;
+	void *data;
 
 	/* Of a page of guests, which lives as long as its ask. */
 	const Tm__GuestsAnswer *guests; /* ascending, so those of one partition stand together */
@@ -32,11 +35,12 @@ static Tm__ReadGuests *question(struct ask *a, unsigned partition)
 }
 
 /* What could not be read has nothing that is to be done now. */
-static const Tm__GuestsAnswer *answer_of(struct ask *a, const Tm__ReadFrame *f)
+static const Tm__GuestsAnswer *answer_of(struct guests *s, struct ask *a, const Tm__ReadFrame *f)
 {
 	static const Tm__GuestsAnswer nothing = TM__GUESTS_ANSWER__INIT;
 	bool there = f->outcome == TM__OUTCOME__DONE && f->guests != NULL;
 
+	s->has_failed = s->has_failed || !there;
 	return arena_copy_message(ask_arena(a), there ? &f->guests->base : &nothing.base);
 }
 
@@ -55,7 +59,7 @@ static void ask_who(struct guests *s, uint64_t after)
 static void end(struct guests *s)
 {
 	sweep_count(s->sweep, s->forgotten);
-	sweep_next(s->sweep, NULL);
+	s->then(s->data, !s->has_failed && !front_is_stopping(s->front));
 }
 
 static void end_page(struct guests *s)
@@ -89,6 +93,7 @@ static void on_forgotten(void *data, struct ask *a, const Tm__OpResult *r)
 
 	if (r->outcome != TM__OUTCOME__TOO_MANY) { /* else once more */
 		s->forgotten += r->outcome == TM__OUTCOME__DONE;
+		s->has_failed = s->has_failed || r->outcome != TM__OUTCOME__DONE;
 		s->place++;
 	}
 	forget_next(s, a);
@@ -119,7 +124,7 @@ static void on_places(void *data, struct ask *a, const Tm__ReadFrame *f)
 {
 	struct guests *s = data;
 
-	s->places = answer_of(a, f);
+	s->places = answer_of(s, a, f);
 	s->place = 0;
 	s->before_them = s->forgotten;
 	forget_next(s, a);
@@ -159,7 +164,7 @@ static void ask_deleted(struct guests *s, struct ask *a)
 static void on_deleted(void *data, struct ask *a, const Tm__ReadFrame *f)
 {
 	struct guests *s = data;
-	const Tm__GuestsAnswer *deleted = answer_of(a, f);
+	const Tm__GuestsAnswer *deleted = answer_of(s, a, f);
 	uint64_t home = home_of(s->guests->readers[s->next - 1]);
 
 	for (size_t i = 0; i < deleted->n_readers && s->gone_count < s->guests->n_readers; i++)
@@ -171,7 +176,7 @@ static void on_guests(void *data, struct ask *a, const Tm__ReadFrame *f)
 {
 	struct guests *s = data;
 
-	s->guests = answer_of(a, f);
+	s->guests = answer_of(s, a, f);
 	s->gone = arena_alloc(ask_arena(a), s->guests->n_readers * sizeof(uint64_t));
 	s->next = s->gone_count = 0;
 	ask_deleted(s, a);
@@ -179,12 +184,31 @@ static void on_guests(void *data, struct ask *a, const Tm__ReadFrame *f)
 
 /* ---- rounds ---- */
 
+struct guests *guests_new(void)
+{
+	return g_new0(struct guests, 1);
+}
+
+void guests_clean_up(struct guests *s, struct sweep *sweep, unsigned partition, guests_then *then,
+		     void *data)
+{
+	*s = (struct guests){ .sweep = sweep,
+			      .front = sweep_front(sweep),
+			      .partition = partition,
+			      .then = then,
+			      .data = data };
+	ask_who(s, 0);
+}
+
+static void on_cleaned_up(void *sweep, bool is_complete)
+{
+	(void)is_complete; /* the next round tries again */
+	sweep_next(sweep, NULL);
+}
+
 static void look(void *data, struct sweep *sweep, unsigned partition)
 {
-	struct guests *s = data;
-
-	*s = (struct guests){ .sweep = sweep, .front = sweep_front(sweep), .partition = partition };
-	ask_who(s, 0);
+	guests_clean_up(data, sweep, partition, on_cleaned_up, sweep);
 }
 
 static const struct sweep_kind kind = {
@@ -198,5 +222,5 @@ static const struct sweep_kind kind = {
 
 struct sweep *guest_sweep_new(struct front *f, unsigned seconds)
 {
-	return sweep_new(f, &kind, seconds, g_new0(struct guests, 1));
+	return sweep_new(f, &kind, seconds, guests_new());
 }

@@ -16,4 +16,12 @@
 /* `seconds` between two rounds; 0: GUEST_SWEEP_SECONDS. Never NULL. */
 struct sweep *guest_sweep_new(struct front *f, unsigned seconds);
 
+/* Cleans up one partition as part of another sweep, and then calls `then` instead of sweep_next().
+ * `is_complete` is false if a request has failed. */
+struct guests; /* opaque */
+typedef void guests_then(void *data, bool is_complete);
+struct guests *guests_new(void); /* never NULL; g_free() it */
+void guests_clean_up(struct guests *s, struct sweep *sweep, unsigned partition, guests_then *then,
+		     void *data);
+
 #endif

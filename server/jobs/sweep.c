@@ -45,15 +45,20 @@ static void ask_page(struct sweep *s, const char *after)
 	ask_send_read(a, on_page, s);
 }
 
-/* The next that this node leads, from s->partition on. */
+static unsigned next_partition(const struct sweep *s, unsigned from)
+{
+	return s->kind->all_partitions ? from : router_next_led(front_router(s->front), from);
+}
+
+/* The next that is wanted, from s->partition on. */
 static void begin_partition(struct sweep *s)
 {
 	const struct router *r = front_router(s->front);
 
-	s->partition = router_next_led(r, s->partition);
+	s->partition = next_partition(s, s->partition);
 	while (s->partition < router_partitions(r) && s->kind->wants != NULL &&
 	       !s->kind->wants(s->data, s->partition))
-		s->partition = router_next_led(r, s->partition + 1);
+		s->partition = next_partition(s, s->partition + 1);
 	s->failed = false;
 	if (s->partition >= router_partitions(r) || front_is_stopping(s->front))
 		end_round(s);

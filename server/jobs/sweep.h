@@ -20,6 +20,7 @@ struct sweep_kind {
 	enum feature needs;
 	const char *said, *counted; /* the log's line if something was done, and its field */
 
+	bool all_partitions; /* also those that other nodes lead */
 	/* May be NULL: all. */
 	bool (*wants)(void *data, unsigned partition);
 	/* One of these two. Of a partition; or what is to be listed of it, and of each account. */

@@ -13,6 +13,7 @@
 #include "server/imap/command/commands.h"
 #include "server/imap/syntax/mailbox_name.h"
 #include "server/jmap/jmap.h"
+#include "server/jobs/erase_sweep.h"
 #include "server/jobs/guest_sweep.h"
 #include "server/jobs/keep_sweep.h"
 #include "server/jobs/kept_sweep.h"
@@ -34,6 +35,7 @@
 #include "server/status/account_metrics.h"
 #include "server/status/certificate_metrics.h"
 #include "server/status/cluster_metrics.h"
+#include "server/status/erasure_metrics.h"
 #include "server/status/node_metrics.h"
 #include "server/status/process_metrics.h"
 #include "server/status/reach.h"
@@ -254,8 +256,10 @@ static int open_node(struct server *s)
 		log_warn("cannot open the search index; text searches read every message until the "
 			 "next start",
 			 LOG_STR("data", c->data), LOG_STR("directory", "words"));
-	if (rc == OK)
+	if (rc == OK) {
 		s->copy = data_copy_new(s->node->db, c->data);
+		s->eraser = s->node->eraser = eraser_new(s->node->db, s->copy, c->data);
+	}
 	buf_free(&why);
 	return rc;
 }
@@ -297,6 +301,7 @@ static void open_sweeps(struct server *s)
 
 	for (size_t i = 0; i < sizeof(make) / sizeof(make[0]); i++)
 		s->sweeps[i] = make[i](s->fronts[0], s->options.collect_after);
+	s->erase_sweep = erase_sweep_new(s->fronts[0], s->eraser, s->node->partition_count);
 }
 
 static void on_signed_out(void *server, account_id a, uint64_t credentials)
@@ -508,6 +513,7 @@ static int open_all(struct server *s)
 	process_metrics_register(s->metrics);
 	certificate_metrics_register(s->metrics, s->tls, &s->config);
 	node_metrics_register(s->metrics, s->node, s->net);
+	erasure_metrics_register(s->metrics, s->eraser);
 	s->cluster_metrics = cluster_metrics_new(s->metrics, s->node);
 	s->reach = reach_new(s->node);
 	s->account_metrics = account_metrics_new(s->metrics, s->node);
@@ -517,6 +523,7 @@ static int open_all(struct server *s)
 	server_set_pace(&s->config, s->meters);
 	server_set_memory(&s->config, s->memory);
 	server_set_sharing(&s->config, s->node, &s->sharing);
+	server_set_erasure(&s->config, s->node);
 	return open_ports(s);
 }
 
@@ -600,6 +607,8 @@ int server_start(struct server *s)
 	log_doubts(&s->config);
 	int rc = node_start(s->node);
 
+	if (rc == OK)
+		rc = eraser_start(s->eraser);
 	s->started = rc == OK;
 	for (unsigned i = 0; rc == OK && i < s->loop_count; i++)
 		rc = loop_start(s->loops[i]);
@@ -671,6 +680,7 @@ static void use_reloaded(struct server *s, const struct config *next)
 	config_keep_started(&s->config, &r->config);
 	s->reloaded = r;
 	server_set_sharing(&r->config, s->node, &r->sharing);
+	server_set_erasure(&r->config, s->node);
 	for (unsigned i = 0; i < s->loop_count; i++)
 		front_set_config(s->fronts[i], &r->config);
 }
@@ -732,7 +742,6 @@ void server_close(struct server **ss)
 	admin_close(&s->secure_admin);
 	for (unsigned i = 0; i < s->admin_count; i++)
 		admin_close(&s->admins[i]);
-	data_copy_free(&s->copy);
 	users_stop(s->users);
 	server_stop_threads(s);
 	users_close(&s->users);
@@ -740,7 +749,11 @@ void server_close(struct server **ss)
 	relay_close(&s->relay);
 	auth_stop(s->auth);
 	workpool_close(&s->jmap_parsers);
+	eraser_stop(s->eraser);
+	data_copy_free(&s->copy);
 	node_close(&s->node);
+	eraser_free(&s->eraser);
+	sweep_free(&s->erase_sweep);
 	for (size_t i = 0; i < sizeof(s->sweeps) / sizeof(s->sweeps[0]); i++)
 		sweep_free(&s->sweeps[i]);
 	for (unsigned i = 0; s->fronts != NULL && i < s->loop_count; i++)

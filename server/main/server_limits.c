@@ -17,6 +17,7 @@
 #include "storage/base/memory_budget.h"
 #include "storage/change/logins.h"
 #include "storage/change/sharing.h"
+#include "storage/erase/eraser.h"
 
 #include <assert.h>
 #include <glib.h>
@@ -111,6 +112,19 @@ void server_set_sharing(const struct config *c, struct node *n, struct sharing_r
 	atomic_store(&n->history_subjects, c->history.subjects);
 	atomic_store(&n->sharing, rules);
 	atomic_store(&n->own_seen, c->sharing.seen == CONFIG_SEEN_OWN);
+}
+
+void server_set_erasure(const struct config *c, struct node *n)
+{
+	const struct erasure_settings s = {
+		.deadline_seconds = (int64_t)(c->erasure.deadline_ms / 1000),
+		.includes_messages = c->erasure.messages,
+		.bytes_per_second = c->erasure.bytes_per_second,
+	};
+
+	eraser_configure(n->eraser, &s);
+	atomic_store(&n->erases_messages, s.includes_messages);
+	atomic_store(&n->history_max_seconds, erasure_history_seconds(&s));
 }
 
 /* ---- unknown accounts ---- */

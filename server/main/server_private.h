@@ -42,6 +42,7 @@ struct server {
 	unsigned loop_count;
 	struct front **fronts;
 	struct sweep *sweeps[5];
+	struct sweep *erase_sweep;
 	struct net *net;
 	struct users *users; /* NULL: this server alone knows its accounts */
 	struct sieve *sieve; /* NULL: mail is not filtered */
@@ -57,6 +58,7 @@ struct server {
 	struct listener *listeners[LISTENERS_MAX];
 	unsigned listener_count;
 	struct data_copy *copy;
+	struct eraser *eraser;
 	struct admin *secure_admin; /* over TLS; NULL: it is off */
 	struct admin *admins[ADMINS_MAX];
 	unsigned admin_count;

@@ -40,6 +40,7 @@ struct data_copy {
 	pthread_mutex_t lock; /* of: */
 	pthread_cond_t changed;
 	enum data_copy_state state;
+	uint64_t count; /* of the copies that were begun */
 	int error;
 	bool closing;
 	bool has_thread; /* to be joined */
@@ -355,6 +356,7 @@ int data_copy_begin(struct data_copy *c)
 		join(c);
 		rc = thread_start(&c->thread, run, c);
 		c->has_thread = rc == OK;
+		c->count += rc == OK;
 		c->state = rc == OK ? DATA_COPY_IN_WORK : DATA_COPY_FAILED;
 		c->error = rc;
 	}
@@ -424,6 +426,31 @@ int data_copy_end(struct data_copy *c)
 	}
 	(void)pthread_mutex_unlock(&c->lock);
 	return rc;
+}
+
+uint64_t data_copy_count(struct data_copy *c)
+{
+	(void)pthread_mutex_lock(&c->lock);
+	uint64_t count = c->count;
+	(void)pthread_mutex_unlock(&c->lock);
+	return count;
+}
+
+/* Each copy starts by removing the previous one. */
+bool data_copy_are_removed(struct data_copy *c, uint64_t count)
+{
+	(void)pthread_mutex_lock(&c->lock);
+	bool are_removed = c->state == DATA_COPY_READY && c->count > count;
+
+	if (c->state == DATA_COPY_NONE || c->state == DATA_COPY_FAILED) {
+		if (!is_used(c)) {
+			rocks_dir_remove(c->made);
+			rocks_dir_remove(c->path);
+		}
+		are_removed = access(c->made, F_OK) < 0 && access(c->path, F_OK) < 0;
+	}
+	(void)pthread_mutex_unlock(&c->lock);
+	return are_removed;
 }
 
 void data_copy_look(struct data_copy *c, struct data_copy_facts *ret)

@@ -45,6 +45,11 @@ int64_t data_copy_taken_at(const struct data_copy *c);
 /* Remove it. ERR_BUSY: it is in work. */
 int data_copy_end(struct data_copy *c);
 
+/* Returns how many copies were begun since the start. */
+uint64_t data_copy_count(struct data_copy *c);
+/* Returns whether the first `count` copies, and any copy from before the start, are removed. */
+bool data_copy_are_removed(struct data_copy *c, uint64_t count);
+
 struct data_copy_facts {
 	enum data_copy_state state;
 	int error;            /* why it failed */

@@ -407,6 +407,7 @@ static int apply_account(struct accounts *all, const Tm__Record *r, log_seq seq)
 		take_usage(&a->usage, c->usage);
 		return OK;
 	}
+	upload_table_abandon(all->uploads, (account_id){ r->account_deleted->account });
 	struct account *a = accounts_find(all, r->account_deleted->name);
 	if (a != NULL && a->state == ACCOUNT_LOADED) {
 		tell_all_gone(all, a);
@@ -439,6 +440,16 @@ static void forget_body(struct accounts *all, ProtobufCBinaryData id)
 	upload_quota_remove(all->upload_quota, g);
 }
 
+static void finish_uploads(struct accounts *all, const Tm__MessagesAdded *r)
+{
+	for (size_t i = 0; i < r->n_messages; i++) {
+		const Tm__AddedMessage *m = r->messages[i];
+
+		if (m->row != NULL && (m->body.len == 0 || m->shape.len == 0))
+			upload_table_used(all->uploads, m->row->guid);
+	}
+}
+
 int apply_committed(struct accounts *all, const Tm__Record *r, log_seq seq)
 {
 	take_values(all, record_partition_row(r));
@@ -458,6 +469,8 @@ int apply_committed(struct accounts *all, const Tm__Record *r, log_seq seq)
 		return OK;
 	}
 
+	if (r->what_case == TM__RECORD__WHAT_MESSAGES_ADDED)
+		finish_uploads(all, r->messages_added);
 	if (r->what_case == TM__RECORD__WHAT_MAILBOX_DELETED)
 		watch_changed(all->watches, (mailbox_id){ r->mailbox_deleted->mailbox },
 			      (modseq){ 0 }, READER_ALL);

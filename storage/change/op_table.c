@@ -116,7 +116,7 @@ static enum evaluated unknown_op(struct evaluation *e)
 	  evaluate_set_metadata(e, op->set_metadata)) \
 	X(SET_RIGHTS, OP_GUESTS, false, false, NO_STEP, evaluate_set_rights(e, op->set_rights)) \
 	X(NOTE_SHARE, OP_GUESTS, false, false, NO_STEP, evaluate_note_share(e, op->note_share)) \
-	X(FORGET_GUEST, OP_OWNER_ONLY, false, false, NO_STEP, \
+	X(FORGET_GUEST, OP_OWNER_ONLY, false, true, NO_STEP, \
 	  evaluate_forget_guest(e, op->forget_guest)) \
 	X(CREATE_ACCOUNT, OP_OWNER_ONLY, false, false, NO_STEP, \
 	  evaluate_create_account(e, op->create_account)) \

@@ -21,6 +21,7 @@ struct open_upload {
 	guid guid; /* first: the key */
 	struct chunk_bits body, shape;
 	int64_t when;
+	bool is_finished; /* UPLOAD_FINISHED */
 
 	/* On the leader, of what counts. */
 	uint64_t account; /* 0: it does not */
@@ -127,6 +128,39 @@ bool upload_table_has_chunks(const struct upload_table *t, ProtobufCBinaryData g
 bool upload_table_has(const struct upload_table *t, guid g)
 {
 	return g_hash_table_contains(t->by_guid, &g);
+}
+
+void upload_table_used(struct upload_table *t, ProtobufCBinaryData g)
+{
+	struct open_upload *u =
+		g.len == sizeof(guid) ? g_hash_table_lookup(t->by_guid, g.data) : NULL;
+
+	if (u != NULL)
+		u->is_finished = true;
+}
+
+void upload_table_abandon(struct upload_table *t, account_id a)
+{
+	GHashTableIter it;
+	gpointer value;
+
+	g_hash_table_iter_init(&it, t->by_guid);
+	while (g_hash_table_iter_next(&it, NULL, &value)) {
+		struct open_upload *u = value;
+
+		u->is_finished = u->is_finished || u->account == a.v;
+	}
+}
+
+enum upload_use upload_table_use(const struct upload_table *t, guid g)
+{
+	const struct open_upload *u = g_hash_table_lookup(t->by_guid, &g);
+
+	if (u == NULL)
+		return UPLOAD_NOT_OPEN;
+	if (u->is_finished)
+		return UPLOAD_FINISHED;
+	return u->account != 0 ? UPLOAD_OF_ACCOUNT : UPLOAD_OF_UNKNOWN;
 }
 
 void upload_table_forget(struct upload_table *t, ProtobufCBinaryData g)

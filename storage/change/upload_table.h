@@ -24,6 +24,17 @@ bool upload_table_complete(const struct upload_table *t, const Tm__AppendMessage
 bool upload_table_has_chunks(const struct upload_table *t, ProtobufCBinaryData g, uint32_t count);
 /* Does somebody count on chunks of it? */
 bool upload_table_has(const struct upload_table *t, guid g);
+/* A message was created from the chunks. Accepts bytes that are no guid. */
+void upload_table_used(struct upload_table *t, ProtobufCBinaryData g);
+/* The account was deleted. */
+void upload_table_abandon(struct upload_table *t, account_id a);
+enum upload_use {
+	UPLOAD_NOT_OPEN,
+	UPLOAD_FINISHED,   /* it became a message, or its account was deleted */
+	UPLOAD_OF_ACCOUNT, /* that exists */
+	UPLOAD_OF_UNKNOWN,
+};
+enum upload_use upload_table_use(const struct upload_table *t, guid g);
 /* Its chunks are gone. Accepts bytes that are no guid. */
 void upload_table_forget(struct upload_table *t, ProtobufCBinaryData g);
 /* Forget uploads that were not touched since `when` (unix seconds); the collector takes them. */

@@ -177,6 +177,8 @@ static int sweep(struct db *db)
 	unsigned swept;
 	int rc = generations_sweep(db->state_kv, db->store, &swept);
 
+	if (swept > 0)
+		deletions_add_copy(db->deletions);
 	return rc == ERR_NO_SPACE || rc == ERR_CORRUPT ? OK : rc;
 }
 
@@ -209,6 +211,7 @@ static int open_parts(struct db *db, const struct db_options *o)
 		log_use_room(db->log, db->room);
 	db->young = young_new();
 	db->gone = gone_rows_new();
+	db->deletions = deletions_new(db->identity.partitions);
 	if (rc == OK)
 		rc = store_open(db->state_kv, db->young, db->identity.partitions, &db->store);
 	if (rc == OK)
@@ -219,6 +222,7 @@ static int open_parts(struct db *db, const struct db_options *o)
 		rc = flusher_open(&(struct flusher_options){ .state = db->state_kv,
 							     .young = db->young,
 							     .gone = db->gone,
+							     .deletions = db->deletions,
 							     .log = db->log,
 							     .room = db->room,
 							     .flush_ms = o->flush_ms,
@@ -322,6 +326,7 @@ void db_close(struct db **ret)
 	store_close(&db->store);
 	young_free(&db->young);
 	gone_rows_free(&db->gone);
+	deletions_free(&db->deletions);
 	kv_close(&db->state_kv);
 	kv_close(&db->log_kv);
 	bulk_close(&db->bulk);

@@ -58,6 +58,7 @@ struct db {
 	struct marks *marks;
 	struct young *young;
 	struct gone_rows *gone;
+	struct deletions *deletions;
 	struct log *log;
 	struct store *store;
 	struct flusher *flusher;

@@ -189,15 +189,27 @@ static int find_deleted(struct guests_reader *r)
 	return rc;
 }
 
+static int count_deleted(struct guests_reader *r)
+{
+	struct account_counts counts = { 0 };
+	int rc = store_count_accounts(r->snapshot, r->r.partition, &counts);
+
+	r->answer.deleted_count = counts.deleted;
+	return rc;
+}
+
 static int guests_next(struct reader *reader, Tm__ReadFrame *frame)
 {
 	struct guests_reader *r = (struct guests_reader *)reader;
-	bool newest = r->request->n_where > 0 || r->request->n_deleted > 0;
+	bool newest =
+		r->request->n_where > 0 || r->request->n_deleted > 0 || r->request->count_deleted;
 	int rc = newest ? flusher_flush_now(r->flusher, false) : OK;
 
 	if (rc == OK)
 		rc = store_snapshot_open(reader->store, &r->snapshot);
-	if (rc == OK && r->request->n_deleted > 0)
+	if (rc == OK && r->request->count_deleted)
+		rc = count_deleted(r);
+	else if (rc == OK && r->request->n_deleted > 0)
 		rc = find_deleted(r);
 	else if (rc == OK)
 		rc = r->request->n_where > 0 ? find_places(r) : find_readers(r);

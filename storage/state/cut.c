@@ -79,6 +79,11 @@ const struct cut_news *cut_news(const struct cut *c, size_t *count)
 	return (const struct cut_news *)(void *)c->news->data;
 }
 
+const struct deletion_times *cut_deletions(const struct cut *c)
+{
+	return &c->deletions;
+}
+
 void cut_take_partition(struct cut *c, const Tm__PartitionRow *row)
 {
 	if (row == NULL)
@@ -265,6 +270,7 @@ int cut_begin(struct cut *c, struct pgen p)
 	arena_reset(&c->kept);
 	g_hash_table_remove_all(c->touched);
 	g_array_set_size(c->news, 0);
+	c->deletions = (struct deletion_times){ 0 };
 	entry_group_reset(&c->group);
 	cut_history_reset(&c->history);
 	c->p = p;
@@ -291,8 +297,10 @@ static int add_changes(struct cut *c, const struct log_entry *e)
 	c->entry = e;
 	for (size_t i = 0; i < m->n_changes; i++) {
 		cut_history_begin(c, m->changes[i]);
-		for (size_t j = 0; rc == OK && j < m->changes[i]->n_records; j++)
+		for (size_t j = 0; rc == OK && j < m->changes[i]->n_records; j++) {
+			deletion_times_add(&c->deletions, m->changes[i]->records[j], c->when);
 			rc = add_record(c, m->changes[i]->records[j]);
+		}
 		if (rc == OK)
 			rc = put_dedup(c, m->changes[i]);
 		if (rc < 0)

@@ -17,6 +17,7 @@
 #include "storage/kv/kv.h"
 #include "storage/log/entry.h"
 #include "storage/log/log.h"
+#include "storage/state/deletions.h"
 #include "storage/state/gone_rows.h"
 
 #include <stdbool.h>
@@ -49,5 +50,7 @@ struct log_pos cut_applied(const struct cut *c);
 size_t cut_rows(const struct cut *c);
 /* Valid until the next cut_begin(). A mailbox may stand there several times. */
 const struct cut_news *cut_news(const struct cut *c, size_t *count);
+/* When the entries of this cut deleted something. Valid as long. */
+const struct deletion_times *cut_deletions(const struct cut *c);
 
 #endif

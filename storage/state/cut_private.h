@@ -64,7 +64,8 @@ struct cut {
 	Tm__PartitionRow partition;
 	GHashTable *touched; /* struct touched, by guid */
 	GArray *news;        /* struct cut_news */
-	int64_t when;        /* of the present entry */
+	struct deletion_times deletions;
+	int64_t when; /* of the present entry */
 	const struct log_entry *entry;
 	struct entry_group group; /* of the entries so far; none is open where a cut ends */
 	struct cut_history history;

@@ -119,6 +119,7 @@ static void cut_done(struct flusher *fl, struct flush_state *s, size_t n, uint64
 	pending_less(fl, s, bytes);
 	atomic_store(&f->flushed_seq, applied.seq.v);
 	tell_news(fl, f->p.partition);
+	deletions_add(fl->deletions, f->p.partition, cut_deletions(fl->cut));
 	tell(f);
 }
 
@@ -415,6 +416,7 @@ int flusher_flush_now(struct flusher *fl, bool persist)
 
 int flusher_hold(struct flusher *fl)
 {
+	pthread_mutex_lock(&fl->holder);
 	return ask(fl, false, true);
 }
 
@@ -424,6 +426,7 @@ void flusher_go_on(struct flusher *fl)
 	fl->held_at = 0;
 	pthread_cond_broadcast(&fl->changed);
 	pthread_mutex_unlock(&fl->lock);
+	pthread_mutex_unlock(&fl->holder);
 }
 
 /* ---- the doors ---- */
@@ -435,6 +438,7 @@ int flusher_open(const struct flusher_options *o, struct flusher **ret)
 
 	fl->state = o->state;
 	fl->young = o->young;
+	fl->deletions = o->deletions;
 	fl->log = o->log;
 	fl->room = o->room;
 	fl->news = o->news;
@@ -444,6 +448,7 @@ int flusher_open(const struct flusher_options *o, struct flusher **ret)
 	fl->opens_max = TEST_BOUND("TIDEMARK_REOPEN_FAILURES", REOPEN_MAX_FAILURES);
 	pthread_mutex_init(&fl->lock, NULL);
 	pthread_rwlock_init(&fl->gate, NULL);
+	pthread_mutex_init(&fl->holder, NULL);
 	pthread_condattr_init(&attr);
 	pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
 	pthread_cond_init(&fl->changed, &attr);
@@ -482,6 +487,7 @@ void flusher_close(struct flusher **ret)
 	pthread_cond_destroy(&fl->changed);
 	pthread_mutex_destroy(&fl->lock);
 	pthread_rwlock_destroy(&fl->gate);
+	pthread_mutex_destroy(&fl->holder);
 	free(fl);
 	*ret = NULL;
 }

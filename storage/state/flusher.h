@@ -51,11 +51,12 @@ struct flush_partition {
 
 struct flusher_options {
 	struct kv *state;
-	struct young *young;    /* may be NULL */
-	struct gone_rows *gone; /* as well */
-	struct log *log;        /* NULL: nothing is truncated */
-	struct room *room;      /* may be NULL */
-	uint32_t flush_ms;      /* 0: FLUSH_MILLISECONDS */
+	struct young *young;         /* may be NULL */
+	struct gone_rows *gone;      /* as well */
+	struct deletions *deletions; /* as well */
+	struct log *log;             /* NULL: nothing is truncated */
+	struct room *room;           /* may be NULL */
+	uint32_t flush_ms;           /* 0: FLUSH_MILLISECONDS */
 	/* A cut was written that brought these. NULL: nobody wants to know. Thread: the flusher. */
 	void (*news)(void *data, partition_id p, const struct cut_news *news, size_t count);
 	void *data;
@@ -91,7 +92,8 @@ int flusher_flush_now(struct flusher *fl, bool persist);
 
 /* The same, and then nothing is written until flusher_go_on(), which always has to follow. state/
  * is as all partitions were at one moment, so that a message which was moved between accounts is
- * with one of them. Thread: one at a time. */
+ * with one of them. Until then the caller may do what only the flusher's thread may do, and a
+ * second caller waits. */
 int flusher_hold(struct flusher *fl);
 void flusher_go_on(struct flusher *fl);
 

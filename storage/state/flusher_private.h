@@ -44,6 +44,7 @@ struct flush_state {
 struct flusher {
 	struct kv *state;
 	struct young *young;
+	struct deletions *deletions;
 	struct log *log;
 	struct room *room;
 	void (*news)(void *data, partition_id p, const struct cut_news *news, size_t count);
@@ -64,6 +65,7 @@ struct flusher {
 	bool started;
 	pthread_t thread;
 	pthread_rwlock_t gate;
+	pthread_mutex_t holder; /* from flusher_hold() to flusher_go_on() */
 
 	/* The flusher's only. */
 	struct cut *cut;

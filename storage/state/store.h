@@ -96,6 +96,16 @@ int store_usage(struct store_snapshot *s, partition_id p, account_id a, struct a
 		Tm__UsageRow **usage, Tm__QuotaRow **quota);
 /* Was there an account of this number? True only if there was: an older state says false. */
 int store_was_deleted(struct store_snapshot *s, partition_id p, account_id a, bool *ret);
+struct account_counts {
+	uint64_t existing, deleted; /* the latter since the partition was created */
+};
+int store_count_accounts(struct store_snapshot *s, partition_id p, struct account_counts *ret);
+/* When the account with this name was created, in unix seconds. ERR_NOT_FOUND. Uses `a`. */
+int store_account_created(struct store_snapshot *s, partition_id p, struct span name,
+			  struct arena *a, int64_t *ret);
+/* Who a client is; *ret lives in `a`. ERR_NOT_FOUND. */
+int store_visitor(struct store_snapshot *s, partition_id p, client_id c, struct arena *a,
+		  const Tm__Visitor **ret);
 /* Of all accounts of a partition: a million in less than a second. */
 int store_usages(struct store_snapshot *s, partition_id p,
 		 int (*fn)(void *data, const Tm__UsageRow *usage, const struct quota *own),

@@ -4,6 +4,7 @@
  *   store_account.c   accounts, results of ops
  *   store_mailbox.c   flags, keywords, vanished uids; candidates and purges
  *   store_guest.c     who has something for himself of others' mailboxes
+ *   store_deleted.c   which rows are left of deleted accounts
  *   store_history.c   what happened to an account's mailboxes
  *   store_message.c   what never changes: messages and bodies
  *

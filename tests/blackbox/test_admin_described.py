@@ -130,6 +130,7 @@ BODIES = {
         {"blocked": "why", "networks": []}, {"blocked": None}],
     ("put", "/accounts/{name}/addresses"): [{}, {"addresses": None}, {"addresses": [1]},
                                             {"addresses": ["a@example.org"]}, {"addresses": []}],
+    ("post", "/accounts/{name}/erase"): [{}, {"earlier": 1}, {"more": 1}, {"earlier": True}],
     ("put", "/accounts/{name}/groups"): [{}, {"groups": None}, {"groups": [1]}, {"groups": []}],
     ("put", "/accounts/{name}/keep-deleted"): [{}, {"days": "default"}, {"days": 1.5}, {"days": 3},
                                                {"days": None}],

@@ -114,6 +114,10 @@ CASES = {
     "VersionsDiffer": (builds("x", "y", "y"), builds("y", "y", "y")),
     "BackupOld": ({"tidemark_backup_time_seconds" + A: "%dx600" % (5 * HOUR)},
                   {"tidemark_backup_time_seconds" + A: "%dx600" % (8 * HOUR)}),
+    "ErasureOverdue": ({"tidemark_erasure_pending_seconds" + A: "86400+60x600",
+                        "tidemark_erasure_deadline_seconds" + A: "86400x600"},
+                       {"tidemark_erasure_pending_seconds" + A: "86400+60x600",
+                        "tidemark_erasure_deadline_seconds" + A: "0x600"}),
     "SearchIndexBehind": ({"tidemark_search_index_behind_seconds" + A: "0+60x600"},
                           {"tidemark_search_index_behind_seconds" + A: "30x600"}),
 }

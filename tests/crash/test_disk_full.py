@@ -10,6 +10,7 @@ import pytest
 
 import book as books
 import dovecots
+import erasure
 import imapc
 import lmtpc
 import moves
@@ -432,3 +433,33 @@ def test_start_on_a_full_disk(make_server, small_disk):
                    limit=RESUME_LIMIT)
     assert server.stop() == 0
     consistent(server)
+
+
+@pytest.mark.slow
+def test_an_account_is_erased_on_a_full_disk(make_server, small_disk):
+    """The neighbour's mail, with which the account shares all files, exceeds the free space."""
+    server = make_server(parent=small_disk).start()
+    clients = {}
+    for name in "neighbour", "former":
+        server.admin.add(name, "pw")
+        clients[name] = imapc.Client(server.host, server.ports["imap"])
+        clients[name].login(name, "pw")
+    markers = erasure.fill_account(clients["former"])
+    kept = []
+    for i in range(1200):
+        kept.append(erasure.message("neighbour", 400000 if i % 20 == 0 else 50000))
+        erasure.append(clients["neighbour"], kept[-1])
+        if i % 50 == 0:
+            erasure.append(clients["former"], erasure.message(markers["medium body"], 5000))
+            erasure.append(clients["former"], erasure.message(markers["large body"], 100000))
+    assert server.stop() == 0
+    server.start()
+    fill(small_disk)
+    wait_until(lambda: is_full(server))
+    server.admin.delete("former")
+    done = erasure.run_erase(server.admin, "former")
+    assert done.returncode == 0, done.stderr
+    assert erasure.find(server.data, markers) == {}
+    with imapc.Client(server.host, server.ports["imap"]) as c:
+        c.login("neighbour", "pw")
+        assert erasure.bodies(c) == kept

@@ -226,6 +226,13 @@ def soon_of(node: int, f: Figures, commands: Commands) -> Iterator[Trouble]:
     if behind > INDEX_SECONDS:
         yield Trouble("%s: the search index is lagging" % name, "Full-text searches are slow.",
                       "after an import, wait for the index to catch up", now - behind, soon=True)
+    pending = value(f, "tidemark_erasure_pending_seconds")
+    deadline = value(f, "tidemark_erasure_deadline_seconds")
+    if 0 < deadline < pending:
+        yield Trouble("%s: an erasure is overdue" % name,
+                      "Deleted data is still in the node's files and in its new backups.",
+                      "search the node's log for \"erasure is delayed\", or increase erasure.rate",
+                      now - pending + deadline, soon=True)
     yield from backup_of(name, value(f, "tidemark_backup_time_seconds", -1), commands)
 
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 import sys
 from typing import Any, Callable
 
-from tidemark.account import busy, importing, show, table, user_list
+from tidemark.account import busy, erasing, importing, show, table, user_list
 from tidemark.account.said import Said, said_to_account
 from tidemark.admin import DEFAULT, SOCKET, Admin, path_part
 from tidemark.messages import Trouble, Usage, print_json, read_secret, run, warn_secret_shown
@@ -86,6 +86,9 @@ class Account:
     def delete(self) -> None:
         self.change("DELETE", self.page, None, "deleted")
 
+    def erase(self) -> None:
+        erasing.erase(self.admin, self.page, self.said.name, self.said.earlier)
+
     def kick(self) -> None:
         self.change("POST", self.page + "/kick", {}, "kicked")
 
@@ -159,16 +162,16 @@ VERBS: dict[str, Callable[[Account], None]] = {
     "delete": Account.delete, "kick": Account.kick, "groups": Account.groups,
     "block": Account.block, "unblock": Account.unblock, "networks": Account.networks,
     "names": Account.names, "keep-deleted": Account.keep_deleted, "limits": Account.limits,
-    "addresses": Account.addresses,
+    "addresses": Account.addresses, "erase": Account.erase,
     "list": Account.list, "show": Account.show, "quota": Account.quota, "busy": Account.busy,
 }
 
 
 def main() -> int:
     if not sys.argv[1:] or not sys.argv[1]:
-        raise Usage("a command is missing: add, passwd, app-password, import, delete, kick, "
-                    "groups, block, unblock, networks, addresses, names, keep-deleted, limits, "
-                    "list, busy, show or quota")
+        raise Usage("a command is missing: add, passwd, app-password, import, delete, erase, "
+                    "kick, groups, block, unblock, networks, addresses, names, keep-deleted, "
+                    "limits, list, busy, show or quota")
     said = said_to_account(sys.argv[1:])
     if said.verb == "import":
         return importing.bring_all(admin_of(said), said)

@@ -34,6 +34,7 @@ class Said:
     password: Optional[str] = None
     scheme: str = ""
     update: bool = False
+    earlier: bool = False
     app: str = ""  # --new or --revoke, and
     label: str = ""
     words: list[str] = field(default_factory=list)  # groups, networks or addresses
@@ -103,7 +104,7 @@ def take_word(said: Said, word: str) -> None:
 
 def take_flag(said: Said, option: str) -> bool:
     """One that takes no value."""
-    if option in ("--clear", "--json", "--update"):
+    if option in ("--clear", "--json", "--update", "--earlier"):
         setattr(said, option[2:], True)
     elif option in ("--hash", "--no-password"):
         said.secret_is = "hash" if option == "--hash" else "none"
@@ -149,6 +150,8 @@ def check(said: Said) -> None:
         raise Usage("--hash and --no-password are valid only with the add and passwd commands")
     if (said.scheme or said.update) and verb != "import":
         raise Usage("--scheme and --update are valid only with the import command")
+    if said.earlier and verb != "erase":
+        raise Usage("--earlier is valid only with the erase command")
     if said.json and verb not in ("list", "show", "busy"):
         raise Usage("--json is valid only with the list, show and busy commands")
     if said.app and verb != "app-password":

@@ -177,7 +177,8 @@ def configure(folder: str, data: str, port: int) -> tuple[str, str]:
     with open(path, "w", encoding="utf-8") as f:
         json.dump({"data": data, "imap": {"listen": "127.0.0.1:%d" % port}, "loops": 2,
                    "imaps": {"listen": []}, "lmtp": {"listen": []}, "search": {"index": False},
-                   "admin": {"listen": [], "socket": admin}, "log": {"level": "warn"}}, f)
+                   "admin": {"listen": [], "socket": admin}, "log": {"level": "warn"},
+                   "erasure": {"deadline": "0"}}, f)
     return path, admin
 
 

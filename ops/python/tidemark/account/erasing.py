@@ -1,0 +1,54 @@
+"""The command `tidemark account erase`: starts an erasure and waits for all nodes."""
+from __future__ import annotations
+
+import time
+from typing import Any
+
+from tidemark.admin import Admin, Refused
+from tidemark.messages import Trouble, print_json, say
+
+FIRST_POLL_SECONDS = 0.2
+LAST_POLL_SECONDS = 10.0
+UNREACHABLE_SECONDS = 5.0  # a node that is merely restarting is back sooner
+
+
+def start(admin: Admin, page: str, name: str, earlier: bool) -> Any:
+    try:
+        return admin.post(page + "/erase", {"earlier": earlier})
+    except Refused as e:
+        if e.status == 409 and "the account exists" in str(e):
+            raise Trouble("the account %s exists. Delete it first, or use --earlier to erase only "
+                          "the deleted accounts that had this name" % name) from e
+        raise
+
+
+def wait_for_nodes(admin: Admin, progress: Any) -> Any:
+    """Returns the final progress. Fails if only unreachable nodes are left."""
+    shown: dict[int, str] = {}
+    pause = FIRST_POLL_SECONDS
+    last_working = time.monotonic()
+    while True:
+        for node in progress["nodes"]:
+            if shown.get(node["node"]) != node["activity"]:
+                shown[node["node"]] = node["activity"]
+                say("node %d: %s" % (node["node"], node["activity"]))
+        if progress["done"]:
+            return progress
+        left = [node for node in progress["nodes"] if not node["done"]]
+        if any(node["reached"] for node in left):
+            last_working = time.monotonic()
+        elif time.monotonic() - last_working > UNREACHABLE_SECONDS:
+            raise Trouble("the erasure is not complete, because these nodes are unreachable and "
+                          "may still have the data: %s. Run this command again when they are "
+                          "back, or remove them from the cluster and wipe their disks"
+                          % ", ".join(str(node["node"]) for node in left))
+        time.sleep(pause)
+        pause = min(pause * 1.1, LAST_POLL_SECONDS)
+        progress = admin.get("/erasures/%d" % progress["id"])
+
+
+def erase(admin: Admin, page: str, name: str, earlier: bool) -> None:
+    progress = wait_for_nodes(admin, start(admin, page, name, earlier))
+    say("all accounts that were deleted before this command are erased from the nodes' files; "
+        "earlier backups still contain them")
+    print_json({"name": name, "done": "erased", "nodes": [n["node"] for n in progress["nodes"]]})

@@ -1,0 +1,213 @@
+#include "replication/partition/janitor_erasure.h"
+
+#include "replication/partition/owner.h"
+#include "replication/partition/shared.h"
+#include "storage/base/clock.h"
+#include "storage/change/upload_table.h"
+#include "storage/state/deletions.h"
+#include "storage/state/gone_rows.h"
+
+#include <assert.h>
+#include <string.h>
+
+enum {
+	TICKET_SHIFT = 32,
+	CLOCK_SKEW_SECONDS = 60, /* an earlier leader's clock may be ahead of ours */
+	RETRY_SECONDS = 120,     /* longer than any op is retried */
+	WAIT_MILLISECONDS = 5000,
+};
+
+void janitor_erasure_init(struct janitor_erasure *e, struct partition *p)
+{
+	*e = (struct janitor_erasure){ .partition = p };
+}
+
+bool janitor_erasure_request(struct janitor_erasure *e, uint64_t *ticket)
+{
+	uint32_t number = (uint32_t)*ticket;
+
+	if (e->id == 0)
+		e->id = g_random_int() | 1;
+	if (*ticket >> TICKET_SHIFT == e->id && number > 0 && number <= e->wanted)
+		return number <= e->completed;
+	e->wanted = e->running + 1;
+	*ticket = (uint64_t)e->id << TICKET_SHIFT | e->wanted;
+	return false;
+}
+
+/* A new collection replaces the running one, and serves its tickets too. */
+bool janitor_erasure_start(struct janitor_erasure *e)
+{
+	if (e->wanted == e->running)
+		return false;
+	e->running = e->wanted;
+	e->next_scan_ms = 0;
+	e->includes_messages = atomic_load(&e->partition->owner->node->erases_messages);
+	e->mailbox_limit = e->partition->accounts.values.next_mailbox;
+	e->before = clock_real_seconds() + CLOCK_SKEW_SECONDS;
+	e->has_cursor = false;
+	return true;
+}
+
+bool janitor_erasure_is_due(const struct janitor_erasure *e, uint64_t now_ms)
+{
+	return e->running > e->completed && now_ms >= e->next_scan_ms;
+}
+
+bool janitor_erasure_prepare(struct janitor_erasure *e)
+{
+	if (!e->has_cursor) {
+		e->found_work = false;
+		e->must_wait = false;
+	}
+	return e->running > e->completed;
+}
+
+/* ---- a scan ---- */
+
+int janitor_erasure_begin_scan(struct janitor_erasure *e, struct store_snapshot *s)
+{
+	e->snapshot = s;
+	return store_count_accounts(s, e->partition->id, &e->accounts);
+}
+
+static bool has_deletions(const struct janitor_erasure *e)
+{
+	return e->includes_messages || e->accounts.deleted > 0;
+}
+
+enum body_kind janitor_erasure_classify(const struct janitor_erasure *e, guid g,
+					const struct candidate_row *row, enum body_kind usual)
+{
+	if (e->has_cursor && memcmp(g.b, e->cursor.b, sizeof(g.b)) <= 0)
+		return BODY_IGNORED;
+	if (usual == BODY_EXPIRED || !has_deletions(e) || row->when >= e->before)
+		return usual;
+	return row->shape_chunks > 0 ? BODY_MESSAGE : BODY_UPLOAD;
+}
+
+/* The purge makes the mailbox's bodies unreferenced as of now. */
+void janitor_erasure_note_purge(struct janitor_erasure *e, mailbox_id m, bool is_last)
+{
+	if (!has_deletions(e) || (m.v >= e->mailbox_limit && !is_last))
+		return;
+	e->found_work = true;
+	e->before = clock_real_seconds() + CLOCK_SKEW_SECONDS;
+}
+
+static bool any_has_keywords(Tm__ResultFlags *const *flags, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		if (flags[i]->n_keywords > 0)
+			return true;
+	return false;
+}
+
+static bool has_keywords(const Tm__DedupRow *row, struct arena *a)
+{
+	const Tm__OpResult *r = tm__op_result__unpack(&a->pb, row->result.len, row->result.data);
+
+	if (r == NULL || r->what_case != TM__OP_RESULT__WHAT_STORE)
+		return false;
+	return any_has_keywords(r->store->changed, r->store->n_changed) ||
+	       any_has_keywords(r->store->same, r->store->n_same) ||
+	       any_has_keywords(r->store->failed, r->store->n_failed);
+}
+
+/* Returns 1 if the client had logged in to a deleted account of this partition, 0 or an error. */
+static int is_of_deleted_account(const struct janitor_erasure *e, const Tm__Visitor *who,
+				 int64_t when, struct arena *a)
+{
+	const struct partition *p = e->partition;
+	int64_t created = 0;
+
+	if (who->account[0] == '\0' || node_partition_of(p->owner->node, who->account).v != p->id.v)
+		return 0;
+	int rc = store_account_created(e->snapshot, p->id, span_str(who->account), a, &created);
+
+	if (rc == OK)
+		return created > when;
+	return rc == ERR_NOT_FOUND ? 1 : rc;
+}
+
+/* Without the history, nothing says whose client it was. Its keywords then wait for any retry. */
+int janitor_erasure_expires(struct janitor_erasure *e, client_id c, const Tm__DedupRow *row)
+{
+	const Tm__Visitor *who = NULL;
+	struct arena a;
+
+	if (e->accounts.deleted == 0 || row->lasting || row->when >= e->before)
+		return 0;
+	arena_init(&a);
+	int rc = store_visitor(e->snapshot, e->partition->id, c, &a, &who);
+
+	if (rc == OK) {
+		rc = is_of_deleted_account(e, who, row->when, &a);
+	} else if (rc == ERR_NOT_FOUND && has_keywords(row, &a)) {
+		rc = row->when < clock_real_seconds() - RETRY_SECONDS;
+		e->must_wait = e->must_wait || rc == 0;
+	} else if (rc == ERR_NOT_FOUND) {
+		rc = 0;
+	}
+	arena_free(&a);
+	e->found_work = e->found_work || rc > 0;
+	return rc;
+}
+
+bool janitor_erasure_forgets(struct janitor_erasure *e, int64_t oldest, int64_t before)
+{
+	bool forgets = e->includes_messages && oldest != 0 && before != INT64_MAX &&
+		       oldest < before - HISTORY_ERASURE_LAG_SECONDS;
+
+	e->found_work = e->found_work || forgets;
+	return forgets;
+}
+
+/* ---- its results ---- */
+
+enum verdict { BODY_COLLECT, BODY_KEEP, BODY_AWAIT };
+
+static enum verdict judge_early_body(const struct janitor_erasure *e, guid g, enum body_kind kind)
+{
+	const struct partition *p = e->partition;
+	enum upload_use use = upload_table_use(p->accounts.uploads, g);
+
+	if (gone_rows_has_body(p->owner->node->db->gone, g))
+		return BODY_AWAIT;
+	if (use == UPLOAD_FINISHED || (use == UPLOAD_NOT_OPEN && kind == BODY_MESSAGE))
+		return BODY_COLLECT;
+	if (use == UPLOAD_OF_ACCOUNT || e->accounts.deleted == 0)
+		return BODY_KEEP;
+	/* An upload of an unknown account has to expire, unless no account can need it. */
+	bool has_accounts = e->accounts.existing > 0 ||
+			    p->accounts.values.next_account > e->accounts.deleted + 1;
+
+	return has_accounts ? BODY_AWAIT : BODY_COLLECT;
+}
+
+bool janitor_erasure_collects(struct janitor_erasure *e, guid g, enum body_kind kind,
+			      bool is_needed)
+{
+	assert(kind != BODY_IGNORED);
+	if (!has_deletions(e))
+		return !is_needed;
+	enum verdict verdict =
+		kind == BODY_EXPIRED && !is_needed ? BODY_COLLECT : judge_early_body(e, g, kind);
+
+	e->found_work = e->found_work || verdict == BODY_COLLECT;
+	e->must_wait = e->must_wait || verdict == BODY_AWAIT;
+	return verdict == BODY_COLLECT;
+}
+
+void janitor_erasure_end_scan(struct janitor_erasure *e, const guid *last_body,
+			      bool has_more_results)
+{
+	e->found_work = e->found_work || has_more_results;
+	e->has_cursor = last_body != NULL;
+	if (last_body != NULL)
+		e->cursor = *last_body;
+	else if (!e->found_work && e->must_wait)
+		e->next_scan_ms = owner_now_ms(e->partition->owner) + WAIT_MILLISECONDS;
+	else if (!e->found_work)
+		e->completed = e->running;
+}

@@ -1,0 +1,41 @@
+/* erase_pass.h: one pass over the data directory. It leaves no file that contains a row, a log
+ * entry or a word that was deleted from state/ before the pass began.
+ *
+ * The pass consists of parts, each of which advances in short steps. A part that has to wait does
+ * not stop the later ones, which may free the space that it needs.
+ *
+ * Thread: the eraser's, unless stated otherwise. */
+#ifndef STORAGE_ERASE_ERASE_PASS_H
+#define STORAGE_ERASE_ERASE_PASS_H
+
+#include "storage/backup/data_copy.h"
+#include "storage/erase/erasure_file.h"
+
+struct erase_pass; /* opaque; it is reused for each pass */
+
+struct erase_pass_options {
+	struct db *db;
+	struct data_copy *copy;
+	const char *dir;
+	struct erasure_state *state; /* receives the progress that survives a restart */
+	const _Atomic bool *cancel;  /* when it becomes true, no further step may follow */
+};
+
+struct erase_pass *erase_pass_new(const struct erase_pass_options *o); /* never NULL */
+/* After db_close(), because other threads may still use it after a canceled step. */
+void erase_pass_free(struct erase_pass *p);
+
+struct erase_step {
+	enum { PASS_ADVANCED, PASS_WAITS, PASS_ENDED } outcome;
+	const char *activity; /* a constant text for people */
+	int error;            /* why it waits */
+	uint64_t written_bytes;
+};
+/* Takes the next step; the one after PASS_ENDED starts a new pass. An urgent pass gives up the log
+ * that is retained for the next backup, and on a full disk the search index. */
+struct erase_step erase_pass_step(struct erase_pass *p, bool is_urgent);
+
+/* Returns the last log entry that the pass wants truncated, or 0. Thread: any. */
+log_seq erase_pass_log_limit(const struct erase_pass *p, partition_id id);
+
+#endif

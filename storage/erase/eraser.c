@@ -1,0 +1,454 @@
+#include "storage/erase/eraser.h"
+
+#include "storage/base/clock.h"
+#include "storage/base/err.h"
+#include "storage/base/logfmt.h"
+#include "storage/base/mem.h"
+#include "storage/base/thread.h"
+#include "storage/erase/eraser_private.h"
+#include "storage/state/deletions.h"
+
+#include <assert.h>
+#include <stdatomic.h>
+#include <time.h>
+
+enum {
+	TICK_MILLISECONDS = 1000,
+	COLLECTIONS_MAX = 3,
+	FIRST_WAIT_MILLISECONDS = 50, /* grows while a round cannot advance, up to: */
+	LONGEST_WAIT_MILLISECONDS = 10 * 1000,
+	REPORT_WAIT_MILLISECONDS = 10 * 60 * 1000,
+};
+
+static const char idle[] = "idle";
+
+int64_t erasure_history_seconds(const struct erasure_settings *s)
+{
+	return s->includes_messages ? s->deadline_seconds / 4 : 0;
+}
+
+/* ---- deadlines ---- */
+
+/* Returns whether a deletion has used these quarters of its deadline, or is covered by a
+ * request. */
+static bool has_used_quarters(const struct eraser *e, int64_t deleted, int64_t quarters)
+{
+	int64_t deadline = e->settings.deadline_seconds;
+
+	return deleted != 0 &&
+	       (deleted <= e->state.requested ||
+		(deadline > 0 && clock_real_seconds() - deleted >= deadline * quarters / 4));
+}
+
+static bool has_open_request(struct eraser *e)
+{
+	pthread_mutex_lock(&e->lock);
+	bool has = e->served_count < e->request_count;
+	pthread_mutex_unlock(&e->lock);
+	return has;
+}
+
+static bool is_round_due(struct eraser *e)
+{
+	return has_open_request(e) || e->state.running != 0 ||
+	       has_used_quarters(e, e->state.pending, 2) ||
+	       has_used_quarters(e, eraser_oldest_copy(e), 2);
+}
+
+/* Exchanges the settings, the requests and the figures with other threads, and saves the state. */
+static void update(struct eraser *e)
+{
+	int64_t now = clock_real_seconds();
+
+	pthread_mutex_lock(&e->lock);
+	e->settings = e->new_settings;
+	if (e->served_count < e->request_count)
+		e->state.requested = e->requests[(e->request_count - 1) % ERASER_REQUESTS_MAX].when;
+	pthread_mutex_unlock(&e->lock);
+	eraser_update_pending(e, now);
+	eraser_save(e, false);
+	int64_t oldest = deletion_earlier(e->state.pending, e->state.running);
+	int64_t copy = eraser_oldest_copy(e);
+
+	pthread_mutex_lock(&e->lock);
+	e->oldest_deletion = oldest;
+	e->figures.oldest_deletion =
+		copy < now - DELETION_LAG_SECONDS ? deletion_earlier(oldest, copy) : oldest;
+	pthread_mutex_unlock(&e->lock);
+}
+
+/* Sleeps, and updates the pending deletions meanwhile. Returns false if the eraser is stopping. */
+static bool sleep_ms(struct eraser *e, uint64_t milliseconds)
+{
+	uint64_t end_ms = clock_boot_ms() + milliseconds;
+
+	do {
+		uint64_t now_ms = clock_boot_ms(), left = end_ms > now_ms ? end_ms - now_ms : 0;
+		struct timespec at;
+
+		(void)clock_gettime(CLOCK_MONOTONIC, &at);
+		at.tv_nsec +=
+			(long)(left < TICK_MILLISECONDS ? left : TICK_MILLISECONDS) * 1000000L;
+		at.tv_sec += at.tv_nsec / 1000000000L;
+		at.tv_nsec %= 1000000000L;
+		pthread_mutex_lock(&e->lock);
+		if (!atomic_load(&e->is_stopping))
+			(void)pthread_cond_timedwait(&e->changed, &e->lock, &at);
+		pthread_mutex_unlock(&e->lock);
+		update(e);
+	} while (!atomic_load(&e->is_stopping) && clock_boot_ms() < end_ms);
+	return !atomic_load(&e->is_stopping);
+}
+
+static void set_activity(struct eraser *e, const char *activity, uint64_t written_bytes)
+{
+	pthread_mutex_lock(&e->lock);
+	e->activity = activity;
+	e->figures.is_running = activity != idle;
+	e->figures.written_bytes += written_bytes;
+	pthread_mutex_unlock(&e->lock);
+}
+
+/* A round that cannot advance. {0} at first, and after each advance. */
+struct stall {
+	uint64_t wait_ms, total_ms;
+};
+
+/* Returns false if the eraser is stopping. */
+static bool wait_in_stall(struct eraser *e, struct stall *s, const char *activity, int error)
+{
+	s->wait_ms = s->wait_ms == 0 ? FIRST_WAIT_MILLISECONDS : s->wait_ms + s->wait_ms / 4;
+	if (s->wait_ms > LONGEST_WAIT_MILLISECONDS)
+		s->wait_ms = LONGEST_WAIT_MILLISECONDS;
+	s->total_ms += s->wait_ms;
+	if (s->total_ms >= REPORT_WAIT_MILLISECONDS) {
+		log_warn("erasure is delayed", LOG_STR("why", activity), LOG_ERR(error));
+		s->total_ms = 0;
+	}
+	set_activity(e, activity, 0);
+	return sleep_ms(e, s->wait_ms);
+}
+
+/* ---- collection ---- */
+
+/* Returns the last applied entry; 0 if the partition has no rows here, and 1 if it is
+ * unreadable. */
+static uint64_t applied_seq(struct eraser *e, partition_id id)
+{
+	struct store_snapshot *s = NULL;
+	struct log_pos applied = { .seq = { 1 } };
+
+	if (store_snapshot_open(e->db->store, &s) == OK)
+		(void)store_applied(s, id, &applied);
+	store_snapshot_close(&s);
+	return applied.seq.v;
+}
+
+/* Returns the number of the requests that this collection serves. */
+static uint64_t begin_collection(struct eraser *e)
+{
+	pthread_mutex_lock(&e->lock);
+	uint64_t requests = e->request_count;
+	pthread_mutex_unlock(&e->lock);
+	e->round++;
+	for (unsigned i = 0; i < e->state.partition_count; i++) {
+		bool has_rows = applied_seq(e, (partition_id){ (uint16_t)i }) > 0;
+
+		pthread_mutex_lock(&e->lock);
+		atomic_store(&e->signals[i].round, has_rows ? e->round : 0);
+		atomic_store(&e->signals[i].seq, 0);
+		pthread_mutex_unlock(&e->lock);
+	}
+	return requests;
+}
+
+/* Returns what the collection waits for, or NULL if it is complete. */
+static const char *collection_obstacle(struct eraser *e)
+{
+	const char *obstacle = NULL;
+
+	for (unsigned i = 0; i < e->state.partition_count; i++) {
+		struct partition_signals *signals = &e->signals[i];
+		bool awaits_leader = atomic_load(&signals->round) != 0;
+		uint64_t seq = atomic_load(&signals->seq);
+
+		if (awaits_leader) {
+			obstacle = "waiting for the leaders to delete the remaining rows";
+		} else if (seq != 0) {
+			uint64_t applied = applied_seq(e, (partition_id){ (uint16_t)i });
+
+			if (applied == 0 || applied >= seq)
+				atomic_store(&signals->seq, 0);
+			else if (obstacle == NULL)
+				obstacle = "waiting for a replica to catch up or to be removed";
+		}
+	}
+	if (obstacle == NULL && flusher_flush_now(e->db->flusher, true) != OK)
+		obstacle = "waiting for free disk space";
+	return obstacle;
+}
+
+/* Returns false if the eraser is stopping. *ret is as for begin_collection(). */
+static bool collect_rows(struct eraser *e, uint64_t *ret)
+{
+	struct stall stall = { 0 };
+	int64_t began = clock_real_seconds();
+	const char *obstacle;
+
+	*ret = begin_collection(e);
+	while ((obstacle = collection_obstacle(e)) != NULL)
+		if (!wait_in_stall(e, &stall, obstacle, ERR_BUSY))
+			return false;
+	update(e);
+	for (unsigned i = 0; i < e->state.partition_count; i++) {
+		int64_t *in_sync_at = &e->state.partitions[i].in_sync_at;
+
+		if (*in_sync_at != 0 && *in_sync_at < began)
+			*in_sync_at = applied_seq(e, (partition_id){ (uint16_t)i }) > 0 ? began : 0;
+	}
+	return true;
+}
+
+/* ---- rounds ---- */
+
+/* Returns false if the eraser is stopping. */
+static bool run_pass(struct eraser *e)
+{
+	struct stall stall = { 0 };
+	uint64_t began_ms = clock_boot_ms(), written_bytes = 0;
+	struct erase_step step;
+
+	log_info("erasure pass started", LOG_I64("oldest_deletion", e->state.running));
+	do {
+		step = erase_pass_step(e->pass, has_open_request(e) ||
+							has_used_quarters(e, e->state.running, 3));
+		written_bytes += step.written_bytes;
+		set_activity(e, step.activity, step.written_bytes);
+		if (step.outcome == PASS_ENDED) {
+			e->state.running = 0;
+			e->state.is_collected = false;
+		}
+		if (!sleep_ms(e, step.written_bytes * 1000 / e->settings.bytes_per_second))
+			return false;
+		if (step.outcome == PASS_ADVANCED && step.written_bytes > 0)
+			stall = (struct stall){ 0 };
+		if (step.outcome == PASS_WAITS &&
+		    !wait_in_stall(e, &stall, step.activity, step.error))
+			return false;
+	} while (step.outcome != PASS_ENDED);
+	pthread_mutex_lock(&e->lock);
+	e->figures.passes++;
+	pthread_mutex_unlock(&e->lock);
+	log_info("erasure pass finished", LOG_U64("written_bytes", written_bytes),
+		 LOG_U64("seconds", (clock_boot_ms() - began_ms) / 1000));
+	return true;
+}
+
+/* Moves the pending deletions into the round (ER1). Deletions that become known during a collection
+ * are often its own result, so another collection follows, which spares them a pass of their own.
+ * Returns false if the eraser is stopping. */
+static bool collect_pending(struct eraser *e, uint64_t *ret_requests)
+{
+	struct erasure_state *s = &e->state;
+	int64_t history_seconds = erasure_history_seconds(&e->settings);
+	int64_t history_from = clock_real_seconds() - history_seconds - HISTORY_ERASURE_LAG_SECONDS;
+
+	(void)flusher_flush_now(e->db->flusher,
+				false); /* for the newest deletions and partitions */
+	update(e);
+	for (unsigned i = 0; i < COLLECTIONS_MAX && (i == 0 || s->pending != 0); i++) {
+		uint64_t requests = 0;
+
+		s->running = deletion_earlier(s->running, s->pending);
+		s->pending = 0;
+		if (!collect_rows(e, &requests))
+			return false;
+		if (i == 0)
+			*ret_requests = requests;
+	}
+	if (s->running == 0)
+		return true;
+	s->is_collected = true;
+	s->history_from =
+		history_seconds > 0 && s->newest_message > history_from ? history_from : 0;
+	return true;
+}
+
+static void run_round(struct eraser *e)
+{
+	uint64_t requests = 0;
+
+	if (e->state.is_collected == 0 && !collect_pending(e, &requests))
+		return;
+	if (e->state.is_collected != 0 && !run_pass(e))
+		return;
+	update(e);
+	pthread_mutex_lock(&e->lock);
+	if (requests > e->served_count)
+		e->served_count = requests;
+	pthread_mutex_unlock(&e->lock);
+	set_activity(e, idle, 0);
+}
+
+static void *eraser_run(void *data)
+{
+	struct eraser *e = data;
+
+	pthread_setname_np(pthread_self(), "eraser");
+	update(e);
+	while (sleep_ms(e, TICK_MILLISECONDS))
+		if (is_round_due(e))
+			run_round(e);
+	(void)flusher_flush_now(e->db->flusher, false); /* for the times of the last deletions */
+	update(e);
+	eraser_save(e, true);
+	return NULL;
+}
+
+/* ---- life ---- */
+
+struct eraser *eraser_new(struct db *db, struct data_copy *copy, const char *dir)
+{
+	struct eraser *e = mem_zalloc(1, sizeof(*e));
+	unsigned count = db->identity.partitions;
+	pthread_condattr_t attr;
+
+	e->db = db;
+	e->dir = dir;
+	e->activity = idle;
+	e->signals = mem_zalloc(count, sizeof(*e->signals));
+	e->is_unchecked = mem_zalloc(count, sizeof(*e->is_unchecked));
+	e->lost_account = mem_zalloc(count, sizeof(*e->lost_account));
+	e->state.partition_count = count;
+	e->state.partitions = mem_zalloc(count, sizeof(*e->state.partitions));
+	pthread_mutex_init(&e->lock, NULL);
+	pthread_condattr_init(&attr);
+	pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
+	pthread_cond_init(&e->changed, &attr);
+	pthread_condattr_destroy(&attr);
+	eraser_load(e);
+	e->pass = erase_pass_new(
+		&(struct erase_pass_options){ db, copy, dir, &e->state, &e->is_stopping });
+	return e;
+}
+
+void eraser_configure(struct eraser *e, const struct erasure_settings *s)
+{
+	assert(s->bytes_per_second > 0);
+	pthread_mutex_lock(&e->lock);
+	e->new_settings = *s;
+	e->figures.deadline_seconds = s->deadline_seconds;
+	pthread_mutex_unlock(&e->lock);
+}
+
+int eraser_start(struct eraser *e)
+{
+	assert(!e->is_started && e->new_settings.bytes_per_second > 0);
+	int rc = thread_start(&e->thread, eraser_run, e);
+
+	e->is_started = rc == OK;
+	return rc;
+}
+
+void eraser_stop(struct eraser *e)
+{
+	if (e == NULL || !e->is_started)
+		return;
+	pthread_mutex_lock(&e->lock);
+	atomic_store(&e->is_stopping, true);
+	pthread_cond_broadcast(&e->changed);
+	pthread_mutex_unlock(&e->lock);
+	pthread_join(e->thread, NULL);
+	e->is_started = false;
+}
+
+void eraser_free(struct eraser **ret)
+{
+	struct eraser *e = *ret;
+
+	if (e == NULL)
+		return;
+	assert(!e->is_started);
+	erase_pass_free(e->pass);
+	pthread_cond_destroy(&e->changed);
+	pthread_mutex_destroy(&e->lock);
+	buf_free(&e->state.state.next);
+	buf_free(&e->state.index.next);
+	buf_free(&e->saved);
+	free(e->state.partitions);
+	free(e->lost_account);
+	free(e->is_unchecked);
+	free(e->signals);
+	free(e);
+	*ret = NULL;
+}
+
+/* ---- for other threads ---- */
+
+uint64_t eraser_awaits_leader(struct eraser *e, partition_id p)
+{
+	return atomic_load(&e->signals[p.v].round);
+}
+
+void eraser_leader_is_done(struct eraser *e, partition_id p, uint64_t round, log_seq seq)
+{
+	pthread_mutex_lock(&e->lock);
+	if (atomic_load(&e->signals[p.v].round) == round) {
+		atomic_store(&e->signals[p.v].seq, seq.v);
+		atomic_store(&e->signals[p.v].round, 0);
+	}
+	pthread_mutex_unlock(&e->lock);
+}
+
+void eraser_note_in_sync(struct eraser *e, partition_id p)
+{
+	if (e != NULL)
+		atomic_store(&e->signals[p.v].was_in_sync, true);
+}
+
+bool eraser_awaits_replica(const struct eraser *e, partition_id p)
+{
+	return e != NULL && atomic_load(&e->signals[p.v].seq) != 0;
+}
+
+log_seq eraser_log_limit(const struct eraser *e, partition_id p)
+{
+	return e == NULL ? (log_seq){ 0 } : erase_pass_log_limit(e->pass, p);
+}
+
+/* The lock is held. */
+static const struct erasure_request *find_or_add_request(struct eraser *e, uint64_t id)
+{
+	for (size_t i = 0; i < ERASER_REQUESTS_MAX; i++)
+		if (e->requests[i].id == id)
+			return &e->requests[i];
+	struct erasure_request *r = &e->requests[e->request_count++ % ERASER_REQUESTS_MAX];
+
+	*r = (struct erasure_request){ id, e->request_count, clock_real_seconds() };
+	return r;
+}
+
+struct erasure_answer eraser_request(struct eraser *e, uint64_t id)
+{
+	assert(id != 0);
+	pthread_mutex_lock(&e->lock);
+	const struct erasure_request *r = find_or_add_request(e, id);
+	struct erasure_answer answer = {
+		.is_done = r->number <= e->served_count &&
+			   (e->oldest_deletion == 0 || e->oldest_deletion > r->when),
+		.activity = e->activity == idle ? "starting" : e->activity,
+	};
+
+	pthread_mutex_unlock(&e->lock);
+	if (answer.is_done)
+		answer.activity = "done";
+	return answer;
+}
+
+struct eraser_figures eraser_figures(struct eraser *e)
+{
+	pthread_mutex_lock(&e->lock);
+	struct eraser_figures figures = e->figures;
+	pthread_mutex_unlock(&e->lock);
+	return figures;
+}

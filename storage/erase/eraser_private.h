@@ -1,0 +1,70 @@
+/* eraser_private.h: the eraser's state, shared by its files.
+ *
+ *   eraser.c          the thread and its rounds; requests
+ *   eraser_pending.c  which deletions are pending, and since when */
+#ifndef STORAGE_ERASE_ERASER_PRIVATE_H
+#define STORAGE_ERASE_ERASER_PRIVATE_H
+
+#include "storage/erase/erase_pass.h"
+#include "storage/erase/eraser.h"
+
+#include <pthread.h>
+
+enum { ERASER_REQUESTS_MAX = 64 }; /* an older request starts again when it is repeated */
+
+/* What other threads and the eraser's thread exchange about one partition. */
+struct partition_signals {
+	_Atomic uint64_t round;   /* that awaits the leader; 0: none. Changed under the lock */
+	_Atomic uint64_t seq;     /* that the rows here must reach; 0: they have */
+	_Atomic bool was_in_sync; /* since the last update of the pending deletions */
+};
+
+struct erasure_request {
+	uint64_t id;
+	uint64_t number; /* counts from 1 */
+	int64_t when;
+};
+
+struct eraser {
+	/* Fixed. */
+	struct db *db;
+	const char *dir;
+	struct erase_pass *pass;
+	struct partition_signals *signals;
+
+	/* Main's. */
+	pthread_t thread;
+	bool is_started;
+
+	/* Shared, under `lock`. */
+	pthread_mutex_t lock;
+	pthread_cond_t changed;
+	struct erasure_settings new_settings;
+	struct erasure_request requests[ERASER_REQUESTS_MAX];
+	uint64_t request_count, served_count;
+	struct eraser_figures figures;
+	int64_t oldest_deletion; /* pending or running */
+	const char *activity;
+	_Atomic bool is_stopping;
+
+	/* The thread's. */
+	struct erasure_settings settings;
+	struct erasure_state state;
+	uint64_t round;
+	bool *is_unchecked; /* by partition: it was not compared with the file yet */
+	bool *lost_account; /* by partition: deletions.h has reported the deletion and its time */
+	struct buf saved;   /* the contents of the file */
+	uint64_t next_save_ms;
+};
+
+/* Reads the file, or assumes that nothing was ever erased. */
+void eraser_load(struct eraser *e);
+/* Brings e->state up to date with the deletions and the partitions. */
+void eraser_update_pending(struct eraser *e, int64_t now);
+/* Writes the file if e->state has changed. New times in `in_sync_at` alone are written once an
+ * hour, or if `is_final`. */
+void eraser_save(struct eraser *e, bool is_final);
+/* Returns since when the oldest copy of a partition has been out of sync, or 0 (ER3). */
+int64_t eraser_oldest_copy(const struct eraser *e);
+
+#endif

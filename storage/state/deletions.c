@@ -1,0 +1,91 @@
+#include "storage/state/deletions.h"
+
+#include "storage/base/clock.h"
+#include "storage/base/mem.h"
+
+#include <assert.h>
+#include <pthread.h>
+
+struct deletions {
+	unsigned partitions; /* fixed */
+
+	pthread_mutex_t lock; /* protects the rest */
+	struct deletion_times times;
+	bool *lost_account;
+};
+
+static void merge_times(struct deletion_times *to, const struct deletion_times *t)
+{
+	to->oldest_account = deletion_earlier(to->oldest_account, t->oldest_account);
+	to->oldest_message = deletion_earlier(to->oldest_message, t->oldest_message);
+	if (t->newest_message > to->newest_message)
+		to->newest_message = t->newest_message;
+}
+
+void deletion_times_add(struct deletion_times *t, const Tm__Record *r, int64_t when)
+{
+	if (when <= DELETION_LAG_SECONDS) /* a clock that was never set must not produce 0 */
+		when = DELETION_LAG_SECONDS + 1;
+	if (r->what_case == TM__RECORD__WHAT_ACCOUNT_DELETED)
+		t->oldest_account = deletion_earlier(t->oldest_account, when);
+	else if (r->what_case == TM__RECORD__WHAT_OWN_CHANGED && r->own_changed->forgotten)
+		t->oldest_account =
+			deletion_earlier(t->oldest_account, when - DELETION_LAG_SECONDS);
+	else if (r->what_case == TM__RECORD__WHAT_MESSAGES_EXPUNGED ||
+		 r->what_case == TM__RECORD__WHAT_MAILBOX_DELETED)
+		merge_times(t, &(struct deletion_times){ 0, when, when });
+}
+
+struct deletions *deletions_new(unsigned partitions)
+{
+	struct deletions *d = mem_zalloc(1, sizeof(*d));
+
+	d->partitions = partitions;
+	d->lost_account = mem_zalloc(partitions, sizeof(*d->lost_account));
+	pthread_mutex_init(&d->lock, NULL);
+	return d;
+}
+
+void deletions_free(struct deletions **d)
+{
+	if (*d == NULL)
+		return;
+	pthread_mutex_destroy(&(*d)->lock);
+	free((*d)->lost_account);
+	free(*d);
+	*d = NULL;
+}
+
+void deletions_add(struct deletions *d, partition_id p, const struct deletion_times *t)
+{
+	if (d == NULL || (t->oldest_account == 0 && t->oldest_message == 0))
+		return;
+	assert(p.v < d->partitions);
+	pthread_mutex_lock(&d->lock);
+	merge_times(&d->times, t);
+	d->lost_account[p.v] = d->lost_account[p.v] || t->oldest_account != 0;
+	pthread_mutex_unlock(&d->lock);
+}
+
+void deletions_add_copy(struct deletions *d)
+{
+	struct deletion_times t = { .oldest_account = clock_real_seconds() - DELETION_LAG_SECONDS };
+
+	pthread_mutex_lock(&d->lock);
+	merge_times(&d->times, &t);
+	pthread_mutex_unlock(&d->lock);
+}
+
+struct deletion_times deletions_take(struct deletions *d, bool *lost_account)
+{
+	pthread_mutex_lock(&d->lock);
+	struct deletion_times t = d->times;
+
+	d->times = (struct deletion_times){ 0 };
+	for (unsigned i = 0; t.oldest_account != 0 && i < d->partitions; i++) {
+		lost_account[i] = lost_account[i] || d->lost_account[i];
+		d->lost_account[i] = false;
+	}
+	pthread_mutex_unlock(&d->lock);
+	return t;
+}

@@ -1,0 +1,51 @@
+/* deletions.h: when data was deleted from state/. The flusher collects these times for the eraser
+ * (storage/erase/eraser.h), which computes its deadlines from them. They are only in memory.
+ *
+ * Thread: any; a short mutex. */
+#ifndef STORAGE_STATE_DELETIONS_H
+#define STORAGE_STATE_DELETIONS_H
+
+#include "proto/record.pb-c.h"
+#include "storage/base/ids.h"
+#include "storage/base/limits.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* The rows of a deleted account outlive it by up to this time, so a copy of a partition or the
+ * removal of a guest's rows may concern an account that was deleted this much earlier. */
+enum { DELETION_LAG_SECONDS = GUEST_SWEEP_SECONDS + BODY_COLLECT_SECONDS };
+/* An erasure deletes the history only this long after its retention, since it is stored by
+ * hours. */
+enum { HISTORY_ERASURE_LAG_SECONDS = 2 * 3600 };
+
+/* In unix seconds; 0 means that there was no such deletion. */
+struct deletion_times {
+	int64_t oldest_account;
+	int64_t oldest_message, newest_message;
+};
+
+/* Returns the earlier of two times, of which 0 means none. */
+static inline int64_t deletion_earlier(int64_t a, int64_t b)
+{
+	return a == 0 || (b != 0 && b < a) ? b : a;
+}
+
+/* Includes the record, which has the time `when`, if it deletes something. */
+void deletion_times_add(struct deletion_times *t, const Tm__Record *r, int64_t when);
+
+struct deletions; /* opaque */
+
+struct deletions *deletions_new(unsigned partitions); /* never NULL */
+void deletions_free(struct deletions **d);            /* accepts NULL, leaves NULL */
+
+/* Records deletions that were written to a partition's rows. `d` may be NULL. */
+void deletions_add(struct deletions *d, partition_id p, const struct deletion_times *t);
+/* Records that the rows of a replaced or unfinished copy of a partition were deleted. */
+void deletions_add_copy(struct deletions *d);
+
+/* Returns and forgets the recorded times. Sets lost_account[p] for each partition in which an
+ * account may have been deleted, and leaves the other elements unchanged. */
+struct deletion_times deletions_take(struct deletions *d, bool *lost_account);
+
+#endif

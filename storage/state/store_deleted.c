@@ -1,0 +1,63 @@
+/* store_deleted.c: queries that find the traces of deleted accounts, of which no list exists. */
+#include "storage/base/err.h"
+#include "storage/state/store_private.h"
+
+static int count_account(void *data, struct span key, struct span value)
+{
+	(void)key;
+	(void)value;
+	++*(uint64_t *)data;
+	return OK;
+}
+
+/* Account ids start at 1 and are never reused, and each account has a row in the table usage. */
+int store_count_accounts(struct store_snapshot *s, partition_id p, struct account_counts *ret)
+{
+	struct key_parts usages = { .p = store_pgen(s->store, p), .table = TABLE_USAGE };
+	Tm__PartitionRow row;
+	uint64_t existing = 0;
+	int rc = store_partition(s, p, &row);
+
+	if (rc == OK)
+		rc = store_walk(s, &usages, 0, count_account, &existing);
+	if (rc != OK)
+		return rc;
+	ret->existing = existing;
+	ret->deleted = row.next_account > existing ? row.next_account - 1 - existing : 0;
+	return OK;
+}
+
+int store_account_created(struct store_snapshot *s, partition_id p, struct span name,
+			  struct arena *a, int64_t *ret)
+{
+	struct key k;
+
+	if (name.bytes > ACCOUNT_NAME_MAX_BYTES)
+		return ERR_NOT_FOUND;
+	int rc = store_lookup(s, TABLE_ACCOUNT, key_account(&k, store_pgen(s->store, p), name));
+
+	if (rc != OK)
+		return rc;
+	const Tm__AccountRow *row = row_account(buf_span(&s->value), a);
+
+	if (row == NULL)
+		return ERR_CORRUPT;
+	*ret = row->created;
+	return OK;
+}
+
+int store_visitor(struct store_snapshot *s, partition_id p, client_id c, struct arena *a,
+		  const Tm__Visitor **ret)
+{
+	struct key k;
+	int rc = store_lookup(s, TABLE_VISITOR, key_visitor(&k, store_pgen(s->store, p), c));
+
+	if (rc != OK)
+		return rc;
+	const Tm__Visitor *row = row_visitor(buf_span(&s->value), a);
+
+	if (row == NULL)
+		return ERR_CORRUPT;
+	*ret = row;
+	return OK;
+}

@@ -1,0 +1,57 @@
+"""A deleted account is erased from the files of all nodes, whichever roles they have had."""
+import os
+
+import pytest
+
+from erasure import Clock, append, bodies, fill_account, find, is_erased, message, run_erase
+from server import binary
+from waiting import wait_until
+
+
+def found_on(cluster, nodes, markers):
+    return {n: found for n in nodes if (found := find(cluster.data(n), markers))}
+
+
+def test_the_command_reports_a_node_that_is_down(make_cluster):
+    cluster = make_cluster(partitions=2)
+    joe, ann = cluster.account(), cluster.account()
+    x, y = cluster.others(joe.owner)
+    kept = message("ann", 100000)
+    append(cluster.connect(x, ann), kept)
+    markers = fill_account(cluster.connect(x, joe))
+    assert all(find(cluster.data(n), markers).keys() == markers.keys() for n in cluster.ids())
+    cluster.kill(joe.owner)
+    cluster.admin(x).delete(joe.name)
+
+    partly = run_erase(cluster.admin(x), joe.name)
+    assert partly.returncode == 1, partly.stderr
+    assert "may still have the data: %d." % joe.owner in partly.stderr
+    assert list(found_on(cluster, cluster.ids(), markers)) == [joe.owner]
+    cluster.start(joe.owner)
+    done = run_erase(cluster.admin(y), joe.name)
+    assert done.returncode == 0, done.stderr
+    assert found_on(cluster, cluster.ids(), markers) == {}
+    assert bodies(cluster.connect(joe.owner, ann)) == [kept]
+
+
+@pytest.mark.slow
+def test_the_deadline_holds_for_new_replicas_and_unused_copies(make_cluster, tmp_path):
+    clock = Clock(tmp_path)
+    program = tmp_path / "tidemarkd"
+    program.write_text("#!/bin/sh\n%s exec '%s' \"$@\"\n" % (
+        " ".join("%s='%s'" % pair for pair in clock.env.items()), binary()))
+    os.chmod(program, 0o755)
+    cluster = make_cluster(partitions=4, program=str(program))
+    accounts = [cluster.account() for _ in range(12)]
+    markers = {}
+    for a in accounts:
+        markers.update({(a.name, kind): text
+                        for kind, text in fill_account(cluster.connect(1, a)).items()})
+    cluster.add()
+    cluster.wait_spread()  # each of the first three nodes now has a copy that it no longer updates
+    for a in accounts:
+        cluster.admin(1).delete(a.name)
+    assert len(found_on(cluster, cluster.ids(), markers)) == 4
+    clock.set_ahead(20)
+    wait_until(lambda: all(is_erased(cluster.admin(n)) for n in cluster.ids()), 300, step=0.5)
+    assert found_on(cluster, cluster.ids(), markers) == {}
