@@ -109,7 +109,8 @@ void janitor_free(struct janitor **j)
 static int found_body(void *data, guid g, const struct candidate_row *row)
 {
 	struct search *s = data;
-	enum body_kind kind = row->when < s->bodies_before ? BODY_EXPIRED : BODY_IGNORED;
+	int64_t before = row->uploader != 0 ? s->uploads_before : s->bodies_before;
+	enum body_kind kind = row->when < before ? BODY_EXPIRED : BODY_IGNORED;
 
 	if (s->erasure != NULL)
 		kind = janitor_erasure_classify(s->erasure, g, row, kind);

@@ -83,7 +83,14 @@ enum body_kind janitor_erasure_classify(const struct janitor_erasure *e, guid g,
 		return BODY_IGNORED;
 	if (usual == BODY_EXPIRED || !has_deletions(e) || row->when >= e->before)
 		return usual;
-	return row->shape_chunks > 0 ? BODY_MESSAGE : BODY_UPLOAD;
+	if (row->uploader == 0)
+		return row->shape_chunks > 0 ? BODY_MESSAGE : BODY_UPLOAD;
+	bool is_deleted = false;
+
+	if (store_was_deleted(e->snapshot, e->partition->id, (account_id){ row->uploader },
+			      &is_deleted) != OK)
+		return BODY_UPLOAD;
+	return is_deleted ? BODY_ABANDONED : BODY_IGNORED;
 }
 
 /* The purge makes the mailbox's bodies unreferenced as of now. */
@@ -174,7 +181,8 @@ static enum verdict judge_early_body(const struct janitor_erasure *e, guid g, en
 
 	if (gone_rows_has_body(p->owner->node->db->gone, g))
 		return BODY_AWAIT;
-	if (use == UPLOAD_FINISHED || (use == UPLOAD_NOT_OPEN && kind == BODY_MESSAGE))
+	if (kind == BODY_ABANDONED || use == UPLOAD_FINISHED ||
+	    (use == UPLOAD_NOT_OPEN && kind == BODY_MESSAGE))
 		return BODY_COLLECT;
 	if (use == UPLOAD_OF_ACCOUNT || e->accounts.deleted == 0)
 		return BODY_KEEP;

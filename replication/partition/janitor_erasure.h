@@ -3,8 +3,8 @@
  *
  * While a collection runs, each round of the janitor is a scan that also takes:
  *
- *   - unreferenced bodies of any age. A body does not name its account, so this includes other
- *     accounts' expunged messages, but not an upload that an existing account may still use.
+ *   - unreferenced bodies of any age. Only a JMAP upload names its account, so this includes
+ *     other accounts' expunged messages, but not an upload that an existing account may still use.
  *   - stored results of ops that name a deleted account or may contain its keywords.
  *   - if messages are erased too, the history that is past its retention.
  *
@@ -62,6 +62,7 @@ enum body_kind {
 	BODY_EXPIRED, /* the janitor takes it in any case */
 	BODY_MESSAGE, /* it has a MIME structure */
 	BODY_UPLOAD,
+	BODY_ABANDONED, /* a JMAP upload of a deleted account */
 };
 /* `usual` is BODY_EXPIRED or BODY_IGNORED, as the janitor would decide by itself. */
 enum body_kind janitor_erasure_classify(const struct janitor_erasure *e, guid g,
