@@ -191,7 +191,7 @@ static void on_script(void *data, const struct scripts_result *r)
 {
 	struct lmtp_session *s = lmtp_session_of(data);
 	const struct memory_payer payer = { dialog_payer(&s->dialog).budget,
-					    s->lookup.names[s->lookup.at].at };
+					    s->lookup.names.at[s->lookup.at] };
 	struct memory_charge charge = { 0 };
 
 	s->scripts = NULL;

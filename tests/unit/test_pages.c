@@ -445,9 +445,8 @@ END_TEST
 
 START_TEST(counters_to_row_and_back)
 {
-	struct mailbox_counters c = {
-		1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, true, true, 14, 15
-	};
+	struct mailbox_counters c = { 1,  2,  3,  4,  5,  6,    7,    8,  9,
+				      10, 11, 16, 12, 13, true, true, 14, 15 };
 	Tm__CountersRow row;
 	struct mailbox_counters back;
 
@@ -464,6 +463,7 @@ START_TEST(counters_to_row_and_back)
 	ck_assert_uint_eq(back.vanished_rows, 9);
 	ck_assert_uint_eq(back.recent_from, 10);
 	ck_assert_uint_eq(back.keywords_version, 11);
+	ck_assert_uint_eq(back.overflow_uid, 16);
 	ck_assert_uint_eq(back.apart, 14);
 	ck_assert_uint_eq(back.mine, 15);
 }

@@ -372,7 +372,7 @@ static void respond(struct jmap_call *c, const char *name, json_t *arguments)
 {
 	struct jmap_request *r = request_of(c);
 
-	r->charged_bytes += strlen(r->call_id);
+	r->charged_bytes += json_string_length(r->call_id);
 	(void)json_array_append_new(r->responses,
 				    json_pack("[s,o,O]", name, arguments, r->call_id));
 }
