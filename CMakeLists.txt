@@ -73,7 +73,7 @@ set(CMAKE_C_FLAGS_DEBUG "-O1")
 
 pkg_check_modules(LIBS REQUIRED IMPORTED_TARGET libuv openssl zlib glib-2.0 gmime-3.0 libgsasl
 	libprotobuf-c rocksdb libmicrohttpd jansson libcurl yaml-0.1 libxxhash nanomsg libargon2 nettle
-	cjose libidn2)
+	cjose libidn2 liblz4)
 find_library(ROARING roaring REQUIRED)
 find_library(CRYPT crypt REQUIRED)
 find_library(JEMALLOC jemalloc)
@@ -143,6 +143,8 @@ room(storage/datadir USES storage/kv storage/log storage/state storage/indexer)
 room(storage/check USES storage/kv storage/state storage/datadir)
 room(storage/backup USES storage/kv storage/log storage/state storage/datadir)
 room(storage/erase USES storage/kv storage/log storage/state storage/datadir storage/backup)
+room(storage/scrub USES storage/kv storage/log storage/state storage/index storage/indexer
+	storage/datadir)
 room(replication/coordinator)
 room(replication/replica USES replication/coordinator storage/log)
 room(replication/transport USES replication/coordinator)
@@ -151,12 +153,14 @@ room(replication/snapshot USES replication/coordinator replication/transport
 	storage/datadir storage/kv storage/log storage/state)
 room(replication/partition USES replication/coordinator replication/replica replication/transport
 	replication/placement replication/snapshot storage/datadir storage/indexer storage/kv
-	storage/log storage/state storage/mailbox storage/change storage/read storage/erase)
+	storage/log storage/state storage/mailbox storage/change storage/read storage/erase
+	storage/scrub)
 room(replication/router USES replication/partition replication/coordinator replication/transport
 	storage/change storage/mail)
 room(replication USES replication/coordinator replication/replica replication/transport
 	replication/placement replication/snapshot replication/partition replication/router
-	storage/datadir storage/kv storage/log storage/state storage/mailbox storage/change storage/read)
+	storage/datadir storage/kv storage/log storage/state storage/mailbox storage/change storage/read
+	storage/scrub)
 room(server/net USES server/config)
 room(server/users)
 room(server/front USES replication/router)
@@ -196,7 +200,7 @@ room(server/admin USES server/front server/dialog server/jobs server/auth server
 	server/imap/syntax server/sieve storage/change)
 room(server/status USES server/admin server/config server/net replication replication/coordinator
 	replication/partition replication/placement replication/router replication/transport
-	storage/datadir storage/erase)
+	storage/datadir storage/erase storage/scrub)
 
 # Everything except the program's own files.
 add_library(tm_server INTERFACE)

@@ -6,8 +6,8 @@
 #include "replication/partition/owner.h"
 #include "replication/partition/peers.h"
 #include "replication/partition/renumber_wanted.h"
+#include "replication/partition/repair_link.h"
 #include "replication/partition/snapshot.h"
-#include "replication/replica/config_row.h"
 #include "replication/router/carry.h"
 #include "replication/router/router_loop.h"
 #include "replication/transport/heartbeat.h"
@@ -16,7 +16,6 @@
 #include "storage/base/logfmt.h"
 #include "storage/base/loop.h"
 #include "storage/base/mem.h"
-#include "storage/base/mistakes.h"
 #include "storage/base/workpool.h"
 
 #include <assert.h>
@@ -80,6 +79,25 @@ static int check_company(const struct node *n, struct buf *why)
 	return ERR_BAD_INPUT;
 }
 
+static void ask_for_truncation(void *data, partition_id p)
+{
+	atomic_store(&node_partition(data, p)->must_truncate, true);
+}
+
+static void open_scrubber(struct node *n)
+{
+	if (n->options.cluster != NULL)
+		n->repair = repair_link_new(n);
+	n->scrubber = scrubber_new(&(struct scrubber_options){
+		.db = n->db,
+		.dir = n->options.db.dir,
+		.peers = n->repair == NULL ? NULL : repair_link_peers(n->repair),
+		.truncate_log = ask_for_truncation,
+		.data = n,
+		.stopped_partitions = &n->stopped,
+	});
+}
+
 int node_open(const struct node_options *o, struct node **ret, struct buf *why)
 {
 	struct node *n = mem_zalloc(1, sizeof(*n));
@@ -91,6 +109,7 @@ int node_open(const struct node_options *o, struct node **ret, struct buf *why)
 		n->options.pages_bytes = (size_t)512 << 20;
 
 	n->options.db.renew_marks = o->accept_loss;
+	n->options.db.tolerates_damage = true;
 	int rc = o->cluster != NULL ? must_have_joined(n, why) : OK;
 	if (rc == OK)
 		rc = db_open(&n->options.db, &n->db, why);
@@ -116,6 +135,7 @@ int node_open(const struct node_options *o, struct node **ret, struct buf *why)
 	if (o->cluster != NULL)
 		n->snapshot_bounds.bandwidth = o->cluster->snapshot_bytes_per_second;
 	n->boot = boot_number(&n->db->identity);
+	open_scrubber(n);
 	*ret = n;
 	return OK;
 }
@@ -147,116 +167,26 @@ int node_attach(struct node *n, struct loop *const *loops, unsigned count,
 
 /* ---- start ---- */
 
-static int keep_entry(void *data, struct log_entry **e)
-{
-	g_ptr_array_add(data, *e);
-	*e = NULL;
-	return OK;
-}
-
-static void entry_unref(gpointer data)
-{
-	struct log_entry *e = data;
-
-	log_entry_unref(&e);
-}
-
-static int read_values(struct node *n, partition_id p, struct partition_values *ret)
-{
-	struct store_snapshot *s = NULL;
-	Tm__PartitionRow row;
-	int rc = store_snapshot_open(n->db->store, &s);
-
-	if (rc == OK)
-		rc = store_partition(s, p, &row);
-	store_snapshot_close(&s);
-	if (rc == OK)
-		*ret = (struct partition_values){ row.last_uidvalidity, row.next_mailbox,
-						  row.next_account, row.renumber_below, row.loss };
-	return rc;
-}
-
-/* What people can do about a partition that is damaged. */
-static const char *damage_hint(const struct node *n)
-{
-	return n->peers == NULL
-		       ? "restore the data directory from a backup, or start with --accept-loss"
-		       : "it is repaired from other replicas; start with --accept-loss only if "
-			 "there are none left";
-}
-
-static void say_damage(const struct node *n, partition_id p, const struct db_partition *d)
-{
-	log_error("log is missing acknowledged entries", LOG_PARTITION(p),
-		  LOG_U64("log-end", d->log.last.seq.v), LOG_U64("applied", d->applied.seq.v),
-		  LOG_U64("acknowledged", d->mark.seq.v), LOG_STR("hint", damage_hint(n)));
-}
-
-/* R11: it cannot be said that the log reaches its mark. */
-static void say_mark_damage(const struct node *n, partition_id p, const struct db_partition *d)
-{
-	log_error("cannot verify the log: the record of acknowledged entries is missing or damaged",
-		  LOG_PARTITION(p), LOG_U64("log-end", d->log.last.seq.v),
-		  LOG_U64("applied", d->applied.seq.v), LOG_STR("file", "marks"),
-		  LOG_STR("hint", damage_hint(n)));
-}
-
-/* C + 1; the mistake "apply-twice" begins with C itself, if that is in the log. */
-static log_seq replay_from(const struct db_partition *d)
-{
-	bool twice = mistake_active("apply-twice") && d->applied.seq.v > d->log.base.seq.v;
-
-	return (log_seq){ d->applied.seq.v + !twice };
-}
-
-/* R11: what the log holds is of no use. The state is whole up to C, and the others have the rest.
- */
-static void begin_anew(const struct db_partition *d, struct partition_start *s)
-{
-	g_ptr_array_set_size(s->entries, 0);
-	s->begin = true;
-	s->applied = d->applied;
-}
-
 static int start_partition(struct node *n, partition_id id)
 {
-	struct db_partition d;
-	struct partition_start s = { .entries = g_ptr_array_new_with_free_func(entry_unref) };
+	struct partition *p = node_partition(n, id);
+	struct partition_start s;
+	int rc = partition_start_read(n, id, &s);
 
-	int rc = db_partition(n->db, id, &d);
 	if (rc == OK)
-		rc = read_values(n, id, &s.values);
-	if (rc == OK && d.seam == SEAM_FINE)
-		rc = log_read(n->db->log, id, replay_from(&d), keep_entry, s.entries);
-	bool lost = d.short_of_mark || (rc == OK && d.mark_damaged);
-	bool damaged = rc == ERR_CORRUPT || d.seam == SEAM_DAMAGED;
-
-	if (rc != OK && rc != ERR_CORRUPT) {
-		g_ptr_array_free(s.entries, TRUE);
+		partition_start(p, &s);
+	else if (rc == ERR_CORRUPT || (rc == ERR_IO && kv_is_damaged(n->db->state_kv)))
+		partition_start_stopped(p, rc);
+	else
 		return rc;
-	}
-	if (lost && d.mark_damaged)
-		say_mark_damage(n, id, &d);
-	else if (lost || damaged)
-		say_damage(n, id, &d);
-	s.accept_loss = n->options.accept_loss && (n->peers != NULL || !damaged);
-	if (n->peers != NULL && damaged)
-		begin_anew(&d, &s);
-	s.pgen = d.p;
-	s.log_base = d.log.base.seq;
-	s.begin = s.begin || d.seam == SEAM_BEHIND;
-	s.applied = d.applied;
-	s.kept = (struct log_runs){ .base = d.applied };
-	if (n->peers != NULL && !s.begin)
-		log_runs_find(n->db->log, id, d.applied, &s.kept);
-	s.adopted = d.log.adopted;
-	if (n->peers == NULL && s.adopted < d.applied.version)
-		s.adopted = d.applied.version; /* the copy of a node that ran has no log */
-	(void)config_row_get(&d.log.config, &s.config);
-	if (lost || damaged)
-		s.mark = (struct log_pos){ { UINT64_MAX }, UINT64_MAX };
-	partition_start(node_partition(n, id), &s);
 	return OK;
+}
+
+static int start_repairs(struct node *n)
+{
+	int rc = n->repair == NULL ? OK : repair_link_start(n->repair);
+
+	return rc < 0 || n->scrubber == NULL ? rc : scrubber_start(n->scrubber);
 }
 
 int node_start(struct node *n)
@@ -267,6 +197,8 @@ int node_start(struct node *n)
 		rc = node_cluster_start(n);
 	for (unsigned i = 0; rc == OK && i < n->partition_count; i++)
 		rc = start_partition(n, (partition_id){ (uint16_t)i });
+	if (rc == OK)
+		rc = start_repairs(n);
 	return rc == OK && n->peers != NULL ? peers_start(n->peers) : rc;
 }
 
@@ -389,6 +321,9 @@ void node_close(struct node **nn)
 
 	if (n == NULL)
 		return;
+	scrubber_cancel(n->scrubber);
+	repair_link_stop(n->repair);
+	scrubber_stop(n->scrubber);
 	node_cluster_stop(n);
 	workpool_close(&n->readers);
 	workpool_close(&n->searchers);
@@ -406,6 +341,8 @@ void node_close(struct node **nn)
 	if (n->coordinator != NULL)
 		n->coordinator->close(&n->coordinator);
 	renumber_wanted_free(&n->renumber_wanted);
+	scrubber_free(&n->scrubber);
+	repair_link_free(&n->repair);
 	free(n->owners);
 	free(n->routers);
 	free(n);

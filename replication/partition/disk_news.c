@@ -94,7 +94,7 @@ void disk_news_tick(struct disk_news *d, struct node *n)
 		log_error("a part of the message store cannot be read; the rest stays in service",
 			  LOG_STR("data", n->options.db.dir),
 			  LOG_STR("hint", n->peers == NULL ? "restore a backup on another disk"
-							   : "replace this node"));
+							   : "`tidemark scrub` shows the repair"));
 	else if (f.reopened > d->reopened)
 		log_info("message store writable again after a disk error; no data was lost",
 			 LOG_STR("data", n->options.db.dir));

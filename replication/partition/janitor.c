@@ -104,6 +104,11 @@ void janitor_free(struct janitor **j)
 	*j = NULL;
 }
 
+bool janitor_is_searching(const struct janitor *j)
+{
+	return j->searching != NULL;
+}
+
 /* ---- on the loader thread ---- */
 
 static int found_body(void *data, guid g, const struct candidate_row *row)

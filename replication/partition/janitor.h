@@ -64,4 +64,7 @@ bool janitor_erase(struct janitor *j, uint64_t *ticket);
  * disk, and if much waits what is certainly over. */
 void janitor_age_uploads(const struct janitor *j, struct upload_table *t);
 
+/* Returns true while a loader searches for the janitor. */
+bool janitor_is_searching(const struct janitor *j);
+
 #endif

@@ -2,6 +2,7 @@
 
 #include "replication/partition/budget.h"
 #include "replication/partition/peer_frame.h"
+#include "replication/partition/repair_link.h"
 #include "replication/partition/shared.h"
 #include "replication/partition/sign_out.h"
 #include "storage/base/clock.h"
@@ -106,8 +107,10 @@ static void tick(void *data)
 	if (++o->ticks % 10 != 0)
 		return;
 	budget_keep(o, now_ms);
-	if (o->index == 0)
+	if (o->index == 0) {
 		disk_news_tick(&o->disk, o->node);
+		repair_link_tick(o->node->repair);
+	}
 }
 
 static void replica_tick(void *data)

@@ -5,8 +5,10 @@
 #include "replication/partition/partition_private.h"
 #include "replication/partition/read.h"
 #include "replication/partition/renumber.h"
+#include "replication/partition/repair_link.h"
 #include "replication/partition/shared.h"
 #include "replication/partition/snapshot.h"
+#include "replication/replica/config_row.h"
 #include "storage/base/clock.h"
 #include "storage/base/crash_point.h"
 #include "storage/base/logfmt.h"
@@ -171,6 +173,8 @@ void partition_start(struct partition *p, struct partition_start *s)
 	if (rc == OK)
 		rc = partition_read_uploads(p);
 	p->remembered = s->config;
+	repair_link_note(n->repair, p->id, &s->config);
+	p->restart.written_ticket = 0;
 	p->begin = s->begin;
 	p->begin_at = s->applied;
 	p->truncated = s->begin ? s->applied.seq : s->log_base;
@@ -193,6 +197,18 @@ void partition_start(struct partition *p, struct partition_start *s)
 		partition_stop(p, "outbox", rc);
 }
 
+void partition_start_stopped(struct partition *p, int rc)
+{
+	const struct node *n = p->owner->node;
+	struct log_bounds log;
+
+	log_bounds(n->db->log, p->id, &log);
+	(void)config_row_get(&log.config, &p->remembered);
+	repair_link_note(n->repair, p->id, &p->remembered);
+	p->replica.self.v = n->db->identity.node;
+	partition_stop(p, "partition row", rc);
+}
+
 void partition_stop(struct partition *p, const char *what, int rc)
 {
 	if (p->stopped)
@@ -206,9 +222,12 @@ void partition_stop(struct partition *p, const char *what, int rc)
 	log_error("partition stopped on this node: its data is damaged or unreadable",
 		  LOG_PARTITION(p->id), LOG_STR("what", what), LOG_ERR(rc),
 		  LOG_STR("hint", alone ? "restore the data directory"
-					: "other nodes continue to serve it; replace this node"));
+					: "other nodes continue to serve it; `tidemark scrub` "
+					  "shows the repair"));
 	if (alone)
 		return;
+	p->restart.is_wanted = true;
+	p->restart.stopped_ms = clock_boot_ms();
 	p->lead.gone = replica_leads(&p->replica);
 	partition_step(p, &(struct replica_input){ .kind = INPUT_FAILED });
 	partition_give_up_flight(p); /* whoever leads next knows what became of it */
@@ -269,6 +288,8 @@ static bool is_in_sync(const struct partition *p)
 void partition_tick(struct partition *p, uint64_t now_ms)
 {
 	partition_expire_waiting(p, now_ms);
+	partition_truncate_damage(p);
+	partition_restart_if_repaired(p, now_ms);
 	watch_expire(p->accounts.watches, now_ms);
 	age_dedup(p, now_ms);
 	threads_age(p->accounts.threads,

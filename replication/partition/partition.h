@@ -35,9 +35,17 @@ struct owner;
 struct janitor;
 struct load;
 struct log_fetch;
+struct node;
 struct renumber;
 struct snapshot;
 struct transport_message;
+
+/* A node that has asked a leader to be left out: in which incarnation, and when. */
+struct leave_request {
+	node_id node;
+	struct boot_id boot;
+	uint64_t at_ms;
+};
 
 /* What a replica of several tells the heartbeats, and asks of them. */
 struct partition_lead {
@@ -56,11 +64,20 @@ struct partition_lead {
 	struct place_memory memory;
 	uint64_t rescued_ms; /* when it last had too few members (place_order.h) */
 	uint64_t told;       /* the version that this node's routers were told last */
-	/* A leader: who last asked to leave, in which incarnation, and when. */
-	node_id left;
-	struct boot_id left_boot;
-	uint64_t left_ms;
+	/* A leader: the last requests to leave. With only one, it would add and remove two stopped
+	 * replicas in turn. */
+	struct leave_request left[FORMER_MEMBERS_MAX];
 	bool gone; /* it was stopped while it led: the others may take over at once */
+};
+
+/* What decides when a stopped replica may start again (partition_restart.c). */
+struct partition_restart {
+	bool is_wanted;  /* partition_stop() has stopped it in a cluster */
+	bool is_reading; /* a loader reads what it starts from */
+	uint64_t stopped_ms;
+	uint64_t repairs;        /* scrubber_repairs() at the last attempt */
+	uint64_t written_ticket; /* of the last log write that has come back */
+	unsigned open_swaps;     /* that the coordinator has not answered */
 };
 
 struct partition {
@@ -126,6 +143,11 @@ struct partition {
 	bool settled;               /* node_partition_settled() was told */
 	bool stopped;               /* its log or state is damaged: answers UNAVAILABLE */
 	bool abandoned;             /* ... and what was in flight has been answered */
+	struct partition_restart restart;
+
+	/* The scrubber and the repair threads write these. */
+	_Atomic bool must_truncate;       /* the log has an unreadable entry */
+	_Atomic uint64_t paused_until_ms; /* no change is evaluated before; 0: no pause */
 };
 
 /* What the disk holds of it at start: `entries` (owned from here) are those above C, in order. */
@@ -145,6 +167,10 @@ struct partition_start {
 
 struct partition *partition_new(struct owner *o, partition_id id);
 void partition_free(struct partition **p);
+/* Reads a partition's rows and log; it may block. ERR_CORRUPT: the rows are unreadable. */
+int partition_start_read(struct node *n, partition_id id, struct partition_start *ret);
+/* Takes the place of partition_start() if partition_start_read() has met damage. */
+void partition_start_stopped(struct partition *p, int rc);
 /* Ask the coordinator, adopt, recover. */
 void partition_start(struct partition *p, struct partition_start *s);
 
@@ -165,6 +191,8 @@ void partition_on_news(struct partition *p, const struct configuration *c);
 /* What another node's replica says, or asks (PEER_REPLICA, PEER_LEAVE); it stays the caller's. */
 void partition_take_message(struct partition *p, const struct transport_message *m);
 void partition_take_leave(struct partition *p, const struct transport_message *m);
+/* PEER_REJOIN: the sender takes back its request to leave. */
+void partition_take_rejoin(struct partition *p, const struct transport_message *m);
 /* Wishes to its leader (R7, R10). False: not now, ask again; true: what comes of it stands in the
  * configuration, sooner or later, or it does not. */
 bool partition_take_on(struct partition *p, node_id node);

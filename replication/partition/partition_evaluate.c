@@ -240,6 +240,13 @@ static bool waits_for_company(struct partition *p)
 	       owner_holds(p->owner, p);
 }
 
+/* A rebuild wants all replicas at the same entry. The partition's tick ends the wait. */
+static bool is_paused(struct partition *p)
+{
+	return atomic_load_explicit(&p->paused_until_ms, memory_order_relaxed) != 0 &&
+	       owner_now_ms(p->owner) < atomic_load(&p->paused_until_ms);
+}
+
 void partition_evaluate(struct partition *p)
 {
 	if (partition_refuse_waiting(p) ||
@@ -251,6 +258,8 @@ void partition_evaluate(struct partition *p)
 	}
 	if (flusher_pending_bytes(p->owner->node->db->flusher) > PENDING_MAX_BYTES)
 		return; /* S13; partition_on_flushed() and the tick look again */
+	if (is_paused(p))
+		return;
 	if (p->chunks_first != NULL)
 		partition_submit(p, make_batch(p, &p->chunks_first, &p->chunks_last), false);
 	evaluate_own(p);

@@ -9,6 +9,7 @@
 #include "replication/partition/read.h"
 #include "replication/partition/renumber.h"
 #include "replication/partition/renumber_wanted.h"
+#include "replication/partition/repair_link.h"
 #include "replication/partition/shared.h"
 #include "replication/partition/snapshot.h"
 #include "replication/placement/place_order.h"
@@ -133,9 +134,11 @@ void partition_publish(struct partition *p)
 	if (names != p->lead.names || yields != p->lead.yields ||
 	    (yields && r->adopted != p->lead.adopted))
 		publish_name(p, names, yields);
-	if (r->config.version > p->lead.told)
+	if (r->config.version > p->lead.told) {
 		p->owner->node->door->configuration(p->owner->node, p->owner->index, p->id,
 						    &r->config);
+		repair_link_note(p->owner->node->repair, p->id, &r->config);
+	}
 	p->lead.told = r->config.version;
 	p->lead.open = open;
 	p->lead.adopted = r->adopted;
@@ -419,6 +422,20 @@ bool partition_leave(struct partition *p)
 	       !somebody_comes(p);
 }
 
+/* Returns the node's request, or else the oldest one. */
+static struct leave_request *leave_request_of(struct partition *p, node_id node)
+{
+	struct leave_request *oldest = &p->lead.left[0];
+
+	for (unsigned i = 0; i < FORMER_MEMBERS_MAX; i++) {
+		if (p->lead.left[i].node.v == node.v)
+			return &p->lead.left[i];
+		if (p->lead.left[i].at_ms < oldest->at_ms)
+			oldest = &p->lead.left[i];
+	}
+	return oldest;
+}
+
 /* A follower is about to stop: planned, so that nobody has to miss it first. But when this one
  * stops as well, each copy is to stay a member: any of them may be the first that is back. */
 void partition_take_leave(struct partition *p, const struct transport_message *m)
@@ -426,10 +443,16 @@ void partition_take_leave(struct partition *p, const struct transport_message *m
 	if (!replica_leads(&p->replica) || m->node.v == p->replica.self.v ||
 	    p->lead.leaving_ms != 0)
 		return;
-	p->lead.left = m->node;
-	p->lead.left_boot = m->boot;
-	p->lead.left_ms = clock_boot_ms();
+	*leave_request_of(p, m->node) = (struct leave_request){ m->node, m->boot, clock_boot_ms() };
 	(void)partition_leave_out(p, m->node);
+}
+
+void partition_take_rejoin(struct partition *p, const struct transport_message *m)
+{
+	struct leave_request *request = leave_request_of(p, m->node);
+
+	if (request->node.v == m->node.v)
+		*request = (struct leave_request){ 0 };
 }
 
 /* ---- time passes ---- */

@@ -9,6 +9,8 @@
  *   partition_outbox.c     moves to other accounts that nobody else finishes
  *   partition_truncate.c   how much of the log stays
  *   partition_unwanted.c   what is held of a partition that lives elsewhere goes
+ *   partition_start.c      what the disk holds at a start
+ *   partition_restart.c    a stopped replica starts again after a repair
  *   partition.c            life, accounts, time
  *
  * Thread: the partition's loop. */
@@ -75,6 +77,12 @@ void partition_step_with_facts(struct partition *p, enum replica_input_kind kind
 void partition_send(struct partition *p, const struct replica_message *m);
 /* Cut the log as far as nobody needs it. */
 void partition_truncate(struct partition *p);
+/* Each second: truncates all that state/ has on disk, if the scrubber has asked for it. */
+void partition_truncate_damage(struct partition *p);
+/* Each second: starts a stopped replica again if the scrubber has repaired something since. */
+void partition_restart_if_repaired(struct partition *p, uint64_t now_ms);
+/* Drops everything in memory that was derived from the partition's rows. */
+void partition_forget_rows(struct partition *p);
 /* Each tick: is this copy one too many, and has been for long? Then it is deleted. */
 void partition_drop_unwanted(struct partition *p, uint64_t now_ms);
 

@@ -6,6 +6,7 @@
 #include "replication/partition/owner.h"
 #include "replication/partition/partition_private.h"
 #include "replication/partition/peers.h"
+#include "replication/partition/repair_link.h"
 #include "replication/partition/shared.h"
 #include "replication/partition/snapshot.h"
 #include "replication/replica/config_row.h"
@@ -189,8 +190,10 @@ static void carry_out(struct partition *p, const struct replica_out *out)
 		partition_send(p, &out->sends[i]);
 	if (out->read_config)
 		c->read(c, p->id);
-	if (out->swap)
+	if (out->swap) {
+		p->restart.open_swaps++;
 		c->swap(c, p->id, &out->wanted);
+	}
 	if (out->apply)
 		partition_apply(p, out->to);
 	if (out->stream)
@@ -210,6 +213,8 @@ void partition_step(struct partition *p, struct replica_input *in)
 
 	/* The loop's own time may be older than a promise that was made meanwhile. */
 	in->now_ms = clock_boot_ms();
+	if (in->kind == INPUT_WRITTEN)
+		p->restart.written_ticket = in->ticket;
 	replica_step(&p->replica, in, &out);
 	carry_out(p, &out);
 	partition_settle_if_known(p);
@@ -229,6 +234,8 @@ void partition_on_answer(struct partition *p, const struct coordinator_answer *a
 {
 	if (p->abandoned)
 		return;
+	if (a->kind != COORDINATOR_READ && p->restart.open_swaps > 0)
+		p->restart.open_swaps--;
 	partition_step(
 		p, &(struct replica_input){
 			   .kind = a->kind == COORDINATOR_SWAPPED ? INPUT_SWAPPED : INPUT_CONFIG,
@@ -241,6 +248,7 @@ void partition_on_news(struct partition *p, const struct configuration *c)
 {
 	if (p->abandoned)
 		return;
+	repair_link_note(p->owner->node->repair, p->id, c);
 	if (p->replica.state == REPLICA_STARTING) {
 		p->heard = *c; /* R9 wants a read, whose answer may be older */
 		return;
@@ -295,6 +303,20 @@ void partition_on_no_snapshot(struct partition *p, uint64_t transfer)
 		       &(struct replica_input){ .kind = INPUT_NO_SNAPSHOT, .transfer = transfer });
 }
 
+void partition_forget_rows(struct partition *p)
+{
+	accounts_forget(&p->accounts);
+	dedup_free(&p->dedup);
+	p->dedup = dedup_new();
+	threads_clear(p->accounts.threads);
+	upload_table_free(&p->accounts.uploads);
+	p->accounts.uploads = upload_table_new();
+	outbox_free(&p->accounts.outbox);
+	p->accounts.outbox = outbox_new();
+	entry_group_reset(&p->group);
+	p->marked.v = 0;
+}
+
 void partition_on_installed(struct partition *p, struct log_pos pos, struct pgen pgen,
 			    const struct partition_values *v, int rc)
 {
@@ -304,22 +326,13 @@ void partition_on_installed(struct partition *p, struct log_pos pos, struct pgen
 		partition_stop(p, "installing a snapshot", rc);
 		return;
 	}
-	accounts_forget(&p->accounts);
-	dedup_free(&p->dedup);
-	p->dedup = dedup_new();
-	threads_clear(p->accounts.threads);
-	upload_table_free(&p->accounts.uploads);
-	p->accounts.uploads = upload_table_new();
+	partition_forget_rows(p);
 	p->accounts.values = *v;
-	outbox_free(&p->accounts.outbox);
-	p->accounts.outbox = outbox_new();
 	rc = partition_read_outbox(p);
 	if (rc == OK)
 		rc = partition_read_uploads(p);
-	entry_group_reset(&p->group);
 	p->flush.p = pgen;
 	p->fresh = true; /* S11 */
-	p->marked.v = 0;
 	p->keep = (struct log_keep){ 0 };
 	tail_reset(&p->tail, pos.seq);
 	p->apply_next = (log_seq){ pos.seq.v + 1 };

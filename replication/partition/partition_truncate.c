@@ -36,25 +36,30 @@ static log_seq least(log_seq a, log_seq b)
 	return a.v < b.v ? a : b;
 }
 
-static log_seq not_needed(const struct partition *p)
+static log_seq not_needed(const struct partition *p, bool is_damaged)
 {
 	log_seq to = { atomic_load(&p->flush.persisted_seq) };
 	log_seq kept = log_keep_from(&p->keep, owner_now_ms(p->owner));
 	log_seq erased = eraser_log_limit(p->owner->node->eraser, p->id);
 
-	if (!room_is_scarce(p->owner->node->db->room))
+	if (!is_damaged && !room_is_scarce(p->owner->node->db->room))
 		to = least(to, erased.v > kept.v ? erased : kept);
 	to = least(to, snapshot_hold(p));
 	return least(to, p->replica.applied);
 }
 
-void partition_truncate(struct partition *p)
+static void truncate_log_of(struct partition *p, bool is_damaged)
 {
 	struct log *l = p->owner->node->db->log;
-	log_seq to = not_needed(p);
+	log_seq to = not_needed(p, is_damaged);
 	uint64_t version = log_versions_at(&p->replica.log, to);
 
-	if (to.v <= p->truncated.v || p->truncating || p->replica.installing || version == 0)
+	/* A rebuild may give older rows to a partition that the flusher has given up. */
+	if (atomic_load(&p->flush.error) != OK || p->restart.is_reading)
+		return;
+	/* The log writer may have skipped an earlier truncation for the next backup. */
+	if (to.v < p->truncated.v + !is_damaged || p->truncating || p->replica.installing ||
+	    version == 0)
 		return;
 	struct truncation *t = g_new0(struct truncation, 1);
 
@@ -65,6 +70,7 @@ void partition_truncate(struct partition *p)
 		.done = truncated,
 		.truncate = true,
 		.truncate_to = { to, version },
+		.ignore_hold = is_damaged,
 	};
 	p->truncating = true;
 	p->truncated = to;
@@ -73,4 +79,15 @@ void partition_truncate(struct partition *p)
 	log_write_prepare(l, &t->write);
 	t->write.message.drop = drop_truncation;
 	loop_send_forced(p->owner->loop, log_inbox(l), &t->write.message);
+}
+
+void partition_truncate(struct partition *p)
+{
+	truncate_log_of(p, false);
+}
+
+void partition_truncate_damage(struct partition *p)
+{
+	if (atomic_load(&p->must_truncate) && atomic_exchange(&p->must_truncate, false))
+		truncate_log_of(p, true);
 }

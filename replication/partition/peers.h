@@ -24,6 +24,10 @@ enum peer_message_kind {
 	PEER_PLACE = 40,
 	PEER_LEAVE = 41,
 	PEER_SIGN_OUT = 42, /* sign_out.h */
+	/* Since FEATURE_REPAIR. */
+	PEER_REJOIN = 43,          /* takes back PEER_LEAVE */
+	PEER_REPAIR_REQUEST = 44,  /* repair_link.h; in the bulk lane */
+	PEER_REPAIR_RESPONSE = 45, /* likewise */
 };
 
 struct peers_options {

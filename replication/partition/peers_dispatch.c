@@ -3,6 +3,7 @@
 #include "replication/partition/peer_pieces.h"
 #include "replication/partition/peers_private.h"
 #include "replication/partition/place_carry.h"
+#include "replication/partition/repair_link.h"
 #include "replication/partition/shared.h"
 #include "replication/partition/sign_out.h"
 #include "replication/partition/snapshot.h"
@@ -49,6 +50,10 @@ static void take_replica_message(const struct owner *o, const struct transport_m
 		place_take(p, m);
 	else if (m->kind == PEER_SIGN_OUT)
 		sign_out_take(p, m);
+	else if (m->kind == PEER_REJOIN)
+		partition_take_rejoin(p, m);
+	else if (m->kind == PEER_REPAIR_REQUEST || m->kind == PEER_REPAIR_RESPONSE)
+		repair_link_take(o->node->repair, m);
 }
 
 /* Thread: a loop's. What nobody knows is of a later version, and dropped. */

@@ -14,15 +14,19 @@
 /* It says so, or has asked to be left out. A node that came back has another boot id. */
 static bool wants_to_leave(const struct partition *p, node_id node)
 {
-	const struct partition_lead *l = &p->lead;
 	struct boot_id boot;
 
 	if (!partition_may_give_to(p, node))
 		return true;
-	if (l->left.v != node.v || clock_boot_ms() >= l->left_ms + PLACE_LEFT_MILLISECONDS)
-		return false;
-	return heartbeat_peer_boot(peers_heartbeat(p->owner->node->peers), node, &boot) &&
-	       boot_id_eq(boot, l->left_boot);
+	for (unsigned i = 0; i < FORMER_MEMBERS_MAX; i++) {
+		const struct leave_request *l = &p->lead.left[i];
+
+		if (l->node.v == node.v && clock_boot_ms() < l->at_ms + PLACE_LEFT_MILLISECONDS)
+			return heartbeat_peer_boot(peers_heartbeat(p->owner->node->peers), node,
+						   &boot) &&
+			       boot_id_eq(boot, l->boot);
+	}
+	return false;
 }
 
 static bool is_scarce(const struct partition *p, node_id node)

@@ -32,7 +32,9 @@ struct owner;
 struct partition;
 struct peer_frame;
 struct peers;
+struct repair_link;
 struct router;
+struct scrubber;
 
 /* What a node of a cluster needs beside its data directory. All strings outlive the node. */
 struct node_cluster_options {
@@ -117,6 +119,8 @@ struct node {
 	struct node_cluster *cluster; /* NULL: it is alone, as are the next two */
 	struct node_placer *placer;
 	struct peers *peers;
+	struct repair_link *repair; /* NULL: it is alone */
+	struct scrubber *scrubber;  /* NULL in a simulation */
 	struct snapshot_bounds snapshot_bounds;
 	struct renumber_wanted *renumber_wanted;
 	struct eraser *eraser; /* the server's; may be NULL */

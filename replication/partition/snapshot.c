@@ -13,6 +13,7 @@
 #include "storage/base/logfmt.h"
 #include "storage/base/loop.h"
 #include "storage/base/mem.h"
+#include "storage/scrub/scrubber.h"
 
 #include <assert.h>
 #include <glib.h>
@@ -24,6 +25,7 @@ struct snapshot {
 	struct snapshot_sender *sender;
 	struct snapshot_receiver *receiver;
 	struct snapshot_installer *installer;
+	bool replaces_rows; /* it has called scrubber_enter_rows() */
 };
 
 static void send(void *data, struct transport_message *m)
@@ -53,6 +55,14 @@ static struct snapshot *snapshot_of(struct partition *p)
 		.data = n,
 	};
 	return p->snapshot;
+}
+
+/* Rows received or installed during a rebuild of state/ would be missing in the new one. */
+static bool may_replace_rows(struct snapshot *s)
+{
+	if (!s->replaces_rows)
+		s->replaces_rows = scrubber_enter_rows(s->partition->owner->node->scrubber);
+	return s->replaces_rows;
 }
 
 /* ---- the leader's side ---- */
@@ -124,8 +134,11 @@ static void on_event(void *data, enum snapshot_event event)
 static bool is_wanted(const struct partition *p, const struct transport_message *m,
 		      struct snapshot_id id)
 {
-	return !db_is_short(p->owner->node->db) && p->replica.transfer != 0 &&
-	       id.transfer == p->replica.transfer && m->node.v == p->replica.config.leader.v;
+	const struct node *n = p->owner->node;
+
+	return !db_is_short(n->db) && !scrubber_is_rebuilding(n->scrubber) && !p->stopped &&
+	       p->replica.transfer != 0 && id.transfer == p->replica.transfer &&
+	       m->node.v == p->replica.config.leader.v;
 }
 
 static void take_piece(struct partition *p, const struct transport_message *m)
@@ -155,7 +168,7 @@ static void take_piece(struct partition *p, const struct transport_message *m)
 			snapshot_receiver_end(s->receiver); /* the leader began anew */
 		return;
 	}
-	if (piece.offset == 0)
+	if (piece.offset == 0 && may_replace_rows(s))
 		s->receiver = snapshot_receiver_new(&(struct snapshot_receiver_options){
 			.ways = s->ways,
 			.from = m->node,
@@ -253,7 +266,8 @@ int snapshot_drop(struct partition *p)
 
 	if (s->receiver != NULL)
 		snapshot_receiver_end(s->receiver);
-	if (s->installer != NULL || s->receiver != NULL || !snapshot_sender_free(&s->sender))
+	if (s->installer != NULL || s->receiver != NULL || !snapshot_sender_free(&s->sender) ||
+	    !may_replace_rows(s))
 		return ERR_BUSY;
 	begin(p, (struct pgen){ p->id, 0 }, (struct log_pos){ 0 });
 	return OK;
@@ -279,15 +293,26 @@ void snapshot_tick(struct partition *p, uint64_t now_ms)
 	if (s->sender != NULL)
 		snapshot_sender_tick(s->sender, now_ms);
 	if (s->receiver != NULL &&
-	    snapshot_receiver_id(s->receiver).transfer != p->replica.transfer)
+	    (snapshot_receiver_id(s->receiver).transfer != p->replica.transfer || p->stopped))
 		snapshot_receiver_end(s->receiver); /* R7 */
 	if (s->receiver != NULL)
 		snapshot_receiver_tick(s->receiver, now_ms);
 	if (s->installer != NULL)
 		snapshot_installer_tick(s->installer, p->loads == NULL);
+	if (s->replaces_rows && s->receiver == NULL && s->installer == NULL) {
+		scrubber_leave_rows(p->owner->node->scrubber);
+		s->replaces_rows = false;
+	}
 	if (s->sender != NULL && snapshot_sender_result(s->sender) < 0)
 		(void)partition_read_failed(p, "sending snapshot",
 					    snapshot_sender_result(s->sender));
+}
+
+bool snapshot_is_idle(const struct partition *p)
+{
+	const struct snapshot *s = p->snapshot;
+
+	return s == NULL || (s->sender == NULL && s->receiver == NULL && s->installer == NULL);
 }
 
 int snapshot_progress(const struct partition *p)

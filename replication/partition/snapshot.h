@@ -60,6 +60,8 @@ int snapshot_install(struct partition *p, uint64_t transfer);
 void snapshot_take(struct partition *p, const struct transport_message *m);
 /* Repeat what was lost, give up what is dead. Every REPLICA_TICK_MILLISECONDS. */
 void snapshot_tick(struct partition *p, uint64_t now_ms);
+/* Returns true if nothing is being sent, received or installed. */
+bool snapshot_is_idle(const struct partition *p);
 /* Percent of the transfer that is sent or received, about; -1: there is none. */
 int snapshot_progress(const struct partition *p);
 

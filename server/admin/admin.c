@@ -17,6 +17,7 @@
 #include "server/admin/openapi.h"
 #include "server/admin/reach_routes.h"
 #include "server/admin/request.h"
+#include "server/admin/scrub_route.h"
 #include "server/admin/sharing_routes.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
@@ -56,6 +57,7 @@ static void route(struct request *r, const char *method)
 		   !sharing_route(a->accounts, r, method) && !busy_route(a->accounts, r, method) &&
 		   !erasure_route(a->accounts, r, method) &&
 		   !reach_route(a->accounts, r, &a->options, method) &&
+		   !scrub_route(r, &a->options, method) &&
 		   !cluster_route(a->accounts, r, &a->options, method) &&
 		   !copy_route(r, &a->options, method))))
 		request_error(r, MHD_HTTP_NOT_FOUND, "not found");

@@ -23,6 +23,7 @@
  *   POST   /accounts/NAME/erase, GET /erasures/ID    erase_routes.h
  *          /cluster...         cluster_routes.h
  *          /copy               copy_routes.h
+ *          /scrub              scrub_route.h
  *
  *   GET    /openapi.json     all of this, for programs
  *
@@ -101,6 +102,9 @@ struct admin_options {
 	int (*copy_begin)(void *data);
 	int (*copy_taken)(void *data, const char *name, int64_t oldest);
 	int (*copy_end)(void *data);
+	/* The page /scrub, as in server/status/scrub_status.h. NULL: there is no such page. */
+	json_t *(*scrub_report)(void *data);
+	int (*scrub_start)(void *data, uint32_t node);
 };
 
 /* 0, or an error of listen.h. The strings stay the caller's. On 0 *ret owns it: admin_close().

@@ -90,6 +90,14 @@ static const struct operation {
 	{ "/accounts/{name}/kick", "POST",
 	  "Close all sessions of an account. Its clients can log in again.", NULL, 204, NULL,
 	  "404 409 503" },
+	{ "/scrub", "GET",
+	  "Get the progress of the scrubber and the known damage of each node. `silent` lists the "
+	  "nodes that did not answer. Until an upgrade is finalized, only this node answers.",
+	  NULL, 200, "node*:integer nodes*:[Scrub] silent*:[integer]", "" },
+	{ "/scrub", "POST",
+	  "Verify all data now, and repair the damage: on the node `node`, or else on all "
+	  "reachable nodes.",
+	  "node:integer", 202, NULL, "404 503" },
 	{ "/accounts/{name}/import", "POST",
 	  "Get a secret that lets `tidemark import` log in to the account on this node for five "
 	  "minutes.",
@@ -148,7 +156,7 @@ static const struct operation {
 	  "node*:integer cluster*:string boot*:string partition_count*:integer protocol*:integer "
 	  "ready*:boolean why*:string min_insync:integer copies:integer replace_after_ms:integer "
 	  "nodes:[object] placer:object boots:[string] coordinator*:object partitions*:[object] "
-	  "elsewhere*:[object]",
+	  "elsewhere*:[object] repairing:boolean",
 	  "503" },
 	{ "/cluster/reach", "GET", "List the nodes that cannot reach each other.", NULL, 200,
 	  "nodes*:[Reach]", "503" },

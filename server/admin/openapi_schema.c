@@ -296,6 +296,24 @@ static const struct named {
 	  "`activity` describes for people what the node is doing or waiting for. A node that is "
 	  "not `reached` has not confirmed the erasure.",
 	  "node*:integer reached*:boolean done*:boolean activity*:string" },
+	{ "Scrub",
+	  "`requested` is true until a requested scrub has ended. `started` and `finished` are 0 "
+	  "before the first pass. `found` and `repaired` count since the node's start. `affected` "
+	  "lists the first 1,000 items that are unreadable on this node and could not be repaired. "
+	  "`stopped` is the number of partitions that damage has stopped.",
+	  "node*:integer state*:idle|verifying|rebuilding requested*:boolean period*:integer "
+	  "started*:time finished*:time verified*:bytes total*:bytes found*:integer "
+	  "repaired*:integer damage*:[Damage] affected_count*:integer affected*:[Affected] "
+	  "stopped*:integer" },
+	{ "Damage",
+	  "A damaged file, or a damaged part of a message in a file. `file` is empty if it is not "
+	  "known. `obstacle` is the reason why the last repair failed.",
+	  "directory*:state|bulk|log|words file*:string since*:time obstacle:string" },
+	{ "Affected",
+	  "An unreadable message, or else a whole mailbox, account or partition. `id` is the "
+	  "EMAILID.",
+	  "partition*:integer account:string mailbox:string uidvalidity:integer uid:integer "
+	  "id:string size:bytes saved:time" },
 	{ "Reach",
 	  "`silent` lists the IDs of the nodes that this node cannot reach. `etcd` is 0 if this "
 	  "node can reach etcd.",

@@ -116,6 +116,11 @@ struct config {
 		bool messages;
 	} erasure;
 
+	struct {
+		uint64_t period_ms; /* 0: only on request */
+		uint64_t bytes_per_second, cpu_percent;
+	} scrub;
+
 	struct { /* what the server says of itself to who asks by GETMETADATA; NULL: nothing */
 		const char *admin, *comment;
 	} about;

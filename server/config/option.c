@@ -322,6 +322,18 @@ const struct option options[] = {
 	{ "erasure.rate", OPTION_SIZE, AT(erasure.bytes_per_second), .min = 1024,
 	  .max = (uint64_t)1 << 40, .preset = "32M", .reloadable = true,
 	  .doc = "Average number of bytes per second that an erasure pass writes." },
+	{ "scrub.period", OPTION_DURATION, AT(scrub.period_ms),
+	  .max = (uint64_t)3650 * 24 * 3600 * 1000, .preset = "14d", .reloadable = true,
+	  .doc = "Time within which the node reads and verifies all its data in the background "
+		 "(tidemark scrub). 0 turns the background verification off. Damage that a read or "
+		 "`tidemark scrub --now` finds is still repaired." },
+	{ "scrub.bandwidth", OPTION_SIZE, AT(scrub.bytes_per_second), .min = 64 * 1024,
+	  .max = (uint64_t)1 << 40, .preset = "64M", .reloadable = true,
+	  .doc = "Maximum number of bytes per second that the background verification reads. It "
+		 "reads more slowly if that is enough for scrub.period." },
+	{ "scrub.cpu-percent", OPTION_NUMBER, AT(scrub.cpu_percent), .min = 1, .max = 100,
+	  .preset = "5", .reloadable = true,
+	  .doc = "Maximum share of one core that the background verification uses." },
 	{ "admin.listen", OPTION_LISTENS, AT(admin), .max = 1, .preset = "127.0.0.1:1080",
 	  .doc = "Address of the admin port: health checks, metrics and account management over "
 		 "HTTP. Health checks and metrics need no authentication. Other requests must come "

@@ -39,6 +39,7 @@
 #include "server/status/node_metrics.h"
 #include "server/status/process_metrics.h"
 #include "server/status/reach.h"
+#include "server/status/scrub_status.h"
 #include "server/status/systemd.h"
 #include "server/users/users.h"
 #include "storage/base/clock.h"
@@ -514,6 +515,7 @@ static int open_all(struct server *s)
 	certificate_metrics_register(s->metrics, s->tls, &s->config);
 	node_metrics_register(s->metrics, s->node, s->net);
 	erasure_metrics_register(s->metrics, s->eraser);
+	scrub_metrics_register(s->metrics, s->node);
 	s->cluster_metrics = cluster_metrics_new(s->metrics, s->node);
 	s->reach = reach_new(s->node);
 	s->account_metrics = account_metrics_new(s->metrics, s->node);
@@ -522,6 +524,7 @@ static int open_all(struct server *s)
 	server_set_quotas(&s->config, s->node, s->lmtp);
 	server_set_pace(&s->config, s->meters);
 	server_set_memory(&s->config, s->memory);
+	server_set_scrub(&s->config, s->node);
 	server_set_sharing(&s->config, s->node, &s->sharing);
 	server_set_erasure(&s->config, s->node);
 	return open_ports(s);
@@ -679,6 +682,7 @@ static void use_reloaded(struct server *s, const struct config *next)
 	r->before = s->reloaded;
 	config_keep_started(&s->config, &r->config);
 	s->reloaded = r;
+	server_set_scrub(&r->config, s->node);
 	server_set_sharing(&r->config, s->node, &r->sharing);
 	server_set_erasure(&r->config, s->node);
 	for (unsigned i = 0; i < s->loop_count; i++)

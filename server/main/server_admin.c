@@ -7,8 +7,10 @@
 #include "server/status/cluster_json.h"
 #include "server/status/cluster_wish.h"
 #include "server/status/reach.h"
+#include "server/status/scrub_status.h"
 #include "storage/base/err.h"
 #include "storage/base/logfmt.h"
+#include "storage/scrub/scrubber.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -86,6 +88,8 @@ static json_t *tell_cluster(void *data)
 	json_t *j = cluster_json(s->node, why_of_no_use(data));
 	uint64_t keys = atomic_load(&s->keys);
 
+	if (j != NULL && scrubber_is_repairing(s->node->scrubber))
+		(void)json_object_set_new(j, "repairing", json_true());
 	if (j != NULL && keys > 0) {
 		(void)json_object_set_new(j, "key", json_integer((json_int_t)(keys / 16)));
 		(void)json_object_set_new(j, "keys", json_integer((json_int_t)(keys % 16)));
@@ -143,6 +147,20 @@ static int end_copy(void *data)
 	return data_copy_end(s->copy);
 }
 
+static json_t *tell_scrub(void *data)
+{
+	const struct server *s = data;
+
+	return scrub_status_json(s->node);
+}
+
+static int begin_scrub(void *data, uint32_t node)
+{
+	const struct server *s = data;
+
+	return scrub_status_start(s->node, node);
+}
+
 static double last_backup(void *data)
 {
 	const struct server *s = data;
@@ -184,6 +202,8 @@ static int open_one(struct server *s, const char *service, const struct admin_op
 	o.copy_begin = begin_copy;
 	o.copy_taken = take_copy;
 	o.copy_end = end_copy;
+	o.scrub_report = tell_scrub;
+	o.scrub_start = begin_scrub;
 	int rc = admin_open(&o, ret);
 	if (rc != OK)
 		server_log_not_listening(service, o.socket == NULL ? o.address : o.socket, o.port,

@@ -18,6 +18,7 @@
 #include "storage/change/logins.h"
 #include "storage/change/sharing.h"
 #include "storage/erase/eraser.h"
+#include "storage/scrub/scrubber.h"
 
 #include <assert.h>
 #include <glib.h>
@@ -98,6 +99,13 @@ void server_set_quotas(const struct config *c, struct node *n, struct lmtp *l)
 void server_set_pace(const struct config *c, struct meters *m)
 {
 	meters_set_limits(m, &(struct meter_limits){ c->limits.commands, c->limits.traffic });
+}
+
+void server_set_scrub(const struct config *c, struct node *n)
+{
+	scrubber_set_limits(n->scrubber,
+			    &(struct scrub_limits){ c->scrub.period_ms, c->scrub.bytes_per_second,
+						    (unsigned)c->scrub.cpu_percent });
 }
 
 void server_set_sharing(const struct config *c, struct node *n, struct sharing_rules *rules)

@@ -26,4 +26,6 @@ void server_set_erasure(const struct config *c, struct node *n);
  * sees of these (auth_set_seen()). */
 void server_look_at_accounts(const struct node *n, struct auth *a);
 
+void server_set_scrub(const struct config *c, struct node *n);
+
 #endif

@@ -48,6 +48,8 @@ const char *const crash_point_names[] = {
 	"install.flushed",
 	"install.begun",
 	"install.deleted",
+	"rebuild.flushed",
+	"rebuild.replaced",
 	"setup.identity",
 	"setup.rows",
 	"setup.claimed",

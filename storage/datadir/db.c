@@ -125,6 +125,7 @@ static int state_kv_open(const struct db_options *o, struct bulk *b, struct kv *
 		.dir = path,
 		.cache_bytes = o->cache_bytes == 0 ? STATE_CACHE_BYTES : o->cache_bytes,
 		.threads = o->threads == 0 ? 2 : o->threads,
+		.tolerates_damage = o->tolerates_damage,
 	};
 	int rc = path_of(o->dir, "state", path);
 
@@ -179,7 +180,7 @@ static int sweep(struct db *db)
 
 	if (swept > 0)
 		deletions_add_copy(db->deletions);
-	return rc == ERR_NO_SPACE || rc == ERR_CORRUPT ? OK : rc;
+	return rc == ERR_NO_SPACE || rc == ERR_CORRUPT || kv_is_damaged(db->state_kv) ? OK : rc;
 }
 
 /* Nothing depends on it: if it can't be opened, searches read all mails. */
@@ -214,8 +215,12 @@ static int open_parts(struct db *db, const struct db_options *o)
 	db->deletions = deletions_new(db->identity.partitions);
 	if (rc == OK)
 		rc = store_open(db->state_kv, db->young, db->identity.partitions, &db->store);
-	if (rc == OK)
+	/* With a guessed generation, the sweep would delete valid rows. Only other replicas can
+	 * help then. */
+	if (rc == OK && store_knows_generations(db->store))
 		rc = sweep(db);
+	else if (rc == OK && !(o->tolerates_damage && db->identity.clustered))
+		rc = ERR_CORRUPT;
 	if (rc == OK)
 		open_index(db, o);
 	if (rc == OK)
@@ -399,6 +404,8 @@ int db_partition(struct db *db, partition_id p, struct db_partition *ret)
 	struct generation_pointer pointer;
 	int rc = generation_pointer_read(db->state_kv, p, &pointer);
 
+	if (rc == OK && pointer.generation != part.p.generation)
+		rc = ERR_CORRUPT; /* the store had to guess it */
 	log_bounds(db->log, p, &part.log);
 	part.mark = marks_get(db->marks, p);
 	if (rc == OK)

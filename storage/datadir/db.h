@@ -47,6 +47,7 @@ struct db_options {
 	bool renew_marks;    /* a file of marks that cannot be opened is replaced: all damaged */
 	uint32_t flush_ms;   /* of the flusher; 0: FLUSH_MILLISECONDS */
 	enum db_index index;
+	bool tolerates_damage; /* open state/ even if tables are damaged, to repair it */
 };
 
 struct db {

@@ -266,6 +266,15 @@ void text_index_clear(struct text_index *x)
 	(void)index_mend(x); /* else later */
 }
 
+size_t text_index_files(struct text_index *x, struct kv_file **ret)
+{
+	*ret = NULL;
+	pthread_rwlock_rdlock(&x->lock);
+	size_t count = x->kv == NULL ? 0 : kv_files(x->kv, ret);
+	pthread_rwlock_unlock(&x->lock);
+	return count;
+}
+
 int index_write(struct text_index *x, struct kv_batch *b)
 {
 	int rc = kv_write(x->kv, b, false);

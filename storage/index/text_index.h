@@ -140,6 +140,9 @@ void text_hits_free(struct text_hits *h);
 void text_index_rest(struct text_index *x, bool rests);
 /* Begin anew, for the room that it takes. */
 void text_index_clear(struct text_index *x);
+/* Works like kv_files(), for the index's store. Thread: any. */
+struct kv_file;
+size_t text_index_files(struct text_index *x, struct kv_file **ret);
 
 struct text_index_figures {
 	uint64_t disk_bytes, mails, segments;

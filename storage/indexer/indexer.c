@@ -202,6 +202,23 @@ void indexer_give_way(void *indexer)
 		thread_give_way(&x->pace);
 }
 
+static void start_index_over(struct indexer *x)
+{
+	text_index_clear(x->o.index);
+	indexer_look_again(x);
+}
+
+void indexer_rebuild(struct indexer *x)
+{
+	atomic_store(&x->must_rebuild, true);
+	pthread_cond_signal(&x->changed);
+}
+
+bool indexer_rebuild_is_pending(const struct indexer *x)
+{
+	return atomic_load(&x->must_rebuild);
+}
+
 /* The disk is full, the reserve too, and so it stays: state/ can't even write what was deleted. No
  * answer depends on the index, so its room is the last reserve. It is built again later. */
 static void give_up_if_needed(struct indexer *x)
@@ -218,8 +235,7 @@ static void give_up_if_needed(struct indexer *x)
 	text_index_figures(x->o.index, &index);
 	if (++x->naps_in_need < INDEX_SPARED_SECONDS || index.disk_bytes < INDEX_SPARED_BYTES / 8)
 		return;
-	text_index_clear(x->o.index);
-	indexer_look_again(x);
+	start_index_over(x);
 	atomic_fetch_add(&x->given_up, 1);
 	x->naps_in_need = 0;
 }
@@ -235,6 +251,10 @@ static void *run(void *data)
 	while (!atomic_load(&x->stopping)) {
 		bool rests = !indexer_has_room(x);
 
+		if (atomic_load(&x->must_rebuild)) {
+			start_index_over(x);
+			atomic_store(&x->must_rebuild, false);
+		}
 		text_index_rest(x->o.index, rests);
 		if (indexer_serve_erasure(x))
 			continue;

@@ -54,6 +54,11 @@ struct index_erasure {
  * indexer_stop(). Thread: any one. */
 void indexer_erase(struct indexer *x, struct index_erasure *e);
 
+/* Asks the indexer to delete the index and to build it again. Thread: any. */
+void indexer_rebuild(struct indexer *x);
+/* Returns true from indexer_rebuild() until the old index is deleted. Thread: any. */
+bool indexer_rebuild_is_pending(const struct indexer *x);
+
 struct indexer_figures {
 	struct text_index_figures index;
 	uint64_t waiting;   /* mails, as far as it knows */

@@ -40,6 +40,7 @@ struct indexer {
 	pthread_t thread;
 	bool started;
 	_Atomic bool stopping;
+	_Atomic bool must_rebuild;
 
 	pthread_mutex_t lock; /* for naps alone: nobody else waits for it (IX2) */
 	pthread_cond_t changed;

@@ -320,6 +320,47 @@ int bulk_read(struct bulk *b, const struct bulk_place *p, void *to)
 	return rc;
 }
 
+static void evict_chunk(const struct bulk *b, const struct bulk_place *p)
+{
+	char path[PATH_MAX];
+
+	file_path(path, b->dir, p->file, SUFFIX);
+	int fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return;
+	(void)posix_fadvise(fd, (off_t)p->at, (off_t)(p->bytes + direct_gap(p->at + p->bytes)),
+			    POSIX_FADV_DONTNEED);
+	close(fd);
+}
+
+int bulk_verify(struct bulk *b, const struct bulk_place *p)
+{
+	void *chunk = mem_alloc(p->bytes);
+
+	evict_chunk(b, p);
+	int rc = bulk_read(b, p, chunk);
+	evict_chunk(b, p);
+	free(chunk);
+	return rc;
+}
+
+int bulk_repair(struct bulk *b, const struct bulk_place *p, struct span copy)
+{
+	char path[PATH_MAX];
+
+	if (copy.bytes != p->bytes || bulk_sum(copy) != p->sum)
+		return ERR_CORRUPT;
+	file_path(path, b->dir, p->file, SUFFIX);
+	int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600); /* the file may be lost */
+	if (fd < 0)
+		return file_error();
+	int rc = file_write(fd, p->at, copy.at, copy.bytes);
+	if (rc == OK)
+		rc = file_sync(fd);
+	close(fd);
+	return rc < 0 ? rc : file_sync_dir(b->dir);
+}
+
 /* ---- files ---- */
 
 static bool is_settled(const struct bulk *b, uint32_t number)

@@ -72,6 +72,11 @@ void bulk_leave(struct bulk *b, struct bulk_reader *r);
 /* All p->bytes of it. ERR_CORRUPT: it is not what was written, or its file is gone; ERR_IO;
  * ERR_NO_MEMORY: too many files are open. */
 int bulk_read(struct bulk *b, const struct bulk_place *p, void *to);
+/* Works like bulk_read(), but bypasses the page cache, and returns no data. */
+int bulk_verify(struct bulk *b, const struct bulk_place *p);
+/* Overwrites a damaged chunk with an intact copy, and syncs it. Returns ERR_CORRUPT and writes
+ * nothing if the copy does not have the chunk's checksum. */
+int bulk_repair(struct bulk *b, const struct bulk_place *p, struct span copy);
 
 /* ---- files, for bulk_sweep.h ---- */
 

@@ -46,6 +46,14 @@ static void header_get(const uint8_t in[static JOURNAL_HEADER_BYTES], struct jou
 	f->oldest = be32_get(in + 24);
 }
 
+uint32_t journal_header_number(const uint8_t header[static JOURNAL_HEADER_BYTES])
+{
+	struct journal_file f = { 0 };
+
+	header_get(header, &f);
+	return f.number;
+}
+
 /* ---- the directory ---- */
 
 static int file_open(const char *dir, uint32_t name, int flags, struct journal_file *ret)

@@ -35,6 +35,9 @@ struct journal_file {
 	uint64_t size; /* the file's */
 };
 
+/* Returns the number of the segment that begins with this header, or 0 if the header is invalid. */
+uint32_t journal_header_number(const uint8_t header[static JOURNAL_HEADER_BYTES]);
+
 /* All of them, in any order; the caller closes them and frees *ret. Makes the directory. */
 int journal_files_open(const char *dir, struct journal_file **ret, size_t *count, struct buf *why);
 /* The newest segment whose number is not above `newest`, and those that it needs, become the first

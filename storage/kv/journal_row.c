@@ -22,8 +22,7 @@ void journal_row_put(struct buf *to, enum journal_kind kind, struct span key, st
 	buf_put_span(to, tail);
 }
 
-/* How long the row is that begins here, if one does; 0: there is not even a head. */
-static size_t journal_row_length(const uint8_t *at, size_t bytes)
+size_t journal_row_length(const uint8_t *at, size_t bytes)
 {
 	return bytes < JOURNAL_ROW_HEAD_BYTES ? 0
 					      : JOURNAL_ROW_HEAD_BYTES + (size_t)at[KEY_AT] +

@@ -37,6 +37,8 @@ void journal_row_put(struct buf *to, enum journal_kind kind, struct span key, st
 /* Make one batch of the rows that stand there, to be written to this place. */
 void journal_rows_seal(uint8_t *rows, size_t bytes, uint32_t segment, uint32_t at, uint32_t stamp);
 
+/* How long the row is that begins here, if one does; 0: there is not even a head. */
+size_t journal_row_length(const uint8_t *at, size_t bytes);
 /* Take apart the row that begins here; false if there is none whose checksum fits. */
 bool journal_row_get(const uint8_t *at, size_t bytes, uint32_t segment, uint32_t offset,
 		     struct journal_row *ret);

@@ -225,3 +225,24 @@ bool kv_figure(struct kv *kv, const char *name, uint64_t *ret)
 {
 	return kv->ops->figure(kv, name, ret);
 }
+
+bool kv_is_damaged(struct kv *kv)
+{
+	return kv->ops->is_damaged != NULL && kv->ops->is_damaged(kv);
+}
+
+size_t kv_files(struct kv *kv, struct kv_file **ret)
+{
+	*ret = NULL;
+	return kv->ops->files == NULL ? 0 : kv->ops->files(kv, ret);
+}
+
+int kv_create_beside(struct kv *kv, struct kv **ret)
+{
+	return kv->ops->create_beside(kv, ret);
+}
+
+int kv_renew(struct kv *kv, uint32_t last)
+{
+	return kv->ops->renew(kv, last);
+}

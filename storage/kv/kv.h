@@ -38,6 +38,7 @@ enum kv_tier {
 
 struct bulk_place;
 struct kv;
+struct kv_file;
 struct kv_snapshot;
 struct kv_batch;
 
@@ -105,6 +106,10 @@ struct kv_ops {
 	int (*erase)(struct kv *kv, struct kv_erasure *e);
 	int (*erase_bulk)(struct kv *kv, struct kv_erasure *e);
 	int (*new_manifest)(struct kv *kv);
+	bool (*is_damaged)(struct kv *kv);
+	size_t (*files)(struct kv *kv, struct kv_file **ret);
+	int (*create_beside)(struct kv *kv, struct kv **ret);
+	int (*renew)(struct kv *kv, uint32_t last);
 };
 
 /* The head of every back end's own struct. */
@@ -212,6 +217,23 @@ int kv_erase_bulk(struct kv *kv, struct kv_erasure *e);
  * that no longer exist. The old directory is gone when rocks_unburied() is 0. Thread: as for
  * kv_tidy(). */
 int kv_new_manifest(struct kv *kv);
+
+/* ---- finding and repairing damage ---- */
+
+/* Returns true if a read or a compaction has met damage in the store's own files. Unlike
+ * kv_is_unreadable(), it ignores bulk/ and becomes false when the store is rebuilt. */
+bool kv_is_damaged(struct kv *kv);
+/* Lists the files that the store needs (kv_file.h), ascending by number, and returns their count.
+ * The caller frees *ret. */
+size_t kv_files(struct kv *kv, struct kv_file **ret);
+/* Creates an empty store in the directory DIR.rebuilt (state/ only). The caller fills it and passes
+ * it to kv_replace(), or calls kv_close(), which deletes it. */
+int kv_create_beside(struct kv *kv, struct kv **ret);
+/* Moves some rows out of the segments with numbers up to `last` (log/ only). Returns 1 if it must
+ * be called again, and OK when a restart would read neither these segments nor any that kv_files()
+ * omits. ERR_CORRUPT means that a row is unreadable, and must be overwritten or deleted first.
+ * Thread: the one that writes. */
+int kv_renew(struct kv *kv, uint32_t last);
 
 /* Where a walk goes on behind a key: *ret becomes the lowest key above it. */
 static inline void kv_key_above(struct buf *ret, struct span key)

@@ -14,6 +14,8 @@ struct kv_bulk {
 	struct kv *state;
 	struct bulk *bulk;
 	struct bulk_sweep *sweep;
+	void (*on_damage)(void *data, struct span key); /* may be NULL */
+	void *damage_data;
 };
 
 struct bulk_snapshot {
@@ -79,7 +81,8 @@ static void snapshot_release(struct kv *kv, struct kv_snapshot *snapshot)
 
 /* ---- bodies ---- */
 
-static int bytes_read(struct kv_bulk *k, const struct bulk_place *p, struct buf *ret)
+static int bytes_read(struct kv_bulk *k, struct span key, const struct bulk_place *p,
+		      struct buf *ret)
 {
 	buf_reset(ret);
 	buf_reserve(ret, p->bytes);
@@ -88,6 +91,8 @@ static int bytes_read(struct kv_bulk *k, const struct bulk_place *p, struct buf 
 		ret->bytes = p->bytes;
 	else if (rc != ERR_NO_MEMORY)
 		k->kv.unreadable = true;
+	if (rc < 0 && rc != ERR_NO_MEMORY && k->on_damage != NULL)
+		k->on_damage(k->damage_data, key);
 	return rc;
 }
 
@@ -112,7 +117,7 @@ static int place_get(struct kv_bulk *k, const struct asked *a, struct buf *ret)
 		return rc;
 	if (!bulk_place_get(buf_span(ret), &p))
 		return ERR_CORRUPT;
-	return a->tier == KV_MEMORY ? ERR_WOULD_WAIT : bytes_read(k, &p, ret);
+	return a->tier == KV_MEMORY ? ERR_WOULD_WAIT : bytes_read(k, a->key, &p, ret);
 }
 
 /* Between the looks it may have been moved from KV_PLACES to KV_BODY: hence the third. */
@@ -216,6 +221,7 @@ struct merge {
 	struct kv_bulk *k;
 	const struct kv_snapshot *snapshot;
 	kv_row_fn fn;
+	kv_place_fn place_fn; /* NULL: fn gets the chunks in bulk/ too */
 	void *data;
 	int answer; /* of fn; not OK: it is over */
 
@@ -281,9 +287,11 @@ static int places_before(struct merge *m, const struct span *key)
 
 		if (order > 0)
 			return OK;
-		if (order < 0)
-			rc = bytes_read(m->k, &m->page[m->next].place, &m->value);
-		if (order < 0 && rc == OK)
+		const struct bulk_place *place = &m->page[m->next].place;
+
+		if (order < 0 && m->place_fn != NULL)
+			m->answer = m->place_fn(m->data, mine, place);
+		else if (order < 0 && (rc = bytes_read(m->k, mine, place, &m->value)) == OK)
 			m->answer = m->fn(m->data, mine, buf_span(&m->value));
 		m->next++;
 	}
@@ -301,9 +309,11 @@ static int merge_row(void *data, struct span key, struct span value)
 }
 
 static int bodies_iterate(struct kv_bulk *k, const struct kv_snapshot *s, struct kv_range range,
-			  kv_row_fn fn, void *data)
+			  kv_row_fn fn, kv_place_fn place_fn, void *data)
 {
-	struct merge m = { .k = k, .snapshot = s, .fn = fn, .data = data, .hi = range.hi };
+	struct merge m = {
+		.k = k, .snapshot = s, .fn = fn, .place_fn = place_fn, .data = data, .hi = range.hi
+	};
 
 	buf_put_span(&m.from, range.lo);
 	int rc = k->state->ops->iterate(k->state, s, KV_BODY, range, merge_row, &m);
@@ -328,7 +338,7 @@ static int iterate(struct kv *kv, const struct kv_snapshot *s, enum kv_family f,
 	if (s == NULL)
 		rc = snapshot_take(kv, &own);
 	if (rc == OK)
-		rc = bodies_iterate(k, state_snapshot(s == NULL ? own : s), range, fn, data);
+		rc = bodies_iterate(k, state_snapshot(s == NULL ? own : s), range, fn, NULL, data);
 	if (own != NULL)
 		snapshot_release(kv, own);
 	return noted(k, rc);
@@ -495,6 +505,67 @@ static uint32_t epoch(struct kv *kv)
 	return kv_epoch(bulk_of(kv)->state);
 }
 
+/* ---- damage ---- */
+
+static bool state_is_damaged(struct kv *kv)
+{
+	return kv_is_damaged(bulk_of(kv)->state);
+}
+
+static size_t state_files(struct kv *kv, struct kv_file **ret)
+{
+	return kv_files(bulk_of(kv)->state, ret);
+}
+
+static int state_create_beside(struct kv *kv, struct kv **ret)
+{
+	int rc = kv_create_beside(bulk_of(kv)->state, ret);
+
+	if (rc == OK)
+		*ret = kv_bulk_new(*ret, bulk_of(kv)->bulk);
+	return rc;
+}
+
+void kv_bulk_watch(struct kv *kv, void (*fn)(void *data, struct span key), void *data)
+{
+	bulk_of(kv)->on_damage = fn;
+	bulk_of(kv)->damage_data = data;
+}
+
+struct place_walk {
+	kv_place_fn fn;
+	void *data;
+};
+
+static int place_walk_row(void *data, struct span key, struct span value)
+{
+	const struct place_walk *w = data;
+	struct bulk_place place;
+
+	return bulk_place_get(value, &place) ? w->fn(w->data, key, &place) : ERR_CORRUPT;
+}
+
+int kv_bulk_places(struct kv *kv, struct kv_range range, kv_place_fn fn, void *data)
+{
+	struct kv_bulk *k = bulk_of(kv);
+	struct place_walk w = { fn, data };
+	struct bulk_reader reader;
+
+	bulk_enter(k->bulk, &reader);
+	int rc = k->state->ops->iterate(k->state, NULL, KV_PLACES, range, place_walk_row, &w);
+	bulk_leave(k->bulk, &reader);
+	return noted(k, rc);
+}
+
+int kv_bulk_stored(struct kv *kv, const struct kv_snapshot *s, struct kv_range range, kv_row_fn fn,
+		   kv_place_fn place_fn, void *data)
+{
+	struct kv_bulk *k = bulk_of(kv);
+
+	assert(s != NULL);
+	return noted(k, bodies_iterate(k, state_snapshot(s), range, fn, place_fn, data));
+}
+
 /* ---- life ---- */
 
 static void close_all(struct kv *kv)
@@ -534,6 +605,9 @@ static const struct kv_ops ops = {
 	.erase = erase_state,
 	.erase_bulk = erase_bulk,
 	.new_manifest = new_manifest,
+	.is_damaged = state_is_damaged,
+	.files = state_files,
+	.create_beside = state_create_beside,
 };
 
 struct kv *kv_bulk_new(struct kv *state, struct bulk *b)

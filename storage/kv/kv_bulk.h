@@ -15,4 +15,18 @@
 /* Takes over `state`; `b` outlives it. Never NULL. */
 struct kv *kv_bulk_new(struct kv *state, struct bulk *b);
 
+/* ---- for the scrubber; `kv` comes from kv_bulk_new() ---- */
+
+/* Receives a chunk that is in bulk/. Its result has the same meaning as that of a kv_row_fn. */
+typedef int (*kv_place_fn)(void *data, struct span key, const struct bulk_place *place);
+
+/* From now on, `fn` receives the key of each chunk that a read finds damaged, on the reader's
+ * thread. Call it while nothing reads. */
+void kv_bulk_watch(struct kv *kv, void (*fn)(void *data, struct span key), void *data);
+/* Iterates over the chunks in bulk/ without reading them. Their files stay until it returns. */
+int kv_bulk_places(struct kv *kv, struct kv_range range, kv_place_fn fn, void *data);
+/* Works like kv_iterate() over KV_BODY, but passes the chunks in bulk/ to `place_fn` unread. */
+int kv_bulk_stored(struct kv *kv, const struct kv_snapshot *s, struct kv_range range, kv_row_fn fn,
+		   kv_place_fn place_fn, void *data);
+
 #endif

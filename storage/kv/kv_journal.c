@@ -24,15 +24,18 @@
 #include "storage/kv/journal_files.h"
 #include "storage/kv/journal_index.h"
 #include "storage/kv/journal_row.h"
+#include "storage/kv/kv_file.h"
 
 #include <assert.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 enum { SPARE_FILES = 4, SLACK_SEGMENTS = 4, CARRY_BYTES = 64 << 10, READ_AHEAD_BYTES = 64 << 10 };
 enum { LEFT_PART = 16 }; /* of a file's bytes: little is left */
 enum { ERASE_STEP_BYTES = 256 << 10 };
+enum { RENEW_STEP_BYTES = 1 << 20 };
 
 struct segment {
 	struct journal_file file;
@@ -581,6 +584,55 @@ static int journal_erase(struct kv *kv, struct kv_erasure *e)
 	return rc < 0 ? rc : 1;
 }
 
+/* ---- damage ---- */
+
+static size_t journal_list_files(struct kv *kv, struct kv_file **ret)
+{
+	struct kv_journal *k = journal_of(kv);
+
+	pthread_mutex_lock(&k->lock);
+	size_t count = k->count;
+
+	*ret = mem_zalloc(count, sizeof(**ret));
+	for (size_t i = 0; i < count; i++) {
+		const struct journal_file *f = &k->segments[i].file;
+		struct kv_file *to = &(*ret)[i];
+
+		*to = (struct kv_file){ KV_FILE_SEGMENT, f->number, f->end, 0, "" };
+		(void)snprintf(to->name, sizeof(to->name), "%08u.log", f->name);
+	}
+	pthread_mutex_unlock(&k->lock);
+	return count;
+}
+
+static int journal_renew(struct kv *kv, uint32_t last)
+{
+	struct kv_journal *k = journal_of(kv);
+	int rc = k->failed;
+
+	if (rc < 0 || k->count == 0)
+		return rc;
+	set_aside(k);
+	const struct segment *oldest = &k->segments[0], *newest = &k->segments[k->count - 1];
+
+	if (oldest->file.number > last && newest->file.oldest >= oldest->file.number)
+		return OK;
+	if (newest->file.number <= last || oldest->file.number > last) {
+		rc = segment_begin(k);
+	} else if (oldest->bytes > 0) { /* otherwise it waits for a reader (KJ3) */
+		if (!k->carrying)
+			k->carry_from = (struct journal_key){ 0 };
+		journal_batch_clear(k->carried);
+		if (carry_gather(k, RENEW_STEP_BYTES) < 0)
+			return ERR_CORRUPT;
+		if (rows_of(k->carried)->bytes > JOURNAL_PAGE_BYTES)
+			rc = put_down(k, rows_of(k->carried), true);
+	}
+	if (rc < 0 && rc != ERR_NO_SPACE)
+		k->failed = rc;
+	return rc < 0 ? rc : 1;
+}
+
 /* ---- opening ---- */
 
 /* Take in the batches of the newest segment that are whole, and say where they end. */
@@ -717,6 +769,8 @@ static const struct kv_ops journal_ops = {
 	.write = journal_write,
 	.tidy = journal_tidy,
 	.erase = journal_erase,
+	.files = journal_list_files,
+	.renew = journal_renew,
 };
 
 int kv_journal_open(const struct kv_journal_options *o, struct kv **ret, struct buf *why)

@@ -13,7 +13,9 @@ struct kv_rocksdb {
 	char *dir;
 	size_t buffer_bytes;
 	unsigned threads;
+	bool tolerates_damage;
 	rocksdb_cache_t *cache;
+	bool owns_cache;
 	bool beside; /* opened by kv_reopen(), with the other one's cache */
 	rocksdb_readoptions_t *newest[ROCKS_TIERS];
 
@@ -61,6 +63,10 @@ int kv_rocks_last(struct kv *kv, enum kv_family f, struct kv_range range, kv_row
 bool kv_rocks_figure(struct kv *kv, const char *name, uint64_t *ret);
 /* What stands there, for `fn`. */
 int kv_rocks_row(const rocksdb_iterator_t *it, kv_row_fn fn, void *data);
+
+/* ---- kv_rocks_files.c: likewise ---- */
+
+size_t kv_rocks_files(struct kv *kv, struct kv_file **ret);
 
 /* ---- kv_rocks_tidy.c: likewise ---- */
 

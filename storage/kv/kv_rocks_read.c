@@ -12,12 +12,14 @@ struct kv_snapshot {
 	rocksdb_readoptions_t *options;
 };
 
-static int read_err_take(struct kv_rocksdb *k, char *text)
+static int read_err_take(struct kv_rocksdb *k, struct rocks *r, char *text)
 {
 	int rc = rocks_err(text, NULL);
 
 	if (rc < 0 && rc != ERR_WOULD_WAIT && rc != ERR_NO_MEMORY)
 		k->kv.unreadable = true;
+	if (rc == ERR_CORRUPT || rc == ERR_IO)
+		atomic_store(&r->damaged, true);
 	return rc;
 }
 
@@ -62,7 +64,7 @@ static int get_with(struct kv_rocksdb *k, struct from from, enum kv_family f, st
 	size_t bytes;
 	rocksdb_pinnableslice_t *v = rocksdb_get_pinned_cf(
 		from.rocks->db, from.options, from.rocks->handles[f], key.at, key.bytes, &err);
-	int rc = read_err_take(k, err);
+	int rc = read_err_take(k, from.rocks, err);
 
 	if (rc < 0)
 		return rc;
@@ -121,7 +123,7 @@ static int get_some(struct kv_rocksdb *k, enum kv_tier t, enum kv_family f, cons
 				     errs, true);
 	for (size_t i = 0; i < count; i++) {
 		size_t n;
-		int one = read_err_take(k, errs[i]);
+		int one = read_err_take(k, r, errs[i]);
 
 		if (rc == OK)
 			rc = one;
@@ -212,7 +214,7 @@ static int walk_end(struct kv_rocksdb *k, struct walk *w, int rc)
 	char *err = NULL;
 
 	rocksdb_iter_get_error(w->it, &err);
-	int failed = read_err_take(k, err);
+	int failed = read_err_take(k, w->of, err);
 	rocksdb_iter_destroy(w->it);
 	rocksdb_readoptions_destroy(w->options);
 	kv_rocks_leave(w->of);

@@ -73,7 +73,7 @@ static void kv_rocks_close(struct kv *kv)
 	}
 	for (int t = 0; t < ROCKS_TIERS; t++)
 		rocksdb_readoptions_destroy(k->newest[t]);
-	if (!k->beside)
+	if (k->owns_cache)
 		rocksdb_cache_destroy(k->cache);
 	pthread_mutex_destroy(&k->blob_options);
 	free(k->dir);
@@ -178,6 +178,24 @@ static int kv_rocks_copy(struct kv *kv, const char *to)
 static int kv_rocks_open(const struct rocks_options *o, bool beside, struct kv **ret,
 			 struct buf *why);
 
+/* RocksDB refuses to open if it cannot read the metadata of a table. The other tables are still of
+ * use, until state/ is rebuilt. */
+static int open_despite_damage(struct rocks_options *o, bool beside, struct kv **ret,
+			       struct buf *why)
+{
+	size_t before = why->bytes;
+	int rc = kv_rocks_open(o, beside, ret, why);
+
+	if (rc == ERR_CORRUPT) {
+		why->bytes = before;
+		o->still = o->lenient = true;
+		rc = kv_rocks_open(o, beside, ret, why);
+	}
+	if (rc == OK)
+		kv_rocks_of(*ret)->tolerates_damage = true;
+	return rc;
+}
+
 static int rocks_must_reopen(struct kv *kv)
 {
 	struct rocks *r = kv_rocks_enter(kv_rocks_of(kv));
@@ -215,9 +233,36 @@ static int rocks_reopen(struct kv *kv, struct kv **ret)
 	int rc = has_room(k->dir) ? rocks_copy(r, dir) : ERR_NO_SPACE;
 	kv_rocks_leave(r);
 	if (rc == OK)
-		rc = kv_rocks_open(&o, true, ret, &why);
+		rc = k->tolerates_damage ? open_despite_damage(&o, true, ret, &why)
+					 : kv_rocks_open(&o, true, ret, &why);
 	buf_free(&why);
 	return rc;
+}
+
+static int rocks_create_beside(struct kv *kv, struct kv **ret)
+{
+	const struct kv_rocksdb *k = kv_rocks_of(kv);
+	char dir[PATH_MAX];
+	struct buf why = { 0 };
+	struct rocks_options o = { .dir = dir,
+				   .cache = k->cache,
+				   .buffer_bytes = k->buffer_bytes,
+				   .threads = k->threads };
+
+	(void)snprintf(dir, sizeof(dir), "%s.rebuilt", k->dir);
+	rocks_dir_remove(dir);
+	int rc = kv_rocks_open(&o, true, ret, &why);
+	buf_free(&why);
+	return rc;
+}
+
+static bool rocks_is_damaged(struct kv *kv)
+{
+	struct rocks *r = kv_rocks_enter(kv_rocks_of(kv));
+	bool damaged = r->still || atomic_load(&r->damaged);
+
+	kv_rocks_leave(r);
+	return damaged;
 }
 
 static int rocks_replace(struct kv *kv, struct kv **with)
@@ -307,6 +352,9 @@ static const struct kv_ops rocks_ops = {
 	.epoch = rocks_epoch,
 	.erase = kv_rocks_erase,
 	.new_manifest = rocks_new_manifest,
+	.is_damaged = rocks_is_damaged,
+	.files = kv_rocks_files,
+	.create_beside = rocks_create_beside,
 };
 
 static int kv_rocks_open(const struct rocks_options *o, bool beside, struct kv **ret,
@@ -346,10 +394,16 @@ int kv_rocksdb_open(const struct kv_rocksdb_options *o, struct kv **ret, struct 
 	};
 
 	int rc = rocks_dirs_mend(o->dir);
+	if (rc < 0)
+		buf_printf(why, "%s.old cannot be renamed to %s", o->dir, o->dir);
+	else if (o->tolerates_damage)
+		rc = open_despite_damage(&ro, false, ret, why);
+	else
+		rc = kv_rocks_open(&ro, false, ret, why);
 	if (rc == OK)
-		return kv_rocks_open(&ro, false, ret, why);
-	buf_printf(why, "%s.old cannot be renamed to %s", o->dir, o->dir);
-	rocksdb_cache_destroy(ro.cache);
+		kv_rocks_of(*ret)->owns_cache = true;
+	else
+		rocksdb_cache_destroy(ro.cache);
 	return rc;
 }
 

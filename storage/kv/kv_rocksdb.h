@@ -7,10 +7,11 @@
 #include "storage/kv/kv.h"
 
 struct kv_rocksdb_options {
-	const char *dir;     /* made if it is not there; its parent must exist */
-	size_t cache_bytes;  /* block cache */
-	size_t buffer_bytes; /* of rows that are not on the disk yet; 0: as state/ */
-	unsigned threads;    /* for flushes and compactions */
+	const char *dir;       /* made if it is not there; its parent must exist */
+	size_t cache_bytes;    /* block cache */
+	size_t buffer_bytes;   /* of rows that are not on the disk yet; 0: as state/ */
+	unsigned threads;      /* for flushes and compactions */
+	bool tolerates_damage; /* open it even if a table is damaged, but without compactions */
 };
 
 /* On failure `why` has RocksDB's own words. On 0 *ret owns it: kv_close(). */

@@ -153,6 +153,7 @@ static rocksdb_options_t *family_options(const struct rocks_options *from, int f
 		rocksdb_options_set_target_file_size_base(o, 2 * from->buffer_bytes);
 	rocksdb_options_set_max_write_buffer_number(o, 4);
 	rocksdb_options_set_disable_auto_compactions(o, from->still);
+	rocksdb_options_set_paranoid_checks(o, !from->lenient);
 	/* Mailboxes are loaded by walking flags; that needs no filter. */
 	table_options(from->cache, o, family != KV_FLAGS);
 	if (family == KV_BODY)

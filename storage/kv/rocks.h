@@ -43,6 +43,7 @@ struct rocks {
 	_Atomic uint32_t users;
 	_Atomic int broken; /* OK, ERR_NO_SPACE, ERR_IO, ERR_CORRUPT */
 	_Atomic bool buried;
+	_Atomic bool damaged; /* a read has failed */
 
 	/* Under `lock`. */
 	pthread_mutex_t lock;
@@ -66,7 +67,8 @@ struct rocks_options {
 	rocksdb_cache_t *cache;
 	size_t buffer_bytes; /* 0: as state/ */
 	unsigned threads;
-	bool still; /* no compactions */
+	bool still;   /* no compactions */
+	bool lenient; /* open it even if a table is damaged; reads of that table fail */
 };
 
 const char *rocks_family_name(unsigned family);

@@ -146,7 +146,7 @@ static bool is_beside(const char *name, const char *own)
 
 	return strncmp(name, own, n) == 0 &&
 	       (strcmp(name + n, ".new") == 0 || strcmp(name + n, ".old") == 0 ||
-		strncmp(name + n, ".gone-", 6) == 0);
+		strcmp(name + n, ".rebuilt") == 0 || strncmp(name + n, ".gone-", 6) == 0);
 }
 
 int rocks_dirs_mend(const char *dir)

@@ -133,6 +133,8 @@ static void do_adopt(struct log *l, const struct log_write *w)
 	if (w->adopt_config.bytes > 0)
 		kv_batch_put(l->batch, KV_LOG, log_key_config(&k, w->partition),
 			     span_of(w->adopt_config.at, w->adopt_config.bytes));
+	if (w->adopt_config.bytes > 0)
+		l->tracks[w->partition.v].bounds.config = w->adopt_config;
 	l->tracks[w->partition.v].bounds.adopted = w->adopt_version;
 	/* Who adopts serves what the log holds: a mark beyond it, or a damaged one, is over. */
 	if (!w->keep_mark)
@@ -183,20 +185,37 @@ static void do_append(struct log *l, struct log_entry *e, bool keep_mark)
 
 /* Up to the end of the log at most: a truncation can be overtaken by a new beginning. What is held
  * goes with a later one. */
-static void do_truncate(struct log *l, partition_id p, struct log_pos wanted)
+static void do_truncate(struct log *l, partition_id p, struct log_pos wanted, bool ignore_hold)
 {
 	struct track *t = &l->tracks[p.v];
 	struct log_bounds *b = &t->bounds;
-	struct log_pos to = log_hold_limit(l->hold, p, wanted, l->room);
+	struct log_pos to = ignore_hold ? wanted : log_hold_limit(l->hold, p, wanted, l->room);
 
 	if (wanted.seq.v > t->wanted_base.seq.v && wanted.seq.v <= b->last.seq.v)
 		t->wanted_base = wanted;
-	if (to.seq.v <= b->base.seq.v || to.seq.v > b->last.seq.v)
+	if (to.seq.v <= b->base.seq.v || to.seq.v > b->last.seq.v ||
+	    to.seq.v > atomic_load(&l->pins[p.v]))
 		return;
 	drop_entries(l, p, (log_seq){ b->base.seq.v + 1 }, (log_seq){ to.seq.v + 1 });
 	put_base(l, p, to);
 	log_bulk_drop(l->chunks, p, to.seq);
 	b->base = to;
+}
+
+static void do_rewrite_bounds(struct log *l, partition_id p)
+{
+	const struct log_bounds *b = &l->tracks[p.v].bounds;
+	uint8_t version[VERSION_BYTES], generation[GENERATION_BYTES];
+	struct key k;
+
+	be64_put(version, b->adopted);
+	be32_put(generation, b->generation);
+	put_base(l, p, b->base);
+	kv_batch_put(l->batch, KV_LOG, log_key_version(&k, p), span_of(version, sizeof(version)));
+	kv_batch_put(l->batch, KV_LOG, log_key_generation(&k, p),
+		     span_of(generation, sizeof(generation)));
+	kv_batch_put(l->batch, KV_LOG, log_key_config(&k, p),
+		     span_of(b->config.at, b->config.bytes));
 }
 
 static void batch_add(struct log *l, struct log_write *w)
@@ -215,9 +234,11 @@ static void batch_add(struct log *l, struct log_write *w)
 		do_append(l, w->entries[i], w->keep_mark);
 	}
 	if (w->truncate)
-		do_truncate(l, w->partition, w->truncate_to);
+		do_truncate(l, w->partition, w->truncate_to, w->ignore_hold);
 	for (unsigned i = 0; w->resume_truncations && i < l->partitions; i++)
-		do_truncate(l, (partition_id){ (uint16_t)i }, l->tracks[i].wanted_base);
+		do_truncate(l, (partition_id){ (uint16_t)i }, l->tracks[i].wanted_base, false);
+	if (w->rewrite_bounds)
+		do_rewrite_bounds(l, w->partition);
 	count(&l->writes, 1);
 	count(&l->entries, w->count);
 }
@@ -460,6 +481,9 @@ int log_open(struct kv *kv, struct marks *marks, struct bulk *b, unsigned partit
 	l->hold = log_hold_new(partitions);
 	l->tracks = mem_zalloc(partitions, sizeof(l->tracks[0]));
 	l->touched = mem_zalloc(partitions, sizeof(l->touched[0]));
+	l->pins = mem_zalloc(partitions, sizeof(l->pins[0]));
+	for (unsigned i = 0; i < partitions; i++)
+		atomic_init(&l->pins[i], UINT64_MAX);
 	inbox_init(&l->inbox, INBOX_MAX_MESSAGES, l, NULL, NULL);
 	l->batch = kv_batch_new(kv);
 	int rc = log_bulk_open(kv, b, partitions, &l->chunks);
@@ -490,6 +514,7 @@ void log_close(struct log **ret)
 	log_hold_free(&l->hold);
 	free(l->tracks);
 	free(l->touched);
+	free((void *)(uintptr_t)l->pins);
 	free(l);
 	*ret = NULL;
 }

@@ -75,6 +75,8 @@ struct log_write {
 	size_t count;
 	bool truncate; /* drop the entries up to truncate_to, which is durable in state/ */
 	struct log_pos truncate_to;
+	bool ignore_hold;    /* truncate even the entries that the next backup wants */
+	bool rewrite_bounds; /* write the rows with the log's bounds again (log_repair.h) */
 	bool resume_truncations;    /* of all partitions, as far as log_hold.h has delayed them */
 	struct kv_erasure *erasure; /* take one step of kv_erase() after the write; or NULL */
 	int erasure_result;         /* of that step */
@@ -88,7 +90,7 @@ struct log_bounds {
 	struct log_pos base;      /* the entry before the first */
 	struct log_pos last;      /* == base if there is none */
 	uint64_t adopted;         /* highest adopted version; 0: none */
-	struct log_config config; /* the last that came with one, as it was at log_open(). After a
+	struct log_config config; /* the last that came with one. After a
 				     release that kept none it is of an older version, or none */
 	uint32_t generation;      /* the highest that was drawn; 0: none */
 };

@@ -25,6 +25,12 @@ struct log {
 	struct log_hold *hold;   /* fixed at open */
 	_Atomic bool stopping;
 
+	/* Of log_repair.h. */
+	_Atomic uint64_t *pins; /* by partition */
+	struct log_write repair;
+	uint32_t renew_last;
+	_Atomic int repair_result;
+
 	/* The writer's only. */
 	struct track *tracks;
 	struct kv_batch *batch;

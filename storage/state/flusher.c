@@ -292,7 +292,7 @@ void flusher_check_partitions(struct flusher *fl)
 			check_persisted(fl, s);
 }
 
-int flusher_step(struct flusher *fl, uint64_t now_ms, bool force, bool persist)
+static int step_in_turn(struct flusher *fl, uint64_t now_ms, bool force, bool persist)
 {
 	int rc = fl->error;
 	bool due = force || now_ms >= fl->next_cut_ms ||
@@ -312,6 +312,14 @@ int flusher_step(struct flusher *fl, uint64_t now_ms, bool force, bool persist)
 		flusher_count(&fl->full_retries, 1);
 	else if (rc < 0)
 		fl->error = rc;
+	return rc;
+}
+
+int flusher_step(struct flusher *fl, uint64_t now_ms, bool force, bool persist)
+{
+	pthread_mutex_lock(&fl->turn);
+	int rc = step_in_turn(fl, now_ms, force, persist);
+	pthread_mutex_unlock(&fl->turn);
 	return rc;
 }
 
@@ -447,6 +455,7 @@ int flusher_open(const struct flusher_options *o, struct flusher **ret)
 	fl->unflushed_seconds = TEST_BOUND("TIDEMARK_UNFLUSHED_SECONDS", LOG_UNFLUSHED_MAX_SECONDS);
 	fl->opens_max = TEST_BOUND("TIDEMARK_REOPEN_FAILURES", REOPEN_MAX_FAILURES);
 	pthread_mutex_init(&fl->lock, NULL);
+	pthread_mutex_init(&fl->turn, NULL);
 	pthread_rwlock_init(&fl->gate, NULL);
 	pthread_mutex_init(&fl->holder, NULL);
 	pthread_condattr_init(&attr);
@@ -486,6 +495,7 @@ void flusher_close(struct flusher **ret)
 	buf_free(&fl->row);
 	pthread_cond_destroy(&fl->changed);
 	pthread_mutex_destroy(&fl->lock);
+	pthread_mutex_destroy(&fl->turn);
 	pthread_rwlock_destroy(&fl->gate);
 	pthread_mutex_destroy(&fl->holder);
 	free(fl);
@@ -516,6 +526,7 @@ int flusher_register(struct flusher *fl, struct flush_partition *f)
 	struct flush_state *s = mem_zalloc(1, sizeof(*s));
 	pthread_mutex_init(&s->lock, NULL);
 	s->owner = f;
+	s->partition = f->p.partition;
 	f->state = s;
 	atomic_store(&f->flushed_seq, applied.seq.v);
 	/* A crash may have come before the log was truncated up to it. */

@@ -2,7 +2,8 @@
  *
  *	flusher.c         what was applied is cut into rows, and the log behind what is on the disk
  *	flusher_room.c    when rows have to go to the disk at once, and how room comes back
- *	flusher_reopen.c  state/ is opened again after a disk has refused something */
+ *	flusher_reopen.c  state/ is opened again after a disk has refused something
+ *	flusher_replace.c a rebuilt state/ replaces a damaged one */
 #ifndef STORAGE_STATE_FLUSHER_PRIVATE_H
 #define STORAGE_STATE_FLUSHER_PRIVATE_H
 
@@ -24,6 +25,7 @@ struct written {
 
 struct flush_state {
 	struct flush_partition *owner;
+	partition_id partition;
 
 	/* Under its lock. */
 	pthread_mutex_t lock;
@@ -39,6 +41,7 @@ struct flush_state {
 	struct log_pos truncated; /* as asked for */
 	struct log_write truncation;
 	_Atomic bool truncating; /* the log writer has it */
+	bool is_replaced;        /* flushed_seq does not describe the rows of the rebuilt state/ */
 };
 
 struct flusher {
@@ -66,6 +69,9 @@ struct flusher {
 	pthread_t thread;
 	pthread_rwlock_t gate;
 	pthread_mutex_t holder; /* from flusher_hold() to flusher_go_on() */
+
+	/* Held during flusher_step(). Another thread that holds it may act as the flusher. */
+	pthread_mutex_t turn;
 
 	/* The flusher's only. */
 	struct cut *cut;

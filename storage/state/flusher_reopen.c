@@ -50,7 +50,8 @@ int flusher_open_again(struct flusher *fl, uint64_t now_ms)
 	if (now_ms > fl->next_open_ms + REOPEN_CALM_MILLISECONDS)
 		fl->failed_opens = 0;
 	fl->next_open_ms = now_ms + REOPEN_MILLISECONDS;
-	(void)room_refused(fl->room);
+	if (why != ERR_CORRUPT) /* damage says nothing about the free space */
+		(void)room_refused(fl->room);
 	int rc = open_next(fl);
 	if (rc == OK)
 		flusher_count(&fl->reopened, 1);

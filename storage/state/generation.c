@@ -90,6 +90,16 @@ static int pointer_write(struct kv *state, partition_id p, struct span value)
 	return rc;
 }
 
+int generation_select(struct kv *state, struct pgen p)
+{
+	uint8_t at[GENERATION_POINTER_MAX_BYTES];
+	struct generation_pointer pointer = { .generation = p.generation };
+
+	if (p.generation == GENERATION_FIRST)
+		return OK; /* it needs no pointer */
+	return pointer_write(state, p.partition, span_of(at, generation_pointer_put(at, &pointer)));
+}
+
 /* A flush tells nobody whether it has happened: what would be there after a crash does. */
 static int pointer_check(struct kv *state, partition_id p, struct span value)
 {

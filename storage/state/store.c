@@ -15,6 +15,11 @@ static int generation_read(struct store *s, partition_id p)
 	struct generation_pointer pointer;
 	int rc = generation_pointer_read(s->state, p, &pointer);
 
+	if ((rc == ERR_CORRUPT || rc == ERR_IO) && kv_is_damaged(s->state)) {
+		s->has_guessed = true;
+		pointer.generation = GENERATION_FIRST;
+		rc = OK;
+	}
 	if (rc == OK)
 		atomic_store(&s->generations[p.v], pointer.generation);
 	return rc;
@@ -50,6 +55,17 @@ void store_close(struct store **s)
 	free((void *)(uintptr_t)(*s)->generations);
 	free(*s);
 	*s = NULL;
+}
+
+bool store_knows_generations(const struct store *s)
+{
+	return !s->has_guessed;
+}
+
+void store_set_fallback(struct store *s, store_fetch_fn fn, void *data)
+{
+	s->fallback = fn;
+	s->fallback_data = data;
 }
 
 struct store *store_in_memory(struct store *s)

@@ -28,6 +28,16 @@ struct store;
  * generation of each of `partitions` partitions is valid. On 0 *ret owns it: store_close(). */
 int store_open(struct kv *state, struct young *young, unsigned partitions, struct store **ret);
 void store_close(struct store **s); /* accepts NULL, leaves NULL */
+/* Returns false if store_open() found state/ damaged and had to guess a partition's generation. */
+bool store_knows_generations(const struct store *s);
+
+/* Replaces *ret with another replica's copy of the chunk with this key. Returns OK, ERR_MISSING if
+ * no replica has sent an intact copy, or ERR_UNSUPPORTED if replicas cannot be asked yet. */
+typedef int (*store_fetch_fn)(void *data, struct span key, struct buf *ret);
+/* From now on, a read of a damaged chunk of a body or a shape falls back to `fn`, which may block.
+ * Call it while nothing reads. */
+void store_set_fallback(struct store *s, store_fetch_fn fn, void *data);
+
 unsigned store_partitions(const struct store *s);
 /* The rows of this partition (rule S9). Thread: any. */
 struct pgen store_pgen(const struct store *s, partition_id p);

@@ -143,6 +143,11 @@ int store_messages(struct store *s, partition_id p, mailbox_id m, const msg_uid 
 	return OK;
 }
 
+static bool may_fall_back(const struct store *s, int rc)
+{
+	return s->fallback != NULL && (rc == ERR_CORRUPT || rc == ERR_IO);
+}
+
 /* Append bytes [offset, offset + length) of one chunk, cut at its end. */
 static int chunk_read(struct store *s, partition_id p, guid g, bool shape, uint32_t n,
 		      uint64_t offset, size_t length, struct buf *out)
@@ -152,8 +157,14 @@ static int chunk_read(struct store *s, partition_id p, guid g, bool shape, uint3
 
 	if (s->young != NULL && young_chunk(s->young, p, g, shape, n, offset, length, out))
 		return OK;
-	int rc = kv_get_tier(s->state, s->tier, KV_BODY,
-			     key_body(&k, store_pgen(s, p), g, shape, n), &b);
+	struct span key = key_body(&k, store_pgen(s, p), g, shape, n);
+	int rc = kv_get_tier(s->state, s->tier, KV_BODY, key, &b);
+
+	if (may_fall_back(s, rc)) {
+		int fetched = s->fallback(s->fallback_data, key, &b);
+
+		rc = fetched == ERR_UNSUPPORTED ? rc : fetched;
+	}
 	if (rc == OK && offset < b.bytes)
 		buf_put(out, b.at + offset,
 			length < b.bytes - offset ? length : b.bytes - (size_t)offset);
@@ -197,6 +208,8 @@ int store_shape(struct store *s, partition_id p, const struct message_info *m, s
 /* Shapes by their bodies' ids: the young ones and the few that are long one by one. */
 struct shapes {
 	size_t index[SHAPES];
+	bool found[SHAPES];
+	bool refused; /* fn has returned an error */
 	int (*fn)(void *data, size_t i, struct span shape);
 	void *data;
 };
@@ -204,8 +217,11 @@ struct shapes {
 static int shape_found(void *data, size_t i, struct span value)
 {
 	struct shapes *to = data;
+	int rc = to->fn(to->data, to->index[i], value);
 
-	return to->fn(to->data, to->index[i], value);
+	to->found[i] = true;
+	to->refused = rc < 0;
+	return rc;
 }
 
 static bool stands_apart(struct store *s, partition_id p, const struct shape_name *name)
@@ -229,6 +245,22 @@ static int shape_apart(struct store *s, partition_id p, const struct shape_name 
 	return rc == ERR_NOT_FOUND ? OK : rc;
 }
 
+/* After a read error, the remaining shapes are read one by one, which can use the fallback. */
+static int shapes_together(struct store *s, partition_id p, const struct shape_name *names,
+			   const struct span *keys, size_t count, struct shapes *to)
+{
+	memset(to->found, 0, count * sizeof(to->found[0]));
+	int rc = kv_get_near(s->state, KV_BODY, keys, count, shape_found, to);
+
+	if (to->refused || !may_fall_back(s, rc))
+		return rc;
+	rc = OK;
+	for (size_t i = 0; rc == OK && i < count; i++)
+		if (!to->found[i])
+			rc = shape_apart(s, p, &names[to->index[i]], to->index[i], to);
+	return rc;
+}
+
 int store_shapes(struct store *s, partition_id p, const struct shape_name *names, size_t count,
 		 int (*fn)(void *data, size_t i, struct span shape), void *data)
 {
@@ -249,7 +281,7 @@ int store_shapes(struct store *s, partition_id p, const struct shape_name *names
 			to.index[n++] = i;
 		}
 		if (rc == OK && (n == SHAPES || i + 1 == count)) {
-			rc = kv_get_near(s->state, KV_BODY, keys, n, shape_found, &to);
+			rc = shapes_together(s, p, names, keys, n, &to);
 			n = 0;
 		}
 	}

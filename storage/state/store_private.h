@@ -22,8 +22,11 @@ struct store {
 	struct young *young;
 	unsigned partitions;
 	_Atomic uint32_t *generations;
-	enum kv_tier tier;    /* of what never changes */
-	struct store *memory; /* store_in_memory(); NULL in itself */
+	enum kv_tier tier;       /* of what never changes */
+	struct store *memory;    /* store_in_memory(); NULL in itself */
+	bool has_guessed;        /* a generation */
+	store_fetch_fn fallback; /* may be NULL */
+	void *fallback_data;
 };
 
 struct store_snapshot {

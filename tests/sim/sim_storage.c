@@ -9,10 +9,11 @@
  * answered, and at quiet moments everything is compared. Says the first seed that finds something,
  * and what. With --mistake it is the other way round: exit 0 if the mistake is found.
  *
- * The clients stand in sim_storage/clients.c. */
+ * The clients stand in sim_storage/clients.c, and flipped bits and their repair in flips.c. */
 #include "tests/sim/lib/sim_compare.h"
 #include "tests/sim/lib/sim_seeds.h"
 #include "tests/sim/sim_storage/clients.h"
+#include "tests/sim/sim_storage/flips.h"
 
 #include "storage/base/clock.h"
 #include "storage/base/entry_name.h"
@@ -321,6 +322,27 @@ static bool boot_again(struct sim *s)
 	return boot(s);
 }
 
+static void keep_working(struct sim *s)
+{
+	happen(s, NEW_OPS);
+}
+
+/* Bits flip while clients work, and state/ is rebuilt. A partition that has met the damage
+ * meanwhile has stopped, and needs a restart. */
+static bool survive_flips(struct sim *s)
+{
+	if (!flips_repair(s, keep_working))
+		return false;
+	if (s->partition->stopped || atomic_load(&s->partition->flush.error) != OK ||
+	    kv_is_unreadable(s->node->db->state_kv) || sim_chance(&s->random, 30)) {
+		bury(s);
+		sim_disk_revive(s->disk, sim_chance(&s->random, 40));
+		if (!boot(s))
+			return false;
+	}
+	return be_quiet(s);
+}
+
 static bool lives(struct sim *s)
 {
 	if (!boot(s))
@@ -332,7 +354,7 @@ static bool lives(struct sim *s)
 		if (sim_chance(&s->random, 50) && !be_quiet(s))
 			return false;
 	}
-	return be_quiet(s);
+	return be_quiet(s) && survive_flips(s);
 }
 
 /* True if nothing was found; else `why` says what. */

@@ -10,6 +10,7 @@
 
 enum { FLUSHES_BY_ITSELF_PERCENT = 20, MARKS_MAX_BYTES = 64 << 10, UNSYNCED_MAX = 4096 };
 enum { SECTOR_BYTES = 512 };
+enum { FLIPS_MAX = 16 };
 
 struct row {
 	unsigned refs;
@@ -48,11 +49,14 @@ struct sim_disk {
 	uint8_t *marks;          /* as the process sees it */
 	uint8_t *marks_synced;
 	struct mark_write *oldest_mark, *newest_mark;
+	struct row *flipped[FLIPS_MAX]; /* clones share their rows, so the rows stay unchanged */
+	unsigned flipped_count;
 };
 
 struct sim_kv {
 	struct kv kv;
 	struct sim_disk *disk;
+	bool owns_disk; /* it comes from kv_create_beside() */
 };
 
 struct kv_snapshot {
@@ -247,6 +251,12 @@ static void forget_marks(struct sim_disk *d)
 	d->newest_mark = NULL;
 }
 
+static void forget_flips(struct sim_disk *d)
+{
+	while (d->flipped_count > 0)
+		row_unref(d->flipped[--d->flipped_count]);
+}
+
 void sim_disk_free(struct sim_disk **dd)
 {
 	struct sim_disk *d = *dd;
@@ -255,6 +265,7 @@ void sim_disk_free(struct sim_disk **dd)
 		return;
 	forget_unsynced(d);
 	forget_marks(d);
+	forget_flips(d);
 	image_unref(&d->log_synced);
 	image_unref(&d->state);
 	image_unref(&d->persisted);
@@ -337,6 +348,48 @@ void sim_disk_revive(struct sim_disk *d, bool only_killed)
 	d->full = 0;
 }
 
+/* ---- damage ---- */
+
+static void take_state(struct sim_disk *d, struct image *state)
+{
+	image_unref(&d->state);
+	image_unref(&d->persisted);
+	d->state = image_ref(state);
+	d->persisted = image_ref(state);
+}
+
+struct sim_disk *sim_disk_clone(struct sim_disk *d)
+{
+	struct sim_disk *clone = sim_disk_new(sim_next(&d->random));
+
+	take_state(clone, d->state);
+	image_unref(&clone->log_synced);
+	clone->log_synced = image_ref(log_now(d));
+	memcpy(clone->marks, d->marks, MARKS_MAX_BYTES);
+	return clone;
+}
+
+static bool is_flipped(const struct sim_disk *d, const struct row *r)
+{
+	for (unsigned i = 0; d != NULL && i < d->flipped_count; i++)
+		if (d->flipped[i] == r)
+			return true;
+	return false;
+}
+
+void sim_disk_flip_bit(struct sim_disk *d, const struct sim_disk *other,
+		       const struct sim_disk *third)
+{
+	if (d->state->count == 0 || d->flipped_count == FLIPS_MAX)
+		return;
+	struct row *r = d->state->rows[sim_below(&d->random, d->state->count)];
+
+	if (is_flipped(other, r) || is_flipped(third, r))
+		return;
+	r->refs++;
+	d->flipped[d->flipped_count++] = r;
+}
+
 /* ---- marks ---- */
 
 static int marks_read(void *data, uint64_t offset, void *at, size_t bytes)
@@ -414,8 +467,18 @@ static struct image *newest(struct kv *kv)
 	return kv->is_log ? log_now(d) : d->state;
 }
 
+static int verify_row(struct kv *kv, const struct row *r)
+{
+	if (!is_flipped(kv_of(kv)->disk, r))
+		return OK;
+	kv->unreadable = true;
+	return ERR_CORRUPT;
+}
+
 static void sim_close(struct kv *kv)
 {
+	if (kv_of(kv)->owns_disk)
+		sim_disk_free(&kv_of(kv)->disk);
 	free(kv);
 }
 
@@ -435,13 +498,16 @@ static void sim_release(struct kv *kv, struct kv_snapshot *s)
 	free(s);
 }
 
-static int get_from(const struct image *i, enum kv_family f, struct span key, struct buf *ret)
+static int get_from(struct kv *kv, const struct image *i, enum kv_family f, struct span key,
+		    struct buf *ret)
 {
 	bool same;
 	size_t at = image_find(i, f, key, &same);
 
 	if (!same)
 		return ERR_NOT_FOUND;
+	if (verify_row(kv, i->rows[at]) < 0)
+		return ERR_CORRUPT;
 	buf_reset(ret);
 	buf_put_span(ret, row_value(i->rows[at]));
 	return OK;
@@ -450,14 +516,15 @@ static int get_from(const struct image *i, enum kv_family f, struct span key, st
 static int sim_get(struct kv *kv, const struct kv_snapshot *s, enum kv_family f, struct span key,
 		   struct buf *ret)
 {
-	return get_from(s == NULL ? newest(kv) : s->image, f, key, ret);
+	return get_from(kv, s == NULL ? newest(kv) : s->image, f, key, ret);
 }
 
 static int sim_get_tier(struct kv *kv, enum kv_tier t, enum kv_family f, struct span key,
 			struct buf *ret)
 {
 	assert(!kv->is_log);
-	return get_from(t == KV_PERSISTED ? kv_of(kv)->disk->persisted : newest(kv), f, key, ret);
+	return get_from(kv, t == KV_PERSISTED ? kv_of(kv)->disk->persisted : newest(kv), f, key,
+			ret);
 }
 
 static int sim_get_many(struct kv *kv, enum kv_tier t, enum kv_family f, const struct span *keys,
@@ -471,7 +538,7 @@ static int sim_get_many(struct kv *kv, enum kv_tier t, enum kv_family f, const s
 		bool same;
 		size_t at = image_find(i, f, keys[n], &same);
 
-		if (same)
+		if (same && (rc = verify_row(kv, i->rows[at])) == OK)
 			rc = fn(data, n, row_value(i->rows[at]));
 	}
 	image_unref(&i);
@@ -487,7 +554,8 @@ static int sim_iterate(struct kv *kv, const struct kv_snapshot *s, enum kv_famil
 	int rc = OK;
 
 	for (size_t n = image_find(i, f, range.lo, &same); rc == OK && n < end; n++)
-		rc = fn(data, row_key(i->rows[n]), row_value(i->rows[n]));
+		if ((rc = verify_row(kv, i->rows[n])) == OK)
+			rc = fn(data, row_key(i->rows[n]), row_value(i->rows[n]));
 	image_unref(&i);
 	return rc < 0 ? rc : OK;
 }
@@ -632,6 +700,21 @@ static bool sim_figure(struct kv *kv, const char *name, uint64_t *ret)
 	return false;
 }
 
+static int sim_create_beside(struct kv *kv, struct kv **ret)
+{
+	*ret = sim_disk_state(sim_disk_new(sim_next(&kv_of(kv)->disk->random)));
+	kv_of(*ret)->owns_disk = true;
+	return OK;
+}
+
+static int sim_replace(struct kv *kv, struct kv **with)
+{
+	take_state(kv_of(kv)->disk, kv_of(*with)->disk->persisted);
+	forget_flips(kv_of(kv)->disk);
+	kv_close(with);
+	return OK;
+}
+
 static const struct kv_ops sim_ops = {
 	.close = sim_close,
 	.snapshot = sim_snapshot,
@@ -651,6 +734,8 @@ static const struct kv_ops sim_ops = {
 	.flush = sim_flush,
 	.tidy = sim_tidy,
 	.figure = sim_figure,
+	.create_beside = sim_create_beside,
+	.replace = sim_replace,
 };
 
 static struct kv *view_new(struct sim_disk *d, bool log)

@@ -38,4 +38,11 @@ void sim_disk_revive(struct sim_disk *d, bool only_killed);
 /* How many writes there were. */
 uint64_t sim_disk_writes(const struct sim_disk *d);
 
+/* Returns a new disk with the data that this one has in memory and on disk, without its damage. */
+struct sim_disk *sim_disk_clone(struct sim_disk *d);
+/* Flips a bit in a random row of state/, whose checksum then fails until the row is overwritten or
+ * state/ is rebuilt. It skips the row if `other` or `third`, which may be NULL, has it damaged. */
+void sim_disk_flip_bit(struct sim_disk *d, const struct sim_disk *other,
+		       const struct sim_disk *third);
+
 #endif

@@ -85,7 +85,8 @@ static void answer(struct op_job *j, const Tm__OpResult *r)
 		return; /* who answers is dead already */
 	c->sent = false;
 	if (r->outcome == TM__OUTCOME__UNKNOWN_FATE) {
-		sim_model_wrong(&s->model, "unknown fate on a disk that works");
+		if (!kv_is_unreadable(s->node->db->state_kv)) /* otherwise it asks again */
+			sim_model_wrong(&s->model, "unknown fate on a disk that works");
 		return;
 	}
 	if (c->state == UPLOADING) {

@@ -1,0 +1,24 @@
+/* kv_file_private.h: what kv_file.c shares with the code that knows each file format. */
+#ifndef STORAGE_KV_KV_FILE_PRIVATE_H
+#define STORAGE_KV_KV_FILE_PRIVATE_H
+
+#include "storage/base/buf.h"
+#include "storage/kv/kv_file.h"
+
+struct file_scan {
+	const struct kv_file *file;
+	int fd;
+	struct kv_pacer pacer;
+	struct buf data;
+};
+
+/* Sets *ret to a range of the file, which is valid until the next call. Returns ERR_CORRUPT if the
+ * range is unreadable or not inside the file, and ERR_CLOSED if the pacer cancels the scan. */
+int file_scan_read(struct file_scan *s, uint64_t offset, uint64_t bytes, const uint8_t **ret);
+
+/* These are in rocks_verify.c. */
+int rocks_verify_table(struct file_scan *s);
+int rocks_verify_blobs(struct file_scan *s);
+int rocks_verify_manifest(struct file_scan *s);
+
+#endif

@@ -1,0 +1,76 @@
+#include "storage/scrub/repair_peers.h"
+
+#include "storage/base/err.h"
+#include "storage/base/mem.h"
+#include "storage/kv/keys.h"
+
+enum { CALL_MILLISECONDS = 5000, CALL_ATTEMPTS = 2 };
+/* The admin thread waits for these, and answers nothing else meanwhile. */
+enum { ADMIN_CALL_MILLISECONDS = 1000 };
+
+Tm__RepairResponse *repair_call(const struct repair_peers *peers, uint32_t node,
+				const Tm__RepairRequest *request)
+{
+	bool for_admin = request->kind == TM__REPAIR_REQUEST__KIND__SCRUB ||
+			 request->kind == TM__REPAIR_REQUEST__KIND__REPORT;
+	uint8_t *encoded = mem_alloc(tm__repair_request__get_packed_size(request));
+	struct span bytes = span_of(encoded, tm__repair_request__pack(request, encoded));
+	Tm__RepairResponse *response = NULL;
+	struct buf answer = { 0 };
+	int rc = peers->is_enabled(peers->data) ? ERR_TIMED_OUT : ERR_UNSUPPORTED;
+
+	for (unsigned i = 0; rc == ERR_TIMED_OUT && i < CALL_ATTEMPTS; i++)
+		rc = peers->call(peers->data, node, bytes,
+				 for_admin ? ADMIN_CALL_MILLISECONDS : CALL_MILLISECONDS, &answer);
+	if (rc == OK)
+		response = tm__repair_response__unpack(NULL, answer.bytes, (uint8_t *)answer.at);
+	if (response != NULL && response->n_keys != response->n_values)
+		repair_response_free(&response);
+	buf_free(&answer);
+	free(encoded);
+	return response;
+}
+
+void repair_response_free(Tm__RepairResponse **r)
+{
+	if (*r != NULL)
+		tm__repair_response__free_unpacked(*r, NULL);
+	*r = NULL;
+}
+
+bool repair_ask(const struct repair_peers *peers, uint32_t node, const Tm__RepairRequest *request)
+{
+	Tm__RepairResponse *response = repair_call(peers, node, request);
+	bool done = response != NULL && !response->failed;
+
+	repair_response_free(&response);
+	return done;
+}
+
+int repair_fetch_chunk(const struct repair_peers *peers, struct span key, struct buf *ret)
+{
+	Tm__RepairRequest request = TM__REPAIR_REQUEST__INIT;
+	uint32_t nodes[REPAIR_REPLICAS_MAX];
+	struct key_parts parts;
+	int rc = ERR_MISSING;
+
+	if (peers == NULL || !peers->is_enabled(peers->data) || !key_get(key, &parts))
+		return ERR_UNSUPPORTED;
+	request.kind = TM__REPAIR_REQUEST__KIND__CHUNK;
+	request.partition = parts.p.partition.v;
+	request.key.len = key.bytes - KEY_GENERATION_BYTES;
+	request.key.data = (uint8_t *)(uintptr_t)key.at + KEY_GENERATION_BYTES;
+	unsigned count = peers->replicas(peers->data, parts.p.partition, nodes);
+
+	for (unsigned i = 0; rc != OK && i < count; i++) {
+		Tm__RepairResponse *response = repair_call(peers, nodes[i], &request);
+
+		if (response != NULL && !response->failed) {
+			buf_reset(ret);
+			buf_put(ret, response->value.data, response->value.len);
+			rc = OK;
+		}
+		repair_response_free(&response);
+	}
+	return rc;
+}

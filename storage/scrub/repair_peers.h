@@ -1,0 +1,42 @@
+/* repair_peers.h: how a repair reaches other nodes. replication/ implements it over the transport,
+ * and the simulator by function calls.
+ *
+ * Thread: any that may block. */
+#ifndef STORAGE_SCRUB_REPAIR_PEERS_H
+#define STORAGE_SCRUB_REPAIR_PEERS_H
+
+#include "proto/repair.pb-c.h"
+#include "storage/base/buf.h"
+#include "storage/base/ids.h"
+
+enum { REPAIR_REPLICAS_MAX = 8, REPAIR_NODES_MAX = 1024 };
+
+struct repair_peers {
+	void *data;
+	/* Returns false until the cluster is finalized for repairs. Nothing is sent until then. */
+	bool (*is_enabled)(void *data);
+	/* Lists the other reachable nodes that may hold the partition, and returns their count. */
+	unsigned (*replicas)(void *data, partition_id p, uint32_t ret[static REPAIR_REPLICAS_MAX]);
+	/* Lists all other reachable nodes, and returns their count. */
+	unsigned (*nodes)(void *data, uint32_t ret[static REPAIR_NODES_MAX]);
+	/* Sends an encoded request and waits for the encoded response. Returns OK, ERR_TIMED_OUT or
+	 * ERR_CLOSED. */
+	int (*call)(void *data, uint32_t node, struct span request, unsigned timeout_ms,
+		    struct buf *ret);
+	/* Delays changes to the partition, so that all replicas reach the same entry. */
+	void (*pause)(void *data, partition_id p);
+};
+
+/* Sends a request. Returns NULL if there is no valid response, and otherwise a response that the
+ * caller passes to repair_response_free(). */
+Tm__RepairResponse *repair_call(const struct repair_peers *peers, uint32_t node,
+				const Tm__RepairRequest *request);
+/* Accepts NULL, leaves NULL. */
+void repair_response_free(Tm__RepairResponse **r);
+/* Sends a request, and returns true if the node has carried it out. */
+bool repair_ask(const struct repair_peers *peers, uint32_t node, const Tm__RepairRequest *request);
+
+/* Fetches the chunk with this key from another replica. It is a store_fetch_fn (store.h). */
+int repair_fetch_chunk(const struct repair_peers *peers, struct span key, struct buf *ret);
+
+#endif

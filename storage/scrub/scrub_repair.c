@@ -1,0 +1,333 @@
+/* scrub_repair.c: repairs the known damage of one area. Each repair first checks whether the damage
+ * still exists, because a compaction or a deletion may have removed the data meanwhile. */
+#include "storage/base/clock.h"
+#include "storage/base/err.h"
+#include "storage/base/logfmt.h"
+#include "storage/kv/kv_bulk.h"
+#include "storage/log/log_repair.h"
+#include "storage/scrub/rebuild.h"
+#include "storage/scrub/scrub_private.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { POLL_MILLISECONDS = 20, TRUNCATION_POLL_MILLISECONDS = 250 };
+enum { WAIT_MILLISECONDS = 10 * 1000 }; /* for another thread */
+
+/* Removes the damaged files from the list that are intact now, or are no longer needed. */
+static int forget_obsolete_damage(struct scrubber *s, enum scrub_area area)
+{
+	GArray *damage = scrub_damage_in(s, area);
+	struct kv_file *files;
+	size_t count = scrub_list_files(s, area, &files);
+	int rc = OK;
+
+	for (guint i = 0; rc != ERR_CLOSED && i < damage->len; i++) {
+		const struct damage *d = &g_array_index(damage, struct damage, i);
+
+		rc = d->file[0] == '\0' ? ERR_CORRUPT : OK;
+		for (size_t k = 0; k < count; k++)
+			if (strcmp(files[k].name, d->file) == 0)
+				rc = scrub_verify_file(s, area, NULL, &files[k]);
+		if (rc == OK)
+			scrub_damage_remove(s, d);
+	}
+	free(files);
+	g_array_unref(damage);
+	return rc == ERR_CLOSED ? rc : OK;
+}
+
+static void forget_all_damage(struct scrubber *s, enum scrub_area area)
+{
+	GArray *damage = scrub_damage_in(s, area);
+
+	for (guint i = 0; i < damage->len; i++)
+		scrub_damage_remove(s, &g_array_index(damage, struct damage, i));
+	g_array_unref(damage);
+}
+
+/* ---- bulk/ ---- */
+
+struct chunk_lookup {
+	struct bulk_place place;
+	bool found;
+};
+
+static int take_chunk_place(void *data, struct span key, const struct bulk_place *place)
+{
+	(void)key;
+	*(struct chunk_lookup *)data = (struct chunk_lookup){ *place, true };
+	return 1;
+}
+
+static int repair_chunk(struct scrubber *s, const struct damage *d)
+{
+	struct db *db = s->o.db;
+	struct span key = span_of(d->key, d->key_bytes);
+	struct chunk_lookup chunk = { .found = false };
+	struct buf end = { 0 }, copy = { 0 };
+	struct bulk_reader reader;
+
+	kv_key_above(&end, key);
+	bulk_enter(db->bulk, &reader);
+	int rc = kv_bulk_places(db->state_kv, (struct kv_range){ key, buf_span(&end) },
+				take_chunk_place, &chunk);
+	if (rc == OK && chunk.found && bulk_verify(db->bulk, &chunk.place) < 0) {
+		rc = repair_fetch_chunk(s->o.peers, key, &copy);
+		if (rc == OK)
+			rc = bulk_repair(db->bulk, &chunk.place, buf_span(&copy)); /* SC1 */
+		if (rc == OK)
+			rc = bulk_verify(db->bulk, &chunk.place);
+	}
+	bulk_leave(db->bulk, &reader);
+	buf_free(&end);
+	buf_free(&copy);
+	return rc;
+}
+
+static int repair_bulk(struct scrubber *s)
+{
+	GArray *damage = scrub_damage_in(s, SCRUB_BULK);
+	int result = OK;
+
+	for (guint i = 0; i < damage->len && result != ERR_CLOSED; i++) {
+		const struct damage *d = &g_array_index(damage, struct damage, i);
+		int rc = atomic_load(&s->stopping) ? ERR_CLOSED : repair_chunk(s, d);
+
+		if (rc == OK)
+			scrub_damage_remove(s, d);
+		else
+			result = rc;
+	}
+	g_array_unref(damage);
+	return result;
+}
+
+/* ---- log/ ---- */
+
+/* Rewrites the bounds of each partition whose log is unreadable, and has its entries truncated once
+ * they are on disk as rows. Returns ERR_CORRUPT while such a partition is left. */
+static int discard_unreadable_rows(struct scrubber *s, bool *unreadable)
+{
+	struct db *db = s->o.db;
+	int result = OK;
+
+	for (unsigned i = 0; i < db->identity.partitions; i++) {
+		partition_id p = { (uint16_t)i };
+		int rc = unreadable[i] ? scrub_verify_log(s, p) : OK;
+
+		unreadable[i] = rc < 0;
+		if (rc == OK)
+			continue;
+		if (rc == ERR_CLOSED)
+			return rc;
+		if (result == OK)
+			(void)flusher_flush_now(db->flusher, true);
+		result = ERR_CORRUPT;
+		s->o.truncate_log(s->o.data, p);
+		log_repair_bounds(db->log, p);
+		if ((rc = scrub_await_log(s)) < 0)
+			return rc;
+	}
+	return result;
+}
+
+static int make_logs_readable(struct scrubber *s)
+{
+	unsigned partitions = s->o.db->identity.partitions;
+	uint64_t end_ms = clock_boot_ms() + WAIT_MILLISECONDS;
+	bool *unreadable = g_new(bool, partitions);
+	int rc;
+
+	memset(unreadable, true, partitions * sizeof(*unreadable));
+	while ((rc = discard_unreadable_rows(s, unreadable)) == ERR_CORRUPT &&
+	       clock_boot_ms() < end_ms && scrub_sleep(s, TRUNCATION_POLL_MILLISECONDS))
+		continue;
+	g_free(unreadable);
+	return rc == ERR_CORRUPT ? ERR_TIMED_OUT : rc;
+}
+
+/* Sets *ret to the number of the newest damaged segment, or to 0. */
+static int find_damaged_segment(struct scrubber *s, uint32_t *ret)
+{
+	struct kv_file *files;
+	size_t i = scrub_list_files(s, SCRUB_LOG, &files);
+	int rc = OK;
+
+	while (rc == OK && i > 0)
+		rc = scrub_verify_file(s, SCRUB_LOG, NULL, &files[--i]);
+	*ret = rc == ERR_CORRUPT ? (uint32_t)files[i].number : 0;
+	free(files);
+	return rc == ERR_CORRUPT ? OK : rc;
+}
+
+static int repair_log(struct scrubber *s)
+{
+	uint32_t last = 0;
+	int rc = make_logs_readable(s);
+
+	if (rc == OK)
+		rc = find_damaged_segment(s, &last);
+	if (rc < 0)
+		return rc;
+	do {
+		log_repair_segments(s->o.db->log, last);
+		rc = scrub_await_log(s);
+	} while (rc == 1 && scrub_sleep(s, POLL_MILLISECONDS));
+	if (rc == OK) {
+		s->o.db->log_kv->unreadable = false;
+		forget_all_damage(s, SCRUB_LOG);
+	}
+	return rc == 1 ? ERR_CLOSED : rc == ERR_CORRUPT ? ERR_TIMED_OUT : rc;
+}
+
+/* ---- words/ ---- */
+
+static int repair_words(struct scrubber *s)
+{
+	struct indexer *indexer = s->o.db->indexer;
+	int rc = forget_obsolete_damage(s, SCRUB_WORDS);
+
+	if (rc < 0 || scrub_damage_count(s, SCRUB_WORDS) == 0)
+		return rc;
+	if (indexer != NULL)
+		indexer_rebuild(indexer);
+	for (unsigned ms = 0; indexer != NULL && indexer_rebuild_is_pending(indexer);
+	     ms += POLL_MILLISECONDS)
+		if (ms >= WAIT_MILLISECONDS || !scrub_sleep(s, POLL_MILLISECONDS))
+			return ERR_TIMED_OUT;
+	forget_all_damage(s, SCRUB_WORDS);
+	return OK;
+}
+
+/* ---- state/ ---- */
+
+/* Each node announces its rebuild before it asks the others. So of two nodes that reach each other,
+ * at least one sees the other's announcement, and waits. */
+static bool is_our_turn(const struct repair_peers *peers)
+{
+	Tm__RepairRequest request = TM__REPAIR_REQUEST__INIT;
+	uint32_t nodes[REPAIR_NODES_MAX];
+	unsigned count = peers == NULL ? 0 : peers->nodes(peers->data, nodes);
+
+	request.kind = TM__REPAIR_REQUEST__KIND__TURN;
+	for (unsigned i = 0; i < count; i++)
+		if (!repair_ask(peers, nodes[i], &request))
+			return false;
+	return true;
+}
+
+static bool has_space_for_copy(struct scrubber *s)
+{
+	struct kv_file *files;
+	size_t count = scrub_list_files(s, SCRUB_STATE, &files);
+	uint64_t bytes = 0;
+
+	for (size_t i = 0; i < count; i++)
+		bytes += files[i].bytes;
+	free(files);
+	return !room_is_scarce(s->o.db->room) && bytes < bulk_free_bytes(s->o.db->bulk);
+}
+
+/* A rebuild gives up before it fills the disk. */
+static bool rebuild_step(void *data, size_t bytes)
+{
+	struct scrubber *s = data;
+
+	return scrub_pacer(s).step(s, bytes) && !room_is_scarce(s->o.db->room);
+}
+
+static int verify_rebuilt(void *data, struct kv *rebuilt)
+{
+	struct kv_file *files;
+	size_t count = kv_files(rebuilt, &files);
+	int rc = OK;
+
+	for (size_t i = 0; rc == OK && i < count; i++)
+		rc = scrub_verify_file(data, SCRUB_STATE, rebuilt, &files[i]);
+	free(files);
+	return rc == ERR_CORRUPT ? ERR_IO : rc;
+}
+
+static int rebuild_in_turn(struct scrubber *s)
+{
+	uint64_t fetched_rows = 0;
+	const struct rebuild_options o = { .fetched_rows = &fetched_rows,
+					   .db = s->o.db,
+					   .peers = s->o.peers,
+					   .pacer = { rebuild_step, s },
+					   .sleep = scrub_sleep,
+					   .verify = verify_rebuilt };
+
+	if (!is_our_turn(s->o.peers))
+		return ERR_BUSY;
+	for (unsigned ms = 0; atomic_load(&s->row_replacers) > 0; ms += POLL_MILLISECONDS) /* SC3 */
+		if (ms >= WAIT_MILLISECONDS || !scrub_sleep(s, POLL_MILLISECONDS))
+			return ERR_TIMED_OUT;
+	log_info("rebuilding the message store");
+	int rc = rebuild_state(&o);
+
+	if (rc == ERR_CLOSED && !atomic_load(&s->stopping))
+		rc = ERR_NO_SPACE;
+	if (rc < 0) {
+		log_warn("message store not rebuilt", LOG_ERR(rc));
+		return rc;
+	}
+	log_info("message store rebuilt", LOG_U64("fetched_rows", fetched_rows));
+	forget_all_damage(s, SCRUB_STATE);
+	if (s->cursor.area == SCRUB_STATE) { /* the new files have just been verified */
+		g_clear_pointer(&s->files, free);
+		pthread_mutex_lock(&s->lock);
+		s->cursor.file = UINT32_MAX;
+		pthread_mutex_unlock(&s->lock);
+	}
+	return OK;
+}
+
+static int repair_state(struct scrubber *s, bool is_first_attempt)
+{
+	const struct repair_peers *peers = s->o.peers;
+	int rc = is_first_attempt || peers == NULL ? forget_obsolete_damage(s, SCRUB_STATE) : OK;
+
+	if (rc < 0 || scrub_damage_count(s, SCRUB_STATE) == 0)
+		return rc;
+	if (peers != NULL && !peers->is_enabled(peers->data))
+		return ERR_UNSUPPORTED;
+	if (!has_space_for_copy(s))
+		return ERR_NO_SPACE;
+	atomic_store(&s->rebuilding, true);
+	rc = rebuild_in_turn(s);
+	atomic_store(&s->rebuilding, false);
+	return rc;
+}
+
+/* ---- any area ---- */
+
+static const char *obstacle_text(const struct scrubber *s, int rc)
+{
+	bool is_standalone = s->o.peers == NULL;
+
+	if (rc == ERR_BUSY)
+		return "another node is rebuilding its message store";
+	if (rc == ERR_TIMED_OUT)
+		return "the data is still in use";
+	if (rc == ERR_NO_SPACE)
+		return "the disk has too little free space";
+	if (rc == ERR_IO || rc == ERR_NO_MEMORY)
+		return "the disk or the system has failed";
+	if (is_standalone)
+		return "a standalone node has no other replica";
+	return rc == ERR_UNSUPPORTED ? "the upgrade of the cluster is not finalized"
+				     : "no reachable replica has an intact copy";
+}
+
+int scrub_repair(struct scrubber *s, enum scrub_area area, const char **ret_obstacle)
+{
+	int rc = area == SCRUB_STATE  ? repair_state(s, s->attempts[area].obstacle == NULL)
+		 : area == SCRUB_BULK ? repair_bulk(s)
+		 : area == SCRUB_LOG  ? repair_log(s)
+				      : repair_words(s);
+
+	*ret_obstacle = rc == OK ? NULL : obstacle_text(s, rc);
+	return rc;
+}
