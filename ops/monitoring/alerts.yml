@@ -61,9 +61,33 @@ groups:
         annotations:
           summary: "{{ $value }} partition replicas on {{ $labels.instance }} are damaged"
           description: >-
-            Replicas on other nodes serve the affected accounts. Check this node's disk, then
-            replace the node by following the procedure for a lost node.
+            Replicas on other nodes serve the affected accounts. Run `tidemark scrub` to see
+            whether the node is repairing itself. If it cannot, check its disk, then replace the
+            node by following the procedure for a lost node.
           runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#a-lost-damaged-or-stolen-node
+
+      - alert: TidemarkDataDamaged
+        expr: tidemark_scrub_damaged > 0
+        for: 1h
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has damaged data that is not repaired yet"
+          description: >-
+            Run `tidemark scrub` to see what prevents the repair, which messages are affected and
+            which backup has them. Check the node's disk.
+          runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#damaged-data
+
+      - alert: TidemarkScrubOverdue
+        expr: >-
+          tidemark_scrub_due_time_seconds > 0
+          and time() - tidemark_scrub_due_time_seconds > 6 * 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has not verified its data within scrub.period"
+          description: >-
+            Damage may go unnoticed. Raise `scrub.bandwidth` and `scrub.cpu-percent`, or run
+            `tidemark scrub --now` at a quiet time.
+          runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#damaged-data
 
       # When a node has been down for ten minutes (cluster.replace-after), the other nodes create
       # new replicas of its partitions.

@@ -348,7 +348,7 @@ class Cluster:
         take its place."""
         waited_for = {p["id"]: p.get("learner") for _, p, _ in reasons if p}
         for n, said in sorted(self.said.items()):
-            for p in said.get("partitions", []):
+            for p in [] if said.get("repairing") else said.get("partitions", []):
                 if p.get("state") == "stopped" and waited_for.get(p["id"], -1) in (None, 0, n):
                     yield "cannot recover until node %d is replaced" % n, p, (
                         p.get("why") or "the replica has stopped")

@@ -6,12 +6,12 @@ from typing import Any
 
 from tidemark.cluster_state import WHY_MAX, Cluster
 from tidemark.figures import Figures, value
-from tidemark.terminal import Terminal, clean, size_text
+from tidemark.terminal import Terminal, clean, size_text, time_text
 from tidemark.troubles import Trouble, line_of
 
 MOVES_SHOWN = 3
 NOTICE = "         user impact  "
-BELOW_LINES = 8  # what is said beside troubles and nodes
+BELOW_LINES = 9  # what is said beside troubles and nodes
 STATES = {"up": "green", "down": "red", "silent": "red", "paused": "red"}
 
 
@@ -70,6 +70,18 @@ def lines_of_etcd(terminal: Terminal, status: dict[str, Any]) -> list[str]:
     return ["", "  etcd: " + ", ".join(members)] if members else []
 
 
+def lines_of_scrub(figures: dict[int, Figures]) -> list[str]:
+    """Returns one line for all nodes. Nodes of earlier releases have no scrubber."""
+    finished = [value(f, "tidemark_scrub_finished_time_seconds", -1) for f in figures.values()]
+    oldest = min((at for at in finished if at >= 0), default=-1)
+    if oldest < 0:
+        return []
+    damaged = sum(value(f, "tidemark_scrub_damaged") for f in figures.values())
+    return ["  scrub: %s; %s" % (
+        "all data last verified at " + time_text(oldest) if oldest else "first pass not finished",
+        "damage in %d place%s" % (damaged, "s" * (damaged > 1)) if damaged else "no known damage")]
+
+
 def lines_of_work(status: dict[str, Any]) -> list[str]:
     """What moves, and who is behind."""
     moves = ["  partition %d is being copied to node %d: %d %%" % (
@@ -99,4 +111,4 @@ def screen(terminal: Terminal, status: dict[str, Any], cluster: Cluster,
     head = ["node", "state", "leader of", "replicas", "clients", "disk free", "address"]
     return [headline(terminal, status, troubles), *lines_of_troubles(terminal, troubles, room), "",
             *terminal.table(head, rows), *more, *lines_of_etcd(terminal, status),
-            *lines_of_work(status)]
+            *lines_of_scrub(figures), *lines_of_work(status)]

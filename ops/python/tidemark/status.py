@@ -75,12 +75,14 @@ def watch(given: argparse.Namespace, terminal: Terminal) -> int:
         return 0
 
 
-def show(given: argparse.Namespace, terminal: Terminal, look: Look) -> None:
+def show(given: argparse.Namespace, terminal: Terminal, look: Look) -> bool:
+    """Returns whether it has shown a problem."""
     troubles, figures = look.add_figures(given)
     asked = [n for n in look.status["nodes"] if n["id"] in look.admins]
     names = sharing_with_anyone(asked[0]) if asked else []
     terminal.show(screen(terminal, look.status, look.cluster, troubles, figures)
                   + shared_line(names))
+    return any(not t.soon for t in troubles)
 
 
 def write_page(given: argparse.Namespace, look: Look) -> None:
@@ -118,8 +120,9 @@ def main(arguments: list[str], processes: Processes) -> int:
     look = Look(given)
     if given.html:
         write_page(given, look)
+    has_problem = not look.status["healthy"]
     if not given.quiet:
-        show(given, Terminal(sys.stdout if in_terminal else sys.stderr), look)
+        has_problem |= show(given, Terminal(sys.stdout if in_terminal else sys.stderr), look)
     if not in_terminal:
         print(json.dumps(look.status, separators=(",", ":")))
-    return 0 if look.status["healthy"] or given.quiet or given.always_0 else WRONG
+    return WRONG if has_problem and not given.quiet and not given.always_0 else 0

@@ -14,12 +14,14 @@ from urllib.parse import urlsplit
 
 from tidemark.cluster_state import Cluster, lines
 from tidemark.figures import Figures, value
+from tidemark.messages import as_called
 from tidemark.terminal import duration_text, since_text, size_text
 
 DAY, HOUR = 86400, 3600
 CERTIFICATE_SECONDS = 14 * DAY
 BACKUP_SECONDS = 3 * HOUR
 INDEX_SECONDS = HOUR
+SCRUB_LATE_SECONDS = 6 * HOUR
 DISK_SHARE = 0.1
 
 
@@ -79,7 +81,8 @@ ADVICE = {
                 "{start}\n{replace}     # if the node is permanently lost"),
     "etcd_seen": ("None now, but failover is not possible if a node fails.", "{etcd}"),
     "undamaged": ("None, as long as other nodes have intact replicas.",
-                  "check the disk and the log: {log}\n{replace}     # then add a new node"),
+                  "check the disk and the log: {log}\n"
+                  "{replace}     # if the node does not repair itself; then add a new node"),
     "ready": ("Accounts that this node leads may be slow or unavailable.", "check the log: {log}"),
     "connected": ("A link failure pauses clients for 1 to 2 seconds during failover.", "{ports}"),
     "reached": ("Partitions cannot be copied to this node.", "{ports}"),
@@ -233,7 +236,24 @@ def soon_of(node: int, f: Figures, commands: Commands) -> Iterator[Trouble]:
                       "Deleted data is still in the node's files and in its new backups.",
                       "search the node's log for \"erasure is delayed\", or increase erasure.rate",
                       now - pending + deadline, soon=True)
+    yield from scrub_of(name, f)
     yield from backup_of(name, value(f, "tidemark_backup_time_seconds", -1), commands)
+
+
+def scrub_of(name: str, f: Figures) -> Iterator[Trouble]:
+    damaged, due = value(f, "tidemark_scrub_damaged"), value(f, "tidemark_scrub_due_time_seconds")
+    affected = value(f, "tidemark_scrub_affected_messages")
+    if affected:
+        yield Trouble("%s: damaged data cannot be repaired" % name,
+                      "Some messages cannot be read.", as_called("ops/scrub"))
+    elif damaged:
+        yield Trouble("%s: damaged data is not repaired yet" % name,
+                      "None, as long as other nodes have intact replicas.",
+                      as_called("ops/scrub"), soon=True)
+    if due and time.time() > due + SCRUB_LATE_SECONDS:
+        yield Trouble("%s: the scrub is overdue" % name,
+                      "None now, but damaged data may go unnoticed.",
+                      "raise scrub.bandwidth and scrub.cpu-percent", due, soon=True)
 
 
 def backup_of(name: str, at: float, commands: Commands) -> Iterator[Trouble]:

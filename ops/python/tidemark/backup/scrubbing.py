@@ -1,0 +1,146 @@
+"""The program of ops/scrub, whose help text explains the options."""
+from __future__ import annotations
+
+import argparse
+import shlex
+import sys
+import time
+
+from tidemark.admin import Json, Refused
+from tidemark.backup.commands import admin_options, main
+from tidemark.backup.intact import find_backups
+from tidemark.backup.vault import Vault
+from tidemark.backup.words import PLACE, counted, size_text, time_text
+from tidemark.messages import Trouble, command_of, print_json, say
+from tidemark.migrate.admin import Admin
+from tidemark.terminal import clean
+
+POLL_SECONDS = 0.2
+PROGRESS_SECONDS = 10
+SILENCE_SECONDS = 30  # how long a node that has stopped answering is waited for
+RESTART_SECONDS = 30  # how long partitions may take to start again after a repair
+MESSAGES_SHOWN = 50
+DAMAGE_REMAINS = 3
+
+
+def fetch_report(admin: Admin, node: int | None) -> Json:
+    try:
+        report = admin.get("/scrub")
+    except Refused as e:
+        if e.status == 404:
+            raise Trouble("this node runs a release that has no scrubber; upgrade it first") from e
+        raise
+    report["nodes"] = sorted((n for n in report["nodes"] if node in (None, n["node"])),
+                             key=lambda n: int(n["node"]))
+    report["silent"] = sorted(n for n in report["silent"] if node in (None, n))
+    if not report["nodes"] and not report["silent"]:
+        raise Trouble("there is no node %s" % node)
+    return report
+
+
+def progress_text(n: Json) -> str:
+    if n["state"] == "rebuilding":
+        return "rebuilding its message store"
+    if n["state"] == "verifying":
+        return "verifying: %s of about %s" % (size_text(n["verified"]),
+                                              size_text(max(n["total"], n["verified"])))
+    if n["finished"]:
+        return "verified %s, finished %s" % (size_text(n["verified"]), time_text(n["finished"]))
+    return "the first pass has not started yet"
+
+
+def scrub_now(admin: Admin, node: int | None) -> Json:
+    """Starts the scrub, and returns the report after its end."""
+    report = fetch_report(admin, node)
+    admin.post("/scrub", {} if node is None else {"node": node})
+    asked = {n["node"] for n in report["nodes"]}
+    shown = busy = time.monotonic()
+    while True:
+        report, now = fetch_report(admin, node), time.monotonic()
+        running = [n for n in report["nodes"] if n["requested"]]
+        restarting = any(n["stopped"] and n["repaired"] and not n["damage"]
+                         for n in report["nodes"])
+        if running:
+            busy = now
+        elif now >= busy + max(SILENCE_SECONDS * bool(asked & set(report["silent"])),
+                               RESTART_SECONDS * restarting):
+            return report
+        if now > shown + PROGRESS_SECONDS:
+            shown = now
+            for n in running:
+                say("node %d: %s" % (n["node"], progress_text(n)))
+        time.sleep(POLL_SECONDS)
+
+
+def show_damage(n: Json) -> None:
+    groups: dict[tuple[str, str, str], list[int]] = {}
+    for d in n["damage"]:
+        key = d["directory"], d["file"], d.get("obstacle", "")
+        groups.setdefault(key, []).append(d["since"])
+    for (directory, file, obstacle), times in groups.items():
+        say("node %d: %s/%s is damaged (found %s); %s" % (
+            n["node"], directory, file, time_text(min(times)),
+            "not repaired, because " + obstacle if obstacle else "the repair is in progress"))
+    if n["stopped"]:
+        say("node %d: %s stopped on this node" % (
+            n["node"], counted(n["stopped"], "partition is", "partitions are")))
+
+
+def affected_text(a: Json) -> str:
+    if "account" not in a:
+        return "accounts in partition %d" % a["partition"]
+    if "mailbox" not in a:
+        return "%s: the whole account" % clean(a["account"])
+    return "%s: folder %s%s" % (clean(a["account"]), clean(a["mailbox"]),
+                                ", UID %d" % a["uid"] if "uid" in a else "")
+
+
+def show_affected(n: Json, options: argparse.Namespace) -> None:
+    """Names what is unreadable, and the commands that restore it."""
+    commands: dict[str, None] = {}
+    for a in n["affected"][:MESSAGES_SHOWN]:
+        say("unreadable on node %d: %s; %s" % (
+            n["node"], affected_text(a),
+            "intact in the backup of " + time_text(a["backup"]) if a["backup"] else
+            "no backup in %s is known to have it" % options.source))
+        if a["backup"] and "account" in a:
+            folder = ["--folder", a["backup_mailbox"]] if "backup_mailbox" in a else []
+            source = ["--from", options.source] if options.source != PLACE else []
+            commands[shlex.join([a["account"], *folder, "--at", time_text(a["backup"]),
+                                 *source])] = None
+    if n["affected_count"] > MESSAGES_SHOWN:
+        say("... and %d more" % (n["affected_count"] - MESSAGES_SHOWN))
+    for words in commands:
+        say("to restore: %s %s" % (command_of("restore"), words))
+    if commands:
+        say("then move the restored messages to their folders, and expunge the unreadable ones")
+
+
+def run() -> int:
+    p = admin_options()
+    p.add_argument("--program", required=True)
+    p.add_argument("--now", action="store_true")
+    p.add_argument("--node", type=int)
+    p.add_argument("--from", dest="source", default=PLACE)
+    p.add_argument("--token", default="")
+    options = p.parse_args()
+    admin = Admin(options.admin, options.token)
+    report = (scrub_now if options.now else fetch_report)(admin, options.node)
+    for n in report["nodes"]:
+        say("node %d: %s; %s%s" % (
+            n["node"], progress_text(n), "DAMAGE REMAINS" if n["damage"] else "no known damage",
+            "; %s since its start" % counted(n["repaired"], "repair", "repairs")
+            if n["repaired"] else ""))
+        show_damage(n)
+        find_backups(options.program, Vault(options.source), admin, n["affected"])
+        show_affected(n, options)
+    for node in report["silent"]:
+        say("node %d: no answer. It is unreachable, or an upgrade is not finalized; in that case, "
+            "run this command on each node" % node)
+    print_json(report)
+    remains = any(n["damage"] or n["stopped"] for n in report["nodes"])
+    return DAMAGE_REMAINS if remains or report["silent"] else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(run, "the nodes continue to scrub"))
