@@ -75,8 +75,8 @@ struct log_write {
 	size_t count;
 	bool truncate; /* drop the entries up to truncate_to, which is durable in state/ */
 	struct log_pos truncate_to;
-	bool ignore_hold;    /* truncate even the entries that the next backup wants */
-	bool rewrite_bounds; /* write the rows with the log's bounds again (log_repair.h) */
+	bool ignore_hold;           /* truncate even the entries that the next backup wants */
+	bool rewrite_bounds;        /* write the rows with the log's bounds again (log_repair.h) */
 	bool resume_truncations;    /* of all partitions, as far as log_hold.h has delayed them */
 	struct kv_erasure *erasure; /* take one step of kv_erase() after the write; or NULL */
 	int erasure_result;         /* of that step */

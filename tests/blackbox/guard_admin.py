@@ -51,6 +51,8 @@ ROUTES = {
     "POST /cluster/nodes/{id}": (OPERATOR, {}),
     "POST /cluster/accept": (OPERATOR, {"etcd": 0}),
     "POST /cluster/finalize": (OPERATOR, None),
+    "GET /scrub": (MONITOR, None),
+    "POST /scrub": (OPERATOR, {}),
     "GET /copy": (OPERATOR, None),
     "POST /copy": (OPERATOR, None),
     "PUT /copy": (OPERATOR, {}),

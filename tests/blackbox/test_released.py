@@ -5,6 +5,7 @@ from types import SimpleNamespace
 import pytest
 
 import released
+from bitflips import scrub
 from imapc import Lit
 from jmapc import CORE
 from managesievec import needs_worker
@@ -51,6 +52,7 @@ def test_the_history_of_an_earlier_release_is_read_and_continued(old):
 def test_all_is_there_and_goes_on(old, protocol):
     s, found = old(protocol)
     assert released.read(s, protocol) == found
+    assert scrub(s.admin, "--now")[1][0]["found"] == 0
     joe, ann = released.log_in(s, "joe"), released.log_in(s, "ann")
     joe.okay("SETACL Box ann lrswite")
     joe.okay("APPEND Box ", Lit(released.MAIL % (5, b"new"), plus=True))

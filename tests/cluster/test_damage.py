@@ -1,5 +1,5 @@
 """Damaged files. A log that lost its end: its other members have what is missing, and give it back.
-A state that cannot be read: its node says so, and is replaced."""
+A state that cannot be read: its node says so, and is repaired or replaced."""
 import glob
 import os
 import re
@@ -9,6 +9,7 @@ import pytest
 from clusters import OPS_LIMIT, OpsError
 from logfiles import newest, used
 from mails import simple_mail
+from server import with_hooks
 from test_failures import append, subjects
 
 NOT_HELD = "log is missing acknowledged entries"
@@ -115,8 +116,26 @@ def lead_with_spoilt_state(cluster, account, node):
 
 
 @pytest.mark.slow
-def test_a_node_that_cannot_read_its_state_is_replaced(make_cluster):
-    """What it is asked for comes from another one, in the middle of a FETCH, too."""
+def test_a_node_that_cannot_read_its_state_rebuilds_it(make_cluster):
+    """Another node answers meanwhile, even in the middle of a FETCH."""
+    cluster = make_cluster()
+    a = cluster.account(owner=2)
+    there = fill_state(cluster.connect(1, a, select="INBOX"))
+    lead_with_spoilt_state(cluster, a, 2)
+    assert subjects(cluster.connect(1, a, select="INBOX")) == there
+    cluster.wait_for_log(2, lambda log: "message store rebuilt" in log, what="that it is repaired")
+    cluster.wait_healthy()
+    while (owner := cluster.owner(a.name)) != 2:
+        cluster.ops("restart", "--node", owner)
+    assert subjects(cluster.connect(1, a, select="INBOX")) == there
+
+
+@pytest.mark.slow
+def test_a_node_that_cannot_repair_its_state_is_replaced(make_cluster, monkeypatch):
+    """The cluster is not finalized for repairs."""
+    if not with_hooks():
+        pytest.skip("built without TIDEMARK_HOOKS")
+    monkeypatch.setenv("TIDEMARK_PROTOCOL", "6")
     cluster = make_cluster()
     a = cluster.account(owner=2)
     there = fill_state(cluster.connect(1, a, select="INBOX"))
