@@ -4,12 +4,15 @@
 #include "storage/base/mem.h"
 #include "storage/kv/kv_rocks_private.h"
 
+#include <glib.h>
+
 enum { MULTI_GET_KEYS = 64 };
 
 struct kv_snapshot {
 	struct rocks *of;
 	const rocksdb_snapshot_t *snapshot;
 	rocksdb_readoptions_t *options;
+	GSList *unreadable[ROCKS_FAMILIES]; /* GBytes: the keys at which kv_probe() has failed */
 };
 
 static int read_err_take(struct kv_rocksdb *k, struct rocks *r, char *text)
@@ -26,7 +29,7 @@ static int read_err_take(struct kv_rocksdb *k, struct rocks *r, char *text)
 int kv_rocks_snapshot(struct kv *kv, struct kv_snapshot **ret)
 {
 	struct kv_rocksdb *k = kv_rocks_of(kv);
-	struct kv_snapshot *s = mem_alloc(sizeof(*s));
+	struct kv_snapshot *s = mem_zalloc(1, sizeof(*s));
 
 	s->of = kv_rocks_enter(k);
 	s->snapshot = rocksdb_create_snapshot(s->of->db);
@@ -40,6 +43,8 @@ void kv_rocks_release(struct kv *kv, struct kv_snapshot *s)
 {
 	(void)kv;
 	rocksdb_readoptions_destroy(s->options);
+	for (int f = 0; f < ROCKS_FAMILIES; f++)
+		g_slist_free_full(s->unreadable[f], (GDestroyNotify)g_bytes_unref);
 	rocksdb_release_snapshot(s->of->db, s->snapshot);
 	kv_rocks_leave(s->of);
 	free(s);
@@ -221,16 +226,61 @@ static int walk_end(struct kv_rocksdb *k, struct walk *w, int rc)
 	return rc < 0 ? rc : failed;
 }
 
+static bool range_contains(struct kv_range range, struct span key)
+{
+	return span_compare(range.lo, key) <= 0 && span_compare(key, range.hi) < 0;
+}
+
+/* A seek to the first key of a table does report the error. */
+void kv_rocks_probe(struct kv *kv, struct kv_snapshot *s, struct kv_range range)
+{
+	const rocksdb_livefiles_t *live = rocksdb_livefiles(s->of->db);
+
+	for (int i = 0; i < rocksdb_livefiles_count(live); i++) {
+		size_t bytes = 0;
+		const char *key = rocksdb_livefiles_smallestkey(live, i, &bytes);
+
+		for (int f = 0; f < ROCKS_FAMILIES && range_contains(range, span_of(key, bytes));
+		     f++) {
+			struct walk w = walk_begin(kv_rocks_of(kv), s, (enum kv_family)f, range);
+
+			rocksdb_iter_seek(w.it, key, bytes);
+			if (walk_end(kv_rocks_of(kv), &w, OK) < 0)
+				s->unreadable[f] =
+					g_slist_prepend(s->unreadable[f], g_bytes_new(key, bytes));
+		}
+	}
+	rocksdb_livefiles_destroy(live);
+}
+
+/* Returns true if it has shortened the range. */
+static bool end_before_unreadable(const GSList *keys, struct kv_range *range)
+{
+	bool is_shortened = false;
+
+	for (; keys != NULL; keys = keys->next) {
+		struct span key =
+			span_of(g_bytes_get_data(keys->data, NULL), g_bytes_get_size(keys->data));
+
+		if (range_contains(*range, key)) {
+			range->hi = key;
+			is_shortened = true;
+		}
+	}
+	return is_shortened;
+}
+
 int kv_rocks_iterate(struct kv *kv, const struct kv_snapshot *s, enum kv_family f,
 		     struct kv_range range, kv_row_fn fn, void *data)
 {
+	bool is_shortened = s != NULL && end_before_unreadable(s->unreadable[f], &range);
 	struct walk w = walk_begin(kv_rocks_of(kv), s, f, range);
 	int rc = OK;
 
 	for (rocksdb_iter_seek(w.it, range.lo.at, range.lo.bytes);
 	     rc == OK && rocksdb_iter_valid(w.it); rocksdb_iter_next(w.it))
 		rc = kv_rocks_row(w.it, fn, data);
-	return walk_end(kv_rocks_of(kv), &w, rc);
+	return walk_end(kv_rocks_of(kv), &w, rc == OK && is_shortened ? ERR_CORRUPT : rc);
 }
 
 int kv_rocks_last(struct kv *kv, enum kv_family f, struct kv_range range, kv_row_fn fn, void *data)

@@ -354,6 +354,7 @@ static const struct kv_ops rocks_ops = {
 	.new_manifest = rocks_new_manifest,
 	.is_damaged = rocks_is_damaged,
 	.files = kv_rocks_files,
+	.probe = kv_rocks_probe,
 	.create_beside = rocks_create_beside,
 };
 
