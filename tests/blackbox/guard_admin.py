@@ -9,6 +9,7 @@ from panel import Panel
 
 ANY, OPERATOR = ("read", "domain", "all"), ("all",)
 MONITOR, MANAGER = ("read", "all"), ("domain", "all")
+ERASE = "POST /accounts/{name}/erase"
 
 # The scopes that may call each route, and a body. The server's own table is not consulted, so that
 # a new route needs a decision. None of these bodies changes the cluster.
@@ -27,6 +28,7 @@ ROUTES = {
     "PUT /accounts/{name}/access": (MANAGER, {"blocked": None, "networks": ["127.0.0.0/8"]}),
     "GET /accounts/{name}/addresses": (ANY, None),
     "PUT /accounts/{name}/addresses": (MANAGER, {"addresses": ["info@" + DOMAIN]}),
+    ERASE: (OPERATOR, {"earlier": True}),
     "PUT /accounts/{name}/groups": (OPERATOR, {"groups": ["staff"]}),
     "GET /accounts/{name}/history": (MANAGER, None),
     "GET /accounts/{name}/keep-deleted": (ANY, None),
@@ -44,6 +46,7 @@ ROUTES = {
     "POST /accounts/{name}/app-passwords": (MANAGER, {"name": "phone"}),
     "DELETE /accounts/{name}/app-passwords/{app}": (MANAGER, None),
     "GET /busy": (ANY, None),
+    "GET /erasures/{id}": (OPERATOR, None),
     "GET /sharing": (MONITOR, None),
     "GET /cluster": (MONITOR, None),
     "GET /cluster/reach": (MONITOR, None),
@@ -115,6 +118,11 @@ class Route(Row):
             yield "blocked networks reused_name", "The route is not about one account."
         if not self.names_account and self.changes:
             yield "full_disk", "The route changes the cluster or makes a backup, but no account."
+        if self.route == ERASE:
+            yield ("blocked networks reused_name", "The route changes no existing account. "
+                   "test_erasure.py checks that it spares a new account with the same name.")
+        if "eras" in self.route:
+            yield "full_disk", "tests/crash/test_disk_full.py erases on a full disk."
         if not self.is_allowed:
             yield ("blocked networks reused_name sender quota full_disk memory history",
                    "Tokens with this scope cannot call the route, as the cell for rights checks.")
@@ -184,7 +192,7 @@ class Route(Row):
         assert site.deliver(user) == 250
         user.imap("CREATE Private")
         for route in [self.route] if self.changes else ROUTES:
-            if route.startswith(("PUT /accounts/", "POST /accounts/")):
+            if route.startswith(("PUT /accounts/", "POST /accounts/")) and route != ERASE:
                 assert request(site, route, self.scope if self.changes else "all",
                                user.name)[0] < 300
         deleter, creator = (self.scope if self.route == route else "all"

@@ -327,6 +327,13 @@ class SettleSweep(BookkeepingSweep):
         "test_released.py checks it.")
 
 
+class EraseSweep(BookkeepingSweep):
+    blocked = reused_name = rights = quota = (
+        "The sweep removes only the data of deleted accounts, which it identifies by their ids. "
+        "test_erasure.py checks it with a reused name and with a guest's annotations.")
+    full_disk = "tests/crash/test_disk_full.py erases on a full disk."
+
+
 def rows():
     return [
         PlainDelivery("listener lmtp.listen", "", (250, 1, 0)),
@@ -339,4 +346,4 @@ def rows():
         Reply("action vacation", 'vacation "Away";', (250, 1, 1), "auto-replied"),
         Reply("action notify", 'notify "mailto:x@example.com";', (250, 1, 1), "notification sent"),
         RetentionSweep("keep"), RecoveryFolderSweep("kept"), GuestSweep("guest"),
-        ShareSweep("share"), SettleSweep("settle")]
+        ShareSweep("share"), SettleSweep("settle"), EraseSweep("erase")]

@@ -149,6 +149,8 @@ def test_vacation_of_addresses_with_other_letters(sending, relay, to, sender):
     mail = simple_mail(to=to, subject=sender, sender=sender)
     assert codes(sending.deliver(to, mail=mail, sender=sender, utf8=True)) == [250]
     [reply] = relay.take()
+    local, _, domain = sender.partition("@")
+    sender = "%s@%s" % (local, domain.encode("idna").decode())
     assert (reply.sender, reply.recipients) == ("", [sender])
     assert ("From: <%s>" % to).encode() in reply.data
     assert ("To: <%s>" % sender).encode() in reply.data

@@ -20,6 +20,13 @@ void router_op(struct router *r, struct op_call *c)
 	asked_op = c;
 }
 
+bool router_knows(const struct router *r, enum feature f)
+{
+	(void)r;
+	(void)f;
+	return true;
+}
+
 void router_read(struct router *r, struct read_call *c)
 {
 	(void)r;
