@@ -66,6 +66,9 @@ static const char usage[] =
 	"                   used by `tidemark restore`: merge in the partitions from DIR, a copy\n"
 	"                   of the data directory of another node of the same cluster; prints\n"
 	"                   one line for each partition\n"
+	"       tidemarkd --verify-copy DIR\n"
+	"                   used by `tidemark backup`: verify the checksums in the files of DIR\n"
+	"                   that stdin lists\n"
 	"       tidemarkd --config FILE --passwords\n"
 	"                   used by `tidemark restore`: print the password hashes in a stopped\n"
 	"                   server's data directory, as one line of JSON for each account\n"
@@ -83,6 +86,7 @@ static const char usage[] =
 struct options {
 	const char *config;
 	const char *check_store;
+	const char *verify_copy;
 	const char *replay;        /* a file of changes */
 	partition_id only;         /* of one partition, if has_only */
 	const char *merge;         /* another data directory */
@@ -160,6 +164,7 @@ static bool take_option(int option, const char *value, struct options *o)
 	case 'p': o->print_config = true; return true;
 	case 's': o->check_store = value; return true;
 	case 'd': o->digests = true; return true;
+	case 'v': o->verify_copy = value; return true;
 	case 'y': o->replay = value; return true;
 	case 'm': o->merge = value; return true;
 	case 'w': o->whole = true; return true;
@@ -186,6 +191,7 @@ static bool parse_options(int argc, char **argv, struct options *o)
 		{ "print-config", no_argument, NULL, 'p' },
 		{ "check-store", required_argument, NULL, 's' },
 		{ "digests", no_argument, NULL, 'd' },
+		{ "verify-copy", required_argument, NULL, 'v' },
 		{ "version", no_argument, NULL, 'V' },
 		{ "help", no_argument, NULL, 'h' },
 		{ "restored", no_argument, NULL, 'R' },
@@ -470,6 +476,8 @@ int main(int argc, char **argv)
 		return print_config(NULL);
 	if (o.check_store != NULL)
 		return store_check(o.check_store, o.digests);
+	if (o.verify_copy != NULL)
+		return store_verify_copy(o.verify_copy);
 	if (o.config == NULL)
 		return bad_usage("--config FILE is required");
 	if (load(o.config, &config) != OK)

@@ -10,4 +10,10 @@
  * the totals. */
 int store_check(const char *dir, bool digests);
 
+/* Implements --verify-copy (storage/backup/copy_verify.h). It reads lines "OFFSET NAME" from stdin,
+ * up to an empty line. During the work it prints lines "read BYTES", and waits for an empty line
+ * after each, so that the caller can limit the speed. At the end it prints "intact NAME", "damaged
+ * NAME" or "unverified NAME" for each file. */
+int store_verify_copy(const char *dir);
+
 #endif

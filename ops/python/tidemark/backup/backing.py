@@ -6,6 +6,7 @@ import os
 import sys
 import time
 
+from tidemark.backup import checksums
 from tidemark.backup.commands import admin_options, main
 from tidemark.backup.pace import Pace, done_by
 from tidemark.backup.taking import take
@@ -35,15 +36,19 @@ def save(vault: Vault, admin: Admin, keep: float) -> int:
     if t.near:
         say("warning: the backup directory %s is on the same disk as the mail; keep a copy "
             "elsewhere in case this disk fails" % vault.path)
+    if t.damaged:
+        complain("this backup contains damaged data, because these files are damaged on the "
+                 "server: %s. No old backups are deleted. Run `tidemark scrub --now`, and then "
+                 "make another backup" % ", ".join(t.damaged))
     print(json.dumps({"time": t.run.time, "bytes": total, "new": t.new, "removed": t.removed,
-                      "share": t.share.name}))
-    return 0
+                      "share": t.share.name, "damaged": t.damaged}))
+    return 1 if t.damaged else 0
 
 
 def check(vault: Vault) -> int:
     """Reads everything back."""
     vault.open()
-    progress, problems, count = Progress("checking backups", 0, size_text), [], 0
+    progress, problems, count, size = Progress("checking backups", 0, size_text), [], 0, 0
     for share in vault.shares():
         with share.locked(False):
             users: dict[str, dict[int, Content]] = {}
@@ -54,35 +59,64 @@ def check(vault: Vault) -> int:
                         users.setdefault(content.file, {})[at] = content
                 except Trouble as e:
                     problems.append(str(e))
-            problems += damaged(share, users, progress)
+            size += sum(max(c.size for c in runs.values()) for runs in users.values())
+            found = changed_files(share, users, progress)
+            found = {**copied_damage(share, users, progress), **found}
+            for file, problem in sorted(found.items()):
+                share.distrust(next(iter(users[file].values())))
+                problems.append("%s; %s" % (problem, needed_by(sorted(users[file]))))
     progress.end()
     for problem in problems:
         complain(problem)
     if problems:
-        say("the next backup copies the damaged files again if the server still has them; run "
+        say("the next backup copies the damaged files again if the server has intact copies; run "
             "--check again after that backup")
     else:
         say("%s complete and undamaged (%s checked)"
-            % (counted(count, "backup is", "backups are"), size_text(progress.done)))
-    print(json.dumps({"runs": count, "bytes": int(progress.done), "problems": len(problems)}))
+            % (counted(count, "backup is", "backups are"), size_text(size)))
+    print(json.dumps({"runs": count, "bytes": size, "problems": len(problems)}))
     return 1 if problems else 0
 
 
-def damaged(share: Share, users: dict[str, dict[int, Content]], progress: Progress) -> list[str]:
-    """`users`: of each file, the runs that need it; what one has of it, a later one has as well."""
-    found = []
+def needed_by(times: list[int]) -> str:
+    more = len(times) - AFFECTED_TOLD
+    return "this file is needed by the backup%s of %s%s" % (
+        "s" * (len(times) > 1), ", ".join(time_text(at) for at in times[:AFFECTED_TOLD]),
+        " and %d more" % more if more > 0 else "")
+
+
+def changed_files(share: Share, users: dict[str, dict[int, Content]],
+                  progress: Progress) -> dict[str, str]:
+    """Describes each file that differs from what was copied. `users` lists the runs that need each
+    file; a later run needs at least as much of a file as an earlier one."""
+    found = {}
     longest = {file: max(runs.values(), key=lambda c: c.size) for file, runs in users.items()}
-    progress.total += sum(content.size for content in longest.values())
-    for file, runs in sorted(users.items()):
+    progress.total += 2 * sum(content.size for content in longest.values())
+    for file, content in sorted(longest.items()):
         try:
-            for data in share.read(longest[file]):
+            for data in share.read(content):
                 progress.add(len(data))
         except Trouble as e:
-            share.distrust(next(iter(runs.values())))
-            times = ", ".join(time_text(at) for at in sorted(runs)[:AFFECTED_TOLD])
-            more = len(runs) - AFFECTED_TOLD
-            found.append("%s; this file is needed by the backup%s of %s%s" % (
-                e, "s" * (len(runs) > 1), times, " and %d more" % more if more > 0 else ""))
+            found[file] = str(e)
+    return found
+
+
+def copied_damage(share: Share, users: dict[str, dict[int, Content]],
+                  progress: Progress) -> dict[str, str]:
+    """Describes each file that fails the server's checksums. Each byte is verified with the first
+    run that has it."""
+    found, verified = {}, dict.fromkeys(users, 0)
+    for at in sorted({at for runs in users.values() for at in runs}):
+        files = share.run(at).files
+        offsets = {name: verified[c.file] for name, c in files.items()
+                   if verified[c.file] < c.size and c.file not in found}
+        for name, verdict in checksums.verify(share, files, offsets, progress.add).items():
+            content = files[name]
+            if verdict == checksums.INTACT:
+                verified[content.file] = content.size
+            elif verdict == checksums.DAMAGED:
+                found[content.file] = "%s is damaged, because %s was damaged on the server" % (
+                    share.file_path(content.file), name)
     return found
 
 

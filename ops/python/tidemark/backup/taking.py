@@ -5,11 +5,14 @@ import errno
 import glob
 import hashlib
 import os
+import secrets
 import time
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
+from typing import BinaryIO
 
+from tidemark.backup import checksums
 from tidemark.backup.node import Copy, File, copy_of
 from tidemark.backup.unpack import remove_left
 from tidemark.backup.vault import NEW, Content, Run, Share, Vault
@@ -27,30 +30,94 @@ class Taking:
         self.progress = Progress("copying", 0, size_text)
         newest = share.newest()
         self.old = newest.files if newest is not None else {}
+        self.unverified: dict[str, int] = {}  # by name, the offset up to which it is verified
+        self.damaged: list[str] = []          # the names of which there is no intact copy
+
+    def open(self, file: File) -> BinaryIO:
+        return open(os.path.join(self.copy.path, file.name), "rb")
 
     def before(self, file: File) -> Content | None:
         """What the share has of it."""
         old = self.old.get(file.name)
-        if (old is None or old.stamp != file.stamp or not self.share.has(old)
+        if (old is None or old.stamp != file.stamp
                 or old.size > file.size or (old.size < file.size and not file.grows)):
             return None
+        if not self.share.has(old):
+            with self.open(file) as f:
+                if not self.share.repair(f, old):
+                    return None
+            self.unverified[file.name] = 0
         return Content(old.file, old.stamp, list(old.pieces))
+
+    def copied(self, file: File) -> Content:
+        """Copies a whole file, without overwriting an earlier copy that differs."""
+        self.progress.add(file.size)
+        with self.open(file) as f:
+            if not file.grows:
+                return self.share.put(f, file.size, file.stamp)
+            name = name_of(file)
+            if os.path.exists(self.share.file_path(name)):
+                name = secrets.token_hex(len(name) // 2)
+            content = Content(name, file.stamp, [])
+            self.share.extend(f, file.size, content)
+            return content
 
     def content(self, file: File, content: Content | None) -> Content:
         """`content`: what there is of it before."""
-        missing = file.size - (content.size if content else 0)
-        if content is None or missing > 0:
-            with open(os.path.join(self.copy.path, file.name), "rb") as f:
-                if file.grows:
-                    content = content or Content(name_of(file), file.stamp, [])
-                    self.share.extend(f, missing, content)
-                else:
-                    content = self.share.put(f, missing, file.stamp)
-            self.share.trust(content)
-            self.progress.add(missing)
+        if content is None:
+            self.unverified[file.name] = 0
+            content = self.copied(file)
+        elif content.size < file.size:
+            self.unverified.setdefault(file.name, content.size)
+            self.progress.add(file.size - content.size)
+            with self.open(file) as f:
+                self.share.extend(f, file.size - content.size, content)
         if content.size != file.size:
             raise Trouble("the file %s became shorter while the backup was reading it" % file.name)
         return content
+
+    def other_copy(self, file: File, bad: Content) -> Content | None:
+        """Returns a second source for a damaged file: the previous backup if the file was just
+        copied from the server, and otherwise the server."""
+        old = self.old.get(file.name)
+        if old is None:
+            return None
+        if old.file == bad.file:
+            return self.copied(file)
+        if old.stamp[0] != file.stamp[0] or old.size != file.size or not self.share.has(old):
+            return None
+        return Content(old.file, file.stamp, list(old.pieces))
+
+    def verify(self, files: dict[str, Content]) -> dict[str, str]:
+        """Verifies the new data, and returns the verdicts of the files that did not pass."""
+        progress = Progress("verifying", sum(files[name].size - offset for name, offset
+                                             in self.unverified.items()), size_text)
+
+        def on_read(size: int) -> None:
+            progress.add(size)
+            self.share.rest()
+        with progress:
+            verdicts = checksums.verify(self.share, files, self.unverified, on_read)
+        for name, verdict in verdicts.items():
+            if verdict == checksums.INTACT:
+                self.share.trust(files[name])
+                del self.unverified[name]
+        return {name: verdicts[name] for name in self.unverified}
+
+    def replace_damaged(self, listed: list[File], files: dict[str, Content]) -> None:
+        """Verifies the new data, and replaces each damaged file for which an intact copy exists."""
+        verdicts = self.verify(files)
+        others = {file.name: other for file in listed
+                  if verdicts.get(file.name) == checksums.DAMAGED
+                  and (other := self.other_copy(file, files[file.name])) is not None}
+        if others:
+            self.unverified.update(dict.fromkeys(others, 0))
+            verdicts = self.verify({**files, **others})
+            files.update({name: other for name, other in others.items() if name not in verdicts})
+        for name in verdicts:
+            self.share.distrust(files[name])  # so the next run copies and verifies it again
+        self.damaged = sorted([name for name in verdicts if verdicts[name] == checksums.DAMAGED]
+                              or verdicts)
 
     def run(self) -> Run:
         who = self.copy.identity()
@@ -58,6 +125,7 @@ class Taking:
         self.progress.total = sum(file.size - (old.size if old else 0) for file, old in known)
         with self.progress:
             files = {file.name: self.content(file, old) for file, old in known}
+        self.replace_damaged([file for file, _ in known], files)
         return Run(self.copy.begun, self.copy.time, int(who["node"]), who["cluster"],
                    int(who["partitions"]), self.copy.uidvalidity, self.copy.after, files,
                    self.copy.state.missing)
@@ -93,6 +161,7 @@ class Taken:
     removed: int  # old runs
     near: bool    # on the disk where the mail is
     trouble: str  # of the server, or nothing
+    damaged: list[str]  # files of which neither the server nor the backup has an intact copy
 
 
 def add(vault: Vault, copy: Copy, keep: float, rest: Callable[[], None]) -> Taken:
@@ -110,10 +179,14 @@ def add(vault: Vault, copy: Copy, keep: float, rest: Callable[[], None]) -> Take
         share.add(run)
         # What is damaged now may be whole in the old ones.
         removed = (share.remove_before(time.time() - keep)
-                   if keep and not copy.state.trouble else 0)
+                   if keep and not copy.state.trouble and not taking.damaged else 0)
+        if taking.damaged:
+            with suppress(Trouble):
+                share.sweep()  # deletes the second copies that were damaged too
         copy.taken(share.name_of(run.time), share.times()[0])
         near = os.stat(share.path).st_dev == os.stat(copy.path).st_dev
-    return Taken(run, share, int(taking.progress.done), removed, near, copy.state.trouble)
+    return Taken(run, share, int(taking.progress.done), removed, near, copy.state.trouble,
+                 taking.damaged)
 
 
 def take(vault: Vault, admin: Admin, keep: float,

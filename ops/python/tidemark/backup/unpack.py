@@ -22,11 +22,11 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 
 from tidemark.backup.vault import Content, Progress, Run, Share
-from tidemark.backup.words import size_text
+from tidemark.backup.words import size_text, time_text
 from tidemark.backup.writing import Writing
 from tidemark.migrate.here import Here
 from tidemark import progress as shown
-from tidemark.messages import Trouble
+from tidemark.messages import Trouble, say
 
 UNCHANGED = (".sst", ".blob", ".bulk")  # files that a server reads, or removes
 CHANGES = "changes"
@@ -95,6 +95,10 @@ def unpack(wanted: Wanted, to: str, links: bool, program: str, progress: Progres
     """A data directory of the last moment that is not later; which one that is."""
     run = wanted.run
     files, reached = files_at(wanted.share, run, sys.maxsize if wanted.entry else wanted.moment)
+    damaged = [name for name, content in files.items() if wanted.share.is_distrusted(content)]
+    if damaged:
+        say("warning: the backup of %s has damaged files (%s); if data is missing, use an earlier "
+            "backup" % (time_text(run.time), ", ".join(sorted(damaged))))
     try:
         for name, content in files.items():
             place(wanted.share, content, os.path.join(to, name), links, progress)

@@ -128,6 +128,18 @@ def blocks(f: BinaryIO, size: int) -> Iterator[bytes]:
         yield data
 
 
+def hash_of(f: BinaryIO, offset: int, size: int) -> str:
+    """Returns the SHA-256 of a range, or an empty string if the range is unreadable."""
+    sha = hashlib.sha256()
+    try:
+        f.seek(offset)
+        for data in blocks(f, size):
+            sha.update(data)
+    except OSError:
+        return ""
+    return sha.hexdigest()
+
+
 def copy_piece(f: BinaryIO, size: int, out: Writing) -> tuple[str, int]:
     """It is on the disk then."""
     sha, done = hashlib.sha256(), 0
@@ -258,11 +270,14 @@ class Share:
         return os.path.join(self.files, file[:2], file)
 
     def has(self, content: Content) -> bool:
-        path = self.file_path(content.file)
         try:
-            return not os.path.exists(path + BAD) and os.path.getsize(path) >= content.size
+            return (not self.is_distrusted(content)
+                    and os.path.getsize(self.file_path(content.file)) >= content.size)
         except OSError:
             return False
+
+    def is_distrusted(self, content: Content) -> bool:
+        return os.path.exists(self.file_path(content.file) + BAD)
 
     def distrust(self, content: Content) -> None:
         """The next run reads it from the server once more, if that still has it."""
@@ -292,6 +307,22 @@ class Share:
             f.seek(content.size)
             content.pieces.append(copy_piece(f, size, Writing(out.fileno(), content.size,
                                                               self.rest)))
+
+    def repair(self, f: BinaryIO, content: Content) -> bool:
+        """Overwrites each damaged piece with the same range of `f`, but only if that range has the
+        piece's hash. Returns True if all pieces are intact afterwards."""
+        path, offset, intact = self.file_path(content.file), 0, True
+        os.makedirs(os.path.dirname(path), exist_ok=True)
+        with os.fdopen(os.open(path, os.O_RDWR | os.O_CREAT, 0o600), "r+b", 0) as stored:
+            for sha, size in content.pieces:
+                if hash_of(stored, offset, size) != sha:
+                    if hash_of(f, offset, size) == sha:
+                        f.seek(offset)
+                        copy_piece(f, size, Writing(stored.fileno(), offset, self.rest))
+                    else:
+                        intact = False
+                offset += size
+        return intact
 
     def read(self, content: Content, what_there_is: bool = False) -> Iterator[bytes]:
         """Trouble, at the latest at the end, if it is not what was written. `what_there_is`: of

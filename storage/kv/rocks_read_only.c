@@ -1,0 +1,78 @@
+#include "storage/kv/rocks_read_only.h"
+
+#include "storage/base/err.h"
+#include "storage/base/mem.h"
+#include "storage/kv/rocks.h"
+
+#include <stdlib.h>
+
+enum { FAMILY_DEFAULT, FAMILY_BODY, FAMILY_PLACES, FAMILY_COUNT };
+enum { OPEN_FILES_MAX = 256 };
+
+struct rocks_read_only {
+	rocksdb_t *db;
+	rocksdb_column_family_handle_t *handles[FAMILY_COUNT];
+};
+
+int rocks_read_only_open(const char *dir, struct rocks_read_only **ret)
+{
+	static const char *const names[FAMILY_COUNT] = { "default", "body", "places" };
+	struct rocks_read_only *r = mem_zalloc(1, sizeof(*r));
+	rocksdb_options_t *o = rocksdb_options_create();
+	const rocksdb_options_t *options[FAMILY_COUNT] = { o, o, o };
+	char *err = NULL;
+
+	/* A damaged table must not prevent reading the others. */
+	rocksdb_options_set_paranoid_checks(o, 0);
+	rocksdb_options_set_skip_stats_update_on_db_open(o, 1);
+	rocksdb_options_set_max_open_files(o, OPEN_FILES_MAX);
+	r->db = rocksdb_open_for_read_only_column_families(o, dir, FAMILY_COUNT, names, options,
+							   r->handles, 0, &err);
+	rocksdb_options_destroy(o);
+	int rc = rocks_err(err, NULL);
+
+	if (rc == OK)
+		*ret = r;
+	else
+		free(r);
+	return rc;
+}
+
+void rocks_read_only_close(struct rocks_read_only **r)
+{
+	if (*r == NULL)
+		return;
+	for (int i = 0; i < FAMILY_COUNT; i++)
+		rocksdb_column_family_handle_destroy((*r)->handles[i]);
+	rocksdb_close((*r)->db);
+	free(*r);
+	*r = NULL;
+}
+
+uint32_t rocks_read_only_blob_family(const struct rocks_read_only *r)
+{
+	return rocksdb_column_family_handle_get_id(r->handles[FAMILY_BODY]);
+}
+
+int rocks_read_only_places(const struct rocks_read_only *r, kv_row_fn fn, void *data)
+{
+	rocksdb_readoptions_t *o = rocksdb_readoptions_create();
+	rocksdb_iterator_t *it = rocksdb_create_iterator_cf(r->db, o, r->handles[FAMILY_PLACES]);
+	char *err = NULL;
+	int rc = OK;
+
+	for (rocksdb_iter_seek_to_first(it); rc == OK && rocksdb_iter_valid(it);
+	     rocksdb_iter_next(it)) {
+		struct span key, value;
+
+		key.at = rocksdb_iter_key(it, &key.bytes);
+		value.at = rocksdb_iter_value(it, &value.bytes);
+		rc = fn(data, key, value);
+	}
+	rocksdb_iter_get_error(it, &err);
+	rocksdb_iter_destroy(it);
+	rocksdb_readoptions_destroy(o);
+	int failure = rocks_err(err, NULL);
+
+	return rc < 0 ? rc : failure;
+}
