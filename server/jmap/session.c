@@ -31,7 +31,7 @@ static void put_base(const struct jmap_session *s, struct buf *out)
 	bool secure = http_is_secure(&s->http);
 	struct span port = span_str(secure ? ":443" : ":80");
 
-	/* Some clients send credentials only to URLs that begin as the one that the user entered. */
+	/* Some clients send credentials only to URLs that begin like the configured one. */
 	if (host.bytes > port.bytes &&
 	    memcmp(host.at + host.bytes - port.bytes, port.at, port.bytes) == 0)
 		host.bytes -= port.bytes;
