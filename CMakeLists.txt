@@ -15,6 +15,7 @@ option(TIDEMARK_SANITIZE_ADDRESS "ASan and UBSan" OFF)
 option(TIDEMARK_SANITIZE_THREAD "TSan" OFF)
 option(TIDEMARK_FUZZ "build the libFuzzer targets (clang)" OFF)
 option(TIDEMARK_COVERAGE "count lines" OFF)
+option(TIDEMARK_SIEVE "build the Sieve worker if Dovecot 2.3 or 2.4 is installed" ON)
 option(TIDEMARK_HOOKS "crash points, disk faults and compiled-in mistakes (tests only)" OFF)
 
 add_compile_definitions(_GNU_SOURCE)
@@ -32,6 +33,15 @@ endif()
 add_compile_options(-Werror=switch-enum)
 if(TIDEMARK_WERROR)
 	add_compile_options(-Werror)
+	# These warnings depend on the optimizer and differ between versions. They are errors only with
+	# the version that CI uses.
+	if(CMAKE_C_COMPILER_ID STREQUAL GNU AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 13)
+		foreach(warning array-bounds dangling-pointer format-overflow format-truncation
+				maybe-uninitialized nonnull null-dereference restrict stringop-overflow
+				stringop-overread stringop-truncation use-after-free)
+			add_compile_options(-Wno-error=${warning})
+		endforeach()
+	endif()
 endif()
 if(TIDEMARK_SANITIZE_ADDRESS)
 	# Not position-independent: else each of a thousand starts moves the names of all variables.
@@ -44,8 +54,14 @@ elseif(TIDEMARK_COVERAGE)
 	add_compile_options(--coverage -O0)
 	add_link_options(--coverage)
 else()
-	add_compile_options(-fstack-protector-strong -fstack-clash-protection -fPIE
-		$<$<NOT:$<CONFIG:Debug>>:-D_FORTIFY_SOURCE=2>)
+	add_compile_options(-fstack-protector-strong -fstack-clash-protection -fPIE)
+	# A level that the compiler (Ubuntu's) or CFLAGS set is kept.
+	include(CheckSymbolExists)
+	set(CMAKE_REQUIRED_FLAGS -O2)
+	check_symbol_exists(_FORTIFY_SOURCE stddef.h HAS_FORTIFY_SOURCE)
+	if(NOT HAS_FORTIFY_SOURCE)
+		add_compile_options($<$<NOT:$<CONFIG:Debug>>:-D_FORTIFY_SOURCE=2>)
+	endif()
 	add_link_options(-pie -Wl,-z,relro,-z,now)
 endif()
 if(TIDEMARK_FUZZ)
@@ -74,6 +90,10 @@ set(CMAKE_C_FLAGS_DEBUG "-O1")
 pkg_check_modules(LIBS REQUIRED IMPORTED_TARGET libuv openssl zlib glib-2.0 gmime-3.0 libgsasl
 	libprotobuf-c rocksdb libmicrohttpd jansson libcurl yaml-0.1 libxxhash nanomsg libargon2 nettle
 	cjose libidn2 liblz4)
+# Later versions of GLib deprecate functions whose replacements Debian 12 does not have.
+if(LIBS_glib-2.0_VERSION VERSION_GREATER_EQUAL 2.75)
+	add_compile_definitions(GLIB_VERSION_MIN_REQUIRED=GLIB_VERSION_2_74)
+endif()
 find_library(ROARING roaring REQUIRED)
 find_library(CRYPT crypt REQUIRED)
 find_library(JEMALLOC jemalloc)
@@ -131,6 +151,10 @@ room(storage/query USES storage/mail)
 room(server/imap/syntax USES storage/mail storage/query)
 room(server/config)
 room(storage/kv)
+# RocksDB's C header does not state its version.
+string(REGEX MATCH "^[0-9]+" ROCKSDB_MAJOR "${LIBS_rocksdb_VERSION}")
+set_source_files_properties(storage/kv/rocks_copy.c PROPERTIES
+	COMPILE_DEFINITIONS ROCKSDB_MAJOR=${ROCKSDB_MAJOR})
 room(storage/log USES storage/kv)
 room(storage/state USES storage/kv storage/log)
 room(storage/index USES storage/kv storage/mail)
@@ -221,7 +245,11 @@ endif()
 # The worker that runs Sieve scripts, a program of its own: only there Dovecot's libraries are used.
 find_path(PIGEONHOLE sieve/sieve.h PATH_SUFFIXES dovecot)
 find_library(PIGEONHOLE_LIBRARY dovecot-sieve PATHS /usr/lib/dovecot)
-if(PIGEONHOLE AND PIGEONHOLE_LIBRARY)
+if(EXISTS ${PIGEONHOLE}/config.h)
+	file(STRINGS ${PIGEONHOLE}/config.h DOVECOT_SUPPORTED
+		REGEX "define DOVECOT_VERSION \"2\\.[34]\\.")
+endif()
+if(TIDEMARK_SIEVE AND DOVECOT_SUPPORTED AND PIGEONHOLE_LIBRARY)
 	file(GLOB WORKER CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/server/sieve/worker/*.c)
 	pkg_check_modules(GLIB REQUIRED IMPORTED_TARGET glib-2.0)
 	add_executable(tidemark-sieve ${WORKER} server/sieve/frame.c storage/base/buf.c
@@ -246,13 +274,14 @@ if(PIGEONHOLE AND PIGEONHOLE_LIBRARY)
 	set_target_properties(tidemark-sieve PROPERTIES BUILD_RPATH /usr/lib/dovecot
 		INSTALL_RPATH /usr/lib/dovecot)
 else()
-	message(STATUS "No Sieve scripts: dovecot-dev and dovecot-sieve are not installed")
+	message(STATUS "No Sieve scripts: they need Dovecot 2.3 or 2.4 with Pigeonhole")
 endif()
 
 # Tests: every tests/unit/test_*.c is one `check` program, every tests/fuzz/fuzz_*.c one fuzz target.
 enable_testing()
 pkg_check_modules(CHECK IMPORTED_TARGET check)
 # What ops/test builds for TSan is linked with what it tests, so that the rest need not be built.
+set(LIBS_test_cpus tm_storage_base)
 set(LIBS_test_inbox tm_storage_base)
 set(LIBS_test_loop tm_storage_base)
 set(LIBS_test_ask tm_server_front)

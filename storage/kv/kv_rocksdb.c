@@ -24,7 +24,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-enum { NO_INFO_LOG = 6, REOPEN_BYTES = 8 << 20 };
+enum { REOPEN_BYTES = 8 << 20 };
 
 /* RocksDB's numbers of kv.h's tiers. */
 static const int tiers[ROCKS_TIERS] = { [KV_ALL] = 0, [KV_PERSISTED] = 2, [KV_MEMORY] = 1 };
@@ -414,7 +414,7 @@ int kv_rocksdb_read_log(const char *dir, kv_row_fn fn, void *data, struct buf *w
 	rocksdb_readoptions_t *read = rocksdb_readoptions_create();
 	char *err = NULL;
 
-	rocksdb_options_set_info_log_level(o, NO_INFO_LOG);
+	rocksdb_options_set_info_log_level(o, ROCKS_QUIETEST_LOG);
 	rocksdb_t *db = rocksdb_open_for_read_only(o, dir, 0, &err);
 	int rc = rocks_err(err, why);
 	if (rc == OK) {

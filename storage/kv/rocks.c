@@ -18,7 +18,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { DEFAULT_FAMILY = ROCKS_FAMILIES - 1, NO_INFO_LOG = 6, FORCE_OPTIMIZED = 3 };
+enum { DEFAULT_FAMILY = ROCKS_FAMILIES - 1, FORCE_OPTIMIZED = 3 };
 enum { STATE_BUFFER_BYTES = 32 << 20, STATE_BUFFERS_BYTES = 96 << 20 };
 /* The sooner bodies are on the disk, the less of the log goes there a second time. */
 enum { BODY_BUFFER_BYTES = 16 << 20 };
@@ -115,7 +115,7 @@ static rocksdb_options_t *common_options(unsigned threads, bool filter)
 	rocksdb_options_set_create_missing_column_families(o, 1);
 	rocksdb_options_set_max_background_jobs(o, (int)threads);
 	rocksdb_options_set_skip_stats_update_on_db_open(o, 1);
-	rocksdb_options_set_info_log_level(o, NO_INFO_LOG);
+	rocksdb_options_set_info_log_level(o, ROCKS_QUIETEST_LOG);
 	rocksdb_options_set_keep_log_file_num(o, 2);
 	rocksdb_options_set_bytes_per_sync(o, WRITE_BEHIND_BYTES);
 	rocksdb_options_set_max_open_files(o, 1024);

@@ -25,6 +25,7 @@
 #include <stdatomic.h>
 
 enum { ROCKS_FAMILIES = KV_FAMILIES_STORED + 1 }; /* the last is "default", and empty */
+enum { ROCKS_QUIETEST_LOG = 5 }; /* HEADER_LEVEL, the highest valid info log level */
 
 struct rocks {
 	/* Fixed at open. */

@@ -132,7 +132,11 @@ void rocks_copy_undo(struct rocks *r, const char *to)
 {
 	char *err = NULL;
 
+#if ROCKSDB_MAJOR >= 9
+	rocksdb_enable_file_deletions(r->db, &err);
+#else
 	rocksdb_enable_file_deletions(r->db, 0, &err);
+#endif
 	(void)rocks_err(err, NULL);
 	rocks_dir_remove(to);
 }

@@ -98,9 +98,10 @@ static bool give_up_reserve(struct room *r)
 	bool had = r->reserve_bytes > 0;
 
 	if (r->fd >= 0) {
-		(void)ftruncate(r->fd, 0);
+		bool emptied = ftruncate(r->fd, 0) == 0;
+
 		close(r->fd);
-		(void)unlink(r->path);
+		had = (unlink(r->path) == 0 || emptied) && had;
 	}
 	r->fd = -1;
 	r->reserve_bytes = 0;
