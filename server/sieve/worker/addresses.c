@@ -5,6 +5,7 @@
  * The functions here take the place of the libraries' own: a program's come first. */
 #include "server/sieve/worker/addresses.h"
 
+#include <ctype.h>
 #include <dlfcn.h>
 #include <sieve-address.h>
 #include <smtp-parser.h>

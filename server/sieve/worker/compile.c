@@ -1,5 +1,7 @@
 #include "server/sieve/worker/compile.h"
 
+#include "server/sieve/worker/dovecot.h"
+
 #include <istream-crlf.h>
 #include <istream.h>
 #include <sieve-ast.h>
@@ -33,7 +35,7 @@ static struct sieve_script *open_script(struct sieve_instance *sieve, const Tm__
 	size_t mark = count_mark(s);
 	struct istream *text = i_stream_create_from_data(s->text.data + mark, s->text.len - mark);
 	struct istream *lines = i_stream_create_crlf(text);
-	struct sieve_script *script = sieve_data_script_create_from_input(sieve, s->name, lines);
+	struct sieve_script *script = dovecot_script_new(sieve, s->name, lines);
 
 	i_stream_unref(&lines);
 	i_stream_unref(&text);

@@ -81,6 +81,7 @@ void compiled_keep(struct compiled *c, const Tm__SieveScript *s, struct sieve_bi
 			    .bytes = s->text.len,
 			    .global = s->global,
 			    .binary = b };
-	memcpy(to->text, s->text.data, s->text.len);
+	if (s->text.len > 0) /* An empty script has no buffer. */
+		memcpy(to->text, s->text.data, s->text.len);
 	sieve_binary_ref(b);
 }

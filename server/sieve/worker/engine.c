@@ -3,8 +3,8 @@
 #include "server/sieve/worker/addresses.h"
 #include "server/sieve/worker/compile.h"
 #include "server/sieve/worker/compiled.h"
+#include "server/sieve/worker/dovecot.h"
 #include "server/sieve/worker/headers.h"
-#include "server/sieve/worker/included.h"
 #include "server/sieve/worker/mails.h"
 #include "server/sieve/worker/repair.h"
 #include "server/sieve/worker/steps.h"
@@ -18,14 +18,12 @@
 #include <mail-storage-private.h>
 #include <mail-storage-service.h>
 #include <mail-user.h>
-#include <master-service-settings.h>
 #include <master-service.h>
 #include <message-address.h>
 #include <raw-storage.h>
 #include <sieve-common.h>
 #include <sieve-error.h>
 #include <sieve-script.h>
-#include <sieve-settings.h>
 #include <sieve.h>
 #include <smtp-address.h>
 #include <str.h>
@@ -39,60 +37,36 @@ struct engine {
 	struct mailbox *box;    /* this one; NULL: there was none yet */
 	const char *hostname;
 	bool sends;
-	const char *spam;       /* the header field that the filter in front writes; NULL: none */
-	const char *spam_max;   /* what stands in it for certain spam */
+	struct dovecot_sieve_settings settings;
 	struct event *event;    /* of all runs */
 	const char *extensions; /* "fileinto reject ..." */
 };
 
 /* ---- Pigeonhole's settings ---- */
 
-/* Its value is a number, or a row of stars (X-Spam-Level). */
-static const char *get_spam_setting(const struct engine *e, const char *name)
+static struct dovecot_sieve_settings settings_of(const struct engine_options *o)
 {
-	if (e->spam == NULL)
-		return NULL;
-	if (strcmp(name, "status_header") == 0)
-		return e->spam;
-	if (strcmp(name, "status_type") == 0)
-		return strcasestr(e->spam, "level") == NULL ? "score" : "strlen";
-	return strcmp(name, "max_value") == 0 ? e->spam_max : NULL;
-}
+	/* Loops of redirects are detected by these. */
+	static const char *const marks[] = { "X-Sieve", "X-Sieve-Redirected-From", NULL };
+	struct dovecot_sieve_settings s = {
+		.max_redirects = i_strdup_printf("%d", o->sends ? SIEVE_REDIRECTS_MAX : 0),
+		.max_actions = i_strdup_printf("%d", SIEVE_ACTIONS_MAX),
+		.max_script_size = i_strdup_printf("%d", SIEVE_SCRIPT_MAX_BYTES),
+		.protected_headers = marks,
+		.spam_header = o->spam,
+		.spam_max = o->spam_max,
+	};
 
-static const char *get_setting(void *context, const char *name)
-{
-	static const char spamtest[] = "sieve_spamtest_";
-	const struct engine *e = context;
-
-	if (strncmp(name, spamtest, sizeof(spamtest) - 1) == 0)
-		return get_spam_setting(e, name + sizeof(spamtest) - 1);
-
-	if (strcmp(name, "sieve_max_redirects") == 0)
-		return e->sends ? t_strdup_printf("%d", SIEVE_REDIRECTS_MAX) : "0";
-	if (strcmp(name, "sieve_max_actions") == 0)
-		return t_strdup_printf("%d", SIEVE_ACTIONS_MAX);
-	if (strcmp(name, "sieve_max_script_size") == 0)
-		return t_strdup_printf("%d", SIEVE_SCRIPT_MAX_BYTES);
-	if (strcmp(name, "sieve_max_cpu_time") == 0)
-		return "0"; /* it looks between commands only; we have limits of our own */
-	if (strcmp(name, "sieve") == 0)
-		return included_location;
-	if (strcmp(name, "sieve_editheader_protected") == 0)
-		return "X-Sieve X-Sieve-Redirected-From"; /* else loops are not found */
-	return NULL;
-}
-
-static const char *get_home(void *context)
-{
-	(void)context;
-	return NULL;
+	if (o->spam != NULL) /* Its value is a number, or a row of stars (X-Spam-Level). */
+		s.spam_type = strcasestr(o->spam, "level") == NULL ? "score" : "strlen";
+	return s;
 }
 
 /* Nothing that runs programs; what sends mail only if it can be sent. */
 static const char *wanted_extensions(const struct engine *e)
 {
 	return t_strconcat("+editheader +special-use", e->sends ? "" : " -vacation -enotify",
-			   e->spam == NULL ? "" : " +spamtest +spamtestplus", NULL);
+			   e->settings.spam_header == NULL ? "" : " +spamtest +spamtestplus", NULL);
 }
 
 /* ---- start ---- */
@@ -110,41 +84,24 @@ static void open_service(void)
 			MASTER_SERVICE_FLAG_DONT_SEND_STATS | MASTER_SERVICE_FLAG_NO_SSL_INIT |
 			MASTER_SERVICE_FLAG_NO_INIT_DATASTACK_FRAME,
 		&argc, &argv, "");
-	master_service_init_finish(master_service);
+	dovecot_finish_startup();
 	lib_set_clean_exit(TRUE);
 }
 
 static void open_users(struct engine *e)
 {
-	/* Nothing is looked up there, but a directory that does not exist would be made. */
-	static const char *const fields[] = { "mail=maildir:/usr:LAYOUT=fs:INDEX=MEMORY",
-					      "home=/usr", "mailbox_list_index=no", NULL };
-	const struct mail_storage_service_input input = { .module = "mail",
-							  .service = "sieve",
-							  .username = "nobody",
-							  .userdb_fields = fields,
-							  .no_userdb_lookup = TRUE };
 	const enum mail_storage_service_flags flags =
 		MAIL_STORAGE_SERVICE_FLAG_NO_CHDIR | MAIL_STORAGE_SERVICE_FLAG_NO_LOG_INIT |
-		MAIL_STORAGE_SERVICE_FLAG_NO_RESTRICT_ACCESS |
-		MAIL_STORAGE_SERVICE_FLAG_ALLOW_ROOT | MAIL_STORAGE_SERVICE_FLAG_NO_PLUGINS;
-	struct mail_storage_service_ctx *service =
-		mail_storage_service_init(master_service, NULL, flags);
-	struct mail_storage_service_user *user;
-	const char *why;
+		MAIL_STORAGE_SERVICE_FLAG_NO_RESTRICT_ACCESS | MAIL_STORAGE_SERVICE_FLAG_NO_PLUGINS;
+	struct mail_storage_service_ctx *service = dovecot_open_storage(flags);
 
 	mailboxes_init();
 	steps_init();
-	if (mail_storage_service_lookup_next(service, &input, &user, &e->user, &why) <= 0)
-		i_fatal("%s", why);
-	e->raw = raw_storage_create_from_set(e->user->set_info,
-					     master_service_settings_get_others(master_service)[0]);
+	dovecot_open_users(service, &e->user, &e->raw);
 }
 
 static void open_sieve(struct engine *e)
 {
-	static const struct sieve_callbacks callbacks = { .get_homedir = get_home,
-							  .get_setting = get_setting };
 	const struct sieve_environment env = { .hostname = e->hostname,
 					       .username = "nobody",
 					       .temp_dir = "/nonexistent",
@@ -152,10 +109,9 @@ static void open_sieve(struct engine *e)
 					       .delivery_phase = SIEVE_DELIVERY_PHASE_DURING,
 					       .event_parent = e->event };
 
-	e->sieve = sieve_init(&env, &callbacks, e, FALSE);
+	e->sieve = dovecot_open_sieve(&env, &e->settings);
 	if (e->sieve == NULL)
 		i_fatal("Pigeonhole does not start");
-	included_register(e->sieve);
 	sieve_set_extensions(e->sieve, wanted_extensions(e));
 }
 
@@ -165,9 +121,8 @@ struct engine *engine_open(const struct engine_options *o)
 
 	e->hostname = o->hostname;
 	e->sends = o->sends;
-	e->spam = o->spam;
-	e->spam_max = o->spam_max;
 	open_service();
+	e->settings = settings_of(o);
 	if (!addresses_allow_utf8())
 		i_warning("scripts know no addresses with UTF-8");
 	open_users(e);
@@ -485,8 +440,7 @@ static void set_account(struct engine *e, const char *address)
 	    smtp_address_parse_path(pool_datastack_create(), address,
 				    SMTP_ADDRESS_PARSE_FLAG_BRACKETS_OPTIONAL, &a, &why) < 0)
 		i_warning("an account's address is none: %s", why);
-	e->sieve->user_email = a;
-	e->sieve->user_email_implicit = NULL;
+	dovecot_set_address(e->sieve, a);
 }
 
 void engine_do(struct engine *e, struct run *r, int message)

@@ -1,5 +1,5 @@
-/* engine.h: Pigeonhole, the Sieve of Dovecot. What changes between its versions is used in
- * engine.c, mails.c and mailboxes.c alone. */
+/* engine.h: Pigeonhole, the Sieve of Dovecot. dovecot.h hides the differences between its
+ * versions. */
 #ifndef SERVER_SIEVE_WORKER_ENGINE_H
 #define SERVER_SIEVE_WORKER_ENGINE_H
 

@@ -6,9 +6,11 @@
 #include <dlfcn.h>
 #include <sieve-common.h>
 #include <sieve-execute.h>
-#include <sieve-ext-environment.h>
+#include <sieve-extensions.h>
 #include <sieve-runtime.h>
 #include <sieve.h>
+/* This header needs sieve-extensions.h, but does not include it. */
+#include <sieve-ext-environment.h>
 
 const char *ext_environment_item_get_value(const struct sieve_extension *env_ext,
 					   const struct sieve_runtime_env *renv, const char *name)

@@ -1,5 +1,6 @@
 #include "server/sieve/worker/mailboxes.h"
 
+#include "server/sieve/worker/dovecot.h"
 #include "server/sieve/worker/run.h"
 #include "storage/base/flag_bits.h"
 #include "storage/base/mem.h"
@@ -36,11 +37,8 @@ static bool exists(struct mailbox *box)
 	const char *use;
 	bool there = o->exists(o->data, box->vname, &use);
 
-	if (use[0] != '\0') {
-		struct mailbox_settings *s = p_new(box->pool, struct mailbox_settings, 1);
-		s->special_use = p_strdup(box->pool, use);
-		box->set = s;
-	}
+	if (use[0] != '\0')
+		dovecot_set_special_use(box, use);
 	return there;
 }
 
@@ -258,10 +256,9 @@ void mailboxes_show(struct mail_user *user, struct mailboxes_owner *o)
 		mail_storage_set_callbacks(mail_namespace_get_default_storage(ns), &none, o);
 		ns->list->lock_refcount = 1; /* it never needs the file that locks it */
 		/* "tmp" and "~joe" are names like others: there are no paths. */
-		ns->list->set.no_fs_validation = TRUE;
+		dovecot_prepare_namespace(ns);
 		ns->list->v.iter_init = uses_init;
 		ns->list->v.iter_next = uses_next;
 		ns->list->v.iter_deinit = uses_deinit;
-		ns->special_use_mailboxes = TRUE;
 	}
 }
