@@ -13,6 +13,7 @@
 #include "replication/transport/heartbeat.h"
 #include "replication/transport/peer_protocol.h"
 #include "storage/base/clock.h"
+#include "storage/base/cpus.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/loop.h"
 #include "storage/base/mem.h"
@@ -30,13 +31,6 @@ enum {
 	LEAVE_LOOK_MICROSECONDS = 1000,
 	LEAVE_AGAIN_MICROSECONDS = 20 * 1000,
 };
-
-static unsigned cores(void)
-{
-	long n = sysconf(_SC_NPROCESSORS_ONLN);
-
-	return n < 1 ? 1 : (unsigned)n;
-}
 
 static uint64_t boot_number(const struct db_identity *id)
 {
@@ -104,7 +98,7 @@ int node_open(const struct node_options *o, struct node **ret, struct buf *why)
 
 	n->options = *o;
 	if (n->options.readers == 0)
-		n->options.readers = cores();
+		n->options.readers = cpus_allowed();
 	if (n->options.pages_bytes == 0)
 		n->options.pages_bytes = (size_t)512 << 20;
 

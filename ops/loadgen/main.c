@@ -2,6 +2,8 @@
 #include "ops/loadgen/load.h"
 #include "ops/loadgen/text.h"
 
+#include "storage/base/cpus.h"
+
 #include <getopt.h>
 #include <signal.h>
 #include <stdio.h>
@@ -221,7 +223,7 @@ int main(int argc, char **argv)
 	const char *password = getenv("IMAP_PASSWORD");
 	struct load_options o = { .user = "demo",
 				  .password = password == NULL ? "demo" : password,
-				  .threads = (unsigned)sysconf(_SC_NPROCESSORS_ONLN),
+				  .threads = cpus_allowed(),
 				  .messages = 1000,
 				  .mailboxes = 100,
 				  .changes = 10,

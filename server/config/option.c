@@ -141,10 +141,10 @@ const struct option options[] = {
 		 "Defaults to the machine's host name." },
 	{ "loops", OPTION_NUMBER, AT(loops), .max = 1024, .preset = "0",
 	  .doc = "Number of event loops: threads that serve connections and own partitions. 0 "
-		 "means one per core." },
+		 "means one per core that the CPU affinity and the cgroup's quota allow." },
 	{ "readers", OPTION_NUMBER, AT(readers), .max = 1024, .preset = "0",
 	  .doc = "Number of threads for reads that need the disk or take long; SEARCH gets four "
-		 "times as many. 0 means one per core." },
+		 "times as many. 0 means one per allowed core." },
 	{ "partitions", OPTION_NUMBER, AT(partitions), .min = 1, .max = UINT16_MAX - 1,
 	  .preset = "256",
 	  .doc = "Number of partitions that the accounts are distributed over. Only used when the "

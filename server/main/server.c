@@ -43,6 +43,7 @@
 #include "server/status/systemd.h"
 #include "server/users/users.h"
 #include "storage/base/clock.h"
+#include "storage/base/cpus.h"
 #include "storage/base/err.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/loop.h"
@@ -482,13 +483,11 @@ static int open_ports(struct server *s)
 
 static unsigned count_loops(const struct server *s)
 {
-	long cores = sysconf(_SC_NPROCESSORS_ONLN);
-
 	if (s->options.loops > 0)
 		return s->options.loops;
 	if (s->config.loops > 0)
 		return (unsigned)s->config.loops;
-	return cores < 1 ? 1 : (unsigned)cores;
+	return cpus_allowed();
 }
 
 static int open_all(struct server *s)

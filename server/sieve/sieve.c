@@ -17,6 +17,7 @@
 #include "server/sieve/process.h"
 #include "server/sieve/shares.h"
 #include "storage/base/clock.h"
+#include "storage/base/cpus.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/base/logfmt.h"
@@ -593,11 +594,11 @@ static void register_metrics(struct sieve *s, struct metrics *m)
 
 static unsigned count_workers(void)
 {
-	long cores = sysconf(_SC_NPROCESSORS_ONLN);
+	unsigned cores = cpus_allowed();
 
 	if (cores > SIEVE_QUICK_WORKERS_MAX)
 		return SIEVE_QUICK_WORKERS_MAX;
-	return cores < 2 ? 2 : (unsigned)cores;
+	return cores < 2 ? 2 : cores;
 }
 
 static void free_all(struct sieve *s)

@@ -9,6 +9,7 @@ import sys
 
 from tidemark.cluster.net import Net
 from tidemark.cluster.processes import Processes
+from tidemark.cores import allowed_cores
 from tidemark.machine import read
 from tidemark.messages import Trouble, say
 from tidemark.process import Process
@@ -49,7 +50,7 @@ class Nodes(Processes):
     def loops(self) -> int:
         """The nodes share the cores of this machine; one that had all to itself would start a loop
         for each."""
-        return max(len(os.sched_getaffinity(0)) // max(len(self.all_ids()), 1), 1)
+        return max(allowed_cores() // max(len(self.all_ids()), 1), 1)
 
     def start(self, node: int, binary: str) -> None:
         process = self.process(node)
