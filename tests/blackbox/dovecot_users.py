@@ -1,23 +1,19 @@
 """dovecot_users.py: a real Dovecot that only knows accounts, by a passwd-file and a database
 of SQLite."""
+import contextlib
 import os
+import select
 import shutil
 import signal
 import sqlite3
 import subprocess
 import tempfile
 
+from tidemark.migrate import dovecot_version
 from waiting import wait_until
 
-CONFIG = """
-protocols =
-base_dir = {dir}/run
-state_dir = {dir}/run
-instance_name = tidemark-users
-log_path = {dir}/log
-ssl = no
+DATABASES_2_3 = """
 disable_plaintext_auth = no
-auth_failure_delay = {delay} secs
 passdb {{
   driver = passwd-file
   args = username_format=%Lu {dir}/users
@@ -38,6 +34,37 @@ userdb {{
   driver = sql
   args = {dir}/sql.conf
 }}
+"""
+DATABASES_2_4 = dovecot_version.HEAD_2_4 + """
+auth_allow_cleartext = yes
+sql_driver = sqlite
+sqlite_path = {dir}/users.db
+passdb passwd-file {{
+  passwd_file_path = {dir}/users
+}}
+passdb only {{
+  driver = passwd-file
+  passwd_file_path = {dir}/only-%{protocol}
+}}
+passdb sql {{
+  query = SELECT name AS user, password FROM users WHERE name = '%{user}' OR alias = '%{user}'
+}}
+userdb passwd-file {{
+  passwd_file_path = {dir}/users
+}}
+userdb sql {{
+  query = SELECT name AS user, 65534 AS uid, 65534 AS gid, '/tmp' AS home FROM users \
+    WHERE name = '%{user}' OR alias = '%{user}'
+}}
+"""
+CONFIG = (DATABASES_2_4 if dovecot_version.is_2_4() else DATABASES_2_3) + """
+protocols =
+base_dir = {dir}/run
+state_dir = {dir}/run
+instance_name = tidemark-users
+log_path = {dir}/log
+ssl = no
+auth_failure_delay = {delay} secs
 service auth {{
   unix_listener {dir}/tidemark-client {{
     mode = 0666
@@ -111,8 +138,19 @@ class DovecotUsers:
         subprocess.run(["doveadm", "-c", self.path("dovecot.conf"), "reload"], check=True)
 
     def stop(self):
+        """The auth process of Dovecot 2.4 would outlive the master while it has clients."""
+        with open("/proc/%d/task/%d/children" % (self.pid, self.pid)) as f:
+            pids, children = f.read().split(), []
+        for pid in pids:
+            with contextlib.suppress(ProcessLookupError):
+                children.append(os.pidfd_open(int(pid)))
         os.kill(self.pid, signal.SIGTERM)
         wait_until(lambda: not os.path.exists("/proc/%d" % self.pid))
+        for child in children:
+            with contextlib.suppress(ProcessLookupError):
+                signal.pidfd_send_signal(child, signal.SIGKILL)
+            select.select([child], [], [])
+            os.close(child)
 
     def remove(self):
         shutil.rmtree(self.dir, ignore_errors=True)

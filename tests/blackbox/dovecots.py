@@ -8,18 +8,11 @@ import subprocess
 import tempfile
 
 from ports import free_ports
+from tidemark.migrate import dovecot_version
 from waiting import wait_until
 
-CONFIG = """
-protocols = imap pop3
-listen = 127.0.0.1
-base_dir = {dir}/run
-state_dir = {dir}/run
-instance_name = tidemark-test
-log_path = {dir}/log
-ssl = no
+LOGINS_2_3 = """
 disable_plaintext_auth = no
-auth_master_user_separator = *
 passdb {{
   driver = static
   args = password=master
@@ -33,10 +26,42 @@ userdb {{
   driver = static
   args = uid=mail gid=mail home={dir}/mail/%u allow_all_users=yes
 }}
+"""
+LOGINS_2_4 = dovecot_version.HEAD_2_4 + """
+auth_allow_cleartext = yes
+passdb masters {{
+  driver = static
+  static_password = master
+  master = yes
+}}
+passdb static {{
+  password = pass
+}}
+userdb static {{
+  allow_all_users = yes
+  fields {{
+    uid = mail
+    gid = mail
+    home = {dir}/mail/%{{user}}
+  }}
+}}
+sieve_script personal {{
+  path = ~/sieve
+  active_path = ~/.dovecot.sieve
+}}
+"""
+CONFIG = (LOGINS_2_4 if dovecot_version.is_2_4() else LOGINS_2_3) + """
+protocols = imap pop3
+listen = 127.0.0.1
+base_dir = {dir}/run
+state_dir = {dir}/run
+instance_name = tidemark-test
+log_path = {dir}/log
+ssl = no
+auth_master_user_separator = *
 first_valid_uid = 1
 first_valid_gid = 1
-mail_location = {location}
-mail_fsync = never
+{location}mail_fsync = never
 namespace inbox {{
   inbox = yes
   separator = {separator}
@@ -89,8 +114,9 @@ class Dovecot:
         self.host, (self.port, self.pop3) = "127.0.0.1", free_ports(2)
         self.config = os.path.join(self.dir, "dovecot.conf")
         with open(self.config, "w") as f:
-            f.write(CONFIG.format(dir=self.dir, location=location, separator=separator,
-                                  prefix=prefix, imap=self.port, pop3=self.pop3))
+            f.write(CONFIG.format(dir=self.dir, location=dovecot_version.location_lines(location),
+                                  separator=separator, prefix=prefix, imap=self.port,
+                                  pop3=self.pop3))
 
     def start(self):
         subprocess.run(["dovecot", "-c", self.config], check=True)

@@ -9,6 +9,7 @@ import pytest
 import dovecots
 from imapc import Lit
 from moves import Person, Program, at, bring, contents, fill, fill_many, unique_ids
+from tidemark.migrate import dovecot_version
 
 pytestmark = [pytest.mark.tidemark_only,
               pytest.mark.skipif(not dovecots.here(), reason="no Dovecot, or not root")]
@@ -176,7 +177,8 @@ def test_unique_ids_where_pop3_shows_less(dovecot, server):
     with open(dovecot.config) as f:
         text = f.read()
     with open(config, "w") as f:
-        f.write(text + "pop3_deleted_flag = Hidden\npop3_uidl_format = %g\n")
+        f.write(text + "pop3_deleted_flag = Hidden\npop3_uidl_format = %s\n" %
+                ("%{guid}" if dovecot_version.is_2_4() else "%g"))
     bring(dovecot, server, p.name, source="dovecot:" + config)
     found = unique_ids(server, p)
     assert found[3] == "old-name.3"

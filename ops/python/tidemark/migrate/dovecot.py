@@ -13,6 +13,7 @@ import tempfile
 from collections.abc import Iterator
 from typing import IO, Any
 
+from tidemark.migrate import dovecot_version
 from tidemark.migrate.imap_store import ImapMailbox, ImapStore
 from tidemark.migrate.mail import Folder, Message
 from tidemark.migrate.scripts import NOTHING, Scripts, home_of, of_home
@@ -24,8 +25,7 @@ CONFIG = """
 protocols = imap pop3
 base_dir = %s
 log_path = /dev/stderr
-mail_location = %s
-first_valid_uid = 1
+%sfirst_valid_uid = 1
 first_valid_gid = 1
 namespace inbox {
   inbox = yes
@@ -46,9 +46,10 @@ NOT_DECODED = ("the file is compressed or encrypted, and Dovecot did not decode 
 @functools.cache
 def uidl_format(*config: str) -> str:
     """Returns the format of the accounts for which the userdb sets none."""
-    out = subprocess.run(["doveconf", *config, "-f", "service=pop3", "-h", "pop3_uidl_format"],
+    out = subprocess.run(["doveconf", *config, "-f", dovecot_version.pop3_filter(), "-h",
+                          "pop3_uidl_format"],
                          check=False, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL).stdout
-    return out.decode().strip() or "%08Xu%08Xv"
+    return out.decode().strip() or dovecot_version.default_uidl_format()
 
 
 class Programs:
@@ -77,8 +78,8 @@ class Programs:
     def uidls(self, uidvalidity: int) -> tuple[dict[int, str], set[str]]:
         """What POP3 clients see, by UID; and those that are kept with a message, whose UID they do
         not tell. POP3 may show fewer messages than IMAP, so each is asked to name its own."""
-        out = self.output([*self.command("pop3"), "-o", "pop3_uidl_format=%s:%%u:%%v"
-                           % self.uidl_format()],
+        out = self.output([*self.command("pop3"), "-o", "pop3_uidl_format=" +
+                           self.uidl_format() + dovecot_version.uid_variables()],
                           "UIDL\r\nQUIT\r\n")
         if out and "\r\n.\r\n" not in out:  # else POP3 is not installed
             raise Refused("Dovecot's POP3", "[UNAVAILABLE] the UIDL command failed: " + out.strip())
@@ -92,7 +93,8 @@ class Programs:
         return found, kept
 
     def kept_uidls(self) -> dict[int, str]:
-        rows = json.loads(self.output([*self.doveadm, "-f", "json", "fetch", *self.whose,
+        rows = json.loads(self.output([*self.doveadm, "-f", "json", "fetch",
+                                       *(self.whose or dovecot_version.user_from_environment()),
                                        "uid pop3.uidl", "mailbox", "INBOX"]) or "[]")
         return {int(row["uid"]): str(row["pop3.uidl"]) for row in rows}
 
@@ -115,7 +117,8 @@ class Running(Programs):
         return "" if done.returncode else done.stdout.decode("utf-8", "surrogateescape")
 
     def uidl_format(self) -> str:
-        own = self.ask("user", "-x", "service=pop3", "-f", "pop3_uidl_format", "--", self.user)
+        own = self.ask("user", "-x", dovecot_version.pop3_filter(), "-f", "pop3_uidl_format",
+                       "--", self.user)
         return own.strip() or super().uidl_format()
 
     def scripts(self) -> Scripts:
@@ -164,7 +167,8 @@ class Files(Programs):
         os.chmod(self.folder.name, 0o755)
         config = os.path.join(self.folder.name, "dovecot.conf")
         with open(config, "w", encoding="utf-8") as f:
-            f.write(CONFIG % (self.folder.name, place))
+            f.write(dovecot_version.config_head() +
+                    CONFIG % (self.folder.name, dovecot_version.location_lines(place)))
         os.chmod(config, 0o644)  # whatever the umask is
         super().__init__(user, config, [])
         self.options = {"env": {**os.environ, "USER": user, "HOME": root}}

@@ -14,7 +14,7 @@ import subprocess
 from collections.abc import Callable
 from dataclasses import replace
 
-from tidemark.migrate import dovecot_log, names
+from tidemark.migrate import dovecot_log, dovecot_version, names
 from tidemark.migrate.dovecot import Files, place_of
 from tidemark.migrate.files import files_of, owner_of
 from tidemark.migrate.imap_store import ImapMailbox
@@ -239,7 +239,9 @@ class Exporting:
             files.close()
 
     def doveadm(self, files: Files, verb: str, *arguments: str) -> None:
-        done = subprocess.run([*files.doveadm, "mailbox", verb, *arguments], text=True, check=False,
+        done = subprocess.run([*files.doveadm, "mailbox", verb,
+                               *dovecot_version.user_from_environment(), *arguments],
+                              text=True, check=False,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, **files.options)
         if done.returncode != 0:
             self.result.problems.append("doveadm mailbox %s: %s" % (verb, done.stdout.strip()))
