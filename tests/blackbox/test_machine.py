@@ -11,7 +11,7 @@ import pytest
 
 from server import ROOT, binary
 from tidemark import machine as machines
-from tidemark.node import restart, services as service_module
+from tidemark.node import paths, restart, services as service_module
 from tidemark.configuration import Configuration
 from tidemark.machine import Machine
 from tidemark.messages import Trouble
@@ -129,3 +129,18 @@ print(programs.shell('say "$1"; echo said', "ops/x"))"""
                        env={**os.environ, "PYTHONPATH": os.path.join(ROOT, "ops", "python"),
                             "ME": "tidemark node", "TIDEMARK_CALLED": "tidemark"})
     assert (r.stdout, r.stderr) == ("said\n", "tidemark node: tidemark x\n")
+
+
+@pytest.mark.parametrize("script", ["echo '# an example, as release 0.8.0 prints it'", "exit 1"])
+def test_a_program_that_prints_no_configuration_keeps_its_paths(tmp_path, script):
+    m = Machine(str(tmp_path))
+    services = SimpleNamespace(machine=m, has_systemd=True, systemctl=lambda *_: True)
+    drop_in = tmp_path / "etc/systemd/system/tidemarkd.service.d/paths.conf"
+    os.makedirs(os.path.dirname(m.program))
+
+    def start_with(text):
+        machines.write(m.program, "#!/bin/sh\n%s\n" % text, 0o755)
+        paths.allow_paths(services)
+    start_with("echo data=/srv")
+    start_with(script)
+    assert 'ReadWritePaths="/srv"' in drop_in.read_text()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 
+from tidemark.configuration import Configuration
 from tidemark.machine import make_folder
 from tidemark.node.services import Services
 
@@ -12,9 +13,8 @@ OWN = ("/var/lib/tidemark/", "/run/tidemarkd/")
 HIDDEN = ("/home/", "/root/", "/run/user/")  # by the unit, from the service
 
 
-def folders_of(services: Services) -> list[str]:
+def folders_of(config: Configuration) -> list[str]:
     """Where the server writes, if not in the directories that the unit gives it."""
-    config = services.machine.config
     found = []
     for folder in (config.value("data"), os.path.dirname(config.value("lmtp.socket"))):
         if folder and not (folder + "/").startswith(OWN):
@@ -25,11 +25,15 @@ def folders_of(services: Services) -> list[str]:
 def allow_paths(services: Services) -> None:
     if not services.has_systemd:
         return
-    data = services.machine.config.value("data")
-    if data and not os.path.exists(data):
+    config = services.machine.config
+    data = config.value("data")
+    if not data:  # the configuration is invalid, or release 0.8.0 has printed only an example
+        services.systemctl("daemon-reload")
+        return
+    if not os.path.exists(data):
         make_folder(data, 0o700, "tidemark")
     unit, service = "", ""
-    for folder in folders_of(services):
+    for folder in folders_of(config):
         path = '"%s"' % folder.replace("%", "%%")
         unit += "RequiresMountsFor=%s\n" % path
         service += "ProtectHome=tmpfs\nBindPaths=%s\n" % path if (folder + "/").startswith(HIDDEN) \
