@@ -64,7 +64,7 @@ def make_certificates(folder, client_names=("alice",)):
     """A CA, two server certificates (localhost, other.example), one per client name."""
     openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes",
             "-keyout", "ca.key", "-out", "ca.pem", "-days", "30", "-subj", "/CN=test-ca",
-            cwd=folder)
+            "-addext", "keyUsage=critical,keyCertSign,cRLSign", cwd=folder)
     for name in ("localhost", "other.example"):
         issue(folder, name, "subjectAltName=DNS:%s" % name)
     for name in client_names:

@@ -1,11 +1,13 @@
 """The certificates with which machines reach etcd are renewed before they end, without machines.
 tests/cluster/test_machines.py has it whole."""
 import os
+import ssl
 import subprocess
 
 import pytest
 
 from tidemark import certificates
+from tidemark.etcd import Etcd
 from tidemark.node import machine_certificates
 from tidemark.machine import Machine
 
@@ -33,6 +35,36 @@ def bytes_of(machine):
         with open(os.path.join(machine.tls, name), "rb") as f:
             found[name] = f.read()
     return found
+
+
+def test_new_certificates_pass_strict_verification(machine, own):
+    assert certificates.openssl(machine.tls, "verify", "-x509_strict", "-CAfile", "ca.pem",
+                                "server.pem", "client.pem")
+
+
+def test_a_ca_without_key_usage_is_accepted_by_a_strict_python(machine, monkeypatch):
+    """Releases before 0.11.0 created such CAs."""
+    def as_in_python_3_13(create=ssl.create_default_context, **options):
+        context = create(**options)
+        context.verify_flags |= ssl.VERIFY_X509_STRICT
+        return context
+    monkeypatch.setattr(ssl, "create_default_context", as_in_python_3_13)
+    assert certificates.sign(machine.tls, "ca", "old CA", "basicConstraints=critical,CA:TRUE",
+                             "-selfsign", "-keyfile", "ca.key", "-days", "1")
+    certificates.make_missing(machine.tls)
+    server = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    server.load_cert_chain(machine.tls + "/server.pem", machine.tls + "/server.key")
+
+    def handshake(host):
+        up, down = ssl.MemoryBIO(), ssl.MemoryBIO()
+        client = Etcd([], machine.tls).context.wrap_bio(down, up, server_hostname=host)
+        for side in (client, server.wrap_bio(up, down, server_side=True)):
+            with pytest.raises(ssl.SSLWantReadError):
+                side.do_handshake()
+        client.do_handshake()
+    handshake("localhost")
+    with pytest.raises(ssl.SSLCertVerificationError):
+        handshake("other.example")
 
 
 def test_young_certificates_stay(machine, own):

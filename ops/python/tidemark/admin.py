@@ -5,11 +5,11 @@ import http.client
 import json
 import os
 import socket
-import ssl
 import urllib.parse
 from typing import Any, Optional
 
 from tidemark.messages import Trouble
+from tidemark.tls import verifying_context
 
 Json = dict[str, Any]
 
@@ -86,7 +86,7 @@ class Admin:
         if self.at.startswith("https://"):
             return http.client.HTTPSConnection(self.at.removeprefix("https://").rstrip("/"),
                                                timeout=self.seconds,
-                                               context=ssl.create_default_context())
+                                               context=verifying_context())
         return http.client.HTTPConnection(self.at, timeout=self.seconds)
 
     def headers(self) -> dict[str, str]:

@@ -67,7 +67,8 @@ def is_there(folder: str, name: str) -> bool:
 def make_ca(folder: str, name: str = CA_NAME) -> None:
     """If it is missing."""
     os.makedirs(folder, exist_ok=True)
-    extensions = "basicConstraints=critical,CA:TRUE\nsubjectKeyIdentifier=hash"
+    extensions = ("basicConstraints=critical,CA:TRUE\nkeyUsage=critical,keyCertSign,cRLSign\n"
+                  "subjectKeyIdentifier=hash")
     if not is_there(folder, "ca") and not sign(folder, "ca", name, extensions, "-selfsign",
                                                "-keyfile", "ca.key", "-days", str(CA_DAYS)):
         raise Trouble("openssl could not create a CA in " + folder)

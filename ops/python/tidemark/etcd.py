@@ -6,12 +6,13 @@ import http.client
 import itertools
 import json
 import os
-import ssl
 import time
 import urllib.parse
 from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any, Callable, Optional, TypeVar
+
+from tidemark.tls import verifying_context
 
 Json = dict[str, Any]
 Result = TypeVar("Result")
@@ -71,7 +72,7 @@ class Etcd:
         """`seconds`: for each answer."""
         self.urls, self.seconds = urls, seconds
         try:
-            self.context = ssl.create_default_context(cafile=os.path.join(tls, "ca.pem"))
+            self.context = verifying_context(os.path.join(tls, "ca.pem"))
             self.context.load_cert_chain(os.path.join(tls, "client.pem"),
                                          os.path.join(tls, "client.key"))
         except OSError as e:
@@ -82,11 +83,14 @@ class Etcd:
 
     def ask(self, url: str, call: str, body: Json) -> Json:
         """One member; `call` without its "/v3/"."""
+        return self.request(url, "/v3/" + call, json.dumps(body))
+
+    def request(self, url: str, path: str, body: Optional[str] = None) -> Json:
         place = urllib.parse.urlsplit(url)
         server = http.client.HTTPSConnection(place.hostname or "", place.port,
                                              timeout=self.seconds, context=self.context)
         try:
-            server.request("POST", "/v3/" + call, json.dumps(body))
+            server.request("GET" if body is None else "POST", path, body)
             answer = server.getresponse()
             said: Json = json.loads(answer.read())
         except (OSError, http.client.HTTPException, ValueError) as e:
@@ -94,7 +98,7 @@ class Etcd:
         finally:
             server.close()
         if answer.status != 200:
-            raise Silent(str(said.get("error", answer.status)))
+            raise Silent(str(said.get("message") or said.get("error", answer.status)))
         return said
 
     def call(self, call: str, **body: Any) -> Json:
@@ -134,6 +138,16 @@ class Etcd:
             return True
         except Silent:
             return False
+
+    def cluster_version(self) -> str:
+        """Returns the version that the members have agreed on, such as "3.5.0"."""
+        why = Silent("no etcd endpoint is configured")
+        for url in self.urls:
+            try:
+                return str(self.request(url, "/version").get("etcdcluster", ""))
+            except Silent as e:
+                why = e
+        raise why
 
     def add_learner(self, peer: str) -> None:
         self.call("cluster/member/add", peerURLs=[peer], isLearner=True)

@@ -19,6 +19,7 @@ from tidemark.imap import Imap, Lost, Refused, SocketStream, Unreachable
 from tidemark.messages import Trouble
 from tidemark.stopping import Stopped, stop
 from tidemark.terminal import clean
+from tidemark.tls import verifying_context
 
 CONNECT_SECONDS = 30.0
 SIEVE_PORT = 4190
@@ -52,7 +53,7 @@ def is_loopback(host: str) -> bool:
 
 @functools.cache  # to read all authorities takes 20 ms of a core
 def tls_for(host: str, insecure: bool) -> ssl.SSLContext:
-    tls = ssl.create_default_context()
+    tls = verifying_context()
     if insecure or is_loopback(host):
         tls.check_hostname, tls.verify_mode = False, ssl.CERT_NONE
     return tls

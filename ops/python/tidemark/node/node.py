@@ -135,7 +135,15 @@ class Node:
             raise Trouble("etcd is not responding, and this command requires it; nothing was "
                           "changed. Run `systemctl start tidemark-etcd` on the etcd members (a "
                           "majority must be running). If etcd has lost its data, run `ops/node "
-                          "recover`")
+                          "recover`" + self.etcd_error())
+
+    def etcd_error(self) -> str:
+        """Returns a sentence with the error of one more request, such as a rejected certificate."""
+        try:
+            self.etcd().members()
+            return ""
+        except Silent as e:
+            return ". The last error was: %s" % e
 
     def was_removed(self, node: int) -> bool:
         """Etcd says so. Some URLs may be of an etcd that is no more."""

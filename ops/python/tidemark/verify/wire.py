@@ -12,6 +12,7 @@ from typing import Any, Optional, Union
 from tidemark import imap
 from tidemark.imap import Lost, SocketStream, Value
 from tidemark.imap_response import NoImap, Response, Result
+from tidemark.tls import verifying_context
 
 CONNECT_SECONDS = 5.0
 
@@ -50,7 +51,7 @@ class Target:
         return "%s:%d" % self.endpoints[k % len(self.endpoints)]
 
     def context(self) -> ssl.SSLContext:
-        context = ssl.create_default_context()
+        context = verifying_context()
         if self.tls == "insecure":
             context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
         return context
