@@ -79,7 +79,11 @@ PARTS=$ROOT/ops/python
 
 # start MODULE ARGUMENT...: from here on everything is Python, which a fresh machine may lack.
 start() {
-	command -v python3 >/dev/null || { say "installing python3" && apt_install python3; }
+	if ! command -v python3 >/dev/null; then
+		command -v apt-get >/dev/null || die "python3 is missing; install it and run the command again"
+		say "installing python3"
+		apt_install python3
+	fi
 	COMMAND=$(command_of NAME) ME=$ME PYTHONPATH=$PARTS exec python3 -m "$@"
 }
 
@@ -147,29 +151,109 @@ packages() {
 	done
 }
 
+has_apt() { command -v apt-get >/dev/null && command -v dpkg-query >/dev/null; }
+
+# apt_candidate PACKAGE: prints the version that apt would install, or nothing.
+apt_candidate() {
+	LC_ALL=C apt-cache policy "$1" 2>/dev/null |
+		awk '$1 == "Candidate:" && $2 != "(none)" { print $2 }'
+}
+
 # install_packages KIND...: install what is missing; quick if nothing is.
 install_packages() {
 	local missing=() p
 	local have
+	has_apt || { check_without_apt "$@" && return; }
 	have=$(dpkg-query -W -f='${db:Status-Abbrev} ${Package}\n' 2>/dev/null |
 		awk '$1 == "ii" { print $2 }')
 	for p in $(packages "$@"); do
-		grep -qxF "$p" <<<"$have" || missing+=("$p")
+		grep -qxF "${p%'?'}" <<<"$have" && continue
+		[[ $p != *'?' ]] || [ -n "$(apt_candidate "${p%'?'}")" ] || continue
+		missing+=("${p%'?'}")
 	done
 	[ ${#missing[@]} -gt 0 ] || return 0
 	say "installing ${missing[*]}"
-	apt_install "${missing[@]}"
+	install_without_services "${missing[@]}"
 }
+
+# is_present PROBE: a third word of ops/packages.txt.
+is_present() {
+	case $1 in
+	*.pc) pkg-config --exists "${1%.pc}" ;;
+	*.h)
+		# shellcheck disable=SC2086 # the flags are words
+		${CC:-cc} ${CPPFLAGS-} ${CFLAGS-} -E -x c - <<<"#include <$1>"
+		;;
+	*) command -v "$1" ;;
+	esac >/dev/null 2>&1
+}
+
+# check_without_apt KIND...: on other systems nothing is installed. Lists what is missing, and fails.
+check_without_apt() {
+	local kind package probe missing=''
+	while read -r kind package probe; do
+		[[ " $* " == *" $kind "* ]] && [ -n "$probe" ] || continue
+		is_present "$probe" || missing+=$'\n'"  $probe (Debian package: $package)"
+	done <"$ROOT/ops/packages.txt"
+	[ -z "$missing" ] || die "this system has no apt, so install these programs, libraries (.pc) and \
+headers (.h) yourself, then run the command again:$missing"
+}
+
+as_root() { if [ "$(id -u)" -eq 0 ]; then "$@"; else sudo "$@"; fi; }
+
+# Prints the files that start a service at boot, or that make Dovecot listen for a protocol.
+service_switches() {
+	local file
+	for file in "${DPKG_ROOT-}"/etc/systemd/system/{multi-user,sockets}.target.wants/* \
+		"${DPKG_ROOT-}"/etc/rc[2-5].d/S* "${DPKG_ROOT-}"/usr/share/dovecot/protocols.d/*; do
+		if [ -L "$file" ] || [ -e "$file" ]; then echo "$file"; fi
+	done
+}
+
+switch_off() { # FILE of service_switches
+	local name=${1##*/}
+	if [[ $1 == */rc?.d/* ]]; then
+		as_root mv "$1" "${1%/*}/K${name#S}"
+		return
+	fi
+	as_root rm -f "$1"
+	# The machine's own policy-rc.d may have allowed the start.
+	if [[ $1 == *.wants/* ]] && [ -d "${DPKG_ROOT-}/run/systemd/system" ]; then
+		as_root systemctl stop "$name" || true
+	fi
+}
+
+# install_without_services APT-ARGUMENT...: Debian starts the service of each new package, now and at
+# every boot. Builds and tests need only the programs. Existing services stay as they are.
+install_without_services() (
+	policy=${DPKG_ROOT-}/usr/sbin/policy-rc.d
+	before=$(service_switches)
+	# shellcheck disable=SC2317 # the trap calls it
+	undo() {
+		if grep -qs TIDEMARK_NO_SERVICES "$policy"; then as_root rm -f "$policy"; fi
+		service_switches | while IFS= read -r file; do
+			grep -qxF "$file" <<<"$before" || switch_off "$file"
+		done
+	}
+	trap undo EXIT
+	# The policy applies only to this apt, so it does no harm if it is left behind.
+	if [ ! -e "$policy" ]; then
+		# shellcheck disable=SC2016 # the policy expands it
+		printf '#!/bin/sh\n[ -z "$TIDEMARK_NO_SERVICES" ] || exit 101\n' |
+			as_root tee "$policy" >/dev/null
+		as_root chmod 755 "$policy"
+	fi
+	NO_SERVICES=1 apt_install "$@"
+)
 
 # apt_get ARGUMENT...: waits while another apt works, on a fresh machine its daily one. apt itself
 # waits for one of its three locks only.
 apt_get() {
-	local root=() log end told=0
+	local log end told=0
 	uptime_read
 	end=$((UPTIME + 600))
-	[ "$(id -u)" -eq 0 ] || root=(sudo)
 	log=$(mktemp)
-	until "${root[@]}" env DEBIAN_FRONTEND=noninteractive LC_ALL=C \
+	until as_root env DEBIAN_FRONTEND=noninteractive LC_ALL=C TIDEMARK_NO_SERVICES="${NO_SERVICES-}" \
 		apt-get -o DPkg::Lock::Timeout=600 "$@" >"$log" 2>&1; do
 		uptime_read
 		if ! grep -q 'Could not get lock' "$log" || [ "$UPTIME" -ge $end ]; then
@@ -199,34 +283,78 @@ apt_install() {
 # unpack_package PACKAGE DIR: download a package and unpack it there, without installing it.
 unpack_package() {
 	local tmp
+	has_apt || die "this system has no apt, so the Debian package $1 cannot be downloaded"
 	umask 022 # everybody may use it
 	say "downloading $1"
 	mkdir -p "$2"
 	tmp=$(mktemp -d)
 	if ! (cd "$tmp" && { apt-get download "$1" || { apt_get update &&
-		apt-get download "$1"; }; } && dpkg-deb -x ./*.deb x) >"$tmp/log" 2>&1; then
+		apt-get download "$1"; }; } && dpkg-deb -x ./*.deb x &&
+		dpkg-deb -f ./*.deb Version >version) >"$tmp/log" 2>&1; then
 		tail -5 "$tmp/log" >&2
 		rm -rf "$tmp"
 		die "apt-get could not download $1"
 	fi
-	cp -r "$tmp/x/." "$2"
+	cp -r --remove-destination "$tmp/x/." "$2" # also over a program that runs
+	cp "$tmp/version" "$2/$1.version"
 	rm -rf "$tmp"
+}
+
+# refresh_package PACKAGE DIR: unpack it again, if apt now offers another version than DIR has.
+refresh_package() {
+	local offered
+	offered=$(apt_candidate "$1") || return 0
+	[ -z "$offered" ] || [ "$offered" = "$(cat "$2/$1.version" 2>/dev/null)" ] ||
+		(unpack_package "$1" "$2") || say "warning: continuing with the $1 that was downloaded earlier"
+}
+
+etcd_package() { if [ "$1" = etcd ]; then echo etcd-server; else echo etcd-client; fi; }
+
+# given_etcd NAME: prints the path of etcd or etcdctl if the machine has its own; else fails.
+given_etcd() {
+	if [ -n "${ETCD_BIN-}" ] && [ -x "$ETCD_BIN/$1" ]; then
+		echo "$ETCD_BIN/$1"
+	elif [ -x "/usr/bin/$1" ]; then
+		echo "/usr/bin/$1"
+	else
+		! has_apt && command -v "$1"
+	fi
 }
 
 # etcd_binary NAME: prints the path of etcd or etcdctl. Debian's package starts a unit of its own
 # on a normal machine, so it is never installed: what is missing is downloaded and unpacked.
 etcd_binary() {
-	local name=$1 package unpacked=$CACHE/etcd
-	if [ -n "${ETCD_BIN-}" ] && [ -x "$ETCD_BIN/$name" ]; then
-		echo "$ETCD_BIN/$name"
-	elif [ -x "/usr/bin/$name" ]; then
-		echo "/usr/bin/$name"
-	else
-		package=etcd-server
-		[ "$name" = etcd ] || package=etcd-client
-		[ -x "$unpacked/usr/bin/$name" ] || unpack_package "$package" "$unpacked" >&2
-		echo "$unpacked/usr/bin/$name"
+	local unpacked=$CACHE/etcd
+	given_etcd "$1" && return
+	if [ ! -x "$unpacked/usr/bin/$1" ]; then
+		has_apt || die "$1 is missing; install etcd 3.4 or 3.5, or set ETCD_BIN to its directory"
+		unpack_package "$(etcd_package "$1")" "$unpacked" >&2
 	fi
+	echo "$unpacked/usr/bin/$1"
+}
+
+# refresh_etcd: brings the programs that etcd_binary has downloaded up to date.
+refresh_etcd() {
+	local name
+	for name in etcd etcdctl; do
+		if ! given_etcd $name >/dev/null && [ -x "$CACHE/etcd/usr/bin/$name" ]; then
+			refresh_package "$(etcd_package $name)" "$CACHE/etcd" >&2
+		fi
+	done
+}
+
+# Prints the release of the operating system, such as debian12.
+# shellcheck source=/dev/null
+system_release() (. /etc/os-release 2>/dev/null && echo "${ID-}${VERSION_ID-}")
+
+# discard_stale_build PRESET: after an upgrade of the operating system, CMake would keep the paths and
+# versions of the old libraries, and new headers can be older than the objects.
+discard_stale_build() {
+	local stamp=$ROOT/build/$1/system-release now
+	now=$(system_release) || true
+	[ ! -e "$stamp" ] || [ "$(<"$stamp")" = "$now" ] || rm -rf "$ROOT/build/$1"
+	mkdir -p "$ROOT/build/$1"
+	echo "$now" >"$stamp"
 }
 
 # CMake itself fails below such a directory, with words that don't say why.
@@ -242,7 +370,7 @@ build() {
 	check_root
 	umask 022
 	log=$ROOT/build/$preset.log
-	mkdir -p "$ROOT/build"
+	discard_stale_build "$preset"
 	say "compiling the $preset build, which takes a few minutes the first time (log: $log)"
 	if ! (cd "$ROOT" && cmake --preset "$preset" && cmake --build "build/$preset" \
 		${1:+--target "$@"}) >"$log" 2>&1; then
