@@ -41,7 +41,8 @@ class Site:
     def sh(self, number, command, fails=False, limit=SH_LIMIT):
         """What a login on the machine says to a line of shell; both streams."""
         r = self.machines[number].try_run(["bash", "-c", command], cwd=ROOT, limit=limit,
-                                          env={"TIDEMARKD": program(), "PATH": PATH})
+                                          env={"TIDEMARKD": program(), "PATH": PATH,
+                                               "ETCD_BIN": ROOT + "/build/etcd/usr/bin"})
         assert (r.returncode != 0) == fails, "%s on machine %d: %s\n%s" % (
             command, number, r.stdout[-3000:], self.journal(number))
         return r.stdout

@@ -50,6 +50,17 @@ def write(path: str, text: str, mode: int = 0o644, group: Optional[str] = None) 
     os.replace(new, path)
 
 
+def install_program(source: str, target: str) -> None:
+    """At once, also over one that runs."""
+    os.makedirs(os.path.dirname(target), exist_ok=True)
+    try:
+        shutil.copyfile(source, target + ".new")
+        os.chmod(target + ".new", 0o755)
+        os.replace(target + ".new", target)
+    except OSError as e:
+        raise Trouble("cannot install %s: %s" % (target, e.strerror)) from e
+
+
 def data_says(data: str, what: str) -> str:
     """Of the node whose data are there: "node", "cluster", "format", "partitions"."""
     lines = [line.partition(" ") for line in read(os.path.join(data, "node")).split("\n")]
@@ -124,6 +135,9 @@ class Machine:
     def is_half_forgotten(self) -> bool:
         """It was leaving its cluster when that was interrupted."""
         return self.has("created") and not self.has("cluster")
+
+    def has_etcd_data(self) -> bool:
+        return os.path.isdir(os.path.join(self.etcd_data, "data/member/wal"))
 
     def uuid(self) -> str:
         return read(self.file("cluster"))

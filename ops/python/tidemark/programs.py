@@ -51,3 +51,9 @@ def tidemarkd() -> str:
 def etcd(name: str) -> str:
     """etcd or etcdctl. It is downloaded if it is missing."""
     return shell('etcd_binary "$1"', name)
+
+
+def current_etcd() -> str:
+    """Returns the path of etcd, which is downloaded again if apt now offers another version.
+    Returns an empty string if it cannot be downloaded."""
+    return shell("refresh_etcd; (etcd_binary etcdctl >/dev/null && etcd_binary etcd) || true")

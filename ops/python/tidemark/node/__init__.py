@@ -9,6 +9,7 @@ reads what was said. They share
     lock_steps.py   how keys and certificates change when a machine was stolen
     services.py     the systemd units; installing.py and paths.py set them up
     etcd_member.py  the local etcd member; etcd_joining.py and etcd_keeping.py maintain membership
+    etcd_program.py the local copy of etcd; etcd_upgrade.py replaces it under a running member
 
 and with ops/cluster, in the folder above
 

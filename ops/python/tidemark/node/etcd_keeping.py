@@ -139,8 +139,7 @@ class Keeper:
         if said["coordinator"].get("history") != history:
             return 0  # it is another one than the node's, as while it is recovered
         self.write_down(members)
-        view = View(said, members, os.path.isdir(self.machine.etcd_data + "/data/member/wal"),
-                    known_as=known_as(self.machine))
+        view = View(said, members, self.machine.has_etcd_data(), known_as=known_as(self.machine))
         return self.act(etcd, view)
 
     def act(self, etcd: Etcd, view: View) -> int:

@@ -6,9 +6,10 @@ import os
 import re
 import shutil
 
-from tidemark.etcd import Etcd, Member, Silent, at
+from tidemark.etcd import Etcd, Member, Silent, at, voters
 from tidemark.etcd_arguments import arguments
 from tidemark.node.etcd_joining import join, promote
+from tidemark.node.etcd_program import EtcdProgram, Version, parse_version, why_incompatible
 from tidemark.machine import ETCD_CLIENT_PORT, ETCD_PEER_PORT, Machine, read, write
 from tidemark.node.machine_certificates import MachineCertificates
 from tidemark.messages import Trouble, complain, say
@@ -38,15 +39,19 @@ class EtcdMember:
         self.name = "tidemark-" + re.sub("[^A-Za-z0-9.-]", "-", address)
         self.data = os.path.join(self.machine.etcd_data, "data")
         self.arguments = os.path.join(self.machine.tls, "arguments")
+        self.program = EtcdProgram(self.machine)
 
     def etcd(self) -> Etcd:
         return etcd_of(self.machine)
+
+    def cluster_version(self) -> Version:
+        return parse_version(self.etcd().cluster_version())
 
     # ---- its process ----
 
     def has_begun(self) -> bool:
         """From then on etcd goes by what is on its disk."""
-        return os.path.isdir(os.path.join(self.data, "member/wal"))
+        return self.machine.has_etcd_data()
 
     def answers(self) -> bool:
         return Etcd([self.client], self.machine.tls, ASK_SECONDS).is_there()
@@ -105,9 +110,26 @@ class EtcdMember:
         remove_member(self.machine, self.address)
         shutil.rmtree(self.data, ignore_errors=True)
 
+    def check_version(self, wanted: int = MEMBERS) -> None:
+        """Fails if etcd needs this machine as a new member, but would refuse its version."""
+        if self.has_begun():
+            return
+        try:
+            others = [m for m in voters(self.etcd().members()) if m.peer != self.peer]
+            cluster = self.cluster_version()
+        except Silent:
+            return  # joining waits for etcd, and reports it
+        if len(others) >= wanted or not why_incompatible(self.program.version(), cluster):
+            return
+        self.program.install_current()
+        if why := why_incompatible(self.program.version(), cluster):
+            raise Trouble("this machine cannot become an etcd member: %s, then run this command "
+                          "again" % why)
+
     def grow(self, wanted: int = MEMBERS) -> None:
         self.follow_address()
         self.clear()
+        self.check_version(wanted)
         initial = join(self.etcd(), self.name, self.peer, wanted)
         if initial:
             say("adding this machine as an etcd member")

@@ -8,24 +8,14 @@ import subprocess
 import glob
 
 from tidemark import programs
-from tidemark.machine import Machine, make_folder
+from tidemark.machine import Machine, install_program, make_folder
 from tidemark.messages import Trouble
+from tidemark.node.etcd_program import EtcdProgram
 from tidemark.node.services import Services
 
 UNITS = ("tidemarkd.service", "tidemark-etcd.service", "tidemark-members.service",
          "tidemark-members.timer")
 SCRIPTS = "/usr/lib/tidemark/ops"  # in the units
-
-
-def install_program(source: str, target: str) -> None:
-    """At once, also over one that runs."""
-    os.makedirs(os.path.dirname(target), exist_ok=True)
-    try:
-        shutil.copyfile(source, target + ".new")
-        os.chmod(target + ".new", 0o755)
-        os.replace(target + ".new", target)
-    except OSError as e:
-        raise Trouble("cannot install %s: %s" % (target, e.strerror)) from e
 
 
 def install_tidemarkd(machine: Machine) -> None:
@@ -35,10 +25,10 @@ def install_tidemarkd(machine: Machine) -> None:
 
 
 def install_etcd(machine: Machine) -> None:
-    for name in ("etcd", "etcdctl"):
-        target = os.path.join(machine.library, name)
-        if not os.access(target, os.X_OK):
-            install_program(programs.etcd(name), target)
+    """The program of a member that has data is replaced only by etcd_upgrade.py."""
+    program = EtcdProgram(machine)
+    if not machine.has_etcd_data() or not os.access(program.path, os.X_OK):
+        program.install_current()
 
 
 def make_user(name: str, home: str) -> None:

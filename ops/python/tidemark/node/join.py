@@ -58,8 +58,10 @@ def become_node(node: Node, said: Said) -> None:
     machine = node.machine
     MachineCertificates(machine, said.advertise).make()
     write_cluster_configuration(machine, said, read(machine.file("etcd-urls")).split(","))
+    member = EtcdMember(node.services, said.advertise)
+    member.check_version()  # before the cluster counts on this machine
     machine.run_once("--join", machine.uuid())
-    EtcdMember(node.services, said.advertise).grow()
+    member.grow()
     refresh_configuration(machine)
     write(machine.file("created"), "")
 

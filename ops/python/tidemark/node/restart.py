@@ -5,6 +5,7 @@ import re
 import subprocess
 
 from tidemark.node.etcd_member import EtcdMember, refresh_configuration
+from tidemark.node.etcd_upgrade import upgrade_etcd
 from tidemark.node.installing import install_tidemarkd, install_units
 from tidemark.machine import Machine
 from tidemark.node.machine_certificates import MachineCertificates
@@ -31,9 +32,9 @@ def run(node: Node, _: Said, brings_program: bool = False) -> int:
     else:
         start_stopped(node, brings_program)
     node.wait_until("whole", WHOLE_SECONDS)
-    if member.before():
-        with one_at_a_time(node.machine):  # the timer has seen it as well
-            member.follow_address()
+    with one_at_a_time(node.machine):  # the timer also changes the member
+        member.follow_address()
+        upgrade_etcd(member)
     return 0
 
 
