@@ -21,9 +21,19 @@ def commit_of(name: str) -> str:
     return r.stdout.strip()
 
 
+def needs_older_rocksdb(commit: str) -> bool:
+    """Releases before 0.11.0 work only with RocksDB 8 or older, as in Debian 12."""
+    def succeeds(*command: str) -> bool:
+        return subprocess.run(command, cwd=ROOT).returncode == 0
+    return succeeds("pkg-config", "--atleast-version=9", "rocksdb") and \
+        not succeeds("git", "grep", "-q", "ROCKSDB_MAJOR", commit, "--", "CMakeLists.txt")
+
+
 def program(name: str, preset: str) -> str:
     """The tidemarkd of a commit, in build/releases; it is built once."""
     commit = commit_of(name)
+    if needs_older_rocksdb(commit):
+        raise LookupError("%s does not build with the RocksDB of this system" % name)
     folder = os.path.join(ROOT, "build", "releases", preset, commit)
     os.makedirs(folder, exist_ok=True)
     with open(folder + ".lock", "w") as lock:

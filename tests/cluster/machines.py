@@ -61,7 +61,7 @@ def cgroups():
 
 
 class Machine:
-    def __init__(self, network, number, init, seen):
+    def __init__(self, network, number, init, seen, disk):
         self.address = "10.0.0.%d" % number
         self.dir = tempfile.mkdtemp(prefix="tidemark-machine-")
         self.cgroup = None
@@ -70,7 +70,7 @@ class Machine:
             os.mkdir(self.cgroup)
         self.unshare, self.pid = unshared(
             ["--mount", "--pid", "--net", "--uts", "--ipc"] + ["--cgroup"] * (init == "systemd"),
-            [os.path.join(HERE, "boot_machine"), self.dir, init, *seen], self.cgroup)
+            [os.path.join(HERE, "boot_machine"), self.dir, disk, init, *seen], self.cgroup)
         self.plug_in(network, number)
         self.wait_booted(init)
 
@@ -148,9 +148,10 @@ def remove_cgroup(path):
 
 class Machines:
     """10.0.0.1, 10.0.0.2, ...; whoever uses them is at 10.0.0.254 (network_of(self.network)).
-    The folders `seen` are on each as they are here, wherever that is."""
+    The folders `seen` are on each as they are here, wherever that is. `disks` has the root
+    directory of each machine's system, if that is not this one."""
 
-    def __init__(self, count, init="systemd", seen=()):
+    def __init__(self, count, init="systemd", seen=(), disks=None):
         if os.geteuid() != 0:
             raise NoMachines("only root can make machines")
         self.all = []
@@ -161,7 +162,8 @@ class Machines:
                             ["addr", "add", "10.0.0.254/24", "dev", "switch"]):
                 run("nsenter", "-t", str(self.network), "-n", "ip", *command)
             for i in range(count):
-                self.all.append(Machine(self.network, i + 1, init, seen))
+                disk = disks[i] if disks else "/"
+                self.all.append(Machine(self.network, i + 1, init, seen, disk))
         except BaseException:
             self.end()
             raise
