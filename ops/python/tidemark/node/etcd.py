@@ -1,7 +1,9 @@
-"""etcd.py: ops/node etcd: one more member of etcd, here, if one is missing."""
+"""etcd.py: ops/node etcd: one more member of etcd, here, if one is missing; and the current
+version of etcd."""
 from __future__ import annotations
 
 from tidemark.node.etcd_member import MEMBERS, EtcdMember, members_of, refresh_configuration
+from tidemark.node.etcd_upgrade import upgrade_etcd
 from tidemark.messages import Trouble, say
 from tidemark.node.node import Node, Said
 
@@ -15,7 +17,9 @@ def wanted(node: Node) -> int:
 
 
 def run(node: Node, _: Said) -> int:
-    EtcdMember(node.services, node.machine.address()).grow(wanted(node))
+    member = EtcdMember(node.services, node.machine.address())
+    member.grow(wanted(node))
     refresh_configuration(node.machine)
+    upgrade_etcd(member)
     say("etcd has %d members" % len(members_of(node.machine)))
     return 0

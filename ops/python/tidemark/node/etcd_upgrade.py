@@ -43,7 +43,7 @@ def upgrade_etcd(member: EtcdMember) -> None:
         return
     if why := why_not_now(member, offered or program.path):
         say("warning: etcd was not upgraded on this machine: %s. To try again, run `ops/node "
-            "restart`" % why)
+            "etcd`" % why)
         return
     if offered:
         if not os.path.exists(previous):
