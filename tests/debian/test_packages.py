@@ -1,4 +1,5 @@
 """The package works on each Debian release, and a machine can be upgraded from one to the next."""
+import concurrent.futures
 import json
 import os
 import re
@@ -17,6 +18,8 @@ SIEVE = """cd /etc/tidemark
     echo 'require ["fileinto", "mailbox"]; fileinto :create "Filtered";' >all.sieve
     echo 'sieve: {enabled: true, before: /etc/tidemark/all.sieve}' >>tidemarkd.yaml
     tidemark node restart"""
+ETCD = """cd /etc/tidemark/etcd; curl -sf --cacert ca.pem --cert client.pem --key client.key \\
+    https://10.0.0.1:7147/"""
 
 
 def install(systems, number, release):
@@ -78,37 +81,41 @@ def test_a_mail_server_on_each_release_and_data_in_both_directions(boot):
 
 def test_a_cluster_is_upgraded_machine_by_machine(boot):
     systems = boot("bookworm", "bookworm", "bookworm")
-    for number in (1, 2, 3):
-        install(systems, number, "bookworm")
+    trees.package("bookworm")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        list(pool.map(lambda number: install(systems, number, "bookworm"), (1, 2, 3)))
     printed = systems.sh(1, "tidemark node init --advertise 10.0.0.1 --domain example.org "
                          "--partitions 8")
-    tokens = json.loads(printed.splitlines()[-1])["tokens"]
+    for number, token in enumerate(json.loads(printed.splitlines()[-1])["tokens"], 2):
+        systems.sh(number, "tidemark node join --advertise 10.0.0.%d --domain example.org <<<'%s'" %
+                   (number, token))
+    wait_until(lambda: json.loads(systems.sh(
+        1, "tidemark node status --quiet").splitlines()[-1])["healthy"], step=1)
     systems.sh(1, SIEVE + "; tidemark account add joe <<<secret")
-    join = "tidemark node join --advertise 10.0.0.%d --domain example.org <<<'%s'"
-    systems.sh(2, join % (2, tokens[0]))
     deliver(systems, 1)
 
     switch_to_trixie(systems, 2)
     upgrade_as_in_the_manual(systems, 2)
-    assert [etcd_version(systems, n) for n in (1, 2)] == ["3.4", "3.5"]
+    assert [etcd_version(systems, n) for n in (1, 2, 3)] == ["3.4", "3.5", "3.4"]
     deliver(systems, 1)
     assert filtered(systems, 2) == 2
 
-    # This operator upgrades Debian alone at first, and reboots.
+    # This operator upgrades Debian alone at first.
     switch_to_trixie(systems, 1)
     systems.sh(1, "apt update; apt full-upgrade; systemctl restart tidemarkd")
     with pytest.raises(smtplib.SMTPDataError, match=r"\(45\d"):
         deliver(systems, 1)
     assert filtered(systems, 1) == 2
     upgrade_as_in_the_manual(systems, 1)
-    assert [etcd_version(systems, n) for n in (1, 2)] == ["3.5", "3.5"]
+    assert [etcd_version(systems, n) for n in (1, 2, 3)] == ["3.5", "3.5", "3.4"]
     deliver(systems, 1)
-    assert filtered(systems, 2) == 3
+    assert filtered(systems, 3) == 3
 
-    wait_until(lambda: '"etcdcluster":"3.5' in systems.sh(
-        1, "cd /etc/tidemark/etcd; curl -s --cacert ca.pem --cert client.pem --key client.key "
-        "https://10.0.0.1:7147/version"))
-    token = json.loads(systems.sh(1, "tidemark node token").splitlines()[-1])["tokens"][0]
-    refusal = systems.sh(3, join % (3, token), fails=True)
+    # The last member with etcd 3.4 is lost, and its machine cannot become a member again.
+    systems.sh(3, "systemctl stop tidemark-members.timer tidemark-members tidemark-etcd; "
+               "rm -r /var/lib/tidemark-etcd/data; PYTHONPATH=/usr/lib/tidemark/ops/python "
+               "python3 -c 'from tidemark.node.etcd_member import Machine, remove_member; "
+               "remove_member(Machine(), \"10.0.0.3\")'")
+    wait_until(lambda: '"etcdcluster":"3.5' in systems.sh(1, ETCD + "version"), step=1)
+    refusal = systems.sh(3, "tidemark node etcd", fails=True)
     assert re.search(r"etcd 3\.4\.\d+ on this machine is too old .* run 3\.5", refusal), refusal
-    assert len(json.loads(systems.sh(1, "curl -s 127.0.0.1:1080/cluster"))["nodes"]) == 2

@@ -9,7 +9,7 @@
 #include <sieve-extensions.h>
 #include <sieve-runtime.h>
 #include <sieve.h>
-/* This header needs sieve-extensions.h, but does not include it. */
+/* This header uses the declarations of extensions without including them. */
 #include <sieve-ext-environment.h>
 
 const char *ext_environment_item_get_value(const struct sieve_extension *env_ext,
