@@ -10,6 +10,7 @@ import pytest
 import dovecots
 from moves import Person, at, bring, contents, fill, unique_ids
 from server import Server
+from tidemark.migrate.dovecot_version import is_2_4
 
 pytestmark = [pytest.mark.tidemark_only,
               pytest.mark.skipif(not dovecots.here(), reason="no Dovecot, or not root")]
@@ -24,12 +25,14 @@ def dovecot():
     d = dovecots.Dovecot(location="maildir:~/Maildir")
     users = os.path.join(d.dir, "users")
     with open(users, "w") as f:
-        f.write("own-uidl::mail:mail::%s/mail/own-uidl::userdb_pop3_uidl_format=%%%%v-%%%%u\n"
-                % d.dir)
+        f.write("own-uidl::mail:mail::%s/mail/own-uidl::userdb_pop3_uidl_format=%s\n" %
+                (d.dir, "%%{uidvalidity}-%%{uid}" if is_2_4() else "%%v-%%u"))
+    userdb = ("userdb passwd-file {\n  passwd_file_path = %s\n}\n" if is_2_4() else
+              "userdb {\n  driver = passwd-file\n  args = %s\n}\n") % users
     with open(d.config) as f:
         text = f.read()
     with open(d.config, "w") as f:
-        f.write("userdb {\n  driver = passwd-file\n  args = %s\n}\n%s" % (users, text))
+        f.write(text.replace("\nuserdb ", "\n" + userdb + "userdb ", 1))
     yield d.start()
     d.stop()
 
@@ -58,7 +61,9 @@ def test_mail_that_dovecot_has_compressed(dovecot, server, kind, method):
     p = Person(server, "packed-%s-%s" % (kind, method))
     fill(at(dovecot, p), "INBOX", 2)
     place = "%s:%s/mail/%s-copy" % (kind, dovecot.dir, p.name)
-    dovecot.doveadm("-o", "mail_plugins=zlib", "-o", "plugin/zlib_save=" + method, "backup", "-u",
+    plugin, setting = (("mail_compress", "mail_compress_write_method") if is_2_4() else
+                       ("zlib", "plugin/zlib_save"))
+    dovecot.doveadm("-o", "mail_plugins=" + plugin, "-o", setting + "=" + method, "backup", "-u",
                     p.name, place)
     bring(dovecot, server, p.name, source=place)
     assert bodies(server, p) == bodies(dovecot, p)
@@ -66,7 +71,8 @@ def test_mail_that_dovecot_has_compressed(dovecot, server, kind, method):
 
 def test_files_without_sizes_in_their_names(dovecot, server):
     p = Person(server, "unsized")
-    packed = [gzip.compress(MAIL), bz2.compress(MAIL), lzma.compress(MAIL), MAIL,
+    xz = MAIL if is_2_4() else lzma.compress(MAIL)  # Dovecot 2.4 no longer reads it
+    packed = [gzip.compress(MAIL), bz2.compress(MAIL), xz, MAIL,
               b"CRYPTED\x03\x07\x02" + bytes(range(200))]
     root = place_with(dovecot, p.name, {"cur/100%d.x.host:2,S" % i: data
                                         for i, data in enumerate(packed)})
