@@ -153,7 +153,7 @@ room(server/config)
 room(storage/kv)
 # RocksDB's C header does not state its version.
 string(REGEX MATCH "^[0-9]+" ROCKSDB_MAJOR "${LIBS_rocksdb_VERSION}")
-set_source_files_properties(storage/kv/rocks_copy.c PROPERTIES
+set_source_files_properties(storage/kv/rocks_copy.c storage/kv/rocks_scan.c PROPERTIES
 	COMPILE_DEFINITIONS ROCKSDB_MAJOR=${ROCKSDB_MAJOR})
 room(storage/log USES storage/kv)
 room(storage/state USES storage/kv storage/log)

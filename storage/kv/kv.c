@@ -237,12 +237,6 @@ size_t kv_files(struct kv *kv, struct kv_file **ret)
 	return kv->ops->files == NULL ? 0 : kv->ops->files(kv, ret);
 }
 
-void kv_probe(struct kv *kv, struct kv_snapshot *s, struct kv_range range)
-{
-	if (kv->ops->probe != NULL)
-		kv->ops->probe(kv, s, range);
-}
-
 int kv_create_beside(struct kv *kv, struct kv **ret)
 {
 	return kv->ops->create_beside(kv, ret);

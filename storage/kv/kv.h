@@ -109,7 +109,6 @@ struct kv_ops {
 	bool (*is_damaged)(struct kv *kv);
 	size_t (*files)(struct kv *kv, struct kv_file **ret);
 	int (*create_beside)(struct kv *kv, struct kv **ret);
-	void (*probe)(struct kv *kv, struct kv_snapshot *s, struct kv_range range);
 	int (*renew)(struct kv *kv, uint32_t last);
 };
 
@@ -227,10 +226,6 @@ bool kv_is_damaged(struct kv *kv);
 /* Lists the files that the store needs (kv_file.h), ascending by number, and returns their count.
  * The caller frees *ret. */
 size_t kv_files(struct kv *kv, struct kv_file **ret);
-/* The iterators of RocksDB 7.8 can skip a table without an error if its first block is damaged.
- * This finds such tables in the range, so that kv_iterate() on `s` fails when it reaches one. It
- * reads a few blocks for each table. */
-void kv_probe(struct kv *kv, struct kv_snapshot *s, struct kv_range range);
 /* Creates an empty store in the directory DIR.rebuilt (state/ only). The caller fills it and passes
  * it to kv_replace(), or calls kv_close(), which deletes it. */
 int kv_create_beside(struct kv *kv, struct kv **ret);

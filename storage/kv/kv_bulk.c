@@ -517,11 +517,6 @@ static size_t state_files(struct kv *kv, struct kv_file **ret)
 	return kv_files(bulk_of(kv)->state, ret);
 }
 
-static void state_probe(struct kv *kv, struct kv_snapshot *s, struct kv_range range)
-{
-	kv_probe(bulk_of(kv)->state, state_snapshot(s), range);
-}
-
 static int state_create_beside(struct kv *kv, struct kv **ret)
 {
 	int rc = kv_create_beside(bulk_of(kv)->state, ret);
@@ -612,7 +607,6 @@ static const struct kv_ops ops = {
 	.new_manifest = new_manifest,
 	.is_damaged = state_is_damaged,
 	.files = state_files,
-	.probe = state_probe,
 	.create_beside = state_create_beside,
 };
 

@@ -3,6 +3,7 @@
 #define STORAGE_KV_KV_FILE_PRIVATE_H
 
 #include "storage/base/buf.h"
+#include "storage/kv/kv.h"
 #include "storage/kv/kv_file.h"
 
 struct file_scan {
@@ -20,5 +21,7 @@ int file_scan_read(struct file_scan *s, uint64_t offset, uint64_t bytes, const u
 int rocks_verify_table(struct file_scan *s);
 int rocks_verify_blobs(struct file_scan *s);
 int rocks_verify_manifest(struct file_scan *s);
+/* Calls `fn` with the start and the end of each range tombstone of a table. */
+int rocks_table_tombstones(struct file_scan *s, kv_row_fn fn, void *data);
 
 #endif

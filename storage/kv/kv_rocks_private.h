@@ -57,13 +57,10 @@ int kv_rocks_get_tier(struct kv *kv, enum kv_tier t, enum kv_family f, struct sp
 		      struct buf *ret);
 int kv_rocks_get_many(struct kv *kv, enum kv_tier t, enum kv_family f, const struct span *keys,
 		      size_t count, kv_found_fn fn, void *data);
-void kv_rocks_probe(struct kv *kv, struct kv_snapshot *s, struct kv_range range);
 int kv_rocks_iterate(struct kv *kv, const struct kv_snapshot *s, enum kv_family f,
 		     struct kv_range range, kv_row_fn fn, void *data);
 int kv_rocks_last(struct kv *kv, enum kv_family f, struct kv_range range, kv_row_fn fn, void *data);
 bool kv_rocks_figure(struct kv *kv, const char *name, uint64_t *ret);
-/* What stands there, for `fn`. */
-int kv_rocks_row(const rocksdb_iterator_t *it, kv_row_fn fn, void *data);
 
 /* ---- kv_rocks_files.c: likewise ---- */
 

@@ -3,8 +3,7 @@
 #include "storage/base/err.h"
 #include "storage/base/mem.h"
 #include "storage/kv/kv_rocks_private.h"
-
-#include <glib.h>
+#include "storage/kv/rocks_scan.h"
 
 enum { MULTI_GET_KEYS = 64 };
 
@@ -12,7 +11,6 @@ struct kv_snapshot {
 	struct rocks *of;
 	const rocksdb_snapshot_t *snapshot;
 	rocksdb_readoptions_t *options;
-	GSList *unreadable[ROCKS_FAMILIES]; /* GBytes: the keys at which kv_probe() has failed */
 };
 
 static int read_err_take(struct kv_rocksdb *k, struct rocks *r, char *text)
@@ -29,7 +27,7 @@ static int read_err_take(struct kv_rocksdb *k, struct rocks *r, char *text)
 int kv_rocks_snapshot(struct kv *kv, struct kv_snapshot **ret)
 {
 	struct kv_rocksdb *k = kv_rocks_of(kv);
-	struct kv_snapshot *s = mem_zalloc(1, sizeof(*s));
+	struct kv_snapshot *s = mem_alloc(sizeof(*s));
 
 	s->of = kv_rocks_enter(k);
 	s->snapshot = rocksdb_create_snapshot(s->of->db);
@@ -43,8 +41,6 @@ void kv_rocks_release(struct kv *kv, struct kv_snapshot *s)
 {
 	(void)kv;
 	rocksdb_readoptions_destroy(s->options);
-	for (int f = 0; f < ROCKS_FAMILIES; f++)
-		g_slist_free_full(s->unreadable[f], (GDestroyNotify)g_bytes_unref);
 	rocksdb_release_snapshot(s->of->db, s->snapshot);
 	kv_rocks_leave(s->of);
 	free(s);
@@ -179,120 +175,57 @@ int kv_rocks_get_many(struct kv *kv, enum kv_tier t, enum kv_family f, const str
 	return rc;
 }
 
-struct walk {
-	struct rocks *of;
-	rocksdb_readoptions_t *options;
-	rocksdb_iterator_t *it;
-};
-
-static struct walk walk_begin(struct kv_rocksdb *k, const struct kv_snapshot *s, enum kv_family f,
-			      struct kv_range range)
+static int scan(struct kv_rocksdb *k, const struct kv_snapshot *s, struct rocks_scan how,
+		kv_row_fn fn, void *data)
 {
-	struct walk w = { .of = kv_rocks_enter(k), .options = rocksdb_readoptions_create() };
-
-	if (s != NULL) {
-		kv_rocks_leave(w.of);
-		w.of = s->of;
-		atomic_fetch_add(&w.of->users, 1);
-		rocksdb_readoptions_set_snapshot(w.options, s->snapshot);
-	}
-	rocksdb_readoptions_set_iterate_lower_bound(w.options, range.lo.at, range.lo.bytes);
-	rocksdb_readoptions_set_iterate_upper_bound(w.options, range.hi.at, range.hi.bytes);
-	/* What is walked is kept by the caller, or not wanted again soon. */
-	rocksdb_readoptions_set_fill_cache(w.options, f == KV_SMALL);
-	w.it = rocksdb_create_iterator_cf(w.of->db, w.options, w.of->handles[f]);
-	return w;
-}
-
-int kv_rocks_row(const rocksdb_iterator_t *it, kv_row_fn fn, void *data)
-{
-	size_t key_bytes;
-	size_t value_bytes;
-	const char *key = rocksdb_iter_key(it, &key_bytes);
-	const char *value = rocksdb_iter_value(it, &value_bytes);
-
-	return fn(data, span_of(key, key_bytes), span_of(value, value_bytes));
-}
-
-static int walk_end(struct kv_rocksdb *k, struct walk *w, int rc)
-{
+	struct rocks *r = s != NULL ? s->of : kv_rocks_enter(k);
 	char *err = NULL;
 
-	rocksdb_iter_get_error(w->it, &err);
-	int failed = read_err_take(k, w->of, err);
-	rocksdb_iter_destroy(w->it);
-	rocksdb_readoptions_destroy(w->options);
-	kv_rocks_leave(w->of);
+	if (s != NULL) {
+		atomic_fetch_add(&r->users, 1);
+		how.snapshot = s->snapshot;
+	}
+	how.db = r->db;
+	how.handle = r->handles[how.family];
+	how.tombstones = r->tombstones;
+	/* What is walked is kept by the caller, or not wanted again soon. */
+	how.fills_cache = how.family == KV_SMALL;
+	int rc = rocks_scan(&how, fn, data, &err);
+	int failed = read_err_take(k, r, err);
+
+	kv_rocks_leave(r);
 	return rc < 0 ? rc : failed;
-}
-
-static bool range_contains(struct kv_range range, struct span key)
-{
-	return span_compare(range.lo, key) <= 0 && span_compare(key, range.hi) < 0;
-}
-
-/* A seek to the first key of a table does report the error. */
-void kv_rocks_probe(struct kv *kv, struct kv_snapshot *s, struct kv_range range)
-{
-	const rocksdb_livefiles_t *live = rocksdb_livefiles(s->of->db);
-
-	for (int i = 0; i < rocksdb_livefiles_count(live); i++) {
-		size_t bytes = 0;
-		const char *key = rocksdb_livefiles_smallestkey(live, i, &bytes);
-
-		for (int f = 0; f < ROCKS_FAMILIES && range_contains(range, span_of(key, bytes));
-		     f++) {
-			struct walk w = walk_begin(kv_rocks_of(kv), s, (enum kv_family)f, range);
-
-			rocksdb_iter_seek(w.it, key, bytes);
-			if (walk_end(kv_rocks_of(kv), &w, OK) < 0)
-				s->unreadable[f] =
-					g_slist_prepend(s->unreadable[f], g_bytes_new(key, bytes));
-		}
-	}
-	rocksdb_livefiles_destroy(live);
-}
-
-/* Returns true if it has shortened the range. */
-static bool end_before_unreadable(const GSList *keys, struct kv_range *range)
-{
-	bool is_shortened = false;
-
-	for (; keys != NULL; keys = keys->next) {
-		struct span key =
-			span_of(g_bytes_get_data(keys->data, NULL), g_bytes_get_size(keys->data));
-
-		if (range_contains(*range, key)) {
-			range->hi = key;
-			is_shortened = true;
-		}
-	}
-	return is_shortened;
 }
 
 int kv_rocks_iterate(struct kv *kv, const struct kv_snapshot *s, enum kv_family f,
 		     struct kv_range range, kv_row_fn fn, void *data)
 {
-	bool is_shortened = s != NULL && end_before_unreadable(s->unreadable[f], &range);
-	struct walk w = walk_begin(kv_rocks_of(kv), s, f, range);
-	int rc = OK;
+	return scan(kv_rocks_of(kv), s, (struct rocks_scan){ .range = &range, .family = f }, fn,
+		    data);
+}
 
-	for (rocksdb_iter_seek(w.it, range.lo.at, range.lo.bytes);
-	     rc == OK && rocksdb_iter_valid(w.it); rocksdb_iter_next(w.it))
-		rc = kv_rocks_row(w.it, fn, data);
-	return walk_end(kv_rocks_of(kv), &w, rc == OK && is_shortened ? ERR_CORRUPT : rc);
+struct last_row {
+	kv_row_fn fn;
+	void *data;
+	int result;
+};
+
+static int take_last_row(void *data, struct span key, struct span value)
+{
+	struct last_row *l = data;
+	int rc = l->fn(l->data, key, value);
+
+	l->result = rc < 0 ? rc : OK;
+	return 1;
 }
 
 int kv_rocks_last(struct kv *kv, enum kv_family f, struct kv_range range, kv_row_fn fn, void *data)
 {
-	struct walk w = walk_begin(kv_rocks_of(kv), NULL, f, range);
+	struct rocks_scan how = { .range = &range, .family = f, .is_descending = true };
+	struct last_row l = { fn, data, ERR_NOT_FOUND };
+	int rc = scan(kv_rocks_of(kv), NULL, how, take_last_row, &l);
 
-	rocksdb_iter_seek_to_last(w.it);
-	bool found = rocksdb_iter_valid(w.it) != 0;
-	int rc = walk_end(kv_rocks_of(kv), &w, found ? kv_rocks_row(w.it, fn, data) : OK);
-	if (rc < 0)
-		return rc;
-	return found ? OK : ERR_NOT_FOUND;
+	return rc < 0 ? rc : l.result;
 }
 
 bool kv_rocks_figure(struct kv *kv, const char *name, uint64_t *ret)

@@ -16,6 +16,8 @@
 #include "storage/base/mem.h"
 #include "storage/kv/kv_rocks_private.h"
 #include "storage/kv/rocks_copy.h"
+#include "storage/kv/rocks_scan.h"
+#include "storage/kv/rocks_tombstones.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -32,6 +34,7 @@ static const int tiers[ROCKS_TIERS] = { [KV_ALL] = 0, [KV_PERSISTED] = 2, [KV_ME
 struct rocksdb_batch {
 	struct kv_batch head;
 	rocksdb_writebatch_t *batch;
+	struct buf tombstones; /* its range deletions, for tombstones_add() */
 };
 
 static struct rocksdb_batch *batch_of(struct kv_batch *b)
@@ -84,7 +87,7 @@ static void kv_rocks_close(struct kv *kv)
 
 static struct kv_batch *rocks_batch_new(struct kv *kv)
 {
-	struct rocksdb_batch *b = mem_alloc(sizeof(*b));
+	struct rocksdb_batch *b = mem_zalloc(1, sizeof(*b));
 
 	b->head.kv = kv;
 	b->batch = rocksdb_writebatch_create();
@@ -94,12 +97,14 @@ static struct kv_batch *rocks_batch_new(struct kv *kv)
 static void rocks_batch_free(struct kv_batch *b)
 {
 	rocksdb_writebatch_destroy(batch_of(b)->batch);
+	buf_free(&batch_of(b)->tombstones);
 	free(b);
 }
 
 static void rocks_batch_clear(struct kv_batch *b)
 {
 	rocksdb_writebatch_clear(batch_of(b)->batch);
+	buf_reset(&batch_of(b)->tombstones);
 }
 
 /* Families have the same numbers in all that follow each other; a handle says the number. */
@@ -131,6 +136,7 @@ static void rocks_batch_delete_range(struct kv_batch *b, enum kv_family f, struc
 
 	rocksdb_writebatch_delete_range_cf(batch_of(b)->batch, r->handles[f], range.lo.at,
 					   range.lo.bytes, range.hi.at, range.hi.bytes);
+	tombstone_list_put(&batch_of(b)->tombstones, f, range);
 	kv_rocks_leave(r);
 }
 
@@ -147,7 +153,8 @@ static int kv_rocks_write(struct kv *kv, struct kv_batch *b, bool sync)
 	struct rocks *r = kv_rocks_enter(kv_rocks_of(kv));
 
 	assert(!sync); /* without a WAL there is nothing to sync */
-	return written(kv_rocks_of(kv), r, rocks_write(r, batch_of(b)->batch));
+	return written(kv_rocks_of(kv), r,
+		       rocks_write(r, batch_of(b)->batch, buf_span(&batch_of(b)->tombstones)));
 }
 
 static int kv_rocks_flush(struct kv *kv)
@@ -354,7 +361,6 @@ static const struct kv_ops rocks_ops = {
 	.new_manifest = rocks_new_manifest,
 	.is_damaged = rocks_is_damaged,
 	.files = kv_rocks_files,
-	.probe = kv_rocks_probe,
 	.create_beside = rocks_create_beside,
 };
 
@@ -411,26 +417,19 @@ int kv_rocksdb_open(const struct kv_rocksdb_options *o, struct kv **ret, struct 
 int kv_rocksdb_read_log(const char *dir, kv_row_fn fn, void *data, struct buf *why)
 {
 	rocksdb_options_t *o = rocksdb_options_create();
-	rocksdb_readoptions_t *read = rocksdb_readoptions_create();
 	char *err = NULL;
 
 	rocksdb_options_set_info_log_level(o, ROCKS_QUIETEST_LOG);
 	rocksdb_t *db = rocksdb_open_for_read_only(o, dir, 0, &err);
 	int rc = rocks_err(err, why);
 	if (rc == OK) {
-		rocksdb_iterator_t *it = rocksdb_create_iterator(db, read);
-
-		for (rocksdb_iter_seek_to_first(it); rc == OK && rocksdb_iter_valid(it);
-		     rocksdb_iter_next(it))
-			rc = kv_rocks_row(it, fn, data);
 		err = NULL;
-		rocksdb_iter_get_error(it, &err);
+		rc = rocks_scan(&(struct rocks_scan){ .db = db }, fn, data, &err);
 		int failed = rocks_err(err, why);
-		rocksdb_iter_destroy(it);
+
 		rocksdb_close(db);
 		rc = rc < 0 ? rc : failed;
 	}
-	rocksdb_readoptions_destroy(read);
 	rocksdb_options_destroy(o);
 	return rc;
 }

@@ -6,6 +6,7 @@
 #include "storage/base/mem.h"
 #include "storage/base/thread.h"
 #include "storage/kv/rocks_copy.h"
+#include "storage/kv/rocks_tombstones.h"
 
 #include <assert.h>
 #include <dirent.h>
@@ -195,6 +196,7 @@ static struct rocks *rocks_new(const struct rocks_options *o)
 static void rocks_free(struct rocks *r)
 {
 	options_free(r);
+	tombstones_free(r->tombstones);
 	if (r->dir_fd >= 0)
 		close(r->dir_fd);
 	pthread_cond_destroy(&r->changed);
@@ -285,6 +287,7 @@ int rocks_open(const struct rocks_options *o, struct rocks **ret, struct buf *wh
 		rocks_free(r);
 		return rc;
 	}
+	r->tombstones = tombstones_new(r);
 	r->flushes = flushes_found(r); /* of the runs before: the next one has another number */
 	atomic_fetch_add(&living, 1);
 	threads_for_all();
@@ -408,12 +411,13 @@ static int put_down(struct rocks *r, rocksdb_writebatch_t *batch)
 	return rc;
 }
 
-int rocks_write(struct rocks *r, rocksdb_writebatch_t *batch)
+int rocks_write(struct rocks *r, rocksdb_writebatch_t *batch, struct span tombstones)
 {
 	int rc = take_turn(r);
 
 	if (rc < 0)
 		return told(rc);
+	tombstones_add(r->tombstones, tombstones);
 	rc = put_down(r, batch);
 	give_turn(r);
 	return told(rc);
@@ -527,6 +531,8 @@ static int flush_all(struct rocks *r)
 	if (!wait_for_flush(r) || flushes_found(r) != r->flushes) {
 		(void)rocks_broken(r);
 		break_off(r, ERR_NO_SPACE);
+	} else {
+		tombstones_reload(r->tombstones, r);
 	}
 	/* Its place may be another's by now, which lacks the rows. */
 	return atomic_load(&r->broken);

@@ -34,6 +34,7 @@ struct rocks {
 	rocksdb_column_family_handle_t *handles[ROCKS_FAMILIES];
 	rocksdb_writeoptions_t *unsynced;
 	rocksdb_readoptions_t *persisted;
+	struct tombstones *tombstones; /* rocks_tombstones.h */
 	int dir_fd;
 	bool still; /* RK4 */
 
@@ -87,8 +88,9 @@ void rocks_bury(struct rocks *r, const char *away);
 /* How many cannot be closed, or not yet: exit() would wait for their threads. */
 unsigned rocks_unburied(void);
 
-/* OK, ERR_NO_SPACE (not now, whatever the reason is). */
-int rocks_write(struct rocks *r, rocksdb_writebatch_t *batch);
+/* OK, ERR_NO_SPACE (not now, whatever the reason is). `tombstones` lists the batch's range
+ * deletions (tombstone_list_put()). */
+int rocks_write(struct rocks *r, rocksdb_writebatch_t *batch, struct span tombstones);
 /* All families at once. OK: everything that was written before is on the disk. */
 int rocks_flush(struct rocks *r);
 /* The same, and what was deleted of a range leaves the disk. `whole`: also tables that have nothing

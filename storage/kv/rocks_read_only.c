@@ -2,7 +2,7 @@
 
 #include "storage/base/err.h"
 #include "storage/base/mem.h"
-#include "storage/kv/rocks.h"
+#include "storage/kv/rocks_scan.h"
 
 #include <stdlib.h>
 
@@ -56,22 +56,9 @@ uint32_t rocks_read_only_blob_family(const struct rocks_read_only *r)
 
 int rocks_read_only_places(const struct rocks_read_only *r, kv_row_fn fn, void *data)
 {
-	rocksdb_readoptions_t *o = rocksdb_readoptions_create();
-	rocksdb_iterator_t *it = rocksdb_create_iterator_cf(r->db, o, r->handles[FAMILY_PLACES]);
+	struct rocks_scan all = { .db = r->db, .handle = r->handles[FAMILY_PLACES] };
 	char *err = NULL;
-	int rc = OK;
-
-	for (rocksdb_iter_seek_to_first(it); rc == OK && rocksdb_iter_valid(it);
-	     rocksdb_iter_next(it)) {
-		struct span key, value;
-
-		key.at = rocksdb_iter_key(it, &key.bytes);
-		value.at = rocksdb_iter_value(it, &value.bytes);
-		rc = fn(data, key, value);
-	}
-	rocksdb_iter_get_error(it, &err);
-	rocksdb_iter_destroy(it);
-	rocksdb_readoptions_destroy(o);
+	int rc = rocks_scan(&all, fn, data, &err);
 	int failure = rocks_err(err, NULL);
 
 	return rc < 0 ? rc : failure;

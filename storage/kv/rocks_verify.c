@@ -1,5 +1,6 @@
-/* rocks_verify.c: verifies the checksums in RocksDB's files, for which its C API has no function.
- * It knows the formats that the options in rocks.c select. All numbers are little-endian.
+/* rocks_verify.c: verifies the checksums in RocksDB's files, and lists the range tombstones of a
+ * table. RocksDB's C API can do neither. This file knows the formats that the options in rocks.c
+ * select. All numbers are little-endian.
  *
  *	table     blocks, each followed by its compression type (1) and checksum (4); then a footer
  *	          that locates the index of the data blocks and the index of all other blocks
@@ -17,6 +18,7 @@ enum { COMPRESSION_NONE = 0, COMPRESSION_LZ4 = 4 };
 enum { CHECKSUM_CRC32C = 1, CHECKSUM_XXH3 = 4 };
 enum { TABLE_FORMAT = 5, TRAILER_BYTES = 5, FOOTER_BYTES = 53, FOOTER_FORMAT_AT = 41 };
 enum { INDEX_MAX_BYTES = 64 << 20 };
+enum { KEY_SEQUENCE_BYTES = 8 }; /* the sequence number and type at the end of a stored key */
 enum { BLOB_MAGIC = 2395959, BLOB_HEADER_BYTES = 30, BLOB_RECORD_BYTES = 32 };
 enum { BLOB_FOOTER_BYTES = 32 };
 enum { MANIFEST_BLOCK_BYTES = 32768, MANIFEST_RECORD_BYTES = 7 };
@@ -160,24 +162,100 @@ static int table_index_verify(struct file_scan *s, unsigned checksum, struct blo
 	return rc;
 }
 
-int rocks_verify_table(struct file_scan *s)
-{
+struct table_footer {
+	unsigned checksum;
 	struct block_handle meta, index;
+};
+
+static int table_footer_read(struct file_scan *s, struct table_footer *ret)
+{
 	const uint8_t *footer = NULL;
 	int rc = file_scan_read(s, s->file->bytes - FOOTER_BYTES, FOOTER_BYTES, &footer);
 
 	if (rc < 0)
 		return rc;
 	const uint8_t *at = footer + 1, *end = footer + FOOTER_FORMAT_AT;
-	unsigned checksum = footer[0];
 
-	if ((checksum != CHECKSUM_CRC32C && checksum != CHECKSUM_XXH3) ||
-	    !block_handle_get(&at, end, &meta) || !block_handle_get(&at, end, &index) ||
+	ret->checksum = footer[0];
+	if ((ret->checksum != CHECKSUM_CRC32C && ret->checksum != CHECKSUM_XXH3) ||
+	    !block_handle_get(&at, end, &ret->meta) || !block_handle_get(&at, end, &ret->index) ||
 	    !are_zeros(at, end) || le32_get(end) != TABLE_FORMAT ||
 	    le64_get(end + 4) != table_magic)
 		return ERR_CORRUPT;
-	rc = table_index_verify(s, checksum, meta, true);
-	return rc < 0 ? rc : table_index_verify(s, checksum, index, false);
+	return OK;
+}
+
+int rocks_verify_table(struct file_scan *s)
+{
+	struct table_footer f = { 0 };
+	int rc = table_footer_read(s, &f);
+
+	if (rc == OK)
+		rc = table_index_verify(s, f.checksum, f.meta, true);
+	return rc < 0 ? rc : table_index_verify(s, f.checksum, f.index, false);
+}
+
+/* Calls `fn` for the entries of a meta block or of their index. These share no parts of keys. */
+static int meta_block_walk(struct file_scan *s, unsigned checksum, struct block_handle h,
+			   kv_row_fn fn, void *data)
+{
+	struct buf entries = { 0 };
+	int rc = table_index_read(s, checksum, h, &entries);
+	const uint8_t *at = (const uint8_t *)entries.at;
+	const uint8_t *end = rc == OK ? at + entries.bytes : at;
+
+	while (rc == OK && at < end) {
+		uint64_t shared, key, value;
+
+		if (!varint_get(&at, end, &shared) || shared != 0 || !varint_get(&at, end, &key) ||
+		    !varint_get(&at, end, &value) || key > (uint64_t)(end - at) ||
+		    value > (uint64_t)(end - at) - key) {
+			rc = ERR_CORRUPT;
+			break;
+		}
+		rc = fn(data, span_of(at, key), span_of(at + key, value));
+		at += key + value;
+	}
+	buf_free(&entries);
+	return rc;
+}
+
+struct tombstone_walk {
+	struct file_scan *scan;
+	unsigned checksum;
+	kv_row_fn fn;
+	void *data;
+};
+
+static int on_tombstone(void *data, struct span start, struct span end)
+{
+	const struct tombstone_walk *w = data;
+
+	if (start.bytes < KEY_SEQUENCE_BYTES)
+		return ERR_CORRUPT;
+	return w->fn(w->data, span_of(start.at, start.bytes - KEY_SEQUENCE_BYTES), end);
+}
+
+static int on_meta_block(void *data, struct span name, struct span handle)
+{
+	struct tombstone_walk *w = data;
+	const uint8_t *at = (const uint8_t *)handle.at;
+	struct block_handle h;
+
+	if (!span_eq(name, span_str("rocksdb.range_del")))
+		return OK;
+	if (!block_handle_get(&at, at + handle.bytes, &h))
+		return ERR_CORRUPT;
+	return meta_block_walk(w->scan, w->checksum, h, on_tombstone, w);
+}
+
+int rocks_table_tombstones(struct file_scan *s, kv_row_fn fn, void *data)
+{
+	struct table_footer f = { 0 };
+	int rc = table_footer_read(s, &f);
+	struct tombstone_walk w = { s, f.checksum, fn, data };
+
+	return rc < 0 ? rc : meta_block_walk(s, f.checksum, f.meta, on_meta_block, &w);
 }
 
 /* ---- blob files ---- */

@@ -47,10 +47,6 @@ int flusher_snapshot(struct flusher *fl, struct pgen p, struct kv_snapshot **ret
 		kv_release(fl->state, &snapshot);
 		return rc;
 	}
-	struct key first, end;
-	struct span lo = key_generation(&first, p);
-
-	kv_probe(fl->state, snapshot, (struct kv_range){ lo, key_after(&end, lo) });
 	*ret = snapshot;
 	*ret_seq = applied.seq;
 	return OK;

@@ -134,65 +134,6 @@ static void make_directory(void)
 	ck_assert_ptr_nonnull(mkdtemp(dir));
 }
 
-static int count_row(void *data, struct span key, struct span value)
-{
-	(void)key;
-	(void)value;
-	++*(unsigned *)data;
-	return OK;
-}
-
-static bool file_contains(const struct kv_file *f, const char *text)
-{
-	char *path = g_build_filename(dir, f->name, NULL), *bytes = NULL;
-	gsize length = 0;
-	bool found = g_file_get_contents(path, &bytes, &length, NULL) &&
-		     memmem(bytes, length, text, strlen(text)) != NULL;
-
-	g_free(bytes);
-	g_free(path);
-	return found;
-}
-
-/* Each table gets one row, and compactions move the tables into one level as they are. */
-START_TEST(a_damaged_table_is_not_skipped)
-{
-	struct kv_rocksdb_options o = { .dir = dir, .cache_bytes = 1 << 20, .threads = 1 };
-	struct kv_range all = { span_str("a"), span_str("z") };
-	struct buf why = { 0 };
-	struct kv_snapshot *s;
-	struct kv_file *files;
-	struct kv *kv;
-	uint64_t pending = 1, running = 1;
-	unsigned rows = 0;
-
-	ck_assert_int_eq(kv_rocksdb_open(&o, &kv, &why), OK);
-	for (char key[] = "a"; key[0] < 'm'; key[0]++) {
-		struct kv_batch *b = kv_batch_new(kv);
-
-		kv_batch_put(b, KV_FLAGS, span_str(key), span_str(key[0] == 'b' ? "second" : "x"));
-		ck_assert_int_eq(kv_write(kv, b, false), OK);
-		ck_assert_int_eq(kv_flush(kv), OK);
-		kv_batch_free(&b);
-	}
-	while (pending + running > 0)
-		ck_assert(kv_figure(kv, "rocksdb.compaction-pending", &pending) &&
-			  kv_figure(kv, "rocksdb.num-running-compactions", &running));
-	size_t count = kv_files(kv, &files);
-
-	for (size_t i = 0; i < count; i++)
-		if (file_contains(&files[i], "second"))
-			flip_bit(&files[i], 5);
-	ck_assert_int_eq(kv_snapshot(kv, &s), OK);
-	kv_probe(kv, s, all);
-	ck_assert_int_eq(kv_iterate(kv, s, KV_FLAGS, all, count_row, &rows), ERR_CORRUPT);
-	ck_assert_uint_eq(rows, 1);
-	kv_release(kv, &s);
-	kv_close(&kv);
-	free(files);
-	buf_free(&why);
-}
-
 static void remove_directory(void)
 {
 	rocks_dir_remove(dir);
@@ -206,7 +147,6 @@ int main(void)
 	tcase_set_timeout(c, 300);
 	tcase_add_checked_fixture(c, make_directory, remove_directory);
 	tcase_add_test(c, rocksdb_files);
-	tcase_add_test(c, a_damaged_table_is_not_skipped);
 	tcase_add_test(c, log_segments_and_their_renewal);
 	suite_add_tcase(s, c);
 	SRunner *r = srunner_create(s);
