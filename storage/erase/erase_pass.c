@@ -200,9 +200,16 @@ static int erase_bulk(struct erase_pass *p)
 	return rc == OK ? ERR_BUSY : rc;
 }
 
-/* A backup's copy and a replaced RocksDB instance have hard links to the old files. */
+/* A rebuild of state/ may have brought deleted rows back into files since that part ended. A
+ * backup's copy and a replaced RocksDB instance have hard links to the old files. */
 static int await_copies(struct erase_pass *p)
 {
+	int rc = kv_erase(p->o.db->state_kv, &p->o.state->state);
+
+	if (rc > 0)
+		p->is_done[PART_STATE] = p->has_copy_count = false;
+	if (rc != 0)
+		return rc;
 	if (!p->has_copy_count)
 		p->copy_count = data_copy_count(p->o.copy);
 	p->has_copy_count = true;

@@ -207,15 +207,16 @@ bool kv_figure(struct kv *kv, const char *name, uint64_t *ret);
 
 /* Takes one step toward removing all rows that were deleted before the first step from the files.
  * Returns 1 if more steps are needed and 0 at the end. After an error the step can be repeated;
- * ERR_BUSY means that a reader still needs old data. Blocks. Thread: for log/ the log writer,
- * otherwise any one. */
+ * ERR_BUSY means that a reader still needs old data, and ERR_CORRUPT that the store awaits a
+ * rebuild or is being rebuilt. After a rebuild it starts again, even if it had ended. Blocks.
+ * Thread: for log/ the log writer, otherwise any one. */
 int kv_erase(struct kv *kv, struct kv_erasure *e);
 /* Likewise for the files of bulk/ up to e->last_file, which the caller sets. ERR_WOULD_WAIT means
  * that the log still refers to one of them. Thread: as for kv_tidy(). */
 int kv_erase_bulk(struct kv *kv, struct kv_erasure *e);
 /* Replaces the RocksDB instance without losing a row, because its manifest quotes keys of files
  * that no longer exist. The old directory is gone when rocks_unburied() is 0. Thread: as for
- * kv_tidy(). */
+ * kv_tidy(); holding the flusher also excludes flusher_replace(). */
 int kv_new_manifest(struct kv *kv);
 
 /* ---- finding and repairing damage ---- */

@@ -11,15 +11,21 @@
  *      gone.
  *
  * RocksDB's C API does not report whether a compaction has succeeded, so stages 2 and 3 end only
- * when the old files no longer exist. */
+ * when the old files no longer exist.
+ *
+ * A rebuild copies rows from a snapshot and replays the log, so the new store can contain deleted
+ * rows in any key range. The erasure therefore waits for a rebuild, and then starts again. It
+ * recognizes the new store by a file, because saved progress can outlive the process. */
 #include "storage/base/crash_point.h"
 #include "storage/base/err.h"
+#include "storage/base/file.h"
 #include "storage/base/mem.h"
 #include "storage/kv/keys.h"
 #include "storage/kv/kv_rocks_private.h"
 
 #include <assert.h>
 #include <dirent.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -336,18 +342,43 @@ static int erase_blobs(struct kv_rocksdb *k, struct rocks *r, struct kv_erasure 
 				  left == files ? 1 : ((double)left + 0.5) / (double)files);
 }
 
+int kv_rocks_mark_rebuilt(const struct rocks *r)
+{
+	int fd = openat(r->dir_fd, ROCKS_REBUILT_FILE, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+
+	if (fd < 0)
+		return file_error();
+	close(fd);
+	return fsync(r->dir_fd) == 0 ? OK : file_error();
+}
+
+static int start_erasure(struct rocks *r, struct kv_erasure *e)
+{
+	e->sequence = rocksdb_get_latest_sequence_number(r->db);
+	int rc = rocks_flush(r);
+
+	if (rc == OK && unlinkat(r->dir_fd, ROCKS_REBUILT_FILE, 0) < 0 && errno != ENOENT)
+		rc = file_error();
+	if (rc == OK)
+		e->stage = STAGE_SNAPSHOTS;
+	return rc;
+}
+
 int kv_rocks_erase(struct kv *kv, struct kv_erasure *e)
 {
 	struct kv_rocksdb *k = kv_rocks_of(kv);
+	bool is_rebuilding = atomic_load(&k->is_rebuilding); /* first: it ends after the switch */
 	struct rocks *r = kv_rocks_enter(k);
-	int rc = r->still ? ERR_CORRUPT : OK; /* RK4 */
+	int rc = r->still || is_rebuilding ? ERR_CORRUPT : OK; /* RK4 */
 
 	assert(e->family < KV_FAMILIES_STORED);
+	e->written_bytes = 0;
 	if (rc == OK && e->stage == STAGE_START) {
-		e->sequence = rocksdb_get_latest_sequence_number(r->db);
-		rc = rocks_flush(r);
-		if (rc == OK)
-			e->stage = STAGE_SNAPSHOTS;
+		rc = start_erasure(r, e);
+	} else if (rc == OK && faccessat(r->dir_fd, ROCKS_REBUILT_FILE, F_OK, 0) == 0) {
+		/* A step of its own, so that the caller saves this before the file is removed. */
+		buf_free(&e->next);
+		*e = (struct kv_erasure){ .cancel = e->cancel };
 	} else if (rc == OK && atomic_load(&r->broken) != OK) {
 		rc = ERR_NO_SPACE;
 	} else if (rc == OK && e->stage == STAGE_SNAPSHOTS) {

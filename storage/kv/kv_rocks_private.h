@@ -14,13 +14,15 @@ struct kv_rocksdb {
 	size_t buffer_bytes;
 	unsigned threads;
 	bool tolerates_damage;
-	rocksdb_cache_t *cache;
 	bool owns_cache;
 	bool beside; /* opened by kv_reopen(), with the other one's cache */
+	rocksdb_cache_t *cache;
 	rocksdb_readoptions_t *newest[ROCKS_TIERS];
+	struct kv_rocksdb *rebuilds; /* the store whose kv_create_beside() created it, or NULL */
 
 	_Atomic(struct rocks *) now;
-	_Atomic bool deleted; /* bodies, since room is scarce, as far as we know */
+	_Atomic bool is_rebuilding; /* the store of kv_create_beside() exists */
+	_Atomic bool deleted;       /* bodies, since room is scarce, as far as we know */
 
 	/* Held by the thread that relies on RocksDB's options for blob garbage collection. */
 	pthread_mutex_t blob_options;
@@ -76,5 +78,7 @@ void kv_rocks_collect_blobs(struct rocks *r, double share);
 /* ---- kv_rocks_erase.c: likewise ---- */
 
 int kv_rocks_erase(struct kv *kv, struct kv_erasure *e);
+/* Makes an erasure that is in progress start again when it meets this store. */
+int kv_rocks_mark_rebuilt(const struct rocks *r);
 
 #endif

@@ -74,6 +74,8 @@ static void kv_rocks_close(struct kv *kv)
 		k->older = r->older;
 		rocks_close(r);
 	}
+	if (k->rebuilds != NULL)
+		atomic_store(&k->rebuilds->is_rebuilding, false);
 	for (int t = 0; t < ROCKS_TIERS; t++)
 		rocksdb_readoptions_destroy(k->newest[t]);
 	if (k->owns_cache)
@@ -248,7 +250,7 @@ static int rocks_reopen(struct kv *kv, struct kv **ret)
 
 static int rocks_create_beside(struct kv *kv, struct kv **ret)
 {
-	const struct kv_rocksdb *k = kv_rocks_of(kv);
+	struct kv_rocksdb *k = kv_rocks_of(kv);
 	char dir[PATH_MAX];
 	struct buf why = { 0 };
 	struct rocks_options o = { .dir = dir,
@@ -258,8 +260,18 @@ static int rocks_create_beside(struct kv *kv, struct kv **ret)
 
 	(void)snprintf(dir, sizeof(dir), "%s.rebuilt", k->dir);
 	rocks_dir_remove(dir);
+	atomic_store(&k->is_rebuilding, true);
 	int rc = kv_rocks_open(&o, true, ret, &why);
+
 	buf_free(&why);
+	if (rc < 0) {
+		atomic_store(&k->is_rebuilding, false);
+		return rc;
+	}
+	kv_rocks_of(*ret)->rebuilds = k;
+	rc = kv_rocks_mark_rebuilt(atomic_load(&kv_rocks_of(*ret)->now));
+	if (rc < 0)
+		kv_close(ret);
 	return rc;
 }
 

@@ -26,6 +26,8 @@
 
 enum { ROCKS_FAMILIES = KV_FAMILIES_STORED + 1 }; /* the last is "default", and empty */
 enum { ROCKS_QUIETEST_LOG = 5 }; /* HEADER_LEVEL, the highest valid info log level */
+/* An empty file in a store that was rebuilt after the last erasure started (kv_rocks_erase.c). */
+#define ROCKS_REBUILT_FILE "REBUILT"
 
 struct rocks {
 	/* Fixed at open. */

@@ -97,8 +97,8 @@ static int link_rows(int from_dir, int to_dir)
 		return file_error();
 	}
 	for (struct dirent *e; rc == OK && (e = readdir(d)) != NULL;)
-		if (has_rows(e->d_name) && linkat(from_dir, e->d_name, to_dir, e->d_name, 0) < 0 &&
-		    errno != ENOENT)
+		if ((has_rows(e->d_name) || strcmp(e->d_name, ROCKS_REBUILT_FILE) == 0) &&
+		    linkat(from_dir, e->d_name, to_dir, e->d_name, 0) < 0 && errno != ENOENT)
 			rc = file_error();
 	closedir(d);
 	return rc;

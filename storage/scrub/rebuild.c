@@ -4,6 +4,7 @@
 #include "storage/base/err.h"
 #include "storage/log/log_repair.h"
 #include "storage/state/catch_up.h"
+#include "storage/state/deletions.h"
 #include "storage/state/flusher_replace.h"
 #include "storage/state/generation.h"
 
@@ -83,6 +84,9 @@ int rebuild_state(const struct rebuild_options *o)
 		rc = o->verify(o->pacer.data, to); /* SC1 */
 	if (rc == OK)
 		rc = switch_to_rebuilt(o, &to);
+	if (rc ==
+	    OK) /* another replica's rows may lack an account whose deletion we never applied */
+		deletions_add_copy(db->deletions);
 	kv_close(&to);
 	for (unsigned i = 0; i < db->identity.partitions; i++)
 		log_pin(db->log, (partition_id){ (uint16_t)i }, (log_seq){ UINT64_MAX });

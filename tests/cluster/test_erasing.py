@@ -3,6 +3,7 @@ import os
 
 import pytest
 
+from bitflips import assert_consistent, files, flip
 from erasure import Clock, append, bodies, fill_account, find, is_erased, message, run_erase
 from server import binary
 from waiting import wait_until
@@ -55,3 +56,29 @@ def test_the_deadline_holds_for_new_replicas_and_unused_copies(make_cluster, tmp
     clock.set_ahead(20)
     wait_until(lambda: all(is_erased(cluster.admin(n)) for n in cluster.ids()), 300, step=0.5)
     assert found_on(cluster, cluster.ids(), markers) == {}
+
+
+@pytest.mark.slow
+def test_a_pass_that_meets_damage_ends_after_the_repair(make_cluster):
+    cluster = make_cluster(partitions=2)
+    joe, ann = cluster.account(), cluster.account()
+    kept = message("ann", 8000)
+    append(cluster.connect(1, ann), kept)
+    markers = fill_account(cluster.connect(1, joe))
+    wait_until(lambda: not any(any((p["lag"] or {}).values())
+                               for p in cluster.status()["partitions"]))
+    cluster.ops("stop", "--node", 2)  # which writes its files, and empties its caches
+    cluster.start(2)
+    cluster.wait_healthy()
+    for path in files(cluster.data(2), "state/*.sst"):
+        flip(path, 10)
+    cluster.admin(1).delete(joe.name)
+
+    done = run_erase(cluster.admin(1), joe.name)
+    assert done.returncode == 0, done.stderr
+    assert found_on(cluster, cluster.ids(), markers) == {}
+    assert "message store rebuilt" in cluster.log(2)
+    assert bodies(cluster.connect(2, ann)) == [kept]
+    cluster.close_clients()
+    cluster.kill(2)
+    assert_consistent(cluster.data(2))
