@@ -18,6 +18,7 @@
 
 enum { NEAR_SLOTS = 128 }; /* 8 KiB */
 enum { MARKS_FORMAT = 1, HEADER_BYTES = 4096, SLOT_BYTES = 64, SUM_AT = SLOT_BYTES - 8 };
+enum { HEADER_USED_BYTES = 16 };
 static_assert(512 % SLOT_BYTES == 0 && HEADER_BYTES % 512 == 0, "a slot is within a sector");
 static const uint8_t marks_magic[8] = "TMMARKS";
 
@@ -102,6 +103,32 @@ static bool slot_is_empty(const uint8_t in[static SLOT_BYTES])
 	return memcmp(in, zeros, SLOT_BYTES) == 0;
 }
 
+static void flip_bit(uint8_t *at, unsigned bit)
+{
+	at[bit / 8] ^= (uint8_t)(1U << bit % 8);
+}
+
+static bool slot_is_intact(const uint8_t in[static SLOT_BYTES], unsigned partition)
+{
+	struct mark unused;
+
+	return slot_is_empty(in) || slot_get(in, partition, &unused);
+}
+
+/* Corrects a single flipped bit. Otherwise a partition would lose its newest mark, and could not
+ * start if that was its only one. */
+static void slot_correct(uint8_t slot[static SLOT_BYTES], unsigned partition)
+{
+	if (slot_is_intact(slot, partition))
+		return;
+	for (unsigned bit = 0; bit < SLOT_BYTES * 8; bit++) {
+		flip_bit(slot, bit);
+		if (slot_is_intact(slot, partition))
+			return;
+		flip_bit(slot, bit);
+	}
+}
+
 static void slot_load(const uint8_t in[static SLOT_BYTES], unsigned partition, struct mark *to)
 {
 	struct mark one = { 0 };
@@ -122,12 +149,24 @@ static int marks_load(struct marks *m)
 	m->slots = mem_zalloc(count, SLOT_BYTES);
 	m->unwritten = mem_zalloc(count / 64 + 1, sizeof(m->unwritten[0]));
 	int rc = m->file.read(m->file.data, HEADER_BYTES, m->slots, bytes);
-	for (unsigned i = 0; rc == OK && i < count; i++)
-		slot_load(m->slots + (size_t)i * SLOT_BYTES, i / 2, &m->marks[i / 2]);
+	for (unsigned i = 0; rc == OK && i < count; i++) {
+		uint8_t *slot = m->slots + (size_t)i * SLOT_BYTES;
+
+		slot_correct(slot, i / 2);
+		slot_load(slot, i / 2, &m->marks[i / 2]);
+	}
 	/* After a failed sync this may not be on the disk, and nothing would bring it there. */
 	if (rc == OK)
 		rc = m->file.write(m->file.data, HEADER_BYTES, m->slots, bytes);
 	return rc < 0 ? rc : m->file.sync(m->file.data);
+}
+
+static void header_put(const struct marks *m, uint8_t out[static HEADER_BYTES])
+{
+	memset(out, 0, HEADER_BYTES);
+	memcpy(out, marks_magic, 8);
+	be32_put(out + 8, MARKS_FORMAT);
+	be32_put(out + 12, m->partitions);
 }
 
 /* All slots with this byte, then the header. */
@@ -143,32 +182,31 @@ static int marks_make(const struct marks *m, uint8_t byte)
 				   end - at < HEADER_BYTES ? (size_t)(end - at) : HEADER_BYTES);
 	if (rc == OK)
 		rc = m->file.sync(m->file.data);
-	memset(block, 0, sizeof(block));
-	memcpy(block, marks_magic, 8);
-	be32_put(block + 8, MARKS_FORMAT);
-	be32_put(block + 12, m->partitions);
+	header_put(m, block);
 	if (rc == OK)
 		rc = m->file.write(m->file.data, 0, block, sizeof(block));
 	return rc < 0 ? rc : m->file.sync(m->file.data);
 }
 
-/* A new file gets its header and its size; an old one must be ours. */
+/* A new file gets its header and its size; an old one must be ours. The node's identity determines
+ * the header, so a single flipped bit is corrected. marks_load() syncs the correction. */
 static int marks_header(struct marks *m)
 {
-	uint8_t header[HEADER_BYTES];
+	uint8_t header[HEADER_BYTES], expected[HEADER_BYTES];
 	static const uint8_t zeros[HEADER_BYTES];
+	int flipped = 0;
 	int rc = m->file.read(m->file.data, 0, header, sizeof(header));
 
 	if (rc < 0)
 		return rc;
-	if (memcmp(header, marks_magic, 8) == 0)
-		return be32_get(header + 8) == MARKS_FORMAT &&
-				       be32_get(header + 12) == m->partitions
-			       ? OK
-			       : ERR_CORRUPT;
-	if (memcmp(header, zeros, sizeof(header)) != 0)
-		return ERR_CORRUPT;
-	return marks_make(m, 0);
+	if (memcmp(header, zeros, sizeof(header)) == 0)
+		return marks_make(m, 0);
+	header_put(m, expected);
+	for (unsigned i = 0; i < HEADER_USED_BYTES; i++)
+		flipped += __builtin_popcount(header[i] ^ expected[i]);
+	if (flipped == 1)
+		return m->file.write(m->file.data, 0, expected, sizeof(expected));
+	return flipped == 0 ? OK : ERR_CORRUPT;
 }
 
 int marks_open_file(struct marks_file file, unsigned partitions, struct marks **ret)

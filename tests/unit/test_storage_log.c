@@ -417,7 +417,35 @@ START_TEST(marks_survive_a_torn_slot)
 	ck_assert_int_eq(marks_open(path, PARTITIONS, &m), OK);
 	ck_assert_uint_eq(marks_get(m, p).seq.v, 2);
 	marks_close(&m);
-	ck_assert_int_eq(marks_open(path, PARTITIONS + 1, &m), ERR_CORRUPT);
+	ck_assert_int_eq(marks_open(path, PARTITIONS * 2, &m), ERR_CORRUPT);
+	dir_remove(&d);
+}
+END_TEST
+
+START_TEST(marks_survive_a_flipped_bit)
+{
+	struct fixture_dir d = dir_make();
+	char path[128];
+	struct marks *m = NULL;
+
+	snprintf(path, sizeof(path), "%s/marks", d.path);
+	ck_assert_int_eq(marks_open(path, 2, &m), OK);
+	mark(m, (partition_id){ 0 }, pos(5, 1));
+	marks_close(&m);
+	int fd = open(path, O_RDWR);
+	/* The header, the only mark, and unused slots. Uncorrected flips would add up. */
+	for (off_t at = 0; at < 4096 + 4 * 64; at += at < 16 ? 1 : at == 16 ? 4080 : 5) {
+		uint8_t byte;
+
+		ck_assert_int_eq(pread(fd, &byte, 1, at), 1);
+		byte ^= (uint8_t)(1 << at % 8);
+		ck_assert_int_eq(pwrite(fd, &byte, 1, at), 1);
+		ck_assert_int_eq(marks_open(path, 2, &m), OK);
+		ck_assert_uint_eq(marks_get(m, (partition_id){ 0 }).seq.v, 5);
+		ck_assert(!marks_damaged(m, (partition_id){ 1 }));
+		marks_close(&m);
+	}
+	close(fd);
 	dir_remove(&d);
 }
 END_TEST
@@ -540,6 +568,7 @@ int main(void)
 	tcase_add_test(t, thread_writes_and_stops);
 	tcase_add_test(t, closing_with_a_full_disk_answers);
 	tcase_add_test(t, marks_survive_a_torn_slot);
+	tcase_add_test(t, marks_survive_a_flipped_bit);
 	tcase_add_test(t, marks_know_what_they_do_not_know);
 	tcase_add_test(t, waiting_for_the_marks_is_busy);
 	suite_add_tcase(s, t);
