@@ -4,6 +4,7 @@
 #include "storage/base/err.h"
 #include "storage/base/mem.h"
 #include "storage/kv/bulk_sweep.h"
+#include "storage/kv/kv_rocksdb.h"
 
 #include <assert.h>
 
@@ -530,6 +531,11 @@ void kv_bulk_watch(struct kv *kv, void (*fn)(void *data, struct span key), void 
 {
 	bulk_of(kv)->on_damage = fn;
 	bulk_of(kv)->damage_data = data;
+}
+
+void kv_bulk_drop_cache(struct kv *kv)
+{
+	kv_rocksdb_drop_cache(bulk_of(kv)->state);
 }
 
 struct place_walk {

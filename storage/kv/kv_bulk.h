@@ -23,6 +23,8 @@ typedef int (*kv_place_fn)(void *data, struct span key, const struct bulk_place 
 /* From now on, `fn` receives the key of each chunk that a read finds damaged, on the reader's
  * thread. Call it while nothing reads. */
 void kv_bulk_watch(struct kv *kv, void (*fn)(void *data, struct span key), void *data);
+/* Makes the next reads use the files, because a cached block can hide damage in its file. */
+void kv_bulk_drop_cache(struct kv *kv);
 /* Iterates over the chunks in bulk/ without reading them. Their files stay until it returns. */
 int kv_bulk_places(struct kv *kv, struct kv_range range, kv_place_fn fn, void *data);
 /* Works like kv_iterate() over KV_BODY, but passes the chunks in bulk/ to `place_fn` unread. */

@@ -403,6 +403,17 @@ static int kv_rocks_open(const struct rocks_options *o, bool beside, struct kv *
 	return rc;
 }
 
+void kv_rocksdb_drop_cache(struct kv *kv)
+{
+	if (kv->ops != &rocks_ops)
+		return;
+	rocksdb_cache_t *cache = kv_rocks_of(kv)->cache;
+	size_t capacity = rocksdb_cache_get_capacity(cache);
+
+	rocksdb_cache_set_capacity(cache, 0);
+	rocksdb_cache_set_capacity(cache, capacity);
+}
+
 int kv_rocksdb_open(const struct kv_rocksdb_options *o, struct kv **ret, struct buf *why)
 {
 	struct rocks_options ro = {

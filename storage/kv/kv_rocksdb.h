@@ -16,6 +16,8 @@ struct kv_rocksdb_options {
 
 /* On failure `why` has RocksDB's own words. On 0 *ret owns it: kv_close(). */
 int kv_rocksdb_open(const struct kv_rocksdb_options *o, struct kv **ret, struct buf *why);
+/* Evicts the cached blocks that are not in use. Does nothing if `kv` has another back end. */
+void kv_rocksdb_drop_cache(struct kv *kv);
 /* All rows of a log/ from before it had files of its own; for log_upgrade.h. As kv_iterate(). */
 int kv_rocksdb_read_log(const char *dir, kv_row_fn fn, void *data, struct buf *why);
 

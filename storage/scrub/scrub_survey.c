@@ -3,6 +3,7 @@
 #include "storage/base/err.h"
 #include "storage/base/hex.h"
 #include "storage/base/logfmt.h"
+#include "storage/kv/kv_bulk.h"
 #include "storage/scrub/scrub_private.h"
 
 enum { LOGGED_MAX = 20 };
@@ -156,6 +157,8 @@ int scrub_survey(struct scrubber *s)
 	unsigned partitions = v.reads_bodies || chunks->len > 0 ? s->o.db->identity.partitions : 0;
 	int rc = OK;
 
+	if (v.reads_bodies)
+		kv_bulk_drop_cache(s->o.db->state_kv);
 	for (guint i = 0; i < chunks->len; i++) {
 		const struct damage *d = &g_array_index(chunks, struct damage, i);
 		struct key_parts parts;

@@ -97,6 +97,17 @@ def test_it_names_the_damaged_messages_and_their_backup(node, tmp_path):
         assert c.okay("UID FETCH 4 BODY.PEEK[]").by_uid()[4]["BODY[]"] == node.mails[3]
 
 
+@pytest.mark.slow
+def test_it_names_a_damaged_message_that_is_still_cached(node):
+    assert node.stop() == 0
+    flip_in_mail(node.data, "state/*.blob", node.mails[2])  # so that no rebuild succeeds
+    with client(node.start()) as c:
+        c.select("INBOX")
+        assert c.okay("UID FETCH 1 BODY.PEEK[]").by_uid()[1]["BODY[]"] == node.mails[0]
+    flip_in_mail(node.data, "state/*.blob", node.mails[0])
+    assert [a["uid"] for a in scrub_now(node)["affected"]] == [1, 3]
+
+
 def test_the_log_and_the_index_are_repaired_without_a_replica(node):
     wait_until(lambda: node.admin.metrics()["tidemark_search_index_messages"] == 4)
     restart(node)
