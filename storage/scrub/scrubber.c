@@ -140,7 +140,8 @@ static void record_attempt(struct scrubber *s, enum scrub_area area, int rc, con
 		delay_ms += MIN((uint64_t)RETRY_MILLISECONDS << MIN(a->failures - 1, 20),
 				RETRY_MAX_MILLISECONDS);
 	a->next_ms = clock_boot_ms() + delay_ms;
-	a->obstacle = obstacle;
+	if (!(rc == ERR_BUSY && gave_up)) /* waiting for our turn is not why we gave up */
+		a->obstacle = obstacle;
 	pthread_mutex_unlock(&s->lock);
 	if (!gave_up && has_given_up(s, area))
 		log_error("damaged data cannot be repaired now",
