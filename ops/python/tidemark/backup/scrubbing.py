@@ -95,7 +95,7 @@ def affected_text(a: Json) -> str:
                                 ", UID %d" % a["uid"] if "uid" in a else "")
 
 
-def show_affected(n: Json, options: argparse.Namespace) -> None:
+def show_affected(n: Json, options: argparse.Namespace, is_cluster: bool) -> None:
     """Names what is unreadable, and the commands that restore it."""
     commands: dict[str, None] = {}
     for a in n["affected"][:MESSAGES_SHOWN]:
@@ -110,6 +110,9 @@ def show_affected(n: Json, options: argparse.Namespace) -> None:
                                  *source])] = None
     if n["affected_count"] > MESSAGES_SHOWN:
         say("... and %d more" % (n["affected_count"] - MESSAGES_SHOWN))
+    if commands and is_cluster:
+        say("other replicas may still serve these messages; restore only those that clients "
+            "cannot read")
     for words in commands:
         say("to restore: %s %s" % (command_of("restore"), words))
     if commands:
@@ -133,7 +136,7 @@ def run() -> int:
             if n["repaired"] else ""))
         show_damage(n)
         find_backups(options.program, Vault(options.source), admin, n["affected"])
-        show_affected(n, options)
+        show_affected(n, options, len(report["nodes"]) > 1 or options.node is not None)
     for node in report["silent"]:
         say("node %d: no answer. It is unreachable, or an upgrade is not finalized; in that case, "
             "run this command on each node" % node)
