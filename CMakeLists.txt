@@ -251,10 +251,10 @@ if(EXISTS ${PIGEONHOLE}/config.h)
 endif()
 if(TIDEMARK_SIEVE AND DOVECOT_SUPPORTED AND PIGEONHOLE_LIBRARY)
 	file(GLOB WORKER CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/server/sieve/worker/*.c)
-	pkg_check_modules(GLIB REQUIRED IMPORTED_TARGET glib-2.0)
+	pkg_check_modules(GLIB REQUIRED IMPORTED_TARGET glib-2.0 libidn2)
 	add_executable(tidemark-sieve ${WORKER} server/sieve/frame.c storage/base/buf.c
 		storage/base/base64.c storage/base/special_use.c storage/base/special_use_names.c
-		storage/base/mem.c
+		storage/base/idna.c storage/base/mem.c
 		storage/mail/base64_body.c storage/mail/charset.c
 		storage/mail/encoded_words.c storage/mail/html_text.c storage/mail/html_reference.c
 		${CMAKE_BINARY_DIR}/gen/proto/sieve.pb-c.c)

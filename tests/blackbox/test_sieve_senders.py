@@ -1,5 +1,6 @@
 """Rule JS1 for Sieve: a user's script cannot send in the name of another customer."""
 import re
+from types import SimpleNamespace
 
 import pytest
 
@@ -43,7 +44,7 @@ def sent_by_script(running, user, script, sender="visitor@example.com", **mail):
     server, relay = running
     text = (REQUIRE + script).encode()
     with Client(server.host, server.ports["imap"]) as c:
-        c.login(user.name, "pw")
+        c.okay(b'LOGIN {%d+}\r\n%s pw' % (len(user.name.encode()), user.name.encode()))
         for entry, value in (b"script/1", text), (b"list", b"1 %d * mine\n" % len(text)):
             c.okay(b'SETMETADATA "" (/private/vendor/tidemark/sieve/%s {%d+}\r\n%s)'
                    % (entry, len(value), value))
@@ -115,3 +116,18 @@ def test_an_international_domain_needs_no_smtputf8(running, joe, script):
     assert sent.recipients == ["info@xn--mller-kva.example"]
     assert "SMTPUTF8" not in sent.parameters
     assert script.startswith("redirect") or re.search(rb"\nTo: <?info@xn--mller-kva\.", sent.data)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("script", [
+    'redirect "x@example.com";', 'notify "mailto:x@example.com";', 'vacation "Away";'])
+@pytest.mark.parametrize("own, in_header", [("bücher.example", "xn--bcher-kva.example"),
+                                            ("xn--bcher-kva.example", "bücher.example")])
+def test_an_account_in_an_international_domain(running, script, own, in_header):
+    local = "%s-%d@" % (script.split()[0], len(own))
+    user = SimpleNamespace(name=local + own, address=local + own)
+    running[0].admin.add(user.name, "pw")
+    sent = sent_by_script(running, user, script, to=local + in_header)
+    header = sent.data.partition(b"\r\n\r\n")[0]
+    assert (local + "xn--bcher-kva.example").encode() in header
+    assert not re.search(rb"\n(X-Sieve-Redirected-From|Auto-Submitted):.*[\x80-\xff]", header)

@@ -5,9 +5,12 @@
  * The functions here take the place of the libraries' own: a program's come first. */
 #include "server/sieve/worker/addresses.h"
 
+#include "storage/base/idna.h"
+
 #include <ctype.h>
 #include <dlfcn.h>
 #include <sieve-address.h>
+#include <smtp-address.h>
 #include <smtp-parser.h>
 #include <str.h>
 #include <sys/mman.h>
@@ -50,6 +53,21 @@ int smtp_parser_parse_domain(struct smtp_parser *parser, const char **value_r)
 	if (value_r != NULL)
 		*value_r = p_strdup_until(parser->pool, begin, parser->cur);
 	return 1;
+}
+
+/* Vacation uses this function to recognize the account's addresses. The envelope, the header and
+ * the account name may each spell an international domain differently. */
+int smtp_address_cmp_icase(const struct smtp_address *address1, const struct smtp_address *address2)
+{
+	int (*theirs)(const struct smtp_address *, const struct smtp_address *);
+
+	if (!smtp_address_isnull(address1) && !smtp_address_isnull(address2) &&
+	    address1->domain != NULL && address2->domain != NULL &&
+	    idna_same(address1->domain, address2->domain))
+		return strcasecmp(address1->localpart, address2->localpart);
+	*(void **)&theirs = dlsym(RTLD_NEXT, "smtp_address_cmp_icase");
+	i_assert(theirs != NULL);
+	return theirs(address1, address2);
 }
 
 /* ---- what scripts name, as `redirect` does ---- */

@@ -10,9 +10,11 @@
 #include "server/sieve/worker/steps.h"
 #include "server/sieve/worker/texts.h"
 #include "storage/base/flag_bits.h"
+#include "storage/base/idna.h"
 #include "storage/base/mem.h"
 #include "storage/base/special_use.h"
 
+#include <glib.h>
 #include <ioloop.h>
 #include <istream.h>
 #include <mail-storage-private.h>
@@ -440,6 +442,12 @@ static void set_account(struct engine *e, const char *address)
 	    smtp_address_parse_path(pool_datastack_create(), address,
 				    SMTP_ADDRESS_PARSE_FLAG_BRACKETS_OPTIONAL, &a, &why) < 0)
 		i_warning("an account's address is none: %s", why);
+	/* Pigeonhole copies the address into header fields of redirects and notifications. */
+	char *ascii = a == NULL || a->domain == NULL ? NULL : idna_to_ascii(a->domain);
+
+	if (ascii != NULL)
+		a->domain = t_strdup(ascii);
+	g_free(ascii);
 	dovecot_set_address(e->sieve, a);
 }
 
