@@ -10,6 +10,8 @@
 #include "storage/base/err.h"
 #include "storage/base/wipe.h"
 
+#include <stdio.h>
+
 static struct http_logins *logins_of(const struct http_session *s)
 {
 	return ((const struct http_service *)s->dialog.service)->logins;
@@ -190,19 +192,30 @@ static void log_in_by_url(struct http_session *s)
 	dialog_ticket_login(d, &ticket);
 }
 
+/* A cached login must not admit a client whose connection is too insecure for a new login. */
+static void mac_of(struct http_session *s, struct span words,
+		   uint8_t ret[static HTTP_LOGIN_MAC_BYTES])
+{
+	char address[CONN_ADDRESS_BYTES], origin[CONN_ADDRESS_BYTES + 2];
+	bool is_secure = conn_is_tls(s->dialog.conn) || dialog_takes_passwords(&s->dialog);
+
+	(void)snprintf(origin, sizeof(origin), "%d %s", is_secure,
+		       conn_peer_address(s->dialog.conn, address));
+	http_logins_mac(logins_of(s), words, origin, ret);
+}
+
 bool http_log_in(struct http_session *s)
 {
 	struct dialog *d = &s->dialog;
 	struct span words = http_field(http_head_of(s), "Authorization");
 	uint8_t mac[HTTP_LOGIN_MAC_BYTES];
-	char address[CONN_ADDRESS_BYTES];
 
 	find_client(s);
 	if (words.at == NULL) {
 		log_in_by_url(s);
 		return false;
 	}
-	http_logins_mac(logins_of(s), words, conn_peer_address(d->conn, address), mac);
+	mac_of(s, words, mac);
 	if (d->who.account != NULL && now_ms(s) < s->shown_until_ms &&
 	    memcmp(mac, s->shown, sizeof(mac)) == 0)
 		return true;

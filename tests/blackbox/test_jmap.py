@@ -95,6 +95,7 @@ def test_passwords_need_tls_on_the_way_to_a_proxy(program, server):
     p = program(X_Forwarded_For="10.0.0.1, 192.0.2.7", X_Forwarded_Proto="https")
     assert p.session()["apiUrl"].startswith("https://")
     server.wait_log("service=jmap peer=192.0.2.7:")
+    assert open_way.request("GET", "/.well-known/jmap")[0] == 403  # also with a cached login
 
 
 @pytest.mark.parametrize("written, address", [
