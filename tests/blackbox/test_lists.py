@@ -33,6 +33,7 @@ def saved(tmp_path):
     "Accounts of 2026,\n,\nUser name,Password\n" + CLEAN + ",\n\n",
     CLEAN.replace("\n", ",,\r\n\r\n"), CLEAN.replace("\n", "\r"), "# users\n" + CLEAN,
     "Osoite,Salasana\n" + CLEAN, "```csv\nlogin,Initial password\n%s```" % CLEAN,
+    "Email Address [Required],Password [Required],Note\n" + CLEAN.replace("\n", ",new\n"),
     CLEAN.encode("utf-16"), CLEAN.encode("utf-8-sig"), CLEAN.encode("cp1252"),
     '"di@example.org","Sommer2026"\n"jürgen@example.org","Winter 2027"',
     'Password;Name;Email;Note\nSommer2026;Di;di@example.org;"two\nlines"\n'
@@ -52,6 +53,7 @@ def test_a_table_of_passwords(saved, text):
     ("user:password\nuser:%s;;" % HASH, HASH, None),
     ("user|%s|userdb_quota_storage_size=2G" % HASH, HASH, 2 << 30),
     ("user:%s::::::userdb_quota_rule=*:storage=2GB" % HASH, HASH, 2 << 30),
+    ("user:%s::::::userdb_quota_rule=*:storage=2 GB" % HASH, HASH, 2 << 30),
     ("user,%s,500MB" % ARGON, ARGON, 500 << 20), ("user:{PLAIN}a,b;", "{PLAIN}a,b;", None),
     ("login;hash;Quota (MB)\nuser;%s;20" % HASH, HASH, 20 << 20), ("email\r\nuser;;", None, None),
     ("user\tuNLYKqpYuZsH2", "uNLYKqpYuZsH2", None), ('user," a,""b"', '{PLAIN} a,"b', None)])

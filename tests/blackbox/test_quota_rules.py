@@ -21,6 +21,7 @@ pytestmark = pytest.mark.tidemark_only
     ("userdb_quota_rule=*:bytes=500mib", {"storage": 500 << 20}, []),
     ("userdb_quota_rule=*:storage=1.5 GB nologin", {"storage": 3 << 29}, []),
     ("userdb_quota_rule=*:500MB", {"storage": 500 << 20}, []),
+    ("quota_rule=*:storage=2 GB:messages=5", {"storage": 2 << 30, "messages": 5}, []),
     ("storage=2GB", {"storage": 2 << 30}, []),
     ("userdb_quota=maildir:storage=1024", {"storage": 1 << 20}, []),
     ("userdb_quota_storage_extra=1G userdb_quota_storage_size=2G userdb_quota_message_count=9",

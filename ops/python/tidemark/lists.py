@@ -62,7 +62,7 @@ class Table:
 
 
 def heading_word(cell: str) -> str:
-    word = re.sub(r"[\W_]", "", HEADING_UNIT.sub("", cell).lower())
+    word = re.sub(r"[\W_]", "", HEADING_UNIT.sub("", cell).lower()).removesuffix("required")
     is_password = re.fullmatch(r"[a-z]*passwor[dt](plain|clear)?(text)?", word)
     return "userpassword" if is_password and word not in HEADINGS["password"] else word
 

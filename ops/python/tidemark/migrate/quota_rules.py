@@ -16,7 +16,7 @@ from tidemark.sizes import parse_size
 
 # A space may precede the unit of a size.
 SETTING = re.compile(r"(?<![^\s:])(?:userdb_)?([\w/]*(?:quota|storage|bytes|messages)[\w/]*)="
-                     r"(\S*(?: [KMGT]i?B?(?!\S))?)", re.I)
+                     r"(\S*(?: [KMGT]i?B?(?:[:\"']\S*)?(?!\S))?)", re.I)
 KEY_OF_2_4 = re.compile(r"(?:.*mailbox/([^/]+)/|quota/[^/]+/)?(?:quota_)?"
                         r"(storage_size|storage_extra|storage_percentage|message_count|ignore)",
                         re.I)
