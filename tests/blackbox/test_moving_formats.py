@@ -82,6 +82,25 @@ def test_files_without_sizes_in_their_names(dovecot, server):
 
 
 @SLOW
+def test_a_truncated_file_is_named(dovecot, server):
+    p = Person(server, "truncated")
+    packed = gzip.compress(MAIL)
+    root = place_with(dovecot, p.name, {"cur/100%d.x.host:2,S" % i: data for i, data in
+                                        enumerate([packed, packed[:-12], packed])})
+    _, said = bring(dovecot, server, p.name, source="maildir:" + root, code=1)
+    assert "1001.x.host" in said
+
+
+@SLOW
+def test_a_directory_with_the_group_root(dovecot, server):
+    p = Person(server, "group-root")
+    root = place_with(dovecot, p.name, {"cur/1000.x.host:2,S": MAIL})
+    shutil.chown(root, group="root")
+    bring(dovecot, server, p.name, source="maildir:" + root)
+    assert bodies(server, p) == [MAIL]
+
+
+@SLOW
 def test_a_compressed_mbox(dovecot, server):
     p = Person(server, "packed-mbox")
     text = b"From a@example.org Tue Mar  5 10:00:00 2019\n" + MAIL.replace(b"\r", b"") + b"\n"

@@ -7,6 +7,7 @@ import functools
 import glob
 import json
 import os
+import pwd
 import re
 import subprocess
 import tempfile
@@ -21,6 +22,7 @@ from tidemark.migrate.survey import Survey
 from tidemark.imap import Imap, Lost, ProcessStream, Refused
 
 FORMATS = ("maildir", "mdbox", "sdbox", "mbox", "dbox")
+NOGROUP = 65534
 CONFIG = """
 protocols = imap pop3
 base_dir = %s
@@ -64,10 +66,9 @@ class Programs:
     def command(self, program: str) -> list[str]:
         return [*self.doveadm, "exec", program, *self.whose]
 
-    def output(self, command: list[str], text: str = "") -> str:
+    def output(self, command: list[str], text: str = "", log: int = subprocess.DEVNULL) -> str:
         out: bytes = subprocess.run(command, input=text.encode(), check=False,
-                                    stdout=subprocess.PIPE, stderr=subprocess.DEVNULL,
-                                    **self.options).stdout
+                                    stdout=subprocess.PIPE, stderr=log, **self.options).stdout
         return out.decode("utf-8", "replace")
 
     # ---- POP3 ----
@@ -78,11 +79,13 @@ class Programs:
     def uidls(self, uidvalidity: int) -> tuple[dict[int, str], set[str]]:
         """What POP3 clients see, by UID; and those that are kept with a message, whose UID they do
         not tell. POP3 may show fewer messages than IMAP, so each is asked to name its own."""
-        out = self.output([*self.command("pop3"), "-o", "pop3_uidl_format=" +
-                           self.uidl_format() + dovecot_version.uid_variables()],
-                          "UIDL\r\nQUIT\r\n")
-        if out and "\r\n.\r\n" not in out:  # else POP3 is not installed
-            raise Refused("Dovecot's POP3", "[UNAVAILABLE] the UIDL command failed: " + out.strip())
+        with tempfile.TemporaryFile() as log:
+            out = self.output([*self.command("pop3"), "-o", "pop3_uidl_format=" +
+                               self.uidl_format() + dovecot_version.uid_variables()],
+                              "UIDL\r\nQUIT\r\n", log.fileno())
+            if out and "\r\n.\r\n" not in out:  # else POP3 is not installed
+                raise Refused("Dovecot's POP3", "[UNAVAILABLE] the UIDL command failed: " +
+                              (said(log) or out.strip()))
         found, kept = {}, set()
         for uidl in re.findall(r"^\d+ (\S+)\r$", out, re.M):
             m = re.fullmatch(r"(.+):(\d+):%d" % uidvalidity, uidl)
@@ -148,6 +151,14 @@ def place_of(place: str, user: str) -> str:
     return place.replace("%u", user).replace("%n", name).replace("%d", domain)
 
 
+def group_of(directory: os.stat_result) -> int:
+    """Dovecot does not run with the group root, which "chown USER" leaves in place."""
+    try:
+        return directory.st_gid or pwd.getpwuid(directory.st_uid).pw_gid
+    except KeyError:
+        return NOGROUP
+
+
 class Files(Programs):
     """Mail at a place, where %u, %n and %d are the account, its name and its domain. It is read as
     the one who owns it: Dovecot writes indexes beside it."""
@@ -173,7 +184,7 @@ class Files(Programs):
         super().__init__(user, config, [])
         self.options = {"env": {**os.environ, "USER": user, "HOME": root}}
         if os.getuid() != owner.st_uid:
-            self.options.update(user=owner.st_uid, group=owner.st_gid, extra_groups=[])
+            self.options.update(user=owner.st_uid, group=group_of(owner), extra_groups=[])
 
     def scripts(self) -> Scripts:
         return of_home(home_of(self.root))
