@@ -2,6 +2,9 @@
 
 #include "storage/base/err.h"
 
+#include <assert.h>
+#include <stdlib.h>
+
 /* Part n of what a message holds: of its multipart, or its one body, which is part 1. */
 static const struct shape_part *part_of_message(const struct shape_part *content, uint32_t n)
 {
@@ -85,8 +88,30 @@ enum filter_state {
 /* A name that is longer than this without a colon is no field. */
 enum { FIELD_NAME_MAX_BYTES = 1024 };
 
+static int compare_fields(const void *left, const void *right)
+{
+	const struct span *a = left, *b = right;
+	int order = (a->bytes > b->bytes) - (a->bytes < b->bytes);
+
+	for (size_t i = 0; order == 0 && i < a->bytes; i++)
+		order = ascii_lower((unsigned char)a->at[i]) - ascii_lower((unsigned char)b->at[i]);
+	return order;
+}
+
+void section_sort_fields(struct section *what, struct arena *a)
+{
+	if (what->field_count == 0)
+		return;
+	struct span *sorted = arena_alloc(a, what->field_count * sizeof(*sorted));
+
+	memcpy(sorted, what->fields, what->field_count * sizeof(*sorted));
+	qsort(sorted, what->field_count, sizeof(*sorted), compare_fields);
+	what->sorted_fields = sorted;
+}
+
 void header_filter_init(struct header_filter *f, const struct section *what, struct buf *out)
 {
+	assert(what->field_count == 0 || what->sorted_fields != NULL);
 	*f = (struct header_filter){ .what = what, .out = out, .state = AT_LINE };
 	f->keep = what->kind == SECTION_HEADER_FIELDS_NOT; /* should the first line continue one */
 }
@@ -95,9 +120,9 @@ static bool wanted(const struct section *what, struct span name)
 {
 	while (name.bytes != 0 && strchr(" \t", name.at[name.bytes - 1]) != NULL)
 		name.bytes--;
-	for (size_t i = 0; i < what->field_count; i++)
-		if (span_eq_nocase(what->fields[i], name))
-			return what->kind == SECTION_HEADER_FIELDS;
+	if (what->field_count != 0 && bsearch(&name, what->sorted_fields, what->field_count,
+					      sizeof(name), compare_fields) != NULL)
+		return what->kind == SECTION_HEADER_FIELDS;
 	return what->kind == SECTION_HEADER_FIELDS_NOT;
 }
 

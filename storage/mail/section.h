@@ -4,6 +4,7 @@
 #ifndef STORAGE_MAIL_SECTION_H
 #define STORAGE_MAIL_SECTION_H
 
+#include "storage/base/arena.h"
 #include "storage/base/buf.h"
 #include "storage/base/bytes.h"
 #include "storage/mail/shape.h"
@@ -27,7 +28,11 @@ struct section {
 	size_t part_count;
 	const struct span *fields; /* names for HEADER.FIELDS(.NOT) */
 	size_t field_count;
+	const struct span *sorted_fields; /* see section_sort_fields() */
 };
+
+/* Prepares the section for a header_filter, which looks up the name of each line of a header. */
+void section_sort_fields(struct section *what, struct arena *a);
 
 struct section_range {
 	uint64_t offset; /* in the stored message */
@@ -57,7 +62,7 @@ struct header_filter {
 	bool keep;       /* the field at hand is wanted */
 };
 
-/* `what` and `out` must outlive the filter. */
+/* `what` must have sorted fields. `what` and `out` must outlive the filter. */
 void header_filter_init(struct header_filter *f, const struct section *what, struct buf *out);
 void header_filter_feed(struct header_filter *f, struct span bytes);
 /* Writes what is held back, the blank line above all, and frees what the filter holds. */

@@ -154,6 +154,7 @@ static void decode_section(struct wire *w, struct arena *a, struct section *s)
 	for (size_t n = 0; n < s->field_count; n++)
 		fields[n] = wire_bytes(w);
 	s->fields = fields;
+	section_sort_fields(s, a);
 	w->bad = w->bad || section_is_filtered(s) != (s->field_count != 0);
 	w->bad = w->bad || (s->kind == SECTION_MIME && s->part_count == 0);
 }

@@ -145,3 +145,14 @@ def test_our_mails(c, first):
 @pytest.mark.parametrize("folder", sorted(mails.others()))
 def test_mails_beside_the_checkout(c, folder):
     check(c, mails.others()[folder])
+
+
+@pytest.mark.slow
+def test_many_field_names_on_a_header_of_many_lines(connect, account):
+    """To compare each name with each line would take minutes."""
+    c = connect(account)
+    c.okay("APPEND INBOX ", Lit(b"aaaaa:\r\n" * 1000000 + b"X7777: found\r\n\r\n"))
+    c.select()
+    names = " ".join("x%d" % i for i in range(9000, 0, -1))
+    r = c.okay("FETCH 1 BODY.PEEK[HEADER.FIELDS (%s)]" % names)
+    assert b"{16}\r\nX7777: found\r\n\r\n" in r.untagged[0].raw

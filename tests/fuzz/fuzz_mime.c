@@ -149,8 +149,12 @@ static void check_filter(struct span header, uint8_t pick)
 				.fields = names,
 				.field_count = pick / 2 % 3 };
 	struct buf out = { 0 };
+	struct arena a;
 
+	arena_init(&a);
+	section_sort_fields(&what, &a);
 	header_filter(&what, header, &out);
+	arena_free(&a);
 	check(out.bytes <= header.bytes);
 	buf_free(&out);
 }

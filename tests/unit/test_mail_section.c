@@ -187,7 +187,10 @@ static void check_filter(enum section_kind kind, const char *header, const char 
 	static const struct span names[] = { { "subject", 7 }, { "TO", 2 }, { "X-A", 3 } };
 	struct section what = { .kind = kind, .fields = names, .field_count = 3 };
 	struct buf whole = { 0 };
+	struct arena a;
 
+	arena_init(&a);
+	section_sort_fields(&what, &a);
 	ck_assert(section_is_filtered(&what));
 	header_filter(&what, span_str(header), &whole);
 	ck_assert_msg(buf_is(&whole, expected), "%s\n-> %s\nnot %s", header, buf_z(&whole),
@@ -206,6 +209,7 @@ static void check_filter(enum section_kind kind, const char *header, const char 
 		buf_free(&out);
 	}
 	buf_free(&whole);
+	arena_free(&a);
 }
 
 START_TEST(header_fields)
