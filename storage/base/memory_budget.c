@@ -17,6 +17,7 @@ enum { UNUSED_PARTS = 64 };
 struct memory_account {
 	struct memory_budget *budget;
 	size_t bytes;
+	size_t brief_bytes; /* a part of `bytes` */
 	char name[];
 };
 
@@ -140,9 +141,11 @@ static void set_bytes(struct memory_charge *c, struct memory_account *a, size_t 
 	assert(a->bytes >= c->bytes && b->bytes >= a->bytes);
 	a->bytes = a->bytes - c->bytes + bytes;
 	b->bytes = b->bytes - c->bytes + bytes;
+	if (c->is_brief)
+		a->brief_bytes = a->brief_bytes - c->bytes + bytes;
 	update_busy(b);
 	gauge_set(b->used_gauge, (int64_t)b->bytes);
-	*c = (struct memory_charge){ bytes == 0 ? NULL : a, bytes };
+	*c = (struct memory_charge){ bytes == 0 ? NULL : a, bytes, c->is_brief };
 	if (a->bytes == 0)
 		g_hash_table_remove(b->accounts, a->name);
 }
@@ -201,6 +204,26 @@ void memory_charge_lower(struct memory_charge *c, size_t bytes)
 	(void)pthread_mutex_lock(&b->lock);
 	set_bytes(c, c->account, bytes);
 	(void)pthread_mutex_unlock(&b->lock);
+}
+
+enum memory_outlook memory_outlook(struct memory_payer p, size_t own_bytes, size_t more_bytes)
+{
+	struct memory_budget *b = p.budget;
+	enum memory_outlook outlook = MEMORY_DOES_NOT_FIT;
+
+	if (b == NULL)
+		return MEMORY_FITS;
+	(void)pthread_mutex_lock(&b->lock);
+	const struct memory_account *a = g_hash_table_lookup(b->accounts, name_of(p));
+	size_t wanted = used_by(b, name_of(p)) + more_bytes;
+	size_t ending = a == NULL ? 0 : a->brief_bytes - MIN(a->brief_bytes, own_bytes);
+
+	if (wanted <= allowance(b, b->bytes + more_bytes))
+		outlook = MEMORY_FITS;
+	else if (wanted - ending <= allowance(b, b->bytes + more_bytes - ending))
+		outlook = MEMORY_FITS_SOON;
+	(void)pthread_mutex_unlock(&b->lock);
+	return outlook;
 }
 
 enum memory_pressure memory_pressure(struct memory_payer p)

@@ -40,6 +40,7 @@ struct memory_payer {
 struct memory_charge {
 	struct memory_account *account;
 	size_t bytes;
+	bool is_brief; /* the server ends it without help from a client; set while it is empty */
 };
 
 /* Raises the charge to at least `bytes`; call it before allocating them. Returns false, and leaves
@@ -49,6 +50,14 @@ bool memory_charge_raise(struct memory_charge *c, struct memory_payer p, size_t 
 void memory_charge_force(struct memory_charge *c, struct memory_payer p, size_t bytes);
 /* Lowers the charge to at most `bytes`. */
 void memory_charge_lower(struct memory_charge *c, size_t bytes);
+
+enum memory_outlook {
+	MEMORY_FITS,
+	MEMORY_FITS_SOON, /* when the account's other brief charges have ended */
+	MEMORY_DOES_NOT_FIT,
+};
+/* Tells a caller that holds `own_bytes` in brief charges whether to wait for `more_bytes`. */
+enum memory_outlook memory_outlook(struct memory_payer p, size_t own_bytes, size_t more_bytes);
 
 enum memory_pressure {
 	MEMORY_AMPLE,    /* up to half of the allowance: buffers may grow for speed */

@@ -3,6 +3,7 @@ import json
 import resource
 import smtplib
 import socket
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -101,6 +102,26 @@ def test_unread_input_is_charged():
         c.send_raw(b"a SEARCH" + (b" TEXT {60000+}\r\n" + b"x" * 60000) * 3)
         wait_until(lambda: charged(node) > 100000)
         c.close()
+        wait_until(lambda: charged(node) == 0)
+
+
+@pytest.mark.slow
+def test_concurrent_imports_wait_for_each_other():
+    """Only one of the messages fits beside the memory that other requests hold."""
+    with running(serve("memory: {clients: 1G}\n")) as node:
+        login = Login(node, "ann")
+        clients = [Mail(node, login) for _ in range(4)]
+        inbox = {clients[0].mailboxes()["Inbox"]["id"]: True}
+        blobs = [c.upload(b"X: %d\r\n" % i + MESSAGE * 80)["blobId"] for i, c in enumerate(clients)]
+        held = [hold(node, clients[0], 9 * MIB) for _ in range(6)]
+
+        def errors(client, blob):
+            return client.call("Email/import", emails={
+                "k": {"blobId": blob, "mailboxIds": inbox}})["notCreated"]
+        with ThreadPoolExecutor(4) as pool:
+            assert list(pool.map(errors, clients, blobs)) == [None] * 4
+        for s in held:
+            s.close()
         wait_until(lambda: charged(node) == 0)
 
 

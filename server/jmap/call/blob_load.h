@@ -3,7 +3,8 @@
  * In the flow: id -> [blob_load] -> blob_read.h -> then().
  *
  * Mails are those of the account at hand; uploads are in the client's own, whichever they are for.
- * What it takes counts for the account as requests do. One at a time in a session.
+ * What it takes counts for the account as requests do. If the blob fits only without the blobs of
+ * the account's other requests, the load waits for them. One at a time in a session.
  * Thread: the loop of the connection. */
 #ifndef SERVER_JMAP_CALL_BLOB_LOAD_H
 #define SERVER_JMAP_CALL_BLOB_LOAD_H
@@ -15,6 +16,9 @@
  * be read now. May load the next one. Not called when the client has gone. */
 typedef void blob_then(struct jmap_session *s, const struct buf *bytes);
 void blob_load(struct jmap_session *s, const struct jmap_blob *b, blob_then *then);
+/* Likewise, for a call that already keeps `kept_bytes` of other blobs. */
+void blob_load_another(struct jmap_session *s, const struct jmap_blob *b, size_t kept_bytes,
+		       blob_then *then);
 void blob_load_drop(struct jmap_session *s);
 
 /* From within a then() without bytes: a leader or the account's memory was missing, not the

@@ -20,8 +20,9 @@ struct email_create {
 	json_t *wanted;    /* ids that are not there yet, from `at` on */
 	size_t at;
 	json_t *missing;
-	json_t *wrong; /* a set of the invalid properties of the one at hand */
-	uint64_t room; /* of a mail: so much more may its files have */
+	json_t *wrong;     /* a set of the invalid properties of the one at hand */
+	uint64_t room;     /* of a mail: so much more may its files have */
+	size_t kept_bytes; /* of its files so far */
 	struct new_mail *mail;
 	jmap_step *then;
 };
@@ -117,6 +118,7 @@ static void on_blob(struct jmap_session *s, const struct buf *bytes)
 		jmap_go_on(c, next);
 	} else if (bytes != NULL) {
 		e->room -= bytes->bytes;
+		e->kept_bytes += bytes->bytes;
 		(void)g_hash_table_insert(e->blobs, g_strdup(json_string_value(id)),
 					  blob_load_keep(s));
 		jmap_go_on(c, load);
@@ -137,7 +139,7 @@ static void load(struct jmap_call *c)
 	struct jmap_blob blob;
 
 	if (id != NULL && jmap_blob_read_id(span_str(id), &blob)) {
-		blob_load(jmap_session_of_call(c), &blob, on_blob);
+		blob_load_another(jmap_session_of_call(c), &blob, e->kept_bytes, on_blob);
 	} else if (id != NULL) {
 		(void)json_array_append(e->missing, json_array_get(e->wanted, e->at++));
 		jmap_go_on(c, load);
@@ -159,6 +161,7 @@ static void begin(struct jmap_call *c)
 	(void)json_array_clear(e->missing);
 	e->wanted = mail_blob_ids(object);
 	e->at = 0;
+	e->kept_bytes = 0;
 	e->room = message_limit(c->dialog->client.front);
 	(void)json_object_clear(e->wrong);
 	e->mail = new_mail_of(c, name, object, e->mailboxes, e->wrong);
