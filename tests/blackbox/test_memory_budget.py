@@ -125,6 +125,58 @@ def test_concurrent_imports_wait_for_each_other():
         wait_until(lambda: charged(node) == 0)
 
 
+def assert_state_is_bounded(node, login, keep):
+    """Opens sessions until keep(session) is refused, about 2 MiB below half of the limit."""
+    held = [hold(node, Mail(node, login), size * MIB) for size in (8, 8, 8, 7)]
+    sessions = [imap(node, login)]
+    while keep(sessions[-1]):
+        assert len(sessions) < 20
+        sessions.append(imap(node, login))
+    assert len(sessions) > 1
+    sessions[-1].okay("APPEND INBOX ", Lit(MESSAGE))
+    for c in sessions + held:
+        c.close()
+    wait_until(lambda: charged(node) == 0)
+
+
+@pytest.mark.slow
+def test_search_contexts_and_notify_are_charged():
+    def search(c):
+        c.select()
+        r = c.okay("SEARCH RETURN (UPDATE)", *[" SUBJECT ", Lit(b"x" * 60000)] * 4)
+        return not any(b"NOUPDATE" in line.raw for line in r.untagged)
+
+    def notify(c):
+        r = c.cmd("NOTIFY SET (personal (MailboxName))")
+        assert r.ok or b"NOTIFICATIONOVERFLOW" in r.tagged.raw
+        return r.ok
+
+    with running(serve("memory: {clients: 1G}\n")) as node:
+        login = Login(node, "ann")
+        with imap(node, login) as c:
+            for i in range(200):
+                c.okay("CREATE %03d%s" % (i, "x" * 990))
+        for keep in search, notify:
+            assert_state_is_bounded(node, login, keep)
+
+
+@pytest.mark.slow
+def test_a_sorted_list_is_charged():
+    with running(serve("memory: {clients: 1G}\n")) as node:
+        login = Login(node, "ann")
+        c, client = imap(node, login), Mail(node, login)
+        c.okay("APPEND INBOX", *[" ", Lit(b"Subject: a\r\n\r\n", plus=True)] * 1000)
+        c.select()
+        for _ in range(5):
+            c.okay("COPY 1:* INBOX")
+        held = [hold(node, client, 9 * MIB) for _ in range(7)]
+        held.append(hold(node, client, 65 * MIB - int(charged(node)) - 64 * 1024))
+        assert c.okay("SORT RETURN (COUNT) (SIZE) UTF-8 ALL")
+        assert b"NO [UNAVAILABLE]" in c.cmd("SORT RETURN (ALL) (SIZE) UTF-8 ALL").tagged.raw
+        held.pop().close()
+        wait_until(lambda: c.cmd("SORT RETURN (ALL) (SIZE) UTF-8 ALL").ok)
+
+
 def is_sanitized(node):
     with open("/proc/%d/maps" % node.process.pid) as f:
         return "san.so" in f.read()

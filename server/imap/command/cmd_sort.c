@@ -17,6 +17,7 @@ struct sort_state {
 	struct buf list;            /* as it came (proto/read.proto, SortAnswer) */
 	struct buf scores;          /* likewise */
 	struct view_numbers numbers;
+	bool is_refused; /* there was no memory for the list */
 };
 
 static void release(struct session *s, struct command *c)
@@ -219,12 +220,19 @@ static bool answer_threads(struct session *s, struct command *c)
 
 /* ---- asking ---- */
 
-static void take_part(struct sort_state *st, const Tm__SortAnswer *a)
+static void take_part(struct session *s, struct command *c, const Tm__SortAnswer *a)
 {
+	struct sort_state *st = c->state;
+
 	if (a->begins) {
 		buf_reset(&st->list);
 		buf_reset(&st->scores);
 	}
+	size_t bytes = st->list.bytes + st->scores.bytes + a->list.len + a->scores.len;
+
+	st->is_refused = st->is_refused || !dialog_charge(&s->dialog, c->arena.used_bytes + bytes);
+	if (st->is_refused)
+		return;
 	buf_put(&st->list, a->list.data, a->list.len);
 	buf_put(&st->scores, a->scores.data, a->scores.len);
 }
@@ -237,15 +245,20 @@ static void number(struct session *s, struct sort_state *st)
 
 static void on_frame(struct session *s, struct command *c, const Tm__ReadFrame *f)
 {
+	const struct sort_state *st = c->state;
 	bool thread = c->imap->kind == CMD_THREAD, other;
 
 	if (f->sorted != NULL)
-		take_part(c->state, f->sorted);
+		take_part(s, c, f->sorted);
 	if (searching_goes_on(c, f))
 		return;
 	if (f->outcome != TM__OUTCOME__DONE || f->sorted == NULL) {
 		searching_fail(s, c, answer_code(f->outcome, ABOUT_MAILBOX),
 			       answer_text(f->outcome));
+		return;
+	}
+	if (st->is_refused) {
+		searching_fail(s, c, "UNAVAILABLE", MEMORY_REFUSAL);
 		return;
 	}
 	if (searching_repeats(s, c, f, &other))

@@ -4,6 +4,7 @@
 #include "server/imap/session/contexts.h"
 
 #include "server/imap/session/arrivals.h"
+#include "server/imap/session/state_charge.h"
 #include "server/imap/session/sync.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
@@ -17,7 +18,7 @@ struct context {
 	bool uid, names_mailbox;
 	struct buf program, keys, items;
 	uint32_t *uids; /* as the client has them */
-	size_t count, capacity;
+	size_t count;
 	struct uidset changed; /* not yet looked at */
 };
 
@@ -25,6 +26,7 @@ struct contexts {
 	struct context *first;
 	unsigned count;
 	size_t messages; /* of all */
+	struct memory_charge charge;
 	plain_then *done;
 
 	/* The one that is looked at; NULL: none. */
@@ -75,7 +77,19 @@ void contexts_free(struct session *s)
 	uidset_free(&x->looked_at);
 	uidset_free(&x->more);
 	buf_free(&x->order);
+	memory_charge_lower(&x->charge, 0);
 	free(x);
+}
+
+/* Charges for all contexts and for `more_bytes`. Returns false if that is refused. */
+static bool charge(struct session *s, size_t more_bytes)
+{
+	struct contexts *x = s->contexts;
+	size_t bytes = more_bytes + x->messages * sizeof(uint32_t);
+
+	for (const struct context *k = x->first; k != NULL; k = k->next)
+		bytes += k->program.bytes + k->items.bytes;
+	return state_charge_set(s, &x->charge, bytes);
 }
 
 bool contexts_add(struct session *s, const struct context_def *def, const uint32_t *uids,
@@ -85,7 +99,8 @@ bool contexts_add(struct session *s, const struct context_def *def, const uint32
 		s->contexts = mem_zalloc(1, sizeof(*s->contexts));
 	struct contexts *x = s->contexts;
 
-	if (x->count == CONTEXTS_MAX || x->messages + count > CONTEXT_MESSAGES_MAX)
+	if (x->count == CONTEXTS_MAX || x->messages + count > CONTEXT_MESSAGES_MAX ||
+	    !charge(s, def->program.bytes + def->items.bytes + count * sizeof(*uids)))
 		return false;
 	struct context *k = mem_zalloc(1, sizeof(*k));
 
@@ -97,7 +112,7 @@ bool contexts_add(struct session *s, const struct context_def *def, const uint32
 	buf_put_span(&k->items, def->items);
 	k->uids = mem_alloc((count + 1) * sizeof(*k->uids));
 	memcpy(k->uids, uids, count * sizeof(*uids));
-	k->count = k->capacity = count;
+	k->count = count;
 	k->next = x->first;
 	x->first = k;
 	x->count++;
@@ -127,6 +142,7 @@ void contexts_cancel(struct session *s, struct span tag)
 	x->count--;
 	x->messages -= k->count;
 	context_free(k);
+	(void)charge(s, 0);
 }
 
 /* ---- what changed ---- */
@@ -245,6 +261,7 @@ static void remove_from(struct session *s, struct context *k, const struct uidse
 			k->uids[kept++] = k->uids[i];
 	s->contexts->messages -= k->count - kept;
 	k->count = kept;
+	k->uids = mem_resize(k->uids, kept + 1, sizeof(*k->uids));
 }
 
 void contexts_tell_gone(struct session *s, const struct uidset *gone)
@@ -334,7 +351,7 @@ static void add_in_order(struct session *s, struct context *k, const struct uids
 		m.uids[m.count++] = k->uids[old++];
 	put_update(s, k, "ADDTO", &m.pairs);
 	buf_free(&m.pairs);
-	replace(s, k, m.uids, m.count);
+	replace(s, k, mem_resize(m.uids, m.count + 1, sizeof(*m.uids)), m.count);
 }
 
 /* ---- asking ---- */
@@ -372,10 +389,12 @@ static void on_order(struct session *s, struct command *c, const Tm__ReadFrame *
 	if (!f->end)
 		return;
 	if (f->outcome != TM__OUTCOME__DONE || f->sorted == NULL) {
+		buf_free(&x->order);
 		give_up(s, c, &x->more);
 		return;
 	}
 	add_in_order(s, x->at, &x->more, &x->order);
+	buf_free(&x->order);
 	next(s, c);
 }
 
@@ -443,7 +462,8 @@ static void compare(struct session *s, struct command *c, const struct uidset *m
 	missing_of(k, matching, &x->more);
 	if (x->more.count > 0)
 		all_of(k, &x->more, &all);
-	if (x->messages + uidset_size(&x->more) > CONTEXT_MESSAGES_MAX) {
+	if (x->messages + uidset_size(&x->more) > CONTEXT_MESSAGES_MAX ||
+	    !charge(s, uidset_size(&x->more) * sizeof(*k->uids))) {
 		refuse(s, c, k);
 	} else if (x->more.count > 0 && is_sorted(k)) {
 		arrivals_want(s, buf_span(&k->items), &x->more);

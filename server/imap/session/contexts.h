@@ -28,7 +28,7 @@ struct context_def {
 
 /* Is there one with this tag? */
 bool contexts_has(const struct session *s, struct span tag);
-/* Keep a result: `count` UIDs in its order. False: there are too many already. */
+/* Keep a result: `count` UIDs in its order. False: too many, or not enough memory. */
 bool contexts_add(struct session *s, const struct context_def *def, const uint32_t *uids,
 		  size_t count);
 /* "* NO [NOUPDATE "tag"]" */

@@ -53,7 +53,8 @@ struct followed {
 	char **declined;      /* likewise: others' mailboxes that are not to be shown */
 	size_t declined_count;
 	size_t subscription_count;
-	char **elsewhere; /* those of others' mailboxes that have just changed, to be told; NULL:
+	size_t name_bytes; /* the memory of `at`, `subscriptions` and `declined` */
+	char **elsewhere;  /* those of others' mailboxes that have just changed, to be told; NULL:
 				 none */
 	struct metadata_known *metadata; /* metadata_news.h, but of one's own; NULL: not asked */
 };

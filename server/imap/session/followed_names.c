@@ -383,6 +383,20 @@ static void find_unreadable(struct comparing *c)
 			add(c, c->f->at[i].name);
 }
 
+static size_t name_bytes(const struct followed *f)
+{
+	const size_t overhead = 4 * sizeof(char *); /* of an allocation and its pointer */
+	size_t bytes = f->count * sizeof(*f->at);
+
+	for (size_t i = 0; i < f->count; i++)
+		bytes += strlen(f->at[i].name) + overhead;
+	for (size_t i = 0; i < f->subscription_count; i++)
+		bytes += strlen(f->subscriptions[i]) + overhead;
+	for (size_t i = 0; i < f->declined_count; i++)
+		bytes += strlen(f->declined[i]) + overhead;
+	return bytes;
+}
+
 void followed_take_names(struct followed *f, const Tm__MailboxList *list)
 {
 	char **subscriptions = f->subscriptions;
@@ -404,6 +418,7 @@ void followed_take_names(struct followed *f, const Tm__MailboxList *list)
 		f->declined_count = list->n_declined;
 	}
 	take_mailboxes(&c, list);
+	f->name_bytes = name_bytes(f);
 	if (f->seq == 0)
 		find_unreadable(&c);
 	else

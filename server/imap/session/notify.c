@@ -4,6 +4,7 @@
 #include "server/imap/session/arrivals.h"
 #include "server/imap/session/followed.h"
 #include "server/imap/session/place.h"
+#include "server/imap/session/state_charge.h"
 #include "storage/base/limits.h"
 
 #include <glib.h>
@@ -17,6 +18,7 @@ struct notify {
 	struct followed *first;       /* one's own account, then others' */
 	unsigned count;
 	bool selected_due;
+	struct memory_charge charge; /* for the names of all that are followed */
 
 	/* While it is told. */
 	struct followed *at; /* who is asked */
@@ -128,6 +130,7 @@ static void clear(struct notify *n)
 		n->first = f->next;
 		followed_free(f);
 	}
+	memory_charge_lower(&n->charge, 0);
 	n->count = 0;
 	n->at = NULL;
 	notify_filter_free(&n->filter);
@@ -206,6 +209,16 @@ static size_t count_mailboxes(const struct notify *n)
 	return count;
 }
 
+/* Returns false if the account has no memory left for the names. */
+static bool charge(struct session *s)
+{
+	size_t bytes = 0;
+
+	for (const struct followed *f = s->notify->first; f != NULL; f = f->next)
+		bytes += f->name_bytes;
+	return state_charge_set(s, &s->notify->charge, bytes);
+}
+
 /* Who has no account, or shares nothing, has no mailboxes as far as a guest knows. */
 static bool has_none(const struct followed *f, Tm__Outcome outcome)
 {
@@ -239,7 +252,8 @@ static void on_list(struct session *s, struct command *c, const Tm__ReadFrame *f
 	followed_take(n->at, list);
 	if (n->at == n->first && !list->only_changed)
 		follow_others(s, list);
-	if (n->count > NOTIFY_ACCOUNTS_MAX || count_mailboxes(n) > NOTIFY_MAILBOXES_MAX) {
+	if (n->count > NOTIFY_ACCOUNTS_MAX || count_mailboxes(n) > NOTIFY_MAILBOXES_MAX ||
+	    !charge(s)) {
 		n->outcome = TM__OUTCOME__LIMIT;
 		if (!n->setting)
 			give_up(s);
@@ -304,6 +318,7 @@ static void on_set(struct session *s, struct command *c)
 	if (n->outcome == TM__OUTCOME__DONE) {
 		n->established = true;
 		drop_unnamed(n);
+		(void)charge(s);
 	} else {
 		give_up(s);
 	}
