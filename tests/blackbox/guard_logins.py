@@ -602,8 +602,11 @@ class JmapDownload(JmapRow):
 
         user = site.user()
         store_large(user)
-        url = self.url(user.jmap.id, first_email(user.jmap)["blobId"])
-        check_memory(site, begin)
+        # The kernel's buffers take about 4 MiB of each response, so the upload is larger.
+        upload = user.jmap.http.request("POST", JmapUpload.path + user.jmap.id, LARGE * 2)[2]
+        for blob in first_email(user.jmap), json.loads(upload):
+            url = self.url(user.jmap.id, blob["blobId"])
+            check_memory(site, begin)
 
 
 class JmapUpload(JmapRow):
