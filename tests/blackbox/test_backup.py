@@ -599,6 +599,19 @@ def test_undelete_finds_messages_that_existed_for_less_than_a_second(place):
 
 
 @pytest.mark.slow
+def test_undelete_reports_no_loss_in_the_first_second_of_the_history(place):
+    """The search of the backups covers that second too, and cannot see the messages."""
+    with place.client() as c:
+        place.ops("backup")
+        next_second()
+        count = come_and_go(place, c, "abc")
+        for back in count, 0:
+            said, r = place.ops("undelete", "joe")
+            assert r["added"] == back and "possible loss" not in said, said
+        assert "there is nothing to recover" in said
+
+
+@pytest.mark.slow
 def test_undelete_reports_no_loss_of_a_folder_that_it_recovers(place):
     """No backup has the folder, but Deleted mail has its messages."""
     admin = place.server.admin

@@ -57,6 +57,15 @@ class Remembered:
         """From then on it knows everything."""
         return min((int(e["when"]) + 1 for e in self.events), default=float("inf"))
 
+    def arrivals(self) -> dict[int, set[int]]:
+        """Returns the UIDs whose arrival the history has recorded, by folder id."""
+        found: dict[int, set[int]] = defaultdict(set)
+        for mail in self.story.mails:
+            for stay in mail.stays:
+                if stay.came:
+                    found[stay.folder].add(stay.uid)
+        return found
+
     def is_wanted(self, folder: int) -> bool:
         if self.named:
             return bool(self.called[folder] & self.named)

@@ -96,7 +96,9 @@ class Searching:
     """From what one node has saved after the other: in a cluster each has its own."""
     share: Share
 
-    def __init__(self, reviving: Reviving) -> None:
+    def __init__(self, reviving: Reviving, recorded: dict[int, set[int]]) -> None:
+        """`recorded`: the UIDs, by folder id, that the history accounts for."""
+        self.recorded = recorded
         self.reviving, self.account = reviving, reviving.account
         self.folders = reviving.folders
         self.names: set[str] = set()
@@ -122,7 +124,7 @@ class Searching:
                 if self.reviving.is_wanted(box):
                     here = self.reviving.folder(beside, self.share, box, reached)
                     self.seen.setdefault((name, box.state.uidvalidity), set()).update(
-                        m.uid for m in here)
+                        (m.uid for m in here), self.recorded.get(box.number, ()))
                     look.folders[name] = box.state.uidvalidity, box.state.uidnext
                 elif box.special_use == "\\Drafts" and box.state.messages:
                     self.reviving.drafts = name

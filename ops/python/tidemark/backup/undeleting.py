@@ -62,16 +62,17 @@ class Undeleting:
         self.is_sure = recalling.is_sure
         self.names |= set().union(*remembered.called.values())
         if is_older:
-            self.search(began)
+            # Backups from before a restore may have other messages under the same UIDs.
+            self.search(began, remembered.arrivals() if began == remembered.began else {})
         r.folders_back()
         self.check_folders()
         say("%s: searched %s; %s" % (self.account, self.looked, self.found()))
         recalling.tell_lost()
         self.places = r.elsewhere.places(r.trash)
 
-    def search(self, until: float) -> None:
+    def search(self, until: float, recorded: dict[int, set[int]]) -> None:
         """What the history does not know."""
-        searching = Searching(self.reviving)
+        searching = Searching(self.reviving, recorded)
         shares = self.backups.shares_with(until)
         for share in shares:
             searching.all(share, self.since, until)
