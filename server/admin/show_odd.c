@@ -354,7 +354,9 @@ static void say_change(json_t *odd, const json_t *c, bool is_recoverable)
 	char *who = who_of(c);
 	char *by = g_strconcat(who, " ", period_of(c, when), NULL);
 
-	if (strcmp(what, "folder-deleted") == 0)
+	if (strcmp(what, "folder-deleted") == 0 && *string_of(c, "guest") != '\0')
+		say(odd, "folder-deleted", "A folder was deleted (%s) by %s", detail, by);
+	else if (strcmp(what, "folder-deleted") == 0)
 		say(odd, "folder-deleted", "Folder %s was deleted by %s", detail, by);
 	else if (strcmp(what, "folder-renamed") == 0)
 		say(odd, "folder-renamed",

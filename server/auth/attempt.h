@@ -45,6 +45,7 @@ struct auth_attempt {
 	char **reserved, **own_names; /* namespace_tops(), and what the account has of these */
 	struct buf acts_for; /* the account that a master user logs in to, as `name`; empty:
 				       * his own */
+	char *master;        /* The master user's name, once `name` is the entered account. */
 	bool checks_master;  /* a master user's token is right; the master's own row is read */
 	bool entering;       /* he is right; the account that he gets is looked up */
 	bool made;           /* it was not there, and another server knows it */

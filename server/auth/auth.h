@@ -129,6 +129,7 @@ struct auth_account {
 	struct meter_limits limits; /* its own */
 	bool imports;           /* it is a tool that brings the account's mail (import_secret.h) */
 	struct span last_words; /* of the server, in base64; only for who takes them */
+	const char *master;     /* The master user who logged in to the account, or NULL. */
 	const char *why;        /* of BLOCKED and EXPIRED, for people; NULL: it was not said */
 };
 

@@ -524,6 +524,7 @@ static void on_entered(struct auth_attempt *t, const Tm__AccountRow *row)
 		log_info("a master user logs in", LOG_SESSION(t->peer.session),
 			 LOG_SPAN("master", attempt_name(t)), LOG_STR("account", t->acts_for.at),
 			 LOG_STR("address", t->address));
+		t->master = g_strndup(attempt_name(t).at, attempt_name(t).bytes);
 		buf_reset(&t->name);
 		buf_put_span(&t->name, buf_span(&t->acts_for));
 	}

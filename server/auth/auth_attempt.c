@@ -48,6 +48,7 @@ void attempt_free(struct auth_attempt *t)
 	if (t->found != NULL)
 		tm__account_row__free_unpacked(t->found, NULL);
 	buf_free(&t->acts_for);
+	g_free(t->master);
 	g_free(t->why);
 	g_free(t->refusal);
 	g_strfreev(t->groups);
@@ -102,6 +103,7 @@ void attempt_tell(struct auth_attempt *t, enum auth_outcome outcome)
 	if (outcome == AUTH_DONE && t->output.bytes != 0)
 		base64_put(&last_words, buf_span(&t->output));
 	t->who.last_words = buf_span(&last_words);
+	t->who.master = t->master;
 	t->who.why = t->why;
 	counter_add(t->auth->outcomes[outcome], 1);
 	t->owner.done(t->owner.data, outcome, &t->who);

@@ -28,6 +28,17 @@ static struct activity *activity_of(const struct conn *c)
 	return front_options(front_of(conn_loop(c)))->activity;
 }
 
+/* Returns the client's name for reports, which the caller frees. A master user comes first, because
+ * long names are cut. */
+static char *client_label(const struct visitor *v)
+{
+	if (v->master == NULL)
+		return g_strdup(v->program == NULL ? "" : v->program);
+	if (v->program == NULL)
+		return g_strdup_printf("master user %s", v->master);
+	return g_strdup_printf("master user %s with %s", v->master, v->program);
+}
+
 /* The password was right, but the account has too many sessions already. */
 static void refuse(const struct visitor *v, const struct conn *c, const struct auth_account *who)
 {
@@ -69,7 +80,10 @@ bool visitor_enter(struct visitor *v, struct conn *c, session_id id, const struc
 		return false;
 	}
 	v->account = name;
+	v->master = g_strdup(who->master);
 	v->present = true;
+	char *label = client_label(v);
+
 	v->seen = activity_enter(
 		activity_of(c), name,
 		&(struct activity_event){ .kind = ACTIVITY_LOGIN,
@@ -77,7 +91,8 @@ bool visitor_enter(struct visitor *v, struct conn *c, session_id id, const struc
 					  .what = "login",
 					  .service = who->imports ? "import" : v->service,
 					  .address = conn_peer_address(c, address),
-					  .program = v->program });
+					  .program = label });
+	g_free(label);
 	v->asker.account = who->id.v;
 	v->asker.credentials = who->credentials;
 	conn_has_logged_in(c);
@@ -99,6 +114,8 @@ static void forget_account(struct visitor *v)
 	caller_free(&v->caller);
 	g_free(v->account);
 	v->account = NULL;
+	g_free(v->master);
+	v->master = NULL;
 }
 
 void visitor_leave(struct visitor *v, struct loop *l)
@@ -131,14 +148,20 @@ void visitor_name(struct visitor *v, const struct front *f, struct span program)
 	g_free(v->program);
 	v->program = g_strndup(program.at, n);
 	caller_free(&v->caller); /* its next change says it */
-	activity_name(front_options(f)->activity, v->seen, v->program);
+	char *label = client_label(v);
+
+	activity_name(front_options(f)->activity, v->seen, label);
+	g_free(label);
 }
 
 Tm__Visitor *visitor_caller(struct visitor *v, const struct conn *c, session_id id)
 {
-	if (v->caller == NULL && v->account != NULL && c != NULL)
-		v->caller = caller_new(v->service, c, id, v->program == NULL ? "" : v->program,
-				       v->account);
+	if (v->caller == NULL && v->account != NULL && c != NULL) {
+		char *label = client_label(v);
+
+		v->caller = caller_new(v->service, c, id, label, v->account);
+		g_free(label);
+	}
 	return v->caller;
 }
 

@@ -16,6 +16,7 @@ struct visitor {
 	uint64_t stranger_since_ms; /* boot time */
 	char *account;              /* NULL: a stranger; lower case, NFC */
 	char *program;              /* as the client calls itself; NULL: it has not */
+	char *master;               /* The master user who logged in to `account`, or NULL. */
 	bool present;               /* it counts as one of the account's sessions */
 	bool resumed; /* The login was verified and logged for an earlier HTTP request. */
 	struct activity_session *seen;

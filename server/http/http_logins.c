@@ -13,7 +13,8 @@ struct login {
 	account_id id;
 	uint64_t credentials;
 	struct meter_limits limits;
-	GList link; /* in `oldest` */
+	GList link;   /* in `oldest` */
+	char *master; /* as in struct auth_account */
 	char account[];
 };
 
@@ -38,13 +39,21 @@ static gboolean equal(gconstpointer a, gconstpointer b)
 	return memcmp(a, b, HTTP_LOGIN_MAC_BYTES) == 0;
 }
 
+static void login_free(gpointer data)
+{
+	struct login *one = data;
+
+	g_free(one->master);
+	g_free(one);
+}
+
 struct http_logins *http_logins_new(void)
 {
 	struct http_logins *l = g_new0(struct http_logins, 1);
 
 	l->key = secret_key_new();
 	(void)pthread_mutex_init(&l->lock, NULL);
-	l->by_mac = g_hash_table_new_full(hash, equal, NULL, g_free);
+	l->by_mac = g_hash_table_new_full(hash, equal, NULL, login_free);
 	g_queue_init(&l->oldest);
 	return l;
 }
@@ -96,6 +105,8 @@ bool http_logins_find(struct http_logins *l, const uint8_t mac[static HTTP_LOGIN
 					      .id = one->id,
 					      .credentials = one->credentials,
 					      .limits = one->limits };
+		if (one->master != NULL)
+			ret->master = arena_strdup(a, span_str(one->master));
 		*until_ms = one->until_ms;
 	}
 	(void)pthread_mutex_unlock(&l->lock);
@@ -114,6 +125,7 @@ uint64_t http_logins_keep(struct http_logins *l, const uint8_t mac[static HTTP_L
 	one->id = who->id;
 	one->credentials = who->credentials;
 	one->limits = who->limits;
+	one->master = g_strdup(who->master);
 	one->link.data = one;
 	(void)pthread_mutex_lock(&l->lock);
 	drop_old(l, now_ms);

@@ -7,6 +7,7 @@
 #include "server/lmtp/lmtp_private.h"
 #include "server/sieve/scripts.h"
 #include "storage/base/limits.h"
+#include "storage/base/logfmt.h"
 #include "storage/base/mem.h"
 
 #include <assert.h>
@@ -172,6 +173,9 @@ static void run_mail(struct lmtp_session *s, const struct lmtp_command *c)
 	} else if (s->in_mail) {
 		lmtp_reply(s, "503 5.5.1 nested MAIL command");
 	} else if (c->has_size && c->size > lmtp_message_limit(s)) {
+		log_info("not delivered", LOG_SESSION(s->dialog.id),
+			 LOG_SPAN("sender", c->address.whole), LOG_STR("reply", "552 5.3.4"),
+			 LOG_STR("why", "the announced size exceeds limits.message-size"));
 		lmtp_reply(s, "552 5.3.4 message too large");
 	} else {
 		s->in_mail = true;

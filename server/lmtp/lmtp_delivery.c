@@ -289,6 +289,8 @@ const char *lmtp_recipient_obstacle(const struct lmtp_recipient *r, Tm__Outcome 
 		{ TM__OUTCOME__TOO_BIG, "the message is too large" },
 		{ TM__OUTCOME__NO_ACCOUNT, "no such account" },
 		{ TM__OUTCOME__NO_ROOM, "the server's disk is full" },
+		{ TM__OUTCOME__UNAVAILABLE,
+		  "the account's partition is unavailable, or the memory limit is reached" },
 		{ TM__OUTCOME__UNKNOWN_FATE,
 		  "the server did not confirm that it stored the message" },
 	};

@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 from imapc import Lit
-from jmap_sender import new_sender, serve_sending
+from jmap_sender import Sender, new_sender, serve_sending
 from lmtpc import Lmtp
 from mails import simple_mail
 from managesievec import WORKER, needs_worker
@@ -37,7 +37,8 @@ def server(relay):
     with open(s.config) as f:
         text = f.read()
     with open(s.config, "w") as f:
-        f.write(text.replace("lmtp: {", "lmtp: {over-quota: defer, "))
+        f.write(text.replace("lmtp: {", "lmtp: {over-quota: defer, ")
+                .replace("auth: {", "auth: {master-users: [support], "))
     yield s.start()
     assert s.stop() == 0
     s.remove()
@@ -93,6 +94,29 @@ def test_a_colleague_moved_it_out_of_a_shared_folder(server):
                                                                       "order")
     assert ("1 message was moved (INBOX to Mine of bob, by bob) by Phone 2"
             in warnings(server, "office"))
+
+
+def test_a_master_user_deleted_it(server):
+    add(server, "support", "mia")
+    with program(server, "mia*support", "Helpdesk") as c:
+        c.okay("CREATE Plans")
+        c.okay("DELETE Plans")
+    for subject in "verified", "cached":
+        helper = Sender(server, "mia*support")
+        helper.call("Email/set", destroy=[helper.draft(simple_mail(subject=subject))])
+    Sender(server, "mia").draft(simple_mail(subject="own"))
+    assert "Plans was deleted by master user support with Helpdesk 2" in warnings(server, "mia")
+    assert {m["subject"]: m["steps"][-1]["who"].get("program", "").startswith("master user support")
+            for m in mails(server, "mia")} == {"verified": True, "cached": True, "own": False}
+
+
+def test_a_colleague_deleted_a_shared_folder(server):
+    add(server, "owner", "cleo")
+    with program(server, "owner", "Webmail") as a, program(server, "cleo", "Phone") as b:
+        a.okay("CREATE Team")
+        a.okay("SETACL Team cleo lrxte")
+        b.okay('DELETE "Other Users/owner/Team"')
+    assert "A folder was deleted (Team, by cleo) by Phone 2" in warnings(server, "owner")
 
 
 @pytest.mark.skipif(not with_hooks(), reason="the days have to pass quickly")
@@ -180,6 +204,14 @@ def test_it_was_deferred_until_the_account_had_room(server):
     mail, = mails(server, "full", "--subject", "late")
     assert [(s["what"], s.get("decision"), s.get("changes")) for s in mail["steps"]] == [
         ("deferred", "deferred: the account is over quota", 2), ("came", None, None)]
+
+
+def test_its_announced_size_was_too_large(server):
+    with Lmtp(server.host, server.ports["lmtp"]) as m:
+        m.lhlo()
+        assert m.cmd("MAIL FROM:<video@example.com> SIZE=2000000000").code == 552
+    line = server.wait_log("sender=video@example.com")
+    assert 'msg="not delivered"' in line and "limits.message-size" in line
 
 
 def test_its_domain_is_not_configured(server):
