@@ -40,6 +40,9 @@ inhibit_rules:
   - source_matchers: ['problem="relay"']
     target_matchers: ['covered_by=~"(.* )?relay( .*)?"']
     equal: [job]
+  - source_matchers: ['problem="deferred"']
+    target_matchers: ['covered_by=~"(.* )?deferred( .*)?"']
+    equal: [job]
 
   # Problems that explain other alerts of the same node.
   - source_matchers: ['problem="disk-full"']
@@ -50,4 +53,7 @@ inhibit_rules:
     equal: [job, instance]
   - source_matchers: ['problem="damaged"']
     target_matchers: ['covered_on_node_by=~"(.* )?damaged( .*)?"']
+    equal: [job, instance]
+  - source_matchers: ['problem="unrepaired"']
+    target_matchers: ['covered_on_node_by=~"(.* )?unrepaired( .*)?"']
     equal: [job, instance]

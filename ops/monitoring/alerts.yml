@@ -64,12 +64,12 @@ groups:
             Replicas on other nodes serve the affected accounts. Run `tidemark scrub` to see
             whether the node is repairing itself. If it cannot, check its disk, then replace the
             node by following the procedure for a lost node.
-          runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#a-lost-damaged-or-stolen-node
+          runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#a-damaged-node
 
       - alert: TidemarkDataDamaged
         expr: tidemark_scrub_damaged > 0
         for: 1h
-        labels: {severity: critical}
+        labels: {severity: critical, problem: unrepaired, covered_on_node_by: damaged}
         annotations:
           summary: "{{ $labels.instance }} has damaged data that is not repaired yet"
           description: >-
@@ -81,12 +81,14 @@ groups:
         expr: >-
           tidemark_scrub_due_time_seconds > 0
           and time() - tidemark_scrub_due_time_seconds > 6 * 3600
-        labels: {severity: warning}
+        for: 2h
+        labels: {severity: warning, covered_on_node_by: damaged unrepaired}
         annotations:
           summary: "{{ $labels.instance }} has not verified its data within scrub.period"
           description: >-
-            Damage may go unnoticed. Raise `scrub.bandwidth` and `scrub.cpu-percent`, or run
-            `tidemark scrub --now` at a quiet time.
+            Damage may go unnoticed. Run `tidemark scrub` to see the progress. Raise
+            `scrub.bandwidth` and `scrub.cpu-percent`, or run `tidemark scrub --now` at a quiet
+            time.
           runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#damaged-data
 
       # When a node has been down for ten minutes (cluster.replace-after), the other nodes create
@@ -239,6 +241,7 @@ groups:
         for: 10m
         labels:
           severity: critical
+          problem: deferred
           covered_by: node-down network no-leader disk-full password-server relay
         annotations:
           summary: "{{ $value | humanizePercentage }} of incoming messages are being deferred"
@@ -263,16 +266,18 @@ groups:
             `journalctl -u tidemarkd -g 'not delivered.*reply="5'` to see the accounts and causes.
           runbook_url: file:///usr/share/doc/tidemark/ops/people.md#quotas
 
+      # Lack of memory also defers deliveries. The critical alert then notifies, not this warning.
       - alert: TidemarkClientMemoryShort
         expr: rate(tidemark_client_memory_refusals_total{limit="node"}[10m]) > 0
         for: 15m
-        labels: {severity: warning}
+        labels: {severity: warning, covered_by: no-leader deferred}
         annotations:
           summary: "{{ $labels.instance }} is refusing commands for lack of memory"
           description: >-
-            Clients hold more than half of the node's memory budget. The log lines "memory limit
-            reached" name the refused accounts. Block abusive accounts, or raise `memory.clients`.
-          runbook_url: file:///usr/share/doc/tidemark/ops/monitoring.md#metrics
+            Clients hold more than half of the node's memory budget. Run
+            `journalctl -u tidemarkd -g 'memory limit reached'` to see the refused accounts and how
+            much they hold. Block abusive accounts, or raise `memory.clients`.
+          runbook_url: file:///usr/share/doc/tidemark/ops/monitoring.md#other-metrics-to-watch
 
       - alert: TidemarkManyUnknownRecipients
         expr: >-
@@ -367,13 +372,17 @@ groups:
       - alert: TidemarkErasureOverdue
         expr: tidemark_erasure_pending_seconds > (tidemark_erasure_deadline_seconds > 0)
         for: 15m
-        labels: {severity: warning}
+        labels:
+          severity: warning
+          covered_by: no-leader
+          covered_on_node_by: disk-full damaged unrepaired
         annotations:
           summary: "Node {{ $labels.instance }} still has data that was deleted
             {{ $value | humanizeDuration }} ago"
           description: >-
-            The deadline for erasing deleted data has passed. Search the node's log for "erasure is
-            delayed" to see the reason. If there is no such line, increase erasure.rate.
+            The deadline for erasing deleted data has passed. Run
+            `journalctl -u tidemarkd -g 'erasure is delayed'`; the field "why" has the cause. If
+            there is no such line, increase `erasure.rate`.
           runbook_url: file:///usr/share/doc/tidemark/ops/erasure.md#an-overdue-erasure
 
       - alert: TidemarkSearchIndexBehind

@@ -15,12 +15,16 @@ from jmap_sender import new_sender, serve_sending
 from lmtpc import Lmtp
 from mails import simple_mail
 from ports import free_ports
+from server import ROOT
 from smtp_relay import Relay
 from test_prometheus import ALERTS, FOLDER, tool
 from waiting import wait_until
 
 CONFIG = os.path.join(FOLDER, "alertmanager.yml")
 PACKAGE = "prometheus-alertmanager"
+# Log messages in the advice that take too long to cause, and the files that log them.
+RARE_MESSAGES = {"memory limit reached": "storage/base/memory_budget.c",
+                 "erasure is delayed": "storage/erase/eraser.c"}
 
 pytestmark = pytest.mark.tidemark_only
 
@@ -36,9 +40,16 @@ FAILURES = {
     "dead-node": ("NodeDown@c NodesCutOff@a NodesCutOff@b CopiesMissing@a CopiesMissing@b "
                   "EtcdShortOfMembers@a MailDeferred", "NodeDown@c"),
     "isolated-node": ("NodesCutOff@a NodesCutOff@c PartitionWithoutLeader@c EtcdAway@c "
-                      "MailDeferred LoginsUnavailable CopiesMissing@a", "PartitionWithoutLeader@c"),
-    "full-disk": ("DiskFull@a DiskAlmostFull@a DiskFillsUp@a BackupOld@a MailDeferred",
-                  "DiskFull@a"),
+                      "MailDeferred LoginsUnavailable CopiesMissing@a ErasureOverdue@c "
+                      "ClientMemoryShort@c", "PartitionWithoutLeader@c"),
+    "full-disk": ("DiskFull@a DiskAlmostFull@a DiskFillsUp@a BackupOld@a MailDeferred "
+                  "ErasureOverdue@a", "DiskFull@a"),
+    "stopped-replica": ("CopyDamaged@a DataDamaged@a ScrubOverdue@a ErasureOverdue@a "
+                        "CopiesMissing@b", "CopyDamaged@a"),
+    "damaged-message": ("DataDamaged@a ScrubOverdue@a ErasureOverdue@a", "DataDamaged@a"),
+    "no-memory": ("ClientMemoryShort@a MailDeferred", "MailDeferred"),
+    "other-nodes": ("CopyDamaged@a DataDamaged@b ScrubOverdue@c ErasureOverdue@c "
+                    "ClientMemoryShort@a",) * 2,
     "no-etcd": ("EtcdAway@a EtcdShortOfMembers@a", "EtcdAway@a"),
     "password-server": ("PasswordServerDown LoginsUnavailable MailDeferred", "PasswordServerDown"),
     "relay": ("RelayUnavailable MailDeferred", "RelayUnavailable"),
@@ -144,6 +155,10 @@ def test_failures_are_counted_and_the_advice_finds_them_in_the_log():
         patterns = [found[1] for r in rules().values() for found in re.findall(
             r"""journalctl -u tidemarkd -g (['"])(.*?)\1`""", r["annotations"]["description"])]
         assert len(patterns) >= 8
+        for message, path in RARE_MESSAGES.items():
+            patterns.remove(message)
+            with open(os.path.join(ROOT, path)) as f:
+                assert 'log_warn("%s"' % message in f.read()
         for pattern in patterns:
             wait_until(lambda: any(re.search(pattern, line) for line in list(s.logs)))
         assert "not in lmtp.domains" in s.wait_log("joe@forgotten.example")
