@@ -98,7 +98,8 @@ def test_the_deadline_holds_on_an_idle_node(node, tmp_path):
     wait_until(lambda: node.admin.metrics()["tidemark_erasure_pending_seconds"] >= 14 * DAY)
     found = find(node.data, markers)
     assert found.keys() == markers.keys()
-    assert places(found) >= {"log/log", "bulk/bulk", "state/sst", "state/blob", "words/sst"}
+    # The sweep of bulk/ may already have moved the large body into a blob file.
+    assert places(found) >= {"log/log", "state/sst", "state/blob", "words/sst"}
     assert node.admin.metrics()["tidemark_erasure_running"] == 0
 
     node.clock.set_ahead(29)

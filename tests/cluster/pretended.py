@@ -143,6 +143,9 @@ class PretendedEtcd:
     def answers(self, _):
         return True
 
+    def cluster_version(self):
+        return ""  # as etcd reports before it has decided
+
     def add_learner(self, peer):
         write_members([*members(), Member("new", "", peer, "", True)])
         step("etcd: add", peer)

@@ -295,8 +295,8 @@ START_TEST(mistakes_say_where_and_what_is_allowed)
 	       "partitions, imap, imaps, pop3, pop3s, lmtp, sending, sieve, managesieve, jmap, "
 	       "about, "
 	       "sharing, "
-	       "history, erasure, admin, tls, auth, users, oauth, limits, proxy, accounts, quota, "
-	       "search, log, memory, cluster\n"
+	       "history, erasure, scrub, admin, tls, auth, users, oauth, limits, proxy, accounts, "
+	       "quota, search, log, memory, cluster\n"
 	       "t.yaml:2:7: data: YAML aliases are not supported; put a value that begins with * "
 	       "in "
 	       "quotes\n");

@@ -103,7 +103,9 @@ bool jmap_uses(const struct jmap_call *c, enum jmap_capability what)
 
 bool jmap_has_workarounds(const struct jmap_call *c)
 {
-	return front_config(c->dialog->client.front)->jmap_workarounds;
+	const struct config *config = front_config(c->dialog->client.front);
+
+	return config != NULL && config->jmap_workarounds;
 }
 
 static void drop_call(struct jmap_request *r)

@@ -126,8 +126,8 @@ static void say(struct jmap_session *s, const struct jmap_blob *blob)
 			      "blobId", id.at, id.bytes, "type", type_json(s), "size",
 			      (json_int_t)blob->size);
 	char *text = json_dumps(j, JSON_COMPACT);
-	/* Rule B3: aerc accepts only 200. */
-	bool is_ok = front_config(s->http.dialog.client.front)->jmap_workarounds;
+	const struct config *config = front_config(s->http.dialog.client.front);
+	bool is_ok = config != NULL && config->jmap_workarounds; /* B3: aerc accepts only 200. */
 
 	http_answer(&s->http, is_ok ? 200 : 201, "application/json", span_str(text));
 	free(text);

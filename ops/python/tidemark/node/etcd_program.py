@@ -30,9 +30,10 @@ def dotted(version: Version) -> str:
 
 def version_of(program: str) -> Version:
     """Returns an empty version if the program is missing or does not run."""
+    environment: dict[str, str] = {}
     try:
         return parse_version(subprocess.run([program, "--version"], capture_output=True, text=True,
-                                            env={}, check=False).stdout)
+                                            env=environment, check=False).stdout)
     except OSError:
         return ()
 
