@@ -239,6 +239,7 @@ def test_a_deleted_account_comes_back_with_its_passwords(place):
         assert {**a, "created": 0} == {**b, "created": 0}
 
 
+@pytest.mark.slow
 def test_pop3_programs_load_nothing_again(place):
     """Mail that came after the backup is gone; what comes instead has ids that were never given."""
     joe = SimpleNamespace(name="joe", password="secret")
@@ -373,6 +374,7 @@ def test_lists_of_messages_are_read_without_the_general_parser(place, monkeypatc
         assert [m.uid for m in known(joe.open("INBOX"))] == [1, 2, 3]
 
 
+@pytest.mark.slow
 def test_what_a_large_folder_has_lost_is_found_in_one_pass():
     """Else it takes an hour."""
     then = [Known(uid, "M%d" % uid, uid, 0, frozenset()) for uid in range(1, 300000)]
@@ -381,6 +383,7 @@ def test_what_a_large_folder_has_lost_is_found_in_one_pass():
     assert Moment(SimpleNamespace(mailboxes=dict), now).lost("INBOX", then) == then[:1]
 
 
+@pytest.mark.slow
 @with_and_without_history()
 def test_undeleting_says_where_mail_is_that_was_moved(place):
     """And the command that it names puts copies back."""
@@ -432,6 +435,7 @@ def test_what_is_kept_comes_back_from_there(place, has_backup):
         assert ("mine" in repr(found)) == has_backup
 
 
+@pytest.mark.slow
 @with_and_without_history()
 def test_a_deleted_folder_comes_back_though_its_mails_have_copies(place):
     """What was moved out of it before stays where it is now."""
@@ -477,6 +481,7 @@ def test_a_folder_that_was_thrown_away_comes_back_from_where_it_was(place):
         assert not c.okay('LIST "" (Old Trash/Work)').has("LIST")
 
 
+@pytest.mark.slow
 @with_and_without_history(pytest.mark.slow)
 def test_what_only_a_backup_in_between_has(place):
     """All of it within a minute: first in a folder that stays, then in one that goes."""
@@ -524,6 +529,7 @@ def alike(c, texts, folder="INBOX"):
         c.okay('APPEND %s "21-Dec-2026 10:00:00 +0000" ' % folder, Lit(mail, plus=True))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("texts", [
     "abcdefghijk", pytest.param("aaaaaaaaaaa", marks=pytest.mark.slow)])
 def test_mails_that_are_alike(place, texts):
@@ -541,6 +547,7 @@ def test_mails_that_are_alike(place, texts):
             assert sorted(repr(i).split("Subject: ")[1][0] for i in found) == sorted(texts)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("how", [["undelete", "joe"], ["restore", "joe", "--into"]])
 def test_another_mail_does_not_stand_for_a_deleted_one(place, how):
     with place.client() as c:
@@ -553,6 +560,7 @@ def test_another_mail_does_not_stand_for_a_deleted_one(place, how):
             assert r["added"] == back, said
 
 
+@pytest.mark.slow
 @with_and_without_history()
 def test_what_no_backup_has_is_told(place):
     """Another directory got the changes in between."""

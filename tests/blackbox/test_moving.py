@@ -95,6 +95,7 @@ def opened(tmp_path, monkeypatch):
     return count
 
 
+@pytest.mark.slow
 def test_accounts_without_news_are_not_opened(dovecot, server, opened):
     people = [Person(server, "quiet%d" % i) for i in range(3)]
     names = [p.name for p in people]
@@ -354,6 +355,7 @@ def test_none_of_many_is_left_out(dovecot, server):
     bring(dovecot, server, p.name, more=["--check"])
 
 
+@pytest.mark.slow
 def test_a_run_goes_on_after_the_server_died(dovecot):
     """Nothing twice, nothing left out."""
     s = Server().start()

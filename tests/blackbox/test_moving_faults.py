@@ -30,6 +30,7 @@ def texts(found):
     return {name: sorted(body for _, _, body in box.values()) for name, box in found.items()}
 
 
+@pytest.mark.slow
 def test_mail_that_comes_during_a_run(dovecot, server):
     p = Person(server, "busy-there")
     fill_many(at(dovecot, p), 1000)

@@ -112,6 +112,7 @@ def test_a_password_here_is_the_only_one(with_dovecot, dovecot):
     assert plain(s, "mover", "old").code == "AUTHENTICATIONFAILED"
 
 
+@pytest.mark.slow
 def test_what_is_remembered_works_while_dovecot_is_down(with_dovecot, dovecot):
     s = with_dovecot
     assert plain(s, "joe", "pencil").ok and plain(s, "ann", "secret").ok

@@ -35,7 +35,7 @@ def prepare(server):
     return owner, guest
 
 
-@pytest.mark.parametrize("refused", [False, True])
+@pytest.mark.parametrize("refused", [False, pytest.param(True, marks=pytest.mark.slow)])
 @pytest.mark.parametrize("point", ["carry.begun", "carry.arrived", "carry.end"])
 def test_killed_while_moving(make_server, point, refused):
     if not with_hooks():

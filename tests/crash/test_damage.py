@@ -111,10 +111,11 @@ def all_are_new(server, book):
     assert now["made-after"] == max(now.values()), now
 
 
-@pytest.mark.parametrize("point,nth", [("recovery.adopted", 4), ("partition.evaluated", 1),
-                                       ("log.synced", 3), ("log.marked", 3),
-                                       ("partition.applied", 1), ("partition.evaluated", 2),
-                                       ("partition.applied", 2)])
+@pytest.mark.parametrize("point,nth", [
+    ("recovery.adopted", 4), ("partition.applied", 1),
+    *(pytest.param(*case, marks=pytest.mark.slow) for case in [
+        ("partition.evaluated", 1), ("log.synced", 3), ("log.marked", 3),
+        ("partition.evaluated", 2), ("partition.applied", 2)])])
 def test_killed_while_a_loss_is_accepted(killed, point, nth):
     """Then it is accepted again, or what was begun is ended: never a part of it."""
     if not with_hooks():
@@ -166,7 +167,8 @@ def test_damaged_block(killed, kind):
     assert says_error(server), server.log_tail()
 
 
-@pytest.mark.parametrize("where", ["head", "slots", "file", "zeros"])
+@pytest.mark.parametrize("where", ["slots", *(pytest.param(where, marks=pytest.mark.slow)
+                                             for where in ("head", "file", "zeros"))])
 def test_damaged_marks(killed, where):
     """Whether the log lost its end cannot be said any more: so it does not serve (R11)."""
     server, book = killed

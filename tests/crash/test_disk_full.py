@@ -176,6 +176,7 @@ def test_jmap_can_delete_and_must_retry_other_changes(make_server, small_disk):
     consistent(server)
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not dovecots.here(), reason="no Dovecot, or not root")
 def test_an_import_goes_on_when_there_is_room(make_server, small_disk):
     """Nothing overtakes what found none."""

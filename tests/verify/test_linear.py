@@ -99,6 +99,7 @@ def test_thousands_of_ops_are_quick():
     assert time.monotonic() - began < 20
 
 
+@pytest.mark.slow
 def test_what_cannot_be_shrunk_is_told_by_its_neighbourhood():
     events = run_of(random.Random(1), 1000, unknown=0.05)
     reads = [e for e in events if e.kind == READ and e.flags]
