@@ -64,7 +64,8 @@ def wait_for_index(node, messages):
 def back_up(node, vault):
     """Returns the contents of the new backup's files, in a folder."""
     subprocess.run([os.path.join(ROOT, "ops", "backup"), "--to", vault, "--admin",
-                    "127.0.0.1:%d" % node.ports["admin"]], check=True, capture_output=True)
+                    "127.0.0.1:%d" % node.ports["admin"]], check=True, capture_output=True,
+                   env=dict(os.environ, TIDEMARKD=binary()))
     share, = vault.glob("node*")
     run = max((share / "runs").iterdir())
     folder = vault.with_name(run.stem)

@@ -734,7 +734,7 @@ static void check_many(unsigned rounds)
 
 START_TEST(answers_are_those_of_a_plain_model)
 {
-	check_many(random_rounds(1600));
+	check_many(getenv("TIDEMARK_LONG") != NULL ? 1600 : 150);
 }
 END_TEST
 
