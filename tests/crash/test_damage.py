@@ -167,8 +167,8 @@ def test_damaged_block(killed, kind):
     assert says_error(server), server.log_tail()
 
 
-@pytest.mark.parametrize("where", ["slots", *(pytest.param(where, marks=pytest.mark.slow)
-                                             for where in ("head", "file", "zeros"))])
+@pytest.mark.parametrize("where", [
+    "slots", *(pytest.param(w, marks=pytest.mark.slow) for w in ("head", "file", "zeros"))])
 def test_damaged_marks(killed, where):
     """Whether the log lost its end cannot be said any more: so it does not serve (R11)."""
     server, book = killed
