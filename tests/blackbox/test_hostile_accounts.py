@@ -297,3 +297,13 @@ def test_a_list_of_deep_names(attack):
         attack.imap.okay("SUBSCRIBE %d%s" % (i, "/xxxxxxxx" * 99))
     with attack.measured():
         assert not attack.imap.cmd('LIST "" *').ok
+
+
+def test_one_object_with_very_many_properties(attack):
+    names = ["k%d" % i for i in range(190000)]
+    with attack.measured():
+        for method, patch in [("Email/set", {"keywords/" + name: True for name in names}),
+                              ("Email/set", {"keywords": dict.fromkeys(names, True)}),
+                              ("Mailbox/set", dict.fromkeys(names, 1))]:
+            result = attack.call(method, update={next(iter(attack.inbox)): patch})
+            assert result["type"] == "requestTooLarge"

@@ -132,6 +132,7 @@ def test_a_mail_is_no_larger_than_allowed(mail, inbox):
                  attachments=[{"partId": "t", "type": "text/plain"}] * 5000) == "tooLarge"
 
 
+@pytest.mark.slow
 def test_many_mails_in_many_mailboxes(mail):
     """What is too much for one change is refused, and the rest is done."""
     boxes = mail.call("Mailbox/set", create={str(i): {"name": "b%d" % i} for i in range(60)})
@@ -145,7 +146,7 @@ def test_many_mails_in_many_mailboxes(mail):
 def test_a_patch_of_many_members(mail, inbox, connect, account):
     append(connect(account), letter())
     one, = mail.find()
-    r = mail.call("Email/set", update={one: {"keywords/k%d" % i: True for i in range(100000)}})
+    r = mail.call("Email/set", update={one: {"keywords/k%d" % i: True for i in range(19000)}})
     assert one in r["notUpdated"] and mail.get([one], "keywords")[0]["keywords"] == {}
 
 

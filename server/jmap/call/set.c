@@ -15,6 +15,30 @@ const struct jmap_argument set_arguments[] = {
 	{ "destroy", JMAP_STRINGS, false },  { NULL, JMAP_ANY, false },
 };
 
+/* Counts the properties of an object, and the members of those that are objects, such as keywords. */
+static size_t count_members(json_t *object)
+{
+	size_t count = json_object_size(object);
+	const char *name;
+	json_t *value;
+
+	json_object_foreach (object, name, value)
+		count += json_object_size(value);
+	return count;
+}
+
+/* One object is processed without letting other clients in, so its size is limited. */
+static bool has_huge_object(json_t *objects)
+{
+	const char *id;
+	json_t *object;
+
+	json_object_foreach (objects, id, object)
+		if (count_members(object) > JMAP_SET_MAX_MEMBERS)
+			return true;
+	return false;
+}
+
 bool set_is_small(struct jmap_call *c)
 {
 	size_t count = json_object_size(json_object_get(c->arguments, "create")) +
@@ -22,10 +46,19 @@ bool set_is_small(struct jmap_call *c)
 		       json_object_size(json_object_get(c->arguments, "update")) +
 		       json_array_size(json_object_get(c->arguments, "destroy"));
 
-	if (count > JMAP_SET_MAX_OBJECTS)
+	if (count > JMAP_SET_MAX_OBJECTS) {
 		jmap_refuse(c, "requestTooLarge", "At most %d objects can be changed in one call",
 			    JMAP_SET_MAX_OBJECTS);
-	return count <= JMAP_SET_MAX_OBJECTS;
+		return false;
+	}
+	if (has_huge_object(json_object_get(c->arguments, "create")) ||
+	    has_huge_object(json_object_get(c->arguments, "emails")) ||
+	    has_huge_object(json_object_get(c->arguments, "update"))) {
+		jmap_refuse(c, "requestTooLarge", "An object can have at most %d properties",
+			    JMAP_SET_MAX_MEMBERS);
+		return false;
+	}
+	return true;
 }
 
 bool set_begin(struct jmap_call *c, struct set_states *s)

@@ -11,6 +11,7 @@ enum {
 	JMAP_REQUESTS_AT_ONCE = 4, /* maxConcurrentRequests: so many of the largest fit in memory */
 	JMAP_GET_MAX_OBJECTS = 1000,              /* maxObjectsInGet */
 	JMAP_SET_MAX_OBJECTS = 1000,              /* maxObjectsInSet */
+	JMAP_SET_MAX_MEMBERS = 20 * 1000,         /* of one object, with its keywords */
 	JMAP_QUERY_MAX_IDS = 100 * 1000,          /* in one answer */
 	JMAP_VALUES_MAX_BYTES = 16 * 1024 * 1024, /* texts (bodyValues) of one Email/get */
 
