@@ -89,13 +89,16 @@ class Chaos:
         """It prepares what they need through one connection, and gives up if that breaks."""
         end = time.monotonic() + PREPARE_LIMIT
         while not self.clients_race():
-            if checker.poll() is not None or time.monotonic() > end:
+            if checker.poll() is not None:
+                return
+            if time.monotonic() > end:
+                self.fail("the checker reported no operations within %d s" % PREPARE_LIMIT)
                 return
             time.sleep(0.2)
 
     def clients_race(self):
         with open(self.log.name) as f:
-            return re.search(r"^ops/verify: +\d+ ops$", f.read(), re.M) is not None
+            return re.search(r"^ops/verify: +\d+ operations", f.read(), re.M) is not None
 
     def break_things(self, checker):
         known = self.faults.all()
