@@ -15,7 +15,7 @@ const struct jmap_argument set_arguments[] = {
 	{ "destroy", JMAP_STRINGS, false },  { NULL, JMAP_ANY, false },
 };
 
-/* Counts the properties of an object, and the members of those that are objects, such as keywords. */
+/* Counts the properties of an object, and the members of properties such as keywords. */
 static size_t count_members(json_t *object)
 {
 	size_t count = json_object_size(object);
