@@ -27,6 +27,7 @@ sys.path.insert(0, os.path.join(ROOT, "ops", "python"))
 
 from tidemark import cluster_state  # noqa: E402
 from tidemark.etcd import Etcd, Silent  # noqa: E402
+from tidemark.process import is_alive  # noqa: E402
 
 PREFIX = "tidemark cluster's-"
 PORTS = 120          # in a row, more than any cluster of the tests uses
@@ -80,6 +81,14 @@ def is_ours(folder, pid):
     try:
         with open("/proc/%d/cmdline" % pid, "rb") as f:
             return folder.encode() in f.read()
+    except OSError:
+        return False
+
+
+def has_live_threads(pid):
+    """The main thread may exit first; the last thread to exit closes the files."""
+    try:
+        return is_alive(pid) or len(os.listdir("/proc/%d/task" % pid)) > 1
     except OSError:
         return False
 
@@ -259,7 +268,7 @@ class Cluster:
     def wait_gone(self, pid, limit=10.0):
         """Until it has let go of its files, which takes a moment after its death."""
         end = time.monotonic() + limit
-        while os.path.exists("/proc/%d/fd/0" % pid) and time.monotonic() < end:
+        while has_live_threads(pid) and time.monotonic() < end:
             time.sleep(0.01)
 
     def pause(self, node):
