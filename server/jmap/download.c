@@ -23,7 +23,7 @@ struct jmap_download {
 	struct http_range asked;
 	uint64_t size;        /* of the whole file, if there is a range */
 	uint64_t from, bytes; /* what is sent of it */
-	uint64_t passed;      /* where the next bytes stand in it */
+	uint64_t passed;      /* the offset of the next bytes in it */
 };
 
 void jmap_download_drop(struct jmap_session *s)

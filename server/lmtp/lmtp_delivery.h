@@ -27,7 +27,7 @@ struct lmtp_recipient *lmtp_recipient_new(struct span address, const char *accou
 					  const char *folder, bool full);
 /* enum name_style: how the recipient's scripts call mailboxes. */
 void lmtp_recipient_set_names(struct lmtp_recipient *r, unsigned names);
-/* The script that looks at his mail; copied. Takes over the charge for it. */
+/* Copies the script that filters the recipient's messages, and takes over its charge. */
 void lmtp_recipient_set_scripts(struct lmtp_recipient *r, const struct scripts_result *read,
 				struct memory_charge charge);
 void lmtp_recipient_free(struct lmtp_recipient *r);

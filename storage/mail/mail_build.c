@@ -153,7 +153,7 @@ struct mail_part *mail_part_new(const char *type)
 	return (struct mail_part *)o;
 }
 
-/* GMime would copy the content, and could only write all of it at once. So it gets only the
+/* GMime would copy the content, and could only write it in one piece. So it gets only the
  * headers. */
 struct content {
 	struct span bytes;

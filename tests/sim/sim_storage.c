@@ -9,7 +9,7 @@
  * answered, and at quiet moments everything is compared. Says the first seed that finds something,
  * and what. With --mistake it is the other way round: exit 0 if the mistake is found.
  *
- * The clients stand in sim_storage/clients.c, and flipped bits and their repair in flips.c. */
+ * The clients are in sim_storage/clients.c, and flipped bits and their repair in flips.c. */
 #include "tests/sim/lib/sim_compare.h"
 #include "tests/sim/lib/sim_seeds.h"
 #include "tests/sim/sim_storage/clients.h"

@@ -70,7 +70,7 @@ static void finish(struct jmap_session *s, enum blob_result result)
 	free_load(l);
 }
 
-/* A known size is charged at once, so that concurrent loads do not all fail halfway. That happens
+/* A known size is charged up front, so that concurrent loads do not all fail halfway. That happens
  * with the first piece, because the client can write any size into the id of an upload. */
 static bool add_piece(struct jmap_session *s, struct span piece)
 {

@@ -164,7 +164,7 @@ def remarks(mail: Mail, sent_folders: set[int]) -> Iterable[str]:
 
 
 def joined(steps: Iterable[Step]) -> list[Step]:
-    """Flags that one program changed at once are told at once."""
+    """Flags that one client changed together are reported together."""
     told: list[Step] = []
     for s in steps:
         last = told[-1] if told else None
