@@ -53,6 +53,13 @@ enum feature {
 	FEATURE_ATOMIC_SET = 7, /* the leader evaluates a whole JMAP update */
 	FEATURE_CAUSES = 7,     /* the history records the cause of each event */
 	FEATURE_HASHES = 7,     /* CRAM-MD5 password hashes, and those of Python's Passlib */
+	FEATURE_STREAMS = 7,    /* log entries of many partitions are replicated as one batch */
+	FEATURE_FLAG_LOG = 7,   /* the flag history is appended to, not rewritten */
+	FEATURE_BODY_LANE = 7,  /* large message bodies bypass the control lane */
+	FEATURE_FAN_OUT = 7,    /* a mailbox's changes are sent once to each front-end loop */
+	FEATURE_DOMAINS = 7,    /* domains with limits, and admin tokens in the cluster */
+	FEATURE_ALIASES = 7,    /* aliases, and accounts that were renamed */
+	FEATURE_WARNINGS = 7,   /* an account records which quota warnings it has received */
 	PROTOCOL_NEWEST = 7,    /* the highest version above */
 };
 
