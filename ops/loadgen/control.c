@@ -2,6 +2,7 @@
 
 #include "ops/loadgen/text.h"
 
+#include <pthread.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -11,6 +12,7 @@ enum {
 	DIFFERENT_MAX_BYTES = 64 * 1024 * 1024,
 	APPEND_MESSAGES = 200, /* in one command */
 	ANSWER_TIMEOUT_MS = 300 * 1000,
+	VISITORS_MAX = 32, /* threads of control_each_account() */
 };
 
 static char *next_line(struct control *c, size_t *bytes)
@@ -122,6 +124,40 @@ void control_turn_to(struct control *c, struct load *l, unsigned account)
 	if (c->account != 0)
 		control_close(c);
 	control_open(c, l, account);
+}
+
+struct visits {
+	struct load *load;
+	unsigned count;
+	_Atomic(unsigned) begun;
+	void (*visit)(struct control *c);
+};
+
+static void *visit_accounts(void *data)
+{
+	struct visits *v = data;
+
+	for (unsigned account; (account = ++v->begun) <= v->count;) {
+		struct control c = { 0 };
+
+		control_open(&c, v->load, account);
+		v->visit(&c);
+		control_close(&c);
+	}
+	return NULL;
+}
+
+void control_each_account(struct load *l, unsigned count, void (*visit)(struct control *c))
+{
+	struct visits v = { .load = l, .count = count, .visit = visit };
+	pthread_t threads[VISITORS_MAX];
+	unsigned n = count < VISITORS_MAX ? count : VISITORS_MAX;
+
+	for (unsigned i = 0; i < n; i++)
+		if (pthread_create(&threads[i], NULL, visit_accounts, &v) != 0)
+			bench_die("cannot start a thread");
+	for (unsigned i = 0; i < n; i++)
+		(void)pthread_join(threads[i], NULL);
 }
 
 /* ---- capabilities ---- */

@@ -20,6 +20,10 @@ void control_close(struct control *c);
 /* Be in this account: the same conversation, if it is the same account (or none was begun). */
 void control_turn_to(struct control *c, struct load *l, unsigned account);
 
+/* Calls `visit` for the accounts 1 to `count`, on several threads, each time with a conversation
+ * that is logged in to that account. */
+void control_each_account(struct load *l, unsigned count, void (*visit)(struct control *c));
+
 /* Send a command (without tag and CRLF) and wait for its answer: is it OK? */
 bool control_try(struct control *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* The same; the program ends if it is not. */

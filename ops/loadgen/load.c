@@ -23,7 +23,8 @@ unsigned load_account(const struct load *l, unsigned client)
 void load_user(const struct load_options *o, unsigned account, char *to, size_t room)
 {
 	const char *mark = strstr(o->user, "%u");
-	unsigned number = 1 + (account - 1) * o->accounts_apart;
+	unsigned number = o->numbers != NULL ? o->numbers[(account - 1) % o->numbers_count]
+					     : 1 + (account - 1) * o->accounts_apart;
 
 	if (mark == NULL)
 		(void)snprintf(to, room, "%s", o->user);
@@ -137,6 +138,70 @@ static void watch_run(struct load *l, struct result *r)
 		bench_die("the command of --at failed: %s", o->at_command);
 }
 
+/* Runs the only slice of a run that is not paced. */
+static void run_once(struct load *l, pthread_barrier_t *step, struct result *r)
+{
+	const struct load_options *o = l->options;
+
+	l->begin_us = now_us() + (uint64_t)(o->warm_up * 1e6);
+	l->measured_us = (uint64_t)(o->seconds * 1e6);
+	l->end_us = l->begin_us + l->measured_us;
+	l->operations_left = INT64_MAX;
+	(void)pthread_barrier_wait(step);
+	watch_run(l, r);
+	(void)pthread_barrier_wait(step);
+}
+
+/* Reads a line "SECONDS [OPERATIONS]" and sets the limits of the next slice. Returns false at the
+ * end of stdin. */
+static bool read_slice(struct load *l)
+{
+	char line[128], *end;
+
+	if (fgets(line, sizeof(line), stdin) == NULL)
+		return false;
+	double seconds = strtod(line, &end);
+	long long operations = strtoll(end, &end, 10);
+
+	if (!(seconds > 0 && seconds < 1e6) || operations < 0 || end[strspn(end, " \r\n")] != '\0')
+		bench_die("--paced expects lines of the form SECONDS [OPERATIONS]");
+	l->operations_left = operations > 0 ? operations : INT64_MAX;
+	l->begin_us = now_us();
+	l->end_us = l->begin_us + (uint64_t)(seconds * 1e6);
+	return true;
+}
+
+/* Runs the slices that stdin requests, and prints one line when the last reply of each is in. */
+static void run_paced(struct load *l, struct worker *workers, pthread_barrier_t *step,
+		      struct result *r)
+{
+	const struct load_options *o = l->options;
+	uint64_t counted_before = 0;
+
+	r->before = process_usage(o->pids, o->pids_count, false);
+	(void)puts("{\"ready\":true}");
+	while (fflush(stdout) == 0 && read_slice(l)) {
+		struct histogram latencies = { 0 };
+		uint64_t counted = 0;
+
+		(void)pthread_barrier_wait(step);
+		(void)pthread_barrier_wait(step);
+		uint64_t us = now_us() - l->begin_us;
+
+		for (unsigned i = 0; i < o->threads; i++) {
+			counted += workers[i].tally.counted;
+			histogram_merge(&latencies, &workers[i].tally.recent);
+			workers[i].tally.recent = (struct histogram){ 0 };
+		}
+		(void)printf("{\"counted\":%llu,\"us\":%llu,\"p50_us\":%llu}\n",
+			     (unsigned long long)(counted - counted_before), (unsigned long long)us,
+			     (unsigned long long)histogram_quantile(&latencies, 0.5));
+		counted_before = counted;
+		l->measured_us += us;
+	}
+	r->after = process_usage(o->pids, o->pids_count, true);
+}
+
 static void run_workers(struct load *l, struct tally *total, struct result *r)
 {
 	const struct load_options *o = l->options;
@@ -147,10 +212,12 @@ static void run_workers(struct load *l, struct tally *total, struct result *r)
 		bench_die("cannot create a thread barrier");
 	start_workers(l, workers, &ready);
 	(void)pthread_barrier_wait(&ready);
-	l->begin_us = now_us() + (uint64_t)(o->warm_up * 1e6);
-	l->end_us = l->begin_us + (uint64_t)(o->seconds * 1e6);
+	if (o->paced)
+		run_paced(l, workers, &ready, r);
+	else
+		run_once(l, &ready, r);
+	l->finished = true;
 	(void)pthread_barrier_wait(&ready);
-	watch_run(l, r);
 	total->slices = workers[0].tally.slices - 1;
 	total->course = bench_alloc(total->slices + 1, sizeof(*total->course));
 	for (unsigned i = 0; i < o->threads; i++) {

@@ -9,6 +9,9 @@
  *	next() -> untagged()... -> answered() workers, until the time is over
  *	verify()                              main thread, the workers have ended
  *
+ * The measured time is one slice, or with --paced as many as stdin requests. Between two slices the
+ * clients stay connected and send nothing.
+ *
  * A client belongs to one worker; what clients share is the mode's to guard. */
 #ifndef OPS_LOADGEN_LOAD_H
 #define OPS_LOADGEN_LOAD_H
@@ -21,8 +24,8 @@
 #include <stdint.h>
 
 enum {
-	ENDPOINTS_MAX = 16,
-	PIDS_MAX = 16,
+	ENDPOINTS_MAX = 128,
+	PIDS_MAX = 128,
 	KINDS_MAX = 12,
 	TEXT_MAX_BYTES = 1024,
 	SLICE_MS = 100, /* of the course over time */
@@ -36,6 +39,7 @@ struct load_options {
 	unsigned clients, threads;
 	unsigned messages, mailboxes, changes;
 	unsigned accounts, accounts_apart; /* that are used, and the distance of their numbers */
+	unsigned *numbers, numbers_count;  /* the values of %u, if they are listed; else NULL */
 	unsigned owners;                   /* list-shared: whose mailboxes are listed */
 	unsigned size_min, size_max;       /* of a message, in bytes */
 	double seconds, warm_up;
@@ -45,7 +49,9 @@ struct load_options {
 	unsigned pids_count;
 	double at_seconds; /* when to run `at_command`; what breaks then is no error */
 	const char *at_command;
-	bool course; /* print the course over time */
+	bool course;     /* print the course over time */
+	bool paced;      /* each line of stdin starts a slice of load */
+	unsigned active; /* so many clients work at a time, in rotation; 0: all */
 };
 
 /* What a server can do, as far as a mode cares. */
@@ -101,6 +107,7 @@ enum mode_wants {
 	ONE_OWNER = 32,    /* each client has an account of its own, and uses what the first owns */
 	LOGS_IN = 64,      /* an operation is a new connection, until it has logged in */
 	SPEAKS_JMAP = 128, /* enter() queues its request itself; answered() gets a body */
+	TAKE_TURNS = 256,  /* there is a client for each of --mailboxes; --clients work at a time */
 };
 
 struct mode {
@@ -139,6 +146,9 @@ struct load {
 	char others[64];   /* what comes before the owner's name in that of a shared mailbox */
 	uint64_t begin_us; /* of the measurement, after the warm-up */
 	uint64_t end_us;
+	uint64_t measured_us;             /* the sum of all slices */
+	_Atomic(int64_t) operations_left; /* that may still begin in this slice */
+	bool finished;                    /* no further slice follows */
 	uint64_t first_us; /* that the first operation took, if the mode times it; else 0 */
 	void *state;       /* the mode's */
 	/* What must be 0 for a run to be good. */
@@ -168,8 +178,8 @@ void load_wrong(struct load *l, _Atomic(uint64_t) *what, const char *format, ...
 
 extern const struct mode mode_flags_own, mode_flags_shared, mode_flags_mixed, mode_claims,
 	mode_changedsince, mode_qresync, mode_append, mode_lmtp, mode_fetch, mode_idle, mode_select,
-	mode_noop, mode_connections, mode_day, mode_flags_people, mode_annotations, mode_list_own,
-	mode_list_shared;
+	mode_noop, mode_connections, mode_day, mode_flags_people, mode_flags_rest, mode_annotations,
+	mode_list_own, mode_list_shared;
 extern const struct mode mode_search, mode_sort, mode_sort_page, mode_thread, mode_conversation,
 	mode_saved, mode_list_status, mode_logins;
 extern const struct mode mode_jmap_seen_shared, mode_jmap_seen_own, mode_jmap_changes,

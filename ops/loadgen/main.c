@@ -19,6 +19,7 @@ static const struct mode *const modes[] = {
 	&mode_flags_own,
 	&mode_flags_mixed,
 	&mode_flags_people,
+	&mode_flags_rest,
 	&mode_annotations,
 	&mode_claims,
 	&mode_changedsince,
@@ -61,6 +62,7 @@ static const struct option known[] = {
 	{ "warm-up", required_argument, NULL, 'w' },  { "rate", required_argument, NULL, 'r' },
 	{ "seed", required_argument, NULL, 'S' },     { "pid", required_argument, NULL, 'i' },
 	{ "at", required_argument, NULL, 'a' },       { "course", no_argument, NULL, 'C' },
+	{ "paced", no_argument, NULL, 'P' },          { "numbers", required_argument, NULL, 'N' },
 	{ "help", no_argument, NULL, 'h' },           { NULL, 0, NULL, 0 },
 };
 
@@ -127,6 +129,16 @@ static void take_at(struct load_options *o, char *text)
 	o->course = true;
 }
 
+/* Parses the list "3,17,4". */
+static void take_numbers(struct load_options *o, char *text)
+{
+	free(o->numbers);
+	o->numbers = bench_alloc(strlen(text) + 1, sizeof(*o->numbers));
+	o->numbers_count = 0;
+	for (char *one; (one = strsep(&text, ",")) != NULL;)
+		o->numbers[o->numbers_count++] = take_number(one, 0);
+}
+
 static void take_endpoint(struct endpoint *list, unsigned *count, char *text)
 {
 	if (*count == ENDPOINTS_MAX)
@@ -165,6 +177,8 @@ static void take_option(struct load_options *o, int option, char *value)
 	case 'i': take_pid(o, value); break;
 	case 'a': take_at(o, value); break;
 	case 'C': o->course = true; break;
+	case 'P': o->paced = true; break;
+	case 'N': take_numbers(o, value); break;
 	case 'h': print_help(stdout); exit(EXIT_SUCCESS);
 	default: print_help(stderr); exit(2);
 	}
@@ -187,6 +201,13 @@ static void complete(struct load_options *o, const struct mode *m)
 		o->clients = (m->wants & OPENS_ONLY) != 0 ? IDLE_CONNECTIONS : CLIENTS;
 	if (o->threads > o->clients)
 		o->threads = o->clients;
+	if ((m->wants & TAKE_TURNS) != 0) {
+		o->active = o->clients < o->mailboxes ? o->clients : o->mailboxes;
+		o->clients = o->mailboxes;
+		o->threads = o->threads < o->active ? o->threads : o->active;
+	}
+	if (o->numbers != NULL)
+		o->accounts = o->numbers_count < o->clients ? o->numbers_count : o->clients;
 	o->accounts_apart = 1;
 	o->owners = o->accounts == 0 ? 1 : o->accounts;
 	if (o->accounts == 0 && (m->wants & FEW_ACCOUNTS) != 0)
@@ -202,6 +223,10 @@ static void complete(struct load_options *o, const struct mode *m)
 		bench_die("%s needs several accounts: use --user with %%u", m->name);
 	if ((m->wants & ONE_ACTS) != 0 && o->rate == 0)
 		o->rate = IDLE_CHANGES_PER_SECOND;
+	if (o->paced && (o->rate > 0 || o->at_command != NULL || o->course))
+		bench_die("--paced cannot be combined with --rate, --at or --course");
+	if (o->active > 0 && (o->rate > 0 || o->at_command != NULL))
+		bench_die("%s cannot be combined with --rate or --at", m->name);
 }
 
 /* As many connections as the system allows. */
@@ -245,5 +270,8 @@ int main(int argc, char **argv)
 	complete(&o, m);
 	raise_limits(&o);
 	(void)signal(SIGPIPE, SIG_IGN); /* OpenSSL writes without MSG_NOSIGNAL */
-	return load_run(&o, m);
+	int status = load_run(&o, m);
+
+	free(o.numbers);
+	return status;
 }

@@ -123,11 +123,23 @@ static void share_with_all(struct control *k, const char *mailbox)
 		sharing_give(k, mailbox, a, "lrswipte");
 }
 
+static void prepare_account(struct control *k)
+{
+	const struct flags *f = k->load->state;
+
+	for (unsigned i = k->account - 1; i < f->count; i += owners(k->load))
+		prepare_mailbox(k, i);
+	if ((k->load->mode->wants & ONE_OWNER) != 0) {
+		share_with_all(k, f->mailboxes[0].name);
+		learn_mailbox(k,
+			      &f->mailboxes[0]); /* each may have an own \Seen, and new modseqs */
+	}
+}
+
 static void prepare(struct load *l, unsigned mailboxes)
 {
 	const struct load_options *o = l->options;
 	struct flags *f = bench_alloc(1, sizeof(*f));
-	struct control k = { 0 };
 
 	if (o->messages < o->clients && mailboxes != o->clients)
 		bench_die("%s needs at least one message for each client", l->mode->name);
@@ -136,17 +148,7 @@ static void prepare(struct load *l, unsigned mailboxes)
 	f->mailboxes = bench_alloc(mailboxes, sizeof(*f->mailboxes));
 	f->count = mailboxes;
 	l->state = f;
-	for (unsigned a = 0; a < owners(l); a++) {
-		control_turn_to(&k, l, load_account(l, a));
-		for (unsigned i = a; i < mailboxes; i += owners(l))
-			prepare_mailbox(&k, i);
-	}
-	if ((l->mode->wants & ONE_OWNER) != 0) {
-		share_with_all(&k, f->mailboxes[0].name);
-		learn_mailbox(&k,
-			      &f->mailboxes[0]); /* each may have an own \Seen, and new modseqs */
-	}
-	control_close(&k);
+	control_each_account(l, owners(l), prepare_account);
 	for (unsigned i = 0; i < o->clients; i++) {
 		struct flags_client *mine = bench_alloc(1, sizeof(*mine));
 
@@ -374,18 +376,19 @@ static void verify_mailbox(struct control *k, const struct mailbox *m)
 	k->each = NULL;
 }
 
+static void verify_account(struct control *k)
+{
+	const struct flags *f = k->load->state;
+
+	for (unsigned i = k->account - 1; i < f->count; i += owners(k->load))
+		verify_mailbox(k, &f->mailboxes[i]);
+}
+
 static void verify(struct load *l)
 {
-	struct flags *f = l->state;
 	struct changes all = { 0 };
-	struct control k = { 0 };
 
-	for (unsigned a = 0; a < owners(l); a++) {
-		control_turn_to(&k, l, load_account(l, a));
-		for (unsigned i = a; i < f->count; i += owners(l))
-			verify_mailbox(&k, &f->mailboxes[i]);
-	}
-	control_close(&k);
+	control_each_account(l, owners(l), verify_account);
 	for (unsigned i = 0; i < l->options->clients; i++)
 		changes_join(&all, &((struct flags_client *)l->clients[i].state)->changes);
 	changes_check(l, &all);
@@ -413,6 +416,19 @@ const struct mode mode_flags_own = {
 	.untagged = untagged,
 	.answered = answered,
 	.broken = broken,
+	.verify = verify,
+	.free = release,
+};
+
+const struct mode mode_flags_rest = {
+	.name = "flags-rest",
+	.what = "each of many mailboxes gets one flag update in turn, and then rests",
+	.wants = TAKE_TURNS,
+	.prepare = prepare_own,
+	.enter = enter,
+	.next = next,
+	.untagged = untagged,
+	.answered = answered,
 	.verify = verify,
 	.free = release,
 };

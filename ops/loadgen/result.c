@@ -27,10 +27,10 @@ static void set_options(json_t *j, const struct load *l)
 	const struct load_options *o = l->options;
 
 	(void)json_object_set_new(j, "mode", json_string(l->mode->name));
-	set_int(j, "clients", o->clients);
+	set_int(j, "clients", o->active > 0 ? o->active : o->clients);
 	set_int(j, "threads", o->threads);
 	set_int(j, "messages", o->messages);
-	if (l->mode == &mode_flags_mixed)
+	if (l->mode == &mode_flags_mixed || l->mode == &mode_flags_rest)
 		set_int(j, "mailboxes", o->mailboxes);
 	if (l->mode == &mode_changedsince || l->mode == &mode_qresync)
 		set_int(j, "changes", o->changes);
@@ -131,7 +131,7 @@ void result_print(const struct result *r)
 {
 	const struct load *l = r->load;
 	const struct tally *t = r->total;
-	double seconds = (double)(l->end_us - l->begin_us) / 1e6;
+	double seconds = (double)l->measured_us / 1e6;
 	struct histogram all = { 0 };
 	json_t *j = json_object();
 
@@ -141,7 +141,7 @@ void result_print(const struct result *r)
 	set_real(j, "seconds", seconds);
 	set_int(j, "counted", t->counted);
 	set_int(j, "others", t->others);
-	set_real(j, "per_second", (double)t->counted / seconds);
+	set_real(j, "per_second", seconds > 0 ? (double)t->counted / seconds : 0);
 	set_latencies(j, &all);
 	if (l->first_us > 0)
 		set_int(j, "first_us", l->first_us);

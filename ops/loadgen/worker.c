@@ -57,23 +57,27 @@ static void tally_slice(struct worker *w, uint64_t now, uint64_t latency)
 }
 
 /* Throughput is what was answered in the time measured; latencies are those of all operations that
- * should have begun in it, so that a stall at its end is not forgotten. */
+ * should have begun in it, so that a stall at its end is not forgotten. A paced run counts every
+ * answer. */
 static void tally_answer(struct client *c, enum answer a)
 {
 	struct load *l = c->load;
 	struct tally *t = &c->worker->tally;
 	uint64_t now = now_us(), latency = now - c->intended_us;
+	bool in_time = l->options->paced || (now >= l->begin_us && now < l->end_us);
 
 	if (a == ANSWER_NO)
 		t->refused++;
-	if (now >= l->begin_us && now < l->end_us && a == ANSWER_COUNTS)
+	if (in_time && a == ANSWER_COUNTS)
 		t->counted++;
-	if (now >= l->begin_us && now < l->end_us && (a == ANSWER_OTHER || a == ANSWER_UNTIMED))
+	if (in_time && (a == ANSWER_OTHER || a == ANSWER_UNTIMED))
 		t->others++;
 	if (a == ANSWER_UNTIMED)
 		return;
 	if (c->intended_us >= l->begin_us && c->intended_us < l->end_us)
 		histogram_add(&t->latencies[c->kind], latency);
+	if (l->options->paced)
+		histogram_add(&t->recent, latency);
 	tally_slice(c->worker, now, latency);
 }
 
@@ -205,7 +209,7 @@ static bool log_in_anew(struct client *c)
 /* Begin the next operation, if it is time and if there is one. */
 static void client_next(struct client *c, uint64_t now)
 {
-	const struct load *l = c->load;
+	struct load *l = c->load;
 	bool open_loop = l->options->rate > 0;
 	uint64_t intended = c->stalled_us != 0 ? c->stalled_us : open_loop ? c->next_us : now;
 
@@ -213,11 +217,42 @@ static void client_next(struct client *c, uint64_t now)
 		return;
 	if (intended > now || (intended >= l->end_us && c->stalled_us == 0))
 		return;
+	if (l->options->paced && l->operations_left-- <= 0)
+		return;
 	if (open_loop && c->stalled_us == 0)
 		c->next_us += interval_us(l);
 	c->stalled_us = 0;
 	c->intended_us = intended;
 	c->waiting = (l->mode->wants & LOGS_IN) != 0 ? log_in_anew(c) : l->mode->next(c);
+}
+
+/* Begins the client's next operation outside of the handling of its own events. */
+static void client_start(struct client *c, uint64_t now)
+{
+	client_next(c, now);
+	if (!wire_flush(&c->wire))
+		client_broke(c, "the connection broke");
+	else if (c->wire.out.bytes > 0)
+		set_events(c, EPOLL_CTL_MOD);
+}
+
+/* Gives the turn to the client that has rested longest. At least one client must be resting. */
+static void start_next_in_rotation(struct worker *w, uint64_t now)
+{
+	struct load *l = w->load;
+
+	for (;;) {
+		struct client *c = &l->clients[w->due];
+		bool was_waiting = c->waiting;
+
+		if (!was_waiting)
+			client_start(c, now);
+		if (!c->waiting)
+			return; /* the slice is over, and the client keeps its turn */
+		w->due = w->due + w->step < l->options->clients ? w->due + w->step : w->first;
+		if (!was_waiting)
+			return;
+	}
 }
 
 static void client_step(struct client *c)
@@ -271,7 +306,10 @@ static void operation_answered(struct client *c, char *line)
 		load_wrong(c->load, &c->load->wrong, "client %u: %s", c->index, line);
 	tally_answer(c, a);
 	c->waiting = false;
-	client_next(c, now_us());
+	if (c->load->options->active > 0)
+		start_next_in_rotation(c->worker, now_us());
+	else
+		client_next(c, now_us());
 }
 
 static void on_tagged(struct client *c, char *line)
@@ -363,13 +401,8 @@ static uint64_t begin_due(struct worker *w, uint64_t now)
 			break;
 		if (c->next_us > now)
 			return c->next_us;
-		if (c->phase == CLIENT_READY && !c->waiting) {
-			client_next(c, now);
-			if (!wire_flush(&c->wire))
-				client_broke(c, "the connection broke");
-			else if (c->wire.out.bytes > 0)
-				set_events(c, EPOLL_CTL_MOD);
-		}
+		if (c->phase == CLIENT_READY && !c->waiting)
+			client_start(c, now);
 		w->due += w->step;
 		if (w->due >= l->options->clients || (l->mode->wants & ONE_ACTS) != 0)
 			w->due = w->first;
@@ -419,18 +452,17 @@ static void drive(struct worker *w)
 	struct load *l = w->load;
 	uint64_t now = now_us();
 
-	for (unsigned i = w->first; i < l->options->clients; i += w->step) {
+	for (unsigned i = w->first; i < l->options->active; i += w->step)
+		start_next_in_rotation(w, now);
+	for (unsigned i = w->first; i < l->options->clients && l->options->active == 0;
+	     i += w->step) {
 		struct client *c = &l->clients[i];
 
 		c->next_us =
 			now + (uint64_t)(l->options->rate > 0 ? 1e6 * i / l->options->rate : 0);
-		client_next(c, now);
-		if (!wire_flush(&c->wire))
-			client_broke(c, "the connection broke");
-		else if (c->wire.out.bytes > 0)
-			set_events(c, EPOLL_CTL_MOD);
+		client_start(c, now);
 	}
-	while ((now = now_us()) < l->end_us)
+	while ((now = now_us()) < l->end_us && l->operations_left > 0)
 		turn(w, l->options->rate > 0 ? begin_due(w, now) : l->end_us);
 	while (any_busy(w)) {
 		if ((now = now_us()) > l->end_us + DRAIN_US)
@@ -456,7 +488,11 @@ void *worker_run(void *arg)
 	while (w->closed > 0 || w->opening > 0)
 		turn(w, now_us() + TURN_MAX_US);
 	(void)pthread_barrier_wait(w->ready);
-	(void)pthread_barrier_wait(w->ready);
-	drive(w);
-	return NULL;
+	for (;;) {
+		(void)pthread_barrier_wait(w->ready);
+		if (w->load->finished)
+			return NULL;
+		drive(w);
+		(void)pthread_barrier_wait(w->ready);
+	}
 }

@@ -1,5 +1,5 @@
 /* worker.h: a thread that drives its share of the clients with one epoll, and tallies. It touches
- * its clients and its tally only, until it has ended. */
+ * its clients and its tally only, and neither of them between two slices. */
 #ifndef OPS_LOADGEN_WORKER_H
 #define OPS_LOADGEN_WORKER_H
 
@@ -13,6 +13,7 @@ struct slice {
 
 struct tally {
 	struct histogram latencies[KINDS_MAX];
+	struct histogram recent;  /* the latencies of the current slice of a paced run */
 	struct histogram opening; /* from connect() until the client is ready */
 	uint64_t counted, others; /* answers that count, and others, in the time measured */
 	uint64_t refused;         /* answered NO, ever */
@@ -25,12 +26,12 @@ struct tally {
 struct worker {
 	struct load *load;
 	pthread_t thread;
-	pthread_barrier_t *ready; /* twice: all clients are, and the clock is set */
+	pthread_barrier_t *ready; /* after connecting, and before and after each slice */
 	int epoll;
 	unsigned first, step; /* clients first, first + step, ... are its */
 	unsigned closed;      /* of them have no connection */
 	unsigned opening;     /* of them are not ready yet */
-	unsigned due;         /* open loop: whose turn it is */
+	unsigned due;         /* open loop or rotation: whose turn it is */
 	struct tally tally;
 };
 

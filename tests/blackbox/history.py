@@ -3,6 +3,7 @@ import fcntl
 import os
 import shutil
 import subprocess
+import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 SCRIPT = """set -e; git archive "$1" | tar -x -C "$2"; cd "$2"
@@ -55,3 +56,7 @@ def build(commit: str, folder: str, preset: str) -> None:
     os.rename(os.path.join(source, "build", preset, "tidemarkd"),
               os.path.join(folder, "tidemarkd"))
     shutil.rmtree(source)
+
+
+if __name__ == "__main__":  # history.py COMMIT prints the path of that commit's release build
+    print(program(sys.argv[1], "release"))

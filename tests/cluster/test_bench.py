@@ -12,7 +12,7 @@ LIMIT = 300.0   # seconds
 
 def test_the_owner_is_killed_under_load(cluster):
     run = subprocess.run(
-        [sys.executable, "-m", "tidemark.bench", "cluster", "flags-shared", "--cluster",
+        [sys.executable, "-m", "tidemark.bench", "trial-cluster", "flags-shared", "--cluster",
          cluster.dir, "--kill-at", "1", "--clients", "6", "--seconds", "5", "--messages", "200"],
         env=dict(cluster.env, PYTHONPATH=os.path.join(ROOT, "ops", "python"),
                  BENCH=os.path.join(os.path.dirname(binary()), "bench")),

@@ -2,17 +2,19 @@
 import signal
 import sys
 
-from . import cluster, compare, growth, report
+from tidemark.messages import Trouble
+
+from . import compare, cost, growth, report, trial_cluster
 from .tool import Failed, say
 
 
 def main(argv):
     verbs = {"compare": compare.main, "growth": growth.main, "report": report.main,
-             "cluster": cluster.main}
+             "cost": cost.main, "trial-cluster": trial_cluster.main}
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(2))  # what was started is stopped
     try:
         return verbs[argv[0]](argv[1:])
-    except Failed as e:
+    except (Failed, Trouble, OSError) as e:
         say(str(e))
         return 2
     except KeyboardInterrupt:

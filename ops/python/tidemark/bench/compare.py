@@ -7,9 +7,9 @@ import signal
 import tempfile
 
 from . import report
-from .cluster import measure_with_kill
 from .servers import ACCOUNTS, everybody, measure_server
 from .tool import ME, OUT, Failed, Results, machine, measure, say, wait_quiet
+from .trial_cluster import measure_with_kill
 
 RATES = (250, 1000, 4000, 8000, 16000, 32000)
 KILL_ROW = "flags-shared, owner killed"

@@ -23,12 +23,12 @@ def is_free(port):
         return True
 
 
-def free_ports():
-    """The first of PORTS free ones in a row, below those that the system gives to clients."""
-    for first in range(20000, 32000, PORTS):
-        if all(is_free(port) for port in range(first, first + PORTS)):
+def free_ports(count=PORTS):
+    """The first of `count` free ones in a row, below those that the system gives to clients."""
+    for first in range(20000, 32000 - count, PORTS):
+        if all(is_free(port) for port in range(first, first + count)):
             return first
-    raise Failed("cannot find %d consecutive free ports above 20000" % PORTS)
+    raise Failed("cannot find %d consecutive free ports above 20000" % count)
 
 
 class Peer:

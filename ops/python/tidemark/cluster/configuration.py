@@ -20,7 +20,8 @@ def knows_workarounds(binary: str) -> bool:
 
 def alone(data: str, tls: str, host: str, ports: dict[str, int], workarounds: bool) -> str:
     """`tls`: the folder with cert.pem and key.pem. `ports`: by service. `workarounds`: the value of
-    jmap.client-workarounds."""
+    jmap.client-workarounds. Each line of NODE_OPTIONS in the environment adds or replaces a
+    section."""
     lines = ["data: " + quoted(data)]
     lines += ['%s: {listen: "%s:%d"}' % (service, host, ports[service])
               for service in ("imap", "imaps", "lmtp", "admin")]
@@ -28,9 +29,10 @@ def alone(data: str, tls: str, host: str, ports: dict[str, int], workarounds: bo
         secure = ', tls: "%s:%d"' % (host, ports["jmaps"]) if "jmaps" in ports else ""
         more = secure + (", " + WORKAROUNDS if workarounds else "")
         lines.append('jmap: {listen: "%s:%d"%s}' % (host, ports["jmap"], more))
-    return "\n".join([*lines, "tls: {certificates: [{certificate: %s, key: %s}]}" % (
+    lines += ["tls: {certificates: [{certificate: %s, key: %s}]}" % (
         quoted(tls + "/cert.pem"), quoted(tls + "/key.pem")),
-        "auth: {plaintext_on_loopback: true}"]) + "\n"
+        "auth: {plaintext_on_loopback: true}", *os.environ.get("NODE_OPTIONS", "").splitlines()]
+    return "\n".join({line.partition(":")[0]: line for line in lines}.values()) + "\n"
 
 
 def in_cluster(folder: str, etcd: list[str], host: str, ports: dict[str, int]) -> str:

@@ -1,5 +1,5 @@
-"""cluster.py: ops/bench MODE --cluster DIR [--kill-at S]: a run on a cluster of ops/cluster, in
-which the node that leads the partition can be killed."""
+"""trial_cluster.py: ops/bench MODE --cluster DIR [--kill-at S]: a run on a cluster of ops/cluster,
+in which the node that leads the partition can be killed."""
 import argparse
 import json
 import os

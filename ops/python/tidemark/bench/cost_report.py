@@ -1,0 +1,89 @@
+"""cost_report.py: the results of `bench cost` as Markdown tables. Every value is a median of the
+runs. A ratio is the median of the ratios within each run."""
+from __future__ import annotations
+
+import statistics
+from typing import Any, Iterable
+
+Json = dict[str, Any]
+
+COLUMNS = {"cpu_us": "CPU µs", "syncs": "syncs", "switches": "switches", "frames": "frames",
+           "bytes": "bytes", "rows": "rows"}
+THREAD_MIN_SHARE = 0.01  # smaller ones are only in the JSON
+
+
+def median(line: Json, *path: str) -> float:
+    """Returns the median over the runs of the value at a path of keys, such as "roles", "leader",
+    "cpu_us". A thread that did not exist in a run counts as 0."""
+    def find(value: Any) -> float:
+        for key in path:
+            value = value.get(key, {})
+        return float(value or 0)
+    return statistics.median(find(run) for run in line["runs"])
+
+
+def number(value: float) -> str:
+    return "{:,.0f}".format(value) if abs(value) >= 100 else \
+        "%.1f" % value if abs(value) >= 10 else "%.2f" % value
+
+
+def table(heads: Iterable[str], rows: Iterable[Iterable[str]]) -> str:
+    cells = [list(heads), *map(list, rows)]
+    widths = [max(map(len, column)) for column in zip(*cells)]
+    cells.insert(1, ["-" * width for width in widths])
+    return "".join("| %s |\n" % " | ".join(map(str.ljust, row, widths)) for row in cells)
+
+
+def ratio(line: Json, lines: list[Json], same: str, key: str) -> str:
+    """Compares with the first system of the same load and the same "build" or "shape"."""
+    first = next(o for o in lines if o["load"] == line["load"] and o[same] == line[same])
+    if first is line:
+        return ""
+    ratios = sorted(a[key] / (b[key] or 1) for a, b in zip(line["runs"], first["runs"]))
+    spread = " (%.2f-%.2f)" % (ratios[0], ratios[-1]) if len(ratios) > 1 else ""
+    return "%.2f%s" % (statistics.median(ratios), spread)
+
+
+def names(line: Json) -> list[str]:
+    return [line["load"], line["shape"], line["build"]]
+
+
+def totals_table(lines: list[Json]) -> str:
+    def row(line: Json) -> list[str]:
+        busiest = statistics.mode(run["busiest"]["thread"] for run in line["runs"])
+        cpu, *others = (number(median(line, key)) for key in COLUMNS)
+        return [*names(line), cpu, ratio(line, lines, "shape", "cpu_us"),
+                ratio(line, lines, "build", "cpu_us"), *others,
+                "%.0f %% %s" % (100 * median(line, "busiest", "share"), busiest),
+                number(median(line, "per_second")), number(median(line, "p50_us"))]
+    cpu, *others = COLUMNS.values()
+    return table(["load", "nodes", "build", cpu, "÷ first build", "÷ first nodes", *others,
+                  "busiest thread", "per second", "p50 µs"], map(row, lines))
+
+
+def roles_table(lines: list[Json]) -> str:
+    return table(["load", "nodes", "build", "role", *COLUMNS.values(), "p50 µs"],
+                 ([*names(line), role, *(number(median(line, "roles", role, k)) for k in COLUMNS),
+                   number(median(line, "p50_us")) if role == "front end" else ""]
+                  for line in lines for role in line["runs"][0]["roles"]))
+
+
+def threads_table(lines: list[Json]) -> str:
+    kinds = sorted({kind for line in lines for kind in line["runs"][0]["threads"] if
+                    median(line, "threads", kind, "cpu_us") >=
+                    THREAD_MIN_SHARE * median(line, "cpu_us")})
+    return table(["load", "nodes", "build", *kinds],
+                 ([*names(line), *("%s (%s)" % (number(median(line, "threads", kind, "cpu_us")),
+                                                number(median(line, "threads", kind, "switches")))
+                                   for kind in kinds)] for line in lines))
+
+
+def report(lines: list[Json]) -> str:
+    spread = [line for line in lines if line["run"] == "cost"]
+    roles = [line for line in lines if line["run"] == "roles"]
+    parts = ["Cost per operation, summed over all nodes:", totals_table(spread),
+             "CPU µs (and context switches) per operation, by thread:", threads_table(spread)]
+    if roles:
+        parts += ["Cost per operation by role, with one leader and one front end:",
+                  roles_table(roles)]
+    return "\n\n".join(part.rstrip("\n") for part in parts)

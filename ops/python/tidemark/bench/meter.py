@@ -1,0 +1,77 @@
+"""meter.py: reads what a node has consumed, from the kernel and from metrics that every release
+has."""
+from __future__ import annotations
+
+import os
+import re
+import time
+from dataclasses import dataclass
+from typing import Any
+
+from tidemark.admin import Admin
+from tidemark.figures import Figures, parse, value
+
+# Amounts by name: "cpu_us", "switches", the keys of COUNTERS, and for each thread
+# "cpu_us/TID/NAME" and "switches/TID/NAME".
+Amounts = dict[str, float]
+
+COUNTERS = {
+    "syncs": r"tidemark_log_batches_total|tidemark_\w+_syncs_total",
+    "frames": "tidemark_peer_frames_sent_total",
+    "bytes": "tidemark_peer_sent_bytes_total",
+    "rows": "tidemark_flush_rows_total",
+}
+TOTALS = ("cpu_us", "switches", *COUNTERS)
+
+
+@dataclass
+class Reading:
+    """The consumption of one node since it started, or during an interval."""
+    seconds: float
+    amounts: Amounts
+    unwritten_bytes: float = 0  # of committed changes that are not rows yet
+
+    def since(self, earlier: Reading) -> Reading:
+        return Reading(self.seconds - earlier.seconds,
+                       {k: v - earlier.amounts.get(k, 0) for k, v in self.amounts.items()})
+
+    def without(self, idle: list[Reading]) -> Amounts:
+        """Subtracts what the idle node would have consumed in the same time."""
+        scale = self.seconds / sum(r.seconds for r in idle)
+        return {k: v - scale * sum(r.amounts.get(k, 0) for r in idle)
+                for k, v in self.amounts.items()}
+
+
+def counters_of(figures: Figures) -> Amounts:
+    names = {f.name for f in figures}
+    return {key: sum(value(figures, name) for name in names if re.fullmatch(pattern, name))
+            for key, pattern in COUNTERS.items()}
+
+
+def process_cpu_us(pid: int) -> float:
+    """Includes threads that have ended. The clock id is that of clock_getcpuclockid(3)."""
+    return time.clock_gettime_ns((~pid << 3) | 2) / 1000
+
+
+def threads_of(pid: int) -> Amounts:
+    amounts: Amounts = {}
+    for tid in os.listdir("/proc/%d/task" % pid):
+        folder = "/proc/%d/task/%s/" % (pid, tid)
+        try:
+            with open(folder + "status") as status, open(folder + "schedstat") as schedstat:
+                text, cpu_ns = status.read(), int(schedstat.read().split()[0])
+        except (OSError, IndexError):  # the thread has just ended
+            continue
+        thread = "%s/%s" % (tid, text.partition("\n")[0].removeprefix("Name:").strip())
+        amounts["cpu_us/" + thread] = cpu_ns / 1000
+        amounts["switches/" + thread] = sum(map(int, re.findall(r"ctxt_switches:\s*(\d+)", text)))
+    return amounts
+
+
+def read_node(node: dict[str, Any]) -> Reading:
+    """`node` has the keys "pid" and "admin", and runs on this machine."""
+    figures = parse(Admin(node["admin"]).text("GET", "/metrics"))
+    threads = threads_of(node["pid"])
+    amounts = {"cpu_us": process_cpu_us(node["pid"]), **counters_of(figures), **threads,
+               "switches": sum(v for k, v in threads.items() if k.startswith("switches/"))}
+    return Reading(time.monotonic(), amounts, value(figures, "tidemark_flush_pending_bytes"))
