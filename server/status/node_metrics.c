@@ -21,6 +21,7 @@
 		return (double)(expression); \
 	}
 LOG_VALUE(batches, f.batches)
+LOG_VALUE(body_runs, f.body_runs)
 LOG_VALUE(writes, f.writes)
 LOG_VALUE(entries, f.entries)
 LOG_VALUE(bytes, f.bytes)
@@ -208,6 +209,8 @@ struct row {
 static const struct row node_rows[] = {
 	{ METRIC_COUNTER, "tidemark_log_batches_total",
 	  "Batches written to the log, one fsync each.", log_batches },
+	{ METRIC_COUNTER, "tidemark_body_syncs_total",
+	  "Runs of large message chunks written to bulk/, one fsync each.", log_body_runs },
 	{ METRIC_COUNTER, "tidemark_log_writes_total", "Writes submitted to the log by partitions.",
 	  log_writes },
 	{ METRIC_COUNTER, "tidemark_log_entries_total", "Log entries written, one per commit.",

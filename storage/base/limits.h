@@ -153,7 +153,10 @@ enum {
 	UPLOAD_WINDOW_CHUNKS = 8,
 	UPLOADS_AT_ONCE =
 		4, /* JMAP uploads of the maximum size that the upload quota always holds */
-	UPLOAD_WIDE_WINDOW_CHUNKS = 32, /* on a node that is alone and has little else to do */
+	UPLOAD_WIDE_WINDOW_CHUNKS = 32,   /* while a loop has little else to do */
+	UPLOAD_PROMPT_MILLISECONDS = 150, /* a slower answer to a chunk narrows the window */
+	BODY_RUN_MILLISECONDS = 50,       /* the longest that a chunk waits for more to sync with */
+	BODY_RUN_BYTES = 8 * 1024 * 1024, /* so many waiting bytes are synced immediately */
 	SHAPE_INLINE_MAX_BYTES = 4 * 1024,
 	SHAPE_MAX_BYTES = 256 * 1024,
 	MIME_NESTING_MAX_LEVELS = 100,
@@ -332,8 +335,13 @@ enum {
 		128 * 1024 + 16 * 1024,          /* a chunk and what it belongs to */
 	HEARTBEAT_FRAME_MAX_BYTES = 1024 * 1024, /* with 65,535 partitions; 4 KiB with 256 */
 	TRANSPORT_ENVELOPE_MAX_BYTES = 128,      /* around one message: envelope, header and tag */
-	TRANSPORT_PEER_QUEUE_MAX_BYTES = 8 * 1024 * 1024, /* per lane and peer: waits to be sent */
-	TRANSPORT_QUEUES_MAX_BYTES = 64 * 1024 * 1024,    /* per lane */
+	TRANSPORT_PEER_QUEUE_MAX_BYTES = 8 * 1024 * 1024,  /* per lane and peer: waits to be sent */
+	TRANSPORT_BULK_QUEUE_MAX_BYTES = 24 * 1024 * 1024, /* the same in the bulk lane */
+	TRANSPORT_QUEUES_MAX_BYTES = 64 * 1024 * 1024,     /* per lane */
+	TRANSPORT_CHANNELS_MAX = 16,                       /* threads of a lane */
+	TRANSPORT_CONTROL_CHANNEL_LOOPS = 4,               /* event loops for each of its threads */
+	TRANSPORT_BULK_CHANNEL_LOOPS = 4,
+	TRANSPORT_SPREAD_PEERS_MAX = 16, /* with more peers, each of them uses one channel */
 	TRANSPORT_QUEUE_MAX_MILLISECONDS = 1000,
 	TRANSPORT_RECEIVED_MAX_BYTES = 64 * 1024 * 1024, /* per lane: given to loops, not freed */
 	TRANSPORT_CLOSE_MILLISECONDS = 500,              /* to send what waits, at the end */
@@ -344,6 +352,8 @@ enum {
 	/* nanomsg has 512 sockets a process; each lane has one more, which it binds. */
 	LINK_CONTROL_SOCKETS_MAX = 200,
 	LINK_BULK_SOCKETS_MAX = 100,
+	LINK_CONTROL_SEND_BYTES = 128 * 1024, /* the socket buffers that nanomsg requests */
+	LINK_BULK_SEND_BYTES = 2 * 1024 * 1024,
 	LINK_SPARE_CONNECTIONS = 64,   /* of strangers, beyond two for each peer */
 	LINK_NODE_CONNECTIONS_MAX = 2, /* of a node that has proved who it is */
 	LINK_GUARD_MILLISECONDS = 1000,

@@ -23,6 +23,8 @@ const char *const mistake_names[] = {
 	"arrival-forgotten",       /* what came by a MOVE comes again after some minutes */
 	"stays-but-arrives",       /* a refused MOVE is taken back without a Withdraw */
 	"rebuild-mixes-states",    /* a rebuild takes rows from replicas at different entries */
+	"chunk-overtaken",         /* a write passes an earlier one that waits for its chunk */
+	"chunk-not-synced",        /* a row names a chunk that is still being written */
 
 	/* The replica's, by rule (tests/sim/sim_cluster.c). */
 	"commit-by-majority",          /* R3: instead of by all */

@@ -4,7 +4,7 @@
  *	DIR/00000001.bulk   chunks behind each other. Each begins at a page, with zeros before it;
  *	                    in the files of older versions nothing is between them
  *
- * In the flow: log writer -> [bulk/] -> rows in log/ -> flusher -> rows in state/ (kv_bulk.h).
+ * In the flow: body writer -> [bulk/] -> rows in log/ -> flusher -> rows in state/ (kv_bulk.h).
  *
  * Invariants:
  *   BU1  a row says where a chunk stands only when the chunk is on the disk.
@@ -48,7 +48,7 @@ uint64_t bulk_sum(struct span chunk);
 int bulk_open(const char *dir, struct bulk **ret, struct buf *why);
 void bulk_close(struct bulk **b); /* accepts NULL, leaves NULL */
 
-/* ---- the log writer's ---- */
+/* ---- the log writer's, which lends bulk_write() to the body writer (log_bodies.h) ---- */
 
 /* Where bulk_write() will put these bytes, which are the caller's until then. `sum` is their
  * bulk_sum(). */

@@ -22,6 +22,7 @@ static struct log_entry *make(partition_id p, log_seq seq, uint64_t version, siz
 	atomic_init(&e->refs, 1);
 	e->is_huge = is_huge;
 	e->has_sum = false;
+	e->may_wait = false;
 	e->partition = p;
 	e->seq = seq;
 	e->version = version;
@@ -159,6 +160,19 @@ struct log_entry *log_entry_new(partition_id p, log_seq seq, uint64_t version, s
 
 	if (bytes.bytes > 0)
 		memcpy(e->at, bytes.at, bytes.bytes);
+	take_sum(e);
+	return e;
+}
+
+struct log_entry *log_entry_join(partition_id p, log_seq seq, uint64_t version,
+				 const struct span parts[static 3])
+{
+	size_t bytes = parts[0].bytes + parts[1].bytes + parts[2].bytes;
+	struct log_entry *e = make(p, seq, version, bytes, parts[0].bytes);
+
+	for (size_t i = 0, at = 0; i < 3; at += parts[i++].bytes)
+		if (parts[i].bytes > 0)
+			memcpy(e->at + at, parts[i].at, parts[i].bytes);
 	take_sum(e);
 	return e;
 }

@@ -22,7 +22,8 @@ struct log_entry {
 	log_seq seq;
 	uint64_t version; /* of the configuration in which it was first proposed */
 	bool has_sum;
-	uint64_t sum; /* bulk_sum() of its chunk, taken while that was in the cache */
+	uint64_t sum;  /* bulk_sum() of its chunk, taken while that was in the cache */
+	bool may_wait; /* nobody waits for its sync yet (log_bodies.h); set before it is shared */
 
 	/* Where its chunk stands on this node (log_entry_chunk()), as soon as `placed` says so. The
 	 * log writer's until then. */
@@ -38,6 +39,9 @@ struct log_entry *log_entry_alloc(partition_id p, log_seq seq, uint64_t version,
 /* The same with a copy of the bytes. Here and below, the chunk of log_entry_chunk() begins at a
  * page of memory, so that the disk can take it from there (storage/base/direct_write.h). */
 struct log_entry *log_entry_new(partition_id p, log_seq seq, uint64_t version, struct span bytes);
+/* The same with a copy of three parts, of which the second is the chunk. */
+struct log_entry *log_entry_join(partition_id p, log_seq seq, uint64_t version,
+				 const struct span parts[static 3]);
 /* The same, packed from the message. */
 struct log_entry *log_entry_pack(partition_id p, log_seq seq, uint64_t version,
 				 const Tm__LogEntry *e);

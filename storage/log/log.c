@@ -15,6 +15,7 @@
 #include "storage/base/mistakes.h"
 #include "storage/base/thread.h"
 #include "storage/kv/room.h"
+#include "storage/log/log_bodies.h"
 #include "storage/log/log_bulk.h"
 #include "storage/log/log_hold.h"
 #include "storage/log/log_private.h"
@@ -243,21 +244,57 @@ static void batch_add(struct log *l, struct log_write *w)
 	count(&l->entries, w->count);
 }
 
-/* Everything in the inbox joins `held` and, if `add`, the batch. */
-static void batch_take(struct log *l, bool add)
+/* The writes join `held` and, unless the disk has failed, the batch. */
+static void batch_join(struct log *l, struct message_list *writes)
 {
-	struct message_list all = inbox_take(&l->inbox);
-	struct message *m;
-
-	while ((m = message_list_take(&all)) != NULL) {
-		if (m == &l->stop) {
-			l->stop_seen = true;
-			continue;
-		}
+	for (struct message *m; (m = message_list_take(writes)) != NULL;) {
 		message_list_put(&l->held, m);
-		if (add)
+		if (atomic_load(&l->error) == OK)
 			batch_add(l, write_of(m));
 	}
+}
+
+/* Appends the writes in the inbox to *ret, except for those that it parks if `may_park`. */
+static void take_inbox(struct log *l, bool may_park, struct message_list *ret)
+{
+	struct message_list all = inbox_take(&l->inbox);
+	uint64_t now_ms = clock_boot_ms();
+
+	for (struct message *m; (m = message_list_take(&all)) != NULL;) {
+		if (m == &l->stop)
+			l->stop_seen = true;
+		else if (m == &l->run_ended)
+			l->has_run_ended = true;
+		else if (!may_park || !log_bodies_park(l->bodies, write_of(m), now_ms))
+			message_list_put(ret, m);
+	}
+}
+
+static void take_run(struct log *l)
+{
+	struct message_list writes = { 0 };
+
+	if (log_bodies_release(l->bodies, &writes) != OK)
+		atomic_store(&l->error, ERR_IO);
+	batch_join(l, &writes);
+}
+
+/* Fills the batch, and starts the next run of chunks, which is written at the same time. */
+static void batch_take(struct log *l)
+{
+	struct message_list writes = { 0 };
+
+	if (atomic_load(&l->error) != OK)
+		log_bodies_stop(l->bodies, &writes);
+	take_inbox(l, atomic_load(&l->error) == OK, &writes);
+	batch_join(l, &writes);
+	if (l->has_run_ended)
+		take_run(l);
+	l->has_run_ended = false;
+	if (!l->started || l->stop_seen || log_bodies_due_in_ms(l->bodies, clock_boot_ms()) == 0)
+		log_bodies_begin_run(l->bodies);
+	if (!l->started && log_bodies_write(l->bodies, l->room) != ERR_NO_SPACE)
+		take_run(l);
 }
 
 /* ---- the turn ---- */
@@ -273,9 +310,7 @@ static int batch_write(struct log *l)
 	uint64_t began = clock_boot_ns();
 
 	CRASH_POINT("log.before-write");
-	int rc = log_bulk_write(l->chunks); /* BU1 */
-	if (rc == OK)
-		rc = kv_write(l->kv, l->batch, !mistake_active("answer-before-sync"));
+	int rc = kv_write(l->kv, l->batch, !mistake_active("answer-before-sync"));
 	if (rc == OK) {
 		log_bulk_written(l->chunks);
 		histogram_record_ns(l->fsync, clock_boot_ns() - began);
@@ -372,12 +407,10 @@ static void tidy(struct log *l, int rc)
 		(void)kv_tidy(l->kv, room_is_scarce(l->room));
 }
 
-int log_step(struct log *l)
+static int write_batch_step(struct log *l)
 {
 	int rc = atomic_load(&l->error);
 
-	if (l->held.count == 0)
-		batch_take(l, rc == OK);
 	set_busy(l, true);
 	if (l->held.count == 0) {
 		tidy(l, rc);
@@ -402,6 +435,15 @@ int log_step(struct log *l)
 	tidy(l, rc);
 	set_busy(l, false);
 	return rc;
+}
+
+int log_step(struct log *l)
+{
+	if (l->held.count == 0)
+		batch_take(l);
+	int rc = write_batch_step(l);
+
+	return rc == OK && log_bodies_is_full(l->bodies) ? ERR_NO_SPACE : rc;
 }
 
 int log_sync_marks(struct log *l)
@@ -430,26 +472,41 @@ static void sync_marks_if_due(struct log *l)
 		atomic_store(&l->error, ERR_IO);
 }
 
+/* Returns how long the writer may sleep if no write arrives; -1: without end. */
+static int64_t idle_ms(const struct log *l)
+{
+	int64_t run_ms = log_bodies_due_in_ms(l->bodies, clock_boot_ms());
+
+	if (run_ms >= 0)
+		return run_ms;
+	return l->marks_dirty || room_is_scarce(l->room) || !log_bodies_is_empty(l->bodies)
+		       ? MARKS_SYNC_MILLISECONDS
+		       : -1;
+}
+
+static bool has_work(const struct log *l)
+{
+	return l->held.count > 0 || inbox_length(&l->inbox) > 0 || !log_bodies_is_empty(l->bodies);
+}
+
 static void *writer_run(void *data)
 {
 	struct log *l = data;
 
 	pthread_setname_np(pthread_self(), "log-writer");
 	thread_be_prompt();
-	while (!l->stop_seen || l->held.count > 0 || inbox_length(&l->inbox) > 0) {
+	while (!l->stop_seen || has_work(l)) {
 		/* Full: new writes wait in the inbox while the held batch is tried again. */
 		bool full = atomic_load(&l->full);
 
-		if (full && atomic_load(&l->stopping))
+		if (log_is_full(l) && atomic_load(&l->stopping))
 			break;
 		if (full)
 			nanosleep(
 				&(struct timespec){ .tv_nsec = LOG_RETRY_MILLISECONDS * 1000000L },
 				NULL);
 		else
-			inbox_wait(&l->inbox, l->marks_dirty || room_is_scarce(l->room)
-						      ? MARKS_SYNC_MILLISECONDS
-						      : -1);
+			inbox_wait(&l->inbox, idle_ms(l));
 		log_step(l);
 		sync_marks_if_due(l);
 	}
@@ -460,9 +517,13 @@ static void *writer_run(void *data)
 int log_start(struct log *l)
 {
 	assert(!l->started);
-	int rc = thread_start(&l->thread, writer_run, l);
+	int rc = log_bodies_start(l->bodies, l->room, &l->inbox, &l->run_ended);
 
-	l->started = rc == OK;
+	l->started = true; /* before the thread reads it */
+	if (rc == OK)
+		rc = thread_start(&l->thread, writer_run, l);
+	if (rc != OK)
+		l->started = false;
 	return rc;
 }
 
@@ -487,6 +548,8 @@ int log_open(struct kv *kv, struct marks *marks, struct bulk *b, unsigned partit
 	inbox_init(&l->inbox, INBOX_MAX_MESSAGES, l, NULL, NULL);
 	l->batch = kv_batch_new(kv);
 	int rc = log_bulk_open(kv, b, partitions, &l->chunks);
+
+	l->bodies = log_bodies_new(l->chunks, partitions);
 	if (rc == OK)
 		rc = bounds_read_all(l);
 	if (rc == OK)
@@ -507,9 +570,11 @@ void log_close(struct log **ret)
 		inbox_force_one(&l->inbox, &l->stop);
 		pthread_join(l->thread, NULL);
 	}
-	batch_take(l, false);
+	log_bodies_stop(l->bodies, &l->held);
+	take_inbox(l, false, &l->held);
 	batch_done(l, ERR_CLOSED); /* only after a full disk, or without the thread */
 	kv_batch_free(&l->batch);
+	log_bodies_free(&l->bodies);
 	log_bulk_close(&l->chunks);
 	log_hold_free(&l->hold);
 	free(l->tracks);
@@ -540,7 +605,8 @@ void log_submit(struct log *l, struct log_write *w)
 
 bool log_is_full(const struct log *l)
 {
-	return atomic_load_explicit(&l->full, memory_order_relaxed);
+	return atomic_load_explicit(&l->full, memory_order_relaxed) ||
+	       log_bodies_is_full(l->bodies);
 }
 
 int log_failed(const struct log *l)
@@ -552,6 +618,7 @@ void log_figures(const struct log *l, struct log_figures *ret)
 {
 	*ret = (struct log_figures){
 		.batches = counted(&l->batches),
+		.body_runs = log_bodies_runs(l->bodies),
 		.writes = counted(&l->writes),
 		.entries = counted(&l->entries),
 		.bytes = counted(&l->bytes),
@@ -561,7 +628,10 @@ void log_figures(const struct log *l, struct log_figures *ret)
 
 uint64_t log_busy_since_ms(const struct log *l)
 {
-	return atomic_load_explicit(&l->busy_since_ms, memory_order_relaxed);
+	uint64_t own = atomic_load_explicit(&l->busy_since_ms, memory_order_relaxed);
+	uint64_t bodies = log_bodies_busy_since_ms(l->bodies);
+
+	return own == 0 || (bodies != 0 && bodies < own) ? bodies : own;
 }
 
 void log_use_room(struct log *l, struct room *r)

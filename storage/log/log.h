@@ -3,13 +3,13 @@
  * In the flow: evaluate -> log_entry -> [log] -> committed -> apply. Loops submit writes; the log
  * writer takes everything that came meanwhile, writes ONE batch with sync, then the marks
  * (marks.h), then posts every write back to its home, one list per loop. It does not look into
- * entries, but for a large chunk of a body, which goes ahead into bulk/ (log_bulk.h).
+ * entries, but for a large chunk of a body, which goes ahead into bulk/ (log_bodies.h).
  *
  * Invariants:
  *   LO1  the stored seqs of a partition are contiguous: base.seq + 1 .. last.seq (asserted on
  *        writing, ERR_CORRUPT on reading).
  *   LO2  an adopted version, a cut and the entries of one write become durable together.
- *   LO3  a write is posted back exactly once, in the order of submission of its home.
+ *   LO3  a write is posted back exactly once, in the order of submission of its partition.
  *
  * A full disk fails nothing: the writer keeps the batch and tries the same bytes again every
  * LOG_RETRY_MILLISECONDS; meanwhile log_is_full(). Any other error is final: this and all later
@@ -103,7 +103,7 @@ int log_open(struct kv *kv, struct marks *marks, struct bulk *b, unsigned partit
 /* Ends the thread after everything that was submitted; with a full disk the rest comes back with
  * ERR_CLOSED. Accepts NULL, leaves NULL. */
 void log_close(struct log **l);
-/* Start the thread. 0 or ERR_IO. */
+/* Start the log writer and the body writer. 0 or ERR_IO. */
 int log_start(struct log *l);
 
 /* Thread: the log writer; any, before log_start() or for a partition that has no write under
@@ -151,6 +151,7 @@ void log_use_room(struct log *l, struct room *r);
 /* For /metrics. Thread: any. */
 struct log_figures {
 	uint64_t batches;
+	uint64_t body_runs;
 	uint64_t writes;
 	uint64_t entries;
 	uint64_t bytes;
@@ -161,7 +162,7 @@ void log_figures(const struct log *l, struct log_figures *ret);
 /* ---- without the thread (tests, tests/sim): one turn of the writer ---- */
 
 /* Write everything that is in the inbox as one batch and post it back: OK, or the error of the
- * disk (with ERR_NO_SPACE nothing came back; call again). */
+ * disk (with ERR_NO_SPACE some writes did not come back; call again). */
 int log_step(struct log *l);
 /* Sync the marks (the thread does it once a second). */
 int log_sync_marks(struct log *l);

@@ -5,6 +5,7 @@
 #include "storage/kv/keys.h"
 #include "storage/log/log_row.h"
 
+#include <assert.h>
 #include <string.h>
 
 /* Entries of a partition up to `last`, and behind the need before, may refer to the file. */
@@ -22,7 +23,8 @@ struct log_bulk {
 	struct bulk *bulk; /* may be NULL */
 	unsigned partitions;
 	struct needs *needs;
-	bool changed; /* and not said yet */
+	bool changed;         /* and not said yet */
+	uint32_t placed_file; /* it has chunks that no row names yet; 0: none has */
 	struct buf memory;
 };
 
@@ -71,8 +73,10 @@ void log_bulk_written(struct log_bulk *lb)
 	lb->changed = false;
 	for (unsigned i = 0; i < lb->partitions; i++)
 		count += lb->needs[i].count;
-	files = mem_alloc(count * sizeof(*files));
+	files = mem_alloc((count + 1) * sizeof(*files));
 	count = 0;
+	if (lb->placed_file != 0)
+		files[count++] = lb->placed_file;
 	for (unsigned i = 0; i < lb->partitions; i++)
 		for (size_t k = 0; k < lb->needs[i].count; k++)
 			files[count++] = lb->needs[i].at[k].file;
@@ -133,14 +137,43 @@ void log_bulk_close(struct log_bulk **ret)
 
 /* ---- writing ---- */
 
-void log_bulk_put(struct log_bulk *lb, struct kv_batch *to, struct log_entry *e)
+bool log_bulk_takes(const struct log_bulk *lb, const struct log_entry *e)
 {
-	log_row_put(to, e, lb->bulk, &lb->memory);
-	if (e->place.file != 0)
-		need_add(lb, e->partition, e->seq, e->place.file);
+	struct span chunk;
+
+	return lb->bulk != NULL && log_entry_chunk(e, &chunk);
+}
+
+void log_bulk_place(struct log_bulk *lb, struct log_entry *e)
+{
+	struct span chunk;
+
+	if (lb->bulk == NULL || !log_entry_chunk(e, &chunk))
+		return;
+	/* Cut, and appended again: nobody has applied it, so nobody looks at its place. */
+	atomic_store_explicit(&e->placed, false, memory_order_relaxed);
+	e->place = bulk_add(lb->bulk, chunk, e->has_sum ? e->sum : bulk_sum(chunk));
+	assert(lb->placed_file == 0 || lb->placed_file == e->place.file);
+	if (lb->placed_file == 0)
+		bulk_log_needs_also(lb->bulk, e->place.file);
+	lb->placed_file = e->place.file;
 }
 
 int log_bulk_write(struct log_bulk *lb)
 {
 	return lb->bulk == NULL ? OK : bulk_write(lb->bulk);
+}
+
+void log_bulk_put(struct log_bulk *lb, struct kv_batch *to, struct log_entry *e)
+{
+	bool is_apart = log_bulk_takes(lb, e);
+
+	log_row_put(to, e, is_apart, &lb->memory);
+	if (!is_apart) {
+		atomic_store_explicit(&e->placed, false, memory_order_relaxed);
+		e->place.file = 0;
+		return;
+	}
+	need_add(lb, e->partition, e->seq, e->place.file);
+	lb->placed_file = 0; /* all entries of a run join the same batch */
 }

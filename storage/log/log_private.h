@@ -19,10 +19,12 @@ struct log {
 
 	/* Shared. */
 	struct inbox inbox;
-	struct message stop;     /* ends the thread */
-	struct histogram *fsync; /* fixed at start */
-	struct room *room;       /* fixed at start; may be NULL */
-	struct log_hold *hold;   /* fixed at open */
+	struct message stop;       /* ends the thread */
+	struct message run_ended;  /* the body writer's */
+	struct log_bodies *bodies; /* fixed at open */
+	struct histogram *fsync;   /* fixed at start */
+	struct room *room;         /* fixed at start; may be NULL */
+	struct log_hold *hold;     /* fixed at open */
 	_Atomic bool stopping;
 
 	/* Of log_repair.h. */
@@ -41,6 +43,7 @@ struct log {
 	bool marks_dirty;
 	uint64_t marks_synced_ms;
 	bool stop_seen;
+	bool has_run_ended; /* `run_ended` has arrived, so it can be sent again */
 	pthread_t thread;
 	bool started;
 

@@ -8,7 +8,7 @@
 enum { VERSION_BYTES = 8, APART_BYTES = VERSION_BYTES + BULK_PLACE_BYTES + 4 };
 static const uint64_t apart = UINT64_C(1) << 63;
 
-void log_row_put(struct kv_batch *to, struct log_entry *e, struct bulk *b, struct buf *memory)
+void log_row_put(struct kv_batch *to, const struct log_entry *e, bool is_apart, struct buf *memory)
 {
 	struct key k;
 	struct span key = log_key_entry(&k, e->partition, e->seq);
@@ -16,15 +16,12 @@ void log_row_put(struct kv_batch *to, struct log_entry *e, struct bulk *b, struc
 	struct span chunk;
 
 	assert(e->version < apart);
-	/* Cut, and appended again: nobody has applied it, so nobody looks at its place. */
-	atomic_store_explicit(&e->placed, false, memory_order_relaxed);
-	e->place.file = 0;
-	if (b == NULL || !log_entry_chunk(e, &chunk)) {
+	if (!is_apart || !log_entry_chunk(e, &chunk)) {
 		be64_put(head, e->version);
 		kv_batch_put2(to, KV_LOG, key, span_of(head, VERSION_BYTES), log_entry_span(e));
 		return;
 	}
-	e->place = bulk_add(b, chunk, e->has_sum ? e->sum : bulk_sum(chunk));
+	assert(e->place.file != 0 && e->place.bytes == chunk.bytes);
 	size_t before = (size_t)(chunk.at - (const char *)e->at), end = before + chunk.bytes;
 
 	be64_put(head, e->version | apart);

@@ -12,9 +12,9 @@
 #include "storage/kv/kv.h"
 #include "storage/log/entry.h"
 
-/* Put the entry into the batch. If it has a chunk and `b` is not NULL, that is added there: the
- * entry's `place` is where, but it is not `placed` yet. `memory` is used. */
-void log_row_put(struct kv_batch *to, struct log_entry *e, struct bulk *b, struct buf *memory);
+/* Put the entry into the batch. `is_apart`: it has a chunk, which is in bulk/ at the entry's
+ * `place`. `memory` is used. */
+void log_row_put(struct kv_batch *to, const struct log_entry *e, bool is_apart, struct buf *memory);
 /* ERR_CORRUPT, or what bulk_read() says. *ret is the caller's. Around it: bulk_enter(). */
 int log_row_get(struct span value, partition_id p, log_seq seq, struct bulk *b,
 		struct log_entry **ret);
