@@ -40,13 +40,14 @@ static void send_order(void *data, node_id leader, partition_id p, const struct 
 {
 	struct node *n = ((struct node_placer *)data)->node;
 	struct transport_message *m = transport_message_new(PLACE_ORDER_BYTES);
-	struct inbox *to = transport_inbox(peers_transport(n->peers), LANE_CONTROL);
 
 	m->node = leader;
 	m->target = TO_PARTITION;
 	m->to = p.v;
 	m->kind = PEER_PLACE;
 	m->bytes = place_order_put(m->at, o);
+	struct inbox *to = transport_inbox(peers_transport(n->peers), LANE_CONTROL, m);
+
 	if (leader.v == n->db->identity.node) {
 		m->message.deliver = deliver_here;
 		m->message.drop = drop_here;

@@ -359,7 +359,7 @@ void partition_decline(struct partition *p, node_id leader)
 	m->target = TO_PARTITION;
 	m->to = p->id.v;
 	m->kind = PEER_LEAVE;
-	loop_send_forced(p->owner->loop, transport_inbox(t, LANE_CONTROL), &m->message);
+	loop_send_forced(p->owner->loop, transport_inbox(t, LANE_CONTROL, m), &m->message);
 }
 
 /* Will the leader let us go, as soon as etcd has heard of it? With too few members it does not, nor

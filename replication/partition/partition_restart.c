@@ -73,7 +73,7 @@ static void announce_restart(struct partition *p)
 		m->to = p->id.v;
 		m->kind = PEER_REJOIN;
 		loop_send_forced(p->owner->loop,
-				 transport_inbox(peers_transport(n->peers), LANE_CONTROL),
+				 transport_inbox(peers_transport(n->peers), LANE_CONTROL, m),
 				 &m->message);
 	}
 }

@@ -25,7 +25,7 @@ static void put(struct partition *p, const struct replica_message *m)
 	t->kind = PEER_REPLICA;
 	memcpy(t->at, b.at, b.bytes);
 	buf_free(&b);
-	loop_send_forced(p->owner->loop, transport_inbox(peers_transport(peers), LANE_CONTROL),
+	loop_send_forced(p->owner->loop, transport_inbox(peers_transport(peers), LANE_CONTROL, t),
 			 &t->message);
 }
 

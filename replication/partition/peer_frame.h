@@ -50,7 +50,8 @@ struct peer_frame {
 	uint64_t request;         /* of the front end, but for hints */
 	uint64_t number;
 	uint64_t modseq;
-	bool alone; /* the whole answer of a read; not told to the receiver */
+	bool alone;   /* the whole answer of a read; not told to the receiver */
+	bool is_body; /* an op with a chunk of a body, for the bulk lane; likewise */
 	size_t bytes;
 	uint8_t at[];
 };

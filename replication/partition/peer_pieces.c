@@ -4,6 +4,8 @@
 #include "storage/base/limits.h"
 #include "storage/base/mem.h"
 
+#include <assert.h>
+
 /* A frame of which pieces are missing. */
 struct assembly {
 	struct assembly *next;
@@ -30,6 +32,7 @@ struct piece {
 	uint16_t loop, partition;
 	uint64_t request, number, modseq, serial;
 	uint32_t total, offset;
+	struct span bytes; /* only on its way in */
 };
 
 /* ---- the wire form ---- */
@@ -46,8 +49,32 @@ static void piece_put(uint8_t *at, const struct piece *p)
 	be32_put(at + 40, p->offset);
 }
 
+static bool whole_get(const struct transport_message *m, struct piece *p)
+{
+	const uint8_t *at = m->at, *end = at + m->bytes;
+	uint64_t loop, partition = m->to;
+
+	*p = (struct piece){ 0 };
+	if (!varint_get(&at, end, &loop) || !varint_get(&at, end, &p->request) ||
+	    !varint_get(&at, end, &p->number) || !varint_get(&at, end, &p->modseq) ||
+	    (m->target == TO_LOOP && !varint_get(&at, end, &partition)))
+		return false;
+	p->loop = (uint16_t)loop;
+	p->partition = (uint16_t)partition;
+	p->bytes = span_of(at, (size_t)(end - at));
+	p->total = (uint32_t)p->bytes.bytes;
+	return loop <= UINT16_MAX && partition <= UINT16_MAX;
+}
+
+static enum peer_frame_kind kind_of(const struct transport_message *m)
+{
+	return (enum peer_frame_kind)(m->kind % PEER_WHOLE);
+}
+
 static bool piece_get(const struct transport_message *m, struct piece *p)
 {
+	if (m->kind >= PEER_WHOLE)
+		return whole_get(m, p);
 	if (m->bytes < PEER_PIECE_HEADER_BYTES)
 		return false;
 	*p = (struct piece){
@@ -59,8 +86,10 @@ static bool piece_get(const struct transport_message *m, struct piece *p)
 		.serial = be64_get(m->at + 28),
 		.total = be32_get(m->at + 36),
 		.offset = be32_get(m->at + 40),
+		.bytes = span_of(m->at + PEER_PIECE_HEADER_BYTES,
+				 m->bytes - PEER_PIECE_HEADER_BYTES),
 	};
-	size_t bytes = m->bytes - PEER_PIECE_HEADER_BYTES;
+	size_t bytes = p->bytes.bytes;
 
 	return p->total <= PEER_FRAME_MAX_BYTES && p->offset <= p->total &&
 	       bytes <= p->total - p->offset && (bytes > 0 || p->total == 0);
@@ -78,19 +107,46 @@ enum peer_lane peer_pieces_lane(const struct peer_frame *f)
 	bool stream = f->kind == PEER_READ_FRAME &&
 		      !(f->alone && f->bytes <= PEER_SHORT_ANSWER_MAX_BYTES);
 
-	return stream || f->bytes > room_of(LANE_CONTROL) ? LANE_BULK : LANE_CONTROL;
+	return stream || f->is_body || f->bytes > room_of(LANE_CONTROL) ? LANE_BULK : LANE_CONTROL;
 }
 
-static struct transport_message *cut_one(const struct peer_frame *f, const struct piece *piece,
-					 size_t bytes)
+static struct transport_message *message_for(const struct peer_frame *f, size_t bytes)
 {
-	struct transport_message *m = transport_message_new(PEER_PIECE_HEADER_BYTES + bytes);
+	struct transport_message *m = transport_message_new(bytes);
 	bool to_front = peer_frame_is_for_front(f->kind);
 
 	m->node = f->peer.node;
 	m->target = to_front ? TO_LOOP : TO_PARTITION;
 	m->to = to_front ? (uint16_t)f->peer.loop : f->partition.v;
 	m->kind = (uint8_t)f->kind;
+	return m;
+}
+
+struct transport_message *peer_pieces_whole(const struct peer_frame *f, enum peer_lane lane)
+{
+	if (f->bytes > room_of(lane))
+		return NULL;
+	struct transport_message *m = message_for(f, PEER_PIECE_HEADER_BYTES);
+	uint8_t *at = m->at;
+
+	assert(m->kind < PEER_WHOLE && f->loop <= UINT16_MAX);
+	at += varint_put(at, f->loop);
+	at += varint_put(at, f->request);
+	at += varint_put(at, f->number);
+	at += varint_put(at, f->modseq);
+	if (m->target == TO_LOOP)
+		at += varint_put(at, f->partition.v);
+	m->kind += PEER_WHOLE;
+	m->bytes = (size_t)(at - m->at);
+	m->tail = span_of(f->at, f->bytes);
+	return m;
+}
+
+static struct transport_message *cut_one(const struct peer_frame *f, const struct piece *piece,
+					 size_t bytes)
+{
+	struct transport_message *m = message_for(f, PEER_PIECE_HEADER_BYTES + bytes);
+
 	piece_put(m->at, piece);
 	memcpy(m->at + PEER_PIECE_HEADER_BYTES, f->at + piece->offset, bytes);
 	return m;
@@ -176,8 +232,7 @@ static uint64_t boot_number(struct boot_id boot)
 static struct peer_frame *begin_frame(struct peer_desk *d, const struct transport_message *m,
 				      const struct piece *piece)
 {
-	struct peer_frame *f =
-		peer_frame_blank(d->node, (enum peer_frame_kind)m->kind, piece->total);
+	struct peer_frame *f = peer_frame_blank(d->node, kind_of(m), piece->total);
 
 	f->loop = d->loop;
 	f->peer = (struct peer_address){ m->node, piece->loop, boot_number(m->boot) };
@@ -188,11 +243,9 @@ static struct peer_frame *begin_frame(struct peer_desk *d, const struct transpor
 	return f;
 }
 
-static void put_bytes(struct peer_frame *f, const struct transport_message *m,
-		      const struct piece *piece)
+static void put_bytes(struct peer_frame *f, const struct piece *piece)
 {
-	memcpy(f->at + piece->offset, m->at + PEER_PIECE_HEADER_BYTES,
-	       m->bytes - PEER_PIECE_HEADER_BYTES);
+	memcpy(f->at + piece->offset, piece->bytes.at, piece->bytes.bytes);
 }
 
 static struct assembly **begin_assembly(struct peer_desk *d, const struct transport_message *m,
@@ -223,12 +276,12 @@ static struct peer_frame *put_together(struct peer_desk *d, const struct transpo
 	if (*at == NULL)
 		return NULL; /* its beginning was lost */
 	if ((*at)->have != piece->offset || (*at)->frame->bytes != piece->total ||
-	    (*at)->frame->kind != (enum peer_frame_kind)m->kind) {
+	    (*at)->frame->kind != kind_of(m)) {
 		assembly_drop(d, at);
 		return NULL;
 	}
-	put_bytes((*at)->frame, m, piece);
-	(*at)->have += m->bytes - PEER_PIECE_HEADER_BYTES;
+	put_bytes((*at)->frame, piece);
+	(*at)->have += piece->bytes.bytes;
 	(*at)->heard_ms = now_ms;
 	if ((*at)->have < piece->total)
 		return NULL;
@@ -245,16 +298,16 @@ struct peer_frame *peer_pieces_take(struct peer_desk *d, const struct transport_
 {
 	struct piece piece;
 
-	if (m->kind > PEER_LEADER || !piece_get(m, &piece))
+	if (m->kind >= 2 * PEER_WHOLE || kind_of(m) > PEER_LEADER || !piece_get(m, &piece))
 		return NULL;
-	bool to_front = peer_frame_is_for_front((enum peer_frame_kind)m->kind);
+	bool to_front = peer_frame_is_for_front(kind_of(m));
 	if (to_front != (m->target == TO_LOOP) || (!to_front && piece.partition != m->to))
 		return NULL;
-	if (piece.offset > 0 || m->bytes - PEER_PIECE_HEADER_BYTES < piece.total)
+	if (piece.offset > 0 || piece.bytes.bytes < piece.total)
 		return put_together(d, m, &piece, now_ms);
 	struct peer_frame *f = begin_frame(d, m, &piece);
 
-	put_bytes(f, m, &piece);
+	put_bytes(f, &piece);
 	return f;
 }
 

@@ -6,6 +6,10 @@
  * (8) | number (8) | modseq (8) | serial (8) | bytes of the whole frame (4) | where this piece
  * begins (4).
  *
+ * Since FEATURE_BODY_LANE, a frame that fits one message has PEER_WHOLE added to its kind, and only
+ * these varints before its bytes: loop of the sender | request | number | modseq | partition, if
+ * the message is for a loop.
+ *
  * Thread: the loop's whose desk it is. */
 #ifndef REPLICATION_PARTITION_PEER_PIECES_H
 #define REPLICATION_PARTITION_PEER_PIECES_H
@@ -13,7 +17,7 @@
 #include "replication/partition/peer_frame.h"
 #include "replication/transport/transport.h"
 
-enum { PEER_PIECE_HEADER_BYTES = 44 };
+enum { PEER_PIECE_HEADER_BYTES = 44, PEER_WHOLE = 16 };
 
 /* What one loop cuts and puts together. */
 struct peer_desk;
@@ -23,6 +27,9 @@ void peer_desk_free(struct peer_desk **d); /* accepts NULL, leaves NULL */
 
 /* The lane that it goes by: control what is short, bulk what would hold that up. */
 enum peer_lane peer_pieces_lane(const struct peer_frame *f);
+/* Returns the frame as one message, whose tail points into the frame. Returns NULL if it does not
+ * fit the lane. */
+struct transport_message *peer_pieces_whole(const struct peer_frame *f, enum peer_lane lane);
 /* Cut f, which stays the caller's: `put` gets each message, in order. False: it is larger than
  * PEER_FRAME_MAX_BYTES, or `put` said so of the first message (which then is still put's). */
 bool peer_pieces_cut(struct peer_desk *d, const struct peer_frame *f,

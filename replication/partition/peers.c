@@ -15,12 +15,40 @@
 #include "storage/kv/room.h"
 
 #include <assert.h>
+#include <glib.h>
 #include <stdio.h>
 
 /* Thread: a lane's. */
 static struct link_proof *proof(void *data, node_id peer, enum peer_lane lane)
 {
 	return heartbeat_proof(((const struct peers *)data)->heartbeat, peer, lane);
+}
+
+/* N7: returns how many channels the lane has on this node. */
+static unsigned count_channels(const struct node *n, enum peer_lane lane)
+{
+	unsigned loops_each = lane == LANE_CONTROL ? TRANSPORT_CONTROL_CHANNEL_LOOPS
+						   : TRANSPORT_BULK_CHANNEL_LOOPS;
+
+	return CLAMP(n->loop_count / loops_each, 1, TRANSPORT_CHANNELS_MAX);
+}
+
+/* Thread: any, as are the next two. */
+static bool is_compact(void *data)
+{
+	return node_knows(((const struct peers *)data)->node, FEATURE_BODY_LANE);
+}
+
+static unsigned announced_channels(void *data, enum peer_lane lane)
+{
+	const struct node *n = ((const struct peers *)data)->node;
+
+	return node_knows(n, FEATURE_BODY_LANE) ? count_channels(n, lane) : 1;
+}
+
+static unsigned peer_channels(void *data, node_id peer, enum peer_lane lane)
+{
+	return heartbeat_channels(((const struct peers *)data)->heartbeat, peer, lane);
 }
 
 /* Thread: the heartbeats'. */
@@ -64,9 +92,13 @@ static int open_transport(struct peers *p, const struct peers_options *o, struct
 		.bind_host = o->bind_host,
 		.control_port = o->control_port,
 		.bulk_port = o->bulk_port,
+		.channels = { [LANE_CONTROL] = count_channels(p->node, LANE_CONTROL),
+			      [LANE_BULK] = count_channels(p->node, LANE_BULK) },
 		.control_host = p->node->loop_count == 1 ? p->node->loops[0] : NULL,
 		.route = peers_route,
 		.deliver = peers_deliver,
+		.peer_channels = peer_channels,
+		.is_compact = is_compact,
 		.proof = proof,
 		.data = p,
 		.metrics = o->metrics,
@@ -92,6 +124,7 @@ static int open_heartbeat(struct peers *p, const struct peers_options *o, struct
 		.disk_is_full = disk_is_full,
 		.disk_is_scarce = disk_is_scarce,
 		.peer_back = peer_back,
+		.channels = announced_channels,
 		.round_answered = peers_round_answered,
 		.data = p,
 	};

@@ -67,7 +67,7 @@ static void send_repair_message(const struct node *n, node_id to, enum peer_mess
 	m->kind = (uint8_t)kind;
 	memcpy(m->at, head.at, head.bytes);
 	memcpy(m->at + head.bytes, rest.at, rest.bytes);
-	if (!inbox_offer_one(transport_inbox(peers_transport(n->peers), LANE_BULK), &m->message))
+	if (!inbox_offer_one(transport_inbox(peers_transport(n->peers), LANE_BULK, m), &m->message))
 		transport_message_free(m);
 }
 

@@ -94,7 +94,7 @@ static void tell_peer(const struct owner *o, node_id peer, const struct sign_out
 	t->kind = PEER_SIGN_OUT;
 	be64_put(t->at, what->account.v);
 	be64_put(t->at + 8, what->credentials);
-	loop_send_forced(o->loop, transport_inbox(peers_transport(o->node->peers), LANE_CONTROL),
+	loop_send_forced(o->loop, transport_inbox(peers_transport(o->node->peers), LANE_CONTROL, t),
 			 &t->message);
 }
 

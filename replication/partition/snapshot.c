@@ -33,7 +33,7 @@ static void send(void *data, struct transport_message *m)
 	struct transport *t = peers_transport(((const struct node *)data)->peers);
 	enum peer_lane lane = m->kind == PEER_SNAPSHOT_PIECE ? LANE_BULK : LANE_CONTROL;
 
-	if (!inbox_offer_one(transport_inbox(t, lane), &m->message))
+	if (!inbox_offer_one(transport_inbox(t, lane, m), &m->message))
 		transport_message_free(m);
 }
 

@@ -59,8 +59,12 @@ static void take_beat(struct heartbeat *h, struct heartbeat_peer *p, struct hear
 		return;
 	heartbeat_publish_promise(p); /* HB3: before the answer is filled */
 	heartbeat_publish_beat(h, p, &f->list);
-	for (size_t i = 0; f->has_opened && i < HEARTBEAT_LANES; i++)
-		link_proof_told(&p->proofs[i], f->opened[i], now);
+	for (size_t i = 0; i < HEARTBEAT_LANES; i++) {
+		if (atomic_load(&p->more_channels[i]) != f->more_channels[i]) /* loops read it */
+			atomic_store(&p->more_channels[i], f->more_channels[i]);
+		for (unsigned k = 0; f->has_opened && k <= f->more_channels[i]; k++)
+			link_proof_told(&p->proofs[i][k], f->opened[i][k], now);
+	}
 	heartbeat_list_free(&p->heard.list);
 	p->heard = *f;
 	f->list = (struct heartbeat_list){ 0 }; /* given away */
@@ -146,8 +150,12 @@ static void put_beat(struct heartbeat *h, struct heartbeat_peer *p, size_t room,
 	if (p->round_due)
 		p->round = f.number;
 	p->round_due = false;
-	for (size_t i = 0; i < HEARTBEAT_LANES; i++)
-		f.opened[i] = atomic_load(&p->proofs[i].opened);
+	for (unsigned i = 0; i < HEARTBEAT_LANES; i++) {
+		if (h->o.channels != NULL)
+			f.more_channels[i] = h->o.channels(h->o.data, LANE_CONTROL + i) - 1;
+		for (unsigned k = 0; k <= f.more_channels[i]; k++)
+			f.opened[i][k] = atomic_load(&p->proofs[i][k].opened);
+	}
 	heartbeat_list_names(h, p->node, &f.list); /* HB5: after the clock was read */
 	bool fits = heartbeat_frame_put(&f, room, out);
 	assert(fits);
@@ -164,15 +172,15 @@ static void put_answer(struct heartbeat *h, struct heartbeat_peer *p, size_t roo
 	heartbeat_list_free(&f.list);
 }
 
-static bool on_fill(void *data, node_id to, size_t room, struct buf *frame)
+static bool on_fill(void *data, node_id to, size_t room, struct link_filling *frame)
 {
 	struct heartbeat *h = heartbeat_of(data);
 	struct heartbeat_peer *p = heartbeat_peer_of(h, to);
 
 	if (p->answer_due)
-		put_answer(h, p, room, frame);
+		put_answer(h, p, room, &frame->bytes);
 	else if (p->beat_due)
-		put_beat(h, p, room, frame);
+		put_beat(h, p, room, &frame->bytes);
 	else
 		return false;
 	if (p->answer_due)

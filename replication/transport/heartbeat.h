@@ -51,6 +51,9 @@ struct heartbeat_options {
 	/* The peer has answered a beat that heartbeat_round() asked for; what it said can be read.
 	 * May be NULL. Thread: the heartbeats'. */
 	void (*round_answered)(void *data, node_id peer);
+	/* Returns how many channels of the lane the peers may use. NULL: one. Thread: the
+	 * heartbeats'. */
+	unsigned (*channels)(void *data, enum peer_lane lane);
 	void *data;
 };
 
@@ -72,8 +75,11 @@ void heartbeat_remove_peer(struct heartbeat *h, node_id peer);
 void heartbeat_set_keys(struct heartbeat *h, const struct seal_keys *keys);
 
 /* Where that lane, which is none of ours, and the heartbeats tell each other what arrives. NULL:
- * there are HEARTBEAT_PEERS_MAX others. Lives as long as we do. */
+ * there are HEARTBEAT_PEERS_MAX others. Lives as long as we do. It is an array with one element for
+ * each channel. */
 struct link_proof *heartbeat_proof(struct heartbeat *h, node_id peer, enum peer_lane lane);
+/* Returns how many channels of that lane the peer has announced; at least 1. */
+unsigned heartbeat_channels(const struct heartbeat *h, node_id peer, enum peer_lane lane);
 
 /* ---- as a leader; thread: the partition's loop ---- */
 

@@ -22,11 +22,12 @@ struct heartbeat_peer {
 
 	/* The thread writes, anyone reads. */
 	_Atomic bool present;
-	_Atomic bool removed; /* it was present */
-	_Atomic bool stopped; /* it says so, with all it leads */
-	_Atomic bool leaving; /* it says so */
-	_Atomic bool full;    /* its disk, as it says */
-	_Atomic bool scarce;  /* ... or nearly */
+	_Atomic bool removed;                            /* it was present */
+	_Atomic bool stopped;                            /* it says so, with all it leads */
+	_Atomic bool leaving;                            /* it says so */
+	_Atomic bool full;                               /* its disk, as it says */
+	_Atomic bool scarce;                             /* ... or nearly */
+	_Atomic unsigned more_channels[HEARTBEAT_LANES]; /* that it has, after the first */
 	_Atomic uint64_t silent_since_ms;
 	_Atomic uint64_t promised_ms; /* until when we promised */
 	_Atomic uint64_t counted_ms;  /* HB4: of partitions that are not excepted */
@@ -36,7 +37,7 @@ struct heartbeat_peer {
 	_Atomic uint64_t *named;
 
 	/* The thread and the lanes (link_proof.h). */
-	struct link_proof proofs[HEARTBEAT_LANES];
+	struct link_proof proofs[HEARTBEAT_LANES][TRANSPORT_CHANNELS_MAX];
 
 	/* Under the lock. */
 	bool met;

@@ -96,7 +96,15 @@ struct link_proof *heartbeat_proof(struct heartbeat *h, node_id peer, enum peer_
 	struct heartbeat_peer *p = heartbeat_peer_make(h, peer);
 
 	assert(lane == LANE_CONTROL || lane == LANE_BULK);
-	return p == NULL ? NULL : &p->proofs[lane - LANE_CONTROL];
+	return p == NULL ? NULL : p->proofs[lane - LANE_CONTROL];
+}
+
+unsigned heartbeat_channels(const struct heartbeat *h, node_id peer, enum peer_lane lane)
+{
+	const struct heartbeat_peer *p = heartbeat_peer_of(h, peer);
+
+	assert(lane == LANE_CONTROL || lane == LANE_BULK);
+	return p == NULL ? 1 : 1 + atomic_load(&p->more_channels[lane - LANE_CONTROL]);
 }
 
 /* ---- as a leader ---- */

@@ -37,6 +37,21 @@ static void put_item(struct buf *out, const struct heartbeat_item *i, uint64_t *
 	*before = i->partition.v;
 }
 
+static void put_opened(struct buf *out, const struct heartbeat_frame *f)
+{
+	bool has_more = false;
+
+	for (size_t i = 0; i < HEARTBEAT_LANES; i++) {
+		buf_put_varint(out, f->opened[i][0]);
+		has_more = has_more || f->more_channels[i] > 0;
+	}
+	for (size_t i = 0; has_more && i < HEARTBEAT_LANES; i++) {
+		buf_put_varint(out, f->more_channels[i]);
+		for (unsigned k = 1; k <= f->more_channels[i]; k++)
+			buf_put_varint(out, f->opened[i][k]);
+	}
+}
+
 bool heartbeat_frame_put(const struct heartbeat_frame *f, size_t room, struct buf *out)
 {
 	size_t begin = out->bytes;
@@ -50,8 +65,8 @@ bool heartbeat_frame_put(const struct heartbeat_frame *f, size_t room, struct bu
 	buf_put_varint(out, f->list.count);
 	for (size_t i = 0; i < f->list.count; i++)
 		put_item(out, &f->list.items[i], &before);
-	for (size_t i = 0; f->has_opened && i < HEARTBEAT_LANES; i++)
-		buf_put_varint(out, f->opened[i]);
+	if (f->has_opened)
+		put_opened(out, f);
 	return out->bytes - begin <= room;
 }
 
@@ -90,8 +105,18 @@ static bool get_opened(const uint8_t **at, const uint8_t *end, struct heartbeat_
 {
 	ret->has_opened = *at < end;
 	for (size_t i = 0; ret->has_opened && i < HEARTBEAT_LANES; i++)
-		if (!varint_get(at, end, &ret->opened[i]))
+		if (!varint_get(at, end, &ret->opened[i][0]))
 			return false;
+	for (size_t i = 0; *at < end && i < HEARTBEAT_LANES; i++) {
+		uint64_t more;
+
+		if (!varint_get(at, end, &more) || more >= TRANSPORT_CHANNELS_MAX)
+			return false;
+		ret->more_channels[i] = (unsigned)more;
+		for (unsigned k = 1; k <= more; k++)
+			if (!varint_get(at, end, &ret->opened[i][k]))
+				return false;
+	}
 	return true; /* what follows is for later versions */
 }
 

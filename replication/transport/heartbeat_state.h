@@ -45,7 +45,8 @@ enum heartbeat_kind { HEARTBEAT_BEAT = 1, HEARTBEAT_ANSWER };
 enum { HEARTBEAT_LANES = 2 }; /* control and bulk */
 
 /* kind (1) | number, flags, count as varints | per item: partition (as a difference), version and
- * flags as varints | in a beat: a mark of each lane as a varint. */
+ * flags as varints | in a beat: a mark of each lane as a varint. Since FEATURE_BODY_LANE, if a
+ * lane has several channels: for each lane the number of further channels and their marks. */
 struct heartbeat_frame {
 	enum heartbeat_kind kind;
 	uint64_t number; /* of the beat, from 1, in one incarnation of its sender */
@@ -54,9 +55,10 @@ struct heartbeat_frame {
 	bool full;       /* the sender's disk is full, */
 	bool scarce;     /* ... or nearly */
 	struct heartbeat_list list;
-	/* In a beat: the newest frame of the receiver's that came in each lane (link_proof.h). */
-	bool has_opened; /* else it is of an older version */
-	uint64_t opened[HEARTBEAT_LANES];
+	/* In a beat: the newest frame of the receiver's that came in each channel (link_proof.h). */
+	bool has_opened;                         /* else it is of an older version */
+	unsigned more_channels[HEARTBEAT_LANES]; /* that the sender has, after the first */
+	uint64_t opened[HEARTBEAT_LANES][TRANSPORT_CHANNELS_MAX];
 };
 
 /* Append it. False: more than `room` bytes. */

@@ -11,7 +11,7 @@
  *   LK2  sessions[0] is the newest one and seals; both open. All are of the incarnation that was
  *        met last.
  *   LK3  bytes of a frame are used only after it has opened.
- *   LK4  ready_fd has the door, and those PUSH sockets that something waits for.
+ *   LK4  ready_fd has the door's connections, and those PUSH sockets that something waits for.
  *   LK5  `attended` has each peer for which there is something to do, or will be after a time: a
  *        turn costs nothing for the others, and there may be a thousand. */
 #include "replication/transport/link.h"
@@ -36,10 +36,14 @@
 #include <unistd.h>
 
 static const struct lane_def lanes[LANES] = {
-	[LANE_HEARTBEAT] = { "heartbeat", HEARTBEAT_FRAME_MAX_BYTES, 0 },
-	[LANE_CONTROL] = { "control", TRANSPORT_CONTROL_FRAME_MAX_BYTES, LINK_CONTROL_SOCKETS_MAX },
-	[LANE_BULK] = { "bulk", TRANSPORT_BULK_FRAME_MAX_BYTES, LINK_BULK_SOCKETS_MAX },
+	[LANE_HEARTBEAT] = { "heartbeat", HEARTBEAT_FRAME_MAX_BYTES, 0, 0 },
+	[LANE_CONTROL] = { "control", TRANSPORT_CONTROL_FRAME_MAX_BYTES, LINK_CONTROL_SOCKETS_MAX,
+			   LINK_CONTROL_SEND_BYTES },
+	[LANE_BULK] = { "bulk", TRANSPORT_BULK_FRAME_MAX_BYTES, LINK_BULK_SOCKETS_MAX,
+			LINK_BULK_SEND_BYTES },
 };
+static_assert(LANES <= 1 << SEAL_LANE_BITS && TRANSPORT_CHANNELS_MAX << SEAL_LANE_BITS <= 0x80,
+	      "lane and channel fit the lane byte");
 
 const char *peer_lane_name(enum peer_lane lane)
 {
@@ -59,6 +63,11 @@ uint64_t link_now_ms(const struct link *l)
 uint16_t link_port(const struct link *l)
 {
 	return l->port;
+}
+
+unsigned link_peer_count(const struct link *l)
+{
+	return g_hash_table_size(l->peers);
 }
 
 struct link_peer *link_peer_of(const struct link *l, node_id node)
@@ -128,7 +137,7 @@ void link_drop_held(struct link *l, struct link_peer *p)
 {
 	if (p->held.bytes > 0)
 		link_count_drop(l, DROP_LOST_PEER, p->node, 1);
-	buf_free(&p->held);
+	link_frame_free(&p->held);
 	p->sealed = 0;
 }
 
@@ -154,7 +163,7 @@ static bool link_dial(struct link *l, struct link_peer *p)
 	if (p->dialled_ms != 0 && l->now_ms - p->dialled_ms < LINK_DIAL_AGAIN_MILLISECONDS)
 		return false;
 	p->dialled_ms = l->now_ms;
-	if (link_socket_connect(p->address, by_nanomsg, &p->socket) != OK)
+	if (link_socket_connect(p->address, by_nanomsg, l->lane->send_bytes, &p->socket) != OK)
 		return false;
 	l->by_nanomsg += by_nanomsg;
 	g_ptr_array_add(l->open, p);
@@ -164,10 +173,10 @@ static bool link_dial(struct link *l, struct link_peer *p)
 /* The other end has gone: what waits takes the next line. */
 static void dial_anew(struct link *l, struct link_peer *p)
 {
-	struct buf held = p->held;
+	struct link_frame held = p->held;
 	uint64_t sealed = p->sealed;
 
-	p->held = (struct buf){ 0 };
+	p->held = (struct link_frame){ 0 };
 	hang_up(l, p);
 	p->held = held;
 	p->sealed = sealed;
@@ -206,6 +215,7 @@ static void peer_free(gpointer data)
 
 	assert(!link_socket_is_open(&p->socket));
 	link_forget_sessions(p);
+	link_frame_free(&p->held);
 	g_free(p);
 }
 
@@ -302,6 +312,20 @@ void link_unwant(struct link *l, node_id node)
 
 /* ---- what comes ---- */
 
+/* Returns true if the frame's connection now belongs to another channel. */
+static bool pass_on(struct link *l, struct span frame)
+{
+	unsigned channel = l->channel == 0 && l->channels > 1 ? frame_channel(frame) : 0;
+
+	if (channel == 0 || channel >= l->channels)
+		return false;
+	struct door_caller *c = link_door_release(l->door, frame.bytes);
+
+	if (c != NULL)
+		l->user.pass_on(l->user.data, channel, c);
+	return c != NULL;
+}
+
 void link_take(struct link *l)
 {
 	uint8_t *frame;
@@ -310,11 +334,19 @@ void link_take(struct link *l)
 	for (int i = 0; (i < LINK_FRAMES_PER_TURN || link_door_has_more(l->door)) &&
 			link_door_take(l->door, &frame, &bytes);
 	     i++) {
+		if (pass_on(l, span_of(frame, bytes)))
+			continue;
 		counter_add(l->frames_taken, 1);
 		counter_add(l->bytes_taken, bytes);
 		link_take_frame(l, frame, bytes);
 	}
 	tell_of_crowd(l);
+}
+
+void link_adopt(struct link *l, struct door_caller *c)
+{
+	link_door_adopt(l->door, c);
+	link_take(l);
 }
 
 /* ---- the turn ---- */
@@ -480,7 +512,7 @@ static void link_init_end(struct link *l, const struct link_options *o)
 		.cluster = seal_cluster(o->cluster),
 		.self = o->self,
 		.boot = o->boot,
-		.lane = (uint8_t)o->lane,
+		.lane = (uint8_t)(o->lane | o->channel << SEAL_LANE_BITS),
 		.version = o->version == 0 ? peer_frames() : o->version,
 		.keys = o->keys,
 	};
@@ -499,13 +531,16 @@ int link_open(const struct link_options *o, struct link **ret)
 	size_t frame_max =
 		o->frame_max_bytes == 0 ? lanes[o->lane].frame_max_bytes : o->frame_max_bytes;
 	struct link_door *door;
-	int rc = link_door_open(o->bind_host, &port, frame_max, &door);
+	int rc = link_door_open(o->channel == 0 ? o->bind_host : NULL, &port, frame_max, &door);
 	if (rc != OK)
 		return rc;
 	struct link *l = mem_zalloc(1, sizeof(*l));
 	l->user = o->user;
 	l->lane = &lanes[o->lane];
-	l->nanomsg_max = o->by_lines ? 0 : l->lane->nanomsg_max;
+	l->channel = o->channel;
+	l->channels = MAX(o->channels, 1);
+	assert(l->channel < l->channels && l->channels <= TRANSPORT_CHANNELS_MAX);
+	l->nanomsg_max = o->by_lines ? 0 : l->lane->nanomsg_max / l->channels;
 	l->frame_max_bytes = frame_max;
 	assert(l->frame_max_bytes <= l->lane->frame_max_bytes);
 	l->door = door;
@@ -514,15 +549,11 @@ int link_open(const struct link_options *o, struct link **ret)
 	l->peers = g_hash_table_new_full(NULL, NULL, NULL, peer_free);
 	l->open = g_ptr_array_new();
 	l->attended = g_ptr_array_new();
-	l->ready_fd = epoll_create1(EPOLL_CLOEXEC);
+	l->ready_fd = link_door_ready_fd(door);
 	link_init_end(l, o);
 	link_init_metrics(l, o->metrics);
-	rc = l->ready_fd < 0 ? ERR_IO : watch_fd(l, link_door_ready_fd(door), EPOLLIN);
-	if (rc == OK)
-		*ret = l;
-	else
-		link_close(&l);
-	return rc;
+	*ret = l;
+	return OK;
 }
 
 void link_close(struct link **ll)
@@ -534,12 +565,10 @@ void link_close(struct link **ll)
 	while (l->open->len > 0)
 		hang_up(l, g_ptr_array_index(l->open, 0));
 	link_door_close(&l->door);
-	if (l->ready_fd >= 0)
-		(void)close(l->ready_fd);
 	g_hash_table_destroy(l->peers);
 	g_ptr_array_free(l->open, TRUE);
 	g_ptr_array_free(l->attended, TRUE);
-	buf_free(&l->frame);
+	buf_free(&l->frame.bytes);
 	OPENSSL_cleanse(&l->end.keys, sizeof(l->end.keys));
 	free(l);
 	*ll = NULL;

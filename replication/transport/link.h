@@ -18,6 +18,7 @@
 #include <stdint.h>
 
 struct link; /* the fields are private to link.c */
+struct door_caller;
 struct metrics;
 
 enum peer_lane { LANE_HEARTBEAT, LANE_CONTROL, LANE_BULK, LANES };
@@ -25,11 +26,23 @@ enum peer_lane { LANE_HEARTBEAT, LANE_CONTROL, LANE_BULK, LANES };
 /* "heartbeat", "control", "bulk". */
 const char *peer_lane_name(enum peer_lane lane);
 
+/* The contents of a frame that is being filled. */
+struct link_filling {
+	struct buf bytes;
+	struct span tail; /* follows `bytes`, and stays the user's */
+	bool is_compact;  /* the peer can read the compact header (seal.h) */
+};
+
 /* What the user of a link does. Called from within a turn. */
 struct link_user {
-	/* Put what the next frame to `to` shall hold behind what is in *frame: at most `room`
-	 * bytes. False, and *frame is as it was: there is nothing (any more). */
-	bool (*fill)(void *data, node_id to, size_t room, struct buf *frame);
+	/* Put what the next frame to `to` shall hold into *frame, which is empty: at most `room`
+	 * bytes. False: there is nothing (any more). */
+	bool (*fill)(void *data, node_id to, size_t room, struct link_filling *frame);
+	/* The frame's tail is no longer needed. May be NULL if fill() never sets one. */
+	void (*sealed)(void *data);
+	/* Takes over a new connection that belongs to another channel, for that channel's
+	 * link_adopt(). May be NULL if the lane has one channel. */
+	void (*pass_on)(void *data, unsigned channel, struct door_caller *c);
 	/* A frame came and was opened. `plain` is the user's to change until it returns. */
 	void (*take)(void *data, const struct seal_session_facts *from, struct span plain);
 	/* The peer was met for the first time, or as a new incarnation. May be NULL. */
@@ -42,6 +55,8 @@ struct link_user {
 
 struct link_options {
 	enum peer_lane lane;
+	unsigned channel;    /* only channel 0 listens */
+	unsigned channels;   /* of the lane, which share its nanomsg sockets; 0 is 1 */
 	const char *cluster; /* uuid */
 	node_id self;
 	struct boot_id boot;
@@ -94,9 +109,12 @@ int link_ready_fd(const struct link *l);
 void link_woke(struct link *l);
 /* Take what came. */
 void link_take(struct link *l);
+/* Takes over a connection from link_user.pass_on(), and the frames that it has brought. */
+void link_adopt(struct link *l, struct door_caller *c);
 /* All of these, with a wait that ends as well when `wake_fd` becomes readable. Returns whether it
  * is. */
 bool link_turn(struct link *l, int wake_fd, int64_t timeout_ms);
+unsigned link_peer_count(const struct link *l);
 /* CLOCK_BOOTTIME as of the last link_woke(). */
 uint64_t link_now_ms(const struct link *l);
 /* Nothing waits for a socket (handshakes with peers that do not answer apart). */

@@ -24,6 +24,7 @@ enum {
 	SP_LENGTH_BYTES = 8,
 	DOOR_READ_BYTES = 32 * 1024,
 	DOOR_EVENTS_MAX = 64, /* for one frame; then others have their turn */
+	DOOR_POLL_EVENTS = 16,
 	DOOR_BACKLOG = 128,
 };
 
@@ -40,27 +41,47 @@ struct door_caller {
 };
 
 struct link_door {
-	int listen_fd;
-	int ready_fd; /* epoll */
+	int listen_fd; /* < 0: it does not listen */
+	int ready_fd;  /* epoll */
 	size_t frame_max_bytes;
 	GPtrArray *callers;          /* in the order in which they came */
 	struct door_caller *current; /* what it sent is looked at first; NULL */
 	unsigned strangers, strangers_max, sent_away;
-	bool is_resting; /* there was no descriptor for the next caller */
+	bool is_resting;  /* there was no descriptor for the next caller */
+	struct buf spare; /* the last receive buffer that became empty, for the next node */
+
+	/* The last poll. Each link_door_take() that finds nothing more ends a round, and a round
+	 * polls once unless a connection has filled the buffer. */
+	struct epoll_event events[DOOR_POLL_EVENTS];
+	int event_count, next_event;
+	bool has_polled;
 };
 
 /* ---- who is here ---- */
 
-static void caller_free(struct link_door *d, struct door_caller *c)
+void door_caller_free(struct door_caller *c)
+{
+	(void)close(c->fd); /* epoll forgets it */
+	buf_free(&c->in);
+	free(c);
+}
+
+static void forget_caller(struct link_door *d, struct door_caller *c)
 {
 	if (d->current == c)
 		d->current = NULL;
 	if (c->node.v == 0)
 		d->strangers--;
-	(void)close(c->fd); /* epoll forgets it */
-	buf_free(&c->in);
+	for (int i = d->next_event; i < d->event_count; i++)
+		if (d->events[i].data.ptr == c)
+			d->events[i].data.ptr = NULL;
 	(void)g_ptr_array_remove(d->callers, c);
-	free(c);
+}
+
+static void caller_free(struct link_door *d, struct door_caller *c)
+{
+	forget_caller(d, c);
+	door_caller_free(c);
 }
 
 static unsigned count_from(const struct link_door *d, const struct in6_addr *address)
@@ -139,6 +160,37 @@ static void rest(struct link_door *d)
 	d->is_resting = true;
 }
 
+/* Takes the connection over as a stranger. It may be closed immediately. */
+static void admit(struct link_door *d, struct door_caller *c)
+{
+	d->strangers++;
+	g_ptr_array_add(d->callers, c);
+	if (watch_door_fd(d, c->fd, c) != 0)
+		caller_free(d, c);
+	while (d->strangers > d->strangers_max)
+		send_one_away(d);
+}
+
+struct door_caller *link_door_release(struct link_door *d, size_t frame_bytes)
+{
+	struct door_caller *c = d->current;
+
+	assert(c != NULL && c->taken >= SP_LENGTH_BYTES + frame_bytes);
+	if (c->node.v != 0)
+		return NULL;
+	c->taken -= SP_LENGTH_BYTES + frame_bytes;
+	(void)epoll_ctl(d->ready_fd, EPOLL_CTL_DEL, c->fd, NULL);
+	forget_caller(d, c);
+	return c;
+}
+
+void link_door_adopt(struct link_door *d, struct door_caller *c)
+{
+	assert(!link_door_has_more(d));
+	d->current = c;
+	admit(d, c);
+}
+
 static void let_in(struct link_door *d)
 {
 	struct sockaddr_storage from = { 0 };
@@ -153,14 +205,11 @@ static void let_in(struct link_door *d)
 	struct door_caller *c = mem_zalloc(1, sizeof(*c));
 	c->fd = fd;
 	address_of_caller(&from, &c->address);
-	d->strangers++;
-	g_ptr_array_add(d->callers, c);
 	/* A new connection has room for a few bytes. */
-	if (watch_door_fd(d, fd, c) != 0 ||
-	    send(fd, pull_header, sizeof(pull_header), MSG_NOSIGNAL) != sizeof(pull_header))
-		caller_free(d, c);
-	while (d->strangers > d->strangers_max)
-		send_one_away(d);
+	if (send(fd, pull_header, sizeof(pull_header), MSG_NOSIGNAL) == sizeof(pull_header))
+		admit(d, c);
+	else
+		door_caller_free(c);
 }
 
 /* ---- what they say ---- */
@@ -193,19 +242,32 @@ static bool take_greeting(struct door_caller *c)
 	return true;
 }
 
-/* Room for what is announced only as it comes: at most as much again as is here. */
-static size_t room_for_more(const struct door_caller *c)
+/* Returns how many bytes to read. A stranger gets room for an announced frame only as it arrives.
+ * Of a node's large frame the rest is read with the next length, so that no bytes have to move. */
+static size_t room_for_more(const struct link_door *d, const struct door_caller *c)
 {
-	return c->in.bytes > DOOR_READ_BYTES ? c->in.bytes : DOOR_READ_BYTES;
+	uint64_t frame = 0;
+
+	if (c->node.v == 0)
+		return c->in.bytes > DOOR_READ_BYTES ? c->in.bytes : DOOR_READ_BYTES;
+	if (look_at_frame(d, c, &frame) != CUT_MORE || frame < DOOR_READ_BYTES)
+		return DOOR_READ_BYTES;
+	return SP_LENGTH_BYTES + frame + SP_LENGTH_BYTES - c->in.bytes;
 }
 
 static void hear(struct link_door *d, struct door_caller *c)
 {
+	if (c->node.v != 0 && c->in.capacity == 0) {
+		c->in = d->spare;
+		d->spare = (struct buf){ 0 };
+	}
 	buf_drop_front(&c->in, c->taken);
 	c->taken = 0;
-	size_t room = room_for_more(c);
+	size_t room = room_for_more(d, c);
 	buf_reserve(&c->in, room);
 	ssize_t n = recv(c->fd, c->in.at + c->in.bytes, room, 0);
+	if (n == (ssize_t)room)
+		d->has_polled = false;
 	if (n > 0)
 		c->in.bytes += (size_t)n;
 	else if (n == 0 || (errno != EAGAIN && errno != EINTR)) {
@@ -237,23 +299,41 @@ static bool cut_frame(struct link_door *d, uint8_t **ret, size_t *bytes)
 	if (cut == CUT_BAD)
 		caller_free(d, c);
 	else if (c->taken == c->in.bytes) { /* most of them are silent most of the time */
-		buf_free(&c->in);
+		buf_free(&d->spare);
+		d->spare = c->in;
+		buf_reset(&d->spare);
+		c->in = (struct buf){ 0 };
 		c->taken = 0;
 	}
 	return false;
 }
 
+/* Returns false if the round has no more events. */
+static bool has_event(struct link_door *d)
+{
+	if (d->next_event < d->event_count)
+		return true;
+	if (d->has_polled)
+		return false;
+	d->has_polled = true;
+	d->next_event = 0;
+	d->event_count = epoll_wait(d->ready_fd, d->events, DOOR_POLL_EVENTS, 0);
+	return d->event_count > 0;
+}
+
 bool link_door_take(struct link_door *d, uint8_t **ret, size_t *bytes)
 {
 	for (int i = 0; !cut_frame(d, ret, bytes); i++) {
-		struct epoll_event e;
-
-		if (i == DOOR_EVENTS_MAX || epoll_wait(d->ready_fd, &e, 1, 0) != 1)
+		if (i == DOOR_EVENTS_MAX || !has_event(d)) {
+			d->has_polled = false;
 			return false;
-		if (e.data.ptr == d)
+		}
+		void *ready = d->events[d->next_event++].data.ptr;
+
+		if (ready == d)
 			let_in(d);
-		else
-			hear(d, e.data.ptr);
+		else if (ready != NULL)
+			hear(d, ready);
 	}
 	return true;
 }
@@ -341,8 +421,8 @@ static int listen_at(const char *host, uint16_t *port, int *ret)
 
 int link_door_open(const char *host, uint16_t *port, size_t frame_max_bytes, struct link_door **ret)
 {
-	int s;
-	int rc = listen_at(host, port, &s);
+	int s = -1;
+	int rc = host == NULL ? OK : listen_at(host, port, &s);
 
 	if (rc != OK)
 		return rc;
@@ -352,7 +432,7 @@ int link_door_open(const char *host, uint16_t *port, size_t frame_max_bytes, str
 	d->strangers_max = LINK_SPARE_CONNECTIONS;
 	d->callers = g_ptr_array_new();
 	d->ready_fd = epoll_create1(EPOLL_CLOEXEC);
-	if (d->ready_fd < 0 || watch_door_fd(d, s, d) != 0) {
+	if (d->ready_fd < 0 || (s >= 0 && watch_door_fd(d, s, d) != 0)) {
 		link_door_close(&d);
 		return ERR_IO;
 	}
@@ -372,6 +452,8 @@ void link_door_close(struct link_door **dd)
 	g_ptr_array_free(d->callers, TRUE);
 	if (d->ready_fd >= 0)
 		(void)close(d->ready_fd);
-	(void)close(d->listen_fd);
+	if (d->listen_fd >= 0)
+		(void)close(d->listen_fd);
+	buf_free(&d->spare);
 	free(d);
 }

@@ -6,6 +6,9 @@
  * its node's. Strangers are bounded: of too many the oldest one goes, of the address that has the
  * most. A node keeps its newest LINK_NODE_CONNECTIONS_MAX.
  *
+ * A lane has one port, but a door for each of its channels. Only the first door listens, and passes
+ * a connection on when its first frame names another channel.
+ *
  * Thread: the link's. */
 #ifndef REPLICATION_TRANSPORT_LINK_DOOR_H
 #define REPLICATION_TRANSPORT_LINK_DOOR_H
@@ -16,16 +19,18 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct link_door; /* opaque */
+struct link_door;   /* opaque */
+struct door_caller; /* a connection; opaque */
 
 /* At an address of this machine, or "*"; *port 0: any that is free, which is put there. 0;
  * ERR_EXISTS (the port is in use), ERR_BAD_INPUT (no such address) or ERR_IO. On 0 the caller owns
- * *ret: link_door_close(). */
+ * *ret: link_door_close(). If `host` is NULL, the door does not listen. */
 int link_door_open(const char *host, uint16_t *port, size_t frame_max_bytes,
 		   struct link_door **ret);
 /* Accepts NULL, leaves NULL. */
 void link_door_close(struct link_door **d);
-/* Readable when something came. Fixed. */
+/* An epoll descriptor that is readable when something came. Fixed. The owner may add descriptors
+ * of its own with data.ptr NULL, which the door ignores. */
 int link_door_ready_fd(const struct link_door *d);
 
 /* The next frame that came, which is the caller's to change until the next call. */
@@ -34,6 +39,13 @@ bool link_door_take(struct link_door *d, uint8_t **ret, size_t *bytes);
 bool link_door_has_more(const struct link_door *d);
 /* The last one was taken from a connection of this node. */
 void link_door_trust(struct link_door *d, node_id node);
+/* Removes the connection of the last frame, and returns it with that frame unread. Returns NULL if
+ * the connection is trusted. The caller passes it to link_door_adopt() or door_caller_free(). */
+struct door_caller *link_door_release(struct link_door *d, size_t frame_bytes);
+/* Takes the connection over as a stranger. Call link_door_take() next, because its frames do not
+ * make ready_fd readable. */
+void link_door_adopt(struct link_door *d, struct door_caller *c);
+void door_caller_free(struct door_caller *c);
 
 /* From now on there may be so many strangers. Now and then, also to go on after descriptors were
  * short. */

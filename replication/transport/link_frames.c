@@ -74,7 +74,7 @@ static enum peer_drop take_data(struct link *l, struct link_peer *p, const struc
 	struct span plain;
 
 	for (size_t i = 0; i < SESSIONS && p->sessions[i] != NULL; i++) {
-		if (seal_session_name(p->sessions[i]) != h->session)
+		if (!seal_session_is_named(p->sessions[i], h))
 			continue;
 		enum peer_drop drop = seal_open(&l->end, p->sessions[i], h, frame, bytes, &plain);
 		if (drop == DROP_NONE) {
@@ -143,8 +143,12 @@ static bool put_hello(struct link *l, struct link_peer *p, const struct hello *h
 
 	hello_put(plain, hello);
 	draw_random(salt, sizeof(salt));
-	return seal_hello(&l->end, p->node, hello->kind, salt, span_of(plain, sizeof(plain)),
-			  &l->frame) == OK;
+	if (seal_hello(&l->end, p->node, hello->kind, salt, span_of(plain, sizeof(plain)),
+		       &l->frame.bytes) != OK)
+		return false;
+	p->held = link_frame_new(l->frame.bytes.bytes);
+	memcpy(p->held.at, l->frame.bytes.at, p->held.bytes);
+	return true;
 }
 
 static bool put_challenge(struct link *l, struct link_peer *p)
@@ -170,15 +174,23 @@ static bool put_reply(struct link *l, struct link_peer *p, enum frame_kind kind)
 
 static bool put_data(struct link *l, struct link_peer *p)
 {
-	seal_begin(&l->frame);
 	if (!l->user.fill(l->user.data, p->node, l->frame_max_bytes - SEAL_OVERHEAD_BYTES,
 			  &l->frame)) {
 		p->wanted = false;
 		return false;
 	}
-	assert(l->frame.bytes + SEAL_TAG_BYTES <= l->frame_max_bytes);
-	if (seal_end_frame(&l->end, p->sessions[0], &l->frame) != OK)
+	struct frame_contents c = { l->frame.is_compact, buf_span(&l->frame.bytes), l->frame.tail };
+
+	assert(seal_frame_bytes(&c) <= l->frame_max_bytes);
+	p->held = link_frame_new(seal_frame_bytes(&c));
+	int rc = seal_frame(&l->end, p->sessions[0], &c, p->held.at);
+
+	if (c.tail.bytes > 0)
+		l->user.sealed(l->user.data);
+	if (rc != OK) {
+		link_frame_free(&p->held);
 		return false;
+	}
 	p->sealed =
 		link_mark(seal_session_name(p->sessions[0]), seal_session_counter(p->sessions[0]));
 	return true;
@@ -193,50 +205,43 @@ static bool put_handshake(struct link *l, struct link_peer *p)
 	return put_challenge(l, p);
 }
 
-/* The next frame for the peer; a confirmation goes before the data it is needed for. What belongs
- * to a handshake is said when it can be heard, not before. */
+/* Makes the next frame for the peer in `held`; a confirmation goes before the data it is needed
+ * for. What belongs to a handshake is said when it can be heard, not before. */
 static bool put_frame(struct link *l, struct link_peer *p)
 {
-	buf_reset(&l->frame);
+	assert(p->held.at == NULL);
+	l->frame = (struct link_filling){ .bytes = l->frame.bytes };
+	buf_reset(&l->frame.bytes);
 	if (has_reply(p) || link_challenge_is_due(l, p))
 		return link_socket_is_ready(&p->socket) && put_handshake(l, p);
 	return put_data(l, p);
 }
 
-static bool send_sealed(struct link *l, struct link_peer *p, const struct buf *frame)
+/* Returns false if the socket does not take the frame now. */
+static bool send_held(struct link *l, struct link_peer *p)
 {
-	if (!link_socket_send(&p->socket, frame->at, frame->bytes))
+	size_t bytes = p->held.bytes;
+
+	if (!link_socket_send(&p->socket, &p->held))
 		return false;
 	p->waiting_ms = 0;
 	if (p->proof != NULL && p->sealed != 0) {
-		link_progress_sent(&p->progress, p->sealed, frame->bytes, l->now_ms);
+		link_progress_sent(&p->progress, p->sealed, bytes, l->now_ms);
 		uint64_t due_ms = link_progress_due_ms(&p->progress, l->now_ms);
 		l->look_ms = due_ms < l->look_ms ? due_ms : l->look_ms;
 	}
 	p->sealed = 0;
 	counter_add(l->frames_sent, 1);
-	counter_add(l->bytes_sent, frame->bytes);
-	return true;
-}
-
-static bool send_held(struct link *l, struct link_peer *p)
-{
-	if (p->held.bytes > 0 && !send_sealed(l, p, &p->held))
-		return false;
-	buf_free(&p->held);
+	counter_add(l->bytes_sent, bytes);
 	return true;
 }
 
 void link_send_frames(struct link *l, struct link_peer *p)
 {
 	link_socket_flush(&p->socket);
-	if (!send_held(l, p))
+	if (p->held.bytes > 0 && !send_held(l, p))
 		return;
-	for (int i = 0; i < BURST_FRAMES && link_wants_out(l, p) && put_frame(l, p); i++) {
-		if (send_sealed(l, p, &l->frame))
-			continue;
-		p->held = l->frame;
-		l->frame = (struct buf){ 0 };
-		return;
-	}
+	for (int i = 0; i < BURST_FRAMES && link_wants_out(l, p) && put_frame(l, p); i++)
+		if (!send_held(l, p))
+			return;
 }

@@ -18,9 +18,9 @@ struct link_peer {
 	node_id node;
 	char address[PEER_ADDRESS_MAX_BYTES + 1]; /* HOST:PORT */
 	struct link_socket socket;
-	bool watched;    /* LK4 */
-	bool attended;   /* LK5 */
-	struct buf held; /* a sealed frame that the socket did not take yet */
+	bool watched;           /* LK4 */
+	bool attended;          /* LK5 */
+	struct link_frame held; /* a sealed frame that the socket did not take yet */
 	uint64_t dialled_ms;
 	uint64_t waiting_ms;      /* since when something waits for the socket; 0: nothing does */
 	uint64_t opened_ms;       /* when a frame of it was opened last */
@@ -41,6 +41,7 @@ struct lane_def {
 	const char *name;
 	size_t frame_max_bytes;
 	unsigned nanomsg_max; /* of its connections */
+	int send_bytes;       /* the socket buffer of these */
 };
 
 struct link {
@@ -49,6 +50,7 @@ struct link {
 	size_t frame_max_bytes;
 	struct seal_end end;
 	uint16_t port;
+	unsigned channel, channels;
 	struct link_door *door;
 	uint64_t guard_ms;      /* when it is looked after next */
 	uint64_t crowd_told_ms; /* when strangers were last too many */
@@ -59,8 +61,8 @@ struct link {
 	unsigned by_nanomsg;    /* of the open ones; at most */
 	unsigned nanomsg_max;
 	uint64_t look_ms; /* when progress is looked at next */
-	int ready_fd;     /* epoll: LK4 */
-	struct buf frame;
+	int ready_fd;     /* the door's epoll: LK4 */
+	struct link_filling frame;
 	struct peer_drops drops;
 	struct counter *frames_sent, *frames_taken, *bytes_sent, *bytes_taken;
 	struct counter *handshakes, *redials, *crowds;

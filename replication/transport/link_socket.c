@@ -3,6 +3,7 @@
 
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
+#include "storage/base/mem.h"
 #include "storage/base/resolve.h"
 
 #include <assert.h>
@@ -59,7 +60,8 @@ static int errno_to_err(void)
 }
 
 /* `at` is an address without brackets, `port` has a colon before it. */
-static int connect_nanomsg(const char *at, const char *port, struct link_socket *ret)
+static int connect_nanomsg(const char *at, const char *port, int send_bytes,
+			   struct link_socket *ret)
 {
 	char text[RESOLVED_BYTES + 16];
 	bool v6 = strchr(at, ':') != NULL;
@@ -70,6 +72,7 @@ static int connect_nanomsg(const char *at, const char *port, struct link_socket 
 		return errno_to_err();
 	set_option(s, NN_SOL_SOCKET, NN_RECONNECT_IVL, LINK_RECONNECT_MILLISECONDS);
 	set_option(s, NN_SOL_SOCKET, NN_IPV4ONLY, !v6);
+	set_option(s, NN_SOL_SOCKET, NN_SNDBUF, send_bytes);
 	set_option(s, NN_TCP, NN_TCP_NODELAY, 1);
 	if (nn_connect(s, text) < 0) {
 		int rc = errno_to_err();
@@ -97,7 +100,8 @@ static int connect_line(const char *at, const char *port, struct link_socket *re
 	return OK;
 }
 
-int link_socket_connect(const char *address, bool by_nanomsg, struct link_socket *ret)
+int link_socket_connect(const char *address, bool by_nanomsg, int send_bytes,
+			struct link_socket *ret)
 {
 	char host[PEER_ADDRESS_MAX_BYTES + 1], at[RESOLVED_BYTES];
 	const char *colon = strrchr(address, ':');
@@ -105,7 +109,8 @@ int link_socket_connect(const char *address, bool by_nanomsg, struct link_socket
 	(void)snprintf(host, sizeof(host), "%.*s", (int)(colon - address), address);
 	if (!resolve_look(host, at))
 		return ERR_NOT_FOUND;
-	return by_nanomsg ? connect_nanomsg(at, colon, ret) : connect_line(at, colon, ret);
+	return by_nanomsg ? connect_nanomsg(at, colon, send_bytes, ret)
+			  : connect_line(at, colon, ret);
 }
 
 void link_socket_close(struct link_socket *s)
@@ -144,8 +149,32 @@ bool link_socket_is_ready(struct link_socket *s)
 	return s->line.fd >= 0 ? link_line_is_ready(&s->line) : poll(&fd, 1, 0) == 1;
 }
 
-bool link_socket_send(struct link_socket *s, const void *at, size_t bytes)
+struct link_frame link_frame_new(size_t bytes)
 {
-	return s->line.fd >= 0 ? link_line_send(&s->line, at, bytes)
-			       : nn_send(s->s, at, bytes, NN_DONTWAIT) >= 0;
+	struct link_frame f = { nn_allocmsg(bytes, 0), bytes };
+
+	if (f.at == NULL)
+		mem_exhausted();
+	return f;
+}
+
+void link_frame_free(struct link_frame *f)
+{
+	if (f->at != NULL)
+		(void)nn_freemsg(f->at);
+	*f = (struct link_frame){ 0 };
+}
+
+bool link_socket_send(struct link_socket *s, struct link_frame *f)
+{
+	if (s->line.fd >= 0) {
+		if (!link_line_send(&s->line, f->at, f->bytes))
+			return false;
+		link_frame_free(f);
+		return true;
+	}
+	if (nn_send(s->s, &f->at, NN_MSG, NN_DONTWAIT) < 0)
+		return false;
+	*f = (struct link_frame){ 0 };
+	return true;
 }

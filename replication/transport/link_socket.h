@@ -25,8 +25,10 @@ struct link_socket {
 
 /* 0 or an error. On 0 the caller owns *ret: link_socket_close(). `address` is HOST:PORT. nanomsg
  * goes on connecting in the background, for ever; it is given an address, since nn_close() would
- * wait for the end of a look-up. ERR_NOT_FOUND: none is known of this name, or not yet. */
-int link_socket_connect(const char *address, bool by_nanomsg, struct link_socket *ret);
+ * wait for the end of a look-up. ERR_NOT_FOUND: none is known of this name, or not yet.
+ * `send_bytes` is the size of nanomsg's socket buffer; the kernel sizes that of a line itself. */
+int link_socket_connect(const char *address, bool by_nanomsg, int send_bytes,
+			struct link_socket *ret);
 /* Leaves LINK_NO_SOCKET. What nanomsg has not handed to TCP yet is lost. */
 void link_socket_close(struct link_socket *s);
 
@@ -37,8 +39,16 @@ bool link_socket_is_broken(const struct link_socket *s);
 bool link_socket_is_sending(const struct link_socket *s);
 void link_socket_flush(struct link_socket *s);
 bool link_socket_is_ready(struct link_socket *s);
-/* False: not ready, nothing was sent. */
-bool link_socket_send(struct link_socket *s, const void *at, size_t bytes);
+
+/* A frame in memory that nanomsg can send without copying it. {0} is no frame. */
+struct link_frame {
+	uint8_t *at;
+	size_t bytes;
+};
+struct link_frame link_frame_new(size_t bytes); /* not cleared; never fails */
+void link_frame_free(struct link_frame *f);     /* leaves {0} */
+/* Takes the frame over, and leaves {0}. False: not ready, and the caller keeps the frame. */
+bool link_socket_send(struct link_socket *s, struct link_frame *f);
 
 /* Is it "HOST:PORT"? Thread: any. */
 bool link_address_is_good(const char *address);

@@ -18,11 +18,14 @@
 
 enum {
 	FRAME_MAGIC = 0x546d4631, /* "TmF1" */
+	COMPACT_MARK = 0x80,      /* in the first byte, where the magic does not have it */
+	COMPACT_COUNTER_BITS = 56,
 	GCM_NONCE_BYTES = 12,
 	LABEL_MAX_BYTES = 96,
 };
 
 static_assert(SEAL_HEADER_BYTES == 4 + 1 + 1 + 1 + 1 + 8 + 4 + 4 + 4 + 8 + 8, "the layout");
+static_assert(SEAL_COMPACT_HEADER_BYTES == 1 + 4 + 4 + 4 + COMPACT_COUNTER_BITS / 8, "the layout");
 static_assert(SEAL_NONCE_BYTES == 8 + 8, "a salt stands where session and counter do");
 
 /* The two directions of a session under one cluster key. */
@@ -176,13 +179,69 @@ void frame_header_put(uint8_t out[static SEAL_HEADER_BYTES], const struct frame_
 	assert(back.counter == h->counter && back.key == h->key && back.kind == h->kind);
 }
 
+static size_t header_bytes(bool is_compact)
+{
+	return is_compact ? SEAL_COMPACT_HEADER_BYTES : SEAL_HEADER_BYTES;
+}
+
+static void compact_header_put(uint8_t out[static SEAL_COMPACT_HEADER_BYTES],
+			       const struct frame_header *h)
+{
+	assert(h->lane < COMPACT_MARK && h->counter >> COMPACT_COUNTER_BITS == 0);
+	out[0] = COMPACT_MARK | h->lane;
+	be32_put(out + 1, h->from.v);
+	be32_put(out + 5, h->key);
+	be64_put(out + 12, h->counter); /* the session overwrites its first byte, which is 0 */
+	be32_put(out + 9, (uint32_t)h->session);
+}
+
+static bool is_compact_frame(struct span frame)
+{
+	return frame.bytes >= SEAL_COMPACT_HEADER_BYTES + SEAL_TAG_BYTES &&
+	       ((uint8_t)frame.at[0] & COMPACT_MARK) != 0;
+}
+
+static bool is_full_frame(struct span frame)
+{
+	return frame.bytes >= SEAL_OVERHEAD_BYTES &&
+	       be32_get((const uint8_t *)frame.at) == FRAME_MAGIC;
+}
+
+static enum peer_drop compact_header_get(const struct seal_end *e, const uint8_t *at,
+					 struct frame_header *ret)
+{
+	if (at[0] != (COMPACT_MARK | e->lane))
+		return DROP_STRANGER;
+	*ret = (struct frame_header){
+		.is_compact = true,
+		.kind = FRAME_DATA,
+		.lane = e->lane,
+		.from = { be32_get(at + 1) },
+		.key = be32_get(at + 5),
+		.session = be32_get(at + 9),
+		.counter = be64_get(at + 12) & ((UINT64_C(1) << COMPACT_COUNTER_BITS) - 1),
+	};
+	return key_by_id(&e->keys, ret->key) == NULL ? DROP_UNKNOWN_KEY : DROP_NONE;
+}
+
+unsigned frame_channel(struct span frame)
+{
+	const uint8_t *at = (const uint8_t *)frame.at;
+
+	if (is_compact_frame(frame))
+		return (unsigned)(at[0] - COMPACT_MARK) >> SEAL_LANE_BITS;
+	return is_full_frame(frame) ? (unsigned)header_read(at).lane >> SEAL_LANE_BITS : 0;
+}
+
 enum peer_drop frame_header_get(const struct seal_end *e, struct span frame,
 				struct frame_header *ret)
 {
 	const uint8_t *at = (const uint8_t *)frame.at;
 
 	*ret = (struct frame_header){ 0 };
-	if (frame.bytes < SEAL_OVERHEAD_BYTES || be32_get(at) != FRAME_MAGIC)
+	if (is_compact_frame(frame))
+		return compact_header_get(e, at, ret);
+	if (!is_full_frame(frame))
 		return DROP_STRANGER;
 	*ret = header_read(at);
 	if (ret->cluster != e->cluster)
@@ -213,25 +272,55 @@ static struct frame_header header_for(const struct seal_end *e, node_id to, enum
 
 /* ---- GCM ---- */
 
-/* Encrypt or decrypt frame[header..header + bytes) where it stands; the tag stands behind it. The
- * context has its key. True: done, and if it was opened, genuine. */
-static bool gcm(EVP_CIPHER_CTX *ctx, bool seal, uint64_t counter, uint8_t *frame, size_t bytes)
+/* Begins a frame, whose header is authenticated. The context has its key. */
+static bool gcm_begin(EVP_CIPHER_CTX *ctx, uint64_t counter, const uint8_t *header, size_t bytes)
 {
 	uint8_t nonce[GCM_NONCE_BYTES] = { 0 };
-	uint8_t *plain = frame + SEAL_HEADER_BYTES;
-	uint8_t *tag = plain + bytes;
 	int n;
 
 	be64_put(nonce + 4, counter);
-	if (EVP_CipherInit_ex(ctx, NULL, NULL, NULL, nonce, seal) != 1 ||
-	    EVP_CipherUpdate(ctx, NULL, &n, frame, SEAL_HEADER_BYTES) != 1 ||
-	    EVP_CipherUpdate(ctx, plain, &n, plain, (int)bytes) != 1)
-		return false;
-	if (!seal && EVP_CIPHER_CTX_ctrl(ctx, EVP_CTRL_GCM_SET_TAG, SEAL_TAG_BYTES, tag) != 1)
-		return false;
-	if (EVP_CipherFinal_ex(ctx, plain + bytes, &n) != 1)
-		return false;
-	return !seal || EVP_CIPHER_CTX_ctrl(ctx, EVP_CTRL_GCM_GET_TAG, SEAL_TAG_BYTES, tag) == 1;
+	return EVP_CipherInit_ex(ctx, NULL, NULL, NULL, nonce, -1) == 1 &&
+	       EVP_CipherUpdate(ctx, NULL, &n, header, (int)bytes) == 1;
+}
+
+static bool gcm_update(EVP_CIPHER_CTX *ctx, uint8_t *to, struct span from)
+{
+	int n;
+
+	return from.bytes == 0 ||
+	       EVP_CipherUpdate(ctx, to, &n, (const uint8_t *)from.at, (int)from.bytes) == 1;
+}
+
+size_t seal_frame_bytes(const struct frame_contents *c)
+{
+	return header_bytes(c->is_compact) + c->head.bytes + c->tail.bytes + SEAL_TAG_BYTES;
+}
+
+/* Writes the encrypted contents and the tag after the header, which `frame` has already. */
+static bool gcm_seal(EVP_CIPHER_CTX *ctx, uint64_t counter, const struct frame_contents *c,
+		     uint8_t *frame)
+{
+	uint8_t *head = frame + header_bytes(c->is_compact), *tail = head + c->head.bytes;
+	uint8_t *tag = tail + c->tail.bytes;
+	int n;
+
+	return gcm_begin(ctx, counter, frame, header_bytes(c->is_compact)) &&
+	       gcm_update(ctx, head, c->head) && gcm_update(ctx, tail, c->tail) &&
+	       EVP_CipherFinal_ex(ctx, tag, &n) == 1 &&
+	       EVP_CIPHER_CTX_ctrl(ctx, EVP_CTRL_GCM_GET_TAG, SEAL_TAG_BYTES, tag) == 1;
+}
+
+/* Decrypts the `bytes` between header and tag in place. Returns true if the frame is genuine. */
+static bool gcm_open(EVP_CIPHER_CTX *ctx, uint64_t counter, uint8_t *frame, size_t header,
+		     size_t bytes)
+{
+	uint8_t *plain = frame + header, *tag = plain + bytes;
+	int n;
+
+	return gcm_begin(ctx, counter, frame, header) &&
+	       gcm_update(ctx, plain, span_of(plain, bytes)) &&
+	       EVP_CIPHER_CTX_ctrl(ctx, EVP_CTRL_GCM_SET_TAG, SEAL_TAG_BYTES, tag) == 1 &&
+	       EVP_CipherFinal_ex(ctx, tag, &n) == 1;
 }
 
 static EVP_CIPHER_CTX *gcm_new(const uint8_t key[SEAL_KEY_BYTES], bool seal)
@@ -266,18 +355,16 @@ int seal_hello(const struct seal_end *e, node_id to, enum frame_kind kind,
 	       const uint8_t salt[static SEAL_NONCE_BYTES], struct span plain, struct buf *out)
 {
 	struct frame_header h = header_for(e, to, kind);
-	size_t begin = out->bytes;
+	struct frame_contents c = { .head = plain };
 
 	h.session = be64_get(salt);
 	h.counter = be64_get(salt + 8);
-	seal_begin(out);
-	buf_put_span(out, plain);
-	buf_reserve(out, SEAL_TAG_BYTES);
-	out->bytes += SEAL_TAG_BYTES;
-	uint8_t *frame = (uint8_t *)out->at + begin;
+	buf_reserve(out, seal_frame_bytes(&c));
+	uint8_t *frame = (uint8_t *)out->at + out->bytes;
+	out->bytes += seal_frame_bytes(&c);
 	frame_header_put(frame, &h);
 	EVP_CIPHER_CTX *ctx = hello_cipher(e, &h, true);
-	bool good = ctx != NULL && gcm(ctx, true, 0, frame, plain.bytes);
+	bool good = ctx != NULL && gcm_seal(ctx, 0, &c, frame);
 	EVP_CIPHER_CTX_free(ctx);
 	return good ? OK : ERR_IO;
 }
@@ -287,7 +374,7 @@ enum peer_drop seal_open_hello(const struct seal_end *e, const struct frame_head
 {
 	size_t plain = bytes - SEAL_OVERHEAD_BYTES;
 	EVP_CIPHER_CTX *ctx = hello_cipher(e, h, false);
-	bool good = ctx != NULL && gcm(ctx, false, 0, frame, plain);
+	bool good = ctx != NULL && gcm_open(ctx, 0, frame, SEAL_HEADER_BYTES, plain);
 
 	EVP_CIPHER_CTX_free(ctx);
 	if (!good)
@@ -395,45 +482,43 @@ static struct session_keys *session_keys(const struct seal_end *e, struct seal_s
 	return k;
 }
 
-void seal_begin(struct buf *frame)
-{
-	buf_reserve(frame, SEAL_HEADER_BYTES);
-	memset(frame->at + frame->bytes, 0, SEAL_HEADER_BYTES);
-	frame->bytes += SEAL_HEADER_BYTES;
-}
-
-int seal_end_frame(const struct seal_end *e, struct seal_session *s, struct buf *frame)
+int seal_frame(const struct seal_end *e, struct seal_session *s, const struct frame_contents *c,
+	       uint8_t *out)
 {
 	struct frame_header h = header_for(e, s->facts.peer, FRAME_DATA);
-	size_t plain = frame->bytes - SEAL_HEADER_BYTES;
 
-	assert(frame->bytes >= SEAL_HEADER_BYTES && s->counter < UINT64_MAX);
+	assert(s->counter < UINT64_MAX);
 	h.version = s->facts.version;
 	h.session = s->name;
 	h.counter = ++s->counter; /* SE1 */
-	buf_reserve(frame, SEAL_TAG_BYTES);
-	frame->bytes += SEAL_TAG_BYTES;
-	frame_header_put((uint8_t *)frame->at, &h);
-	EVP_CIPHER_CTX *ctx = session_keys(e, s, h.key)->seal;
-	return gcm(ctx, true, h.counter, (uint8_t *)frame->at, plain) ? OK : ERR_IO;
+	if (c->is_compact)
+		compact_header_put(out, &h);
+	else
+		frame_header_put(out, &h);
+	return gcm_seal(session_keys(e, s, h.key)->seal, h.counter, c, out) ? OK : ERR_IO;
+}
+
+bool seal_session_is_named(const struct seal_session *s, const struct frame_header *h)
+{
+	return h->session == (h->is_compact ? (uint32_t)s->name : s->name);
 }
 
 enum peer_drop seal_open(const struct seal_end *e, struct seal_session *s,
 			 const struct frame_header *h, uint8_t *frame, size_t bytes,
 			 struct span *ret)
 {
-	size_t plain = bytes - SEAL_OVERHEAD_BYTES;
+	size_t header = header_bytes(h->is_compact), plain = bytes - header - SEAL_TAG_BYTES;
 
-	if (h->session != s->name || h->from.v != s->facts.peer.v)
+	if (!seal_session_is_named(s, h) || h->from.v != s->facts.peer.v)
 		return DROP_OLD_SESSION;
-	if (h->version != s->facts.version)
+	if (!h->is_compact && h->version != s->facts.version)
 		return DROP_VERSION;
 	if (!replay_window_may(&s->window, h->counter))
 		return DROP_REPLAY;
-	if (!gcm(session_keys(e, s, h->key)->open, false, h->counter, frame, plain))
+	if (!gcm_open(session_keys(e, s, h->key)->open, h->counter, frame, header, plain))
 		return DROP_DAMAGED;
 	replay_window_note(&s->window, h->counter); /* SE2 */
-	*ret = span_of(frame + SEAL_HEADER_BYTES, plain);
+	*ret = span_of(frame + header, plain);
 	return DROP_NONE;
 }
 

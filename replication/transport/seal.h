@@ -5,9 +5,9 @@
  * There are two sorts of frames:
  *
  *   data   sealed with a session's key, HKDF(cluster key, sender, receiver, both boot ids, lane),
- *          salted with the two nonces of the handshake that made the session (handshake.h). A lane
- *          has one sending thread, so the lane names that too. The GCM nonce is a counter: a key
- *          belongs to one session and one direction, so no nonce is ever used twice.
+ *          salted with the two nonces of the handshake that made the session (handshake.h). Each
+ *          channel of a lane has one sending thread and its own sessions. The GCM nonce is a
+ *          counter: a key belongs to one session and one direction, so no nonce is ever used twice.
  *   hello  a message of the handshake, sealed with HKDF(cluster key, sender, receiver, lane),
  *          salted with 16 random bytes that stand in its header: each has a key of its own.
  *
@@ -33,10 +33,12 @@ enum {
 	SEAL_KEY_BYTES = 32,
 	SEAL_NONCE_BYTES = 16, /* of the handshake */
 	SEAL_HEADER_BYTES = 44,
+	SEAL_COMPACT_HEADER_BYTES = 20,
 	SEAL_TAG_BYTES = 16,
 	SEAL_OVERHEAD_BYTES = SEAL_HEADER_BYTES + SEAL_TAG_BYTES,
 	SEAL_WINDOW_FRAMES = 1024, /* how far frames may overtake each other */
 	SEAL_KEYS_MAX = 2,
+	SEAL_LANE_BITS = 2, /* of the lane byte; the channel is in the four bits above them */
 };
 
 /* An incarnation: one run of one process. */
@@ -70,7 +72,7 @@ struct seal_end {
 	uint64_t cluster; /* seal_cluster() of its uuid */
 	node_id self;
 	struct boot_id boot;
-	uint8_t lane;
+	uint8_t lane;    /* the lane byte: lane and channel */
 	uint8_t version; /* peer_frames(); other values are for tests */
 	struct seal_keys keys;
 };
@@ -83,8 +85,13 @@ enum frame_kind { FRAME_DATA = 1, FRAME_CHALLENGE, FRAME_ANSWER, FRAME_CONFIRM }
 
 /* Format 1, the same in all versions, big-endian:
  * magic (4) | version (1) | kind (1) | lane (1) | zero (1) | cluster (8) | from (4) | to (4) |
- * key (4) | data: session (8), counter (8); hello: salt (16) */
+ * key (4) | data: session (8), counter (8); hello: salt (16)
+ *
+ * Since FEATURE_BODY_LANE, data frames have a compact header, which omits what the session's key
+ * already depends on:
+ * 0x80 + lane (1) | from (4) | key (4) | the low half of the session (4) | counter (7) */
 struct frame_header {
+	bool is_compact;
 	uint8_t version; /* hello: the sender's; data: what both speak */
 	enum frame_kind kind;
 	uint8_t lane;
@@ -100,6 +107,8 @@ void frame_header_put(uint8_t out[static SEAL_HEADER_BYTES], const struct frame_
  * What can be said of a dropped frame stands in *ret anyway (`from` is 0 if it cannot be known). */
 enum peer_drop frame_header_get(const struct seal_end *e, struct span frame,
 				struct frame_header *ret);
+/* Returns the channel that the unverified frame names; 0 if it is no frame. */
+unsigned frame_channel(struct span frame);
 
 /* ---- hello ---- */
 
@@ -131,10 +140,19 @@ uint64_t seal_session_name(const struct seal_session *s);
 /* Of the last frame that was sealed in it; 0: none was. */
 uint64_t seal_session_counter(const struct seal_session *s);
 
-/* Begin a frame: room for its header, behind which the plain bytes are put. */
-void seal_begin(struct buf *frame);
-/* Seal what was put behind seal_begin(). 0 or ERR_IO (OpenSSL). */
-int seal_end_frame(const struct seal_end *e, struct seal_session *s, struct buf *frame);
+/* Returns true if the data frame with this header names the session. */
+bool seal_session_is_named(const struct seal_session *s, const struct frame_header *h);
+
+/* The contents of a data frame. They are encrypted from where they are, so a large tail is not
+ * copied. */
+struct frame_contents {
+	bool is_compact; /* which header it gets */
+	struct span head, tail;
+};
+size_t seal_frame_bytes(const struct frame_contents *c);
+/* Writes the sealed frame to `out`, which has seal_frame_bytes(). 0 or ERR_IO (OpenSSL). */
+int seal_frame(const struct seal_end *e, struct seal_session *s, const struct frame_contents *c,
+	       uint8_t *out);
 /* Open a data frame of this session where it stands; *ret points into it. DROP_NONE only once for
  * each frame. */
 enum peer_drop seal_open(const struct seal_end *e, struct seal_session *s,

@@ -9,10 +9,15 @@
 #include "storage/base/mem.h"
 
 #include <assert.h>
+#include <glib.h>
 
 struct transport {
-	struct transport_lane *control;
-	struct transport_lane *bulk;
+	node_id self;
+	unsigned (*peer_channels)(void *data, node_id peer, enum peer_lane lane);
+	void *data;
+	/* The channels of the control lane, followed by those of the bulk lane. */
+	struct transport_lane *channels[2 * TRANSPORT_CHANNELS_MAX];
+	unsigned control_count, count;
 };
 
 static_assert(TRANSPORT_ENVELOPE_MAX_BYTES >= SEAL_OVERHEAD_BYTES + ENVELOPE_BYTES, "limits.h");
@@ -22,19 +27,36 @@ size_t transport_message_max(enum peer_lane lane)
 	return link_room(lane) - ENVELOPE_BYTES;
 }
 
-static struct transport_lane *lane_at(const struct transport *t, enum peer_lane lane)
+static struct transport_lane *const *channels_of(const struct transport *t, enum peer_lane lane)
 {
 	assert(lane == LANE_CONTROL || lane == LANE_BULK);
-	return lane == LANE_CONTROL ? t->control : t->bulk;
+	return lane == LANE_CONTROL ? t->channels : t->channels + t->control_count;
+}
+
+static int open_lane(struct transport *t, const struct transport_options *o, enum peer_lane lane)
+{
+	struct transport_lane **channels = t->channels + t->count;
+	int rc = OK;
+
+	assert(o->channels[lane] <= TRANSPORT_CHANNELS_MAX);
+	for (unsigned i = 0; rc == OK && i < MAX(o->channels[lane], 1); i++) {
+		rc = transport_lane_open(o, lane, i, channels);
+		t->count += rc == OK;
+	}
+	return rc;
 }
 
 int transport_open(const struct transport_options *o, struct transport **ret)
 {
 	struct transport *t = mem_zalloc(1, sizeof(*t));
-	int rc = transport_lane_open(o, LANE_CONTROL, o->control_port, &t->control);
+	int rc = open_lane(t, o, LANE_CONTROL);
 
+	t->self = o->self;
+	t->peer_channels = o->peer_channels;
+	t->data = o->data;
+	t->control_count = t->count;
 	if (rc == OK)
-		rc = transport_lane_open(o, LANE_BULK, o->bulk_port, &t->bulk);
+		rc = open_lane(t, o, LANE_BULK);
 	if (rc == OK)
 		*ret = t;
 	else
@@ -44,62 +66,78 @@ int transport_open(const struct transport_options *o, struct transport **ret)
 
 int transport_start(struct transport *t)
 {
-	int rc = transport_lane_start(t->control);
+	int rc = OK;
 
-	return rc == OK ? transport_lane_start(t->bulk) : rc;
+	for (unsigned i = 0; rc == OK && i < t->count; i++)
+		rc = transport_lane_start(t->channels[i]);
+	return rc;
 }
 
 void transport_stop(struct transport *t)
 {
-	transport_lane_stop(t->control);
-	transport_lane_stop(t->bulk);
-	transport_lane_join(t->control);
-	transport_lane_join(t->bulk);
+	for (unsigned i = 0; i < t->count; i++)
+		transport_lane_stop(t->channels[i]);
+	for (unsigned i = 0; i < t->count; i++)
+		transport_lane_join(t->channels[i]);
 }
 
 void transport_close(struct transport **t)
 {
 	if (*t == NULL)
 		return;
-	transport_lane_close(&(*t)->control);
-	transport_lane_close(&(*t)->bulk);
+	for (unsigned i = 0; i < (*t)->count; i++)
+		transport_lane_close(&(*t)->channels[i]);
 	free(*t);
 	*t = NULL;
 }
 
 uint16_t transport_port(const struct transport *t, enum peer_lane lane)
 {
-	return transport_lane_port(lane_at(t, lane));
+	return transport_lane_port(channels_of(t, lane)[0]);
 }
 
 int transport_set_peer(struct transport *t, node_id peer, const char *control, const char *bulk)
 {
 	if (!link_address_is_good(control) || !link_address_is_good(bulk) || peer.v == 0)
 		return ERR_BAD_INPUT;
-	transport_lane_set_peer(t->control, peer, control);
-	transport_lane_set_peer(t->bulk, peer, bulk);
+	for (unsigned i = 0; i < t->count; i++)
+		transport_lane_set_peer(t->channels[i], peer,
+					i < t->control_count ? control : bulk);
 	return OK;
 }
 
 void transport_remove_peer(struct transport *t, node_id peer)
 {
-	transport_lane_remove_peer(t->control, peer);
-	transport_lane_remove_peer(t->bulk, peer);
+	for (unsigned i = 0; i < t->count; i++)
+		transport_lane_remove_peer(t->channels[i], peer);
 }
 
 void transport_set_keys(struct transport *t, const struct seal_keys *keys)
 {
-	transport_lane_set_keys(t->control, keys);
-	transport_lane_set_keys(t->bulk, keys);
+	for (unsigned i = 0; i < t->count; i++)
+		transport_lane_set_keys(t->channels[i], keys);
 }
 
 void transport_redial(struct transport *t, node_id peer)
 {
-	transport_lane_redial(t->control, peer);
-	transport_lane_redial(t->bulk, peer);
+	for (unsigned i = 0; i < t->count; i++)
+		transport_lane_redial(t->channels[i], peer);
 }
 
-struct inbox *transport_inbox(struct transport *t, enum peer_lane lane)
+/* N7. With few peers, the messages to each peer are spread by their loop or partition. Many peers
+ * keep all threads busy anyway, and more connections would only make the frames smaller. */
+struct inbox *transport_inbox(struct transport *t, enum peer_lane lane,
+			      const struct transport_message *m)
 {
-	return transport_lane_inbox(lane_at(t, lane));
+	struct transport_lane *const *channels = channels_of(t, lane);
+	unsigned own = lane == LANE_CONTROL ? t->control_count : t->count - t->control_count;
+
+	if (own == 1 || t->peer_channels == NULL)
+		return transport_lane_inbox(channels[0]);
+	unsigned theirs = t->peer_channels(t->data, m->node, lane);
+	bool has_few_peers = transport_lane_peers(channels[0]) <= TRANSPORT_SPREAD_PEERS_MAX;
+	uint32_t key = has_few_peers ? m->to : t->self.v + m->node.v;
+
+	assert(theirs > 0);
+	return transport_lane_inbox(channels[key % MIN(own, theirs)]);
 }

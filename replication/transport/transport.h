@@ -1,14 +1,19 @@
 /* transport.h: messages between nodes, in two lanes (N1, N2): control (log entries, acks, ops and
- * their results) and bulk (snapshots, streamed answers). The transport carries bytes from a loop of
- * one node to a loop or partition of another, and does not know what is in them.
+ * their results) and bulk (chunks of bodies, snapshots, streamed answers). The transport carries
+ * bytes from a loop of one node to a loop or partition of another, and does not know what is in
+ * them.
+ *
+ * A lane consists of channels (N7), each with its own thread, connections and sessions. Channel k of
+ * one node talks to channel k of another, so two nodes use as many channels as both have.
  *
  * In the flow: a loop -> transport_inbox() -> the lane -> nanomsg -> the peer's lane -> the inbox
  * of the loop that the peer's `route` names.
  *
  * A message arrives once or not at all. It is lost when its peer is not there for a second, does
  * not keep up, dies or restarts; nobody is told, but it is counted (tidemark_peer_drops_total). So
- * whatever must happen is repeated by whoever wants it. Messages of one thread to one peer in one
- * lane arrive in order, but for a moment around a broken connection: do not rely on it. */
+ * whatever must happen is repeated by whoever wants it. Messages of one thread to one loop or
+ * partition of a peer in one lane arrive in order, except for a moment when a connection breaks or
+ * the number of channels changes: do not rely on it. */
 #ifndef REPLICATION_TRANSPORT_TRANSPORT_H
 #define REPLICATION_TRANSPORT_TRANSPORT_H
 
@@ -31,6 +36,11 @@ struct transport_message {
 	enum transport_target target;
 	uint16_t to;  /* partition, or loop of the receiving node */
 	uint8_t kind; /* the sender's and the receiver's matter */
+	/* Only on its way out, and optional: the message continues with `tail`, which is not copied.
+	 * Freeing the message calls release(owner), on any thread. */
+	struct span tail;
+	void (*release)(void *owner);
+	void *owner;
 	/* Only on its way in. */
 	uint8_t version;          /* of the protocol that both nodes speak */
 	struct boot_id boot;      /* the sender's incarnation */
@@ -50,7 +60,8 @@ struct transport_options {
 	const char *bind_host; /* an address of this machine, or "*" */
 	uint16_t control_port; /* 0: one that is free (tests) */
 	uint16_t bulk_port;
-	/* The control lane is the guest of this loop, which starts after transport_start() and ends
+	unsigned channels[LANES]; /* of each lane; 0 is 1 */
+	/* The control lane's only channel is the guest of this loop, which starts after transport_start() and ends
 	 * before transport_stop(). NULL: it has a thread of its own, as the bulk lane has. */
 	struct loop *control_host;
 	/* Where a message that came goes: an inbox, whose receiver's thread will call `deliver`
@@ -58,6 +69,10 @@ struct transport_options {
 	struct inbox *(*route)(void *data, const struct transport_message *m);
 	/* The message belongs to it: transport_message_free(). Thread: the inbox's. */
 	void (*deliver)(struct message *m, void *receiver);
+	/* Returns how many channels the peer has (heartbeat_channels()). NULL: one. Thread: any. */
+	unsigned (*peer_channels)(void *data, node_id peer, enum peer_lane lane);
+	/* Returns true if all peers can read compact frames. NULL: they cannot. Thread: a lane's. */
+	bool (*is_compact)(void *data);
 	/* What the heartbeats know of the lane (heartbeat_proof()). May be NULL. Thread: the
 	 * lane's. */
 	struct link_proof *(*proof)(void *data, node_id peer, enum peer_lane lane);
@@ -90,13 +105,15 @@ void transport_redial(struct transport *t, node_id peer);
 
 /* ---- messages; thread: any ---- */
 
-/* The largest message that a lane carries. */
+/* The largest message that a lane carries, with its tail. */
 size_t transport_message_max(enum peer_lane lane);
 /* With room for `bytes`, not cleared; the other fields are for the caller to fill. Never NULL. */
 struct transport_message *transport_message_new(size_t bytes);
 void transport_message_free(struct transport_message *m);
-/* Where to send messages: by loop_send(), or inbox_offer(). The lane owns them from then on. What a
- * loop sends in one turn to one peer leaves in one frame. */
-struct inbox *transport_inbox(struct transport *t, enum peer_lane lane);
+/* Returns where to send this message, whose `node` and `to` are set: by loop_send(), or
+ * inbox_offer(). The lane owns it from then on. What a loop sends in one turn to one peer leaves in
+ * one frame for each channel. */
+struct inbox *transport_inbox(struct transport *t, enum peer_lane lane,
+			      const struct transport_message *m);
 
 #endif

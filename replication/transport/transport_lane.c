@@ -1,8 +1,8 @@
-/* transport_lane.c: one lane and who drives it.
+/* transport_lane.c: one channel of a lane and who drives it.
  *
  * Control and bulk are apart: sealing and copying 128 KiB chunks takes longer than all that a turn
  * of the control lane does, and an Ack that waits for a snapshot's chunk is a commit that waits.
- * They share nothing, so each lane agrees on its own sessions.
+ * They share nothing, so each lane agrees on its own sessions. So do the channels of a lane.
  *
  * A lane has a thread of its own, or is the guest of a loop: where there is one loop only, every
  * message of the control lane is from or for it, and each would cost two wake-ups more.
@@ -19,6 +19,7 @@
 #include "replication/transport/transport_lane.h"
 
 #include "replication/transport/link_command.h"
+#include "replication/transport/link_door.h"
 #include "replication/transport/transport_wire.h"
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
@@ -37,6 +38,7 @@
 #include <unistd.h>
 
 enum { LANE_MAGIC = 0x6c616e65, EXPIRE_MILLISECONDS = 100 };
+enum { LARGE_BYTES = 32 * 1024 }; /* such a message ends its frame, and is not copied into it */
 
 /* What waits for one peer. */
 struct queue {
@@ -55,7 +57,10 @@ struct transport_lane {
 
 	/* Fixed at open; any thread may read. */
 	enum peer_lane lane;
-	size_t message_max;
+	unsigned channel, channel_count;
+	struct transport_lane *const *channels;
+	size_t message_max, queue_max;
+	bool (*is_compact)(void *data);
 	struct inbox *(*route)(void *data, const struct transport_message *m);
 	void (*deliver)(struct message *m, void *receiver);
 	struct link_proof *(*proof)(void *data, node_id peer, enum peer_lane lane);
@@ -68,11 +73,13 @@ struct transport_lane {
 	/* Shared. */
 	struct inbox inbox;
 	_Atomic bool stopping;
-	_Atomic uint64_t received_bytes;
+	_Atomic unsigned peers;
+	_Alignas(64) _Atomic uint64_t received_bytes;
 
 	/* The lane's thread, or its host's, only. */
-	struct link *link;
-	GHashTable *queues; /* node -> struct queue */
+	_Alignas(64) struct link *link;
+	struct transport_message *sealing; /* it has the tail of the frame that is being sealed */
+	GHashTable *queues;                /* node -> struct queue */
 	size_t queued_bytes;
 	uint64_t expire_ms;               /* when TL2 is looked at next */
 	GArray *deliveries;               /* struct delivery */
@@ -93,7 +100,7 @@ static struct transport_lane *lane_of(void *data)
 
 static size_t weight(const struct transport_message *m)
 {
-	return sizeof(*m) + m->bytes;
+	return sizeof(*m) + m->bytes + m->tail.bytes;
 }
 
 static void message_drop(struct message *m)
@@ -105,6 +112,8 @@ void transport_message_free(struct transport_message *m)
 {
 	if (m != NULL && m->budget != NULL)
 		atomic_fetch_sub(m->budget, weight(m)); /* TL3 */
+	if (m != NULL && m->release != NULL)
+		m->release(m->owner);
 	free(m);
 }
 
@@ -138,11 +147,11 @@ static void on_outgoing(struct message *message, void *receiver)
 	struct transport_message *m = (struct transport_message *)message;
 	enum peer_drop drop = DROP_NONE;
 
-	assert(m->bytes <= l->message_max);
+	assert(m->bytes + m->tail.bytes <= l->message_max);
 	if (!link_want(l->link, m->node)) {
 		drop = DROP_NO_PEER;
 	} else if (l->queued_bytes + weight(m) > TRANSPORT_QUEUES_MAX_BYTES ||
-		   queue_of(l, m->node)->bytes + weight(m) > TRANSPORT_PEER_QUEUE_MAX_BYTES) {
+		   queue_of(l, m->node)->bytes + weight(m) > l->queue_max) {
 		drop = DROP_QUEUE_FULL; /* TL1 */
 	}
 	if (drop != DROP_NONE) {
@@ -172,13 +181,13 @@ static struct transport_message *queue_first(const struct queue *q)
 	return (struct transport_message *)q->messages.first;
 }
 
-static void queue_drop_first(struct transport_lane *l, struct queue *q)
+static struct transport_message *queue_take(struct transport_lane *l, struct queue *q)
 {
 	struct transport_message *m = (struct transport_message *)message_list_take(&q->messages);
 
 	q->bytes -= weight(m);
 	l->queued_bytes -= weight(m);
-	transport_message_free(m);
+	return m;
 }
 
 /* TL2. */
@@ -188,7 +197,7 @@ static void expire_queue(struct transport_lane *l, node_id node, struct queue *q
 
 	while (queue_first(q) != NULL &&
 	       now - queue_first(q)->queued_ms >= TRANSPORT_QUEUE_MAX_MILLISECONDS) {
-		queue_drop_first(l, q);
+		transport_message_free(queue_take(l, q));
 		count++;
 	}
 	if (count == 0)
@@ -213,27 +222,52 @@ static void expire(struct transport_lane *l)
 
 /* ---- to the peers ---- */
 
-static bool on_fill(void *data, node_id to, size_t room, struct buf *frame)
+/* Takes the message over. */
+static void put_message(struct transport_lane *l, struct transport_message *m,
+			struct link_filling *frame)
+{
+	struct envelope e = { .to_loop = m->target == TO_LOOP,
+			      .kind = m->kind,
+			      .to = m->to,
+			      .body = span_of(m->at, m->bytes) };
+	struct span tail = m->tail;
+
+	if (tail.bytes == 0 && e.body.bytes >= LARGE_BYTES) {
+		tail = e.body;
+		e.body.bytes = 0;
+	}
+	wire_put_envelope(&frame->bytes, &e, tail.bytes, frame->is_compact);
+	if (tail.bytes >= LARGE_BYTES) {
+		frame->tail = tail;
+		l->sealing = m;
+		return;
+	}
+	buf_put_span(&frame->bytes, tail);
+	transport_message_free(m);
+}
+
+static bool on_fill(void *data, node_id to, size_t room, struct link_filling *frame)
 {
 	struct transport_lane *l = lane_of(data);
 	struct queue *q = queue_of(l, to);
 	const struct transport_message *m;
-	bool any = false;
 
-	while ((m = queue_first(q)) != NULL && ENVELOPE_BYTES + m->bytes <= room) {
-		struct envelope e = { .to_loop = m->target == TO_LOOP,
-				      .kind = m->kind,
-				      .to = m->to,
-				      .body = span_of(m->at, m->bytes) };
-
-		wire_put_envelope(frame, &e);
-		room -= ENVELOPE_BYTES + m->bytes;
-		queue_drop_first(l, q);
-		any = true;
-	}
+	assert(l->sealing == NULL);
+	frame->is_compact = l->is_compact != NULL && l->is_compact(l->data);
+	while (l->sealing == NULL && (m = queue_first(q)) != NULL &&
+	       frame->bytes.bytes + ENVELOPE_BYTES + m->bytes + m->tail.bytes <= room)
+		put_message(l, queue_take(l, q), frame);
 	if (queue_first(q) == NULL)
 		link_had_all(l->link, to);
-	return any;
+	return frame->bytes.bytes > 0;
+}
+
+static void on_sealed(void *data)
+{
+	struct transport_lane *l = lane_of(data);
+
+	transport_message_free(l->sealing);
+	l->sealing = NULL;
 }
 
 /* ---- from the peers ---- */
@@ -318,7 +352,39 @@ static struct link_proof *on_proof(void *data, node_id peer)
 {
 	struct transport_lane *l = lane_of(data);
 
-	return l->proof == NULL ? NULL : l->proof(l->data, peer, l->lane);
+	struct link_proof *proofs = l->proof == NULL ? NULL : l->proof(l->data, peer, l->lane);
+
+	return proofs == NULL ? NULL : &proofs[l->channel];
+}
+
+/* ---- connections on their way from the first channel to their own ---- */
+
+struct passed_connection {
+	struct message message; /* first */
+	struct door_caller *caller;
+};
+
+static void adopt_connection(struct message *m, void *receiver)
+{
+	link_adopt(lane_of(receiver)->link, ((struct passed_connection *)m)->caller);
+	free(m);
+}
+
+static void drop_connection(struct message *m)
+{
+	door_caller_free(((struct passed_connection *)m)->caller);
+	free(m);
+}
+
+static void on_pass_on(void *data, unsigned channel, struct door_caller *c)
+{
+	struct passed_connection *passed = mem_alloc(sizeof(*passed));
+
+	*passed = (struct passed_connection){
+		{ .deliver = adopt_connection, .drop = drop_connection }, c
+	};
+	if (!inbox_offer_one(&lane_of(data)->channels[channel]->inbox, &passed->message))
+		drop_connection(&passed->message); /* the peer connects again */
 }
 
 /* ---- what shall change ---- */
@@ -328,6 +394,7 @@ static void run_set_peer(void *receiver, const struct link_command *c)
 	struct transport_lane *l = lane_of(receiver);
 
 	(void)link_set_peer(l->link, c->node, c->address); /* transport_set_peer() checked it */
+	atomic_store(&l->peers, link_peer_count(l->link));
 }
 
 static void run_remove_peer(void *receiver, const struct link_command *c)
@@ -341,6 +408,7 @@ static void run_remove_peer(void *receiver, const struct link_command *c)
 	l->queued_bytes -= q->bytes;
 	g_hash_table_remove(l->queues, GUINT_TO_POINTER(c->node.v));
 	link_remove_peer(l->link, c->node);
+	atomic_store(&l->peers, link_peer_count(l->link));
 }
 
 static void run_set_keys(void *receiver, const struct link_command *c)
@@ -448,7 +516,11 @@ static void *lane_main(void *data)
 	struct transport_lane *l = lane_of(data);
 	char name[16];
 
-	(void)snprintf(name, sizeof(name), "peer-%s", peer_lane_name(l->lane));
+	if (l->channel_count == 1)
+		(void)snprintf(name, sizeof(name), "peer-%s", peer_lane_name(l->lane));
+	else
+		(void)snprintf(name, sizeof(name), "peer-%s-%u", peer_lane_name(l->lane),
+			       l->channel % TRANSPORT_CHANNELS_MAX);
 	(void)pthread_setname_np(pthread_self(), name);
 	while (!atomic_load(&l->stopping))
 		lane_turn(l);
@@ -558,10 +630,12 @@ void transport_lane_join(struct transport_lane *l)
 /* ---- life ---- */
 
 static struct link_options link_options_of(const struct transport_options *o,
-					   struct transport_lane *l, uint16_t port)
+					   struct transport_lane *l)
 {
 	return (struct link_options){
 		.lane = l->lane,
+		.channel = l->channel,
+		.channels = l->channel_count,
 		.cluster = o->cluster,
 		.self = o->self,
 		.boot = o->boot,
@@ -569,21 +643,33 @@ static struct link_options link_options_of(const struct transport_options *o,
 		.by_lines = o->by_lines,
 		.keys = o->keys,
 		.bind_host = o->bind_host,
-		.bind_port = port,
-		.user = { .fill = on_fill, .take = on_frame, .proof = on_proof, .data = l },
+		.bind_port = l->lane == LANE_CONTROL ? o->control_port : o->bulk_port,
+		.user = { .fill = on_fill,
+			  .sealed = on_sealed,
+			  .pass_on = on_pass_on,
+			  .take = on_frame,
+			  .proof = on_proof,
+			  .data = l },
 		.metrics = o->metrics,
 	};
 }
 
-int transport_lane_open(const struct transport_options *o, enum peer_lane lane, uint16_t port,
-			struct transport_lane **ret)
+int transport_lane_open(const struct transport_options *o, enum peer_lane lane, unsigned channel,
+			struct transport_lane **channels)
 {
 	struct transport_lane *l = mem_aligned(_Alignof(struct transport_lane), sizeof(*l));
 
 	l->magic = LANE_MAGIC;
 	l->lane = lane;
 	l->host = lane == LANE_CONTROL ? o->control_host : NULL;
+	l->channel = channel;
+	l->channel_count = MAX(o->channels[lane], 1);
+	l->channels = channels;
+	assert(l->host == NULL || l->channel_count == 1);
 	l->message_max = transport_message_max(lane);
+	l->queue_max =
+		lane == LANE_BULK ? TRANSPORT_BULK_QUEUE_MAX_BYTES : TRANSPORT_PEER_QUEUE_MAX_BYTES;
+	l->is_compact = o->is_compact;
 	l->route = o->route;
 	l->deliver = o->deliver;
 	l->proof = o->proof;
@@ -592,10 +678,10 @@ int transport_lane_open(const struct transport_options *o, enum peer_lane lane, 
 	l->queues = g_hash_table_new_full(NULL, NULL, NULL, queue_free);
 	l->deliveries = g_array_new(FALSE, FALSE, sizeof(struct delivery));
 	l->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	struct link_options options = link_options_of(o, l, port);
+	struct link_options options = link_options_of(o, l);
 	int rc = l->wake_fd < 0 ? ERR_IO : link_open(&options, &l->link);
 	if (rc == OK)
-		*ret = l;
+		channels[channel] = l;
 	else
 		transport_lane_close(&l);
 	return rc;
@@ -622,4 +708,9 @@ void transport_lane_close(struct transport_lane **ll)
 uint16_t transport_lane_port(const struct transport_lane *l)
 {
 	return link_port(l->link);
+}
+
+unsigned transport_lane_peers(const struct transport_lane *l)
+{
+	return atomic_load_explicit(&l->peers, memory_order_relaxed);
 }

@@ -42,6 +42,7 @@ static enum peer_drop open_any(const struct world *w, const void *at, size_t byt
 	struct span plain;
 
 	memcpy(copy, at, bytes);
+	(void)frame_channel(span_of(copy, bytes));
 	enum peer_drop drop = frame_header_get(&w->b, span_of(copy, bytes), &h);
 	if (drop == DROP_NONE && h.kind == FRAME_DATA)
 		drop = seal_open(&w->b, w->at_b, &h, copy, bytes, &plain);
@@ -78,10 +79,11 @@ static void check_forged(const struct world *w, const uint8_t *at, size_t bytes)
 static void check_changed(const struct world *w, const uint8_t *at, size_t bytes)
 {
 	struct buf frame = { 0 };
+	struct frame_contents c = { .is_compact = bytes % 2 == 0, .head = span_of(at, bytes) };
 
-	seal_begin(&frame);
-	buf_put(&frame, at, bytes);
-	if (seal_end_frame(&w->a, w->at_a, &frame) != 0)
+	buf_reserve(&frame, seal_frame_bytes(&c));
+	frame.bytes = seal_frame_bytes(&c);
+	if (seal_frame(&w->a, w->at_a, &c, (uint8_t *)frame.at) != 0)
 		abort();
 	size_t place = ((size_t)at[0] << 8 | at[1]) % frame.bytes;
 	frame.at[place] = (char)(frame.at[place] ^ (at[2] | 1));

@@ -81,7 +81,7 @@ static inline void peer_start_with(struct peer_node *n, struct transport_options
 	inbox_init(&n->inbox, 65536, n, NULL, NULL);
 	o.data = n;
 	o.metrics = n->metrics;
-	if (o.self.v % 2 == 1)
+	if (o.self.v % 2 == 1 && o.channels[LANE_CONTROL] <= 1)
 		ck_assert_int_eq(loop_create(0, &n->host), OK);
 	o.control_host = n->host;
 	n->o = o;
@@ -166,7 +166,7 @@ static inline void peer_send(struct peer_node *n, enum peer_lane lane, uint32_t 
 {
 	struct transport_message *m = peer_message(to, bytes, number);
 
-	ck_assert(inbox_offer_one(transport_inbox(n->t, lane), &m->message));
+	ck_assert(inbox_offer_one(transport_inbox(n->t, lane, m), &m->message));
 }
 
 /* The next message that came, until the next call; NULL: none within the time. */

@@ -75,8 +75,10 @@ struct transport *peers_transport(const struct peers *p)
 	return (struct transport *)(uintptr_t)p;
 }
 
-struct inbox *transport_inbox(struct transport *t, enum peer_lane lane)
+struct inbox *transport_inbox(struct transport *t, enum peer_lane lane,
+			      const struct transport_message *m)
 {
+	(void)m;
 	return &((struct peers *)t)->out[lane];
 }
 

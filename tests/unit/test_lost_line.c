@@ -100,6 +100,7 @@ static void relay_end(struct relay *r)
 struct end {
 	struct peer_node node; /* first */
 	struct heartbeat *h;
+	unsigned channels; /* of the control lane */
 };
 
 static struct link_proof *proof(void *data, node_id peer, enum peer_lane lane)
@@ -107,7 +108,17 @@ static struct link_proof *proof(void *data, node_id peer, enum peer_lane lane)
 	return heartbeat_proof(((struct end *)data)->h, peer, lane);
 }
 
-static void end_start(struct end *e, uint32_t id)
+static unsigned own_channels(void *data, enum peer_lane lane)
+{
+	return lane == LANE_CONTROL ? ((struct end *)data)->channels : 1;
+}
+
+static unsigned peer_channels(void *data, node_id peer, enum peer_lane lane)
+{
+	return heartbeat_channels(((struct end *)data)->h, peer, lane);
+}
+
+static void end_start(struct end *e, uint32_t id, unsigned channels)
 {
 	struct transport_options o = peer_options(id);
 	struct heartbeat_options h = { .link = { .cluster = o.cluster,
@@ -115,8 +126,12 @@ static void end_start(struct end *e, uint32_t id)
 						 .boot = o.boot,
 						 .keys = o.keys,
 						 .bind_host = o.bind_host },
-				       .partitions = 16 };
+				       .partitions = 16,
+				       .channels = own_channels,
+				       .data = e };
 
+	e->channels = o.channels[LANE_CONTROL] = channels;
+	o.peer_channels = peer_channels;
 	o.proof = proof;
 	ck_assert_int_eq(heartbeat_open(&h, &e->h), OK);
 	ck_assert_int_eq(heartbeat_start(e->h), OK);
@@ -151,11 +166,13 @@ START_TEST(lane_is_dialled_anew)
 {
 	struct end a, b;
 	struct relay r;
+	unsigned channels = _i == 0 ? 2 : 1; /* the second of two threads, or a guest */
 
-	end_start(&a, 2 + (uint32_t)_i); /* a thread of its own, a guest */
-	end_start(&b, 4);
+	end_start(&a, 2 + (uint32_t)_i, channels);
+	end_start(&b, 4, channels);
 	relay_start(&r, b.node.o.control_port);
 	acquaint(&a, &b, r.port, heartbeat_port(b.h));
+	await(heartbeat_channels(a.h, b.node.o.self, LANE_CONTROL) == channels);
 	peer_await_way(&a.node, &b.node);
 	(void)usleep((LINK_PROOF_MILLISECONDS + 500) * 1000);
 	uint64_t before = redials(&a);
@@ -181,8 +198,8 @@ START_TEST(heartbeats_are_dialled_anew)
 	struct end a, b;
 	struct relay r;
 
-	end_start(&a, 2);
-	end_start(&b, 4);
+	end_start(&a, 2, 1);
+	end_start(&b, 4, 1);
 	relay_start(&r, heartbeat_port(b.h));
 	acquaint(&a, &b, b.node.o.control_port, r.port);
 	struct boot_id boot;

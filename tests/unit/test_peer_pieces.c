@@ -127,6 +127,35 @@ START_TEST(every_size_comes_whole)
 }
 END_TEST
 
+START_TEST(compact_frame_comes_whole)
+{
+	struct ends e = make_ends();
+	struct peer_frame *f = frame_of(_i == 0 ? PEER_OP : PEER_HINT, 100);
+	struct transport_message *sent = peer_pieces_whole(f, LANE_CONTROL);
+	struct transport_message *m = transport_message_new(sent->bytes + sent->tail.bytes);
+	struct wire w = { .count = 0 };
+
+	m->target = sent->target;
+	m->to = sent->to;
+	m->kind = sent->kind;
+	memcpy(m->at, sent->at, sent->bytes);
+	memcpy(m->at + sent->bytes, sent->tail.at, sent->tail.bytes);
+	put(&w, m, true);
+	struct peer_frame *got = peer_pieces_take(e.to, m, 1000);
+
+	must_be(got, f);
+	for (m->bytes = 0; m->bytes < sent->bytes; m->bytes++)
+		ck_assert_ptr_null(peer_pieces_take(e.to, m, 1000));
+	f->bytes = TRANSPORT_CONTROL_FRAME_MAX_BYTES;
+	ck_assert_ptr_null(peer_pieces_whole(f, LANE_CONTROL));
+	transport_message_free(sent);
+	peer_frame_free(got);
+	peer_frame_free(f);
+	wire_free(&w);
+	free_ends(&e);
+}
+END_TEST
+
 START_TEST(too_large_or_no_room)
 {
 	struct ends e = make_ends();
@@ -249,7 +278,7 @@ START_TEST(any_bytes_are_taken)
 		memset(m->boot.b, 0, sizeof(m->boot.b));
 		m->target = random_u64(&rnd) % 2 == 0 ? TO_LOOP : TO_PARTITION;
 		m->to = (uint16_t)(random_u64(&rnd) % 2);
-		m->kind = (uint8_t)(random_u64(&rnd) % 12);
+		m->kind = (uint8_t)(random_u64(&rnd) % 32);
 		for (size_t k = 0; k < bytes; k++)
 			m->at[k] = random_u64(&rnd) % 4 == 0 ? (uint8_t)random_u64(&rnd) : 0;
 		struct peer_frame *f = peer_pieces_take(e.to, m, (uint64_t)i);
@@ -272,6 +301,7 @@ int main(void)
 	rnd = random_start("peer_pieces");
 	tcase_set_timeout(c, 60);
 	tcase_add_test(c, every_size_comes_whole);
+	tcase_add_loop_test(c, compact_frame_comes_whole, 0, 2);
 	tcase_add_test(c, too_large_or_no_room);
 	tcase_add_test(c, loss_and_mixing);
 	tcase_add_test(c, what_is_never_whole_goes);

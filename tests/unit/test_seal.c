@@ -35,6 +35,7 @@ static struct seal_end make_end(uint32_t node, uint8_t fill_key)
 struct pair {
 	struct seal_end a, b;
 	struct seal_session *at_a, *at_b;
+	bool is_compact;
 };
 
 static void make_sessions(struct pair *p)
@@ -56,10 +57,13 @@ static void pair_free(struct pair *p)
 
 static void seal_text(struct pair *p, const char *text, struct buf *frame)
 {
+	size_t half = strlen(text) / 2;
+	struct frame_contents c = { p->is_compact, span_of(text, half), span_str(text + half) };
+
 	buf_reset(frame);
-	seal_begin(frame);
-	buf_puts(frame, text);
-	ck_assert_int_eq(seal_end_frame(&p->a, p->at_a, frame), OK);
+	buf_reserve(frame, seal_frame_bytes(&c));
+	frame->bytes = seal_frame_bytes(&c);
+	ck_assert_int_eq(seal_frame(&p->a, p->at_a, &c, (uint8_t *)frame->at), OK);
 }
 
 /* Opens a copy, so that the frame can be used again. */
@@ -82,13 +86,13 @@ static enum peer_drop open_copy(const struct seal_end *e, struct seal_session *s
 
 START_TEST(frame_opens_once)
 {
-	struct pair p = { .a = make_end(1, 7), .b = make_end(2, 7) };
+	struct pair p = { .a = make_end(1, 7), .b = make_end(2, 7), .is_compact = _i };
 	struct buf frame = { 0 };
 	char text[64] = "";
 
 	make_sessions(&p);
 	seal_text(&p, "hello", &frame);
-	ck_assert_uint_eq(frame.bytes, 5 + SEAL_OVERHEAD_BYTES);
+	ck_assert_uint_eq(frame.bytes, 5 + (p.is_compact ? 36 : 60));
 	ck_assert_int_eq(open_copy(&p.b, p.at_b, &frame, text), DROP_NONE);
 	ck_assert_str_eq(text, "hello");
 	ck_assert_int_eq(open_copy(&p.b, p.at_b, &frame, NULL), DROP_REPLAY);
@@ -103,7 +107,7 @@ END_TEST
 /* Any change of any bit is noticed, and a frame that was tried in vain opens afterwards. */
 START_TEST(tampering_of_every_byte)
 {
-	struct pair p = { .a = make_end(1, 7), .b = make_end(2, 7) };
+	struct pair p = { .a = make_end(1, 7), .b = make_end(2, 7), .is_compact = _i };
 	struct buf frame = { 0 };
 
 	make_sessions(&p);
@@ -122,7 +126,7 @@ END_TEST
 
 START_TEST(any_length_is_taken)
 {
-	struct pair p = { .a = make_end(1, 7), .b = make_end(2, 7) };
+	struct pair p = { .a = make_end(1, 7), .b = make_end(2, 7), .is_compact = _i };
 	struct buf frame = { 0 };
 
 	make_sessions(&p);
@@ -477,9 +481,9 @@ int main(void)
 	SRunner *r = srunner_create(s);
 
 	rnd = random_start("seal");
-	tcase_add_test(c, frame_opens_once);
-	tcase_add_test(c, tampering_of_every_byte);
-	tcase_add_test(c, any_length_is_taken);
+	tcase_add_loop_test(c, frame_opens_once, 0, 2);
+	tcase_add_loop_test(c, tampering_of_every_byte, 0, 2);
+	tcase_add_loop_test(c, any_length_is_taken, 0, 2);
 	tcase_add_test(c, reasons_are_told_apart);
 	tcase_add_test(c, key_names_both_incarnations);
 	tcase_add_test(c, key_is_exchanged);

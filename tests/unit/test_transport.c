@@ -18,17 +18,18 @@ START_TEST(envelope_is_read_back)
 	struct buf out = { 0 };
 	struct envelope got;
 
-	wire_put_envelope(&out, &in);
+	wire_put_envelope(&out, &in, 0, _i == 1);
 	in.body = span_of("", 0);
 	in.to_loop = false;
-	wire_put_envelope(&out, &in);
+	wire_put_envelope(&out, &in, 0, _i == 1);
 	for (size_t cut = 1; cut < out.bytes; cut++) {
 		struct span rest = span_of(out.at, cut);
 		int rc = OK;
 
 		while ((rc = wire_get_envelope(&rest, &got)) == OK)
 			;
-		ck_assert_int_eq(rc, cut == ENVELOPE_BYTES + 4 ? ERR_NOT_FOUND : ERR_BAD_INPUT);
+		ck_assert_int_eq(rc, cut == (_i == 1 ? 4 : ENVELOPE_BYTES) + 4 ? ERR_NOT_FOUND
+									       : ERR_BAD_INPUT);
 	}
 	struct span rest = buf_span(&out);
 	ck_assert_int_eq(wire_get_envelope(&rest, &got), OK);
@@ -123,6 +124,75 @@ START_TEST(sizes_from_nothing_to_the_largest)
 }
 END_TEST
 
+static unsigned three_channels(void *data, node_id peer, enum peer_lane lane)
+{
+	(void)data, (void)peer, (void)lane;
+	return 3;
+}
+
+static bool always_compact(void *data)
+{
+	(void)data;
+	return true;
+}
+
+static void start_with_channels(struct peer_node *n, uint32_t id, unsigned channels)
+{
+	struct transport_options o = peer_options(id);
+
+	o.channels[LANE_CONTROL] = o.channels[LANE_BULK] = channels;
+	o.peer_channels = three_channels;
+	o.is_compact = always_compact;
+	peer_start_with(n, o);
+}
+
+/* Each has its number, and a tail of one of two sizes. */
+static void check_channels(struct peer_node *from, struct peer_node *to, enum peer_lane lane)
+{
+	enum { COUNT = 60, PARTITIONS = 5, LARGE = 40000 };
+	static char tail[LARGE];
+	uint64_t next[PARTITIONS] = { 0, 1, 2, 3, 4 };
+
+	memset(tail, 't', sizeof(tail));
+	for (uint64_t i = 0; i < COUNT; i++) {
+		struct transport_message *m = peer_message(to->o.self.v, 8, i);
+
+		m->to = (uint16_t)(i % PARTITIONS);
+		m->tail = span_of(tail, i % 2 == 0 ? LARGE : 10);
+		ck_assert(inbox_offer_one(transport_inbox(from->t, lane, m), &m->message));
+	}
+	for (uint64_t i = 0; i < COUNT; i++) {
+		const struct transport_message *m = peer_take(to, AWAIT_MILLISECONDS);
+		uint64_t number = peer_number(m);
+
+		ck_assert_uint_eq(number, next[m->to]);
+		next[m->to] += PARTITIONS;
+		ck_assert_uint_eq(m->bytes, 8 + (number % 2 == 0 ? LARGE : 10));
+		ck_assert_mem_eq(m->at + 8, tail, m->bytes - 8);
+	}
+}
+
+START_TEST(channels_share_a_port)
+{
+	struct peer_node a, b;
+
+	start_with_channels(&a, 1, 4);
+	start_with_channels(&b, 2, 3);
+	peer_acquaint(&a, &b);
+	for (enum peer_lane lane = LANE_CONTROL; lane <= LANE_BULK; lane++) {
+		check_channels(&a, &b, lane);
+		check_channels(&b, &a, lane);
+		ck_assert_uint_eq(metric(b.metrics, "tidemark_peer_sessions_total",
+					 peer_lane_name(lane), NULL),
+				  3);
+	}
+	transport_redial(a.t, b.o.self); /* new connections begin with a compact frame */
+	check_channels(&a, &b, LANE_CONTROL);
+	peer_end(&a);
+	peer_end(&b);
+}
+END_TEST
+
 START_TEST(what_has_no_place_is_counted)
 {
 	struct peer_node a, b;
@@ -133,11 +203,11 @@ START_TEST(what_has_no_place_is_counted)
 	peer_acquaint(&a, &b);
 	m = peer_message(2, 10, 1);
 	m->to = 999;
-	ck_assert(inbox_offer_one(transport_inbox(a.t, LANE_CONTROL), &m->message));
+	ck_assert(inbox_offer_one(transport_inbox(a.t, LANE_CONTROL, m), &m->message));
 	m = peer_message(2, 10, 2);
 	m->target = TO_LOOP;
 	m->to = 999;
-	ck_assert(inbox_offer_one(transport_inbox(a.t, LANE_CONTROL), &m->message));
+	ck_assert(inbox_offer_one(transport_inbox(a.t, LANE_CONTROL, m), &m->message));
 	ck_assert_uint_eq(peer_number(peer_take(&b, AWAIT_MILLISECONDS)), 2);
 	ck_assert_uint_eq(peer_drops(&b, LANE_CONTROL, DROP_NOWHERE), 1);
 	peer_send(&a, LANE_CONTROL, 77, 10, 3);
@@ -203,11 +273,13 @@ END_TEST
 /* All at once: on a busy machine the first would be too late before the last is there. */
 static void send_together(struct peer_node *n, uint32_t to, size_t bytes, size_t count)
 {
-	struct inbox *inbox = transport_inbox(n->t, LANE_CONTROL);
 	struct message_list all = { 0 };
 
 	for (size_t i = 0; i < count; i++)
 		message_list_put(&all, &peer_message(to, bytes, i)->message);
+	struct inbox *inbox =
+		transport_inbox(n->t, LANE_CONTROL, (struct transport_message *)all.first);
+
 	ck_assert(inbox_reserve(inbox, count));
 	inbox_put_reserved(inbox, &all);
 }
@@ -459,10 +531,11 @@ int main(void)
 	if (getenv("TEST_LOG") == NULL)
 		log_set_fd(open("/dev/null", O_WRONLY | O_CLOEXEC));
 	tcase_set_timeout(c, 120);
-	tcase_add_test(c, envelope_is_read_back);
+	tcase_add_loop_test(c, envelope_is_read_back, 0, 2);
 	tcase_add_test(c, messages_arrive_in_order);
 	tcase_add_test(c, both_directions_at_once);
 	tcase_add_test(c, sizes_from_nothing_to_the_largest);
+	tcase_add_test(c, channels_share_a_port);
 	tcase_add_test(c, what_has_no_place_is_counted);
 	tcase_add_test(c, port_that_is_in_use);
 	tcase_add_test(c, peer_restarts);
