@@ -7,6 +7,7 @@
 #include "replication/partition/peers.h"
 #include "replication/partition/renumber_wanted.h"
 #include "replication/partition/repair_link.h"
+#include "replication/partition/sent_chunks.h"
 #include "replication/partition/snapshot.h"
 #include "replication/router/carry.h"
 #include "replication/router/router_loop.h"
@@ -126,8 +127,10 @@ int node_open(const struct node_options *o, struct node **ret, struct buf *why)
 	quota_presets_set(&n->quotas, &none);
 	n->partition_count = n->db->identity.partitions;
 	n->renumber_wanted = renumber_wanted_open(o->db.dir, n->partition_count);
-	if (o->cluster != NULL)
+	if (o->cluster != NULL) {
 		n->snapshot_bounds.bandwidth = o->cluster->snapshot_bytes_per_second;
+		n->sent_chunks = sent_chunks_new();
+	}
 	n->boot = boot_number(&n->db->identity);
 	open_scrubber(n);
 	*ret = n;
@@ -337,6 +340,7 @@ void node_close(struct node **nn)
 	renumber_wanted_free(&n->renumber_wanted);
 	scrubber_free(&n->scrubber);
 	repair_link_free(&n->repair);
+	sent_chunks_free(&n->sent_chunks);
 	free(n->owners);
 	free(n->routers);
 	free(n);

@@ -110,6 +110,9 @@ struct partition {
 	struct batch *proposing; /* evaluated, and being given its place by the replica */
 	struct batch *unproven;  /* without a change: answered when we surely lead still */
 
+	/* N8: the last entry that went over the bulk lane, for each of replica.peers. */
+	log_seq bulk_sent[REPLICA_PEERS_MAX];
+
 	struct tail tail;         /* W3 */
 	struct entry_group group; /* of what is applied */
 	log_seq apply_next;       /* the first that is not applied */

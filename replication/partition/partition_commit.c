@@ -63,6 +63,7 @@ void partition_propose(struct partition *p, const struct replica_out *out)
 
 	CRASH_POINT("partition.evaluated");
 	batch_seal(b, out->proposed.seq, out->proposed.version, clock_real_seconds());
+	b->sealed->may_wait = batch_chunk(b) != NULL && batch_chunk(b)->more;
 	partition_push(p, b->sealed);
 	b->ticket = out->write.ticket;
 	if (p->flight_first == NULL)

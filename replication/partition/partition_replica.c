@@ -2,6 +2,7 @@
  * carried out: writes to the log, questions and swaps to the coordinator, messages to its peers
  * (partition_send.c), committed entries to memory (partition_commit.c), and what leading means
  * (partition_lead.c). */
+#include "replication/partition/body_lane.h"
 #include "replication/partition/load.h"
 #include "replication/partition/owner.h"
 #include "replication/partition/partition_private.h"
@@ -275,9 +276,14 @@ void partition_take_message(struct partition *p, const struct transport_message 
 		partition_decline(p, m->node);
 		return;
 	}
-	if (replica_wire_get(span_of(m->at, m->bytes), a, &w) != OK) {
-		log_warn("ignoring an unreadable message from a peer", LOG_PARTITION(p->id),
-			 LOG_U64("node", m->node.v));
+	struct span in = span_of(m->at, m->bytes);
+	int rc = m->kind == PEER_BODY_APPEND ? body_lane_get(in, p->owner->node->sent_chunks, a, &w)
+					     : replica_wire_get(in, a, &w);
+
+	if (rc != OK) {
+		if (rc != ERR_NOT_FOUND) /* N8: otherwise the leader sends it again, whole */
+			log_warn("ignoring an unreadable message from a peer", LOG_PARTITION(p->id),
+				 LOG_U64("node", m->node.v));
 		arena_reset(a);
 		return;
 	}

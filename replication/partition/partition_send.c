@@ -1,5 +1,6 @@
 /* partition_send.c: what the replica says to others. An Append takes its entries from the tail;
  * what is older is read from the log by a loader (a loop never reads RocksDB). */
+#include "replication/partition/body_lane.h"
 #include "replication/partition/owner.h"
 #include "replication/partition/partition_private.h"
 #include "replication/partition/peers.h"
@@ -8,12 +9,20 @@
 #include "replication/transport/transport.h"
 #include "storage/base/loop.h"
 #include "storage/base/workpool.h"
+#include "storage/change/batch.h"
 
 #include <string.h>
 
-static void put(struct partition *p, const struct replica_message *m)
+static void post(struct partition *p, enum peer_lane lane, struct transport_message *t)
 {
-	struct peers *peers = p->owner->node->peers;
+	struct transport *transport = peers_transport(p->owner->node->peers);
+
+	loop_send_forced(p->owner->loop, transport_inbox(transport, lane, t), &t->message);
+}
+
+/* The control lane carries what is too large for `lane`. */
+static void put(struct partition *p, enum peer_lane lane, const struct replica_message *m)
+{
 	struct buf b = { 0 };
 
 	replica_wire_put(m, p->id, &b);
@@ -25,8 +34,107 @@ static void put(struct partition *p, const struct replica_message *m)
 	t->kind = PEER_REPLICA;
 	memcpy(t->at, b.at, b.bytes);
 	buf_free(&b);
-	loop_send_forced(p->owner->loop, transport_inbox(peers_transport(peers), LANE_CONTROL, t),
-			 &t->message);
+	post(p, t->bytes <= transport_message_max(lane) ? lane : LANE_CONTROL, t);
+}
+
+/* As many entries as the tail has, and as fit. */
+static size_t from_tail(const struct partition *p, const struct replica_message *m,
+			struct log_entry *entries[static REPLICA_WINDOW_ENTRIES])
+{
+	size_t count = 0;
+
+	for (uint64_t seq = m->prev.seq.v + 1; seq <= m->up_to.v; seq++) {
+		struct log_entry *e = tail_at(&p->tail, (log_seq){ seq });
+
+		if (e == NULL || count == REPLICA_WINDOW_ENTRIES)
+			break;
+		entries[count++] = e;
+	}
+	return replica_wire_fit(entries, count);
+}
+
+/* ---- N8: the lane of an Append ---- */
+
+/* Returns the position of the node in replica.peers; peer_count if it is not there. */
+static unsigned peer_index(const struct partition *p, node_id node)
+{
+	unsigned i = 0;
+
+	while (i < p->replica.peer_count && p->replica.peers[i].node.v != node.v)
+		i++;
+	return i;
+}
+
+/* Returns true if an Append on the control lane could overtake entries on the bulk lane. */
+static bool is_on_bulk_lane(const struct partition *p, node_id node)
+{
+	unsigned i = peer_index(p, node);
+
+	return i < p->replica.peer_count && p->replica.peers[i].acked.v < p->bulk_sent[i].v &&
+	       p->bulk_sent[i].v <= p->replica.log.last.v && p->replica.peers[i].answered;
+}
+
+/* The chunk that follows could overtake the unacknowledged entries on the control lane, and the
+ * peer would refuse it. They are few, so they are repeated on the bulk lane. */
+static void repeat_on_bulk_lane(struct partition *p, const struct replica_peer *peer,
+				const struct replica_message *next)
+{
+	struct log_entry *entries[REPLICA_WINDOW_ENTRIES];
+	struct replica_message m = *next;
+
+	if (peer->probing || peer->acked.v >= next->prev.seq.v ||
+	    peer->acked.v < p->replica.log.base.seq.v)
+		return;
+	m.prev = (struct log_pos){ peer->acked, log_versions_at(&p->replica.log, peer->acked) };
+	m.up_to = next->prev.seq;
+	m.count = from_tail(p, &m, entries);
+	m.entries = entries;
+	if (m.count == m.up_to.v - m.prev.seq.v)
+		put(p, LANE_BULK, &m);
+}
+
+/* Only the first transmission may omit the chunk or defer its sync. A repeated one follows a loss,
+ * or serves a replica that waits for each entry. */
+static void put_chunk(struct partition *p, const struct replica_peer *peer,
+		      const struct replica_message *m)
+{
+	const struct batch *b = p->proposing;
+	const Tm__PutChunk *op = b != NULL && b->sealed == m->entries[0] ? batch_chunk(b) : NULL;
+	bool is_held = op != NULL && b->ops[0].job->origin == m->to.v && !peer->learner;
+	struct chunk_id id = { .number = is_held ? op->n : 0 };
+
+	if (is_held)
+		memcpy(id.guid.b, op->guid.data, sizeof(id.guid.b)); /* evaluation has checked it */
+	if (!is_on_bulk_lane(p, m->to))
+		repeat_on_bulk_lane(p, peer, m);
+	post(p, LANE_BULK, body_lane_put(m, p->id, is_held ? &id : NULL, op != NULL && op->more));
+}
+
+/* A chunk travels alone, so this may lower m->count. */
+static void put_append(struct partition *p, struct replica_message *m)
+{
+	unsigned i = peer_index(p, m->to);
+	size_t small = 0;
+
+	if (i == p->replica.peer_count || !node_knows(p->owner->node, FEATURE_BODY_LANE)) {
+		put(p, LANE_CONTROL, m);
+		return;
+	}
+	while (small < m->count && !body_lane_carries(m->entries[small]))
+		small++;
+	bool is_chunk = small == 0 && m->count > 0;
+
+	m->count = is_chunk ? 1 : small;
+	if (!is_chunk && !is_on_bulk_lane(p, m->to)) {
+		put(p, LANE_CONTROL, m);
+		return;
+	}
+	if (is_chunk)
+		put_chunk(p, &p->replica.peers[i], m);
+	else
+		put(p, LANE_BULK, m);
+	if (m->count > 0)
+		p->bulk_sent[i].v = m->prev.seq.v + m->count;
 }
 
 /* ---- from the log ---- */
@@ -90,7 +198,7 @@ static void fetch_deliver(struct message *message, void *receiver)
 	    f->count > 0 && f->entries[0]->seq.v == f->append.prev.seq.v + 1) {
 		f->append.entries = f->entries;
 		f->append.count = replica_wire_fit(f->entries, f->count);
-		put(p, &f->append);
+		put_append(p, &f->append);
 	}
 	fetch_free(f);
 }
@@ -127,22 +235,6 @@ static void fetch(struct partition *p, const struct replica_message *m)
 
 /* ---- an Append ---- */
 
-/* As many entries as the tail has, and as fit. */
-static size_t from_tail(const struct partition *p, const struct replica_message *m,
-			struct log_entry *entries[static REPLICA_WINDOW_ENTRIES])
-{
-	size_t count = 0;
-
-	for (uint64_t seq = m->prev.seq.v + 1; seq <= m->up_to.v; seq++) {
-		struct log_entry *e = tail_at(&p->tail, (log_seq){ seq });
-
-		if (e == NULL || count == REPLICA_WINDOW_ENTRIES)
-			break;
-		entries[count++] = e;
-	}
-	return replica_wire_fit(entries, count);
-}
-
 static void send_append(struct partition *p, const struct replica_message *m)
 {
 	struct log_entry *entries[REPLICA_WINDOW_ENTRIES];
@@ -153,7 +245,7 @@ static void send_append(struct partition *p, const struct replica_message *m)
 	if (append.count == 0 && m->up_to.v > m->prev.seq.v)
 		fetch(p, m);
 	else
-		put(p, &append);
+		put_append(p, &append);
 	if (m->prev.seq.v + append.count < m->up_to.v)
 		partition_step(p, &(struct replica_input){
 					  .kind = INPUT_SENT,
@@ -169,5 +261,5 @@ void partition_send(struct partition *p, const struct replica_message *m)
 	if (m->kind == MESSAGE_APPEND)
 		send_append(p, m);
 	else
-		put(p, m);
+		put(p, LANE_CONTROL, m);
 }

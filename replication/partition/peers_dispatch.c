@@ -40,7 +40,7 @@ static void take_replica_message(const struct owner *o, const struct transport_m
 {
 	struct partition *p = o->partitions[m->to];
 
-	if (m->kind == PEER_REPLICA)
+	if (m->kind == PEER_REPLICA || m->kind == PEER_BODY_APPEND)
 		partition_take_message(p, m);
 	else if (m->kind == PEER_LEAVE)
 		partition_take_leave(p, m);

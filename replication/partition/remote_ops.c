@@ -217,6 +217,7 @@ void remote_op_take(struct node *n, const struct peer_frame *f)
 		return;
 	}
 	r->job.op = op;
+	r->job.origin = f->peer.node.v;
 	r->job.reply = reply_remote_op;
 	r->job.expires_ms = remote_expires_ms();
 	if (partition_offer_op(p, &r->job) != OK)

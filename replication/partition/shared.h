@@ -119,8 +119,9 @@ struct node {
 	struct node_cluster *cluster; /* NULL: it is alone, as are the next two */
 	struct node_placer *placer;
 	struct peers *peers;
-	struct repair_link *repair; /* NULL: it is alone */
-	struct scrubber *scrubber;  /* NULL in a simulation */
+	struct repair_link *repair;      /* NULL: it is alone */
+	struct sent_chunks *sent_chunks; /* likewise */
+	struct scrubber *scrubber;       /* NULL in a simulation */
 	struct snapshot_bounds snapshot_bounds;
 	struct renumber_wanted *renumber_wanted;
 	struct eraser *eraser; /* the server's; may be NULL */

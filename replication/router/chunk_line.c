@@ -1,5 +1,7 @@
 #include "replication/router/chunk_line.h"
 
+#include "replication/partition/sent_chunks.h"
+#include "replication/router/router_loop.h"
 #include "storage/base/mem.h"
 
 #include <stdlib.h>
@@ -9,8 +11,9 @@ struct chunk {
 	Tm__PutChunk put;
 	struct chunk_line *line;
 	struct chunk *next; /* in use, or free */
-	guid guid;
 	struct buf bytes;
+	struct sent_chunk sent;
+	uint64_t sent_ms;
 };
 
 struct chunk_line {
@@ -78,11 +81,20 @@ static Tm__Outcome failure_of(Tm__Outcome o)
 	return o == TM__OUTCOME__NO_ROOM || o == TM__OUTCOME__WASTE ? o : TM__OUTCOME__UNAVAILABLE;
 }
 
+/* Returns the table in which a replica on this node can find the chunk, or NULL. */
+static struct sent_chunks *table_of(const struct chunk *c)
+{
+	return c->put.shape ? NULL : router_sent_chunks(c->line->router);
+}
+
 static void chunk_done(struct op_call *call, const Tm__OpResult *result)
 {
 	struct chunk *c = (struct chunk *)call;
 	struct chunk_line *l = c->line;
 
+	if (table_of(c) != NULL)
+		sent_chunks_remove(table_of(c), &c->sent);
+	router_chunk_answered(l->router, c->sent_ms);
 	l->count--;
 	l->bytes -= c->bytes.bytes;
 	c->next = l->spare;
@@ -108,19 +120,22 @@ void chunk_line_set_uploader(struct chunk_line *l, account_id uploader, bool is_
 	l->is_last = is_last;
 }
 
-static void chunk_send(struct chunk_line *l, struct chunk *c, guid g, bool shape, uint32_t n)
+static void chunk_send(struct chunk_line *l, struct chunk *c, struct chunk_id id, bool shape,
+		       bool more)
 {
 	c->line = l;
-	c->guid = g;
+	c->sent = (struct sent_chunk){ .id = id, .bytes = buf_span(&c->bytes) };
+	c->sent_ms = router_now_ms(l->router);
 	tm__op__init(&c->call.op);
 	tm__put_chunk__init(&c->put);
 	c->call.op.account = l->account;
 	c->call.op.what_case = TM__OP__WHAT_PUT_CHUNK;
 	c->call.op.put_chunk = &c->put;
 	c->call.done = chunk_done;
-	c->put.guid = (ProtobufCBinaryData){ sizeof(c->guid.b), c->guid.b };
+	c->put.guid = (ProtobufCBinaryData){ sizeof(id.guid.b), c->sent.id.guid.b };
 	c->put.shape = shape;
-	c->put.n = n;
+	c->put.n = id.number;
+	c->put.more = more && router_knows(l->router, FEATURE_BODY_LANE);
 	c->put.counts = l->counts;
 	c->put.uploader = l->uploader.v;
 	c->put.last = l->is_last;
@@ -128,6 +143,8 @@ static void chunk_send(struct chunk_line *l, struct chunk *c, guid g, bool shape
 	l->count++;
 	l->bytes += c->bytes.bytes;
 	l->memory_bytes += c->bytes.capacity;
+	if (table_of(c) != NULL)
+		sent_chunks_add(table_of(c), &c->sent);
 	router_op(l->router, &c->call);
 }
 
@@ -137,10 +154,10 @@ void chunk_line_put(struct chunk_line *l, guid g, bool shape, uint32_t n, struct
 
 	buf_reset(&c->bytes);
 	buf_put_span(&c->bytes, bytes);
-	chunk_send(l, c, g, shape, n);
+	chunk_send(l, c, (struct chunk_id){ g, n }, shape, false);
 }
 
-void chunk_line_give(struct chunk_line *l, guid g, bool shape, uint32_t n, struct buf *bytes)
+void chunk_line_give(struct chunk_line *l, guid g, uint32_t n, struct buf *bytes, bool more)
 {
 	struct chunk *c = chunk_take(l);
 	struct buf empty = c->bytes;
@@ -148,7 +165,7 @@ void chunk_line_give(struct chunk_line *l, guid g, bool shape, uint32_t n, struc
 	buf_reset(&empty);
 	c->bytes = *bytes;
 	*bytes = empty;
-	chunk_send(l, c, g, shape, n);
+	chunk_send(l, c, (struct chunk_id){ g, n }, false, more);
 }
 
 unsigned chunk_line_count(const struct chunk_line *l)

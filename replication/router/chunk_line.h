@@ -19,8 +19,9 @@ void chunk_line_counts(struct chunk_line *l);
 void chunk_line_set_uploader(struct chunk_line *l, account_id uploader, bool is_last);
 /* Copies what it is given. */
 void chunk_line_put(struct chunk_line *l, guid g, bool shape, uint32_t n, struct span bytes);
-/* Takes `bytes` over, and leaves an empty buffer there: one that it has done with, if there is. */
-void chunk_line_give(struct chunk_line *l, guid g, bool shape, uint32_t n, struct buf *bytes);
+/* Takes `bytes` over, and leaves an empty buffer there: one that it has done with, if there is.
+ * It is a chunk of a body. `more`: the caller sends the next one without waiting for an answer. */
+void chunk_line_give(struct chunk_line *l, guid g, uint32_t n, struct buf *bytes, bool more);
 /* Chunks and bytes that are not answered yet. */
 unsigned chunk_line_count(const struct chunk_line *l);
 size_t chunk_line_bytes(const struct chunk_line *l);

@@ -193,9 +193,27 @@ void router_abandon(struct router *r)
 	router_abandon_reads(r);
 }
 
-bool router_is_alone(const struct router *r)
+struct sent_chunks *router_sent_chunks(const struct router *r)
 {
-	return r->node->options.cluster == NULL;
+	return r->node->sent_chunks;
+}
+
+unsigned router_upload_window(const struct router *r)
+{
+	return r->node->options.cluster == NULL ? UPLOAD_WIDE_WINDOW_CHUNKS : r->upload_window;
+}
+
+uint64_t router_now_ms(const struct router *r)
+{
+	return loop_now_ms(r->loop);
+}
+
+void router_chunk_answered(struct router *r, uint64_t sent_ms)
+{
+	if (router_now_ms(r) > sent_ms + UPLOAD_PROMPT_MILLISECONDS)
+		r->upload_window = MAX(r->upload_window - 1, UPLOAD_WINDOW_CHUNKS);
+	else
+		r->upload_window = MIN(r->upload_window + 1, UPLOAD_WIDE_WINDOW_CHUNKS);
 }
 
 unsigned router_outstanding(const struct router *r)
@@ -285,6 +303,7 @@ struct router *router_new(struct node *n, struct loop *l, void *front)
 	       (ssize_t)sizeof(r->last_request))
 		;
 	r->last_request >>= 1; /* far from its end */
+	r->upload_window = UPLOAD_WINDOW_CHUNKS;
 	arena_init(&r->arena);
 	loop_add_phase(l, LOOP_ANSWER, answer, r);
 	r->tick = loop_timer_new(l, tick, r);

@@ -126,6 +126,8 @@ static bool send_frame_of(struct router *r, struct op_call *c, const Tm__Op *op)
 
 	f->partition = p;
 	f->request = c->request;
+	f->is_body =
+		op->what_case == TM__OP__WHAT_PUT_CHUNK && node_knows(r->node, FEATURE_BODY_LANE);
 	c->next_try_ms = now_ms + router_repeat_ms(r);
 	if (peer_frame_send(f)) {
 		c->attempts++;

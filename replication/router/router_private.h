@@ -35,6 +35,7 @@ struct router {
 		*watches; /* struct router_watch, of other loops' mailboxes; see router_watch.c */
 	struct map *map;
 	unsigned asked_instead; /* router_whom(): counts */
+	unsigned upload_window; /* router_upload_window() */
 	uint64_t last_request;  /* begins at random: no other incarnation uses the same */
 	struct arena arena;     /* of one decoded answer at a time */
 

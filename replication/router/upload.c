@@ -35,6 +35,7 @@ struct upload {
 	struct chunk_line *line; /* NULL: nothing went ahead, or all is durable */
 	size_t counted;          /* of it, in owner.unstored_bytes */
 	uint32_t chunks, shape_chunks;
+	unsigned deferred; /* the last chunks, which have asked for no sync */
 
 	struct arena arena; /* the shape while it is made */
 	struct mime_scan *scan;
@@ -59,10 +60,9 @@ static unsigned outstanding(const struct upload *u)
  * and queues on the way to other nodes: so only while this loop has little else to wait for. */
 static unsigned window_chunks(const struct upload *u)
 {
-	bool wide = router_is_alone(u->router) &&
-		    router_outstanding(u->router) <= outstanding(u) + UPLOAD_WIDE_WINDOW_CHUNKS;
+	bool wide = router_outstanding(u->router) <= outstanding(u) + UPLOAD_WIDE_WINDOW_CHUNKS;
 
-	return wide ? UPLOAD_WIDE_WINDOW_CHUNKS : UPLOAD_WINDOW_CHUNKS;
+	return wide ? router_upload_window(u->router) : UPLOAD_WINDOW_CHUNKS;
 }
 
 /* ---- memory ---- */
@@ -136,7 +136,7 @@ static void chunk_answered(void *data)
 	if (u->outcome == TM__OUTCOME__DONE)
 		u->outcome = chunk_line_outcome(u->line);
 	count(u);
-	if (u->was_full && outstanding(u) < window_chunks(u) / 2 && !is_memory_tight(u)) {
+	if (u->was_full && outstanding(u) <= window_chunks(u) / 2 && !is_memory_tight(u)) {
 		u->was_full = false;
 		u->owner.ready(u->owner.data);
 		return; /* it may have dropped us */
@@ -154,11 +154,26 @@ static struct chunk_line *line_of(struct upload *u)
 	return u->line;
 }
 
+/* Returns true if the upload will send another chunk without waiting for the answer to the one that
+ * it sends now. A JMAP upload waits before its last chunk. */
+static bool continues(const struct upload *u)
+{
+	uint64_t next = (u->chunks + 1 + (u->uploader.v != 0)) * (uint64_t)MESSAGE_CHUNK_BYTES;
+	bool ends = u->expected_bytes == 0 ? u->uploader.v != 0 : u->expected_bytes <= next;
+
+	return !ends && !u->finished && u->body.bytes == MESSAGE_CHUNK_BYTES &&
+	       outstanding(u) + 1 < window_chunks(u) &&
+	       memory_pressure(u->owner.payer) == MEMORY_AMPLE;
+}
+
 static void send_body(struct upload *u)
 {
+	bool more = continues(u) && u->deferred + 1 < window_chunks(u) / 2;
+
+	u->deferred = more ? u->deferred + 1 : 0;
 	if (u->uploader.v != 0 && router_knows(u->router, FEATURE_UPLOADS))
 		chunk_line_set_uploader(line_of(u), u->uploader, u->finished);
-	chunk_line_give(line_of(u), u->guid, false, u->chunks++, &u->body);
+	chunk_line_give(line_of(u), u->guid, u->chunks++, &u->body, more);
 	count(u);
 }
 

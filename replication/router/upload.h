@@ -1,8 +1,8 @@
 /* upload.h: a message on its way from a client into a partition (A1). Up to
  * MESSAGE_INLINE_MAX_BYTES stays here and goes into the Append; what is larger goes ahead in
  * chunks while it still arrives, at most UPLOAD_WINDOW_CHUNKS unacknowledged, or
- * UPLOAD_WIDE_WINDOW_CHUNKS on a node that is alone and has little else to do. Of what is durable
- * only the thread hashes stay in memory. The MIME scanner (storage/mail/mime_scan.h) runs over the
+ * up to UPLOAD_WIDE_WINDOW_CHUNKS while the loop has little else to do. It asks the replicas for a
+ * sync only after half of that window, and at its end. Of what is durable only the thread hashes stay in memory. The MIME scanner (storage/mail/mime_scan.h) runs over the
  * same bytes, once.
  *
  * An upload charges its memory to owner.payer. If memory is tight, the window shrinks to one chunk.

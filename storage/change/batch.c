@@ -145,6 +145,15 @@ void batch_seal(struct batch *b, log_seq seq, uint64_t version, int64_t now)
 		b->sealed = seal_encoded(b, seq, version);
 }
 
+const Tm__PutChunk *batch_chunk(const struct batch *b)
+{
+	const Tm__Op *op = b->op_count == 1 ? b->ops[0].job->op : NULL;
+
+	if (op == NULL || op->what_case != TM__OP__WHAT_PUT_CHUNK || op->put_chunk->shape)
+		return NULL;
+	return op->put_chunk;
+}
+
 bool batch_is_large(const struct batch *b)
 {
 	return b->packed_bytes > LOG_ENTRY_MAX_BYTES;

@@ -68,6 +68,8 @@ bool batch_is_full(const struct batch *b);
 size_t batch_room(const struct batch *b);
 /* Add what one op turned out to do. `c` lives in the batch's arena. */
 void batch_add_change(struct batch *b, Tm__Change *c);
+/* Returns the batch's only op if that is a chunk of a body, otherwise NULL. */
+const Tm__PutChunk *batch_chunk(const struct batch *b);
 /* It does not fit one log entry. */
 bool batch_is_large(const struct batch *b);
 /* Its entry in as many pieces as it takes, in its arena; returns their number. */

@@ -19,6 +19,7 @@ struct op_job {
 	 * that was answered long ago, nobody waits for it. */
 	void (*reply)(struct op_job *j, const Tm__OpResult *result);
 	uint64_t expires_ms; /* boot time: waiting longer than that, it is answered UNAVAILABLE */
+	uint32_t origin;     /* the id of the node that sent it; 0: this one */
 };
 
 /* Its sender may repeat it for weeks: what it came to is kept as long, and always looked up. */

@@ -1,0 +1,35 @@
+/* body_lane.h: how a log entry with a chunk of a body travels from the leader to another replica
+ * (N8). The replication protocol sees an ordinary Append; only its path and its encoding differ.
+ *
+ * The entry goes over the bulk lane, encrypted from where it is in memory. A replica on the node
+ * that has uploaded the chunk gets the entry without the chunk, and takes that from sent_chunks.h.
+ * If it cannot, the Append is lost, and the leader repeats it with the chunk.
+ *
+ * A PEER_BODY_APPEND, big-endian:
+ * flags (1) | the entry's version (8) | bytes of the Append (2) | the Append without entries
+ * (replica_wire.h) | the entry
+ *
+ * Without its chunk, the entry is:
+ * guid (16) | chunk number (4) | bulk_sum() (8) | bytes before the chunk (4) | these | those after it
+ *
+ * Thread: the partition's loop. */
+#ifndef REPLICATION_PARTITION_BODY_LANE_H
+#define REPLICATION_PARTITION_BODY_LANE_H
+
+#include "replication/partition/sent_chunks.h"
+#include "replication/replica/replica_wire.h"
+#include "replication/transport/transport.h"
+
+/* Returns true if the entry has a chunk, and fits a PEER_BODY_APPEND. */
+bool body_lane_carries(const struct log_entry *e);
+/* Returns the PEER_BODY_APPEND for an Append with one entry that the lane carries. If `held` is
+ * not NULL, the receiver's node has this chunk, and the message omits it. `may_wait` becomes that of
+ * the receiver's entry. */
+struct transport_message *body_lane_put(const struct replica_message *m, partition_id p,
+					const struct chunk_id *held, bool may_wait);
+/* Decodes a PEER_BODY_APPEND as replica_wire_get() does. Returns ERR_NOT_FOUND if it omits a chunk
+ * that `sent` does not have. */
+int body_lane_get(struct span in, struct sent_chunks *sent, struct arena *a,
+		  struct replica_wire *ret);
+
+#endif
