@@ -1,5 +1,6 @@
 #include "storage/base/arena.h"
 
+#include "storage/base/decode.h"
 #include "storage/base/encode.h"
 #include "storage/base/mem.h"
 
@@ -136,10 +137,7 @@ void *arena_more(struct arena *a, void *at, size_t count, size_t bytes)
 
 void *arena_copy_message(struct arena *a, const ProtobufCMessage *m)
 {
-	struct span packed = encode_arena(a, m);
-
-	return protobuf_c_message_unpack(m->descriptor, &a->pb, packed.bytes,
-					 (const uint8_t *)packed.at);
+	return decode_arena(m->descriptor, a, encode_arena(a, m));
 }
 
 void arena_add_member(struct arena *a, ProtobufCMessage *to, unsigned field)

@@ -97,7 +97,7 @@ static enum wire put_value(struct writer *w, const ProtobufCFieldDescriptor *f, 
 }
 static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "fixed numbers are copied as they are");
 
-static size_t value_bytes(ProtobufCType type)
+size_t encode_value_bytes(ProtobufCType type)
 {
 	switch (type) {
 	case PROTOBUF_C_TYPE_BOOL: return sizeof(protobuf_c_boolean);
@@ -126,7 +126,7 @@ static void put_repeated(struct writer *w, const ProtobufCFieldDescriptor *f, co
 			 size_t count)
 {
 	bool packed = (f->flags & PROTOBUF_C_FIELD_FLAG_PACKED) != 0;
-	size_t each = value_bytes(f->type);
+	size_t each = encode_value_bytes(f->type);
 	const uint8_t *end = w->at;
 
 	for (size_t i = count; i-- > 0 && !w->full;) {
@@ -154,8 +154,8 @@ static bool is_unset(const ProtobufCFieldDescriptor *f, const void *member)
 	}
 	if (f->type == PROTOBUF_C_TYPE_BYTES)
 		return ((const ProtobufCBinaryData *)member)->len == 0;
-	return value_bytes(f->type) == 8 ? *(const uint64_t *)member == 0
-					 : *(const uint32_t *)member == 0;
+	return encode_value_bytes(f->type) == 8 ? *(const uint64_t *)member == 0
+						: *(const uint32_t *)member == 0;
 }
 
 static void put_field(struct writer *w, const ProtobufCFieldDescriptor *f, const char *m)

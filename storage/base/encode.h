@@ -24,4 +24,7 @@ struct span encode_arena(struct arena *a, const ProtobufCMessage *m);
 /* Behind what is there. */
 void encode_buf(struct buf *to, const ProtobufCMessage *m);
 
+/* Returns the size of a value of this type in a decoded message. */
+size_t encode_value_bytes(ProtobufCType type);
+
 #endif

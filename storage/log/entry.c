@@ -1,6 +1,7 @@
 /* entry.c: log entries, counted by reference. */
 #include "storage/log/entry.h"
 
+#include "storage/base/decode.h"
 #include "storage/base/direct_write.h"
 #include "storage/base/encode.h"
 #include "storage/base/err.h"
@@ -220,7 +221,7 @@ static Tm__LogEntry *decode_around_chunk(const struct log_entry *e, struct arena
 
 	if (!leave_out_chunk(at, memory + room, &rest))
 		return NULL;
-	Tm__LogEntry *m = tm__log_entry__unpack(&a->pb, rest.bytes, (const uint8_t *)rest.at);
+	Tm__LogEntry *m = decode_arena(&tm__log_entry__descriptor, a, rest);
 	Tm__ChunkStored *c = m == NULL ? NULL : first_chunk(m);
 
 	if (c == NULL || c->bytes.len > 0)
@@ -235,7 +236,7 @@ int log_entry_decode(const struct log_entry *e, struct arena *a, Tm__LogEntry **
 	Tm__LogEntry *m = decode_around_chunk(e, a);
 
 	if (m == NULL)
-		m = tm__log_entry__unpack(&a->pb, e->bytes, e->at);
+		m = decode_arena(&tm__log_entry__descriptor, a, log_entry_span(e));
 	if (m == NULL)
 		return ERR_CORRUPT;
 	*ret = m;

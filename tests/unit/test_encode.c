@@ -1,4 +1,4 @@
-/* test_encode.c: random messages of the schemas are encoded to the bytes that protobuf-c makes. */
+/* test_encode.c: random messages of the schemas are encoded and decoded as protobuf-c does it. */
 #include "tests/unit/random.h"
 
 #include "proto/op.pb-c.h"
@@ -6,6 +6,7 @@
 #include "proto/read.pb-c.h"
 #include "proto/record.pb-c.h"
 #include "proto/row.pb-c.h"
+#include "storage/base/decode.h"
 #include "storage/base/encode.h"
 
 #include <check.h>
@@ -20,6 +21,7 @@ static const ProtobufCMessageDescriptor *const kinds[] = {
 
 static struct test_random r;
 static struct arena a;
+static bool with_unknown = true;
 
 static ProtobufCMessage *message_draw(const ProtobufCMessageDescriptor *d, unsigned depth);
 
@@ -90,7 +92,7 @@ static ProtobufCMessage *message_draw(const ProtobufCMessageDescriptor *d, unsig
 	d->message_init(m);
 	for (unsigned i = 0; i < d->n_fields; i++)
 		field_draw(&d->fields[i], (char *)m, depth);
-	if (random_below(&r, 8) == 0) {
+	if (with_unknown && random_below(&r, 8) == 0) {
 		m->n_unknown_fields = 1;
 		m->unknown_fields = &unknown;
 	}
@@ -128,12 +130,51 @@ START_TEST(test_the_same_bytes)
 }
 END_TEST
 
+static void expect_same_decoding(const ProtobufCMessageDescriptor *d, struct span bytes)
+{
+	const ProtobufCMessage *ours = decode_arena(d, &a, bytes);
+	const ProtobufCMessage *theirs =
+		protobuf_c_message_unpack(d, &a.pb, bytes.bytes, (const uint8_t *)bytes.at);
+
+	ck_assert_int_eq(ours == NULL, theirs == NULL);
+	ck_assert(ours == NULL || span_eq(encode_arena(&a, ours), encode_arena(&a, theirs)));
+}
+
+/* Each message is decoded whole, twice in a row, truncated and with damaged bytes. */
+START_TEST(test_the_same_messages)
+{
+	r = random_start("decode");
+	arena_init(&a);
+	for (unsigned i = 0; i < random_rounds(ROUNDS); i++) {
+		const ProtobufCMessageDescriptor *d = kinds[i % (sizeof(kinds) / sizeof(kinds[0]))];
+
+		with_unknown = random_below(&r, 4) == 0;
+		struct span s = encode_arena(&a, message_draw(d, DEPTH_MAX - random_below(&r, 4)));
+		char *twice = arena_alloc(&a, 2 * s.bytes + 1);
+
+		memcpy(twice, s.at, s.bytes);
+		memcpy(twice + s.bytes, s.at, s.bytes);
+		expect_same_decoding(d, s);
+		expect_same_decoding(d, span_of(twice, 2 * s.bytes));
+		expect_same_decoding(d, span_of(s.at, random_below(&r, (uint32_t)s.bytes + 1)));
+		for (unsigned k = 0; k < 3 && s.bytes > 0; k++) {
+			twice[random_below(&r, (uint32_t)s.bytes)] = (char)random_u64(&r);
+			expect_same_decoding(d, span_of(twice, s.bytes));
+		}
+		arena_reset(&a);
+	}
+	arena_free(&a);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("encode");
 	TCase *t = tcase_create("encode");
 
+	tcase_set_timeout(t, 120);
 	tcase_add_test(t, test_the_same_bytes);
+	tcase_add_test(t, test_the_same_messages);
 	suite_add_tcase(s, t);
 	SRunner *sr = srunner_create(s);
 	srunner_run_all(sr, CK_ENV);
