@@ -10,7 +10,7 @@ struct map {
 	unsigned count;
 	struct {
 		uint64_t version;
-		node_id leader;
+		_Atomic uint32_t leader;
 		node_id others[CONFIGURATION_OTHERS_MAX]; /* 0: none */
 	} at[];
 };
@@ -36,7 +36,7 @@ static void trade_places(struct map *m, partition_id p, node_id leader)
 
 	for (unsigned i = 0; i < CONFIGURATION_OTHERS_MAX; i++)
 		if (others[i].v == leader.v)
-			others[i] = m->at[p.v].leader;
+			others[i] = map_leader(m, p);
 }
 
 bool map_note(struct map *m, partition_id p, const struct configuration *c)
@@ -50,7 +50,7 @@ bool map_note(struct map *m, partition_id p, const struct configuration *c)
 	else
 		memcpy(m->at[p.v].others, others, sizeof(others));
 	m->at[p.v].version = c->version;
-	m->at[p.v].leader = c->leader;
+	m->at[p.v].leader = c->leader.v;
 	return true;
 }
 
@@ -63,7 +63,7 @@ node_id map_other(const struct map *m, partition_id p, unsigned i)
 node_id map_leader(const struct map *m, partition_id p)
 {
 	assert(p.v < m->count);
-	return m->at[p.v].leader;
+	return (node_id){ m->at[p.v].leader };
 }
 
 uint64_t map_version(const struct map *m, partition_id p)

@@ -14,7 +14,7 @@ void map_free(struct map **m); /* accepts NULL, leaves NULL */
 /* A configuration was heard of, or (without followers) who leads in that version. True: it is newer
  * than what was known. */
 bool map_note(struct map *m, partition_id p, const struct configuration *c);
-/* 0: nothing is known of it. */
+/* 0: nothing is known of it. Thread: any. */
 node_id map_leader(const struct map *m, partition_id p);
 uint64_t map_version(const struct map *m, partition_id p);
 /* The i-th, from 0, of those who hear first when another leads (configuration_others()), as far as

@@ -255,12 +255,8 @@ json_t *cluster_json(struct node *n, const char *not_ready)
 
 json_t *cluster_owner_json(struct node *n, const char *account)
 {
-	struct cluster_view *v = cluster_view_take(n);
+	partition_id p = node_partition_of(n, account);
+	node_id leader = router_leader(node_router(n, p.v % n->loop_count), p);
 
-	if (v == NULL)
-		return NULL;
-	unsigned p = router_partition(node_router(n, 0), account).v;
-	json_t *j = json_pack("{s:i, s:i}", "partition", (int)p, "leader", (int)v->at[p].leader.v);
-	cluster_view_free(&v);
-	return j;
+	return json_pack("{s:i, s:i}", "partition", (int)p.v, "leader", (int)leader.v);
 }

@@ -26,7 +26,7 @@ struct node;
 
 /* `not_ready` as for /readyz. The caller's; NULL: a loop does not answer. */
 json_t *cluster_json(struct node *n, const char *not_ready);
-/* {"partition":17,"leader":2}; likewise. */
+/* {"partition":17,"leader":2}. It waits for no loop, as a proxy may ask at every login. */
 json_t *cluster_owner_json(struct node *n, const char *account);
 
 /* "leading" and so on, as in the JSON and in the labels of metrics. */
