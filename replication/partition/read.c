@@ -363,7 +363,7 @@ static void read_mailbox(struct partition *p, struct mailbox *m, struct read_job
 }
 
 bool read_changes_now(struct partition *p, const Tm__Read *read, struct arena *a,
-		      Tm__ReadFrame *ret)
+		      Tm__ReadFrame *ret, uint64_t *view)
 {
 	const struct account *account = accounts_find(&p->accounts, read->account);
 
@@ -382,6 +382,7 @@ bool read_changes_now(struct partition *p, const Tm__Read *read, struct arena *a
 	bool whole = first_frame(p, m, &s, read, a, ret) == 0;
 
 	ret->end = true;
+	*view = s.pages == m->pages ? READER_ALL : reader_of(p, read);
 	return whole;
 }
 

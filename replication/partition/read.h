@@ -18,9 +18,9 @@ void read_node(const struct partition *p, struct read_job *j);
 
 /* The whole answer to a read that asks for a mailbox's changes alone, in `a` and until the mailbox
  * changes. False: it has to be offered as any read, since it would wait, fail or take several
- * frames. */
+ * frames. Readers that get the same *view see the same flags. */
 bool read_changes_now(struct partition *p, const Tm__Read *read, struct arena *a,
-		      Tm__ReadFrame *ret);
+		      Tm__ReadFrame *ret, uint64_t *view);
 
 /* Answer the reads that wait. Part of partition_turn(). */
 void read_turn(struct partition *p);

@@ -45,6 +45,8 @@ struct remote_table *remote_table_new(void)
 
 	t->ops = remote_ops_new();
 	t->reads = remote_reads_new();
+	t->feeds = remote_feeds_new();
+	t->headers = remote_headers_new();
 	return t;
 }
 
@@ -54,6 +56,8 @@ void remote_table_free(struct remote_table **t)
 		return;
 	remote_ops_free(&(*t)->ops);
 	remote_reads_free(&(*t)->reads);
+	remote_feeds_free(&(*t)->feeds);
+	g_hash_table_destroy((*t)->headers);
 	g_free(*t);
 	*t = NULL;
 }
@@ -62,6 +66,8 @@ void remote_tick(struct remote_table *t, uint64_t now_ms)
 {
 	remote_ops_tick(t->ops, now_ms);
 	remote_reads_tick(t->reads, now_ms);
+	remote_feeds_tick(t->feeds, now_ms);
+	remote_headers_tick(t->headers, now_ms);
 }
 
 void remote_take_frame(struct node *n, struct peer_frame *f)

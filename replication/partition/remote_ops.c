@@ -4,10 +4,13 @@
 #include "replication/partition/partition.h"
 #include "replication/partition/read.h"
 #include "replication/partition/remote_private.h"
+#include "replication/partition/shared.h"
 #include "storage/base/clock.h"
+#include "storage/base/decode.h"
 #include "storage/base/encode.h"
 #include "storage/base/hash_key.h"
 #include "storage/base/limits.h"
+#include "storage/base/loop.h"
 #include "storage/change/job.h"
 
 #include <string.h>
@@ -28,7 +31,8 @@ struct remote_op {
 	struct op_job job; /* first */
 	struct remote_key key;
 	struct node *node;
-	unsigned owner;     /* loop */
+	unsigned owner; /* loop */
+	enum op_header_state header;
 	struct arena arena; /* of the decoded op */
 };
 
@@ -82,29 +86,41 @@ static struct remote_ops *ops_of(const struct node *n, unsigned loop)
 static ProtobufCBinaryData next_frame_of(struct remote_op *r)
 {
 	const Tm__Op *op = r->job.op;
-	const Tm__Read *read =
-		tm__read__unpack(&r->arena.pb, op->next_read.len, op->next_read.data);
+	Tm__Read *read = decode_arena(&tm__read__descriptor, &r->arena,
+				      span_of(op->next_read.data, op->next_read.len));
+	struct remote_feeds *feeds = remote_table_of(r->node, r->owner)->feeds;
 	struct partition *p = remote_partition(r->node, r->owner, op->partition);
 	struct span bytes = { 0 };
 	Tm__ReadFrame frame;
+	uint64_t view;
 
-	if (read != NULL && read_changes_now(p, read, &r->arena, &frame))
+	if (read != NULL && *read->account == '\0') {
+		read->account = op->account;
+		read->asker = op->asker;
+	}
+	if (read != NULL && (remote_feed_answer(feeds, p, r->key.front, read, &r->arena, &frame) ||
+			     read_changes_now(p, read, &r->arena, &frame, &view)))
 		bytes = encode_arena(&r->arena, &frame.base);
 	if (bytes.bytes > PEER_SHORT_ANSWER_MAX_BYTES)
 		bytes.bytes = 0;
 	return (ProtobufCBinaryData){ bytes.bytes, (uint8_t *)(uintptr_t)bytes.at };
 }
 
-static void send_op_result(struct remote_op *r, const Tm__OpResult *result)
+/* `noted` holds the encoded result, or is NULL. */
+static void send_op_result(struct remote_op *r, const Tm__OpResult *result,
+			   const struct remote_client *noted)
 {
 	Tm__OpResult sent = *result;
+	struct peer_frame *f;
 
 	if (result->outcome == TM__OUTCOME__DONE && r->job.op->next_read.len > 0)
 		sent.next_frame = next_frame_of(r);
-	struct peer_frame *f =
-		peer_frame_new(r->node, PEER_OP_RESULT, r->owner, r->key.front, &sent.base);
-
+	if (noted != NULL && noted->result.bytes > 0 && sent.next_frame.len == 0)
+		f = peer_frame_again(r->node, r->owner, r->key.front, 0, buf_span(&noted->result));
+	else
+		f = peer_frame_new(r->node, PEER_OP_RESULT, r->owner, r->key.front, &sent.base);
 	f->request = r->key.request;
+	f->number = r->header;
 	peer_frame_force(f);
 }
 
@@ -125,21 +141,24 @@ static bool is_refusal(const Tm__Op *op, const Tm__OpResult *result)
 		result->outcome != TM__OUTCOME__WITHDRAWN);
 }
 
-static void note_op_result(const struct remote_op *r, const Tm__OpResult *result)
+/* Returns the client if the result was saved for retries, and otherwise NULL. */
+static const struct remote_client *note_op_result(const struct remote_op *r,
+						  const Tm__OpResult *result)
 {
 	const Tm__Op *op = r->job.op;
 	struct remote_ops *o = ops_of(r->node, r->owner);
 	struct remote_client *c = op == NULL ? NULL : client_of_op(o, op);
 
 	if (c == NULL || c->number != op->number)
-		return;
+		return NULL;
 	if (result == NULL || is_refusal(op, result)) {
 		g_hash_table_remove(o->clients, &c->client);
-		return;
+		return NULL;
 	}
 	buf_reset(&c->result);
 	encode_buf(&c->result, &result->base);
 	c->answered = true;
+	return c;
 }
 
 static void end_remote_op(const struct remote_op *r)
@@ -150,10 +169,10 @@ static void end_remote_op(const struct remote_op *r)
 static void reply_remote_op(struct op_job *j, const Tm__OpResult *result)
 {
 	struct remote_op *r = (struct remote_op *)j;
+	const struct remote_client *noted = note_op_result(r, result);
 
-	note_op_result(r, result);
 	if (result != NULL)
-		send_op_result(r, result);
+		send_op_result(r, result, noted);
 	end_remote_op(r);
 }
 
@@ -190,7 +209,7 @@ static bool is_repeated_op(const struct remote_op *r, const Tm__Op *op)
 	c->number = op->number;
 	c->withdraw = withdraw;
 	c->answered = false;
-	c->used_ms = clock_boot_ms();
+	c->used_ms = loop_now_ms(r->node->loops[r->owner]);
 	return false;
 }
 
@@ -206,7 +225,15 @@ void remote_op_take(struct node *n, const struct peer_frame *f)
 	*r = (struct remote_op){ .key = key, .node = n, .owner = f->loop };
 	arena_init(&r->arena);
 	g_hash_table_insert(o->jobs, &r->key, r);
-	const Tm__Op *op = tm__op__unpack(&r->arena.pb, f->bytes, f->at);
+	Tm__Op *op = decode_arena(&tm__op__descriptor, &r->arena, span_of(f->at, f->bytes));
+
+	if (op != NULL)
+		r->header = remote_header_resolve(remote_table_of(n, f->loop)->headers, f, op,
+						  &r->arena, loop_now_ms(n->loops[f->loop]));
+	if (r->header == OP_HEADER_MISSING) {
+		refuse_remote_op(r, TM__OUTCOME__UNAVAILABLE);
+		return;
+	}
 	struct partition *p = op == NULL ? NULL : remote_partition(n, f->loop, op->partition);
 	if (p == NULL) {
 		refuse_remote_op(r, TM__OUTCOME__CANNOT);

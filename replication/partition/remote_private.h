@@ -2,18 +2,24 @@
 #ifndef REPLICATION_PARTITION_REMOTE_PRIVATE_H
 #define REPLICATION_PARTITION_REMOTE_PRIVATE_H
 
+#include "proto/read.pb-c.h"
+#include "replication/partition/op_header.h"
 #include "replication/partition/peer_frame.h"
+#include "storage/base/arena.h"
 
 #include <glib.h>
 #include <stdint.h>
 
 struct partition;
+struct remote_feeds;
 struct remote_ops;
 struct remote_reads;
 
 struct remote_table {
 	struct remote_ops *ops;
 	struct remote_reads *reads;
+	struct remote_feeds *feeds;
+	GHashTable *headers;
 };
 
 /* Which request of which front end. */
@@ -39,6 +45,24 @@ struct remote_ops *remote_ops_new(void);
 void remote_ops_free(struct remote_ops **o);
 void remote_ops_tick(struct remote_ops *o, uint64_t now_ms);
 void remote_op_take(struct node *n, const struct peer_frame *f);
+
+/* ---- remote_headers.c ---- */
+
+GHashTable *remote_headers_new(void);
+void remote_headers_tick(GHashTable *headers, uint64_t now_ms);
+/* `op` was decoded from `f`. Remembers its header, or adds the remembered one from `a`. */
+enum op_header_state remote_header_resolve(GHashTable *headers, const struct peer_frame *f,
+					   Tm__Op *op, struct arena *a, uint64_t now_ms);
+
+/* ---- remote_feeds.c ---- */
+
+struct remote_feeds *remote_feeds_new(void);
+void remote_feeds_free(struct remote_feeds **t);
+void remote_feeds_tick(struct remote_feeds *t, uint64_t now_ms);
+/* As read_changes_now(), but without the rows that `front` has already been sent. The caller must
+ * send the answer. Returns false if the read cannot be answered from a feed. */
+bool remote_feed_answer(struct remote_feeds *t, struct partition *p, struct peer_address front,
+			const Tm__Read *read, struct arena *a, Tm__ReadFrame *ret);
 
 /* ---- remote_reads.c ---- */
 

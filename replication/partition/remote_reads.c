@@ -5,6 +5,7 @@
 #include "replication/partition/read.h"
 #include "replication/partition/remote_private.h"
 #include "storage/base/clock.h"
+#include "storage/base/decode.h"
 #include "storage/base/limits.h"
 
 /* A read from elsewhere. */
@@ -57,8 +58,12 @@ static GHashTable *reads_of(const struct node *n, unsigned loop)
 static void reply_remote_read(struct read_job *j, const Tm__ReadFrame *frame)
 {
 	struct remote_read *r = (struct remote_read *)j;
-	Tm__ReadFrame counted = *frame;
+	Tm__ReadFrame counted = *frame, shared;
 
+	if (frame->end && r->sent == 0 && frame->changes != NULL && frame->changes->n_rows > 0 &&
+	    remote_feed_answer(remote_table_of(r->node, r->owner)->feeds, r->partition,
+			       r->key.front, j->read, &r->arena, &shared))
+		counted.changes = shared.changes;
 	counted.n = ++r->sent;
 	struct peer_frame *f =
 		peer_frame_new(r->node, PEER_READ_FRAME, r->owner, r->key.front, &counted.base);
@@ -95,7 +100,8 @@ void remote_read_take(struct node *n, const struct peer_frame *f)
 	};
 	arena_init(&r->arena);
 	g_hash_table_insert(reads, &r->key, r);
-	const Tm__Read *read = tm__read__unpack(&r->arena.pb, f->bytes, f->at);
+	const Tm__Read *read =
+		decode_arena(&tm__read__descriptor, &r->arena, span_of(f->at, f->bytes));
 	r->partition = read == NULL ? NULL : remote_partition(n, f->loop, read->partition);
 	if (r->partition == NULL) {
 		end_remote_read(r, TM__OUTCOME__CANNOT);

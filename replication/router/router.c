@@ -265,6 +265,7 @@ static void tick(void *data)
 
 	look(r, now_ms);
 	router_tick_watches(r, now_ms);
+	feed_cache_tick(r->feeds, now_ms);
 }
 
 static uint64_t tick_ms(const struct node *n)
@@ -296,12 +297,14 @@ struct router *router_new(struct node *n, struct loop *l, void *front)
 	r->ops_by_request = g_hash_table_new(g_int64_hash, g_int64_equal);
 	r->reads_by_request = g_hash_table_new(g_int64_hash, g_int64_equal);
 	r->watches = router_watches_new();
+	r->feeds = feed_cache_new();
 	r->map = map_new(n->partition_count);
 	if (n->options.cluster == NULL)
 		lead_all(r);
 	while (getrandom(&r->last_request, sizeof(r->last_request), 0) !=
 	       (ssize_t)sizeof(r->last_request))
 		;
+	r->header_seed = r->last_request;
 	r->last_request >>= 1; /* far from its end */
 	r->upload_window = UPLOAD_WINDOW_CHUNKS;
 	arena_init(&r->arena);
@@ -321,6 +324,7 @@ void router_free(struct router **rr)
 	g_hash_table_destroy(r->ops_by_request);
 	g_hash_table_destroy(r->reads_by_request);
 	g_hash_table_destroy(r->watches);
+	feed_cache_free(&r->feeds);
 	map_free(&r->map);
 	arena_free(&r->arena);
 	g_free(r);

@@ -33,7 +33,7 @@ struct op_call {
 	 * those. */
 	void (*done)(struct op_call *c, const Tm__OpResult *result);
 	void (*is_late)(struct op_call *c);
-	/* The read of changes that is likely to follow (W9); NULL: none. */
+	/* The read of changes that is likely to follow (W9), with `known`; NULL: none. */
 	const Tm__Read *next_read;
 
 	/* While the result is told: the whole answer to `next_read`, or NULL. */
@@ -46,8 +46,12 @@ struct op_call {
 	uint64_t request;            /* 0: it went by a call, not in a frame */
 	uint64_t deadline_ms;        /* boot time; then it is withdrawn */
 	uint64_t next_try_ms;
-	uint64_t tried;    /* version of the map by which it was sent the last time */
-	node_id asked;     /* whom, then */
+	uint64_t tried; /* version of the map by which it was sent the last time */
+	node_id asked;  /* whom, then */
+	struct {        /* of the previous op; see partition/op_header.h */
+		uint64_t hash, id, used_ms;
+		node_id kept_by; /* 0: no leader is known to remember it */
+	} header;
 	unsigned attempts; /* that were handed over */
 	bool refused;      /* the last of them: who was asked does not lead */
 	bool outstanding;
@@ -67,9 +71,11 @@ struct read_call {
 	struct router *router;
 	struct read_call *prev, *next;
 	struct partition *here; /* it went to it by a call; NULL: in frames, or it waits */
-	node_id asked;          /* whom, the last time */
-	uint64_t tried;         /* as of an op */
-	uint64_t deadline_ms;   /* without any sign of life until then: UNAVAILABLE */
+	/* Equal reads that follow one hint are sent once (W7): the riders wait for the carrier. */
+	struct read_call *carrier, *riders, *next_rider;
+	node_id asked;        /* whom, the last time */
+	uint64_t tried;       /* as of an op */
+	uint64_t deadline_ms; /* without any sign of life until then: UNAVAILABLE */
 	uint64_t next_try_ms;
 	Tm__ReadPosition position; /* after the last frame, if has_position */
 	Tm__Outcome ended_as;
@@ -79,6 +85,7 @@ struct read_call {
 	bool cancelled;
 	bool cancelling; /* router_read_cancel() is on the stack */
 	bool in_frames;
+	bool uses_feed;
 	bool must_ask; /* nobody is asked just now; at next_try_ms, or when a leader is known */
 	bool has_position, vanished_told;
 };
@@ -108,7 +115,7 @@ partition_id router_partition(const struct router *r, const char *account);
 char *router_system_account(const struct router *r, unsigned partition, const char *identifier);
 /* How many there are, numbered from 0. */
 unsigned router_partitions(const struct router *r);
-/* As far as this loop's map knows; 0: nobody is known to lead it. */
+/* As far as this loop's map knows; 0: nobody is known to lead it. Thread: any. */
 node_id router_leader(const struct router *r, partition_id p);
 /* The first from this number on that this node leads; router_partitions(): none. */
 unsigned router_next_led(const struct router *r, unsigned from);

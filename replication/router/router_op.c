@@ -1,14 +1,18 @@
 /* router_op.c: the way of ops. One that goes in frames is repeated with the same number until it is
  * answered, and sent again when another leads. After its deadline it is withdrawn: the answer to
  * that is what became of it (O4). */
+#include "replication/partition/op_header.h"
 #include "replication/partition/owner.h"
 #include "replication/router/router_private.h"
+#include "storage/base/decode.h"
 #include "storage/base/encode.h"
 #include "storage/base/limits.h"
 #include "storage/base/loop.h"
 
 #include <assert.h>
 #include <stdlib.h>
+#include <string.h>
+#include <xxhash.h>
 
 enum {
 	WITHDRAW_MILLISECONDS = 10 * 1000, /* after the deadline; then nobody knows (O2) */
@@ -18,6 +22,8 @@ enum {
 
 static void link_op(struct router *r, struct op_call *c)
 {
+	if (c->router != r) /* the ids of headers belong to one loop */
+		memset(&c->header, 0, sizeof(c->header));
 	c->router = r;
 	c->outstanding = true;
 	atomic_fetch_add_explicit(&r->outstanding, 1, memory_order_relaxed);
@@ -94,18 +100,69 @@ void router_answer_refused_ops(struct router *r)
 
 /* ---- ops in frames ---- */
 
-static struct peer_frame *frame_of(struct router *r, const struct op_call *c, const Tm__Op *op)
+/* O10. Returns the id of the op's header, or 0 unless the caller's previous op had the same header
+ * a short time ago. */
+static uint64_t identify_header(struct router *r, struct op_call *c)
 {
+	Tm__Op header = TM__OP__INIT;
+	uint8_t room[ENCODE_ROOM_BYTES];
+	struct span bytes;
+	uint64_t now_ms = loop_now_ms(r->loop);
+
+	op_header_copy(&header, &c->op);
+	if (c->op.client.len == 0 || !encode_into(&header.base, room, &bytes))
+		return 0;
+	uint64_t hash = XXH3_64bits_withSeed(bytes.at, bytes.bytes, r->header_seed);
+
+	if (hash != c->header.hash || now_ms > c->header.used_ms + OP_HEADER_USE_MILLISECONDS)
+		memset(&c->header, 0, sizeof(c->header));
+	else if (c->header.id == 0)
+		c->header.id = ++r->last_header;
+	c->header.hash = hash;
+	c->header.used_ms = now_ms;
+	return c->header.id;
+}
+
+/* W9. Returns nothing if the read does not fit `room`. */
+static ProtobufCBinaryData encode_next_read(const struct op_call *c, bool fan_out,
+					    uint8_t room[static ENCODE_ROOM_BYTES])
+{
+	Tm__Read read = *c->next_read;
+	Tm__Known known = *read.known;
+	struct span bytes;
+
+	known.use_feed = fan_out;
+	read.known = &known;
+	if (fan_out && read.account == c->op.account && read.asker == c->op.asker) {
+		read.account = NULL;
+		read.asker = NULL;
+	}
+	if (!encode_into(&read.base, room, &bytes))
+		return (ProtobufCBinaryData){ 0 };
+	return (ProtobufCBinaryData){ bytes.bytes, (uint8_t *)(uintptr_t)bytes.at };
+}
+
+static struct peer_frame *frame_of(struct router *r, struct op_call *c, const Tm__Op *op)
+{
+	static const Tm__Op no_header = TM__OP__INIT;
 	struct peer_address to =
 		router_target(r, (partition_id){ (uint16_t)op->partition }, c->asked);
 	uint8_t room[ENCODE_ROOM_BYTES];
 	Tm__Op sent = *op;
-	struct span read;
+	bool fan_out = router_knows(r, FEATURE_FAN_OUT);
+	uint64_t header = fan_out && !c->withdrawing ? identify_header(r, c) : 0;
+	bool omit = header != 0 && c->attempts == 0 && c->header.kept_by.v == c->asked.v;
 
-	if (c->next_read != NULL && !c->withdrawing &&
-	    encode_into(&c->next_read->base, room, &read))
-		sent.next_read = (ProtobufCBinaryData){ read.bytes, (uint8_t *)(uintptr_t)read.at };
-	return peer_frame_new(r->node, PEER_OP, r->index, to, &sent.base);
+	if (omit)
+		op_header_copy(&sent, &no_header);
+	if (c->next_read != NULL && !c->withdrawing)
+		sent.next_read = encode_next_read(c, fan_out, room);
+	struct peer_frame *f = peer_frame_new(r->node, PEER_OP, r->index, to, &sent.base);
+
+	f->number = header;
+	f->modseq = omit;
+	c->header.kept_by = (node_id){ 0 }; /* until the result confirms it */
+	return f;
 }
 
 /* To who leads, if anybody is known. False: there is no room for it. */
@@ -239,12 +296,26 @@ static bool is_final(const struct op_call *c, const Tm__OpResult *result)
 	return result->outcome != TM__OUTCOME__UNAVAILABLE || (c->attempts == 1 && !c->withdrawing);
 }
 
-static void take_result(struct router *r, struct op_call *c, const Tm__OpResult *result)
+/* Returns the complete answer to c->next_read, or NULL if the caller has to send that read. */
+static const Tm__ReadFrame *take_next_frame(struct router *r, const struct op_call *c,
+					    struct peer_address leader, ProtobufCBinaryData bytes)
 {
-	const ProtobufCBinaryData *next = &result->next_frame;
+	struct feed_source source = { leader, loop_now_ms(r->loop) };
+	Tm__ReadFrame *frame = decode_arena(&tm__read_frame__descriptor, &r->arena,
+					    span_of(bytes.data, bytes.len));
 
-	if (result->outcome == TM__OUTCOME__DONE && c->next_read != NULL && next->len > 0)
-		c->next_frame = tm__read_frame__unpack(&r->arena.pb, next->len, next->data);
+	if (frame == NULL || frame->changes == NULL ||
+	    !feed_cache_complete(r->feeds, source, c->next_read->known, frame->changes, &r->arena))
+		return NULL;
+	return frame;
+}
+
+static void take_result(struct router *r, struct op_call *c, struct peer_address leader,
+			const Tm__OpResult *result)
+{
+	if (result->outcome == TM__OUTCOME__DONE && c->next_read != NULL &&
+	    result->next_frame.len > 0)
+		c->next_frame = take_next_frame(r, c, leader, result->next_frame);
 	if (result->outcome == TM__OUTCOME__NOT_LEADER)
 		ask_elsewhere(r, c, result);
 	else if (is_final(c, result))
@@ -257,10 +328,18 @@ void router_take_op_result(struct router *r, const struct peer_frame *f)
 	Tm__OpResult unreadable = TM__OP_RESULT__INIT;
 
 	if (c == NULL)
-		return; /* the first answer counts */
+		return;                       /* the first answer counts */
+	if (f->number == OP_HEADER_MISSING) { /* never the answer to a withdrawal */
+		c->next_try_ms = 0;
+		router_look(r);
+		return;
+	}
+	if (f->number == OP_HEADER_KEPT)
+		c->header.kept_by = c->asked;
 	unreadable.outcome = TM__OUTCOME__UNKNOWN_FATE;
-	const Tm__OpResult *result = tm__op_result__unpack(&r->arena.pb, f->bytes, f->at);
-	take_result(r, c, result != NULL ? result : &unreadable);
+	const Tm__OpResult *result =
+		decode_arena(&tm__op_result__descriptor, &r->arena, span_of(f->at, f->bytes));
+	take_result(r, c, f->peer, result != NULL ? result : &unreadable);
 	arena_reset(&r->arena);
 }
 

@@ -4,6 +4,7 @@
 
 #include "replication/partition/peer_frame.h"
 #include "replication/partition/shared.h"
+#include "replication/router/feed_cache.h"
 #include "replication/router/map.h"
 #include "replication/router/router.h"
 #include "replication/router/router_loop.h"
@@ -16,6 +17,7 @@ enum {
 	ROUTER_REPEAT_MILLISECONDS = 1000, /* an op or a read without a sign of life */
 	ROUTER_LOSSY_MILLISECONDS = 20,    /* both, where losses are made on purpose */
 	ROUTER_REFUSED_MILLISECONDS = 100, /* by who does not lead, and nobody else is known */
+	ROUTER_CARRIERS_MAX = 8,
 };
 
 struct router {
@@ -37,7 +39,15 @@ struct router {
 	unsigned asked_instead; /* router_whom(): counts */
 	unsigned upload_window; /* router_upload_window() */
 	uint64_t last_request;  /* begins at random: no other incarnation uses the same */
-	struct arena arena;     /* of one decoded answer at a time */
+	uint64_t last_header;   /* partition/op_header.h */
+	uint64_t header_seed;   /* of their hashes, so that no client can make two collide */
+	struct feed_cache *feeds;
+	struct arena arena; /* of one decoded answer at a time */
+
+	/* While a hint is told: the reads that it has caused so far, and that others may ride on. */
+	bool hinting;
+	unsigned carrier_count;
+	struct read_call *carriers[ROUTER_CARRIERS_MAX];
 
 	/* Answered in LOOP_ANSWER, not from within the call (O1). */
 	struct op_call *refused_ops;
@@ -88,6 +98,8 @@ void router_tick_reads(struct router *r, uint64_t now_ms);
 GHashTable *router_watches_new(void);
 void router_tick_watches(struct router *r, uint64_t now_ms);
 void router_move_watches(struct router *r, partition_id p);
+/* Returns how many of this loop's sessions watch the mailbox. */
+unsigned router_watchers(struct router *r, partition_id p, mailbox_id m);
 void router_take_hint(struct router *r, const struct peer_frame *f);
 
 #endif

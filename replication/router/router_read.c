@@ -7,6 +7,8 @@
 #include "replication/partition/read.h"
 #include "replication/partition/read_table.h"
 #include "replication/router/router_private.h"
+#include "storage/base/decode.h"
+#include "storage/base/encode.h"
 #include "storage/base/limits.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/loop.h"
@@ -23,6 +25,8 @@ static void link_read(struct router *r, struct read_call *c)
 	c->cancelled = false;
 	c->cancelling = false;
 	c->here = NULL;
+	c->carrier = c->riders = NULL;
+	c->uses_feed = false;
 	c->in_frames = false;
 	c->must_ask = false;
 	c->tried = 0;
@@ -38,8 +42,39 @@ static void link_read(struct router *r, struct read_call *c)
 	r->reads = c;
 }
 
+/* Removes a rider from its carrier. */
+static void alight(struct read_call *c)
+{
+	struct read_call **at = &c->carrier->riders;
+
+	while (*at != c)
+		at = &(*at)->next_rider;
+	*at = c->next_rider;
+	c->carrier = NULL;
+}
+
+/* Makes each rider ask for itself. */
+static void release_riders(struct router *r, struct read_call *c)
+{
+	while (c->riders != NULL) {
+		struct read_call *rider = c->riders;
+
+		alight(rider);
+		rider->asked = (node_id){ 0 };
+		rider->must_ask = true;
+		rider->next_try_ms = 0;
+		router_look(r);
+	}
+}
+
 static void forget(struct router *r, struct read_call *c)
 {
+	if (c->carrier != NULL)
+		alight(c);
+	release_riders(r, c);
+	for (unsigned i = 0; i < r->carrier_count; i++)
+		if (r->carriers[i] == c)
+			r->carriers[i] = r->carriers[--r->carrier_count];
 	if (c->in_frames)
 		g_hash_table_remove(r->reads_by_request, &c->read.request);
 	c->in_frames = false;
@@ -120,7 +155,13 @@ static struct peer_frame *frame_about(struct router *r, struct read_call *c,
 static struct peer_frame *question(struct router *r, struct read_call *c)
 {
 	Tm__Read read = c->read;
+	Tm__Known known;
 
+	if (c->uses_feed) {
+		known = *read.known;
+		known.use_feed = true;
+		read.known = &known;
+	}
 	if (c->has_position) {
 		read.from = &c->position;
 		if (c->position.changes_told)
@@ -200,6 +241,58 @@ static void ask_elsewhere(struct router *r, struct read_call *c, const Tm__ReadF
 	c->next_try_ms = router_try_again_ms(r, p, c->tried);
 }
 
+/* ---- sessions that watch the same mailbox ---- */
+
+static bool asks_only_changes(const Tm__Read *read)
+{
+	return read->what_case == TM__READ__WHAT__NOT_SET && read->mailbox != 0 &&
+	       read->known != NULL && read->known->seen != 0 && read->vanished == NULL;
+}
+
+static bool is_same_question(const Tm__Read *a, const Tm__Read *b)
+{
+	uint8_t room_a[ENCODE_ROOM_BYTES], room_b[ENCODE_ROOM_BYTES];
+	struct span bytes_a, bytes_b;
+	Tm__Read other = *b;
+
+	if (a->known->seen != b->known->seen ||
+	    (a->asker != NULL && b->asker != NULL && a->asker->account != b->asker->account))
+		return false;
+	other.request = a->request;
+	return encode_into(&a->base, room_a, &bytes_a) &&
+	       encode_into(&other.base, room_b, &bytes_b) && span_eq(bytes_a, bytes_b);
+}
+
+/* W7. Returns true if the read will get the answer to an equal read that the same hint caused. No
+ * client input is read while a hint is told, so that answer is as recent as its own would be. */
+static bool ride_along(struct router *r, struct read_call *c)
+{
+	if (!r->hinting)
+		return false;
+	for (unsigned i = 0; i < r->carrier_count; i++) {
+		struct read_call *carrier = r->carriers[i];
+
+		if (carrier->in_frames && is_same_question(&carrier->read, &c->read)) {
+			c->carrier = carrier;
+			c->next_rider = carrier->riders;
+			carrier->riders = c;
+			return true;
+		}
+	}
+	if (r->carrier_count < ROUTER_CARRIERS_MAX)
+		r->carriers[r->carrier_count++] = c;
+	return false;
+}
+
+/* Gives the riders a complete answer. Before any other frame they must ask for themselves. */
+static void answer_riders(struct router *r, struct read_call *c, const Tm__ReadFrame *frame)
+{
+	if (!frame->end || frame->outcome != TM__OUTCOME__DONE)
+		release_riders(r, c);
+	while (c->riders != NULL)
+		read_frame(c->riders, frame);
+}
+
 /* ---- by a call ---- */
 
 static void note_position(struct read_call *c, const Tm__ReadFrame *frame)
@@ -247,6 +340,12 @@ void router_read(struct router *r, struct read_call *c)
 	c->deadline_ms = loop_now_ms(r->loop) + SESSION_OP_DEADLINE_SECONDS * 1000;
 	link_read(r, c);
 	if (mine == NULL) {
+		if (asks_only_changes(&c->read)) {
+			c->uses_feed = router_knows(r, FEATURE_FAN_OUT) &&
+				       router_watchers(r, p, (mailbox_id){ c->read.mailbox }) > 1;
+			if (ride_along(r, c))
+				return;
+		}
 		if (!ask(r, c))
 			end_later(r, c, TM__OUTCOME__UNAVAILABLE);
 		return;
@@ -294,7 +393,7 @@ void router_read_cancel(struct router *r, struct read_call *c)
 	}
 	if (c->in_frames)
 		peer_frame_force(frame_about(r, c, PEER_READ_CANCEL, NULL));
-	else if (!c->must_ask)
+	else if (!c->must_ask && c->carrier == NULL)
 		return; /* its end is already on its way */
 	end_later(r, c, TM__OUTCOME__DONE);
 }
@@ -304,11 +403,11 @@ void router_read_cancel(struct router *r, struct read_call *c)
 void router_take_read_frame(struct router *r, const struct peer_frame *f)
 {
 	struct read_call *c = g_hash_table_lookup(r->reads_by_request, &f->request);
-	const Tm__ReadFrame *frame;
+	Tm__ReadFrame *frame;
 
 	if (c == NULL)
 		return; /* of a request that was given up */
-	frame = tm__read_frame__unpack(&r->arena.pb, f->bytes, f->at);
+	frame = decode_arena(&tm__read_frame__descriptor, &r->arena, span_of(f->at, f->bytes));
 	if (frame == NULL) {
 		log_error("ignoring an unreadable part of a read's result",
 			  LOG_U64("request", f->request));
@@ -318,13 +417,20 @@ void router_take_read_frame(struct router *r, const struct peer_frame *f)
 
 	if (frame->end && frame->outcome == TM__OUTCOME__NOT_LEADER) {
 		ask_elsewhere(r, c, frame);
+	} else if (frame->changes != NULL &&
+		   !feed_cache_complete(r->feeds, (struct feed_source){ f->peer, now_ms },
+					c->read.known, frame->changes, &r->arena)) {
+		c->uses_feed = false;
+		ask_again(r, c);
 	} else if (frame->n == c->got + 1) {
 		c->got++;
 		c->missing_seen = 0;
 		c->deadline_ms = now_ms + SESSION_OP_DEADLINE_SECONDS * 1000;
 		c->next_try_ms = now_ms + router_repeat_ms(r);
 		note_position(c, frame);
-		read_frame(c, frame);
+		answer_riders(r, c, frame);
+		if (c->in_frames) /* unless a rider's session has cancelled it */
+			read_frame(c, frame);
 	} else if (frame->n > c->got) {
 		ask_again(r, c);
 	}
@@ -403,6 +509,6 @@ void router_move_reads(struct router *r, partition_id p)
 void router_abandon_reads(struct router *r)
 {
 	for (struct read_call *c = r->reads; c != NULL; c = c->next)
-		if (c->in_frames || c->must_ask)
+		if (c->in_frames || c->must_ask || c->carrier != NULL)
 			end_later(r, c, TM__OUTCOME__UNAVAILABLE);
 }

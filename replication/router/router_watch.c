@@ -113,10 +113,20 @@ void router_watch_again(struct router *r, const char *account, mailbox_id m)
 		w->hint_ms = loop_now_ms(r->loop) + WATCH_AGAIN_MILLISECONDS;
 }
 
+unsigned router_watchers(struct router *r, partition_id p, mailbox_id m)
+{
+	const struct router_watch *w = find(r, p, m);
+
+	return w == NULL ? 0 : w->count;
+}
+
 static void tell(struct router *r, const struct peer_frame *f, uint64_t reader)
 {
+	r->hinting = true;
 	r->sink->mailbox_changed(r->front, f->partition, (mailbox_id){ f->number },
 				 (modseq){ f->modseq }, reader);
+	r->hinting = false;
+	r->carrier_count = 0;
 }
 
 void router_take_hint(struct router *r, const struct peer_frame *f)
