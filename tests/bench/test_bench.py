@@ -13,8 +13,9 @@ from server import binary
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 BENCH = os.path.join(os.path.dirname(binary()), "bench")
-MODES = ["flags-shared", "flags-own", "flags-mixed", "flags-people", "claims", "changedsince",
-         "qresync", "append", "lmtp", "fetch", "idle", "select", "noop", "connections", "day",
+MODES = ["flags-shared", "flags-own", "flags-mixed", "flags-people", "flags-rest", "claims",
+         "changedsince", "qresync",
+         "append", "lmtp", "fetch", "idle", "select", "noop", "connections", "day",
          "list-own", "list-shared", "list-status", "search", "sort", "sort-page", "thread",
          "conversation", "saved", "logins"]
 CLIENTS = 4

@@ -7,18 +7,21 @@ import os
 import re
 import shutil
 import tempfile
+from typing import Sequence
 
 from tidemark import programs
+from tidemark.cores import allowed_cores
 
 from .cost_report import Json, report
 from .cost_runs import Plan, for_all, measure_load
 from .loads import Load, parse_load
 from .servers import free_ports
-from .systems import System
+from .systems import System, TrialSystem
 from .tool import ME, OUT, Failed, machine, say
 
 LOADS = "own,own:288,shared,claims,rest,append,large"
 NODES_MAX, LOOPS_MAX = 100, 64
+IDLE_MAX_SECONDS = 10
 ROLES_MIN_NODES = 3  # a leader, a front end and a node that only follows
 
 
@@ -43,66 +46,80 @@ def parse_builds(texts: list[str]) -> dict[str, str]:
     return builds or {"tidemarkd": programs.tidemarkd()}
 
 
-def parse_arguments(argv: list[str]) -> argparse.Namespace:
-    p = argparse.ArgumentParser(prog=ME + " cost", add_help=False, allow_abbrev=False)
-    p.add_argument("builds", nargs="*")
-    p.add_argument("--nodes", default="3")
-    p.add_argument("--loads", default=LOADS)
+def parse_loads(text: str) -> list[Load]:
+    return [parse_load(one) for one in dict.fromkeys(text.split(","))]
+
+
+def parse_common_arguments(p: argparse.ArgumentParser, argv: list[str], runs: int,
+                           seconds: float) -> argparse.Namespace:
+    """Adds the options that `cost` and `cluster` share, with these defaults."""
+    p.add_argument("--loads", default="")
     p.add_argument("--roles", action="store_true")
-    p.add_argument("--flush", action="store_true")
-    p.add_argument("--runs", type=int, default=5)
-    p.add_argument("--seconds", type=float, default=1.0)
+    p.add_argument("--runs", type=int, default=runs)
+    p.add_argument("--seconds", type=float, default=seconds)
     p.add_argument("--mailboxes", type=int, default=2000)
-    p.add_argument("--data", default="/var/tmp")
     p.add_argument("--out", default=OUT)
     o = p.parse_intermixed_args(argv)
     for option, most in (("runs", 1000), ("seconds", 3600), ("mailboxes", 15000)):
         if not 0 < getattr(o, option) <= most:
             raise Failed("--%s must be above 0 and at most %d" % (option, most))
+    os.makedirs(o.out, exist_ok=True)
     return o
 
 
-def measure_all(systems: list[System], loads: list[Load], o: argparse.Namespace) -> list[Json]:
-    plan = Plan(o.runs, o.seconds, o.runs * o.seconds / 2, o.mailboxes, o.flush)
-    clusters = [s for s in systems if o.roles and s.count >= ROLES_MIN_NODES]
+def check_roles(o: argparse.Namespace, sizes: list[int]) -> None:
+    if o.roles and max(sizes) < ROLES_MIN_NODES:
+        raise Failed("--roles requires at least %d nodes" % ROLES_MIN_NODES)
+
+
+def measure_all(systems: Sequence[System], loads: list[Load], o: argparse.Namespace) -> list[Json]:
+    threads = allowed_cores() if systems[0].has_users else max(allowed_cores() // 4, 1)
+    plan = Plan(o.runs, o.seconds, min(o.runs * o.seconds / 2, IDLE_MAX_SECONDS), o.mailboxes,
+                threads)
+    clusters = [s for s in systems if o.roles and len(s.nodes) >= ROLES_MIN_NODES]
     lines = []
     for load in loads:
-        for kind, chosen in (("cost", systems), ("roles", clusters)):
+        for kind, chosen in (("cost", list(systems)), ("roles", clusters)):
             if not chosen:
                 continue
             say("measuring '%s'%s" % (load.name, " by role" * (kind == "roles")))
             lines += [{"run": kind, "load": load.name, "build": s.build, "shape": s.shape,
-                       "nodes": s.count, "loops": s.loops, "clients": load.clients_on(s.count),
-                       "runs": runs}
+                       "nodes": len(s.nodes), "loops": s.loops,
+                       "clients": load.clients_on(len(s.nodes)), "runs": runs}
                       for s, runs in zip(chosen, measure_load(chosen, load, kind == "roles", plan))]
     return lines
 
 
+def publish(lines: list[Json], folder: str, name: str) -> None:
+    path = os.path.join(folder, name)
+    with open(path, "w", encoding="utf-8") as f:
+        f.writelines(json.dumps(line) + "\n" for line in lines)
+    print(report(lines), flush=True)
+    say("the results of all runs are in " + path)
+
+
 def main(argv: list[str]) -> int:
-    o = parse_arguments(argv)
-    loads = [parse_load(text) for text in dict.fromkeys(o.loads.split(","))]
+    p = argparse.ArgumentParser(prog=ME + " cost", add_help=False, allow_abbrev=False)
+    p.add_argument("builds", nargs="*")
+    p.add_argument("--nodes", default="3")
+    p.add_argument("--data", default="/var/tmp")
+    o = parse_common_arguments(p, argv, runs=5, seconds=1.0)
+    loads = parse_loads(o.loads or LOADS)
     shapes = [parse_shape(text) for text in dict.fromkeys(o.nodes.split(","))]
-    if o.roles and all(nodes < ROLES_MIN_NODES for nodes, _ in shapes):
-        raise Failed("--roles requires at least %d nodes" % ROLES_MIN_NODES)
+    check_roles(o, [nodes for nodes, _ in shapes])
     builds = parse_builds(o.builds)
     port = free_ports(len(builds) * sum(10 * (nodes + 1) for nodes, _ in shapes))
     systems = []
     for nodes, loops in shapes:
         for name, program in builds.items():
-            systems.append(System(name, program, nodes, loops, port))
+            systems.append(TrialSystem(name, program, nodes, loops, port))
             port += 10 * (nodes + 1)
-    os.makedirs(o.out, exist_ok=True)
     data = tempfile.mkdtemp(prefix="tidemark-cost-", dir=o.data)
     try:
         lines = [machine(data)]
         for_all(lambda s: s.start(data), systems)
-        lines += measure_all(systems, loads, o)
+        publish(lines + measure_all(systems, loads, o), o.out, "cost.jsonl")
     finally:
-        for_all(System.stop, systems)
+        for_all(TrialSystem.stop, systems)
         shutil.rmtree(data, ignore_errors=True)
-    path = os.path.join(o.out, "cost.jsonl")
-    with open(path, "w", encoding="utf-8") as f:
-        f.writelines(json.dumps(line) + "\n" for line in lines)
-    print(report(lines))
-    say("the results of all runs are in " + path)
     return 0

@@ -28,7 +28,8 @@ def number(value: float) -> str:
 
 
 def table(heads: Iterable[str], rows: Iterable[Iterable[str]]) -> str:
-    cells = [list(heads), *map(list, rows)]
+    """Omits the columns that are empty."""
+    cells = list(map(list, zip(*(column for column in zip(heads, *rows) if any(column[1:])))))
     widths = [max(map(len, column)) for column in zip(*cells)]
     cells.insert(1, ["-" * width for width in widths])
     return "".join("| %s |\n" % " | ".join(map(str.ljust, row, widths)) for row in cells)
@@ -48,22 +49,36 @@ def names(line: Json) -> list[str]:
     return [line["load"], line["shape"], line["build"]]
 
 
+def has_threads(lines: list[Json]) -> bool:
+    """Nodes on other machines report neither threads nor context switches."""
+    return bool(lines[0]["runs"][0]["threads"])
+
+
+def columns_of(lines: list[Json]) -> dict[str, str]:
+    return {k: head for k, head in COLUMNS.items() if k != "switches" or has_threads(lines)}
+
+
+def busiest(line: Json) -> str:
+    return "%.0f %% %s" % (100 * median(line, "busiest", "share"),
+                           statistics.mode(run["busiest"]["thread"] for run in line["runs"]))
+
+
 def totals_table(lines: list[Json]) -> str:
     def row(line: Json) -> list[str]:
-        busiest = statistics.mode(run["busiest"]["thread"] for run in line["runs"])
-        cpu, *others = (number(median(line, key)) for key in COLUMNS)
+        cpu, *others = (number(median(line, key)) for key in columns_of(lines))
         return [*names(line), cpu, ratio(line, lines, "shape", "cpu_us"),
                 ratio(line, lines, "build", "cpu_us"), *others,
-                "%.0f %% %s" % (100 * median(line, "busiest", "share"), busiest),
+                busiest(line) if has_threads(lines) else "",
                 number(median(line, "per_second")), number(median(line, "p50_us"))]
-    cpu, *others = COLUMNS.values()
+    cpu, *others = columns_of(lines).values()
     return table(["load", "nodes", "build", cpu, "÷ first build", "÷ first nodes", *others,
                   "busiest thread", "per second", "p50 µs"], map(row, lines))
 
 
 def roles_table(lines: list[Json]) -> str:
-    return table(["load", "nodes", "build", "role", *COLUMNS.values(), "p50 µs"],
-                 ([*names(line), role, *(number(median(line, "roles", role, k)) for k in COLUMNS),
+    columns = columns_of(lines)
+    return table(["load", "nodes", "build", "role", *columns.values(), "p50 µs"],
+                 ([*names(line), role, *(number(median(line, "roles", role, k)) for k in columns),
                    number(median(line, "p50_us")) if role == "front end" else ""]
                   for line in lines for role in line["runs"][0]["roles"]))
 
@@ -81,8 +96,9 @@ def threads_table(lines: list[Json]) -> str:
 def report(lines: list[Json]) -> str:
     spread = [line for line in lines if line["run"] == "cost"]
     roles = [line for line in lines if line["run"] == "roles"]
-    parts = ["Cost per operation, summed over all nodes:", totals_table(spread),
-             "CPU µs (and context switches) per operation, by thread:", threads_table(spread)]
+    parts = ["Cost per operation, summed over all nodes:", totals_table(spread)]
+    if has_threads(spread):
+        parts += ["CPU µs (and context switches) per operation, by thread:", threads_table(spread)]
     if roles:
         parts += ["Cost per operation by role, with one leader and one front end:",
                   roles_table(roles)]

@@ -14,19 +14,17 @@ import time
 from dataclasses import dataclass
 from typing import Any, Callable, TypeVar
 
-from tidemark.cores import allowed_cores
-
 from .loads import Generator, Load
-from .meter import TOTALS, Amounts, Reading, process_cpu_us, read_node
+from .meter import TOTALS, Amounts, Reading, read_node
 from .systems import System
-from .tool import USERS, Failed
+from .tool import Failed
 
 SLICE_SECONDS = 0.2
 REST_SLICE_OPERATIONS, REST_SLICE_MAX_SECONDS = 500, 600
 POLL_SECONDS = 0.5
 ROWS_MAX_SECONDS = 600
 BUSY_CORES = 0.1  # a node that uses more is still compacting or freeing
-BUSY_MAX_SECONDS = 10
+BUSY_MAX_SECONDS = 12
 
 Json = dict[str, Any]
 T = TypeVar("T")
@@ -39,7 +37,7 @@ class Plan:
     seconds: float  # of load, for each system and run
     idle_seconds: float
     mailboxes: int  # at rest
-    flush: bool  # make the nodes write their rows early
+    threads: int  # of a load generator
 
 
 def for_all(function: Callable[[T], R], items: list[T]) -> list[R]:
@@ -51,21 +49,19 @@ def read_system(system: System) -> list[Reading]:
     return [read_node(node) for node in system.nodes]
 
 
-def wait_for_rows(system: System, flush: bool) -> list[Reading]:
+def wait_for_rows(system: System) -> list[Reading]:
     """Returns the first readings at which no node has unwritten changes or background work."""
-    start = time.monotonic()
+    start, readings = time.monotonic(), read_system(system)
     while True:
-        before = [process_cpu_us(node["pid"]) for node in system.nodes]
         time.sleep(POLL_SECONDS)  # the followers learn of the last commit
-        busy = any(process_cpu_us(node["pid"]) - us > BUSY_CORES * POLL_SECONDS * 1e6
-                   for node, us in zip(system.nodes, before))
-        readings, waited = read_system(system), time.monotonic() - start
-        if any(r.unwritten_bytes for r in readings):
+        before, readings = readings, read_system(system)
+        busy = any(used.amounts["cpu_us"] > BUSY_CORES * used.seconds * 1e6
+                   for used in map(Reading.since, readings, before))
+        unwritten, waited = any(r.unwritten_bytes for r in readings), time.monotonic() - start
+        if unwritten and not system.has_users:
             if waited > ROWS_MAX_SECONDS:
                 raise Failed("%s has not written its rows after %d s" % (system.build, waited))
-            if flush:
-                system.flush()
-        elif not busy or waited > BUSY_MAX_SECONDS:
+        elif not (busy or unwritten) or waited > BUSY_MAX_SECONDS:
             return readings
 
 
@@ -84,20 +80,24 @@ class Trial:
 
     def __init__(self, system: System, load: Load, by_role: bool, plan: Plan) -> None:
         self.system, self.load, self.by_role = system, load, by_role
-        nodes, clients = system.count, load.clients_on(system.count)
+        nodes, clients = len(system.nodes), load.clients_on(len(system.nodes))
         count = 1 if load.one_account else plan.mailboxes if load.at_rest else clients
+        leading = system.leading_nodes()
+        if not leading or (by_role and leading[0] != 0):
+            raise Failed("node %d leads no partition; try again later" % system.nodes[0]["id"])
         if load.at_rest and not by_role:
             system.have_accounts(count)
             self.accounts = list(range(1, count + 1))
         else:  # client i connects to node i % nodes, so one in `nodes` is at its leader
-            self.accounts = system.accounts([0 if by_role else (i + i // nodes) % nodes
-                                             for i in range(count)])
-        self.arguments = [*USERS, "--clients", clients, "--mailboxes", plan.mailboxes, "--threads",
-                          max(allowed_cores() // 4, 1)]
+            self.accounts = system.accounts(
+                [0 if by_role else leading[(i + i // nodes) % len(leading)] for i in range(count)])
+        self.arguments = ["--user", system.user, "--clients", clients, *["--tls"] * system.tls,
+                          "--mailboxes", plan.mailboxes, "--threads", plan.threads]
         if not load.at_rest or by_role:
             self.arguments += ["--numbers", ",".join(map(str, self.accounts))]
         for node in system.nodes[1:2] if by_role else system.nodes:
-            self.arguments += ["--server", node["imap"], "--lmtp", node["lmtp"]]
+            self.arguments += ["--server", node["imap"]]
+            self.arguments += ["--lmtp", node["lmtp"]] if "lmtp" in node else []
         self.runs: list[tuple[list[Json], list[Reading]]] = []  # the slices; each node's use
         self.idle: list[list[Reading]] = []  # by interval and node
 
@@ -136,13 +136,15 @@ def by_thread(nodes: list[Amounts]) -> dict[str, Amounts]:
 def busiest_thread(nodes: list[Amounts]) -> Json:
     """Returns the name and the share of the busiest thread of the busiest node."""
     node = max(nodes, key=lambda n: n["cpu_us"])
-    key = max((k for k in node if k.startswith("cpu_us/")), key=lambda k: node[k])
-    return {"thread": key.split("/", 2)[2], "share": node[key] / node["cpu_us"]}
+    key = max((k for k in node if k.startswith("cpu_us/")), key=lambda k: node[k], default="")
+    return {"thread": key.split("/", 2)[2], "share": node[key] / node["cpu_us"]} if key else {}
 
 
 def by_role(nodes: list[Amounts], follows: list[float]) -> dict[str, Amounts]:
     """Node 0 is the leader and node 1 the front end. The nodes from 2 on only follow, which gives
     the cost of one follower; that cost is subtracted from the front end if it also follows."""
+    if not any(follows[2:]):
+        raise Failed("--roles requires partitions with three replicas")
     follower = {k: sum(node[k] for node in nodes[2:]) / sum(follows[2:]) for k in TOTALS}
     return {"front end": {k: nodes[1][k] - follows[1] * follower[k] for k in TOTALS},
             "leader": {k: nodes[0][k] for k in TOTALS}, "follower": follower}
@@ -162,14 +164,14 @@ def measure_load(systems: list[System], load: Load, by_role: bool, plan: Plan) -
     trials = for_all(lambda s: Trial(s, load, by_role, plan), systems)
     limits = slices_of(load, plan)
     with contextlib.ExitStack() as stack:
-        generators = [stack.enter_context(contextlib.closing(Generator(load, t.arguments)))
-                      for t in trials]
+        generators = [stack.enter_context(contextlib.closing(
+            Generator(load, t.arguments, t.system.password))) for t in trials]
         for generator in generators:
             generator.wait_ready()
         for generator in generators:  # warm up; each mailbox at rest gets a history
             for limit in limits if load.at_rest else limits[:1]:
                 generator.run_slice(*limit)
-        for_all(lambda s: wait_for_rows(s, plan.flush), systems)
+        for_all(wait_for_rows, systems)
         for_all(lambda t: t.idle.append(measure_idle(t.system, plan.idle_seconds)), trials)
         for run in range(plan.runs):
             before = for_all(read_system, systems)
@@ -177,7 +179,7 @@ def measure_load(systems: list[System], load: Load, by_role: bool, plan: Plan) -
             for number, limit in enumerate(limits):
                 for i in list(range(len(systems)))[::-1 if (run + number) % 2 else 1]:
                     slices[i].append(generators[i].run_slice(*limit))
-            after = for_all(lambda s: wait_for_rows(s, plan.flush), systems)
+            after = for_all(wait_for_rows, systems)
             for trial, done, first, last in zip(trials, slices, before, after):
                 trial.runs.append((done, [b.since(a) for a, b in zip(first, last)]))
         for_all(lambda t: t.idle.append(measure_idle(t.system, plan.idle_seconds)), trials)

@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import contextlib
 import json
+import os
 import re
 import subprocess
 from dataclasses import dataclass, replace
@@ -49,11 +50,12 @@ def parse_load(text: str) -> Load:
 class Generator:
     """A load generator whose clients stay connected and work only during run_slice()."""
 
-    def __init__(self, load: Load, arguments: Sequence[object]) -> None:
+    def __init__(self, load: Load, arguments: Sequence[object], password: str) -> None:
         self.load = load
         self.process = subprocess.Popen(
             [BENCH, load.mode, "--paced", *load.options, *map(str, arguments)],
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
+            env={**os.environ, "IMAP_PASSWORD": password})
 
     def next_line(self) -> dict[str, Any]:
         assert self.process.stdout is not None

@@ -69,9 +69,11 @@ def threads_of(pid: int) -> Amounts:
 
 
 def read_node(node: dict[str, Any]) -> Reading:
-    """`node` has the keys "pid" and "admin", and runs on this machine."""
+    """Threads and context switches are known only of a node whose "pid" is given."""
     figures = parse(Admin(node["admin"]).text("GET", "/metrics"))
-    threads = threads_of(node["pid"])
-    amounts = {"cpu_us": process_cpu_us(node["pid"]), **counters_of(figures), **threads,
+    threads = threads_of(node["pid"]) if "pid" in node else {}
+    cpu_us = process_cpu_us(node["pid"]) if "pid" in node else \
+        value(figures, "process_cpu_seconds_total") * 1e6
+    amounts = {"cpu_us": cpu_us, **counters_of(figures), **threads,
                "switches": sum(v for k, v in threads.items() if k.startswith("switches/"))}
     return Reading(time.monotonic(), amounts, value(figures, "tidemark_flush_pending_bytes"))

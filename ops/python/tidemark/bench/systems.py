@@ -1,14 +1,16 @@
-"""systems.py: the systems whose cost is compared: a build, a number of nodes and of loops."""
+"""systems.py: the systems whose cost is measured: trial clusters and real ones."""
 from __future__ import annotations
 
+import abc
 import collections
 import concurrent.futures
 import contextlib
 import itertools
-from typing import Any, Iterator
+import secrets
+from typing import Any, Callable, Iterator, TypeVar
 
 from tidemark import cluster_wait
-from tidemark.admin import Admin
+from tidemark.admin import Admin, Refused, path_part
 
 from .servers import Tidemark
 from .tool import Failed
@@ -16,59 +18,55 @@ from .tool import Failed
 # The lowest number of iterations makes thousands of logins cheap. No load measures a login.
 OPTIONS = "search: {index: false}\nauth: {plaintext_on_loopback: true, iterations: 4096}"
 START_SECONDS = 120
-LOOKUP_THREADS, LOOKUP_BATCH, LOOKUPS_MAX = 4, 64, 100000
+REQUEST_THREADS, LOOKUP_BATCH, LOOKUPS_MAX = 4, 64, 100000
+
+T = TypeVar("T")
 
 
-class System:
-    """A trial cluster with the accounts bench1, bench2 and so on. Nodes are numbered from 0."""
+def for_numbers(request: Callable[[int], T], numbers: range) -> list[T]:
+    with concurrent.futures.ThreadPoolExecutor(REQUEST_THREADS) as pool:
+        return list(pool.map(request, numbers))
 
-    def __init__(self, build: str, program: str, nodes: int, loops: int, port: int) -> None:
-        """`loops`: of each node; 0 divides the machine's cores among the nodes."""
-        self.build, self.count, self.loops = build, nodes, loops
-        self.shape = "%dx%d" % (nodes, loops) if loops else str(nodes)
-        self.server = Tidemark(str(port), build, "", nodes, port, 0, program)
-        self.server.environment.update(NODE_OPTIONS=OPTIONS,
-                                       TIDEMARK_ARGS="--loops %d" % loops if loops else "")
-        self.led: dict[int, list[int]] = collections.defaultdict(list)  # account numbers by node
+
+class System(abc.ABC):
+    """A cluster with numbered accounts. Its nodes are numbered from 0."""
+    build: str
+    shape: str
+    loops = 0  # of each node, if known
+    user, password = "bench%u", "bench"
+    tls = False
+    has_users = False  # other clients may keep the nodes busy
+    admin: Admin
+    # "id", "imap", "admin" (where the metrics are), and maybe "lmtp" and "pid".
+    nodes: list[dict[str, Any]]
+
+    def __init__(self) -> None:
+        self.led: dict[int, list[int]] = collections.defaultdict(list)  # account numbers by node id
         self.partition_of: dict[int, int] = {}
 
-    def start(self, data: str) -> None:
-        self.server.start(data)
-        cluster_wait.wait(lambda: self.server.processes, START_SECONDS, "whole")
+    @abc.abstractmethod
+    def have_accounts(self, highest: int) -> None:
+        """Creates the accounts up to this number that do not exist yet."""
 
-    def stop(self) -> None:
-        with contextlib.suppress(Failed, AttributeError):  # it may never have started
-            self.server.stop()
-
-    def flush(self) -> None:
-        """Makes every node write its rows now: a leader does so before it reads a history."""
-        for node, account in enumerate(self.accounts(list(range(self.count)))):
-            self.admin(node).get("/accounts/bench%d/history" % account)
-
-    @property
-    def nodes(self) -> list[dict[str, Any]]:
-        """Returns each node's id, pid and addresses."""
-        return list(self.server.processes["nodes"])
-
-    def admin(self, node: int) -> Admin:
-        return Admin(self.nodes[node]["admin"])
+    def name_of(self, number: int) -> str:
+        return self.user.replace("%u", str(number), 1)
 
     def look_up_more(self) -> None:
-        first, ids = len(self.partition_of) + 1, [node["id"] for node in self.nodes]
-        if first > LOOKUPS_MAX:
-            raise Failed("a node of %s leads no partition" % self.build)
-        numbers = range(first, first + LOOKUP_BATCH)
-        with concurrent.futures.ThreadPoolExecutor(LOOKUP_THREADS) as pool:
-            owners = pool.map(lambda n: self.admin(0).get("/cluster/owner/bench%d" % n), numbers)
+        numbers = range(len(self.partition_of) + 1, len(self.partition_of) + 1 + LOOKUP_BATCH)
+        owners = for_numbers(
+            lambda n: self.admin.get("/cluster/owner/" + path_part(self.name_of(n))), numbers)
         for number, owner in zip(numbers, owners):
             self.partition_of[number] = owner["partition"]
-            self.led[ids.index(owner["leader"]) if self.count > 1 else 0].append(number)
+            self.led[owner["leader"]].append(number)
 
     def led_by(self, node: int) -> Iterator[int]:
+        led = self.led[self.nodes[node]["id"]]
         for i in itertools.count():
-            while i >= len(self.led[node]):
+            while i >= len(led):
+                if len(self.partition_of) > LOOKUPS_MAX:
+                    raise Failed("node %d leads too few partitions" % self.nodes[node]["id"])
                 self.look_up_more()
-            yield self.led[node][i]
+            yield led[i]
 
     def accounts(self, leaders: list[int]) -> list[int]:
         """Returns the numbers of different accounts, one for each of the given leaders."""
@@ -77,12 +75,75 @@ class System:
         self.have_accounts(max(numbers))
         return numbers
 
+    def partitions(self) -> list[dict[str, Any]]:
+        page = self.admin.get("/cluster")
+        return list(page["partitions"] + page["elsewhere"])
+
+    def leading_nodes(self) -> list[int]:
+        """A node that has just been restarted leads nothing for a while."""
+        leaders = {p["leader"] for p in self.partitions()}
+        return [i for i, node in enumerate(self.nodes) if node["id"] in leaders]
+
+    def follower_shares(self, accounts: list[int]) -> list[float]:
+        """Returns the fraction of the accounts that each node follows."""
+        followers = {p["id"]: p["followers"] for p in self.partitions()}
+        return [sum(node["id"] in followers[self.partition_of[n]] for n in accounts) / len(accounts)
+                for node in self.nodes]
+
+
+class TrialSystem(System):
+    """A cluster of one build on this machine."""
+
+    def __init__(self, build: str, program: str, nodes: int, loops: int, port: int) -> None:
+        """`loops` 0 divides the machine's cores among the nodes."""
+        super().__init__()
+        self.build, self.loops = build, loops
+        self.shape = "%dx%d" % (nodes, loops) if loops else str(nodes)
+        self.server = Tidemark(str(port), build, "", nodes, port, 0, program)
+        self.server.environment.update(NODE_OPTIONS=OPTIONS,
+                                       TIDEMARK_ARGS="--loops %d" % loops if loops else "")
+
+    def start(self, data: str) -> None:
+        self.server.start(data)
+        cluster_wait.wait(lambda: self.server.processes, START_SECONDS, "whole")
+        self.nodes = self.server.processes["nodes"]
+        self.admin = Admin(self.nodes[0]["admin"])
+
+    def stop(self) -> None:
+        with contextlib.suppress(Failed, AttributeError):  # it may never have started
+            self.server.stop()
+
     def have_accounts(self, highest: int) -> None:
         if highest > self.server.accounts:
             self.server.have_accounts(highest)
 
-    def follower_shares(self, accounts: list[int]) -> list[float]:
-        """Returns the fraction of the accounts that each node follows. Node 0 leads them all."""
-        followers = {p["id"]: p["followers"] for p in self.admin(0).get("/cluster")["partitions"]}
-        return [sum(node["id"] in followers[self.partition_of[n]] for n in accounts) / len(accounts)
-                for node in self.nodes]
+
+class RealSystem(System):
+    """A running cluster. The accounts get random names, so no existing account is touched."""
+    has_users = True
+
+    def __init__(self, admin: Admin, nodes: list[dict[str, Any]], tls: bool, domain: str) -> None:
+        super().__init__()
+        self.admin, self.nodes, self.tls = admin, nodes, tls
+        self.build, self.shape = "running", str(len(nodes))
+        self.user = "bench-%s-%%u%s" % (secrets.token_hex(4), "@" + domain if domain else "")
+        self.password = secrets.token_hex(16)
+        self.created = 0
+        for node in nodes:
+            node["id"] = Admin(node["admin"]).get("/status")["node"]
+        if len({node["id"] for node in nodes}) < len(nodes):
+            raise Failed("two of the --metrics addresses belong to the same node")
+
+    def have_accounts(self, highest: int) -> None:
+        numbers, self.created = range(self.created + 1, highest + 1), max(self.created, highest)
+        for_numbers(lambda n: self.admin.post("/accounts", {"name": self.name_of(n),
+                                                            "password": self.password}), numbers)
+
+    def delete_accounts(self) -> None:
+        def delete(number: int) -> None:
+            try:
+                self.admin.ask("DELETE", "/accounts/" + path_part(self.name_of(number)))
+            except Refused as e:
+                if e.status != 404:  # its creation may have failed
+                    raise
+        for_numbers(delete, range(1, self.created + 1))
