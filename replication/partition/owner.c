@@ -5,6 +5,7 @@
 #include "replication/partition/repair_link.h"
 #include "replication/partition/shared.h"
 #include "replication/partition/sign_out.h"
+#include "replication/partition/streams.h"
 #include "storage/base/clock.h"
 #include "storage/base/fine_timer.h"
 #include "storage/base/loop.h"
@@ -169,7 +170,7 @@ struct owner *owner_new(struct node *n, struct loop *l)
 	for (unsigned i = o->index; i < n->partition_count; i += n->loop_count)
 		o->partitions[i] = partition_new(o, (partition_id){ (uint16_t)i });
 	arena_init(&o->arena);
-	arena_init(&o->incoming);
+	o->streams = streams_new(o);
 	o->remote = remote_table_new();
 	o->sign_outs = sign_outs_new();
 	loop_set_slot(l, LOOP_SLOT_REPLICATION, o);
@@ -194,7 +195,7 @@ void owner_free(struct owner **oo)
 	for (size_t i = 0; i < sizeof(o->groups) / sizeof(o->groups[0]); i++)
 		flag_groups_free(&o->groups[i]);
 	arena_free(&o->arena);
-	arena_free(&o->incoming);
+	streams_free(&o->streams);
 	remote_table_free(&o->remote);
 	sign_outs_free(&o->sign_outs);
 	free(o);

@@ -42,8 +42,8 @@ struct owner {
 	struct remote_table *remote; /* jobs that came in frames */
 	struct sign_outs *sign_outs; /* that are said again */
 	uint64_t ticks;
-	struct arena arena;    /* of one answer at a time */
-	struct arena incoming; /* of one message of another replica */
+	struct arena arena; /* of one answer at a time */
+	struct streams *streams;
 	struct loop_timer *tick;
 	struct loop_timer *replica_tick; /* NULL: the node is alone */
 	struct company company;

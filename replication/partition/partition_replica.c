@@ -2,7 +2,6 @@
  * carried out: writes to the log, questions and swaps to the coordinator, messages to its peers
  * (partition_send.c), committed entries to memory (partition_commit.c), and what leading means
  * (partition_lead.c). */
-#include "replication/partition/body_lane.h"
 #include "replication/partition/load.h"
 #include "replication/partition/owner.h"
 #include "replication/partition/partition_private.h"
@@ -11,8 +10,6 @@
 #include "replication/partition/shared.h"
 #include "replication/partition/snapshot.h"
 #include "replication/replica/config_row.h"
-#include "replication/replica/replica_wire.h"
-#include "replication/transport/transport.h"
 #include "storage/base/clock.h"
 #include "storage/base/crash_point.h"
 #include "storage/base/logfmt.h"
@@ -212,8 +209,9 @@ void partition_step(struct partition *p, struct replica_input *in)
 {
 	struct replica_out out;
 
-	/* The loop's own time may be older than a promise that was made meanwhile. */
-	in->now_ms = clock_boot_ms();
+	/* The loop's own time may be older than a promise that was made meanwhile. Entries are
+	 * applied within another step, whose time is recent enough. */
+	in->now_ms = in->kind == INPUT_APPLIED ? p->replica.now_ms : clock_boot_ms();
 	if (in->kind == INPUT_WRITTEN)
 		p->restart.written_ticket = in->ticket;
 	replica_step(&p->replica, in, &out);
@@ -265,34 +263,14 @@ static bool has_room_for(const struct partition *p, const struct replica_message
 	       flusher_pending_bytes(p->owner->node->db->flusher) <= PENDING_MAX_BYTES;
 }
 
-void partition_take_message(struct partition *p, const struct transport_message *m)
+void partition_take_message(struct partition *p, const struct replica_message *m)
 {
-	struct arena *a = &p->owner->incoming;
-	struct replica_wire w;
-
 	if (p->abandoned)
 		return;
-	if (p->stopped) {
-		partition_decline(p, m->node);
-		return;
-	}
-	struct span in = span_of(m->at, m->bytes);
-	int rc = m->kind == PEER_BODY_APPEND ? body_lane_get(in, p->owner->node->sent_chunks, a, &w)
-					     : replica_wire_get(in, a, &w);
-
-	if (rc != OK) {
-		if (rc != ERR_NOT_FOUND) /* N8: otherwise the leader sends it again, whole */
-			log_warn("ignoring an unreadable message from a peer", LOG_PARTITION(p->id),
-				 LOG_U64("node", m->node.v));
-		arena_reset(a);
-		return;
-	}
-	if (w.partition.v == p->id.v && w.message.from.v == m->node.v &&
-	    has_room_for(p, &w.message))
-		partition_step(
-			p, &(struct replica_input){ .kind = INPUT_MESSAGE, .message = &w.message });
-	replica_wire_release(&w);
-	arena_reset(a);
+	if (p->stopped)
+		partition_decline(p, m->from);
+	else if (has_room_for(p, m))
+		partition_step(p, &(struct replica_input){ .kind = INPUT_MESSAGE, .message = m });
 }
 
 /* ---- snapshots ---- */

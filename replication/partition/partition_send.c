@@ -5,6 +5,7 @@
 #include "replication/partition/partition_private.h"
 #include "replication/partition/peers.h"
 #include "replication/partition/shared.h"
+#include "replication/partition/streams.h"
 #include "replication/replica/replica_wire.h"
 #include "replication/transport/transport.h"
 #include "storage/base/loop.h"
@@ -25,6 +26,11 @@ static void put(struct partition *p, enum peer_lane lane, const struct replica_m
 {
 	struct buf b = { 0 };
 
+	if (lane == LANE_CONTROL && m->is_steady && node_knows(p->owner->node, FEATURE_STREAMS)) {
+		streams_add(p->owner->streams, p->id, m); /* R19 */
+		return;
+	}
+	streams_flush(p->owner->streams, m->to);
 	replica_wire_put(m, p->id, &b);
 	struct transport_message *t = transport_message_new(b.bytes);
 

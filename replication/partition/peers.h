@@ -28,6 +28,8 @@ enum peer_message_kind {
 	PEER_REJOIN = 43,          /* takes back PEER_LEAVE */
 	PEER_REPAIR_REQUEST = 44,  /* repair_link.h; in the bulk lane */
 	PEER_REPAIR_RESPONSE = 45, /* likewise */
+	/* Since FEATURE_STREAMS. */
+	PEER_STREAM = 46, /* streams.h */
 	/* Since FEATURE_BODY_LANE. */
 	PEER_BODY_APPEND = 60, /* body_lane.h; in the bulk lane */
 };

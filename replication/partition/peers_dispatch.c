@@ -7,6 +7,7 @@
 #include "replication/partition/shared.h"
 #include "replication/partition/sign_out.h"
 #include "replication/partition/snapshot.h"
+#include "replication/partition/streams.h"
 #include "replication/transport/transport.h"
 #include "storage/base/loop.h"
 #include "storage/base/mem.h"
@@ -40,8 +41,8 @@ static void take_replica_message(const struct owner *o, const struct transport_m
 {
 	struct partition *p = o->partitions[m->to];
 
-	if (m->kind == PEER_REPLICA || m->kind == PEER_BODY_APPEND)
-		partition_take_message(p, m);
+	if (m->kind == PEER_STREAM || m->kind == PEER_REPLICA || m->kind == PEER_BODY_APPEND)
+		streams_take(o->streams, m);
 	else if (m->kind == PEER_LEAVE)
 		partition_take_leave(p, m);
 	else if (m->kind >= PEER_SNAPSHOT && m->kind <= PEER_SNAPSHOT_LAST)

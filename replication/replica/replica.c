@@ -336,8 +336,17 @@ static bool leader_is_heard(const struct replica *r, const struct replica_messag
 	       (m->config.version >= r->adopted || mistake_active("acks-before-config"));
 }
 
+/* R19: a message from a stream names no leader, so it neither starts a replica nor brings it a
+ * newer configuration. The leader repeats an unanswered Append with the configuration. */
+static bool is_understood(const struct replica *r, const struct replica_message *m)
+{
+	return m->config.leader.v != 0 || m->config.version <= r->adopted;
+}
+
 static void on_message(struct replica *r, const struct replica_message *m, struct replica_out *out)
 {
+	if (!is_understood(r, m) && !mistake_active("stream-version-adopted"))
+		return;
 	if (r->state == REPLICA_STARTING && leader_is_heard(r, m))
 		begin_with(r, &m->config, out);
 	if (r->state == REPLICA_STARTING || m->to.v != r->self.v)
@@ -448,9 +457,18 @@ static void dispatch(struct replica *r, const struct replica_input *in, struct r
 	}
 }
 
+/* The sends are nine tenths of `out`, and most steps have none. */
+static void clear_out(struct replica_out *out)
+{
+	char *rest = (char *)(out->sends + REPLICA_SENDS_MAX);
+
+	memset(out, 0, offsetof(struct replica_out, sends));
+	memset(rest, 0, (size_t)((char *)(out + 1) - rest));
+}
+
 void replica_step(struct replica *r, const struct replica_input *in, struct replica_out *out)
 {
-	*out = (struct replica_out){ 0 };
+	clear_out(out);
 	r->now_ms = in->now_ms;
 	if (r->state == REPLICA_STOPPED)
 		return;

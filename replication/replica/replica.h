@@ -1,4 +1,4 @@
-/* replica.h: one partition's part in the replication protocol (R1 to R17), pure: no threads, clock,
+/* replica.h: one partition's part in the replication protocol (R1 to R19), pure: no threads, clock,
  * sockets or disk. Whoever drives it (replication/partition/partition_replica.c; tests/sim) hands
  * in one thing that happened (struct replica_input), and carries out what stands in struct
  * replica_out afterwards, in the order of its fields.
@@ -34,7 +34,7 @@ enum {
 	REPLICA_SENDS_MAX = 2 * REPLICA_PEERS_MAX + 2,
 };
 
-/* ---- messages between replicas (wire form: replica_wire.h) ---- */
+/* ---- messages between replicas (wire forms: replica_wire.h, replica_stream.h) ---- */
 
 enum replica_message_kind {
 	MESSAGE_APPEND = 1, /* R1: prev, entries, committed, last */
@@ -48,7 +48,10 @@ enum replica_message_kind {
 struct replica_message {
 	enum replica_message_kind kind;
 	node_id from, to;
-	struct configuration config; /* the sender's; its version is that of the message (I4) */
+	/* The sender's; its version is that of the message (I4). A message that has come in a
+	 * stream has only the version. */
+	struct configuration config;
+	bool is_steady; /* R19: the receiver needs only the version, so a stream may carry it */
 	struct log_pos prev;
 	/* APPEND on its way in: entries prev.seq + 1 ..., contiguous, lent for the step. On its way
 	 * out: count 0, and the driver takes (prev.seq, up_to] from the log, as many as fit the
@@ -294,7 +297,7 @@ struct replica_start {
 };
 
 void replica_start(struct replica *r, const struct replica_start *s, struct replica_out *out);
-/* The only door: one thing that happened. `out` is written as a whole. */
+/* The only door: one thing that happened. `out` is written as a whole, except the unused sends. */
 void replica_step(struct replica *r, const struct replica_input *in, struct replica_out *out);
 
 /* The replica leads its configuration, recovered or not. */

@@ -147,6 +147,7 @@ static void acknowledge(struct replica *r, struct replica_out *out)
 		return;
 	m->verified = seq;
 	m->end.seq = r->beyond;
+	m->is_steady = !r->damaged && r->beyond.v == 0; /* R19: there is nothing else to report */
 	r->acked = seq;
 	r->owes_ack = seq.v < r->verified.v;
 }

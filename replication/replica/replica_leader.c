@@ -27,6 +27,16 @@ bool leader_counts(const struct replica_peer *p)
 
 /* ---- R1: propose ---- */
 
+/* R19: the peer has shown that it knows this version. If its answer is overdue, it may have
+ * restarted and need the configuration again (R9). */
+static bool is_steady(const struct replica *r, const struct replica_peer *p)
+{
+	bool is_overdue =
+		p->waiting_ms != 0 && r->now_ms >= p->waiting_ms + REPLICA_REPEAT_MILLISECONDS;
+
+	return p->answered && !p->probing && (!is_overdue || mistake_active("stream-never-left"));
+}
+
 static void append(struct replica *r, struct replica_peer *p, log_seq up_to,
 		   struct replica_out *out)
 {
@@ -42,6 +52,7 @@ static void append(struct replica *r, struct replica_peer *p, log_seq up_to,
 	m->up_to = up_to.v < p->sent.v ? p->sent : up_to;
 	m->committed = r->committed;
 	m->last = r->log.last;
+	m->is_steady = is_steady(r, p);
 	p->told = r->committed;
 	p->sent_ms = r->now_ms;
 	if (p->waiting_ms == 0)

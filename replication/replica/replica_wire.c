@@ -211,11 +211,10 @@ static bool get_config(const Tm__PeerConfiguration *c, struct configuration *ret
 	return makes_sense(ret);
 }
 
-/* Positions stay far from where sums would wrap. */
 static bool get_seq(uint64_t v, log_seq *ret)
 {
 	ret->v = v;
-	return v < UINT64_MAX / 2;
+	return v <= REPLICA_SEQ_MAX;
 }
 
 static bool get_pos(const Tm__PeerPosition *p, struct log_pos *ret)

@@ -10,6 +10,9 @@
 #include "storage/base/buf.h"
 #include "storage/base/bytes.h"
 
+/* A higher seq is refused, so that no sum wraps. */
+#define REPLICA_SEQ_MAX (UINT64_MAX / 2 - 1)
+
 /* How many of an Append's entries, from the first, fit a control frame; at least one, if there is
  * one: an entry has at most LOG_ENTRY_MAX_BYTES. */
 size_t replica_wire_fit(struct log_entry *const *entries, size_t count);

@@ -64,6 +64,11 @@ static const char *const mistakes[] = {
 	"swap-does-not-compare",
 	"restarted-nodes-report-nothing",
 	"recoveries-count-from-reports",
+	"stream-version-assumed",
+	"stream-version-adopted",
+	"stream-never-left",
+	"stream-commits-all",
+	"stream-renames-entries",
 };
 
 struct totals {

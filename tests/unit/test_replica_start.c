@@ -37,6 +37,43 @@ START_TEST(after_a_restart_it_follows_who_leads)
 }
 END_TEST
 
+/* R19: an item of a stream has the version, but not the configuration. */
+START_TEST(a_stream_reaches_only_a_replica_that_knows_its_version)
+{
+	struct log_versions log = { 0 };
+	struct scene s = { .now_ms = START_MS };
+
+	start(&s, (struct replica_start){ .adopted = VERSION, .log = &log });
+	sync(&s);
+	hear(&s, MESSAGE_APPEND, 2, (struct configuration){ .version = VERSION });
+	ck_assert(s.r.state == REPLICA_STARTING && s.out.send_count == 0);
+	hear(&s, MESSAGE_APPEND, 2, config_of(VERSION, 2, 1, 3));
+	hear(&s, MESSAGE_APPEND, 2, (struct configuration){ .version = VERSION });
+	ck_assert(s.out.send_count == 1 && s.out.sends[0].kind == MESSAGE_ACK);
+	ck_assert(s.out.sends[0].is_steady);
+	hear(&s, MESSAGE_APPEND, 2, (struct configuration){ .version = VERSION + 1 });
+	ck_assert(s.r.adopted == VERSION && s.out.send_count == 0);
+	hear(&s, MESSAGE_APPEND, 3, (struct configuration){ .version = VERSION - 1 });
+	ck_assert(s.out.send_count == 1 && s.out.sends[0].kind == MESSAGE_REFUSE);
+	ck_assert(!s.out.sends[0].is_steady);
+}
+END_TEST
+
+/* R19, R9: the follower may have restarted while the coordinator is away. */
+START_TEST(an_unanswered_append_is_repeated_with_the_configuration)
+{
+	struct scene s;
+
+	lead(&s);
+	step(&s, (struct replica_input){ .kind = INPUT_PROPOSE });
+	ck_assert(s.out.send_count == 2 && s.out.sends[0].is_steady && s.out.sends[1].is_steady);
+	sync(&s);
+	ack_up_to(&s, 2, 1);
+	tick(&s, REPLICA_REPEAT_MILLISECONDS);
+	ck_assert(s.out.send_count == 1 && s.out.sends[0].to.v == 3 && !s.out.sends[0].is_steady);
+}
+END_TEST
+
 /* R9, R11: it has forgotten entries, and perhaps that it was a member of a later version. */
 START_TEST(who_is_damaged_follows_nobody_before_it_has_asked)
 {
@@ -432,6 +469,8 @@ int main(void)
 	TCase *c = tcase_create("replica_start");
 
 	tcase_add_test(c, after_a_restart_it_follows_who_leads);
+	tcase_add_test(c, a_stream_reaches_only_a_replica_that_knows_its_version);
+	tcase_add_test(c, an_unanswered_append_is_repeated_with_the_configuration);
 	tcase_add_test(c, who_is_damaged_follows_nobody_before_it_has_asked);
 	tcase_add_test(c, a_loss_is_accepted_if_nobody_has_it);
 	tcase_add_test(c, no_loss_is_accepted_if_somebody_has_it);

@@ -2,6 +2,10 @@
  * replication/partition/partition.c does on a real node. */
 #include "tests/sim/sim_cluster/world.h"
 
+#include "replication/replica/replica_stream.h"
+#include "storage/base/err.h"
+#include "storage/base/mistakes.h"
+
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
@@ -86,6 +90,33 @@ static void put_entries(struct world *w, struct sim_node *n, struct event *e)
 	m->entries = e->entries;
 }
 
+/* R19: replaces the event's message with what is left of it after a real stream has carried it. */
+static void pass_through_stream(struct event *e)
+{
+	struct replica_message *m = &e->message;
+	struct replica_stream stream = { 0 };
+	struct replica_wire wire;
+	struct span items;
+	struct arena a;
+
+	arena_init(&a);
+	replica_stream_put(&stream, (partition_id){ 0 }, m);
+	if (replica_stream_unpack(replica_stream_pack(&stream, &a), &a, &items) != OK ||
+	    replica_stream_get(&items, &a, &wire) != OK)
+		abort();
+	assert(items.bytes == 0 && wire.message.count == m->count);
+	for (size_t i = 0; i < m->count; i++) {
+		log_entry_unref(&e->entries[i]);
+		e->entries[i] = wire.entries[i];
+	}
+	wire.message.from = m->from;
+	wire.message.to = m->to;
+	wire.message.entries = e->entries;
+	*m = wire.message;
+	buf_free(&stream.items);
+	arena_free(&a);
+}
+
 static void send_out(struct world *w, struct sim_node *n, const struct replica_message *m)
 {
 	log_seq taken = m->up_to;
@@ -98,6 +129,8 @@ static void send_out(struct world *w, struct sim_node *n, const struct replica_m
 		put_entries(w, n, e);
 		taken.v = m->prev.seq.v + e->message.count;
 	}
+	if (m->is_steady && w->now >= n->streams_at)
+		pass_through_stream(e);
 	if (taken.v < m->up_to.v)
 		node_step(
 			w, n,
@@ -314,6 +347,8 @@ void node_on_message(struct world *w, struct sim_node *n, struct event *e)
 	uint64_t transfer = n->r.transfer;
 	const struct replica_message *m = &e->message;
 
+	if (m->config.leader.v == 0 && mistake_active("stream-version-assumed"))
+		e->message.config.version = n->r.adopted;
 	if (m->kind == MESSAGE_ACK && per_mille(w, 100))
 		w->old_acks[sim_below(&w->random, OLD_ACKS)] = *m;
 

@@ -290,6 +290,8 @@ static void found(struct world *w)
 
 		n->id = (node_id){ i };
 		n->clock_offset = (int64_t)between(w, 1000 * 1000, 9000 * 1000);
+		/* In a third of the lives, the nodes begin to use streams one by one. */
+		n->streams_at = w->seed % 3 == 0 ? (w->seed / 3 + 5 * i) % 20 * SECOND : 0;
 		n->drift_ppm = (int)between(w, 0, 20000) - 10000;
 		node_start(w, n);
 	}

@@ -96,6 +96,7 @@ struct sim_node {
 	uint64_t starving_since, starving_until, starves;
 	uint64_t full_until;     /* its disk; also through a crash */
 	uint64_t etcd_cut_until; /* it alone does not reach etcd */
+	uint64_t streams_at;     /* when it learns that the upgrade is finalized (R19) */
 	bool draining;
 	int64_t clock_offset;
 	int drift_ppm;

@@ -1,0 +1,31 @@
+/* streams.h: carries the messages between the replicas of one loop and those of other nodes.
+ *
+ * In the flow: partition_send.c -> [streams] -> transport -> the peer's [streams] ->
+ * partition_take_message(). In the steady state, all Appends and Acks that a turn of the loop
+ * produces for one peer leave as one message (R19, replica_stream.h). Every other message leaves on
+ * its own (replica_wire.h, body_lane.h).
+ *
+ * Thread: the loop's. */
+#ifndef REPLICATION_PARTITION_STREAMS_H
+#define REPLICATION_PARTITION_STREAMS_H
+
+#include "replication/replica/replica.h"
+
+struct owner;
+struct streams;
+struct transport_message;
+
+/* Never returns NULL. */
+struct streams *streams_new(struct owner *o);
+void streams_free(struct streams **s); /* accepts NULL, leaves NULL */
+
+/* Adds a steady-state message to the stream for m->to, which leaves at the end of this turn. */
+void streams_add(struct streams *s, partition_id p, const struct replica_message *m);
+/* Sends the stream for `peer` now, so that the next message does not overtake it. */
+void streams_flush(struct streams *s, node_id peer);
+
+/* Passes the contents of a PEER_STREAM, PEER_REPLICA or PEER_BODY_APPEND message to the partitions.
+ * The caller keeps `m`. */
+void streams_take(struct streams *s, const struct transport_message *m);
+
+#endif

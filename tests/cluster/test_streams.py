@@ -1,0 +1,56 @@
+"""The steady-state replication of many partitions travels in streams (R19)."""
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from imapc import Lit
+from mails import simple_mail
+
+STORES = 40
+
+
+def sent_bytes(cluster):
+    return sum(cluster.admin(n).metrics()['tidemark_peer_sent_bytes_total{lane="control"}']
+               for n in cluster.up())
+
+
+def with_one_message(cluster, node, account):
+    c = cluster.connect(node, account, select="INBOX")
+    c.okay("APPEND INBOX ", Lit(simple_mail(subject="flags"), plus=True))
+    return c
+
+
+def add_keywords(c):
+    for i in range(STORES):
+        c.okay("STORE 1 +FLAGS.SILENT (k%d)" % i)
+
+
+def test_replication_does_not_repeat_the_configuration(cluster):
+    """Two Appends and two Acks with the configuration need over 450 bytes. A busy machine repeats
+    messages, so one good round of several is enough."""
+    c, seen = with_one_message(cluster, 1, cluster.account(owner=1)), []
+    while len(seen) < 20 and min(seen, default=1000) > 420:
+        before = sent_bytes(cluster)
+        for i in range(STORES):
+            c.okay("STORE 1 %sFLAGS.SILENT (\\Flagged)" % "+-"[i % 2])
+        seen.append((sent_bytes(cluster) - before) / STORES)
+    assert min(seen) <= 420, seen
+
+
+@pytest.mark.slow
+def test_nodes_with_different_numbers_of_loops_replicate_every_change(make_cluster):
+    cluster = make_cluster(args="--loops 1")
+    for node, loops in ((2, 3), (3, 8)):
+        cluster.kill(node)
+        cluster.env["TIDEMARK_ARGS"] = "--loops %d" % loops
+        cluster.start(node)
+        cluster.wait_healthy()
+    accounts = [cluster.account() for _ in range(18)]
+    clients = [with_one_message(cluster, 1 + i % 3, a) for i, a in enumerate(accounts)]
+    with ThreadPoolExecutor(len(clients)) as pool:
+        list(pool.map(add_keywords, clients))
+    cluster.kill(1)
+    for a in accounts:
+        c = cluster.connect(3, a, select="INBOX")
+        (_, fetched), = c.okay("FETCH 1 FLAGS").fetches()
+        assert sum(str(f).lstrip("b'").startswith("k") for f in fetched["FLAGS"]) == STORES
