@@ -153,6 +153,8 @@ int node_attach(struct node *n, struct loop *const *loops, unsigned count,
 	n->door = &door;
 	if (n->options.cluster == NULL)
 		n->coordinator = coordinator_local_new(n);
+	else
+		log_expect_loops(n->db->log, count);
 	n->owners = mem_zalloc(count, sizeof(struct owner *));
 	n->routers = mem_zalloc(count, sizeof(struct router *));
 	for (unsigned i = 0; i < count; i++)

@@ -25,11 +25,13 @@
 #include <stdlib.h>
 
 enum { HOMES_MAX = 64 };
+enum { PACE_STEP_NANOSECONDS = 500 * 1000, PACE_STEPS = 4 };
 
 /* What the newest batch, written or being written, makes of a partition's log. */
 struct track {
 	struct log_bounds bounds;
 	struct log_pos wanted_base; /* of the last truncation, which the hold may have limited */
+	uint64_t last_batch;        /* for log_pace_note() */
 	bool marked;                /* in this batch: its mark is to be set */
 };
 
@@ -234,6 +236,8 @@ static void batch_add(struct log *l, struct log_write *w)
 		assert(w->entries[i]->partition.v == w->partition.v);
 		do_append(l, w->entries[i], w->keep_mark);
 	}
+	if (w->count > 0)
+		log_pace_note(&l->pace, &l->tracks[w->partition.v].last_batch);
 	if (w->truncate)
 		do_truncate(l, w->partition, w->truncate_to, w->ignore_hold);
 	for (unsigned i = 0; w->resume_truncations && i < l->partitions; i++)
@@ -396,6 +400,7 @@ static void batch_done(struct log *l, int result)
 	for (unsigned i = 0; i < l->touched_count; i++)
 		l->tracks[l->touched[i]].marked = false;
 	l->touched_count = 0;
+	log_pace_end_batch(&l->pace);
 	kv_batch_clear(l->batch);
 	post_back(l, result);
 }
@@ -484,6 +489,17 @@ static int64_t idle_ms(const struct log *l)
 		       : -1;
 }
 
+/* The writer sleeps outside its inbox while it waits for more writes, so they cost no wake-ups. */
+static void wait_for_writes(struct log *l)
+{
+	unsigned wanted = log_pace_wanted(&l->pace);
+
+	if (!inbox_wait(&l->inbox, idle_ms(l)))
+		return;
+	for (unsigned i = 0; i < PACE_STEPS && inbox_length(&l->inbox) < wanted; i++)
+		nanosleep(&(struct timespec){ .tv_nsec = PACE_STEP_NANOSECONDS }, NULL);
+}
+
 static bool has_work(const struct log *l)
 {
 	return l->held.count > 0 || inbox_length(&l->inbox) > 0 || !log_bodies_is_empty(l->bodies);
@@ -506,7 +522,7 @@ static void *writer_run(void *data)
 				&(struct timespec){ .tv_nsec = LOG_RETRY_MILLISECONDS * 1000000L },
 				NULL);
 		else
-			inbox_wait(&l->inbox, idle_ms(l));
+			wait_for_writes(l);
 		log_step(l);
 		sync_marks_if_due(l);
 	}
@@ -637,6 +653,12 @@ uint64_t log_busy_since_ms(const struct log *l)
 void log_use_room(struct log *l, struct room *r)
 {
 	l->room = r;
+}
+
+void log_expect_loops(struct log *l, unsigned loops)
+{
+	assert(!l->started);
+	l->pace.loops = loops;
 }
 
 void log_measure(struct log *l, struct histogram *fsync)

@@ -148,6 +148,10 @@ void log_measure(struct log *l, struct histogram *fsync);
  * outlives the log. */
 void log_use_room(struct log *l, struct room *r);
 
+/* So many loops submit writes, and the writer may wait briefly for them (log_pace.h). By default it
+ * never waits. Before the thread starts. */
+void log_expect_loops(struct log *l, unsigned loops);
+
 /* For /metrics. Thread: any. */
 struct log_figures {
 	uint64_t batches;

@@ -4,6 +4,7 @@
 
 #include "storage/kv/keys.h"
 #include "storage/log/log.h"
+#include "storage/log/log_pace.h"
 
 #include <pthread.h>
 
@@ -40,6 +41,7 @@ struct log {
 	struct message_list held; /* in the batch, not posted back yet */
 	uint16_t *touched;        /* partitions in the batch whose marks are to be set */
 	unsigned touched_count;
+	struct log_pace pace;
 	bool marks_dirty;
 	uint64_t marks_synced_ms;
 	bool stop_seen;

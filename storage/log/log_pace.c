@@ -1,0 +1,35 @@
+/* log_pace.c: a partition that appears in every n-th batch adds its gap of n once in n batches. The
+ * average sum of the gaps in a batch is therefore the number of busy partitions. */
+#include "storage/log/log_pace.h"
+
+enum {
+	RECENT_BATCHES = 16,
+	WANTED_MIN = 3,
+	/* A loop submits the writes of a whole turn together, so few loops need no waiting. */
+	WANTED_MAX_PER_LOOP = 2,
+};
+
+void log_pace_note(struct log_pace *p, uint64_t *last_batch)
+{
+	uint64_t gap = p->batch + 1 - *last_batch;
+
+	if (*last_batch != 0 && gap <= RECENT_BATCHES)
+		p->gaps += (uint32_t)gap;
+	*last_batch = p->batch + 1;
+}
+
+void log_pace_end_batch(struct log_pace *p)
+{
+	p->recent -= (p->recent + RECENT_BATCHES - 1) / RECENT_BATCHES;
+	p->recent += p->gaps;
+	p->gaps = 0;
+	p->batch++;
+}
+
+unsigned log_pace_wanted(const struct log_pace *p)
+{
+	unsigned half = p->recent / RECENT_BATCHES / 2, most = p->loops * WANTED_MAX_PER_LOOP;
+	unsigned wanted = half < most ? half : most;
+
+	return wanted < WANTED_MIN ? 0 : wanted;
+}
