@@ -1,6 +1,7 @@
 /* place.c: who holds a replica of what (G1 to G4, G6). First everyone keeps what was planned or is
  * held, then what is missing is given to those that have least, then what is too much at one node
- * goes to one that has too little, replicas first that are only planned yet. */
+ * goes to one that has too little, replicas first that are only planned yet. Among equal choices,
+ * both steps prefer a set of nodes that other partitions have (G9). */
 #include "replication/placement/place.h"
 
 #include "replication/placement/place_private.h"
@@ -136,6 +137,7 @@ static void sit(struct place *a, uint32_t seat, uint32_t spot)
 		a->seats[n->seats].previous = seat;
 	n->seats = seat;
 	ranking_raise(&a->loads, spot);
+	replica_sets_toggle(&a->sets, seat / PLACE_COPIES_MAX, spot);
 	z->open -= in_zone(a, seat / PLACE_COPIES_MAX, n->zone) == z->per_partition;
 }
 
@@ -153,6 +155,7 @@ static void leave(struct place *a, uint32_t seat)
 	if (s->next != NOBODY)
 		a->seats[s->next].previous = s->previous;
 	ranking_lower(&a->loads, s->spot);
+	replica_sets_toggle(&a->sets, seat / PLACE_COPIES_MAX, s->spot);
 	s->spot = NOBODY;
 }
 
@@ -291,17 +294,30 @@ static void keep(struct place *a, const struct place_wanted *before)
 
 /* ---- what is missing (G2) ---- */
 
+/* The least loaded spot with room gets the replica, unless another one below the fair load forms a
+ * more common set. */
 static void fill_one(struct place *a, unsigned p)
 {
+	uint32_t best = NOBODY;
+	unsigned most = 0, seen = 0;
+
 	for (unsigned i = 0; i < a->spot_count; i++) {
 		uint32_t spot = a->loads.order[i];
 
-		if (has_room(a, p, spot)) {
-			sit_somewhere(a, p, spot);
-			return;
+		if (best != NOBODY &&
+		    (a->loads.value[spot] >= a->fair_load || seen++ == PLACE_SEARCH_MAX_STEPS))
+			break;
+		if (!has_room(a, p, spot))
+			continue;
+		unsigned same = replica_sets_count(&a->sets, p, NOBODY, spot);
+
+		if (best == NOBODY || same > most) {
+			best = spot;
+			most = same;
 		}
 	}
-	assert(!"bound_zones() left room for all copies");
+	assert(best != NOBODY); /* bound_zones() left room for all copies */
+	sit_somewhere(a, p, best);
 }
 
 static void fill(struct place *a)
@@ -321,28 +337,54 @@ static bool may_move(const struct place *a, unsigned p, uint32_t from, uint32_t 
 	return has_room(a, p, to);
 }
 
+/* What it means to move a seat. */
+struct move {
+	uint32_t seat;
+	enum hold hold;
+	unsigned joins, leaves; /* so many partitions have its new set, and its old one */
+};
+
+/* G6, then G9: a move should join a common set, and help to empty a rare one. */
+static bool is_easier(const struct move *x, const struct move *y)
+{
+	if (x->hold != y->hold)
+		return x->hold < y->hold;
+	if ((x->joins > 0) != (y->joins > 0))
+		return x->joins > 0;
+	return x->leaves + y->joins < y->leaves + x->joins;
+}
+
+/* Saves counting the sets for most seats. */
+static bool may_be_easier(const struct place *a, const struct move *x, const struct move *y)
+{
+	if (x->hold != y->hold)
+		return x->hold < y->hold;
+	return a->sets.hashes[x->seat / PLACE_COPIES_MAX] !=
+	       a->sets.hashes[y->seat / PLACE_COPIES_MAX];
+}
+
 /* The seat at `from` that is moved with least trouble; NOBODY: none can be. Where there are very
  * many, a good one is good enough. */
 static uint32_t easiest(const struct place *a, uint32_t from, uint32_t to)
 {
-	enum hold least = HOLDS_LEADER;
-	uint32_t best = NOBODY;
+	struct move best = { .seat = NOBODY };
 	unsigned seen = 0;
 
 	for (uint32_t s = a->spots[from].seats; s != NOBODY; s = a->seats[s].next) {
 		unsigned p = s / PLACE_COPIES_MAX;
-		enum hold h = hold_of(a, p, from);
+		struct move m = { .seat = s, .hold = hold_of(a, p, from) };
 
-		if (best != NOBODY && seen++ == PLACE_SEARCH_MAX_STEPS)
+		if (best.seat != NOBODY && seen++ == PLACE_SEARCH_MAX_STEPS)
 			break;
-		if ((best != NOBODY && h >= least) || !may_move(a, p, from, to))
+		if ((best.seat != NOBODY && !may_be_easier(a, &m, &best)) ||
+		    !may_move(a, p, from, to))
 			continue;
-		best = s;
-		least = h;
-		if (h == HOLDS_NOTHING)
-			break;
+		m.joins = replica_sets_count(&a->sets, p, from, to);
+		m.leaves = replica_sets_count(&a->sets, p, NOBODY, NOBODY);
+		if (best.seat == NOBODY || is_easier(&m, &best))
+			best = m;
 	}
-	return best;
+	return best.seat;
 }
 
 /* Give `to` a replica of somebody who has at least two more. */
@@ -404,6 +446,8 @@ static void plan_replicas(struct place *a, const struct place_wanted *before)
 	for (unsigned z = 0; z < a->zone_count; z++)
 		a->zones[z].open = known;
 	ranking_init(&a->loads, a->spot_count, a->in->partitions);
+	replica_sets_init(&a->sets, a->in->partitions);
+	a->fair_load = known * a->copies / a->spot_count;
 	keep(a, before);
 	fill(a);
 	while (balance_once(a))
@@ -430,6 +474,7 @@ void place_plan(const struct place_input *in, struct place_wanted *plan)
 		memset(plan, 0, in->partitions * sizeof(*plan));
 	}
 	ranking_free(&a.loads);
+	replica_sets_free(&a.sets);
 	free(a.seats);
 	free(a.zones);
 	free(a.spots);

@@ -1,7 +1,7 @@
 /* place.h: which node should hold what. Pure: no clock, no random source; the same input gives the
  * same plan.
  *
- * A plan obeys the rules G1 to G6, in this order.
+ * A plan obeys the rules G1 to G6, in this order, and then G9.
  *
  * If too few nodes are left for `copies` without those that are gone, these count as there: to
  * leave out who is silent is the leaders' business (R4), the plan only finds a substitute.

@@ -4,6 +4,7 @@
 
 #include "replication/placement/place.h"
 #include "replication/placement/ranking.h"
+#include "replication/placement/replica_sets.h"
 
 #include <stdint.h>
 
@@ -38,6 +39,8 @@ struct place {
 	unsigned zone_count;
 	struct place_seat *seats;
 	struct ranking loads; /* spots by replicas */
+	struct replica_sets sets;
+	unsigned fair_load; /* the replicas of a spot if all had the same, rounded down */
 };
 
 /* The spot of a node; NOBODY: it may hold nothing. */

@@ -399,6 +399,82 @@ START_TEST(a_small_zone_holds_everything)
 }
 END_TEST
 
+/* ---- few replica sets (G9) ---- */
+
+/* Of up to 64 nodes. */
+static unsigned count_sets(const struct town *t)
+{
+	uint64_t *sets = calloc(t->partitions, sizeof(*sets));
+	unsigned count = 0;
+
+	for (unsigned p = 0; p < t->partitions; p++) {
+		unsigned at = 0;
+
+		sets[count] = 0;
+		for (unsigned i = 0; i < t->plan[p].count; i++)
+			sets[count] |= UINT64_C(1) << (t->plan[p].nodes[i].v - 1);
+		while (sets[at] != sets[count])
+			at++;
+		count += at == count;
+	}
+	free(sets);
+	return count;
+}
+
+/* Without the preference there are 44 sets in one zone, and 34 in three. */
+START_TEST(a_cluster_that_grows_forms_few_sets)
+{
+	struct town *t = town_new(12, _i == 0 ? 1 : 3, 256, 3);
+
+	found_on(t, 3);
+	for (unsigned nodes = 4; nodes <= 12; nodes++) {
+		t->node_count = nodes;
+		plan(t);
+		if (_i == 0)
+			ck_assert_uint_eq(worth_of(t).copied, 256 * 3 / nodes);
+		carry_out(t);
+	}
+	is_good(t);
+	ck_assert_uint_le(count_sets(t), _i == 0 ? 35 : 20);
+	town_free(t);
+}
+END_TEST
+
+/* Without the preference there are 41 sets. */
+START_TEST(a_drain_forms_few_sets)
+{
+	struct town *t = town_new(13, 1, 256, 3);
+
+	found_on(t, 13);
+	plan(t);
+	carry_out(t);
+	t->nodes[2].state = NODE_DRAINING;
+	plan(t);
+	is_good(t);
+	ck_assert_uint_le(worth_of(t).copied, 60);
+	ck_assert_uint_le(count_sets(t), 27);
+	town_free(t);
+}
+END_TEST
+
+/* As after an upgrade: the sets are scattered, and the new placer has no plan yet. */
+START_TEST(no_replica_moves_merely_to_form_fewer_sets)
+{
+	struct town *t = town_new(9, 1, 256, 3);
+	struct test_random r = { 3 };
+
+	found_at_random(t, &r);
+	plan(t);
+	carry_out(t);
+	memset(t->plan, 0, t->partitions * sizeof(*t->plan));
+	plan(t);
+	ck_assert_uint_gt(count_sets(t), 50);
+	ck_assert_uint_eq(worth_of(t).copied, 0);
+	ck_assert_uint_eq(worth_of(t).led_anew, 0);
+	town_free(t);
+}
+END_TEST
+
 /* ---- at random ---- */
 
 /* Whatever stood there before: a plan is good, and once it is carried out nothing more is wanted.
@@ -574,6 +650,9 @@ int main(void)
 	tcase_add_test(c, zones_are_kept_apart);
 	tcase_add_test(c, two_zones_for_three_copies);
 	tcase_add_test(c, a_small_zone_holds_everything);
+	tcase_add_loop_test(c, a_cluster_that_grows_forms_few_sets, 0, 2);
+	tcase_add_test(c, a_drain_forms_few_sets);
+	tcase_add_test(c, no_replica_moves_merely_to_form_fewer_sets);
 	tcase_add_test(c, any_town_is_balanced);
 	tcase_add_test(c, any_zones);
 	tcase_add_test(c, a_thousand_nodes);
