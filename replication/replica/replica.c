@@ -345,7 +345,7 @@ static bool is_understood(const struct replica *r, const struct replica_message 
 
 static void on_message(struct replica *r, const struct replica_message *m, struct replica_out *out)
 {
-	if (!is_understood(r, m) && !mistake_active("stream-version-adopted"))
+	if (!is_understood(r, m))
 		return;
 	if (r->state == REPLICA_STARTING && leader_is_heard(r, m))
 		begin_with(r, &m->config, out);

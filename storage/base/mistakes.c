@@ -60,7 +60,6 @@ const char *const mistake_names[] = {
 	"promise-while-taking-over",   /* leases: no exception for an open takeover */
 	"takeover-despite-promise",    /* R5: one that relented leads at once when it has won */
 	"claim-despite-promise",       /* leases, R9: an old swap makes a leader at once */
-	"stream-version-adopted",      /* R19: a newer one, without its configuration */
 	"stream-never-left",           /* R19: an unanswered Append is repeated in the stream */
 	"stream-commits-all",          /* R19: an item names the end of the log as committed */
 	"stream-renames-entries",      /* R19: older entries get the version of their item */

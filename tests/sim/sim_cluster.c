@@ -65,7 +65,6 @@ static const char *const mistakes[] = {
 	"restarted-nodes-report-nothing",
 	"recoveries-count-from-reports",
 	"stream-version-assumed",
-	"stream-version-adopted",
 	"stream-never-left",
 	"stream-commits-all",
 	"stream-renames-entries",

@@ -306,3 +306,18 @@ void check_free(struct world *w)
 	free(w->written);
 	free(w->tokens_done);
 }
+
+/* A follower that has restarted needs the configuration, and its leader must not keep it waiting.
+ * Outside patient lives, late copies of old Acks may look like answers for a long time. */
+void check_streamed(struct world *w, const struct replica_message *m)
+{
+	enum { USELESS_MAX = 20, APART_MS = 150 };
+	struct sim_node *to = &w->nodes[m->to.v];
+
+	if (!w->patient || m->kind != MESSAGE_APPEND || !to->up ||
+	    to->r.state != REPLICA_STARTING || w->now < to->useless_at + APART_MS * MS)
+		return;
+	to->useless_at = w->now;
+	if (++to->useless_appends > USELESS_MAX)
+		check_fail(w, "R19", "node %u has restarted, and gets no configuration", m->to.v);
+}

@@ -129,8 +129,10 @@ static void send_out(struct world *w, struct sim_node *n, const struct replica_m
 		put_entries(w, n, e);
 		taken.v = m->prev.seq.v + e->message.count;
 	}
-	if (m->is_steady && w->now >= n->streams_at)
+	if (m->is_steady && w->now >= n->streams_at) {
+		check_streamed(w, m);
 		pass_through_stream(e);
+	}
 	if (taken.v < m->up_to.v)
 		node_step(
 			w, n,
@@ -243,6 +245,7 @@ void node_start(struct world *w, struct sim_node *n)
 	n->paused_until = 0;
 	memset(n->hearts, 0, sizeof(n->hearts));
 	n->asked = false;
+	n->useless_appends = 0;
 	n->promise.began = d->adopted;
 	n->machine = d->state.machine;
 	sim_log_reset(&n->log, d->log.base);

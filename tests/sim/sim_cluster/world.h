@@ -153,6 +153,9 @@ struct sim_node {
 		uint64_t began; /* the version that was adopted when this one started */
 	} promise;
 	bool asked; /* R9: this incarnation has read the configuration */
+	/* R19: Appends in streams since it started, which it could not use, and the last one. */
+	unsigned useless_appends;
+	uint64_t useless_at;
 };
 
 /* ---- events ---- */
@@ -468,6 +471,8 @@ bool check_has_committed(const struct world *w, const struct sim_node *n);
 void check_fail(struct world *w, const char *invariant, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 void check_proposed(struct world *w, struct sim_node *n, const struct log_entry *e);
+/* R19: a stream carries this message. */
+void check_streamed(struct world *w, const struct replica_message *m);
 void check_promise(struct world *w, const struct sim_node *n);
 void check_step(struct world *w, struct sim_node *n, const struct replica_input *in,
 		const struct replica_out *out);
