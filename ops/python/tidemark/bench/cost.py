@@ -77,6 +77,7 @@ def measure_all(systems: Sequence[System], loads: list[Load], o: argparse.Namesp
     plan = Plan(o.runs, o.seconds, min(o.runs * o.seconds / 2, IDLE_MAX_SECONDS), o.mailboxes,
                 threads)
     clusters = [s for s in systems if o.roles and len(s.nodes) >= ROLES_MIN_NODES]
+    clusters = [s for s in clusters if s.shape == clusters[0].shape]
     lines = []
     for load in loads:
         for kind, chosen in (("cost", list(systems)), ("roles", clusters)):

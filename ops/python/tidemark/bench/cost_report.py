@@ -29,9 +29,10 @@ def number(value: float) -> str:
 
 def table(heads: Iterable[str], rows: Iterable[Iterable[str]]) -> str:
     """Omits the columns that are empty."""
-    cells = list(map(list, zip(*(column for column in zip(heads, *rows) if any(column[1:])))))
-    widths = [max(map(len, column)) for column in zip(*cells)]
-    cells.insert(1, ["-" * width for width in widths])
+    columns = [column for column in zip(heads, *rows) if any(column[1:])]
+    widths = [max(map(len, column)) for column in columns]
+    cells: list[tuple[str, ...]] = list(zip(*columns))
+    cells.insert(1, tuple("-" * width for width in widths))
     return "".join("| %s |\n" % " | ".join(map(str.ljust, row, widths)) for row in cells)
 
 

@@ -16,8 +16,8 @@ from typing import Any, Callable, TypeVar
 
 from .loads import Generator, Load
 from .meter import TOTALS, Amounts, Reading, read_node
-from .systems import System
-from .tool import Failed
+from .systems import Replicas, System
+from .tool import Failed, say
 
 SLICE_SECONDS = 0.2
 REST_SLICE_OPERATIONS, REST_SLICE_MAX_SECONDS = 500, 600
@@ -74,34 +74,54 @@ def measure_idle(system: System, seconds: float) -> list[Reading]:
     return [b.since(a) for a, b in zip(first, last)]
 
 
+def choose_roles(replicas: Replicas, nodes: int) -> tuple[int, int, Replicas]:
+    """Returns a leader, a front end, and the partitions to use: those of the leader that have three
+    replicas, if possible only those that the front end does not follow."""
+    whole = {p: holders for p, holders in replicas.items() if len(holders) >= 3}
+    if not whole:
+        raise Failed("--roles requires partitions with three replicas")
+    leader = min(holders[0] for holders in whole.values())
+    led = {p: holders for p, holders in whole.items() if holders[0] == leader}
+    front = min((n for n in range(nodes) if n != leader),
+                key=lambda n: sum(n in holders for holders in led.values()))
+    return leader, front, {p: holders for p, holders in led.items() if front not in holders} or led
+
+
 class Trial:
-    """One load on one system. With `by_role`, node 0 leads all accounts and all clients connect to
-    node 1; otherwise the leaders and the clients are spread evenly."""
+    """One load on one system. With `by_role`, one node leads all accounts and all clients connect
+    to another; otherwise the leaders and the clients are spread evenly."""
 
     def __init__(self, system: System, load: Load, by_role: bool, plan: Plan) -> None:
         self.system, self.load, self.by_role = system, load, by_role
         nodes, clients = len(system.nodes), load.clients_on(len(system.nodes))
         count = 1 if load.one_account else plan.mailboxes if load.at_rest else clients
-        leading = system.leading_nodes()
-        if not leading or (by_role and leading[0] != 0):
-            raise Failed("node %d leads no partition; try again later" % system.nodes[0]["id"])
+        self.replicas = system.replicas()
+        if not self.replicas:
+            raise Failed("no partition of %s has a leader" % system.build)
+        if by_role:
+            self.leader, self.front, self.replicas = choose_roles(self.replicas, nodes)
+        leading = sorted({holders[0] for holders in self.replicas.values()})
         if load.at_rest and not by_role:
             system.have_accounts(count)
             self.accounts = list(range(1, count + 1))
         else:  # client i connects to node i % nodes, so one in `nodes` is at its leader
             self.accounts = system.accounts(
-                [0 if by_role else leading[(i + i // nodes) % len(leading)] for i in range(count)])
+                [leading[(i + i // nodes) % len(leading)] for i in range(count)], self.replicas)
         self.arguments = ["--user", system.user, "--clients", clients, *["--tls"] * system.tls,
                           "--mailboxes", plan.mailboxes, "--threads", plan.threads]
         if not load.at_rest or by_role:
             self.arguments += ["--numbers", ",".join(map(str, self.accounts))]
-        for node in system.nodes[1:2] if by_role else system.nodes:
+        for node in [system.nodes[self.front]] if by_role else system.nodes:
             self.arguments += ["--server", node["imap"]]
             self.arguments += ["--lmtp", node["lmtp"]] if "lmtp" in node else []
         self.runs: list[tuple[list[Json], list[Reading]]] = []  # the slices; each node's use
         self.idle: list[list[Reading]] = []  # by interval and node
 
     def results(self) -> list[Json]:
+        now = self.system.replicas()
+        if any(now.get(p, ())[:1] != holders[:1] for p, holders in self.replicas.items()):
+            say("warning: leaders of %s (%s nodes) changed during '%s', which distorts the results"
+                % (self.system.build, self.system.shape, self.load.name))
         return [self.result(slices, used) for slices, used in self.runs]
 
     def result(self, slices: list[Json], used: list[Reading]) -> Json:
@@ -116,8 +136,20 @@ class Trial:
                   **{key: sum(node[key] for node in nodes) for key in TOTALS},
                   "threads": by_thread(nodes), "busiest": busiest_thread(nodes)}
         if self.by_role:
-            result["roles"] = by_role(nodes, self.system.follower_shares(self.accounts))
+            result["roles"] = self.roles(nodes)
         return result
+
+    def roles(self, nodes: list[Amounts]) -> dict[str, Amounts]:
+        """The nodes that only follow give the cost of a follower. With three nodes the front end
+        follows too, and its cost is what it needs in addition."""
+        holders = [self.replicas[self.system.partition_of(n)] for n in self.accounts]
+        follows = [sum(n in h[1:] for h in holders) / len(holders) for n in range(len(nodes))]
+        only = [n for n, share in enumerate(follows) if share > 0 and n != self.front]
+        follower = {k: sum(nodes[n][k] for n in only) / sum(follows[n] for n in only)
+                    for k in TOTALS}
+        front = {k: nodes[self.front][k] - follows[self.front] * follower[k] for k in TOTALS}
+        return {"front end": front, "leader": {k: nodes[self.leader][k] for k in TOTALS},
+                "follower": follower}
 
 
 def by_thread(nodes: list[Amounts]) -> dict[str, Amounts]:
@@ -138,16 +170,6 @@ def busiest_thread(nodes: list[Amounts]) -> Json:
     node = max(nodes, key=lambda n: n["cpu_us"])
     key = max((k for k in node if k.startswith("cpu_us/")), key=lambda k: node[k], default="")
     return {"thread": key.split("/", 2)[2], "share": node[key] / node["cpu_us"]} if key else {}
-
-
-def by_role(nodes: list[Amounts], follows: list[float]) -> dict[str, Amounts]:
-    """Node 0 is the leader and node 1 the front end. The nodes from 2 on only follow, which gives
-    the cost of one follower; that cost is subtracted from the front end if it also follows."""
-    if not any(follows[2:]):
-        raise Failed("--roles requires partitions with three replicas")
-    follower = {k: sum(node[k] for node in nodes[2:]) / sum(follows[2:]) for k in TOTALS}
-    return {"front end": {k: nodes[1][k] - follows[1] * follower[k] for k in TOTALS},
-            "leader": {k: nodes[0][k] for k in TOTALS}, "follower": follower}
 
 
 def slices_of(load: Load, plan: Plan) -> list[tuple[float, int]]:

@@ -2,7 +2,6 @@
 from __future__ import annotations
 
 import abc
-import collections
 import concurrent.futures
 import contextlib
 import itertools
@@ -18,8 +17,9 @@ from .tool import Failed
 # The lowest number of iterations makes thousands of logins cheap. No load measures a login.
 OPTIONS = "search: {index: false}\nauth: {plaintext_on_loopback: true, iterations: 4096}"
 START_SECONDS = 120
-REQUEST_THREADS, LOOKUP_BATCH, LOOKUPS_MAX = 4, 64, 100000
+REQUEST_THREADS, LOOKUP_BATCH = 4, 64
 
+Replicas = dict[int, tuple[int, ...]]  # by partition: the leader, and then the followers
 T = TypeVar("T")
 
 
@@ -41,8 +41,7 @@ class System(abc.ABC):
     nodes: list[dict[str, Any]]
 
     def __init__(self) -> None:
-        self.led: dict[int, list[int]] = collections.defaultdict(list)  # account numbers by node id
-        self.partition_of: dict[int, int] = {}
+        self.partitions: list[int] = []  # of the accounts 1, 2 and so on
 
     @abc.abstractmethod
     def have_accounts(self, highest: int) -> None:
@@ -51,44 +50,30 @@ class System(abc.ABC):
     def name_of(self, number: int) -> str:
         return self.user.replace("%u", str(number), 1)
 
-    def look_up_more(self) -> None:
-        numbers = range(len(self.partition_of) + 1, len(self.partition_of) + 1 + LOOKUP_BATCH)
-        owners = for_numbers(
-            lambda n: self.admin.get("/cluster/owner/" + path_part(self.name_of(n))), numbers)
-        for number, owner in zip(numbers, owners):
-            self.partition_of[number] = owner["partition"]
-            self.led[owner["leader"]].append(number)
+    def replicas(self) -> Replicas:
+        page = self.admin.get("/cluster")
+        index = {node["id"]: i for i, node in enumerate(self.nodes)}
+        return {p["id"]: tuple(index[n] for n in (p["leader"], *p["followers"]) if n in index)
+                for p in page["partitions"] + page["elsewhere"] if p["leader"] in index}
 
-    def led_by(self, node: int) -> Iterator[int]:
-        led = self.led[self.nodes[node]["id"]]
-        for i in itertools.count():
-            while i >= len(led):
-                if len(self.partition_of) > LOOKUPS_MAX:
-                    raise Failed("node %d leads too few partitions" % self.nodes[node]["id"])
-                self.look_up_more()
-            yield led[i]
+    def partition_of(self, number: int) -> int:
+        while number > len(self.partitions):
+            first = len(self.partitions) + 1
+            self.partitions += for_numbers(
+                lambda n: int(self.admin.get("/cluster/owner/" + path_part(self.name_of(n)))[
+                    "partition"]), range(first, first + LOOKUP_BATCH))
+        return self.partitions[number - 1]
 
-    def accounts(self, leaders: list[int]) -> list[int]:
-        """Returns the numbers of different accounts, one for each of the given leaders."""
-        supply = {node: self.led_by(node) for node in set(leaders)}
+    def accounts(self, leaders: list[int], replicas: Replicas) -> list[int]:
+        """Returns the numbers of different accounts, one for each of the given leaders, in the
+        partitions of `replicas`. Each of the leaders must lead one of those partitions."""
+        def led_by(node: int) -> Iterator[int]:
+            return (n for n in itertools.count(1)
+                    if replicas.get(self.partition_of(n), ())[:1] == (node,))
+        supply = {node: led_by(node) for node in set(leaders)}
         numbers = [next(supply[node]) for node in leaders]
         self.have_accounts(max(numbers))
         return numbers
-
-    def partitions(self) -> list[dict[str, Any]]:
-        page = self.admin.get("/cluster")
-        return list(page["partitions"] + page["elsewhere"])
-
-    def leading_nodes(self) -> list[int]:
-        """A node that has just been restarted leads nothing for a while."""
-        leaders = {p["leader"] for p in self.partitions()}
-        return [i for i, node in enumerate(self.nodes) if node["id"] in leaders]
-
-    def follower_shares(self, accounts: list[int]) -> list[float]:
-        """Returns the fraction of the accounts that each node follows."""
-        followers = {p["id"]: p["followers"] for p in self.partitions()}
-        return [sum(node["id"] in followers[self.partition_of[n]] for n in accounts) / len(accounts)
-                for node in self.nodes]
 
 
 class TrialSystem(System):
@@ -105,7 +90,7 @@ class TrialSystem(System):
 
     def start(self, data: str) -> None:
         self.server.start(data)
-        cluster_wait.wait(lambda: self.server.processes, START_SECONDS, "whole")
+        cluster_wait.wait(lambda: dict(self.server.processes), START_SECONDS, "whole")
         self.nodes = self.server.processes["nodes"]
         self.admin = Admin(self.nodes[0]["admin"])
 
