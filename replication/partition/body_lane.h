@@ -6,11 +6,11 @@
  * If it cannot, the Append is lost, and the leader repeats it with the chunk.
  *
  * A PEER_BODY_APPEND, big-endian:
- * flags (1) | the entry's version (8) | bytes of the Append (2) | the Append without entries
- * (replica_wire.h) | the entry
+ * flags (1) | the entry's version (8) | bulk_sum() of its chunk (8) | bytes before the chunk (4) |
+ * bytes after it (4) | bytes of the Append (2) | the Append without entries (replica_wire.h) |
+ * the entry
  *
- * Without its chunk, the entry is:
- * guid (16) | chunk number (4) | bulk_sum() (8) | bytes before the chunk (4) | these | those after it
+ * If the chunk is omitted, its guid (16) and number (4) take its place in the entry.
  *
  * Thread: the partition's loop. */
 #ifndef REPLICATION_PARTITION_BODY_LANE_H
@@ -23,13 +23,16 @@
 /* Returns true if the entry has a chunk, and fits a PEER_BODY_APPEND. */
 bool body_lane_carries(const struct log_entry *e);
 /* Returns the PEER_BODY_APPEND for an Append with one entry that the lane carries. If `held` is
- * not NULL, the receiver's node has this chunk, and the message omits it. `may_wait` becomes that of
- * the receiver's entry. */
+ * not NULL, the receiver's node has this chunk, and the message omits it. `may_wait` becomes that
+ * of the receiver's entry. */
 struct transport_message *body_lane_put(const struct replica_message *m, partition_id p,
 					const struct chunk_id *held, bool may_wait);
-/* Decodes a PEER_BODY_APPEND as replica_wire_get() does. Returns ERR_NOT_FOUND if it omits a chunk
- * that `sent` does not have. */
-int body_lane_get(struct span in, struct sent_chunks *sent, struct arena *a,
+/* For transport_options.copy_large: copies the entry of a PEER_BODY_APPEND into a log entry, which
+ * becomes the message's owner. Thread: any. */
+struct transport_message *body_lane_copy(uint8_t kind, struct span contents);
+/* Decodes a PEER_BODY_APPEND, once, as replica_wire_get() does. Returns ERR_NOT_FOUND if it omits a
+ * chunk that `sent` does not have. */
+int body_lane_get(const struct transport_message *m, struct sent_chunks *sent, struct arena *a,
 		  struct replica_wire *ret);
 
 #endif

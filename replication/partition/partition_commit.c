@@ -81,7 +81,7 @@ void partition_propose(struct partition *p, const struct replica_out *out)
 	};
 	b->logging = true;
 	log_write_prepare(o->node->db->log, &b->write);
-	loop_send_forced(o->loop, log_inbox(o->node->db->log), &b->write.message);
+	log_send(o->node->db->log, o->loop, &b->write);
 }
 
 static void answer_and_end(struct partition *p, struct batch *b)

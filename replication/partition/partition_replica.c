@@ -116,7 +116,7 @@ static void write_down(struct partition *p, const struct replica_write *w)
 	p->begin = false;
 	log_write_prepare(l, &lw->write);
 	lw->write.message.drop = drop_write; /* it is ours again, when nobody runs the loop */
-	loop_send_forced(p->owner->loop, log_inbox(l), &lw->write.message);
+	log_send(l, p->owner->loop, &lw->write);
 }
 
 /* ---- what it wants ---- */

@@ -1,5 +1,6 @@
 /* partition_send.c: what the replica says to others. An Append takes its entries from the tail;
- * what is older is read from the log by a loader (a loop never reads RocksDB). */
+ * what is older is read from the log by a loader (a loop never reads RocksDB). Chunks of bodies use
+ * the bulk lane (N8). */
 #include "replication/partition/body_lane.h"
 #include "replication/partition/owner.h"
 #include "replication/partition/partition_private.h"

@@ -2,6 +2,7 @@
  * Frames go by peers_send.c; what comes is for peers_dispatch.c. */
 #include "replication/partition/peers.h"
 
+#include "replication/partition/body_lane.h"
 #include "replication/partition/peer_pieces.h"
 #include "replication/partition/peers_private.h"
 #include "replication/partition/shared.h"
@@ -24,13 +25,13 @@ static struct link_proof *proof(void *data, node_id peer, enum peer_lane lane)
 	return heartbeat_proof(((const struct peers *)data)->heartbeat, peer, lane);
 }
 
-/* N7: returns how many channels the lane has on this node. */
+/* N7: returns how many channels the lane has on this node. Each loop hosts one of the control lane,
+ * and those of the bulk lane are threads. */
 static unsigned count_channels(const struct node *n, enum peer_lane lane)
 {
-	unsigned loops_each = lane == LANE_CONTROL ? TRANSPORT_CONTROL_CHANNEL_LOOPS
-						   : TRANSPORT_BULK_CHANNEL_LOOPS;
+	unsigned count = lane == LANE_CONTROL ? n->loop_count : n->loop_count / 2;
 
-	return CLAMP(n->loop_count / loops_each, 1, TRANSPORT_CHANNELS_MAX);
+	return CLAMP(count, 1, TRANSPORT_CHANNELS_MAX);
 }
 
 /* Thread: any, as are the next two. */
@@ -94,8 +95,9 @@ static int open_transport(struct peers *p, const struct peers_options *o, struct
 		.bulk_port = o->bulk_port,
 		.channels = { [LANE_CONTROL] = count_channels(p->node, LANE_CONTROL),
 			      [LANE_BULK] = count_channels(p->node, LANE_BULK) },
-		.control_host = p->node->loop_count == 1 ? p->node->loops[0] : NULL,
+		.control_hosts = p->node->loops,
 		.route = peers_route,
+		.copy_large = body_lane_copy,
 		.deliver = peers_deliver,
 		.peer_channels = peer_channels,
 		.is_compact = is_compact,

@@ -156,11 +156,10 @@ static int take_stream(struct streams *s, const struct transport_message *m)
 
 static int take_single(struct streams *s, const struct transport_message *m)
 {
-	struct span in = span_of(m->at, m->bytes);
 	struct replica_wire w;
 	int rc = m->kind == PEER_BODY_APPEND
-			 ? body_lane_get(in, s->owner->node->sent_chunks, &s->incoming, &w)
-			 : replica_wire_get(in, &s->incoming, &w);
+			 ? body_lane_get(m, s->owner->node->sent_chunks, &s->incoming, &w)
+			 : replica_wire_get(span_of(m->at, m->bytes), &s->incoming, &w);
 
 	if (rc != OK)
 		return rc == ERR_NOT_FOUND ? OK : rc; /* N8: the leader sends it again, whole */

@@ -2,8 +2,8 @@
  * MESSAGE_INLINE_MAX_BYTES stays here and goes into the Append; what is larger goes ahead in
  * chunks while it still arrives, at most UPLOAD_WINDOW_CHUNKS unacknowledged, or
  * up to UPLOAD_WIDE_WINDOW_CHUNKS while the loop has little else to do. It asks the replicas for a
- * sync only after half of that window, and at its end. Of what is durable only the thread hashes stay in memory. The MIME scanner (storage/mail/mime_scan.h) runs over the
- * same bytes, once.
+ * sync only after half of that window, and at its end. Of what is durable only the thread hashes
+ * stay in memory. The MIME scanner (storage/mail/mime_scan.h) runs over the same bytes, once.
  *
  * An upload charges its memory to owner.payer. If memory is tight, the window shrinks to one chunk.
  * If even that is refused, the upload discards its input and ends with UNAVAILABLE.

@@ -55,7 +55,7 @@ struct heartbeat_frame {
 	bool full;       /* the sender's disk is full, */
 	bool scarce;     /* ... or nearly */
 	struct heartbeat_list list;
-	/* In a beat: the newest frame of the receiver's that came in each channel (link_proof.h). */
+	/* In a beat: the receiver's newest frame that came in each channel (link_proof.h). */
 	bool has_opened;                         /* else it is of an older version */
 	unsigned more_channels[HEARTBEAT_LANES]; /* that the sender has, after the first */
 	uint64_t opened[HEARTBEAT_LANES][TRANSPORT_CHANNELS_MAX];

@@ -38,7 +38,7 @@ enum {
 	SEAL_OVERHEAD_BYTES = SEAL_HEADER_BYTES + SEAL_TAG_BYTES,
 	SEAL_WINDOW_FRAMES = 1024, /* how far frames may overtake each other */
 	SEAL_KEYS_MAX = 2,
-	SEAL_LANE_BITS = 2, /* of the lane byte; the channel is in the four bits above them */
+	SEAL_LANE_BITS = 2, /* of the lane byte; the channel is in the five bits above them */
 };
 
 /* An incarnation: one run of one process. */

@@ -3,7 +3,7 @@
  * bytes from a loop of one node to a loop or partition of another, and does not know what is in
  * them.
  *
- * A lane consists of channels (N7), each with its own thread, connections and sessions. Channel k of
+ * A lane consists of channels (N7), each with its own connections and sessions. Channel k of
  * one node talks to channel k of another, so two nodes use as many channels as both have.
  *
  * In the flow: a loop -> transport_inbox() -> the lane -> nanomsg -> the peer's lane -> the inbox
@@ -36,8 +36,8 @@ struct transport_message {
 	enum transport_target target;
 	uint16_t to;  /* partition, or loop of the receiving node */
 	uint8_t kind; /* the sender's and the receiver's matter */
-	/* Only on its way out, and optional: the message continues with `tail`, which is not copied.
-	 * Freeing the message calls release(owner), on any thread. */
+	/* Optional: the message continues with `tail`, which is not copied. Freeing it calls
+	 * release(owner), on any thread. On its way in, only copy_large() sets a tail. */
 	struct span tail;
 	void (*release)(void *owner);
 	void *owner;
@@ -61,17 +61,22 @@ struct transport_options {
 	uint16_t control_port; /* 0: one that is free (tests) */
 	uint16_t bulk_port;
 	unsigned channels[LANES]; /* of each lane; 0 is 1 */
-	/* The control lane's only channel is the guest of this loop, which starts after transport_start() and ends
-	 * before transport_stop(). NULL: it has a thread of its own, as the bulk lane has. */
-	struct loop *control_host;
+	/* Each channel of the control lane is the guest of one of these loops, which start after
+	 * transport_start() and end before transport_stop(). NULL: each has a thread of its own, as
+	 * those of the bulk lane have. */
+	struct loop *const *control_hosts;
 	/* Where a message that came goes: an inbox, whose receiver's thread will call `deliver`
 	 * with it; NULL: there is no such partition or loop. Thread: the lane's. */
 	struct inbox *(*route)(void *data, const struct transport_message *m);
+	/* Returns a new message with these contents, which have just arrived, so that they are
+	 * copied only once, to where they will stay. If it is or returns NULL, the transport copies
+	 * them. Called for messages of 32 KiB and more. Thread: the lane's. */
+	struct transport_message *(*copy_large)(uint8_t kind, struct span contents);
 	/* The message belongs to it: transport_message_free(). Thread: the inbox's. */
 	void (*deliver)(struct message *m, void *receiver);
 	/* Returns how many channels the peer has (heartbeat_channels()). NULL: one. Thread: any. */
 	unsigned (*peer_channels)(void *data, node_id peer, enum peer_lane lane);
-	/* Returns true if all peers can read compact frames. NULL: they cannot. Thread: a lane's. */
+	/* Returns true if all peers can read compact frames. May be NULL. Thread: a lane's. */
 	bool (*is_compact)(void *data);
 	/* What the heartbeats know of the lane (heartbeat_proof()). May be NULL. Thread: the
 	 * lane's. */

@@ -4,8 +4,8 @@
  * of the control lane does, and an Ack that waits for a snapshot's chunk is a commit that waits.
  * They share nothing, so each lane agrees on its own sessions. So do the channels of a lane.
  *
- * A lane has a thread of its own, or is the guest of a loop: where there is one loop only, every
- * message of the control lane is from or for it, and each would cost two wake-ups more.
+ * A channel has a thread of its own, or is the guest of a loop. Most messages of a control channel
+ * are from or for its host, and a thread in between would cost each of them two wake-ups more.
  *
  * A turn: the link waits and takes frames (on_frame); the inbox is emptied into the peers' queues;
  * frames are filled from them (on_fill). So whatever the loops sent meanwhile to one peer leaves in
@@ -61,6 +61,7 @@ struct transport_lane {
 	struct transport_lane *const *channels;
 	size_t message_max, queue_max;
 	bool (*is_compact)(void *data);
+	struct transport_message *(*copy_large)(uint8_t kind, struct span contents);
 	struct inbox *(*route)(void *data, const struct transport_message *m);
 	void (*deliver)(struct message *m, void *receiver);
 	struct link_proof *(*proof)(void *data, node_id peer, enum peer_lane lane);
@@ -72,6 +73,7 @@ struct transport_lane {
 
 	/* Shared. */
 	struct inbox inbox;
+	uint64_t close_by_ms; /* set before `stopping` */
 	_Atomic bool stopping;
 	_Atomic unsigned peers;
 	_Alignas(64) _Atomic uint64_t received_bytes;
@@ -276,8 +278,13 @@ static struct transport_message *incoming(struct transport_lane *l,
 					  const struct seal_session_facts *from,
 					  const struct envelope *e)
 {
-	struct transport_message *m = transport_message_new(e->body.bytes);
+	bool is_large = l->copy_large != NULL && e->body.bytes >= LARGE_BYTES;
+	struct transport_message *m = is_large ? l->copy_large(e->kind, e->body) : NULL;
 
+	if (m == NULL) {
+		m = transport_message_new(e->body.bytes);
+		memcpy(m->at, e->body.at, e->body.bytes);
+	}
 	m->message.deliver = l->deliver;
 	m->node = from->peer;
 	m->boot = from->peer_boot;
@@ -285,7 +292,6 @@ static struct transport_message *incoming(struct transport_lane *l,
 	m->target = e->to_loop ? TO_LOOP : TO_PARTITION;
 	m->to = e->to;
 	m->kind = e->kind;
-	memcpy(m->at, e->body.at, e->body.bytes);
 	return m;
 }
 
@@ -503,8 +509,8 @@ static bool lane_is_empty(const struct transport_lane *l)
 
 static void lane_finish(struct transport_lane *l)
 {
-	uint64_t until = clock_boot_ms() + TRANSPORT_CLOSE_MILLISECONDS;
-	while (!lane_is_empty(l) && clock_boot_ms() < until) {
+	for (bool is_late = false; !is_late && !lane_is_empty(l);) {
+		is_late = clock_boot_ms() >= l->close_by_ms; /* each guest has at least one turn */
 		lane_wake(l); /* what nanomsg still sends is looked at, not waited for */
 		(void)usleep(1000);
 		lane_turn(l);
@@ -613,6 +619,9 @@ int transport_lane_start(struct transport_lane *l)
 
 void transport_lane_stop(struct transport_lane *l)
 {
+	if (atomic_load(&l->stopping))
+		return;
+	l->close_by_ms = clock_boot_ms() + TRANSPORT_CLOSE_MILLISECONDS;
 	atomic_store(&l->stopping, true);
 	if (l->host == NULL)
 		lane_wake(l);
@@ -661,15 +670,16 @@ int transport_lane_open(const struct transport_options *o, enum peer_lane lane, 
 
 	l->magic = LANE_MAGIC;
 	l->lane = lane;
-	l->host = lane == LANE_CONTROL ? o->control_host : NULL;
+	l->host =
+		lane == LANE_CONTROL && o->control_hosts != NULL ? o->control_hosts[channel] : NULL;
 	l->channel = channel;
 	l->channel_count = MAX(o->channels[lane], 1);
 	l->channels = channels;
-	assert(l->host == NULL || l->channel_count == 1);
 	l->message_max = transport_message_max(lane);
 	l->queue_max =
 		lane == LANE_BULK ? TRANSPORT_BULK_QUEUE_MAX_BYTES : TRANSPORT_PEER_QUEUE_MAX_BYTES;
 	l->is_compact = o->is_compact;
+	l->copy_large = o->copy_large;
 	l->route = o->route;
 	l->deliver = o->deliver;
 	l->proof = o->proof;

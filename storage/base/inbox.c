@@ -79,19 +79,24 @@ static void inbox_wake(struct inbox *b)
 		syscall(SYS_futex, &b->asleep, FUTEX_WAKE_PRIVATE, 1, NULL, NULL, 0);
 }
 
-/* The places are taken already. */
-void inbox_put_reserved(struct inbox *b, struct message_list *l)
+/* The places are taken already, and the list is not empty. */
+static void inbox_push(struct inbox *b, struct message_list *l)
 {
 	struct message *oldest = l->first;
 	struct message *newest = l->last;
 
-	if (oldest == NULL)
-		return;
 	*l = (struct message_list){ 0 };
 	chain_reverse(oldest);
 	oldest->next = atomic_load_explicit(&b->newest, memory_order_relaxed);
 	while (!atomic_compare_exchange_weak(&b->newest, &oldest->next, newest))
 		;
+}
+
+void inbox_put_reserved(struct inbox *b, struct message_list *l)
+{
+	if (l->first == NULL)
+		return;
+	inbox_push(b, l);
 	inbox_wake(b);
 }
 
@@ -140,6 +145,17 @@ void inbox_force_one(struct inbox *b, struct message *m)
 
 	message_list_put(&l, m);
 	inbox_force(b, &l);
+}
+
+void inbox_force_lazily(struct inbox *b, struct message *m, const _Atomic bool *will_look)
+{
+	struct message_list l = { 0 };
+
+	message_list_put(&l, m);
+	inbox_reserve_forced(b, 1);
+	inbox_push(b, &l);
+	if (!atomic_load(will_look)) /* after the push, as in IN3 */
+		inbox_wake(b);
 }
 
 /* ---- the consumer ---- */

@@ -59,6 +59,9 @@ bool inbox_offer_one(struct inbox *b, struct message *m);
  * bounded by their requests, and moving connections. */
 void inbox_force(struct inbox *b, struct message_list *l);
 void inbox_force_one(struct inbox *b, struct message *m);
+/* As inbox_force_one(), but does not wake the consumer while *will_look is true. The consumer must
+ * look at its inbox after it has cleared that flag. */
+void inbox_force_lazily(struct inbox *b, struct message *m, const _Atomic bool *will_look);
 /* Take places first and fill them later: false when there are not `n`. A producer that gathers
  * a list for the end of its turn reserves a place per message and never meets a full inbox. */
 bool inbox_reserve(struct inbox *b, size_t n);

@@ -336,15 +336,13 @@ enum {
 		128 * 1024 + 16 * 1024,          /* a chunk and what it belongs to */
 	HEARTBEAT_FRAME_MAX_BYTES = 1024 * 1024, /* with 65,535 partitions; 4 KiB with 256 */
 	TRANSPORT_ENVELOPE_MAX_BYTES = 128,      /* around one message: envelope, header and tag */
-	TRANSPORT_PEER_QUEUE_MAX_BYTES = 8 * 1024 * 1024,  /* per lane and peer: waits to be sent */
+	TRANSPORT_PEER_QUEUE_MAX_BYTES = 8 * 1024 * 1024,  /* per channel and peer, unsent */
 	TRANSPORT_BULK_QUEUE_MAX_BYTES = 24 * 1024 * 1024, /* the same in the bulk lane */
-	TRANSPORT_QUEUES_MAX_BYTES = 64 * 1024 * 1024,     /* per lane */
-	TRANSPORT_CHANNELS_MAX = 16,                       /* threads of a lane */
-	TRANSPORT_CONTROL_CHANNEL_LOOPS = 4,               /* event loops for each of its threads */
-	TRANSPORT_BULK_CHANNEL_LOOPS = 4,
+	TRANSPORT_QUEUES_MAX_BYTES = 64 * 1024 * 1024,     /* per channel */
+	TRANSPORT_CHANNELS_MAX = 32,                       /* of a lane */
 	TRANSPORT_SPREAD_PEERS_MAX = 16, /* with more peers, each of them uses one channel */
 	TRANSPORT_QUEUE_MAX_MILLISECONDS = 1000,
-	TRANSPORT_RECEIVED_MAX_BYTES = 64 * 1024 * 1024, /* per lane: given to loops, not freed */
+	TRANSPORT_RECEIVED_MAX_BYTES = 64 * 1024 * 1024, /* per channel: delivered, not freed */
 	TRANSPORT_CLOSE_MILLISECONDS = 500,              /* to send what waits, at the end */
 	PEER_FRAME_MAX_BYTES = 6 * 1024 * 1024, /* of an op, a read or an answer, in pieces */
 	PEER_ASSEMBLIES_MAX = 64,               /* of a loop: frames of which pieces are missing; */

@@ -19,6 +19,11 @@
 #include <unistd.h>
 #include <xxhash.h>
 
+/* It makes XXH3 use the widest vector instructions that the processor has. */
+#if defined(__x86_64__) && __has_include(<xxh_x86dispatch.h>)
+#include <xxh_x86dispatch.h>
+#endif
+
 #define SUFFIX ".bulk"
 enum { CACHED_BYTES = 8 << 20 }; /* of what was written last, and up to twice that */
 enum { DISK_PARTS = 256 };       /* a file is one at most */

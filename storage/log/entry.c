@@ -165,16 +165,18 @@ struct log_entry *log_entry_new(partition_id p, log_seq seq, uint64_t version, s
 	return e;
 }
 
-struct log_entry *log_entry_join(partition_id p, log_seq seq, uint64_t version,
-				 const struct span parts[static 3])
+struct log_entry *log_entry_join(const struct span parts[static 3], uint64_t sum)
 {
 	size_t bytes = parts[0].bytes + parts[1].bytes + parts[2].bytes;
-	struct log_entry *e = make(p, seq, version, bytes, parts[0].bytes);
+	struct log_entry *e = make((partition_id){ 0 }, (log_seq){ 0 }, 0, bytes, parts[0].bytes);
+	struct span chunk;
 
 	for (size_t i = 0, at = 0; i < 3; at += parts[i++].bytes)
 		if (parts[i].bytes > 0)
 			memcpy(e->at + at, parts[i].at, parts[i].bytes);
-	take_sum(e);
+	e->has_sum = log_entry_chunk(e, &chunk) && chunk.bytes == parts[1].bytes &&
+		     chunk.at == (const char *)e->at + parts[0].bytes;
+	e->sum = sum;
 	return e;
 }
 

@@ -39,9 +39,9 @@ struct log_entry *log_entry_alloc(partition_id p, log_seq seq, uint64_t version,
 /* The same with a copy of the bytes. Here and below, the chunk of log_entry_chunk() begins at a
  * page of memory, so that the disk can take it from there (storage/base/direct_write.h). */
 struct log_entry *log_entry_new(partition_id p, log_seq seq, uint64_t version, struct span bytes);
-/* The same with a copy of three parts, of which the second is the chunk. */
-struct log_entry *log_entry_join(partition_id p, log_seq seq, uint64_t version,
-				 const struct span parts[static 3]);
+/* The same with a copy of three parts, of which the second is the chunk, whose bulk_sum() is `sum`.
+ * Partition, seq and version are the caller's to fill before anybody else sees the entry. */
+struct log_entry *log_entry_join(const struct span parts[static 3], uint64_t sum);
 /* The same, packed from the message. */
 struct log_entry *log_entry_pack(partition_id p, log_seq seq, uint64_t version,
 				 const Tm__LogEntry *e);

@@ -10,6 +10,7 @@
 #include "storage/base/crash_point.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
+#include "storage/base/loop.h"
 #include "storage/base/mem.h"
 #include "storage/base/metrics.h"
 #include "storage/base/mistakes.h"
@@ -299,6 +300,8 @@ static void batch_take(struct log *l)
 		log_bodies_begin_run(l->bodies);
 	if (!l->started && log_bodies_write(l->bodies, l->room) != ERR_NO_SPACE)
 		take_run(l);
+	if (atomic_load(&l->has_parked) == log_bodies_is_empty(l->bodies))
+		atomic_store(&l->has_parked, !log_bodies_is_empty(l->bodies));
 }
 
 /* ---- the turn ---- */
@@ -611,6 +614,17 @@ void log_write_prepare(struct log *l, struct log_write *w)
 struct inbox *log_inbox(struct log *l)
 {
 	return &l->inbox;
+}
+
+/* A chunk for which nobody waits need not wake the writer if that is gathering a run already. */
+void log_send(struct log *l, struct loop *from, struct log_write *w)
+{
+	if (w->count != 1 || !w->entries[0]->may_wait) {
+		loop_send_forced(from, &l->inbox, &w->message);
+		return;
+	}
+	loop_send_now(from, &l->inbox); /* LO3 */
+	inbox_force_lazily(&l->inbox, &w->message, &l->has_parked);
 }
 
 void log_submit(struct log *l, struct log_write *w)

@@ -28,6 +28,7 @@
 struct histogram;
 struct log;
 struct log_hold;
+struct loop;
 struct marks;
 struct room;
 
@@ -124,9 +125,9 @@ int log_rows(struct log *l, partition_id p, log_seq after, log_seq last,
 /* What stays in the log though it is truncated. */
 struct log_hold *log_hold_of(struct log *l);
 
-/* Prepare w for the writer's inbox; then loop_send_forced(loop, log_inbox(l), &w->message) gathers
- * it with the others of the turn. */
+/* Prepare w for the writer's inbox; then log_send() gathers it with the others of the turn. */
 void log_write_prepare(struct log *l, struct log_write *w);
+void log_send(struct log *l, struct loop *from, struct log_write *w);
 struct inbox *log_inbox(struct log *l);
 /* Both at once, from any thread. */
 void log_submit(struct log *l, struct log_write *w);

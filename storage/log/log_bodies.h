@@ -9,7 +9,7 @@
  *
  * Invariants:
  *   LB1  a write with a chunk is released only after that chunk was synced (BU1).
- *   LB2  the writes of a partition are released in order, so a write without a chunk is parked, too,
+ *   LB2  the writes of a partition are released in order, so a write without a chunk is parked
  *        while an earlier one of its partition is.
  *   LB3  at most one run is in progress, and only the body writer appends to bulk/ during a run.
  *

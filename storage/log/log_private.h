@@ -51,6 +51,7 @@ struct log {
 
 	/* The writer writes, anyone reads. */
 	_Atomic bool full;
+	_Atomic bool has_parked; /* so it looks at its inbox soon, without being woken */
 	_Atomic int error;
 	_Atomic uint64_t busy_since_ms;
 	_Atomic uint64_t batches, writes, entries, bytes, full_retries;

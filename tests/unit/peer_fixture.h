@@ -83,7 +83,7 @@ static inline void peer_start_with(struct peer_node *n, struct transport_options
 	o.metrics = n->metrics;
 	if (o.self.v % 2 == 1 && o.channels[LANE_CONTROL] <= 1)
 		ck_assert_int_eq(loop_create(0, &n->host), OK);
-	o.control_host = n->host;
+	o.control_hosts = n->host != NULL ? &n->host : NULL;
 	n->o = o;
 	ck_assert_int_eq(transport_open(&n->o, &n->t), OK);
 	ck_assert_int_eq(transport_start(n->t), OK);

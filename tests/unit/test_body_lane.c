@@ -3,6 +3,7 @@
 #include "tests/unit/storage_records.h"
 
 #include "replication/partition/body_lane.h"
+#include "replication/partition/peers.h"
 #include "storage/base/limits.h"
 
 static const struct chunk_id id = { { .b = { 1, 2, 3 } }, 4 };
@@ -50,19 +51,25 @@ static void send_append(const struct chunk_id *held, bool may_wait)
 
 static int receive(size_t bytes, bool may_wait)
 {
+	struct transport_message *m = body_lane_copy(PEER_BODY_APPEND, span_of(wire.at, bytes));
 	struct replica_wire w;
 	struct arena a;
 
+	if (m == NULL) {
+		m = transport_message_new(bytes);
+		memcpy(m->at, wire.at, bytes);
+	}
 	arena_init(&a);
-	int rc = body_lane_get(span_of(wire.at, bytes), sent, &a, &w);
+	int rc = body_lane_get(m, sent, &a, &w);
 
+	transport_message_free(m);
 	if (rc == OK) {
 		const struct log_entry *e = w.message.entries[0];
 
 		ck_assert(w.message.count == 1 && w.message.prev.seq.v == 7);
 		ck_assert(e->partition.v == 9 && e->seq.v == 8 && e->version == 2);
 		ck_assert(span_eq(log_entry_span(e), log_entry_span(entry)));
-		ck_assert(e->may_wait == may_wait);
+		ck_assert(e->may_wait == may_wait && e->has_sum && e->sum == entry->sum);
 		replica_wire_release(&w);
 	}
 	arena_free(&a);
@@ -89,7 +96,7 @@ START_TEST(omitted_chunk_must_be_the_same)
 	ck_assert_int_eq(receive(wire.bytes, true), ERR_NOT_FOUND);
 	sent_chunks_add(sent, &mine);
 	ck_assert_int_eq(receive(wire.bytes, true), OK);
-	for (size_t cut = 0; cut < wire.bytes - 20; cut++)
+	for (size_t cut = 0; cut < wire.bytes; cut++)
 		ck_assert_int_ne(receive(cut, true), OK);
 	copy.at[1000] ^= 1;
 	ck_assert_int_eq(receive(wire.bytes, true), ERR_NOT_FOUND);
