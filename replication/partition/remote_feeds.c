@@ -2,7 +2,7 @@
  *
  * A feed is the series of rows that one loop has been sent for one view of a mailbox. Each answer
  * continues the feed where the previous answer ended, whichever session it is for. The loop keeps
- * the rows, and completes each session's answer from them (router/feed_cache.h). Nothing here knows
+ * the rows, and completes each session's answer from them (feed_cache.h). Nothing here knows
  * whether an answer arrived: a loop that lacks rows asks without a feed. */
 #include "replication/partition/owner.h"
 #include "replication/partition/read.h"

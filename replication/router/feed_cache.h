@@ -1,5 +1,5 @@
 /* feed_cache.h: the changed rows that leaders have sent to this loop, from which the answers of all
- * its sessions are completed (W10). The leader's side is partition/remote_feeds.c. The leader still
+ * its sessions are completed (W10). The leader's side is remote_feeds.c. The leader still
  * checks each session's rights, and decides from which feed the session is answered.
  * Thread: the loop's. */
 #ifndef REPLICATION_ROUTER_FEED_CACHE_H

@@ -48,7 +48,7 @@ struct op_call {
 	uint64_t next_try_ms;
 	uint64_t tried; /* version of the map by which it was sent the last time */
 	node_id asked;  /* whom, then */
-	struct {        /* of the previous op; see partition/op_header.h */
+	struct {        /* of the previous op; see op_header.h */
 		uint64_t hash, id, used_ms;
 		node_id kept_by; /* 0: no leader is known to remember it */
 	} header;

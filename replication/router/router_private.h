@@ -39,8 +39,8 @@ struct router {
 	unsigned asked_instead; /* router_whom(): counts */
 	unsigned upload_window; /* router_upload_window() */
 	uint64_t last_request;  /* begins at random: no other incarnation uses the same */
-	uint64_t last_header;   /* partition/op_header.h */
-	uint64_t header_seed;   /* of their hashes, so that no client can make two collide */
+	uint64_t last_header;   /* op_header.h */
+	uint64_t header_seed;   /* of their hashes, so that no client can aim at one */
 	struct feed_cache *feeds;
 	struct arena arena; /* of one decoded answer at a time */
 

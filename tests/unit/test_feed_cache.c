@@ -1,5 +1,5 @@
-/* test_feed_cache.c: a loop's cache completes an answer with exactly the rows that a read of its own
- * would return, or reports that it cannot. */
+/* test_feed_cache.c: a loop's cache completes an answer with exactly the rows that a read of its
+ * own would return, or reports that it cannot. */
 #include "tests/unit/random.h"
 
 #include "replication/router/feed_cache.h"
