@@ -4,9 +4,8 @@
 #include "storage/base/err.h"
 #include "storage/base/flag_bits.h"
 #include "storage/base/limits.h"
+#include "storage/base/time_units.h"
 #include "storage/base/uidset.h"
-
-enum { HOUR_SECONDS = 3600 };
 
 static const char *const kinds[] = {
 	[TM__HISTORY_KIND__CAME] = "came",

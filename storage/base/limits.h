@@ -201,6 +201,12 @@ enum {
 	PENDING_MAX_BYTES = 64 * 1024 * 1024,
 	FLUSH_BYTES = 8 * 1024 * 1024,
 	FLUSH_MILLISECONDS = 1000,
+	/* Entries that change only flags wait for up to FLUSH_PHASES turns of the flusher (S16). The
+	 * sizes bound the replay after a restart or a failover. */
+	FLUSH_PHASES = 10,
+	FLUSH_QUIET_TURNS = 2,
+	FLUSH_LATE_BYTES = 12 * 1024 * 1024,
+	FLUSH_LATE_PARTITION_BYTES = 2 * 1024 * 1024,
 	LOG_RETRY_MILLISECONDS = 500,               /* on a full disk */
 	ROOM_RESERVE_MAX_BYTES = 128 * 1024 * 1024, /* for what makes room (storage/kv/room.h); */
 	ROOM_RESERVE_PART = 16,                     /* ... of a small disk a 16th, and */
@@ -291,6 +297,8 @@ enum {
 	FLAGGING_ROW_MAX_RANGES = 4096, /* of UIDs */
 	FLAGGING_JOINED_RANGES = 32,    /* of what was joined */
 	FLAGGING_JOINED_SECONDS = 60,
+	FLAG_RUN_PAUSE_SECONDS = 2,   /* a mailbox's next change then begins a new row */
+	FLAG_LOG_FOLD_CHANGES = 1024, /* of an account between two folds, on average */
 
 	/* The admin port, about the cluster. */
 	CLUSTER_VIEW_MILLISECONDS = 2000,     /* a loop that does not answer by then is stuck */

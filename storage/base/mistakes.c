@@ -25,6 +25,9 @@ const char *const mistake_names[] = {
 	"rebuild-mixes-states",    /* a rebuild takes rows from replicas at different entries */
 	"chunk-overtaken",         /* a write passes an earlier one that waits for its chunk */
 	"chunk-not-synced",        /* a row names a chunk that is still being written */
+	"scope-of-first-record",   /* a load skips an entry by looking at its first record only */
+	"late-rows-never",         /* flag changes are not written while more keep arriving */
+	"run-not-read",            /* a flag history row is continued without being read */
 
 	/* The replica's, by rule (tests/sim/sim_cluster.c). */
 	"commit-by-majority",          /* R3: instead of by all */

@@ -19,6 +19,7 @@
 #include "storage/base/arena.h"
 #include "storage/base/ids.h"
 #include "storage/base/quota.h"
+#include "storage/change/flag_runs.h"
 #include "storage/change/metadata.h"
 #include "storage/change/undelivered.h"
 #include "storage/change/waste.h"
@@ -65,6 +66,7 @@ struct mailbox {
 	log_seq changed;             /* by this entry of the log; 0: not since it is in memory */
 	log_seq placed;              /* likewise, which messages it has without \Deleted */
 	uint64_t deleted_after; /* 1 + those with \Deleted after its last record; 0: not known */
+	struct flag_run flag_run;
 	struct mailbox *next_touched; /* list of the batch */
 };
 

@@ -364,6 +364,7 @@ static void make_record(struct store *s)
 	c->account = s->mailbox->account->id.v;
 	c->mailbox = s->mailbox->id.v;
 	c->modseq = s->modseq;
+	c->run = eval_flag_run(e, s->mailbox, c->modseq);
 	c->n_new_names = s->slots.new_count;
 	c->new_names = s->slots.new_names;
 	c->n_groups = s->told->count;

@@ -10,6 +10,13 @@ bool eval_records_causes(const struct evaluation *e)
 	return e->remembers && eval_knows(e, FEATURE_CAUSES);
 }
 
+uint64_t eval_flag_run(const struct evaluation *e, struct mailbox *m, uint64_t seq)
+{
+	if (!e->remembers || !eval_knows(e, FEATURE_FLAG_LOG))
+		return 0;
+	return flag_run_add(&m->flag_run, seq, e->now);
+}
+
 /* Up to HISTORY_TEXT_MAX_BYTES, without half a character. */
 char *eval_history_text(const struct evaluation *e, const char *text)
 {

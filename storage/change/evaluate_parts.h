@@ -161,6 +161,8 @@ bool eval_fits(const struct evaluation *e, size_t bytes);
 Tm__Arrival *eval_arrival(const struct evaluation *e, const Tm__Arrival *said);
 /* Returns whether records may have the history fields of FEATURE_CAUSES. */
 bool eval_records_causes(const struct evaluation *e);
+/* Notes a change for the mailbox's flag history, and returns the value for FlagsChanged.run. */
+uint64_t eval_flag_run(const struct evaluation *e, struct mailbox *m, uint64_t seq);
 /* Returns `text`, or a copy that is cut to the length that the history allows. */
 char *eval_history_text(const struct evaluation *e, const char *text);
 /* The next modseq of a mailbox, for a change that everybody is told. Nothing else is to raise it:

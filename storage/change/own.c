@@ -124,6 +124,8 @@ uint64_t eval_own_changed(struct evaluation *e, struct mailbox *m, struct own_st
 		c->seen = uidset_encode_arena(what->seen, e->arena);
 	if (e->remembers && what->unseen != NULL && what->unseen->count > 0)
 		c->unseen = uidset_encode_arena(what->unseen, e->arena);
+	if (c->seen.len + c->unseen.len > 0)
+		c->run = eval_flag_run(e, m, c->modseq);
 	change(own, what->seen, FLAG_SEEN, c->modseq, &all);
 	change(own, what->unseen, 0, c->modseq, &all);
 	change(own, what->moved, UINT32_MAX, c->modseq, &all);

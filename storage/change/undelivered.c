@@ -1,11 +1,10 @@
 #include "storage/change/undelivered.h"
 
 #include "storage/base/limits.h"
+#include "storage/base/time_units.h"
 
 #include <assert.h>
 #include <glib.h>
-
-enum { HOUR_SECONDS = 3600 };
 
 static_assert(UNDELIVERED_SENDER_HOUR_MAX_EVENTS <= UINT8_MAX, "the count fits a bucket");
 

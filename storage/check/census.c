@@ -331,6 +331,7 @@ static bool take(struct census *c, const struct key_parts *k, struct span value)
 	case TABLE_HISTORY: return take_history(c, k, value);
 	case TABLE_DEPARTURE: return take_departure(c, k, value);
 	case TABLE_FLAGGING:
+	case TABLE_FLAG_LOG:
 		*ADD(c->owned, census_owned) = (struct census_owned){ k->account, k->table };
 		return take_flagging(value);
 	}

@@ -1,26 +1,35 @@
-/* cut_flagging.c: which flags were set and cleared, and who did it (table flagging).
+/* cut_flagging.c: which flags were set and cleared, and who did it (tables flagging and flag_log).
  *
  * Each row is about a mailbox in one hour (flaggings.h). It is read once in a cut, stays in memory,
  * and is written when the cut ends: so most STOREs cost a look into two hash tables, and no row.
+ *
+ * Since protocol 7 a change goes into a row of flag_log, one for each run of changes in a mailbox
+ * (storage/change/flag_runs.h). A new run reads nothing. Readers join the runs of an hour, and so
+ * does a fold, which moves all of an account's runs into table flagging now and then.
  *
  * With an account's first change in a day it is looked how much it has from before. If that is more
  * than FLAGGING_MAX_BYTES, what machines did goes first, from the oldest on, and then whole rows.
  * Row 0 says when the last row was begun. As in cut_history.c all of it depends on the log alone:
  *
- *   FY1  rows in memory are of one hour, that of the present entry. */
+ *   FY1  rows in memory are of one hour, that of the present entry or of the run being folded. */
 #include "storage/base/err.h"
 #include "storage/base/flag_bits.h"
+#include "storage/base/mistakes.h"
+#include "storage/base/time_units.h"
 #include "storage/state/cut_private.h"
 #include "storage/state/flaggings.h"
 
 #include <stdlib.h>
+#include <xxhash.h>
 
-enum { HOUR_SECONDS = 3600 };
+/* Fewer rows are deleted one by one, because a deleted range slows reads down. */
+enum { RANGE_MIN_ROWS = 32 };
 
 struct hour {               /* a row that is being added to */
 	mailbox_id mailbox; /* first: the key */
 	account_id account;
 	uint64_t hour;
+	uint64_t run;  /* its first modseq; 0: the row is of table flagging */
 	bool left_out; /* there are too many in this hour */
 	struct flaggings flags;
 	unsigned names;    /* cut_flagging.names when `numbers` was made */
@@ -50,20 +59,30 @@ void cut_flagging_reset(struct cut_flagging *f)
 
 /* ---- rows ---- */
 
+static enum table table_of(const struct hour *h)
+{
+	return h->run == 0 ? TABLE_FLAGGING : TABLE_FLAG_LOG;
+}
+
 static struct span key_of(struct cut *c, const struct hour *h)
 {
-	return key_flagging(&c->key, c->p, h->account, h->hour, h->mailbox);
+	return key_put(&c->key, &(struct key_parts){ .p = c->p,
+						     .table = table_of(h),
+						     .account = h->account,
+						     .modseq = { h->hour },
+						     .mailbox = h->mailbox,
+						     .hash = h->run });
 }
 
 /* Returns what it takes. */
 static size_t put_hour(struct cut *c, const struct hour *h)
 {
 	if (h->flags.count == 0) {
-		overlay_delete(c->rows, TABLE_FLAGGING, key_of(c, h));
+		overlay_delete(c->rows, table_of(h), key_of(c, h));
 		return 0;
 	}
 	struct span row = flaggings_pack(&h->flags, &c->arena);
-	overlay_put(c->rows, TABLE_FLAGGING, key_of(c, h), row);
+	overlay_put(c->rows, table_of(h), key_of(c, h), row);
 	return row.bytes + HISTORY_ROW_OVERHEAD_BYTES;
 }
 
@@ -102,13 +121,66 @@ static void put_summary(struct cut *c, account_id a, const Tm__FlaggingRow *row)
 }
 
 /* FY1 */
-static void keep_hour(struct cut *c)
+static void keep_hour(struct cut *c, int64_t when)
 {
-	uint64_t hour = (uint64_t)c->when / HOUR_SECONDS;
+	uint64_t hour = (uint64_t)when / HOUR_SECONDS;
 
 	if (hour != c->flagging.hour)
 		cut_flagging_put(c);
 	c->flagging.hour = hour;
+}
+
+/* ---- runs ---- */
+
+struct stored_run {
+	struct span key, value;
+};
+
+struct stored_runs {
+	struct arena arena;
+	struct stored_run *at;
+	size_t count;
+};
+
+static int keep_run(void *data, struct span key, struct span value)
+{
+	struct stored_runs *r = data;
+
+	r->at = arena_more(&r->arena, r->at, r->count, sizeof(*r->at));
+	r->at[r->count++] =
+		(struct stored_run){ arena_copy(&r->arena, key), arena_copy(&r->arena, value) };
+	return OK;
+}
+
+static int by_key(const void *a, const void *b)
+{
+	return span_compare(((const struct stored_run *)a)->key,
+			    ((const struct stored_run *)b)->key);
+}
+
+/* Deletes the account's runs of the hours before `hour`, and returns them in the order of their
+ * keys. The caller frees ret->arena, also after an error. */
+static int remove_runs(struct cut *c, account_id a, uint64_t hour, struct stored_runs *ret)
+{
+	struct key_parts parts = {
+		.p = c->p, .table = TABLE_FLAG_LOG, .account = a, .modseq = { hour }
+	};
+
+	*ret = (struct stored_runs){ .count = 0 };
+	arena_init(&ret->arena);
+	cut_flagging_put(c);
+	struct kv_range range = { key_put_prefix(&c->key, &parts, 1),
+				  key_put_prefix(&c->key2, &parts, 2) };
+	int rc = overlay_iterate(c->rows, TABLE_FLAG_LOG, range, keep_run, ret);
+
+	if (rc < 0 || ret->count == 0)
+		return rc;
+	qsort(ret->at, ret->count, sizeof(*ret->at), by_key);
+	if (ret->count >= RANGE_MIN_ROWS)
+		overlay_delete_range(c->rows, TABLE_FLAG_LOG, range);
+	for (size_t i = 0; ret->count < RANGE_MIN_ROWS && i < ret->count; i++)
+		overlay_delete(c->rows, TABLE_FLAG_LOG, ret->at[i].key);
+	return OK;
 }
 
 /* ---- how much ---- */
@@ -217,12 +289,16 @@ int cut_flagging_forgotten(struct cut *c, const Tm__HistoryForgotten *r)
 {
 	account_id a = { r->account };
 	Tm__FlaggingRow summary;
-	int rc = summary_of(c, a, &summary);
+	struct stored_runs old;
+	int rc = remove_runs(c, a, (uint64_t)MAX(r->before, 0) / HOUR_SECONDS, &old);
 
+	arena_free(&old.arena);
+	if (rc == OK)
+		rc = summary_of(c, a, &summary);
 	if (rc < 0 || summary.oldest == 0 ||
 	    summary.oldest / HOUR_SECONDS >= r->before / HOUR_SECONDS)
 		return rc;
-	keep_hour(c);
+	keep_hour(c, c->when);
 	if ((uint64_t)r->before / HOUR_SECONDS > c->flagging.hour) {
 		overlay_delete_range(c->rows, TABLE_FLAGGING, hours_below(c, a, UINT64_MAX));
 		cut_flagging_drop(c, a);
@@ -266,36 +342,89 @@ static int count_row(struct cut *c, account_id a, bool *ret)
 
 /* ---- one change ---- */
 
-static int begin_hour(struct cut *c, account_id a, mailbox_id m, struct hour **ret)
+/* Makes the row that `row` names the one in memory for its mailbox. A new row is not looked up. */
+static int begin_hour(struct cut *c, const struct hour *row, bool is_new, struct hour **ret)
 {
 	struct span value;
 	struct hour *h = arena_alloc(&c->kept, sizeof(*h));
 	bool fits = true;
 
-	*h = (struct hour){ .mailbox = m, .account = a, .hour = c->flagging.hour };
+	*h = *row;
 	h->flags.arena = &c->kept;
-	int rc = overlay_get(c->rows, TABLE_FLAGGING, key_of(c, h), &value);
+	int rc = is_new ? ERR_NOT_FOUND : overlay_get(c->rows, table_of(h), key_of(c, h), &value);
 	if (rc == OK)
 		rc = flaggings_load(&h->flags, value);
 	else if (rc == ERR_NOT_FOUND)
-		rc = count_row(c, a, &fits);
+		rc = h->run == 0 ? count_row(c, h->account, &fits) : OK;
 	h->left_out = !fits;
 	g_hash_table_add(c->flagging.hours, h);
 	*ret = h;
 	return rc;
 }
 
-static int hour_of(struct cut *c, uint64_t account, uint64_t mailbox, struct hour **ret)
+/* Where a change is recorded. */
+struct flag_change {
+	uint64_t account, mailbox, modseq;
+	uint64_t run; /* as in FlagsChanged */
+};
+
+static int hour_of(struct cut *c, const struct flag_change *f, int64_t when, struct hour **ret)
 {
+	bool is_new = f->run == 1;
+	uint64_t run = f->run == 0 ? 0 : f->modseq - (is_new ? 0 : f->run - 2);
 	int rc = OK;
 
-	keep_hour(c);
-	*ret = c->flagging.last;
-	if (*ret == NULL || (*ret)->mailbox.v != mailbox)
-		*ret = g_hash_table_lookup(c->flagging.hours, &mailbox);
-	if (*ret == NULL)
-		rc = begin_hour(c, (account_id){ account }, (mailbox_id){ mailbox }, ret);
-	c->flagging.last = rc == OK ? *ret : NULL;
+	keep_hour(c, when);
+	struct hour *h = c->flagging.last;
+	if (h == NULL || h->mailbox.v != f->mailbox)
+		h = g_hash_table_lookup(c->flagging.hours, &f->mailbox);
+	if (h == NULL || h->run != run || is_new) {
+		const struct hour row = { .mailbox = { f->mailbox },
+					  .account = { f->account },
+					  .hour = c->flagging.hour,
+					  .run = run };
+
+		if (h != NULL && !h->left_out)
+			(void)put_hour(c, h);
+		g_hash_table_remove(c->flagging.hours, &f->mailbox);
+		rc = begin_hour(c, &row, is_new || mistake_active("run-not-read"), &h);
+	}
+	c->flagging.last = rc == OK ? h : NULL;
+	*ret = h;
+	return rc;
+}
+
+static int fold_run(struct cut *c, const struct stored_run *run)
+{
+	struct key_parts key;
+	struct hour *h;
+
+	if (!key_get(run->key, &key))
+		return ERR_CORRUPT;
+	int rc = hour_of(
+		c, &(struct flag_change){ .account = key.account.v, .mailbox = key.mailbox.v },
+		(int64_t)(key.modseq.v * HOUR_SECONDS), &h);
+
+	return rc < 0 || h->left_out ? rc : flaggings_append(&h->flags, run->value);
+}
+
+/* The limits of table flagging then apply to the runs, too. Counting the runs would cost each of
+ * them a read and a write, so a hash chooses the changes that cause a fold. It includes the entry's
+ * number, which a client does not know. */
+static int fold_if_due(struct cut *c, const struct flag_change *f)
+{
+	uint8_t numbers[16];
+	struct stored_runs runs;
+
+	be64_put(numbers, c->entry->seq.v);
+	be64_put(numbers + 8, f->modseq);
+	if (f->run == 0 || XXH3_64bits(numbers, sizeof(numbers)) % FLAG_LOG_FOLD_CHANGES != 0)
+		return OK;
+	int rc = remove_runs(c, (account_id){ f->account }, UINT64_MAX, &runs);
+
+	for (size_t i = 0; rc == OK && i < runs.count; i++)
+		rc = fold_run(c, &runs.at[i]);
+	arena_free(&runs.arena);
 	return rc;
 }
 
@@ -365,6 +494,7 @@ static void add_group(struct cut *c, struct hour *h, const Tm__FlagGroup *g, str
 
 int cut_remember_flags(struct cut *c, const Tm__FlagsChanged *r)
 {
+	const struct flag_change change = { r->account, r->mailbox, r->modseq, r->run };
 	struct hour *h;
 	struct flagging e;
 	size_t i = 0;
@@ -373,7 +503,7 @@ int cut_remember_flags(struct cut *c, const Tm__FlagsChanged *r)
 		i++;
 	if (i == r->n_groups || !c->history.change->remembered)
 		return OK;
-	int rc = hour_of(c, r->account, r->mailbox, &h);
+	int rc = hour_of(c, &change, c->when, &h);
 	if (rc == OK && !h->left_out)
 		rc = begin_event(c, h, &e);
 	if (rc < 0 || h->left_out)
@@ -382,17 +512,18 @@ int cut_remember_flags(struct cut *c, const Tm__FlagsChanged *r)
 	for (; i < r->n_groups; i++)
 		if (has_turned(r->groups[i]))
 			add_group(c, h, r->groups[i], &e);
-	return OK;
+	return fold_if_due(c, &change);
 }
 
 int cut_remember_seen(struct cut *c, const Tm__OwnChanged *r)
 {
+	const struct flag_change change = { r->account, r->mailbox, r->modseq, r->run };
 	struct hour *h;
 	struct flagging e;
 
 	if (!c->history.change->remembered || r->seen.len + r->unseen.len == 0)
 		return OK;
-	int rc = hour_of(c, r->account, r->mailbox, &h);
+	int rc = hour_of(c, &change, c->when, &h);
 	if (rc == OK && !h->left_out)
 		rc = begin_event(c, h, &e);
 	if (rc < 0 || h->left_out)
@@ -404,7 +535,7 @@ int cut_remember_seen(struct cut *c, const Tm__OwnChanged *r)
 	e.turned = (struct turned){ .cleared = FLAG_SEEN };
 	if (r->unseen.len > 0)
 		flaggings_add(&h->flags, &e, data_span(r->unseen));
-	return OK;
+	return fold_if_due(c, &change);
 }
 
 void cut_flagging_drop(struct cut *c, account_id a)

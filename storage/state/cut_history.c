@@ -11,7 +11,6 @@
  * The first change of a client says who it is, and table visitor keeps that as long as its results.
  * Each event has a copy: it can be read when the client is long forgotten. */
 #include "storage/base/err.h"
-#include "storage/base/hash_key.h"
 #include "storage/state/cut_private.h"
 
 #include <stdlib.h>
@@ -30,11 +29,6 @@ struct sum {              /* row 0 of an account */
 	int64_t oldest;
 };
 
-struct known {            /* a client */
-	client_id client; /* first: the key */
-	Tm__Visitor *who; /* NULL: nobody knows */
-};
-
 static guint place_hash(gconstpointer key)
 {
 	const struct remembered *r = key;
@@ -51,21 +45,22 @@ static gboolean place_equal(gconstpointer a, gconstpointer b)
 
 void cut_history_init(struct cut_history *h)
 {
-	h->clients = g_hash_table_new(client_id_hash, client_id_equal);
+	visitor_cache_init(&h->own_visitors);
 	h->sums = g_hash_table_new(g_int64_hash, g_int64_equal);
 	h->rows = g_hash_table_new(place_hash, place_equal);
 }
 
 void cut_history_free(struct cut_history *h)
 {
-	g_hash_table_destroy(h->clients);
+	visitor_cache_free(&h->own_visitors);
 	g_hash_table_destroy(h->sums);
 	g_hash_table_destroy(h->rows);
 }
 
 void cut_history_reset(struct cut_history *h)
 {
-	g_hash_table_remove_all(h->clients);
+	visitor_cache_clear(&h->own_visitors);
+	h->visitors = &h->own_visitors;
 	g_hash_table_remove_all(h->sums);
 	g_hash_table_remove_all(h->rows);
 	h->first = NULL;
@@ -73,6 +68,12 @@ void cut_history_reset(struct cut_history *h)
 }
 
 /* ---- who ---- */
+
+void cut_use_visitors(struct cut *c, struct visitor_cache *visitors)
+{
+	visitor_cache_trim(visitors);
+	c->history.visitors = visitors;
+}
 
 static bool client_of(const Tm__Change *change, client_id *ret)
 {
@@ -91,45 +92,35 @@ static void keep_visitor(struct cut *c, const Tm__Change *change)
 		return;
 	overlay_put(c->rows, TABLE_VISITOR, key_visitor(&c->key, c->p, client),
 		    cut_pack(c, &change->who->base));
-	g_hash_table_remove(c->history.clients, &client);
+	visitor_cache_remove(c->history.visitors, client);
 }
 
-static int look_up(struct cut *c, struct known *k)
+static int look_up(struct cut *c, client_id client, Tm__Visitor **ret)
 {
 	struct span row;
-	int rc = overlay_get(c->rows, TABLE_VISITOR, key_visitor(&c->key, c->p, k->client), &row);
+	int rc = overlay_get(c->rows, TABLE_VISITOR, key_visitor(&c->key, c->p, client), &row);
 
-	if (rc < 0)
-		return rc == ERR_NOT_FOUND ? OK : rc;
-	k->who = row_visitor(row, &c->kept);
-	return k->who == NULL ? ERR_CORRUPT : OK;
+	if (rc < 0 && rc != ERR_NOT_FOUND)
+		return rc;
+	return visitor_cache_put(c->history.visitors, client, rc == OK ? &row : NULL, ret);
 }
 
-/* Looked up once in a cut for each client. */
 int cut_visitor(struct cut *c, Tm__Visitor **ret)
 {
 	const Tm__Change *change = c->history.change;
 	client_id client;
-	int rc = OK;
 
 	*ret = change->who;
-	if (*ret != NULL || !client_of(change, &client))
+	if (*ret != NULL || !client_of(change, &client) ||
+	    visitor_cache_get(c->history.visitors, client, ret))
 		return OK;
-	struct known *k = g_hash_table_lookup(c->history.clients, &client);
-	if (k == NULL) {
-		k = arena_zalloc(&c->kept, sizeof(*k));
-		k->client = client;
-		rc = look_up(c, k);
-		g_hash_table_insert(c->history.clients, &k->client, k);
-	}
-	*ret = k->who;
-	return rc;
+	return look_up(c, client, ret);
 }
 
 void cut_forget_visitor(struct cut *c, client_id client)
 {
 	overlay_delete(c->rows, TABLE_VISITOR, key_visitor(&c->key, c->p, client));
-	g_hash_table_remove(c->history.clients, &client);
+	visitor_cache_remove(c->history.visitors, client);
 }
 
 /* ---- what ---- */
@@ -398,6 +389,7 @@ int cut_history_put(struct cut *c)
 			rc = forget(c, s, HISTORY_MAX_BYTES / 2, 0);
 	}
 	c->history.first = NULL;
-	g_hash_table_remove_all(c->history.rows);
+	if (g_hash_table_size(c->history.rows) > 0)
+		g_hash_table_remove_all(c->history.rows);
 	return rc;
 }

@@ -250,6 +250,7 @@ int cut_account_deleted(struct cut *c, const Tm__AccountDeleted *r)
 		overlay_delete_range(c->rows, tables[i], account_range(c, tables[i], a));
 	cut_history_drop(c, a);
 	cut_flagging_drop(c, a);
+	overlay_delete_range(c->rows, TABLE_FLAG_LOG, account_range(c, TABLE_FLAG_LOG, a));
 	overlay_delete(c->rows, TABLE_USAGE, key_usage(&c->key, c->p, a));
 	overlay_delete(c->rows, TABLE_QUOTA, key_quota(&c->key, c->p, a));
 	overlay_delete(c->rows, TABLE_ACCOUNT, key_account(&c->key, c->p, span_str(r->name)));

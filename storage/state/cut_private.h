@@ -19,6 +19,7 @@
 #include "storage/state/cut.h"
 #include "storage/state/overlay.h"
 #include "storage/state/rows.h"
+#include "storage/state/visitor_cache.h"
 
 #include <glib.h>
 
@@ -38,8 +39,9 @@ struct cut_history {
 	const Tm__MessagesCopied *copied; /* by it; NULL: nothing */
 	struct remembered *first;         /* rows of the present entry */
 	GHashTable *rows;                 /* the same, by account and mailbox */
-	GHashTable *clients;              /* who changed something, by client id */
-	GHashTable *sums;                 /* how much accounts have, by their number */
+	struct visitor_cache *visitors;   /* `own_visitors`, or the partition's */
+	struct visitor_cache own_visitors;
+	GHashTable *sums; /* how much accounts have, by their number */
 	int rc;
 };
 

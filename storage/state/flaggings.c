@@ -268,6 +268,58 @@ int flaggings_load(struct flaggings *f, struct span bytes)
 	return rc;
 }
 
+/* Replaces the event's numbers of `from` by those of `f`. */
+static void renumber(struct flaggings *f, const struct flaggings *from, struct flagging *e)
+{
+	struct turned turned = { .set = e->turned.set, .cleared = e->turned.cleared };
+
+	for (size_t i = 0; i < e->turned.count; i++) {
+		uint16_t keyword = e->turned.keywords[i];
+		uint32_t name = flaggings_name(f, span_str(from->names[keyword / 2]));
+
+		if (name != FLAGGING_ROW_MAX_NAMES)
+			turned.keywords[turned.count++] = (uint16_t)(2 * name + keyword % 2);
+	}
+	e->turned = turned;
+	e->who = e->who == 0 ? 0 : flaggings_visitor(f, from->visitors[e->who - 1]);
+}
+
+/* It is joined to an earlier event only if that loses no UID that would otherwise be known. */
+static void append_event(struct flaggings *f, struct flagging *e)
+{
+	struct flagging *to = find(f, e);
+
+	if (to != NULL && !to->some &&
+	    (e->some || to->uids.count + e->uids.count > FLAGGING_JOINED_RANGES))
+		to = NULL;
+	if (to != NULL) {
+		join(to, e);
+		return;
+	}
+	f->at = arena_more(f->arena, f->at, f->count, sizeof(*f->at));
+	f->at[f->count++] = *e;
+	e->uids = (struct uidset){ 0 };
+	if (has_more(f, 1))
+		make_room(f);
+}
+
+int flaggings_append(struct flaggings *f, struct span row)
+{
+	struct arena a;
+
+	arena_init(&a);
+	struct flaggings later = { .arena = &a };
+	int rc = flaggings_load(&later, row);
+
+	for (size_t i = 0; rc == OK && i < later.count; i++) {
+		renumber(f, &later, &later.at[i]);
+		append_event(f, &later.at[i]);
+	}
+	flaggings_free(&later);
+	arena_free(&a);
+	return rc;
+}
+
 static Tm__Flagging *pack_event(const struct flagging *e, struct arena *a)
 {
 	Tm__Flagging *to = arena_alloc(a, sizeof(*to));

@@ -1,5 +1,5 @@
 /* flaggings.h: whose flags were set and cleared in one mailbox within one hour, when and by whom: a
- * row of table flagging, while it is added to.
+ * row of table flagging or flag_log, while it is added to.
  *
  * People want to know who marked this mail as read; a queue changes flags thousands of times a
  * second, and its mails say by themselves what became of them. So a row is bounded:
@@ -58,6 +58,8 @@ uint32_t flaggings_visitor(struct flaggings *f, const Tm__Visitor *who);
 
 /* One change: `who`, `session`, `turned`, `first` and `modseq` of it count. */
 void flaggings_add(struct flaggings *f, const struct flagging *what, struct span uids);
+/* Adds the events of a later row of the same mailbox and hour. ERR_CORRUPT: it is no such row. */
+int flaggings_append(struct flaggings *f, struct span row);
 /* What was joined from too much to say which messages it was goes. */
 void flaggings_forget_crowds(struct flaggings *f);
 /* As a row, in the arena. */

@@ -41,7 +41,8 @@ struct overlay {
 	size_t count;
 	struct row *oldest, *newest;
 	struct deleted_range *ranges;
-	GTree *sorted; /* of rows: those whose table is walked */
+	GTree *sorted;        /* of rows whose table is walked; most flush batches never need it */
+	struct row *unsorted; /* the oldest row that came after the last walk */
 	struct buf value;
 };
 
@@ -94,9 +95,11 @@ void overlay_free(struct overlay **o)
 void overlay_reset(struct overlay *o)
 {
 	g_tree_remove_all(o->sorted);
-	memset(o->buckets, 0, o->bucket_count * sizeof(struct row *));
+	/* A single large batch leaves many buckets, which the small ones must not pay for. */
+	for (const struct row *r = o->oldest; r != NULL; r = r->newer)
+		o->buckets[r->hash & (o->bucket_count - 1)] = NULL;
 	o->count = 0;
-	o->oldest = o->newest = NULL;
+	o->oldest = o->newest = o->unsorted = NULL;
 	o->ranges = NULL;
 	arena_reset(&o->arena);
 }
@@ -148,8 +151,8 @@ static struct row *find_or_make(struct overlay *o, enum table t, struct span key
 		o->newest->newer = r;
 	o->newest = r;
 	o->count++;
-	if (is_sorted(t))
-		g_tree_insert(o->sorted, r, r);
+	if (o->unsorted == NULL)
+		o->unsorted = r;
 	return r;
 }
 
@@ -196,6 +199,9 @@ static void each_in_range(struct overlay *o, enum table t, struct kv_range range
 				fn(data, r);
 		return;
 	}
+	for (; o->unsorted != NULL; o->unsorted = o->unsorted->newer)
+		if (is_sorted(o->unsorted->table))
+			g_tree_insert(o->sorted, o->unsorted, o->unsorted);
 	for (GTreeNode *n = g_tree_lower_bound(o->sorted, &lo); n != NULL;
 	     n = g_tree_node_next(n)) {
 		struct row *r = g_tree_node_value(n);
@@ -378,11 +384,8 @@ void overlay_fill(const struct overlay *o, struct kv_batch *b)
 
 	for (const struct deleted_range *d = o->ranges; d != NULL; d = d->next)
 		kv_batch_delete_range(b, d->family, d->range);
-	for (GTreeNode *n = g_tree_node_first(o->sorted); n != NULL; n = g_tree_node_next(n))
-		fill_row(g_tree_node_value(n), b);
 	for (const struct row *r = o->oldest; r != NULL; r = r->newer)
-		if (!is_sorted(r->table))
-			rows[count++] = r;
+		rows[count++] = r;
 	qsort(rows, count, sizeof(struct row *), by_key);
 	for (size_t i = 0; i < count; i++)
 		fill_row(rows[i], b);

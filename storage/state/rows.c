@@ -2,6 +2,7 @@
  * bytes. */
 #include "storage/state/rows.h"
 
+#include "storage/base/decode.h"
 #include "storage/base/encode.h"
 #include "storage/base/err.h"
 
@@ -9,7 +10,7 @@
 
 static void *row_unpack(const ProtobufCMessageDescriptor *d, struct span bytes, struct arena *a)
 {
-	return protobuf_c_message_unpack(d, &a->pb, bytes.bytes, (const uint8_t *)bytes.at);
+	return decode_arena(d, a, bytes);
 }
 
 Tm__PartitionRow *row_partition(struct span bytes, struct arena *a)

@@ -1,11 +1,14 @@
 /* store_history.c: what happened to an account's mailboxes (cut_history.c) and to the flags of its
  * messages (cut_flagging.c). */
 #include "storage/base/err.h"
+#include "storage/base/time_units.h"
+#include "storage/state/flaggings.h"
 #include "storage/state/store_private.h"
 
-/* Both tables have the same keys. */
+/* The keys of all three tables begin with the same fields. `end` may be NULL, and is excluded. */
 static int walk_behind(struct store_snapshot *s, partition_id p, enum table t,
-		       const struct history_place *from, kv_row_fn fn, void *data)
+		       const struct history_place *from, const struct history_place *end,
+		       kv_row_fn fn, void *data)
 {
 	struct key_parts parts = { .p = store_pgen(s->store, p),
 				   .table = t,
@@ -16,7 +19,12 @@ static int walk_behind(struct store_snapshot *s, partition_id p, enum table t,
 	struct store_range r;
 
 	store_walk_init(&r, s, &parts, 1);
-	r.range.lo = key_put(&r.lo, &parts);
+	r.range.lo = key_put_prefix(&r.lo, &parts, 3);
+	if (end != NULL) {
+		parts.modseq.v = end->number;
+		parts.mailbox = end->mailbox;
+		r.range.hi = key_put_prefix(&r.hi, &parts, 3);
+	}
 	return store_walk_run(&r, t, fn, data);
 }
 
@@ -44,26 +52,89 @@ int store_history(struct store_snapshot *s, partition_id p, const struct history
 {
 	struct history_walk w = { a, fn, data };
 
-	return walk_behind(s, p, TABLE_HISTORY, from, history_row, &w);
+	return walk_behind(s, p, TABLE_HISTORY, from, NULL, history_row, &w);
 }
 
 /* ---- flags ---- */
 
+/* Merges table flagging with table flag_log, so that each hour of a mailbox appears as one row. */
 struct flagging_walk {
+	struct store_snapshot *s;
+	partition_id partition;
 	struct arena *a;
 	int (*fn)(void *data, uint64_t hour, mailbox_id m, Tm__FlaggingRow *row);
 	void *data;
+	int result; /* of fn; not OK: the walk has ended */
+
+	struct history_place at; /* the rows up to it are delivered, or are in `joined` */
+	bool is_joining;
+	struct flaggings joined;
+	struct arena joined_arena;
 };
+
+static int deliver_flagging(struct flagging_walk *w, uint64_t hour, mailbox_id m, struct span value)
+{
+	Tm__FlaggingRow *row = row_flagging(value, w->a);
+
+	w->result = row == NULL ? ERR_CORRUPT : w->fn(w->data, hour, m, row);
+	return w->result;
+}
 
 static int flagging_row(void *data, struct span key, struct span value)
 {
-	const struct flagging_walk *w = data;
 	struct key_parts parts;
-	Tm__FlaggingRow *row = row_flagging(value, w->a);
 
-	return row == NULL || !key_get(key, &parts)
-		       ? ERR_CORRUPT
-		       : w->fn(w->data, parts.modseq.v, parts.mailbox, row);
+	return key_get(key, &parts) ? deliver_flagging(data, parts.modseq.v, parts.mailbox, value)
+				    : ERR_CORRUPT;
+}
+
+/* Delivers the joined row, and the rows of table flagging from there to `end`. */
+static int deliver_before(struct flagging_walk *w, const struct history_place *end)
+{
+	if (w->is_joining)
+		(void)deliver_flagging(w, w->at.number, w->at.mailbox,
+				       flaggings_pack(&w->joined, &w->joined_arena));
+	w->is_joining = false;
+	if (w->result != OK)
+		return w->result;
+	int rc = walk_behind(w->s, w->partition, TABLE_FLAGGING, &w->at, end, flagging_row, w);
+
+	return rc < 0 ? rc : w->result;
+}
+
+static int begin_join(struct flagging_walk *w, const struct history_place *at)
+{
+	struct key k;
+	int rc = store_lookup(w->s, TABLE_FLAGGING,
+			      key_flagging(&k, store_pgen(w->s->store, w->partition), at->account,
+					   at->number, at->mailbox));
+
+	flaggings_free(&w->joined);
+	arena_reset(&w->joined_arena);
+	w->joined = (struct flaggings){ .arena = &w->joined_arena };
+	w->at = *at;
+	w->is_joining = true;
+	if (rc == OK)
+		rc = flaggings_load(&w->joined, buf_span(&w->s->value));
+	return rc == ERR_NOT_FOUND ? OK : rc;
+}
+
+static int run_row(void *data, struct span key, struct span value)
+{
+	struct flagging_walk *w = data;
+	struct key_parts parts;
+	int rc = OK;
+
+	if (!key_get(key, &parts))
+		return ERR_CORRUPT;
+	const struct history_place at = { parts.account, parts.modseq.v, parts.mailbox };
+
+	if (!w->is_joining || at.number != w->at.number || at.mailbox.v != w->at.mailbox.v) {
+		rc = deliver_before(w, &at);
+		if (rc == OK)
+			rc = begin_join(w, &at);
+	}
+	return rc == OK ? flaggings_append(&w->joined, value) : rc;
 }
 
 int store_flagging(struct store_snapshot *s, partition_id p, const struct history_place *from,
@@ -71,9 +142,17 @@ int store_flagging(struct store_snapshot *s, partition_id p, const struct histor
 		   int (*fn)(void *data, uint64_t hour, mailbox_id m, Tm__FlaggingRow *row),
 		   void *data)
 {
-	struct flagging_walk w = { a, fn, data };
+	struct flagging_walk w = {
+		.s = s, .partition = p, .a = a, .fn = fn, .data = data, .at = *from
+	};
 
-	return walk_behind(s, p, TABLE_FLAGGING, from, flagging_row, &w);
+	arena_init(&w.joined_arena);
+	int rc = walk_behind(s, p, TABLE_FLAG_LOG, from, NULL, run_row, &w);
+	if (rc == OK)
+		rc = deliver_before(&w, NULL);
+	flaggings_free(&w.joined);
+	arena_free(&w.joined_arena);
+	return rc < 0 ? rc : OK;
 }
 
 /* ---- how old it is ---- */
@@ -97,7 +176,7 @@ static int first_row(void *data, struct span key, struct span value)
 
 	if (w->table == TABLE_HISTORY)
 		row = row_history(value, &w->a);
-	else if (w->table == TABLE_FLAGGING)
+	else if (w->table == TABLE_FLAGGING || w->table == TABLE_FLAG_LOG)
 		flags = row_flagging(value, &w->a);
 	else
 		departures = row_departure(value, &w->a);
@@ -105,6 +184,8 @@ static int first_row(void *data, struct span key, struct span value)
 		return ERR_CORRUPT;
 	w->account = parts.account;
 	w->oldest = row != NULL ? row->oldest : flags != NULL ? flags->oldest : departures->oldest;
+	if (w->table == TABLE_FLAG_LOG) /* it has no row 0 */
+		w->oldest = (int64_t)(parts.modseq.v * HOUR_SECONDS);
 	w->found = true;
 	return 1;
 }
@@ -139,6 +220,8 @@ int store_histories(struct store_snapshot *s, partition_id p,
 
 	if (rc == OK)
 		rc = ages(s, p, TABLE_FLAGGING, fn, data);
+	if (rc == OK)
+		rc = ages(s, p, TABLE_FLAG_LOG, fn, data);
 	return rc < 0 ? rc : OK;
 }
 

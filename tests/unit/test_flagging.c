@@ -4,8 +4,13 @@
 
 #include "storage/base/flag_bits.h"
 #include "storage/base/limits.h"
+#include "storage/change/flag_runs.h"
 
 enum { HOUR = 3600, NOON = 500000 * HOUR };
+
+/* The leader's state. Before protocol 7 it names no runs. */
+static bool has_runs;
+static struct flag_run run;
 
 /* One client changes one flag, or the keyword of a slot. */
 struct mark {
@@ -25,6 +30,7 @@ static void mark(struct history *h, const struct mark *m)
 	Tm__FlagsChanged *r = h->maker.records[0]->flags_changed;
 	Tm__FlagGroup *g = r->groups[0];
 
+	r->run = has_runs ? flag_run_add(&run, r->modseq, m->when) : 0;
 	g->turned = m->system;
 	if (m->keyword > 0) {
 		g->turned_keywords = arena_alloc(&h->maker.a, sizeof(uint32_t));
@@ -90,8 +96,10 @@ static struct look look(struct history *h)
 	return l;
 }
 
-static void make(struct history *h, unsigned every)
+static void make(struct history *h, unsigned every, bool with_runs)
 {
+	has_runs = with_runs;
+	run = (struct flag_run){ 0 };
 	history_make(h, every);
 	put_inbox(h);
 }
@@ -102,7 +110,7 @@ START_TEST(who_set_and_cleared_what)
 {
 	struct history h;
 
-	make(&h, (unsigned)_i);
+	make(&h, 1 + (unsigned)_i / 2, _i % 2 == 1);
 	name_keyword(&h, 3, "work");
 	mark(&h, &(struct mark){ NOON + 5, 1, 1, 1, .system = FLAG_SEEN });
 	mark(&h, &(struct mark){ NOON + 9, 1, 4, 6, .system = FLAG_SEEN }); /* joined */
@@ -126,6 +134,91 @@ START_TEST(who_set_and_cleared_what)
 	ck_assert_uint_eq(e[2]->keywords[0] % 2, 1);
 	ck_assert_str_eq(l.first->names[e[2]->keywords[0] / 2], "work");
 	ck_assert_uint_eq(e[3]->first, 300);
+	history_free(&h);
+}
+END_TEST
+
+/* Takes one row, as if a page were full then. */
+static int take_one(void *data, uint64_t hour, mailbox_id m, Tm__FlaggingRow *row)
+{
+	struct history_place *at = data;
+
+	at->number = hour;
+	at->mailbox = m;
+	return row->n_events > 0;
+}
+
+/* Hours 0 and 3 are of the old format, 2 is of the new one, and 1 is of both. */
+START_TEST(rows_of_both_formats_are_read_in_order)
+{
+	struct history_place at = { { 1 }, 0, { 0 } };
+	struct store_snapshot *s;
+	struct history h;
+
+	make(&h, 2, false);
+	mark(&h, &(struct mark){ NOON, 1, 1, 1, .system = FLAG_SEEN });
+	mark(&h, &(struct mark){ NOON + HOUR, 1, 2, 2, .system = FLAG_SEEN });
+	has_runs = true;
+	mark(&h, &(struct mark){ NOON + HOUR + 20, 1, 3, 3, .system = FLAG_SEEN }); /* joined */
+	mark(&h, &(struct mark){ NOON + HOUR + 40, 2, 4, 4, .system = FLAG_SEEN });
+	mark(&h, &(struct mark){ NOON + 2 * HOUR, 1, 5, 5, .system = FLAG_SEEN });
+	has_runs = false;
+	mark(&h, &(struct mark){ NOON + 3 * HOUR, 1, 6, 6, .system = FLAG_SEEN });
+	struct look l = look(&h);
+	ck_assert_uint_eq(l.rows, 4);
+	ck_assert_uint_eq(l.events, 5);
+	ck_assert_int_eq(store_snapshot_open(h.store, &s), OK);
+	for (unsigned i = 0; i < 4; i++) {
+		const struct history_place from = at;
+
+		ck_assert_int_eq(
+			store_flagging(s, (partition_id){ 0 }, &from, &h.rows, take_one, &at), OK);
+		ck_assert_uint_eq(at.number, NOON / HOUR + i);
+	}
+	store_snapshot_close(&s);
+	history_free(&h);
+}
+END_TEST
+
+static int count_stored(void *data, struct span key, struct span value)
+{
+	(void)key;
+	(void)value;
+	++*(size_t *)data;
+	return OK;
+}
+
+static size_t stored_rows(struct history *h, enum table t)
+{
+	struct key lo, hi;
+	struct span all =
+		key_put_prefix(&lo, &(struct key_parts){ .p = pgen_of(h), .table = t }, 0);
+	size_t count = 0;
+
+	end_cut(h);
+	ck_assert_int_eq(kv_iterate(h->kv, NULL, KV_SMALL,
+				    (struct kv_range){ all, key_after(&hi, all) }, count_stored,
+				    &count),
+			 OK);
+	return count;
+}
+
+/* A user changes a flag every five minutes. No event is lost when the runs are folded. */
+START_TEST(runs_are_appended_and_folded)
+{
+	enum { FEW = 5, CHANGES = 3 * FLAG_LOG_FOLD_CHANGES };
+	struct history h;
+
+	make(&h, 50, true);
+	for (uint32_t i = 1; i <= CHANGES; i++) {
+		mark(&h, &(struct mark){ NOON + i * 300, 1, i, i, .system = FLAG_SEEN });
+		if (i == FEW) {
+			ck_assert_uint_eq(stored_rows(&h, TABLE_FLAG_LOG), FEW);
+			ck_assert_uint_eq(stored_rows(&h, TABLE_FLAGGING), 0);
+		}
+	}
+	ck_assert_uint_lt(stored_rows(&h, TABLE_FLAG_LOG), CHANGES - FLAG_LOG_FOLD_CHANGES);
+	ck_assert_uint_eq(look(&h).events, CHANGES);
 	history_free(&h);
 }
 END_TEST
@@ -158,11 +251,12 @@ START_TEST(a_queue_fills_no_row)
 {
 	struct history one, many;
 
-	make(&one, 1);
-	make(&many, 1000);
+	make(&one, 1, true);
+	make(&many, 1000, true);
 	name_keyword(&one, 3, "work");
 	name_keyword(&many, 3, "work");
 	work(&one, NOON, 20000);
+	run = (struct flag_run){ 0 };
 	work(&many, NOON, 20000);
 	struct look l = look(&one), m = look(&many);
 	ck_assert_uint_eq(l.rows, 1);
@@ -181,7 +275,7 @@ START_TEST(an_account_has_a_bound)
 {
 	struct history h;
 
-	make(&h, 500);
+	make(&h, 500, true);
 	name_keyword(&h, 3, "work");
 	for (unsigned hour = 0; hour < 260; hour++)
 		work(&h, NOON + hour * HOUR, 2000);
@@ -198,7 +292,7 @@ START_TEST(what_is_old_is_forgotten)
 {
 	struct history h;
 
-	make(&h, 3);
+	make(&h, 3, _i == 1);
 	for (unsigned i = 0; i < 5; i++)
 		mark(&h, &(struct mark){ NOON + i * HOUR, 1, 1, 1, .system = 1u << i });
 	for (unsigned left = 4; left > 0; left -= 2) {
@@ -215,7 +309,7 @@ START_TEST(nothing_is_left_of_a_deleted_account)
 {
 	struct history h;
 
-	make(&h, (unsigned)_i);
+	make(&h, 1 + (unsigned)_i / 2, _i % 2 == 1);
 	mark(&h, &(struct mark){ NOON, 1, 1, 1, .system = FLAG_SEEN });
 	maker_begin(&h.maker, NOON);
 	put_account_deleted(&h.maker, 1, "ann");
@@ -230,11 +324,13 @@ int main(void)
 	Suite *s = suite_create("flagging");
 	TCase *t = tcase_create("flagging");
 
-	tcase_add_loop_test(t, who_set_and_cleared_what, 1, 5);
+	tcase_add_loop_test(t, who_set_and_cleared_what, 0, 8);
 	tcase_add_test(t, a_queue_fills_no_row);
 	tcase_add_test(t, an_account_has_a_bound);
-	tcase_add_test(t, what_is_old_is_forgotten);
-	tcase_add_loop_test(t, nothing_is_left_of_a_deleted_account, 1, 4);
+	tcase_add_loop_test(t, what_is_old_is_forgotten, 0, 2);
+	tcase_add_loop_test(t, nothing_is_left_of_a_deleted_account, 0, 6);
+	tcase_add_test(t, rows_of_both_formats_are_read_in_order);
+	tcase_add_test(t, runs_are_appended_and_folded);
 	tcase_set_timeout(t, 60);
 	suite_add_tcase(s, t);
 	SRunner *r = srunner_create(s);
