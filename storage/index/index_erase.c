@@ -83,7 +83,7 @@ static int delete_sort_keys(struct text_index *x, struct kv_batch *b, bool all)
 
 int text_index_delete_leftovers(struct text_index *x, bool all_sort_keys)
 {
-	index_merge_free(&x->merge);
+	index_drop_merges(x);
 	index_old_close(x);
 	int rc = index_mend(x);
 

@@ -48,17 +48,17 @@ uint32_t text_index_known(struct text_index *x, struct indexed_mailbox m)
 
 void text_index_want(struct text_index *x, struct indexed_mailbox m)
 {
-	index_wanted_add(&x->wanted, m);
+	index_wanted_add(&index_shard_of(x, m.partition)->wanted, m);
 }
 
-bool text_index_is_wanted(const struct text_index *x)
+bool text_index_is_wanted(const struct text_index *x, unsigned shard)
 {
-	return atomic_load(&x->wanted.count) > 0;
+	return atomic_load(&x->shards[shard].wanted.count) > 0;
 }
 
-bool text_index_take_wanted(struct text_index *x, struct indexed_mailbox *ret)
+bool text_index_take_wanted(struct text_index *x, unsigned shard, struct indexed_mailbox *ret)
 {
-	return index_wanted_take(&x->wanted, ret);
+	return index_wanted_take(&x->shards[shard].wanted, ret);
 }
 
 void index_segment_delete(struct kv_batch *b, struct index_owner o, uint32_t segment)
@@ -162,11 +162,11 @@ void index_old_done(struct text_index *x, struct indexed_mailbox m, uint32_t kno
 {
 	struct index_list l = { 0 };
 
-	if (x->old == NULL)
-		return;
-	int rc = index_list_read(x->old, NULL, owner_mailbox(m), &l);
-	if (rc < 0 || known >= l.known)
+	pthread_mutex_lock(&x->old_writer);
+	if (x->old != NULL &&
+	    (index_list_read(x->old, NULL, owner_mailbox(m), &l) < 0 || known >= l.known))
 		old_forget(x, m);
+	pthread_mutex_unlock(&x->old_writer);
 	index_list_free(&l);
 }
 
@@ -316,7 +316,7 @@ int text_index_tidy(struct text_index *x)
 	struct all_lists lists = { 0 }, mailboxes = { 0 };
 	int rc = index_mend(x);
 
-	index_merge_free(&x->merge);
+	index_drop_merges(x);
 	if (x->old != NULL)
 		tidy_old(x);
 	if (rc == OK)

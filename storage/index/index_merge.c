@@ -220,7 +220,7 @@ static int merge_begin(struct text_index *x, struct index_owner o, struct index_
 	struct index_merge *g = mem_zalloc(1, sizeof(*g));
 	int rc = OK;
 
-	x->merge = g;
+	index_shard_of(x, o.partition)->merge = g;
 	g->index = x;
 	g->owner = o;
 	g->to.id = l->next_id++;
@@ -442,24 +442,25 @@ int text_index_merge(struct text_index *x, partition_id p, account_id a,
 		     const struct index_life *life)
 {
 	struct index_owner o = owner_account(p, a);
+	struct index_shard *shard = index_shard_of(x, p);
 	int rc = index_mend(x);
-	bool begun = x->merge != NULL && is_same(x->merge->owner, o);
+	bool begun = shard->merge != NULL && is_same(shard->merge->owner, o);
 
 	if (rc == OK && life == NULL)
 		return begun ? 1 : look_for_work(x, o, NULL);
 	if (!begun)
-		index_merge_free(&x->merge);
+		index_merge_free(&shard->merge);
 	if (rc == OK)
 		rc = begun ? 1 : look_for_work(x, o, life);
 	if (rc > 0)
-		rc = merge_slice(x->merge);
+		rc = merge_slice(shard->merge);
 	if (rc > 0)
 		return 1;
-	bool ends = rc == 0 && x->merge != NULL;
+	bool ends = rc == 0 && shard->merge != NULL;
 	if (ends)
-		rc = merge_end(x->merge);
+		rc = merge_end(shard->merge);
 	if (rc == ERR_CORRUPT)
 		atomic_store(&x->damaged, true);
-	index_merge_free(&x->merge);
+	index_merge_free(&shard->merge);
 	return rc < 0 ? rc : ends;
 }

@@ -10,6 +10,12 @@
 
 struct index_merge;
 
+/* The state of the partitions that one thread writes. */
+struct index_shard {
+	struct index_wanted wanted;
+	struct index_merge *merge; /* that has begun; NULL: none */
+};
+
 struct text_index {
 	/* Fixed at open. */
 	char *dir, *old_dir;
@@ -22,13 +28,20 @@ struct text_index {
 	_Atomic bool damaged;
 	_Atomic uint64_t segments, mails;
 	struct index_recent recent;
-	struct index_wanted wanted;
+	unsigned shard_count;
+	struct index_shard shards[INDEX_SHARDS_MAX];
 
 	/* The indexer's. */
-	struct index_merge *merge; /* that has begun; NULL: none */
+	bool is_shared;
+	pthread_mutex_t old_writer; /* held by index_old_done(), which may close `old` */
 	void (*give_way)(void *data);
 	void *give_way_data;
 };
+
+static inline struct index_shard *index_shard_of(struct text_index *x, partition_id p)
+{
+	return &x->shards[p.v % x->shard_count];
+}
 
 /* All that stands below is called by the indexer, without the lock, but for index_list_read(). */
 
@@ -36,6 +49,8 @@ struct text_index {
 void index_give_way(const struct text_index *x);
 /* Before something is begun: a store that has to be opened again, or to begin anew, does. */
 int index_mend(struct text_index *x);
+/* Abandons the merges of all shards. */
+void index_drop_merges(struct text_index *x);
 /* Writes the batch and empties it. */
 int index_write(struct text_index *x, struct kv_batch *b);
 int index_list_read(struct kv *kv, const struct kv_snapshot *s, struct index_owner o,

@@ -16,6 +16,7 @@
 #include "storage/kv/rocks_copy.h"
 #include "storage/mail/collation.h"
 
+#include <assert.h>
 #include <glib.h>
 #include <stdatomic.h>
 #include <string.h>
@@ -154,7 +155,10 @@ int text_index_open(const char *dir, struct text_index **ret)
 	x->format = format_sum(FORMAT);
 	pthread_rwlock_init(&x->lock, NULL);
 	index_recent_init(&x->recent);
-	index_wanted_init(&x->wanted);
+	pthread_mutex_init(&x->old_writer, NULL);
+	x->shard_count = 1;
+	for (unsigned i = 0; i < INDEX_SHARDS_MAX; i++)
+		index_wanted_init(&x->shards[i].wanted);
 	bool is_new = access(dir, F_OK) != 0;
 	int rc = open_store(dir, &x->kv);
 	if (rc == OK && is_new)
@@ -189,7 +193,8 @@ void text_index_close(struct text_index **ret)
 
 	if (x == NULL)
 		return;
-	index_merge_free(&x->merge);
+	x->is_shared = false;
+	index_drop_merges(x);
 	if (x->kv != NULL && !atomic_load(&x->damaged))
 		(void)kv_flush(x->kv); /* else some of it is built again */
 	kv_close(&x->kv);
@@ -198,7 +203,9 @@ void text_index_close(struct text_index **ret)
 		rocks_dir_remove(x->dir);
 	pthread_rwlock_destroy(&x->lock);
 	index_recent_free(&x->recent);
-	index_wanted_free(&x->wanted);
+	pthread_mutex_destroy(&x->old_writer);
+	for (unsigned i = 0; i < INDEX_SHARDS_MAX; i++)
+		index_wanted_free(&x->shards[i].wanted);
 	free(x->dir);
 	free(x->old_dir);
 	free(x);
@@ -221,13 +228,20 @@ static int reopen(struct text_index *x)
 	return rc == OK ? index_count(x) : rc;
 }
 
+bool text_index_is_broken(struct text_index *x)
+{
+	return x->kv == NULL || atomic_load(&x->damaged) || kv_must_reopen(x->kv) != OK;
+}
+
 int index_mend(struct text_index *x)
 {
 	int rc = OK;
 
-	if (x->kv != NULL && !atomic_load(&x->damaged) && kv_must_reopen(x->kv) == OK)
+	if (!text_index_is_broken(x))
 		return OK;
-	index_merge_free(&x->merge);
+	if (x->is_shared)
+		return ERR_IO;
+	index_drop_merges(x);
 	if (x->kv != NULL && !atomic_load(&x->damaged))
 		rc = reopen(x);
 	if (x->kv != NULL && !atomic_load(&x->damaged))
@@ -240,6 +254,30 @@ int index_mend(struct text_index *x)
 		kv_close(&x->kv);
 	pthread_rwlock_unlock(&x->lock);
 	return rc;
+}
+
+void text_index_repair(struct text_index *x)
+{
+	assert(!x->is_shared);
+	(void)index_mend(x); /* after an error the store is still broken */
+}
+
+void text_index_set_shards(struct text_index *x, unsigned count)
+{
+	assert(count > 0 && count <= INDEX_SHARDS_MAX);
+	x->shard_count = count;
+}
+
+void text_index_set_shared(struct text_index *x, bool is_shared)
+{
+	x->is_shared = is_shared;
+}
+
+void index_drop_merges(struct text_index *x)
+{
+	assert(!x->is_shared);
+	for (unsigned i = 0; i < x->shard_count; i++)
+		index_merge_free(&x->shards[i].merge);
 }
 
 void text_index_pause_by(struct text_index *x, void (*fn)(void *data), void *data)
@@ -263,7 +301,7 @@ void text_index_rest(struct text_index *x, bool rests)
 void text_index_clear(struct text_index *x)
 {
 	atomic_store(&x->damaged, true);
-	(void)index_mend(x); /* else later */
+	text_index_repair(x);
 }
 
 size_t text_index_files(struct text_index *x, struct kv_file **ret)

@@ -10,7 +10,7 @@
  * are not in the new one yet, but for HTML, which it has as source code: such mails are read.
  *
  * Threads: text_index_find(), text_index_known(), text_index_figures(): any. All else: the
- * indexer. */
+ * indexer, whose threads may write different shards concurrently (text_index_set_shards()). */
 #ifndef STORAGE_INDEX_TEXT_INDEX_H
 #define STORAGE_INDEX_TEXT_INDEX_H
 
@@ -43,10 +43,22 @@ uint32_t text_index_known(struct text_index *x, struct indexed_mailbox m);
 /* A search had to read many mails of it, since they are not in the index yet: it comes first.
  * Thread: any. */
 void text_index_want(struct text_index *x, struct indexed_mailbox m);
-bool text_index_is_wanted(const struct text_index *x); /* any mailbox */
-bool text_index_take_wanted(struct text_index *x, struct indexed_mailbox *ret);
+bool text_index_is_wanted(const struct text_index *x, unsigned shard); /* any of its mailboxes */
+bool text_index_take_wanted(struct text_index *x, unsigned shard, struct indexed_mailbox *ret);
 
 /* ---- building ---- */
+
+enum { INDEX_SHARDS_MAX = 32 };
+/* From now on a partition belongs to the shard `partition % count`. Call it before other threads
+ * use the index. */
+void text_index_set_shards(struct text_index *x, unsigned count);
+/* While the index is shared, each thread may call only the functions about one mailbox or account
+ * of its shard, except text_index_forget(). They then fail with ERR_IO instead of reopening a
+ * broken store. */
+void text_index_set_shared(struct text_index *x, bool is_shared);
+/* Returns true if the store has to be reopened or recreated, which text_index_repair() tries. */
+bool text_index_is_broken(struct text_index *x);
+void text_index_repair(struct text_index *x);
 
 /* `fn` is called between the steps of what takes long. */
 void text_index_pause_by(struct text_index *x, void (*fn)(void *data), void *data);

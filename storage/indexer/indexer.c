@@ -1,4 +1,4 @@
-/* indexer.c: the thread's turn is one mailbox, one partition that is looked through, or a nap. */
+/* indexer.c: a thread's turn is one mailbox, one partition that is looked through, or a nap. */
 #include "storage/base/clock.h"
 #include "storage/base/crash_point.h"
 #include "storage/base/err.h"
@@ -9,6 +9,7 @@
 
 #include <glib.h>
 #include <sched.h>
+#include <stdio.h>
 #include <time.h>
 
 enum { NAP_MILLISECONDS = 1000 };
@@ -23,7 +24,8 @@ struct note {
 
 void indexer_note(void *indexer, partition_id p, const struct cut_news *news, size_t count)
 {
-	struct indexer *x = indexer;
+	const struct indexer_group *g = ((struct indexer *)indexer)->group;
+	struct indexer *x = g->at[p.v % g->count];
 	uint64_t now = clock_boot_ms();
 
 	if (atomic_load(&x->note_count) + count > INDEX_WAITING_MAX) {
@@ -107,7 +109,7 @@ static bool take_wanted(struct indexer *x, struct waiting *ret)
 	struct indexed_mailbox m;
 	struct waiting *w;
 
-	x->hurries = text_index_take_wanted(x->o.index, &m);
+	x->hurries = text_index_take_wanted(x->o.index, x->shard, &m);
 	if (!x->hurries)
 		return false;
 	*ret = (struct waiting){ .key = { m.partition, m.mailbox }, .account = m.account };
@@ -159,22 +161,23 @@ static void nap(struct indexer *x)
 	thread_pace_begin(&x->pace);
 }
 
-static void take_turn(struct indexer *x, struct waiting *w)
+/* Returns false after an error. */
+static bool take_turn(struct indexer *x, struct waiting *w)
 {
 	int rc = indexer_mailbox(x, w);
 
 	atomic_fetch_sub(&x->messages, w->messages);
 	if (rc == OK)
-		return;
+		return true;
 	if (rc == ERR_BUSY) {
 		w->last_ms = 0;
 		indexer_wait(x, w);
-		return;
+		return true;
 	}
 	/* A full or failing disk, a damaged row: later, so that others have their turn. */
 	w->last_ms = clock_boot_ms() + x->quiet_ms;
 	indexer_wait(x, w);
-	nap(x);
+	return false;
 }
 
 bool indexer_has_room(const struct indexer *x)
@@ -190,13 +193,16 @@ static bool is_last(const struct indexer *x)
 	return x->quiet_ms == INDEX_QUIET_MILLISECONDS;
 }
 
+/* The index calls indexer_give_way() with the same argument on all threads. */
+static _Thread_local struct indexer *own_shard;
+
 void indexer_give_way(void *indexer)
 {
-	struct indexer *x = indexer;
+	struct indexer *x = own_shard != NULL ? own_shard : indexer;
 
 	if (!is_last(x))
 		return;
-	if (x->hurries || text_index_is_wanted(x->o.index))
+	if (x->hurries || text_index_is_wanted(x->o.index, x->shard))
 		(void)sched_yield();
 	else
 		thread_give_way(&x->pace);
@@ -204,8 +210,10 @@ void indexer_give_way(void *indexer)
 
 static void start_index_over(struct indexer *x)
 {
+	indexer_pause_others(x);
 	text_index_clear(x->o.index);
 	indexer_look_again(x);
+	indexer_resume_others(x);
 }
 
 void indexer_rebuild(struct indexer *x)
@@ -240,38 +248,67 @@ static void give_up_if_needed(struct indexer *x)
 	x->naps_in_need = 0;
 }
 
-static void *run(void *data)
+/* Returns false if there was nothing to do, or if the thread should wait after an error. */
+static bool work(struct indexer *x)
 {
-	struct indexer *x = data;
 	struct waiting w;
 
-	pthread_setname_np(pthread_self(), "indexer");
+	if (take_next(x, &w))
+		return take_turn(x, &w);
+	return indexer_merge_next(x) || indexer_look(x) || indexer_forget(x);
+}
+
+static bool work_as_first(struct indexer *x)
+{
+	bool rests = !indexer_has_room(x);
+
+	if (atomic_load(&x->must_rebuild)) {
+		start_index_over(x);
+		atomic_store(&x->must_rebuild, false);
+	}
+	text_index_rest(x->o.index, rests);
+	if (indexer_serve_erasure(x))
+		return true;
+	if (rests) {
+		give_up_if_needed(x);
+		return false;
+	}
+	if (x->group->count > 1 && text_index_is_broken(x->o.index)) {
+		indexer_pause_others(x);
+		text_index_repair(x->o.index);
+		indexer_resume_others(x);
+	}
+	return work(x);
+}
+
+static bool work_as_other(struct indexer *x)
+{
+	indexer_enter(x);
+	bool has_worked = indexer_has_room(x) && work(x);
+
+	indexer_leave(x);
+	return has_worked;
+}
+
+void *indexer_run(void *data)
+{
+	struct indexer *x = data;
+	char name[16] = "indexer";
+
+	if (x->shard > 0)
+		(void)snprintf(name, sizeof(name), "indexer-%u", x->shard % 100);
+	pthread_setname_np(pthread_self(), name);
+	own_shard = x;
 	if (is_last(x))
 		thread_be_last();
-	while (!atomic_load(&x->stopping)) {
-		bool rests = !indexer_has_room(x);
-
-		if (atomic_load(&x->must_rebuild)) {
-			start_index_over(x);
-			atomic_store(&x->must_rebuild, false);
-		}
-		text_index_rest(x->o.index, rests);
-		if (indexer_serve_erasure(x))
-			continue;
-		if (rests) {
-			give_up_if_needed(x);
+	while (!atomic_load(&x->stopping))
+		if (!(x->shard == 0 ? work_as_first(x) : work_as_other(x)))
 			nap(x);
-			continue;
-		}
-		if (take_next(x, &w))
-			take_turn(x, &w);
-		else if (!indexer_merge_next(x) && !indexer_look(x) && !indexer_forget(x))
-			nap(x);
-	}
 	return NULL;
 }
 
-int indexer_open(const struct indexer_options *o, struct indexer **ret)
+int indexer_shard_new(const struct indexer_options *o, struct indexer_group *g,
+		      struct indexer **ret)
 {
 	struct indexer *x = mem_zalloc(1, sizeof(*x));
 	pthread_condattr_t attr;
@@ -283,6 +320,8 @@ int indexer_open(const struct indexer_options *o, struct indexer **ret)
 		return rc;
 	}
 	x->o = *o;
+	x->group = g;
+	x->shard = g->count;
 	x->quiet_ms = TEST_BOUND("TIDEMARK_INDEX_QUIET_MILLISECONDS", INDEX_QUIET_MILLISECONDS);
 	pthread_mutex_init(&x->lock, NULL);
 	pthread_condattr_init(&attr);
@@ -290,7 +329,6 @@ int indexer_open(const struct indexer_options *o, struct indexer **ret)
 	pthread_cond_init(&x->changed, &attr);
 	pthread_condattr_destroy(&attr);
 	x->waiting = g_hash_table_new_full(mailbox_key_hash, mailbox_key_equal, g_free, NULL);
-	text_index_pause_by(o->index, indexer_give_way, x);
 	x->unmerged = g_hash_table_new_full(mailbox_key_hash, mailbox_key_equal, g_free, NULL);
 	x->looked_at = mem_zalloc(partitions, sizeof(*x->looked_at));
 	arena_init(&x->arena);
@@ -298,34 +336,8 @@ int indexer_open(const struct indexer_options *o, struct indexer **ret)
 	return OK;
 }
 
-int indexer_start(struct indexer *x)
+void indexer_shard_free(struct indexer *x)
 {
-	int rc = thread_start(&x->thread, run, x);
-
-	x->started = rc == OK;
-	return rc;
-}
-
-void indexer_stop(struct indexer *x)
-{
-	if (x == NULL)
-		return;
-	pthread_mutex_lock(&x->lock);
-	atomic_store(&x->stopping, true);
-	pthread_cond_broadcast(&x->changed);
-	pthread_mutex_unlock(&x->lock);
-	if (x->started)
-		pthread_join(x->thread, NULL);
-	x->started = false;
-}
-
-void indexer_close(struct indexer **xx)
-{
-	struct indexer *x = *xx;
-
-	if (x == NULL)
-		return;
-	indexer_stop(x);
 	take_notes(x);
 	g_hash_table_destroy(x->waiting);
 	g_hash_table_destroy(x->unmerged);
@@ -336,15 +348,6 @@ void indexer_close(struct indexer **xx)
 	pthread_mutex_destroy(&x->lock);
 	free(x->looked_at);
 	free(x);
-	*xx = NULL;
-}
-
-void indexer_figures(struct indexer *x, struct indexer_figures *ret)
-{
-	text_index_figures(x->o.index, &ret->index);
-	ret->waiting = atomic_load(&x->messages);
-	uint64_t oldest = atomic_load(&x->oldest_ms);
-	ret->behind_ms = oldest == 0 || ret->waiting == 0 ? 0 : clock_boot_ms() - oldest;
 }
 
 uint64_t indexer_given_up(const struct indexer *x)

@@ -1,5 +1,5 @@
 /* indexer.h: keeps the search index (storage/index) up with the mails of this node, behind
- * everything else: one thread of low priority.
+ * everything else: threads of low priority, which divide the partitions among them.
  *
  * In the flow: flusher -> [new mails, by mailbox -> their bodies out of state/] -> text_index. A
  * mailbox has its turn when INDEX_TURN_MESSAGES wait or nothing came for INDEX_QUIET_MILLISECONDS,
@@ -13,7 +13,8 @@
  *	IX2  It reads state/ only, never young: it may be stopped for long wherever it is, and
  *	     nobody shall wait for a lock of it.
  *	IX3  If the partition's rows were replaced while it read them, what it made of them is
- *	     thrown away: those that were not found may only have moved. */
+ *	     thrown away: those that were not found may only have moved.
+ *	IX4  Only the first thread repairs, erases or sweeps the index, while the others pause. */
 #ifndef STORAGE_INDEXER_INDEXER_H
 #define STORAGE_INDEXER_INDEXER_H
 
@@ -29,12 +30,13 @@ struct indexer_options {
 	const struct store *store; /* says which generations are valid */
 	struct text_index *index;
 	struct room *room; /* may be NULL */
+	unsigned threads;  /* 0: one */
 };
 
 /* On 0 *ret owns it: indexer_close(). Thread: main. */
 int indexer_open(const struct indexer_options *o, struct indexer **ret);
-int indexer_start(struct indexer *x); /* the thread; 0 or ERR_IO */
-void indexer_stop(struct indexer *x); /* ends the thread, at once; accepts NULL */
+int indexer_start(struct indexer *x); /* the threads; 0 or ERR_IO */
+void indexer_stop(struct indexer *x); /* ends them immediately; accepts NULL */
 /* After the flusher has ended. Accepts NULL, leaves NULL. */
 void indexer_close(struct indexer **x);
 
@@ -50,7 +52,7 @@ struct index_erasure {
 	int result; /* as of kv_erase() */
 	_Atomic bool is_done;
 };
-/* Lets the indexer's thread take the step. `e` is the indexer's until e->is_done, or until
+/* Lets the indexer's first thread take the step. `e` is the indexer's until e->is_done, or until
  * indexer_stop(). Thread: any one. */
 void indexer_erase(struct indexer *x, struct index_erasure *e);
 

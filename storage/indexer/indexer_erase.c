@@ -1,4 +1,4 @@
-/* indexer_erase.c: the index's part of an erasure pass, on the only thread that writes the
+/* indexer_erase.c: the index's part of an erasure pass, while no other thread writes the
  * index. */
 #include "storage/base/err.h"
 #include "storage/indexer/indexer_private.h"
@@ -32,6 +32,7 @@ bool indexer_serve_erasure(struct indexer *x)
 
 	if (e == NULL)
 		return false;
+	indexer_pause_others(x);
 	int rc = indexer_has_room(x) ? OK : ERR_NO_SPACE;
 
 	/* The first stage of kv_erase() makes these deletions durable. */
@@ -46,6 +47,7 @@ bool indexer_serve_erasure(struct indexer *x)
 		atomic_fetch_add(&x->given_up, 1);
 		rc = 0;
 	}
+	indexer_resume_others(x);
 	e->result = rc;
 	atomic_store(&e->is_done, true);
 	return true;

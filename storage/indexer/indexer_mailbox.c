@@ -16,6 +16,8 @@ static int may_go_on(const struct indexer *x)
 {
 	if (atomic_load(&x->stopping))
 		return ERR_CLOSED;
+	if (x->shard > 0 && atomic_load(&x->group->is_pausing))
+		return ERR_BUSY;
 	return indexer_has_room(x) ? OK : ERR_NO_SPACE;
 }
 
@@ -116,11 +118,11 @@ static int write_segment(struct indexer *x, struct indexed_mailbox m, account_id
 	struct index_writer *w = index_writer_new(x->o.index, m, a);
 	uint32_t generation = store_pgen(x->store, m.partition).generation;
 	int rc = add_mails(x, w, m, mails, &upto);
-	int written = OK;
+	int written = may_go_on(x);
 
 	if (store_pgen(x->o.store, m.partition).generation != generation)
 		rc = ERR_NOT_FOUND; /* IX3; it is looked through as a whole */
-	else if (may_go_on(x) == OK && upto > text_index_known(x->o.index, m))
+	else if (written == OK && upto > text_index_known(x->o.index, m))
 		written = index_writer_finish(&w, upto);
 	index_writer_free(&w);
 	return rc == OK ? written : rc;
@@ -180,7 +182,7 @@ int indexer_merge(struct indexer *x, partition_id p, account_id a, enum merge_sc
 	if (rc <= 0)
 		return rc;
 	do {
-		if (!thorough && !x->hurries && text_index_is_wanted(x->o.index))
+		if (!thorough && !x->hurries && text_index_is_wanted(x->o.index, x->shard))
 			return ERR_BUSY;
 		rc = store_snapshot_open(x->store, &l.snapshot);
 		if (rc == OK)
@@ -245,7 +247,7 @@ int indexer_mailbox(struct indexer *x, const struct waiting *w)
 
 	/* A turn lasts as long as mail comes. What SORT needs takes a fiftieth of its time. */
 	while (rc == OK && (rc = indexer_sort(x, m)) == OK) {
-		if (!x->hurries && text_index_is_wanted(x->o.index)) {
+		if (!x->hurries && text_index_is_wanted(x->o.index, x->shard)) {
 			rc = ERR_BUSY;
 			break;
 		}

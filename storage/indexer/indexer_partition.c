@@ -71,7 +71,8 @@ bool indexer_look(struct indexer *x)
 	GArray *there = g_array_new(FALSE, FALSE, sizeof(struct indexed_mailbox));
 	bool any = false;
 
-	for (unsigned i = 0; i < store_partitions(x->store) && !atomic_load(&x->stopping); i++) {
+	for (unsigned i = x->shard; i < store_partitions(x->store) && !atomic_load(&x->stopping);
+	     i += x->group->count) {
 		struct pgen p = store_pgen(x->o.store, (partition_id){ (uint16_t)i });
 		bool full = g_hash_table_size(x->waiting) > INDEX_WAITING_MAX / 2;
 
@@ -88,7 +89,7 @@ bool indexer_look(struct indexer *x)
 void indexer_look_again(struct indexer *x)
 {
 	for (unsigned i = 0; i < store_partitions(x->store); i++)
-		atomic_store(&x->looked_at[i], 0);
+		atomic_store(&x->group->at[i % x->group->count]->looked_at[i], 0);
 }
 
 /* ---- what is gone ---- */
@@ -182,12 +183,14 @@ bool indexer_forget(struct indexer *x)
 	uint64_t now = clock_boot_ms();
 	bool first = x->next_sweep_ms == 0;
 
-	if (now < x->next_sweep_ms)
+	if (x->shard > 0 || now < x->next_sweep_ms)
 		return false;
 	/* The index may have begun anew since the last time, or lost its end (X1, X2). */
 	if (!first)
 		indexer_look_again(x);
 	x->next_sweep_ms = now + INDEX_SWEEP_MILLISECONDS;
+	indexer_pause_others(x);
 	(void)indexer_forget_now(x, MERGE_HALF_DELETED); /* else the next time */
+	indexer_resume_others(x);
 	return true;
 }

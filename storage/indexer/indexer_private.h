@@ -1,6 +1,7 @@
 /* indexer_private.h: the indexer's inside; for indexer*.c alone.
  *
- *   indexer.c             its thread: whose turn it is
+ *   indexer.c             one thread: whose turn it is
+ *   indexer_group.c       all threads together
  *   indexer_mailbox.c     the mails of one mailbox
  *   indexer_sorted.c      what SORT compares of them
  *   indexer_erase.c       its part of an erasure pass
@@ -33,8 +34,21 @@ struct unmerged {
 
 struct note;
 
+struct indexer_group {
+	unsigned count;
+	struct indexer *at[INDEX_SHARDS_MAX]; /* by shard */
+
+	pthread_mutex_t lock;
+	pthread_cond_t changed;
+	_Atomic bool is_pausing; /* the first thread has the index to itself, or waits for that */
+	unsigned working;        /* other threads between indexer_enter() and indexer_leave() */
+};
+
+/* One thread with its shard of the index. The functions of indexer.h take the first one. */
 struct indexer {
 	struct indexer_options o;
+	struct indexer_group *group;
+	unsigned shard;
 	struct store *store; /* our own, without young (IX2) */
 	uint64_t quiet_ms;
 	pthread_t thread;
@@ -68,6 +82,19 @@ struct indexer {
 	partition_id partition;
 	guid guid;
 };
+
+/* Creates the group's next shard, without starting its thread. */
+int indexer_shard_new(const struct indexer_options *o, struct indexer_group *g,
+		      struct indexer **ret);
+void indexer_shard_free(struct indexer *x);
+void *indexer_run(void *data); /* the thread of a shard */
+
+/* All threads except the first one use the index only between these two calls. */
+void indexer_enter(struct indexer *x);
+void indexer_leave(struct indexer *x);
+/* Between these two calls, the first thread has the whole index to itself (IX4). */
+void indexer_pause_others(struct indexer *x);
+void indexer_resume_others(struct indexer *x);
 
 /* What the index writes, and then merges, needs some for a while that others must not lack. */
 bool indexer_has_room(const struct indexer *x);

@@ -276,7 +276,7 @@ START_TEST(what_is_searched_comes_first)
 	ck_assert_uint_eq(known(&n, 1), 0);
 	text_index_want(n.db->index, box);
 	await(known(&n, 1) == 1);
-	ck_assert(!text_index_is_wanted(n.db->index));
+	ck_assert(!text_index_is_wanted(n.db->index, 0));
 	ck_assert_uint_eq(known(&n, 2), 1);
 	node_close(&n);
 	arena_free(&n.maker.a);
