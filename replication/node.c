@@ -27,7 +27,7 @@
 enum {
 	LOADER_QUEUE_MAX = 4096,
 	READER_QUEUE_MAX = 65536,
-	LOADERS = 2,
+	CORES_PER_LOADER = 2,
 	SEARCHERS_PER_READER = 4, /* the system shares the cores among them, and FETCH goes on */
 	LEAVE_LOOK_MICROSECONDS = 1000,
 	LEAVE_AGAIN_MICROSECONDS = 20 * 1000,
@@ -111,7 +111,8 @@ int node_open(const struct node_options *o, struct node **ret, struct buf *why)
 	if (rc == OK)
 		rc = check_company(n, why);
 	if (rc == OK)
-		rc = workpool_open("loader", LOADERS, LOADER_QUEUE_MAX, &n->loaders);
+		rc = workpool_open("loader", threads_for_cores(o->db.cores, CORES_PER_LOADER, 2),
+				   LOADER_QUEUE_MAX, &n->loaders);
 	if (rc == OK)
 		rc = workpool_open("reader", n->options.readers, READER_QUEUE_MAX, &n->readers);
 	if (rc == OK)

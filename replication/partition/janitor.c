@@ -539,8 +539,10 @@ void janitor_tick(struct janitor *j, uint64_t now_ms)
 	if (janitor_erasure_start(&j->erasure))
 		j->last.v = j->partition->apply_next.v - 1;
 	/* The rows of the last round would be found again. */
-	if (atomic_load(&j->partition->flush.flushed_seq) < j->last.v)
+	if (atomic_load(&j->partition->flush.flushed_seq) < j->last.v) {
+		flusher_hurry(&j->partition->flush);
 		return;
+	}
 	if (j->at_once || now_ms >= j->next_ms || janitor_erasure_is_due(&j->erasure, now_ms))
 		begin(j, now_ms);
 }

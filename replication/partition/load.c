@@ -13,10 +13,14 @@
 #include "storage/change/number.h"
 #include "storage/log/entry_group.h"
 #include "storage/read/own_count.h"
+#include "storage/state/flag_scope.h"
 #include "storage/state/flusher.h"
 #include "storage/state/store.h"
 
 #include <assert.h>
+
+/* If a load finds more entries than this without rows, later loads should not find them again. */
+enum { REPLAY_MANY_ENTRIES = 1024 };
 
 enum load_kind { LOAD_ACCOUNT, LOAD_MAILBOX, LOAD_OWN, LOAD_COUNT, LOAD_DEDUP, LOAD_THREADS };
 
@@ -43,6 +47,7 @@ struct load {
 	mailbox_id mailbox;
 	uint32_t uidvalidity;
 	struct mailbox_counters counters; /* as known when it was asked for: horizon and the like */
+	log_seq counted;                  /* the last entry that `counters` include */
 	uint64_t reader;                  /* whose own state */
 	client_id client;
 	struct thread_key *keys;
@@ -135,12 +140,18 @@ static int read_mailbox(struct load *l, struct store_snapshot *s)
 
 	l->pages = pages_new(l->mailbox, l->uidvalidity);
 	l->vanished = vanished_new(l->counters.horizon);
-	int rc = store_keywords(s, p, l->mailbox, load_keyword, l->pages);
+	/* Each scan is expensive, even of no rows. Unless the snapshot is newer than the counters,
+	 * they show which tables are empty. */
+	bool is_newer = l->applied.seq.v > l->counted.v;
+	int rc = OK;
+
+	if (is_newer || l->counters.keywords_version > 0)
+		rc = store_keywords(s, p, l->mailbox, load_keyword, l->pages);
 	if (rc == OK)
 		rc = store_flags(s, p, l->mailbox, load_message, l);
 	if (rc == OK)
 		rc = store_notes(s, p, l->mailbox, load_note, l);
-	if (rc == OK)
+	if (rc == OK && (is_newer || l->counters.vanished_rows > 0))
 		rc = store_vanished(s, p, l->mailbox, (modseq){ l->counters.horizon },
 				    load_vanished, l);
 	return rc;
@@ -183,7 +194,7 @@ static int read_rows(struct load *l)
 	struct store_snapshot *s = NULL;
 	struct flusher *flusher = l->partition->owner->node->db->flusher;
 
-	l->is_behind = l->is_behind && flusher_flush_now(flusher, false) != OK;
+	l->is_behind = l->is_behind && flusher_flush_partition(flusher, l->partition->id) != OK;
 	if (l->is_behind)
 		return OK;
 	int rc = store_snapshot_open(l->store, &s);
@@ -231,9 +242,10 @@ static void load_free(struct load *l)
 	g_free(l);
 }
 
-/* S4: what was applied after C and is not in the rows that were read. */
-static int replay_pending(struct load *l, int (*fn)(void *target, const Tm__Record *r),
-			  void *target)
+/* S4: what was applied after C and is not in the rows that were read. The replay may change the id
+ * of the account, if it was deleted and created again. */
+static int replay_pending(struct load *l, const struct account *account,
+			  int (*fn)(void *target, const Tm__Record *r), void *target)
 {
 	int rc = OK;
 	struct entry_group group = { .count = 0 };
@@ -241,6 +253,8 @@ static int replay_pending(struct load *l, int (*fn)(void *target, const Tm__Reco
 
 	if (mistake_active("load-misses-changes"))
 		return OK;
+	if (l->partition->apply_next.v > l->applied.seq.v + REPLAY_MANY_ENTRIES)
+		flusher_hurry(&l->partition->flush);
 	arena_init(&a);
 	for (uint64_t s = l->applied.seq.v + 1; rc == OK && s < l->partition->apply_next.v; s++) {
 		const struct log_entry *e = tail_at(&l->partition->tail, (log_seq){ s });
@@ -248,7 +262,7 @@ static int replay_pending(struct load *l, int (*fn)(void *target, const Tm__Reco
 
 		assert(e != NULL); /* W3 */
 		e = entry_group_add(&group, e);
-		if (e == NULL)
+		if (e == NULL || !flag_scope_includes(e->flag_scope, account->id, l->mailbox))
 			continue;
 		rc = log_entry_decode(e, &a, &decoded);
 		for (size_t i = 0; rc == OK && i < decoded->n_changes; i++)
@@ -330,7 +344,7 @@ static int publish_account(struct load *l)
 		return l->result;
 	}
 
-	int rc = replay_pending(l, account_record, a);
+	int rc = replay_pending(l, a, account_record, a);
 	a->number = number_by_rows(a);
 	a->loaded = (log_seq){ l->partition->apply_next.v - 1 };
 	a->departed_number = a->loaded_number = a->number;
@@ -355,7 +369,7 @@ static int publish_mailbox(struct load *l)
 
 	l->pages->uidvalidity = m->uidvalidity;
 	mailbox_set_loaded(m, &l->pages, &l->vanished);
-	int rc = replay_pending(l, mailbox_record, m);
+	int rc = replay_pending(l, a, mailbox_record, m);
 	m->pages->counters = c; /* of the account: up to date all the time */
 	if (c.floor > 0)
 		pages_raise(m->pages, c.floor);
@@ -399,8 +413,8 @@ static int replay_flight(const struct partition *p, struct own_loading *t)
 	return rc;
 }
 
-static int make_own(struct load *l, struct mailbox_pages **own, struct mailbox_pages *shared,
-		    bool in_flight)
+static int make_own(struct load *l, const struct account *a, struct mailbox_pages **own,
+		    struct mailbox_pages *shared, bool in_flight)
 {
 	struct own_loading t = { .load = l, .shared = shared, .any = l->own_rows != NULL };
 	int rc = OK;
@@ -410,7 +424,7 @@ static int make_own(struct load *l, struct mailbox_pages **own, struct mailbox_p
 	for (const struct own_row *r = l->own_rows; rc == OK && r != NULL; r = r->next)
 		rc = own_take_row(t.own, shared, r->page, r->runs);
 	if (rc == OK)
-		rc = replay_pending(l, own_record, &t);
+		rc = replay_pending(l, a, own_record, &t);
 	if (rc == OK && in_flight)
 		rc = replay_flight(l->partition, &t);
 	own_count(t.own, shared);
@@ -430,9 +444,9 @@ static int publish_own(struct load *l)
 	o->loading = false;
 	if (l->result != OK || !m->loaded) /* unloaded, and then he was only counted */
 		return l->result;
-	int rc = make_own(l, &o->pages, m->pages, false);
+	int rc = make_own(l, a, &o->pages, m->pages, false);
 	if (rc == OK && o->pages != NULL && m->work != NULL)
-		rc = make_own(l, &o->work, m->work, true);
+		rc = make_own(l, a, &o->work, m->work, true);
 	if (o->pages != NULL)
 		o->ring = ring_new(o->pages->counters.highestmodseq);
 	o->loaded = true;
@@ -592,6 +606,7 @@ void load_mailbox(struct partition *p, struct mailbox *m)
 	l->mailbox = m->id;
 	l->uidvalidity = m->uidvalidity;
 	l->counters = m->pages->counters;
+	l->counted.v = p->apply_next.v - 1;
 	m->loading = offer(l);
 }
 

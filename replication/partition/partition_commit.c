@@ -12,6 +12,7 @@
 #include "storage/base/mistakes.h"
 #include "storage/change/apply.h"
 #include "storage/change/batch.h"
+#include "storage/state/flag_scope.h"
 
 #include <assert.h>
 
@@ -222,7 +223,8 @@ static void apply_changes(struct partition *p, struct log_entry *whole, const Tm
 		if (!(replay && mistake_active("dedup-forgotten")))
 			remember_result(p, c);
 	}
-	int rc = young_add(p->owner->node->db->young, whole, decoded);
+	whole->flag_scope = flag_scope_of(decoded);
+	int rc = whole->flag_scope != 0 ? OK : young_add(p->owner->node->db->young, whole, decoded);
 	if (rc != OK)
 		partition_stop(p, "young", rc);
 }

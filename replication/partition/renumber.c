@@ -110,7 +110,7 @@ static int list(struct renumber *r)
 	struct db *db = r->partition->owner->node->db;
 	struct walk w = { .r = r };
 	struct arena names;
-	int rc = flusher_flush_now(db->flusher, false);
+	int rc = flusher_flush_partition(db->flusher, r->partition->id);
 
 	if (rc == OK)
 		rc = store_snapshot_open(db->store, &w.snapshot);

@@ -231,6 +231,7 @@ static int open_node(struct server *s)
 		.db = { .dir = c->data,
 			.partitions = (unsigned)c->partitions,
 			.cache_bytes = (size_t)c->memory.block_cache_bytes,
+			.cores = s->loop_count,
 			.index = c->search.index ? DB_INDEX_KEPT_UP : DB_INDEX_REMOVED },
 		.readers = (unsigned)c->readers,
 		.pages_bytes = (size_t)c->memory.pages_bytes,

@@ -10,4 +10,13 @@ unsigned cpus_allowed(void);
  * /sys. */
 unsigned cpus_quota(const char *root);
 
+/* Returns the size of a pool with one thread for every `cores_per_thread` cores, rounded up, but
+ * with at least `least` threads. */
+static inline unsigned threads_for_cores(unsigned cores, unsigned cores_per_thread, unsigned least)
+{
+	unsigned threads = (cores + cores_per_thread - 1) / cores_per_thread;
+
+	return threads > least ? threads : least;
+}
+
 #endif

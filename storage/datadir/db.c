@@ -1,6 +1,7 @@
 /* db.c: opens what a node has, in an order in which everything can be undone. */
 #include "storage/datadir/db.h"
 
+#include "storage/base/cpus.h"
 #include "storage/base/err.h"
 #include "storage/base/file.h"
 #include "storage/base/mem.h"
@@ -25,6 +26,10 @@
 enum {
 	STATE_CACHE_BYTES = 64 << 20,
 	PARTITIONS_DEFAULT = 256,
+	/* There is one thread of each kind for so many cores. */
+	CORES_PER_FLUSHER = 3,
+	CORES_PER_INDEXER = 4,
+	CORES_PER_ROCKSDB_JOB = 2,
 	LOCK_WAIT_MILLISECONDS = 3000,
 	LOCK_ENDING_MILLISECONDS = 60 * 1000, /* for who is seen to end */
 	LOCK_STEP_MILLISECONDS = 20,
@@ -124,7 +129,7 @@ static int state_kv_open(const struct db_options *o, struct bulk *b, struct kv *
 	struct kv_rocksdb_options ko = {
 		.dir = path,
 		.cache_bytes = o->cache_bytes == 0 ? STATE_CACHE_BYTES : o->cache_bytes,
-		.threads = o->threads == 0 ? 2 : o->threads,
+		.threads = threads_for_cores(o->cores, CORES_PER_ROCKSDB_JOB, 2),
 		.tolerates_damage = o->tolerates_damage,
 	};
 	int rc = path_of(o->dir, "state", path);
@@ -197,7 +202,11 @@ static void open_index(struct db *db, const struct db_options *o)
 	if (text_index_open(path, &db->index) < 0)
 		return;
 	struct indexer_options io = {
-		.state = db->state_kv, .store = db->store, .index = db->index, .room = db->room
+		.state = db->state_kv,
+		.store = db->store,
+		.index = db->index,
+		.room = db->room,
+		.threads = threads_for_cores(o->cores, CORES_PER_INDEXER, 1),
 	};
 	if (indexer_open(&io, &db->indexer) < 0)
 		text_index_close(&db->index);
@@ -224,18 +233,19 @@ static int open_parts(struct db *db, const struct db_options *o)
 	if (rc == OK)
 		open_index(db, o);
 	if (rc == OK)
-		rc = flusher_open(&(struct flusher_options){ .state = db->state_kv,
-							     .young = db->young,
-							     .gone = db->gone,
-							     .deletions = db->deletions,
-							     .log = db->log,
-							     .room = db->room,
-							     .flush_ms = o->flush_ms,
-							     .news = db->indexer == NULL
-									     ? NULL
-									     : indexer_note,
-							     .data = db->indexer },
-				  &db->flusher);
+		rc = flusher_open(
+			&(struct flusher_options){
+				.state = db->state_kv,
+				.young = db->young,
+				.gone = db->gone,
+				.deletions = db->deletions,
+				.log = db->log,
+				.room = db->room,
+				.flush_ms = o->flush_ms,
+				.threads = threads_for_cores(o->cores, CORES_PER_FLUSHER, 1),
+				.news = db->indexer == NULL ? NULL : indexer_note,
+				.data = db->indexer },
+			&db->flusher);
 	return rc;
 }
 

@@ -21,6 +21,7 @@
  *	S11 results of ops are looked up for a while after a start          dedup.h
  *	S12 what is collected is looked at again when it goes               janitor.h
  *	S13 pending is bounded: evaluation waits                            flusher.h
+ *	S16 flag changes are written late                                   flusher_due.c
  *
  * Thread: main. Call db_open() after forking. */
 #ifndef STORAGE_DATADIR_DB_H
@@ -42,7 +43,7 @@ struct db_options {
 	const char *dir;
 	unsigned partitions; /* for a new directory; 0: 256. An old one keeps its own */
 	size_t cache_bytes;  /* block cache of state/; 0: 64 MiB */
-	unsigned threads;    /* background threads of RocksDB; 0: 2 */
+	unsigned cores;      /* from which the numbers of threads are derived; 0: one */
 	bool must_exist;     /* a directory without a node is an error (ops/check) */
 	bool renew_marks;    /* a file of marks that cannot be opened is replaced: all damaged */
 	uint32_t flush_ms;   /* of the flusher; 0: FLUSH_MILLISECONDS */

@@ -27,6 +27,9 @@ enum { BODY_BUFFER_BYTES = 16 << 20 };
 enum { BODY_TABLE_BYTES = 8 << 20, PARTITIONS_LOOKED_AT = 64 };
 /* Files go to the disk while they are written. In one piece they would hold up the log's syncs. */
 enum { WRITE_BEHIND_BYTES = 256 << 10 };
+enum { WRITE_GROUP_BYTES = 16 << 20 };
+/* RocksDB uses one in so many background jobs for flushes, and the rest for compactions. */
+enum { JOBS_PER_FLUSH = 4 };
 enum { LOOK_MILLISECONDS = 50, USERS_MILLISECONDS = 20, CLOSE_MAX_MILLISECONDS = 3000 };
 enum { REWRITE_POLL_MILLISECONDS = 5 };
 
@@ -37,7 +40,7 @@ static const char *const family_names[ROCKS_FAMILIES] = { "small", "message", "f
  * key of a partition begins like this. */
 static const char flush_key[] = "\xff\xff\xff\xff\xff\xff\xff\xff\xfe";
 
-static _Atomic unsigned living, unburied;
+static _Atomic unsigned flush_threads, unburied;
 
 unsigned rocks_unburied(void)
 {
@@ -104,13 +107,21 @@ static rocksdb_options_t *options_of(const char *text)
 
 /* What is in memory at its end, the log has as well: a flush then could wait forever. Most rows
  * that are asked for are not there, but on the disk, or nowhere: a filter says that sooner than a
- * search in memory. */
+ * search in memory. Concurrent writes form groups that fill the memtables in parallel; a thread
+ * that waits for its group sleeps instead of spinning. Insert hints must stay off: RocksDB 7.8
+ * applies a hint of the rows' memtable to that of the range deletions, and aborts. */
 static rocksdb_options_t *common_options(unsigned threads, bool filter)
 {
-	rocksdb_options_t *o = options_of(
-		filter ? "avoid_flush_during_shutdown=true;memtable_whole_key_filtering=true;"
-			 "memtable_prefix_bloom_size_ratio=0.02"
-		       : "avoid_flush_during_shutdown=true");
+	char text[256];
+
+	(void)snprintf(text, sizeof(text),
+		       "avoid_flush_during_shutdown=true;enable_write_thread_adaptive_yield=false;"
+		       "max_write_batch_group_size_bytes=%d;%s",
+		       WRITE_GROUP_BYTES,
+		       filter ? "memtable_whole_key_filtering=true;"
+				"memtable_prefix_bloom_size_ratio=0.02"
+			      : "");
+	rocksdb_options_t *o = options_of(text);
 
 	rocksdb_options_set_create_if_missing(o, 1);
 	rocksdb_options_set_create_missing_column_families(o, 1);
@@ -188,6 +199,7 @@ static struct rocks *rocks_new(const struct rocks_options *o)
 		r->options[i] = family_options(o, i);
 	r->unsynced = rocksdb_writeoptions_create();
 	rocksdb_writeoptions_disable_WAL(r->unsynced, 1);
+	r->flush_threads = o->threads > JOBS_PER_FLUSH ? o->threads / JOBS_PER_FLUSH : 1;
 	r->persisted = rocksdb_readoptions_create();
 	rocksdb_readoptions_set_read_tier(r->persisted, 2);
 	return r;
@@ -247,7 +259,7 @@ static void threads_for_all(void)
 {
 	rocksdb_env_t *env = rocksdb_create_default_env();
 
-	rocksdb_env_set_high_priority_background_threads(env, (int)atomic_load(&living));
+	rocksdb_env_set_high_priority_background_threads(env, (int)atomic_load(&flush_threads));
 	rocksdb_env_destroy(env);
 }
 
@@ -289,7 +301,7 @@ int rocks_open(const struct rocks_options *o, struct rocks **ret, struct buf *wh
 	}
 	r->tombstones = tombstones_new(r);
 	r->flushes = flushes_found(r); /* of the runs before: the next one has another number */
-	atomic_fetch_add(&living, 1);
+	atomic_fetch_add(&flush_threads, r->flush_threads);
 	threads_for_all();
 	*ret = r;
 	return OK;
@@ -304,7 +316,7 @@ static void end_db(struct rocks *r)
 		rocksdb_column_family_handle_destroy(r->handles[i]);
 	rocksdb_close(r->db);
 	r->db = NULL;
-	atomic_fetch_sub(&living, 1);
+	atomic_fetch_sub(&flush_threads, r->flush_threads);
 }
 
 static void wait_some(unsigned milliseconds)
@@ -361,18 +373,46 @@ void rocks_close(struct rocks *r)
 		rocks_free(r);
 }
 
-/* ---- one at a time (RK1) ---- */
+/* ---- writes and flushes exclude each other (RK1) ---- */
 
+/* The caller holds the lock. */
+static int wait_while_taken(struct rocks *r)
+{
+	while (r->taken && atomic_load(&r->broken) == OK)
+		pthread_cond_wait(&r->changed, &r->lock);
+	return atomic_load(&r->broken);
+}
+
+/* After an error nobody gets the turn any more, so it need not be given back then. */
 static int take_turn(struct rocks *r)
 {
 	pthread_mutex_lock(&r->lock);
-	while (r->taken && atomic_load(&r->broken) == OK)
-		pthread_cond_wait(&r->changed, &r->lock);
-	int rc = atomic_load(&r->broken);
+	int rc = wait_while_taken(r);
 	if (rc == OK)
 		r->taken = true;
+	while (rc == OK && r->writers > 0) {
+		pthread_cond_wait(&r->changed, &r->lock);
+		rc = atomic_load(&r->broken);
+	}
 	pthread_mutex_unlock(&r->lock);
 	return rc;
+}
+
+static int begin_write(struct rocks *r)
+{
+	pthread_mutex_lock(&r->lock);
+	int rc = wait_while_taken(r);
+	r->writers += rc == OK;
+	pthread_mutex_unlock(&r->lock);
+	return rc;
+}
+
+static void end_write(struct rocks *r)
+{
+	pthread_mutex_lock(&r->lock);
+	if (--r->writers == 0 && r->taken)
+		pthread_cond_broadcast(&r->changed);
+	pthread_mutex_unlock(&r->lock);
 }
 
 static void give_turn(struct rocks *r)
@@ -397,7 +437,7 @@ static int told(int broken)
 	return broken == OK ? OK : ERR_NO_SPACE;
 }
 
-/* The turn is the caller's. */
+/* The turn is the caller's, or it has called begin_write(). */
 static int put_down(struct rocks *r, rocksdb_writebatch_t *batch)
 {
 	char *err = NULL;
@@ -413,13 +453,13 @@ static int put_down(struct rocks *r, rocksdb_writebatch_t *batch)
 
 int rocks_write(struct rocks *r, rocksdb_writebatch_t *batch, struct span tombstones)
 {
-	int rc = take_turn(r);
+	int rc = begin_write(r);
 
 	if (rc < 0)
 		return told(rc);
 	tombstones_add(r->tombstones, tombstones);
 	rc = put_down(r, batch);
-	give_turn(r);
+	end_write(r);
 	return told(rc);
 }
 

@@ -2,8 +2,9 @@
  * its place.
  *
  * Invariants:
- *   RK1  one thread at a time writes or has it flushed: else a flush of all families leaves out one
+ *   RK1  no thread writes while one has it flushed: else a flush of all families leaves out one
  *        that was empty when it began, and what is on the disk is not the state of one moment.
+ *        Writes may be concurrent; RocksDB starts its own flushes between groups of writes.
  *   RK2  after an error in the background nothing is written to it and nothing flushed any more.
  *        What RocksDB 7.8 does then by itself can end in a flush that never returns, and a quota
  *        that is reached it holds to be lasting. Reads go on, and what it had in memory is brought
@@ -38,7 +39,8 @@ struct rocks {
 	rocksdb_readoptions_t *persisted;
 	struct tombstones *tombstones; /* rocks_tombstones.h */
 	int dir_fd;
-	bool still; /* RK4 */
+	unsigned flush_threads; /* its share of the process's */
+	bool still;             /* RK4 */
 
 	/* Set before others see it. */
 	uint32_t epoch; /* kv_epoch() */
@@ -52,8 +54,9 @@ struct rocks {
 	/* Under `lock`. */
 	pthread_mutex_t lock;
 	pthread_cond_t changed;
-	bool taken;    /* RK1 */
-	bool flushing; /* ... and a thread waits for RocksDB */
+	unsigned writers; /* in rocks_write() */
+	bool taken;       /* RK1: no further write begins */
+	bool flushing;    /* ... and a thread waits for RocksDB */
 	uint64_t flushes;
 	struct rocks_range {
 		enum kv_family family;

@@ -29,6 +29,7 @@ static struct log_entry *make(partition_id p, log_seq seq, uint64_t version, siz
 	e->version = version;
 	e->place = (struct bulk_place){ 0 };
 	atomic_init(&e->placed, false);
+	e->flag_scope = 0;
 	e->bytes = bytes;
 	e->at = (uint8_t *)(e + 1);
 	if (chunk_at > 0)

@@ -30,6 +30,9 @@ struct log_entry {
 	struct bulk_place place;
 	_Atomic bool placed;
 
+	/* The partition's loop sets it when it applies the entry (storage/state/flag_scope.h). */
+	uint64_t flag_scope;
+
 	size_t bytes;
 	uint8_t *at; /* behind the struct */
 };

@@ -110,7 +110,7 @@ static int read_departures(struct looking *l)
 	if (l->departures->newest <= l->period->since)
 		return OK;
 	if (l->departures->flusher != NULL)
-		rc = flusher_flush_now(l->departures->flusher, false);
+		rc = flusher_flush_partition(l->departures->flusher, v->partition);
 	if (rc == OK)
 		rc = store_snapshot_open(v->store, &s);
 	if (rc == OK)

@@ -140,7 +140,7 @@ static int accounts_next(struct reader *reader, Tm__ReadFrame *frame)
 	struct arena rows;
 	int rc = r->group != NULL || r->shares || r->unsettled || r->keep_deleted != 0
 			 ? OK
-			 : flusher_flush_now(r->flusher, false);
+			 : flusher_flush_partition(r->flusher, reader->partition);
 
 	if (rc == OK)
 		rc = store_snapshot_open(reader->store, &r->snapshot);

@@ -203,9 +203,9 @@ static int guests_next(struct reader *reader, Tm__ReadFrame *frame)
 	struct guests_reader *r = (struct guests_reader *)reader;
 	bool newest =
 		r->request->n_where > 0 || r->request->n_deleted > 0 || r->request->count_deleted;
-	int rc = newest ? flusher_flush_now(r->flusher, false) : OK;
+	int rc = flusher_flush_partition(r->flusher, reader->partition);
 
-	if (rc == OK)
+	if (rc == OK || !newest)
 		rc = store_snapshot_open(reader->store, &r->snapshot);
 	if (rc == OK && r->request->count_deleted)
 		rc = count_deleted(r);

@@ -70,14 +70,14 @@ static int take_name(void *data, Tm__MailboxRow *row)
 	return OK;
 }
 
-/* Rows are written a second behind what was answered: that has to be there. On a full disk the
+/* Rows are written seconds behind what was answered: that has to be there. On a full disk the
  * flush fails, and the rows that exist are still worth reading. */
 static int history_next(struct reader *reader, Tm__ReadFrame *frame)
 {
 	struct history_reader *r = (struct history_reader *)reader;
 	struct store_snapshot *s = NULL;
 	bool first = r->from.number == 0 && !r->flags;
-	int rc = first ? flusher_flush_now(r->flusher, false) : OK;
+	int rc = first ? flusher_flush_partition(r->flusher, reader->partition) : OK;
 
 	if (rc == OK || rc == ERR_NO_SPACE)
 		rc = store_snapshot_open(reader->store, &s);

@@ -1,7 +1,8 @@
 /* flusher.c: one turn (flusher_step) does everything that is due; the thread only sleeps between
  * turns. Locks: `lock` guards the list of partitions and the requests, a partition's own lock its
  * pending list; neither is held while the disk is touched. Who adds holds `gate` for reading, so
- * that a turn takes what all partitions have at one moment. */
+ * that a turn takes what all partitions have at one moment. Helper threads write flush batches
+ * during a turn, each of other partitions, and are idle during all its other steps. */
 #include "storage/base/clock.h"
 #include "storage/base/crash_point.h"
 #include "storage/base/err.h"
@@ -41,31 +42,6 @@ static void tell(struct flush_partition *f)
 
 /* ---- cuts ---- */
 
-static void take_pending(struct flush_state *s)
-{
-	pthread_mutex_lock(&s->lock);
-	if (s->cutting.count > 0) { /* the disk was full */
-		entries_move(&s->pending, &s->cutting);
-	} else {
-		struct entries empty = s->cutting;
-		s->cutting = s->pending;
-		s->pending = empty;
-	}
-	pthread_mutex_unlock(&s->lock);
-}
-
-/* Of all partitions, as it is at one moment. */
-static void take_all_pending(struct flusher *fl)
-{
-	pthread_mutex_lock(&fl->lock);
-	pthread_rwlock_wrlock(&fl->gate);
-	for (size_t i = 0; i < fl->state_count; i++)
-		if (fl->states[i] != NULL)
-			take_pending(fl->states[i]);
-	pthread_rwlock_unlock(&fl->gate);
-	pthread_mutex_unlock(&fl->lock);
-}
-
 static void written_put(struct flusher *fl, struct flush_state *s, struct written from)
 {
 	struct written *w = mem_alloc(sizeof(*w));
@@ -80,12 +56,12 @@ static void written_put(struct flusher *fl, struct flush_state *s, struct writte
 	flusher_count(&fl->unflushed_bytes, w->bytes);
 }
 
-static void count_cut(struct flusher *fl, size_t n, size_t bytes)
+static void count_cut(struct flusher *fl, const struct cut *c, size_t n, size_t bytes)
 {
 	flusher_count(&fl->cuts, 1);
 	flusher_count(&fl->entries, n);
 	flusher_count(&fl->bytes, bytes);
-	flusher_count(&fl->rows, cut_rows(fl->cut));
+	flusher_count(&fl->rows, cut_rows(c));
 }
 
 static void pending_less(struct flusher *fl, struct flush_state *s, size_t bytes)
@@ -94,37 +70,38 @@ static void pending_less(struct flusher *fl, struct flush_state *s, size_t bytes
 	atomic_fetch_sub(&fl->pending_bytes, bytes);
 }
 
-static void tell_news(struct flusher *fl, partition_id p)
+static void tell_news(struct flusher *fl, const struct cut *c, partition_id p)
 {
 	size_t count;
-	const struct cut_news *news = cut_news(fl->cut, &count);
+	const struct cut_news *news = cut_news(c, &count);
 
 	if (fl->news != NULL && count > 0)
 		fl->news(fl->news_data, p, news, count);
 }
 
 /* Rows of the first n entries are in state/. */
-static void cut_done(struct flusher *fl, struct flush_state *s, size_t n, uint64_t now_ms)
+static void cut_done(struct flusher *fl, const struct cut *c, struct flush_state *s, size_t n,
+		     uint64_t now_ms)
 {
 	struct flush_partition *f = s->owner;
-	struct log_pos applied = cut_applied(fl->cut);
+	struct log_pos applied = cut_applied(c);
 	size_t before = s->cutting.bytes;
 
 	entries_drop(&s->cutting, n);
 	size_t bytes = before - s->cutting.bytes;
 	written_put(fl, s, (struct written){ NULL, applied, n, bytes, now_ms });
-	count_cut(fl, n, bytes);
+	count_cut(fl, c, n, bytes);
 	if (fl->young != NULL)
 		young_drop(fl->young, f->p.partition, applied.seq);
 	pending_less(fl, s, bytes);
 	atomic_store(&f->flushed_seq, applied.seq.v);
-	tell_news(fl, f->p.partition);
-	deletions_add(fl->deletions, f->p.partition, cut_deletions(fl->cut));
+	tell_news(fl, c, f->p.partition);
+	deletions_add(fl->deletions, f->p.partition, cut_deletions(c));
 	tell(f);
 }
 
 /* Up to FLUSH_BYTES of what was taken becomes one batch. */
-static int cut_some(struct flusher *fl, struct flush_state *s, uint64_t now_ms)
+static int cut_some(struct flusher *fl, struct cut *c, struct flush_state *s, uint64_t now_ms)
 {
 	uint64_t began = clock_boot_ns();
 	size_t n = 0;
@@ -132,15 +109,18 @@ static int cut_some(struct flusher *fl, struct flush_state *s, uint64_t now_ms)
 	int rc = FAULT_POINT("flush.read");
 
 	if (rc == OK)
-		rc = cut_begin(fl->cut, s->owner->p);
-	while (rc == OK && n < s->cutting.count && (bytes < FLUSH_BYTES || !cut_may_end(fl->cut))) {
-		rc = cut_add(fl->cut, s->cutting.at[n]);
+		rc = cut_begin(c, s->owner->p);
+	cut_use_visitors(c, &s->visitors);
+	while (rc == OK && n < s->cutting.count && (bytes < FLUSH_BYTES || !cut_may_end(c))) {
+		rc = cut_add(c, s->cutting.at[n]);
 		bytes += s->cutting.at[n++]->bytes;
 	}
 	if (rc == OK)
-		rc = cut_write(fl->cut);
+		rc = cut_write(c);
 	if (rc == OK)
-		cut_done(fl, s, n, now_ms);
+		cut_done(fl, c, s, n, now_ms);
+	else
+		visitor_cache_clear(&s->visitors);
 	flusher_count(&fl->cut_ns, clock_boot_ns() - began);
 	return rc;
 }
@@ -172,14 +152,14 @@ void flusher_give_up(struct flusher *fl, struct flush_state *s, int rc)
 	tell(s->owner);
 }
 
-static int cut_all(struct flusher *fl, struct flush_state *s, uint64_t now_ms)
+static int cut_all(struct flusher *fl, struct cut *c, struct flush_state *s, uint64_t now_ms)
 {
 	int rc = OK;
 
 	if (atomic_load(&s->owner->error) != OK)
 		return OK;
 	while (rc == OK && s->cutting.count > 0)
-		rc = cut_some(fl, s, now_ms);
+		rc = cut_some(fl, c, s, now_ms);
 	if (rc == OK || flusher_passes(rc))
 		return rc == OK ? OK : ERR_NO_SPACE;
 	flusher_give_up(fl, s, rc); /* it cannot be read: others can */
@@ -257,6 +237,14 @@ static void check_persisted(struct flusher *fl, struct flush_state *s)
 
 /* ---- the turn ---- */
 
+const struct flush_state *flusher_find(const struct flusher *fl, partition_id p)
+{
+	for (size_t i = 0; i < fl->state_count; i++)
+		if (fl->states[i] != NULL && fl->states[i]->partition.v == p.v)
+			return fl->states[i];
+	return NULL;
+}
+
 bool flusher_enter(struct flusher *fl, size_t i, struct flush_state **ret)
 {
 	pthread_mutex_lock(&fl->lock);
@@ -268,19 +256,53 @@ bool flusher_enter(struct flusher *fl, size_t i, struct flush_state **ret)
 	return more;
 }
 
-static int cut_partitions(struct flusher *fl, uint64_t now_ms)
+/* Writes the taken entries of one partition after the other, until every partition has a writer.
+ * The caller holds the lock, which is released meanwhile. */
+static void write_partitions(struct flusher *fl, struct cut *c)
 {
-	struct flush_state *s;
-	int first = OK;
+	while (fl->writing.next < fl->state_count) {
+		struct flush_state *s = fl->states[fl->writing.next++];
 
-	take_all_pending(fl);
-	for (size_t i = 0; flusher_enter(fl, i, &s); i++) {
-		int rc = s == NULL ? OK : cut_all(fl, s, now_ms);
-
-		if (first == OK)
-			first = rc;
+		if (s == NULL || s->cutting.count == 0)
+			continue;
+		s->is_writing = true;
+		pthread_mutex_unlock(&fl->lock);
+		int rc = cut_all(fl, c, s, fl->writing.now_ms);
+		pthread_mutex_lock(&fl->lock);
+		s->is_writing = false;
+		if (fl->writing.result == OK)
+			fl->writing.result = rc;
 	}
-	return first;
+}
+
+static void run_helper(struct job *job, unsigned worker)
+{
+	struct flush_writer *w = (struct flush_writer *)job;
+	struct flusher *fl = w->flusher;
+
+	(void)worker;
+	pthread_mutex_lock(&fl->lock);
+	write_partitions(fl, w->cut);
+	if (--fl->writing.helpers == 0)
+		pthread_cond_broadcast(&fl->changed);
+	pthread_mutex_unlock(&fl->lock);
+}
+
+/* `due` is the number of partitions whose entries were taken. */
+static int cut_partitions(struct flusher *fl, size_t due, uint64_t now_ms)
+{
+	pthread_mutex_lock(&fl->lock);
+	assert(fl->writing.helpers == 0);
+	fl->writing = (struct flush_writing){ .now_ms = now_ms };
+	for (unsigned i = 1; fl->helpers != NULL && i < fl->writer_count && i < due; i++)
+		fl->writing.helpers += workpool_offer(fl->helpers, &fl->writers[i].job) == OK;
+	write_partitions(fl, fl->writers[0].cut);
+	while (fl->writing.helpers > 0)
+		pthread_cond_wait(&fl->changed, &fl->lock);
+	int rc = fl->writing.result;
+	pthread_cond_broadcast(&fl->changed); /* for flusher_unregister() */
+	pthread_mutex_unlock(&fl->lock);
+	return rc;
 }
 
 void flusher_check_partitions(struct flusher *fl)
@@ -292,20 +314,32 @@ void flusher_check_partitions(struct flusher *fl)
 			check_persisted(fl, s);
 }
 
-static int step_in_turn(struct flusher *fl, uint64_t now_ms, bool force, bool persist)
+/* Returns whether FLUSH_BYTES have arrived since the last turn, if `pending_bytes` wait now. */
+static bool is_much(const struct flusher *fl, size_t pending_bytes)
+{
+	return pending_bytes >= atomic_load(&fl->late_bytes) + FLUSH_BYTES;
+}
+
+/* What a caller waits for. */
+enum request { REQUEST_NONE, REQUEST_URGENT, REQUEST_ALL };
+
+static int step_in_turn(struct flusher *fl, uint64_t now_ms, enum request request, bool persist)
 {
 	int rc = fl->error;
-	bool due = force || now_ms >= fl->next_cut_ms ||
-		   atomic_load(&fl->pending_bytes) >= FLUSH_BYTES;
+	bool is_periodic = now_ms >= fl->next_cut_ms;
+	bool due = is_periodic || request != REQUEST_NONE ||
+		   is_much(fl, atomic_load(&fl->pending_bytes));
 
-	if (due)
+	if (is_periodic || request == REQUEST_ALL)
 		fl->next_cut_ms = now_ms + fl->flush_ms;
 	if (rc < 0)
 		return rc;
 	if (due && kv_must_reopen(fl->state))
 		rc = flusher_open_again(fl, now_ms);
 	if (due && rc == OK)
-		rc = cut_partitions(fl, now_ms);
+		rc = cut_partitions(
+			fl, flusher_take_due(fl, now_ms, is_periodic, request == REQUEST_ALL),
+			now_ms);
 	if (rc == OK)
 		rc = flusher_persist_if_due(fl, now_ms, persist);
 	if (rc == ERR_NO_SPACE)
@@ -315,12 +349,17 @@ static int step_in_turn(struct flusher *fl, uint64_t now_ms, bool force, bool pe
 	return rc;
 }
 
-int flusher_step(struct flusher *fl, uint64_t now_ms, bool force, bool persist)
+static int step(struct flusher *fl, uint64_t now_ms, enum request request, bool persist)
 {
 	pthread_mutex_lock(&fl->turn);
-	int rc = step_in_turn(fl, now_ms, force, persist);
+	int rc = step_in_turn(fl, now_ms, request, persist);
 	pthread_mutex_unlock(&fl->turn);
 	return rc;
+}
+
+int flusher_step(struct flusher *fl, uint64_t now_ms, bool force, bool persist)
+{
+	return step(fl, now_ms, force ? REQUEST_ALL : REQUEST_NONE, persist);
 }
 
 /* ---- the thread ---- */
@@ -347,7 +386,7 @@ static void sleep_until_due(struct flusher *fl)
 	while (fl->held_at > 0 && fl->answered >= fl->held_at)
 		pthread_cond_wait(&fl->changed, &fl->lock);
 	while (fl->asked == fl->answered && !fl->stopping && clock_boot_ms() < fl->next_cut_ms &&
-	       (atomic_load(&fl->pending_bytes) < FLUSH_BYTES || fl->answer < 0))
+	       (!is_much(fl, atomic_load(&fl->pending_bytes)) || fl->answer < 0))
 		wait_until(fl, fl->next_cut_ms);
 }
 
@@ -361,13 +400,15 @@ static void *flusher_run(void *data)
 		pthread_mutex_lock(&fl->lock);
 		sleep_until_due(fl);
 		uint64_t asked = fl->asked;
-		bool force = asked != fl->answered;
+		enum request request = asked != fl->answered ? REQUEST_URGENT : REQUEST_NONE;
 		bool persist = fl->persist_asked > fl->answered;
 		stop = fl->stopping;
+		if (stop || fl->all_asked > fl->answered)
+			request = REQUEST_ALL;
 		pthread_mutex_unlock(&fl->lock);
 		flusher_look_at_room(fl);
 		(void)huge_trim(clock_boot_ms());
-		int rc = flusher_step(fl, clock_boot_ms(), force || stop, persist || stop);
+		int rc = step(fl, clock_boot_ms(), request, persist || stop);
 		pthread_mutex_lock(&fl->lock);
 		fl->answered = asked;
 		fl->answer = rc;
@@ -380,9 +421,14 @@ static void *flusher_run(void *data)
 int flusher_start(struct flusher *fl)
 {
 	assert(!fl->started);
-	int rc = thread_start(&fl->thread, flusher_run, fl);
+	unsigned helpers = fl->writer_count - 1;
+	int rc = helpers == 0 ? OK : workpool_open("flusher", helpers, helpers, &fl->helpers);
 
+	if (rc == OK)
+		rc = thread_start(&fl->thread, flusher_run, fl);
 	fl->started = rc == OK;
+	if (rc < 0)
+		workpool_close(&fl->helpers);
 	return rc;
 }
 
@@ -395,16 +441,19 @@ int flusher_stop(struct flusher *fl)
 	pthread_cond_broadcast(&fl->changed);
 	pthread_mutex_unlock(&fl->lock);
 	pthread_join(fl->thread, NULL);
+	workpool_close(&fl->helpers);
 	fl->started = false;
 	return fl->answer;
 }
 
-static int ask(struct flusher *fl, bool persist, bool hold)
+static int ask(struct flusher *fl, enum request request, bool persist, bool hold)
 {
 	if (!fl->started)
-		return flusher_step(fl, clock_boot_ms(), true, persist);
+		return step(fl, clock_boot_ms(), request, persist);
 	pthread_mutex_lock(&fl->lock);
 	uint64_t mine = ++fl->asked;
+	if (request == REQUEST_ALL)
+		fl->all_asked = mine;
 	if (persist)
 		fl->persist_asked = mine;
 	if (hold)
@@ -419,13 +468,25 @@ static int ask(struct flusher *fl, bool persist, bool hold)
 
 int flusher_flush_now(struct flusher *fl, bool persist)
 {
-	return ask(fl, persist, false);
+	return ask(fl, REQUEST_ALL, persist, false);
+}
+
+int flusher_flush_partition(struct flusher *fl, partition_id p)
+{
+	pthread_mutex_lock(&fl->lock);
+	const struct flush_state *s = flusher_find(fl, p);
+	bool is_behind = s != NULL && atomic_load(&s->owner->pending_bytes) > 0;
+
+	if (is_behind)
+		flusher_hurry(s->owner);
+	pthread_mutex_unlock(&fl->lock);
+	return is_behind ? ask(fl, REQUEST_URGENT, false, false) : flusher_failed(fl);
 }
 
 int flusher_hold(struct flusher *fl)
 {
 	pthread_mutex_lock(&fl->holder);
-	return ask(fl, false, true);
+	return ask(fl, REQUEST_ALL, false, true);
 }
 
 void flusher_go_on(struct flusher *fl)
@@ -462,8 +523,14 @@ int flusher_open(const struct flusher_options *o, struct flusher **ret)
 	pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
 	pthread_cond_init(&fl->changed, &attr);
 	pthread_condattr_destroy(&attr);
-	fl->cut = cut_new(o->state);
-	cut_leave_rows(fl->cut, o->gone);
+	fl->writer_count = o->threads == 0 ? 1 : o->threads;
+	fl->writers = mem_zalloc(fl->writer_count, sizeof(*fl->writers));
+	for (unsigned i = 0; i < fl->writer_count; i++) {
+		fl->writers[i] = (struct flush_writer){ .job.run = run_helper,
+							.flusher = fl,
+							.cut = cut_new(o->state) };
+		cut_leave_rows(fl->writers[i].cut, o->gone);
+	}
 	arena_init(&fl->arena);
 	*ret = fl;
 	return OK;
@@ -475,6 +542,7 @@ static void state_free(struct flusher *fl, struct flush_state *s)
 	entries_free(&s->cutting);
 	entries_free(&s->pending);
 	entries_free(&s->group);
+	visitor_cache_free(&s->visitors);
 	pthread_mutex_destroy(&s->lock);
 	free(s);
 }
@@ -490,7 +558,9 @@ void flusher_close(struct flusher **ret)
 		if (fl->states[i] != NULL)
 			state_free(fl, fl->states[i]);
 	free(fl->states);
-	cut_free(&fl->cut);
+	for (unsigned i = 0; i < fl->writer_count; i++)
+		cut_free(&fl->writers[i].cut);
+	free(fl->writers);
 	arena_free(&fl->arena);
 	buf_free(&fl->row);
 	pthread_cond_destroy(&fl->changed);
@@ -525,10 +595,12 @@ int flusher_register(struct flusher *fl, struct flush_partition *f)
 		return rc;
 	struct flush_state *s = mem_zalloc(1, sizeof(*s));
 	pthread_mutex_init(&s->lock, NULL);
+	visitor_cache_init(&s->visitors);
 	s->owner = f;
 	s->partition = f->p.partition;
 	f->state = s;
 	atomic_store(&f->flushed_seq, applied.seq.v);
+	atomic_store(&f->pending_bytes, 0);
 	/* A crash may have come before the log was truncated up to it. */
 	if (applied.seq.v > 0)
 		written_put(fl, s, (struct written){ .applied = applied });
@@ -543,7 +615,7 @@ void flusher_unregister(struct flusher *fl, struct flush_partition *f)
 	struct flush_state *s = f->state;
 
 	pthread_mutex_lock(&fl->lock);
-	while (fl->current == s)
+	while (fl->current == s || s->is_writing)
 		pthread_cond_wait(&fl->changed, &fl->lock);
 	for (size_t i = 0; i < fl->state_count; i++)
 		if (fl->states[i] == s)
@@ -575,6 +647,8 @@ void flusher_add(struct flusher *fl, struct flush_partition *f, struct log_entry
 		if (!opens)
 			entries_move(&s->group, &s->pending);
 		entries_put(opens ? &s->group : &s->pending, entries[i]);
+		if (entries[i]->flag_scope == 0)
+			flusher_hurry(f);
 	}
 	bytes = s->pending.bytes - bytes;
 	/* Before the flusher can take them, and subtract. */
@@ -583,7 +657,7 @@ void flusher_add(struct flusher *fl, struct flush_partition *f, struct log_entry
 	room_owe(fl->room, 2 * bytes); /* it may have made the log longer, too */
 	pthread_mutex_unlock(&s->lock);
 	pthread_rwlock_unlock(&fl->gate);
-	if (before < FLUSH_BYTES && before + bytes >= FLUSH_BYTES) {
+	if (!is_much(fl, before) && is_much(fl, before + bytes)) {
 		pthread_mutex_lock(&fl->lock);
 		pthread_cond_broadcast(&fl->changed);
 		pthread_mutex_unlock(&fl->lock);

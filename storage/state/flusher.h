@@ -7,6 +7,9 @@
  * them from young and says so. The log is the truth until state/ is on the disk: entries are
  * truncated up to the applied seq that is *persisted*, never merely written.
  *
+ * A partition whose pending entries change only flags (flag_scope.h) skips most turns, so that
+ * repeated changes of a row are written once (S16). Several threads share the partitions of a turn.
+ *
  * A full disk, or another error that may pass: pending stays, the cut is tried again; state/ is
  * opened again and what it had in memory comes back from the log (catch_up.h). Rows that cannot be
  * read, or a record that cannot be decoded or contradicts them: this partition gets no further cut,
@@ -43,6 +46,8 @@ struct flush_partition {
 	_Atomic int error;              /* OK, ERR_CORRUPT, ERR_IO */
 	_Atomic uint64_t pending_bytes; /* added and not yet in state/ */
 
+	_Atomic bool is_urgent; /* the next turn writes its entries */
+
 	/* The flusher's. */
 	struct message message;
 	_Atomic bool posted;
@@ -57,7 +62,8 @@ struct flusher_options {
 	struct log *log;             /* NULL: nothing is truncated */
 	struct room *room;           /* may be NULL */
 	uint32_t flush_ms;           /* 0: FLUSH_MILLISECONDS */
-	/* A cut was written that brought these. NULL: nobody wants to know. Thread: the flusher. */
+	unsigned threads;            /* that write flush batches; 0: one */
+	/* A cut was written that brought these. NULL: nobody wants to know. Thread: any of those. */
 	void (*news)(void *data, partition_id p, const struct cut_news *news, size_t count);
 	void *data;
 };
@@ -82,6 +88,12 @@ void flusher_unregister(struct flusher *fl, struct flush_partition *f);
  * flusher_pending_bytes() before (S13). Thread: the partition's loop. */
 void flusher_add(struct flusher *fl, struct flush_partition *f, struct log_entry *const *entries,
 		 size_t count);
+/* Makes the next turn write the partition's pending entries, even if they could wait. Thread: any.
+ */
+static inline void flusher_hurry(struct flush_partition *f)
+{
+	atomic_store(&f->is_urgent, true);
+}
 /* Of all partitions: what can be made rows and is none yet. Thread: any. */
 size_t flusher_pending_bytes(const struct flusher *fl);
 
@@ -89,8 +101,11 @@ size_t flusher_pending_bytes(const struct flusher *fl);
  * it to the disk and ask for the truncation of the logs. OK, ERR_NO_SPACE, ERR_IO; a partition's
  * own error is at the partition. Thread: any but a loop that may not block. */
 int flusher_flush_now(struct flusher *fl, bool persist);
+/* Does the same for one partition, without `persist`. It returns immediately if nothing is pending.
+ */
+int flusher_flush_partition(struct flusher *fl, partition_id p);
 
-/* The same, and then nothing is written until flusher_go_on(), which always has to follow. state/
+/* Flushes all partitions, and then nothing is written until flusher_go_on(), which always has to follow. state/
  * is as all partitions were at one moment, so that a message which was moved between accounts is
  * with one of them. Until then the caller may do what only the flusher's thread may do, and a
  * second caller waits. */

@@ -5,19 +5,10 @@
 #include "storage/state/flusher_private.h"
 #include "storage/state/generation.h"
 
-/* The caller holds fl->lock. */
-static const struct flush_state *find_flush_state(const struct flusher *fl, partition_id p)
-{
-	for (size_t i = 0; i < fl->state_count; i++)
-		if (fl->states[i] != NULL && fl->states[i]->partition.v == p.v)
-			return fl->states[i];
-	return NULL;
-}
-
 bool flusher_position(struct flusher *fl, partition_id p, log_seq *ret)
 {
 	pthread_mutex_lock(&fl->lock);
-	const struct flush_state *s = find_flush_state(fl, p);
+	const struct flush_state *s = flusher_find(fl, p);
 	bool is_written = s != NULL && atomic_load(&s->owner->error) == OK;
 
 	if (is_written)
@@ -36,7 +27,7 @@ int flusher_snapshot(struct flusher *fl, struct pgen p, struct kv_snapshot **ret
 	if (rc == OK)
 		rc = generation_applied(fl->state, snapshot, p, &applied);
 	pthread_mutex_lock(&fl->lock);
-	const struct flush_state *s = find_flush_state(fl, p.partition);
+	const struct flush_state *s = flusher_find(fl, p.partition);
 	if (rc < 0 && snapshot != NULL && s != NULL && !s->is_replaced) {
 		applied.seq.v = atomic_load(&s->owner->flushed_seq);
 		rc = OK;

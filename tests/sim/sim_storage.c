@@ -9,11 +9,13 @@
  * answered, and at quiet moments everything is compared. Says the first seed that finds something,
  * and what. With --mistake it is the other way round: exit 0 if the mistake is found.
  *
- * The clients are in sim_storage/clients.c, and flipped bits and their repair in flips.c. */
+ * The clients are in sim_storage/clients.c, flipped bits and their repair in flips.c, and the
+ * checks of rows that are written late in late_rows.c. */
 #include "tests/sim/lib/sim_compare.h"
 #include "tests/sim/lib/sim_seeds.h"
 #include "tests/sim/sim_storage/clients.h"
 #include "tests/sim/sim_storage/flips.h"
+#include "tests/sim/sim_storage/late_rows.h"
 
 #include "storage/base/clock.h"
 #include "storage/base/entry_name.h"
@@ -112,8 +114,8 @@ static void happen(struct sim *s, enum asking asking)
 		sim_loop_turn(s->loop);
 	else if (dice < 75)
 		log_step(s->node->db->log);
-	else if (dice < 82)
-		flusher_step(s->node->db->flusher, clock_boot_ms(), true,
+	else if (dice < 82 && !s->is_late)
+		flusher_step(s->node->db->flusher, clock_boot_ms(), sim_chance(&s->random, 70),
 			     sim_chance(&s->random, 20));
 	else if (dice < 90)
 		sim_workpool_run(s->node->loaders);
@@ -354,7 +356,7 @@ static bool lives(struct sim *s)
 		if (sim_chance(&s->random, 50) && !be_quiet(s))
 			return false;
 	}
-	return be_quiet(s) && survive_flips(s);
+	return be_quiet(s) && late_rows_check(s, keep_working) && be_quiet(s) && survive_flips(s);
 }
 
 /* True if nothing was found; else `why` says what. */

@@ -256,7 +256,7 @@ static struct sim_ask draw(struct sim *s, unsigned reader)
 {
 	struct sim_ask a = { .mailbox = (unsigned)sim_below(&s->random, SIM_MAILBOXES),
 			     .reader = reader };
-	uint64_t dice = sim_below(&s->random, 100);
+	uint64_t dice = s->is_late ? 50 : sim_below(&s->random, 100);
 
 	a.system = (uint32_t)sim_below(&s->random, FLAG_SYSTEM_ALL + 1);
 	a.keywords = sim_chance(&s->random, 30) ? (uint32_t)sim_below(&s->random, 8) : 0;
@@ -288,7 +288,7 @@ void storage_client_step(struct client *c, bool new_ones)
 	if (c->sent)
 		return;
 	if (c->state == IDLE) {
-		if (!new_ones)
+		if (!new_ones || (c->sim->is_late && is_setter(c)))
 			return;
 		c->number++;
 		c->could = sim_setting_could(&c->sim->setting);

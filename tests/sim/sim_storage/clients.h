@@ -55,6 +55,7 @@ struct sim {
 	struct client clients[CLIENTS];
 	struct sim_setting setting;
 	uint64_t bodies;
+	bool is_late; /* clients send only STOREs, and late_rows.c steps the flusher */
 
 	/* The process that runs now, and parts of it. */
 	struct sim_process process;
