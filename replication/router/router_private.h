@@ -44,7 +44,7 @@ struct router {
 	struct feed_cache *feeds;
 	struct arena arena; /* of one decoded answer at a time */
 
-	/* While a hint is told: the reads that it has caused so far, and that others may ride on. */
+	/* While a hint is told: the reads that it has caused, and that others may ride on. */
 	bool hinting;
 	unsigned carrier_count;
 	struct read_call *carriers[ROUTER_CARRIERS_MAX];
