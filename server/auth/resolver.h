@@ -1,0 +1,87 @@
+/* resolver.h: finds the accounts and outside addresses that a mail address leads to. LMTP, the
+ * services for the MTA and the sender checks all use it, so they cannot disagree.
+ *
+ * The first of these that exists decides:
+ *
+ *   1. an account or an alias with one of the address's names (recipient_names.h)
+ *   2. the domain's own alias "@example.org": a catch-all, or another domain
+ *
+ * Aliases are expanded recursively. Each account and each outside address is returned once.
+ *
+ * Thread: the front's loop. */
+#ifndef SERVER_AUTH_RESOLVER_H
+#define SERVER_AUTH_RESOLVER_H
+
+#include "proto/row.pb-c.h"
+#include "storage/base/bytes.h"
+#include "storage/base/ids.h"
+
+#include <stdbool.h>
+
+struct front;
+struct resolver;
+
+enum {
+	RESOLVER_DEPTH_MAX = 10,    /* aliases in one chain */
+	RESOLVER_TARGETS_MAX = 500, /* targets of all aliases that one address leads through */
+};
+
+enum resolver_purpose {
+	/* Who receives mail for the address? */
+	RESOLVE_RECIPIENT,
+	/* Who may send as the address? That is the account with this name, or the accounts that an
+	 * alias names directly. A catch-all gives no such right. The result ignores the addresses
+	 * that the operator has assigned to accounts; sender_check.h includes them. */
+	RESOLVE_SENDER,
+	/* Is the domain listed in lmtp.domains, or added? `local` is ignored. */
+	RESOLVE_DOMAIN,
+};
+
+struct resolver_query {
+	enum resolver_purpose purpose;
+	struct span local;  /* unquoted, in any case */
+	struct span domain; /* may be empty */
+	/* The rest is for RESOLVE_RECIPIENT. */
+	uint64_t room_for;            /* bytes, for `is_full`; 0: the quota is not checked */
+	const char *entry, *or_entry; /* constants or NULL: annotations, for `has_entry` */
+};
+
+enum resolver_status {
+	RESOLVED,             /* at least one account or outside address; or the domain is served */
+	RESOLVER_UNKNOWN,     /* certainly nothing */
+	RESOLVER_UNAVAILABLE, /* a partition or an external server did not answer */
+	RESOLVER_REFUSED,     /* the address exists, but accepts no mail: see `code` */
+};
+
+struct resolved_account {
+	const char *key;  /* for Op.account and Read.account; never shown to users */
+	const char *name; /* the current name */
+	account_id id;
+	const char *detail; /* after the delimiter, as the sender wrote it; NULL: there is none */
+	const Tm__AccountRow *row;
+	bool is_full;
+	bool has_entry;
+};
+
+struct resolution {
+	enum resolver_status status;
+	const char *code; /* unless RESOLVED, for an SMTP reply: "550 5.1.1" */
+	const char *text; /* likewise: "no such account" */
+	const char *why;  /* likewise, with more detail for the log */
+	bool is_alias;    /* an alias, a catch-all or a domain alias was followed */
+	const struct resolved_account *accounts;
+	size_t account_count;
+	const char *const *outside; /* addresses in domains that are not served here */
+	size_t outside_count;
+};
+
+/* `r` is valid during the call. The resolver is freed after it. */
+typedef void resolver_then(void *data, const struct resolution *r);
+
+/* Copies the query. Calls `then` once, never from within this call. */
+struct resolver *resolver_start(struct front *f, const struct resolver_query *q,
+				resolver_then *then, void *data);
+/* Cancels the callback. Accepts NULL, leaves NULL. Must not be called from `then` or after it. */
+void resolver_drop(struct resolver **r);
+
+#endif
