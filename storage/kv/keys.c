@@ -126,13 +126,16 @@ static const uint8_t *field_get(const uint8_t *at, const uint8_t *end, char lett
 struct span key_put_prefix(struct key *k, const struct key_parts *parts, unsigned fields)
 {
 	const char *letters = layout_of(parts->table)->fields;
+	const uint8_t *end = k->at + KEY_MAX_BYTES;
 	uint8_t *at = k->at + HEAD_BYTES;
 
 	be16_put(k->at, parts->p.partition.v);
 	be32_put(k->at + 2, parts->p.generation);
 	k->at[6] = (uint8_t)parts->table;
-	for (unsigned i = 0; i < fields && letters[i] != '\0'; i++)
+	for (unsigned i = 0; i < fields && letters[i] != '\0'; i++) {
+		assert(letters[i] != '*' || parts->name.bytes <= (size_t)(end - at));
 		at = field_put(at, letters[i], parts);
+	}
 	k->bytes = (size_t)(at - k->at);
 	return span_of(k->at, k->bytes);
 }
@@ -147,7 +150,7 @@ bool key_get(struct span key, struct key_parts *ret)
 	const uint8_t *at = (const uint8_t *)key.at;
 	const uint8_t *end = at + key.bytes;
 
-	if (key.bytes < HEAD_BYTES || !table_is_known(at[6]))
+	if (key.bytes < HEAD_BYTES || key.bytes > KEY_MAX_BYTES || !table_is_known(at[6]))
 		return false;
 	ret->p.partition.v = be16_get(at);
 	ret->p.generation = be32_get(at + 2);

@@ -89,6 +89,25 @@ START_TEST(key_cut_or_long_is_refused)
 }
 END_TEST
 
+/* In some tables the name follows several numbers, so that less room is left for it. */
+START_TEST(every_accepted_key_fits_into_a_key)
+{
+	uint8_t bytes[KEY_MAX_BYTES + 64] = { 0 };
+	struct key_parts parts;
+	struct key k;
+
+	for (unsigned table = 1; table <= TABLE_LAST; table++) {
+		bytes[6] = (uint8_t)table;
+		for (size_t n = KEY_MAX_BYTES - 64; n <= sizeof(bytes); n++) {
+			if (!key_get(span_of(bytes, n), &parts))
+				continue;
+			ck_assert_uint_le(n, KEY_MAX_BYTES);
+			ck_assert(span_eq(key_put(&k, &parts), span_of(bytes, n)));
+		}
+	}
+}
+END_TEST
+
 static int span_cmp(struct span a, struct span b)
 {
 	int c = memcmp(a.at, b.at, a.bytes < b.bytes ? a.bytes : b.bytes);
@@ -253,6 +272,7 @@ int main(void)
 
 	tcase_add_test(t, key_round_trip);
 	tcase_add_test(t, key_cut_or_long_is_refused);
+	tcase_add_test(t, every_accepted_key_fits_into_a_key);
 	tcase_add_test(t, byte_order_is_number_order);
 	tcase_add_test(t, after_is_above_all_with_the_prefix);
 	tcase_add_test(t, log_keys);
