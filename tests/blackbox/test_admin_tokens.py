@@ -265,3 +265,28 @@ def test_a_new_certificate_is_shown_after_a_reload(far):
             f.write(new)
     reload(far)
     assert shown() != before
+
+
+def tool(server, *words, ca=True, **variables):
+    env = {**os.environ, **variables, **({"SSL_CERT_FILE": server.path("ca.pem")} if ca else {})}
+    return subprocess.run([os.path.join(ROOT, "ops", words[0]), *words[1:]], env=env, input="pw\n",
+                          capture_output=True, text=True)
+
+
+def test_the_tools_use_the_tls_port(tmp_path):
+    with contextlib.ExitStack() as stack:
+        s = Reached()
+        stack.callback(s.remove)
+        s.start()
+        stack.callback(s.stop)
+        file, port = tmp_path / "token", "localhost:%d" % s.ports["far"]
+        file.write_text(token(s, "tools", "all") + "\n")
+        at = ["--admin", "https://%s/" % port]
+        for words in (["account", "add", "tls@example.org"], ["status", "--json"], ["scrub"]):
+            done = tool(s, *words, *at, "--token", str(file))
+            assert done.returncode == 0, done.stderr
+        assert "tls@example.org" in tool(s, "account", "list", *at,
+                                         TIDEMARK_TOKEN_FILE=str(file)).stdout
+        assert "needs a token" in tool(s, "account", "list", *at).stderr
+        assert "SSL_CERT_FILE" in tool(s, "account", "list", *at, ca=False).stderr
+        assert "write https://" + port in tool(s, "account", "list", "--admin", port).stderr

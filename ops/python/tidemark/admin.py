@@ -5,6 +5,7 @@ import http.client
 import json
 import os
 import socket
+import ssl
 import urllib.parse
 from typing import Any, Optional
 
@@ -15,6 +16,8 @@ Json = dict[str, Any]
 
 SOCKET = "/run/tidemarkd/admin.sock"  # of the installed service
 DEFAULT = "127.0.0.1:1080"
+TLS = "https://"
+TOKEN_VARIABLE = "TIDEMARK_TOKEN_FILE"  # names the token file for the TLS port
 CALL_SECONDS = 40.0  # a change is answered when it is on the disks of several machines
 SHOWN_CHARACTERS = 200  # of an answer that is no JSON
 
@@ -55,7 +58,20 @@ def address_of(text: str) -> str:
     """Accepts a port alone, as `ops/run --admin` does, and the URL that a browser shows."""
     if text.isascii() and text.isdigit():
         return "127.0.0.1:" + text
-    return text.removeprefix("http://").rstrip("/") if text.startswith("http://") else text
+    return text.removeprefix("http://").rstrip("/") if text.startswith(("http://", TLS)) else text
+
+
+def why_no_answer(at: str, e: Exception) -> str:
+    if isinstance(e, ssl.SSLCertVerificationError):
+        return ("cannot verify the certificate of the admin port %s: %s. For a private CA, set "
+                "SSL_CERT_FILE to the CA's certificate" % (at, e.verify_message.rstrip(".")))
+    why = "no answer from the admin port %s: %s" % (at, getattr(e, "strerror", None) or e)
+    if isinstance(e, ssl.SSLError):
+        return why + "; https:// works only with the port of admin.tls"
+    if isinstance(e, (ConnectionResetError, http.client.BadStatusLine)) and not at.startswith(
+            ("/", TLS)):
+        return why + "; if this is the port of admin.tls, write %s%s" % (TLS, at)
+    return why
 
 
 def path_part(name: str) -> str:
@@ -79,19 +95,22 @@ class Admin:
         """`at`: HOST:PORT, https://HOST:PORT, or the path of its Unix socket. `token_file` is for
         a node that is not on this machine, or has no socket here: its admin-token."""
         self.at, self.token_file, self.seconds = address_of(at), token_file, seconds
+        self.uses_tls = self.at.startswith(TLS)
+        if self.uses_tls and not token_file:
+            self.token_file = os.environ.get(TOKEN_VARIABLE, "")
 
     def connection(self) -> http.client.HTTPConnection:
         if self.at.startswith("/"):
             return SocketConnection(self.at, self.seconds)
-        if self.at.startswith("https://"):
-            return http.client.HTTPSConnection(self.at.removeprefix("https://").rstrip("/"),
-                                               timeout=self.seconds,
+        if self.uses_tls:
+            return http.client.HTTPSConnection(self.at.removeprefix(TLS), timeout=self.seconds,
                                                context=verifying_context())
         return http.client.HTTPConnection(self.at, timeout=self.seconds)
 
     def headers(self) -> dict[str, str]:
-        headers = {"Content-Type": "application/json",
-                   "Host": "localhost"}  # whatever name leads there
+        headers = {"Content-Type": "application/json"}
+        if not self.uses_tls:
+            headers["Host"] = "localhost"  # whatever name leads there
         if self.token_file:
             try:
                 with open(self.token_file, encoding="utf-8-sig") as f:
@@ -114,8 +133,7 @@ class Admin:
             finally:
                 server.close()
         except (OSError, http.client.HTTPException) as e:
-            raise NoAnswer("no answer from the admin port %s: %s" % (
-                self.at, getattr(e, "strerror", None) or e)) from e
+            raise NoAnswer(why_no_answer(self.at, e)) from e
         if answer.status >= 300:
             raise Refused(answer.status, why_of(said, answer.status))
         return said.decode()

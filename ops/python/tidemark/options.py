@@ -48,8 +48,10 @@ def host(option: str, value: str) -> str:
 
 
 def admin(option: str, value: str) -> str:
-    if not re.fullmatch(r"/.*|([^:/\s]+|\[[^\]\s]+\]):[0-9]{1,5}", address_of(value)):
-        raise Usage("%s: '%s' is not HOST:PORT" % (option, value))
+    name, number = r"([^:/\s]+|\[[^\]\s]+\])", ":[0-9]{1,5}"
+    if not re.fullmatch("/.*|%s%s|https://%s(%s)?" % (name, number, name, number),
+                        address_of(value)):
+        raise Usage("%s: '%s' is not HOST:PORT or https://HOST:PORT" % (option, value))
     return address_of(value)
 
 

@@ -104,7 +104,7 @@ class Here:
 
     def __init__(self, options: argparse.Namespace) -> None:
         if not options.admin.startswith("/"):
-            split_address(admin.address_of(options.admin), 1080)
+            split_address(admin.address_of(options.admin).removeprefix(admin.TLS), 1080)
         self.admin = Admin(options.admin, options.token or "")
         self.server, self.insecure = options.server, options.insecure
         self.options = options

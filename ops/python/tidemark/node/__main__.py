@@ -10,6 +10,7 @@ import sys
 from contextlib import nullcontext
 
 from tidemark import messages
+from tidemark.admin import TLS
 from tidemark.etcd import Silent
 from tidemark.machine import Machine
 from tidemark.messages import Trouble, say
@@ -49,8 +50,8 @@ def run(said: Said, machine: Machine) -> int:
 def main(arguments: list[str]) -> int:
     said = said_to_node(arguments)
     machine = Machine()
-    if said.verb == "status" and "--admin" in arguments and not (
-            machine.is_node() or machine.is_alone()):
+    if said.verb == "status" and "--admin" in arguments and (
+            said.admin.startswith(TLS) or not (machine.is_node() or machine.is_alone())):
         return show_server(said.admin, said.shown)
     if os.geteuid() != 0:
         raise Trouble("this command must be run as root")

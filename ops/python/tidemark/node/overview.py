@@ -11,13 +11,14 @@ import sys
 from glob import iglob
 
 from tidemark import messages, status
+from tidemark.admin import TLS, TOKEN_VARIABLE
 from tidemark.cluster.place import Place, made_of
 from tidemark.machine import Machine, read
-from tidemark.messages import Trouble
+from tidemark.messages import Trouble, Usage
 from tidemark.node import __main__ as node_program
 from tidemark.options import SHOWS, Kinds, admin, parse, shown_of, text
 
-KNOWN: Kinds = {**SHOWS, "--admin": admin, "--data": text, "--dir": text}
+KNOWN: Kinds = {**SHOWS, "--admin": admin, "--token": text, "--data": text, "--dir": text}
 ADMIN = re.compile(r'^admin: \{listen: "(.*)"\}', re.M)  # as ops/run writes it
 NODE = re.compile(r"(.*)/node[0-9]+")  # a directory of ops/cluster
 
@@ -87,6 +88,10 @@ def show_run(folder: str, shown: list[str]) -> int:
 def main() -> int:
     said = parse("", sys.argv[1:], KNOWN)
     shown = shown_of(said)
+    if "--token" in said:
+        if not said.get("--admin", [""])[-1].startswith(TLS):
+            raise Usage("--token needs --admin https://HOST:PORT")
+        os.environ[TOKEN_VARIABLE] = said["--token"][-1]
     kind, folder = next(((k, said[k][-1]) for k in ("--dir", "--data") if k in said), ("", ""))
     if not kind and "--admin" in said:
         found = servers_here(said["--admin"][-1])
