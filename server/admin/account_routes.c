@@ -102,14 +102,11 @@ static void take_password(struct account_routes *a, struct request *r, const str
 				? "invalid request body: send {\"name\":..,\"password\":..}, or "
 				  "\"hash\" instead of \"password\""
 				: "invalid request body: send {\"password\":..} or {\"hash\":..}");
-	} else if (account_secret_fault(&s) != NULL) {
-		char *why = g_strdup_printf("invalid password: %s", account_secret_fault(&s));
-		request_error(r, MHD_HTTP_BAD_REQUEST, why);
-		g_free(why);
-	} else if (name == NULL) {
-		create_account(a, r, &s);
-	} else {
-		change_password(a, r, *name, &s);
+	} else if (account_secret_check(r, a->auth, &s)) {
+		if (name == NULL)
+			create_account(a, r, &s);
+		else
+			change_password(a, r, *name, &s);
 	}
 	json_decref(root);
 }

@@ -3,6 +3,7 @@
 #include "server/auth/password_hash.h"
 
 #include <glib.h>
+#include <microhttpd.h>
 #include <string.h>
 
 /* Dovecot's {MD5} is that of crypt(3), "$1$...", or else a mere digest. */
@@ -58,4 +59,33 @@ const char *account_secret_fault(const struct account_secret *s)
 	return is_hash_of_other_servers(s->password)
 		       ? "the value is a password hash; send it as \"hash\" instead of \"password\""
 		       : NULL;
+}
+
+/* Counts as the user does: a letter with a combining accent is one character. */
+static size_t characters_of(const char *password)
+{
+	size_t count = 0;
+
+	for (const char *c = password; *c != '\0'; c = g_utf8_next_char(c))
+		count += !g_unichar_iszerowidth(g_utf8_get_char(c));
+	return count;
+}
+
+bool account_secret_check(struct request *r, const struct auth *auth,
+			  const struct account_secret *s)
+{
+	unsigned minimum = auth_min_password_length(auth);
+	const char *fault = account_secret_fault(s);
+	char *why = NULL;
+
+	if (fault != NULL)
+		why = g_strdup_printf("invalid password: %s", fault);
+	else if (minimum > 1 && s->password != NULL && characters_of(s->password) < minimum)
+		why = g_strdup_printf("invalid password: it must have at least %u characters",
+				      minimum);
+	if (why == NULL)
+		return true;
+	request_error(r, MHD_HTTP_BAD_REQUEST, why);
+	g_free(why);
+	return false;
 }

@@ -3,6 +3,7 @@
 #define SERVER_ADMIN_ACCOUNT_SECRET_H
 
 #include "server/admin/request.h"
+#include "server/auth/auth.h"
 
 /* A password, or what another server keeps instead of it. */
 struct account_secret {
@@ -19,5 +20,8 @@ bool account_secret_take(const struct request *r, bool with_name, json_t **root,
 			 struct account_secret *ret);
 /* Why it cannot be used; NULL: it can, or making verifiers says more. */
 const char *account_secret_fault(const struct account_secret *s);
+/* Answers the request and returns false if the secret has a fault or the password is too short. */
+bool account_secret_check(struct request *r, const struct auth *auth,
+			  const struct account_secret *s);
 
 #endif

@@ -134,6 +134,7 @@ void auth_reload(struct auth *a, const struct auth_options *o)
 	atomic_store(&a->mechanisms, o->mechanisms);
 	atomic_store(&a->plaintext_on_loopback, o->plaintext_on_loopback);
 	atomic_store(&a->iterations, o->iterations);
+	atomic_store(&a->min_password_length, o->min_password_length);
 	administrators_set(a->masters, o->masters, o->master_count);
 	atomic_store(&a->has_masters, o->master_count > 0);
 	throttle_set(a->throttle, o->failure_delay_ms, o->failure_delay_max_ms);
@@ -356,6 +357,11 @@ bool auth_is_master(const struct auth *a, const char *account)
 }
 
 /* ---- new passwords ---- */
+
+unsigned auth_min_password_length(const struct auth *a)
+{
+	return atomic_load(&a->min_password_length);
+}
 
 struct making {
 	struct job job;

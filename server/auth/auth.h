@@ -47,6 +47,7 @@ struct auth_options {
 	unsigned mechanisms;        /* enum auth_mechanism */
 	bool plaintext_on_loopback; /* PLAIN, LOGIN without TLS from this machine */
 	uint32_t iterations;        /* of new verifiers */
+	unsigned min_password_length;
 	uint64_t failure_delay_ms;  /* server/auth/throttle.h */
 	uint64_t failure_delay_max_ms;
 	uint8_t secret[32];         /* auth_set_secret() */
@@ -65,8 +66,11 @@ int auth_create(const struct auth_options *o, struct auth **ret);
 void auth_stop(struct auth *a);
 /* Accepts NULL, leaves NULL. */
 void auth_free(struct auth **a);
-/* A reload: mechanisms, plaintext_on_loopback, iterations, delays and masters. Thread: any. */
+/* A reload: mechanisms, plaintext_on_loopback, iterations, the minimum for passwords, delays and
+ * masters. Thread: any. */
 void auth_reload(struct auth *a, const struct auth_options *o);
+/* Returns the number of characters that a new password must have. Thread: any. */
+unsigned auth_min_password_length(const struct auth *a);
 
 /* What the salts of unknown accounts come from: the same on all nodes, or they would tell. Thread:
  * any, as of the next. */

@@ -42,6 +42,7 @@ struct auth {
 	_Atomic bool plaintext_on_loopback;
 	_Atomic bool has_masters;
 	_Atomic uint32_t iterations;
+	_Atomic unsigned min_password_length;
 	_Atomic uint32_t seen_iterations[SCRAM_SEEN]; /* what accounts have: auth_set_seen() */
 	pthread_mutex_t seen_lock;
 	struct {

@@ -89,6 +89,7 @@ struct config {
 		bool plaintext_on_loopback;
 		uint64_t mechanisms; /* bits of enum config_mechanism */
 		uint64_t iterations; /* of new SCRAM verifiers */
+		uint64_t min_password_length;
 		uint64_t failure_delay_ms;
 		uint64_t failure_delay_max_ms;
 		struct config_strings administrators, masters;

@@ -382,6 +382,10 @@ const struct option options[] = {
 		 "server with PLAIN and LOGIN (once an hour for each password that is right), on "
 		 "the client with SCRAM. Existing accounts keep the number that their password was "
 		 "hashed with." },
+	{ "auth.min-password-length", OPTION_NUMBER, AT(auth.min_password_length), .min = 1,
+	  .max = 128, .preset = "1", .reloadable = true,
+	  .doc = "Minimum number of characters in a new password. Existing passwords and imported "
+		 "hashes are not checked." },
 	{ "auth.failure-delay", OPTION_DURATION, AT(auth.failure_delay_ms), .max = 60000,
 	  .preset = "1s", .reloadable = true,
 	  .doc = "Delay of a login after several failed ones; it doubles with each further "

@@ -81,6 +81,7 @@ static struct auth_options auth_options(const struct server *s, const struct con
 		.mechanisms = (unsigned)c->auth.mechanisms,
 		.plaintext_on_loopback = c->auth.plaintext_on_loopback,
 		.iterations = (uint32_t)c->auth.iterations,
+		.min_password_length = (unsigned)c->auth.min_password_length,
 		.failure_delay_ms = c->auth.failure_delay_ms,
 		.failure_delay_max_ms = c->auth.failure_delay_max_ms,
 		.masters = c->auth.masters.at,
