@@ -188,18 +188,20 @@ room(replication USES replication/coordinator replication/replica replication/tr
 room(server/net USES server/config)
 room(server/users)
 room(server/front USES replication/router)
-room(server/auth USES server/front server/net server/config server/users storage/change
+room(server/directory USES server/front storage/change replication/router)
+room(server/auth USES server/directory server/front server/net server/config server/users storage/change
 	storage/mail)
 room(server/dialog USES server/front server/auth server/net server/imap/syntax server/config
 	replication/router storage/query)
-room(server/jobs USES server/front server/config storage/query storage/erase)
+room(server/jobs USES server/directory server/front server/config storage/query storage/erase)
 room(server/relay)
 room(server/imap/session USES server/dialog server/front server/auth server/net server/imap/syntax
 	server/config replication/router storage/query)
 # session.h compiles only in targets that link to this library, so other protocols cannot use it.
 target_compile_definitions(tm_server_imap_session PUBLIC TIDEMARK_USES_IMAP_SESSION)
 room(server/imap/command USES server/dialog server/front server/imap/session server/auth
-	server/imap/syntax storage/mail storage/query server/config replication/router)
+	server/directory server/imap/syntax storage/mail storage/query server/config
+	replication/router)
 room(server/sieve USES server/front server/auth replication/router)
 room(server/lmtp USES server/front server/net server/dialog server/auth server/users server/sieve
 	server/relay server/imap/syntax storage/mail replication/router)
@@ -221,7 +223,7 @@ room(server/jmap USES server/jmap/form server/jmap/call server/jmap/mail server/
 	server/jmap/script server/front server/net server/dialog server/auth server/http server/config
 	server/sieve storage/mail replication/router)
 room(server/admin USES server/front server/dialog server/jobs server/auth server/config
-	server/imap/syntax server/sieve storage/change)
+	server/directory server/imap/syntax server/sieve storage/change)
 room(server/status USES server/admin server/config server/net replication replication/coordinator
 	replication/partition replication/placement replication/router replication/transport
 	storage/datadir storage/erase storage/scrub)

@@ -172,6 +172,8 @@ void partition_start(struct partition *p, struct partition_start *s)
 	int rc = partition_read_outbox(p);
 	if (rc == OK)
 		rc = partition_read_uploads(p);
+	if (rc == OK)
+		rc = partition_read_directory(p);
 	p->remembered = s->config;
 	repair_link_note(n->repair, p->id, &s->config);
 	p->restart.written_ticket = 0;

@@ -215,8 +215,10 @@ static void apply_changes(struct partition *p, struct log_entry *whole, const Tm
 				partition_stop(p, "record", rc);
 			else
 				sign_out_applied(p, c->records[k], !replay);
-			if (c->records[k]->what_case == TM__RECORD__WHAT_OUTBOX_CHANGED)
-				partition_unpark(p); /* what waited for the end of a move */
+			if (c->records[k]->what_case == TM__RECORD__WHAT_OUTBOX_CHANGED ||
+			    c->records[k]->what_case == TM__RECORD__WHAT_DIRECTORY_CHANGED)
+				partition_unpark(
+					p); /* ops wait for moves and reservations to end */
 		}
 		if (!(replay && mistake_active("dedup-forgotten")))
 			remember_result(p, c);

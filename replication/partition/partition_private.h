@@ -91,6 +91,8 @@ int partition_read_uploads(struct partition *p);
 
 /* The moves that are under way, from the rows as they are now. */
 int partition_read_outbox(struct partition *p);
+/* Loads the directory from the rows; partition_directory.c. */
+int partition_read_directory(struct partition *p);
 /* Each second, while it leads. */
 void partition_finish_moves(struct partition *p, uint64_t now_ms);
 

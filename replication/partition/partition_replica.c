@@ -16,6 +16,7 @@
 #include "storage/base/crash_point.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/loop.h"
+#include "storage/change/directory.h"
 #include "storage/change/outbox.h"
 #include "storage/change/upload_table.h"
 
@@ -313,6 +314,8 @@ void partition_forget_rows(struct partition *p)
 	p->accounts.uploads = upload_table_new();
 	outbox_free(&p->accounts.outbox);
 	p->accounts.outbox = outbox_new();
+	directory_free(&p->accounts.directory);
+	p->accounts.directory = directory_new();
 	entry_group_reset(&p->group);
 	p->marked.v = 0;
 }
@@ -331,6 +334,8 @@ void partition_on_installed(struct partition *p, struct log_pos pos, struct pgen
 	rc = partition_read_outbox(p);
 	if (rc == OK)
 		rc = partition_read_uploads(p);
+	if (rc == OK)
+		rc = partition_read_directory(p);
 	p->flush.p = pgen;
 	p->fresh = true; /* S11 */
 	p->keep = (struct log_keep){ 0 };

@@ -474,7 +474,7 @@ static bool answer(struct partition *p, struct read_job *j)
 	}
 	enum read_scope scope = read_scope_of(j->read);
 
-	if (scope == READ_OF_PARTITION || scope == READ_OF_BODY)
+	if (scope == READ_OF_PARTITION || scope == READ_OF_BODY || scope == READ_OF_DIRECTORY)
 		return dispatch(p, NULL, j);
 	a = partition_account(p, j->read->account);
 	if (a->state == ACCOUNT_LOADING) {

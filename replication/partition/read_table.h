@@ -12,6 +12,7 @@
 enum read_scope {
 	READ_OF_PARTITION, /* routed by partition number; all others are routed by account name */
 	READ_OF_BODY,      /* a stored body, by its id */
+	READ_OF_DIRECTORY,
 	READ_OF_ACCOUNT,
 	READ_OF_MAILBOXES, /* all mailboxes of the account in one state, as JMAP needs them */
 	READ_OF_CHANGES,   /* only the changes of one mailbox */
@@ -44,6 +45,8 @@ enum read_scope {
 	X(QUOTA, READ_OF_ACCOUNT, false, NEVER_WAITS(read_quota(p, a, j))) \
 	X(HISTORY, READ_OF_ACCOUNT, false, NEVER_WAITS(begin_history(p, a, j))) \
 	X(BODY, READ_OF_BODY, false, NEVER_WAITS(begin_body(p, j))) \
+	X(DIRECTORY, READ_OF_DIRECTORY, false, NEVER_WAITS(read_directory(p, j))) \
+	X(DIRECTORY_SCAN, READ_OF_PARTITION, false, NEVER_WAITS(read_directory(p, j))) \
 	X(ACCOUNTS, READ_OF_PARTITION, false, NEVER_WAITS(begin_accounts(p, j))) \
 	X(GUESTS, READ_OF_PARTITION, false, NEVER_WAITS(begin_guests(p, j))) \
 	X(ERASURE, READ_OF_PARTITION, false, NEVER_WAITS(read_erasure(p, j))) \

@@ -20,6 +20,14 @@ struct line {
 	struct op_call op;
 	struct read_call read;
 	bool is_op;
+	bool has_given_id; /* ask_as_client() applies to this question */
+	bool has_own_id;   /* client.id was drawn for this line */
+	client_id given_id;
+};
+
+struct saved_op {
+	Tm__Op op; /* first */
+	enum feature needs;
 };
 
 struct ask {
@@ -163,8 +171,11 @@ static void begin(struct ask *a)
 		front_read(&l->client, &l->read);
 		return;
 	}
-	if (l->client.last_number == 0)
-		l->client.id = client_id_draw(); /* reads need none */
+	if (l->has_given_id || !l->has_own_id) { /* reads need no id */
+		l->client.id = l->has_given_id ? l->given_id : client_id_draw();
+		l->client.last_number = 0;
+		l->has_own_id = !l->has_given_id;
+	}
 	front_op(&l->client, &l->op);
 }
 
@@ -233,6 +244,7 @@ static struct line *line_for(struct ask *a, bool is_op)
 		a->line->ask = a;
 	}
 	a->line->is_op = is_op;
+	a->line->has_given_id = false;
 	a->needs = 0;
 	return a->line;
 }
@@ -273,6 +285,36 @@ partition_id ask_partition_of(struct ask *a, const char *account)
 void ask_needs(struct ask *a, enum feature f)
 {
 	ask_checked(a)->needs = f;
+}
+
+void ask_as_client(struct ask *a, client_id id)
+{
+	assert(ask_checked(a)->line->is_op);
+	a->line->has_given_id = true;
+	a->line->given_id = id;
+}
+
+Tm__Op *ask_save_op(struct ask *a)
+{
+	struct saved_op *saved = arena_alloc(ask_arena(a), sizeof(*saved));
+
+	assert(a->line->is_op && !a->waits);
+	*saved = (struct saved_op){ a->line->op.op, a->needs };
+	return &saved->op;
+}
+
+Tm__Op *ask_restore_op(struct ask *a, const Tm__Op *saved)
+{
+	struct line *l = line_for(a, true);
+
+	l->op = (struct op_call){ .op = *saved };
+	a->needs = ((const struct saved_op *)saved)->needs;
+	return &l->op.op;
+}
+
+struct loop *ask_loop(const struct ask *a)
+{
+	return a->loop;
 }
 
 void ask_send_op(struct ask *a, ask_op_then *then, void *data)

@@ -53,6 +53,14 @@ partition_id ask_partition_of(struct ask *a, const char *account);
 /* Unless all nodes know it the question is not sent, and answered CANNOT. */
 void ask_needs(struct ask *a, enum feature f);
 
+/* The op is sent with this client id and the number 1, so that any node can withdraw it. */
+void ask_as_client(struct ask *a, client_id id);
+/* Sets the op aside, with the feature that it needs, so that other questions can precede it. */
+Tm__Op *ask_save_op(struct ask *a);
+/* Makes the saved op the question again. */
+Tm__Op *ask_restore_op(struct ask *a, const Tm__Op *saved);
+struct loop *ask_loop(const struct ask *a);
+
 /* ---- the answer ---- */
 
 /* NULL: nobody wants to know. */

@@ -31,6 +31,8 @@ struct front {
 	struct front_client *first; /* every client */
 	_Atomic uint32_t clients;   /* how many; others read it */
 	GHashTable *watches;        /* struct watched, by partition and mailbox */
+	struct domain_cache *domains;
+	void (*free_domains)(void *c);
 	uint64_t sessions;
 	bool stopping;
 	bool stopping_now;
@@ -92,6 +94,8 @@ void front_free(struct front **f)
 		return;
 	/* A client is still there only if a disk hung while it was read for it. */
 	g_hash_table_destroy((*f)->watches);
+	if ((*f)->domains != NULL)
+		(*f)->free_domains((*f)->domains);
 	loop_set_slot((*f)->loop, LOOP_SLOT_SESSION, NULL);
 	(*f)->magic = 0;
 	g_free(*f);
@@ -101,6 +105,18 @@ void front_free(struct front **f)
 struct loop *front_loop(const struct front *f)
 {
 	return f->loop;
+}
+
+struct domain_cache *front_domain_cache(const struct front *f)
+{
+	return f->domains;
+}
+
+void front_set_domain_cache(struct front *f, struct domain_cache *c, void (*destroy)(void *c))
+{
+	assert(f->domains == NULL);
+	f->domains = c;
+	f->free_domains = destroy;
 }
 
 struct router *front_router(const struct front *f)

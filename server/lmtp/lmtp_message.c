@@ -69,6 +69,7 @@ static int outcome_reply(const struct lmtp *lm, Tm__Outcome outcome, const char 
 	case TM__OUTCOME__CANNOT:
 	case TM__OUTCOME__LIMIT:
 	case TM__OUTCOME__WASTE:
+	case TM__OUTCOME__DOMAIN_REFUSES:
 	case TM__OUTCOME__GONE:
 	case TM__OUTCOME__CHUNKS_MISSING: /* the client sends it all again */
 	case TM__OUTCOME__TOO_MANY:

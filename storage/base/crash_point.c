@@ -30,6 +30,8 @@ const char *const crash_point_names[] = {
 	"front.op-done",
 	"carry.begun",
 	"carry.arrived",
+	"member.reserved",
+	"member.changed",
 	"carry.end",
 	"conn.before-send",
 	"conn.sent",

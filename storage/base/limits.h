@@ -474,6 +474,8 @@ enum {
 	ADMIN_CONNECTIONS_MAX = 256,
 	ADMIN_CONNECTIONS_SPARE = 32, /* of these, kept free by closing unauthenticated ones */
 	ADMIN_IDLE_MAX_SECONDS = 30,
+	DIRECTORY_KEY_MAX_BYTES = 600,
+	DIRECTORY_ROW_MAX_BYTES = 64 * 1024,
 	ACCOUNTS_PAGE_MAX = 300, /* names in one answer */
 	ACCOUNT_LIST_READS = 16, /* partitions asked at once */
 

@@ -21,8 +21,9 @@ const char *const mistake_names[] = {
 	"moved-by-two",            /* a message that is on its way to another account goes again */
 	"notes-stay-behind",       /* when a message goes to another account */
 	"arrival-forgotten",       /* what came by a MOVE comes again after some minutes */
-	"stays-but-arrives",       /* a refused MOVE is taken back without a Withdraw */
-	"rebuild-mixes-states",    /* a rebuild takes rows from replicas at different entries */
+	"reservation-not-withdrawn", /* a domain frees a reservation whose op can still arrive */
+	"stays-but-arrives",         /* a refused MOVE is taken back without a Withdraw */
+	"rebuild-mixes-states",      /* a rebuild takes rows from replicas at different entries */
 
 	/* The replica's, by rule (tests/sim/sim_cluster.c). */
 	"commit-by-majority",          /* R3: instead of by all */

@@ -21,7 +21,7 @@ struct quota quota_in_force(const struct quota *own, const struct quota_presets 
 	return q;
 }
 
-static uint64_t of_message(const Tm__QuotaLimit *l)
+uint64_t quota_of_limit(const Tm__QuotaLimit *l)
 {
 	if (l == NULL)
 		return QUOTA_PRESET;
@@ -34,12 +34,12 @@ struct quota quota_of_row(const Tm__QuotaRow *row)
 {
 	if (row == NULL)
 		return quota_all(QUOTA_PRESET);
-	return (struct quota){ { [QUOTA_BYTES] = of_message(row->bytes),
-				 [QUOTA_MESSAGES] = of_message(row->messages),
-				 [QUOTA_MAILBOXES] = of_message(row->mailboxes) } };
+	return (struct quota){ { [QUOTA_BYTES] = quota_of_limit(row->bytes),
+				 [QUOTA_MESSAGES] = quota_of_limit(row->messages),
+				 [QUOTA_MAILBOXES] = quota_of_limit(row->mailboxes) } };
 }
 
-static Tm__QuotaLimit *to_message(uint64_t limit, struct arena *a)
+Tm__QuotaLimit *quota_to_limit(uint64_t limit, struct arena *a)
 {
 	if (limit == QUOTA_PRESET)
 		return NULL;
@@ -56,9 +56,9 @@ Tm__QuotaRow *quota_to_row(const struct quota *q, struct arena *a)
 	Tm__QuotaRow *row = arena_alloc(a, sizeof(*row));
 
 	tm__quota_row__init(row);
-	row->bytes = to_message(q->limit[QUOTA_BYTES], a);
-	row->messages = to_message(q->limit[QUOTA_MESSAGES], a);
-	row->mailboxes = to_message(q->limit[QUOTA_MAILBOXES], a);
+	row->bytes = quota_to_limit(q->limit[QUOTA_BYTES], a);
+	row->messages = quota_to_limit(q->limit[QUOTA_MESSAGES], a);
+	row->mailboxes = quota_to_limit(q->limit[QUOTA_MAILBOXES], a);
 	bool any = row->bytes != NULL || row->messages != NULL || row->mailboxes != NULL;
 	return any ? row : NULL;
 }

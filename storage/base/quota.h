@@ -39,6 +39,9 @@ struct quota quota_all(uint64_t limit);
 /* What counts: each limit that is QUOTA_PRESET is that of the configuration. `presets` NULL: quotas
  * are not in force yet, and there is no limit. */
 struct quota quota_in_force(const struct quota *own, const struct quota_presets *presets);
+/* Convert one limit. NULL stands for QUOTA_PRESET. */
+uint64_t quota_of_limit(const Tm__QuotaLimit *l);
+Tm__QuotaLimit *quota_to_limit(uint64_t limit, struct arena *a);
 /* Absent ones, and all of a row that is NULL, are QUOTA_PRESET. */
 struct quota quota_of_row(const Tm__QuotaRow *row);
 /* NULL if all are QUOTA_PRESET. */

@@ -1,5 +1,6 @@
 #include "storage/change/accounts.h"
 
+#include "storage/change/directory.h"
 #include "storage/change/outbox.h"
 #include "storage/change/threads.h"
 #include "storage/change/upload_quota.h"
@@ -16,6 +17,7 @@ void accounts_open(struct accounts *a)
 		.uploads = upload_table_new(),
 		.upload_quota = upload_quota_new(),
 		.outbox = outbox_new(),
+		.directory = directory_new(),
 	};
 }
 
@@ -29,6 +31,7 @@ void accounts_close(struct accounts *a)
 	upload_table_free(&a->uploads);
 	upload_quota_free(&a->upload_quota);
 	outbox_free(&a->outbox);
+	directory_free(&a->directory);
 }
 
 void accounts_forget(struct accounts *a)

@@ -9,6 +9,7 @@
 #include "storage/change/account.h"
 #include "storage/change/waste.h"
 
+struct directory;
 struct outbox;
 struct threads;
 struct upload_quota;
@@ -33,8 +34,9 @@ struct accounts {
 	struct watches *watches;
 	struct upload_table *uploads;
 	struct upload_quota *upload_quota;
-	struct outbox *outbox; /* committed */
-	struct waste waste;    /* of all accounts */
+	struct outbox *outbox;       /* committed */
+	struct directory *directory; /* committed */
+	struct waste waste;          /* of all accounts */
 };
 
 void accounts_open(struct accounts *a);

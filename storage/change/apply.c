@@ -3,6 +3,7 @@
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/change/apply_pages.h"
+#include "storage/change/directory.h"
 #include "storage/change/evaluate_parts.h"
 #include "storage/change/kept.h"
 #include "storage/change/outbox.h"
@@ -53,6 +54,8 @@ static void raise_number(struct account *a, uint64_t to)
 
 int apply_to_work(struct evaluation *e, const Tm__Record *r)
 {
+	if (r->what_case == TM__RECORD__WHAT_DIRECTORY_CHANGED)
+		return OK; /* eval_directory_row() reads the batch's records */
 	uint64_t id = record_mailbox(r);
 	struct account *a = accounts_get(e->accounts, e->op->account, e->now_ms);
 
@@ -459,6 +462,10 @@ int apply_committed(struct accounts *all, const Tm__Record *r, log_seq seq)
 		return apply_account(all, r, seq);
 	if (r->what_case == TM__RECORD__WHAT_OUTBOX_CHANGED)
 		return outbox_apply(all->outbox, r->outbox_changed);
+	if (r->what_case == TM__RECORD__WHAT_DIRECTORY_CHANGED) {
+		directory_put(all->directory, r->directory_changed->key, r->directory_changed->row);
+		return OK;
+	}
 	if (r->what_case == TM__RECORD__WHAT_CHUNK_STORED) {
 		apply_chunk(all, r->chunk_stored);
 		return OK;

@@ -241,6 +241,7 @@ int apply_to_pages(struct mailbox_pages *p, uint64_t id, const Tm__Record *r)
 		return r->own_changed->mailbox == id ? finish(p, r->own_changed->counters) : OK;
 	case TM__RECORD__WHAT_SHARE_NOTED:
 	case TM__RECORD__WHAT_OUTBOX_CHANGED:
+	case TM__RECORD__WHAT_DIRECTORY_CHANGED:
 	case TM__RECORD__WHAT_CHUNK_STORED:
 	case TM__RECORD__WHAT_MAILBOX_CREATED:
 	case TM__RECORD__WHAT_MAILBOX_DELETED:

@@ -22,6 +22,7 @@ enum evaluated {
 	NEEDS_THREADS, /* what the partition's `threads` want has to be looked up */
 	NEXT_BATCH,    /* it must not be in this batch, or does not fit */
 	AFTER_MOVE,    /* a message that it would change is on its way to another account */
+	AFTER_MEMBER,  /* another change of the same member of a domain is in progress */
 };
 
 struct sharing_rules;

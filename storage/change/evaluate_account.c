@@ -1,6 +1,8 @@
 /* evaluate_account.c: accounts. A new account gets its first mailboxes in the same
  * change. */
 #include "storage/base/special_use.h"
+#include "storage/change/domain_rows.h"
+#include "storage/change/evaluate_directory.h"
 #include "storage/change/evaluate_parts.h"
 #include "storage/change/logins.h"
 #include "storage/change/outbox.h"
@@ -19,6 +21,29 @@ static Tm__AccountRow *account_row(struct evaluation *e, uint64_t id, const char
 	return row;
 }
 
+static void take_settings(Tm__AccountRow *row, const Tm__AccountRow *settings)
+{
+	row->n_groups = settings->n_groups;
+	row->groups = settings->groups;
+	row->blocked = settings->blocked;
+	row->n_networks = settings->n_networks;
+	row->networks = settings->networks;
+	row->networks_by_domain = settings->networks_by_domain;
+	row->names = settings->names;
+	row->commands_max = settings->commands_max;
+	row->traffic_max = settings->traffic_max;
+	row->keep_deleted = settings->keep_deleted;
+}
+
+static void record_quota(struct evaluation *e, const struct account *a, const struct quota *q)
+{
+	Tm__Record *r = eval_record(e, TM__RECORD__WHAT_QUOTA_CHANGED);
+
+	r->quota_changed->account = a->id.v;
+	r->quota_changed->row = quota_to_row(q, e->arena);
+	eval_add(e, r);
+}
+
 void eval_create_account(struct evaluation *e, struct account *a, const Tm__CreateAccount *op)
 {
 	Tm__Record *r = eval_record(e, TM__RECORD__WHAT_ACCOUNT_CHANGED);
@@ -33,6 +58,8 @@ void eval_create_account(struct evaluation *e, struct account *a, const Tm__Crea
 	c->row->hash = op->hash;
 	c->row->password = op->password;
 	c->row->settled = eval_knows(e, FEATURE_SETTLE);
+	if (op->settings != NULL)
+		take_settings(c->row, op->settings);
 	c->usage = eval_usage(e, &none);
 	eval_touch_account(e, a, true);
 	c->partition = eval_partition_row(e);
@@ -62,7 +89,8 @@ enum evaluated evaluate_create_account(struct evaluation *e, const Tm__CreateAcc
 {
 	struct account *a = accounts_get(e->accounts, e->op->account, e->now_ms);
 
-	if (op->hash[0] != '\0' && !eval_knows(e, FEATURE_LOGINS))
+	if ((op->hash[0] != '\0' && !eval_knows(e, FEATURE_LOGINS)) ||
+	    ((op->limits != NULL || op->settings != NULL) && !eval_knows(e, FEATURE_DOMAINS)))
 		return too_early(e);
 	if (a->state == ACCOUNT_LOADING) {
 		e->needs_account = e->op->account;
@@ -76,6 +104,11 @@ enum evaluated evaluate_create_account(struct evaluation *e, const Tm__CreateAcc
 	eval_create_account(e, a, op);
 	eval_create(e, a, "INBOX", 0);
 	create_folders(e, a);
+	if (op->limits != NULL) {
+		struct quota limits = quota_of_row(op->limits);
+
+		record_quota(e, a, &limits);
+	}
 	return evaluated(e, TM__OUTCOME__DONE, NULL);
 }
 
@@ -146,6 +179,36 @@ enum evaluated evaluate_change_account(struct evaluation *e, const Tm__ChangeAcc
 	eval_touch_account(e, a, true);
 	eval_add(e, r);
 	return evaluated(e, TM__OUTCOME__DONE, NULL);
+}
+
+enum evaluated evaluate_apply_domain(struct evaluation *e, const Tm__ApplyDomain *op)
+{
+	struct account *a;
+	enum evaluated rc = eval_account(e, &a);
+
+	if (a == NULL)
+		return rc;
+	if (!eval_knows(e, FEATURE_DOMAINS))
+		return too_early(e);
+	struct quota own = a->quota;
+	Tm__MemberRow *member = arena_alloc(e->arena, sizeof(*member));
+
+	if (a->row->suspended != op->suspended) {
+		Tm__Record *r = changed_account(e, a);
+
+		r->account_changed->row->suspended = op->suspended;
+		eval_touch_account(e, a, true);
+		eval_add(e, r);
+	}
+	if (op->quota != NULL && own.limit[QUOTA_BYTES] > QUOTA_MAX) {
+		own.limit[QUOTA_BYTES] = quota_of_limit(op->quota);
+		eval_touch_account(e, a, true);
+		record_quota(e, a, &own);
+	}
+	tm__member_row__init(member);
+	member->confirmed =
+		member_share_new(e->arena, TM__MEMBER_KIND__MEMBER_ACCOUNT, own.limit[QUOTA_BYTES]);
+	return eval_domain_result(e, TM__OUTCOME__DONE, NULL, member);
 }
 
 /* ---- accounts that programs follow (storage/state/departures.h) ---- */

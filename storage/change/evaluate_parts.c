@@ -157,6 +157,7 @@ static const struct record_kind {
 	[TM__RECORD__WHAT_NOTES_CHANGED] = { &tm__notes_changed__descriptor },
 	[TM__RECORD__WHAT_SHARE_NOTED] = { &tm__share_noted__descriptor },
 	[TM__RECORD__WHAT_OUTBOX_CHANGED] = { &tm__outbox_changed__descriptor },
+	[TM__RECORD__WHAT_DIRECTORY_CHANGED] = { &tm__directory_changed__descriptor },
 	[TM__RECORD__WHAT_OWN_CHANGED] = { &tm__own_changed__descriptor },
 	[TM__RECORD__WHAT_HISTORY_NOTED] = { &tm__history_noted__descriptor },
 };

@@ -24,7 +24,7 @@ struct op_job {
 /* Its sender may repeat it for weeks: what it came to is kept as long, and always looked up. */
 static inline bool op_is_lasting(const Tm__Op *op)
 {
-	return (op->what_case == TM__OP__WHAT_COPY_IN && op->copy_in->lasting) ||
+	return op->reserved || (op->what_case == TM__OP__WHAT_COPY_IN && op->copy_in->lasting) ||
 	       (op->what_case == TM__OP__WHAT_WITHDRAW && op->withdraw->lasting);
 }
 

@@ -3,6 +3,7 @@
 
 #include "storage/base/flag_bits.h"
 #include "storage/base/right_bits.h"
+#include "storage/change/evaluate_directory.h"
 #include "storage/change/evaluate_parts.h"
 
 #include <stdlib.h>
@@ -60,6 +61,13 @@ static bool account_change_frees_space(const Tm__ChangeAccount *op)
 {
 	return (op->set_blocked && op->blocked[0] != '\0') ||
 	       (op->set_keep_deleted && op->keep_deleted == 1);
+}
+
+/* The operator must be able to suspend or delete the domain that fills the disk. */
+static bool domain_change_frees_space(const Tm__ChangeDomain *op)
+{
+	return op->action != TM__CHANGE_DOMAIN__ACTION__ADD &&
+	       op->action != TM__CHANGE_DOMAIN__ACTION__SET;
 }
 
 static enum evaluated unknown_op(struct evaluation *e)
@@ -130,6 +138,16 @@ static enum evaluated unknown_op(struct evaluation *e)
 	  evaluate_note_history(e, op->note_history)) \
 	X(KEEP_DELETED, OP_OWNER_ONLY, false, op->keep_deleted->name[0] == '\0', NO_STEP, \
 	  evaluate_keep_deleted(e, op->keep_deleted)) \
+	X(CHANGE_DIRECTORY, OP_OWNER_ONLY, false, op->change_directory->row == NULL, NO_STEP, \
+	  evaluate_change_directory(e, op->change_directory)) \
+	X(CHANGE_DOMAIN, OP_OWNER_ONLY, false, domain_change_frees_space(op->change_domain), \
+	  NO_STEP, evaluate_change_domain(e, op->change_domain)) \
+	X(RESERVE_MEMBER, OP_OWNER_ONLY, false, op->reserve_member->share == NULL, NO_STEP, \
+	  evaluate_reserve_member(e, op->reserve_member)) \
+	X(CONFIRM_MEMBER, OP_OWNER_ONLY, false, true, NO_STEP, \
+	  evaluate_confirm_member(e, op->confirm_member)) \
+	X(APPLY_DOMAIN, OP_OWNER_ONLY, false, true, NO_STEP, \
+	  evaluate_apply_domain(e, op->apply_domain)) \
 	X(WITHDRAW, OP_OWNER_ONLY, false, true, NO_STEP, unknown_op(e)) \
 	X(_NOT_SET, OP_OWNER_ONLY, false, false, NO_STEP, unknown_op(e))
 

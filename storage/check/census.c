@@ -132,6 +132,13 @@ static bool take_outbox(struct census *c, struct span value)
 	return row != NULL && row->account != 0 && row->uids.len > 0;
 }
 
+static bool take_directory(struct census *c, struct span value)
+{
+	const Tm__DirectoryRow *row = row_directory(value, &c->arena);
+
+	return row != NULL && row->version != 0;
+}
+
 static bool take_vanished(struct census *c, const struct key_parts *k, struct span value)
 {
 	*ADD(c->vanished, census_vanished) =
@@ -313,6 +320,7 @@ static bool take(struct census *c, const struct key_parts *k, struct span value)
 	case TABLE_THREADREF: return take_owned(c, k, value);
 	case TABLE_DEDUP: return take_dedup(c, value);
 	case TABLE_OUTBOX: return take_outbox(c, value);
+	case TABLE_DIRECTORY: return take_directory(c, value);
 	case TABLE_VANISHED: return take_vanished(c, k, value);
 	case TABLE_BODYREF:
 		*ADD(c->bodyrefs, census_bodyref) =

@@ -41,6 +41,7 @@ static const struct layout {
 	[TABLE_HISTORY] = { "history", "aqm", KV_SMALL },
 	[TABLE_FLAGGING] = { "flagging", "aqm", KV_SMALL },
 	[TABLE_DEPARTURE] = { "departure", "aqmu", KV_SMALL },
+	[TABLE_DIRECTORY] = { "directory", "*", KV_SMALL },
 };
 static_assert(KEY_MAX_BYTES >= HEAD_BYTES + 16 + 8 + 4, "the longest key without a name fits");
 static_assert(ACCOUNT_NAME_MAX_BYTES <= MAILBOX_NAME_MAX_BYTES, "an account's name fits");

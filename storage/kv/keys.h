@@ -50,7 +50,8 @@ enum table {
 	TABLE_HISTORY = 28,  /* a q m             small: HistoryRow; q: the log entry's number */
 	TABLE_FLAGGING = 29, /* a q m             small: FlaggingRow; q: the hour since 1970 */
 	TABLE_DEPARTURE = 30, /* a q m u          small: DepartureRow; q: the account's number */
-	TABLE_LAST = TABLE_DEPARTURE,
+	TABLE_DIRECTORY = 31, /* *                small: DirectoryRow */
+	TABLE_LAST = TABLE_DIRECTORY,
 };
 
 /* One replica's rows on this node. */

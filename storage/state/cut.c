@@ -172,6 +172,17 @@ static int outbox_changed(struct cut *c, const Tm__OutboxChanged *r)
 	return OK;
 }
 
+static int directory_changed(struct cut *c, const Tm__DirectoryChanged *r)
+{
+	struct key_parts parts = { .p = c->p, .table = TABLE_DIRECTORY, .name = span_str(r->key) };
+
+	if (parts.name.bytes > DIRECTORY_KEY_MAX_BYTES)
+		return ERR_CORRUPT;
+	cut_put_or_delete(c, TABLE_DIRECTORY, key_put(&c->key, &parts),
+			  (const ProtobufCMessage *)r->row);
+	return OK;
+}
+
 static int history_forgotten(struct cut *c, const Tm__HistoryForgotten *r)
 {
 	int rc = cut_history_forgotten(c, r);
@@ -211,6 +222,7 @@ static int add_record(struct cut *c, const Tm__Record *r)
 	case TM__RECORD__WHAT_RIGHTS_CHANGED: return cut_rights_changed(c, r->rights_changed);
 	case TM__RECORD__WHAT_SHARE_NOTED: return cut_share_noted(c, r->share_noted);
 	case TM__RECORD__WHAT_OUTBOX_CHANGED: return outbox_changed(c, r->outbox_changed);
+	case TM__RECORD__WHAT_DIRECTORY_CHANGED: return directory_changed(c, r->directory_changed);
 	case TM__RECORD__WHAT_OWN_CHANGED: return cut_own_changed(c, r->own_changed);
 	case TM__RECORD__WHAT_HISTORY_FORGOTTEN: return history_forgotten(c, r->history_forgotten);
 	case TM__RECORD__WHAT_HISTORY_NOTED: cut_history_noted(c, r->history_noted); return OK;

@@ -77,6 +77,11 @@ Tm__OutboxRow *row_outbox(struct span bytes, struct arena *a)
 	return row_unpack(&tm__outbox_row__descriptor, bytes, a);
 }
 
+Tm__DirectoryRow *row_directory(struct span bytes, struct arena *a)
+{
+	return row_unpack(&tm__directory_row__descriptor, bytes, a);
+}
+
 Tm__Visitor *row_visitor(struct span bytes, struct arena *a)
 {
 	return row_unpack(&tm__visitor__descriptor, bytes, a);

@@ -25,6 +25,7 @@ Tm__DepartureRow *row_departure(struct span bytes, struct arena *a);
 Tm__PurgeRow *row_purge(struct span bytes, struct arena *a);
 Tm__RightsRow *row_rights(struct span bytes, struct arena *a);
 Tm__ShareRow *row_share(struct span bytes, struct arena *a);
+Tm__DirectoryRow *row_directory(struct span bytes, struct arena *a);
 Tm__OutboxRow *row_outbox(struct span bytes, struct arena *a);
 Tm__Visitor *row_visitor(struct span bytes, struct arena *a);
 Tm__HistoryRow *row_history(struct span bytes, struct arena *a);

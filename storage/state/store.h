@@ -166,6 +166,11 @@ int store_mailbox_names(struct store_snapshot *s, partition_id p, account_id acc
 int store_outbox(struct store_snapshot *s, partition_id p, struct arena *a,
 		 int (*fn)(void *data, client_id move, const Tm__OutboxRow *row), void *data);
 
+/* All rows of the directory, in key order; likewise. */
+int store_directory(struct store_snapshot *s, partition_id p, struct arena *a,
+		    int (*fn)(void *data, const char *key, const Tm__DirectoryRow *row),
+		    void *data);
+
 /* All mailboxes of a partition, by account and number; the row lives in `a`, which is reset before
  * each call. */
 int store_mailboxes(struct store_snapshot *s, partition_id p, struct arena *a,

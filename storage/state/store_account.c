@@ -428,3 +428,30 @@ int store_outbox(struct store_snapshot *s, partition_id p, struct arena *a,
 
 	return store_walk(s, &parts, 0, outbox_row, &w);
 }
+
+struct directory_walk {
+	struct arena *a;
+	int (*fn)(void *data, const char *key, const Tm__DirectoryRow *row);
+	void *data;
+};
+
+static int directory_row(void *data, struct span key, struct span value)
+{
+	struct directory_walk *w = data;
+	struct key_parts parts;
+
+	arena_reset(w->a);
+	const Tm__DirectoryRow *row = row_directory(value, w->a);
+	if (row == NULL || !key_get(key, &parts))
+		return ERR_CORRUPT;
+	return w->fn(w->data, arena_strdup(w->a, parts.name), row);
+}
+
+int store_directory(struct store_snapshot *s, partition_id p, struct arena *a,
+		    int (*fn)(void *data, const char *key, const Tm__DirectoryRow *row), void *data)
+{
+	struct directory_walk w = { a, fn, data };
+	struct key_parts parts = { .p = store_pgen(s->store, p), .table = TABLE_DIRECTORY };
+
+	return store_walk(s, &parts, 0, directory_row, &w);
+}

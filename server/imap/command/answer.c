@@ -33,6 +33,7 @@ static const struct {
 	[TM__OUTCOME__CHANGED] = { "UNAVAILABLE", "The account is being changed, try again" },
 	[TM__OUTCOME__WASTE] = { "LIMIT", "Deleted mail and unfinished uploads are still using too "
 					  "much space; please try again in a few minutes" },
+	[TM__OUTCOME__DOMAIN_REFUSES] = { "LIMIT", "Domain limit reached" },
 	[TM__OUTCOME__NO_ROOM] = { "UNAVAILABLE", "Disk full; nothing was changed" },
 	[TM__OUTCOME__USE_ATTR] = { "USEATTR", "Special use already assigned or not supported" },
 	[TM__OUTCOME__TOO_MANY_NOTES] = { "ANNOTATE TOOMANY", "Too many annotations" },

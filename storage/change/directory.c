@@ -1,0 +1,137 @@
+#include "storage/change/directory.h"
+
+#include "storage/base/limits.h"
+#include "storage/change/domain_rows.h"
+
+#include <assert.h>
+#include <glib.h>
+#include <string.h>
+
+enum {
+	ENTRY_OVERHEAD_BYTES = 16,
+	PAGE_BYTES = READ_FRAME_MAX_BYTES - DIRECTORY_ROW_MAX_BYTES - 2 * DIRECTORY_KEY_MAX_BYTES,
+};
+static_assert(PAGE_BYTES > 0, "a page that ends with the largest row fits one frame");
+
+/* One allocation: the key with its NUL, followed by the encoded row. */
+struct stored_row {
+	uint32_t key_bytes, row_bytes;
+	char key[];
+};
+
+struct directory {
+	GTree *rows; /* key -> struct stored_row, which owns the key */
+};
+
+static gint compare_keys(gconstpointer a, gconstpointer b, gpointer unused)
+{
+	(void)unused;
+	return strcmp(a, b);
+}
+
+struct directory *directory_new(void)
+{
+	struct directory *d = g_new0(struct directory, 1);
+
+	d->rows = g_tree_new_full(compare_keys, NULL, NULL, g_free);
+	return d;
+}
+
+void directory_free(struct directory **d)
+{
+	if (*d == NULL)
+		return;
+	g_tree_destroy((*d)->rows);
+	g_clear_pointer(d, g_free);
+}
+
+void directory_put(struct directory *d, const char *key, const Tm__DirectoryRow *row)
+{
+	if (row == NULL) {
+		(void)g_tree_remove(d->rows, key);
+		return;
+	}
+	size_t key_bytes = strlen(key) + 1, row_bytes = tm__directory_row__get_packed_size(row);
+	struct stored_row *s = g_malloc(sizeof(*s) + key_bytes + row_bytes);
+
+	s->key_bytes = (uint32_t)key_bytes;
+	s->row_bytes = (uint32_t)row_bytes;
+	memcpy(s->key, key, key_bytes);
+	(void)tm__directory_row__pack(row, (uint8_t *)s->key + key_bytes);
+	g_tree_replace(d->rows, s->key, s);
+}
+
+static Tm__DirectoryRow *decode_row(const struct stored_row *s, struct arena *a)
+{
+	Tm__DirectoryRow *row = tm__directory_row__unpack(&a->pb, s->row_bytes,
+							  (const uint8_t *)s->key + s->key_bytes);
+
+	assert(row != NULL); /* directory_put() has encoded it */
+	return row;
+}
+
+Tm__DirectoryRow *directory_get(const struct directory *d, const char *key, struct arena *a)
+{
+	const struct stored_row *s = g_tree_lookup(d->rows, key);
+
+	return s == NULL ? NULL : decode_row(s, a);
+}
+
+static bool is_selected(const Tm__ReadDirectory *read, const Tm__DirectoryRow *row)
+{
+	if (read->kind != TM__MEMBER_KIND__MEMBER_NONE &&
+	    (row->member == NULL || member_kind(row->member) != read->kind))
+		return false;
+	return !read->unfinished || (row->domain != NULL && domain_has_work(row->domain)) ||
+	       (row->member != NULL && row->member->ticket.len > 0);
+}
+
+static void add_entry(Tm__DirectoryPage *page, const char *key, Tm__DirectoryRow *row,
+		      struct arena *a)
+{
+	Tm__DirectoryEntry *entry = arena_alloc(a, sizeof(*entry));
+
+	tm__directory_entry__init(entry);
+	entry->key = arena_strdup(a, span_str(key));
+	entry->row = row;
+	page->entries = arena_more(a, page->entries, page->n_entries, sizeof(*page->entries));
+	page->entries[page->n_entries++] = entry;
+}
+
+Tm__DirectoryPage *directory_page(const struct directory *d, const Tm__ReadDirectory *read,
+				  struct arena *a)
+{
+	Tm__DirectoryPage *page = arena_alloc(a, sizeof(*page));
+	size_t bytes = 0, prefix_bytes = strlen(read->prefix);
+
+	tm__directory_page__init(page);
+	if (read->key[0] != '\0') {
+		Tm__DirectoryRow *row = directory_get(d, read->key, a);
+
+		if (row != NULL)
+			add_entry(page, read->key, row, a);
+		return page;
+	}
+	GTreeNode *n = strcmp(read->after, read->prefix) >= 0
+			       ? g_tree_upper_bound(d->rows, read->after)
+			       : g_tree_lower_bound(d->rows, read->prefix);
+
+	for (; n != NULL && !page->more; n = g_tree_node_next(n)) {
+		const struct stored_row *s = g_tree_node_value(n);
+
+		if (strncmp(s->key, read->prefix, prefix_bytes) != 0)
+			break;
+		if (strstr(s->key + prefix_bytes, read->contains) == NULL)
+			continue;
+		Tm__DirectoryRow *row = decode_row(s, a);
+
+		if (!is_selected(read, row))
+			continue;
+		page->more =
+			bytes >= PAGE_BYTES || (read->limit != 0 && page->n_entries == read->limit);
+		if (!page->more)
+			add_entry(page, s->key, row, a);
+		bytes += s->key_bytes + s->row_bytes + ENTRY_OVERHEAD_BYTES;
+	}
+	return page;
+}

@@ -1,0 +1,78 @@
+#include "storage/change/evaluate_directory.h"
+
+#include "storage/change/directory.h"
+#include "storage/change/evaluate_parts.h"
+
+#include <assert.h>
+#include <string.h>
+
+static const Tm__DirectoryChanged *last_change(Tm__Record *const *records, size_t count,
+					       const char *key)
+{
+	while (count-- > 0)
+		if (records[count]->what_case == TM__RECORD__WHAT_DIRECTORY_CHANGED &&
+		    strcmp(records[count]->directory_changed->key, key) == 0)
+			return records[count]->directory_changed;
+	return NULL;
+}
+
+/* All earlier batches are committed (W1), so only this one can hold a newer row. */
+Tm__DirectoryRow *eval_directory_row(struct evaluation *e, const char *key)
+{
+	const Tm__DirectoryChanged *change = last_change(e->records, e->record_count, key);
+
+	for (size_t i = e->batch->entry.n_changes; change == NULL && i-- > 0;)
+		change = last_change(e->batch->changes[i]->records, e->batch->changes[i]->n_records,
+				     key);
+	if (change == NULL)
+		return directory_get(e->accounts->directory, key, e->arena);
+	return change->row == NULL ? NULL : arena_copy_message(e->arena, &change->row->base);
+}
+
+void eval_directory_put(struct evaluation *e, const char *key, const Tm__DirectoryRow *row)
+{
+	Tm__Record *r = eval_record(e, TM__RECORD__WHAT_DIRECTORY_CHANGED);
+
+	assert(eval_knows(e, FEATURE_DOMAINS));
+	assert(strlen(key) <= DIRECTORY_KEY_MAX_BYTES);
+	r->directory_changed->key = eval_strdup(e, key);
+	if (row != NULL) {
+		r->directory_changed->row = arena_copy_message(e->arena, &row->base);
+		/* Random, so that a row that was deleted and written again has a new version. */
+		r->directory_changed->row->version =
+			(uint64_t)g_random_int() << 32 | g_random_int() | 1;
+	}
+	eval_add(e, r);
+}
+
+enum evaluated eval_domain_result(struct evaluation *e, Tm__Outcome outcome, Tm__DomainRow *domain,
+				  Tm__MemberRow *member)
+{
+	Tm__DomainResult *result = arena_alloc(e->arena, sizeof(*result));
+
+	tm__domain_result__init(result);
+	result->domain = domain;
+	result->member = member;
+	e->result->what_case = TM__OP_RESULT__WHAT_DOMAIN;
+	e->result->domain = result;
+	return evaluated(e, outcome, NULL);
+}
+
+enum evaluated evaluate_change_directory(struct evaluation *e, const Tm__ChangeDirectory *op)
+{
+	size_t row_bytes = op->row == NULL ? 0 : tm__directory_row__get_packed_size(op->row);
+
+	if (!eval_knows(e, FEATURE_DOMAINS))
+		return evaluated(e, TM__OUTCOME__CANNOT, NULL);
+	if (strlen(op->key) > DIRECTORY_KEY_MAX_BYTES || row_bytes > DIRECTORY_ROW_MAX_BYTES)
+		return evaluated(e, TM__OUTCOME__TOO_BIG, NULL);
+	if (row_bytes + 2 * (size_t)DIRECTORY_KEY_MAX_BYTES > batch_room(e->batch))
+		return NEXT_BATCH;
+	const Tm__DirectoryRow *current = eval_directory_row(e, op->key);
+
+	if (op->expected != (current == NULL ? 0 : current->version))
+		return evaluated(e, TM__OUTCOME__CHANGED, NULL);
+	if (current != NULL || op->row != NULL)
+		eval_directory_put(e, op->key, op->row);
+	return evaluated(e, TM__OUTCOME__DONE, NULL);
+}
