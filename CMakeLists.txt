@@ -204,7 +204,7 @@ room(server/imap/command USES server/dialog server/front server/imap/session ser
 	replication/router)
 room(server/sieve USES server/front server/auth replication/router)
 room(server/lmtp USES server/front server/net server/dialog server/auth server/users server/sieve
-	server/relay server/imap/syntax storage/mail replication/router)
+	server/config server/relay server/imap/syntax storage/mail replication/router)
 room(server/managesieve USES server/front server/net server/dialog server/auth server/config
 	server/sieve replication/router)
 room(server/pop3 USES server/front server/net server/dialog server/auth server/imap/syntax

@@ -19,6 +19,22 @@ bool mail_domains_has(const struct mail_domains *d, struct span domain)
 	return has && !d->none;
 }
 
+const char *mail_delimiters(const struct config *c)
+{
+	if (c == NULL || c->delivery.delimiter == NULL)
+		return "+";
+	return strcmp(c->delivery.delimiter, "none") == 0 ? "" : c->delivery.delimiter;
+}
+
+size_t mail_local_base(const char *delimiters, struct span local)
+{
+	size_t n = 0;
+
+	while (n < local.bytes && (local.at[n] == '\0' || strchr(delimiters, local.at[n]) == NULL))
+		n++;
+	return n;
+}
+
 struct span mail_name_short(const struct config *c, struct span name)
 {
 	const char *at = name.bytes == 0 ? NULL : memrchr(name.at, '@', name.bytes);
@@ -32,10 +48,10 @@ struct span mail_name_short(const struct config *c, struct span name)
 	};
 	struct span local = span_of(name.at, (size_t)(at - name.at));
 	struct span domain = span_of(at + 1, name.bytes - local.bytes - 1);
-	const char *plus = local.bytes == 0 ? NULL : memchr(local.at, '+', local.bytes);
 
-	if (plus != NULL)
-		local.bytes = (size_t)(plus - local.at);
+	/* Other delimiters are common in names: mary-jane@example.org must not log in as mary. */
+	if (strchr(mail_delimiters(c), '+') != NULL)
+		local.bytes = mail_local_base("+", local);
 	if (local.bytes == 0 || domain.bytes == 0 || !mail_domains_has(&ours, domain))
 		return (struct span){ 0 };
 	return local;

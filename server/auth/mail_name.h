@@ -20,6 +20,13 @@ bool mail_domains_has(const struct mail_domains *d, struct span domain);
  * == NULL: it is no address, or of another domain. `c` may be NULL: there are none. */
 struct span mail_name_short(const struct config *c, struct span name);
 
+/* Returns the characters that separate the user from the detail (lmtp.delimiter). The result may be
+ * empty, and `c` may be NULL. */
+const char *mail_delimiters(const struct config *c);
+/* Returns the length of the user in the local part "user+detail", or local.bytes if it has no
+ * detail. */
+size_t mail_local_base(const char *delimiters, struct span local);
+
 /* Can mail be sent to it (a Mailbox of RFC 5321 4.1.2, with UTF-8 as in RFC 6531)? */
 bool mail_address_is_valid(const char *address);
 /* ... and does it need no quotes? */

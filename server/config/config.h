@@ -124,6 +124,7 @@ struct config {
 
 	struct { /* what the server says of itself to who asks by GETMETADATA; NULL: nothing */
 		const char *admin, *comment;
+		const char *hostname; /* to which mail clients connect; NULL: `hostname` */
 	} about;
 
 	struct {
@@ -131,7 +132,17 @@ struct config {
 		uint64_t recipients; /* enum config_recipients */
 		uint64_t over_quota; /* enum config_over_quota */
 		struct config_strings domains;
+		const char *delimiter; /* read it with mail_delimiters() */
+		bool detail_folders;
+		bool announces_dsn;
 	} delivery;
+
+	struct { /* the services for the MTA (server/mta) */
+		struct config_listens sasl, lookup, policy;
+		const char *sasl_socket, *lookup_socket, *policy_socket;
+		struct config_strings networks; /* network.h */
+		const char *hostname;           /* NULL: about.hostname */
+	} mta;
 
 	struct {                   /* mail that leaves */
 		const char *relay; /* NULL: none does */

@@ -127,6 +127,16 @@ static const char *path_flaw(struct span text)
 	return text.bytes == 0 || text.at[0] != '/' ? "is not an absolute path" : NULL;
 }
 
+static const char *delimiter_flaw(struct span text)
+{
+	if (span_eq(text, span_str("none")))
+		return NULL;
+	for (size_t i = 0; i < text.bytes; i++)
+		if (strchr("+-_=.", text.at[i]) == NULL)
+			return "has an invalid character";
+	return NULL;
+}
+
 enum { UNIX_PATH_BYTES = 107, URL_BYTES = 2000 };
 #define SERVICE_ALLOWED "https://.., or http:// to this machine (127.0.0.1, [::1], localhost)"
 
@@ -181,6 +191,52 @@ const struct option options[] = {
 	  .doc = "What to do with mail for an account that is over quota. refuse: reject it "
 		 "permanently (552 5.2.2), so that the sender gets a bounce. defer: reject it "
 		 "temporarily (452 4.2.2), so that the mail server tries again for some days." },
+	{ "lmtp.delimiter", OPTION_STRING, AT(delivery.delimiter), .max = 5, .preset = "\"+\"",
+	  .flaw = delimiter_flaw, .allowed = "one or more of the characters +-_=. or the word none",
+	  .doc = "The recipient delimiter, which separates the user from the detail in an address "
+		 "such as joe+lists@example.org. If you give several characters, the first one "
+		 "that occurs in an address applies. Sieve's subaddress extension uses the same "
+		 "delimiter. Use the same value on all nodes." },
+	{ "lmtp.detail-folders", OPTION_BOOL, AT(delivery.detail_folders), .preset = "true",
+	  .reloadable = true,
+	  .doc = "Whether mail for joe+lists@example.org is filed into joe's folder lists, if that "
+		 "folder exists. Any sender can then put mail into Sent or Drafts, so newly "
+		 "generated configurations disable this option." },
+	{ "lmtp.announce-dsn", OPTION_BOOL, AT(delivery.announces_dsn), .preset = "false",
+	  .reloadable = true,
+	  .doc = "Announce the DSN extension. Postfix and Exim pass the original recipient (ORCPT) "
+		 "to Sieve only if it is announced. The MTA still reports failed deliveries, but "
+		 "neither the MTA nor Tidemark then reports successful ones. Newly generated "
+		 "configurations enable this option." },
+	{ "mta.sasl", OPTION_LISTENS, AT(mta.sasl), .max = 8, .preset = "[]",
+	  .doc = "Addresses on which the MTA can authenticate users who submit mail, with "
+		 "Dovecot's auth client protocol. Usually 127.0.0.1:7151." },
+	{ "mta.lookup", OPTION_LISTENS, AT(mta.lookup), .max = 8, .preset = "[]",
+	  .doc = "Addresses on which the MTA can look up domains, mailboxes, aliases and senders, "
+		 "with Postfix's socketmap protocol. Usually 127.0.0.1:7152." },
+	{ "mta.policy", OPTION_LISTENS, AT(mta.policy), .max = 8, .preset = "[]",
+	  .doc = "Addresses on which the MTA can check a recipient's quota and a user's sender "
+		 "address, with Postfix's policy delegation protocol. Usually 127.0.0.1:7153." },
+	{ "mta.sasl-socket", OPTION_STRING, AT(mta.sasl_socket), .max = UNIX_PATH_BYTES,
+	  .example = "/run/tidemark-mta/sasl", .flaw = path_flaw,
+	  .allowed = "the path of a Unix socket",
+	  .doc = "Like mta.sasl, but a Unix socket. Any local process that "
+		 "can access the socket's directory can connect." },
+	{ "mta.lookup-socket", OPTION_STRING, AT(mta.lookup_socket), .max = UNIX_PATH_BYTES,
+	  .example = "/run/tidemark-mta/lookup", .flaw = path_flaw,
+	  .allowed = "the path of a Unix socket", .doc = "Like mta.lookup, but a Unix socket." },
+	{ "mta.policy-socket", OPTION_STRING, AT(mta.policy_socket), .max = UNIX_PATH_BYTES,
+	  .example = "/run/tidemark-mta/policy", .flaw = path_flaw,
+	  .allowed = "the path of a Unix socket", .doc = "Like mta.policy, but a Unix socket." },
+	{ "mta.networks", OPTION_NETWORKS, AT(mta.networks), .max = CONFIG_LIST_MAX, .preset = "[]",
+	  .reloadable = true,
+	  .doc = "Networks of MTAs on other machines. Only this machine and these networks may "
+		 "connect to mta.sasl, mta.lookup and mta.policy. These protocols have no "
+		 "encryption and carry passwords, so list only private networks." },
+	{ "mta.hostname", OPTION_STRING, AT(mta.hostname), .max = 253,
+	  .characters = LETTERS_AND_DIGITS "-.", .example = "smtp.example.org", .reloadable = true,
+	  .doc = "The public host name of the MTA, for Thunderbird's autoconfig file and `tidemark "
+		 "domain dns`. Defaults to about.hostname." },
 	{ "sending.relay", OPTION_STRING, AT(sending.relay), .max = URL_BYTES,
 	  .example = "smtp://127.0.0.1:25", .flaw = relay_flaw, .allowed = "smtp://HOST[:PORT]",
 	  .doc = "The SMTP server (relay) for outgoing mail: messages that users send by JMAP, "
@@ -270,6 +326,10 @@ const struct option options[] = {
 	  .example = "Mail of Example Inc.", .reloadable = true,
 	  .doc = "Comment on this server, for mail clients (METADATA server entry "
 		 "/shared/comment)." },
+	{ "about.hostname", OPTION_STRING, AT(about.hostname), .max = 253,
+	  .characters = LETTERS_AND_DIGITS "-.", .example = "mail.example.org", .reloadable = true,
+	  .doc = "The host name to which mail clients connect, for Thunderbird's autoconfig file "
+		 "and `tidemark domain dns`. Defaults to the option hostname." },
 	{ "sharing.accounts", OPTION_STRINGS, AT(sharing.accounts), .max = CONFIG_LIST_MAX,
 	  .preset = "[]", .reloadable = true,
 	  .doc = "Accounts with public mailboxes, in lower case. Their mailboxes are listed below "
@@ -419,7 +479,7 @@ const struct option options[] = {
 	  .doc = "URL of an HTTP service that checks the passwords of accounts that have no "
 		 "password in Tidemark. The service receives {\"username\", \"password\", "
 		 "\"real_rip\", \"service\"} by POST, and answers {\"success\": true} or false, as "
-		 "in mailcow. The value of \"service\" is imap, jmap, pop3 or sieve." },
+		 "in mailcow. The value of \"service\" is imap, jmap, pop3, sieve or smtp." },
 	{ "users.url-ca", OPTION_STRING, AT(users.http_ca), .example = "/etc/tidemark/users.pem",
 	  .doc = "CA certificates for users.url, in PEM, or the service's own certificate if it is "
 		 "self-signed. Defaults to the system's CA certificates." },

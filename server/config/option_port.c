@@ -11,7 +11,7 @@ struct port_user {
 };
 
 /* Of the mail services, of the admin port and its metrics, and of the cluster. */
-enum { USERS_MAX = 8 * CONFIG_LIST_MAX + 2 + 3 };
+enum { USERS_MAX = 11 * CONFIG_LIST_MAX + 2 + 3 };
 
 static size_t add_listens(struct port_user *to, const char *path, const struct config_listens *from)
 {
@@ -69,6 +69,9 @@ void option_find_clashes(const struct config *c,
 	n += add_listens(all + n, "pop3.listen", &c->pop3);
 	n += add_listens(all + n, "pop3s.listen", &c->pop3s);
 	n += add_listens(all + n, "lmtp.listen", &c->lmtp);
+	n += add_listens(all + n, "mta.sasl", &c->mta.sasl);
+	n += add_listens(all + n, "mta.lookup", &c->mta.lookup);
+	n += add_listens(all + n, "mta.policy", &c->mta.policy);
 	n += add_listens(all + n, "managesieve.listen", &c->managesieve);
 	n += add_listens(all + n, "jmap.tls", &c->jmap_tls);
 	n += add_listens(all + n, "jmap.listen", &c->jmap);

@@ -3,6 +3,7 @@
  *
  *	COMMAND --DATA--> IN_DATA ----- . ------> the delivery waits for all answers --> COMMAND
  *	   '------BDAT--> IN_CHUNK --(LAST)--^ */
+#include "server/config/config.h"
 #include "server/dialog/message_limit.h"
 #include "server/lmtp/lmtp_private.h"
 #include "server/sieve/scripts.h"
@@ -149,6 +150,13 @@ uint64_t lmtp_message_limit(const struct lmtp_session *s)
 	return lmtp_of(s)->message_bytes < most ? lmtp_of(s)->message_bytes : most;
 }
 
+static bool announces_dsn(const struct lmtp_session *s)
+{
+	const struct config *c = front_config(s->dialog.client.front);
+
+	return c != NULL && c->delivery.announces_dsn;
+}
+
 static void run_lhlo(struct lmtp_session *s, const struct lmtp_command *c)
 {
 	struct buf *out = dialog_out(&s->dialog);
@@ -161,6 +169,9 @@ static void run_lhlo(struct lmtp_session *s, const struct lmtp_command *c)
 	buf_puts(out, "250-PIPELINING\r\n250-ENHANCEDSTATUSCODES\r\n250-8BITMIME\r\n"
 		      "250-SMTPUTF8\r\n250-CHUNKING\r\n"
 		      "250-XFORWARD NAME ADDR PORT PROTO HELO IDENT SOURCE\r\n");
+	s->has_dsn = announces_dsn(s);
+	if (s->has_dsn)
+		buf_puts(out, "250-DSN\r\n");
 	if (dialog_offers_tls(&s->dialog))
 		buf_puts(out, "250-STARTTLS\r\n");
 	buf_printf(out, "250 SIZE %llu\r\n", (unsigned long long)lmtp_message_limit(s));
@@ -266,6 +277,8 @@ static void take_command(struct lmtp_session *s, struct span line)
 	struct lmtp_command c;
 
 	lmtp_parse_command(line, &c);
+	if (c.needs_dsn && !s->has_dsn)
+		c.fault = LMTP_UNKNOWN_PARAMETER;
 	counter_add(lmtp_of(s)->commands[c.verb], 1);
 	if (c.verb == LMTP_HELO) {
 		reply_bad(s, "500 5.5.1 this is LMTP: use LHLO");

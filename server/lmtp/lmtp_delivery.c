@@ -32,6 +32,7 @@ enum recipient_state {
 struct lmtp_recipient {
 	uint32_t magic;
 	char *address;
+	char *original; /* from ORCPT, or NULL */
 	char *account;
 	account_id account_id;
 	char *folder; /* NULL: INBOX */
@@ -125,6 +126,13 @@ void lmtp_recipient_set_names(struct lmtp_recipient *r, unsigned names)
 	r->names = names;
 }
 
+void lmtp_recipient_set_original(struct lmtp_recipient *r, struct span address)
+{
+	assert(r->original == NULL);
+	if (address.bytes > 0)
+		r->original = must_strdup(address);
+}
+
 void lmtp_recipient_set_scripts(struct lmtp_recipient *r, const struct scripts_result *read,
 				struct memory_charge charge)
 {
@@ -142,6 +150,7 @@ void lmtp_recipient_free(struct lmtp_recipient *r)
 {
 	assert(r->magic == RECIPIENT_MAGIC && r->state != RECIPIENT_SENT);
 	free(r->address);
+	free(r->original);
 	free(r->account);
 	free(r->folder);
 	free(r->own.name);
@@ -251,6 +260,7 @@ static void begin_filter(struct lmtp_delivery *d, struct lmtp_recipient *r)
 					       .origin = d->origin,
 					       .report = &r->report,
 					       .address = r->address,
+					       .original = r->original,
 					       .account = r->account,
 					       .account_id = r->account_id,
 					       .folder = r->folder,

@@ -27,6 +27,8 @@ struct lmtp_recipient *lmtp_recipient_new(struct span address, const char *accou
 					  const char *folder, bool full);
 /* enum name_style: how the recipient's scripts call mailboxes. */
 void lmtp_recipient_set_names(struct lmtp_recipient *r, unsigned names);
+/* Copies the original recipient (ORCPT) for the recipient's scripts, unless it is empty. */
+void lmtp_recipient_set_original(struct lmtp_recipient *r, struct span address);
 /* Copies the script that filters the recipient's messages, and takes over its charge. */
 void lmtp_recipient_set_scripts(struct lmtp_recipient *r, const struct scripts_result *read,
 				struct memory_charge charge);

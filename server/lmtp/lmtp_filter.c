@@ -593,6 +593,8 @@ static void run(struct filter *f)
 	q.client_name = c->client_name;
 	q.client_address = c->client_address;
 	q.recipient = (char *)(uintptr_t)f->o.address;
+	if (f->o.original != NULL)
+		q.original_recipient = (char *)(uintptr_t)f->o.original;
 	q.address = f->address;
 	if (f->o.folder != NULL)
 		q.keep_in = (char *)(uintptr_t)f->o.folder;

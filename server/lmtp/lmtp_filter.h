@@ -60,6 +60,7 @@ struct lmtp_filter_options {
 	struct lmtp_origin *origin;
 	struct lmtp_report *report; /* is filled in */
 	const char *address;        /* as in RCPT */
+	const char *original;       /* from ORCPT; NULL: the MTA has not passed one */
 	const char *account;
 	account_id account_id;
 	const char *folder; /* of the address; NULL: INBOX */

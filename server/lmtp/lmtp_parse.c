@@ -2,6 +2,8 @@
 
 #include "storage/base/limits.h"
 
+#include <glib.h>
+
 /* ---- words ---- */
 
 static struct span rest_of(struct span s, size_t n)
@@ -159,31 +161,68 @@ static void parse_name(struct span args, struct lmtp_command *c)
 			c->fault = LMTP_BAD_SYNTAX;
 }
 
-/* One KEY or KEY=VALUE of MAIL; `seen` has a bit for each that came. */
+static bool take_size(struct span value, struct lmtp_command *c)
+{
+	c->has_size = take_number(value, &c->size);
+	return c->has_size;
+}
+
+/* BINARYMIME is not offered. */
+static bool take_body_type(struct span value, struct lmtp_command *c)
+{
+	(void)c;
+	return span_is(value, "7BIT") || span_is(value, "8BITMIME");
+}
+
+static bool take_smtputf8(struct span value, struct lmtp_command *c)
+{
+	c->utf8 = true;
+	return value.at == NULL;
+}
+
+/* Tidemark sends no notifications, so the values do not matter. */
+static bool take_dsn_request(struct span value, struct lmtp_command *c)
+{
+	c->needs_dsn = true;
+	return value.bytes > 0;
+}
+
+/* The value comes from the remote sender. An unusable one is ignored later instead of being refused
+ * here, because the MTA would bounce a message that it has already accepted. */
+static bool take_orcpt(struct span value, struct lmtp_command *c)
+{
+	c->original = value;
+	return value.bytes > 0;
+}
+
+/* take() returns false for an invalid value. Without "=", value.at is NULL. */
+static const struct {
+	enum lmtp_verb verb;
+	const char *key;
+	bool (*take)(struct span value, struct lmtp_command *c);
+} parameters[] = {
+	{ LMTP_MAIL, "SIZE", take_size },         { LMTP_MAIL, "BODY", take_body_type },
+	{ LMTP_MAIL, "SMTPUTF8", take_smtputf8 }, { LMTP_MAIL, "RET", take_dsn_request },
+	{ LMTP_MAIL, "ENVID", take_dsn_request }, { LMTP_RCPT, "NOTIFY", take_dsn_request },
+	{ LMTP_RCPT, "ORCPT", take_orcpt },
+};
+
+/* One KEY or KEY=VALUE of MAIL or RCPT; `seen` has a bit for each that came. */
 static enum lmtp_fault take_parameter(struct span word, unsigned *seen, struct lmtp_command *c)
 {
 	const char *eq = memchr(word.at, '=', word.bytes);
 	struct span key = span_of(word.at, eq == NULL ? word.bytes : (size_t)(eq - word.at));
-	struct span value = eq == NULL ? span_of("", 0) : rest_of(word, key.bytes + 1);
-	unsigned bit = span_is(key, "SIZE")       ? 1
-		       : span_is(key, "BODY")     ? 2
-		       : span_is(key, "SMTPUTF8") ? 4
-						  : 0;
+	struct span value = eq == NULL ? (struct span){ 0 } : rest_of(word, key.bytes + 1);
 
-	if (bit == 0)
-		return LMTP_UNKNOWN_PARAMETER;
-	if ((*seen & bit) != 0)
-		return LMTP_BAD_PARAMETER;
-	*seen |= bit;
-	if (bit == 1) {
-		c->has_size = take_number(value, &c->size);
-		return c->has_size ? LMTP_FINE : LMTP_BAD_PARAMETER;
+	for (unsigned i = 0; i < sizeof(parameters) / sizeof(parameters[0]); i++) {
+		if (parameters[i].verb != c->verb || !span_is(key, parameters[i].key))
+			continue;
+		if ((*seen & (1u << i)) != 0)
+			return LMTP_BAD_PARAMETER;
+		*seen |= 1u << i;
+		return parameters[i].take(value, c) ? LMTP_FINE : LMTP_BAD_PARAMETER;
 	}
-	if (bit == 2) /* BINARYMIME is not offered */
-		return span_is(value, "7BIT") || span_is(value, "8BITMIME") ? LMTP_FINE
-									    : LMTP_BAD_PARAMETER;
-	c->utf8 = true;
-	return eq == NULL ? LMTP_FINE : LMTP_BAD_PARAMETER;
+	return LMTP_UNKNOWN_PARAMETER;
 }
 
 /* FROM:<address> SP parameters, TO:<address>. A blank after the colon is common and harmless. */
@@ -206,11 +245,8 @@ static void parse_path(struct span args, const char *word, struct lmtp_command *
 	}
 	while (args.bytes > 0 && args.at[0] == ' ')
 		args = rest_of(args, 1);
-	while (args.bytes > 0 && c->fault == LMTP_FINE) {
-		struct span parameter = take_word(&args);
-		c->fault = c->verb == LMTP_MAIL ? take_parameter(parameter, &seen, c)
-						: LMTP_UNKNOWN_PARAMETER;
-	}
+	while (args.bytes > 0 && c->fault == LMTP_FINE)
+		c->fault = take_parameter(take_word(&args), &seen, c);
 	if (c->fault == LMTP_FINE && c->verb == LMTP_RCPT && c->address.whole.bytes == 0)
 		c->fault = LMTP_BAD_ADDRESS;
 }
@@ -290,6 +326,45 @@ static bool has_control(struct span s)
 		if (is_control(s.at[i]) && s.at[i] != '\t')
 			return true;
 	return false;
+}
+
+/* Appends `s` with each "\x{HEX}" replaced by its character. */
+static void put_unitext(struct buf *out, struct span s)
+{
+	while (s.bytes > 0) {
+		bool is_escape = s.bytes > 3 && memcmp(s.at, "\\x{", 3) == 0;
+		gunichar point = 0;
+		size_t n = 3;
+		char utf8[6];
+
+		while (is_escape && n < s.bytes && n < 9 && g_ascii_isxdigit(s.at[n]))
+			point = point * 16 + (gunichar)g_ascii_xdigit_value(s.at[n++]);
+		is_escape = is_escape && n < s.bytes && s.at[n] == '}';
+		if (is_escape)
+			buf_put(out, utf8, (size_t)g_unichar_to_utf8(point, utf8));
+		else
+			buf_putc(out, s.at[0]);
+		s = rest_of(s, is_escape ? n + 1 : 1);
+	}
+}
+
+void lmtp_put_original(struct buf *out, struct span value)
+{
+	const char *end = value.bytes == 0 ? NULL : memchr(value.at, ';', value.bytes);
+	struct buf text = { 0 };
+
+	if (end == NULL)
+		return;
+	struct span type = span_of(value.at, (size_t)(end - value.at));
+
+	if (span_is(type, "rfc822"))
+		lmtp_put_xtext(&text, rest_of(value, type.bytes + 1));
+	else if (span_is(type, "utf-8"))
+		put_unitext(&text, rest_of(value, type.bytes + 1));
+	if (text.bytes > 0 && text.bytes <= LMTP_ADDRESS_MAX_BYTES &&
+	    !has_control(buf_span(&text)) && g_utf8_validate(text.at, (gssize)text.bytes, NULL))
+		buf_put_span(out, buf_span(&text));
+	buf_free(&text);
 }
 
 void lmtp_parse_command(struct span line, struct lmtp_command *ret)

@@ -49,6 +49,8 @@ struct lmtp_command {
 	struct span name;            /* LHLO: what the client calls itself */
 	struct lmtp_address address; /* MAIL, RCPT */
 	bool utf8;                   /* MAIL: SMTPUTF8 */
+	struct span original;        /* RCPT: the value of ORCPT, still encoded */
+	bool needs_dsn; /* it has RET, ENVID or NOTIFY, which are checked and ignored */
 	bool has_size;
 	uint64_t size; /* MAIL: SIZE=; BDAT: the bytes of the chunk */
 	bool last;     /* BDAT LAST */
@@ -64,6 +66,10 @@ void lmtp_put_local(struct buf *out, const struct lmtp_address *a);
 
 /* A value of XFORWARD without its encoding (RFC 3461 4). */
 void lmtp_put_xtext(struct buf *out, struct span s);
+
+/* Appends the address in a value of ORCPT, decoded (RFC 3461 4.2, RFC 6533 3). Appends nothing if
+ * the value is empty, has an unknown address type or is not a line of UTF-8 text. */
+void lmtp_put_original(struct buf *out, struct span value);
 
 /* ---- the message behind DATA ---- */
 

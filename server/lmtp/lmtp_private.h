@@ -39,16 +39,18 @@ struct candidates {
 	struct recipient_names names;
 	size_t at; /* the one that is looked up */
 	struct buf address;
-	bool is_foreign;   /* only an account with the whole address as its name matches */
-	struct buf folder; /* with a NUL behind */
-	unsigned style;    /* enum name_style, of the one that was found */
-	account_id id;     /* of the account that was found */
+	struct buf original; /* from ORCPT */
+	bool is_foreign;     /* only an account with the whole address as its name matches */
+	struct buf folder;   /* with a NUL behind */
+	unsigned style;      /* enum name_style, of the one that was found */
+	account_id id;       /* of the account that was found */
 };
 
 struct lmtp_session {
 	struct dialog dialog; /* first */
 	enum session_state state;
 	bool greeted;    /* LHLO was said */
+	bool has_dsn;    /* the reply to LHLO has announced DSN */
 	struct buf name; /* what the client calls itself */
 
 	/* One transaction. */

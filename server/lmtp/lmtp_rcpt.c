@@ -3,6 +3,7 @@
 #include "server/auth/auth.h"
 #include "server/auth/mail_name.h"
 #include "server/auth/newcomer.h"
+#include "server/config/config.h"
 #include "server/dialog/account_names.h"
 #include "server/front/activity.h"
 #include "server/lmtp/lmtp_names.h"
@@ -19,6 +20,7 @@ void lmtp_candidates_free(struct candidates *c)
 {
 	recipient_names_free(&c->names);
 	buf_free(&c->address);
+	buf_free(&c->original);
 	buf_free(&c->folder);
 	*c = (struct candidates){ 0 };
 }
@@ -97,13 +99,15 @@ static char *folder_of(const struct candidates *c)
 static void add_recipient(struct lmtp_session *s, bool full)
 {
 	struct candidates *c = &s->lookup;
-	bool has_folder = c->at >= c->names.with_detail && c->folder.bytes != 0;
+	bool has_folder = c->at >= c->names.with_detail && c->folder.bytes != 0 &&
+			  front_config(s->dialog.client.front)->delivery.detail_folders;
 	char *folder = has_folder ? folder_of(c) : NULL;
 	struct lmtp_recipient *r =
 		lmtp_recipient_new(buf_span(&c->address), c->names.at[c->at], c->id, folder, full);
 
 	g_free(folder);
 	lmtp_recipient_set_names(r, c->style);
+	lmtp_recipient_set_original(r, buf_span(&c->original));
 
 	if (s->recipient_count == s->recipient_capacity) {
 		size_t capacity = s->recipient_capacity == 0 ? 4 : 2 * s->recipient_capacity;
@@ -273,6 +277,7 @@ void lmtp_run_rcpt(struct lmtp_session *s, const struct lmtp_command *c)
 	} else if (s->recipient_count >= LMTP_RECIPIENTS_MAX) {
 		lmtp_reply(s, "452 4.5.3 too many recipients");
 	} else {
+		lmtp_put_original(&s->lookup.original, c->original);
 		find_candidates(&s->lookup, &c->address, is_ours(lmtp_of(s), c->address.domain));
 		if (s->lookup.names.count == 0)
 			refuse_unknown(s);

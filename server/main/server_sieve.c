@@ -1,5 +1,6 @@
 /* server_sieve.c: the workers that run Sieve scripts, the operator's scripts, and the relay, as the
  * configuration names them. */
+#include "server/auth/mail_name.h"
 #include "server/main/server_private.h"
 #include "server/relay/relay.h"
 #include "server/sieve/script_files.h"
@@ -21,6 +22,7 @@ int server_open_sieve(struct server *s)
 {
 	const struct config *c = &s->config;
 	const struct sieve_options o = { .hostname = c->hostname,
+					 .delimiters = mail_delimiters(c),
 					 .data = c->data,
 					 .timeout_ms = c->sieve.timeout_ms,
 					 .spam_header = c->sieve.spam_header,

@@ -169,10 +169,12 @@ static void fail_start(struct sieve *s, const char *why)
 static void start(struct sieve *s, struct worker *w)
 {
 	static char name[] = "tidemark-sieve", sends[] = "sends", keeps[] = "keeps";
+	const char *delimiters = s->options.delimiters == NULL ? "+" : s->options.delimiters;
 	char score[24];
 	char *const arguments[] = { name,
 				    (char *)(uintptr_t)s->options.hostname,
 				    s->options.sends ? sends : keeps,
+				    (char *)(uintptr_t)delimiters,
 				    (char *)(uintptr_t)s->options.spam_header, /* may end them */
 				    score,
 				    NULL };

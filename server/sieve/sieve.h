@@ -24,6 +24,7 @@ struct sieve; /* the workers of this node */
 /* Strings outlive it. */
 struct sieve_options {
 	const char *hostname;
+	const char *delimiters;  /* for the extension subaddress; NULL: "+" */
 	const char *worker;      /* the program; NULL: where it is installed */
 	const char *data;        /* a directory for large mails of scripts; NULL: memory */
 	uint64_t timeout_ms;     /* processor time for one message, or check */

@@ -36,6 +36,8 @@ static void tell(struct play *p, struct span line)
 		   (unsigned long long)c.size, c.last, c.utf8);
 	buf_put_span(&p->told, c.address.whole);
 	lmtp_put_local(&p->told, &c.address);
+	check_inside(line, c.original);
+	lmtp_put_original(&p->told, c.original);
 	buf_putc(&p->told, '\n');
 	if (c.fault == LMTP_FINE && c.verb == LMTP_DATA) {
 		p->data = (struct lmtp_data){ 0 };

@@ -79,7 +79,7 @@ START_TEST(mail)
 		{ "MAIL FROM:<a@b> SIZE=1 SIZE=1", LMTP_BAD_PARAMETER },
 		{ "MAIL FROM:<a@b> BODY=BINARYMIME", LMTP_BAD_PARAMETER },
 		{ "MAIL FROM:<a@b> SMTPUTF8=yes", LMTP_BAD_PARAMETER },
-		{ "MAIL FROM:<a@b> RET=FULL", LMTP_UNKNOWN_PARAMETER },
+		{ "MAIL FROM:<a@b> AUTH=<>", LMTP_UNKNOWN_PARAMETER },
 	};
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
 		ck_assert_msg(parse(bad[i].line).fault == bad[i].fault, "%s", bad[i].line);
@@ -95,7 +95,9 @@ START_TEST(rcpt)
 	is(parse("RCPT TO:<joe>").address.local, "joe");
 	is(parse("RCPT TO:<joe>").address.domain, "");
 	ck_assert_int_eq(parse("RCPT TO:<>").fault, LMTP_BAD_ADDRESS);
-	ck_assert_int_eq(parse("RCPT TO:<a@b> NOTIFY=NEVER").fault, LMTP_UNKNOWN_PARAMETER);
+	ck_assert_int_eq(parse("RCPT TO:<a@b> SIZE=1").fault, LMTP_UNKNOWN_PARAMETER);
+	ck_assert(parse("RCPT TO:<a@b> NOTIFY=NEVER").needs_dsn);
+	ck_assert_int_eq(parse("RCPT TO:<a@b> ORCPT=a ORCPT=b").fault, LMTP_BAD_PARAMETER);
 	c = parse("RCPT TO:<\"joe \\\"x\\\" @smith\"@example.org>");
 	ck_assert_int_eq(c.fault, LMTP_FINE);
 	is(c.address.domain, "example.org");

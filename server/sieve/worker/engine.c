@@ -28,6 +28,7 @@
 #include <sieve-script.h>
 #include <sieve.h>
 #include <smtp-address.h>
+#include <smtp-params.h>
 #include <str.h>
 #include <unistd.h>
 
@@ -54,6 +55,7 @@ static struct dovecot_sieve_settings settings_of(const struct engine_options *o)
 		.max_redirects = i_strdup_printf("%d", o->sends ? SIEVE_REDIRECTS_MAX : 0),
 		.max_actions = i_strdup_printf("%d", SIEVE_ACTIONS_MAX),
 		.max_script_size = i_strdup_printf("%d", SIEVE_SCRIPT_MAX_BYTES),
+		.delimiters = o->delimiters,
 		.protected_headers = marks,
 		.spam_header = o->spam,
 		.spam_max = o->spam_max,
@@ -250,6 +252,21 @@ static const struct smtp_address *parse(const char *address)
 	return a;
 }
 
+/* Pigeonhole's test `envelope "to"` uses the original recipient if there is one. */
+static const struct smtp_params_rcpt *recipient_parameters(const Tm__SieveRequest *q)
+{
+	const struct smtp_address *original = parse(q->original_recipient);
+
+	if (smtp_address_isnull(original))
+		return NULL;
+	struct smtp_params_rcpt *parameters = t_new(struct smtp_params_rcpt, 1);
+
+	parameters->orcpt.addr_type = "rfc822";
+	parameters->orcpt.addr = original;
+	parameters->orcpt.addr_raw = q->original_recipient;
+	return parameters;
+}
+
 static const struct message_address *postmaster(const struct engine *e)
 {
 	const char *text = t_strdup_printf("Postmaster <postmaster@%s>", e->hostname);
@@ -414,12 +431,14 @@ static bool run(struct engine *e, struct run *r, int fd, struct sieve_error_hand
 	if (open_message(e, q, own < 0 ? fd : own, &m)) {
 		const char *id = NULL;
 		(void)mail_get_first_header(m.mail, "Message-ID", &id);
-		const struct sieve_message_data data = { .mail = m.mail,
-							 .auth_user = "nobody",
-							 .id = id,
-							 .envelope = {
-								 .mail_from = parse(q->sender),
-								 .rcpt_to = parse(q->recipient) } };
+		const struct sieve_message_data data = {
+			.mail = m.mail,
+			.auth_user = "nobody",
+			.id = id,
+			.envelope = { .mail_from = parse(q->sender),
+				      .rcpt_to = parse(q->recipient),
+				      .rcpt_params = recipient_parameters(q) }
+		};
 		r->original = m.mail;
 		r->hops = count_hops(m.mail);
 		good = run_all(e, r, &data, &env, errors);

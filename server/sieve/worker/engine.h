@@ -13,9 +13,10 @@ struct engine;
 /* Strings stay. */
 struct engine_options {
 	const char *hostname;
-	bool sends;           /* there is a relay, so redirect, vacation and notify are there */
-	const char *spam;     /* for the test spamtest (RFC 5235): a header field; NULL: none */
-	const char *spam_max; /* what stands in it for certain spam */
+	const char *delimiters; /* between the user and the detail of an address */
+	bool sends;             /* there is a relay, so redirect, vacation and notify are there */
+	const char *spam;       /* for the test spamtest (RFC 5235): a header field; NULL: none */
+	const char *spam_max;   /* what stands in it for certain spam */
 };
 
 /* Ends the process if Dovecot's library can't be used. */

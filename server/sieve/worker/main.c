@@ -186,16 +186,18 @@ static void say_hello(const struct engine *e)
 
 int main(int argc, char **argv)
 {
-	if (argc != 3 && argc != 5) {
-		(void)fprintf(stderr, "usage: tidemark-sieve HOSTNAME sends|keeps [HEADER SCORE]\n"
+	if (argc != 4 && argc != 6) {
+		(void)fprintf(stderr, "usage: tidemark-sieve HOSTNAME sends|keeps DELIMITERS "
+				      "[HEADER SCORE]\n"
 				      "This helper is started by tidemarkd and is not meant to be "
 				      "run directly.\n");
 		return 2;
 	}
 	const struct engine_options o = { .hostname = argv[1],
 					  .sends = strcmp(argv[2], "sends") == 0,
-					  .spam = argc == 5 ? argv[3] : NULL,
-					  .spam_max = argc == 5 ? argv[4] : NULL };
+					  .delimiters = argv[3],
+					  .spam = argc == 6 ? argv[4] : NULL,
+					  .spam_max = argc == 6 ? argv[5] : NULL };
 
 	confine_resources();
 	tzset(); /* from /etc, which can't be read later */
