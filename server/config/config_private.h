@@ -7,7 +7,7 @@
 
 #include <yaml.h>
 
-enum { PATH_MAX_BYTES = 128, OPTIONS_MAX = 128, GROUPS_MAX = 32 };
+enum { PATH_MAX_BYTES = 128, OPTIONS_MAX = 256, GROUPS_MAX = 32 };
 
 struct config_reader {
 	yaml_parser_t yaml;
