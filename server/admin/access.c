@@ -2,6 +2,8 @@
 
 #include "server/admin/admin.h"
 #include "server/admin/peer_user.h"
+#include "server/admin/stored_token.h"
+#include "server/admin/token_check.h"
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
 #include "storage/base/file.h"
@@ -70,17 +72,33 @@ static bool is_our_token(const struct access *a, struct span said)
 	return is_right;
 }
 
-static bool has_token(const struct access *a, struct request *r)
+/* Returns an empty span if the request has no token. */
+static struct span bearer_of(const struct request *r)
 {
 	static const char scheme[] = "Bearer ";
 	const char *said = header_of(r, MHD_HTTP_HEADER_AUTHORIZATION);
 
 	if (said == NULL || !span_is(span_of(said, strnlen(said, sizeof(scheme) - 1)), scheme))
+		return span_str("");
+	return span_str(said + sizeof(scheme) - 1);
+}
+
+/* The files come first, so that their tokens need no leader unless they belong to a domain. */
+static bool has_token(const struct access *a, struct request *r)
+{
+	struct span token = bearer_of(r);
+
+	if (token.bytes == 0)
 		return false;
-	struct span token = span_str(said + sizeof(scheme) - 1);
-	if (!is_our_token(a, token))
-		return admin_user_find(a->tokens_file, token, &r->user);
-	r->user = (struct admin_user){ .right = ADMIN_ALL, .name = "admin-token" };
+	if (is_our_token(a, token)) {
+		r->user = (struct admin_user){ .right = ADMIN_ALL, .name = "admin-token" };
+		return true;
+	}
+	if (!admin_user_find(a->tokens_file, token, &r->user) &&
+	    !stored_token_name(token, r->user.name))
+		return false;
+	if (r->user.right == ADMIN_NOTHING || r->user.right == ADMIN_DOMAIN)
+		r->token = TOKEN_UNCHECKED;
 	return true;
 }
 
@@ -227,20 +245,12 @@ static void refuse_token(struct access *a, struct request *r)
 	log_refusal(a, r, "this token may not do that", LOG_STR("token", r->user.name));
 }
 
-void access_check(struct access *a, struct request *r, const char *method)
+static void authorize(struct access *a, struct request *r, const char *method,
+		      struct log_field user)
 {
 	bool changes = !request_is_get(method);
-	bool has_names = a->is_private || a->only_tokens;
-	struct log_field user = LOG_END;
 
-	(void)snprintf(r->method, sizeof(r->method), "%s", changes ? method : "");
-	if (!has_names && !host_is_ours(header_of(r, MHD_HTTP_HEADER_HOST), socket_of(r)))
-		refuse_request(a, r, MHD_HTTP_FORBIDDEN,
-			       "the Host header must be localhost or the address of this port",
-			       user);
-	else if (!is_known(a, r, &user))
-		refuse_unknown(a, r, user);
-	else if (!admin_user_may(r, method))
+	if (!admin_user_may(r, method))
 		refuse_token(a, r);
 	else if (changes && header_of(r, MHD_HTTP_HEADER_ORIGIN) != NULL)
 		refuse_request(a, r, MHD_HTTP_FORBIDDEN, "requests from browsers are not allowed",
@@ -248,4 +258,41 @@ void access_check(struct access *a, struct request *r, const char *method)
 	else if (changes && !is_json(r))
 		refuse_request(a, r, MHD_HTTP_UNSUPPORTED_MEDIA_TYPE,
 			       "the Content-Type must be " REQUEST_JSON, user);
+}
+
+void access_check(struct access *a, struct request *r, const char *method)
+{
+	bool has_names = a->is_private || a->only_tokens;
+	struct log_field user = LOG_END;
+
+	(void)snprintf(r->method, sizeof(r->method), "%s", request_is_get(method) ? "" : method);
+	if (!has_names && !host_is_ours(header_of(r, MHD_HTTP_HEADER_HOST), socket_of(r)))
+		refuse_request(a, r, MHD_HTTP_FORBIDDEN,
+			       "the Host header must be localhost or the address of this port",
+			       user);
+	else if (!is_known(a, r, &user))
+		refuse_unknown(a, r, user);
+	else if (r->token == TOKEN_DECIDED)
+		authorize(a, r, method, user);
+}
+
+/* A revoked token is refused even from root, so that a control panel that runs as root does not
+ * gain rights by it. */
+bool access_confirm(struct access *a, struct account_routes *routes, struct request *r,
+		    const char *method)
+{
+	if (r->token == TOKEN_UNCHECKED) {
+		r->token = TOKEN_CHECKED;
+		token_check_start(routes, r, bearer_of(r));
+		return false;
+	}
+	if (r->token == TOKEN_CHECKED && r->user.right == ADMIN_NOTHING)
+		refuse_request(a, r, MHD_HTTP_UNAUTHORIZED,
+			       "not authorized: this token is unknown or revoked, or its domain "
+			       "has been deleted",
+			       LOG_END);
+	else if (r->token == TOKEN_CHECKED)
+		authorize(a, r, method, LOG_END);
+	r->token = TOKEN_DECIDED;
+	return r->status == 0;
 }

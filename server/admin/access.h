@@ -16,6 +16,7 @@
 #ifndef SERVER_ADMIN_ACCESS_H
 #define SERVER_ADMIN_ACCESS_H
 
+#include "server/admin/account_routes.h"
 #include "server/admin/request.h"
 #include "storage/base/log_limit.h"
 
@@ -29,5 +30,9 @@ struct access {
 
 /* Sets the answer if this must not be, or not so. When the header is there. Thread: admin's. */
 void access_check(struct access *a, struct request *r, const char *method);
+/* Completes access_check() when the body has arrived. Returns true if the request may be routed.
+ * Otherwise it has been answered or suspended; after a suspension, call this function again. */
+bool access_confirm(struct access *a, struct account_routes *routes, struct request *r,
+		    const char *method);
 
 #endif

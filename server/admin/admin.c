@@ -19,6 +19,7 @@
 #include "server/admin/request.h"
 #include "server/admin/scrub_route.h"
 #include "server/admin/sharing_routes.h"
+#include "server/admin/token_routes.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/base/logfmt.h"
@@ -55,7 +56,7 @@ static void route(struct request *r, const char *method)
 		 (a->options.only_open_pages ||
 		  (!openapi_route(r, method) && !account_route(a->accounts, r, method) &&
 		   !sharing_route(a->accounts, r, method) && !busy_route(a->accounts, r, method) &&
-		   !erasure_route(a->accounts, r, method) &&
+		   !erasure_route(a->accounts, r, method) && !token_route(a->accounts, r, method) &&
 		   !reach_route(a->accounts, r, &a->options, method) &&
 		   !scrub_route(r, &a->options, method) &&
 		   !cluster_route(a->accounts, r, &a->options, method) &&
@@ -123,6 +124,12 @@ static void take_body(struct request *r, const char *at, size_t bytes)
 		buf_put(&r->body, at, bytes);
 }
 
+static void trust_if_known(const struct request *r)
+{
+	if (r->user.right != ADMIN_NOTHING)
+		admin_connections_trust(&r->admin->connections, r->connection);
+}
+
 static enum MHD_Result on_request(void *data, struct MHD_Connection *connection, const char *url,
 				  const char *method, const char *version, const char *upload,
 				  size_t *upload_bytes, void **context)
@@ -139,8 +146,7 @@ static enum MHD_Result on_request(void *data, struct MHD_Connection *connection,
 		if (!r->admin->options.only_open_pages &&
 		    (!open_page_is(r) || r->admin->access.only_tokens))
 			access_check(&r->admin->access, r, method);
-		if (r->user.right != ADMIN_NOTHING)
-			admin_connections_trust(&r->admin->connections, r->connection);
+		trust_if_known(r);
 		return MHD_YES;
 	}
 	if (*upload_bytes != 0) {
@@ -148,8 +154,11 @@ static enum MHD_Result on_request(void *data, struct MHD_Connection *connection,
 		*upload_bytes = 0;
 		return MHD_YES;
 	}
-	if (r->status == 0) /* else it was refused; or suspended, answered, and resumed */
+	/* A request with a status was refused; or suspended, answered, and resumed. */
+	if (r->status == 0 && access_confirm(&r->admin->access, r->admin->accounts, r, method)) {
+		trust_if_known(r);
 		route(r, method);
+	}
 	if (r->suspended) {
 		r->suspended = false;
 		return MHD_YES;

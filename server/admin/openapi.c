@@ -137,6 +137,14 @@ static const struct operation {
 	{ "/accounts/{name}/app-passwords/{app}", "DELETE",
 	  "Revoke an application password. All sessions of the account are closed.", NULL, 200,
 	  "name*:string", "404 409 503" },
+	{ "/tokens", "GET", "List the tokens that are stored in the cluster.", NULL, 200,
+	  "tokens*:[Token]", "400 503" },
+	{ "/tokens", "POST",
+	  "Create a token. `rights` is read, all or domain:example.org. The token cannot be "
+	  "retrieved again.",
+	  "name*:string rights*:string", 201,
+	  "name*:string rights*:string created*:time token*:string", "409 503" },
+	{ "/tokens/{token}", "DELETE", "Revoke a token.", NULL, 204, NULL, "404 503" },
 	{ "/busy", "GET",
 	  "List today's commands and bytes on this node, per account and service. A domain token "
 	  "sees only the accounts of its domain.",
@@ -194,6 +202,8 @@ static const struct operation {
 
 static const char *parameter_text(const char *name)
 {
+	if (strcmp(name, "token") == 0)
+		return "The name of a token.";
 	if (strcmp(name, "app") == 0)
 		return "The name of an application password.";
 	return strcmp(name, "id") == 0 ? "The ID of the node or the erasure."

@@ -288,6 +288,8 @@ static const struct named {
 	  "the message. `decision` describes what a Sieve filter did with the message.",
 	  "message_id:string subject:string from:string size:bytes sender:string recipient:string "
 	  "queue_id:string decision:string flags:[string] actions:[Action]" },
+	{ "Token", "`rights` is read, all or domain:example.org.",
+	  "name*:string rights*:string created*:time" },
 	{ "Busy", "An account's activity for one service since midnight UTC.",
 	  "name*:string service*:string commands*:integer traffic*:bytes" },
 	{ "Erasure", "`done` is true when the erasure is done on all nodes.",

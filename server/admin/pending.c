@@ -149,6 +149,24 @@ void pending_error(struct pending *p, int status, const char *what)
 	end_answer(p, r);
 }
 
+void pending_no_content(struct pending *p)
+{
+	struct request *r = begin_answer(p);
+
+	if (r != NULL)
+		r->status = MHD_HTTP_NO_CONTENT;
+	end_answer(p, r);
+}
+
+void pending_authenticated(struct pending *p, const struct admin_user *user)
+{
+	struct request *r = begin_answer(p);
+
+	if (r != NULL)
+		r->user = *user;
+	end_answer(p, r);
+}
+
 void pending_failed(struct pending *p, Tm__Outcome outcome)
 {
 	if (outcome == TM__OUTCOME__CANNOT)
@@ -197,10 +215,7 @@ void pending_changed(void *data, struct ask *a, const Tm__OpResult *result)
 		return;
 	}
 	log_info(p->change, LOG_STR("account", p->name));
-	struct request *r = begin_answer(p);
-	if (r != NULL)
-		r->status = MHD_HTTP_NO_CONTENT;
-	end_answer(p, r);
+	pending_no_content(p);
 }
 
 /* ---- the spelling of the name ---- */

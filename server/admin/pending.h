@@ -70,6 +70,9 @@ bool pending_resolve(struct account_routes *a, struct request *r, struct span *n
 
 void pending_json(struct pending *p, int status, json_t *j); /* steals j */
 void pending_error(struct pending *p, int status, const char *what);
+void pending_no_content(struct pending *p);
+/* Resumes the request without an answer, so that it is authorized for this user and routed. */
+void pending_authenticated(struct pending *p, const struct admin_user *user);
 /* Why it was not done, if there is nothing special to say. */
 void pending_failed(struct pending *p, Tm__Outcome outcome);
 

@@ -17,11 +17,15 @@ struct MHD_Connection;
 #define REQUEST_MAGIC 0x4e90e571u
 #define REQUEST_JSON  "application/json"
 
+/* The progress of a token that only the cluster can confirm (token_check.h). */
+enum token_state { TOKEN_DECIDED, TOKEN_UNCHECKED, TOKEN_CHECKED };
+
 struct request {
 	uint32_t magic;
 	struct admin *admin;
 	struct MHD_Connection *connection;
 	struct admin_user user;
+	enum token_state token;
 	char method[8];  /* that changes something; else "" */
 	struct buf path; /* decoded, without the query; NUL behind */
 	bool bad_path;

@@ -3,7 +3,6 @@
 #include "server/admin/request.h"
 #include "server/auth/account_name.h"
 #include "storage/base/err.h"
-#include "storage/base/file.h"
 #include "storage/base/hex.h"
 #include "storage/base/idna.h"
 
@@ -11,10 +10,11 @@
 #include <openssl/crypto.h>
 #include <openssl/sha.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-enum { HASH_DIGITS = 2 * SHA256_DIGEST_LENGTH };
+enum { HASH_DIGITS = 2 * SHA256_DIGEST_LENGTH, LINE_BYTES = 4096 };
 
 /* ---- the file ---- */
 
@@ -59,11 +59,14 @@ static bool take_rights(const char *text, struct admin_user *ret)
 static bool take_line(char *line, const char *hash, struct admin_user *ret)
 {
 	char *rest = NULL;
-	const char *name = strtok_r(line, " \t\r", &rest);
-	const char *rights = strtok_r(NULL, " \t\r", &rest);
-	const char *its = strtok_r(NULL, " \t\r", &rest);
 
 	*ret = (struct admin_user){ 0 };
+	if (*line == '#') /* strtok_r() would change it */
+		return false;
+	const char *name = strtok_r(line, " \t\r\n", &rest);
+	const char *rights = strtok_r(NULL, " \t\r\n", &rest);
+	const char *its = strtok_r(NULL, " \t\r\n", &rest);
+
 	if (name == NULL || *name == '#' || its == NULL || strlen(its) != HASH_DIGITS ||
 	    CRYPTO_memcmp(its, hash, HASH_DIGITS) != 0 || !take_rights(rights, ret))
 		return false;
@@ -71,30 +74,46 @@ static bool take_line(char *line, const char *hash, struct admin_user *ret)
 	return true;
 }
 
-/* Without what is beyond ADMIN_TOKENS_MAX_BYTES. */
-static void read_tokens(const char *file, char ret[ADMIN_TOKENS_MAX_BYTES + 1])
+static void skip_line(FILE *f)
 {
-	int fd = open(file, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	for (int c = 0; c != '\n' && c != EOF;)
+		c = getc(f);
+}
 
-	if (fd < 0 || file_read(fd, 0, ret, ADMIN_TOKENS_MAX_BYTES) != OK)
-		ret[0] = '\0';
-	ret[ADMIN_TOKENS_MAX_BYTES] = '\0';
-	if (fd >= 0)
-		(void)close(fd);
+/* Returns the time in a line "#created NAME MILLISECONDS" if it is about this token, or else 0. */
+static int64_t created_in(const char *line, const char *name)
+{
+	char start[sizeof("#created  ") + ADMIN_TOKEN_NAME_MAX_BYTES];
+	int n = snprintf(start, sizeof(start), "#created %s ", name);
+
+	return strncmp(line, start, (size_t)n) == 0 ? strtoll(line + n, NULL, 10) : 0;
 }
 
 bool admin_user_find(const char *file, struct span token, struct admin_user *ret)
 {
-	char text[ADMIN_TOKENS_MAX_BYTES + 1], hash[HASH_DIGITS + 1];
-	char *rest = text;
+	char lines[2][LINE_BYTES] = { "", "" }, hash[HASH_DIGITS + 1];
+	int fd = file == NULL || token.bytes < ADMIN_TOKEN_MIN_BYTES
+			 ? -1
+			 : open(file, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	FILE *f = fd < 0 ? NULL : fdopen(fd, "r");
 	bool found = false;
 
-	if (file == NULL || token.bytes < ADMIN_TOKEN_MIN_BYTES)
+	if (f == NULL) {
+		if (fd >= 0)
+			(void)close(fd);
 		return false;
-	read_tokens(file, text);
+	}
 	hash_of(token, hash);
-	for (char *line; !found && (line = strsep(&rest, "\n")) != NULL;)
-		found = take_line(line, hash, ret);
+	for (unsigned i = 0; !found && fgets(lines[i], LINE_BYTES, f) != NULL; i ^= 1) {
+		bool is_whole = strchr(lines[i], '\n') != NULL || feof(f);
+
+		if (!is_whole)
+			skip_line(f);
+		found = is_whole && take_line(lines[i], hash, ret);
+		if (found)
+			ret->created_ms = created_in(lines[i ^ 1], ret->name);
+	}
+	(void)fclose(f);
 	return found;
 }
 
@@ -148,7 +167,8 @@ bool admin_user_may(const struct request *r, const char *method)
 	case ADMIN_NOTHING: return false;
 	case ADMIN_READ:
 		return request_is_get(method) && request_below(r, "/copy") == NULL &&
-		       request_below(r, "/erasures") == NULL && !is_history(r);
+		       request_below(r, "/erasures") == NULL &&
+		       request_below(r, "/tokens") == NULL && !is_history(r);
 	case ADMIN_DOMAIN: return is_of_domain(r, method);
 	case ADMIN_ALL: return true;
 	}

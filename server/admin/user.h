@@ -1,9 +1,11 @@
 /* user.h: who sent a request to the admin port, and what they may do there. Private to
  * server/admin.
  *
- * Programs on other machines have tokens. A file has a line for each, with its name, what it may do
- * and the SHA-256 of the token itself; `tidemark token` writes it:
+ * Programs on other machines have tokens, which are stored in the cluster (stored_token.h) or in a
+ * file of this node. The file has a line for each token, with its name, its rights and its SHA-256.
+ * `tidemark token` writes it, and records in a comment when a domain's token was created:
  *
+ *	#created panel 1798304228000
  *	panel domain:example.org 9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08
  *	grafana read ...
  *	hoster all ...
@@ -19,7 +21,6 @@
 enum {
 	ADMIN_TOKEN_MIN_BYTES = 32,
 	ADMIN_TOKEN_MAX_BYTES = 256,
-	ADMIN_TOKENS_MAX_BYTES = 64 * 1024, /* such a file */
 	ADMIN_TOKEN_NAME_MAX_BYTES = 64,
 	ADMIN_DOMAIN_MAX_BYTES = 253,
 };
@@ -37,6 +38,7 @@ struct admin_user {
 	enum admin_right right;
 	char name[ADMIN_TOKEN_NAME_MAX_BYTES + 1]; /* of the token; "" */
 	char domain[ADMIN_DOMAIN_MAX_BYTES + 1];
+	int64_t created_ms; /* of a token from the file; 0: unknown */
 };
 
 /* Whose token it is. False: nobody's. */

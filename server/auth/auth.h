@@ -48,7 +48,7 @@ struct auth_options {
 	bool plaintext_on_loopback; /* PLAIN, LOGIN without TLS from this machine */
 	uint32_t iterations;        /* of new verifiers */
 	unsigned min_password_length;
-	uint64_t failure_delay_ms;  /* server/auth/throttle.h */
+	uint64_t failure_delay_ms; /* server/auth/throttle.h */
 	uint64_t failure_delay_max_ms;
 	uint8_t secret[32];         /* auth_set_secret() */
 	const char *const *masters; /* accounts that may log in to others' */

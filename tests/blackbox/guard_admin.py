@@ -45,6 +45,9 @@ ROUTES = {
     "GET /accounts/{name}/app-passwords": (ANY, None),
     "POST /accounts/{name}/app-passwords": (MANAGER, {"name": "phone"}),
     "DELETE /accounts/{name}/app-passwords/{app}": (MANAGER, None),
+    "GET /tokens": (OPERATOR, None),
+    "POST /tokens": (OPERATOR, {}),
+    "DELETE /tokens/{token}": (OPERATOR, None),
     "GET /busy": (ANY, None),
     "GET /erasures/{id}": (OPERATOR, None),
     "GET /sharing": (MONITOR, None),
@@ -76,7 +79,7 @@ def request(site, route, scope, name, body=None):
     body = ROUTES[route][1] if body is None else body
     headers = {"Authorization": "Bearer " + site.tokens[scope], "Content-Type": "application/json"}
     c = site.keep(http.client.HTTPConnection(*site.address("admin"), timeout=60))
-    c.request(method, path.format(name=name, app="old", id=1),
+    c.request(method, path.format(name=name, app="old", id=1, token="none"),
               None if body is None else json.dumps(body).replace("{name}", name), headers)
     response = c.getresponse()
     return response.status, response.read().decode()

@@ -62,7 +62,7 @@ def pages(panel):
 
 
 def filled(path, name=ANN):
-    return path.format(name=quote(name), app="phone", id="1")
+    return path.format(name=quote(name), app="phone", id="1", token="none")
 
 
 def test_answers_are_as_described(panels, ann):
@@ -141,6 +141,9 @@ BODIES = {
     ("put", "/accounts/{name}/quota"): [
         {}, {"storage": 0}, {"storage": -1}, {"storage": 1.5}, {"storage": "10M"}, {"more": 1},
         {"storage": "default"}, {"storage": None, "messages": 5, "mailboxes": 9}],
+    ("post", "/tokens"): [{}, {"name": "t"}, {"name": 1, "rights": "all"},
+                          {"name": "t", "rights": "all", "more": 1},
+                          {"name": "t", "rights": "read"}, {"name": "t", "rights": "all"}],
     ("post", "/accounts/{name}/app-passwords"): [
         {}, {"name": 1}, {"name": "tv", "more": 1}, {"name": "tv"},
         {"name": "car", "hash": "{PLAIN}x"}],

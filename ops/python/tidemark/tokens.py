@@ -1,15 +1,19 @@
-"""The file admin-tokens of a data directory: a line for each token, with its name, what it may do
-and its SHA-256 (server/admin/user.h)."""
+"""The program of ops/token. Tokens are stored in the cluster, through the admin API, or in the file
+admin-tokens of a data directory (server/admin/user.h)."""
 import argparse
 import hashlib
 import os
 import re
 import secrets
+import time
+import urllib.parse
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
+from tidemark import options
+from tidemark.admin import Admin, Json, NoAnswer, Refused, path_part, usual
 from tidemark.configuration import DATA
-from tidemark.messages import Trouble, read_secret_line, run
+from tidemark.messages import Trouble, Usage, read_secret_line, run, say
 from tidemark.waiting import take_lock
 
 CONFIG = "/etc/tidemark/tidemarkd.yaml"
@@ -17,6 +21,8 @@ NAME = re.compile(r"[A-Za-z0-9][\w.@-]{0,63}", re.A)
 RIGHTS = re.compile(r"read|all|domain:[^\s:#/@]+")
 MIN_CHARACTERS, MAX_CHARACTERS = 32, 255
 LOCK_SECONDS = 30.0
+CREATED = "#created"  # begins the line before that of a domain's token
+NOT_FOUND = 404
 
 
 def installed_data() -> str:
@@ -65,7 +71,8 @@ class Tokens:
         return {w[0]: w[1] for w in words if len(w) == 3}
 
     def without(self, name: str) -> list[str]:
-        return [line for line in self.lines if line.split()[:1] != [name]]
+        return [line for line in self.lines
+                if line.split()[:1] != [name] and line.split()[:2] != [CREATED, name]]
 
     def write(self, lines: list[str]) -> None:
         """It replaces the old one at once, and belongs to who has the data."""
@@ -94,20 +101,27 @@ def refuse_known(tokens: Tokens, name: str) -> None:
         raise Trouble("a token named %s already exists; remove it first" % name)
 
 
-def add(data: str, name: str, rights: str, given: bool) -> None:
+def check(name: str, rights: str) -> None:
     if not NAME.fullmatch(name):
         raise Trouble("%r is not a valid token name; use at most 64 letters, digits and the "
                       "characters . _ - @, starting with a letter or digit" % name)
     if not RIGHTS.fullmatch(rights):
         raise Trouble("%r is not a valid value for RIGHTS; use read, all or domain:example.org" %
                       rights)
+
+
+def add(data: str, name: str, rights: str, given: bool) -> None:
+    check(name, rights)
     refuse_known(Tokens(data), name)
     token = given_token() if given else secrets.token_urlsafe(32)
     digest = hashlib.sha256(token.encode()).hexdigest()
+    lines = ["%s %s %s" % (name, rights, digest)]
+    if rights.startswith("domain:"):
+        lines.insert(0, "%s %s %d" % (CREATED, name, time.time() * 1000))
     with alone(data):
         tokens = Tokens(data)  # another command may have added one since
         refuse_known(tokens, name)
-        tokens.write(tokens.lines + ["%s %s %s" % (name, rights, digest)])
+        tokens.write(tokens.lines + lines)
     if not given:
         print(token)
 
@@ -120,6 +134,63 @@ def remove(data: str, name: str) -> None:
         tokens.write(tokens.without(name))
 
 
+class Stores:
+    """The places where a command looks for tokens. With --data it is only that directory's file,
+    with --admin only the cluster, and otherwise both the cluster and the installed service's file."""
+
+    def __init__(self, o: argparse.Namespace) -> None:
+        self.admin = None if o.data else Admin(o.admin or usual(), o.token)
+        self.data: str = o.data or ("" if o.admin or not os.path.exists(CONFIG)
+                                    else installed_data())
+
+    def in_file(self) -> dict[str, str]:
+        return Tokens(self.data).names() if self.data else {}
+
+    def ask(self, method: str, path: str, body: Json | None = None) -> Json | None:
+        """Returns None if the cluster does not store tokens yet, or if the service is not running
+        and its file can be used instead."""
+        if self.admin is None:
+            return None
+        try:
+            return self.admin.ask(method, path, body)
+        except NoAnswer as e:
+            if not self.data:
+                raise Trouble("%s; for a server that is not running, specify the data directory "
+                              "with --data" % e) from e
+            say("the service is not running; using only the token file of this machine")
+        except Refused as e:
+            if not self.data or not (e.status == NOT_FOUND or "finalized" in str(e)):
+                raise
+        return None
+
+    def add(self, name: str, rights: str, given: bool) -> None:
+        check(name, rights)
+        if self.data:
+            refuse_known(Tokens(self.data), name)
+        stored = None if given else self.ask("POST", "/tokens", {"name": name, "rights": rights})
+        if stored is not None:
+            print(stored["token"])
+            return
+        add(self.data or installed_data(), name, rights, given)
+        if self.admin is not None and not given:
+            say("this token is valid only on this machine")
+
+    def remove(self, name: str) -> None:
+        is_in_file = name in self.in_file()
+        if is_in_file:
+            remove(self.data, name)
+        if self.ask("DELETE", "/tokens/" + path_part(name)) is None and not is_in_file:
+            raise Trouble("there is no token named %s" % name)
+
+    def show(self, domain: str | None) -> None:
+        query = "?" + urllib.parse.urlencode({"domain": domain}) if domain else ""
+        stored = (self.ask("GET", "/tokens" + query) or {}).get("tokens", [])
+        in_file = [(name, rights) for name, rights in self.in_file().items()
+                   if not domain or rights.lower() == "domain:" + domain.lower()]
+        for name, rights in sorted(in_file + [(t["name"], t["rights"]) for t in stored]):
+            print("%-20s %s" % (name, rights))
+
+
 def arguments() -> argparse.Namespace:
     p = argparse.ArgumentParser(prog=os.environ.get("ME", "ops/token"), add_help=False,
                                 allow_abbrev=False)
@@ -127,25 +198,33 @@ def arguments() -> argparse.Namespace:
     for verb in ("add", "list", "remove"):
         v = verbs.add_parser(verb, add_help=False, allow_abbrev=False)
         v.add_argument("--data")
-        if verb != "list":
+        v.add_argument("--admin")
+        v.add_argument("--token", default="")
+        if verb == "list":
+            v.add_argument("--domain")
+        else:
             v.add_argument("name", metavar="NAME")
         if verb == "add":
             v.add_argument("rights", metavar="RIGHTS")
             v.add_argument("--given", action="store_true")
-    return p.parse_args()
+    o = p.parse_args()
+    if o.admin:
+        options.admin("--admin", o.admin)
+        if o.data or getattr(o, "given", False):
+            raise Usage("--data and --given use a token file, so they do not work with --admin")
+    return o
 
 
 def main() -> int:
     o = arguments()
     try:
-        data = o.data or installed_data()
+        stores = Stores(o)
         if o.verb == "add":
-            add(data, o.name, o.rights, o.given)
+            stores.add(o.name, o.rights, o.given)
         elif o.verb == "remove":
-            remove(data, o.name)
+            stores.remove(o.name)
         else:
-            for name, rights in sorted(Tokens(data).names().items()):
-                print("%-20s %s" % (name, rights))
+            stores.show(o.domain)
     except OSError as e:
         raise Trouble(str(e)) from e
     return 0

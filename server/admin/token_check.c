@@ -1,0 +1,90 @@
+#include "server/admin/token_check.h"
+
+#include "server/admin/stored_token.h"
+#include "server/directory/directory_ask.h"
+#include "server/directory/domain_find.h"
+
+#include <assert.h>
+#include <microhttpd.h>
+
+/* In the arena of its ask. */
+struct token_check {
+	struct pending *pending;
+	struct span token;
+	struct admin_user user;
+	const Tm__TokenRow *row; /* NULL for a token from the file */
+};
+
+static void reject(const struct token_check *c)
+{
+	pending_authenticated(c->pending, &(const struct admin_user){ .right = ADMIN_NOTHING });
+}
+
+/* A token from the file has no domain number, so its time of creation decides. */
+static bool is_void(const struct token_check *c, const Tm__DomainRow *domain)
+{
+	if (c->row != NULL)
+		return stored_token_is_void(c->row, domain);
+	return domain != NULL && domain->deleted != 0 &&
+	       (domain->state == TM__DOMAIN_STATE__DOMAIN_DELETING || !domain_is_added(domain) ||
+		c->user.created_ms <= domain->deleted);
+}
+
+static void on_token_domain(void *data, struct ask *a, Tm__Outcome outcome,
+			    const Tm__DomainRow *domain)
+{
+	const struct token_check *c = data;
+
+	(void)a;
+	if (outcome != TM__OUTCOME__DONE)
+		pending_failed(c->pending, TM__OUTCOME__UNAVAILABLE);
+	else if (is_void(c, domain))
+		reject(c);
+	else
+		pending_authenticated(c->pending, &c->user);
+}
+
+static void on_token_row(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	struct token_check *c = data;
+	const Tm__DirectoryRow *row = directory_row_of(f);
+
+	if (f->outcome != TM__OUTCOME__DONE && f->outcome != TM__OUTCOME__CANNOT) {
+		pending_failed(c->pending, TM__OUTCOME__UNAVAILABLE);
+		return;
+	}
+	if (row == NULL || row->token == NULL || !stored_token_matches(row->token, c->token)) {
+		reject(c);
+		return;
+	}
+	c->row = arena_copy_message(ask_arena(a), &row->token->base);
+	if (c->row->domain[0] == '\0') {
+		c->user.right = c->row->read_only ? ADMIN_READ : ADMIN_ALL;
+		pending_authenticated(c->pending, &c->user);
+	} else if (admin_user_narrow(&c->user, c->row->domain)) {
+		domain_find(a, c->row->domain, on_token_domain, c);
+	} else {
+		reject(c);
+	}
+}
+
+void token_check_start(struct account_routes *a, struct request *r, struct span token)
+{
+	const struct admin_user user = r->user;
+
+	assert(user.right == ADMIN_NOTHING || user.right == ADMIN_DOMAIN);
+	r->user.right = ADMIN_NOTHING; /* until the check has succeeded */
+	struct pending *p = pending_about_all(a, r);
+
+	if (p == NULL)
+		return;
+	struct token_check *c = arena_alloc(ask_arena(p->ask), sizeof(*c));
+
+	*c = (struct token_check){ p, arena_copy(ask_arena(p->ask), token), user, NULL };
+	if (user.right == ADMIN_DOMAIN) {
+		domain_find(p->ask, c->user.domain, on_token_domain, c);
+	} else {
+		stored_token_ask(p->ask, c->user.name);
+		ask_send_read(p->ask, on_token_row, c);
+	}
+}
