@@ -481,7 +481,8 @@ static bool answer(struct partition *p, struct read_job *j)
 		load_account(p, a);
 		return false;
 	}
-	return refuse(j, account_access(a, j->read)) || dispatch(p, a, j);
+	return read_refuses_name(p, a, j) || refuse(j, account_access(a, j->read)) ||
+	       dispatch(p, a, j);
 }
 
 int partition_offer_read(struct partition *p, struct read_job *j)

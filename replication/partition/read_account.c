@@ -5,7 +5,10 @@
 #include "replication/partition/read_private.h"
 #include "replication/partition/shared.h"
 #include "replication/transport/peer_protocol.h"
+#include "storage/base/account_row.h"
 #include "storage/base/metrics.h"
+#include "storage/change/directory.h"
+#include "storage/change/domain_rows.h"
 #include "storage/change/kept.h"
 #include "storage/change/metadata_list.h"
 #include "storage/change/rights.h"
@@ -343,6 +346,8 @@ bool read_list(struct partition *p, struct account *a, struct read_job *j)
 		return false;
 	}
 	f.list = &list;
+	if (list.n_mailboxes > 0)
+		f.current_name = a->row->current_name;
 	f.outcome = outcome_for(p, a, j);
 	f.end = true;
 	read_send_frame(j, &f);
@@ -366,6 +371,32 @@ static void add_names(const struct account *a, const char *top, Tm__ReadFrame *f
 		f->names[f->n_names++] = m->name;
 	}
 	g_free(below);
+}
+
+bool read_refuses_name(struct partition *p, const struct account *a, struct read_job *j)
+{
+	const Tm__Read *read = j->read;
+	const char *name =
+		read->what_case == TM__READ__WHAT_ACCOUNT_ROW ? read->account_row->name : "";
+	bool exists = a->state == ACCOUNT_LOADED;
+
+	if (name[0] == '\0' || (exists && account_answers_to(a->row, name)))
+		return false;
+	Tm__ReadFrame f = TM__READ_FRAME__INIT;
+	struct arena *arena = &p->owner->arena;
+
+	if (strcmp(name, read->account) == 0) {
+		const Tm__DirectoryRow *row =
+			directory_get(p->accounts.directory, name_row_key(arena, name), arena);
+
+		f.name_row = row == NULL ? NULL : row->name;
+		f.key_taken = exists;
+	}
+	f.outcome = TM__OUTCOME__NO_ACCOUNT;
+	f.end = true;
+	read_send_frame(j, &f);
+	arena_reset(arena);
+	return true;
 }
 
 void read_account_row(const struct partition *p, struct account *a, struct read_job *j)
@@ -425,6 +456,7 @@ void read_metadata(struct partition *p, struct account *a, struct read_job *j)
 		return;
 	}
 	f.metadata = metadata_list(a, m, j->read->asker, what, &p->owner->arena);
+	f.current_name = a->row->current_name;
 	f.end = true;
 	if (f.metadata == NULL)
 		end_unshared(j, 0);
@@ -453,6 +485,7 @@ void read_rights(const struct account *a, struct read_job *j)
 	answer.account = a->id.v;
 	answer.listseq = a->usage.listseq;
 	f.rights = &answer;
+	f.current_name = a->row->current_name;
 	f.end = true;
 	read_send_frame(j, &f);
 }

@@ -163,6 +163,7 @@ static bool send_overview(struct partition *p, struct account *a, struct read_jo
 	Tm__ReadFrame f = TM__READ_FRAME__INIT;
 	bool there = !what->state || knows_state(p, a, who);
 
+	f.current_name = a->row->current_name;
 	overview.account = a->id.v;
 	overview.read_only = view_is_read_only(a, who->asker);
 	if (what->n_below > 0 && !asker_is_guest(who->asker)) {

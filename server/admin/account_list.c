@@ -54,9 +54,14 @@ static void list_end(struct account_list *l)
 
 /* ---- a page ---- */
 
+static const char *name_of(const Tm__ListedAccount *a)
+{
+	return a->current_name[0] != '\0' ? a->current_name : a->name;
+}
+
 static json_t *account_json(const Tm__ListedAccount *a)
 {
-	json_t *j = json_pack("{s:s, s:I}", "name", a->name, "created", (json_int_t)a->created);
+	json_t *j = json_pack("{s:s, s:I}", "name", name_of(a), "created", (json_int_t)a->created);
 	struct quota limits = quota_of_row(a->limits);
 
 	if (a->usage != NULL) {
@@ -84,7 +89,7 @@ static void take_page(struct reader *k, const Tm__AccountList *page)
 		const Tm__ListedAccount *a = page->accounts[i];
 
 		if (k->list->user.right != ADMIN_DOMAIN ||
-		    admin_user_has(&k->list->user, span_str(a->name)))
+		    admin_user_has(&k->list->user, span_str(name_of(a))))
 			(void)json_array_append_new(k->list->accounts, account_json(a));
 		(void)snprintf(k->after, sizeof(k->after), "%s", a->name);
 	}

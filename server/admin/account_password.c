@@ -59,7 +59,7 @@ static void create(const struct setting *s, struct ask *a)
 static void change(const struct setting *s, struct ask *a)
 {
 	struct pending *p = s->pending;
-	Tm__ChangeAccount *c = ask_op(a, p->name, TM__OP__WHAT_CHANGE_ACCOUNT)->change_account;
+	Tm__ChangeAccount *c = ask_op(a, p->key, TM__OP__WHAT_CHANGE_ACCOUNT)->change_account;
 
 	c->n_verifiers = scram_to_messages(&s->verifiers, ask_arena(a), &c->verifiers);
 	if (s->hash != NULL) {

@@ -153,7 +153,7 @@ static char **take_groups(const struct request *r)
 
 static void set_groups(struct pending *p, char *const *groups)
 {
-	Tm__ChangeAccount *c = ask_op(p->ask, p->name, TM__OP__WHAT_CHANGE_ACCOUNT)->change_account;
+	Tm__ChangeAccount *c = ask_op(p->ask, p->key, TM__OP__WHAT_CHANGE_ACCOUNT)->change_account;
 	struct arena *arena = ask_arena(p->ask);
 
 	c->set_groups = true;
@@ -188,7 +188,7 @@ static void kick(struct account_routes *a, struct request *r, const char *method
 	(void)method;
 	if (p == NULL)
 		return;
-	Tm__ChangeAccount *c = ask_op(p->ask, p->name, TM__OP__WHAT_CHANGE_ACCOUNT)->change_account;
+	Tm__ChangeAccount *c = ask_op(p->ask, p->key, TM__OP__WHAT_CHANGE_ACCOUNT)->change_account;
 
 	c->sign_out = true;
 	c->password = account_password_number();
@@ -202,7 +202,7 @@ static json_t *import_secret(const struct pending *p, const Tm__AccountRow *row)
 {
 	struct buf secret = { 0 };
 
-	auth_allow_import(p->accounts->auth, span_str(p->name), (account_id){ row->id },
+	auth_allow_import(p->accounts->auth, span_str(p->given), (account_id){ row->id },
 			  account_credentials(row), &secret);
 	log_info("import allowed", LOG_STR("account", p->name));
 	json_t *j = json_pack("{s:s%}", "secret", secret.at, secret.bytes);

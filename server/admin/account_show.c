@@ -17,7 +17,9 @@
 #include "server/dialog/meters.h"
 #include "server/front/activity.h"
 #include "server/front/front.h"
+#include "server/front/name_read.h"
 #include "server/sieve/script_list.h"
+#include "storage/base/account_row.h"
 #include "storage/base/err.h"
 
 #include <microhttpd.h>
@@ -27,7 +29,8 @@ enum { SHOW_PEOPLE_MAX = 50 }; /* who are asked whether they see what is shared 
 
 /* Who shares something with the account. */
 struct person {
-	char *name;
+	char *key;
+	char *name; /* the current one, once its row is read */
 	bool receives, gives;
 	Tm__Asker *asker; /* NULL: there is no such account */
 };
@@ -42,7 +45,8 @@ struct show {
 	Tm__MailboxList *list;
 	struct person *people;
 	size_t person_count, person;
-	bool has_history;
+	bool has_history, has_tried_short_name;
+	Tm__AccountRow *row;
 	struct show_history *history; /* while it is read */
 	unsigned step;
 };
@@ -81,23 +85,25 @@ static Tm__Asker *asker_of(struct show *s, const Tm__AccountRow *row)
 	return a;
 }
 
+static void on_row(void *data, struct ask *a, const Tm__ReadFrame *f);
+
 /* People say their mail address. The account behind it is of no domain, or of another. */
 static bool take_short_name(struct show *s)
 {
 	struct pending *p = s->pending;
 
-	if (s->user.right == ADMIN_DOMAIN)
+	if (s->user.right == ADMIN_DOMAIN || s->has_tried_short_name)
 		return false;
+	s->has_tried_short_name = true;
 	struct span name =
 		mail_name_short(front_config(front_of(p->accounts->loop)), span_str(p->name));
 
 	if (name.at == NULL)
 		return false;
-	p->name = arena_strdup(arena_of(s), name);
+	name_read(p->ask, &(struct name_query){ .name = arena_strdup(arena_of(s), name) }, on_row,
+		  s);
 	return true;
 }
-
-static void ask_row(struct show *s);
 
 static void on_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 {
@@ -105,20 +111,22 @@ static void on_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 	const Tm__AccountRow *row = f->account;
 
 	(void)a;
-	if (f->outcome == TM__OUTCOME__NO_ACCOUNT && take_short_name(s)) {
-		ask_row(s);
+	if (f->outcome == TM__OUTCOME__NO_ACCOUNT && take_short_name(s))
 		return;
-	}
 	if (f->outcome != TM__OUTCOME__DONE || row == NULL) {
 		fail(s, f->outcome);
 		return;
 	}
 	const struct router *router = front_router(front_of(s->pending->accounts->loop));
 
+	s->row = arena_copy_message(arena_of(s), &row->base);
+	s->pending->key = s->row->name;
+	s->pending->name = account_current_name(s->row);
 	set(s, "name", json_string(s->pending->name));
+	set(s, "former_names", admin_json_strings(row->former_names, row->n_former_names));
 	s->asker = asker_of(s, row);
 	s->has_history = router_remembers(router);
-	set(s, "partition", json_integer(router_partition(router, s->pending->name).v));
+	set(s, "partition", json_integer(router_partition(router, s->pending->key).v));
 	set(s, "id", json_integer((json_int_t)row->id));
 	set(s, "created", json_integer(row->created));
 	set(s, "password", json_boolean(row->n_verifiers > 0 || row->hash[0] != '\0'));
@@ -131,7 +139,7 @@ static void on_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 
 static void ask_row(struct show *s)
 {
-	(void)ask_read(s->pending->ask, s->pending->name, TM__READ__WHAT_ACCOUNT_ROW);
+	(void)ask_read(s->pending->ask, s->pending->key, TM__READ__WHAT_ACCOUNT_ROW);
 	ask_send_read(s->pending->ask, on_row, s);
 }
 
@@ -152,22 +160,31 @@ static void on_quota(void *data, struct ask *a, const Tm__ReadFrame *f)
 
 static void ask_quota(struct show *s)
 {
-	(void)ask_read(s->pending->ask, s->pending->name, TM__READ__WHAT_QUOTA);
+	(void)ask_read(s->pending->ask, s->pending->key, TM__READ__WHAT_QUOTA);
 	ask_needs(s->pending->ask, FEATURE_QUOTAS);
 	ask_send_read(s->pending->ask, on_quota, s);
 }
 
 /* ---- folders ---- */
 
-static struct person *person_of(struct show *s, const char *name)
+static struct person *find_person(const struct show *s, const char *key)
 {
 	for (size_t i = 0; i < s->person_count; i++)
-		if (strcmp(s->people[i].name, name) == 0)
+		if (strcmp(s->people[i].key, key) == 0)
 			return &s->people[i];
-	if (s->person_count == SHOW_PEOPLE_MAX || strcmp(name, s->pending->name) == 0)
+	return NULL;
+}
+
+static struct person *person_of(struct show *s, const char *name)
+{
+	struct person *known = find_person(s, name);
+
+	if (known != NULL)
+		return known;
+	if (s->person_count == SHOW_PEOPLE_MAX || strcmp(name, s->pending->key) == 0)
 		return NULL;
 	struct person *p = &s->people[s->person_count++];
-	p->name = arena_strdup(arena_of(s), span_str(name));
+	p->name = p->key = arena_strdup(arena_of(s), span_str(name));
 	return p;
 }
 
@@ -213,7 +230,7 @@ static void send_list(struct show *s, const char *account, ask_read_then *then)
 {
 	Tm__ListMailboxes *what = ask_read(s->pending->ask, account, TM__READ__WHAT_LIST)->list;
 
-	what->status = account == s->pending->name;
+	what->status = account == s->pending->key;
 	what->rights = true;
 	ask_needs(s->pending->ask, FEATURE_SEEN);
 	ask_send_read(s->pending->ask, then, s);
@@ -221,14 +238,14 @@ static void send_list(struct show *s, const char *account, ask_read_then *then)
 
 static void ask_list(struct show *s)
 {
-	send_list(s, s->pending->name, on_list);
+	send_list(s, s->pending->key, on_list);
 }
 
 /* ---- people ---- */
 
 static void ask_person(struct show *s);
 
-static struct shown_owner owner_of(const struct show *s, const char *account,
+static struct shown_owner owner_of(const struct show *s, const char *account, const char *name,
 				   const Tm__MailboxList *list)
 {
 	const struct config *c = front_config(front_of(s->pending->accounts->loop));
@@ -236,6 +253,7 @@ static struct shown_owner owner_of(const struct show *s, const char *account,
 
 	return (struct shown_owner){
 		.account = account,
+		.name = name,
 		.above = public ? NAMESPACE_SHARED : NAMESPACE_OTHERS,
 		.sharing = c == NULL || c->sharing.with != CONFIG_SHARING_NOBODY,
 		.list = list,
@@ -253,13 +271,30 @@ static void put_person(struct show *s, const struct person *p, const Tm__Mailbox
 	const Tm__MailboxList none = TM__MAILBOX_LIST__INIT;
 	const struct viewer me = { s->asker, s->list };
 	const struct viewer other = { p->asker, list == NULL ? &none : list };
-	const struct shown_owner mine = owner_of(s, s->pending->name, s->list);
-	const struct shown_owner theirs = owner_of(s, p->name, other.list);
+	const struct shown_owner mine = owner_of(s, s->pending->key, s->pending->name, s->list);
+	const struct shown_owner theirs = owner_of(s, p->key, p->name, other.list);
 
 	if (p->receives && may_know(s, p))
-		show_guest(json_object_get(s->to, "folders"), &mine, p->name, &other);
+		show_guest(json_object_get(s->to, "folders"), &mine, p->key, &other);
 	if (p->gives)
 		show_received(json_object_get(s->to, "shared_by_others"), &theirs, &me);
+}
+
+/* Replaces the keys in the lists of guests with the current names. */
+static void name_guests(struct show *s)
+{
+	json_t *folder, *share;
+	size_t i, k;
+
+	json_array_foreach (json_object_get(s->to, "folders"), i, folder) {
+		json_array_foreach (json_object_get(folder, "shared_with"), k, share) {
+			json_t *who = json_object_get(share, "who");
+			const struct person *p = find_person(s, json_string_value(who));
+
+			if (p != NULL)
+				(void)json_string_set(who, p->name);
+		}
+	}
 }
 
 /* Who cannot be asked now is left out: the rest is worth telling. */
@@ -281,7 +316,8 @@ static void on_person_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 
 	if (f->outcome == TM__OUTCOME__DONE && f->account != NULL) {
 		p->asker = asker_of(s, f->account);
-		send_list(s, p->name, on_person);
+		p->name = arena_strdup(arena_of(s), span_str(account_current_name(f->account)));
+		send_list(s, p->key, on_person);
 	} else {
 		on_person(s, a, f);
 	}
@@ -290,10 +326,11 @@ static void on_person_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 static void ask_person(struct show *s)
 {
 	if (s->person == s->person_count) {
+		name_guests(s);
 		next(s);
 		return;
 	}
-	(void)ask_read(s->pending->ask, s->people[s->person].name, TM__READ__WHAT_ACCOUNT_ROW);
+	(void)ask_read(s->pending->ask, s->people[s->person].key, TM__READ__WHAT_ACCOUNT_ROW);
 	ask_send_read(s->pending->ask, on_person_row, s);
 }
 
@@ -335,7 +372,7 @@ static void on_scripts(void *data, struct ask *a, const Tm__ReadFrame *f)
 static void ask_scripts(struct show *s)
 {
 	Tm__ReadMetadata *what =
-		ask_read(s->pending->ask, s->pending->name, TM__READ__WHAT_METADATA)->metadata;
+		ask_read(s->pending->ask, s->pending->key, TM__READ__WHAT_METADATA)->metadata;
 
 	what->entries = arena_alloc(arena_of(s), sizeof(*what->entries));
 	what->entries[0] = arena_strdup(arena_of(s), span_str(SCRIPT_LIST_ENTRY));
@@ -372,12 +409,12 @@ static void ask_nodes(struct show *s)
 	Tm__NodeAnswer said = TM__NODE_ANSWER__INIT;
 
 	said.node = a->node;
-	activity_tell(a->activity, s->pending->name, id, arena_of(s), &said);
-	meters_tell(a->meters, s->pending->name, id, arena_of(s), &said);
+	activity_tell(a->activity, s->pending->key, id, arena_of(s), &said);
+	meters_tell(a->meters, s->pending->key, id, arena_of(s), &said);
 	show_happened_begin(s->to);
 	show_happened_add(s->to, &s->user, &said);
 	if (s->nodes.count > 0)
-		node_round_begin(s->pending->ask, &s->nodes, s->pending->name, id, on_node, s);
+		node_round_begin(s->pending->ask, &s->nodes, s->pending->key, id, on_node, s);
 	else
 		next(s);
 }
@@ -390,7 +427,7 @@ static void on_history(void *data, struct ask *a, const Tm__ReadFrame *f);
 static void ask_history_page(struct show *s, const Tm__HistoryEntry *last)
 {
 	Tm__ReadHistory *what =
-		ask_read(s->pending->ask, s->pending->name, TM__READ__WHAT_HISTORY)->history;
+		ask_read(s->pending->ask, s->pending->key, TM__READ__WHAT_HISTORY)->history;
 
 	if (last != NULL) {
 		what->after = last->number;
@@ -426,7 +463,7 @@ static void ask_history(struct show *s)
 		next(s);
 		return;
 	}
-	s->history = show_history_new(s->pending->name, &s->user);
+	s->history = show_history_new(s->row, &s->user);
 	ask_history_page(s, NULL);
 }
 

@@ -41,7 +41,7 @@ static unsigned take_addresses(const struct request *r, const json_t *list, stru
 
 static void send_change(struct pending *p, struct span lines)
 {
-	Tm__SetMetadata *set = ask_op(p->ask, p->name, TM__OP__WHAT_SET_METADATA)->set_metadata;
+	Tm__SetMetadata *set = ask_op(p->ask, p->key, TM__OP__WHAT_SET_METADATA)->set_metadata;
 
 	account_entry_set(ask_arena(p->ask), set, entry, lines);
 	ask_needs(p->ask, FEATURE_EMAILS);
@@ -98,7 +98,7 @@ void addresses_route(struct account_routes *a, struct request *r, const char *me
 
 	if (p == NULL)
 		return;
-	Tm__ReadMetadata *what = ask_read(p->ask, p->name, TM__READ__WHAT_METADATA)->metadata;
+	Tm__ReadMetadata *what = ask_read(p->ask, p->key, TM__READ__WHAT_METADATA)->metadata;
 
 	what->entries = entries;
 	what->n_entries = 1;

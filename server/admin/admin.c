@@ -185,7 +185,9 @@ static void on_completed(void *data, struct MHD_Connection *connection, void **c
 		OPENSSL_cleanse(r->body.at, r->body.capacity); /* there was a password in it */
 	buf_free(&r->body);
 	buf_free(&r->path);
-	buf_free(&r->account);
+	g_free(r->account);
+	g_free(r->account_key);
+	g_free(r->account_name);
 	buf_free(&r->answer);
 	r->magic = 0;
 	free(r);

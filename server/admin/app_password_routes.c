@@ -94,7 +94,7 @@ static struct app *app_of(struct pending *p, const char *name, const char *said)
 static Tm__ChangeAccount *change_of(const struct app *app)
 {
 	struct pending *p = app->pending;
-	Tm__ChangeAccount *c = ask_op(p->ask, p->name, TM__OP__WHAT_CHANGE_ACCOUNT)->change_account;
+	Tm__ChangeAccount *c = ask_op(p->ask, p->key, TM__OP__WHAT_CHANGE_ACCOUNT)->change_account;
 
 	c->app_password = arena_alloc(ask_arena(p->ask), sizeof(*c->app_password));
 	tm__app_password__init(c->app_password);

@@ -11,13 +11,13 @@ struct busy_list {
 	json_t *accounts;
 };
 
-static void put_meter(void *data, const struct meter *m)
+static void put_meter(void *data, const char *name, const struct meter *m)
 {
 	const struct busy_list *l = data;
 
-	if (l->user->right == ADMIN_DOMAIN && !admin_user_has(l->user, span_str(m->account)))
+	if (l->user->right == ADMIN_DOMAIN && !admin_user_has(l->user, span_str(name)))
 		return;
-	json_t *one = json_pack("{s:s, s:s, s:I, s:I}", "name", m->account, "service", m->service,
+	json_t *one = json_pack("{s:s, s:s, s:I, s:I}", "name", name, "service", m->service,
 				"commands", (json_int_t)atomic_load(&m->commands), "traffic",
 				(json_int_t)atomic_load(&m->bytes));
 

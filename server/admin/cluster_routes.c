@@ -33,7 +33,7 @@ static void get_owner(struct account_routes *a, struct request *r, const struct 
 	struct buf normal = { 0 };
 	json_t *j = NULL;
 
-	if (!pending_resolve(a, r, &name))
+	if (!pending_resolve_briefly(a, r, &name))
 		return;
 	if (r->bad_path || account_name_normalise(name, &normal) < 0) {
 		request_error(r, MHD_HTTP_BAD_REQUEST, "invalid account name");
@@ -42,7 +42,7 @@ static void get_owner(struct account_routes *a, struct request *r, const struct 
 	}
 	buf_putc(&normal, '\0');
 	if (o->cluster_owner != NULL)
-		j = o->cluster_owner(o->data, normal.at);
+		j = o->cluster_owner(o->data, r->account_name != NULL ? r->account_key : normal.at);
 	buf_free(&normal);
 	if (j == NULL)
 		request_error(r, MHD_HTTP_SERVICE_UNAVAILABLE,

@@ -188,7 +188,7 @@ void erase_route(struct account_routes *a, struct request *r, const char *method
 	if (q == NULL)
 		return;
 	q->allows_existing = earlier;
-	(void)ask_read(p->ask, p->name, TM__READ__WHAT_ACCOUNT_ROW);
+	(void)ask_read(p->ask, p->key, TM__READ__WHAT_ACCOUNT_ROW);
 	ask_needs(p->ask, FEATURE_ERASURE);
 	ask_send_read(p->ask, on_account_row, q);
 }

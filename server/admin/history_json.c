@@ -1,6 +1,7 @@
 #include "server/admin/history_json.h"
 
 #include "server/imap/syntax/response.h"
+#include "storage/base/account_key.h"
 #include "storage/base/err.h"
 #include "storage/base/flag_bits.h"
 #include "storage/base/limits.h"
@@ -113,9 +114,11 @@ static json_t *cause_json(const struct admin_user *user, const Tm__Cause *c)
 {
 	bool known = (size_t)c->kind < sizeof(causes) / sizeof(causes[0]);
 	json_t *j = json_pack("{s:s}", "what", known ? causes[c->kind] : "unknown");
+	struct span other = account_key_first_name(c->account);
 
-	put_text(j, "account", c->account);
-	if (!admin_user_has(user, span_str(c->account))) /* its folders are private */
+	if (other.bytes > 0)
+		(void)json_object_set_new(j, "account", json_stringn(other.at, other.bytes));
+	if (!admin_user_has(user, other)) /* its folders are private */
 		return j;
 	put_text(j, "name", c->name);
 	put_number(j, "folder", c->mailbox);

@@ -49,7 +49,7 @@ static void read_page(struct history *h)
 {
 	struct pending *p = h->pending;
 
-	*ask_read(p->ask, p->name, TM__READ__WHAT_HISTORY)->history = h->next;
+	*ask_read(p->ask, p->key, TM__READ__WHAT_HISTORY)->history = h->next;
 	ask_needs(p->ask, FEATURE_HISTORY);
 	ask_send_read(p->ask, on_page, h);
 }

@@ -47,7 +47,7 @@ static void on_set(void *data, struct ask *a, const Tm__OpResult *result)
 		pending_failed(p, result->outcome);
 		return;
 	}
-	kept_sweep_order(a, p->name, config_of(p), p->days);
+	kept_sweep_order(a, p->key, config_of(p), p->days);
 	ask_send_op(a, pending_changed, p);
 }
 

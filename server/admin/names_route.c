@@ -45,7 +45,7 @@ static void put_names(struct account_routes *a, struct request *r, struct span n
 			      "\"INBOX/\" or \"INBOX.\"; null uses the configured default");
 	if (p == NULL)
 		return;
-	Tm__ChangeAccount *c = ask_op(p->ask, p->name, TM__OP__WHAT_CHANGE_ACCOUNT)->change_account;
+	Tm__ChangeAccount *c = ask_op(p->ask, p->key, TM__OP__WHAT_CHANGE_ACCOUNT)->change_account;
 
 	c->set_names = true;
 	c->names = names;

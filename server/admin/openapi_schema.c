@@ -203,8 +203,8 @@ static const struct named {
 	  "events are complete only since `activity_since`, when a node last started. "
 	  "`nodes_missing` lists the nodes that did not answer. `partition` and "
 	  "`id` together identify the account; a new account that reuses the name has a different "
-	  "`id`.",
-	  "name*:string partition*:integer id*:integer "
+	  "`id`. `former_names` still receive mail and log in, until they are released.",
+	  "name*:string former_names*:[string] partition*:integer id*:integer "
 	  "created*:time password*:boolean blocked*:string? networks*:[string] "
 	  "groups*:[string] app_passwords*:[AppPassword] quota*:Quota folders*:[Folder] "
 	  "shared_by_others*:[Received] scripts*:[Script] sessions*:[Session] "

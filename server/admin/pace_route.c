@@ -72,7 +72,7 @@ static void put_limits(struct account_routes *a, struct request *r, struct span 
 			      "configured limit");
 	if (p == NULL)
 		return;
-	*ask_op(p->ask, p->name, TM__OP__WHAT_CHANGE_ACCOUNT)->change_account = limits;
+	*ask_op(p->ask, p->key, TM__OP__WHAT_CHANGE_ACCOUNT)->change_account = limits;
 	ask_needs(p->ask, FEATURE_PACE);
 	ask_send_op(p->ask, on_set, p);
 }

@@ -4,6 +4,7 @@
 #include "server/auth/administrators.h"
 #include "server/auth/auth.h"
 #include "server/auth/stored_name.h"
+#include "storage/base/account_row.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/mem.h"
 
@@ -52,7 +53,13 @@ static struct pending *wait_with(struct account_routes *a, struct request *r, st
 {
 	struct pending *p = arena_alloc(ask_arena(ask), sizeof(*p));
 
-	*p = (struct pending){ .ask = ask, .name = name, .accounts = a, .request = r };
+	*p = (struct pending){
+		.ask = ask, .name = name, .key = name, .given = name, .accounts = a, .request = r
+	};
+	if (r->account_key != NULL)
+		p->key = arena_strdup(ask_arena(ask), span_str(r->account_key));
+	if (r->account_name != NULL)
+		p->name = arena_strdup(ask_arena(ask), span_str(r->account_name));
 	(void)pthread_mutex_lock(&a->lock);
 	bool closing = a->closing;
 	if (!closing) {
@@ -91,7 +98,9 @@ struct pending *pending_about(struct account_routes *a, struct request *r, struc
 	char *copy = arena_strdup(ask_arena(ask), buf_span(&normal));
 
 	buf_free(&normal);
-	if (r->user.right == ADMIN_DOMAIN && r->method[0] != '\0' && is_privileged(a, copy)) {
+	if (r->user.right == ADMIN_DOMAIN && r->method[0] != '\0' &&
+	    (is_privileged(a, copy) ||
+	     (r->account_name != NULL && is_privileged(a, r->account_name)))) {
 		request_error(r, MHD_HTTP_FORBIDDEN,
 			      "this token cannot change a master user or an administrator");
 		ask_drop(&ask);
@@ -201,7 +210,7 @@ void pending_tell_account(struct pending *p, pending_tell *tell)
 	if (p == NULL)
 		return;
 	p->tell = tell;
-	(void)ask_read(p->ask, p->name, TM__READ__WHAT_ACCOUNT_ROW);
+	(void)ask_read(p->ask, p->key, TM__READ__WHAT_ACCOUNT_ROW);
 	ask_send_read(p->ask, on_account, p);
 }
 
@@ -218,51 +227,75 @@ void pending_changed(void *data, struct ask *a, const Tm__OpResult *result)
 	pending_no_content(p);
 }
 
-/* ---- the spelling of the name ---- */
+/* ---- from the name to the key ---- */
 
-static void on_stored_name(void *data, struct ask *a, Tm__Outcome outcome, const char *name)
+/* An account that was renamed into another domain no longer belongs to the old domain's token. */
+static bool is_visible(const struct request *r, const Tm__AccountRow *row)
+{
+	return r->user.right != ADMIN_DOMAIN ||
+	       admin_user_has(&r->user, span_str(account_current_name(row)));
+}
+
+static void on_resolved(void *data, struct ask *a, const Tm__ReadFrame *f, const char *name)
 {
 	struct pending *p = data;
-
-	(void)a;
-	if (outcome != TM__OUTCOME__DONE && outcome != TM__OUTCOME__NO_ACCOUNT) {
-		pending_failed(p, outcome);
-		return;
-	}
 	struct request *r = begin_answer(p);
 
-	if (r != NULL)
-		buf_puts(&r->account, name);
+	if (r != NULL && f->account != NULL && !is_visible(r, f->account)) {
+		request_error(r, MHD_HTTP_FORBIDDEN,
+			      "this name belongs to an account of a different domain");
+	} else if (r != NULL) {
+		r->account = g_strdup(name);
+		r->account_key = g_strdup(name_read_key_of(name, f, ask_arena(a)));
+		if (f->account != NULL)
+			r->account_name = g_strdup(account_current_name(f->account));
+	}
 	end_answer(p, r);
 }
 
-static bool has_two_spellings(struct span name)
+static void on_stored_name(void *data, struct ask *a, const Tm__ReadFrame *f, const char *name)
+{
+	if (f->outcome == TM__OUTCOME__DONE || f->outcome == TM__OUTCOME__NO_ACCOUNT)
+		on_resolved(data, a, f, name);
+	else
+		pending_failed(data, f->outcome);
+}
+
+static bool is_valid_name(struct span name)
 {
 	struct buf normal = { 0 };
 	bool is_valid = account_name_normalise(name, &normal) == 0;
 
-	buf_putc(&normal, '\0');
-	char *other = is_valid ? account_name_respelled(normal.at) : NULL;
-	bool has_two = other != NULL;
-
-	g_free(other);
 	buf_free(&normal);
-	return has_two;
+	return is_valid;
 }
 
-bool pending_resolve(struct account_routes *a, struct request *r, struct span *name)
+static bool resolve(struct account_routes *a, struct request *r, struct span *name,
+		    uint32_t within_ms)
 {
-	if (r->account.bytes != 0) {
-		*name = buf_span(&r->account);
+	if (r->account != NULL) {
+		*name = span_str(r->account);
 		return true;
 	}
-	if (!has_two_spellings(*name))
+	if (!is_valid_name(*name))
 		return true;
 	struct pending *p = pending_about(a, r, *name);
 
 	if (p != NULL)
-		stored_name_find(p->ask, p->name, on_stored_name, p);
+		stored_name_find(p->ask,
+				 &(struct name_query){ .name = p->name, .within_ms = within_ms },
+				 within_ms == 0 ? on_stored_name : on_resolved, p);
 	return false;
+}
+
+bool pending_resolve(struct account_routes *a, struct request *r, struct span *name)
+{
+	return resolve(a, r, name, 0);
+}
+
+bool pending_resolve_briefly(struct account_routes *a, struct request *r, struct span *name)
+{
+	return resolve(a, r, name, NAME_READ_BRIEF_MILLISECONDS);
 }
 
 /* ---- life ---- */

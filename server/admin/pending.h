@@ -4,7 +4,7 @@
  *	struct pending *p = pending_about(a, r, name);
  *	if (p == NULL)
  *		return;
- *	(void)ask_read(p->ask, p->name, TM__READ__WHAT_QUOTA);
+ *	(void)ask_read(p->ask, p->key, TM__READ__WHAT_QUOTA);
  *	ask_send_read(p->ask, on_quota, p);                   -> on_quota(): pending_json(p, ..)
  *
  *   AR1  a suspended request stands in accounts->waiting, under the lock, until it is resumed: by
@@ -46,7 +46,9 @@ typedef json_t *pending_tell(const struct pending *p, const Tm__AccountRow *row)
 /* In the arena of its ask; it may outlive request and daemon. */
 struct pending {
 	struct ask *ask;
-	char *name;         /* of the account, normalised; empty: it is about all */
+	char *name;         /* the account's current name; empty: it is about all */
+	char *key;          /* for ops and reads */
+	char *given;        /* the name in the request, which may be a former one */
 	const char *change; /* pending_changed() */
 	pending_tell *tell; /* pending_tell_account() */
 	uint32_t days;      /* keep_route.c */
@@ -61,10 +63,12 @@ struct pending {
 struct pending *pending_about(struct account_routes *a, struct request *r, struct span name);
 struct pending *pending_about_all(struct account_routes *a, struct request *r);
 
-/* Replaces *name with the spelling under which the account is stored, if there is such an account,
+/* Finds the account for pending_about(), replaces *name with its stored spelling,
  * and returns true. Returns false if the request is answered or has to wait for the lookup. After
  * the lookup the request is routed again, so the caller must not have changed anything yet. */
 bool pending_resolve(struct account_routes *a, struct request *r, struct span *name);
+/* Like pending_resolve(), but continues without an account if its partition does not answer. */
+bool pending_resolve_briefly(struct account_routes *a, struct request *r, struct span *name);
 
 /* ---- answers: one of them, once; thread: any ---- */
 

@@ -21,7 +21,7 @@ static void on_quota(void *data, struct ask *a, const Tm__ReadFrame *f)
 
 static void read_quota(struct pending *p)
 {
-	(void)ask_read(p->ask, p->name, TM__READ__WHAT_QUOTA);
+	(void)ask_read(p->ask, p->key, TM__READ__WHAT_QUOTA);
 	ask_needs(p->ask, FEATURE_QUOTAS);
 	ask_send_read(p->ask, on_quota, p);
 }
@@ -42,7 +42,7 @@ static void on_set(void *data, struct ask *a, const Tm__OpResult *result)
 /* `about`: the resources that get other limits. */
 static void set_quota(struct pending *p, unsigned about, const struct quota *limits)
 {
-	Tm__SetQuota *set = ask_op(p->ask, p->name, TM__OP__WHAT_SET_QUOTA)->set_quota;
+	Tm__SetQuota *set = ask_op(p->ask, p->key, TM__OP__WHAT_SET_QUOTA)->set_quota;
 
 	set->limits = quota_to_row(limits, ask_arena(p->ask));
 	set->about = about;

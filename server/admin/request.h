@@ -33,7 +33,10 @@ struct request {
 	bool too_big;   /* the body is */
 	bool suspended; /* in this call; its answer comes in a later one */
 	struct buf body;
-	struct buf account;          /* its stored name, from pending_resolve(); or empty */
+	/* From pending_resolve(), or NULL. All are freed with g_free(). */
+	char *account;               /* the name in the request, in its stored spelling */
+	char *account_key;           /* if there is no such account: a key that no account has */
+	char *account_name;          /* the current name; NULL if there is no such account */
 	struct pending *pending;     /* what it waits for */
 	struct request *prev, *next; /* in waiting */
 

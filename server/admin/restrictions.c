@@ -64,10 +64,10 @@ static void send_op(struct restricted_request *q, Tm__Asker *expected)
 	Tm__Op *op;
 
 	if (q->action == ACTION_DELETE) {
-		op = ask_op(p->ask, p->name, TM__OP__WHAT_DELETE_ACCOUNT);
+		op = ask_op(p->ask, p->key, TM__OP__WHAT_DELETE_ACCOUNT);
 		p->change = "account deleted";
 	} else {
-		op = ask_op(p->ask, p->name, TM__OP__WHAT_CHANGE_ACCOUNT);
+		op = ask_op(p->ask, p->key, TM__OP__WHAT_CHANGE_ACCOUNT);
 		*op->change_account = q->change;
 		/* Older nodes would ignore the change. */
 		ask_needs(p->ask, q->change.set_keep_deleted ? FEATURE_KEPT : FEATURE_ACCESS);
@@ -119,7 +119,7 @@ static void run_request(struct restricted_request *q, enum admin_right right)
 	struct pending *p = q->pending;
 
 	if (right == ADMIN_DOMAIN) {
-		(void)ask_read(p->ask, p->name, TM__READ__WHAT_ACCOUNT_ROW);
+		(void)ask_read(p->ask, p->key, TM__READ__WHAT_ACCOUNT_ROW);
 		ask_send_read(p->ask, on_row, q);
 	} else if (q->action == ACTION_IMPORT) {
 		pending_tell_account(p, p->tell);

@@ -173,9 +173,9 @@ void show_received(json_t *to, const struct shown_owner *owner, const struct vie
 
 		if (!is_meant(m->others, v->asker))
 			continue;
-		json_t *one = json_pack("{s:s, s:s, s:o}", "owner", owner->account, "folder",
-					m->row->name, "rights",
-					rights_json(rights_of(m->others, v->asker)));
+		json_t *one =
+			json_pack("{s:s, s:s, s:o}", "owner", owner->name, "folder", m->row->name,
+				  "rights", rights_json(rights_of(m->others, v->asker)));
 		const char *why = obstacle(owner, m, v, &visible);
 		put_seen(one, why, visible);
 		(void)json_array_append_new(to, one);

@@ -16,7 +16,8 @@ struct viewer {
 
 /* Whose folders they are. */
 struct shown_owner {
-	const char *account;
+	const char *account; /* its key */
+	const char *name;
 	const char *above;           /* NAMESPACE_OTHERS or NAMESPACE_SHARED */
 	bool sharing;                /* is anything shared here? */
 	const Tm__MailboxList *list; /* with ListMailboxes.rights */

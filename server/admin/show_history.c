@@ -5,6 +5,8 @@
 
 #include "server/admin/show_happened.h"
 #include "server/front/activity.h"
+#include "storage/base/account_key.h"
+#include "storage/base/account_row.h"
 #include "storage/base/flag_bits.h"
 #include "storage/base/limits.h"
 #include "storage/base/uidset.h"
@@ -36,7 +38,7 @@ struct old_name {
 };
 
 struct show_history {
-	const char *account;
+	const Tm__AccountRow *account;
 	const struct admin_user *user;
 	GArray *names;       /* struct old_name; current names have the entry UINT64_MAX */
 	uint64_t recovery;   /* the id of the "Deleted mail" folder; 0: none */
@@ -47,7 +49,7 @@ struct show_history {
 	uint64_t renamed_entry;
 };
 
-struct show_history *show_history_new(const char *account, const struct admin_user *user)
+struct show_history *show_history_new(const Tm__AccountRow *account, const struct admin_user *user)
 {
 	struct show_history *h = g_new0(struct show_history, 1);
 
@@ -163,6 +165,12 @@ static void take_actions(struct show_history *h, const Tm__HistoryEvent *e,
 	}
 }
 
+/* An event has the name that the account had at that time. */
+static bool is_owner(const struct show_history *h, const char *name)
+{
+	return account_answers_to(h->account, name) || strcmp(name, h->account->name) == 0;
+}
+
 static struct series change_by(const struct show_history *h, const Tm__Visitor *who)
 {
 	static const Tm__Visitor unknown = TM__VISITOR__INIT;
@@ -172,7 +180,7 @@ static struct series change_by(const struct show_history *h, const Tm__Visitor *
 				.service = who->service,
 				.address = who->address,
 				.program = who->program,
-				.guest = strcmp(who->account, h->account) == 0 ? "" : who->account,
+				.guest = is_owner(h, who->account) ? "" : who->account,
 				.text = "" };
 }
 
@@ -223,10 +231,11 @@ static void take_expunge(struct show_history *h, uint64_t folder, const Tm__Hist
 		s.service = "rule";
 		s.program = "the folder's size limit";
 	} else if (cause == TM__CAUSE_KIND__MOVED_OUT) {
-		bool may_know = admin_user_has(h->user, span_str(e->cause->account));
+		struct span other = account_key_first_name(e->cause->account);
+		bool may_know = admin_user_has(h->user, other);
 
-		target = g_strdup_printf(" to %s of %s", may_know ? e->cause->name : "a folder",
-					 e->cause->account);
+		target = g_strdup_printf(" to %s of %.*s", may_know ? e->cause->name : "a folder",
+					 (int)other.bytes, other.at);
 		s.what = "moved";
 		s.text = target;
 	} else if (is_ambiguous(e, is_move)) {

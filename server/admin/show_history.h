@@ -11,7 +11,7 @@
 struct show_history;
 
 /* `account` and `user` must outlive the summary. Never NULL. */
-struct show_history *show_history_new(const char *account, const struct admin_user *user);
+struct show_history *show_history_new(const Tm__AccountRow *account, const struct admin_user *user);
 /* Accepts NULL, leaves NULL. */
 void show_history_free(struct show_history **h);
 /* Adds the next page of the history. */

@@ -6,7 +6,8 @@
 #include "server/auth/account_name.h"
 #include "server/auth/auth_private.h"
 #include "server/auth/mail_name.h"
-#include "server/front/ask.h"
+#include "server/directory/domain_find.h"
+#include "server/front/name_read.h"
 #include "storage/base/logfmt.h"
 
 #include <assert.h>
@@ -19,16 +20,16 @@ struct account_find {
 	struct account_find_options options;
 	struct auth *auth; /* NULL: nobody logs in here, so nobody waits */
 	char *asker, *name, *other;
-	char *respelled;         /* NULL: `name` has one spelling, or the other has been read */
-	account_id id, other_id; /* 0: there is none */
+	char *respelled; /* NULL: `name` has one spelling, or the other has been read */
+	Tm__AccountRow *row, *other_row; /* in `arena`; NULL: there is none */
+	struct arena arena;
 
 	struct throttle_turn turn;
 	bool refused;
 	struct loop_timer *timer;
 	struct ask *ask; /* NULL: none is under way */
-	bool is_reading_respelled;
-	bool second; /* it is about the other name */
-	bool asking; /* another server: it cannot be taken back */
+	bool second;     /* it is about the other name */
+	bool asking;     /* another server: it cannot be taken back */
 	bool dropped;
 };
 
@@ -44,10 +45,11 @@ static void find_free(struct account_find *f)
 	g_free(f->name);
 	g_free(f->other);
 	g_free(f->respelled);
+	arena_free(&f->arena);
 	g_free(f);
 }
 
-static void end(struct account_find *f, Tm__Outcome outcome, const char *name, account_id id)
+static void end(struct account_find *f, Tm__Outcome outcome, const Tm__AccountRow *row)
 {
 	const struct account_find_options o = f->options;
 	bool unknown = outcome == TM__OUTCOME__NO_ACCOUNT;
@@ -59,7 +61,7 @@ static void end(struct account_find *f, Tm__Outcome outcome, const char *name, a
 		throttle_over(f->auth->names, &f->turn, unknown ? THROTTLE_WRONG : THROTTLE_NOTHING,
 			      now_ms(f));
 	loop_timer_free(&f->timer);
-	o.done(o.data, outcome, name, id);
+	o.done(o.data, outcome, row);
 	find_free(f);
 }
 
@@ -67,8 +69,7 @@ static void end(struct account_find *f, Tm__Outcome outcome, const char *name, a
 
 static void end_with_other(struct account_find *f)
 {
-	end(f, f->other_id.v != 0 ? TM__OUTCOME__DONE : TM__OUTCOME__NO_ACCOUNT, f->other,
-	    f->other_id);
+	end(f, f->other_row != NULL ? TM__OUTCOME__DONE : TM__OUTCOME__NO_ACCOUNT, f->other_row);
 }
 
 static void on_said(void *data, const struct users_answer *a)
@@ -82,7 +83,7 @@ static void on_said(void *data, const struct users_answer *a)
 		end_with_other(f);
 	else
 		end(f, a->said == USERS_YES ? TM__OUTCOME__NO_ACCOUNT : TM__OUTCOME__UNAVAILABLE,
-		    NULL, (account_id){ 0 });
+		    NULL);
 }
 
 static void on_gone(void *data)
@@ -102,48 +103,54 @@ static void ask_others(struct account_find *f)
 	if (f->other == NULL || u == NULL || !users_know(u, USERS_PASSWORD)) {
 		end_with_other(f);
 	} else if (!users_know(u, USERS_NAME)) { /* it alone decides */
-		end(f, TM__OUTCOME__NO_ACCOUNT, NULL, (account_id){ 0 });
+		end(f, TM__OUTCOME__NO_ACCOUNT, NULL);
 	} else {
 		f->asking = true;
 		users_ask(u, &q, &asker);
 	}
 }
 
-static void read_row(struct account_find *f, struct ask *a, const char *name);
-
-static void finish_respelled(struct account_find *f, bool exists)
+/* An added domain that lmtp.domains does not list never falls back to names without a domain. */
+static void on_domain(void *data, struct ask *a, Tm__Outcome outcome, const Tm__DomainRow *row)
 {
-	if (exists && f->id.v == 0) {
-		g_free(f->name);
-		f->name = g_steal_pointer(&f->respelled);
-	}
-	g_clear_pointer(&f->respelled, g_free);
-	f->is_reading_respelled = false;
+	struct account_find *f = data;
+
+	(void)a;
+	f->ask = NULL;
+	if (outcome != TM__OUTCOME__DONE)
+		end(f, outcome, NULL);
+	else if (domain_is_added(row))
+		end(f, TM__OUTCOME__NO_ACCOUNT, NULL);
+	else
+		ask_others(f);
 }
+
+static void read_row(struct account_find *f, struct ask *a, const char *name);
 
 /* The ask has ended when this returns, unless it asks once more. */
 static void on_row(void *data, struct ask *a, const Tm__ReadFrame *frame)
 {
 	struct account_find *f = data;
 	bool there = frame->outcome == TM__OUTCOME__DONE && frame->account != NULL;
-	account_id *id = f->second ? &f->other_id : &f->id;
+	Tm__AccountRow **row = f->second ? &f->other_row : &f->row;
 
 	assert(f->magic == FIND_MAGIC);
 	f->ask = NULL;
-	if (f->is_reading_respelled)
-		finish_respelled(f, there);
-	if (there && id->v == 0)
-		id->v = frame->account->id;
-	if (!there && frame->outcome != TM__OUTCOME__NO_ACCOUNT && f->id.v == 0) {
-		end(f, frame->outcome, NULL, (account_id){ 0 });
+	if (there && *row == NULL)
+		*row = arena_copy_message(&f->arena, &frame->account->base);
+	if (!there && frame->outcome != TM__OUTCOME__NO_ACCOUNT && f->row == NULL) {
+		end(f, frame->outcome, NULL);
 	} else if (f->respelled != NULL) {
-		f->is_reading_respelled = true;
 		read_row(f, a, f->respelled);
+		g_clear_pointer(&f->respelled, g_free);
 	} else if (!f->second && f->other != NULL) {
 		f->second = true;
 		read_row(f, a, f->other);
-	} else if (f->id.v != 0) {
-		end(f, TM__OUTCOME__DONE, f->name, f->id);
+	} else if (f->row != NULL) {
+		end(f, TM__OUTCOME__DONE, f->row);
+	} else if (f->other != NULL && mail_domains_are_open(front_config(f->options.front))) {
+		domain_find(a, strrchr(f->name, '@') + 1, on_domain, f);
+		f->ask = a;
 	} else {
 		ask_others(f);
 	}
@@ -151,8 +158,7 @@ static void on_row(void *data, struct ask *a, const Tm__ReadFrame *frame)
 
 static void read_row(struct account_find *f, struct ask *a, const char *name)
 {
-	(void)ask_read(a, name, TM__READ__WHAT_ACCOUNT_ROW);
-	ask_send_read(a, on_row, f);
+	name_read(a, &(struct name_query){ .name = name }, on_row, f);
 	f->ask = a;
 }
 
@@ -166,7 +172,7 @@ static void on_timer(void *data)
 
 	assert(f->magic == FIND_MAGIC);
 	if (f->refused)
-		end(f, TM__OUTCOME__LIMIT, NULL, (account_id){ 0 });
+		end(f, TM__OUTCOME__LIMIT, NULL);
 	else
 		take_turn(f, throttle_again(f->auth->names, &f->turn, now_ms(f)));
 }
@@ -188,6 +194,7 @@ struct account_find *account_find_begin(const struct account_find_options *o)
 
 	f->magic = FIND_MAGIC;
 	f->options = *o;
+	arena_init(&f->arena);
 	f->auth = front_options(o->front)->auth;
 	f->asker = g_strdup(o->asker);
 	f->name = g_strdup(o->name);

@@ -42,6 +42,8 @@ struct auth_attempt {
 	bool in_vain;            /* another server is asked for the time alone */
 	struct auth_account who; /* its name stands in `name`, its groups in `groups` */
 	char **groups;
+	char *key, *current_name;     /* of the account in `who` */
+	char *redirect;               /* the key that is read for a renamed account */
 	char **reserved, **own_names; /* namespace_tops(), and what the account has of these */
 	struct buf acts_for; /* the account that a master user logs in to, as `name`; empty:
 				       * his own */
@@ -123,7 +125,7 @@ bool attempt_weigh(struct auth_attempt *t, const Tm__ReadFrame *f);
 
 /* ---- auth_account.c ---- */
 
-/* Read this account's row. */
+/* Reads the row of the account that answers to this name. */
 void attempt_read_row(struct auth_attempt *t, const char *account);
 void attempt_take_own_names(struct auth_attempt *t, const Tm__ReadFrame *f);
 /* Has it one of its own here? */

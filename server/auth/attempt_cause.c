@@ -44,7 +44,7 @@ void attempt_remember(const struct auth_attempt *t, enum auth_outcome outcome)
 	if (attempt_name(t).bytes == 0)
 		return;
 	if (t->is_there)
-		activity_note(a, attempt_name(t), &e);
+		activity_note(a, span_str(t->key), &e);
 	else
 		activity_note_stranger(a, attempt_name(t), &e);
 }

@@ -123,7 +123,8 @@ enum auth_outcome {
 
 /* Who has logged in. All of it but the name is what later ops and reads show (Tm__Asker). */
 struct auth_account {
-	struct span name; /* lower case, NFC */
+	struct span name; /* the current name; lower case, NFC */
+	struct span key;  /* for ops and reads (storage/base/account_key.h) */
 	account_id id;    /* in its partition */
 	uint64_t credentials;
 	char *const *groups;

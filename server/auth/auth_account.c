@@ -12,6 +12,8 @@
 #include "server/auth/newcomer.h"
 #include "server/config/namespaces.h"
 #include "server/config/network.h"
+#include "server/front/name_read.h"
+#include "storage/base/account_row.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/base/logfmt.h"
@@ -53,9 +55,14 @@ static void take_who(struct auth_attempt *t, const Tm__AccountRow *row)
 	t->blocked_here = row->blocked[0] != '\0';
 	g_strfreev(t->groups);
 	t->groups = names_copy(row->groups, row->n_groups);
+	g_free(t->key);
+	t->key = g_strdup(row->name);
+	g_free(t->current_name);
+	t->current_name = g_strdup(account_current_name(row));
 	t->is_there = true;
 	t->has_password = attempt_has_password(row);
-	t->who = (struct auth_account){ .id = { row->id },
+	t->who = (struct auth_account){ .key = span_str(t->key),
+					.id = { row->id },
 					.credentials = account_credentials(row),
 					.groups = t->groups,
 					.group_count = row->n_groups,
@@ -212,6 +219,8 @@ static void on_account(struct auth_attempt *t, const Tm__ReadFrame *f)
 		attempt_give(t, there ? f->account : NULL);
 }
 
+static void send_read(struct auth_attempt *t, const char *key);
+
 static void on_read_frame(struct front_client *k, struct read_call *c, const Tm__ReadFrame *f)
 {
 	struct auth_attempt *t =
@@ -222,28 +231,41 @@ static void on_read_frame(struct front_client *k, struct read_call *c, const Tm_
 	if (!f->end) /* an account row is one frame */
 		return;
 	front_client_done(&t->client);
-	if (t->dropped)
+	const char *key = name_read_redirect(&t->read.read, f);
+
+	if (t->dropped) {
 		attempt_end(t);
-	else
+	} else if (key != NULL) {
+		g_free(t->redirect);
+		t->redirect = g_strdup(key);
+		send_read(t, t->redirect);
+	} else {
 		on_account(t, f);
+	}
 }
 
 static const struct front_client_ops client_ops = { .read_frame = on_read_frame };
 
+static void send_read(struct auth_attempt *t, const char *key)
+{
+	tm__read__init(&t->read.read);
+	t->read.read.account = (char *)(uintptr_t)key;
+	t->read.read.what_case = TM__READ__WHAT_ACCOUNT_ROW;
+	t->read.read.account_row = &t->read_account;
+	front_client_init(&t->client, t->peer.front, &client_ops, (client_id){ { 0 } });
+	front_read(&t->client, &t->read);
+}
+
 void attempt_read_row(struct auth_attempt *t, const char *account)
 {
 	t->state = READING;
-	tm__read__init(&t->read.read);
 	tm__read_account__init(&t->read_account);
 	g_strfreev(t->reserved);
 	t->reserved = namespace_tops(front_config(t->peer.front));
 	t->read_account.below = t->reserved;
 	t->read_account.n_below = g_strv_length(t->reserved);
-	t->read.read.account = (char *)(uintptr_t)account;
-	t->read.read.what_case = TM__READ__WHAT_ACCOUNT_ROW;
-	t->read.read.account_row = &t->read_account;
-	front_client_init(&t->client, t->peer.front, &client_ops, (client_id){ { 0 } });
-	front_read(&t->client, &t->read);
+	t->read_account.name = (char *)(uintptr_t)account;
+	send_read(t, account);
 }
 
 void attempt_look_up(struct auth_attempt *t)

@@ -12,6 +12,7 @@
 #include "server/auth/account_name.h"
 #include "server/auth/attempt.h"
 #include "server/auth/mail_name.h"
+#include "server/directory/domain_find.h"
 
 #include <assert.h>
 #include <glib.h>
@@ -198,6 +199,43 @@ static void ask_others(struct auth_attempt *t)
 	go_on(t);
 }
 
+static void take_domain(struct auth_attempt *t, const Tm__DomainRow *row)
+{
+	if (domain_is_added(row))
+		drop_found(t);
+	ask_others(t);
+}
+
+static void on_domain(void *data, struct ask *a, Tm__Outcome outcome, const Tm__DomainRow *row)
+{
+	struct auth_attempt *t = data;
+
+	(void)a;
+	assert(t->magic == ATTEMPT_MAGIC && t->state == ASKING);
+	t->state = QUEUED;
+	if (t->dropped)
+		attempt_end(t);
+	else if (outcome != TM__OUTCOME__DONE)
+		attempt_finish(t, AUTH_UNAVAILABLE);
+	else
+		take_domain(t, row);
+}
+
+/* An added domain that lmtp.domains does not list never falls back to names without a domain. */
+static void check_domain(struct auth_attempt *t)
+{
+	const char *domain = strrchr(t->name.at, '@') + 1;
+	const Tm__DomainRow *row = NULL;
+
+	if (!mail_domains_are_open(front_config(t->peer.front)) ||
+	    domain_cached(t->peer.front, domain, &row)) {
+		take_domain(t, row);
+		return;
+	}
+	t->state = ASKING;
+	domain_find(ask_new(front_loop(t->peer.front)), domain, on_domain, t);
+}
+
 bool attempt_weigh(struct auth_attempt *t, const Tm__ReadFrame *f)
 {
 	bool there = f->outcome == TM__OUTCOME__DONE && f->account != NULL;
@@ -228,6 +266,6 @@ bool attempt_weigh(struct auth_attempt *t, const Tm__ReadFrame *f)
 	if (t->found_whole)
 		go_on(t);
 	else
-		ask_others(t);
+		check_domain(t);
 	return true;
 }

@@ -52,6 +52,9 @@ void attempt_free(struct auth_attempt *t)
 	g_free(t->why);
 	g_free(t->refusal);
 	g_strfreev(t->groups);
+	g_free(t->key);
+	g_free(t->current_name);
+	g_free(t->redirect);
 	g_strfreev(t->reserved);
 	g_strfreev(t->own_names);
 	t->magic = 0;
@@ -99,7 +102,7 @@ void attempt_tell(struct auth_attempt *t, enum auth_outcome outcome)
 {
 	struct buf last_words = { 0 };
 
-	t->who.name = attempt_name(t);
+	t->who.name = outcome == AUTH_DONE ? span_str(t->current_name) : attempt_name(t);
 	if (outcome == AUTH_DONE && t->output.bytes != 0)
 		base64_put(&last_words, buf_span(&t->output));
 	t->who.last_words = buf_span(&last_words);
@@ -178,7 +181,8 @@ static void on_stepped(struct auth_attempt *t)
 void attempt_right(struct auth_attempt *t)
 {
 	attempt_count(t, THROTTLE_RIGHT);
-	learn_from(t->peer.front, t->name.at, &t->check);
+	if (t->key != NULL)
+		learn_from(t->peer.front, t->key, &t->check);
 	if (t->output.bytes != 0 && !t->peer.takes_last_words) /* as in IMAP */
 		challenge(t, LAST_CLIENT);
 	else

@@ -19,6 +19,11 @@ bool mail_domains_has(const struct mail_domains *d, struct span domain)
 	return has && !d->none;
 }
 
+bool mail_domains_are_open(const struct config *c)
+{
+	return c != NULL && c->delivery.domains.count == 0;
+}
+
 const char *mail_delimiters(const struct config *c)
 {
 	if (c == NULL || c->delivery.delimiter == NULL)

@@ -44,9 +44,10 @@ static void on_created(void *data, struct ask *a, const Tm__OpResult *result)
 }
 
 /* Without a password: the other server has it. */
-static void on_stored_name(void *data, struct ask *a, Tm__Outcome outcome, const char *name)
+static void on_stored_name(void *data, struct ask *a, const Tm__ReadFrame *f, const char *name)
 {
 	struct coming *n = data;
+	Tm__Outcome outcome = f->outcome;
 
 	g_free(n->account);
 	n->account = g_strdup(name);
@@ -61,7 +62,8 @@ static void on_stored_name(void *data, struct ask *a, Tm__Outcome outcome, const
 /* The account may already exist under the other spelling of its domain. */
 static void create(struct coming *n)
 {
-	stored_name_find(ask_new(front_loop(n->front)), n->account, on_stored_name, n);
+	stored_name_find(ask_new(front_loop(n->front)), &(struct name_query){ .name = n->account },
+			 on_stored_name, n);
 }
 
 static struct coming *coming_new(struct front *f, const char *account,

@@ -1,6 +1,7 @@
 #include "server/auth/recipient_names.h"
 
 #include "server/auth/account_name.h"
+#include "server/auth/mail_name.h"
 #include "storage/base/err.h"
 
 #include <assert.h>
@@ -44,16 +45,15 @@ static void add_forms(struct recipient_names *names, struct span local, struct s
 }
 
 struct recipient_names recipient_names_of(struct span local, struct span domain,
-					  bool is_local_domain)
+					  bool is_local_domain, const char *delimiters)
 {
-	const char *plus = local.bytes == 0 ? NULL : memchr(local.at, '+', local.bytes);
+	size_t base = mail_local_base(delimiters, local);
 	struct recipient_names names = { .count = 0 };
 
 	add_forms(&names, local, domain, is_local_domain);
 	names.with_detail = names.count;
-	if (plus != NULL)
-		add_forms(&names, span_of(local.at, (size_t)(plus - local.at)), domain,
-			  is_local_domain);
+	if (base < local.bytes)
+		add_forms(&names, span_of(local.at, base), domain, is_local_domain);
 	return names;
 }
 

@@ -1,5 +1,5 @@
 /* recipient_names.h: the account names that a mail address can stand for, in order of precedence.
- * The first of these accounts that exists receives the address's mail, and may send from it.
+ * The first account or alias with one of these names receives the address's mail (resolver.h).
  * Pure; thread: any. */
 #ifndef SERVER_AUTH_RECIPIENT_NAMES_H
 #define SERVER_AUTH_RECIPIENT_NAMES_H
@@ -19,9 +19,9 @@ struct recipient_names {
 /* Returns joe+lists@example.org, joe+lists, joe@example.org and joe for joe+lists@example.org,
  * except for invalid names. A name with an international domain is followed by its other spelling.
  * `local` is unquoted, and `domain` may be empty. The names without the domain are included only if
- * `is_local_domain` is true or `domain` is empty. */
+ * `is_local_domain` is true or `domain` is empty. `delimiters` is from mail_delimiters(). */
 struct recipient_names recipient_names_of(struct span local, struct span domain,
-					  bool is_local_domain);
+					  bool is_local_domain, const char *delimiters);
 /* Frees the names and leaves an empty list. */
 void recipient_names_free(struct recipient_names *names);
 

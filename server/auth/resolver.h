@@ -4,7 +4,8 @@
  * The first of these that exists decides:
  *
  *   1. an account or an alias with one of the address's names (recipient_names.h)
- *   2. the domain's own alias "@example.org": a catch-all, or another domain
+ *   2. the same local part in the domain that this domain is an alias of
+ *   3. the domain's catch-all
  *
  * Aliases are expanded recursively. Each account and each outside address is returned once.
  *
@@ -18,6 +19,7 @@
 
 #include <stdbool.h>
 
+struct ask;
 struct front;
 struct resolver;
 
@@ -73,6 +75,8 @@ struct resolution {
 	size_t account_count;
 	const char *const *outside; /* addresses in domains that are not served here */
 	size_t outside_count;
+	const char *const *dead_ends; /* targets of aliases that receive no mail */
+	size_t dead_end_count;
 };
 
 /* `r` is valid during the call. The resolver is freed after it. */
@@ -83,5 +87,11 @@ struct resolver *resolver_start(struct front *f, const struct resolver_query *q,
 				resolver_then *then, void *data);
 /* Cancels the callback. Accepts NULL, leaves NULL. Must not be called from `then` or after it. */
 void resolver_drop(struct resolver **r);
+
+/* Resolves with the caller's ask, from within one of its callbacks, and asks no external server. The
+ * ask remains usable in `then`, which may be called from within this call. */
+void resolver_ask(struct ask *a, const struct resolver_query *q, resolver_then *then, void *data);
+/* Returns a query for an address as operators write it: plain, or without a domain. */
+struct resolver_query resolver_query_of(enum resolver_purpose purpose, const char *address);
 
 #endif

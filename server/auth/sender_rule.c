@@ -2,11 +2,9 @@
 
 #include "server/auth/account_name.h"
 #include "server/auth/mail_name.h"
-#include "server/auth/recipient_names.h"
 #include "server/config/config.h"
 #include "storage/base/idna.h"
 #include "storage/base/limits.h"
-#include "storage/base/names.h"
 #include "storage/mail/address.h"
 
 #include <glib.h>
@@ -31,9 +29,7 @@ const char *sender_domain_of(const struct config *c, const char *account)
 	return c != NULL && c->hostname != NULL ? c->hostname : "localhost";
 }
 
-/* Returns true if accounts without a domain in their names may use `domain`. An empty lmtp.domains
- * accepts mail for every domain, but does not allow sending from every domain. */
-static bool is_local_domain(const struct config *c, const char *domain)
+bool sender_domain_is_local(const struct config *c, const char *domain)
 {
 	if (!has_listed_domains(c))
 		return idna_same(domain, sender_domain_of(c, ""));
@@ -58,9 +54,11 @@ static char *normalize(const char *address)
 }
 
 /* Turns joe+lists@example.org into joe@example.org. */
-static char *without_detail(const char *address)
+static char *without_detail(const struct config *c, const char *address)
 {
-	return g_strdup_printf("%.*s%s", (int)strcspn(address, "+@"), address,
+	struct span local = span_of(address, strcspn(address, "@"));
+
+	return g_strdup_printf("%.*s%s", (int)mail_local_base(mail_delimiters(c), local), address,
 			       strchr(address, '@'));
 }
 
@@ -71,10 +69,10 @@ static bool covers(const char *pattern, const char *address)
 	return account_name_same(pattern, address);
 }
 
-bool sender_matches(const char *pattern, const char *address)
+bool sender_matches(const struct config *c, const char *pattern, const char *address)
 {
 	char *wanted = normalize(pattern), *whole = normalize(address);
-	char *plain = whole == NULL ? NULL : without_detail(whole);
+	char *plain = whole == NULL ? NULL : without_detail(c, whole);
 	bool matches =
 		wanted != NULL && whole != NULL && (covers(wanted, whole) || covers(wanted, plain));
 
@@ -84,39 +82,15 @@ bool sender_matches(const char *pattern, const char *address)
 	return matches;
 }
 
-/* Returns the names that precede `account` among the address's recipient names, or NULL if
- * `account` is not one of them. */
-static char **claimants_before(const struct config *c, const char *account, const char *address)
-{
-	const char *at = strchr(address, '@');
-	struct recipient_names names =
-		recipient_names_of(span_of(address, (size_t)(at - address)), span_str(at + 1),
-				   is_local_domain(c, at + 1));
-	char **before = NULL;
-
-	for (size_t i = 0; before == NULL && i < names.count; i++)
-		if (strcmp(names.at[i], account) == 0)
-			before = names_copy(names.at, i);
-	recipient_names_free(&names);
-	return before;
-}
-
-char **sender_rivals(const struct config *c, const char *account, char *const *assigned,
-		     const char *address)
+bool sender_is_assigned(char *const *assigned, const char *address)
 {
 	char *normal = normalize(address);
-	char **rivals = NULL;
+	bool is_assigned = false;
 
-	if (normal == NULL)
-		return NULL;
-	while (*assigned != NULL && !covers(*assigned, normal))
-		assigned++;
-	if (*assigned != NULL)
-		rivals = g_new0(char *, 1);
-	else if (normal[0] != '*')
-		rivals = claimants_before(c, account, normal);
+	for (; normal != NULL && !is_assigned && *assigned != NULL; assigned++)
+		is_assigned = covers(*assigned, normal);
 	g_free(normal);
-	return rivals;
+	return is_assigned;
 }
 
 /* ---- header fields ---- */

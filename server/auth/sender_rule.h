@@ -1,8 +1,5 @@
-/* sender_rule.h: decides from which addresses an account may send (rule JS1), for JMAP submissions
- * and for the messages that Sieve scripts compose.
- *
- * An account may send from the addresses that LMTP delivers to it, and from the addresses that the
- * operator has assigned to it. The functions here do no I/O; any thread may call them. */
+/* sender_rule.h: the parts of rule JS1 that need no lookup; sender_check.h applies the whole rule.
+ * Pure; thread: any. */
 #ifndef SERVER_AUTH_SENDER_RULE_H
 #define SERVER_AUTH_SENDER_RULE_H
 
@@ -15,17 +12,17 @@ struct config;
 /* Returns the domain of the account's own address. `c` may be NULL. */
 const char *sender_domain_of(const struct config *c, const char *account);
 
-/* Returns NULL if `account` must not send from `address`. Otherwise returns the names of the
- * accounts that have a stronger claim to the address: sending is allowed only if none of them
- * exists. The caller frees the list with g_strfreev().
- *
- * `assigned` is the result of mail_addresses_parse(). `c` and `address` may be NULL. */
-char **sender_rivals(const struct config *c, const char *account, char *const *assigned,
-		     const char *address);
+/* Returns true if accounts without a domain in their names may use `domain`. An empty lmtp.domains
+ * accepts mail for every domain, but does not allow sending from every domain. */
+bool sender_domain_is_local(const struct config *c, const char *domain);
+
+/* Returns true if one of the `assigned` addresses, the result of mail_addresses_parse(), covers
+ * `address`. */
+bool sender_is_assigned(char *const *assigned, const char *address);
 
 /* Returns true if `pattern`, an address or "*@domain", matches `address` with or without its
  * +detail suffix. */
-bool sender_matches(const char *pattern, const char *address);
+bool sender_matches(const struct config *c, const char *pattern, const char *address);
 
 /* Returns the address in the value of a From or Sender field, for g_free(). Returns NULL unless the
  * value contains exactly one unambiguous address. */

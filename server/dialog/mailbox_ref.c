@@ -51,26 +51,78 @@ static struct span below(struct span name, const char *prefix)
 			       : span_of(name.at + n + 1, name.bytes - n - 1);
 }
 
-/* "joe" or "joe/Work/2024". */
-static struct place of_another(const char *own, struct span rest, struct arena *a)
+static struct span first_level(struct span name)
 {
-	const char *slash = memchr(rest.at, '/', rest.bytes);
-	size_t n = slash == NULL ? rest.bytes : (size_t)(slash - rest.at);
-	struct place p = { 0 };
-	struct mailbox_name name;
-	struct buf account = { 0 };
+	const char *slash = memchr(name.at, '/', name.bytes);
 
-	if (account_name_normalise(span_of(rest.at, n), &account) == OK)
-		p.account = arena_strdup(a, buf_span(&account));
+	return span_of(name.at, slash == NULL ? name.bytes : (size_t)(slash - name.at));
+}
+
+static const char *normalized(struct span raw, struct arena *a)
+{
+	struct buf account = { 0 };
+	bool is_valid = account_name_normalise(raw, &account) == OK;
+	const char *name = is_valid ? arena_strdup(a, buf_span(&account)) : NULL;
+
 	buf_free(&account);
-	if (p.account == NULL || slash == NULL)
+	return name;
+}
+
+/* `rest` is "joe" or "joe/Work/2024". `owner` is the key for "joe", or NULL if there is none. */
+static struct place of_owner(const char *own, const char *owner, struct span rest, struct arena *a)
+{
+	size_t n = first_level(rest).bytes;
+	struct place p = { .account = owner };
+	struct mailbox_name name;
+
+	if (owner == NULL || n == rest.bytes)
 		return p;
-	mailbox_name_from_utf8(span_of(slash + 1, rest.bytes - n - 1), a, &name);
+	mailbox_name_from_utf8(span_of(rest.at + n + 1, rest.bytes - n - 1), a, &name);
 	if (name.fault == MAILBOX_NAME_GOOD)
 		p.name = name.utf8.at;
 	if (strcmp(p.account, own) == 0)
 		p.account = own;
 	return p;
+}
+
+static struct place of_another(const char *own, struct span rest, struct arena *a)
+{
+	return of_owner(own, normalized(first_level(rest), a), rest, a);
+}
+
+struct span place_owner_part(struct span utf8)
+{
+	struct span rest = below(utf8, NAMESPACE_OTHERS);
+
+	return rest.at == NULL ? rest : first_level(rest);
+}
+
+const char *place_owner_named(const struct front *f, struct span utf8, struct arena *a)
+{
+	struct span part = place_owner_part(utf8);
+
+	return part.at == NULL || !place_sharing_on(f) ? NULL : normalized(part, a);
+}
+
+struct place place_for_owner(const char *account, const char *owner, struct span utf8,
+			     struct arena *a)
+{
+	return of_owner(account, arena_strdup(a, span_str(owner)), below(utf8, NAMESPACE_OTHERS),
+			a);
+}
+
+char *place_with_owner(struct span utf8, const char *owner, struct arena *a)
+{
+	struct span part = place_owner_part(utf8);
+	size_t end = (size_t)(part.at - utf8.at) + part.bytes;
+	struct buf name = { 0 };
+
+	buf_printf(&name, NAMESPACE_OTHERS "/%s", owner);
+	buf_put(&name, utf8.at + end, utf8.bytes - end);
+	char *copy = arena_strdup(a, buf_span(&name));
+
+	buf_free(&name);
+	return copy;
 }
 
 struct place place_for(const struct front *f, const char *account, struct span utf8,

@@ -21,6 +21,16 @@ struct place {
  * sharing existed; the caller checks for those first. */
 struct place place_for(const struct front *f, const char *account, struct span utf8,
 		       struct arena *a);
+/* Returns the normalized ACCOUNT of a name below "Other Users/ACCOUNT", or NULL for other names.
+ * place_for() takes it for a key, which is wrong if that account was renamed. */
+const char *place_owner_named(const struct front *f, struct span utf8, struct arena *a);
+/* Like place_for(), for such a name whose ACCOUNT is known to have the key `owner`. */
+struct place place_for_owner(const char *account, const char *owner, struct span utf8,
+			     struct arena *a);
+/* Returns such a name with ACCOUNT replaced by `owner`. */
+char *place_with_owner(struct span utf8, const char *owner, struct arena *a);
+/* Returns the ACCOUNT of such a name as it is written; `at` is NULL for other names. */
+struct span place_owner_part(struct span utf8);
 /* Returns whether mailbox sharing is enabled and all nodes support it. */
 bool place_sharing_on(const struct front *f);
 /* Returns the option sharing.accounts. */

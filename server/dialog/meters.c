@@ -16,6 +16,7 @@ struct row {
 	struct meter meter; /* first */
 	struct meter_limits own;
 	account_id account_id; /* of the newest account that has logged in with this name */
+	char *name;            /* at the last login */
 	char account[];
 };
 
@@ -42,12 +43,18 @@ static gboolean equal(gconstpointer a, gconstpointer b)
 	return strcmp(x->account, y->account) == 0 && strcmp(x->service, y->service) == 0;
 }
 
+static void row_free(gpointer row)
+{
+	g_free(((struct row *)row)->name);
+	g_free(row);
+}
+
 struct meters *meters_new(struct metrics *m)
 {
 	struct meters *ms = g_new0(struct meters, 1);
 
 	(void)pthread_mutex_init(&ms->lock, NULL);
-	ms->rows = g_hash_table_new_full(hash, equal, g_free, NULL);
+	ms->rows = g_hash_table_new_full(hash, equal, row_free, NULL);
 	ms->prune_at = METERS_MAX;
 	ms->slowed = metrics_counter(m, "tidemark_clients_slowed_total", NULL,
 				     "Times that a client was throttled because its account "
@@ -135,15 +142,18 @@ void meters_begin(struct conn *c, const char *service, const struct auth_account
 	if (ms == NULL)
 		return;
 	(void)pthread_mutex_lock(&ms->lock);
-	struct row *r = row_of(ms, who->name, service);
+	struct row *r = row_of(ms, who->key, service);
 	/* Ids only increase. A lower id is a cached login or a ticket of a deleted account, which
 	 * the leader will refuse. */
 	if (who->id.v > r->account_id.v) {
 		r->account_id = who->id;
 		meter_reset(&r->meter);
 	}
-	if (who->id.v == r->account_id.v)
+	if (who->id.v == r->account_id.v) {
 		r->own = who->limits;
+		g_free(r->name);
+		r->name = g_strndup(who->name.at, who->name.bytes);
+	}
 	apply_limits(ms, r);
 	conn_set_meter(c, who->imports ? NULL : &r->meter); /* all mail of the account comes */
 	(void)pthread_mutex_unlock(&ms->lock);
@@ -186,7 +196,7 @@ void meters_tell(struct meters *ms, const char *account, account_id id, struct a
 	(void)pthread_mutex_unlock(&ms->lock);
 }
 
-void meters_each(struct meters *ms, void (*each)(void *data, const struct meter *one), void *data)
+void meters_each(struct meters *ms, meters_visit *each, void *data)
 {
 	GHashTableIter it;
 	gpointer row;
@@ -196,10 +206,10 @@ void meters_each(struct meters *ms, void (*each)(void *data, const struct meter 
 	(void)pthread_mutex_lock(&ms->lock);
 	g_hash_table_iter_init(&it, ms->rows);
 	while (g_hash_table_iter_next(&it, &row, NULL)) {
-		struct meter *m = row;
+		struct row *r = row;
 
-		meter_look(m, clock_boot_ms());
-		each(data, m);
+		meter_look(&r->meter, clock_boot_ms());
+		each(data, r->name, &r->meter);
 	}
 	(void)pthread_mutex_unlock(&ms->lock);
 }

@@ -31,6 +31,7 @@ void meters_begin(struct conn *c, const char *service, const struct auth_account
 void meters_tell(struct meters *m, const char *account, account_id id, struct arena *arena,
 		 Tm__NodeAnswer *out);
 /* All of today; `each` is called under the lock. */
-void meters_each(struct meters *m, void (*each)(void *data, const struct meter *one), void *data);
+typedef void meters_visit(void *data, const char *name, const struct meter *one);
+void meters_each(struct meters *ms, meters_visit *each, void *data);
 
 #endif

@@ -44,7 +44,7 @@ static void refuse(const struct visitor *v, const struct conn *c, const struct a
 {
 	char address[CONN_ADDRESS_BYTES];
 
-	activity_note(activity_of(c), who->name,
+	activity_note(activity_of(c), who->key,
 		      &(struct activity_event){ .kind = ACTIVITY_FAILURE,
 						.account_id = who->id,
 						.what = "sessions",
@@ -69,7 +69,8 @@ bool visitor_enter(struct visitor *v, struct conn *c, session_id id, const struc
 {
 	char address[CONN_ADDRESS_BYTES];
 	char *name = g_strndup(who->name.at, who->name.bytes);
-	bool may = account_sessions_enter(v->sessions, name);
+	char *key = g_strndup(who->key.at, who->key.bytes);
+	bool may = account_sessions_enter(v->sessions, key);
 
 	assert(v->account == NULL);
 	if (!v->resumed || !may)
@@ -77,15 +78,17 @@ bool visitor_enter(struct visitor *v, struct conn *c, session_id id, const struc
 	if (!may) {
 		refuse(v, c, who);
 		g_free(name);
+		g_free(key);
 		return false;
 	}
-	v->account = name;
+	v->account = key;
+	v->name = name;
 	v->master = g_strdup(who->master);
 	v->present = true;
 	char *label = client_label(v);
 
 	v->seen = activity_enter(
-		activity_of(c), name,
+		activity_of(c), key,
 		&(struct activity_event){ .kind = ACTIVITY_LOGIN,
 					  .account_id = who->id,
 					  .what = "login",
@@ -114,6 +117,7 @@ static void forget_account(struct visitor *v)
 	caller_free(&v->caller);
 	g_free(v->account);
 	v->account = NULL;
+	g_clear_pointer(&v->name, g_free);
 	g_free(v->master);
 	v->master = NULL;
 }
@@ -159,7 +163,7 @@ Tm__Visitor *visitor_caller(struct visitor *v, const struct conn *c, session_id 
 	if (v->caller == NULL && v->account != NULL && c != NULL) {
 		char *label = client_label(v);
 
-		v->caller = caller_new(v->service, c, id, label, v->account);
+		v->caller = caller_new(v->service, c, id, label, v->name);
 		g_free(label);
 	}
 	return v->caller;

@@ -14,7 +14,8 @@ struct visitor {
 	const char *service; /* "pop3", in the log */
 	struct account_sessions *sessions;
 	uint64_t stranger_since_ms; /* boot time */
-	char *account;              /* NULL: a stranger; lower case, NFC */
+	char *account;              /* its key (storage/base/account_key.h); NULL: a stranger */
+	char *name;                 /* its current name, for users and logs; NULL: a stranger */
 	char *program;              /* as the client calls itself; NULL: it has not */
 	char *master;               /* The master user who logged in to `account`, or NULL. */
 	bool present;               /* it counts as one of the account's sessions */

@@ -3,7 +3,7 @@
 #ifndef SERVER_DIRECTORY_MEMBER_NAMES_H
 #define SERVER_DIRECTORY_MEMBER_NAMES_H
 
-#include "server/front/ask.h"
+#include "server/directory/members.h"
 
 /* Any outcome but DONE means that a partition is unavailable. An address is an account only if it
  * is the account's current name; `key` is then the account's key, valid during the call. */
@@ -13,5 +13,11 @@ typedef void member_identified(void *data, struct ask *a, Tm__Outcome outcome, T
 void member_identify(struct ask *a, const char *address, member_identified *then, void *data);
 /* Removes an alias, or releases a former name. It does not touch the member row. */
 void member_remove_alias(struct ask *a, const char *address, ask_op_then *then, void *data);
+
+typedef void member_sender(struct ask *a, const struct member_change *c, ask_op_then *then,
+			   void *data);
+/* Like member_remove_alias(), but sends the deciding op with `send`. */
+void member_remove_name(struct ask *a, const char *address, member_sender *send, ask_op_then *then,
+			void *data);
 
 #endif

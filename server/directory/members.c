@@ -2,11 +2,16 @@
 
 #include "server/directory/domain_find.h"
 #include "server/directory/member_names.h"
+#include "server/directory/name_change.h"
+#include "server/front/name_read.h"
+#include "storage/base/account_key.h"
+#include "storage/base/account_row.h"
 #include "storage/base/crash_point.h"
 #include "storage/base/mistakes.h"
 #include "storage/base/quota.h"
 
 #include <assert.h>
+#include <glib.h>
 #include <string.h>
 
 enum { RESERVE_ATTEMPTS_MAX = 5 };
@@ -28,6 +33,7 @@ struct member_task {
 	Tm__Op *op;
 	Tm__MemberShare *share;
 	char *replaces;
+	Tm__AccountRow *account; /* of SetQuota and DeleteAccount */
 
 	/* Of a refresh. */
 	char *key;
@@ -272,7 +278,12 @@ static void on_change_ended(void *data, struct ask *a, const Tm__OpResult *r)
 	const struct member_task *t = data;
 
 	(void)r;
-	t->then(t->data, a, t->result);
+	if (t->result->outcome == TM__OUTCOME__DONE &&
+	    t->op->what_case == TM__OP__WHAT_DELETE_ACCOUNT && t->account != NULL &&
+	    t->account->current_name[0] != '\0')
+		name_vacate_all(a, t->account, t->then, t->data);
+	else
+		t->then(t->data, a, t->result);
 }
 
 /* The domain may have been added since it was looked up, and its scan may have missed the change. */
@@ -280,12 +291,11 @@ static void on_unreserved_result(void *data, struct ask *a, const Tm__OpResult *
 {
 	struct member_task *t = data;
 
-	if (r->outcome != TM__OUTCOME__DONE || t->domain == NULL) {
-		t->then(t->data, a, r);
-		return;
-	}
 	t->result = arena_copy_message(ask_arena(a), &r->base);
-	member_refresh(a, t->address, on_change_ended, t);
+	if (r->outcome != TM__OUTCOME__DONE || t->domain == NULL)
+		on_change_ended(t, a, r);
+	else
+		member_refresh(a, t->address, on_change_ended, t);
 }
 
 static void send_unreserved(struct member_task *t, struct ask *a)
@@ -418,9 +428,50 @@ static void on_account_name(void *data, struct ask *a, const Tm__ReadFrame *f)
 	} else if (f->outcome != TM__OUTCOME__DONE || f->account == NULL) {
 		end_with(t, a, f->outcome);
 	} else {
-		set_address(t, a, f->account->name);
+		t->account = arena_copy_message(ask_arena(a), &f->account->base);
+		set_address(t, a, account_current_name(t->account));
 		begin_change(t, a);
 	}
+}
+
+/* A released name is still the key of a renamed account, so the new account needs another key. It is
+ * in the same partition, so that one log entry can create the account and its name row. */
+static void choose_key(struct member_task *t, struct ask *a)
+{
+	partition_id home = ask_partition_of(a, t->address);
+	uint32_t number = (uint32_t)g_random_int_range(1, INT32_MAX);
+	struct arena tried;
+
+	arena_init(&tried);
+	while (ask_partition_of(a, account_key_numbered(t->address, number, &tried)).v != home.v)
+		number++;
+	arena_free(&tried);
+	t->op->account = account_key_numbered(t->address, number, ask_arena(a));
+	t->op->create_account->name = t->address;
+}
+
+static void on_name_vacated(void *data, struct ask *a, const Tm__OpResult *r)
+{
+	if (r->outcome == TM__OUTCOME__DONE)
+		begin_change(data, a);
+	else
+		end_with(data, a, r->outcome);
+}
+
+static void on_new_name(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	struct member_task *t = data;
+
+	if (f->outcome != TM__OUTCOME__NO_ACCOUNT) {
+		end_with(t, a, f->account != NULL ? TM__OUTCOME__NAME_EXISTS : f->outcome);
+		return;
+	}
+	if (f->key_taken)
+		choose_key(t, a);
+	if (f->name_row != NULL)
+		name_vacate(a, t->address, on_name_vacated, t);
+	else
+		begin_change(t, a);
 }
 
 void member_send_op(struct ask *a, ask_op_then *then, void *data)
@@ -431,7 +482,8 @@ void member_send_op(struct ask *a, ask_op_then *then, void *data)
 
 	if (op->what_case == TM__OP__WHAT_CREATE_ACCOUNT) {
 		c.quota = quota_of_row(op->create_account->limits).limit[QUOTA_BYTES];
-		begin_change(change_new(a, op, &c, then, data), a);
+		name_read(a, &(struct name_query){ .name = op->account }, on_new_name,
+			  change_new(a, op, &c, then, data));
 		return;
 	}
 	if (op->what_case == TM__OP__WHAT_DELETE_ACCOUNT) {

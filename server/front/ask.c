@@ -40,6 +40,9 @@ struct ask {
 	ask_read_then *read_then;
 	void *data;
 	bool every_frame;
+	uint32_t within_ms; /* 0: the router's deadline applies */
+	bool is_late;
+	struct loop_alarm deadline;
 
 	bool waits;         /* a callback is due */
 	bool calling;       /* it is on the stack */
@@ -132,7 +135,12 @@ static void on_frame(struct front_client *k, struct read_call *c, const Tm__Read
 	struct ask *a = ask_checked(((struct line *)k)->ask);
 
 	a->under_way -= f->end ? 1 : 0;
-	tell_frame(a, f);
+	if (f->end && a->within_ms != 0)
+		loop_alarm_clear(a->loop, &a->deadline);
+	if (!a->is_late)
+		tell_frame(a, f);
+	else if (f->end)
+		tell_outcome(a, TM__OUTCOME__UNAVAILABLE);
 	if (f->end)
 		free_if_over(a);
 	else
@@ -156,6 +164,14 @@ static void on_refused(struct loop_deferred *d)
 	free_if_over(a);
 }
 
+static void on_deadline(struct loop_alarm *alarm)
+{
+	struct ask *a = ask_checked((struct ask *)((char *)alarm - offsetof(struct ask, deadline)));
+
+	a->is_late = true;
+	front_read_cancel(&a->line->client, &a->line->read);
+}
+
 static void begin(struct ask *a)
 {
 	struct front *f = front_of(a->loop);
@@ -168,6 +184,8 @@ static void begin(struct ask *a)
 	if (l->client.front == NULL)
 		front_client_init(&l->client, f, &line_ops, (client_id){ { 0 } });
 	if (!l->is_op) {
+		if (a->within_ms != 0)
+			loop_alarm_set(a->loop, &a->deadline, a->within_ms, on_deadline);
 		front_read(&l->client, &l->read);
 		return;
 	}
@@ -246,6 +264,8 @@ static struct line *line_for(struct ask *a, bool is_op)
 	a->line->is_op = is_op;
 	a->line->has_given_id = false;
 	a->needs = 0;
+	a->within_ms = 0;
+	a->is_late = false;
 	return a->line;
 }
 
@@ -315,6 +335,11 @@ Tm__Op *ask_restore_op(struct ask *a, const Tm__Op *saved)
 struct loop *ask_loop(const struct ask *a)
 {
 	return a->loop;
+}
+
+void ask_within(struct ask *a, uint32_t ms)
+{
+	ask_checked(a)->within_ms = ms;
 }
 
 void ask_send_op(struct ask *a, ask_op_then *then, void *data)

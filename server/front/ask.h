@@ -52,6 +52,8 @@ Tm__Read *ask_read(struct ask *a, const char *account, Tm__Read__WhatCase what);
 partition_id ask_partition_of(struct ask *a, const char *account);
 /* Unless all nodes know it the question is not sent, and answered CANNOT. */
 void ask_needs(struct ask *a, enum feature f);
+/* The read ends with UNAVAILABLE if it is not answered within `ms`. Only for ask_send_read(). */
+void ask_within(struct ask *a, uint32_t ms);
 
 /* The op is sent with this client id and the number 1, so that any node can withdraw it. */
 void ask_as_client(struct ask *a, client_id id);

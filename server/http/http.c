@@ -299,7 +299,7 @@ static void closed(struct dialog *d, enum conn_end why)
 
 	if (d->who.account != NULL && !d->who.resumed)
 		log_info("logged out", LOG_SESSION(d->id), LOG_STR("service", d->who.service),
-			 LOG_STR("account", d->who.account), LOG_STR("why", conn_end_name(why)));
+			 LOG_STR("account", d->who.name), LOG_STR("why", conn_end_name(why)));
 	if (http_site_of(s)->closed != NULL)
 		http_site_of(s)->closed(s);
 }

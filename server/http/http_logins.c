@@ -13,8 +13,9 @@ struct login {
 	account_id id;
 	uint64_t credentials;
 	struct meter_limits limits;
-	GList link;   /* in `oldest` */
-	char *master; /* as in struct auth_account */
+	GList link;       /* in `oldest` */
+	char *master;     /* as in struct auth_account */
+	const char *name; /* follows the key in `account` */
 	char account[];
 };
 
@@ -101,7 +102,8 @@ bool http_logins_find(struct http_logins *l, const uint8_t mac[static HTTP_LOGIN
 	bool is_known = one != NULL && one->until_ms > now_ms;
 
 	if (is_known) {
-		*ret = (struct auth_account){ .name = arena_copy(a, span_str(one->account)),
+		*ret = (struct auth_account){ .name = arena_copy(a, span_str(one->name)),
+					      .key = arena_copy(a, span_str(one->account)),
 					      .id = one->id,
 					      .credentials = one->credentials,
 					      .limits = one->limits };
@@ -116,11 +118,12 @@ bool http_logins_find(struct http_logins *l, const uint8_t mac[static HTTP_LOGIN
 uint64_t http_logins_keep(struct http_logins *l, const uint8_t mac[static HTTP_LOGIN_MAC_BYTES],
 			  const struct auth_account *who, uint64_t now_ms)
 {
-	struct login *one = g_malloc0(sizeof(*one) + who->name.bytes + 1);
+	struct login *one = g_malloc0(sizeof(*one) + who->key.bytes + who->name.bytes + 2);
 	uint64_t until_ms = now_ms + HTTP_LOGIN_SECONDS * 1000;
 
 	memcpy(one->mac, mac, sizeof(one->mac));
-	memcpy(one->account, who->name.at, who->name.bytes);
+	memcpy(one->account, who->key.at, who->key.bytes);
+	one->name = memcpy(one->account + who->key.bytes + 1, who->name.at, who->name.bytes);
 	one->until_ms = until_ms;
 	one->id = who->id;
 	one->credentials = who->credentials;

@@ -82,8 +82,8 @@ struct jmap_offer jmap_offer_of(const struct jmap_session *s)
 
 static json_t *own_account(const struct jmap_session *s, const struct jmap_offer *o)
 {
-	json_t *account = json_pack("{s:s,s:b,s:b}", "name", s->http.dialog.who.account,
-				    "isPersonal", 1, "isReadOnly", 0);
+	json_t *account = json_pack("{s:s,s:b,s:b}", "name", s->http.dialog.who.name, "isPersonal",
+				    1, "isReadOnly", 0);
 
 	(void)json_object_set_new(account, "accountCapabilities", jmap_account_capabilities(o));
 	return account;
@@ -112,7 +112,7 @@ static json_t *make(const struct jmap_session *s)
 	json_t *session =
 		json_pack("{s:o,s:{s:O},s:o,s:s}", "capabilities", jmap_server_capabilities(&offer),
 			  "accounts", id, account, "primaryAccounts", primary_accounts(account, id),
-			  "username", s->http.dialog.who.account);
+			  "username", s->http.dialog.who.name);
 	add_urls(s, session);
 	json_decref(account);
 	return session;
@@ -125,7 +125,7 @@ static void add_shared(const struct jmap_session *s, const struct share_list *l,
 
 	for (size_t i = 0; l != NULL && i < l->count; i++)
 		(void)json_object_set_new(accounts, l->at[i].id,
-					  json_pack("{s:s,s:b,s:b,s:O}", "name", l->at[i].owner,
+					  json_pack("{s:s,s:b,s:b,s:O}", "name", l->at[i].name,
 						    "isPersonal", 0, "isReadOnly",
 						    l->at[i].is_read_only, "accountCapabilities",
 						    capabilities));

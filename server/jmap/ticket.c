@@ -46,7 +46,7 @@ static void put_facts(const struct http_session *s, struct buf *what)
 		be64_put(number, numbers[i]);
 		buf_put(what, number, sizeof(number));
 	}
-	buf_puts(what, who->account);
+	buf_puts(what, who->name);
 }
 
 uint64_t jmap_ticket_hash(const struct http_session *s)

@@ -62,9 +62,6 @@ struct lmtp *lmtp_create(const struct lmtp_options *o)
 
 	*lm = (struct lmtp){ .hostname = mem_strdup(o->hostname),
 			     .message_bytes = o->message_bytes,
-			     .whole_address = o->whole_address,
-			     .domains = o->domains,
-			     .domain_count = o->domain_count,
 			     .filters = o->filters };
 	dialog_service_init(&lm->dialog, &protocol, NULL,
 			    metrics_gauge(o->metrics, "tidemark_lmtp_sessions", NULL,
@@ -130,7 +127,8 @@ void lmtp_reset(struct lmtp_session *s)
 	s->recipients = NULL;
 	s->recipient_count = s->recipient_capacity = 0;
 	s->script_bytes = 0;
-	lmtp_candidates_free(&s->lookup);
+	lmtp_lookup_free(&s->lookup);
+	lmtp_replies_free(&s->replies);
 	buf_free(&s->sender);
 	buf_free(&s->client_name);
 	buf_free(&s->client_address);
@@ -349,11 +347,12 @@ static void bye(struct dialog *d, enum dialog_end why, const char *text)
 static void closed(struct dialog *d, enum conn_end why)
 {
 	struct lmtp_session *s = lmtp_session_of(d);
-	bool waits = s->delivery != NULL || s->scripts != NULL;
+	bool waits = s->delivery != NULL || s->scripts != NULL || s->lookup.resolver != NULL;
 
 	(void)why;
 	lmtp_delivery_drop(&s->delivery);
 	scripts_drop(&s->scripts);
+	resolver_drop(&s->lookup.resolver);
 	if (waits)
 		dialog_go_on(d);
 }

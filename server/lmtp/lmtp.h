@@ -18,9 +18,6 @@ struct lmtp;
 struct lmtp_options {
 	const char *hostname;   /* in the greeting and in Received */
 	uint64_t message_bytes; /* SIZE */
-	bool whole_address; /* an account is a whole address only; else its local part will do, */
-	const char *const *domains; /* if it stands before one of these, or before any domain, if */
-	size_t domain_count;        /* there are none; they outlive it */
 	struct lmtp_filters filters;
 	struct metrics *metrics; /* may be NULL */
 };

@@ -33,7 +33,10 @@ struct lmtp_recipient {
 	uint32_t magic;
 	char *address;
 	char *original; /* from ORCPT, or NULL */
-	char *account;
+	bool is_alias;
+	char *account; /* its key */
+	char *name;
+	bool is_suspended;
 	account_id account_id;
 	char *folder; /* NULL: INBOX */
 	unsigned names;
@@ -101,20 +104,24 @@ static char *must_strdup(struct span s)
 	return z;
 }
 
-struct lmtp_recipient *lmtp_recipient_new(struct span address, const char *account, account_id id,
-					  const char *folder, bool full)
+struct lmtp_recipient *lmtp_recipient_new(struct span address,
+					  const struct resolved_account *account, bool is_alias,
+					  const char *folder)
 {
 	struct lmtp_recipient *r = mem_zalloc(1, sizeof(*r));
 
 	r->magic = RECIPIENT_MAGIC;
 	r->address = must_strdup(address);
-	r->account = must_strdup(span_str(account));
-	r->account_id = id;
+	r->is_alias = is_alias;
+	r->account = must_strdup(span_str(account->key));
+	r->name = must_strdup(span_str(account->name));
+	r->account_id = account->id;
+	r->is_suspended = account->row->suspended != TM__SUSPENSION__NOT_SUSPENDED;
 	r->report = (struct lmtp_report){ .account = r->account,
-					  .account_id = id,
+					  .account_id = account->id,
 					  .address = r->address };
 	r->folder = folder == NULL ? NULL : must_strdup(span_str(folder));
-	if (full) {
+	if (account->is_full) {
 		r->state = RECIPIENT_KNOWN;
 		r->outcome = TM__OUTCOME__OVER_QUOTA;
 	}
@@ -152,6 +159,7 @@ void lmtp_recipient_free(struct lmtp_recipient *r)
 	free(r->address);
 	free(r->original);
 	free(r->account);
+	free(r->name);
 	free(r->folder);
 	free(r->own.name);
 	free(r->own.text);
@@ -171,6 +179,11 @@ const char *lmtp_recipient_address(const struct lmtp_recipient *r)
 const char *lmtp_recipient_account(const struct lmtp_recipient *r)
 {
 	return r->account;
+}
+
+const char *lmtp_recipient_name(const struct lmtp_recipient *r)
+{
+	return r->name;
 }
 
 const char *lmtp_recipient_reason(const struct lmtp_recipient *r)
@@ -261,7 +274,10 @@ static void begin_filter(struct lmtp_delivery *d, struct lmtp_recipient *r)
 					       .report = &r->report,
 					       .address = r->address,
 					       .original = r->original,
+					       .is_alias = r->is_alias,
 					       .account = r->account,
+					       .name = r->name,
+					       .is_suspended = r->is_suspended,
 					       .account_id = r->account_id,
 					       .folder = r->folder,
 					       .names = r->names,

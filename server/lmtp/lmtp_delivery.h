@@ -6,6 +6,7 @@
 #define SERVER_LMTP_LMTP_DELIVERY_H
 
 #include "proto/op.pb-c.h"
+#include "server/auth/resolver.h"
 #include "server/front/front.h"
 #include "storage/base/bytes.h"
 
@@ -18,13 +19,14 @@ struct lmtp_delivery;
 struct lmtp_filtering;
 struct lmtp_origin;
 
-/* Somebody whose mail it is. */
+/* An account that receives the message. */
 struct lmtp_recipient; /* opaque */
 
-/* `address`: as the client wrote it; `account`: normalised; `folder`: NULL for INBOX. All copied.
- * `full`: nothing is sent there, the answer is OVER_QUOTA. */
-struct lmtp_recipient *lmtp_recipient_new(struct span address, const char *account, account_id id,
-					  const char *folder, bool full);
+/* `address`: as the client wrote it; `folder`: NULL for INBOX. All copied. Nothing is sent to an account
+ * that is full, and its answer is OVER_QUOTA. */
+struct lmtp_recipient *lmtp_recipient_new(struct span address,
+					  const struct resolved_account *account, bool is_alias,
+					  const char *folder);
 /* enum name_style: how the recipient's scripts call mailboxes. */
 void lmtp_recipient_set_names(struct lmtp_recipient *r, unsigned names);
 /* Copies the original recipient (ORCPT) for the recipient's scripts, unless it is empty. */
@@ -34,7 +36,9 @@ void lmtp_recipient_set_scripts(struct lmtp_recipient *r, const struct scripts_r
 				struct memory_charge charge);
 void lmtp_recipient_free(struct lmtp_recipient *r);
 const char *lmtp_recipient_address(const struct lmtp_recipient *r);
+/* These return the account's key, and its current name. */
 const char *lmtp_recipient_account(const struct lmtp_recipient *r);
+const char *lmtp_recipient_name(const struct lmtp_recipient *r);
 /* Why the account's scripts have rejected the message; NULL: they have not. */
 const char *lmtp_recipient_reason(const struct lmtp_recipient *r);
 /* Returns why the delivery ended with `outcome`, which is not DONE, as a constant for operators. */

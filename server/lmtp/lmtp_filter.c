@@ -13,6 +13,7 @@
  *        again, and nothing of it is there yet. */
 #include "server/lmtp/lmtp_filter.h"
 
+#include "server/auth/sender_rule.h"
 #include "server/lmtp/lmtp_claim.h"
 #include "server/lmtp/lmtp_decision.h"
 #include "server/lmtp/lmtp_mails.h"
@@ -252,11 +253,11 @@ static void log_result(const struct filter *f)
 		remember(f, "filed", buf_span(&into));
 	if (a->n_stores + a->n_mails == 0 && !f->must_keep) {
 		remember(f, "discarded", span_str(f->o.common->sender));
-		log_info("discarded by a Sieve script", LOG_STR("account", f->o.account),
+		log_info("discarded by a Sieve script", LOG_STR("account", f->o.name),
 			 LOG_STR("recipient", f->o.address), LOG_STR("sender", f->o.common->sender),
 			 LOG_SPAN("rule", buf_span(&rule)));
 	} else if (a->n_mails > 0 || is_filed(a)) {
-		log_info("sorted by a Sieve script", LOG_STR("account", f->o.account),
+		log_info("sorted by a Sieve script", LOG_STR("account", f->o.name),
 			 LOG_STR("recipient", f->o.address), LOG_STR("sender", f->o.common->sender),
 			 LOG_SPAN("into", buf_span(&into)), LOG_SPAN("sent_to", buf_span(&to)),
 			 LOG_SPAN("rule", buf_span(&rule)));
@@ -331,7 +332,7 @@ static void store_all(struct filter *f)
 
 static void log_trouble(const struct filter *f, const char *what, const char *text)
 {
-	log_warn(what, LOG_STR("account", f->o.account), LOG_STR("recipient", f->o.address),
+	log_warn(what, LOG_STR("account", f->o.name), LOG_STR("recipient", f->o.address),
 		 LOG_STR("why", text));
 	lmtp_seen(f->o.front, f->o.report, "error", text);
 }
@@ -378,7 +379,7 @@ static void send_mails(struct filter *f)
 					      .account = f->o.account,
 					      .report = f->o.report,
 					      .own_address = f->address,
-					      .recipient = f->o.address,
+					      .recipient = f->o.is_alias ? NULL : f->o.address,
 					      .claim = f->claim,
 					      .answer = f->answer,
 					      .texts = &f->texts,
@@ -636,9 +637,12 @@ static char *own_address(const struct lmtp_filter_options *o)
 {
 	const char *domain = strrchr(o->address, '@');
 
-	if (strchr(o->account, '@') != NULL)
-		return g_strdup(o->account);
-	return g_strconcat(o->account, "@", domain == NULL ? o->common->by->hostname : domain + 1,
+	if (strchr(o->name, '@') != NULL)
+		return g_strdup(o->name);
+	if (o->is_alias)
+		return g_strconcat(o->name, "@", sender_domain_of(front_config(o->front), o->name),
+				   NULL);
+	return g_strconcat(o->name, "@", domain == NULL ? o->common->by->hostname : domain + 1,
 			   NULL);
 }
 

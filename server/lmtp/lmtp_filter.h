@@ -61,8 +61,11 @@ struct lmtp_filter_options {
 	struct lmtp_report *report; /* is filled in */
 	const char *address;        /* as in RCPT */
 	const char *original;       /* from ORCPT; NULL: the MTA has not passed one */
-	const char *account;
+	bool is_alias;              /* `address` is not the account's own */
+	const char *account;        /* its key */
+	const char *name;           /* its current name */
 	account_id account_id;
+	bool is_suspended;  /* its domain is */
 	const char *folder; /* of the address; NULL: INBOX */
 	unsigned names;     /* enum name_style, in the scripts */
 	const struct lmtp_script *own;

@@ -20,8 +20,9 @@ static void put_head(struct lmtp_session *s, struct buf *out)
 {
 	char address[CONN_ADDRESS_BYTES];
 	const char *peer = conn_peer_address(s->dialog.conn, address);
-	const char *only =
-		s->recipient_count == 1 ? lmtp_recipient_address(s->recipients[0]) : NULL;
+	const char *only = lmtp_replies_count(s->replies) == 1
+				   ? lmtp_recipient_address(s->recipients[0])
+				   : NULL;
 
 	buf_puts(out, "Return-Path: <");
 	buf_put_span(out, buf_span(&s->sender));
@@ -121,13 +122,16 @@ static char *sanitize_reason(const char *reason, bool allows_utf8)
 static void put_rejection(struct lmtp_session *s, const struct lmtp_recipient *r)
 {
 	char *text = sanitize_reason(lmtp_recipient_reason(r), s->utf8);
-	struct buf *out = dialog_out(&s->dialog);
+	struct buf reply = { 0 }, *out = &reply;
 	char **lines = g_strsplit_set(g_strstrip(text), "\n", REASON_MAX_LINES);
 	unsigned count = g_strv_length(lines);
 
 	for (unsigned i = 0; i + 1 < count; i++)
 		buf_printf(out, "550-5.7.1 %s\r\n", cut_line(lines[i]));
 	buf_printf(out, "550 5.7.1 %s\r\n", count == 0 ? "rejected" : cut_line(lines[count - 1]));
+	buf_putc(out, '\0');
+	lmtp_replies_take(s->replies, NULL, reply.at, dialog_out(&s->dialog));
+	buf_free(&reply);
 	g_strfreev(lines);
 	g_free(text);
 }
@@ -150,15 +154,15 @@ static void on_answer(void *data, struct lmtp_recipient *r, Tm__Outcome outcome)
 		lmtp_recipient_record_failure(r, kind == 4);
 	}
 	log_info(kind == 2 ? "delivered" : "not delivered", LOG_SESSION(s->dialog.id),
-		 LOG_STR("account", lmtp_recipient_account(r)),
+		 LOG_STR("account", lmtp_recipient_name(r)),
 		 LOG_STR("recipient", lmtp_recipient_address(r)),
 		 LOG_SPAN("sender", buf_span(&s->sender)), LOG_STR("reply", code),
 		 kind == 2 ? LOG_END : LOG_STR("why", why));
 	if (rejected)
 		put_rejection(s, r);
 	else
-		buf_printf(dialog_out(&s->dialog), "%s <%s> %s\r\n", code,
-			   lmtp_recipient_address(r), outcome_text(outcome, kind));
+		lmtp_replies_take(s->replies, code, outcome_text(outcome, kind),
+				  dialog_out(&s->dialog));
 }
 
 static void on_done(void *data)

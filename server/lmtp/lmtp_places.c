@@ -6,8 +6,8 @@
 #include "server/lmtp/lmtp_places.h"
 
 #include "server/dialog/mailbox_ref.h"
-#include "server/front/ask.h"
 #include "server/front/front.h"
+#include "server/front/name_read.h"
 #include "server/lmtp/lmtp_names.h"
 #include "storage/base/names.h"
 #include "storage/base/right_bits.h"
@@ -26,6 +26,7 @@ struct lmtp_places {
 
 	/* One that is looked for. */
 	char *asked;
+	const char *owner; /* the name of another account in it; in the arena of the ask */
 	struct lmtp_names names;
 	size_t at;                /* of the names; behind them: by use */
 	struct lmtp_place *place; /* NULL: not yet */
@@ -144,15 +145,10 @@ static void on_account(void *data, struct ask *a, const Tm__ReadFrame *f)
 	ask_rights(p, a);
 }
 
-/* False: the name is one's own. Others are never made as one's own: they would hide what they
- * mean. */
-static bool ask_another(struct lmtp_places *p, struct ask *a)
+static void check_place(struct lmtp_places *p, struct ask *a, struct place place)
 {
-	struct place place = place_for(p->front, p->account, span_str(p->names.new), ask_arena(a));
 	bool own = place.account == p->account;
 
-	if (own && place.name != NULL && strcmp(place.name, p->names.new) == 0)
-		return false;
 	p->place = new_place(own ? NULL : place.account, place.name);
 	if (own || p->place->name == NULL) {
 		end(p, p->place->name != NULL);
@@ -162,6 +158,34 @@ static bool ask_another(struct lmtp_places *p, struct ask *a)
 		(void)ask_read(a, p->account, TM__READ__WHAT_ACCOUNT_ROW);
 		ask_send_read(a, on_account, p);
 	}
+}
+
+static void on_owner(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	struct lmtp_places *p = data;
+	struct arena *arena = ask_arena(a);
+	struct span full = span_str(p->names.new);
+	const char *key = name_read_key_of(p->owner, f, arena);
+
+	check_place(p, a, place_for_owner(p->account, key, full, arena));
+}
+
+/* False: the name is one's own. Others are never made as one's own: they would hide what they
+ * mean. */
+static bool ask_another(struct lmtp_places *p, struct ask *a)
+{
+	struct span full = span_str(p->names.new);
+	const char *owner = place_owner_named(p->front, full, ask_arena(a));
+	struct place place = place_for(p->front, p->account, full, ask_arena(a));
+
+	if (place.account == p->account && place.name != NULL &&
+	    strcmp(place.name, p->names.new) == 0)
+		return false;
+	p->owner = owner;
+	if (owner != NULL)
+		name_read(a, &(struct name_query){ .name = owner }, on_owner, p);
+	else
+		check_place(p, a, place);
 	return true;
 }
 

@@ -3,11 +3,13 @@
 #ifndef SERVER_LMTP_LMTP_PRIVATE_H
 #define SERVER_LMTP_LMTP_PRIVATE_H
 
-#include "server/auth/recipient_names.h"
 #include "server/dialog/dialog.h"
 #include "server/lmtp/lmtp.h"
 #include "server/lmtp/lmtp_delivery.h"
 #include "server/lmtp/lmtp_parse.h"
+#include "server/lmtp/lmtp_replies.h"
+
+#include <glib.h>
 
 enum {
 	VERBS = LMTP_UNKNOWN + 1,
@@ -18,9 +20,6 @@ struct lmtp {
 	struct dialog_service dialog; /* first */
 	char *hostname;
 	uint64_t message_bytes;
-	bool whole_address;
-	const char *const *domains;
-	size_t domain_count;
 	struct lmtp_filters filters;
 	_Atomic bool defers_over_quota;
 
@@ -34,16 +33,16 @@ struct lmtp {
 /* What the next bytes are. */
 enum session_state { COMMAND, IN_DATA, IN_CHUNK };
 
-/* Whose mail is it? The accounts that may be meant, the most exact first. */
-struct candidates {
-	struct recipient_names names;
-	size_t at; /* the one that is looked up */
+/* The RCPT command that is being answered. */
+struct rcpt_lookup {
 	struct buf address;
-	struct buf original; /* from ORCPT */
-	bool is_foreign;     /* only an account with the whole address as its name matches */
-	struct buf folder;   /* with a NUL behind */
-	unsigned style;      /* enum name_style, of the one that was found */
-	account_id id;       /* of the account that was found */
+	struct buf original;       /* from ORCPT */
+	char *name;                /* the address as an account name, for the activity; or NULL */
+	struct resolver *resolver; /* NULL: it has answered */
+	size_t first_new;      /* of the session's recipients, those that this command has added */
+	uint64_t script_bytes; /* before this command */
+	GArray *reached;       /* size_t: the recipients that the address leads to */
+	GArray *with_scripts;  /* size_t: the new recipients whose scripts are still to be read */
 };
 
 struct lmtp_session {
@@ -59,10 +58,11 @@ struct lmtp_session {
 	bool utf8;
 	uint64_t size; /* of the message, as the client says; at least 1 */
 	struct buf sender;
-	struct lmtp_recipient **recipients;
+	struct lmtp_recipient **recipients; /* each account once */
 	size_t recipient_count, recipient_capacity;
-	uint64_t script_bytes; /* of their own scripts */
-	struct candidates lookup;
+	uint64_t script_bytes;        /* of their own scripts */
+	struct lmtp_replies *replies; /* NULL: no RCPT was accepted */
+	struct rcpt_lookup lookup;
 	struct scripts_call *scripts;   /* of the account; NULL: nobody asks */
 	struct lmtp_delivery *delivery; /* NULL: the message has not begun */
 	struct lmtp_data data;
@@ -88,7 +88,7 @@ uint64_t lmtp_message_limit(const struct lmtp_session *s);
 /* ---- lmtp_rcpt.c ---- */
 
 void lmtp_run_rcpt(struct lmtp_session *s, const struct lmtp_command *c);
-void lmtp_candidates_free(struct candidates *c);
+void lmtp_lookup_free(struct rcpt_lookup *l);
 
 /* ---- lmtp_message.c ---- */
 

@@ -1,26 +1,22 @@
 /* lmtp_sender.c
  *
- *	lmtp_sender_check() -> on_assigned() -> on_rival(), once for each rival -> finish_check()
+ *	lmtp_sender_check() -> on_verdict() -> finish_check()
  *
  * The usual author is the address that received the message, which needs no read. */
 #include "server/lmtp/lmtp_sender.h"
 
 #include "server/auth/mail_name.h"
+#include "server/auth/sender_check.h"
 #include "server/auth/sender_rule.h"
-#include "server/front/account_entry.h"
-#include "server/front/ask.h"
-#include "storage/base/entry_name.h"
 #include "storage/base/logfmt.h"
 
 #include <glib.h>
 #include <string.h>
 
-struct sender_check {
+struct author_check {
 	struct lmtp_sender_options o;
 	struct span from; /* the first From field in o.text; empty if there is none */
 	char *author;     /* the address in that field; NULL if the field is malformed */
-	char **rivals;    /* from sender_rivals() */
-	size_t rivals_read;
 };
 
 /* ---- the header ---- */
@@ -105,7 +101,7 @@ size_t lmtp_header_bytes(struct span message)
 	return message.bytes - rest.bytes;
 }
 
-static void find_author(struct sender_check *c)
+static void find_author(struct author_check *c)
 {
 	static const char prefix[] = "From:";
 	const size_t prefix_bytes = sizeof(prefix) - 1;
@@ -139,7 +135,7 @@ static char *quote_if_needed(const char *address)
 
 /* ---- the decision ---- */
 
-static void finish_check(struct sender_check *c, bool is_allowed)
+static void finish_check(struct author_check *c, bool is_allowed)
 {
 	struct span rest = buf_span(c->o.text), field;
 	struct buf text = { 0 };
@@ -159,74 +155,26 @@ static void finish_check(struct sender_check *c, bool is_allowed)
 	buf_free(c->o.text);
 	*c->o.text = text;
 	c->o.done(c->o.data, c->author);
-	g_strfreev(c->rivals);
 	g_free(c->author);
 	g_free(c);
 }
 
-static void on_rival(void *data, struct ask *a, const Tm__ReadFrame *f);
-
-static void read_next_rival(struct sender_check *c, struct ask *a)
+static void on_verdict(void *data, enum sender_verdict verdict)
 {
-	const char *rival = c->rivals[c->rivals_read++];
-
-	if (rival == NULL) {
-		finish_check(c, true);
-		return;
-	}
-	(void)ask_read(a, rival, TM__READ__WHAT_ACCOUNT_ROW);
-	ask_send_read(a, on_rival, c);
-}
-
-static void on_rival(void *data, struct ask *a, const Tm__ReadFrame *f)
-{
-	if (f->outcome == TM__OUTCOME__NO_ACCOUNT)
-		read_next_rival(data, a);
-	else
-		finish_check(data, false);
-}
-
-static void on_assigned(void *data, struct ask *a, const Tm__ReadFrame *f)
-{
-	struct sender_check *c = data;
-
-	if (f->outcome == TM__OUTCOME__DONE && f->metadata != NULL) {
-		char **assigned = mail_addresses_parse(account_entry(f->metadata, ENTRY_ADDRESSES));
-
-		c->rivals =
-			sender_rivals(front_config(c->o.front), c->o.account, assigned, c->author);
-		g_strfreev(assigned);
-	}
-	if (c->rivals == NULL)
-		finish_check(c, false);
-	else
-		read_next_rival(c, a);
-}
-
-static void read_assigned(struct sender_check *c)
-{
-	static char entry[] = ENTRY_ADDRESSES;
-	static char *entries[] = { entry };
-	struct ask *a = ask_new(front_loop(c->o.front));
-	Tm__ReadMetadata *what = ask_read(a, c->o.account, TM__READ__WHAT_METADATA)->metadata;
-
-	what->entries = entries;
-	what->n_entries = 1;
-	ask_needs(a, FEATURE_METADATA);
-	ask_send_read(a, on_assigned, c);
+	finish_check(data, verdict == SENDER_ALLOWED);
 }
 
 void lmtp_sender_check(const struct lmtp_sender_options *o)
 {
-	struct sender_check *c = g_new0(struct sender_check, 1);
+	struct author_check *c = g_new0(struct author_check, 1);
 
 	c->o = *o;
 	find_author(c);
 	if (c->author == NULL)
 		finish_check(c, false);
 	else if (g_ascii_strcasecmp(c->author, o->own_address) == 0 ||
-		 g_ascii_strcasecmp(c->author, o->recipient) == 0)
+		 (o->recipient != NULL && g_ascii_strcasecmp(c->author, o->recipient) == 0))
 		finish_check(c, true);
 	else
-		read_assigned(c);
+		(void)sender_check_start_key(o->front, o->account, c->author, on_verdict, c);
 }

@@ -16,7 +16,7 @@ struct lmtp_sender_options {
 	struct front *front;
 	const char *account;
 	const char *own_address;
-	const char *recipient; /* the RCPT address, which has just been resolved to the account */
+	const char *recipient; /* the RCPT address if it is the account's own; else NULL */
 	struct buf *text;      /* the message, which is rewritten in place */
 	/* Called once, possibly from within lmtp_sender_check(). `author` is the address in the
 	 * resulting From field, and is valid during the call. */

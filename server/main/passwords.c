@@ -1,6 +1,7 @@
 #include "server/main/passwords.h"
 
 #include "storage/backup/changes.h"
+#include "storage/base/account_row.h"
 #include "storage/base/base64.h"
 #include "storage/base/err.h"
 #include "storage/base/wipe.h"
@@ -47,8 +48,8 @@ static int print_one(void *data, const Tm__AccountRow *row)
 		(void)json_array_append_new(apps, json_pack("{s:s, s:s}", "name",
 							    row->app_passwords[i]->name, "hash",
 							    row->app_passwords[i]->hash));
-	json_t *j = json_pack("{s:s, s:o, s:o}", "name", row->name, "hash", hash_json(row),
-			      "app_passwords", apps);
+	json_t *j = json_pack("{s:s, s:o, s:o}", "name", account_current_name(row), "hash",
+			      hash_json(row), "app_passwords", apps);
 	int rc = json_dumpf(j, stdout, JSON_COMPACT) == 0 && putchar('\n') != EOF ? OK : ERR_IO;
 
 	json_decref(j);

@@ -348,9 +348,6 @@ static void open_services(struct server *s)
 	struct lmtp_options o = {
 		.hostname = s->config.hostname,
 		.message_bytes = s->config.limits.message_bytes,
-		.whole_address = s->config.delivery.recipients == CONFIG_RECIPIENTS_WHOLE_ADDRESS,
-		.domains = s->config.delivery.domains.at,
-		.domain_count = s->config.delivery.domains.count,
 		.filters = { .sieve = s->sieve,
 			     .files = s->script_files,
 			     .relay = s->relay,

@@ -136,7 +136,7 @@ static void put_capabilities(struct managesieve_session *s)
 		put_capability(out, "STARTTLS", NULL);
 	put_capability(out, "UNAUTHENTICATE", NULL);
 	if (s->dialog.who.account != NULL)
-		put_capability(out, "OWNER", s->dialog.who.account);
+		put_capability(out, "OWNER", s->dialog.who.name);
 }
 
 /* ---- how much is read ---- */

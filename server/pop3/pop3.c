@@ -125,7 +125,7 @@ static void closed(struct dialog *d, enum conn_end why)
 
 	if (d->who.account != NULL)
 		log_info("logged out", LOG_SESSION(d->id), LOG_STR("service", "pop3"),
-			 LOG_STR("account", d->who.account), LOG_STR("why", conn_end_name(why)),
+			 LOG_STR("account", d->who.name), LOG_STR("why", conn_end_name(why)),
 			 LOG_U64("retrieved", s->retrieved), LOG_U64("deleted", s->deleted));
 }
 

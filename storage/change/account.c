@@ -389,7 +389,8 @@ void account_set_row(struct account *a, const Tm__AccountRow *row)
 /* Each new verifier has a new random salt, so the salts alone tell one password from the next.
  * Where they do not (a hash that becomes verifiers is the same password) the row has a number.
  * Groups are credentials, too: who leaves one logs in again; and so is who may log in. A program
- * that has been told other names of mailboxes has to begin anew, too. */
+ * that has been told other names of mailboxes has to begin anew, too. A rename also ends the
+ * sessions, because they hold the account's name. */
 uint64_t account_credentials(const Tm__AccountRow *row)
 {
 	uint64_t h = row->disabled ? 1 : 0;
@@ -408,6 +409,8 @@ uint64_t account_credentials(const Tm__AccountRow *row)
 		h = XXH64(row->networks[i], strlen(row->networks[i]), h);
 	if (row->suspended != TM__SUSPENSION__NOT_SUSPENDED)
 		h = XXH64("suspended", strlen("suspended"), h);
+	if (row->current_name[0] != '\0')
+		h = XXH64(row->current_name, strlen(row->current_name), h);
 	if (row->names != 0)
 		h = XXH64(&row->names, sizeof(row->names), h);
 	return h == 0 ? 1 : h;

@@ -29,6 +29,14 @@ char *member_key(struct arena *a, const char *domain, const char *address)
 	return move_to_arena(a, g_strconcat(MEMBER_PREFIX, domain, "/", address, NULL));
 }
 
+char *name_row_key(struct arena *a, const char *name)
+{
+	char *key = arena_alloc(a, sizeof(NAME_PREFIX) + strlen(name));
+
+	(void)stpcpy(stpcpy(key, NAME_PREFIX), name);
+	return key;
+}
+
 char *member_prefix(struct arena *a, const char *domain)
 {
 	return member_key(a, domain, "");

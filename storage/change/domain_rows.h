@@ -10,11 +10,14 @@
 
 #define DOMAIN_PREFIX "domain/"
 #define MEMBER_PREFIX "member/"
+#define NAME_PREFIX   "name/"
 
 /* Returns the name whose hash selects the partition of a domain and its members. */
 char *domain_home(struct arena *a, const char *domain);
 char *domain_key(struct arena *a, const char *domain);
 char *member_key(struct arena *a, const char *domain, const char *address);
+/* Returns the key of a NameRow, which is in the partition of the name itself. */
+char *name_row_key(struct arena *a, const char *name);
 /* Returns what the keys of all members of a domain begin with. */
 char *member_prefix(struct arena *a, const char *domain);
 /* Returns the address within a member's key. */

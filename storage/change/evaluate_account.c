@@ -3,6 +3,7 @@
 #include "storage/base/special_use.h"
 #include "storage/change/domain_rows.h"
 #include "storage/change/evaluate_directory.h"
+#include "storage/change/evaluate_names.h"
 #include "storage/change/evaluate_parts.h"
 #include "storage/change/logins.h"
 #include "storage/change/outbox.h"
@@ -57,6 +58,7 @@ void eval_create_account(struct evaluation *e, struct account *a, const Tm__Crea
 	c->row->verifiers = op->verifiers;
 	c->row->hash = op->hash;
 	c->row->password = op->password;
+	c->row->current_name = op->name;
 	c->row->settled = eval_knows(e, FEATURE_SETTLE);
 	if (op->settings != NULL)
 		take_settings(c->row, op->settings);
@@ -88,8 +90,10 @@ static void create_folders(struct evaluation *e, struct account *a)
 enum evaluated evaluate_create_account(struct evaluation *e, const Tm__CreateAccount *op)
 {
 	struct account *a = accounts_get(e->accounts, e->op->account, e->now_ms);
+	enum evaluated rc;
 
 	if ((op->hash[0] != '\0' && !eval_knows(e, FEATURE_LOGINS)) ||
+	    (op->name[0] != '\0' && !eval_knows(e, FEATURE_ALIASES)) ||
 	    ((op->limits != NULL || op->settings != NULL) && !eval_knows(e, FEATURE_DOMAINS)))
 		return too_early(e);
 	if (a->state == ACCOUNT_LOADING) {
@@ -100,7 +104,10 @@ enum evaluated evaluate_create_account(struct evaluation *e, const Tm__CreateAcc
 		return NEXT_BATCH;
 	if (a->state == ACCOUNT_LOADED)
 		return evaluated(e, TM__OUTCOME__NAME_EXISTS, "The account already exists");
-
+	if (!eval_name_is_free(e, op->name[0] != '\0' ? op->name : e->op->account, &rc))
+		return rc;
+	if (op->name[0] != '\0')
+		eval_name_new_account(e, op->name);
 	eval_create_account(e, a, op);
 	eval_create(e, a, "INBOX", 0);
 	create_folders(e, a);

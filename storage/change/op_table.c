@@ -4,6 +4,7 @@
 #include "storage/base/flag_bits.h"
 #include "storage/base/right_bits.h"
 #include "storage/change/evaluate_directory.h"
+#include "storage/change/evaluate_names.h"
 #include "storage/change/evaluate_parts.h"
 
 #include <stdlib.h>
@@ -130,6 +131,9 @@ static enum evaluated unknown_op(struct evaluation *e)
 	  evaluate_create_account(e, op->create_account)) \
 	X(CHANGE_ACCOUNT, OP_OWNER_ONLY, false, account_change_frees_space(op->change_account), \
 	  NO_STEP, evaluate_change_account(e, op->change_account)) \
+	X(CHANGE_NAMES, OP_OWNER_ONLY, false, op->change_names->rename_to[0] == '\0', NO_STEP, \
+	  evaluate_change_names(e, op->change_names)) \
+	X(PUT_NAME, OP_OWNER_ONLY, false, false, NO_STEP, evaluate_put_name(e, op->put_name)) \
 	X(DELETE_ACCOUNT, OP_OWNER_ONLY, false, true, NO_STEP, evaluate_delete_account(e)) \
 	X(SETTLE_ACCOUNT, OP_OWNER_ONLY, false, false, NO_STEP, evaluate_settle_account(e)) \
 	X(FOLLOW_ACCOUNT, OP_GUESTS, false, false, NO_STEP, evaluate_follow_account(e)) \

@@ -26,7 +26,7 @@ struct accounts_reader {
 	size_t more_bytes;               /* of all names of groups and owners in the page */
 	char after[ACCOUNT_NAME_MAX_BYTES + 1];
 	const char *group; /* NULL: all accounts */
-	bool shares, unsettled;
+	bool shares, unsettled, renamed;
 	uint32_t keep_deleted; /* only those that do not follow it yet; 0: all */
 	Tm__AccountList list;
 };
@@ -93,9 +93,22 @@ static bool is_keeping_right(const struct accounts_reader *r, const Tm__AccountR
 static bool is_wanted(const struct accounts_reader *r, const Tm__AccountRow *row)
 {
 	return (row->name[0] != '/' || r->shares) && strcmp(row->name, r->after) > 0 &&
-	       !(r->unsettled && row->settled) &&
+	       !(r->unsettled && row->settled) && !(r->renamed && row->current_name[0] == '\0') &&
 	       (r->keep_deleted == 0 || !is_keeping_right(r, row)) &&
 	       (r->group == NULL || row_in_group(row, r->group));
+}
+
+static void take_names(struct accounts_reader *r, const Tm__AccountRow *row, Tm__ListedAccount *a)
+{
+	a->name = arena_strdup(&r->arena, span_str(row->name));
+	a->current_name = arena_strdup(&r->arena, span_str(row->current_name));
+	r->more_bytes += strlen(row->current_name);
+	a->former_names = arena_alloc(&r->arena, (row->n_former_names + 1) * sizeof(char *));
+	for (size_t i = 0; i < row->n_former_names; i++) {
+		a->former_names[a->n_former_names++] =
+			arena_strdup(&r->arena, span_str(row->former_names[i]));
+		r->more_bytes += strlen(row->former_names[i]);
+	}
 }
 
 static int take_account(void *data, const Tm__AccountRow *row)
@@ -114,7 +127,7 @@ static int take_account(void *data, const Tm__AccountRow *row)
 	Tm__ListedAccount *a = arena_alloc(&r->arena, sizeof(*a));
 
 	tm__listed_account__init(a);
-	a->name = arena_strdup(&r->arena, span_str(row->name));
+	take_names(r, row, a);
 	a->created = row->created;
 	a->groups = arena_alloc(&r->arena, (row->n_groups + 1) * sizeof(*a->groups));
 	for (size_t i = 0; i < row->n_groups; i++) {
@@ -138,7 +151,7 @@ static int accounts_next(struct reader *reader, Tm__ReadFrame *frame)
 {
 	struct accounts_reader *r = (struct accounts_reader *)reader;
 	struct arena rows;
-	int rc = r->group != NULL || r->shares || r->unsettled || r->keep_deleted != 0
+	int rc = r->group != NULL || r->shares || r->unsettled || r->renamed || r->keep_deleted != 0
 			 ? OK
 			 : flusher_flush_now(r->flusher, false);
 
@@ -177,6 +190,7 @@ struct reader *accounts_reader_new(const Tm__ListAccounts *request, struct store
 	r->flusher = flusher;
 	r->shares = request->shares;
 	r->unsettled = request->unsettled;
+	r->renamed = request->renamed;
 	r->keep_deleted = request->keep_deleted;
 	r->presets = presets;
 	arena_init(&r->arena);

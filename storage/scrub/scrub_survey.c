@@ -1,5 +1,6 @@
 /* scrub_survey.c: names what damage has made unreadable on this node, when a repair has failed. It
  * reads the accounts, mailboxes and messages as a client's request would. */
+#include "storage/base/account_row.h"
 #include "storage/base/err.h"
 #include "storage/base/hex.h"
 #include "storage/base/logfmt.h"
@@ -29,15 +30,16 @@ static void add_affected(struct survey *v, msg_uid uid, const struct message_inf
 {
 	if (v->count < LOGGED_MAX)
 		log_error("stored mail is unreadable", LOG_PARTITION(v->partition),
-			  v->account == NULL ? LOG_END : LOG_STR("account", v->account->name),
+			  v->account == NULL ? LOG_END
+					     : LOG_STR("account", account_current_name(v->account)),
 			  v->mailbox == NULL ? LOG_END : LOG_STR("mailbox", v->mailbox->name),
 			  uid.v == 0 ? LOG_END : LOG_U64("uid", uid.v),
 			  LOG_STR("hint", "run `tidemark scrub` to find a backup that has it"));
 	if (v->count++ >= SCRUB_AFFECTED_MAX)
 		return;
 	json_t *one = json_pack("{s:i,s:s*,s:s*}", "partition", (int)v->partition.v, "account",
-				v->account == NULL ? NULL : v->account->name, "mailbox",
-				v->mailbox == NULL ? NULL : v->mailbox->name);
+				v->account == NULL ? NULL : account_current_name(v->account),
+				"mailbox", v->mailbox == NULL ? NULL : v->mailbox->name);
 
 	if (v->mailbox != NULL)
 		(void)json_object_set_new(one, "uidvalidity",

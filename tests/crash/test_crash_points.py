@@ -27,10 +27,11 @@ def crash_points():
         text = re.search(r"crash_point_names\[\] = \{(.*?)\};", f.read(), re.S).group(1)
     # A node alone installs nothing; for that there is tests/unit/test_generation.c. Nor does it
     # join anything: tests/etcd/test_setup.py. Of moves between accounts: test_carry.py; of copies:
-    # tests/blackbox/test_backup.py; of rebuilds: tests/blackbox/test_scrub.py.
+    # tests/blackbox/test_backup.py; of rebuilds: tests/blackbox/test_scrub.py; of renames:
+    # test_rename.py.
     return [n for n in re.findall(r'"([a-z.-]+)"', text)
             if n.split(".")[0] not in ("test", "snapshot", "install", "setup", "carry", "copy",
-                                       "rebuild")]
+                                       "rebuild", "name")]
 
 
 def died_at_its_point(server):

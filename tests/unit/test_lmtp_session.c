@@ -3,6 +3,7 @@
 #include "tests/unit/unwatched.h"
 
 #include "replication/router/upload.h"
+#include "server/config/config.h"
 #include "server/dialog/dialog.h"
 #include "server/front/front.h"
 #include "server/lmtp/lmtp.h"
@@ -81,8 +82,11 @@ static void answer_read(struct read_call *c)
 
 	f.end = true;
 	f.outcome = TM__OUTCOME__NO_ACCOUNT;
-	if (is_account(c->read.account)) {
+	if (c->read.what_case == TM__READ__WHAT_DIRECTORY) { /* no domain is added */
 		f.outcome = TM__OUTCOME__DONE;
+	} else if (is_account(c->read.account)) {
+		f.outcome = TM__OUTCOME__DONE;
+		row.name = c->read.account;
 		f.account = &row;
 	} else if (strcmp(c->read.account, "busy") == 0) {
 		f.outcome = TM__OUTCOME__UNAVAILABLE;
@@ -260,7 +264,11 @@ static void hang_up(void)
 	settle();
 }
 
-static struct lmtp_options options = { .hostname = "mx.test", .message_bytes = 1000 };
+static const struct lmtp_options options = { .hostname = "mx.test", .message_bytes = 1000 };
+static struct config config = {
+	.delivery.detail_folders = true,
+	.limits = { .message_bytes = 1000, .idle_ms = 60000, .login_ms = 60000 }
+};
 
 static void setup(void)
 {
@@ -300,20 +308,19 @@ static void teardown(void)
 /* joe is the account of two domains, others have none without a domain of their own. */
 static void setup_domains(void)
 {
-	static const char *const domains[] = { "example.org", "example.net" };
+	static const char *domains[] = { "example.org", "example.net" };
 
-	options.domains = domains;
-	options.domain_count = 2;
+	config.delivery.recipients = 0;
+	config.delivery.domains = (struct config_strings){ .at = domains, .count = 2 };
 	setup();
-	options.domains = NULL;
-	options.domain_count = 0;
+	front_set_config(front, &config);
 }
 
 static void setup_whole(void)
 {
-	options.whole_address = true;
+	config.delivery.recipients = CONFIG_RECIPIENTS_WHOLE_ADDRESS;
 	setup();
-	options.whole_address = false;
+	front_set_config(front, &config);
 }
 
 /* ---- tests ---- */

@@ -29,7 +29,7 @@ static void put_quota(const struct session *s, struct buf *out)
 		return;
 	buf_puts(out, " QUOTA QUOTA=RES-STORAGE QUOTA=RES-MESSAGE QUOTA=RES-MAILBOX");
 	if (s->dialog.who.account != NULL &&
-	    administrators_has(imap_service_of(s)->administrators, s->dialog.who.account))
+	    administrators_has(imap_service_of(s)->administrators, s->dialog.who.name))
 		buf_puts(out, " QUOTASET");
 }
 

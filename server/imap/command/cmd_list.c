@@ -13,6 +13,7 @@
 #include "server/imap/command/metadata_answer.h"
 #include "server/imap/command/rights_answer.h"
 #include "server/imap/command/status_answer.h"
+#include "server/imap/session/owners.h"
 #include "server/imap/session/place.h"
 #include "server/imap/syntax/list_pattern.h"
 #include "storage/base/limits.h"
@@ -489,6 +490,19 @@ static void ask_others(struct session *s, struct command *c, const Tm__MailboxLi
 		on_others(s, TM__OUTCOME__DONE);
 }
 
+static void put_own(struct session *s, struct command *c, const Tm__MailboxList *list)
+{
+	struct list_source own = list_own(s, list);
+
+	put_all(s, c, &own, 1);
+	go_on(s, c);
+}
+
+static void on_owners_named(struct session *s, struct command *c)
+{
+	put_own(s, c, ((const struct list_state *)c->state)->own);
+}
+
 static void on_names(struct session *s, struct command *c, const Tm__ReadFrame *f)
 {
 	if (!f->end)
@@ -501,10 +515,13 @@ static void on_names(struct session *s, struct command *c, const Tm__ReadFrame *
 		ask_others(s, c, f->list);
 		return;
 	}
-	struct list_source own = list_own(s, f->list);
-
-	put_all(s, c, &own, 1);
-	go_on(s, c);
+	if (c->imap->kind == CMD_LSUB && place_want_subscribed_owners(s, f->list)) {
+		((struct list_state *)c->state)->own =
+			arena_copy_message(&c->arena, &f->list->base);
+		owners_look_up(s, true, on_owners_named);
+		return;
+	}
+	put_own(s, c, f->list);
 }
 
 /* LIST "" "": what is the delimiter (RFC 3501 6.3.8)? The root of any reference is "". */

@@ -8,6 +8,7 @@
 #include "server/auth/administrators.h"
 #include "server/imap/command/answer.h"
 #include "server/imap/command/commands.h"
+#include "server/imap/session/owners.h"
 #include "server/imap/session/place.h"
 #include "storage/base/logfmt.h"
 
@@ -16,6 +17,8 @@
 #define ROOT_PREFIX "user/"
 
 struct quota_state {
+	char *name;        /* in the quota root */
+	plain_then *run;   /* once `account` is the key for it */
 	bool is_respelled; /* `account` is the other spelling of the requested name */
 	char *account;
 	const char *done; /* the text of the tagged OK */
@@ -80,38 +83,23 @@ static void answer_no_root(struct session *s)
 	session_answer(s, RESPONSE_NO, "NONEXISTENT", "No such quota root");
 }
 
-/* Switches to the other spelling of the account's domain. Returns false if there is none left. */
-static bool take_respelled(struct command *c)
-{
-	struct quota_state *st = c->state;
-	char *other = st->is_respelled ? NULL : account_name_respelled(st->account);
-
-	if (other == NULL)
-		return false;
-	st->account = arena_strdup(&c->arena, span_str(other));
-	st->is_respelled = true;
-	g_free(other);
-	return true;
-}
-
 static bool is_own(const struct session *s, const char *account)
 {
 	return strcmp(account, s->dialog.who.account) == 0;
 }
 
-static void read_quota(struct session *s, struct command *c);
+static bool try_respelled(struct session *s, struct command *c);
 
 static void on_quota(struct session *s, struct command *c, const Tm__ReadFrame *f)
 {
 	struct quota_state *st = c->state;
 
 	if (f->quota != NULL)
-		put_quota(s, st->account, f->quota);
-	if (!f->end)
+		put_quota(s, st->name, f->quota);
+	if (!f->end || (f->outcome == TM__OUTCOME__NO_ACCOUNT && !is_own(s, st->account) &&
+			try_respelled(s, c)))
 		return;
-	if (f->outcome == TM__OUTCOME__NO_ACCOUNT && !is_own(s, st->account) && take_respelled(c))
-		read_quota(s, c);
-	else if (f->outcome == TM__OUTCOME__NO_ACCOUNT)
+	if (f->outcome == TM__OUTCOME__NO_ACCOUNT)
 		answer_no_root(s);
 	else if (f->outcome != TM__OUTCOME__DONE)
 		answer_failed(s, f->outcome, f->text, ABOUT_MAILBOX);
@@ -134,8 +122,8 @@ static char *account_of_root(const struct session *s, struct command *c, struct 
 	if (account_name_normalise(span_of(root.at + prefix, root.bytes - prefix), &name) == 0)
 		account = arena_strdup(&c->arena, buf_span(&name));
 	buf_free(&name);
-	if (account != NULL && !is_own(s, account) &&
-	    !administrators_has(imap_service_of(s)->administrators, s->dialog.who.account))
+	if (account != NULL && strcmp(account, s->dialog.who.name) != 0 &&
+	    !administrators_has(imap_service_of(s)->administrators, s->dialog.who.name))
 		return NULL;
 	return account;
 }
@@ -148,7 +136,7 @@ static bool begin(struct session *s, struct command *c, const char *account, con
 	c->state = st;
 	st->done = done;
 	if (account != NULL)
-		st->account = arena_strdup(&c->arena, span_str(account));
+		st->name = st->account = arena_strdup(&c->arena, span_str(account));
 	if (!session_knows(s, FEATURE_QUOTAS))
 		session_answer(s, RESPONSE_NO, "CANNOT",
 			       "Quotas are not available until all nodes are upgraded "
@@ -158,6 +146,43 @@ static bool begin(struct session *s, struct command *c, const char *account, con
 	else
 		return true;
 	return false;
+}
+
+static void on_resolved(struct session *s, struct command *c)
+{
+	struct quota_state *st = c->state;
+
+	if (c->owner_outcome != TM__OUTCOME__DONE) {
+		answer_failed(s, c->owner_outcome, NULL, ABOUT_MAILBOX);
+		return;
+	}
+	st->account = command_text(c, "%s", owners_key(s, st->name));
+	st->run(s, c);
+}
+
+/* Finds the key for st->name, and continues with `run`. */
+static void resolve(struct session *s, struct command *c, plain_then *run)
+{
+	struct quota_state *st = c->state;
+
+	st->run = run;
+	owners_want_key(s, st->name);
+	owners_look_up(s, false, on_resolved);
+}
+
+/* Repeats the command with the other spelling of the domain. Returns false if there is none left. */
+static bool try_respelled(struct session *s, struct command *c)
+{
+	struct quota_state *st = c->state;
+	char *other = st->is_respelled ? NULL : account_name_respelled(st->name);
+
+	if (other == NULL)
+		return false;
+	st->name = arena_strdup(&c->arena, span_str(other));
+	st->is_respelled = true;
+	g_free(other);
+	resolve(s, c, st->run);
+	return true;
 }
 
 /* ---- the commands ---- */
@@ -182,7 +207,7 @@ void getquota_run(struct session *s, struct command *c)
 	const char *account = account_of_root(s, c, c->imap->u.quota.root);
 
 	if (begin(s, c, account, "GETQUOTA completed"))
-		read_quota(s, c);
+		resolve(s, c, read_quota);
 }
 
 /* Also of a mailbox that does not exist yet. */
@@ -195,7 +220,7 @@ void getquotaroot_run(struct session *s, struct command *c)
 		answer_bad_name(s, name);
 		return;
 	}
-	if (!begin(s, c, s->dialog.who.account, "GETQUOTAROOT completed"))
+	if (!begin(s, c, s->dialog.who.name, "GETQUOTAROOT completed"))
 		return;
 	buf_puts(out, "* QUOTAROOT ");
 	session_put_name(s, name->utf8);
@@ -204,12 +229,10 @@ void getquotaroot_run(struct session *s, struct command *c)
 		session_answer(s, RESPONSE_OK, NULL, "GETQUOTAROOT completed");
 		return;
 	}
-	put_root(out, s->dialog.who.account);
+	put_root(out, s->dialog.who.name);
 	buf_puts(out, "\r\n");
-	read_quota(s, c);
+	resolve(s, c, read_quota);
 }
-
-static void set_quota(struct session *s, struct command *c);
 
 static void on_set(struct session *s, struct command *c, const Tm__OpResult *r)
 {
@@ -217,15 +240,15 @@ static void on_set(struct session *s, struct command *c, const Tm__OpResult *r)
 
 	if (session_ends_with(s, r->outcome, false))
 		return;
-	if (r->outcome == TM__OUTCOME__NO_ACCOUNT && take_respelled(c)) {
-		set_quota(s, c);
-	} else if (r->outcome == TM__OUTCOME__NO_ACCOUNT) {
+	if (r->outcome == TM__OUTCOME__NO_ACCOUNT && try_respelled(s, c))
+		return;
+	if (r->outcome == TM__OUTCOME__NO_ACCOUNT) {
 		answer_no_root(s);
 	} else if (r->outcome != TM__OUTCOME__DONE) {
 		answer_failed(s, r->outcome, r->text, ABOUT_MAILBOX);
 	} else {
-		log_info("quota changed", LOG_SESSION(s->dialog.id),
-			 LOG_STR("account", st->account), LOG_STR("by", s->dialog.who.account));
+		log_info("quota changed", LOG_SESSION(s->dialog.id), LOG_STR("account", st->name),
+			 LOG_STR("by", s->dialog.who.name));
 		read_quota(s, c);
 	}
 }
@@ -253,12 +276,12 @@ void setquota_run(struct session *s, struct command *c)
 {
 	const struct args_quota *a = &c->imap->u.quota;
 
-	if (!administrators_has(imap_service_of(s)->administrators, s->dialog.who.account))
+	if (!administrators_has(imap_service_of(s)->administrators, s->dialog.who.name))
 		session_answer(s, RESPONSE_NO, "NOPERM", "Only administrators can set quotas");
 	else if (a->unknown)
 		session_answer(
 			s, RESPONSE_NO, "CANNOT",
 			"Unsupported resource: only STORAGE, MESSAGE and MAILBOX can be limited");
 	else if (begin(s, c, account_of_root(s, c, a->root), "SETQUOTA completed"))
-		set_quota(s, c);
+		resolve(s, c, set_quota);
 }

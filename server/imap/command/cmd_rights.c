@@ -14,6 +14,7 @@
 #include "server/imap/command/rights_alive.h"
 #include "server/imap/command/rights_answer.h"
 #include "server/imap/command/rights_policy.h"
+#include "server/imap/session/owners.h"
 #include "server/imap/session/place.h"
 #include "server/imap/syntax/rights_text.h"
 #include "storage/base/err.h"
@@ -28,7 +29,8 @@ struct rights_state {
 	bool knows;              /* "anyone" or the group: something is shared with it already */
 	Tm__ReadRights read;
 	Tm__ReadAccount read_account;
-	const char *identifier; /* normalised */
+	const char *given;      /* the identifier, normalised */
+	const char *identifier; /* as it is stored: with the key of an account */
 	const char *respelled;  /* its other spelling; NULL: there is none */
 	Tm__RightsEntry entry;
 	Tm__SetRights set;
@@ -37,6 +39,7 @@ struct rights_state {
 	struct group_search *search; /* while it is asked who is in the group */
 	struct note_all *all;        /* while all partitions are told */
 	const char *refusal; /* why the operator does not let `identifier` get more than it had */
+	bool gives_more;     /* than the identifier had */
 	uint64_t had;        /* the account that had it */
 	Tm__RightsRow *row;  /* GETACL */
 	struct rights_alive *alive; /* while it is asked which accounts in it are gone */
@@ -291,7 +294,7 @@ static void answer_owner(struct session *s, const struct command *c)
 }
 
 /* For a mail address it may be another name. What is left of a deleted account has its own. */
-static void on_found(void *data, Tm__Outcome outcome, const char *name, account_id id)
+static void on_found(void *data, Tm__Outcome outcome, const Tm__AccountRow *row)
 {
 	struct session *s = data;
 	struct command *c = s->command;
@@ -313,20 +316,21 @@ static void on_found(void *data, Tm__Outcome outcome, const char *name, account_
 			ABOUT_MAILBOX);
 		return;
 	}
-	if (is_negative(st->identifier)) { /* these go by the name */
-		char *negative = arena_alloc(&c->arena, strlen(name) + 2);
-
-		negative[0] = '-';
-		memcpy(negative + 1, name, strlen(name) + 1);
-		st->identifier = negative;
+	if (is_negative(st->identifier)) { /* these go by the key alone */
+		st->identifier = command_text(c, "-%s", row->name);
 	} else {
-		st->entry.account = id.v;
-		st->identifier = arena_strdup(&c->arena, span_str(name));
+		st->entry.account = row->id;
+		st->identifier = command_text(c, "%s", row->name);
+	}
+	if (st->refusal == NULL && row->current_name[0] != '\0' && !gives_nothing(c) &&
+	    st->gives_more) {
+		st->refusal = rights_policy_refusal(s, st->place.account, row->current_name);
+		st->had = 0;
 	}
 	st->entry.identifier = (char *)(uintptr_t)st->identifier;
 	if (is_owner(st))
 		answer_owner(s, c);
-	else if (st->refusal != NULL && st->had != id.v) /* an account of before had it */
+	else if (st->refusal != NULL && st->had != row->id) /* an account of before had it */
 		session_answer(s, RESPONSE_NO, "NOPERM", st->refusal);
 	else
 		note(s, c);
@@ -337,9 +341,9 @@ static void look_for_account(struct session *s, struct command *c)
 	struct rights_state *st = c->state;
 	const struct account_find_options o = {
 		.front = s->dialog.client.front,
-		.asker = s->dialog.who.account,
+		.asker = s->dialog.who.name,
 		.session = s->dialog.id,
-		.name = st->identifier + is_negative(st->identifier),
+		.name = st->given + is_negative(st->given),
 		.done = on_found,
 		.data = s,
 	};
@@ -375,7 +379,7 @@ static bool has_entry(const Tm__RightsRow *row, const char *identifier)
 static const char *other_identifier(const struct session *s, struct command *c)
 {
 	const struct rights_state *st = c->state;
-	const char *name = st->identifier + is_negative(st->identifier);
+	const char *name = st->given + is_negative(st->given);
 	struct span other = is_account(name) ? mail_name_short(session_config(s), span_str(name))
 					     : (struct span){ 0 };
 
@@ -432,24 +436,33 @@ static void on_given_spelling(struct session *s, struct command *c, const Tm__Re
 		note(s, c);
 }
 
+/* Returns the identifier as it is stored. Accepts NULL. */
+static const char *with_key(const struct session *s, const char *identifier)
+{
+	if (identifier == NULL || !is_account(identifier + is_negative(identifier)))
+		return identifier;
+	return command_text(s->command, "%s%s", is_negative(identifier) ? "-" : "",
+			    owners_key(s, identifier + is_negative(identifier)));
+}
+
 static void begin_set(struct session *s, struct command *c, const Tm__RightsAnswer *r)
 {
 	struct rights_state *st = c->state;
 	bool more = gives_more(c, r->row);
 
-	st->refusal = gives_nothing(c)
-			      ? NULL
-			      : rights_policy_refusal(s, st->place.account, st->identifier);
+	st->refusal =
+		gives_nothing(c) ? NULL : rights_policy_refusal(s, st->place.account, st->given);
+	st->gives_more = more;
 	st->owner = r->account;
 	st->listseq = r->listseq;
 	st->knows = r->anywhere != 0;
 
-	const char *other = other_identifier(s, c);
+	const char *other = with_key(s, other_identifier(s, c));
 	bool takes = c->imap->kind == CMD_DELETEACL || c->imap->u.rights.mode == STORE_REMOVE ||
 		     c->imap->u.rights.rights == 0;
 	bool is_absent = takes && !has_entry(r->row, st->identifier);
 
-	st->respelled = respelled_identifier(c, st->identifier);
+	st->respelled = with_key(s, respelled_identifier(c, st->given));
 	bool has_respelled = is_absent && st->respelled != NULL && has_entry(r->row, st->respelled);
 
 	if (is_absent && !has_respelled && other != NULL && has_entry(r->row, other))
@@ -497,7 +510,8 @@ static void decline(struct session *s, struct command *c)
 	Tm__Subscribe *what = arena_alloc(&c->arena, sizeof(*what));
 	Tm__Op *op = session_op(s);
 	tm__subscribe__init(what);
-	what->name = arena_strdup(&c->arena, c->imap->u.rights.mailbox.utf8);
+	what->name =
+		(char *)(uintptr_t)place_with_key(s, c->imap->u.rights.mailbox.utf8, &c->arena);
 	what->decline = true;
 	op->what_case = TM__OP__WHAT_SUBSCRIBE;
 	op->subscribe = what;
@@ -509,7 +523,8 @@ static bool declines(const struct session *s, const struct command *c, const Tm_
 	const struct rights_state *st = c->state;
 
 	return c->imap->kind == CMD_DELETEACL &&
-	       account_name_same(st->identifier, s->dialog.who.account) &&
+	       (account_name_same(st->given, s->dialog.who.name) ||
+		strcmp(st->identifier, s->dialog.who.account) == 0) &&
 	       (r->mine & (RIGHT_LOOKUP | RIGHT_READ)) != 0;
 }
 
@@ -523,24 +538,44 @@ static void put_identifier(struct buf *out, const char *identifier, unsigned rig
 	rights_text_put(out, rights);
 }
 
-static void put_acl(void *data)
+/* Returns the stored identifier with the current name of its account. */
+static const char *with_name(const struct session *s, const char *identifier)
 {
-	struct session *s = data;
-	const struct command *c = s->command;
+	return command_text(s->command, "%s%s", is_negative(identifier) ? "-" : "",
+			    owners_name(s, identifier + is_negative(identifier)));
+}
+
+static void put_acl(struct session *s, struct command *c)
+{
 	const struct rights_state *st = c->state;
 	const Tm__RightsRow *row = st->row;
 	struct buf *out = session_out(s);
 
-	if (session_is_dead(s))
-		return;
-
 	buf_puts(out, "* ACL ");
 	session_put_name(s, c->imap->u.mailbox.mailbox.utf8);
-	put_identifier(out, st->place.account, RIGHTS_ALL);
+	put_identifier(out, owners_name(s, st->place.account), RIGHTS_ALL);
 	for (size_t i = 0; row != NULL && i < row->n_entries; i++)
-		put_identifier(out, row->entries[i]->identifier, row->entries[i]->rights);
+		put_identifier(out, with_name(s, row->entries[i]->identifier),
+			       row->entries[i]->rights);
 	buf_puts(out, "\r\n");
 	session_answer(s, RESPONSE_OK, NULL, "GETACL completed");
+}
+
+static void name_entries(void *data)
+{
+	struct session *s = data;
+
+	if (session_is_dead(s))
+		return;
+	const Tm__RightsRow *row = ((const struct rights_state *)s->command->state)->row;
+
+	for (size_t i = 0; row != NULL && i < row->n_entries; i++) {
+		const char *identifier = row->entries[i]->identifier;
+
+		if (is_account(identifier + is_negative(identifier)))
+			owners_want_name(s, identifier + is_negative(identifier));
+	}
+	owners_look_up(s, true, put_acl);
 }
 
 static void get_acl(struct session *s, struct command *c, const Tm__RightsAnswer *r)
@@ -550,9 +585,9 @@ static void get_acl(struct session *s, struct command *c, const Tm__RightsAnswer
 	st->row = r->row == NULL ? NULL : arena_copy_message(&c->arena, &r->row->base);
 	c->release = release;
 	rights_alive_drop(&st->alive);
-	st->alive = rights_alive_begin(s->dialog.client.front, st->row, &c->arena, put_acl, s);
+	st->alive = rights_alive_begin(s->dialog.client.front, st->row, &c->arena, name_entries, s);
 	if (st->alive == NULL)
-		put_acl(s);
+		name_entries(s);
 }
 
 static void put_possible(struct session *s, struct command *c)
@@ -610,10 +645,13 @@ static void on_rights(struct session *s, struct command *c, const Tm__ReadFrame 
 {
 	if (!f->end)
 		return;
-	if (f->outcome != TM__OUTCOME__DONE || f->rights == NULL)
+	if (f->outcome != TM__OUTCOME__DONE || f->rights == NULL) {
 		answer_failed(s, f->outcome, f->text, ABOUT_MAILBOX);
-	else
-		answer_rights(s, c, f->rights);
+		return;
+	}
+	(void)owners_learn(s, ((const struct rights_state *)c->state)->place.account,
+			   f->current_name);
+	answer_rights(s, c, f->rights);
 }
 
 static void ask_rights(struct session *s, struct command *c)
@@ -654,18 +692,42 @@ static void begin(struct session *s, struct command *c, const struct mailbox_nam
 	ask_rights(s, c);
 }
 
+static void on_identifier_resolved(struct session *s, struct command *c)
+{
+	struct rights_state *st = c->state;
+
+	st->identifier = with_key(s, st->given);
+	if (c->owner_outcome != TM__OUTCOME__DONE)
+		answer_failed(s, c->owner_outcome, NULL, ABOUT_MAILBOX);
+	else
+		begin(s, c, &c->imap->u.rights.mailbox);
+}
+
+/* The identifier may stand for three names. The result is not revealed to the client. */
+static void resolve_identifier(struct session *s, struct command *c)
+{
+	const struct rights_state *st = c->state;
+	const char *all[] = { st->given, respelled_identifier(c, st->given),
+			      other_identifier(s, c) };
+
+	for (size_t i = 0; i < G_N_ELEMENTS(all); i++)
+		if (all[i] != NULL && is_account(all[i] + is_negative(all[i])))
+			owners_want_key(s, all[i] + is_negative(all[i]));
+	owners_look_up(s, false, on_identifier_resolved);
+}
+
 static void begin_with_identifier(struct session *s, struct command *c)
 {
 	struct rights_state *st = c->state;
 	const struct args_rights *a = &c->imap->u.rights;
 
-	st->identifier = normalised(c, a->identifier);
+	st->identifier = st->given = normalised(c, a->identifier);
 	if (st->identifier == NULL && !is_text(a->identifier))
 		session_answer(s, RESPONSE_BAD, NULL, "Invalid identifier");
 	else if (st->identifier == NULL)
 		answer_failed(s, TM__OUTCOME__NO_ACCOUNT, NULL, ABOUT_MAILBOX);
 	else
-		begin(s, c, &a->mailbox);
+		resolve_identifier(s, c);
 }
 
 void setacl_run(struct session *s, struct command *c)

@@ -236,6 +236,10 @@ static void select_or_examine(struct session *s, struct command *c, bool read_on
 		answer_bad_name(s, &a->mailbox);
 		return;
 	}
+	if (c->owner_outcome != TM__OUTCOME__DONE) {
+		answer_failed(s, c->owner_outcome, NULL, ABOUT_MAILBOX);
+		return;
+	}
 	st->place = place_of(s, a->mailbox.utf8, &c->arena);
 	if (st->place.name == NULL)
 		answer_no_place(s);

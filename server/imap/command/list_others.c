@@ -1,6 +1,7 @@
 #include "server/imap/command/list_others.h"
 
 #include "server/config/config.h"
+#include "server/imap/session/owners.h"
 #include "server/imap/session/place.h"
 #include "storage/base/limits.h"
 
@@ -11,7 +12,8 @@
 struct asked {
 	struct read_call call; /* first */
 	char *account;
-	Tm__MailboxList *list; /* in the arena; NULL: nothing */
+	const char *current_name; /* with `list`; as in ReadFrame */
+	Tm__MailboxList *list;    /* in the arena; NULL: nothing */
 };
 
 struct list_others {
@@ -59,10 +61,12 @@ static void send_next(struct list_others *o)
 	}
 }
 
-static void take_list(struct list_others *o, struct asked *a, const Tm__MailboxList *list)
+static void take_list(struct list_others *o, struct asked *a, const Tm__ReadFrame *f)
 {
-	if (list->n_mailboxes > 0)
-		a->list = arena_copy_message(&o->arena, &list->base);
+	if (f->list->n_mailboxes == 0)
+		return;
+	a->list = arena_copy_message(&o->arena, &f->list->base);
+	a->current_name = arena_strdup(&o->arena, span_str(f->current_name));
 }
 
 static void on_frame(struct front_client *k, struct read_call *c, const Tm__ReadFrame *f)
@@ -70,7 +74,7 @@ static void on_frame(struct front_client *k, struct read_call *c, const Tm__Read
 	struct list_others *o = (struct list_others *)k;
 
 	if (f->list != NULL && !o->dropped)
-		take_list(o, (struct asked *)c, f->list);
+		take_list(o, (struct asked *)c, f);
 	if (!f->end)
 		return;
 	o->ended++;
@@ -137,7 +141,7 @@ struct list_source list_own(const struct session *s, const Tm__MailboxList *own)
 				     .list = place_told(s, own, &s->command->arena) };
 }
 
-size_t list_others_sources(const struct list_others *o, const struct session *s,
+size_t list_others_sources(const struct list_others *o, struct session *s,
 			   const Tm__MailboxList *own, struct list_source **ret)
 {
 	static const Tm__MailboxList nothing = TM__MAILBOX_LIST__INIT;
@@ -145,14 +149,20 @@ size_t list_others_sources(const struct list_others *o, const struct session *s,
 	struct list_source *to =
 		arena_alloc(&s->command->arena, (count + 1) * sizeof(struct list_source));
 
-	to[0] = list_own(s, own);
 	for (size_t i = 0; i < count; i++) {
 		const struct asked *a = g_ptr_array_index(o->asked, i);
 
-		to[i + 1] = (struct list_source){ .account = a->account,
-						  .list = a->list != NULL ? a->list : &nothing,
-						  .above = place_namespace(s, a->account) };
+		if (a->list != NULL)
+			(void)owners_learn(s, a->account, a->current_name);
+		to[i + 1] = (struct list_source){
+			.account = a->account,
+			.name = arena_strdup(&s->command->arena,
+					     span_str(place_account_name(s, a->account))),
+			.list = a->list != NULL ? a->list : &nothing,
+			.above = place_namespace(s, a->account)
+		};
 	}
+	to[0] = list_own(s, own);
 	*ret = to;
 	return count + 1;
 }

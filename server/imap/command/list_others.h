@@ -23,7 +23,7 @@ bool list_others_ask_all(struct list_others *o, struct session *s, const Tm__Mai
 struct list_source list_own(const struct session *s, const Tm__MailboxList *own);
 /* The own list and all that was found, in the command's arena, as list_tree_make() wants them; what
  * they point to lives as long as `o`. Returns how many there are. */
-size_t list_others_sources(const struct list_others *o, const struct session *s,
+size_t list_others_sources(const struct list_others *o, struct session *s,
 			   const Tm__MailboxList *own, struct list_source **ret);
 /* Nobody waits for it any more. Accepts NULL, leaves NULL. */
 void list_others_drop(struct list_others **o);

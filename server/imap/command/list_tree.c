@@ -113,12 +113,12 @@ static struct span full_name(const struct making *m, const struct list_source *s
 		return span_str((s->names & NAMES_BELOW_INBOX) == 0
 					? name
 					: name_full(s->names, name, m->arena));
-	size_t above = strlen(s->above), account = strlen(s->account), own = strlen(name);
+	size_t above = strlen(s->above), account = strlen(s->name), own = strlen(name);
 	char *at = arena_alloc(m->arena, above + account + own + 2);
 
 	memcpy(at, s->above, above);
 	at[above] = '/';
-	memcpy(at + above + 1, s->account, account);
+	memcpy(at + above + 1, s->name, account);
 	at[above + account + 1] = '/';
 	memcpy(at + above + account + 2, name, own);
 	return span_of(at, above + account + own + 2);

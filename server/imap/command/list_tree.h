@@ -40,6 +40,7 @@ struct list_tree {
 /* The mailboxes of one account. */
 struct list_source {
 	const char *account;
+	const char *name;  /* of another account, in full names */
 	const char *above; /* "Other Users", ...: their names stand below it and the account's;
 			      NULL: they are one's own */
 	unsigned names;    /* enum name_style, of one's own */

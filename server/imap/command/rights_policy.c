@@ -1,6 +1,7 @@
 #include "server/imap/command/rights_policy.h"
 
 #include "server/config/config.h"
+#include "server/imap/session/owners.h"
 #include "server/imap/session/place.h"
 #include "storage/base/idna.h"
 
@@ -26,7 +27,7 @@ const char *rights_policy_refusal(const struct session *s, const char *owner,
 			       : "Only accounts with public mailboxes may share with the "
 				 "identifier 'anyone'";
 	if (c->sharing.with == CONFIG_SHARING_DOMAIN &&
-	    !idna_same(domain_of(owner), domain_of(identifier)))
+	    !idna_same(domain_of(owners_name(s, owner)), domain_of(identifier)))
 		return "Mailboxes can only be shared within a domain";
 	return NULL;
 }

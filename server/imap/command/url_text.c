@@ -1,6 +1,7 @@
 #include "server/imap/command/url_text.h"
 
 #include "server/imap/command/uids.h"
+#include "server/imap/session/owners.h"
 
 static ProtobufCBinaryData items_of(const struct message_url *url, struct arena *a)
 {
@@ -24,14 +25,19 @@ static bool find_place(const struct session *s, struct command *c, struct url_te
 	return u->url.mailbox.raw.bytes == 0 || u->place.name != NULL;
 }
 
-bool url_text_ask(struct session *s, struct command *c, struct url_text *u, struct span url,
-		  read_then *then)
+static void read_text(struct session *s, struct command *c)
 {
-	*u = (struct url_text){ .error = TM__OUTCOME__DONE };
-	if (!message_url_parse(url, s->parser.dialect.names, &c->arena, &u->url) ||
-	    !find_place(s, c, u))
-		return false;
-	part_text_begin(&u->text, &u->url.items.parts[0]);
+	struct url_text *u = c->url;
+	Tm__ReadFrame failure = TM__READ_FRAME__INIT;
+
+	if (u->place.name != NULL) /* the owner's key is known now */
+		u->place = place_of(s, u->url.mailbox.utf8, &c->arena);
+	if (c->owner_outcome != TM__OUTCOME__DONE) {
+		failure.outcome = c->owner_outcome;
+		failure.end = true;
+		u->then(s, c, &failure);
+		return;
+	}
 	tm__fetch_messages__init(&u->fetch);
 	u->fetch.uids = uids_one(c, u->url.uid);
 	u->fetch.items = items_of(&u->url, &c->arena);
@@ -47,7 +53,21 @@ bool url_text_ask(struct session *s, struct command *c, struct url_text *u, stru
 	r->known = &u->known;
 	r->what_case = TM__READ__WHAT_FETCH;
 	r->fetch = &u->fetch;
-	session_send_read(s, then);
+	session_send_read(s, u->then);
+}
+
+bool url_text_ask(struct session *s, struct command *c, struct url_text *u, struct span url,
+		  read_then *then)
+{
+	*u = (struct url_text){ .error = TM__OUTCOME__DONE, .then = then };
+	if (!message_url_parse(url, s->parser.dialect.names, &c->arena, &u->url) ||
+	    !find_place(s, c, u))
+		return false;
+	part_text_begin(&u->text, &u->url.items.parts[0]);
+	if (u->place.name != NULL)
+		owners_want_mailbox(s, u->url.mailbox.utf8);
+	c->url = u;
+	owners_look_up(s, false, read_text);
 	return true;
 }
 

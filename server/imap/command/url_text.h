@@ -9,6 +9,7 @@
 #include "server/imap/syntax/message_url.h"
 
 struct url_text {
+	read_then *then;
 	struct message_url url;
 	struct place place;
 	Tm__FetchMessages fetch;

@@ -3,6 +3,7 @@
 #ifndef SERVER_IMAP_SESSION_COMMAND_DEF_H
 #define SERVER_IMAP_SESSION_COMMAND_DEF_H
 
+#include "proto/op.pb-c.h"
 #include "server/imap/syntax/command.h"
 #include "server/imap/syntax/response.h"
 #include "storage/base/arena.h"
@@ -12,6 +13,8 @@
 
 struct session;
 struct command;
+struct owner_lookups;
+struct url_text;
 
 /* What the state must be before run(). Checked by the dispatcher. */
 enum cmd_needs {
@@ -68,7 +71,10 @@ struct command {
 	bool refused;       /* its literal was refused: `answer` is for its end */
 	bool literal_waits; /* for "+" */
 	struct answer answer;
-	void *state; /* the command's own, in the arena */
+	struct owner_lookups *owner_lookups; /* owners.h; NULL: it names no other account */
+	struct url_text *url;                /* of CATENATE, while its owner is looked up */
+	Tm__Outcome owner_outcome;           /* of these lookups */
+	void *state;                         /* the command's own, in the arena */
 	/* Frees what is not in the arena; called once, also when the connection died. May be
 	 * NULL. */
 	void (*release)(struct session *s, struct command *c);

@@ -1,6 +1,7 @@
 #include "server/imap/session/neighbours.h"
 
 #include "server/imap/session/metadata_news.h"
+#include "server/imap/session/owners.h"
 #include "server/imap/session/place.h"
 #include "storage/base/limits.h"
 #include "storage/base/names.h"
@@ -73,6 +74,8 @@ void neighbour_answered(struct neighbour *n, const Tm__ReadFrame *f)
 		       f->outcome == TM__OUTCOME__NO_ACCOUNT ||
 		       f->outcome == TM__OUTCOME__NO_PERMISSION;
 
+	if (f->metadata != NULL)
+		(void)owners_learn(n->all->session, n->account, f->current_name);
 	if (f->metadata != NULL && f->metadata->account != 0)
 		n->number = f->metadata->account;
 	n->due |= f->metadata != NULL && n->number == 0;
@@ -97,9 +100,11 @@ void neighbours_leave_loop(struct neighbours *n)
 
 struct span neighbour_full_name(const struct neighbour *n, const char *name, struct buf *out)
 {
-	struct span full = place_full_name(n->all->session, n->account, name, out);
+	const struct session *s = n->all->session;
+	struct span full = place_full_name(s, n->account, name, out);
+	const char *stored = place_with_key(s, full, &s->command->arena);
 
-	return place_is_declined(n->all->declined, n->all->declined_count, full)
+	return place_is_declined(n->all->declined, n->all->declined_count, span_str(stored))
 		       ? (struct span){ 0 }
 		       : full;
 }

@@ -3,6 +3,7 @@
 #include "server/config/config.h"
 #include "server/imap/session/arrivals.h"
 #include "server/imap/session/followed.h"
+#include "server/imap/session/owners.h"
 #include "server/imap/session/place.h"
 #include "server/imap/session/state_charge.h"
 #include "storage/base/limits.h"
@@ -227,6 +228,18 @@ static bool has_none(const struct followed *f, Tm__Outcome outcome)
 		outcome == TM__OUTCOME__NO_PERMISSION);
 }
 
+/* The subscriptions and the filter refer to the owner by name, so the round starts again. */
+static void restart_with_new_name(struct session *s, struct command *c)
+{
+	struct notify *n = s->notify;
+
+	followed_filter(n->at, n->filter);
+	n->first->listseq = 0;
+	n->first->due = true;
+	n->at = NULL;
+	next(s, c);
+}
+
 static void on_list(struct session *s, struct command *c, const Tm__ReadFrame *f)
 {
 	struct notify *n = s->notify;
@@ -245,6 +258,10 @@ static void on_list(struct session *s, struct command *c, const Tm__ReadFrame *f
 		n->at->due = n->at->due || c->hurried;
 		front_ask_again(&n->at->watch);
 		next(s, c);
+		return;
+	}
+	if (list->n_mailboxes > 0 && owners_learn(s, n->at->account, f->current_name)) {
+		restart_with_new_name(s, c);
 		return;
 	}
 	if (n->at == n->first)

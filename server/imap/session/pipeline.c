@@ -6,6 +6,7 @@
 #include "server/imap/session/contexts.h"
 #include "server/imap/session/news.h"
 #include "server/imap/session/notify.h"
+#include "server/imap/session/owners.h"
 #include "server/imap/session/session.h"
 #include "server/imap/session/session_metrics.h"
 #include "server/imap/session/sync.h"
@@ -143,6 +144,7 @@ void session_drop_command(struct session *s)
 
 	if (c == NULL)
 		return;
+	owners_drop_lookups(c);
 	if (c->release != NULL)
 		c->release(s, c);
 	dialog_lower_charge(&s->dialog, 0);
@@ -303,6 +305,18 @@ static bool has_memory(struct session *s, const struct command *c)
 		((c->def->needs & NEEDS_MEMORY) == 0 || memory_admits(dialog_payer(&s->dialog))));
 }
 
+#define OWNER_UNAVAILABLE "The account of the mailbox is temporarily unavailable"
+
+/* SELECT runs in any case, because it closes the selected mailbox even if it fails. */
+static void run_resolved(struct session *s, struct command *c)
+{
+	if (c->owner_outcome == TM__OUTCOME__DONE || c->imap->kind == CMD_SELECT ||
+	    c->imap->kind == CMD_EXAMINE)
+		c->def->run(s, c);
+	else
+		session_answer(s, RESPONSE_NO, "UNAVAILABLE", OWNER_UNAVAILABLE);
+}
+
 static void run(struct session *s)
 {
 	struct command *c = s->command;
@@ -316,7 +330,7 @@ static void run(struct session *s)
 	else if (!has_memory(s, c))
 		session_answer_now(s, RESPONSE_NO, "UNAVAILABLE", MEMORY_REFUSAL);
 	else
-		c->def->run(s, c);
+		owners_look_up_arguments(s, run_resolved);
 }
 
 /* ---- literals ---- */
@@ -341,6 +355,16 @@ void session_refuse_literal(struct session *s, enum response_status status, cons
 	dialog_go_on(&s->dialog);
 }
 
+static void announce_message(struct session *s, struct command *c)
+{
+	const struct args_append *a = &c->imap->u.append;
+
+	if (c->owner_outcome != TM__OUTCOME__DONE)
+		session_refuse_literal(s, RESPONSE_NO, "UNAVAILABLE", OWNER_UNAVAILABLE);
+	else
+		c->def->message_comes(s, c, a->messages[a->count - 1].bytes);
+}
+
 /* An argument may come if its command may; of a message APPEND says so itself. */
 static void ask_literal(struct session *s, const struct append_message *message)
 {
@@ -354,7 +378,7 @@ static void ask_literal(struct session *s, const struct append_message *message)
 	else if (!dialog_charge(&s->dialog, c->arena.used_bytes))
 		session_refuse_literal(s, RESPONSE_NO, "LIMIT", MEMORY_REFUSAL);
 	else if (message != NULL)
-		c->def->message_comes(s, c, message->bytes);
+		owners_look_up_arguments(s, announce_message);
 	else
 		session_take_literal(s);
 }

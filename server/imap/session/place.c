@@ -1,6 +1,9 @@
 #include "server/imap/session/place.h"
 
 #include "server/config/config.h"
+#include "server/imap/session/owners.h"
+#include "storage/base/account_key.h"
+#include "storage/base/bisect.h"
 #include "storage/base/name_style.h"
 #include "storage/base/names.h"
 
@@ -43,6 +46,10 @@ static struct place place_plain(const struct session *s, struct span utf8, struc
 {
 	if (is_own(s, utf8))
 		return (struct place){ s->dialog.who.account, arena_strdup(a, utf8) };
+	const char *owner = place_owner_named(s->dialog.client.front, utf8, a);
+
+	if (owner != NULL)
+		return place_for_owner(s->dialog.who.account, owners_key(s, owner), utf8, a);
 	return place_for(s->dialog.client.front, s->dialog.who.account, utf8, a);
 }
 
@@ -76,6 +83,11 @@ struct place place_of(const struct session *s, struct span full, struct arena *a
 
 /* ---- and back ---- */
 
+const char *place_account_name(const struct session *s, const char *account)
+{
+	return place_is_public(s, account) ? account : owners_name(s, account);
+}
+
 struct span place_full_name(const struct session *s, const char *account, const char *name,
 			    struct buf *out)
 {
@@ -90,44 +102,99 @@ struct span place_full_name(const struct session *s, const char *account, const 
 	}
 	buf_puts(out, place_namespace(s, account));
 	buf_putc(out, '/');
-	buf_puts(out, account);
+	buf_puts(out, place_account_name(s, account));
 	buf_putc(out, '/');
 	buf_puts(out, name);
 	return buf_span(out);
 }
 
-/* ---- subscriptions, which are kept by their plain names ---- */
+/* ---- subscriptions, which are stored with plain names and with the keys of owners ---- */
+
+const char *place_with_key(const struct session *s, struct span full, struct arena *a)
+{
+	const char *name =
+		is_own(s, full) ? NULL : place_owner_named(s->dialog.client.front, full, a);
+	const char *key = name == NULL ? NULL : owners_key(s, name);
+
+	if (key == NULL || strcmp(key, name) == 0 || account_key_is_unused(key))
+		return arena_strdup(a, full);
+	return place_with_owner(full, key, a);
+}
 
 const char *place_subscription(const struct session *s, struct span full, struct arena *a)
 {
 	struct place p;
-	struct span stored;
+	struct span stored = full;
 
-	if ((names_of(s) & NAMES_BELOW_INBOX) == 0)
-		return arena_strdup(a, full);
-	return find_stored(s, full, a, &p, &stored) ? arena_strdup(a, stored) : NULL;
+	if ((names_of(s) & NAMES_BELOW_INBOX) != 0 && !find_stored(s, full, a, &p, &stored))
+		return NULL;
+	return place_with_key(s, stored, a);
 }
 
-static char *subscribed(const struct session *s, const char *name, struct arena *a)
+static char *with_current_name(const struct session *s, char *stored, struct arena *a)
 {
-	struct place p = place_plain(s, span_str(name), a);
+	struct span part = place_owner_part(span_str(stored));
 
-	if (!means_itself(s, &p, span_str(name)))
-		return (char *)(uintptr_t)name;
-	return name_full(names_of(s), name, a);
+	if (part.at == NULL || is_own(s, span_str(stored)))
+		return stored;
+	const char *key = arena_strdup(a, part), *name = owners_name(s, key);
+
+	return strcmp(name, key) == 0 ? stored : place_with_owner(span_str(stored), name, a);
+}
+
+static char *subscribed(const struct session *s, char *name, struct arena *a)
+{
+	if ((names_of(s) & NAMES_BELOW_INBOX) != 0) {
+		struct place p = place_plain(s, span_str(name), a);
+
+		if (means_itself(s, &p, span_str(name)))
+			return name_full(names_of(s), name, a);
+	}
+	return with_current_name(s, name, a);
 }
 
 const Tm__MailboxList *place_told(const struct session *s, const Tm__MailboxList *own,
 				  struct arena *a)
 {
-	if ((names_of(s) & NAMES_BELOW_INBOX) == 0 || own->n_subscriptions == 0)
+	if ((names_of(s) & NAMES_BELOW_INBOX) == 0 && s->renamed == NULL)
 		return own;
 	Tm__MailboxList *told = arena_alloc(a, sizeof(*told));
 
 	*told = *own;
-	told->subscriptions = arena_alloc(a, own->n_subscriptions * sizeof(char *));
+	told->subscriptions = arena_alloc(a, (own->n_subscriptions + 1) * sizeof(char *));
 	for (size_t i = 0; i < own->n_subscriptions; i++)
 		told->subscriptions[i] = subscribed(s, own->subscriptions[i], a);
 	names_sort(told->subscriptions, own->n_subscriptions);
+	told->declined = arena_alloc(a, (own->n_declined + 1) * sizeof(char *));
+	for (size_t i = 0; i < own->n_declined; i++)
+		told->declined[i] = with_current_name(s, own->declined[i], a);
+	names_sort(told->declined, own->n_declined);
 	return told;
+}
+
+static bool has_subscription_at(const Tm__MailboxList *own, const char *owner)
+{
+	char *prefix = g_strconcat(NAMESPACE_OTHERS "/", owner, "/", NULL);
+	struct bisect b = bisect_all(own->n_subscriptions);
+
+	while (bisect_next(&b))
+		bisect_go(&b, strcmp(own->subscriptions[b.at], prefix) < 0);
+	bool has =
+		b.lo < own->n_subscriptions && g_str_has_prefix(own->subscriptions[b.lo], prefix);
+
+	g_free(prefix);
+	return has;
+}
+
+bool place_want_subscribed_owners(struct session *s, const Tm__MailboxList *own)
+{
+	bool wants = false;
+
+	for (size_t i = 0; i < own->n_owners; i++) {
+		if (!has_subscription_at(own, own->owners[i]))
+			continue;
+		owners_want_name(s, own->owners[i]);
+		wants = true;
+	}
+	return wants;
 }

@@ -19,7 +19,7 @@ static void put_detail(const struct session *s, const char *account, const struc
 	if (c->to != NULL)
 		buf_printf(out, " to %s", c->to);
 	if (strcmp(account, s->dialog.who.account) != 0)
-		buf_printf(out, ", by %s", s->dialog.who.account);
+		buf_printf(out, ", by %s", s->dialog.who.name);
 }
 
 void seen_change(const struct session *s, const char *account, const struct seen *change)

@@ -8,6 +8,7 @@
 #include "server/imap/session/contexts.h"
 #include "server/imap/session/metadata_news.h"
 #include "server/imap/session/notify.h"
+#include "server/imap/session/owners.h"
 #include "server/imap/session/session_metrics.h"
 #include "server/imap/session/sync.h"
 #include "storage/base/limits.h"
@@ -97,6 +98,7 @@ static void forget_account(struct session *s)
 	metadata_news_free(s);
 	g_strfreev(s->guest.groups);
 	g_strfreev(s->own_names);
+	owners_free(s);
 	g_free(s->other);
 	s->guest = (Tm__Asker)TM__ASKER__INIT;
 	s->own_names = NULL;
@@ -109,8 +111,7 @@ void session_leave_account(struct session *s)
 {
 	if (session_is_selected(s))
 		session_unselect(s);
-	log_info("logged out", LOG_SESSION(s->dialog.id),
-		 LOG_STR("account", s->dialog.who.account));
+	log_info("logged out", LOG_SESSION(s->dialog.id), LOG_STR("account", s->dialog.who.name));
 	forget_account(s);
 	dialog_log_out(&s->dialog);
 	expect_login(s);
@@ -336,7 +337,7 @@ static void log_bye(const struct session *s, const char *text)
 
 	if (s->dialog.who.account != NULL || loop_may_log(s->dialog.loop, &left_out))
 		log_info("session closed by server", LOG_SESSION(s->dialog.id),
-			 LOG_STR("account", s->dialog.who.account), LOG_STR("why", text),
+			 LOG_STR("account", s->dialog.who.name), LOG_STR("why", text),
 			 LOG_LEFT_OUT(left_out));
 }
 

@@ -36,6 +36,7 @@
 #include "server/imap/syntax/parser.h"
 
 #include <assert.h>
+#include <glib.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -123,11 +124,12 @@ struct session {
 	bool mid_fetch;          /* a FETCH response was begun and is not finished: no BYE now */
 
 	/* The client. */
-	Tm__Asker guest;  /* dialog.who.asker towards other accounts */
-	char **own_names; /* of one's own mailboxes that are called like others' (place.h) */
-	char *other;      /* whose mailbox was selected last, if not one's own: ops name it */
-	bool imports;     /* it brings mail of another server (server/auth/import_secret.h) */
-	bool aware;       /* CONDSTORE (RFC 7162 3.1) */
+	Tm__Asker guest;     /* dialog.who.asker towards other accounts */
+	char **own_names;    /* of one's own mailboxes that are called like others' (place.h) */
+	GHashTable *renamed; /* owners.c: the keys of renamed accounts -> their names; or NULL */
+	char *other;         /* whose mailbox was selected last, if not one's own: ops name it */
+	bool imports;        /* it brings mail of another server (server/auth/import_secret.h) */
+	bool aware;          /* CONDSTORE (RFC 7162 3.1) */
 	bool qresync;
 	bool rev2;        /* IMAP4rev2 (RFC 9051): there is no \Recent, and more */
 	bool utf8_accept; /* RFC 6855; parser.dialect says how the client reads and writes */

@@ -27,8 +27,10 @@ void share_list_drop(struct share_list **ll)
 	*ll = NULL;
 	if (l == NULL || atomic_fetch_sub(&l->refs, 1) != 1)
 		return;
-	for (size_t i = 0; i < l->count; i++)
+	for (size_t i = 0; i < l->count; i++) {
 		g_free(l->at[i].owner);
+		g_free(l->at[i].name);
+	}
 	g_free(l);
 }
 

@@ -9,7 +9,8 @@
 #include "server/jmap/form/ids.h"
 
 struct share {
-	char *owner;
+	char *owner;     /* its key */
+	char *name;      /* its current name */
 	uint64_t number; /* of its account */
 	char id[JMAP_ID_BYTES];
 	bool is_read_only;
@@ -22,7 +23,7 @@ struct share_list {
 	uint64_t hash;     /* of the shares; 0: there are none */
 	bool is_whole;     /* each owner has answered, now or before */
 	size_t count;
-	struct share at[]; /* by owner; which are g_malloc'ed */
+	struct share at[]; /* by owner; the strings are g_malloc'ed */
 };
 
 /* Empty, with room for so many. */

@@ -36,7 +36,10 @@ static struct share_key key_of(const struct share_search *s)
 static void add_share(struct share_list *l, const struct share *one)
 {
 	l->at[l->count] = *one;
+	l->at[l->count].name = g_strdup(one->name);
 	l->at[l->count++].owner = g_strdup(one->owner);
+	if (strcmp(one->name, one->owner) != 0) /* a rename changes the session's state */
+		l->hash = XXH3_64bits_withSeed(one->name, strlen(one->name), l->hash);
 	l->hash = XXH3_64bits_withSeed(one->id, strlen(one->id), l->hash + one->is_read_only);
 }
 
@@ -99,6 +102,9 @@ static void on_overview(void *data, struct ask *a, const Tm__ReadFrame *f)
 		end_owner(o);
 		return;
 	}
+	one->name = f->current_name[0] == '\0'
+			    ? one->owner
+			    : arena_strdup(&o->search->arena, span_str(f->current_name));
 	one->number = f->overview->account;
 	one->is_read_only = f->overview->read_only;
 	(void)jmap_account_id(o->search->guest.front, one->owner, one->number, one->id);

@@ -84,7 +84,7 @@ static void make(struct jmap_call *c, const char *name, const json_t *object)
 	struct buf text = { 0 };
 	const struct mail_blobs blobs = { find_blob, e, message_limit(f) };
 	const struct mail_options options = {
-		sender_domain_of(front_config(f), c->dialog->who.account), jmap_has_workarounds(c)
+		sender_domain_of(front_config(f), c->dialog->who.name), jmap_has_workarounds(c)
 	};
 	struct mail_writer *rest = mail_make(object, &options, &blobs, e->wrong, &text);
 

@@ -162,10 +162,10 @@ static json_t *create(struct jmap_call *c, json_t *identity)
 	if (error != NULL)
 		return error;
 	switch (senders_allow(c, json_string_value(json_object_get(identity, "email")))) {
-	case SENDER_FORBIDDEN:
+	case SENDER_DENIED:
 		return set_error("forbiddenFrom",
 				 "This account is not allowed to send from the address in 'email'");
-	case SENDER_UNKNOWN:
+	case SENDER_UNAVAILABLE:
 		return set_error(
 			"serverUnavailable",
 			"The address in 'email' cannot be verified right now; try again later");

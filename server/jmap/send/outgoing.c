@@ -288,15 +288,16 @@ static json_t *recipients_fault(const json_t *list)
 }
 
 /* An identity for a whole domain has no address of its own. */
-static const char *sender_of(const struct outgoing *mail, const char *identity)
+static const char *sender_of(const struct config *c, const struct outgoing *mail,
+			     const char *identity)
 {
-	if (sender_matches(identity, json_string_value(mail->sender)))
+	if (sender_matches(c, identity, json_string_value(mail->sender)))
 		return json_string_value(mail->sender);
 	return identity[0] == '*' ? json_string_value(mail->from) : identity;
 }
 
-json_t *envelope_make(const json_t *given, const struct outgoing *mail, const char *identity,
-		      json_t **ret)
+json_t *envelope_make(const struct config *c, const json_t *given, const struct outgoing *mail,
+		      const char *identity, json_t **ret)
 {
 	size_t count = given == NULL ? json_array_size(mail->to) : envelope_count(given);
 	json_t *to = json_array();
@@ -310,7 +311,7 @@ json_t *envelope_make(const json_t *given, const struct outgoing *mail, const ch
 	}
 	*ret = json_pack(
 		"{s:o,s:o}", "mailFrom",
-		address_json(given == NULL ? sender_of(mail, identity) : envelope_sender(given)),
+		address_json(given == NULL ? sender_of(c, mail, identity) : envelope_sender(given)),
 		"rcptTo", to);
 	return recipients_fault(to);
 }

@@ -8,6 +8,8 @@
 #include <jansson.h>
 
 /* {0} is empty. */
+struct config;
+
 struct outgoing {
 	struct buf header; /* without Bcc, with the empty line */
 	struct span body;  /* within the mail */
@@ -27,8 +29,8 @@ void outgoing_free(struct outgoing *o);
 json_t *envelope_read(json_t *given, bool has_workarounds);
 /* The client's one, or if that is NULL the mail's, in *ret, with each recipient once. Returns NULL,
  * or a SetError about the recipients. */
-json_t *envelope_make(const json_t *given, const struct outgoing *mail, const char *identity,
-		      json_t **ret);
+json_t *envelope_make(const struct config *c, const json_t *given, const struct outgoing *mail,
+		      const char *identity, json_t **ret);
 const char *envelope_sender(const json_t *envelope);
 /* NULL: there are no more. */
 const char *envelope_recipient(const json_t *envelope, size_t i);

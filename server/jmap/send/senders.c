@@ -29,59 +29,37 @@ json_t *senders_listed(const struct config *c, const char *account, const Tm__Me
 void senders_take(struct senders *s, const struct jmap_call *c, const Tm__MetadataList *read)
 {
 	json_decref(s->listed);
-	g_strfreev(s->assigned);
-	s->listed = senders_listed(front_config(c->dialog->client.front), c->account, read);
-	s->assigned = mail_addresses_parse(account_entry(read, ENTRY_ADDRESSES));
+	s->listed =
+		senders_listed(front_config(c->dialog->client.front), c->dialog->who.name, read);
 }
 
 /* ---- addresses ---- */
 
-/* Returns the result of sender_rivals() as an array, or NULL. */
-static json_t *rivals_of(const struct jmap_call *c, const char *address)
+enum sender_verdict senders_allow(const struct jmap_call *c, const char *address)
 {
 	const struct senders *s = c->state;
-	char **names = sender_rivals(front_config(c->dialog->client.front), c->account, s->assigned,
-				     address);
-	json_t *rivals = names == NULL ? NULL : json_array();
+	const json_t *verdict = address == NULL ? NULL : json_object_get(s->verdicts, address);
 
-	for (size_t i = 0; names != NULL && names[i] != NULL; i++)
-		(void)json_array_append_new(rivals, json_string(names[i]));
-	g_strfreev(names);
-	return rivals;
+	if (json_is_null(verdict))
+		return SENDER_UNAVAILABLE;
+	return json_is_true(verdict) ? SENDER_ALLOWED : SENDER_DENIED;
 }
-
-enum sender_right senders_allow(const struct jmap_call *c, const char *address)
-{
-	const struct senders *s = c->state;
-	json_t *rivals = rivals_of(c, address), *one;
-	enum sender_right right = rivals == NULL ? SENDER_FORBIDDEN : SENDER_ALLOWED;
-	size_t i;
-
-	json_array_foreach (rivals, i, one) {
-		const json_t *exists = json_object_get(s->exists, json_string_value(one));
-
-		if (right != SENDER_FORBIDDEN && !json_is_false(exists))
-			right = json_is_true(exists) ? SENDER_FORBIDDEN : SENDER_UNKNOWN;
-	}
-	json_decref(rivals);
-	return right;
-}
-
-/* ---- other accounts ---- */
 
 static void look_up(struct jmap_call *c);
 
-static void on_row(struct jmap_call *c, const Tm__ReadFrame *f)
+static void on_verdict(void *data, enum sender_verdict verdict)
 {
+	struct jmap_call *c = data;
 	struct senders *s = c->state;
-	bool is_known = f->outcome == TM__OUTCOME__DONE || f->outcome == TM__OUTCOME__NO_ACCOUNT;
+	bool is_known = verdict != SENDER_UNAVAILABLE;
 
-	if (!f->end)
+	s->check = NULL;
+	if (!dialog_is_heard(c->dialog))
 		return;
 	if (is_known)
-		(void)json_object_iter_set_new(s->exists, s->next,
-					       json_boolean(f->outcome == TM__OUTCOME__DONE));
-	s->next = is_known ? json_object_iter_next(s->exists, s->next) : NULL;
+		(void)json_object_iter_set_new(s->verdicts, s->next,
+					       json_boolean(verdict == SENDER_ALLOWED));
+	s->next = is_known ? json_object_iter_next(s->verdicts, s->next) : NULL;
 	jmap_go_on(c, look_up);
 }
 
@@ -93,37 +71,32 @@ static void look_up(struct jmap_call *c)
 		s->then(c);
 		return;
 	}
-	Tm__Read *read = jmap_read(c, TM__READ__WHAT_ACCOUNT_ROW);
-
-	read->account = arena_strdup(jmap_arena(c), span_str(json_object_iter_key(s->next)));
-	read->asker = NULL;
-	jmap_send_read(c, on_row);
+	jmap_wait(c);
+	s->check = sender_check_start_key(c->dialog->client.front, c->account,
+					  json_object_iter_key(s->next), on_verdict, c);
 }
 
 void senders_check(struct jmap_call *c, json_t *addresses, jmap_step *then)
 {
 	struct senders *s = c->state;
-	json_t *address, *name;
-	size_t i, k;
+	json_t *address;
+	size_t i;
 
-	json_decref(s->exists);
-	s->exists = json_object();
-	json_array_foreach (addresses, i, address) {
-		json_t *rivals = rivals_of(c, json_string_value(address));
-
-		json_array_foreach (rivals, k, name)
-			(void)json_object_set_new(s->exists, json_string_value(name), json_null());
-		json_decref(rivals);
-	}
+	json_decref(s->verdicts);
+	s->verdicts = json_object();
+	json_array_foreach (addresses, i, address)
+		if (json_is_string(address))
+			(void)json_object_set_new(s->verdicts, json_string_value(address),
+						  json_null());
 	json_decref(addresses);
-	s->next = json_object_iter(s->exists);
+	s->next = json_object_iter(s->verdicts);
 	s->then = then;
 	jmap_go_on(c, look_up);
 }
 
 void senders_free(struct senders *s)
 {
+	sender_check_drop(&s->check);
 	json_decref(s->listed);
-	g_strfreev(s->assigned);
-	json_decref(s->exists);
+	json_decref(s->verdicts);
 }

@@ -243,24 +243,26 @@ static void on_checked(struct jmap_call *c)
 {
 	struct submitting *s = c->state;
 	const json_t *envelope = json_object_get(s->submission, "envelope"), *one;
-	enum sender_right from = sender_matches(identity_email(s), json_string_value(s->mail.from))
-					 ? SENDER_ALLOWED
-					 : SENDER_FORBIDDEN;
-	enum sender_right sender = senders_allow(c, envelope_sender(envelope));
+	enum sender_verdict from =
+		sender_matches(front_config(c->dialog->client.front), identity_email(s),
+			       json_string_value(s->mail.from))
+			? SENDER_ALLOWED
+			: SENDER_DENIED;
+	enum sender_verdict sender = senders_allow(c, envelope_sender(envelope));
 	size_t i;
 
 	json_array_foreach (s->mail.authors, i, one)
 		from = from == SENDER_ALLOWED ? senders_allow(c, json_string_value(one)) : from;
-	if (from == SENDER_FORBIDDEN)
+	if (from == SENDER_DENIED)
 		refuse_message(
 			c, set_error("forbiddenFrom",
 				     "The From address must match the identity's address, and this "
 				     "account must be allowed to send from it"));
-	else if (sender == SENDER_FORBIDDEN)
+	else if (sender == SENDER_DENIED)
 		refuse_message(c, set_error("forbiddenMailFrom",
 					    "This account is not allowed to send from "
 					    "the envelope's 'mailFrom' address"));
-	else if (from == SENDER_UNKNOWN || sender == SENDER_UNKNOWN)
+	else if (from == SENDER_UNAVAILABLE || sender == SENDER_UNAVAILABLE)
 		refuse_for_now(c);
 	else
 		send_mail(c);
@@ -282,10 +284,12 @@ static void on_mail(struct jmap_session *session, const struct buf *bytes)
 	s->stored = blob_load_keep(session);
 	json_t *error = outgoing_read(
 		buf_span(&s->stored->bytes),
-		sender_domain_of(front_config(c->dialog->client.front), c->account), &s->mail);
+		sender_domain_of(front_config(c->dialog->client.front), c->dialog->who.name),
+		&s->mail);
 
 	if (error == NULL)
-		error = envelope_make(s->envelope, &s->mail, identity_email(s), &envelope);
+		error = envelope_make(front_config(c->dialog->client.front), s->envelope, &s->mail,
+				      identity_email(s), &envelope);
 	(void)json_object_set_new(s->submission, "envelope", envelope);
 	if (error != NULL) {
 		refuse_message(c, error);
