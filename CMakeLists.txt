@@ -191,17 +191,16 @@ room(server/front USES replication/router)
 room(server/directory USES server/front storage/change replication/router)
 room(server/auth USES server/directory server/front server/net server/config server/users storage/change
 	storage/mail)
-room(server/dialog USES server/front server/auth server/net server/imap/syntax server/config
+room(server/dialog USES server/directory server/front server/auth server/net server/imap/syntax server/config
 	replication/router storage/query)
-room(server/jobs USES server/directory server/front server/config storage/query storage/erase)
+room(server/jobs USES server/directory server/front server/config storage/change storage/query storage/erase)
 room(server/relay)
 room(server/imap/session USES server/dialog server/front server/auth server/net server/imap/syntax
 	server/config replication/router storage/query)
 # session.h compiles only in targets that link to this library, so other protocols cannot use it.
 target_compile_definitions(tm_server_imap_session PUBLIC TIDEMARK_USES_IMAP_SESSION)
 room(server/imap/command USES server/dialog server/front server/imap/session server/auth
-	server/directory server/imap/syntax storage/mail storage/query server/config
-	replication/router)
+	server/imap/syntax storage/mail storage/query server/config replication/router)
 room(server/sieve USES server/front server/auth replication/router)
 room(server/lmtp USES server/front server/net server/dialog server/auth server/users server/sieve
 	server/config server/relay server/imap/syntax storage/mail replication/router)
@@ -348,6 +347,8 @@ foreach(file ${SIM})
 	target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR})
 	target_link_libraries(${name} PRIVATE tm_replication tm_storage_check tm_storage_backup)
 endforeach()
+target_link_libraries(sim_domains PRIVATE tm_server_jobs)
+target_link_options(sim_domains PRIVATE -Wl,--wrap=router_op)
 # Drivers: every tests/*/*_driver.c is a program with which tests in Python reach one module.
 file(GLOB DRIVERS CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/*/*_driver.c)
 foreach(file ${DRIVERS})

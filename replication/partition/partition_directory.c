@@ -4,8 +4,12 @@
 #include "replication/partition/partition_private.h"
 #include "replication/partition/read_private.h"
 #include "replication/partition/shared.h"
+#include "storage/base/logfmt.h"
 #include "storage/change/directory.h"
+#include "storage/change/op_table.h"
 #include "storage/state/store.h"
+
+#include <pthread.h>
 
 static int load_row(void *data, const char *key, const Tm__DirectoryRow *row)
 {
@@ -25,6 +29,27 @@ int partition_read_directory(struct partition *p)
 	arena_free(&a);
 	store_snapshot_close(&s);
 	return rc;
+}
+
+bool partition_may_write_directory(const struct partition *p, const Tm__Op *op)
+{
+	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* the loops share the file */
+	struct node *n = p->owner->node;
+	struct buf why = { 0 };
+
+	if (!op_writes_directory(op) || n->peers != NULL || n->options.db.dir == NULL ||
+	    atomic_load(&n->refuses_older))
+		return true;
+	(void)pthread_mutex_lock(&lock);
+	int rc = identity_refuse_older(n->options.db.dir, FEATURE_DOMAINS, &why);
+
+	(void)pthread_mutex_unlock(&lock);
+	if (rc == OK)
+		atomic_store(&n->refuses_older, true);
+	else
+		log_error("cannot record the protocol version", LOG_SPAN("why", buf_span(&why)));
+	buf_free(&why);
+	return rc == OK;
 }
 
 void read_directory(const struct partition *p, struct read_job *j)

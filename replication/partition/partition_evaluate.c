@@ -132,6 +132,9 @@ static enum taken evaluate_into(struct partition *p, struct batch *b, struct op_
 
 	if (j->op->what_case == TM__OP__WHAT_WITHDRAW) {
 		evaluate_withdraw(b, j->op, e.result);
+	} else if (!partition_may_write_directory(p, j->op)) {
+		tm__op_result__init(e.result);
+		e.result->outcome = TM__OUTCOME__UNAVAILABLE;
 	} else {
 		enum evaluated how = evaluate_op(&e);
 

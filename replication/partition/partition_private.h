@@ -93,6 +93,9 @@ int partition_read_uploads(struct partition *p);
 int partition_read_outbox(struct partition *p);
 /* Loads the directory from the rows; partition_directory.c. */
 int partition_read_directory(struct partition *p);
+/* Before its first directory row, a standalone node makes earlier releases refuse its data, which
+ * takes one synchronous write. Returns false if that fails; the op must then be refused. */
+bool partition_may_write_directory(const struct partition *p, const Tm__Op *op);
 /* Each second, while it leads. */
 void partition_finish_moves(struct partition *p, uint64_t now_ms);
 

@@ -53,12 +53,10 @@ static bool is_good(const json_t *j)
 	       (networks == NULL || are_networks(networks));
 }
 
-static void send_change(struct pending *p, enum admin_right right, const json_t *j)
+static void take_change(const json_t *j, struct arena *arena, Tm__ChangeAccount *c)
 {
-	Tm__ChangeAccount change = TM__CHANGE_ACCOUNT__INIT, *c = &change;
 	const json_t *blocked = json_object_get(j, "blocked");
 	const json_t *networks = json_object_get(j, "networks");
-	struct arena *arena = ask_arena(p->ask);
 	size_t count = json_array_size(networks);
 
 	c->set_blocked = blocked != NULL;
@@ -69,8 +67,23 @@ static void send_change(struct pending *p, enum admin_right right, const json_t 
 	for (size_t i = 0; i < count; i++)
 		c->networks[c->n_networks++] = arena_strdup(
 			arena, span_str(json_string_value(json_array_get(networks, i))));
+}
+
+bool access_json_take(const json_t *j, struct arena *arena, Tm__ChangeAccount *ret)
+{
+	if (!is_good(j))
+		return false;
+	take_change(j, arena, ret);
+	return true;
+}
+
+static void send_change(struct pending *p, enum admin_right right, const json_t *j)
+{
+	Tm__ChangeAccount change = TM__CHANGE_ACCOUNT__INIT;
+
+	take_change(j, ask_arena(p->ask), &change);
 	p->change = "who may log in to an account changed";
-	restrictions_change(p, right, c, pending_changed);
+	restrictions_change(p, right, &change, pending_changed);
 }
 
 void access_route(struct account_routes *a, struct request *r, const char *method, struct span name)

@@ -3,10 +3,17 @@
 #ifndef SERVER_ADMIN_ACCESS_ROUTES_H
 #define SERVER_ADMIN_ACCESS_ROUTES_H
 
+#include "proto/op.pb-c.h"
 #include "server/admin/account_routes.h"
+#include "storage/base/arena.h"
 #include "storage/base/bytes.h"
+
+#include <jansson.h>
 
 void access_route(struct account_routes *a, struct request *r, const char *method,
 		  struct span name);
+
+/* Parses the body of the route. Returns false if it is invalid. */
+bool access_json_take(const json_t *j, struct arena *arena, Tm__ChangeAccount *ret);
 
 #endif

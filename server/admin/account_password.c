@@ -3,6 +3,9 @@
 #include "server/auth/auth.h"
 #include "server/auth/password_hash.h"
 #include "server/auth/scram.h"
+#include "server/directory/members.h"
+#include "server/front/front.h"
+#include "server/jobs/kept_sweep.h"
 #include "storage/base/err.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/wipe.h"
@@ -14,7 +17,7 @@
 /* In the arena of its ask. */
 struct setting {
 	struct pending *pending;
-	bool create;
+	const Tm__CreateAccount *create; /* NULL: the account exists */
 	struct scram_verifiers verifiers;
 	char *hash; /* of another server; NULL: there are verifiers, or nothing */
 };
@@ -29,31 +32,48 @@ uint64_t account_password_number(void)
 	return number;
 }
 
-static void on_created(void *data, struct ask *a, const Tm__OpResult *r)
+static void answer_created(void *data, struct ask *a, const Tm__OpResult *r)
 {
 	struct pending *p = data;
 
 	(void)a;
-	if (r->outcome != TM__OUTCOME__DONE) {
-		pending_failed(p, r->outcome);
-		return;
-	}
+	(void)r;
 	log_info("account created", LOG_STR("account", p->name));
 	pending_json(p, MHD_HTTP_CREATED, json_pack("{s:s}", "name", p->name));
 }
 
-static void create(const struct setting *s, struct ask *a)
+/* If the folder for deleted mail cannot be created now, kept_sweep.h does it later. */
+static void on_created(void *data, struct ask *a, const Tm__OpResult *r)
+{
+	const struct setting *s = data;
+	struct pending *p = s->pending;
+	uint32_t days = s->create->settings == NULL ? 0 : s->create->settings->keep_deleted;
+
+	if (r->outcome != TM__OUTCOME__DONE) {
+		pending_op_failed(p, r);
+	} else if (days > 1) {
+		kept_sweep_order(a, p->name, front_config(front_of(p->accounts->loop)), days);
+		ask_send_op(a, answer_created, p);
+	} else {
+		answer_created(p, a, r);
+	}
+}
+
+static void create(struct setting *s, struct ask *a)
 {
 	struct pending *p = s->pending;
 	Tm__CreateAccount *c = ask_op(a, p->name, TM__OP__WHAT_CREATE_ACCOUNT)->create_account;
 
+	*c = *s->create;
 	c->n_verifiers = scram_to_messages(&s->verifiers, ask_arena(a), &c->verifiers);
 	if (s->hash != NULL) {
 		c->hash = s->hash;
 		c->password = account_password_number();
 		ask_needs(a, password_hash_feature(span_str(s->hash)));
 	}
-	ask_send_op(a, on_created, p);
+	if (c->limits != NULL || c->settings != NULL)
+		ask_needs(a, FEATURE_DOMAINS);
+	member_send_op(a, on_created, s);
 }
 
 static void change(const struct setting *s, struct ask *a)
@@ -71,9 +91,9 @@ static void change(const struct setting *s, struct ask *a)
 	ask_send_op(a, pending_changed, p);
 }
 
-static void submit(const struct setting *s)
+static void submit(struct setting *s)
 {
-	if (s->create)
+	if (s->create != NULL)
 		create(s, s->pending->ask);
 	else
 		change(s, s->pending->ask);
@@ -115,13 +135,15 @@ static bool take_hash(struct setting *s, const char *hash, struct buf *password)
 	return true;
 }
 
-void account_password_set(struct pending *p, bool create_it, const struct account_secret *from)
+void account_password_set(struct pending *p, const Tm__CreateAccount *to_create,
+			  const struct account_secret *from)
 {
 	struct setting *s = arena_zalloc(ask_arena(p->ask), sizeof(*s));
 	struct buf plain = { 0 };
 
 	s->pending = p;
-	s->create = create_it;
+	if (to_create != NULL)
+		s->create = arena_copy_message(ask_arena(p->ask), &to_create->base);
 	if (from->none || take_hash(s, from->hash, &plain)) {
 		submit(s);
 		return;

@@ -9,7 +9,9 @@
 /* For Tm__ChangeAccount.password: another one each time, never 0. Thread: any. */
 uint64_t account_password_number(void);
 
-/* Make the account with this secret, or give it to one that there is, and answer. */
-void account_password_set(struct pending *p, bool create, const struct account_secret *s);
+/* Creates the account with this secret and the limits and settings in `create`, which is copied. If
+ * `create` is NULL, gives the secret to an existing account. Answers the request. */
+void account_password_set(struct pending *p, const Tm__CreateAccount *create,
+			  const struct account_secret *s);
 
 #endif

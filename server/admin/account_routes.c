@@ -4,6 +4,7 @@
 #include "server/admin/account_list.h"
 #include "server/admin/account_password.h"
 #include "server/admin/account_secret.h"
+#include "server/admin/account_settings.h"
 #include "server/admin/account_show.h"
 #include "server/admin/addresses_route.h"
 #include "server/admin/app_password_routes.h"
@@ -18,7 +19,6 @@
 #include "server/auth/account_name.h"
 #include "server/auth/auth.h"
 #include "storage/base/err.h"
-#include "storage/base/idna.h"
 #include "storage/base/limits.h"
 #include "storage/base/logfmt.h"
 #include "storage/change/account.h"
@@ -27,26 +27,6 @@
 #include <jansson.h>
 #include <microhttpd.h>
 #include <string.h>
-
-/* Of one domain, if the query says so. */
-static void get_accounts(struct account_routes *a, struct request *r)
-{
-	const char *domain =
-		MHD_lookup_connection_value(r->connection, MHD_GET_ARGUMENT_KIND, "domain");
-	struct admin_user sees = r->user;
-	struct pending *p = NULL;
-
-	if (domain != NULL && !admin_user_narrow(&sees, domain))
-		request_error(r, MHD_HTTP_BAD_REQUEST,
-			      "the domain parameter is not a valid domain name");
-	else if (r->user.right == ADMIN_DOMAIN && !idna_same(sees.domain, r->user.domain))
-		request_error(r, MHD_HTTP_FORBIDDEN,
-			      "this token is restricted to a different domain");
-	else
-		p = pending_about_all(a, r);
-	if (p != NULL)
-		account_list_answer(p, &sees);
-}
 
 static void delete_account(struct account_routes *a, struct request *r, struct span name)
 {
@@ -59,8 +39,10 @@ static void delete_account(struct account_routes *a, struct request *r, struct s
 /* ---- passwords ---- */
 
 static void create_account(struct account_routes *a, struct request *r,
-			   const struct account_secret *s)
+			   const struct account_secret *s, const json_t *body)
 {
+	Tm__CreateAccount create = TM__CREATE_ACCOUNT__INIT;
+	struct arena arena;
 	struct buf normal = { 0 };
 	const char *fault = account_name_normalise(span_str(s->name), &normal) == OK
 				    ? account_name_fault(buf_span(&normal))
@@ -68,15 +50,18 @@ static void create_account(struct account_routes *a, struct request *r,
 	struct span name = buf_span(&normal);
 	struct pending *p = NULL;
 
+	arena_init(&arena);
 	if (fault != NULL)
 		request_error(r, MHD_HTTP_BAD_REQUEST, fault);
 	else if (!admin_user_has(&r->user, name))
 		request_error(r, MHD_HTTP_FORBIDDEN,
 			      "this token is restricted to the accounts of a different domain");
-	else if (pending_resolve(a, r, &name)) /* the other spelling then exists already */
+	else if (account_settings_take(r, body, &arena, &create) &&
+		 pending_resolve(a, r, &name)) /* the other spelling then exists already */
 		p = pending_about(a, r, name);
 	if (p != NULL)
-		account_password_set(p, true, s);
+		account_password_set(p, &create, s);
+	arena_free(&arena);
 	buf_free(&normal);
 }
 
@@ -86,7 +71,7 @@ static void change_password(struct account_routes *a, struct request *r, struct 
 	struct pending *p = pending_about(a, r, name);
 
 	if (p != NULL)
-		account_password_set(p, false, s);
+		account_password_set(p, NULL, s);
 }
 
 /* `name`: of an account that there is; NULL: it is made, and named in the body. */
@@ -104,7 +89,7 @@ static void take_password(struct account_routes *a, struct request *r, const str
 				: "invalid request body: send {\"password\":..} or {\"hash\":..}");
 	} else if (account_secret_check(r, a->auth, &s)) {
 		if (name == NULL)
-			create_account(a, r, &s);
+			create_account(a, r, &s, root);
 		else
 			change_password(a, r, *name, &s);
 	}
@@ -113,70 +98,34 @@ static void take_password(struct account_routes *a, struct request *r, const str
 
 /* ---- groups ---- */
 
-/* Is the last of these `count` + 1 names among the others? */
-static bool has_before(char *const *names, size_t count)
-{
-	for (size_t i = 0; i < count; i++)
-		if (strcmp(names[i], names[count]) == 0)
-			return true;
-	return false;
-}
-
-/* {"groups":["staff",..]}, each once, normalised as names of accounts are. NULL: it is something
- * else; else g_strfreev(). */
-static char **take_groups(const struct request *r)
-{
-	json_t *root = request_body(r);
-	json_t *list = json_object_size(root) == 1 ? json_object_get(root, "groups") : NULL;
-	size_t count = json_array_size(list);
-	bool good = json_is_array(list) && count <= ACCOUNT_GROUPS_MAX;
-	char **groups = g_new0(char *, good ? count + 1 : 1);
-
-	for (size_t i = 0, known = 0; good && i < count; i++) {
-		const char *name = json_string_value(json_array_get(list, i));
-		struct buf normal = { 0 };
-
-		good = name != NULL && account_name_normalise(span_str(name), &normal) == OK;
-		groups[known] = g_strndup(normal.at, normal.bytes);
-		buf_free(&normal);
-		if (has_before(groups, known))
-			g_clear_pointer(&groups[known], g_free);
-		else
-			known++;
-	}
-	json_decref(root);
-	if (good)
-		return groups;
-	g_strfreev(groups);
-	return NULL;
-}
-
-static void set_groups(struct pending *p, char *const *groups)
-{
-	Tm__ChangeAccount *c = ask_op(p->ask, p->key, TM__OP__WHAT_CHANGE_ACCOUNT)->change_account;
-	struct arena *arena = ask_arena(p->ask);
-
-	c->set_groups = true;
-	for (; groups[c->n_groups] != NULL; c->n_groups++) {
-		c->groups = arena_more(arena, c->groups, c->n_groups, sizeof(*c->groups));
-		c->groups[c->n_groups] = arena_strdup(arena, span_str(groups[c->n_groups]));
-	}
-	p->change = "groups of an account changed";
-	ask_send_op(p->ask, pending_changed, p);
-}
-
 static void put_groups(struct account_routes *a, struct request *r, const char *method,
 		       struct span name)
 {
-	char **groups = take_groups(r);
-	struct pending *p = groups == NULL ? NULL : pending_about(a, r, name);
+	json_t *body = request_body(r);
+	Tm__AccountRow row = TM__ACCOUNT_ROW__INIT;
+	struct arena arena;
 
 	(void)method;
-	if (groups == NULL)
+	arena_init(&arena);
+	bool is_valid = json_object_size(body) == 1 &&
+			account_groups_take(json_object_get(body, "groups"), &arena, &row);
+	struct pending *p = is_valid ? pending_about(a, r, name) : NULL;
+
+	if (!is_valid)
 		request_error(r, MHD_HTTP_BAD_REQUEST, "send {\"groups\":[\"NAME\",..]}");
-	if (p != NULL)
-		set_groups(p, groups);
-	g_strfreev(groups);
+	if (p != NULL) {
+		const Tm__AccountRow *copy = arena_copy_message(ask_arena(p->ask), &row.base);
+		Tm__ChangeAccount *c =
+			ask_op(p->ask, p->key, TM__OP__WHAT_CHANGE_ACCOUNT)->change_account;
+
+		c->set_groups = true;
+		c->n_groups = copy->n_groups;
+		c->groups = copy->groups;
+		p->change = "groups of an account changed";
+		ask_send_op(p->ask, pending_changed, p);
+	}
+	arena_free(&arena);
+	json_decref(body);
 }
 
 /* ---- sessions, imports ---- */
@@ -305,7 +254,7 @@ bool account_route(struct account_routes *a, struct request *r, const char *meth
 	else if (strcmp(method, MHD_HTTP_METHOD_POST) == 0)
 		take_password(a, r, NULL);
 	else if (request_is_get(method))
-		get_accounts(a, r);
+		account_list_route(a, r);
 	else
 		request_not_allowed(r, "GET, HEAD, POST");
 	return true;

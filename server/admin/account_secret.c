@@ -1,5 +1,6 @@
 #include "server/admin/account_secret.h"
 
+#include "server/admin/account_settings.h"
 #include "server/auth/password_hash.h"
 
 #include <glib.h>
@@ -24,7 +25,7 @@ bool account_secret_take(const struct request *r, bool with_name, json_t **root,
 			 struct account_secret *ret)
 {
 	json_t *j = request_body(r);
-	size_t wanted = with_name ? 2 : 1;
+	size_t wanted = with_name ? 2 + account_settings_count(j) : 1;
 
 	*root = j;
 	*ret = (struct account_secret){

@@ -130,6 +130,7 @@ static void on_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 	set(s, "id", json_integer((json_int_t)row->id));
 	set(s, "created", json_integer(row->created));
 	set(s, "password", json_boolean(row->n_verifiers > 0 || row->hash[0] != '\0'));
+	set(s, "suspended", json_boolean(row->suspended != TM__SUSPENSION__NOT_SUSPENDED));
 	set(s, "blocked", row->blocked[0] == '\0' ? json_null() : json_string(row->blocked));
 	set(s, "networks", admin_json_strings(row->networks, row->n_networks));
 	set(s, "groups", admin_json_strings(row->groups, row->n_groups));

@@ -11,6 +11,7 @@
 #include "server/admin/busy_route.h"
 #include "server/admin/cluster_routes.h"
 #include "server/admin/copy_routes.h"
+#include "server/admin/domain_routes.h"
 #include "server/admin/erase_routes.h"
 #include "server/admin/listen.h"
 #include "server/admin/open_pages.h"
@@ -20,6 +21,7 @@
 #include "server/admin/scrub_route.h"
 #include "server/admin/sharing_routes.h"
 #include "server/admin/token_routes.h"
+#include "server/admin/usage_routes.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/base/logfmt.h"
@@ -57,6 +59,7 @@ static void route(struct request *r, const char *method)
 		  (!openapi_route(r, method) && !account_route(a->accounts, r, method) &&
 		   !sharing_route(a->accounts, r, method) && !busy_route(a->accounts, r, method) &&
 		   !erasure_route(a->accounts, r, method) && !token_route(a->accounts, r, method) &&
+		   !domain_route(a->accounts, r, method) && !usage_route(a->accounts, r, method) &&
 		   !reach_route(a->accounts, r, &a->options, method) &&
 		   !scrub_route(r, &a->options, method) &&
 		   !cluster_route(a->accounts, r, &a->options, method) &&

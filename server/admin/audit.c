@@ -34,7 +34,7 @@ static const char *action_of(const struct request *r, const json_t *body)
 	const char *rest = request_below(r, "/accounts");
 	const json_t *blocked = json_object_get(body, "blocked");
 
-	if (blocked != NULL)
+	if (blocked != NULL && (rest == NULL || *rest != '\0'))
 		return json_is_null(blocked) ? "unblock" : "block";
 	if (rest == NULL)
 		return NULL;

@@ -25,16 +25,12 @@ static json_t *days_json(const struct pending *p, const Tm__AccountRow *row)
 			 (int)(row->keep_deleted != 0));
 }
 
-/* As in AccountRow. */
-static bool take_days(const struct request *r, uint32_t *ret)
+bool keep_json_take(const json_t *days, uint32_t *ret)
 {
-	json_t *root = request_body(r);
-	const json_t *days = json_object_size(root) == 1 ? json_object_get(root, "days") : NULL;
 	json_int_t n = json_integer_value(days);
 	bool good = json_is_null(days) || (json_is_integer(days) && n >= 0 && n <= DAYS_MAX);
 
 	*ret = json_is_integer(days) ? (uint32_t)n + 1 : 0;
-	json_decref(root);
 	return good;
 }
 
@@ -54,9 +50,12 @@ static void on_set(void *data, struct ask *a, const Tm__OpResult *result)
 static void put_days(struct account_routes *a, struct request *r, struct span name)
 {
 	uint32_t days = 0;
-	bool good = take_days(r, &days);
+	json_t *root = request_body(r);
+	bool good =
+		json_object_size(root) == 1 && keep_json_take(json_object_get(root, "days"), &days);
 	struct pending *p = good ? pending_about(a, r, name) : NULL;
 
+	json_decref(root);
 	if (!good)
 		request_error(r, MHD_HTTP_BAD_REQUEST,
 			      "invalid request body: send {\"days\":N}; 0 turns off the folder for "

@@ -6,6 +6,11 @@
 #include "server/admin/account_routes.h"
 #include "storage/base/bytes.h"
 
+#include <jansson.h>
+
 void keep_route(struct account_routes *a, struct request *r, const char *method, struct span name);
+
+/* Parses a number of days or null into the value for AccountRow. Returns false if it is invalid. */
+bool keep_json_take(const json_t *days, uint32_t *ret);
 
 #endif

@@ -8,11 +8,8 @@
 
 #include <microhttpd.h>
 
-/* As in AccountRow. False: it is something else. */
-static bool take_names(const struct request *r, uint32_t *ret)
+bool names_json_take(const json_t *names, uint32_t *ret)
 {
-	json_t *root = request_body(r);
-	const json_t *names = json_object_size(root) == 1 ? json_object_get(root, "names") : NULL;
 	bool good = json_is_null(names);
 	unsigned style = 0;
 
@@ -21,7 +18,6 @@ static bool take_names(const struct request *r, uint32_t *ret)
 		good = true;
 		*ret = style + 1;
 	}
-	json_decref(root);
 	return good;
 }
 
@@ -36,9 +32,12 @@ static json_t *names_json(const struct pending *p, const Tm__AccountRow *row)
 static void put_names(struct account_routes *a, struct request *r, struct span name)
 {
 	uint32_t names = 0;
-	bool good = take_names(r, &names);
+	json_t *root = request_body(r);
+	bool good = json_object_size(root) == 1 &&
+		    names_json_take(json_object_get(root, "names"), &names);
 	struct pending *p = good ? pending_about(a, r, name) : NULL;
 
+	json_decref(root);
 	if (!good)
 		request_error(r, MHD_HTTP_BAD_REQUEST,
 			      "invalid request body: send {\"names\":..} with \"/\", \".\", "

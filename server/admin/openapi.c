@@ -2,6 +2,7 @@
  * answers are written. Which tokens may do it is not written here: admin_user_may() is asked. */
 #include "server/admin/openapi.h"
 
+#include "server/admin/list_query.h"
 #include "server/admin/openapi_schema.h"
 
 #include <glib.h>
@@ -10,7 +11,11 @@
 
 #define TEXT     "text" /* an answer that is no JSON, also if it is a 503 */
 #define PASSWORD "password/:string? hash/:string"
-#define PRESET   "null selects the default from the server's configuration."
+#define CSV      "csv"
+#define DOMAIN_SETTINGS \
+	"max_accounts:count? max_aliases:count? max_storage:size? default_quota:size? " \
+	"catch_all:[string] alias_of:string?"
+#define PRESET "null selects the default from the server's configuration."
 
 static const struct operation {
 	const char *path, *method, *summary;
@@ -32,14 +37,53 @@ static const struct operation {
 	  "ready*:boolean",
 	  "" },
 	{ "/openapi.json", "GET", "Get this OpenAPI description.", NULL, 200, "", "" },
+	{ "/domains", "GET", "List the domains by name. A domain token sees only its own.", NULL,
+	  200, "domains*:[Domain] next:string", "400 409 503" },
+	{ "/domains", "POST",
+	  "Add a domain. It adopts the existing accounts and aliases whose names end in it. The "
+	  "fields are described in `Domain`.",
+	  "name*:string " DOMAIN_SETTINGS, 201, "Domain", "409 503" },
+	{ "/domains/{domain}", "GET", "Get a domain with its limits and its state.", NULL, 200,
+	  "Domain", "404 409 503" },
+	{ "/domains/{domain}", "PUT",
+	  "Change a domain. Omitted keys are left unchanged. A limit cannot be lower than what the "
+	  "domain has. A domain token can change only `catch_all`.",
+	  DOMAIN_SETTINGS, 200, "Domain", "404 409 503" },
+	{ "/domains/{domain}", "DELETE",
+	  "Delete a domain with its accounts, their mail, its aliases and its tokens. If `state` "
+	  "is "
+	  "still `deleting`, the deletion continues in the background; GET then returns 404 when "
+	  "it "
+	  "is complete. Repeating the request resumes an interrupted deletion immediately.",
+	  NULL, 202, "Domain", "404 409 503" },
+	{ "/domains/{domain}/suspend", "POST",
+	  "Stop logins, sending and forwarding for a domain, and close its sessions. `mail` "
+	  "selects what happens to incoming mail; the default is `accept`.",
+	  "mail:accept|defer|reject", 200, "Domain", "404 409 503" },
+	{ "/domains/{domain}/resume", "POST", "End the suspension of a domain.", NULL, 200,
+	  "Domain", "404 409 503" },
+	{ "/usage/domains", "GET", "Get the current usage of each domain, for billing.", NULL, 200,
+	  "domains*:[DomainUsage]", "400 503" },
+	{ "/usage/domains.csv", "GET", "Get /usage/domains as CSV with a heading row.", NULL, 200,
+	  CSV, "400 503" },
+	{ "/usage/accounts", "GET", "Get the current usage of each account, for billing.", NULL,
+	  200, "accounts*:[AccountUsage]", "400 503" },
+	{ "/usage/accounts.csv", "GET", "Get /usage/accounts as CSV with a heading row.", NULL, 200,
+	  CSV, "400 503" },
 	{ "/accounts", "GET",
-	  "List all accounts. A domain token sees only the accounts of its domain.", NULL, 200,
-	  "accounts*:[ListedAccount]", "400 503" },
+	  "List the accounts by name. A domain token sees only the accounts of its domain.", NULL,
+	  200, "accounts*:[ListedAccount] next:string", "400 503" },
 	{ "/accounts", "POST",
 	  "Create an account with a password, or with a password hash from another server "
 	  "({SCHEME}...). A null `password` creates an account without a password. The response "
-	  "contains the `name` in lower case.",
-	  "name*:string " PASSWORD, 201, "name*:string", "409 503" },
+	  "contains the `name` in lower case. "
+	  "The other keys are optional, and have the same "
+	  "meaning as in the routes below /accounts/{name}. A domain token cannot set `groups` or "
+	  "`limits`.",
+	  "name*:string " PASSWORD
+	  " quota:NewQuota limits:NewLimits groups:[string] blocked:string? "
+	  "networks:[string] names:/|.|INBOX/|INBOX.? keep_deleted:days?",
+	  201, "name*:string", "409 503" },
 	{ "/accounts/{name}", "GET",
 	  "Get the details of an account for support staff: warnings, usage, folders, sessions, "
 	  "failed logins, scripts, groups and login restrictions.",
@@ -204,6 +248,8 @@ static const char *parameter_text(const char *name)
 {
 	if (strcmp(name, "token") == 0)
 		return "The name of a token.";
+	if (strcmp(name, "domain") == 0)
+		return "The name of a domain, in its Unicode or its ASCII spelling.";
 	if (strcmp(name, "app") == 0)
 		return "The name of an application password.";
 	return strcmp(name, "id") == 0 ? "The ID of the node or the erasure."
@@ -214,6 +260,34 @@ static json_t *parameter_json(const char *name, const char *in, const char *text
 {
 	return json_pack("{s:s, s:s, s:b, s:s, s:{s:s}}", "name", name, "in", in, "required",
 			 strcmp(in, "path") == 0, "description", text, "schema", "type", "string");
+}
+
+/* list_query.h */
+static void add_query_parameters(json_t *all, const char *path)
+{
+	bool is_accounts = strcmp(path, "/accounts") == 0;
+
+	if (is_accounts || g_str_has_prefix(path, "/usage/"))
+		(void)json_array_append_new(
+			all, parameter_json("domain", "query", "List only this domain."));
+	if (!is_accounts && strcmp(path, "/domains") != 0)
+		return;
+	json_t *limit = parameter_json("limit", "query",
+				       "The size of a page. Without it, everything is returned.");
+
+	(void)json_object_set_new(limit, "schema",
+				  json_pack("{s:s, s:s, s:i, s:i}", "type", "integer", "format",
+					    "int64", "minimum", 1, "maximum", LIST_LIMIT_MAX));
+	(void)json_array_append_new(all, limit);
+	(void)json_array_append_new(
+		all,
+		parameter_json(
+			"after", "query",
+			"List only the names after this one. For the next page, pass the field "
+			"`next` of the response, which the last page does not have."));
+	(void)json_array_append_new(
+		all, parameter_json("search", "query",
+				    "List only the names that contain this text, in any case."));
 }
 
 /* What stands in braces, and what may follow a question mark. */
@@ -228,10 +302,8 @@ static json_t *parameters_of(const struct operation *o)
 					    parameter_json(name, "path", parameter_text(name)));
 		g_free(name);
 	}
-	if (strcmp(o->path, "/accounts") == 0 && strcmp(o->method, "GET") == 0)
-		(void)json_array_append_new(
-			all, parameter_json("domain", "query",
-					    "List only the accounts of this domain."));
+	if (strcmp(o->method, "GET") == 0)
+		add_query_parameters(all, o->path);
 	return all;
 }
 
@@ -245,7 +317,7 @@ static void put_path(const char *path, struct buf *to)
 			buf_putc(to, *path);
 			continue;
 		}
-		buf_puts(to, "a@b");
+		buf_puts(to, g_str_has_prefix(path, "{domain}") ? "b" : "a@b");
 		path += strcspn(path, "}");
 	}
 	buf_putc(to, '\0');
@@ -348,6 +420,10 @@ static json_t *good_json(const struct operation *o)
 		return good;
 	if (strcmp(o->answer, TEXT) == 0)
 		(void)json_object_set_new(good, "content", text_content());
+	else if (strcmp(o->answer, CSV) == 0)
+		(void)json_object_set_new(
+			good, "content",
+			content_of("text/csv", json_pack("{s:s}", "type", "string")));
 	else
 		(void)json_object_set_new(good, "content",
 					  content_of(REQUEST_JSON, openapi_answer(o->answer)));

@@ -23,11 +23,18 @@ static json_t *integer_schema(const char *description)
 			 description);
 }
 
+static json_t *minimum_schema(int minimum, const char *description)
+{
+	json_t *number = integer_schema(description);
+
+	(void)json_object_set_new(number, "minimum", json_integer(minimum));
+	return number;
+}
+
 static json_t *limit_schema(void)
 {
-	json_t *number = integer_schema(NULL);
+	json_t *number = minimum_schema(1, NULL);
 
-	(void)json_object_set_new(number, "minimum", json_integer(1));
 	(void)json_object_set_new(number, "nullable", json_true());
 	return json_pack("{s:[o, {s:s, s:[s]}], s:s}", "oneOf", number, "type", "string", "enum",
 			 "default", "description",
@@ -54,6 +61,10 @@ static json_t *plain_schema(const char *type)
 			return integer_schema(words[i].description);
 	if (strcmp(type, "limit") == 0)
 		return limit_schema();
+	if (strcmp(type, "count") == 0)
+		return minimum_schema(0, NULL);
+	if (strcmp(type, "size") == 0)
+		return minimum_schema(1, "Bytes; rounded up to a multiple of 1024.");
 	if (g_ascii_isupper(*type))
 		return json_pack("{s:o}", "$ref", json_sprintf("#/components/schemas/%s", type));
 	if (strchr(type, '|') != NULL)
@@ -88,7 +99,8 @@ static json_t *type_schema(char *type)
 
 struct object {
 	json_t *properties, *required;
-	unsigned one_of; /* of some exactly one */
+	json_t *one_of;   /* the names of which exactly one is there; NULL: none */
+	bool has_options; /* some properties have no mark */
 };
 
 /* "storage*:integer?"; it is cut. */
@@ -99,21 +111,21 @@ static void add_property(struct object *o, char *text)
 	assert(type != NULL && type > text);
 	char *mark = type - 1;
 	*type++ = '\0';
-	if (*mark == '/')
-		o->one_of = 1;
+	o->has_options = o->has_options || (*mark != '*' && *mark != '/');
+	if (*mark == '/' && o->one_of == NULL)
+		o->one_of = json_array();
 	if (*mark == '*' || *mark == '/') {
 		bool always = *mark == '*';
 
 		*mark = '\0';
-		if (always)
-			(void)json_array_append_new(o->required, json_string(text));
+		(void)json_array_append_new(always ? o->required : o->one_of, json_string(text));
 	}
 	(void)json_object_set_new(o->properties, text, type_schema(type));
 }
 
 static struct object parse(const char *properties)
 {
-	struct object o = { json_object(), json_array(), 0 };
+	struct object o = { json_object(), json_array(), NULL, false };
 	char **all = g_strsplit(properties, " ", -1);
 
 	for (size_t i = 0; all[i] != NULL; i++)
@@ -148,7 +160,7 @@ json_t *openapi_answer(const char *properties)
 json_t *openapi_body(const char *properties)
 {
 	struct object o = parse(properties);
-	size_t fewest = json_array_size(o.required) + o.one_of;
+	size_t fewest = json_array_size(o.required) + (o.one_of != NULL);
 	bool may_be_empty = fewest == 0 && json_object_size(o.properties) == 1;
 	json_t *schema = schema_of(&o);
 
@@ -156,9 +168,12 @@ json_t *openapi_body(const char *properties)
 	if (!may_be_empty)
 		(void)json_object_set_new(schema, "minProperties",
 					  json_integer(fewest == 0 ? 1 : (json_int_t)fewest));
-	if (o.one_of > 0)
+	if (o.one_of != NULL && o.has_options)
+		(void)json_object_set_new(schema, "not", json_pack("{s:O}", "required", o.one_of));
+	else if (o.one_of != NULL)
 		(void)json_object_set_new(schema, "maxProperties",
 					  json_integer((json_int_t)fewest));
+	json_decref(o.one_of);
 	return schema;
 }
 
@@ -173,7 +188,38 @@ static const struct named {
 	  "means no limit. An omitted field has its default: for example, the account is not "
 	  "blocked and belongs to no group.",
 	  "name*:string created*:time storage:bytes messages:integer quota:QuotaLimits "
-	  "groups:[string] blocked:string names:string networks:[string]" },
+	  "suspended:boolean groups:[string] blocked:string names:string networks:[string]" },
+	{ "Domain",
+	  "`name` is the ASCII spelling. `mail` tells what happens to incoming mail. A null limit "
+	  "means no limit. `max_storage` bounds `allocated`, the sum of the accounts' storage "
+	  "quotas. "
+	  "`default_quota` is given to accounts that are created without one. `catch_all` lists "
+	  "the "
+	  "addresses that receive the mail for unknown recipients. With `alias_of`, an address "
+	  "leads to the same local part in that domain. `aliases` includes former names of "
+	  "accounts. "
+	  "`busy` is true until the last change has reached all accounts. `deletion` is present "
+	  "while the domain is being deleted.",
+	  "name*:string unicode_name*:string state*:active|suspended|deleting|deleted "
+	  "mail*:accept|defer|reject created*:time max_accounts*:integer? max_aliases*:integer? "
+	  "max_storage*:bytes? default_quota*:bytes? catch_all*:[string] alias_of*:string? "
+	  "accounts*:integer aliases*:integer allocated*:bytes busy*:boolean deletion:Deletion" },
+	{ "Deletion", "The progress of a deletion, counted in accounts and aliases.",
+	  "total*:integer remaining*:integer" },
+	{ "DomainUsage",
+	  "The sums over the accounts of a domain. `allocated` adds up the finite storage quotas. "
+	  "`domain` is empty for the accounts without a domain. `aliases` is 0 for a domain that "
+	  "has not been added.",
+	  "domain*:string state*:active|suspended|deleting|not-added accounts*:integer "
+	  "aliases*:integer messages*:integer storage*:bytes allocated*:bytes "
+	  "max_storage*:bytes?" },
+	{ "AccountUsage", "`quota` is the storage quota; null means no limit.",
+	  "domain*:string account*:string created*:time messages*:integer storage*:bytes "
+	  "quota*:bytes?" },
+	{ "NewQuota", "The quota limits of a new account; at least one. `storage` is in bytes.",
+	  "storage:limit messages:limit mailboxes:limit" },
+	{ "NewLimits", "The rate limits of a new account; at least one.",
+	  "commands:limit traffic:limit" },
 	{ "QuotaLimits", "Quota limits. null means no limit. `storage` is in bytes.",
 	  "storage*:integer? messages*:integer? mailboxes*:integer?" },
 	{ "Usage",
@@ -205,7 +251,7 @@ static const struct named {
 	  "`id` together identify the account; a new account that reuses the name has a different "
 	  "`id`. `former_names` still receive mail and log in, until they are released.",
 	  "name*:string former_names*:[string] partition*:integer id*:integer "
-	  "created*:time password*:boolean blocked*:string? networks*:[string] "
+	  "created*:time password*:boolean suspended*:boolean blocked*:string? networks*:[string] "
 	  "groups*:[string] app_passwords*:[AppPassword] quota*:Quota folders*:[Folder] "
 	  "shared_by_others*:[Received] scripts*:[Script] sessions*:[Session] "
 	  "more_sessions*:integer today*:[Today] logins*:[Happening] failures*:[Happening] "

@@ -32,7 +32,7 @@ static json_t *limits_json(const struct pending *p, const Tm__AccountRow *row)
 
 /* ---- what there shall be ---- */
 
-static bool take_limits(const json_t *j, Tm__ChangeAccount *c)
+bool pace_json_take(const json_t *j, Tm__ChangeAccount *c)
 {
 	const json_t *commands = json_object_get(j, "commands");
 	const json_t *traffic = json_object_get(j, "traffic");
@@ -61,7 +61,7 @@ static void put_limits(struct account_routes *a, struct request *r, struct span 
 {
 	json_t *j = request_body(r);
 	Tm__ChangeAccount limits;
-	bool good = take_limits(j, &limits);
+	bool good = pace_json_take(j, &limits);
 	struct pending *p = good ? pending_about(a, r, name) : NULL;
 
 	json_decref(j);

@@ -149,6 +149,19 @@ void pending_json(struct pending *p, int status, json_t *j)
 	end_answer(p, r);
 }
 
+void pending_document(struct pending *p, const char *type, struct buf *body)
+{
+	struct request *r = begin_answer(p);
+
+	if (r != NULL) {
+		r->status = MHD_HTTP_OK;
+		r->type = type;
+		buf_put_span(&r->answer, buf_span(body));
+	}
+	buf_free(body);
+	end_answer(p, r);
+}
+
 void pending_error(struct pending *p, int status, const char *what)
 {
 	struct request *r = begin_answer(p);
@@ -194,6 +207,19 @@ void pending_failed(struct pending *p, Tm__Outcome outcome)
 			      "temporarily unavailable; nothing was changed");
 }
 
+void pending_op_failed(struct pending *p, const Tm__OpResult *r)
+{
+	if (r->outcome != TM__OUTCOME__DOMAIN_REFUSES) {
+		pending_failed(p, r->outcome);
+		return;
+	}
+	char *why = g_strdup(r->text);
+
+	why[0] = g_ascii_tolower(why[0]);
+	pending_error(p, MHD_HTTP_CONFLICT, why);
+	g_free(why);
+}
+
 static void on_account(void *data, struct ask *a, const Tm__ReadFrame *f)
 {
 	struct pending *p = data;
@@ -220,7 +246,7 @@ void pending_changed(void *data, struct ask *a, const Tm__OpResult *result)
 
 	(void)a;
 	if (result->outcome != TM__OUTCOME__DONE) {
-		pending_failed(p, result->outcome);
+		pending_op_failed(p, result);
 		return;
 	}
 	log_info(p->change, LOG_STR("account", p->name));

@@ -73,12 +73,16 @@ bool pending_resolve_briefly(struct account_routes *a, struct request *r, struct
 /* ---- answers: one of them, once; thread: any ---- */
 
 void pending_json(struct pending *p, int status, json_t *j); /* steals j */
+/* Answers with 200 and this body, and leaves *body empty. `type` is a constant. */
+void pending_document(struct pending *p, const char *type, struct buf *body);
 void pending_error(struct pending *p, int status, const char *what);
 void pending_no_content(struct pending *p);
 /* Resumes the request without an answer, so that it is authorized for this user and routed. */
 void pending_authenticated(struct pending *p, const struct admin_user *user);
 /* Why it was not done, if there is nothing special to say. */
 void pending_failed(struct pending *p, Tm__Outcome outcome);
+/* Like pending_failed(), with the reason that a domain has given for its refusal. */
+void pending_op_failed(struct pending *p, const Tm__OpResult *r);
 
 /* Read the account's row, and answer with what `tell` makes of it. Accepts NULL, as pending_about()
  * may return it. */

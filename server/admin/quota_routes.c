@@ -2,6 +2,7 @@
 
 #include "server/admin/pending.h"
 #include "server/admin/quota_json.h"
+#include "server/directory/members.h"
 #include "storage/base/logfmt.h"
 
 #include <microhttpd.h>
@@ -32,7 +33,7 @@ static void on_set(void *data, struct ask *a, const Tm__OpResult *result)
 
 	(void)a;
 	if (result->outcome != TM__OUTCOME__DONE) {
-		pending_failed(p, result->outcome);
+		pending_op_failed(p, result);
 		return;
 	}
 	log_info("quota changed", LOG_STR("account", p->name));
@@ -47,7 +48,7 @@ static void set_quota(struct pending *p, unsigned about, const struct quota *lim
 	set->limits = quota_to_row(limits, ask_arena(p->ask));
 	set->about = about;
 	ask_needs(p->ask, FEATURE_QUOTAS);
-	ask_send_op(p->ask, on_set, p);
+	member_send_op(p->ask, on_set, p);
 }
 
 static void put_quota(struct account_routes *a, struct request *r, struct span name)

@@ -3,6 +3,7 @@
  * rejects the op if the operator has changed the restrictions since the read. */
 #include "server/admin/restrictions.h"
 
+#include "server/directory/members.h"
 #include "server/front/front.h"
 #include "storage/base/limits.h"
 #include "storage/change/account.h"
@@ -50,6 +51,8 @@ static const char *refusal_for(const struct restricted_request *q, const Tm__Acc
 {
 	if (is_blocked_by_operator(row))
 		return "this token cannot make this request while the operator blocks the account";
+	if (q->action == ACTION_IMPORT && row->suspended != TM__SUSPENSION__NOT_SUSPENDED)
+		return "this token cannot import into an account while the domain is suspended";
 	if (q->action == ACTION_CHANGE && !keeps_networks(row, &q->change))
 		return "this token cannot change or remove the operator's list of networks";
 	if (q->action == ACTION_IMPORT && has_operator_networks(row))
@@ -73,7 +76,7 @@ static void send_op(struct restricted_request *q, Tm__Asker *expected)
 		ask_needs(p->ask, q->change.set_keep_deleted ? FEATURE_KEPT : FEATURE_ACCESS);
 	}
 	op->asker = expected;
-	ask_send_op(p->ask, q->done, p);
+	member_send_op(p->ask, q->done, p);
 }
 
 static void on_row(void *data, struct ask *a, const Tm__ReadFrame *f)
@@ -150,6 +153,15 @@ void restrictions_change(struct pending *p, enum admin_right right, const Tm__Ch
 	if (right == ADMIN_DOMAIN && change->blocked[0] != '\0')
 		q->change.blocked = with_domain_suffix(ask_arena(p->ask), change->blocked);
 	run_request(q, right);
+}
+
+void restrictions_mark_new(struct arena *arena, enum admin_right right, Tm__AccountRow *settings)
+{
+	if (right != ADMIN_DOMAIN)
+		return;
+	if (settings->blocked[0] != '\0')
+		settings->blocked = with_domain_suffix(arena, settings->blocked);
+	settings->networks_by_domain = settings->n_networks > 0;
 }
 
 void restrictions_delete_account(struct pending *p, enum admin_right right)

@@ -15,6 +15,9 @@
 void restrictions_change(struct pending *p, enum admin_right right, const Tm__ChangeAccount *change,
 			 ask_op_then *done);
 
+/* Records who has set the restrictions in the settings of a new account. */
+void restrictions_mark_new(struct arena *arena, enum admin_right right, Tm__AccountRow *settings);
+
 /* Deletes the account, and answers the request. A domain token could otherwise end the operator's
  * block by creating the account again. */
 void restrictions_delete_account(struct pending *p, enum admin_right right);

@@ -135,6 +135,9 @@ static void check_access(const json_t *a, json_t *odd)
 {
 	if (json_is_string(json_object_get(a, "blocked")))
 		say(odd, "blocked", "The account is blocked: %s", string_of(a, "blocked"));
+	if (json_is_true(json_object_get(a, "suspended")))
+		say(odd, "suspended",
+		    "The account's domain is suspended (tidemark domain resume).");
 }
 
 static const char *reason_of(const char *what)

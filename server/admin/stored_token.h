@@ -8,8 +8,7 @@
 
 #include "server/admin/user.h"
 #include "server/front/ask.h"
-
-#define TOKEN_PREFIX "token/"
+#include "storage/change/domain_rows.h"
 
 bool stored_token_name_is_valid(struct span name);
 /* Returns a new token, and sets row->hash. Both are in the arena. */

@@ -135,11 +135,24 @@ bool admin_user_has(const struct admin_user *u, struct span account)
 	return has;
 }
 
+/* The lists contain only the token's domain. domain_routes.c checks the body of a PUT. */
+static bool may_use_domains(const struct admin_user *u, const char *rest, const char *method)
+{
+	if (*rest == '\0')
+		return request_is_get(method);
+	return idna_same(rest + 1, u->domain) &&
+	       (request_is_get(method) || strcmp(method, "PUT") == 0);
+}
+
 /* Groups reach into other domains: what is shared with one is shared with all that are in it. */
 static bool is_of_domain(const struct request *r, const char *method)
 {
 	const char *rest = request_below(r, "/accounts");
 
+	if (request_below(r, "/domains") != NULL)
+		return may_use_domains(&r->user, request_below(r, "/domains"), method);
+	if (request_below(r, "/usage") != NULL)
+		return request_is_get(method);
 	if (rest == NULL)
 		return request_is_get(method) && (strcmp(r->path.at, "/openapi.json") == 0 ||
 						  strcmp(r->path.at, "/busy") == 0);

@@ -42,6 +42,8 @@ static char *refusal_of(const struct auth_attempt *t, const Tm__AccountRow *row)
 
 	if (row->blocked[0] != '\0')
 		return g_strdup(row->blocked);
+	if (row->suspended != TM__SUSPENSION__NOT_SUSPENDED)
+		return g_strdup("The domain of this account is suspended");
 	for (size_t i = 0; known && !allowed && i < row->n_networks; i++)
 		allowed = network_parse(span_str(row->networks[i]), &one) == OK &&
 			  network_has(&one, here.address);
@@ -52,7 +54,8 @@ static void take_who(struct auth_attempt *t, const Tm__AccountRow *row)
 {
 	g_free(t->refusal);
 	t->refusal = refusal_of(t, row);
-	t->blocked_here = row->blocked[0] != '\0';
+	t->blocked_here =
+		row->blocked[0] != '\0' || row->suspended != TM__SUSPENSION__NOT_SUSPENDED;
 	g_strfreev(t->groups);
 	t->groups = names_copy(row->groups, row->n_groups);
 	g_free(t->key);

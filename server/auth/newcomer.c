@@ -2,6 +2,7 @@
 
 #include "server/auth/account_name.h"
 #include "server/auth/stored_name.h"
+#include "server/directory/members.h"
 #include "server/front/ask.h"
 #include "storage/base/err.h"
 #include "storage/base/logfmt.h"
@@ -39,6 +40,9 @@ static void on_created(void *data, struct ask *a, const Tm__OpResult *result)
 	if (made)
 		log_info("account created, as another server knows it",
 			 LOG_STR("account", n->account));
+	else if (result->outcome == TM__OUTCOME__DOMAIN_REFUSES)
+		log_warn("cannot create an account that another server knows",
+			 LOG_STR("account", n->account), LOG_STR("why", result->text));
 	end(n, made || result->outcome == TM__OUTCOME__NAME_EXISTS ? NEWCOMER_HERE
 								   : NEWCOMER_UNAVAILABLE);
 }
@@ -56,7 +60,7 @@ static void on_stored_name(void *data, struct ask *a, const Tm__ReadFrame *f, co
 		return;
 	}
 	(void)ask_op(a, n->account, TM__OP__WHAT_CREATE_ACCOUNT);
-	ask_send_op(a, on_created, n);
+	member_send_op(a, on_created, n);
 }
 
 /* The account may already exist under the other spelling of its domain. */

@@ -237,6 +237,8 @@ void dialog_say_more(struct dialog *d, bool (*more)(struct dialog *d));
  * to comes from dialog_arena(). One op and one read may be under way at the same time. */
 Tm__Op *dialog_op(struct dialog *d, Tm__Op__WhatCase what);
 void dialog_send_op(struct dialog *d, dialog_op_then *then);
+/* Like dialog_send_op(), within the limits of the account's domain (server/directory/members.h). */
+void dialog_send_member_op(struct dialog *d, dialog_op_then *then);
 /* Returns the client as the account history names it, or NULL if it has not logged in. */
 Tm__Visitor *dialog_caller(struct dialog *d);
 /* Likewise. `then` gets one frame after the other, as fast as the client reads; the last one has

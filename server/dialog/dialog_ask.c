@@ -1,5 +1,6 @@
 /* dialog_ask.c: what a dialog asks the leaders of accounts, and their answers. */
 #include "server/dialog/dialog_private.h"
+#include "server/directory/members.h"
 
 #include <assert.h>
 
@@ -65,6 +66,28 @@ void dialog_on_op_done(struct front_client *k, struct op_call *c, const Tm__OpRe
 	if (!signed_out)
 		then(d, r);
 	dialog_leave(d);
+}
+
+static void on_member_op(void *data, struct ask *a, const Tm__OpResult *r)
+{
+	struct dialog *d = data;
+
+	(void)a;
+	d->client.outstanding--;
+	dialog_on_op_done(&d->client, &d->op, r);
+}
+
+/* The op is copied, because the router may need it for longer than the dialog waits. */
+void dialog_send_member_op(struct dialog *d, dialog_op_then *then)
+{
+	struct ask *a = ask_new(d->loop);
+	const Tm__Op *op = arena_copy_message(ask_arena(a), &d->op.op.base);
+
+	assert(d->op_then == NULL);
+	*ask_op(a, op->account, op->what_case) = *op;
+	d->op_then = then;
+	d->client.outstanding++; /* the dialog lingers until the answer */
+	member_send_op(a, on_member_op, d);
 }
 
 /* Its answer would be a lie, whatever it said. */

@@ -413,9 +413,33 @@ static struct member_task *change_new(struct ask *a, Tm__Op *saved, const struct
 	return t;
 }
 
+/* An account that left a suspended domain would escape the suspension, or never be resumed. */
+static void on_former_domain(void *data, struct ask *a, Tm__Outcome outcome,
+			     const Tm__DomainRow *row)
+{
+	static char suspended[] = "The domain is suspended";
+	struct member_task *t = data;
+	Tm__OpResult refusal = TM__OP_RESULT__INIT;
+
+	refusal.outcome = TM__OUTCOME__DOMAIN_REFUSES;
+	refusal.text = suspended;
+	if (outcome != TM__OUTCOME__DONE)
+		end_with(t, a, outcome);
+	else if (row != NULL && row->suspension != TM__SUSPENSION__NOT_SUSPENDED)
+		t->then(t->data, a, &refusal);
+	else
+		begin_change(t, a);
+}
+
 void member_send_change(struct ask *a, const struct member_change *c, ask_op_then *then, void *data)
 {
-	begin_change(change_new(a, ask_save_op(a), c, then, data), a);
+	struct member_task *t = change_new(a, ask_save_op(a), c, then, data);
+	const char *former_domain = domain_of_address(ask_arena(a), t->replaces);
+
+	if (former_domain == NULL)
+		begin_change(t, a);
+	else
+		domain_find(a, former_domain, on_former_domain, t);
 }
 
 /* An account is a member under its current name. */

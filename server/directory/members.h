@@ -23,8 +23,8 @@ struct member_change {
 	const char *replaces; /* an address whose share becomes free by the same op; or NULL */
 };
 
-/* Replaces ask_send_op() for CreateAccount, SetQuota and DeleteAccount. The result may also have
- * the outcome DOMAIN_REFUSES, with a text for the user. */
+/* Replaces ask_send_op() for CreateAccount, SetQuota and DeleteAccount; other ops are just sent.
+ * The result may also have the outcome DOMAIN_REFUSES, with a text for the user. */
 void member_send_op(struct ask *a, ask_op_then *then, void *data);
 /* Likewise for any op that changes what an address is. `c` is copied. */
 void member_send_change(struct ask *a, const struct member_change *c, ask_op_then *then,

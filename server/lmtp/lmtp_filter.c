@@ -464,11 +464,23 @@ static void begin_claim(struct filter *f)
 	lmtp_claim_begin(&o);
 }
 
+/* A suspended domain sends nothing. A message that would have been redirected is kept instead. */
+static void withhold_mails(struct filter *f)
+{
+	for (size_t i = 0; i < f->answer->n_mails; i++)
+		f->must_keep = f->must_keep || f->answer->mails[i]->redirected;
+	f->o.report->unsent = UINT64_MAX;
+	lmtp_seen(f->o.front, f->o.report, "not-sent", "the domain is suspended");
+	store_all(f);
+}
+
 static void claim(struct filter *f)
 {
 	if (f->answer != NULL && f->answer->rejected) {
 		refuse(f);
 		end(f, TM__OUTCOME__DONE, f->answer->reason);
+	} else if (f->answer != NULL && f->answer->n_mails > 0 && f->o.is_suspended) {
+		withhold_mails(f);
 	} else if (f->answer != NULL && f->answer->n_mails + f->answer->n_marks > 0) {
 		begin_claim(f);
 	} else {

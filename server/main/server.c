@@ -13,6 +13,7 @@
 #include "server/imap/command/commands.h"
 #include "server/imap/syntax/mailbox_name.h"
 #include "server/jmap/jmap.h"
+#include "server/jobs/domain_sweep.h"
 #include "server/jobs/erase_sweep.h"
 #include "server/jobs/guest_sweep.h"
 #include "server/jobs/keep_sweep.h"
@@ -251,7 +252,7 @@ static int open_node(struct server *s)
 	int rc = node_open(&o, &s->node, &why);
 
 	if (rc == OK && !c->cluster.is_there && c->jmap.count + c->jmap_tls.count > 0)
-		rc = identity_refuse_older(c->data, &why); /* before a state is told */
+		rc = identity_refuse_older(c->data, FEATURE_NUMBER, &why); /* AN4 */
 	if (rc != OK)
 		log_error("cannot open the data directory", LOG_STR("data", c->data), LOG_ERR(rc),
 			  LOG_SPAN("why", buf_span(&why)));
@@ -299,7 +300,8 @@ static int open_auth(struct server *s)
 static void open_sweeps(struct server *s)
 {
 	static struct sweep *(*const make[])(struct front * f, unsigned seconds) = {
-		share_sweep_new, guest_sweep_new, settle_sweep_new, keep_sweep_new, kept_sweep_new,
+		share_sweep_new,  domain_sweep_new, guest_sweep_new,
+		settle_sweep_new, keep_sweep_new,   kept_sweep_new,
 	};
 
 	for (size_t i = 0; i < sizeof(make) / sizeof(make[0]); i++)

@@ -41,7 +41,7 @@ struct server {
 	struct loop **loops;
 	unsigned loop_count;
 	struct front **fronts;
-	struct sweep *sweeps[5];
+	struct sweep *sweeps[6];
 	struct sweep *erase_sweep;
 	struct net *net;
 	struct users *users; /* NULL: this server alone knows its accounts */

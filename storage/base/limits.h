@@ -106,11 +106,13 @@ enum {
 	SETACL_ATTEMPTS_MAX = 20,      /* while others change the account's names */
 	KEEP_SWEEP_SECONDS = 3 * 3600, /* between looks for mail that has been kept long enough */
 	KEPT_SWEEP_SECONDS = 300,      /* until accounts have a mailbox for deleted mail, or none */
-	SETTLE_SWEEP_SECONDS = 60,     /* until accounts of older releases are settled */
-	SHARE_SWEEP_SECONDS = 3600,    /* between looks whether something is still shared */
-	GUEST_SWEEP_SECONDS = 6 * 3600, /* between looks which readers were deleted */
-	GUESTS_PAGE_MAX = 10000,        /* numbers of them, in one answer */
-	GUEST_PLACES_MAX = 1000,        /* mailboxes of these, likewise */
+	DOMAIN_SWEEP_SECONDS = 30,     /* until an interrupted change of a domain continues */
+	DOMAIN_AUDIT_SECONDS = 6 * 3600, /* between comparisons of members and accounts */
+	SETTLE_SWEEP_SECONDS = 60,       /* until accounts of older releases are settled */
+	SHARE_SWEEP_SECONDS = 3600,      /* between looks whether something is still shared */
+	GUEST_SWEEP_SECONDS = 6 * 3600,  /* between looks which readers were deleted */
+	GUESTS_PAGE_MAX = 10000,         /* numbers of them, in one answer */
+	GUEST_PLACES_MAX = 1000,         /* mailboxes of these, likewise */
 	OWN_NAMES_MAX = 1000,     /* of one's own mailboxes that are called like those of others */
 	LIST_OWNERS_AT_ONCE = 64, /* accounts that a LIST asks at the same time */
 

@@ -16,6 +16,8 @@ static_assert(PAGE_BYTES > 0, "a page that ends with the largest row fits one fr
 /* One allocation: the key with its NUL, followed by the encoded row. */
 struct stored_row {
 	uint32_t key_bytes, row_bytes;
+	uint8_t kind;       /* Tm__MemberKind; a read can skip the row without decoding it */
+	bool is_unfinished; /* likewise */
 	char key[];
 };
 
@@ -56,6 +58,10 @@ void directory_put(struct directory *d, const char *key, const Tm__DirectoryRow 
 
 	s->key_bytes = (uint32_t)key_bytes;
 	s->row_bytes = (uint32_t)row_bytes;
+	s->kind = (uint8_t)(row->member == NULL ? TM__MEMBER_KIND__MEMBER_NONE
+						: member_kind(row->member));
+	s->is_unfinished = (row->domain != NULL && domain_has_work(row->domain)) ||
+			   (row->member != NULL && row->member->ticket.len > 0);
 	memcpy(s->key, key, key_bytes);
 	(void)tm__directory_row__pack(row, (uint8_t *)s->key + key_bytes);
 	g_tree_replace(d->rows, s->key, s);
@@ -77,13 +83,10 @@ Tm__DirectoryRow *directory_get(const struct directory *d, const char *key, stru
 	return s == NULL ? NULL : decode_row(s, a);
 }
 
-static bool is_selected(const Tm__ReadDirectory *read, const Tm__DirectoryRow *row)
+static bool is_selected(const Tm__ReadDirectory *read, const struct stored_row *s)
 {
-	if (read->kind != TM__MEMBER_KIND__MEMBER_NONE &&
-	    (row->member == NULL || member_kind(row->member) != read->kind))
-		return false;
-	return !read->unfinished || (row->domain != NULL && domain_has_work(row->domain)) ||
-	       (row->member != NULL && row->member->ticket.len > 0);
+	return (read->kind == TM__MEMBER_KIND__MEMBER_NONE || s->kind == read->kind) &&
+	       (!read->unfinished || s->is_unfinished);
 }
 
 static void add_entry(Tm__DirectoryPage *page, const char *key, Tm__DirectoryRow *row,
@@ -121,16 +124,12 @@ Tm__DirectoryPage *directory_page(const struct directory *d, const Tm__ReadDirec
 
 		if (strncmp(s->key, read->prefix, prefix_bytes) != 0)
 			break;
-		if (strstr(s->key + prefix_bytes, read->contains) == NULL)
-			continue;
-		Tm__DirectoryRow *row = decode_row(s, a);
-
-		if (!is_selected(read, row))
+		if (!is_selected(read, s) || strstr(s->key + prefix_bytes, read->contains) == NULL)
 			continue;
 		page->more =
 			bytes >= PAGE_BYTES || (read->limit != 0 && page->n_entries == read->limit);
 		if (!page->more)
-			add_entry(page, s->key, row, a);
+			add_entry(page, s->key, decode_row(s, a), a);
 		bytes += s->key_bytes + s->row_bytes + ENTRY_OVERHEAD_BYTES;
 	}
 	return page;

@@ -11,6 +11,7 @@
 #define DOMAIN_PREFIX "domain/"
 #define MEMBER_PREFIX "member/"
 #define NAME_PREFIX   "name/"
+#define TOKEN_PREFIX  "token/" /* the home of a token is a slash and its key */
 
 /* Returns the name whose hash selects the partition of a domain and its members. */
 char *domain_home(struct arena *a, const char *domain);

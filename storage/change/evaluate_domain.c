@@ -7,6 +7,7 @@
  *        that ticket was withdrawn, so no op takes effect after its reservation has ended.
  *   DM3  A reservation never raises a total above its limit. A confirmation records a fact, and is
  *        never refused. */
+#include "storage/base/clock.h"
 #include "storage/change/domain_rows.h"
 #include "storage/change/evaluate_directory.h"
 #include "storage/change/evaluate_parts.h"
@@ -181,7 +182,7 @@ static enum evaluated begin_deletion(struct evaluation *e, Tm__DomainRow *d)
 		return eval_domain_result(e, TM__OUTCOME__DONE, d, NULL);
 	d->state = TM__DOMAIN_STATE__DOMAIN_DELETING;
 	d->suspension = TM__SUSPENSION__MAIL_REJECTED;
-	d->deleted = e->now;
+	d->deleted = (int64_t)(clock_real_us() / 1000);
 	d->members_to_delete = d->totals->accounts + d->totals->aliases;
 	d->revision++;
 	return put_domain(e, d, NULL);
@@ -256,6 +257,8 @@ static enum evaluated put_member(struct evaluation *e, Tm__DomainRow *d, const c
 	d->n_catch_all = 0;
 	if (after != NULL)
 		after->target = eval_strdup(e, "");
+	if (after != NULL && after->confirmed != NULL)
+		after->confirmed->key = after->target;
 	return rc;
 }
 

@@ -196,3 +196,12 @@ enum evaluated op_dispatch(struct evaluation *e, const Tm__Op *op)
 	RETURN_COLUMN(CALL);
 }
 /* NOLINTEND(bugprone-branch-clone) */
+
+bool op_writes_directory(const Tm__Op *op)
+{
+	return op->what_case == TM__OP__WHAT_PUT_NAME ||
+	       (op->what_case == TM__OP__WHAT_CHANGE_DIRECTORY &&
+		op->change_directory->row != NULL) ||
+	       (op->what_case == TM__OP__WHAT_CHANGE_DOMAIN &&
+		op->change_domain->action == TM__CHANGE_DOMAIN__ACTION__ADD);
+}

@@ -28,6 +28,8 @@ bool op_is_import(const Tm__Op *op);
 /* Returns whether the op deletes data or prepares a deletion. Such an op may use the reserve of a
  * full disk (storage/kv/room.h). */
 bool op_frees_space(const Tm__Op *op);
+/* Returns whether the op can write the first row of a directory (directory.h). */
+bool op_writes_directory(const Tm__Op *op);
 struct op_step op_as_step(const Tm__Op *op);
 /* Calls the function that evaluates `op`, which is e->op or one of its steps. */
 enum evaluated op_dispatch(struct evaluation *e, const Tm__Op *op);

@@ -146,7 +146,7 @@ int identity_open(const char *dir, unsigned partitions, struct db_identity *ret,
 	return OK;
 }
 
-int identity_refuse_older(const char *dir, struct buf *why)
+int identity_refuse_older(const char *dir, enum feature f, struct buf *why)
 {
 	char path[PATH_MAX_BYTES];
 	char text[TEXT_MAX_BYTES];
@@ -154,13 +154,15 @@ int identity_refuse_older(const char *dir, struct buf *why)
 
 	if (rc == OK)
 		rc = text_read(path, text, sizeof(text));
-	if (rc == OK && strstr(text, "\nprotocol ") == NULL) {
+	const char *line = rc == OK ? strstr(text, "\nprotocol ") : NULL;
+
+	if (rc == OK && (line == NULL || strtoul(line + strlen("\nprotocol "), NULL, 10) < f)) {
 		struct buf more = { 0 };
 
-		buf_puts(&more, text);
+		buf_put(&more, text, line == NULL ? strlen(text) : (size_t)(line - text));
 		while (more.bytes > 0 && more.at[more.bytes - 1] == '\n')
 			more.bytes--;
-		buf_printf(&more, "\nprotocol %d\n", FEATURE_NUMBER);
+		buf_printf(&more, "\nprotocol %d\n", (int)f);
 		rc = file_replace(path, more.at, more.bytes);
 		buf_free(&more);
 	}

@@ -4,6 +4,7 @@
 #define STORAGE_DATADIR_IDENTITY_H
 
 #include "storage/base/buf.h"
+#include "storage/base/features.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -28,9 +29,9 @@ struct db_identity {
  * `why` has a line for people. */
 int identity_open(const char *dir, unsigned partitions, struct db_identity *ret, struct buf *why);
 
-/* From now on programs that count mod-sequences by mailbox refuse this directory, durably (AN4 in
- * storage/change/number.h). For a node that is alone and open; a cluster has `finalize`. */
-int identity_refuse_older(const char *dir, struct buf *why);
+/* From now on, releases that do not know the feature refuse this directory, durably. For a
+ * standalone node that is open; a cluster has `finalize`. */
+int identity_refuse_older(const char *dir, enum feature f, struct buf *why);
 
 /* From now on this directory runs as `boot`, durably: DIR/boots holds the one that was registered
  * last, however long ago, and the newest others, BOOTS_KEPT in all. OK, ERR_NO_SPACE or ERR_IO. */

@@ -2,6 +2,8 @@
  * its own, from a snapshot of its own: an account that comes or goes meanwhile is in the list or
  * not. Or one account that is in a group, those with whom something may be shared, those that are
  * not settled. */
+#include "storage/base/account_filter.h"
+#include "storage/base/account_row.h"
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
@@ -27,7 +29,8 @@ struct accounts_reader {
 	char after[ACCOUNT_NAME_MAX_BYTES + 1];
 	const char *group; /* NULL: all accounts */
 	bool shares, unsettled, renamed;
-	uint32_t keep_deleted; /* only those that do not follow it yet; 0: all */
+	uint32_t keep_deleted;           /* only those that do not follow it yet; 0: all */
+	const Tm__ListAccounts *request; /* a copy */
 	Tm__AccountList list;
 };
 
@@ -70,6 +73,7 @@ static int take_usage(struct accounts_reader *r, account_id id, Tm__ListedAccoun
 	Tm__QuotaRow *own = NULL;
 	int rc = store_usage(r->snapshot, r->r.partition, id, &r->arena, &a->usage, &own);
 
+	a->own_storage = own == NULL ? NULL : own->bytes;
 	if (rc == OK && r->presets != NULL) {
 		struct quota q = quota_of_row(own);
 
@@ -95,7 +99,9 @@ static bool is_wanted(const struct accounts_reader *r, const Tm__AccountRow *row
 	return (row->name[0] != '/' || r->shares) && strcmp(row->name, r->after) > 0 &&
 	       !(r->unsettled && row->settled) && !(r->renamed && row->current_name[0] == '\0') &&
 	       (r->keep_deleted == 0 || !is_keeping_right(r, row)) &&
-	       (r->group == NULL || row_in_group(row, r->group));
+	       (r->group == NULL || row_in_group(row, r->group)) &&
+	       account_filter_selects(r->request, account_current_name(row), row->former_names,
+				      row->n_former_names);
 }
 
 static void take_names(struct accounts_reader *r, const Tm__AccountRow *row, Tm__ListedAccount *a)
@@ -128,7 +134,12 @@ static int take_account(void *data, const Tm__AccountRow *row)
 
 	tm__listed_account__init(a);
 	take_names(r, row, a);
+	if (r->request->names_only) {
+		r->list.accounts[r->list.n_accounts++] = a;
+		return OK;
+	}
 	a->created = row->created;
+	a->suspended = row->suspended;
 	a->groups = arena_alloc(&r->arena, (row->n_groups + 1) * sizeof(*a->groups));
 	for (size_t i = 0; i < row->n_groups; i++) {
 		a->groups[a->n_groups++] = arena_strdup(&r->arena, span_str(row->groups[i]));
@@ -145,13 +156,37 @@ static int take_account(void *data, const Tm__AccountRow *row)
 	return take_usage(r, (account_id){ row->id }, a);
 }
 
+static int take_accounts(struct accounts_reader *r, struct arena *rows)
+{
+	const Tm__ListAccounts *q = r->request;
+	const struct account_range range = { r->after,
+					     q->n_suffixes == 1 ? q->suffixes[0] : q->contains };
+
+	if (q->n_keys == 0)
+		return store_some_accounts(r->snapshot, r->r.partition, &range, rows, take_account,
+					   r);
+	for (size_t i = 0; i < q->n_keys; i++) {
+		struct span key =
+			span_of(q->keys[i], strnlen(q->keys[i], ACCOUNT_NAME_MAX_BYTES + 1));
+		Tm__AccountRow *row;
+		int rc = store_account_row(r->snapshot, r->r.partition, key, rows, &row);
+
+		if (rc == OK)
+			rc = take_account(r, row);
+		if (rc != OK && rc != ERR_NOT_FOUND)
+			return rc;
+	}
+	return OK;
+}
+
 /* Rows are written a second behind what was answered: that has to be in the list. (Who asks for a
  * group has looked at what is in memory, where that is, too; and anybody may ask for any group.) */
 static int accounts_next(struct reader *reader, Tm__ReadFrame *frame)
 {
 	struct accounts_reader *r = (struct accounts_reader *)reader;
 	struct arena rows;
-	int rc = r->group != NULL || r->shares || r->unsettled || r->renamed || r->keep_deleted != 0
+	int rc = r->group != NULL || r->shares || r->unsettled || r->renamed ||
+				 r->keep_deleted != 0 || r->request->may_lag
 			 ? OK
 			 : flusher_flush_now(r->flusher, false);
 
@@ -160,7 +195,7 @@ static int accounts_next(struct reader *reader, Tm__ReadFrame *frame)
 	r->list.accounts = arena_alloc(&r->arena, ACCOUNTS_PAGE_MAX * sizeof(*r->list.accounts));
 	arena_init(&rows);
 	if (rc == OK)
-		rc = store_accounts(r->snapshot, reader->partition, &rows, take_account, r);
+		rc = take_accounts(r, &rows);
 	arena_free(&rows);
 	store_snapshot_close(&r->snapshot);
 	if (rc != OK && !r->list.more)
@@ -194,6 +229,7 @@ struct reader *accounts_reader_new(const Tm__ListAccounts *request, struct store
 	r->keep_deleted = request->keep_deleted;
 	r->presets = presets;
 	arena_init(&r->arena);
+	r->request = arena_copy_message(&r->arena, &request->base);
 	g_strlcpy(r->after, request->after, sizeof(r->after));
 	if (request->group[0] != '\0')
 		r->group = arena_strdup(&r->arena, span_str(request->group));

@@ -98,6 +98,17 @@ int store_account(struct store_snapshot *s, partition_id p, struct span name, st
 /* All accounts of a partition, by name; the row lives in `a`, which is reset before each call. */
 int store_accounts(struct store_snapshot *s, partition_id p, struct arena *a,
 		   int (*fn)(void *data, const Tm__AccountRow *row), void *data);
+struct account_range {
+	const char *from;   /* the first key */
+	const char *needle; /* rows that do not contain these bytes are skipped without decoding */
+};
+/* Like store_accounts(), for some of them. */
+int store_some_accounts(struct store_snapshot *s, partition_id p, const struct account_range *which,
+			struct arena *a, int (*fn)(void *data, const Tm__AccountRow *row),
+			void *data);
+/* Reads only the row of an account, into `a`. ERR_NOT_FOUND. */
+int store_account_row(struct store_snapshot *s, partition_id p, struct span name, struct arena *a,
+		      Tm__AccountRow **ret);
 /* Who may share something with an account, by name; the row lives in `a`. */
 int store_shares(struct store_snapshot *s, partition_id p, account_id account, struct arena *a,
 		 int (*fn)(void *data, struct span owner, const Tm__ShareRow *row), void *data);

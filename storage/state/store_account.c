@@ -256,6 +256,7 @@ struct accounts_walk {
 	struct arena *a;
 	int (*fn)(void *data, const Tm__AccountRow *row);
 	void *data;
+	struct span needle;
 };
 
 static int account_row(void *data, struct span key, struct span value)
@@ -263,6 +264,9 @@ static int account_row(void *data, struct span key, struct span value)
 	struct accounts_walk *w = data;
 
 	(void)key;
+	if (w->needle.bytes > 0 &&
+	    memmem(value.at, value.bytes, w->needle.at, w->needle.bytes) == NULL)
+		return OK;
 	arena_reset(w->a);
 	const Tm__AccountRow *row = row_account(value, w->a);
 	return row == NULL ? ERR_CORRUPT : w->fn(w->data, row);
@@ -271,10 +275,32 @@ static int account_row(void *data, struct span key, struct span value)
 int store_accounts(struct store_snapshot *s, partition_id p, struct arena *a,
 		   int (*fn)(void *data, const Tm__AccountRow *row), void *data)
 {
-	struct accounts_walk w = { a, fn, data };
-	struct key_parts parts = { .p = store_pgen(s->store, p), .table = TABLE_ACCOUNT };
+	return store_some_accounts(s, p, &(struct account_range){ "", "" }, a, fn, data);
+}
 
-	return store_walk(s, &parts, 0, account_row, &w);
+int store_some_accounts(struct store_snapshot *s, partition_id p, const struct account_range *which,
+			struct arena *a, int (*fn)(void *data, const Tm__AccountRow *row),
+			void *data)
+{
+	struct accounts_walk w = { a, fn, data, span_str(which->needle) };
+	struct key_parts parts = { .p = store_pgen(s->store, p), .table = TABLE_ACCOUNT };
+	struct store_range r;
+
+	store_walk_init(&r, s, &parts, 0);
+	r.range.lo = key_account(&r.lo, parts.p, span_str(which->from));
+	return store_walk_run(&r, TABLE_ACCOUNT, account_row, &w);
+}
+
+int store_account_row(struct store_snapshot *s, partition_id p, struct span name, struct arena *a,
+		      Tm__AccountRow **ret)
+{
+	struct key k;
+	int rc = store_lookup(s, TABLE_ACCOUNT, key_account(&k, store_pgen(s->store, p), name));
+
+	if (rc != OK)
+		return rc;
+	*ret = row_account(buf_span(&s->value), a);
+	return *ret == NULL ? ERR_CORRUPT : OK;
 }
 
 struct shares_walk {

@@ -20,6 +20,17 @@ ROUTES = {
     "GET /metrics": (MONITOR, None),
     "GET /status": (MONITOR, None),
     "GET /openapi.json": (ANY, None),
+    "GET /domains": (ANY, None),
+    "POST /domains": (OPERATOR, {}),
+    "GET /domains/{domain}": (ANY, None),
+    "PUT /domains/{domain}": (MANAGER, {"catch_all": []}),
+    "DELETE /domains/{domain}": (OPERATOR, None),
+    "POST /domains/{domain}/suspend": (OPERATOR, {}),
+    "POST /domains/{domain}/resume": (OPERATOR, None),
+    "GET /usage/domains": (ANY, None),
+    "GET /usage/domains.csv": (ANY, None),
+    "GET /usage/accounts": (ANY, None),
+    "GET /usage/accounts.csv": (ANY, None),
     "GET /accounts": (ANY, None),
     "POST /accounts": (MANAGER, {"name": "{name}", "password": "pw"}),
     "GET /accounts/{name}": (ANY, None),
@@ -70,7 +81,7 @@ REFUSED_IF_BLOCKED = {"DELETE /accounts/{name}", "PUT /accounts/{name}/access",
 REFUSED_WITH_NETWORKS = {"PUT /accounts/{name}/access", "POST /accounts/{name}/import"}
 OPEN_PAGES = {"/healthz", "/readyz", "/serving", "/metrics", "/status"}  # except on admin.tls
 REMEDIES = {"PUT /accounts/{name}/access": BLOCK, "PUT /accounts/{name}/keep-deleted": {"days": 0}}
-LISTS = "GET /accounts", "GET /busy"
+LISTS = "GET /accounts", "GET /busy", "GET /usage/accounts", "GET /usage/accounts.csv"
 
 
 def request(site, route, scope, name, body=None):
@@ -79,7 +90,8 @@ def request(site, route, scope, name, body=None):
     body = ROUTES[route][1] if body is None else body
     headers = {"Authorization": "Bearer " + site.tokens[scope], "Content-Type": "application/json"}
     c = site.keep(http.client.HTTPConnection(*site.address("admin"), timeout=60))
-    c.request(method, path.format(name=name, app="old", id=1, token="none"),
+    c.request(method, path.format(name=name, app="old", id=1, token="none",
+                                  domain=name.rpartition("@")[2]),
               None if body is None else json.dumps(body).replace("{name}", name), headers)
     response = c.getresponse()
     return response.status, response.read().decode()
@@ -121,6 +133,8 @@ class Route(Row):
             yield "blocked networks reused_name", "The route is not about one account."
         if not self.names_account and self.changes:
             yield "full_disk", "The route changes the cluster or makes a backup, but no account."
+        if "/domains" in self.route and self.changes:
+            yield "full_disk", "The route stores no mail; op_table.c lets a domain be suspended."
         if self.route == ERASE:
             yield ("blocked networks reused_name", "The route changes no existing account. "
                    "test_erasure.py checks that it spares a new account with the same name.")
@@ -160,6 +174,9 @@ class Route(Row):
                 c.login(OTHER_CUSTOMER, "pw")
                 assert OTHER_CUSTOMER in request(site, self.route, "all", "")[1]
                 assert OTHER_CUSTOMER not in request(site, self.route, "domain", "")[1]
+        elif "{domain}" in self.route:
+            for name in OTHER_CUSTOMER, "not" + DOMAIN, DOMAIN + ".example":
+                assert self.call(site, name) == 403, name
         elif self.names_account:
             for name in OTHER_CUSTOMER, "ann@not" + DOMAIN, DOMAIN, "ann@%s.example" % DOMAIN:
                 assert self.call(site, name) == 403, name

@@ -327,6 +327,12 @@ class SettleSweep(BookkeepingSweep):
         "test_released.py checks it.")
 
 
+class DomainSweep(BookkeepingSweep):
+    blocked = reused_name = rights = quota = (
+        "The sweep only continues changes that the operator has made to a domain. sim_domains and "
+        "tests/crash/test_domains.py check it.")
+
+
 class EraseSweep(BookkeepingSweep):
     blocked = reused_name = rights = quota = (
         "The sweep removes only the data of deleted accounts, which it identifies by their ids. "
@@ -346,4 +352,5 @@ def rows():
         Reply("action vacation", 'vacation "Away";', (250, 1, 1), "auto-replied"),
         Reply("action notify", 'notify "mailto:x@example.com";', (250, 1, 1), "notification sent"),
         RetentionSweep("keep"), RecoveryFolderSweep("kept"), GuestSweep("guest"),
-        ShareSweep("share"), SettleSweep("settle"), EraseSweep("erase")]
+        ShareSweep("share"), SettleSweep("settle"), EraseSweep("erase"),
+        DomainSweep("domain")]

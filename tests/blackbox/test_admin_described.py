@@ -38,6 +38,7 @@ def ann(far, panels):
     """An account that has something of all that is told about one."""
     for name in ANN, "bob@example.org", "eve@example.net":
         assert panels["all"].call("post", "/accounts", {"name": name, "password": "pw"})[0] == 201
+    assert panels["all"].call("post", "/domains", {"name": "example.org"})[0] == 201
     page = "/accounts/" + ANN
     assert panels["all"].call("put", page + "/groups", {"groups": ["staff"]})[0] == 204
     assert panels["domain"].call("post", page + "/app-passwords", {"name": "phone"})[0] == 200
@@ -62,7 +63,7 @@ def pages(panel):
 
 
 def filled(path, name=ANN):
-    return path.format(name=quote(name), app="phone", id="1", token="none")
+    return path.format(name=quote(name), app="phone", id="1", token="none", domain="example.org")
 
 
 def test_answers_are_as_described(panels, ann):
@@ -73,7 +74,7 @@ def test_answers_are_as_described(panels, ann):
         status, said = panel.call(method, filled(path))
         assert status == 200 or path == "/readyz", (path, said)
         (kind, content), = page["responses"][str(status)]["content"].items()
-        assert (kind == "text/plain") == isinstance(said, str), path
+        assert kind.startswith("text/") == isinstance(said, str), path
         assert faults(content["schema"], said, panel.doc) == [], path
     history = panel.call("get", ann + "/history")[1]
     assert history["flags"] and {"came", "copied", "expunged", "folder-renamed"} <= {
@@ -122,7 +123,15 @@ BODIES = {
         {}, {"name": "c@example.org"}, {"name": 1, "password": "x"}, {"password": "x"},
         {"name": "c@example.org", "password": "x", "hash": "{PLAIN}x"},
         {"name": "c@example.org", "password": "x", "more": 1},
+        {"name": "e@example.org", "password": None, "quota": {"storage": 0}},
+        {"name": "e@example.org", "password": None, "quota": {"messages": 5}, "names": None},
         {"name": "c@example.org", "password": None}, {"name": "d@example.org", "hash": "{PLAIN}x"}],
+    ("post", "/domains"): [
+        {}, {"name": 1}, {"name": "a.test", "more": 1}, {"name": "a.test", "max_storage": 0},
+        {"name": "a.test", "max_accounts": 0, "max_aliases": None, "alias_of": "example.org"}],
+    ("put", "/domains/{domain}"): [
+        {}, {"name": "b.test"}, {"max_accounts": -1}, {"catch_all": None}, {"catch_all": [ANN]},
+        {"default_quota": "1G"}, {"max_accounts": 1}, {"catch_all": [], "alias_of": None}],
     ("put", "/accounts/{name}"): [{}, {"password": 1}, {"password": "pw", "hash": "{PLAIN}pw"},
                                   {"hash": "{PLAIN}pw"}, {"password": "pw"}],
     ("put", "/accounts/{name}/access"): [

@@ -31,7 +31,7 @@ def crash_points():
     # test_rename.py.
     return [n for n in re.findall(r'"([a-z.-]+)"', text)
             if n.split(".")[0] not in ("test", "snapshot", "install", "setup", "carry", "copy",
-                                       "rebuild", "name")]
+                                       "rebuild", "name", "member")]
 
 
 def died_at_its_point(server):

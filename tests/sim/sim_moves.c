@@ -15,14 +15,11 @@
 #include "storage/base/entry_name.h"
 #include "storage/base/err.h"
 #include "storage/base/flag_bits.h"
-#include "storage/base/logfmt.h"
-#include "storage/base/mistakes.h"
 #include "storage/change/outbox.h"
 #include "storage/change/upload_table.h"
 #include "storage/check/check.h"
 
 #include <assert.h>
-#include <fcntl.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -389,30 +386,5 @@ static bool run_seed(uint64_t seed, char why[static 256])
 
 int main(int argc, char **argv)
 {
-	uint64_t from = 1;
-	uint64_t to = 200;
-	const char *mistake = NULL;
-
-	for (int i = 1; i < argc; i++) {
-		if (strcmp(argv[i], "--seeds") == 0 && i + 1 < argc) {
-			sim_seeds_read(argv[++i], &from, &to);
-		} else if (strcmp(argv[i], "--mistake") == 0 && i + 1 < argc) {
-			mistake = argv[++i];
-		} else {
-			fprintf(stderr, "usage: sim_moves [--seeds A..B] [--mistake NAME]\n");
-			return 2;
-		}
-	}
-	if (getenv("SIM_LOG") == NULL)
-		log_set_fd(open("/dev/null", O_WRONLY | O_CLOEXEC));
-	if (mistake != NULL && !mistake_set(mistake)) {
-		fprintf(stderr, "there is no mistake %s (or no hooks in this build)\n", mistake);
-		return 2;
-	}
-	for (uint64_t seed = from; seed <= to; seed++)
-		if (!sim_seed_is_fine(run_seed, seed))
-			return mistake == NULL;
-	printf("seeds %llu..%llu: nothing found\n", (unsigned long long)from,
-	       (unsigned long long)to);
-	return mistake != NULL;
+	return sim_seeds_main(argc, argv, run_seed);
 }

@@ -19,6 +19,7 @@ DEFAULT = "127.0.0.1:1080"
 TLS = "https://"
 TOKEN_VARIABLE = "TIDEMARK_TOKEN_FILE"  # names the token file for the TLS port
 CALL_SECONDS = 40.0  # a change is answered when it is on the disks of several machines
+PROBE_SECONDS = 2.0
 SHOWN_CHARACTERS = 200  # of an answer that is no JSON
 
 
@@ -152,6 +153,18 @@ class Admin:
     def post(self, path: str, body: Json) -> Json:
         return self.ask("POST", path, body)
 
+    def create_account(self, body: Json, quota: Optional[Json]) -> bool:
+        """Creates an account, and returns whether it has got the quota. A domain with a storage
+        limit may need the quota in this request, and earlier releases refuse it."""
+        try:
+            self.post("/accounts", {**body, "quota": quota} if quota else body)
+            return bool(quota)
+        except Refused as e:
+            if not quota or not (e.status == 400 or "finalized" in str(e)):
+                raise
+        self.post("/accounts", body)
+        return False
+
     def is_ready(self) -> bool:
         """Programs can use the node now."""
         try:
@@ -159,3 +172,14 @@ class Admin:
             return True
         except Trouble:
             return False
+
+
+def local_or_given(at: str, token_file: str) -> Admin:
+    """Returns the admin port `at` or, if that is empty, that of this machine's running service."""
+    if at:
+        return Admin(at, token_file)
+    try:
+        Admin(SOCKET, seconds=PROBE_SECONDS).text("GET", "/healthz")
+        return Admin(SOCKET, token_file)
+    except Trouble:
+        return Admin(DEFAULT, token_file)

@@ -269,7 +269,7 @@ static void set_quota(struct session *s, struct command *c)
 	op->set_quota = &st->set;
 	op->account = st->account;
 	op->asker = is_own(s, st->account) ? &s->dialog.who.asker : NULL;
-	session_send_op(s, on_set);
+	session_send_member_op(s, on_set);
 }
 
 void setquota_run(struct session *s, struct command *c)

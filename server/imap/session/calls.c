@@ -37,6 +37,12 @@ void session_send_op(struct session *s, op_then *then)
 	dialog_send_op(&s->dialog, on_op_done);
 }
 
+void session_send_member_op(struct session *s, op_then *then)
+{
+	s->op_then = then;
+	dialog_send_member_op(&s->dialog, on_op_done);
+}
+
 /* ---- reads ---- */
 
 Tm__Read *session_read_of(struct session *s, const char *account)

@@ -215,6 +215,7 @@ void session_bye(struct session *s, const char *code, const char *text);
 /* The op to send: with the account, without a what. One at a time. */
 Tm__Op *session_op(struct session *s);
 void session_send_op(struct session *s, op_then *then);
+void session_send_member_op(struct session *s, op_then *then); /* dialog_send_member_op() */
 /* The same to another's account, or the selected mailbox's. `account` stays until it is answered;
  * of one's own it is s->dialog.who.account itself. */
 Tm__Op *session_op_to(struct session *s, const char *account);

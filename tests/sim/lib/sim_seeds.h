@@ -12,5 +12,8 @@ enum { SIM_WHY_BYTES = 256 };
 bool sim_seed_is_fine(bool (*run)(uint64_t seed, char why[static SIM_WHY_BYTES]), uint64_t seed);
 /* "3..7" or "3". */
 void sim_seeds_read(const char *text, uint64_t *from, uint64_t *to);
+/* The whole program: parses --seeds and --mistake, runs the seeds, and returns the exit status. */
+int sim_seeds_main(int argc, char **argv,
+		   bool (*run)(uint64_t seed, char why[static SIM_WHY_BYTES]));
 
 #endif

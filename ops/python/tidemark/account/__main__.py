@@ -5,33 +5,21 @@ usage: python3 -m tidemark.account VERB [NAME] [OPTION]...
 from __future__ import annotations
 
 import sys
+import urllib.parse
 from typing import Any, Callable
 
 from tidemark.account import busy, erasing, importing, show, table, user_list
-from tidemark.account.said import Said, said_to_account
-from tidemark.admin import DEFAULT, SOCKET, Admin, path_part
-from tidemark.messages import Trouble, Usage, print_json, read_secret, run, warn_secret_shown
+from tidemark.account.said import LIMITS, Said, said_to_account
+from tidemark.admin import local_or_given, path_part
+from tidemark.messages import Usage, print_json, read_secret, run, warn_secret_shown
 from tidemark.terminal import Terminal, clean_json
-
-LOOK_SECONDS = 2.0
-
-
-def admin_of(said: Said) -> Admin:
-    """That of the service of this machine, if it runs and nothing else is said."""
-    if said.admin:
-        return Admin(said.admin, said.token)
-    try:
-        Admin(SOCKET, seconds=LOOK_SECONDS).text("GET", "/healthz")
-        return Admin(SOCKET, said.token)
-    except Trouble:
-        return Admin(DEFAULT, said.token)
 
 
 class Account:
     """One, and what is said about it."""
 
     def __init__(self, said: Said) -> None:
-        self.said, self.admin = said, admin_of(said)
+        self.said, self.admin = said, local_or_given(said.admin, said.token)
         self.page = "/accounts/" + path_part(said.name)
 
     # ---- what a verb prints, or None ----
@@ -69,7 +57,11 @@ class Account:
         return {said.secret_is: said.password}
 
     def add(self) -> None:
-        self.change("POST", "/accounts", {"name": self.said.name, **self.secret()}, "added")
+        body = {"name": self.said.name, **self.secret()}
+        for key in "quota", "limits":
+            if given := {k: v for k, v in self.said.limits.items() if LIMITS["--" + k] == key}:
+                body[key] = given
+        self.change("POST", "/accounts", body, "added")
 
     def passwd(self) -> None:
         self.change("PUT", self.page, self.secret(), "changed")
@@ -146,7 +138,8 @@ class Account:
 
     def list(self) -> None:
         self.said.json = self.said.json or not sys.stdout.isatty()
-        self.for_people("/accounts", lambda shown, said: table.lines(shown, said["accounts"]))
+        query = urllib.parse.urlencode(self.said.query, errors="surrogateescape")
+        self.for_people("/accounts?" + query if query else "/accounts", table.lines)
 
     def busy(self) -> None:
         accounts = busy.look(self.admin)
@@ -174,7 +167,7 @@ def main() -> int:
                     "limits, list, busy, show or quota")
     said = said_to_account(sys.argv[1:])
     if said.verb == "import":
-        return importing.bring_all(admin_of(said), said)
+        return importing.bring_all(local_or_given(said.admin, said.token), said)
     if said.verb not in VERBS:
         raise Usage("unknown command '%s'" % said.verb)
     VERBS[said.verb](Account(said))

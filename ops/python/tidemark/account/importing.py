@@ -30,8 +30,10 @@ def bring(admin: Admin, line: Line, said: Said, closed: set[str]) -> str:
     secret: dict[str, str | None] = {"password": None} if line.hash is None else {"hash": line.hash}
     done = "added"
     limited = line.access != EVERYBODY
+    has_quota = False
     try:
-        admin.post("/accounts", {"name": line.name, **({"password": None} if limited else secret)})
+        has_quota = admin.create_account(
+            {"name": line.name, **({"password": None} if limited else secret)}, line.quota.limits)
     except Refused as e:
         if e.status != 409 or "exists" not in str(e):
             raise
@@ -42,7 +44,7 @@ def bring(admin: Admin, line: Line, said: Said, closed: set[str]) -> str:
         admin.ask("PUT", path + "/access", line.access._asdict())
     if limited or done == "changed":
         admin.ask("PUT", path, secret)
-    if line.quota.limits:
+    if line.quota.limits and not has_quota:
         try:
             admin.ask("PUT", path + "/quota", line.quota.limits)
         except Refused as e:

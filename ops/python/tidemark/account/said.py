@@ -16,6 +16,7 @@ Limit = Union[int, str, None]  # None: there is none; "default": that of the con
 
 LIMITS = {"--storage": "quota", "--messages": "quota", "--mailboxes": "quota",  # of which verb
           "--commands": "limits", "--traffic": "limits"}
+QUERY = ("--domain", "--search", "--limit", "--after")  # of list
 SIZES = ("--storage", "--traffic")
 TAKES_WORDS = ("groups", "networks", "addresses")
 WITHOUT_NAME = ("list", "busy")
@@ -28,6 +29,7 @@ class Said:
     admin: str = ""
     token: str = ""
     limits: dict[str, Limit] = field(default_factory=dict)
+    query: dict[str, str] = field(default_factory=dict)
     clear: bool = False
     json: bool = False
     secret_is: str = "password"  # or hash, or none
@@ -44,8 +46,9 @@ class Said:
 
 
 def limit_of(verb: str, option: str, value: str) -> Limit:
-    if verb != LIMITS[option]:
-        raise Usage("%s is valid only with the %s command" % (option, LIMITS[option]))
+    if verb not in ("add", LIMITS[option]):
+        raise Usage("%s is valid only with the %s command and with add"
+                    % (option, LIMITS[option]))
     if value in ("none", "default"):
         return None if value == "none" else value
     size = parse_size(value) if option in SIZES else None
@@ -114,13 +117,16 @@ def take_flag(said: Said, option: str) -> bool:
 
 
 def take_value(said: Said, option: str, rest: Iterator[str]) -> None:
-    if option not in ("--admin", "--token", "--scheme", "--password", "--new", "--revoke", *LIMITS):
+    if option not in ("--admin", "--token", "--scheme", "--password", "--new", "--revoke",
+                      *LIMITS, *QUERY):
         raise Usage("unknown option '%s'" % option)
     value = next(rest, None)
     if value is None:
         raise Usage("%s needs a value" % option)
     if option in LIMITS:
         said.limits[option[2:]] = limit_of(said.verb, option, value)
+    elif option in QUERY:
+        said.query[option[2:]] = value
     elif option in ("--new", "--revoke"):
         said.app, said.label = option, value
     else:
@@ -150,6 +156,8 @@ def check(said: Said) -> None:
         raise Usage("--hash and --no-password are valid only with the add and passwd commands")
     if (said.scheme or said.update) and verb != "import":
         raise Usage("--scheme and --update are valid only with the import command")
+    if said.query and verb != "list":
+        raise Usage("--%s is valid only with the list command" % next(iter(said.query)))
     if said.earlier and verb != "erase":
         raise Usage("--earlier is valid only with the erase command")
     if said.json and verb not in ("list", "show", "busy"):

@@ -20,17 +20,20 @@ def row_of(terminal: Terminal, account: dict[str, Any]) -> list[str]:
     share = share_of(account)
     used = "%d %%" % (share * 100) if any((account.get("quota") or {}).values()) else ""
     colour = "red" if share >= FULL else "yellow" if share >= NEARLY else ""
-    blocked = account.get("blocked")
+    note = ("blocked: " + clean(account["blocked"]) if account.get("blocked")
+            else "domain suspended" if account.get("suspended") else "")
     return [clean(account["name"]), str(account.get("messages", "")),
             mail_size(account.get("storage", 0)), terminal.paint(used, colour) if colour else used,
             clean(", ".join(account.get("groups") or [])),
-            terminal.paint("blocked: " + clean(blocked), "red") if blocked else ""]
+            terminal.paint(note, "red") if note else ""]
 
 
-def lines(terminal: Terminal, accounts: list[dict[str, Any]]) -> list[str]:
+def lines(terminal: Terminal, answer: dict[str, Any]) -> list[str]:
+    accounts = answer["accounts"]
+    more = "; for more, add --after " + clean(answer["next"]) if "next" in answer else ""
     total = mail_size(sum(a.get("storage", 0) for a in accounts))
     rows = [row_of(terminal, a) for a in sorted(accounts, key=lambda a: (
         share_of(a) >= NEARLY, a.get("storage", 0)))]
     head = ["account", "messages", "size", "quota used", "groups", ""]
     return [*(terminal.table(head, rows) if rows else []), "",
-            "%s, %s" % (counted(len(accounts), "account", "accounts"), total)]
+            "%s, %s%s" % (counted(len(accounts), "account", "accounts"), total, more)]

@@ -41,7 +41,7 @@ def make(there: Admin, here: Admin, was: dict[str, Any], passwords: Passwords) -
     name = was["name"]
     row, page, settings = passwords[name], page_of(name), settings_of(there, was)
     secret = {"hash": row["hash"]} if row["hash"] else {"password": None}
-    here.ask("POST", "/accounts", {"name": name, **secret})
+    here.create_account({"name": name, **secret}, settings.get("quota"))
     for what, value in settings.items():
         here.ask("PUT", "%s/%s" % (page, what), value)
     for app in row["app_passwords"]:
