@@ -165,6 +165,9 @@ int store_partition(struct store_snapshot *s, partition_id p, Tm__PartitionRow *
 	else
 		*ret = *row; /* plain numbers */
 	arena_free(&a);
+	if (rc == OK &&
+	    ret->next_account == 0) /* entries were applied, but none created an account */
+		ret->next_mailbox = ret->next_account = 1;
 	return rc;
 }
 

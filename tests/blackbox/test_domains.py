@@ -11,8 +11,11 @@ from urllib.parse import quote
 import pytest
 
 import imapc
+from lmtpc import Lmtp
 from panel import Panel, Reached, token
-from server import ROOT
+from server import ROOT, Server
+from smtp_relay import Relay
+from test_sieve import Filtered, codes
 from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
@@ -155,16 +158,40 @@ def test_a_suspension_ends_sessions_and_stops_logins(d):
     assert d.log_in("a")[1].ok and not d.log_in("b")[1].ok
 
 
+def test_a_suspended_domain_keeps_mail_instead_of_forwarding_it():
+    relay = Relay()
+    relay.start()
+    f = Filtered("keep;", ', relay: "smtp://127.0.0.1:%d"' % relay.port)
+    d = Domain(f.server).add()
+    ann = "ann@" + d.name
+    f.activate(ann, 'redirect "ann@elsewhere.example";')
+    d.change("POST", "/suspend")
+    assert codes(f.deliver(ann)) == [250] and relay.take() == []
+    for mail, code in ("defer", 450), ("reject", 550):
+        d.change("POST", "/suspend", mail=mail)
+        with Lmtp(f.server.host, f.server.ports["lmtp"]) as m:
+            m.lhlo()
+            m.okay("MAIL FROM:<sender@example.org>")
+            assert m.cmd("RCPT TO:<%s>" % ann).code == code
+    d.change("POST", "/resume")
+    assert codes(f.deliver(ann, "later")) == [250] and len(relay.take()) == 1
+    assert len(f.mails(ann)) == 1
+    f.end()
+    relay.stop()
+
+
 def test_a_deletion_removes_only_the_domain(s, d):
     d.add()
     neighbour, mirror = Domain(s, "not" + d.name), Domain(s).add(alias_of=d.name)
     assert d.call("PUT", d.page, {"alias_of": mirror.name})[0] == 409
     for local in "abc":
         assert d.create(local)[0] == neighbour.create(local)[0] == 201
+    s.admin.checked("POST", "/tokens", {"name": d.name, "rights": "domain:" + d.name})
     assert d.call("DELETE", d.page)[0] == 202
     wait_until(lambda: d.call("GET", d.page)[0] == 404)
     assert [a["name"] for a in s.admin.list() if a["name"].endswith(d.name)] == [
         "%s@%s" % (local, neighbour.name) for local in "abc"]
+    assert d.name not in str(s.admin.checked("GET", "/tokens"))
     assert mirror.settled()["alias_of"] is None
     assert d.add().totals() == (0, 0)
 
@@ -244,6 +271,7 @@ def test_earlier_releases_refuse_data_with_domains(s, d):
         assert f.read().endswith("\nprotocol 7\n")
 
 
+@pytest.mark.slow
 def test_the_commands(s, d):
     def tidemark(*words):
         return subprocess.run([os.path.join(ROOT, "ops", "tidemark"), *words, "--admin",
@@ -261,3 +289,15 @@ def test_the_commands(s, d):
     assert answer("domain", "suspend", d.name, "--mail", "defer")["mail"] == "defer"
     assert answer("domain", "show", d.name)["allocated"] == 2 * K
     assert answer("domain", "delete", d.name) == {"name": d.name, "done": "deleted"}
+
+
+def test_the_first_account_of_a_partition_that_had_only_a_domain():
+    """Ids start at 1 also if the partition's row was written before it had an account."""
+    server = Server(extra="partitions: 1\n").start()
+    d = Domain(server).add(default_quota=K)
+    assert server.stop() == 0
+    server.start()
+    assert d.create("a")[0] == 201
+    assert (server.admin.checked("GET", d.account("a"))["id"], d.quota("a")) == (1, K)
+    assert server.stop() == 0
+    server.remove()
