@@ -1,6 +1,7 @@
 /* sim_domains.c: administrators create and delete the accounts of one domain, change their quotas,
  * and suspend, resume and finally delete the domain. Meanwhile ops are delayed for minutes, also
- * beyond the death of their sender, and the disk crashes between any two writes.
+ * beyond the death of their sender, and the disk crashes between any two writes. Once, the accounts
+ * differ from the member rows, as after a restore from backups of different times.
  *
  *	sim_domains [--seeds A..B] [--mistake NAME]
  *
@@ -35,6 +36,7 @@ enum {
 	STEPS = 2500,
 	QUIET_STEPS = 200000,
 	SWEEP_SECONDS = 5,
+	AUDIT_MILLISECONDS = 100 * 1000,
 };
 
 static char domain[] = "example.org";
@@ -55,6 +57,8 @@ static struct {
 	bool is_outside[NAMES]; /* it was created after the domain had been deleted */
 	struct delayed_op delayed[DELAYED_MAX];
 	bool delays, is_deleting, is_burying;
+	bool is_restoring; /* the accounts are from another time than the member rows */
+	bool was_restored; /* so the limits may be exceeded */
 	unsigned requests;
 	char why[SIM_WHY_BYTES];
 } sim;
@@ -86,7 +90,7 @@ void __wrap_router_op(struct router *r, struct op_call *c)
 
 	for (unsigned i = 0; i < NAMES; i++)
 		if (c->op.what_case == TM__OP__WHAT_CREATE_ACCOUNT && !c->op.reserved &&
-		    strcmp(c->op.account, sim.names[i]) == 0)
+		    !sim.is_restoring && strcmp(c->op.account, sim.names[i]) == 0)
 			sim.is_outside[i] = true;
 	if (sim.is_burying)
 		return;
@@ -185,7 +189,10 @@ static void change_account(void)
 		(void)ask_op(a, name, TM__OP__WHAT_DELETE_ACCOUNT);
 	}
 	sim.requests++;
-	member_send_op(a, on_result, NULL);
+	if (sim.is_restoring)
+		ask_send_op(a, on_result, NULL);
+	else
+		member_send_op(a, on_result, NULL);
 }
 
 /* ---- what must hold ---- */
@@ -240,7 +247,7 @@ static bool check_limits(void)
 	arena_reset(&sim.scratch);
 	const Tm__DomainRow *d = is_recovered() ? stored_domain() : NULL;
 
-	if (d == NULL)
+	if (d == NULL || sim.is_restoring)
 		return true;
 	for (unsigned i = 0; i < NAMES; i++) {
 		const struct account *a = known_account(i);
@@ -254,7 +261,7 @@ static bool check_limits(void)
 	}
 	if (accounts != d->totals->accounts || allocated != d->totals->allocated)
 		return found_fault("the totals are not the sum of the members", domain);
-	return (accounts <= MAX_ACCOUNTS && allocated <= TOTAL) ||
+	return sim.was_restored || (accounts <= MAX_ACCOUNTS && allocated <= TOTAL) ||
 	       found_fault("a limit is exceeded", domain);
 }
 
@@ -408,6 +415,24 @@ static bool live_and_die(void)
 	return sim.why[0] == '\0';
 }
 
+/* Changes accounts without the domain's knowledge, and leaves them to the audit. */
+static bool restore(void)
+{
+	if (!be_quiet())
+		return false;
+	sim.is_restoring = sim.was_restored = true;
+	for (unsigned i = 0; i < NAMES; i++)
+		change_account();
+	while (sim.requests > 0)
+		step(false);
+	for (uint64_t end_ms = clock_boot_ms() + AUDIT_MILLISECONDS; clock_boot_ms() < end_ms;)
+		step(false);
+	bool is_fine = be_quiet();
+
+	sim.is_restoring = false;
+	return is_fine;
+}
+
 static bool lives(void)
 {
 	if (!boot())
@@ -416,6 +441,8 @@ static bool lives(void)
 	if (!be_quiet())
 		return false;
 	for (unsigned i = 0; i < LIVES; i++) {
+		if (i + 2 == LIVES && !restore())
+			return false;
 		sim.is_deleting = i + 1 == LIVES;
 		if (!live_and_die() || !boot())
 			return false;

@@ -57,7 +57,7 @@ class Account:
         return {said.secret_is: said.password}
 
     def add(self) -> None:
-        body = {"name": self.said.name, **self.secret()}
+        body: dict[str, Any] = {"name": self.said.name, **self.secret()}
         for key in "quota", "limits":
             if given := {k: v for k, v in self.said.limits.items() if LIMITS["--" + k] == key}:
                 body[key] = given
