@@ -257,7 +257,7 @@ static const struct smtp_params_rcpt *recipient_parameters(const Tm__SieveReques
 {
 	const struct smtp_address *original = parse(q->original_recipient);
 
-	if (smtp_address_isnull(original))
+	if (smtp_address_isnull(original) || original->domain == NULL)
 		return NULL;
 	struct smtp_params_rcpt *parameters = t_new(struct smtp_params_rcpt, 1);
 
