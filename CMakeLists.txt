@@ -208,6 +208,8 @@ room(server/managesieve USES server/front server/net server/dialog server/auth s
 	server/sieve replication/router)
 room(server/pop3 USES server/front server/net server/dialog server/auth server/imap/syntax
 	storage/mail server/config replication/router)
+room(server/mta USES server/front server/net server/dialog server/auth server/config
+	replication/router)
 room(server/http USES server/front server/net server/dialog server/auth)
 room(server/jmap/form USES storage/mail)
 room(server/jmap/call USES server/jmap/form server/front server/net server/dialog server/auth
@@ -231,7 +233,7 @@ room(server/status USES server/admin server/config server/net replication replic
 add_library(tm_server INTERFACE)
 target_link_libraries(tm_server INTERFACE tm_server_imap_command tm_server_lmtp tm_server_admin
 	tm_server_managesieve tm_server_pop3 tm_server_jmap tm_server_sieve tm_server_status
-	tm_replication tm_storage_check tm_storage_backup)
+	tm_replication tm_server_mta tm_storage_check tm_storage_backup)
 
 file(GLOB MAIN CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/server/main/*.c)
 add_executable(tidemarkd ${MAIN})

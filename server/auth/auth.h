@@ -98,6 +98,7 @@ struct auth_peer {
 	/* What the mechanism says at the end comes with done(), as its protocol can tell it then
 	 * (RFC 4422 3.6); else it is one more challenge. */
 	bool takes_last_words;
+	uint32_t delay_max_ms; /* caps the delay after failed logins; 0: no cap */
 };
 
 /* Append the mechanisms that there are for this client, each behind `before` (" AUTH="): EXTERNAL
@@ -164,6 +165,9 @@ struct auth_attempt *auth_ticket_login(struct auth *a, const struct auth_peer *p
 void auth_respond(struct auth_attempt *t, struct span line);
 /* The connection is gone: no done(). Accepts NULL, leaves NULL. */
 void auth_drop(struct auth_attempt **t);
+/* Like auth_drop(), for an owner that cannot wait any longer. The attempt is logged as unavailable,
+ * and does not count as a wrong password if the account has not been read yet. */
+void auth_give_up(struct auth_attempt **t);
 
 /* Append the secret with which a tool may bring this account's mail (import_secret.h); the name is
  * normalised. Thread: any. */

@@ -280,7 +280,7 @@ static void take_turn(struct auth_attempt *t, uint64_t ms)
 /* The name is known: from here on it may cost time. */
 static void wait_or_read(struct auth_attempt *t)
 {
-	const struct throttle_from from = { t->address, t->peer.shared };
+	const struct throttle_from from = { t->address, t->peer.shared, t->peer.delay_max_ms };
 
 	take_turn(t, throttle_begin(t->auth->throttle, &t->turn, attempt_throttled(t), &from,
 				    loop_now_ms(loop_of(t))));
@@ -600,6 +600,16 @@ void auth_respond(struct auth_attempt *t, struct span line)
 		queue_fate(t, AUTH_MALFORMED);
 	else
 		queue(t);
+}
+
+void auth_give_up(struct auth_attempt **t)
+{
+	assert((*t)->magic == ATTEMPT_MAGIC);
+	if ((*t)->state == READING)
+		attempt_count(*t, THROTTLE_NOTHING);
+	attempt_log(*t, AUTH_UNAVAILABLE);
+	counter_add((*t)->auth->outcomes[AUTH_UNAVAILABLE], 1);
+	auth_drop(t);
 }
 
 void auth_drop(struct auth_attempt **t)

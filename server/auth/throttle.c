@@ -352,7 +352,7 @@ static uint64_t look_again_ms(const struct throttle_turn *turn, uint64_t now_ms)
 	return now_ms < turn->at_ms ? least(pause, turn->at_ms - now_ms) : pause;
 }
 
-static uint64_t begin(struct throttle *t, struct throttle_turn *turn)
+static uint64_t begin(struct throttle *t, struct throttle_turn *turn, uint32_t delay_max_ms)
 {
 	uint64_t now_ms = turn->began_ms, delay = 0;
 	struct places p = places_of(t, turn, now_ms);
@@ -370,7 +370,7 @@ static uint64_t begin(struct throttle *t, struct throttle_turn *turn)
 	turn->waits_at_address = p.address != NULL && is_bad(p.address, &address);
 	if (turn->waits_at_address)
 		begin_waiting(p.address, turn);
-	turn->at_ms = now_ms + delay;
+	turn->at_ms = now_ms + (delay_max_ms == 0 ? delay : least(delay, delay_max_ms));
 	return look_again_ms(turn, now_ms);
 }
 
@@ -380,7 +380,7 @@ uint64_t throttle_begin(struct throttle *t, struct throttle_turn *turn, struct s
 	*turn = (struct throttle_turn){ .began_ms = now_ms };
 	set_keys(t, turn, account, from);
 	(void)pthread_mutex_lock(&t->lock);
-	uint64_t ms = begin(t, turn);
+	uint64_t ms = begin(t, turn, from->delay_max_ms);
 	(void)pthread_mutex_unlock(&t->lock);
 	return ms;
 }

@@ -37,8 +37,9 @@ uint64_t throttle_address(const struct throttle *t, const char *address);
 
 /* Where an attempt comes from. */
 struct throttle_from {
-	const char *address; /* without the port */
-	bool shared;         /* a webmail, a proxy; this machine always is */
+	const char *address;   /* without the port */
+	bool shared;           /* a webmail, a proxy; this machine always is */
+	uint32_t delay_max_ms; /* caps the delay of this attempt; 0: no cap */
 };
 
 /* An attempt's place. All its fields are throttle.c's; {0} before and after. */

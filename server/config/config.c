@@ -9,6 +9,7 @@
 
 #include "server/config/config_private.h"
 #include "server/config/config_text.h"
+#include "server/config/network.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/base/mem.h"
@@ -533,6 +534,19 @@ bool config_strings_has(const struct config_strings *all, const char *z)
 {
 	for (size_t i = 0; i < all->count; i++)
 		if (strcmp(all->at[i], z) == 0)
+			return true;
+	return false;
+}
+
+bool config_networks_have(const struct config_strings *networks, const char *address)
+{
+	struct network host, listed;
+
+	if (network_parse(span_str(address), &host) != OK)
+		return false;
+	for (size_t i = 0; i < networks->count; i++)
+		if (network_parse(span_str(networks->at[i]), &listed) == OK &&
+		    network_has(&listed, host.address))
 			return true;
 	return false;
 }

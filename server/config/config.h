@@ -230,6 +230,8 @@ struct config {
 
 /* Is `z` one of them? */
 bool config_strings_has(const struct config_strings *all, const char *z);
+/* Returns true if the IP address is in one of the networks of an option such as limits.trusted. */
+bool config_networks_have(const struct config_strings *networks, const char *address);
 
 /* Read FILE. On 0 *ret owns its memory: config_free(). ERR_BAD_INPUT: `errors` has one line per
  * mistake, at most CONFIG_ERRORS_MAX: "FILE:LINE:COLUMN: KEY: what is wrong; allowed: ...". */

@@ -185,7 +185,9 @@ const struct option options[] = {
 	  .preset = "[]",
 	  .doc = "With lmtp.recipients any-domain: the domains whose mail is delivered to accounts "
 		 "without a domain in their names, which can also log in with that address. An "
-		 "empty list means every domain." },
+		 "empty list means every domain. In both modes, mta.lookup confirms only the "
+		 "listed "
+		 "domains and those added with `tidemark domain`." },
 	{ "lmtp.over-quota", OPTION_CHOICE, AT(delivery.over_quota), .choices = over_quota_choices,
 	  .preset = "refuse", .reloadable = true,
 	  .doc = "What to do with mail for an account that is over quota. refuse: reject it "
@@ -204,7 +206,7 @@ const struct option options[] = {
 		 "generated configurations disable this option." },
 	{ "lmtp.announce-dsn", OPTION_BOOL, AT(delivery.announces_dsn), .preset = "false",
 	  .reloadable = true,
-	  .doc = "Announce the DSN extension. Postfix and Exim pass the original recipient (ORCPT) "
+	  .doc = "Announce the DSN extension. Postfix passes the original recipient (ORCPT) "
 		 "to Sieve only if it is announced. The MTA still reports failed deliveries, but "
 		 "neither the MTA nor Tidemark then reports successful ones. Newly generated "
 		 "configurations enable this option." },
@@ -220,8 +222,8 @@ const struct option options[] = {
 	{ "mta.sasl-socket", OPTION_STRING, AT(mta.sasl_socket), .max = UNIX_PATH_BYTES,
 	  .example = "/run/tidemark-mta/sasl", .flaw = path_flaw,
 	  .allowed = "the path of a Unix socket",
-	  .doc = "Like mta.sasl, but a Unix socket. Any local process that "
-		 "can access the socket's directory can connect." },
+	  .doc = "Like mta.sasl, but a Unix socket. Any local process that can access the "
+		 "socket's directory can connect." },
 	{ "mta.lookup-socket", OPTION_STRING, AT(mta.lookup_socket), .max = UNIX_PATH_BYTES,
 	  .example = "/run/tidemark-mta/lookup", .flaw = path_flaw,
 	  .allowed = "the path of a Unix socket", .doc = "Like mta.lookup, but a Unix socket." },

@@ -111,7 +111,7 @@ static void begin_request(struct http_session *s)
 		http_refuse(s, 405,
 			    "This URL does not support the request's HTTP method; see the Allow "
 			    "header");
-	} else if (http_log_in(s)) {
+	} else if (r->route->is_public || http_log_in(s)) {
 		http_go_on(s);
 	}
 }

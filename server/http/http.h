@@ -35,6 +35,7 @@ struct http_session;
 struct http_route {
 	const char *path; /* one that ends with "/" also means all below it. NULL: the last route */
 	unsigned methods; /* enum http_method; GET is HEAD, too */
+	bool is_public;   /* it needs no login, and must not touch an account */
 	size_t body_max_bytes;
 	/* Returns the limit instead, if the limit depends on the configuration. May be NULL. */
 	uint64_t (*body_limit)(const struct front *f);

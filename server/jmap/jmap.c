@@ -51,6 +51,14 @@ static const struct http_route routes[] = {
 		  "\"detail\":\"The upload exceeds the maximum message size\"}",
 	  .run = jmap_upload_post,
 	  .take_body = jmap_upload_take },
+	{ .path = "/.well-known/autoconfig/mail/config-v1.1.xml",
+	  .methods = HTTP_GET,
+	  .is_public = true,
+	  .run = jmap_autoconfig_get },
+	{ .path = "/mail/config-v1.1.xml",
+	  .methods = HTTP_GET,
+	  .is_public = true,
+	  .run = jmap_autoconfig_get },
 	{ .path = NULL },
 };
 

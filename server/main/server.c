@@ -26,6 +26,7 @@
 #include "server/main/server_limits.h"
 #include "server/main/server_private.h"
 #include "server/managesieve/managesieve.h"
+#include "server/mta/mta.h"
 #include "server/net/listener.h"
 #include "server/net/net.h"
 #include "server/net/tls.h"
@@ -362,6 +363,7 @@ static void open_services(struct server *s)
 
 	s->imap = imap_service_create(s->metrics);
 	s->lmtp = lmtp_create(&o);
+	s->mta = mta_create(s->metrics);
 	if (s->config.managesieve.count > 0)
 		s->managesieve = managesieve_create(
 			&(struct managesieve_options){ .sieve = s->sieve,
@@ -417,6 +419,40 @@ static int listen_on(struct server *s, const char *service, const struct config_
 	return OK;
 }
 
+/* Listens on TCP addresses and, unless `path` is NULL, on a Unix socket. */
+static int listen_with_socket(struct server *s, const char *service,
+			      const struct config_listens *on, const char *path,
+			      const struct listener_options *like)
+{
+	struct config_listen file = { .address = path };
+	const struct config_listens socket = { &file, path == NULL ? 0 : 1 };
+	int rc = listen_on(s, service, on, like);
+
+	return rc == OK ? listen_on(s, service, &socket, like) : rc;
+}
+
+static int open_mta_ports(struct server *s)
+{
+	const struct config *c = &s->config;
+	const struct {
+		const struct config_listens *on;
+		const char *path;
+	} ports[MTA_PROTOCOLS] = {
+		[MTA_SASL] = { &c->mta.sasl, c->mta.sasl_socket },
+		[MTA_LOOKUP] = { &c->mta.lookup, c->mta.lookup_socket },
+		[MTA_POLICY] = { &c->mta.policy, c->mta.policy_socket },
+	};
+	int rc = OK;
+
+	for (enum mta_protocol p = 0; p < MTA_PROTOCOLS && rc == OK; p++) {
+		struct dialog_service *service = mta_service_for(s->mta, p);
+		const struct listener_options o = { .handler = &dialog_handler, .data = service };
+
+		rc = listen_with_socket(s, service->protocol->name, ports[p].on, ports[p].path, &o);
+	}
+	return rc;
+}
+
 static int open_ports(struct server *s)
 {
 	struct listener_options imap = {
@@ -455,9 +491,6 @@ static int open_ports(struct server *s)
 	};
 	struct listener_options jmap_tls = jmap;
 
-	struct config_listen file = { .address = s->config.delivery.socket };
-	struct config_listens socket = { &file, 1 };
-
 	imaps.tls = pop3s.tls = jmap_tls.tls = s->tls;
 	int rc = listen_on(s, "imap", &s->config.imap, &imap);
 	if (rc == OK)
@@ -467,9 +500,10 @@ static int open_ports(struct server *s)
 	if (rc == OK)
 		rc = listen_on(s, "pop3s", &s->config.pop3s, &pop3s);
 	if (rc == OK)
-		rc = listen_on(s, "lmtp", &s->config.lmtp, &lmtp);
-	if (rc == OK && s->config.delivery.socket != NULL)
-		rc = listen_on(s, "lmtp", &socket, &lmtp);
+		rc = listen_with_socket(s, "lmtp", &s->config.lmtp, s->config.delivery.socket,
+					&lmtp);
+	if (rc == OK)
+		rc = open_mta_ports(s);
 	if (rc == OK)
 		rc = listen_on(s, "managesieve", &s->config.managesieve, &managesieve);
 	if (rc == OK)
@@ -769,6 +803,7 @@ void server_close(struct server **ss)
 	net_free(&s->net);
 	imap_service_free(&s->imap);
 	lmtp_free(&s->lmtp);
+	mta_free(&s->mta);
 	managesieve_free(&s->managesieve);
 	script_files_free(&s->script_files);
 	pop3_free(&s->pop3);

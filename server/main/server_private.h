@@ -52,6 +52,7 @@ struct server {
 	struct tls *tls;
 	struct imap_service *imap;
 	struct lmtp *lmtp;
+	struct mta *mta;
 	struct managesieve *managesieve; /* NULL: it is off */
 	struct pop3 *pop3;               /* likewise */
 	struct jmap *jmap;               /* likewise */

@@ -624,6 +624,20 @@ void conn_drain_at_close(struct conn *c)
 	c->drains = true;
 }
 
+static void set_resets(struct conn *c, bool resets)
+{
+	const struct linger linger = { .l_onoff = resets, .l_linger = 0 };
+
+	c->resets = resets;
+	(void)setsockopt(c->fd, SOL_SOCKET, SO_LINGER, &linger, sizeof(linger));
+}
+
+void conn_reset_at_close(struct conn *c)
+{
+	conn_check(c);
+	set_resets(c, true);
+}
+
 /* All is sent. Closing with unread input would send an RST, which can eat what the peer has not
  * read yet; so we say that we are done and wait a little for the peer to close. */
 void conn_finish(struct conn *c)
@@ -632,7 +646,9 @@ void conn_finish(struct conn *c)
 	c->state = CONN_LINGERING;
 	conn_tell_closed(c, CONN_END_CLOSED);
 	conn_drop_input(c);
-	if (c->ended || shutdown(c->fd, SHUT_WR) != 0) {
+	if (c->resets && c->ended)
+		set_resets(c, false);
+	if (c->ended || c->resets || shutdown(c->fd, SHUT_WR) != 0) {
 		conn_abort(c, CONN_END_CLOSED);
 		return;
 	}

@@ -120,6 +120,9 @@ void conn_close(struct conn *c);
 /* Makes conn_close() discard the peer's input for up to CONN_DRAIN_SECONDS, so that a peer that is
  * still sending can read the last response (RFC 9112, section 9.6). */
 void conn_drain_at_close(struct conn *c);
+/* Makes the connection end with a TCP reset, even if the process is killed, so that the peer's next
+ * write fails. The end is still orderly if the peer has finished sending. */
+void conn_reset_at_close(struct conn *c);
 /* Close at once; unsent output is lost. `why` is what on_closed() is told. */
 void conn_abort(struct conn *c, enum conn_end why);
 bool conn_is_closing(const struct conn *c);

@@ -88,6 +88,7 @@ struct conn {
 	size_t input_max;
 	size_t lingered_bytes;
 	bool drains; /* conn_drain_at_close() */
+	bool resets; /* conn_reset_at_close() */
 
 	/* Output. */
 	bool full;    /* above the high mark, on_drained() is owed */

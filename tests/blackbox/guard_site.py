@@ -12,6 +12,7 @@ from jmapc import serve
 from lmtpc import Lmtp
 from mails import simple_mail
 from managesievec import WORKER
+from mtac import SERVICES, mta_section
 from ports import free_ports
 from smtp_relay import Relay
 from tidemark import tokens
@@ -72,7 +73,7 @@ class Site:
 
     def configure(self, keep_deleted):
         s = self.server
-        s.ports.update(zip(("sieve", "far", "metrics"), free_ports(3)))
+        s.ports.update(zip(("sieve", "far", "metrics", *SERVICES), free_ports(6)))
         with open(s.path("client-secret"), "w") as f:
             f.write("client secret\n")
         s.extra += """partitions: 4
@@ -81,6 +82,7 @@ users: {url: "%s/"}
 oauth: {introspection-url: "%s/introspect", client-id: "tidemark:1", client-secret-file: "%s"}
 accounts: {folders: [Trash], keep-trash: 30d, keep-deleted: %s}
 """ % (self.relay.port, self.users.url, self.users.url, s.path("client-secret"), keep_deleted)
+        s.extra += mta_section(s.ports)
         if HAS_SIEVE:
             s.extra += ('sieve: {enabled: true}\nmanagesieve: {listen: "127.0.0.1:%d"}\n'
                         % s.ports["sieve"])
@@ -89,6 +91,7 @@ accounts: {folders: [Trash], keep-trash: 30d, keep-deleted: %s}
             text = f.read()
         text = text.replace("\nauth: {", '\nauth: {master-users: ["%s"], failure-delay: 0, '
                             % MASTER)
+        text = text.replace("\nlmtp: {", "\nlmtp: {domains: [%s], " % DOMAIN)
         text = text.replace("\nadmin: {", '\nadmin: {tls: "127.0.0.1:%(far)d", '
                             'metrics: "127.0.0.1:%(metrics)d", ' % s.ports)
         with open(s.config, "w") as f:

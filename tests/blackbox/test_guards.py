@@ -7,18 +7,20 @@ import tempfile
 
 import pytest
 
-pytest.register_assert_rewrite("guard_admin", "guard_deliveries", "guard_logins", "guard_site")
+pytest.register_assert_rewrite("guard_admin", "guard_deliveries", "guard_logins", "guard_mta",
+                               "guard_site")
 
 import guard_admin  # noqa: E402
 import guard_deliveries  # noqa: E402
 import guard_logins  # noqa: E402
+import guard_mta  # noqa: E402
 from guard_site import GUARDS, HAS_SIEVE, Site  # noqa: E402
 from server import ROOT  # noqa: E402
 from waiting import wait_until  # noqa: E402
 
 pytestmark = pytest.mark.tidemark_only
 
-ROWS = guard_logins.rows() + guard_deliveries.rows() + guard_admin.rows()
+ROWS = guard_logins.rows() + guard_deliveries.rows() + guard_admin.rows() + guard_mta.rows()
 
 # Where the product lists its ways in: the kind, the source files, and a pattern for the name.
 SOURCES = [

@@ -1,0 +1,106 @@
+#include "server/config/config.h"
+#include "server/mta/mta_private.h"
+#include "storage/base/logfmt.h"
+#include "storage/base/mem.h"
+
+#include <assert.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { WARNING_INTERVAL_MILLISECONDS = 10 * 1000 };
+
+struct mta_service {
+	struct dialog_service dialog; /* first */
+	struct counter *outcomes[MTA_OUTCOMES];
+	_Atomic uint64_t next_warning_ms;
+};
+
+struct mta {
+	struct mta_service services[MTA_PROTOCOLS];
+};
+
+static void init_service(struct mta_service *s, const struct dialog_protocol *p, struct metrics *m)
+{
+	static const char *const outcomes[MTA_OUTCOMES] = {
+		[MTA_ACCEPTED] = "accepted", [MTA_REFUSED] = "refused",
+		[MTA_DEFERRED] = "deferred", [MTA_UNAVAILABLE] = "unavailable",
+		[MTA_INVALID] = "malformed", [MTA_FORBIDDEN] = "forbidden",
+	};
+	char labels[64];
+
+	(void)snprintf(labels, sizeof(labels), "service=\"%s\"", p->name);
+	dialog_service_init(&s->dialog, p, NULL,
+			    metrics_gauge(m, "tidemark_mta_sessions", labels,
+					  "Open connections of MTAs, by service."));
+	for (int i = 0; i < MTA_OUTCOMES; i++) {
+		(void)snprintf(labels, sizeof(labels), "service=\"%s\",outcome=\"%s\"", p->name,
+			       outcomes[i]);
+		s->outcomes[i] = metrics_counter(m, "tidemark_mta_requests_total", labels,
+						 "Requests of MTAs, by service and outcome.");
+	}
+}
+
+struct mta *mta_create(struct metrics *m)
+{
+	struct mta *mta = mem_zalloc(1, sizeof(*mta));
+
+	init_service(&mta->services[MTA_SASL], &mta_sasl_protocol, m);
+	init_service(&mta->services[MTA_LOOKUP], &mta_lookup_protocol, m);
+	init_service(&mta->services[MTA_POLICY], &mta_policy_protocol, m);
+	/* The time of a SASL request is mostly the deliberate delay after wrong passwords. */
+	dialog_service_measure(&mta->services[MTA_LOOKUP].dialog, m);
+	dialog_service_measure(&mta->services[MTA_POLICY].dialog, m);
+	return mta;
+}
+
+struct dialog_service *mta_service_for(struct mta *mta, enum mta_protocol p)
+{
+	assert(p < MTA_PROTOCOLS);
+	return &mta->services[p].dialog;
+}
+
+void mta_free(struct mta **mta)
+{
+	free(*mta);
+	*mta = NULL;
+}
+
+void mta_count(const struct dialog *d, enum mta_outcome outcome)
+{
+	counter_add(((struct mta_service *)d->service)->outcomes[outcome], 1);
+}
+
+/* The warnings are rate-limited, because any host that reaches the port can cause them. */
+static void close_with_warning(struct dialog *d, enum mta_outcome outcome, const char *why)
+{
+	struct mta_service *s = (struct mta_service *)d->service;
+	uint64_t now_ms = loop_now_ms(d->loop);
+	char peer[CONN_ADDRESS_BYTES];
+
+	mta_count(d, outcome);
+	if (now_ms >= atomic_load(&s->next_warning_ms)) {
+		atomic_store(&s->next_warning_ms, now_ms + WARNING_INTERVAL_MILLISECONDS);
+		log_warn("closing an MTA connection", LOG_SESSION(d->id),
+			 LOG_STR("service", s->dialog.protocol->name),
+			 LOG_STR("peer", conn_peer(d->conn, peer)), LOG_STR("why", why));
+	}
+	dialog_close(d);
+}
+
+bool mta_admit(struct dialog *d)
+{
+	char address[CONN_ADDRESS_BYTES];
+
+	if (conn_is_unix(d->conn) || conn_is_loopback(d->conn) ||
+	    config_networks_have(&front_config(d->client.front)->mta.networks,
+				 conn_peer_address(d->conn, address)))
+		return true;
+	close_with_warning(d, MTA_FORBIDDEN, "the address is not in mta.networks");
+	return false;
+}
+
+void mta_close_malformed(struct dialog *d)
+{
+	close_with_warning(d, MTA_INVALID, "malformed request");
+}

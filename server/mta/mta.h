@@ -1,0 +1,27 @@
+/* mta.h: the services that the MTA in front of Tidemark queries before it accepts a message.
+ *
+ * In the flow: dialog -> mta_parse (pure) -> [session] -> auth, resolver or sender_check.
+ *
+ * Rules:
+ *   MT1  Only this machine and mta.networks may connect. The MTA is trusted: it states the address
+ *        of its SMTP client, and it decides whether a password needs TLS.
+ *   MT2  A failure to read an account or a domain is reported as temporary, never as "unknown" or
+ *        as a wrong password.
+ *   MT3  Only addresses in listed or added domains are confirmed. */
+#ifndef SERVER_MTA_MTA_H
+#define SERVER_MTA_MTA_H
+
+struct dialog_service;
+struct metrics;
+struct mta;
+
+enum mta_protocol { MTA_SASL, MTA_LOOKUP, MTA_POLICY, MTA_PROTOCOLS };
+
+/* Never returns NULL. `m` may be NULL. Thread: main, as for all functions here. */
+struct mta *mta_create(struct metrics *m);
+/* Returns the data for the listeners of one protocol. */
+struct dialog_service *mta_service_for(struct mta *mta, enum mta_protocol p);
+/* Call it after the loops have ended. Accepts NULL, leaves NULL. */
+void mta_free(struct mta **mta);
+
+#endif

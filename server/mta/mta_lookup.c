@@ -1,0 +1,265 @@
+/* mta_lookup.c: Postfix's socketmap protocol, with the maps domains, mailboxes, aliases and senders.
+ *
+ * Postfix sends a socketmap only the whole address, so delimiters and catch-alls are resolved here.
+ *
+ * The MTA routes each target of an alias as a new recipient. An account is therefore returned only
+ * by an address that leads back to it. If one account has no such address, the alias itself is
+ * returned in place of all accounts, and LMTP expands it. */
+#include "server/auth/mail_name.h"
+#include "server/auth/sender_rule.h"
+#include "server/mta/mta_private.h"
+#include "server/mta/mta_recipient.h"
+
+#include <assert.h>
+#include <glib.h>
+#include <string.h>
+
+enum { ANSWER_MAX_BYTES = 100000 }; /* Postfix's limit */
+
+struct lookup_session {
+	struct dialog dialog; /* first */
+	struct resolver *resolver;
+	struct mta_recipient recipient;
+
+	/* For the map aliases. The memory is the dialog's arena. */
+	struct span key;
+	struct alias_target {
+		const char *address;
+		const char *account_key; /* NULL for an outside address */
+	} * targets;                     /* the accounts come first */
+	size_t target_count, account_count;
+	size_t verified; /* accounts whose address is known to lead to them */
+};
+
+static struct lookup_session *lookup_session_of(void *data)
+{
+	struct dialog *d = data;
+
+	assert(d->service->protocol == &mta_lookup_protocol);
+	return (struct lookup_session *)d;
+}
+
+/* ---- answers ---- */
+
+/* The session may be gone afterwards. */
+static void answer_lookup(struct lookup_session *s, enum mta_outcome outcome, struct span text)
+{
+	static const char *const words[MTA_OUTCOMES] = {
+		[MTA_ACCEPTED] = "OK ",   [MTA_REFUSED] = "NOTFOUND ", [MTA_UNAVAILABLE] = "TEMP ",
+		[MTA_DEFERRED] = "TEMP ", [MTA_INVALID] = "PERM ",
+	};
+	struct buf *out = dialog_out(&s->dialog);
+
+	assert(words[outcome] != NULL);
+	if (strlen(words[outcome]) + text.bytes > ANSWER_MAX_BYTES) {
+		outcome = MTA_UNAVAILABLE;
+		text = span_str("the result is too long");
+	}
+	mta_count(&s->dialog, outcome);
+	buf_printf(out, "%zu:%s", strlen(words[outcome]) + text.bytes, words[outcome]);
+	buf_put_span(out, text);
+	buf_putc(out, ',');
+	dialog_go_on(&s->dialog);
+}
+
+/* Answers for a resolution that has nothing for the map. */
+static void answer_without_result(struct lookup_session *s, const struct resolution *r)
+{
+	if (r->status == RESOLVER_UNAVAILABLE)
+		answer_lookup(s, MTA_UNAVAILABLE, span_str(r->why));
+	else if (r->status == RESOLVER_REFUSED && r->code[0] == '4')
+		answer_lookup(s, MTA_DEFERRED, span_str(r->why));
+	else
+		answer_lookup(s, MTA_REFUSED, span_str(""));
+}
+
+static void put_list_item(struct buf *list, struct span item)
+{
+	if (list->bytes > 0)
+		buf_putc(list, ',');
+	buf_put_span(list, item);
+}
+
+/* ---- domains, mailboxes and senders ---- */
+
+static void on_domain_resolved(void *data, const struct resolution *r)
+{
+	struct lookup_session *s = lookup_session_of(data);
+
+	s->resolver = NULL;
+	if (r->status == RESOLVED)
+		answer_lookup(s, MTA_ACCEPTED, s->key);
+	else
+		answer_without_result(s, r);
+}
+
+static void on_accounts_resolved(void *data, const struct resolution *r)
+{
+	struct lookup_session *s = lookup_session_of(data);
+	struct buf names = { 0 };
+
+	s->resolver = NULL;
+	for (size_t i = 0; r->status == RESOLVED && i < r->account_count; i++)
+		put_list_item(&names, span_str(r->accounts[i].name));
+	if (names.bytes > 0)
+		answer_lookup(s, MTA_ACCEPTED, buf_span(&names));
+	else
+		answer_without_result(s, r);
+	buf_free(&names);
+}
+
+/* ---- aliases ---- */
+
+static void answer_targets(struct lookup_session *s)
+{
+	bool is_verified = s->verified == s->account_count;
+	struct buf list = { 0 };
+
+	if (!is_verified)
+		put_list_item(&list, s->key);
+	for (size_t i = is_verified ? 0 : s->account_count; i < s->target_count; i++)
+		put_list_item(&list, span_str(s->targets[i].address));
+	answer_lookup(s, MTA_ACCEPTED, buf_span(&list));
+	buf_free(&list);
+}
+
+static void verify_next_target(struct lookup_session *s);
+
+static void on_target_resolved(void *data, const struct resolution *r)
+{
+	struct lookup_session *s = lookup_session_of(data);
+
+	if (r->status == RESOLVER_UNAVAILABLE) {
+		answer_without_result(s, r);
+	} else if (r->status == RESOLVED && r->account_count == 1 && r->outside_count == 0 &&
+		   strcmp(r->accounts[0].key, s->targets[s->verified].account_key) == 0) {
+		s->verified++;
+		verify_next_target(s);
+	} else {
+		answer_targets(s);
+	}
+}
+
+static void verify_next_target(struct lookup_session *s)
+{
+	if (s->verified < s->account_count &&
+	    mail_address_is_plain(s->targets[s->verified].address))
+		mta_recipient_start(&s->recipient, s->dialog.client.front,
+				    span_str(s->targets[s->verified].address), 0,
+				    on_target_resolved, s);
+	else
+		answer_targets(s);
+}
+
+/* Returns the account's address with the sender's detail, in the arena. */
+static const char *address_of_target(struct lookup_session *s, const struct resolved_account *a)
+{
+	const struct config *config = front_config(s->dialog.client.front);
+	const char *at = strrchr(a->name, '@');
+	struct buf text = { 0 };
+
+	buf_put(&text, a->name, at == NULL ? strlen(a->name) : (size_t)(at - a->name));
+	if (a->detail != NULL && mail_delimiters(config)[0] != '\0')
+		buf_printf(&text, "%c%s", mail_delimiters(config)[0], a->detail);
+	buf_printf(&text, "@%s", sender_domain_of(config, a->name));
+	const char *address = arena_strdup(dialog_arena(&s->dialog), buf_span(&text));
+
+	buf_free(&text);
+	return address;
+}
+
+static void on_alias_resolved(void *data, const struct resolution *r)
+{
+	struct lookup_session *s = lookup_session_of(data);
+	struct arena *arena = dialog_arena(&s->dialog);
+
+	if (r->status != RESOLVED || !r->is_alias) {
+		answer_without_result(s, r);
+		return;
+	}
+	s->verified = 0;
+	s->account_count = r->account_count;
+	s->target_count = r->account_count + r->outside_count;
+	s->targets = arena_alloc(arena, s->target_count * sizeof(*s->targets));
+	for (size_t i = 0; i < r->account_count; i++)
+		s->targets[i] =
+			(struct alias_target){ address_of_target(s, &r->accounts[i]),
+					       arena_strdup(arena, span_str(r->accounts[i].key)) };
+	for (size_t i = 0; i < r->outside_count; i++)
+		s->targets[r->account_count + i] =
+			(struct alias_target){ arena_strdup(arena, span_str(r->outside[i])), NULL };
+	verify_next_target(s);
+}
+
+/* ---- the dialog ---- */
+
+static void start_lookup(struct lookup_session *s, struct span map)
+{
+	struct front *front = s->dialog.client.front;
+	struct buf local = { 0 };
+	struct span domain = mta_split_address(s->key, &local);
+	const struct resolver_query of_domain = { .purpose = RESOLVE_DOMAIN, .domain = s->key };
+	const struct resolver_query of_sender = { .purpose = RESOLVE_SENDER,
+						  .local = buf_span(&local),
+						  .domain = domain };
+	bool is_address = local.bytes > 0 && domain.bytes > 0;
+
+	dialog_wait(&s->dialog);
+	if (span_is(map, "domains"))
+		s->resolver = resolver_start(front, &of_domain, on_domain_resolved, s);
+	else if (!span_is(map, "mailboxes") && !span_is(map, "aliases") && !span_is(map, "senders"))
+		answer_lookup(s, MTA_INVALID,
+			      span_str("unknown map; use domains, mailboxes, aliases or senders"));
+	else if (!is_address)
+		answer_lookup(s, MTA_REFUSED, span_str(""));
+	else if (span_is(map, "senders"))
+		s->resolver = resolver_start(front, &of_sender, on_accounts_resolved, s);
+	else
+		mta_recipient_start(
+			&s->recipient, front, s->key, 0,
+			span_is(map, "aliases") ? on_alias_resolved : on_accounts_resolved, s);
+	buf_free(&local);
+}
+
+static bool take_lookup(struct dialog *d, struct span in)
+{
+	struct lookup_session *s = lookup_session_of(d);
+	struct mta_lookup_request r;
+	size_t used;
+	enum mta_parsed parsed = mta_parse_lookup(in, &r, &used);
+
+	if (parsed == MTA_INCOMPLETE)
+		return false;
+	if (parsed == MTA_MALFORMED) {
+		mta_close_malformed(d);
+		return true;
+	}
+	conn_consume(d->conn, used);
+	s->key = arena_copy(dialog_arena(d), r.key);
+	start_lookup(s, r.map);
+	return true;
+}
+
+static void greet_lookup(struct dialog *d)
+{
+	(void)mta_admit(d);
+}
+
+static void on_lookup_closed(struct dialog *d, enum conn_end why)
+{
+	struct lookup_session *s = lookup_session_of(d);
+
+	(void)why;
+	resolver_drop(&s->resolver);
+	mta_recipient_drop(&s->recipient);
+	dialog_go_on(d);
+}
+
+const struct dialog_protocol mta_lookup_protocol = {
+	.name = "lookup",
+	.session_bytes = sizeof(struct lookup_session),
+	.idle_seconds = MTA_IDLE_MAX_SECONDS,
+	.greet = greet_lookup,
+	.take = take_lookup,
+	.closed = on_lookup_closed,
+};

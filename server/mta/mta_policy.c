@@ -1,0 +1,236 @@
+/* mta_policy.c: Postfix's policy delegation protocol. A request checks whether the recipient can
+ * accept the message, like Dovecot's quota-status. With policy_context=sender, it checks instead
+ * whether the authenticated user may use the envelope sender. With policy_context=queue, the MTA has
+ * already accepted the message, so a full account always defers it.
+ *
+ * The answer is never OK, which would make Postfix skip its remaining restrictions. */
+#include "replication/router/label.h"
+#include "server/auth/account_name.h"
+#include "server/auth/sender_check.h"
+#include "server/auth/sender_rule.h"
+#include "server/config/config.h"
+#include "server/front/activity.h"
+#include "server/front/history_note.h"
+#include "server/mta/mta_private.h"
+#include "server/mta/mta_recipient.h"
+#include "storage/base/err.h"
+#include "storage/base/logfmt.h"
+
+#include <assert.h>
+#include <glib.h>
+#include <string.h>
+
+/* With the header fields of the MTA and of LMTP, hardly any message is smaller. An account that is
+ * full usually has a few bytes left. */
+enum { MESSAGE_MIN_BYTES = 512 };
+
+struct policy_session {
+	struct dialog dialog; /* first */
+	struct mta_recipient recipient;
+	struct sender_check *sender_check;
+	const char *login, *sender, *address; /* of the request, in the dialog's arena */
+	uint64_t size;
+	bool is_queued;
+};
+
+static struct policy_session *policy_session_of(void *data)
+{
+	struct dialog *d = data;
+
+	assert(d->service->protocol == &mta_policy_protocol);
+	return (struct policy_session *)d;
+}
+
+/* ---- answers; the session may be gone after each ---- */
+
+static void answer_dunno(struct policy_session *s)
+{
+	mta_count(&s->dialog, MTA_ACCEPTED);
+	buf_puts(dialog_out(&s->dialog), "action=DUNNO\n\n");
+	dialog_go_on(&s->dialog);
+}
+
+static void answer_reply(struct policy_session *s, enum mta_outcome outcome, const char *code,
+			 const char *text)
+{
+	mta_count(&s->dialog, outcome);
+	buf_printf(dialog_out(&s->dialog), "action=%s %s\n\n", code, text);
+	dialog_go_on(&s->dialog);
+}
+
+static void answer_unavailable(struct policy_session *s)
+{
+	answer_reply(s, MTA_UNAVAILABLE, "451 4.3.0", "Temporary lookup failure, try again later");
+}
+
+/* ---- recipients ---- */
+
+static void refuse_recipient(struct policy_session *s, const char *code, const char *text,
+			     const char *why)
+{
+	log_info("not delivered", LOG_SESSION(s->dialog.id), LOG_STR("recipient", s->address),
+		 LOG_STR("sender", s->sender), LOG_STR("reply", code), LOG_STR("why", why));
+	answer_reply(s, code[0] == '4' ? MTA_DEFERRED : MTA_REFUSED, code, text);
+}
+
+/* An alias accepts a message as long as one of its targets does. */
+static bool are_all_full(const struct resolution *r)
+{
+	for (size_t i = 0; i < r->account_count; i++)
+		if (!r->accounts[i].is_full)
+			return false;
+	return r->outside_count == 0;
+}
+
+/* LMTP never sees the message, so `tidemark account show` and `tidemark trace` learn of it here. */
+static void record_full(struct policy_session *s, const struct resolved_account *a, bool defers)
+{
+	struct front *front = s->dialog.client.front;
+	const char *what = defers ? "deferred" : "refused";
+	Tm__Arrival message = TM__ARRIVAL__INIT;
+
+	message.sender = label_text(span_str(s->sender));
+	message.recipient = label_text(span_str(s->address));
+	message.decision = g_strdup_printf("%s: the account is over quota", what);
+	message.size = s->size;
+	char *detail = g_strdup_printf("mailbox full, from %s", message.sender);
+
+	activity_note(front_options(front)->activity, span_str(a->key),
+		      &(struct activity_event){ .kind = ACTIVITY_FILTER,
+						.account_id = a->id,
+						.what = what,
+						.detail = span_str(detail) });
+	history_note_send(front,
+			  &(struct history_note){ .account = a->key,
+						  .account_id = a->id,
+						  .kind = defers ? TM__HISTORY_KIND__DEFERRED
+								 : TM__HISTORY_KIND__NOT_KEPT,
+						  .message = &message });
+	g_free(detail);
+	g_free(message.decision);
+	g_free(message.recipient);
+	g_free(message.sender);
+}
+
+static void refuse_full(struct policy_session *s, const struct resolution *r)
+{
+	const struct config *c = front_config(s->dialog.client.front);
+	bool defers = s->is_queued || c->delivery.over_quota == CONFIG_OVER_QUOTA_DEFER;
+
+	for (size_t i = 0; i < r->account_count; i++)
+		record_full(s, &r->accounts[i], defers);
+	refuse_recipient(s, defers ? "452 4.2.2" : "550 5.2.2", "Mailbox is full",
+			 "the account is over quota");
+}
+
+static void on_recipient_resolved(void *data, const struct resolution *r)
+{
+	struct policy_session *s = policy_session_of(data);
+
+	if (r->status == RESOLVER_UNAVAILABLE)
+		answer_unavailable(s);
+	else if (r->status == RESOLVER_REFUSED)
+		refuse_recipient(s, r->code, r->text, r->why);
+	else if (r->status == RESOLVED && are_all_full(r))
+		refuse_full(s, r);
+	else
+		answer_dunno(s);
+}
+
+/* ---- senders ---- */
+
+static void on_sender_checked(void *data, enum sender_verdict verdict)
+{
+	struct policy_session *s = policy_session_of(data);
+
+	s->sender_check = NULL;
+	if (verdict == SENDER_ALLOWED) {
+		answer_dunno(s);
+	} else if (verdict == SENDER_UNAVAILABLE) {
+		answer_unavailable(s);
+	} else {
+		log_info("sender address refused", LOG_SESSION(s->dialog.id),
+			 LOG_STR("account", s->login), LOG_STR("sender", s->sender));
+		answer_reply(s, MTA_REFUSED, "553 5.7.1",
+			     "This account may not send from this address");
+	}
+}
+
+/* Read receipts have the null sender, which an account may use if it may use its own address. */
+static void check_submitter(struct policy_session *s)
+{
+	struct front *front = s->dialog.client.front;
+	struct buf name = { 0 };
+
+	if (account_name_normalise(span_str(s->login), &name) != OK) {
+		buf_free(&name);
+		on_sender_checked(s, SENDER_DENIED);
+		return;
+	}
+	buf_putc(&name, '\0');
+	char *own = strchr(name.at, '@') != NULL
+			    ? g_strdup(name.at)
+			    : g_strconcat(name.at, "@",
+					  sender_domain_of(front_config(front), name.at), NULL);
+
+	s->sender_check = sender_check_start(front, name.at, s->sender[0] == '\0' ? own : s->sender,
+					     on_sender_checked, s);
+	g_free(own);
+	buf_free(&name);
+}
+
+/* ---- the dialog ---- */
+
+static bool take_policy(struct dialog *d, struct span in)
+{
+	struct policy_session *s = policy_session_of(d);
+	struct mta_policy_request r;
+	size_t used;
+	enum mta_parsed parsed = mta_parse_policy(in, &r, &used);
+
+	if (parsed == MTA_INCOMPLETE)
+		return false;
+	if (parsed == MTA_MALFORMED) {
+		mta_close_malformed(d);
+		return true;
+	}
+	conn_consume(d->conn, used);
+	s->login = arena_strdup(dialog_arena(d), r.login);
+	s->sender = arena_strdup(dialog_arena(d), r.sender);
+	s->address = arena_strdup(dialog_arena(d), r.recipient);
+	s->size = r.size;
+	s->is_queued = span_is(r.context, "queue");
+	dialog_wait(d);
+	if (span_is(r.context, "sender") && r.login.bytes > 0)
+		check_submitter(s);
+	else if (!span_is(r.context, "sender") && r.recipient.bytes > 0)
+		mta_recipient_start(&s->recipient, d->client.front, r.recipient,
+				    MAX(r.size, MESSAGE_MIN_BYTES), on_recipient_resolved, s);
+	else
+		answer_dunno(s);
+	return true;
+}
+
+static void greet_policy(struct dialog *d)
+{
+	(void)mta_admit(d);
+}
+
+static void on_policy_closed(struct dialog *d, enum conn_end why)
+{
+	struct policy_session *s = policy_session_of(d);
+
+	(void)why;
+	mta_recipient_drop(&s->recipient);
+	sender_check_drop(&s->sender_check);
+	dialog_go_on(d);
+}
+
+const struct dialog_protocol mta_policy_protocol = {
+	.name = "policy",
+	.session_bytes = sizeof(struct policy_session),
+	.idle_seconds = MTA_IDLE_MAX_SECONDS,
+	.greet = greet_policy,
+	.take = take_policy,
+	.closed = on_policy_closed,
+};

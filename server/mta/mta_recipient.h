@@ -1,0 +1,27 @@
+/* mta_recipient.h: resolves a recipient, but only in a domain that Tidemark serves (MT3). LMTP alone
+ * may accept joe at any domain; an MTA that believed this would keep its users' outgoing mail.
+ * Thread: the front's loop. */
+#ifndef SERVER_MTA_MTA_RECIPIENT_H
+#define SERVER_MTA_MTA_RECIPIENT_H
+
+#include "server/auth/resolver.h"
+#include "storage/base/buf.h"
+
+/* Embedded in a session, and all zero while it is not in use. */
+struct mta_recipient {
+	struct front *front;
+	struct resolver *resolver;
+	struct buf local, domain;
+	uint64_t room_for;
+	resolver_then *then;
+	void *data;
+};
+
+/* Calls `then` once, never from within this call; `then` may start `r` again. `room_for` is as in
+ * resolver_query. */
+void mta_recipient_start(struct mta_recipient *r, struct front *f, struct span address,
+			 uint64_t room_for, resolver_then *then, void *data);
+/* Cancels the callback, if one is due. */
+void mta_recipient_drop(struct mta_recipient *r);
+
+#endif
