@@ -154,9 +154,9 @@ def test_what_it_says_can_be_pasted(node):
 
 
 @pytest.mark.parametrize("listen, said", [
-    ("", ["port 993 (TLS) or 143 (STARTTLS)", "lmtp:inet:127.0.0.1:24"]),
+    ("", ["port 993 (TLS) or 143 (STARTTLS)", "LMTP at 127.0.0.1:24.", "mta postfix"]),
     ("imaps: {listen: '10.0.0.1:1993'}\nimap: {listen: []}\nlmtp: {listen: '*:1024'}\n",
-     ["port 1993 (TLS)\n", "lmtp:inet:127.0.0.1:1024\n"]),
+     ["port 1993 (TLS)\n", "LMTP at 127.0.0.1:1024."]),
 ])
 def test_the_ports_of_the_configuration_are_told(tmp_path, listen, said):
     (tmp_path / "tidemarkd.yaml").write_text("data: /tmp/x\n" + listen)

@@ -9,6 +9,8 @@ import shutil
 import subprocess
 from typing import Any, Iterable
 
+LMTP_DEFAULTS = "detail-folders: false, announce-dsn: true"
+MTA_LINE = 'mta: {sasl: "127.0.0.1:7151", lookup: "127.0.0.1:7152", policy: "127.0.0.1:7153"}'
 BEGIN = """# Created by "tidemark node". To list all options, run: tidemarkd --print-config
 data: %s
 #tls: {certificates: [{certificate: FILE, key: FILE}]}
@@ -98,7 +100,7 @@ class Configuration:
 
     def begin(self, data: str) -> None:
         if not os.path.exists(self.path):
-            self.replace(BEGIN % quoted(data))
+            self.replace(BEGIN % quoted(data) + "lmtp: {%s}\n%s\n" % (LMTP_DEFAULTS, MTA_LINE))
 
     def add(self, lines: str) -> None:
         text = self.text()
@@ -106,9 +108,17 @@ class Configuration:
 
     def add_domains(self, domains: list[str]) -> None:
         """Whose mail it is, if the domains are known: with several, joe is not joe of any."""
-        if domains and not self.has("lmtp"):
-            self.add("lmtp: {domains: [%s]}\n" % quoted(domains[0]) if len(domains) == 1 else
-                     "lmtp: {recipients: whole-address}\n")
+        if not domains:
+            return
+        listed = "domains: " + quoted(domains) + ", recipients: whole-address" * (len(domains) > 1)
+        generated = "\nlmtp: {%s}\n" % LMTP_DEFAULTS
+        if not self.has("lmtp"):
+            self.add("lmtp: {%s}\n" % listed)
+        elif generated in self.text():
+            self.replace(self.text().replace(generated,
+                                             "\nlmtp: {%s, %s}\n" % (listed, LMTP_DEFAULTS)))
+            if not self.has("about"):
+                self.add("about: {hostname: %s}\n" % quoted("mail." + domains[0]))
 
     def add_cluster(self, advertise: str, etcd: Iterable[str], zone: str = "") -> None:
         """It becomes a node of a cluster. (For ops/cluster: cluster/configuration.py.)"""

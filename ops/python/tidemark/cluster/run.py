@@ -24,8 +24,9 @@ from tidemark.waiting import wait_for
 READY_SECONDS = 60
 MANAGESIEVE = 14190
 SERVICES = ("imap", "imaps", "lmtp", "admin")
+MTA_SERVICES = ("sasl", "lookup", "policy")
 OPTIONS: Kinds = {"--detach": None, "--restored": None, "--data": text, "--account": account,
-                  **{"--" + s: port for s in (*SERVICES, "managesieve", "jmap")}}
+                  **{"--" + s: port for s in (*SERVICES, "managesieve", "jmap", "mta")}}
 
 
 @dataclass
@@ -45,6 +46,8 @@ def said_to_run(arguments: list[str]) -> Said:
                 restored="--restored" in given, managesieve=given.get("--managesieve", [0])[-1])
     said.data = given.get("--data", [said.data])[-1]
     said.ports.update((s, given["--" + s][-1]) for s in (*SERVICES, "jmap") if "--" + s in given)
+    if "--mta" in given:
+        said.ports.update(zip(MTA_SERVICES, range(given["--mta"][-1], 65536)))
     return said
 
 
@@ -90,7 +93,11 @@ class Server:
         config = alone(self.file("mail"), self.data, "127.0.0.1", self.said.ports,
                        self.wants_workarounds())
         with open(self.config, "w", encoding="utf-8") as f:
-            f.write(config + self.sieve_config())
+            f.write(config + self.sieve_config() + self.mta_config())
+
+    def mta_config(self) -> str:
+        services = ['%s: "%s"' % (s, self.at(s)) for s in MTA_SERVICES if s in self.said.ports]
+        return "mta: {%s}\n" % ", ".join(services) if services else ""
 
     def sieve_config(self) -> str:
         """Filters for incoming mail, if the program that runs them is there."""

@@ -11,6 +11,7 @@ from tidemark import options
 from tidemark.admin import Json, Refused, local_or_given, path_part
 from tidemark.domain import tables
 from tidemark.messages import Trouble, Usage, counted, print_json, run
+from tidemark.mta import dns
 from tidemark.progress import Progress
 from tidemark.sizes import parse_size
 from tidemark.terminal import Terminal
@@ -179,8 +180,10 @@ VERBS: dict[str, tuple[Callable[[Command], None], options.Kinds]] = {
 
 def main() -> int:
     if not sys.argv[1:] or not sys.argv[1]:
-        raise Usage("a command is missing: " + ", ".join(VERBS))
+        raise Usage("a command is missing: " + ", ".join([*VERBS, "dns"]))
     verb = sys.argv[1]
+    if verb == "dns":
+        return dns.run(sys.argv[2:])
     if verb not in VERBS:
         raise Usage("unknown command '%s'" % verb)
     function, known = VERBS[verb]

@@ -117,8 +117,8 @@ def lmtp_text(machine: Machine) -> str:
         return "not accepted over TCP, because lmtp.listen is empty"
     if re.match(r"0\.0\.0\.0:|\[::\]:", at):
         at = "127.0.0.1:" + at.rpartition(":")[2]
-    return "over LMTP at %s. Add this line to Postfix's main.cf:\n" \
-        "%17svirtual_transport = lmtp:inet:%s" % (at, "", at)
+    return "over LMTP at %s. To configure your MTA, run `ops/mta postfix` or\n" \
+        "%17s`ops/mta exim`; see %s" % (at, "", machine.manual.replace("README.md", "mta.md"))
 
 
 # ---- the first of a cluster
