@@ -3,11 +3,11 @@
  * In the flow: dialog -> mta_parse (pure) -> [session] -> auth, resolver or sender_check.
  *
  * Rules:
- *   MT1  Only this machine and mta.networks may connect. The MTA is trusted: it states the address
+ *   MX1  Only this machine and mta.networks may connect. The MTA is trusted: it states the address
  *        of its SMTP client, and it decides whether a password needs TLS.
- *   MT2  A failure to read an account or a domain is reported as temporary, never as "unknown" or
+ *   MX2  A failure to read an account or a domain is reported as temporary, never as "unknown" or
  *        as a wrong password.
- *   MT3  Only addresses in listed or added domains are confirmed. */
+ *   MX3  Only addresses in listed or added domains are confirmed. */
 #ifndef SERVER_MTA_MTA_H
 #define SERVER_MTA_MTA_H
 

@@ -1,4 +1,5 @@
-/* mta_lookup.c: Postfix's socketmap protocol, with the maps domains, mailboxes, aliases and senders.
+/* mta_lookup.c: Postfix's socketmap protocol, with the maps domains, mailboxes, aliases and
+ * senders.
  *
  * Postfix sends a socketmap only the whole address, so delimiters and catch-alls are resolved here.
  *

@@ -1,5 +1,5 @@
-/* mta_parse.h: the requests of the three protocols that an MTA speaks to Tidemark. The parsers do no
- * I/O and keep no state, and all spans in their results point into their input. */
+/* mta_parse.h: the requests of the three protocols that an MTA speaks to Tidemark. The parsers do
+ * no I/O and keep no state, and all spans in their results point into their input. */
 #ifndef SERVER_MTA_MTA_PARSE_H
 #define SERVER_MTA_MTA_PARSE_H
 

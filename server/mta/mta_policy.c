@@ -1,7 +1,7 @@
 /* mta_policy.c: Postfix's policy delegation protocol. A request checks whether the recipient can
  * accept the message, like Dovecot's quota-status. With policy_context=sender, it checks instead
- * whether the authenticated user may use the envelope sender. With policy_context=queue, the MTA has
- * already accepted the message, so a full account always defers it.
+ * whether the authenticated user may use the envelope sender. With policy_context=queue, the MTA
+ * has already accepted the message, so a full account always defers it.
  *
  * The answer is never OK, which would make Postfix skip its remaining restrictions. */
 #include "replication/router/label.h"

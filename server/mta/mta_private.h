@@ -14,13 +14,13 @@ enum mta_outcome {
 	MTA_DEFERRED, /* a rule defers the message, such as lmtp.over-quota */
 	MTA_UNAVAILABLE,
 	MTA_INVALID,   /* a malformed request */
-	MTA_FORBIDDEN, /* a connection that MT1 does not allow */
+	MTA_FORBIDDEN, /* a connection that MX1 does not allow */
 	MTA_OUTCOMES
 };
 
 extern const struct dialog_protocol mta_sasl_protocol, mta_lookup_protocol, mta_policy_protocol;
 
-/* Checks MT1 for a new connection. Returns false after closing it. */
+/* Checks MX1 for a new connection. Returns false after closing it. */
 bool mta_admit(struct dialog *d);
 void mta_count(const struct dialog *d, enum mta_outcome outcome);
 /* Counts and logs a request that cannot be parsed, and closes the connection. */

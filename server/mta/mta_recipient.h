@@ -1,4 +1,4 @@
-/* mta_recipient.h: resolves a recipient, but only in a domain that Tidemark serves (MT3). LMTP alone
+/* mta_recipient.h: resolves a recipient, but only in a domain that Tidemark serves (MX3). LMTP
  * may accept joe at any domain; an MTA that believed this would keep its users' outgoing mail.
  * Thread: the front's loop. */
 #ifndef SERVER_MTA_MTA_RECIPIENT_H

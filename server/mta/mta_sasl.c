@@ -58,7 +58,7 @@ static struct auth_peer smtp_client_of(const struct sasl_session *s)
 		.service = SASL_SERVICE,
 		.address = s->address,
 		.shared = config_networks_have(&front_config(front)->limits.trusted, s->address),
-		.encrypted = true, /* MT1 */
+		.encrypted = true, /* MX1 */
 		.session = s->dialog.id,
 		.delay_max_ms = DELAY_MAX_MILLISECONDS,
 	};

@@ -1,5 +1,5 @@
-/* The requests of the lookup service: no input crashes the parser, an incomplete request is bounded,
- * and the way the bytes are cut changes nothing. */
+/* The requests of the lookup service: no input crashes the parser, an incomplete request is
+ * bounded, and the way the bytes are cut changes nothing. */
 #include "server/mta/mta_parse.h"
 
 #include <stdlib.h>

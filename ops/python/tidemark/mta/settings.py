@@ -24,7 +24,7 @@ class Settings:
         if done.returncode != 0:
             raise Trouble(done.stderr.strip() or "cannot read " + path)
         self.path = path
-        self.values = dict(re.findall(r"^([a-z0-9.-]+)=(.*)", done.stdout, re.M))
+        self.values: dict[str, str] = dict(re.findall(r"^([a-z0-9.-]+)=(.*)", done.stdout, re.M))
 
     def listeners(self, option: str) -> list[tuple[str, int]]:
         """Returns hosts and ports. An IPv6 address is in brackets."""
