@@ -182,7 +182,7 @@ static const struct operation {
 	  "Revoke an application password. All sessions of the account are closed.", NULL, 200,
 	  "name*:string", "404 409 503" },
 	{ "/tokens", "GET", "List the tokens that are stored in the cluster.", NULL, 200,
-	  "tokens*:[Token]", "400 503" },
+	  "tokens*:[Token] next:string", "400 503" },
 	{ "/tokens", "POST",
 	  "Create a token. `rights` is read, all or domain:example.org. The token cannot be "
 	  "retrieved again.",
@@ -265,12 +265,12 @@ static json_t *parameter_json(const char *name, const char *in, const char *text
 /* list_query.h */
 static void add_query_parameters(json_t *all, const char *path)
 {
-	bool is_accounts = strcmp(path, "/accounts") == 0;
+	bool has_all = strcmp(path, "/accounts") == 0 || strcmp(path, "/tokens") == 0;
 
-	if (is_accounts || g_str_has_prefix(path, "/usage/"))
+	if (has_all || g_str_has_prefix(path, "/usage/"))
 		(void)json_array_append_new(
 			all, parameter_json("domain", "query", "List only this domain."));
-	if (!is_accounts && strcmp(path, "/domains") != 0)
+	if (!has_all && strcmp(path, "/domains") != 0)
 		return;
 	json_t *limit = parameter_json("limit", "query",
 				       "The size of a page. Without it, everything is returned.");

@@ -49,7 +49,9 @@ static bool take_url_safe(struct span text, struct buf *out)
 	struct buf padded = { 0 };
 
 	for (size_t i = 0; i < text.bytes; i++)
-		buf_putc(&padded, (char)(text.at[i] == '-' ? '+' : text.at[i] == '_' ? '/' : text.at[i]));
+		buf_putc(&padded, (char)(text.at[i] == '-'   ? '+'
+					 : text.at[i] == '_' ? '/'
+							     : text.at[i]));
 	while (padded.bytes % 4 != 0)
 		buf_putc(&padded, '=');
 	bool is_valid = base64_take(buf_span(&padded), out) == OK;
@@ -73,8 +75,8 @@ char *stored_token_new(struct arena *a, const char *name, Tm__TokenRow *row)
 	put_url_safe(&text, span_of(secret, sizeof(secret)));
 	char *token = arena_strdup(a, buf_span(&text));
 
-	row->hash = (ProtobufCBinaryData){ SHA256_DIGEST_LENGTH,
-					   arena_alloc(a, SHA256_DIGEST_LENGTH) };
+	row->hash =
+		(ProtobufCBinaryData){ SHA256_DIGEST_LENGTH, arena_alloc(a, SHA256_DIGEST_LENGTH) };
 	(void)SHA256((const unsigned char *)text.at, text.bytes, row->hash.data);
 	OPENSSL_cleanse(secret, sizeof(secret));
 	buf_wipe(&text);
@@ -115,9 +117,9 @@ bool stored_token_matches(const Tm__TokenRow *row, struct span token)
 /* A token may be older than its domain, which then got the number 1. */
 bool stored_token_is_void(const Tm__TokenRow *row, const Tm__DomainRow *domain)
 {
-	return domain != NULL && (domain->state == TM__DOMAIN_STATE__DOMAIN_DELETING ||
-				  !domain_is_added(domain) ||
-				  domain->number != MAX(row->domain_number, 1));
+	return domain != NULL &&
+	       (domain->state == TM__DOMAIN_STATE__DOMAIN_DELETING || !domain_is_added(domain) ||
+		domain->number != MAX(row->domain_number, 1));
 }
 
 /* The key of the row is the home without its slash. */

@@ -1,9 +1,11 @@
 #include "server/admin/token_routes.h"
 
+#include "server/admin/list_query.h"
 #include "server/admin/stored_token.h"
 #include "server/directory/directory_ask.h"
 #include "server/directory/domain_find.h"
 #include "storage/base/clock.h"
+#include "storage/base/idna.h"
 
 #include <glib.h>
 #include <microhttpd.h>
@@ -172,19 +174,18 @@ static void revoke_token(struct account_routes *a, struct request *r, const char
 /* In the arena of its ask. */
 struct token_list {
 	struct pending *pending;
-	const char *domain; /* NULL: all tokens */
-	GTree *tokens;      /* name -> json_t */
+	struct list_query query;
+	GPtrArray *tokens; /* json_t; the list owns them */
 };
 
-static int by_token_name(gconstpointer a, gconstpointer b, gpointer unused)
+static const char *name_in(const json_t *token)
 {
-	(void)unused;
-	return strcmp(a, b);
+	return json_string_value(json_object_get(token, "name"));
 }
 
-static void drop_token_json(gpointer j)
+static int compare_tokens(gconstpointer a, gconstpointer b)
 {
-	json_decref(j);
+	return g_ascii_strcasecmp(name_in(*(json_t *const *)a), name_in(*(json_t *const *)b));
 }
 
 static void on_listed_token(void *data, const Tm__DirectoryEntry *entry)
@@ -193,48 +194,54 @@ static void on_listed_token(void *data, const Tm__DirectoryEntry *entry)
 	const Tm__TokenRow *row = entry->row->token;
 	const char *name = entry->key + sizeof(TOKEN_PREFIX) - 1;
 
-	if (row != NULL && (l->domain == NULL || strcmp(row->domain, l->domain) == 0))
-		g_tree_insert(l->tokens, g_strdup(name), token_json(name, row));
+	if (row != NULL && g_ascii_strcasecmp(name, l->query.after) > 0 &&
+	    strcasestr(name, l->query.search) != NULL &&
+	    (l->query.domain[0] == '\0' || idna_same(row->domain, l->query.domain)))
+		g_ptr_array_add(l->tokens, token_json(name, row));
+}
+
+/* `after` ignores case, so names that differ only in case stay on one page. */
+static json_t *token_page(const struct token_list *l)
+{
+	json_t *page = json_array();
+	gpointer *all = l->tokens->pdata;
+	guint n = 0;
+
+	g_ptr_array_sort(l->tokens, compare_tokens);
+	while (n < l->tokens->len && (l->query.limit == 0 || n < l->query.limit ||
+				      compare_tokens(&all[n - 1], &all[n]) == 0))
+		(void)json_array_append(page, all[n++]);
+	return json_pack("{s:o, s:s*}", "tokens", page, "next",
+			 n < l->tokens->len ? name_in(all[n - 1]) : NULL);
 }
 
 static void on_all_tokens(void *data, struct ask *a, Tm__Outcome outcome)
 {
 	const struct token_list *l = data;
-	json_t *tokens = json_array();
 
 	(void)a;
-	for (GTreeNode *n = g_tree_node_first(l->tokens); n != NULL; n = g_tree_node_next(n))
-		(void)json_array_append(tokens, g_tree_node_value(n));
-	g_tree_destroy(l->tokens);
 	if (outcome == TM__OUTCOME__DONE || outcome == TM__OUTCOME__CANNOT)
-		pending_json(l->pending, MHD_HTTP_OK, json_pack("{s:O}", "tokens", tokens));
+		pending_json(l->pending, MHD_HTTP_OK, token_page(l));
 	else
 		pending_failed(l->pending, outcome);
-	json_decref(tokens);
+	for (guint i = 0; i < l->tokens->len; i++)
+		json_decref(l->tokens->pdata[i]);
+	g_ptr_array_unref(l->tokens);
 }
 
 static void list_tokens(struct account_routes *a, struct request *r)
 {
-	const char *domain =
-		MHD_lookup_connection_value(r->connection, MHD_GET_ARGUMENT_KIND, "domain");
-	Tm__ReadDirectory query = TM__READ_DIRECTORY__INIT;
-	struct pending *p = pending_about_all(a, r);
+	Tm__ReadDirectory rows = TM__READ_DIRECTORY__INIT;
+	struct list_query query;
+	struct pending *p = list_query_take(r, &query) ? pending_about_all(a, r) : NULL;
 
 	if (p == NULL)
 		return;
-	struct ask *ask = p->ask;
-	struct token_list *l = arena_alloc(ask_arena(ask), sizeof(*l));
+	struct token_list *l = arena_alloc(ask_arena(p->ask), sizeof(*l));
 
-	*l = (struct token_list){ p, NULL, NULL };
-	if (domain != NULL && (l->domain = domain_normalise(ask_arena(ask), domain)) == NULL) {
-		pending_error(p, MHD_HTTP_BAD_REQUEST,
-			      "the domain parameter is not a valid domain name");
-		ask_drop(&ask);
-		return;
-	}
-	l->tokens = g_tree_new_full(by_token_name, NULL, g_free, drop_token_json);
-	query.prefix = arena_strdup(ask_arena(ask), span_str(TOKEN_PREFIX));
-	directory_scan(ask, a->partitions, &query, on_listed_token, on_all_tokens, l);
+	*l = (struct token_list){ p, query, g_ptr_array_new() };
+	rows.prefix = arena_strdup(ask_arena(p->ask), span_str(TOKEN_PREFIX));
+	directory_scan(p->ask, a->partitions, &rows, on_listed_token, on_all_tokens, l);
 }
 
 bool token_route(struct account_routes *a, struct request *r, const char *method)

@@ -7,6 +7,7 @@ import pytest
 
 from panel import Panel, Reached, token
 from server import ROOT, Admin
+from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 
@@ -83,6 +84,34 @@ def test_forged_tokens_are_refused(server):
                                           ("a", "root"), ("a", "domain:"), ("a", "domain:a b")])
 def test_invalid_names_and_rights_are_refused(server, name, rights):
     assert server.admin.request("POST", "/tokens", {"name": name, "rights": rights})[0] == 400
+
+
+def test_the_list_is_paged_and_searchable(server):
+    names = ["page-a", "Page-B", "page-b", "page-c"]
+    for name in names:
+        create(server, name, "read")
+    found, page = [], {"next": ""}
+    while "next" in page:
+        page = server.admin.checked("GET", "/tokens?search=PAGE-&limit=2&after=" + page["next"])
+        found.append(sorted(t["name"] for t in page["tokens"]))
+    assert found == [sorted(names[:3]), names[3:]]
+
+
+def test_deleting_a_domain_voids_its_tokens_for_good(server):
+    def new_tokens(name):
+        return [create(server, name, "domain:gone.test"), token(server, name, "domain:Gone.test")]
+
+    old = new_tokens("before")
+    server.admin.checked("POST", "/domains", {"name": "gone.test"})
+    old += new_tokens("during")
+    assert {status(server, secret) for secret in old} == {200}
+    server.admin.checked("DELETE", "/domains/gone.test")
+    assert {status(server, secret) for secret in old} == {401}
+    wait_until(lambda: server.admin.request("GET", "/domains/gone.test")[0] == 404)
+    assert "add it again" in command(server, "add", "late", "domain:gone.test").stderr
+    server.admin.checked("POST", "/domains", {"name": "gone.test"})
+    assert {status(server, secret) for secret in new_tokens("after")} == {200}
+    assert {status(server, secret) for secret in old} == {401}
 
 
 def test_the_token_file_may_be_long(server):
