@@ -15,6 +15,7 @@
 #include "server/admin/pace_route.h"
 #include "server/admin/pending.h"
 #include "server/admin/quota_routes.h"
+#include "server/admin/rename_routes.h"
 #include "server/admin/restrictions.h"
 #include "server/auth/account_name.h"
 #include "server/auth/auth.h"
@@ -38,6 +39,17 @@ static void delete_account(struct account_routes *a, struct request *r, struct s
 
 /* ---- passwords ---- */
 
+/* Returns false after answering the request if the resolved name is in use in a less obvious way. */
+static bool check_new_name(struct request *r)
+{
+	if (r->is_alias)
+		request_error(r, MHD_HTTP_CONFLICT, "an alias already has this name");
+	else if (r->account_name != NULL && strcmp(r->account_name, r->account) != 0)
+		request_error(r, MHD_HTTP_CONFLICT,
+			      "this is a former name of a renamed account; release it first");
+	return r->status == 0;
+}
+
 static void create_account(struct account_routes *a, struct request *r,
 			   const struct account_secret *s, const json_t *body)
 {
@@ -56,8 +68,8 @@ static void create_account(struct account_routes *a, struct request *r,
 	else if (!admin_user_has(&r->user, name))
 		request_error(r, MHD_HTTP_FORBIDDEN,
 			      "this token is restricted to the accounts of a different domain");
-	else if (account_settings_take(r, body, &arena, &create) &&
-		 pending_resolve(a, r, &name)) /* the other spelling then exists already */
+	else if (account_settings_take(r, body, &arena, &create) && pending_resolve(a, r, &name) &&
+		 check_new_name(r))
 		p = pending_about(a, r, name);
 	if (p != NULL)
 		account_password_set(p, &create, s);
@@ -201,6 +213,7 @@ static const struct page {
 	{ "/limits", "GET, HEAD, PUT", pace_route },
 	{ "/names", "GET, HEAD, PUT", names_route },
 	{ "/quota", "GET, HEAD, PUT, DELETE", quota_route },
+	{ "/rename", "POST", rename_route },
 };
 
 static bool has_method(const char *methods, const char *method)

@@ -123,6 +123,7 @@ static void on_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 	s->pending->key = s->row->name;
 	s->pending->name = account_current_name(s->row);
 	set(s, "name", json_string(s->pending->name));
+	set(s, "renamed", json_boolean(row->current_name[0] != '\0'));
 	set(s, "former_names", admin_json_strings(row->former_names, row->n_former_names));
 	s->asker = asker_of(s, row);
 	s->has_history = router_remembers(router);

@@ -7,6 +7,7 @@
 #include "server/admin/access.h"
 #include "server/admin/account_routes.h"
 #include "server/admin/admin_connections.h"
+#include "server/admin/alias_routes.h"
 #include "server/admin/audit.h"
 #include "server/admin/busy_route.h"
 #include "server/admin/cluster_routes.h"
@@ -17,6 +18,7 @@
 #include "server/admin/open_pages.h"
 #include "server/admin/openapi.h"
 #include "server/admin/reach_routes.h"
+#include "server/admin/rename_routes.h"
 #include "server/admin/request.h"
 #include "server/admin/scrub_route.h"
 #include "server/admin/sharing_routes.h"
@@ -58,8 +60,10 @@ static void route(struct request *r, const char *method)
 		 (a->options.only_open_pages ||
 		  (!openapi_route(r, method) && !account_route(a->accounts, r, method) &&
 		   !sharing_route(a->accounts, r, method) && !busy_route(a->accounts, r, method) &&
-		   !erasure_route(a->accounts, r, method) && !token_route(a->accounts, r, method) &&
-		   !domain_route(a->accounts, r, method) && !usage_route(a->accounts, r, method) &&
+		   !erasure_route(a->accounts, r, method) && !alias_route(a->accounts, r, method) &&
+		   !former_name_route(a->accounts, r, method) &&
+		   !token_route(a->accounts, r, method) && !domain_route(a->accounts, r, method) &&
+		   !usage_route(a->accounts, r, method) &&
 		   !reach_route(a->accounts, r, &a->options, method) &&
 		   !scrub_route(r, &a->options, method) &&
 		   !cluster_route(a->accounts, r, &a->options, method) &&

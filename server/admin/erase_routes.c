@@ -1,7 +1,9 @@
 #include "server/admin/erase_routes.h"
 
 #include "server/admin/pending.h"
+#include "server/directory/directory_ask.h"
 #include "storage/base/logfmt.h"
+#include "storage/change/domain_rows.h"
 
 #include <glib.h>
 #include <microhttpd.h>
@@ -119,19 +121,37 @@ static struct erasure_poll *poll_new(struct pending *p, uint64_t id)
 
 /* ---- POST /accounts/NAME/erase ---- */
 
-static void on_deleted_count(void *data, struct ask *a, const Tm__ReadFrame *f)
+static void begin_erasure(struct erasure_poll *q)
+{
+	log_info("erasure requested", LOG_U64("id", q->id));
+	ask_all_nodes(q, MHD_HTTP_ACCEPTED);
+}
+
+static void on_deleted_name(void *data, struct ask *a, const Tm__ReadFrame *f)
 {
 	struct erasure_poll *q = data;
 
 	(void)a;
-	if (f->outcome != TM__OUTCOME__DONE || f->guests == NULL) {
+	if (f->outcome != TM__OUTCOME__DONE)
 		pending_failed(q->pending, f->outcome);
-	} else if (f->guests->deleted_count == 0) {
+	else if (directory_row_of(f) == NULL)
 		pending_error(q->pending, MHD_HTTP_NOT_FOUND,
 			      "no account with this name was deleted");
+	else
+		begin_erasure(q);
+}
+
+static void on_deleted_count(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	struct erasure_poll *q = data;
+
+	if (f->outcome != TM__OUTCOME__DONE || f->guests == NULL) {
+		pending_failed(q->pending, f->outcome);
+	} else if (f->guests->deleted_count == 0) { /* a renamed account is in another partition */
+		directory_ask_row(a, q->pending->given, DELETED_NAME_KEY);
+		ask_send_read(a, on_deleted_name, q);
 	} else {
-		log_info("erasure requested", LOG_U64("id", q->id));
-		ask_all_nodes(q, MHD_HTTP_ACCEPTED);
+		begin_erasure(q);
 	}
 }
 
@@ -153,7 +173,7 @@ static void on_account_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 	}
 	Tm__Read *read = ask_read(a, NULL, TM__READ__WHAT_GUESTS);
 
-	read->partition = ask_partition_of(a, p->name).v;
+	read->partition = ask_partition_of(a, p->given).v;
 	read->guests->count_deleted = true;
 	ask_send_read(a, on_deleted_count, q);
 }

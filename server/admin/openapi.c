@@ -189,6 +189,26 @@ static const struct operation {
 	  "name*:string rights*:string", 201,
 	  "name*:string rights*:string created*:time token*:string", "409 503" },
 	{ "/tokens/{token}", "DELETE", "Revoke a token.", NULL, 204, NULL, "404 503" },
+	{ "/accounts/{name}/rename", "POST",
+	  "Rename an account, and close its sessions. No mail is moved. The old name receives "
+	  "mail and logs in until it is released. A domain token can only rename within its "
+	  "domain.",
+	  "name*:string", 200, "name*:string", "404 409 503" },
+	{ "/former-names/{name}", "DELETE",
+	  "Release a former name of a renamed account, so that it can be used again.", NULL, 204,
+	  NULL, "404 409 503" },
+	{ "/aliases", "GET",
+	  "List the aliases by name. A domain token sees only the aliases of its domain.", NULL,
+	  200, "aliases*:[ListedAlias] next:string", "400 503" },
+	{ "/aliases", "POST",
+	  "Create an alias with 1 to 100 targets: accounts, other aliases or outside addresses. "
+	  "The accounts among them may send as the alias.",
+	  "name*:string targets*:[string]", 201, "Alias", "409 503" },
+	{ "/aliases/{name}", "GET", "Get an alias, and check whether its mail is delivered.", NULL,
+	  200, "Alias", "404 409 503" },
+	{ "/aliases/{name}", "PUT", "Replace the targets of an alias.", "targets*:[string]", 200,
+	  "Alias", "404 409 503" },
+	{ "/aliases/{name}", "DELETE", "Delete an alias.", NULL, 204, NULL, "404 409 503" },
 	{ "/busy", "GET",
 	  "List today's commands and bytes on this node, per account and service. A domain token "
 	  "sees only the accounts of its domain.",
@@ -253,7 +273,7 @@ static const char *parameter_text(const char *name)
 	if (strcmp(name, "app") == 0)
 		return "The name of an application password.";
 	return strcmp(name, "id") == 0 ? "The ID of the node or the erasure."
-				       : "The name of an account.";
+				       : "The name of the account or the alias.";
 }
 
 static json_t *parameter_json(const char *name, const char *in, const char *text)
@@ -265,7 +285,8 @@ static json_t *parameter_json(const char *name, const char *in, const char *text
 /* list_query.h */
 static void add_query_parameters(json_t *all, const char *path)
 {
-	bool has_all = strcmp(path, "/accounts") == 0 || strcmp(path, "/tokens") == 0;
+	bool has_all = strcmp(path, "/accounts") == 0 || strcmp(path, "/tokens") == 0 ||
+		       strcmp(path, "/aliases") == 0;
 
 	if (has_all || g_str_has_prefix(path, "/usage/"))
 		(void)json_array_append_new(

@@ -249,14 +249,24 @@ static const struct named {
 	  "events are complete only since `activity_since`, when a node last started. "
 	  "`nodes_missing` lists the nodes that did not answer. `partition` and "
 	  "`id` together identify the account; a new account that reuses the name has a different "
-	  "`id`. `former_names` still receive mail and log in, until they are released.",
-	  "name*:string former_names*:[string] partition*:integer id*:integer "
+	  "`id`. `renamed` is true if the account has been renamed, or has reused a released name. "
+	  "`former_names` still receive mail and log in, until they are released.",
+	  "name*:string renamed*:boolean former_names*:[string] partition*:integer id*:integer "
 	  "created*:time password*:boolean suspended*:boolean blocked*:string? networks*:[string] "
 	  "groups*:[string] app_passwords*:[AppPassword] quota*:Quota folders*:[Folder] "
 	  "shared_by_others*:[Received] scripts*:[Script] sessions*:[Session] "
 	  "more_sessions*:integer today*:[Today] logins*:[Happening] failures*:[Happening] "
 	  "history*:boolean activity_since*:time "
 	  "filters*:[Happening] changes*:[Happening] nodes_missing*:[integer] odd*:[Odd]" },
+	{ "ListedAlias",
+	  "`targets` lists accounts under their current names, other aliases and outside "
+	  "addresses. `deleted_targets` lists accounts that have been deleted since.",
+	  "name*:string targets*:[string] deleted_targets*:[string] created*:time" },
+	{ "Alias",
+	  "Like `ListedAlias`. `dead_ends` lists the addresses that the alias leads to but that "
+	  "receive no mail. `problem` is the reason why mail for the alias is refused, or null.",
+	  "name*:string targets*:[string] deleted_targets*:[string] created*:time "
+	  "dead_ends*:[string] problem*:string?" },
 	{ "Odd",
 	  "A warning. The field `what` is a machine-readable code; `text` is a human-readable "
 	  "sentence.",

@@ -79,7 +79,7 @@ static struct pending *wait_with(struct account_routes *a, struct request *r, st
 
 /* These accounts have power over all domains. A domain token that could set their passwords, or
  * create them, would gain that power. */
-static bool is_privileged(const struct account_routes *a, const char *name)
+bool pending_is_privileged(const struct account_routes *a, const char *name)
 {
 	return auth_is_master(a->auth, name) ||
 	       (a->administrators != NULL && administrators_has(a->administrators, name));
@@ -99,8 +99,8 @@ struct pending *pending_about(struct account_routes *a, struct request *r, struc
 
 	buf_free(&normal);
 	if (r->user.right == ADMIN_DOMAIN && r->method[0] != '\0' &&
-	    (is_privileged(a, copy) ||
-	     (r->account_name != NULL && is_privileged(a, r->account_name)))) {
+	    (pending_is_privileged(a, copy) ||
+	     (r->account_name != NULL && pending_is_privileged(a, r->account_name)))) {
 		request_error(r, MHD_HTTP_FORBIDDEN,
 			      "this token cannot change a master user or an administrator");
 		ask_drop(&ask);
@@ -273,6 +273,7 @@ static void on_resolved(void *data, struct ask *a, const Tm__ReadFrame *f, const
 	} else if (r != NULL) {
 		r->account = g_strdup(name);
 		r->account_key = g_strdup(name_read_key_of(name, f, ask_arena(a)));
+		r->is_alias = name_row_is_alias(f->name_row);
 		if (f->account != NULL)
 			r->account_name = g_strdup(account_current_name(f->account));
 	}

@@ -70,6 +70,9 @@ bool pending_resolve(struct account_routes *a, struct request *r, struct span *n
 /* Like pending_resolve(), but continues without an account if its partition does not answer. */
 bool pending_resolve_briefly(struct account_routes *a, struct request *r, struct span *name);
 
+/* Returns true for a master user and for an administrator. */
+bool pending_is_privileged(const struct account_routes *a, const char *name);
+
 /* ---- answers: one of them, once; thread: any ---- */
 
 void pending_json(struct pending *p, int status, json_t *j); /* steals j */

@@ -33,6 +33,7 @@ struct request {
 	bool too_big;   /* the body is */
 	bool suspended; /* in this call; its answer comes in a later one */
 	struct buf body;
+	bool is_alias; /* pending_resolve() has found an alias */
 	/* From pending_resolve(), or NULL. All are freed with g_free(). */
 	char *account;               /* the name in the request, in its stored spelling */
 	char *account_key;           /* if there is no such account: a key that no account has */

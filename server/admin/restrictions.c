@@ -25,7 +25,7 @@ struct restricted_request {
 	Tm__Asker expected;
 };
 
-static bool is_blocked_by_operator(const Tm__AccountRow *row)
+bool restrictions_has_operator_block(const Tm__AccountRow *row)
 {
 	return row->blocked[0] != '\0' && !g_str_has_suffix(row->blocked, DOMAIN_BLOCK_SUFFIX);
 }
@@ -49,7 +49,7 @@ static bool keeps_networks(const Tm__AccountRow *row, const Tm__ChangeAccount *c
 /* Returns the reason for refusing a domain token's request, or NULL. */
 static const char *refusal_for(const struct restricted_request *q, const Tm__AccountRow *row)
 {
-	if (is_blocked_by_operator(row))
+	if (restrictions_has_operator_block(row))
 		return "this token cannot make this request while the operator blocks the account";
 	if (q->action == ACTION_IMPORT && row->suspended != TM__SUSPENSION__NOT_SUSPENDED)
 		return "this token cannot import into an account while the domain is suspended";

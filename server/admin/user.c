@@ -144,6 +144,12 @@ static bool may_use_domains(const struct admin_user *u, const char *rest, const 
 	       (request_is_get(method) || strcmp(method, "PUT") == 0);
 }
 
+/* Lists contain only the token's domain, and alias_routes.c checks the name of a new alias. */
+static bool may_use_name(const struct admin_user *u, const char *rest)
+{
+	return *rest == '\0' || admin_user_has(u, span_str(rest + 1));
+}
+
 /* Groups reach into other domains: what is shared with one is shared with all that are in it. */
 static bool is_of_domain(const struct request *r, const char *method)
 {
@@ -153,6 +159,10 @@ static bool is_of_domain(const struct request *r, const char *method)
 		return may_use_domains(&r->user, request_below(r, "/domains"), method);
 	if (request_below(r, "/usage") != NULL)
 		return request_is_get(method);
+	if (request_below(r, "/aliases") != NULL)
+		return may_use_name(&r->user, request_below(r, "/aliases"));
+	if (request_below(r, "/former-names") != NULL)
+		return may_use_name(&r->user, request_below(r, "/former-names"));
 	if (rest == NULL)
 		return request_is_get(method) && (strcmp(r->path.at, "/openapi.json") == 0 ||
 						  strcmp(r->path.at, "/busy") == 0);

@@ -320,6 +320,12 @@ bool auth_offered(const struct auth *a, const struct auth_peer *p, enum auth_mec
 	return m != AUTH_EXTERNAL || has_identity(p);
 }
 
+bool auth_has_external_server(const struct auth *a)
+{
+	return a->users != NULL &&
+	       (users_know(a->users, USERS_PASSWORD) || users_know(a->users, USERS_TOKEN));
+}
+
 struct users *auth_newcomers(const struct auth *a)
 {
 	return a->newcomers ? a->users : NULL;

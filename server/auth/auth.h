@@ -178,6 +178,8 @@ bool auth_is_master(const struct auth *a, const char *account);
 /* A code over `what` that all nodes make alike, and nobody else can; each `purpose` has its own.
  * Thread: any. */
 void auth_sign(const struct auth *a, const char *purpose, struct span what, uint8_t ret[static 32]);
+/* Returns whether another server checks passwords or tokens. Thread: any. */
+bool auth_has_external_server(const struct auth *a);
 /* Other servers that know accounts which may be made here; NULL: none may. Thread: any. */
 struct users *auth_newcomers(const struct auth *a);
 

@@ -180,7 +180,8 @@ static bool allows_short_names(const struct resolver *r)
 	if (needs_whole_address(r))
 		return false;
 	return r->hop.domain[0] == '\0' || is_listed(r) ||
-	       (r->hop.depth == 0 && (c == NULL || c->delivery.domains.count == 0));
+	       (r->hop.depth == 0 && r->query.purpose == RESOLVE_RECIPIENT &&
+		(c == NULL || c->delivery.domains.count == 0));
 }
 
 static bool is_served(const struct resolver *r)

@@ -31,6 +31,8 @@ enum {
 enum resolver_purpose {
 	/* Who receives mail for the address? */
 	RESOLVE_RECIPIENT,
+	/* Likewise for the target of an alias, for which an empty lmtp.domains lists no domain. */
+	RESOLVE_TARGET,
 	/* Who may send as the address? That is the account with this name, or the accounts that an
 	 * alias names directly. A catch-all gives no such right. The result ignores the addresses
 	 * that the operator has assigned to accounts; sender_check.h includes them. */

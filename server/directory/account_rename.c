@@ -43,12 +43,12 @@ static void on_cleaned_up(void *data, struct ask *a, const Tm__OpResult *result)
 		r->then(r->data, a, r->result);
 }
 
-static void on_old_refreshed(void *data, struct ask *a, const Tm__OpResult *result)
+static void on_new_refreshed(void *data, struct ask *a, const Tm__OpResult *result)
 {
 	struct rename *r = data;
 
 	(void)result;
-	member_refresh(a, r->name, on_cleaned_up, r);
+	member_refresh(a, r->old_name, on_cleaned_up, r);
 }
 
 static void on_committed(void *data, struct ask *a, const Tm__OpResult *result)
@@ -58,7 +58,7 @@ static void on_committed(void *data, struct ask *a, const Tm__OpResult *result)
 	CRASH_POINT("name.committed");
 	r->result = arena_copy_message(ask_arena(a), &result->base);
 	if (result->outcome == TM__OUTCOME__DONE)
-		member_refresh(a, r->old_name, on_old_refreshed, r);
+		member_refresh(a, r->name, on_new_refreshed, r);
 	else if (result->outcome == TM__OUTCOME__UNKNOWN_FATE ||
 		 result->outcome == TM__OUTCOME__UNAVAILABLE)
 		on_cleaned_up(r, a, result);
@@ -137,8 +137,8 @@ static void on_account(void *data, struct ask *a, const Tm__ReadFrame *f)
 
 	r->old_name = account_current_name(row);
 	if (strcmp(r->old_name, r->name) == 0) {
-		member_refresh(a, former > 0 ? row->former_names[former - 1] : r->name,
-			       on_old_refreshed, r);
+		r->old_name = former > 0 ? row->former_names[former - 1] : r->name;
+		member_refresh(a, r->name, on_new_refreshed, r);
 	} else if (row->suspended != TM__SUSPENSION__NOT_SUSPENDED) {
 		refuse_suspended(r, a);
 	} else if (!is_listed && (r->is_taken || former >= FORMER_NAMES_MAX)) {

@@ -1,11 +1,14 @@
 #include "server/directory/name_change.h"
 
 #include "server/directory/directory_ask.h"
+#include "server/directory/domain_find.h"
 #include "server/directory/member_names.h"
 #include "server/directory/members.h"
 #include "server/front/name_read.h"
 #include "storage/base/account_row.h"
 #include "storage/change/domain_rows.h"
+
+#include <glib.h>
 
 /* Allocated in the arena of its ask. */
 struct name_task {
@@ -16,6 +19,7 @@ struct name_task {
 	Tm__NameRow *row;        /* alias_put() */
 	Tm__AccountRow *deleted; /* name_vacate_all() */
 	size_t vacated;
+	char *current_name; /* name_remove() */
 };
 
 static struct name_task *task_new(struct ask *a, const char *name, ask_op_then *then, void *data)
@@ -98,12 +102,23 @@ void name_vacate(struct ask *a, const char *name, ask_op_then *then, void *data)
 
 static void vacate_next(void *data, struct ask *a, const Tm__OpResult *r);
 
-static void on_vacated(void *data, struct ask *a, const Tm__OpResult *r)
+static void on_marked(void *data, struct ask *a, const Tm__OpResult *r)
 {
 	struct name_task *t = data;
 
 	(void)r;
 	member_refresh(a, t->name, vacate_next, t);
+}
+
+/* The mark lets the operator erase the account by this name, which is no longer stored anywhere. */
+static void on_vacated(void *data, struct ask *a, const Tm__OpResult *r)
+{
+	const Tm__DirectoryRow mark = TM__DIRECTORY_ROW__INIT;
+	struct name_task *t = data;
+
+	(void)r;
+	directory_ask_change(a, t->name, DELETED_NAME_KEY, 0, &mark);
+	ask_send_op(a, on_marked, t);
 }
 
 static void vacate_next(void *data, struct ask *a, const Tm__OpResult *r)
@@ -168,7 +183,71 @@ void alias_put(struct ask *a, const char *name, const Tm__NameRow *row, uint64_t
 	name_vacate(a, name, on_alias_vacant, t);
 }
 
+/* ---- removing a name ---- */
+
+static void remove_now(const struct name_task *t, struct ask *a)
+{
+	member_remove_name(a, t->name, member_send_change, t->then, t->data);
+}
+
+static void on_catch_all_changed(void *data, struct ask *a, const Tm__OpResult *r)
+{
+	if (r->outcome == TM__OUTCOME__DONE)
+		remove_now(data, a);
+	else
+		end_task(data, a, TM__OUTCOME__UNAVAILABLE);
+}
+
+/* A catch-all holds addresses, so it would lose the account with the release of its former name. */
+static void on_domain_of_former(void *data, struct ask *a, Tm__Outcome outcome,
+				const Tm__DomainRow *found)
+{
+	struct name_task *t = data;
+	Tm__DomainRow *row =
+		domain_is_added(found) ? arena_copy_message(ask_arena(a), &found->base) : NULL;
+	bool is_named = false;
+
+	for (size_t i = 0; row != NULL && i < row->n_catch_all; i++) {
+		if (g_ascii_strcasecmp(row->catch_all[i], t->name) != 0)
+			continue;
+		row->catch_all[i] = t->current_name;
+		is_named = true;
+	}
+	if (outcome != TM__OUTCOME__DONE) {
+		end_task(t, a, outcome);
+	} else if (is_named) {
+		Tm__ChangeDomain *op =
+			ask_op(a, domain_home(ask_arena(a), row->name), TM__OP__WHAT_CHANGE_DOMAIN)
+				->change_domain;
+
+		op->name = row->name;
+		op->set_catch_all = true;
+		op->catch_all = row->catch_all;
+		op->n_catch_all = row->n_catch_all;
+		ask_send_op(a, on_catch_all_changed, t);
+	} else {
+		remove_now(t, a);
+	}
+}
+
+static void on_name_to_remove(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	struct name_task *t = data;
+	const char *domain = domain_of_address(ask_arena(a), t->name);
+
+	if (f->account == NULL && f->outcome != TM__OUTCOME__NO_ACCOUNT) {
+		end_task(t, a, f->outcome);
+	} else if (f->account == NULL || domain == NULL) {
+		remove_now(t, a);
+	} else {
+		t->current_name =
+			arena_strdup(ask_arena(a), span_str(account_current_name(f->account)));
+		domain_find(a, domain, on_domain_of_former, t);
+	}
+}
+
 void name_remove(struct ask *a, const char *name, ask_op_then *then, void *data)
 {
-	member_remove_name(a, name, member_send_change, then, data);
+	name_read(a, &(struct name_query){ .name = name }, on_name_to_remove,
+		  task_new(a, name, then, data));
 }

@@ -37,7 +37,7 @@ static void take_objects(struct jmap_session *s, struct told_states *t,
 			 const Tm__MetadataList *read)
 {
 	const struct dialog *d = &s->http.dialog;
-	json_t *listed = senders_listed(front_config(d->client.front), d->who.name, read);
+	json_t *listed = senders_listed(d, read);
 	struct objects o = { .type = NULL };
 
 	for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++) {

@@ -75,6 +75,8 @@ static const char usage[] =
 	"\n"
 	"  --accept-loss            serve the remaining data of partitions whose log has lost\n"
 	"                           acknowledged changes; their mailboxes get a new UIDVALIDITY\n"
+	"  --repair-names           check the names of renamed accounts every second; used by\n"
+	"                           the tools that read a part of a backup\n"
 	"  --loops N                number of event loops; overrides the configuration\n"
 	"  --collect-after SECONDS  delay before deleting unused message bodies (default: one\n"
 	"                           hour) and surplus replicas (default: ten minutes); for tests\n"
@@ -173,6 +175,7 @@ static bool take_option(int option, const char *value, struct options *o)
 	case 'h': o->help = true; return true;
 	case 'R': o->restored = true; return true;
 	case 'a': o->server.accept_loss = true; return true;
+	case 'n': o->server.repair_names = true; return true;
 	case 'l': return take_number(value, 64, &o->server.loops);
 	case 'b': return take_number(value, UINT32_MAX, &o->server.collect_after);
 	case 'r':
@@ -204,6 +207,7 @@ static bool parse_options(int argc, char **argv, struct options *o)
 		{ "whole", no_argument, NULL, 'w' },
 		{ "passwords", no_argument, NULL, 'W' },
 		{ "accept-loss", no_argument, NULL, 'a' },
+		{ "repair-names", no_argument, NULL, 'n' },
 		{ "loops", required_argument, NULL, 'l' },
 		{ "collect-after", required_argument, NULL, 'b' },
 		{ "route", required_argument, NULL, 'r' },

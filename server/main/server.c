@@ -18,6 +18,7 @@
 #include "server/jobs/guest_sweep.h"
 #include "server/jobs/keep_sweep.h"
 #include "server/jobs/kept_sweep.h"
+#include "server/jobs/name_sweep.h"
 #include "server/jobs/settle_sweep.h"
 #include "server/jobs/share_sweep.h"
 #include "server/lmtp/lmtp.h"
@@ -301,12 +302,14 @@ static int open_auth(struct server *s)
 static void open_sweeps(struct server *s)
 {
 	static struct sweep *(*const make[])(struct front * f, unsigned seconds) = {
-		share_sweep_new,  domain_sweep_new, guest_sweep_new,
-		settle_sweep_new, keep_sweep_new,   kept_sweep_new,
+		share_sweep_new,  stale_name_sweep_new, domain_sweep_new, guest_sweep_new,
+		settle_sweep_new, keep_sweep_new,       kept_sweep_new,
 	};
 
 	for (size_t i = 0; i < sizeof(make) / sizeof(make[0]); i++)
 		s->sweeps[i] = make[i](s->fronts[0], s->options.collect_after);
+	s->name_sweep = name_sweep_new(s->fronts[0],
+				       s->options.repair_names ? 1 : s->options.collect_after);
 	s->erase_sweep = erase_sweep_new(s->fronts[0], s->eraser, s->node->partition_count);
 }
 
@@ -791,6 +794,7 @@ void server_close(struct server **ss)
 	node_close(&s->node);
 	eraser_free(&s->eraser);
 	sweep_free(&s->erase_sweep);
+	sweep_free(&s->name_sweep);
 	for (size_t i = 0; i < sizeof(s->sweeps) / sizeof(s->sweeps[0]); i++)
 		sweep_free(&s->sweeps[i]);
 	for (unsigned i = 0; s->fronts != NULL && i < s->loop_count; i++)

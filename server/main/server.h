@@ -14,6 +14,7 @@ struct server_options {
 	bool route_remote; /* tests: everything goes encoded, as if to another node */
 	bool lossy;        /* tests: and frames get lost, or come twice */
 	bool accept_loss;
+	bool repair_names;      /* the name sweep runs every second */
 	unsigned collect_after; /* seconds (tests); 0: BODY_COLLECT_SECONDS */
 };
 

@@ -41,8 +41,8 @@ struct server {
 	struct loop **loops;
 	unsigned loop_count;
 	struct front **fronts;
-	struct sweep *sweeps[6];
-	struct sweep *erase_sweep;
+	struct sweep *sweeps[7];
+	struct sweep *erase_sweep, *name_sweep;
 	struct net *net;
 	struct users *users; /* NULL: this server alone knows its accounts */
 	struct sieve *sieve; /* NULL: mail is not filtered */

@@ -47,6 +47,14 @@ void directory_free(struct directory **d)
 	g_clear_pointer(d, g_free);
 }
 
+/* Returns the kind by which ReadDirectory selects a member row or the row of an alias. */
+static Tm__MemberKind kind_of(const Tm__DirectoryRow *row)
+{
+	if (row->name != NULL && row->name->n_targets > 0)
+		return TM__MEMBER_KIND__MEMBER_ALIAS;
+	return row->member == NULL ? TM__MEMBER_KIND__MEMBER_NONE : member_kind(row->member);
+}
+
 void directory_put(struct directory *d, const char *key, const Tm__DirectoryRow *row)
 {
 	if (row == NULL) {
@@ -58,8 +66,7 @@ void directory_put(struct directory *d, const char *key, const Tm__DirectoryRow 
 
 	s->key_bytes = (uint32_t)key_bytes;
 	s->row_bytes = (uint32_t)row_bytes;
-	s->kind = (uint8_t)(row->member == NULL ? TM__MEMBER_KIND__MEMBER_NONE
-						: member_kind(row->member));
+	s->kind = (uint8_t)kind_of(row);
 	s->is_unfinished = (row->domain != NULL && domain_has_work(row->domain)) ||
 			   (row->member != NULL && row->member->ticket.len > 0);
 	memcpy(s->key, key, key_bytes);

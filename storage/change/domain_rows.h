@@ -8,10 +8,12 @@
 
 #include <stdbool.h>
 
-#define DOMAIN_PREFIX "domain/"
-#define MEMBER_PREFIX "member/"
-#define NAME_PREFIX   "name/"
-#define TOKEN_PREFIX  "token/" /* the home of a token is a slash and its key */
+#define DOMAIN_PREFIX    "domain/"
+#define MEMBER_PREFIX    "member/"
+/* A row without contents: a deleted account of another partition had a name in this one. */
+#define DELETED_NAME_KEY "deleted-name"
+#define NAME_PREFIX      "name/"
+#define TOKEN_PREFIX     "token/" /* the home of a token is a slash and its key */
 
 /* Returns the name whose hash selects the partition of a domain and its members. */
 char *domain_home(struct arena *a, const char *domain);

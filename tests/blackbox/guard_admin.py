@@ -10,6 +10,7 @@ from panel import Panel
 ANY, OPERATOR = ("read", "domain", "all"), ("all",)
 MONITOR, MANAGER = ("read", "all"), ("domain", "all")
 ERASE = "POST /accounts/{name}/erase"
+RENAME = "POST /accounts/{name}/rename"
 
 # The scopes that may call each route, and a body. The server's own table is not consulted, so that
 # a new route needs a decision. None of these bodies changes the cluster.
@@ -59,6 +60,13 @@ ROUTES = {
     "GET /tokens": (OPERATOR, None),
     "POST /tokens": (OPERATOR, {}),
     "DELETE /tokens/{token}": (OPERATOR, None),
+    RENAME: (MANAGER, {"name": "new-{name}"}),
+    "DELETE /former-names/{name}": (MANAGER, None),
+    "GET /aliases": (ANY, None),
+    "POST /aliases": (MANAGER, {"name": "{name}", "targets": ["joe@elsewhere.example"]}),
+    "GET /aliases/{name}": (ANY, None),
+    "PUT /aliases/{name}": (MANAGER, {"targets": ["joe@elsewhere.example"]}),
+    "DELETE /aliases/{name}": (MANAGER, None),
     "GET /busy": (ANY, None),
     "GET /erasures/{id}": (OPERATOR, None),
     "GET /sharing": (MONITOR, None),
@@ -77,7 +85,7 @@ ROUTES = {
 }
 # A domain token gets 403 for these routes while the operator restricts the account.
 REFUSED_IF_BLOCKED = {"DELETE /accounts/{name}", "PUT /accounts/{name}/access",
-                      "PUT /accounts/{name}/keep-deleted", "POST /accounts/{name}/import"}
+                      "PUT /accounts/{name}/keep-deleted", "POST /accounts/{name}/import", RENAME}
 REFUSED_WITH_NETWORKS = {"PUT /accounts/{name}/access", "POST /accounts/{name}/import"}
 OPEN_PAGES = {"/healthz", "/readyz", "/serving", "/metrics", "/status"}  # except on admin.tls
 REMEDIES = {"PUT /accounts/{name}/access": BLOCK, "PUT /accounts/{name}/keep-deleted": {"days": 0}}
@@ -116,6 +124,7 @@ class Route(Row):
         scopes, self.body = ROUTES[route]
         self.is_allowed, self.changes = scope in scopes, not route.startswith("GET")
         self.names_account = route.split()[1].startswith("/accounts/") or route == "POST /accounts"
+        self.names_alias = "/aliases/" in route or "/former-" in route or route == "POST /aliases"
         for guards, reason in self.exemptions():
             vars(self).update(dict.fromkeys(guards.split(), reason))
 
@@ -135,6 +144,9 @@ class Route(Row):
             yield "full_disk", "The route changes the cluster or makes a backup, but no account."
         if "/domains" in self.route and self.changes:
             yield "full_disk", "The route stores no mail; op_table.c lets a domain be suspended."
+        if self.names_alias:
+            yield "sender reused_name", "test_aliases.py and test_account_rename.py check it."
+            yield "full_disk", "The route stores no mail; op_table.c lets names be removed."
         if self.route == ERASE:
             yield ("blocked networks reused_name", "The route changes no existing account. "
                    "test_erasure.py checks that it spares a new account with the same name.")
@@ -177,7 +189,7 @@ class Route(Row):
         elif "{domain}" in self.route:
             for name in OTHER_CUSTOMER, "not" + DOMAIN, DOMAIN + ".example":
                 assert self.call(site, name) == 403, name
-        elif self.names_account:
+        elif self.names_account or self.names_alias:
             for name in OTHER_CUSTOMER, "ann@not" + DOMAIN, DOMAIN, "ann@%s.example" % DOMAIN:
                 assert self.call(site, name) == 403, name
             if self.changes:  # the token's domain contains a master user

@@ -340,6 +340,12 @@ class EraseSweep(BookkeepingSweep):
     full_disk = "tests/crash/test_disk_full.py erases on a full disk."
 
 
+class NameSweep(BookkeepingSweep):
+    blocked = reused_name = rights = quota = (
+        "The sweep only makes the name rows match the names that the accounts list. "
+        "tests/crash/test_rename.py checks it.")
+
+
 def rows():
     return [
         PlainDelivery("listener lmtp.listen", "", (250, 1, 0)),
@@ -352,5 +358,6 @@ def rows():
         Reply("action vacation", 'vacation "Away";', (250, 1, 1), "auto-replied"),
         Reply("action notify", 'notify "mailto:x@example.com";', (250, 1, 1), "notification sent"),
         RetentionSweep("keep"), RecoveryFolderSweep("kept"), GuestSweep("guest"),
+        NameSweep("name"), NameSweep("stale_name"),
         ShareSweep("share"), SettleSweep("settle"), EraseSweep("erase"),
         DomainSweep("domain")]

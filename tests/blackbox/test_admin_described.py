@@ -15,6 +15,7 @@ from server import ROOT
 
 pytestmark = pytest.mark.tidemark_only
 
+ALIAS = "info@example.org"
 ANN = "ann@example.org"
 RIGHTS = {"read": "read", "domain": "domain:example.org", "all": "all"}
 
@@ -39,6 +40,7 @@ def ann(far, panels):
     for name in ANN, "bob@example.org", "eve@example.net":
         assert panels["all"].call("post", "/accounts", {"name": name, "password": "pw"})[0] == 201
     assert panels["all"].call("post", "/domains", {"name": "example.org"})[0] == 201
+    assert panels["domain"].call("post", "/aliases", {"name": ALIAS, "targets": [ANN]})[0] == 201
     page = "/accounts/" + ANN
     assert panels["all"].call("put", page + "/groups", {"groups": ["staff"]})[0] == 204
     assert panels["domain"].call("post", page + "/app-passwords", {"name": "phone"})[0] == 200
@@ -63,6 +65,7 @@ def pages(panel):
 
 
 def filled(path, name=ANN):
+    name = ALIAS if name == ANN and path.startswith("/aliases/") else name
     return path.format(name=quote(name), app="phone", id="1", token="none", domain="example.org")
 
 
@@ -150,6 +153,10 @@ BODIES = {
     ("put", "/accounts/{name}/quota"): [
         {}, {"storage": 0}, {"storage": -1}, {"storage": 1.5}, {"storage": "10M"}, {"more": 1},
         {"storage": "default"}, {"storage": None, "messages": 5, "mailboxes": 9}],
+    ("post", "/accounts/{name}/rename"): [{}, {"name": 1}, {"name": ANN, "more": 1}, {"name": ANN}],
+    ("post", "/aliases"): [{}, {"name": "a@example.org"}, {"name": "a@example.org", "targets": [1]},
+                           {"name": "a@example.org", "targets": [ANN]}],
+    ("put", "/aliases/{name}"): [{}, {"targets": ANN}, {"targets": [ANN, "x@example.org"]}],
     ("post", "/tokens"): [{}, {"name": "t"}, {"name": 1, "rights": "all"},
                           {"name": "t", "rights": "all", "more": 1},
                           {"name": "t", "rights": "read"}, {"name": "t", "rights": "all"}],

@@ -75,9 +75,10 @@ static bool mend(json_t *identity, json_t *wrong)
 	return is_valid;
 }
 
-static void add_listed(struct objects *o, json_t *all, json_t *email)
+static void add_listed(struct objects *o, json_t *all, const json_t *listed)
 {
-	const char *text = json_string_value(email);
+	json_t *email = json_array_get(listed, 0);
+	const char *text = json_string_value(json_array_get(listed, 1));
 	char *id = g_strdup_printf("a%016llx", (unsigned long long)XXH3_64bits(text, strlen(text)));
 	json_t *identity = json_incref(json_object_get(o->all, id));
 
@@ -88,6 +89,8 @@ static void add_listed(struct objects *o, json_t *all, json_t *email)
 	(void)mend(identity, NULL);
 	(void)json_object_set_new(all, id, identity);
 	o->base = XXH32(id, strlen(id), o->base);
+	if (strcmp(json_string_value(email), text) != 0)
+		o->base = XXH32(json_string_value(email), json_string_length(email), o->base);
 	g_free(id);
 }
 

@@ -4,24 +4,42 @@
 #include "server/auth/sender_rule.h"
 #include "server/dialog/dialog.h"
 #include "server/front/account_entry.h"
+#include "storage/base/account_key.h"
 #include "storage/base/entry_name.h"
 
 #include <glib.h>
 
 /* ---- what the configuration and the operator say ---- */
 
-json_t *senders_listed(const struct config *c, const char *account, const Tm__MetadataList *read)
+static json_t *address_of(const struct config *c, struct span account)
 {
-	char **given = mail_addresses_parse(account_entry(read, ENTRY_ADDRESSES));
-	char *domain = g_utf8_strdown(sender_domain_of(c, account), -1);
-	char *own = strchr(account, '@') != NULL ? g_strdup(account)
-						 : g_strconcat(account, "@", domain, NULL);
-	json_t *all = json_pack("[s]", own);
+	char *name = g_strndup(account.at, account.bytes);
+	char *domain = g_utf8_strdown(sender_domain_of(c, name), -1);
+	json_t *address =
+		strchr(name, '@') != NULL ? json_string(name) : json_sprintf("%s@%s", name, domain);
 
-	for (char **one = given; *one != NULL; one++)
-		(void)json_array_append_new(all, json_string(*one));
-	g_free(own);
 	g_free(domain);
+	g_free(name);
+	return address;
+}
+
+json_t *senders_listed(const struct dialog *d, const Tm__MetadataList *read)
+{
+	const struct config *c = front_config(d->client.front);
+	char **given = mail_addresses_parse(account_entry(read, ENTRY_ADDRESSES));
+	json_t *all = json_pack("[[o, o]]", address_of(c, span_str(d->who.name)),
+				address_of(c, account_key_first_name(d->who.account)));
+
+	const json_t *own = json_array_get(all, 0);
+	bool is_renamed = !json_equal(json_array_get(own, 0), json_array_get(own, 1));
+
+	for (char **one = given; *one != NULL; one++) {
+		bool is_taken =
+			is_renamed && strcmp(*one, json_string_value(json_array_get(own, 1))) == 0;
+
+		(void)json_array_append_new(all,
+					    json_pack("[s, s+]", *one, *one, is_taken ? " " : ""));
+	}
 	g_strfreev(given);
 	return all;
 }
@@ -29,8 +47,7 @@ json_t *senders_listed(const struct config *c, const char *account, const Tm__Me
 void senders_take(struct senders *s, const struct jmap_call *c, const Tm__MetadataList *read)
 {
 	json_decref(s->listed);
-	s->listed =
-		senders_listed(front_config(c->dialog->client.front), c->dialog->who.name, read);
+	s->listed = senders_listed(c->dialog, read);
 }
 
 /* ---- addresses ---- */

@@ -10,6 +10,7 @@ from typing import Any, Callable
 
 from tidemark.account import busy, erasing, importing, show, table, user_list
 from tidemark.account.said import LIMITS, Said, said_to_account
+from tidemark.account_names import normal_name
 from tidemark.admin import local_or_given, path_part
 from tidemark.messages import Usage, print_json, read_secret, run, warn_secret_shown
 from tidemark.terminal import Terminal, clean_json
@@ -74,6 +75,16 @@ class Account:
             self.ask("DELETE", page + "/" + path_part(self.said.label))
         else:
             self.ask("GET", page)
+
+    def rename(self) -> None:
+        old = self.said.name
+        new = self.admin.post(self.page + "/rename", {"name": self.said.new_name})["name"]
+        if self.said.release and normal_name(old) != new:
+            self.admin.text("DELETE", "/former-names/" + path_part(old))
+        print_json({"name": new, "from": old, "done": "renamed"})
+
+    def release(self) -> None:
+        self.change("DELETE", "/former-names/" + path_part(self.said.name), None, "released")
 
     def delete(self) -> None:
         self.change("DELETE", self.page, None, "deleted")
@@ -156,6 +167,7 @@ VERBS: dict[str, Callable[[Account], None]] = {
     "block": Account.block, "unblock": Account.unblock, "networks": Account.networks,
     "names": Account.names, "keep-deleted": Account.keep_deleted, "limits": Account.limits,
     "addresses": Account.addresses, "erase": Account.erase,
+    "rename": Account.rename, "release": Account.release,
     "list": Account.list, "show": Account.show, "quota": Account.quota, "busy": Account.busy,
 }
 
@@ -164,7 +176,7 @@ def main() -> int:
     if not sys.argv[1:] or not sys.argv[1]:
         raise Usage("a command is missing: add, passwd, app-password, import, delete, erase, "
                     "kick, groups, block, unblock, networks, addresses, names, keep-deleted, "
-                    "limits, list, busy, show or quota")
+                    "limits, rename, release, list, busy, show or quota")
     said = said_to_account(sys.argv[1:])
     if said.verb == "import":
         return importing.bring_all(local_or_given(said.admin, said.token), said)

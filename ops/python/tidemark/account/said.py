@@ -37,6 +37,8 @@ class Said:
     scheme: str = ""
     update: bool = False
     earlier: bool = False
+    release: bool = False
+    new_name: str = ""
     app: str = ""  # --new or --revoke, and
     label: str = ""
     words: list[str] = field(default_factory=list)  # groups, networks or addresses
@@ -92,6 +94,8 @@ def take_word(said: Said, word: str) -> None:
     elif said.verb in TAKES_WORDS:
         said.words += [network_of(one) if said.verb == "networks" else one
                        for one in re.findall(r"[^\s,;]+", word) or [word]]
+    elif said.verb == "rename" and not said.new_name:
+        said.new_name = word
     elif said.verb == "block" and not said.why:
         said.why = word
     elif said.verb == "names" and said.style is None:
@@ -107,7 +111,7 @@ def take_word(said: Said, word: str) -> None:
 
 def take_flag(said: Said, option: str) -> bool:
     """One that takes no value."""
-    if option in ("--clear", "--json", "--update", "--earlier"):
+    if option in ("--clear", "--json", "--update", "--earlier", "--release"):
         setattr(said, option[2:], True)
     elif option in ("--hash", "--no-password"):
         said.secret_is = "hash" if option == "--hash" else "none"
@@ -135,6 +139,8 @@ def take_value(said: Said, option: str, rest: Iterator[str]) -> None:
 
 def take_last(said: Said, words: list[str]) -> None:
     """Behind -- stands a name that may begin with a hyphen."""
+    if said.verb == "rename" and len(words) == 2 and not said.name:
+        said.new_name = words.pop()
     if len(words) != 1 or said.name:
         raise Usage("expected one account after --")
     said.name = words[0]
@@ -158,6 +164,10 @@ def check(said: Said) -> None:
         raise Usage("--scheme and --update are valid only with the import command")
     if said.query and verb != "list":
         raise Usage("--%s is valid only with the list command" % next(iter(said.query)))
+    if verb == "rename" and not said.new_name:
+        raise Usage("the new name is missing")
+    if said.release and verb != "rename":
+        raise Usage("--release is valid only with the rename command")
     if said.earlier and verb != "erase":
         raise Usage("--earlier is valid only with the erase command")
     if said.json and verb not in ("list", "show", "busy"):

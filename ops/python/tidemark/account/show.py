@@ -190,6 +190,8 @@ def title(terminal: Terminal, account: Item) -> list[str]:
     facts = ["created " + at(account["created"])]
     if not account["password"]:
         facts.append("no local password")
+    if account.get("former_names"):
+        facts.append("former names: " + clean(", ".join(account["former_names"])))
     if account["groups"]:
         facts.append("groups: " + clean(", ".join(account["groups"])))
     if account["networks"]:

@@ -1,10 +1,14 @@
-"""identity.py: distinguishes accounts that had the same name at different times."""
+"""identity.py: follows an account through renames, and distinguishes accounts that had the same
+name at different times."""
 from __future__ import annotations
 
+import time
 from dataclasses import dataclass
 
 from tidemark.admin import AdminError
 from tidemark.migrate.admin import Admin, page_of
+
+NAME_REPAIR_SECONDS = 30
 
 
 @dataclass(frozen=True)
@@ -16,6 +20,7 @@ class Identity:
     """
     created: int
     id: tuple[int, int] | None  # the partition and the id in it; None if the node is too old
+    renamed: bool = False  # it was renamed, or has a name that a renamed account has released
 
     def is_same(self, other: Identity) -> bool:
         return self.created == other.created and (
@@ -35,7 +40,8 @@ def identity_of(admin: Admin, name: str) -> Identity:
         if not account:
             raise
     return Identity(account["created"],
-                    (account["partition"], account["id"]) if "id" in account else None)
+                    (account["partition"], account["id"]) if "id" in account else None,
+                    account.get("renamed", False))
 
 
 def find_identity(admin: Admin, name: str) -> Identity | None:
@@ -46,6 +52,25 @@ def find_identity(admin: Admin, name: str) -> Identity | None:
         if e.status != 404:
             raise
         return None
+
+
+def name_in_backup(backup: Admin, name: str, identity: Identity | None) -> str:
+    """Returns the name that the account with this identity has in the backup, or else `name`.
+
+    The backup of a cluster node may lack the partition of a name that a rename has given. The
+    backup's server then restores that name soon after its start."""
+    if identity is None or not identity.renamed:
+        return name
+    deadline = time.monotonic() + NAME_REPAIR_SECONDS
+    for listed in backup.get("/accounts")["accounts"]:
+        if listed["created"] != identity.created:
+            continue
+        while (found := find_identity(backup, listed["name"])) is None and (
+                time.monotonic() < deadline):
+            time.sleep(0.2)
+        if found is not None and found.is_same(identity):
+            return str(listed["name"])
+    return name
 
 
 def is_name_reused(now: Admin, backup: Admin, backup_time: float, name: str) -> bool:

@@ -7,13 +7,14 @@ import os
 import sys
 import time
 from collections.abc import Iterable
+from contextlib import suppress
 
 from tidemark.backup.anew import Passwords, make, passwords_in
 from tidemark.backup.back import MADE, Back
 from tidemark.backup.choose import near, newest_before
 from tidemark.backup.commands import main, server_options, tell, words_of
 from tidemark.backup.everything import restore_all
-from tidemark.backup.identity import identity_of
+from tidemark.backup.identity import Identity, identity_of, name_in_backup
 from tidemark.backup.taking import catch_up
 from tidemark.backup.unpack import Wanted, past
 from tidemark.backup.vault import Share, Vaults
@@ -22,6 +23,7 @@ from tidemark.migrate.here import Here, Usage
 from tidemark.migrate.mail import Result
 from tidemark.migrate.tidemark import Tidemark
 from tidemark.account_names import has_two_spellings, stored_name
+from tidemark.admin import AdminError
 from tidemark.messages import Trouble, say
 from tidemark.progress import Progress
 
@@ -33,6 +35,7 @@ class Restoring:
         self.results: list[Result] = []
         self.near = ""
         self.gone: set[str] = set()  # accounts that are made again
+        self.identities: dict[str, Identity] = {}  # of the renamed accounts
         self.passwords: Passwords = {}
 
     def folders(self, names: Iterable[str], at: int) -> list[str]:
@@ -88,36 +91,39 @@ class Restoring:
             say("recreated the account %s with its previous password" % name)
         self.gone = {name for name in self.gone if stored_name(name, names) is None}
 
-    def warn_if_earlier(self, there: Here, name: str) -> None:
+    def warn_if_earlier(self, there: Here, earlier: str, name: str) -> None:
         """Warns if the backup's account with this name is not the current account."""
-        then, now = identity_of(there.admin, name), identity_of(self.here.admin, name)
+        then, now = identity_of(there.admin, earlier), identity_of(self.here.admin, name)
         if not then.is_same(now):
             say("%s: warning: the backup holds an earlier account with this name (created %s). "
                 "Restoring it into the current account (created %s), which may belong to a "
                 "different user" % (name, time_text(then.created), time_text(now.created)))
 
-    def from_run(self, at: int, share: Share, wanted: list[str]) -> list[str]:
-        """The accounts that this run does not have."""
+    def from_run(self, at: int, share: Share, wanted: list[str], is_whole: bool) -> list[str]:
+        """Returns the accounts that this run does not have. Unless `is_whole`, it reads only the
+        partition of a single account."""
         run = share.run(at)
-        is_one = len(wanted) == 1 and not has_two_spellings(wanted[0])
+        is_one = len(wanted) == 1 and not has_two_spellings(wanted[0]) and not is_whole
         one = self.here.admin.partition(wanted[0], run.partitions) if is_one else None
         with past(self.options.program, Wanted(share, run, self.moment, one),
                   self.look) as (there, reached):
             known = there.admin.accounts()
             recreated = {stored_name(name, known) or "" for name in self.gone} - {""}
             self.make(there, recreated)
+            called = {name: name_in_backup(there.admin, name, self.identities.get(name))
+                      for name in wanted}
             for name in wanted:
-                if stored_name(name, known) is None:
+                if stored_name(called[name], known) is None:
                     continue
                 if stored_name(name, known) not in recreated:
-                    self.warn_if_earlier(there, name)
-                then, now = there.account(name), self.here.account(name)
+                    self.warn_if_earlier(there, called[name], name)
+                then, now = there.account(called[name]), self.here.account(name)
                 try:
                     self.results.append(self.account(then, now, name, reached))
                 finally:
                     then.close()
                     now.close()
-            missing = [name for name in wanted if stored_name(name, known) is None]
+            missing = [name for name in wanted if stored_name(called[name], known) is None]
             if missing:
                 self.near = near(missing[0], known)
         return missing
@@ -129,13 +135,20 @@ class Restoring:
             catch_up(self.vaults.all[0], self.here.admin)
         runs = newest_before(self.vaults, self.moment)
         existing = self.here.admin.accounts()
-        self.gone = {name.lower() for name in wanted if stored_name(name, existing) is None}
+        for name in wanted:  # a former name is not listed, but finds its account
+            with suppress(AdminError):
+                if (identity := identity_of(self.here.admin, name)).renamed:
+                    self.identities[name] = identity
+        self.gone = {name.lower() for name in wanted
+                     if stored_name(name, existing) is None and name not in self.identities}
         if self.gone and (not self.options.into or self.options.folder):
             raise Trouble("the account %s does not exist; to recreate it from the backup, use "
                           "--into without --folder" % min(self.gone))
-        for at, share in runs:
-            if wanted:
-                wanted = self.from_run(at, share, wanted)
+        # A deleted account that had been renamed is not in the partition of its name.
+        for is_whole in (False, True) if self.gone and len(wanted) == 1 else (False,):
+            for at, share in runs:
+                if wanted:
+                    wanted = self.from_run(at, share, wanted, is_whole)
         if wanted:
             raise Trouble("there was no account %s at %s; accounts at that time include: %s. If "
                           "the account was deleted, specify an earlier time with --at"

@@ -6,7 +6,7 @@ from contextlib import contextmanager
 
 from tidemark.backup.back import MADE, Back, Known, known
 from tidemark.backup.elsewhere import Elsewhere, is_in
-from tidemark.backup.identity import identity_of, is_name_reused
+from tidemark.backup.identity import identity_of, is_name_reused, name_in_backup
 from tidemark.backup.present import Moment, Present
 from tidemark.backup.unpack import Wanted, past
 from tidemark.backup.vanished import Last, Vanished, copied
@@ -63,8 +63,9 @@ class Reviving:
         only = self.here.admin.partition(self.account, run.partitions)
         self.moments += 1
         with past(self.program, Wanted(share, run, moment, only, entry)) as (there, reached):
+            name = name_in_backup(there.admin, self.account, self.identity)
             try:
-                then = there.account(self.account)
+                then = there.account(name)
             except AdminError as e:
                 if e.status != 404:
                     raise
@@ -72,13 +73,13 @@ class Reviving:
                 return
             try:
                 self.backup = there.admin, reached
-                yield then if self.is_in_backup(there.admin) else None, reached
+                yield then if self.is_in_backup(there.admin, name) else None, reached
             finally:
                 then.close()
 
-    def is_in_backup(self, backup: Admin) -> bool:
+    def is_in_backup(self, backup: Admin, name: str) -> bool:
         """Returns whether the backup's account with this name is the current account."""
-        found = identity_of(backup, self.account)
+        found = identity_of(backup, name)
         if found.is_same(self.identity):
             return True
         if not self.has_skipped_earlier:

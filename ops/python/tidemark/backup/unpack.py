@@ -207,9 +207,9 @@ def serving(program: str, data: str) -> Iterator[Here]:
                                        server="127.0.0.1:%d" % port))
         log = os.path.join(folder, "log")
         with open(log, "wb") as f:
-            process = subprocess.Popen([program, "--config", config], stdin=subprocess.DEVNULL,
-                                       stdout=f, stderr=f, start_new_session=True,
-                                       preexec_fn=die_with_parent)
+            process = subprocess.Popen([program, "--config", config, "--repair-names"],
+                                       stdin=subprocess.DEVNULL, stdout=f, stderr=f,
+                                       start_new_session=True, preexec_fn=die_with_parent)
         try:
             wait_ready(here, process, log)
             yield here

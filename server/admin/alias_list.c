@@ -1,0 +1,112 @@
+/* alias_list.c: an alias is in the partition of its own name, so every partition is asked. The leaders
+ * select the rows in memory. */
+#include "server/admin/alias_list.h"
+
+#include "server/admin/alias_json.h"
+#include "server/admin/list_query.h"
+#include "server/auth/account_name.h"
+#include "server/directory/directory_ask.h"
+#include "storage/base/idna.h"
+#include "storage/change/domain_rows.h"
+
+#include <glib.h>
+#include <microhttpd.h>
+#include <stdlib.h>
+
+/* Allocated in the arena of the pending request. */
+struct alias_listing {
+	struct pending *pending;
+	struct admin_user user;
+	struct list_query query;
+	struct named_alias *at;
+	size_t count;
+	const char *next; /* NULL: this is the last page */
+};
+
+static bool is_selected(const struct list_query *q, const char *name)
+{
+	const char *at = strrchr(name, '@');
+
+	return (q->domain[0] == '\0' || (at != NULL && idna_same(at + 1, q->domain))) &&
+	       strstr(name, q->search) != NULL;
+}
+
+static void take_entry(void *data, const Tm__DirectoryEntry *entry)
+{
+	struct alias_listing *l = data;
+	struct arena *arena = ask_arena(l->pending->ask);
+	const char *name = entry->key + strlen(NAME_PREFIX);
+
+	if (entry->row->name == NULL || !is_selected(&l->query, name))
+		return;
+	l->at = arena_more(arena, l->at, l->count, sizeof(*l->at));
+	l->at[l->count++] =
+		(struct named_alias){ arena_strdup(arena, span_str(name)),
+				      arena_copy_message(arena, &entry->row->name->base) };
+}
+
+static int by_name(const void *a, const void *b)
+{
+	return strcmp(((const struct named_alias *)a)->name, ((const struct named_alias *)b)->name);
+}
+
+static void on_described(void *data, json_t *aliases)
+{
+	const struct alias_listing *l = data;
+
+	pending_json(l->pending, MHD_HTTP_OK,
+		     json_pack("{s:o, s:s*}", "aliases", aliases, "next", l->next));
+}
+
+static void on_scanned(void *data, struct ask *a, Tm__Outcome outcome)
+{
+	struct alias_listing *l = data;
+
+	(void)a;
+	if (outcome != TM__OUTCOME__DONE && outcome != TM__OUTCOME__CANNOT) {
+		pending_error(l->pending, MHD_HTTP_SERVICE_UNAVAILABLE,
+			      "cannot list the aliases: some partitions do not answer");
+		return;
+	}
+	if (l->count > 0)
+		qsort(l->at, l->count, sizeof(*l->at), by_name);
+	if (l->query.limit != 0 && l->count > l->query.limit) {
+		l->count = l->query.limit;
+		l->next = l->at[l->count - 1].name;
+	}
+	alias_describe(l->pending, &l->user, l->at, l->count, on_described, l);
+}
+
+/* Returns a text that all selected names contain. An international domain has two spellings. */
+static char *common_text(const struct list_query *q, struct arena *arena)
+{
+	char *address = g_strconcat("a@", q->domain, NULL);
+	char *other = account_name_respelled(address);
+	bool by_domain = q->domain[0] != '\0' && other == NULL;
+	char *text = arena_strdup(arena, span_str(by_domain ? address + 1 : q->search));
+
+	g_free(other);
+	g_free(address);
+	return text;
+}
+
+void alias_list(struct account_routes *a, struct request *r)
+{
+	struct list_query query;
+	struct pending *p = list_query_take(r, &query) ? pending_about_all(a, r) : NULL;
+
+	if (p == NULL)
+		return;
+	struct arena *arena = ask_arena(p->ask);
+	struct alias_listing *l = arena_alloc(arena, sizeof(*l));
+	Tm__ReadDirectory read = TM__READ_DIRECTORY__INIT;
+
+	*l = (struct alias_listing){ .pending = p, .user = r->user, .query = query };
+	read.prefix = name_row_key(arena, "");
+	read.after = name_row_key(arena, query.after);
+	read.contains = common_text(&query, arena);
+	read.kind = TM__MEMBER_KIND__MEMBER_ALIAS;
+	if (query.limit != 0 && query.domain[0] == '\0') /* else take_entry() drops further rows */
+		read.limit = query.limit + 1;
+	directory_scan(p->ask, a->partitions, &read, take_entry, on_scanned, l);
+}
