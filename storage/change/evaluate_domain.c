@@ -8,10 +8,12 @@
  *   DM3  A reservation never raises a total above its limit. A confirmation records a fact, and is
  *        never refused. */
 #include "storage/base/clock.h"
+#include "storage/change/directory.h"
 #include "storage/change/domain_rows.h"
 #include "storage/change/evaluate_directory.h"
 #include "storage/change/evaluate_parts.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <string.h>
 
@@ -188,12 +190,24 @@ static enum evaluated begin_deletion(struct evaluation *e, Tm__DomainRow *d)
 	return put_domain(e, d, NULL);
 }
 
+/* A member that is only being refreshed is not in the totals. */
+static bool has_member_rows(struct evaluation *e, const Tm__DomainRow *d)
+{
+	Tm__ReadDirectory read = TM__READ_DIRECTORY__INIT;
+
+	assert(e->batch->entry.n_changes == 0); /* the directory has only committed rows */
+	read.prefix = member_prefix(e->arena, d->name);
+	read.limit = 1;
+	return directory_page(e->accounts->directory, &read, e->arena)->n_entries > 0;
+}
+
 static enum evaluated finish_work(struct evaluation *e, Tm__DomainRow *d, uint64_t revision)
 {
 	bool is_deleting = d->state == TM__DOMAIN_STATE__DOMAIN_DELETING;
 
-	if (revision != d->revision ||
-	    (is_deleting && d->totals->accounts + d->totals->aliases > 0))
+	if (is_deleting && e->batch->entry.n_changes > 0)
+		return NEXT_BATCH;
+	if (revision != d->revision || (is_deleting && has_member_rows(e, d)))
 		return eval_domain_result(e, TM__OUTCOME__CHANGED, d, NULL);
 	if (is_deleting) {
 		d = new_domain(e, d->name, d);
@@ -374,7 +388,5 @@ enum evaluated evaluate_confirm_member(struct evaluation *e, const Tm__ConfirmMe
 	after->suspended = op->suspended;
 	if (member_kind(after) == TM__MEMBER_KIND__MEMBER_NONE)
 		after = NULL;
-	else if (!domain_is_added(d))
-		after = NULL; /* a refresh has overlapped the end of the deletion */
 	return put_member(e, d, op->address, before, after);
 }
