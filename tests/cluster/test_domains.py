@@ -3,6 +3,9 @@ import concurrent.futures
 
 import pytest
 
+import releases
+import replicas
+from server import binary
 from waiting import wait_until
 
 NAME = "failover.test"
@@ -36,3 +39,27 @@ def test_limits_and_deletion_survive_the_death_of_each_node(cluster):
     wait_until(lambda: admin.request("GET", PAGE)[0] == 404, step=0.2)
     assert not any(a["name"].endswith(NAME) for a in admin.list())
     cluster.heal()
+    cluster.wait_healthy()
+    replicas.assert_identical(cluster)
+
+
+@pytest.mark.slow
+def test_domains_wait_for_finalize_and_lists_do_not(make_cluster):
+    cluster = make_cluster(program=releases.program(6))
+    cluster.env["TIDEMARKD"] = binary()
+    cluster.ops("restart", "--node", 2)
+    admin, names = cluster.admin(2), ["u%d@%s" % (i, NAME) for i in range(9)]
+    for name in names:
+        admin.add(name, None)
+    assert admin.request("POST", "/domains", {"name": NAME})[0] == 409
+    with_quota = {"name": "q@" + NAME, "password": None, "quota": {"messages": 1}}
+    assert admin.request("POST", "/accounts", with_quota)[0] == 409
+    admin.checked("PUT", "/accounts/%s/quota" % names[0], {"storage": 1024})
+    admin.delete(names.pop())
+    page = admin.checked("GET", "/accounts?limit=5&domain=%s&after=%s" % (NAME, names[1]))
+    assert ([a["name"] for a in page["accounts"]], page["next"]) == (names[2:7], names[6])
+    cluster.ops("restart", "--rolling")
+    cluster.ops("finalize")
+    wait_until(lambda: admin.request("POST", "/domains", {"name": NAME})[0] == 201, step=0.2)
+    wait_until(lambda: admin.checked("GET", PAGE)["accounts"] == len(names))
+    assert admin.checked("GET", PAGE)["allocated"] == 1024
