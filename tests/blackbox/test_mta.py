@@ -1,0 +1,312 @@
+"""The services for the MTA, the commands that print its configuration, and the autoconfig file.
+tests/clients/test_postfix.py and tests/cluster/test_mta.py use real MTAs."""
+import signal
+import socket
+from xml.etree import ElementTree
+
+import pytest
+
+from jmapc import Jmap
+from mtac import (SERVICES, Connection, Lookup, Policy, Sasl, add_alias, add_domain, b64,
+                  edit_config, fill, serve_mta, tidemark)
+from server import binary
+from tidemark.configuration import Configuration
+
+pytestmark = pytest.mark.tidemark_only
+
+SOCKETS = "".join(', %s-socket: "{folder}/%s"' % (name, name) for name in SERVICES)
+MISSING = "NOTFOUND "
+
+
+def running(s):
+    s.start()
+    yield s
+    assert s.stop() == 0, s.log_tail()
+    s.remove()
+
+
+@pytest.fixture(scope="module")
+def empty():
+    yield from running(serve_mta(mta=SOCKETS + ", hostname: smtp.example.org",
+                                 extra="about: {hostname: mail.example.org}\n"))
+
+
+@pytest.fixture(scope="module")
+def s(empty):
+    add_domain(empty.admin, "shop.example")
+    add_domain(empty.admin, "all.example", catch_all=["ann@shop.example"])
+    for name in "joe", "ann@shop.example", "full@shop.example", "eve@unlisted.example":
+        empty.admin.add(name, "pw")
+    fill(empty, "full@shop.example")
+    add_alias(empty.admin, "team@shop.example", "ann@shop.example", "full@shop.example",
+              "far@outside.example")
+    add_alias(empty.admin, "tofull@shop.example", "full@shop.example")
+    add_alias(empty.admin, "away@shop.example", "far@outside.example")
+    return empty
+
+
+@pytest.fixture
+def sasl(s):
+    with Sasl(s.ports["sasl"]) as c:
+        yield c
+
+
+@pytest.fixture
+def lookup(s):
+    with Lookup(s.ports["lookup"]) as c:
+        yield c
+
+
+@pytest.fixture
+def policy(s):
+    with Policy(s.ports["policy"]) as c:
+        yield c
+
+
+def requests(s, service, outcome):
+    return s.admin.metrics()['tidemark_mta_requests_total{service="%s",outcome="%s"}' %
+                             (service, outcome)]
+
+
+# ---- SASL
+
+def test_mechanisms_come_before_the_process_id(sasl):
+    verbs = [line[0] for line in sasl.greeting]
+    assert verbs == ["VERSION", *["MECH"] * 4, "SPID", "CUID", "COOKIE", "DONE"]
+    assert sasl.greeting[1] == ["MECH", "PLAIN", "plaintext"]
+
+
+def test_one_connection_serves_many_users(sasl):
+    assert sasl.plain("Joe@Example.org", "pw") == ["OK", "1", "user=joe"]
+    assert sasl.plain("joe", "wrong") == ["FAIL", "2", "reason=Authentication failed"]
+    assert sasl.plain("nobody", "pw") == ["FAIL", "3", "reason=Authentication failed"]
+    assert sasl.plain("ann@shop.example", "pw") == ["OK", "4", "user=ann@shop.example"]
+
+
+def test_an_empty_response_is_none_and_an_exchange_may_be_abandoned(sasl):
+    assert sasl.request("AUTH", 1, "PLAIN", "service=smtp", "resp=") == ["CONT", "1", ""]
+    assert sasl.request("AUTH", 2, "LOGIN", "service=smtp", "resp=")[:2] == ["FAIL", "1"]
+    assert sasl.reply()[:2] == ["CONT", "2"]
+    assert sasl.request("CONT", 1, b64(b"joe"))[:2] == ["FAIL", "1"]
+    assert sasl.request("CONT", 2, b64(b"joe"))[:2] == ["CONT", "2"]
+    assert sasl.request("CONT", 2, b64(b"pw")) == ["OK", "2", "user=joe"]
+
+
+def test_the_address_is_that_of_the_smtp_client(s, sasl):
+    s.admin.add("office", "pw")
+    s.admin.checked("PUT", "/accounts/office/access", {"networks": ["192.0.2.0/24"]})
+    assert sasl.plain("office", "pw", "192.0.2.7")[0] == "OK"
+    for address in "127.0.0.1", "2001:db8::1", "", "192.0.2.7 x":
+        assert sasl.plain("office", "pw", address)[0] == "FAIL"
+    assert sasl.request("AUTH", 9, "PLAIN", "rip=198.51.100.1", "resp=" + b64(b"\0office\0pw"),
+                        "rip=192.0.2.7")[0] == "FAIL"
+    shown = s.admin.checked("GET", "/accounts/office")
+    assert [(one["service"], one["address"]) for one in shown["logins"]] == [("smtp", "192.0.2.7")]
+    assert "198.51.100.1" in [one["address"] for one in shown["failures"]]
+
+
+@pytest.mark.slow
+def test_a_throttled_user_is_answered_before_postfix_gives_up():
+    """The server closes the connection if it has no answer in time."""
+    for s in running(serve_mta(auth="failure-delay: 60s, failure-delay-max: 600s, ")):
+        s.admin.add("joe", "pw")
+        with Sasl(s.ports["sasl"]) as c:
+            for _ in range(3):
+                assert c.plain("joe", "wrong", "192.0.2.1")[0] == "FAIL"
+            assert c.plain("joe", "pw", "192.0.2.2")[0] == "OK"
+            assert s.admin.metrics()["tidemark_auth_delayed_total"] == 0
+            assert c.plain("joe", "pw", "192.0.2.1")[0] == "OK"
+            assert s.admin.metrics()["tidemark_auth_delayed_total"] == 1
+
+
+def test_a_temporary_failure_closes_the_connection():
+    s = serve_mta()
+    with open(s.config, "a") as f:
+        f.write('users: {dovecot-socket: "%s"}\n' % s.path("stopped-client"))
+    for s in running(s):
+        with Sasl(s.ports["sasl"]) as c:
+            assert c.plain("joe", "pw") == [""]
+            with pytest.raises(BrokenPipeError):  # only this makes Postfix reconnect
+                c.sock.send(b"\n")
+        assert requests(s, "sasl", "unavailable") == 1
+
+
+# ---- lookups
+
+@pytest.mark.parametrize("table, key, answer", [
+    ("domains", "example.org", "OK example.org"), ("domains", "SHOP.example", "OK SHOP.example"),
+    ("domains", "unlisted.example", MISSING), ("domains", "", MISSING),
+    ("domains", "joe@example.org", MISSING), ("domains", "a\0b", MISSING),
+    ("mailboxes", "Joe+x@example.org", "OK joe"), ("mailboxes", '"joe"@example.org', "OK joe"),
+    ("mailboxes", "joe@shop.example", MISSING), ("mailboxes", "eve@unlisted.example", MISSING),
+    ("mailboxes", "joe", MISSING), ("mailboxes", "@all.example", MISSING),
+    ("mailboxes", "x@all.example", "OK ann@shop.example"),
+    ("mailboxes", "joe@example.org\0x", MISSING),
+    ("aliases", "team@shop.example", "OK ann@shop.example,full@shop.example,far@outside.example"),
+    ("aliases", "tofull+x@shop.example", "OK full+x@shop.example"),
+    ("aliases", "away@shop.example", "OK far@outside.example"),
+    ("aliases", "x@all.example", "OK ann@shop.example"), ("aliases", "all.example", MISSING),
+    ("aliases", "ann@shop.example", MISSING), ("aliases", "far@outside.example", MISSING),
+    ("senders", "joe@example.org", "OK joe"), ("senders", "x@all.example", MISSING),
+    ("senders", "team@shop.example", "OK ann@shop.example,full@shop.example"),
+    ("other", "x", "PERM unknown map; use domains, mailboxes, aliases or senders")])
+def test_lookups(lookup, table, key, answer):
+    assert lookup.get(table, key) == answer
+
+
+def test_a_change_is_visible_immediately(s, lookup):
+    assert lookup.get("mailboxes", "new@shop.example") == MISSING
+    s.admin.add("new@shop.example", "pw")
+    assert lookup.get("mailboxes", "new@shop.example") == "OK new@shop.example"
+    s.admin.delete("new@shop.example")
+    assert lookup.get("mailboxes", "new@shop.example") == MISSING
+
+
+def test_a_target_is_not_returned_by_the_address_of_another_account(s, lookup):
+    s.admin.add("bob", "pw")
+    add_alias(s.admin, "tobob@example.org", "bob", "far@outside.example")
+    assert lookup.get("aliases", "tobob@example.org") == "OK bob@example.org,far@outside.example"
+    s.admin.add("bob@example.org", "pw")
+    assert lookup.get("aliases", "tobob@example.org") == "OK tobob@example.org,far@outside.example"
+
+
+def test_pipelined_lookups_are_answered_after_the_client_has_finished_sending(lookup):
+    lookup.sock.sendall(b"19:domains example.org,13:domains x.org," * 50)
+    lookup.sock.shutdown(socket.SHUT_WR)
+    assert lookup.file.read() == b"14:OK example.org,9:NOTFOUND ," * 50
+
+
+# ---- policy
+
+@pytest.mark.parametrize("recipient, action", [
+    ("ann@shop.example", "DUNNO"), ("nobody@shop.example", "DUNNO"), ("", "DUNNO"),
+    ("full@outside.example", "DUNNO"), ("team@shop.example", "DUNNO"),
+    ("away@shop.example", "DUNNO"), ("Full+x@shop.example", "550 5.2.2 Mailbox is full"),
+    ("tofull@shop.example", "550 5.2.2 Mailbox is full")])
+def test_quota(policy, recipient, action):
+    assert policy.check(recipient=recipient, size=0) == action
+
+
+def test_the_size_and_the_option_apply(s, policy):
+    s.admin.add("small@shop.example", "pw")
+    s.admin.checked("PUT", "/accounts/small@shop.example/quota", {"storage": 10240})
+    assert policy.check(recipient="small@shop.example", size=5000) == "DUNNO"
+    assert policy.check(recipient="small@shop.example", size=50000).startswith("550 5.2.2 ")
+    assert "mailbox full" in str(s.admin.checked("GET", "/accounts/small@shop.example"))
+    assert policy.check(recipient="full@shop.example", policy_context="queue").startswith("452 ")
+    for other in running(serve_mta(lmtp="over-quota: defer, ")):
+        other.admin.add("joe", "pw")
+        fill(other, "joe")
+        with Policy(other.ports["policy"]) as c:
+            assert c.check(recipient="joe@example.org").startswith("452 4.2.2 ")
+
+
+def test_senders(s, policy):
+    s.admin.checked("PUT", "/accounts/joe/addresses", {"addresses": ["*@assigned.example"]})
+    for login, sender in (("joe", "joe+x@example.org"), ("joe", "a@assigned.example"), ("joe", ""),
+                          ("ann@shop.example", "Team@shop.example"), ("", "joe@example.org")):
+        assert policy.may_send(login, sender), (login, sender)
+    for login, sender in (("joe", "ann@shop.example"), ("joe", "joe@outside.example"),
+                          ("joe", "joe"), ("ann@shop.example", "x@all.example"),
+                          ("gone", "gone@example.org"), ("a b/", "joe@example.org")):
+        assert not policy.may_send(login, sender), (login, sender)
+
+
+# ---- all three
+
+@pytest.mark.parametrize("service, data", [
+    ("sasl", b"VERSION\t2\t0\n"), ("sasl", b"AUTH\tx\tPLAIN\n"), ("sasl", b"x" * 20000 + b"\n"),
+    ("lookup", b"GET / HTTP/1.1\r\n"), ("lookup", b"99999:"), ("lookup", b"3:abcd"),
+    ("policy", b"no equals sign\n\n"), ("policy", b"a=b\n" * 7000)], ids=lambda x: x[:12])
+def test_a_malformed_request_closes_the_connection(s, service, data):
+    before = requests(s, service, "malformed")
+    with (Sasl if service == "sasl" else Connection)(s.ports[service]) as c:
+        c.sock.sendall(data)
+        assert c.is_closed()
+    assert requests(s, service, "malformed") == before + 1
+
+
+def test_unix_sockets(s):
+    with Sasl(s.path("sasl")) as a, Lookup(s.path("lookup")) as b, Policy(s.path("policy")) as c:
+        assert a.plain("joe", "pw")[0] == "OK"
+        assert b.get("mailboxes", "joe@example.org") == "OK joe"
+        assert c.check(recipient="full@shop.example").startswith("550 ")
+
+
+def test_only_listed_networks_may_connect():
+    """A PROXY header stands in for another machine."""
+    def connect(service):
+        sock = socket.create_connection(("127.0.0.1", s.ports[service]), 120)
+        sock.sendall(b"PROXY TCP4 192.0.2.1 192.0.2.2 1234 25\r\n")
+        return sock
+
+    for s in running(serve_mta(mta=", networks: [198.51.100.0/24]",
+                               extra="proxy: {networks: [127.0.0.1]}\n")):
+        for service in SERVICES:
+            with Connection(connect(service)) as c:
+                assert c.is_closed()
+            assert requests(s, service, "forbidden") == 1
+        assert "not in mta.networks" in s.wait_log("closing an MTA connection")
+        edit_config(s.config, "198.51.100.0", "192.0.2.0")
+        s.signal(signal.SIGHUP)
+        s.wait_log('msg="reloaded"')
+        with Lookup(connect("lookup")) as c:
+            assert c.get("domains", "example.org") == "OK example.org"
+
+
+# ---- what clients and operators are told
+
+@pytest.mark.parametrize("path", ["/mail/config-v1.1.xml?emailaddress=%3Cx%3E@example.org",
+                                  "/.well-known/autoconfig/mail/config-v1.1.xml"])
+def test_autoconfig(s, path):
+    c = Jmap(s, "", "")
+    c.headers = {}
+    status, _, body = c.request("GET", path)
+    c.http.close()
+    servers = [(e.get("type"), e.findtext("hostname"), int(e.findtext("port")),
+                e.findtext("socketType")) for e in ElementTree.fromstring(body)[0] if e.get("type")]
+    assert status == 200 and servers[0] == ("imap", "mail.example.org", s.ports["imaps"], "SSL")
+    assert ("smtp", "smtp.example.org", 587, "STARTTLS") in servers
+
+
+@pytest.fixture
+def generated(tmp_path):
+    """The configuration that `tidemark node init --domain example.org` writes."""
+    config = Configuration(str(tmp_path / "tidemarkd.yaml"), binary())
+    config.begin("/var/lib/tidemark")
+    config.add_domains(["example.org"])
+    return config
+
+
+def test_a_new_configuration_is_ready_for_an_mta(generated):
+    assert [generated.value("lmtp." + name) for name in ("domains", "detail-folders")] == [
+        '["example.org"]', "false"]
+    main_cf = tidemark("mta", "postfix", "--config", generated.path).stdout
+    assert "virtual_alias_maps = socketmap:inet:127.0.0.1:7152:aliases\n" in main_cf
+
+
+def test_dns_records(generated):
+    generated.add('jmap: {tls: "*:443"}\npop3s: {listen: "127.0.0.1:995"}\n')
+    lines = tidemark("domain", "dns", "Bücher.example", "--config", generated.path).stdout
+    assert [" ".join(line.split()).replace("xn--bcher-kva.example.", "@")
+            for line in lines.splitlines()] == [
+        "@ IN MX 10 mail.example.org.", "_imaps._tcp.@ IN SRV 0 1 993 mail.example.org.",
+        "_imap._tcp.@ IN SRV 1 1 143 mail.example.org.",
+        "_jmap._tcp.@ IN SRV 0 1 443 mail.example.org.",
+        "_submissions._tcp.@ IN SRV 0 1 465 mail.example.org.",
+        "_submission._tcp.@ IN SRV 1 1 587 mail.example.org.",
+        "autoconfig.@ IN CNAME mail.example.org."]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("text, arguments, complaint", [
+    ("", ["mta", "postfix"], 'mta: {sasl: "127.0.0.1:7151"'),
+    ("mta: {sasl: 1}", ["mta", "exim"], "tidemarkd.yaml:2:13: mta.sasl"),
+    ("lmtp: {delimiter: '@'}", ["mta", "exim"], "lmtp.delimiter"),
+    ("mta: {sasl: '127.0.0.1:1'}", ["mta", "exim", "--host", "10.0.0.1"], "another machine"),
+    ("", ["mta", "sendmail"], "postfix or exim"), ("", ["mta", "exim", "--master"], "--master"),
+    ("", ["domain", "dns"], "one domain"), ("", ["domain", "dns", "a..b"], "not a valid")])
+def test_the_commands_explain_what_is_wrong(tmp_path, text, arguments, complaint):
+    (tmp_path / "tidemarkd.yaml").write_text("data: /d\n%s\n" % text)
+    done = tidemark(*arguments, "--config", str(tmp_path / "tidemarkd.yaml"))
+    assert (done.returncode, done.stdout) == (1, "") and complaint in done.stderr, done.stderr

@@ -1,0 +1,277 @@
+"""A hosted service: a cluster behind a real Postfix and a real Exim, as `tidemark mta` configures
+them. Every test checks the sink, so a bounce to the forged sender fails it."""
+import concurrent.futures
+import contextlib
+import functools
+import itertools
+import os
+import signal
+import smtplib
+import tempfile
+
+import pytest
+
+import clusters
+from imapc import insecure_tls
+from mails import simple_mail
+from mtac import (SERVICES, Lookup, Policy, Sasl, add_alias, add_domain, edit_config, fill,
+                  mta_section)
+from mtas import USER, Exim, Postfix
+from ports import free_ports
+from waiting import wait_until
+
+pytestmark = pytest.mark.slow
+
+NUMBERS = itertools.count()
+FAR = "far@outside.example"
+MTAS = {"postfix": Postfix, "exim": Exim, "exim-dovecot": functools.partial(Exim, build="heavy")}
+
+
+class Service:
+    """Three nodes, of which node 1 serves the MTA."""
+
+    def __init__(self, cluster, folder):
+        self.cluster, self.admin = cluster, cluster.admin(1)
+        self.config = os.path.join(cluster.dir, "node1", "tidemarkd.yaml")
+        self.ports = dict(zip(SERVICES, free_ports(3)), lmtp=cluster.port(1, "lmtp"))
+        script = os.path.join(folder, "global.sieve")
+        with open(script, "w") as f:
+            f.write('require ["envelope", "variables", "editheader"];\n'
+                    'if envelope :matches "to" "*" { addheader "X-To" "${1}"; }\n')
+        with open(self.config, "a") as f:
+            f.write(mta_section(self.ports, ', sasl-socket: "%s/sasl"' % folder) +
+                    'hostname: mx.hoster.example\nsieve: {enabled: true, before: "%s"}\n' % script)
+        edit_config(self.config, "\nlmtp: {", "\nlmtp: {announce-dsn: true, ")
+        cluster.kill(1)
+        cluster.start(1)
+
+    def domain(self, **settings):
+        name = "d%d.example" % next(NUMBERS)
+        add_domain(self.admin, name, **settings)
+        return name
+
+    def accounts(self, domain, *users):
+        for user in users:
+            self.admin.add("%s@%s" % (user, domain), "pw")
+        return ["%s@%s" % (user, domain) for user in users]
+
+    def inbox(self, name):
+        c = self.cluster.connect(self.cluster.up()[0], clusters.Account(name, "pw", None), "INBOX")
+        return [items["BODY[]"] for _, items in c.okay("FETCH 1:* BODY.PEEK[]").fetches()
+                ] if c.mirror.exists else []
+
+
+@pytest.fixture(scope="module")
+def service():
+    cluster = clusters.Cluster()
+    try:
+        with tempfile.TemporaryDirectory(prefix="tidemark-mta-") as folder:
+            os.chmod(folder, 0o755)  # Exim must reach the socket.
+            yield Service(cluster, folder)
+        assert cluster.complaints() == []
+    finally:
+        cluster.end()
+
+
+@pytest.fixture(scope="module", params=MTAS)
+def running_mta(request, service):
+    service.cluster.heal()
+    with MTAS[request.param](service.config) as mta:
+        yield mta
+
+
+@pytest.fixture
+def mta(running_mta, service):
+    service.cluster.heal()
+    start = len(running_mta.log())
+    yield running_mta
+    print(running_mta.log()[start:])
+    running_mta.drain()
+    assert running_mta.sink.take() == []
+
+
+def forwarded(mta):
+    mta.drain()
+    return sorted((mail.sender, *mail.recipients) for mail in mta.sink.take())
+
+
+def login_code(mta, name, password, source=USER):
+    with contextlib.closing(mta.connect_for_submission(source)) as c:
+        c.user, c.password = name, password
+        try:
+            return c.auth("PLAIN", c.auth_plain)[0]
+        except smtplib.SMTPAuthenticationError as e:
+            return e.smtp_code
+
+
+def test_recipients_are_refused_before_the_message(service, mta):
+    domain = service.domain()
+    new = "new@" + domain
+    assert mta.rcpt(new) == 550
+    joe, full, _ = service.accounts(domain, "joe", "full", "new")
+    assert mta.rcpt(new) == 250
+    service.admin.delete(new)
+    fill(service, full)
+    add_alias(service.admin, "tofull@" + domain, full)
+    service.admin.checked("PUT", "/accounts/%s/quota" % joe, {"storage": 102400})
+    assert [mta.rcpt(to) for to in (new, full, "tofull@" + domain)] == [550] * 3
+    assert [mta.rcpt(joe, "SIZE=%d" % size) for size in (1000, 500000)] == [250, 550]
+    with mta.connect() as c:
+        c.mail("forged@victim.example")  # without its size
+        assert c.rcpt(joe)[0] == 250
+        assert c.data(simple_mail(body=("x" * 98 + "\r\n") * 2000))[0] == 550
+    assert mta.rcpt(FAR) // 100 == mta.rcpt("demo@outside.example") // 100 == 5
+
+
+def test_aliases_and_a_catch_all(service, mta):
+    domain = service.domain()
+    joe, ann = service.accounts(domain, "joe", "ann")
+    other = service.domain(catch_all=[ann])
+    own, = service.accounts(other, "own")
+    add_alias(service.admin, "team@" + domain, joe, ann, FAR)
+    add_alias(service.admin, "away@" + domain, "|other@outside.example")
+    mta.send(["Team@" + domain, joe], simple_mail("to the team"))
+    for to in "away@" + domain, "anything@" + other, "own+x@" + other:
+        mta.send([to], simple_mail())
+    assert forwarded(mta) == [("forged@victim.example", FAR),
+                              ("forged@victim.example", "|other@outside.example")]
+    assert [len(service.inbox(name)) for name in (joe, ann, own)] == [1, 2, 1]
+    if isinstance(mta, Postfix):
+        assert any(b"X-To: anything@" in message for message in service.inbox(ann))
+
+
+def test_an_accepted_copy_waits_for_space(service, mta):
+    domain = service.domain()
+    joe, full = service.accounts(domain, "joe", "full")
+    fill(service, full)
+    add_alias(service.admin, "team@" + domain, joe, full)
+    mta.send(["team@" + domain], simple_mail())
+    wait_until(lambda: any(full in line and "defer" in line for line in mta.log().splitlines()))
+    service.admin.checked("PUT", "/accounts/%s/quota" % full, {"storage": None})
+    mta.drain()
+    assert len(service.inbox(joe)) == 1 and len(service.inbox(full)) == 2
+
+
+def test_logins(service, mta):
+    joe, = service.accounts(service.domain(), "joe")
+    assert [login_code(mta, joe, password) for password in ("wrong", "pw")] == [535, 235]
+    service.admin.checked("PUT", "/accounts/%s/access" % joe, {"networks": ["127.0.0.9"]})
+    assert [login_code(mta, joe, "pw", source) for source in (USER, "127.0.0.9")] == [535, 235]
+    service.admin.checked("PUT", "/accounts/%s/access" % joe, {"networks": []})
+    service.admin.passwd(joe, "${run{x}}\\ :^$1")
+    for mechanism, initial in itertools.product(("plain", "login"), (False, True)):
+        with smtplib.SMTP_SSL("127.0.0.1", mta.submissions, "client.example",
+                              context=insecure_tls(), timeout=120) as c:
+            c.ehlo()
+            assert c.docmd("AUTH", "LOGIN")[0] == 334 and c.docmd("*")[0] == 501
+            c.user, c.password = joe, "${run{x}}\\ :^$1"
+            c.auth(mechanism.upper(), getattr(c, "auth_" + mechanism), initial_response_ok=initial)
+    for port in mta.smtp, mta.submission:
+        with mta.connect(port) as c:
+            assert not c.has_extn("auth")
+    with mta.connect_for_submission() as c, pytest.raises(smtplib.SMTPRecipientsRefused):
+        c.sendmail(joe, [FAR], simple_mail())
+
+
+def test_senders(service, mta):
+    domain = service.domain()
+    joe, ann = service.accounts(domain, "joe", "ann")
+    other = service.domain(catch_all=[joe])
+    add_alias(service.admin, "info@" + domain, joe)
+    service.admin.checked("PUT", "/accounts/%s/addresses" % joe, {"addresses": ["a@own.example"]})
+    allowed = sorted([joe, "info@" + domain, "joe+x@" + domain, "a@own.example", ""])
+    with mta.connect_for_submission() as c:
+        c.login(joe.upper(), "pw")
+        for sender in allowed:
+            c.sendmail(sender, [FAR], simple_mail())
+        for sender in ann, "x@" + other, "ceo@bank.example":
+            with pytest.raises(smtplib.SMTPRecipientsRefused, match="553"):
+                c.sendmail(sender, [FAR], simple_mail())
+    assert forwarded(mta) == [(sender, FAR) for sender in allowed]
+
+
+def test_a_renamed_account(service, mta):
+    domain = service.domain()
+    old, = service.accounts(domain, "old")
+    new = "new@" + domain
+    add_alias(service.admin, "info@" + domain, old)
+    service.admin.checked("POST", "/accounts/%s/rename" % old, {"name": new})
+    for to in old, new, "info@" + domain:
+        mta.send([to], simple_mail())
+    with mta.connect_for_submission() as c:
+        c.login(old, "pw")
+        for sender in old, new:
+            c.sendmail(sender, [new], simple_mail())
+    mta.drain()
+    assert len(service.inbox(new)) == 5
+
+
+@pytest.mark.parametrize("mail, code", [("accept", 250), ("defer", 450), ("reject", 550)])
+def test_a_suspended_domain(service, mta, mail, code):
+    domain = service.domain()
+    joe, = service.accounts(domain, "joe")
+    team, away = "team@" + domain, "away@" + domain
+    add_alias(service.admin, team, joe, FAR)
+    add_alias(service.admin, away, FAR)
+    with mta.connect_for_submission() as c:
+        c.login(joe, "pw")
+        service.admin.checked("POST", "/domains/%s/suspend" % domain, {"mail": mail})
+        wait_until(lambda: login_code(mta, joe, "pw") == 535 and mta.rcpt(away) != 250, step=0.2)
+        with pytest.raises(smtplib.SMTPRecipientsRefused):
+            c.sendmail(joe, [FAR], simple_mail())
+    assert mta.rcpt(joe) == mta.rcpt(team) == code
+    if code == 250:
+        mta.send([team], simple_mail())
+
+
+def test_no_message_is_lost_or_refused_when_a_leader_dies(service, mta):
+    cluster, domain = service.cluster, service.domain()
+    cluster.wait_spread()
+    names = service.accounts(domain, *("u%d" % i for i in range(12)))
+    leaders = {name: service.admin.checked("GET", "/cluster/owner/" + name)["leader"]
+               for name in names}
+    joe = next(name for name in names if leaders[name] != 1)
+    add_alias(service.admin, "all@" + domain, *names, FAR)
+    for i in range(6):
+        mta.send(["all@" + domain], simple_mail("number %d" % i))
+        if i == 2:
+            cluster.kill(leaders[joe])
+            assert login_code(mta, joe, "pw") in (235, 454, 435)
+    assert forwarded(mta) == [("forged@victim.example", FAR)] * 6
+    for name in names:
+        messages = service.inbox(name)
+        assert [sum(b"number %d" % i in m for m in messages) for i in range(6)] == [1] * 6
+
+
+def test_everything_is_deferred_while_the_node_is_down(service, mta):
+    joe, = service.accounts(service.domain(), "joe")
+    with contextlib.closing(mta.connect_for_submission()) as c:
+        c.user, c.password = joe, "pw"
+        service.cluster.kill(1)
+        with pytest.raises(smtplib.SMTPAuthenticationError) as refused:
+            c.auth("PLAIN", c.auth_plain)
+    assert refused.value.smtp_code == (454 if isinstance(mta, Postfix) else 435)
+    assert mta.rcpt(joe) == 451
+    service.cluster.heal()
+    wait_until(lambda: mta.rcpt(joe) == 250, step=0.2)
+
+
+def test_an_unavailable_partition_is_never_unknown(service):
+    cluster = service.cluster
+    cluster.heal()
+    joe, = service.accounts(service.domain(), "joe")
+    cluster.etcd_signal(1, signal.SIGSTOP)
+    for node in 2, 3:
+        cluster.kill(node)
+    try:
+        with Sasl(service.ports["sasl"]) as c:
+            wait_until(lambda: c.plain(joe, "pw") == [""])
+        with concurrent.futures.ThreadPoolExecutor(5) as pool:
+            action = pool.submit(Policy(service.ports["policy"]).check, recipient=joe)
+            answers = pool.map(lambda query: Lookup(service.ports["lookup"]).get(*query), [
+                ("domains", "unknown.example"), ("mailboxes", joe), ("aliases", joe),
+                ("senders", joe)])
+            assert [answer.split()[0] for answer in answers] == ["TEMP"] * 4
+            assert action.result().startswith("451 ")
+    finally:
+        cluster.etcd_signal(1, signal.SIGCONT)
