@@ -49,7 +49,7 @@ def add_domain(admin, name, **settings):
 
 
 def add_alias(admin, address, *targets):
-    admin.checked("PUT", "/aliases/" + address, {"targets": targets})
+    admin.checked("POST", "/aliases", {"name": address, "targets": targets})
 
 
 def fill(server, name):
