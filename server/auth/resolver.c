@@ -465,6 +465,7 @@ static struct users *server_to_ask(const struct resolver *r)
 static void ask_server(struct resolver *r)
 {
 	const struct newcomer_asker asker = { on_newcomer, on_loop_gone, r };
+	struct users *users = server_to_ask(r);
 
 	if ((is_unlisted_short_name(r) && r->domain != NULL) ||
 	    (r->hop.depth > 0 && !is_served(r))) {
@@ -473,7 +474,7 @@ static void ask_server(struct resolver *r)
 	}
 	r->ask = NULL; /* it ends when its callback returns */
 	r->asks_server = r->has_asked_server = true;
-	newcomer_find(server_to_ask(r), r->front, r->names.at[r->name_at], &asker);
+	newcomer_find(users, r->front, r->names.at[r->name_at], &asker);
 }
 
 /* An added domain that lmtp.domains does not list never falls back to names without a domain. */

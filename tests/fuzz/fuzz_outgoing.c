@@ -36,7 +36,7 @@ static void check(const struct outgoing *o)
 {
 	struct span header = buf_span(&o->header);
 	json_t *envelope;
-	json_t *error = envelope_make(NULL, o, "*@example.org", &envelope);
+	json_t *error = envelope_make(NULL, NULL, o, "*@example.org", &envelope);
 
 	if (count_fields(header, "From") != 1 || count_fields(header, "Bcc") != 0)
 		abort();

@@ -43,6 +43,7 @@ static void answer(struct loop_deferred *d)
 	arena_init(&a);
 	row.n_verifiers = scram_to_messages(&pencil, &a, &row.verifiers);
 	row.id = 7;
+	row.name = router.asked;
 	f.end = true;
 	f.outcome = router.outcome;
 	if (strcmp(router.asked, "joe") == 0 && router.outcome == TM__OUTCOME__NO_ACCOUNT) {

@@ -77,7 +77,7 @@ START_TEST(a_parent_that_is_hidden_is_named)
 	}
 	theirs.mailboxes = all;
 	theirs.n_mailboxes = 4;
-	const struct shown_owner ann = { "ann", "Other Users", true, &theirs };
+	const struct shown_owner ann = { "ann", "ann", "Other Users", true, &theirs };
 	const struct viewer v = { &joe, &own };
 
 	show_received(to, &ann, &v);
