@@ -4,6 +4,7 @@
 #include "server/users/users_private.h"
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
+#include "storage/base/first_line.h"
 #include "storage/base/limits.h"
 #include "storage/base/mem.h"
 #include "storage/base/thread.h"
@@ -440,23 +441,14 @@ static void free_all(struct users *u)
 	free(u);
 }
 
-/* The first line of the file. */
 static int load_secret(struct users *u, struct buf *why)
 {
-	GError *error = NULL;
-
 	if (u->options.token_secret == NULL)
 		return OK;
-	if (!g_file_get_contents(u->options.token_secret, &u->client_secret, NULL, &error)) {
-		buf_puts(why, error->message);
-		g_error_free(error);
-		return ERR_BAD_INPUT;
-	}
-	u->client_secret[strcspn(u->client_secret, "\r\n")] = '\0';
-	/* Windows editors may write a byte-order mark. */
-	u->options.token_secret =
-		u->client_secret + (g_str_has_prefix(u->client_secret, "\xef\xbb\xbf") ? 3 : 0);
-	return OK;
+	int rc = first_line_read(u->options.token_secret, &u->client_secret, why);
+
+	u->options.token_secret = u->client_secret;
+	return rc;
 }
 
 static void wake(void *data)
