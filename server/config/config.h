@@ -45,6 +45,7 @@ enum config_tls_version { CONFIG_TLS_1_2, CONFIG_TLS_1_3 };
 enum config_over_quota { CONFIG_OVER_QUOTA_REFUSE, CONFIG_OVER_QUOTA_DEFER };
 enum config_sharing { CONFIG_SHARING_EVERYBODY, CONFIG_SHARING_DOMAIN, CONFIG_SHARING_NOBODY };
 enum config_anyone { CONFIG_ANYONE_EVERYBODY, CONFIG_ANYONE_PUBLIC };
+enum config_vacation_sender { CONFIG_VACATION_SENDER_EMPTY, CONFIG_VACATION_SENDER_ACCOUNT };
 enum config_seen { CONFIG_SEEN_OWN, CONFIG_SEEN_COMMON };
 enum config_recipients { CONFIG_RECIPIENTS_ANY_DOMAIN, CONFIG_RECIPIENTS_WHOLE_ADDRESS };
 
@@ -99,6 +100,7 @@ struct config {
 		const char *dovecot, *dovecot_find;
 		const char *http, *http_ca;
 		bool create;
+		bool follow_userdb;
 		uint64_t timeout_ms, fresh_ms, down_ms;
 	} users;
 
@@ -157,6 +159,7 @@ struct config {
 		uint64_t timeout_ms;
 		const char *spam_header; /* NULL: spamtest is not there */
 		uint64_t spam_score;
+		uint64_t vacation_sender; /* enum config_vacation_sender */
 	} sieve;
 
 	struct {
@@ -175,6 +178,7 @@ struct config {
 		uint64_t commands, traffic;    /* of an account: a second, bytes a day; 0: any */
 		struct config_strings trusted; /* network.h */
 		uint64_t message_bytes;
+		uint64_t line_bytes; /* of an IMAP command after login */
 		uint64_t idle_ms;
 		uint64_t login_ms;
 	} limits;
@@ -198,6 +202,17 @@ struct config {
 		uint64_t bytes, messages, mailboxes;
 		uint64_t upload_bytes; /* of every account */
 	} quota;
+
+	struct {
+		struct config_strings percent;     /* numbers from 1 to 100; none: no warnings */
+		const char *from, *subject, *text; /* NULL: the built-in one */
+	} quota_warnings;
+
+	struct {
+		const char *url; /* NULL: spam is not learned */
+		const char *password_file;
+		uint64_t timeout_ms;
+	} rspamd;
 
 	struct {
 		bool index;

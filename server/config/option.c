@@ -13,6 +13,7 @@ static const char *const recipient_choices[] = { "any-domain", "whole-address", 
 static const char *const over_quota_choices[] = { "refuse", "defer", NULL };
 static const char *const sharing_choices[] = { "everybody", "domain", "nobody", NULL };
 static const char *const anyone_choices[] = { "everybody", "public", NULL };
+static const char *const vacation_choices[] = { "empty", "account", NULL };
 static const char *const seen_choices[] = { "own", "common", NULL };
 static const char *const mechanism_choices[] = {
 	"PLAIN",   "LOGIN",       "SCRAM-SHA-1", "SCRAM-SHA-256", "SCRAM-SHA-256-PLUS", "EXTERNAL",
@@ -122,6 +123,68 @@ static const char *site_flaw(struct span text)
 	return "is not an http:// or https:// URL";
 }
 
+/* A path is appended to the URL, and the log names it. */
+static const char *base_url_flaw(struct span text)
+{
+	size_t site_bytes = 0;
+
+	for (unsigned slashes = 0; site_bytes < text.bytes; site_bytes++)
+		if (text.at[site_bytes] == '/' && ++slashes == 3)
+			break;
+	for (size_t i = 0; i < text.bytes; i++)
+		if (text.at[i] <= ' ' || strchr("@?#", text.at[i]) != NULL)
+			return "must not contain a user name, a query or a blank";
+	return site_flaw(span_of(text.at, site_bytes));
+}
+
+/* A percent sign may follow the number. */
+static const char *percent_flaw(struct span text)
+{
+	unsigned percent = 0;
+
+	text.bytes -= text.at[text.bytes - 1] == '%';
+	for (size_t i = 0; i < text.bytes && percent <= 100; i++) {
+		if (text.at[i] < '0' || text.at[i] > '9')
+			return "is not a percentage";
+		percent = percent * 10 + (unsigned)(text.at[i] - '0');
+	}
+	return percent == 0 || percent > 100 ? "is not a percentage" : NULL;
+}
+
+static const char *author_flaw(struct span text)
+{
+	const char *bracket = memrchr(text.at, '<', text.bytes);
+
+	if (bracket != NULL && text.at[text.bytes - 1] == '>')
+		text = span_of(bracket + 1, (size_t)(text.at + text.bytes - bracket) - 2);
+	for (size_t i = 0; i < text.bytes; i++)
+		if ((unsigned char)text.at[i] <= ' ' || strchr("<>,;", text.at[i]) != NULL)
+			return "is not a mail address";
+	return text.bytes < 3 || memchr(text.at + 1, '@', text.bytes - 2) == NULL
+		       ? "is not a mail address"
+		       : NULL;
+}
+
+/* Braces around anything but a single word are ordinary text. */
+static const char *warning_flaw(struct span text)
+{
+	const char *end = text.at + text.bytes;
+
+	for (const char *at = text.at; at < end; at++) {
+		const char *stop = at + 1;
+
+		while (*at == '{' && stop < end && strchr(LETTERS_AND_DIGITS "_", *stop) != NULL)
+			stop++;
+		struct span word = span_of(at + 1, (size_t)(stop - at) - 1);
+
+		if (word.bytes > 0 && stop < end && *stop == '}' &&
+		    !span_eq(word, span_str("account")) && !span_eq(word, span_str("percent")) &&
+		    !span_eq(word, span_str("used")) && !span_eq(word, span_str("limit")))
+			return "has an unknown variable";
+	}
+	return NULL;
+}
+
 static const char *path_flaw(struct span text)
 {
 	return text.bytes == 0 || text.at[0] != '/' ? "is not an absolute path" : NULL;
@@ -138,6 +201,7 @@ static const char *delimiter_flaw(struct span text)
 }
 
 enum { UNIX_PATH_BYTES = 107, URL_BYTES = 2000 };
+#define WARNING_ALLOWED "a text that may contain {account}, {percent}, {used} and {limit}"
 #define SERVICE_ALLOWED "https://.., or http:// to this machine (127.0.0.1, [::1], localhost)"
 
 #define AT(field) offsetof(struct config, field)
@@ -295,6 +359,11 @@ const struct option options[] = {
 	  .preset = "15",
 	  .doc = "The score, or number of stars, that means certain spam. spamtest maps this score "
 		 "to 10." },
+	{ "sieve.vacation-sender", OPTION_CHOICE, AT(sieve.vacation_sender),
+	  .choices = vacation_choices, .preset = "empty", .reloadable = true,
+	  .doc = "The envelope sender of vacation replies. empty: <>, which prevents mail loops. "
+		 "account: the account's address, for relays and recipients that refuse mail "
+		 "from <>; the account then receives the bounces." },
 	{ "managesieve.listen", OPTION_LISTENS, AT(managesieve), .max = CONFIG_LIST_MAX,
 	  .preset = "[]",
 	  .doc = "Addresses to listen on for ManageSieve with STARTTLS, which lets users edit "
@@ -489,6 +558,12 @@ const struct option options[] = {
 	  .doc = "Automatically create accounts that only an external authentication server knows: "
 		 "at their first login or, if users.dovecot-userdb-socket is set, at their first "
 		 "delivery." },
+	{ "users.follow-userdb", OPTION_BOOL, AT(users.follow_userdb), .preset = "false",
+	  .reloadable = true,
+	  .doc = "With users.dovecot-userdb-socket: look up each account that has no password in "
+		 "Tidemark when it logs in or receives mail. The account gets the quota that the "
+		 "userdb specifies. If the userdb no longer knows the account, its mail and logins "
+		 "are refused. Newly generated configurations enable this option." },
 	{ "users.timeout", OPTION_DURATION, AT(users.timeout_ms), .min = 100, .max = 60000,
 	  .preset = "10s",
 	  .doc = "Timeout for requests to external authentication servers, including OAuth "
@@ -576,6 +651,12 @@ const struct option options[] = {
 	{ "limits.message-size", OPTION_SIZE, AT(limits.message_bytes), .min = 1024,
 	  .max = MESSAGE_MAX_BYTES, .preset = "64M",
 	  .doc = "Maximum size of a message, at most 1G." },
+	{ "limits.command-length", OPTION_SIZE, AT(limits.line_bytes),
+	  .min = SESSION_LINE_MAX_BYTES, .max = SESSION_LONG_LINE_MAX_BYTES, .preset = "64K",
+	  .reloadable = true,
+	  .doc = "Maximum length of an IMAP command after login, without its literals. Clients "
+		 "send long commands when they list thousands of scattered messages. Newly "
+		 "generated configurations set 2M." },
 	{ "limits.login-time", OPTION_DURATION, AT(limits.login_ms), .min = 1000, .max = 3600000,
 	  .preset = "3m", .doc = "Time that a client has to log in after connecting." },
 	{ "limits.idle-time", OPTION_DURATION, AT(limits.idle_ms), .min = 1000, .max = 24 * 3600000,
@@ -649,6 +730,38 @@ const struct option options[] = {
 	  .doc = "Total size of the JMAP uploads of one account. Beyond it, the account's oldest "
 		 "uploads are deleted. At least four times limits.message-size is always "
 		 "allowed." },
+	{ "quota-warnings.percent", OPTION_STRINGS, AT(quota_warnings.percent),
+	  .max = CONFIG_LIST_MAX, .flaw = percent_flaw, .allowed = "a number from 1 to 100",
+	  .preset = "[]", .reloadable = true,
+	  .doc = "An account receives a warning in its INBOX when its storage or its number of "
+		 "messages reaches one of these percentages of its quota, for example [80, 95]. "
+		 "Use the same values on all nodes." },
+	{ "quota-warnings.from", OPTION_STRING, AT(quota_warnings.from), .max = 500,
+	  .example = "Support <support@example.org>", .flaw = author_flaw,
+	  .allowed = "ADDRESS or NAME <ADDRESS>", .reloadable = true,
+	  .doc = "The From field of quota warnings. Defaults to postmaster at the account's "
+		 "domain." },
+	{ "quota-warnings.subject", OPTION_STRING, AT(quota_warnings.subject), .max = 500,
+	  .example = "Your mailbox is {percent}% full", .flaw = warning_flaw,
+	  .allowed = WARNING_ALLOWED, .reloadable = true,
+	  .doc = "The subject of quota warnings. Defaults to an English text." },
+	{ "quota-warnings.text", OPTION_STRING, AT(quota_warnings.text), .max = 8000,
+	  .example = "The mailbox {account} uses {used} of {limit}.", .flaw = warning_flaw,
+	  .allowed = WARNING_ALLOWED, .reloadable = true,
+	  .doc = "The body of quota warnings, as plain text. For several lines, write `text: |` "
+		 "and indent the lines below it. Defaults to an English text." },
+	{ "rspamd.url", OPTION_STRING, AT(rspamd.url), .max = URL_BYTES,
+	  .example = "http://127.0.0.1:11334", .flaw = base_url_flaw,
+	  .allowed = "http[s]://HOST[:PORT][/PATH]",
+	  .doc = "URL of rspamd's controller. If set, rspamd learns the messages that users move "
+		 "or copy into their Junk folder as spam, and those that they take out of it, "
+		 "except to Trash, as ham. Set it on all nodes." },
+	{ "rspamd.password-file", OPTION_STRING, AT(rspamd.password_file),
+	  .example = "/etc/tidemark/rspamd.password",
+	  .doc = "A file whose first line is the controller's password (enable_password). By "
+		 "default, rspamd needs none from its own machine." },
+	{ "rspamd.timeout", OPTION_DURATION, AT(rspamd.timeout_ms), .min = 100, .max = 600000,
+	  .preset = "30s", .doc = "Timeout for learning one message." },
 	{ "search.index", OPTION_BOOL, AT(search.index), .preset = "true",
 	  .doc = "Keep an index of the words of all messages, so that text searches need not read "
 		 "them. It is built in the background. false removes it." },

@@ -287,6 +287,15 @@ void option_put_allowed(const struct option *o, struct buf *out)
 	}
 }
 
+static void put_one_line(const char *text, struct buf *out)
+{
+	for (; *text != '\0'; text++)
+		if (*text == '\n')
+			buf_puts(out, "\\n");
+		else
+			buf_putc(out, *text);
+}
+
 static void put_set(const struct option *o, uint64_t bits, struct buf *out)
 {
 	const char *separator = "";
@@ -354,7 +363,7 @@ void option_put_value(const struct option *o, const struct config *c, struct buf
 	switch (o->type) {
 	case OPTION_STRING: {
 		const char *text = *(const char *const *)at;
-		buf_puts(out, text == NULL ? "" : text);
+		put_one_line(text == NULL ? "" : text, out);
 		return;
 	}
 	case OPTION_BOOL: buf_puts(out, *(const bool *)at ? "true" : "false"); return;

@@ -60,6 +60,7 @@ enum feature {
 	FEATURE_DOMAINS = 7,    /* domains with limits, and admin tokens in the cluster */
 	FEATURE_ALIASES = 7,    /* aliases, and accounts that were renamed */
 	FEATURE_WARNINGS = 7,   /* an account records which quota warnings it has received */
+	FEATURE_LOGIN_TIME = 7, /* an account records its last login, and limits from a userdb */
 	PROTOCOL_NEWEST = 7,    /* the highest version above */
 };
 

@@ -8,7 +8,8 @@
 
 enum {
 	/* One session. */
-	SESSION_LINE_MAX_BYTES = 64 * 1024,     /* a command without its literals' bytes */
+	SESSION_LINE_MAX_BYTES = 64 * 1024,            /* a command without its literals' bytes */
+	SESSION_LONG_LINE_MAX_BYTES = 4 * 1024 * 1024, /* the highest limits.command-length */
 	SESSION_LITERAL_MAX_BYTES = 64 * 1024,  /* a literal that is an argument, not a message */
 	SESSION_COMMAND_MAX_BYTES = 256 * 1024, /* a command with its argument literals */
 	SESSION_COMMAND_ARENA_MAX_BYTES =
@@ -113,6 +114,7 @@ enum {
 	GUEST_SWEEP_SECONDS = 6 * 3600,  /* between looks which readers were deleted */
 	GUESTS_PAGE_MAX = 10000,         /* numbers of them, in one answer */
 	GUEST_PLACES_MAX = 1000,         /* mailboxes of these, likewise */
+	QUOTA_SWEEP_SECONDS = 300,       /* between searches for quota warnings that are overdue */
 	OWN_NAMES_MAX = 1000,     /* of one's own mailboxes that are called like those of others */
 	LIST_OWNERS_AT_ONCE = 64, /* accounts that a LIST asks at the same time */
 
@@ -443,6 +445,7 @@ enum {
 	KNOWN_PASSWORD_SECONDS = 3600,      /* and are not computed again for so long */
 	APP_PASSWORDS_MAX = 50,
 	APP_PASSWORD_USE_SECONDS = 3600, /* their last use is known as exactly as this */
+	LAST_LOGIN_SECONDS = 3600,       /* the precision of an account's last login */
 	AUTH_LINE_MAX_BYTES = 12288,     /* a response of AUTHENTICATE (RFC 4422 4) */
 	AUTH_STEPS_MAX = 8,              /* responses in one exchange */
 	AUTH_WAITING_MAX = 8192,         /* steps that wait for the pool */
@@ -494,6 +497,7 @@ static_assert(ETCD_PAGE_MAX_ROWS * (2 * COORDINATOR_VALUE_MAX_BYTES + 512) < ETC
 	      "a page fits an answer");
 static_assert(SESSION_LINE_MAX_BYTES < SESSION_COMMAND_ARENA_MAX_BYTES, "a line fits its arena");
 static_assert(SESSION_COMMAND_MAX_BYTES < SESSION_COMMAND_ARENA_MAX_BYTES, "so does a command");
+static_assert(SESSION_LONG_LINE_MAX_BYTES < PEER_FRAME_MAX_BYTES, "its sets fit one request");
 static_assert(AUTH_LINE_MAX_BYTES < SESSION_LOGIN_INPUT_MAX_BYTES, "a response can be read");
 static_assert(SESSION_COMMAND_MAX_BYTES < CONN_INPUT_MAX_BYTES, "a command fits its connection");
 static_assert(LEASE_MILLISECONDS * 102 < HEARTBEAT_PROMISE_MILLISECONDS * 100,

@@ -218,6 +218,33 @@ enum evaluated evaluate_apply_domain(struct evaluation *e, const Tm__ApplyDomain
 	return eval_domain_result(e, TM__OUTCOME__DONE, NULL, member);
 }
 
+/* Several nodes may report a login of the same hour. Only the first report is written. */
+enum evaluated evaluate_note_account(struct evaluation *e, const Tm__NoteAccount *op)
+{
+	struct account *a;
+	enum evaluated rc = eval_account(e, &a);
+
+	if (a == NULL)
+		return rc;
+	if (!eval_knows(e, FEATURE_LOGIN_TIME))
+		return too_early(e);
+	int64_t login = op->login < e->now ? op->login : e->now;
+	bool is_new_login = login > 0 && logins_time_is_stale(a->row->last_login, login);
+
+	if (!is_new_login && !op->set_userdb_limits)
+		return evaluated(e, TM__OUTCOME__DONE, NULL);
+	Tm__Record *r = changed_account(e, a);
+
+	if (is_new_login)
+		r->account_changed->row->last_login = login;
+	if (op->set_userdb_limits)
+		r->account_changed->row->userdb_limits = op->userdb_limits;
+	r->account_changed->same_credentials = true;
+	eval_touch_account(e, a, true);
+	eval_add(e, r);
+	return evaluated(e, TM__OUTCOME__DONE, NULL);
+}
+
 /* ---- accounts that programs follow (storage/state/departures.h) ---- */
 
 /* That one was there is written down once a day. */

@@ -45,6 +45,7 @@ enum evaluated evaluate_settle_account(struct evaluation *e);
 enum evaluated evaluate_set_quota(struct evaluation *e, const Tm__SetQuota *op);
 enum evaluated evaluate_keep_deleted(struct evaluation *e, const Tm__KeepDeleted *op);
 enum evaluated evaluate_follow_account(struct evaluation *e);
+enum evaluated evaluate_note_account(struct evaluation *e, const Tm__NoteAccount *op);
 enum evaluated evaluate_note_history(struct evaluation *e, const Tm__NoteHistory *op);
 enum evaluated evaluate_change_emails(struct evaluation *e, const Tm__ChangeEmails *op);
 enum evaluated evaluate_change_mailbox(struct evaluation *e, const Tm__ChangeMailbox *op);

@@ -17,6 +17,11 @@ bool logins_is_from_elsewhere(const char *hash)
 	return strncmp(hash, ours, sizeof(ours) - 1) != 0;
 }
 
+bool logins_time_is_stale(int64_t recorded, int64_t login)
+{
+	return login - recorded >= LAST_LOGIN_SECONDS || recorded - login >= LAST_LOGIN_SECONDS;
+}
+
 static bool has_room(const Tm__AccountRow *row, const Tm__AppPassword *given)
 {
 	size_t others = 0;

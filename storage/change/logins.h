@@ -22,5 +22,8 @@ bool logins_are_new(const Tm__ChangeAccount *op);
  * LIMIT: there are too many. */
 Tm__Outcome logins_change(Tm__AccountRow *row, const Tm__ChangeAccount *op, struct arena *a,
 			  int64_t now);
+/* Returns whether a login at the time `login` must replace the recorded time of the last login. A
+ * recorded time far in the future comes from a wrong clock, and is replaced too. */
+bool logins_time_is_stale(int64_t recorded, int64_t login);
 
 #endif

@@ -137,6 +137,8 @@ static enum evaluated unknown_op(struct evaluation *e)
 	X(DELETE_ACCOUNT, OP_OWNER_ONLY, false, true, NO_STEP, evaluate_delete_account(e)) \
 	X(SETTLE_ACCOUNT, OP_OWNER_ONLY, false, false, NO_STEP, evaluate_settle_account(e)) \
 	X(FOLLOW_ACCOUNT, OP_GUESTS, false, false, NO_STEP, evaluate_follow_account(e)) \
+	X(NOTE_ACCOUNT, OP_OWNER_ONLY, false, false, NO_STEP, \
+	  evaluate_note_account(e, op->note_account)) \
 	X(SET_QUOTA, OP_OWNER_ONLY, false, false, NO_STEP, evaluate_set_quota(e, op->set_quota)) \
 	X(NOTE_HISTORY, OP_OWNER_ONLY, false, false, NO_STEP, \
 	  evaluate_note_history(e, op->note_history)) \

@@ -296,7 +296,7 @@ START_TEST(mistakes_say_where_and_what_is_allowed)
 	       "jmap, about, "
 	       "sharing, "
 	       "history, erasure, scrub, admin, tls, auth, users, oauth, limits, proxy, accounts, "
-	       "quota, search, log, memory, cluster\n"
+	       "quota, quota-warnings, rspamd, search, log, memory, cluster\n"
 	       "t.yaml:2:7: data: YAML aliases are not supported; put a value that begins with * "
 	       "in "
 	       "quotes\n");
