@@ -70,6 +70,8 @@ struct command {
 	bool ending;        /* session_answer() was called */
 	bool refused;       /* its literal was refused: `answer` is for its end */
 	bool literal_waits; /* for "+" */
+	bool is_long;       /* the connection's input limit is raised for it */
+	bool lacks_memory;  /* that was refused, so the parser discards it */
 	struct answer answer;
 	struct owner_lookups *owner_lookups; /* owners.h; NULL: it names no other account */
 	struct url_text *url;                /* of CATENATE, while its owner is looked up */

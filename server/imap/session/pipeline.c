@@ -2,6 +2,7 @@
  * state, run, answered; then the next.
  *
  * The dialog calls session_take() as long as there is input and no command runs. */
+#include "server/config/config.h"
 #include "server/dialog/message_limit.h"
 #include "server/imap/session/contexts.h"
 #include "server/imap/session/news.h"
@@ -410,6 +411,8 @@ static void bad(struct session *s, struct imap_command *imap, const char *why)
 	else if (why == imap_literal_too_large && imap->kind == CMD_STORE &&
 		 state_fault(s, s->command) == NULL) /* only annotations have any */
 		session_answer_now(s, RESPONSE_NO, "ANNOTATE TOOBIG", "Annotation too large");
+	else if (why == imap_command_too_long && s->command->lacks_memory)
+		session_answer_now(s, RESPONSE_NO, "UNAVAILABLE", MEMORY_REFUSAL);
 	else
 		session_answer_now(s, RESPONSE_BAD, NULL, why);
 }
@@ -427,9 +430,27 @@ static void lost(struct session *s, const struct imap_input *in)
 	session_bye(s, "TOOBIG", in->why);
 }
 
+/* Lets the input buffer grow for a long command, if the account can afford it. Otherwise the parser
+ * discards the command when its next byte arrives. */
+static void make_room_for_line(struct session *s, struct command *c)
+{
+	size_t most = CONN_INPUT_MAX_BYTES + s->parser.line_max_bytes;
+
+	c->is_long = true;
+	c->lacks_memory = !dialog_charge(&s->dialog, most);
+	if (c->lacks_memory) {
+		s->parser.line_max_bytes = SESSION_LINE_MAX_BYTES;
+		most = conn_input(s->dialog.conn).bytes + CONN_INPUT_MAX_BYTES;
+	}
+	conn_set_input_max(s->dialog.conn, most);
+}
+
 /* Nothing more can be parsed before more bytes come. */
 static void wait_for_more(struct session *s)
 {
+	if (conn_input_is_full(s->dialog.conn) && !s->command->is_long &&
+	    s->parser.line_max_bytes > SESSION_LINE_MAX_BYTES)
+		make_room_for_line(s, s->command);
 	if (imap_parser_is_idle(&s->parser) && conn_input(s->dialog.conn).bytes == 0 &&
 	    !s->command->refused)
 		session_drop_command(s);
@@ -443,6 +464,10 @@ static void on_event(struct session *s, enum imap_event e, const struct imap_inp
 
 	if (e != IMAP_MESSAGE_BYTES)
 		conn_consume(s->dialog.conn, in->consumed);
+	if (c->is_long && in->consumed > 0) {
+		c->is_long = false;
+		conn_set_input_max(s->dialog.conn, CONN_INPUT_MAX_BYTES);
+	}
 	switch (e) {
 	case IMAP_MORE: wait_for_more(s); return;
 	case IMAP_COMMAND:
@@ -492,6 +517,15 @@ static uint64_t skip_limit(const struct session *s)
 	return most > MESSAGE_PRESET_BYTES ? most : MESSAGE_PRESET_BYTES;
 }
 
+static size_t line_limit(const struct session *s)
+{
+	const struct config *c = front_config(s->dialog.client.front);
+
+	return s->state == SESSION_NOT_AUTH || c == NULL
+		       ? SESSION_LINE_MAX_BYTES
+		       : MAX((size_t)c->limits.line_bytes, SESSION_LINE_MAX_BYTES);
+}
+
 static bool take_command(struct session *s, struct span in)
 {
 	struct imap_input got = { 0 };
@@ -499,6 +533,7 @@ static bool take_command(struct session *s, struct span in)
 	if (s->command == NULL) {
 		s->command = command_take(session_loop_of(s->dialog.loop));
 		s->parser.skip_max_bytes = skip_limit(s);
+		s->parser.line_max_bytes = line_limit(s);
 	}
 	s->dialog.partial = true;
 	enum imap_event e = imap_parser_next(&s->parser, in, &s->command->arena, &got);

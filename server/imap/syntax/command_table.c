@@ -3,6 +3,7 @@
 
 #include "server/imap/syntax/grammar.h"
 #include "storage/base/bisect.h"
+#include "storage/base/limits.h"
 
 #include <assert.h>
 
@@ -145,16 +146,49 @@ static enum parse parse_all(struct cursor *c, struct arena *a, struct imap_comma
 	return c->at == c->end ? PARSE_OK : lex_bad(c, "Unexpected text at the end of the command");
 }
 
+static enum parse conclude(enum parse rc, const struct cursor *c, struct imap_command *ret,
+			   const char **ret_why)
+{
+	if (rc != PARSE_BAD)
+		return rc;
+	*ret_why = c->why;
+	memset(&ret->u, 0, sizeof(ret->u)); /* half filled in: nobody shall use it */
+	return PARSE_BAD;
+}
+
 enum parse command_parse(struct span bytes, struct dialect dialect, struct arena *a,
 			 struct imap_command *ret, const char **ret_why)
 {
 	struct cursor c = cursor_of(bytes);
 
 	c.dialect = dialect;
-	enum parse rc = parse_all(&c, a, ret);
-	if (rc != PARSE_BAD)
-		return rc;
-	*ret_why = c.why;
-	memset(&ret->u, 0, sizeof(ret->u)); /* half filled in: nobody shall use it */
-	return PARSE_BAD;
+	return conclude(parse_all(&c, a, ret), &c, ret, ret_why);
+}
+
+/* Each argument needs a separator, so this bounds the parser's memory before it starts. */
+static bool has_too_many_separators(struct span bytes)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < bytes.bytes; i++)
+		count += bytes.at[i] == ' ' || bytes.at[i] == '(';
+	return count > SESSION_LINE_MAX_BYTES;
+}
+
+enum parse command_parse_long(struct span bytes, struct dialect dialect, struct arena *a,
+			      struct imap_command *ret, const char **ret_why)
+{
+	static const char too_long[] = "Command too long; only its message sets may exceed 256 KiB";
+	struct long_line line = { .counted_to = bytes.at };
+	struct cursor c = cursor_of(bytes);
+
+	c.dialect = dialect;
+	c.long_line = &line;
+	command_parse_head(bytes, ret);
+	enum parse rc = has_too_many_separators(bytes) ? lex_bad(&c, "Command too complex")
+						       : parse_all(&c, a, ret);
+
+	if (rc != PARSE_BAD && bytes.bytes - line.set_bytes > SESSION_COMMAND_MAX_BYTES)
+		rc = lex_bad(&c, too_long);
+	return conclude(rc, &c, ret, ret_why);
 }

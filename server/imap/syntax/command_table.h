@@ -14,5 +14,9 @@ void command_parse_head(struct span bytes, struct imap_command *ret);
  * command_parse_head() gives. */
 enum parse command_parse(struct span bytes, struct dialect dialect, struct arena *a,
 			 struct imap_command *ret, const char **ret_why);
+/* Like command_parse(), for a long line (limits.command-length). Only message sets may use the
+ * additional length, so all other arguments keep the bounds on which the server relies. */
+enum parse command_parse_long(struct span bytes, struct dialect dialect, struct arena *a,
+			      struct imap_command *ret, const char **ret_why);
 
 #endif

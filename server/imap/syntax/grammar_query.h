@@ -14,7 +14,7 @@ enum parse search_program_parse(struct cursor *c, struct arena *a, struct search
 
 /* ---- sets ---- */
 
-/* At most UID_SET_MAX_RANGES ranges as written, else BAD. */
+/* BAD above UID_SET_MAX_RANGES ranges as written, unless the cursor has a long line. */
 enum parse seq_set_parse(struct cursor *c, struct arena *a, struct seq_set *ret);
 
 /* The same without "*" and "$", as QRESYNC's known-uids are (RFC 7162, 7). */

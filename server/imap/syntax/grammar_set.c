@@ -95,11 +95,15 @@ static enum parse count_ranges(struct cursor *c, uint32_t *ret)
 
 	for (; p < c->end && is_set_char(*p); p++) {
 		n += *p == ',';
-		if (n > UID_SET_MAX_RANGES)
+		if (n > UID_SET_MAX_RANGES && c->long_line == NULL)
 			return lex_bad(c, "Too many ranges in a message set");
 	}
 	if (p == c->end)
 		return PARSE_MORE;
+	if (c->long_line != NULL && p > c->long_line->counted_to) {
+		c->long_line->set_bytes += (size_t)(p - c->at);
+		c->long_line->counted_to = p;
+	}
 	*ret = n;
 	return PARSE_OK;
 }

@@ -2,8 +2,13 @@
  * all. */
 #include "server/imap/syntax/lexer.h"
 
+#include "storage/base/limits.h"
+
 #include <assert.h>
 #include <glib.h>
+
+/* A long line must not admit a longer string than a literal does. */
+static const char string_too_long[] = "String too long";
 
 enum parse lex_bad(struct cursor *c, const char *why)
 {
@@ -50,6 +55,8 @@ static enum parse take_run(struct cursor *c, bool (*is)(unsigned char), const ch
 		return PARSE_MORE;
 	if (p == c->at)
 		return lex_bad(c, why);
+	if (p - c->at > SESSION_LITERAL_MAX_BYTES)
+		return lex_bad(c, string_too_long);
 
 	*ret = span_of(c->at, (size_t)(p - c->at));
 	c->at = p;
@@ -204,6 +211,8 @@ enum parse lex_quoted(struct cursor *c, struct arena *a, struct span *ret)
 		if (*p == '"') {
 			struct span raw = span_of(c->at + 1, (size_t)(p - c->at - 1));
 
+			if (raw.bytes - escapes > SESSION_LITERAL_MAX_BYTES)
+				return lex_bad(c, string_too_long);
 			if (c->dialect.utf8 && !g_utf8_validate(raw.at, (gssize)raw.bytes, NULL))
 				return lex_bad(c, "Quoted string is not valid UTF-8");
 			*ret = unescape(a, raw, escapes);

@@ -25,10 +25,17 @@ struct dialect {
 	unsigned names; /* enum name_style (storage/base/name_style.h) */
 };
 
+/* The state of a command whose line exceeds SESSION_LINE_MAX_BYTES. */
+struct long_line {
+	size_t set_bytes; /* of its message sets so far, which may have any number of ranges */
+	const char *counted_to; /* the end of the last of these sets */
+};
+
 struct cursor {
 	const char *at, *end;
 	const char *why; /* after PARSE_BAD: a constant text */
 	struct dialect dialect;
+	struct long_line *long_line; /* NULL for an ordinary command */
 };
 
 /* Hand on anything but OK. */

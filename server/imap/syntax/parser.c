@@ -35,7 +35,7 @@ enum state {
 /* ---- lines ---- */
 
 const char imap_literal_too_large[] = "Literal too large";
-static const char command_too_long[] = "Command too long";
+const char imap_command_too_long[] = "Command too long";
 
 enum line_end { LINE_OPEN, LINE_ENDS, LINE_LITERAL };
 
@@ -94,6 +94,7 @@ void imap_parser_init(struct imap_parser *p)
 {
 	*p = (struct imap_parser){
 		.literal_max_bytes = SESSION_LITERAL_MAX_BYTES,
+		.line_max_bytes = SESSION_LINE_MAX_BYTES,
 		.skip_max_bytes = MESSAGE_PRESET_BYTES,
 	};
 }
@@ -103,6 +104,7 @@ static void restart(struct imap_parser *p)
 {
 	*p = (struct imap_parser){
 		.literal_max_bytes = p->literal_max_bytes,
+		.line_max_bytes = p->line_max_bytes,
 		.skip_max_bytes = p->skip_max_bytes,
 		.dialect = p->dialect,
 	};
@@ -144,10 +146,22 @@ static void found_bad(struct imap_parser *p, struct span bytes, struct arena *a,
 	start_skipping(p, end);
 }
 
+/* Returns the bytes of the command's lines beyond the ordinary limit. */
+static size_t extra_bytes(const struct imap_parser *p)
+{
+	return p->line_bytes > SESSION_LINE_MAX_BYTES ? p->line_bytes - SESSION_LINE_MAX_BYTES : 0;
+}
+
+/* No message set can follow the message of an APPEND. */
 static bool too_much(const struct imap_parser *p)
 {
-	return p->line_bytes > SESSION_LINE_MAX_BYTES || p->scanned > SESSION_COMMAND_MAX_BYTES;
+	return p->line_bytes >
+		       (p->state == BEHIND_MESSAGE ? SESSION_LINE_MAX_BYTES : p->line_max_bytes) ||
+	       p->scanned - extra_bytes(p) > SESSION_COMMAND_MAX_BYTES;
 }
+
+/* A byte of a message set takes up to five bytes in the arena, and may be parsed twice. */
+enum { SET_ARENA_FACTOR = 10 };
 
 /* Let the grammar look at the bytes up to `scanned`. */
 static enum parse look(struct imap_parser *p, struct span bytes, struct arena *a,
@@ -156,8 +170,14 @@ static enum parse look(struct imap_parser *p, struct span bytes, struct arena *a
 	struct imap_command *cmd = arena_alloc(a, sizeof(*cmd));
 
 	p->tried = p->scanned;
-	enum parse rc = command_parse(arena_copy(a, bytes), p->dialect, a, cmd, ret_why);
-	if (rc != PARSE_BAD && a->used_bytes > SESSION_COMMAND_ARENA_MAX_BYTES) {
+	struct span copy = arena_copy(a, bytes);
+	bool is_long = p->line_max_bytes > SESSION_LINE_MAX_BYTES &&
+		       p->line_bytes > 2 * UID_SET_MAX_RANGES;
+	enum parse rc = is_long ? command_parse_long(copy, p->dialect, a, cmd, ret_why)
+				: command_parse(copy, p->dialect, a, cmd, ret_why);
+
+	if (rc != PARSE_BAD &&
+	    a->used_bytes > SESSION_COMMAND_ARENA_MAX_BYTES + SET_ARENA_FACTOR * extra_bytes(p)) {
 		*ret_why = "Command too complex";
 		rc = PARSE_BAD;
 	}
@@ -197,8 +217,8 @@ static const char *literal_too_large(const struct imap_parser *p)
 {
 	if (p->scan.bytes > p->literal_max_bytes)
 		return imap_literal_too_large;
-	if (p->scan.bytes > SESSION_COMMAND_MAX_BYTES - p->scanned)
-		return command_too_long;
+	if (p->scan.bytes > SESSION_COMMAND_MAX_BYTES - (p->scanned - extra_bytes(p)))
+		return imap_command_too_long;
 	return NULL;
 }
 
@@ -312,7 +332,7 @@ static enum imap_event read_lines(struct imap_parser *p, struct span in, struct 
 
 		p->line_bytes += p->scanned - before;
 		if (too_much(p)) {
-			found_bad(p, bytes, a, end, command_too_long);
+			found_bad(p, bytes, a, end, imap_command_too_long);
 			return IMAP_BAD;
 		}
 		if (end == LINE_OPEN)

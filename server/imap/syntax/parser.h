@@ -65,6 +65,8 @@ enum imap_event {
 
 /* `why` of an IMAP_BAD: an argument has more than literal_max_bytes. */
 extern const char imap_literal_too_large[];
+/* `why` of an IMAP_BAD: the command exceeds line_max_bytes, or is too long with its literals. */
+extern const char imap_command_too_long[];
 
 struct imap_input {
 	size_t consumed;              /* bytes of the input that are done with; consume them */
@@ -85,6 +87,7 @@ struct imap_line_scan {
 struct imap_parser {
 	/* May be changed between two commands; imap_parser_init() sets the bounds of limits.h. */
 	uint64_t literal_max_bytes; /* of an argument */
+	size_t line_max_bytes;      /* of a command without its literals */
 	uint64_t skip_max_bytes;    /* of what is thrown away to find the end of one bad command */
 	struct dialect dialect;
 
