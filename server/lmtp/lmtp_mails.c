@@ -1,5 +1,6 @@
 #include "server/lmtp/lmtp_mails.h"
 
+#include "server/config/config.h"
 #include "server/lmtp/lmtp_sender.h"
 #include "storage/base/logfmt.h"
 #include "storage/mail/ascii_domains.h"
@@ -80,7 +81,13 @@ static void send_current(struct mails *s, const char *sender, int file)
  * signature. */
 static void send_with_header(struct mails *s, const char *sender)
 {
-	if (!s->o.answer->mails[s->at]->redirected) {
+	const Tm__SieveMail *m = s->o.answer->mails[s->at];
+	const struct config *c = front_config(s->o.front);
+	char *own = NULL;
+
+	if (m->vacation && c != NULL && c->sieve.vacation_sender == CONFIG_VACATION_SENDER_ACCOUNT)
+		sender = own = lmtp_quote_address(s->o.own_address);
+	if (!m->redirected) {
 		struct buf ascii = { 0 };
 
 		mail_put_ascii_domains(&ascii, buf_span(&s->header));
@@ -88,6 +95,7 @@ static void send_with_header(struct mails *s, const char *sender)
 		s->header = ascii;
 	}
 	send_current(s, sender, -1);
+	g_free(own);
 }
 
 /* An empty envelope sender stays empty, because it prevents mail loops. A redirect keeps its

@@ -117,8 +117,7 @@ static void find_author(struct author_check *c)
 	}
 }
 
-/* Account names may contain characters that are special in a header field. */
-static char *quote_if_needed(const char *address)
+char *lmtp_quote_address(const char *address)
 {
 	const char *at = strrchr(address, '@');
 
@@ -145,7 +144,7 @@ static void finish_check(struct author_check *c, bool is_allowed)
 			 LOG_STR("account", c->o.account),
 			 LOG_STR("sender", c->author == NULL ? "" : c->author));
 		g_free(c->author);
-		c->author = quote_if_needed(c->o.own_address);
+		c->author = lmtp_quote_address(c->o.own_address);
 		buf_printf(&text, "From: <%s>\r\n", c->author);
 	}
 	while (next_field(&rest, &field))

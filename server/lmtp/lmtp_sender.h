@@ -29,5 +29,7 @@ void lmtp_sender_check(const struct lmtp_sender_options *o);
 bool lmtp_same_authors(struct span a, struct span b);
 /* Returns the size of the message's header, without the empty line. */
 size_t lmtp_header_bytes(struct span message);
+/* Returns an account's address for g_free(), with its local part quoted if necessary. */
+char *lmtp_quote_address(const char *address);
 
 #endif

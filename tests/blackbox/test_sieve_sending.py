@@ -6,6 +6,7 @@ import pytest
 from mails import simple_mail
 from smtp_relay import Relay
 from test_sieve import Filtered, codes, hop, pytestmark, told  # noqa: F401
+from waiting import wait_until
 
 HOUR_MAX = 30
 
@@ -60,6 +61,52 @@ def test_one_reply_to_two_addresses_of_one_account(sending, relay):
     mail = simple_mail(to="bob@example.net")
     assert codes(sending.deliver(["bob@example.net", "bob+x@example.net"], mail=mail)) == [250] * 2
     assert len(relay.take()) == 1 and len(sending.mails("bob")) == 2
+
+
+def replies(sending, relay, name, subjects):
+    to = name + "@example.net"
+    for subject in subjects:
+        assert codes(sending.deliver(to, mail=simple_mail(subject, to=to))) == [250]
+    return [m.sender for m in relay.take()]
+
+
+def test_vacation_seconds(sending, relay):
+    """RFC 6131. With :days, the minimum is still one day."""
+    for name, period, count in (("sec0", ":seconds 0", 2), ("sec600", ":seconds 600", 1),
+                                ("day0", ":days 0", 1)):
+        sending.activate(name, 'require "vacation-seconds"; vacation %s "Away";' % period)
+        assert replies(sending, relay, name, "ab") == [""] * count
+
+
+@pytest.mark.slow
+def test_vacation_seconds_expire(sending, relay):
+    sending.activate("sec2", 'require "vacation-seconds"; vacation :seconds 2 "Away";')
+    assert replies(sending, relay, "sec2", "a")
+    wait_until(lambda: replies(sending, relay, "sec2", "b"), step=0.5)
+
+
+def test_a_reply_without_a_period_does_not_hold_the_mark_of_duplicate(sending, relay):
+    """The mark of a failed reply is withdrawn, which that of the stored message must not be."""
+    sending.activate("dup0", 'require ["vacation-seconds", "duplicate"];'
+                     'if duplicate { discard; } else { vacation :seconds 0 "Away"; }')
+    relay.stop()
+    try:
+        replies(sending, relay, "dup0", "aa")
+    finally:
+        relay.start()
+    assert len(sending.mails("dup0")) == 1
+
+
+def test_the_account_as_the_envelope_sender_of_vacation_replies(relay):
+    f = Filtered("keep;", ', relay: "smtp://127.0.0.1:%d", vacation-sender: account' % relay.port)
+    try:
+        f.activate("joe", 'require ["vacation", "enotify"]; notify "mailto:x@example.org";'
+                   'vacation :from "boss@example.com" "Away";')
+        mail = simple_mail(to="joe@example.net")
+        assert codes(f.deliver("joe+x@example.net", mail=mail)) == [250]
+        assert [m.sender for m in relay.take() if b"auto-replied" in m.data] == ["joe@example.net"]
+    finally:
+        f.end()
 
 
 def test_a_reply_that_cannot_be_sent_holds_nothing_up(sending, relay):

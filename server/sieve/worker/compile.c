@@ -44,8 +44,23 @@ static struct sieve_script *open_script(struct sieve_instance *sieve, const Tm__
 
 /* ---- the tree ---- */
 
+/* Pigeonhole has one minimum period, which is 0 for :seconds. That of :days is 1 (RFC 5230 4.1). */
+static void raise_zero_days(const struct sieve_ast_node *vacation)
+{
+	struct sieve_ast_argument *a = sieve_ast_argument_first(vacation);
+
+	for (; a != NULL && a->next != NULL; a = a->next)
+		if (sieve_ast_argument_type(a) == SAAT_TAG &&
+		    strcasecmp(sieve_ast_argument_tag(a), "days") == 0 &&
+		    sieve_ast_argument_type(a->next) == SAAT_NUMBER &&
+		    sieve_ast_argument_number(a->next) == 0)
+			sieve_ast_argument_number_set(a->next, 1);
+}
+
 static void look_at_command(struct look *l, const struct sieve_ast_node *n)
 {
+	if (strcasecmp(n->identifier, "vacation") == 0)
+		raise_zero_days(n);
 	if (l->sends || strcasecmp(n->identifier, "redirect") != 0)
 		return;
 	sieve_error(l->errors, sieve_error_script_location(l->script, n->source_line),

@@ -17,6 +17,7 @@ struct dovecot_sieve_settings {
 	const char *max_actions;
 	const char *max_script_size;
 	const char *delimiters;
+	const char *vacation_min_period;
 	const char *const *protected_headers; /* scripts cannot edit these; ends with NULL */
 	const char *spam_header;              /* NULL if `spamtest` is not configured */
 	const char *spam_type;                /* "score" or "strlen" */

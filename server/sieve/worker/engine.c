@@ -56,6 +56,7 @@ static struct dovecot_sieve_settings settings_of(const struct engine_options *o)
 		.max_actions = i_strdup_printf("%d", SIEVE_ACTIONS_MAX),
 		.max_script_size = i_strdup_printf("%d", SIEVE_SCRIPT_MAX_BYTES),
 		.delimiters = o->delimiters,
+		.vacation_min_period = "0s",
 		.protected_headers = marks,
 		.spam_header = o->spam,
 		.spam_max = o->spam_max,
@@ -69,7 +70,8 @@ static struct dovecot_sieve_settings settings_of(const struct engine_options *o)
 /* Nothing that runs programs; what sends mail only if it can be sent. */
 static const char *wanted_extensions(const struct engine *e)
 {
-	return t_strconcat("+editheader +special-use", e->sends ? "" : " -vacation -enotify",
+	return t_strconcat("+editheader +special-use",
+			   e->sends ? " +vacation-seconds" : " -vacation -enotify",
 			   e->settings.spam_header == NULL ? "" : " +spamtest +spamtestplus", NULL);
 }
 

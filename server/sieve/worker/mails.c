@@ -129,6 +129,7 @@ static int finish(const struct sieve_script_env *env, void *handle, const char *
 		return -1;
 	}
 	w->mail->own = r->own;
+	w->mail->vacation = !w->mail->redirected && !notifies;
 	run_add((void ***)&r->answer->mails, &r->answer->n_mails, w->mail);
 	r->last_mail = notifies ? NULL : w->mail; /* notifications have no marks */
 	w->mail = NULL;
@@ -242,7 +243,10 @@ static enum sieve_duplicate_check_result marks_look(void *transaction,
 
 	(void)transaction;
 	/* The test `duplicate` has asked before. */
-	r->has_vacation = r->has_vacation || (r->commits && !is_of_redirect(bytes));
+	if (r->commits && !is_of_redirect(bytes)) {
+		r->has_vacation = true;
+		r->vacation_mark = hash;
+	}
 	if (is_of_redirect(bytes)) {
 		uint64_t message = hash_message(r->original);
 
@@ -281,8 +285,8 @@ static void marks_add(void *transaction, const struct sieve_script_env *env, con
 		add_mark(r, r->last_mail, message, until);
 		add_mark(r, r->last_mail, hash_way(r->original, message), until);
 		r->last_mail->own = is_own(r, hash);
-	} else {
-		add_mark(r, r->last_mail, hash, until);
+	} else { /* a reply with `:seconds 0` has no mark of its own */
+		add_mark(r, hash == r->vacation_mark ? r->last_mail : NULL, hash, until);
 	}
 	r->last_mail = NULL;
 }

@@ -27,6 +27,7 @@ struct run {
 	bool own;                 /* the user's has run */
 	bool commits;             /* all scripts have run, and their actions are done now */
 	bool has_vacation;        /* one of these, whether it replies or not */
+	uint64_t vacation_mark;   /* the id under which its reply is remembered */
 	bool is_taken;            /* a script of the operator's has had the last word */
 	uint64_t global_redirects[SIEVE_ACTIONS_MAX]; /* of the operator's scripts */
 	size_t global_redirect_count;
