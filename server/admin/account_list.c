@@ -35,6 +35,8 @@ static json_t *account_json(const Tm__ListedAccount *a)
 	}
 	if (a->limits != NULL)
 		(void)json_object_set_new(j, "quota", quota_limits_json(&limits));
+	if (a->last_login != 0)
+		(void)json_object_set_new(j, "last_login", json_integer(a->last_login));
 	if (a->n_groups > 0)
 		(void)json_object_set_new(j, "groups", admin_json_strings(a->groups, a->n_groups));
 	if (a->suspended != TM__SUSPENSION__NOT_SUSPENDED)

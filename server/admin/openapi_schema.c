@@ -188,7 +188,8 @@ static const struct named {
 	  "means no limit. An omitted field has its default: for example, the account is not "
 	  "blocked and belongs to no group.",
 	  "name*:string created*:time storage:bytes messages:integer quota:QuotaLimits "
-	  "suspended:boolean groups:[string] blocked:string names:string networks:[string]" },
+	  "suspended:boolean groups:[string] blocked:string names:string networks:[string] "
+	  "last_login:time" },
 	{ "Domain",
 	  "`name` is the ASCII spelling. `mail` tells what happens to incoming mail. A null limit "
 	  "means no limit. `max_storage` bounds `allocated`, the sum of the accounts' storage "

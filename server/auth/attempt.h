@@ -63,6 +63,7 @@ struct auth_attempt {
 	const char *cause;   /* for the operator, where the outcome does not say it; a constant */
 	bool blocked_here;   /* by the account's row, wherever it comes from */
 	char *refusal;       /* why nobody may enter the account from here; NULL: he may */
+	int64_t last_login;  /* as in the account's row */
 	struct loop_deferred deferred;
 	struct throttle_turn turn;
 	unsigned looks; /* how often it asked for it */

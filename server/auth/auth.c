@@ -91,6 +91,7 @@ int auth_create(const struct auth_options *o, struct auth **ret)
 	auth_set_secret(a, o->secret);
 	a->masters = administrators_new();
 	a->known = known_passwords_new();
+	a->last_logins = o->records_logins ? last_logins_new() : NULL;
 	a->users = o->users;
 	a->newcomers = o->newcomers;
 	a->throttle =
@@ -120,6 +121,7 @@ void auth_free(struct auth **a)
 	throttle_free(&(*a)->throttle);
 	throttle_free(&(*a)->names);
 	administrators_free(&(*a)->masters);
+	last_logins_free(&(*a)->last_logins);
 	known_passwords_free(&(*a)->known);
 	failure_log_close(&(*a)->failures);
 	gsasl_done((*a)->gsasl);

@@ -55,6 +55,7 @@ struct auth_options {
 	size_t master_count;
 	struct users *users;     /* other servers that know accounts; NULL: there are none */
 	bool newcomers;          /* accounts that they know are made here */
+	bool records_logins;     /* see last_login.h */
 	unsigned threads;        /* of the pool */
 	struct metrics *metrics; /* may be NULL */
 };

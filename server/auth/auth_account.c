@@ -63,6 +63,7 @@ static void take_who(struct auth_attempt *t, const Tm__AccountRow *row)
 	g_free(t->current_name);
 	t->current_name = g_strdup(account_current_name(row));
 	t->is_there = true;
+	t->last_login = row->last_login;
 	t->has_password = attempt_has_password(row);
 	t->who = (struct auth_account){ .key = span_str(t->key),
 					.id = { row->id },

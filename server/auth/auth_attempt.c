@@ -120,6 +120,10 @@ void attempt_finish(struct auth_attempt *t, enum auth_outcome outcome)
 		outcome = AUTH_FAILED;
 	if (outcome == AUTH_UNAVAILABLE)
 		attempt_count(t, THROTTLE_NOTHING);
+	if (outcome == AUTH_DONE && t->master == NULL && !t->imports &&
+	    t->auth->last_logins != NULL)
+		last_logins_note(t->auth->last_logins, t->peer.front, t->key, t->who.id,
+				 t->last_login);
 	attempt_log(t, t->guessed ? AUTH_FAILED : outcome);
 	attempt_tell(t, outcome);
 	attempt_end(t);

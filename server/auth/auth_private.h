@@ -7,6 +7,7 @@
 #include "server/auth/failure_log.h"
 #include "server/auth/import_secret.h"
 #include "server/auth/known_passwords.h"
+#include "server/auth/last_login.h"
 #include "server/auth/password_check.h"
 #include "server/auth/sasl.h"
 #include "server/auth/scram.h"
@@ -30,7 +31,8 @@ struct auth {
 	struct failure_log *failures;
 	struct administrators *masters; /* those whom a reload sets */
 	struct known_passwords *known;
-	struct users *users; /* not ours; NULL: there are none */
+	struct last_logins *last_logins; /* NULL if they are not recorded */
+	struct users *users;             /* not ours; NULL: there are none */
 	bool newcomers;
 	struct counter *outcomes[OUTCOMES];
 	struct counter *delayed;

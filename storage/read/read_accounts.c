@@ -148,6 +148,7 @@ static int take_account(void *data, const Tm__AccountRow *row)
 	a->names = row->names;
 	a->keep_deleted = row->keep_deleted;
 	a->has_kept = row->has_kept;
+	a->last_login = row->last_login;
 	a->blocked = arena_strdup(&r->arena, span_str(row->blocked));
 	a->networks = arena_alloc(&r->arena, (row->n_networks + 1) * sizeof(*a->networks));
 	for (size_t i = 0; i < row->n_networks; i++)

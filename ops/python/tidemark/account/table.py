@@ -4,7 +4,7 @@ from __future__ import annotations
 from typing import Any
 
 from tidemark.messages import counted
-from tidemark.terminal import Terminal, clean, mail_size
+from tidemark.terminal import Terminal, clean, mail_size, time_text
 
 FULL, NEARLY = 0.95, 0.8
 
@@ -24,6 +24,7 @@ def row_of(terminal: Terminal, account: dict[str, Any]) -> list[str]:
             else "domain suspended" if account.get("suspended") else "")
     return [clean(account["name"]), str(account.get("messages", "")),
             mail_size(account.get("storage", 0)), terminal.paint(used, colour) if colour else used,
+            time_text(account["last_login"]) if "last_login" in account else "",
             clean(", ".join(account.get("groups") or [])),
             terminal.paint(note, "red") if note else ""]
 
@@ -34,6 +35,6 @@ def lines(terminal: Terminal, answer: dict[str, Any]) -> list[str]:
     total = mail_size(sum(a.get("storage", 0) for a in accounts))
     rows = [row_of(terminal, a) for a in sorted(accounts, key=lambda a: (
         share_of(a) >= NEARLY, a.get("storage", 0)))]
-    head = ["account", "messages", "size", "quota used", "groups", ""]
+    head = ["account", "messages", "size", "quota used", "last login", "groups", ""]
     return [*(terminal.table(head, rows) if rows else []), "",
             "%s, %s%s" % (counted(len(accounts), "account", "accounts"), total, more)]
