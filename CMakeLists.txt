@@ -193,7 +193,9 @@ room(server/auth USES server/directory server/front server/net server/config ser
 	storage/mail)
 room(server/dialog USES server/directory server/front server/auth server/net server/imap/syntax server/config
 	replication/router storage/query)
-room(server/jobs USES server/directory server/front server/config storage/change storage/query storage/erase)
+room(server/jobs USES server/directory server/front server/config storage/query storage/erase
+	storage/change server/auth storage/mail replication/router)
+room(server/spam USES server/front server/config server/dialog storage/query)
 room(server/relay)
 room(server/imap/session USES server/dialog server/front server/auth server/net server/imap/syntax
 	server/config replication/router storage/query)
@@ -233,7 +235,7 @@ room(server/status USES server/admin server/config server/net replication replic
 add_library(tm_server INTERFACE)
 target_link_libraries(tm_server INTERFACE tm_server_imap_command tm_server_lmtp tm_server_admin
 	tm_server_managesieve tm_server_pop3 tm_server_jmap tm_server_sieve tm_server_status
-	tm_replication tm_server_mta tm_storage_check tm_storage_backup)
+	tm_replication tm_server_mta tm_server_spam tm_storage_check tm_storage_backup)
 
 file(GLOB MAIN CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/server/main/*.c)
 add_executable(tidemarkd ${MAIN})

@@ -336,6 +336,8 @@ static int publish_account(struct load *l)
 	a->departed_number = a->loaded_number = a->number;
 	a->departed_seq = a->loaded;
 	accounts_index(&l->partition->accounts, a);
+	if (rc == OK)
+		partition_report_loaded(l->partition, a);
 	return rc;
 }
 

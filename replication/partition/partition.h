@@ -244,6 +244,8 @@ bool partition_serves(const struct partition *p);
 void partition_on_logged(struct partition *p, struct batch *b, int rc);
 /* A reader has loaded something: what waited looks again. */
 void partition_on_loaded(struct partition *p);
+/* Reports a quota warning that an earlier leader may have left unsent. */
+void partition_report_loaded(const struct partition *p, const struct account *a);
 /* Look after what is old: parked jobs, dedup, accounts and pages over the budget. Each second. */
 void partition_tick(struct partition *p, uint64_t now_ms);
 

@@ -283,6 +283,7 @@ static void publish_batch(struct partition *p, struct batch *b)
 		owner_answered(p->owner, b->op_count, (uint32_t)p->ops_waiting);
 	}
 	apply_entry(p, b->sealed, b);
+	partition_report(p, b->notices);
 	if (b->evaluated)
 		CRASH_POINT("partition.applied");
 	else

@@ -117,4 +117,10 @@ bool partition_leads_not(const struct partition *p);
  * not happen. */
 Tm__Outcome partition_refusal(struct partition *p);
 
+/* ---- partition_notices.c ---- */
+
+struct notice;
+/* Reports a list of notices, which may be empty. */
+void partition_report(const struct partition *p, const struct notice *first);
+
 #endif

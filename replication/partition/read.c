@@ -136,6 +136,7 @@ struct sight {
 	account_id account;
 	struct changes_source source;
 	struct sort_index **sorted; /* of the mailbox: it says what never changes */
+	uint32_t special_use;
 };
 
 static struct sight sight_of(const struct partition *p, struct mailbox *m, const Tm__Read *read)
@@ -144,11 +145,11 @@ static struct sight sight_of(const struct partition *p, struct mailbox *m, const
 	bool own = o != NULL && o->pages != NULL;
 	struct mailbox_pages *pages = own ? o->pages : m->pages;
 
-	return (struct sight){ pages,
-			       m->uidvalidity,
-			       m->account->id,
-			       { pages, own ? o->ring : m->ring, m->vanished, &m->all_uids },
-			       &m->sorted };
+	return (struct sight){
+		pages,          m->uidvalidity,
+		m->account->id, { pages, own ? o->ring : m->ring, m->vanished, &m->all_uids },
+		&m->sorted,     m->special_use
+	};
 }
 
 static const ProtobufCBinaryData *uids_asked(const Tm__Read *read)
@@ -215,6 +216,7 @@ static int message_reader(struct partition *p, const struct sight *s, const Tm__
 		return rc;
 	*long_work = !concerns_few(s, read, *ret) || reader_needs_store(*ret);
 	reader_look_up(*ret, p->owner->node->db->index, s->uidvalidity, s->account);
+	reader_set_special_use(*ret, s->special_use);
 	if (read->what_case != TM__READ__WHAT_SORT)
 		return OK;
 	if (*s->sorted == NULL)

@@ -67,6 +67,7 @@ struct node_cluster_options {
 	void *data;
 };
 
+struct notice;
 struct sharing_rules;
 
 struct node_options {
@@ -86,6 +87,9 @@ struct node_options {
 	 * adds is in the arena. Thread: any. */
 	void (*tell_seen)(void *data, const char *account, account_id id, struct arena *a,
 			  Tm__NodeAnswer *out);
+	/* Reports a change that this node has committed as the leader. `n` is valid during the
+	 * call. May be NULL. Thread: the partition's loop, which is `l`. */
+	void (*noticed)(void *data, struct loop *l, const struct notice *n);
 	void *data;
 };
 

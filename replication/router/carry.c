@@ -30,8 +30,9 @@ struct carry {
 	mailbox_id mailbox;
 	struct uidset uids;
 	bool move, some, ahead_only;
-	client_id client; /* of the ops at the source */
-	client_id id;     /* of the CopyIn: the move's */
+	uint32_t source_use; /* the special use of `mailbox`, once it has been read */
+	client_id client;    /* of the ops at the source */
+	client_id id;        /* of the CopyIn: the move's */
 	uint64_t number, copy_number;
 
 	/* What is under way: one op, or a read with its chunks. */
@@ -278,8 +279,10 @@ static void copy_in(struct carry *c)
 
 	tm__copy_in__init(&c->copy_in);
 	cargo_fill(c->cargo, &c->copy_in);
-	if (router_knows(c->router, FEATURE_CAUSES))
+	if (router_knows(c->router, FEATURE_CAUSES)) {
 		c->copy_in.cause = make_cause(c);
+		c->copy_in.source_use = c->source_use;
+	}
 	if (c->ahead_only) {
 		finish_as(c, TM__OUTCOME__DONE, NULL);
 		return;
@@ -448,6 +451,7 @@ static void on_frame(struct read_call *call, const Tm__ReadFrame *f)
 		if (f->highestmodseq < c->read_modseq)
 			c->read_modseq = f->highestmodseq;
 		cargo_add(c->cargo, f->copies);
+		c->source_use = f->copies->special_use;
 		send_chunks(c, f->copies);
 	}
 	if (f->end) {

@@ -19,6 +19,7 @@
 #include "server/jobs/keep_sweep.h"
 #include "server/jobs/kept_sweep.h"
 #include "server/jobs/name_sweep.h"
+#include "server/jobs/quota_warning.h"
 #include "server/jobs/settle_sweep.h"
 #include "server/jobs/share_sweep.h"
 #include "server/lmtp/lmtp.h"
@@ -35,6 +36,7 @@
 #include "server/relay/relay.h"
 #include "server/sieve/script_files.h"
 #include "server/sieve/sieve.h"
+#include "server/spam/spam_learner.h"
 #include "server/status/account_metrics.h"
 #include "server/status/certificate_metrics.h"
 #include "server/status/cluster_metrics.h"
@@ -91,6 +93,7 @@ static struct auth_options auth_options(const struct server *s, const struct con
 		.master_count = c->auth.masters.count,
 		.users = s->users,
 		.newcomers = c->users.create,
+		.records_logins = true,
 		.threads = 2,
 		.metrics = s->metrics,
 	};
@@ -245,6 +248,7 @@ static int open_node(struct server *s)
 		.cluster = c->cluster.is_there ? &s->cluster : NULL,
 		.disk_failed = disk_failed,
 		.tell_seen = tell_seen,
+		.noticed = server_on_notice,
 		.data = s,
 	};
 	o.unwanted_seconds = s->options.collect_after;
@@ -303,7 +307,7 @@ static void open_sweeps(struct server *s)
 {
 	static struct sweep *(*const make[])(struct front * f, unsigned seconds) = {
 		share_sweep_new,  stale_name_sweep_new, domain_sweep_new, guest_sweep_new,
-		settle_sweep_new, keep_sweep_new,       kept_sweep_new,
+		settle_sweep_new, keep_sweep_new,       kept_sweep_new,   quota_sweep_new,
 	};
 
 	for (size_t i = 0; i < sizeof(make) / sizeof(make[0]); i++)
@@ -545,6 +549,8 @@ static int open_all(struct server *s)
 		rc = server_open_relay(s);
 	if (rc == OK)
 		rc = open_fronts(s);
+	if (rc == OK)
+		rc = server_open_learner(s);
 	if (rc != OK)
 		return rc;
 	process_metrics_register(s->metrics);
@@ -787,6 +793,7 @@ void server_close(struct server **ss)
 	users_close(&s->users);
 	sieve_close(&s->sieve);
 	relay_close(&s->relay);
+	spam_learner_stop(s->learner);
 	auth_stop(s->auth);
 	workpool_close(&s->jmap_parsers);
 	eraser_stop(s->eraser);
@@ -802,6 +809,7 @@ void server_close(struct server **ss)
 	for (unsigned i = 0; s->loops != NULL && i < s->loop_count; i++)
 		loop_destroy(&s->loops[i]);
 	auth_free(&s->auth);
+	spam_learner_free(&s->learner);
 	for (unsigned i = 0; i < s->listener_count; i++)
 		listener_free(&s->listeners[i]);
 	net_free(&s->net);

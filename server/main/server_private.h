@@ -8,6 +8,7 @@
 #include "server/main/server.h"
 #include "server/net/tls.h"
 #include "storage/backup/data_copy.h"
+#include "storage/base/notice.h"
 #include "storage/change/sharing.h"
 
 #include <stdatomic.h>
@@ -41,13 +42,14 @@ struct server {
 	struct loop **loops;
 	unsigned loop_count;
 	struct front **fronts;
-	struct sweep *sweeps[7];
+	struct sweep *sweeps[8];
 	struct sweep *erase_sweep, *name_sweep;
 	struct net *net;
 	struct users *users; /* NULL: this server alone knows its accounts */
 	struct sieve *sieve; /* NULL: mail is not filtered */
 	struct script_files *script_files;
-	struct relay *relay; /* NULL: nothing is sent */
+	struct relay *relay;          /* NULL: nothing is sent */
+	struct spam_learner *learner; /* NULL: spam is not learned */
 	struct auth *auth;
 	struct tls *tls;
 	struct imap_service *imap;
@@ -105,6 +107,13 @@ int server_open_sieve(struct server *s);
 int server_open_relay(struct server *s);
 /* Those that `c` names; `why` has what is wrong with them. */
 int server_read_scripts(struct server *s, const struct config *c, struct buf *why);
+
+/* ---- server_notices.c ---- */
+
+/* Returns 0 or an error, which it has logged. */
+int server_open_learner(struct server *s);
+/* Implements node_options.noticed. */
+void server_on_notice(void *server, struct loop *l, const struct notice *n);
 
 /* ---- server_stop.c ---- */
 

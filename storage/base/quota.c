@@ -62,3 +62,27 @@ Tm__QuotaRow *quota_to_row(const struct quota *q, struct arena *a)
 	bool any = row->bytes != NULL || row->messages != NULL || row->mailboxes != NULL;
 	return any ? row : NULL;
 }
+
+static struct quota_level level_of(enum quota_resource r, uint64_t used, uint64_t limit)
+{
+	struct quota_level level = { .resource = r, .used = used, .limit = limit };
+
+	if (limit == 0 || limit > QUOTA_MAX)
+		return level;
+	if (used >= limit)
+		level.percent = 100;
+	else if (limit > UINT64_MAX / 100)
+		level.percent = (uint32_t)(used / (limit / 100 + 1));
+	else
+		level.percent = (uint32_t)(used * 100 / limit);
+	return level;
+}
+
+struct quota_level quota_level_of(const struct quota *limits, uint64_t bytes, uint64_t messages)
+{
+	struct quota_level storage = level_of(QUOTA_BYTES, bytes, limits->limit[QUOTA_BYTES]);
+	struct quota_level count =
+		level_of(QUOTA_MESSAGES, messages, limits->limit[QUOTA_MESSAGES]);
+
+	return count.percent > storage.percent ? count : storage;
+}

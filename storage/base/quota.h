@@ -47,6 +47,15 @@ struct quota quota_of_row(const Tm__QuotaRow *row);
 /* NULL if all are QUOTA_PRESET. */
 Tm__QuotaRow *quota_to_row(const struct quota *q, struct arena *a);
 
+/* The resource of which an account uses the largest share: its bytes or its messages. */
+struct quota_level {
+	enum quota_resource resource;
+	uint64_t used, limit;
+	uint32_t percent; /* rounded down, at most 100; 0 if neither has a limit above 0 */
+};
+/* `limits` is a result of quota_in_force(). */
+struct quota_level quota_level_of(const struct quota *limits, uint64_t bytes, uint64_t messages);
+
 /* May there be `more`, where `used` are? Nothing more always may. */
 static inline bool quota_has_room(uint64_t limit, uint64_t used, uint64_t more)
 {

@@ -498,7 +498,8 @@ struct usage usage_of_row(const Tm__UsageRow *row)
 			       .messages = row->messages,
 			       .listseq = row->listseq,
 			       .number = row->number,
-			       .since = row->since };
+			       .since = row->since,
+			       .warned = row->warned };
 }
 
 struct usage account_usage_now(const struct account *a)

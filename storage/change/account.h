@@ -74,6 +74,7 @@ struct usage {
 	uint64_t listseq;
 	uint64_t number; /* these two: number.h */
 	uint64_t since;
+	uint32_t warned; /* warned.h */
 };
 
 /* A note that somebody may share something with the account: his number, and his listseq when that

@@ -38,6 +38,8 @@ struct batch *batch_take(struct batch_pool *pool, struct partition *p, partition
 	b->piece = NULL;
 	b->touched = NULL;
 	b->touched_accounts = NULL;
+	b->notices = NULL;
+	b->notices_end = &b->notices;
 	tm__log_entry__init(&b->entry);
 	b->entry.changes = b->changes;
 	return b;

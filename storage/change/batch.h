@@ -15,6 +15,7 @@
 
 struct account;
 struct mailbox;
+struct notice;
 struct partition;
 
 struct batch_op {
@@ -46,6 +47,7 @@ struct batch {
 
 	struct batch_op ops[BATCH_OPS_MAX];
 	unsigned op_count;
+	struct notice *notices, **notices_end; /* for after the commit (notice.h); in the arena */
 
 	struct mailbox *touched;          /* have a `work` state of this batch */
 	struct account *touched_accounts; /* have a `work_usage`, or names in flight */

@@ -1,6 +1,7 @@
 /* evaluate.c: the checks that all ops share, and the JMAP state before and after an op. */
 #include "storage/change/evaluate_parts.h"
 #include "storage/change/guest_view.h"
+#include "storage/change/notices.h"
 #include "storage/change/op_table.h"
 #include "storage/change/own.h"
 #include "storage/change/rights.h"
@@ -98,6 +99,10 @@ enum evaluated evaluate_op(struct evaluation *e)
 	tm__op_result__init(e->result);
 	if (asker_is_guest(e->op->asker) && op_access_of(e->op) == OP_OWNER_ONLY)
 		return evaluated(e, TM__OUTCOME__NO_PERMISSION, NULL);
-	return e->op->state == NULL ? op_dispatch(e, e->op)
-				    : dispatch_with_state(e, e->op->state->expected);
+	enum evaluated rc = e->op->state == NULL ? op_dispatch(e, e->op)
+						 : dispatch_with_state(e, e->op->state->expected);
+
+	if (rc == EVALUATED)
+		notices_collect(e);
+	return rc;
 }

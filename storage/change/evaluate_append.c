@@ -10,6 +10,7 @@
 #include "storage/change/threads.h"
 #include "storage/change/upload_quota.h"
 #include "storage/change/upload_table.h"
+#include "storage/change/warned.h"
 #include "storage/log/added.h"
 
 #include <assert.h>
@@ -365,7 +366,8 @@ static bool has_room(const struct append *a)
 		more.limit[QUOTA_BYTES] += a->op->messages[i]->size;
 	count_freed(a, &more);
 	return eval_new_notes_fit(a->e, a->mailbox, &a->notes) &&
-	       (a->e->imports || eval_has_room(a->e, a->account, &more));
+	       (a->e->imports || a->op->quota_warning != 0 ||
+		eval_has_room(a->e, a->account, &more));
 }
 
 /* Where they go without a gap, or where another server had them: above all that have been there. */
@@ -416,6 +418,8 @@ static enum evaluated take_in(struct append *a)
 
 	if (a->account == NULL)
 		return rc;
+	if (op->quota_warning != 0 && !warned_is_due(e, a->account, op->quota_warning))
+		return evaluated(e, TM__OUTCOME__CHANGED, NULL);
 	rc = find_target(e, a->account, op, &a->mailbox);
 	if (a->mailbox == NULL)
 		return rc;

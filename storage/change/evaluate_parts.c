@@ -6,6 +6,7 @@
 #include "storage/change/guest_view.h"
 #include "storage/change/op_table.h"
 #include "storage/change/rights.h"
+#include "storage/change/warned.h"
 
 #include <assert.h>
 
@@ -193,6 +194,7 @@ Tm__UsageRow *eval_usage(struct evaluation *e, const struct usage *u)
 	row->listseq = u->listseq;
 	row->number = u->number;
 	row->since = u->since;
+	row->warned = warned_after(e, u);
 	return row;
 }
 

@@ -197,6 +197,7 @@ static void go_on(struct copies_reader *c, const struct looked_up *m)
 static void hand_out(struct copies_reader *c, const struct looked_up *next, Tm__ReadFrame *frame)
 {
 	tm__copies_answer__init(&c->answer);
+	c->answer.special_use = c->r.special_use;
 	c->answer.n_messages = c->messages->len;
 	c->answer.messages = (Tm__CopiedMessage **)c->messages->pdata;
 	c->answer.n_keywords = c->names->len;

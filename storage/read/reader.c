@@ -90,6 +90,11 @@ void reader_asked_by(struct reader *r, uint64_t asker)
 		r->asker = asker;
 }
 
+void reader_set_special_use(struct reader *r, uint32_t special_use)
+{
+	r->special_use = special_use;
+}
+
 void reader_look_up(struct reader *r, struct text_index *index, uint32_t uidvalidity, account_id a)
 {
 	struct indexed_mailbox m = { r->partition, r->pin->id, uidvalidity, a };

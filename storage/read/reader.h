@@ -62,6 +62,8 @@ void reader_miss_some(struct reader *r);
 /* Whose private annotations it sees (storage/mailbox/notes.h); else the owner's. Before the first
  * reader_next(). */
 void reader_asked_by(struct reader *r, uint64_t asker);
+/* Sets the special use of the mailbox, which a ReadCopies reports. */
+void reader_set_special_use(struct reader *r, uint32_t special_use);
 /* Of SEARCH, SORT and THREAD: ask the index first; NULL: there is none. `uidvalidity` is that of
  * the pin's moment, `a` whose mailbox it is. Before the first reader_next(). */
 void reader_look_up(struct reader *r, struct text_index *index, uint32_t uidvalidity, account_id a);

@@ -19,6 +19,7 @@ struct reader {
 	struct reader *inner;      /* that it hands out later; its own, or NULL */
 	struct mailbox_pages *pin; /* NULL: it reads no mailbox */
 	uint64_t asker;            /* whose private annotations are seen (notes.h) */
+	uint32_t special_use;      /* of the pin's mailbox */
 	struct store *store;
 	struct gone_reader *gone; /* rows that go meanwhile; NULL: it is soon done */
 	bool rows_gone;           /* some came from there, so bodies may be collected, too */

@@ -244,6 +244,38 @@ class RecoveryFolderSweep(Sweep):
         assert user.used("mailboxes") == 2
 
 
+class QuotaSweep(Sweep):
+    """Warnings are enabled only briefly, because they add messages to other rows' accounts."""
+
+    rights = "Only the operator's options and the account's usage decide about a warning."
+    full_disk = "A warning frees no space. It is refused like any op, and repeated (SW3)."
+
+    def warn(self, site, user):
+        assert site.deliver(user) == 250
+        user.put("/quota", {"messages": 1})
+        with site.reloaded_with("quota-warnings: {percent: 100}\n"):
+            wait_until(lambda: user.used() == 2)
+
+    def quota(self, site):
+        self.warn(site, site.user())
+
+    def blocked(self, site):
+        user = site.user()
+        user.put("/access", BLOCK)
+        self.warn(site, user)
+
+    def reused_name(self, site):
+        user = site.user()
+        self.warn(site, user)
+        user.recreate()
+        self.warn(site, user)
+
+    def history(self, site):
+        user = site.user()
+        self.warn(site, user)
+        assert len(user.events("came")) == 2
+
+
 class BookkeepingSweep(Sweep):
     history = "The sweep changes no messages."
     full_disk = "The sweep frees no space worth having. A refused op is repeated (SW3)."
@@ -360,4 +392,4 @@ def rows():
         RetentionSweep("keep"), RecoveryFolderSweep("kept"), GuestSweep("guest"),
         NameSweep("name"), NameSweep("stale_name"),
         ShareSweep("share"), SettleSweep("settle"), EraseSweep("erase"),
-        DomainSweep("domain")]
+        DomainSweep("domain"), QuotaSweep("quota")]

@@ -4,6 +4,7 @@ import functools
 import io
 import itertools
 import os
+import signal
 
 import http_users
 import imapc
@@ -16,6 +17,7 @@ from mtac import SERVICES, mta_section
 from ports import free_ports
 from smtp_relay import Relay
 from tidemark import tokens
+from waiting import wait_until
 
 GUARDS = ("blocked", "networks", "reused_name", "rights", "sender", "quota", "full_disk", "memory",
           "history")
@@ -130,6 +132,26 @@ accounts: {folders: [Trash], keep-trash: 30d, keep-deleted: %s}
             assert m.cmd("DATA").code == 354
             m.send_raw(simple_mail("mail %d" % next(NUMBERS), to=user.name) + b".\r\n")
             return m.reply().code
+
+    @contextlib.contextmanager
+    def reloaded_with(self, options):
+        def reloads():
+            return sum('msg="reloaded"' in line for line in list(self.server.logs))
+
+        def reload(text):
+            before = reloads()
+            with open(self.server.config, "w") as f:
+                f.write(text)
+            self.server.signal(signal.SIGHUP)
+            wait_until(lambda: reloads() > before)
+
+        with open(self.server.config) as f:
+            original = f.read()
+        reload(original + options)
+        try:
+            yield
+        finally:
+            reload(original)
 
     @contextlib.contextmanager
     def restricted(self, name, restriction):

@@ -1,8 +1,13 @@
 """Quotas of a cluster: exact while the node that decides dies."""
+import os
+import signal
 import threading
+
+import pytest
 
 from imapc import Lit
 from mails import simple_mail
+from waiting import wait_until
 
 MAIL = simple_mail()
 
@@ -40,3 +45,35 @@ def test_the_owner_is_killed_while_an_account_fills_up(cluster):
         c = cluster.connect(n, a, select="INBOX")
         assert c.mirror.exists == 400
         assert c.okay("GETQUOTAROOT INBOX").one("QUOTA").values[-1] == ["MESSAGE", 400, 400]
+
+
+@pytest.mark.slow
+def test_warnings_and_the_last_login_survive_a_failover(make_cluster):
+    cluster = make_cluster(partitions=4)
+    for node in cluster.ids():
+        with open(os.path.join(cluster.dir, "node%d" % node, "tidemarkd.yaml"), "a") as f:
+            f.write("quota-warnings: {percent: [80, 95]}\n")
+        cluster.signal(node, signal.SIGHUP)
+        cluster.wait_for_log(node, lambda log: 'msg="reloaded"' in log)
+    a = cluster.account()
+    other = cluster.others(a.owner)[0]
+    set_quota(cluster, other, a, messages=20)
+    c = cluster.connect(other, a, select="INBOX")
+
+    def append(count):
+        for _ in range(count):
+            c.okay("APPEND INBOX ", Lit(MAIL, plus=True))
+
+    def warnings(percent):
+        return c.okay('SEARCH SUBJECT "%d%% full"' % percent).search()
+
+    def last_login():
+        return cluster.admin(other).list()[-1].get("last_login")
+    wait_until(last_login)
+    before = last_login()
+    append(16)
+    cluster.kill(a.owner)
+    append(2)
+    wait_until(lambda: c.okay("NOOP") and warnings(95))
+    assert len(warnings(80)) == len(warnings(95)) == 1 and c.mirror.exists == 20
+    assert last_login() == before

@@ -1,0 +1,22 @@
+/* partition_notices.c: passes the leader's notices (storage/base/notice.h) to the server. */
+#include "replication/partition/owner.h"
+#include "replication/partition/partition_private.h"
+#include "replication/partition/shared.h"
+#include "storage/change/notices.h"
+
+void partition_report(const struct partition *p, const struct notice *first)
+{
+	const struct node_options *o = &p->owner->node->options;
+
+	for (const struct notice *n = first; n != NULL && o->noticed != NULL; n = n->next)
+		o->noticed(o->data, p->owner->loop, n);
+}
+
+void partition_report_loaded(const struct partition *p, const struct account *a)
+{
+	struct notice n;
+
+	if (a->state == ACCOUNT_LOADED &&
+	    notice_of_quota(a, &a->quota, node_quotas(p->owner->node), &n))
+		partition_report(p, &n);
+}

@@ -1,0 +1,32 @@
+/* notice.h: a committed change on which the server may act, such as by sending a quota warning.
+ * The partition's leader reports it once, after the commit. A leader that dies in between reports
+ * nothing. */
+#ifndef STORAGE_BASE_NOTICE_H
+#define STORAGE_BASE_NOTICE_H
+
+#include "storage/base/ids.h"
+#include "storage/base/quota.h"
+
+enum notice_kind {
+	NOTICE_QUOTA, /* the account is fuller than its last warning says */
+	NOTICE_SPAM,  /* a user has moved or copied messages into the Junk mailbox */
+	NOTICE_HAM,   /* ... or from there into a mailbox other than the Trash */
+};
+
+struct notice {
+	struct notice *next;
+	enum notice_kind kind;
+	const char *account; /* as in Op.account */
+	const char *name;    /* the account's name for users */
+	account_id account_id;
+
+	/* NOTICE_QUOTA */
+	struct quota_level level;
+	uint32_t warned; /* as in UsageRow */
+
+	/* NOTICE_SPAM and NOTICE_HAM: the new messages, whose UIDs are consecutive. */
+	mailbox_id mailbox;
+	uint32_t first_uid, count;
+};
+
+#endif

@@ -1,0 +1,110 @@
+"""Spam learning with a real rspamd. Its configuration is complete in itself: it loads no modules
+and no maps, and its only name server is a socket of the test, which must receive nothing."""
+import json
+import os
+import shutil
+import socket
+import subprocess
+import tempfile
+import urllib.request
+
+import pytest
+
+import imapc
+from mails import simple_mail
+from ports import free_ports
+from server import Server
+from waiting import wait_until
+
+pytestmark = [pytest.mark.slow, pytest.mark.tidemark_only,
+              pytest.mark.skipif(not shutil.which("rspamd"), reason="rspamd is not installed")]
+CONFIG = """
+options {
+  pidfile = "@DIR@/pid"; control_socket = "@DIR@/control"; tempdir = "@DIR@";
+  filters = ""; disable_hyperscan = true; disable_monitoring = true; url_tld = "@DIR@/tlds";
+  dns { nameserver = ["127.0.0.1:@DNS@"]; }
+}
+logging { type = "file"; filename = "@DIR@/log"; level = "info"; }
+lang_detection { languages_enable = ["en"]; }
+actions { reject = 15; }
+classifier "bayes" {
+  tokenizer { name = "osb"; }
+  cache { path = "@DIR@/learned.sqlite"; }
+  backend = "sqlite3"; min_tokens = 11; min_learns = 1;
+  statfile { symbol = "BAYES_HAM"; path = "@DIR@/ham.sqlite"; spam = false; }
+  statfile { symbol = "BAYES_SPAM"; path = "@DIR@/spam.sqlite"; spam = true; }
+}
+worker "controller" {
+  bind_socket = "127.0.0.1:@PORT@"; count = 1; password = "reader"; enable_password = "teacher";
+}
+"""
+SPAM = simple_mail("offer", " ".join("pills%d cheap%d" % (i, i) for i in range(40)) + "\r\n")
+HAM = simple_mail("minutes", " ".join("agenda%d item%d" % (i, i) for i in range(40)) + "\r\n")
+
+
+def request(url):
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    try:
+        with opener.open(urllib.request.Request(url, None, {"Password": "teacher"}), None, 60) as r:
+            return json.load(r)
+    except OSError:
+        return None
+
+
+@pytest.fixture
+def rspamd():
+    (port,) = free_ports(1)
+    with tempfile.TemporaryDirectory() as folder, socket.socket(type=socket.SOCK_DGRAM) as dns:
+        dns.bind(("127.0.0.1", 0))
+        with open(os.path.join(folder, "tlds"), "w") as f:
+            f.write("org\nnet\n")  # the complete list takes long to compile
+        config = os.path.join(folder, "rspamd.conf")
+        with open(config, "w") as f:
+            f.write(CONFIG.replace("@DIR@", folder).replace("@PORT@", str(port))
+                    .replace("@DNS@", str(dns.getsockname()[1])))
+        process = subprocess.Popen(["rspamd", "--no-fork", "--insecure", "-c", config] + [
+            "--var=%s=%s" % (name, folder)
+            for name in ("CONFDIR", "LOCAL_CONFDIR", "DBDIR", "RUNDIR", "LOGDIR")])
+        url = "http://127.0.0.1:%d" % port
+        try:
+            wait_until(lambda: process.poll() is not None or request(url + "/stat"))
+            assert process.poll() is None
+            yield url
+        finally:
+            process.terminate()
+            process.wait()
+        with pytest.raises(BlockingIOError):
+            dns.recv(512, socket.MSG_DONTWAIT)
+
+
+def test_rspamd_learns_from_users(rspamd):
+    s = Server()
+    with open(s.path("password"), "w") as f:
+        f.write("teacher\n")
+    s.extra = ('rspamd: {url: "%s", password-file: "%s"}\naccounts: {folders: [Junk]}\n'
+               % (rspamd, s.path("password")))
+    s.start()
+
+    def outcomes():
+        wait_until(lambda: s.admin.metrics()["tidemark_spam_learn_queue"] == 0)
+        return {name.partition("{")[2][:-1]: value for name, value in s.admin.metrics().items()
+                if name.startswith("tidemark_spam_learn_total") and value}
+    try:
+        s.admin.add("joe", "pw")
+        c = imapc.Client(s.host, s.ports["imap"])
+        c.login("joe", "pw")
+        c.okay("APPEND INBOX ", imapc.Lit(SPAM))
+        c.okay("APPEND INBOX ", imapc.Lit(b"Subject: too short\r\n\r\n"))
+        c.okay("APPEND Junk ", imapc.Lit(HAM))
+        c.select()
+        c.okay("MOVE 1:2 Junk")
+        c.select("Junk")
+        c.okay("MOVE 1 INBOX")
+        assert outcomes() == {'class="spam",outcome="learned"': 1,
+                              'class="spam",outcome="ignored"': 1,
+                              'class="ham",outcome="learned"': 1}, s.log_tail()
+        learned = {f["symbol"]: f["revision"] for f in request(rspamd + "/stat")["statfiles"]}
+        assert learned == {"BAYES_SPAM": 1, "BAYES_HAM": 1}
+        assert s.stop() == 0
+    finally:
+        s.remove()
