@@ -10,6 +10,7 @@
 #include "server/auth/account_name.h"
 #include "server/auth/attempt.h"
 #include "server/auth/newcomer.h"
+#include "server/auth/userdb_follow.h"
 #include "server/config/namespaces.h"
 #include "server/config/network.h"
 #include "server/front/name_read.h"
@@ -64,6 +65,8 @@ static void take_who(struct auth_attempt *t, const Tm__AccountRow *row)
 	t->current_name = g_strdup(account_current_name(row));
 	t->is_there = true;
 	t->last_login = row->last_login;
+	t->userdb_limits = row->userdb_limits;
+	t->follows_userdb = userdb_is_followed(t->peer.front, row);
 	t->has_password = attempt_has_password(row);
 	t->who = (struct auth_account){ .key = span_str(t->key),
 					.id = { row->id },
@@ -462,6 +465,33 @@ static void finish_restricted(struct auth_attempt *t)
 	attempt_finish(t, AUTH_BLOCKED);
 }
 
+/* A master user may still open a removed account, and an outage of the userdb refuses no login. */
+static void on_userdb(void *data, enum userdb_verdict verdict)
+{
+	struct auth_attempt *t = data;
+
+	assert(t->magic == ATTEMPT_MAGIC && t->state == ASKING);
+	t->state = QUEUED;
+	t->follows_userdb = false;
+	if (t->dropped) {
+		attempt_end(t);
+	} else if (verdict == USERDB_REMOVED && t->master == NULL) {
+		t->why = g_strdup("This account has been removed");
+		attempt_finish(t, AUTH_BLOCKED);
+	} else {
+		admit(t);
+	}
+}
+
+static void ask_userdb(struct auth_attempt *t)
+{
+	const struct userdb_account account = { t->key, t->current_name, t->who.id,
+						t->userdb_limits };
+
+	t->state = ASKING;
+	userdb_follow(t->peer.front, &account, &(struct userdb_requester){ on_userdb, on_gone, t });
+}
+
 /* He is right. An account whose password another server has may be blocked there: whom that one has
  * not just let in, it has to be asked about. */
 static void admit(struct auth_attempt *t)
@@ -470,6 +500,10 @@ static void admit(struct auth_attempt *t)
 
 	if (t->refusal != NULL && t->acts_for.bytes == 0) {
 		finish_restricted(t);
+		return;
+	}
+	if (t->follows_userdb) {
+		ask_userdb(t);
 		return;
 	}
 	t->admitting = !t->has_password && !let_in && t->acts_for.bytes == 0 &&

@@ -10,6 +10,7 @@
 #include "server/auth/newcomer.h"
 #include "server/auth/recipient_names.h"
 #include "server/auth/sender_rule.h"
+#include "server/auth/userdb_follow.h"
 #include "server/config/config.h"
 #include "server/directory/domain_find.h"
 #include "server/front/name_read.h"
@@ -81,6 +82,8 @@ struct resolver {
 	size_t name_at;
 	bool has_asked_server;      /* about this name */
 	const Tm__ReadFrame *match; /* the account or alias with this name */
+	const char *match_detail;   /* while the userdb is asked about that account */
+	bool has_asked_userdb;
 	bool has_domain;
 	const Tm__DomainRow *domain; /* NULL: it is not added */
 	resolver_step *after_domain;
@@ -260,13 +263,15 @@ static bool is_stopped_by(struct resolver *r, Tm__Suspension suspension)
 	return true;
 }
 
+static bool ask_userdb_first(struct resolver *r, const Tm__ReadFrame *f, const char *detail);
+
 static void take_account(struct resolver *r, const Tm__ReadFrame *f, const char *detail)
 {
 	if (f->account->disabled) {
 		dead_end(r, &disabled);
 		return;
 	}
-	if (is_stopped_by(r, f->account->suspended))
+	if (is_stopped_by(r, f->account->suspended) || ask_userdb_first(r, f, detail))
 		return;
 	if (is_new(r, "account", f->account->name)) {
 		const Tm__AccountRow *row = arena_copy_message(&r->arena, &f->account->base);
@@ -418,7 +423,7 @@ static void read_name(struct resolver *r);
 static void next_name(struct resolver *r)
 {
 	r->name_at++;
-	r->has_asked_server = false;
+	r->has_asked_server = r->has_asked_userdb = false;
 	read_name(r);
 }
 
@@ -534,6 +539,60 @@ static void on_named_account(void *data, struct ask *a, const Tm__ReadFrame *f)
 		finish(r, &no_partition);
 }
 
+/* ---- accounts that follow Dovecot's userdb ---- */
+
+static void on_account_reread(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	struct resolver *r = data;
+
+	(void)a;
+	if (f->account != NULL && f->account->id == r->match->account->id)
+		take_account(r, f, r->match_detail);
+	else
+		finish(r, &no_partition);
+}
+
+/* A removed account is treated like one that does not exist, so a catch-all gets its mail. */
+static void on_userdb_verdict(void *data, enum userdb_verdict verdict)
+{
+	struct resolver *r = data;
+	const struct name_query q = row_query(r, NULL);
+
+	r->asks_server = false;
+	if (r->then == NULL)
+		resolver_free(r);
+	else if (verdict == USERDB_KNOWN)
+		take_account(r, r->match, r->match_detail);
+	else if (verdict == USERDB_QUOTA_CHANGED)
+		name_read_key(ask_of(r), r->match->account->name, &q, on_account_reread, r);
+	else if (verdict == USERDB_UNAVAILABLE)
+		finish(r, &no_server);
+	else if (r->hop.key != NULL)
+		dead_end(r, &dead_alias);
+	else
+		next_name(r);
+}
+
+/* Returns false if the account can be taken without asking. */
+static bool ask_userdb_first(struct resolver *r, const Tm__ReadFrame *f, const char *detail)
+{
+	if (r->has_asked_userdb || r->is_callers_ask || is_for_sender(r) ||
+	    !userdb_is_followed(r->front, f->account))
+		return false;
+	const struct userdb_account account = { f->account->name,
+						account_current_name(f->account),
+						{ f->account->id },
+						f->account->userdb_limits };
+
+	r->match = arena_copy_message(&r->arena, &f->base);
+	r->match_detail = detail;
+	r->ask = NULL; /* it ends when its callback returns */
+	r->asks_server = r->has_asked_userdb = true;
+	userdb_follow(r->front, &account,
+		      &(struct userdb_requester){ on_userdb_verdict, on_loop_gone, r });
+	return true;
+}
+
 /* ---- the queue ---- */
 
 static void next_hop(struct resolver *r)
@@ -545,7 +604,7 @@ static void next_hop(struct resolver *r)
 		return;
 	}
 	r->hop = r->queue[r->taken++];
-	r->has_domain = r->has_asked_server = false;
+	r->has_domain = r->has_asked_server = r->has_asked_userdb = false;
 	r->domain = NULL;
 	if (r->hop.key != NULL) {
 		const struct name_query q = row_query(r, NULL);

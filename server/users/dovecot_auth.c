@@ -21,6 +21,7 @@
  *
  * When the connection breaks, what was asked by it is asked once more by the next: a reload ends
  * it, and nobody is to notice. */
+#include "server/users/userdb_quota.h"
 #include "server/users/users_private.h"
 #include "storage/base/base64.h"
 #include "storage/base/clock.h"
@@ -288,6 +289,17 @@ static void take_name(struct dovecot_auth *d, struct ask *q, bool exists)
 	users_answer(d->users, q, exists ? USERS_BLOCKED : USERS_YES, NULL);
 }
 
+/* `fields` begin with the account's name. */
+static void take_entry(struct dovecot_auth *d, struct ask *q, char **fields)
+{
+	const char *invalid = userdb_quota_parse(fields + (fields[0] != NULL), &q->answer.quota);
+
+	if (invalid != NULL && q->wants_quota)
+		log_warn("ignoring an invalid quota in Dovecot's userdb",
+			 LOG_STR("account", q->account), LOG_STR("field", invalid));
+	users_answer(d->users, q, USERS_YES, fields[0]);
+}
+
 /* Of the two protocols only answers have an id that we know. */
 static void take_answer(struct dovecot_auth *d, char **fields)
 {
@@ -305,7 +317,7 @@ static void take_answer(struct dovecot_auth *d, char **fields)
 	else if (q->about == USERS_ACCESS && q->by_name && (yes || unknown))
 		take_name(d, q, yes);
 	else if (yes && name)
-		users_answer(d->users, q, USERS_YES, fields[2]);
+		take_entry(d, q, fields + 2);
 	else if (yes)
 		users_answer(d->users, q, take_fields(q, fields + 2), field(fields + 2, "user"));
 	else if (unknown)

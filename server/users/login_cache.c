@@ -28,6 +28,7 @@ struct place {
 struct person {
 	char *account, *called;
 	bool mail_elsewhere;
+	struct quota quota;
 	struct secret secrets[SECRETS_MAX];
 	struct place places[PLACES_MAX];
 	uint64_t there_ms; /* when it was said that he exists */
@@ -173,7 +174,7 @@ enum cached login_cache_look(struct login_cache *c, const struct login *l, uint6
 		return l->secret.at != NULL && s == NULL && has_password(c, p, now_ms)
 			       ? CACHED_OTHER
 			       : CACHED_NOT;
-	*ret = (struct login_said){ p->called, p->mail_elsewhere };
+	*ret = (struct login_said){ p->called, p->mail_elsewhere, p->quota };
 	return now_ms - since < c->fresh_ms ? CACHED_FRESH : CACHED_OLD;
 }
 
@@ -227,6 +228,7 @@ void login_cache_right(struct login_cache *c, const struct login *l, const struc
 	g_free(p->called);
 	p->called = name;
 	p->mail_elsewhere = said->mail_elsewhere;
+	p->quota = said->quota;
 	p->there_ms = now_ms;
 	if (l->secret.at == NULL)
 		return;

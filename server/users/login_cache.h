@@ -14,6 +14,7 @@
 #define SERVER_USERS_LOGIN_CACHE_H
 
 #include "storage/base/bytes.h"
+#include "storage/base/quota.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -40,6 +41,7 @@ enum cached {
 struct login_said {
 	const char *account; /* how the server calls it */
 	bool mail_elsewhere; /* users.h */
+	struct quota quota;  /* likewise */
 };
 /* *ret, of the last two; valid until the next change. */
 enum cached login_cache_look(struct login_cache *c, const struct login *l, uint64_t now_ms,

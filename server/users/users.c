@@ -44,6 +44,7 @@ struct users {
 	struct token_keys *keys;
 	struct key_source *key_source;
 	struct login_cache *cache;
+	struct login_cache *quota_cache; /* a cached password implies a name, but no quota */
 	struct silence silence[SOURCES];
 	GQueue in_line; /* questions whose askers still wait, the oldest first */
 	char *client_secret;
@@ -138,6 +139,11 @@ static struct login login_of(const struct ask *q)
 			       .address = q->address };
 }
 
+static struct login_cache *cache_for(const struct users *u, const struct ask *q)
+{
+	return q->wants_quota ? u->quota_cache : u->cache;
+}
+
 /* A token may expire or be revoked at any moment: it is asked for each time. */
 static enum cached look(struct users *u, const struct ask *q, struct login_said *ret)
 {
@@ -145,29 +151,30 @@ static enum cached look(struct users *u, const struct ask *q, struct login_said 
 
 	if (q->about == USERS_TOKEN || q->about == USERS_ACCESS)
 		return CACHED_NOT;
-	return login_cache_look(u->cache, &l, clock_boot_ms(), ret);
+	return login_cache_look(cache_for(u, q), &l, clock_boot_ms(), ret);
 }
 
 static void remember(struct users *u, const struct ask *q, enum users_said said)
 {
 	const struct login l = login_of(q);
 	const struct login_said right = { q->called == NULL ? q->account : q->called,
-					  q->answer.mail_elsewhere };
+					  q->answer.mail_elsewhere, q->answer.quota };
 
 	if (q->about == USERS_TOKEN || q->about == USERS_ACCESS)
 		return;
 	if (said == USERS_BLOCKED)
 		login_cache_block(u->cache, q->account);
 	else if (said != USERS_YES)
-		login_cache_wrong(u->cache, &l);
+		login_cache_wrong(cache_for(u, q), &l);
 	else
-		login_cache_right(u->cache, &l, &right, clock_boot_ms());
+		login_cache_right(cache_for(u, q), &l, &right, clock_boot_ms());
 }
 
 static void end_cached(struct users *u, struct ask *q, const struct login_said *cached)
 {
 	q->called = g_strdup(cached->account);
 	q->answer.mail_elsewhere = cached->mail_elsewhere;
+	q->answer.quota = cached->quota;
 	end(u, q, USERS_YES);
 }
 
@@ -216,6 +223,7 @@ static void tell_early(struct users *u, struct ask *q, enum users_said said,
 	leave_line(u, q);
 	q->early.said = said;
 	q->early.mail_elsewhere = cached != NULL && cached->mail_elsewhere;
+	q->early.quota = cached == NULL ? quota_all(QUOTA_PRESET) : cached->quota;
 	q->early_called = cached == NULL ? NULL : g_strdup(cached->account);
 	q->told = said != USERS_LATE;
 	q->early_back = (struct message){ .deliver = deliver_early, .drop = drop_early };
@@ -398,6 +406,7 @@ void users_ask(struct users *u, const struct users_question *question, const str
 
 	q->asker = *a;
 	q->about = question->about;
+	q->wants_quota = question->wants_quota;
 	q->account = g_strdup(question->account);
 	q->address = g_strdup(question->address == NULL ? "" : question->address);
 	q->service = question->service == NULL ? "" : question->service;
@@ -437,6 +446,7 @@ static void free_all(struct users *u)
 	token_keys_free(&u->keys);
 	g_free(u->client_secret);
 	login_cache_free(&u->cache);
+	login_cache_free(&u->quota_cache);
 	curl_multi_cleanup(u->multi);
 	free(u);
 }
@@ -467,6 +477,7 @@ int users_open(const struct users_options *o, struct users **ret, struct buf *wh
 	inbox_init(&u->new, OUTSIDE_WAITING_MAX, u, wake, u);
 	curl_multi_setopt(u->multi, CURLMOPT_MAX_TOTAL_CONNECTIONS, (long)OUTSIDE_AT_ONCE_MAX);
 	u->cache = login_cache_new(o->fresh_ms, o->down_ms, OUTSIDE_CACHE_ENTRIES);
+	u->quota_cache = login_cache_new(o->fresh_ms, o->down_ms, OUTSIDE_CACHE_ENTRIES);
 	if (o->dovecot != NULL)
 		u->dovecot = dovecot_auth_new(u, o->dovecot, false, o->timeout_ms);
 	if (o->dovecot_find != NULL)

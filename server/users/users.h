@@ -13,6 +13,7 @@
 #include "storage/base/bytes.h"
 #include "storage/base/loop.h"
 #include "storage/base/metrics.h"
+#include "storage/base/quota.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -62,6 +63,7 @@ struct users_answer {
 	const char *why;     /* for people, of BLOCKED and EXPIRED; NULL: it was not said */
 	bool mail_elsewhere; /* another server has the account's mail: it is not to be made here */
 	bool guessed;        /* UNAVAILABLE, and lately another password was right */
+	struct quota quota;  /* with YES, if it was requested; as from userdb_quota_parse() */
 };
 
 struct users_question {
@@ -70,6 +72,7 @@ struct users_question {
 	struct span secret;  /* the password, the token */
 	const char *service; /* a constant: "imap", "pop3", "sieve"; NULL for a name */
 	const char *address; /* of the client */
+	bool wants_quota;    /* only with USERS_NAME */
 };
 
 /* On 0 *ret owns it: users_close(), when no loop runs any more and before they are destroyed.

@@ -16,6 +16,7 @@ struct ask {
 	struct ask *next;    /* while it waits for keys */
 	struct users_asker asker;
 	enum users_about about;
+	bool wants_quota;
 	char *account, *address;
 	const char *service;
 	struct buf secret; /* with a NUL behind that counts */

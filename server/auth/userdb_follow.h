@@ -1,0 +1,40 @@
+/* userdb_follow.h: implements users.follow-userdb. Before a login or a delivery, it checks that
+ * Dovecot's userdb still knows the account, and copies the quota from there.
+ *
+ * The account's row records which limits were copied. Such a limit returns to the default when the
+ * userdb no longer specifies it, while a limit that an administrator has set stays.
+ *
+ * Thread: the front's loop. */
+#ifndef SERVER_AUTH_USERDB_FOLLOW_H
+#define SERVER_AUTH_USERDB_FOLLOW_H
+
+#include "server/front/front.h"
+
+enum userdb_verdict {
+	USERDB_KNOWN,
+	USERDB_QUOTA_CHANGED, /* known; an earlier check for room is out of date */
+	USERDB_REMOVED,
+	USERDB_UNAVAILABLE,
+};
+
+struct userdb_account {
+	const char *key;  /* as in Op.account */
+	const char *name; /* under which the userdb knows it */
+	account_id id;
+	uint32_t userdb_limits; /* as in its row */
+};
+
+struct userdb_requester {
+	/* Called once, and never from within userdb_follow(). */
+	void (*done)(void *data, enum userdb_verdict verdict);
+	void (*gone)(void *data); /* instead, if the loop has ended. Thread: main */
+	void *data;
+};
+
+/* Returns whether the userdb decides about the account with this row. */
+bool userdb_is_followed(const struct front *f, const Tm__AccountRow *row);
+/* Requires userdb_is_followed(). Copies its arguments. */
+void userdb_follow(struct front *f, const struct userdb_account *account,
+		   const struct userdb_requester *requester);
+
+#endif
