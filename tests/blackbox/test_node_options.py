@@ -103,3 +103,11 @@ def test_a_port_for_jmap_that_is_taken(chosen, tmp_path, way):
         with pytest.raises(Trouble, match="port %d is in use by another program" % port):
             chosen("--jmap %s --jmap-port %d" % (way, port))
     assert not list(tmp_path.iterdir())
+
+
+def test_a_new_configuration_has_the_better_defaults(tmp_path):
+    config = Configuration(str(tmp_path / "tidemarkd.yaml"), binary())
+    config.begin(str(tmp_path))
+    assert [config.value(option) for option in (
+        "limits.command-length", "quota-warnings.percent", "users.follow-userdb",
+        "sieve.vacation-sender")] == ["2M", '["80", "95"]', "true", "empty"]

@@ -15,7 +15,10 @@ BEGIN = """# Created by "tidemark node". To list all options, run: tidemarkd --p
 data: %s
 #tls: {certificates: [{certificate: FILE, key: FILE}]}
 accounts: {folders: [Sent, Drafts, Trash, Junk]}
-limits: {commands: 2000, traffic: 200G} # per account: commands per second, bytes per day
+# Per account: commands per second, bytes per day. Per IMAP command: its length.
+limits: {commands: 2000, traffic: 200G, command-length: 2M}
+quota-warnings: {percent: [80, 95]}
+users: {follow-userdb: true} # applies only with dovecot-userdb-socket
 """
 DATA = re.compile(r"^data: *[\"']?(/[^\"'#\n]*[^\"'#\s])", re.M)
 ETCD = re.compile(r"^  etcd: .*", re.M)
