@@ -217,10 +217,6 @@ class Postfix(Mta):
     def retry(self):
         """Postfix retries every second."""
 
-    def postmap(self, table, key):
-        return subprocess.run(self.isolated(self.root + "/usr/sbin/postmap", "-c", self.path("etc"),
-                                            "-q", key, table), capture_output=True, text=True)
-
 
 EXIM_MAIN = """\
 spool_directory = {folder}/spool
