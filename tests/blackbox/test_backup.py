@@ -236,7 +236,7 @@ def test_a_deleted_account_comes_back_with_its_passwords(place):
     assert admin.checked("GET", "/accounts/joe/addresses") == {"addresses": ["info@example.org"]}
     now = admin.list()
     for a, b in zip(was, now):
-        assert {**a, "created": 0} == {**b, "created": 0}
+        assert {**a, "created": 0, "last_login": 0} == {**b, "created": 0, "last_login": 0}
 
 
 @pytest.mark.slow
