@@ -188,11 +188,14 @@ room(replication USES replication/coordinator replication/replica replication/tr
 room(server/net USES server/config)
 room(server/users)
 room(server/front USES replication/router)
-room(server/auth USES server/front server/net server/config server/users storage/change
+room(server/directory USES server/front storage/change replication/router)
+room(server/auth USES server/directory server/front server/net server/config server/users storage/change
 	storage/mail)
-room(server/dialog USES server/front server/auth server/net server/imap/syntax server/config
+room(server/dialog USES server/directory server/front server/auth server/net server/imap/syntax server/config
 	replication/router storage/query)
-room(server/jobs USES server/front server/config storage/query storage/erase)
+room(server/jobs USES server/directory server/front server/config storage/query storage/erase
+	storage/change server/auth storage/mail replication/router)
+room(server/spam USES server/front server/config server/dialog storage/query)
 room(server/relay)
 room(server/imap/session USES server/dialog server/front server/auth server/net server/imap/syntax
 	server/config replication/router storage/query)
@@ -202,11 +205,13 @@ room(server/imap/command USES server/dialog server/front server/imap/session ser
 	server/imap/syntax storage/mail storage/query server/config replication/router)
 room(server/sieve USES server/front server/auth replication/router)
 room(server/lmtp USES server/front server/net server/dialog server/auth server/users server/sieve
-	server/relay server/imap/syntax storage/mail replication/router)
+	server/config server/relay server/imap/syntax storage/mail replication/router)
 room(server/managesieve USES server/front server/net server/dialog server/auth server/config
 	server/sieve replication/router)
 room(server/pop3 USES server/front server/net server/dialog server/auth server/imap/syntax
 	storage/mail server/config replication/router)
+room(server/mta USES server/front server/net server/dialog server/auth server/config
+	replication/router)
 room(server/http USES server/front server/net server/dialog server/auth)
 room(server/jmap/form USES storage/mail)
 room(server/jmap/call USES server/jmap/form server/front server/net server/dialog server/auth
@@ -221,7 +226,7 @@ room(server/jmap USES server/jmap/form server/jmap/call server/jmap/mail server/
 	server/jmap/script server/front server/net server/dialog server/auth server/http server/config
 	server/sieve storage/mail replication/router)
 room(server/admin USES server/front server/dialog server/jobs server/auth server/config
-	server/imap/syntax server/sieve storage/change)
+	server/directory server/imap/syntax server/sieve storage/change)
 room(server/status USES server/admin server/config server/net replication replication/coordinator
 	replication/partition replication/placement replication/router replication/transport
 	storage/datadir storage/erase storage/scrub)
@@ -230,7 +235,7 @@ room(server/status USES server/admin server/config server/net replication replic
 add_library(tm_server INTERFACE)
 target_link_libraries(tm_server INTERFACE tm_server_imap_command tm_server_lmtp tm_server_admin
 	tm_server_managesieve tm_server_pop3 tm_server_jmap tm_server_sieve tm_server_status
-	tm_replication tm_storage_check tm_storage_backup)
+	tm_replication tm_server_mta tm_server_spam tm_storage_check tm_storage_backup)
 
 file(GLOB MAIN CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/server/main/*.c)
 add_executable(tidemarkd ${MAIN})
@@ -346,6 +351,8 @@ foreach(file ${SIM})
 	target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR})
 	target_link_libraries(${name} PRIVATE tm_replication tm_storage_check tm_storage_backup)
 endforeach()
+target_link_libraries(sim_domains PRIVATE tm_server_jobs)
+target_link_options(sim_domains PRIVATE -Wl,--wrap=router_op)
 # Drivers: every tests/*/*_driver.c is a program with which tests in Python reach one module.
 file(GLOB DRIVERS CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/*/*_driver.c)
 foreach(file ${DRIVERS})

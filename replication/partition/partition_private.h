@@ -91,6 +91,11 @@ int partition_read_uploads(struct partition *p);
 
 /* The moves that are under way, from the rows as they are now. */
 int partition_read_outbox(struct partition *p);
+/* Loads the directory from the rows; partition_directory.c. */
+int partition_read_directory(struct partition *p);
+/* Before its first directory row, a standalone node makes earlier releases refuse its data, which
+ * takes one synchronous write. Returns false if that fails; the op must then be refused. */
+bool partition_may_write_directory(const struct partition *p, const Tm__Op *op);
 /* Each second, while it leads. */
 void partition_finish_moves(struct partition *p, uint64_t now_ms);
 
@@ -111,5 +116,11 @@ bool partition_leads_not(const struct partition *p);
 /* What a refused op or read is told: in a cluster only who leads for certain can say that it did
  * not happen. */
 Tm__Outcome partition_refusal(struct partition *p);
+
+/* ---- partition_notices.c ---- */
+
+struct notice;
+/* Reports a list of notices, which may be empty. */
+void partition_report(const struct partition *p, const struct notice *first);
 
 #endif

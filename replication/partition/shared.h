@@ -67,6 +67,7 @@ struct node_cluster_options {
 	void *data;
 };
 
+struct notice;
 struct sharing_rules;
 
 struct node_options {
@@ -86,6 +87,9 @@ struct node_options {
 	 * adds is in the arena. Thread: any. */
 	void (*tell_seen)(void *data, const char *account, account_id id, struct arena *a,
 			  Tm__NodeAnswer *out);
+	/* Reports a change that this node has committed as the leader. `n` is valid during the
+	 * call. May be NULL. Thread: the partition's loop, which is `l`. */
+	void (*noticed)(void *data, struct loop *l, const struct notice *n);
 	void *data;
 };
 
@@ -134,6 +138,7 @@ struct node {
 
 	/* Anyone. */
 	_Atomic unsigned protocol;     /* node_knows(). Alone: this program's */
+	_Atomic bool refuses_older;    /* partition_may_write_directory() */
 	struct quota_presets quotas;   /* of accounts without limits of their own; at first none */
 	_Atomic bool own_seen;         /* \Seen of mailboxes that are shared from now on */
 	_Atomic unsigned history_days; /* that what happened is remembered; 0: not at all */

@@ -2,6 +2,7 @@
 
 #include "server/admin/pending.h"
 #include "server/admin/quota_json.h"
+#include "server/directory/members.h"
 #include "storage/base/logfmt.h"
 
 #include <microhttpd.h>
@@ -21,7 +22,7 @@ static void on_quota(void *data, struct ask *a, const Tm__ReadFrame *f)
 
 static void read_quota(struct pending *p)
 {
-	(void)ask_read(p->ask, p->name, TM__READ__WHAT_QUOTA);
+	(void)ask_read(p->ask, p->key, TM__READ__WHAT_QUOTA);
 	ask_needs(p->ask, FEATURE_QUOTAS);
 	ask_send_read(p->ask, on_quota, p);
 }
@@ -32,7 +33,7 @@ static void on_set(void *data, struct ask *a, const Tm__OpResult *result)
 
 	(void)a;
 	if (result->outcome != TM__OUTCOME__DONE) {
-		pending_failed(p, result->outcome);
+		pending_op_failed(p, result);
 		return;
 	}
 	log_info("quota changed", LOG_STR("account", p->name));
@@ -42,12 +43,12 @@ static void on_set(void *data, struct ask *a, const Tm__OpResult *result)
 /* `about`: the resources that get other limits. */
 static void set_quota(struct pending *p, unsigned about, const struct quota *limits)
 {
-	Tm__SetQuota *set = ask_op(p->ask, p->name, TM__OP__WHAT_SET_QUOTA)->set_quota;
+	Tm__SetQuota *set = ask_op(p->ask, p->key, TM__OP__WHAT_SET_QUOTA)->set_quota;
 
 	set->limits = quota_to_row(limits, ask_arena(p->ask));
 	set->about = about;
 	ask_needs(p->ask, FEATURE_QUOTAS);
-	ask_send_op(p->ask, on_set, p);
+	member_send_op(p->ask, on_set, p);
 }
 
 static void put_quota(struct account_routes *a, struct request *r, struct span name)

@@ -17,11 +17,15 @@ struct MHD_Connection;
 #define REQUEST_MAGIC 0x4e90e571u
 #define REQUEST_JSON  "application/json"
 
+/* The progress of a token that only the cluster can confirm (token_check.h). */
+enum token_state { TOKEN_DECIDED, TOKEN_UNCHECKED, TOKEN_CHECKED };
+
 struct request {
 	uint32_t magic;
 	struct admin *admin;
 	struct MHD_Connection *connection;
 	struct admin_user user;
+	enum token_state token;
 	char method[8];  /* that changes something; else "" */
 	struct buf path; /* decoded, without the query; NUL behind */
 	bool bad_path;
@@ -29,7 +33,11 @@ struct request {
 	bool too_big;   /* the body is */
 	bool suspended; /* in this call; its answer comes in a later one */
 	struct buf body;
-	struct buf account;          /* its stored name, from pending_resolve(); or empty */
+	bool is_alias; /* pending_resolve() has found an alias */
+	/* From pending_resolve(), or NULL. All are freed with g_free(). */
+	char *account;               /* the name in the request, in its stored spelling */
+	char *account_key;           /* if there is no such account: a key that no account has */
+	char *account_name;          /* the current name; NULL if there is no such account */
 	struct pending *pending;     /* what it waits for */
 	struct request *prev, *next; /* in waiting */
 

@@ -3,6 +3,7 @@
  * rejects the op if the operator has changed the restrictions since the read. */
 #include "server/admin/restrictions.h"
 
+#include "server/directory/members.h"
 #include "server/front/front.h"
 #include "storage/base/limits.h"
 #include "storage/change/account.h"
@@ -24,7 +25,7 @@ struct restricted_request {
 	Tm__Asker expected;
 };
 
-static bool is_blocked_by_operator(const Tm__AccountRow *row)
+bool restrictions_has_operator_block(const Tm__AccountRow *row)
 {
 	return row->blocked[0] != '\0' && !g_str_has_suffix(row->blocked, DOMAIN_BLOCK_SUFFIX);
 }
@@ -48,8 +49,10 @@ static bool keeps_networks(const Tm__AccountRow *row, const Tm__ChangeAccount *c
 /* Returns the reason for refusing a domain token's request, or NULL. */
 static const char *refusal_for(const struct restricted_request *q, const Tm__AccountRow *row)
 {
-	if (is_blocked_by_operator(row))
+	if (restrictions_has_operator_block(row))
 		return "this token cannot make this request while the operator blocks the account";
+	if (q->action == ACTION_IMPORT && row->suspended != TM__SUSPENSION__NOT_SUSPENDED)
+		return "this token cannot import into an account while the domain is suspended";
 	if (q->action == ACTION_CHANGE && !keeps_networks(row, &q->change))
 		return "this token cannot change or remove the operator's list of networks";
 	if (q->action == ACTION_IMPORT && has_operator_networks(row))
@@ -64,16 +67,16 @@ static void send_op(struct restricted_request *q, Tm__Asker *expected)
 	Tm__Op *op;
 
 	if (q->action == ACTION_DELETE) {
-		op = ask_op(p->ask, p->name, TM__OP__WHAT_DELETE_ACCOUNT);
+		op = ask_op(p->ask, p->key, TM__OP__WHAT_DELETE_ACCOUNT);
 		p->change = "account deleted";
 	} else {
-		op = ask_op(p->ask, p->name, TM__OP__WHAT_CHANGE_ACCOUNT);
+		op = ask_op(p->ask, p->key, TM__OP__WHAT_CHANGE_ACCOUNT);
 		*op->change_account = q->change;
 		/* Older nodes would ignore the change. */
 		ask_needs(p->ask, q->change.set_keep_deleted ? FEATURE_KEPT : FEATURE_ACCESS);
 	}
 	op->asker = expected;
-	ask_send_op(p->ask, q->done, p);
+	member_send_op(p->ask, q->done, p);
 }
 
 static void on_row(void *data, struct ask *a, const Tm__ReadFrame *f)
@@ -119,7 +122,7 @@ static void run_request(struct restricted_request *q, enum admin_right right)
 	struct pending *p = q->pending;
 
 	if (right == ADMIN_DOMAIN) {
-		(void)ask_read(p->ask, p->name, TM__READ__WHAT_ACCOUNT_ROW);
+		(void)ask_read(p->ask, p->key, TM__READ__WHAT_ACCOUNT_ROW);
 		ask_send_read(p->ask, on_row, q);
 	} else if (q->action == ACTION_IMPORT) {
 		pending_tell_account(p, p->tell);
@@ -150,6 +153,15 @@ void restrictions_change(struct pending *p, enum admin_right right, const Tm__Ch
 	if (right == ADMIN_DOMAIN && change->blocked[0] != '\0')
 		q->change.blocked = with_domain_suffix(ask_arena(p->ask), change->blocked);
 	run_request(q, right);
+}
+
+void restrictions_mark_new(struct arena *arena, enum admin_right right, Tm__AccountRow *settings)
+{
+	if (right != ADMIN_DOMAIN)
+		return;
+	if (settings->blocked[0] != '\0')
+		settings->blocked = with_domain_suffix(arena, settings->blocked);
+	settings->networks_by_domain = settings->n_networks > 0;
 }
 
 void restrictions_delete_account(struct pending *p, enum admin_right right)

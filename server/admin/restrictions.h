@@ -9,11 +9,16 @@
 
 #include "server/admin/pending.h"
 
+bool restrictions_has_operator_block(const Tm__AccountRow *row);
+
 /* Sends a change that a domain token may not make while the operator blocks the account. Answers
  * the request with a refusal, or calls `done` with `p`. The strings of `change` are in the arena of
  * p->ask. */
 void restrictions_change(struct pending *p, enum admin_right right, const Tm__ChangeAccount *change,
 			 ask_op_then *done);
+
+/* Records who has set the restrictions in the settings of a new account. */
+void restrictions_mark_new(struct arena *arena, enum admin_right right, Tm__AccountRow *settings);
 
 /* Deletes the account, and answers the request. A domain token could otherwise end the operator's
  * block by creating the account again. */

@@ -42,6 +42,8 @@ struct auth_attempt {
 	bool in_vain;            /* another server is asked for the time alone */
 	struct auth_account who; /* its name stands in `name`, its groups in `groups` */
 	char **groups;
+	char *key, *current_name;     /* of the account in `who` */
+	char *redirect;               /* the key that is read for a renamed account */
 	char **reserved, **own_names; /* namespace_tops(), and what the account has of these */
 	struct buf acts_for; /* the account that a master user logs in to, as `name`; empty:
 				       * his own */
@@ -61,6 +63,9 @@ struct auth_attempt {
 	const char *cause;   /* for the operator, where the outcome does not say it; a constant */
 	bool blocked_here;   /* by the account's row, wherever it comes from */
 	char *refusal;       /* why nobody may enter the account from here; NULL: he may */
+	int64_t last_login;  /* as in the account's row */
+	uint32_t userdb_limits; /* likewise */
+	bool follows_userdb;    /* the userdb has yet to confirm the account */
 	struct loop_deferred deferred;
 	struct throttle_turn turn;
 	unsigned looks; /* how often it asked for it */
@@ -123,7 +128,7 @@ bool attempt_weigh(struct auth_attempt *t, const Tm__ReadFrame *f);
 
 /* ---- auth_account.c ---- */
 
-/* Read this account's row. */
+/* Reads the row of the account that answers to this name. */
 void attempt_read_row(struct auth_attempt *t, const char *account);
 void attempt_take_own_names(struct auth_attempt *t, const Tm__ReadFrame *f);
 /* Has it one of its own here? */

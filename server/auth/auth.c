@@ -91,6 +91,7 @@ int auth_create(const struct auth_options *o, struct auth **ret)
 	auth_set_secret(a, o->secret);
 	a->masters = administrators_new();
 	a->known = known_passwords_new();
+	a->last_logins = o->records_logins ? last_logins_new() : NULL;
 	a->users = o->users;
 	a->newcomers = o->newcomers;
 	a->throttle =
@@ -120,6 +121,7 @@ void auth_free(struct auth **a)
 	throttle_free(&(*a)->throttle);
 	throttle_free(&(*a)->names);
 	administrators_free(&(*a)->masters);
+	last_logins_free(&(*a)->last_logins);
 	known_passwords_free(&(*a)->known);
 	failure_log_close(&(*a)->failures);
 	gsasl_done((*a)->gsasl);
@@ -134,6 +136,7 @@ void auth_reload(struct auth *a, const struct auth_options *o)
 	atomic_store(&a->mechanisms, o->mechanisms);
 	atomic_store(&a->plaintext_on_loopback, o->plaintext_on_loopback);
 	atomic_store(&a->iterations, o->iterations);
+	atomic_store(&a->min_password_length, o->min_password_length);
 	administrators_set(a->masters, o->masters, o->master_count);
 	atomic_store(&a->has_masters, o->master_count > 0);
 	throttle_set(a->throttle, o->failure_delay_ms, o->failure_delay_max_ms);
@@ -319,6 +322,12 @@ bool auth_offered(const struct auth *a, const struct auth_peer *p, enum auth_mec
 	return m != AUTH_EXTERNAL || has_identity(p);
 }
 
+bool auth_has_external_server(const struct auth *a)
+{
+	return a->users != NULL &&
+	       (users_know(a->users, USERS_PASSWORD) || users_know(a->users, USERS_TOKEN));
+}
+
 struct users *auth_newcomers(const struct auth *a)
 {
 	return a->newcomers ? a->users : NULL;
@@ -356,6 +365,11 @@ bool auth_is_master(const struct auth *a, const char *account)
 }
 
 /* ---- new passwords ---- */
+
+unsigned auth_min_password_length(const struct auth *a)
+{
+	return atomic_load(&a->min_password_length);
+}
 
 struct making {
 	struct job job;

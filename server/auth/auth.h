@@ -47,13 +47,15 @@ struct auth_options {
 	unsigned mechanisms;        /* enum auth_mechanism */
 	bool plaintext_on_loopback; /* PLAIN, LOGIN without TLS from this machine */
 	uint32_t iterations;        /* of new verifiers */
-	uint64_t failure_delay_ms;  /* server/auth/throttle.h */
+	unsigned min_password_length;
+	uint64_t failure_delay_ms; /* server/auth/throttle.h */
 	uint64_t failure_delay_max_ms;
 	uint8_t secret[32];         /* auth_set_secret() */
 	const char *const *masters; /* accounts that may log in to others' */
 	size_t master_count;
 	struct users *users;     /* other servers that know accounts; NULL: there are none */
 	bool newcomers;          /* accounts that they know are made here */
+	bool records_logins;     /* see last_login.h */
 	unsigned threads;        /* of the pool */
 	struct metrics *metrics; /* may be NULL */
 };
@@ -65,8 +67,11 @@ int auth_create(const struct auth_options *o, struct auth **ret);
 void auth_stop(struct auth *a);
 /* Accepts NULL, leaves NULL. */
 void auth_free(struct auth **a);
-/* A reload: mechanisms, plaintext_on_loopback, iterations, delays and masters. Thread: any. */
+/* A reload: mechanisms, plaintext_on_loopback, iterations, the minimum for passwords, delays and
+ * masters. Thread: any. */
 void auth_reload(struct auth *a, const struct auth_options *o);
+/* Returns the number of characters that a new password must have. Thread: any. */
+unsigned auth_min_password_length(const struct auth *a);
 
 /* What the salts of unknown accounts come from: the same on all nodes, or they would tell. Thread:
  * any, as of the next. */
@@ -94,6 +99,7 @@ struct auth_peer {
 	/* What the mechanism says at the end comes with done(), as its protocol can tell it then
 	 * (RFC 4422 3.6); else it is one more challenge. */
 	bool takes_last_words;
+	uint32_t delay_max_ms; /* caps the delay after failed logins; 0: no cap */
 };
 
 /* Append the mechanisms that there are for this client, each behind `before` (" AUTH="): EXTERNAL
@@ -119,7 +125,8 @@ enum auth_outcome {
 
 /* Who has logged in. All of it but the name is what later ops and reads show (Tm__Asker). */
 struct auth_account {
-	struct span name; /* lower case, NFC */
+	struct span name; /* the current name; lower case, NFC */
+	struct span key;  /* for ops and reads (storage/base/account_key.h) */
 	account_id id;    /* in its partition */
 	uint64_t credentials;
 	char *const *groups;
@@ -159,6 +166,9 @@ struct auth_attempt *auth_ticket_login(struct auth *a, const struct auth_peer *p
 void auth_respond(struct auth_attempt *t, struct span line);
 /* The connection is gone: no done(). Accepts NULL, leaves NULL. */
 void auth_drop(struct auth_attempt **t);
+/* Like auth_drop(), for an owner that cannot wait any longer. The attempt is logged as unavailable,
+ * and does not count as a wrong password if the account has not been read yet. */
+void auth_give_up(struct auth_attempt **t);
 
 /* Append the secret with which a tool may bring this account's mail (import_secret.h); the name is
  * normalised. Thread: any. */
@@ -169,6 +179,8 @@ bool auth_is_master(const struct auth *a, const char *account);
 /* A code over `what` that all nodes make alike, and nobody else can; each `purpose` has its own.
  * Thread: any. */
 void auth_sign(const struct auth *a, const char *purpose, struct span what, uint8_t ret[static 32]);
+/* Returns whether another server checks passwords or tokens. Thread: any. */
+bool auth_has_external_server(const struct auth *a);
 /* Other servers that know accounts which may be made here; NULL: none may. Thread: any. */
 struct users *auth_newcomers(const struct auth *a);
 

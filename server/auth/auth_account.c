@@ -10,8 +10,11 @@
 #include "server/auth/account_name.h"
 #include "server/auth/attempt.h"
 #include "server/auth/newcomer.h"
+#include "server/auth/userdb_follow.h"
 #include "server/config/namespaces.h"
 #include "server/config/network.h"
+#include "server/front/name_read.h"
+#include "storage/base/account_row.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/base/logfmt.h"
@@ -40,6 +43,8 @@ static char *refusal_of(const struct auth_attempt *t, const Tm__AccountRow *row)
 
 	if (row->blocked[0] != '\0')
 		return g_strdup(row->blocked);
+	if (row->suspended != TM__SUSPENSION__NOT_SUSPENDED)
+		return g_strdup("The domain of this account is suspended");
 	for (size_t i = 0; known && !allowed && i < row->n_networks; i++)
 		allowed = network_parse(span_str(row->networks[i]), &one) == OK &&
 			  network_has(&one, here.address);
@@ -50,12 +55,21 @@ static void take_who(struct auth_attempt *t, const Tm__AccountRow *row)
 {
 	g_free(t->refusal);
 	t->refusal = refusal_of(t, row);
-	t->blocked_here = row->blocked[0] != '\0';
+	t->blocked_here =
+		row->blocked[0] != '\0' || row->suspended != TM__SUSPENSION__NOT_SUSPENDED;
 	g_strfreev(t->groups);
 	t->groups = names_copy(row->groups, row->n_groups);
+	g_free(t->key);
+	t->key = g_strdup(row->name);
+	g_free(t->current_name);
+	t->current_name = g_strdup(account_current_name(row));
 	t->is_there = true;
+	t->last_login = row->last_login;
+	t->userdb_limits = row->userdb_limits;
+	t->follows_userdb = userdb_is_followed(t->peer.front, row);
 	t->has_password = attempt_has_password(row);
-	t->who = (struct auth_account){ .id = { row->id },
+	t->who = (struct auth_account){ .key = span_str(t->key),
+					.id = { row->id },
 					.credentials = account_credentials(row),
 					.groups = t->groups,
 					.group_count = row->n_groups,
@@ -212,6 +226,8 @@ static void on_account(struct auth_attempt *t, const Tm__ReadFrame *f)
 		attempt_give(t, there ? f->account : NULL);
 }
 
+static void send_read(struct auth_attempt *t, const char *key);
+
 static void on_read_frame(struct front_client *k, struct read_call *c, const Tm__ReadFrame *f)
 {
 	struct auth_attempt *t =
@@ -222,28 +238,41 @@ static void on_read_frame(struct front_client *k, struct read_call *c, const Tm_
 	if (!f->end) /* an account row is one frame */
 		return;
 	front_client_done(&t->client);
-	if (t->dropped)
+	const char *key = name_read_redirect(&t->read.read, f);
+
+	if (t->dropped) {
 		attempt_end(t);
-	else
+	} else if (key != NULL) {
+		g_free(t->redirect);
+		t->redirect = g_strdup(key);
+		send_read(t, t->redirect);
+	} else {
 		on_account(t, f);
+	}
 }
 
 static const struct front_client_ops client_ops = { .read_frame = on_read_frame };
 
+static void send_read(struct auth_attempt *t, const char *key)
+{
+	tm__read__init(&t->read.read);
+	t->read.read.account = (char *)(uintptr_t)key;
+	t->read.read.what_case = TM__READ__WHAT_ACCOUNT_ROW;
+	t->read.read.account_row = &t->read_account;
+	front_client_init(&t->client, t->peer.front, &client_ops, (client_id){ { 0 } });
+	front_read(&t->client, &t->read);
+}
+
 void attempt_read_row(struct auth_attempt *t, const char *account)
 {
 	t->state = READING;
-	tm__read__init(&t->read.read);
 	tm__read_account__init(&t->read_account);
 	g_strfreev(t->reserved);
 	t->reserved = namespace_tops(front_config(t->peer.front));
 	t->read_account.below = t->reserved;
 	t->read_account.n_below = g_strv_length(t->reserved);
-	t->read.read.account = (char *)(uintptr_t)account;
-	t->read.read.what_case = TM__READ__WHAT_ACCOUNT_ROW;
-	t->read.read.account_row = &t->read_account;
-	front_client_init(&t->client, t->peer.front, &client_ops, (client_id){ { 0 } });
-	front_read(&t->client, &t->read);
+	t->read_account.name = (char *)(uintptr_t)account;
+	send_read(t, account);
 }
 
 void attempt_look_up(struct auth_attempt *t)
@@ -436,6 +465,33 @@ static void finish_restricted(struct auth_attempt *t)
 	attempt_finish(t, AUTH_BLOCKED);
 }
 
+/* A master user may still open a removed account, and an outage of the userdb refuses no login. */
+static void on_userdb(void *data, enum userdb_verdict verdict)
+{
+	struct auth_attempt *t = data;
+
+	assert(t->magic == ATTEMPT_MAGIC && t->state == ASKING);
+	t->state = QUEUED;
+	t->follows_userdb = false;
+	if (t->dropped) {
+		attempt_end(t);
+	} else if (verdict == USERDB_REMOVED && t->master == NULL) {
+		t->why = g_strdup("This account has been removed");
+		attempt_finish(t, AUTH_BLOCKED);
+	} else {
+		admit(t);
+	}
+}
+
+static void ask_userdb(struct auth_attempt *t)
+{
+	const struct userdb_account account = { t->key, t->current_name, t->who.id,
+						t->userdb_limits };
+
+	t->state = ASKING;
+	userdb_follow(t->peer.front, &account, &(struct userdb_requester){ on_userdb, on_gone, t });
+}
+
 /* He is right. An account whose password another server has may be blocked there: whom that one has
  * not just let in, it has to be asked about. */
 static void admit(struct auth_attempt *t)
@@ -444,6 +500,10 @@ static void admit(struct auth_attempt *t)
 
 	if (t->refusal != NULL && t->acts_for.bytes == 0) {
 		finish_restricted(t);
+		return;
+	}
+	if (t->follows_userdb) {
+		ask_userdb(t);
 		return;
 	}
 	t->admitting = !t->has_password && !let_in && t->acts_for.bytes == 0 &&

@@ -52,6 +52,9 @@ void attempt_free(struct auth_attempt *t)
 	g_free(t->why);
 	g_free(t->refusal);
 	g_strfreev(t->groups);
+	g_free(t->key);
+	g_free(t->current_name);
+	g_free(t->redirect);
 	g_strfreev(t->reserved);
 	g_strfreev(t->own_names);
 	t->magic = 0;
@@ -99,7 +102,7 @@ void attempt_tell(struct auth_attempt *t, enum auth_outcome outcome)
 {
 	struct buf last_words = { 0 };
 
-	t->who.name = attempt_name(t);
+	t->who.name = outcome == AUTH_DONE ? span_str(t->current_name) : attempt_name(t);
 	if (outcome == AUTH_DONE && t->output.bytes != 0)
 		base64_put(&last_words, buf_span(&t->output));
 	t->who.last_words = buf_span(&last_words);
@@ -117,6 +120,10 @@ void attempt_finish(struct auth_attempt *t, enum auth_outcome outcome)
 		outcome = AUTH_FAILED;
 	if (outcome == AUTH_UNAVAILABLE)
 		attempt_count(t, THROTTLE_NOTHING);
+	if (outcome == AUTH_DONE && t->master == NULL && !t->imports &&
+	    t->auth->last_logins != NULL)
+		last_logins_note(t->auth->last_logins, t->peer.front, t->key, t->who.id,
+				 t->last_login);
 	attempt_log(t, t->guessed ? AUTH_FAILED : outcome);
 	attempt_tell(t, outcome);
 	attempt_end(t);
@@ -178,7 +185,8 @@ static void on_stepped(struct auth_attempt *t)
 void attempt_right(struct auth_attempt *t)
 {
 	attempt_count(t, THROTTLE_RIGHT);
-	learn_from(t->peer.front, t->name.at, &t->check);
+	if (t->key != NULL)
+		learn_from(t->peer.front, t->key, &t->check);
 	if (t->output.bytes != 0 && !t->peer.takes_last_words) /* as in IMAP */
 		challenge(t, LAST_CLIENT);
 	else
@@ -276,7 +284,7 @@ static void take_turn(struct auth_attempt *t, uint64_t ms)
 /* The name is known: from here on it may cost time. */
 static void wait_or_read(struct auth_attempt *t)
 {
-	const struct throttle_from from = { t->address, t->peer.shared };
+	const struct throttle_from from = { t->address, t->peer.shared, t->peer.delay_max_ms };
 
 	take_turn(t, throttle_begin(t->auth->throttle, &t->turn, attempt_throttled(t), &from,
 				    loop_now_ms(loop_of(t))));
@@ -596,6 +604,16 @@ void auth_respond(struct auth_attempt *t, struct span line)
 		queue_fate(t, AUTH_MALFORMED);
 	else
 		queue(t);
+}
+
+void auth_give_up(struct auth_attempt **t)
+{
+	assert((*t)->magic == ATTEMPT_MAGIC);
+	if ((*t)->state == READING)
+		attempt_count(*t, THROTTLE_NOTHING);
+	attempt_log(*t, AUTH_UNAVAILABLE);
+	counter_add((*t)->auth->outcomes[AUTH_UNAVAILABLE], 1);
+	auth_drop(t);
 }
 
 void auth_drop(struct auth_attempt **t)

@@ -2,6 +2,7 @@
 
 #include "server/auth/account_name.h"
 #include "server/auth/stored_name.h"
+#include "server/directory/members.h"
 #include "server/front/ask.h"
 #include "storage/base/err.h"
 #include "storage/base/logfmt.h"
@@ -39,14 +40,18 @@ static void on_created(void *data, struct ask *a, const Tm__OpResult *result)
 	if (made)
 		log_info("account created, as another server knows it",
 			 LOG_STR("account", n->account));
+	else if (result->outcome == TM__OUTCOME__DOMAIN_REFUSES)
+		log_warn("cannot create an account that another server knows",
+			 LOG_STR("account", n->account), LOG_STR("why", result->text));
 	end(n, made || result->outcome == TM__OUTCOME__NAME_EXISTS ? NEWCOMER_HERE
 								   : NEWCOMER_UNAVAILABLE);
 }
 
 /* Without a password: the other server has it. */
-static void on_stored_name(void *data, struct ask *a, Tm__Outcome outcome, const char *name)
+static void on_stored_name(void *data, struct ask *a, const Tm__ReadFrame *f, const char *name)
 {
 	struct coming *n = data;
+	Tm__Outcome outcome = f->outcome;
 
 	g_free(n->account);
 	n->account = g_strdup(name);
@@ -55,13 +60,14 @@ static void on_stored_name(void *data, struct ask *a, Tm__Outcome outcome, const
 		return;
 	}
 	(void)ask_op(a, n->account, TM__OP__WHAT_CREATE_ACCOUNT);
-	ask_send_op(a, on_created, n);
+	member_send_op(a, on_created, n);
 }
 
 /* The account may already exist under the other spelling of its domain. */
 static void create(struct coming *n)
 {
-	stored_name_find(ask_new(front_loop(n->front)), n->account, on_stored_name, n);
+	stored_name_find(ask_new(front_loop(n->front)), &(struct name_query){ .name = n->account },
+			 on_stored_name, n);
 }
 
 static struct coming *coming_new(struct front *f, const char *account,

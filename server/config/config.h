@@ -45,6 +45,7 @@ enum config_tls_version { CONFIG_TLS_1_2, CONFIG_TLS_1_3 };
 enum config_over_quota { CONFIG_OVER_QUOTA_REFUSE, CONFIG_OVER_QUOTA_DEFER };
 enum config_sharing { CONFIG_SHARING_EVERYBODY, CONFIG_SHARING_DOMAIN, CONFIG_SHARING_NOBODY };
 enum config_anyone { CONFIG_ANYONE_EVERYBODY, CONFIG_ANYONE_PUBLIC };
+enum config_vacation_sender { CONFIG_VACATION_SENDER_EMPTY, CONFIG_VACATION_SENDER_ACCOUNT };
 enum config_seen { CONFIG_SEEN_OWN, CONFIG_SEEN_COMMON };
 enum config_recipients { CONFIG_RECIPIENTS_ANY_DOMAIN, CONFIG_RECIPIENTS_WHOLE_ADDRESS };
 
@@ -89,6 +90,7 @@ struct config {
 		bool plaintext_on_loopback;
 		uint64_t mechanisms; /* bits of enum config_mechanism */
 		uint64_t iterations; /* of new SCRAM verifiers */
+		uint64_t min_password_length;
 		uint64_t failure_delay_ms;
 		uint64_t failure_delay_max_ms;
 		struct config_strings administrators, masters;
@@ -98,6 +100,7 @@ struct config {
 		const char *dovecot, *dovecot_find;
 		const char *http, *http_ca;
 		bool create;
+		bool follow_userdb;
 		uint64_t timeout_ms, fresh_ms, down_ms;
 	} users;
 
@@ -123,6 +126,7 @@ struct config {
 
 	struct { /* what the server says of itself to who asks by GETMETADATA; NULL: nothing */
 		const char *admin, *comment;
+		const char *hostname; /* to which mail clients connect; NULL: `hostname` */
 	} about;
 
 	struct {
@@ -130,7 +134,17 @@ struct config {
 		uint64_t recipients; /* enum config_recipients */
 		uint64_t over_quota; /* enum config_over_quota */
 		struct config_strings domains;
+		const char *delimiter; /* read it with mail_delimiters() */
+		bool detail_folders;
+		bool announces_dsn;
 	} delivery;
+
+	struct { /* the services for the MTA (server/mta) */
+		struct config_listens sasl, lookup, policy;
+		const char *sasl_socket, *lookup_socket, *policy_socket;
+		struct config_strings networks; /* network.h */
+		const char *hostname;           /* NULL: about.hostname */
+	} mta;
 
 	struct {                   /* mail that leaves */
 		const char *relay; /* NULL: none does */
@@ -145,6 +159,7 @@ struct config {
 		uint64_t timeout_ms;
 		const char *spam_header; /* NULL: spamtest is not there */
 		uint64_t spam_score;
+		uint64_t vacation_sender; /* enum config_vacation_sender */
 	} sieve;
 
 	struct {
@@ -163,6 +178,7 @@ struct config {
 		uint64_t commands, traffic;    /* of an account: a second, bytes a day; 0: any */
 		struct config_strings trusted; /* network.h */
 		uint64_t message_bytes;
+		uint64_t line_bytes; /* of an IMAP command after login */
 		uint64_t idle_ms;
 		uint64_t login_ms;
 	} limits;
@@ -186,6 +202,17 @@ struct config {
 		uint64_t bytes, messages, mailboxes;
 		uint64_t upload_bytes; /* of every account */
 	} quota;
+
+	struct {
+		struct config_strings percent;     /* numbers from 1 to 100; none: no warnings */
+		const char *from, *subject, *text; /* NULL: the built-in one */
+	} quota_warnings;
+
+	struct {
+		const char *url; /* NULL: spam is not learned */
+		const char *password_file;
+		uint64_t timeout_ms;
+	} rspamd;
 
 	struct {
 		bool index;
@@ -218,6 +245,8 @@ struct config {
 
 /* Is `z` one of them? */
 bool config_strings_has(const struct config_strings *all, const char *z);
+/* Returns true if the IP address is in one of the networks of an option such as limits.trusted. */
+bool config_networks_have(const struct config_strings *networks, const char *address);
 
 /* Read FILE. On 0 *ret owns its memory: config_free(). ERR_BAD_INPUT: `errors` has one line per
  * mistake, at most CONFIG_ERRORS_MAX: "FILE:LINE:COLUMN: KEY: what is wrong; allowed: ...". */

@@ -13,6 +13,7 @@ static const char *const recipient_choices[] = { "any-domain", "whole-address", 
 static const char *const over_quota_choices[] = { "refuse", "defer", NULL };
 static const char *const sharing_choices[] = { "everybody", "domain", "nobody", NULL };
 static const char *const anyone_choices[] = { "everybody", "public", NULL };
+static const char *const vacation_choices[] = { "empty", "account", NULL };
 static const char *const seen_choices[] = { "own", "common", NULL };
 static const char *const mechanism_choices[] = {
 	"PLAIN",   "LOGIN",       "SCRAM-SHA-1", "SCRAM-SHA-256", "SCRAM-SHA-256-PLUS", "EXTERNAL",
@@ -122,12 +123,85 @@ static const char *site_flaw(struct span text)
 	return "is not an http:// or https:// URL";
 }
 
+/* A path is appended to the URL, and the log names it. */
+static const char *base_url_flaw(struct span text)
+{
+	size_t site_bytes = 0;
+
+	for (unsigned slashes = 0; site_bytes < text.bytes; site_bytes++)
+		if (text.at[site_bytes] == '/' && ++slashes == 3)
+			break;
+	for (size_t i = 0; i < text.bytes; i++)
+		if (text.at[i] <= ' ' || strchr("@?#", text.at[i]) != NULL)
+			return "must not contain a user name, a query or a blank";
+	return site_flaw(span_of(text.at, site_bytes));
+}
+
+/* A percent sign may follow the number. */
+static const char *percent_flaw(struct span text)
+{
+	unsigned percent = 0;
+
+	text.bytes -= text.at[text.bytes - 1] == '%';
+	for (size_t i = 0; i < text.bytes && percent <= 100; i++) {
+		if (text.at[i] < '0' || text.at[i] > '9')
+			return "is not a percentage";
+		percent = percent * 10 + (unsigned)(text.at[i] - '0');
+	}
+	return percent == 0 || percent > 100 ? "is not a percentage" : NULL;
+}
+
+static const char *author_flaw(struct span text)
+{
+	const char *bracket = memrchr(text.at, '<', text.bytes);
+
+	if (bracket != NULL && text.at[text.bytes - 1] == '>')
+		text = span_of(bracket + 1, (size_t)(text.at + text.bytes - bracket) - 2);
+	for (size_t i = 0; i < text.bytes; i++)
+		if ((unsigned char)text.at[i] <= ' ' || strchr("<>,;", text.at[i]) != NULL)
+			return "is not a mail address";
+	return text.bytes < 3 || memchr(text.at + 1, '@', text.bytes - 2) == NULL
+		       ? "is not a mail address"
+		       : NULL;
+}
+
+/* Braces around anything but a single word are ordinary text. */
+static const char *warning_flaw(struct span text)
+{
+	const char *end = text.at + text.bytes;
+
+	for (const char *at = text.at; at < end; at++) {
+		const char *stop = at + 1;
+
+		while (*at == '{' && stop < end && strchr(LETTERS_AND_DIGITS "_", *stop) != NULL)
+			stop++;
+		struct span word = span_of(at + 1, (size_t)(stop - at) - 1);
+
+		if (word.bytes > 0 && stop < end && *stop == '}' &&
+		    !span_eq(word, span_str("account")) && !span_eq(word, span_str("percent")) &&
+		    !span_eq(word, span_str("used")) && !span_eq(word, span_str("limit")))
+			return "has an unknown variable";
+	}
+	return NULL;
+}
+
 static const char *path_flaw(struct span text)
 {
 	return text.bytes == 0 || text.at[0] != '/' ? "is not an absolute path" : NULL;
 }
 
+static const char *delimiter_flaw(struct span text)
+{
+	if (span_eq(text, span_str("none")))
+		return NULL;
+	for (size_t i = 0; i < text.bytes; i++)
+		if (strchr("+-_=.", text.at[i]) == NULL)
+			return "has an invalid character";
+	return NULL;
+}
+
 enum { UNIX_PATH_BYTES = 107, URL_BYTES = 2000 };
+#define WARNING_ALLOWED "a text that may contain {account}, {percent}, {used} and {limit}"
 #define SERVICE_ALLOWED "https://.., or http:// to this machine (127.0.0.1, [::1], localhost)"
 
 #define AT(field) offsetof(struct config, field)
@@ -175,12 +249,60 @@ const struct option options[] = {
 	  .preset = "[]",
 	  .doc = "With lmtp.recipients any-domain: the domains whose mail is delivered to accounts "
 		 "without a domain in their names, which can also log in with that address. An "
-		 "empty list means every domain." },
+		 "empty list means every domain. In both modes, mta.lookup confirms only the "
+		 "listed "
+		 "domains and those added with `tidemark domain`." },
 	{ "lmtp.over-quota", OPTION_CHOICE, AT(delivery.over_quota), .choices = over_quota_choices,
 	  .preset = "refuse", .reloadable = true,
 	  .doc = "What to do with mail for an account that is over quota. refuse: reject it "
 		 "permanently (552 5.2.2), so that the sender gets a bounce. defer: reject it "
 		 "temporarily (452 4.2.2), so that the mail server tries again for some days." },
+	{ "lmtp.delimiter", OPTION_STRING, AT(delivery.delimiter), .max = 5, .preset = "\"+\"",
+	  .flaw = delimiter_flaw, .allowed = "one or more of the characters +-_=. or the word none",
+	  .doc = "The recipient delimiter, which separates the user from the detail in an address "
+		 "such as joe+lists@example.org. If you give several characters, the first one "
+		 "that occurs in an address applies. Sieve's subaddress extension uses the same "
+		 "delimiter. Use the same value on all nodes." },
+	{ "lmtp.detail-folders", OPTION_BOOL, AT(delivery.detail_folders), .preset = "true",
+	  .reloadable = true,
+	  .doc = "Whether mail for joe+lists@example.org is filed into joe's folder lists, if that "
+		 "folder exists. Any sender can then put mail into Sent or Drafts, so newly "
+		 "generated configurations disable this option." },
+	{ "lmtp.announce-dsn", OPTION_BOOL, AT(delivery.announces_dsn), .preset = "false",
+	  .reloadable = true,
+	  .doc = "Announce the DSN extension. Postfix passes the original recipient (ORCPT) "
+		 "to Sieve only if it is announced. The MTA still reports failed deliveries, but "
+		 "neither the MTA nor Tidemark then reports successful ones. Newly generated "
+		 "configurations enable this option." },
+	{ "mta.sasl", OPTION_LISTENS, AT(mta.sasl), .max = 8, .preset = "[]",
+	  .doc = "Addresses on which the MTA can authenticate users who submit mail, with "
+		 "Dovecot's auth client protocol. Usually 127.0.0.1:7151." },
+	{ "mta.lookup", OPTION_LISTENS, AT(mta.lookup), .max = 8, .preset = "[]",
+	  .doc = "Addresses on which the MTA can look up domains, mailboxes, aliases and senders, "
+		 "with Postfix's socketmap protocol. Usually 127.0.0.1:7152." },
+	{ "mta.policy", OPTION_LISTENS, AT(mta.policy), .max = 8, .preset = "[]",
+	  .doc = "Addresses on which the MTA can check a recipient's quota and a user's sender "
+		 "address, with Postfix's policy delegation protocol. Usually 127.0.0.1:7153." },
+	{ "mta.sasl-socket", OPTION_STRING, AT(mta.sasl_socket), .max = UNIX_PATH_BYTES,
+	  .example = "/run/tidemark-mta/sasl", .flaw = path_flaw,
+	  .allowed = "the path of a Unix socket",
+	  .doc = "Like mta.sasl, but a Unix socket. Any local process that can access the "
+		 "socket's directory can connect." },
+	{ "mta.lookup-socket", OPTION_STRING, AT(mta.lookup_socket), .max = UNIX_PATH_BYTES,
+	  .example = "/run/tidemark-mta/lookup", .flaw = path_flaw,
+	  .allowed = "the path of a Unix socket", .doc = "Like mta.lookup, but a Unix socket." },
+	{ "mta.policy-socket", OPTION_STRING, AT(mta.policy_socket), .max = UNIX_PATH_BYTES,
+	  .example = "/run/tidemark-mta/policy", .flaw = path_flaw,
+	  .allowed = "the path of a Unix socket", .doc = "Like mta.policy, but a Unix socket." },
+	{ "mta.networks", OPTION_NETWORKS, AT(mta.networks), .max = CONFIG_LIST_MAX, .preset = "[]",
+	  .reloadable = true,
+	  .doc = "Networks of MTAs on other machines. Only this machine and these networks may "
+		 "connect to mta.sasl, mta.lookup and mta.policy. These protocols have no "
+		 "encryption and carry passwords, so list only private networks." },
+	{ "mta.hostname", OPTION_STRING, AT(mta.hostname), .max = 253,
+	  .characters = LETTERS_AND_DIGITS "-.", .example = "smtp.example.org", .reloadable = true,
+	  .doc = "The public host name of the MTA, for Thunderbird's autoconfig file and `tidemark "
+		 "domain dns`. Defaults to about.hostname." },
 	{ "sending.relay", OPTION_STRING, AT(sending.relay), .max = URL_BYTES,
 	  .example = "smtp://127.0.0.1:25", .flaw = relay_flaw, .allowed = "smtp://HOST[:PORT]",
 	  .doc = "The SMTP server (relay) for outgoing mail: messages that users send by JMAP, "
@@ -237,6 +359,11 @@ const struct option options[] = {
 	  .preset = "15",
 	  .doc = "The score, or number of stars, that means certain spam. spamtest maps this score "
 		 "to 10." },
+	{ "sieve.vacation-sender", OPTION_CHOICE, AT(sieve.vacation_sender),
+	  .choices = vacation_choices, .preset = "empty", .reloadable = true,
+	  .doc = "The envelope sender of vacation replies. empty: <>, which prevents mail loops. "
+		 "account: the account's address, for relays and recipients that refuse mail "
+		 "from <>; the account then receives the bounces." },
 	{ "managesieve.listen", OPTION_LISTENS, AT(managesieve), .max = CONFIG_LIST_MAX,
 	  .preset = "[]",
 	  .doc = "Addresses to listen on for ManageSieve with STARTTLS, which lets users edit "
@@ -270,6 +397,10 @@ const struct option options[] = {
 	  .example = "Mail of Example Inc.", .reloadable = true,
 	  .doc = "Comment on this server, for mail clients (METADATA server entry "
 		 "/shared/comment)." },
+	{ "about.hostname", OPTION_STRING, AT(about.hostname), .max = 253,
+	  .characters = LETTERS_AND_DIGITS "-.", .example = "mail.example.org", .reloadable = true,
+	  .doc = "The host name to which mail clients connect, for Thunderbird's autoconfig file "
+		 "and `tidemark domain dns`. Defaults to the option hostname." },
 	{ "sharing.accounts", OPTION_STRINGS, AT(sharing.accounts), .max = CONFIG_LIST_MAX,
 	  .preset = "[]", .reloadable = true,
 	  .doc = "Accounts with public mailboxes, in lower case. Their mailboxes are listed below "
@@ -382,6 +513,10 @@ const struct option options[] = {
 		 "server with PLAIN and LOGIN (once an hour for each password that is right), on "
 		 "the client with SCRAM. Existing accounts keep the number that their password was "
 		 "hashed with." },
+	{ "auth.min-password-length", OPTION_NUMBER, AT(auth.min_password_length), .min = 1,
+	  .max = 128, .preset = "1", .reloadable = true,
+	  .doc = "Minimum number of characters in a new password. Existing passwords and imported "
+		 "hashes are not checked." },
 	{ "auth.failure-delay", OPTION_DURATION, AT(auth.failure_delay_ms), .max = 60000,
 	  .preset = "1s", .reloadable = true,
 	  .doc = "Delay of a login after several failed ones; it doubles with each further "
@@ -415,7 +550,7 @@ const struct option options[] = {
 	  .doc = "URL of an HTTP service that checks the passwords of accounts that have no "
 		 "password in Tidemark. The service receives {\"username\", \"password\", "
 		 "\"real_rip\", \"service\"} by POST, and answers {\"success\": true} or false, as "
-		 "in mailcow. The value of \"service\" is imap, jmap, pop3 or sieve." },
+		 "in mailcow. The value of \"service\" is imap, jmap, pop3, sieve or smtp." },
 	{ "users.url-ca", OPTION_STRING, AT(users.http_ca), .example = "/etc/tidemark/users.pem",
 	  .doc = "CA certificates for users.url, in PEM, or the service's own certificate if it is "
 		 "self-signed. Defaults to the system's CA certificates." },
@@ -423,6 +558,12 @@ const struct option options[] = {
 	  .doc = "Automatically create accounts that only an external authentication server knows: "
 		 "at their first login or, if users.dovecot-userdb-socket is set, at their first "
 		 "delivery." },
+	{ "users.follow-userdb", OPTION_BOOL, AT(users.follow_userdb), .preset = "false",
+	  .reloadable = true,
+	  .doc = "With users.dovecot-userdb-socket: look up each account that has no password in "
+		 "Tidemark when it logs in or receives mail. The account gets the quota that the "
+		 "userdb specifies. If the userdb no longer knows the account, its mail and logins "
+		 "are refused. Newly generated configurations enable this option." },
 	{ "users.timeout", OPTION_DURATION, AT(users.timeout_ms), .min = 100, .max = 60000,
 	  .preset = "10s",
 	  .doc = "Timeout for requests to external authentication servers, including OAuth "
@@ -510,6 +651,12 @@ const struct option options[] = {
 	{ "limits.message-size", OPTION_SIZE, AT(limits.message_bytes), .min = 1024,
 	  .max = MESSAGE_MAX_BYTES, .preset = "64M",
 	  .doc = "Maximum size of a message, at most 1G." },
+	{ "limits.command-length", OPTION_SIZE, AT(limits.line_bytes),
+	  .min = SESSION_LINE_MAX_BYTES, .max = SESSION_LONG_LINE_MAX_BYTES, .preset = "64K",
+	  .reloadable = true,
+	  .doc = "Maximum length of an IMAP command after login, without its literals. Clients "
+		 "send long commands when they list thousands of scattered messages. Newly "
+		 "generated configurations set 2M." },
 	{ "limits.login-time", OPTION_DURATION, AT(limits.login_ms), .min = 1000, .max = 3600000,
 	  .preset = "3m", .doc = "Time that a client has to log in after connecting." },
 	{ "limits.idle-time", OPTION_DURATION, AT(limits.idle_ms), .min = 1000, .max = 24 * 3600000,
@@ -583,6 +730,38 @@ const struct option options[] = {
 	  .doc = "Total size of the JMAP uploads of one account. Beyond it, the account's oldest "
 		 "uploads are deleted. At least four times limits.message-size is always "
 		 "allowed." },
+	{ "quota-warnings.percent", OPTION_STRINGS, AT(quota_warnings.percent),
+	  .max = CONFIG_LIST_MAX, .flaw = percent_flaw, .allowed = "a number from 1 to 100",
+	  .preset = "[]", .reloadable = true,
+	  .doc = "An account receives a warning in its INBOX when its storage or its number of "
+		 "messages reaches one of these percentages of its quota, for example [80, 95]. "
+		 "Use the same values on all nodes." },
+	{ "quota-warnings.from", OPTION_STRING, AT(quota_warnings.from), .max = 500,
+	  .example = "Support <support@example.org>", .flaw = author_flaw,
+	  .allowed = "ADDRESS or NAME <ADDRESS>", .reloadable = true,
+	  .doc = "The From field of quota warnings. Defaults to postmaster at the account's "
+		 "domain." },
+	{ "quota-warnings.subject", OPTION_STRING, AT(quota_warnings.subject), .max = 500,
+	  .example = "Your mailbox is {percent}% full", .flaw = warning_flaw,
+	  .allowed = WARNING_ALLOWED, .reloadable = true,
+	  .doc = "The subject of quota warnings. Defaults to an English text." },
+	{ "quota-warnings.text", OPTION_STRING, AT(quota_warnings.text), .max = 8000,
+	  .example = "The mailbox {account} uses {used} of {limit}.", .flaw = warning_flaw,
+	  .allowed = WARNING_ALLOWED, .reloadable = true,
+	  .doc = "The body of quota warnings, as plain text. For several lines, write `text: |` "
+		 "and indent the lines below it. Defaults to an English text." },
+	{ "rspamd.url", OPTION_STRING, AT(rspamd.url), .max = URL_BYTES,
+	  .example = "http://127.0.0.1:11334", .flaw = base_url_flaw,
+	  .allowed = "http[s]://HOST[:PORT][/PATH]",
+	  .doc = "URL of rspamd's controller. If set, rspamd learns the messages that users move "
+		 "or copy into their Junk folder as spam, and those that they take out of it, "
+		 "except to Trash, as ham. Set it on all nodes." },
+	{ "rspamd.password-file", OPTION_STRING, AT(rspamd.password_file),
+	  .example = "/etc/tidemark/rspamd.password",
+	  .doc = "A file whose first line is the controller's password (enable_password). By "
+		 "default, rspamd needs none from its own machine." },
+	{ "rspamd.timeout", OPTION_DURATION, AT(rspamd.timeout_ms), .min = 100, .max = 600000,
+	  .preset = "30s", .doc = "Timeout for learning one message." },
 	{ "search.index", OPTION_BOOL, AT(search.index), .preset = "true",
 	  .doc = "Keep an index of the words of all messages, so that text searches need not read "
 		 "them. It is built in the background. false removes it." },

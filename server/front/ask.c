@@ -20,6 +20,14 @@ struct line {
 	struct op_call op;
 	struct read_call read;
 	bool is_op;
+	bool has_given_id; /* ask_as_client() applies to this question */
+	bool has_own_id;   /* client.id was drawn for this line */
+	client_id given_id;
+};
+
+struct saved_op {
+	Tm__Op op; /* first */
+	enum feature needs;
 };
 
 struct ask {
@@ -32,6 +40,9 @@ struct ask {
 	ask_read_then *read_then;
 	void *data;
 	bool every_frame;
+	uint32_t within_ms; /* 0: the router's deadline applies */
+	bool is_late;
+	struct loop_alarm deadline;
 
 	bool waits;         /* a callback is due */
 	bool calling;       /* it is on the stack */
@@ -124,7 +135,12 @@ static void on_frame(struct front_client *k, struct read_call *c, const Tm__Read
 	struct ask *a = ask_checked(((struct line *)k)->ask);
 
 	a->under_way -= f->end ? 1 : 0;
-	tell_frame(a, f);
+	if (f->end && a->within_ms != 0)
+		loop_alarm_clear(a->loop, &a->deadline);
+	if (!a->is_late)
+		tell_frame(a, f);
+	else if (f->end)
+		tell_outcome(a, TM__OUTCOME__UNAVAILABLE);
 	if (f->end)
 		free_if_over(a);
 	else
@@ -148,6 +164,14 @@ static void on_refused(struct loop_deferred *d)
 	free_if_over(a);
 }
 
+static void on_deadline(struct loop_alarm *alarm)
+{
+	struct ask *a = ask_checked((struct ask *)((char *)alarm - offsetof(struct ask, deadline)));
+
+	a->is_late = true;
+	front_read_cancel(&a->line->client, &a->line->read);
+}
+
 static void begin(struct ask *a)
 {
 	struct front *f = front_of(a->loop);
@@ -160,11 +184,16 @@ static void begin(struct ask *a)
 	if (l->client.front == NULL)
 		front_client_init(&l->client, f, &line_ops, (client_id){ { 0 } });
 	if (!l->is_op) {
+		if (a->within_ms != 0)
+			loop_alarm_set(a->loop, &a->deadline, a->within_ms, on_deadline);
 		front_read(&l->client, &l->read);
 		return;
 	}
-	if (l->client.last_number == 0)
-		l->client.id = client_id_draw(); /* reads need none */
+	if (l->has_given_id || !l->has_own_id) { /* reads need no id */
+		l->client.id = l->has_given_id ? l->given_id : client_id_draw();
+		l->client.last_number = 0;
+		l->has_own_id = !l->has_given_id;
+	}
 	front_op(&l->client, &l->op);
 }
 
@@ -233,7 +262,10 @@ static struct line *line_for(struct ask *a, bool is_op)
 		a->line->ask = a;
 	}
 	a->line->is_op = is_op;
+	a->line->has_given_id = false;
 	a->needs = 0;
+	a->within_ms = 0;
+	a->is_late = false;
 	return a->line;
 }
 
@@ -273,6 +305,41 @@ partition_id ask_partition_of(struct ask *a, const char *account)
 void ask_needs(struct ask *a, enum feature f)
 {
 	ask_checked(a)->needs = f;
+}
+
+void ask_as_client(struct ask *a, client_id id)
+{
+	assert(ask_checked(a)->line->is_op);
+	a->line->has_given_id = true;
+	a->line->given_id = id;
+}
+
+Tm__Op *ask_save_op(struct ask *a)
+{
+	struct saved_op *saved = arena_alloc(ask_arena(a), sizeof(*saved));
+
+	assert(a->line->is_op && !a->waits);
+	*saved = (struct saved_op){ a->line->op.op, a->needs };
+	return &saved->op;
+}
+
+Tm__Op *ask_restore_op(struct ask *a, const Tm__Op *saved)
+{
+	struct line *l = line_for(a, true);
+
+	l->op = (struct op_call){ .op = *saved };
+	a->needs = ((const struct saved_op *)saved)->needs;
+	return &l->op.op;
+}
+
+struct loop *ask_loop(const struct ask *a)
+{
+	return a->loop;
+}
+
+void ask_within(struct ask *a, uint32_t ms)
+{
+	ask_checked(a)->within_ms = ms;
 }
 
 void ask_send_op(struct ask *a, ask_op_then *then, void *data)

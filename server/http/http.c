@@ -111,7 +111,7 @@ static void begin_request(struct http_session *s)
 		http_refuse(s, 405,
 			    "This URL does not support the request's HTTP method; see the Allow "
 			    "header");
-	} else if (http_log_in(s)) {
+	} else if (r->route->is_public || http_log_in(s)) {
 		http_go_on(s);
 	}
 }
@@ -299,7 +299,7 @@ static void closed(struct dialog *d, enum conn_end why)
 
 	if (d->who.account != NULL && !d->who.resumed)
 		log_info("logged out", LOG_SESSION(d->id), LOG_STR("service", d->who.service),
-			 LOG_STR("account", d->who.account), LOG_STR("why", conn_end_name(why)));
+			 LOG_STR("account", d->who.name), LOG_STR("why", conn_end_name(why)));
 	if (http_site_of(s)->closed != NULL)
 		http_site_of(s)->closed(s);
 }

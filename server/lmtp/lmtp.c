@@ -3,6 +3,7 @@
  *
  *	COMMAND --DATA--> IN_DATA ----- . ------> the delivery waits for all answers --> COMMAND
  *	   '------BDAT--> IN_CHUNK --(LAST)--^ */
+#include "server/config/config.h"
 #include "server/dialog/message_limit.h"
 #include "server/lmtp/lmtp_private.h"
 #include "server/sieve/scripts.h"
@@ -61,9 +62,6 @@ struct lmtp *lmtp_create(const struct lmtp_options *o)
 
 	*lm = (struct lmtp){ .hostname = mem_strdup(o->hostname),
 			     .message_bytes = o->message_bytes,
-			     .whole_address = o->whole_address,
-			     .domains = o->domains,
-			     .domain_count = o->domain_count,
 			     .filters = o->filters };
 	dialog_service_init(&lm->dialog, &protocol, NULL,
 			    metrics_gauge(o->metrics, "tidemark_lmtp_sessions", NULL,
@@ -129,7 +127,8 @@ void lmtp_reset(struct lmtp_session *s)
 	s->recipients = NULL;
 	s->recipient_count = s->recipient_capacity = 0;
 	s->script_bytes = 0;
-	lmtp_candidates_free(&s->lookup);
+	lmtp_lookup_free(&s->lookup);
+	lmtp_replies_free(&s->replies);
 	buf_free(&s->sender);
 	buf_free(&s->client_name);
 	buf_free(&s->client_address);
@@ -149,6 +148,13 @@ uint64_t lmtp_message_limit(const struct lmtp_session *s)
 	return lmtp_of(s)->message_bytes < most ? lmtp_of(s)->message_bytes : most;
 }
 
+static bool announces_dsn(const struct lmtp_session *s)
+{
+	const struct config *c = front_config(s->dialog.client.front);
+
+	return c != NULL && c->delivery.announces_dsn;
+}
+
 static void run_lhlo(struct lmtp_session *s, const struct lmtp_command *c)
 {
 	struct buf *out = dialog_out(&s->dialog);
@@ -161,6 +167,9 @@ static void run_lhlo(struct lmtp_session *s, const struct lmtp_command *c)
 	buf_puts(out, "250-PIPELINING\r\n250-ENHANCEDSTATUSCODES\r\n250-8BITMIME\r\n"
 		      "250-SMTPUTF8\r\n250-CHUNKING\r\n"
 		      "250-XFORWARD NAME ADDR PORT PROTO HELO IDENT SOURCE\r\n");
+	s->has_dsn = announces_dsn(s);
+	if (s->has_dsn)
+		buf_puts(out, "250-DSN\r\n");
 	if (dialog_offers_tls(&s->dialog))
 		buf_puts(out, "250-STARTTLS\r\n");
 	buf_printf(out, "250 SIZE %llu\r\n", (unsigned long long)lmtp_message_limit(s));
@@ -266,6 +275,8 @@ static void take_command(struct lmtp_session *s, struct span line)
 	struct lmtp_command c;
 
 	lmtp_parse_command(line, &c);
+	if (c.needs_dsn && !s->has_dsn)
+		c.fault = LMTP_UNKNOWN_PARAMETER;
 	counter_add(lmtp_of(s)->commands[c.verb], 1);
 	if (c.verb == LMTP_HELO) {
 		reply_bad(s, "500 5.5.1 this is LMTP: use LHLO");
@@ -336,11 +347,12 @@ static void bye(struct dialog *d, enum dialog_end why, const char *text)
 static void closed(struct dialog *d, enum conn_end why)
 {
 	struct lmtp_session *s = lmtp_session_of(d);
-	bool waits = s->delivery != NULL || s->scripts != NULL;
+	bool waits = s->delivery != NULL || s->scripts != NULL || s->lookup.resolver != NULL;
 
 	(void)why;
 	lmtp_delivery_drop(&s->delivery);
 	scripts_drop(&s->scripts);
+	resolver_drop(&s->lookup.resolver);
 	if (waits)
 		dialog_go_on(d);
 }

@@ -32,7 +32,11 @@ enum recipient_state {
 struct lmtp_recipient {
 	uint32_t magic;
 	char *address;
-	char *account;
+	char *original; /* from ORCPT, or NULL */
+	bool is_alias;
+	char *account; /* its key */
+	char *name;
+	bool is_suspended;
 	account_id account_id;
 	char *folder; /* NULL: INBOX */
 	unsigned names;
@@ -100,20 +104,24 @@ static char *must_strdup(struct span s)
 	return z;
 }
 
-struct lmtp_recipient *lmtp_recipient_new(struct span address, const char *account, account_id id,
-					  const char *folder, bool full)
+struct lmtp_recipient *lmtp_recipient_new(struct span address,
+					  const struct resolved_account *account, bool is_alias,
+					  const char *folder)
 {
 	struct lmtp_recipient *r = mem_zalloc(1, sizeof(*r));
 
 	r->magic = RECIPIENT_MAGIC;
 	r->address = must_strdup(address);
-	r->account = must_strdup(span_str(account));
-	r->account_id = id;
+	r->is_alias = is_alias;
+	r->account = must_strdup(span_str(account->key));
+	r->name = must_strdup(span_str(account->name));
+	r->account_id = account->id;
+	r->is_suspended = account->row->suspended != TM__SUSPENSION__NOT_SUSPENDED;
 	r->report = (struct lmtp_report){ .account = r->account,
-					  .account_id = id,
+					  .account_id = account->id,
 					  .address = r->address };
 	r->folder = folder == NULL ? NULL : must_strdup(span_str(folder));
-	if (full) {
+	if (account->is_full) {
 		r->state = RECIPIENT_KNOWN;
 		r->outcome = TM__OUTCOME__OVER_QUOTA;
 	}
@@ -123,6 +131,13 @@ struct lmtp_recipient *lmtp_recipient_new(struct span address, const char *accou
 void lmtp_recipient_set_names(struct lmtp_recipient *r, unsigned names)
 {
 	r->names = names;
+}
+
+void lmtp_recipient_set_original(struct lmtp_recipient *r, struct span address)
+{
+	assert(r->original == NULL);
+	if (address.bytes > 0)
+		r->original = must_strdup(address);
 }
 
 void lmtp_recipient_set_scripts(struct lmtp_recipient *r, const struct scripts_result *read,
@@ -142,7 +157,9 @@ void lmtp_recipient_free(struct lmtp_recipient *r)
 {
 	assert(r->magic == RECIPIENT_MAGIC && r->state != RECIPIENT_SENT);
 	free(r->address);
+	free(r->original);
 	free(r->account);
+	free(r->name);
 	free(r->folder);
 	free(r->own.name);
 	free(r->own.text);
@@ -162,6 +179,11 @@ const char *lmtp_recipient_address(const struct lmtp_recipient *r)
 const char *lmtp_recipient_account(const struct lmtp_recipient *r)
 {
 	return r->account;
+}
+
+const char *lmtp_recipient_name(const struct lmtp_recipient *r)
+{
+	return r->name;
 }
 
 const char *lmtp_recipient_reason(const struct lmtp_recipient *r)
@@ -251,7 +273,11 @@ static void begin_filter(struct lmtp_delivery *d, struct lmtp_recipient *r)
 					       .origin = d->origin,
 					       .report = &r->report,
 					       .address = r->address,
+					       .original = r->original,
+					       .is_alias = r->is_alias,
 					       .account = r->account,
+					       .name = r->name,
+					       .is_suspended = r->is_suspended,
 					       .account_id = r->account_id,
 					       .folder = r->folder,
 					       .names = r->names,

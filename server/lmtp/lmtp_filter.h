@@ -60,8 +60,12 @@ struct lmtp_filter_options {
 	struct lmtp_origin *origin;
 	struct lmtp_report *report; /* is filled in */
 	const char *address;        /* as in RCPT */
-	const char *account;
+	const char *original;       /* from ORCPT; NULL: the MTA has not passed one */
+	bool is_alias;              /* `address` is not the account's own */
+	const char *account;        /* its key */
+	const char *name;           /* its current name */
 	account_id account_id;
+	bool is_suspended;  /* its domain is */
 	const char *folder; /* of the address; NULL: INBOX */
 	unsigned names;     /* enum name_style, in the scripts */
 	const struct lmtp_script *own;

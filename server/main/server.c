@@ -13,10 +13,13 @@
 #include "server/imap/command/commands.h"
 #include "server/imap/syntax/mailbox_name.h"
 #include "server/jmap/jmap.h"
+#include "server/jobs/domain_sweep.h"
 #include "server/jobs/erase_sweep.h"
 #include "server/jobs/guest_sweep.h"
 #include "server/jobs/keep_sweep.h"
 #include "server/jobs/kept_sweep.h"
+#include "server/jobs/name_sweep.h"
+#include "server/jobs/quota_warning.h"
 #include "server/jobs/settle_sweep.h"
 #include "server/jobs/share_sweep.h"
 #include "server/lmtp/lmtp.h"
@@ -25,6 +28,7 @@
 #include "server/main/server_limits.h"
 #include "server/main/server_private.h"
 #include "server/managesieve/managesieve.h"
+#include "server/mta/mta.h"
 #include "server/net/listener.h"
 #include "server/net/net.h"
 #include "server/net/tls.h"
@@ -32,6 +36,7 @@
 #include "server/relay/relay.h"
 #include "server/sieve/script_files.h"
 #include "server/sieve/sieve.h"
+#include "server/spam/spam_learner.h"
 #include "server/status/account_metrics.h"
 #include "server/status/certificate_metrics.h"
 #include "server/status/cluster_metrics.h"
@@ -81,12 +86,14 @@ static struct auth_options auth_options(const struct server *s, const struct con
 		.mechanisms = (unsigned)c->auth.mechanisms,
 		.plaintext_on_loopback = c->auth.plaintext_on_loopback,
 		.iterations = (uint32_t)c->auth.iterations,
+		.min_password_length = (unsigned)c->auth.min_password_length,
 		.failure_delay_ms = c->auth.failure_delay_ms,
 		.failure_delay_max_ms = c->auth.failure_delay_max_ms,
 		.masters = c->auth.masters.at,
 		.master_count = c->auth.masters.count,
 		.users = s->users,
 		.newcomers = c->users.create,
+		.records_logins = true,
 		.threads = 2,
 		.metrics = s->metrics,
 	};
@@ -242,6 +249,7 @@ static int open_node(struct server *s)
 		.cluster = c->cluster.is_there ? &s->cluster : NULL,
 		.disk_failed = disk_failed,
 		.tell_seen = tell_seen,
+		.noticed = server_on_notice,
 		.data = s,
 	};
 	o.unwanted_seconds = s->options.collect_after;
@@ -251,7 +259,7 @@ static int open_node(struct server *s)
 	int rc = node_open(&o, &s->node, &why);
 
 	if (rc == OK && !c->cluster.is_there && c->jmap.count + c->jmap_tls.count > 0)
-		rc = identity_refuse_older(c->data, &why); /* before a state is told */
+		rc = identity_refuse_older(c->data, FEATURE_NUMBER, &why); /* AN4 */
 	if (rc != OK)
 		log_error("cannot open the data directory", LOG_STR("data", c->data), LOG_ERR(rc),
 			  LOG_SPAN("why", buf_span(&why)));
@@ -299,11 +307,14 @@ static int open_auth(struct server *s)
 static void open_sweeps(struct server *s)
 {
 	static struct sweep *(*const make[])(struct front * f, unsigned seconds) = {
-		share_sweep_new, guest_sweep_new, settle_sweep_new, keep_sweep_new, kept_sweep_new,
+		share_sweep_new,  stale_name_sweep_new, domain_sweep_new, guest_sweep_new,
+		settle_sweep_new, keep_sweep_new,       kept_sweep_new,   quota_sweep_new,
 	};
 
 	for (size_t i = 0; i < sizeof(make) / sizeof(make[0]); i++)
 		s->sweeps[i] = make[i](s->fronts[0], s->options.collect_after);
+	s->name_sweep = name_sweep_new(s->fronts[0],
+				       s->options.repair_names ? 1 : s->options.collect_after);
 	s->erase_sweep = erase_sweep_new(s->fronts[0], s->eraser, s->node->partition_count);
 }
 
@@ -348,9 +359,6 @@ static void open_services(struct server *s)
 	struct lmtp_options o = {
 		.hostname = s->config.hostname,
 		.message_bytes = s->config.limits.message_bytes,
-		.whole_address = s->config.delivery.recipients == CONFIG_RECIPIENTS_WHOLE_ADDRESS,
-		.domains = s->config.delivery.domains.at,
-		.domain_count = s->config.delivery.domains.count,
 		.filters = { .sieve = s->sieve,
 			     .files = s->script_files,
 			     .relay = s->relay,
@@ -363,6 +371,7 @@ static void open_services(struct server *s)
 
 	s->imap = imap_service_create(s->metrics);
 	s->lmtp = lmtp_create(&o);
+	s->mta = mta_create(s->metrics);
 	if (s->config.managesieve.count > 0)
 		s->managesieve = managesieve_create(
 			&(struct managesieve_options){ .sieve = s->sieve,
@@ -418,6 +427,40 @@ static int listen_on(struct server *s, const char *service, const struct config_
 	return OK;
 }
 
+/* Listens on TCP addresses and, unless `path` is NULL, on a Unix socket. */
+static int listen_with_socket(struct server *s, const char *service,
+			      const struct config_listens *on, const char *path,
+			      const struct listener_options *like)
+{
+	struct config_listen file = { .address = path };
+	const struct config_listens socket = { &file, path == NULL ? 0 : 1 };
+	int rc = listen_on(s, service, on, like);
+
+	return rc == OK ? listen_on(s, service, &socket, like) : rc;
+}
+
+static int open_mta_ports(struct server *s)
+{
+	const struct config *c = &s->config;
+	const struct {
+		const struct config_listens *on;
+		const char *path;
+	} ports[MTA_PROTOCOLS] = {
+		[MTA_SASL] = { &c->mta.sasl, c->mta.sasl_socket },
+		[MTA_LOOKUP] = { &c->mta.lookup, c->mta.lookup_socket },
+		[MTA_POLICY] = { &c->mta.policy, c->mta.policy_socket },
+	};
+	int rc = OK;
+
+	for (enum mta_protocol p = 0; p < MTA_PROTOCOLS && rc == OK; p++) {
+		struct dialog_service *service = mta_service_for(s->mta, p);
+		const struct listener_options o = { .handler = &dialog_handler, .data = service };
+
+		rc = listen_with_socket(s, service->protocol->name, ports[p].on, ports[p].path, &o);
+	}
+	return rc;
+}
+
 static int open_ports(struct server *s)
 {
 	struct listener_options imap = {
@@ -456,9 +499,6 @@ static int open_ports(struct server *s)
 	};
 	struct listener_options jmap_tls = jmap;
 
-	struct config_listen file = { .address = s->config.delivery.socket };
-	struct config_listens socket = { &file, 1 };
-
 	imaps.tls = pop3s.tls = jmap_tls.tls = s->tls;
 	int rc = listen_on(s, "imap", &s->config.imap, &imap);
 	if (rc == OK)
@@ -468,9 +508,10 @@ static int open_ports(struct server *s)
 	if (rc == OK)
 		rc = listen_on(s, "pop3s", &s->config.pop3s, &pop3s);
 	if (rc == OK)
-		rc = listen_on(s, "lmtp", &s->config.lmtp, &lmtp);
-	if (rc == OK && s->config.delivery.socket != NULL)
-		rc = listen_on(s, "lmtp", &socket, &lmtp);
+		rc = listen_with_socket(s, "lmtp", &s->config.lmtp, s->config.delivery.socket,
+					&lmtp);
+	if (rc == OK)
+		rc = open_mta_ports(s);
 	if (rc == OK)
 		rc = listen_on(s, "managesieve", &s->config.managesieve, &managesieve);
 	if (rc == OK)
@@ -509,6 +550,8 @@ static int open_all(struct server *s)
 		rc = server_open_relay(s);
 	if (rc == OK)
 		rc = open_fronts(s);
+	if (rc == OK)
+		rc = server_open_learner(s);
 	if (rc != OK)
 		return rc;
 	process_metrics_register(s->metrics);
@@ -751,6 +794,7 @@ void server_close(struct server **ss)
 	users_close(&s->users);
 	sieve_close(&s->sieve);
 	relay_close(&s->relay);
+	spam_learner_stop(s->learner);
 	auth_stop(s->auth);
 	workpool_close(&s->jmap_parsers);
 	eraser_stop(s->eraser);
@@ -758,6 +802,7 @@ void server_close(struct server **ss)
 	node_close(&s->node);
 	eraser_free(&s->eraser);
 	sweep_free(&s->erase_sweep);
+	sweep_free(&s->name_sweep);
 	for (size_t i = 0; i < sizeof(s->sweeps) / sizeof(s->sweeps[0]); i++)
 		sweep_free(&s->sweeps[i]);
 	for (unsigned i = 0; s->fronts != NULL && i < s->loop_count; i++)
@@ -765,11 +810,13 @@ void server_close(struct server **ss)
 	for (unsigned i = 0; s->loops != NULL && i < s->loop_count; i++)
 		loop_destroy(&s->loops[i]);
 	auth_free(&s->auth);
+	spam_learner_free(&s->learner);
 	for (unsigned i = 0; i < s->listener_count; i++)
 		listener_free(&s->listeners[i]);
 	net_free(&s->net);
 	imap_service_free(&s->imap);
 	lmtp_free(&s->lmtp);
+	mta_free(&s->mta);
 	managesieve_free(&s->managesieve);
 	script_files_free(&s->script_files);
 	pop3_free(&s->pop3);

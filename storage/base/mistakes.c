@@ -21,13 +21,14 @@ const char *const mistake_names[] = {
 	"moved-by-two",            /* a message that is on its way to another account goes again */
 	"notes-stay-behind",       /* when a message goes to another account */
 	"arrival-forgotten",       /* what came by a MOVE comes again after some minutes */
-	"stays-but-arrives",       /* a refused MOVE is taken back without a Withdraw */
-	"rebuild-mixes-states",    /* a rebuild takes rows from replicas at different entries */
-	"chunk-overtaken",         /* a write passes an earlier one that waits for its chunk */
-	"chunk-not-synced",        /* a row names a chunk that is still being written */
-	"scope-of-first-record",   /* a load skips an entry by looking at its first record only */
-	"late-rows-never",         /* flag changes are not written while more keep arriving */
-	"run-not-read",            /* a flag history row is continued without being read */
+	"reservation-not-withdrawn", /* a domain frees a reservation whose op can still arrive */
+	"stays-but-arrives",         /* a refused MOVE is taken back without a Withdraw */
+	"rebuild-mixes-states",      /* a rebuild takes rows from replicas at different entries */
+	"chunk-overtaken",           /* a write passes an earlier one that waits for its chunk */
+	"chunk-not-synced",          /* a row names a chunk that is still being written */
+	"scope-of-first-record",     /* a load skips an entry by looking at its first record only */
+	"late-rows-never",           /* flag changes are not written while more keep arriving */
+	"run-not-read",              /* a flag history row is continued without being read */
 
 	/* The replica's, by rule (tests/sim/sim_cluster.c). */
 	"commit-by-majority",          /* R3: instead of by all */

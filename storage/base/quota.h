@@ -39,10 +39,22 @@ struct quota quota_all(uint64_t limit);
 /* What counts: each limit that is QUOTA_PRESET is that of the configuration. `presets` NULL: quotas
  * are not in force yet, and there is no limit. */
 struct quota quota_in_force(const struct quota *own, const struct quota_presets *presets);
+/* Convert one limit. NULL stands for QUOTA_PRESET. */
+uint64_t quota_of_limit(const Tm__QuotaLimit *l);
+Tm__QuotaLimit *quota_to_limit(uint64_t limit, struct arena *a);
 /* Absent ones, and all of a row that is NULL, are QUOTA_PRESET. */
 struct quota quota_of_row(const Tm__QuotaRow *row);
 /* NULL if all are QUOTA_PRESET. */
 Tm__QuotaRow *quota_to_row(const struct quota *q, struct arena *a);
+
+/* The resource of which an account uses the largest share: its bytes or its messages. */
+struct quota_level {
+	enum quota_resource resource;
+	uint64_t used, limit;
+	uint32_t percent; /* rounded down, at most 100; 0 if neither has a limit above 0 */
+};
+/* `limits` is a result of quota_in_force(). */
+struct quota_level quota_level_of(const struct quota *limits, uint64_t bytes, uint64_t messages);
 
 /* May there be `more`, where `used` are? Nothing more always may. */
 static inline bool quota_has_room(uint64_t limit, uint64_t used, uint64_t more)

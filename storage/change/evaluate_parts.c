@@ -6,6 +6,7 @@
 #include "storage/change/guest_view.h"
 #include "storage/change/op_table.h"
 #include "storage/change/rights.h"
+#include "storage/change/warned.h"
 
 #include <assert.h>
 
@@ -157,6 +158,7 @@ static const struct record_kind {
 	[TM__RECORD__WHAT_NOTES_CHANGED] = { &tm__notes_changed__descriptor },
 	[TM__RECORD__WHAT_SHARE_NOTED] = { &tm__share_noted__descriptor },
 	[TM__RECORD__WHAT_OUTBOX_CHANGED] = { &tm__outbox_changed__descriptor },
+	[TM__RECORD__WHAT_DIRECTORY_CHANGED] = { &tm__directory_changed__descriptor },
 	[TM__RECORD__WHAT_OWN_CHANGED] = { &tm__own_changed__descriptor },
 	[TM__RECORD__WHAT_HISTORY_NOTED] = { &tm__history_noted__descriptor },
 };
@@ -192,6 +194,7 @@ Tm__UsageRow *eval_usage(struct evaluation *e, const struct usage *u)
 	row->listseq = u->listseq;
 	row->number = u->number;
 	row->since = u->since;
+	row->warned = warned_after(e, u);
 	return row;
 }
 

@@ -3,6 +3,8 @@
 
 #include "storage/base/flag_bits.h"
 #include "storage/base/right_bits.h"
+#include "storage/change/evaluate_directory.h"
+#include "storage/change/evaluate_names.h"
 #include "storage/change/evaluate_parts.h"
 
 #include <stdlib.h>
@@ -60,6 +62,13 @@ static bool account_change_frees_space(const Tm__ChangeAccount *op)
 {
 	return (op->set_blocked && op->blocked[0] != '\0') ||
 	       (op->set_keep_deleted && op->keep_deleted == 1);
+}
+
+/* The operator must be able to suspend or delete the domain that fills the disk. */
+static bool domain_change_frees_space(const Tm__ChangeDomain *op)
+{
+	return op->action != TM__CHANGE_DOMAIN__ACTION__ADD &&
+	       op->action != TM__CHANGE_DOMAIN__ACTION__SET;
 }
 
 static enum evaluated unknown_op(struct evaluation *e)
@@ -122,14 +131,29 @@ static enum evaluated unknown_op(struct evaluation *e)
 	  evaluate_create_account(e, op->create_account)) \
 	X(CHANGE_ACCOUNT, OP_OWNER_ONLY, false, account_change_frees_space(op->change_account), \
 	  NO_STEP, evaluate_change_account(e, op->change_account)) \
+	X(CHANGE_NAMES, OP_OWNER_ONLY, false, op->change_names->rename_to[0] == '\0', NO_STEP, \
+	  evaluate_change_names(e, op->change_names)) \
+	X(PUT_NAME, OP_OWNER_ONLY, false, false, NO_STEP, evaluate_put_name(e, op->put_name)) \
 	X(DELETE_ACCOUNT, OP_OWNER_ONLY, false, true, NO_STEP, evaluate_delete_account(e)) \
 	X(SETTLE_ACCOUNT, OP_OWNER_ONLY, false, false, NO_STEP, evaluate_settle_account(e)) \
 	X(FOLLOW_ACCOUNT, OP_GUESTS, false, false, NO_STEP, evaluate_follow_account(e)) \
+	X(NOTE_ACCOUNT, OP_OWNER_ONLY, false, false, NO_STEP, \
+	  evaluate_note_account(e, op->note_account)) \
 	X(SET_QUOTA, OP_OWNER_ONLY, false, false, NO_STEP, evaluate_set_quota(e, op->set_quota)) \
 	X(NOTE_HISTORY, OP_OWNER_ONLY, false, false, NO_STEP, \
 	  evaluate_note_history(e, op->note_history)) \
 	X(KEEP_DELETED, OP_OWNER_ONLY, false, op->keep_deleted->name[0] == '\0', NO_STEP, \
 	  evaluate_keep_deleted(e, op->keep_deleted)) \
+	X(CHANGE_DIRECTORY, OP_OWNER_ONLY, false, op->change_directory->row == NULL, NO_STEP, \
+	  evaluate_change_directory(e, op->change_directory)) \
+	X(CHANGE_DOMAIN, OP_OWNER_ONLY, false, domain_change_frees_space(op->change_domain), \
+	  NO_STEP, evaluate_change_domain(e, op->change_domain)) \
+	X(RESERVE_MEMBER, OP_OWNER_ONLY, false, op->reserve_member->share == NULL, NO_STEP, \
+	  evaluate_reserve_member(e, op->reserve_member)) \
+	X(CONFIRM_MEMBER, OP_OWNER_ONLY, false, true, NO_STEP, \
+	  evaluate_confirm_member(e, op->confirm_member)) \
+	X(APPLY_DOMAIN, OP_OWNER_ONLY, false, true, NO_STEP, \
+	  evaluate_apply_domain(e, op->apply_domain)) \
 	X(WITHDRAW, OP_OWNER_ONLY, false, true, NO_STEP, unknown_op(e)) \
 	X(_NOT_SET, OP_OWNER_ONLY, false, false, NO_STEP, unknown_op(e))
 
@@ -174,3 +198,12 @@ enum evaluated op_dispatch(struct evaluation *e, const Tm__Op *op)
 	RETURN_COLUMN(CALL);
 }
 /* NOLINTEND(bugprone-branch-clone) */
+
+bool op_writes_directory(const Tm__Op *op)
+{
+	return op->what_case == TM__OP__WHAT_PUT_NAME ||
+	       (op->what_case == TM__OP__WHAT_CHANGE_DIRECTORY &&
+		op->change_directory->row != NULL) ||
+	       (op->what_case == TM__OP__WHAT_CHANGE_DOMAIN &&
+		op->change_domain->action == TM__CHANGE_DOMAIN__ACTION__ADD);
+}

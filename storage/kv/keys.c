@@ -41,6 +41,7 @@ static const struct layout {
 	[TABLE_HISTORY] = { "history", "aqm", KV_SMALL },
 	[TABLE_FLAGGING] = { "flagging", "aqm", KV_SMALL },
 	[TABLE_DEPARTURE] = { "departure", "aqmu", KV_SMALL },
+	[TABLE_DIRECTORY] = { "directory", "*", KV_SMALL },
 	[TABLE_FLAG_LOG] = { "flag_log", "aqmh", KV_SMALL },
 };
 static_assert(KEY_MAX_BYTES >= HEAD_BYTES + 16 + 8 + 4, "the longest key without a name fits");
@@ -127,13 +128,16 @@ static const uint8_t *field_get(const uint8_t *at, const uint8_t *end, char lett
 struct span key_put_prefix(struct key *k, const struct key_parts *parts, unsigned fields)
 {
 	const char *letters = layout_of(parts->table)->fields;
+	const uint8_t *end = k->at + KEY_MAX_BYTES;
 	uint8_t *at = k->at + HEAD_BYTES;
 
 	be16_put(k->at, parts->p.partition.v);
 	be32_put(k->at + 2, parts->p.generation);
 	k->at[6] = (uint8_t)parts->table;
-	for (unsigned i = 0; i < fields && letters[i] != '\0'; i++)
+	for (unsigned i = 0; i < fields && letters[i] != '\0'; i++) {
+		assert(letters[i] != '*' || parts->name.bytes <= (size_t)(end - at));
 		at = field_put(at, letters[i], parts);
+	}
 	k->bytes = (size_t)(at - k->at);
 	return span_of(k->at, k->bytes);
 }
@@ -148,7 +152,7 @@ bool key_get(struct span key, struct key_parts *ret)
 	const uint8_t *at = (const uint8_t *)key.at;
 	const uint8_t *end = at + key.bytes;
 
-	if (key.bytes < HEAD_BYTES || !table_is_known(at[6]))
+	if (key.bytes < HEAD_BYTES || key.bytes > KEY_MAX_BYTES || !table_is_known(at[6]))
 		return false;
 	ret->p.partition.v = be16_get(at);
 	ret->p.generation = be32_get(at + 2);

@@ -244,6 +244,38 @@ class RecoveryFolderSweep(Sweep):
         assert user.used("mailboxes") == 2
 
 
+class QuotaSweep(Sweep):
+    """Warnings are enabled only briefly, because they add messages to other rows' accounts."""
+
+    rights = "Only the operator's options and the account's usage decide about a warning."
+    full_disk = "A warning frees no space. It is refused like any op, and repeated (SW3)."
+
+    def warn(self, site, user):
+        assert site.deliver(user) == 250
+        user.put("/quota", {"messages": 1})
+        with site.reloaded_with("quota-warnings: {percent: 100}\n"):
+            wait_until(lambda: user.used() == 2)
+
+    def quota(self, site):
+        self.warn(site, site.user())
+
+    def blocked(self, site):
+        user = site.user()
+        user.put("/access", BLOCK)
+        self.warn(site, user)
+
+    def reused_name(self, site):
+        user = site.user()
+        self.warn(site, user)
+        user.recreate()
+        self.warn(site, user)
+
+    def history(self, site):
+        user = site.user()
+        self.warn(site, user)
+        assert len(user.events("came")) == 2
+
+
 class BookkeepingSweep(Sweep):
     history = "The sweep changes no messages."
     full_disk = "The sweep frees no space worth having. A refused op is repeated (SW3)."
@@ -327,11 +359,23 @@ class SettleSweep(BookkeepingSweep):
         "test_released.py checks it.")
 
 
+class DomainSweep(BookkeepingSweep):
+    blocked = reused_name = rights = quota = (
+        "The sweep only continues changes that the operator has made to a domain. sim_domains and "
+        "tests/crash/test_domains.py check it.")
+
+
 class EraseSweep(BookkeepingSweep):
     blocked = reused_name = rights = quota = (
         "The sweep removes only the data of deleted accounts, which it identifies by their ids. "
         "test_erasure.py checks it with a reused name and with a guest's annotations.")
     full_disk = "tests/crash/test_disk_full.py erases on a full disk."
+
+
+class NameSweep(BookkeepingSweep):
+    blocked = reused_name = rights = quota = (
+        "The sweep only makes the name rows match the names that the accounts list. "
+        "tests/crash/test_rename.py checks it.")
 
 
 def rows():
@@ -346,4 +390,6 @@ def rows():
         Reply("action vacation", 'vacation "Away";', (250, 1, 1), "auto-replied"),
         Reply("action notify", 'notify "mailto:x@example.com";', (250, 1, 1), "notification sent"),
         RetentionSweep("keep"), RecoveryFolderSweep("kept"), GuestSweep("guest"),
-        ShareSweep("share"), SettleSweep("settle"), EraseSweep("erase")]
+        NameSweep("name"), NameSweep("stale_name"),
+        ShareSweep("share"), SettleSweep("settle"), EraseSweep("erase"),
+        DomainSweep("domain"), QuotaSweep("quota")]

@@ -4,6 +4,7 @@ import functools
 import io
 import itertools
 import os
+import signal
 
 import http_users
 import imapc
@@ -12,9 +13,11 @@ from jmapc import serve
 from lmtpc import Lmtp
 from mails import simple_mail
 from managesievec import WORKER
+from mtac import SERVICES, mta_section
 from ports import free_ports
 from smtp_relay import Relay
 from tidemark import tokens
+from waiting import wait_until
 
 GUARDS = ("blocked", "networks", "reused_name", "rights", "sender", "quota", "full_disk", "memory",
           "history")
@@ -72,7 +75,7 @@ class Site:
 
     def configure(self, keep_deleted):
         s = self.server
-        s.ports.update(zip(("sieve", "far", "metrics"), free_ports(3)))
+        s.ports.update(zip(("sieve", "far", "metrics", *SERVICES), free_ports(6)))
         with open(s.path("client-secret"), "w") as f:
             f.write("client secret\n")
         s.extra += """partitions: 4
@@ -81,6 +84,7 @@ users: {url: "%s/"}
 oauth: {introspection-url: "%s/introspect", client-id: "tidemark:1", client-secret-file: "%s"}
 accounts: {folders: [Trash], keep-trash: 30d, keep-deleted: %s}
 """ % (self.relay.port, self.users.url, self.users.url, s.path("client-secret"), keep_deleted)
+        s.extra += mta_section(s.ports)
         if HAS_SIEVE:
             s.extra += ('sieve: {enabled: true}\nmanagesieve: {listen: "127.0.0.1:%d"}\n'
                         % s.ports["sieve"])
@@ -89,6 +93,7 @@ accounts: {folders: [Trash], keep-trash: 30d, keep-deleted: %s}
             text = f.read()
         text = text.replace("\nauth: {", '\nauth: {master-users: ["%s"], failure-delay: 0, '
                             % MASTER)
+        text = text.replace("\nlmtp: {", "\nlmtp: {domains: [%s], " % DOMAIN)
         text = text.replace("\nadmin: {", '\nadmin: {tls: "127.0.0.1:%(far)d", '
                             'metrics: "127.0.0.1:%(metrics)d", ' % s.ports)
         with open(s.config, "w") as f:
@@ -127,6 +132,26 @@ accounts: {folders: [Trash], keep-trash: 30d, keep-deleted: %s}
             assert m.cmd("DATA").code == 354
             m.send_raw(simple_mail("mail %d" % next(NUMBERS), to=user.name) + b".\r\n")
             return m.reply().code
+
+    @contextlib.contextmanager
+    def reloaded_with(self, options):
+        def reloads():
+            return sum('msg="reloaded"' in line for line in list(self.server.logs))
+
+        def reload(text):
+            before = reloads()
+            with open(self.server.config, "w") as f:
+                f.write(text)
+            self.server.signal(signal.SIGHUP)
+            wait_until(lambda: reloads() > before)
+
+        with open(self.server.config) as f:
+            original = f.read()
+        reload(original + options)
+        try:
+            yield
+        finally:
+            reload(original)
 
     @contextlib.contextmanager
     def restricted(self, name, restriction):

@@ -15,6 +15,7 @@ from server import ROOT
 
 pytestmark = pytest.mark.tidemark_only
 
+ALIAS = "info@example.org"
 ANN = "ann@example.org"
 RIGHTS = {"read": "read", "domain": "domain:example.org", "all": "all"}
 
@@ -38,6 +39,8 @@ def ann(far, panels):
     """An account that has something of all that is told about one."""
     for name in ANN, "bob@example.org", "eve@example.net":
         assert panels["all"].call("post", "/accounts", {"name": name, "password": "pw"})[0] == 201
+    assert panels["all"].call("post", "/domains", {"name": "example.org"})[0] == 201
+    assert panels["domain"].call("post", "/aliases", {"name": ALIAS, "targets": [ANN]})[0] == 201
     page = "/accounts/" + ANN
     assert panels["all"].call("put", page + "/groups", {"groups": ["staff"]})[0] == 204
     assert panels["domain"].call("post", page + "/app-passwords", {"name": "phone"})[0] == 200
@@ -62,7 +65,8 @@ def pages(panel):
 
 
 def filled(path, name=ANN):
-    return path.format(name=quote(name), app="phone", id="1")
+    name = ALIAS if name == ANN and path.startswith("/aliases/") else name
+    return path.format(name=quote(name), app="phone", id="1", token="none", domain="example.org")
 
 
 def test_answers_are_as_described(panels, ann):
@@ -73,7 +77,7 @@ def test_answers_are_as_described(panels, ann):
         status, said = panel.call(method, filled(path))
         assert status == 200 or path == "/readyz", (path, said)
         (kind, content), = page["responses"][str(status)]["content"].items()
-        assert (kind == "text/plain") == isinstance(said, str), path
+        assert kind.startswith("text/") == isinstance(said, str), path
         assert faults(content["schema"], said, panel.doc) == [], path
     history = panel.call("get", ann + "/history")[1]
     assert history["flags"] and {"came", "copied", "expunged", "folder-renamed"} <= {
@@ -122,7 +126,15 @@ BODIES = {
         {}, {"name": "c@example.org"}, {"name": 1, "password": "x"}, {"password": "x"},
         {"name": "c@example.org", "password": "x", "hash": "{PLAIN}x"},
         {"name": "c@example.org", "password": "x", "more": 1},
+        {"name": "e@example.org", "password": None, "quota": {"storage": 0}},
+        {"name": "e@example.org", "password": None, "quota": {"messages": 5}, "names": None},
         {"name": "c@example.org", "password": None}, {"name": "d@example.org", "hash": "{PLAIN}x"}],
+    ("post", "/domains"): [
+        {}, {"name": 1}, {"name": "a.test", "more": 1}, {"name": "a.test", "max_storage": 0},
+        {"name": "a.test", "max_accounts": 0, "max_aliases": None, "alias_of": "example.org"}],
+    ("put", "/domains/{domain}"): [
+        {}, {"name": "b.test"}, {"max_accounts": -1}, {"catch_all": None}, {"catch_all": [ANN]},
+        {"default_quota": "1G"}, {"max_accounts": 1}, {"catch_all": [], "alias_of": None}],
     ("put", "/accounts/{name}"): [{}, {"password": 1}, {"password": "pw", "hash": "{PLAIN}pw"},
                                   {"hash": "{PLAIN}pw"}, {"password": "pw"}],
     ("put", "/accounts/{name}/access"): [
@@ -141,6 +153,13 @@ BODIES = {
     ("put", "/accounts/{name}/quota"): [
         {}, {"storage": 0}, {"storage": -1}, {"storage": 1.5}, {"storage": "10M"}, {"more": 1},
         {"storage": "default"}, {"storage": None, "messages": 5, "mailboxes": 9}],
+    ("post", "/accounts/{name}/rename"): [{}, {"name": 1}, {"name": ANN, "more": 1}, {"name": ANN}],
+    ("post", "/aliases"): [{}, {"name": "a@example.org"}, {"name": "a@example.org", "targets": [1]},
+                           {"name": "a@example.org", "targets": [ANN]}],
+    ("put", "/aliases/{name}"): [{}, {"targets": ANN}, {"targets": [ANN, "x@example.org"]}],
+    ("post", "/tokens"): [{}, {"name": "t"}, {"name": 1, "rights": "all"},
+                          {"name": "t", "rights": "all", "more": 1},
+                          {"name": "t", "rights": "read"}, {"name": "t", "rights": "all"}],
     ("post", "/accounts/{name}/app-passwords"): [
         {}, {"name": 1}, {"name": "tv", "more": 1}, {"name": "tv"},
         {"name": "car", "hash": "{PLAIN}x"}],

@@ -36,6 +36,7 @@
 #include "server/imap/syntax/parser.h"
 
 #include <assert.h>
+#include <glib.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -123,11 +124,12 @@ struct session {
 	bool mid_fetch;          /* a FETCH response was begun and is not finished: no BYE now */
 
 	/* The client. */
-	Tm__Asker guest;  /* dialog.who.asker towards other accounts */
-	char **own_names; /* of one's own mailboxes that are called like others' (place.h) */
-	char *other;      /* whose mailbox was selected last, if not one's own: ops name it */
-	bool imports;     /* it brings mail of another server (server/auth/import_secret.h) */
-	bool aware;       /* CONDSTORE (RFC 7162 3.1) */
+	Tm__Asker guest;     /* dialog.who.asker towards other accounts */
+	char **own_names;    /* of one's own mailboxes that are called like others' (place.h) */
+	GHashTable *renamed; /* owners.c: the keys of renamed accounts -> their names; or NULL */
+	char *other;         /* whose mailbox was selected last, if not one's own: ops name it */
+	bool imports;        /* it brings mail of another server (server/auth/import_secret.h) */
+	bool aware;          /* CONDSTORE (RFC 7162 3.1) */
 	bool qresync;
 	bool rev2;        /* IMAP4rev2 (RFC 9051): there is no \Recent, and more */
 	bool utf8_accept; /* RFC 6855; parser.dialect says how the client reads and writes */
@@ -213,6 +215,7 @@ void session_bye(struct session *s, const char *code, const char *text);
 /* The op to send: with the account, without a what. One at a time. */
 Tm__Op *session_op(struct session *s);
 void session_send_op(struct session *s, op_then *then);
+void session_send_member_op(struct session *s, op_then *then); /* dialog_send_member_op() */
 /* The same to another's account, or the selected mailbox's. `account` stays until it is answered;
  * of one's own it is s->dialog.who.account itself. */
 Tm__Op *session_op_to(struct session *s, const char *account);
