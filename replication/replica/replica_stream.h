@@ -7,7 +7,8 @@
  *	message  0 | items                    or  bytes of the items | the items, compressed by LZ4
  *	Ack      2 * partition + 1 | version | verified
  *	Append   2 * partition | version | prev.seq | version - prev.version | last - prev.seq |
- *	         last - committed | count | for each entry: version - its version | bytes | the entry
+ *	         last - committed | count | the entries
+ *	entry    version - its version | bytes | its content
  *
  * No message depends on an earlier one, so any of them may be lost, repeated or overtaken. Input is
  * checked like that of replica_wire.h. */
