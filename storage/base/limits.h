@@ -201,8 +201,8 @@ enum {
 	PENDING_MAX_BYTES = 64 * 1024 * 1024,
 	FLUSH_BYTES = 8 * 1024 * 1024,
 	FLUSH_MILLISECONDS = 1000,
-	/* Entries that change only flags wait for up to FLUSH_PHASES turns of the flusher (S16). The
-	 * sizes bound the replay after a restart or a failover. */
+	/* Entries that change only flags wait for up to FLUSH_PHASES turns of the flusher (S16).
+	 * The sizes bound the replay after a restart or a failover. */
 	FLUSH_PHASES = 10,
 	FLUSH_QUIET_TURNS = 2,
 	FLUSH_LATE_BYTES = 12 * 1024 * 1024,

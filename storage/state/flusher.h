@@ -63,7 +63,7 @@ struct flusher_options {
 	struct room *room;           /* may be NULL */
 	uint32_t flush_ms;           /* 0: FLUSH_MILLISECONDS */
 	unsigned threads;            /* that write flush batches; 0: one */
-	/* A cut was written that brought these. NULL: nobody wants to know. Thread: any of those. */
+	/* A cut was written that brought these; may be NULL. Thread: any of the flusher's. */
 	void (*news)(void *data, partition_id p, const struct cut_news *news, size_t count);
 	void *data;
 };
@@ -105,10 +105,10 @@ int flusher_flush_now(struct flusher *fl, bool persist);
  */
 int flusher_flush_partition(struct flusher *fl, partition_id p);
 
-/* Flushes all partitions, and then nothing is written until flusher_go_on(), which always has to follow. state/
- * is as all partitions were at one moment, so that a message which was moved between accounts is
- * with one of them. Until then the caller may do what only the flusher's thread may do, and a
- * second caller waits. */
+/* Like flusher_flush_now(), and then nothing is written until flusher_go_on(), which always has to
+ * follow. state/ is as all partitions were at one moment, so that a message which was moved between
+ * accounts is with one of them. Until then the caller may do what only the flusher's thread may do,
+ * and a second caller waits. */
 int flusher_hold(struct flusher *fl);
 void flusher_go_on(struct flusher *fl);
 

@@ -6,7 +6,7 @@
 #include "tests/sim/sim_storage/clients.h"
 
 /* Checks that no entry waits too long for its rows, and that a replica that writes each entry
- * immediately gets the same rows. `work` lets one random thing happen. Returns false after a finding. */
+ * immediately gets the same rows. `work` takes one random step. Returns false after a finding. */
 bool late_rows_check(struct sim *s, void (*work)(struct sim *s));
 
 #endif
