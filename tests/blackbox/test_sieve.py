@@ -195,7 +195,8 @@ def test_names_as_programs_see_them(s):
         "INBOX", "INBOX.a/b.c", "INBOX.New.One", "INBOX.INBOX.x", "INBOX.a.b", "INBOX.Werbung",
         "Other Users.agnes.Team.1/5")] == [1, 1, 1, 1, 0, 1, 1]
     assert c.okay('LSUB "" INBOX.New*').one("LSUB").values[2] == "INBOX.New.One"
-    assert codes(s.deliver(["aldo+INBOX.New.One", "aldo+New/One"], "none")) == [250] * 2
+    for address in "aldo+INBOX.New.One", "aldo+New/One":
+        assert codes(s.deliver([address], "none")) == [250]
     assert len(s.mails("aldo", "INBOX.New.One")) == 5
 
 

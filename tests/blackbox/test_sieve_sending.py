@@ -60,7 +60,7 @@ def test_one_reply_to_two_addresses_of_one_account(sending, relay):
     sending.activate("bob", AWAY)
     mail = simple_mail(to="bob@example.net")
     assert codes(sending.deliver(["bob@example.net", "bob+x@example.net"], mail=mail)) == [250] * 2
-    assert len(relay.take()) == 1 and len(sending.mails("bob")) == 2
+    assert len(relay.take()) == 1 and len(sending.mails("bob")) == 1
 
 
 def replies(sending, relay, name, subjects):
