@@ -39,7 +39,8 @@ static void delete_account(struct account_routes *a, struct request *r, struct s
 
 /* ---- passwords ---- */
 
-/* Returns false after answering the request if the resolved name is in use in a less obvious way. */
+/* Returns false after answering the request if the resolved name is in use in a less obvious
+ * way. */
 static bool check_new_name(struct request *r)
 {
 	if (r->is_alias)

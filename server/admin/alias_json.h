@@ -1,5 +1,5 @@
-/* alias_json.h: describes aliases in JSON. A target that is an account appears under its current name,
- * so that a client can send the list back unchanged. Private to server/admin. */
+/* alias_json.h: describes aliases in JSON. A target that is an account appears under its current
+ * name, so that a client can send the list back unchanged. Private to server/admin. */
 #ifndef SERVER_ADMIN_ALIAS_JSON_H
 #define SERVER_ADMIN_ALIAS_JSON_H
 

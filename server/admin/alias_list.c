@@ -1,5 +1,5 @@
-/* alias_list.c: an alias is in the partition of its own name, so every partition is asked. The leaders
- * select the rows in memory. */
+/* alias_list.c: an alias is in the partition of its own name, so every partition is asked. The
+ * leaders select the rows in memory. */
 #include "server/admin/alias_list.h"
 
 #include "server/admin/alias_json.h"

@@ -1,5 +1,5 @@
-/* alias_routes.c: a request reads the alias's row first. POST and PUT then find the accounts among the
- * targets, and write the row. */
+/* alias_routes.c: a request reads the alias's row first. POST and PUT then find the accounts among
+ * the targets, and write the row. */
 #include "server/admin/alias_routes.h"
 
 #include "server/admin/alias_json.h"
@@ -163,7 +163,7 @@ static void add_target(Tm__NameRow *row, const char *address, struct arena *aren
 
 	tm__alias_target__init(t);
 	t->address = arena_strdup(arena, span_str(address));
-	row->targets = arena_more(arena, row->targets, row->n_targets, sizeof(*row->targets));
+	row->targets = arena_more(arena, row->targets, row->n_targets, sizeof(Tm__AliasTarget *));
 	row->targets[row->n_targets++] = t;
 }
 

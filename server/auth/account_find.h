@@ -20,8 +20,8 @@ struct account_find_options {
 	const char *asker;  /* an account; copied */
 	session_id session; /* for the log */
 	const char *name;   /* normalised; copied */
-	/* Once, not from within the call. DONE: `row` is the account, valid during the call; NO_ACCOUNT;
-	 * LIMIT: too many wrong names wait already; else it cannot be found out now. */
+	/* Once, not from within the call. DONE: `row` is the account, valid during the call;
+	 * NO_ACCOUNT; LIMIT: too many wrong names wait already; else it cannot be found out now. */
 	void (*done)(void *data, Tm__Outcome outcome, const Tm__AccountRow *row);
 	void *data;
 };

@@ -20,8 +20,8 @@ bool mail_domains_has(const struct mail_domains *d, struct span domain);
  * == NULL: it is no address, or of another domain. `c` may be NULL: there are none. */
 struct span mail_name_short(const struct config *c, struct span name);
 
-/* Returns true if lmtp.domains is empty, so that mail_name_short() accepts any domain. The caller then
- * has to exclude the added domains. */
+/* Returns true if lmtp.domains is empty, so that mail_name_short() accepts any domain. The caller
+ * then has to exclude the added domains. */
 bool mail_domains_are_open(const struct config *c);
 
 /* Returns the characters that separate the user from the detail (lmtp.delimiter). The result may be

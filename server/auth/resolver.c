@@ -249,8 +249,8 @@ static void dead_end(struct resolver *r, const struct refusal *why)
 	next_hop(r);
 }
 
-/* Returns true if the suspension has ended this hop. A deferral applies to the whole address, so that
- * the target's copy is not lost. */
+/* Returns true if the suspension has ended this hop. A deferral applies to the whole address, so
+ * that the target's copy is not lost. */
 static bool is_stopped_by(struct resolver *r, Tm__Suspension suspension)
 {
 	if (suspension == TM__SUSPENSION__NOT_SUSPENDED ||
@@ -325,8 +325,8 @@ static struct hop *enqueue(struct resolver *r, const char *address, const char *
 	return &r->queue[r->queued++];
 }
 
-/* Returns true if an alias with `count` targets may be expanded. Otherwise this hop has ended. An alias
- * that is met again adds nothing, so a loop ends there. */
+/* Returns true if an alias with `count` targets may be expanded. Otherwise this hop has ended. An
+ * alias that is met again adds nothing, so a loop ends there. */
 static bool may_expand(struct resolver *r, const char *kind, const char *name, size_t count)
 {
 	if (r->domain != NULL && is_stopped_by(r, r->domain->suspension))

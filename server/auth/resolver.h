@@ -90,8 +90,8 @@ struct resolver *resolver_start(struct front *f, const struct resolver_query *q,
 /* Cancels the callback. Accepts NULL, leaves NULL. Must not be called from `then` or after it. */
 void resolver_drop(struct resolver **r);
 
-/* Resolves with the caller's ask, from within one of its callbacks, and asks no external server. The
- * ask remains usable in `then`, which may be called from within this call. */
+/* Resolves with the caller's ask, from within one of its callbacks, and asks no external server.
+ * The ask remains usable in `then`, which may be called from within this call. */
 void resolver_ask(struct ask *a, const struct resolver_query *q, resolver_then *then, void *data);
 /* Returns a query for an address as operators write it: plain, or without a domain. */
 struct resolver_query resolver_query_of(enum resolver_purpose purpose, const char *address);

@@ -13,8 +13,8 @@ enum sender_verdict { SENDER_ALLOWED, SENDER_DENIED, SENDER_UNAVAILABLE };
 
 typedef void sender_check_then(void *data, enum sender_verdict verdict);
 
-/* `name` is a normalized name of the account. A blocked account is denied. Copies both strings. Calls `then` once, never from
- * within this call, and then frees the check. */
+/* `name` is a normalized name of the account. A blocked account is denied. Copies both strings.
+ * Calls `then` once, never from within this call, and then frees the check. */
 struct sender_check *sender_check_start(struct front *f, const char *name, const char *address,
 					sender_check_then *then, void *data);
 /* Likewise for the account with this key, which may be blocked: a block stops neither master users

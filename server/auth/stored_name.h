@@ -6,8 +6,8 @@
 #include "server/front/name_read.h"
 
 /* `f` is the answer to name_read() for `name`. That is the other spelling if only the other
- * spelling is an account or an alias, and the requested name otherwise. It is allocated in the arena
- * of `a`, which the callback may use for further requests (AK2). */
+ * spelling is an account or an alias, and the requested name otherwise. It is allocated in the
+ * arena of `a`, which the callback may use for further requests (AK2). */
 typedef void stored_name_then(void *data, struct ask *a, const Tm__ReadFrame *f, const char *name);
 
 /* Reads q->name and, if nothing has that name, its other spelling. */

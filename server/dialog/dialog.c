@@ -290,13 +290,6 @@ static void free_if_done(struct dialog *d)
 	free_dialog(d);
 }
 
-void dialog_gone(struct dialog *d)
-{
-	assert(d->magic == DIALOG_MAGIC && d->conn == NULL && d->who.account == NULL);
-	end(d);
-	free_dialog(d);
-}
-
 /* ---- waiting ---- */
 
 static void proceed(struct dialog *d)

@@ -220,8 +220,6 @@ bool dialog_reserve_output(struct dialog *d, size_t bytes);
 void dialog_wait(struct dialog *d);
 /* It has come, or there was nothing to wait for. `d` may be gone, if its connection is. */
 void dialog_go_on(struct dialog *d);
-/* Instead: the loop has ended, and its front. Of a stranger's. Thread: main. */
-void dialog_gone(struct dialog *d);
 bool dialog_is_waiting(const struct dialog *d);
 /* Though it waits, what the client says is taken (IDLE), until it waits or goes on. */
 void dialog_listen(struct dialog *d);

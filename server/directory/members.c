@@ -286,7 +286,8 @@ static void on_change_ended(void *data, struct ask *a, const Tm__OpResult *r)
 		t->then(t->data, a, t->result);
 }
 
-/* The domain may have been added since it was looked up, and its scan may have missed the change. */
+/* The domain may have been added since it was looked up, and its scan may have missed the
+ * change. */
 static void on_unreserved_result(void *data, struct ask *a, const Tm__OpResult *r)
 {
 	struct member_task *t = data;
@@ -458,8 +459,8 @@ static void on_account_name(void *data, struct ask *a, const Tm__ReadFrame *f)
 	}
 }
 
-/* A released name is still the key of a renamed account, so the new account needs another key. It is
- * in the same partition, so that one log entry can create the account and its name row. */
+/* A released name is still the key of a renamed account, so the new account needs another key. It
+ * is in the same partition, so that one log entry can create the account and its name row. */
 static void choose_key(struct member_task *t, struct ask *a)
 {
 	partition_id home = ask_partition_of(a, t->address);

@@ -8,8 +8,8 @@
 
 #include "server/front/ask.h"
 
-/* Deletes the name's row if it points to an account that does not answer to the name. The outcome is
- * NAME_EXISTS if the row is in use, and DONE if no row is left. */
+/* Deletes the name's row if it points to an account that does not answer to the name. The outcome
+ * is NAME_EXISTS if the row is in use, and DONE if no row is left. */
 void name_vacate(struct ask *a, const char *name, ask_op_then *then, void *data);
 /* Calls name_vacate() for all names of a deleted account, and refreshes their members. Failures are
  * left to the name sweep, so the outcome is always DONE. */

@@ -18,8 +18,8 @@ struct name_query {
 	uint32_t within_ms;           /* ask_within(), for each read */
 };
 
-/* The frame has `account` if an account answers to the name. With NO_ACCOUNT it may have `name_row`:
- * an alias, or the unfinished or outdated reservation of an account. */
+/* The frame has `account` if an account answers to the name. With NO_ACCOUNT it may have
+ * `name_row`: an alias, or the unfinished or outdated reservation of an account. */
 void name_read(struct ask *a, const struct name_query *q, ask_read_then *then, void *data);
 /* Reads the account with this key, whatever its names are. Ignores q->name. */
 void name_read_key(struct ask *a, const char *key, const struct name_query *q, ask_read_then *then,

@@ -22,8 +22,8 @@ struct lmtp_origin;
 /* An account that receives the message. */
 struct lmtp_recipient; /* opaque */
 
-/* `address`: as the client wrote it; `folder`: NULL for INBOX. All copied. Nothing is sent to an account
- * that is full, and its answer is OVER_QUOTA. */
+/* `address`: as the client wrote it; `folder`: NULL for INBOX. All copied. Nothing is sent to an
+ * account that is full, and its answer is OVER_QUOTA. */
 struct lmtp_recipient *lmtp_recipient_new(struct span address,
 					  const struct resolved_account *account, bool is_alias,
 					  const char *folder);

@@ -128,7 +128,8 @@ static void read_scripts(struct lmtp_session *s)
 
 /* ---- recipients ---- */
 
-/* Returns the stored name of the folder for an address's detail, for g_free(), or NULL for INBOX. */
+/* Returns the stored name of the folder for an address's detail, for g_free(), or NULL for
+ * INBOX. */
 static char *folder_of(const struct lmtp_session *s, const char *detail, unsigned style)
 {
 	const struct config *c = front_config(s->dialog.client.front);

@@ -18,7 +18,8 @@ void lmtp_replies_add(struct lmtp_replies **r, struct span address, const size_t
 /* Returns the number of accepted commands. Accepts NULL. */
 size_t lmtp_replies_count(const struct lmtp_replies *r);
 /* Takes the result for the next account, and appends the replies that are complete now. `text`
- * follows the code and the address. If `code` is NULL, `text` is a whole rejection with line ends. */
+ * follows the code and the address. If `code` is NULL, `text` is a whole rejection with line
+ * ends. */
 void lmtp_replies_take(struct lmtp_replies *r, const char *code, const char *text, struct buf *out);
 void lmtp_replies_free(struct lmtp_replies **r); /* accepts NULL, leaves NULL */
 

@@ -1,7 +1,8 @@
-/* account_key.h: the key of an account is the string in Op.account and Read.account. Its hash selects
- * the partition, and access rights, share records and subscriptions store it, so it never changes.
- * An account's first name is its key. If that name was released by a renamed account, which still
- * has it as its key, the new key is "NAME NUMBER". No name contains a blank. Pure; thread: any. */
+/* account_key.h: the key of an account is the string in Op.account and Read.account. Its hash
+ * selects the partition, and access rights, share records and subscriptions store it, so it never
+ * changes. An account's first name is its key. If that name was released by a renamed account,
+ * which still has it as its key, the new key is "NAME NUMBER". No name contains a blank. Pure;
+ * thread: any. */
 #ifndef STORAGE_BASE_ACCOUNT_KEY_H
 #define STORAGE_BASE_ACCOUNT_KEY_H
 

@@ -2,8 +2,8 @@
  *
  *   NA1  An account answers only to the names that its own row lists. A name row merely points to
  *        it, so changing the account's row is the commit of a rename.
- *   NA2  A name is free if its partition has no name row for it, and no account that has the name as
- *        its key and answers to it.
+ *   NA2  A name is free if its partition has no name row for it, and no account that has the name
+ *        as its key and answers to it.
  *   NA3  A row that points to an account is deleted only after a fence, which makes every rename
  *        that was prepared before it fail. */
 #ifndef STORAGE_CHANGE_EVALUATE_NAMES_H

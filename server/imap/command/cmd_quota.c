@@ -170,7 +170,8 @@ static void resolve(struct session *s, struct command *c, plain_then *run)
 	owners_look_up(s, false, on_resolved);
 }
 
-/* Repeats the command with the other spelling of the domain. Returns false if there is none left. */
+/* Repeats the command with the other spelling of the domain. Returns false if there is none
+ * left. */
 static bool try_respelled(struct session *s, struct command *c)
 {
 	struct quota_state *st = c->state;

@@ -24,8 +24,8 @@ struct span place_full_name(const struct session *s, const char *account, const 
 const char *place_subscription(const struct session *s, struct span full, struct arena *a);
 /* Returns a name below "Other Users/NAME" with the key of that account, and other names as they are. */
 const char *place_with_key(const struct session *s, struct span full, struct arena *a);
-/* Queues lookups (owners.h) of the names that place_told() needs for the subscriptions. Returns false
- * if it needs none. */
+/* Queues lookups (owners.h) of the names that place_told() needs for the subscriptions. Returns
+ * false if it needs none. */
 bool place_want_subscribed_owners(struct session *s, const Tm__MailboxList *own);
 /* Returns the level that stands for another account in full names. */
 const char *place_account_name(const struct session *s, const char *account);

@@ -1,15 +1,15 @@
-/* senders.h: applies rule JS1 (server/auth/sender_check.h) within a JMAP call. senders_check() looks
- * the addresses up, so that senders_allow() can answer immediately.
- * Thread: the loop of the connection. */
+/* senders.h: applies rule JS1 (server/auth/sender_check.h) within a JMAP call. senders_check()
+ * looks the addresses up, so that senders_allow() can answer immediately. Thread: the loop of the
+ * connection. */
 #ifndef SERVER_JMAP_SEND_SENDERS_H
 #define SERVER_JMAP_SEND_SENDERS_H
 
 #include "server/auth/sender_check.h"
 #include "server/jmap/call/method.h"
 
-/* Returns the account's own address, and the operator's from a read of ENTRY_ADDRESSES. Each element
- * is a pair: the address, and the text from which its Identity's id is derived. That text stays when
- * the account is renamed. */
+/* Returns the account's own address, and the operator's from a read of ENTRY_ADDRESSES. Each
+ * element is a pair: the address, and the text from which its Identity's id is derived. That text
+ * stays when the account is renamed. */
 json_t *senders_listed(const struct dialog *d, const Tm__MetadataList *read);
 
 /* {0} knows nothing. First in what call->state points to. */
