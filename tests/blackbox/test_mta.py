@@ -19,10 +19,11 @@ MISSING = "NOTFOUND "
 
 
 def running(s):
-    s.start()
-    yield s
-    assert s.stop() == 0, s.log_tail()
-    s.remove()
+    try:
+        yield s.start()
+    finally:
+        assert s.stop() == 0, s.log_tail()
+        s.remove()
 
 
 @pytest.fixture(scope="module")
