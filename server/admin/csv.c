@@ -8,7 +8,7 @@ static bool needs_apostrophe(const char *text)
 {
 	char *plain =
 		g_utf8_normalize(text, -1, G_NORMALIZE_NFKC); /* a full-width = is a formula, too */
-	char first = plain == NULL ? '=' : plain[0];
+	int first = plain == NULL ? '=' : (unsigned char)plain[0];
 	bool is_formula = first != '\0' && strchr("=+-@'\t\r ", first) != NULL;
 	bool is_value =
 		first != '\0' && plain != NULL && strchr(plain, '@') == NULL &&

@@ -104,7 +104,7 @@ static void add_entry(Tm__DirectoryPage *page, const char *key, Tm__DirectoryRow
 	tm__directory_entry__init(entry);
 	entry->key = arena_strdup(a, span_str(key));
 	entry->row = row;
-	page->entries = arena_more(a, page->entries, page->n_entries, sizeof(*page->entries));
+	page->entries = arena_more(a, page->entries, page->n_entries, sizeof(Tm__DirectoryEntry *));
 	page->entries[page->n_entries++] = entry;
 }
 

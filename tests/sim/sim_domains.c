@@ -64,12 +64,12 @@ static struct {
 } sim;
 
 /* Ids that are drawn are the same for a seed. */
-ssize_t getrandom(void *at, size_t bytes, unsigned flags)
+ssize_t getrandom(void *buffer, size_t length, unsigned flags)
 {
 	(void)flags;
-	for (size_t i = 0; i < bytes; i++)
-		((uint8_t *)at)[i] = (uint8_t)sim_next(&sim.drawn);
-	return (ssize_t)bytes;
+	for (size_t i = 0; i < length; i++)
+		((uint8_t *)buffer)[i] = (uint8_t)sim_next(&sim.drawn);
+	return (ssize_t)length;
 }
 
 static bool found_fault(const char *what, const char *name)
@@ -310,7 +310,7 @@ static void step(bool is_busy)
 	else if (dice < 999 || !is_busy)
 		sim_clock_advance(sim_below(&sim.random, 500));
 	else
-		sim_clock_advance(sim_below(&sim.random, 200 * 1000)); /* dedup forgets */
+		sim_clock_advance(sim_below(&sim.random, 200 * 1000ull)); /* dedup forgets */
 	if (!sim_disk_is_dead(sim.process.disk))
 		(void)check_limits();
 }
