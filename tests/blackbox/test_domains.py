@@ -196,6 +196,20 @@ def test_a_deletion_removes_only_the_domain(s, d):
     assert d.add().totals() == (0, 0)
 
 
+def test_aliases_and_former_names_are_adopted_and_deleted(s, d):
+    alias = {"name": "info@" + d.name, "targets": ["ann@elsewhere.example"]}
+    left = "left@%s.example" % d.name
+    d.create("a")
+    s.admin.checked("POST", d.account("a") + "/rename", {"name": left})
+    s.admin.checked("POST", "/aliases", alias)
+    assert d.add(max_aliases=2).settled()["aliases"] == 2
+    assert d.call("POST", "/aliases", {**alias, "name": "more@" + d.name})[0] == 409
+    s.admin.checked("DELETE", d.page)
+    wait_until(lambda: d.call("GET", d.page)[0] == 404)
+    assert d.call("GET", "/aliases/" + alias["name"])[0] == 404
+    assert s.admin.checked("GET", "/accounts/" + left)["former_names"] == []
+
+
 def pages(admin, path, key):
     found, after = [], ""
     while after is not None:
