@@ -9,8 +9,8 @@
 #include "server/admin/pending.h"
 #include "server/directory/account_scan.h"
 
-/* `is_complete` is false if a partition has not answered. `next` is the `after` of the next page, or
- * NULL. */
+/* `is_complete` is false if a partition has not answered. `next` is the `after` of the next page,
+ * or NULL. */
 typedef void account_search_done(void *data, bool is_complete, const char *next);
 
 /* Calls `each` for the accounts, in no particular order, and then `done`. The search lives in the

@@ -1,5 +1,5 @@
-/* token_check.h: checks a token that only the cluster can confirm: a stored token, or the token of a
- * domain that may have been deleted. Private to server/admin. Thread: admin's. */
+/* token_check.h: checks a token that only the cluster can confirm: a stored token, or the token of
+ * a domain that may have been deleted. Private to server/admin. Thread: admin's. */
 #ifndef SERVER_ADMIN_TOKEN_CHECK_H
 #define SERVER_ADMIN_TOKEN_CHECK_H
 

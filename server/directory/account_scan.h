@@ -13,8 +13,8 @@ struct account_scan_options {
 	struct loop *loop;
 	unsigned partitions;
 	const Tm__ListAccounts *filter; /* copied */
-	/* Only the accounts with these keys, of which there is at least one; NULL: all accounts. The
-	 * scan then has to start on the loop. The array must stay until `done`. */
+	/* Only the accounts with these keys, of which there is at least one; NULL: all accounts.
+	 * The scan then has to start on the loop. The array must stay until `done`. */
 	const GPtrArray *keys;
 
 	/* On the loop, in no particular order. `is_complete` is false if a partition has not

@@ -20,8 +20,8 @@ typedef void domain_found(void *data, struct ask *a, Tm__Outcome outcome, const 
 void domain_find(struct ask *a, const char *name, domain_found *then, void *data);
 
 /* Returns true if domain_find() has answered for this name on this loop within the last second, or
- * if no domain can exist yet. *ret is then as in domain_found, and valid until the caller returns to
- * the loop. Thread: the front's loop. */
+ * if no domain can exist yet. *ret is then as in domain_found, and valid until the caller returns
+ * to the loop. Thread: the front's loop. */
 bool domain_cached(struct front *f, const char *name, const Tm__DomainRow **ret);
 
 #endif

@@ -12,8 +12,8 @@
  * unless domain_has_work(row). */
 typedef void domain_work_then(void *data, const Tm__DomainRow *row);
 
-/* Starts the work. `then` is called once: when the work has ended or failed, or when it takes longer
- * than `patience_ms` and continues in the background. The name is copied. */
+/* Starts the work. `then` is called once: when the work has ended or failed, or when it takes
+ * longer than `patience_ms` and continues in the background. The name is copied. */
 void domain_work_start(struct front *f, const char *domain, uint64_t patience_ms,
 		       domain_work_then *then, void *data);
 

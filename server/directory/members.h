@@ -4,7 +4,7 @@
  *
  *   1. ReserveMember: the domain's leader checks the limits, and stores a random ticket.
  *   2. The op itself is sent with the ticket as its client id.
- *   3. ConfirmMember: the domain's leader records the result, and frees the rest of the reservation.
+ *   3. ConfirmMember: the domain's leader records the result, and frees the unused reservation.
  *
  * A crash between the steps leaves a reservation, so the totals are never too low. The next change
  * of that member, or the domain sweep, withdraws the op by its ticket and refreshes the member.

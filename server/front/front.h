@@ -106,7 +106,7 @@ const struct front_options *front_options(const struct front *f);
 bool front_is_stopping(const struct front *f);
 /* The front of a loop (it is kept in LOOP_SLOT_SESSION). Thread: the loop's. */
 struct front *front_of(const struct loop *l);
-/* The loop's cache for server/directory/domain_find.h, or NULL. The front frees it with `destroy`. */
+/* The cache of server/directory/domain_find.h, or NULL. The front frees it with `destroy`. */
 struct domain_cache *front_domain_cache(const struct front *f);
 void front_set_domain_cache(struct front *f, struct domain_cache *c, void (*destroy)(void *c));
 /* Unique in the process. */

@@ -1,5 +1,6 @@
 /* domain_sweep.c: a partition is read in pages, first its directory and then, in an audit, its
- * accounts. The items of a page are checked one after the other. The checks only read. They may see a change in progress, so they only decide whether to call member_refresh(). */
+ * accounts. The items of a page are checked one after the other. The checks only read. They may
+ * see a change in progress, so they only decide whether to call member_refresh(). */
 #include "server/jobs/domain_sweep.h"
 
 #include "server/directory/directory_ask.h"

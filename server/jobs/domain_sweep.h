@@ -3,7 +3,7 @@
  *
  * Each round continues the work of domains (server/directory/domain_work.h) and ends abandoned
  * reservations, which a crash leaves behind. An audit also compares all member rows with the
- * accounts and aliases, in both directions, because the backups of different nodes are from different
+ * accounts and aliases, in both directions, because the nodes make their backups at different
  * times. A partition is audited in the first round after a start, and every DOMAIN_AUDIT_SECONDS.
  *
  * Thread: the front's loop; new and free while it does not run. */

@@ -136,7 +136,7 @@ def remove(data: str, name: str) -> None:
 
 class Stores:
     """The places where a command looks for tokens. With --data it is only that directory's file,
-    with --admin only the cluster, and otherwise both the cluster and the installed service's file."""
+    with --admin only the cluster, and otherwise the cluster and the installed service's file."""
 
     def __init__(self, o: argparse.Namespace) -> None:
         self.admin = None if o.data else Admin(o.admin or usual(), o.token)
