@@ -92,14 +92,18 @@ REMEDIES = {"PUT /accounts/{name}/access": BLOCK, "PUT /accounts/{name}/keep-del
 LISTS = "GET /accounts", "GET /busy", "GET /usage/accounts", "GET /usage/accounts.csv"
 
 
+def method_and_path(route, name):
+    """Fills in the route's placeholders for the account or alias `name`."""
+    return route.format(name=name, app="old", id=1, token="none",
+                        domain=name.rpartition("@")[2]).split(" ", 1)
+
+
 def request(site, route, scope, name, body=None):
     """Returns the status and the text of the response."""
-    method, path = route.split()
     body = ROUTES[route][1] if body is None else body
     headers = {"Authorization": "Bearer " + site.tokens[scope], "Content-Type": "application/json"}
     c = site.keep(http.client.HTTPConnection(*site.address("admin"), timeout=60))
-    c.request(method, path.format(name=name, app="old", id=1, token="none",
-                                  domain=name.rpartition("@")[2]),
+    c.request(*method_and_path(route, name),
               None if body is None else json.dumps(body).replace("{name}", name), headers)
     response = c.getresponse()
     return response.status, response.read().decode()
@@ -270,7 +274,7 @@ class Route(Row):
         """The log names the token that made a change."""
         user = self.new_user(site)
         status = self.call(site, user.name)
-        method, path = self.route.format(name=user.name, app="old", id=1).split()
+        method, path = method_and_path(self.route, user.name)
         site.server.wait_log('msg="admin change" by=%s from=127.0.0.1 method=%s path=%s status=%d'
                              % (self.scope, method, path, status))
 
@@ -287,7 +291,7 @@ class TlsListener(ExtraListener):
     def rights(self, site):
         """Unlike admin.listen, this listener does not trust local users."""
         for route in ROUTES:
-            method, path = route.format(name=OTHER_CUSTOMER, app="old", id=1).split()
+            method, path = method_and_path(route, OTHER_CUSTOMER)
             assert Panel(site.server, None).call(method, path)[0] == 401, route
 
     def is_slow(self, guard):
@@ -299,7 +303,7 @@ class MetricsListener(ExtraListener):
         served = set()
         for route in ROUTES:
             c = site.keep(http.client.HTTPConnection(*site.address("metrics"), timeout=60))
-            c.request(*route.format(name=OTHER_CUSTOMER, app="old", id=1).split(),
+            c.request(*method_and_path(route, OTHER_CUSTOMER),
                       headers={"Authorization": "Bearer " + site.tokens["all"]})
             if c.getresponse().status < 400:
                 served.add(route.split()[1])
