@@ -26,7 +26,8 @@ from waiting import wait_until
 
 UID = 64123
 STRANGER, USER = "127.0.0.2", "127.0.0.3"  # Only 127.0.0.1 may relay without a password.
-UNPACK = """for name in $(apt-get -s install --no-install-recommends "$1" |
+UNPACK = """[ -n "$(apt_candidate "$1")" ] || apt_get update >&2 || exit
+for name in $(apt-get -s install --no-install-recommends "$1" |
         awk '/^Inst lib/ { print $2 }') "$1"; do unpack_package "$name" "$2" >&2; done"""
 ISOLATE = 'for f in "$0"/system/*; do mount --bind "$f" "/etc/${f##*/}" || exit; done; exec "$@"'
 
