@@ -10,6 +10,7 @@ import pytest
 
 from imapc import Closed, Lit, ProtocolError
 from mails import simple_mail
+from variants import slow
 
 pytestmark = pytest.mark.tidemark_only
 SERVED_LIMIT = 30.0  # seconds; on a busy machine
@@ -66,6 +67,7 @@ def test_a_line_without_end_before_login(connect, others, server):
     assert memory(server) - before < 64 << 20
 
 
+@pytest.mark.slow
 def test_a_line_without_end_after_login(connect, account, others, server):
     before = memory(server)
     c = connect(account)
@@ -200,7 +202,7 @@ def test_a_client_that_never_reads(connect, account, fill, others, server):
     assert memory(server) - before < 100 << 20
 
 
-@pytest.mark.parametrize("how", ["close", "reset"])
+@pytest.mark.parametrize("how", ["reset", *slow("close")])
 def test_a_client_that_goes_in_the_middle_of_a_long_answer(connect, account, others, how):
     """Its read waits for room in a connection that is gone."""
     with connect(account) as c:
@@ -316,6 +318,7 @@ def test_list_patterns_full_of_wildcards_hold_up_nobody(connect, account, others
     others()
 
 
+@pytest.mark.slow
 @pytest.mark.thorough
 def test_names_of_an_account_are_bounded_and_all_listed(connect, account, others):
     """Six megabytes of them; what is there then is listed, and what makes room is taken."""
@@ -377,7 +380,7 @@ def search_in_one_mail(connect, account):
     return c
 
 
-@pytest.mark.parametrize("long_read", [long_search, search_in_one_mail, long_fetch])
+@pytest.mark.parametrize("long_read", [long_search, *slow(search_in_one_mail, long_fetch)])
 def test_a_long_read_ends_when_its_client_is_gone(connect, account, admin, others, long_read):
     before = admin.metrics()["tidemark_imap_sessions"]
     c = long_read(connect, account)
@@ -389,6 +392,7 @@ def test_a_long_read_ends_when_its_client_is_gone(connect, account, admin, other
         time.sleep(0.2)
 
 
+@pytest.mark.slow
 def test_a_half_closed_client_is_told_that_the_search_goes_on(connect, account, others):
     c = long_search(connect, account)
     c.sock.shutdown(socket.SHUT_WR)
@@ -428,7 +432,7 @@ def send_rubbish(server):
             pass
 
 
-@pytest.mark.parametrize("what", ["handshakes", "rubbish", "ids", "sasl"])
+@pytest.mark.parametrize("what", ["rubbish", *slow("handshakes", "ids", "sasl")])
 def test_strangers_do_not_fill_the_log(server, connect, others, what):
     """What may be caused without a login is counted, but not all of it written."""
     count = 10 * LOG_STRANGERS_MAX_LINES * server.loops
@@ -529,6 +533,7 @@ def is_all_read(port):
             all(row[4].startswith(nothing) for row in rows if row[2].endswith(end)))
 
 
+@pytest.mark.slow
 @pytest.mark.thorough
 def test_unfinished_commands_of_an_account_share_their_memory(server, connect, new_account,
                                                               others):

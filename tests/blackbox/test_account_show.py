@@ -113,6 +113,7 @@ def test_the_filter_is_strange(person):
     assert "A Sieve filter has an error" in ann.odd()["filter"]
 
 
+@pytest.mark.slow
 def test_my_colleague_does_not_see_the_folder(person):
     bob, cy = person("bob"), person("cy")
     with bob.client() as c:

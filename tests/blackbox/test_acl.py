@@ -653,6 +653,7 @@ def test_what_a_deleted_reader_had_goes(own_server):
     assert note in str(joe.okay("FETCH 1 (ANNOTATION (/comment value.priv))").by_number()[1])
 
 
+@pytest.mark.slow
 def test_ones_own_mailboxes_that_are_called_like_those_of_others(own_server):
     """Whoever had some before there was sharing keeps them, until he renames them."""
     log_in = own_server(env={"TIDEMARK_PROTOCOL": "1"},
@@ -711,6 +712,7 @@ def test_nothing_of_it_before_finalize(own_server):
     assert status >= 400
 
 
+@pytest.mark.slow
 def test_setacl_of_a_mailbox_that_nobody_has_used_yet(own_server):
     """Its messages are not in memory, but its HIGHESTMODSEQ changes."""
     log_in = own_server()

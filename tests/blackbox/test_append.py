@@ -247,6 +247,7 @@ def test_multiappend_beyond_savelimit(c):
     assert c.okay("STATUS INBOX (MESSAGES)").one("STATUS").values[1] == ["MESSAGES", 0]
 
 
+@pytest.mark.slow
 @pytest.mark.tidemark_only
 def test_multiappend_of_savelimit(c):
     """RFC 9738: SAVELIMIT=10000 promises that 10,000 messages go in at once."""

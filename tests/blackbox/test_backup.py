@@ -28,6 +28,7 @@ from mails import simple_mail
 from tidemark.migrate.here import Here, Usage
 from server import ROOT, Server, binary, with_hooks
 from test_trace import trace
+from variants import slow
 from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
@@ -318,6 +319,7 @@ def test_what_was_deleted_comes_back(place):
         assert mails(c, "-rf") == (was, 2) and mails(c)[1] == 1
 
 
+@pytest.mark.slow
 def test_undelete_skips_an_earlier_account_and_restore_warns(place):
     with place.client() as c:
         append(c, ["private"])
@@ -411,7 +413,7 @@ def test_undeleting_says_where_mail_is_that_was_moved(place):
         assert r["added"] == 0 and r["elsewhere"] == [], said
 
 
-@pytest.mark.parametrize("has_backup", [False, True])
+@pytest.mark.parametrize("has_backup", [True, *slow(False)])
 def test_what_is_kept_comes_back_from_there(place, has_backup):
     """A backup is needed only for what the folder was beside its mails."""
     place.server.admin.checked("PUT", "/accounts/joe/keep-deleted", {"days": 14})
@@ -462,6 +464,7 @@ def test_a_deleted_folder_comes_back_though_its_mails_have_copies(place):
         assert not c.okay('LIST "" Done').has("LIST")
 
 
+@pytest.mark.slow
 def test_a_folder_that_was_thrown_away_comes_back_from_where_it_was(place):
     with place.client() as c:
         for folder in ("Trash", "Work", "Old"):
@@ -595,6 +598,7 @@ def come_and_go(place, c, names, folder="INBOX"):
     return count
 
 
+@pytest.mark.slow
 def test_undelete_finds_messages_that_existed_for_less_than_a_second(place):
     with place.client() as c:
         place.ops("backup")

@@ -10,14 +10,11 @@ from imapc import Lit
 from mails import simple_mail
 from test_backup import mails, place  # noqa: F401
 from tidemark.backup.vault import Vault
+from variants import slow
 
 pytestmark = pytest.mark.tidemark_only
 
 BULK, BLOB, TABLE = "bulk/*.bulk", "state/*.blob", "state/*.sst"
-
-
-def slow(value):
-    return pytest.param(value, marks=pytest.mark.slow)
 
 
 @pytest.fixture
@@ -72,7 +69,7 @@ def restored_mail(site):
         other.remove()
 
 
-@pytest.mark.parametrize("pattern", [BULK, slow(BLOB), slow(TABLE)])
+@pytest.mark.parametrize("pattern", [BULK, *slow(BLOB, TABLE)])
 def test_damage_on_the_server_is_reported_until_it_is_repaired(site, pattern):
     path = largest(site, pattern)
     name = os.path.relpath(path, site.server.data)
@@ -89,7 +86,7 @@ def test_damage_on_the_server_is_reported_until_it_is_repaired(site, pattern):
     assert restored_mail(site) == site.expected
 
 
-@pytest.mark.parametrize("pattern", [BLOB, slow(BULK), slow(TABLE)])
+@pytest.mark.parametrize("pattern", [BLOB, *slow(BULK, TABLE)])
 def test_an_intact_copy_outlives_damage_on_the_server(site, pattern):
     site.ops("backup")
     flip(largest(site, pattern), silently=False)

@@ -7,6 +7,7 @@ import pytest
 from imapc import Client, Lit
 from mails import simple_mail
 from server import Server
+from variants import slow
 
 pytestmark = pytest.mark.needs("BINARY")
 
@@ -138,7 +139,7 @@ def binary(parts):
 
 
 @pytest.mark.parametrize("plus", [False, True])
-@pytest.mark.parametrize("data", [b"a\0b", b"\0" * 70000, b"x" * 3_000_000 + b"\0"],
+@pytest.mark.parametrize("data", [b"a\0b", b"\0" * 70000, *slow(b"x" * 3_000_000 + b"\0")],
                          ids=["small", "chunks", "large"])
 def test_a_binary_part_with_a_nul_is_stored_in_base64(c, plus, data):
     """4.4. BODY could not show it as it is."""

@@ -144,6 +144,7 @@ def test_mail_that_is_on_another_server(server, dovecot):
     assert "far" not in [a["name"] for a in s.admin.list()]
 
 
+@pytest.mark.slow
 def test_guesses_delay_nobody_else(server, dovecot):
     """Dovecot would delay all answers for their address, up to 15 s."""
     dovecot.set_users({"joe": "pw", "kim": "pw"})
@@ -155,6 +156,7 @@ def test_guesses_delay_nobody_else(server, dovecot):
     assert time.monotonic() - began < 5
 
 
+@pytest.mark.slow
 def test_a_reload_of_dovecot_is_not_noticed(server, dovecot):
     names = {"rel%d" % i: "pw" for i in range(40)}
     dovecot.set_users(names)
@@ -165,6 +167,7 @@ def test_a_reload_of_dovecot_is_not_noticed(server, dovecot):
         assert plain(server, name, "pw").ok, name
 
 
+@pytest.mark.slow
 def test_a_late_answer_is_none():
     """What was right before a change opens nothing, though Dovecot is late with its no; and the
     guess counts once it has come."""

@@ -10,6 +10,7 @@ from tidemark.migrate.mail import Entry, Folder, Message, Result, State, timesta
 from tidemark.migrate.repair import Repairing
 from tidemark.migrate.tidemark import ORIGIN, UIDL, Target
 from tidemark.imap import Lost, Refused
+from variants import slow
 
 pytestmark = pytest.mark.tidemark_only
 
@@ -238,7 +239,7 @@ def events(monkeypatch):
     return run(There(), Here())[0]
 
 
-@pytest.mark.parametrize("name", ["INBOX", "work"])
+@pytest.mark.parametrize("name", ["INBOX", *slow("work")])
 def test_mail_that_came_here_stays_wherever_a_run_ends(events, name):
     for breaks in range(events + 8):
         for comes in range(breaks + 1):
@@ -264,10 +265,10 @@ def test_copies_follow_the_other_server_after_a_run_that_was_broken_off(events):
     assert exact > events / 3
 
 
-@pytest.mark.parametrize("name", ["INBOX", "work"])
-@pytest.mark.parametrize("why", [Lost("broken off"), Refused("here", "[UNAVAILABLE] Disk full"),
-                                 Refused("here", "[OVERQUOTA] Quota exceeded"),
-                                 Refused("here", "it cannot say why")])
+@pytest.mark.parametrize("name", ["INBOX", *slow("work")])
+@pytest.mark.parametrize("why", [Lost("broken off"), *slow(
+    Refused("here", "[UNAVAILABLE] Disk full"), Refused("here", "[OVERQUOTA] Quota exceeded"),
+    Refused("here", "it cannot say why"))])
 def test_mail_that_comes_there_during_a_run_comes_here(events, name, why):
     """At any moment, wherever the run ends, and whatever is refused for a while."""
     for breaks in [None, *range(events)]:
@@ -279,7 +280,7 @@ def test_mail_that_comes_there_during_a_run_comes_here(events, name, why):
             assert result.problems == []
 
 
-@pytest.mark.parametrize("name", ["INBOX", "work"])
+@pytest.mark.parametrize("name", ["INBOX", *slow("work")])
 def test_a_repair_brings_all_that_other_mail_keeps_away(events, name):
     """Also if it is broken off; each mail comes once, and what programs know as a UID of the other
     server means no other mail here."""

@@ -78,6 +78,7 @@ def events(server, name):
 
 # ---- "My mail is gone"
 
+@pytest.mark.slow
 def test_a_colleague_moved_it_out_of_a_shared_folder(server):
     add(server, "office", "bob")
     deliver(server, "office", simple_mail(subject="Order 7"), "bounce@shop.example")
@@ -119,6 +120,7 @@ def test_a_colleague_deleted_a_shared_folder(server):
     assert "A folder was deleted (Team, by cleo) by Phone 2" in warnings(server, "owner")
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not with_hooks(), reason="the days have to pass quickly")
 def test_a_retention_rule_deleted_it():
     with logged_in(9) as (s, c):

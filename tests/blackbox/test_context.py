@@ -5,6 +5,7 @@ import pytest
 
 from imapc import Lit, parse_set
 from mails import simple_mail
+from variants import slow
 
 pytestmark = pytest.mark.needs("CONTEXT=SEARCH", "CONTEXT=SORT")
 
@@ -174,7 +175,7 @@ def random_step(rng, c):
     return c.okay("UID STORE %s %sFLAGS (%s)" % (numbers, rng.choice("+-"), rng.choice(FLAGS)))
 
 
-@pytest.mark.parametrize("qresync", [False, True])
+@pytest.mark.parametrize("qresync", [True, *slow(False)])
 def test_updates_equal_a_fresh_search(pair, seed, qresync):
     rng = random.Random(seed * 2 + qresync)
     a, b = pair(5, enable="QRESYNC" if qresync else None, enable_b="")

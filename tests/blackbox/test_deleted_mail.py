@@ -174,6 +174,7 @@ def test_other_sessions_follow_it(connect, admin, account):
     assert r.vanished(earlier=True) == [1] and 2 in r.by_uid()
 
 
+@pytest.mark.slow
 def test_turning_it_off_for_all_takes_nothing_away(admin, connect, keeping):
     """A node may have an older configuration, or the operator may have slipped."""
     c = connect(keeping)
@@ -235,6 +236,7 @@ def server_that_keeps(days_ahead, options="keep-deleted: 14d, deleted-folder: Lo
         s.remove()
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not with_hooks(), reason="the days have to pass quickly")
 def test_the_configuration_gives_it_to_all_and_it_is_emptied():
     with server_that_keeps(16) as s:

@@ -10,6 +10,7 @@ from tidemark import certificates
 from tidemark.etcd import Etcd
 from tidemark.node import machine_certificates
 from tidemark.machine import Machine
+from variants import slow
 
 pytestmark = pytest.mark.tidemark_only
 
@@ -73,7 +74,7 @@ def test_young_certificates_stay(machine, own):
     assert bytes_of(machine) == before
 
 
-@pytest.mark.parametrize("name", ["server", "client"])
+@pytest.mark.parametrize("name", ["server", *slow("client")])
 def test_certificates_are_renewed_in_their_last_year(machine, own, name):
     certificates.make_certificate(machine.tls, name, ["10.0.0.1"], "-days", "364")
     before = bytes_of(machine)

@@ -292,6 +292,7 @@ def many(c, mailbox, count):
         have = min(2 * have, count)
 
 
+@pytest.mark.slow
 @pytest.mark.tidemark_only
 def test_copy_of_many_at_once(c):
     """All of them in one step: one mod-sequence, flags and sizes as they were."""

@@ -504,6 +504,7 @@ def test_many_references_do_not_make_an_append_too_large(c):
     assert got[300] == got[7] and len(set(got)) == 300
 
 
+@pytest.mark.slow
 @pytest.mark.tidemark_only
 def test_threads_are_found_after_a_restart(server, c, connect, account):
     """From the rows, when nothing of it is in memory."""

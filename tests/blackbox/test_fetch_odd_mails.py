@@ -142,6 +142,7 @@ def test_our_mails(c, first):
     check(c, [name for name in mails.all_names() if name.startswith(first)])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("folder", sorted(mails.others()))
 def test_mails_beside_the_checkout(c, folder):
     check(c, mails.others()[folder])

@@ -200,6 +200,7 @@ def test_a_request_for_each_mistake(program):
     assert (status, problem["limit"]) == (413, "maxSizeRequest")
 
 
+@pytest.mark.slow
 def test_many_programs_at_once(program):
     """Each gets its own answers, on one connection or on several."""
     wrong = []

@@ -5,6 +5,7 @@ import pytest
 
 from jmapc import jmap_server  # noqa: F401
 from test_jmap_mail import Mail, append, letter, wire
+from variants import slow
 
 pytestmark = pytest.mark.tidemark_only
 
@@ -139,7 +140,7 @@ class Meddler:
                    "expunge": "EXPUNGE"}[what])
 
 
-@pytest.mark.parametrize("most", (None, 1, 3))
+@pytest.mark.parametrize("most", (3, *slow(None, 1)))
 def test_a_program_that_asks_for_changes_has_what_is_there(mail, connect, account, seed, most):
     """Mail also changes between the parts of a long answer."""
     chance = random.Random(seed)

@@ -143,6 +143,7 @@ def test_many_mails_in_many_mailboxes(mail):
     assert len(mail.find()) == len(r["created"])
 
 
+@pytest.mark.slow
 def test_a_patch_of_many_members(mail, inbox, connect, account):
     append(connect(account), letter())
     one, = mail.find()

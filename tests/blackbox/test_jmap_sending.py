@@ -117,6 +117,7 @@ def processor_seconds(server, work):
     return server.admin.metrics()["process_cpu_seconds_total"] - before, result
 
 
+@pytest.mark.slow
 def test_large_identities_do_not_slow_each_object_of_a_call(server, joe):
     def create(count, **wish):
         return processor_seconds(server, lambda: joe.call("Identity/set", create={
@@ -405,6 +406,7 @@ def test_a_mail_goes_to_all_or_to_none(joe, relay):
     assert relay.take() == submissions(joe) == []
 
 
+@pytest.mark.slow
 def test_a_silent_relay(relay):
     """Rule JS4."""
     s = serve_sending(relay, ", timeout: 1s").start()

@@ -13,6 +13,7 @@ from test_acl import names, put_into
 from test_jmap_changes import PROPERTIES, Cache, Meddler, Results, everything, state_of
 from test_jmap_mail import Mail, append, letter, wire
 from test_jmap_streams import Events
+from variants import slow
 from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
@@ -541,7 +542,7 @@ def test_other_rights_end_older_states(team):
                           sinceState=state_of(team.own)) == "cannotCalculateChanges"
 
 
-@pytest.mark.parametrize("most", (None, 2))
+@pytest.mark.parametrize("most", (2, *slow(None)))
 def test_a_guest_that_asks_for_changes_has_what_is_there(team, seed, most):
     """Mail comes into the guest's sight and leaves it, and the guest reads some."""
     chance = random.Random(seed)

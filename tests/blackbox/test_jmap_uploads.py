@@ -126,6 +126,7 @@ def test_the_oldest_uploads_are_deleted_also_after_a_restart():
         assert [client.download(b) for b in newest] == [message] * 4
 
 
+@pytest.mark.slow
 def test_an_upload_that_was_deleted_before_its_end_is_refused():
     with running(serve(SMALL_QUOTA)) as node:
         client = Mail(node, Login(node, "ann"))

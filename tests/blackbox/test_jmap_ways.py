@@ -198,6 +198,7 @@ def test_seen_of_each_reader_and_of_all(phone, guest, c):
         phone.follows(has_changed)
 
 
+@pytest.mark.slow
 def test_a_guest_follows_while_seen_and_rights_change(server, phone, guest, c, account, seed):
     chance, name = random.Random(seed), guest.account.name
     theirs = Phone(server, guest.account, account)

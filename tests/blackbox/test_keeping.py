@@ -77,6 +77,7 @@ def test_mail_stays_for_all_its_days():
         assert left(c, "Trash") == 1
 
 
+@pytest.mark.slow
 def test_minutes_that_were_meant_as_months_delete_nothing():
     with logged_in(400, "accounts: {folders: Trash, keep-trash: 6m, keep-deleted: 3m}\n") as (s, c):
         for option in ("keep-trash", "keep-deleted"):

@@ -134,6 +134,7 @@ def test_at_every_step_all_understand_each_other(three):
     assert os.stat(os.path.join(first.machine.tls, "ca.key")).st_mode & 0o077 == 0
 
 
+@pytest.mark.slow
 def test_who_has_only_the_old_key_cannot_hurry_the_others(three, monkeypatch):
     """The stolen machine says in etcd that all have done the first step."""
     first = three[1]

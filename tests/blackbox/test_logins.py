@@ -140,6 +140,7 @@ def test_who_may_log_in(connect, admin, server, name):
         assert admin.request("PUT", "/accounts/%s/access" % name, body)[0] == 400, body
 
 
+@pytest.mark.slow
 def test_what_a_passwd_file_says_of_logins_counts(connect, admin, server, name):
     line = name + "-%s:{PLAIN}pw:5000:5000::/srv/mail::%s\n"
     text = "".join(line % one for one in (
@@ -157,6 +158,7 @@ def test_what_a_passwd_file_says_of_logins_counts(connect, admin, server, name):
     assert plain(connect(), name + "-e", "pw").code == "CONTACTADMIN"
 
 
+@pytest.mark.slow
 def test_how_dovecot_here_names_folders(server, name, tmp_path, monkeypatch):
     """Who imports its accounts hears how all others can have these names, too."""
     (tmp_path / "doveconf").write_text("#!/bin/sh\necho INBOX.\necho .\n")
@@ -167,6 +169,7 @@ def test_how_dovecot_here_names_folders(server, name, tmp_path, monkeypatch):
     assert "INBOX." not in ops_account(server, "import", "-", text=name).stderr
 
 
+@pytest.mark.slow
 def test_of_a_system_only_people_are_imported(connect, admin, server, name):
     """Users of the system, and who has no password or a locked one, are left out."""
     shadow = ["root:%s:19000:0:99999:7:::", "daemon:*:19000:0:99999:7:::",

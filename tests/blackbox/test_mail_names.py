@@ -122,6 +122,7 @@ def test_managesieve():
     ended(s)
 
 
+@pytest.mark.slow
 def test_another_server_knows_the_address():
     """It alone decides then; and what time it takes tells nothing."""
     if not dovecot_users.here():

@@ -12,6 +12,7 @@ import pytest
 
 from imapc import Lit, parse_set
 from mails import simple_mail
+from variants import slow
 
 SYSTEM = [r"\Seen", r"\Flagged", r"\Answered", r"\Deleted", r"\Draft"]
 KEYWORDS = ["red", "green", "$blue"]
@@ -374,7 +375,7 @@ class Run:
 
 @pytest.mark.tidemark_only
 @pytest.mark.parametrize("qresync", [False, True])
-@pytest.mark.parametrize("k", range(4))
+@pytest.mark.parametrize("k", [0, *slow(1, 2, 3)])
 def test_random_sessions_agree_with_the_model(connect, account, seed, qresync, k):
     rng = random.Random(seed * 8 + k * 2 + qresync)
     run = Run(rng, [Session(connect(account), qresync) for _ in range(3)], connect(account))

@@ -125,6 +125,7 @@ def test_accounts_without_news_are_not_opened(dovecot, server, opened):
     assert opened() == 3
 
 
+@pytest.mark.slow
 def test_mailboxes_that_accounts_are_made_with(dovecot, server):
     """"Sent Items" has the special use there: an unused "Sent" goes, and one with mail stays."""
     for name, mails in (("fresh", 0), ("used", 1)):
@@ -186,6 +187,7 @@ def test_from_a_maildir(dovecot, server):
     assert (load, anew) == (0, 2)  # `doveadm backup` gives new mod-sequences: flags are told
 
 
+@pytest.mark.slow
 def test_uidls_of_another_time(dovecot, server):
     """A message that POP3 programs know by another name than the usual one keeps that."""
     p = Person(server, "pop")
@@ -240,6 +242,7 @@ def test_mail_that_came_here_stays(dovecot, server):
     assert len(contents(at(server, p))["INBOX"]) == 1
 
 
+@pytest.mark.slow
 def test_mail_that_came_later_stays(dovecot, server):
     """Whether its UID is unused on the other server, or another mail has it there."""
     p = Person(server, "switched")
@@ -273,6 +276,7 @@ def test_mail_that_came_later_stays(dovecot, server):
         assert sorted(here) == [2, 3, 4, 5] and here[5] == there[5]
 
 
+@pytest.mark.slow
 def test_names_that_look_like_numbers(dovecot, server):
     p = Person(server, "numbers")
     c = at(dovecot, p)
@@ -344,6 +348,7 @@ def test_way_back_to_dovecot(server):
         d.stop()
 
 
+@pytest.mark.slow
 def test_none_of_many_is_left_out(dovecot, server):
     """More than Dovecot writes at once, which then mixes answers to several commands."""
     p = Person(server, "many")

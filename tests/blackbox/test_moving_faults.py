@@ -55,6 +55,7 @@ def test_mail_that_comes_during_a_run(dovecot, server):
     bring(dovecot, server, p.name, more=["--check"])
 
 
+@pytest.mark.slow
 def test_folders_that_look_the_same(dovecot, server):
     """Dovecot tells one character from two that look like it; here that is one name."""
     p = Person(server, "twice")
@@ -97,6 +98,7 @@ def remove(c, uid):
     c.okay("EXPUNGE")
 
 
+@pytest.mark.slow
 def test_a_damaged_mail_keeps_no_others_away(dovecot, server):
     p = Person(server, "damaged")
     fill(at(dovecot, p), "INBOX", 9)
@@ -117,6 +119,7 @@ def test_a_damaged_mail_keeps_no_others_away(dovecot, server):
     assert texts(contents(at(server, p))) == texts(contents(at(dovecot, p)))
 
 
+@pytest.mark.slow
 def test_a_repair_brings_what_is_missing(dovecot, server):
     p = Person(server, "repaired")
     c = at(dovecot, p)
@@ -161,6 +164,7 @@ def test_a_repair_brings_what_is_missing(dovecot, server):
     assert texts(contents(at(server, p))) == texts(contents(c))
 
 
+@pytest.mark.slow
 def test_unique_ids_where_pop3_shows_less(dovecot, server):
     """Each message is matched by itself: POP3 hides some, or has the names of another server."""
     p = Person(server, "popped")
@@ -221,6 +225,7 @@ def test_a_name_that_another_folder_takes(dovecot, server):
     bring(dovecot, server, p.name, more=["--check"])
 
 
+@pytest.mark.slow
 def test_several_mailboxes_for_sent_mail(dovecot, server):
     """As Dovecot's own configuration has them."""
     p = Person(server, "sender")
@@ -240,6 +245,7 @@ def test_several_mailboxes_for_sent_mail(dovecot, server):
         assert [line.values[2] for line in lines] == [b"Sent Messages"]
 
 
+@pytest.mark.slow
 def test_folders_that_a_program_has_made_here(dovecot, server):
     """As they do at the first login. Unused ones are replaced; with mail they stay."""
     p = Person(server, "early")
@@ -261,6 +267,7 @@ def test_folders_that_a_program_has_made_here(dovecot, server):
     assert len(contents(at(server, p))["Work"]) == 3
 
 
+@pytest.mark.slow
 def test_an_inbox_that_was_begun_anew(dovecot, server):
     """With another UIDVALIDITY, as after a change of the format."""
     p = Person(server, "anew")

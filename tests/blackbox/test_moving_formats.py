@@ -69,6 +69,7 @@ def test_mail_that_dovecot_has_compressed(dovecot, server, kind, method):
     assert bodies(server, p) == bodies(dovecot, p)
 
 
+@pytest.mark.slow
 def test_files_without_sizes_in_their_names(dovecot, server):
     p = Person(server, "unsized")
     xz = MAIL if is_2_4() else lzma.compress(MAIL)  # Dovecot 2.4 no longer reads it
@@ -110,6 +111,7 @@ def test_a_compressed_mbox(dovecot, server):
     assert bodies(server, p, "Old.gz") == [MAIL]
 
 
+@pytest.mark.slow
 def test_a_uidl_format_of_one_user_and_default_folders(dovecot):
     s = Server(extra="accounts: {folders: [Sent, Drafts, Trash, Junk]}\n").start()
     try:

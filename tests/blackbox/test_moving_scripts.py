@@ -91,6 +91,7 @@ def test_from_dovecot_and_back(node, dovecot):
         "script", "active", "other", "ACTIVE"]
 
 
+@pytest.mark.slow
 @with_dovecot
 def test_names_are_those_that_programs_know(node, dovecot):
     """Unless somebody has said otherwise for the account."""
@@ -135,6 +136,7 @@ def test_from_another_server(node, tmp_path):
     assert open_scripts(node, "new").scripts() == ["a*"]
 
 
+@pytest.mark.slow
 def test_for_somebody_else(node):
     node.admin.add("jim", "pass")
     tool(node, "sieve", "put", "jim", "a", stdin=LISTS)

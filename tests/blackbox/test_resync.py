@@ -15,6 +15,7 @@ import pytest
 
 from imapc import Client, Lit, parse_set
 from mails import simple_mail
+from variants import slow
 
 pytestmark = [pytest.mark.needs("QRESYNC"), pytest.mark.tidemark_only]
 
@@ -412,7 +413,7 @@ def go(run):
             r.c.close()
 
 
-@pytest.mark.parametrize("k", range(3))
+@pytest.mark.parametrize("k", [0, *slow(1, 2)])
 def test_whoever_is_cut_off_loses_nothing(server, connect, account, fill, seed, k):
     c = connect(account)
     c.okay("CREATE t")
@@ -431,6 +432,7 @@ def test_nor_does_any_of_several_people(server, connect, account, new_account, f
     go(Run(server, account, random.Random(seed), 6, guests))
 
 
+@pytest.mark.slow
 @pytest.mark.thorough
 def test_long_answers_are_cut_off_anywhere(server, connect, account, seed):
     """Changes and data of many messages, which come in several frames."""

@@ -174,6 +174,7 @@ def test_many_random_searches_find_the_same(both, seed):
     run(random.Random(seed), both, rounds=60, needles=60)
 
 
+@pytest.mark.slow
 @pytest.mark.tidemark_only
 def test_what_is_gone_is_forgotten_and_what_is_renumbered_is_not_mixed_up(both):
     """A name that is used again, a copy that is put back: the same UIDs are other mails."""

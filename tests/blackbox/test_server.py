@@ -70,6 +70,7 @@ ctypes.CDLL(None).pthread_exit(None)
 """
 
 
+@pytest.mark.slow
 def test_who_was_killed_and_takes_long_to_end_is_waited_for(own_server):
     s = own_server()
     s.stop()
@@ -82,6 +83,7 @@ def test_who_was_killed_and_takes_long_to_end_is_waited_for(own_server):
 
 # --- admin
 
+@pytest.mark.slow
 def test_more_accounts_than_one_answer_holds(own_server):
     s = own_server(extra="partitions: 1\n")
     names = ["someone-%03d" % i for i in range(850)]
@@ -288,6 +290,7 @@ def test_what_was_answered_is_there_after_kill_9(own_server):
     assert "Kept" in [u.values[2] for u in c.okay('LIST "" *').all("LIST")] and r.ok
 
 
+@pytest.mark.slow
 def test_the_same_after_many_kills(own_server):
     """Every round: some mail, some flags, kill; the numbers never go back. More: tests/crash."""
     s = own_server()
@@ -379,6 +382,7 @@ def test_a_stranger_does_not_stay_by_saying_noop(own_server):
             time.sleep(0.1)
 
 
+@pytest.mark.slow
 def test_a_search_of_many_texts_ends_with_its_connection(own_server, tmp_path):
     """Also inside one large message: else it would hold a thread, and the stop, for minutes."""
     s = own_server()

@@ -9,6 +9,7 @@ import pytest
 
 from imapc import Closed, Lit
 from mails import simple_mail
+from variants import slow
 
 
 def kinds(r):
@@ -389,9 +390,9 @@ def together(work, sessions):
 
 
 @pytest.mark.tidemark_only
-@pytest.mark.parametrize("command", ["SEARCH ALL", "SEARCH 1:*", "UID SEARCH UID 1:*",
-                                     "SEARCH BODY line", "FETCH 1:* (FLAGS)", "UID FETCH 1:* UID",
-                                     "FETCH 1:* BODY[]", "UID FETCH 1:* BODY[]"])
+@pytest.mark.parametrize("command", ["SEARCH ALL", "FETCH 1:* (FLAGS)", *slow(
+    "SEARCH 1:*", "UID SEARCH UID 1:*", "SEARCH BODY line", "UID FETCH 1:* UID", "FETCH 1:* BODY[]",
+    "UID FETCH 1:* BODY[]")])
 def test_what_exists_announces_is_in_the_answer(connect, account, command):
     """Who looks and then idles would overlook it: EXISTS is not said again."""
     a, b = connect(account), connect(account)
@@ -418,7 +419,8 @@ def test_what_exists_announces_is_in_the_answer(connect, account, command):
 
 
 @pytest.mark.tidemark_only
-@pytest.mark.parametrize("command", ["SEARCH BODY line", "SEARCH ALL", "FETCH 1:* (BODY.PEEK[])"])
+@pytest.mark.parametrize("command", ["SEARCH BODY line", "FETCH 1:* (BODY.PEEK[])",
+                                     *slow("SEARCH ALL")])
 def test_what_goes_meanwhile_is_missed_aloud(connect, account, command):
     a, b = connect(account), connect(account)
     for _ in range(3):

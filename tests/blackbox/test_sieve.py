@@ -136,6 +136,7 @@ def test_spam_goes_to_junk_and_other_mail_to_inbox(s):
     assert b"\\Junk" in row.raw  # mail programs find it
 
 
+@pytest.mark.slow
 def test_junk_has_another_name(s):
     s.account("abe")
     s.client("abe").okay('CREATE "Werbung" (USE (\\Junk))')
@@ -172,6 +173,7 @@ def test_which_name_is_meant(s):
         "cur", "INBOX")] == [1, 0, 0, 1, 1, 1, 1, 1, 1]
 
 
+@pytest.mark.slow
 def test_names_as_programs_see_them(s):
     """Of an account that keeps those of another server, scripts say them, too; and the operator's
     still say Junk."""
@@ -445,12 +447,14 @@ def test_vacation(sending, relay):
     assert len(sending.mails("sue")) == 7
 
 
+@pytest.mark.slow
 def test_vacation_of_an_address_with_a_folder(sending, relay):
     mail = simple_mail(to="tom@example.net", extra="X-Test: vacation\r\n")
     assert codes(sending.deliver("tom+lists@example.net", mail=mail)) == [250]
     assert len(relay.take()) == 1
 
 
+@pytest.mark.slow
 def test_a_relay_that_does_not_say_goodbye(sending, relay):
     """It has taken the mail; others do not wait for it either."""
     relay.silent = "QUIT"
@@ -469,6 +473,7 @@ def hop(data):
     return b"Received: from a.example by b.example id %d\r\n" % len(data) + data
 
 
+@pytest.mark.slow
 def test_forwarding_in_a_circle(sending, relay):
     """Who gets a mail the second time keeps it."""
     sending.activate("amy", 'redirect "ada@example.org";')
@@ -503,6 +508,7 @@ def test_everybody_has_his_own_script(s):
     assert [len(s.mails(a, "Junk")) for a in ("uma", "vic")] == [1, 1]
 
 
+@pytest.mark.slow
 def test_a_script_that_remembers(s):
     s.activate("ben", 'require "duplicate"; if duplicate { discard; }')
     for _ in range(3):
@@ -528,7 +534,8 @@ def told(mails):
 @pytest.mark.parametrize("name,script,why", [
     ("xia", "keep;\nfileinto \"X\";\n", b"line 2: error:"),
     ("yan", 'require "fileinto"; fileinto "Nowhere";', b"Nowhere"),
-    ("zoe", SCRIPT.replace('header "X-Test" "endless"', "true"), b"too much time")],
+    pytest.param("zoe", SCRIPT.replace('header "X-Test" "endless"', "true"), b"too much time",
+                 marks=pytest.mark.slow)],
     ids=["wrong", "fails", "endless"])
 def test_an_error_is_told_once(s, name, script, why):
     s.activate(name, script)

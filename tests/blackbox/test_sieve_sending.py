@@ -56,6 +56,7 @@ def test_one_reply_to_twenty_mails_at_once(sending, relay):
     assert len(relay.take()) == 1 and len(sending.mails("ann")) == 20
 
 
+@pytest.mark.slow
 def test_one_reply_to_two_addresses_of_one_account(sending, relay):
     sending.activate("bob", AWAY)
     mail = simple_mail(to="bob@example.net")
@@ -135,6 +136,7 @@ def test_duplicates_at_once(sending):
     assert len(sending.mails("eve")) == 1
 
 
+@pytest.mark.slow
 def test_a_few_accounts_that_redirect_to_each_other(sending, relay):
     """With other details each time. Each sends a message on once, by whatever way it comes."""
     names = ["fay", "gus", "hal", "ina"]
@@ -215,6 +217,7 @@ def test_scripts_see_addresses_with_other_letters(sending, relay):
     assert [m.recipients for m in relay.take()] == [["björn@example.org"]]
 
 
+@pytest.mark.slow
 def test_who_asks_where_his_mail_is_hears_that_it_was_sent_on(sending, relay):
     """ops/account show; a copy that stays here is no reason to ask."""
     for name, script in (("zoe", 'redirect "zoe@example.org";'),

@@ -229,6 +229,7 @@ def test_what_is_not_to_be_remembered():
         assert code == 1 and "has no history yet" in text
 
 
+@pytest.mark.slow
 def test_an_empty_result_names_the_option_that_may_have_hidden_the_message():
     with open_server() as server:
         server.admin.add("ann", "pw")
