@@ -52,6 +52,8 @@ class Site:
     """A server with all services, an SMTP relay, and a service that knows passwords and tokens.
     With `sweeps`, the sweeps run every second and take all mail to be 31 days old."""
 
+    lmtp_domains = DOMAIN
+
     def __init__(self, sweeps=False, data=None):
         self.relay, self.users = Relay(), http_users.Service()
         self.relay.start()
@@ -93,7 +95,7 @@ accounts: {folders: [Trash], keep-trash: 30d, keep-deleted: %s}
             text = f.read()
         text = text.replace("\nauth: {", '\nauth: {master-users: ["%s"], failure-delay: 0, '
                             % MASTER)
-        text = text.replace("\nlmtp: {", "\nlmtp: {domains: [%s], " % DOMAIN)
+        text = text.replace("\nlmtp: {", "\nlmtp: {domains: [%s], " % self.lmtp_domains)
         text = text.replace("\nadmin: {", '\nadmin: {tls: "127.0.0.1:%(far)d", '
                             'metrics: "127.0.0.1:%(metrics)d", ' % s.ports)
         with open(s.config, "w") as f:

@@ -15,6 +15,8 @@ NUMBERS = itertools.count()
 
 
 class NamedSite(Site):
+    lmtp_domains = ""  # every domain may then fall back to names without a domain
+
     def domain(self, **settings):
         """Adds a domain of its own for one test."""
         name = "d%d.example" % next(NUMBERS)
