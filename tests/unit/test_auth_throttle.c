@@ -40,21 +40,22 @@ static uint64_t attempt_from(const struct throttle_from *from, const char *accou
 
 static uint64_t attempt(const char *account, const char *address, uint64_t now)
 {
-	return attempt_from(&(struct throttle_from){ address, false }, account, THROTTLE_NOTHING,
-			    now);
+	return attempt_from(&(struct throttle_from){ .address = address }, account,
+			    THROTTLE_NOTHING, now);
 }
 
 /* So many wrong ones, long ago enough to wait for nothing. */
 static void miss(const char *account, const char *address, unsigned times, uint64_t now)
 {
 	for (unsigned i = 0; i < times; i++)
-		(void)attempt_from(&(struct throttle_from){ address, false }, account,
+		(void)attempt_from(&(struct throttle_from){ .address = address }, account,
 				   THROTTLE_WRONG, now);
 }
 
 static void succeed(const char *account, const char *address, uint64_t now)
 {
-	(void)attempt_from(&(struct throttle_from){ address, false }, account, THROTTLE_RIGHT, now);
+	(void)attempt_from(&(struct throttle_from){ .address = address }, account, THROTTLE_RIGHT,
+			   now);
 }
 
 START_TEST(delays_grow_to_the_maximum)
@@ -63,7 +64,7 @@ START_TEST(delays_grow_to_the_maximum)
 	uint64_t now = T0;
 
 	for (size_t i = 0; i < sizeof(want) / sizeof(want[0]); i++) {
-		struct throttle_from from = { "192.0.2.1", false };
+		struct throttle_from from = { .address = "192.0.2.1" };
 		uint64_t delay = attempt_from(&from, "joe", THROTTLE_WRONG, now);
 		ck_assert_uint_eq(delay, want[i]);
 		now += delay;
@@ -117,7 +118,7 @@ END_TEST
 
 START_TEST(a_named_proxy_is_like_this_machine)
 {
-	struct throttle_from proxy = { "192.0.2.1", true };
+	struct throttle_from proxy = { .address = "192.0.2.1", .shared = true };
 
 	miss_names("192.0.2.1", THROTTLE_ADDRESS_FREE + 3);
 	ck_assert_uint_eq(attempt_from(&proxy, "fresh", THROTTLE_NOTHING, T0), 0);
@@ -156,7 +157,7 @@ static struct crowd {
 	unsigned looked_at, refused;
 } crowd;
 
-static const struct throttle_from here = { "192.0.2.1", false };
+static const struct throttle_from here = { .address = "192.0.2.1" };
 
 static void crowd_take(unsigned i, uint64_t ms, uint64_t now)
 {
