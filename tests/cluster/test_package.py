@@ -2,6 +2,7 @@
 by one more, a new version machine by machine, and the way back."""
 import json
 import os
+import re
 import smtplib
 import subprocess
 
@@ -91,7 +92,10 @@ def test_two_commands_make_a_mail_server(make_site, package):
     assert "inactive" in site.sh(1, "systemctl start tidemarkd; systemctl is-active tidemarkd",
                                  fails=True)  # without a configuration
     said = site.sh(1, "tidemark node init --domain example.org")
-    assert "tidemark account add NAME" in said and "ops/" not in said.replace("ops/README", "")
+    assert "tidemark account add NAME" in said
+    pages = re.findall(r"/usr/share/doc/tidemark/ops/\w+\.md", said)
+    assert said.count("ops/") == len(pages), said  # no command has its name of the checkout
+    site.sh(1, "ls " + " ".join(pages))
     site.sh(1, "tidemark account add joe <<<secret")
     with machines.network_of(site.machines[1].pid), smtplib.LMTP("127.0.0.1", 24) as lmtp:
         lmtp.sendmail("a@example.org", ["joe@example.org"], b"Subject: first\r\n\r\nHello\r\n")
