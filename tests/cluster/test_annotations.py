@@ -41,6 +41,7 @@ def claims(c):
     return {n: items["ANNOTATION"][1][1] for n, items in r.by_number().items()}
 
 
+@pytest.mark.slow
 def test_mails_are_claimed_once_while_the_leader_dies(cluster):
     account = cluster.account(owner=2)
     workers = [cluster.connect(n, account) for n in (1, 3, 1, 3)]

@@ -12,6 +12,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 LIMIT = 300.0   # seconds
 
 
+@pytest.mark.slow
 def test_the_owner_is_killed_under_load(cluster):
     run = subprocess.run(
         [sys.executable, "-m", "tidemark.bench", "trial-cluster", "flags-shared", "--cluster",

@@ -160,6 +160,7 @@ def test_all_stay_welcome_while_most_accounts_wait_for_a_takeover(wide):
     wide.wait_healthy()
 
 
+@pytest.mark.slow
 def test_a_node_that_is_cut_off_from_etcd_alone_goes_on(wide):
     wide.wait_spread()
     a = wide.account()
@@ -242,6 +243,7 @@ def test_a_follower_that_restarts_without_etcd_follows(wide):
     wide.wait_healthy()
 
 
+@pytest.mark.slow
 def test_a_leader_that_restarts_cut_off_is_ready_when_it_is_back(wide):
     """It learns from etcd alone that others took over what it was about to lead again."""
     a = wide.account()

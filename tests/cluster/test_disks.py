@@ -95,6 +95,7 @@ def is_refused(cluster, n, a):
     return r.no and r.code == "UNAVAILABLE"
 
 
+@pytest.mark.slow
 def test_too_many_disks_are_full(with_small_disks):
     """Two of three: what the third has left, nobody can use any more."""
     cluster = with_small_disks(1, 2, 3)
@@ -192,6 +193,7 @@ def test_what_is_deleted_makes_room_on_all_nodes(with_small_disks, megabytes, si
     cluster.wait_healthy()
 
 
+@pytest.mark.slow
 def test_a_node_starts_on_a_full_disk(with_small_disks):
     """Nothing is left on it but the reserve: mail can be read and deleted there, and it is ready when
     there is room. Whatever else keeps it from writing there is said."""
@@ -247,7 +249,8 @@ def test_the_owners_disk_hangs(make_cluster):
     print("longest stall %.2f s" % t.longest)
 
 
-@pytest.mark.parametrize("hangs", [pytest.param("owner", marks=pytest.mark.slow), "other"])
+@pytest.mark.slow
+@pytest.mark.parametrize("hangs", ["owner", "other"])
 def test_of_two_nodes_ones_disk_hangs(make_cluster, hangs):
     """A change needs both; who reads goes on, and changes do when the disk does. (Nothing is selected:
     to claim what is \\Recent is a change.)"""

@@ -116,6 +116,7 @@ def test_the_owner_is_killed_under_idle(cluster):
     c.idle_done(tag)
 
 
+@pytest.mark.slow
 def test_the_owner_is_killed_under_a_fetch_of_10000(cluster):
     a = cluster.account()
     o, (x, y) = a.owner, cluster.others(a.owner)
@@ -236,6 +237,7 @@ def test_etcd_is_killed_and_everything_goes_on(cluster):
     assert subjects(cluster.connect(y, a, select="INBOX")) == t.done
 
 
+@pytest.mark.slow
 def test_without_etcd_the_owner_is_away_for_a_moment(cluster):
     """Nobody can take over meanwhile, and nobody's attempt is in its way when it is back."""
     cluster.wait_spread()
@@ -313,6 +315,7 @@ def test_a_killed_node_catches_up_and_can_lead_again(cluster):
     assert d.okay("SELECT INBOX").one("EXISTS").number == 300
 
 
+@pytest.mark.slow
 def test_strangers_at_the_inner_ports(cluster):
     import socket
     cluster.wait_spread()

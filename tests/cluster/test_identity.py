@@ -64,6 +64,7 @@ def test_a_copy_of_a_running_node_is_stopped(cluster, tmp_path):
     assert cluster.up() == [1, 2, 3] and cluster.wait_healthy()["healthy"]
 
 
+@pytest.mark.slow
 def test_an_old_copy_is_stopped(cluster, tmp_path):
     """The node ran after it was copied, and what it acknowledged then the copy does not have."""
     a = cluster.account(owner=2)

@@ -134,6 +134,7 @@ def test_nodes_come_and_go_under_load(make_cluster):
     assert cluster.ids() == [1, 3] and cluster.wait_healthy()["healthy"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("sign", [
     pytest.param("node4/tidemarkd.yaml", marks=pytest.mark.slow),
     pytest.param("node4/mail/node", marks=pytest.mark.slow),

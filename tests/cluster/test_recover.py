@@ -81,6 +81,7 @@ def stale_node(cluster, number):
         deliver(cluster, a, 3)
 
 
+@pytest.mark.slow
 def test_the_newest_configuration_counts_though_its_nodes_were_killed(make_cluster):
     stale_node(make_cluster(), signal.SIGKILL)
 
@@ -136,6 +137,7 @@ def test_who_comes_back_with_an_old_copy_leads_nothing_that_it_lacks(make_cluste
     assert [seen(cluster, a, 2)[3] for a in made] == [old[3] + 1 for old in before]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("running", [
     False,
     pytest.param(True, marks=pytest.mark.slow),  # a snapshot, of the very run that died

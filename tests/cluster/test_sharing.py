@@ -74,6 +74,7 @@ def test_a_deleted_guest_is_out_everywhere(cluster):
     assert time.monotonic() - start < 10
 
 
+@pytest.mark.slow
 @pytest.mark.thorough
 def test_what_people_are_told_through_two_deaths(cluster):
     """ops/verify, whose owner and guests are led by different nodes and spread over all of them."""
