@@ -1,5 +1,7 @@
 """Annotations of mailboxes and of messages on every node, through the death of the one that leads
 them."""
+import pytest
+
 from imapc import Lit
 from mails import simple_mail
 

@@ -11,6 +11,7 @@ import pytest
 from clusters import ROOT
 from ports import free_ports
 from server import binary
+from variants import slow
 
 RELEASE = os.path.join(ROOT, "build", "release")
 HOOKS = ("TIDEMARKD", "TIDEMARK_CALLED")
@@ -38,7 +39,7 @@ def installed(top):
     return [top / "a prefix" / "bin" / "tidemark"], {"HOME": str(top)}
 
 
-@pytest.mark.parametrize("get", [cloned, installed])
+@pytest.mark.parametrize("get", [cloned, *slow(installed)])
 def test_the_main_job(tmp_path, get):
     tidemark, env = get(tmp_path)
     ports = dict(zip(("imap", "imaps", "lmtp", "admin"), free_ports(4)))

@@ -13,6 +13,7 @@ import pytest
 
 from clusters import ROOT
 from ports import free_ports
+from variants import slow
 
 PRETENDED = os.path.join(ROOT, "tests", "cluster", "pretended.py")
 
@@ -86,8 +87,8 @@ MEMBER = {"created": "", "cluster": "uuid\n", "tidemarkd_yaml":
           "cluster:\n  etcd: [\"https://10.0.0.2:7147\"]\n  advertise: 10.0.0.1\n"}
 
 
-@pytest.mark.parametrize("files", [ALONE, MEMBER], ids=["alone", "member"])
-@pytest.mark.parametrize("verb", ["restart", "upgrade"])
+@pytest.mark.parametrize("files", [*slow(ALONE), MEMBER], ids=["alone", "member"])
+@pytest.mark.parametrize("verb", [*slow("restart"), "upgrade"])
 def test_a_node_whose_restart_is_interrupted_runs(tmp_path, verb, files):
     for cut, m in cuts(tmp_path):
         m.put(**files)
@@ -98,7 +99,7 @@ def test_a_node_whose_restart_is_interrupted_runs(tmp_path, verb, files):
             return
 
 
-@pytest.mark.parametrize("files", [ALONE, MEMBER], ids=["alone", "member"])
+@pytest.mark.parametrize("files", [*slow(ALONE), MEMBER], ids=["alone", "member"])
 def test_a_restart_starts_a_node_that_is_stopped(tmp_path, files):
     m = Machine(tmp_path)
     m.put(**files)

@@ -135,10 +135,7 @@ def test_nodes_come_and_go_under_load(make_cluster):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("sign", [
-    pytest.param("node4/tidemarkd.yaml", marks=pytest.mark.slow),
-    pytest.param("node4/mail/node", marks=pytest.mark.slow),
-    pytest.param("node4/pid", marks=pytest.mark.thorough)])
+@pytest.mark.parametrize("sign", ["node4/tidemarkd.yaml", "node4/mail/node", "node4/pid"])
 def test_an_add_that_is_killed_and_repeated_adds_one_node(make_cluster, sign):
     """However far it had come."""
     cluster = make_cluster()

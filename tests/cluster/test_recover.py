@@ -140,7 +140,7 @@ def test_who_comes_back_with_an_old_copy_leads_nothing_that_it_lacks(make_cluste
 @pytest.mark.slow
 @pytest.mark.parametrize("running", [
     False,
-    pytest.param(True, marks=pytest.mark.slow),  # a snapshot, of the very run that died
+    True,  # a snapshot, of the very run that died
 ])
 def test_an_old_copy_of_a_disk_has_not_everything(make_cluster, running):
     cluster = make_cluster()
