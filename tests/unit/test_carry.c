@@ -4,6 +4,7 @@
 #include "replication/partition/shared.h"
 #include "replication/router/cargo.h"
 #include "replication/router/carry.h"
+#include "replication/router/router_loop.h"
 #include "storage/base/arena.h"
 
 #include <check.h>
@@ -44,6 +45,24 @@ void router_read_cancel(struct router *r, struct read_call *c)
 {
 	(void)r;
 	(void)c;
+}
+
+struct sent_chunks *router_sent_chunks(const struct router *r)
+{
+	(void)r;
+	return NULL;
+}
+
+uint64_t router_now_ms(const struct router *r)
+{
+	(void)r;
+	return 0;
+}
+
+void router_chunk_answered(struct router *r, uint64_t sent_ms)
+{
+	(void)r;
+	(void)sent_ms;
 }
 
 /* Only a leader finishes what others began. */

@@ -97,7 +97,8 @@ START_TEST(messages_arrive_unchanged_and_in_order)
 	struct span packed = pack_partitions(count), items;
 	struct replica_wire w;
 
-	ck_assert_uint_le(packed.bytes, count == 1 ? ENTRY_BYTES + 30 : count * ENTRY_BYTES / 2);
+	ck_assert_uint_le(packed.bytes,
+			  count == 1 ? ENTRY_BYTES + 30u : count * (size_t)ENTRY_BYTES / 2);
 	ck_assert_uint_eq(stream.items.bytes, 0);
 	ck_assert_int_eq(replica_stream_unpack(packed, &arena, &items), OK);
 	for (uint16_t p = 0; p < count; p++) {
