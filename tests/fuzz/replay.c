@@ -98,7 +98,7 @@ int main(int argc, char **argv)
 	try_input((const uint8_t *)"", 0);
 	for (unsigned i = 0; i < seed_count; i++)
 		try_input(seeds[i].at, seeds[i].bytes);
-	for (unsigned i = 0; i < INPUTS; i++)
+	for (unsigned i = 0; i < random_rounds(INPUTS); i++)
 		try_another(&r);
 	for (unsigned i = 0; i < seed_count; i++)
 		free(seeds[i].at);

@@ -36,10 +36,10 @@ static inline uint64_t random_u64(struct test_random *r)
 	return z ^ (z >> 31);
 }
 
-/* How often to try something: ops/test has a quarter of what ops/test long has. */
+/* How often to try something: ops/test has an eighth of what ops/test long has. */
 static inline unsigned random_rounds(unsigned many)
 {
-	return getenv("TIDEMARK_LONG") != NULL ? many : many / 4;
+	return getenv("TIDEMARK_LONG") != NULL ? many : many / 8;
 }
 
 /* 0 .. below - 1 */

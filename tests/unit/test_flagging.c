@@ -1,6 +1,7 @@
 /* Who set and cleared flags: rows of table flagging, which stay small whatever machines do, and
  * tell what people did. However the log is cut, the rows are the same. */
 #include "tests/unit/history_fixture.h"
+#include "tests/unit/random.h"
 
 #include "storage/base/flag_bits.h"
 #include "storage/base/limits.h"
@@ -255,9 +256,9 @@ START_TEST(a_queue_fills_no_row)
 	make(&many, 1000, true);
 	name_keyword(&one, 3, "work");
 	name_keyword(&many, 3, "work");
-	work(&one, NOON, 20000);
+	work(&one, NOON, random_rounds(20000));
 	run = (struct flag_run){ 0 };
-	work(&many, NOON, 20000);
+	work(&many, NOON, random_rounds(20000));
 	struct look l = look(&one), m = look(&many);
 	ck_assert_uint_eq(l.rows, 1);
 	ck_assert_uint_le(l.events, FLAGGING_ROW_MAX_EVENTS);

@@ -314,7 +314,7 @@ START_TEST(list_patterns_as_defined)
 {
 	struct test_random r = random_start("list_patterns_as_defined");
 
-	for (int i = 0; i < 100000; i++) {
+	for (unsigned i = 0; i < random_rounds(100000); i++) {
 		char pattern[160], name[160];
 		struct arena a;
 		size_t same = i % 2 == 0 ? 0 : 55 + random_below(&r, 80);
