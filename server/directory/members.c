@@ -28,12 +28,13 @@ struct member_task {
 	Tm__DomainRow *row;    /* of the domain, as of the reservation */
 	Tm__MemberRow *member; /* likewise */
 	Tm__OpResult *result;  /* for the caller */
+	/* Before a SetQuota or a DeleteAccount. */
+	Tm__AccountRow *account;
 
 	/* Of a change. */
 	Tm__Op *op;
 	Tm__MemberShare *share;
 	char *replaces;
-	Tm__AccountRow *account; /* of SetQuota and DeleteAccount */
 
 	/* Of a refresh. */
 	char *key;
@@ -124,7 +125,13 @@ static void identify(struct member_task *t, struct ask *a);
 
 static void on_refreshed(void *data, struct ask *a, const Tm__OpResult *r)
 {
-	end_with(data, a, r->outcome);
+	const struct member_task *t = data;
+
+	if (r->outcome == TM__OUTCOME__DONE && t->account != NULL &&
+	    t->account->current_name[0] != '\0')
+		name_vacate_all(a, t->account, t->then, t->data);
+	else
+		end_with(t, a, r->outcome);
 }
 
 static void confirm_kind(struct member_task *t, struct ask *a, Tm__MemberKind kind)
@@ -167,6 +174,20 @@ static void apply_domain(struct member_task *t, struct ask *a)
 	send_with_ticket(t, a, op, on_domain_applied);
 }
 
+/* The row lists the names that must be removed after the account. */
+static void on_account_to_delete(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	struct member_task *t = data;
+
+	if (f->account == NULL && f->outcome != TM__OUTCOME__NO_ACCOUNT) {
+		end_with(t, a, f->outcome);
+		return;
+	}
+	if (f->account != NULL)
+		t->account = arena_copy_message(ask_arena(a), &f->account->base);
+	send_with_ticket(t, a, ask_op(a, t->key, TM__OP__WHAT_DELETE_ACCOUNT), on_removed);
+}
+
 static void reserve_for_refresh(struct member_task *t, struct ask *a);
 
 /* The ticket names the account that the op goes to. If that turns out to be another one, the member
@@ -188,7 +209,8 @@ static void on_identified(void *data, struct ask *a, Tm__Outcome outcome, Tm__Me
 		t->withdrawn = t->member->ticket;
 		reserve_for_refresh(t, a);
 	} else if (is_deleting) {
-		send_with_ticket(t, a, ask_op(a, t->key, TM__OP__WHAT_DELETE_ACCOUNT), on_removed);
+		(void)ask_read(a, t->key, TM__READ__WHAT_ACCOUNT_ROW);
+		ask_send_read(a, on_account_to_delete, t);
 	} else {
 		apply_domain(t, a);
 	}
@@ -311,6 +333,7 @@ static void on_reserved_result(void *data, struct ask *a, const Tm__OpResult *r)
 	Tm__MemberShare *share = t->member->reserved == NULL ? t->share : t->member->reserved;
 
 	CRASH_POINT("member.changed");
+	share->key = t->share->key; /* the result of a reservation has no names */
 	t->result = arena_copy_message(ask_arena(a), &r->base);
 	if (r->outcome == TM__OUTCOME__WITHDRAWN)
 		t->result->outcome = TM__OUTCOME__UNAVAILABLE;

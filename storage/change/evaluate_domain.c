@@ -273,6 +273,8 @@ static enum evaluated put_member(struct evaluation *e, Tm__DomainRow *d, const c
 		after->target = eval_strdup(e, "");
 	if (after != NULL && after->confirmed != NULL)
 		after->confirmed->key = after->target;
+	if (after != NULL && after->reserved != NULL)
+		after->reserved->key = after->target;
 	return rc;
 }
 

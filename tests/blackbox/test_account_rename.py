@@ -192,6 +192,31 @@ def test_deleting_a_domain_releases_its_former_names(site):
     assert site.send(old, stays, "anna@" + first, "info@" + first)[0] == [550] * 4
 
 
+def test_deleting_a_domain_releases_the_former_names_in_other_domains(site):
+    first, second = site.domain(), site.domain()
+    old, = site.add("joe@" + first)
+    site.rename(old, "joe@" + second)
+    site.admin.checked("DELETE", "/domains/" + second)
+    wait_until(lambda: site.status("GET", "/domains/" + second) == 404, step=0.1)
+    assert site.admin.checked("GET", "/domains/" + first)["aliases"] == 0
+
+
+@pytest.mark.slow
+def test_an_erasure_leaves_no_name_of_a_renamed_account(site):
+    first, second = site.domain(), site.domain()
+    names = {first: ["qxzjkwvy", "vywkjzxq"], second: ["zqjxvkyw", "wykvxjqz"]}
+    for d, (old, new) in names.items():
+        site.add("%s@%s" % (old, d))
+        site.rename("%s@%s" % (old, d), "%s@%s" % (new, d))
+    site.admin.delete("%s@%s" % (names[first][1], first))
+    site.admin.checked("DELETE", "/domains/" + second)
+    wait_until(lambda: site.status("GET", "/domains/" + second) == 404, step=0.1)
+    site.tool("account", "erase", "%s@%s" % (names[second][1], second))
+    for name in names[first] + names[second]:
+        found = subprocess.run(["grep", "-rla", name, site.server.data], capture_output=True)
+        assert found.stdout == b"", name
+
+
 def test_refusals(site):
     d = site.domain()
     joe, ann = site.add("joe@" + d, "ann@" + d)
