@@ -122,6 +122,9 @@ static enum evaluated set_domain(struct evaluation *e, Tm__DomainRow *d, const T
 	static const Tm__DomainLimits unchanged = TM__DOMAIN_LIMITS__INIT;
 	const Tm__DomainLimits *given = op->limits == NULL ? &unchanged : op->limits;
 	const Tm__DomainTotals *t = d->totals;
+	/* A domain can exceed a limit, and a control panel sends unchanged limits again. */
+	uint64_t fewest_accounts = MIN(t->accounts, domain_limit(d->limits->accounts));
+	uint64_t fewest_aliases = MIN(t->aliases, domain_limit(d->limits->aliases));
 
 	set_limit(&d->limits->accounts, given->accounts);
 	set_limit(&d->limits->aliases, given->aliases);
@@ -136,9 +139,9 @@ static enum evaluated set_domain(struct evaluation *e, Tm__DomainRow *d, const T
 	uint64_t total = domain_limit(d->limits->storage);
 	uint64_t quota = domain_limit(d->limits->default_quota);
 
-	if (t->accounts > domain_limit(given->accounts))
+	if (fewest_accounts > domain_limit(given->accounts))
 		return refuse_op(e, "The domain already has %" PRIu64 " accounts", t->accounts);
-	if (t->aliases > domain_limit(given->aliases))
+	if (fewest_aliases > domain_limit(given->aliases))
 		return refuse_op(e, "The domain already has %" PRIu64 " aliases", t->aliases);
 	if (total == QUOTA_NONE || (given->storage == NULL && given->default_quota == NULL))
 		return put_domain(e, d, NULL);
@@ -315,6 +318,11 @@ static bool may_reserve(struct evaluation *e, const Tm__DomainRow *d, const Tm__
 				limits->accounts->limit);
 	else if (t.aliases > d->totals->aliases && t.aliases > domain_limit(limits->aliases))
 		(void)refuse_op(e, "The domain has reached its limit of %" PRIu64 " aliases",
+				limits->aliases->limit);
+	else if (replaced != NULL && is_new && d->totals->aliases > domain_limit(limits->aliases))
+		(void)refuse_op(e,
+				"The domain exceeds its limit of %" PRIu64
+				" aliases; release a former name first",
 				limits->aliases->limit);
 	else if (total != QUOTA_NONE && after->reserved->kind == TM__MEMBER_KIND__MEMBER_ACCOUNT &&
 		 quota_of_limit(after->reserved->quota) > QUOTA_MAX)

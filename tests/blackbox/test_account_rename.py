@@ -180,6 +180,16 @@ def test_an_account_moves_to_another_domain_with_its_share_of_the_limits(site):
     assert site.can_log_in("joe@" + second)
 
 
+def test_renames_do_not_evade_the_limit_of_aliases(site):
+    d = site.domain(max_aliases=0)
+    old, = site.add("joe@" + d)
+    site.rename(old, "jim@" + d)
+    assert site.status("POST", "/accounts/%s/rename" % old, {"name": "jack@" + d}) == 409
+    site.admin.checked("PUT", "/domains/" + d, {"max_aliases": 0, "max_accounts": 5})
+    site.rename("jim@" + d, old, release=True)
+    site.rename(old, "jack@" + d)
+
+
 def test_deleting_a_domain_releases_its_former_names(site):
     first, second = site.domain(), site.domain()
     old, stays = site.add("joe@" + first, "ann@" + first)
