@@ -237,10 +237,16 @@ static void with_domain(struct resolver *r, resolver_step *next)
 
 static void next_hop(struct resolver *r);
 
+/* Keeps the most specific reason. A deferral always wins, so that no copy is lost. */
+static void note_refusal(struct resolver *r, const struct refusal *why)
+{
+	if (r->refusal == NULL || r->refusal->status == RESOLVER_UNKNOWN || why == &deferred)
+		r->refusal = why;
+}
+
 static void dead_end(struct resolver *r, const struct refusal *why)
 {
-	if (r->refusal == NULL || r->refusal->status == RESOLVER_UNKNOWN)
-		r->refusal = why;
+	note_refusal(r, why);
 	if (r->hop.is_target) {
 		r->dead_ends = arena_more(&r->arena, r->dead_ends, r->result.dead_end_count,
 					  sizeof(*r->dead_ends));
@@ -332,7 +338,8 @@ static bool may_expand(struct resolver *r, const char *kind, const char *name, s
 	if (r->domain != NULL && is_stopped_by(r, r->domain->suspension))
 		return false;
 	if (!is_new(r, kind, name)) {
-		r->refusal = &loop;
+		/* A catch-all catches its own target if that does not exist. */
+		note_refusal(r, strcmp(kind, "catch-all") == 0 ? &dead_alias : &loop);
 		next_hop(r);
 	} else if (r->hop.depth >= RESOLVER_DEPTH_MAX) {
 		finish(r, &too_deep);

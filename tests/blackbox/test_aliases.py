@@ -62,6 +62,19 @@ def test_catch_all_and_domain_alias(site):
         assert site.count(joe, ann) == expected, address
 
 
+def test_a_catch_all_without_its_account_is_no_loop(site):
+    d = site.domain()
+    site.admin.checked("PUT", "/domains/" + d, {"catch_all": ["gone@" + d]})
+    assert site.alias("a@" + d, "x@" + d)["problem"] == "no target of the alias exists"
+
+
+def test_a_loop_does_not_turn_a_deferral_into_a_rejection(site):
+    d = site.domain()
+    site.alias("a@" + d, "a@" + d, "joe@elsewhere.example")
+    site.admin.checked("POST", "/domains/%s/suspend" % d, {"mail": "accept"})
+    wait_until(lambda: site.send("a@" + d) == ([450], []), step=0.1)
+
+
 def test_an_added_domain_does_not_fall_back_to_names_without_a_domain(site):
     """lmtp.domains is empty here, so all other domains do."""
     site.add("bare")
