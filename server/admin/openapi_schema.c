@@ -157,6 +157,18 @@ json_t *openapi_answer(const char *properties)
 	return schema_of(&o);
 }
 
+/* Demands exactly one of the names. Code generators would turn a plain "oneOf" into a union of
+ * types, but ignore it within "not". */
+static void require_one_of(json_t *schema, const json_t *names)
+{
+	json_t *choices = json_array();
+
+	for (size_t i = 0; i < json_array_size(names); i++)
+		(void)json_array_append_new(
+			choices, json_pack("{s:[O]}", "required", json_array_get(names, i)));
+	(void)json_object_set_new(schema, "not", json_pack("{s:{s:o}}", "not", "oneOf", choices));
+}
+
 json_t *openapi_body(const char *properties)
 {
 	struct object o = parse(properties);
@@ -169,7 +181,7 @@ json_t *openapi_body(const char *properties)
 		(void)json_object_set_new(schema, "minProperties",
 					  json_integer(fewest == 0 ? 1 : (json_int_t)fewest));
 	if (o.one_of != NULL && o.has_options)
-		(void)json_object_set_new(schema, "not", json_pack("{s:O}", "required", o.one_of));
+		require_one_of(schema, o.one_of);
 	else if (o.one_of != NULL)
 		(void)json_object_set_new(schema, "maxProperties",
 					  json_integer((json_int_t)fewest));

@@ -95,8 +95,10 @@ def object_faults(schema, value, doc, at):
     known = schema["properties"]
     found = ["%s: there is no %s" % (at, k) for k in schema.get("required", []) if k not in value]
     found += ["%s: %s is not described" % (at, k) for k in value if k not in known]
-    if "not" in schema and set(schema["not"]["required"]) <= set(value):
-        found.append("%s has all of %s" % (at, schema["not"]["required"]))
+    if "not" in schema:
+        choices = schema["not"]["not"]["oneOf"]
+        if sum(set(one["required"]) <= set(value) for one in choices) != 1:
+            found.append("%s does not have exactly one of %s" % (at, choices))
     if not schema.get("minProperties", 0) <= len(value) <= schema.get("maxProperties", 99):
         found.append("%s has %d properties" % (at, len(value)))
     return found + [f for k, one in value.items() if k in known

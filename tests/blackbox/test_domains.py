@@ -12,7 +12,7 @@ import pytest
 
 import imapc
 from lmtpc import Lmtp
-from panel import Panel, Reached, token
+from panel import Panel, Reached, faults, token
 from server import ROOT, Server
 from smtp_relay import Relay
 from test_sieve import Filtered, codes
@@ -142,6 +142,14 @@ def test_an_account_is_created_with_its_settings(d):
     assert d.admin.checked("GET", d.account("a") + "/names")["names"] == "."
     assert d.create("b", networks=["nowhere"])[0] == 400
     assert d.call("GET", d.account("b"))[0] == 404
+
+
+def test_the_schema_of_a_new_account_demands_a_password_or_a_hash(s):
+    doc = s.admin.checked("GET", "/openapi.json")
+    schema = doc["paths"]["/accounts"]["post"]["requestBody"]["content"]["application/json"]
+    assert [not faults(schema["schema"], {"name": "joe", "groups": [], **dict.fromkeys(keys, "x")},
+                       doc) for keys in ([], ["password"], ["hash"], ["password", "hash"])
+            ] == [False, True, True, False]
 
 
 def test_a_suspension_ends_sessions_and_stops_logins(d):
