@@ -97,6 +97,9 @@ def test_only_public_accounts_fill_everybodys_folder_list(village):
     while v.server.admin.checked("GET", "/sharing") != {"anyone": ["ann"]}:
         assert time.monotonic() < end
         time.sleep(0.05)
+    v.server.admin.checked("POST", "/accounts/ann/rename", {"name": "anna"})
+    assert v.server.admin.checked("GET", "/sharing") == {"anyone": ["anna"]}
+    ann = v.log_in("ann")
     ann.okay("DELETEACL Old anyone")
     refused(ann.cmd("SETACL Old anyone lr"))
 
