@@ -313,6 +313,12 @@ def test_the_commands(s, d):
     assert answer("domain", "delete", d.name) == {"name": d.name, "done": "deleted"}
 
 
+@pytest.mark.slow
+def test_a_wrong_call_names_the_help_as_it_was_called():
+    done = subprocess.run(["ops/tidemark", "domain", "add"], cwd=ROOT, capture_output=True)
+    assert b"(see ops/tidemark domain --help)" in done.stderr
+
+
 def test_the_first_account_of_a_partition_that_had_only_a_domain():
     """Ids start at 1 also if the partition's row was written before it had an account."""
     server = Server(extra="partitions: 1\n").start()

@@ -36,8 +36,8 @@ def command_of(script: str) -> str:
 def as_called(text: str) -> str:
     """ "ops/node" as people here call it. """
     name = os.environ.get("TIDEMARK_CALLED", "")
-    return re.sub(r"(?<![A-Za-z0-9_./~-])ops/(?=[a-z])", lambda _: name + " ", text) if name \
-        else text
+    script = r"(?<![A-Za-z0-9_./~-])ops/(?!tidemark\b)(?=[a-z])"
+    return re.sub(script, lambda _: name + " ", text) if name else text
 
 
 def say(text: str, priority: str = "") -> None:
