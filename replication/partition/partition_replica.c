@@ -12,6 +12,7 @@
 #include "replication/replica/config_row.h"
 #include "storage/base/clock.h"
 #include "storage/base/crash_point.h"
+#include "storage/base/domain_filter.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/loop.h"
 #include "storage/change/directory.h"
@@ -300,6 +301,8 @@ void partition_forget_rows(struct partition *p)
 	p->accounts.outbox = outbox_new();
 	directory_free(&p->accounts.directory);
 	p->accounts.directory = directory_new();
+	domain_filter_unref(&p->accounts.domains);
+	p->accounts.domains = domain_filter_new();
 	entry_group_reset(&p->group);
 	p->marked.v = 0;
 }

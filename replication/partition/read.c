@@ -441,7 +441,8 @@ static void begin_accounts(struct partition *p, struct read_job *j)
 	if (!read_found_member(p, j))
 		read_begin_run(p, j,
 			       accounts_reader_new(j->read->accounts, db->store, db->flusher,
-						   node_quotas(p->owner->node), p->id));
+						   node_quotas(p->owner->node), p->accounts.domains,
+						   p->id));
 }
 
 static void begin_guests(struct partition *p, struct read_job *j)

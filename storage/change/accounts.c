@@ -1,5 +1,6 @@
 #include "storage/change/accounts.h"
 
+#include "storage/base/domain_filter.h"
 #include "storage/change/directory.h"
 #include "storage/change/outbox.h"
 #include "storage/change/threads.h"
@@ -18,6 +19,7 @@ void accounts_open(struct accounts *a)
 		.upload_quota = upload_quota_new(),
 		.outbox = outbox_new(),
 		.directory = directory_new(),
+		.domains = domain_filter_new(),
 	};
 }
 
@@ -32,6 +34,7 @@ void accounts_close(struct accounts *a)
 	upload_quota_free(&a->upload_quota);
 	outbox_free(&a->outbox);
 	directory_free(&a->directory);
+	domain_filter_unref(&a->domains);
 }
 
 void accounts_forget(struct accounts *a)

@@ -10,6 +10,7 @@
 #include "storage/change/waste.h"
 
 struct directory;
+struct domain_filter;
 struct outbox;
 struct threads;
 struct upload_quota;
@@ -34,9 +35,10 @@ struct accounts {
 	struct watches *watches;
 	struct upload_table *uploads;
 	struct upload_quota *upload_quota;
-	struct outbox *outbox;       /* committed */
-	struct directory *directory; /* committed */
-	struct waste waste;          /* of all accounts */
+	struct outbox *outbox;         /* committed */
+	struct directory *directory;   /* committed */
+	struct domain_filter *domains; /* committed; readers may hold references */
+	struct waste waste;            /* of all accounts */
 };
 
 void accounts_open(struct accounts *a);

@@ -1,5 +1,6 @@
 #include "storage/change/apply.h"
 
+#include "storage/base/domain_filter.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/change/apply_pages.h"
@@ -402,6 +403,7 @@ static int apply_account(struct accounts *all, const Tm__Record *r, log_seq seq)
 
 		if (c->row == NULL)
 			return ERR_CORRUPT;
+		domain_filter_add(all->domains, c->row);
 		struct account *a = accounts_find(all, c->row->name);
 		if (a == NULL || a->state == ACCOUNT_LOADING)
 			return OK; /* the loader will see it */

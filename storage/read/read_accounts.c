@@ -5,6 +5,7 @@
 #include "storage/base/account_filter.h"
 #include "storage/base/account_row.h"
 #include "storage/base/clock.h"
+#include "storage/base/domain_filter.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/read/reader_kinds.h"
@@ -23,6 +24,7 @@ struct accounts_reader {
 	struct reader r;
 	struct flusher *flusher;
 	const struct quota_presets *presets;
+	struct domain_filter *domains;
 	struct store_snapshot *snapshot; /* while the page is made */
 	struct arena arena;              /* the page */
 	size_t more_bytes;               /* of all names of groups and owners in the page */
@@ -157,12 +159,21 @@ static int take_account(void *data, const Tm__AccountRow *row)
 	return take_usage(r, (account_id){ row->id }, a);
 }
 
+static int note_domains(void *data, const Tm__AccountRow *row)
+{
+	domain_filter_add(data, row);
+	return OK;
+}
+
 static int take_accounts(struct accounts_reader *r, struct arena *rows)
 {
 	const Tm__ListAccounts *q = r->request;
 	const struct account_range range = { r->after,
 					     q->n_suffixes == 1 ? q->suffixes[0] : q->contains };
 
+	if (q->n_keys == 0 && q->n_suffixes > 0 && !domain_filter_is_complete(r->domains) &&
+	    store_accounts(r->snapshot, r->r.partition, rows, note_domains, r->domains) == OK)
+		domain_filter_set_complete(r->domains);
 	if (q->n_keys == 0)
 		return store_some_accounts(r->snapshot, r->r.partition, &range, rows, take_account,
 					   r);
@@ -182,23 +193,32 @@ static int take_accounts(struct accounts_reader *r, struct arena *rows)
 
 /* Rows are written a second behind what was answered: that has to be in the list. (Who asks for a
  * group has looked at what is in memory, where that is, too; and anybody may ask for any group.) */
-static int accounts_next(struct reader *reader, Tm__ReadFrame *frame)
+static int read_page_rows(struct accounts_reader *r)
 {
-	struct accounts_reader *r = (struct accounts_reader *)reader;
 	struct arena rows;
 	int rc = r->group != NULL || r->shares || r->unsettled || r->renamed ||
 				 r->keep_deleted != 0 || r->request->may_lag
 			 ? OK
-			 : flusher_flush_partition(r->flusher, reader->partition);
+			 : flusher_flush_partition(r->flusher, r->r.partition);
 
 	if (rc == OK)
-		rc = store_snapshot_open(reader->store, &r->snapshot);
+		rc = store_snapshot_open(r->r.store, &r->snapshot);
 	r->list.accounts = arena_alloc(&r->arena, ACCOUNTS_PAGE_MAX * sizeof(*r->list.accounts));
 	arena_init(&rows);
 	if (rc == OK)
 		rc = take_accounts(r, &rows);
 	arena_free(&rows);
 	store_snapshot_close(&r->snapshot);
+	return rc;
+}
+
+static int accounts_next(struct reader *reader, Tm__ReadFrame *frame)
+{
+	struct accounts_reader *r = (struct accounts_reader *)reader;
+	int rc = domain_filter_excludes(r->domains, r->request->suffixes, r->request->n_suffixes)
+			 ? OK
+			 : read_page_rows(r);
+
 	if (rc != OK && !r->list.more)
 		return rc;
 	frame->accounts = &r->list;
@@ -210,13 +230,14 @@ static void accounts_free(struct reader *reader)
 {
 	struct accounts_reader *r = (struct accounts_reader *)reader;
 
+	domain_filter_unref(&r->domains);
 	arena_free(&r->arena);
 	g_free(r);
 }
 
 struct reader *accounts_reader_new(const Tm__ListAccounts *request, struct store *store,
 				   struct flusher *flusher, const struct quota_presets *presets,
-				   partition_id p)
+				   struct domain_filter *domains, partition_id p)
 {
 	struct accounts_reader *r = g_new0(struct accounts_reader, 1);
 
@@ -224,6 +245,7 @@ struct reader *accounts_reader_new(const Tm__ListAccounts *request, struct store
 		.next = accounts_next, .free = accounts_free, .store = store, .partition = p
 	};
 	r->flusher = flusher;
+	r->domains = domain_filter_ref(domains);
 	r->shares = request->shares;
 	r->unsettled = request->unsettled;
 	r->renamed = request->renamed;

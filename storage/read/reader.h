@@ -23,6 +23,7 @@
 
 #include <stdbool.h>
 
+struct domain_filter;
 struct flusher;
 struct gone_rows;
 struct reader; /* opaque */
@@ -73,7 +74,7 @@ uint64_t reader_progress(const struct reader *r);
  * outlives the reader. Never NULL. */
 struct reader *accounts_reader_new(const Tm__ListAccounts *request, struct store *store,
 				   struct flusher *flusher, const struct quota_presets *presets,
-				   partition_id p);
+				   struct domain_filter *domains, partition_id p);
 /* What guests of a partition's mailboxes have for themselves. `request` outlives it. Never NULL. */
 struct reader *guests_reader_new(const Tm__ReadGuests *request, struct store *store,
 				 struct flusher *flusher, partition_id p);

@@ -283,6 +283,7 @@ def test_backups_from_before_and_after_a_rename(place):
     place.ops("undelete", "jim")
     assert sorted(mails(as_jim())[0]) == ["first", "second"]
     assert mails(place.client())[1] == 0
+    place.ops("backup")
     place.server.admin.delete("jim")
     run_account("erase", "jim")
     place.ops("restore", "jim", "--into")

@@ -329,3 +329,20 @@ def test_the_first_account_of_a_partition_that_had_only_a_domain():
     assert (server.admin.checked("GET", d.account("a"))["id"], d.quota("a")) == (1, K)
     assert server.stop() == 0
     server.remove()
+
+
+def test_a_list_finds_stored_new_and_renamed_accounts_of_a_domain_that_was_never_added(s, d):
+    def listed(domain):
+        found = s.admin.checked("GET", "/accounts?domain=" + domain.name)["accounts"]
+        return [a["name"] for a in found]
+
+    new, other = Domain(s), Domain(s)
+    d.create("stored")
+    assert s.stop() == 0
+    s.start()
+    assert listed(new) == []  # from now on, each partition knows its domains
+    assert listed(d) == ["stored@" + d.name]
+    new.create("new")
+    assert listed(new) == ["new@" + new.name]
+    s.admin.checked("POST", d.account("stored") + "/rename", {"name": "moved@" + other.name})
+    assert listed(other) == ["moved@" + other.name]
