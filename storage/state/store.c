@@ -165,9 +165,11 @@ int store_partition(struct store_snapshot *s, partition_id p, Tm__PartitionRow *
 	else
 		*ret = *row; /* plain numbers */
 	arena_free(&a);
-	if (rc == OK &&
-	    ret->next_account == 0) /* entries were applied, but none created an account */
-		ret->next_mailbox = ret->next_account = 1;
+	/* A counter is 0 if entries were applied, but none of them created an account. */
+	if (rc == OK && ret->next_account == 0)
+		ret->next_account = 1;
+	if (rc == OK && ret->next_mailbox == 0)
+		ret->next_mailbox = 1;
 	return rc;
 }
 
