@@ -486,6 +486,86 @@ static const Tm__OpResult *withdraw_op(void)
 	return op(TM__OP__WHAT_WITHDRAW, &w);
 }
 
+static const Tm__OpResult *change_directory_op(void)
+{
+	Tm__ChangeDirectory c = TM__CHANGE_DIRECTORY__INIT;
+	Tm__DirectoryRow row = TM__DIRECTORY_ROW__INIT;
+	Tm__TokenRow token = TM__TOKEN_ROW__INIT;
+
+	row.token = &token;
+	c.key = TEXT("token/panel");
+	c.row = &row;
+	return op(TM__OP__WHAT_CHANGE_DIRECTORY, &c);
+}
+
+static const Tm__OpResult *change_domain_op(void)
+{
+	Tm__ChangeDomain c = TM__CHANGE_DOMAIN__INIT;
+
+	c.name = TEXT("example.org");
+	c.action = TM__CHANGE_DOMAIN__ACTION__ADD;
+	return op(TM__OP__WHAT_CHANGE_DOMAIN, &c);
+}
+
+static uint8_t ticket[16] = { 7 };
+
+static const Tm__OpResult *reserve_member_op(void)
+{
+	Tm__ReserveMember r = TM__RESERVE_MEMBER__INIT;
+
+	r.domain = TEXT("example.org");
+	r.address = TEXT("ann@example.org");
+	r.ticket = (ProtobufCBinaryData){ sizeof(ticket), ticket };
+	return op(TM__OP__WHAT_RESERVE_MEMBER, &r);
+}
+
+static const Tm__OpResult *confirm_member_op(void)
+{
+	Tm__ConfirmMember c = TM__CONFIRM_MEMBER__INIT;
+
+	c.domain = TEXT("example.org");
+	c.address = TEXT("ann@example.org");
+	c.ticket = (ProtobufCBinaryData){ sizeof(ticket), ticket };
+	return op(TM__OP__WHAT_CONFIRM_MEMBER, &c);
+}
+
+static const Tm__OpResult *apply_domain_op(void)
+{
+	Tm__ApplyDomain a = TM__APPLY_DOMAIN__INIT;
+
+	a.suspended = TM__SUSPENSION__MAIL_ACCEPTED;
+	return op(TM__OP__WHAT_APPLY_DOMAIN, &a);
+}
+
+static const Tm__OpResult *note_account_op(void)
+{
+	Tm__NoteAccount n = TM__NOTE_ACCOUNT__INIT;
+
+	n.login = clock_real_seconds();
+	return op(TM__OP__WHAT_NOTE_ACCOUNT, &n);
+}
+
+static const Tm__OpResult *put_name_op(void)
+{
+	Tm__PutName p = TM__PUT_NAME__INIT;
+	Tm__NameRow row = TM__NAME_ROW__INIT;
+
+	row.key = TEXT("ann");
+	p.row = &row;
+	set_op(TM__OP__WHAT_PUT_NAME, &p);
+	f.op.op.account = TEXT("anne");
+	run(send_op);
+	return f.result;
+}
+
+static const Tm__OpResult *change_names_op(void)
+{
+	Tm__ChangeNames c = TM__CHANGE_NAMES__INIT;
+
+	c.rename_to = TEXT("anne");
+	return op(TM__OP__WHAT_CHANGE_NAMES, &c);
+}
+
 /* ---- the table ---- */
 
 /* An op that changes mail, mailboxes or what LIST says has to draw a number: otherwise a program
@@ -541,6 +621,14 @@ static const struct line {
 	{ TM__OP__WHAT_NOTE_HISTORY, note_history_op, NONE },
 	{ TM__OP__WHAT_SET_QUOTA, set_quota_op, NONE },
 	{ TM__OP__WHAT_CHANGE_ACCOUNT, change_account_op, NONE },
+	{ TM__OP__WHAT_NOTE_ACCOUNT, note_account_op, NONE },
+	{ TM__OP__WHAT_CHANGE_DIRECTORY, change_directory_op, NONE },
+	{ TM__OP__WHAT_CHANGE_DOMAIN, change_domain_op, NONE },
+	{ TM__OP__WHAT_RESERVE_MEMBER, reserve_member_op, NONE },
+	{ TM__OP__WHAT_CONFIRM_MEMBER, confirm_member_op, NONE },
+	{ TM__OP__WHAT_PUT_NAME, put_name_op, NONE },
+	{ TM__OP__WHAT_CHANGE_NAMES, change_names_op, NONE }, /* the mailboxes keep their names */
+	{ TM__OP__WHAT_APPLY_DOMAIN, apply_domain_op, NONE },
 	{ TM__OP__WHAT_WITHDRAW, withdraw_op, NONE },
 	{ TM__OP__WHAT_DELETE_ACCOUNT, delete_account_op, GONE },
 };
