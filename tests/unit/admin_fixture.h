@@ -39,7 +39,8 @@ static struct {
 	_Atomic bool leaderless;
 	_Atomic bool hold;
 	_Atomic bool held;
-	char last[64];
+	char last[64];      /* op */
+	char last_read[64]; /* account */
 	bool right_password;
 } fake;
 
@@ -87,6 +88,21 @@ void router_op(struct router *r, struct op_call *c)
 		loop_defer(loop, &fake.deferred, answer);
 }
 
+static inline void answer_account_row(struct read_call *c)
+{
+	Tm__AccountRow joe = TM__ACCOUNT_ROW__INIT;
+	Tm__ReadFrame frame = TM__READ_FRAME__INIT;
+
+	joe.name = (char *)(uintptr_t) "joe";
+	(void)snprintf(fake.last_read, sizeof(fake.last_read), "%s", c->read.account);
+	frame.end = true;
+	if (strcmp(c->read.account, joe.name) == 0)
+		frame.account = &joe;
+	else
+		frame.outcome = TM__OUTCOME__NO_ACCOUNT;
+	front_sink()->read_frame(front, c, &frame);
+}
+
 /* Partition 7 has two accounts, a page for each; 9 has one, 11 may be without a leader. */
 static inline void answer_read(struct loop_deferred *d)
 {
@@ -98,6 +114,10 @@ static inline void answer_read(struct loop_deferred *d)
 	fake.reads = c->next;
 	if (fake.reads != NULL)
 		loop_defer(loop, d, answer_read);
+	if (c->read.what_case == TM__READ__WHAT_ACCOUNT_ROW) {
+		answer_account_row(c);
+		return;
+	}
 	list.accounts = &accounts;
 	list.n_accounts = c->read.partition == 7 || c->read.partition == 9;
 	list.more = c->read.partition == 7 && c->read.accounts->after[0] == '\0';

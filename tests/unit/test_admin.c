@@ -44,8 +44,9 @@ START_TEST(accounts_are_made_changed_deleted)
 	ck_assert_int_eq(ask("PUT /accounts/%6Aim", "{\"password\":\"secret\"}"), 404);
 	ck_assert_str_eq(fake.last, "21 jim");
 	ck_assert_int_eq(ask("DELETE /accounts/joe", NULL), 204);
+	ck_assert_str_eq(fake.last, "22 joe");
 	ck_assert_int_eq(ask("DELETE /accounts/j%C3%B6rg%40x", NULL), 404);
-	ck_assert_str_eq(fake.last, "22 j\xc3\xb6rg@x");
+	ck_assert_str_eq(fake.last_read, "j\xc3\xb6rg@x");
 }
 END_TEST
 
