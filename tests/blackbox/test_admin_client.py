@@ -65,7 +65,7 @@ def test_a_node_elsewhere_is_asked_by_tls_with_its_token(tmp_path, monkeypatch):
     threading.Thread(target=server.serve_forever, daemon=True).start()
     at = Admin("https://localhost:%d" % server.server_port, str(tmp_path / "token"))
     try:
-        with pytest.raises(NoAnswer, match="certificate verify failed"):
+        with pytest.raises(NoAnswer, match="cannot verify the certificate"):
             at.get("/cluster")
         monkeypatch.setenv("SSL_CERT_FILE", str(tmp_path / "ca.pem"))
         assert at.get("/cluster") == {"token": "Bearer secret"}

@@ -43,7 +43,7 @@ def test_what_is_said():
     ("join --jmap on", "--jmap: 'on' is not https, proxy or off"),
     ("remove --lost x", "--lost: 'x' is not a number from 1 to 99999"),
     ("lock-out x", "lock-out: unknown option 'x'"),
-    ("restart --admin x", "--admin: 'x' is not HOST:PORT"),
+    ("restart --admin x", "--admin: 'x' is not HOST:PORT or https://HOST:PORT"),
 ])
 def test_a_wrong_call_is_explained(call, why, monkeypatch):
     monkeypatch.setenv("ME", "ops/node")
