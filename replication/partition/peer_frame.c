@@ -89,7 +89,8 @@ struct peer_frame *peer_frame_again(struct node *n, unsigned loop, struct peer_a
 	struct peer_frame *f = make(n, PEER_OP_RESULT, loop, to, result.bytes);
 
 	f->request = request;
-	memcpy(f->at, result.at, result.bytes);
+	if (result.bytes > 0) /* a plain DONE has no bytes */
+		memcpy(f->at, result.at, result.bytes);
 	return f;
 }
 
