@@ -38,7 +38,7 @@ def test_a_control_panel_manages_one_domain(far):
     assert good and said["storage"]["limit"] == 5120000
     good, said = panel.do("Add an application password", {"name": "phone"}, name="bob@example.org")
     assert good and len(said["password"]) > 10
-    good, said = panel.do("List the accounts")
+    good, said = panel.do("List the accounts by name")
     assert good and [a["name"] for a in said["accounts"]] == ["bob@example.org"]
 
     for name in "ann@other.test", "example.org", "ann@notexample.org":
@@ -116,7 +116,7 @@ def test_a_domain_token_manages_its_own_networks(far):
 def test_who_may_only_look(far):
     grafana = Panel(far, token(far, "grafana", "read"))
     assert "tidemark_" in grafana.call("get", "/metrics")[1]
-    assert grafana.do("List the accounts")[0]
+    assert grafana.do("List the accounts by name")[0]
     assert grafana.call("post", "/accounts", {"name": "eve", "password": "pw"})[0] == 403
     for path in "/copy", "/accounts/ann/history":
         assert grafana.call("get", path)[0] == 403, path
