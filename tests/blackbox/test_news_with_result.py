@@ -8,6 +8,7 @@ import imapc
 from imapc import Lit
 from mails import simple_mail
 from server import Server
+from variants import slow
 
 pytestmark = pytest.mark.tidemark_only
 
@@ -24,6 +25,7 @@ OTHERS = {
     "mail that is recent": ([("UNSELECT",), ("APPEND INBOX ", Lit(simple_mail("new"))),
                              ("EXAMINE INBOX",)], False),
 }
+SHORT_RUN = "flags", "an expunge", "more than fits"
 
 
 @pytest.fixture(scope="module")
@@ -66,7 +68,7 @@ def play(server, name, commands):
         return [u.raw for u in r.untagged] + [r.code], asked
 
 
-@pytest.mark.parametrize("what", OTHERS)
+@pytest.mark.parametrize("what", [*SHORT_RUN, *slow(*(w for w in OTHERS if w not in SHORT_RUN))])
 def test_news_come_with_the_result(servers, what):
     commands, with_result = OTHERS[what]
     (there, _), (here, asked) = (play(s, what.replace(" ", "-"), commands) for s in servers)

@@ -92,6 +92,7 @@ def test_run_stop_and_run_again_on_the_same_data(node):
         login(ports, "ann", "one")
 
 
+@pytest.mark.slow
 def test_a_second_run_does_not_reset_the_demo_password(node):
     ports, data, start = node
     start()
@@ -123,6 +124,7 @@ def in_terminal(*command):
     return shown.decode(), os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
 
 
+@pytest.mark.slow
 def test_a_terminal_shows_tables(node):
     ports, data, start = node
     start("--account", "ann:one")

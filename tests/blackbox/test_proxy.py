@@ -170,6 +170,7 @@ def test_limits_count_the_client():
     s.remove()
 
 
+@pytest.mark.slow
 def test_a_balancer_hears_of_the_end_before_the_clients():
     s = Server(extra="proxy: {drain-time: 10m}\n").start()
     s.admin.add("ann", "secret")
