@@ -31,7 +31,7 @@ static guint feed_key_hash(gconstpointer key)
 {
 	const struct feed_key *k = key;
 
-	return remote_key_hash(&k->front) + (guint)(k->view * 131 + k->partition * 8191);
+	return remote_key_hash(&k->front) + (guint)(k->view * 131 + (uint64_t)k->partition * 8191);
 }
 
 static gboolean feed_key_equal(gconstpointer va, gconstpointer vb)

@@ -47,7 +47,7 @@ static guint cached_feed_hash(gconstpointer key)
 {
 	const struct cached_feed *f = key;
 
-	return (guint)(f->id * 8191 + f->leader.node.v * 64 + f->leader.loop);
+	return (guint)(f->id * 8191 + (uint64_t)f->leader.node.v * 64 + f->leader.loop);
 }
 
 static gboolean cached_feed_equal(gconstpointer va, gconstpointer vb)

@@ -5,6 +5,7 @@
 #include "storage/base/err.h"
 #include "storage/base/names.h"
 
+#include <assert.h>
 #include <string.h>
 
 bool place_sharing_on(const struct front *f)
@@ -107,8 +108,10 @@ const char *place_owner_named(const struct front *f, struct span utf8, struct ar
 struct place place_for_owner(const char *account, const char *owner, struct span utf8,
 			     struct arena *a)
 {
-	return of_owner(account, arena_strdup(a, span_str(owner)), below(utf8, NAMESPACE_OTHERS),
-			a);
+	struct span rest = below(utf8, NAMESPACE_OTHERS);
+
+	assert(rest.at != NULL);
+	return of_owner(account, arena_strdup(a, span_str(owner)), rest, a);
 }
 
 char *place_with_owner(struct span utf8, const char *owner, struct arena *a)

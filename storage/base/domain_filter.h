@@ -1,8 +1,9 @@
 /* domain_filter.h: a Bloom filter of the domains in which a partition has account names, so that a
  * list of one domain can skip most partitions.
  *
- * The partition's loop adds each account row that it applies. The first reader that needs the filter
- * adds the stored rows, and then marks it as complete. Nothing is ever removed. Thread: any. */
+ * The partition's loop adds each account row that it applies. The first reader that needs the
+ * filter adds the stored rows, and then marks it as complete. Nothing is ever removed.
+ * Thread: any. */
 #ifndef STORAGE_BASE_DOMAIN_FILTER_H
 #define STORAGE_BASE_DOMAIN_FILTER_H
 

@@ -15,18 +15,18 @@
 enum run_state { RUN_NONE, RUN_WRITING, RUN_WRITTEN, RUN_FAILED };
 
 struct log_bodies {
+	/* Shared. */
+	struct inbox inbox; /* it only wakes the body writer */
+	struct message begin, stop;
+	_Atomic enum run_state state;
+
 	/* Fixed when the body writer starts. */
+	bool is_started;
 	struct log_bulk *chunks;
 	struct room *room;
 	struct inbox *log_inbox;
 	struct message *log_wake;
 	pthread_t thread;
-	bool is_started;
-
-	/* Shared. */
-	struct inbox inbox; /* it only wakes the body writer */
-	struct message begin, stop;
-	_Atomic enum run_state state;
 
 	/* The log writer's only. */
 	struct message_list running; /* the writes of the run */

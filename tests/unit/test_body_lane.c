@@ -90,6 +90,7 @@ START_TEST(omitted_chunk_must_be_the_same)
 
 	ck_assert(log_entry_chunk(entry, &mine.bytes));
 	buf_put_span(&copy, mine.bytes);
+	ck_assert_ptr_nonnull(copy.at);
 	mine.bytes = buf_span(&copy);
 	send_append(&id, true);
 	ck_assert_uint_lt(wire.bytes, 200);

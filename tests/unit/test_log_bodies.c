@@ -118,7 +118,7 @@ static int release(struct world *w)
 /* All logs are truncated, so that only a run can keep a file from being removed. */
 static void truncate_logs(struct world *w)
 {
-	for (uint16_t p = 0; p < PARTITIONS; p++)
+	for (uint16_t p = 0; p < (uint16_t)PARTITIONS; p++)
 		log_bulk_drop(w->chunks, (partition_id){ p }, (log_seq){ w->released[p] });
 	log_bulk_written(w->chunks);
 	struct bulk_file *files;

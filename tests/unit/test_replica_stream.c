@@ -186,7 +186,7 @@ START_TEST(damaged_input_fails_no_assertion)
 
 		((char *)(uintptr_t)packed.at)[random_below(&random, bytes)] =
 			(char)random_below(&random, 256);
-		packed.bytes -= i % 2 * random_below(&random, bytes);
+		packed.bytes -= (size_t)(i % 2) * random_below(&random, bytes);
 		refused += pass_on(packed) != OK;
 		arena_reset(&arena);
 	}

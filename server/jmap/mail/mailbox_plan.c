@@ -4,6 +4,7 @@
 #include "server/jmap/call/set.h"
 #include "storage/base/limits.h"
 
+#include <assert.h>
 #include <glib.h>
 #include <string.h>
 
@@ -155,6 +156,7 @@ static const char *final_path(struct planner *p, struct node *n, unsigned depth)
 {
 	if (n->is_visited || depth > DEPTH_MAX)
 		return n->path;
+	assert(n->change != NULL || n->now != NULL);
 	n->is_visited = true;
 	n->path = n->change == NULL ? inherited_path(p, n->now, depth)
 				    : requested_path(p, &n->change->wanted, depth);
