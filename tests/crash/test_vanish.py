@@ -1,4 +1,6 @@
 """A client that vanishes in the middle of a literal: nothing of it remains."""
+import time
+
 import pytest
 
 import book
@@ -30,9 +32,9 @@ def test_nothing_remains(make_server, size, sent):
             wait_until(lambda: entries(server) > before)  # chunks have gone ahead
     wait_until(lambda: settled(server))
     for _ in range(10):
-        now = entries(server)
-        if size > MB:
-            wait_until(lambda: entries(server) > now)  # the collector's record
+        now, end = entries(server), time.monotonic() + 10
+        if size > MB:  # the collector's record, unless it was written before `now`
+            wait_until(lambda: entries(server) > now or time.monotonic() > end)
         assert server.stop() == 0
         if bodies(server) == book.CLAIMS:
             break
