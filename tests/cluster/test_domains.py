@@ -14,7 +14,8 @@ LIMIT = 40
 
 
 @pytest.mark.slow
-def test_limits_and_deletion_survive_the_death_of_each_node(cluster):
+def test_limits_and_deletion_survive_the_death_of_each_node(make_cluster):
+    cluster = make_cluster()  # comparing the replicas stops it
     cluster.admin(1).checked("POST", "/domains", {"name": NAME, "max_accounts": LIMIT})
     for victim in cluster.ids():
         admin = cluster.admin(cluster.others(victim)[0])
