@@ -114,12 +114,16 @@ bool stored_token_matches(const Tm__TokenRow *row, struct span token)
 	       CRYPTO_memcmp(row->hash.data, hash, sizeof(hash)) == 0;
 }
 
+bool token_domain_is_gone(const Tm__DomainRow *domain)
+{
+	return domain->state == TM__DOMAIN_STATE__DOMAIN_DELETING || !domain_is_added(domain);
+}
+
 /* A token may be older than its domain, which then got the number 1. */
 bool stored_token_is_void(const Tm__TokenRow *row, const Tm__DomainRow *domain)
 {
 	return domain != NULL &&
-	       (domain->state == TM__DOMAIN_STATE__DOMAIN_DELETING || !domain_is_added(domain) ||
-		domain->number != MAX(row->domain_number, 1));
+	       (token_domain_is_gone(domain) || domain->number != MAX(row->domain_number, 1));
 }
 
 /* The key of the row is the home without its slash. */

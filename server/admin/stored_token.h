@@ -16,6 +16,8 @@ char *stored_token_new(struct arena *a, const char *name, Tm__TokenRow *row);
 /* Returns false if the text does not have the form of a stored token. */
 bool stored_token_name(struct span token, char ret[static ADMIN_TOKEN_NAME_MAX_BYTES + 1]);
 bool stored_token_matches(const Tm__TokenRow *row, struct span token);
+/* Returns true if the domain is deleted or is being deleted, which voids tokens of both kinds. */
+bool token_domain_is_gone(const Tm__DomainRow *domain);
 /* Returns true if the token's domain has been deleted since the token was created. `domain` may be
  * NULL. */
 bool stored_token_is_void(const Tm__TokenRow *row, const Tm__DomainRow *domain);

@@ -26,8 +26,7 @@ static bool is_void(const struct token_check *c, const Tm__DomainRow *domain)
 	if (c->row != NULL)
 		return stored_token_is_void(c->row, domain);
 	return domain != NULL && domain->deleted != 0 &&
-	       (domain->state == TM__DOMAIN_STATE__DOMAIN_DELETING || !domain_is_added(domain) ||
-		c->user.created_ms <= domain->deleted);
+	       (token_domain_is_gone(domain) || c->user.created_ms <= domain->deleted);
 }
 
 static void on_token_domain(void *data, struct ask *a, Tm__Outcome outcome,

@@ -121,14 +121,16 @@ static void confirm(struct member_task *t, struct ask *a, Tm__MemberShare *share
 
 /* ---- refreshing a member ---- */
 
-static void identify(struct member_task *t, struct ask *a);
+static bool has_read_renamed_account(const struct member_task *t)
+{
+	return t->account != NULL && t->account->current_name[0] != '\0';
+}
 
 static void on_refreshed(void *data, struct ask *a, const Tm__OpResult *r)
 {
 	const struct member_task *t = data;
 
-	if (r->outcome == TM__OUTCOME__DONE && t->account != NULL &&
-	    t->account->current_name[0] != '\0')
+	if (r->outcome == TM__OUTCOME__DONE && has_read_renamed_account(t))
 		name_vacate_all(a, t->account, t->then, t->data);
 	else
 		end_with(t, a, r->outcome);
@@ -216,11 +218,6 @@ static void on_identified(void *data, struct ask *a, Tm__Outcome outcome, Tm__Me
 	}
 }
 
-static void identify(struct member_task *t, struct ask *a)
-{
-	member_identify(a, t->address, on_identified, t);
-}
-
 /* DONE is the stored result of an op that has taken effect. */
 static void on_withdrawn(void *data, struct ask *a, const Tm__OpResult *r)
 {
@@ -260,7 +257,7 @@ static void on_refresh_reserved(void *data, struct ask *a, const Tm__OpResult *r
 	}
 	take_reservation(t, a, r);
 	if (r->outcome == TM__OUTCOME__DONE)
-		identify(t, a);
+		member_identify(a, t->address, on_identified, t);
 	else
 		withdraw_abandoned(t, a);
 }
@@ -301,8 +298,7 @@ static void on_change_ended(void *data, struct ask *a, const Tm__OpResult *r)
 
 	(void)r;
 	if (t->result->outcome == TM__OUTCOME__DONE &&
-	    t->op->what_case == TM__OP__WHAT_DELETE_ACCOUNT && t->account != NULL &&
-	    t->account->current_name[0] != '\0')
+	    t->op->what_case == TM__OP__WHAT_DELETE_ACCOUNT && has_read_renamed_account(t))
 		name_vacate_all(a, t->account, t->then, t->data);
 	else
 		t->then(t->data, a, t->result);
