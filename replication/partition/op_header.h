@@ -1,5 +1,5 @@
 /* op_header.h: the header of an op is the part that is the same in all ops of a session: the client
- * id, the account and who asks. It is most of the bytes of a small op, so a leader remembers it,
+ * id, the account and the user. It is most of the bytes of a small op, so a leader remembers it,
  * and the front end then sends only the header's id (O10).
  *
  * A front-end loop gives every header a new id and never reuses an id. In a PEER_OP frame, `number`

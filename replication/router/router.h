@@ -115,7 +115,7 @@ partition_id router_partition(const struct router *r, const char *account);
 char *router_system_account(const struct router *r, unsigned partition, const char *identifier);
 /* How many there are, numbered from 0. */
 unsigned router_partitions(const struct router *r);
-/* As far as this loop's map knows; 0: nobody is known to lead it. Thread: any. */
+/* As far as this loop's map knows; 0: its leader is unknown. Thread: any. */
 node_id router_leader(const struct router *r, partition_id p);
 /* The first from this number on that this node leads; router_partitions(): none. */
 unsigned router_next_led(const struct router *r, unsigned from);

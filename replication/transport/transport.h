@@ -11,7 +11,7 @@
  *
  * A message arrives once or not at all. It is lost when its peer is not there for a second, does
  * not keep up, dies or restarts; nobody is told, but it is counted (tidemark_peer_drops_total). So
- * whatever must happen is repeated by whoever wants it. Messages of one thread to one loop or
+ * whatever must happen is repeated by its own sender. Messages of one thread to one loop or
  * partition of a peer in one lane arrive in order, except for a moment when a connection breaks or
  * the number of channels changes: do not rely on it. */
 #ifndef REPLICATION_TRANSPORT_TRANSPORT_H

@@ -7,7 +7,7 @@
 
 struct transport_lane;
 
-/* As transport_open(), for one channel. `o` is copied; its strings are read at once. On 0 the
+/* As transport_open(), for one channel. `o` is copied; its strings are not retained. On 0 the
  * channel is in channels[channel]. That array has all channels of the lane while they run. */
 int transport_lane_open(const struct transport_options *o, enum peer_lane lane, unsigned channel,
 			struct transport_lane **channels);

@@ -28,7 +28,7 @@ struct owner_list {
 
 static void name_next_owner(struct owner_list *l, struct ask *a);
 
-/* The key stands in for the name of an account whose partition is unavailable. */
+/* The key replaces the name of an account whose partition is unavailable. */
 static void on_owner(void *data, struct ask *a, const Tm__ReadFrame *f)
 {
 	struct owner_list *l = data;

@@ -140,7 +140,7 @@ static void on_uploaded(void *data, Tm__Outcome outcome)
 	*(bool *)data = outcome == TM__OUTCOME__DONE;
 }
 
-/* Returns the message in the arena. It is small, so the upload only parses it, and ends at once. */
+/* Returns the message in the arena. It is small, so the upload parses it and ends immediately. */
 static Tm__AppendMessage *parse_warning(struct front *f, const char *account, struct span text,
 					struct arena *arena)
 {

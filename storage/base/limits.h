@@ -240,7 +240,7 @@ enum {
 	HINT_READERS_MAX = 256,          /* of one turn; a change for more is told to all */
 	SIGN_OUT_KEEP_SECONDS = 1024,    /* a deleted account or a changed password is said again */
 	SIGN_OUTS_MAX = 1024,            /* that are repeated at a time, by one loop */
-	FEED_KEEP_MILLISECONDS = 5000,   /* a leader forgets a feed that is unused for so long */
+	FEED_KEEP_MILLISECONDS = 5000,   /* a leader forgets an unused feed after this time */
 	REMOTE_RESULT_SECONDS = 60,      /* how long an op's answer is kept to be repeated */
 	DEDUP_KEEP_SECONDS = 24 * 3600,
 	DEDUP_LASTING_SECONDS = 30 * 24 * 3600, /* of what arrives by a MOVE between accounts */

@@ -65,7 +65,7 @@ struct index_writer *index_writer_new(struct text_index *x, struct indexed_mailb
 	w->index = x;
 	w->mailbox = m;
 	w->account = owner_account(m.partition, a);
-	/* The merge may drop what gets mails now. */
+	/* The merge may drop what is receiving messages now. */
 	index_merge_free(&index_shard_of(x, m.partition)->merge);
 	int rc = index_mend(x);
 	if (rc == OK)

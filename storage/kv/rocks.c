@@ -383,7 +383,7 @@ static int wait_while_taken(struct rocks *r)
 	return atomic_load(&r->broken);
 }
 
-/* After an error nobody gets the turn any more, so it need not be given back then. */
+/* After an error no thread gets the turn again, so it need not be given back then. */
 static int take_turn(struct rocks *r)
 {
 	pthread_mutex_lock(&r->lock);

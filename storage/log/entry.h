@@ -23,7 +23,7 @@ struct log_entry {
 	uint64_t version; /* of the configuration in which it was first proposed */
 	bool has_sum;
 	uint64_t sum;  /* bulk_sum() of its chunk, taken while that was in the cache */
-	bool may_wait; /* nobody waits for its sync yet (log_bodies.h); set before it is shared */
+	bool may_wait; /* no client awaits its sync yet (log_bodies.h); set before it is shared */
 
 	/* Where its chunk stands on this node (log_entry_chunk()), as soon as `placed` says so. The
 	 * log writer's until then. */

@@ -616,7 +616,7 @@ struct inbox *log_inbox(struct log *l)
 	return &l->inbox;
 }
 
-/* A chunk for which nobody waits need not wake the writer if that is gathering a run already. */
+/* A chunk that no client awaits need not wake the writer if that is gathering a run already. */
 void log_send(struct log *l, struct loop *from, struct log_write *w)
 {
 	if (w->count != 1 || !w->entries[0]->may_wait) {
