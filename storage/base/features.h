@@ -13,7 +13,7 @@
 
 #include <stdbool.h>
 
-/* Each feature is the version of the protocol that it came with. Released are 1, 5 and 6: what
+/* Each feature is the version of the protocol that it came with. Released are 1 and 5 to 7: what
  * they speak is closed. 2 to 4 never were, and know what 1 knows. */
 enum feature {
 	FEATURE_LARGE = 5,    /* messages above MESSAGE_PRESET_BYTES, log entries in groups */
@@ -61,7 +61,12 @@ enum feature {
 	FEATURE_ALIASES = 7,    /* aliases, and accounts that were renamed */
 	FEATURE_WARNINGS = 7,   /* an account records which quota warnings it has received */
 	FEATURE_LOGIN_TIME = 7, /* an account records its last login, and limits from a userdb */
-	PROTOCOL_NEWEST = 7,    /* the highest version above */
+
+	FEATURE_COLD = 8,       /* message bodies move into packs in an object store */
+	FEATURE_INDEX_COPY = 8, /* a partition's snapshot contains its search index */
+	FEATURE_ROLES = 8,      /* accounts have roles in the web console */
+	FEATURE_PUSH = 8,       /* accounts have JMAP push subscriptions */
+	PROTOCOL_NEWEST = 8,    /* the highest version above */
 };
 
 /* `protocol`: the version that the cluster is finalized for. */
