@@ -112,6 +112,8 @@ static int cut_some(struct flusher *fl, struct cut *c, struct flush_state *s, ui
 		rc = cut_begin(c, s->owner->p);
 	cut_use_visitors(c, &s->visitors);
 	while (rc == OK && n < s->cutting.count && (bytes < FLUSH_BYTES || !cut_may_end(c))) {
+		if (n + 1 < s->cutting.count)
+			log_entry_prefetch(s->cutting.at[n + 1]);
 		rc = cut_add(c, s->cutting.at[n]);
 		bytes += s->cutting.at[n++]->bytes;
 	}
