@@ -748,6 +748,7 @@ def client(s, select="INBOX"):
     return c
 
 
+@pytest.mark.slow
 def test_annotations_outlive_a_restart_and_leave_nothing_behind(own_server):
     s = own_server
     s.admin.add("ann", "secret")

@@ -187,6 +187,7 @@ def as_part(vault, later):
     return os.path.join(os.path.dirname(path), "..", "files", file[:2], file)
 
 
+@pytest.mark.slow
 def test_what_several_nodes_had_is_put_together(place):
     """Each had put it elsewhere. What is furthest counts, not what seems to be the newest."""
     vaults = [place.server.path(name) for name in ("one", "two")]
@@ -413,6 +414,7 @@ def test_undeleting_says_where_mail_is_that_was_moved(place):
         assert r["added"] == 0 and r["elsewhere"] == [], said
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_backup", [True, *slow(False)])
 def test_what_is_kept_comes_back_from_there(place, has_backup):
     """A backup is needed only for what the folder was beside its mails."""
@@ -1073,6 +1075,7 @@ def test_a_backup_that_is_killed_keeps_no_room(place):
     assert began <= place.server.admin.metrics()[metric] <= time.time()
 
 
+@pytest.mark.slow
 def test_monitoring_knows_the_first_and_the_last_backup(place):
     def known():
         values = place.server.admin.metrics()

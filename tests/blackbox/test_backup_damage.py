@@ -69,6 +69,7 @@ def restored_mail(site):
         other.remove()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("pattern", [BULK, *slow(BLOB, TABLE)])
 def test_damage_on_the_server_is_reported_until_it_is_repaired(site, pattern):
     path = largest(site, pattern)
@@ -86,6 +87,7 @@ def test_damage_on_the_server_is_reported_until_it_is_repaired(site, pattern):
     assert restored_mail(site) == site.expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("pattern", [BLOB, *slow(BULK, TABLE)])
 def test_an_intact_copy_outlives_damage_on_the_server(site, pattern):
     site.ops("backup")

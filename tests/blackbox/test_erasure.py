@@ -145,6 +145,7 @@ def test_the_command_erases_now_and_spares_a_new_account_of_that_name(node):
     assert neighbour.download(blob) == b"still needed"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("node", ["erasure: {messages: true}\n"], indirect=True, ids=[""])
 def test_single_messages_are_erased_if_that_is_enabled(node):
     wait_until(lambda: is_erased(node.admin), step=0.2)  # of what was expunged before the option

@@ -199,6 +199,7 @@ def test_public_mailboxes():
         s.remove()
 
 
+@pytest.mark.slow
 @pytest.mark.thorough
 def test_what_a_guest_has_done_outlasts_a_kill_and_sharing_can_be_off():
     s = serve().start()

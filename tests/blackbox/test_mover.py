@@ -105,6 +105,7 @@ sys.exit(here.main(lambda: many.move_all(move, [Account("a"), Account("b")], 1))
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("what, code", [
     ("moves", 130), ("waits_for_a_server", 143), ("waits_for_a_process", 130), ("never_ends", 130)])
 def test_control_c_waits_for_no_account(what, code):

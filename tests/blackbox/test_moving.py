@@ -24,6 +24,7 @@ def dovecot():
     d.stop()
 
 
+@pytest.mark.slow
 def test_programs_notice_nothing(dovecot, server):
     people = [Person(server, "moved%d" % i) for i in range(5)]
     programs = {}
@@ -303,6 +304,7 @@ def flags(c):
     return {name: known for name, (_, _, known) in program.boxes.items()}
 
 
+@pytest.mark.slow
 def test_way_back_to_dovecot(server):
     d = dovecots.Dovecot(location="maildir:~/Maildir").start()
     try:

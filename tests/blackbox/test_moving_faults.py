@@ -201,6 +201,7 @@ def test_unique_ids_where_pop3_shows_less(dovecot, server):
     assert unique_ids(server, p) == found
 
 
+@pytest.mark.slow
 def test_a_name_that_another_folder_takes(dovecot, server):
     """"new" is older than what was called so, and comes between two runs or later."""
     p = Person(server, "renamed")

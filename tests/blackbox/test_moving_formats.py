@@ -53,6 +53,7 @@ def bodies(server, person, folder="INBOX"):
     return [body for _, _, body in contents(at(server, person))[folder].values()]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind, method", [
     ("maildir", "lz4"), pytest.param("maildir", "zstd", marks=SLOW),
     pytest.param("maildir", "gz", marks=SLOW), pytest.param("maildir", "bz2", marks=SLOW),

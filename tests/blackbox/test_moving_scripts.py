@@ -59,6 +59,7 @@ def put(dovecot, user, name, text, *options):
                    input=text.encode(), check=True)
 
 
+@pytest.mark.slow
 @with_dovecot
 def test_from_dovecot_and_back(node, dovecot):
     node.admin.add("joe", "pass")

@@ -80,6 +80,7 @@ def test_limits_of_an_account(admin, account):
     assert admin.request("GET", "/accounts/nobody.here/limits")[0] == 404
 
 
+@pytest.mark.slow
 def test_who_keeps_the_server_busy_is_named(server, connect, account):
     with connect(account) as c:
         c.okay("NOOP")

@@ -127,6 +127,7 @@ def test_the_log_and_the_index_are_repaired_without_a_replica(node):
         assert bodies(c) == node.mails + [fresh]
 
 
+@pytest.mark.slow
 def test_a_pass_runs_by_itself_at_a_bounded_rate_and_resumes(node):
     with client(node) as c:
         append_all(c, [random_mail(random.Random(9), 40 * LARGE)])  # two minutes at this rate

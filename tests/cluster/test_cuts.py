@@ -87,6 +87,7 @@ def silent_to(cluster, node):
     return {n["node"]: n["silent"] for n in json.loads(body)["nodes"]}
 
 
+@pytest.mark.slow
 def test_one_line_is_cut_and_a_third_node_says_so(wide):
     """One of the two has just started, so it leads little, or nothing yet."""
     a, b, c = wide.ids()
@@ -148,6 +149,7 @@ def leader_of_most(cluster):
     return pytest.skip("the partitions were spread too quickly")
 
 
+@pytest.mark.slow
 def test_all_stay_welcome_while_most_accounts_wait_for_a_takeover(wide):
     """If all said no, nobody would be served, however soon another node leads."""
     gone = leader_of_most(wide)
@@ -224,6 +226,7 @@ def test_a_node_without_etcd_learns_who_took_over(wide):
     follow_a_takeover(wide, a, wide.others(a.owner)[0])
 
 
+@pytest.mark.slow
 def test_a_follower_that_restarts_without_etcd_follows(wide):
     """It died while nobody could leave it out: what others lead waits for it, and not for etcd."""
     a = wide.account()

@@ -13,6 +13,7 @@ def found_on(cluster, nodes, markers):
     return {n: found for n in nodes if (found := find(cluster.data(n), markers))}
 
 
+@pytest.mark.slow
 def test_the_command_reports_a_node_that_is_down(make_cluster):
     cluster = make_cluster(partitions=2)
     joe, ann = cluster.account(), cluster.account()

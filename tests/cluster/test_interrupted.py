@@ -87,6 +87,7 @@ MEMBER = {"created": "", "cluster": "uuid\n", "tidemarkd_yaml":
           "cluster:\n  etcd: [\"https://10.0.0.2:7147\"]\n  advertise: 10.0.0.1\n"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("files", [*slow(ALONE), MEMBER], ids=["alone", "member"])
 @pytest.mark.parametrize("verb", [*slow("restart"), "upgrade"])
 def test_a_node_whose_restart_is_interrupted_runs(tmp_path, verb, files):

@@ -35,6 +35,7 @@ def test_a_restart_that_would_leave_too_few_is_refused(cluster):
         cluster.ops("restart", "--node", 1)
 
 
+@pytest.mark.slow
 def test_without_etcd_nothing_is_begun(cluster):
     """Each verb says at once what to do, and nobody notices anything."""
     a = cluster.account()

@@ -62,6 +62,7 @@ def test_shared_through_the_death_of_the_owners_leader(cluster):
     assert cluster.connect(1, guest).cmd("SELECT " + box_of(owner)).code == "NOPERM"
 
 
+@pytest.mark.slow
 def test_a_deleted_guest_is_out_everywhere(cluster):
     owner, guest = cluster.account(owner=1), cluster.account(owner=3)
     host = cluster.connect(1, owner)

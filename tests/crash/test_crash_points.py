@@ -18,6 +18,9 @@ RARE = {"flush.before-write": 2, "flush.written": 2, "flush.persisted": 1, "log.
         "janitor.evaluated": 1, "log.segment": 1, "recovery.adopted": 4, "recovery.replayed": 8,
         "partition.chunk-applied": 10, "bulk.synced": 10, "bulk.removed": 1}
 AT_START = ("recovery.adopted", "recovery.replayed")
+# A kill at these leaves the same data on disk as one at a neighboring point, or takes long to reach.
+SLOW = ("conn.before-send", "conn.sent", "front.op-done", "log.before-write", "partition.logged",
+        "partition.applied", "flush.before-write", "bulk.removed", "janitor.evaluated")
 AT_NEXT_RUN = ("bulk.removed",)  # the files of the one before are short, and go
 AT_END = ("flush.persisted", "log.truncated")
 
@@ -59,7 +62,8 @@ def load_until_dead(server, book, seed, point):
     assert died_at_its_point(server), "%s was never visited" % point
 
 
-@pytest.mark.parametrize("point", crash_points())
+@pytest.mark.parametrize("point", [pytest.param(p, marks=[pytest.mark.slow] * (p in SLOW))
+                                   for p in crash_points()])
 def test_killed_at(make_server, point):
     if not with_hooks():
         pytest.skip("built without TIDEMARK_HOOKS")

@@ -111,6 +111,7 @@ def all_are_new(server, book):
     assert now["made-after"] == max(now.values()), now
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("point,nth", [
     ("recovery.adopted", 4), ("partition.applied", 1),
     *(pytest.param(*case, marks=pytest.mark.slow) for case in [

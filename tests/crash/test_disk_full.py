@@ -280,6 +280,7 @@ def test_who_deletes_mails_has_room_though_others_took_it(make_server, small_dis
     consistent(server)
 
 
+@pytest.mark.slow
 def test_stopped_while_full(make_server, small_disk):
     """Nobody waits for a disk that may stay full: what was under way gets no false answer."""
     server = make_server(parent=small_disk).start()

@@ -181,6 +181,7 @@ def test_two_nodes_at_one_address(etcd, tmp_path):
     assert "node 1 already uses the address" in twin.must_not("--join", etcd.cluster)
 
 
+@pytest.mark.slow
 def test_without_etcd_or_section(etcd, tmp_path):
     n = Node(tmp_path / "n", etcd)
     with open(n.config, "a") as f:

@@ -4,6 +4,7 @@
 #include "storage/base/clock.h"
 
 #include <dirent.h>
+#include <stdlib.h>
 #include <sys/statvfs.h>
 
 enum { BODIES = 2000, BODY_BYTES = 48 << 10, FLUSH_EACH = 250, WAIT_MILLISECONDS = 120 * 1000 };
@@ -359,7 +360,8 @@ int main(void)
 	tcase_set_timeout(t, 300);
 	tcase_add_loop_test(t, deleted_bodies_give_their_room_back, 0, 2);
 	tcase_add_test(t, no_more_is_copied_than_has_a_place);
-	tcase_add_test(t, files_stay_few_on_a_small_disk);
+	if (getenv("TIDEMARK_LONG") != NULL) /* it flushes a thousand times */
+		tcase_add_test(t, files_stay_few_on_a_small_disk);
 	tcase_add_test(t, a_deleted_range_leaves_the_disk);
 	tcase_add_test(t, what_is_not_in_memory_is_not_made_up);
 	tcase_add_test(t, near_rows_are_found_as_others);
