@@ -35,6 +35,13 @@ struct config_certificate {
 	struct config_place certificate_at, key_at;
 };
 
+/* An entry of cold.stores. A string that is not set is NULL. */
+struct config_store {
+	const char *name, *url, *region, *credentials, *ca;
+	bool drain;
+	struct config_place at, credentials_at, ca_at;
+};
+
 struct config_strings {
 	const char **at;
 	size_t count;
@@ -123,6 +130,16 @@ struct config {
 		uint64_t period_ms; /* 0: only on request */
 		uint64_t bytes_per_second, cpu_percent;
 	} scrub;
+
+	struct { /* storage/objects/cold_settings.h */
+		struct config_store *stores;
+		size_t store_count;
+		const char *write; /* NULL: the only store that does not drain */
+		bool read_only;
+		uint64_t after_ms, keep_ms; /* keep_ms is 0 for "forever" */
+		uint64_t cache_bytes, bytes_per_second, timeout_ms;
+		uint64_t round_ms, min_age_ms, min_bytes;
+	} cold;
 
 	struct { /* what the server says of itself to who asks by GETMETADATA; NULL: nothing */
 		const char *admin, *comment;

@@ -57,6 +57,7 @@
 #include "storage/base/thread.h"
 #include "storage/base/workpool.h"
 #include "storage/datadir/identity.h"
+#include "storage/objects/object_stores.h"
 
 #include <assert.h>
 #include <signal.h>
@@ -239,6 +240,7 @@ static int open_node(struct server *s)
 			.partitions = (unsigned)c->partitions,
 			.cache_bytes = (size_t)c->memory.block_cache_bytes,
 			.cores = s->loop_count,
+			.objects = s->objects,
 			.index = c->search.index ? DB_INDEX_KEPT_UP : DB_INDEX_REMOVED },
 		.readers = (unsigned)c->readers,
 		.pages_bytes = (size_t)c->memory.pages_bytes,
@@ -581,6 +583,7 @@ int server_open(struct config *config, const struct server_options *o, struct se
 	*config = (struct config){ 0 };
 	s->options = *o;
 	s->metrics = metrics_create();
+	s->objects = object_stores_new(s->metrics);
 	s->activity = activity_new();
 	s->meters = meters_new(s->metrics);
 	s->memory = memory_budget_new(s->metrics);
@@ -786,6 +789,7 @@ void server_close(struct server **ss)
 	systemd_tell("STOPPING=1");
 	if (s->started && !server_failed(s) && !server_refused(s))
 		node_hand_over_all(s->node, HAND_OVER_MILLISECONDS);
+	object_stores_stop(s->objects);
 	admin_close(&s->secure_admin);
 	for (unsigned i = 0; i < s->admin_count; i++)
 		admin_close(&s->admins[i]);
@@ -825,6 +829,7 @@ void server_close(struct server **ss)
 	activity_free(&s->activity);
 	meters_free(&s->meters);
 	memory_budget_free(&s->memory);
+	object_stores_free(&s->objects);
 	metrics_free(&s->metrics);
 	cluster_metrics_free(&s->cluster_metrics);
 	reach_free(&s->reach);

@@ -38,6 +38,7 @@ struct server {
 	struct meters *meters;
 	struct memory_budget *memory;
 	struct workpool *jmap_parsers;
+	struct object_stores *objects;
 	struct node *node;
 	struct loop **loops;
 	unsigned loop_count;

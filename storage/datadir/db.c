@@ -281,6 +281,7 @@ static int try_open(const struct db_options *from, struct db **ret, bool *again,
 	struct db_options o = *from;
 	struct db *db = db_new();
 
+	db->objects = o.objects;
 	int rc = open_files(db, &o, why);
 	if (rc == OK) {
 		rc = open_parts(db, &o);

@@ -36,6 +36,8 @@
 #include "storage/state/store.h"
 #include "storage/state/young.h"
 
+struct object_stores;
+
 /* What becomes of DIR/words. */
 enum db_index { DB_INDEX_LEFT, DB_INDEX_KEPT_UP, DB_INDEX_REMOVED };
 
@@ -48,7 +50,8 @@ struct db_options {
 	bool renew_marks;    /* a file of marks that cannot be opened is replaced: all damaged */
 	uint32_t flush_ms;   /* of the flusher; 0: FLUSH_MILLISECONDS */
 	enum db_index index;
-	bool tolerates_damage; /* open state/ even if tables are damaged, to repair it */
+	bool tolerates_damage;         /* open state/ even if tables are damaged, to repair it */
+	struct object_stores *objects; /* outlives the db; NULL: there are no stores */
 };
 
 struct db {
@@ -64,9 +67,10 @@ struct db {
 	struct log *log;
 	struct store *store;
 	struct flusher *flusher;
-	struct text_index *index; /* NULL: there is none, or it could not be opened */
-	struct indexer *indexer;  /* as well */
-	int lock_fd;              /* -1: none */
+	struct text_index *index;      /* NULL: there is none, or it could not be opened */
+	struct indexer *indexer;       /* as well */
+	struct object_stores *objects; /* as in db_options */
+	int lock_fd;                   /* -1: none */
 	bool stepped; /* no threads: log_step() and flusher_step() are somebody else's (tests/sim)
 		       */
 };
