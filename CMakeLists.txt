@@ -89,7 +89,7 @@ set(CMAKE_C_FLAGS_DEBUG "-O1")
 
 pkg_check_modules(LIBS REQUIRED IMPORTED_TARGET libuv openssl zlib glib-2.0 gmime-3.0 libgsasl
 	libprotobuf-c rocksdb libmicrohttpd jansson libcurl yaml-0.1 libxxhash nanomsg libargon2 nettle
-	cjose libidn2 liblz4)
+	cjose libidn2 liblz4 libzstd)
 # Later versions of GLib deprecate functions whose replacements Debian 12 does not have.
 if(LIBS_glib-2.0_VERSION VERSION_GREATER_EQUAL 2.75)
 	add_compile_definitions(GLIB_VERSION_MIN_REQUIRED=GLIB_VERSION_2_74)
@@ -151,6 +151,7 @@ room(storage/query USES storage/mail)
 room(server/imap/syntax USES storage/mail storage/query)
 room(server/config USES storage/objects)
 room(storage/objects)
+room(storage/pack)
 room(storage/kv)
 # RocksDB's C header does not state its version.
 string(REGEX MATCH "^[0-9]+" ROCKSDB_MAJOR "${LIBS_rocksdb_VERSION}")
@@ -288,6 +289,7 @@ enable_testing()
 pkg_check_modules(CHECK IMPORTED_TARGET check)
 # What ops/test builds for TSan is linked with what it tests, so that the rest need not be built.
 set(LIBS_test_cpus tm_storage_base)
+set(LIBS_test_pack_format tm_storage_pack)
 set(LIBS_test_inbox tm_storage_base)
 set(LIBS_test_loop tm_storage_base)
 set(LIBS_test_ask tm_server_front)
