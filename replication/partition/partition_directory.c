@@ -6,7 +6,6 @@
 #include "replication/partition/shared.h"
 #include "storage/base/logfmt.h"
 #include "storage/change/directory.h"
-#include "storage/change/op_table.h"
 #include "storage/state/store.h"
 
 #include <pthread.h>
@@ -31,22 +30,22 @@ int partition_read_directory(struct partition *p)
 	return rc;
 }
 
-bool partition_may_write_directory(const struct partition *p, const Tm__Op *op)
+bool partition_may_store(const struct partition *p, enum feature f)
 {
 	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* the loops share the file */
 	struct node *n = p->owner->node;
 	struct buf why = { 0 };
 
-	if (!op_writes_directory(op) || n->peers != NULL || n->options.db.dir == NULL ||
-	    atomic_load(&n->refuses_older))
+	if (n->peers != NULL || n->options.db.dir == NULL ||
+	    protocol_has(atomic_load(&n->min_protocol), f))
 		return true;
 	(void)pthread_mutex_lock(&lock);
-	int rc = identity_refuse_older(n->options.db.dir, FEATURE_DOMAINS, &why);
+	int rc = identity_refuse_older(n->options.db.dir, f, &why);
 
+	if (rc == OK && !protocol_has(atomic_load(&n->min_protocol), f))
+		atomic_store(&n->min_protocol, (unsigned)f);
 	(void)pthread_mutex_unlock(&lock);
-	if (rc == OK)
-		atomic_store(&n->refuses_older, true);
-	else
+	if (rc < 0)
 		log_error("cannot record the protocol version", LOG_SPAN("why", buf_span(&why)));
 	buf_free(&why);
 	return rc == OK;

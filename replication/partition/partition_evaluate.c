@@ -17,6 +17,7 @@
 #include "storage/base/metrics.h"
 #include "storage/change/batch.h"
 #include "storage/change/evaluate.h"
+#include "storage/change/op_table.h"
 
 enum taken { TAKEN, LEFT, PARKED };
 
@@ -132,7 +133,7 @@ static enum taken evaluate_into(struct partition *p, struct batch *b, struct op_
 
 	if (j->op->what_case == TM__OP__WHAT_WITHDRAW) {
 		evaluate_withdraw(b, j->op, e.result);
-	} else if (!partition_may_write_directory(p, j->op)) {
+	} else if (op_writes_directory(j->op) && !partition_may_store(p, FEATURE_DOMAINS)) {
 		tm__op_result__init(e.result);
 		e.result->outcome = TM__OUTCOME__UNAVAILABLE;
 	} else {

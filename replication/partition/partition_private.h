@@ -18,6 +18,7 @@
 #define REPLICATION_PARTITION_PARTITION_PRIVATE_H
 
 #include "replication/partition/partition.h"
+#include "storage/base/features.h"
 
 /* A queue of ops: the newest at *last. `first` alone can be taken from. */
 void op_push(struct op_job **first, struct op_job **last, struct op_job *j);
@@ -93,9 +94,10 @@ int partition_read_uploads(struct partition *p);
 int partition_read_outbox(struct partition *p);
 /* Loads the directory from the rows; partition_directory.c. */
 int partition_read_directory(struct partition *p);
-/* Before its first directory row, a standalone node makes earlier releases refuse its data, which
- * takes one synchronous write. Returns false if that fails; the op must then be refused. */
-bool partition_may_write_directory(const struct partition *p, const Tm__Op *op);
+/* Before it first stores rows of the feature, a standalone node makes earlier releases refuse its
+ * data, which takes one synchronous write. Returns false if that fails; the rows must then not be
+ * written. */
+bool partition_may_store(const struct partition *p, enum feature f);
 /* Each second, while it leads. */
 void partition_finish_moves(struct partition *p, uint64_t now_ms);
 

@@ -31,6 +31,10 @@ struct read_run {
 /* If it is our disk, another member takes over, and the read goes on there. */
 static void end_unreadable(struct partition *p, struct read_job *j, int rc)
 {
+	if (rc == ERR_UNAVAILABLE) { /* all replicas use the same object store */
+		read_end(j, TM__OUTCOME__UNAVAILABLE, "Old messages are temporarily unavailable");
+		return;
+	}
 	log_error("cannot read the message store", LOG_STR("account", j->read->account),
 		  LOG_STR("mailbox", j->read->name), LOG_ERR(rc));
 	if (partition_read_failed(p, "reading messages", rc) || partition_leads_not(p))

@@ -138,7 +138,7 @@ struct node {
 
 	/* Anyone. */
 	_Atomic unsigned protocol;     /* node_knows(). Alone: this program's */
-	_Atomic bool refuses_older;    /* partition_may_write_directory() */
+	_Atomic unsigned min_protocol; /* that partition_may_store() has recorded */
 	struct quota_presets quotas;   /* of accounts without limits of their own; at first none */
 	_Atomic bool own_seen;         /* \Seen of mailboxes that are shared from now on */
 	_Atomic unsigned history_days; /* that what happened is remembered; 0: not at all */

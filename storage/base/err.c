@@ -18,6 +18,7 @@ static const char *const names[] = {
 	[-ERR_MISSING] = "missing",
 	[-ERR_UNSUPPORTED] = "unsupported",
 	[-ERR_WOULD_WAIT] = "would-wait",
+	[-ERR_UNAVAILABLE] = "unavailable",
 };
 
 const char *err_name(int err)

@@ -22,6 +22,7 @@ enum err {
 	ERR_MISSING = -14,     /* chunks of an upload are not all there: send them again */
 	ERR_UNSUPPORTED = -15, /* understood, but not offered */
 	ERR_WOULD_WAIT = -16,  /* only the disk can tell, and the caller does not wait for it */
+	ERR_UNAVAILABLE = -17, /* the body exists, but the object store does not deliver it now */
 };
 
 /* A short constant text for logs, e.g. "no-space". Never NULL. Thread: any. */

@@ -278,6 +278,14 @@ enum {
 	JANITOR_PURGE_MESSAGES = 1000, /* of each */
 	JANITOR_HISTORIES_MAX = 100,   /* accounts */
 
+	/* Bodies in an object store (proto/cold.proto). */
+	COLD_PACK_ID_BYTES = 16,
+	COLD_KEY_BYTES = 32,
+	COLD_ROW_STORE_MAX_BYTES = 64,      /* the name of a store in a row */
+	COLD_HEADER_MAX_BYTES = 64 * 1024,  /* of a packed body stay local */
+	COLD_RECORD_MAX_BYTES = 160 * 1024, /* encoded, so that it fits into one log entry */
+	COLD_PAGE_PACKS_MAX = 1000,         /* in one answer to ReadPacks */
+
 	/* What happened to an account's mail (storage/state/cut_history.c). */
 	HISTORY_MAX_BYTES = 4 << 20,     /* of each account; then the older half goes */
 	HISTORY_ROW_OVERHEAD_BYTES = 40, /* a key, and what the store needs */
@@ -532,5 +540,7 @@ static_assert(SNAPSHOT_WINDOW_BYTES % SNAPSHOT_PIECE_BYTES == 0, "whole pieces")
 static_assert(PEER_FRAME_MAX_BYTES + 64 * 1024 < TRANSPORT_PEER_QUEUE_MAX_BYTES,
 	      "the pieces of a frame fit a queue");
 static_assert(MESSAGE_CHUNK_BYTES + 1024 < LOG_ENTRY_MAX_BYTES, "a chunk fits an entry");
+static_assert(COLD_HEADER_MAX_BYTES <= MESSAGE_CHUNK_BYTES, "the header is in the first chunk");
+static_assert(COLD_RECORD_MAX_BYTES + 1024 < LOG_ENTRY_MAX_BYTES, "the record fits an entry");
 
 #endif

@@ -8,6 +8,9 @@
 
 const char *const mistake_names[] = {
 	"truncate-before-durable", /* the log is cut before the state that contains it is on disk */
+	"cold-missed-debit",       /* a repacked body still counts in its previous pack */
+	"cold-double-debit",       /* it is subtracted twice */
+	"cold-packs-into-dead",    /* BodiesPacked takes effect although the pack is not open */
 	"torn-cut",                /* the rows of one cut are written in two batches */
 	"apply-twice",             /* a record that is applied twice counts twice */
 	"answer-before-sync",      /* a write is answered before its fsync */

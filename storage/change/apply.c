@@ -427,6 +427,8 @@ static void apply_chunk(struct accounts *all, const Tm__ChunkStored *c)
 {
 	guid g;
 
+	if (c->recalled)
+		return;
 	upload_table_stored(all->uploads, c);
 	if (c->uploader == 0 || c->guid.len != sizeof(g.b))
 		return;

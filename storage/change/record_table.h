@@ -42,6 +42,10 @@
 	X(CHUNK_STORED, chunk_stored, 0, 0, NULL, NULL, NULL, OK) \
 	X(MAILBOX_PURGED, mailbox_purged, 0, 0, NULL, NULL, NULL, OK) \
 	X(BODIES_COLLECTED, bodies_collected, 0, 0, NULL, NULL, NULL, OK) \
+	X(PACK_BEGUN, pack_begun, 0, 0, NULL, NULL, NULL, OK) \
+	X(BODIES_PACKED, bodies_packed, 0, 0, NULL, NULL, NULL, OK) \
+	X(COLD_ROUND, cold_round, 0, 0, NULL, NULL, NULL, OK) \
+	X(BODIES_RECALLED, bodies_recalled, 0, 0, NULL, NULL, NULL, OK) \
 	X(DEDUP_EXPIRED, dedup_expired, 0, 0, NULL, NULL, NULL, OK) \
 	X(OUTBOX_CHANGED, outbox_changed, 0, 0, NULL, NULL, NULL, OK) \
 	X(DIRECTORY_CHANGED, directory_changed, 0, 0, NULL, NULL, NULL, OK) \

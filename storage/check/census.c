@@ -7,6 +7,7 @@
 #include "storage/base/limits.h"
 #include "storage/base/mem.h"
 #include "storage/base/printable.h"
+#include "storage/state/cold_rows.h"
 #include "storage/state/flaggings.h"
 #include "storage/state/generation.h"
 
@@ -338,6 +339,8 @@ static bool take(struct census *c, const struct key_parts *k, struct span value)
 	case TABLE_VISITOR: return row_visitor(value, &c->arena) != NULL;
 	case TABLE_HISTORY: return take_history(c, k, value);
 	case TABLE_DEPARTURE: return take_departure(c, k, value);
+	case TABLE_COLD: return row_cold(value, &c->arena) != NULL;
+	case TABLE_PACK: return row_pack(value, &c->arena) != NULL;
 	case TABLE_FLAGGING:
 	case TABLE_FLAG_LOG:
 		*ADD(c->owned, census_owned) = (struct census_owned){ k->account, k->table };

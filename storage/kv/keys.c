@@ -43,6 +43,8 @@ static const struct layout {
 	[TABLE_DEPARTURE] = { "departure", "aqmu", KV_SMALL },
 	[TABLE_DIRECTORY] = { "directory", "*", KV_SMALL },
 	[TABLE_FLAG_LOG] = { "flag_log", "aqmh", KV_SMALL },
+	[TABLE_COLD] = { "cold", "g", KV_MESSAGE },
+	[TABLE_PACK] = { "pack", "g*", KV_SMALL },
 };
 static_assert(KEY_MAX_BYTES >= HEAD_BYTES + 16 + 8 + 4, "the longest key without a name fits");
 static_assert(ACCOUNT_NAME_MAX_BYTES <= MAILBOX_NAME_MAX_BYTES, "an account's name fits");
@@ -327,6 +329,11 @@ struct span key_bodyref(struct key *k, struct pgen p, guid g, mailbox_id m, msg_
 struct span key_candidate(struct key *k, struct pgen p, guid g)
 {
 	return key_put(k, &(struct key_parts){ .p = p, .table = TABLE_CANDIDATE, .guid = g });
+}
+
+struct span key_cold(struct key *k, struct pgen p, guid g)
+{
+	return key_put(k, &(struct key_parts){ .p = p, .table = TABLE_COLD, .guid = g });
 }
 
 struct span key_purge(struct key *k, struct pgen p, account_id a, mailbox_id m)

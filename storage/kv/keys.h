@@ -52,7 +52,9 @@ enum table {
 	TABLE_DEPARTURE = 30, /* a q m u          small: DepartureRow; q: the account's number */
 	TABLE_DIRECTORY = 31, /* *                small: DirectoryRow */
 	TABLE_FLAG_LOG = 32,  /* a q m h     small: FlaggingRow; q: hour, h: first modseq */
-	TABLE_LAST = TABLE_FLAG_LOG,
+	TABLE_COLD = 33,      /* g                 message: ColdRow */
+	TABLE_PACK = 34,      /* g *               small: PackRow; the pack's id and store */
+	TABLE_LAST = TABLE_PACK,
 };
 
 /* One replica's rows on this node. */
@@ -133,6 +135,7 @@ struct span key_dedup(struct key *k, struct pgen p, client_id c);
 struct span key_vanished(struct key *k, struct pgen p, mailbox_id m, modseq q);
 struct span key_bodyref(struct key *k, struct pgen p, guid g, mailbox_id m, msg_uid uid);
 struct span key_candidate(struct key *k, struct pgen p, guid g);
+struct span key_cold(struct key *k, struct pgen p, guid g);
 struct span key_purge(struct key *k, struct pgen p, account_id a, mailbox_id m);
 struct span key_message(struct key *k, struct pgen p, mailbox_id m, msg_uid uid);
 struct span key_flags(struct key *k, struct pgen p, mailbox_id m, msg_uid uid);

@@ -55,6 +55,28 @@ int kv_get(struct kv *kv, const struct kv_snapshot *s, enum kv_family f, struct 
 	return rc < 0 ? rc : kv->ops->get(kv, s, f, key, ret);
 }
 
+int kv_has(struct kv *kv, const struct kv_snapshot *s, enum kv_family f, struct span key)
+{
+	struct buf value = { 0 };
+	int rc = read_fault(kv);
+
+	if (rc == OK)
+		rc = kv->ops->has != NULL ? kv->ops->has(kv, s, f, key)
+					  : kv->ops->get(kv, s, f, key, &value);
+	buf_free(&value);
+	if (rc == ERR_NOT_FOUND)
+		return 0;
+	return rc < 0 ? rc : 1;
+}
+
+int kv_get_place(struct kv *kv, struct span key, const struct bulk_place *p, struct buf *ret)
+{
+	int rc = read_fault(kv);
+
+	assert(kv->ops->get_place != NULL);
+	return rc < 0 ? rc : kv->ops->get_place(kv, key, p, ret);
+}
+
 int kv_get_tier(struct kv *kv, enum kv_tier t, enum kv_family f, struct span key, struct buf *ret)
 {
 	int rc = read_fault(kv);

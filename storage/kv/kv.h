@@ -98,6 +98,9 @@ struct kv_ops {
 	int (*copy)(struct kv *kv, const char *to);
 	bool (*figure)(struct kv *kv, const char *name, uint64_t *ret);
 	/* NULL: never needed. */
+	int (*has)(struct kv *kv, const struct kv_snapshot *s, enum kv_family f, struct span key);
+	int (*get_place)(struct kv *kv, struct span key, const struct bulk_place *p,
+			 struct buf *ret);
 	void (*rest)(struct kv *kv, bool rests);
 	int (*must_reopen)(struct kv *kv);
 	int (*reopen)(struct kv *kv, struct kv **ret);
@@ -133,6 +136,10 @@ void kv_release(struct kv *kv, struct kv_snapshot **s); /* accepts NULL, leaves 
 int kv_get(struct kv *kv, const struct kv_snapshot *s, enum kv_family f, struct span key,
 	   struct buf *ret);
 int kv_get_tier(struct kv *kv, enum kv_tier t, enum kv_family f, struct span key, struct buf *ret);
+/* Returns 1 if the row exists and 0 if not. Reads nothing from bulk/. `s` NULL: the newest state. */
+int kv_has(struct kv *kv, const struct kv_snapshot *s, enum kv_family f, struct span key);
+/* Reads the value that kv_batch_put_place() would give the row `key`. */
+int kv_get_place(struct kv *kv, struct span key, const struct bulk_place *p, struct buf *ret);
 /* Many at once, keys ascending, of the newest state. */
 int kv_get_many(struct kv *kv, enum kv_tier t, enum kv_family f, const struct span *keys,
 		size_t count, kv_found_fn fn, void *data);

@@ -155,6 +155,26 @@ static int get_tier(struct kv *kv, enum kv_tier t, enum kv_family f, struct span
 	return f == KV_BODY ? body_get(k, &a, ret) : noted(k, state_get(k, &a, f, ret));
 }
 
+/* A chunk only ever moves from KV_PLACES to KV_BODY, so this order cannot miss it. */
+static int has_row(struct kv *kv, const struct kv_snapshot *s, enum kv_family f, struct span key)
+{
+	struct kv_bulk *k = bulk_of(kv);
+	struct asked a = { .snapshot = state_snapshot(s), .tier = KV_ALL, .key = key };
+	struct buf value = { 0 };
+	int rc = f == KV_BODY ? state_get(k, &a, KV_PLACES, &value) : ERR_NOT_FOUND;
+
+	if (rc == ERR_NOT_FOUND)
+		rc = state_get(k, &a, f, &value);
+	buf_free(&value);
+	return noted(k, rc);
+}
+
+/* The log still refers to the place, so its file exists (BU2). */
+static int get_place(struct kv *kv, struct span key, const struct bulk_place *p, struct buf *ret)
+{
+	return bytes_read(bulk_of(kv), key, p, ret);
+}
+
 /* Up to 64 bodies; which of them were in state/ itself. */
 struct bodies {
 	uint64_t found;
@@ -589,6 +609,8 @@ static const struct kv_ops ops = {
 	.release = snapshot_release,
 	.get = get,
 	.get_tier = get_tier,
+	.has = has_row,
+	.get_place = get_place,
 	.get_many = get_many,
 	.iterate = iterate,
 	.last = last,

@@ -226,6 +226,10 @@ static int add_record(struct cut *c, const Tm__Record *r)
 	case TM__RECORD__WHAT_OWN_CHANGED: return cut_own_changed(c, r->own_changed);
 	case TM__RECORD__WHAT_HISTORY_FORGOTTEN: return history_forgotten(c, r->history_forgotten);
 	case TM__RECORD__WHAT_HISTORY_NOTED: cut_history_noted(c, r->history_noted); return OK;
+	case TM__RECORD__WHAT_PACK_BEGUN: return cut_pack_begun(c, r->pack_begun);
+	case TM__RECORD__WHAT_BODIES_PACKED: return cut_bodies_packed(c, r->bodies_packed);
+	case TM__RECORD__WHAT_COLD_ROUND: return cut_cold_round(c, r->cold_round);
+	case TM__RECORD__WHAT_BODIES_RECALLED: return cut_bodies_recalled(c, r->bodies_recalled);
 	case TM__RECORD__WHAT_ENTRY_PIECE: /* entry_group.h has taken it */
 	case TM__RECORD__WHAT__NOT_SET:
 	case _TM__RECORD__WHAT__CASE_IS_INT_SIZE: break;

@@ -23,7 +23,7 @@ static int row_exists(void *data, struct span key, struct span value)
 	return 1;
 }
 
-static int body_used(struct cut *c, guid g, bool *ret)
+int cut_body_is_used(struct cut *c, guid g, bool *ret)
 {
 	*ret = false;
 	return overlay_iterate(
@@ -46,7 +46,7 @@ static int resolve(struct cut *c, const struct touched *t)
 	uint8_t bytes[CANDIDATE_ROW_MAX_BYTES];
 	struct candidate_row row = { 0 };
 	bool used;
-	int rc = body_used(c, t->guid, &used);
+	int rc = cut_body_is_used(c, t->guid, &used);
 
 	if (rc == OK)
 		rc = candidate_get(c, t->guid, &row);
@@ -106,7 +106,7 @@ int cut_chunk_stored(struct cut *c, const Tm__ChunkStored *r)
 	return OK;
 }
 
-static void delete_chunks(struct cut *c, guid g, bool shape, uint32_t count)
+void cut_delete_chunks(struct cut *c, guid g, bool shape, uint32_t count)
 {
 	for (uint32_t n = 0; n < count; n++)
 		overlay_delete(c->rows, shape ? TABLE_SHAPE : TABLE_BODY,
@@ -126,9 +126,10 @@ int cut_bodies_collected(struct cut *c, const Tm__BodiesCollected *r)
 			return ERR_CORRUPT;
 		rc = candidate_get(c, g, &row);
 		if (rc == OK) {
-			delete_chunks(c, g, false, row.chunks);
-			delete_chunks(c, g, true, row.shape_chunks);
+			cut_delete_chunks(c, g, false, row.chunks);
+			cut_delete_chunks(c, g, true, row.shape_chunks);
 			overlay_delete(c->rows, TABLE_CANDIDATE, key_candidate(&c->key, c->p, g));
+			rc = cut_forget_location(c, g);
 		}
 		rc = rc == ERR_NOT_FOUND ? OK : rc;
 	}

@@ -3,6 +3,7 @@
  *   cut.c           begins, takes entries, writes the batch; results of ops
  *   cut_message.c   messages
  *   cut_body.c      bodies, and who still refers to them
+ *   cut_cold.c      bodies in packs
  *   cut_mailbox.c   mailboxes and accounts
  *   cut_own.c       what one reader has for himself
  *   cut_history.c   what happened, and who did it
@@ -173,6 +174,11 @@ int cut_departures_forgotten(struct cut *c, uint64_t account);
 struct touched *cut_touch_body(struct cut *c, guid g, int64_t when);
 /* All that was touched becomes a candidate, or is none any more (CU3). */
 int cut_resolve_bodies(struct cut *c);
+/* Sets *ret to true if a message refers to the body. */
+int cut_body_is_used(struct cut *c, guid g, bool *ret);
+void cut_delete_chunks(struct cut *c, guid g, bool shape, uint32_t count);
+/* Deletes the body's location and key, if it has them, and debits its pack. */
+int cut_forget_location(struct cut *c, guid g);
 /* One reference less. The message's own rows are the caller's. */
 void cut_forget_message(struct cut *c, mailbox_id m, msg_uid uid, const struct message_info *info);
 
@@ -180,6 +186,10 @@ void cut_forget_message(struct cut *c, mailbox_id m, msg_uid uid, const struct m
 
 int cut_chunk_stored(struct cut *c, const Tm__ChunkStored *r);
 int cut_bodies_collected(struct cut *c, const Tm__BodiesCollected *r);
+int cut_pack_begun(struct cut *c, const Tm__PackBegun *r);
+int cut_bodies_packed(struct cut *c, const Tm__BodiesPacked *r);
+int cut_cold_round(struct cut *c, const Tm__ColdRound *r);
+int cut_bodies_recalled(struct cut *c, const Tm__BodiesRecalled *r);
 int cut_messages_added(struct cut *c, const Tm__MessagesAdded *r);
 int cut_messages_copied(struct cut *c, const Tm__MessagesCopied *r);
 int cut_flags_changed(struct cut *c, const Tm__FlagsChanged *r);

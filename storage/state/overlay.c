@@ -256,14 +256,27 @@ static bool known(const struct overlay *o, enum table t, struct span key, int *r
 
 int overlay_get(struct overlay *o, enum table t, struct span key, struct span *ret)
 {
+	const struct row *chunk = table_family(t) == KV_BODY ? find(o, t, key) : NULL;
 	int rc;
 
-	if (known(o, t, key, &rc, ret))
+	if (chunk != NULL && chunk->placed && !chunk->deleted)
+		rc = kv_get_place(o->kv, key, (const struct bulk_place *)chunk->memory, &o->value);
+	else if (known(o, t, key, &rc, ret))
 		return rc;
-	rc = kv_get(o->kv, NULL, table_family(t), key, &o->value);
+	else
+		rc = kv_get(o->kv, NULL, table_family(t), key, &o->value);
 	if (rc == OK)
 		*ret = buf_span(&o->value);
 	return rc;
+}
+
+int overlay_has(struct overlay *o, enum table t, struct span key)
+{
+	struct span unused;
+	int rc;
+
+	return known(o, t, key, &rc, &unused) ? rc == OK
+					      : kv_has(o->kv, NULL, table_family(t), key);
 }
 
 struct many {

@@ -16,7 +16,7 @@ void overlay_free(struct overlay **o); /* accepts NULL, leaves NULL */
 void overlay_reset(struct overlay *o);
 
 void overlay_put(struct overlay *o, enum table t, struct span key, struct span value);
-/* Of a body, which nobody reads before it is written. */
+/* Puts a chunk that is in bulk/. Only overlay_get() and overlay_has() may read such a row. */
 void overlay_put_place(struct overlay *o, enum table t, struct span key,
 		       const struct bulk_place *p);
 void overlay_delete(struct overlay *o, enum table t, struct span key);
@@ -25,6 +25,8 @@ void overlay_delete_range(struct overlay *o, enum table t, struct kv_range range
 
 /* *ret is valid until the next call. OK, ERR_NOT_FOUND or an error of the disk. */
 int overlay_get(struct overlay *o, enum table t, struct span key, struct span *ret);
+/* Returns 1 if the row exists, 0 if not, or an error of the disk. */
+int overlay_has(struct overlay *o, enum table t, struct span key);
 /* Many at once, keys ascending; as kv_get_many(), but fn is called in no particular order. */
 int overlay_get_many(struct overlay *o, enum table t, const struct span *keys, size_t count,
 		     kv_found_fn fn, void *data);

@@ -1,0 +1,248 @@
+#include "storage/state/store_cold.h"
+
+#include "storage/base/err.h"
+#include "storage/state/store_private.h"
+
+#include <string.h>
+
+/* ---- locations ---- */
+
+static int decode_cold(struct span value, struct arena *a, Tm__ColdRow **ret)
+{
+	Tm__ColdRow *row = row_cold(value, a);
+
+	if (row == NULL)
+		return ERR_CORRUPT;
+	*ret = row;
+	return OK;
+}
+
+int store_cold(struct store_snapshot *s, partition_id p, guid body, struct arena *a,
+	       Tm__ColdRow **ret)
+{
+	struct key k;
+	int rc = store_lookup(s, TABLE_COLD, key_cold(&k, store_pgen(s->store, p), body));
+
+	return rc < 0 ? rc : decode_cold(buf_span(&s->value), a, ret);
+}
+
+int store_cold_newest(struct store *s, partition_id p, guid body, struct arena *a,
+		      Tm__ColdRow **ret)
+{
+	struct key k;
+	struct buf value = { 0 };
+	int rc = kv_get_tier(s->state, s->tier, table_family(TABLE_COLD),
+			     key_cold(&k, store_pgen(s, p), body), &value);
+
+	if (rc == OK)
+		rc = decode_cold(buf_span(&value), a, ret);
+	buf_free(&value);
+	return rc;
+}
+
+/* Walks over a table, after the key `after` unless that is empty. */
+static int walk_after(struct store_snapshot *s, partition_id p, enum table t, struct span after,
+		      kv_row_fn fn, void *data)
+{
+	struct store_range r;
+	struct buf from = { 0 };
+
+	store_walk_init(&r, s, &(struct key_parts){ .p = store_pgen(s->store, p), .table = t }, 0);
+	if (after.bytes > 0) {
+		kv_key_above(&from, after);
+		r.range.lo = buf_span(&from);
+	}
+	int rc = store_walk_run(&r, t, fn, data);
+
+	buf_free(&from);
+	return rc;
+}
+
+struct cold_walk {
+	struct arena *arena;
+	int (*fn)(void *data, guid body, const Tm__ColdRow *row);
+	void *data;
+};
+
+static int visit_cold(void *data, struct span key, struct span value)
+{
+	const struct cold_walk *w = data;
+	struct key_parts k;
+
+	arena_reset(w->arena);
+	const Tm__ColdRow *row = row_cold(value, w->arena);
+
+	return row == NULL || !key_get(key, &k) ? ERR_CORRUPT : w->fn(w->data, k.guid, row);
+}
+
+int store_colds(struct store_snapshot *s, partition_id p, const guid *after, struct arena *a,
+		int (*fn)(void *data, guid body, const Tm__ColdRow *row), void *data)
+{
+	struct cold_walk w = { a, fn, data };
+	struct key k;
+	struct span key =
+		after == NULL ? span_of("", 0) : key_cold(&k, store_pgen(s->store, p), *after);
+
+	return walk_after(s, p, TABLE_COLD, key, visit_cold, &w);
+}
+
+/* ---- packs ---- */
+
+int store_pack(struct store_snapshot *s, partition_id p, const Tm__PackName *name, struct arena *a,
+	       Tm__PackRow **ret)
+{
+	struct key k;
+	int rc = store_lookup(s, TABLE_PACK, pack_key(&k, store_pgen(s->store, p), name));
+
+	if (rc < 0)
+		return rc;
+	Tm__PackRow *row = row_pack(buf_span(&s->value), a);
+
+	if (row == NULL)
+		return ERR_CORRUPT;
+	*ret = row;
+	return OK;
+}
+
+struct pack_walk {
+	struct arena *arena;
+	int (*fn)(void *data, const Tm__PackName *name, const Tm__PackRow *row);
+	void *data;
+};
+
+static int visit_pack(void *data, struct span key, struct span value)
+{
+	const struct pack_walk *w = data;
+	struct key_parts k;
+
+	arena_reset(w->arena);
+	const Tm__PackRow *row = row_pack(value, w->arena);
+
+	if (row == NULL || !key_get(key, &k))
+		return ERR_CORRUPT;
+	const Tm__PackName *name = pack_name_of_key(&k, w->arena);
+
+	return pack_name_is_valid(name) ? w->fn(w->data, name, row) : ERR_CORRUPT;
+}
+
+int store_packs(struct store_snapshot *s, partition_id p, const Tm__PackName *after,
+		struct arena *a,
+		int (*fn)(void *data, const Tm__PackName *name, const Tm__PackRow *row), void *data)
+{
+	struct pack_walk w = { a, fn, data };
+	struct key k;
+	struct span key =
+		after == NULL ? span_of("", 0) : pack_key(&k, store_pgen(s->store, p), after);
+
+	return walk_after(s, p, TABLE_PACK, key, visit_pack, &w);
+}
+
+struct totals_walk {
+	struct arena *arena;
+	Tm__PacksAnswer answer;
+};
+
+static Tm__PackTotals *totals_of_store(struct totals_walk *w, const char *store)
+{
+	Tm__PacksAnswer *to = &w->answer;
+
+	for (size_t i = 0; i < to->n_totals; i++)
+		if (strcmp(to->totals[i]->store, store) == 0)
+			return to->totals[i];
+	Tm__PackTotals *t = arena_alloc(w->arena, sizeof(*t));
+
+	tm__pack_totals__init(t);
+	t->store = arena_strdup(w->arena, span_str(store));
+	t->heartbeat_id.data = arena_alloc(w->arena, COLD_PACK_ID_BYTES);
+	to->totals = arena_more(w->arena, to->totals, to->n_totals, sizeof(Tm__PackTotals *));
+	to->totals[to->n_totals++] = t;
+	return t;
+}
+
+static int add_to_totals(void *data, const Tm__PackName *name, const Tm__PackRow *row)
+{
+	Tm__PackTotals *t = totals_of_store(data, name->store);
+
+	if (row->state == TM__PACK_STATE__PACK_OPEN) {
+		t->open_packs++;
+	} else if (row->state == TM__PACK_STATE__PACK_LIVE) {
+		t->live_packs++;
+		t->live_bodies += row->live_bodies;
+		t->live_bytes += row->live_bytes;
+		t->unused_bytes += row->bytes - row->live_bytes;
+	} else {
+		t->dead_packs++;
+		t->dead_bytes += row->bytes;
+		t->unknown_packs += row->unknown != 0;
+	}
+	if (row->heartbeat && row->verified && row->created >= t->heartbeat) {
+		t->heartbeat = row->created;
+		t->heartbeat_id.len = COLD_PACK_ID_BYTES;
+		memcpy(t->heartbeat_id.data, name->id.data, COLD_PACK_ID_BYTES);
+	}
+	return OK;
+}
+
+int store_pack_totals(struct store_snapshot *s, partition_id p, struct arena *a,
+		      Tm__PacksAnswer *ret)
+{
+	struct totals_walk w = { a, TM__PACKS_ANSWER__INIT };
+	Tm__PartitionRow partition;
+	struct arena scratch;
+	int rc = store_partition(s, p, &partition);
+
+	if (rc < 0)
+		return rc;
+	w.answer.round = partition.cold_round;
+	w.answer.round_time = partition.cold_round_time;
+	w.answer.unknown_round = partition.cold_unknown_round;
+	arena_init(&scratch);
+	rc = store_packs(s, p, NULL, &scratch, add_to_totals, &w);
+	arena_free(&scratch);
+	if (rc == OK)
+		*ret = w.answer;
+	return rc;
+}
+
+/* ---- bodies that may be due ---- */
+
+struct message_walk {
+	struct message_cursor *cursor;
+	int (*fn)(void *data, const struct message_info *info);
+	void *data;
+};
+
+static int visit_message(void *data, struct span key, struct span value)
+{
+	const struct message_walk *w = data;
+	struct message_info info;
+	struct key_parts k;
+
+	if (!key_get(key, &k) || message_info_decode(value, &info) < 0)
+		return ERR_CORRUPT;
+	*w->cursor = (struct message_cursor){ k.mailbox, k.uid };
+	return w->fn(w->data, &info);
+}
+
+int store_partition_messages(struct store_snapshot *s, partition_id p,
+			     struct message_cursor *cursor,
+			     int (*fn)(void *data, const struct message_info *info), void *data)
+{
+	struct message_walk w = { cursor, fn, data };
+	struct key k;
+
+	return walk_after(s, p, TABLE_MESSAGE,
+			  key_message(&k, store_pgen(s->store, p), cursor->mailbox, cursor->uid),
+			  visit_message, &w);
+}
+
+int store_has_local_chunk(struct store_snapshot *s, partition_id p, const struct message_info *m)
+{
+	struct key k;
+	int rc = 0;
+
+	for (uint32_t n = 0; rc == 0 && (n == 0 || n < m->chunks); n++)
+		rc = kv_has(s->store->state, s->kv, KV_BODY,
+			    key_body(&k, store_pgen(s->store, p), m->guid, false, n));
+	return rc;
+}
