@@ -16,7 +16,13 @@ struct worker {
 	struct workpool *pool;
 	unsigned index;
 	pthread_t thread;
+
+	/* Substitute number n takes jobs only while at least n threads wait. */
+	unsigned substitute; /* from 1; 0: a regular thread */
+	pthread_cond_t needed;
 };
+
+static _Thread_local struct worker *this_worker;
 
 struct workpool {
 	/* Fixed at open. */
@@ -33,19 +39,34 @@ struct workpool {
 	size_t count;
 	size_t idle; /* workers that wait: no wake-up if there is none */
 	bool closing;
+	unsigned waiting; /* threads between workpool_wait_begin() and workpool_wait_end() */
+	unsigned substitute_count, substitutes_max;
+	struct worker *substitutes[WORKPOOL_SUBSTITUTES_MAX];
 };
 
+/* Returns when there is a job that this thread may take, or when the pool is closing. */
+static void await_turn(struct workpool *p, struct worker *w)
+{
+	while (!p->closing && (p->first == NULL || w->substitute > p->waiting)) {
+		if (w->substitute <= p->waiting) {
+			p->idle++;
+			pthread_cond_wait(&p->some, &p->lock);
+			p->idle--;
+			continue;
+		}
+		if (p->first != NULL) /* this thread may have consumed the job's wake-up */
+			pthread_cond_signal(&p->some);
+		pthread_cond_wait(&w->needed, &p->lock);
+	}
+}
+
 /* NULL: the pool is closing. */
-static struct job *workpool_take(struct workpool *p)
+static struct job *workpool_take(struct workpool *p, struct worker *w)
 {
 	struct job *j = NULL;
 
 	pthread_mutex_lock(&p->lock);
-	while (p->first == NULL && !p->closing) {
-		p->idle++;
-		pthread_cond_wait(&p->some, &p->lock);
-		p->idle--;
-	}
+	await_turn(p, w);
 	if (!p->closing) {
 		j = p->first;
 		p->first = j->next;
@@ -64,10 +85,62 @@ static void *worker_main(void *data)
 	struct job *j;
 
 	(void)snprintf(name, sizeof(name), "%.12s-%u", w->pool->name, w->index % 100);
+	if (w->substitute > 0)
+		(void)snprintf(name, sizeof(name), "%.12s-s", w->pool->name);
 	pthread_setname_np(pthread_self(), name);
-	while ((j = workpool_take(w->pool)) != NULL)
+	this_worker = w;
+	while ((j = workpool_take(w->pool, w)) != NULL)
 		j->run(j, w->index);
 	return NULL;
+}
+
+/* If the system has no more threads, the pool continues with those that it has. */
+static void start_substitute(struct workpool *p)
+{
+	struct worker *w = mem_zalloc(1, sizeof(*w));
+
+	*w = (struct worker){ .pool = p, .substitute = p->substitute_count + 1 };
+	pthread_cond_init(&w->needed, NULL);
+	if (thread_start(&w->thread, worker_main, w) == OK) {
+		p->substitutes[p->substitute_count++] = w;
+		return;
+	}
+	pthread_cond_destroy(&w->needed);
+	free(w);
+}
+
+void workpool_wait_begin(void)
+{
+	if (this_worker == NULL)
+		return;
+	struct workpool *p = this_worker->pool;
+
+	pthread_mutex_lock(&p->lock);
+	if (++p->waiting <= p->substitute_count)
+		pthread_cond_signal(&p->substitutes[p->waiting - 1]->needed);
+	else if (p->substitute_count < p->substitutes_max && !p->closing)
+		start_substitute(p);
+	pthread_mutex_unlock(&p->lock);
+}
+
+void workpool_wait_end(void)
+{
+	if (this_worker == NULL)
+		return;
+	struct workpool *p = this_worker->pool;
+
+	pthread_mutex_lock(&p->lock);
+	assert(p->waiting > 0);
+	p->waiting--;
+	pthread_mutex_unlock(&p->lock);
+}
+
+void workpool_limit_substitutes(struct workpool *p, unsigned count)
+{
+	assert(count <= WORKPOOL_SUBSTITUTES_MAX);
+	pthread_mutex_lock(&p->lock);
+	p->substitutes_max = count;
+	pthread_mutex_unlock(&p->lock);
 }
 
 static void workpool_end(struct workpool *p)
@@ -75,9 +148,16 @@ static void workpool_end(struct workpool *p)
 	pthread_mutex_lock(&p->lock);
 	p->closing = true;
 	pthread_cond_broadcast(&p->some);
+	for (unsigned i = 0; i < p->substitute_count; i++)
+		pthread_cond_signal(&p->substitutes[i]->needed);
 	pthread_mutex_unlock(&p->lock);
 	for (unsigned i = 0; i < p->threads; i++)
 		pthread_join(p->workers[i].thread, NULL);
+	for (unsigned i = 0; i < p->substitute_count; i++) {
+		pthread_join(p->substitutes[i]->thread, NULL);
+		pthread_cond_destroy(&p->substitutes[i]->needed);
+		free(p->substitutes[i]);
+	}
 }
 
 static void workpool_free(struct workpool *p)
@@ -96,6 +176,7 @@ int workpool_open(const char *name, unsigned threads, size_t capacity, struct wo
 	assert(threads > 0 && capacity > 0);
 	p->capacity = capacity;
 	p->workers = workers;
+	p->substitutes_max = WORKPOOL_SUBSTITUTES_MAX;
 	(void)snprintf(p->name, sizeof(p->name), "%.12s", name);
 	pthread_mutex_init(&p->lock, NULL);
 	pthread_cond_init(&p->some, NULL);

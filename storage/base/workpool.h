@@ -5,6 +5,8 @@
 
 #include <stddef.h>
 
+enum { WORKPOOL_SUBSTITUTES_MAX = 256 };
+
 struct workpool;
 
 struct job {
@@ -22,6 +24,15 @@ int workpool_open(const char *name, unsigned threads, size_t capacity, struct wo
 int workpool_offer(struct workpool *p, struct job *j);
 /* Waiting jobs, about. Thread: any. */
 size_t workpool_length(struct workpool *p);
+
+/* A job calls these around a long wait for something other than this node. Meanwhile the pool runs
+ * its jobs on one more thread, a substitute, whose `worker` number is not unique. Substitutes are
+ * started on demand and reused. On a thread that belongs to no pool, the calls do nothing. */
+void workpool_wait_begin(void);
+void workpool_wait_end(void);
+/* Lowers the number of substitutes from WORKPOOL_SUBSTITUTES_MAX. Call it before the first job. */
+void workpool_limit_substitutes(struct workpool *p, unsigned count);
+
 /* Ends the threads after their present jobs, drops what waits. Accepts NULL, leaves NULL.
  * Thread: the one that opened it. */
 void workpool_close(struct workpool **p);

@@ -8,6 +8,7 @@
 #include <sched.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 enum { PRODUCERS = 4, PER_PRODUCER = 20000 };
 
@@ -220,6 +221,50 @@ START_TEST(pool_is_bounded_and_drops)
 }
 END_TEST
 
+struct waiter {
+	struct job job;
+	_Atomic int *waiting, *gate;
+};
+
+static void waiter_run(struct job *j, unsigned worker)
+{
+	struct waiter *w = (struct waiter *)j;
+
+	(void)worker;
+	workpool_wait_begin();
+	atomic_fetch_add(w->waiting, 1);
+	while (atomic_load(w->gate) == 0)
+		usleep(100);
+	workpool_wait_end();
+	atomic_fetch_sub(w->waiting, 1);
+}
+
+/* Later rounds reuse the substitutes of the first. */
+START_TEST(pool_replaces_waiting_threads)
+{
+	enum { WAITERS = 5 };
+	struct workpool *p = NULL;
+	struct waiter waiters[WAITERS];
+	_Atomic int sum = 0, waiting = 0, gate = 0;
+
+	ck_assert_int_eq(workpool_open("test", 1, 100, &p), OK);
+	for (int round = 1; round <= 20; round++) {
+		gate = 0;
+		for (int i = 0; i < WAITERS; i++) {
+			waiters[i] = (struct waiter){ { .run = waiter_run }, &waiting, &gate };
+			ck_assert_int_eq(workpool_offer(p, &waiters[i].job), OK);
+		}
+		ck_assert_int_eq(workpool_offer(p, add_new(&sum, NULL)), OK);
+		while (sum < round || waiting < WAITERS)
+			usleep(100);
+		gate = 1;
+		while (waiting > 0)
+			usleep(100);
+	}
+	workpool_close(&p);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("inbox");
@@ -231,6 +276,7 @@ int main(void)
 	tcase_add_test(t, wakes_only_a_sleeper);
 	tcase_add_test(t, pool_runs_all);
 	tcase_add_test(t, pool_is_bounded_and_drops);
+	tcase_add_test(t, pool_replaces_waiting_threads);
 	suite_add_tcase(s, t);
 
 	SRunner *r = srunner_create(s);

@@ -472,6 +472,21 @@ size_t workpool_length(struct workpool *p)
 	return p->first != NULL;
 }
 
+/* A simulated job runs to its end in one step, so it needs no substitute. */
+void workpool_wait_begin(void)
+{
+}
+
+void workpool_wait_end(void)
+{
+}
+
+void workpool_limit_substitutes(struct workpool *p, unsigned count)
+{
+	(void)p;
+	(void)count;
+}
+
 static struct job *take(struct workpool *p)
 {
 	struct job *j = p->first;
