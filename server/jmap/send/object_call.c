@@ -81,7 +81,7 @@ static void answer_get(struct jmap_call *c)
 	json_decref(list);
 }
 
-void object_get(struct jmap_call *c, const struct object_rules *r)
+void object_call_get(struct jmap_call *c, const struct object_rules *r)
 {
 	object_call_begin(c, r, sizeof(struct object_call));
 	object_call_read(c, answer_get);

@@ -55,7 +55,7 @@ void object_call_set(struct jmap_call *c, jmap_step *then);
 void object_call_finish(struct jmap_call *c);
 
 /* Whole methods. */
-void object_get(struct jmap_call *c, const struct object_rules *r);
+void object_call_get(struct jmap_call *c, const struct object_rules *r);
 void object_changes(struct jmap_call *c, const struct object_rules *r);
 void object_set(struct jmap_call *c, const struct object_rules *r);
 

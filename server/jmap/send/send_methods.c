@@ -14,7 +14,7 @@ static const struct object_rules *rules_of(const struct jmap_call *c)
 
 static void get(struct jmap_call *c)
 {
-	object_get(c, rules_of(c));
+	object_call_get(c, rules_of(c));
 }
 
 static void changes(struct jmap_call *c)
