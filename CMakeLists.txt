@@ -152,20 +152,22 @@ room(server/imap/syntax USES storage/mail storage/query)
 room(server/config USES storage/objects)
 room(storage/objects)
 room(storage/pack)
+room(storage/cold USES storage/objects storage/pack)
 room(storage/kv)
 # RocksDB's C header does not state its version.
 string(REGEX MATCH "^[0-9]+" ROCKSDB_MAJOR "${LIBS_rocksdb_VERSION}")
 set_source_files_properties(storage/kv/rocks_copy.c storage/kv/rocks_scan.c PROPERTIES
 	COMPILE_DEFINITIONS ROCKSDB_MAJOR=${ROCKSDB_MAJOR})
 room(storage/log USES storage/kv)
-room(storage/state USES storage/kv storage/log)
+room(storage/state USES storage/kv storage/log storage/cold)
 room(storage/index USES storage/kv storage/mail)
 room(storage/mailbox)
 room(storage/change USES storage/mailbox storage/log)
 room(storage/read USES storage/mailbox storage/state storage/index storage/mail storage/query)
 room(storage/indexer USES storage/kv storage/state storage/index storage/mail storage/mailbox
 	storage/read)
-room(storage/datadir USES storage/kv storage/log storage/state storage/indexer storage/objects)
+room(storage/datadir USES storage/kv storage/log storage/state storage/indexer storage/objects
+	storage/cold)
 room(storage/check USES storage/kv storage/state storage/datadir)
 room(storage/backup USES storage/kv storage/log storage/state storage/datadir)
 room(storage/erase USES storage/kv storage/log storage/state storage/datadir storage/backup)
@@ -231,7 +233,7 @@ room(server/admin USES server/front server/dialog server/jobs server/auth server
 	server/directory server/imap/syntax server/sieve storage/change)
 room(server/status USES server/admin server/config server/net replication replication/coordinator
 	replication/partition replication/placement replication/router replication/transport
-	storage/datadir storage/erase storage/scrub)
+	storage/cold storage/datadir storage/erase storage/scrub)
 
 # Everything except the program's own files.
 add_library(tm_server INTERFACE)
@@ -290,6 +292,7 @@ pkg_check_modules(CHECK IMPORTED_TARGET check)
 # What ops/test builds for TSan is linked with what it tests, so that the rest need not be built.
 set(LIBS_test_cpus tm_storage_base)
 set(LIBS_test_pack_format tm_storage_pack)
+set(LIBS_test_store_body tm_storage_state)
 set(LIBS_test_inbox tm_storage_base)
 set(LIBS_test_loop tm_storage_base)
 set(LIBS_test_ask tm_server_front)

@@ -6,6 +6,7 @@
 #include "storage/base/loop.h"
 #include "storage/base/metrics.h"
 #include "storage/base/workpool.h"
+#include "storage/cold/cold_cache.h"
 
 #include <assert.h>
 #include <stddef.h>
@@ -342,6 +343,8 @@ void node_metrics_register(struct metrics *m, struct node *n, struct net *net)
 	add(m, node_rows, sizeof(node_rows) / sizeof(node_rows[0]), n);
 	add(m, net_rows, sizeof(net_rows) / sizeof(net_rows[0]), net);
 	count_ops(m, n);
+	if (n->db->cold != NULL)
+		cold_cache_measure(n->db->cold, m);
 	log_measure(n->db->log, metrics_histogram(m, "tidemark_log_fsync_seconds", "",
 						  "Latency of log writes, including fsync."));
 }

@@ -5,6 +5,7 @@
 #include "storage/base/err.h"
 #include "storage/base/file.h"
 #include "storage/base/mem.h"
+#include "storage/cold/cold_cache.h"
 #include "storage/datadir/identity.h"
 #include "storage/datadir/log_upgrade.h"
 #include "storage/kv/kv_bulk.h"
@@ -13,6 +14,7 @@
 #include "storage/kv/rocks.h"
 #include "storage/log/marks.h"
 #include "storage/state/generation.h"
+#include "storage/state/store_body.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -230,6 +232,10 @@ static int open_parts(struct db *db, const struct db_options *o)
 		rc = sweep(db);
 	else if (rc == OK && !(o->tolerates_damage && db->identity.clustered))
 		rc = ERR_CORRUPT;
+	if (rc == OK && db->objects != NULL)
+		rc = cold_cache_open(db->objects, db->identity.cluster, true, &db->cold);
+	if (rc == OK)
+		store_set_cold_cache(db->store, db->cold);
 	if (rc == OK)
 		open_index(db, o);
 	if (rc == OK)
@@ -340,6 +346,7 @@ void db_close(struct db **ret)
 	indexer_close(&db->indexer);
 	text_index_close(&db->index);
 	store_close(&db->store);
+	cold_cache_close(&db->cold);
 	young_free(&db->young);
 	gone_rows_free(&db->gone);
 	deletions_free(&db->deletions);

@@ -36,6 +36,7 @@
 #include "storage/state/store.h"
 #include "storage/state/young.h"
 
+struct cold_cache;
 struct object_stores;
 
 /* What becomes of DIR/words. */
@@ -70,6 +71,7 @@ struct db {
 	struct text_index *index;      /* NULL: there is none, or it could not be opened */
 	struct indexer *indexer;       /* as well */
 	struct object_stores *objects; /* as in db_options */
+	struct cold_cache *cold;       /* NULL without `objects` */
 	int lock_fd;                   /* -1: none */
 	bool stepped; /* no threads: log_step() and flusher_step() are somebody else's (tests/sim)
 		       */

@@ -6,6 +6,7 @@
 #include "storage/base/mem.h"
 #include "storage/base/thread.h"
 #include "storage/indexer/indexer_private.h"
+#include "storage/state/store_body.h"
 
 #include <glib.h>
 #include <sched.h>
@@ -319,6 +320,7 @@ int indexer_shard_new(const struct indexer_options *o, struct indexer_group *g,
 		free(x);
 		return rc;
 	}
+	store_share_cold_cache(x->store, o->store);
 	x->o = *o;
 	x->group = g;
 	x->shard = g->count;

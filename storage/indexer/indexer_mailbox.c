@@ -3,6 +3,7 @@
 #include "storage/base/limits.h"
 #include "storage/indexer/indexer_private.h"
 #include "storage/mail/shape.h"
+#include "storage/state/store_body.h"
 
 #include <glib.h>
 
@@ -28,7 +29,7 @@ static int read_body(void *data, uint64_t offset, size_t bytes, struct buf *out)
 
 	if (rc < 0)
 		return rc;
-	return store_body(x->store, x->partition, x->guid, offset, bytes, out);
+	return store_body(x->bodies, x->partition, x->guid, offset, bytes, out);
 }
 
 /* A copy costs next to nothing. */
@@ -117,9 +118,12 @@ static int write_segment(struct indexer *x, struct indexed_mailbox m, account_id
 {
 	struct index_writer *w = index_writer_new(x->o.index, m, a);
 	uint32_t generation = store_pgen(x->store, m.partition).generation;
+
+	x->bodies = store_view_open(x->store, "", &x->stopping);
 	int rc = add_mails(x, w, m, mails, &upto);
 	int written = may_go_on(x);
 
+	store_view_close(&x->bodies);
 	if (store_pgen(x->o.store, m.partition).generation != generation)
 		rc = ERR_NOT_FOUND; /* IX3; it is looked through as a whole */
 	else if (written == OK && upto > text_index_known(x->o.index, m))

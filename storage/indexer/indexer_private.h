@@ -80,6 +80,7 @@ struct indexer {
 	struct arena arena; /* of the mail at hand */
 	struct buf shape;
 	partition_id partition;
+	struct store *bodies; /* a view of `store` while a segment is written */
 	guid guid;
 };
 

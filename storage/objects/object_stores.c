@@ -11,7 +11,7 @@
 
 struct object_stores {
 	struct metrics *metrics;
-	_Atomic bool stopping;
+	_Atomic bool stopping, exist;
 
 	pthread_mutex_t lock; /* guards the rest */
 	struct cold_settings settings;
@@ -46,6 +46,7 @@ void object_stores_configure(struct object_stores *all, const struct cold_settin
 	assert(settings->store_count <= OBJECT_STORES_MAX);
 	pthread_mutex_lock(&all->lock);
 	all->settings = *settings;
+	all->exist = settings->store_count > 0;
 	for (unsigned i = 0; i < settings->store_count; i++)
 		all->configured[i] = find_or_add(all, stores[i].name);
 	for (unsigned k = 0; k < all->known->len; k++) {
@@ -77,6 +78,11 @@ void object_stores_free(struct object_stores **all)
 	pthread_mutex_destroy(&set->lock);
 	free(set);
 	*all = NULL;
+}
+
+bool object_stores_exist(const struct object_stores *all)
+{
+	return all != NULL && all->exist;
 }
 
 struct cold_settings object_stores_settings(struct object_stores *all)

@@ -28,6 +28,8 @@ void object_stores_stop(struct object_stores *all);
 /* No request may be in flight. Accepts NULL, leaves NULL. */
 void object_stores_free(struct object_stores **all);
 
+/* Returns true if any store is configured. Takes no lock. */
+bool object_stores_exist(const struct object_stores *all);
 struct cold_settings object_stores_settings(struct object_stores *all);
 /* Returns NULL if no store of this name is configured. The result remains valid when a reload
  * removes the store; its requests then fail with ERR_IO. */

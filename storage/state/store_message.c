@@ -2,6 +2,7 @@
  * (rule S3). */
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
+#include "storage/state/store_body.h"
 #include "storage/state/store_private.h"
 
 #include <assert.h>
@@ -172,10 +173,18 @@ static int chunk_read(struct store *s, partition_id p, guid g, bool shape, uint3
 	return rc;
 }
 
-int store_body(struct store *s, partition_id p, guid g, uint64_t offset, size_t length,
-	       struct buf *out)
+enum body_reach { REACH_LOCAL, REACH_CACHE, REACH_OBJECT_STORE };
+
+struct body_range {
+	uint64_t offset;
+	size_t length;
+};
+
+static inline int read_body_range(struct store *s, partition_id p, guid g, struct body_range range,
+				  enum body_reach reach, struct buf *out)
 {
-	size_t end = out->bytes + length;
+	size_t end = out->bytes + range.length;
+	uint64_t offset = range.offset;
 
 	while (out->bytes < end) {
 		uint64_t at = offset % MESSAGE_CHUNK_BYTES;
@@ -183,9 +192,15 @@ int store_body(struct store *s, partition_id p, guid g, uint64_t offset, size_t 
 		size_t n =
 			left < MESSAGE_CHUNK_BYTES - at ? left : MESSAGE_CHUNK_BYTES - (size_t)at;
 		size_t before = out->bytes;
-		int rc = chunk_read(s, p, g, false, (uint32_t)(offset / MESSAGE_CHUNK_BYTES), at, n,
-				    out);
+		uint32_t chunk = (uint32_t)(offset / MESSAGE_CHUNK_BYTES);
+		int rc = chunk_read(s, p, g, false, chunk, at, n, out);
 
+		if (rc == ERR_NOT_FOUND && reach != REACH_LOCAL) {
+			const struct chunk_slice c = { p,  g, chunk,
+						       at, n, reach == REACH_OBJECT_STORE };
+
+			rc = store_read_cold(s, &c, out);
+		}
 		if (rc < 0)
 			return rc;
 		if (out->bytes - before != n)
@@ -193,6 +208,25 @@ int store_body(struct store *s, partition_id p, guid g, uint64_t offset, size_t 
 		offset += n;
 	}
 	return OK;
+}
+
+int store_body(struct store *s, partition_id p, guid g, uint64_t offset, size_t length,
+	       struct buf *out)
+{
+	return read_body_range(s, p, g, (struct body_range){ offset, length }, REACH_OBJECT_STORE,
+			       out);
+}
+
+int store_body_try(struct store *view, partition_id p, guid g, uint64_t offset, size_t length,
+		   struct buf *out)
+{
+	return read_body_range(view, p, g, (struct body_range){ offset, length }, REACH_CACHE, out);
+}
+
+int store_body_local(struct store *s, partition_id p, guid g, uint64_t offset, size_t length,
+		     struct buf *out)
+{
+	return read_body_range(s, p, g, (struct body_range){ offset, length }, REACH_LOCAL, out);
 }
 
 int store_shape(struct store *s, partition_id p, const struct message_info *m, struct buf *out)

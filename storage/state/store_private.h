@@ -7,6 +7,7 @@
  *   store_deleted.c   which rows are left of deleted accounts
  *   store_history.c   what happened to an account's mailboxes
  *   store_message.c   what never changes: messages and bodies
+ *   store_body.c      the chunks of cold bodies
  *
  * Each question is a walk over a range, or a lookup; rows are decoded where they are read, so that
  * a damaged one is ERR_CORRUPT and goes no further. Thread: as store.h. */
@@ -27,7 +28,20 @@ struct store {
 	bool has_guessed;        /* a generation */
 	store_fetch_fn fallback; /* may be NULL */
 	void *fallback_data;
+	struct cold_cache *cold;    /* may be NULL */
+	struct cold_cursor *cursor; /* of a view (store_body.h); otherwise NULL */
 };
+
+struct chunk_slice {
+	partition_id partition;
+	guid body;
+	uint32_t n;
+	size_t offset, length; /* within chunk n */
+	bool may_wait;         /* for an object store */
+};
+
+/* Appends a slice of a chunk that was not found among the local ones. */
+int store_read_cold(struct store *s, const struct chunk_slice *c, struct buf *out);
 
 struct store_snapshot {
 	struct store *store;
