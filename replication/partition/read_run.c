@@ -11,6 +11,7 @@
 #include "storage/base/workpool.h"
 #include "storage/change/rights.h"
 #include "storage/read/reader.h"
+#include "storage/state/store_body.h"
 
 #include <assert.h>
 
@@ -22,6 +23,7 @@ struct read_run {
 	struct partition *partition;
 	struct read_job *read_job; /* NULL: cancelled and answered */
 	struct reader *reader;
+	struct store *view; /* of the reader; NULL: no object store is configured */
 	Tm__ReadFrame frame;
 	int more;
 	bool running;      /* on a reader thread, or its frame is being told */
@@ -32,7 +34,7 @@ struct read_run {
 static void end_unreadable(struct partition *p, struct read_job *j, int rc)
 {
 	if (rc == ERR_UNAVAILABLE) { /* all replicas use the same object store */
-		read_end(j, TM__OUTCOME__UNAVAILABLE, "Old messages are temporarily unavailable");
+		read_end(j, TM__OUTCOME__UNAVAILABLE, COLD_UNAVAILABLE_TEXT);
 		return;
 	}
 	log_error("cannot read the message store", LOG_STR("account", j->read->account),
@@ -50,6 +52,7 @@ static void run_free(struct read_run **rr)
 	if (r == NULL)
 		return;
 	reader_free(&r->reader);
+	store_view_close(&r->view);
 	g_free(r);
 	*rr = NULL;
 }
@@ -186,6 +189,10 @@ void read_begin_run(struct partition *p, struct read_job *j, struct reader *read
 	r->read_job = j;
 	r->reader = reader;
 	reader_stop_by(reader, &r->stop);
+	if (store_has_object_stores(p->owner->node->db->store)) {
+		r->view = store_view_open(p->owner->node->db->store, j->read->account, &r->stop);
+		reader_use_view(reader, r->view);
+	}
 	reader_stay(reader, p->owner->node->db->gone, p->id);
 	j->run = r;
 	if (j->credits > 0)

@@ -3,6 +3,7 @@
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
 #include "storage/mail/body_lists.h"
+#include "storage/state/store_body.h"
 
 #include <glib.h>
 
@@ -107,6 +108,7 @@ static int begin_box(struct email_search *s)
 	s->inner->pin = b->r.pin;
 	s->inner->gone = b->r.gone;
 	s->inner->store = s->v->store;
+	s->inner->has_view = store_is_view(s->v->store);
 	s->inner->partition = s->v->partition;
 	s->inner->index = s->v->index;
 	s->inner->indexed = b->r.indexed;

@@ -142,6 +142,27 @@ static void cut_partial(const struct fetch_part *p, struct section_range *r)
 		r->bytes = p->length;
 }
 
+struct section_range fetch_stored_range(const struct shape *shape, const struct message_info *m,
+					const struct fetch_part *p)
+{
+	enum { ENCODED_PER_DECODED = 4 }; /* more than quoted-printable with its line breaks */
+	struct section_range r = { 0, m->size };
+	enum transfer_kind kind = TRANSFER_AS_IT_IS;
+
+	if (!fetch_is_whole(p) && section_find(shape, &p->section, &r) != OK)
+		return (struct section_range){ 0, 0 };
+	if (!fetch_is_whole(p) && fetch_part_is_decoded(p))
+		kind = transfer_kind_of(shape, &p->section);
+	if (kind == TRANSFER_UNKNOWN ||
+	    (p->form == FETCH_FORM_BINARY_SIZE && kind == TRANSFER_AS_IT_IS))
+		r.bytes = 0;
+	else if (fetch_part_is_decoded(p) && p->partial)
+		r.bytes = MIN(r.bytes, ENCODED_PER_DECODED * ((uint64_t)p->offset + p->length));
+	else if (!section_is_filtered(&p->section))
+		cut_partial(p, &r);
+	return r;
+}
+
 /* ERR_NOT_FOUND: there is no such part. */
 static int open_literal(struct fetch_reader *f, const struct looked_up *m,
 			const struct fetch_part *p)

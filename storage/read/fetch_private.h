@@ -22,6 +22,7 @@ struct fetch_reader {
 	struct pages_walk walk;
 	bool started;
 	bool needs_shape;
+	bool some_unavailable; /* a cold message was left out */
 
 	/* What another leader had begun to answer, and is expunged by now; it comes first. */
 	struct looked_up begun;
@@ -70,11 +71,22 @@ int fetch_put_preview(struct fetch_reader *f, const struct looked_up *m);
 /* ---- fetch_parts.c ---- */
 
 bool fetch_is_whole(const struct fetch_part *p);
+/* Returns the stored bytes that the part is made from, or an estimate if it is a partial BINARY.
+ * `shape` may be NULL if the part is the whole message. */
+struct section_range fetch_stored_range(const struct shape *shape, const struct message_info *m,
+					const struct fetch_part *p);
 /* Its name and length; f->in_literal: bytes follow. */
 int fetch_begin_part(struct fetch_reader *f, const struct looked_up *m, const struct fetch_part *p);
 /* As many of them as fit. */
 int fetch_go_on_with_part(struct fetch_reader *f, const struct looked_up *m);
 /* Go on in the message that was cut, which is *m if it is still there. */
 int fetch_reopen_part(struct fetch_reader *f, const struct looked_up *m);
+
+/* ---- fetch_cold.c; only with r.has_view ---- */
+
+/* Requests the bodies of the message at hand and of those that follow, unless that was done. */
+void fetch_prefetch(struct fetch_reader *f);
+/* Calls body_verify() for all that is still to be written of the open message. */
+int fetch_verify_rest(struct fetch_reader *f, const struct looked_up *m);
 
 #endif

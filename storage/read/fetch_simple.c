@@ -7,7 +7,7 @@
 #include "storage/mail/date.h"
 #include "storage/mail/envelope.h"
 #include "storage/mail/nstring.h"
-#include "storage/mail/preview.h"
+#include "storage/read/body_access.h"
 #include "storage/read/fetch_private.h"
 
 static void put_flags(struct fetch_reader *f, const struct page_entry *e)
@@ -103,30 +103,14 @@ void fetch_put_simple(struct fetch_reader *f, const struct looked_up *m)
 		put_notes(f, m->entry);
 }
 
-struct read_source {
-	const struct fetch_reader *reader;
-	const struct looked_up *message;
-};
-
-static int read_bytes(void *data, uint64_t offset, size_t bytes, struct buf *out)
-{
-	const struct read_source *s = data;
-
-	if (s->reader->r.stop != NULL && *s->reader->r.stop)
-		return ERR_CLOSED;
-	return store_body(s->reader->r.store, s->reader->r.partition, s->message->info.guid, offset,
-			  bytes, out);
-}
-
 int fetch_put_preview(struct fetch_reader *f, const struct looked_up *m)
 {
-	struct read_source from = { f, m };
-	struct mail_source source = { f->shape, read_bytes, &from };
 	struct buf text = { 0 };
 
 	if ((f->items.simple & FETCH_PREVIEW) == 0)
 		return OK;
-	int rc = preview_put(&source, &text);
+	const struct stored_body body = { f->r.store, f->r.partition, m->info.guid, f->r.stop };
+	int rc = body_put_preview(&body, f->shape, &text);
 
 	if (rc == OK) {
 		buf_puts(&f->out, " PREVIEW ");

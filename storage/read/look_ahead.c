@@ -6,7 +6,7 @@ void look_ahead_take(struct look_ahead *l, struct pages_walk *w, bool found)
 {
 	const struct page_entry *e;
 
-	l->count = l->next = 0;
+	l->count = l->next = l->planned = 0;
 	while (l->count < LOOK_AHEAD_MESSAGES && (e = pages_walk_next(w)) != NULL)
 		l->at[l->count++] = (struct looked_up){ .entry = e, .found = found };
 	l->ended = l->count == 0;
@@ -48,4 +48,12 @@ bool look_ahead_current(struct look_ahead *l, struct looked_up **ret)
 		l->next++;
 	*ret = l->next < l->count ? &l->at[l->next] : NULL;
 	return *ret != NULL || l->ended;
+}
+
+bool look_ahead_begin_plan(struct look_ahead *l)
+{
+	if (l->next < l->planned || l->next + 1 >= l->count)
+		return false;
+	l->planned = l->next;
+	return true;
 }

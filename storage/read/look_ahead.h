@@ -16,6 +16,7 @@ struct looked_up {
 /* {0} is at the beginning. Whoever is done with a message adds one to `next`. */
 struct look_ahead {
 	unsigned count, next;
+	unsigned planned; /* the bodies of the messages before this one have been prefetched */
 	bool ended;
 	bool some_gone;                           /* a row was not there any more */
 	struct looked_up at[LOOK_AHEAD_MESSAGES]; /* only `count` of them are ever read */
@@ -28,5 +29,8 @@ int look_ahead_read(struct look_ahead *l, struct reader *r);
 /* The message at hand, NULL if there are no more; who was expunged meanwhile is left out. False:
  * more have to be taken first. */
 bool look_ahead_current(struct look_ahead *l, struct looked_up **ret);
+/* Returns true if the message at hand has not been prefetched, and more messages follow. The caller
+ * then plans the reads from `planned` on, and advances `planned`. */
+bool look_ahead_begin_plan(struct look_ahead *l);
 
 #endif

@@ -6,6 +6,7 @@
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/read/look_ahead.h"
+#include "storage/state/store_body.h"
 
 #include <glib.h>
 
@@ -153,12 +154,30 @@ static bool is_full(const struct copies_reader *c, uint64_t until)
 	       (c->r.stop != NULL && *c->r.stop);
 }
 
+static void prefetch_bodies(struct copies_reader *c)
+{
+	struct look_ahead *l = &c->ahead;
+
+	if (!look_ahead_begin_plan(l))
+		return;
+	for (; l->planned < l->count; l->planned++) {
+		const struct looked_up *m = &l->at[l->planned];
+
+		if (m->found &&
+		    !store_plan_read(c->r.store, c->r.partition, m->info.guid, 0, m->info.size))
+			break;
+	}
+	store_prefetch(c->r.store);
+}
+
 /* The message at hand, or a part of it. */
 static int put_message(struct copies_reader *c, const struct looked_up *m, uint64_t until)
 {
 	uint32_t shape_chunks = m->info.shape_chunks == 0 ? 1 : m->info.shape_chunks;
 	int rc = OK;
 
+	if (c->r.has_view && c->request->chunks && c->chunk == 0)
+		prefetch_bodies(c);
 	while (rc == OK && c->request->chunks && c->chunk < chunk_count(m->info.size)) {
 		rc = put_body_chunk(c, &m->info);
 		if (rc == OK && is_full(c, until))

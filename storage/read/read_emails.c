@@ -4,7 +4,8 @@
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
-#include "storage/mail/preview.h"
+#include "storage/mail/text_match.h"
+#include "storage/read/body_access.h"
 #include "storage/read/email_readers.h"
 
 #include <glib.h>
@@ -99,10 +100,13 @@ static int read_bytes(void *data, uint64_t offset, size_t bytes, struct buf *out
 			  out);
 }
 
-static int add_preview(struct emails_reader *s, const struct mail_source *m, Tm__Email *out)
+static int add_preview(struct emails_reader *s, guid mail, const struct shape *shape,
+		       Tm__Email *out)
 {
+	const struct email_view *v = s->r.emails;
+	const struct stored_body body = { v->store, v->partition, mail, s->r.stop };
 	struct buf text = { 0 };
-	int rc = preview_put(m, &text);
+	int rc = body_put_preview(&body, shape, &text);
 
 	if (rc == OK)
 		out->preview = arena_strdup(&s->arena, buf_span(&text));
@@ -139,7 +143,7 @@ static int add_contents(struct emails_reader *s, const struct message_info *mail
 	if (rc == OK && q->shapes)
 		out->shape = arena_copy_bytes(&s->arena, buf_span(&s->shape_bytes));
 	if (rc == OK && q->previews)
-		rc = add_preview(s, &source, out);
+		rc = add_preview(s, mail->guid, source.shape, out);
 	if (rc == OK && q->headers)
 		rc = add_header(s, &source, out);
 	s->bytes += out->shape.len;

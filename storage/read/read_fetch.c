@@ -4,7 +4,8 @@
  *
  * A message that is not in the store any more is left out before a byte of it is written; one
  * whose body cannot be read in the middle of a literal ends the reader with an error, and the
- * session has to close (C6).
+ * session has to close (C6). A cold message is verified before its first frame is handed out. If its
+ * store fails, the message is left out and the last frame has the outcome UNAVAILABLE.
  *
  * An answer that was cut is gone on with from the position of the last frame that arrived. What
  * can change of a message stands in the piece that opens it; the parts that follow never change,
@@ -136,6 +137,27 @@ static int write_message(struct fetch_reader *f, const struct looked_up *m)
 	return rc;
 }
 
+/* As write_message() for a message that is not open yet, and whose body may be cold. */
+static int begin_cold_message(struct fetch_reader *f, const struct looked_up *m)
+{
+	size_t before = f->out.bytes;
+
+	fetch_prefetch(f);
+	int rc = write_message(f, m);
+
+	if (rc == OK && f->open)
+		rc = fetch_verify_rest(f, m);
+	f->late = clock_boot_ms() >= f->until;
+	if (rc != ERR_UNAVAILABLE)
+		return rc;
+	header_filter_finish(&f->filter);
+	g_array_set_size(f->pieces, f->pieces->len - 1);
+	f->out.bytes = before;
+	f->open = f->in_literal = false;
+	f->some_unavailable = true;
+	return OK;
+}
+
 static void hand_out(struct fetch_reader *f, Tm__ReadFrame *frame)
 {
 	guint count = f->pieces->len;
@@ -160,6 +182,7 @@ static void hand_out(struct fetch_reader *f, Tm__ReadFrame *frame)
 	f->position.part = f->part;
 	f->position.in_literal = f->open && f->in_literal;
 	f->position.offset = f->literal_sent;
+	f->position.unavailable = f->some_unavailable;
 	frame->position = &f->position;
 	frame->unknown_encoding = f->unknown_encoding;
 	frame->some_gone = f->r.some_gone || f->ahead.some_gone;
@@ -198,6 +221,7 @@ static void start(struct fetch_reader *f)
 		if (f->from->uid > 1)
 			uidset_remove_range(&f->uids, 1, f->from->uid - 1);
 		f->position.uid = f->from->uid;
+		f->some_unavailable = f->from->unavailable;
 	}
 	if (f->from != NULL && !f->from->open)
 		f->from = NULL;
@@ -236,7 +260,8 @@ static int next_frame(struct fetch_reader *f, Tm__ReadFrame *frame)
 		if (rc == OK && f->from != NULL)
 			rc = fetch_reopen_part(f, m);
 		if (rc == OK)
-			rc = write_message(f, m);
+			rc = f->r.has_view && !f->open ? begin_cold_message(f, m)
+						       : write_message(f, m);
 		if (rc != OK)
 			return rc;
 		f->position.uid = m->entry->uid + !f->open;
@@ -251,6 +276,10 @@ static int next_frame(struct fetch_reader *f, Tm__ReadFrame *frame)
 		return rc != OK ? rc : ERR_NOT_FOUND; /* what was cut is not there any more */
 	hand_out(f, frame);
 	frame->end = m == NULL;
+	if (f->some_unavailable && frame->end) {
+		frame->outcome = TM__OUTCOME__UNAVAILABLE;
+		frame->text = (char *)(uintptr_t)COLD_UNAVAILABLE_TEXT;
+	}
 	return m != NULL;
 }
 

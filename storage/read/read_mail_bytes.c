@@ -3,6 +3,7 @@
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
+#include "storage/read/body_access.h"
 #include "storage/read/email_readers.h"
 
 #include <glib.h>
@@ -17,6 +18,7 @@ struct mail_bytes_reader {
 	struct reader r; /* first */
 	const Tm__ReadMailBytes *request;
 	Tm__ReadPosition position; /* part: the range at hand; offset: how much of it was sent */
+	size_t planned;            /* the ranges before this one have been prefetched */
 
 	/* Of one frame. */
 	struct buf bytes;
@@ -46,6 +48,24 @@ static bool find_end(const struct email_view *v, const Tm__MailRange *m, guid *g
 	return there;
 }
 
+static void prefetch_ranges(struct mail_bytes_reader *s)
+{
+	const struct email_view *v = s->r.emails;
+
+	if (s->position.part < s->planned || s->position.part + 1 >= s->request->n_ranges)
+		return;
+	for (s->planned = s->position.part; s->planned < s->request->n_ranges; s->planned++) {
+		const Tm__MailRange *m = s->request->ranges[s->planned];
+		uint64_t bytes = 0;
+		guid g;
+
+		if (find_end(v, m, &g, &bytes) &&
+		    !store_plan_read(v->store, v->partition, g, m->at, bytes))
+			break;
+	}
+	store_prefetch(v->store);
+}
+
 static int read_piece(struct mail_bytes_reader *s)
 {
 	const struct email_view *v = s->r.emails;
@@ -59,9 +79,14 @@ static int read_piece(struct mail_bytes_reader *s)
 	uint64_t left = s->position.offset < end ? end - s->position.offset : 0;
 	size_t room = READ_FRAME_MAX_BYTES - s->bytes.bytes, n = left < room ? left : room;
 
+	if (s->r.has_view && s->position.offset == 0)
+		prefetch_ranges(s);
 	if (n > 0)
 		rc = store_body(v->store, v->partition, g, m->at + s->position.offset, n,
 				&s->bytes);
+	if (s->r.has_view && rc == OK && s->position.offset == 0 && n < left)
+		rc = body_verify(&(struct stored_body){ v->store, v->partition, g, s->r.stop },
+				 m->at + n, left - n);
 	if (rc == ERR_NOT_FOUND) {
 		s->bytes.bytes = p.at;
 		p.missing = true;

@@ -15,6 +15,7 @@
 
 enum {
 	LOOKUP_MESSAGES = 64, /* message rows read at once */
+	PREFETCHED_MESSAGES = 32,
 };
 
 /* A message that the pin does not exclude. */
@@ -22,6 +23,8 @@ struct candidate {
 	const struct page_entry *entry; /* the pin's */
 	enum match match;               /* MATCH_UNKNOWN and not found: gone */
 	bool found;
+	bool is_prefetching;
+	uint8_t score; /* 0: not known yet */
 	struct message_info info;
 };
 
@@ -39,6 +42,7 @@ struct search_reader {
 	bool decided; /* the one that is asked for was found */
 	struct candidate batch[LOOKUP_MESSAGES];
 	unsigned batch_count, batch_at, lookup_at;
+	unsigned tried, prefetching; /* numbers of candidates of the batch; see try_ahead() */
 	/* Backwards only: all candidates, taken from the end. */
 	GArray *all; /* const struct page_entry *; NULL: forwards */
 };
@@ -172,8 +176,8 @@ static void take(struct search_reader *s, const struct page_entry *e)
 
 static int score(struct search_reader *s, const struct search_context *c, struct candidate *k)
 {
-	unsigned how = 0;
-	int rc = search_matcher_score(s->matcher, c, k->entry, &k->info, &how);
+	unsigned how = k->score;
+	int rc = how > 0 ? OK : search_matcher_score(s->matcher, c, k->entry, &k->info, &how);
 
 	if (rc == OK)
 		buf_putc(&s->scores, (char)how);
@@ -200,18 +204,57 @@ static int test(struct search_reader *s, const struct search_context *c, struct 
 	return rc;
 }
 
+/* Returns the candidate that is tested as the i-th of its batch. */
+static struct candidate *candidate_at(struct search_reader *s, unsigned i)
+{
+	return &s->batch[s->all == NULL ? i : s->batch_count - 1 - i];
+}
+
+/* Decides as much as needs no wait. Errors are left to test(). */
+static void try_candidate(struct search_reader *s, const struct search_context *c,
+			  struct candidate *k)
+{
+	bool matches = k->match == MATCH_YES;
+	unsigned how = 0;
+	int rc = OK;
+
+	if (!k->found)
+		return;
+	if (k->match == MATCH_UNKNOWN)
+		rc = search_matcher_test(s->matcher, c, k->entry, &k->info, &matches);
+	if (rc == OK)
+		k->match = matches ? MATCH_YES : MATCH_NO;
+	if (rc == OK && matches && s->request->want_scores)
+		rc = search_matcher_score(s->matcher, c, k->entry, &k->info, &how);
+	k->score = (uint8_t)how;
+	k->is_prefetching = rc == ERR_WOULD_WAIT;
+	s->prefetching += k->is_prefetching;
+}
+
+/* Tries the next candidate, and while any waits for its cold body, also those after it. That
+ * prefetches exactly the bodies that the other criteria and the index leave undecided. */
+static void try_ahead(struct search_reader *s, struct search_context c)
+{
+	c.only_tries = true;
+	while (s->tried < s->batch_count &&
+	       (s->tried <= s->batch_at ||
+		(s->prefetching > 0 && s->prefetching < PREFETCHED_MESSAGES)))
+		try_candidate(s, &c, candidate_at(s, s->tried++));
+	s->prefetching -= candidate_at(s, s->batch_at)->is_prefetching;
+}
+
 /* One message after the other; their texts can be long. */
 static int test_next(struct search_reader *s, const struct search_context *c)
 {
-	unsigned i = s->batch_at++;
-
-	return test(s, c, &s->batch[s->all == NULL ? i : s->batch_count - 1 - i]);
+	if (s->r.has_view)
+		try_ahead(s, *c);
+	return test(s, c, candidate_at(s, s->batch_at++));
 }
 
 static int next_batch(struct search_reader *s, const struct search_context *c)
 {
 	gather(s, c);
-	s->batch_at = 0;
+	s->batch_at = s->tried = 0;
 	return look_up(s);
 }
 

@@ -68,6 +68,16 @@ void reader_stop_by(struct reader *r, const _Atomic bool *flag)
 		r->stop = flag;
 }
 
+void reader_use_view(struct reader *r, struct store *view)
+{
+	if (r->emails != NULL)
+		r->emails->store = view;
+	for (; r != NULL; r = r->inner) {
+		r->store = view;
+		r->has_view = true;
+	}
+}
+
 void reader_stay(struct reader *r, struct gone_rows *g, partition_id p)
 {
 	const struct mailbox_pages *pin = r->pin;

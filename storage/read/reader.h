@@ -7,7 +7,9 @@
  *
  * Everything that can change comes from the pin; the store is asked only for what never changes.
  * What is expunged while it reads is answered all the same (gone_rows.h); if it can't be read any
- * more it is left out, and the frames say so.
+ * more it is left out, and the frames say so. A cold body that cannot be fetched is never taken for
+ * expunged: FETCH answers the other messages and ends with the outcome UNAVAILABLE, and the other
+ * readers fail with ERR_UNAVAILABLE.
  *
  * Thread: one at a time. */
 #ifndef STORAGE_READ_READER_H
@@ -22,6 +24,8 @@
 #include "storage/state/store.h"
 
 #include <stdbool.h>
+
+#define COLD_UNAVAILABLE_TEXT "Old messages are temporarily unavailable"
 
 struct domain_filter;
 struct flusher;
@@ -54,6 +58,9 @@ int reader_first_at_once(struct reader *r, Tm__ReadFrame *frame);
 /* When *flag becomes true, reader_next() ends soon, with an error, also in the middle of a message.
  * The flag outlives the reader. Before the first reader_next(). */
 void reader_stop_by(struct reader *r, const _Atomic bool *flag);
+/* Makes the reader use a view of its store (store_body.h), which outlives the reader. Call it
+ * before the first reader_next(). */
+void reader_use_view(struct reader *r, struct store *view);
 /* It goes on in later turns: what is expunged meanwhile leaves its row at `g`. Thread: the
  * partition's loop, before anything else is applied. */
 void reader_stay(struct reader *r, struct gone_rows *g, partition_id p);

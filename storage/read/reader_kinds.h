@@ -15,6 +15,7 @@ struct reader {
 	uint64_t progress;
 	bool needs_store;          /* reader_needs_store() */
 	bool at_once;              /* reader_first_at_once() */
+	bool has_view;             /* reader_use_view(): bodies may be cold */
 	const _Atomic bool *stop;  /* reader_stop_by(); NULL: nobody stops it */
 	struct reader *inner;      /* that it hands out later; its own, or NULL */
 	struct mailbox_pages *pin; /* NULL: it reads no mailbox */

@@ -10,6 +10,7 @@
 #include "storage/mail/text_match.h"
 #include "storage/read/fuzzy_hits.h"
 #include "storage/read/note_answer.h"
+#include "storage/state/store_body.h"
 
 #include <assert.h>
 #include <glib.h>
@@ -245,6 +246,9 @@ static int read_bytes(void *data, uint64_t offset, size_t bytes, struct buf *out
 
 	if (m->c->stop != NULL && *m->c->stop)
 		return ERR_CLOSED;
+	if (m->c->only_tries)
+		return store_body_try(m->c->store, m->c->partition, m->info->guid, offset, bytes,
+				      out);
 	return store_body(m->c->store, m->c->partition, m->info->guid, offset, bytes, out);
 }
 

@@ -23,6 +23,7 @@ struct search_context {
 	const _Atomic bool *stop; /* true: read no more of bodies; may be NULL */
 	struct text_index *index; /* NULL: all texts are read */
 	struct indexed_mailbox indexed;
+	bool only_tries; /* read bodies with store_body_try() */
 };
 
 /* Decode a program. ERR_BAD_INPUT: it cannot be, or its strings are not of its charset. On 0 *ret

@@ -7,7 +7,7 @@
 #include "storage/base/err.h"
 #include "storage/mail/mime_scan.h"
 #include "storage/mailbox/pages.h"
-#include "storage/state/store.h"
+#include "storage/state/store_body.h"
 
 #include <check.h>
 #include <stdlib.h>
@@ -122,6 +122,42 @@ int store_body(struct store *s, partition_id p, guid g, uint64_t offset, size_t 
 	ck_assert_uint_le(offset + length, m->body.bytes);
 	buf_put(out, m->body.at + offset, length);
 	return OK;
+}
+
+/* No body is cold, and no reader has a view. */
+int store_body_local(struct store *s, partition_id p, guid g, uint64_t offset, size_t length,
+		     struct buf *out) __attribute__((alias("store_body")));
+int store_body_try(struct store *s, partition_id p, guid g, uint64_t offset, size_t length,
+		   struct buf *out) __attribute__((alias("store_body")));
+
+bool store_is_view(const struct store *s)
+{
+	(void)s;
+	return false;
+}
+
+int store_body_is_cold(struct store *s, partition_id p, guid g)
+{
+	(void)s, (void)p, (void)g;
+	return 0;
+}
+
+int store_preview(struct store *s, partition_id p, guid g, struct buf *out)
+{
+	(void)s, (void)p, (void)g, (void)out;
+	return ERR_NOT_FOUND;
+}
+
+bool store_plan_read(struct store *view, partition_id p, guid g, uint64_t offset, uint64_t length)
+{
+	(void)view, (void)p, (void)g, (void)offset, (void)length;
+	abort();
+}
+
+void store_prefetch(struct store *view)
+{
+	(void)view;
+	abort();
 }
 
 int store_shape(struct store *s, partition_id p, const struct message_info *info, struct buf *out)

@@ -147,7 +147,11 @@ static void on_frame(struct session *s, struct command *c, const Tm__ReadFrame *
 		session_bye(s, NULL, "");
 		return;
 	}
-	if (f->outcome != TM__OUTCOME__DONE || c->hurried) {
+	/* Retrying cold messages would repeat the others, and delay every command meanwhile. */
+	bool is_complete = f->outcome == TM__OUTCOME__DONE ||
+			   (f->position != NULL && f->position->unavailable);
+
+	if (!is_complete || c->hurried) {
 		front_ask_again(&s->dialog.client);
 		end(s, c);
 		return;
