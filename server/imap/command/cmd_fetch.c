@@ -12,7 +12,8 @@
  * Steps: fetch_run(); on_news() if \Seen will be set and the set may name messages that the session
  * has not heard of; resolve() finds the UIDs. To set \Seen: with CHANGEDSINCE find_changed() and
  * on_changed_frame(), then send_seen() and on_seen() in turn. Then ask(), on_frame() for each
- * frame, and end(), which answers or begins the second round at set_seen(). */
+ * frame, and end(), which answers or begins the second round at set_seen(). If cold messages were
+ * left out, restore_unseen() comes before the answer. */
 #include "server/imap/command/answer.h"
 #include "server/imap/command/commands.h"
 #include "server/imap/command/esearch.h"
@@ -22,6 +23,7 @@
 #include "server/imap/session/fetch_answer.h"
 #include "server/imap/session/notify.h"
 #include "server/imap/session/sync.h"
+#include "storage/base/err.h"
 #include "storage/base/limits.h"
 
 struct fetch_state {
@@ -35,6 +37,9 @@ struct fetch_state {
 	bool resolved;        /* `exact` is there */
 	struct uidset unseen; /* \Seen is still to be sent for these */
 	bool seen_changed;
+	struct uidset unshown; /* this command has set \Seen on these, and not sent them yet */
+	uint64_t seen_modseq;  /* of its last such change */
+	const char *failure;   /* why they were not sent */
 	uint32_t follows_from; /* "n:*" that sets \Seen: UIDs from here on came later; 0: none */
 	bool second_round;
 	uint32_t answered;
@@ -51,6 +56,7 @@ static void release(struct session *s, struct command *c)
 	uidset_free(&st->uids);
 	uidset_free(&st->exact);
 	uidset_free(&st->unseen);
+	uidset_free(&st->unshown);
 }
 
 /* ---- the end ---- */
@@ -148,19 +154,84 @@ static bool has_more(struct session *s, struct command *c)
 	return st->uids.count > 0;
 }
 
+/* Prepares the op that adds \Seen to the first of `uids`, which it removes from that set. */
+static Tm__StoreFlags *seen_op(struct session *s, struct command *c, struct uidset *uids)
+{
+	struct uidset slice = { 0 };
+	Tm__StoreFlags *what = arena_alloc(&c->arena, sizeof(*what));
+	Tm__Op *op = session_op_selected(s);
+
+	tm__store_flags__init(what);
+	uidset_take_first(uids, OP_MESSAGES_MAX, &slice);
+	what->mailbox = s->selected.mailbox.v;
+	what->uids = uidset_encode_arena(&slice, &c->arena);
+	what->mode = TM__STORE_MODE__ADD;
+	what->system = FLAG_SEEN;
+	what->seen = view_seen(&s->selected.view).v;
+	op->what_case = TM__OP__WHAT_STORE_FLAGS;
+	op->store_flags = what;
+	uidset_free(&slice);
+	return what;
+}
+
+/* Adds the encoded UIDs to the set. */
+static void add_uids(struct session *s, struct uidset *to, ProtobufCBinaryData uids)
+{
+	struct uidset *decoded = &session_scratch(s)->set;
+
+	if (uidset_decode(uids_span(uids), UINT32_MAX, decoded) == OK)
+		uidset_union(to, decoded);
+}
+
+static void on_unseen(struct session *s, struct command *c, const Tm__OpResult *r);
+
+/* A message that could not be shown stays unread, unless it has been changed since. */
+static void restore_unseen(struct session *s, struct command *c)
+{
+	struct fetch_state *st = c->state;
+
+	if (st->unshown.count == 0) {
+		answer_failed(s, TM__OUTCOME__UNAVAILABLE, st->failure, ABOUT_MAILBOX);
+		return;
+	}
+	Tm__StoreFlags *what = seen_op(s, c, &st->unshown);
+
+	what->mode = TM__STORE_MODE__REMOVE;
+	what->conditional = true;
+	what->unchangedsince = st->seen_modseq;
+	session_send_op(s, on_unseen);
+}
+
+static void on_unseen(struct session *s, struct command *c, const Tm__OpResult *r)
+{
+	struct fetch_state *st = c->state;
+
+	if (session_ends_with(s, r->outcome, true))
+		return;
+	if (r->outcome != TM__OUTCOME__DONE)
+		uidset_clear(&st->unshown);
+	else if (r->what_case == TM__OP_RESULT__WHAT_STORE)
+		add_uids(s, &st->unshown, r->store->remaining);
+	restore_unseen(s, c);
+}
+
 static void set_seen(struct session *s, struct command *c);
 
 static void end(struct session *s, struct command *c, const Tm__ReadFrame *f)
 {
 	c->synced = true;
-	if (s->mid_fetch)
+	if (s->mid_fetch) {
 		session_bye(s, NULL, "");
-	else if (f->outcome != TM__OUTCOME__DONE)
+	} else if (f->position != NULL && f->position->unavailable) {
+		((struct fetch_state *)c->state)->failure = command_text(c, "%s", f->text);
+		restore_unseen(s, c);
+	} else if (f->outcome != TM__OUTCOME__DONE) {
 		answer_failed(s, f->outcome, f->text, ABOUT_MAILBOX);
-	else if (has_more(s, c))
+	} else if (has_more(s, c)) {
 		set_seen(s, c);
-	else
+	} else {
 		complete(s, c);
+	}
 }
 
 static void on_frame(struct session *s, struct command *c, const Tm__ReadFrame *f)
@@ -176,6 +247,8 @@ static void on_frame(struct session *s, struct command *c, const Tm__ReadFrame *
 	n = fetch_answer_put(s, f, st->resolved ? &st->exact : NULL);
 
 	st->answered += n;
+	for (size_t i = 0; st->unshown.count > 0 && i < f->n_pieces; i++)
+		uidset_remove_range(&st->unshown, f->pieces[i]->uid, f->pieces[i]->uid);
 	st->unknown_encoding = st->unknown_encoding || f->unknown_encoding;
 	st->some_gone = st->some_gone || f->some_gone;
 	if (n > 0 && s->dialog.read.read.fetch->with_modseq &&
@@ -290,20 +363,8 @@ static void on_seen(struct session *s, struct command *c, const Tm__OpResult *r)
 static void send_seen(struct session *s, struct command *c)
 {
 	struct fetch_state *st = c->state;
-	struct uidset slice = { 0 };
-	Tm__StoreFlags *what = arena_alloc(&c->arena, sizeof(*what));
-	Tm__Op *op = session_op_selected(s);
 
-	tm__store_flags__init(what);
-	uidset_take_first(&st->unseen, OP_MESSAGES_MAX, &slice);
-	what->mailbox = s->selected.mailbox.v;
-	what->uids = uidset_encode_arena(&slice, &c->arena);
-	what->mode = TM__STORE_MODE__ADD;
-	what->system = FLAG_SEEN;
-	what->seen = view_seen(&s->selected.view).v;
-	op->what_case = TM__OP__WHAT_STORE_FLAGS;
-	op->store_flags = what;
-	uidset_free(&slice);
+	(void)seen_op(s, c, &st->unseen);
 	session_send_op(s, on_seen);
 }
 
@@ -317,11 +378,12 @@ static void on_seen(struct session *s, struct command *c, const Tm__OpResult *r)
 	if (r->outcome != TM__OUTCOME__DONE) {
 		uidset_clear(&st->unseen);
 	} else if (r->what_case == TM__OP_RESULT__WHAT_STORE) {
-		struct uidset *rest = &session_scratch(s)->set;
-
 		st->seen_changed = st->seen_changed || r->store->n_changed > 0;
-		if (uidset_decode(uids_span(r->store->remaining), UINT32_MAX, rest) == 0)
-			uidset_union(&st->unseen, rest);
+		if (r->store->modseq != 0)
+			st->seen_modseq = r->store->modseq;
+		for (size_t i = 0; i < r->store->n_changed; i++)
+			add_uids(s, &st->unshown, r->store->changed[i]->uids);
+		add_uids(s, &st->unseen, r->store->remaining);
 	}
 	if (st->unseen.count > 0)
 		send_seen(s, c);
