@@ -16,6 +16,7 @@ from tidemark.migrate.bring import lower
 from tidemark.migrate.imap_store import ImapMailbox, flags_of, text_of
 from tidemark.migrate.mail import Entry, Message, Result, timestamp
 from tidemark.migrate.putting import batches
+from tidemark.migrate.reading import describe_faults
 from tidemark.migrate.tidemark import MARK, Target, Tidemark, flags_text, wire_name
 from tidemark.account_names import name_key
 from tidemark.imap import Refused, Value, fetched, parse, quote, set_text
@@ -251,6 +252,9 @@ class Back:
                                                 notes.get(m.uid, b"")) for m in batch}
             self.put(into, batch, heads)
             self.progress(len(batch))
+        faults = {uid: box.faults[uid] for uid in uids if uid in box.faults}
+        if faults:
+            self.result.problems.append("%s: %s" % (into, describe_faults(faults)))
 
     def put(self, into: str, batch: list[Message], heads: dict[int, bytes]) -> None:
         """One that is refused keeps none of the others away."""

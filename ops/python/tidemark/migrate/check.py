@@ -7,6 +7,7 @@ from tidemark.migrate.adding import Progress, other_uidls
 from tidemark.migrate.bring import lower, stale_subscriptions
 from tidemark.migrate.copy_here import Copy
 from tidemark.migrate.mail import Folder, Mailbox, Message, Result, Store, timestamp
+from tidemark.migrate.reading import describe_faults
 from tidemark.migrate.tidemark import Target, Tidemark
 from tidemark.messages import counted
 
@@ -48,6 +49,9 @@ def compare_messages(there: Mailbox, target: Tidemark, name: str) -> list[str]:
         ] * (again > 0)
     found += ["UID %d was not compared, because the source server cannot read it: %s" % fault
               for fault in there.faults.items()]
+    if copy.box.faults:
+        found.append("the comparison is incomplete, because Tidemark "
+                     + describe_faults(copy.box.faults))
     return found
 
 

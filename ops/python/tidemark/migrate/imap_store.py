@@ -48,8 +48,10 @@ class ImapMailbox:
     """`again`: another connection when this one is lost, and why it was, if that is known."""
 
     def __init__(self, imap: Imap, folder: Folder,
-                 again: Callable[[], tuple[Imap, str]] | None = None) -> None:
+                 again: Callable[[], tuple[Imap, str]] | None = None,
+                 is_tidemark: bool = False) -> None:
         self.imap, self.folder, self.connect = imap, folder, again
+        self.is_tidemark = is_tidemark
         self.uids: list[int] = []  # as entries() has found them
         self.faults: dict[int, str] = {}
         self.examine()
@@ -103,7 +105,7 @@ class ImapMailbox:
 
     def messages(self, uids: list[int]) -> Iterator[Message]:
         wanted = set(uids)
-        return Reading(self.read, self.again, self.faults).all(
+        return Reading(self.read, self.again, self.faults, self.is_tidemark).all(
             uids, (uid for uid in self.uids if uid not in wanted))
 
     def read(self, uids: list[int]) -> Iterator[Message]:

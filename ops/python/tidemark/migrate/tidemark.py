@@ -203,7 +203,7 @@ class Tidemark:
 
     def open(self, name: str) -> ImapMailbox:
         """To be read."""
-        return ImapMailbox(self.imap, Folder(name, names.encode_utf7(name)))
+        return ImapMailbox(self.imap, Folder(name, names.encode_utf7(name)), is_tidemark=True)
 
     def since(self, name: str, first: int) -> list[int]:
         """UIDs from this one on."""

@@ -19,6 +19,7 @@ from tidemark.migrate.dovecot import Files, place_of
 from tidemark.migrate.files import files_of, owner_of
 from tidemark.migrate.imap_store import ImapMailbox
 from tidemark.migrate.mail import Entry, Message, Result, State, timestamp
+from tidemark.migrate.reading import describe_faults
 from tidemark.migrate.tidemark import Target, Tidemark
 from tidemark.imap import Refused
 
@@ -174,8 +175,11 @@ class Exporting:
             self.result.added += 1
             self.result.bytes += len(message.body)
             self.progress(1)
+        if source.faults:
+            self.result.problems.append("%s: %s; run the export again later"
+                                        % (box.name, describe_faults(source.faults)))
         self.result.folders += 1
-        self.result.messages += len(entries)
+        self.result.messages += len(entries) - len(source.faults)
         self.save_lists(box.name, folder, source, letters)
         modseq = dovecot_log.forget(path, source.state.highestmodseq, self.done() != before)
         return replace(source.state, highestmodseq=modseq)
