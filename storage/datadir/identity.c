@@ -3,11 +3,12 @@
  *	cluster 1b4e28ba-2fa1-41d2-883f-0016d3cca427
  *	node 1
  *	partitions 256
- * Format 2 is that of a node that is one of several. A node that is alone may have a fifth line,
+ * Format 2 is that of a node that is one of several. The file may have a fifth line,
  *	protocol 6
  * and then programs of older protocols refuse it. Those before 6 refuse any fifth line. */
 #include "storage/datadir/identity.h"
 
+#include "storage/base/cluster_lineage.h"
 #include "storage/base/err.h"
 #include "storage/base/features.h"
 #include "storage/base/file.h"
@@ -341,12 +342,16 @@ int identity_leave(const char *dir, const struct db_identity *id, struct buf *wh
 	/* What speaks of them. */
 	static const char *const others[] = { "addresses", "boots", "etcd", "nodes" };
 	struct db_identity own = *id;
+	size_t lineage = cluster_lineage_offset(id->cluster);
 	char path[PATH_MAX_BYTES];
 	int rc = path_of(dir, "node", path);
 
 	own.clustered = false;
+	own.node = 1;
+	uuid_draw(own.cluster);
+	memcpy(own.cluster + lineage, id->cluster + lineage, sizeof(own.cluster) - lineage);
 	if (rc == OK)
-		rc = identity_make(path, &own);
+		rc = identity_write(path, &own);
 	if (rc < 0)
 		buf_printf(why, "%s: %s", path, why_not(rc));
 	for (size_t i = 0; rc == OK && i < sizeof(others) / sizeof(others[0]); i++)

@@ -30,7 +30,7 @@ struct db_identity {
 int identity_open(const char *dir, unsigned partitions, struct db_identity *ret, struct buf *why);
 
 /* From now on, releases that do not know the feature refuse this directory, durably. For a
- * standalone node that is open; a cluster has `finalize`. */
+ * node that is open. A running cluster has `finalize` as well. */
 int identity_refuse_older(const char *dir, enum feature f, struct buf *why);
 
 /* From now on this directory runs as `boot`, durably: DIR/boots holds the one that was registered
@@ -54,7 +54,7 @@ bool identity_has_data(const char *dir);
 int identity_found(const char *dir, const struct db_identity *id, struct buf *why);
 
 /* What was one of several is alone from now on, under a new uuid: nobody there knows it any more.
- */
+ * The uuid's lineage stays the same (storage/base/cluster_lineage.h). */
 int identity_leave(const char *dir, const struct db_identity *id, struct buf *why);
 
 #endif

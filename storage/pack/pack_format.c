@@ -1,5 +1,6 @@
 #include "storage/pack/pack_format.h"
 
+#include "storage/base/cluster_lineage.h"
 #include "storage/base/err.h"
 #include "storage/base/hex.h"
 #include "storage/base/limits.h"
@@ -48,7 +49,8 @@ void pack_key_generate(uint8_t ret[static PACK_KEY_BYTES])
 void pack_object_prefix(char ret[static PACK_OBJECT_NAME_BYTES], const char *cluster,
 			partition_id p)
 {
-	int length = snprintf(ret, PACK_OBJECT_NAME_BYTES, "%s/%u/", cluster, (unsigned)p.v);
+	int length = snprintf(ret, PACK_OBJECT_NAME_BYTES, "%s/%u/",
+			      cluster + cluster_lineage_offset(cluster), (unsigned)p.v);
 
 	assert(length > 0 && length + 2 * PACK_ID_BYTES < PACK_OBJECT_NAME_BYTES);
 }

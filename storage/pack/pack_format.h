@@ -40,7 +40,8 @@ struct pack_body {
 pack_id pack_id_generate(void);
 void pack_key_generate(uint8_t ret[static PACK_KEY_BYTES]);
 
-/* Writes what the names of all packs of a partition begin with. `cluster` is the cluster's UUID. */
+/* Writes what the names of all packs of a partition begin with. `cluster` is the cluster's UUID,
+ * of which the names contain only the lineage (storage/base/cluster_lineage.h). */
 void pack_object_prefix(char ret[static PACK_OBJECT_NAME_BYTES], const char *cluster,
 			partition_id p);
 void pack_object_name(char ret[static PACK_OBJECT_NAME_BYTES], const char *cluster, partition_id p,

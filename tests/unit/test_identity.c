@@ -1,6 +1,7 @@
 /* test_identity.c: who a node is: made once, read again, and never another. */
 #include "storage/base/err.h"
 #include "storage/datadir/identity.h"
+#include "storage/pack/pack_format.h"
 
 #include <check.h>
 #include <fcntl.h>
@@ -118,6 +119,7 @@ END_TEST
 START_TEST(one_of_several_may_leave_them)
 {
 	struct db_identity id = identity_of(3), now;
+	char packs_before[PACK_OBJECT_NAME_BYTES], packs_now[PACK_OBJECT_NAME_BYTES];
 
 	ck_assert_int_eq(identity_join(dir, &id, &why), OK);
 	ck_assert_int_eq(identity_begin(dir, "0123456789abcdef0123456789abcdef"), OK);
@@ -126,6 +128,9 @@ START_TEST(one_of_several_may_leave_them)
 	ck_assert(!now.clustered);
 	ck_assert_uint_eq(now.partitions, id.partitions);
 	ck_assert_str_ne(now.cluster, id.cluster);
+	pack_object_prefix(packs_before, id.cluster, (partition_id){ 0 });
+	pack_object_prefix(packs_now, now.cluster, (partition_id){ 0 });
+	ck_assert_str_eq(packs_now, packs_before);
 	ck_assert(!identity_ran_as(dir, "0123456789abcdef0123456789abcdef"));
 	ck_assert_int_eq(identity_found(dir, &now, &why), OK); /* the first of others */
 }
