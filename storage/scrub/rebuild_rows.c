@@ -8,6 +8,7 @@
  *   RB1  Rows that can change come only from sources at the same entry as the base.
  *   RB2  Bodies never change, so they may also come from a later source. The entries in between add
  *        or delete exactly the bodies in which the two differ, and the log replays those entries.
+ *        This excludes a source with packs, because the records of packs read the bodies.
  *   RB3  The local log continues the base without a gap, so no acknowledged change is lost. */
 #include "storage/base/err.h"
 #include "storage/base/mistakes.h"
@@ -27,6 +28,7 @@ enum { BATCH_BYTES = 256 * 1024, PAUSE_SETTLE_MILLISECONDS = 500 };
 struct row_source {
 	uint32_t node; /* 0: this node */
 	log_seq seq;
+	bool has_packs; /* also if that cannot be read */
 };
 
 /* What has been written or read back, as a sum that depends on the order of the rows. */
@@ -64,12 +66,53 @@ static Tm__RepairRequest copy_request(const struct row_copy *c, Tm__RepairReques
 	return request;
 }
 
+static struct span first_pack_key(const struct row_copy *c, struct key *k)
+{
+	return key_put_prefix(k, &(struct key_parts){ .p = c->p, .table = TABLE_PACK }, 0);
+}
+
+static int note_row(void *data, struct span key, struct span value)
+{
+	(void)key;
+	(void)value;
+	*(bool *)data = true;
+	return 1;
+}
+
+static bool local_source_has_packs(const struct row_copy *c)
+{
+	struct key lo, hi;
+	struct span first = first_pack_key(c, &lo);
+	bool has = false;
+	int rc = kv_iterate(c->o->db->state_kv, c->snapshot, table_family(TABLE_PACK),
+			    (struct kv_range){ first, key_after(&hi, first) }, note_row, &has);
+
+	return rc < 0 || has;
+}
+
+static bool remote_source_has_packs(const struct row_copy *c, uint32_t node)
+{
+	Tm__RepairRequest request = copy_request(c, TM__REPAIR_REQUEST__KIND__ROWS);
+	struct key k;
+
+	request.family = table_family(TABLE_PACK);
+	request.key = (ProtobufCBinaryData){ first_pack_key(c, &k).bytes - KEY_GENERATION_BYTES,
+					     k.at + KEY_GENERATION_BYTES };
+	Tm__RepairResponse *r = repair_call(c->o->peers, node, &request);
+	bool has = r == NULL ||
+		   (r->n_keys == 0 ? !r->end
+				   : r->keys[0].len == 0 || r->keys[0].data[0] == TABLE_PACK);
+
+	repair_response_free(&r);
+	return has;
+}
+
 static void open_local_source(struct row_copy *c)
 {
 	log_seq seq;
 
 	if (flusher_snapshot(c->o->db->flusher, c->p, &c->snapshot, &seq) == OK)
-		c->sources[c->count++] = (struct row_source){ 0, seq };
+		c->sources[c->count++] = (struct row_source){ 0, seq, local_source_has_packs(c) };
 }
 
 static void open_remote_sources(struct row_copy *c)
@@ -87,7 +130,9 @@ static void open_remote_sources(struct row_copy *c)
 		Tm__RepairResponse *response = repair_call(peers, nodes[i], &request);
 
 		if (response != NULL && !response->failed)
-			c->sources[c->count++] = (struct row_source){ nodes[i], { response->seq } };
+			c->sources[c->count++] = (struct row_source){
+				nodes[i], { response->seq }, remote_source_has_packs(c, nodes[i])
+			};
 		repair_response_free(&response);
 	}
 }
@@ -207,7 +252,8 @@ static bool read_next_rows(struct row_copy *c, log_seq base)
 		if (i == c->count)
 			return false;
 		const struct row_source *s = &c->sources[i];
-		bool may_be_later = c->family == KV_BODY || mistake_active("rebuild-mixes-states");
+		bool may_be_later = (c->family == KV_BODY && !s->has_packs) ||
+				    mistake_active("rebuild-mixes-states");
 
 		if (s->seq.v != base.v && !(may_be_later && s->seq.v > base.v)) /* RB1, RB2 */
 			continue;
