@@ -2,6 +2,7 @@
 #include "storage/check/census.h"
 
 #include "proto/op.pb-c.h"
+#include "storage/base/encode.h"
 #include "storage/base/err.h"
 #include "storage/base/flag_bits.h"
 #include "storage/base/limits.h"
@@ -289,6 +290,39 @@ static bool take_chunk(struct census_list *l, const struct key_parts *k, struct 
 	return value.bytes > 0 && value.bytes <= MESSAGE_CHUNK_BYTES;
 }
 
+static bool take_location(struct census *c, const struct key_parts *k, struct span value)
+{
+	arena_reset(&c->scratch);
+	const Tm__ColdRow *row = row_cold(value, &c->scratch);
+
+	if (row == NULL)
+		return false;
+	struct census_location *to = ADD(c->locations, census_location);
+
+	*to = (struct census_location){
+		.guid = k->guid,
+		.pack.store = arena_strdup(&c->arena, span_str(row->pack->store)),
+		.size = row->size,
+		.offset = row->offset,
+		.packed_bytes = cold_row_packed_bytes(row),
+	};
+	memcpy(to->pack.id.b, row->pack->id.data, sizeof(to->pack.id.b));
+	return row->header.len == 0 ||
+	       cold_row_header_matches(row, span_of(row->header.data, row->header.len));
+}
+
+static bool take_pack(struct census *c, const struct key_parts *k, struct span value)
+{
+	arena_reset(&c->scratch);
+	const Tm__PackRow *row = row_pack(value, &c->scratch);
+
+	if (row == NULL || !pack_name_is_valid(pack_name_of_key(k, &c->scratch)))
+		return false;
+	*ADD(c->packs, census_pack) =
+		(struct census_pack){ { k->guid, arena_strdup(&c->arena, k->name) }, *row };
+	return true;
+}
+
 static bool take_flagging(struct span value)
 {
 	struct arena a;
@@ -339,8 +373,8 @@ static bool take(struct census *c, const struct key_parts *k, struct span value)
 	case TABLE_VISITOR: return row_visitor(value, &c->arena) != NULL;
 	case TABLE_HISTORY: return take_history(c, k, value);
 	case TABLE_DEPARTURE: return take_departure(c, k, value);
-	case TABLE_COLD: return row_cold(value, &c->arena) != NULL;
-	case TABLE_PACK: return row_pack(value, &c->arena) != NULL;
+	case TABLE_COLD: return take_location(c, k, value);
+	case TABLE_PACK: return take_pack(c, k, value);
 	case TABLE_FLAGGING:
 	case TABLE_FLAG_LOG:
 		*ADD(c->owned, census_owned) = (struct census_owned){ k->account, k->table };
@@ -349,8 +383,18 @@ static bool take(struct census *c, const struct key_parts *k, struct span value)
 	return false;
 }
 
-/* The digest omits what may differ between correct replicas: the generation, and the value of a
- * candidate, whose time depends on the flush batches if the leader's clock has gone back. */
+static struct span location_without_header(struct census *c, struct span value)
+{
+	Tm__ColdRow *row = row_cold(value, &c->scratch);
+
+	assert(row != NULL);
+	row->header.len = 0;
+	return encode_arena(&c->scratch, &row->base);
+}
+
+/* The digest omits what may differ between correct replicas: the generation; the value of a
+ * candidate, whose time depends on the flush batches if the leader's clock has gone back; and the
+ * optional header in a location, for which its checksum stands. */
 static void add_to_digest(struct census *c, enum table table, struct span key, struct span value)
 {
 	if (table == TABLE_POINTER)
@@ -358,6 +402,8 @@ static void add_to_digest(struct census *c, enum table table, struct span key, s
 	assert(key.bytes > KEY_GENERATION_BYTES);
 	c->digest = XXH3_64bits_withSeed(key.at + KEY_GENERATION_BYTES,
 					 key.bytes - KEY_GENERATION_BYTES, c->digest);
+	if (table == TABLE_COLD)
+		value = location_without_header(c, value);
 	if (table != TABLE_CANDIDATE)
 		c->digest = XXH3_64bits_withSeed(value.at, value.bytes, c->digest);
 }
@@ -401,6 +447,7 @@ int census_read(struct kv *state, struct pgen p, void (*finding)(void *data, con
 
 	*c = (struct census){ .p = p, .finding = finding, .data = data };
 	arena_init(&c->arena);
+	arena_init(&c->scratch);
 	tm__partition_row__init(&c->partition);
 	be16_put(lo, p.partition.v);
 	be16_put(hi, (uint16_t)(p.partition.v + 1));
@@ -419,13 +466,14 @@ int census_read(struct kv *state, struct pgen p, void (*finding)(void *data, con
 void census_free(struct census *c)
 {
 	struct census_list *const lists[] = {
-		&c->accounts, &c->usages,   &c->mailboxes, &c->counters,   &c->purges,
-		&c->keywords, &c->vanished, &c->bodyrefs,  &c->candidates, &c->messages,
-		&c->flags,    &c->slots,    &c->bodies,    &c->shapes,     &c->owned,
-		&c->metadata, &c->rights,   &c->notes,     &c->own
+		&c->accounts, &c->usages,    &c->mailboxes,  &c->counters, &c->purges, &c->keywords,
+		&c->vanished, &c->bodyrefs,  &c->candidates, &c->messages, &c->flags,  &c->slots,
+		&c->bodies,   &c->shapes,    &c->owned,      &c->metadata, &c->rights, &c->notes,
+		&c->own,      &c->locations, &c->packs
 	};
 
 	for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++)
 		free(lists[i]->at);
 	arena_free(&c->arena);
+	arena_free(&c->scratch);
 }

@@ -4,6 +4,7 @@
 #ifndef STORAGE_CHECK_CENSUS_H
 #define STORAGE_CHECK_CENSUS_H
 
+#include "proto/cold.pb-c.h"
 #include "storage/base/arena.h"
 #include "storage/kv/keys.h"
 #include "storage/kv/kv.h"
@@ -79,6 +80,19 @@ struct census_body { /* all chunks of one body or shape */
 	bool short_chunk; /* one before the last is not full */
 	uint64_t bytes;
 };
+struct census_pack_name {
+	guid id;
+	const char *store;
+};
+struct census_location { /* of a packed body */
+	guid guid;       /* first, for searches */
+	struct census_pack_name pack;
+	uint64_t size, offset, packed_bytes;
+};
+struct census_pack {
+	struct census_pack_name name; /* first, for searches */
+	Tm__PackRow row;              /* only its numbers are valid */
+};
 struct census_rights {
 	account_id account;
 	mailbox_id mailbox;
@@ -121,9 +135,10 @@ struct census {
 	Tm__PartitionRow partition;
 	bool has_partition;
 	struct arena arena;
+	struct arena scratch; /* of one row */
 	struct census_list accounts, usages, mailboxes, counters, purges, keywords, vanished,
 		bodyrefs, candidates, messages, flags, slots, bodies, shapes, owned, metadata,
-		notes, rights, own;
+		notes, rights, own, locations, packs;
 	struct census_history history; /* while reading, as the next */
 	struct flags_row row;
 	uint64_t digest; /* See struct partition_digest. */

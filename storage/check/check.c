@@ -96,7 +96,7 @@ static void add_up(const struct census *c, struct check_result *to)
 	to->accounts += c->accounts.count;
 	to->mailboxes += c->mailboxes.count;
 	to->messages += c->messages.count;
-	to->bodies += c->bodies.count;
+	to->bodies += census_count_bodies(c);
 	for (size_t i = 0; i < c->flags.count; i++)
 		to->message_bytes += f[i].size;
 }

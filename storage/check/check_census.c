@@ -591,7 +591,31 @@ static bool body_fits(const struct census_body *b, uint32_t chunks, bool shape, 
 	return b->chunks == want && !b->gap && !b->short_chunk && (shape || b->bytes == size);
 }
 
-/* The body (or shape) of each message is there, whole, and no candidate. */
+static int by_guid_of_location(const void *key, const void *at)
+{
+	return memcmp(((const guid *)key)->b, ((const struct census_location *)at)->guid.b, 16);
+}
+
+static const struct census_location *location_find(const struct census *c, guid g)
+{
+	return c->locations.count == 0
+		       ? NULL
+		       : bsearch(&g, c->locations.at, c->locations.count,
+				 sizeof(struct census_location), by_guid_of_location);
+}
+
+size_t census_count_bodies(const struct census *c)
+{
+	const struct census_body *b = c->bodies.at;
+	size_t count = c->locations.count;
+
+	for (size_t i = 0; i < c->bodies.count; i++)
+		count += location_find(c, b[i].guid) == NULL;
+	return count;
+}
+
+/* The body (or shape) of each message is there, whole, and no candidate. A packed body may have any
+ * of its chunks in addition to its location. */
 static void check_bodies(struct census *c, const struct census_list *list, bool shape)
 {
 	const char *what = shape ? "MIME structure" : "body";
@@ -603,12 +627,18 @@ static void check_bodies(struct census *c, const struct census_list *list, bool 
 						      ? NULL
 						      : bsearch(&info->guid, list->at, list->count,
 								sizeof(*b), by_guid_of_body);
+		const struct census_location *location =
+			shape ? NULL : location_find(c, info->guid);
 
-		if (b == NULL && (shape || info->size > 0))
+		if (location != NULL && location->size != info->size)
+			census_say(c, "mailbox %llu, uid %u: the packed body has the wrong size",
+				   (ull)m[i].mailbox.v, m[i].uid.v);
+		else if (location == NULL && b == NULL && (shape || info->size > 0))
 			census_say(c, "mailbox %llu, uid %u: the message's %s is missing",
 				   (ull)m[i].mailbox.v, m[i].uid.v, what);
-		else if (b != NULL && !body_fits(b, shape ? info->shape_chunks : info->chunks,
-						 shape, info->size))
+		else if (location == NULL && b != NULL &&
+			 !body_fits(b, shape ? info->shape_chunks : info->chunks, shape,
+				    info->size))
 			census_say(c, "mailbox %llu, uid %u: the message's %s is incomplete",
 				   (ull)m[i].mailbox.v, m[i].uid.v, what);
 		if (!shape && candidate_find(c, info->guid) != NULL)
@@ -636,6 +666,19 @@ static void check_unreferenced(struct census *c, const struct census_list *list,
 	}
 }
 
+/* CO3 in storage/state/cut_cold.c */
+static void check_unreferenced_locations(struct census *c)
+{
+	const struct census_location *at = c->locations.at;
+
+	for (size_t i = 0; i < c->locations.count; i++)
+		if (!is_referenced(c, at[i].guid) && candidate_find(c, at[i].guid) == NULL)
+			census_say(c,
+				   "a packed body of %llu bytes belongs to no message and is not "
+				   "marked for deletion",
+				   (ull)at[i].size);
+}
+
 /* ---- all of it ---- */
 
 void check_census(struct census *c)
@@ -657,4 +700,6 @@ void check_census(struct census *c)
 	check_bodies(c, &c->shapes, true);
 	check_unreferenced(c, &c->bodies, false);
 	check_unreferenced(c, &c->shapes, true);
+	check_unreferenced_locations(c);
+	check_packs(c);
 }

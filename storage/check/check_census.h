@@ -6,6 +6,10 @@
 
 /* Reports by census_say(); leaves the arrays in another order. */
 void check_census(struct census *c);
+/* check_cold.c */
+void check_packs(struct census *c);
+/* Returns the number of bodies that have local chunks, a location or both. */
+size_t census_count_bodies(const struct census *c);
 /* check_number.c; before the messages are in another order. */
 void check_number(struct census *c);
 

@@ -41,8 +41,8 @@ struct span pack_key(struct key *k, struct pgen p, const Tm__PackName *name)
 
 bool cold_row_is_valid(const Tm__ColdRow *row)
 {
-	if (row == NULL || row->size == 0 || row->size > MESSAGE_MAX_BYTES ||
-	    row->n_chunk_bytes != (row->size + MESSAGE_CHUNK_BYTES - 1) / MESSAGE_CHUNK_BYTES)
+	if (row == NULL || row->size > MESSAGE_MAX_BYTES ||
+	    row->n_chunk_bytes != (row->size == 0 ? 0 : (row->size - 1) / MESSAGE_CHUNK_BYTES) + 1)
 		return false;
 	for (size_t i = 0; i < row->n_chunk_bytes; i++)
 		if (row->chunk_bytes[i] == 0 || row->chunk_bytes[i] > 2 * MESSAGE_CHUNK_BYTES)

@@ -2,6 +2,7 @@
  * bytes again. */
 #include "storage/base/err.h"
 #include "storage/kv/keys.h"
+#include "storage/state/cold_rows.h"
 #include "storage/state/rows.h"
 
 #include <assert.h>
@@ -38,6 +39,22 @@ static void rows(struct span bytes)
 	message_info_decode(bytes, &m);
 }
 
+/* A location that is accepted names a pack whose key gives the same name. */
+static void cold_rows(struct span bytes, struct arena *a)
+{
+	static struct key k;
+	const Tm__ColdRow *row = row_cold(bytes, a);
+	struct key_parts parts;
+
+	row_pack(bytes, a);
+	if (row == NULL)
+		return;
+	assert(cold_row_packed_bytes(row) > 0);
+	cold_row_header_matches(row, span_of(row->header.data, row->header.len));
+	assert(key_get(pack_key(&k, (struct pgen){ { 0 }, 1 }, row->pack), &parts));
+	assert(pack_name_eq(pack_name_of_key(&parts, a), row->pack));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct span bytes = span_of(data, size);
@@ -53,6 +70,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	row_partition(bytes, &a);
 	row_usage(bytes, &a);
 	row_tombstone(bytes, &a);
+	cold_rows(bytes, &a);
 	arena_free(&a);
 	return 0;
 }
