@@ -5,6 +5,7 @@
 #include "replication/replica/config_row.h"
 #include "storage/base/err.h"
 #include "storage/datadir/db.h"
+#include "storage/state/store_cold.h"
 
 #include <stdio.h>
 
@@ -81,6 +82,32 @@ static int check_whole(struct db *db, const char *dir, struct buf *why)
 	return ERR_UNSUPPORTED;
 }
 
+static int note_pack(void *data, const Tm__PackName *name, const Tm__PackRow *row)
+{
+	(void)name;
+	(void)row;
+	*(bool *)data = true;
+	return 1;
+}
+
+/* The file `node` can be older than the rows, after a merge or a replay. Damaged rows are left to
+ * the consistency check. */
+static bool has_packs(struct db *db)
+{
+	struct store_snapshot *s = NULL;
+	struct arena a;
+	bool has = false;
+
+	if (store_snapshot_open(db->store, &s) != OK)
+		return false;
+	arena_init(&a);
+	for (unsigned i = 0; !has && i < db->identity.partitions; i++)
+		(void)store_packs(s, (partition_id){ (uint16_t)i }, NULL, &a, note_pack, &has);
+	arena_free(&a);
+	store_snapshot_close(&s);
+	return has;
+}
+
 int restored_mark(const char *dir, uint32_t above, bool whole, struct buf *why)
 {
 	/* The index would be good; but whoever restores shall not have to believe that. */
@@ -99,6 +126,8 @@ int restored_mark(const char *dir, uint32_t above, bool whole, struct buf *why)
 	}
 	if (rc == OK && db->identity.clustered)
 		rc = identity_leave(dir, &db->identity, why);
+	if (rc == OK && has_packs(db))
+		rc = identity_refuse_older(dir, FEATURE_COLD, why);
 	db_close(&db);
 	return rc;
 }
