@@ -293,12 +293,16 @@ static void run_round(struct eraser *e)
 static void *eraser_run(void *data)
 {
 	struct eraser *e = data;
+	uint64_t written_bytes = 0;
 
 	pthread_setname_np(pthread_self(), "eraser");
 	update(e);
-	while (sleep_ms(e, TICK_MILLISECONDS))
+	while (sleep_ms(e,
+			TICK_MILLISECONDS + written_bytes * 1000 / e->settings.bytes_per_second)) {
 		if (is_round_due(e))
 			run_round(e);
+		written_bytes = atomic_load(&e->is_stopping) ? 0 : reclaimer_step(&e->reclaimer);
+	}
 	(void)flusher_flush_now(e->db->flusher, false); /* for the times of the last deletions */
 	update(e);
 	eraser_save(e, true);
@@ -327,6 +331,7 @@ struct eraser *eraser_new(struct db *db, struct data_copy *copy, const char *dir
 	pthread_cond_init(&e->changed, &attr);
 	pthread_condattr_destroy(&attr);
 	eraser_load(e);
+	e->reclaimer = (struct reclaimer){ .db = db, .dir = dir, .cancel = &e->is_stopping };
 	e->pass = erase_pass_new(
 		&(struct erase_pass_options){ db, copy, dir, &e->state, &e->is_stopping });
 	return e;
@@ -370,6 +375,7 @@ void eraser_free(struct eraser **ret)
 		return;
 	assert(!e->is_started);
 	erase_pass_free(e->pass);
+	reclaimer_free(&e->reclaimer);
 	pthread_cond_destroy(&e->changed);
 	pthread_mutex_destroy(&e->lock);
 	buf_free(&e->state.state.next);

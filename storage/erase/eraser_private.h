@@ -7,6 +7,7 @@
 
 #include "storage/erase/erase_pass.h"
 #include "storage/erase/eraser.h"
+#include "storage/erase/reclaimer.h"
 
 #include <pthread.h>
 
@@ -55,6 +56,7 @@ struct eraser {
 	bool *lost_account; /* by partition: deletions.h has reported the deletion and its time */
 	struct buf saved;   /* the contents of the file */
 	uint64_t next_save_ms;
+	struct reclaimer reclaimer;
 };
 
 /* Reads the file, or assumes that nothing was ever erased. */

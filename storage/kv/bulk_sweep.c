@@ -35,6 +35,7 @@ struct bulk_sweep {
 	struct kv *state;
 	struct bulk *bulk;
 	_Atomic bool hinted;
+	_Atomic bool expects_deletions;
 	_Atomic unsigned deleted; /* since the last pass: chunks, about */
 	unsigned steps;           /* since the last pass */
 	uint32_t erase_up_to;     /* the last file that the current erasure covers; 0: none */
@@ -86,6 +87,17 @@ void bulk_sweep_hint(struct bulk_sweep *s)
 {
 	atomic_store_explicit(&s->hinted, true, memory_order_relaxed);
 	atomic_fetch_add_explicit(&s->deleted, 1, memory_order_relaxed);
+}
+
+void bulk_sweep_request(struct bulk_sweep *s)
+{
+	atomic_fetch_add(&s->deleted, MANY_CHUNKS);
+	bulk_sweep_hint(s);
+}
+
+void bulk_sweep_expect_deletions(struct bulk_sweep *s, bool expects)
+{
+	atomic_store(&s->expects_deletions, expects);
 }
 
 bool bulk_sweep_lacks_room(const struct bulk_sweep *s)
@@ -190,6 +202,8 @@ static bool is_sparse(const struct bulk_sweep *s, const struct counted *c)
 {
 	uint64_t third = c->file.bytes / 3;
 
+	if (atomic_load(&s->expects_deletions))
+		return c->live < c->file.bytes / 8;
 	if (!c->file.ended)
 		return c->live < third;
 	return c->live < c->file.bytes - third || c->file.bytes < bulk_file_bytes(s->bulk) / 8;

@@ -18,6 +18,11 @@ struct bulk_sweep *bulk_sweep_new(struct kv *state, struct bulk *b);
 void bulk_sweep_free(struct bulk_sweep **s); /* accepts NULL, leaves NULL */
 /* Bodies were deleted: a pass may be worth it. */
 void bulk_sweep_hint(struct bulk_sweep *s);
+/* Makes the next pass begin soon. Thread: any. */
+void bulk_sweep_request(struct bulk_sweep *s);
+/* While many more deletions are expected, only files that are nearly empty are emptied, because the
+ * chunks of the others would be copied just before they are deleted. Thread: any. */
+void bulk_sweep_expect_deletions(struct bulk_sweep *s, bool expects);
 /* What was written to `state` and was not on the disk may be gone: begin anew. */
 void bulk_sweep_again(struct bulk_sweep *s);
 /* Room is short: the next pass begins soon, if anything was deleted. */

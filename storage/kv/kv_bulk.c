@@ -444,8 +444,10 @@ static uint64_t tidy(struct kv *kv, bool hurry)
 	struct kv_bulk *k = bulk_of(kv);
 	uint64_t wanted = k->state->ops->tidy(k->state, hurry);
 
-	if (hurry)
+	if (hurry) {
+		bulk_sweep_expect_deletions(k->sweep, false);
 		bulk_sweep_hurry(k->sweep);
+	}
 	(void)noted(k, bulk_sweep_step(k->sweep)); /* more room than it needs: no harm */
 	return hurry && bulk_sweep_lacks_room(k->sweep) ? UINT64_MAX : wanted;
 }
@@ -486,6 +488,18 @@ static int erase_bulk(struct kv *kv, struct kv_erasure *e)
 static int new_manifest(struct kv *kv)
 {
 	return noted(bulk_of(kv), kv_new_manifest(bulk_of(kv)->state));
+}
+
+void kv_bulk_expect_deletions(struct kv *kv, bool expects)
+{
+	bulk_sweep_expect_deletions(bulk_of(kv)->sweep, expects);
+}
+
+int kv_bulk_reclaim(struct kv *kv, struct kv_erasure *e)
+{
+	if (e->stage == 0)
+		bulk_sweep_request(bulk_of(kv)->sweep);
+	return noted(bulk_of(kv), kv_rocksdb_reclaim(bulk_of(kv)->state, e));
 }
 
 /* ---- opened again ---- */

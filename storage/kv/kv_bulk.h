@@ -15,6 +15,13 @@
 /* Takes over `state`; `b` outlives it. Never NULL. */
 struct kv *kv_bulk_new(struct kv *state, struct bulk *b);
 
+/* ---- after bodies were packed; `kv` comes from kv_bulk_new() ---- */
+
+/* Implements bulk_sweep_expect_deletions(). Thread: any. */
+void kv_bulk_expect_deletions(struct kv *kv, bool expects);
+/* Takes a step of kv_rocksdb_reclaim(), and has bulk/ swept soon. */
+int kv_bulk_reclaim(struct kv *kv, struct kv_erasure *e);
+
 /* ---- for the scrubber; `kv` comes from kv_bulk_new() ---- */
 
 /* Receives a chunk that is in bulk/. Its result has the same meaning as that of a kv_row_fn. */

@@ -1,4 +1,5 @@
-/* kv_rocks_erase.c: removes deleted rows from RocksDB's files (kv_erase()).
+/* kv_rocks_erase.c: removes deleted rows from RocksDB's files (kv_erase()), or only
+ * enough of the deleted bodies to free their space (kv_rocksdb_reclaim()).
  *
  * A deletion only writes a tombstone. The old value, and the key in the tombstone, stay in the
  * files until a compaction brings both to the last level. The stages are:
@@ -22,6 +23,7 @@
 #include "storage/base/mem.h"
 #include "storage/kv/keys.h"
 #include "storage/kv/kv_rocks_private.h"
+#include "storage/kv/kv_rocksdb.h"
 
 #include <assert.h>
 #include <dirent.h>
@@ -34,6 +36,9 @@
 
 enum stage { STAGE_START, STAGE_SNAPSHOTS, STAGE_TABLES, STAGE_BLOBS, STAGE_DONE };
 enum { STEP_BYTES = 256 << 20, LEVELS = 7, LAST_KEY_BYTES = 16 };
+/* The cost limits of reclaiming: the bytes of tables that are rewritten for each deleted chunk, and
+ * the part of the blob files that must be garbage. */
+enum { TABLE_BYTES_PER_DELETION = 8 << 10, GARBAGE_PART = 4 };
 /* The rest of a key in KV_SMALL can be a deleted name, which must not be written again. */
 enum { NAMELESS_KEY_BYTES = KEY_GENERATION_BYTES + 1 };
 
@@ -92,6 +97,7 @@ static uint64_t family_property(const struct rocks *r, unsigned family, const ch
 struct table_file {
 	struct kv_range keys; /* both bounds are included */
 	uint64_t number, bytes;
+	uint64_t deletions; /* 0 until RocksDB has looked at the table; it begins with the newest */
 	int level;
 };
 
@@ -119,6 +125,7 @@ static struct table_list list_tables(const struct rocks *r, unsigned family)
 		t->keys.hi.at = rocksdb_livefiles_largestkey(l.all, i, &t->keys.hi.bytes);
 		t->number = strtoull(name + strspn(name, "/"), NULL, 10);
 		t->bytes = rocksdb_livefiles_size(l.all, i);
+		t->deletions = rocksdb_livefiles_deletions(l.all, i);
 		t->level = rocksdb_livefiles_level(l.all, i);
 		l.count++;
 	}
@@ -388,6 +395,68 @@ int kv_rocks_erase(struct kv *kv, struct kv_erasure *e)
 	} else if (rc == OK && e->stage == STAGE_BLOBS) {
 		rc = erase_blobs(k, r, e);
 	}
+	kv_rocks_leave(r);
+	return rc < 0 ? rc : e->stage < STAGE_DONE;
+}
+
+/* ---- reclaiming ---- */
+
+static bool has_many_deletions(const struct rocks *r)
+{
+	struct table_list l = list_tables(r, KV_BODY);
+	uint64_t deletions = 0, bytes = 0;
+
+	for (size_t i = 0; i < l.count; i++) {
+		deletions += l.at[i].deletions;
+		bytes += l.at[i].bytes;
+	}
+	table_list_free(&l);
+	return deletions > 0 && deletions * TABLE_BYTES_PER_DELETION >= bytes;
+}
+
+/* RocksDB counts a blob as garbage only when a compaction has met its deletion. */
+static int reclaim_blobs_if_worthwhile(const struct rocks *r, struct kv_erasure *e)
+{
+	struct file_totals files;
+	uint64_t garbage = family_property(r, KV_BODY, "rocksdb.live-blob-file-garbage-size");
+	uint64_t bytes = family_property(r, KV_BODY, "rocksdb.live-blob-file-size");
+	int rc = sum_files(r, ".blob", 0, UINT64_MAX, &files);
+
+	if (rc < 0)
+		return rc;
+	e->stage = garbage > bytes / GARBAGE_PART ? STAGE_BLOBS : STAGE_DONE;
+	e->last_file = files.highest;
+	return OK;
+}
+
+static int reclaim_step(struct kv_rocksdb *k, struct rocks *r, struct kv_erasure *e)
+{
+	if (e->stage == STAGE_START) {
+		e->family = KV_BODY;
+		e->sequence = rocksdb_get_latest_sequence_number(r->db);
+		if (!has_many_deletions(r))
+			return reclaim_blobs_if_worthwhile(r, e);
+		e->stage = STAGE_SNAPSHOTS;
+	}
+	if (e->stage == STAGE_SNAPSHOTS)
+		return wait_for_snapshots(r, e);
+	if (e->stage == STAGE_BLOBS)
+		return erase_blobs(k, r, e);
+	assert(e->stage == STAGE_TABLES);
+	int rc = compact_next_range(k, r, e, step_bytes(), 0);
+
+	return rc < 0 || e->next.bytes > 0 ? rc : reclaim_blobs_if_worthwhile(r, e);
+}
+
+int kv_rocksdb_reclaim(struct kv *kv, struct kv_erasure *e)
+{
+	struct kv_rocksdb *k = kv_rocks_of(kv);
+	struct rocks *r = kv_rocks_enter(k);
+	int rc = r->still || atomic_load(&k->is_rebuilding) ? ERR_CORRUPT : OK; /* RK4 */
+
+	e->written_bytes = 0;
+	if (rc == OK)
+		rc = atomic_load(&r->broken) == OK ? reclaim_step(k, r, e) : ERR_NO_SPACE;
 	kv_rocks_leave(r);
 	return rc < 0 ? rc : e->stage < STAGE_DONE;
 }

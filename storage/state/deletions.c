@@ -11,6 +11,7 @@ struct deletions {
 
 	pthread_mutex_t lock; /* protects the rest */
 	struct deletion_times times;
+	struct packing_news packing;
 	bool *lost_account;
 };
 
@@ -33,7 +34,13 @@ void deletion_times_add(struct deletion_times *t, const Tm__Record *r, int64_t w
 			deletion_earlier(t->oldest_account, when - DELETION_LAG_SECONDS);
 	else if (r->what_case == TM__RECORD__WHAT_MESSAGES_EXPUNGED ||
 		 r->what_case == TM__RECORD__WHAT_MAILBOX_DELETED)
-		merge_times(t, &(struct deletion_times){ 0, when, when });
+		merge_times(t, &(struct deletion_times){ .oldest_message = when,
+							 .newest_message = when });
+	else if (r->what_case == TM__RECORD__WHAT_PACK_BEGUN ||
+		 r->what_case == TM__RECORD__WHAT_COLD_ROUND)
+		t->packing.has_packs = true;
+	else if (r->what_case == TM__RECORD__WHAT_BODIES_PACKED && r->bodies_packed->n_bodies > 0)
+		t->packing = (struct packing_news){ true, true };
 }
 
 struct deletions *deletions_new(unsigned partitions)
@@ -58,11 +65,14 @@ void deletions_free(struct deletions **d)
 
 void deletions_add(struct deletions *d, partition_id p, const struct deletion_times *t)
 {
-	if (d == NULL || (t->oldest_account == 0 && t->oldest_message == 0))
+	if (d == NULL ||
+	    (t->oldest_account == 0 && t->oldest_message == 0 && !t->packing.has_packs))
 		return;
 	assert(p.v < d->partitions);
 	pthread_mutex_lock(&d->lock);
 	merge_times(&d->times, t);
+	d->packing.has_packs |= t->packing.has_packs;
+	d->packing.has_packed_bodies |= t->packing.has_packed_bodies;
 	d->lost_account[p.v] = d->lost_account[p.v] || t->oldest_account != 0;
 	pthread_mutex_unlock(&d->lock);
 }
@@ -88,4 +98,14 @@ struct deletion_times deletions_take(struct deletions *d, bool *lost_account)
 	}
 	pthread_mutex_unlock(&d->lock);
 	return t;
+}
+
+struct packing_news deletions_take_packing(struct deletions *d)
+{
+	pthread_mutex_lock(&d->lock);
+	struct packing_news news = d->packing;
+
+	d->packing = (struct packing_news){ 0 };
+	pthread_mutex_unlock(&d->lock);
+	return news;
 }

@@ -19,10 +19,17 @@ enum { DELETION_LAG_SECONDS = GUEST_SWEEP_SECONDS + BODY_COLLECT_SECONDS };
  * hours. */
 enum { HISTORY_ERASURE_LAG_SECONDS = 2 * 3600 };
 
+/* What the flusher has applied of the records of packs (proto/cold.proto). */
+struct packing_news {
+	bool has_packs;
+	bool has_packed_bodies; /* whose local chunks were deleted */
+};
+
 /* In unix seconds; 0 means that there was no such deletion. */
 struct deletion_times {
 	int64_t oldest_account;
 	int64_t oldest_message, newest_message;
+	struct packing_news packing;
 };
 
 /* Returns the earlier of two times, of which 0 means none. */
@@ -47,5 +54,7 @@ void deletions_add_copy(struct deletions *d);
 /* Returns and forgets the recorded times. Sets lost_account[p] for each partition in which an
  * account may have been deleted, and leaves the other elements unchanged. */
 struct deletion_times deletions_take(struct deletions *d, bool *lost_account);
+/* Returns and forgets the news of packs. */
+struct packing_news deletions_take_packing(struct deletions *d);
 
 #endif

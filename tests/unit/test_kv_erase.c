@@ -57,6 +57,62 @@ static bool has_secret(void)
 	return found;
 }
 
+static uint64_t blob_bytes(struct kv *kv)
+{
+	uint64_t bytes = 0;
+
+	ck_assert(kv_figure(kv, "rocksdb.live-blob-file-size", &bytes));
+	return bytes;
+}
+
+/* Puts or deletes the bodies from `from` up to `to`, which do not compress. */
+static void write_bodies(struct kv *kv, uint8_t from, uint8_t to, bool exists)
+{
+	struct kv_batch *b = kv_batch_new(kv);
+	guint32 body[1024];
+
+	for (uint8_t n = from; n < to; n++) {
+		uint8_t key[] = { 0, 1, n };
+
+		for (size_t i = 0; i < G_N_ELEMENTS(body); i++)
+			body[i] = g_random_int();
+		if (exists)
+			kv_batch_put(b, KV_BODY, span_of(key, 3), span_of(body, sizeof(body)));
+		else
+			kv_batch_delete(b, KV_BODY, span_of(key, 3));
+	}
+	ck_assert(kv_write(kv, b, false) == OK && kv_flush(kv) == OK);
+	kv_batch_free(&b);
+}
+
+static void reclaim(struct kv *kv)
+{
+	struct kv_erasure e = { 0 };
+	int rc;
+
+	while ((rc = kv_rocksdb_reclaim(kv, &e)) != 0)
+		ck_assert(rc > 0 || rc == ERR_BUSY);
+	buf_free(&e.next);
+}
+
+START_TEST(reclaiming_copies_bodies_only_if_much_is_garbage)
+{
+	struct kv *kv = open_store();
+
+	write_bodies(kv, 0, 100, true);
+	uint64_t all = blob_bytes(kv);
+
+	write_bodies(kv, 0, 10, false);
+	reclaim(kv);
+	ck_assert_uint_eq(blob_bytes(kv), all);
+	write_bodies(kv, 10, 90, false);
+	reclaim(kv);
+	ck_assert_uint_gt(blob_bytes(kv), all / 11);
+	ck_assert_uint_lt(blob_bytes(kv), all / 9);
+	kv_close(&kv);
+}
+END_TEST
+
 /* The erasure has just finished the secret's family, or has ended. */
 START_TEST(a_rebuilt_store_is_erased_again)
 {
@@ -167,6 +223,7 @@ int main(void)
 	tcase_set_timeout(c, 300);
 	tcase_add_checked_fixture(c, set_up, tear_down);
 	tcase_add_loop_test(c, a_rebuilt_store_is_erased_again, 0, 2);
+	tcase_add_test(c, reclaiming_copies_bodies_only_if_much_is_garbage);
 	tcase_add_test(c, a_damaged_body_stops_the_erasure);
 	suite_add_tcase(s, c);
 	SRunner *r = srunner_create(s);
