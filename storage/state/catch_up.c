@@ -37,7 +37,7 @@ static int take_one(void *data, struct log_entry **e)
 		rc = cut_add(c->cut, *e);
 	c->done = (*e)->seq;
 	c->bytes += (*e)->bytes;
-	if (rc == OK && c->bytes >= FLUSH_BYTES && cut_may_end(c->cut))
+	if (rc == OK && c->bytes + cut_header_bytes(c->cut) >= FLUSH_BYTES && cut_may_end(c->cut))
 		rc = write_what_came(c);
 	return rc;
 }

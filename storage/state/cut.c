@@ -287,6 +287,7 @@ int cut_begin(struct cut *c, struct pgen p)
 	g_hash_table_remove_all(c->touched);
 	g_array_set_size(c->news, 0);
 	c->deletions = (struct deletion_times){ 0 };
+	c->header_bytes = 0;
 	entry_group_reset(&c->group);
 	cut_history_reset(&c->history);
 	c->p = p;
@@ -385,6 +386,11 @@ int cut_write(struct cut *c)
 struct log_pos cut_applied(const struct cut *c)
 {
 	return (struct log_pos){ { c->partition.applied_seq }, c->partition.applied_version };
+}
+
+size_t cut_header_bytes(const struct cut *c)
+{
+	return c->header_bytes;
 }
 
 size_t cut_rows(const struct cut *c)

@@ -48,6 +48,8 @@ int cut_write(struct cut *c);
 /* C' as of the entries added so far. */
 struct log_pos cut_applied(const struct cut *c);
 size_t cut_rows(const struct cut *c);
+/* Returns the size of the headers that the cut has copied. Entries do not contain these bytes. */
+size_t cut_header_bytes(const struct cut *c);
 /* Valid until the next cut_begin(). A mailbox may stand there several times. */
 const struct cut_news *cut_news(const struct cut *c, size_t *count);
 /* When the entries of this cut deleted something. Valid as long. */

@@ -153,6 +153,7 @@ static int pack_body(struct cut *c, const Tm__PackedBody *body, Tm__PackName *na
 	if (rc < 0)
 		return rc;
 	cut_put_or_delete(c, TABLE_COLD, key_cold(&c->key, c->p, g), &row.base);
+	c->header_bytes += row.header.len;
 	cut_delete_chunks(c, g, false, (uint32_t)row.n_chunk_bytes);
 	pack->live_bytes += cold_row_packed_bytes(&row);
 	pack->live_bodies++;

@@ -68,6 +68,7 @@ struct cut {
 	GHashTable *touched; /* struct touched, by guid */
 	GArray *news;        /* struct cut_news */
 	struct deletion_times deletions;
+	size_t header_bytes;
 	int64_t when; /* of the present entry */
 	const struct log_entry *entry;
 	struct entry_group group; /* of the entries so far; none is open where a cut ends */

@@ -111,7 +111,8 @@ static int cut_some(struct flusher *fl, struct cut *c, struct flush_state *s, ui
 	if (rc == OK)
 		rc = cut_begin(c, s->owner->p);
 	cut_use_visitors(c, &s->visitors);
-	while (rc == OK && n < s->cutting.count && (bytes < FLUSH_BYTES || !cut_may_end(c))) {
+	while (rc == OK && n < s->cutting.count &&
+	       (bytes + cut_header_bytes(c) < FLUSH_BYTES || !cut_may_end(c))) {
 		rc = cut_add(c, s->cutting.at[n]);
 		bytes += s->cutting.at[n++]->bytes;
 	}

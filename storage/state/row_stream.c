@@ -184,10 +184,8 @@ void row_sink_free(struct row_sink *k)
 static const struct share {
 	uint8_t before, own;
 } shares[TABLE_LAST + 1] = {
-	[TABLE_MESSAGE] = { 3, 0 },
-	[TABLE_FLAGS] = { 6, 0 },
-	[TABLE_BODY] = { 10, 85 },
-	[TABLE_SHAPE] = { 95, 5 },
+	[TABLE_MESSAGE] = { 3, 0 }, [TABLE_COLD] = { 3, 3 },   [TABLE_FLAGS] = { 6, 0 },
+	[TABLE_BODY] = { 10, 85 },  [TABLE_SHAPE] = { 95, 5 },
 };
 
 unsigned row_key_percent(struct span key)
