@@ -120,7 +120,7 @@ def options(lines: list[str]) -> Iterator[str]:
         elif re.match(r" *# ", line):
             comment.append(line.strip()[2:])
         elif option and not option.group(2):
-            section = option.group(1)
+            section = "%s.%s" % (section, option[1]) if line.startswith("  ") else option[1]
             yield ".SS %s" % section
             yield from map(roff, comment)
             comment = []

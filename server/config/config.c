@@ -223,6 +223,57 @@ static void take_certificates(struct config_reader *r, const struct option *o)
 	drop(r);
 }
 
+/* The present event is the value of the store's option `key`. */
+static void take_store_value(struct config_reader *r, struct config_store *store, struct span key)
+{
+	bool has_value = is(r, YAML_SCALAR_EVENT) && !is_null(r);
+
+	if (peek(r))
+		config_store_set(r, store, key, has_value ? scalar(r) : span_str(""), mark(r));
+	skip(r);
+}
+
+/* NAME: {url: URL, ...}, or NAME: URL. */
+static void take_store(struct config_reader *r)
+{
+	yaml_mark_t at = mark(r);
+	size_t before = r->error_count;
+	struct config_store *store =
+		config_store_add(r, is(r, YAML_SCALAR_EVENT) ? scalar(r) : span_str(""), at);
+
+	skip(r);
+	if (store == NULL) {
+		skip(r);
+	} else if (!is(r, YAML_MAPPING_START_EVENT)) {
+		take_store_value(r, store, span_str("url"));
+	} else {
+		for (drop(r); peek(r) && r->event.type != YAML_MAPPING_END_EVENT;) {
+			struct span key = is(r, YAML_SCALAR_EVENT)
+						  ? arena_copy(&r->c->arena, scalar(r))
+						  : span_str("");
+
+			skip(r);
+			take_store_value(r, store, key);
+		}
+		drop(r);
+	}
+	if (store != NULL && r->error_count == before)
+		config_store_finish(r, store, at);
+}
+
+static void take_stores(struct config_reader *r, const struct option *o)
+{
+	if (!is(r, YAML_MAPPING_START_EVENT)) {
+		if (!is_null(r))
+			config_tell_option(r, mark(r), o, "is not a mapping of stores");
+		skip(r);
+		return;
+	}
+	for (drop(r); peek(r) && r->event.type != YAML_MAPPING_END_EVENT;)
+		take_store(r);
+	drop(r);
+}
+
 /* A scalar, or a list of scalars. */
 static void take_list(struct config_reader *r, const struct option *o)
 {
@@ -263,6 +314,8 @@ static void read_value(struct config_reader *r, const struct option *o)
 		return;
 	if (o->type == OPTION_CERTIFICATES) {
 		take_certificates(r, o);
+	} else if (o->type == OPTION_STORES) {
+		take_stores(r, o);
 	} else if (list && (r->event.type == YAML_SCALAR_EVENT ||
 			    r->event.type == YAML_SEQUENCE_START_EVENT)) {
 		take_list(r, o);

@@ -39,7 +39,7 @@ struct config_certificate {
 struct config_store {
 	const char *name, *url, *region, *credentials, *ca;
 	bool drain;
-	struct config_place at, credentials_at, ca_at;
+	struct config_place at;
 };
 
 struct config_strings {

@@ -4,10 +4,10 @@
 
 enum { EXAMPLE_WIDTH = 96 };
 
-/* "auth" of "auth.iterations"; empty for a key at the top. */
+/* "auth" of "auth.iterations", and "cold.test" of "cold.test.round"; empty for a key at the top. */
 static struct span group_of(const struct option *o)
 {
-	const char *dot = strchr(o->path, '.');
+	const char *dot = strrchr(o->path, '.');
 
 	return dot == NULL ? span_of(o->path, 0) : span_of(o->path, (size_t)(dot - o->path));
 }
@@ -35,6 +35,8 @@ static const char *indent_of(const struct option *o)
 {
 	if (strchr(o->path, '.') == NULL)
 		return "";
+	if (strchr(o->path, '.') != strrchr(o->path, '.'))
+		return "    ";
 	return o->apart ? "#  " : "  ";
 }
 
@@ -61,6 +63,12 @@ static void put_option(struct buf *out, const struct option *o, struct span grou
 
 static void put_group(struct buf *out, const struct option *o, struct span group)
 {
+	const char *dot = memchr(group.at, '.', group.bytes);
+
+	if (dot != NULL) { /* a nested group, which follows the other options of its parent */
+		buf_printf(out, "  %.*s:\n", (int)(group.at + group.bytes - dot - 1), dot + 1);
+		return;
+	}
 	if (o->apart)
 		put_comment(out, "",
 			    "Cluster settings. Uncomment this section to make the node part of a "

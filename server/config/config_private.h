@@ -7,7 +7,7 @@
 
 #include <yaml.h>
 
-enum { PATH_MAX_BYTES = 128, OPTIONS_MAX = 256, GROUPS_MAX = 32 };
+enum { PATH_MAX_BYTES = 128, OPTIONS_MAX = 256, GROUPS_MAX = 48 };
 
 struct config_reader {
 	yaml_parser_t yaml;
@@ -46,6 +46,18 @@ void config_tell_unknown(struct config_reader *r, yaml_mark_t at, const char *gr
 bool config_tell_space(struct config_reader *r, size_t line);
 /* What libyaml cannot read. */
 void config_tell_syntax(struct config_reader *r);
+
+/* ---- config_stores.c ---- */
+
+/* Returns the new entry of cold.stores, or NULL after reporting a mistake. */
+struct config_store *config_store_add(struct config_reader *r, struct span name, yaml_mark_t at);
+/* `value` is empty if it is not a scalar. */
+void config_store_set(struct config_reader *r, struct config_store *store, struct span key,
+		      struct span value, yaml_mark_t at);
+/* Reports the options that the entry lacks. */
+void config_store_finish(struct config_reader *r, const struct config_store *store, yaml_mark_t at);
+/* Returns what is wrong with cold.write, or NULL. */
+const char *config_stores_write_flaw(const struct config *c);
 
 /* ---- config_together.c ---- */
 

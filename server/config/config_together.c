@@ -1,5 +1,6 @@
 /* config_together.c: what no single option can get wrong, and what is allowed but dangerous. */
 #include "server/config/config_private.h"
+#include "storage/base/time_units.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -108,6 +109,8 @@ void config_check_together(struct config_reader *r)
 	if (c->cluster.is_there)
 		check_cluster(r);
 	check_erasure(r);
+	if (r->error_count == 0 && config_stores_write_flaw(c) != NULL)
+		tell_pair(r, "cold.write", "cold.stores", config_stores_write_flaw(c));
 	option_find_clashes(c, tell_clash, r);
 	check_proxy_ports(r);
 	if (c->managesieve.count > 0 && !c->sieve.enabled)
@@ -143,9 +146,23 @@ static size_t warn_of_tokens(const struct config *c, struct buf *lines)
 	return count;
 }
 
+static size_t warn_of_short_keep(const struct config *c, struct buf *lines)
+{
+	if (c->cold.store_count == 0 || c->cold.keep_ms == 0)
+		return 0;
+	if (c->cold.round_ms < DAY_MILLISECONDS)
+		buf_puts(lines, "cold.test.round is for tests: packs are deleted earlier than ");
+	else if (c->cold.keep_ms <= UINT64_C(3) * DAY_MILLISECONDS)
+		buf_puts(lines, "cold.keep is at most 3d: packs may be deleted earlier than ");
+	else
+		return 0;
+	buf_puts(lines, "the backups that need them\n");
+	return 1;
+}
+
 size_t config_warn(const struct config *c, struct buf *lines)
 {
-	size_t count = warn_of_tokens(c, lines);
+	size_t count = warn_of_tokens(c, lines) + warn_of_short_keep(c, lines);
 
 	buf_put_span(lines, c->doubts);
 	for (size_t i = 0; i < c->doubts.bytes; i++)

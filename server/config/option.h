@@ -22,6 +22,7 @@ enum option_type {
 	OPTION_NETWORKS,     /* struct config_strings, at most max; network.h */
 	OPTION_LISTENS,      /* struct config_listens, at most max */
 	OPTION_CERTIFICATES, /* tls.certificates and its count */
+	OPTION_STORES,       /* cold.stores and its count */
 };
 
 /* Of names of hosts and zones. */
@@ -35,6 +36,7 @@ struct option {
 	const char *const *choices; /* NULL-terminated */
 	const char *preset;         /* the default, as one would write it; NULL: none */
 	const char *example;        /* what the example says, if there is no default */
+	const char *zero_word;      /* DURATION: a word that stands for 0; may be NULL */
 	const char *prefix;         /* STRING, STRINGS: of each; NULL: any */
 	const char *characters;     /* STRING: which it is made of; NULL: any */
 	/* STRING: what is wrong with it; NULL: nothing. May be NULL; `allowed` says what is right.
@@ -77,12 +79,17 @@ struct span option_unit_of(struct span text);
 /* Appends the value in the largest unit that divides it. */
 void option_put_quantity(const struct option *o, uint64_t value, struct buf *out);
 
+/* Appends cold.stores as JSON (config_stores.c). */
+void option_put_stores(const struct config *c, struct buf *out);
+
 /* ---- values (option_value.c) ---- */
 
 /* Removes the first value from `rest`, a scalar of a list option such as "a, b", and returns it.
  * Returns an empty span if no value is left. `is_item`: the scalar is an item of a YAML list. */
 struct span option_next_value(const struct option *o, struct span *rest, bool is_item);
 
+/* Returns false if the text is not one of the words for true and false. */
+bool option_parse_bool(struct span text, bool *ret);
 /* Take one scalar. `plain`: it was written without quotes. For SET, STRINGS, LISTENS the value is
  * added to what is there. ERR_BAD_INPUT: `why` says what is wrong with it. */
 int option_take(const struct option *o, struct span text, bool plain, struct config *c,

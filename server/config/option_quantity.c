@@ -95,6 +95,10 @@ const char *option_parse_quantity(const struct option *o, struct span text, uint
 	struct decimal d;
 	bool is_decimal = parse_decimal(span_of(text.at, text.bytes - unit.bytes), &d);
 
+	if (o->zero_word != NULL && span_is(text, o->zero_word)) {
+		*ret = 0;
+		return NULL;
+	}
 	if (o->type == OPTION_NUMBER && (!is_decimal || d.scale > 1 || factor == 0))
 		return "is not a number";
 	if (!is_decimal)
@@ -118,7 +122,7 @@ void option_put_quantity(const struct option *o, uint64_t value, struct buf *out
 	const struct unit *u = units_of(o);
 
 	if (value == 0) {
-		buf_putc(out, '0');
+		buf_puts(out, o->zero_word != NULL ? o->zero_word : "0");
 		return;
 	}
 	while (u->factor > 1 && value % u->factor != 0)

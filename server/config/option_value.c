@@ -41,15 +41,20 @@ static int take_quantity(const struct option *o, struct span text, uint64_t *to,
 	return fault == NULL ? OK : bad(why, text, fault);
 }
 
+bool option_parse_bool(struct span text, bool *ret)
+{
+	if (span_is(text, "true") || span_is(text, "yes") || span_is(text, "on"))
+		*ret = true;
+	else if (span_is(text, "false") || span_is(text, "no") || span_is(text, "off"))
+		*ret = false;
+	else
+		return false;
+	return true;
+}
+
 static int take_bool(struct span text, bool plain, bool *to, struct buf *why)
 {
-	if (plain && (span_is(text, "true") || span_is(text, "yes") || span_is(text, "on")))
-		*to = true;
-	else if (plain && (span_is(text, "false") || span_is(text, "no") || span_is(text, "off")))
-		*to = false;
-	else
-		return bad(why, text, "is not true or false");
-	return OK;
+	return plain && option_parse_bool(text, to) ? OK : bad(why, text, "is not true or false");
 }
 
 static int take_choice(const struct option *o, struct span text, uint64_t *to, struct buf *why)
@@ -173,6 +178,7 @@ int option_take(const struct option *o, struct span text, bool plain, struct con
 	case OPTION_STRINGS: return take_strings(o, text, plain, c, why);
 	case OPTION_LISTENS: return take_listen(o, text, c, why);
 	case OPTION_CERTIFICATES: return bad(why, text, "is not a list of certificates");
+	case OPTION_STORES: return bad(why, text, "is not a mapping of stores");
 	}
 	return ERR_BAD_INPUT;
 }
@@ -239,6 +245,8 @@ static void put_range(const struct option *o, const char *what, const char *unit
 	buf_puts(out, " to ");
 	option_put_quantity(o, o->max, out);
 	buf_puts(out, units);
+	if (o->zero_word != NULL)
+		buf_printf(out, ", or %s", o->zero_word);
 }
 
 static void put_string_allowed(const struct option *o, struct buf *out)
@@ -284,6 +292,10 @@ void option_put_allowed(const struct option *o, struct buf *out)
 			   (unsigned)o->max);
 		return;
 	case OPTION_CERTIFICATES: buf_puts(out, "a list of {certificate: FILE, key: FILE}"); return;
+	case OPTION_STORES:
+		buf_puts(out, "a mapping of NAME: {url: URL, region: REGION, credentials: FILE, "
+			      "ca: FILE, drain: false}");
+		return;
 	}
 }
 
@@ -352,6 +364,7 @@ size_t option_bytes(const struct option *o)
 	case OPTION_STRINGS: return sizeof(struct config_strings);
 	case OPTION_LISTENS: return sizeof(struct config_listens);
 	case OPTION_CERTIFICATES: return sizeof(((struct config *)0)->tls);
+	case OPTION_STORES: return sizeof(struct config_store *) + sizeof(size_t);
 	}
 	return 0;
 }
@@ -376,5 +389,6 @@ void option_put_value(const struct option *o, const struct config *c, struct buf
 	case OPTION_STRINGS: put_strings(at, out); return;
 	case OPTION_LISTENS: put_listens(at, out); return;
 	case OPTION_CERTIFICATES: put_certificates(c, out); return;
+	case OPTION_STORES: option_put_stores(c, out); return;
 	}
 }

@@ -4,6 +4,7 @@
 #include "replication/transport/peer_protocol.h"
 #include "server/config/config.h"
 #include "server/main/cluster.h"
+#include "server/main/cold_setup.h"
 #include "server/main/files_check.h"
 #include "server/main/passwords.h"
 #include "server/main/permissions.h"
@@ -270,6 +271,7 @@ static int check(const struct config *c, const char *file)
 	int rc = files_check(c, file, &errors, &lines);
 
 	(void)config_warn(c, &lines);
+	cold_setup_probe(c, file, &lines);
 	log_plain(LOG_LEVEL_ERROR, buf_span(&errors));
 	for (const char *at = lines.at, *end = at + lines.bytes; at < end;) {
 		const char *next = (const char *)memchr(at, '\n', (size_t)(end - at)) + 1;

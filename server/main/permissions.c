@@ -53,6 +53,8 @@ int permissions_check(const struct config *c)
 {
 	for (size_t i = 0; i < c->tls.certificate_count; i++)
 		check_key(c->tls.certificates[i].key);
+	for (size_t i = 0; i < c->cold.store_count; i++)
+		check_key(c->cold.stores[i].credentials);
 	if (c->cluster.is_there) {
 		check_key(c->cluster.key);
 		check_key(c->cluster.etcd_key);

@@ -24,6 +24,7 @@
 #include "server/jobs/share_sweep.h"
 #include "server/lmtp/lmtp.h"
 #include "server/main/cluster.h"
+#include "server/main/cold_setup.h"
 #include "server/main/secret.h"
 #include "server/main/server_limits.h"
 #include "server/main/server_private.h"
@@ -584,6 +585,7 @@ int server_open(struct config *config, const struct server_options *o, struct se
 	s->options = *o;
 	s->metrics = metrics_create();
 	s->objects = object_stores_new(s->metrics);
+	cold_setup_apply(&s->config, s->objects, false);
 	s->activity = activity_new();
 	s->meters = meters_new(s->metrics);
 	s->memory = memory_budget_new(s->metrics);
@@ -769,6 +771,7 @@ void server_reload(struct server *s, const char *file)
 		server_look_at_accounts(s->node, s->auth);
 		reload_keys(s, &next);
 		reload_scripts(s, &next);
+		cold_setup_apply(&next, s->objects, true);
 		int tls = server_with_tls(&next, make_tls, s);
 		if (tls == OK) /* else the certificate is bad, or its key not there yet */
 			server_renew_admin(s, &next);

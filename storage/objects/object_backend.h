@@ -5,6 +5,7 @@
 #define STORAGE_OBJECTS_OBJECT_BACKEND_H
 
 #include "storage/base/buf.h"
+#include "storage/base/clock.h"
 #include "storage/objects/object_store.h"
 
 enum object_method { OBJECT_PUT, OBJECT_GET, OBJECT_DELETE, OBJECT_LIST, OBJECT_LIFECYCLE };
@@ -23,7 +24,7 @@ struct object_page {
 
 struct object_attempt {
 	enum object_method method;
-	const char *name;         /* LIST: the prefix */
+	const char *name;         /* LIST and LIFECYCLE: the prefix */
 	struct span data;         /* PUT */
 	uint64_t offset;          /* GET */
 	size_t bytes;             /* GET */
@@ -39,7 +40,7 @@ struct object_attempt {
 
 	/* Set by the backend on failure. */
 	bool may_retry;
-	bool was_unanswered; /* not a byte arrived from the store (OS2) */
+	bool was_unanswered; /* no response began to arrive (OS2) */
 };
 
 struct object_backend {
@@ -52,6 +53,14 @@ static inline bool object_attempt_is_cancelled(const struct object_attempt *a)
 {
 	return atomic_load(a->stopping) ||
 	       (a->call->cancel != NULL && atomic_load(a->call->cancel));
+}
+
+/* `active_ms` is when the attempt last made progress. */
+static inline bool object_attempt_is_overdue(const struct object_attempt *a, uint64_t active_ms)
+{
+	uint64_t now_ms = clock_boot_ms();
+
+	return now_ms >= a->deadline_ms || now_ms >= active_ms + a->silence_ms;
 }
 
 /* Writes the reason for a failure into a->call->why, and returns `rc`. */

@@ -169,6 +169,8 @@ static enum result result_of(int rc)
 static int attempt_once(struct object_store *s, struct object_attempt *a)
 {
 	a->may_retry = a->was_unanswered = false;
+	a->call->received = 0;
+	a->call->why[0] = '\0';
 	if (object_attempt_is_cancelled(a))
 		return ERR_CLOSED;
 	struct object_backend **box = acquire_backend(s);
@@ -251,7 +253,6 @@ static int run_request(struct object_store *s, struct object_attempt *a, struct 
 		clock_boot_ms() + (c->timeout_ms > 0 ? c->timeout_ms : a->silence_ms + transfer_ms);
 	if (is_hurried)
 		a->silence_ms = MIN(timeout_ms, DOWN_SILENCE_MILLISECONDS);
-	c->why[0] = '\0';
 	if (s->read_only && (a->method == OBJECT_PUT || a->method == OBJECT_DELETE))
 		return object_attempt_fail(a, ERR_DENIED, "cold.read-only is set");
 	int rc = attempt_with_retries(s, a, is_hurried ? 1 : 3);
@@ -292,9 +293,10 @@ int object_delete(struct object_store *s, const char *name, struct object_call *
 	return run_request(s, &a, c);
 }
 
-int object_lifecycle(struct object_store *s, struct buf *rules, struct object_call *c)
+int object_lifecycle(struct object_store *s, const char *prefix, struct buf *rules,
+		     struct object_call *c)
 {
-	struct object_attempt a = { .method = OBJECT_LIFECYCLE, .name = "", .rules = rules };
+	struct object_attempt a = { .method = OBJECT_LIFECYCLE, .name = prefix, .rules = rules };
 
 	return run_request(s, &a, c);
 }

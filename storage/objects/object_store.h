@@ -43,6 +43,7 @@ struct object_call {
 	/* The limit for the request with its retries, and for each page of a listing. 0 selects
 	 * the limit for background work: cold.timeout, plus one second for every 256 KiB. */
 	uint64_t timeout_ms;
+	size_t received;            /* GET: the valid bytes, also with ERR_CORRUPT */
 	char why[OBJECT_WHY_BYTES]; /* after a failure: one printable line without secrets */
 };
 
@@ -64,8 +65,9 @@ typedef int object_found_fn(void *data, const char *name, uint64_t bytes);
 int object_list(struct object_store *s, const char *prefix, struct object_call *c,
 		object_found_fn *found, void *data);
 
-/* Appends a line for each lifecycle rule of the bucket that expires or archives current objects. */
-int object_lifecycle(struct object_store *s, struct buf *rules, struct object_call *c);
+/* Appends a line for each lifecycle rule that may expire or archive objects below `prefix`. */
+int object_lifecycle(struct object_store *s, const char *prefix, struct buf *rules,
+		     struct object_call *c);
 
 const char *object_store_name(const struct object_store *s);
 /* Returns true if the configuration sets `drain: true` for the store. */

@@ -144,3 +144,13 @@ def test_a_program_that_prints_no_configuration_keeps_its_paths(tmp_path, script
     start_with("echo data=/srv")
     start_with(script)
     assert 'ReadWritePaths="/srv"' in drop_in.read_text()
+
+
+def test_the_service_may_write_to_its_stores_but_starts_without_them(tmp_path):
+    m = Machine(str(tmp_path))
+    os.makedirs(os.path.dirname(m.program))
+    machines.write(m.program, """#!/bin/sh\necho data=/srv\necho 'cold.stores={"a": {"url": \
+"file:///mnt/old mail/"}, "b": {"url": "https://localhost/mail"}}'\n""", 0o755)
+    paths.allow_paths(SimpleNamespace(machine=m, has_systemd=True, systemctl=lambda *_: True))
+    lines = (tmp_path / "etc/systemd/system/tidemarkd.service.d/paths.conf").read_text().split("\n")
+    assert [x for x in lines if "mail" in x] == ['ReadWritePaths="-/mnt/old mail"']

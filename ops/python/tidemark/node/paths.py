@@ -2,6 +2,7 @@
 besides for its configuration, which may have the mail on another disk, is in a file beside it."""
 from __future__ import annotations
 
+import json
 import os
 
 from tidemark.configuration import Configuration
@@ -22,6 +23,22 @@ def folders_of(config: Configuration) -> list[str]:
     return found
 
 
+def store_lines(config: Configuration) -> tuple[str, str]:
+    """Returns the lines of [Unit] and of [Service] for the `file:` stores. They order the start
+    after the mount, but do not require it, because a node must start while its store is down."""
+    unit, service = "", ""
+    for store in json.loads(config.value("cold.stores") or "{}").values():
+        scheme, _, path = store["url"].partition(":")
+        if scheme.lower() != "file":
+            continue
+        folder = os.path.normpath("/" + path.lstrip("/"))
+        quoted = '"-%s"' % folder.replace("%", "%%")
+        unit = "After=remote-fs.target\n"
+        service += "ProtectHome=tmpfs\nBindPaths=%s\n" % quoted \
+            if (folder + "/").startswith(HIDDEN) else "ReadWritePaths=%s\n" % quoted
+    return unit, service
+
+
 def allow_paths(services: Services) -> None:
     if not services.has_systemd:
         return
@@ -32,7 +49,7 @@ def allow_paths(services: Services) -> None:
         return
     if not os.path.exists(data):
         make_folder(data, 0o700, "tidemark")
-    unit, service = "", ""
+    unit, service = store_lines(config)
     for folder in folders_of(config):
         path = '"%s"' % folder.replace("%", "%%")
         unit += "RequiresMountsFor=%s\n" % path
