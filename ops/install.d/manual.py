@@ -12,7 +12,7 @@ from typing import Iterator, Optional
 
 ROW = re.compile(r" {2,4}(\S.*?) {2,}(\S.*)| {2}(--\S.*)")
 PART = re.compile(r"--[a-z-]+[^:]*: |Allowed: ")  # begins a line of its own
-OPTION = re.compile(r"(?: {2})?#?([a-z][a-z-]*): *(.*)")
+OPTION = re.compile(r"(?: {2}){0,2}#?([a-z][a-z-]*): *(.*)")
 OTHERS = {"tidemark": "tidemarkd(8), tidemarkd.yaml(5)",
           "tidemarkd": "tidemark(1), tidemarkd.yaml(5)",
           "tidemarkd.yaml": "tidemarkd(8), tidemark-node(1)"}
