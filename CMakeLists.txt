@@ -173,6 +173,7 @@ room(storage/backup USES storage/kv storage/log storage/state storage/datadir)
 room(storage/erase USES storage/kv storage/log storage/state storage/datadir storage/backup)
 room(storage/scrub USES storage/kv storage/log storage/state storage/index storage/indexer
 	storage/datadir)
+room(storage/packer USES storage/state storage/mail storage/objects storage/pack)
 room(replication/coordinator)
 room(replication/replica USES replication/coordinator storage/log)
 room(replication/transport USES replication/coordinator)
@@ -182,10 +183,12 @@ room(replication/snapshot USES replication/coordinator replication/transport
 room(replication/partition USES replication/coordinator replication/replica replication/transport
 	replication/placement replication/snapshot storage/datadir storage/indexer storage/kv
 	storage/log storage/state storage/mailbox storage/change storage/read storage/erase
-	storage/scrub)
+	storage/scrub storage/packer)
 room(replication/router USES replication/partition replication/coordinator replication/transport
 	storage/change storage/mail)
-room(replication USES replication/coordinator replication/replica replication/transport
+room(replication/packer USES replication/partition replication/router storage/objects storage/pack
+	storage/packer)
+room(replication USES replication/packer storage/packer replication/coordinator replication/replica replication/transport
 	replication/placement replication/snapshot replication/partition replication/router
 	storage/datadir storage/kv storage/log storage/state storage/mailbox storage/change storage/read
 	storage/scrub)

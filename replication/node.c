@@ -3,6 +3,7 @@
 #include "replication/coordinator_local.h"
 #include "replication/node_cluster.h"
 #include "replication/node_placer.h"
+#include "replication/packer/packer.h"
 #include "replication/partition/owner.h"
 #include "replication/partition/peers.h"
 #include "replication/partition/renumber_wanted.h"
@@ -19,6 +20,7 @@
 #include "storage/base/loop.h"
 #include "storage/base/mem.h"
 #include "storage/base/workpool.h"
+#include "storage/packer/pack_probes.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -131,6 +133,7 @@ int node_open(const struct node_options *o, struct node **ret, struct buf *why)
 	if (o->cluster != NULL) {
 		n->snapshot_bounds.bandwidth = o->cluster->snapshot_bytes_per_second;
 		n->sent_chunks = sent_chunks_new();
+		n->pack_probes = pack_probes_new(n->db->objects);
 	}
 	n->boot = boot_number(&n->db->identity);
 	open_scrubber(n);
@@ -162,6 +165,7 @@ int node_attach(struct node *n, struct loop *const *loops, unsigned count,
 		n->owners[i] = owner_new(n, loops[i]);
 	for (unsigned i = 0; i < count; i++)
 		n->routers[i] = router_new(n, loops[i], fronts[i]);
+	n->packer = packer_new(n);
 	return n->options.cluster == NULL ? OK : node_cluster_open(n);
 }
 
@@ -199,6 +203,8 @@ int node_start(struct node *n)
 		rc = start_partition(n, (partition_id){ (uint16_t)i });
 	if (rc == OK)
 		rc = start_repairs(n);
+	if (rc == OK)
+		packer_configure(n->packer);
 	return rc == OK && n->peers != NULL ? peers_start(n->peers) : rc;
 }
 
@@ -324,6 +330,8 @@ void node_close(struct node **nn)
 	scrubber_cancel(n->scrubber);
 	repair_link_stop(n->repair);
 	scrubber_stop(n->scrubber);
+	packer_stop(n->packer);
+	pack_probes_free(&n->pack_probes);
 	node_cluster_stop(n);
 	workpool_close(&n->readers);
 	workpool_close(&n->searchers);
@@ -341,6 +349,7 @@ void node_close(struct node **nn)
 	if (n->coordinator != NULL)
 		n->coordinator->close(&n->coordinator);
 	renumber_wanted_free(&n->renumber_wanted);
+	packer_free(&n->packer);
 	scrubber_free(&n->scrubber);
 	repair_link_free(&n->repair);
 	sent_chunks_free(&n->sent_chunks);

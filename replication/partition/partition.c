@@ -290,6 +290,7 @@ static bool is_in_sync(const struct partition *p)
 void partition_tick(struct partition *p, uint64_t now_ms)
 {
 	partition_expire_waiting(p, now_ms);
+	own_change_settle(p);
 	partition_truncate_damage(p);
 	partition_restart_if_repaired(p, now_ms);
 	watch_expire(p->accounts.watches, now_ms);
@@ -306,6 +307,7 @@ void partition_tick(struct partition *p, uint64_t now_ms)
 	/* A load that found the loaders' queue full is asked for again. */
 	if (p->loads == NULL && (p->parked_ops != NULL || p->parked_reads != NULL))
 		partition_unpark(p);
-	if (p->ops_first != NULL || p->chunks_first != NULL || p->renumber != NULL)
+	if (p->ops_first != NULL || p->chunks_first != NULL || p->renumber != NULL ||
+	    p->own.present != NULL)
 		owner_ready(p->owner, p);
 }

@@ -14,6 +14,7 @@
 #include "replication/partition/dedup.h"
 #include "replication/partition/gather.h"
 #include "replication/partition/log_keep.h"
+#include "replication/partition/own_change.h"
 #include "replication/partition/tail.h"
 #include "replication/placement/place_order.h"
 #include "replication/replica/replica.h"
@@ -130,6 +131,7 @@ struct partition {
 	struct renumber *renumber; /* nothing is served before it is done; NULL: nothing to do */
 
 	struct janitor *janitor;
+	struct own_changes own;         /* of the packer */
 	uint64_t dedup_lookup_until_ms; /* rule S11 */
 	/* Until when what was applied is in state/; and until when it is once `marked` is. */
 	uint64_t flushed_ms, marked_ms;

@@ -323,6 +323,8 @@ void partition_apply(struct partition *p, log_seq to)
 			apply_from_tail(p, seq);
 	}
 	partition_step(p, &(struct replica_input){ .kind = INPUT_APPLIED, .seq = to });
+	if (p->own.present != NULL)
+		own_change_settle(p);
 }
 
 void partition_on_logged(struct partition *p, struct batch *b, int rc)

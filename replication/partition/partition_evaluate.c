@@ -266,6 +266,8 @@ void partition_evaluate(struct partition *p)
 		return;
 	if (p->chunks_first != NULL)
 		partition_submit(p, make_batch(p, &p->chunks_first, &p->chunks_last), false);
+	if (p->own.present != NULL)
+		own_change_propose(p);
 	evaluate_own(p);
 	bool waits = p->ops_first != NULL && waits_for_company(p);
 	while (!waits && p->ops_first != NULL && !p->evaluated_in_flight) {

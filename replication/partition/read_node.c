@@ -1,5 +1,5 @@
 /* read_node.c: reads that nodes send each other about their own state: which nodes this one
- * reaches, and how far an erasure is. */
+ * reaches, how far an erasure is, and whether it can read a pack. */
 #include "replication/partition/janitor.h"
 #include "replication/partition/owner.h"
 #include "replication/partition/peers.h"
@@ -7,6 +7,7 @@
 #include "replication/partition/shared.h"
 #include "replication/transport/heartbeat.h"
 #include "storage/erase/eraser.h"
+#include "storage/packer/pack_probes.h"
 
 void read_node(const struct partition *p, struct read_job *j)
 {
@@ -34,6 +35,11 @@ void read_node(const struct partition *p, struct read_job *j)
 
 		said.erasure_done = erasure.is_done;
 		said.erasure_activity = arena_strdup(arena, span_str(erasure.activity));
+	}
+	if (j->read->node->cold_object[0] != '\0' && n->pack_probes != NULL) {
+		said.cold_problem = arena_zalloc(arena, OBJECT_WHY_BYTES);
+		said.cold_probe = pack_probe(n->pack_probes, j->read->node->cold_store,
+					     j->read->node->cold_object, said.cold_problem);
 	}
 	f.node = &said;
 	f.end = true;

@@ -29,6 +29,8 @@ struct metrics;
 struct node_placer;
 struct outgoing;
 struct owner;
+struct pack_probes;
+struct packer;
 struct partition;
 struct peer_frame;
 struct peers;
@@ -126,6 +128,8 @@ struct node {
 	struct repair_link *repair;      /* NULL: it is alone */
 	struct sent_chunks *sent_chunks; /* likewise */
 	struct scrubber *scrubber;       /* NULL in a simulation */
+	struct packer *packer;
+	struct pack_probes *pack_probes; /* NULL: it is alone */
 	struct snapshot_bounds snapshot_bounds;
 	struct renumber_wanted *renumber_wanted;
 	struct eraser *eraser; /* the server's; may be NULL */

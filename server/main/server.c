@@ -3,6 +3,7 @@
 #include "server/main/server.h"
 
 #include "replication/node.h"
+#include "replication/packer/packer.h"
 #include "replication/partition/peers.h"
 #include "server/admin/admin.h"
 #include "server/auth/auth.h"
@@ -776,6 +777,7 @@ void server_reload(struct server *s, const char *file)
 		if (tls == OK) /* else the certificate is bad, or its key not there yet */
 			server_renew_admin(s, &next);
 		use_reloaded(s, &next);
+		packer_configure(s->node->packer);
 		if (tls == OK)
 			log_info("reloaded", LOG_STR("file", file));
 	}

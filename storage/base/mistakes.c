@@ -33,6 +33,15 @@ const char *const mistake_names[] = {
 	"late-rows-never",           /* flag changes are not written while more keep arriving */
 	"run-not-read",              /* a flag history row is continued without being read */
 
+	/* The packer's (tests/sim/sim_cold.c). */
+	"cold-no-read-back",         /* P3 */
+	"cold-repeated-put",         /* P2: under the same name */
+	"cold-numbered-names",       /* P2: a clone chooses the same names */
+	"cold-replicas-not-checked", /* P4 */
+	"cold-no-heartbeat",         /* P6 */
+	"cold-unknown-ignored",      /* P7 */
+	"cold-expiry-by-date",       /* P7: instead of by rounds */
+
 	/* The replica's, by rule (tests/sim/sim_cluster.c). */
 	"commit-by-majority",          /* R3: instead of by all */
 	"acks-of-older-versions",      /* R3: count */

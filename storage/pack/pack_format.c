@@ -15,7 +15,6 @@
 #include <zstd.h>
 
 enum {
-	FORMAT = 1,
 	COMPRESSION_LEVEL = 3,
 	NONCE_BYTES = 12,
 	TAG_BYTES = 16,
@@ -103,7 +102,7 @@ size_t pack_chunk_bytes(uint64_t size, uint32_t n)
 static EVP_CIPHER_CTX *cipher_new(const struct pack_body *b, uint32_t n, bool encrypts)
 {
 	EVP_CIPHER_CTX *cipher = EVP_CIPHER_CTX_new();
-	uint8_t nonce[NONCE_BYTES] = { 0 }, associated[ASSOCIATED_BYTES] = { FORMAT };
+	uint8_t nonce[NONCE_BYTES] = { 0 }, associated[ASSOCIATED_BYTES] = { PACK_FORMAT };
 	int length;
 
 	be32_put(nonce + NONCE_BYTES - 4, n);

@@ -19,6 +19,7 @@
 #include "storage/base/ids.h"
 
 enum {
+	PACK_FORMAT = 1,
 	PACK_ID_BYTES = 16,
 	PACK_KEY_BYTES = 32,
 	PACK_HEADER_BYTES = 8 + PACK_ID_BYTES,

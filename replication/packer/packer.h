@@ -1,0 +1,36 @@
+/* packer.h: runs the jobs (storage/packer/pack_job.h) of all partitions that this node leads.
+ *
+ * A fixed number of threads take turns over the partitions, one step at a time. So the node's
+ * requests, memory and bandwidth are bounded however many partitions it leads. No thread exists
+ * until a store is configured.
+ *
+ * Thread: any, unless a function states otherwise. No function waits for a store. */
+#ifndef REPLICATION_PACKER_PACKER_H
+#define REPLICATION_PACKER_PACKER_H
+
+#include "storage/packer/pack_status.h"
+
+struct node;
+struct packer; /* opaque */
+
+/* The node's partitions exist. Thread: main, as for the next three. */
+struct packer *packer_new(struct node *n);
+/* Starts the threads if a store is configured. Call it after the start and after each reload. */
+void packer_configure(struct packer *p);
+/* Cancels the jobs and waits for the threads. The loops must have ended. Accepts NULL. */
+void packer_stop(struct packer *p);
+/* Call it after the loops' inboxes were dropped. Accepts NULL, leaves NULL. */
+void packer_free(struct packer **packer);
+
+/* Returns false if this node does not lead the partition. The counts are zero until the job's first
+ * step has ended. */
+bool packer_status(struct packer *p, partition_id partition, struct pack_status *ret);
+/* Returns the number of unknown objects that this process has found. */
+uint64_t packer_unknown_total(struct packer *p);
+
+/* Makes all jobs list their stores and read a sample now. */
+void packer_inspect_now(struct packer *p);
+/* Returns true until the inspections of the last packer_inspect_now() have ended. */
+bool packer_is_inspecting(struct packer *p);
+
+#endif

@@ -1,0 +1,72 @@
+/* pack_job.h: the job with which a partition's leader moves old bodies into packs, and deletes packs
+ * that are no longer needed. replication/README.md, "Packing old bodies", has the rules P1 to P9.
+ *
+ *	pack_job.c      what is due, and the pauses after failures
+ *	pack_select.c   which bodies must move
+ *	pack_source.c   reads them from local chunks or from their present packs
+ *	pack_write.c    writes one pack and commits it; returns bodies to local chunks
+ *	pack_inspect.c  lists the stores, and reads a sample
+ *	pack_round.c    the daily round: heartbeats, ColdRound, DELETE
+ *
+ * The job is sequential and blocks. It reaches the log and the other replicas only through struct
+ * pack_host, so a simulator can run it. It keeps nothing that the next leader needs.
+ *
+ * Thread: any that may block, but only one at a time. */
+#ifndef STORAGE_PACKER_PACK_JOB_H
+#define STORAGE_PACKER_PACK_JOB_H
+
+#include "proto/record.pb-c.h"
+#include "storage/base/buf.h"
+#include "storage/base/ids.h"
+#include "storage/packer/pack_status.h"
+
+#include <stdatomic.h>
+
+struct object_stores;
+struct pack_job; /* opaque */
+struct store;
+
+/* The services of the job's node. They block, and return ERR_NOT_LEADER as soon as the partition's
+ * configuration differs from the one in which the present step began. */
+struct pack_host {
+	/* Returns OK once the record is committed. After an error it may still be committed. */
+	int (*commit)(void *data, Tm__Record *record);
+	/* Writes all committed records into the rows. */
+	int (*flush)(void *data);
+	/* Returns OK if all other replicas have read the start of the pack. Otherwise it appends
+	 * the reason to `why`. */
+	int (*check_replicas)(void *data, const Tm__PackName *pack, struct buf *why);
+	/* Waits until the node's bandwidth limit allows a transfer of this size. */
+	int (*throttle)(void *data, uint64_t bytes);
+	/* Waits until the job may use this much memory, which it then holds until its step ends. */
+	int (*reserve)(void *data, uint64_t bytes);
+	const _Atomic bool *cancel; /* ends the step's requests and scans */
+	void *data;
+};
+
+struct pack_job_options {
+	struct store *store;
+	struct object_stores *objects;
+	const char *cluster; /* the UUID */
+	partition_id partition;
+	struct pack_host host;
+};
+
+/* Creates the job of a new leader. Everything that `o` points to outlives the job. */
+struct pack_job *pack_job_new(const struct pack_job_options *o);
+void pack_job_free(struct pack_job **job); /* accepts NULL, leaves NULL */
+
+/* Returns true if a step has work to do under these settings. Does not block. */
+bool pack_job_is_due(const struct pack_job *j, const struct cold_settings *settings);
+/* Runs the round if it is due, and then counts the backlog or moves one batch of bodies. Failures
+ * appear in the status, and a later step retries. */
+void pack_job_step(struct pack_job *j);
+/* Reports that the configuration has changed, so another node may have led in between. */
+void pack_job_note_interruption(struct pack_job *j);
+/* Makes the next step list the stores and read a sample. */
+void pack_job_request_inspection(struct pack_job *j);
+
+/* The result is valid until the next step. */
+const struct pack_status *pack_job_status(const struct pack_job *j);
+
+#endif

@@ -1,0 +1,168 @@
+/* pack_private.h: what the files of the leader's job share (pack_job.h). */
+#ifndef STORAGE_PACKER_PACK_PRIVATE_H
+#define STORAGE_PACKER_PACK_PRIVATE_H
+
+#include "storage/objects/object_stores.h"
+#include "storage/packer/pack_job.h"
+#include "storage/state/store_cold.h"
+
+#include <glib.h>
+
+enum {
+	PACK_BATCH_MAX_BODIES = 500,
+	PACK_BATCH_MAX_BYTES = 32 << 20, /* uncompressed; a larger body is packed alone */
+	PACK_BODY_MAX_BYTES = 128 << 20, /* a larger body stays local */
+	PACK_READ_MAX_BYTES = 8 << 20,   /* of one GET for several bodies */
+};
+
+/* One pass over the partition's messages. */
+struct pack_scan {
+	bool is_open;
+	struct message_cursor cursor;
+	bool drains;              /* a draining store has live packs */
+	GHashTable *sparse;       /* the pack_id of each pack that must be repacked */
+	GPtrArray *failed_stores; /* from which this pass reads no more bodies */
+	bool must_repeat;         /* bodies were skipped for a reason that may pass */
+	uint64_t skipped_bodies, skipped_bytes;
+};
+
+/* One chunk of a packed body. */
+struct pack_sample {
+	guid body;
+	uint32_t chunk;
+};
+
+struct pack_job {
+	struct pack_job_options o;
+	struct cold_settings settings; /* of the present step */
+	struct pack_status status;
+	char why[PACK_REASON_BYTES]; /* of the last failure */
+	uint64_t unknown_round;      /* of the partition's row, as of the status */
+
+	/* Times are by clock_boot_ms(). */
+	bool has_begun;
+	uint64_t created_ms;
+	int64_t round_ms;   /* when the last round began, which may be before the clock's zero */
+	uint64_t scan_ms;   /* when the last scan began */
+	uint64_t retry_ms;  /* after a failure, packing waits until then */
+	uint64_t repeat_ms; /* when an incomplete scan is repeated; 0: it was complete */
+	unsigned failures, repeats; /* consecutive */
+	struct buf scan_rules;      /* the settings under which the last scan began */
+	struct pack_scan scan;
+
+	/* The last object that this job has written to `verified_store`, which is empty if there is
+	 * none, and has read back. */
+	char verified_store[OBJECT_STORE_NAME_MAX_BYTES + 1];
+	pack_id verified_id;
+	uint64_t attempts; /* for the planted mistake "cold-numbered-names" */
+
+	bool must_inspect;
+	GHashTable *problems, *earlier_problems; /* "STORE OBJECT" of missing and damaged packs */
+	GArray *damaged_samples;                 /* struct pack_sample; they are read again */
+};
+
+/* A body that must move. */
+struct pack_item {
+	struct message_info message;
+	Tm__ColdRow *location; /* NULL: it has only local chunks */
+	struct buf bytes;      /* the whole body, once it is loaded */
+	bool is_loaded;
+};
+
+struct pack_batch {
+	struct arena arena;
+	size_t count;
+	uint64_t bytes;
+	bool is_last; /* the scan has reached the end */
+	struct pack_item items[PACK_BATCH_MAX_BODIES];
+};
+
+/* The objects under the partition's prefix in one store. */
+struct pack_listing {
+	struct object_store *store;
+	bool is_complete;
+	GHashTable *objects; /* struct listed_pack, by id */
+};
+
+struct listed_pack {
+	pack_id id; /* first */
+	uint64_t bytes;
+	bool has_row;
+};
+
+struct pack_listings {
+	size_t count;
+	struct pack_listing of[OBJECT_STORES_MAX];
+};
+
+/* ---- pack_job.c ---- */
+
+/* Writes the reason for a failure into j->why, and returns `rc`. */
+int pack_fail(struct pack_job *j, int rc, const char *format, ...)
+	__attribute__((format(printf, 3, 4)));
+bool pack_is_cancelled(const struct pack_job *j);
+/* Commits one record. `content` is the member of Tm__Record that `what` selects. */
+int pack_commit(struct pack_job *j, Tm__Record__WhatCase what, void *content);
+int pack_flush(struct pack_job *j);
+/* Copies the round and the sums of the pack rows into the status. */
+int pack_refresh_status(struct pack_job *j);
+/* Returns NULL if the partition has no pack in the store. */
+struct pack_store_status *pack_store_status(struct pack_job *j, const char *store);
+
+typedef int pack_row_fn(void *data, const Tm__PackName *name, const Tm__PackRow *row);
+/* Walks over the pack rows, after reading the partition's row into *partition. */
+int pack_walk_rows(struct pack_job *j, Tm__PartitionRow *partition, pack_row_fn *fn, void *data);
+
+pack_id pack_id_of(const Tm__PackName *name);
+Tm__PackName *pack_name_new(struct arena *a, const char *store, pack_id id);
+/* Returns a set whose members begin with a pack_id, and are freed with g_free(). */
+GHashTable *pack_id_set_new(void);
+
+/* ---- pack_select.c ---- */
+
+/* Begins a scan, and counts the backlog. The scan stays closed if nothing is due. */
+int pack_scan_begin(struct pack_job *j);
+/* Adds the next bodies that are due to an empty batch. */
+int pack_scan_next(struct pack_job *j, struct pack_batch *b);
+
+/* ---- pack_source.c ---- */
+
+/* Reads a range of a pack into `out`, which it replaces. */
+int pack_get(struct pack_job *j, const Tm__PackName *pack, uint64_t offset, size_t bytes,
+	     struct buf *out);
+struct pack_body pack_body_of(guid body, const Tm__ColdRow *location);
+/* Decrypts a body whose chunks begin at `stored`, and appends it to `out`. On ERR_CORRUPT, *ret_chunk is the damaged chunk. */
+int pack_open_body(guid body, const Tm__ColdRow *location, const char *stored, struct buf *out,
+		   uint32_t *ret_chunk);
+/* Loads the bodies of a batch. Those that cannot be read stay unloaded, and j->why has the reason.
+ * Fails only if the step must end. */
+int pack_load(struct pack_job *j, struct pack_batch *b);
+
+/* ---- pack_write.c ---- */
+
+int pack_write_heartbeat(struct pack_job *j, const char *store);
+/* Returns OK if all replicas can read from the store that receives new packs (P4). */
+int pack_check_store(struct pack_job *j);
+/* These move the loaded bodies of a batch: into new packs, or back into local chunks. */
+int pack_write_batch(struct pack_job *j, struct pack_batch *b);
+int pack_recall_batch(struct pack_job *j, struct pack_batch *b);
+
+/* ---- pack_inspect.c ---- */
+
+/* Lists all stores into *ret, and reports missing and damaged packs. The caller frees *ret, also
+ * after a failure. A store that fails only leaves its listing incomplete. */
+int pack_inspect(struct pack_job *j, struct pack_listings *ret);
+void pack_listings_free(struct pack_listings *l);
+/* Returns NULL unless the store was listed completely. */
+const struct pack_listing *pack_complete_listing(const struct pack_listings *l, const char *store);
+/* Records that a pack is missing (ERR_NOT_FOUND) or damaged (ERR_CORRUPT). `where` may be NULL. */
+void pack_report(struct pack_job *j, const Tm__PackName *pack, int error,
+		 const struct pack_sample *where);
+
+/* ---- pack_round.c ---- */
+
+int pack_round(struct pack_job *j);
+/* Sets status.deletion_paused from the last round and the last inspection. */
+void pack_explain_deletion(struct pack_job *j);
+
+#endif

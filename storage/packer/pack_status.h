@@ -1,0 +1,51 @@
+/* pack_status.h: what a leader's job (pack_job.h) knows about its partition. Plain data. */
+#ifndef STORAGE_PACKER_PACK_STATUS_H
+#define STORAGE_PACKER_PACK_STATUS_H
+
+#include "storage/objects/cold_settings.h"
+#include "storage/pack/pack_format.h"
+
+enum {
+	PACK_REASON_BYTES = 400,
+	PACK_PROBLEMS_MAX = 16,
+};
+
+/* The partition's packs in one store, as of the last round or pack. */
+struct pack_store_status {
+	char name[OBJECT_STORE_NAME_MAX_BYTES + 1];
+	uint64_t packs, live_packs; /* `packs` counts all states */
+	uint64_t live_bytes;        /* of the bodies in live packs */
+	uint64_t unused_bytes;      /* the rest of the live packs */
+	uint64_t dead_bytes;
+	uint64_t expired_bytes; /* of dead packs that the last round should have deleted */
+	int64_t heartbeat_time; /* of the newest heartbeat, in unix seconds; 0: there is none */
+};
+
+/* A live pack that cannot be read. */
+struct pack_problem {
+	char store[OBJECT_STORE_NAME_MAX_BYTES + 1];
+	char object[PACK_OBJECT_NAME_BYTES];
+	bool is_missing; /* otherwise it is damaged */
+};
+
+struct pack_status {
+	uint64_t round;
+	int64_t round_time; /* unix seconds; 0: there was no round */
+	/* The backlog as of the last scan, less what has moved since. */
+	uint64_t due_bodies, due_bytes;
+	/* Sentences for the operator; empty if nothing is paused. */
+	char packing_paused[PACK_REASON_BYTES];
+	char deletion_paused[PACK_REASON_BYTES];
+
+	unsigned store_count;
+	struct pack_store_status stores[OBJECT_STORES_MAX];
+
+	uint64_t unknown_objects; /* found by this job */
+	uint64_t inspections;     /* listings with a sample that this job has ended */
+	uint64_t missing, damaged;
+	unsigned problem_count; /* the first of the missing and damaged packs */
+	struct pack_problem problems[PACK_PROBLEMS_MAX];
+	char inspection_failure[PACK_REASON_BYTES]; /* why the last one was incomplete, or empty */
+};
+
+#endif
