@@ -23,7 +23,7 @@ struct read_run {
 	struct partition *partition;
 	struct read_job *read_job; /* NULL: cancelled and answered */
 	struct reader *reader;
-	struct store *view; /* of the reader; NULL: no object store is configured */
+	struct store *view; /* of the reader; NULL without object stores, and for uploads */
 	Tm__ReadFrame frame;
 	int more;
 	bool running;      /* on a reader thread, or its frame is being told */
@@ -189,7 +189,8 @@ void read_begin_run(struct partition *p, struct read_job *j, struct reader *read
 	r->read_job = j;
 	r->reader = reader;
 	reader_stop_by(reader, &r->stop);
-	if (store_has_object_stores(p->owner->node->db->store)) {
+	if (store_has_object_stores(p->owner->node->db->store) &&
+	    j->read->what_case != TM__READ__WHAT_BODY) {
 		r->view = store_view_open(p->owner->node->db->store, j->read->account, &r->stop);
 		reader_use_view(reader, r->view);
 	}

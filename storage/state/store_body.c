@@ -1,9 +1,12 @@
 /* store_body.c: reads the chunks that are not local. */
 #include "storage/state/store_body.h"
 
+#include "storage/base/clock.h"
+#include "storage/base/crash_point.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/base/mem.h"
+#include "storage/base/workpool.h"
 #include "storage/cold/cold_cursor.h"
 #include "storage/state/store_cold.h"
 #include "storage/state/store_private.h"
@@ -169,6 +172,24 @@ int store_body_is_cold(struct store *s, partition_id p, guid g)
 
 	arena_free(&a);
 	return rc == ERR_NOT_FOUND ? 0 : rc == OK ? 1 : rc;
+}
+
+int store_await_packing(struct store *s, partition_id p, guid g)
+{
+	uint64_t until_ms = clock_boot_ms() + TEST_BOUND("TIDEMARK_AWAIT_PACKING_MILLISECONDS", 0);
+
+	if (s->tier == KV_MEMORY)
+		return ERR_WOULD_WAIT;
+	/* The indexer's store has no young rows, and does not serve a test's commands. */
+	if (!store_is_view(s) || s->young == NULL)
+		return OK;
+	workpool_wait_begin();
+	while (!s->has_awaited_in_vain && store_body_is_cold(s, p, g) == 0) {
+		g_usleep(5 * G_TIME_SPAN_MILLISECOND);
+		s->has_awaited_in_vain = clock_boot_ms() >= until_ms;
+	}
+	workpool_wait_end();
+	return OK;
 }
 
 int store_preview(struct store *s, partition_id p, guid g, struct buf *out)

@@ -1,5 +1,6 @@
 /* store_message.c: what never changes, messages and bodies: young first, then the newest state/
  * (rule S3). */
+#include "storage/base/crash_point.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/state/store_body.h"
@@ -186,6 +187,9 @@ static inline int read_body_range(struct store *s, partition_id p, guid g, struc
 	size_t end = out->bytes + range.length;
 	uint64_t offset = range.offset;
 
+	if (TEST_BOUND("TIDEMARK_AWAIT_PACKING_MILLISECONDS", 0) > 0 &&
+	    store_await_packing(s, p, g) != OK)
+		return ERR_WOULD_WAIT;
 	while (out->bytes < end) {
 		uint64_t at = offset % MESSAGE_CHUNK_BYTES;
 		size_t left = end - out->bytes;

@@ -30,6 +30,7 @@ struct store {
 	void *fallback_data;
 	struct cold_cache *cold;    /* may be NULL */
 	struct cold_cursor *cursor; /* of a view (store_body.h); otherwise NULL */
+	bool has_awaited_in_vain;   /* store_await_packing() */
 };
 
 struct chunk_slice {
@@ -40,6 +41,9 @@ struct chunk_slice {
 	bool may_wait;         /* for an object store */
 };
 
+/* For tests that set TIDEMARK_AWAIT_PACKING_MILLISECONDS, so that every read meets a cold body: a
+ * view waits up to that long until the body is packed. ERR_WOULD_WAIT: `s` must not wait. */
+int store_await_packing(struct store *s, partition_id p, guid g);
 /* Appends a slice of a chunk that was not found among the local ones. */
 int store_read_cold(struct store *s, const struct chunk_slice *c, struct buf *out);
 

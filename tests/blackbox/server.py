@@ -4,7 +4,7 @@ All that the tests know of the configuration's keys stands in config_text(); all
 of the admin port stands in Admin. Crash and cluster tests use this too.
 
 Environment: TIDEMARKD (the binary; default build/debug/tidemarkd), TIDEMARK_ARGS (added to its
-command line, e.g. "--route remote"), TIDEMARK_LOOPS.
+command line, e.g. "--route remote"), TIDEMARK_LOOPS, TIDEMARK_COLD (see pack_everything()).
 """
 import atexit
 import contextlib
@@ -12,6 +12,7 @@ import functools
 import http.client
 import json
 import os
+import re
 import shlex
 import shutil
 import signal
@@ -20,6 +21,7 @@ import tempfile
 import threading
 import time
 
+from cold_stores import cold_section, file_store
 from ports import free_ports
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -176,7 +178,16 @@ class Server:
         os.makedirs(self.data, exist_ok=True)
         with open(self.config, "w") as f:
             f.write(config_text(self.data, self.ports, pairs, self.path("ca.pem"), self.loops)
-                    + self.extra)
+                    + self.extra + self.pack_everything())
+
+    def pack_everything(self):
+        """With TIDEMARK_COLD, returns a `cold:` section that packs every body into a directory
+        without a cache, and makes each read wait until its body is packed."""
+        if not os.environ.get("TIDEMARK_COLD") or re.search("^cold:", self.extra, re.M):
+            return ""
+        self.env.setdefault("TIDEMARK_AWAIT_PACKING_MILLISECONDS", "5000")
+        return cold_section({"main": file_store(self.path("cold"))}, cache=0, bandwidth=0,
+                            test={"round": "100ms", "min-age": 0, "min-size": 0})
 
     def command(self):
         return [binary(), "--config", self.config] + self.args
