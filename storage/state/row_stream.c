@@ -4,100 +4,21 @@
 #include "storage/base/limits.h"
 #include "storage/state/generation.h"
 
-#include <xxhash.h>
-
-enum { ROW_HEAD_MAX_BYTES = 10 + 10 };
+static const struct row_format state_format = { KEY_GENERATION_BYTES,
+						SNAPSHOT_ROW_MAX_BYTES - KEY_MAX_BYTES };
 
 /* ---- from rows to bytes ---- */
 
-/* One piece while it is filled. */
-struct filling {
-	struct row_place *at;
-	uint8_t *out;
-	size_t bytes;
-};
-
-/* Bytes of a row that are left out (`skip`), or taken as far as there is room. True: all of them.
- */
-static bool fill(struct filling *f, size_t *skip, struct span s)
+int row_stream_next(const struct row_stream *s, struct row_place *at, uint8_t *out, size_t *ret)
 {
-	size_t left = *skip < s.bytes ? *skip : s.bytes;
-	size_t room = SNAPSHOT_PIECE_BYTES - f->bytes;
+	struct row_range ranges[KV_FAMILIES];
+	struct row_source source = { s->state, s->snapshot, ranges, KV_FAMILIES, state_format };
+	struct key key;
+	struct span prefix = key_generation(&key, s->p);
 
-	*skip -= left;
-	s = span_of(s.at + left, s.bytes - left);
-	size_t n = s.bytes < room ? s.bytes : room;
-	if (n > 0)
-		memcpy(f->out + f->bytes, s.at, n);
-	f->bytes += n;
-	return n == s.bytes;
-}
-
-static struct span row_head(uint8_t out[static ROW_HEAD_MAX_BYTES], struct span key,
-			    struct span value)
-{
-	size_t n = varint_put(out, key.bytes);
-
-	return span_of(out, n + varint_put(out + n, value.bytes));
-}
-
-static int stream_row(void *data, struct span key, struct span value)
-{
-	struct filling *f = data;
-	struct row_place *at = f->at;
-	uint8_t head[ROW_HEAD_MAX_BYTES];
-	struct span rest = span_of(key.at + KEY_GENERATION_BYTES, key.bytes - KEY_GENERATION_BYTES);
-	size_t before = f->bytes;
-	size_t skip = at->skip;
-
-	if (key.bytes <= KEY_GENERATION_BYTES || key.bytes > KEY_MAX_BYTES ||
-	    value.bytes > SNAPSHOT_ROW_MAX_BYTES - KEY_MAX_BYTES)
-		return ERR_CORRUPT;
-	memcpy(at->key, key.at, key.bytes);
-	at->key_bytes = key.bytes;
-	if (fill(f, &skip, row_head(head, rest, value)) && fill(f, &skip, rest) &&
-	    fill(f, &skip, value)) {
-		at->skip = 0;
-		at->rows++;
-		at->key[at->key_bytes++] = 0; /* the lowest key above it */
-	} else {
-		at->skip += f->bytes - before;
-	}
-	return f->bytes == SNAPSHOT_PIECE_BYTES ? 1 : OK;
-}
-
-static int stream_family(const struct row_stream *s, struct filling *f)
-{
-	struct key keys[2];
-	struct span lo = key_generation(&keys[0], s->p);
-	struct kv_range range = { lo, key_after(&keys[1], lo) };
-	struct row_place from = *f->at;
-
-	if (from.key_bytes > 0)
-		range.lo = span_of(from.key, from.key_bytes);
-	return kv_iterate(s->state, s->snapshot, f->at->family, range, stream_row, f);
-}
-
-int row_stream_next(const struct row_stream *s, struct row_place *ret, uint8_t *out, size_t *bytes)
-{
-	struct row_place at = *ret;
-	struct filling f = { .at = &at, .out = out };
-	int rc = OK;
-
-	while (rc == OK && f.bytes < SNAPSHOT_PIECE_BYTES && !row_place_is_end(&at)) {
-		rc = stream_family(s, &f);
-		if (rc == OK && f.bytes < SNAPSHOT_PIECE_BYTES) {
-			at.family++;
-			at.key_bytes = 0;
-		}
-	}
-	if (rc < 0)
-		return rc;
-	at.offset += f.bytes;
-	at.checksum = XXH64(out, f.bytes, at.checksum); /* RS1 */
-	*bytes = f.bytes;
-	*ret = at;
-	return OK;
+	for (unsigned f = 0; f < KV_FAMILIES; f++)
+		ranges[f] = (struct row_range){ (enum kv_family)f, prefix };
+	return row_pieces_next(&source, at, out, ret);
 }
 
 int row_stream_applied(const struct row_stream *s, struct log_pos *ret)
@@ -107,30 +28,19 @@ int row_stream_applied(const struct row_stream *s, struct log_pos *ret)
 
 /* ---- and back ---- */
 
-/* The row at *at. 1: it is cut, and *at has not moved. */
-static int take_row(struct row_sink *k, const uint8_t **from, const uint8_t *end)
+static int take_row(void *data, struct span rest, struct span value)
 {
-	const uint8_t *at = *from;
-	uint64_t key_bytes, value_bytes;
+	struct row_sink *k = data;
 	struct key_parts parts;
 
-	if (!varint_get(&at, end, &key_bytes) || !varint_get(&at, end, &value_bytes))
-		return end - *from >= ROW_HEAD_MAX_BYTES ? ERR_CORRUPT : 1;
-	if (key_bytes == 0 || key_bytes > KEY_MAX_BYTES - KEY_GENERATION_BYTES ||
-	    value_bytes > SNAPSHOT_ROW_MAX_BYTES - KEY_MAX_BYTES)
-		return ERR_CORRUPT;
-	if ((uint64_t)(end - at) < key_bytes + value_bytes)
-		return 1;
 	key_generation(&k->key, k->to);
-	memcpy(k->key.at + KEY_GENERATION_BYTES, at, key_bytes);
-	k->key.bytes = KEY_GENERATION_BYTES + key_bytes;
+	memcpy(k->key.at + KEY_GENERATION_BYTES, rest.at, rest.bytes);
+	k->key.bytes = KEY_GENERATION_BYTES + rest.bytes;
 	struct span key = span_of(k->key.at, k->key.bytes);
 	if (!key_get(key, &parts) || parts.table == TABLE_POINTER)
 		return ERR_CORRUPT;
-	kv_batch_put(k->batch, table_family(parts.table), key,
-		     span_of(at + key_bytes, value_bytes));
+	kv_batch_put(k->batch, table_family(parts.table), key, value);
 	k->rows++;
-	*from = at + key_bytes + value_bytes;
 	return OK;
 }
 
@@ -140,16 +50,7 @@ int row_sink_put(struct row_sink *k, struct span bytes)
 		k->batch = kv_batch_new(k->state);
 		k->epoch = kv_epoch(k->state);
 	}
-	buf_put_span(&k->rest, bytes);
-
-	const uint8_t *at = (const uint8_t *)k->rest.at;
-	const uint8_t *end = at + k->rest.bytes;
-	int rc = OK;
-	while (rc == OK && at < end)
-		rc = take_row(k, &at, end);
-	if (k->rest.bytes > 0)
-		buf_drop_front(&k->rest, (size_t)(at - (const uint8_t *)k->rest.at));
-	return rc < 0 ? rc : OK;
+	return row_pieces_decode(state_format, &k->rest, bytes, take_row, k);
 }
 
 int row_sink_write(struct row_sink *k)

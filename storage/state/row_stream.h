@@ -3,14 +3,9 @@
  * In the flow: state/ of one node -> row_stream_next() -> bytes -> row_sink_put() -> state/ of
  * another, under a generation of its own.
  *
- * Format 1: for each row, family by family and ascending by key: varint length of the key, varint
- * length of the value, the key from its table on (partition and generation are not in it), the
- * value. The same rows make the same bytes on every node, so what was written can be compared with
- * what was sent by streaming it once more.
- *
- *   RS1  the stream is cut into pieces of one size, but for the last; the checksum of a piece
- *       begins with that of the one before.
- *   RS2  a place is enough to go on from, or to go back to; it holds nothing of the store.
+ * The format is that of row_pieces.h, family by family. Keys start at their table, without partition
+ * and generation. The same rows make the same bytes on every node, so what was written can be
+ * compared with what was sent by streaming it once more.
  *
  * Rows are written as batches, not ingested as files: what is under a generation that no pointer
  * names is seen by nobody, so nothing else has to be atomic; memory is that of the store's write
@@ -22,8 +17,7 @@
 #define STORAGE_STATE_ROW_STREAM_H
 
 #include "storage/base/buf.h"
-#include "storage/kv/keys.h"
-#include "storage/kv/kv.h"
+#include "storage/kv/row_pieces.h"
 #include "storage/log/log.h"
 
 #include <stdbool.h>
@@ -36,24 +30,8 @@ struct row_stream {
 	struct pgen p;
 };
 
-/* Where a stream stands. */
-struct row_place {
-	enum kv_family family;          /* KV_FAMILIES: at the end */
-	uint8_t key[KEY_MAX_BYTES + 1]; /* the next row is at or behind it; empty: the first */
-	size_t key_bytes;
-	size_t skip;       /* bytes of it that were told already */
-	uint64_t offset;   /* bytes so far, */
-	uint64_t rows;     /* whole rows, */
-	uint64_t checksum; /* of the pieces */
-};
-
-/* The start of every stream is {0}. The next piece: SNAPSHOT_PIECE_BYTES into `out`, fewer (or
- * none) only of the last; `ret` says how many. `at` moves behind it, on success only. */
+/* Works like row_pieces_next(). */
 int row_stream_next(const struct row_stream *s, struct row_place *at, uint8_t *out, size_t *ret);
-static inline bool row_place_is_end(const struct row_place *at)
-{
-	return at->family == KV_FAMILIES;
-}
 /* C of a generation: the seq and version in its partition row; {0, 0}: it has none. */
 int row_stream_applied(const struct row_stream *s, struct log_pos *ret);
 
