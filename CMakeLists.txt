@@ -179,7 +179,7 @@ room(replication/replica USES replication/coordinator storage/log)
 room(replication/transport USES replication/coordinator)
 room(replication/placement USES replication/coordinator)
 room(replication/snapshot USES replication/coordinator replication/transport
-	storage/datadir storage/kv storage/log storage/state)
+	storage/datadir storage/index storage/kv storage/log storage/state)
 room(replication/partition USES replication/coordinator replication/replica replication/transport
 	replication/placement replication/snapshot storage/datadir storage/indexer storage/kv
 	storage/log storage/state storage/mailbox storage/change storage/read storage/erase

@@ -85,7 +85,8 @@ int snapshot_send(struct partition *p, node_id to, uint64_t transfer)
 		return ERR_BUSY;
 	s->sender =
 		snapshot_sender_new(&s->ways, to, (struct snapshot_id){ transfer, draw_stream() },
-				    (log_seq){ atomic_load(&p->flush.flushed_seq) }, now_ms);
+				    (log_seq){ atomic_load(&p->flush.flushed_seq) },
+				    node_knows(p->owner->node, FEATURE_INDEX_COPY), now_ms);
 	log_info("sending snapshot", LOG_PARTITION(p->id), LOG_U64("to", to.v));
 	return OK;
 }
@@ -117,6 +118,10 @@ static void on_event(void *data, enum snapshot_event event)
 	case SNAPSHOT_ASIDE:
 		snapshot_receiver_rows(s->receiver, &pos);
 		log_info("snapshot received", LOG_PARTITION(p->id), LOG_U64("seq", pos.seq.v));
+		rc = snapshot_receiver_index_result(s->receiver);
+		if (rc != OK)
+			log_warn("cannot use the leader's search index; rebuilding it",
+				 LOG_PARTITION(p->id), LOG_ERR(rc));
 		partition_on_snapshot(p, transfer, pos);
 		return;
 	case SNAPSHOT_FAILED:
@@ -230,7 +235,8 @@ static void on_installed(void *data, int rc)
 	partition_on_installed(p, pos, rows, &values, rc);
 }
 
-static void begin(struct partition *p, struct pgen to, struct log_pos pos)
+static void begin(struct partition *p, struct pgen to, struct log_pos pos,
+		  struct index_import *index)
 {
 	struct snapshot *s = snapshot_of(p);
 
@@ -239,6 +245,7 @@ static void begin(struct partition *p, struct pgen to, struct log_pos pos)
 		.flush = &p->flush,
 		.to = to,
 		.pos = pos,
+		.index = index,
 		.keep_mark = pos.seq.v != 0 && p->replica.damaged,
 		.done = on_installed,
 		.data = s,
@@ -255,8 +262,10 @@ int snapshot_install(struct partition *p, uint64_t transfer)
 	    snapshot_receiver_id(s->receiver).transfer != transfer || s->installer != NULL)
 		return ERR_NOT_FOUND;
 	struct pgen to = snapshot_receiver_rows(s->receiver, &pos);
+	struct index_import *index = snapshot_receiver_take_index(s->receiver);
+
 	snapshot_receiver_free(&s->receiver);
-	begin(p, to, pos);
+	begin(p, to, pos, index);
 	return OK;
 }
 
@@ -269,7 +278,7 @@ int snapshot_drop(struct partition *p)
 	if (s->installer != NULL || s->receiver != NULL || !snapshot_sender_free(&s->sender) ||
 	    !may_replace_rows(s))
 		return ERR_BUSY;
-	begin(p, (struct pgen){ p->id, 0 }, (struct log_pos){ 0 });
+	begin(p, (struct pgen){ p->id, 0 }, (struct log_pos){ 0 }, NULL);
 	return OK;
 }
 
@@ -342,6 +351,8 @@ void snapshot_stop(struct partition *p)
 		snapshot_sender_stop(s->sender);
 	if (s->receiver != NULL)
 		snapshot_receiver_stop(s->receiver);
+	if (s->installer != NULL)
+		snapshot_installer_stop(s->installer);
 }
 
 void snapshot_free(struct snapshot **ss)

@@ -4,6 +4,7 @@
 #include "storage/base/err.h"
 #include "storage/base/mem.h"
 #include "storage/datadir/db.h"
+#include "storage/index/index_copy.h"
 #include "storage/state/generation.h"
 
 #include <assert.h>
@@ -81,6 +82,7 @@ static void run_finish(struct snapshot_work *w)
 	struct db *db = i->o.ways.db;
 
 	store_set_pgen(db->store, i->o.to);
+	index_import_end(&i->o.index, i->o.to.generation);
 	i->result = i->o.flush->state == NULL ? register_again(i) : OK;
 	if (i->result == OK)
 		i->result = read_row(i);
@@ -189,8 +191,15 @@ const Tm__PartitionRow *snapshot_installer_row(const struct snapshot_installer *
 	return &i->row;
 }
 
+void snapshot_installer_stop(struct snapshot_installer *i)
+{
+	index_import_free(&i->o.index);
+}
+
 void snapshot_installer_free(struct snapshot_installer **i)
 {
+	if (*i != NULL)
+		snapshot_installer_stop(*i);
 	free(*i);
 	*i = NULL;
 }

@@ -22,6 +22,7 @@
 #include "storage/state/rows.h"
 
 struct snapshot_installer;
+struct index_import;
 
 struct snapshot_installer_options {
 	struct snapshot_ways ways;
@@ -30,7 +31,8 @@ struct snapshot_installer_options {
 	struct flush_partition *flush;
 	struct pgen to; /* generation 0: drop, one is drawn */
 	struct log_pos pos;
-	bool keep_mark; /* R11: of a damaged replica */
+	struct index_import *index; /* the search index of `to`, or NULL; taken over */
+	bool keep_mark;             /* R11: of a damaged replica */
 	/* On the loop; OK, ERR_IO or ERR_CORRUPT. It may free the installer. */
 	void (*done)(void *data, int rc);
 	void *data;
@@ -42,6 +44,8 @@ void snapshot_installer_tick(struct snapshot_installer *i, bool may);
 struct pgen snapshot_installer_rows(const struct snapshot_installer *i, struct log_pos *ret);
 /* Once it is done: the partition row; all zeros (next ids 1) of a partition that was dropped. */
 const Tm__PartitionRow *snapshot_installer_row(const struct snapshot_installer *i);
+/* Releases the search index when no step is in progress and none will be. Thread: any. */
+void snapshot_installer_stop(struct snapshot_installer *i);
 /* After `done`, or when no step is under way and none will be. Accepts NULL, leaves NULL. */
 void snapshot_installer_free(struct snapshot_installer **i);
 

@@ -6,6 +6,7 @@
 #include "storage/base/limits.h"
 #include "storage/base/mem.h"
 #include "storage/datadir/db.h"
+#include "storage/index/index_copy.h"
 #include "storage/state/generation.h"
 #include "storage/state/row_stream.h"
 
@@ -25,6 +26,7 @@ enum receiver_state {
 /* A piece that has come and is not written yet. */
 struct waiting {
 	struct waiting *next;
+	bool is_index;
 	size_t bytes;
 	char at[];
 };
@@ -59,6 +61,9 @@ struct snapshot_receiver {
 	struct waiting *writing;
 	bool unwritten; /* in the sink's batch, of the first of `writing` */
 	uint64_t written;
+	struct index_import *index;
+	uint64_t index_bytes; /* the part of `written` that is not rows */
+	int index_result;
 	struct row_place place; /* of verifying */
 	int result;
 };
@@ -100,13 +105,26 @@ static void tell(struct snapshot_receiver *r, bool gap, uint64_t now_ms)
 
 /* ---- steps, on reader threads ---- */
 
-static int write_one(struct snapshot_receiver *r)
+/* A node without a search index discards the piece. ERR_BUSY: try again later. */
+static int write_index(struct snapshot_receiver *r, struct span piece)
 {
-	struct waiting *w = r->writing;
+	if (r->index_bytes != r->written)
+		return ERR_CORRUPT; /* the index precedes all rows */
+	if (r->index == NULL && r->ways.db->index != NULL)
+		r->index = index_import_new(r->ways.db->index, r->sink.to);
+	if (r->index != NULL && !index_import_put(r->index, piece))
+		return ERR_BUSY;
+	r->index_bytes += SNAPSHOT_PIECE_BYTES;
+	r->written += SNAPSHOT_PIECE_BYTES;
+	return OK;
+}
+
+static int write_rows(struct snapshot_receiver *r, struct span piece)
+{
 	int rc = OK;
 
 	if (!r->unwritten)
-		rc = row_sink_put(&r->sink, span_of(w->at, w->bytes));
+		rc = row_sink_put(&r->sink, piece);
 	if (rc < 0)
 		return rc;
 	r->unwritten = true;
@@ -115,7 +133,18 @@ static int write_one(struct snapshot_receiver *r)
 		return rc;
 	CRASH_POINT("snapshot.written");
 	r->unwritten = false;
-	r->written += w->bytes;
+	r->written += piece.bytes;
+	return OK;
+}
+
+static int write_one(struct snapshot_receiver *r)
+{
+	struct waiting *w = r->writing;
+	struct span piece = span_of(w->at, w->bytes);
+	int rc = w->is_index ? write_index(r, piece) : write_rows(r, piece);
+
+	if (rc < 0)
+		return rc;
 	r->writing = w->next;
 	free(w);
 	return OK;
@@ -152,7 +181,7 @@ static int verify_end(struct snapshot_receiver *r)
 	if (rc < 0)
 		return rc;
 	if (r->place.rows != r->rows || r->place.checksum != r->checksum ||
-	    r->place.offset != r->have || pos.seq.v != r->pos.seq.v ||
+	    r->index_bytes + r->place.offset != r->have || pos.seq.v != r->pos.seq.v ||
 	    pos.version != r->pos.version || pos.seq.v == 0)
 		return ERR_CORRUPT;
 	CRASH_POINT("snapshot.verified");
@@ -169,6 +198,8 @@ static void run_verify(struct snapshot_work *w)
 		r->result = verify_end(r);
 	if (r->result == OK && row_place_is_end(&r->place))
 		r->result = row_sink_persist(&r->sink);
+	if (r->result == OK && row_place_is_end(&r->place) && r->index != NULL)
+		r->index_result = index_import_finish(r->index);
 	free(piece);
 }
 
@@ -179,6 +210,7 @@ static void run_delete(struct snapshot_work *w)
 	r->result = OK;
 	if (r->sink.to.generation == 0) /* none was drawn */
 		return;
+	index_import_end(&r->index, store_pgen(r->ways.db->store, r->ways.partition).generation);
 	r->result = generation_delete(r->ways.db->state_kv, r->sink.to);
 	deletions_add_copy(r->ways.db->deletions);
 }
@@ -190,7 +222,7 @@ static void advance(struct snapshot_receiver *r);
 /* A step came back with this. False: there is nothing to go on with. */
 static bool take_result(struct snapshot_receiver *r)
 {
-	r->wait = r->result == ERR_NO_SPACE;
+	r->wait = r->result == ERR_NO_SPACE || r->result == ERR_BUSY;
 	if (r->result == OK || r->wait)
 		return !r->wait;
 	if (r->state != RECEIVER_ENDING) {
@@ -320,11 +352,12 @@ static void keep(struct snapshot_receiver *r, const struct snapshot_piece *p)
 	struct waiting *w = mem_alloc(sizeof(*w) + p->bytes.bytes);
 
 	w->next = NULL;
+	w->is_index = p->is_index;
 	w->bytes = p->bytes.bytes;
 	memcpy(w->at, p->bytes.at, w->bytes);
 	*r->last = w;
 	r->last = &w->next;
-	r->expected += w->bytes;
+	r->expected += p->is_index ? SNAPSHOT_PIECE_BYTES : w->bytes;
 	r->has_last = p->last;
 	r->pos = p->pos;
 	if (p->last) {
@@ -416,6 +449,7 @@ static void waiting_free(struct waiting **list)
 void snapshot_receiver_stop(struct snapshot_receiver *r)
 {
 	row_sink_free(&r->sink);
+	index_import_free(&r->index);
 }
 
 void snapshot_receiver_free(struct snapshot_receiver **rr)
@@ -424,7 +458,7 @@ void snapshot_receiver_free(struct snapshot_receiver **rr)
 
 	if (r == NULL)
 		return;
-	row_sink_free(&r->sink);
+	snapshot_receiver_stop(r);
 	waiting_free(&r->first);
 	waiting_free(&r->writing);
 	atomic_fetch_sub(&r->ways.bounds->receiving, 1);
@@ -447,6 +481,20 @@ struct pgen snapshot_receiver_rows(const struct snapshot_receiver *r, struct log
 	assert(snapshot_receiver_is_aside(r));
 	*ret = r->pos;
 	return r->sink.to;
+}
+
+struct index_import *snapshot_receiver_take_index(struct snapshot_receiver *r)
+{
+	struct index_import *index = r->index;
+
+	assert(snapshot_receiver_is_aside(r));
+	r->index = NULL;
+	return index;
+}
+
+int snapshot_receiver_index_result(const struct snapshot_receiver *r)
+{
+	return r->index_result;
 }
 
 int snapshot_receiver_result(const struct snapshot_receiver *r)

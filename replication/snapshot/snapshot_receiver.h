@@ -5,6 +5,7 @@
  *
  * Pieces are taken in their order only, and as many as the window allows; what is not next is
  * dropped and asked for again. What it wrote goes when it ends, or at the next start.
+ * Pieces of the search index are imported (index_copy.h); if that fails, the transfer continues.
  *
  * Thread: the partition's loop; steps run on reader threads. */
 #ifndef REPLICATION_SNAPSHOT_SNAPSHOT_RECEIVER_H
@@ -15,6 +16,7 @@
 #include "storage/kv/keys.h"
 
 struct snapshot_receiver;
+struct index_import;
 
 enum snapshot_event {
 	SNAPSHOT_ASIDE,  /* whole, verified and durable: snapshot_receiver_rows() */
@@ -50,6 +52,10 @@ struct snapshot_id snapshot_receiver_id(const struct snapshot_receiver *r);
 /* Once it lies aside: what to install. Then the rows are the caller's. */
 bool snapshot_receiver_is_aside(const struct snapshot_receiver *r);
 struct pgen snapshot_receiver_rows(const struct snapshot_receiver *r, struct log_pos *ret);
+/* Returns the imported search index for the caller to end, or NULL. */
+struct index_import *snapshot_receiver_take_index(struct snapshot_receiver *r);
+/* Returns why a search index that was sent could not be imported, or OK. */
+int snapshot_receiver_index_result(const struct snapshot_receiver *r);
 int snapshot_receiver_result(const struct snapshot_receiver *r); /* why it failed */
 int snapshot_receiver_percent(const struct snapshot_receiver *r);
 

@@ -5,6 +5,7 @@
 #include "storage/base/limits.h"
 #include "storage/base/mem.h"
 #include "storage/datadir/db.h"
+#include "storage/index/index_copy.h"
 #include "storage/state/row_stream.h"
 
 #include <assert.h>
@@ -22,6 +23,12 @@ enum sender_state {
 	SENDER_ENDED, /* nothing is held */
 };
 
+/* The position before a piece, in the search index or in the rows that follow it. */
+struct piece_start {
+	bool is_index;
+	struct row_place place;
+};
+
 struct snapshot_sender {
 	struct snapshot_work work; /* first */
 
@@ -29,6 +36,7 @@ struct snapshot_sender {
 	struct snapshot_ways ways;
 	node_id to;
 	struct snapshot_id id;
+	bool with_index;
 
 	/* The loop's. */
 	enum sender_state state;
@@ -47,12 +55,13 @@ struct snapshot_sender {
 
 	/* A step's, or the loop's while none is under way. */
 	struct kv_snapshot *snapshot;
+	bool has_export; /* of the search index */
 	struct pgen p;
 	struct log_pos pos;
-	struct row_place places[PLACES]; /* before piece n: n % PLACES */
-	uint64_t next;                   /* piece */
-	bool at_end;                     /* `next` is behind the last piece */
-	uint64_t pieces;                 /* to be sent by the step */
+	struct piece_start places[PLACES]; /* before piece n: n % PLACES */
+	uint64_t next;                     /* piece */
+	bool at_end;                       /* `next` is behind the last piece */
+	uint64_t pieces;                   /* to be sent by the step */
 	int result;
 };
 
@@ -70,6 +79,9 @@ static int open_snapshot(struct snapshot_sender *s)
 	if (s->snapshot != NULL)
 		return OK;
 	s->p = store_pgen(s->ways.db->store, s->ways.partition);
+	s->has_export =
+		s->with_index && index_export_open(s->ways.db->index, s->p.partition); /* IC1 */
+	s->places[0].is_index = s->has_export;
 	int rc = kv_snapshot(state, &s->snapshot);
 	struct row_stream stream = { state, s->snapshot, s->p };
 	return rc < 0 ? rc : row_stream_applied(&stream, &s->pos);
@@ -78,20 +90,28 @@ static int open_snapshot(struct snapshot_sender *s)
 static int send_piece(struct snapshot_sender *s)
 {
 	struct row_stream stream = { s->ways.db->state_kv, s->snapshot, s->p };
-	struct row_place at = s->places[s->next % PLACES];
+	struct piece_start at = s->places[s->next % PLACES];
 	struct transport_message *m =
 		transport_message_new(SNAPSHOT_PIECE_HEAD_BYTES + SNAPSHOT_PIECE_BYTES);
-	struct snapshot_piece piece = { .id = s->id, .offset = at.offset, .pos = s->pos };
+	struct snapshot_piece piece = { .id = s->id,
+					.offset = s->next * SNAPSHOT_PIECE_BYTES,
+					.pos = s->pos,
+					.is_index = at.is_index };
+	uint8_t *out = m->at + SNAPSHOT_PIECE_HEAD_BYTES;
 	size_t bytes;
-	int rc = row_stream_next(&stream, &at, m->at + SNAPSHOT_PIECE_HEAD_BYTES, &bytes);
+	int rc = at.is_index ? index_export_next(s->ways.db->index, s->p.partition, &at.place, out,
+						 &bytes)
+			     : row_stream_next(&stream, &at.place, out, &bytes);
 
 	if (rc < 0) {
 		transport_message_free(m);
 		return rc;
 	}
-	piece.last = row_place_is_end(&at);
-	piece.rows = piece.last ? at.rows : 0;
-	piece.checksum = piece.last ? at.checksum : 0;
+	if (at.is_index && row_place_is_end(&at.place))
+		at = (struct piece_start){ .is_index = false };
+	piece.last = row_place_is_end(&at.place);
+	piece.rows = piece.last ? at.place.rows : 0;
+	piece.checksum = piece.last ? at.place.checksum : 0;
 	snapshot_piece_put(m->at, &piece);
 	m->bytes = SNAPSHOT_PIECE_HEAD_BYTES + bytes;
 	m->node = s->to;
@@ -121,6 +141,9 @@ static void let_go(struct snapshot_sender *s)
 {
 	if (s->snapshot != NULL) /* else the store may be gone already */
 		kv_release(s->ways.db->state_kv, &s->snapshot);
+	if (s->has_export)
+		index_export_close(s->ways.db->index, s->ways.partition);
+	s->has_export = false;
 }
 
 /* Ends; what it has of the store goes as soon as no step is under way. */
@@ -177,7 +200,8 @@ static void pump(struct snapshot_sender *s)
 static void back(struct snapshot_work *w)
 {
 	struct snapshot_sender *s = sender_of(w);
-	const struct row_place *at = &s->places[s->next % PLACES];
+	const struct piece_start *start = &s->places[s->next % PLACES];
+	const struct row_place *at = &start->place;
 
 	s->moved_ms = s->now_ms;
 	if (s->next > s->furthest)
@@ -189,7 +213,7 @@ static void back(struct snapshot_work *w)
 		return;
 	}
 	s->hold = s->pos.seq;
-	if (at->key_bytes > KEY_GENERATION_BYTES)
+	if (!start->is_index && at->key_bytes > KEY_GENERATION_BYTES)
 		s->percent = row_key_percent(span_of(at->key + KEY_GENERATION_BYTES,
 						     at->key_bytes - KEY_GENERATION_BYTES));
 	pump(s);
@@ -259,7 +283,8 @@ void snapshot_sender_take(struct snapshot_sender *s, const struct snapshot_credi
 /* ---- life ---- */
 
 struct snapshot_sender *snapshot_sender_new(const struct snapshot_ways *w, node_id to,
-					    struct snapshot_id id, log_seq hold, uint64_t now_ms)
+					    struct snapshot_id id, log_seq hold, bool with_index,
+					    uint64_t now_ms)
 {
 	struct snapshot_sender *s = mem_zalloc(1, sizeof(*s));
 
@@ -267,6 +292,7 @@ struct snapshot_sender *snapshot_sender_new(const struct snapshot_ways *w, node_
 	s->to = to;
 	s->id = id;
 	s->hold = hold;
+	s->with_index = with_index && w->db->index != NULL;
 	s->until = SNAPSHOT_PIECE_BYTES; /* the learner says how much more */
 	s->repeat_ms = SNAPSHOT_REPEAT_MILLISECONDS;
 	s->now_ms = s->moved_ms = s->heard_ms = now_ms;

@@ -15,9 +15,11 @@
 
 struct snapshot_sender;
 
-/* `hold`: a seq that surely is in state/. Never NULL. */
+/* `hold`: a seq that surely is in state/. `with_index`: the learner understands pieces of the search
+ * index. Never NULL. */
 struct snapshot_sender *snapshot_sender_new(const struct snapshot_ways *w, node_id to,
-					    struct snapshot_id id, log_seq hold, uint64_t now_ms);
+					    struct snapshot_id id, log_seq hold, bool with_index,
+					    uint64_t now_ms);
 /* False: a step is under way; call again later. Then *s is NULL. */
 bool snapshot_sender_free(struct snapshot_sender **s);
 /* No step is under way and none will be. Thread: any. */

@@ -2,7 +2,7 @@
 
 #include "storage/base/limits.h"
 
-enum { FLAG_LAST = 1 };
+enum { FLAG_LAST = 1, FLAG_INDEX = 2 };
 enum { FLAG_GAP = 1, FLAG_DONE = 2, FLAG_GONE = 4 };
 
 void snapshot_piece_put(uint8_t out[static SNAPSHOT_PIECE_HEAD_BYTES],
@@ -15,7 +15,7 @@ void snapshot_piece_put(uint8_t out[static SNAPSHOT_PIECE_HEAD_BYTES],
 	be64_put(out + 32, p->pos.version);
 	be64_put(out + 40, p->rows);
 	be64_put(out + 48, p->checksum);
-	out[56] = p->last ? FLAG_LAST : 0;
+	out[56] = (uint8_t)((p->last ? FLAG_LAST : 0) | (p->is_index ? FLAG_INDEX : 0));
 }
 
 bool snapshot_piece_get(struct span in, struct snapshot_piece *ret)
@@ -32,9 +32,12 @@ bool snapshot_piece_get(struct span in, struct snapshot_piece *ret)
 		.rows = be64_get(at + 40),
 		.checksum = be64_get(at + 48),
 		.last = at[56] & FLAG_LAST,
+		.is_index = at[56] & FLAG_INDEX,
 		.bytes = span_of(in.at + SNAPSHOT_PIECE_HEAD_BYTES,
 				 in.bytes - SNAPSHOT_PIECE_HEAD_BYTES),
 	};
+	if (ret->is_index)
+		return !ret->last;
 	return ret->last || ret->bytes.bytes == SNAPSHOT_PIECE_BYTES;
 }
 

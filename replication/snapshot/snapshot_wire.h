@@ -4,6 +4,9 @@
  *		| bytes of row_stream.h
  *	credit: transfer 8 | stream 8 | have 8 | until 8 | flags 1
  *
+ * Since FEATURE_INDEX_COPY, pieces of the search index (index_copy.h) may precede those of the
+ * rows. Each of them advances the offset by SNAPSHOT_PIECE_BYTES, even if it is shorter.
+ *
  * Pure; any thread. */
 #ifndef REPLICATION_SNAPSHOT_SNAPSHOT_WIRE_H
 #define REPLICATION_SNAPSHOT_SNAPSHOT_WIRE_H
@@ -37,6 +40,7 @@ struct snapshot_piece {
 	uint64_t rows;      /* of the whole stream, in the last piece only */
 	uint64_t checksum;  /* the same */
 	bool last;
+	bool is_index;
 	struct span bytes;
 };
 

@@ -45,6 +45,8 @@ static int delete_unlisted_segments(struct text_index *x, struct kv_batch *b)
 		struct index_list l = { 0 };
 		bool is_listed = false;
 
+		if (!index_claim_unchanged(x, h.owner.partition, UINT64_MAX))
+			continue;
 		rc = index_list_read(x->kv, NULL, h.owner, &l);
 		for (uint32_t i = 0; i < l.count; i++)
 			is_listed = is_listed || l.at[i].id == h.number;
@@ -53,6 +55,7 @@ static int delete_unlisted_segments(struct text_index *x, struct kv_batch *b)
 			index_segment_delete(b, h.owner, h.number);
 			rc = index_write(x, b);
 		}
+		text_index_release(x, h.owner.partition);
 		if (rc != OK)
 			break;
 		index_give_way(x);
@@ -70,13 +73,16 @@ static int delete_sort_keys(struct text_index *x, struct kv_batch *b, bool all)
 					     .mailbox = { h.owner.id },
 					     .uidvalidity = h.owner.uidvalidity };
 
+		h.number = UINT32_MAX;
+		if (!index_claim_unchanged(x, m.partition, UINT64_MAX))
+			continue;
 		if (all || text_index_known(x, m) == 0) {
 			index_sorted_delete(b, m);
 			rc = index_write(x, b);
 		}
+		text_index_release(x, m.partition);
 		if (rc != OK)
 			break;
-		h.number = UINT32_MAX;
 	}
 	return rc;
 }
@@ -106,8 +112,11 @@ int text_index_erase(struct text_index *x, struct kv_erasure *e)
 
 	if (rc == OK)
 		rc = kv_erase(x->kv, e);
-	if (rc == 0)
+	if (rc == 0) {
+		pthread_rwlock_wrlock(&x->copy_lock);
 		rc = kv_new_manifest(x->kv);
+		pthread_rwlock_unlock(&x->copy_lock);
+	}
 	if (rc == ERR_CORRUPT)
 		atomic_store(&x->damaged, true);
 	return rc;

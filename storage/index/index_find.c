@@ -565,7 +565,7 @@ static int answer(struct text_index *x, struct indexed_mailbox m, enum index_sco
 	q->places = places[scope & ~(unsigned)INDEX_ALL_BODIES];
 	q->exact = q->exact && (q->places & IN_NAMED) == 0;
 	pthread_rwlock_rdlock(&x->lock);
-	if (x->kv != NULL && !atomic_load(&x->damaged))
+	if (index_is_readable(x, m.partition))
 		rc = find_in_store(x, x->kv, all ? find_bodies : find, q, m, &hits);
 	if (rc == ERR_CORRUPT)
 		atomic_store(&x->damaged, true);
@@ -605,7 +605,7 @@ uint32_t text_index_number(struct text_index *x, struct indexed_mailbox m, guid 
 	uint32_t number = 0;
 
 	pthread_rwlock_rdlock(&x->lock);
-	if (x->kv != NULL && !atomic_load(&x->damaged) &&
+	if (index_is_readable(x, m.partition) &&
 	    kv_get(x->kv, NULL, KV_SMALL,
 		   index_key_body(&k, owner_account(m.partition, m.account), body), &row) == OK &&
 	    row.bytes == 4)

@@ -39,7 +39,7 @@ uint32_t text_index_known(struct text_index *x, struct indexed_mailbox m)
 	struct index_known k = { 0 };
 
 	pthread_rwlock_rdlock(&x->lock);
-	if (x->kv != NULL && !atomic_load(&x->damaged) &&
+	if (index_is_readable(x, m.partition) &&
 	    index_known_read(x->kv, NULL, m, &k) == ERR_CORRUPT)
 		atomic_store(&x->damaged, true);
 	pthread_rwlock_unlock(&x->lock);
@@ -314,6 +314,7 @@ static void tidy_old(struct text_index *x)
 int text_index_tidy(struct text_index *x)
 {
 	struct all_lists lists = { 0 }, mailboxes = { 0 };
+	uint64_t imports = atomic_load(&x->imports);
 	int rc = index_mend(x);
 
 	index_drop_merges(x);
@@ -330,8 +331,13 @@ int text_index_tidy(struct text_index *x)
 		struct index_owner o;
 
 		memcpy(&o, lists.owners.at + at, size);
-		if (count == 0 || bsearch(&o, mailboxes.accounts.at, count, size, by_owner) == NULL)
-			rc = forget_owner(x, x->kv, o);
+		bool has_mailbox = count > 0 && bsearch(&o, mailboxes.accounts.at, count, size,
+							by_owner) != NULL;
+
+		if (has_mailbox || !index_claim_unchanged(x, o.partition, imports))
+			continue;
+		rc = forget_owner(x, x->kv, o);
+		text_index_release(x, o.partition);
 	}
 	if (rc == ERR_CORRUPT)
 		atomic_store(&x->damaged, true);

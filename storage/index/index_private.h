@@ -2,11 +2,13 @@
 #ifndef STORAGE_INDEX_INDEX_PRIVATE_H
 #define STORAGE_INDEX_INDEX_PRIVATE_H
 
+#include "storage/index/index_copy.h"
 #include "storage/index/index_numbers.h"
 #include "storage/index/index_recent.h"
 #include "storage/index/index_wanted.h"
 
 #include <pthread.h>
+#include <stdatomic.h>
 
 struct index_merge;
 
@@ -15,6 +17,17 @@ struct index_shard {
 	struct index_wanted wanted;
 	struct index_merge *merge; /* that has begun; NULL: none */
 };
+
+/* A partition's part in copies between nodes (index_copy.h). */
+struct index_partition {
+	_Atomic bool is_claimed, is_importing, is_hidden;
+	struct kv_snapshot *exported; /* NULL: no export is open */
+
+	/* The claim's holder uses these. */
+	bool has_stale_merge; /* the shard's merge may refer to rows that an import replaced */
+	uint64_t imported_at; /* the value of `imports` after the last import */
+};
+enum { INDEX_PARTITIONS = UINT16_MAX + 1 };
 
 struct text_index {
 	/* Fixed at open. */
@@ -31,6 +44,14 @@ struct text_index {
 	unsigned shard_count;
 	struct index_shard shards[INDEX_SHARDS_MAX];
 
+	/* Exports and imports hold `copy_lock` for reading, and the indexer holds it for writing to
+	 * reopen or recreate the store. It is taken before `lock`. */
+	pthread_rwlock_t copy_lock;
+	pthread_mutex_t export_lock; /* held only to release a snapshot */
+	uint32_t resets;             /* how often the store may have lost rows */
+	_Atomic uint64_t imports;    /* how many have ended */
+	struct index_partition *partitions;
+
 	/* The indexer's. */
 	bool is_shared;
 	pthread_mutex_t old_writer; /* held by index_old_done(), which may close `old` */
@@ -41,6 +62,12 @@ struct text_index {
 static inline struct index_shard *index_shard_of(struct text_index *x, partition_id p)
 {
 	return &x->shards[p.v % x->shard_count];
+}
+
+/* The caller holds `lock` or `copy_lock`. */
+static inline bool index_is_readable(const struct text_index *x, partition_id p)
+{
+	return x->kv != NULL && !atomic_load(&x->damaged) && !text_index_is_hidden(x, p);
 }
 
 /* All that stands below is called by the indexer, without the lock, but for index_list_read(). */
@@ -59,6 +86,12 @@ void index_list_write(struct kv_batch *b, struct index_owner o, const struct ind
 /* In a batch that is written now. */
 void index_segment_delete(struct kv_batch *b, struct index_owner o, uint32_t segment);
 int index_count(struct text_index *x); /* its figures */
+/* Hides the partitions that have the marker of an import in `kv` (IC3). */
+int index_hide_imports(struct text_index *x, struct kv *kv);
+/* Releases the snapshots of all exports, before the store is closed. */
+void index_exports_close(struct text_index *x);
+/* Claims a partition, unless it is hidden or was imported after x->imports had this value. */
+bool index_claim_unchanged(struct text_index *x, partition_id p, uint64_t imports);
 void index_old_close(struct text_index *x);
 /* What the old index had of a mailbox up to this UID is in the new one. */
 void index_old_done(struct text_index *x, struct indexed_mailbox m, uint32_t known);

@@ -12,6 +12,7 @@
  *	H account segment             struct segment_head
  *	W account segment block       about INDEX_BLOCK_BYTES of sorted tokens, "\n" around each
  *	P account segment block       how long the posts of each are, one by one; then these
+ *	C partition                   the marker of an import (index_copy.h): its generation
  *
  * In the format before, M, H, W and P were a mailbox's, and its mails were numbered by their UIDs.
  *
@@ -35,6 +36,8 @@ enum index_place {
 
 /* ---- keys ---- */
 
+#define INDEX_FORMAT_KEY "format"
+
 enum index_table {
 	INDEX_MAILBOXES = 'U',
 	INDEX_NUMBERS = 'N',
@@ -45,6 +48,7 @@ enum index_table {
 	INDEX_HEADS = 'H',
 	INDEX_WORDS = 'W',
 	INDEX_POSTS = 'P',
+	INDEX_IMPORTS = 'C',
 };
 enum {
 	INDEX_OWNER_BYTES = 15,

@@ -3,8 +3,6 @@
 #include "storage/base/err.h"
 #include "storage/index/index_private.h"
 
-#include <stdatomic.h>
-
 static struct kv_range range_above(struct indexed_mailbox m, uint32_t above, struct index_key *lo,
 				   struct index_key *hi)
 {
@@ -33,18 +31,13 @@ static int keep_uid(void *data, struct span key, struct span value)
 	return OK;
 }
 
-static bool is_readable(struct text_index *x)
-{
-	return x->kv != NULL && !atomic_load(&x->damaged);
-}
-
 uint32_t text_index_sorted_known(struct text_index *x, struct indexed_mailbox m)
 {
 	struct index_key lo, hi;
 	uint32_t known = 0;
 
 	pthread_rwlock_rdlock(&x->lock);
-	if (is_readable(x))
+	if (index_is_readable(x, m.partition))
 		(void)kv_last(x->kv, KV_SMALL, range_above(m, 0, &lo, &hi), keep_uid, &known);
 	pthread_rwlock_unlock(&x->lock);
 	return known;
@@ -87,7 +80,7 @@ int text_index_sorted(struct text_index *x, struct indexed_mailbox m, uint32_t a
 	int rc = OK;
 
 	pthread_rwlock_rdlock(&x->lock);
-	if (is_readable(x) && above < UINT32_MAX - 1)
+	if (index_is_readable(x, m.partition) && above < UINT32_MAX - 1)
 		rc = kv_iterate(x->kv, NULL, KV_SMALL, range_above(m, above, &lo, &hi), give_chunk,
 				&c);
 	pthread_rwlock_unlock(&x->lock);

@@ -28,7 +28,7 @@ enum { FORMAT_BEFORE = 2, FORMAT = 4 };
 enum { PLANES_END = 0x30000, PREPARED_AT_ONCE = 4096 };
 
 static const char old_suffix[] = ".before";
-static const struct span format_key = { "format", 6 };
+static const struct span format_key = { INDEX_FORMAT_KEY, sizeof(INDEX_FORMAT_KEY) - 1 };
 
 static void prepare(uint64_t format, struct span utf8, struct buf *out)
 {
@@ -154,6 +154,9 @@ int text_index_open(const char *dir, struct text_index **ret)
 	x->old_dir = join(dir, old_suffix);
 	x->format = format_sum(FORMAT);
 	pthread_rwlock_init(&x->lock, NULL);
+	pthread_rwlock_init(&x->copy_lock, NULL);
+	pthread_mutex_init(&x->export_lock, NULL);
+	x->partitions = mem_zalloc(INDEX_PARTITIONS, sizeof(*x->partitions));
 	index_recent_init(&x->recent);
 	pthread_mutex_init(&x->old_writer, NULL);
 	x->shard_count = 1;
@@ -168,6 +171,8 @@ int text_index_open(const char *dir, struct text_index **ret)
 	else if (rc == OK && is_of_format(x->kv, format_sum(FORMAT_BEFORE)))
 		rc = set_aside(x);
 	else if (rc == OK || rc == ERR_CORRUPT || rc == ERR_IO)
+		rc = begin_anew(x);
+	if (rc == OK && index_hide_imports(x, x->kv) != OK)
 		rc = begin_anew(x);
 	if (rc == OK) {
 		old_open(x);
@@ -202,6 +207,9 @@ void text_index_close(struct text_index **ret)
 	if (atomic_load(&x->damaged))
 		rocks_dir_remove(x->dir);
 	pthread_rwlock_destroy(&x->lock);
+	pthread_rwlock_destroy(&x->copy_lock);
+	pthread_mutex_destroy(&x->export_lock);
+	free(x->partitions);
 	index_recent_free(&x->recent);
 	pthread_mutex_destroy(&x->old_writer);
 	for (unsigned i = 0; i < INDEX_SHARDS_MAX; i++)
@@ -220,6 +228,8 @@ static int reopen(struct text_index *x)
 	int rc = kv_must_reopen(x->kv) == ERR_CORRUPT ? ERR_CORRUPT : kv_reopen(x->kv, &next);
 
 	if (rc == OK)
+		rc = index_hide_imports(x, next);
+	if (rc == OK)
 		rc = kv_replace(x->kv, &next);
 	index_recent_clear(&x->recent);
 	if (rc == ERR_CORRUPT)
@@ -233,19 +243,15 @@ bool text_index_is_broken(struct text_index *x)
 	return x->kv == NULL || atomic_load(&x->damaged) || kv_must_reopen(x->kv) != OK;
 }
 
-int index_mend(struct text_index *x)
+static int reopen_or_recreate(struct text_index *x)
 {
 	int rc = OK;
 
-	if (!text_index_is_broken(x))
-		return OK;
-	if (x->is_shared)
-		return ERR_IO;
-	index_drop_merges(x);
 	if (x->kv != NULL && !atomic_load(&x->damaged))
 		rc = reopen(x);
 	if (x->kv != NULL && !atomic_load(&x->damaged))
 		return rc;
+	index_exports_close(x);
 	pthread_rwlock_wrlock(&x->lock);
 	rc = begin_anew(x);
 	if (rc == OK)
@@ -253,6 +259,21 @@ int index_mend(struct text_index *x)
 	else
 		kv_close(&x->kv);
 	pthread_rwlock_unlock(&x->lock);
+	return rc;
+}
+
+int index_mend(struct text_index *x)
+{
+	if (!text_index_is_broken(x))
+		return OK;
+	if (x->is_shared)
+		return ERR_IO;
+	index_drop_merges(x);
+	pthread_rwlock_wrlock(&x->copy_lock);
+	x->resets++;
+	int rc = reopen_or_recreate(x);
+
+	pthread_rwlock_unlock(&x->copy_lock);
 	return rc;
 }
 

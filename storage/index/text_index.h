@@ -1,7 +1,8 @@
 /* text_index.h: which mails contain a text, without reading them: the words of all mails of this
  * node, in a store of its own (DIR/words/). Derived data: built behind from bodies, which never
  * change, on every replica by itself; nothing of it is in the log, and without it every answer is
- * the same, only slower. Each body of an account is in it once, whatever mails have it.
+ * the same, only slower. Each body of an account is in it once, whatever mails have it. A new
+ * replica starts with a copy of the leader's (index_copy.h).
  *
  * In the flow: the indexer (thread of its own) reads mails -> [writer -> segments, merged] ->
  * read_search.c asks which of a mailbox's mails may match, and reads only those that are not sure.

@@ -162,11 +162,27 @@ static void nap(struct indexer *x)
 	thread_pace_begin(&x->pace);
 }
 
+bool indexer_claim(struct indexer *x, partition_id p)
+{
+	if (!text_index_claim(x->o.index, store_pgen(x->o.store, p)))
+		return false;
+	x->partition = p;
+	/* A snapshot may have been installed just before the claim. */
+	store_set_pgen(x->store, store_pgen(x->o.store, p));
+	return true;
+}
+
 /* Returns false after an error. */
 static bool take_turn(struct indexer *x, struct waiting *w)
 {
-	int rc = indexer_mailbox(x, w);
+	int rc = OK;
 
+	if (indexer_claim(x, w->key.partition)) {
+		rc = indexer_mailbox(x, w);
+		text_index_release(x->o.index, w->key.partition);
+	} else {
+		atomic_store(&x->looked_at[w->key.partition.v], 0);
+	}
 	atomic_fetch_sub(&x->messages, w->messages);
 	if (rc == OK)
 		return true;

@@ -14,7 +14,8 @@
  *	     nobody shall wait for a lock of it.
  *	IX3  If the partition's rows were replaced while it read them, what it made of them is
  *	     thrown away: those that were not found may only have moved.
- *	IX4  Only the first thread repairs, erases or sweeps the index, while the others pause. */
+ *	IX4  Only the first thread repairs, erases or sweeps the index, while the others pause.
+ *	IX5  It leaves a partition alone while a snapshot replaces its index (index_copy.h). */
 #ifndef STORAGE_INDEXER_INDEXER_H
 #define STORAGE_INDEXER_INDEXER_H
 

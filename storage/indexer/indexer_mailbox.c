@@ -19,6 +19,8 @@ static int may_go_on(const struct indexer *x)
 		return ERR_CLOSED;
 	if (x->shard > 0 && atomic_load(&x->group->is_pausing))
 		return ERR_BUSY;
+	if (text_index_is_importing(x->o.index, x->partition))
+		return ERR_BUSY;
 	return indexer_has_room(x) ? OK : ERR_NO_SPACE;
 }
 
@@ -234,8 +236,12 @@ bool indexer_merge_next(struct indexer *x)
 	if (!g_hash_table_iter_next(&i, &at, NULL))
 		return false;
 	const struct mailbox_key key = ((const struct unmerged *)at)->key;
-	store_set_pgen(x->store, store_pgen(x->o.store, key.partition));
-	(void)merge_account(x, key);
+	if (indexer_claim(x, key.partition)) {
+		(void)merge_account(x, key);
+		text_index_release(x->o.index, key.partition);
+	} else {
+		g_hash_table_remove(x->unmerged, &key);
+	}
 	return true;
 }
 
@@ -244,9 +250,6 @@ int indexer_mailbox(struct indexer *x, const struct waiting *w)
 	struct indexed_mailbox m = { w->key.partition, w->key.mailbox, 0, w->account };
 	GArray *mails = g_array_new(FALSE, FALSE, sizeof(struct mail));
 	uint32_t upto = 0;
-
-	x->partition = w->key.partition;
-	store_set_pgen(x->store, store_pgen(x->o.store, x->partition));
 	int rc = OK;
 
 	/* A turn lasts as long as mail comes. What SORT needs takes a fiftieth of its time. */

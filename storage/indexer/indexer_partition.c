@@ -49,12 +49,11 @@ static int note_mailbox(struct indexer *x, struct store_snapshot *s, struct inde
 	return OK;
 }
 
-static int look_through(struct indexer *x, partition_id p, uint32_t generation, GArray *there)
+static int look_through(struct indexer *x, partition_id p, GArray *there)
 {
 	struct store_snapshot *s = NULL;
 
-	atomic_store(&x->looked_at[p.v], generation);
-	store_set_pgen(x->store, (struct pgen){ p, generation });
+	atomic_store(&x->looked_at[p.v], store_pgen(x->store, p).generation);
 	int rc = store_snapshot_open(x->store, &s);
 	if (rc == OK)
 		rc = look_at(x, s, p, there);
@@ -75,12 +74,15 @@ bool indexer_look(struct indexer *x)
 	     i += x->group->count) {
 		struct pgen p = store_pgen(x->o.store, (partition_id){ (uint16_t)i });
 		bool full = g_hash_table_size(x->waiting) > INDEX_WAITING_MAX / 2;
+		bool is_due = p.generation != atomic_load(&x->looked_at[i]) ||
+			      text_index_is_hidden(x->o.index, p.partition);
 
-		if (p.generation == atomic_load(&x->looked_at[i]) || full)
+		if (!is_due || full || !indexer_claim(x, p.partition))
 			continue;
 		any = true;
-		if (look_through(x, p.partition, p.generation, there) != OK)
+		if (look_through(x, p.partition, there) != OK)
 			atomic_store(&x->looked_at[i], 0);
+		text_index_release(x->o.index, p.partition);
 	}
 	g_array_free(there, TRUE);
 	return any;
@@ -145,11 +147,35 @@ static int merge_all(struct indexer *x, const GArray *there, enum merge_scope sc
 	return rc;
 }
 
+/* `marks` are those of one partition. One that is being imported is skipped: its old rows are
+ * deleted anyway, and the end of the transfer schedules an erasure. */
+static int forget_in_partition(struct indexer *x, const struct indexed_mailbox *marks, size_t count,
+			       enum merge_scope scope)
+{
+	partition_id p = marks->partition;
+	struct store_snapshot *s = NULL;
+
+	if (!indexer_claim(x, p))
+		return text_index_is_importing(x->o.index, p) ? OK : ERR_BUSY;
+	GArray *there = g_array_new(FALSE, FALSE, sizeof(struct indexed_mailbox));
+	int rc = store_snapshot_open(x->store, &s);
+
+	if (rc == OK)
+		rc = look_at(x, s, p, there);
+	store_snapshot_close(&s);
+	if (rc == OK)
+		rc = merge_all(x, there, scope);
+	g_array_sort(there, by_mailbox);
+	if (rc == OK)
+		rc = forget_others(x, marks, count, there);
+	g_array_free(there, TRUE);
+	text_index_release(x->o.index, p);
+	return text_index_is_importing(x->o.index, p) ? OK : rc;
+}
+
 int indexer_forget_now(struct indexer *x, enum merge_scope scope)
 {
 	GArray *marks = g_array_new(FALSE, FALSE, sizeof(struct indexed_mailbox));
-	GArray *there = g_array_new(FALSE, FALSE, sizeof(struct indexed_mailbox));
-	struct store_snapshot *s = NULL;
 	int rc = text_index_each(x->o.index, keep_mark, marks);
 
 	g_array_sort(marks, by_mailbox);
@@ -160,21 +186,11 @@ int indexer_forget_now(struct indexer *x, enum merge_scope scope)
 		for (end = i + 1; end < marks->len; end++)
 			if (first[end - i].partition.v != first->partition.v)
 				break;
-		store_set_pgen(x->store, store_pgen(x->o.store, first->partition));
-		rc = store_snapshot_open(x->store, &s);
-		if (rc == OK)
-			rc = look_at(x, s, first->partition, there);
-		store_snapshot_close(&s);
-		if (rc == OK)
-			rc = merge_all(x, there, scope);
-		g_array_sort(there, by_mailbox);
-		if (rc == OK)
-			rc = forget_others(x, first, end - i, there);
+		rc = forget_in_partition(x, first, end - i, scope);
 	}
 	if (rc == OK)
 		rc = text_index_tidy(x->o.index);
 	g_array_free(marks, TRUE);
-	g_array_free(there, TRUE);
 	return rc;
 }
 

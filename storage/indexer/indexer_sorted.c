@@ -86,8 +86,9 @@ int indexer_sort(struct indexer *x, struct indexed_mailbox m)
 				rc = sort_slice_read_shapes(&slice, x->store, m.partition);
 				indexer_give_way(x);
 			} while (rc > 0);
-		if (store_pgen(x->o.store, m.partition).generation != generation)
-			rc = ERR_NOT_FOUND; /* IX3 */
+		if (store_pgen(x->o.store, m.partition).generation != generation ||
+		    text_index_is_importing(x->o.index, m.partition))
+			rc = ERR_NOT_FOUND; /* IX3, IX5 */
 		if (rc == OK)
 			rc = put_chunk(x, m, &slice, upto);
 	}
