@@ -7,7 +7,7 @@ file(CREATE_LINK ../lib/tidemark/ops/tidemark "${TO}/bin/tidemark" SYMBOLIC)
 file(CREATE_LINK ../../sbin/tidemarkd "${TO}/lib/tidemark/tidemarkd" SYMBOLIC)
 
 foreach(unit tidemarkd.service tidemark-etcd.service tidemark-members.service
-	tidemark-members.timer tidemark-backup.service tidemark-backup.timer)
+	tidemark-members.timer tidemark-backup.service tidemark-backup.timer tidemark-offsite.service)
 	file(READ "${HERE}/systemd/${unit}" text)
 	string(REGEX REPLACE "/usr/(sbin/tidemarkd|bin/tidemark|lib/tidemark|share)"
 		"${CMAKE_INSTALL_PREFIX}/\\1" text "${text}")

@@ -385,6 +385,17 @@ groups:
             there is no such line, increase `erasure.rate`.
           runbook_url: file:///usr/share/doc/tidemark/ops/erasure.md#an-overdue-erasure
 
+      - alert: TidemarkNodeUnencrypted
+        expr: tidemark_disk_encrypted == 0 and on (job) max by (job) (tidemark_disk_encrypted) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.instance }} stores mail unencrypted, unlike other nodes"
+          description: >-
+            A stolen disk of this node would reveal mail. Convert the node, and set
+            `encryption: required` so that it cannot start without its encrypted disk.
+          runbook_url: file:///usr/share/doc/tidemark/ops/encryption.md#converting-a-cluster
+
       - alert: TidemarkSearchIndexBehind
         expr: tidemark_search_index_behind_seconds > 3600
         for: 15m

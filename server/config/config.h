@@ -48,6 +48,11 @@ struct config_strings {
 };
 
 enum config_reads { CONFIG_READS_LEASE, CONFIG_READS_STRICT };
+enum config_encryption {
+	CONFIG_ENCRYPTION_NONE,
+	CONFIG_ENCRYPTION_REQUIRED,
+	CONFIG_ENCRYPTION_EXTERNAL
+};
 enum config_tls_version { CONFIG_TLS_1_2, CONFIG_TLS_1_3 };
 enum config_over_quota { CONFIG_OVER_QUOTA_REFUSE, CONFIG_OVER_QUOTA_DEFER };
 enum config_sharing { CONFIG_SHARING_EVERYBODY, CONFIG_SHARING_DOMAIN, CONFIG_SHARING_NOBODY };
@@ -75,6 +80,7 @@ struct config {
 	struct span doubts;                /* one line for each value that is probably a mistake */
 
 	const char *data;     /* the data directory */
+	uint64_t encryption;  /* enum config_encryption */
 	const char *hostname; /* in greetings and Received; default: the machine's */
 	uint64_t loops;       /* 0: one per core */
 	uint64_t readers;     /* 0: one per core */

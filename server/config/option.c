@@ -7,6 +7,7 @@
 #include <string.h>
 
 static const char *const reads_choices[] = { "lease", "strict", NULL };
+static const char *const encryption_choices[] = { "none", "required", "external", NULL };
 static const char *const tls_choices[] = { "1.2", "1.3", NULL };
 static const char *const level_choices[] = { "debug", "info", "warn", "error", NULL };
 static const char *const recipient_choices[] = { "any-domain", "whole-address", NULL };
@@ -223,6 +224,11 @@ const struct option options[] = {
 	  .preset = "256",
 	  .doc = "Number of partitions that the accounts are distributed over. Only used when the "
 		 "data directory is created; it cannot be changed later." },
+	{ "encryption", OPTION_CHOICE, AT(encryption), .choices = encryption_choices,
+	  .preset = "none",
+	  .doc = "required: the node starts only if its data directory is on dm-crypt (LUKS) or "
+		 "encrypted with fscrypt. external: you assert that the storage encrypts by "
+		 "itself, like a cloud volume or ZFS. none: the node starts on any disk." },
 	{ "imap.listen", OPTION_LISTENS, AT(imap), .max = CONFIG_LIST_MAX, .preset = "\"*:143\"",
 	  .doc = "Addresses to listen on for IMAP with STARTTLS." },
 	{ "imaps.listen", OPTION_LISTENS, AT(imaps), .max = CONFIG_LIST_MAX, .preset = "\"*:993\"",

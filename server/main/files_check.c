@@ -1,5 +1,6 @@
 #include "server/main/files_check.h"
 
+#include "server/main/encryption.h"
 #include "server/net/tls.h"
 #include "server/sieve/script_files.h"
 #include "server/sieve/sieve.h"
@@ -95,6 +96,8 @@ static void check_data(struct check *k, const struct config *c)
 			   "restart` to give the systemd service write access to it)",
 			   dir, g_strerror(errno));
 	tell_file(k, "data", config_where(c, "data"), &why, &none);
+	(void)encryption_check(c, &why);
+	tell_file(k, "encryption", config_where(c, "encryption"), &why, &none);
 	g_free(dir);
 }
 

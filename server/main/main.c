@@ -5,6 +5,7 @@
 #include "server/config/config.h"
 #include "server/main/cluster.h"
 #include "server/main/cold_setup.h"
+#include "server/main/encryption.h"
 #include "server/main/files_check.h"
 #include "server/main/passwords.h"
 #include "server/main/permissions.h"
@@ -67,6 +68,9 @@ static const char usage[] =
 	"                   used by `tidemark restore`: merge in the partitions from DIR, a copy\n"
 	"                   of the data directory of another node of the same cluster; prints\n"
 	"                   one line for each partition\n"
+	"       tidemarkd --encryption-of PATH\n"
+	"                   print how a file, directory or block device is encrypted: dm-crypt,\n"
+	"                   fscrypt or none\n"
 	"       tidemarkd --verify-copy DIR\n"
 	"                   used by `tidemark backup`: verify the checksums in the files of DIR\n"
 	"                   that stdin lists\n"
@@ -90,6 +94,7 @@ struct options {
 	const char *config;
 	const char *check_store;
 	const char *verify_copy;
+	const char *encryption_of;
 	const char *replay;        /* a file of changes */
 	partition_id only;         /* of one partition, if has_only */
 	const char *merge;         /* another data directory */
@@ -168,6 +173,7 @@ static bool take_option(int option, const char *value, struct options *o)
 	case 's': o->check_store = value; return true;
 	case 'd': o->digests = true; return true;
 	case 'v': o->verify_copy = value; return true;
+	case 'e': o->encryption_of = value; return true;
 	case 'y': o->replay = value; return true;
 	case 'm': o->merge = value; return true;
 	case 'w': o->whole = true; return true;
@@ -196,6 +202,7 @@ static bool parse_options(int argc, char **argv, struct options *o)
 		{ "check-store", required_argument, NULL, 's' },
 		{ "digests", no_argument, NULL, 'd' },
 		{ "verify-copy", required_argument, NULL, 'v' },
+		{ "encryption-of", required_argument, NULL, 'e' },
 		{ "version", no_argument, NULL, 'V' },
 		{ "help", no_argument, NULL, 'h' },
 		{ "restored", no_argument, NULL, 'R' },
@@ -431,6 +438,18 @@ static int print_passwords(const struct config *config)
 	return end(rc, &why);
 }
 
+static int require_encryption(const struct config *config)
+{
+	struct buf why = { 0 };
+	int rc = encryption_check(config, &why);
+
+	if (rc != OK)
+		log_error("the data directory is not encrypted; not starting",
+			  LOG_SPAN("why", buf_span(&why)));
+	buf_free(&why);
+	return rc;
+}
+
 static int run(struct config *config, const struct options *o)
 {
 	sigset_t signals = block_signals();
@@ -440,7 +459,9 @@ static int run(struct config *config, const struct options *o)
 	log_set_level((enum log_level)config->log.level);
 	raise_file_limit();
 	mail_init();
-	int rc = permissions_check(config);
+	int rc = require_encryption(config);
+	if (rc == OK)
+		rc = permissions_check(config);
 	if (rc == OK)
 		rc = server_open(config, &o->server, &s);
 	if (rc == OK)
@@ -484,6 +505,8 @@ int main(int argc, char **argv)
 		return store_check(o.check_store, o.digests);
 	if (o.verify_copy != NULL)
 		return store_verify_copy(o.verify_copy);
+	if (o.encryption_of != NULL)
+		return encryption_print(o.encryption_of);
 	if (o.config == NULL)
 		return bad_usage("--config FILE is required");
 	if (load(o.config, &config) != OK)

@@ -26,6 +26,7 @@
 #include "server/lmtp/lmtp.h"
 #include "server/main/cluster.h"
 #include "server/main/cold_setup.h"
+#include "server/main/encryption.h"
 #include "server/main/secret.h"
 #include "server/main/server_limits.h"
 #include "server/main/server_private.h"
@@ -559,6 +560,7 @@ static int open_all(struct server *s)
 	if (rc != OK)
 		return rc;
 	process_metrics_register(s->metrics);
+	encryption_metrics_register(s->metrics, &s->config);
 	certificate_metrics_register(s->metrics, s->tls, &s->config);
 	node_metrics_register(s->metrics, s->node, s->net);
 	erasure_metrics_register(s->metrics, s->eraser);

@@ -122,6 +122,10 @@ CASES = {
                         "tidemark_erasure_deadline_seconds" + A: "86400x600"},
                        {"tidemark_erasure_pending_seconds" + A: "86400+60x600",
                         "tidemark_erasure_deadline_seconds" + A: "0x600"}),
+    "NodeUnencrypted": ({"tidemark_disk_encrypted" + A: "0x600",
+                         "tidemark_disk_encrypted" + B: "1x600"},
+                        {"tidemark_disk_encrypted" + A: "0x600",
+                         "tidemark_disk_encrypted" + B: "0x600"}),
     "SearchIndexBehind": ({"tidemark_search_index_behind_seconds" + A: "0+60x600"},
                           {"tidemark_search_index_behind_seconds" + A: "30x600"}),
 }

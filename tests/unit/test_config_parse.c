@@ -292,7 +292,8 @@ START_TEST(mistakes_say_where_and_what_is_allowed)
 	       "{certificate: FILE, key: FILE}\n");
 	refuse("a: &x b\ndata: *x\n",
 	       "t.yaml:1:1: a: unknown option; allowed: data, hostname, loops, readers, "
-	       "partitions, imap, imaps, pop3, pop3s, lmtp, mta, sending, sieve, managesieve, "
+	       "partitions, encryption, imap, imaps, pop3, pop3s, lmtp, mta, sending, sieve, "
+	       "managesieve, "
 	       "jmap, about, "
 	       "sharing, "
 	       "history, erasure, scrub, cold, admin, tls, auth, users, oauth, limits, proxy, "

@@ -5,13 +5,14 @@ import time
 from typing import Any
 
 from tidemark.cluster_state import WHY_MAX, Cluster
+from tidemark.encryption import LocalEncryption
 from tidemark.figures import Figures, value
 from tidemark.terminal import Terminal, clean, size_text, time_text
 from tidemark.troubles import Trouble, line_of
 
 MOVES_SHOWN = 3
 NOTICE = "         user impact  "
-BELOW_LINES = 9  # what is said beside troubles and nodes
+BELOW_LINES = 10  # what is said beside troubles and nodes
 STATES = {"up": "green", "down": "red", "silent": "red", "paused": "red"}
 
 
@@ -82,6 +83,25 @@ def lines_of_scrub(figures: dict[int, Figures]) -> list[str]:
         "damage in %d place%s" % (damaged, "s" * (damaged > 1)) if damaged else "no known damage")]
 
 
+def lines_of_encryption(figures: dict[int, Figures]) -> list[str]:
+    """Returns one line for all nodes. Nodes of earlier releases do not report it."""
+    states = {node: value(f, "tidemark_disk_encrypted", -1) for node, f in figures.items()}
+    plain = [str(node) for node, state in sorted(states.items()) if state == 0]
+    if plain and len(plain) < len(states):
+        return ["  encryption: the data is not encrypted on node " + ", ".join(plain[:WHY_MAX])
+                + ", ..." * (len(plain) > WHY_MAX)]
+    if plain or set(states.values()) == {1}:
+        return ["  encryption: the data is " + ("not encrypted" if plain else "encrypted")]
+    return []
+
+
+def local_encryption_line(terminal: Terminal, local: LocalEncryption) -> list[str]:
+    """If encryption is required, these places are shown as a warning instead."""
+    if local.is_required or not local.unencrypted:
+        return []
+    return terminal.folded("  not encrypted on this machine: ", clean(", ".join(local.unencrypted)))
+
+
 def lines_of_work(status: dict[str, Any]) -> list[str]:
     """What moves, and who is behind."""
     moves = ["  partition %d is being copied to node %d: %d %%" % (
@@ -111,4 +131,4 @@ def screen(terminal: Terminal, status: dict[str, Any], cluster: Cluster,
     head = ["node", "state", "leader of", "replicas", "clients", "disk free", "address"]
     return [headline(terminal, status, troubles), *lines_of_troubles(terminal, troubles, room), "",
             *terminal.table(head, rows), *more, *lines_of_etcd(terminal, status),
-            *lines_of_scrub(figures), *lines_of_work(status)]
+            *lines_of_scrub(figures), *lines_of_encryption(figures), *lines_of_work(status)]

@@ -8,6 +8,7 @@ explain the options. Each adds its own:
 from __future__ import annotations
 
 import argparse
+import functools
 import io
 import json
 import os
@@ -16,12 +17,14 @@ import time
 from typing import Any, Callable
 
 from tidemark import cluster_state, messages
+from tidemark.encryption import LocalEncryption
 from tidemark.figures import Figures, figures_of_all
 from tidemark.node_reports import known_to, sharing_with_anyone
 from tidemark.page import page, watched
-from tidemark.screen import screen, shared_line
+from tidemark.screen import local_encryption_line, screen, shared_line
 from tidemark.terminal import Terminal
-from tidemark.troubles import Trouble, commands_of, soon_of, troubles_of, upgrade_of
+from tidemark.troubles import (Trouble, commands_of, encryption_of, soon_of, troubles_of,
+                               upgrade_of)
 
 WATCH_SECONDS = 2
 WRONG = 3  # the exit code, if something is
@@ -46,7 +49,7 @@ class Look:
         figures = figures_of_all(self.admins)
         soon = [t for node, f in figures.items() for t in soon_of(node, f, commands)]
         return [*troubles_of(self.cluster, commands), *upgrade_of(self.cluster, commands),
-                *soon], figures
+                *soon, *encryption_of(given.encryption())], figures
 
 
 def remember(troubles: list[Trouble], seen: dict[str, float]) -> None:
@@ -81,7 +84,7 @@ def show(given: argparse.Namespace, terminal: Terminal, look: Look) -> bool:
     asked = [n for n in look.status["nodes"] if n["id"] in look.admins]
     names = sharing_with_anyone(asked[0]) if asked else []
     terminal.show(screen(terminal, look.status, look.cluster, troubles, figures)
-                  + shared_line(names))
+                  + local_encryption_line(terminal, given.encryption()) + shared_line(names))
     return any(not t.soon for t in troubles)
 
 
@@ -108,10 +111,12 @@ def options() -> argparse.ArgumentParser:
     return p
 
 
-def main(arguments: list[str], processes: Processes) -> int:
+def main(arguments: list[str], processes: Processes,
+         encryption: Callable[[], LocalEncryption] = LocalEncryption) -> int:
     """With --watch, `processes` are asked again and again."""
     given = options().parse_args(arguments)
     given.processes = processes
+    given.encryption = functools.cache(encryption)
     in_terminal = sys.stdout.isatty() and not given.quiet
     if given.watch:
         if not in_terminal:

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from urllib.parse import urlsplit
 
 from tidemark.cluster_state import Cluster, lines
+from tidemark.encryption import LocalEncryption
 from tidemark.figures import Figures, value
 from tidemark.messages import as_called
 from tidemark.terminal import duration_text, since_text, size_text
@@ -263,6 +264,13 @@ def backup_of(name: str, at: float, commands: Commands) -> Iterator[Trouble]:
                   "None now, but mail that is not in a backup cannot be restored if it is lost.",
                   "journalctl -u tidemark-backup" if at else
                   "systemctl enable --now tidemark-backup.timer", at, soon=True)
+
+
+def encryption_of(local: LocalEncryption) -> Iterator[Trouble]:
+    if local.is_required and local.unencrypted:
+        yield Trouble("not encrypted on this machine: " + ", ".join(local.unencrypted),
+                      "None now, but a stolen disk may reveal mail, account names or keys.",
+                      "encrypt them; see encryption.md in the manual", soon=True)
 
 
 def line_of(trouble: Trouble) -> str:

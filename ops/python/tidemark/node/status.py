@@ -3,6 +3,7 @@ from __future__ import annotations
 
 from tidemark import status
 from tidemark.admin import Admin, Json
+from tidemark.encryption import local_encryption
 from tidemark.etcd import Silent
 from tidemark.messages import Trouble, complain
 from tidemark.node.node import Node, Said
@@ -46,10 +47,13 @@ def show_server(admin: str, shown: list[str]) -> int:
 
 
 def run(node: Node, said: Said) -> int:
+    def show(*arguments: str) -> int:
+        return status.main([*arguments, *said.shown], lambda: processes(node),
+                           lambda: local_encryption(node.machine))
     if node.machine.is_alone():
-        return status.main(said.shown, lambda: processes(node))
+        return show()
     try:
-        return status.main(["--of", node.admin.at, *said.shown], lambda: processes(node))
+        return show("--of", node.admin.at)
     except Trouble as e:
         complain(str(e))
     if node.runs():
