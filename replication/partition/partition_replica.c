@@ -18,6 +18,7 @@
 #include "storage/change/directory.h"
 #include "storage/change/outbox.h"
 #include "storage/change/upload_table.h"
+#include "storage/objects/object_stores.h"
 
 #include <string.h>
 
@@ -265,6 +266,15 @@ static bool has_room_for(const struct partition *p, const struct replica_message
 	       flusher_pending_bytes(p->owner->node->db->flusher) <= PENDING_MAX_BYTES;
 }
 
+/* A learner that replayed the log would have to download packed bodies in order to index them. */
+static bool prefers_snapshot(const struct partition *p, const struct replica_message *m)
+{
+	const struct node *n = p->owner->node;
+
+	return m->kind == MESSAGE_REFUSE && node_knows(n, FEATURE_INDEX_COPY) &&
+	       atomic_load(&p->flush.flushed_seq) > 0 && object_stores_exist(n->db->objects);
+}
+
 void partition_take_message(struct partition *p, const struct replica_message *m)
 {
 	if (p->abandoned)
@@ -272,7 +282,10 @@ void partition_take_message(struct partition *p, const struct replica_message *m
 	if (p->stopped)
 		partition_decline(p, m->from);
 	else if (has_room_for(p, m))
-		partition_step(p, &(struct replica_input){ .kind = INPUT_MESSAGE, .message = m });
+		partition_step(
+			p, &(struct replica_input){ .kind = INPUT_MESSAGE,
+						    .message = m,
+						    .prefers_snapshot = prefers_snapshot(p, m) });
 }
 
 /* ---- snapshots ---- */

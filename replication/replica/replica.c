@@ -343,8 +343,10 @@ static bool is_understood(const struct replica *r, const struct replica_message 
 	return m->config.leader.v != 0 || m->config.version <= r->adopted;
 }
 
-static void on_message(struct replica *r, const struct replica_message *m, struct replica_out *out)
+static void on_message(struct replica *r, const struct replica_input *in, struct replica_out *out)
 {
+	const struct replica_message *m = in->message;
+
 	if (!is_understood(r, m))
 		return;
 	if (r->state == REPLICA_STARTING && leader_is_heard(r, m))
@@ -357,7 +359,7 @@ static void on_message(struct replica *r, const struct replica_message *m, struc
 	switch (m->kind) {
 	case MESSAGE_APPEND: follower_on_append(r, m, out); return;
 	case MESSAGE_ACK: leader_on_ack(r, m, out); return;
-	case MESSAGE_REFUSE: leader_on_refuse(r, m, out); return;
+	case MESSAGE_REFUSE: leader_on_refuse(r, m, in->prefers_snapshot, out); return;
 	case MESSAGE_TELL: on_tell(r, m, out); return;
 	case MESSAGE_OFFER: join_on_offer(r, m, out); return;
 	case MESSAGE_REQUEST: join_on_request(r, m, out); return;
@@ -415,7 +417,7 @@ static void on_tick(struct replica *r, const struct replica_input *in, struct re
 static void dispatch(struct replica *r, const struct replica_input *in, struct replica_out *out)
 {
 	switch (in->kind) {
-	case INPUT_MESSAGE: on_message(r, in->message, out); return;
+	case INPUT_MESSAGE: on_message(r, in, out); return;
 	case INPUT_TICK: on_tick(r, in, out); return;
 	case INPUT_EXCEPTED: follower_on_excepted(r, in, out); return;
 	case INPUT_WRITTEN:

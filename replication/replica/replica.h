@@ -105,6 +105,8 @@ struct replica_input {
 	uint64_t former_heard_ms[FORMER_MEMBERS_MAX];
 	bool full;   /* TICK: this node's disk is; what is written waits until there is room */
 	bool scarce; /* TICK: it is, or soon will be */
+	/* MESSAGE: an empty learner gets a snapshot even if the log reaches back to its start. */
+	bool prefers_snapshot;
 	uint64_t ticket;
 	uint64_t adopted;
 	log_seq end;

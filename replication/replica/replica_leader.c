@@ -161,7 +161,8 @@ static bool shows_more(const struct replica *r, const struct replica_peer *p,
 	return later || (same && m->end.seq.v > last.seq.v);
 }
 
-void leader_on_refuse(struct replica *r, const struct replica_message *m, struct replica_out *out)
+void leader_on_refuse(struct replica *r, const struct replica_message *m, bool prefers_snapshot,
+		      struct replica_out *out)
 {
 	struct replica_peer *p = leader_peer(r, m->from);
 
@@ -187,7 +188,8 @@ void leader_on_refuse(struct replica *r, const struct replica_message *m, struct
 	}
 	p->probing = true;
 	p->sent = newest_common(r, m);
-	p->far = !reaches_back_to(r, p->sent, m->end.version);
+	p->far = !reaches_back_to(r, p->sent, m->end.version) ||
+		 (prefers_snapshot && p->learner && m->end.seq.v == 0);
 	if (p->far) {
 		join_counts_anew(r, p, m->prev.seq);
 		p->sent = r->log.last;

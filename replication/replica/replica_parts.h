@@ -55,7 +55,8 @@ void leader_begin(struct replica *r, struct replica_out *out);
 void leader_end(struct replica *r);
 void leader_propose(struct replica *r, struct replica_out *out);
 void leader_on_ack(struct replica *r, const struct replica_message *m, struct replica_out *out);
-void leader_on_refuse(struct replica *r, const struct replica_message *m, struct replica_out *out);
+void leader_on_refuse(struct replica *r, const struct replica_message *m, bool prefers_snapshot,
+		      struct replica_out *out);
 void leader_on_sent(struct replica *r, node_id node, log_seq seq);
 /* Something became durable or applied here, or a peer counts no more: what follows? */
 void leader_advance(struct replica *r, struct replica_out *out);
