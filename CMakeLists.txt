@@ -165,7 +165,7 @@ room(storage/mailbox)
 room(storage/change USES storage/mailbox storage/log)
 room(storage/read USES storage/mailbox storage/state storage/index storage/mail storage/query)
 room(storage/indexer USES storage/kv storage/state storage/index storage/mail storage/mailbox
-	storage/read)
+	storage/objects storage/read)
 room(storage/datadir USES storage/kv storage/log storage/state storage/indexer storage/objects
 	storage/cold)
 room(storage/check USES storage/kv storage/state storage/datadir)

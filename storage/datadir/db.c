@@ -207,6 +207,7 @@ static void open_index(struct db *db, const struct db_options *o)
 		.state = db->state_kv,
 		.store = db->store,
 		.index = db->index,
+		.objects = o->objects,
 		.room = db->room,
 		.threads = threads_for_cores(o->cores, CORES_PER_INDEXER, 1),
 	};

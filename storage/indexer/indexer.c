@@ -39,7 +39,7 @@ void indexer_note(void *indexer, partition_id p, const struct cut_news *news, si
 
 		atomic_fetch_add(&x->messages, news[i].messages);
 		n->news = (struct waiting){
-			{ p, news[i].mailbox }, news[i].account, news[i].messages, now, now
+			{ p, news[i].mailbox }, news[i].account, news[i].messages, now, now, false
 		};
 		n->next = atomic_load(&x->notes);
 		while (!atomic_compare_exchange_weak(&x->notes, &n->next, n))
@@ -141,6 +141,8 @@ static bool take_next(struct indexer *x, struct waiting *ret)
 
 		if (!enough && w->last_ms + x->quiet_ms > now)
 			continue;
+		if (w->needs_store && indexer_cold_is_paused(x, now))
+			continue;
 		*ret = *w;
 		g_hash_table_iter_remove(&i);
 		return true;
@@ -186,6 +188,10 @@ static bool take_turn(struct indexer *x, struct waiting *w)
 	atomic_fetch_sub(&x->messages, w->messages);
 	if (rc == OK)
 		return true;
+	if (rc == ERR_WOULD_WAIT || rc == ERR_UNAVAILABLE) {
+		indexer_cold_defer(x, w, rc == ERR_UNAVAILABLE); /* IX6 */
+		return true;
+	}
 	if (rc == ERR_BUSY) {
 		w->last_ms = 0;
 		indexer_wait(x, w);

@@ -15,7 +15,8 @@
  *	IX3  If the partition's rows were replaced while it read them, what it made of them is
  *	     thrown away: those that were not found may only have moved.
  *	IX4  Only the first thread repairs, erases or sweeps the index, while the others pause.
- *	IX5  It leaves a partition alone while a snapshot replaces its index (index_copy.h). */
+ *	IX5  It leaves a partition alone while a snapshot replaces its index (index_copy.h).
+ *	IX6  A mailbox is indexed only up to its first body that is unavailable, and retried later. */
 #ifndef STORAGE_INDEXER_INDEXER_H
 #define STORAGE_INDEXER_INDEXER_H
 
@@ -25,13 +26,15 @@
 #include "storage/state/store.h"
 
 struct indexer; /* opaque */
+struct object_stores;
 
 struct indexer_options {
 	struct kv *state;
 	const struct store *store; /* says which generations are valid */
 	struct text_index *index;
-	struct room *room; /* may be NULL */
-	unsigned threads;  /* 0: one */
+	struct room *room;             /* may be NULL */
+	struct object_stores *objects; /* may be NULL */
+	unsigned threads;              /* 0: one */
 };
 
 /* On 0 *ret owns it: indexer_close(). Thread: main. */

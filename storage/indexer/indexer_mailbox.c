@@ -44,7 +44,9 @@ static int add_mail(struct indexer *x, struct index_writer *w, const struct mail
 	buf_reset(&x->shape);
 	arena_reset(&x->arena);
 	x->guid = m->info.guid;
-	int rc = store_shape(x->store, x->partition, &m->info, &x->shape);
+	int rc = indexer_cold_admit(x, &m->info);
+	if (rc == OK)
+		rc = store_shape(x->store, x->partition, &m->info, &x->shape);
 	if (rc == OK)
 		rc = shape_decode(buf_span(&x->shape), &x->arena, &source.shape);
 	return rc == OK ? index_writer_add(w, m->uid.v, m->info.guid, &source) : rc;

@@ -4,6 +4,7 @@
  *   indexer_group.c       all threads together
  *   indexer_mailbox.c     the mails of one mailbox
  *   indexer_sorted.c      what SORT compares of them
+ *   indexer_cold.c        the limit on reads from object stores
  *   indexer_erase.c       its part of an erasure pass
  *   indexer_partition.c   what a partition has that is not in the index, and the other way round
  *
@@ -25,12 +26,20 @@ struct waiting {
 	uint64_t messages;
 	uint64_t first_ms; /* boot time: since when the first of them waits */
 	uint64_t last_ms;  /* boot time; 0: its turn has come; to come: not before it */
+	bool needs_store;  /* its next body is cold */
 };
 
 /* An account with segments that may have to be merged. */
 struct unmerged {
 	struct mailbox_key key; /* first; of no mailbox, but of the account */
 	unsigned segments;      /* since the last time */
+};
+
+/* The cold bodies that were read since the last pause. */
+struct cold_burst {
+	unsigned bodies;
+	uint64_t bytes;
+	uint64_t resume_ms; /* boot time: the end of that pause */
 };
 
 struct note;
@@ -78,6 +87,7 @@ struct indexer {
 	_Atomic uint64_t given_up;
 	bool hurries; /* the mailbox at hand is wanted (text_index_want()) */
 	struct thread_pace pace;
+	struct cold_burst cold;
 	struct arena arena; /* of the mail at hand */
 	struct buf shape;
 	partition_id partition;
@@ -108,8 +118,15 @@ void indexer_give_way(void *indexer);
 /* It waits for its turn from now on. */
 void indexer_wait(struct indexer *x, const struct waiting *news);
 
-/* One segment after the other, until nothing is missing. ERR_BUSY: another mailbox is wanted. */
+/* One segment after the other, until nothing is missing. ERR_BUSY: another mailbox is wanted.
+ * ERR_WOULD_WAIT, ERR_UNAVAILABLE: the next body is cold, and may not or cannot be read now. */
 int indexer_mailbox(struct indexer *x, const struct waiting *w);
+
+/* Returns OK if the message's body may be read now, ERR_WOULD_WAIT during a pause, or an error. */
+int indexer_cold_admit(struct indexer *x, const struct message_info *info);
+bool indexer_cold_is_paused(const struct indexer *x, uint64_t now_ms);
+/* Queues a mailbox again whose next body was not admitted, or could not be read. */
+void indexer_cold_defer(struct indexer *x, struct waiting *w, bool has_failed);
 
 /* Which segments are rewritten, in addition to neighbours of a similar size. */
 enum merge_scope { MERGE_NEIGHBOURS, MERGE_HALF_DELETED, MERGE_ANY_DELETED };
