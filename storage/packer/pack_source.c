@@ -3,6 +3,7 @@
 #include "storage/base/err.h"
 #include "storage/base/hex.h"
 #include "storage/packer/pack_private.h"
+#include "storage/state/store_body.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -138,11 +139,14 @@ static int load_neighbours(struct pack_job *j, struct pack_item *const *items, s
 static void load_local(struct pack_job *j, struct pack_item *item)
 {
 	const struct message_info *m = &item->message;
-	int rc = store_body(j->o.store, j->o.partition, m->guid, 0, m->size, &item->bytes);
+	int rc = store_body_local(j->o.store, j->o.partition, m->guid, 0, m->size, &item->bytes);
 	char id[2 * sizeof(m->guid.b) + 1];
 
 	item->is_loaded = rc == OK;
 	if (rc == OK)
+		return;
+	buf_reset(&item->bytes);
+	if (item->location != NULL)
 		return;
 	hex_write(id, m->guid.b, sizeof(m->guid.b));
 	(void)pack_fail(j, rc, "cannot read the local body %s (%s)", id, err_name(rc));
@@ -158,9 +162,8 @@ int pack_load(struct pack_job *j, struct pack_batch *b)
 	for (size_t i = 0; i < b->count; i++) {
 		if (pack_is_cancelled(j))
 			return ERR_NOT_LEADER;
-		if (b->items[i].location == NULL)
-			load_local(j, &b->items[i]);
-		else
+		load_local(j, &b->items[i]);
+		if (!b->items[i].is_loaded && b->items[i].location != NULL)
 			packed[count++] = &b->items[i];
 	}
 	qsort(packed, count, sizeof(struct pack_item *), by_location);
