@@ -363,6 +363,7 @@ foreach(file ${SIM})
 endforeach()
 target_link_libraries(sim_domains PRIVATE tm_server_jobs)
 target_link_options(sim_domains PRIVATE -Wl,--wrap=router_op)
+target_link_options(sim_cold PRIVATE -Wl,--wrap=pack_id_generate)
 # Drivers: every tests/*/*_driver.c is a program with which tests in Python reach one module.
 file(GLOB DRIVERS CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/*/*_driver.c)
 foreach(file ${DRIVERS})

@@ -34,13 +34,14 @@ const char *const mistake_names[] = {
 	"run-not-read",              /* a flag history row is continued without being read */
 
 	/* The packer's (tests/sim/sim_cold.c). */
-	"cold-no-read-back",         /* P3 */
-	"cold-repeated-put",         /* P2: under the same name */
-	"cold-numbered-names",       /* P2: a clone chooses the same names */
-	"cold-replicas-not-checked", /* P4 */
-	"cold-no-heartbeat",         /* P6 */
-	"cold-unknown-ignored",      /* P7 */
-	"cold-expiry-by-date",       /* P7: instead of by rounds */
+	"cold-no-read-back",         /* CP3 */
+	"cold-repeated-put",         /* CP2: under the same name */
+	"cold-numbered-names",       /* CP2: a clone chooses the same names */
+	"cold-replicas-not-checked", /* CP4 */
+	"cold-no-heartbeat",         /* CP6 */
+	"cold-unknown-ignored",      /* CP7 */
+	"cold-blind-rounds-count",   /* CP7: while a shared store is down */
+	"cold-expiry-by-date",       /* CP7: instead of by rounds */
 
 	/* The replica's, by rule (tests/sim/sim_cluster.c). */
 	"commit-by-majority",          /* R3: instead of by all */

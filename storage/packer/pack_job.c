@@ -169,6 +169,7 @@ static void copy_totals(struct pack_job *j, const Tm__PacksAnswer *from, bool ar
 		*s = (struct pack_store_status){
 			.packs = t->open_packs + t->live_packs + t->dead_packs,
 			.live_packs = t->live_packs,
+			.unknown_packs = t->unknown_packs,
 			.live_bytes = t->live_bytes,
 			.unused_bytes = t->unused_bytes,
 			.dead_bytes = t->dead_bytes,
@@ -292,7 +293,7 @@ static void pause_packing(struct pack_job *j, int rc)
 	show_pause(j);
 }
 
-/* P7: the wall clock only places the first round of a leader. */
+/* CP7: the wall clock only places the first round of a leader. */
 static int begin(struct pack_job *j)
 {
 	int rc = pack_refresh_status(j);
@@ -396,12 +397,13 @@ static int move_batch(struct pack_job *j, struct pack_batch *b)
 
 	if (rc == OK)
 		rc = pack_load(j, b);
-	if (rc < 0)
-		return rc;
-	for (size_t i = 0; i < b->count; i++)
+	if (rc == OK)
+		rc = j->settings.write[0] != '\0' ? pack_write_batch(j, b)
+						  : pack_recall_batch(j, b);
+	for (size_t i = 0; rc == OK && i < b->count; i++)
 		if (!b->items[i].is_loaded)
 			show_pause(j);
-	return j->settings.write[0] != '\0' ? pack_write_batch(j, b) : pack_recall_batch(j, b);
+	return rc;
 }
 
 /* The scan passes over a batch that fails, so that one bad batch does not stop the others. It does

@@ -141,7 +141,7 @@ int pack_load(struct pack_job *j, struct pack_batch *b);
 /* ---- pack_write.c ---- */
 
 int pack_write_heartbeat(struct pack_job *j, const char *store);
-/* Returns OK if all replicas can read from the store that receives new packs (P4). */
+/* Returns OK if all replicas can read from the store that receives new packs (CP4). */
 int pack_check_store(struct pack_job *j);
 /* These move the loaded bodies of a batch: into new packs, or back into local chunks. */
 int pack_write_batch(struct pack_job *j, struct pack_batch *b);

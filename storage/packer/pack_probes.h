@@ -1,4 +1,4 @@
-/* pack_probes.h: a replica's side of the check that it can reach a store (P4).
+/* pack_probes.h: a replica's side of the check that it can reach a store (CP4).
  *
  * An event loop answers the leader's request, so the answer never waits: the first request starts a
  * GET on another thread, and the leader repeats the request until the result is known. Each result

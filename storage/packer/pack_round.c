@@ -1,4 +1,4 @@
-/* pack_round.c: the daily round: heartbeats, listings, ColdRound, DELETE (P6, P7). */
+/* pack_round.c: the daily round: heartbeats, listings, ColdRound, DELETE (CP6, CP7). */
 #include "storage/base/clock.h"
 #include "storage/base/crash_point.h"
 #include "storage/base/err.h"
@@ -204,6 +204,20 @@ void pack_explain_deletion(struct pack_job *j)
 				sizeof(status->deletion_paused));
 }
 
+/* Returns true if a store that another cluster has used could not be listed. That cluster may be
+ * unable to write its heartbeats too, so their absence proves nothing. */
+static bool is_blind(const struct pack_job *j, const struct pack_listings *listings)
+{
+	for (unsigned i = 0; i < j->status.store_count; i++) {
+		const struct pack_store_status *s = &j->status.stores[i];
+
+		if (s->unknown_packs > 0 && object_stores_find(j->o.objects, s->name) != NULL &&
+		    pack_complete_listing(listings, s->name) == NULL)
+			return !mistake_active("cold-blind-rounds-count");
+	}
+	return false;
+}
+
 static int advance(struct pack_job *j, struct expired_packs *expired)
 {
 	GPtrArray *unknown = g_ptr_array_new();
@@ -212,7 +226,8 @@ static int advance(struct pack_job *j, struct expired_packs *expired)
 
 	find_unknown(expired->listings, expired->arena, unknown);
 	/* A partition that has nothing in any store needs no round. */
-	bool is_needed = j->status.store_count > 0 || unknown->len > 0;
+	bool is_needed =
+		unknown->len > 0 || (j->status.store_count > 0 && !is_blind(j, expired->listings));
 
 	if (rc == OK && is_needed) {
 		CRASH_POINT("round.listed");

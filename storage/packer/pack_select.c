@@ -1,4 +1,4 @@
-/* pack_select.c: scans a partition's messages, by mailbox and UID, for bodies that must move (P1).
+/* pack_select.c: scans a partition's messages, by mailbox and UID, for bodies that must move (CP1).
  * Each snapshot serves a bounded number of messages, so a long scan holds no old files. */
 #include "storage/base/clock.h"
 #include "storage/base/err.h"

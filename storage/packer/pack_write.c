@@ -1,5 +1,5 @@
-/* pack_write.c: writes one pack: PackBegun, PUT, read back, check the replicas, BodiesPacked (P2 to
- * P5). Also returns bodies from a draining store to local chunks (P9). */
+/* pack_write.c: writes one pack: PackBegun, PUT, read back, check the replicas, BodiesPacked (CP2 to
+ * CP5). Also returns bodies from a draining store to local chunks (CP9). */
 #include "storage/base/clock.h"
 #include "storage/base/crash_point.h"
 #include "storage/base/err.h"
@@ -172,7 +172,7 @@ static bool matches_source(const struct attempt *a, size_t i, struct buf *chunk)
 	return true;
 }
 
-/* P3. Uses the rows of the record, so they are verified too. */
+/* CP3. Uses the rows of the record, so they are verified too. */
 static int read_back(struct pack_job *j, struct attempt *a)
 {
 	struct buf chunk = { 0 };
