@@ -236,7 +236,8 @@ room(server/admin USES server/front server/dialog server/jobs server/auth server
 	server/directory server/imap/syntax server/sieve storage/change)
 room(server/status USES server/admin server/config server/net replication replication/coordinator
 	replication/partition replication/placement replication/router replication/transport
-	storage/cold storage/datadir storage/erase storage/scrub)
+	storage/cold storage/datadir storage/erase storage/scrub replication/packer storage/objects
+	storage/packer)
 
 # Everything except the program's own files.
 add_library(tm_server INTERFACE)

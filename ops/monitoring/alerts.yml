@@ -91,6 +91,69 @@ groups:
             time.
           runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#damaged-data
 
+      - alert: TidemarkColdPackUnreadable
+        expr: tidemark_cold_unreadable_pack > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Object {{ $labels.object }} is {{ $labels.state }} in store {{ $labels.store }}"
+          description: >-
+            The old messages in this pack are unavailable. Copy the object back from an earlier
+            version or a mirror. `tidemark cold check --read` names all such objects.
+          runbook_url: file:///usr/share/doc/tidemark/ops/cold.md#failures
+
+      - alert: TidemarkColdReadsFailing
+        expr: increase(tidemark_cold_read_failures_total[10m]) > 0
+        labels: {severity: critical, problem: cold-store}
+        annotations:
+          summary: "{{ $labels.instance }} cannot read old messages from the object store"
+          description: >-
+            Clients get a temporary error for these messages. Run `tidemark cold status` to see
+            why the store fails, and `tidemark cold check` to find missing packs.
+          runbook_url: file:///usr/share/doc/tidemark/ops/cold.md#failures
+
+      - alert: TidemarkColdUnknownObjects
+        expr: sum by (job) (increase(tidemark_cold_unknown_total[25h])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The object store has objects that this cluster did not write"
+          description: >-
+            No pack is deleted for cold.keep. This is normal after a restore. Otherwise, a copy of
+            the cluster is running: stop it, or set cold.read-only on it.
+          runbook_url: file:///usr/share/doc/tidemark/ops/cold.md#restores-and-clones
+
+      - alert: TidemarkColdHeartbeatOld
+        expr: tidemark_cold_heartbeat_age_seconds > 2 * 86400
+        for: 1h
+        labels: {severity: warning, covered_by: cold-store no-leader, covered_on_node_by: disk-full}
+        annotations:
+          summary: "{{ $labels.instance }} has written no heartbeat to {{ $labels.store }} for two days"
+          description: >-
+            Without heartbeats, a restored copy of the cluster may eventually delete this cluster's
+            packs. Run `tidemark cold status` to see why the store cannot be written.
+          runbook_url: file:///usr/share/doc/tidemark/ops/cold.md#deletion
+
+      - alert: TidemarkColdBacklog
+        expr: tidemark_cold_due_bytes > 0 and delta(tidemark_cold_due_bytes[1h]) >= 0
+        for: 6h
+        labels: {severity: warning, covered_by: cold-store node-down no-leader}
+        annotations:
+          summary: "The backlog of packing on {{ $labels.instance }} has not shrunk for six hours"
+          description: >-
+            Old mail stays on the nodes' disks. Run `tidemark cold status` to see why packing is
+            paused.
+          runbook_url: file:///usr/share/doc/tidemark/ops/cold.md#failures
+
+      - alert: TidemarkColdExpiredPacks
+        expr: tidemark_cold_expired_bytes > 0
+        for: 6h
+        labels: {severity: warning, covered_by: cold-store}
+        annotations:
+          summary: "{{ $labels.instance }} cannot delete expired packs from {{ $labels.store }}"
+          description: >-
+            Check that the store's credentials allow listing and deleting objects, and that the
+            bucket has no object lock. `tidemark cold status` shows the error.
+          runbook_url: file:///usr/share/doc/tidemark/ops/cold.md#deletion
+
       # When a node has been down for ten minutes (cluster.replace-after), the other nodes create
       # new replicas of its partitions.
       - alert: TidemarkCopiesMissing

@@ -28,6 +28,7 @@ struct slot {
 	/* Guarded by the packer's lock. */
 	bool is_running;
 	bool wants_inspection, is_inspecting;
+	struct buf suspects;        /* struct pack_sample, for the next inspection */
 	struct pack_status *status; /* as of the job's last step; NULL: there was none */
 
 	/* Likewise, but while the slot is running they belong to its thread. */
@@ -181,6 +182,9 @@ static bool prepare_slot(struct slot *s, const struct cold_settings *settings, b
 	else if (version != s->version)
 		pack_job_note_interruption(s->job);
 	s->version = version;
+	for (size_t i = 0; i < s->suspects.bytes / sizeof(struct pack_sample); i++)
+		pack_job_suspect(s->job, ((const struct pack_sample *)(void *)s->suspects.at)[i]);
+	buf_free(&s->suspects);
 	if (s->wants_inspection)
 		pack_job_request_inspection(s->job);
 	return pack_job_is_due(s->job, settings);
@@ -316,6 +320,7 @@ void packer_free(struct packer **packer)
 		pack_job_free(&p->slots[i].job);
 		packer_link_free(&p->slots[i].link);
 		g_free(p->slots[i].status);
+		buf_free(&p->slots[i].suspects);
 	}
 	g_cond_clear(&p->wake);
 	g_mutex_clear(&p->lock);
@@ -378,6 +383,17 @@ void packer_inspect_now(struct packer *p)
 	for (unsigned i = 0; i < p->node->partition_count; i++)
 		p->slots[i].wants_inspection = true;
 	g_cond_signal(&p->wake);
+	g_mutex_unlock(&p->lock);
+}
+
+void packer_suspect(struct packer *p, partition_id partition, struct pack_sample chunk)
+{
+	struct slot *s = &p->slots[partition.v];
+
+	g_mutex_lock(&p->lock);
+	if (s->suspects.bytes < PACK_PROBLEMS_MAX * sizeof(chunk))
+		buf_put(&s->suspects, &chunk, sizeof(chunk));
+	s->wants_inspection = true;
 	g_mutex_unlock(&p->lock);
 }
 

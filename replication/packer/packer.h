@@ -30,6 +30,8 @@ uint64_t packer_unknown_total(struct packer *p);
 
 /* Makes all jobs list their stores and read a sample now. */
 void packer_inspect_now(struct packer *p);
+/* Adds a chunk that was found damaged to the next inspection of its partition. */
+void packer_suspect(struct packer *p, partition_id partition, struct pack_sample chunk);
 /* Returns true until the inspections of the last packer_inspect_now() have ended. */
 bool packer_is_inspecting(struct packer *p);
 

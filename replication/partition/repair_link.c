@@ -244,6 +244,13 @@ static void pause_changes(void *data, partition_id p)
 		     clock_boot_ms() + PAUSE_MILLISECONDS);
 }
 
+static char *forward_cold_request(void *data, int kind)
+{
+	const struct node_options *o = &((const struct repair_link *)data)->node->options;
+
+	return o->answer_cold == NULL ? NULL : o->answer_cold(o->data, kind);
+}
+
 /* ---- life ---- */
 
 struct repair_link *repair_link_new(struct node *n)
@@ -257,7 +264,8 @@ struct repair_link *repair_link_new(struct node *n)
 					  .replicas = list_replicas,
 					  .nodes = list_reachable_nodes,
 					  .call = call_node,
-					  .pause = pause_changes };
+					  .pause = pause_changes,
+					  .answer_cold = forward_cold_request };
 	l->configs = mem_zalloc(n->partition_count, sizeof(*l->configs));
 	l->last_id = n->boot; /* a response to an earlier process matches no call */
 	pthread_mutex_init(&l->lock, NULL);

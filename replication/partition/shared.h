@@ -89,6 +89,8 @@ struct node_options {
 	 * adds is in the arena. Thread: any. */
 	void (*tell_seen)(void *data, const char *account, account_id id, struct arena *a,
 			  Tm__NodeAnswer *out);
+	/* Implements repair_peers.answer_cold. May be NULL. Thread: any. */
+	char *(*answer_cold)(void *data, int kind);
 	/* Reports a change that this node has committed as the leader. `n` is valid during the
 	 * call. May be NULL. Thread: the partition's loop, which is `l`. */
 	void (*noticed)(void *data, struct loop *l, const struct notice *n);

@@ -11,6 +11,7 @@
 #include "server/admin/audit.h"
 #include "server/admin/busy_route.h"
 #include "server/admin/cluster_routes.h"
+#include "server/admin/cold_route.h"
 #include "server/admin/copy_routes.h"
 #include "server/admin/domain_routes.h"
 #include "server/admin/erase_routes.h"
@@ -65,7 +66,7 @@ static void route(struct request *r, const char *method)
 		   !token_route(a->accounts, r, method) && !domain_route(a->accounts, r, method) &&
 		   !usage_route(a->accounts, r, method) &&
 		   !reach_route(a->accounts, r, &a->options, method) &&
-		   !scrub_route(r, &a->options, method) &&
+		   !scrub_route(r, &a->options, method) && !cold_route(r, &a->options, method) &&
 		   !cluster_route(a->accounts, r, &a->options, method) &&
 		   !copy_route(r, &a->options, method))))
 		request_error(r, MHD_HTTP_NOT_FOUND, "not found");

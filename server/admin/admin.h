@@ -24,6 +24,7 @@
  *          /cluster...         cluster_routes.h
  *          /copy               copy_routes.h
  *          /scrub              scrub_route.h
+ *          /cold...            cold_route.h
  *
  *   GET    /openapi.json     all of this, for programs
  *
@@ -105,6 +106,9 @@ struct admin_options {
 	/* The page /scrub, as in server/status/scrub_status.h. NULL: there is no such page. */
 	json_t *(*scrub_report)(void *data);
 	int (*scrub_start)(void *data, uint32_t node);
+	/* Return the bodies of the pages of cold_route.h. NULL: there are no such pages. */
+	json_t *(*cold_report)(void *data);
+	json_t *(*cold_check)(void *data, bool reads);
 };
 
 /* 0, or an error of listen.h. The strings stay the caller's. On 0 *ret owns it: admin_close().

@@ -134,6 +134,14 @@ static const struct operation {
 	{ "/accounts/{name}/kick", "POST",
 	  "Close all sessions of an account. Its clients can log in again.", NULL, 204, NULL,
 	  "404 409 503" },
+	{ "/cold", "GET",
+	  "Get each node's report on the old mail in object stores, without a request to a store.",
+	  NULL, 200, "Cold", "" },
+	{ "/cold/check", "POST",
+	  "Start comparing the stores with the nodes' data, on all reachable nodes. With `read`, "
+	  "also "
+	  "verify every pack. `GET /cold` shows the progress and the result.",
+	  "read:boolean", 202, "Cold", "" },
 	{ "/scrub", "GET",
 	  "Get the progress of the scrubber and the known damage of each node. `silent` lists the "
 	  "nodes that did not answer. Until an upgrade is finalized, only this node answers.",

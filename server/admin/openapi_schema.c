@@ -367,6 +367,40 @@ static const struct named {
 	  "`activity` describes for people what the node is doing or waiting for. A node that is "
 	  "not `reached` has not confirmed the erasure.",
 	  "node*:integer reached*:boolean done*:boolean activity*:string" },
+	{ "Cold",
+	  "`partitions` is the number in the cluster. `silent` lists the nodes that did not "
+	  "answer. "
+	  "Until an upgrade is finalized, only this node answers.",
+	  "node*:integer partitions*:integer nodes*:[ColdNode] silent*:[integer]" },
+	{ "ColdNode",
+	  "The sums over the `partitions` that the node leads, as of their last round or pack. "
+	  "`write` is empty if no store receives packs. `keep_days` is 0 for forever. `missing`, "
+	  "`damaged`, `unknown` and `failures` describe the last listings. `problems` names at "
+	  "most "
+	  "16 packs of each partition, and 1,000 in all.",
+	  "node*:integer write*:string read_only*:boolean keep_days*:days partitions*:integer "
+	  "due_bodies*:integer due_bytes*:bytes missing*:integer damaged*:integer unknown*:integer "
+	  "stores*:[ColdStore] packing_paused*:[ColdReason] deletion_paused*:[ColdReason] "
+	  "failures*:[ColdReason] problems*:[ColdProblem] check*:ColdCheck" },
+	{ "ColdStore",
+	  "`heartbeat` is the oldest among the partitions that have live packs, 0 if one of them "
+	  "has none, and null if there are no live packs. `failure` is why the node's last request "
+	  "has failed, or empty.",
+	  "name*:string configured*:boolean drain*:boolean failure*:string packs*:integer "
+	  "live_packs*:integer "
+	  "live_bytes*:bytes unused_bytes*:bytes dead_bytes*:bytes expired_bytes*:bytes "
+	  "heartbeat*:time?" },
+	{ "ColdReason",
+	  "A sentence for the operator, and the number of partitions that it concerns.",
+	  "reason*:string partitions*:integer" },
+	{ "ColdProblem", "A live pack that cannot be read.",
+	  "store*:string object*:string state*:missing|damaged" },
+	{ "ColdCheck",
+	  "The node's running or last check; `started` is 0 if there was none. `partitions` lists "
+	  "those that were checked completely. `problems` are the findings of `read`.",
+	  "running*:boolean read*:boolean started*:time read_bytes*:bytes intact_bodies*:integer "
+	  "unreadable_bodies*:integer partitions*:[integer] problems*:[ColdProblem] "
+	  "failures*:[ColdReason] warnings*:[string]" },
 	{ "Scrub",
 	  "`requested` is true until a requested scrub has ended. `started` and `finished` are 0 "
 	  "before the first pass. `found` and `repaired` count since the node's start. `affected` "

@@ -43,6 +43,8 @@
 #include "server/status/account_metrics.h"
 #include "server/status/certificate_metrics.h"
 #include "server/status/cluster_metrics.h"
+#include "server/status/cold_check.h"
+#include "server/status/cold_totals.h"
 #include "server/status/erasure_metrics.h"
 #include "server/status/node_metrics.h"
 #include "server/status/process_metrics.h"
@@ -254,6 +256,7 @@ static int open_node(struct server *s)
 		.cluster = c->cluster.is_there ? &s->cluster : NULL,
 		.disk_failed = disk_failed,
 		.tell_seen = tell_seen,
+		.answer_cold = server_answer_cold,
 		.noticed = server_on_notice,
 		.data = s,
 	};
@@ -566,6 +569,8 @@ static int open_all(struct server *s)
 	erasure_metrics_register(s->metrics, s->eraser);
 	scrub_metrics_register(s->metrics, s->node);
 	s->cluster_metrics = cluster_metrics_new(s->metrics, s->node);
+	cold_metrics_register(s->metrics, s->node);
+	s->cold_check = cold_check_new(s->node);
 	s->reach = reach_new(s->node);
 	s->account_metrics = account_metrics_new(s->metrics, s->node);
 	open_services(s);
@@ -797,6 +802,7 @@ void server_close(struct server **ss)
 	if (s->started && !server_failed(s) && !server_refused(s))
 		node_hand_over_all(s->node, HAND_OVER_MILLISECONDS);
 	object_stores_stop(s->objects);
+	cold_check_stop(s->cold_check);
 	admin_close(&s->secure_admin);
 	for (unsigned i = 0; i < s->admin_count; i++)
 		admin_close(&s->admins[i]);
@@ -811,6 +817,7 @@ void server_close(struct server **ss)
 	eraser_stop(s->eraser);
 	data_copy_free(&s->copy);
 	node_close(&s->node);
+	cold_check_free(&s->cold_check);
 	eraser_free(&s->eraser);
 	sweep_free(&s->erase_sweep);
 	sweep_free(&s->name_sweep);

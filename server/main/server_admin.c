@@ -204,6 +204,8 @@ static int open_one(struct server *s, const char *service, const struct admin_op
 	o.copy_end = end_copy;
 	o.scrub_report = tell_scrub;
 	o.scrub_start = begin_scrub;
+	o.cold_report = server_cold_report;
+	o.cold_check = server_cold_check;
 	int rc = admin_open(&o, ret);
 	if (rc != OK)
 		server_log_not_listening(service, o.socket == NULL ? o.address : o.socket, o.port,

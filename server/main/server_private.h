@@ -11,6 +11,7 @@
 #include "storage/base/notice.h"
 #include "storage/change/sharing.h"
 
+#include <jansson.h>
 #include <stdatomic.h>
 #include <stdint.h>
 
@@ -39,6 +40,7 @@ struct server {
 	struct memory_budget *memory;
 	struct workpool *jmap_parsers;
 	struct object_stores *objects;
+	struct cold_check *cold_check;
 	struct node *node;
 	struct loop **loops;
 	unsigned loop_count;
@@ -115,6 +117,13 @@ int server_read_scripts(struct server *s, const struct config *c, struct buf *wh
 int server_open_learner(struct server *s);
 /* Implements node_options.noticed. */
 void server_on_notice(void *server, struct loop *l, const struct notice *n);
+
+/* ---- server_cold.c; thread: any that may block ---- */
+
+/* Implement admin_options.cold_report and cold_check, and node_options.answer_cold. */
+json_t *server_cold_report(void *server);
+json_t *server_cold_check(void *server, bool reads);
+char *server_answer_cold(void *server, int kind);
 
 /* ---- server_stop.c ---- */
 

@@ -3,6 +3,7 @@
 #include "replication/partition/peers.h"
 #include "replication/partition/repair_link.h"
 #include "replication/transport/heartbeat.h"
+#include "server/status/node_reports.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/scrub/scrubber.h"
@@ -14,39 +15,10 @@ static unsigned list_other_nodes(const struct node *n, node_id ret[static HEARTB
 	return n->peers == NULL ? 0 : heartbeat_peers(peers_heartbeat(n->peers), ret);
 }
 
-/* Returns NULL if the node does not answer. */
-static json_t *scrub_report_of(const struct node *n, node_id node)
-{
-	Tm__RepairRequest request = TM__REPAIR_REQUEST__INIT;
-
-	if (!node_reaches(n, node))
-		return NULL;
-	request.kind = TM__REPAIR_REQUEST__KIND__REPORT;
-	Tm__RepairResponse *r = repair_call(repair_link_peers(n->repair), node.v, &request);
-	json_t *report = r == NULL || r->failed
-				 ? NULL
-				 : json_loadb((const char *)r->value.data, r->value.len, 0, NULL);
-
-	repair_response_free(&r);
-	return report;
-}
-
 json_t *scrub_status_json(struct node *n)
 {
-	json_t *reports = json_pack("[o]", scrubber_report(n->scrubber)), *silent = json_array();
-	node_id nodes[HEARTBEAT_PEERS_MAX];
-	unsigned count = list_other_nodes(n, nodes);
-
-	for (unsigned i = 0; i < count; i++) {
-		json_t *report = scrub_report_of(n, nodes[i]);
-
-		if (report != NULL)
-			(void)json_array_append_new(reports, report);
-		else
-			(void)json_array_append_new(silent, json_integer(nodes[i].v));
-	}
-	return json_pack("{s:I,s:o,s:o}", "node", (json_int_t)n->db->identity.node, "nodes",
-			 reports, "silent", silent);
+	return node_reports_gather(n, scrubber_report(n->scrubber),
+				   TM__REPAIR_REQUEST__KIND__REPORT, FEATURE_REPAIR);
 }
 
 int scrub_status_start(struct node *n, uint32_t node)

@@ -53,9 +53,16 @@ struct metric {
 	void *data;
 };
 
+struct collector {
+	struct collector *next;
+	void (*collect)(void *data, struct metrics *into);
+	void *data;
+};
+
 struct metrics {
 	pthread_mutex_t lock;
 	struct metric *first; /* sorted by name, then labels */
+	struct collector *collectors;
 };
 
 /* Threads rarely meet in a shard: their stacks lie apart, so their descriptors differ. */
@@ -86,6 +93,11 @@ void metrics_free(struct metrics **m)
 		free(one->help);
 		free(one->object);
 		free(one);
+	}
+	while ((*m)->collectors != NULL) {
+		struct collector *c = (*m)->collectors;
+		(*m)->collectors = c->next;
+		free(c);
 	}
 	(void)pthread_mutex_destroy(&(*m)->lock);
 	free(*m);
@@ -171,6 +183,17 @@ void metrics_callback(struct metrics *m, enum metric_kind kind, const char *name
 	assert(one->object == NULL);
 	one->value = value;
 	one->data = data;
+	(void)pthread_mutex_unlock(&m->lock);
+}
+
+void metrics_collector(struct metrics *m, void (*collect)(void *data, struct metrics *into),
+		       void *data)
+{
+	struct collector *c = mem_zalloc(1, sizeof(*c));
+
+	(void)pthread_mutex_lock(&m->lock);
+	*c = (struct collector){ m->collectors, collect, data };
+	m->collectors = c;
 	(void)pthread_mutex_unlock(&m->lock);
 }
 
@@ -365,6 +388,13 @@ void metrics_render(struct metrics *m, struct buf *out)
 			put_help(out, one);
 		last = one->name;
 		put_metric(out, one);
+	}
+	for (const struct collector *c = m->collectors; c != NULL; c = c->next) {
+		struct metrics *collected = metrics_create();
+
+		c->collect(c->data, collected);
+		metrics_render(collected, out);
+		metrics_free(&collected);
 	}
 	(void)pthread_mutex_unlock(&m->lock);
 }

@@ -45,6 +45,11 @@ void metrics_callback(struct metrics *m, enum metric_kind kind, const char *name
 		      const char *labels, const char *help, double (*value)(void *data),
 		      void *data);
 
+/* For series that come and go. At each rendering, `collect` registers and sets them in an empty
+ * registry, whose text follows that of `m`. The rules of metrics_callback() apply. */
+void metrics_collector(struct metrics *m, void (*collect)(void *data, struct metrics *into),
+		       void *data);
+
 /* Append KEY="VALUE" to `out`, the value escaped. */
 void metrics_label(struct buf *out, const char *key, struct span value);
 

@@ -41,6 +41,7 @@ struct object_store {
 
 	pthread_mutex_t lock;
 	struct object_backend **backend; /* a GLib reference-counted box; NULL: not configured */
+	char failure[OBJECT_WHY_BYTES];
 };
 
 static void free_backend(void *box)
@@ -104,6 +105,7 @@ void object_store_configure(struct object_store *s, const struct cold_settings *
 	struct object_backend **previous = s->backend;
 
 	s->backend = box;
+	s->failure[0] = '\0';
 	pthread_mutex_unlock(&s->lock);
 	release_backend(previous);
 	s->drains = setup != NULL && setup->drains;
@@ -122,6 +124,13 @@ void object_store_free(struct object_store *s)
 const char *object_store_name(const struct object_store *s)
 {
 	return s->name;
+}
+
+void object_store_failure(struct object_store *s, char ret[static OBJECT_WHY_BYTES])
+{
+	pthread_mutex_lock(&s->lock);
+	memcpy(ret, s->failure, sizeof(s->failure));
+	pthread_mutex_unlock(&s->lock);
 }
 
 bool object_store_drains(const struct object_store *s)
@@ -240,6 +249,18 @@ static bool must_fail_fast(struct object_store *s)
 		!atomic_compare_exchange_strong(&s->full_wait_ms, &due_ms, next_full_wait_ms(s)));
 }
 
+/* A missing object is no failure of the store, and neither is a refusal to show lifecycle rules. */
+static void record_outcome(struct object_store *s, const struct object_attempt *a, int rc)
+{
+	bool works = rc == OK || rc == ERR_NOT_FOUND || rc == ERR_CORRUPT;
+
+	if (a->method == OBJECT_LIFECYCLE)
+		return;
+	pthread_mutex_lock(&s->lock);
+	g_strlcpy(s->failure, works ? "" : a->call->why, sizeof(s->failure));
+	pthread_mutex_unlock(&s->lock);
+}
+
 static int run_request(struct object_store *s, struct object_attempt *a, struct object_call *c)
 {
 	uint64_t answers = s->answers, up = 0, timeout_ms = s->timeout_ms;
@@ -259,6 +280,7 @@ static int run_request(struct object_store *s, struct object_attempt *a, struct 
 
 	if (rc == ERR_CLOSED)
 		return object_attempt_fail(a, rc, "the request was cancelled");
+	record_outcome(s, a, rc);
 	if (a->was_unanswered && s->answers == answers &&
 	    atomic_compare_exchange_strong(&s->full_wait_ms, &up, next_full_wait_ms(s)))
 		log_warn("the object store does not answer", LOG_STR("store", s->name),

@@ -70,6 +70,8 @@ int object_lifecycle(struct object_store *s, const char *prefix, struct buf *rul
 		     struct object_call *c);
 
 const char *object_store_name(const struct object_store *s);
+/* Copies the reason why the last request has failed, or "" if the store works. */
+void object_store_failure(struct object_store *s, char ret[static OBJECT_WHY_BYTES]);
 /* Returns true if the configuration sets `drain: true` for the store. */
 bool object_store_drains(const struct object_store *s);
 

@@ -119,7 +119,8 @@ struct comparison {
 	struct pack_job *job;
 	struct pack_listings *listings;
 	struct arena arena;
-	GPtrArray *unlisted; /* Tm__PackName of live packs, in the arena */
+	uint64_t own_objects; /* listed objects that this cluster has written */
+	GPtrArray *unlisted;  /* Tm__PackName of live packs, in the arena */
 };
 
 static int compare_row(void *data, const Tm__PackName *name, const Tm__PackRow *row)
@@ -137,6 +138,7 @@ static int compare_row(void *data, const Tm__PackName *name, const Tm__PackRow *
 		    (!row->unknown ||
 		     strcmp(object_store_name(c->listings->of[i].store), name->store) == 0))
 			listed->has_row = true;
+		c->own_objects += listed != NULL && !row->unknown;
 	}
 	if (row->state != TM__PACK_STATE__PACK_LIVE || own == NULL)
 		return OK;
@@ -177,9 +179,14 @@ static int compare(struct pack_job *j, struct pack_listings *listings)
 
 	arena_init(&c.arena);
 	int rc = pack_walk_rows(j, &partition, compare_row, &c);
+	uint64_t listed = 0;
 
-	if (rc == OK)
+	for (size_t i = 0; i < listings->count; i++)
+		listed += g_hash_table_size(listings->of[i].objects);
+	if (rc == OK) {
+		j->status.listed_unknown = listed - MIN(listed, c.own_objects);
 		confirm_missing(j, c.unlisted);
+	}
 	g_ptr_array_free(c.unlisted, TRUE);
 	arena_free(&c.arena);
 	return rc;

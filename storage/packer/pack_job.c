@@ -64,6 +64,12 @@ void pack_job_request_inspection(struct pack_job *j)
 	j->must_inspect = true;
 }
 
+void pack_job_suspect(struct pack_job *j, struct pack_sample chunk)
+{
+	if (j->damaged_samples->len < PACK_PROBLEMS_MAX)
+		g_array_append_val(j->damaged_samples, chunk);
+}
+
 /* ---- for all parts of the job ---- */
 
 int pack_fail(struct pack_job *j, int rc, const char *format, ...)

@@ -65,6 +65,8 @@ void pack_job_step(struct pack_job *j);
 void pack_job_note_interruption(struct pack_job *j);
 /* Makes the next step list the stores and read a sample. */
 void pack_job_request_inspection(struct pack_job *j);
+/* Adds a chunk to the next sample. While it is damaged, it stays in the sample. */
+void pack_job_suspect(struct pack_job *j, struct pack_sample chunk);
 
 /* The result is valid until the next step. */
 const struct pack_status *pack_job_status(const struct pack_job *j);

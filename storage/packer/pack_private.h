@@ -26,12 +26,6 @@ struct pack_scan {
 	uint64_t skipped_bodies, skipped_bytes;
 };
 
-/* One chunk of a packed body. */
-struct pack_sample {
-	guid body;
-	uint32_t chunk;
-};
-
 struct pack_job {
 	struct pack_job_options o;
 	struct cold_settings settings; /* of the present step */

@@ -22,6 +22,12 @@ struct pack_store_status {
 	int64_t heartbeat_time; /* of the newest heartbeat, in unix seconds; 0: there is none */
 };
 
+/* One chunk of a packed body. */
+struct pack_sample {
+	guid body;
+	uint32_t chunk;
+};
+
 /* A live pack that cannot be read. */
 struct pack_problem {
 	char store[OBJECT_STORE_NAME_MAX_BYTES + 1];
@@ -42,6 +48,7 @@ struct pack_status {
 	struct pack_store_status stores[OBJECT_STORES_MAX];
 
 	uint64_t unknown_objects; /* found by this job */
+	uint64_t listed_unknown;  /* in the last listings */
 	uint64_t inspections;     /* listings with a sample that this job has ended */
 	uint64_t missing, damaged;
 	unsigned problem_count; /* the first of the missing and damaged packs */

@@ -12,7 +12,10 @@ Tm__RepairResponse *repair_call(const struct repair_peers *peers, uint32_t node,
 				const Tm__RepairRequest *request)
 {
 	bool for_admin = request->kind == TM__REPAIR_REQUEST__KIND__SCRUB ||
-			 request->kind == TM__REPAIR_REQUEST__KIND__REPORT;
+			 request->kind == TM__REPAIR_REQUEST__KIND__REPORT ||
+			 request->kind == TM__REPAIR_REQUEST__KIND__COLD_REPORT ||
+			 request->kind == TM__REPAIR_REQUEST__KIND__COLD_CHECK ||
+			 request->kind == TM__REPAIR_REQUEST__KIND__COLD_READ;
 	uint8_t *encoded = mem_alloc(tm__repair_request__get_packed_size(request));
 	struct span bytes = span_of(encoded, tm__repair_request__pack(request, encoded));
 	Tm__RepairResponse *response = NULL;

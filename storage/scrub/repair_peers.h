@@ -25,6 +25,9 @@ struct repair_peers {
 		    struct buf *ret);
 	/* Delays changes to the partition, so that all replicas reach the same entry. */
 	void (*pause)(void *data, partition_id p);
+	/* Serves another node's request of one of the COLD kinds. Returns JSON for free(), or NULL.
+	 * May be NULL itself. */
+	char *(*answer_cold)(void *data, int kind);
 };
 
 /* Sends a request. Returns NULL if there is no valid response, and otherwise a response that the

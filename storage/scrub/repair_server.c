@@ -165,6 +165,16 @@ static int serve_in_session(struct repair_server *s, uint32_t from, const Tm__Re
 	return rc;
 }
 
+/* Takes over `text`, which is NULL after a failure. */
+static int answer_with_text(struct repair_answer *a, char *text)
+{
+	if (text == NULL)
+		return ERR_NO_MEMORY;
+	a->response.value = answer_copy(a, span_str(text));
+	free(text);
+	return OK;
+}
+
 static int serve_for_scrubber(struct scrubber *scrubber, const Tm__RepairRequest *r,
 			      struct repair_answer *a)
 {
@@ -180,11 +190,7 @@ static int serve_for_scrubber(struct scrubber *scrubber, const Tm__RepairRequest
 	char *text = json_dumps(report, JSON_COMPACT);
 
 	json_decref(report);
-	if (text == NULL)
-		return ERR_NO_MEMORY;
-	a->response.value = answer_copy(a, span_str(text));
-	free(text);
-	return OK;
+	return answer_with_text(a, text);
 }
 
 static int serve_repair(struct repair_server *s, uint32_t from, const Tm__RepairRequest *r,
@@ -209,6 +215,12 @@ static int serve_repair(struct repair_server *s, uint32_t from, const Tm__Repair
 	case TM__REPAIR_REQUEST__KIND__TURN:
 	case TM__REPAIR_REQUEST__KIND__SCRUB:
 	case TM__REPAIR_REQUEST__KIND__REPORT: return serve_for_scrubber(s->scrubber, r, a);
+	case TM__REPAIR_REQUEST__KIND__COLD_REPORT:
+	case TM__REPAIR_REQUEST__KIND__COLD_CHECK:
+	case TM__REPAIR_REQUEST__KIND__COLD_READ:
+		if (s->peers->answer_cold == NULL)
+			break;
+		return answer_with_text(a, s->peers->answer_cold(s->peers->data, (int)r->kind));
 	case TM__REPAIR_REQUEST__KIND__UNKNOWN:
 	case _TM__REPAIR_REQUEST__KIND_IS_INT_SIZE: break;
 	}

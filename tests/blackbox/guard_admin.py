@@ -76,6 +76,8 @@ ROUTES = {
     "POST /cluster/nodes/{id}": (OPERATOR, {}),
     "POST /cluster/accept": (OPERATOR, {"etcd": 0}),
     "POST /cluster/finalize": (OPERATOR, None),
+    "GET /cold": (MONITOR, None),
+    "POST /cold/check": (OPERATOR, {}),
     "GET /scrub": (MONITOR, None),
     "POST /scrub": (OPERATOR, {}),
     "GET /copy": (OPERATOR, None),

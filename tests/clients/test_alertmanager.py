@@ -50,6 +50,8 @@ FAILURES = {
     "no-memory": ("ClientMemoryShort@a MailDeferred", "MailDeferred"),
     "other-nodes": ("CopyDamaged@a DataDamaged@b ScrubOverdue@c ErasureOverdue@c "
                     "ClientMemoryShort@a",) * 2,
+    "object-store": ("ColdReadsFailing@a ColdHeartbeatOld@b ColdBacklog@a ColdExpiredPacks@c",
+                     "ColdReadsFailing@a"),
     "no-etcd": ("EtcdAway@a EtcdShortOfMembers@a", "EtcdAway@a"),
     "password-server": ("PasswordServerDown LoginsUnavailable MailDeferred", "PasswordServerDown"),
     "relay": ("RelayUnavailable MailDeferred", "RelayUnavailable"),

@@ -15,13 +15,14 @@ from urllib.parse import urlsplit
 from tidemark.cluster_state import Cluster, lines
 from tidemark.encryption import LocalEncryption
 from tidemark.figures import Figures, value
-from tidemark.messages import as_called
+from tidemark.messages import as_called, counted
 from tidemark.terminal import duration_text, since_text, size_text
 
 DAY, HOUR = 86400, 3600
 CERTIFICATE_SECONDS = 14 * DAY
 BACKUP_SECONDS = 3 * HOUR
 INDEX_SECONDS = HOUR
+HEARTBEAT_SECONDS = 2 * DAY
 SCRUB_LATE_SECONDS = 6 * HOUR
 DISK_SHARE = 0.1
 
@@ -238,6 +239,7 @@ def soon_of(node: int, f: Figures, commands: Commands) -> Iterator[Trouble]:
                       "search the node's log for \"erasure is delayed\", or increase erasure.rate",
                       now - pending + deadline, soon=True)
     yield from scrub_of(name, f)
+    yield from cold_of(name, f)
     yield from backup_of(name, value(f, "tidemark_backup_time_seconds", -1), commands)
 
 
@@ -255,6 +257,29 @@ def scrub_of(name: str, f: Figures) -> Iterator[Trouble]:
         yield Trouble("%s: the scrub is overdue" % name,
                       "None now, but damaged data may go unnoticed.",
                       "raise scrub.bandwidth and scrub.cpu-percent", due, soon=True)
+
+
+def cold_of(name: str, f: Figures) -> Iterator[Trouble]:
+    status, check = as_called("ops/cold status"), as_called("ops/cold check")
+    missing = int(value(f, "tidemark_cold_missing"))
+    if missing:
+        yield Trouble("%s: %s missing or damaged in the object store" % (
+            name, counted(missing, "pack is", "packs are")), "Some old messages cannot be read.",
+            status)
+    for figure, found in f.items():
+        store = "%s: object store %s" % (name, figure.label("store"))
+        if figure.name == "tidemark_cold_store_failing" and found:
+            yield Trouble(store + " does not work", "Old messages may be unavailable.", check)
+        elif figure.name == "tidemark_cold_heartbeat_age_seconds" and found > HEARTBEAT_SECONDS:
+            yield Trouble(store + " has no recent heartbeat",
+                          "None now, but a restored copy of the cluster could delete old mail.",
+                          status, soon=True)
+        elif figure.name == "tidemark_cold_expired_bytes" and found:
+            yield Trouble(store + " still has expired packs",
+                          "None, but deleted mail takes up space.", status, soon=True)
+    if value(f, "tidemark_cold_due_bytes") and value(f, "tidemark_cold_paused_partitions"):
+        yield Trouble("%s: packing is paused" % name,
+                      "None now, but old mail stays on the nodes' disks.", status, soon=True)
 
 
 def backup_of(name: str, at: float, commands: Commands) -> Iterator[Trouble]:

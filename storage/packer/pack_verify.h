@@ -1,0 +1,31 @@
+/* pack_verify.h: downloads all live packs of a partition, and decrypts every chunk that a row refers
+ * to. It changes nothing. Thread: any that may block for hours. */
+#ifndef STORAGE_PACKER_PACK_VERIFY_H
+#define STORAGE_PACKER_PACK_VERIFY_H
+
+#include "storage/objects/object_stores.h"
+#include "storage/packer/pack_status.h"
+#include "storage/state/store.h"
+
+struct verified_pack {
+	struct pack_problem name; /* is_missing applies only if bodies are unreadable */
+	partition_id partition;
+	uint64_t read_bytes, intact_bodies, unreadable_bodies;
+	struct pack_sample damage; /* one of the unreadable chunks */
+};
+
+struct pack_verification {
+	struct store *store;
+	struct object_stores *objects;
+	const char *cluster;
+	partition_id partition;
+	void (*verified)(void *data, const struct verified_pack *pack);
+	void *data;
+	const _Atomic bool *cancel;
+	char why[PACK_REASON_BYTES]; /* after a failure */
+};
+
+/* Returns OK if every pack was reported. Reads at most cold.bandwidth bytes per second. */
+int pack_verify_partition(struct pack_verification *v);
+
+#endif
