@@ -30,7 +30,7 @@ def reload_with(server, section):
     server.write_config()
     server.logs.clear()
     server.signal(signal.SIGHUP)
-    server.wait_log("msg=reloaded")
+    server.wait_log('msg="reloaded"')
 
 
 @pytest.fixture
