@@ -1,5 +1,6 @@
 #include "server/main/cold_setup.h"
 
+#include "storage/base/clock.h"
 #include "storage/base/err.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/thread.h"
@@ -12,7 +13,7 @@
 #include <glib.h>
 #include <unistd.h>
 
-enum { PROBE_MILLISECONDS = 4000 };
+enum { PROBE_MILLISECONDS = 4000, PROBES_MAX_MILLISECONDS = 4400 };
 
 static struct cold_settings cold_settings_of(const struct config *c)
 {
@@ -142,7 +143,8 @@ void cold_setup_probe(const struct config *c, const char *file, struct buf *warn
 		p->has_thread = thread_start(&p->thread, probe_store, p) == OK;
 	}
 	/* A store that keeps sending pages would restart the timeout of its listing. */
-	struct timespec until = { .tv_sec = time(NULL) + 5 };
+	uint64_t until_us = clock_real_us() + UINT64_C(1000) * PROBES_MAX_MILLISECONDS;
+	struct timespec until = { (time_t)(until_us / 1000000), (long)(until_us % 1000000) * 1000 };
 
 	for (size_t i = 0; i < c->cold.store_count; i++) {
 		const struct config_store *store = &c->cold.stores[i];

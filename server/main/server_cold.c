@@ -1,4 +1,4 @@
-/* server_cold.c: answers `tidemark cold` for the whole cluster, and other nodes' requests for it. */
+/* server_cold.c: answers `tidemark cold`, for the admin API and for other nodes. */
 #include "server/main/server_private.h"
 #include "server/status/cold_check.h"
 #include "server/status/node_reports.h"

@@ -86,7 +86,7 @@ static void check_lifecycle(struct cold_check *c, struct object_store *store)
 	buf_free(&rules);
 }
 
-/* The packer keeps watching a damaged pack, so that metrics and alerts report it until its repair. */
+/* The packer keeps watching a damaged pack, so that alerts report it until its repair. */
 static void on_pack_verified(void *data, const struct verified_pack *pack)
 {
 	struct cold_check *c = data;
@@ -115,9 +115,12 @@ static void finish_partition_check(struct cold_check *c, partition_id p,
 				       .data = c,
 				       .cancel = &c->is_stopping };
 	const char *failure = status->inspection_failure;
+	struct pack_status afterwards;
 
 	if (failure[0] == '\0' && reads && pack_verify_partition(&v) != OK)
 		failure = v.why;
+	else if (!packer_status(c->node->packer, p, &afterwards))
+		failure = "the partition has moved to another node; repeat the check";
 	g_mutex_lock(&c->lock);
 	cold_reason_count(c->failures, failure);
 	if (failure[0] == '\0')

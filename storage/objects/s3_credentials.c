@@ -122,21 +122,40 @@ static bool read_named_line(struct key_parser *p, struct key_line line)
 	return key != S3_KEYS;
 }
 
-/* Returns false if `header` does not name the columns of a table. */
-static bool read_table_row(struct key_parser *p, const char *header, struct key_line row)
+/* Returns the columns of a table's header, for g_strfreev(), or NULL if the line is none. */
+static char **table_columns(const char *line, char ret_delimiter[static 2])
 {
-	char **names = g_strsplit_set(header, ",;\t", -1);
-	char **values = g_strsplit_set(row.text, ",;\t", -1);
-	unsigned columns = 0;
+	ret_delimiter[0] = line[strcspn(line, ",;\t")];
+	if (ret_delimiter[0] == '\0')
+		return NULL;
+	char **names = g_strsplit(line, ret_delimiter, -1);
+	unsigned keys = 0;
 
 	for (size_t i = 0; names[i] != NULL; i++)
-		columns += key_of_name(names[i], strlen(names[i])) != S3_KEYS;
-	for (size_t i = 0; columns >= 2 && names[i] != NULL && values[i] != NULL; i++)
-		set_key(p, key_of_name(names[i], strlen(names[i])), unquoted(values[i]),
-			row.number);
+		keys += key_of_name(names[i], strlen(names[i])) != S3_KEYS;
+	if (keys < 2)
+		g_clear_pointer(&names, g_strfreev);
+	return names;
+}
+
+/* Returns false unless the first line is the header of a table. */
+static bool read_key_table(struct key_parser *p, const struct key_line *lines, size_t count)
+{
+	char delimiter[2] = "";
+	char **names = table_columns(lines[0].text, delimiter);
+
+	if (names == NULL)
+		return false;
+	for (size_t row = 1; row < count; row++) {
+		char **values = g_strsplit(lines[row].text, delimiter, -1);
+
+		for (size_t i = 0; names[i] != NULL && values[i] != NULL; i++)
+			set_key(p, key_of_name(names[i], strlen(names[i])), unquoted(values[i]),
+				lines[row].number);
+		g_strfreev(values);
+	}
 	g_strfreev(names);
-	g_strfreev(values);
-	return columns >= 2;
+	return true;
 }
 
 static void read_pair(struct key_parser *p, struct key_line line)
@@ -155,14 +174,16 @@ static void read_lines(struct key_parser *p, const struct key_line *lines, size_
 {
 	bool has_names = false;
 
+	for (size_t i = 0; i < count; i++)
+		if (read_key_table(p, lines + i, count - i))
+			return;
 	if (count == 1) {
 		if (!read_named_line(p, lines[0]))
 			read_pair(p, lines[0]);
 		return;
 	}
 	for (size_t i = 0; i < count; i++)
-		has_names |= read_named_line(p, lines[i]) ||
-			     (i > 0 && read_table_row(p, lines[0].text, lines[i]));
+		has_names |= read_named_line(p, lines[i]);
 	if (has_names || count != 2 || strpbrk(lines[0].text, "=:") != NULL)
 		return;
 	set_key(p, S3_ACCESS_KEY, unquoted(lines[0].text), lines[0].number);
@@ -181,7 +202,7 @@ static void read_text_form(struct key_parser *p, char *text)
 		text = end + (end[0] != '\0') + (end[0] == '\r' && end[1] == '\n');
 		*end = '\0';
 		g_strstrip(line.text);
-		if (strchr("#;[", line.text[0]) == NULL && strcmp(line.text, "---") != 0)
+		if (strchr("#;[`", line.text[0]) == NULL && strcmp(line.text, "---") != 0)
 			g_array_append_val(lines, line);
 	}
 	read_lines(p, (const struct key_line *)(void *)lines->data, lines->len);

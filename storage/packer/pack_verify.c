@@ -1,5 +1,5 @@
-/* pack_verify.c: the rows are ordered by body, so they are first sorted by pack. To bound the memory,
- * each pass over the rows takes only a share of the packs. No snapshot is held during a request. */
+/* pack_verify.c: the rows are ordered by body, so they are first sorted by pack. To bound the
+ * memory, each pass takes only a share of the packs. No snapshot is held during a request. */
 #include "storage/packer/pack_verify.h"
 
 #include "storage/base/clock.h"

@@ -1,5 +1,5 @@
-/* pack_verify.h: downloads all live packs of a partition, and decrypts every chunk that a row refers
- * to. It changes nothing. Thread: any that may block for hours. */
+/* pack_verify.h: downloads all live packs of a partition, and decrypts every chunk that a row
+ * refers to. It changes nothing. Thread: any that may block for hours. */
 #ifndef STORAGE_PACKER_PACK_VERIFY_H
 #define STORAGE_PACKER_PACK_VERIFY_H
 

@@ -171,10 +171,11 @@ def test_a_real_server(tmp_path):
 @pytest.mark.parametrize("text", [
     "\ufeff[default]\r\naws_access_key_id = AK # ours\r\n\r\naws_secret_access_key=s/e+c=\u00a0",
     "AK:s/e+c=\n", "AK\ns/e+c=\n", '{"keys": [{"accessKey": "AK", "secret_key": "s/e+c="}]}',
-    "Access key ID,Secret access key\r\nAK,s/e+c=\r\n",
+    "sep=;\r\nUser name;Access key ID;Secret access key\r\njoe;AK;s/e+c=\r\n",
     *slow("export AWS_ACCESS_KEY_ID=\"AK\"\nexport AWS_SECRET_ACCESS_KEY='s/e+c='\n",
           "[main]\ntype = s3\naccess_key_id = AK\nsecret_access_key = s/e+c=\n",
-          "# main\naccess_key: AK\nsecret_key: s/e+c=\n", "AK s/e+c=")])
+          "# main\naccess_key: AK\nsecret_key: s/e+c=\n", "AK s/e+c=",
+          "Access key ID,Secret access key\nAK,s/e+c=\n")])
 def test_credentials_in_the_usual_forms(tmp_path, text):
     (tmp_path / "keys").write_bytes(text.encode())
     assert subprocess.check_output([DRIVER, tmp_path / "keys"]) == b"AK s/e+c=\n"
