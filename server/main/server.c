@@ -30,6 +30,7 @@
 #include "server/main/secret.h"
 #include "server/main/server_limits.h"
 #include "server/main/server_private.h"
+#include "server/main/stores_file.h"
 #include "server/managesieve/managesieve.h"
 #include "server/mta/mta.h"
 #include "server/net/listener.h"
@@ -603,6 +604,7 @@ int server_open(struct config *config, const struct server_options *o, struct se
 		server_close(&s);
 		return rc;
 	}
+	stores_file_update(s->config.data, &s->config);
 	*ret = s;
 	return OK;
 }
@@ -780,6 +782,7 @@ void server_reload(struct server *s, const char *file)
 		reload_keys(s, &next);
 		reload_scripts(s, &next);
 		cold_setup_apply(&next, s->objects, true);
+		stores_file_update(s->config.data, &next);
 		int tls = server_with_tls(&next, make_tls, s);
 		if (tls == OK) /* else the certificate is bad, or its key not there yet */
 			server_renew_admin(s, &next);

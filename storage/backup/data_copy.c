@@ -189,8 +189,8 @@ struct data_copy *data_copy_new(struct db *db, const char *dir)
 /* These are replaced when they change, never written again. */
 static int link_small(const struct data_copy *c)
 {
-	static const char *const names[] = { "node", "nodes", "secret", "self-signed.pem",
-					     "self-signed.key" };
+	static const char *const names[] = { "node",   "nodes",           "secret",
+					     "stores", "self-signed.pem", "self-signed.key" };
 	char from[PATH_MAX_BYTES + 32], to[PATH_MAX_BYTES + 32];
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {

@@ -7,7 +7,7 @@
  *	DIR/copy/marks   C of each partition: nothing else was acknowledged there (rule S8)
  *	DIR/copy/changes what came since the copy before this one, if the log still has all of it
  *	                 (changes.h)
- *	DIR/copy/node, nodes, secret, self-signed.*
+ *	DIR/copy/node, nodes, secret, stores, self-signed.*
  *
  * So it is a data directory that starts by itself, as one whose log begins anew at C. It stands in
  * DIR/copy.new until it is whole. Who uses it has a lock (flock) on DIR/node: when nobody has that

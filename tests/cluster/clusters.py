@@ -124,12 +124,12 @@ def spread(s, nodes):
 class Cluster:
     def __init__(self, nodes=3, etcd=1, partitions=16, args="--loops 2", net=None, small_disks=(),
                  disk_bytes=disks.ROOMY, hanging_disks=(), options=(), program=None, data=None,
-                 jmap=False):
+                 jmap=False, cold=None):
         """`options`: more lines for the section `cluster` of the configuration. With a `net`, which
         end() ends, its clients speak TLS: they are not on loopback. The nodes `small_disks` have
         their data on disks of `disk_bytes` that can get full, `hanging_disks` on some that can hang
         (self.disks). `program`: instead of the binary; `data`: a data directory to begin with.
-        `jmap`: the nodes have the services "jmap" and "jmaps"."""
+        `jmap`: the nodes have the services "jmap" and "jmaps". `cold`: the value of --cold."""
         clear_left()
         self.dir = tempfile.mkdtemp(prefix=PREFIX)
         whose = os.path.join(self.dir, "owner")
@@ -154,7 +154,8 @@ class Cluster:
                 self.disks[node] = disks.HangingDisk(self.data(node))
             self.ops("up", "--nodes", nodes, "--etcd", etcd, "--partitions", partitions,
                      "--base-port", free_ports(PORTS)[0], "--account", "demo:demo",
-                     *(["--from", data] if data else []), *["--jmap"] * jmap, limit=OPS_LIMIT)
+                     *(["--from", data] if data else []), *["--jmap"] * jmap,
+                     *(["--cold", cold] if cold else []), limit=OPS_LIMIT)
         except BaseException:
             self.end()
             raise

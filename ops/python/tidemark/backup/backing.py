@@ -6,7 +6,7 @@ import os
 import sys
 import time
 
-from tidemark.backup import checksums
+from tidemark.backup import checksums, cold_stores
 from tidemark.backup.commands import admin_options, main
 from tidemark.backup.pace import Pace, done_by
 from tidemark.backup.taking import take
@@ -22,6 +22,7 @@ NICE = 10  # people come first, also where no timer has begun it
 
 def save(vault: Vault, admin: Admin, keep: float) -> int:
     began = time.monotonic()
+    cold_stores.check_retention(cold_stores.stores_of_server(admin), keep)
     os.nice(NICE)
     t = take(vault, admin, keep, Pace(lambda: done_by(admin)).rest)
     total = sum(content.size for content in t.run.files.values())
@@ -74,8 +75,16 @@ def check(vault: Vault) -> int:
     else:
         say("%s complete and undamaged (%s checked)"
             % (counted(count, "backup is", "backups are"), size_text(size)))
+    if has_cold_mail(vault):
+        say("the backups do not contain the message bodies that are in the object store; verify "
+            "those with `tidemark cold check`")
     print(json.dumps({"runs": count, "bytes": size, "problems": len(problems)}))
     return 1 if problems else 0
+
+
+def has_cold_mail(vault: Vault) -> bool:
+    return any(cold_stores.FILE in run.files for share in vault.shares()
+               if (run := share.newest()) is not None)
 
 
 def needed_by(times: list[int]) -> str:

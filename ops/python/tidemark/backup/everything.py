@@ -17,6 +17,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 
+from tidemark.backup import cold_stores
 from tidemark.backup.choose import newest_before
 from tidemark.backup.unpack import Wanted, configured, die_with_parent, offline, unpack, unpacked
 from tidemark.backup.vault import Damaged, Run, Share, Vaults, sync_directory
@@ -217,6 +218,15 @@ def finish(program: str, work: str, parts: list[Part]) -> None:
         part.share.raise_floor(max(floor, int(time.time())) + 2 * MARGIN)
 
 
+def explain_cold_mail(path: str, run: Run) -> None:
+    cold = cold_stores.stores_of_directory(path)
+    if cold.stores:
+        cold_stores.warn_if_expired(cold, run)
+        say("old message bodies are in the object store, so the server needs the original's `cold` "
+            "section. Add `read-only: true` to it for a rehearsal. The stores were: %s"
+            % ", ".join("%s (%s)" % (name, store["url"]) for name, store in cold.stores.items()))
+
+
 def restore_all(vaults: Vaults, moment: float, path: str, program: str, incomplete: bool) -> int:
     parts, path = parts_at(vaults, moment), os.path.abspath(path)
     if parts[0].run.missing > 0:
@@ -241,6 +251,7 @@ def restore_all(vaults: Vaults, moment: float, path: str, program: str, incomple
         % (path, time_text(max(reached)),
            " (for some accounts, as of %s)" % time_text(min(reached))
            if min(reached) < max(reached) else "", size_text(size)))
+    explain_cold_mail(path, parts[-1].run)
     for problem in problems:
         say(problem)
     print(json.dumps({"time": max(reached), "data": path, "bytes": size, "nodes": len(parts),

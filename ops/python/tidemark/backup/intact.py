@@ -78,7 +78,7 @@ def find_backups(program: str, vault: Vault, admin: Admin, affected: list[Json])
         if not wanted:
             return
         try:
-            with past(program, Wanted(share, share.run(at), at)) as (backup, _):
+            with past(program, Wanted(share, share.run(at), at), admin) as (backup, _):
                 for name, items in wanted.items():
                     with suppress(AdminError, Refused, Lost):
                         search_account(backup, admin, name, items, at)

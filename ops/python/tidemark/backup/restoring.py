@@ -105,7 +105,7 @@ class Restoring:
         run = share.run(at)
         is_one = len(wanted) == 1 and not has_two_spellings(wanted[0]) and not is_whole
         one = self.here.admin.partition(wanted[0], run.partitions) if is_one else None
-        with past(self.options.program, Wanted(share, run, self.moment, one),
+        with past(self.options.program, Wanted(share, run, self.moment, one), self.here.admin,
                   self.look) as (there, reached):
             known = there.admin.accounts()
             recreated = {stored_name(name, known) or "" for name in self.gone} - {""}

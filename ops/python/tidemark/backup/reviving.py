@@ -62,7 +62,8 @@ class Reviving:
         run = share.run(max(t for t in share.whole_times() if t <= moment))
         only = self.here.admin.partition(self.account, run.partitions)
         self.moments += 1
-        with past(self.program, Wanted(share, run, moment, only, entry)) as (there, reached):
+        with past(self.program, Wanted(share, run, moment, only, entry),
+                  self.here.admin) as (there, reached):
             name = name_in_backup(there.admin, self.account, self.identity)
             try:
                 then = there.account(name)

@@ -2,6 +2,7 @@
 
 The private server listens on loopback and on a socket of its own, takes no mail and keeps no search
 index. Large files are links into the backup, if that is possible: they are never changed there.
+The private server reads old message bodies from the object stores, and never writes to those.
 """
 from __future__ import annotations
 
@@ -20,10 +21,13 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
+from typing import Any
 
+from tidemark.backup import cold_stores
 from tidemark.backup.vault import Content, Progress, Run, Share
 from tidemark.backup.words import size_text, time_text
 from tidemark.backup.writing import Writing
+from tidemark.migrate.admin import Admin
 from tidemark.migrate.here import Here
 from tidemark import progress as shown
 from tidemark.messages import Trouble, say
@@ -78,6 +82,8 @@ def files_at(share: Share, run: Run, moment: float) -> tuple[dict[str, Content],
             if name in files and files[name].stamp != content.stamp:
                 return dict(run.files), run.time  # a name that came again: both are needed
             files[name] = content
+    if cold_stores.FILE in later.files:  # the changes may refer to the first store
+        files.setdefault(cold_stores.FILE, later.files[cold_stores.FILE])
     return files, int(min(moment, later.begun))
 
 
@@ -175,14 +181,23 @@ def as_if_alone(data: str, run: Run) -> None:
                 % (run.cluster, run.node, run.partitions))
 
 
-def configure(folder: str, data: str, port: int) -> tuple[str, str]:
+def cold_section(data: str, run: Run, live: Admin) -> dict[str, Any]:
+    """The running server's settings take precedence, because a store may have moved since."""
+    cold = cold_stores.stores_of_directory(data)
+    cold_stores.warn_if_expired(cold, run)
+    cold.stores.update(cold_stores.stores_of_server(live, run.cluster).stores)
+    return cold.read_only_section()
+
+
+def configure(folder: str, data: str, port: int, cold: dict[str, Any]) -> tuple[str, str]:
     """The configuration, and the admin socket that it names."""
     path, admin = (os.path.join(folder, name) for name in ("tidemarkd.yaml", "admin"))
     with open(path, "w", encoding="utf-8") as f:
         json.dump({"data": data, "imap": {"listen": "127.0.0.1:%d" % port}, "loops": 2,
                    "imaps": {"listen": []}, "lmtp": {"listen": []}, "search": {"index": False},
                    "admin": {"listen": [], "socket": admin}, "log": {"level": "warn"},
-                   "erasure": {"deadline": "0"}}, f)
+                   "erasure": {"deadline": "0"}, **({"cold": cold} if cold else {})}, f,
+                  ensure_ascii=False)
     return path, admin
 
 
@@ -198,11 +213,11 @@ def wait_ready(here: Here, process: subprocess.Popen[bytes], log: str) -> None:
 
 
 @contextmanager
-def serving(program: str, data: str) -> Iterator[Here]:
+def serving(program: str, data: str, cold: dict[str, Any]) -> Iterator[Here]:
     """A server on a data directory, for this process alone."""
     with tempfile.TemporaryDirectory(prefix="tidemark-") as folder:  # a socket's path is short
         port = free_port()
-        config, admin = configure(folder, data, port)
+        config, admin = configure(folder, data, port, cold)
         here = Here(argparse.Namespace(admin=admin, token=None, insecure=True,
                                        server="127.0.0.1:%d" % port))
         log = os.path.join(folder, "log")
@@ -240,15 +255,15 @@ def unpacked(program: str, wanted: Wanted, progress: Progress,
 
 
 @contextmanager
-def past(program: str, wanted: Wanted,
+def past(program: str, wanted: Wanted, live: Admin,
          look: Callable[[str], None] = lambda _: None) -> Iterator[tuple[Here, int]]:
-    """The server as it was, and when that was. `look` may read its data directory before it
-    starts."""
+    """The server as it was, and when that was. `live` is the running server. `look` may read the
+    data directory before the private server starts."""
     size = sum(content.size for content in wanted.run.files.values())
     progress = shown.Progress("reading the backup", size, size_text)
     with unpacked(program, wanted, progress.add) as (folder, reached):
         progress.end()
         as_if_alone(folder, wanted.run)
         look(folder)
-        with serving(program, folder) as here:
+        with serving(program, folder, cold_section(folder, wanted.run, live)) as here:
             yield here, reached

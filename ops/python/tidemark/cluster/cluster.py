@@ -6,6 +6,7 @@ import os
 
 from tidemark import cluster_wait, programs
 from tidemark.cluster import configuration
+from tidemark.cluster.cold_trial import cold_section
 from tidemark.cluster.place import Place
 from tidemark.messages import Trouble, say
 from tidemark.waiting import wait_for
@@ -57,7 +58,7 @@ class Cluster:
             text += "partitions: %d\n" % made.partitions
         os.makedirs(self.nodes.folder(node), exist_ok=True)
         with open(self.nodes.file(node, "tidemarkd.yaml"), "w", encoding="utf-8") as f:
-            f.write(text)
+            f.write(text + cold_section(place.folder))
 
     def start(self, node: int) -> None:
         self.nodes.start(node, self.binary)

@@ -13,6 +13,7 @@ from typing import NoReturn, Optional
 
 from tidemark import certificates, programs
 from tidemark.admin import Admin
+from tidemark.cluster.cold_trial import cold_section, configure_cold
 from tidemark.cluster.configuration import WORKAROUNDS, alone, knows_workarounds
 from tidemark.configuration import Configuration
 from tidemark.first_accounts import DEMO, Account, account, default_accounts, put_account
@@ -26,6 +27,7 @@ MANAGESIEVE = 14190
 SERVICES = ("imap", "imaps", "lmtp", "admin")
 MTA_SERVICES = ("sasl", "lookup", "policy")
 OPTIONS: Kinds = {"--detach": None, "--restored": None, "--data": text, "--account": account,
+                  "--cold": text,
                   **{"--" + s: port for s in (*SERVICES, "managesieve", "jmap", "mta")}}
 
 
@@ -38,6 +40,7 @@ class Said:
     accounts: list[Account] = field(default_factory=list)
     detach: bool = False
     restored: bool = False
+    cold: str = ""
 
 
 def said_to_run(arguments: list[str]) -> Said:
@@ -45,6 +48,7 @@ def said_to_run(arguments: list[str]) -> Said:
     said = Said(accounts=given.get("--account", []), detach="--detach" in given,
                 restored="--restored" in given, managesieve=given.get("--managesieve", [0])[-1])
     said.data = given.get("--data", [said.data])[-1]
+    said.cold = given.get("--cold", [""])[-1]
     said.ports.update((s, given["--" + s][-1]) for s in (*SERVICES, "jmap") if "--" + s in given)
     if "--mta" in given:
         said.ports.update(zip(MTA_SERVICES, range(given["--mta"][-1], 65536)))
@@ -90,10 +94,11 @@ class Server:
         return "jmap" in self.said.ports and not is_off and knows_workarounds(self.binary)
 
     def write_config(self) -> None:
+        configure_cold(self.data, self.said.cold, self.file("mail"))
         config = alone(self.file("mail"), self.data, "127.0.0.1", self.said.ports,
                        self.wants_workarounds())
         with open(self.config, "w", encoding="utf-8") as f:
-            f.write(config + self.sieve_config() + self.mta_config())
+            f.write(config + self.sieve_config() + self.mta_config() + cold_section(self.data))
 
     def mta_config(self) -> str:
         services = ['%s: "%s"' % (s, self.at(s)) for s in MTA_SERVICES if s in self.said.ports]

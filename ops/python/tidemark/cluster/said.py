@@ -11,7 +11,7 @@ from tidemark.options import SHOWS, Kinds, number, parse, port, shown_of, text
 PROCESS: Kinds = {"--node": number, "--etcd": number}
 OPTIONS: dict[str, Kinds] = {
     "up": {"--nodes": number, "--etcd": number, "--base-port": port, "--partitions": number,
-           "--account": account, "--from": text, "--jmap": None},
+           "--account": account, "--from": text, "--jmap": None, "--cold": text},
     "status": SHOWS,
     "owner": {"--account": text},
     "kill": PROCESS, "stop": PROCESS, "start": PROCESS, "pause": PROCESS, "resume": PROCESS,
@@ -34,6 +34,7 @@ class Said:
     accounts: list[Account] = field(default_factory=list)
     account: str = ""
     data: str = ""  # to begin with
+    cold: str = ""
     node: int = 0
     flags: set[str] = field(default_factory=set)
     shown: list[str] = field(default_factory=list)  # options of status.py
@@ -46,7 +47,8 @@ def said_to_cluster(arguments: list[str]) -> Said:
     if said.verb not in OPTIONS:
         raise Usage("unknown command '%s'" % said.verb)
     given = parse(said.verb, arguments[1:], {"--dir": text, **OPTIONS[said.verb]})
-    for option in ("--dir", "--nodes", "--etcd", "--base-port", "--partitions", "--node"):
+    for option in ("--dir", "--nodes", "--etcd", "--base-port", "--partitions", "--node",
+                   "--cold"):
         if option in given:
             setattr(said, option[2:].replace("-", "_"), given[option][-1])
     take_rest(said, given)

@@ -11,6 +11,7 @@ import uuid
 from tidemark import certificates
 from tidemark.cluster.changes import add_node
 from tidemark.cluster.cluster import ETCD_IS_OLDER, Cluster, find_binary
+from tidemark.cluster.cold_trial import cold_section, configure_cold
 from tidemark.cluster.configuration import WORKAROUNDS, knows_workarounds
 from tidemark.cluster.keys import new_key
 from tidemark.cluster.place import Made, Place, made_of
@@ -41,7 +42,11 @@ def run(said: Said) -> int:
     made.binary = find_binary(made.binary)
     cluster = Cluster(Place(os.path.realpath(folder), made), made.binary)
     if not os.path.exists(cluster.place.file("cluster")):
+        configure_cold(folder, said.cold, said.data)
         make(cluster, said.data, "--jmap" in said.flags)
+    elif said.cold and not cold_section(folder):
+        raise Trouble("cannot add a store, because the cluster in %s was created without --cold" %
+                      folder)
     elif "--jmap" in said.flags and not cluster.place.has_jmap():
         raise Trouble("cannot enable JMAP, because the cluster in %s was created without --jmap" %
                       folder)
