@@ -3,9 +3,9 @@
  * In the flow: state/ of one node -> row_stream_next() -> bytes -> row_sink_put() -> state/ of
  * another, under a generation of its own.
  *
- * The format is that of row_pieces.h, family by family. Keys start at their table, without partition
- * and generation. The same rows make the same bytes on every node, so what was written can be
- * compared with what was sent by streaming it once more.
+ * The format is that of row_pieces.h, family by family. Keys start at their table, without
+ * partition and generation. The same rows make the same bytes on every node, so what was written
+ * can be compared with what was sent by streaming it once more.
  *
  * Rows are written as batches, not ingested as files: what is under a generation that no pointer
  * names is seen by nobody, so nothing else has to be atomic; memory is that of the store's write

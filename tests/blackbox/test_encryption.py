@@ -72,7 +72,7 @@ def test_the_metric_and_the_status(plain, mode, state, line):
 
 def encrypt_directory(path):
     """Sets an fscrypt policy. The key belongs to the file system, and ends with its mount."""
-    add_key, set_policy = 0xC0506617, 0x800C6613  # from linux/fscrypt.h
+    add_key, set_policy = 0xC0506617, 0x800C6613  # FS_IOC_ADD_ENCRYPTION_KEY and ..._POLICY
     key = bytearray(struct.pack("=I36xI36x", 2, 64) + os.urandom(64))
     fd = os.open(path, os.O_RDONLY)
     try:
