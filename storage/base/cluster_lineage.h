@@ -1,5 +1,5 @@
-/* cluster_lineage.h: the part of a cluster's UUID that survives a restore. A restored cluster gets a
- * new UUID, so that no node mistakes it for the original, but it must still find the original's
+/* cluster_lineage.h: the part of a cluster's UUID that survives a restore. A restored cluster gets
+ * a new UUID, so that no node mistakes it for the original, but must still find the original's
  * packs. Pure. */
 #ifndef STORAGE_BASE_CLUSTER_LINEAGE_H
 #define STORAGE_BASE_CLUSTER_LINEAGE_H

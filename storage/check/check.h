@@ -7,8 +7,9 @@
  * horizon, vanished rows) against flags, message and vanished rows; each message has its flags row
  * and the other way round, with the same size; sets of keywords name named slots; bodyrefs against
  * message rows; every body and shape that is referred to is complete or packed, every other one
- * is a candidate; live bytes of packs against locations; usage against mailboxes; nothing above an account's number; ids below the partition's
- * counters; no row that cannot be decoded or belongs to nobody; log and marks. */
+ * is a candidate; live bytes of packs against locations; usage against mailboxes; nothing above an
+ * account's number; ids below the partition's counters; no row that cannot be decoded or belongs to
+ * nobody; log and marks. */
 #ifndef STORAGE_CHECK_CHECK_H
 #define STORAGE_CHECK_CHECK_H
 

@@ -136,7 +136,7 @@ void kv_release(struct kv *kv, struct kv_snapshot **s); /* accepts NULL, leaves 
 int kv_get(struct kv *kv, const struct kv_snapshot *s, enum kv_family f, struct span key,
 	   struct buf *ret);
 int kv_get_tier(struct kv *kv, enum kv_tier t, enum kv_family f, struct span key, struct buf *ret);
-/* Returns 1 if the row exists and 0 if not. Reads nothing from bulk/. `s` NULL: the newest state. */
+/* Returns 1 if the row exists, or 0. Reads nothing from bulk/. `s` NULL: the newest state. */
 int kv_has(struct kv *kv, const struct kv_snapshot *s, enum kv_family f, struct span key);
 /* Reads the value that kv_batch_put_place() would give the row `key`. */
 int kv_get_place(struct kv *kv, struct span key, const struct bulk_place *p, struct buf *ret);

@@ -112,7 +112,7 @@ int cut_forget_location(struct cut *c, guid g)
 }
 
 /* Points row->header to the previous location's header, or into the first chunk until the next read
- * of a row. A damaged chunk must not stop the replica: the other replicas are deleting their copies,
+ * of a row. A damaged chunk must not stop the replica: the others are deleting their copies,
  * so that it could not be repaired. Readers then take the header from the pack. */
 static int find_header(struct cut *c, guid g, const Tm__ColdRow *previous, Tm__ColdRow *row)
 {

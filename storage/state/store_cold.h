@@ -16,7 +16,7 @@ int store_cold(struct store_snapshot *s, partition_id p, guid body, struct arena
 /* Likewise from the newest state. `s` may come from store_in_memory(). */
 int store_cold_newest(struct store *s, partition_id p, guid body, struct arena *a,
 		      Tm__ColdRow **ret);
-/* Walks over the locations by body id, from the start or after the id `after`. The row lives in `a`,
+/* Walks over the locations by body id, from the start or after `after`. The row lives in `a`,
  * which is reset before each call. */
 int store_colds(struct store_snapshot *s, partition_id p, const guid *after, struct arena *a,
 		int (*fn)(void *data, guid body, const Tm__ColdRow *row), void *data);

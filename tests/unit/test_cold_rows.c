@@ -1,5 +1,5 @@
 /* The records of packs become rows: no body and no key is lost or left behind, whatever happened
- * between the leader's decision and the record, and however the entries are divided into batches. */
+ * between the leader's decision and the record, and however the entries are batched. */
 #include "tests/unit/db_fixture.h"
 
 #include "storage/check/check.h"
