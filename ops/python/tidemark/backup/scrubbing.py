@@ -6,6 +6,7 @@ import shlex
 import sys
 import time
 
+from tidemark import cold
 from tidemark.admin import Json, Refused
 from tidemark.backup.commands import admin_options, main
 from tidemark.backup.intact import find_backups
@@ -119,6 +120,31 @@ def show_affected(n: Json, options: argparse.Namespace, is_cluster: bool) -> Non
         say("then move the restored messages to their folders, and expunge the unreadable ones")
 
 
+def scrub_packs(admin: Admin, now: bool, node: int | None) -> Json | None:
+    """Shows the missing and damaged packs, after a new listing if `now` is set. Returns None if no
+    object store is configured."""
+    try:
+        report = admin.get("/cold")
+    except Refused as e:
+        if e.status == 404:  # an earlier release
+            return None
+        raise
+    if not any(n["stores"] for n in report["nodes"]):
+        return None
+    report = cold.run_check(admin, False) if now else report
+    nodes = [n for n in report["nodes"] if node in (None, n["node"])]
+    total = cold.total_of(nodes)
+    packs = {"live": sum(s["live_packs"] for s in total["stores"].values()),
+             "missing": total["missing"], "damaged": total["damaged"],
+             "problems": [p for n in nodes for p in n["problems"]],
+             "failures": [f for n in nodes for f in n["failures"]]}
+    say("object stores: %s; %d missing, %d known to be damaged" % (
+        counted(packs["live"], "pack", "packs"), packs["missing"], packs["damaged"]))
+    cold.show_reasons("the listing failed", [packs["failures"]])
+    cold.show_problems(packs["problems"], packs["missing"] + packs["damaged"])
+    return packs
+
+
 def run() -> int:
     p = admin_options()
     p.add_argument("--program", required=True)
@@ -140,8 +166,12 @@ def run() -> int:
     for node in report["silent"]:
         say("node %d: no answer. It is unreachable, or an upgrade is not finalized; in that case, "
             "run this command on each node" % node)
-    print_json(report)
     remains = any(n["damage"] or n["stopped"] for n in report["nodes"])
+    packs = scrub_packs(admin, options.now, options.node)
+    if packs is not None:
+        report["packs"] = packs
+        remains = remains or bool(packs["problems"] or packs["failures"])
+    print_json(report)
     return DAMAGE_REMAINS if remains or report["silent"] else 0
 
 
