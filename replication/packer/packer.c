@@ -54,7 +54,7 @@ struct packer {
 	uint64_t unknown_total;
 	uint64_t reserved_bytes;
 	GQueue memory_queue; /* the slots that wait for memory, so that large bodies get it too */
-	/* A transfer starts when `allowed_bytes` has reached the `requested_bytes` that include it. */
+	/* A transfer starts when `allowed_bytes` has reached its `requested_bytes`. */
 	uint64_t requested_bytes, allowed_bytes, allowed_ms;
 };
 
@@ -91,7 +91,7 @@ static int host_check_replicas(void *data, const Tm__PackName *pack, struct buf 
 static void pause_unlocked(struct packer *p)
 {
 	g_mutex_unlock(&p->lock);
-	g_usleep(WAIT_MILLISECONDS * 1000);
+	g_usleep(WAIT_MILLISECONDS * G_TIME_SPAN_MILLISECOND);
 	g_mutex_lock(&p->lock);
 }
 

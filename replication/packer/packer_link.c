@@ -44,6 +44,7 @@ struct packer_link {
 	int result;
 	struct own_change change;
 	char store[OBJECT_STORE_NAME_MAX_BYTES + 1], object[PACK_OBJECT_NAME_BYTES];
+	uint64_t absence_ms; /* how long packing waits for a replica that was left out */
 	unsigned probe_count, outstanding;
 	struct replica_probe probes[REPLICA_PEERS_MAX];
 };
@@ -150,6 +151,17 @@ static void ask_replica(struct packer_link *l, struct replica_probe *probe, node
 	router_read(router_of(l), &probe->call);
 }
 
+/* A replica that restarts is left out for a moment, and then applies what it has missed. */
+static bool expects_former_member(const struct packer_link *l)
+{
+	const struct partition *p = l->partition;
+	const struct configuration *c = partition_config(p);
+
+	return c->former_count > 0 && c->learner.v == 0 &&
+	       c->follower_count + 1 < p->owner->node->options.cluster->copies &&
+	       owner_now_ms(p->owner) < p->replica.adopted_ms + l->absence_ms;
+}
+
 /* Asks each follower and the learner once, unless it has already read the object. */
 static void deliver_check(struct message *m, void *receiver)
 {
@@ -160,6 +172,15 @@ static void deliver_check(struct message *m, void *receiver)
 	if (own_change_version(l->partition) != l->version) {
 		own_change_settle(l->partition);
 		reply(l, ERR_NOT_LEADER);
+		return;
+	}
+	if (expects_former_member(l)) {
+		l->probe_count = 1;
+		l->probes[0].request.node = c->former[0].node.v;
+		fail_probe(
+			&l->probes[0],
+			"the node is absent; packing resumes when it returns, or in a few minutes");
+		reply(l, OK);
 		return;
 	}
 	l->probe_count = c->follower_count + (c->learner.v != 0);
@@ -207,7 +228,8 @@ static int call_loop(struct packer_link *l, void (*deliver)(struct message *, vo
 		return ERR_NOT_LEADER;
 	send_to_loop(&l->request, deliver);
 	while (expected > 0 && !atomic_load(&l->is_closed)) {
-		if (g_async_queue_timeout_pop(l->replies, POLL_MAX_MILLISECONDS * 1000) != NULL) {
+		if (g_async_queue_timeout_pop(
+			    l->replies, POLL_MAX_MILLISECONDS * G_TIME_SPAN_MILLISECOND) != NULL) {
 			expected--;
 		} else if (!has_cancelled && is_outdated(l)) {
 			has_cancelled = true;
@@ -249,8 +271,8 @@ int packer_link_check_replicas(struct packer_link *l, uint64_t version, const Tm
 			       struct buf *why)
 {
 	const struct node *n = l->partition->owner->node;
-	uint64_t end_ms = clock_boot_ms() + object_stores_settings(n->db->objects).timeout_ms +
-			  CHECK_EXTRA_MILLISECONDS;
+	struct cold_settings settings = object_stores_settings(n->db->objects);
+	uint64_t end_ms = clock_boot_ms() + settings.timeout_ms + CHECK_EXTRA_MILLISECONDS;
 	pack_id id;
 
 	assert(pack->id.len == sizeof(id.b));
@@ -258,6 +280,7 @@ int packer_link_check_replicas(struct packer_link *l, uint64_t version, const Tm
 	pack_object_name(l->object, n->db->identity.cluster, l->partition->id, id);
 	(void)g_strlcpy(l->store, pack->store, sizeof(l->store));
 	l->version = version;
+	l->absence_ms = MIN(settings.min_age_ms, (uint64_t)NODE_GONE_SECONDS * 1000);
 	for (unsigned i = 0; i < REPLICA_PEERS_MAX; i++)
 		l->probes[i].result = PROBE_UNKNOWN;
 	for (gulong pause_ms = POLL_MIN_MILLISECONDS;;

@@ -1,8 +1,8 @@
-/* own_change.h: lets a job on another thread commit records as the partition's leader, without an op.
+/* own_change.h: lets a job on another thread commit records as the leader, without an op.
  *
  * The records must not depend on the partition's memory, so they do not wait for evaluated batches,
- * and no op waits for them (W1). A change belongs to the configuration in which its job began: it is
- * refused in any other, so whatever the job has checked about the members still holds.
+ * and no op waits for them (W1). A change belongs to the configuration in which its job began. It
+ * is refused in any other, so whatever the job has checked about the members still holds.
  *
  * Thread: the partition's loop, unless a field states otherwise. */
 #ifndef REPLICATION_PARTITION_OWN_CHANGE_H

@@ -71,7 +71,7 @@ bool pack_object_parse(const char *name, const char *prefix, pack_id *ret)
 	if (count != 2 * sizeof(ret->b) || digits[count] != '\0')
 		return false;
 	for (size_t i = 0; i < sizeof(ret->b); i++)
-		ret->b[i] = (uint8_t)(hex_digit(digits[2 * i]) << 4 | hex_digit(digits[2 * i + 1]));
+		ret->b[i] = (uint8_t)(16 * hex_digit(digits[2 * i]) + hex_digit(digits[2 * i + 1]));
 	return true;
 }
 

@@ -1,5 +1,5 @@
-/* pack_inspect.c: compares the listings of the stores with the pack rows, and reads a bounded sample
- * of packed chunks (CP8). It changes nothing, so a read-only node does it too. */
+/* pack_inspect.c: compares the listings of the stores with the pack rows, and reads a bounded
+ * sample of packed chunks (CP8). It changes nothing, so a read-only node does it too. */
 #include "storage/base/err.h"
 #include "storage/base/logfmt.h"
 #include "storage/packer/pack_private.h"

@@ -15,6 +15,7 @@ enum {
 	RETRY_MIN_MILLISECONDS = 1000,
 	RETRY_MAX_MILLISECONDS = 10 * 60 * 1000,
 	DOUBLINGS_MAX = 20,
+	RECHECK_FIRST_DOUBLINGS = 6, /* about a minute */
 };
 
 struct pack_job *pack_job_new(const struct pack_job_options *o)
@@ -257,6 +258,11 @@ static bool is_round_due(const struct pack_job *j, const struct cold_settings *s
 	return (int64_t)now_ms >= j->round_ms + (int64_t)s->round_ms;
 }
 
+static bool is_inspection_due(const struct pack_job *j, uint64_t now_ms)
+{
+	return j->must_inspect || (j->recheck_ms != 0 && now_ms >= j->recheck_ms);
+}
+
 bool pack_job_is_due(const struct pack_job *j, const struct cold_settings *settings)
 {
 	uint64_t now_ms = clock_boot_ms();
@@ -265,7 +271,7 @@ bool pack_job_is_due(const struct pack_job *j, const struct cold_settings *setti
 		return now_ms >= j->retry_ms &&
 		       (j->must_inspect || now_ms >= j->created_ms + MIN(settings->min_age_ms,
 									 START_MAX_MILLISECONDS));
-	if (j->must_inspect || is_round_due(j, settings, now_ms))
+	if (is_inspection_due(j, now_ms) || is_round_due(j, settings, now_ms))
 		return true;
 	return !settings->read_only &&
 	       ((j->scan.is_open && now_ms >= j->retry_ms) || is_scan_due(j, settings, now_ms));
@@ -289,7 +295,8 @@ static void show_pause(struct pack_job *j)
 
 static void pause_packing(struct pack_job *j, int rc)
 {
-	/* After a change of the configuration, the job either ends or continues with new members. */
+	/* After a change of the configuration, the job either ends or continues with new
+	 * members. */
 	if (rc == ERR_NOT_LEADER || pack_is_cancelled(j)) {
 		j->retry_ms = clock_boot_ms() + doubled_ms(0, j->settings.round_ms);
 		return;
@@ -316,21 +323,37 @@ static int begin(struct pack_job *j)
 	return OK;
 }
 
+static int inspect_between_rounds(struct pack_job *j)
+{
+	struct pack_listings listings = { 0 };
+	int rc = j->lacks_heartbeat && !j->settings.read_only ? pack_write_heartbeats(j) : OK;
+
+	if (rc == OK)
+		rc = pack_inspect(j, &listings);
+	pack_listings_free(&listings);
+	pack_explain_deletion(j);
+	return rc;
+}
+
+/* A short outage must not cost a whole day's heartbeat. */
+static void plan_recheck(struct pack_job *j)
+{
+	if (!j->lacks_heartbeat && j->status.inspection_failure[0] == '\0') {
+		j->recheck_ms = j->rechecks = 0;
+		return;
+	}
+	j->recheck_ms = clock_boot_ms() +
+			doubled_ms(RECHECK_FIRST_DOUBLINGS + j->rechecks++, j->settings.round_ms);
+}
+
 static void run_round(struct pack_job *j, bool is_due)
 {
 	uint64_t start_ms = clock_boot_ms(), round = j->status.round;
-	int rc;
 
 	j->must_inspect = false;
-	if (is_due && !j->settings.read_only) {
-		rc = pack_round(j);
-	} else {
-		struct pack_listings listings = { 0 };
+	int rc = is_due && !j->settings.read_only ? pack_round(j) : inspect_between_rounds(j);
 
-		rc = pack_inspect(j, &listings);
-		pack_listings_free(&listings);
-		pack_explain_deletion(j);
-	}
+	plan_recheck(j);
 	/* An interrupted round may have been committed, so the row decides when the next is due. */
 	if (rc == ERR_NOT_LEADER || pack_is_cancelled(j)) {
 		j->has_begun = false;
@@ -455,7 +478,7 @@ void pack_job_step(struct pack_job *j)
 	}
 	bool has_round = is_round_due(j, &j->settings, clock_boot_ms());
 
-	if (has_round || j->must_inspect)
+	if (has_round || is_inspection_due(j, clock_boot_ms()))
 		run_round(j, has_round);
 	if (!j->has_begun || j->settings.read_only)
 		return;

@@ -1,5 +1,6 @@
-/* pack_job.h: the job with which a partition's leader moves old bodies into packs, and deletes packs
- * that are no longer needed. replication/README.md, "Packing old bodies", has the rules CP1 to CP9.
+/* pack_job.h: the job with which a partition's leader moves old bodies into packs, and deletes
+ * packs that are no longer needed. replication/README.md, "Packing old bodies", has the rules CP1
+ * to CP9.
  *
  *	pack_job.c      what is due, and the pauses after failures
  *	pack_select.c   which bodies must move

@@ -51,6 +51,9 @@ struct pack_job {
 	uint64_t attempts; /* for the planted mistake "cold-numbered-names" */
 
 	bool must_inspect;
+	bool lacks_heartbeat; /* the last attempt has failed for some store */
+	uint64_t recheck_ms;  /* when a failed heartbeat or inspection is retried; 0: none failed */
+	unsigned rechecks;    /* consecutive */
 	GHashTable *problems, *earlier_problems; /* "STORE OBJECT" of missing and damaged packs */
 	GArray *damaged_samples;                 /* struct pack_sample; they are read again */
 };
@@ -125,7 +128,8 @@ int pack_scan_next(struct pack_job *j, struct pack_batch *b);
 int pack_get(struct pack_job *j, const Tm__PackName *pack, uint64_t offset, size_t bytes,
 	     struct buf *out);
 struct pack_body pack_body_of(guid body, const Tm__ColdRow *location);
-/* Decrypts a body whose chunks begin at `stored`, and appends it to `out`. On ERR_CORRUPT, *ret_chunk is the damaged chunk. */
+/* Decrypts a body whose chunks begin at `stored`, and appends it to `out`. On ERR_CORRUPT,
+ * *ret_chunk is the damaged chunk. */
 int pack_open_body(guid body, const Tm__ColdRow *location, const char *stored, struct buf *out,
 		   uint32_t *ret_chunk);
 /* Loads the bodies of a batch. Those that cannot be read stay unloaded, and j->why has the reason.
@@ -156,6 +160,8 @@ void pack_report(struct pack_job *j, const Tm__PackName *pack, int error,
 /* ---- pack_round.c ---- */
 
 int pack_round(struct pack_job *j);
+/* Writes the heartbeats of a round. Fails only if the step must end. */
+int pack_write_heartbeats(struct pack_job *j);
 /* Sets status.deletion_paused from the last round and the last inspection. */
 void pack_explain_deletion(struct pack_job *j);
 

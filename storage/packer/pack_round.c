@@ -76,8 +76,9 @@ static int find_expired(struct expired_packs *e)
 
 /* A store without live packs gets none, so that it becomes empty. A failure does not end the round,
  * because a full store must be able to shrink. */
-static int write_heartbeats(struct pack_job *j)
+int pack_write_heartbeats(struct pack_job *j)
 {
+	j->lacks_heartbeat = false;
 	j->verified_store[0] = '\0'; /* that object may expire */
 	for (unsigned i = 0; i < j->status.store_count; i++) {
 		const struct pack_store_status *s = &j->status.stores[i];
@@ -88,6 +89,7 @@ static int write_heartbeats(struct pack_job *j)
 
 		if (rc == ERR_NOT_LEADER || pack_is_cancelled(j))
 			return ERR_NOT_LEADER;
+		j->lacks_heartbeat = j->lacks_heartbeat || rc < 0;
 		if (rc < 0)
 			log_warn("cannot write a cold heartbeat", LOG_PARTITION(j->o.partition),
 				 LOG_STR("why", j->why));
@@ -260,7 +262,7 @@ int pack_round(struct pack_job *j)
 
 	arena_init(&a);
 	if (rc == OK)
-		rc = write_heartbeats(j);
+		rc = pack_write_heartbeats(j);
 	if (rc == OK)
 		rc = pack_inspect(j, &listings);
 	if (rc == OK)

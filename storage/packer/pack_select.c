@@ -72,7 +72,7 @@ static int is_large_enough(struct walk *w, const struct message_info *m)
 		rc = shape_decode_top(buf_span(&w->shape), &w->scratch, &shape);
 	if (rc == ERR_NOT_FOUND || rc == ERR_CORRUPT)
 		return 0; /* it was just deleted, or the scrubber must repair it first */
-	return rc < 0 ? rc : m->size >= shape->root->header_bytes + j->settings.min_bytes;
+	return rc != OK ? rc : m->size >= shape->root->header_bytes + j->settings.min_bytes;
 }
 
 /* Returns 1 if the body has local chunks that belong into a pack. */

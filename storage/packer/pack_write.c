@@ -1,5 +1,5 @@
-/* pack_write.c: writes one pack: PackBegun, PUT, read back, check the replicas, BodiesPacked (CP2 to
- * CP5). Also returns bodies from a draining store to local chunks (CP9). */
+/* pack_write.c: writes one pack: PackBegun, PUT, read back, check the replicas, BodiesPacked (CP2
+ * to CP5). Also returns bodies from a draining store to local chunks (CP9). */
 #include "storage/base/clock.h"
 #include "storage/base/crash_point.h"
 #include "storage/base/err.h"

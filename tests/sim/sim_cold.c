@@ -1,9 +1,9 @@
 /* sim_cold.c: packing and deleting (replication/README.md, CP1 to CP9) over simulated months.
  *
- * The real job (storage/packer/) runs against the real rows and simulated buckets. Between any two of
- * its actions, clients change mail, and its leadership may end; the deposed job then continues days
- * later. Backups are restored beside the original or instead of it, stores are drained, clocks jump,
- * and buckets are down for longer than cold.keep.
+ * The real job (storage/packer/) runs against the real rows and simulated buckets. Between any two
+ * of its actions, clients change mail, and its leadership may end; the deposed job then continues
+ * days later. Backups are restored beside the original or instead of it, stores are drained, clocks
+ * jump, and buckets are down for longer than cold.keep.
  *
  * Every message of every running site must be readable every day, also in a backup that is restored
  * within the guarantee. In the end, the buckets must hold only what the last site needs.
@@ -38,12 +38,12 @@ void found(const char *format, ...)
 {
 	va_list arguments;
 
-	printf("seed %llu, day %llu: ", (unsigned long long)present_seed,
-	       (unsigned long long)(clock_boot_ms() / DAY_MS));
 	va_start(arguments, format);
-	(void)vprintf(format, arguments);
+	const char *finding = g_strdup_vprintf(format, arguments);
+
 	va_end(arguments);
-	printf("\n");
+	printf("seed %llu, day %llu: %s\n", (unsigned long long)present_seed,
+	       (unsigned long long)(clock_boot_ms() / DAY_MS), finding);
 	(void)fflush(stdout);
 	_exit(1);
 }

@@ -85,7 +85,9 @@ static int change(struct bucket *b, struct object_attempt *a)
 
 	if (has_fault())
 		return OK; /* and nothing has happened */
-	if (!has_fault() && !has_fault()) {
+	bool is_delayed = has_fault();
+
+	if (!is_delayed && !has_fault()) {
 		change_object(b, a->name, is_put ? copy_bytes(a->data, has_fault()) : NULL);
 		return has_fault() ? object_attempt_fail(a, ERR_TIMED_OUT, "no response") : OK;
 	}
