@@ -1,0 +1,131 @@
+"""Packing in a cluster: through failovers, with a replica that cannot reach the store, and
+during an upgrade."""
+import os
+import random
+import signal
+
+import pytest
+
+from bitflips import LARGE, SMALL, append_all, bodies, random_mail
+from cold_commands import wait_packed
+from cold_stores import S3Mock, cold_section, file_store
+from packing import DAILY, HEARTBEAT_BYTES, packs, reasons, total
+from replicas import assert_identical
+from waiting import wait_until
+
+ROUNDS = DAILY | {"round": "500ms"}
+
+
+def set_section(cluster, node, section):
+    """Replaces the node's `cold:` section, and reloads it."""
+    path = os.path.join(cluster.dir, "node%d" % node, "tidemarkd.yaml")
+    with open(path) as f:
+        lines = [line for line in f if not line.startswith("cold:")]
+    with open(path, "w") as f:
+        f.writelines([*lines, section])
+    reloads = cluster.log(node).count('msg="reloaded"')
+    cluster.signal(node, signal.SIGHUP)
+    cluster.wait_for_log(node, lambda log: log.count('msg="reloaded"') > reloads)
+
+
+@pytest.mark.slow
+def test_repacking_and_recalling_survive_failovers(make_cluster, tmp_path):
+    with S3Mock(tmp_path) as mock:
+        def section(**store):
+            return cold_section({"main": mock.store | store}, test=ROUNDS, cache=0, keep="2d",
+                                timeout="1m")
+
+        def kill_leader_during(method):
+            leader = cluster.owner(account.name)
+            mock.fail("stall", [method])
+            wait_until(lambda: mock.in_flight)
+            cluster.kill(leader)
+            append_all(cluster.connect(cluster.others(leader)[0], account), mails[:1])
+            mails.append(mails[0])
+            mock.fail(None)
+            cluster.start(leader)
+            cluster.wait_healthy()
+
+        cluster = make_cluster(partitions=1, args="--loops 2 --collect-after 1")
+        account, deleted = cluster.account(), cluster.account()
+        mails = [random_mail(random, size) for size in (SMALL, LARGE, 3 * LARGE) * 3]
+        append_all(cluster.connect(1, account), mails)
+        append_all(cluster.connect(1, deleted), mails * 2)
+        for node in cluster.ids():
+            set_section(cluster, node, section())
+        wait_packed(cluster.admin(1), mails * 3)
+        first = packs(mock)
+        cluster.admin(1).delete(deleted.name)
+        kill_leader_during("PUT")
+        wait_until(lambda: not first & packs(mock))
+        assert bodies(cluster.connect(1, account)) == mails
+
+        mock.latency = 0.2
+        for node in cluster.ids():
+            set_section(cluster, node, section(drain=True))
+        kill_leader_during("GET")
+        mock.latency = 0
+        wait_until(lambda: not mock.objects)
+        assert bodies(cluster.connect(2, account)) == mails
+        assert_identical(cluster)
+
+
+@pytest.mark.slow
+def test_nothing_is_packed_until_every_replica_can_read(make_cluster, tmp_path):
+    cluster = make_cluster(partitions=1)
+    account, mails = cluster.account(), [random_mail(random, size) for size in (SMALL, LARGE)]
+    append_all(cluster.connect(1, account), mails)
+    leader = cluster.owner(account.name)
+    admin, odd = cluster.admin(leader), cluster.others(leader)[0]
+    shared, private = (cold_section({"main": file_store(tmp_path / name)}, test=ROUNDS)
+                       for name in ("shared", "private"))
+    for node in cluster.others(odd):
+        set_section(cluster, node, shared)
+    for section, reason in ("", "the store is not in its configuration"), (private, ""):
+        set_section(cluster, odd, section)
+        wait_until(lambda: "node %d cannot read store main: %s" % (odd, reason) in
+                   (paused := reasons(admin, "packing_paused")) and
+                   bool(reason) == ("configuration" in paused))
+        assert total(admin, "due_bodies") == 2
+        assert all(path.stat().st_size == HEARTBEAT_BYTES
+                   for path in tmp_path.glob("shared/*/*/" + "?" * 32))
+    set_section(cluster, odd, shared)
+    wait_packed(admin, mails)
+    assert bodies(cluster.connect(odd, account)) == mails
+    assert_identical(cluster)
+
+
+@pytest.mark.slow
+def test_packing_waits_for_a_replica_that_may_only_be_restarting(make_cluster, tmp_path):
+    cluster = make_cluster(partitions=1)
+    account, mails = cluster.account(), [random_mail(random, SMALL)]
+    leader = cluster.owner(account.name)
+    admin, absent = cluster.admin(leader), cluster.others(leader)[0]
+    section = cold_section({"main": file_store(tmp_path)}, test=ROUNDS | {"min-age": "5s"})
+    append_all(cluster.connect(leader, account), mails)
+    for node in cluster.others(absent):
+        set_section(cluster, node, section)
+    wait_until(lambda: "not in its configuration" in reasons(admin, "packing_paused"))
+    cluster.kill(absent)
+    wait_until(lambda: "the node is absent" in reasons(admin, "packing_paused"))
+    wait_packed(admin, mails)
+
+
+@pytest.mark.slow
+def test_nothing_is_packed_before_the_upgrade_is_finalized(make_cluster, monkeypatch, tmp_path):
+    with S3Mock(tmp_path) as mock:
+        monkeypatch.setenv("NODE_OPTIONS", cold_section({"main": mock.store}, test=ROUNDS))
+        monkeypatch.setenv("TIDEMARK_PROTOCOL", "7")
+        cluster = make_cluster(partitions=1)
+        account, mails = cluster.account(), [random_mail(random, SMALL)]
+        append_all(cluster.connect(1, account), mails)
+        del cluster.env["TIDEMARK_PROTOCOL"]
+        for node in cluster.ids():
+            cluster.ops("restart", "--node", node)
+            cluster.wait_healthy()
+            wait_until(lambda: "not finalized" in reasons(
+                cluster.admin(cluster.owner(account.name)), "packing_paused"))
+            assert not mock.requests["PUT"]
+        cluster.ops("finalize")
+        wait_packed(cluster.admin(1), mails)
+        assert packs(mock) and bodies(cluster.connect(2, account)) == mails
