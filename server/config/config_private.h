@@ -54,7 +54,7 @@ struct config_store *config_store_add(struct config_reader *r, struct span name,
 /* `value` is empty if it is not a scalar. */
 void config_store_set(struct config_reader *r, struct config_store *store, struct span key,
 		      struct span value, yaml_mark_t at);
-/* Reports the options that the entry lacks. */
+/* Reports the options that the newest entry lacks. */
 void config_store_finish(struct config_reader *r, const struct config_store *store, yaml_mark_t at);
 /* Returns what is wrong with cold.write, or NULL. */
 const char *config_stores_write_flaw(const struct config *c);

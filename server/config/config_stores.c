@@ -4,6 +4,7 @@
 #include "storage/objects/cold_settings.h"
 #include "storage/objects/store_url.h"
 
+#include <assert.h>
 #include <glib.h>
 #include <jansson.h>
 #include <stdlib.h>
@@ -85,6 +86,7 @@ static const char *store_string_flaw(const struct config_store *store, const cha
 void config_store_set(struct config_reader *r, struct config_store *store, struct span key,
 		      struct span value, yaml_mark_t at)
 {
+	assert(store != NULL);
 	const char **field = store_string(store, key);
 	const char *flaw = NULL;
 
@@ -130,8 +132,9 @@ void config_store_finish(struct config_reader *r, const struct config_store *sto
 		tell_store(r, at, store, span_str("credentials"),
 			   "is required: a file with the access key and the secret key");
 	/* Each of the two would take the other's packs for unknown objects. */
-	for (const struct config_store *other = r->c->cold.stores; other < store; other++)
-		if (other->url != NULL && is_same_store(other->url, store->url))
+	for (size_t i = 0; i + 1 < r->c->cold.store_count; i++)
+		if (r->c->cold.stores[i].url != NULL &&
+		    is_same_store(r->c->cold.stores[i].url, store->url))
 			tell_store(r, at, store, span_str("url"), "is also that of another store");
 }
 

@@ -28,7 +28,7 @@ def downloads(cluster, node, account):
     emails = c.call(["Email/get", mine | {"ids": ids, "properties": ["blobId"]}],
                     using=(CORE, MAIL))[0][1]["list"]
     path = session["downloadUrl"][session["downloadUrl"].index("/jmap/"):]
-    return [c.request("GET", path.format(**mine, blobId=e["blobId"], name="m", type="text/plain"))[2]
+    return [c.request("GET", path.format(**mine, blobId=e["blobId"], name="m", type="a/b"))[2]
             for e in emails]
 
 
