@@ -36,7 +36,8 @@ int look_ahead_read(struct look_ahead *l, struct reader *r)
 		uids[i].v = l->at[i].entry->uid;
 	int rc = reader_rows(r, uids, l->count, row_is_there, l);
 
-	for (l->next = 0; l->next < l->count; l->next++)
+	/* After an error, such as ERR_WOULD_WAIT, a row that was not found may still exist. */
+	for (l->next = 0; rc == OK && l->next < l->count; l->next++)
 		l->some_gone = l->some_gone || !l->at[l->next].found;
 	l->next = 0;
 	return rc;
