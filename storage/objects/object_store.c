@@ -17,6 +17,7 @@
 
 enum {
 	ATTEMPTS_MAX = 6,
+	UNANSWERED_MAX = 3,
 	BACKOFF_FIRST_MILLISECONDS = 50,
 	SLOWEST_BYTES_PER_MILLISECOND = 256,
 	DOWN_SILENCE_MILLISECONDS = 500,
@@ -276,8 +277,13 @@ static int run_request(struct object_store *s, struct object_attempt *a, struct 
 		a->silence_ms = MIN(timeout_ms, DOWN_SILENCE_MILLISECONDS);
 	if (s->read_only && (a->method == OBJECT_PUT || a->method == OBJECT_DELETE))
 		return object_attempt_fail(a, ERR_DENIED, "cold.read-only is set");
-	int rc = attempt_with_retries(s, a, is_hurried ? 1 : 3);
+	int rc = attempt_with_retries(s, a, is_hurried ? 1 : UNANSWERED_MAX);
 
+	if (is_hurried && a->was_unanswered && s->full_wait_ms == 0 &&
+	    clock_boot_ms() < a->deadline_ms) {
+		a->silence_ms = timeout_ms; /* another request has found that the store is back */
+		rc = attempt_with_retries(s, a, UNANSWERED_MAX);
+	}
 	if (rc == ERR_CLOSED)
 		return object_attempt_fail(a, rc, "the request was cancelled");
 	record_outcome(s, a, rc);
