@@ -89,7 +89,7 @@ set(CMAKE_C_FLAGS_DEBUG "-O1")
 
 pkg_check_modules(LIBS REQUIRED IMPORTED_TARGET libuv openssl zlib glib-2.0 gmime-3.0 libgsasl
 	libprotobuf-c rocksdb libmicrohttpd jansson libcurl yaml-0.1 libxxhash nanomsg libargon2 nettle
-	cjose libidn2 liblz4)
+	cjose libidn2 liblz4 libzstd)
 # Later versions of GLib deprecate functions whose replacements Debian 12 does not have.
 if(LIBS_glib-2.0_VERSION VERSION_GREATER_EQUAL 2.75)
 	add_compile_definitions(GLIB_VERSION_MIN_REQUIRED=GLIB_VERSION_2_74)
@@ -149,39 +149,46 @@ add_custom_target(generated_sources)
 add_dependencies(generated_sources html_names proto_sources)
 room(storage/query USES storage/mail)
 room(server/imap/syntax USES storage/mail storage/query)
-room(server/config)
+room(server/config USES storage/objects)
+room(storage/objects)
+room(storage/pack)
+room(storage/cold USES storage/objects storage/pack)
 room(storage/kv)
 # RocksDB's C header does not state its version.
 string(REGEX MATCH "^[0-9]+" ROCKSDB_MAJOR "${LIBS_rocksdb_VERSION}")
 set_source_files_properties(storage/kv/rocks_copy.c storage/kv/rocks_scan.c PROPERTIES
 	COMPILE_DEFINITIONS ROCKSDB_MAJOR=${ROCKSDB_MAJOR})
 room(storage/log USES storage/kv)
-room(storage/state USES storage/kv storage/log)
+room(storage/state USES storage/kv storage/log storage/cold)
 room(storage/index USES storage/kv storage/mail)
 room(storage/mailbox)
 room(storage/change USES storage/mailbox storage/log)
 room(storage/read USES storage/mailbox storage/state storage/index storage/mail storage/query)
 room(storage/indexer USES storage/kv storage/state storage/index storage/mail storage/mailbox
-	storage/read)
-room(storage/datadir USES storage/kv storage/log storage/state storage/indexer)
+	storage/objects storage/read)
+room(storage/datadir USES storage/kv storage/log storage/state storage/indexer storage/objects
+	storage/cold)
 room(storage/check USES storage/kv storage/state storage/datadir)
 room(storage/backup USES storage/kv storage/log storage/state storage/datadir)
 room(storage/erase USES storage/kv storage/log storage/state storage/datadir storage/backup)
 room(storage/scrub USES storage/kv storage/log storage/state storage/index storage/indexer
 	storage/datadir)
+room(storage/packer USES storage/state storage/mail storage/objects storage/pack)
 room(replication/coordinator)
 room(replication/replica USES replication/coordinator storage/log)
 room(replication/transport USES replication/coordinator)
 room(replication/placement USES replication/coordinator)
 room(replication/snapshot USES replication/coordinator replication/transport
-	storage/datadir storage/kv storage/log storage/state)
+	storage/datadir storage/index storage/kv storage/log storage/state)
 room(replication/partition USES replication/coordinator replication/replica replication/transport
 	replication/placement replication/snapshot storage/datadir storage/indexer storage/kv
 	storage/log storage/state storage/mailbox storage/change storage/read storage/erase
-	storage/scrub)
+	storage/scrub storage/packer storage/objects)
 room(replication/router USES replication/partition replication/coordinator replication/transport
 	storage/change storage/mail)
-room(replication USES replication/coordinator replication/replica replication/transport
+room(replication/packer USES replication/partition replication/router storage/objects storage/pack
+	storage/packer)
+room(replication USES replication/packer storage/packer replication/coordinator replication/replica replication/transport
 	replication/placement replication/snapshot replication/partition replication/router
 	storage/datadir storage/kv storage/log storage/state storage/mailbox storage/change storage/read
 	storage/scrub)
@@ -229,7 +236,8 @@ room(server/admin USES server/front server/dialog server/jobs server/auth server
 	server/directory server/imap/syntax server/sieve storage/change)
 room(server/status USES server/admin server/config server/net replication replication/coordinator
 	replication/partition replication/placement replication/router replication/transport
-	storage/datadir storage/erase storage/scrub)
+	storage/cold storage/datadir storage/erase storage/scrub replication/packer storage/objects
+	storage/packer)
 
 # Everything except the program's own files.
 add_library(tm_server INTERFACE)
@@ -287,6 +295,8 @@ enable_testing()
 pkg_check_modules(CHECK IMPORTED_TARGET check)
 # What ops/test builds for TSan is linked with what it tests, so that the rest need not be built.
 set(LIBS_test_cpus tm_storage_base)
+set(LIBS_test_pack_format tm_storage_pack)
+set(LIBS_test_store_body tm_storage_state)
 set(LIBS_test_inbox tm_storage_base)
 set(LIBS_test_loop tm_storage_base)
 set(LIBS_test_ask tm_server_front)
@@ -300,6 +310,7 @@ set(LIBS_test_read_search tm_storage_read tm_server_imap_syntax)
 set(LIBS_test_emails tm_replication)
 set(LIBS_test_email_model tm_replication)
 set(LIBS_test_body_lists tm_storage_mail)
+set(LIBS_test_identity tm_storage_datadir tm_storage_pack)
 set(LIBS_test_sieve tm_server_sieve)
 set(LIBS_test_sieve_shares tm_server_sieve)
 # Those that play whole sessions (tests/unit/play.h) have a node over the simulators' loop and disk,
@@ -353,6 +364,7 @@ foreach(file ${SIM})
 endforeach()
 target_link_libraries(sim_domains PRIVATE tm_server_jobs)
 target_link_options(sim_domains PRIVATE -Wl,--wrap=router_op)
+target_link_options(sim_cold PRIVATE -Wl,--wrap=pack_id_generate)
 # Drivers: every tests/*/*_driver.c is a program with which tests in Python reach one module.
 file(GLOB DRIVERS CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/*/*_driver.c)
 foreach(file ${DRIVERS})

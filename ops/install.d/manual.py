@@ -12,7 +12,7 @@ from typing import Iterator, Optional
 
 ROW = re.compile(r" {2,4}(\S.*?) {2,}(\S.*)| {2}(--\S.*)")
 PART = re.compile(r"--[a-z-]+[^:]*: |Allowed: ")  # begins a line of its own
-OPTION = re.compile(r"(?: {2})?#?([a-z][a-z-]*): *(.*)")
+OPTION = re.compile(r"(?: {2}){0,2}#?([a-z][a-z-]*): *(.*)")
 OTHERS = {"tidemark": "tidemarkd(8), tidemarkd.yaml(5)",
           "tidemarkd": "tidemark(1), tidemarkd.yaml(5)",
           "tidemarkd.yaml": "tidemarkd(8), tidemark-node(1)"}
@@ -120,7 +120,7 @@ def options(lines: list[str]) -> Iterator[str]:
         elif re.match(r" *# ", line):
             comment.append(line.strip()[2:])
         elif option and not option.group(2):
-            section = option.group(1)
+            section = "%s.%s" % (section, option[1]) if line.startswith("  ") else option[1]
             yield ".SS %s" % section
             yield from map(roff, comment)
             comment = []

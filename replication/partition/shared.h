@@ -29,6 +29,8 @@ struct metrics;
 struct node_placer;
 struct outgoing;
 struct owner;
+struct pack_probes;
+struct packer;
 struct partition;
 struct peer_frame;
 struct peers;
@@ -87,6 +89,8 @@ struct node_options {
 	 * adds is in the arena. Thread: any. */
 	void (*tell_seen)(void *data, const char *account, account_id id, struct arena *a,
 			  Tm__NodeAnswer *out);
+	/* Implements repair_peers.answer_cold. May be NULL. Thread: any. */
+	char *(*answer_cold)(void *data, int kind);
 	/* Reports a change that this node has committed as the leader. `n` is valid during the
 	 * call. May be NULL. Thread: the partition's loop, which is `l`. */
 	void (*noticed)(void *data, struct loop *l, const struct notice *n);
@@ -126,6 +130,8 @@ struct node {
 	struct repair_link *repair;      /* NULL: it is alone */
 	struct sent_chunks *sent_chunks; /* likewise */
 	struct scrubber *scrubber;       /* NULL in a simulation */
+	struct packer *packer;
+	struct pack_probes *pack_probes; /* NULL: it is alone */
 	struct snapshot_bounds snapshot_bounds;
 	struct renumber_wanted *renumber_wanted;
 	struct eraser *eraser; /* the server's; may be NULL */
@@ -138,7 +144,7 @@ struct node {
 
 	/* Anyone. */
 	_Atomic unsigned protocol;     /* node_knows(). Alone: this program's */
-	_Atomic bool refuses_older;    /* partition_may_write_directory() */
+	_Atomic unsigned min_protocol; /* that partition_may_store() has recorded */
 	struct quota_presets quotas;   /* of accounts without limits of their own; at first none */
 	_Atomic bool own_seen;         /* \Seen of mailboxes that are shared from now on */
 	_Atomic unsigned history_days; /* that what happened is remembered; 0: not at all */

@@ -35,12 +35,24 @@ struct config_certificate {
 	struct config_place certificate_at, key_at;
 };
 
+/* An entry of cold.stores. A string that is not set is NULL. */
+struct config_store {
+	const char *name, *url, *region, *credentials, *ca;
+	bool drain;
+	struct config_place at;
+};
+
 struct config_strings {
 	const char **at;
 	size_t count;
 };
 
 enum config_reads { CONFIG_READS_LEASE, CONFIG_READS_STRICT };
+enum config_encryption {
+	CONFIG_ENCRYPTION_NONE,
+	CONFIG_ENCRYPTION_REQUIRED,
+	CONFIG_ENCRYPTION_EXTERNAL
+};
 enum config_tls_version { CONFIG_TLS_1_2, CONFIG_TLS_1_3 };
 enum config_over_quota { CONFIG_OVER_QUOTA_REFUSE, CONFIG_OVER_QUOTA_DEFER };
 enum config_sharing { CONFIG_SHARING_EVERYBODY, CONFIG_SHARING_DOMAIN, CONFIG_SHARING_NOBODY };
@@ -68,6 +80,7 @@ struct config {
 	struct span doubts;                /* one line for each value that is probably a mistake */
 
 	const char *data;     /* the data directory */
+	uint64_t encryption;  /* enum config_encryption */
 	const char *hostname; /* in greetings and Received; default: the machine's */
 	uint64_t loops;       /* 0: one per core */
 	uint64_t readers;     /* 0: one per core */
@@ -123,6 +136,16 @@ struct config {
 		uint64_t period_ms; /* 0: only on request */
 		uint64_t bytes_per_second, cpu_percent;
 	} scrub;
+
+	struct { /* storage/objects/cold_settings.h */
+		struct config_store *stores;
+		size_t store_count;
+		const char *write; /* NULL: the only store that does not drain */
+		bool read_only;
+		uint64_t after_ms, keep_ms; /* keep_ms is 0 for "forever" */
+		uint64_t cache_bytes, bytes_per_second, timeout_ms;
+		uint64_t round_ms, min_age_ms, min_bytes;
+	} cold;
 
 	struct { /* what the server says of itself to who asks by GETMETADATA; NULL: nothing */
 		const char *admin, *comment;

@@ -3,6 +3,7 @@
 #include "server/main/server.h"
 
 #include "replication/node.h"
+#include "replication/packer/packer.h"
 #include "replication/partition/peers.h"
 #include "server/admin/admin.h"
 #include "server/auth/auth.h"
@@ -24,9 +25,12 @@
 #include "server/jobs/share_sweep.h"
 #include "server/lmtp/lmtp.h"
 #include "server/main/cluster.h"
+#include "server/main/cold_setup.h"
+#include "server/main/encryption.h"
 #include "server/main/secret.h"
 #include "server/main/server_limits.h"
 #include "server/main/server_private.h"
+#include "server/main/stores_file.h"
 #include "server/managesieve/managesieve.h"
 #include "server/mta/mta.h"
 #include "server/net/listener.h"
@@ -40,6 +44,8 @@
 #include "server/status/account_metrics.h"
 #include "server/status/certificate_metrics.h"
 #include "server/status/cluster_metrics.h"
+#include "server/status/cold_check.h"
+#include "server/status/cold_totals.h"
 #include "server/status/erasure_metrics.h"
 #include "server/status/node_metrics.h"
 #include "server/status/process_metrics.h"
@@ -57,6 +63,7 @@
 #include "storage/base/thread.h"
 #include "storage/base/workpool.h"
 #include "storage/datadir/identity.h"
+#include "storage/objects/object_stores.h"
 
 #include <assert.h>
 #include <signal.h>
@@ -239,6 +246,7 @@ static int open_node(struct server *s)
 			.partitions = (unsigned)c->partitions,
 			.cache_bytes = (size_t)c->memory.block_cache_bytes,
 			.cores = s->loop_count,
+			.objects = s->objects,
 			.index = c->search.index ? DB_INDEX_KEPT_UP : DB_INDEX_REMOVED },
 		.readers = (unsigned)c->readers,
 		.pages_bytes = (size_t)c->memory.pages_bytes,
@@ -249,6 +257,7 @@ static int open_node(struct server *s)
 		.cluster = c->cluster.is_there ? &s->cluster : NULL,
 		.disk_failed = disk_failed,
 		.tell_seen = tell_seen,
+		.answer_cold = server_answer_cold,
 		.noticed = server_on_notice,
 		.data = s,
 	};
@@ -555,11 +564,14 @@ static int open_all(struct server *s)
 	if (rc != OK)
 		return rc;
 	process_metrics_register(s->metrics);
+	encryption_metrics_register(s->metrics, &s->config);
 	certificate_metrics_register(s->metrics, s->tls, &s->config);
 	node_metrics_register(s->metrics, s->node, s->net);
 	erasure_metrics_register(s->metrics, s->eraser);
 	scrub_metrics_register(s->metrics, s->node);
 	s->cluster_metrics = cluster_metrics_new(s->metrics, s->node);
+	cold_metrics_register(s->metrics, s->node);
+	s->cold_check = cold_check_new(s->node);
 	s->reach = reach_new(s->node);
 	s->account_metrics = account_metrics_new(s->metrics, s->node);
 	open_services(s);
@@ -581,6 +593,8 @@ int server_open(struct config *config, const struct server_options *o, struct se
 	*config = (struct config){ 0 };
 	s->options = *o;
 	s->metrics = metrics_create();
+	s->objects = object_stores_new(s->metrics);
+	cold_setup_apply(&s->config, s->objects, false);
 	s->activity = activity_new();
 	s->meters = meters_new(s->metrics);
 	s->memory = memory_budget_new(s->metrics);
@@ -590,6 +604,7 @@ int server_open(struct config *config, const struct server_options *o, struct se
 		server_close(&s);
 		return rc;
 	}
+	stores_file_update(s->config.data, &s->config);
 	*ret = s;
 	return OK;
 }
@@ -766,10 +781,13 @@ void server_reload(struct server *s, const char *file)
 		server_look_at_accounts(s->node, s->auth);
 		reload_keys(s, &next);
 		reload_scripts(s, &next);
+		cold_setup_apply(&next, s->objects, true);
+		stores_file_update(s->config.data, &next);
 		int tls = server_with_tls(&next, make_tls, s);
 		if (tls == OK) /* else the certificate is bad, or its key not there yet */
 			server_renew_admin(s, &next);
 		use_reloaded(s, &next);
+		packer_configure(s->node->packer);
 		if (tls == OK)
 			log_info("reloaded", LOG_STR("file", file));
 	}
@@ -786,6 +804,8 @@ void server_close(struct server **ss)
 	systemd_tell("STOPPING=1");
 	if (s->started && !server_failed(s) && !server_refused(s))
 		node_hand_over_all(s->node, HAND_OVER_MILLISECONDS);
+	object_stores_stop(s->objects);
+	cold_check_stop(s->cold_check);
 	admin_close(&s->secure_admin);
 	for (unsigned i = 0; i < s->admin_count; i++)
 		admin_close(&s->admins[i]);
@@ -800,6 +820,7 @@ void server_close(struct server **ss)
 	eraser_stop(s->eraser);
 	data_copy_free(&s->copy);
 	node_close(&s->node);
+	cold_check_free(&s->cold_check);
 	eraser_free(&s->eraser);
 	sweep_free(&s->erase_sweep);
 	sweep_free(&s->name_sweep);
@@ -825,6 +846,7 @@ void server_close(struct server **ss)
 	activity_free(&s->activity);
 	meters_free(&s->meters);
 	memory_budget_free(&s->memory);
+	object_stores_free(&s->objects);
 	metrics_free(&s->metrics);
 	cluster_metrics_free(&s->cluster_metrics);
 	reach_free(&s->reach);

@@ -8,6 +8,9 @@
 
 const char *const mistake_names[] = {
 	"truncate-before-durable", /* the log is cut before the state that contains it is on disk */
+	"cold-missed-debit",       /* a repacked body still counts in its previous pack */
+	"cold-double-debit",       /* it is subtracted twice */
+	"cold-packs-into-dead",    /* BodiesPacked takes effect although the pack is not open */
 	"torn-cut",                /* the rows of one cut are written in two batches */
 	"apply-twice",             /* a record that is applied twice counts twice */
 	"answer-before-sync",      /* a write is answered before its fsync */
@@ -29,6 +32,16 @@ const char *const mistake_names[] = {
 	"scope-of-first-record",     /* a load skips an entry by looking at its first record only */
 	"late-rows-never",           /* flag changes are not written while more keep arriving */
 	"run-not-read",              /* a flag history row is continued without being read */
+
+	/* The packer's (tests/sim/sim_cold.c). */
+	"cold-no-read-back",         /* CP3 */
+	"cold-repeated-put",         /* CP2: under the same name */
+	"cold-numbered-names",       /* CP2: a clone chooses the same names */
+	"cold-replicas-not-checked", /* CP4 */
+	"cold-no-heartbeat",         /* CP6 */
+	"cold-unknown-ignored",      /* CP7 */
+	"cold-blind-rounds-count",   /* CP7: while a shared store is down */
+	"cold-expiry-by-date",       /* CP7: instead of by rounds */
 
 	/* The replica's, by rule (tests/sim/sim_cluster.c). */
 	"commit-by-majority",          /* R3: instead of by all */

@@ -5,6 +5,7 @@
 #include "storage/base/err.h"
 #include "storage/base/file.h"
 #include "storage/base/mem.h"
+#include "storage/cold/cold_cache.h"
 #include "storage/datadir/identity.h"
 #include "storage/datadir/log_upgrade.h"
 #include "storage/kv/kv_bulk.h"
@@ -13,6 +14,7 @@
 #include "storage/kv/rocks.h"
 #include "storage/log/marks.h"
 #include "storage/state/generation.h"
+#include "storage/state/store_body.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -205,6 +207,7 @@ static void open_index(struct db *db, const struct db_options *o)
 		.state = db->state_kv,
 		.store = db->store,
 		.index = db->index,
+		.objects = o->objects,
 		.room = db->room,
 		.threads = threads_for_cores(o->cores, CORES_PER_INDEXER, 1),
 	};
@@ -230,6 +233,10 @@ static int open_parts(struct db *db, const struct db_options *o)
 		rc = sweep(db);
 	else if (rc == OK && !(o->tolerates_damage && db->identity.clustered))
 		rc = ERR_CORRUPT;
+	if (rc == OK && db->objects != NULL)
+		rc = cold_cache_open(db->objects, db->identity.cluster, true, &db->cold);
+	if (rc == OK)
+		store_set_cold_cache(db->store, db->cold);
 	if (rc == OK)
 		open_index(db, o);
 	if (rc == OK)
@@ -281,6 +288,7 @@ static int try_open(const struct db_options *from, struct db **ret, bool *again,
 	struct db_options o = *from;
 	struct db *db = db_new();
 
+	db->objects = o.objects;
 	int rc = open_files(db, &o, why);
 	if (rc == OK) {
 		rc = open_parts(db, &o);
@@ -339,6 +347,7 @@ void db_close(struct db **ret)
 	indexer_close(&db->indexer);
 	text_index_close(&db->index);
 	store_close(&db->store);
+	cold_cache_close(&db->cold);
 	young_free(&db->young);
 	gone_rows_free(&db->gone);
 	deletions_free(&db->deletions);

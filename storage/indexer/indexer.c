@@ -6,6 +6,7 @@
 #include "storage/base/mem.h"
 #include "storage/base/thread.h"
 #include "storage/indexer/indexer_private.h"
+#include "storage/state/store_body.h"
 
 #include <glib.h>
 #include <sched.h>
@@ -38,7 +39,7 @@ void indexer_note(void *indexer, partition_id p, const struct cut_news *news, si
 
 		atomic_fetch_add(&x->messages, news[i].messages);
 		n->news = (struct waiting){
-			{ p, news[i].mailbox }, news[i].account, news[i].messages, now, now
+			{ p, news[i].mailbox }, news[i].account, news[i].messages, now, now, false
 		};
 		n->next = atomic_load(&x->notes);
 		while (!atomic_compare_exchange_weak(&x->notes, &n->next, n))
@@ -140,6 +141,8 @@ static bool take_next(struct indexer *x, struct waiting *ret)
 
 		if (!enough && w->last_ms + x->quiet_ms > now)
 			continue;
+		if (w->needs_store && indexer_cold_is_paused(x, now))
+			continue;
 		*ret = *w;
 		g_hash_table_iter_remove(&i);
 		return true;
@@ -161,14 +164,34 @@ static void nap(struct indexer *x)
 	thread_pace_begin(&x->pace);
 }
 
+bool indexer_claim(struct indexer *x, partition_id p)
+{
+	if (!text_index_claim(x->o.index, store_pgen(x->o.store, p)))
+		return false;
+	x->partition = p;
+	/* A snapshot may have been installed just before the claim. */
+	store_set_pgen(x->store, store_pgen(x->o.store, p));
+	return true;
+}
+
 /* Returns false after an error. */
 static bool take_turn(struct indexer *x, struct waiting *w)
 {
-	int rc = indexer_mailbox(x, w);
+	int rc = OK;
 
+	if (indexer_claim(x, w->key.partition)) {
+		rc = indexer_mailbox(x, w);
+		text_index_release(x->o.index, w->key.partition);
+	} else {
+		atomic_store(&x->looked_at[w->key.partition.v], 0);
+	}
 	atomic_fetch_sub(&x->messages, w->messages);
 	if (rc == OK)
 		return true;
+	if (rc == ERR_WOULD_WAIT || rc == ERR_UNAVAILABLE) {
+		indexer_cold_defer(x, w, rc == ERR_UNAVAILABLE); /* IX6 */
+		return true;
+	}
 	if (rc == ERR_BUSY) {
 		w->last_ms = 0;
 		indexer_wait(x, w);
@@ -319,6 +342,7 @@ int indexer_shard_new(const struct indexer_options *o, struct indexer_group *g,
 		free(x);
 		return rc;
 	}
+	store_share_cold_cache(x->store, o->store);
 	x->o = *o;
 	x->group = g;
 	x->shard = g->count;

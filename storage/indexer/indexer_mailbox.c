@@ -3,6 +3,7 @@
 #include "storage/base/limits.h"
 #include "storage/indexer/indexer_private.h"
 #include "storage/mail/shape.h"
+#include "storage/state/store_body.h"
 
 #include <glib.h>
 
@@ -18,6 +19,8 @@ static int may_go_on(const struct indexer *x)
 		return ERR_CLOSED;
 	if (x->shard > 0 && atomic_load(&x->group->is_pausing))
 		return ERR_BUSY;
+	if (text_index_is_importing(x->o.index, x->partition))
+		return ERR_BUSY;
 	return indexer_has_room(x) ? OK : ERR_NO_SPACE;
 }
 
@@ -28,7 +31,7 @@ static int read_body(void *data, uint64_t offset, size_t bytes, struct buf *out)
 
 	if (rc < 0)
 		return rc;
-	return store_body(x->store, x->partition, x->guid, offset, bytes, out);
+	return store_body(x->bodies, x->partition, x->guid, offset, bytes, out);
 }
 
 /* A copy costs next to nothing. */
@@ -41,7 +44,9 @@ static int add_mail(struct indexer *x, struct index_writer *w, const struct mail
 	buf_reset(&x->shape);
 	arena_reset(&x->arena);
 	x->guid = m->info.guid;
-	int rc = store_shape(x->store, x->partition, &m->info, &x->shape);
+	int rc = indexer_cold_admit(x, &m->info);
+	if (rc == OK)
+		rc = store_shape(x->store, x->partition, &m->info, &x->shape);
 	if (rc == OK)
 		rc = shape_decode(buf_span(&x->shape), &x->arena, &source.shape);
 	return rc == OK ? index_writer_add(w, m->uid.v, m->info.guid, &source) : rc;
@@ -117,9 +122,12 @@ static int write_segment(struct indexer *x, struct indexed_mailbox m, account_id
 {
 	struct index_writer *w = index_writer_new(x->o.index, m, a);
 	uint32_t generation = store_pgen(x->store, m.partition).generation;
+
+	x->bodies = store_view_open(x->store, "", &x->stopping);
 	int rc = add_mails(x, w, m, mails, &upto);
 	int written = may_go_on(x);
 
+	store_view_close(&x->bodies);
 	if (store_pgen(x->o.store, m.partition).generation != generation)
 		rc = ERR_NOT_FOUND; /* IX3; it is looked through as a whole */
 	else if (written == OK && upto > text_index_known(x->o.index, m))
@@ -230,8 +238,12 @@ bool indexer_merge_next(struct indexer *x)
 	if (!g_hash_table_iter_next(&i, &at, NULL))
 		return false;
 	const struct mailbox_key key = ((const struct unmerged *)at)->key;
-	store_set_pgen(x->store, store_pgen(x->o.store, key.partition));
-	(void)merge_account(x, key);
+	if (indexer_claim(x, key.partition)) {
+		(void)merge_account(x, key);
+		text_index_release(x->o.index, key.partition);
+	} else {
+		g_hash_table_remove(x->unmerged, &key);
+	}
 	return true;
 }
 
@@ -240,9 +252,6 @@ int indexer_mailbox(struct indexer *x, const struct waiting *w)
 	struct indexed_mailbox m = { w->key.partition, w->key.mailbox, 0, w->account };
 	GArray *mails = g_array_new(FALSE, FALSE, sizeof(struct mail));
 	uint32_t upto = 0;
-
-	x->partition = w->key.partition;
-	store_set_pgen(x->store, store_pgen(x->o.store, x->partition));
 	int rc = OK;
 
 	/* A turn lasts as long as mail comes. What SORT needs takes a fiftieth of its time. */

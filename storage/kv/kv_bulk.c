@@ -155,6 +155,26 @@ static int get_tier(struct kv *kv, enum kv_tier t, enum kv_family f, struct span
 	return f == KV_BODY ? body_get(k, &a, ret) : noted(k, state_get(k, &a, f, ret));
 }
 
+/* A chunk only ever moves from KV_PLACES to KV_BODY, so this order cannot miss it. */
+static int has_row(struct kv *kv, const struct kv_snapshot *s, enum kv_family f, struct span key)
+{
+	struct kv_bulk *k = bulk_of(kv);
+	struct asked a = { .snapshot = state_snapshot(s), .tier = KV_ALL, .key = key };
+	struct buf value = { 0 };
+	int rc = f == KV_BODY ? state_get(k, &a, KV_PLACES, &value) : ERR_NOT_FOUND;
+
+	if (rc == ERR_NOT_FOUND)
+		rc = state_get(k, &a, f, &value);
+	buf_free(&value);
+	return noted(k, rc);
+}
+
+/* The log still refers to the place, so its file exists (BU2). */
+static int get_place(struct kv *kv, struct span key, const struct bulk_place *p, struct buf *ret)
+{
+	return bytes_read(bulk_of(kv), key, p, ret);
+}
+
 /* Up to 64 bodies; which of them were in state/ itself. */
 struct bodies {
 	uint64_t found;
@@ -424,8 +444,10 @@ static uint64_t tidy(struct kv *kv, bool hurry)
 	struct kv_bulk *k = bulk_of(kv);
 	uint64_t wanted = k->state->ops->tidy(k->state, hurry);
 
-	if (hurry)
+	if (hurry) {
+		bulk_sweep_expect_deletions(k->sweep, false);
 		bulk_sweep_hurry(k->sweep);
+	}
 	(void)noted(k, bulk_sweep_step(k->sweep)); /* more room than it needs: no harm */
 	return hurry && bulk_sweep_lacks_room(k->sweep) ? UINT64_MAX : wanted;
 }
@@ -466,6 +488,18 @@ static int erase_bulk(struct kv *kv, struct kv_erasure *e)
 static int new_manifest(struct kv *kv)
 {
 	return noted(bulk_of(kv), kv_new_manifest(bulk_of(kv)->state));
+}
+
+void kv_bulk_expect_deletions(struct kv *kv, bool expects)
+{
+	bulk_sweep_expect_deletions(bulk_of(kv)->sweep, expects);
+}
+
+int kv_bulk_reclaim(struct kv *kv, struct kv_erasure *e)
+{
+	if (e->stage == 0)
+		bulk_sweep_request(bulk_of(kv)->sweep);
+	return noted(bulk_of(kv), kv_rocksdb_reclaim(bulk_of(kv)->state, e));
 }
 
 /* ---- opened again ---- */
@@ -589,6 +623,8 @@ static const struct kv_ops ops = {
 	.release = snapshot_release,
 	.get = get,
 	.get_tier = get_tier,
+	.has = has_row,
+	.get_place = get_place,
 	.get_many = get_many,
 	.iterate = iterate,
 	.last = last,

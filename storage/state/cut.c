@@ -226,6 +226,10 @@ static int add_record(struct cut *c, const Tm__Record *r)
 	case TM__RECORD__WHAT_OWN_CHANGED: return cut_own_changed(c, r->own_changed);
 	case TM__RECORD__WHAT_HISTORY_FORGOTTEN: return history_forgotten(c, r->history_forgotten);
 	case TM__RECORD__WHAT_HISTORY_NOTED: cut_history_noted(c, r->history_noted); return OK;
+	case TM__RECORD__WHAT_PACK_BEGUN: return cut_pack_begun(c, r->pack_begun);
+	case TM__RECORD__WHAT_BODIES_PACKED: return cut_bodies_packed(c, r->bodies_packed);
+	case TM__RECORD__WHAT_COLD_ROUND: return cut_cold_round(c, r->cold_round);
+	case TM__RECORD__WHAT_BODIES_RECALLED: return cut_bodies_recalled(c, r->bodies_recalled);
 	case TM__RECORD__WHAT_ENTRY_PIECE: /* entry_group.h has taken it */
 	case TM__RECORD__WHAT__NOT_SET:
 	case _TM__RECORD__WHAT__CASE_IS_INT_SIZE: break;
@@ -283,6 +287,7 @@ int cut_begin(struct cut *c, struct pgen p)
 	g_hash_table_remove_all(c->touched);
 	g_array_set_size(c->news, 0);
 	c->deletions = (struct deletion_times){ 0 };
+	c->header_bytes = 0;
 	entry_group_reset(&c->group);
 	cut_history_reset(&c->history);
 	c->p = p;
@@ -381,6 +386,11 @@ int cut_write(struct cut *c)
 struct log_pos cut_applied(const struct cut *c)
 {
 	return (struct log_pos){ { c->partition.applied_seq }, c->partition.applied_version };
+}
+
+size_t cut_header_bytes(const struct cut *c)
+{
+	return c->header_bytes;
 }
 
 size_t cut_rows(const struct cut *c)

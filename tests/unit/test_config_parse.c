@@ -292,10 +292,12 @@ START_TEST(mistakes_say_where_and_what_is_allowed)
 	       "{certificate: FILE, key: FILE}\n");
 	refuse("a: &x b\ndata: *x\n",
 	       "t.yaml:1:1: a: unknown option; allowed: data, hostname, loops, readers, "
-	       "partitions, imap, imaps, pop3, pop3s, lmtp, mta, sending, sieve, managesieve, "
+	       "partitions, encryption, imap, imaps, pop3, pop3s, lmtp, mta, sending, sieve, "
+	       "managesieve, "
 	       "jmap, about, "
 	       "sharing, "
-	       "history, erasure, scrub, admin, tls, auth, users, oauth, limits, proxy, accounts, "
+	       "history, erasure, scrub, cold, admin, tls, auth, users, oauth, limits, proxy, "
+	       "accounts, "
 	       "quota, quota-warnings, rspamd, search, log, memory, cluster\n"
 	       "t.yaml:2:7: data: YAML aliases are not supported; put a value that begins with * "
 	       "in "
