@@ -221,6 +221,8 @@ static void apply_changes(struct partition *p, struct log_entry *whole, const Tm
 			    c->records[k]->what_case == TM__RECORD__WHAT_DIRECTORY_CHANGED)
 				partition_unpark(
 					p); /* ops wait for moves and reservations to end */
+			if (c->records[k]->what_case == TM__RECORD__WHAT_DIRECTORY_CHANGED)
+				partition_report_directory(p, c->records[k]->directory_changed);
 		}
 		if (!(replay && mistake_active("dedup-forgotten")))
 			remember_result(p, c);
@@ -280,6 +282,7 @@ static void publish_batch(struct partition *p, struct batch *b)
 {
 	p->flight_first = b->next;
 	if (b->evaluated) {
+		partition_report_changes(p, b);
 		publish_work(b);
 		p->evaluated_in_flight = false;
 		p->owner->company.flying -= b->op_count;

@@ -122,5 +122,8 @@ Tm__Outcome partition_refusal(struct partition *p);
 struct notice;
 /* Reports a list of notices, which may be empty. */
 void partition_report(const struct partition *p, const struct notice *first);
+/* Reports the accounts that a committed batch changes. Requires its work states. */
+void partition_report_changes(const struct partition *p, const struct batch *b);
+void partition_report_directory(const struct partition *p, const Tm__DirectoryChanged *r);
 
 #endif

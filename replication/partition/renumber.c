@@ -9,6 +9,7 @@
 #include "storage/base/loop.h"
 #include "storage/base/mem.h"
 #include "storage/base/workpool.h"
+#include "storage/change/evaluate_push.h"
 #include "storage/state/store.h"
 
 #include <assert.h>
@@ -212,12 +213,19 @@ static Tm__Change *begin(struct renumber *r, struct arena *a)
 	Tm__Change *c = arena_alloc(a, sizeof(*c));
 
 	tm__change__init(c);
-	c->records = arena_alloc(a, sizeof(*c->records));
+	c->records = arena_alloc(a, 2 * sizeof(*c->records));
 	r->last = r->below;
 	Tm__PartitionRow *row = partition_row(r, a, r->below);
 	row->next_mailbox += LOSS_MARGIN;
 	row->next_account += LOSS_MARGIN;
 	add_record(c, a)->partition = row;
+	const struct partition *p = r->partition;
+	Tm__Record *restore = renumber_wanted_has(p->owner->node->renumber_wanted, p->id)
+				      ? push_restore_record(p->accounts.directory, a)
+				      : NULL;
+
+	if (restore != NULL)
+		c->records[c->n_records++] = restore;
 	r->stage = LIST;
 	return c;
 }

@@ -10,6 +10,7 @@
  * Course, on a recovered leader, before it serves anything:
  *   1  a record that sets the partition row's renumber_below. Until it is durable the damaged mark
  *      stays (log_write.keep_mark), afterwards it is this that a restart goes on from.
+ *      In a restored copy, the same change pauses the push subscriptions (rule PS3).
  *   2  a loader lists the mailboxes with a lower UIDVALIDITY; nobody can make new ones meanwhile.
  *   3  records with their rows, a batch after the other; the last clears renumber_below.
  *

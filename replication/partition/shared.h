@@ -90,6 +90,7 @@ struct node_options {
 	/* Reports a change that this node has committed as the leader. `n` is valid during the
 	 * call. May be NULL. Thread: the partition's loop, which is `l`. */
 	void (*noticed)(void *data, struct loop *l, const struct notice *n);
+	bool reports_changes; /* `noticed` also gets NOTICE_CHANGE and NOTICE_PUSH */
 	void *data;
 };
 

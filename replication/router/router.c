@@ -75,6 +75,11 @@ unsigned router_next_led(const struct router *r, unsigned from)
 	return from;
 }
 
+bool router_owns(const struct router *r, partition_id p)
+{
+	return owner_loop(r, p) == r->index && is_led_here(r, p);
+}
+
 struct peer_address router_target(const struct router *r, partition_id p, node_id node)
 {
 	if (node.v == r->node->db->identity.node)

@@ -119,6 +119,8 @@ unsigned router_partitions(const struct router *r);
 node_id router_leader(const struct router *r, partition_id p);
 /* The first from this number on that this node leads; router_partitions(): none. */
 unsigned router_next_led(const struct router *r, unsigned from);
+/* Returns whether this node leads the partition and this loop receives its notices. */
+bool router_owns(const struct router *r, partition_id p);
 /* Do all nodes know it (D5)? Thread: any. */
 bool router_knows(const struct router *r, enum feature f);
 /* Does what happens get into the accounts' history? */

@@ -11,6 +11,9 @@ enum notice_kind {
 	NOTICE_QUOTA, /* the account is fuller than its last warning says */
 	NOTICE_SPAM,  /* a user has moved or copied messages into the Junk mailbox */
 	NOTICE_HAM,   /* ... or from there into a mailbox other than the Trash */
+	/* These two have only `account`. */
+	NOTICE_CHANGE, /* something in the account has changed */
+	NOTICE_PUSH,   /* its push subscriptions have changed; all replicas report this */
 };
 
 struct notice {

@@ -31,11 +31,20 @@ static gint compare_keys(gconstpointer a, gconstpointer b, gpointer unused)
 	return strcmp(a, b);
 }
 
+/* Push subscriptions have keys. */
+static void wipe_row(gpointer data)
+{
+	struct stored_row *s = data;
+
+	explicit_bzero(s->key + s->key_bytes, s->row_bytes);
+	g_free(s);
+}
+
 struct directory *directory_new(void)
 {
 	struct directory *d = g_new0(struct directory, 1);
 
-	d->rows = g_tree_new_full(compare_keys, NULL, NULL, g_free);
+	d->rows = g_tree_new_full(compare_keys, NULL, NULL, wipe_row);
 	return d;
 }
 

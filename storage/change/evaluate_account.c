@@ -5,6 +5,7 @@
 #include "storage/change/evaluate_directory.h"
 #include "storage/change/evaluate_names.h"
 #include "storage/change/evaluate_parts.h"
+#include "storage/change/evaluate_push.h"
 #include "storage/change/logins.h"
 #include "storage/change/outbox.h"
 
@@ -166,6 +167,7 @@ enum evaluated evaluate_change_account(struct evaluation *e, const Tm__ChangeAcc
 	Tm__Record *r = changed_account(e, a);
 	Tm__AccountRow *row = r->account_changed->row;
 	Tm__Outcome outcome = TM__OUTCOME__DONE;
+	enum revocation revocation = REVOKES_NOTHING;
 
 	if (op->set_groups) {
 		row->n_groups = op->n_groups;
@@ -180,11 +182,13 @@ enum evaluated evaluate_change_account(struct evaluation *e, const Tm__ChangeAcc
 		change_pace(row, op);
 	} else {
 		outcome = logins_change(row, op, e->arena, e->now);
+		revocation = logins_revoked_by(op);
 	}
 	if (outcome != TM__OUTCOME__DONE)
 		return evaluated(e, outcome, NULL);
 	eval_touch_account(e, a, true);
 	eval_add(e, r);
+	eval_revoke_push(e, a, row, revocation);
 	return evaluated(e, TM__OUTCOME__DONE, NULL);
 }
 
@@ -206,6 +210,7 @@ enum evaluated evaluate_apply_domain(struct evaluation *e, const Tm__ApplyDomain
 		r->account_changed->row->suspended = op->suspended;
 		eval_touch_account(e, a, true);
 		eval_add(e, r);
+		eval_revoke_push(e, a, r->account_changed->row, REVOKES_NOTHING);
 	}
 	if (op->quota != NULL && own.limit[QUOTA_BYTES] > QUOTA_MAX) {
 		own.limit[QUOTA_BYTES] = quota_of_limit(op->quota);
@@ -353,5 +358,6 @@ enum evaluated evaluate_delete_account(struct evaluation *e)
 	r->account_deleted->name = eval_strdup(e, a->name);
 	eval_touch_account(e, a, true);
 	eval_add(e, r);
+	eval_delete_push(e, a);
 	return evaluated(e, TM__OUTCOME__DONE, NULL);
 }

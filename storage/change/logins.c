@@ -1,8 +1,10 @@
 #include "storage/change/logins.h"
 
 #include "storage/base/limits.h"
+#include "storage/change/account.h"
 
 #include <string.h>
+#include <xxhash.h>
 
 bool logins_are_new(const Tm__ChangeAccount *op)
 {
@@ -115,4 +117,35 @@ Tm__Outcome logins_change(Tm__AccountRow *row, const Tm__ChangeAccount *op, stru
 	if (op->adopted[0] == '\0')
 		row->password = op->password;
 	return TM__OUTCOME__DONE;
+}
+
+enum revocation logins_revoked_by(const Tm__ChangeAccount *op)
+{
+	if (op->sign_out)
+		return REVOKES_ALL;
+	return op->app_password == NULL && op->adopted[0] == '\0' ? REVOKES_PASSWORD
+								  : REVOKES_NOTHING;
+}
+
+uint64_t logins_app_password_id(const Tm__AppPassword *app)
+{
+	return XXH64(app->hash, strlen(app->hash), 0);
+}
+
+const Tm__AppPassword *logins_find_app_password(const Tm__AccountRow *row, uint64_t id)
+{
+	for (size_t i = 0; i < row->n_app_passwords; i++)
+		if (logins_app_password_id(row->app_passwords[i]) == id)
+			return row->app_passwords[i];
+	return NULL;
+}
+
+bool logins_are_refused(const Tm__AccountRow *row)
+{
+	return row->blocked[0] != '\0' || row->suspended != TM__SUSPENSION__NOT_SUSPENDED;
+}
+
+uint64_t logins_stamp(const Tm__AccountRow *row)
+{
+	return XXH64(&row->id, sizeof(row->id), account_credentials(row)) | 1;
 }

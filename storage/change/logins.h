@@ -22,6 +22,19 @@ bool logins_are_new(const Tm__ChangeAccount *op);
  * LIMIT: there are too many. */
 Tm__Outcome logins_change(Tm__AccountRow *row, const Tm__ChangeAccount *op, struct arena *a,
 			  int64_t now);
+
+/* The logins that logins_change() ends, in addition to those that the row no longer admits. */
+enum revocation { REVOKES_NOTHING, REVOKES_PASSWORD, REVOKES_ALL };
+enum revocation logins_revoked_by(const Tm__ChangeAccount *op);
+/* Returns Credential.id for an application password. */
+uint64_t logins_app_password_id(const Tm__AppPassword *app);
+/* Returns the application password with this id, or NULL. */
+const Tm__AppPassword *logins_find_app_password(const Tm__AccountRow *row, uint64_t id);
+/* Returns whether the account is blocked or suspended. */
+bool logins_are_refused(const Tm__AccountRow *row);
+/* Returns Credential.master_stamp, which changes whenever the account's sessions end. Never 0. */
+uint64_t logins_stamp(const Tm__AccountRow *row);
+
 /* Returns whether a login at the time `login` must replace the recorded time of the last login. A
  * recorded time far in the future comes from a wrong clock, and is replaced too. */
 bool logins_time_is_stale(int64_t recorded, int64_t login);

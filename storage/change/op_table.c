@@ -6,6 +6,7 @@
 #include "storage/change/evaluate_directory.h"
 #include "storage/change/evaluate_names.h"
 #include "storage/change/evaluate_parts.h"
+#include "storage/change/evaluate_push.h"
 
 #include <stdlib.h>
 
@@ -144,6 +145,8 @@ static enum evaluated unknown_op(struct evaluation *e)
 	  evaluate_note_history(e, op->note_history)) \
 	X(KEEP_DELETED, OP_OWNER_ONLY, false, op->keep_deleted->name[0] == '\0', NO_STEP, \
 	  evaluate_keep_deleted(e, op->keep_deleted)) \
+	X(CHANGE_PUSH, OP_OWNER_ONLY, false, op->change_push->n_destroy > 0, NO_STEP, \
+	  evaluate_change_push(e, op->change_push)) \
 	X(CHANGE_DIRECTORY, OP_OWNER_ONLY, false, op->change_directory->row == NULL, NO_STEP, \
 	  evaluate_change_directory(e, op->change_directory)) \
 	X(CHANGE_DOMAIN, OP_OWNER_ONLY, false, domain_change_frees_space(op->change_domain), \
@@ -202,6 +205,7 @@ enum evaluated op_dispatch(struct evaluation *e, const Tm__Op *op)
 bool op_writes_directory(const Tm__Op *op)
 {
 	return op->what_case == TM__OP__WHAT_PUT_NAME ||
+	       op->what_case == TM__OP__WHAT_CHANGE_PUSH ||
 	       (op->what_case == TM__OP__WHAT_CHANGE_DIRECTORY &&
 		op->change_directory->row != NULL) ||
 	       (op->what_case == TM__OP__WHAT_CHANGE_DOMAIN &&

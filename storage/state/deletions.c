@@ -26,7 +26,8 @@ void deletion_times_add(struct deletion_times *t, const Tm__Record *r, int64_t w
 {
 	if (when <= DELETION_LAG_SECONDS) /* a clock that was never set must not produce 0 */
 		when = DELETION_LAG_SECONDS + 1;
-	if (r->what_case == TM__RECORD__WHAT_ACCOUNT_DELETED)
+	if (r->what_case == TM__RECORD__WHAT_ACCOUNT_DELETED ||
+	    (r->what_case == TM__RECORD__WHAT_DIRECTORY_CHANGED && r->directory_changed->erases))
 		t->oldest_account = deletion_earlier(t->oldest_account, when);
 	else if (r->what_case == TM__RECORD__WHAT_OWN_CHANGED && r->own_changed->forgotten)
 		t->oldest_account =

@@ -21,7 +21,7 @@ enum { HISTORY_ERASURE_LAG_SECONDS = 2 * 3600 };
 
 /* In unix seconds; 0 means that there was no such deletion. */
 struct deletion_times {
-	int64_t oldest_account;
+	int64_t oldest_account; /* or push subscription */
 	int64_t oldest_message, newest_message;
 };
 

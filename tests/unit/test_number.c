@@ -545,6 +545,13 @@ static const Tm__OpResult *note_account_op(void)
 	return op(TM__OP__WHAT_NOTE_ACCOUNT, &n);
 }
 
+static const Tm__OpResult *change_push_op(void)
+{
+	Tm__ChangePush p = TM__CHANGE_PUSH__INIT;
+
+	return op(TM__OP__WHAT_CHANGE_PUSH, &p);
+}
+
 static const Tm__OpResult *put_name_op(void)
 {
 	Tm__PutName p = TM__PUT_NAME__INIT;
@@ -622,6 +629,7 @@ static const struct line {
 	{ TM__OP__WHAT_SET_QUOTA, set_quota_op, NONE },
 	{ TM__OP__WHAT_CHANGE_ACCOUNT, change_account_op, NONE },
 	{ TM__OP__WHAT_NOTE_ACCOUNT, note_account_op, NONE },
+	{ TM__OP__WHAT_CHANGE_PUSH, change_push_op, NONE },
 	{ TM__OP__WHAT_CHANGE_DIRECTORY, change_directory_op, NONE },
 	{ TM__OP__WHAT_CHANGE_DOMAIN, change_domain_op, NONE },
 	{ TM__OP__WHAT_RESERVE_MEMBER, reserve_member_op, NONE },
