@@ -1,0 +1,122 @@
+// account_tables.js: the tables about an account, as `tidemark account show` prints them. Each
+// function takes the result of GET /accounts/NAME or GET /me.
+import { h, joined } from './dom.js';
+import { capitalized, counted, number, size, time } from './format.js';
+import { badge, bar, card, muted, table, tiles, usage } from './widgets.js';
+
+const ROWS_AT_FIRST = 8;
+const LOGIN_FAILURES = {
+  password: 'Wrong password',
+  'no-account': 'No such account',
+  'refused-elsewhere': 'Rejected by the external authentication server',
+  'other-server': 'The external authentication server did not respond',
+  blocked: 'The account is blocked',
+  network: 'Login from this network is not allowed',
+  expired: 'The password has expired',
+  token: 'Invalid token',
+  tls: 'The client did not use TLS',
+  'too-many': 'Too many concurrent login attempts',
+  sessions: 'Too many sessions',
+  unavailable: 'The account could not be read',
+  'not-allowed': 'Not authorized to log in as another user',
+  mechanism: 'Unsupported authentication mechanism',
+  malformed: 'Malformed authentication request',
+  cancelled: 'Canceled by the client',
+};
+const DELIVERIES = {
+  error: 'Sieve script error',
+  refused: 'Message rejected',
+  discarded: 'Discarded a message from',
+  redirected: 'Redirected (no local copy) to',
+  sent: 'Sent to',
+  filed: 'Filed into',
+  'not-sent': 'Could not send to',
+  deferred: 'Message deferred',
+  'not-stored': 'Message not stored',
+  'recipient-unknown': 'Rejected, no account for',
+  'recipient-deferred': 'Deferred, lookup failed for',
+  submitted: 'Sent by JMAP to',
+  'submission-failed': 'JMAP could not send to',
+};
+const CHANGES = { removed: 'Moved or expunged', 'folder-deleted': 'Folder deleted', 'folder-renamed': 'Folder renamed' };
+const HIDDEN_SHARES = {
+  'lookup-missing': 'not visible: the lookup right (l) is missing',
+  'earlier-account': 'not visible: shared with a deleted account of the same name',
+  'no-account': 'no such account',
+  'sharing-off': 'not visible: sharing is disabled',
+  'parent-hidden': 'the parent folder is hidden',
+  'not-subscribed': 'the guest is not subscribed',
+};
+
+const service = item => (item.service === 'console' ? 'Console' : item.service.toUpperCase());
+const client = item => [service(item), item.program && muted(' ', h('bdi', item.program))];
+const latest = item => [time(item.last), item.times > 1 && muted(` ${number(item.times)} times`)];
+const hidden = share => share.why && `, ${HIDDEN_SHARES[share.why] ?? share.why}`;
+
+// Returns a card with a table, or false if there are no rows.
+const section = (title, rows, fields, options = {}) =>
+  rows.length > 0 && card(title, options, table(fields, rows, '', ROWS_AT_FIRST));
+
+export const usageTiles = ({ quota }, ...more) => tiles([
+  ['Storage', usage(quota.storage.used, quota.storage.limit, size)],
+  ['Messages', usage(quota.messages.used, quota.messages.limit)],
+  ['Folders', usage(quota.mailboxes.used, quota.mailboxes.limit)],
+  ...more,
+]);
+
+export function foldersCard(title, folders) {
+  const largest = Math.max(1, ...folders.map(folder => folder.bytes));
+  const name = folder => [h('bdi', folder.name),
+    folder.deleted_mail ? badge('Exempt from quota') : folder.special_use && badge(folder.special_use.replaceAll('\\', '')),
+    folder.subscribed === false && folder.name !== 'INBOX' && badge('Not subscribed', 'warn')];
+  const guests = folder => joined(folder.shared_with.map(share =>
+    [h('bdi', share.who), muted(` (${share.rights}`, hidden(share), ')')]), ', ');
+  return card(title, {}, table([
+    ['Folder', name],
+    folders.some(folder => folder.shared_with?.length) && ['Shared with', guests, 'wide'],
+    ['Messages', folder => number(folder.messages), 'number'],
+    ['Unread', folder => number(folder.unread), 'number'],
+    ['Size', folder => [size(folder.bytes), bar(folder.bytes / largest)], 'number'],
+  ], folders, 'There are no folders.'));
+}
+
+export const sessionsCard = ({ sessions, more_sessions: more }, buttons) =>
+  card('Current sessions', { buttons, about: more > 0 && `${counted(more, 'more session is', 'more sessions are')} not listed.` }, table([
+    ['Client', client], ['Address', each => each.address], ['Since', each => time(each.since)],
+    ['Node', each => each.node, 'number'],
+  ], sessions, 'No mail client is connected.', ROWS_AT_FIRST));
+
+export const loginsCard = ({ logins }) => card('Recent logins', {}, table([
+  ['Client', client], ['Address', each => each.address], ['Last', latest],
+], logins, 'No recent logins are recorded.', ROWS_AT_FIRST));
+
+export const failuresCard = ({ failures, name }) => section('Failed logins', failures, [
+  ['Reason', each => joined([LOGIN_FAILURES[each.what] ?? each.what, (each.tried !== name && each.tried) || each.detail], ': ')],
+  ['Client', client], ['Address', each => each.address], ['Last', latest],
+]);
+
+export const deliveriesCard = (title, rows, about) => section(title, rows, [
+  ['Result', each => DELIVERIES[each.what] ?? each.what], ['Detail', each => each.tried || each.detail, 'wide'], ['Last', latest, 'wide'],
+], { about });
+
+export const otherCards = account => [
+  deliveriesCard('Recent deliveries and filter actions', account.filters),
+  section('Recent changes', account.changes, [
+    ['Change', each => [CHANGES[each.what] ?? capitalized(each.what), each.messages > 0 && muted(` ${counted(each.messages, 'message')}`)]],
+    ['Folder', each => each.detail],
+    ['By', each => each.program || (each.service === 'rule' ? 'The folder’s retention rule' : service(each) || 'Not recorded')],
+    ['Address', each => each.address], ['Last', each => time(each.last)],
+  ]),
+  section('Shared by other users', account.shared_by_others, [
+    ['Folder', each => each.folder], ['Owner', each => each.owner], ['Rights', each => [each.rights, hidden(each)]],
+  ]),
+  section('Filters', account.scripts, [
+    ['Script', each => [h('bdi', each.name), each.active && badge('Active', 'good')]], ['Size', each => size(each.bytes), 'number'],
+  ]),
+  section('Client activity today', account.today, [
+    ['Service', each => [h('span', service(each)), each.slowed > 0 && badge(`Throttled ${counted(each.slowed, 'time')}`, 'warn')]],
+    ['Node', each => each.node, 'number'],
+    ['Commands', each => [number(each.commands), each.commands_limit > 0 && muted(` (limit ${number(each.commands_limit)}/s)`)], 'number'],
+    ['Traffic', each => usage(each.traffic, each.traffic_limit || null, size), 'number'],
+  ]),
+];

@@ -1,0 +1,80 @@
+// accounts.js: the list of accounts, and the creation of an account.
+import { ROLES, accountLink, may, path, post, put, session } from './api.js';
+import { h } from './dom.js';
+import { date, number, size } from './format.js';
+import { ask, assignedPasswordField, field, reveal, sizeField } from './forms.js';
+import { pagedList } from './search.js';
+import { badge, button, heading, muted, toast, usage } from './widgets.js';
+
+export const KEEP_DELETED_DAYS = 14;
+
+export const accountBadges = account => [
+  account.blocked != null && badge('Blocked', 'bad'),
+  account.suspended && badge('Domain suspended', 'bad'),
+  account.role && account.role !== 'user' && badge(ROLES[account.role], 'info'),
+];
+
+// Returns a field for an address. With a `domain`, the part before the "@" is enough.
+export function addressField(label, domain, options) {
+  const parse = text => (domain && !text.includes('@') ? `${text}@${domain}` : text);
+  const placeholder = domain ? null : 'name@example.org';
+  return field('name', label, { required: true, parse, placeholder, after: domain && h('span', `@${domain}`), ...options });
+}
+
+export const keepDeletedField = () => field('keep', `Keep deleted messages for ${KEEP_DELETED_DAYS} days`,
+  { type: 'checkbox', value: true, hint: 'They can then be restored without a backup.' });
+
+// Shows what the user of a new account needs in order to sign in.
+export const revealLogin = (title, about, name, password) => reveal(title, about,
+  [['Account name', name], ['Password', password], ['Console', location.href.split('#')[0]]]);
+
+export async function createAccount(domain) {
+  const password = assignedPasswordField();
+  let name;
+  let warning;
+  const values = await ask('New account', {
+    content: [
+      addressField('Email address', domain), password,
+      sizeField('storage', 'Storage quota', null, 'For example 2 GB. Leave it empty for the default quota.', 'Default'),
+      keepDeletedField(),
+      may('manage') && field('isAdmin', 'Make this user an administrator of the domain', { type: 'checkbox' }),
+    ],
+    submitLabel: 'Create account',
+    submit: async ({ storage, keep, isAdmin, ...login }) => {
+      ({ name } = await post('accounts', {
+        ...login, ...storage !== null && { quota: { storage } }, ...keep && { keep_deleted: KEEP_DELETED_DAYS },
+      }));
+      if (isAdmin) await put(path`accounts/${name}/role`, { role: 'domain-admin' }).catch(error => { warning = error.message; });
+    },
+  });
+  if (!values) return;
+  if (password.input.type === 'text') {
+    await revealLogin('Account created', 'Give these details to the user. The password cannot be shown again.', name, values.password);
+  }
+  if (warning) toast(`The account was created, but without the role. ${warning}`, 'bad');
+  else toast('The account was created.');
+  location.hash = accountLink(name);
+}
+
+function accountList(page, tab) {
+  return pagedList(page, 'accounts', {
+    label: 'Search by name or address',
+    whenEmpty: ['There are no accounts yet.'],
+    fields: [
+      ['Account', account => [h('a', { href: accountLink(account.name, tab) }, account.name), accountBadges(account)]],
+      ['Storage', account => usage(account.storage, account.quota.storage, size), 'short'],
+      ['Messages', account => number(account.messages), 'number'],
+      ['Last login', account => muted(account.last_login ? date(account.last_login) : 'None recorded'), 'short'],
+    ],
+  });
+}
+
+export async function accountsPage(page) {
+  const create = () => createAccount(session.domain ?? page.parameters.domain);
+  return [heading('Accounts', { buttons: may('help') && button('New account', create, 'primary') }), accountList(page, '')];
+}
+
+export async function mailSearchPage(page) {
+  const about = 'Choose the account that is missing a message. You will see what happened to it, and can restore it.';
+  return [heading('Where is my mail?', { about }), accountList(page, '/mail')];
+}

@@ -1,0 +1,83 @@
+// api.js: requests to the admin API, and the session of the user who is signed in.
+
+const TIMEOUT_MILLISECONDS = 60000;
+// The roles that have each permission. The server enforces them; the pages only omit what would fail.
+const PERMISSIONS = {
+  accounts: ['operator', 'support', 'domain-admin', 'read-only'],
+  cluster: ['operator', 'read-only'],
+  help: ['operator', 'support', 'domain-admin'], // change accounts and aliases, trace and restore
+  manage: ['operator', 'domain-admin'], // delete accounts, assign roles, set the catch-all
+  operate: ['operator'],
+};
+export const ROLES = {
+  user: 'User', 'domain-admin': 'Domain administrator', support: 'Support', operator: 'Operator',
+  'read-only': 'Read-only access',
+};
+
+// The result of GET /session, or null.
+export let session = null;
+// Dispatches "session" when it begins or ends, and "reachable" after each request.
+export const events = new EventTarget();
+
+export const may = permission => PERMISSIONS[permission].includes(session?.role);
+
+// `notice` tells the user on the sign-in page why the session has ended.
+export function setSession(value, notice = '') {
+  session = value;
+  events.dispatchEvent(new CustomEvent('session', { detail: notice }));
+}
+
+// A template tag for paths with names in them. Browsers resolve the segments "." and ".." even if
+// they are encoded, which would send the request to another resource.
+export function path(parts, ...names) {
+  if (names.some(name => /^\.{0,2}$/.test(name))) {
+    throw new Error('A browser cannot address this name. Use the command-line tool.');
+  }
+  return String.raw(parts, ...names.map(encodeURIComponent));
+}
+
+// Returns "?key=value" for the parameters that are not empty. Spaces are not written as "+".
+export function query(parameters) {
+  const pairs = Object.entries(parameters).filter(([, value]) => value)
+    .map(([key, value]) => `${key}=${encodeURIComponent(value)}`);
+  return pairs.length > 0 ? `?${pairs.join('&')}` : '';
+}
+
+export const accountLink = (name, tab = '') => `#/accounts/${encodeURIComponent(name)}${tab}`;
+export const domainLink = name => `#/domains/${encodeURIComponent(name)}`;
+
+const asSentence = text => text.charAt(0).toUpperCase() + text.slice(1) + (/[.?!]$/.test(text) ? '' : '.');
+
+// Resolves to the JSON of the response. A rejection has a `message` for users, and the HTTP
+// `status`, which is 0 if the server did not respond.
+export async function request(method, url, body, timeout = TIMEOUT_MILLISECONDS) {
+  const sentIn = session;
+  let response;
+  let text;
+  try {
+    response = await fetch(`api/${url}`, {
+      method, body: body && JSON.stringify(body), cache: 'no-store', signal: AbortSignal.timeout(timeout),
+      headers: { 'X-Tidemark-Console': '1', ...body && { 'Content-Type': 'application/json' } },
+    });
+    text = await response.text();
+  } catch {
+    response = null;
+  }
+  const isJson = response?.headers.get('Content-Type')?.startsWith('application/json');
+  const isReachable = response && (isJson || response.status < 502); // a proxy answers for a dead node
+  events.dispatchEvent(new CustomEvent('reachable', { detail: Boolean(isReachable) }));
+  if (!isReachable) {
+    const doubt = method === 'GET' || url === 'session' ? '' : ' The change may or may not have been made.';
+    throw Object.assign(new Error(`The server did not respond.${doubt}`), { status: 0 });
+  }
+  const result = isJson && text ? JSON.parse(text) : null;
+  if (response.ok) return result;
+  if (response.status === 401 && session && session === sentIn) setSession(null, 'Your session has ended. Sign in again.');
+  const message = asSentence(result?.error ?? `the request failed with status ${response.status}`);
+  throw Object.assign(new Error(message), { status: response.status });
+}
+
+export const get = (url, timeout) => request('GET', url, undefined, timeout);
+export const post = (url, body) => request('POST', url, body);
+export const put = (url, body) => request('PUT', url, body);
+export const remove = url => request('DELETE', url);

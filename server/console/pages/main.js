@@ -1,0 +1,138 @@
+// main.js: starts the console, and draws the frame around the pages: the menu of the user's role,
+// and the notice that the node does not respond.
+import { accountPage } from './account.js';
+import { accountsPage, mailSearchPage } from './accounts.js';
+import { aliasesPage } from './aliases.js';
+import { ROLES, domainLink, events, get, may, post, remove, session, setSession } from './api.js';
+import { clusterPage, otherConsoles } from './cluster.js';
+import { fill, h, icon, joined } from './dom.js';
+import { domainPage } from './domain.js';
+import { domainsPage } from './domains.js';
+import { clock, now } from './format.js';
+import { brand, loginPage } from './login.js';
+import { currentPath, mount, refresh, show } from './router.js';
+import { clientPage, passwordPage, sessionsPage, storagePage } from './self.js';
+import { tokensPage } from './tokens.js';
+import { tracePage } from './trace.js';
+import { vacationPage } from './vacation.js';
+import { button, failure, muted, notice } from './widgets.js';
+
+const PROBE_MILLISECONDS = 2000;
+const app = document.getElementById('app');
+const offline = h('div.offline', { role: 'alert' });
+
+// Returns [pattern, page, label, icon, href] of the pages that the user may open. Only those with a
+// label are in the menu.
+function adminPages() {
+  const { domain } = session;
+  return [
+    may('cluster') && ['/cluster', clusterPage, 'Cluster', 'cluster'],
+    ['/accounts', accountsPage, 'Accounts', 'account'],
+    ['/accounts/*', accountPage],
+    may('help') && ['/mail', mailSearchPage, 'Where is my mail?', 'search'],
+    may('help') && ['/accounts/*/mail', tracePage],
+    ['/aliases', aliasesPage, 'Aliases', 'alias'],
+    ['/domains', domainsPage, !domain && 'Domains', 'domain'],
+    ['/domains/*', domainPage, domain && 'Domain', 'domain', domain && domainLink(domain)],
+    may('operate') && ['/tokens', tokensPage, 'API tokens', 'key'],
+  ].filter(Boolean);
+}
+
+const OWN_PAGES = [
+  ['/me/storage', storagePage, 'Storage', 'folder'],
+  ['/me/password', passwordPage, 'Passwords', 'key'],
+  ['/me/sessions', sessionsPage, 'Sessions', 'clock'],
+  ['/me/vacation', vacationPage, 'Vacation reply', 'reply'],
+  ['/me/client', clientPage, 'Mail client setup', 'mail'],
+];
+
+const menuLinks = pages => pages.filter(([, , label]) => label)
+  .map(([pattern, , label, symbol, href]) => h('a', { href: href || `#${pattern}` }, icon(symbol), label));
+
+async function signOut() {
+  await remove('session');
+  history.replaceState(null, '', '#/');
+  setSession(null);
+}
+
+function showFrame() {
+  const admin = may('accounts') ? adminPages() : [];
+  const own = session.account ? OWN_PAGES : [];
+  const page = h('div.page');
+  const main = h('main', { tabindex: -1 }, offline, page);
+  const toggle = button('Menu', () => toggle.setAttribute('aria-expanded', toggle.getAttribute('aria-expanded') !== 'true'),
+    '', { 'aria-expanded': 'false' });
+  const onclick = ({ target }) => target.closest('a')?.hash === location.hash && navigate();
+  fill(app, button('Skip to content', () => main.focus(), 'skip'), h('div.frame',
+    h('aside.sidebar', brand(toggle),
+      h('nav.menu', { 'aria-label': 'Main', onclick }, menuLinks(admin),
+        admin.length > 0 && own.length > 0 && h('p', 'My account'), menuLinks(own)),
+      h('div.identity', h('bdi.name', session.name), muted(ROLES[session.role]), button('Sign out', signOut, 'small'))),
+    main));
+  mount(page, [...admin, ...own]);
+  navigate();
+}
+
+// Signs in with the token in a link that ops/run or ops/cluster has printed. The token is removed
+// from the URL first, so that it does not stay in the browser's history.
+async function signInWithLink() {
+  const token = new URLSearchParams(location.hash.slice(1)).get('token');
+  history.replaceState(null, '', '#/');
+  try {
+    setSession(await post('session', { token }));
+  } catch (error) {
+    setSession(null, `The link did not sign you in. ${error.message}`);
+  }
+}
+
+function navigate() {
+  for (const dialog of document.querySelectorAll('dialog')) dialog.close();
+  if (location.hash.startsWith('#token=')) return signInWithLink();
+  if (!session) return undefined;
+  const links = [...app.querySelectorAll('nav.menu a')];
+  if (['', '/'].includes(currentPath())) history.replaceState(null, '', links[0].hash);
+  const here = currentPath().replace(/^\/accounts\/.+\/mail$/, '/mail');
+  for (const link of links) {
+    if (`#${here}/`.startsWith(`${link.hash}/`)) link.setAttribute('aria-current', 'page');
+    else link.removeAttribute('aria-current');
+  }
+  app.querySelector('.brand button').setAttribute('aria-expanded', 'false');
+  return show();
+}
+
+function onSession({ detail: reason }) {
+  if (session) return showFrame();
+  mount(null);
+  for (const dialog of document.querySelectorAll('dialog')) dialog.close();
+  document.title = 'Sign in – Tidemark';
+  return fill(app, loginPage(reason)).querySelector('input').focus();
+}
+
+// Shows a notice from the first request without a response until the node responds again.
+async function onReachable({ detail: isReachable }) {
+  if (isReachable || !session || offline.hasChildNodes()) return;
+  const others = otherConsoles().map(node =>
+    h('a', { href: new URL(location.hash, node.console) }, `node ${node.id}`));
+  fill(offline, notice('bad', `No response from node ${session.node}, which serves this page, since ${clock(now())}`,
+    h('p', 'The node is down, or your connection is interrupted. This page is out of date, and reconnects by itself. ',
+      others.length > 0 ? ['Continue on ', joined(others, ' or '), '.'] : 'In a cluster, you can open the console of another node.')));
+  while (await get('session', PROBE_MILLISECONDS).then(() => false, error => error.status === 0)) {
+    await new Promise(resolve => { setTimeout(resolve, PROBE_MILLISECONDS); });
+  }
+  fill(offline);
+  if (app.querySelector('.failure')) refresh();
+}
+
+async function start() {
+  if (location.hash.startsWith('#token=')) return signInWithLink();
+  try {
+    return setSession(await get('session'));
+  } catch (error) {
+    return error.status === 401 ? setSession(null) : fill(app, h('main', failure(error, start)));
+  }
+}
+
+events.addEventListener('session', onSession);
+events.addEventListener('reachable', onReachable);
+addEventListener('hashchange', navigate);
+start();

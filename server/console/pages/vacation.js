@@ -1,0 +1,73 @@
+// vacation.js: a user's vacation reply. The form has days in the browser's time zone, and the
+// server stores the first moment of the period and the first moment after it.
+import { get, put } from './api.js';
+import { h } from './dom.js';
+import { field, form } from './forms.js';
+import { changed } from './router.js';
+import { badge, heading, notice } from './widgets.js';
+
+// Returns the local day, as YYYY-MM-DD, of a moment plus some milliseconds.
+function dayOf(moment, offset) {
+  if (!moment) return '';
+  const at = new Date(Date.parse(moment) + offset);
+  return new Date(at - at.getTimezoneOffset() * 60000).toISOString().slice(0, 10);
+}
+
+// Returns the start of a local day plus some days, as a UTC date of JMAP.
+function momentOf(day, days) {
+  if (!day) return null;
+  const at = new Date(`${day}T00:00`);
+  at.setDate(at.getDate() + days);
+  return at.toISOString().replace('.000', '');
+}
+
+function stateOf({ isEnabled, fromDate, toDate }) {
+  if (!isEnabled) return badge('Off');
+  if (Date.parse(toDate) <= Date.now()) return badge('Ended');
+  return Date.parse(fromDate) > Date.now() ? badge('Scheduled', 'info') : badge('On', 'good');
+}
+
+function vacationForm(vacation) {
+  const shown = {
+    fromDate: dayOf(vacation.fromDate, 0), toDate: dayOf(vacation.toDate, -1),
+    textBody: (vacation.textBody ?? '').replaceAll('\r\n', '\n'),
+  };
+  const lastDay = (day, { fromDate }) => {
+    if (day && day < fromDate) throw new Error('The last day is before the first day.');
+    return day;
+  };
+  const message = (text, { isEnabled }) => {
+    if (isEnabled && !text.trim() && !vacation.htmlBody) throw new Error('Write the text of the reply.');
+    return text;
+  };
+  const dayField = (name, label, options) => field(name, label, { type: 'date', max: '9998-12-31', value: shown[name], ...options });
+  // Values that were not edited are omitted, because a JMAP client may have set more exact ones.
+  const submit = ({ isEnabled, subject, fromDate, toDate, textBody }) => changed(put('me/vacation', {
+    isEnabled, subject: subject || null,
+    ...fromDate !== shown.fromDate && { fromDate: momentOf(fromDate, 0) },
+    ...toDate !== shown.toDate && { toDate: momentOf(toDate, 1) },
+    ...textBody !== shown.textBody && { textBody: textBody || null, htmlBody: null },
+  }), isEnabled ? 'The vacation reply was saved.' : 'Saved. The vacation reply is off.');
+  return form({
+    content: [
+      field('isEnabled', 'Send a vacation reply', { type: 'checkbox', value: vacation.isEnabled }),
+      dayField('fromDate', 'First day', { hint: 'Leave it empty to start now.' }),
+      dayField('toDate', 'Last day', { parse: lastDay, hint: 'Leave it empty to reply until you turn it off.' }),
+      field('subject', 'Subject', { value: vacation.subject, placeholder: 'Out of office', autocapitalize: 'sentences' }),
+      field('textBody', 'Message', {
+        value: shown.textBody, rows: 7, parse: message, hint: vacation.htmlBody && 'Editing this text removes the formatted version of the reply.',
+      }),
+    ],
+    submitLabel: 'Save',
+    submit,
+  });
+}
+
+export async function vacationPage() {
+  const vacation = await get('me/vacation');
+  return [
+    heading('Vacation reply', { about: 'An automatic reply to messages that arrive while you are away.', badges: stateOf(vacation) }),
+    !vacation.available && notice('warn', 'This server does not send vacation replies', h('p', 'Ask your administrator to enable them.')),
+    h('section.card', vacationForm(vacation)),
+  ];
+}
