@@ -2,7 +2,7 @@
 #
 #	sbin/tidemarkd, bin/tidemark
 #	lib/tidemark/               ops/ as in the checkout, without what builds; the load generator;
-#	                            the worker for Sieve scripts
+#	                            the worker for Sieve scripts; the plots of `status --html`
 #	lib/systemd, lib/sysusers.d units, and the users that they run as
 #	share/man, share/doc/tidemark, and completions for bash, zsh and fish
 #
@@ -19,6 +19,8 @@ install(DIRECTORY ops DESTINATION ${SHARED} USE_SOURCE_PERMISSIONS
 	PATTERN "*.timer" EXCLUDE
 	PATTERN "*.md" EXCLUDE
 	REGEX "/ops/(test|package|coverage.py|results.py)$" EXCLUDE)
+install(FILES server/console/pages/plots.js server/console/pages/plots.css
+	DESTINATION ${SHARED}/server/console/pages)
 foreach(page ops server server/jmap replication storage)
 	file(GLOB pages CONFIGURE_DEPENDS ${page}/*.md)
 	install(FILES ${pages} DESTINATION share/doc/tidemark/${page})

@@ -242,9 +242,9 @@ def test_a_page_has_the_same_pictures(server, account, connect, tmp_path):
     assert r.returncode == 0, r.stderr
     text = page.read_text()
     assert "1 node, " in text and "healthy" in text
-    colors = {name: color for color, name in re.findall(
-        r"stroke='#(\w+)' stroke-width='3'/></svg> ([\w-]+)</span>", text)}
-    is_green = {name: int(colors[name][2:4], 16) > int(colors[name][:2], 16)
-                for name in ("delivered", "ok", "refused", "failed")}
-    assert is_green == {"delivered": True, "ok": True, "refused": False, "failed": False}
-    assert not [title for title in queries() if "class='title'" not in text or title not in text]
+    # tests/cluster/test_console_pages.py checks what a browser draws from this data.
+    data = json.loads(re.search(r'<script type="application/json" id="data">(.*?)</script>', text)[1])
+    assert [panel["title"] for panel in data["panels"]] == list(queries())
+    metrics = data["samples"][-1]["nodes"][0]["metrics"]
+    assert len(metrics) == len(data["panels"])
+    assert metrics["tidemark_lmtp_deliveries_total"]["delivered"] > 0

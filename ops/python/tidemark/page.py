@@ -1,53 +1,92 @@
-"""page.py: the status and the pictures of panels.py as one HTML file that needs nothing else. No
-server keeps figures for it, so the nodes are watched for a while."""
+"""page.py: the status and the graphs of panels.py as one self-contained HTML file. The nodes keep
+no history of their metrics, so they are sampled for a while. The console's plots.js draws the
+graphs."""
 from __future__ import annotations
 
+import dataclasses
 import html
-import itertools
+import json
+import os
 import time
+from typing import Any
 
-from tidemark.svg import Plot
+from tidemark.figures import Figures, figures_of_all
+from tidemark.messages import Trouble
+from tidemark.panels import PANELS
+from tidemark.programs import ROOT
 
-from tidemark.figures import figures_of_all
-from tidemark.panels import OUTCOME_COLORS, PANELS, Panel, Sample, points
+Json = dict[str, Any]
 
 EVERY_SECONDS = 2.0
-COLOURS = ("#1565c0", "#6a1b9a", "#00acc1", "#5d4037", "#c0a000", "#78909c", "#000000", "#b39ddb",
-           "#90caf9")
-UNITS = {"ops": "per second", "s": "seconds", "bytes": "bytes", "percentunit": "cores", "short": ""}
-STYLE = """body{font:15px system-ui,'DejaVu Sans',sans-serif;margin:24px;color:#1c2733}
-pre{background:#f4f6f8;padding:14px;overflow:auto}
-figure{display:inline-block;margin:0 12px 18px 0}
-svg text{font:12px system-ui,'DejaVu Sans',sans-serif;fill:#44525f}.grid{stroke:#e3e8ee}
-svg .title{font-weight:600;font-size:14px;fill:#1c2733}
-figcaption span{margin-right:12px;font-size:13px}"""
+CHART_JS = "/usr/share/javascript/chart.js/chart.min.js"
+CONSOLE_PAGES = os.path.join(ROOT, "server", "console", "pages")
+TEMPLATE = """<!DOCTYPE html>
+<html lang="en"><head><meta charset="utf-8"><title>Tidemark, %(when)s</title>
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<style>%(style)s
+body { padding: 0.5rem 1.5rem 1.5rem; }
+.plots { grid-template-columns: repeat(auto-fit, minmax(min(24rem, 100%%), 1fr)); }
+pre.plot { margin-bottom: 1rem; overflow: auto; }
+</style></head>
+<body><h1>Tidemark, %(when)s</h1><pre class="plot">%(status)s</pre><div class="plots"></div>
+<noscript>The graphs require JavaScript.</noscript>
+<script type="application/json" id="data">%(data)s</script>
+<script>%(library)s</script>
+<script type="module">%(plots)s
+const { panels, samples } = JSON.parse(document.getElementById('data').textContent);
+for (const plot of panels.map(panel => new Plot(document.querySelector('.plots'), panel))) {
+  samples.forEach(sample => plot.add(sample));
+  plot.draw(samples[0].time, samples.at(-1).time);
+}
+</script></body></html>
+"""
 
 
-def watched(admins: dict[int, str], seconds: float) -> list[Sample]:
+def read_sources() -> dict[str, str]:
+    """Returns the files that the page embeds."""
+    if not os.path.exists(CHART_JS):
+        raise Trouble("--html needs %s; install the package libjs-chart.js" % CHART_JS)
+    sources = {}
+    for key, path in (("library", CHART_JS), ("plots", os.path.join(CONSOLE_PAGES, "plots.js")),
+                      ("style", os.path.join(CONSOLE_PAGES, "plots.css"))):
+        with open(path, encoding="utf-8") as f:
+            sources[key] = f.read()
+    return sources
+
+
+def panel_metrics(figures: Figures) -> Json:
+    """Returns one node's metrics in the format of GET /cluster/health: summed by the label that
+    each panel draws, and for histograms by bucket."""
+    labels = {p.metric + "_bucket" * (p.how == "percentile"): p.by for p in PANELS}
+    metrics: Json = {}
+    for figure, value in figures.items():
+        if figure.name not in labels:
+            continue
+        sums, key = metrics.setdefault(figure.name, {}), figure.label(labels[figure.name])
+        if figure.label("le"):
+            sums, key = sums.setdefault(key, {}), figure.label("le")
+        sums[key] = sums.get(key, 0) + value
+    return metrics
+
+
+def watched(admins: dict[int, str], seconds: float) -> list[Json]:
+    """Samples the nodes for the given time."""
     end, samples = time.time() + seconds, []
     while True:
-        samples.append((time.time(), figures_of_all(admins)))
+        now = round(time.time() * 1000)
+        samples.append({"time": now, "nodes": [
+            {"id": node, "sampled": now, "metrics": panel_metrics(figures) or None}
+            for node, figures in figures_of_all(admins).items()]})
         left = end - time.time()
         if left <= 0:
             return samples
         time.sleep(min(left, EVERY_SECONDS))
 
 
-def picture(panel: Panel, samples: list[Sample]) -> str:
-    """Nothing, if no node has such figures."""
-    plot = Plot(panel.title, "seconds", UNITS[panel.unit], log_x=False, log_y=False)
-    begun = samples[0][0]
-    colours = itertools.cycle(COLOURS)
-    for line, values in sorted(points(panel, samples).items()):
-        plot.add(line, OUTCOME_COLORS.get(line) or next(colours),
-                 [(at - begun, max(v, 0)) for at, v in values])
-    return str(plot.draw())
-
-
-def page(status: list[str], samples: list[Sample]) -> str:
-    """`status`: the screen, without colours."""
-    when = time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(samples[-1][0]))
-    return ("<!DOCTYPE html><html lang='en'><head><meta charset='utf-8'><title>Tidemark, %s</title>"
-            "<style>%s</style></head><body><h1>Tidemark, %s</h1><pre>%s</pre>%s</body></html>\n" % (
-                when, STYLE, when, html.escape("\n".join(status)),
-                "\n".join(picture(panel, samples) for panel in PANELS)))
+def page(sources: dict[str, str], status: list[str], samples: list[Json]) -> str:
+    """`status` has the lines of the report, without colors."""
+    data = json.dumps({"panels": [dataclasses.asdict(p) for p in PANELS], "samples": samples},
+                      separators=(",", ":"))
+    return TEMPLATE % {
+        **sources, "status": html.escape("\n".join(status)), "data": data.replace("<", "\\u003c"),
+        "when": time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(samples[-1]["time"] / 1000))}

@@ -18,7 +18,7 @@ from typing import Any, Callable
 from tidemark import cluster_state, messages
 from tidemark.figures import Figures, figures_of_all
 from tidemark.node_reports import known_to, sharing_with_anyone
-from tidemark.page import page, watched
+from tidemark.page import page, read_sources, watched
 from tidemark.screen import screen, shared_line
 from tidemark.terminal import Terminal
 from tidemark.troubles import Trouble, commands_of, soon_of, troubles_of, upgrade_of
@@ -86,13 +86,14 @@ def show(given: argparse.Namespace, terminal: Terminal, look: Look) -> bool:
 
 
 def write_page(given: argparse.Namespace, look: Look) -> None:
+    sources = read_sources()
     if not given.quiet:
         messages.say("collecting metrics from the nodes for %g seconds" % given.seconds)
     samples = watched(look.admins, given.seconds)
     troubles, figures = look.add_figures(given)
     plain = Terminal(io.StringIO())
     with open(given.html, "w", encoding="utf-8") as f:
-        f.write(page(screen(plain, look.status, look.cluster, troubles, figures), samples))
+        f.write(page(sources, screen(plain, look.status, look.cluster, troubles, figures), samples))
 
 
 def options() -> argparse.ArgumentParser:
