@@ -227,6 +227,8 @@ room(server/jmap USES server/jmap/form server/jmap/call server/jmap/mail server/
 	server/sieve storage/mail replication/router)
 room(server/admin USES server/front server/dialog server/jobs server/auth server/config
 	server/directory server/imap/syntax server/sieve storage/change)
+room(server/console USES server/admin server/front server/auth server/config server/jmap/send)
+include(server/console/files.cmake)
 room(server/status USES server/admin server/config server/net replication replication/coordinator
 	replication/partition replication/placement replication/router replication/transport
 	storage/datadir storage/erase storage/scrub)
@@ -235,12 +237,13 @@ room(server/status USES server/admin server/config server/net replication replic
 add_library(tm_server INTERFACE)
 target_link_libraries(tm_server INTERFACE tm_server_imap_command tm_server_lmtp tm_server_admin
 	tm_server_managesieve tm_server_pop3 tm_server_jmap tm_server_sieve tm_server_status
-	tm_replication tm_server_mta tm_server_spam tm_storage_check tm_storage_backup)
+	tm_replication tm_server_mta tm_server_spam tm_server_console tm_storage_check tm_storage_backup)
 
 file(GLOB MAIN CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/server/main/*.c)
 add_executable(tidemarkd ${MAIN})
 target_link_libraries(tidemarkd PRIVATE tm_server)
 set_source_files_properties(${CMAKE_SOURCE_DIR}/server/main/main.c
+	${CMAKE_SOURCE_DIR}/server/console/session_routes.c
 	${CMAKE_SOURCE_DIR}/server/status/process_metrics.c PROPERTIES
 	COMPILE_DEFINITIONS TIDEMARK_VERSION="${PROJECT_VERSION}")
 if(JEMALLOC AND NOT TIDEMARK_SANITIZE_ADDRESS AND NOT TIDEMARK_SANITIZE_THREAD)

@@ -26,9 +26,8 @@ void read_node(const struct partition *p, struct read_job *j)
 		n->coordinator->status(n->coordinator, &etcd);
 	said.node = n->db->identity.node;
 	said.etcd = etcd.health;
-	if (j->read->node->account[0] != '\0' && n->options.tell_seen != NULL)
-		n->options.tell_seen(n->options.data, j->read->node->account,
-				     (account_id){ j->read->node->account_id }, arena, &said);
+	if (n->options.tell_seen != NULL)
+		n->options.tell_seen(n->options.data, j->read->node, arena, &said);
 	if (j->read->node->erasure != 0 && n->eraser != NULL) {
 		struct erasure_answer erasure = eraser_request(n->eraser, j->read->node->erasure);
 

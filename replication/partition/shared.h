@@ -83,9 +83,9 @@ struct node_options {
 	const struct node_cluster_options *cluster; /* NULL: it is alone. Outlives the node */
 	/* The disk failed for good: the process must end soon. Thread: any. */
 	void (*disk_failed)(void *data);
-	/* Add to `out` what is known here of an account beside its mail; NULL: nothing is. What it
-	 * adds is in the arena. Thread: any. */
-	void (*tell_seen)(void *data, const char *account, account_id id, struct arena *a,
+	/* Answers the parts of `read` that concern the server's sessions and metrics. It allocates
+	 * from the arena. May be NULL. Thread: any. */
+	void (*tell_seen)(void *data, const Tm__ReadNode *read, struct arena *a,
 			  Tm__NodeAnswer *out);
 	/* Reports a change that this node has committed as the leader. `n` is valid during the
 	 * call. May be NULL. Thread: the partition's loop, which is `l`. */

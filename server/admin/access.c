@@ -57,11 +57,6 @@ static size_t read_token(const char *file, char *ret, size_t room)
 	return n < ADMIN_TOKEN_MIN_BYTES ? 0 : n;
 }
 
-static const char *header_of(const struct request *r, const char *name)
-{
-	return MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, name);
-}
-
 static bool is_our_token(const struct access *a, struct span said)
 {
 	char token[ADMIN_TOKEN_MAX_BYTES];
@@ -72,11 +67,10 @@ static bool is_our_token(const struct access *a, struct span said)
 	return is_right;
 }
 
-/* Returns an empty span if the request has no token. */
-static struct span bearer_of(const struct request *r)
+struct span access_bearer(const struct request *r)
 {
 	static const char scheme[] = "Bearer ";
-	const char *said = header_of(r, MHD_HTTP_HEADER_AUTHORIZATION);
+	const char *said = request_header(r, MHD_HTTP_HEADER_AUTHORIZATION);
 
 	if (said == NULL || !span_is(span_of(said, strnlen(said, sizeof(scheme) - 1)), scheme))
 		return span_str("");
@@ -84,10 +78,8 @@ static struct span bearer_of(const struct request *r)
 }
 
 /* The files come first, so that their tokens need no leader unless they belong to a domain. */
-static bool has_token(const struct access *a, struct request *r)
+bool access_take_token(const struct access *a, struct request *r, struct span token)
 {
-	struct span token = bearer_of(r);
-
 	if (token.bytes == 0)
 		return false;
 	if (is_our_token(a, token)) {
@@ -126,7 +118,7 @@ static bool is_ours(int fd, struct log_field *ret_user)
 /* Whose request it is: r->user. */
 static bool is_known(const struct access *a, struct request *r, struct log_field *ret_user)
 {
-	if (!a->is_private && has_token(a, r))
+	if (!a->is_private && access_take_token(a, r, access_bearer(r)))
 		return true;
 	if (!a->is_private && (a->only_tokens || !is_ours(socket_of(r), ret_user)))
 		return false;
@@ -162,8 +154,9 @@ static bool address_is_ours(const char *host, int fd)
 }
 
 /* No Host at all is HTTP/1.0, which no browser speaks. */
-static bool host_is_ours(const char *host, int fd)
+bool access_host_is_local(const struct request *r)
 {
+	const char *host = request_header(r, MHD_HTTP_HEADER_HOST);
 	char name[INET6_ADDRSTRLEN + 1];
 
 	if (host == NULL)
@@ -179,20 +172,20 @@ static bool host_is_ours(const char *host, int fd)
 			return false;
 	memcpy(name, at, n);
 	name[n] = '\0';
-	return span_is(span_str(name), "localhost") || address_is_ours(name, fd);
+	return span_is(span_str(name), "localhost") || address_is_ours(name, socket_of(r));
 }
 
 static bool has_body(const struct request *r)
 {
-	const char *length = header_of(r, MHD_HTTP_HEADER_CONTENT_LENGTH);
+	const char *length = request_header(r, MHD_HTTP_HEADER_CONTENT_LENGTH);
 
 	return (length != NULL && strcmp(length, "0") != 0) ||
-	       header_of(r, MHD_HTTP_HEADER_TRANSFER_ENCODING) != NULL;
+	       request_header(r, MHD_HTTP_HEADER_TRANSFER_ENCODING) != NULL;
 }
 
-static bool is_json(const struct request *r)
+bool access_body_is_json(const struct request *r)
 {
-	const char *type = header_of(r, MHD_HTTP_HEADER_CONTENT_TYPE);
+	const char *type = request_header(r, MHD_HTTP_HEADER_CONTENT_TYPE);
 
 	if (type == NULL)
 		return !has_body(r);
@@ -211,6 +204,12 @@ static void log_refusal(struct access *a, const struct request *r, const char *w
 		log_warn("admin request refused", LOG_STR("path", r->path.at), LOG_STR("why", why),
 			 is_known ? user : LOG_LEFT_OUT(left_out),
 			 is_known ? LOG_LEFT_OUT(left_out) : LOG_END);
+}
+
+void access_refuse(struct access *a, struct request *r, int status, const char *why)
+{
+	request_error(r, status, why);
+	log_refusal(a, r, why, r->user.name[0] != '\0' ? LOG_STR("by", r->user.name) : LOG_END);
 }
 
 static void refuse_request(struct access *a, struct request *r, int status, const char *why,
@@ -252,10 +251,10 @@ static void authorize(struct access *a, struct request *r, const char *method,
 
 	if (!admin_user_may(r, method))
 		refuse_token(a, r);
-	else if (changes && header_of(r, MHD_HTTP_HEADER_ORIGIN) != NULL)
+	else if (changes && request_header(r, MHD_HTTP_HEADER_ORIGIN) != NULL)
 		refuse_request(a, r, MHD_HTTP_FORBIDDEN, "requests from browsers are not allowed",
 			       user);
-	else if (changes && !is_json(r))
+	else if (changes && !access_body_is_json(r))
 		refuse_request(a, r, MHD_HTTP_UNSUPPORTED_MEDIA_TYPE,
 			       "the Content-Type must be " REQUEST_JSON, user);
 }
@@ -265,8 +264,7 @@ void access_check(struct access *a, struct request *r, const char *method)
 	bool has_names = a->is_private || a->only_tokens;
 	struct log_field user = LOG_END;
 
-	(void)snprintf(r->method, sizeof(r->method), "%s", request_is_get(method) ? "" : method);
-	if (!has_names && !host_is_ours(header_of(r, MHD_HTTP_HEADER_HOST), socket_of(r)))
+	if (!has_names && !access_host_is_local(r))
 		refuse_request(a, r, MHD_HTTP_FORBIDDEN,
 			       "the Host header must be localhost or the address of this port",
 			       user);
@@ -283,7 +281,7 @@ bool access_confirm(struct access *a, struct account_routes *routes, struct requ
 {
 	if (r->token == TOKEN_UNCHECKED) {
 		r->token = TOKEN_CHECKED;
-		token_check_start(routes, r, bearer_of(r));
+		token_check_start(routes, r, access_bearer(r));
 		return false;
 	}
 	if (r->token == TOKEN_CHECKED && r->user.right == ADMIN_NOTHING)

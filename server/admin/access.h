@@ -35,4 +35,18 @@ void access_check(struct access *a, struct request *r, const char *method);
 bool access_confirm(struct access *a, struct account_routes *routes, struct request *r,
 		    const char *method);
 
+/* ---- the parts of these checks that a gate (gate.h) uses ---- */
+
+/* Returns an empty span if the Authorization header has no token. */
+struct span access_bearer(const struct request *r);
+/* Returns false if the token is certainly unknown. Otherwise it sets r->user, which
+ * token_check_start() has to confirm if r->token is TOKEN_UNCHECKED. */
+bool access_take_token(const struct access *a, struct request *r, struct span token);
+/* Returns true if the Host header is a loopback name, or the address that the client called. */
+bool access_host_is_local(const struct request *r);
+/* Returns true also if there is no body. */
+bool access_body_is_json(const struct request *r);
+/* Answers the request, and logs the refusal. */
+void access_refuse(struct access *a, struct request *r, int status, const char *why);
+
 #endif

@@ -79,8 +79,10 @@ static void create(struct setting *s, struct ask *a)
 static void change(const struct setting *s, struct ask *a)
 {
 	struct pending *p = s->pending;
-	Tm__ChangeAccount *c = ask_op(a, p->key, TM__OP__WHAT_CHANGE_ACCOUNT)->change_account;
+	Tm__Op *op = ask_op(a, p->key, TM__OP__WHAT_CHANGE_ACCOUNT);
+	Tm__ChangeAccount *c = op->change_account;
 
+	op->asker = p->self;
 	c->n_verifiers = scram_to_messages(&s->verifiers, ask_arena(a), &c->verifiers);
 	if (s->hash != NULL) {
 		c->hash = s->hash;

@@ -16,7 +16,10 @@
 #include "server/admin/pending.h"
 #include "server/admin/quota_routes.h"
 #include "server/admin/rename_routes.h"
+#include "server/admin/restore_route.h"
 #include "server/admin/restrictions.h"
+#include "server/admin/role_route.h"
+#include "server/admin/trace_route.h"
 #include "server/auth/account_name.h"
 #include "server/auth/auth.h"
 #include "storage/base/err.h"
@@ -81,6 +84,11 @@ static void create_account(struct account_routes *a, struct request *r,
 static void change_password(struct account_routes *a, struct request *r, struct span name,
 			    const struct account_secret *s)
 {
+	if (r->own_key != NULL && g_strcmp0(r->own_key, r->account_key) == 0) {
+		request_error(r, MHD_HTTP_FORBIDDEN,
+			      "to change your own password, you must give the old one");
+		return;
+	}
 	struct pending *p = pending_about(a, r, name);
 
 	if (p != NULL)
@@ -143,15 +151,17 @@ static void put_groups(struct account_routes *a, struct request *r, const char *
 
 /* ---- sessions, imports ---- */
 
-static void kick(struct account_routes *a, struct request *r, const char *method, struct span name)
+void account_kick(struct account_routes *a, struct request *r, const char *method, struct span name)
 {
 	struct pending *p = pending_about(a, r, name);
 
 	(void)method;
 	if (p == NULL)
 		return;
-	Tm__ChangeAccount *c = ask_op(p->ask, p->key, TM__OP__WHAT_CHANGE_ACCOUNT)->change_account;
+	Tm__Op *op = ask_op(p->ask, p->key, TM__OP__WHAT_CHANGE_ACCOUNT);
+	Tm__ChangeAccount *c = op->change_account;
 
+	op->asker = p->self;
 	c->sign_out = true;
 	c->password = account_password_number();
 	ask_needs(p->ask, FEATURE_LOGINS); /* else it would have no password */
@@ -210,22 +220,15 @@ static const struct page {
 	{ "/history", "GET, HEAD", history_route },
 	{ "/import", "POST", allow_import },
 	{ "/keep-deleted", "GET, HEAD, PUT", keep_route },
-	{ "/kick", "POST", kick },
+	{ "/kick", "POST", account_kick },
 	{ "/limits", "GET, HEAD, PUT", pace_route },
 	{ "/names", "GET, HEAD, PUT", names_route },
 	{ "/quota", "GET, HEAD, PUT, DELETE", quota_route },
 	{ "/rename", "POST", rename_route },
+	{ "/restore", "POST", restore_route },
+	{ "/role", "PUT", role_route },
+	{ "/trace", "GET, HEAD", trace_route },
 };
-
-static bool has_method(const char *methods, const char *method)
-{
-	size_t n = strlen(method);
-
-	for (const char *p = methods; *p != '\0'; p += strcspn(p, " "), p += *p == ' ')
-		if (strcspn(p, ",") == n && strncmp(p, method, n) == 0)
-			return true;
-	return false;
-}
 
 /* No account has a slash in its name. */
 static void route_one(struct account_routes *a, struct request *r, const char *method,
@@ -251,7 +254,7 @@ static void route_one(struct account_routes *a, struct request *r, const char *m
 	if (page == &pages[0] && *path != '\0')
 		request_error(r, MHD_HTTP_NOT_FOUND,
 			      "no such route; note that account names cannot contain a slash");
-	else if (has_method(page->methods, method))
+	else if (request_method_in(page->methods, method))
 		page->run(a, r, method, account);
 	else
 		request_not_allowed(r, page->methods);

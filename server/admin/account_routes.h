@@ -13,6 +13,9 @@ struct account_routes; /* opaque */
 
 /* False: the path is none of these. Else `r` is answered, or suspended. */
 bool account_route(struct account_routes *a, struct request *r, const char *method);
+/* Ends all sessions of the account. */
+void account_kick(struct account_routes *a, struct request *r, const char *method,
+		  struct span name);
 
 /* ---- pending.c ---- */
 

@@ -114,7 +114,7 @@ bool account_settings_take(struct request *r, const json_t *body, struct arena *
 	for (size_t i = 0; i < G_N_ELEMENTS(settings); i++) {
 		const struct account_setting *s = &settings[i];
 		const json_t *j = json_object_get(body, s->key);
-		bool is_forbidden = s->is_operators && r->user.right == ADMIN_DOMAIN;
+		bool is_forbidden = s->is_operators && r->user.right != ADMIN_ALL;
 
 		if (j == NULL || (!is_forbidden && s->take(s->key, j, arena, ret)))
 			continue;

@@ -7,6 +7,7 @@
 #include "server/admin/node_round.h"
 #include "server/admin/pending.h"
 #include "server/admin/quota_json.h"
+#include "server/admin/role_route.h"
 #include "server/admin/show_folders.h"
 #include "server/admin/show_happened.h"
 #include "server/admin/show_history.h"
@@ -133,6 +134,7 @@ static void on_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 	set(s, "password", json_boolean(row->n_verifiers > 0 || row->hash[0] != '\0'));
 	set(s, "suspended", json_boolean(row->suspended != TM__SUSPENSION__NOT_SUSPENDED));
 	set(s, "blocked", row->blocked[0] == '\0' ? json_null() : json_string(row->blocked));
+	set(s, "role", json_string(role_name(row->role)));
 	set(s, "networks", admin_json_strings(row->networks, row->n_networks));
 	set(s, "groups", admin_json_strings(row->groups, row->n_groups));
 	set(s, "app_passwords", app_passwords_json(row));
@@ -339,6 +341,8 @@ static void ask_person(struct show *s)
 static void ask_people(struct show *s)
 {
 	set(s, "shared_by_others", json_array());
+	if (s->user.right == ADMIN_SELF) /* the user's own page does not show shares */
+		s->person_count = 0;
 	ask_person(s);
 }
 
@@ -461,7 +465,7 @@ static void on_history(void *data, struct ask *a, const Tm__ReadFrame *f)
 static void ask_history(struct show *s)
 {
 	set(s, "history", json_false());
-	if (!s->has_history) {
+	if (!s->has_history || s->user.right == ADMIN_SELF) {
 		next(s);
 		return;
 	}

@@ -14,6 +14,8 @@
 #include "server/admin/copy_routes.h"
 #include "server/admin/domain_routes.h"
 #include "server/admin/erase_routes.h"
+#include "server/admin/gate.h"
+#include "server/admin/health_route.h"
 #include "server/admin/listen.h"
 #include "server/admin/open_pages.h"
 #include "server/admin/openapi.h"
@@ -35,6 +37,7 @@
 #include <glib.h>
 #include <microhttpd.h>
 #include <openssl/crypto.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -65,6 +68,7 @@ static void route(struct request *r, const char *method)
 		   !token_route(a->accounts, r, method) && !domain_route(a->accounts, r, method) &&
 		   !usage_route(a->accounts, r, method) &&
 		   !reach_route(a->accounts, r, &a->options, method) &&
+		   !health_route(a->accounts, r, &a->options, method) &&
 		   !scrub_route(r, &a->options, method) &&
 		   !cluster_route(a->accounts, r, &a->options, method) &&
 		   !copy_route(r, &a->options, method))))
@@ -118,6 +122,8 @@ static enum MHD_Result send_answer(struct request *r)
 	if (r->allow != NULL)
 		(void)MHD_add_response_header(out, MHD_HTTP_HEADER_ALLOW, r->allow);
 	(void)MHD_add_response_header(out, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
+	if (r->admin->options.gate != NULL)
+		r->admin->options.gate->respond(r, out);
 	enum MHD_Result rc = MHD_queue_response(r->connection, (unsigned)r->status, out);
 	MHD_destroy_response(out);
 	return rc;
@@ -131,10 +137,33 @@ static void take_body(struct request *r, const char *at, size_t bytes)
 		buf_put(&r->body, at, bytes);
 }
 
+/* The customers who use the web console could fill its listener, so only staff is trusted there. */
 static void trust_if_known(const struct request *r)
 {
-	if (r->user.right != ADMIN_NOTHING)
+	enum admin_right right = r->user.right;
+
+	if (r->admin->options.gate == NULL ? right != ADMIN_NOTHING
+					   : right == ADMIN_ALL || right == ADMIN_SUPPORT)
 		admin_connections_trust(&r->admin->connections, r->connection);
+}
+
+static void check_header(struct request *r, const char *method)
+{
+	struct admin *a = r->admin;
+
+	(void)snprintf(r->method, sizeof(r->method), "%s", request_is_get(method) ? "" : method);
+	if (a->options.gate != NULL)
+		a->options.gate->begin(a->options.gate->data, &a->access, r, method);
+	else if (!a->options.only_open_pages && (!open_page_is(r) || a->access.only_tokens))
+		access_check(&a->access, r, method);
+}
+
+static bool is_admitted(struct request *r, const char *method)
+{
+	struct admin *a = r->admin;
+
+	return a->options.gate != NULL ? a->options.gate->admit(a->accounts, r, method)
+				       : access_confirm(&a->access, a->accounts, r, method);
 }
 
 static enum MHD_Result on_request(void *data, struct MHD_Connection *connection, const char *url,
@@ -150,9 +179,7 @@ static enum MHD_Result on_request(void *data, struct MHD_Connection *connection,
 	assert(r != NULL && r->magic == REQUEST_MAGIC);
 	if (!r->begun) { /* the header is there; the body, if any, follows */
 		r->begun = true;
-		if (!r->admin->options.only_open_pages &&
-		    (!open_page_is(r) || r->admin->access.only_tokens))
-			access_check(&r->admin->access, r, method);
+		check_header(r, method);
 		trust_if_known(r);
 		return MHD_YES;
 	}
@@ -162,7 +189,7 @@ static enum MHD_Result on_request(void *data, struct MHD_Connection *connection,
 		return MHD_YES;
 	}
 	/* A request with a status was refused; or suspended, answered, and resumed. */
-	if (r->status == 0 && access_confirm(&r->admin->access, r->admin->accounts, r, method)) {
+	if (r->status == 0 && is_admitted(r, method)) {
 		trust_if_known(r);
 		route(r, method);
 	}
@@ -170,6 +197,8 @@ static enum MHD_Result on_request(void *data, struct MHD_Connection *connection,
 		r->suspended = false;
 		return MHD_YES;
 	}
+	if (r->gathered != NULL)
+		request_json(r, MHD_HTTP_OK, r->refine(r, r->gathered));
 	if (r->method[0] != '\0' && r->user.right != ADMIN_NOTHING &&
 	    r->status != MHD_HTTP_FORBIDDEN) /* else the log has it already */
 		audit_log(r);
@@ -190,6 +219,9 @@ static void on_completed(void *data, struct MHD_Connection *connection, void **c
 	account_routes_forget(r->admin->accounts, r);
 	if (r->body.at != NULL)
 		OPENSSL_cleanse(r->body.at, r->body.capacity); /* there was a password in it */
+	if (r->begun && r->admin->options.gate != NULL)
+		r->admin->options.gate->end(r);
+	json_decref(r->gathered);
 	buf_free(&r->body);
 	buf_free(&r->path);
 	g_free(r->account);
@@ -221,7 +253,7 @@ static struct MHD_Daemon *start_daemon(struct admin *a, int fd)
 				MHD_OPTION_URI_LOG_CALLBACK, on_uri, a, MHD_OPTION_NOTIFY_COMPLETED,
 				on_completed, a, MHD_OPTION_NOTIFY_CONNECTION,
 				admin_connections_notify, &a->connections,
-				MHD_OPTION_CONNECTION_LIMIT, (unsigned)ADMIN_CONNECTIONS_MAX,
+				MHD_OPTION_CONNECTION_LIMIT, a->connections.limit,
 				MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)ADMIN_IDLE_MAX_SECONDS,
 				MHD_OPTION_ARRAY, a->key == NULL ? no_tls : tls, MHD_OPTION_END);
 }
@@ -269,6 +301,9 @@ int admin_open(const struct admin_options *o, struct admin **ret)
 	a->accounts = account_routes_new(o);
 	a->requests = metrics_counter(o->metrics, "tidemark_admin_requests_total", NULL,
 				      "HTTP requests to the admin port.");
+	a->connections.limit = o->gate != NULL ? CONSOLE_CONNECTIONS_MAX : ADMIN_CONNECTIONS_MAX;
+	a->connections.spare =
+		o->gate != NULL ? CONSOLE_CONNECTIONS_SPARE : ADMIN_CONNECTIONS_SPARE;
 	a->access.token_file = o->token_file;
 	a->access.tokens_file = o->tokens_file;
 	a->access.is_private = o->socket != NULL;

@@ -46,6 +46,8 @@
 struct activity;
 struct meters;
 struct admin;
+struct admin_gate;
+struct front;
 
 /* What an operator wants of the cluster. */
 enum admin_wish_kind {
@@ -72,7 +74,9 @@ struct admin_options {
 	const char *token_file;        /* NULL: nobody gets in with a token */
 	const char *tokens_file;       /* of other programs (user.h); NULL: likewise */
 	bool only_open_pages;          /* what everybody may see; the rest is not there */
+	const struct admin_gate *gate; /* gate.h; NULL: access.h applies */
 	struct loop *loop;             /* from whose front account ops are sent */
+	struct front *front;           /* of that loop */
 	unsigned partitions;           /* in which there may be accounts */
 	unsigned names; /* enum name_style, of accounts that have none of their own */
 	struct auth *auth;
@@ -93,6 +97,8 @@ struct admin_options {
 	 * or NULL: a loop does not answer. */
 	json_t *(*cluster)(void *data);
 	json_t *(*cluster_owner)(void *data, const char *account);
+	/* Returns this node's summary (server/status/node_summary.h), which the caller owns. */
+	json_t *(*summary)(void *data);
 	/* 0: the coordinator has it. ERR_NOT_FOUND: no such node; ERR_UNSUPPORTED: no cluster;
 	 * ERR_BAD_INPUT: it can not be, *ret_why (a constant) says why; ERR_TIMED_OUT. */
 	int (*cluster_wish)(void *data, const struct admin_wish *w, const char **ret_why);

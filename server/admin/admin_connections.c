@@ -1,7 +1,5 @@
 #include "server/admin/admin_connections.h"
 
-#include "storage/base/limits.h"
-
 #include <assert.h>
 #include <netinet/in.h>
 #include <stdbool.h>
@@ -101,7 +99,7 @@ static struct admin_connection *connection_opened(struct admin_connections *all,
 
 	c->fd = info == NULL ? -1 : info->connect_fd;
 	c->source = source_of(connection);
-	if (all->open >= ADMIN_CONNECTIONS_MAX - ADMIN_CONNECTIONS_SPARE)
+	if (all->open >= all->limit - all->spare)
 		evict_one(all);
 	all->open++;
 	add_unauthenticated(all, c);

@@ -10,8 +10,12 @@
 #include <glib.h>
 #include <microhttpd.h>
 
-/* A zeroed struct is empty. It owns no memory once the daemon has stopped. */
+/* A waiting request keeps its slot even if it is evicted, so the console has more spare ones. */
+enum { CONSOLE_CONNECTIONS_MAX = 768, CONSOLE_CONNECTIONS_SPARE = 256 };
+
+/* It owns no memory once the daemon has stopped. */
 struct admin_connections {
+	unsigned limit, spare;  /* eviction begins `spare` connections before the limit */
 	GQueue unauthenticated; /* the oldest first */
 	unsigned open;          /* all connections, except for evicted ones */
 };

@@ -50,3 +50,38 @@ void admin_json_sort(json_t *list, int (*compare)(const void *a, const void *b))
 		(void)json_array_set_new(list, i, all[i]);
 	free(all);
 }
+
+const char *admin_json_text(const json_t *j, const char *key)
+{
+	const char *text = json_string_value(json_object_get(j, key));
+
+	return text != NULL ? text : "";
+}
+
+/* Returns 0 if no UID begins at *at. */
+static uint32_t take_uid(const char **at)
+{
+	uint64_t uid = 0;
+
+	for (; **at >= '0' && **at <= '9' && uid <= UINT32_MAX; (*at)++)
+		uid = uid * 10 + (uint64_t)(**at - '0');
+	return uid <= UINT32_MAX ? (uint32_t)uid : 0;
+}
+
+bool admin_json_uids(const json_t *j, struct uidset *to)
+{
+	for (const char *at = json_string_value(j); at != NULL; at++) {
+		uint32_t first = take_uid(&at), last = first;
+
+		if (*at == ':') {
+			at++;
+			last = take_uid(&at);
+		}
+		if (first == 0 || last < first)
+			return false;
+		uidset_add_range(to, first, last);
+		if (*at != ',')
+			return *at == '\0';
+	}
+	return false;
+}

@@ -8,6 +8,7 @@
 #include "storage/base/limits.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/wipe.h"
+#include "storage/change/account.h"
 
 #include <assert.h>
 #include <glib.h>
@@ -28,6 +29,8 @@ struct app {
 	const char *said; /* for the log */
 	char *name;
 	char password[PASSWORD_BYTES]; /* that was made up; else empty */
+	uint64_t number;               /* AccountRow.password after a revocation; otherwise 0 */
+	uint64_t credentials;          /* likewise, for request.renewed */
 };
 
 /* ---- listing ---- */
@@ -55,17 +58,40 @@ static json_t *list_of(const struct pending *p, const Tm__AccountRow *row)
 
 /* ---- adding and revoking ---- */
 
-static void on_changed(void *data, struct ask *a, const Tm__OpResult *r)
+static void answer_app(struct request *r, void *data)
 {
 	const struct app *app = data;
-	struct pending *p = app->pending;
+
+	r->renewed = app->credentials;
+	request_json(r, MHD_HTTP_OK,
+		     json_pack("{s:s, s:s*}", "name", app->name, "password",
+			       app->password[0] == '\0' ? NULL : app->password));
+}
+
+/* A revocation ends all sessions. The owner's console session continues with the new credentials,
+ * unless another change has followed. */
+static void on_row_after_revocation(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	struct app *app = data;
 
 	(void)a;
-	if (r->outcome == TM__OUTCOME__DONE) {
+	if (f->account != NULL && f->account->password == app->number)
+		app->credentials = account_credentials(f->account);
+	pending_resume(app->pending, answer_app, app);
+}
+
+static void on_changed(void *data, struct ask *a, const Tm__OpResult *r)
+{
+	struct app *app = data;
+	struct pending *p = app->pending;
+
+	if (r->outcome == TM__OUTCOME__DONE)
 		log_info(app->said, LOG_STR("account", p->name), LOG_STR("name", app->name));
-		pending_json(p, MHD_HTTP_OK,
-			     json_pack("{s:s, s:s*}", "name", app->name, "password",
-				       app->password[0] == '\0' ? NULL : app->password));
+	if (r->outcome == TM__OUTCOME__DONE && app->number != 0 && p->self != NULL) {
+		(void)ask_read(a, p->key, TM__READ__WHAT_ACCOUNT_ROW);
+		ask_send_read(a, on_row_after_revocation, app);
+	} else if (r->outcome == TM__OUTCOME__DONE) {
+		pending_resume(p, answer_app, app);
 	} else if (r->outcome == TM__OUTCOME__NAME_EXISTS) {
 		pending_error(p, MHD_HTTP_CONFLICT,
 			      "an application password with this name already exists");
@@ -94,8 +120,10 @@ static struct app *app_of(struct pending *p, const char *name, const char *said)
 static Tm__ChangeAccount *change_of(const struct app *app)
 {
 	struct pending *p = app->pending;
-	Tm__ChangeAccount *c = ask_op(p->ask, p->key, TM__OP__WHAT_CHANGE_ACCOUNT)->change_account;
+	Tm__Op *op = ask_op(p->ask, p->key, TM__OP__WHAT_CHANGE_ACCOUNT);
+	Tm__ChangeAccount *c = op->change_account;
 
+	op->asker = p->self;
 	c->app_password = arena_alloc(ask_arena(p->ask), sizeof(*c->app_password));
 	tm__app_password__init(c->app_password);
 	c->app_password->name = app->name;
@@ -157,7 +185,8 @@ static void revoke_app(struct account_routes *a, struct request *r, struct span 
 	if (p == NULL)
 		return;
 	struct app *app = app_of(p, name, "application password revoked");
-	change_of(app)->password = account_password_number();
+	app->number = account_password_number();
+	change_of(app)->password = app->number;
 	ask_send_op(p->ask, on_changed, app);
 }
 

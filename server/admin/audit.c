@@ -3,30 +3,10 @@
 #include "storage/base/limits.h"
 #include "storage/base/logfmt.h"
 
-#include <arpa/inet.h>
 #include <assert.h>
 #include <glib.h>
 #include <microhttpd.h>
-#include <net/if.h>
-#include <netdb.h>
 #include <stdlib.h>
-
-enum { ADDRESS_BYTES = INET6_ADDRSTRLEN + IF_NAMESIZE + 1 };
-
-static const char *client_address(const struct request *r, char ret[static ADDRESS_BYTES])
-{
-	const union MHD_ConnectionInfo *i =
-		MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
-	const struct sockaddr *from = i == NULL ? NULL : i->client_addr;
-
-	ret[0] = '\0';
-	if (from != NULL && (from->sa_family == AF_INET || from->sa_family == AF_INET6))
-		(void)getnameinfo(from,
-				  from->sa_family == AF_INET ? sizeof(struct sockaddr_in)
-							     : sizeof(struct sockaddr_in6),
-				  ret, ADDRESS_BYTES, NULL, 0, NI_NUMERICHOST);
-	return ret;
-}
 
 /* Names the change of a request whose method and path do not. Returns NULL for other requests. */
 static const char *action_of(const struct request *r, const json_t *body)
@@ -48,9 +28,11 @@ static const char *action_of(const struct request *r, const json_t *body)
 	return deletes && strcmp(page, "/quota") == 0 ? "reset-quota" : NULL;
 }
 
+/* The texts of a vacation reply are private, too. */
 static bool is_secret(const char *key)
 {
-	static const char *const words[] = { "password", "hash", "secret", "token", "key" };
+	static const char *const words[] = { "password", "hash",    "secret", "token",
+					     "key",      "subject", "Body" };
 
 	for (size_t i = 0; i < G_N_ELEMENTS(words); i++)
 		if (strstr(key, words[i]) != NULL)
@@ -100,17 +82,19 @@ void audit_log(const struct request *r)
 		r->status < MHD_HTTP_BAD_REQUEST || r->status == MHD_HTTP_SERVICE_UNAVAILABLE;
 	json_t *body = is_valid && r->body.bytes > 0 ? request_body(r) : NULL;
 	const char *action = is_valid ? action_of(r, body) : NULL;
-	char address[ADDRESS_BYTES];
+	char address[REQUEST_ADDRESS_BYTES];
 	struct buf values = { 0 };
 
 	assert(r->status != 0 && r->method[0] != '\0');
+	request_peer(r, address);
 	put_values(&values, body);
 	struct span rest = buf_span(&values), part = utf8_cut(rest, LOG_VALUE_MAX_BYTES);
 	const struct log_field first = values.bytes > 0 ? LOG_SPAN("values", part) : LOG_END;
 
 	log_info("admin change", LOG_STR("by", r->user.name),
-		 LOG_STR("from", client_address(r, address)), LOG_STR("method", r->method),
-		 LOG_STR("path", r->path.at), LOG_U64("status", (uint64_t)r->status),
+		 LOG_STR("from", r->client != NULL ? r->client : address),
+		 LOG_STR("method", r->method), LOG_STR("path", r->path.at),
+		 LOG_U64("status", (uint64_t)r->status),
 		 action != NULL ? LOG_STR("action", action) : first,
 		 action != NULL ? first : LOG_END);
 	while (part.bytes > 0 && part.bytes < rest.bytes) { /* a long list */

@@ -1,6 +1,7 @@
 #include "server/admin/domain_routes.h"
 
 #include "server/admin/admin_json.h"
+#include "server/admin/dns_route.h"
 #include "server/admin/domain_change.h"
 #include "server/admin/domain_json.h"
 #include "server/admin/list_query.h"
@@ -170,7 +171,10 @@ static void route_one(struct account_routes *a, struct request *r, const char *m
 
 	op.name =
 		domain_normalise(arena, arena_strdup(arena, span_of(name, (size_t)(page - name))));
-	if (*page != '\0' && !suspends && strcmp(page, "/resume") != 0) {
+	if (op.name != NULL && strcmp(page, "/dns") == 0) {
+		dns_route(a, r, method, op.name);
+	} else if (*page != '\0' && !suspends && strcmp(page, "/resume") != 0 &&
+		   strcmp(page, "/dns") != 0) {
 		request_error(r, MHD_HTTP_NOT_FOUND, "not found");
 	} else if (op.name == NULL) {
 		request_error(r, MHD_HTTP_BAD_REQUEST, INVALID_NAME);

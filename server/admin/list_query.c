@@ -5,11 +5,6 @@
 #include <glib.h>
 #include <microhttpd.h>
 
-static const char *parameter(const struct request *r, const char *name)
-{
-	return MHD_lookup_connection_value(r->connection, MHD_GET_ARGUMENT_KIND, name);
-}
-
 /* A search may contain characters that no name has; it then finds nothing. */
 static bool take_text(const char *given, char ret[static ACCOUNT_NAME_MAX_BYTES + 1])
 {
@@ -28,7 +23,7 @@ static bool take_text(const char *given, char ret[static ACCOUNT_NAME_MAX_BYTES 
 
 bool list_query_take(struct request *r, struct list_query *ret)
 {
-	const char *domain = parameter(r, "domain"), *limit = parameter(r, "limit");
+	const char *domain = request_parameter(r, "domain"), *limit = request_parameter(r, "limit");
 	struct admin_user sees = r->user;
 	guint64 number = 0;
 
@@ -43,8 +38,8 @@ bool list_query_take(struct request *r, struct list_query *ret)
 		   !g_ascii_string_to_unsigned(limit, 10, 1, LIST_LIMIT_MAX, &number, NULL)) {
 		request_error(r, MHD_HTTP_BAD_REQUEST,
 			      "the limit parameter must be a number from 1 to 1000");
-	} else if (!take_text(parameter(r, "search"), ret->search) ||
-		   !take_text(parameter(r, "after"), ret->after)) {
+	} else if (!take_text(request_parameter(r, "search"), ret->search) ||
+		   !take_text(request_parameter(r, "after"), ret->after)) {
 		request_error(
 			r, MHD_HTTP_BAD_REQUEST,
 			"the search and after parameters must be UTF-8, and no longer than a name");

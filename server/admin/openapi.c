@@ -62,6 +62,9 @@ static const struct operation {
 	  "mail:accept|defer|reject", 200, "Domain", "404 409 503" },
 	{ "/domains/{domain}/resume", "POST", "End the suspension of a domain.", NULL, 200,
 	  "Domain", "404 409 503" },
+	{ "/domains/{domain}/dns", "GET",
+	  "List the DNS records that lead mail servers and mail clients to this server.", NULL, 200,
+	  "records*:[DnsRecord] warning*:string?", "" },
 	{ "/usage/domains", "GET", "Get the current usage of each domain, for billing.", NULL, 200,
 	  "domains*:[DomainUsage]", "400 503" },
 	{ "/usage/domains.csv", "GET", "Get /usage/domains as CSV with a heading row.", NULL, 200,
@@ -194,6 +197,21 @@ static const struct operation {
 	  "mail and logs in until it is released. A domain token can only rename within its "
 	  "domain.",
 	  "name*:string", 200, "name*:string", "404 409 503" },
+	{ "/accounts/{name}/role", "PUT",
+	  "Set an account's role in the web console, and end its console sessions. `domain-admin` "
+	  "applies to the account's own domain. Only an operator can grant `support` and "
+	  "`operator`, or change an account that has one of them.",
+	  "role*:" ACCOUNT_ROLES, 204, NULL, "404 409 503" },
+	{ "/accounts/{name}/trace", "GET",
+	  "Show what happened to each message, the most recent first. `since` is the start of the "
+	  "history, and `total` is the number of matches.",
+	  NULL, 200,
+	  "name*:string since*:time total*:integer mails*:[TracedMail] folder_steps*:[Step]",
+	  "404 409 503" },
+	{ "/accounts/{name}/restore", "POST",
+	  "Move messages out of the account's folder for deleted mail. The body is the field "
+	  "`restore` of a `TracedMail`. If the folder does not exist, the messages go to INBOX.",
+	  "uids*:string folder:string", 200, "folder*:string", "404 409 503" },
 	{ "/former-names/{name}", "DELETE",
 	  "Release a former name of a renamed account, so that it can be used again.", NULL, 204,
 	  NULL, "404 409 503" },
@@ -230,6 +248,13 @@ static const struct operation {
 	  "nodes:[object] placer:object boots:[string] coordinator*:object partitions*:[object] "
 	  "elsewhere*:[object] repairing:boolean",
 	  "503" },
+	{ "/cluster/health", "GET",
+	  "Get the problems of the cluster with advice, its nodes, and the partitions that are "
+	  "moving. `time` is in milliseconds since 1970. `healthy` ignores warnings.",
+	  NULL, 200,
+	  "time*:integer node*:integer healthy*:boolean partition_count*:integer "
+	  "problems*:[Problem] nodes*:[NodeHealth] moving*:[Move]",
+	  "503" },
 	{ "/cluster/reach", "GET", "List the nodes that cannot reach each other.", NULL, 200,
 	  "nodes*:[Reach]", "503" },
 	{ "/cluster/owner/{name}", "GET",
@@ -260,7 +285,51 @@ static const struct operation {
 	  "taken*:string oldest:time", 204, NULL, "404 409 503" },
 	{ "/copy", "DELETE", "Remove the copy of the data directory.", NULL, 204, NULL,
 	  "404 409 503" },
+	/* Only the web console has the rest. */
+	{ "/session", "POST",
+	  "Sign in with `name` and `password`, or with `token`. The response sets the session's "
+	  "cookie.",
+	  "name:string password:string token:string", 200, "ConsoleSession", "429 503" },
+	{ "/session", "GET", "Get the current session.", NULL, 200, "ConsoleSession", "429 503" },
+	{ "/session", "DELETE", "Sign out.", NULL, 204, NULL, "503" },
+	{ "/me", "GET",
+	  "Get the usage, sessions and logins of the user's own account, as in `Account`.", NULL,
+	  200,
+	  "name*:string quota*:Quota folders*:[Folder] sessions*:[Session] more_sessions*:integer "
+	  "logins*:[Happening] failures*:[Happening] app_passwords*:[AppPassword]",
+	  "503" },
+	{ "/me/password", "PUT",
+	  "Change the user's password, and end all sessions. This is refused if the user has "
+	  "signed "
+	  "in with an application password, or if another server checks the password.",
+	  "old_password*:string password*:string", 204, NULL, "429 503" },
+	{ "/me/app-passwords", "GET", "List the user's application passwords.", NULL, 200,
+	  "app_passwords*:[AppPassword]", "503" },
+	{ "/me/app-passwords", "POST",
+	  "Add an application password. This is refused if the user has signed in with one.",
+	  "name*:string", 200, "name*:string password*:string", "409 503" },
+	{ "/me/app-passwords/{app}", "DELETE",
+	  "Revoke an application password, and end all other sessions. This is refused if the user "
+	  "has signed in with one.",
+	  NULL, 200, "name*:string", "404 409 503" },
+	{ "/me/sign-out", "POST", "End all sessions of the user, including this one.", NULL, 204,
+	  NULL, "409 503" },
+	{ "/me/vacation", "GET", "Get the user's vacation reply.", NULL, 200, "Vacation",
+	  "409 503" },
+	{ "/me/vacation", "PUT",
+	  "Change the user's vacation reply. Omitted keys are left unchanged.",
+	  "isEnabled:boolean fromDate:string? toDate:string? subject:string? textBody:string? "
+	  "htmlBody:string?",
+	  200, "Vacation", "409 503" },
+	{ "/me/settings", "GET", "Get the settings for a mail client, the preferred servers first.",
+	  NULL, 200, "username*:string servers*:[ClientServer]", "" },
 };
+
+static bool is_for_console(const struct operation *o)
+{
+	return strcmp(o->path, "/session") == 0 || strcmp(o->path, "/me") == 0 ||
+	       g_str_has_prefix(o->path, "/me/");
+}
 
 /* ---- parameters ---- */
 
@@ -311,6 +380,19 @@ static void add_query_parameters(json_t *all, const char *path)
 				    "List only the names that contain this text, in any case."));
 }
 
+static void add_trace_parameters(json_t *all)
+{
+	static const char *const texts[][2] = {
+		{ "search", "A part of a subject, an address, a Message-ID or a folder's name." },
+		{ "since",
+		  "List only messages with an event since this time, in seconds since 1970." },
+		{ "limit", "The number of messages, at most 200. The default is 50." },
+	};
+
+	for (size_t i = 0; i < G_N_ELEMENTS(texts); i++)
+		(void)json_array_append_new(all, parameter_json(texts[i][0], "query", texts[i][1]));
+}
+
 /* What stands in braces, and what may follow a question mark. */
 static json_t *parameters_of(const struct operation *o)
 {
@@ -325,6 +407,8 @@ static json_t *parameters_of(const struct operation *o)
 	}
 	if (strcmp(o->method, "GET") == 0)
 		add_query_parameters(all, o->path);
+	if (g_str_has_suffix(o->path, "/trace"))
+		add_trace_parameters(all);
 	return all;
 }
 
@@ -344,22 +428,31 @@ static void put_path(const char *path, struct buf *to)
 	buf_putc(to, '\0');
 }
 
-static json_t *tokens_of(const struct operation *o)
+static const struct {
+	const char *token; /* NULL: no token has these rights */
+	struct admin_user user;
+} sample_users[] = { { "read", { .right = ADMIN_READ } },
+		     { "domain", { .right = ADMIN_DOMAIN, .domain = "b" } },
+		     { "all", { .right = ADMIN_ALL } },
+		     { NULL, { .right = ADMIN_SUPPORT } },
+		     { NULL, { .right = ADMIN_SELF } } };
+
+/* Lists the roles, or the rights of the tokens, that may use the operation. */
+static json_t *users_of(const struct operation *o, bool as_roles)
 {
-	static const struct {
-		const char *name;
-		struct admin_user user;
-	} tokens[] = { { "read", { .right = ADMIN_READ } },
-		       { "domain", { .right = ADMIN_DOMAIN, .domain = "b" } },
-		       { "all", { .right = ADMIN_ALL } } };
+	bool needs_account = is_for_console(o) && strcmp(o->path, "/session") != 0;
 	struct request r = { 0 };
 	json_t *names = json_array();
 
 	put_path(o->path, &r.path);
-	for (size_t i = 0; i < sizeof(tokens) / sizeof(tokens[0]); i++) {
-		r.user = tokens[i].user;
-		if (admin_user_may(&r, o->method))
-			(void)json_array_append_new(names, json_string(tokens[i].name));
+	for (size_t i = 0; i < G_N_ELEMENTS(sample_users); i++) {
+		r.user = sample_users[i].user;
+		const char *name = as_roles ? admin_user_role(&r.user) : sample_users[i].token;
+		bool may = needs_account ? as_roles && r.user.right != ADMIN_READ
+					 : is_for_console(o) || admin_user_may(&r, o->method);
+
+		if (name != NULL && may)
+			(void)json_array_append_new(names, json_string(name));
 	}
 	buf_free(&r.path);
 	return names;
@@ -368,7 +461,9 @@ static json_t *tokens_of(const struct operation *o)
 /* "For tokens with these rights: read, all." */
 static json_t *tokens_text(const json_t *names)
 {
-	GString *text = g_string_new("Allowed for tokens with these rights:");
+	GString *text =
+		g_string_new(json_array_size(names) > 0 ? "Allowed for tokens with these rights:"
+							: "Allowed only for a signed-in account");
 	size_t i;
 	const json_t *name;
 
@@ -393,6 +488,7 @@ static const struct fault {
 	       "the current state. The `error` field gives the reason." },
 	{ 413, "The request body is too large." },
 	{ 415, "The Content-Type of the body is not application/json." },
+	{ 429, "Too many requests or login attempts are in progress; try again later." },
 	{ 503, "Temporarily unavailable; try again later. If it is unknown whether the change was "
 	       "made, the `error` field says so." },
 };
@@ -494,11 +590,12 @@ static json_t *id_of(const struct operation *o)
 
 static json_t *operation_json(const struct operation *o)
 {
-	json_t *tokens = tokens_of(o);
+	json_t *tokens = users_of(o, false);
 	json_t *j = json_pack("{s:o, s:s, s:o, s:o, s:o, s:o}", "operationId", id_of(o), "summary",
 			      o->summary, "description", tokens_text(tokens), "x-tokens", tokens,
 			      "parameters", parameters_of(o), "responses", responses_of(o));
 
+	(void)json_object_set_new(j, "x-roles", users_of(o, true));
 	if (o->body != NULL)
 		(void)json_object_set_new(
 			j, "requestBody",
@@ -507,12 +604,15 @@ static json_t *operation_json(const struct operation *o)
 	return j;
 }
 
-static json_t *paths_json(void)
+static json_t *paths_json(bool for_console)
 {
 	json_t *paths = json_object();
 
 	for (size_t i = 0; i < sizeof(operations) / sizeof(operations[0]); i++) {
 		const struct operation *o = &operations[i];
+
+		if (is_for_console(o) && !for_console)
+			continue;
 		char *method = g_ascii_strdown(o->method, -1);
 
 		if (json_object_get(paths, o->path) == NULL)
@@ -524,19 +624,28 @@ static json_t *paths_json(void)
 	return paths;
 }
 
-static json_t *description(void)
+static json_t *description(bool for_console)
 {
 	json_t *info = json_pack(
 		"{s:s, s:s, s:s}", "title", "Tidemark", "version", "1", "description",
 		"The admin API manages accounts and the cluster. Create tokens with `tidemark "
 		"token`. A domain token (a token with the right `domain`) is restricted to the "
 		"accounts whose names end in @ and its domain. Names in a path must be "
-		"percent-encoded. Later versions may add fields to responses.");
+		"percent-encoded. Later versions may add fields to responses. `x-roles` lists the "
+		"roles that may make a request in the web console. The console serves this API "
+		"below "
+		"/api, with additional routes that its /api/openapi.json describes. There, a "
+		"session's "
+		"cookie can replace the token, and every change needs the header "
+		"X-Tidemark-Console.");
+	json_t *j = json_pack("{s:s, s:o, s:[{s:[]}], s:{s:{s:{s:s, s:s}}, s:o}, s:o}", "openapi",
+			      "3.0.3", "info", info, "security", "token", "components",
+			      "securitySchemes", "token", "type", "http", "scheme", "bearer",
+			      "schemas", openapi_schemas(), "paths", paths_json(for_console));
 
-	return json_pack("{s:s, s:o, s:[{s:[]}], s:{s:{s:{s:s, s:s}}, s:o}, s:o}", "openapi",
-			 "3.0.3", "info", info, "security", "token", "components",
-			 "securitySchemes", "token", "type", "http", "scheme", "bearer", "schemas",
-			 openapi_schemas(), "paths", paths_json());
+	if (for_console)
+		(void)json_object_set_new(j, "servers", json_pack("[{s:s}]", "url", "/api"));
+	return j;
 }
 
 bool openapi_route(struct request *r, const char *method)
@@ -544,7 +653,7 @@ bool openapi_route(struct request *r, const char *method)
 	if (r->bad_path || strcmp(r->path.at, "/openapi.json") != 0)
 		return false;
 	if (request_is_get(method))
-		request_json(r, MHD_HTTP_OK, description());
+		request_json(r, MHD_HTTP_OK, description(r->gate_state != NULL));
 	else
 		request_not_allowed(r, "GET, HEAD");
 	return true;

@@ -266,6 +266,7 @@ static const struct named {
 	  "`former_names` still receive mail and log in, until they are released.",
 	  "name*:string renamed*:boolean former_names*:[string] partition*:integer id*:integer "
 	  "created*:time password*:boolean suspended*:boolean blocked*:string? networks*:[string] "
+	  "role*:" ACCOUNT_ROLES " "
 	  "groups*:[string] app_passwords*:[AppPassword] quota*:Quota folders*:[Folder] "
 	  "shared_by_others*:[Received] scripts*:[Script] sessions*:[Session] "
 	  "more_sessions*:integer today*:[Today] logins*:[Happening] failures*:[Happening] "
@@ -385,6 +386,46 @@ static const struct named {
 	  "EMAILID.",
 	  "partition*:integer account:string mailbox:string uidvalidity:integer uid:integer "
 	  "id:string size:bytes saved:time" },
+	{ "DnsRecord", "A DNS record, with its value as in a zone file.",
+	  "name*:string type*:MX|SRV|CNAME value*:string" },
+	{ "Problem",
+	  "`check` is a machine-readable code. `impact` describes what users notice. `advice` has "
+	  "one command or instruction per line. A warning will become a problem within days.",
+	  "check*:string what*:string impact*:string advice*:string since*:time? "
+	  "severity*:problem|warning" },
+	{ "NodeHealth",
+	  "`holds` and `leads` count partitions. `metrics` has the main metrics at the time "
+	  "`sampled`, in milliseconds since 1970, each summed by at most one label. Other nodes "
+	  "take a sample only on request, so their values are null in the first of a series of "
+	  "requests.",
+	  "id*:integer address*:string zone*:string state*:up|down|draining holds*:integer "
+	  "leads*:integer disk_free*:bytes? disk_total*:bytes? sampled*:integer? "
+	  "metrics*:object?" },
+	{ "Move", "A partition that is being copied to another node.",
+	  "partition*:integer from*:integer to*:integer percent*:integer?" },
+	{ "TracedMail",
+	  "A message, with the fields of `Mail`. If `count` exceeds 1, it stands for several "
+	  "messages without a recorded subject. `folders` lists where it is now. For a deleted "
+	  "message, `restore` is the body for /accounts/{name}/restore, or else `undelete` is the "
+	  "command that searches the backups.",
+	  "message_id:string subject:string from:string size:bytes sender:string recipient:string "
+	  "queue_id:string decision:string flags:[string] actions:[Action] count*:integer "
+	  "steps*:[Step] notes*:[string] folders*:[string] restore*:object? undelete*:string?" },
+	{ "Step", "An event. `what` is a machine-readable code; `by` describes the client.",
+	  "when*:time what*:string text*:string by*:string" },
+	{ "ConsoleSession",
+	  "A session of the web console. `account` is false for a token. `domain` is that of a "
+	  "domain administrator. `app_password` is true if the user signed in with one.",
+	  "name*:string role*:" ACCOUNT_ROLES "|read-only domain*:string? account*:boolean "
+	  "app_password*:boolean can_change_password*:boolean min_password_length*:integer "
+	  "expires*:time node*:integer version*:string" },
+	{ "Vacation",
+	  "The VacationResponse of RFC 8621. `available` is false if the server sends no replies, "
+	  "because sieve.enabled or sending.relay is not set.",
+	  "isEnabled*:boolean fromDate*:string? toDate*:string? subject*:string? textBody*:string? "
+	  "htmlBody*:string? available*:boolean" },
+	{ "ClientServer", "A server to which mail clients connect.",
+	  "protocol*:imap|pop3|smtp host*:string port*:integer security*:SSL|STARTTLS" },
 	{ "Reach",
 	  "`silent` lists the IDs of the nodes that this node cannot reach. `etcd` is 0 if this "
 	  "node can reach etcd.",

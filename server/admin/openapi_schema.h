@@ -10,6 +10,8 @@
 
 #include <jansson.h>
 
+#define ACCOUNT_ROLES "user|domain-admin|support|operator"
+
 /* Of an object that the server sends; "": of any kind. Or the name of a schema. */
 json_t *openapi_answer(const char *properties);
 /* Of one that it takes: nothing else may be in it. It may be empty only if a

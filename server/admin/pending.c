@@ -56,6 +56,9 @@ static struct pending *wait_with(struct account_routes *a, struct request *r, st
 	*p = (struct pending){
 		.ask = ask, .name = name, .key = name, .given = name, .accounts = a, .request = r
 	};
+	p->right = r->user.right;
+	if (r->self != NULL)
+		p->self = arena_copy_message(ask_arena(ask), &r->self->base);
 	if (r->account_key != NULL)
 		p->key = arena_strdup(ask_arena(ask), span_str(r->account_key));
 	if (r->account_name != NULL)
@@ -85,6 +88,32 @@ bool pending_is_privileged(const struct account_routes *a, const char *name)
 	       (a->administrators != NULL && administrators_has(a->administrators, name));
 }
 
+static bool is_limited(enum admin_right right)
+{
+	return right == ADMIN_DOMAIN || right == ADMIN_SUPPORT;
+}
+
+bool pending_outranks(Tm__AccountRole role, enum admin_right right)
+{
+	return is_limited(right) && role >= TM__ACCOUNT_ROLE__ROLE_SUPPORT;
+}
+
+/* Returns why the request may not change the account `name`, or NULL. */
+static const char *protection_of(const struct account_routes *a, const struct request *r,
+				 const char *name)
+{
+	if (!is_limited(r->user.right) || r->method[0] == '\0')
+		return NULL;
+	if (pending_outranks(r->account_role, r->user.right))
+		return PENDING_OUTRANKED;
+	if (pending_is_privileged(a, name) ||
+	    (r->account_name != NULL && pending_is_privileged(a, r->account_name)))
+		return r->own_key == NULL
+			       ? "this token cannot change a master user or an administrator"
+			       : "only an operator can change a master user or an administrator";
+	return NULL;
+}
+
 struct pending *pending_about(struct account_routes *a, struct request *r, struct span name)
 {
 	struct buf normal = { 0 };
@@ -96,13 +125,11 @@ struct pending *pending_about(struct account_routes *a, struct request *r, struc
 	}
 	struct ask *ask = ask_new(a->loop);
 	char *copy = arena_strdup(ask_arena(ask), buf_span(&normal));
+	const char *protection = protection_of(a, r, copy);
 
 	buf_free(&normal);
-	if (r->user.right == ADMIN_DOMAIN && r->method[0] != '\0' &&
-	    (pending_is_privileged(a, copy) ||
-	     (r->account_name != NULL && pending_is_privileged(a, r->account_name)))) {
-		request_error(r, MHD_HTTP_FORBIDDEN,
-			      "this token cannot change a master user or an administrator");
+	if (protection != NULL) {
+		request_error(r, MHD_HTTP_FORBIDDEN, protection);
 		ask_drop(&ask);
 		return NULL;
 	}
@@ -142,10 +169,14 @@ void pending_json(struct pending *p, int status, json_t *j)
 {
 	struct request *r = begin_answer(p);
 
-	if (r != NULL)
-		request_json(r, status, j);
-	else
+	if (r == NULL) {
 		json_decref(j);
+	} else if (r->refine != NULL && status == MHD_HTTP_OK) {
+		r->status = status;
+		r->gathered = j;
+	} else {
+		request_json(r, status, j);
+	}
 	end_answer(p, r);
 }
 
@@ -189,6 +220,15 @@ void pending_authenticated(struct pending *p, const struct admin_user *user)
 	end_answer(p, r);
 }
 
+void pending_resume(struct pending *p, void (*update)(struct request *r, void *data), void *data)
+{
+	struct request *r = begin_answer(p);
+
+	if (r != NULL)
+		update(r, data);
+	end_answer(p, r);
+}
+
 void pending_failed(struct pending *p, Tm__Outcome outcome)
 {
 	if (outcome == TM__OUTCOME__CANNOT)
@@ -199,6 +239,8 @@ void pending_failed(struct pending *p, Tm__Outcome outcome)
 		pending_error(p, MHD_HTTP_CONFLICT, "the account already exists");
 	else if (outcome == TM__OUTCOME__NO_ACCOUNT)
 		pending_error(p, MHD_HTTP_NOT_FOUND, "no such account");
+	else if (outcome == TM__OUTCOME__SIGNED_OUT && p->self != NULL)
+		pending_error(p, MHD_HTTP_UNAUTHORIZED, "the session has ended; sign in again");
 	else if (outcome == TM__OUTCOME__UNKNOWN_FATE)
 		pending_error(p, MHD_HTTP_SERVICE_UNAVAILABLE,
 			      "it is unknown whether the change was made; please check");
@@ -274,8 +316,10 @@ static void on_resolved(void *data, struct ask *a, const Tm__ReadFrame *f, const
 		r->account = g_strdup(name);
 		r->account_key = g_strdup(name_read_key_of(name, f, ask_arena(a)));
 		r->is_alias = name_row_is_alias(f->name_row);
-		if (f->account != NULL)
+		if (f->account != NULL) {
 			r->account_name = g_strdup(account_current_name(f->account));
+			r->account_role = f->account->role;
+		}
 	}
 	end_answer(p, r);
 }
@@ -334,6 +378,7 @@ struct account_routes *account_routes_new(const struct admin_options *o)
 	a->auth = o->auth;
 	a->administrators = o->administrators;
 	a->loop = o->loop;
+	a->front = o->front;
 	a->partitions = o->partitions;
 	a->names = o->names;
 	a->node = o->node;

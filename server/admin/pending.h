@@ -19,11 +19,14 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#define PENDING_OUTRANKED "only an operator can change an account with the role support or operator"
+
 struct account_routes {
 	/* Fixed. */
 	struct auth *auth;
 	struct administrators *administrators;
 	struct loop *loop;
+	struct front *front;
 	unsigned partitions;
 	unsigned names; /* admin_options.names, as the next */
 	uint32_t node;
@@ -46,9 +49,11 @@ typedef json_t *pending_tell(const struct pending *p, const Tm__AccountRow *row)
 /* In the arena of its ask; it may outlive request and daemon. */
 struct pending {
 	struct ask *ask;
-	char *name;         /* the account's current name; empty: it is about all */
-	char *key;          /* for ops and reads */
-	char *given;        /* the name in the request, which may be a former one */
+	char *name;      /* the account's current name; empty: it is about all */
+	char *key;       /* for ops and reads */
+	char *given;     /* the name in the request, which may be a former one */
+	Tm__Asker *self; /* for ops, if the account's owner makes the request; otherwise NULL */
+	enum admin_right right;
 	const char *change; /* pending_changed() */
 	pending_tell *tell; /* pending_tell_account() */
 	uint32_t days;      /* keep_route.c */
@@ -73,6 +78,9 @@ bool pending_resolve_briefly(struct account_routes *a, struct request *r, struct
 /* Returns true for a master user and for an administrator. */
 bool pending_is_privileged(const struct account_routes *a, const char *name);
 
+/* Returns true if an account with this role is beyond the reach of a user with this right. */
+bool pending_outranks(Tm__AccountRole role, enum admin_right right);
+
 /* ---- answers: one of them, once; thread: any ---- */
 
 void pending_json(struct pending *p, int status, json_t *j); /* steals j */
@@ -82,6 +90,9 @@ void pending_error(struct pending *p, int status, const char *what);
 void pending_no_content(struct pending *p);
 /* Resumes the request without an answer, so that it is authorized for this user and routed. */
 void pending_authenticated(struct pending *p, const struct admin_user *user);
+/* Calls `update` if the request still exists, and resumes it. It is routed again unless `update`
+ * has answered it. */
+void pending_resume(struct pending *p, void (*update)(struct request *r, void *data), void *data);
 /* Why it was not done, if there is nothing special to say. */
 void pending_failed(struct pending *p, Tm__Outcome outcome);
 /* Like pending_failed(), with the reason that a domain has given for its refusal. */

@@ -1,6 +1,8 @@
 #include "server/admin/request.h"
 
 #include <microhttpd.h>
+#include <netdb.h>
+#include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -17,6 +19,40 @@ bool request_is_get(const char *method)
 {
 	return strcmp(method, MHD_HTTP_METHOD_GET) == 0 ||
 	       strcmp(method, MHD_HTTP_METHOD_HEAD) == 0;
+}
+
+bool request_method_in(const char *methods, const char *method)
+{
+	size_t n = strlen(method);
+
+	for (const char *p = methods; *p != '\0'; p += strcspn(p, " "), p += *p == ' ')
+		if (strcspn(p, ",") == n && strncmp(p, method, n) == 0)
+			return true;
+	return false;
+}
+
+const char *request_header(const struct request *r, const char *name)
+{
+	return MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, name);
+}
+
+const char *request_parameter(const struct request *r, const char *name)
+{
+	return MHD_lookup_connection_value(r->connection, MHD_GET_ARGUMENT_KIND, name);
+}
+
+void request_peer(const struct request *r, char ret[static REQUEST_ADDRESS_BYTES])
+{
+	const union MHD_ConnectionInfo *i =
+		MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
+	const struct sockaddr *from = i == NULL ? NULL : i->client_addr;
+
+	ret[0] = '\0';
+	if (from != NULL && (from->sa_family == AF_INET || from->sa_family == AF_INET6))
+		(void)getnameinfo(from,
+				  from->sa_family == AF_INET ? sizeof(struct sockaddr_in)
+							     : sizeof(struct sockaddr_in6),
+				  ret, REQUEST_ADDRESS_BYTES, NULL, 0, NI_NUMERICHOST);
 }
 
 json_t *request_body(const struct request *r)

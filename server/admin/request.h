@@ -1,8 +1,9 @@
-/* request.h: one HTTP request of the admin port, and how it is answered. Private to server/admin.
- * Thread: admin's, but for what pending.c sets. */
+/* request.h: one HTTP request of the admin port, and how it is answered. Private to server/admin
+ * and server/console. Thread: admin's, but for what pending.c sets. */
 #ifndef SERVER_ADMIN_REQUEST_H
 #define SERVER_ADMIN_REQUEST_H
 
+#include "proto/op.pb-c.h"
 #include "server/admin/user.h"
 #include "storage/base/buf.h"
 
@@ -16,6 +17,8 @@ struct MHD_Connection;
 
 #define REQUEST_MAGIC 0x4e90e571u
 #define REQUEST_JSON  "application/json"
+
+enum { REQUEST_ADDRESS_BYTES = 64 }; /* of IPv6, with the name of an interface */
 
 /* The progress of a token that only the cluster can confirm (token_check.h). */
 enum token_state { TOKEN_DECIDED, TOKEN_UNCHECKED, TOKEN_CHECKED };
@@ -35,11 +38,24 @@ struct request {
 	struct buf body;
 	bool is_alias; /* pending_resolve() has found an alias */
 	/* From pending_resolve(), or NULL. All are freed with g_free(). */
-	char *account;               /* the name in the request, in its stored spelling */
-	char *account_key;           /* if there is no such account: a key that no account has */
-	char *account_name;          /* the current name; NULL if there is no such account */
+	char *account;      /* the name in the request, in its stored spelling */
+	char *account_key;  /* if there is no such account: a key that no account has */
+	char *account_name; /* the current name; NULL if there is no such account */
+	Tm__AccountRole account_role;
 	struct pending *pending;     /* what it waits for */
 	struct request *prev, *next; /* in waiting */
+
+	/* Set by a gate (gate.h). */
+	void *gate_state;
+	const char *client;  /* the address that a proxy has reported; NULL: the peer's */
+	const char *own_key; /* of the account that has signed in; NULL: none has */
+	Tm__Asker *self;     /* that account, if the user acts on it as its owner; otherwise NULL */
+	uint64_t renewed;    /* the credentials of `self` after it has revoked a password; or 0 */
+
+	/* If it is set, it turns the JSON of pending_json() with status 200 into the answer. It runs
+	 * on admin's thread, so that no event loop has to do lengthy work. */
+	json_t *(*refine)(const struct request *r, json_t *gathered);
+	json_t *gathered;
 
 	int status; /* 0: no answer yet */
 	const char *type;
@@ -50,6 +66,13 @@ struct request {
 /* What follows `page` in the path, empty or from a slash on; NULL: it is another page. */
 const char *request_below(const struct request *r, const char *page);
 bool request_is_get(const char *method); /* or HEAD */
+/* `methods` has the form of an Allow header. */
+bool request_method_in(const char *methods, const char *method);
+/* Both return NULL if the request has none with this name. */
+const char *request_header(const struct request *r, const char *name);
+const char *request_parameter(const struct request *r, const char *name);
+/* Writes the IP address of the connection's peer, which is empty for a Unix socket. */
+void request_peer(const struct request *r, char ret[static REQUEST_ADDRESS_BYTES]);
 
 /* What its body says, without a key twice: json_decref(). NULL: it is no JSON. */
 json_t *request_body(const struct request *r);

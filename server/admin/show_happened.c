@@ -71,7 +71,7 @@ static void add_today(json_t *to, const Tm__NodeAnswer *node)
  * A name without a domain may belong to a user of any customer. */
 static bool is_visible(const struct admin_user *user, const Tm__Happening *h)
 {
-	return user->right != ADMIN_DOMAIN || h->tried[0] == '\0' ||
+	return (user->right != ADMIN_DOMAIN && user->right != ADMIN_SELF) || h->tried[0] == '\0' ||
 	       admin_user_has(user, span_str(h->tried));
 }
 

@@ -7,6 +7,7 @@
 #include "storage/base/idna.h"
 
 #include <fcntl.h>
+#include <glib.h>
 #include <openssl/crypto.h>
 #include <openssl/sha.h>
 #include <stdio.h>
@@ -70,7 +71,7 @@ static bool take_line(char *line, const char *hash, struct admin_user *ret)
 	if (name == NULL || *name == '#' || its == NULL || strlen(its) != HASH_DIGITS ||
 	    CRYPTO_memcmp(its, hash, HASH_DIGITS) != 0 || !take_rights(rights, ret))
 		return false;
-	(void)snprintf(ret->name, sizeof(ret->name), "%s", name);
+	(void)snprintf(ret->name, sizeof(ret->name), "%.*s", ADMIN_TOKEN_NAME_MAX_BYTES, name);
 	return true;
 }
 
@@ -84,7 +85,7 @@ static void skip_line(FILE *f)
 static int64_t created_in(const char *line, const char *name)
 {
 	char start[sizeof("#created  ") + ADMIN_TOKEN_NAME_MAX_BYTES];
-	int n = snprintf(start, sizeof(start), "#created %s ", name);
+	int n = snprintf(start, sizeof(start), "#created %.*s ", ADMIN_TOKEN_NAME_MAX_BYTES, name);
 
 	return strncmp(line, start, (size_t)n) == 0 ? strtoll(line + n, NULL, 10) : 0;
 }
@@ -124,7 +125,7 @@ bool admin_user_has(const struct admin_user *u, struct span account)
 	struct buf name = { 0 };
 
 	if (u->right != ADMIN_DOMAIN)
-		return u->right == ADMIN_ALL;
+		return u->right == ADMIN_ALL || u->right == ADMIN_SUPPORT;
 	bool is_valid = account_name_normalise(account, &name) == OK;
 
 	buf_putc(&name, '\0');
@@ -140,8 +141,12 @@ static bool may_use_domains(const struct admin_user *u, const char *rest, const 
 {
 	if (*rest == '\0')
 		return request_is_get(method);
-	return idna_same(rest + 1, u->domain) &&
-	       (request_is_get(method) || strcmp(method, "PUT") == 0);
+	bool is_dns = g_str_has_suffix(rest + 1, "/dns");
+	char *name = g_strndup(rest + 1, strlen(rest + 1) - (is_dns ? strlen("/dns") : 0));
+	bool is_own = idna_same(name, u->domain);
+
+	g_free(name);
+	return is_own && (request_is_get(method) || strcmp(method, "PUT") == 0);
 }
 
 /* Lists contain only the token's domain, and alias_routes.c checks the name of a new alias. */
@@ -181,7 +186,35 @@ static bool is_history(const struct request *r)
 {
 	const char *rest = request_below(r, "/accounts"), *page = strrchr(r->path.at, '/');
 
-	return rest != NULL && page != NULL && strcmp(page, "/history") == 0;
+	return rest != NULL && page != NULL &&
+	       (strcmp(page, "/history") == 0 || strcmp(page, "/trace") == 0);
+}
+
+/* `page` follows the account's name. Support deletes no mail, and does not read it. */
+static bool support_may_change(const char *page, const char *method)
+{
+	static const char *const pages[] = { "/access", "/addresses", "/kick",
+					     "/quota",  "/rename",    "/restore" };
+
+	for (size_t i = 0; i < G_N_ELEMENTS(pages); i++)
+		if (strcmp(page, pages[i]) == 0)
+			return true;
+	return *page == '\0' ? strcmp(method, "PUT") == 0
+			     : g_str_has_prefix(page, "/app-passwords");
+}
+
+static bool is_for_support(const struct request *r, const char *method)
+{
+	const char *rest = request_below(r, "/accounts");
+
+	if (request_below(r, "/aliases") != NULL || request_below(r, "/former-names") != NULL)
+		return true;
+	if (request_is_get(method))
+		return rest != NULL || request_below(r, "/domains") != NULL ||
+		       request_below(r, "/usage") != NULL || strcmp(r->path.at, "/busy") == 0 ||
+		       strcmp(r->path.at, "/openapi.json") == 0;
+	return rest != NULL &&
+	       (*rest == '\0' || support_may_change(rest + 1 + strcspn(rest + 1, "/"), method));
 }
 
 bool admin_user_may(const struct request *r, const char *method)
@@ -194,6 +227,22 @@ bool admin_user_may(const struct request *r, const char *method)
 		       request_below(r, "/tokens") == NULL && !is_history(r);
 	case ADMIN_DOMAIN: return is_of_domain(r, method);
 	case ADMIN_ALL: return true;
+	case ADMIN_SUPPORT: return is_for_support(r, method);
+	case ADMIN_SELF: return request_is_get(method) && strcmp(r->path.at, "/openapi.json") == 0;
 	}
 	return false;
+}
+
+const char *admin_user_role(const struct admin_user *u)
+{
+	static const char *const names[] = {
+		[ADMIN_NOTHING] = "",
+		[ADMIN_READ] = "read-only",
+		[ADMIN_DOMAIN] = "domain-admin",
+		[ADMIN_ALL] = "operator",
+		[ADMIN_SUPPORT] = "support",
+		[ADMIN_SELF] = "user",
+	};
+
+	return names[u->right];
 }

@@ -15,6 +15,7 @@
 #define SERVER_ADMIN_USER_H
 
 #include "storage/base/bytes.h"
+#include "storage/base/limits.h"
 
 #include <stdbool.h>
 
@@ -30,13 +31,16 @@ enum admin_right {
 	ADMIN_READ,   /* all that GET tells, but for copies of the data, and histories */
 	ADMIN_DOMAIN, /* accounts of one domain */
 	ADMIN_ALL,
+	/* Only in the web console. */
+	ADMIN_SUPPORT, /* the accounts and aliases of all domains */
+	ADMIN_SELF,    /* the account that has signed in */
 };
 
 struct request;
 
 struct admin_user {
 	enum admin_right right;
-	char name[ADMIN_TOKEN_NAME_MAX_BYTES + 1]; /* of the token; "" */
+	char name[sizeof("account:") + ACCOUNT_NAME_MAX_BYTES]; /* a token's, or "account:NAME" */
 	char domain[ADMIN_DOMAIN_MAX_BYTES + 1];
 	int64_t created_ms; /* of a token from the file; 0: unknown */
 };
@@ -49,5 +53,7 @@ bool admin_user_narrow(struct admin_user *u, const char *domain);
 bool admin_user_may(const struct request *r, const char *method);
 /* Is this an account that they may change? */
 bool admin_user_has(const struct admin_user *u, struct span account);
+/* Returns the name of the user's role in the web console. */
+const char *admin_user_role(const struct admin_user *u);
 
 #endif

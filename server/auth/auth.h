@@ -99,7 +99,8 @@ struct auth_peer {
 	/* What the mechanism says at the end comes with done(), as its protocol can tell it then
 	 * (RFC 4422 3.6); else it is one more challenge. */
 	bool takes_last_words;
-	uint32_t delay_max_ms; /* caps the delay after failed logins; 0: no cap */
+	uint32_t delay_max_ms;  /* caps the delay after failed logins; 0: no cap */
+	bool continues_session; /* a ticket is checked again; that does not count as a login */
 };
 
 /* Append the mechanisms that there are for this client, each behind `before` (" AUTH="): EXTERNAL
@@ -137,7 +138,11 @@ struct auth_account {
 	bool imports;           /* it is a tool that brings the account's mail (import_secret.h) */
 	struct span last_words; /* of the server, in base64; only for who takes them */
 	const char *master;     /* The master user who logged in to the account, or NULL. */
-	const char *why;        /* of BLOCKED and EXPIRED, for people; NULL: it was not said */
+	unsigned role;          /* as in AccountRow, as is the next */
+	uint64_t access_version;
+	bool has_password; /* false: if there is a password, another server checks it */
+	bool by_app_password;
+	const char *why; /* of BLOCKED and EXPIRED, for people; NULL: it was not said */
 };
 
 struct auth_owner {

@@ -74,6 +74,9 @@ static void take_who(struct auth_attempt *t, const Tm__AccountRow *row)
 					.groups = t->groups,
 					.group_count = row->n_groups,
 					.names = row->names,
+					.role = row->role,
+					.access_version = row->access_version,
+					.has_password = t->has_password,
 					.limits = { row->commands_max, row->traffic_max },
 					.own_names = t->own_names };
 }

@@ -108,7 +108,9 @@ void attempt_tell(struct auth_attempt *t, enum auth_outcome outcome)
 	t->who.last_words = buf_span(&last_words);
 	t->who.master = t->master;
 	t->who.why = t->why;
-	counter_add(t->auth->outcomes[outcome], 1);
+	t->who.by_app_password = t->check.app != NULL;
+	if (!t->peer.continues_session)
+		counter_add(t->auth->outcomes[outcome], 1);
 	t->owner.done(t->owner.data, outcome, &t->who);
 	buf_free(&last_words);
 	t->dropped = true;
@@ -121,7 +123,7 @@ void attempt_finish(struct auth_attempt *t, enum auth_outcome outcome)
 	if (outcome == AUTH_UNAVAILABLE)
 		attempt_count(t, THROTTLE_NOTHING);
 	if (outcome == AUTH_DONE && t->master == NULL && !t->imports &&
-	    t->auth->last_logins != NULL)
+	    !t->peer.continues_session && t->auth->last_logins != NULL)
 		last_logins_note(t->auth->last_logins, t->peer.front, t->key, t->who.id,
 				 t->last_login);
 	attempt_log(t, t->guessed ? AUTH_FAILED : outcome);

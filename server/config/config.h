@@ -80,6 +80,12 @@ struct config {
 	const char *admin_socket;
 
 	struct {
+		struct config_listens listen, tls;
+		const char *url; /* NULL: no reverse proxy is in front of it */
+		uint64_t session_ms;
+	} console;
+
+	struct {
 		struct config_certificate *certificates;
 		size_t certificate_count; /* 0: self-signed ones are made in the data directory */
 		const char *client_ca, *client_crl;

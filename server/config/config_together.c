@@ -1,5 +1,6 @@
 /* config_together.c: what no single option can get wrong, and what is allowed but dangerous. */
 #include "server/config/config_private.h"
+#include "server/config/network.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -100,6 +101,16 @@ static void check_proxy_ports(struct config_reader *r)
 	}
 }
 
+static void check_console(struct config_reader *r)
+{
+	const struct config_listens *plain = &r->c->console.listen;
+
+	if (plain->count > 0 && !network_is_loopback(plain->at[0].address))
+		tell_pair(r, "console.listen", "console.listen",
+			  "must be a loopback address, because it has no TLS; use console.tls for "
+			  "other machines");
+}
+
 void config_check_together(struct config_reader *r)
 {
 	const struct config *c = r->c;
@@ -108,6 +119,7 @@ void config_check_together(struct config_reader *r)
 	if (c->cluster.is_there)
 		check_cluster(r);
 	check_erasure(r);
+	check_console(r);
 	option_find_clashes(c, tell_clash, r);
 	check_proxy_ports(r);
 	if (c->managesieve.count > 0 && !c->sieve.enabled)

@@ -74,3 +74,13 @@ bool network_has(const struct network *n, const uint8_t address[static 16])
 			return false;
 	return true;
 }
+
+bool network_is_loopback(const char *address)
+{
+	static const struct network loopbacks[] = { { { [10] = 0xff, 0xff, 127 }, 104 },
+						    { { [15] = 1 }, 128 } };
+	struct network n;
+
+	return network_parse(span_str(address), &n) == OK &&
+	       (network_has(&loopbacks[0], n.address) || network_has(&loopbacks[1], n.address));
+}

@@ -16,5 +16,7 @@ struct network {
 /* ERR_BAD_INPUT: not one, or with bits set behind those that count. */
 int network_parse(struct span text, struct network *ret);
 bool network_has(const struct network *n, const uint8_t address[static 16]);
+/* Returns false also if the text is not an IP address. */
+bool network_is_loopback(const char *address);
 
 #endif

@@ -480,6 +480,21 @@ const struct option options[] = {
 	{ "admin.socket", OPTION_STRING, AT(admin_socket), .example = "/run/tidemarkd/admin.sock",
 	  .doc = "The admin port as a Unix socket, for root and this server's user. Under systemd "
 		 "it defaults to admin.sock in the service's runtime directory." },
+	{ "console.listen", OPTION_LISTENS, AT(console.listen), .max = 1, .preset = "[]",
+	  .doc = "Address of the web console over plain HTTP, for browsers and reverse proxies on "
+		 "this machine. It must be a loopback address, such as 127.0.0.1:1081." },
+	{ "console.tls", OPTION_LISTENS, AT(console.tls), .max = 1, .preset = "[]",
+	  .doc = "Address of the web console over HTTPS. The port uses the first certificate in "
+		 "tls.certificates." },
+	{ "console.url", OPTION_STRING, AT(console.url), .max = URL_BYTES, .flaw = site_flaw,
+	  .allowed = "https://HOST[:PORT]", .example = "https://console.example.org",
+	  .reloadable = true,
+	  .doc = "The URL of a reverse proxy in front of the web console. The proxy must send "
+		 "X-Forwarded-For and X-Forwarded-Proto. These headers are trusted only from this "
+		 "machine and from limits.trusted." },
+	{ "console.session-time", OPTION_DURATION, AT(console.session_ms), .min = 1000,
+	  .max = UINT64_C(30) * 86400000, .preset = "8h", .reloadable = true,
+	  .doc = "Time after which a user of the web console must sign in again." },
 	{ "tls.certificates", OPTION_CERTIFICATES, 0, .max = CONFIG_LIST_MAX, .preset = "[]",
 	  .reloadable = true,
 	  .doc = "Server certificates (the leaf first, then its chain) and their private keys, in "
@@ -646,8 +661,8 @@ const struct option options[] = {
 	{ "limits.trusted", OPTION_NETWORKS, AT(limits.trusted), .max = CONFIG_LIST_MAX,
 	  .preset = "[]", .reloadable = true,
 	  .doc = "Networks of webmail servers, from which many users connect: failed logins of one "
-		 "user do not delay the others. Also list reverse proxies in front of JMAP here. "
-		 "This machine is always included." },
+		 "user do not delay the others. Also list reverse proxies in front of JMAP and "
+		 "the web console here. This machine is always included." },
 	{ "limits.message-size", OPTION_SIZE, AT(limits.message_bytes), .min = 1024,
 	  .max = MESSAGE_MAX_BYTES, .preset = "64M",
 	  .doc = "Maximum size of a message, at most 1G." },

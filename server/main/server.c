@@ -6,6 +6,7 @@
 #include "replication/partition/peers.h"
 #include "server/admin/admin.h"
 #include "server/auth/auth.h"
+#include "server/console/console.h"
 #include "server/dialog/dialog.h"
 #include "server/dialog/meters.h"
 #include "server/front/activity.h"
@@ -42,6 +43,7 @@
 #include "server/status/cluster_metrics.h"
 #include "server/status/erasure_metrics.h"
 #include "server/status/node_metrics.h"
+#include "server/status/node_summary.h"
 #include "server/status/process_metrics.h"
 #include "server/status/reach.h"
 #include "server/status/scrub_status.h"
@@ -154,13 +156,19 @@ static void disk_failed(void *data)
 	kill(getpid(), SIGTERM); /* an orderly end: what is not durable was not answered OK */
 }
 
-static void tell_seen(void *data, const char *account, account_id id, struct arena *a,
-		      Tm__NodeAnswer *out)
+static void tell_seen(void *data, const Tm__ReadNode *read, struct arena *a, Tm__NodeAnswer *out)
 {
 	const struct server *s = data;
+	const account_id id = { read->account_id };
 
-	activity_tell(s->activity, account, id, a, out);
-	meters_tell(s->meters, account, id, a, out);
+	if (read->account[0] != '\0') {
+		activity_tell(s->activity, read->account, id, a, out);
+		meters_tell(s->meters, read->account, id, a, out);
+	}
+	if (read->summary)
+		out->summary = summary_cache_get(s->summaries, a);
+	if (read->ended_session != 0)
+		console_end_session(s->console, read->ended_session);
 }
 
 /* Nobody restarts what must not run. */
@@ -651,6 +659,7 @@ static void log_doubts(const struct config *c)
 int server_start(struct server *s)
 {
 	log_doubts(&s->config);
+	server_make_console(s);
 	int rc = node_start(s->node);
 
 	if (rc == OK)
@@ -787,8 +796,11 @@ void server_close(struct server **ss)
 	if (s->started && !server_failed(s) && !server_refused(s))
 		node_hand_over_all(s->node, HAND_OVER_MILLISECONDS);
 	admin_close(&s->secure_admin);
+	admin_close(&s->secure_console);
 	for (unsigned i = 0; i < s->admin_count; i++)
 		admin_close(&s->admins[i]);
+	console_stop(s->console);
+	summary_cache_stop(s->summaries);
 	users_stop(s->users);
 	server_stop_threads(s);
 	users_close(&s->users);
@@ -809,6 +821,8 @@ void server_close(struct server **ss)
 		front_free(&s->fronts[i]);
 	for (unsigned i = 0; s->loops != NULL && i < s->loop_count; i++)
 		loop_destroy(&s->loops[i]);
+	console_free(&s->console);
+	summary_cache_free(&s->summaries);
 	auth_free(&s->auth);
 	spam_learner_free(&s->learner);
 	for (unsigned i = 0; i < s->listener_count; i++)

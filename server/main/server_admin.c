@@ -2,10 +2,12 @@
 #include "replication/node.h"
 #include "replication/partition/disk_news.h"
 #include "server/admin/admin.h"
+#include "server/console/console.h"
 #include "server/imap/session/session.h"
 #include "server/main/server_private.h"
 #include "server/status/cluster_json.h"
 #include "server/status/cluster_wish.h"
+#include "server/status/node_summary.h"
 #include "server/status/reach.h"
 #include "server/status/scrub_status.h"
 #include "storage/base/err.h"
@@ -97,6 +99,16 @@ static json_t *tell_cluster(void *data)
 	return j;
 }
 
+/* Thread: also that of the summary cache. */
+static json_t *tell_summary(void *data)
+{
+	const struct server *s = data;
+	json_t *cluster = tell_cluster(data), *summary = node_summary(s->metrics, cluster);
+
+	json_decref(cluster);
+	return summary;
+}
+
 static json_t *tell_cluster_owner(void *data, const char *account)
 {
 	const struct server *s = data;
@@ -177,12 +189,22 @@ static double oldest_backup(void *data)
 
 /* ---- opening ---- */
 
+void server_make_console(struct server *s)
+{
+	s->summaries = summary_cache_new(tell_summary, s);
+	s->console = console_new(&(struct console_options){ .front = s->fronts[0],
+							    .auth = s->auth,
+							    .activity = s->activity,
+							    .node = s->node->db->identity.node });
+}
+
 static int open_one(struct server *s, const char *service, const struct admin_options *where,
 		    struct admin **ret)
 {
 	struct admin_options o = *where;
 
 	o.loop = s->loops[0];
+	o.front = s->fronts[0];
 	o.partitions = s->node->partition_count;
 	o.names = (unsigned)s->config.accounts.names;
 	o.auth = s->auth;
@@ -196,6 +218,7 @@ static int open_one(struct server *s, const char *service, const struct admin_op
 	o.not_serving = why_not_serving;
 	o.status = tell_status;
 	o.cluster = tell_cluster;
+	o.summary = tell_summary;
 	o.cluster_owner = tell_cluster_owner;
 	o.cluster_wish = take_wish;
 	o.copy_look = tell_copy;
@@ -217,37 +240,69 @@ static int open_one(struct server *s, const char *service, const struct admin_op
 
 static int open_admin(struct server *s, const struct admin_options *o)
 {
-	int rc = s->admin_count == ADMINS_MAX
-			 ? ERR_TOO_BIG
-			 : open_one(s, o->only_open_pages ? "metrics" : "admin", o,
-				    &s->admins[s->admin_count]);
+	const char *service = o->gate != NULL      ? "console"
+			      : o->only_open_pages ? "metrics"
+						   : "admin";
+	int rc = s->admin_count == ADMINS_MAX ? ERR_TOO_BIG
+					      : open_one(s, service, o, &s->admins[s->admin_count]);
 
 	s->admin_count += rc == OK;
 	return rc;
 }
 
 /* With the certificate that most clients see. */
-static int open_secure(void *data, const struct tls_config *t)
+static int open_with_tls(struct server *s, const struct tls_config *t,
+			 const struct config_listens *on, const struct admin_gate *gate,
+			 struct admin **admin)
 {
-	struct server *s = data;
-	const struct config_listen *at = &s->config.admin_tls.at[0];
-	const struct admin_options o = { .address = at->address,
-					 .port = at->port,
+	if (on->count == 0)
+		return OK;
+	const struct admin_options o = { .address = on->at[0].address,
+					 .port = on->at[0].port,
+					 .gate = gate,
 					 .certificate = t->pairs[0].cert_file,
 					 .key = t->pairs[0].key_file,
 					 .only_1_3 = t->only_1_3,
 					 .token_file = s->admin_token,
 					 .tokens_file = s->admin_tokens };
 
-	if (s->secure_admin != NULL && admin_is_current(s->secure_admin, &o))
+	if (*admin != NULL && admin_is_current(*admin, &o))
 		return OK;
-	admin_close(&s->secure_admin);
-	return open_one(s, "admin over TLS", &o, &s->secure_admin);
+	admin_close(admin);
+	return open_one(s, gate != NULL ? "console over TLS" : "admin over TLS", &o, admin);
+}
+
+static int open_secure(void *data, const struct tls_config *t)
+{
+	struct server *s = data;
+	int admin = open_with_tls(s, t, &s->config.admin_tls, NULL, &s->secure_admin);
+	int console = open_with_tls(s, t, &s->config.console.tls, console_gate(s->console),
+				    &s->secure_console);
+
+	return admin != OK ? admin : console;
+}
+
+static bool has_secure_port(const struct config *c)
+{
+	return c->admin_tls.count > 0 || c->console.tls.count > 0;
+}
+
+static int open_console(struct server *s)
+{
+	const struct config_listens *on = &s->config.console.listen;
+
+	if (on->count == 0)
+		return OK;
+	return open_admin(s, &(struct admin_options){ .address = on->at[0].address,
+						      .port = on->at[0].port,
+						      .gate = console_gate(s->console),
+						      .token_file = s->admin_token,
+						      .tokens_file = s->admin_tokens });
 }
 
 void server_renew_admin(struct server *s, const struct config *now)
 {
-	if (s->config.admin_tls.count > 0)
+	if (has_secure_port(&s->config))
 		(void)server_with_tls(now, open_secure, s);
 }
 
@@ -283,7 +338,8 @@ int server_open_admins(struct server *s)
 		oldest_backup, s);
 	(void)snprintf(s->admin_token, sizeof(s->admin_token), "%s/admin-token", c->data);
 	(void)snprintf(s->admin_tokens, sizeof(s->admin_tokens), "%s/admin-tokens", c->data);
-	if (c->admin.count > 0 && admin_make_token(s->admin_token) != OK)
+	if (c->admin.count + c->console.listen.count + c->console.tls.count > 0 &&
+	    admin_make_token(s->admin_token) != OK)
 		log_warn("cannot create the token for the admin port",
 			 LOG_STR("file", s->admin_token));
 	for (size_t i = 0; rc == OK && i < c->admin.count; i++) {
@@ -293,7 +349,9 @@ int server_open_admins(struct server *s)
 						 .tokens_file = s->admin_tokens };
 		rc = open_admin(s, &o);
 	}
-	if (rc == OK && c->admin_tls.count > 0)
+	if (rc == OK)
+		rc = open_console(s);
+	if (rc == OK && has_secure_port(c))
 		rc = server_with_tls(c, open_secure, s);
 	for (size_t i = 0; rc == OK && i < c->metrics.count; i++) {
 		const struct admin_options o = { .address = c->metrics.at[i].address,

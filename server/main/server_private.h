@@ -62,7 +62,10 @@ struct server {
 	unsigned listener_count;
 	struct data_copy *copy;
 	struct eraser *eraser;
-	struct admin *secure_admin; /* over TLS; NULL: it is off */
+	struct admin *secure_admin;   /* over TLS; NULL: it is off */
+	struct admin *secure_console; /* likewise */
+	struct console *console;
+	struct summary_cache *summaries;
 	struct admin *admins[ADMINS_MAX];
 	unsigned admin_count;
 	const char *new_folders[NEW_FOLDERS_MAX + 1];
@@ -83,10 +86,12 @@ void server_log_not_listening(const char *service, const char *address, uint16_t
 
 /* ---- server_admin.c ---- */
 
+/* Creates the state of the web console, which other nodes use even if it has no listener here. */
+void server_make_console(struct server *s);
 /* Open the admin ports, those of the metrics and the socket. The loops run. 0 or an error, which
  * the log has. */
 int server_open_admins(struct server *s);
-/* The one over TLS is opened again if its certificate has changed. */
+/* Those over TLS are opened again if their certificate has changed. */
 void server_renew_admin(struct server *s, const struct config *now);
 
 /* ---- server.c ---- */

@@ -130,6 +130,13 @@ static Tm__Record *changed_account(struct evaluation *e, const struct account *a
 	return r;
 }
 
+/* Ends the account's sessions in the web console permanently. */
+static void raise_access_version(const struct evaluation *e, Tm__AccountRow *row)
+{
+	if (eval_knows(e, FEATURE_ROLES))
+		row->access_version++;
+}
+
 static void change_access(const struct evaluation *e, Tm__AccountRow *row,
 			  const Tm__ChangeAccount *op)
 {
@@ -140,6 +147,8 @@ static void change_access(const struct evaluation *e, Tm__AccountRow *row,
 		row->networks = op->networks;
 		row->networks_by_domain = op->networks_by_domain && eval_knows(e, FEATURE_SET_BY);
 	}
+	if (row->blocked[0] != '\0' || row->n_networks > 0)
+		raise_access_version(e, row);
 }
 
 static void change_pace(Tm__AccountRow *row, const Tm__ChangeAccount *op)
@@ -159,6 +168,7 @@ enum evaluated evaluate_change_account(struct evaluation *e, const Tm__ChangeAcc
 		return rc;
 	if ((op->set_groups && !eval_knows(e, FEATURE_SHARING)) ||
 	    ((op->set_blocked || op->set_networks) && !eval_knows(e, FEATURE_ACCESS)) ||
+	    (op->set_role && !eval_knows(e, FEATURE_ROLES)) ||
 	    (op->set_names && !eval_knows(e, FEATURE_NAMES)) ||
 	    (op->set_keep_deleted && !eval_knows(e, FEATURE_KEPT)) ||
 	    ((op->set_commands_max || op->set_traffic_max) && !eval_knows(e, FEATURE_PACE)) ||
@@ -174,6 +184,10 @@ enum evaluated evaluate_change_account(struct evaluation *e, const Tm__ChangeAcc
 		row->groups = op->groups;
 	} else if (op->set_blocked || op->set_networks) {
 		change_access(e, row, op);
+	} else if (op->set_role) {
+		if (row->role != op->role)
+			raise_access_version(e, row);
+		row->role = op->role;
 	} else if (op->set_names) {
 		row->names = op->names;
 	} else if (op->set_keep_deleted) {
@@ -208,6 +222,7 @@ enum evaluated evaluate_apply_domain(struct evaluation *e, const Tm__ApplyDomain
 		Tm__Record *r = changed_account(e, a);
 
 		r->account_changed->row->suspended = op->suspended;
+		raise_access_version(e, r->account_changed->row);
 		eval_touch_account(e, a, true);
 		eval_add(e, r);
 		eval_revoke_push(e, a, r->account_changed->row, REVOKES_NOTHING);

@@ -2,6 +2,7 @@
 
 #include "storage/base/account_key.h"
 #include "storage/base/account_row.h"
+#include "storage/base/idna.h"
 #include "storage/change/domain_rows.h"
 #include "storage/change/evaluate_directory.h"
 #include "storage/change/evaluate_parts.h"
@@ -93,6 +94,13 @@ static bool remove_former(Tm__AccountRow *row, const char *name)
 	return row->n_former_names < count;
 }
 
+static bool have_same_domain(const char *a, const char *b)
+{
+	const char *x = strrchr(a, '@'), *y = strrchr(b, '@');
+
+	return x != NULL && y != NULL && idna_same(x + 1, y + 1);
+}
+
 static Tm__Outcome rename_account(Tm__AccountRow *row, const Tm__ChangeNames *op, struct arena *a)
 {
 	char **former = arena_alloc(a, (row->n_former_names + 1) * sizeof(*former));
@@ -106,6 +114,9 @@ static Tm__Outcome rename_account(Tm__AccountRow *row, const Tm__ChangeNames *op
 		former[i] = row->former_names[i];
 	former[row->n_former_names++] = account_current_name(row);
 	row->former_names = former;
+	if (row->role == TM__ACCOUNT_ROLE__ROLE_DOMAIN_ADMIN &&
+	    !have_same_domain(account_current_name(row), op->rename_to))
+		row->role = TM__ACCOUNT_ROLE__ROLE_USER;
 	row->current_name = arena_strdup(a, span_str(op->rename_to));
 	return TM__OUTCOME__DONE;
 }

@@ -57,11 +57,12 @@ static bool only_deletes_mailboxes(const Tm__ChangeMailboxes *op)
 	return true;
 }
 
-/* The operator must be able to block the account that fills the disk, and to remove a recovery
- * folder, without which deleting mail frees nothing. */
+/* The operator must be able to block the account that fills the disk, to take its role away, and to
+ * remove a recovery folder, without which deleting mail frees nothing. */
 static bool account_change_frees_space(const Tm__ChangeAccount *op)
 {
 	return (op->set_blocked && op->blocked[0] != '\0') ||
+	       (op->set_role && op->role == TM__ACCOUNT_ROLE__ROLE_USER) ||
 	       (op->set_keep_deleted && op->keep_deleted == 1);
 }
 

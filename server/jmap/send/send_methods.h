@@ -4,8 +4,9 @@
 #define SERVER_JMAP_SEND_SEND_METHODS_H
 
 #include "server/jmap/send/object_call.h"
+#include "server/jmap/send/vacation.h"
 
-extern const struct object_type identity_type, submission_type, vacation_type;
+extern const struct object_type identity_type, submission_type;
 extern const struct object_rules identity_rules, submission_rules, vacation_rules;
 
 void jmap_submission_set(struct jmap_call *c);

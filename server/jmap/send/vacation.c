@@ -1,5 +1,7 @@
 /* vacation.c: VacationResponse (RFC 8621 8). Each change also writes or removes the reply that
  * deliveries send (server/sieve/away.h), in the same op. */
+#include "server/jmap/send/vacation.h"
+
 #include "server/front/account_entry.h"
 #include "server/jmap/call/set.h"
 #include "server/jmap/form/patch.h"
@@ -176,16 +178,42 @@ static json_t *update(struct jmap_call *c, const json_t *before, json_t *after)
 		       : NULL;
 }
 
-static void write_reply(struct jmap_call *c, Tm__SetMetadata *set)
+json_t *vacation_of(const struct objects *o)
 {
-	const struct object_call *o = c->state;
-	const json_t *vacation = json_object_get(o->objects.all, SINGLETON);
+	return json_object_get(o->all, SINGLETON);
+}
+
+static void set_reply(const json_t *vacation, struct arena *a, Tm__SetMetadata *set)
+{
 	struct buf reply = { 0 };
 
 	if (json_is_true(json_object_get(vacation, "isEnabled")))
 		put_reply(&reply, vacation);
-	account_entry_set(jmap_arena(c), set, ENTRY_AWAY, buf_span(&reply));
+	account_entry_set(a, set, ENTRY_AWAY, buf_span(&reply));
 	buf_free(&reply);
+}
+
+static void write_reply(struct jmap_call *c, Tm__SetMetadata *set)
+{
+	const struct object_call *o = c->state;
+
+	set_reply(vacation_of(&o->objects), jmap_arena(c), set);
+}
+
+json_t *vacation_change(struct objects *o, json_t *changes, struct arena *a, Tm__SetMetadata *set)
+{
+	json_t *after = json_copy(vacation_of(o));
+
+	(void)json_object_update(after, changes);
+	json_t *error = update(NULL, vacation_of(o), after);
+
+	if (error == NULL) {
+		objects_put(o, after);
+		objects_write(o, a, set);
+		set_reply(after, a, set);
+	}
+	json_decref(after);
+	return error;
 }
 
 const struct object_rules vacation_rules = {

@@ -11,7 +11,7 @@ from typing import Any
 
 from tidemark.backup.story import Mail, Step, Story
 
-RESTORERS = ("tidemark undelete", "tidemark restore")  # as these commands identify themselves
+RESTORERS = ("tidemark undelete", "tidemark restore", "tidemark console")  # as in the history
 IDENTITY = ("message_id", "subject", "from", "size")
 ACCOUNTS_MAX = 20  # other accounts whose history is read
 

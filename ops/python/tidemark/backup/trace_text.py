@@ -47,7 +47,7 @@ def who_text(step: Step, account: str) -> str:
     if not service:
         return ("a client of " + shown(who["account"]) if "account" in who
                 else "a client or the server (not recorded)")
-    if service == "rule":
+    if service in ("rule", "admin"):
         return program
     if service == "lmtp":
         text = "MTA " + program

@@ -1,0 +1,347 @@
+#include "server/admin/health_checks.h"
+
+#include "server/admin/admin_json.h"
+#include "storage/base/clock.h"
+#include "storage/base/time_units.h"
+
+#include <glib.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define MORE     "If another node fails, mail may become unavailable."
+#define DEFERRED "Incoming mail waits in the MTA's queue."
+#define INTACT   "None, as long as other nodes have intact replicas."
+
+enum {
+	CERTIFICATE_WARNING_SECONDS = 14 * DAY_SECONDS,
+	BACKUP_LATE_SECONDS = 3 * HOUR_SECONDS,
+	SCRUB_LATE_SECONDS = 6 * HOUR_SECONDS,
+	DISK_WARNING_DIVISOR = 10,
+};
+
+/* ---- advice ---- */
+
+/* In `advice`, {id} is a node, and the other words in braces are those of commands[]. */
+static const struct check {
+	const char *name;
+	bool is_warning;
+	const char *impact, *advice;
+} checks[] = {
+	{ "running", false,
+	  "A node failure pauses clients for 1 to 2 seconds during failover. " MORE,
+	  "{start}\n{replace}     # if the node is permanently lost" },
+	{ "etcd_seen", false, "None now, but failover is not possible if a node fails.", "{etcd}" },
+	{ "undamaged", false, INTACT,
+	  "check the disk and the node's log\n"
+	  "{replace}     # if the node does not repair itself; then add a new node" },
+	{ "ready", false, "Accounts that this node leads may be slow or unavailable.",
+	  "check the node's log" },
+	{ "connected", false, "A link failure pauses clients for 1 to 2 seconds during failover.",
+	  "check cluster.advertise, and that the cluster ports are open in both directions" },
+	{ "etcd_whole", false,
+	  "None now. If etcd loses its quorum, a node failure makes mail unavailable.", "{etcd}" },
+	{ "writable", false, "The accounts in these partitions are read-only. " DEFERRED,
+	  "start the nodes that are down\n{add}" },
+	{ "grown", false, "None now, but a single disk failure would lose mail.", "{add}" },
+	{ "serving", false, "The accounts in these partitions are unavailable. " DEFERRED,
+	  "start the nodes that are down" },
+	{ "copied", false, "None now. " MORE,
+	  "start any nodes that are down, and wait for the copying to finish" },
+	{ "upgraded", true, "None, but the features of the new version are not available yet.",
+	  "install the new version on node {id}, and restart the node" },
+	{ "certificate", true, "Mail clients refuse to connect once the certificate has expired.",
+	  "renew the certificate, then run: systemctl reload tidemarkd" },
+	{ "etcd_certificate", true, "None now. " MORE, "{start}" },
+	{ "disk", true, "When the disk is full, incoming mail waits in the MTA's queue.",
+	  "free some disk space\n{add}" },
+	{ "index", true, "Full-text searches are slow.",
+	  "after an import, wait for the index to catch up" },
+	{ "erasure", true, "Deleted data is still in the node's files and in its new backups.",
+	  "search the node's log for \"erasure is delayed\", or increase erasure.rate" },
+	{ "readable", false, "Some messages cannot be read.", "tidemark scrub" },
+	{ "repaired", true, INTACT, "tidemark scrub" },
+	{ "scrub", true, "None now, but damaged data may go unnoticed.",
+	  "raise scrub.bandwidth and scrub.cpu-percent" },
+	{ "backup", true,
+	  "None now, but mail that is not in a backup cannot be restored if it is lost.",
+	  "systemctl enable --now tidemark-backup.timer\njournalctl -u tidemark-backup" },
+};
+
+/* ops/cluster sets TIDEMARK_CLUSTER_COMMAND to its own command line, with {verb} in it. */
+static const struct {
+	const char *word, *installed, *verb;
+} commands[] = {
+	{ "{start}", "tidemark node restart     # on the machine of node {id}",
+	  "start --node {id}" },
+	{ "{replace}", "tidemark node remove --lost {id}", "remove --node {id} --lost" },
+	{ "{add}",
+	  "add a node: run `tidemark node token`, then `tidemark node join` on the new machine",
+	  "add" },
+	{ "{etcd}", "systemctl restart tidemark-etcd     # on each etcd member that is down",
+	  "start --etcd ID" },
+};
+
+static json_t *advice_json(const char *advice, json_int_t node)
+{
+	const char *trial = getenv("TIDEMARK_CLUSTER_COMMAND");
+	GString *text = g_string_new(advice);
+	char id[24];
+
+	for (size_t i = 0; i < G_N_ELEMENTS(commands); i++) {
+		(void)g_string_replace(text, commands[i].word,
+				       trial != NULL ? trial : commands[i].installed, 0);
+		(void)g_string_replace(text, "{verb}", commands[i].verb, 0);
+	}
+	(void)g_snprintf(id, sizeof(id), "%lld", node);
+	(void)g_string_replace(text, "{id}", id, 0);
+	char *valid = g_utf8_make_valid(text->str, -1);
+	json_t *j = json_string(valid);
+
+	g_free(valid);
+	(void)g_string_free(text, TRUE);
+	return j;
+}
+
+/* Steals `what`. `since` is in unix seconds, or 0 if it is unknown. */
+static void report(const struct health *h, const char *check, json_int_t node, json_int_t since,
+		   json_t *what)
+{
+	const struct check *c = checks;
+
+	while (strcmp(c->name, check) != 0)
+		c++;
+	(void)json_array_append_new(h->problems,
+				    json_pack("{s:s, s:o, s:s, s:o, s:o, s:s}", "check", check,
+					      "what", what, "impact", c->impact, "advice",
+					      advice_json(c->advice, node), "since",
+					      admin_json_or_null(since), "severity",
+					      c->is_warning ? "warning" : "problem"));
+}
+
+/* ---- what the nodes have reported ---- */
+
+bool health_lists(const json_t *ids, json_int_t node)
+{
+	for (size_t i = 0; i < json_array_size(ids); i++)
+		if (json_integer_value(json_array_get(ids, i)) == node)
+			return true;
+	return false;
+}
+
+static const json_t *report_of(const struct health *h, json_int_t node)
+{
+	for (size_t i = 0; i < json_array_size(h->reports); i++)
+		if (admin_json_number(json_array_get(h->reports, i), "node") == node)
+			return json_array_get(h->reports, i);
+	return NULL;
+}
+
+const json_t *health_summary(const struct health *h, json_int_t node)
+{
+	return json_object_get(report_of(h, node), "summary");
+}
+
+double health_metric(const json_t *summary, const char *name, const char *label, double missing)
+{
+	const json_t *value =
+		json_object_get(json_object_get(json_object_get(summary, "metrics"), name), label);
+
+	return json_is_number(value) ? json_number_value(value) : missing;
+}
+
+/* A node is down if it has not answered, and no node that has answered can reach it. */
+bool health_is_down(const struct health *h, const json_t *node)
+{
+	json_int_t id = admin_json_number(node, "id");
+
+	for (size_t i = 0; i < json_array_size(h->reports); i++)
+		if (!health_lists(json_object_get(json_array_get(h->reports, i), "silent"), id))
+			return false;
+	return report_of(h, id) == NULL && !json_is_true(json_object_get(node, "here"));
+}
+
+/* ---- the checks ---- */
+
+static void check_running(const struct health *h, const json_t *node)
+{
+	json_int_t id = admin_json_number(node, "id"),
+		   silent = admin_json_number(node, "silent_ms");
+	const json_t *other;
+	size_t i;
+
+	if (health_is_down(h, node)) {
+		report(h, "running", id, silent > 0 ? clock_real_seconds() - silent / 1000 : 0,
+		       json_sprintf("node %lld is not responding", id));
+		return;
+	}
+	json_array_foreach (h->reports, i, other) {
+		if (!health_lists(json_object_get(other, "silent"), id))
+			continue;
+		report(h, "connected", id, 0,
+		       json_sprintf("node %lld cannot reach node %lld at %s",
+				    admin_json_number(other, "node"), id,
+				    admin_json_text(node, "address")));
+		return;
+	}
+}
+
+static void check_state(const struct health *h, json_int_t id, const json_t *summary)
+{
+	const json_t *etcd = json_object_get(summary, "coordinator");
+	const char *health = admin_json_text(etcd, "health"),
+		   *why = admin_json_text(summary, "why");
+	double damaged = health_metric(summary, "tidemark_partitions_damaged", "", 0);
+
+	if (*health != '\0' && strcmp(health, "well") != 0)
+		report(h, "etcd_seen", id, admin_json_number(etcd, "since"),
+		       json_sprintf("node %lld: etcd is %s", id,
+				    strcmp(health, "silent") == 0 ? "unreachable"
+				    : strcmp(health, "full") == 0 ? "out of space"
+								  : "no longer trusted"));
+	if (damaged > 0)
+		report(h, "undamaged", id, 0,
+		       json_sprintf("node %lld: %.0f of its replicas are damaged", id, damaged));
+	if (*why != '\0')
+		report(h, "ready", id, 0, json_sprintf("node %lld: %s", id, why));
+}
+
+static void report_partitions(const struct health *h, const char *check, json_int_t count,
+			      const char *state)
+{
+	if (count > 0)
+		report(h, check, 0, 0,
+		       json_sprintf("%lld %s %s", count,
+				    count == 1 ? "partition is" : "partitions are", state));
+}
+
+static void check_partitions(const struct health *h)
+{
+	const json_t *own = health_summary(h, admin_json_number(h->cluster, "node")), *one;
+	json_int_t members = 0, read_only = 0, growing = 0, short_of_copies = 0, moving = 0;
+	size_t i;
+
+	json_array_foreach (h->nodes, i, one)
+		members += strcmp(admin_json_text(one, "state"), "member") == 0;
+	json_array_foreach (h->partitions, i, one) {
+		json_int_t holders =
+			1 + (json_int_t)json_array_size(json_object_get(one, "followers"));
+
+		if (admin_json_number(one, "leader") == 0)
+			continue;
+		if (holders < admin_json_number(h->cluster, "min_insync"))
+			++*(json_object_get(one, "growing") != NULL ? &growing : &read_only);
+		else if (holders < MIN(admin_json_number(h->cluster, "copies"), members))
+			short_of_copies++;
+		else if (admin_json_number(one, "learner") != 0)
+			moving++;
+	}
+	report_partitions(h, "serving",
+			  (json_int_t)health_metric(own, "tidemark_partitions_unavailable", "", 0),
+			  "unavailable");
+	report_partitions(h, "writable", read_only, "read-only");
+	report_partitions(h, "grown", growing, "not redundant yet");
+	report_partitions(h, "copied", short_of_copies, "under-replicated");
+	report_partitions(h, "copied", moving, "being copied");
+}
+
+static void check_etcd_members(const struct health *h)
+{
+	const json_t *etcd = json_object_get(h->cluster, "coordinator");
+	json_int_t members = admin_json_number(etcd, "members");
+	json_int_t silent = admin_json_number(etcd, "members_silent");
+	json_int_t wanted = admin_json_number(etcd, "members_wanted");
+
+	if (silent > 0)
+		report(h, "etcd_whole", 0, 0,
+		       json_sprintf("%lld of %lld etcd members do not respond", silent, members));
+	else if (members > 0 && members < wanted)
+		report(h, "etcd_whole", 0, 0,
+		       json_sprintf("etcd has %lld of %lld members", members, wanted));
+}
+
+static void check_resources(const struct health *h, json_int_t id, const json_t *s)
+{
+	static const char expiry[] = "tidemark_certificate_expiry_time_seconds";
+	double now = (double)clock_real_seconds(), soon = now + CERTIFICATE_WARNING_SECONDS;
+	double free_bytes = health_metric(s, "tidemark_disk_free_bytes", "", 1);
+	double behind = health_metric(s, "tidemark_search_index_behind_seconds", "", 0);
+	double backup = health_metric(s, "tidemark_backup_time_seconds", "", -1);
+	const char *const uses[][2] = { { "clients", "certificate" },
+					{ "etcd", "etcd_certificate" } };
+
+	for (size_t i = 0; i < G_N_ELEMENTS(uses); i++) {
+		double end = health_metric(s, expiry, uses[i][0], soon);
+
+		if (end < soon)
+			report(h, uses[i][1], id, 0,
+			       json_sprintf("node %lld: the certificate for %s %s", id, uses[i][0],
+					    end > now ? "expires within 14 days" : "has expired"));
+	}
+	if (free_bytes * DISK_WARNING_DIVISOR <
+	    health_metric(s, "tidemark_disk_total_bytes", "", 1))
+		report(h, "disk", id, 0,
+		       json_sprintf("node %lld: only %.1f GB of disk space is free", id,
+				    free_bytes / 1e9));
+	if (behind > HOUR_SECONDS)
+		report(h, "index", id, (json_int_t)(now - behind),
+		       json_sprintf("node %lld: the search index is lagging", id));
+	/* Only an installed service, for which systemd creates this directory, has a backup timer. */
+	if (backup >= 0 && now - backup > BACKUP_LATE_SECONDS &&
+	    getenv("RUNTIME_DIRECTORY") != NULL)
+		report(h, "backup", id, (json_int_t)backup,
+		       json_sprintf("node %lld: %s", id,
+				    backup > 0 ? "no new backup has completed"
+					       : "there is no backup"));
+}
+
+static void check_data(const struct health *h, json_int_t id, const json_t *s)
+{
+	double now = (double)clock_real_seconds();
+	double pending = health_metric(s, "tidemark_erasure_pending_seconds", "", 0);
+	double deadline = health_metric(s, "tidemark_erasure_deadline_seconds", "", 0);
+	double due = health_metric(s, "tidemark_scrub_due_time_seconds", "", 0);
+
+	if (deadline > 0 && pending > deadline)
+		report(h, "erasure", id, (json_int_t)(now - pending + deadline),
+		       json_sprintf("node %lld: an erasure is overdue", id));
+	if (health_metric(s, "tidemark_scrub_affected_messages", "", 0) > 0)
+		report(h, "readable", id, 0,
+		       json_sprintf("node %lld: damaged data cannot be repaired", id));
+	else if (health_metric(s, "tidemark_scrub_damaged", "", 0) > 0)
+		report(h, "repaired", id, 0,
+		       json_sprintf("node %lld: damaged data is not repaired yet", id));
+	if (due > 0 && now > due + SCRUB_LATE_SECONDS)
+		report(h, "scrub", id, (json_int_t)due,
+		       json_sprintf("node %lld: the scrub is overdue", id));
+}
+
+bool health_check(const struct health *h)
+{
+	json_int_t newest = 0;
+	const json_t *one;
+	size_t i;
+
+	json_array_foreach (h->nodes, i, one) {
+		json_int_t id = admin_json_number(one, "id");
+
+		newest = MAX(newest, admin_json_number(one, "protocol"));
+		check_running(h, one);
+		check_state(h, id, health_summary(h, id));
+	}
+	check_partitions(h);
+	check_etcd_members(h);
+	json_array_foreach (h->nodes, i, one) {
+		json_int_t id = admin_json_number(one, "id");
+
+		if (admin_json_number(one, "protocol") < newest)
+			report(h, "upgraded", id, 0,
+			       json_sprintf("an older version of Tidemark is running on node %lld",
+					    id));
+		check_resources(h, id, health_summary(h, id));
+		check_data(h, id, health_summary(h, id));
+	}
+	json_array_foreach (h->problems, i, one)
+		if (strcmp(admin_json_text(one, "severity"), "problem") == 0)
+			return false;
+	return true;
+}

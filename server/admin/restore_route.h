@@ -1,0 +1,13 @@
+/* restore_route.h: POST /accounts/NAME/restore moves messages out of the recovery folder
+ * (storage/change/kept.h). Private to server/admin. Thread: admin's. */
+#ifndef SERVER_ADMIN_RESTORE_ROUTE_H
+#define SERVER_ADMIN_RESTORE_ROUTE_H
+
+#include "server/admin/account_routes.h"
+
+#define RESTORE_PROGRAM "tidemark console" /* the client in the account history */
+
+void restore_route(struct account_routes *a, struct request *r, const char *method,
+		   struct span name);
+
+#endif

@@ -1,0 +1,36 @@
+#include "server/config/client_settings.h"
+
+const char *config_public_host(const struct config *c)
+{
+	return c->about.hostname != NULL ? c->about.hostname : c->hostname;
+}
+
+const char *config_mta_host(const struct config *c)
+{
+	return c->mta.hostname != NULL ? c->mta.hostname : config_public_host(c);
+}
+
+static unsigned first_port(const struct config_listens *on)
+{
+	return on->count == 0 ? 0 : on->at[0].port;
+}
+
+size_t config_client_servers(const struct config *c,
+			     struct client_server ret[static CLIENT_SERVERS_MAX])
+{
+	const char *host = config_public_host(c), *mta = config_mta_host(c);
+	const struct client_server all[CLIENT_SERVERS_MAX] = {
+		{ "imap", host, first_port(&c->imaps), "SSL" },
+		{ "imap", host, first_port(&c->imap), "STARTTLS" },
+		{ "pop3", host, first_port(&c->pop3s), "SSL" },
+		{ "pop3", host, first_port(&c->pop3), "STARTTLS" },
+		{ "smtp", mta, SUBMISSIONS_PORT, "SSL" },
+		{ "smtp", mta, SUBMISSION_PORT, "STARTTLS" },
+	};
+	size_t count = 0;
+
+	for (size_t i = 0; i < CLIENT_SERVERS_MAX; i++)
+		if (all[i].port != 0)
+			ret[count++] = all[i];
+	return count;
+}

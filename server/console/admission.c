@@ -1,0 +1,188 @@
+/* admission.c: finds the user of a request, and checks the user's rights (CN2).
+ *
+ *	VISIT_NEW         a password, a token or a cookie is checked, which may suspend the request
+ *	VISIT_IDENTIFIED  the result of that check becomes r->user
+ *	VISIT_ADMITTED    the request is routed, again after each suspension */
+#include "server/admin/token_check.h"
+#include "server/console/console_private.h"
+
+#include <microhttpd.h>
+
+static const char session_ended[] = "not signed in, or the session has ended";
+
+/* ---- VISIT_NEW ---- */
+
+/* The users behind a shared address are told apart by the name that they give. */
+static bool take_sign_in_slot(struct request *r, const char *name)
+{
+	const struct visit *v = r->gate_state;
+	char *key = g_strdup_printf("%s %.*s", v->client, v->is_shared ? ACCOUNT_NAME_MAX_BYTES : 0,
+				    name);
+	bool is_taken = console_take_slot(r, POOL_SIGN_IN, key);
+
+	g_free(key);
+	return is_taken;
+}
+
+static bool take_session_slot(struct request *r)
+{
+	const struct console_session *s = &((struct visit *)r->gate_state)->session;
+	char *key = g_strconcat(s->token[0] != '\0' ? "token:" : "account:", s->name, NULL);
+	bool is_taken = console_take_slot(r, s->is_staff ? POOL_STAFF : POOL_CUSTOMERS, key);
+
+	g_free(key);
+	return is_taken;
+}
+
+/* An operator's token from a file needs no slot and no leader, so it works in any outage. */
+static void check_token(struct account_routes *routes, struct request *r, struct span token)
+{
+	struct visit *v = r->gate_state;
+
+	if (token.bytes > ADMIN_TOKEN_MAX_BYTES || !access_take_token(v->access, r, token)) {
+		r->user = (struct admin_user){ .right = ADMIN_NOTHING };
+		return;
+	}
+	memmove(v->session.token, token.at, token.bytes);
+	if (r->token != TOKEN_UNCHECKED)
+		return;
+	enum admin_right claimed = r->user.right;
+
+	r->user.right = ADMIN_NOTHING; /* in case there is no slot */
+	if (v->session.id != 0 ? take_session_slot(r) : take_sign_in_slot(r, r->user.name)) {
+		r->user.right = claimed;
+		token_check_start(routes, r, token);
+	}
+}
+
+static void check_sign_in(struct account_routes *routes, struct request *r)
+{
+	json_t *body = request_body(r);
+	const char *name = NULL, *password = NULL, *token = NULL;
+
+	if (json_unpack(body, "{s:s !}", "token", &token) == 0)
+		check_token(routes, r, span_str(token));
+	else if (json_unpack(body, "{s:s, s:s !}", "name", &name, "password", &password) != 0)
+		request_error(r, MHD_HTTP_BAD_REQUEST,
+			      "invalid request body: send {\"name\":..,\"password\":..} or "
+			      "{\"token\":..}");
+	else if (take_sign_in_slot(r, name))
+		console_log_in(routes, r, name, password);
+	json_decref(body);
+}
+
+static void identify(struct account_routes *routes, struct request *r, const char *method)
+{
+	struct visit *v = r->gate_state;
+	bool is_session = strcmp(r->path.at, "/session") == 0;
+
+	v->signs_in = is_session && strcmp(method, MHD_HTTP_METHOD_POST) == 0;
+	v->login.outcome = AUTH_CANCELLED; /* until a login has ended */
+	if (v->signs_in)
+		check_sign_in(routes, r);
+	else if (is_session && strcmp(method, MHD_HTTP_METHOD_DELETE) == 0)
+		sign_out_route(routes, r);
+	else if (access_bearer(r).bytes > 0)
+		check_token(routes, r, access_bearer(r));
+	else if (!cookie_read(r))
+		request_error(r, MHD_HTTP_UNAUTHORIZED, session_ended);
+	else if (v->session.token[0] != '\0')
+		check_token(routes, r, span_str(v->session.token));
+	else if (take_session_slot(r))
+		console_log_in(routes, r, v->session.name, NULL);
+}
+
+/* ---- VISIT_IDENTIFIED ---- */
+
+/* An application password belongs to a mail client, so it never carries a role. */
+static void take_role(struct request *r)
+{
+	const struct visit *v = r->gate_state;
+	const struct console_login *l = &v->login;
+	const char *at = strrchr(l->name, '@');
+	unsigned role = v->session.by_app_password ? TM__ACCOUNT_ROLE__ROLE_USER : l->role;
+
+	r->user = (struct admin_user){ .right = ADMIN_SELF };
+	(void)g_snprintf(r->user.name, sizeof(r->user.name), "account:%s", l->name);
+	r->own_key = l->key;
+	if (role == TM__ACCOUNT_ROLE__ROLE_OPERATOR)
+		r->user.right = ADMIN_ALL;
+	else if (role == TM__ACCOUNT_ROLE__ROLE_SUPPORT)
+		r->user.right = ADMIN_SUPPORT;
+	else if (role == TM__ACCOUNT_ROLE__ROLE_DOMAIN_ADMIN && at != NULL)
+		(void)admin_user_narrow(&r->user, at + 1);
+}
+
+static void accept_password(struct request *r)
+{
+	struct visit *v = r->gate_state;
+
+	if (v->login.outcome != AUTH_DONE) {
+		console_refuse_login(r, MHD_HTTP_UNAUTHORIZED, "wrong name or password");
+	} else if (v->login.by_master) {
+		access_refuse(v->access, r, MHD_HTTP_FORBIDDEN,
+			      "a master user cannot sign in to the console as another user");
+	} else {
+		v->session.by_app_password = v->login.by_app_password;
+		take_role(r);
+	}
+}
+
+static void accept_ticket(struct request *r)
+{
+	const struct visit *v = r->gate_state;
+
+	if (v->login.outcome == AUTH_UNAVAILABLE)
+		console_refuse_login(r, MHD_HTTP_UNAUTHORIZED, session_ended);
+	else if (v->login.outcome != AUTH_DONE ||
+		 v->login.access_version != v->session.access_version)
+		request_error(r, MHD_HTTP_UNAUTHORIZED, session_ended);
+	else
+		take_role(r);
+}
+
+static void accept_user(struct request *r)
+{
+	const struct visit *v = r->gate_state;
+
+	if (v->login.outcome != AUTH_CANCELLED)
+		(v->signs_in ? accept_password : accept_ticket)(r);
+	else if (r->user.right == ADMIN_NOTHING)
+		access_refuse(v->access, r, MHD_HTTP_UNAUTHORIZED,
+			      "this token is unknown or revoked, or its domain has been deleted");
+}
+
+/* ---- all stages ---- */
+
+bool console_admit(struct account_routes *routes, struct request *r, const char *method)
+{
+	struct visit *v = r->gate_state;
+
+	if (r->too_big)
+		request_error(r, MHD_HTTP_CONTENT_TOO_LARGE, "request body too large");
+	else if (r->bad_path)
+		request_error(r, MHD_HTTP_NOT_FOUND, "not found");
+	else if (!v->is_api)
+		console_file_route(r, method);
+	else if (v->stage == VISIT_NEW)
+		identify(routes, r, method);
+	if (v->stage == VISIT_NEW)
+		v->stage = VISIT_IDENTIFIED;
+	if (r->suspended || r->status != 0)
+		return false;
+	if (v->stage == VISIT_IDENTIFIED)
+		accept_user(r);
+	v->stage = VISIT_ADMITTED;
+	if (r->status != 0)
+		return false;
+	if (strcmp(r->path.at, "/session") == 0)
+		session_route(r, method);
+	else if (request_below(r, "/me") != NULL)
+		me_route(routes, r, method);
+	else if (!admin_user_may(r, method))
+		access_refuse(v->access, r, MHD_HTTP_FORBIDDEN,
+			      "your role does not allow this request");
+	else
+		return true;
+	return false;
+}

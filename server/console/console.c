@@ -1,0 +1,161 @@
+#include "server/console/console_private.h"
+#include "server/front/front.h"
+#include "storage/base/clock.h"
+
+#include <microhttpd.h>
+#include <openssl/crypto.h>
+
+enum {
+	ENDED_SESSIONS_MAX = 500000,
+	USER_REQUESTS_MAX = 16,
+	POOL_REQUESTS_MAX = 80, /* all pools together stay below CONSOLE_CONNECTIONS_SPARE */
+};
+
+const struct config *console_config(const struct console *c)
+{
+	return front_config(c->options.front);
+}
+
+/* ---- sessions that were signed out (CN3) ---- */
+
+void console_end_session(struct console *c, uint64_t id)
+{
+	g_mutex_lock(&c->lock);
+	if (g_hash_table_size(c->ended) >= ENDED_SESSIONS_MAX) {
+		g_hash_table_remove_all(c->ended);
+		c->not_before_ms = (int64_t)(clock_real_us() / 1000);
+	}
+	g_hash_table_add(c->ended, g_memdup2(&id, sizeof(id)));
+	g_mutex_unlock(&c->lock);
+}
+
+bool console_has_ended(struct console *c, const struct console_session *s)
+{
+	g_mutex_lock(&c->lock);
+	bool has_ended = s->issued_ms < c->not_before_ms || g_hash_table_contains(c->ended, &s->id);
+
+	g_mutex_unlock(&c->lock);
+	return has_ended || clock_real_seconds() >= s->expires;
+}
+
+/* ---- concurrent requests ---- */
+
+bool console_take_slot(struct request *r, enum console_pool pool, const char *key)
+{
+	struct visit *v = r->gate_state;
+	struct console *c = v->console;
+
+	g_mutex_lock(&c->lock);
+	unsigned taken = GPOINTER_TO_UINT(g_hash_table_lookup(c->waiting, key));
+
+	if (taken < USER_REQUESTS_MAX && c->pools[pool] < POOL_REQUESTS_MAX) {
+		g_hash_table_insert(c->waiting, g_strdup(key), GUINT_TO_POINTER(taken + 1));
+		c->pools[pool]++;
+		v->slot = g_strdup(key);
+		v->pool = pool;
+	}
+	g_mutex_unlock(&c->lock);
+	if (v->slot == NULL)
+		access_refuse(v->access, r, MHD_HTTP_TOO_MANY_REQUESTS,
+			      "too many concurrent requests; try again later");
+	return v->slot != NULL;
+}
+
+static void release_slot(struct visit *v)
+{
+	struct console *c = v->console;
+
+	if (v->slot == NULL)
+		return;
+	g_mutex_lock(&c->lock);
+	unsigned taken = GPOINTER_TO_UINT(g_hash_table_lookup(c->waiting, v->slot));
+
+	if (taken > 1)
+		g_hash_table_insert(c->waiting, g_strdup(v->slot), GUINT_TO_POINTER(taken - 1));
+	else
+		g_hash_table_remove(c->waiting, v->slot);
+	c->pools[v->pool]--;
+	g_mutex_unlock(&c->lock);
+	g_clear_pointer(&v->slot, g_free);
+}
+
+/* ---- the gate ---- */
+
+static void begin_visit(void *data, struct access *a, struct request *r, const char *method)
+{
+	struct visit *v = g_new0(struct visit, 1);
+
+	v->console = data;
+	v->access = a;
+	v->is_api = request_below(r, "/api") != NULL;
+	r->gate_state = v;
+	if (v->is_api)
+		buf_drop_front(&r->path, strlen("/api"));
+	browser_check(r, method);
+}
+
+static void add_visit_headers(struct request *r, struct MHD_Response *out)
+{
+	struct visit *v = r->gate_state;
+
+	release_slot(v); /* a client that reads slowly holds only its connection */
+	if (r->renewed != 0) {
+		v->session.credentials = r->renewed;
+		v->cookie = COOKIE_SET;
+	}
+	browser_add_headers(out);
+	cookie_write(v, out);
+}
+
+static void end_visit(struct request *r)
+{
+	struct visit *v = r->gate_state;
+
+	release_slot(v);
+	g_free(v->login.key);
+	OPENSSL_cleanse(v, sizeof(*v));
+	g_free(v);
+}
+
+struct console *console_new(const struct console_options *o)
+{
+	struct console *c = g_new0(struct console, 1);
+
+	c->options = *o;
+	c->gate =
+		(struct admin_gate){ c, begin_visit, console_admit, add_visit_headers, end_visit };
+	g_mutex_init(&c->lock);
+	c->ended = g_hash_table_new_full(g_int64_hash, g_int64_equal, g_free, NULL);
+	c->not_before_ms = (int64_t)(clock_real_us() / 1000);
+	c->waiting = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+	return c;
+}
+
+const struct admin_gate *console_gate(const struct console *c)
+{
+	return &c->gate;
+}
+
+static void stop_on_loop(struct message *m, void *loop)
+{
+	(void)loop;
+	console_cancel_logins((struct console *)((char *)m - offsetof(struct console, stop)));
+}
+
+void console_stop(struct console *c)
+{
+	if (c == NULL)
+		return;
+	c->stop.deliver = stop_on_loop;
+	inbox_force_one(loop_inbox(front_loop(c->options.front)), &c->stop);
+}
+
+void console_free(struct console **c)
+{
+	if (*c == NULL)
+		return;
+	g_hash_table_unref((*c)->ended);
+	g_hash_table_unref((*c)->waiting);
+	g_mutex_clear(&(*c)->lock);
+	g_clear_pointer(c, g_free);
+}

@@ -1,0 +1,41 @@
+/* console.h: the server side of the web console (ops/console.md).
+ *
+ * The console is a gate (server/admin/gate.h) on an admin listener. It serves the files of pages/,
+ * and below /api the admin API and its own routes:
+ *
+ *	browser.c (Host, cross-site checks) -> files.c, or
+ *	admission.c (cookie.c, login.c) -> session_routes.c, me_routes.c, or the admin API
+ *
+ *   CN1  A session is an encrypted cookie that every node can open. Nodes store no sessions.
+ *   CN2  A cookie grants nothing by itself. Each request checks its token again, or logs in to its
+ *        account again with a ticket (auth_ticket_login()), and takes the role from the account.
+ *   CN3  Nodes remember the sessions that were signed out. A node cannot know those from before its
+ *        start, so it refuses all older cookies. */
+#ifndef SERVER_CONSOLE_CONSOLE_H
+#define SERVER_CONSOLE_CONSOLE_H
+
+#include <stdint.h>
+
+struct console;
+
+/* All of these must outlive the console. */
+struct console_options {
+	struct front *front; /* of the loop on which logins run */
+	struct auth *auth;
+	struct activity *activity;
+	uint32_t node;
+};
+
+/* Thread: main, for these four. */
+struct console *console_new(const struct console_options *o);
+const struct admin_gate *console_gate(const struct console *c);
+/* Cancels the logins. Call it after the listeners are closed and before the loops end. Accepts
+ * NULL. */
+void console_stop(struct console *c);
+/* Call it after the loops are destroyed. Accepts NULL, leaves NULL. */
+void console_free(struct console **c);
+
+/* Refuses the session with this id from now on. Thread: any. */
+void console_end_session(struct console *c, uint64_t id);
+
+#endif

@@ -1,0 +1,119 @@
+/* console_private.h: what the files of server/console share. Thread: a listener's, unless a comment
+ * names another. */
+#ifndef SERVER_CONSOLE_CONSOLE_PRIVATE_H
+#define SERVER_CONSOLE_CONSOLE_PRIVATE_H
+
+#include "server/admin/gate.h"
+#include "server/admin/pending.h"
+#include "server/config/config.h"
+#include "server/console/console.h"
+#include "storage/base/inbox.h"
+
+#include <glib.h>
+
+/* Requests that can wait are counted in one of these pools, so that no group starves another. */
+enum console_pool { POOL_SIGN_IN, POOL_CUSTOMERS, POOL_STAFF, CONSOLE_POOLS };
+
+struct console {
+	/* Fixed. */
+	struct console_options options;
+	struct admin_gate gate;
+
+	/* The loop's. */
+	GQueue logins;
+	struct message stop;
+
+	GMutex lock;           /* all below */
+	GHashTable *ended;     /* the ids of sessions that were signed out */
+	int64_t not_before_ms; /* `ended` is incomplete for sessions that began earlier */
+	GHashTable *waiting;   /* a user or an address -> its number of requests */
+	unsigned pools[CONSOLE_POOLS];
+};
+
+/* The contents of a cookie. */
+struct console_session {
+	uint64_t id; /* 0: there is no session */
+	int64_t issued_ms, expires;
+	bool is_staff;
+	char name[ACCOUNT_NAME_MAX_BYTES + 1]; /* of the account or the token */
+	char token[ADMIN_TOKEN_MAX_BYTES + 1]; /* empty for an account */
+	uint64_t account, credentials, access_version;
+	bool by_app_password;
+};
+
+/* A copy of struct auth_account. */
+struct console_login {
+	enum auth_outcome outcome;
+	char why[OUTSIDE_WHY_MAX_BYTES + 1];
+	char name[ACCOUNT_NAME_MAX_BYTES + 1], *key; /* `key` is freed with g_free() */
+	uint64_t account, credentials, access_version;
+	unsigned role;
+	bool has_password, by_app_password, by_master;
+};
+
+enum visit_stage { VISIT_NEW, VISIT_IDENTIFIED, VISIT_ADMITTED };
+
+/* The console's state of one request: request.gate_state. */
+struct visit {
+	struct console *console;
+	struct access *access;
+	bool is_api;
+	char client[REQUEST_ADDRESS_BYTES];
+	bool is_shared; /* many users come from this address */
+	bool is_https;
+
+	enum visit_stage stage;
+	bool signs_in;
+	char *slot; /* the key in console.waiting; NULL: the request is not counted */
+	enum console_pool pool;
+	struct console_session session;
+	struct console_login login; /* the result of the last console_log_in() */
+	bool checks_old_password;
+	Tm__Asker self;
+	enum { COOKIE_KEEP, COOKIE_SET, COOKIE_CLEAR } cookie;
+};
+
+/* ---- console.c ---- */
+
+const struct config *console_config(const struct console *c);
+bool console_has_ended(struct console *c, const struct console_session *s);
+/* Counts the request until it ends. Returns false after answering it if there are too many. */
+bool console_take_slot(struct request *r, enum console_pool pool, const char *key);
+
+/* ---- browser.c ---- */
+
+/* Finds the client's address, and refuses requests that another site may have caused. */
+void browser_check(struct request *r, const char *method);
+void browser_add_headers(struct MHD_Response *out);
+
+/* ---- cookie.c ---- */
+
+/* Sets the visit's session. Returns false if the request has no valid cookie. */
+bool cookie_read(struct request *r);
+/* Adds the header that the visit's `cookie` calls for. */
+void cookie_write(const struct visit *v, struct MHD_Response *out);
+
+/* ---- login.c ---- */
+
+/* Suspends the request until the visit's `login` is set. Without a password, it logs in with the
+ * visit's session as a ticket. */
+void console_log_in(struct account_routes *routes, struct request *r, const char *name,
+		    const char *password);
+/* Answers for a login that has failed. `wrong` is the status for a wrong password. */
+void console_refuse_login(struct request *r, int wrong, const char *text);
+/* Thread: the loop's. */
+void console_cancel_logins(struct console *c);
+
+/* ---- routes ---- */
+
+bool console_admit(struct account_routes *routes, struct request *r, const char *method);
+void console_file_route(struct request *r, const char *method);
+/* GET and POST /session, for a request that has been admitted. */
+void session_route(struct request *r, const char *method);
+/* DELETE /session. */
+void sign_out_route(struct account_routes *routes, struct request *r);
+void me_route(struct account_routes *routes, struct request *r, const char *method);
+void me_vacation_route(struct account_routes *routes, struct request *r, const char *method,
+		       struct span name);
+
+#endif

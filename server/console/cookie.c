@@ -1,0 +1,135 @@
+/* cookie.c: a session as a cookie (CN1). Its value is, in base64:
+ *
+ *	nonce (12) | the session as JSON, encrypted with AES-256-GCM | tag (16)
+ *
+ * The key is derived from the cluster's secret. */
+#include "server/admin/admin_json.h"
+#include "server/console/console_private.h"
+#include "storage/base/base64.h"
+#include "storage/base/err.h"
+#include "storage/base/hex.h"
+#include "storage/base/wipe.h"
+
+#include <microhttpd.h>
+#include <openssl/evp.h>
+#include <openssl/rand.h>
+#include <stdlib.h>
+
+enum {
+	NONCE_BYTES = 12,
+	TAG_BYTES = 16,
+	KEY_BYTES = 32,
+	SEALED_MAX_BYTES = 2048,
+	NAME_HASH_BYTES = 4
+};
+
+/* Browsers do not separate cookies by port, so each cluster has its own name. The prefix keeps
+ * sibling domains from setting the cookie. */
+static void put_cookie_name(const struct visit *v, struct buf *out)
+{
+	uint8_t hash[KEY_BYTES];
+
+	auth_sign(v->console->options.auth, "console cookie name", span_str(""), hash);
+	buf_puts(out, v->is_https ? "__Host-tidemark-" : "tidemark-");
+	hex_put(out, hash, NAME_HASH_BYTES);
+}
+
+/* Encrypts or decrypts the text between the nonce and the tag in place. Returns false if the tag
+ * does not match. */
+static bool apply_cipher(const struct visit *v, struct buf *sealed, bool encrypts)
+{
+	uint8_t key[KEY_BYTES], *nonce = (uint8_t *)sealed->at, *text = nonce + NONCE_BYTES;
+	int bytes = (int)sealed->bytes - NONCE_BYTES - TAG_BYTES, written = 0;
+	uint8_t *tag = text + bytes;
+	EVP_CIPHER_CTX *x = EVP_CIPHER_CTX_new();
+
+	auth_sign(v->console->options.auth, "console cookie key", span_str(""), key);
+	bool is_done =
+		x != NULL &&
+		EVP_CipherInit_ex(x, EVP_aes_256_gcm(), NULL, key, nonce, encrypts) == 1 &&
+		EVP_CipherUpdate(x, text, &written, text, bytes) == 1 &&
+		(encrypts || EVP_CIPHER_CTX_ctrl(x, EVP_CTRL_GCM_SET_TAG, TAG_BYTES, tag) == 1) &&
+		EVP_CipherFinal_ex(x, tag, &written) == 1 &&
+		(!encrypts || EVP_CIPHER_CTX_ctrl(x, EVP_CTRL_GCM_GET_TAG, TAG_BYTES, tag) == 1);
+
+	EVP_CIPHER_CTX_free(x);
+	OPENSSL_cleanse(key, sizeof(key));
+	return is_done;
+}
+
+static void put_sealed_session(const struct visit *v, struct buf *out)
+{
+	const struct console_session *s = &v->session;
+	json_t *j = json_pack("{s:I, s:I, s:I, s:b, s:s, s:s, s:I, s:I, s:I, s:b}", "id",
+			      (json_int_t)s->id, "issued", (json_int_t)s->issued_ms, "expires",
+			      (json_int_t)s->expires, "staff", s->is_staff, "name", s->name,
+			      "token", s->token, "account", (json_int_t)s->account, "credentials",
+			      (json_int_t)s->credentials, "access", (json_int_t)s->access_version,
+			      "app", s->by_app_password);
+	size_t bytes = json_dumpb(j, NULL, 0, JSON_COMPACT);
+	struct buf sealed = { 0 };
+
+	buf_reserve(&sealed, NONCE_BYTES + bytes + TAG_BYTES);
+	sealed.bytes = NONCE_BYTES + bytes + TAG_BYTES;
+	(void)json_dumpb(j, sealed.at + NONCE_BYTES, bytes, JSON_COMPACT);
+	if (RAND_bytes((uint8_t *)sealed.at, NONCE_BYTES) == 1 && apply_cipher(v, &sealed, true))
+		base64_put(out, buf_span(&sealed));
+	buf_wipe(&sealed);
+	json_decref(j);
+}
+
+void cookie_write(const struct visit *v, struct MHD_Response *out)
+{
+	struct buf header = { 0 };
+
+	if (v->cookie == COOKIE_KEEP)
+		return;
+	put_cookie_name(v, &header);
+	buf_putc(&header, '=');
+	if (v->cookie == COOKIE_SET)
+		put_sealed_session(v, &header);
+	else
+		buf_puts(&header, "; Max-Age=0");
+	buf_printf(&header, "; Path=/; HttpOnly; SameSite=Strict%s", v->is_https ? "; Secure" : "");
+	buf_putc(&header, '\0');
+	(void)MHD_add_response_header(out, MHD_HTTP_HEADER_SET_COOKIE, header.at);
+	buf_wipe(&header);
+}
+
+static void take_session(const json_t *j, struct console_session *s)
+{
+	*s = (struct console_session){
+		.id = (uint64_t)admin_json_number(j, "id"),
+		.issued_ms = admin_json_number(j, "issued"),
+		.expires = admin_json_number(j, "expires"),
+		.is_staff = json_is_true(json_object_get(j, "staff")),
+		.account = (uint64_t)admin_json_number(j, "account"),
+		.credentials = (uint64_t)admin_json_number(j, "credentials"),
+		.access_version = (uint64_t)admin_json_number(j, "access"),
+		.by_app_password = json_is_true(json_object_get(j, "app")),
+	};
+	(void)g_strlcpy(s->name, admin_json_text(j, "name"), sizeof(s->name));
+	(void)g_strlcpy(s->token, admin_json_text(j, "token"), sizeof(s->token));
+}
+
+bool cookie_read(struct request *r)
+{
+	struct visit *v = r->gate_state;
+	struct buf name = { 0 }, sealed = { 0 };
+	json_t *j = NULL;
+
+	put_cookie_name(v, &name);
+	buf_putc(&name, '\0');
+	const char *value = MHD_lookup_connection_value(r->connection, MHD_COOKIE_KIND, name.at);
+
+	if (value != NULL && base64_take(span_str(value), &sealed) == OK &&
+	    sealed.bytes > NONCE_BYTES + TAG_BYTES && sealed.bytes <= SEALED_MAX_BYTES &&
+	    apply_cipher(v, &sealed, false))
+		j = json_loadb(sealed.at + NONCE_BYTES, sealed.bytes - NONCE_BYTES - TAG_BYTES, 0,
+			       NULL);
+	take_session(j, &v->session);
+	json_decref(j);
+	buf_free(&name);
+	buf_wipe(&sealed);
+	return v->session.id != 0 && !console_has_ended(v->console, &v->session);
+}

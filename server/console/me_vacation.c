@@ -1,0 +1,125 @@
+/* me_vacation.c: /me/vacation reads and changes the account's VacationResponse of JMAP. */
+#include "server/admin/admin_json.h"
+#include "server/console/console_private.h"
+#include "server/jmap/send/vacation.h"
+
+#include <microhttpd.h>
+
+enum { VACATION_TRIES_MAX = 5 };
+
+/* In the arena of the pending request. */
+struct vacation_request {
+	struct pending *pending;
+	bool is_available;
+	json_t *changes; /* NULL for GET */
+	struct objects objects;
+	unsigned tries;
+};
+
+static void release_vacation(struct vacation_request *q)
+{
+	json_decref(q->changes);
+	objects_free(&q->objects);
+}
+
+static void answer_vacation(struct vacation_request *q, Tm__Outcome outcome)
+{
+	json_t *j = outcome == TM__OUTCOME__DONE ? json_deep_copy(vacation_of(&q->objects)) : NULL;
+
+	release_vacation(q);
+	if (j != NULL) {
+		(void)json_object_del(j, "id");
+		(void)json_object_set_new(j, "available", json_boolean(q->is_available));
+		pending_json(q->pending, MHD_HTTP_OK, j);
+	} else if (outcome == TM__OUTCOME__OVER_QUOTA || outcome == TM__OUTCOME__TOO_BIG ||
+		   outcome == TM__OUTCOME__TOO_MANY_ENTRIES) {
+		pending_error(q->pending, MHD_HTTP_CONFLICT,
+			      "the account has no space for this text");
+	} else {
+		pending_failed(q->pending, outcome);
+	}
+}
+
+static void read_vacation(struct vacation_request *q);
+
+static void on_vacation_written(void *data, struct ask *a, const Tm__OpResult *r)
+{
+	struct vacation_request *q = data;
+
+	(void)a;
+	if (r->outcome == TM__OUTCOME__CHANGED && ++q->tries < VACATION_TRIES_MAX)
+		read_vacation(q);
+	else
+		answer_vacation(q, r->outcome);
+}
+
+static void on_vacation_read(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	struct vacation_request *q = data;
+	struct pending *p = q->pending;
+	Tm__SetMetadata set = TM__SET_METADATA__INIT;
+
+	if (f->outcome != TM__OUTCOME__DONE || f->metadata == NULL) {
+		answer_vacation(q, f->outcome == TM__OUTCOME__DONE ? TM__OUTCOME__UNAVAILABLE
+								   : f->outcome);
+		return;
+	}
+	objects_take(&q->objects, &vacation_type, f->metadata, NULL);
+	if (q->changes == NULL) {
+		answer_vacation(q, TM__OUTCOME__DONE);
+		return;
+	}
+	json_t *error = vacation_change(&q->objects, q->changes, ask_arena(a), &set);
+
+	if (error != NULL) {
+		release_vacation(q);
+		pending_error(p, MHD_HTTP_BAD_REQUEST, admin_json_text(error, "description"));
+		json_decref(error);
+		return;
+	}
+	Tm__Op *op = ask_op(a, p->key, TM__OP__WHAT_SET_METADATA);
+
+	/* The op has no asker, because clients may not set these annotations themselves. */
+	*op->set_metadata = set;
+	op->account_id = p->self->account;
+	ask_send_op(a, on_vacation_written, q);
+}
+
+static void read_vacation(struct vacation_request *q)
+{
+	struct pending *p = q->pending;
+	Tm__Read *read = ask_read(p->ask, p->key, TM__READ__WHAT_METADATA);
+
+	read->asker = p->self;
+	objects_ask(ask_arena(p->ask), read->metadata, &vacation_type, true);
+	ask_needs(p->ask, FEATURE_EMAILS);
+	ask_send_read(p->ask, on_vacation_read, q);
+}
+
+void me_vacation_route(struct account_routes *routes, struct request *r, const char *method,
+		       struct span name)
+{
+	const struct config *c = console_config(((struct visit *)r->gate_state)->console);
+	json_t *changes = request_is_get(method) ? NULL : request_body(r);
+	struct pending *p = NULL;
+
+	(void)json_object_del(changes, "available");
+	if (!request_is_get(method) && json_object_size(changes) == 0)
+		request_error(
+			r, MHD_HTTP_BAD_REQUEST,
+			"invalid request body: send some of isEnabled, fromDate, toDate, subject, "
+			"textBody and htmlBody");
+	else
+		p = pending_about(routes, r, name);
+	if (p == NULL) {
+		json_decref(changes);
+		return;
+	}
+	struct vacation_request *q = arena_alloc(ask_arena(p->ask), sizeof(*q));
+
+	*q = (struct vacation_request){ .pending = p,
+					.is_available =
+						c->sieve.enabled && c->sending.relay != NULL,
+					.changes = changes };
+	read_vacation(q);
+}

@@ -1,0 +1,91 @@
+/* session_routes.c: /session signs in, describes the session, and signs out. */
+#include "server/admin/account_password.h"
+#include "server/admin/node_poll.h"
+#include "server/console/console_private.h"
+#include "server/front/activity.h"
+#include "storage/base/clock.h"
+
+#include <microhttpd.h>
+
+static void start_session(struct request *r)
+{
+	struct visit *v = r->gate_state;
+	struct console_session *s = &v->session;
+	const struct console_login *l = &v->login;
+
+	s->id = account_password_number();
+	s->issued_ms = (int64_t)(clock_real_us() / 1000);
+	s->expires =
+		(s->issued_ms + (int64_t)console_config(v->console)->console.session_ms + 999) /
+		1000;
+	s->is_staff = r->user.right == ADMIN_ALL || r->user.right == ADMIN_SUPPORT;
+	(void)g_strlcpy(s->name, r->own_key != NULL ? l->name : r->user.name, sizeof(s->name));
+	s->account = l->account;
+	s->credentials = l->credentials;
+	s->access_version = l->access_version;
+	v->cookie = COOKIE_SET;
+	if (r->own_key != NULL)
+		activity_note(v->console->options.activity, span_str(l->key),
+			      &(struct activity_event){ .kind = ACTIVITY_LOGIN,
+							.account_id = { l->account },
+							.what = "login",
+							.service = "console",
+							.address = v->client });
+}
+
+static json_t *session_json(const struct request *r)
+{
+	const struct visit *v = r->gate_state;
+	const struct console_options *o = &v->console->options;
+	bool is_account = r->own_key != NULL;
+
+	return json_pack(
+		"{s:s, s:s, s:s?, s:b, s:b, s:b, s:i, s:I, s:I, s:s}", "name",
+		is_account ? v->login.name : r->user.name, "role", admin_user_role(&r->user),
+		"domain", r->user.right == ADMIN_DOMAIN ? r->user.domain : NULL, "account",
+		is_account, "app_password", v->session.by_app_password, "can_change_password",
+		v->login.has_password && !v->session.by_app_password, "min_password_length",
+		(int)auth_min_password_length(o->auth), "expires", (json_int_t)v->session.expires,
+		"node", (json_int_t)o->node, "version", TIDEMARK_VERSION);
+}
+
+void session_route(struct request *r, const char *method)
+{
+	const struct visit *v = r->gate_state;
+
+	if (v->signs_in)
+		start_session(r);
+	if (v->signs_in || request_is_get(method))
+		request_json(r, MHD_HTTP_OK, session_json(r));
+	else
+		request_not_allowed(r, "GET, HEAD, POST, DELETE");
+}
+
+static void on_nodes_informed(void *pending)
+{
+	pending_no_content(pending);
+}
+
+/* It does not check the account or the token again, so it also works during an outage. */
+void sign_out_route(struct account_routes *routes, struct request *r)
+{
+	struct visit *v = r->gate_state;
+
+	v->cookie = COOKIE_CLEAR;
+	if (!cookie_read(r)) {
+		r->status = MHD_HTTP_NO_CONTENT;
+		return;
+	}
+	console_end_session(v->console, v->session.id);
+	r->user.right = ADMIN_SELF; /* for the audit log */
+	(void)g_snprintf(r->user.name, sizeof(r->user.name), "%s%s",
+			 v->session.token[0] == '\0' ? "account:" : "", v->session.name);
+	json_t *cluster = routes->cluster(routes->data);
+	struct pending *p = pending_about_all(routes, r);
+	struct node_poll poll = { TM__READ_NODE__INIT, NULL, on_nodes_informed, p };
+
+	poll.read.ended_session = v->session.id;
+	if (p != NULL)
+		node_poll_start(p, cluster, &poll);
+	json_decref(cluster);
+}
