@@ -18,6 +18,7 @@ struct alias_listing {
 	struct pending *pending;
 	struct admin_user user;
 	struct list_query query;
+	const char *target; /* the key of an account; NULL: all aliases are listed */
 	struct named_alias *at;
 	size_t count;
 	const char *next; /* NULL: this is the last page */
@@ -31,13 +32,22 @@ static bool is_selected(const struct list_query *q, const char *name)
 	       strstr(name, q->search) != NULL;
 }
 
+static bool leads_to(const Tm__NameRow *alias, const char *key)
+{
+	for (size_t i = 0; i < alias->n_targets; i++)
+		if (strcmp(alias->targets[i]->key, key) == 0)
+			return true;
+	return false;
+}
+
 static void take_entry(void *data, const Tm__DirectoryEntry *entry)
 {
 	struct alias_listing *l = data;
 	struct arena *arena = ask_arena(l->pending->ask);
 	const char *name = entry->key + strlen(NAME_PREFIX);
 
-	if (entry->row->name == NULL || !is_selected(&l->query, name))
+	if (entry->row->name == NULL || !is_selected(&l->query, name) ||
+	    (l->target != NULL && !leads_to(entry->row->name, l->target)))
 		return;
 	l->at = arena_more(arena, l->at, l->count, sizeof(*l->at));
 	l->at[l->count++] =
@@ -92,8 +102,20 @@ static char *common_text(const struct list_query *q, struct arena *arena)
 
 void alias_list(struct account_routes *a, struct request *r)
 {
+	const char *target = request_parameter(r, "target");
+	struct span account = span_str(target != NULL ? target : "");
 	struct list_query query;
-	struct pending *p = list_query_take(r, &query) ? pending_about_all(a, r) : NULL;
+
+	if (!list_query_take(r, &query))
+		return;
+	if (target != NULL && r->user.right == ADMIN_DOMAIN && !admin_user_has(&r->user, account)) {
+		request_error(r, MHD_HTTP_FORBIDDEN,
+			      "the target is an account of a different domain");
+		return;
+	}
+	if (target != NULL && !pending_resolve(a, r, &account))
+		return;
+	struct pending *p = target != NULL ? pending_about(a, r, account) : pending_about_all(a, r);
 
 	if (p == NULL)
 		return;
@@ -102,11 +124,13 @@ void alias_list(struct account_routes *a, struct request *r)
 	Tm__ReadDirectory read = TM__READ_DIRECTORY__INIT;
 
 	*l = (struct alias_listing){ .pending = p, .user = r->user, .query = query };
+	l->target = target != NULL ? p->key : NULL;
 	read.prefix = name_row_key(arena, "");
 	read.after = name_row_key(arena, query.after);
 	read.contains = common_text(&query, arena);
 	read.kind = TM__MEMBER_KIND__MEMBER_ALIAS;
-	if (query.limit != 0 && query.domain[0] == '\0') /* else take_entry() drops further rows */
+	/* With a domain or a target, take_entry() drops further rows. */
+	if (query.limit != 0 && query.domain[0] == '\0' && target == NULL)
 		read.limit = query.limit + 1;
 	directory_scan(p->ask, a->partitions, &read, take_entry, on_scanned, l);
 }

@@ -18,9 +18,10 @@ struct history {
 
 static json_t *folder_json(const Tm__MailboxRow *m)
 {
-	return json_pack("{s:I, s:s, s:b, s:b}", "id", (json_int_t)m->id, "name", m->name,
+	return json_pack("{s:I, s:s, s:b, s:b, s:b}", "id", (json_int_t)m->id, "name", m->name,
 			 "deleted_mail", (m->special_use & USE_KEPT) != 0, "sent_mail",
-			 (m->special_use & USE_SENT) != 0);
+			 (m->special_use & USE_SENT) != 0, "trash_or_junk",
+			 (m->special_use & (USE_TRASH | USE_JUNK)) != 0);
 }
 
 static void take_page(const struct history *h, const Tm__HistoryAnswer *page)

@@ -209,9 +209,10 @@ static const struct operation {
 	  "name*:string since*:time total*:integer mails*:[TracedMail] folder_steps*:[Step]",
 	  "404 409 503" },
 	{ "/accounts/{name}/restore", "POST",
-	  "Move messages out of the account's folder for deleted mail. The body is the field "
+	  "Move messages out of the account's folder for deleted mail, or out of the Trash or "
+	  "Junk folder with the id `from`. The body is the field "
 	  "`restore` of a `TracedMail`. If the folder does not exist, the messages go to INBOX.",
-	  "uids*:string folder:string", 200, "folder*:string", "404 409 503" },
+	  "uids*:string folder:string from:integer", 200, "folder*:string", "404 409 503" },
 	{ "/former-names/{name}", "DELETE",
 	  "Release a former name of a renamed account, so that it can be used again.", NULL, 204,
 	  NULL, "404 409 503" },
@@ -360,6 +361,10 @@ static void add_query_parameters(json_t *all, const char *path)
 	if (has_all || g_str_has_prefix(path, "/usage/"))
 		(void)json_array_append_new(
 			all, parameter_json("domain", "query", "List only this domain."));
+	if (strcmp(path, "/aliases") == 0)
+		(void)json_array_append_new(
+			all, parameter_json("target", "query",
+					    "List only the aliases that name this account."));
 	if (!has_all && strcmp(path, "/domains") != 0)
 		return;
 	json_t *limit = parameter_json("limit", "query",

@@ -65,10 +65,10 @@ static json_t *plain_schema(const char *type)
 		return minimum_schema(0, NULL);
 	if (strcmp(type, "size") == 0)
 		return minimum_schema(1, "Bytes; rounded up to a multiple of 1024.");
-	if (g_ascii_isupper(*type))
-		return json_pack("{s:o}", "$ref", json_sprintf("#/components/schemas/%s", type));
 	if (strchr(type, '|') != NULL)
 		return choice_schema(type);
+	if (g_ascii_isupper(*type))
+		return json_pack("{s:o}", "$ref", json_sprintf("#/components/schemas/%s", type));
 	return json_pack("{s:s}", "type", type);
 }
 
@@ -319,7 +319,8 @@ static const struct named {
 	  "guest:string "
 	  "tried*:string large*:boolean times*:integer messages*:integer first*:time last*:time" },
 	{ "HistoryFolder", "A folder that currently exists.",
-	  "id*:integer name*:string deleted_mail*:boolean sent_mail*:boolean" },
+	  "id*:integer name*:string deleted_mail*:boolean sent_mail*:boolean "
+	  "trash_or_junk*:boolean" },
 	{ "Cause",
 	  "Why messages arrived or were expunged. For a copy or a move between accounts, `account` "
 	  "is the other account, `name` is the target folder, and `folder` and `uids` identify the "
@@ -397,10 +398,11 @@ static const struct named {
 	  "`holds` and `leads` count partitions. `metrics` has the main metrics at the time "
 	  "`sampled`, in milliseconds since 1970, each summed by at most one label. Other nodes "
 	  "take a sample only on request, so their values are null in the first of a series of "
-	  "requests.",
+	  "requests. `console` is the URL of the node's web console.",
 	  "id*:integer address*:string zone*:string state*:up|down|draining holds*:integer "
 	  "leads*:integer disk_free*:bytes? disk_total*:bytes? sampled*:integer? "
-	  "metrics*:object?" },
+	  "metrics*:object? "
+	  "console*:string?" },
 	{ "Move", "A partition that is being copied to another node.",
 	  "partition*:integer from*:integer to*:integer percent*:integer?" },
 	{ "TracedMail",

@@ -9,12 +9,14 @@
 
 enum { RESTORE_MESSAGES_MAX = 10000 };
 
-static const char not_there[] = "the message is no longer in the folder for deleted mail";
+static const char not_there[] =
+	"the message is no longer in the folder from which it was to be restored";
 
 /* In the arena of the pending request. */
 struct restore_request {
 	struct pending *pending;
 	ProtobufCBinaryData uids;
+	uint64_t from; /* the id of Trash or Junk; 0: the recovery folder */
 	char *folder;
 };
 
@@ -53,9 +55,11 @@ static void on_folders(void *data, struct ask *a, const Tm__ReadFrame *f)
 	for (size_t i = 0; i < f->list->n_mailboxes; i++) {
 		const Tm__MailboxRow *m = f->list->mailboxes[i]->row;
 
-		if ((m->special_use & USE_KEPT) != 0)
+		if (q->from == 0
+			    ? (m->special_use & USE_KEPT) != 0
+			    : m->id == q->from && (m->special_use & (USE_TRASH | USE_JUNK)) != 0)
 			source = m->id;
-		else if (strcmp(m->name, q->folder) == 0)
+		else if ((m->special_use & USE_KEPT) == 0 && strcmp(m->name, q->folder) == 0)
 			has_target = true;
 	}
 	if (source == 0) {
@@ -78,7 +82,8 @@ static void on_folders(void *data, struct ask *a, const Tm__ReadFrame *f)
 	ask_send_op(a, on_restored, q);
 }
 
-static void start_restore(struct pending *p, const struct uidset *uids, const char *folder)
+static void start_restore(struct pending *p, const struct uidset *uids, uint64_t from,
+			  const char *folder)
 {
 	struct arena *arena = ask_arena(p->ask);
 	struct restore_request *q = arena_alloc(arena, sizeof(*q));
@@ -86,6 +91,7 @@ static void start_restore(struct pending *p, const struct uidset *uids, const ch
 
 	uidset_encode(uids, &encoded);
 	q->pending = p;
+	q->from = from;
 	q->uids.len = encoded.bytes;
 	q->uids.data = memcpy(arena_alloc(arena, encoded.bytes), encoded.at, encoded.bytes);
 	q->folder = arena_strdup(arena, span_str(folder));
@@ -99,11 +105,13 @@ void restore_route(struct account_routes *a, struct request *r, const char *meth
 {
 	json_t *body = request_body(r);
 	const char *text = NULL, *folder = "INBOX";
+	json_int_t from = 0;
 	struct uidset uids = { 0 };
 	struct pending *p = NULL;
 
 	(void)method;
-	if (json_unpack(body, "{s:s, s?s !}", "uids", &text, "folder", &folder) != 0 ||
+	if (json_unpack(body, "{s:s, s?s, s?I !}", "uids", &text, "folder", &folder, "from",
+			&from) != 0 ||
 	    !admin_json_uids(json_object_get(body, "uids"), &uids) ||
 	    uidset_size(&uids) > RESTORE_MESSAGES_MAX)
 		request_error(
@@ -113,7 +121,7 @@ void restore_route(struct account_routes *a, struct request *r, const char *meth
 	else
 		p = pending_about(a, r, name);
 	if (p != NULL)
-		start_restore(p, &uids, folder);
+		start_restore(p, &uids, (uint64_t)from, folder);
 	uidset_free(&uids);
 	json_decref(body);
 }

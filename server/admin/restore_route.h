@@ -1,5 +1,5 @@
 /* restore_route.h: POST /accounts/NAME/restore moves messages out of the recovery folder
- * (storage/change/kept.h). Private to server/admin. Thread: admin's. */
+ * (storage/change/kept.h), Trash or Junk. Private to server/admin. Thread: admin's. */
 #ifndef SERVER_ADMIN_RESTORE_ROUTE_H
 #define SERVER_ADMIN_RESTORE_ROUTE_H
 

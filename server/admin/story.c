@@ -10,6 +10,7 @@ enum { STORY_UIDS_MAX = 200000 }; /* over all events, which bounds time and memo
 struct story_folder {
 	json_int_t id; /* first: it is the key */
 	const char *name;
+	bool is_discarded;
 	GPtrArray *renames; /* their events, the oldest first */
 	GHashTable *inside; /* UID -> struct story_mail */
 };
@@ -36,7 +37,7 @@ static struct story_folder *folder_with_id(struct story *s, json_int_t id)
 
 	if (f == NULL) {
 		f = g_new(struct story_folder, 1);
-		*f = (struct story_folder){ id, "a deleted folder", g_ptr_array_new(),
+		*f = (struct story_folder){ id, "a deleted folder", false, g_ptr_array_new(),
 					    g_hash_table_new(NULL, NULL) };
 		g_hash_table_add(s->folders, f);
 	}
@@ -49,8 +50,11 @@ static void learn_folders(struct story *s)
 	size_t i;
 
 	json_array_foreach (json_object_get(s->history, "folders"), i, one) {
-		folder_with_id(s, admin_json_number(one, "id"))->name =
-			admin_json_text(one, "name");
+		struct story_folder *f = folder_with_id(s, admin_json_number(one, "id"));
+
+		f->name = admin_json_text(one, "name");
+		f->is_discarded = json_is_true(json_object_get(one, "trash_or_junk")) ||
+				  json_is_true(json_object_get(one, "deleted_mail"));
 		if (json_is_true(json_object_get(one, "deleted_mail")))
 			s->recovery = admin_json_number(one, "id");
 	}
@@ -74,6 +78,13 @@ const char *story_folder_name(const struct story *s, json_int_t folder, const js
 		if (admin_json_number(f->renames->pdata[i], key) >= admin_json_number(event, key))
 			return admin_json_text(f->renames->pdata[i], "name");
 	return f != NULL ? f->name : "a deleted folder";
+}
+
+bool story_folder_is_discarded(const struct story *s, json_int_t folder)
+{
+	const struct story_folder *f = g_hash_table_lookup(s->folders, &folder);
+
+	return f != NULL && f->is_discarded;
 }
 
 /* ---- messages ---- */

@@ -47,6 +47,8 @@ void story_free(struct story *s);
 
 /* Returns the folder's name at the time of `event`, or its last name if `event` is NULL. */
 const char *story_folder_name(const struct story *s, json_int_t folder, const json_t *event);
+/* Returns true for Trash, Junk and the folder for deleted mail. */
+bool story_folder_is_discarded(const struct story *s, json_int_t folder);
 /* Returns true if the step brings a deleted message back. */
 bool story_step_restores(const struct story_step *step);
 

@@ -27,7 +27,8 @@ struct trace_entry {
 	const struct story_mail *mail;
 	json_int_t count, last_time;
 	guint order;
-	struct uidset kept; /* in the recovery folder */
+	json_int_t source;  /* a folder from which the messages can be restored; 0: none */
+	struct uidset uids; /* in that folder */
 };
 
 static bool take_number(const char *text, guint64 min, guint64 max, guint64 *ret)
@@ -112,8 +113,10 @@ static void add_entry(GArray *entries, const struct story *s, const struct story
 	for (guint i = m->stays->len; i > 0; i--) {
 		const struct story_stay *stay = story_stay_at(m, i - 1);
 
-		if (stay->folder == s->recovery && !stay->has_left) {
-			uidset_add(&e->kept, stay->uid);
+		if (!stay->has_left && story_folder_is_discarded(s, stay->folder) &&
+		    (e->source == 0 || e->source == stay->folder)) {
+			e->source = stay->folder;
+			uidset_add(&e->uids, stay->uid);
 			break;
 		}
 	}
@@ -130,7 +133,7 @@ static gint newest_entry_first(gconstpointer a, gconstpointer b)
 
 static void clear_entry(gpointer e)
 {
-	uidset_free(&((struct trace_entry *)e)->kept);
+	uidset_free(&((struct trace_entry *)e)->uids);
 }
 
 static GArray *select_entries(const struct story *s, const char *wanted, json_int_t since)
@@ -244,16 +247,20 @@ static const struct story_step *last_deletion(const struct story *s, const struc
 	return NULL;
 }
 
+/* A message returns to the last ordinary folder that it was in. */
 static json_t *restore_json(const struct story *s, const struct trace_entry *e)
 {
-	const struct story_step *deletion = last_deletion(s, e->mail);
+	const char *target = "INBOX";
 	struct buf uids = { 0 };
 
-	uidset_text(&e->kept, &uids);
-	json_t *j = json_pack("{s:s%, s:s}", "uids", uids.at, uids.bytes, "folder",
-			      deletion != NULL ? story_folder_name(s, deletion->folder, NULL)
-					       : "INBOX");
+	for (guint i = 0; i < e->mail->stays->len; i++)
+		if (!story_folder_is_discarded(s, story_stay_at(e->mail, i)->folder))
+			target = story_folder_name(s, story_stay_at(e->mail, i)->folder, NULL);
+	uidset_text(&e->uids, &uids);
+	json_t *j = json_pack("{s:s%, s:s}", "uids", uids.at, uids.bytes, "folder", target);
 
+	if (e->source != s->recovery)
+		(void)json_object_set_new(j, "from", json_integer(e->source));
 	buf_free(&uids);
 	return j;
 }
@@ -267,7 +274,7 @@ static json_t *undelete_json(const struct story *s, const struct story_mail *m)
 	json_int_t age = clock_real_seconds() - admin_json_number(deletion->event, "when");
 	char *account = g_shell_quote(admin_json_text(s->history, "name"));
 	char *folder = g_shell_quote(story_folder_name(s, deletion->folder, deletion->event));
-	json_t *j = json_sprintf("tidemark undelete %s --folder %s --since %lldd", account, folder,
+	json_t *j = json_sprintf("tidemark undelete %s --folder=%s --since %lldd", account, folder,
 				 MAX(age, 0) / DAY_SECONDS + 2);
 
 	g_free(account);
@@ -288,11 +295,11 @@ static json_t *entry_json(const struct story *s, const struct trace_entry *e,
 
 		if (stay->has_left)
 			continue;
-		is_gone = is_gone && stay->folder == s->recovery;
+		is_gone = is_gone && story_folder_is_discarded(s, stay->folder);
 		(void)json_array_append_new(folders,
 					    json_string(story_folder_name(s, stay->folder, NULL)));
 	}
-	bool is_kept = e->kept.count > 0;
+	bool is_kept = e->source != 0;
 
 	(void)json_object_update_new(
 		j,

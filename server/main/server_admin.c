@@ -3,6 +3,7 @@
 #include "replication/partition/disk_news.h"
 #include "server/admin/admin.h"
 #include "server/console/console.h"
+#include "server/front/front.h"
 #include "server/imap/session/session.h"
 #include "server/main/server_private.h"
 #include "server/status/cluster_json.h"
@@ -99,12 +100,29 @@ static json_t *tell_cluster(void *data)
 	return j;
 }
 
+/* Returns NULL if the configuration does not tell where a browser finds this node's console. */
+static json_t *console_url(const struct config *c)
+{
+	const struct config_listen *plain = c->console.listen.at;
+
+	if (c->console.url != NULL)
+		return json_sprintf("%s/", c->console.url);
+	if (c->console.tls.count > 0)
+		return json_sprintf("https://%s:%u/", c->hostname, c->console.tls.at[0].port);
+	if (c->console.listen.count == 0)
+		return NULL;
+	return strchr(plain->address, ':') != NULL
+		       ? json_sprintf("http://[%s]:%u/", plain->address, plain->port)
+		       : json_sprintf("http://%s:%u/", plain->address, plain->port);
+}
+
 /* Thread: also that of the summary cache. */
 static json_t *tell_summary(void *data)
 {
 	const struct server *s = data;
 	json_t *cluster = tell_cluster(data), *summary = node_summary(s->metrics, cluster);
 
+	(void)json_object_set_new(summary, "console", console_url(front_config(s->fronts[0])));
 	json_decref(cluster);
 	return summary;
 }

@@ -10,6 +10,7 @@ from panel import Panel
 ANY, OPERATOR = ("read", "domain", "all"), ("all",)
 MONITOR, MANAGER = ("read", "all"), ("domain", "all")
 ERASE = "POST /accounts/{name}/erase"
+RESTORE = "POST /accounts/{name}/restore"
 RENAME = "POST /accounts/{name}/rename"
 
 # The scopes that may call each route, and a body. The server's own table is not consulted, so that
@@ -28,6 +29,7 @@ ROUTES = {
     "DELETE /domains/{domain}": (OPERATOR, None),
     "POST /domains/{domain}/suspend": (OPERATOR, {}),
     "POST /domains/{domain}/resume": (OPERATOR, None),
+    "GET /domains/{domain}/dns": (ANY, None),
     "GET /usage/domains": (ANY, None),
     "GET /usage/domains.csv": (ANY, None),
     "GET /usage/accounts": (ANY, None),
@@ -61,6 +63,9 @@ ROUTES = {
     "POST /tokens": (OPERATOR, {}),
     "DELETE /tokens/{token}": (OPERATOR, None),
     RENAME: (MANAGER, {"name": "new-{name}"}),
+    "PUT /accounts/{name}/role": (MANAGER, {"role": "domain-admin"}),
+    "GET /accounts/{name}/trace": (MANAGER, None),
+    RESTORE: (MANAGER, {"uids": "1"}),
     "DELETE /former-names/{name}": (MANAGER, None),
     "GET /aliases": (ANY, None),
     "POST /aliases": (MANAGER, {"name": "{name}", "targets": ["joe@elsewhere.example"]}),
@@ -71,6 +76,7 @@ ROUTES = {
     "GET /erasures/{id}": (OPERATOR, None),
     "GET /sharing": (MONITOR, None),
     "GET /cluster": (MONITOR, None),
+    "GET /cluster/health": (MONITOR, None),
     "GET /cluster/reach": (MONITOR, None),
     "GET /cluster/owner/{name}": (MONITOR, None),
     "POST /cluster/nodes/{id}": (OPERATOR, {}),
@@ -154,6 +160,10 @@ class Route(Row):
         if self.route == ERASE:
             yield ("blocked networks reused_name", "The route changes no existing account. "
                    "test_erasure.py checks that it spares a new account with the same name.")
+        if self.route == RESTORE:
+            yield "quota", "test_console.py restores into an account that is over quota."
+            yield "reused_name", "The route stores only mail, which is deleted with the account."
+            yield "full_disk", "The route sends a MOVE, which op_table.c allows on a full disk."
         if "eras" in self.route:
             yield "full_disk", "tests/crash/test_disk_full.py erases on a full disk."
         if not self.is_allowed:
@@ -173,6 +183,10 @@ class Route(Row):
         user = site.user(messages)
         if "{app}" in self.route:
             site.admin.checked("POST", user.page + "/app-passwords", {"name": "old"})
+        if self.route == RESTORE:
+            user.put("/keep-deleted", {"days": 1})
+            assert site.deliver(user) == 250
+            user.imap("SELECT INBOX", "STORE 1 +FLAGS (\\Deleted)", "EXPUNGE")
         return user
 
     def rights(self, site):
@@ -228,7 +242,8 @@ class Route(Row):
         assert site.deliver(user) == 250
         user.imap("CREATE Private")
         for route in [self.route] if self.changes else ROUTES:
-            if route.startswith(("PUT /accounts/", "POST /accounts/")) and route != ERASE:
+            if (route.startswith(("PUT /accounts/", "POST /accounts/")) and
+                    route not in (ERASE, RESTORE)):
                 assert request(site, route, self.scope if self.changes else "all",
                                user.name)[0] < 300
         deleter, creator = (self.scope if self.route == route else "all"

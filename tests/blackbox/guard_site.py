@@ -77,7 +77,8 @@ class Site:
 
     def configure(self, keep_deleted):
         s = self.server
-        s.ports.update(zip(("sieve", "far", "metrics", *SERVICES), free_ports(6)))
+        s.ports.update(zip(("sieve", "far", "metrics", "console", "console_tls", *SERVICES),
+                           free_ports(8)))
         with open(s.path("client-secret"), "w") as f:
             f.write("client secret\n")
         s.extra += """partitions: 4
@@ -87,6 +88,8 @@ oauth: {introspection-url: "%s/introspect", client-id: "tidemark:1", client-secr
 accounts: {folders: [Trash], keep-trash: 30d, keep-deleted: %s}
 """ % (self.relay.port, self.users.url, self.users.url, s.path("client-secret"), keep_deleted)
         s.extra += mta_section(s.ports)
+        s.extra += ('console: {listen: "127.0.0.1:%(console)d", tls: "127.0.0.1:%(console_tls)d", '
+                    'url: "https://console.example.org"}\n' % s.ports)
         if HAS_SIEVE:
             s.extra += ('sieve: {enabled: true}\nmanagesieve: {listen: "127.0.0.1:%d"}\n'
                         % s.ports["sieve"])

@@ -7,10 +7,11 @@ import tempfile
 
 import pytest
 
-pytest.register_assert_rewrite("guard_admin", "guard_deliveries", "guard_logins", "guard_mta",
-                               "guard_site")
+pytest.register_assert_rewrite("guard_admin", "guard_console", "guard_deliveries", "guard_logins",
+                               "guard_mta", "guard_site")
 
 import guard_admin  # noqa: E402
+import guard_console  # noqa: E402
 import guard_deliveries  # noqa: E402
 import guard_logins  # noqa: E402
 import guard_mta  # noqa: E402
@@ -21,6 +22,7 @@ from waiting import wait_until  # noqa: E402
 pytestmark = pytest.mark.tidemark_only
 
 ROWS = guard_logins.rows() + guard_deliveries.rows() + guard_admin.rows() + guard_mta.rows()
+ROWS += guard_console.rows()
 
 # Where the product lists its ways in: the kind, the source files, and a pattern for the name.
 SOURCES = [

@@ -12,6 +12,7 @@ import subprocess
 
 import pytest
 
+from consolec import Console
 from ports import free_ports
 from server import ROOT, binary
 from tidemark.cluster import cluster
@@ -80,6 +81,9 @@ def test_run_stop_and_run_again_on_the_same_data(node):
         with socket.create_connection(("127.0.0.1", ports["managesieve"]), 60) as s:
             assert s.recv(100).startswith(b'"IMPLEMENTATION"')
     assert login(ports, "ann", "one") == 0
+    token = (data / "mail/admin-token").read_text().strip()
+    console = Console(int(said["console"].rpartition(":")[2])).with_token(token)
+    assert console.get("/session")["role"] == "operator"
     start(code=1, text="already running")
     assert json.loads(ops("status", "--data", data).splitlines()[-1])["healthy"]
     ops("stop", "--data", data)

@@ -295,8 +295,8 @@ START_TEST(mistakes_say_where_and_what_is_allowed)
 	       "partitions, imap, imaps, pop3, pop3s, lmtp, mta, sending, sieve, managesieve, "
 	       "jmap, about, "
 	       "sharing, "
-	       "history, erasure, scrub, admin, tls, auth, users, oauth, limits, proxy, accounts, "
-	       "quota, quota-warnings, rspamd, search, log, memory, cluster\n"
+	       "history, erasure, scrub, admin, console, tls, auth, users, oauth, limits, proxy, "
+	       "accounts, quota, quota-warnings, rspamd, search, log, memory, cluster\n"
 	       "t.yaml:2:7: data: YAML aliases are not supported; put a value that begins with * "
 	       "in "
 	       "quotes\n");

@@ -98,6 +98,13 @@ class Account:
     def groups(self) -> None:
         self.change("PUT", self.page + "/groups", {"groups": self.said.words}, "changed")
 
+    def role(self) -> None:
+        if self.said.role:
+            self.change("PUT", self.page + "/role", {"role": self.said.role}, "changed")
+        else:
+            account = self.admin.get(self.page)
+            print_json({"name": account["name"], "role": account.get("role", "user")})
+
     def block(self) -> None:
         self.change("PUT", self.page + "/access",
                     {"blocked": self.said.why or user_list.BLOCKED}, "blocked")
@@ -167,7 +174,7 @@ VERBS: dict[str, Callable[[Account], None]] = {
     "block": Account.block, "unblock": Account.unblock, "networks": Account.networks,
     "names": Account.names, "keep-deleted": Account.keep_deleted, "limits": Account.limits,
     "addresses": Account.addresses, "erase": Account.erase,
-    "rename": Account.rename, "release": Account.release,
+    "rename": Account.rename, "release": Account.release, "role": Account.role,
     "list": Account.list, "show": Account.show, "quota": Account.quota, "busy": Account.busy,
 }
 
@@ -176,7 +183,7 @@ def main() -> int:
     if not sys.argv[1:] or not sys.argv[1]:
         raise Usage("a command is missing: add, passwd, app-password, import, delete, erase, "
                     "kick, groups, block, unblock, networks, addresses, names, keep-deleted, "
-                    "limits, rename, release, list, busy, show or quota")
+                    "limits, role, rename, release, list, busy, show or quota")
     said = said_to_account(sys.argv[1:])
     if said.verb == "import":
         return importing.bring_all(local_or_given(said.admin, said.token), said)

@@ -19,6 +19,7 @@ LIMITS = {"--storage": "quota", "--messages": "quota", "--mailboxes": "quota",  
 QUERY = ("--domain", "--search", "--limit", "--after")  # of list
 SIZES = ("--storage", "--traffic")
 TAKES_WORDS = ("groups", "networks", "addresses")
+ROLES = ("operator", "support", "domain-admin", "user")
 WITHOUT_NAME = ("list", "busy")
 
 
@@ -43,6 +44,7 @@ class Said:
     label: str = ""
     words: list[str] = field(default_factory=list)  # groups, networks or addresses
     why: str = ""
+    role: str = ""
     style: Optional[str] = None
     days: Union[int, str] = ""  # or "default"; empty: it was not said
 
@@ -98,6 +100,10 @@ def take_word(said: Said, word: str) -> None:
         said.new_name = word
     elif said.verb == "block" and not said.why:
         said.why = word
+    elif said.verb == "role" and not said.role:
+        if word.lower() not in ROLES:
+            raise Usage("'%s' is not a role; specify one of: %s" % (word, ", ".join(ROLES)))
+        said.role = word.lower()
     elif said.verb == "names" and said.style is None:
         said.style = word
     elif said.verb == "keep-deleted" and said.days == "":

@@ -192,6 +192,8 @@ def title(terminal: Terminal, account: Item) -> list[str]:
         facts.append("no local password")
     if account.get("former_names"):
         facts.append("former names: " + clean(", ".join(account["former_names"])))
+    if account.get("role", "user") != "user":
+        facts.append("role: " + account["role"])
     if account["groups"]:
         facts.append("groups: " + clean(", ".join(account["groups"])))
     if account["networks"]:

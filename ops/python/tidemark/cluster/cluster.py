@@ -3,10 +3,12 @@ something."""
 from __future__ import annotations
 
 import os
+import secrets
 
 from tidemark import cluster_wait, programs
-from tidemark.cluster import configuration
-from tidemark.cluster.place import Place
+from tidemark.cluster import configuration, console
+from tidemark.cluster.place import CONSOLE, Place
+from tidemark.machine import read, write
 from tidemark.messages import Trouble, say
 from tidemark.waiting import wait_for
 
@@ -60,7 +62,18 @@ class Cluster:
             f.write(text)
 
     def start(self, node: int) -> None:
+        if not self.place.net.name and self.nodes.process(node).is_gone():
+            console.configure(self.nodes.file(node, "tidemarkd.yaml"), self.binary,
+                              self.place.ports(node)["imap"] + CONSOLE)
         self.nodes.start(node, self.binary)
+
+    def share_console_token(self, node: int) -> None:
+        """Unlike a token in the cluster, a file also works while most nodes are down."""
+        shared, own = self.place.file("console-token"), self.nodes.file(node, "mail/admin-token")
+        if not os.path.exists(shared):
+            write(shared, secrets.token_hex(32) + "\n", 0o600)
+        if read(own) != read(shared):
+            write(own, read(shared) + "\n", 0o600)
 
     def wait_ready(self, node: int) -> None:
         process, looks = self.nodes.process(node), 0
@@ -80,6 +93,8 @@ class Cluster:
             self.nodes.complain(node)
             raise Trouble("node %d did not become ready; its log is %s" % (
                 node, self.nodes.file(node, "log")))
+        if self.place.console_at(node):
+            self.share_console_token(node)
 
     def wish(self, node: int, state: str) -> None:
         """What the operator wants of it."""

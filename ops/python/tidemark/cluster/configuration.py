@@ -2,6 +2,7 @@
 or at `host`. It is spelt so that every version knows it, but for JMAP."""
 from __future__ import annotations
 
+import functools
 import os
 import re
 import subprocess
@@ -12,10 +13,15 @@ WORKAROUNDS = "client-workarounds: true"
 WORKAROUNDS_PROTOCOL = 7  # of the first release that has this option
 
 
-def knows_workarounds(binary: str) -> bool:
+@functools.cache
+def protocol_of(binary: str) -> int:
     version = subprocess.run([binary, "--version"], capture_output=True, text=True, check=False)
     protocol = re.search(r"protocol (\d+)", version.stdout)
-    return protocol is not None and int(protocol.group(1)) >= WORKAROUNDS_PROTOCOL
+    return int(protocol.group(1)) if protocol else 0
+
+
+def knows_workarounds(binary: str) -> bool:
+    return protocol_of(binary) >= WORKAROUNDS_PROTOCOL
 
 
 def alone(data: str, tls: str, host: str, ports: dict[str, int], workarounds: bool) -> str:

@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import os
 import re
+import shlex
 import shutil
 import subprocess
 import sys
@@ -11,7 +12,7 @@ from tidemark.cluster.net import Net
 from tidemark.cluster.processes import Processes
 from tidemark.cores import allowed_cores
 from tidemark.machine import read
-from tidemark.messages import Trouble, say
+from tidemark.messages import Trouble, command_of, say
 from tidemark.process import Process
 
 SHOWN_LINES, SHOWN_ERRORS = 5, 3
@@ -62,7 +63,9 @@ class Nodes(Processes):
             with open(log + ".read", "w", encoding="ascii") as read_so_far:
                 print(f.tell(), file=read_so_far)  # what follows is of this run
             command = [*self.command(binary, node), "--loops", str(self.loops()), *options]
-            process.start(command, f).returncode = 0  # it is not waited for
+            advice = "%s {verb} --dir %s" % (command_of("cluster"), shlex.quote(self.place))
+            env = dict(os.environ, TIDEMARK_CLUSTER_COMMAND=advice)  # for the web console
+            process.start(command, f, env).returncode = 0  # it is not waited for
 
     def run_once(self, node: int, binary: str, *options: str) -> None:
         """tidemarkd does one thing and ends."""

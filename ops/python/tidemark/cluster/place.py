@@ -7,6 +7,7 @@
     net             see net.py
     key             the cluster key: one or two lines "GENERATION 64-HEX-DIGITS"
     cert.pem        and key.pem, for IMAP
+    console-token   the admin-token of all nodes, with which the operator signs in to the console
     etcd/           see etcds.py
     node1/ ...      tidemarkd.yaml, mail/ (the data), log, pid; "removed" if it is one no more
 """
@@ -18,6 +19,7 @@ from dataclasses import astuple, dataclass
 from typing import Any
 
 from tidemark.admin import Admin
+from tidemark.cluster import console
 from tidemark.cluster.etcds import Etcds
 from tidemark.cluster.net import net_of
 from tidemark.cluster.nodes import Nodes
@@ -32,6 +34,7 @@ ASK_SECONDS = 3.0
 
 SERVICES = ("imap", "imaps", "lmtp", "admin", "control")
 JMAP = {"jmap": 7, "jmaps": 8}  # so far above the port of IMAP
+CONSOLE = 9  # likewise
 
 Json = dict[str, Any]
 
@@ -88,6 +91,10 @@ class Place:
     def at(self, node: int, service: str) -> str:
         return "%s:%d" % (self.net.host("node", node), self.ports(node)[service])
 
+    def console_at(self, node: int) -> str:
+        """Returns nothing if the node has no console."""
+        return console.address_in(self.nodes.file(node, "tidemarkd.yaml"))
+
     def token(self, node: int) -> str:
         """A file. In a network of its own a node takes us for a caller from elsewhere."""
         return os.path.join(self.nodes.folder(node), "mail/admin-token") if self.net.name else ""
@@ -133,6 +140,8 @@ class Place:
         nodes = []
         for n in self.nodes.ids():
             more = {s: self.at(n, s) for s in self.ports(n) if s != "control"}
+            if self.console_at(n):
+                more["console"] = self.console_at(n)
             if self.net.name:
                 more["token"] = self.token(n)
             nodes.append(row_of(n, self.nodes.process(n), more, states))

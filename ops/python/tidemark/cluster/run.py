@@ -13,6 +13,7 @@ from typing import NoReturn, Optional
 
 from tidemark import certificates, programs
 from tidemark.admin import Admin
+from tidemark.cluster import console
 from tidemark.cluster.configuration import WORKAROUNDS, alone, knows_workarounds
 from tidemark.configuration import Configuration
 from tidemark.first_accounts import DEMO, Account, account, default_accounts, put_account
@@ -26,7 +27,7 @@ MANAGESIEVE = 14190
 SERVICES = ("imap", "imaps", "lmtp", "admin")
 MTA_SERVICES = ("sasl", "lookup", "policy")
 OPTIONS: Kinds = {"--detach": None, "--restored": None, "--data": text, "--account": account,
-                  **{"--" + s: port for s in (*SERVICES, "managesieve", "jmap", "mta")}}
+                  **{"--" + s: port for s in (*SERVICES, "managesieve", "jmap", "mta", "console")}}
 
 
 @dataclass
@@ -45,7 +46,8 @@ def said_to_run(arguments: list[str]) -> Said:
     said = Said(accounts=given.get("--account", []), detach="--detach" in given,
                 restored="--restored" in given, managesieve=given.get("--managesieve", [0])[-1])
     said.data = given.get("--data", [said.data])[-1]
-    said.ports.update((s, given["--" + s][-1]) for s in (*SERVICES, "jmap") if "--" + s in given)
+    said.ports.update((s, given["--" + s][-1]) for s in (*SERVICES, "jmap", "console")
+                      if "--" + s in given)
     if "--mta" in given:
         said.ports.update(zip(MTA_SERVICES, range(given["--mta"][-1], 65536)))
     return said
@@ -94,6 +96,9 @@ class Server:
                        self.wants_workarounds())
         with open(self.config, "w", encoding="utf-8") as f:
             f.write(config + self.sieve_config() + self.mta_config())
+        console.configure(self.config, self.binary, self.said.ports.pop("console", 0))
+        if address := console.address_in(self.config):
+            self.said.ports["console"] = int(address.rpartition(":")[2])
 
     def mta_config(self) -> str:
         services = ['%s: "%s"' % (s, self.at(s)) for s in MTA_SERVICES if s in self.said.ports]
@@ -185,6 +190,8 @@ def explain(server: Server) -> str:
     if "managesieve" in ports:
         lines.append("  filter %s put --sieve %s --admin %s %s NAME <FILE" % (
             command_of("sieve"), server.at("managesieve"), server.at("admin"), user))
+    if "console" in ports:
+        lines += console.sign_in_lines(server.at("console"), server.file("mail/admin-token"))
     return "\n".join([*lines, "Stop it with: " + server.stop_command()])
 
 

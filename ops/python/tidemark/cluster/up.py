@@ -9,6 +9,7 @@ import sys
 import uuid
 
 from tidemark import certificates
+from tidemark.cluster import console
 from tidemark.cluster.changes import add_node
 from tidemark.cluster.cluster import ETCD_IS_OLDER, Cluster, find_binary
 from tidemark.cluster.configuration import WORKAROUNDS, knows_workarounds
@@ -182,6 +183,11 @@ def explain(cluster: Cluster, account: Account) -> None:
     shown = ["imap", "lmtp"] + ["jmap"] * place.has_jmap()
     command = command_of("cluster")
     where = "--dir " + shlex.quote(place.folder)
+    consoles = [place.console_at(n) for n in nodes if place.console_at(n)]
+    sign_in = console.sign_in_lines(consoles[0], place.file("console-token")) if consoles else []
+    if consoles[1:]:
+        sign_in.append("The other nodes serve the same console: " +
+                       " ".join("http://%s/" % at for at in consoles[1:]))
     print(as_called("\n".join([
         "Tidemark is running as a cluster of %d nodes in %s." % (len(nodes), place.folder),
         *("  node %d: %s" % (n, "  ".join("%s %s" % (s, place.at(n, s)) for s in shown))
@@ -190,4 +196,5 @@ def explain(cluster: Cluster, account: Account) -> None:
         "  curl -u '%s' 'imap://%s/'" % (":".join(DEMO) if account == DEMO else user,
                                          place.at(place.any_node(), "imap")),
         "  %s owner %s --account %s" % (command, where, shlex.quote(user)),
+        *sign_in,
         "Stop it with: %s down %s" % (command, where)])), file=sys.stderr, flush=True)

@@ -1,0 +1,64 @@
+"""guard_console.py: the rows of test_guards.py for the sign-ins of the web console."""
+from consolec import Console
+from guard_admin import ROUTES, method_and_path
+from guard_logins import (COMMAND, LoginRow, application_password, external_password,
+                          master_password, password)
+from guard_site import MASTER, OTHER_CUSTOMER, Row
+
+
+class ConsoleLogin(LoginRow):
+    sender = "A user can set no sender addresses here, as the cell for rights checks."
+    quota = "A user stores no mail here. test_console.py checks the quota of a restore."
+    history = "A user changes no mail here. test_console.py checks the audit log."
+    memory = "A request has at most 16 KiB. test_console.py checks the number of requests."
+
+    def __init__(self, listener, credential):
+        super().__init__(listener, COMMAND, credential)
+        self.is_main = listener == "console.listen" and credential is password
+        self.covers += ["login auth_ticket_login"]
+
+    def try_login(self, site, user, login):
+        tls = self.listener == "console.tls"
+        c = Console(site.server.ports["console_tls" if tls else "console"], tls)
+        return c if c.try_login(login.name, login.secret) == 200 else None
+
+    def has_ended(self, c):
+        return not c.is_signed_in()
+
+    def count(self, c):
+        return c.get("/me")["quota"]["messages"]["used"]
+
+    def rights(self, site):
+        """A user may use no route of the admin API, not even for the user's own account."""
+        user = site.user()
+        c = self.log_in(site, user)
+        for route in set(ROUTES) - {"GET /openapi.json"}:
+            assert c.status(*method_and_path(route, user.name), {}) == 403, route
+
+    def full_disk(self, site):
+        user = self.new_user(site)
+        login = self.credential(site, user)
+        yield
+        c = self.log_in(site, user, login)
+        assert self.count(c) == 1
+        assert c.status("PUT", "/me/vacation", {"isEnabled": True}) == 503
+
+
+class ConsoleWithoutAccount(Row):
+    name, covers = "console.listen-no-account", ["listener console.listen"]
+    blocked = networks = reused_name = sender = quota = full_disk = memory = history = (
+        "A token has the same rights here as on admin.listen. Each route has its rows.")
+
+    def rights(self, site):
+        """Neither the loopback address nor a master user's password gives any rights."""
+        c, user = Console(site.server.ports["console"]), site.user()
+        assert c.try_login(*master_password(site, user)[:2]) == 403
+        for route in ROUTES:
+            assert c.status(*method_and_path(route, OTHER_CUSTOMER), {}) == 401, route
+        assert c.login(MASTER).get("/session")["role"] == "user"
+
+
+def rows():
+    return [*(ConsoleLogin("console.listen", credential)
+              for credential in (password, application_password, external_password)),
+            ConsoleLogin("console.tls", password), ConsoleWithoutAccount()]
