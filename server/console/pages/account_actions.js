@@ -11,7 +11,8 @@ import { toast } from './widgets.js';
 export const baseOf = account => path`accounts/${account.name}`;
 
 // Only an operator may change the accounts of operators and of support staff.
-export const mayChange = account => may('operate') || (may('help') && !['operator', 'support'].includes(account.role));
+export const mayChange = account =>
+  may('operate') || (may('help') && !['operator', 'support'].includes(account.role));
 
 export async function setPassword(account) {
   if (session.account && account.name === session.name) {
@@ -20,12 +21,23 @@ export async function setPassword(account) {
   }
   const password = assignedPasswordField();
   const values = await ask('Set a new password', {
-    content: [h('p', sentence`The current password of ${account.name} stops working, and all sessions end.`), password],
+    content: [
+      h(
+        'p',
+        sentence`The current password of ${account.name} stops working, and all sessions end.`,
+      ),
+      password,
+    ],
     submitLabel: 'Set password',
     submit: body => put(baseOf(account), body),
   });
-  if (values && password.input.type === 'text') {
-    await revealLogin('Password changed', 'Give it to the user. It cannot be shown again.', account.name, values.password);
+  if (values && password.isGenerated()) {
+    await revealLogin(
+      'Password changed',
+      'Give it to the user. It cannot be shown again.',
+      account.name,
+      values.password,
+    );
   }
   await changed(values, 'The password was changed.');
 }
@@ -34,11 +46,16 @@ export async function rename(account) {
   let renamed;
   await ask('Rename account', {
     content: [
-      h('p', sentence`The old name ${account.name} still receives mail and can log in until you release it. Mail clients must reconnect.`),
+      h(
+        'p',
+        sentence`The old name ${account.name} still receives mail and can log in until you release it. Mail clients must reconnect.`,
+      ),
       addressField('New name', domainOf(account.name)),
     ],
     submitLabel: 'Rename',
-    submit: async body => { renamed = await post(`${baseOf(account)}/rename`, body); },
+    submit: async body => {
+      renamed = await post(`${baseOf(account)}/rename`, body);
+    },
   });
   if (!renamed) return;
   toast('The account was renamed.');
@@ -46,47 +63,89 @@ export async function rename(account) {
   await refresh();
 }
 
-export const release = name => changed(confirm('Release this former name?',
-  sentence`${name} no longer receives mail or logs in, and can be given to another account.`,
-  'Release', () => remove(path`former-names/${name}`)), 'The name was released.');
+export const release = name =>
+  changed(
+    confirm(
+      'Release this former name?',
+      sentence`${name} no longer receives mail or logs in, and can be given to another account.`,
+      'Release',
+      () => remove(path`former-names/${name}`),
+    ),
+    'The name was released.',
+  );
 
-export const block = account => changed(ask('Block this account?', {
-  content: [
-    h('p', sentence`${account.name} can no longer log in, and all sessions end. Incoming mail is still delivered.`),
-    field('blocked', 'Reason', { placeholder: 'Please contact support', hint: 'The user sees this text when a login fails.' }),
-  ],
-  submitLabel: 'Block',
-  isDangerous: true,
-  submit: ({ blocked }) => put(`${baseOf(account)}/access`, { blocked: blocked || 'Please contact support' }),
-}), 'The account is blocked.');
+export const block = account =>
+  changed(
+    ask('Block this account?', {
+      content: [
+        h(
+          'p',
+          sentence`${account.name} can no longer log in, and all sessions end. Incoming mail is still delivered.`,
+        ),
+        field('blocked', 'Reason', {
+          placeholder: 'Please contact support',
+          hint: 'The user sees this text when a login fails.',
+        }),
+      ],
+      submitLabel: 'Block',
+      isDangerous: true,
+      submit: ({ blocked }) =>
+        put(`${baseOf(account)}/access`, { blocked: blocked || 'Please contact support' }),
+    }),
+    'The account is blocked.',
+  );
 
 export const unblock = account =>
-  changed(put(`${baseOf(account)}/access`, { blocked: null }).then(() => true), 'The account is no longer blocked.');
+  changed(
+    put(`${baseOf(account)}/access`, { blocked: null }).then(() => true),
+    'The account is no longer blocked.',
+  );
 
 // Only the limits that were edited are sent, so that the others keep following their defaults.
-export const setQuota = account => changed(ask('Change quota', {
-  content: [
-    sizeField('storage', 'Storage', account.quota.storage.limit, `For example 2 GB. The account uses ${size(account.quota.storage.used)}.`),
-    countField('messages', 'Messages', account.quota.messages.limit),
-    countField('mailboxes', 'Folders', account.quota.mailboxes.limit),
-  ],
-  submitLabel: 'Save',
-  submit: async limits => {
-    const edited = Object.entries(limits).filter(([key, limit]) => limit !== account.quota[key].limit);
-    if (edited.length > 0) await put(`${baseOf(account)}/quota`, Object.fromEntries(edited));
-  },
-}), 'The quota was saved.');
+export const setQuota = account =>
+  changed(
+    ask('Change quota', {
+      content: [
+        sizeField(
+          'storage',
+          'Storage',
+          account.quota.storage.limit,
+          `For example 2 GB. The account uses ${size(account.quota.storage.used)}.`,
+        ),
+        countField('messages', 'Messages', account.quota.messages.limit),
+        countField('mailboxes', 'Folders', account.quota.mailboxes.limit),
+      ],
+      submitLabel: 'Save',
+      submit: async limits => {
+        const edited = Object.entries(limits).filter(
+          ([key, limit]) => limit !== account.quota[key].limit,
+        );
+        if (edited.length > 0) await put(`${baseOf(account)}/quota`, Object.fromEntries(edited));
+      },
+    }),
+    'The quota was saved.',
+  );
 
 export function setRole(account) {
-  const roles = ['user', domainOf(account.name) && 'domain-admin', ...may('operate') ? ['support', 'operator'] : []];
-  return changed(ask('Change role', {
-    content: [field('role', 'Role', {
-      value: account.role, options: roles.filter(Boolean).map(role => [role, ROLES[role]]),
-      hint: 'A domain administrator manages the accounts and aliases of the own domain. Support helps the users of all domains. An operator can do everything.',
-    })],
-    submitLabel: 'Save',
-    submit: body => put(`${baseOf(account)}/role`, body),
-  }), 'The role was saved.');
+  const roles = [
+    'user',
+    domainOf(account.name) && 'domain-admin',
+    ...(may('operate') ? ['support', 'operator'] : []),
+  ];
+  return changed(
+    ask('Change role', {
+      content: [
+        field('role', 'Role', {
+          value: account.role,
+          options: roles.filter(Boolean).map(role => [role, ROLES[role]]),
+          hint: 'A domain administrator manages the accounts and aliases of one domain. Support helps the users of all domains. An operator can do everything.',
+        }),
+      ],
+      submitLabel: 'Save',
+      submit: body => put(`${baseOf(account)}/role`, body),
+    }),
+    'The role was saved.',
+  );
 }
 
 // `days` is the value that the dialog proposes, and `current` is the value in effect.
@@ -94,31 +153,61 @@ export async function setKeepDeleted(account, days, current) {
   const url = `${baseOf(account)}/keep-deleted`;
   let isShorter;
   const values = await ask('Keep deleted messages', {
-    content: [field('days', 'Days', {
-      value: days, required: true, parse: parseCount, inputmode: 'numeric',
-      hint: 'Messages that are deleted from now on can be restored for this long. 0 turns this off.',
-    })],
+    content: [
+      field('days', 'Days', {
+        value: days,
+        required: true,
+        parse: parseCount,
+        inputmode: 'numeric',
+        hint: 'Messages that are deleted from now on can be restored for this long. 0 turns this off.',
+      }),
+    ],
     submitLabel: 'Save',
     submit: async body => {
       isShorter = body.days < current;
       if (!isShorter) await put(url, body);
     },
   });
-  const lost = values?.days ? `that were deleted more than ${counted(values.days, 'day')} ago` : 'in the Deleted mail folder';
-  await changed(values && isShorter ? confirm('Shorten the retention period?',
-    [sentence`The messages of ${account.name} `, lost, ' are removed permanently.'], 'Remove messages', () => put(url, values))
-    : values, 'The retention period was saved.');
+  const lost = values?.days
+    ? `that were deleted more than ${counted(values.days, 'day')} ago`
+    : 'in the Deleted mail folder';
+  await changed(
+    values && isShorter
+      ? confirm(
+          'Shorten the retention period?',
+          [sentence`The messages of ${account.name} `, lost, ' are removed permanently.'],
+          'Remove messages',
+          () => put(url, values),
+        )
+      : values,
+    'The retention period was saved.',
+  );
 }
 
-export const disconnect = account => changed(confirm('End all sessions?',
-  sentence`All clients of ${account.name} are disconnected. They can log in again.`,
-  'End sessions', () => post(`${baseOf(account)}/kick`)), 'The sessions were ended.');
+export const disconnect = account =>
+  changed(
+    confirm(
+      'End all sessions?',
+      sentence`All clients of ${account.name} are disconnected. They can log in again.`,
+      'End sessions',
+      () => post(`${baseOf(account)}/kick`),
+    ),
+    'The sessions were ended.',
+  );
 
 export async function deleteAccount(account) {
   const { messages, storage, mailboxes } = account.quota;
   const content = `${counted(messages.used, 'message')} (${size(storage.used)}) in ${counted(mailboxes.used, 'folder')}`;
-  if (!await confirm('Delete this account?', sentence`${account.name} is deleted with ${content}. This cannot be undone.`,
-    'Delete account', () => remove(baseOf(account)), account.name)) return;
+  if (
+    !(await confirm(
+      'Delete this account?',
+      sentence`${account.name} is deleted with ${content}. This cannot be undone.`,
+      'Delete account',
+      () => remove(baseOf(account)),
+      account.name,
+    ))
+  )
+    return;
   toast('The account was deleted.');
   history.replaceState(null, '', '#/accounts');
   await show();

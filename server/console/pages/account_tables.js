@@ -38,7 +38,11 @@ const DELIVERIES = {
   submitted: 'Sent by JMAP to',
   'submission-failed': 'JMAP could not send to',
 };
-const CHANGES = { removed: 'Moved or expunged', 'folder-deleted': 'Folder deleted', 'folder-renamed': 'Folder renamed' };
+const CHANGES = {
+  removed: 'Moved or expunged',
+  'folder-deleted': 'Folder deleted',
+  'folder-renamed': 'Folder renamed',
+};
 const HIDDEN_SHARES = {
   'lookup-missing': 'not visible: the lookup right (l) is missing',
   'earlier-account': 'not visible: shared with a deleted account of the same name',
@@ -57,66 +61,160 @@ const hidden = share => share.why && `, ${HIDDEN_SHARES[share.why] ?? share.why}
 const section = (title, rows, fields, options = {}) =>
   rows.length > 0 && card(title, options, table(fields, rows, '', ROWS_AT_FIRST));
 
-export const usageTiles = ({ quota }, ...more) => tiles([
-  ['Storage', usage(quota.storage.used, quota.storage.limit, size)],
-  ['Messages', usage(quota.messages.used, quota.messages.limit)],
-  ['Folders', usage(quota.mailboxes.used, quota.mailboxes.limit)],
-  ...more,
-]);
+export const usageTiles = ({ quota }, ...more) =>
+  tiles([
+    ['Storage', usage(quota.storage.used, quota.storage.limit, size)],
+    ['Messages', usage(quota.messages.used, quota.messages.limit)],
+    ['Folders', usage(quota.mailboxes.used, quota.mailboxes.limit)],
+    ...more,
+  ]);
 
 export function foldersCard(title, folders) {
   const largest = Math.max(1, ...folders.map(folder => folder.bytes));
-  const name = folder => [h('bdi', folder.name),
-    folder.deleted_mail ? badge('Exempt from quota') : folder.special_use && badge(folder.special_use.replaceAll('\\', '')),
-    folder.subscribed === false && folder.name !== 'INBOX' && badge('Not subscribed', 'warn')];
-  const guests = folder => joined(folder.shared_with.map(share =>
-    [h('bdi', share.who), muted(` (${share.rights}`, hidden(share), ')')]), ', ');
-  return card(title, {}, table([
-    ['Folder', name],
-    folders.some(folder => folder.shared_with?.length) && ['Shared with', guests, 'wide'],
-    ['Messages', folder => number(folder.messages), 'number'],
-    ['Unread', folder => number(folder.unread), 'number'],
-    ['Size', folder => [size(folder.bytes), bar(folder.bytes / largest)], 'number'],
-  ], folders, 'There are no folders.'));
+  const use = folder =>
+    folder.deleted_mail ? 'Exempt from quota' : folder.special_use?.replaceAll('\\', '');
+  const name = folder => [
+    h('bdi', folder.name),
+    use(folder) && use(folder) !== folder.name && badge(use(folder)),
+    folder.subscribed === false && folder.name !== 'INBOX' && badge('Not subscribed', 'warn'),
+  ];
+  const guests = folder =>
+    joined(
+      folder.shared_with.map(share => [
+        h('bdi', share.who),
+        muted(` (${share.rights}`, hidden(share), ')'),
+      ]),
+      ', ',
+    );
+  return card(
+    title,
+    {},
+    table(
+      [
+        ['Folder', name],
+        folders.some(folder => folder.shared_with?.length) && ['Shared with', guests, 'wide'],
+        ['Messages', folder => number(folder.messages), 'number'],
+        ['Unread', folder => number(folder.unread), 'number'],
+        ['Size', folder => [size(folder.bytes), bar(folder.bytes / largest)], 'number'],
+      ],
+      folders,
+      'There are no folders.',
+    ),
+  );
 }
 
 export const sessionsCard = ({ sessions, more_sessions: more }, buttons) =>
-  card('Current sessions', { buttons, about: more > 0 && `${counted(more, 'more session is', 'more sessions are')} not listed.` }, table([
-    ['Client', client], ['Address', each => each.address], ['Since', each => time(each.since)],
-    ['Node', each => each.node, 'number'],
-  ], sessions, 'No mail client is connected.', ROWS_AT_FIRST));
+  card(
+    'Current sessions',
+    {
+      buttons,
+      about: more > 0 && `${counted(more, 'more session is', 'more sessions are')} not listed.`,
+    },
+    table(
+      [
+        ['Client', client],
+        ['Address', each => each.address],
+        ['Since', each => time(each.since)],
+        ['Node', each => each.node, 'number'],
+      ],
+      sessions,
+      'No mail client is connected.',
+      ROWS_AT_FIRST,
+    ),
+  );
 
-export const loginsCard = ({ logins }) => card('Recent logins', {}, table([
-  ['Client', client], ['Address', each => each.address], ['Last', latest],
-], logins, 'No recent logins are recorded.', ROWS_AT_FIRST));
+export const loginsCard = ({ logins }) =>
+  card(
+    'Recent logins',
+    {},
+    table(
+      [
+        ['Client', client],
+        ['Address', each => each.address],
+        ['Last', latest],
+      ],
+      logins,
+      'No recent logins are recorded.',
+      ROWS_AT_FIRST,
+    ),
+  );
 
-export const failuresCard = ({ failures, name }) => section('Failed logins', failures, [
-  ['Reason', each => joined([LOGIN_FAILURES[each.what] ?? each.what, (each.tried !== name && each.tried) || each.detail], ': ')],
-  ['Client', client], ['Address', each => each.address], ['Last', latest],
-]);
+export const failuresCard = ({ failures, name }) =>
+  section('Failed logins', failures, [
+    [
+      'Reason',
+      each =>
+        joined(
+          [
+            LOGIN_FAILURES[each.what] ?? each.what,
+            (each.tried !== name && each.tried) || each.detail,
+          ],
+          ': ',
+        ),
+    ],
+    ['Client', client],
+    ['Address', each => each.address],
+    ['Last', latest],
+  ]);
 
-export const deliveriesCard = (title, rows, about) => section(title, rows, [
-  ['Result', each => DELIVERIES[each.what] ?? each.what], ['Detail', each => each.tried || each.detail, 'wide'], ['Last', latest, 'wide'],
-], { about });
+export const deliveriesCard = (title, rows, about) =>
+  section(
+    title,
+    rows,
+    [
+      ['Result', each => DELIVERIES[each.what] ?? each.what],
+      ['Detail', each => each.tried || each.detail, 'wide'],
+      ['Last', latest, 'wide'],
+    ],
+    { about },
+  );
 
 export const otherCards = account => [
   deliveriesCard('Recent deliveries and filter actions', account.filters),
   section('Recent changes', account.changes, [
-    ['Change', each => [CHANGES[each.what] ?? capitalized(each.what), each.messages > 0 && muted(` ${counted(each.messages, 'message')}`)]],
+    [
+      'Change',
+      each => [
+        CHANGES[each.what] ?? capitalized(each.what),
+        each.messages > 0 && muted(` ${counted(each.messages, 'message')}`),
+      ],
+    ],
     ['Folder', each => each.detail],
-    ['By', each => each.program || (each.service === 'rule' ? 'The folder’s retention rule' : service(each) || 'Not recorded')],
-    ['Address', each => each.address], ['Last', each => time(each.last)],
+    [
+      'By',
+      each =>
+        each.program ||
+        (each.service === 'rule' ? 'The folder’s retention rule' : service(each) || 'Not recorded'),
+    ],
+    ['Address', each => each.address],
+    ['Last', each => time(each.last)],
   ]),
   section('Shared by other users', account.shared_by_others, [
-    ['Folder', each => each.folder], ['Owner', each => each.owner], ['Rights', each => [each.rights, hidden(each)]],
+    ['Folder', each => each.folder],
+    ['Owner', each => each.owner],
+    ['Rights', each => [each.rights, hidden(each)]],
   ]),
   section('Filters', account.scripts, [
-    ['Script', each => [h('bdi', each.name), each.active && badge('Active', 'good')]], ['Size', each => size(each.bytes), 'number'],
+    ['Script', each => [h('bdi', each.name), each.active && badge('Active', 'good')]],
+    ['Size', each => size(each.bytes), 'number'],
   ]),
   section('Client activity today', account.today, [
-    ['Service', each => [h('span', service(each)), each.slowed > 0 && badge(`Throttled ${counted(each.slowed, 'time')}`, 'warn')]],
+    [
+      'Service',
+      each => [
+        h('span', service(each)),
+        each.slowed > 0 && badge(`Throttled ${counted(each.slowed, 'time')}`, 'warn'),
+      ],
+    ],
     ['Node', each => each.node, 'number'],
-    ['Commands', each => [number(each.commands), each.commands_limit > 0 && muted(` (limit ${number(each.commands_limit)}/s)`)], 'number'],
+    [
+      'Commands',
+      each => [
+        number(each.commands),
+        each.commands_limit > 0 && muted(` (limit ${number(each.commands_limit)}/s)`),
+      ],
+      'number',
+    ],
     ['Traffic', each => usage(each.traffic, each.traffic_limit || null, size), 'number'],
   ]),
 ];

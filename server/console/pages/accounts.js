@@ -18,15 +18,29 @@ export const accountBadges = account => [
 export function addressField(label, domain, options) {
   const parse = text => (domain && !text.includes('@') ? `${text}@${domain}` : text);
   const placeholder = domain ? null : 'name@example.org';
-  return field('name', label, { required: true, parse, placeholder, after: domain && h('span', `@${domain}`), ...options });
+  return field('name', label, {
+    required: true,
+    parse,
+    placeholder,
+    after: domain && h('span', `@${domain}`),
+    ...options,
+  });
 }
 
-export const keepDeletedField = () => field('keep', `Keep deleted messages for ${KEEP_DELETED_DAYS} days`,
-  { type: 'checkbox', value: true, hint: 'They can then be restored without a backup.' });
+export const keepDeletedField = () =>
+  field('keep', `Keep deleted messages for ${KEEP_DELETED_DAYS} days`, {
+    type: 'checkbox',
+    value: true,
+    hint: 'They can then be restored without a backup.',
+  });
 
 // Shows what the user of a new account needs in order to sign in.
-export const revealLogin = (title, about, name, password) => reveal(title, about,
-  [['Account name', name], ['Password', password], ['Console', location.href.split('#')[0]]]);
+export const revealLogin = (title, about, name, password) =>
+  reveal(title, about, [
+    ['Account name', name],
+    ['Password', password],
+    ['Console', location.href.split('#')[0]],
+  ]);
 
 export async function createAccount(domain) {
   const password = assignedPasswordField();
@@ -34,22 +48,40 @@ export async function createAccount(domain) {
   let warning;
   const values = await ask('New account', {
     content: [
-      addressField('Email address', domain), password,
-      sizeField('storage', 'Storage quota', null, 'For example 2 GB. Leave it empty for the default quota.', 'Default'),
+      addressField('Email address', domain),
+      password,
+      sizeField(
+        'storage',
+        'Storage quota',
+        null,
+        'For example 2 GB. Leave it empty for the default quota.',
+        'Default',
+      ),
       keepDeletedField(),
-      may('manage') && field('isAdmin', 'Make this user an administrator of the domain', { type: 'checkbox' }),
+      may('manage') &&
+        field('isAdmin', 'Make this user an administrator of the domain', { type: 'checkbox' }),
     ],
     submitLabel: 'Create account',
     submit: async ({ storage, keep, isAdmin, ...login }) => {
       ({ name } = await post('accounts', {
-        ...login, ...storage !== null && { quota: { storage } }, ...keep && { keep_deleted: KEEP_DELETED_DAYS },
+        ...login,
+        ...(storage !== null && { quota: { storage } }),
+        ...(keep && { keep_deleted: KEEP_DELETED_DAYS }),
       }));
-      if (isAdmin) await put(path`accounts/${name}/role`, { role: 'domain-admin' }).catch(error => { warning = error.message; });
+      if (isAdmin)
+        await put(path`accounts/${name}/role`, { role: 'domain-admin' }).catch(error => {
+          warning = error.message;
+        });
     },
   });
   if (!values) return;
-  if (password.input.type === 'text') {
-    await revealLogin('Account created', 'Give these details to the user. The password cannot be shown again.', name, values.password);
+  if (password.isGenerated()) {
+    await revealLogin(
+      'Account created',
+      'Give these details to the user. The password cannot be shown again.',
+      name,
+      values.password,
+    );
   }
   if (warning) toast(`The account was created, but without the role. ${warning}`, 'bad');
   else toast('The account was created.');
@@ -61,20 +93,34 @@ function accountList(page, tab) {
     label: 'Search by name or address',
     whenEmpty: ['There are no accounts yet.'],
     fields: [
-      ['Account', account => [h('a', { href: accountLink(account.name, tab) }, account.name), accountBadges(account)]],
+      [
+        'Account',
+        account => [
+          h('a', { href: accountLink(account.name, tab) }, account.name),
+          accountBadges(account),
+        ],
+      ],
       ['Storage', account => usage(account.storage, account.quota.storage, size), 'short'],
       ['Messages', account => number(account.messages), 'number'],
-      ['Last login', account => muted(account.last_login ? date(account.last_login) : 'None recorded'), 'short'],
+      [
+        'Last login',
+        account => muted(account.last_login ? date(account.last_login) : 'Unknown'),
+        'short',
+      ],
     ],
   });
 }
 
 export async function accountsPage(page) {
   const create = () => createAccount(session.domain ?? page.parameters.domain);
-  return [heading('Accounts', { buttons: may('help') && button('New account', create, 'primary') }), accountList(page, '')];
+  return [
+    heading('Accounts', { buttons: may('help') && button('New account', create, 'primary') }),
+    accountList(page, ''),
+  ];
 }
 
 export async function mailSearchPage(page) {
-  const about = 'Choose the account that is missing a message. You will see what happened to it, and can restore it.';
+  const about =
+    'Choose the account that is missing a message. You will see what happened to it, and can restore it.';
   return [heading('Where is my mail?', { about }), accountList(page, '/mail')];
 }

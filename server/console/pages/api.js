@@ -1,7 +1,7 @@
 // api.js: requests to the admin API, and the session of the user who is signed in.
 
 const TIMEOUT_MILLISECONDS = 60000;
-// The roles that have each permission. The server enforces them; the pages only omit what would fail.
+// The roles that have each permission. The server enforces them; the pages only omit controls.
 const PERMISSIONS = {
   accounts: ['operator', 'support', 'domain-admin', 'read-only'],
   cluster: ['operator', 'read-only'],
@@ -10,7 +10,10 @@ const PERMISSIONS = {
   operate: ['operator'],
 };
 export const ROLES = {
-  user: 'User', 'domain-admin': 'Domain administrator', support: 'Support', operator: 'Operator',
+  user: 'User',
+  'domain-admin': 'Domain administrator',
+  support: 'Support',
+  operator: 'Operator',
   'read-only': 'Read-only access',
 };
 
@@ -38,7 +41,8 @@ export function path(parts, ...names) {
 
 // Returns "?key=value" for the parameters that are not empty. Spaces are not written as "+".
 export function query(parameters) {
-  const pairs = Object.entries(parameters).filter(([, value]) => value)
+  const pairs = Object.entries(parameters)
+    .filter(([, value]) => value)
     .map(([key, value]) => `${key}=${encodeURIComponent(value)}`);
   return pairs.length > 0 ? `?${pairs.join('&')}` : '';
 }
@@ -46,7 +50,8 @@ export function query(parameters) {
 export const accountLink = (name, tab = '') => `#/accounts/${encodeURIComponent(name)}${tab}`;
 export const domainLink = name => `#/domains/${encodeURIComponent(name)}`;
 
-const asSentence = text => text.charAt(0).toUpperCase() + text.slice(1) + (/[.?!]$/.test(text) ? '' : '.');
+const asSentence = text =>
+  text.charAt(0).toUpperCase() + text.slice(1) + (/[.?!]$/.test(text) ? '' : '.');
 
 // Resolves to the JSON of the response. A rejection has a `message` for users, and the HTTP
 // `status`, which is 0 if the server did not respond.
@@ -56,23 +61,29 @@ export async function request(method, url, body, timeout = TIMEOUT_MILLISECONDS)
   let text;
   try {
     response = await fetch(`api/${url}`, {
-      method, body: body && JSON.stringify(body), cache: 'no-store', signal: AbortSignal.timeout(timeout),
-      headers: { 'X-Tidemark-Console': '1', ...body && { 'Content-Type': 'application/json' } },
+      method,
+      body: body && JSON.stringify(body),
+      cache: 'no-store',
+      signal: AbortSignal.timeout(timeout),
+      headers: { 'X-Tidemark-Console': '1', ...(body && { 'Content-Type': 'application/json' }) },
     });
     text = await response.text();
   } catch {
     response = null;
   }
   const isJson = response?.headers.get('Content-Type')?.startsWith('application/json');
-  const isReachable = response && (isJson || response.status < 502); // a proxy answers for a dead node
+  // A reverse proxy answers with 502 or above if the node is down.
+  const isReachable = response && (isJson || response.status < 502);
   events.dispatchEvent(new CustomEvent('reachable', { detail: Boolean(isReachable) }));
   if (!isReachable) {
-    const doubt = method === 'GET' || url === 'session' ? '' : ' The change may or may not have been made.';
+    const doubt =
+      method === 'GET' || url === 'session' ? '' : ' The change may or may not have been made.';
     throw Object.assign(new Error(`The server did not respond.${doubt}`), { status: 0 });
   }
   const result = isJson && text ? JSON.parse(text) : null;
   if (response.ok) return result;
-  if (response.status === 401 && session && session === sentIn) setSession(null, 'Your session has ended. Sign in again.');
+  if (response.status === 401 && session && session === sentIn)
+    setSession(null, 'Your session has ended. Sign in again.');
   const message = asSentence(result?.error ?? `the request failed with status ${response.status}`);
   throw Object.assign(new Error(message), { status: response.status });
 }

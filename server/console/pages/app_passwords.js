@@ -9,27 +9,58 @@ import { button, card, rowButton, table } from './widgets.js';
 async function create(base) {
   let made;
   await ask('New application password', {
-    content: [field('name', 'Name', { required: true, hint: 'The device or application that will use it, such as “phone”.' })],
+    content: [
+      field('name', 'Name', {
+        required: true,
+        hint: 'The device or application that will use it, such as “phone”.',
+      }),
+    ],
     submitLabel: 'Create',
-    submit: async values => { made = await post(`${base}/app-passwords`, values); },
+    submit: async values => {
+      made = await post(`${base}/app-passwords`, values);
+    },
   });
   if (!made) return;
-  await reveal('Application password created', 'Enter it in the mail client instead of the account’s password. It cannot be shown again.',
-    [[made.name, made.password]]);
+  await reveal(
+    'Application password created',
+    'Enter it in the mail client instead of the account’s password. It cannot be shown again.',
+    [[made.name, made.password]],
+  );
   await refresh();
 }
 
-const revoke = (base, name) => changed(confirm('Revoke this application password?',
-  sentence`Clients that use ${name} can no longer log in. All other mail clients of the account must reconnect.`,
-  'Revoke', () => remove(base + path`/app-passwords/${name}`)), 'The application password was revoked.');
+const revoke = (base, name) =>
+  changed(
+    confirm(
+      'Revoke this application password?',
+      sentence`Clients that use ${name} can no longer log in. All other mail clients of the account must reconnect.`,
+      'Revoke',
+      () => remove(base + path`/app-passwords/${name}`),
+    ),
+    'The application password was revoked.',
+  );
 
 // `base` is the API path of the account.
 export function appPasswordsCard(account, base, mayChange) {
-  return card('Application passwords', {
-    about: 'A separate password for each device, which can be revoked on its own.',
-    buttons: mayChange && button('New application password', () => create(base)),
-  }, table([
-    ['Name', each => each.name], ['Created', each => time(each.created)], ['Last used', each => time(each.last_used)],
-    mayChange && ['', each => rowButton('Revoke', each.name, () => revoke(base, each.name)), 'buttons'],
-  ], account.app_passwords, 'There are no application passwords.'));
+  return card(
+    'Application passwords',
+    {
+      about: 'A separate password for each device, which can be revoked on its own.',
+      buttons: mayChange && button('New application password', () => create(base)),
+    },
+    table(
+      [
+        ['Name', each => each.name],
+        ['Created', each => time(each.created)],
+        ['Last used', each => time(each.last_used)],
+        mayChange && [
+          '',
+          each => rowButton('Revoke', each.name, () => revoke(base, each.name)),
+          'buttons',
+        ],
+      ],
+      account.app_passwords,
+      'There are no application passwords.',
+    ),
+  );
 }

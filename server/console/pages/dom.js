@@ -6,7 +6,10 @@ const INVISIBLE = /[\0-\x08\x0b-\x1f\x7f-\x9f\u061c\u200b\u200e\u200f\u2028-\u20
 
 // Returns the text with such characters written as escapes, as `tidemark trace` prints them.
 export function visible(text) {
-  return String(text).replace(INVISIBLE, c => `\\u${c.charCodeAt(0).toString(16).padStart(4, '0')}`);
+  return String(text).replace(
+    INVISIBLE,
+    c => `\\u${c.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
 }
 
 // Replaces the children of an element. Arrays are flattened. Empty children (false, null,
@@ -63,6 +66,8 @@ export function icon(name) {
   svg.setAttribute('viewBox', '0 0 24 24');
   svg.setAttribute('aria-hidden', 'true');
   svg.classList.add('icon');
-  svg.appendChild(document.createElementNS(svg.namespaceURI, 'path')).setAttribute('d', ICONS[name]);
+  svg
+    .appendChild(document.createElementNS(svg.namespaceURI, 'path'))
+    .setAttribute('d', ICONS[name]);
   return svg;
 }

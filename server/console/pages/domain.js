@@ -1,53 +1,97 @@
 // domain.js: one domain: its usage, limits, suspension, DNS records and tokens.
 import { createAccount } from './accounts.js';
 import { get, may, path, post, put, query, remove, session } from './api.js';
-import { h, sentence } from './dom.js';
+import { fill, h, sentence } from './dom.js';
 import { domainBadge } from './domains.js';
 import { counted, number, parseList, size } from './format.js';
 import { ask, confirm, countField, field, sizeField } from './forms.js';
 import { changed, refresh, show } from './router.js';
 import { domainTokensCard } from './tokens.js';
 import {
-  button, card, copyButton, deferred, facts, heading, notice, rowButton, table, tiles, toast, usage,
+  button,
+  card,
+  copyButton,
+  deferred,
+  facts,
+  heading,
+  notice,
+  rowButton,
+  table,
+  tiles,
+  toast,
+  usage,
 } from './widgets.js';
 
 const DELETION_POLL_MILLISECONDS = 2000;
 const SUSPENDED_MAIL = {
-  accept: 'Incoming mail is still delivered', defer: 'Incoming mail is deferred, and senders retry',
+  accept: 'Incoming mail is still delivered',
+  defer: 'Incoming mail is deferred, and senders retry',
   reject: 'Incoming mail is rejected permanently',
 };
 
 const baseOf = domain => path`domains/${domain.name}`;
 const limitText = (limit, format) => (limit == null ? 'No limit' : format(limit));
 
-const setLimits = domain => changed(ask('Change limits', {
-  content: [
-    countField('max_accounts', 'Maximum number of accounts', domain.max_accounts),
-    countField('max_aliases', 'Maximum number of aliases', domain.max_aliases),
-    sizeField('max_storage', 'Maximum sum of quotas', domain.max_storage, 'For example 50 GB. Every account then needs a quota.'),
-    sizeField('default_quota', 'Default quota', domain.default_quota, 'For accounts that are created without a quota.'),
-  ],
-  submitLabel: 'Save',
-  submit: body => put(baseOf(domain), body),
-}), 'The limits were saved.');
+const setLimits = domain =>
+  changed(
+    ask('Change limits', {
+      content: [
+        countField('max_accounts', 'Maximum number of accounts', domain.max_accounts),
+        countField('max_aliases', 'Maximum number of aliases', domain.max_aliases),
+        sizeField(
+          'max_storage',
+          'Maximum sum of quotas',
+          domain.max_storage,
+          'For example 50 GB. Every account then needs a quota.',
+        ),
+        sizeField(
+          'default_quota',
+          'Default quota',
+          domain.default_quota,
+          'For accounts that are created without a quota.',
+        ),
+      ],
+      submitLabel: 'Save',
+      submit: body => put(baseOf(domain), body),
+    }),
+    'The limits were saved.',
+  );
 
-const setCatchAll = domain => changed(ask('Change catch-all', {
-  content: [field('catch_all', 'Deliver mail for unknown addresses to', {
-    value: domain.catch_all.join(', '), parse: parseList, hint: 'Separate addresses with commas. Leave it empty to reject such mail.',
-  })],
-  submitLabel: 'Save',
-  submit: body => put(baseOf(domain), body),
-}), 'The catch-all was saved.');
+const setCatchAll = domain =>
+  changed(
+    ask('Change catch-all', {
+      content: [
+        field('catch_all', 'Deliver mail for unknown addresses to', {
+          value: domain.catch_all.join(', '),
+          parse: parseList,
+          hint: 'Separate addresses with commas. Leave it empty to reject such mail.',
+        }),
+      ],
+      submitLabel: 'Save',
+      submit: body => put(baseOf(domain), body),
+    }),
+    'The catch-all was saved.',
+  );
 
-const suspend = domain => changed(ask('Suspend this domain?', {
-  content: [
-    h('p', sentence`${counted(domain.accounts, 'account')} of ${domain.unicode_name} can no longer log in, send or forward mail. All sessions end. No mail is deleted.`),
-    field('mail', 'While it is suspended', { value: 'accept', options: Object.entries(SUSPENDED_MAIL) }),
-  ],
-  submitLabel: 'Suspend',
-  isDangerous: true,
-  submit: body => post(`${baseOf(domain)}/suspend`, body),
-}), 'The domain is suspended.');
+const suspend = domain =>
+  changed(
+    ask('Suspend this domain?', {
+      content: [
+        h(
+          'p',
+          sentence`${counted(domain.accounts, 'account')} of ${domain.unicode_name} can no longer log in, send or forward mail. All sessions end. No mail is deleted.`,
+        ),
+        field('mail', 'While it is suspended', {
+          value: 'accept',
+          options: Object.entries(SUSPENDED_MAIL),
+        }),
+      ],
+      submitLabel: 'Suspend',
+      isDangerous: true,
+      submit: body => post(`${baseOf(domain)}/suspend`, body),
+    }),
+    'The domain is suspended.',
+  );
 
 const resume = domain => changed(post(`${baseOf(domain)}/resume`), 'The domain is active again.');
 
@@ -58,79 +102,135 @@ async function leave() {
 }
 
 async function deleteDomain(domain) {
-  const members = `${counted(domain.accounts, 'account')} with all their mail, ${counted(domain.aliases, 'alias', 'aliases')}`;
+  const members = `${counted(domain.accounts, 'account')} and ${counted(domain.aliases, 'alias', 'aliases')}`;
   let result;
-  await confirm('Delete this domain?', sentence`${domain.unicode_name} is deleted, and so are ${members} and its tokens. This cannot be undone.`,
-    'Delete domain', async () => { result = await remove(baseOf(domain)); }, domain.unicode_name);
+  await confirm(
+    'Delete this domain?',
+    sentence`${domain.unicode_name} is deleted with ${members}, all of its mail and its tokens. This cannot be undone.`,
+    'Delete domain',
+    async () => {
+      result = await remove(baseOf(domain));
+    },
+    domain.unicode_name,
+  );
   if (result) await (result.state === 'deleting' ? refresh() : leave());
 }
 
 function deletionNotice(domain, signal) {
   setTimeout(async () => {
-    const isGone = await get(baseOf(domain)).then(() => false, error => error.status === 404);
+    const isGone = await get(baseOf(domain)).then(
+      () => false,
+      error => error.status === 404,
+    );
     if (!signal.aborted) await (isGone ? leave() : refresh());
   }, DELETION_POLL_MILLISECONDS);
-  return notice('warn', 'This domain is being deleted', h('p', `Accounts and aliases that remain: ${number(domain.deletion?.remaining ?? 0)}`));
+  return notice(
+    'warn',
+    'This domain is being deleted',
+    h('p', `Accounts and aliases that remain: ${number(domain.deletion?.remaining ?? 0)}`),
+  );
 }
 
 function usageTiles(domain) {
-  const link = (list, content) => h('a', { href: `#/${list}${query({ domain: !session.domain && domain.name })}` }, content);
-  const stored = h('span', '…');
-  get(`usage/domains${query({ domain: domain.name })}`).then(
-    ({ domains: [row] }) => stored.replaceChildren(size(row?.storage ?? 0), h('span.muted', ` in ${counted(row?.messages ?? 0, 'message')}`)),
-    () => stored.replaceChildren('Unavailable'));
+  const link = (list, content) =>
+    h('a', { href: `#/${list}${query({ domain: !session.domain && domain.name })}` }, content);
+  const [storage, messages] = [h('span', '…'), h('span', '…')];
+  get(`usage/domains${query({ domain: domain.name })}`)
+    .then(({ domains: [row] }) => {
+      fill(storage, size(row.storage));
+      fill(messages, number(row.messages));
+    })
+    .catch(() => [storage, messages].forEach(each => fill(each, 'Unavailable')));
   return tiles([
     [link('accounts', 'Accounts ›'), usage(domain.accounts, domain.max_accounts)],
     [link('aliases', 'Aliases ›'), usage(domain.aliases, domain.max_aliases)],
-    ['Stored mail', stored],
+    ['Messages', messages],
+    ['Stored mail', storage],
     ['Sum of quotas', usage(domain.allocated, domain.max_storage, size)],
   ]);
 }
 
 function dnsCard(domain) {
-  return card('DNS records', { about: 'Publish these records, so that mail and mail clients find this server.' }, deferred(async () => {
-    const { records, warning } = await get(`${baseOf(domain)}/dns`);
-    const zone = records.map(({ name, type, value }) => `${name.replace(/\.?$/, '.')} IN ${type} ${value}\n`).join('');
-    return [
-      warning && h('div.inset', notice('warn', '', warning)),
-      table([
-        ['Name', record => h('code', record.name)], ['Type', record => record.type, 'short'], ['Value', record => h('code', record.value), 'wide'],
-        ['', record => copyButton(record.value, 'Copy value'), 'buttons'],
-      ], records, 'There are no records.'),
-      h('div.pager', copyButton(zone, 'Copy all as a zone file')),
-    ];
-  }));
+  return card(
+    'DNS records',
+    { about: 'Publish these records, so that mail and mail clients find this server.' },
+    deferred(async () => {
+      const { records, warning } = await get(`${baseOf(domain)}/dns`);
+      const zone = records
+        .map(({ name, type, value }) => `${name.replace(/\.?$/, '.')} IN ${type} ${value}\n`)
+        .join('');
+      return [
+        warning &&
+          h('div.inset', notice('warn', 'These records are not ready to publish', h('p', warning))),
+        table(
+          [
+            ['Name', record => h('code', record.name)],
+            ['Type', record => record.type, 'short'],
+            ['Value', record => h('code', record.value)],
+            ['', record => copyButton(record.value, 'Copy value'), 'buttons'],
+          ],
+          records,
+          'There are no records.',
+        ),
+        h('div.pager', copyButton(zone, 'Copy all as a zone file')),
+      ];
+    }),
+  );
 }
 
 function settingsCard(domain) {
-  return card('Limits and settings', { buttons: may('operate') && button('Change limits', () => setLimits(domain)) }, facts([
-    ['Accounts', limitText(domain.max_accounts, number)],
-    ['Aliases', limitText(domain.max_aliases, number)],
-    ['Sum of quotas', limitText(domain.max_storage, size)],
-    ['Default quota', limitText(domain.default_quota, size)],
-    ['Catch-all', domain.catch_all.join(', ') || 'None', may('manage') && rowButton('Change', 'catch-all', () => setCatchAll(domain))],
-    domain.alias_of && ['Alias of', domain.alias_of],
-  ]));
+  return card(
+    'Limits and settings',
+    { buttons: may('operate') && button('Change limits', () => setLimits(domain)) },
+    facts([
+      ['Accounts', limitText(domain.max_accounts, number)],
+      ['Aliases', limitText(domain.max_aliases, number)],
+      ['Sum of quotas', limitText(domain.max_storage, size)],
+      ['Default quota', limitText(domain.default_quota, size)],
+      [
+        'Catch-all',
+        domain.catch_all.join(', ') || 'None',
+        may('manage') && rowButton('Change', 'catch-all', () => setCatchAll(domain)),
+      ],
+      domain.alias_of && ['Alias of', domain.alias_of],
+    ]),
+  );
 }
 
 export async function domainPage({ name, signal }) {
   const domain = await get(path`domains/${name}`);
-  const title = buttons => heading(domain.unicode_name, {
-    back: !session.domain && ['Domains', '#/domains'], about: domain.name !== domain.unicode_name && domain.name,
-    badges: domainBadge(domain), buttons,
-  });
+  const title = buttons =>
+    heading(domain.unicode_name, {
+      back: !session.domain && ['Domains', '#/domains'],
+      about: domain.name !== domain.unicode_name && domain.name,
+      badges: domainBadge(domain),
+      buttons,
+    });
   if (domain.state === 'deleting') return [title(), deletionNotice(domain, signal)];
   const isSuspended = domain.state === 'suspended';
   return [
     title([
-      may('operate') && (isSuspended ? button('Resume', () => resume(domain)) : button('Suspend', () => suspend(domain))),
+      may('operate') &&
+        (isSuspended
+          ? button('Resume', () => resume(domain))
+          : button('Suspend', () => suspend(domain))),
       may('help') && button('New account', () => createAccount(domain.name), 'primary'),
     ]),
-    isSuspended && notice('bad', 'This domain is suspended', h('p', `Its users cannot log in or send mail. ${SUSPENDED_MAIL[domain.mail]}.`)),
-    usageTiles(domain), dnsCard(domain), settingsCard(domain),
-    may('operate') && [domainTokensCard(domain.name), card('Delete this domain', {
-      about: 'Removes the domain with all of its accounts and their mail.',
-      buttons: button('Delete domain', () => deleteDomain(domain), 'destructive'),
-    })],
+    isSuspended &&
+      notice(
+        'bad',
+        'This domain is suspended',
+        h('p', `Its users cannot log in or send mail. ${SUSPENDED_MAIL[domain.mail]}.`),
+      ),
+    usageTiles(domain),
+    dnsCard(domain),
+    settingsCard(domain),
+    may('operate') && [
+      domainTokensCard(domain.name),
+      card('Delete this domain', {
+        about: 'Removes the domain with all of its accounts and their mail.',
+        buttons: button('Delete domain', () => deleteDomain(domain), 'destructive'),
+      }),
+    ],
   ];
 }

@@ -29,16 +29,21 @@ export function exactSize(bytes) {
 // Returns the bytes in a size such as "500M" or "1.5 GB", or null for an empty text.
 export function parseSize(text) {
   if (text === '') return null;
-  const [, amount, unit] = /^(\d+(?:\.\d+|,\d\d?)?) *(?:([KMGT])(?:i?B)?|B|bytes?)$/i.exec(text) ?? [];
-  const bytes = Math.ceil(amount?.replace(',', '.') * 1024 ** ' KMGT'.indexOf(unit?.toUpperCase() ?? ' '));
-  if (!Number.isSafeInteger(bytes)) throw new Error('Enter a size with a unit, such as 500 MB or 2 GB.');
+  const [, amount, unit] =
+    /^(\d+(?:\.\d+|,\d\d?)?) *(?:([KMGT])(?:i?B)?|B|bytes?)$/i.exec(text) ?? [];
+  const bytes = Math.ceil(
+    amount?.replace(',', '.') * 1024 ** ' KMGT'.indexOf(unit?.toUpperCase() ?? ' '),
+  );
+  if (!Number.isSafeInteger(bytes))
+    throw new Error('Enter a size with a unit, such as 500 MB or 2 GB.');
   return bytes;
 }
 
 // Returns the whole number in a text, or null for an empty text.
 export function parseCount(text) {
   if (text === '') return null;
-  if (!/^(\d{1,15}|\d{1,3}(,\d{3}){1,4})$/.test(text)) throw new Error('Enter a whole number, such as 25.');
+  if (!/^(\d{1,15}|\d{1,3}(,\d{3}){1,4})$/.test(text))
+    throw new Error('Enter a whole number, such as 25.');
   return Number(text.replaceAll(',', ''));
 }
 
@@ -53,10 +58,4 @@ export function time(seconds) {
   const day = date(seconds);
   const name = { [date(now())]: 'Today', [date(now() - DAY_SECONDS)]: 'Yesterday' }[day];
   return `${name ?? day}, ${clock(seconds)}`;
-}
-
-export function duration(seconds) {
-  const [unit, length] = [['day', DAY_SECONDS], ['hour', 3600], ['minute', 60]]
-    .find(([, each]) => seconds >= 2 * each) ?? ['second', 1];
-  return counted(Math.floor(seconds / length), unit);
 }

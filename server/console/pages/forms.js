@@ -9,12 +9,27 @@ let fieldCount = 0;
 // Returns { name, element, read }. read() returns the value, or marks the field and throws.
 // `parse` converts the text, `options` ([value, label]) makes a select, `rows` makes a text area,
 // and `after` is shown after the input. Other keys become attributes of the input.
-export function field(name, label, { value = '', hint, parse, options, rows, after, required, ...attributes } = {}) {
+export function field(
+  name,
+  label,
+  { value = '', hint, parse, options, rows, after, required, ...attributes } = {},
+) {
   const id = `field-${++fieldCount}`;
-  const input = h(options ? 'select' : rows ? 'textarea' : 'input', {
-    id, name, rows, required, 'aria-describedby': `${id}-hint`, autocomplete: 'off',
-    autocapitalize: !rows && 'none', spellcheck: String(Boolean(rows)), ...attributes,
-  }, options?.map(([key, text]) => h('option', { value: key }, text)));
+  const input = h(
+    options ? 'select' : rows ? 'textarea' : 'input',
+    {
+      id,
+      name,
+      rows,
+      required,
+      'aria-describedby': `${id}-hint`,
+      autocomplete: 'off',
+      autocapitalize: !rows && 'none',
+      spellcheck: String(Boolean(rows)),
+      ...attributes,
+    },
+    options?.map(([key, text]) => h('option', { value: key }, text)),
+  );
   const isCheckbox = attributes.type === 'checkbox';
   const isVerbatim = options || rows || attributes.type === 'password';
   const help = h('p.hint', { id: `${id}-hint` }, hint);
@@ -41,7 +56,8 @@ export function field(name, label, { value = '', hint, parse, options, rows, aft
     }
   };
   const caption = h('label', { for: id }, label);
-  const element = isCheckbox ? h('div.field.checkbox', input, caption, help)
+  const element = isCheckbox
+    ? h('div.field.checkbox', input, caption, help)
     : h('div.field', caption, h('div.control', input, after), help);
   return { name, element, input, read };
 }
@@ -50,7 +66,13 @@ export const sizeField = (name, label, bytes, hint, placeholder = 'No limit') =>
   field(name, label, { value: exactSize(bytes), parse: parseSize, placeholder, hint });
 
 export const countField = (name, label, value, hint) =>
-  field(name, label, { value, parse: parseCount, placeholder: 'No limit', inputmode: 'numeric', hint });
+  field(name, label, {
+    value,
+    parse: parseCount,
+    placeholder: 'No limit',
+    inputmode: 'numeric',
+    hint,
+  });
 
 // Returns 20 random characters (100 bits), without those that are easy to confuse.
 function randomPassword() {
@@ -65,9 +87,14 @@ export function assignedPasswordField(options) {
     Object.assign(made.input, { type: 'text', value: randomPassword() });
     made.input.dispatchEvent(new Event('input'));
   });
-  const made = field('password', 'Password',
-    { type: 'password', required: true, autocomplete: 'new-password', after: generate, ...options });
-  return made;
+  const made = field('password', 'Password', {
+    type: 'password',
+    required: true,
+    autocomplete: 'new-password',
+    after: generate,
+    ...options,
+  });
+  return { ...made, isGenerated: () => made.input.type === 'text' };
 }
 
 // `content` has fields and other elements. submit(values) may throw to report an error.
@@ -89,8 +116,13 @@ export function form({ content, submitLabel, isDangerous, submit, secondary }) {
     }
     send.removeAttribute('aria-busy');
   };
-  return h('form', { novalidate: true, onsubmit }, items.map(item => item.element ?? item), problem,
-    actions(secondary, send));
+  return h(
+    'form',
+    { novalidate: true, onsubmit },
+    items.map(item => item.element ?? item),
+    problem,
+    actions(secondary, send),
+  );
 }
 
 // Opens a modal dialog, and resolves to the argument of close(), or to undefined after Escape.
@@ -112,29 +144,42 @@ function openDialog(title, contentOf) {
 // Shows a form in a dialog. Resolves to the values after submit() has succeeded, or to undefined
 // if the user cancels. Without fields the focus is on Cancel, so that Enter destroys nothing.
 export function ask(title, options) {
-  return openDialog(title, close => form({
-    ...options,
-    secondary: button('Cancel', () => close()),
-    submit: async values => {
-      await options.submit(values);
-      close(values);
-    },
-  }));
+  return openDialog(title, close =>
+    form({
+      ...options,
+      secondary: button('Cancel', () => close()),
+      submit: async values => {
+        await options.submit(values);
+        close(values);
+      },
+    }),
+  );
 }
 
 // Asks before a destructive action. `consequence` names what will be lost. With `typed`, the user
 // must type that name.
 export function confirm(title, consequence, submitLabel, submit, typed) {
   const parse = text => {
-    if (text.normalize().toLowerCase() !== typed.toLowerCase()) throw new Error('The name does not match.');
+    if (text.normalize().toLowerCase() !== typed.toLowerCase())
+      throw new Error('The name does not match.');
   };
   const check = typed && field('name', ['Type ', h('bdi.name', typed), ' to confirm'], { parse });
-  return ask(title, { content: [h('p', consequence), check], submitLabel, submit, isDangerous: true });
+  return ask(title, {
+    content: [h('p', consequence), check],
+    submitLabel,
+    submit,
+    isDangerous: true,
+  });
 }
 
 // Shows values that cannot be displayed again. `secrets` are [label, value].
 export function reveal(title, about, secrets) {
-  return openDialog(title, close => h('div.stack', h('p', about),
-    secrets.map(([label, value]) => h('div.field', h('span.label', label), copyable(value))),
-    actions(button('Done', close, 'primary'))));
+  return openDialog(title, close =>
+    h(
+      'div.stack',
+      h('p', about),
+      secrets.map(([label, value]) => h('div.field', h('span.label', label), copyable(value))),
+      actions(button('Done', close, 'primary')),
+    ),
+  );
 }

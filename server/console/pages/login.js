@@ -8,19 +8,49 @@ export const brand = more =>
   h('div.brand', h('img', { src: 'icon.svg', alt: '', width: 28, height: 28 }), 'Tidemark', more);
 
 function loginForm(isToken) {
-  const content = isToken ? [
-    field('token', 'API token', { type: 'password', required: true, hint: 'An operator creates one with: tidemark token add NAME all' }),
-  ] : [
-    field('name', 'Email address or account name', { required: true, autocomplete: 'username', inputmode: 'email' }),
-    field('password', 'Password', { type: 'password', required: true, autocomplete: 'current-password' }),
-  ];
-  return form({ content, submitLabel: 'Sign in', submit: async values => setSession(await post('session', values)) });
+  const content = isToken
+    ? [
+        field('token', 'API token', {
+          type: 'password',
+          required: true,
+          hint: 'An operator creates one with: tidemark token add NAME all',
+        }),
+      ]
+    : [
+        field('name', 'Email address or account name', {
+          required: true,
+          autocomplete: 'username',
+          inputmode: 'email',
+        }),
+        field('password', 'Password', {
+          type: 'password',
+          required: true,
+          autocomplete: 'current-password',
+        }),
+      ];
+  return form({
+    content,
+    submitLabel: 'Sign in',
+    submit: async values => setSession(await post('session', values)),
+  });
 }
 
 // `reason` explains why the previous session has ended, and may be empty.
 export function loginPage(reason) {
   const panel = h('section.card.stack');
-  const draw = isToken => fill(panel, h('h1', 'Sign in'), h('div', loginForm(isToken)),
-    button(isToken ? 'Use a password instead' : 'Use a token instead', () => draw(!isToken).querySelector('input').focus()));
-  return h('main.login', brand(), reason && h('div', { role: 'alert' }, notice('info', '', reason)), draw(false));
+  const draw = isToken =>
+    fill(
+      panel,
+      h('h1', 'Sign in'),
+      h('div', loginForm(isToken)),
+      button(isToken ? 'Use a password instead' : 'Use a token instead', () =>
+        draw(!isToken).querySelector('input').focus(),
+      ),
+    );
+  return h(
+    'main.login',
+    brand(),
+    reason && h('div', { role: 'alert' }, notice('info', '', reason)),
+    draw(false),
+  );
 }

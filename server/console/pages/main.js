@@ -10,7 +10,7 @@ import { domainPage } from './domain.js';
 import { domainsPage } from './domains.js';
 import { clock, now } from './format.js';
 import { brand, loginPage } from './login.js';
-import { currentPath, mount, refresh, show } from './router.js';
+import { currentPath, findPage, mount, refresh, show } from './router.js';
 import { clientPage, passwordPage, sessionsPage, storagePage } from './self.js';
 import { tokensPage } from './tokens.js';
 import { tracePage } from './trace.js';
@@ -46,8 +46,12 @@ const OWN_PAGES = [
   ['/me/client', clientPage, 'Mail client setup', 'mail'],
 ];
 
-const menuLinks = pages => pages.filter(([, , label]) => label)
-  .map(([pattern, , label, symbol, href]) => h('a', { href: href || `#${pattern}` }, icon(symbol), label));
+const menuLinks = pages =>
+  pages
+    .filter(([, , label]) => label)
+    .map(([pattern, , label, symbol, href]) =>
+      h('a', { href: href || `#${pattern}` }, icon(symbol), label),
+    );
 
 async function signOut() {
   await remove('session');
@@ -60,16 +64,41 @@ function showFrame() {
   const own = session.account ? OWN_PAGES : [];
   const page = h('div.page');
   const main = h('main', { tabindex: -1 }, offline, page);
-  const toggle = button('Menu', () => toggle.setAttribute('aria-expanded', toggle.getAttribute('aria-expanded') !== 'true'),
-    '', { 'aria-expanded': 'false' });
+  const toggle = button(
+    'Menu',
+    () => toggle.setAttribute('aria-expanded', toggle.getAttribute('aria-expanded') !== 'true'),
+    '',
+    { 'aria-expanded': 'false' },
+  );
   const onclick = ({ target }) => target.closest('a')?.hash === location.hash && navigate();
-  fill(app, button('Skip to content', () => main.focus(), 'skip'), h('div.frame',
-    h('aside.sidebar', brand(toggle),
-      h('nav.menu', { 'aria-label': 'Main', onclick }, menuLinks(admin),
-        admin.length > 0 && own.length > 0 && h('p', 'My account'), menuLinks(own)),
-      h('div.identity', h('bdi.name', session.name), muted(ROLES[session.role]), button('Sign out', signOut, 'small'))),
-    main));
+  fill(
+    app,
+    button('Skip to content', () => main.focus(), 'skip'),
+    h(
+      'div.frame',
+      h(
+        'aside.sidebar',
+        brand(toggle),
+        h(
+          'nav.menu',
+          { 'aria-label': 'Main', onclick },
+          menuLinks(admin),
+          admin.length > 0 && own.length > 0 && h('p', 'My account'),
+          menuLinks(own),
+        ),
+        h(
+          'div.identity',
+          h('bdi.name', session.name),
+          muted(ROLES[session.role]),
+          button('Sign out', signOut, 'small'),
+        ),
+      ),
+      main,
+    ),
+  );
   mount(page, [...admin, ...own]);
+  // The URL may be from the previous user's session.
+  if (findPage().length === 0) history.replaceState(null, '', '#/');
   navigate();
 }
 
@@ -112,15 +141,42 @@ function onSession({ detail: reason }) {
 async function onReachable({ detail: isReachable }) {
   if (isReachable || !session || offline.hasChildNodes()) return;
   const others = otherConsoles().map(node =>
-    h('a', { href: new URL(location.hash, node.console) }, `node ${node.id}`));
-  fill(offline, notice('bad', `No response from node ${session.node}, which serves this page, since ${clock(now())}`,
-    h('p', 'The node is down, or your connection is interrupted. This page is out of date, and reconnects by itself. ',
-      others.length > 0 ? ['Continue on ', joined(others, ' or '), '.'] : 'In a cluster, you can open the console of another node.')));
-  while (await get('session', PROBE_MILLISECONDS).then(() => false, error => error.status === 0)) {
-    await new Promise(resolve => { setTimeout(resolve, PROBE_MILLISECONDS); });
+    h('a', { href: new URL(location.hash, node.console) }, `node ${node.id}`),
+  );
+  fill(
+    offline,
+    notice(
+      'bad',
+      `No response from node ${session.node}, which serves this page, since ${clock(now())}`,
+      h(
+        'p',
+        'The node is down, or your connection is interrupted. This page is out of date, and reconnects by itself. ',
+        others.length > 0
+          ? ['Continue on ', joined(others, ' or '), '.']
+          : 'In a cluster, you can open the console of another node.',
+      ),
+    ),
+  );
+  while (
+    await get('session', PROBE_MILLISECONDS).then(
+      () => false,
+      error => error.status === 0,
+    )
+  ) {
+    await new Promise(resolve => {
+      setTimeout(resolve, PROBE_MILLISECONDS);
+    });
   }
   fill(offline);
   if (app.querySelector('.failure')) refresh();
+}
+
+// All tabs share one session, so the user may have signed in or out in another tab.
+async function onFocus() {
+  const before = session;
+  const current = await get('session').catch(() => before);
+  if (session === before && (current?.name !== session?.name || current?.role !== session?.role))
+    setSession(current);
 }
 
 async function start() {
@@ -135,4 +191,5 @@ async function start() {
 events.addEventListener('session', onSession);
 events.addEventListener('reachable', onReachable);
 addEventListener('hashchange', navigate);
+addEventListener('focus', onFocus);
 start();

@@ -2,7 +2,7 @@
 import { get, query } from './api.js';
 import { fill, h, icon } from './dom.js';
 import { remember } from './router.js';
-import { button, empty, failure, loading, table } from './widgets.js';
+import { button, empty, failure, loading, pendingParts, table } from './widgets.js';
 
 const PAGE_ROWS = 50;
 const TYPING_MILLISECONDS = 200;
@@ -35,13 +35,27 @@ export function liveSearch({ parameters, signal }, label, load) {
   const oninput = ({ target }) => {
     clearTimeout(timer);
     results.setAttribute('aria-busy', 'true');
-    timer = setTimeout(() => update({ search: target.value.trim(), after: '' }), TYPING_MILLISECONDS);
+    timer = setTimeout(
+      () => update({ search: target.value.trim(), after: '' }),
+      TYPING_MILLISECONDS,
+    );
   };
-  run();
-  const input = h('div.search', icon('search'), h('input', {
-    type: 'search', value: state.search, placeholder: label, 'aria-label': label, maxlength: 200, oninput,
-    autocapitalize: 'none', spellcheck: 'false', autofocus: matchMedia('(hover: hover)').matches,
-  }));
+  pendingParts.push(run());
+  const input = h(
+    'div.search',
+    icon('search'),
+    h('input', {
+      type: 'search',
+      value: state.search,
+      placeholder: label,
+      'aria-label': label,
+      maxlength: 200,
+      oninput,
+      autocapitalize: 'none',
+      spellcheck: 'false',
+      autofocus: matchMedia('(hover: hover)').matches,
+    }),
+  );
   return { input, results, update };
 }
 
@@ -54,16 +68,32 @@ export function pagedList(page, resource, { label, fields, whenEmpty }) {
     results.querySelector('a, button')?.focus({ preventScroll: true });
   };
   const { input, results, update } = liveSearch(page, label, async ({ search, after, domain }) => {
-    const { [resource]: rows, next } = await get(resource + query({ search, after, domain, limit: PAGE_ROWS }));
-    const pager = (after || next) && h('div.pager',
-      button('First page', () => turn('', true), '', { disabled: !after }),
-      button('Next page', () => turn(next, true), '', { disabled: !next }));
+    const { [resource]: rows, next } = await get(
+      resource + query({ search, after, domain, limit: PAGE_ROWS }),
+    );
+    const pager =
+      (after || next) &&
+      h(
+        'div.pager',
+        button('First page', () => turn('', true), '', { disabled: !after }),
+        button('Next page', () => turn(next, true), '', { disabled: !next }),
+      );
     if (rows.length > 0) return [table(fields, rows, '', PAGE_ROWS), pager];
-    return [search || after ? empty(`No ${resource} match your search.`) : empty(...whenEmpty), pager];
+    return [
+      search || after ? empty(`No ${resource} match your search.`) : empty(...whenEmpty),
+      pager,
+    ];
   });
   const { domain } = page.parameters;
-  const filter = domain && button(['Only ', h('bdi.name', domain), ' ×'], () => {
-    location.hash = location.hash.split('?')[0];
-  }, 'chip', { 'aria-label': `Only ${domain}: show all domains` });
+  const filter =
+    domain &&
+    button(
+      ['Only ', h('bdi.name', domain), ' ×'],
+      () => {
+        location.hash = location.hash.split('?')[0];
+      },
+      'chip',
+      { 'aria-label': `Only ${domain}: show all domains` },
+    );
   return h('section.card', h('div.toolbar', input, filter), results);
 }

@@ -13,21 +13,42 @@ async function create(domain) {
   let made;
   await ask('New API token', {
     content: [
-      field('name', 'Name', { required: true, hint: 'The audit log records this name with each change.' }),
-      domain ? h('p', sentence`The token can manage the accounts and aliases of ${domain}.`)
-        : field('rights', 'Rights', { value: 'read', options: Object.entries(RIGHTS), hint: 'A token for one domain is created on the page of that domain.' }),
+      field('name', 'Name', {
+        required: true,
+        hint: 'The audit log records this name with each change.',
+      }),
+      domain
+        ? h('p', sentence`The token can manage the accounts and aliases of ${domain}.`)
+        : field('rights', 'Rights', {
+            value: 'read',
+            options: Object.entries(RIGHTS),
+            hint: 'A token for one domain is created on the page of that domain.',
+          }),
     ],
     submitLabel: 'Create token',
-    submit: async values => { made = await post('tokens', { rights: `domain:${domain}`, ...values }); },
+    submit: async values => {
+      made = await post('tokens', { rights: `domain:${domain}`, ...values });
+    },
   });
   if (!made) return;
-  await reveal('Token created', 'The token works for the admin API and for this console. It cannot be shown again.', [[made.name, made.token]]);
+  await reveal(
+    'Token created',
+    'The token works for the admin API and for this console. It cannot be shown again.',
+    [[made.name, made.token]],
+  );
   await refresh();
 }
 
-const revoke = ({ name }) => changed(confirm('Revoke this token?',
-  sentence`Programs and console sessions that use ${name} lose their access immediately.`,
-  'Revoke', () => remove(path`tokens/${name}`)), 'The token was revoked.');
+const revoke = ({ name }) =>
+  changed(
+    confirm(
+      'Revoke this token?',
+      sentence`Programs and console sessions that use ${name} lose their access immediately.`,
+      'Revoke',
+      () => remove(path`tokens/${name}`),
+    ),
+    'The token was revoked.',
+  );
 
 const FIELDS = [
   ['Name', token => h('strong', token.name)],
@@ -37,18 +58,29 @@ const FIELDS = [
 ];
 
 export function domainTokensCard(domain) {
-  return card('API tokens', {
-    about: 'For the customer’s control panel, or to sign in as the administrator of this domain.',
-    buttons: button('New token', () => create(domain)),
-  }, deferred(async () => table(FIELDS, (await get(`tokens${query({ domain })}`)).tokens, 'This domain has no tokens.')));
+  return card(
+    'API tokens',
+    {
+      about: 'For the customer’s control panel, or to sign in as the administrator of this domain.',
+      buttons: button('New token', () => create(domain)),
+    },
+    deferred(async () =>
+      table(FIELDS, (await get(`tokens${query({ domain })}`)).tokens, 'This domain has no tokens.'),
+    ),
+  );
 }
 
 export async function tokensPage(page) {
   return [
     heading('API tokens', {
-      about: 'Tokens give programs access to the admin API. Tokens in the token file of a single node are not listed.',
+      about:
+        'Tokens give programs access to the admin API. Tokens in the token file of a single node are not listed.',
       buttons: button('New token', () => create(), 'primary'),
     }),
-    pagedList(page, 'tokens', { label: 'Search tokens', fields: FIELDS, whenEmpty: ['There are no tokens yet.'] }),
+    pagedList(page, 'tokens', {
+      label: 'Search tokens',
+      fields: FIELDS,
+      whenEmpty: ['There are no tokens yet.'],
+    }),
   ];
 }

@@ -11,16 +11,36 @@ import { liveSearch } from './search.js';
 import { badge, button, card, copyable, empty, notice, toast } from './widgets.js';
 
 const PAGE_MESSAGES = 25;
-const MESSAGES_MAX = 400;
-const PERIODS = [['', 'Any time'], ['1', 'Last 24 hours'], ['7', 'Last 7 days'], ['30', 'Last 30 days']];
+const MESSAGES_MAX = 200;
+const PERIODS = [
+  ['', 'Any time'],
+  ['1', 'Last 24 hours'],
+  ['7', 'Last 7 days'],
+  ['30', 'Last 30 days'],
+];
 const STEP_TONES = {
-  came: 'good', moved: 'info', deleted: 'bad', removed: 'bad', 'folder-deleted': 'bad', 'not-kept': 'bad', deferred: 'warn',
+  came: 'good',
+  moved: 'info',
+  deleted: 'bad',
+  removed: 'bad',
+  'folder-deleted': 'bad',
+  'not-kept': 'bad',
+  deferred: 'warn',
 };
 // Failed deliveries that the history cannot have, because they reached no account.
 const UNRECORDED = ['recipient-unknown', 'recipient-deferred', 'deferred'];
 
-const timeline = steps => h('ol.timeline', steps.map(step => h(`li.${STEP_TONES[step.what] ?? ''}`,
-  h('time', time(step.when)), h('div', h('p', capitalized(step.text)), step.by && h('p.muted', `by ${step.by}`)))));
+const timeline = steps =>
+  h(
+    'ol.timeline',
+    steps.map(step =>
+      h(
+        `li.${STEP_TONES[step.what] ?? ''}`,
+        h('time', time(step.when)),
+        h('div', h('p', capitalized(step.text)), step.by && h('p.muted', `by ${step.by}`)),
+      ),
+    ),
+  );
 
 function titleOf(message) {
   if (message.count > 1) return `${number(message.count)} messages without a recorded subject`;
@@ -28,13 +48,28 @@ function titleOf(message) {
 }
 
 function detailsOf({ from, sender, recipient, size: bytes, message_id: id, queue_id: queueId }) {
-  const labeled = (label, value) => value && [label, h('bdi', value)];
-  return joined([labeled('From ', from), sender !== from && labeled('envelope sender ', sender), labeled('to ', recipient),
-    bytes && size(bytes), labeled('Message-ID ', id), labeled('queue ID ', queueId)], ' · ');
+  const labeled = (label, value) => value && h('span.detail', label, h('bdi', value));
+  return joined(
+    [
+      labeled('From ', from),
+      sender !== from && labeled('envelope sender ', sender),
+      labeled('to ', recipient),
+      bytes && size(bytes),
+      labeled('Message-ID ', id),
+      labeled('queue ID ', queueId),
+    ],
+    ' · ',
+  );
 }
 
+// The server restores to INBOX if the message's former folder no longer exists.
+const targetOf = (account, { restore: { folder: name } }) =>
+  account.folders.some(folder => folder.name === name) ? name : 'INBOX';
+
+const requestRestore = (account, message) => post(`${baseOf(account)}/restore`, message.restore);
+
 async function restore(account, message) {
-  const { folder } = await post(`${baseOf(account)}/restore`, message.restore);
+  const { folder } = await requestRestore(account, message);
   toast(sentence`Restored to ${folder}.`);
   await refresh();
 }
@@ -42,66 +77,163 @@ async function restore(account, message) {
 // Restores several messages. After a failure, the dialog continues with the remaining ones.
 function restoreAll(account, messages) {
   const remaining = [...messages];
-  const total = counted(messages.reduce((sum, message) => sum + (message.count ?? 1), 0), 'message');
-  return changed(ask(`Restore ${total}?`, {
-    content: [h('p', 'Each message that is listed with a Restore button returns to its former folder.')],
-    submitLabel: 'Restore all',
-    submit: async () => {
-      for (; remaining.length > 0; remaining.shift()) await post(`${baseOf(account)}/restore`, remaining[0].restore);
-    },
-  }), `${total} were restored.`);
+  const total = counted(
+    messages.reduce((sum, message) => sum + (message.count ?? 1), 0),
+    'message',
+  );
+  return changed(
+    ask(`Restore ${total}?`, {
+      content: [
+        h(
+          'p',
+          'Each message that is listed with a Restore button returns to the folder that its button names.',
+        ),
+        messages.some(message => message.restore.from) &&
+          notice('warn', '', 'This includes messages that are in Trash or Junk.'),
+      ],
+      submitLabel: 'Restore all',
+      submit: async () => {
+        for (; remaining.length > 0; remaining.shift()) await requestRestore(account, remaining[0]);
+      },
+    }),
+    `${total} were restored.`,
+  );
 }
 
 function messageCard(account, message) {
   const { folders, steps, notes, undelete } = message;
-  const place = folders.length > 0 ? badge(['Now in ', joined(folders.map(name => h('bdi', name)), ', ')], message.restore ? 'warn' : 'good')
-    : badge('Not in any folder', steps.at(-1)?.what === 'submitted' ? '' : 'bad');
-  const action = message.restore && mayChange(account)
-    && button(h('span', 'Restore to ', h('bdi', message.restore.folder)), () => restore(account, message), 'primary');
-  const element = card(titleOf(message), { about: detailsOf(message), buttons: [place, action] }, h('div.stack',
-    timeline(steps), notes.map(note => notice('info', '', capitalized(note))),
-    !message.restore && undelete && h('div.field',
-      h('p', 'No copy is in the Deleted mail folder. An operator can recover it from the backups with this command:'), copyable(undelete))));
+  const place =
+    folders.length > 0
+      ? badge(
+          [
+            'Now in ',
+            joined(
+              folders.map(name => h('bdi', name)),
+              ', ',
+            ),
+          ],
+          message.restore ? 'warn' : 'good',
+        )
+      : badge('Not in any folder', steps.at(-1)?.what === 'submitted' ? '' : 'bad');
+  const action =
+    message.restore &&
+    mayChange(account) &&
+    button(
+      h('span', 'Restore to ', h('bdi', targetOf(account, message))),
+      () => restore(account, message),
+      'primary',
+    );
+  const element = card(
+    titleOf(message),
+    { about: detailsOf(message), buttons: [place, action] },
+    h(
+      'div.stack',
+      timeline(steps),
+      notes.map(note => notice('info', '', capitalized(note))),
+      !message.restore &&
+        undelete &&
+        h(
+          'div.field',
+          h(
+            'p',
+            'No copy is in the Deleted mail folder. An operator can recover it from the backups with this command:',
+          ),
+          copyable(undelete),
+        ),
+    ),
+  );
   element.classList.add('message');
   return element;
 }
 
 function nothingFound({ search, days }, { since }) {
-  if (!since) return empty('This account has no history yet.', 'No message has arrived, or the account history is turned off.');
-  return empty('No message matches.', `The history of this account begins: ${time(since)}.`,
-    days ? 'Try a longer period.' : search && 'Try a shorter text or the sender’s address. If the message is still not found, '
-      + 'check in the log of the MTA whether it was delivered to this account.');
+  if (!since)
+    return empty(
+      'This account has no history yet.',
+      'No message has arrived, or the account history is turned off.',
+    );
+  return empty(
+    'No message matches.',
+    `The history of this account begins: ${time(since)}.`,
+    days
+      ? 'Try a longer period.'
+      : search &&
+          'Try a shorter text or the sender’s address. If the message is still not found, ' +
+            'check in the log of the MTA whether it was delivered to this account.',
+  );
 }
 
 async function results(account, state, showMore) {
   const limit = Math.min(Number(state.limit) || PAGE_MESSAGES, MESSAGES_MAX);
   const since = state.days > 0 ? Math.floor(now() - state.days * 86400) : 0;
-  const trace = await get(`${baseOf(account)}/trace${query({ search: state.search, since, limit })}`);
+  const trace = await get(
+    `${baseOf(account)}/trace${query({ search: state.search, since, limit })}`,
+  );
   const { mails: messages, total, folder_steps: folderSteps } = trace;
   const restorable = mayChange(account) ? messages.filter(message => message.restore) : [];
   const isPartial = total > messages.length;
-  return h('div.stack',
-    messages.length === 0 ? h('section.card', nothingFound(state, trace)) : h('div.summary',
-      h('p.muted', { role: 'status' }, isPartial ? `The newest ${number(messages.length)} of ${number(total)} results` : counted(total, 'result')),
-      restorable.length > 1 && button('Restore all listed', () => restoreAll(account, restorable), 'small')),
+  return h(
+    'div.stack',
+    messages.length === 0
+      ? h('section.card', nothingFound(state, trace))
+      : h(
+          'div.summary',
+          h(
+            'p.muted',
+            { role: 'status' },
+            isPartial
+              ? `The newest ${number(messages.length)} of ${number(total)} results`
+              : counted(total, 'result'),
+          ),
+          restorable.length > 1 &&
+            button('Restore all listed', () => restoreAll(account, restorable), 'small'),
+        ),
     messages.map(message => messageCard(account, message)),
-    isPartial && h('div.pager', limit < MESSAGES_MAX ? button('Show more', () => showMore(limit * 2))
-      : h('p.muted', 'Narrow the search to see older messages.')),
-    folderSteps.length > 0 && card('Deleted and renamed folders', {}, h('div.stack', timeline(folderSteps))),
-    deliveriesCard('Failed deliveries', account.filters.filter(each => UNRECORDED.includes(each.what) && each.last >= since),
-      'A missing message may be one of these.'));
+    isPartial &&
+      h(
+        'div.pager',
+        limit < MESSAGES_MAX
+          ? button('Show more', () => showMore(limit * 2))
+          : h('p.muted', 'Narrow the search to see older messages.'),
+      ),
+    folderSteps.length > 0 &&
+      card('Deleted and renamed folders', {}, h('div.stack', timeline(folderSteps))),
+    deliveriesCard(
+      'Failed deliveries',
+      account.filters.filter(each => UNRECORDED.includes(each.what) && each.last >= since),
+      'A missing message may be one of these.',
+    ),
+  );
 }
 
 export async function tracePage(page) {
   const account = await loadAccount(page.name);
-  const search = liveSearch(page, 'Subject, sender, Message-ID or folder',
-    state => results(account, state, limit => search.update({ limit })));
-  const period = h('select', { 'aria-label': 'Period', onchange: () => search.update({ days: period.value }) },
-    PERIODS.map(([value, label]) => h('option', { value, selected: value === page.parameters.days }, label)));
+  const search = liveSearch(page, 'Subject, sender, Message-ID or folder', state =>
+    results(account, state, limit => search.update({ limit })),
+  );
+  const period = h(
+    'select',
+    { 'aria-label': 'Period', onchange: () => search.update({ days: period.value }) },
+    PERIODS.map(([value, label]) =>
+      h('option', { value, selected: value === page.parameters.days }, label),
+    ),
+  );
   return [
     accountHeading(account, '/mail'),
-    account.keepDays === 0 && notice('info', '', h('div.summary',
-      h('p', 'This account does not keep deleted messages, so only a backup can bring them back.'), keepDeletedButton(account, 'Start keeping them'))),
-    h('div.toolbar', search.input, period), search.results,
+    account.keepDays === 0 &&
+      notice(
+        'info',
+        '',
+        h(
+          'div.summary',
+          h(
+            'p',
+            'This account does not keep deleted messages, so only a backup can bring them back.',
+          ),
+          keepDeletedButton(account, 'Start keeping them'),
+        ),
+      ),
+    h('div.toolbar', search.input, period),
+    search.results,
   ];
 }

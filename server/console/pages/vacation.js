@@ -29,7 +29,8 @@ function stateOf({ isEnabled, fromDate, toDate }) {
 
 function vacationForm(vacation) {
   const shown = {
-    fromDate: dayOf(vacation.fromDate, 0), toDate: dayOf(vacation.toDate, -1),
+    fromDate: dayOf(vacation.fromDate, 0),
+    toDate: dayOf(vacation.toDate, -1),
     textBody: (vacation.textBody ?? '').replaceAll('\r\n', '\n'),
   };
   const lastDay = (day, { fromDate }) => {
@@ -37,25 +38,42 @@ function vacationForm(vacation) {
     return day;
   };
   const message = (text, { isEnabled }) => {
-    if (isEnabled && !text.trim() && !vacation.htmlBody) throw new Error('Write the text of the reply.');
+    if (isEnabled && !text.trim() && !vacation.htmlBody)
+      throw new Error('Write the text of the reply.');
     return text;
   };
-  const dayField = (name, label, options) => field(name, label, { type: 'date', max: '9998-12-31', value: shown[name], ...options });
+  const dayField = (name, label, options) =>
+    field(name, label, { type: 'date', max: '9998-12-31', value: shown[name], ...options });
   // Values that were not edited are omitted, because a JMAP client may have set more exact ones.
-  const submit = ({ isEnabled, subject, fromDate, toDate, textBody }) => changed(put('me/vacation', {
-    isEnabled, subject: subject || null,
-    ...fromDate !== shown.fromDate && { fromDate: momentOf(fromDate, 0) },
-    ...toDate !== shown.toDate && { toDate: momentOf(toDate, 1) },
-    ...textBody !== shown.textBody && { textBody: textBody || null, htmlBody: null },
-  }), isEnabled ? 'The vacation reply was saved.' : 'Saved. The vacation reply is off.');
+  const submit = ({ isEnabled, subject, fromDate, toDate, textBody }) =>
+    changed(
+      put('me/vacation', {
+        isEnabled,
+        subject: subject || null,
+        ...(fromDate !== shown.fromDate && { fromDate: momentOf(fromDate, 0) }),
+        ...(toDate !== shown.toDate && { toDate: momentOf(toDate, 1) }),
+        ...(textBody !== shown.textBody && { textBody: textBody || null, htmlBody: null }),
+      }),
+      isEnabled ? 'The vacation reply was saved.' : 'Saved. The vacation reply is off.',
+    );
   return form({
     content: [
       field('isEnabled', 'Send a vacation reply', { type: 'checkbox', value: vacation.isEnabled }),
       dayField('fromDate', 'First day', { hint: 'Leave it empty to start now.' }),
-      dayField('toDate', 'Last day', { parse: lastDay, hint: 'Leave it empty to reply until you turn it off.' }),
-      field('subject', 'Subject', { value: vacation.subject, placeholder: 'Out of office', autocapitalize: 'sentences' }),
+      dayField('toDate', 'Last day', {
+        parse: lastDay,
+        hint: 'Leave it empty to reply until you turn it off.',
+      }),
+      field('subject', 'Subject', {
+        value: vacation.subject,
+        placeholder: 'Out of office',
+        autocapitalize: 'sentences',
+      }),
       field('textBody', 'Message', {
-        value: shown.textBody, rows: 7, parse: message, hint: vacation.htmlBody && 'Editing this text removes the formatted version of the reply.',
+        value: shown.textBody,
+        rows: 7,
+        parse: message,
+        hint: vacation.htmlBody && 'Editing this text removes the formatted version of the reply.',
       }),
     ],
     submitLabel: 'Save',
@@ -66,8 +84,16 @@ function vacationForm(vacation) {
 export async function vacationPage() {
   const vacation = await get('me/vacation');
   return [
-    heading('Vacation reply', { about: 'An automatic reply to messages that arrive while you are away.', badges: stateOf(vacation) }),
-    !vacation.available && notice('warn', 'This server does not send vacation replies', h('p', 'Ask your administrator to enable them.')),
+    heading('Vacation reply', {
+      about: 'An automatic reply to messages that arrive while you are away.',
+      badges: stateOf(vacation),
+    }),
+    !vacation.available &&
+      notice(
+        'warn',
+        'This server does not send vacation replies',
+        h('p', 'Ask your administrator to enable them.'),
+      ),
     h('section.card', vacationForm(vacation)),
   ];
 }

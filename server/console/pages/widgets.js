@@ -11,14 +11,19 @@ export function toast(text, tone = 'good') {
   setTimeout(() => element.remove(), TOAST_MILLISECONDS);
 }
 
-// Returns a button whose action may be asynchronous. A failure is reported in a toast.
+// Returns a button whose action may be asynchronous. It ignores clicks until the action is
+// complete, and reports a failure in a toast.
 export function button(label, action, classes = '', attributes = {}) {
+  let isRunning = false;
   const onclick = async () => {
+    if (isRunning) return;
+    isRunning = true;
     try {
       await action();
     } catch (error) {
       toast(error.message, 'bad');
     }
+    isRunning = false;
   };
   return h(`button.${classes}`, { type: 'button', onclick, ...attributes }, label);
 }
@@ -31,14 +36,27 @@ export const actions = (...buttons) => h('div.actions', buttons);
 export const badge = (text, tone = '') => h(`span.badge.${tone}`, text);
 export const muted = (...text) => h('span.muted', text);
 export const columns = (...cards) => h('div.columns', cards);
-export const empty = (title, ...more) => h('div.empty', h('strong', title), more.map(x => x && h('p', x)));
+export const empty = (title, ...more) =>
+  h(
+    'div.empty',
+    h('strong', title),
+    more.map(x => x && h('p', x)),
+  );
 export const loading = () =>
   h('div.loading', { role: 'status', 'aria-label': 'Loading' }, h('i'), h('i'), h('i'));
 
 export function failure(error, retry) {
-  return h('div.empty.failure', { role: 'alert' }, h('strong', 'This could not be loaded'),
-    h('p', error.message), button('Try again', retry));
+  return h(
+    'div.empty.failure',
+    { role: 'alert' },
+    h('strong', 'This could not be loaded'),
+    h('p', error.message),
+    button('Try again', retry),
+  );
 }
+
+// The promises of the parts that a page loads after it has returned. The router takes them.
+export const pendingParts = [];
 
 // Returns an element that shows the result of `load()`, and its loading and error states.
 export function deferred(load) {
@@ -51,22 +69,34 @@ export function deferred(load) {
       fill(element, failure(error, run));
     }
   };
-  run();
+  pendingParts.push(run());
   return element;
 }
 
 // `back` is [label, href] of the list that the page belongs to.
 export function heading(title, { about, back, badges, buttons } = {}) {
-  return h('header.heading',
-    h('div', back && h('a.back', { href: back[1] }, `‹ ${back[0]}`),
-      h('div.title', h('h1', { tabindex: -1 }, h('bdi', title)), badges), about && h('p.muted', about)),
-    buttons && actions(buttons));
+  return h(
+    'header.heading',
+    h(
+      'div',
+      back && h('a.back', { href: back[1] }, `‹ ${back[0]}`),
+      h('div.title', h('h1', { tabindex: -1 }, h('bdi', title)), badges),
+      about && h('p.muted', about),
+    ),
+    buttons && actions(buttons),
+  );
 }
 
 export function card(title, { about, buttons }, ...content) {
-  return h('section.card',
-    h('header', h('div', h('h2', title), about && h('p.muted', about)), buttons && actions(buttons)),
-    content);
+  return h(
+    'section.card',
+    h(
+      'header',
+      h('div', h('h2', title), about && h('p.muted', about)),
+      buttons && actions(buttons),
+    ),
+    content,
+  );
 }
 
 export const notice = (tone, title, ...content) =>
@@ -74,8 +104,12 @@ export const notice = (tone, title, ...content) =>
 
 // `rows` are [label, value, optional button]. Rows that are false are skipped.
 export function facts(rows) {
-  return h('dl.facts', rows.filter(Boolean).map(([label, value, action]) =>
-    h('div', h('dt', label), h('dd', h('span', value), action))));
+  return h(
+    'dl.facts',
+    rows
+      .filter(Boolean)
+      .map(([label, value, action]) => h('div', h('dt', label), h('dd', h('span', value), action))),
+  );
 }
 
 // `fields` are [heading, cell(row), optional class]. On a phone, each row becomes a block in which
@@ -83,13 +117,21 @@ export function facts(rows) {
 export function table(fields, rows, whenEmpty, limit = ROWS_AT_FIRST) {
   if (rows.length === 0) return empty(whenEmpty);
   const shown = fields.filter(Boolean);
-  const line = row => h('tr', shown.map(([label, cell, type = '']) =>
-    h(`td.${type}`, { 'data-label': label }, cell(row))));
+  const line = row =>
+    h(
+      'tr',
+      shown.map(([label, cell, type = '']) => h(`td.${type}`, { 'data-label': label }, cell(row))),
+    );
   const body = h('tbody', rows.slice(0, limit).map(line));
-  const more = rows.length > limit && h('div.pager', button(`Show all ${number(rows.length)}`, () => {
-    fill(body, rows.map(line));
-    more.remove();
-  }));
+  const more =
+    rows.length > limit &&
+    h(
+      'div.pager',
+      button(`Show all ${number(rows.length)}`, () => {
+        fill(body, rows.map(line));
+        more.remove();
+      }),
+    );
   const head = shown.map(([label, , type = '']) => h(`th.${type}`, { scope: 'col' }, label));
   return [h('table', h('thead', h('tr', head)), body), more];
 }
@@ -104,20 +146,30 @@ export function bar(fraction, tone = '') {
 export function usage(used, limit, format = number) {
   if (limit == null) return format(used);
   const fraction = limit > 0 ? used / limit : 1;
-  return h('span.usage', h('span', format(used), muted(` of ${format(limit)}`)),
-    bar(fraction, fraction >= 0.95 ? 'bad' : fraction >= 0.8 ? 'warn' : ''));
+  return h(
+    'span.usage',
+    h('span', format(used), ' ', muted(`of ${format(limit)}`)),
+    bar(fraction, fraction >= 0.95 ? 'bad' : fraction >= 0.8 ? 'warn' : ''),
+  );
 }
 
 // `items` are [label, value].
-export const tiles = items => h('dl.tiles', items.map(([label, value]) =>
-  h('div', h('dt', label), h('dd', value))));
+export const tiles = items =>
+  h(
+    'dl.tiles',
+    items.map(([label, value]) => h('div', h('dt', label), h('dd', value))),
+  );
 
 export function copyButton(text, label = 'Copy') {
-  const element = button(label, async () => {
-    await navigator.clipboard.writeText(text);
-    fill(element, 'Copied');
-    setTimeout(() => fill(element, label), 2000);
-  }, 'small');
+  const element = button(
+    label,
+    async () => {
+      await navigator.clipboard.writeText(text);
+      fill(element, 'Copied');
+      setTimeout(() => fill(element, label), 2000);
+    },
+    'small',
+  );
   return element;
 }
 
