@@ -243,7 +243,7 @@ def test_a_page_has_the_same_pictures(server, account, connect, tmp_path):
     text = page.read_text()
     assert "1 node, " in text and "healthy" in text
     # tests/cluster/test_console_pages.py checks what a browser draws from this data.
-    data = json.loads(re.search(r'<script type="application/json" id="data">(.*?)</script>', text)[1])
+    data = json.loads(re.search(r'id="data">(.*?)</script>', text)[1])
     assert [panel["title"] for panel in data["panels"]] == list(queries())
     metrics = data["samples"][-1]["nodes"][0]["metrics"]
     assert len(metrics) == len(data["panels"])

@@ -1,0 +1,492 @@
+"""The pages of the web console, used in a browser against a real cluster."""
+import json
+import os
+import re
+import shlex
+import subprocess
+import time
+
+import pytest
+
+import consoles
+import imapc
+from browser import Browser
+from clusters import ROOT, Account
+from consoles import (PASSWORD, add_account, add_domain, connect, deliver, expunge, open_as,
+                      open_as_operator, page_of, sign_in)
+from tidemark.panels import PANELS
+from waiting import wait_until
+
+MARKUP = "<img src=x onerror=alert(1)>"
+slow = pytest.mark.slow
+
+
+@pytest.fixture
+def browser(tmp_path):
+    with Browser(tmp_path) as b:
+        yield b
+        assert b.errors == []
+
+
+def messages_in(cluster, account, folder="INBOX"):
+    client = connect(cluster, account)
+    client.okay("SELECT " + imapc.quote(imapc.utf7(folder)))
+    return len(client.okay("SEARCH ALL").search())
+
+
+def can_log_in(cluster, name, password):
+    return cluster.connect(2).cmd("LOGIN %s %s" % (name, imapc.quote(password))).status == "OK"
+
+
+def details(cluster, name):
+    return cluster.admin(1).checked("GET", "/accounts/" + name)
+
+
+def submit(browser, opener, fields, label, within=None):
+    """Opens a dialog, fills it in, and waits until it has closed and the page is up to date."""
+    browser.click(opener, within)
+    for name, value in fields.items():
+        browser.fill(name, value)
+    browser.click(label)
+    browser.until("() => !document.querySelector('dialog form')")
+    browser.settle()
+
+
+def secrets(browser):
+    """Returns the values of the dialog that shows them once, and closes it."""
+    browser.until("() => document.querySelector('dialog code')")
+    values = browser.texts("dialog code")
+    browser.click("Done")
+    return values
+
+
+def test_a_customer_is_added_and_restores_a_message_and_changes_the_password(cluster, browser):
+    open_as_operator(browser, cluster)
+    browser.see("Healthy", "Node 3", "Deliveries")
+    assert "token" not in browser.run("() => location.href")
+    browser.click("Domains")
+    submit(browser, "Add customer domain",
+           {"Domain": "first.example", "Email address": "ann", "Password": PASSWORD}, "Add domain")
+    assert secrets(browser)[0] == "ann@first.example"
+    browser.see("DNS records", "MX")
+
+    ann = Account("ann@first.example", PASSWORD, None)
+    deliver(cluster, ann.name, MARKUP)
+    expunge(connect(cluster, ann), "INBOX")
+    browser.click("Sign out")
+    sign_in(browser, ann.name)
+    browser.see("Domain administrator")
+    browser.click("Where is my mail?")
+    browser.see("Choose the account")
+    browser.click(ann.name)
+    browser.see(MARKUP, "Deleted from INBOX", "Thunderbird")
+    browser.click("Restore to INBOX")
+    browser.see("Now in INBOX")
+    assert messages_in(cluster, ann) == 1
+
+    browser.click("Passwords")
+    browser.fill("Current password", PASSWORD)
+    browser.fill("New password", "a newer password")
+    browser.fill("Repeat the new password", "a newer password")
+    browser.press("Enter")
+    browser.see("Your password was changed")
+    assert can_log_in(cluster, ann.name, "a newer password")
+
+
+@slow
+def test_a_failover_is_visible(cluster, browser):
+    cluster.wait_spread()
+    open_as_operator(browser, cluster)
+    browser.see("Healthy")
+    cluster.kill(3)
+    browser.see("Node 3 is not responding", "Impact on users")
+    browser.see("Node 3 is down", "became the leader")
+    command = browser.texts(".notice code")[0]
+    assert subprocess.run(shlex.split(command), cwd=ROOT, env=cluster.env).returncode == 0
+    browser.see("Node 3 is up", "The cluster is healthy again")
+
+
+@slow
+@pytest.mark.parametrize("stop", ["kill", "pause"])
+def test_the_page_reports_that_its_node_is_gone_and_reconnects(cluster, browser, stop):
+    open_as_operator(browser, cluster, 2)
+    browser.until("() => !document.querySelector('table').innerText.includes('–')")
+    getattr(cluster, stop)(2)
+    browser.see("No response from node 2, which serves this page", "Last updated at")
+    assert "Healthy" not in browser.text()
+    assert browser.run("() => [...document.querySelectorAll('.offline a')].map(a => a.href)") == [
+        consoles.url_of(cluster, node) + "#/cluster" for node in (1, 3)]
+    browser.click("Domains")
+    cluster.heal()
+    browser.see("Add customer domain")
+    browser.see_no("No response from node 2")
+
+
+@slow
+def test_plots_show_the_traffic_of_all_nodes(cluster, browser):
+    account = cluster.account()
+    open_as_operator(browser, cluster)
+    client = cluster.connect(3, account)
+
+    def has_all_lines():
+        client.okay("NOOP")
+        deliver(cluster, account.name, "load")
+        legends = browser.texts(".legend")
+        return all(re.search(name + r": (0\.\d*)?[1-9]", legend)
+                   for name, legend in zip(("imap", "imap", "delivered"), legends))
+    wait_until(has_all_lines, step=0.2)
+
+
+@slow
+def test_rates_and_percentiles_ignore_a_restart(cluster, browser):
+    def node(number, sampled, fast, all):
+        return {"id": number, "sampled": sampled, "metrics": {
+            "m": {"imap": all}, "m_bucket": {"imap": {"0.001": fast, "0.01": all, "+Inf": all}}}}
+    pairs = [[node(1, 3000, 60, 110), node(1, 1000, 10, 10)],
+             [node(2, 3000, 0, 0), node(2, 1000, 500, 500)], [node(3, 3000, 7, 7), None]]
+    open_as_operator(browser, cluster)
+    values = [browser.run(
+        "async (...given) => (await import('/plots.js')).valuesOf(...given).get('imap')",
+        {"metric": "m", "how": how, "by": "service"}, pairs) for how in ("rate", "percentile")]
+    assert values == pytest.approx([50, 0.001 + 0.009 * 49 / 50])
+
+
+@slow
+def test_the_page_of_status_draws_all_panels(cluster, browser, tmp_path):
+    account, page = cluster.account(), tmp_path / "status.html"
+    status = subprocess.Popen([os.path.join(ROOT, "ops", "status"), "--dir", cluster.dir, "--json",
+                               "--html", page, "--seconds", "3"], stdout=subprocess.DEVNULL)
+    while status.poll() is None:
+        deliver(cluster, account.name, "load")
+        time.sleep(0.1)
+    browser.open(page.as_uri())
+    browser.see("3 nodes", "delivered: ", "node 3: ")
+    assert browser.texts("figcaption") == [panel.title for panel in PANELS]
+    red, green, _ = map(int, re.findall(r"\d+", browser.run(
+        "() => [...document.querySelectorAll('.legend li')]"
+        ".find(li => li.innerText.startsWith('delivered')).firstChild.style.background")))
+    assert green > red
+
+
+@slow
+def test_markup_in_every_field_stays_text(cluster, browser):
+    domain = add_domain(cluster)
+    account = add_account(cluster, "o'neil&lt=$#?%41@" + domain, "domain-admin")
+    folder, program = "<b>it's $(id) `x`", "<i>client</i>"
+    client = connect(cluster, account, program)
+    client.okay("CREATE " + imapc.quote(folder))
+    deliver(cluster, account.name, MARKUP + "\u202egpj.exe", '"<u>Eve" <eve@evil.example>',
+            message_id="&lt;'\"@x")
+    deliver(cluster, account.name, "W" * 5000)
+    deliver(cluster, account.name, "שלום z" + "\u0301" * 80)
+    client.select("INBOX")
+    client.okay("STORE 1 +FLAGS (<em>)")
+    client.okay("MOVE 1:* " + imapc.quote(folder))
+    expunge(client, folder, "1")
+    open_as(browser, cluster, account.name)
+    browser.click("Passwords")
+    submit(browser, "New application password", {"Name": "<s>phone"}, "Create")
+    assert secrets(browser)
+    browser.click("Vacation reply")
+    browser.fill("Message", "</textarea>" + MARKUP)
+    browser.click("Save")
+    browser.see("Saved")
+    browser.emulate(360)
+    seen = ""
+    for _ in consoles.visit_pages(browser, cluster, account):
+        seen += browser.text()
+        assert browser.texts("main :is(img[src=x], s, u, em, script, b:not(.legend b))") == []
+        assert browser.run("() => document.documentElement.scrollWidth") <= 360
+    for text in (MARKUP + "\\u202egpj.exe", folder, program, "<em>", "<s>phone", account.name):
+        assert text in seen
+    assert "\u202e" not in seen
+
+
+@slow
+@pytest.mark.parametrize("folder", ["-it's $(id); `x` \"y\" !z", "Büro \u202e 2026"])
+def test_without_a_kept_copy_the_undelete_command_is_shown(cluster, browser, folder):
+    account = add_account(cluster, "o'neil$x@" + add_domain(cluster), keep_days=0)
+    client = connect(cluster, account)
+    client.okay("CREATE " + imapc.quote(imapc.utf7(folder)))
+    client.okay("APPEND %s " % imapc.quote(imapc.utf7(folder)), imapc.Lit("Subject: lost\r\n\r\n"))
+    expunge(client, folder)
+    open_as_operator(browser, cluster)
+    browser.go(page_of(account.name, "/mail"))
+    browser.see("Not in any folder", "does not keep deleted messages", "tidemark undelete")
+    browser.run("() => { navigator.clipboard.writeText = async text => (window.copied = text); }")
+    browser.click("Copy")
+    script = 'tidemark() { printf "%s\\n" "$@"; }; ' + browser.until("() => window.copied")
+    words = subprocess.run(["bash", "-c", script], capture_output=True, text=True).stdout
+    assert account.name + "\n" in words and folder + "\n" in words
+    submit(browser, "Start keeping them", {}, "Save")
+    browser.see_no("does not keep deleted messages")
+
+
+@slow
+def test_many_messages_are_searched_and_restored_together(cluster, browser):
+    domain = add_domain(cluster)
+    account = add_account(cluster, "joe@" + domain)
+    support = add_account(cluster, "help@" + domain, "support")
+    for n in range(30):
+        deliver(cluster, account.name, "%s report %d" % ("Weekly" if n % 10 else "Annual", n))
+    client = connect(cluster, account)
+    client.okay("CREATE Trash (USE (\\Trash))")
+    client.select("INBOX")
+    client.okay("MOVE 1:* Trash")
+    expunge(client, "Trash")
+    open_as(browser, cluster, support.name)
+    browser.go(page_of(account.name, "/mail"))
+    browser.see("The newest 25 of 30 results")
+    browser.click("Show more")
+    browser.see("Annual report 0")
+    browser.fill("Subject, sender, Message-ID or folder", "no such text")
+    browser.see("No message matches")
+    browser.fill("Subject, sender, Message-ID or folder", "annual REPORT")
+    browser.see("3 results")
+    submit(browser, "Restore all listed", {}, "Restore all")
+    browser.see("3 messages were restored", "3 results", "Now in INBOX")
+    assert messages_in(cluster, account) == 3
+    browser.click("Accounts")
+    submit(browser, "New account", {"Email address": "new@" + domain, "Password": PASSWORD},
+           "Create account")
+    browser.see("Kept for 14 days")
+    assert not browser.has("Delete account") and not browser.has("Change role")
+
+
+@slow
+def test_lists_are_paged_and_their_urls_survive_reload_and_back(cluster, browser):
+    domain = add_domain(cluster)
+    for n in range(60):
+        cluster.admin(1).add("user%02d@%s" % (n, domain), None)
+    open_as_operator(browser, cluster)
+    browser.click("Accounts")
+    # The response to the first search arrives only after the user has typed more.
+    browser.run("""() => {
+      const real = fetch;
+      window.fetch = (url, ...more) => (!url.includes('search=user07') ? real(url, ...more)
+        : new Promise(resolve => { window.release = () => resolve(real(url, ...more)); }));
+    }""")
+    browser.fill("Search by name or address", "user07")
+    browser.until("() => Boolean(window.release)")
+    browser.fill("Search by name or address", domain)
+    browser.until("text => location.hash.includes(text)", domain)
+    browser.run("() => release()")
+    browser.settle()
+    assert len(browser.texts("tbody tr")) == 50
+    browser.click("Next page")
+    browser.see("user59@" + domain)
+    browser.reload()
+    browser.click("user59@" + domain)
+    browser.see("Settings")
+    browser.run("() => history.back()")
+    browser.see("user50@" + domain)
+    browser.run("() => history.back()")
+    browser.see("user00@" + domain)
+    browser.go("#/accounts/missing")
+    browser.see("Not found")
+    browser.go("#/accounts/%E0")
+    browser.see("Page not found")
+
+
+@slow
+def test_an_administrator_manages_an_account(cluster, browser):
+    domain, other = add_domain(cluster), add_account(cluster, "eve@" + add_domain(cluster))
+    open_as(browser, cluster, add_account(cluster, "boss@" + domain, "domain-admin").name)
+    assert other.name not in browser.text() and not browser.has("Cluster")
+    browser.click("New account")
+    browser.fill("Email address", "joe")
+    browser.click("Generate")
+    browser.fill("Storage quota", "2")
+    browser.click("Create account")
+    browser.see("Enter a size with a unit")
+    browser.fill("Storage quota", "1,5 GB")
+    browser.click("Create account")
+    name, password, _ = secrets(browser)
+    assert name == "joe@" + domain and can_log_in(cluster, name, password)
+    submit(browser, "Change quota", {"Messages": "1,000"}, "Save")
+    quota = details(cluster, name)["quota"]
+    assert (quota["storage"]["limit"], quota["messages"]["limit"]) == (3 << 29, 1000)
+    assert not quota["mailboxes"]["own"]
+    submit(browser, "Block account", {"Reason": MARKUP}, "Block")
+    browser.see("1 warning", "The account is blocked: " + MARKUP)
+    browser.click("Unblock account")
+    browser.see("no longer blocked")
+    submit(browser, "Change password", {"Password": PASSWORD}, "Set password")
+    assert can_log_in(cluster, name, PASSWORD)
+    submit(browser, "End all sessions", {}, "End sessions")
+    submit(browser, "New alias", {"Alias": "sales"}, "Create alias")
+    submit(browser, "Rename account", {"New name": "joseph"}, "Rename")
+    browser.see("Former name", "sales@" + domain)
+    submit(browser, "Release " + name, {}, "Release")
+    name = "joseph@" + domain
+    assert details(cluster, name)["former_names"] == []
+    submit(browser, "Edit sales@" + domain, {"Deliver to": name + "\nboss@" + domain}, "Save")
+    submit(browser, "Delete sales@" + domain, {}, "Delete alias")
+    browser.see("No aliases")
+    submit(browser, "Change role", {"Role": "domain-admin"}, "Save")
+    assert details(cluster, name)["role"] == "domain-admin"
+    deliver(cluster, name, "one")
+    browser.reload()
+    browser.click("Delete account")
+    browser.see("is deleted with 1 message")
+    browser.click("Delete account")
+    browser.see("The name does not match")
+    browser.type(name)
+    browser.press("Enter")
+    browser.see("The account was deleted")
+    assert cluster.admin(1).request("GET", "/accounts/" + name)[0] == 404
+    for fragment in (page_of(other.name), page_of(other.name, "/mail"),
+                     "#/domains/" + other.name.partition("@")[2]):
+        browser.go(fragment)
+        browser.see("This could not be loaded")
+
+
+@slow
+def test_the_operator_manages_a_domain(cluster, browser):
+    admin = cluster.admin(1)
+    open_as_operator(browser, cluster)
+    browser.click("Domains")
+    browser.click("Add customer domain")
+    browser.fill("Domain", "Müller.example")
+    browser.fill("Email address", "a b")
+    browser.fill("Password", PASSWORD)
+    browser.click("Add domain")
+    browser.see("The domain was added, but")
+    browser.fill("Email address", "ann")
+    browser.click("Add domain")
+    secrets(browser)
+    browser.see("müller.example", "DNS records")
+    path = "/domains/xn--mller-kva.example"
+    submit(browser, "Change limits", {"Maximum number of accounts": "5", "Default quota": "1g"},
+           "Save")
+    submit(browser, "Change catch-all",
+           {"Deliver mail for unknown addresses to": "ann@müller.example"}, "Save")
+    submit(browser, "Suspend", {"While it is suspended": "defer"}, "Suspend")
+    domain = admin.checked("GET", path)
+    assert [domain[key] for key in ("max_accounts", "default_quota", "state", "mail")] == [
+        5, 1 << 30, "suspended", "defer"] and domain["catch_all"]
+    browser.click("Resume")
+    browser.see("active again")
+    submit(browser, "New token", {"Name": "panel"}, "Create token")
+    token, = secrets(browser)
+    browser.click("Sign out")
+    browser.click("Use a token instead")
+    browser.type(token)
+    browser.press("Enter")
+    browser.click("Domain")
+    browser.see("Domain administrator", "DNS records")
+    assert not browser.has("Suspend") and not browser.has("Passwords")
+    open_as_operator(browser, cluster)
+    browser.click("API tokens")
+    submit(browser, "Revoke panel", {}, "Revoke")
+    assert "panel" not in json.dumps(admin.checked("GET", "/tokens"))
+    browser.go("#" + path)
+    submit(browser, "Delete domain", {"Type müller.example to confirm": "müller.example"},
+           "Delete domain")
+    browser.see("The domain was deleted")
+    assert admin.request("GET", path)[0] == 404
+
+
+@slow
+def test_a_user_manages_their_account(cluster, browser):
+    account = add_account(cluster, "joe@" + add_domain(cluster))
+    deliver(cluster, account.name, "large", size=300000)
+    browser.call("Emulation.setTimezoneOverride", timezoneId="America/New_York")
+    browser.open(consoles.url_of(cluster) + "#/me/client")
+    sign_in(browser, account.name, "wrong")
+    browser.until("() => document.querySelector('.notice.bad')")
+    sign_in(browser, account.name)
+    browser.see("Incoming mail (IMAP)")
+    assert not browser.has("Accounts")
+    browser.click("Storage")
+    browser.see("INBOX", "293 KB")
+
+    browser.click("Vacation reply")
+    browser.click("Send a vacation reply")
+    browser.fill("First day", "2090-07-01")
+    browser.fill("Last day", "2090-07-14")
+    browser.fill("Message", "Away")
+    browser.click("Save")
+    browser.see("Scheduled")
+    stored = browser.run("async () => (await fetch('api/me/vacation')).json()")
+    assert stored["fromDate"] == "2090-07-01T04:00:00Z"
+    assert stored["toDate"] == "2090-07-15T04:00:00Z"
+    assert browser.run("() => document.querySelector('[name=toDate]').value") == "2090-07-14"
+
+    browser.click("Passwords")
+    for label in ("Current password", "New password", "Repeat the new password"):
+        browser.fill(label, "not the old password")
+    browser.press("Enter")
+    browser.until("() => document.querySelector('form .notice.bad')")
+    submit(browser, "New application password", {"Name": "phone"}, "Create")
+    secret, = secrets(browser)
+    open_as(browser, cluster, account.name, secret)
+    browser.click("Passwords")
+    browser.see("You signed in with an application password")
+    assert not browser.has("Change password") and not browser.has("New application password")
+    open_as(browser, cluster, account.name)
+    browser.click("Passwords")
+    submit(browser, "Revoke phone", {}, "Revoke")
+    assert not can_log_in(cluster, account.name, secret)
+
+    client = connect(cluster, account, "Evolution")
+    browser.click("Sessions")
+    browser.see("Evolution", "Recent logins")
+    submit(browser, "Sign out everywhere", {}, "Sign out everywhere")
+    browser.see("You were signed out everywhere")
+    with pytest.raises((imapc.Closed, ConnectionError)):
+        wait_until(lambda: client.cmd("NOOP") is None)
+    sign_in(browser, account.name)
+    browser.see("Recent logins")
+    cluster.admin(1).passwd(account.name, "changed by support")
+    browser.click("Storage")
+    browser.see("Your session has ended")
+
+
+@slow
+def test_dialogs_work_with_the_keyboard(cluster, browser):
+    def focused():
+        return browser.run("() => (e => e.ariaLabel ?? e.labels?.[0]?.innerText ?? e.innerText)"
+                           "(document.activeElement)")
+
+    def tab_to(label):
+        for _ in range(40):
+            browser.press("Tab")
+            if focused() == label:
+                return
+        pytest.fail("Tab does not reach " + label)
+    account = cluster.account()
+    open_as_operator(browser, cluster)
+    browser.go(page_of(account.name))
+    browser.settle()
+    assert focused() == account.name
+    tab_to("Change quota")
+    browser.press("Enter")
+    assert focused() == "Storage"
+    browser.press("Escape")
+    wait_until(lambda: focused() == "Change quota" and not browser.texts("dialog"))
+    browser.press("Enter")
+    browser.type("5 GB")
+    browser.press("Enter")
+    browser.see("of 5 GB")
+    assert focused() == "Change quota"
+    tab_to("End all sessions")
+    browser.press("Enter")
+    assert focused() == "Cancel"
+
+
+@slow
+def test_every_page_fits_a_phone_and_labels_its_controls(cluster, browser):
+    account = consoles.add_example(cluster)
+    browser.emulate(340, scheme="dark")
+    for name in consoles.visit_pages(browser, cluster, account):
+        assert browser.run("() => document.documentElement.scrollWidth") <= 340, name
+        assert browser.texts(".failure") == [], name
+        assert not re.search(r"undefined|NaN|\bnull\b|\[object", browser.text()), name
+        assert browser.run(
+            "() => [...document.querySelectorAll('a, button, input, select, textarea')]"
+            ".filter(e => !(e.hidden || e.ariaLabel || e.labels?.length || e.textContent))"
+            ".map(e => e.outerHTML)") == [], name
+    browser.click("Menu")
+    browser.click("Storage")
+    browser.see("Storage by folder")
