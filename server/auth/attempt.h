@@ -48,22 +48,24 @@ struct auth_attempt {
 	struct buf acts_for; /* the account that a master user logs in to, as `name`; empty:
 				       * his own */
 	char *master;        /* The master user's name, once `name` is the entered account. */
-	bool checks_master;  /* a master user's token is right; the master's own row is read */
-	bool entering;       /* he is right; the account that he gets is looked up */
-	bool made;           /* it was not there, and another server knows it */
-	bool elsewhere;      /* another server says whether he is right, */
-	struct buf secret;   /* this password, or token */
-	bool not_here;       /* it says that his mail is on yet another */
-	bool has_password;   /* his account has one here, which alone decides */
-	bool admitting;      /* he is right; the other server is asked whether he may come in */
-	bool late;           /* its answer; the client has been told */
-	bool guessed;        /* it does not answer, but most likely this is wrong */
-	char *why;           /* it is blocked or has expired */
-	bool is_there;       /* an account is called so */
-	const char *cause;   /* for the operator, where the outcome does not say it; a constant */
-	bool blocked_here;   /* by the account's row, wherever it comes from */
-	char *refusal;       /* why nobody may enter the account from here; NULL: he may */
-	int64_t last_login;  /* as in the account's row */
+	struct credential credential; /* for `who`, which is replaced whenever a row is read */
+	uint64_t stamp;               /* logins_stamp() of the row that was read last */
+	bool checks_master; /* a master user's token is right; the master's own row is read */
+	bool entering;      /* he is right; the account that he gets is looked up */
+	bool made;          /* it was not there, and another server knows it */
+	bool elsewhere;     /* another server says whether he is right, */
+	struct buf secret;  /* this password, or token */
+	bool not_here;      /* it says that his mail is on yet another */
+	bool has_password;  /* his account has one here, which alone decides */
+	bool admitting;     /* he is right; the other server is asked whether he may come in */
+	bool late;          /* its answer; the client has been told */
+	bool guessed;       /* it does not answer, but most likely this is wrong */
+	char *why;          /* it is blocked or has expired */
+	bool is_there;      /* an account is called so */
+	const char *cause;  /* for the operator, where the outcome does not say it; a constant */
+	bool blocked_here;  /* by the account's row, wherever it comes from */
+	char *refusal;      /* why nobody may enter the account from here; NULL: he may */
+	int64_t last_login; /* as in the account's row */
 	uint32_t userdb_limits; /* likewise */
 	bool follows_userdb;    /* the userdb has yet to confirm the account */
 	struct loop_deferred deferred;

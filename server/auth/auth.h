@@ -15,6 +15,7 @@
 #ifndef SERVER_AUTH_AUTH_H
 #define SERVER_AUTH_AUTH_H
 
+#include "server/auth/credential.h"
 #include "server/net/meter.h"
 #include "server/net/tls.h"
 #include "storage/base/buf.h"
@@ -130,6 +131,7 @@ struct auth_account {
 	struct span key;  /* for ops and reads (storage/base/account_key.h) */
 	account_id id;    /* in its partition */
 	uint64_t credentials;
+	struct credential credential; /* the secret that the client has used */
 	char *const *groups;
 	size_t group_count;
 	char *const *own_names;     /* that begin as others' (namespaces.h); ends with NULL */

@@ -20,12 +20,14 @@
 #include "storage/base/logfmt.h"
 #include "storage/base/names.h"
 #include "storage/change/account.h"
+#include "storage/change/logins.h"
 
 #include <assert.h>
 #include <glib.h>
 #include <openssl/crypto.h>
 #include <openssl/rand.h>
 #include <stdlib.h>
+#include <xxhash.h>
 
 /* ---- what the account has ---- */
 
@@ -55,8 +57,8 @@ static void take_who(struct auth_attempt *t, const Tm__AccountRow *row)
 {
 	g_free(t->refusal);
 	t->refusal = refusal_of(t, row);
-	t->blocked_here =
-		row->blocked[0] != '\0' || row->suspended != TM__SUSPENSION__NOT_SUSPENDED;
+	t->blocked_here = logins_are_refused(row);
+	t->stamp = logins_stamp(row);
 	g_strfreev(t->groups);
 	t->groups = names_copy(row->groups, row->n_groups);
 	g_free(t->key);
@@ -351,6 +353,15 @@ static void finish_refused(struct auth_attempt *t, const struct users_answer *a)
 	attempt_finish(t, a->said == USERS_BLOCKED ? AUTH_BLOCKED : AUTH_EXPIRED);
 }
 
+static void take_grant(struct auth_attempt *t, struct token_grant grant)
+{
+	t->credential = (struct credential){
+		.kind = TM__CREDENTIAL__KIND__TOKEN,
+		.id = grant.session != 0 ? grant.session : XXH64(t->secret.at, t->secret.bytes, 0),
+		.expires = grant.expires,
+	};
+}
+
 static void take_answer(struct auth_attempt *t, const struct users_answer *a)
 {
 	switch (a->said) {
@@ -360,6 +371,8 @@ static void take_answer(struct auth_attempt *t, const struct users_answer *a)
 	case USERS_EXPIRED: finish_refused(t, a); return;
 	case USERS_YES:
 		t->not_here = a->mail_elsewhere;
+		if (sasl_takes_tokens(t->sasl))
+			take_grant(t, a->grant);
 		if (take_called(t, a->account)) {
 			attempt_right(t);
 			return;
@@ -582,6 +595,8 @@ static void on_entered(struct auth_attempt *t, const Tm__AccountRow *row)
 		attempt_finish(t, t->acts_for.bytes != 0 ? AUTH_NOT_ALLOWED : AUTH_FAILED);
 		return;
 	}
+	if (t->acts_for.bytes != 0)
+		t->credential.master_stamp = t->stamp;
 	take_who(t, row);
 	if (t->acts_for.bytes != 0) {
 		log_info("a master user logs in", LOG_SESSION(t->peer.session),

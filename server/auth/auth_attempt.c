@@ -21,6 +21,7 @@
 #include "storage/base/logfmt.h"
 #include "storage/base/mem.h"
 #include "storage/base/wipe.h"
+#include "storage/change/logins.h"
 
 #include <assert.h>
 #include <glib.h>
@@ -107,6 +108,7 @@ void attempt_tell(struct auth_attempt *t, enum auth_outcome outcome)
 		base64_put(&last_words, buf_span(&t->output));
 	t->who.last_words = buf_span(&last_words);
 	t->who.master = t->master;
+	t->who.credential = t->credential;
 	t->who.why = t->why;
 	t->who.by_app_password = t->check.app != NULL;
 	if (!t->peer.continues_session)
@@ -187,6 +189,9 @@ static void on_stepped(struct auth_attempt *t)
 void attempt_right(struct auth_attempt *t)
 {
 	attempt_count(t, THROTTLE_RIGHT);
+	if (t->check.app != NULL)
+		t->credential = (struct credential){ .kind = TM__CREDENTIAL__KIND__APP_PASSWORD,
+						     .id = logins_app_password_id(t->check.app) };
 	if (t->key != NULL)
 		learn_from(t->peer.front, t->key, &t->check);
 	if (t->output.bytes != 0 && !t->peer.takes_last_words) /* as in IMAP */

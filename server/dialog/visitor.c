@@ -84,6 +84,7 @@ bool visitor_enter(struct visitor *v, struct conn *c, session_id id, const struc
 	v->account = key;
 	v->name = name;
 	v->master = g_strdup(who->master);
+	v->credential = who->credential;
 	v->present = true;
 	char *label = client_label(v);
 

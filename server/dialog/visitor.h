@@ -18,7 +18,8 @@ struct visitor {
 	char *name;                 /* its current name, for users and logs; NULL: a stranger */
 	char *program;              /* as the client calls itself; NULL: it has not */
 	char *master;               /* The master user who logged in to `account`, or NULL. */
-	bool present;               /* it counts as one of the account's sessions */
+	struct credential credential;
+	bool present; /* it counts as one of the account's sessions */
 	bool resumed; /* The login was verified and logged for an earlier HTTP request. */
 	struct activity_session *seen;
 	Tm__Asker asker;     /* for each op and read: the account may be another's by now */

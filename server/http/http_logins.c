@@ -12,6 +12,7 @@ struct login {
 	uint64_t until_ms;
 	account_id id;
 	uint64_t credentials;
+	struct credential credential;
 	struct meter_limits limits;
 	GList link;       /* in `oldest` */
 	char *master;     /* as in struct auth_account */
@@ -106,6 +107,7 @@ bool http_logins_find(struct http_logins *l, const uint8_t mac[static HTTP_LOGIN
 					      .key = arena_copy(a, span_str(one->account)),
 					      .id = one->id,
 					      .credentials = one->credentials,
+					      .credential = one->credential,
 					      .limits = one->limits };
 		if (one->master != NULL)
 			ret->master = arena_strdup(a, span_str(one->master));
@@ -127,6 +129,7 @@ uint64_t http_logins_keep(struct http_logins *l, const uint8_t mac[static HTTP_L
 	one->until_ms = until_ms;
 	one->id = who->id;
 	one->credentials = who->credentials;
+	one->credential = who->credential;
 	one->limits = who->limits;
 	one->master = g_strdup(who->master);
 	one->link.data = one;

@@ -240,6 +240,8 @@ void http_source_ended(struct http_source *h, CURL *easy, CURLcode rc)
 			       : token        ? token_said(h, status, j, &name)
 					      : password_said(status, j);
 
+	if (token && said == USERS_YES)
+		c->question->answer.grant = token_grant_of(j);
 	if (said == USERS_UNAVAILABLE)
 		tell(h, token,
 		     rc != CURLE_OK ? curl_why(easy, rc) : "it is not the JSON that was expected",

@@ -90,7 +90,9 @@ void key_source_run(struct key_source *k)
 /* False: newer keys might say something else. */
 static bool answer(struct key_source *k, struct ask *q)
 {
-	char *name = k->keys == NULL ? NULL : token_check(k->keys, k->options, q->secret.at);
+	char *name = k->keys == NULL
+			     ? NULL
+			     : token_check(k->keys, k->options, q->secret.at, &q->answer.grant);
 	bool sure = name != NULL || !token_has_other_key(k->keys, q->secret.at);
 
 	if (sure)

@@ -12,6 +12,7 @@
 #include <openssl/ec.h>
 #include <openssl/pem.h>
 #include <string.h>
+#include <xxhash.h>
 
 enum { KEYS_MAX = 64, CLOCKS_DIFFER_SECONDS = 60, NUMBER_BYTES = 1024 };
 
@@ -211,6 +212,24 @@ const char *token_name(const json_t *claims, const struct users_options *o)
 	return json_string_value(json_object_get(claims, o->token_name));
 }
 
+static uint64_t hash_claim(const json_t *claims, const char *name, uint64_t seed)
+{
+	const char *value = json_string_value(json_object_get(claims, name));
+
+	return value == NULL ? seed : XXH64(value, strlen(value), seed);
+}
+
+/* Several clients can share a session of OpenID Connect. */
+struct token_grant token_grant_of(const json_t *claims)
+{
+	double expires = json_number_value(json_object_get(claims, "exp"));
+	uint64_t session = hash_claim(claims, "sid", 0);
+
+	if (session != 0)
+		session = hash_claim(claims, "client_id", hash_claim(claims, "azp", session));
+	return (struct token_grant){ session, (int64_t)CLAMP(expires, 0, UINT32_MAX) };
+}
+
 static bool has_id(const struct token_keys *k, const char *id)
 {
 	cjose_err err;
@@ -243,7 +262,8 @@ static bool is_extended(cjose_jws_t *jws)
 }
 
 /* One that is for ever is for nobody. */
-static char *name_of_payload(const cjose_jws_t *jws, const struct users_options *o)
+static char *name_of_payload(const cjose_jws_t *jws, const struct users_options *o,
+			     struct token_grant *ret_grant)
 {
 	uint8_t *text = NULL;
 	size_t bytes = 0;
@@ -254,11 +274,13 @@ static char *name_of_payload(const cjose_jws_t *jws, const struct users_options 
 	json_t *claims = json_loadb((const char *)text, bytes, JSON_REJECT_DUPLICATES, NULL);
 	bool ends = json_is_number(json_object_get(claims, "exp"));
 	char *name = ends ? g_strdup(token_name(claims, o)) : NULL;
+	*ret_grant = token_grant_of(claims);
 	json_decref(claims);
 	return name;
 }
 
-char *token_check(const struct token_keys *k, const struct users_options *o, const char *token)
+char *token_check(const struct token_keys *k, const struct users_options *o, const char *token,
+		  struct token_grant *ret_grant)
 {
 	cjose_err err;
 	bool right = false;
@@ -274,7 +296,7 @@ char *token_check(const struct token_keys *k, const struct users_options *o, con
 		}
 		right = cjose_jws_verify(jws, k->at[i], &err);
 		if (right)
-			name = name_of_payload(jws, o);
+			name = name_of_payload(jws, o, ret_grant);
 		cjose_jws_release(jws);
 		if (right)
 			return name;

@@ -57,6 +57,12 @@ enum users_said {
 	USERS_LATE,        /* there is no answer yet: see struct users_asker */
 };
 
+/* What the claims of an access token tell about the login at its issuer. */
+struct token_grant {
+	uint64_t session; /* the same for refreshed tokens of one client; 0: the token names none */
+	int64_t expires;  /* unix seconds; 0: unknown */
+};
+
 struct users_answer {
 	enum users_said said;
 	const char *account; /* how it is called there */
@@ -64,6 +70,7 @@ struct users_answer {
 	bool mail_elsewhere; /* another server has the account's mail: it is not to be made here */
 	bool guessed;        /* UNAVAILABLE, and lately another password was right */
 	struct quota quota;  /* with YES, if it was requested; as from userdb_quota_parse() */
+	struct token_grant grant; /* with YES for a token */
 };
 
 struct users_question {

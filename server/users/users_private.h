@@ -110,7 +110,9 @@ void token_keys_free(struct token_keys **k);
 /* May the token be signed with a key that is none of these? `k`: NULL, if there are none. */
 bool token_has_other_key(const struct token_keys *k, const char *token);
 /* A JSON Web Token, signed with one of the keys: whose is it? g_free(). NULL: nobody's. */
-char *token_check(const struct token_keys *k, const struct users_options *o, const char *token);
+char *token_check(const struct token_keys *k, const struct users_options *o, const char *token,
+		  struct token_grant *ret_grant);
+struct token_grant token_grant_of(const json_t *claims);
 /* What is said of a token, there or by introspection: the account that it is for, valid as long as
  * `claims`. NULL: it is not for us, or not any more. */
 const char *token_name(const json_t *claims, const struct users_options *o);
