@@ -197,6 +197,7 @@ room(server/jobs USES server/directory server/front server/config storage/query 
 	storage/change server/auth storage/mail replication/router)
 room(server/spam USES server/front server/config server/dialog storage/query)
 room(server/relay)
+room(server/push USES server/auth server/config)
 room(server/imap/session USES server/dialog server/front server/auth server/net server/imap/syntax
 	server/config replication/router storage/query)
 # session.h compiles only in targets that link to this library, so other protocols cannot use it.
@@ -224,9 +225,9 @@ room(server/jmap/send USES server/jmap/form server/jmap/call server/jmap/mail se
 room(server/jmap/script USES server/jmap/form server/jmap/call server/front server/sieve)
 room(server/jmap USES server/jmap/form server/jmap/call server/jmap/mail server/jmap/send
 	server/jmap/script server/front server/net server/dialog server/auth server/http server/config
-	server/sieve storage/mail replication/router)
+	server/sieve server/push server/directory storage/change storage/mail replication/router)
 room(server/admin USES server/front server/dialog server/jobs server/auth server/config
-	server/directory server/imap/syntax server/sieve storage/change)
+	server/directory server/imap/syntax server/sieve server/push storage/change)
 room(server/console USES server/admin server/front server/auth server/config server/jmap/send)
 include(server/console/files.cmake)
 room(server/status USES server/admin server/config server/net replication replication/coordinator

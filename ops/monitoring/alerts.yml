@@ -385,6 +385,21 @@ groups:
             there is no such line, increase `erasure.rate`.
           runbook_url: file:///usr/share/doc/tidemark/ops/erasure.md#an-overdue-erasure
 
+      - alert: TidemarkPushFailing
+        expr: >-
+          sum by (job, instance)
+          (increase(tidemark_push_requests_total{outcome=~"failed|rejected|denied"}[30m]))
+          > 50 + sum by (job, instance)
+          (increase(tidemark_push_requests_total{outcome="accepted"}[30m]))
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Most push messages from {{ $labels.instance }} are not delivered"
+          description: >-
+            JMAP clients learn about new mail late. Run `journalctl -u tidemarkd -g 'push service'`
+            to see the errors, and check the node's DNS, its outgoing HTTPS and its clock.
+          runbook_url: file:///usr/share/doc/tidemark/ops/push.md#monitoring
+
       - alert: TidemarkSearchIndexBehind
         expr: tidemark_search_index_behind_seconds > 3600
         for: 15m

@@ -123,6 +123,7 @@ static enum taken evaluate_into(struct partition *p, struct batch *b, struct op_
 		.own_seen = atomic_load(&p->owner->node->own_seen),
 		.rules = atomic_load(&p->owner->node->sharing),
 		.new_folders = p->owner->node->options.new_folders,
+		.sends_push = p->owner->node->options.reports_changes,
 		.remembers = node_remembers(p->owner->node),
 		.subjects = atomic_load(&p->owner->node->history_subjects),
 		.reader = node_reader(p->owner->node, j->op->asker),

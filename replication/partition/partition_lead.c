@@ -18,6 +18,7 @@
 #include "storage/base/clock.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/loop.h"
+#include "storage/base/notice.h"
 #include "storage/change/watch.h"
 #include "storage/kv/room.h"
 
@@ -266,6 +267,7 @@ void partition_has_recovered(struct partition *p)
 		log_info("became leader of partition", LOG_PARTITION(p->id),
 			 LOG_U64("version", p->replica.adopted),
 			 LOG_U64("seq", p->replica.log.last.v));
+	partition_report(p, &(struct notice){ .kind = NOTICE_LEADER, .partition = p->id });
 	bool due = renumber_is_due(p);
 
 	if (due)

@@ -12,16 +12,19 @@
 #include "server/admin/show_happened.h"
 #include "server/admin/show_history.h"
 #include "server/admin/show_odd.h"
+#include "server/admin/show_push.h"
 #include "server/auth/mail_name.h"
 #include "server/config/config.h"
 #include "server/config/namespaces.h"
 #include "server/dialog/meters.h"
+#include "server/directory/directory_ask.h"
 #include "server/front/activity.h"
 #include "server/front/front.h"
 #include "server/front/name_read.h"
 #include "server/sieve/script_list.h"
 #include "storage/base/account_row.h"
 #include "storage/base/err.h"
+#include "storage/change/push_rows.h"
 
 #include <microhttpd.h>
 #include <string.h>
@@ -49,6 +52,7 @@ struct show {
 	bool has_history, has_tried_short_name;
 	Tm__AccountRow *row;
 	struct show_history *history; /* while it is read */
+	uint32_t restores;            /* push subscriptions from before these are paused */
 	unsigned step;
 };
 
@@ -386,6 +390,37 @@ static void ask_scripts(struct show *s)
 	ask_send_read(s->pending->ask, on_scripts, s);
 }
 
+/* ---- push subscriptions ---- */
+
+static void on_subscriptions(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	struct show *s = data;
+	const Tm__DirectoryRow *row = directory_row_of(f);
+
+	(void)a;
+	set(s, "push_subscriptions",
+	    show_push(s->row, row == NULL ? NULL : row->push, s->restores));
+	next(s);
+}
+
+static void on_restores(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	struct show *s = data;
+	const struct config *c = front_config(front_of(s->pending->accounts->loop));
+	const Tm__DirectoryRow *row = directory_row_of(f);
+
+	if (row != NULL && row->push != NULL && (c == NULL || !c->push.resume_restored))
+		s->restores = row->push->restores;
+	directory_ask_row(a, s->pending->key, push_row_key(arena_of(s), s->pending->key));
+	ask_send_read(a, on_subscriptions, s);
+}
+
+static void ask_push(struct show *s)
+{
+	directory_ask_row(s->pending->ask, s->pending->key, PUSH_PREFIX);
+	ask_send_read(s->pending->ask, on_restores, s);
+}
+
 /* ---- what the nodes have seen ---- */
 
 static void take_node(struct show *s, const Tm__NodeAnswer *said)
@@ -486,8 +521,8 @@ static void finish(struct show *s)
 static void next(struct show *s)
 {
 	static void (*const steps[])(struct show * s) = {
-		ask_row,     ask_quota, ask_list,    ask_people,
-		ask_scripts, ask_nodes, ask_history, finish,
+		ask_row,  ask_quota, ask_list,    ask_people, ask_scripts,
+		ask_push, ask_nodes, ask_history, finish,
 	};
 
 	steps[s->step++](s);

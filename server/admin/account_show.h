@@ -6,6 +6,7 @@
  *	"quota"           as the page /accounts/NAME/quota
  *	"folders", "shared_by_others"    show_folders.h
  *	"scripts"         [{"name":..,"bytes":..,"active":..},..]
+ *	"push_subscriptions"             show_push.h
  *	"sessions", "logins", "failures", "filters", "changes"     show_happened.h
  *	"nodes_missing"   those that could not say what they have seen
  *

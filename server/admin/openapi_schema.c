@@ -270,7 +270,7 @@ static const struct named {
 	  "groups*:[string] app_passwords*:[AppPassword] quota*:Quota folders*:[Folder] "
 	  "shared_by_others*:[Received] scripts*:[Script] sessions*:[Session] "
 	  "more_sessions*:integer today*:[Today] logins*:[Happening] failures*:[Happening] "
-	  "history*:boolean activity_since*:time "
+	  "history*:boolean activity_since*:time push_subscriptions*:[PushSubscription] "
 	  "filters*:[Happening] changes*:[Happening] nodes_missing*:[integer] odd*:[Odd]" },
 	{ "ListedAlias",
 	  "`targets` lists accounts under their current names, other aliases and outside "
@@ -301,6 +301,13 @@ static const struct named {
 	  "meaning as in `Guest`.",
 	  "owner*:string folder*:string rights*:string visible*:boolean why*:string?" },
 	{ "Script", "A Sieve script.", "name*:string bytes*:bytes active*:boolean" },
+	{ "PushSubscription",
+	  "A JMAP client's subscription to web push. `service` is the origin of its URL. "
+	  "`credential` is password, app-password or token. `paused` is true after a restore. "
+	  "`error` is that of the last request, and may be half a minute old.",
+	  "id*:string device*:string service*:string credential*:string app_password*:string? "
+	  "master*:string? verified*:boolean paused*:boolean created*:time expires*:time "
+	  "error*:string? retry_at*:time?" },
 	{ "Session",
 	  "An open session. `program` is the name that the client reports; it may be empty.",
 	  "node*:integer service*:string address*:string program*:string since*:time" },

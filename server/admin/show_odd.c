@@ -511,6 +511,23 @@ static void check_pace(const json_t *a, json_t *odd)
 	}
 }
 
+static void check_push(const json_t *a, json_t *odd)
+{
+	const json_t *s;
+	size_t at;
+
+	json_array_foreach (json_object_get(a, "push_subscriptions"), at, s) {
+		if (json_is_true(json_object_get(s, "paused")))
+			say(odd, "push",
+			    "Push messages to %s are paused, because the data was restored from a "
+			    "backup; see push.resume-restored",
+			    string_of(s, "service"));
+		else if (string_of(s, "error")[0] != '\0')
+			say(odd, "push", "The last push message to %s was not delivered: %s",
+			    string_of(s, "service"), string_of(s, "error"));
+	}
+}
+
 static void check_nodes(const json_t *a, json_t *odd)
 {
 	const json_t *n;
@@ -537,8 +554,9 @@ static void cut(json_t *odd, size_t most)
 json_t *show_odd(const json_t *account)
 {
 	static void (*const checks[])(const json_t *a, json_t *odd) = {
-		check_access,  check_quota,       check_pace,   check_failures, check_filters,
-		check_changes, check_uidvalidity, check_shares, check_folders,  check_nodes,
+		check_access,  check_quota,   check_pace,        check_failures,
+		check_filters, check_changes, check_uidvalidity, check_shares,
+		check_folders, check_push,    check_nodes,
 	};
 	json_t *odd = json_array();
 

@@ -143,8 +143,7 @@ struct auth_account {
 	unsigned role;          /* as in AccountRow, as is the next */
 	uint64_t access_version;
 	bool has_password; /* false: if there is a password, another server checks it */
-	bool by_app_password;
-	const char *why; /* of BLOCKED and EXPIRED, for people; NULL: it was not said */
+	const char *why;   /* of BLOCKED and EXPIRED, for people; NULL: it was not said */
 };
 
 struct auth_owner {

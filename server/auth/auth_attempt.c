@@ -110,7 +110,6 @@ void attempt_tell(struct auth_attempt *t, enum auth_outcome outcome)
 	t->who.master = t->master;
 	t->who.credential = t->credential;
 	t->who.why = t->why;
-	t->who.by_app_password = t->check.app != NULL;
 	if (!t->peer.continues_session)
 		counter_add(t->auth->outcomes[outcome], 1);
 	t->owner.done(t->owner.data, outcome, &t->who);

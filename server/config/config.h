@@ -40,6 +40,13 @@ struct config_strings {
 	size_t count;
 };
 
+struct config_push {
+	bool enabled, resume_restored;
+	struct config_strings allow, deny; /* networks */
+	const char *contact, *ca;          /* NULL: the defaults */
+	uint64_t key_version;
+};
+
 enum config_reads { CONFIG_READS_LEASE, CONFIG_READS_STRICT };
 enum config_tls_version { CONFIG_TLS_1_2, CONFIG_TLS_1_3 };
 enum config_over_quota { CONFIG_OVER_QUOTA_REFUSE, CONFIG_OVER_QUOTA_DEFER };
@@ -77,6 +84,7 @@ struct config {
 		admin_tls, metrics;
 	const char *jmap_url; /* NULL: as clients call this server */
 	bool jmap_workarounds;
+	struct config_push push;
 	const char *admin_socket;
 
 	struct {

@@ -38,6 +38,14 @@ static const char *uri_flaw(struct span text)
 	return colon == NULL || colon == text.at ? "is not a URI" : NULL;
 }
 
+static const char *contact_flaw(struct span text)
+{
+	bool is_mail = text.bytes > 7 && memcmp(text.at, "mailto:", 7) == 0;
+	bool is_web = text.bytes > 8 && memcmp(text.at, "https://", 8) == 0;
+
+	return is_mail || is_web ? NULL : "does not begin with mailto: or https://";
+}
+
 static const char *folder_flaw(struct span text)
 {
 	if (text.bytes > 200)
@@ -388,6 +396,36 @@ const struct option options[] = {
 		 "Uploads are then answered with HTTP status 200 instead of 201, and a few "
 		 "nonstandard property names are accepted. Newly generated configurations enable "
 		 "this option." },
+	{ "push.enabled", OPTION_BOOL, AT(push.enabled), .preset = "false",
+	  .doc = "Let JMAP clients register a URL to which changes are sent (web push). The node "
+		 "then opens HTTPS connections to push services. Set it on all nodes, including "
+		 "those that do not serve JMAP. Newly generated configurations with JMAP enable "
+		 "this option." },
+	{ "push.contact", OPTION_STRING, AT(push.contact), .max = 255, .flaw = contact_flaw,
+	  .example = "mailto:postmaster@example.org",
+	  .allowed = "mailto:ADDRESS or https://HOST/PATH", .reloadable = true,
+	  .doc = "How the operators of push services can contact you. Defaults to the postmaster "
+		 "at the option hostname." },
+	{ "push.allow", OPTION_NETWORKS, AT(push.allow), .max = CONFIG_LIST_MAX, .preset = "[]",
+	  .reloadable = true,
+	  .doc = "Networks that push messages may be sent to in addition to public addresses. "
+		 "Every user can make the server send HTTPS requests to all ports in them." },
+	{ "push.deny", OPTION_NETWORKS, AT(push.deny), .max = CONFIG_LIST_MAX, .preset = "[]",
+	  .reloadable = true,
+	  .doc = "Networks that push messages are never sent to, even if they are public or in "
+		 "push.allow. List your own public networks here." },
+	{ "push.ca", OPTION_STRING, AT(push.ca), .example = "/etc/tidemark/push-ca.pem",
+	  .reloadable = true,
+	  .doc = "A file with the CA certificates for push services, in PEM. Replaces the "
+		 "system's." },
+	{ "push.key-version", OPTION_NUMBER, AT(push.key_version), .min = 1, .max = 1000000,
+	  .preset = "1", .reloadable = true,
+	  .doc = "Increase this number on all nodes to replace the cluster's VAPID key. That ends "
+		 "all push subscriptions, and clients have to subscribe again." },
+	{ "push.resume-restored", OPTION_BOOL, AT(push.resume_restored), .preset = "false",
+	  .reloadable = true,
+	  .doc = "Send push messages to the subscriptions in data that was restored from a backup. "
+		 "Enable it only if the restored server replaces the original, never in a clone." },
 	{ "about.admin", OPTION_STRING, AT(about.admin), .max = 1000, .flaw = uri_flaw,
 	  .example = "mailto:postmaster@example.org", .allowed = "a URI such as mailto:NAME",
 	  .reloadable = true,

@@ -40,7 +40,7 @@ static void copy_login(struct request *r, void *data)
 	to->access_version = who->access_version;
 	to->role = who->role;
 	to->has_password = who->has_password;
-	to->by_app_password = who->by_app_password;
+	to->by_app_password = who->credential.kind == TM__CREDENTIAL__KIND__APP_PASSWORD;
 	to->by_master = who->master != NULL;
 }
 

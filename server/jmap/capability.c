@@ -3,6 +3,7 @@
 #include "server/jmap/form/jmap_limits.h"
 #include "server/jmap/mail/email_filter.h"
 #include "server/jmap/script/script_methods.h"
+#include "server/push/vapid.h"
 
 #include <stddef.h>
 #include <string.h>
@@ -35,6 +36,21 @@ static json_t *submission(const struct jmap_offer *o)
 	return json_pack("{s:i, s:{}}", "maxDelayedSend", 0, "submissionExtensions");
 }
 
+/* RFC 9749 3 */
+static json_t *web_push(const struct jmap_offer *o)
+{
+	struct vapid_key key = { .hash = 0 };
+	struct buf text = { 0 };
+
+	vapid_key_load(o->auth, o->push_key_version, &key);
+	vapid_put_public_key(&key, &text);
+	explicit_bzero(&key, sizeof(key));
+	json_t *capability = json_pack("{s:s%}", "applicationServerKey", text.at, text.bytes);
+
+	buf_free(&text);
+	return capability;
+}
+
 static json_t *nothing_more(const struct jmap_offer *o)
 {
 	(void)o;
@@ -54,9 +70,21 @@ static const struct {
 	{ "urn:ietf:params:jmap:vacationresponse", JMAP_VACATION, NULL, nothing_more },
 	{ "urn:ietf:params:jmap:quota", JMAP_QUOTA, NULL, nothing_more },
 	{ "urn:ietf:params:jmap:sieve", JMAP_SIEVE, jmap_sieve_server, jmap_sieve_account },
+	{ "urn:ietf:params:jmap:webpush-vapid", JMAP_WEB_PUSH, web_push, NULL },
 };
 
 enum { COUNT = sizeof(capabilities) / sizeof(capabilities[0]) };
+
+unsigned jmap_capabilities_with(bool has_sieve, bool has_relay)
+{
+	unsigned all = JMAP_CORE | JMAP_MAIL | JMAP_QUOTA;
+
+	if (has_relay)
+		all |= JMAP_SUBMISSION;
+	if (has_sieve)
+		all |= has_relay ? JMAP_SIEVE | JMAP_VACATION : JMAP_SIEVE;
+	return all;
+}
 
 unsigned jmap_capability_named(const char *name)
 {

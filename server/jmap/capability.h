@@ -6,6 +6,10 @@
 #include "server/jmap/call/offer.h"
 
 #include <jansson.h>
+#include <stdbool.h>
+
+/* Returns the capabilities that define data types, for a node with or without these services. */
+unsigned jmap_capabilities_with(bool has_sieve, bool has_relay);
 
 /* Of "urn:ietf:params:jmap:core"; 0: it is not here. */
 unsigned jmap_capability_named(const char *name);

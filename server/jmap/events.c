@@ -184,6 +184,15 @@ static void end_look(struct jmap_events *e, bool is_done)
 	tell_if_ready(e);
 }
 
+static struct noted_account noted_account_of(const struct jmap_events *e)
+{
+	const struct dialog *d = &e->session->http.dialog;
+
+	return (struct noted_account){ front_config(d->client.front),
+				       jmap_offer_of(e->session).capabilities, d->who.account,
+				       d->who.name };
+}
+
 static void read_noted(struct jmap_events *e, enum noted_part from);
 
 static void on_noted(struct dialog *d, const Tm__ReadFrame *f)
@@ -196,19 +205,25 @@ static void on_noted(struct dialog *d, const Tm__ReadFrame *f)
 		end_look(e, false);
 		return;
 	}
-	noted_states_take(e->session, &e->told, e->part, f->metadata);
+	const struct noted_account account = noted_account_of(e);
+
+	noted_states_take(&account, &e->told, e->part, f->metadata);
 	read_noted(e, e->part + 1);
 }
 
 static void read_noted(struct jmap_events *e, enum noted_part from)
 {
-	e->part = from;
-	while (e->part < NOTED_PARTS && !noted_states_ask(e->session, &e->told, e->part))
-		e->part++;
-	if (e->part < NOTED_PARTS)
-		dialog_send_read(&e->session->http.dialog, on_noted);
-	else
-		end_look(e, true);
+	const struct noted_account account = noted_account_of(e);
+	struct dialog *d = &e->session->http.dialog;
+
+	for (e->part = from; e->part < NOTED_PARTS; e->part++) {
+		if (noted_states_ask(&account, &e->told, e->part, dialog_arena(d),
+				     dialog_read(d, TM__READ__WHAT_METADATA)->metadata)) {
+			dialog_send_read(d, on_noted);
+			return;
+		}
+	}
+	end_look(e, true);
 }
 
 static void on_state(struct dialog *d, const Tm__ReadFrame *f)

@@ -68,14 +68,20 @@ static void add_urls(const struct jmap_session *s, json_t *to)
 
 struct jmap_offer jmap_offer_of(const struct jmap_session *s)
 {
-	struct jmap_offer o = { .capabilities = JMAP_CORE | JMAP_MAIL | JMAP_QUOTA,
-				.upload_max_bytes = message_limit(s->http.dialog.client.front) };
+	const struct front *front = s->http.dialog.client.front;
+	const struct config *config = front_config(front);
+	const struct jmap *j = jmap_of(s);
+	struct jmap_offer o = { .capabilities = jmap_capabilities_with(j->sieve != NULL,
+								       j->sending != NULL),
+				.upload_max_bytes = message_limit(front) };
 
-	if (jmap_of(s)->sending != NULL)
-		o.capabilities |= JMAP_SUBMISSION | (jmap_of(s)->sieve != NULL ? JMAP_VACATION : 0);
-	if (jmap_of(s)->sieve != NULL) {
-		o.capabilities |= JMAP_SIEVE;
-		o.sieve_extensions = sieve_extensions(jmap_of(s)->sieve);
+	if (j->sieve != NULL)
+		o.sieve_extensions = sieve_extensions(j->sieve);
+	if (config != NULL && config->push.enabled &&
+	    router_knows(front_router(front), FEATURE_PUSH)) {
+		o.capabilities |= JMAP_WEB_PUSH;
+		o.auth = front_options(front)->auth;
+		o.push_key_version = (uint32_t)config->push.key_version;
 	}
 	return o;
 }

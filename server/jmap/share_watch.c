@@ -167,6 +167,11 @@ void share_watches_look(struct share_watches *all, const struct jmap_guest *g)
 	arena_free(&scratch);
 }
 
+unsigned share_watches_count(const struct share_watches *all)
+{
+	return all->owners == NULL ? 0 : all->owners->len;
+}
+
 bool share_watches_are_asking(const struct share_watches *all)
 {
 	for (guint i = 0; all->owners != NULL && i < all->owners->len; i++)

@@ -28,6 +28,7 @@ struct share_watches *share_watches_new(const struct share_watcher *w);
 void share_watches_free(struct share_watches **all);
 /* Watch the owners of now, and ask those that are due. */
 void share_watches_look(struct share_watches *all, const struct jmap_guest *g);
+unsigned share_watches_count(const struct share_watches *all);
 bool share_watches_are_asking(const struct share_watches *all);
 
 #endif

@@ -33,16 +33,24 @@ static void read_id(struct told_states *t, struct span id)
 	g_free(text);
 }
 
-void told_states_put_id(const struct told_states *t, struct buf *out)
+char *told_states_id(const struct told_states *t)
 {
 	const char *own = json_string_value(json_object_get(t->known, t->own)), *key;
+	GString *id = g_string_new(own == NULL ? TOLD_STATES_NONE : own);
 	json_t *state;
 
-	buf_printf(out, "id: %s", own == NULL ? "0" : own);
 	json_object_foreach (t->known, key, state)
 		if (strcmp(key, t->own) != 0)
-			buf_printf(out, ";%s=%s", key, json_string_value(state));
-	buf_putc(out, '\n');
+			g_string_append_printf(id, ";%s=%s", key, json_string_value(state));
+	return g_string_free(id, FALSE);
+}
+
+void told_states_put_id(const struct told_states *t, struct buf *out)
+{
+	char *id = told_states_id(t);
+
+	buf_printf(out, "id: %s\n", id);
+	g_free(id);
 }
 
 void told_states_begin(struct told_states *t, const char *own, const char *types,
@@ -130,17 +138,45 @@ void told_states_take(struct told_states *t, const char *type, json_t *state)
 	json_decref(state);
 }
 
+void told_states_take_account(struct told_states *t, const char *account, json_t *states)
+{
+	static const char *const of_mail[] = { "Email", "Mailbox", "Thread", "EmailDelivery",
+					       NULL };
+	const char *email = json_string_value(json_object_get(states, "Email")), *type;
+	const char *delivery = json_string_value(json_object_get(states, "EmailDelivery"));
+	Tm__EmailState now, arrival;
+	json_t *state;
+
+	if (email != NULL && delivery != NULL && jmap_read_state(email, &now) &&
+	    jmap_read_state(delivery, &arrival))
+		told_states_take_mail(t, account, &now, arrival.number, false);
+	json_object_foreach (states, type, state)
+		if (!g_strv_contains(of_mail, type))
+			told_states_take(t, type, json_incref(state));
+}
+
 void told_states_forget(struct told_states *t, const char *account)
 {
 	(void)json_object_del(t->known, account);
 	(void)json_object_del(t->news, account);
 }
 
-bool told_states_put_news(struct told_states *t, struct buf *out)
+json_t *told_states_take_change(struct told_states *t)
 {
 	if (json_object_size(t->news) == 0)
-		return false;
+		return NULL;
 	json_t *change = json_pack("{s:s,s:o}", "@type", "StateChange", "changed", t->news);
+
+	t->news = json_object();
+	return change;
+}
+
+bool told_states_put_news(struct told_states *t, struct buf *out)
+{
+	json_t *change = told_states_take_change(t);
+
+	if (change == NULL)
+		return false;
 	char *text = json_dumps(change, JSON_COMPACT);
 
 	buf_puts(out, "event: state\n");
@@ -148,6 +184,5 @@ bool told_states_put_news(struct told_states *t, struct buf *out)
 	buf_printf(out, "data: %s\n\n", text);
 	free(text);
 	json_decref(change);
-	t->news = json_object();
 	return true;
 }

@@ -12,6 +12,9 @@
 
 #include <jansson.h>
 
+/* The id of a client that has been here, but knows no state. */
+#define TOLD_STATES_NONE "0"
+
 struct told_states {
 	char *own;     /* the id of the client's account */
 	char **types;  /* that it wants to hear of; NULL: all */
@@ -32,9 +35,15 @@ void told_states_take_mail(struct told_states *t, const char *account, const Tm_
 			   uint64_t arrived, bool is_new);
 /* That of another type of the client's own account. Takes the reference. */
 void told_states_take(struct told_states *t, const char *type, json_t *state);
+/* Takes all states of an account from its entry in the `news` of a client that wants all types. */
+void told_states_take_account(struct told_states *t, const char *account, json_t *states);
 /* The account is not shared any more. */
 void told_states_forget(struct told_states *t, const char *account);
 
+/* Returns the id, for g_free(). */
+char *told_states_id(const struct told_states *t);
+/* Returns a StateChange with all news, which are none then, or NULL if there are none. */
+json_t *told_states_take_change(struct told_states *t);
 /* Append the line with the id. */
 void told_states_put_id(const struct told_states *t, struct buf *out);
 /* Append an event with all news, which are none then. False: there are none. */

@@ -156,6 +156,7 @@ int files_check(const struct config *c, const char *name, struct buf *errors, st
 	check_data(&k, c);
 	check_users(&k, c);
 	check_there(&k, c, "rspamd.password-file", c->rspamd.password_file, true);
+	check_there(&k, c, "push.ca", c->push.ca, true);
 	check_scripts(&k, c);
 	if (c->cluster.is_there)
 		check_pair(&k, etcd, &client);

@@ -258,6 +258,7 @@ static int open_node(struct server *s)
 		.disk_failed = disk_failed,
 		.tell_seen = tell_seen,
 		.noticed = server_on_notice,
+		.reports_changes = c->push.enabled,
 		.data = s,
 	};
 	o.unwanted_seconds = s->options.collect_after;
@@ -560,6 +561,8 @@ static int open_all(struct server *s)
 		rc = open_fronts(s);
 	if (rc == OK)
 		rc = server_open_learner(s);
+	if (rc == OK)
+		rc = server_open_push(s);
 	if (rc != OK)
 		return rc;
 	process_metrics_register(s->metrics);
@@ -807,6 +810,7 @@ void server_close(struct server **ss)
 	sieve_close(&s->sieve);
 	relay_close(&s->relay);
 	spam_learner_stop(s->learner);
+	server_close_push(s);
 	auth_stop(s->auth);
 	workpool_close(&s->jmap_parsers);
 	eraser_stop(s->eraser);

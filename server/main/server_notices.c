@@ -1,9 +1,12 @@
-/* server_notices.c: connects the leader's notices to the quota warnings and to spam learning. */
+/* server_notices.c: connects the leader's notices to quota warnings, spam learning and web push. */
+#include "server/jmap/pusher.h"
 #include "server/jobs/quota_warning.h"
 #include "server/main/server_private.h"
+#include "server/push/push_sender.h"
 #include "server/spam/spam_learner.h"
 #include "storage/base/err.h"
 #include "storage/base/logfmt.h"
+#include "storage/base/mem.h"
 
 int server_open_learner(struct server *s)
 {
@@ -20,12 +23,48 @@ int server_open_learner(struct server *s)
 	return rc;
 }
 
+int server_open_push(struct server *s)
+{
+	if (!s->config.push.enabled)
+		return OK;
+	int rc = push_sender_open(s->metrics, &s->push_sender);
+
+	if (rc != OK) {
+		log_error("cannot start web push", LOG_ERR(rc));
+		return rc;
+	}
+	s->pushers = mem_zalloc(s->loop_count, sizeof(struct pusher *));
+	for (unsigned i = 0; i < s->loop_count; i++)
+		s->pushers[i] = pusher_new(&(struct pusher_options){
+			s->fronts[i], s->push_sender, s->sieve != NULL, s->relay != NULL });
+	return OK;
+}
+
+void server_close_push(struct server *s)
+{
+	push_sender_close(&s->push_sender);
+	for (unsigned i = 0; s->pushers != NULL && i < s->loop_count; i++)
+		pusher_free(&s->pushers[i]);
+	free(s->pushers);
+	s->pushers = NULL;
+}
+
 void server_on_notice(void *server, struct loop *l, const struct notice *n)
 {
 	const struct server *s = server;
 
-	if (n->kind == NOTICE_QUOTA)
-		quota_warning_send(front_of(l), n);
-	else if (s->learner != NULL)
-		spam_learner_add(s->learner, n);
+	switch (n->kind) {
+	case NOTICE_QUOTA: quota_warning_send(front_of(l), n); break;
+	case NOTICE_SPAM:
+	case NOTICE_HAM:
+		if (s->learner != NULL)
+			spam_learner_add(s->learner, n);
+		break;
+	case NOTICE_CHANGE:
+	case NOTICE_PUSH:
+	case NOTICE_LEADER:
+		if (s->pushers != NULL)
+			pusher_notice(s->pushers[loop_index(l)], n);
+		break;
+	}
 }

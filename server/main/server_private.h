@@ -48,8 +48,10 @@ struct server {
 	struct users *users; /* NULL: this server alone knows its accounts */
 	struct sieve *sieve; /* NULL: mail is not filtered */
 	struct script_files *script_files;
-	struct relay *relay;          /* NULL: nothing is sent */
-	struct spam_learner *learner; /* NULL: spam is not learned */
+	struct relay *relay;             /* NULL: nothing is sent */
+	struct spam_learner *learner;    /* NULL: spam is not learned */
+	struct push_sender *push_sender; /* NULL: web push is off */
+	struct pusher **pushers;         /* likewise; one for each loop */
 	struct auth *auth;
 	struct tls *tls;
 	struct imap_service *imap;
@@ -117,6 +119,10 @@ int server_read_scripts(struct server *s, const struct config *c, struct buf *wh
 
 /* Returns 0 or an error, which it has logged. */
 int server_open_learner(struct server *s);
+/* Likewise. */
+int server_open_push(struct server *s);
+/* After the loops have ended, and before they are destroyed. */
+void server_close_push(struct server *s);
 /* Implements node_options.noticed. */
 void server_on_notice(void *server, struct loop *l, const struct notice *n);
 

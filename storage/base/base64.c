@@ -65,3 +65,31 @@ int base64_take(struct span text, struct buf *out)
 		out->bytes = before;
 	return rc;
 }
+
+void base64url_put(struct buf *out, struct span bytes)
+{
+	size_t start = out->bytes;
+
+	base64_put(out, bytes);
+	while (out->bytes > start && out->at[out->bytes - 1] == '=')
+		out->bytes--;
+	for (size_t i = start; i < out->bytes; i++)
+		if (out->at[i] == '+' || out->at[i] == '/')
+			out->at[i] = out->at[i] == '+' ? '-' : '_';
+}
+
+int base64url_take(struct span text, struct buf *out)
+{
+	struct buf standard = { 0 };
+
+	buf_put_span(&standard, text);
+	for (size_t i = 0; i < standard.bytes; i++)
+		if (standard.at[i] == '-' || standard.at[i] == '_')
+			standard.at[i] = standard.at[i] == '-' ? '+' : '/';
+	while (standard.bytes % 4 != 0)
+		buf_putc(&standard, '=');
+	int rc = base64_take(buf_span(&standard), out);
+
+	buf_free(&standard);
+	return rc;
+}

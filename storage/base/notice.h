@@ -14,6 +14,7 @@ enum notice_kind {
 	/* These two have only `account`. */
 	NOTICE_CHANGE, /* something in the account has changed */
 	NOTICE_PUSH,   /* its push subscriptions have changed; all replicas report this */
+	NOTICE_LEADER, /* this node now leads `partition`, and may have missed notices */
 };
 
 struct notice {
@@ -22,6 +23,7 @@ struct notice {
 	const char *account; /* as in Op.account */
 	const char *name;    /* the account's name for users */
 	account_id account_id;
+	partition_id partition; /* NOTICE_LEADER */
 
 	/* NOTICE_QUOTA */
 	struct quota_level level;

@@ -1,6 +1,6 @@
 /* directory.h: the rows that belong to a partition but to no account: domains, their members,
- * aliases and admin tokens. Push subscriptions are here too, so that a new leader finds them without
- * loading accounts. A row has a text as its key, whose prefix tells its kind.
+ * aliases and admin tokens. Push subscriptions are here too, so that a new leader finds them
+ * without loading accounts. A row has a text as its key, whose prefix tells its kind.
  *
  * The rows are small, so every replica holds all of them in memory, in their encoded form. Reads
  * and ops therefore never wait for the disk. Only committed records change the directory.

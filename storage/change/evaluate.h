@@ -42,6 +42,7 @@ struct evaluation {
 	bool own_seen;                     /* \Seen is each reader's own where nobody has chosen */
 	bool remembers;                    /* it gets into the accounts' history */
 	bool subjects;                     /* ... with what people wrote */
+	bool sends_push;                   /* this node sends push messages */
 	bool imports;                      /* the op brings what another server has */
 	uint64_t reader;                   /* who asks, as rows of his name him (own_state.h) */
 	const char *const *new_folders; /* of new accounts, beside INBOX; ends with NULL; or NULL */

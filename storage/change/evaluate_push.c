@@ -87,7 +87,7 @@ static Tm__Outcome create_subscription(struct evaluation *e, const struct accoun
 
 	if (logins_are_refused(a->row))
 		return TM__OUTCOME__NO_PERMISSION;
-	if (given->credential == NULL || push_row_find(row, given->id) != NULL)
+	if (!e->sends_push || given->credential == NULL || push_row_find(row, given->id) != NULL)
 		return TM__OUTCOME__CANNOT;
 	if (row->n_subscriptions >= PUSH_SUBSCRIPTIONS_MAX)
 		return TM__OUTCOME__LIMIT;

@@ -15,6 +15,7 @@ from mails import simple_mail
 from managesievec import WORKER
 from mtac import SERVICES, mta_section
 from ports import free_ports
+from push_service import PushService, push_section
 from smtp_relay import Relay
 from tidemark import tokens
 from waiting import wait_until
@@ -49,13 +50,13 @@ class Row:
 
 
 class Site:
-    """A server with all services, an SMTP relay, and a service that knows passwords and tokens.
-    With `sweeps`, the sweeps run every second and take all mail to be 31 days old."""
+    """A server with all services, an SMTP relay, a push service, and a service that knows passwords
+    and tokens. With `sweeps`, the sweeps run every second and take all mail to be 31 days old."""
 
     lmtp_domains = DOMAIN
 
     def __init__(self, sweeps=False, data=None):
-        self.relay, self.users = Relay(), http_users.Service()
+        self.relay, self.users, self.push = Relay(), http_users.Service(), PushService()
         self.relay.start()
         self.server = s = serve()
         self.admin = s.admin
@@ -87,7 +88,7 @@ users: {url: "%s/"}
 oauth: {introspection-url: "%s/introspect", client-id: "tidemark:1", client-secret-file: "%s"}
 accounts: {folders: [Trash], keep-trash: 30d, keep-deleted: %s}
 """ % (self.relay.port, self.users.url, self.users.url, s.path("client-secret"), keep_deleted)
-        s.extra += mta_section(s.ports)
+        s.extra += mta_section(s.ports) + push_section()
         s.extra += ('console: {listen: "127.0.0.1:%(console)d", tls: "127.0.0.1:%(console_tls)d", '
                     'url: "https://console.example.org"}\n' % s.ports)
         if HAS_SIEVE:
@@ -106,6 +107,7 @@ accounts: {folders: [Trash], keep-trash: 30d, keep-deleted: %s}
 
     def close(self):
         self.stack.close()
+        self.push.close()
         code = self.server.stop()
         tail = self.server.log_tail()
         self.server.remove()
@@ -138,25 +140,25 @@ accounts: {folders: [Trash], keep-trash: 30d, keep-deleted: %s}
             m.send_raw(simple_mail("mail %d" % next(NUMBERS), to=user.name) + b".\r\n")
             return m.reply().code
 
-    @contextlib.contextmanager
-    def reloaded_with(self, options):
+    def reload(self, text):
         def reloads():
             return sum('msg="reloaded"' in line for line in list(self.server.logs))
 
-        def reload(text):
-            before = reloads()
-            with open(self.server.config, "w") as f:
-                f.write(text)
-            self.server.signal(signal.SIGHUP)
-            wait_until(lambda: reloads() > before)
+        before = reloads()
+        with open(self.server.config, "w") as f:
+            f.write(text)
+        self.server.signal(signal.SIGHUP)
+        wait_until(lambda: reloads() > before)
 
+    @contextlib.contextmanager
+    def reloaded_with(self, options):
         with open(self.server.config) as f:
             original = f.read()
-        reload(original + options)
+        self.reload(original + options)
         try:
             yield
         finally:
-            reload(original)
+            self.reload(original)
 
     @contextlib.contextmanager
     def restricted(self, name, restriction):

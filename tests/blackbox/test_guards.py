@@ -8,13 +8,14 @@ import tempfile
 import pytest
 
 pytest.register_assert_rewrite("guard_admin", "guard_console", "guard_deliveries", "guard_logins",
-                               "guard_mta", "guard_site")
+                               "guard_mta", "guard_push", "guard_site")
 
 import guard_admin  # noqa: E402
 import guard_console  # noqa: E402
 import guard_deliveries  # noqa: E402
 import guard_logins  # noqa: E402
 import guard_mta  # noqa: E402
+import guard_push  # noqa: E402
 from guard_site import GUARDS, HAS_SIEVE, Site  # noqa: E402
 from server import ROOT  # noqa: E402
 from waiting import wait_until  # noqa: E402
@@ -22,7 +23,7 @@ from waiting import wait_until  # noqa: E402
 pytestmark = pytest.mark.tidemark_only
 
 ROWS = guard_logins.rows() + guard_deliveries.rows() + guard_admin.rows() + guard_mta.rows()
-ROWS += guard_console.rows()
+ROWS += guard_console.rows() + guard_push.rows()
 
 # Where the product lists its ways in: the kind, the source files, and a pattern for the name.
 SOURCES = [
@@ -32,6 +33,7 @@ SOURCES = [
     ("login", "server/auth/auth.h", r"struct auth_attempt \*(auth_\w+)\("),
     ("endpoint", "server/jmap/jmap.c", r'\.path = "(.+?)"'),
     ("action", "server/lmtp/lmtp_decision.c", r'\{ "(\w+)", "[^"]*" \}'),
+    ("sender", "server/jmap/pusher.h", r"struct pusher \*(\w+)_new\("),
     ("sweep", "server/jobs/*.h", r"struct sweep \*(\w+)_sweep_new\("),
 ]
 

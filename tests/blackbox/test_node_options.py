@@ -94,6 +94,7 @@ def test_a_new_configuration_enables_the_client_workarounds(chosen, monkeypatch,
     chosen("--jmap proxy")
     config = Configuration(str(tmp_path / "tidemarkd.yaml"), binary())
     assert config.value("jmap.client-workarounds") == "true"
+    assert config.value("push.enabled") == "true"
 
 
 @pytest.mark.parametrize("way", ("https", "proxy"))

@@ -122,6 +122,9 @@ CASES = {
                         "tidemark_erasure_deadline_seconds" + A: "86400x600"},
                        {"tidemark_erasure_pending_seconds" + A: "86400+60x600",
                         "tidemark_erasure_deadline_seconds" + A: "0x600"}),
+    "PushFailing": (counters("tidemark_push_requests_total", "outcome", accepted=1, failed=9),
+                    counters("tidemark_push_requests_total", "outcome", accepted=90, failed=9),
+                    counters("tidemark_push_requests_total", "outcome", accepted=0, failed=1)),
     "SearchIndexBehind": ({"tidemark_search_index_behind_seconds" + A: "0+60x600"},
                           {"tidemark_search_index_behind_seconds" + A: "30x600"}),
 }

@@ -293,7 +293,7 @@ START_TEST(mistakes_say_where_and_what_is_allowed)
 	refuse("a: &x b\ndata: *x\n",
 	       "t.yaml:1:1: a: unknown option; allowed: data, hostname, loops, readers, "
 	       "partitions, imap, imaps, pop3, pop3s, lmtp, mta, sending, sieve, managesieve, "
-	       "jmap, about, "
+	       "jmap, push, about, "
 	       "sharing, "
 	       "history, erasure, scrub, admin, console, tls, auth, users, oauth, limits, proxy, "
 	       "accounts, quota, quota-warnings, rspamd, search, log, memory, cluster\n"

@@ -4,6 +4,8 @@
 
 #include <stdint.h>
 
+struct auth;
+
 /* Bits of struct jmap_method.needs. */
 enum jmap_capability {
 	JMAP_CORE = 1,
@@ -12,6 +14,7 @@ enum jmap_capability {
 	JMAP_VACATION = 8,
 	JMAP_QUOTA = 16,
 	JMAP_SIEVE = 32,
+	JMAP_WEB_PUSH = 64,
 	JMAP_OF_GUESTS = JMAP_CORE | JMAP_MAIL, /* what others' accounts have */
 };
 
@@ -20,6 +23,8 @@ struct jmap_offer {
 	unsigned capabilities;
 	uint64_t upload_max_bytes;
 	const char *sieve_extensions; /* with JMAP_SIEVE */
+	const struct auth *auth;      /* with JMAP_WEB_PUSH, as is the next; see vapid.h */
+	uint32_t push_key_version;
 };
 
 #endif

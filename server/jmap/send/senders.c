@@ -23,12 +23,12 @@ static json_t *address_of(const struct config *c, struct span account)
 	return address;
 }
 
-json_t *senders_listed(const struct dialog *d, const Tm__MetadataList *read)
+json_t *senders_listed(const struct config *c, const char *key, const char *name,
+		       const Tm__MetadataList *read)
 {
-	const struct config *c = front_config(d->client.front);
 	char **given = mail_addresses_parse(account_entry(read, ENTRY_ADDRESSES));
-	json_t *all = json_pack("[[o, o]]", address_of(c, span_str(d->who.name)),
-				address_of(c, account_key_first_name(d->who.account)));
+	json_t *all = json_pack("[[o, o]]", address_of(c, span_str(name)),
+				address_of(c, account_key_first_name(key)));
 
 	const json_t *own = json_array_get(all, 0);
 	bool is_renamed = !json_equal(json_array_get(own, 0), json_array_get(own, 1));
@@ -46,8 +46,11 @@ json_t *senders_listed(const struct dialog *d, const Tm__MetadataList *read)
 
 void senders_take(struct senders *s, const struct jmap_call *c, const Tm__MetadataList *read)
 {
+	const struct dialog *d = c->dialog;
+
 	json_decref(s->listed);
-	s->listed = senders_listed(c->dialog, read);
+	s->listed =
+		senders_listed(front_config(d->client.front), d->who.account, d->who.name, read);
 }
 
 /* ---- addresses ---- */

@@ -7,10 +7,13 @@
 #include "server/auth/sender_check.h"
 #include "server/jmap/call/method.h"
 
+struct config;
+
 /* Returns the account's own address, and the operator's from a read of ENTRY_ADDRESSES. Each
  * element is a pair: the address, and the text from which its Identity's id is derived. That text
  * stays when the account is renamed. */
-json_t *senders_listed(const struct dialog *d, const Tm__MetadataList *read);
+json_t *senders_listed(const struct config *c, const char *key, const char *name,
+		       const Tm__MetadataList *read);
 
 /* {0} knows nothing. First in what call->state points to. */
 struct senders {

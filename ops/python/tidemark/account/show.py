@@ -160,6 +160,15 @@ def app_rows(account: Item) -> Iterator[list[str]]:
         yield [clean(a["name"]), "created " + at(a["created"]), "last used " + at(a["last_used"])]
 
 
+def push_rows(account: Item) -> Iterator[list[str]]:
+    for s in account.get("push_subscriptions", []):  # nodes before 0.12.0 do not report them
+        login = ("master user " + s["master"] if s["master"] else
+                 "application password " + s["app_password"] if s["app_password"] else
+                 s["credential"])
+        state = "paused" if s["paused"] else "" if s["verified"] else "not verified"
+        yield [clean(s["service"]), clean(s["device"])[:16], clean(login), at(s["expires"]), state]
+
+
 Rows = Callable[[Item], Iterator[list[str]]]
 SECTIONS: list[tuple[str, list[str], Rows]] = [
     ("Folders", ["folder", "messages", "unread", "size", "use", "", "shared with"], folder_rows),
@@ -172,6 +181,7 @@ SECTIONS: list[tuple[str, list[str], Rows]] = [
     ("Recent deliveries and filter actions", ["last", "", "", ""], filter_rows),
     ("Recent changes", ["last", "", "", "", "by", "address"], change_rows),
     ("Application passwords", ["name", "", ""], app_rows),
+    ("Push subscriptions", ["service", "device", "created with", "expires", ""], push_rows),
 ]
 
 

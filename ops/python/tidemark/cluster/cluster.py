@@ -51,7 +51,7 @@ class Cluster:
         place, made = self.place, self.place.made
         host, ports = place.net.host("node", node), place.ports(node)
         text = configuration.alone(self.nodes.file(node, "mail"), place.folder, host, ports,
-                                   place.has_jmap_workarounds())
+                                   place.jmap_options())
         if made.etcd:
             urls = [place.etcds.url(m) for m in place.members]
             text += configuration.in_cluster(place.folder, urls, host, ports)

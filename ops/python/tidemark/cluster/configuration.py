@@ -11,6 +11,8 @@ from tidemark.configuration import quoted
 
 WORKAROUNDS = "client-workarounds: true"
 WORKAROUNDS_PROTOCOL = 7  # of the first release that has this option
+PUSH = "push: {enabled: true}"
+PUSH_PROTOCOL = 8  # likewise
 
 
 @functools.cache
@@ -20,21 +22,23 @@ def protocol_of(binary: str) -> int:
     return int(protocol.group(1)) if protocol else 0
 
 
-def knows_workarounds(binary: str) -> bool:
-    return protocol_of(binary) >= WORKAROUNDS_PROTOCOL
+def new_jmap_options(binary: str) -> list[str]:
+    """Returns those of WORKAROUNDS and PUSH that the program knows."""
+    since = {WORKAROUNDS: WORKAROUNDS_PROTOCOL, PUSH: PUSH_PROTOCOL}
+    return [option for option, protocol in since.items() if protocol_of(binary) >= protocol]
 
 
-def alone(data: str, tls: str, host: str, ports: dict[str, int], workarounds: bool) -> str:
-    """`tls`: the folder with cert.pem and key.pem. `ports`: by service. `workarounds`: the value of
-    jmap.client-workarounds. Each line of NODE_OPTIONS in the environment adds or replaces a
-    section."""
+def alone(data: str, tls: str, host: str, ports: dict[str, int], jmap: list[str]) -> str:
+    """`tls`: the folder with cert.pem and key.pem. `ports`: by service. `jmap`: some of
+    new_jmap_options(). Each line of NODE_OPTIONS in the environment adds or replaces a section."""
     lines = ["data: " + quoted(data)]
     lines += ['%s: {listen: "%s:%d"}' % (service, host, ports[service])
               for service in ("imap", "imaps", "lmtp", "admin")]
     if "jmap" in ports:
         secure = ', tls: "%s:%d"' % (host, ports["jmaps"]) if "jmaps" in ports else ""
-        more = secure + (", " + WORKAROUNDS if workarounds else "")
+        more = secure + (", " + WORKAROUNDS if WORKAROUNDS in jmap else "")
         lines.append('jmap: {listen: "%s:%d"%s}' % (host, ports["jmap"], more))
+        lines += [PUSH] if PUSH in jmap else []
     lines += ["tls: {certificates: [{certificate: %s, key: %s}]}" % (
         quoted(tls + "/cert.pem"), quoted(tls + "/key.pem")),
         "auth: {plaintext_on_loopback: true}", *os.environ.get("NODE_OPTIONS", "").splitlines()]

@@ -3,7 +3,7 @@
     cluster         what it was made with: uuid, base port, members of etcd, partitions, nodes,
                     binary
     created         once the rows in etcd and the nodes' identities are there
-    jmap            if its nodes serve JMAP; not empty if they enable jmap.client-workarounds
+    jmap            if its nodes serve JMAP; its lines are their new_jmap_options()
     net             see net.py
     key             the cluster key: one or two lines "GENERATION 64-HEX-DIGITS"
     cert.pem        and key.pem, for IMAP
@@ -80,8 +80,8 @@ class Place:
     def has_jmap(self) -> bool:
         return os.path.exists(self.file("jmap"))
 
-    def has_jmap_workarounds(self) -> bool:
-        return self.has_jmap() and os.path.getsize(self.file("jmap")) > 0
+    def jmap_options(self) -> list[str]:
+        return read(self.file("jmap")).splitlines() if self.has_jmap() else []
 
     def ports(self, node: int) -> dict[str, int]:
         """By service. Bulk and heartbeats have the two behind control."""

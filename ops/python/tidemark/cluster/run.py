@@ -14,7 +14,7 @@ from typing import NoReturn, Optional
 from tidemark import certificates, programs
 from tidemark.admin import Admin
 from tidemark.cluster import console
-from tidemark.cluster.configuration import WORKAROUNDS, alone, knows_workarounds
+from tidemark.cluster.configuration import alone, new_jmap_options
 from tidemark.configuration import Configuration
 from tidemark.first_accounts import DEMO, Account, account, default_accounts, put_account
 from tidemark.messages import Trouble, command_of, complain, print_json, run, say
@@ -85,15 +85,17 @@ class Server:
 
     # ---- its start ----
 
-    def wants_workarounds(self) -> bool:
-        """A server that has served JMAP without jmap.client-workarounds continues to do so."""
+    def jmap_options(self) -> list[str]:
+        """A server that has served JMAP without one of these options continues to do so."""
         before = Configuration(self.config, self.binary)
-        is_off = before.has("jmap") and WORKAROUNDS not in before.text()
-        return "jmap" in self.said.ports and not is_off and knows_workarounds(self.binary)
+        if "jmap" not in self.said.ports:
+            return []
+        return [option for option in new_jmap_options(self.binary)
+                if not before.has("jmap") or option in before.text()]
 
     def write_config(self) -> None:
         config = alone(self.file("mail"), self.data, "127.0.0.1", self.said.ports,
-                       self.wants_workarounds())
+                       self.jmap_options())
         with open(self.config, "w", encoding="utf-8") as f:
             f.write(config + self.sieve_config() + self.mta_config())
         console.configure(self.config, self.binary, self.said.ports.pop("console", 0))

@@ -12,7 +12,7 @@ from tidemark import certificates
 from tidemark.cluster import console
 from tidemark.cluster.changes import add_node
 from tidemark.cluster.cluster import ETCD_IS_OLDER, Cluster, find_binary
-from tidemark.cluster.configuration import WORKAROUNDS, knows_workarounds
+from tidemark.cluster.configuration import new_jmap_options
 from tidemark.cluster.keys import new_key
 from tidemark.cluster.place import Made, Place, made_of
 from tidemark.cluster.said import Said
@@ -134,7 +134,7 @@ def make(cluster: Cluster, data: str, jmap: bool) -> None:
     refuse_used_ports(made)
     made.write(place.folder)
     if jmap:
-        write(place.file("jmap"), WORKAROUNDS if knows_workarounds(cluster.binary) else "", 0o600)
+        write(place.file("jmap"), "\n".join(new_jmap_options(cluster.binary)), 0o600)
     certificates.make_for_localhost(place.folder)
     if made.etcd:
         write(place.file("key"), "1 %s\n" % new_key(), 0o600)

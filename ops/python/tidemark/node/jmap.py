@@ -68,6 +68,8 @@ def choose(config: Configuration, said: Said) -> None:
                       port)
     address = ('tls: "*:%d"' if said.jmap == "https" else 'listen: "127.0.0.1:%d"') % port
     said.jmap_lines = "jmap: {%s, client-workarounds: true}\n" % address
+    if not config.has("push"):
+        said.jmap_lines += "push: {enabled: true}\n"
 
 
 def configure(config: Configuration, said: Said) -> bool:

@@ -1,0 +1,442 @@
+#include "server/push/push_sender.h"
+
+#include "server/push/push_url.h"
+#include "storage/base/clock.h"
+#include "storage/base/err.h"
+#include "storage/base/logfmt.h"
+#include "storage/base/loop.h"
+#include "storage/base/metrics.h"
+#include "storage/base/thread.h"
+
+#include <assert.h>
+#include <glib.h>
+
+enum {
+	STARTS_PER_TURN = 32,
+	IDLE_CONNECTIONS_MAX = 256,
+	VERIFICATION_INTERVAL_MILLISECONDS = 100, /* per service, after a burst */
+	VERIFICATION_BURST = 100,
+	POLL_MILLISECONDS = 60 * 1000,
+	TOKEN_REUSE_SECONDS = 3600,
+	LOG_MILLISECONDS = 10 * 1000,
+};
+
+/* A service without a running request may use twice the total, so that others cannot starve it. */
+static const struct {
+	unsigned per_service, total;
+} lane_limits[PUSH_LANES] = {
+	[PUSH_LANE_CHANGE] = { 256, 384 },
+	[PUSH_LANE_RETRY] = { 32, 64 },
+	[PUSH_LANE_VERIFICATION] = { 32, 64 },
+};
+
+/* The server at one origin. */
+struct push_service {
+	char *origin;
+	GQueue waiting[PUSH_LANES]; /* struct push_post */
+	unsigned running[PUSH_LANES];
+	GList turn; /* in push_sender.turns while posts wait; otherwise its data is NULL */
+	uint64_t verification_until_ms;
+	uint64_t used_ms;
+
+	struct buf authorization; /* with a NUL; made from the following */
+	const struct config *config;
+	uint64_t key_hash;
+	int64_t signed_at;
+};
+
+struct push_post {
+	struct message message; /* first; to the sender, and back */
+
+	/* Fixed. */
+	struct loop *loop;
+	push_done *done;
+	void *data;
+	struct arena arena;
+	const struct config *config;
+	struct vapid_key vapid;
+	enum push_lane lane;
+	int64_t expires;
+
+	/* Shared. */
+	_Atomic bool is_cancelled;
+
+	/* The sender's thread, and then the loop. */
+	struct push_request request;
+	struct push_service *service;
+	GList link; /* in the service's queue, and then in push_sender.running */
+	struct push_result result;
+};
+
+struct push_sender {
+	/* Fixed. */
+	pthread_t thread;
+	CURLM *multi;
+	struct counter *outcomes[PUSH_OUTCOMES];
+	struct gauge *pending;
+
+	/* Shared. */
+	struct inbox inbox;
+	_Atomic bool is_closing;
+
+	/* The sender's thread. */
+	GHashTable *services; /* origin -> struct push_service */
+	GQueue turns;         /* of the services with waiting posts */
+	GQueue running;       /* struct push_post */
+	unsigned lane_running[PUSH_LANES];
+	uint64_t quiet_until_ms, next_sweep_ms;
+};
+
+/* ---- results ---- */
+
+static void free_post(struct message *m)
+{
+	struct push_post *post = (struct push_post *)m;
+
+	arena_wipe(&post->arena);
+	explicit_bzero(post, sizeof(*post));
+	g_free(post);
+}
+
+static void deliver_result(struct message *m, void *loop)
+{
+	const struct push_post *post = (struct push_post *)m;
+
+	(void)loop;
+	if (!atomic_load(&post->is_cancelled))
+		post->done(post->data, &post->result);
+	free_post(m);
+}
+
+static void return_post(struct push_sender *s, struct push_post *post)
+{
+	gauge_add(s->pending, -1);
+	post->message = (struct message){ .deliver = deliver_result, .drop = free_post };
+	inbox_force_one(loop_inbox(post->loop), &post->message);
+}
+
+/* The path of the URL is the subscriber's secret, so the log has only the origin. */
+static void finish_post(struct push_sender *s, struct push_post *post, CURLcode rc)
+{
+	push_request_end(&post->request, rc, &post->result);
+	counter_add(s->outcomes[post->result.outcome], 1);
+	/* Only push services respond like this (RFC 8030, section 5), and they need no limit. */
+	if (post->lane == PUSH_LANE_VERIFICATION &&
+	    (post->result.status == 201 || post->result.status == 202))
+		post->service->verification_until_ms -= VERIFICATION_INTERVAL_MILLISECONDS;
+	if (post->result.outcome != PUSH_ACCEPTED && post->result.outcome != PUSH_GONE &&
+	    clock_boot_ms() >= s->quiet_until_ms) {
+		s->quiet_until_ms = clock_boot_ms() + LOG_MILLISECONDS;
+		log_warn("a push service did not accept a message",
+			 LOG_STR("url", post->service->origin), LOG_STR("why", post->result.error));
+	}
+	return_post(s, post);
+}
+
+static void finish_transfer(struct push_sender *s, struct push_post *post, CURLcode rc)
+{
+	(void)curl_multi_remove_handle(s->multi, post->request.easy);
+	g_queue_unlink(&s->running, &post->link);
+	post->service->running[post->lane]--;
+	s->lane_running[post->lane]--;
+	finish_post(s, post, rc);
+}
+
+static void run_transfers(struct push_sender *s)
+{
+	const CURLMsg *m;
+	int count = 0;
+
+	(void)curl_multi_perform(s->multi, &count);
+	while ((m = curl_multi_info_read(s->multi, &count)) != NULL) {
+		char *post = NULL;
+
+		(void)curl_easy_getinfo(m->easy_handle, CURLINFO_PRIVATE, &post);
+		finish_transfer(s, (struct push_post *)(void *)post, m->data.result);
+	}
+}
+
+/* ---- starting requests ---- */
+
+/* Returns NULL if no token can be made. Some services refuse tokens that change too often. */
+static const char *authorization_for(const struct push_post *post)
+{
+	struct push_service *service = post->service;
+	int64_t now = clock_real_seconds();
+
+	if (service->authorization.bytes > 0 && service->key_hash == post->vapid.hash &&
+	    service->config == post->config && now >= service->signed_at &&
+	    now < service->signed_at + TOKEN_REUSE_SECONDS)
+		return service->authorization.at;
+	const struct config *c = post->config;
+	char *contact = c->push.contact != NULL
+				? g_strdup(c->push.contact)
+				: g_strconcat("mailto:postmaster@", c->hostname, NULL);
+
+	buf_reset(&service->authorization);
+	if (vapid_put_authorization(&post->vapid, service->origin, contact, now,
+				    &service->authorization))
+		buf_putc(&service->authorization, '\0');
+	g_free(contact);
+	service->config = c;
+	service->key_hash = post->vapid.hash;
+	service->signed_at = now;
+	return service->authorization.bytes > 0 ? service->authorization.at : NULL;
+}
+
+static void start_post(struct push_sender *s, struct push_post *post)
+{
+	if (atomic_load(&post->is_cancelled) || clock_real_seconds() >= post->expires) {
+		post->result = (struct push_result){ .outcome = PUSH_FAILED, .error = "Expired" };
+		return_post(s, post);
+		return;
+	}
+	const char *authorization = authorization_for(post);
+	CURL *easy =
+		authorization == NULL ? NULL : push_request_begin(&post->request, authorization);
+
+	if (easy == NULL || curl_easy_setopt(easy, CURLOPT_PRIVATE, post) != CURLE_OK ||
+	    curl_multi_add_handle(s->multi, easy) != CURLM_OK) {
+		finish_post(s, post, CURLE_FAILED_INIT);
+		return;
+	}
+	if (post->lane == PUSH_LANE_VERIFICATION)
+		post->service->verification_until_ms =
+			MAX(post->service->verification_until_ms, clock_boot_ms()) +
+			VERIFICATION_INTERVAL_MILLISECONDS;
+	post->service->running[post->lane]++;
+	s->lane_running[post->lane]++;
+	g_queue_push_tail_link(&s->running, &post->link);
+}
+
+static bool may_start(const struct push_sender *s, const struct push_service *service,
+		      enum push_lane lane)
+{
+	const uint64_t burst_ms = (uint64_t)VERIFICATION_BURST * VERIFICATION_INTERVAL_MILLISECONDS;
+	unsigned own = service->running[lane];
+
+	return service->waiting[lane].length > 0 && own < lane_limits[lane].per_service &&
+	       s->lane_running[lane] < lane_limits[lane].total * (own == 0 ? 2 : 1) &&
+	       (lane != PUSH_LANE_VERIFICATION ||
+		service->verification_until_ms < clock_boot_ms() + burst_ms);
+}
+
+/* Starts up to one post in each lane, and returns their number. */
+static unsigned serve_next_service(struct push_sender *s)
+{
+	struct push_service *service = g_queue_pop_head_link(&s->turns)->data;
+	unsigned started = 0, waiting = 0;
+
+	for (enum push_lane lane = 0; lane < PUSH_LANES; lane++) {
+		if (may_start(s, service, lane)) {
+			start_post(s, g_queue_pop_head_link(&service->waiting[lane])->data);
+			started++;
+		}
+		waiting += service->waiting[lane].length;
+	}
+	service->used_ms = clock_boot_ms();
+	if (waiting > 0)
+		g_queue_push_tail_link(&s->turns, &service->turn);
+	else
+		service->turn.data = NULL;
+	return started;
+}
+
+/* The services take turns. Returns whether a post was started. */
+static bool start_posts(struct push_sender *s)
+{
+	unsigned started = 0, blocked = 0;
+
+	while (blocked < s->turns.length && started < STARTS_PER_TURN) {
+		unsigned count = serve_next_service(s);
+
+		started += count;
+		blocked = count > 0 ? 0 : blocked + 1;
+	}
+	return started > 0;
+}
+
+/* ---- services ---- */
+
+static void queue_post(struct message *m, void *sender)
+{
+	struct push_post *post = (struct push_post *)m;
+	struct push_sender *s = sender;
+	char *origin = push_url_origin(post->request.url);
+
+	if (origin == NULL) {
+		push_request_end(&post->request, CURLE_URL_MALFORMAT, &post->result);
+		return_post(s, post);
+		return;
+	}
+	struct push_service *service = g_hash_table_lookup(s->services, origin);
+
+	if (service == NULL) {
+		service = g_new0(struct push_service, 1);
+		service->origin = g_steal_pointer(&origin);
+		(void)g_hash_table_insert(s->services, service->origin, service);
+	}
+	g_free(origin);
+	post->service = service;
+	post->link.data = post;
+	g_queue_push_tail_link(&service->waiting[post->lane], &post->link);
+	if (service->turn.data == NULL) {
+		service->turn.data = service;
+		g_queue_push_tail_link(&s->turns, &service->turn);
+	}
+}
+
+static void free_service(gpointer data)
+{
+	struct push_service *service = data;
+
+	for (enum push_lane lane = 0; lane < PUSH_LANES; lane++) {
+		assert(service->running[lane] == 0);
+		while (service->waiting[lane].length > 0)
+			free_post(g_queue_pop_head_link(&service->waiting[lane])->data);
+	}
+	buf_free(&service->authorization);
+	g_free(service->origin);
+	g_free(service);
+}
+
+static gboolean is_unused(gpointer origin, gpointer value, gpointer unused)
+{
+	const struct push_service *service = value;
+
+	(void)origin;
+	(void)unused;
+	for (enum push_lane lane = 0; lane < PUSH_LANES; lane++)
+		if (service->running[lane] > 0 || service->waiting[lane].length > 0)
+			return false;
+	return clock_boot_ms() > service->used_ms + (uint64_t)TOKEN_REUSE_SECONDS * 1000;
+}
+
+/* ---- the thread ---- */
+
+static void *run_sender(void *sender)
+{
+	struct push_sender *s = sender;
+
+	(void)pthread_setname_np(pthread_self(), "push");
+	while (!atomic_load(&s->is_closing)) {
+		(void)inbox_deliver(&s->inbox);
+		run_transfers(s);
+		if (clock_boot_ms() >= s->next_sweep_ms) {
+			s->next_sweep_ms = clock_boot_ms() + POLL_MILLISECONDS;
+			(void)g_hash_table_foreach_remove(s->services, is_unused, NULL);
+		}
+		if (start_posts(s))
+			continue;
+		int ms = s->turns.length > 0 ? VERIFICATION_INTERVAL_MILLISECONDS
+					     : POLL_MILLISECONDS;
+
+		if (inbox_may_sleep(&s->inbox))
+			(void)curl_multi_poll(s->multi, NULL, 0, ms, NULL);
+		inbox_woke(&s->inbox);
+	}
+	return NULL;
+}
+
+static void wake_sender(void *sender)
+{
+	(void)curl_multi_wakeup(((struct push_sender *)sender)->multi);
+}
+
+struct push_post *push_send(struct push_sender *s, const struct push_message *m, struct loop *l,
+			    push_done *done, void *data)
+{
+	struct push_post *post = g_new(struct push_post, 1);
+
+	assert(m->text.bytes > 0 && m->lane < PUSH_LANES);
+	*post = (struct push_post){ .message = { .deliver = queue_post, .drop = free_post },
+				    .loop = l,
+				    .done = done,
+				    .data = data,
+				    .config = m->config,
+				    .vapid = *m->vapid,
+				    .lane = m->lane,
+				    .expires = m->expires };
+	arena_init(&post->arena);
+	post->request = (struct push_request){
+		.config = &m->config->push,
+		.url = arena_strdup(&post->arena, span_str(m->url)),
+		.keys = { arena_copy(&post->arena, m->keys.p256dh),
+			  arena_copy(&post->arena, m->keys.auth) },
+		.text = arena_copy(&post->arena, m->text),
+		.is_urgent = m->is_urgent,
+	};
+	gauge_add(s->pending, 1);
+	inbox_force_one(&s->inbox, &post->message);
+	return post;
+}
+
+void push_post_cancel(struct push_post **post)
+{
+	if (*post != NULL)
+		atomic_store(&(*post)->is_cancelled, true);
+	*post = NULL;
+}
+
+/* ---- life ---- */
+
+static void register_push_metrics(struct push_sender *s, struct metrics *m)
+{
+	static const char *const labels[PUSH_OUTCOMES] = {
+		[PUSH_ACCEPTED] = "outcome=\"accepted\"",
+		[PUSH_GONE] = "outcome=\"gone\"",
+		[PUSH_THROTTLED] = "outcome=\"throttled\"",
+		[PUSH_REJECTED] = "outcome=\"rejected\"",
+		[PUSH_FAILED] = "outcome=\"failed\"",
+		[PUSH_DENIED] = "outcome=\"denied\"",
+	};
+
+	for (int i = 0; i < PUSH_OUTCOMES; i++)
+		s->outcomes[i] = metrics_counter(m, "tidemark_push_requests_total", labels[i],
+						 "Requests to push services.");
+	s->pending = metrics_gauge(m, "tidemark_push_pending", NULL,
+				   "Push messages that are queued or being sent.");
+}
+
+static void free_sender(struct push_sender *s)
+{
+	(void)inbox_deliver(&s->inbox);
+	s->quiet_until_ms = UINT64_MAX;
+	while (s->running.length > 0)
+		finish_transfer(s, g_queue_peek_head(&s->running), CURLE_ABORTED_BY_CALLBACK);
+	g_hash_table_destroy(s->services);
+	(void)curl_multi_cleanup(s->multi);
+	curl_global_cleanup();
+	g_aligned_free(s);
+}
+
+int push_sender_open(struct metrics *m, struct push_sender **ret)
+{
+	if (curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK)
+		return ERR_IO;
+	struct push_sender *s = g_aligned_alloc0(1, sizeof(*s), _Alignof(struct push_sender));
+
+	inbox_init(&s->inbox, 1, s, wake_sender, s);
+	register_push_metrics(s, m);
+	s->services = g_hash_table_new_full(g_str_hash, g_str_equal, NULL, free_service);
+	s->multi = curl_multi_init();
+	if (s->multi == NULL ||
+	    curl_multi_setopt(s->multi, CURLMOPT_MAXCONNECTS, (long)IDLE_CONNECTIONS_MAX) !=
+		    CURLM_OK ||
+	    thread_start(&s->thread, run_sender, s) != OK) {
+		free_sender(s);
+		return ERR_IO;
+	}
+	*ret = s;
+	return OK;
+}
+
+void push_sender_close(struct push_sender **s)
+{
+	if (*s == NULL)
+		return;
+	atomic_store(&(*s)->is_closing, true);
+	wake_sender(*s);
+	(void)pthread_join((*s)->thread, NULL);
+	g_clear_pointer(s, free_sender);
+}

@@ -1,0 +1,56 @@
+"""Web push in a cluster: any node takes subscriptions and changes, and the leader sends."""
+import contextlib
+
+import pytest
+
+from imapc import Lit
+from push_service import Device, PushService, push_section
+from test_jmap_takeover import Node
+
+
+@pytest.fixture
+def service():
+    with contextlib.closing(PushService()) as s:
+        yield s
+
+
+@pytest.fixture
+def push_cluster(make_cluster, monkeypatch):
+    monkeypatch.setenv("NODE_OPTIONS", push_section())
+    return make_cluster(partitions=4, jmap=True)
+
+
+def append(client):
+    client.okay("APPEND INBOX ", Lit(b"Subject: hello\r\n\r\n", plus=True))
+
+
+def test_the_next_leader_sends_what_the_dead_one_has_not(push_cluster, service):
+    cluster, account = push_cluster, push_cluster.account()
+    here, there = cluster.others(account.owner)
+    device = Device(service, Node(cluster, here), account.name, account.password).subscribe()
+    writer = cluster.connect(there, account)
+    device.may_respond.clear()
+    append(writer)
+    device.changes()
+    append(writer)
+    cluster.kill(account.owner)
+    device.may_respond.set()
+    assert "EmailDelivery" in device.catch_up()
+    append(writer)
+    device.catch_up()
+
+
+@pytest.mark.slow
+def test_a_shared_account_on_a_node_that_fails(push_cluster, service):
+    cluster = push_cluster
+    cluster.wait_spread()
+    guest, owner = cluster.account(owner=1), cluster.account(owner=2)
+    writer = cluster.connect(3, owner)
+    writer.okay("SETACL INBOX %s lr" % guest.name)
+    device = Device(service, Node(cluster, 3), guest.name, guest.password).subscribe()
+    shared, = set(device.jmap.session()["accounts"]) - {device.account}
+    append(writer)
+    device.catch_up(account=shared)
+    cluster.kill(2)
+    append(writer)
+    device.catch_up(account=shared)
