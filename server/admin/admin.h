@@ -21,6 +21,8 @@
  *   PUT    /accounts/NAME/quota   {"storage":..,"messages":..,"mailboxes":..}, or some of it; 200
  *   DELETE /accounts/NAME/quota   as the configuration says again; 200, as GET. quota_json.h
  *   POST   /accounts/NAME/erase, GET /erasures/ID    erase_routes.h
+ *          /accounts/NAME/role, /trace, /restore    role_route.h, trace_route.h, restore_route.h
+ *          /cluster/health     health_route.h
  *          /cluster...         cluster_routes.h
  *          /copy               copy_routes.h
  *          /scrub              scrub_route.h

@@ -1,5 +1,6 @@
 /* gate.h: replaces the checks of access.h on one listener, and adds routes to it. The web console
- * (server/console) is a gate. Thread: the listener's, for all callbacks. */
+ * (server/console) is a gate, and may use the headers that are otherwise private to server/admin.
+ * Thread: the listener's, for all callbacks. */
 #ifndef SERVER_ADMIN_GATE_H
 #define SERVER_ADMIN_GATE_H
 

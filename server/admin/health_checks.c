@@ -285,7 +285,7 @@ static void check_resources(const struct health *h, json_int_t id, const json_t 
 	if (behind > HOUR_SECONDS)
 		report(h, "index", id, (json_int_t)(now - behind),
 		       json_sprintf("node %lld: the search index is lagging", id));
-	/* Only an installed service, for which systemd creates this directory, has a backup timer. */
+	/* Only an installed service has this variable of systemd, and a backup timer. */
 	if (backup >= 0 && now - backup > BACKUP_LATE_SECONDS &&
 	    getenv("RUNTIME_DIRECTORY") != NULL)
 		report(h, "backup", id, (json_int_t)backup,

@@ -1,4 +1,4 @@
-/* health_checks.h: finds the problems of a cluster from what one node sees, each with its impact and
+/* health_checks.h: finds a cluster's problems from what one node sees, each with its impact and
  * with advice. `tidemark status` (ops/python/tidemark/troubles.py) makes the same checks from the
  * outside, so that it works when no node answers. Private to server/admin. Thread: any. */
 #ifndef SERVER_ADMIN_HEALTH_CHECKS_H

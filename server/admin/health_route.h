@@ -1,5 +1,6 @@
 /* health_route.h: GET /cluster/health reports the nodes with their main metrics, the partitions
- * that are moving, and the problems of health_checks.h. Private to server/admin. Thread: admin's. */
+ * that are moving, and the problems of health_checks.h.
+ * Private to server/admin. Thread: admin's. */
 #ifndef SERVER_ADMIN_HEALTH_ROUTE_H
 #define SERVER_ADMIN_HEALTH_ROUTE_H
 

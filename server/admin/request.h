@@ -52,7 +52,7 @@ struct request {
 	Tm__Asker *self;     /* that account, if the user acts on it as its owner; otherwise NULL */
 	uint64_t renewed;    /* the credentials of `self` after it has revoked a password; or 0 */
 
-	/* If it is set, it turns the JSON of pending_json() with status 200 into the answer. It runs
+	/* If set, it turns the JSON of pending_json() with status 200 into the answer. It runs
 	 * on admin's thread, so that no event loop has to do lengthy work. */
 	json_t *(*refine)(const struct request *r, json_t *gathered);
 	json_t *gathered;

@@ -5,7 +5,11 @@
 
 #include <string.h>
 
-enum { STORY_UIDS_MAX = 200000 }; /* over all events, which bounds time and memory */
+/* These bound time and memory. */
+enum {
+	STORY_UIDS_MAX = 200000, /* over all events */
+	STORY_STAYS_MAX = 100,   /* of one message; further copies count as other messages */
+};
 
 struct story_folder {
 	json_int_t id; /* first: it is the key */
@@ -242,6 +246,16 @@ static GArray *uids_in(const json_t *e, const char *key)
 	return uids;
 }
 
+static struct story_mail *mail_for_copy(struct story *s, struct story_mail *original)
+{
+	if (original->stays->len < STORY_STAYS_MAX)
+		return original;
+	struct story_mail *m = add_mail(s);
+
+	m->about = original->about;
+	return m;
+}
+
 static void take_addition(struct story *s, const json_t *e)
 {
 	GArray *uids = uids_in(e, "uids"), *sources = uids_in(e, "other_uids");
@@ -254,7 +268,8 @@ static void take_addition(struct story *s, const json_t *e)
 		struct story_mail *m;
 
 		if (is_copy) {
-			m = mail_in(s, other, g_array_index(sources, uint32_t, i));
+			m = mail_for_copy(s,
+					  mail_in(s, other, g_array_index(sources, uint32_t, i)));
 			g_array_append_vals(
 				m->steps,
 				&((struct story_step){ e, NULL, "copied", other, folder, 0 }), 1);

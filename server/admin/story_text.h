@@ -1,4 +1,5 @@
-/* story_text.h: describes the steps of story.h for users. Private to server/admin. Pure; thread: any. */
+/* story_text.h: describes the steps of story.h for users.
+ * Private to server/admin. Pure; thread: any. */
 #ifndef SERVER_ADMIN_STORY_TEXT_H
 #define SERVER_ADMIN_STORY_TEXT_H
 

@@ -1,4 +1,4 @@
-/* admission.c: finds the user of a request, and checks the user's rights (CN2).
+/* admission.c: finds the user of a request, and checks the user's rights (WC2).
  *
  *	VISIT_NEW         a password, a token or a cookie is checked, which may suspend the request
  *	VISIT_IDENTIFIED  the result of that check becomes r->user

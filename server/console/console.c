@@ -16,7 +16,7 @@ const struct config *console_config(const struct console *c)
 	return front_config(c->options.front);
 }
 
-/* ---- sessions that were signed out (CN3) ---- */
+/* ---- sessions that were signed out (WC3) ---- */
 
 void console_end_session(struct console *c, uint64_t id)
 {

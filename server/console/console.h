@@ -6,10 +6,10 @@
  *	browser.c (Host, cross-site checks) -> files.c, or
  *	admission.c (cookie.c, login.c) -> session_routes.c, me_routes.c, or the admin API
  *
- *   CN1  A session is an encrypted cookie that every node can open. Nodes store no sessions.
- *   CN2  A cookie grants nothing by itself. Each request checks its token again, or logs in to its
+ *   WC1  A session is an encrypted cookie that every node can open. Nodes store no sessions.
+ *   WC2  A cookie grants nothing by itself. Each request checks its token again, or logs in to its
  *        account again with a ticket (auth_ticket_login()), and takes the role from the account.
- *   CN3  Nodes remember the sessions that were signed out. A node cannot know those from before its
+ *   WC3  Nodes remember the sessions that were signed out. A node cannot know those from before its
  *        start, so it refuses all older cookies. */
 #ifndef SERVER_CONSOLE_CONSOLE_H
 #define SERVER_CONSOLE_CONSOLE_H

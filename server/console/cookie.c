@@ -1,4 +1,4 @@
-/* cookie.c: a session as a cookie (CN1). Its value is, in base64:
+/* cookie.c: a session as a cookie (WC1). Its value is, in base64:
  *
  *	nonce (12) | the session as JSON, encrypted with AES-256-GCM | tag (16)
  *

@@ -8,7 +8,7 @@ static const struct embedded_file {
 	size_t bytes;
 	const char *contents;
 } embedded_files[] = {
-#include "console_files.inc"
+#include <console_files.inc>
 };
 
 void console_file_route(struct request *r, const char *method)

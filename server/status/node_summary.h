@@ -3,7 +3,7 @@
  *	{"sampled":UNIX_MS, "why":"", "coordinator":{..}, "copying":{"PARTITION":PERCENT},
  *	 "metrics":{"NAME":{"LABEL":VALUE}, "NAME_bucket":{"LABEL":{"LE":VALUE}}}}
  *
- * Each metric is summed by at most one label. `why` and `coordinator` are those of cluster_json.h. */
+ * Each metric is summed by at most one label. `why` and `coordinator` are from cluster_json.h. */
 #ifndef SERVER_STATUS_NODE_SUMMARY_H
 #define SERVER_STATUS_NODE_SUMMARY_H
 
@@ -12,8 +12,8 @@
 
 #include <jansson.h>
 
-/* `cluster` is the result of cluster_json(), or NULL. The caller owns the result. Thread: any except
- * a loop's, because some metrics wait for the loops. */
+/* `cluster` is the result of cluster_json(), or NULL. The caller owns the result. Thread: any
+ * except a loop's, because some metrics wait for the loops. */
 json_t *node_summary(struct metrics *m, const json_t *cluster);
 
 /* Lets the loops answer other nodes. It takes a sample only on request, on a thread of its own. */

@@ -359,7 +359,7 @@ def test_the_vacation_reply_is_that_of_jmap(site):
     assert vacation == c.get("/me/vacation") and vacation["subject"] == "Gone"
     if vacation["available"]:
         assert site.deliver(user) == 250
-        wait_until(lambda: "Until June" in str(site.relay.take()))
+        wait_until(lambda: any(b"Until June" in mail.data for mail in site.relay.take()))
 
 
 def test_the_routes_of_the_console_are_as_described(site):
@@ -451,6 +451,43 @@ def test_the_timeline_agrees_with_the_trace_command(site):
     assert [shlex.split(m["undelete"]) for m in mails if not m["restore"]] == [
         ["tidemark", "undelete", user.name, "--folder=" + folder, "--since", "2d"]]
     assert len(user.get("/trace?limit=1")["mails"]) == 1
+
+
+@pytest.mark.slow
+def test_a_message_with_thousands_of_copies_is_traced(site):
+    user = site.user(messages=1)
+    user.put("/keep-deleted", {"days": 7})
+    user.imap("SELECT INBOX", *["COPY 1:* INBOX"] * 15)
+    expunge(user, "INBOX")
+    trace = user.get("/trace")
+    assert len(trace["mails"]) == 50 and all(mail["restore"] for mail in trace["mails"])
+
+
+@pytest.mark.slow
+def test_messages_from_before_the_history_are_restored_together():
+    s = Server(extra="history: {days: 0}\n").start()
+    try:
+        s.admin.add("ann", "pw")
+        s.admin.checked("PUT", "/accounts/ann/keep-deleted", {"days": 7})
+        with Lmtp(s.host, s.ports["lmtp"]) as m:
+            m.lhlo()
+            for _ in range(3):
+                m.deliver(["ann"], simple_mail())
+        assert s.stop() == 0
+        s.extra = ""
+        s.write_config()
+        s.start()
+        with imapc.Client(s.host, s.ports["imap"]) as c:
+            c.login("ann", "pw")
+            for command in "SELECT INBOX", "STORE 1:* +FLAGS (\\Deleted)", "EXPUNGE":
+                c.okay(command)
+        mail, = s.admin.checked("GET", "/accounts/ann/trace")["mails"]
+        assert mail["count"] == 3 and "subject" not in mail
+        s.admin.checked("POST", "/accounts/ann/restore", mail["restore"])
+        assert s.admin.checked("GET", "/accounts/ann/quota")["messages"]["used"] == 3
+    finally:
+        s.stop()
+        s.remove()
 
 
 # ---- domains and health ----

@@ -1,0 +1,35 @@
+"""The web console's sessions and its view of the cluster, on several nodes."""
+import os
+
+from consolec import Console
+from waiting import wait_until
+
+
+def test_a_session_works_on_every_node_and_shows_a_failure(cluster):
+    first, second, victim = cluster.ids()
+    with open(os.path.join(cluster.dir, "console-token")) as f:
+        token = f.read().strip()
+    operator = Console(cluster.port(victim, "console")).with_token(token).copy(
+        cluster.port(first, "console"))
+    account = cluster.account(owner=victim)
+    operator.call("PUT", "/accounts/%s/role" % account.name, {"role": "support"})
+    support = Console(cluster.port(victim, "console")).login(account.name, account.password)
+    here, there = (support.copy(cluster.port(node, "console")) for node in (first, second))
+
+    def health():
+        report = operator.get("/cluster/health")
+        return report, {node["id"]: node for node in report["nodes"]}
+
+    wait_until(lambda: all(node["metrics"] and node["disk_free"] for node in health()[1].values()))
+    wait_until(lambda: health()[0]["healthy"])
+    cluster.kill(victim)
+    wait_until(lambda: health()[1][victim]["state"] == "down")
+    report = health()[0]
+    problem, = [p for p in report["problems"] if p["check"] == "running"]
+    assert not report["healthy"] and problem["what"] == "node %d is not responding" % victim
+    assert "cluster start --node %d --dir " % victim in problem["advice"]
+    wait_until(lambda: there.status("GET", "/accounts/" + account.name) == 200)
+    here.call("DELETE", "/session")
+    wait_until(lambda: not there.is_signed_in())
+    cluster.start(victim)
+    assert not support.is_signed_in(), "the node has missed the sign-out"
