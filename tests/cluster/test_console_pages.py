@@ -123,6 +123,25 @@ def test_the_page_reports_that_its_node_is_gone_and_reconnects(cluster, browser,
 
 
 @slow
+def test_a_read_only_token_sees_copying_but_no_controls(cluster, browser):
+    account = cluster.account()
+    made = cluster.admin(1).checked("POST", "/tokens", {"name": account.name, "rights": "read"})
+    browser.open(consoles.url_of(cluster) + "#token=" + made["token"])
+    browser.see("Read-only access", "Nodes")
+    # A real copy of a small partition can finish between two polls.
+    browser.run("""() => {
+      const real = fetch, moving = [{ partition: 7, from: 1, to: 3, percent: 40 }];
+      window.fetch = async (...given) =>
+        Response.json({ ...await (await real(...given)).json(), moving });
+    }""")
+    browser.see("1 partition is being copied", "Partition 7", "40 %")
+    browser.reload()
+    browser.go(page_of(account.name))
+    browser.see("Settings", "No aliases")
+    assert browser.texts("main button") == []
+
+
+@slow
 def test_plots_show_the_traffic_of_all_nodes(cluster, browser):
     account = cluster.account()
     open_as_operator(browser, cluster)

@@ -202,7 +202,8 @@ function redraw(element, content) {
 }
 
 export async function clusterPage({ signal }) {
-  const [first] = await Promise.all([get('cluster/health'), import('./chart.min.js')]);
+  const first = await get('cluster/health');
+  await import('./chart.min.js'); // only now, because browsers do not retry a failed import
   const [state, status, nodes, work, grid] = [
     h('span'),
     h('div.stack', { role: 'status' }),
