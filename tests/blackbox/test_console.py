@@ -457,8 +457,8 @@ def test_the_timeline_agrees_with_the_trace_command(site):
 def test_a_message_with_thousands_of_copies_is_traced(site):
     user = site.user(messages=1)
     user.put("/keep-deleted", {"days": 7})
-    user.imap("SELECT INBOX", *["COPY 1:* INBOX"] * 15)
-    expunge(user, "INBOX")
+    user.imap("SELECT INBOX", *["COPY 1:* INBOX"] * 14, "STORE 1:* +FLAGS.SILENT (\\Deleted)",
+              "CLOSE")
     trace = user.get("/trace")
     assert len(trace["mails"]) == 50 and all(mail["restore"] for mail in trace["mails"])
 
