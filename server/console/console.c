@@ -1,9 +1,11 @@
 #include "server/console/console_private.h"
 #include "server/front/front.h"
 #include "storage/base/clock.h"
+#include "storage/base/file.h"
 
 #include <microhttpd.h>
 #include <openssl/crypto.h>
+#include <unistd.h>
 
 enum {
 	ENDED_SESSIONS_MAX = 500000,
@@ -23,16 +25,39 @@ void console_end_session(struct console *c, uint64_t id)
 	g_mutex_lock(&c->lock);
 	if (g_hash_table_size(c->ended) >= ENDED_SESSIONS_MAX) {
 		g_hash_table_remove_all(c->ended);
-		c->not_before_ms = (int64_t)(clock_real_us() / 1000);
+		c->not_before_ms = c->local_not_before_ms = (int64_t)(clock_real_us() / 1000);
 	}
 	g_hash_table_add(c->ended, g_memdup2(&id, sizeof(id)));
 	g_mutex_unlock(&c->lock);
 }
 
+void console_sign_out(struct console *c, const struct console_session *s)
+{
+	console_end_session(c, s->id);
+	if (s->is_local && c->sessions_file != NULL)
+		(void)unlink(c->sessions_file);
+}
+
+/* Returns the time in the file (WC4), which is created with `now_ms` if it is missing. */
+static int64_t load_sessions_file(const char *path, int64_t now_ms)
+{
+	char *text = NULL, line[24];
+	int64_t since_ms =
+		g_file_get_contents(path, &text, NULL, NULL) ? g_ascii_strtoll(text, NULL, 10) : 0;
+
+	g_free(text);
+	if (since_ms > 0 && since_ms <= now_ms)
+		return since_ms;
+	(void)file_replace(path, line,
+			   (size_t)g_snprintf(line, sizeof(line), "%lld\n", (long long)now_ms));
+	return now_ms;
+}
+
 bool console_has_ended(struct console *c, const struct console_session *s)
 {
 	g_mutex_lock(&c->lock);
-	bool has_ended = s->issued_ms < c->not_before_ms || g_hash_table_contains(c->ended, &s->id);
+	bool has_ended = s->issued_ms < (s->is_local ? c->local_not_before_ms : c->not_before_ms) ||
+			 g_hash_table_contains(c->ended, &s->id);
 
 	g_mutex_unlock(&c->lock);
 	return has_ended || clock_real_seconds() >= s->expires;
@@ -127,6 +152,11 @@ struct console *console_new(const struct console_options *o)
 	g_mutex_init(&c->lock);
 	c->ended = g_hash_table_new_full(g_int64_hash, g_int64_equal, g_free, NULL);
 	c->not_before_ms = (int64_t)(clock_real_us() / 1000);
+	c->local_not_before_ms = c->not_before_ms;
+	if (o->data != NULL) {
+		c->sessions_file = g_build_filename(o->data, "console-sessions", NULL);
+		c->local_not_before_ms = load_sessions_file(c->sessions_file, c->not_before_ms);
+	}
 	c->waiting = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
 	return c;
 }
@@ -156,6 +186,7 @@ void console_free(struct console **c)
 		return;
 	g_hash_table_unref((*c)->ended);
 	g_hash_table_unref((*c)->waiting);
+	g_free((*c)->sessions_file);
 	g_mutex_clear(&(*c)->lock);
 	g_clear_pointer(c, g_free);
 }

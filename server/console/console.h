@@ -10,7 +10,10 @@
  *   WC2  A cookie grants nothing by itself. Each request checks its token again, or logs in to its
  *        account again with a ticket (auth_ticket_login()), and takes the role from the account.
  *   WC3  Nodes remember the sessions that were signed out. A node cannot know those from before its
- *        start, so it refuses all older cookies. */
+ *        start, so it refuses all older cookies.
+ *   WC4  The exception is an operator's token from this node's files, whose session is used
+ *        and signed out here. The file `console-sessions` holds a time since which none has been. A
+ *        sign-out deletes the file, which also works on a full disk. */
 #ifndef SERVER_CONSOLE_CONSOLE_H
 #define SERVER_CONSOLE_CONSOLE_H
 
@@ -24,6 +27,7 @@ struct console_options {
 	struct auth *auth;
 	struct activity *activity;
 	uint32_t node;
+	const char *data; /* the data directory; NULL if the node has no console listener */
 };
 
 /* Thread: main, for these four. */

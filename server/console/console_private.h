@@ -18,15 +18,17 @@ struct console {
 	/* Fixed. */
 	struct console_options options;
 	struct admin_gate gate;
+	char *sessions_file; /* WC4; NULL: there is none */
 
 	/* The loop's. */
 	GQueue logins;
 	struct message stop;
 
-	GMutex lock;           /* all below */
-	GHashTable *ended;     /* the ids of sessions that were signed out */
-	int64_t not_before_ms; /* `ended` is incomplete for sessions that began earlier */
-	GHashTable *waiting;   /* a user or an address -> its number of requests */
+	GMutex lock;                 /* all below */
+	GHashTable *ended;           /* the ids of sessions that were signed out */
+	int64_t not_before_ms;       /* `ended` is incomplete for sessions that began earlier */
+	int64_t local_not_before_ms; /* likewise, for the sessions of WC4 */
+	GHashTable *waiting;         /* a user or an address -> its number of requests */
 	unsigned pools[CONSOLE_POOLS];
 };
 
@@ -35,6 +37,7 @@ struct console_session {
 	uint64_t id; /* 0: there is no session */
 	int64_t issued_ms, expires;
 	bool is_staff;
+	bool is_local;                         /* WC4 */
 	char name[ACCOUNT_NAME_MAX_BYTES + 1]; /* of the account or the token */
 	char token[ADMIN_TOKEN_MAX_BYTES + 1]; /* empty for an account */
 	uint64_t account, credentials, access_version;
@@ -77,6 +80,8 @@ struct visit {
 
 const struct config *console_config(const struct console *c);
 bool console_has_ended(struct console *c, const struct console_session *s);
+/* Records a sign-out that has happened on this node. */
+void console_sign_out(struct console *c, const struct console_session *s);
 /* Counts the request until it ends. Returns false after answering it if there are too many. */
 bool console_take_slot(struct request *r, enum console_pool pool, const char *key);
 

@@ -60,12 +60,12 @@ static bool apply_cipher(const struct visit *v, struct buf *sealed, bool encrypt
 static void put_sealed_session(const struct visit *v, struct buf *out)
 {
 	const struct console_session *s = &v->session;
-	json_t *j = json_pack("{s:I, s:I, s:I, s:b, s:s, s:s, s:I, s:I, s:I, s:b}", "id",
+	json_t *j = json_pack("{s:I, s:I, s:I, s:b, s:s, s:s, s:I, s:I, s:I, s:b, s:b}", "id",
 			      (json_int_t)s->id, "issued", (json_int_t)s->issued_ms, "expires",
 			      (json_int_t)s->expires, "staff", s->is_staff, "name", s->name,
 			      "token", s->token, "account", (json_int_t)s->account, "credentials",
 			      (json_int_t)s->credentials, "access", (json_int_t)s->access_version,
-			      "app", s->by_app_password);
+			      "app", s->by_app_password, "local", s->is_local);
 	size_t bytes = json_dumpb(j, NULL, 0, JSON_COMPACT);
 	struct buf sealed = { 0 };
 
@@ -103,6 +103,7 @@ static void take_session(const json_t *j, struct console_session *s)
 		.issued_ms = admin_json_number(j, "issued"),
 		.expires = admin_json_number(j, "expires"),
 		.is_staff = json_is_true(json_object_get(j, "staff")),
+		.is_local = json_is_true(json_object_get(j, "local")),
 		.account = (uint64_t)admin_json_number(j, "account"),
 		.credentials = (uint64_t)admin_json_number(j, "credentials"),
 		.access_version = (uint64_t)admin_json_number(j, "access"),

@@ -20,6 +20,7 @@ static void start_session(struct request *r)
 		1000;
 	s->is_staff = r->user.right == ADMIN_ALL || r->user.right == ADMIN_SUPPORT;
 	(void)g_strlcpy(s->name, r->own_key != NULL ? l->name : r->user.name, sizeof(s->name));
+	s->is_local = r->own_key == NULL && r->token == TOKEN_DECIDED;
 	s->account = l->account;
 	s->credentials = l->credentials;
 	s->access_version = l->access_version;
@@ -76,7 +77,7 @@ void sign_out_route(struct account_routes *routes, struct request *r)
 		r->status = MHD_HTTP_NO_CONTENT;
 		return;
 	}
-	console_end_session(v->console, v->session.id);
+	console_sign_out(v->console, &v->session);
 	r->user.right = ADMIN_SELF; /* for the audit log */
 	(void)g_snprintf(r->user.name, sizeof(r->user.name), "%s%s",
 			 v->session.token[0] == '\0' ? "account:" : "", v->session.name);

@@ -209,10 +209,13 @@ static double oldest_backup(void *data)
 
 void server_make_console(struct server *s)
 {
+	bool is_on = s->config.console.listen.count + s->config.console.tls.count > 0;
+
 	s->summaries = summary_cache_new(tell_summary, s);
 	s->console = console_new(&(struct console_options){ .front = s->fronts[0],
 							    .auth = s->auth,
 							    .activity = s->activity,
+							    .data = is_on ? s->config.data : NULL,
 							    .node = s->node->db->identity.node });
 }
 

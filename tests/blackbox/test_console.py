@@ -220,6 +220,21 @@ def test_sessions_expire_and_waiting_sign_ins_are_bounded():
         s.remove()
 
 
+def test_a_restart_revives_no_session(site):
+    def restart():
+        assert site.server.stop() == 0
+        site.server.start()
+
+    user = console(site).login(site.user().name)
+    operator = console(site).with_token(site.tokens["all"])
+    user.copy().call("DELETE", "/session")
+    restart()
+    assert operator.is_signed_in() and not user.is_signed_in()
+    operator.copy().call("DELETE", "/session")
+    restart()
+    assert not operator.is_signed_in()
+
+
 @pytest.mark.slow
 def test_idle_connections_do_not_lock_users_out(site):
     idle = [socket.create_connection(site.address("console")) for _ in range(900)]
