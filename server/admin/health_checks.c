@@ -5,7 +5,6 @@
 #include "storage/base/time_units.h"
 
 #include <glib.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define MORE     "If another node fails, mail may become unavailable."
@@ -83,7 +82,7 @@ static const struct {
 
 static json_t *advice_json(const char *advice, json_int_t node)
 {
-	const char *trial = getenv("TIDEMARK_CLUSTER_COMMAND");
+	const char *trial = g_getenv("TIDEMARK_CLUSTER_COMMAND");
 	GString *text = g_string_new(advice);
 	char id[24];
 
@@ -287,7 +286,7 @@ static void check_resources(const struct health *h, json_int_t id, const json_t 
 		       json_sprintf("node %lld: the search index is lagging", id));
 	/* Only an installed service has this variable of systemd, and a backup timer. */
 	if (backup >= 0 && now - backup > BACKUP_LATE_SECONDS &&
-	    getenv("RUNTIME_DIRECTORY") != NULL)
+	    g_getenv("RUNTIME_DIRECTORY") != NULL)
 		report(h, "backup", id, (json_int_t)backup,
 		       json_sprintf("node %lld: %s", id,
 				    backup > 0 ? "no new backup has completed"

@@ -188,5 +188,6 @@ void console_free(struct console **c)
 	g_hash_table_unref((*c)->waiting);
 	g_free((*c)->sessions_file);
 	g_mutex_clear(&(*c)->lock);
-	g_clear_pointer(c, g_free);
+	g_free(*c);
+	*c = NULL;
 }

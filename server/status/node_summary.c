@@ -188,5 +188,6 @@ void summary_cache_free(struct summary_cache **c)
 		return;
 	g_mutex_clear(&(*c)->lock);
 	free((*c)->text);
-	g_clear_pointer(c, g_free);
+	g_free(*c);
+	*c = NULL;
 }
