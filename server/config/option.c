@@ -405,7 +405,7 @@ const struct option options[] = {
 	  .example = "mailto:postmaster@example.org",
 	  .allowed = "mailto:ADDRESS or https://HOST/PATH", .reloadable = true,
 	  .doc = "How the operators of push services can contact you. Defaults to the postmaster "
-		 "at the option hostname." },
+		 "at about.hostname." },
 	{ "push.allow", OPTION_NETWORKS, AT(push.allow), .max = CONFIG_LIST_MAX, .preset = "[]",
 	  .reloadable = true,
 	  .doc = "Networks that push messages may be sent to in addition to public addresses. "

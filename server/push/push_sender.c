@@ -69,15 +69,15 @@ struct push_post {
 };
 
 struct push_sender {
+	/* Shared; first because of the inbox's alignment. */
+	struct inbox inbox;
+	_Atomic bool is_closing;
+
 	/* Fixed. */
 	pthread_t thread;
 	CURLM *multi;
 	struct counter *outcomes[PUSH_OUTCOMES];
 	struct gauge *pending;
-
-	/* Shared. */
-	struct inbox inbox;
-	_Atomic bool is_closing;
 
 	/* The sender's thread. */
 	GHashTable *services; /* origin -> struct push_service */
@@ -169,9 +169,9 @@ static const char *authorization_for(const struct push_post *post)
 	    now < service->signed_at + TOKEN_REUSE_SECONDS)
 		return service->authorization.at;
 	const struct config *c = post->config;
-	char *contact = c->push.contact != NULL
-				? g_strdup(c->push.contact)
-				: g_strconcat("mailto:postmaster@", c->hostname, NULL);
+	const char *host = c->about.hostname != NULL ? c->about.hostname : c->hostname;
+	char *contact = c->push.contact != NULL ? g_strdup(c->push.contact)
+						: g_strconcat("mailto:postmaster@", host, NULL);
 
 	buf_reset(&service->authorization);
 	if (vapid_put_authorization(&post->vapid, service->origin, contact, now,

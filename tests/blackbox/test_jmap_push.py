@@ -118,7 +118,8 @@ def test_invalid_properties_are_named(site):
             "url": [None, 1, good["url"].replace("https", "http"), good["url"] + "x" * 2048,
                     good["url"] + "\0"],
             "deviceClientId": [None, "", "x" * 256], "id": ["P1"], "other": [1],
-            "keys": [1, {}, {**good["keys"], "auth": "AAAA"}, {**good["keys"], "p256dh": off_curve}],
+            "keys": [1, {}, {**good["keys"], "auth": "AAAA"},
+                     {**good["keys"], "p256dh": off_curve}],
             "verificationCode": ["mine"], "expires": [1, "soon", "2001-01-01T00:00:00Z"],
             "types": ["Email", [1], ["*"], ["Email"] * 65]}.items():
         for value in values:

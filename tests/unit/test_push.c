@@ -70,8 +70,7 @@ START_TEST(bad_urls_are_refused)
 		"https://push.example.org/\r\nHost: other",
 		"https://push.example.org:0/",
 		"https://push.example.org:65536/",
-		"https://b\xc3\xbc"
-		"cher.example/",
+		"https://gr\xc3\xbcn.example/",
 		"https://localhost/",
 		"https://A.LocalHost.:8443/",
 		"https://127.0.0.1/",
