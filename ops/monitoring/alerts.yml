@@ -396,8 +396,9 @@ groups:
         annotations:
           summary: "Most push messages from {{ $labels.instance }} are not delivered"
           description: >-
-            JMAP clients learn about new mail late. Run `journalctl -u tidemarkd -g 'push service'`
-            to see the errors, and check the node's DNS, its outgoing HTTPS and its clock.
+            JMAP clients learn about new mail late. Run
+            `journalctl -u tidemarkd -g 'a push service did not accept a message'` to see the
+            errors, and check the node's DNS, its outgoing HTTPS and its clock.
           runbook_url: file:///usr/share/doc/tidemark/ops/push.md#monitoring
 
       - alert: TidemarkSearchIndexBehind

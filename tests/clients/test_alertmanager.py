@@ -24,7 +24,8 @@ CONFIG = os.path.join(FOLDER, "alertmanager.yml")
 PACKAGE = "prometheus-alertmanager"
 # Log messages in the advice that take too long to cause, and the files that log them.
 RARE_MESSAGES = {"memory limit reached": "storage/base/memory_budget.c",
-                 "erasure is delayed": "storage/erase/eraser.c"}
+                 "erasure is delayed": "storage/erase/eraser.c",
+                 "a push service did not accept a message": "server/push/push_sender.c"}
 
 pytestmark = pytest.mark.tidemark_only
 
