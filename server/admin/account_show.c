@@ -7,20 +7,24 @@
 #include "server/admin/node_round.h"
 #include "server/admin/pending.h"
 #include "server/admin/quota_json.h"
+#include "server/admin/role_route.h"
 #include "server/admin/show_folders.h"
 #include "server/admin/show_happened.h"
 #include "server/admin/show_history.h"
 #include "server/admin/show_odd.h"
+#include "server/admin/show_push.h"
 #include "server/auth/mail_name.h"
 #include "server/config/config.h"
 #include "server/config/namespaces.h"
 #include "server/dialog/meters.h"
+#include "server/directory/directory_ask.h"
 #include "server/front/activity.h"
 #include "server/front/front.h"
 #include "server/front/name_read.h"
 #include "server/sieve/script_list.h"
 #include "storage/base/account_row.h"
 #include "storage/base/err.h"
+#include "storage/change/push_rows.h"
 
 #include <microhttpd.h>
 #include <string.h>
@@ -48,6 +52,7 @@ struct show {
 	bool has_history, has_tried_short_name;
 	Tm__AccountRow *row;
 	struct show_history *history; /* while it is read */
+	uint32_t restores;            /* push subscriptions from before these are paused */
 	unsigned step;
 };
 
@@ -133,6 +138,7 @@ static void on_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 	set(s, "password", json_boolean(row->n_verifiers > 0 || row->hash[0] != '\0'));
 	set(s, "suspended", json_boolean(row->suspended != TM__SUSPENSION__NOT_SUSPENDED));
 	set(s, "blocked", row->blocked[0] == '\0' ? json_null() : json_string(row->blocked));
+	set(s, "role", json_string(role_name(row->role)));
 	set(s, "networks", admin_json_strings(row->networks, row->n_networks));
 	set(s, "groups", admin_json_strings(row->groups, row->n_groups));
 	set(s, "app_passwords", app_passwords_json(row));
@@ -339,6 +345,8 @@ static void ask_person(struct show *s)
 static void ask_people(struct show *s)
 {
 	set(s, "shared_by_others", json_array());
+	if (s->user.right == ADMIN_SELF) /* the user's own page does not show shares */
+		s->person_count = 0;
 	ask_person(s);
 }
 
@@ -380,6 +388,37 @@ static void ask_scripts(struct show *s)
 	what->entries[0] = arena_strdup(arena_of(s), span_str(SCRIPT_LIST_ENTRY));
 	what->n_entries = 1;
 	ask_send_read(s->pending->ask, on_scripts, s);
+}
+
+/* ---- push subscriptions ---- */
+
+static void on_subscriptions(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	struct show *s = data;
+	const Tm__DirectoryRow *row = directory_row_of(f);
+
+	(void)a;
+	set(s, "push_subscriptions",
+	    show_push(s->row, row == NULL ? NULL : row->push, s->restores));
+	next(s);
+}
+
+static void on_restores(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	struct show *s = data;
+	const struct config *c = front_config(front_of(s->pending->accounts->loop));
+	const Tm__DirectoryRow *row = directory_row_of(f);
+
+	if (row != NULL && row->push != NULL && (c == NULL || !c->push.resume_restored))
+		s->restores = row->push->restores;
+	directory_ask_row(a, s->pending->key, push_row_key(arena_of(s), s->pending->key));
+	ask_send_read(a, on_subscriptions, s);
+}
+
+static void ask_push(struct show *s)
+{
+	directory_ask_row(s->pending->ask, s->pending->key, PUSH_PREFIX);
+	ask_send_read(s->pending->ask, on_restores, s);
 }
 
 /* ---- what the nodes have seen ---- */
@@ -461,7 +500,7 @@ static void on_history(void *data, struct ask *a, const Tm__ReadFrame *f)
 static void ask_history(struct show *s)
 {
 	set(s, "history", json_false());
-	if (!s->has_history) {
+	if (!s->has_history || s->user.right == ADMIN_SELF) {
 		next(s);
 		return;
 	}
@@ -482,8 +521,8 @@ static void finish(struct show *s)
 static void next(struct show *s)
 {
 	static void (*const steps[])(struct show * s) = {
-		ask_row,     ask_quota, ask_list,    ask_people,
-		ask_scripts, ask_nodes, ask_history, finish,
+		ask_row,  ask_quota, ask_list,    ask_people, ask_scripts,
+		ask_push, ask_nodes, ask_history, finish,
 	};
 
 	steps[s->step++](s);

@@ -15,6 +15,7 @@
 #ifndef SERVER_AUTH_AUTH_H
 #define SERVER_AUTH_AUTH_H
 
+#include "server/auth/credential.h"
 #include "server/net/meter.h"
 #include "server/net/tls.h"
 #include "storage/base/buf.h"
@@ -99,7 +100,8 @@ struct auth_peer {
 	/* What the mechanism says at the end comes with done(), as its protocol can tell it then
 	 * (RFC 4422 3.6); else it is one more challenge. */
 	bool takes_last_words;
-	uint32_t delay_max_ms; /* caps the delay after failed logins; 0: no cap */
+	uint32_t delay_max_ms;  /* caps the delay after failed logins; 0: no cap */
+	bool continues_session; /* a ticket is checked again; that does not count as a login */
 };
 
 /* Append the mechanisms that there are for this client, each behind `before` (" AUTH="): EXTERNAL
@@ -129,6 +131,7 @@ struct auth_account {
 	struct span key;  /* for ops and reads (storage/base/account_key.h) */
 	account_id id;    /* in its partition */
 	uint64_t credentials;
+	struct credential credential; /* the secret that the client has used */
 	char *const *groups;
 	size_t group_count;
 	char *const *own_names;     /* that begin as others' (namespaces.h); ends with NULL */
@@ -137,7 +140,10 @@ struct auth_account {
 	bool imports;           /* it is a tool that brings the account's mail (import_secret.h) */
 	struct span last_words; /* of the server, in base64; only for who takes them */
 	const char *master;     /* The master user who logged in to the account, or NULL. */
-	const char *why;        /* of BLOCKED and EXPIRED, for people; NULL: it was not said */
+	unsigned role;          /* as in AccountRow, as is the next */
+	uint64_t access_version;
+	bool has_password; /* false: if there is a password, another server checks it */
+	const char *why;   /* of BLOCKED and EXPIRED, for people; NULL: it was not said */
 };
 
 struct auth_owner {

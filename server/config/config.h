@@ -47,6 +47,13 @@ struct config_strings {
 	size_t count;
 };
 
+struct config_push {
+	bool enabled, resume_restored;
+	struct config_strings allow, deny; /* networks */
+	const char *contact, *ca;          /* NULL: the defaults */
+	uint64_t key_version;
+};
+
 enum config_reads { CONFIG_READS_LEASE, CONFIG_READS_STRICT };
 enum config_encryption {
 	CONFIG_ENCRYPTION_NONE,
@@ -90,7 +97,14 @@ struct config {
 		admin_tls, metrics;
 	const char *jmap_url; /* NULL: as clients call this server */
 	bool jmap_workarounds;
+	struct config_push push;
 	const char *admin_socket;
+
+	struct {
+		struct config_listens listen, tls;
+		const char *url; /* NULL: no reverse proxy is in front of it */
+		uint64_t session_ms;
+	} console;
 
 	struct {
 		struct config_certificate *certificates;

@@ -51,8 +51,10 @@ struct server {
 	struct users *users; /* NULL: this server alone knows its accounts */
 	struct sieve *sieve; /* NULL: mail is not filtered */
 	struct script_files *script_files;
-	struct relay *relay;          /* NULL: nothing is sent */
-	struct spam_learner *learner; /* NULL: spam is not learned */
+	struct relay *relay;             /* NULL: nothing is sent */
+	struct spam_learner *learner;    /* NULL: spam is not learned */
+	struct push_sender *push_sender; /* NULL: web push is off */
+	struct pusher **pushers;         /* likewise; one for each loop */
 	struct auth *auth;
 	struct tls *tls;
 	struct imap_service *imap;
@@ -65,7 +67,10 @@ struct server {
 	unsigned listener_count;
 	struct data_copy *copy;
 	struct eraser *eraser;
-	struct admin *secure_admin; /* over TLS; NULL: it is off */
+	struct admin *secure_admin;   /* over TLS; NULL: it is off */
+	struct admin *secure_console; /* likewise */
+	struct console *console;
+	struct summary_cache *summaries;
 	struct admin *admins[ADMINS_MAX];
 	unsigned admin_count;
 	const char *new_folders[NEW_FOLDERS_MAX + 1];
@@ -86,10 +91,12 @@ void server_log_not_listening(const char *service, const char *address, uint16_t
 
 /* ---- server_admin.c ---- */
 
+/* Creates the state of the web console, which other nodes use even if it has no listener here. */
+void server_make_console(struct server *s);
 /* Open the admin ports, those of the metrics and the socket. The loops run. 0 or an error, which
  * the log has. */
 int server_open_admins(struct server *s);
-/* The one over TLS is opened again if its certificate has changed. */
+/* Those over TLS are opened again if their certificate has changed. */
 void server_renew_admin(struct server *s, const struct config *now);
 
 /* ---- server.c ---- */
@@ -115,6 +122,10 @@ int server_read_scripts(struct server *s, const struct config *c, struct buf *wh
 
 /* Returns 0 or an error, which it has logged. */
 int server_open_learner(struct server *s);
+/* Likewise. */
+int server_open_push(struct server *s);
+/* After the loops have ended, and before they are destroyed. */
+void server_close_push(struct server *s);
 /* Implements node_options.noticed. */
 void server_on_notice(void *server, struct loop *l, const struct notice *n);
 

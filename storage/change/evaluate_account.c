@@ -5,6 +5,7 @@
 #include "storage/change/evaluate_directory.h"
 #include "storage/change/evaluate_names.h"
 #include "storage/change/evaluate_parts.h"
+#include "storage/change/evaluate_push.h"
 #include "storage/change/logins.h"
 #include "storage/change/outbox.h"
 
@@ -129,6 +130,13 @@ static Tm__Record *changed_account(struct evaluation *e, const struct account *a
 	return r;
 }
 
+/* Ends the account's sessions in the web console permanently. */
+static void raise_access_version(const struct evaluation *e, Tm__AccountRow *row)
+{
+	if (eval_knows(e, FEATURE_ROLES))
+		row->access_version++;
+}
+
 static void change_access(const struct evaluation *e, Tm__AccountRow *row,
 			  const Tm__ChangeAccount *op)
 {
@@ -139,6 +147,8 @@ static void change_access(const struct evaluation *e, Tm__AccountRow *row,
 		row->networks = op->networks;
 		row->networks_by_domain = op->networks_by_domain && eval_knows(e, FEATURE_SET_BY);
 	}
+	if (row->blocked[0] != '\0' || row->n_networks > 0)
+		raise_access_version(e, row);
 }
 
 static void change_pace(Tm__AccountRow *row, const Tm__ChangeAccount *op)
@@ -158,6 +168,7 @@ enum evaluated evaluate_change_account(struct evaluation *e, const Tm__ChangeAcc
 		return rc;
 	if ((op->set_groups && !eval_knows(e, FEATURE_SHARING)) ||
 	    ((op->set_blocked || op->set_networks) && !eval_knows(e, FEATURE_ACCESS)) ||
+	    (op->set_role && !eval_knows(e, FEATURE_ROLES)) ||
 	    (op->set_names && !eval_knows(e, FEATURE_NAMES)) ||
 	    (op->set_keep_deleted && !eval_knows(e, FEATURE_KEPT)) ||
 	    ((op->set_commands_max || op->set_traffic_max) && !eval_knows(e, FEATURE_PACE)) ||
@@ -166,12 +177,17 @@ enum evaluated evaluate_change_account(struct evaluation *e, const Tm__ChangeAcc
 	Tm__Record *r = changed_account(e, a);
 	Tm__AccountRow *row = r->account_changed->row;
 	Tm__Outcome outcome = TM__OUTCOME__DONE;
+	enum revocation revocation = REVOKES_NOTHING;
 
 	if (op->set_groups) {
 		row->n_groups = op->n_groups;
 		row->groups = op->groups;
 	} else if (op->set_blocked || op->set_networks) {
 		change_access(e, row, op);
+	} else if (op->set_role) {
+		if (row->role != op->role)
+			raise_access_version(e, row);
+		row->role = op->role;
 	} else if (op->set_names) {
 		row->names = op->names;
 	} else if (op->set_keep_deleted) {
@@ -180,11 +196,13 @@ enum evaluated evaluate_change_account(struct evaluation *e, const Tm__ChangeAcc
 		change_pace(row, op);
 	} else {
 		outcome = logins_change(row, op, e->arena, e->now);
+		revocation = logins_revoked_by(op);
 	}
 	if (outcome != TM__OUTCOME__DONE)
 		return evaluated(e, outcome, NULL);
 	eval_touch_account(e, a, true);
 	eval_add(e, r);
+	eval_revoke_push(e, a, row, revocation);
 	return evaluated(e, TM__OUTCOME__DONE, NULL);
 }
 
@@ -204,8 +222,10 @@ enum evaluated evaluate_apply_domain(struct evaluation *e, const Tm__ApplyDomain
 		Tm__Record *r = changed_account(e, a);
 
 		r->account_changed->row->suspended = op->suspended;
+		raise_access_version(e, r->account_changed->row);
 		eval_touch_account(e, a, true);
 		eval_add(e, r);
+		eval_revoke_push(e, a, r->account_changed->row, REVOKES_NOTHING);
 	}
 	if (op->quota != NULL && own.limit[QUOTA_BYTES] > QUOTA_MAX) {
 		own.limit[QUOTA_BYTES] = quota_of_limit(op->quota);
@@ -353,5 +373,6 @@ enum evaluated evaluate_delete_account(struct evaluation *e)
 	r->account_deleted->name = eval_strdup(e, a->name);
 	eval_touch_account(e, a, true);
 	eval_add(e, r);
+	eval_delete_push(e, a);
 	return evaluated(e, TM__OUTCOME__DONE, NULL);
 }

@@ -27,7 +27,7 @@ struct packing_news {
 
 /* In unix seconds; 0 means that there was no such deletion. */
 struct deletion_times {
-	int64_t oldest_account;
+	int64_t oldest_account; /* or push subscription */
 	int64_t oldest_message, newest_message;
 	struct packing_news packing;
 };

@@ -293,12 +293,9 @@ START_TEST(mistakes_say_where_and_what_is_allowed)
 	refuse("a: &x b\ndata: *x\n",
 	       "t.yaml:1:1: a: unknown option; allowed: data, hostname, loops, readers, "
 	       "partitions, encryption, imap, imaps, pop3, pop3s, lmtp, mta, sending, sieve, "
-	       "managesieve, "
-	       "jmap, about, "
-	       "sharing, "
-	       "history, erasure, scrub, cold, admin, tls, auth, users, oauth, limits, proxy, "
-	       "accounts, "
-	       "quota, quota-warnings, rspamd, search, log, memory, cluster\n"
+	       "managesieve, jmap, push, about, sharing, history, erasure, scrub, cold, "
+	       "admin, console, tls, auth, users, oauth, limits, proxy, "
+	       "accounts, quota, quota-warnings, rspamd, search, log, memory, cluster\n"
 	       "t.yaml:2:7: data: YAML aliases are not supported; put a value that begins with * "
 	       "in "
 	       "quotes\n");

@@ -3,11 +3,13 @@ something."""
 from __future__ import annotations
 
 import os
+import secrets
 
 from tidemark import cluster_wait, programs
-from tidemark.cluster import configuration
+from tidemark.cluster import configuration, console
 from tidemark.cluster.cold_trial import cold_section
-from tidemark.cluster.place import Place
+from tidemark.cluster.place import CONSOLE, Place
+from tidemark.machine import read, write
 from tidemark.messages import Trouble, say
 from tidemark.waiting import wait_for
 
@@ -50,7 +52,7 @@ class Cluster:
         place, made = self.place, self.place.made
         host, ports = place.net.host("node", node), place.ports(node)
         text = configuration.alone(self.nodes.file(node, "mail"), place.folder, host, ports,
-                                   place.has_jmap_workarounds())
+                                   place.jmap_options())
         if made.etcd:
             urls = [place.etcds.url(m) for m in place.members]
             text += configuration.in_cluster(place.folder, urls, host, ports)
@@ -61,7 +63,18 @@ class Cluster:
             f.write(text + cold_section(place.folder))
 
     def start(self, node: int) -> None:
+        if not self.place.net.name and self.nodes.process(node).is_gone():
+            console.configure(self.nodes.file(node, "tidemarkd.yaml"), self.binary,
+                              self.place.ports(node)["imap"] + CONSOLE)
         self.nodes.start(node, self.binary)
+
+    def share_console_token(self, node: int) -> None:
+        """Unlike a token in the cluster, a file also works while most nodes are down."""
+        shared, own = self.place.file("console-token"), self.nodes.file(node, "mail/admin-token")
+        if not os.path.exists(shared):
+            write(shared, secrets.token_hex(32) + "\n", 0o600)
+        if read(own) != read(shared):
+            write(own, read(shared) + "\n", 0o600)
 
     def wait_ready(self, node: int) -> None:
         process, looks = self.nodes.process(node), 0
@@ -81,6 +94,8 @@ class Cluster:
             self.nodes.complain(node)
             raise Trouble("node %d did not become ready; its log is %s" % (
                 node, self.nodes.file(node, "log")))
+        if self.place.console_at(node):
+            self.share_console_token(node)
 
     def wish(self, node: int, state: str) -> None:
         """What the operator wants of it."""

@@ -13,8 +13,9 @@ from typing import NoReturn, Optional
 
 from tidemark import certificates, programs
 from tidemark.admin import Admin
+from tidemark.cluster import console
 from tidemark.cluster.cold_trial import cold_section, configure_cold
-from tidemark.cluster.configuration import WORKAROUNDS, alone, knows_workarounds
+from tidemark.cluster.configuration import alone, new_jmap_options
 from tidemark.configuration import Configuration
 from tidemark.first_accounts import DEMO, Account, account, default_accounts, put_account
 from tidemark.messages import Trouble, command_of, complain, print_json, run, say
@@ -28,7 +29,7 @@ SERVICES = ("imap", "imaps", "lmtp", "admin")
 MTA_SERVICES = ("sasl", "lookup", "policy")
 OPTIONS: Kinds = {"--detach": None, "--restored": None, "--data": text, "--account": account,
                   "--cold": text,
-                  **{"--" + s: port for s in (*SERVICES, "managesieve", "jmap", "mta")}}
+                  **{"--" + s: port for s in (*SERVICES, "managesieve", "jmap", "mta", "console")}}
 
 
 @dataclass
@@ -49,7 +50,8 @@ def said_to_run(arguments: list[str]) -> Said:
                 restored="--restored" in given, managesieve=given.get("--managesieve", [0])[-1])
     said.data = given.get("--data", [said.data])[-1]
     said.cold = given.get("--cold", [""])[-1]
-    said.ports.update((s, given["--" + s][-1]) for s in (*SERVICES, "jmap") if "--" + s in given)
+    said.ports.update((s, given["--" + s][-1]) for s in (*SERVICES, "jmap", "console")
+                      if "--" + s in given)
     if "--mta" in given:
         said.ports.update(zip(MTA_SERVICES, range(given["--mta"][-1], 65536)))
     return said
@@ -87,18 +89,23 @@ class Server:
 
     # ---- its start ----
 
-    def wants_workarounds(self) -> bool:
-        """A server that has served JMAP without jmap.client-workarounds continues to do so."""
+    def jmap_options(self) -> list[str]:
+        """A server that has served JMAP without one of these options continues to do so."""
         before = Configuration(self.config, self.binary)
-        is_off = before.has("jmap") and WORKAROUNDS not in before.text()
-        return "jmap" in self.said.ports and not is_off and knows_workarounds(self.binary)
+        if "jmap" not in self.said.ports:
+            return []
+        return [option for option in new_jmap_options(self.binary)
+                if not before.has("jmap") or option in before.text()]
 
     def write_config(self) -> None:
         configure_cold(self.data, self.said.cold, self.file("mail"))
         config = alone(self.file("mail"), self.data, "127.0.0.1", self.said.ports,
-                       self.wants_workarounds())
+                       self.jmap_options())
         with open(self.config, "w", encoding="utf-8") as f:
             f.write(config + self.sieve_config() + self.mta_config() + cold_section(self.data))
+        console.configure(self.config, self.binary, self.said.ports.pop("console", 0))
+        if address := console.address_in(self.config):
+            self.said.ports["console"] = int(address.rpartition(":")[2])
 
     def mta_config(self) -> str:
         services = ['%s: "%s"' % (s, self.at(s)) for s in MTA_SERVICES if s in self.said.ports]
@@ -190,6 +197,8 @@ def explain(server: Server) -> str:
     if "managesieve" in ports:
         lines.append("  filter %s put --sieve %s --admin %s %s NAME <FILE" % (
             command_of("sieve"), server.at("managesieve"), server.at("admin"), user))
+    if "console" in ports:
+        lines += console.sign_in_lines(server.at("console"), server.file("mail/admin-token"))
     return "\n".join([*lines, "Stop it with: " + server.stop_command()])
 
 

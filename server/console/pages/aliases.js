@@ -1,0 +1,118 @@
+// aliases.js: the list of aliases, and the aliases of one account.
+import { addressField } from './accounts.js';
+import { get, may, path, post, put, query, remove, session } from './api.js';
+import { h, joined, sentence } from './dom.js';
+import { domainOf, parseList } from './format.js';
+import { ask, confirm, field } from './forms.js';
+import { changed } from './router.js';
+import { pagedList } from './search.js';
+import { badge, button, card, deferred, heading, rowButton, table } from './widgets.js';
+
+const ACCOUNT_ALIASES_MAX = 200;
+
+const targetsField = targets =>
+  field('targets', 'Deliver to', {
+    value: targets.join('\n'),
+    rows: 3,
+    required: true,
+    parse: parseList,
+    spellcheck: 'false',
+    autocapitalize: 'none',
+    hint: 'Accounts, other aliases or outside addresses, one on each line.',
+  });
+
+const create = (domain, targets) =>
+  changed(
+    ask('New alias', {
+      content: [addressField('Alias', domain), targetsField(targets)],
+      submitLabel: 'Create alias',
+      submit: body => post('aliases', body),
+    }),
+    'The alias was created.',
+  );
+
+const edit = alias =>
+  changed(
+    ask(['Edit ', h('bdi', alias.name)], {
+      content: [targetsField(alias.targets)],
+      submitLabel: 'Save',
+      submit: body => put(path`aliases/${alias.name}`, body),
+    }),
+    'The alias was saved.',
+  );
+
+const deleteAlias = alias =>
+  changed(
+    confirm(
+      'Delete this alias?',
+      sentence`Mail for ${alias.name} is no longer delivered to ${alias.targets.join(', ')}.`,
+      'Delete alias',
+      () => remove(path`aliases/${alias.name}`),
+    ),
+    'The alias was deleted.',
+  );
+
+const buttonsField = () =>
+  may('help') && [
+    '',
+    alias => [
+      rowButton('Edit', alias.name, () => edit(alias)),
+      rowButton('Delete', alias.name, () => deleteAlias(alias)),
+    ],
+    'buttons',
+  ];
+
+export function accountAliasesCard({ name }) {
+  const buttons = may('help') && button('New alias', () => create(domainOf(name), [name]));
+  return card(
+    'Aliases',
+    { about: 'Other addresses that deliver to this account.', buttons },
+    deferred(async () => {
+      const { aliases, next } = await get(
+        `aliases${query({ target: name, limit: ACCOUNT_ALIASES_MAX })}`,
+      );
+      return [
+        table(
+          [['Alias', alias => alias.name], buttonsField()],
+          aliases,
+          'No aliases deliver to this account.',
+        ),
+        next && h('p.pager', h('a', { href: '#/aliases' }, 'Search all aliases')),
+      ];
+    }),
+  );
+}
+
+export async function aliasesPage(page) {
+  const target = (alias, name) => [
+    h('bdi', name),
+    alias.deleted_targets?.includes(name) && badge('Deleted', 'warn'),
+  ];
+  return [
+    heading('Aliases', {
+      buttons:
+        may('help') &&
+        button('New alias', () => create(session.domain ?? page.parameters.domain, []), 'primary'),
+    }),
+    pagedList(page, 'aliases', {
+      label: 'Search aliases',
+      whenEmpty: [
+        'There are no aliases yet.',
+        'An alias is an address, such as info@example.org, that delivers to other addresses.',
+      ],
+      fields: [
+        ['Alias', alias => h('strong', alias.name)],
+        [
+          'Delivers to',
+          alias =>
+            joined(
+              alias.targets.map(name => target(alias, name)),
+              ', ',
+            ),
+          'wide',
+        ],
+        buttonsField(),
+      ],
+    }),
+  ];
+}
