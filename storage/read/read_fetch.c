@@ -147,9 +147,9 @@ static int begin_cold_message(struct fetch_reader *f, const struct looked_up *m)
 
 	if (rc == OK && f->open)
 		rc = fetch_verify_rest(f, m);
-	f->late = clock_boot_ms() >= f->until;
 	if (rc != ERR_UNAVAILABLE)
 		return rc;
+	f->late = clock_boot_ms() >= f->until; /* such messages never fill a frame */
 	header_filter_finish(&f->filter);
 	g_array_set_size(f->pieces, f->pieces->len - 1);
 	f->out.bytes = before;
