@@ -2,6 +2,7 @@
 import base64
 import http.client
 import json
+import os
 import socket
 
 import pytest
@@ -10,7 +11,7 @@ from imapc import insecure_tls
 from ports import free_ports
 from server import Server
 
-TIMEOUT = 30.0
+TIMEOUT = 300.0 if os.environ.get("TIDEMARK_COLD") else 30.0  # Each new body awaits its pack.
 CORE, MAIL = "urn:ietf:params:jmap:core", "urn:ietf:params:jmap:mail"
 
 

@@ -186,8 +186,10 @@ class Server:
         if not os.environ.get("TIDEMARK_COLD") or re.search("^cold:", self.extra, re.M):
             return ""
         self.env.setdefault("TIDEMARK_AWAIT_PACKING_MILLISECONDS", "5000")
-        return cold_section({"main": file_store(self.path("cold"))}, cache=0, bandwidth=0,
-                            test={"round": "100ms", "min-age": 0, "min-size": 0})
+        few = "partitions" not in self.extra + " ".join(self.args)  # Each is scanned in each round.
+        return "partitions: 8\n" * few + cold_section(
+            {"main": file_store(self.path("cold"))}, cache=0, bandwidth=0,
+            test={"round": "200ms", "min-age": 0, "min-size": 0})
 
     def command(self):
         return [binary(), "--config", self.config] + self.args
