@@ -57,6 +57,19 @@ def test_what_is_right_passes(server, users, mode):
     assert result["p50_us"] <= result["p95_us"] <= result["p99_us"] <= result["max_us"]
 
 
+def test_cold(tmp_path):
+    done = subprocess.run(
+        [os.path.join(HERE, "..", "..", "ops", "bench"), "cold", "--messages", "100", "--size",
+         "10000", "--latency", "1", "--data", tmp_path, "--out", tmp_path],
+        env={**os.environ, "BENCH": BENCH, "TIDEMARKD": binary()}, capture_output=True, text=True,
+        timeout=5 * LIMIT)
+    assert done.returncode == 0, done.stderr
+    runs = {line["run"]: line for line in map(json.loads, done.stdout.splitlines())}
+    assert 0 < runs["open"]["requests"] <= runs["open"]["messages"] and runs["fetch-singly"]["ok"]
+    assert runs["fetch"]["requests"] <= 2 and runs["search"]["requests"] >= 19
+    assert runs["bytes-per-message"]["stored"] > 0 and runs["flags-while-store-hangs"]["ok"]
+
+
 def test_annotations(server, users):
     """Or it is said that there are none."""
     with Client(server.host, server.ports["imap"]) as c:

@@ -4,13 +4,13 @@ import sys
 
 from tidemark.messages import Trouble
 
-from . import compare, cost, growth, real_cluster, report, trial_cluster
+from . import cold, compare, cost, growth, real_cluster, report, trial_cluster
 from .tool import Failed, say
 
 
 def main(argv):
     verbs = {"compare": compare.main, "growth": growth.main, "report": report.main,
-             "cost": cost.main, "cluster": real_cluster.main,
+             "cost": cost.main, "cold": cold.main, "cluster": real_cluster.main,
              "trial-cluster": trial_cluster.main}
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(2))  # what was started is stopped
     try:
