@@ -241,7 +241,6 @@ static void drop_fetch(struct job *job)
 static struct cold_extent *extent_new(struct cold_cache *c, const struct cold_range *r,
 				      bool is_prefetch)
 {
-	struct cached_object *o = g_hash_table_lookup(c->cached, &r->object);
 	struct cold_extent *e = mem_alloc(sizeof(*e));
 	pthread_condattr_t attr;
 
@@ -256,15 +255,17 @@ static struct cold_extent *extent_new(struct cold_cache *c, const struct cold_ra
 	pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
 	pthread_cond_init(&e->loaded, &attr);
 	pthread_condattr_destroy(&attr);
+	c->bytes += memory_of(e);
+	c->prefetches += is_prefetch;
+	trim(c);
+	struct cached_object *o = g_hash_table_lookup(c->cached, &r->object);
+
 	if (o == NULL) {
 		o = g_new0(struct cached_object, 1);
 		o->object = r->object;
 		g_hash_table_add(c->cached, o);
 	}
 	g_queue_push_head_link(&o->extents, &e->in_object);
-	c->bytes += memory_of(e);
-	c->prefetches += is_prefetch;
-	trim(c);
 	return e;
 }
 
@@ -292,7 +293,7 @@ struct cold_extent *cold_cache_fetch(struct cold_cache *c, const struct cold_fet
 		run_fetch(&e->job, 0);
 	else if (e != NULL && workpool_offer(c->threads, &e->job) != OK)
 		finish_fetch(e, ERR_BUSY, NULL, "too many requests are queued");
-	return e;
+	return e; /* NOLINT(clang-analyzer-unix.Malloc): the caller's claim prevents freeing it */
 }
 
 struct cold_extent *cold_cache_find(struct cold_cache *c, const struct cold_range *r)

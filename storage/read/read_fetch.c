@@ -4,8 +4,8 @@
  *
  * A message that is not in the store any more is left out before a byte of it is written; one
  * whose body cannot be read in the middle of a literal ends the reader with an error, and the
- * session has to close (C6). A cold message is verified before its first frame is handed out. If its
- * store fails, the message is left out and the last frame has the outcome UNAVAILABLE.
+ * session has to close (C6). A cold message is verified before its first frame is handed out. If
+ * its store fails, the message is left out and the last frame has the outcome UNAVAILABLE.
  *
  * An answer that was cut is gone on with from the position of the last frame that arrived. What
  * can change of a message stands in the piece that opens it; the parts that follow never change,

@@ -250,8 +250,8 @@ int store_messages(struct store *s, partition_id p, mailbox_id m, const msg_uid 
 		   int (*fn)(void *data, msg_uid uid, const struct message_info *info), void *data);
 /* Append bytes [offset, offset + length) of a body to `out`; all of them, or ERR_NOT_FOUND if a
  * chunk is neither local nor packed. The caller keeps within the message's size. A cold body blocks
- * for up to cold.timeout, except for its header, and ERR_UNAVAILABLE means that it exists but cannot
- * be read now (store_body.h). */
+ * for up to cold.timeout, except for its header, and ERR_UNAVAILABLE means that it exists but
+ * cannot be read now (store_body.h). */
 int store_body(struct store *s, partition_id p, guid g, uint64_t offset, size_t length,
 	       struct buf *out);
 /* Append a whole shape. */

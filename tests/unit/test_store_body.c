@@ -10,7 +10,7 @@
 
 #include <pthread.h>
 
-enum { HEADER_BYTES = 100, SMALL_BYTES = 20 * 1000, BODIES = 100, MIB = 1024 * 1024 };
+enum { HEADER_BYTES = 100, SMALL_BYTES = 20 * 1000, BODIES = 100, CACHE_BYTES = 64 << 20 };
 
 static const partition_id first_partition = { 0 };
 
@@ -19,7 +19,7 @@ static struct world {
 	struct object_stores *objects;
 	struct cold_cache *cache;
 	struct buf packs[2];
-	char text[3 * MESSAGE_CHUNK_BYTES]; /* body n begins at offset n */
+	char text[3UL * MESSAGE_CHUNK_BYTES]; /* body n begins at offset n */
 
 	_Atomic unsigned requests;
 	_Atomic bool stalls;
@@ -56,7 +56,7 @@ static void configure(const char *store, uint64_t cache_bytes)
 	static struct object_backend backend = { attempt, free_nothing };
 	const struct cold_settings settings = { .store_count = 1,
 						.cache_bytes = cache_bytes,
-						.timeout_ms = 600 * 1000 };
+						.timeout_ms = 600000 };
 
 	object_stores_configure(w.objects, &settings,
 				&(struct object_store_setup){ store, false, &backend });
@@ -120,10 +120,10 @@ static void pack(uint8_t n, size_t size, uint8_t into)
 	row.chunk_bytes = chunks;
 	row.n_chunk_bytes = pack_chunk_count(size);
 	for (uint32_t i = 0; i < row.n_chunk_bytes; i++)
-		chunks[i] = pack_seal_chunk(
-			&body, i,
-			span_of(w.text + n + i * MESSAGE_CHUNK_BYTES, pack_chunk_bytes(size, i)),
-			&w.packs[into]);
+		chunks[i] = pack_seal_chunk(&body, i,
+					    span_of(w.text + n + (size_t)i * MESSAGE_CHUNK_BYTES,
+						    pack_chunk_bytes(size, i)),
+					    &w.packs[into]);
 	pack_row.bytes = w.packs[into].bytes;
 	write_row(TABLE_COLD, key_cold(&k, w.node.f.p, body.guid),
 		  span_of(encoded, tm__cold_row__pack(&row, encoded)));
@@ -149,7 +149,7 @@ static int read_small(uint8_t n)
 
 START_TEST(a_body_takes_one_request_and_its_header_none)
 {
-	const size_t size = 2 * MESSAGE_CHUNK_BYTES + 5;
+	const size_t size = 2UL * MESSAGE_CHUNK_BYTES + 5;
 	struct store *view = store_view_open(w.node.store, "ann", NULL);
 
 	pack(1, size, 0);
@@ -172,7 +172,7 @@ START_TEST(no_failure_looks_like_an_expunge)
 	const int errors[] = { ERR_NOT_FOUND, ERR_CORRUPT, ERR_DENIED, ERR_TIMED_OUT,
 			       ERR_BUSY,      ERR_IO,      ERR_CLOSED };
 
-	configure("main", 64 * MIB);
+	configure("main", CACHE_BYTES);
 	pack(1, SMALL_BYTES, 0);
 	for (size_t i = 0; i < sizeof(errors) / sizeof(errors[0]); i++) {
 		w.error = errors[i];
@@ -234,10 +234,10 @@ END_TEST
 
 START_TEST(sequential_misses_read_ahead)
 {
-	configure("main", 64 * MIB);
-	for (uint8_t n = 1; n <= BODIES; n++)
+	configure("main", CACHE_BYTES);
+	for (uint8_t n = 1; n <= (uint8_t)BODIES; n++)
 		pack(n, SMALL_BYTES, 0);
-	for (uint8_t n = 1; n <= BODIES; n++)
+	for (uint8_t n = 1; n <= (uint8_t)BODIES; n++)
 		ck_assert_int_eq(read_small(_i == 0 ? n : BODIES + 1 - n), OK);
 	ck_assert_uint_eq(w.requests, 4); /* 20 KB, 512 KiB, 1 MiB and the rest */
 }
@@ -245,7 +245,7 @@ END_TEST
 
 START_TEST(read_ahead_beyond_a_truncation_does_no_harm)
 {
-	configure("main", 64 * MIB);
+	configure("main", CACHE_BYTES);
 	for (uint8_t n = 1; n <= 3; n++)
 		pack(n, SMALL_BYTES, 0);
 	w.packs[0].bytes--;
