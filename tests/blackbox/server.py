@@ -82,6 +82,14 @@ def certificates():
     return folder
 
 
+@functools.cache
+def shared_store():
+    """Returns one store for all servers of this process, so that a restored one finds its packs."""
+    folder = tempfile.mkdtemp(prefix="tidemark-cold-")
+    atexit.register(shutil.rmtree, folder, ignore_errors=True)
+    return file_store(folder)
+
+
 def issue(folder, name, extension=None):
     """NAME.pem and NAME.key, signed by the CA of make_certificates()."""
     openssl("req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes",
@@ -188,7 +196,7 @@ class Server:
         self.env.setdefault("TIDEMARK_AWAIT_PACKING_MILLISECONDS", "5000")
         few = "partitions" not in self.extra + " ".join(self.args)  # Each is scanned in each round.
         return "partitions: 8\n" * few + cold_section(
-            {"main": file_store(self.path("cold"))}, cache=0, bandwidth=0,
+            {"main": shared_store()}, cache=0, bandwidth=0,
             test={"round": "200ms", "min-age": 0, "min-size": 0})
 
     def command(self):
