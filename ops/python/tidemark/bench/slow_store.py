@@ -1,5 +1,5 @@
-"""slow_store.py: a bucket on loopback that delays requests and counts reads. It implements only as much
-of S3 as a node uses, and checks no signature."""
+"""slow_store.py: a bucket on loopback that delays requests and counts reads. It implements only
+as much of S3 as a node uses, and checks no signature."""
 from __future__ import annotations
 
 import os
