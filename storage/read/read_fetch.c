@@ -4,8 +4,8 @@
  *
  * A message that is not in the store any more is left out before a byte of it is written; one
  * whose body cannot be read in the middle of a literal ends the reader with an error, and the
- * session has to close (C6). A cold message is verified before its first frame is handed out. If its
- * store fails, the message is left out and the last frame has the outcome UNAVAILABLE.
+ * session has to close (C6). A cold message is verified before its first frame is handed out. If
+ * its store fails, the message is left out and the last frame has the outcome UNAVAILABLE.
  *
  * An answer that was cut is gone on with from the position of the last frame that arrived. What
  * can change of a message stands in the piece that opens it; the parts that follow never change,
@@ -147,9 +147,9 @@ static int begin_cold_message(struct fetch_reader *f, const struct looked_up *m)
 
 	if (rc == OK && f->open)
 		rc = fetch_verify_rest(f, m);
-	f->late = clock_boot_ms() >= f->until;
 	if (rc != ERR_UNAVAILABLE)
 		return rc;
+	f->late = clock_boot_ms() >= f->until; /* such messages never fill a frame */
 	header_filter_finish(&f->filter);
 	g_array_set_size(f->pieces, f->pieces->len - 1);
 	f->out.bytes = before;
