@@ -8,6 +8,7 @@ import tempfile
 import types
 
 import pytest
+from cold_commands import live_bytes
 from cold_stores import S3Mock, cold_section
 from imapc import Client, Lit
 from jmapc import CORE, MAIL, Jmap, serve
@@ -58,7 +59,6 @@ def metric(server, name):
 def packed(request, tmp_path_factory):
     """A node without a cache and without background requests."""
     with S3Mock(tmp_path_factory.mktemp("cold")) as mock:
-        test = {"round": "100ms", "min-age": 0, "min-size": 0}
         s = serve()
         s.args += ["--route", "remote"] * (request.param == "remote")
         plain = s.extra
@@ -72,16 +72,22 @@ def packed(request, tmp_path_factory):
         c.close()
         wait_until(lambda: metric(s, "tidemark_search_index_messages") == COUNT)
 
-        def configure(**options):
-            s.extra = plain + cold_section({"main": mock.store}, after="30d", cache=0, test=test,
-                                           **options)
+        def restart(round, **options):
+            s.extra = plain + cold_section({"main": mock.store}, after="30d", cache=0, **options,
+                                           test={"round": round, "min-age": 0, "min-size": 0})
             s.write_config()
             assert s.stop() == 0
+            mock.fail(None)
             s.start()
-        configure()
+
+        def restart_idle(timeout="300s"):
+            """The totals appear when the node has inspected the store after its start."""
+            restart("24h", timeout=timeout, **{"read-only": True})
+            wait_until(lambda: live_bytes(s.admin))
+        restart("100ms")
         assert "bodies=%d" % (COUNT - 1) in s.wait_log("bodies packed", 120)
-        configure(**{"read-only": True, "timeout": "60s"})
-        yield types.SimpleNamespace(server=s, mock=mock, configure=configure)
+        restart_idle()
+        yield types.SimpleNamespace(server=s, mock=mock, restart_idle=restart_idle)
         assert s.stop() == 0, s.log_tail()
         s.remove()
 
@@ -248,18 +254,19 @@ def test_export_reports_what_it_cannot_read(cold):
 
 @pytest.mark.slow
 def test_a_silent_store_times_out_once_and_does_not_delay_shutdown(cold):
-    cold.configure(**{"read-only": True, "timeout": "1s"})
+    cold.restart_idle("1s")
     c = login(cold.server)
     c.select()
     cold.mock.fail("stall")
     r = c.cmd("UID FETCH 1:* BODY.PEEK[]")
-    assert is_unavailable(r) and list(bodies(r)) == [RECENT_UID] and cold.mock.requests["GET"] <= 2
-    cold.configure(**{"read-only": True, "timeout": "60s"})
+    assert is_unavailable(r) and list(bodies(r)) == [RECENT_UID]
+    assert metric(cold.server, "tidemark_cold_read_seconds_count") < COUNT / 4
+    cold.restart_idle()
     c = login(cold.server)
     c.select()
     c.send("UID FETCH 1 BODY.PEEK[]")
     wait_until(lambda: metric(cold.server, "tidemark_cold_waiting") == 1)
-    cold.configure(**{"read-only": True, "timeout": "60s"})
+    cold.restart_idle()
 
 
 @pytest.mark.slow

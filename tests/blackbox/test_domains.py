@@ -287,6 +287,7 @@ def test_a_domain_token_works_within_its_limits_and_its_domain(s, d):
         assert panel.call("post", page, {})[0] == 403
 
 
+@pytest.mark.skipif("TIDEMARK_COLD" in os.environ, reason="packs require a later protocol")
 def test_earlier_releases_refuse_data_with_domains(s, d):
     d.add()
     with open(os.path.join(s.data, "node")) as f:
