@@ -452,13 +452,6 @@ static void begin_guests(struct partition *p, struct read_job *j)
 	read_begin_run(p, j, guests_reader_new(j->read->guests, db->store, db->flusher, p->id));
 }
 
-static void begin_packs(struct partition *p, struct read_job *j)
-{
-	const struct db *db = p->owner->node->db;
-
-	read_begin_run(p, j, packs_reader_new(j->read->packs, db->store, db->flusher, p->id));
-}
-
 static void begin_body(struct partition *p, struct read_job *j)
 {
 	read_begin_run(p, j, body_reader_new(j->read->body, p->owner->node->db->store, p->id));

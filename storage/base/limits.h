@@ -284,7 +284,6 @@ enum {
 	COLD_ROW_STORE_MAX_BYTES = 64,      /* the name of a store in a row */
 	COLD_HEADER_MAX_BYTES = 64 * 1024,  /* of a packed body stay local */
 	COLD_RECORD_MAX_BYTES = 160 * 1024, /* encoded, so that it fits into one log entry */
-	COLD_PAGE_PACKS_MAX = 1000,         /* in one answer to ReadPacks */
 
 	/* What happened to an account's mail (storage/state/cut_history.c). */
 	HISTORY_MAX_BYTES = 4 << 20,     /* of each account; then the older half goes */

@@ -90,9 +90,6 @@ struct reader *body_reader_new(const Tm__ReadBody *request, struct store *store,
 /* What happened to an account's mailboxes. Never NULL. */
 struct reader *history_reader_new(const Tm__ReadHistory *request, account_id account,
 				  struct store *store, struct flusher *flusher, partition_id p);
-/* Reads a page of the partition's packs. `request` outlives it. Never NULL. */
-struct reader *packs_reader_new(const Tm__ReadPacks *request, struct store *store,
-				struct flusher *flusher, partition_id p);
 void reader_free(struct reader **r); /* accepts NULL, leaves NULL */
 
 /* Does it need RocksDB (bodies, headers, dates, ids)? If not, and if few messages are concerned,

@@ -30,8 +30,7 @@ int store_packs(struct store_snapshot *s, partition_id p, const Tm__PackName *af
 		struct arena *a,
 		int (*fn)(void *data, const Tm__PackName *name, const Tm__PackRow *row),
 		void *data);
-/* Adds up the packs of each store, and fills in the round. Lists no packs. The result lives in
- * `a`. */
+/* Adds up the packs of each store, and fills in the round. The result lives in `a`. */
 int store_pack_totals(struct store_snapshot *s, partition_id p, struct arena *a,
 		      Tm__PacksAnswer *ret);
 
