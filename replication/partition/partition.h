@@ -197,9 +197,9 @@ void partition_turn(struct partition *p);
 void partition_on_answer(struct partition *p, const struct coordinator_answer *a);
 /* A configuration that was heard of: a hint. */
 void partition_on_news(struct partition *p, const struct configuration *c);
-/* What another node's replica says, or asks (streams.h, PEER_LEAVE); it stays the caller's. */
 /* Prefetches what a step of the replica reads. */
 void partition_prefetch(const struct partition *p);
+/* What another node's replica says, or asks (streams.h, PEER_LEAVE); it stays the caller's. */
 void partition_take_message(struct partition *p, const struct replica_message *m);
 void partition_take_leave(struct partition *p, const struct transport_message *m);
 /* PEER_REJOIN: the sender takes back its request to leave. */

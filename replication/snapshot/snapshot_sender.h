@@ -15,8 +15,8 @@
 
 struct snapshot_sender;
 
-/* `hold`: a seq that surely is in state/. `with_index`: the learner understands pieces of the search
- * index. Never NULL. */
+/* `hold`: a seq that surely is in state/. `with_index`: the learner understands pieces of the
+ * search index. Never NULL. */
 struct snapshot_sender *snapshot_sender_new(const struct snapshot_ways *w, node_id to,
 					    struct snapshot_id id, log_seq hold, bool with_index,
 					    uint64_t now_ms);

@@ -1,5 +1,5 @@
-/* stores_file.h: the file DIR/stores, which tells the backup tools where the packed bodies of a data
- * directory are. Backups include it. It contains no secrets:
+/* stores_file.h: the file DIR/stores, which tells the backup tools where the packed bodies of a
+ * data directory are. Backups include it. It contains no secrets:
  *
  *	{"keep_days": 30 or null, "stores": {NAME: {"url", "region", "credentials", "ca"}}}
  *

@@ -19,7 +19,8 @@ const char *disk_encryption_name(enum disk_encryption e)
 
 /* ---- block devices ---- */
 
-/* cryptsetup also names the devices of dm-verity and dm-integrity CRYPT-..., which do not encrypt. */
+/* cryptsetup also names the devices of dm-verity and dm-integrity CRYPT-..., which do not
+ * encrypt. */
 static bool is_dm_crypt(const char *device)
 {
 	static const char *const kinds[] = { "CRYPT-LUKS", "CRYPT-PLAIN-", "CRYPT-LOOPAES-",
@@ -55,7 +56,8 @@ static bool are_all_encrypted(const char *directory, unsigned level)
 	return are_all;
 }
 
-/* LVM and RAID list the devices below them in `slaves`. A partition is a subdirectory of its disk. */
+/* LVM and RAID list the devices below them in `slaves`. A partition is a subdirectory of its
+ * disk. */
 static bool is_encrypted_at(const char *device, unsigned level)
 {
 	if (level > DEVICE_LEVELS_MAX)

@@ -1,7 +1,7 @@
 /* prefetch.h: asks the processor to load memory that will be needed soon.
  *
- * A thread that serves hundreds of partitions in turn finds none of them in its cache. Loads that are
- * requested together overlap, whereas the code itself would wait for one after the other. */
+ * A thread that serves hundreds of partitions in turn finds none of them in its cache. Loads that
+ * are requested together overlap, whereas the code itself would wait for one after the other. */
 #ifndef STORAGE_BASE_PREFETCH_H
 #define STORAGE_BASE_PREFETCH_H
 

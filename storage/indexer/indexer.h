@@ -16,7 +16,7 @@
  *	     thrown away: those that were not found may only have moved.
  *	IX4  Only the first thread repairs, erases or sweeps the index, while the others pause.
  *	IX5  It leaves a partition alone while a snapshot replaces its index (index_copy.h).
- *	IX6  A mailbox is indexed only up to its first body that is unavailable, and retried later. */
+ *	IX6  A mailbox is indexed only up to its first unavailable body, and is retried later. */
 #ifndef STORAGE_INDEXER_INDEXER_H
 #define STORAGE_INDEXER_INDEXER_H
 

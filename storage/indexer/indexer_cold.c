@@ -1,6 +1,6 @@
-/* indexer_cold.c: limits the indexer's reads from object stores, which a rebuild of the index needs.
- * A thread reads one burst of cold bodies and then pauses those reads, so that the mailboxes with
- * new mail get their turn. */
+/* indexer_cold.c: limits the indexer's reads from object stores, which a rebuild of the index
+ * needs. A thread reads one burst of cold bodies and then pauses those reads, so that the mailboxes
+ * with new mail get their turn. */
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
 #include "storage/indexer/indexer_private.h"

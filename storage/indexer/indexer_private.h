@@ -108,8 +108,8 @@ void indexer_leave(struct indexer *x);
 void indexer_pause_others(struct indexer *x);
 void indexer_resume_others(struct indexer *x);
 
-/* Makes `p` the partition at hand, until text_index_release(). Returns false if the partition has to
- * be left alone (IX5). */
+/* Makes `p` the partition at hand, until text_index_release(). Returns false if the partition has
+ * to be left alone (IX5). */
 bool indexer_claim(struct indexer *x, partition_id p);
 /* What the index writes, and then merges, needs some for a while that others must not lack. */
 bool indexer_has_room(const struct indexer *x);
