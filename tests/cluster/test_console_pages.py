@@ -373,7 +373,7 @@ def test_the_operator_manages_a_domain(cluster, browser):
     browser.see("The domain was added, but")
     browser.fill("Email address", "ann")
     browser.click("Add domain")
-    secrets(browser)
+    assert secrets(browser)[0] == "ann@müller.example"
     browser.see("müller.example", "DNS records")
     path = "/domains/xn--mller-kva.example"
     submit(browser, "Change limits", {"Maximum number of accounts": "5", "Default quota": "1g"},
@@ -404,6 +404,21 @@ def test_the_operator_manages_a_domain(cluster, browser):
            "Delete domain")
     browser.see("The domain was deleted")
     assert admin.request("GET", path)[0] == 404
+
+
+@slow
+def test_accounts_are_found_by_either_spelling_of_their_domain(cluster, browser):
+    add_domain(cluster, "bücher.example")
+    add_account(cluster, "ann@xn--bcher-kva.example")
+    open_as_operator(browser, cluster)
+    browser.go("#/domains/xn--bcher-kva.example")
+    submit(browser, "New account", {"Email address": "bob", "Password": PASSWORD}, "Create account")
+    browser.see("bob@bücher.example")
+    browser.click("Accounts")
+    for text, name in (("Ann@Bücher.example", "ann@xn--bcher-kva.example"),
+                       ("bob@xn--bcher-kva.example", "bob@bücher.example")):
+        browser.fill("Search by name or address", text)
+        wait_until(lambda: browser.texts("tbody a") == [name])
 
 
 @slow

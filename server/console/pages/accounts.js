@@ -1,5 +1,5 @@
 // accounts.js: the list of accounts, and the creation of an account.
-import { ROLES, accountLink, may, path, post, put, session } from './api.js';
+import { ROLES, accountLink, may, path, post, put, readableDomain, session } from './api.js';
 import { h } from './dom.js';
 import { date, number, size } from './format.js';
 import { ask, assignedPasswordField, field, reveal, sizeField } from './forms.js';
@@ -48,7 +48,7 @@ export async function createAccount(domain) {
   let warning;
   const values = await ask('New account', {
     content: [
-      addressField('Email address', domain),
+      addressField('Email address', await readableDomain(domain)),
       password,
       sizeField(
         'storage',

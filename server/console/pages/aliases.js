@@ -1,6 +1,6 @@
 // aliases.js: the list of aliases, and the aliases of one account.
 import { addressField } from './accounts.js';
-import { get, may, path, post, put, query, remove, session } from './api.js';
+import { get, may, path, post, put, query, readableDomain, remove, session } from './api.js';
 import { h, joined, sentence } from './dom.js';
 import { domainOf, parseList } from './format.js';
 import { ask, confirm, field } from './forms.js';
@@ -21,10 +21,10 @@ const targetsField = targets =>
     hint: 'Accounts, other aliases or outside addresses, one on each line.',
   });
 
-const create = (domain, targets) =>
+const create = async (domain, targets) =>
   changed(
     ask('New alias', {
-      content: [addressField('Alias', domain), targetsField(targets)],
+      content: [addressField('Alias', await readableDomain(domain)), targetsField(targets)],
       submitLabel: 'Create alias',
       submit: body => post('aliases', body),
     }),

@@ -92,3 +92,11 @@ export const get = (url, timeout) => request('GET', url, undefined, timeout);
 export const post = (url, body) => request('POST', url, body);
 export const put = (url, body) => request('PUT', url, body);
 export const remove = url => request('DELETE', url);
+
+// Resolves to the spelling of a domain that people read: bücher.example for xn--bcher-kva.example.
+// Browsers cannot decode it, so a domain that has not been added stays as it is.
+export async function readableDomain(name) {
+  if (!name?.includes('xn--')) return name;
+  const domain = await get(path`domains/${name}`).catch(() => null);
+  return domain?.unicode_name ?? name;
+}

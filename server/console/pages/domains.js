@@ -74,7 +74,7 @@ async function addCustomer() {
     if (!user) return;
     try {
       account ??= await post('accounts', {
-        name: `${user}@${domain.name}`,
+        name: `${user}@${domain.unicode_name}`,
         password,
         ...(keep && { keep_deleted: KEEP_DELETED_DAYS }),
       });

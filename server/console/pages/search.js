@@ -1,5 +1,5 @@
 // search.js: lists that the server searches and pages, so that their size does not matter.
-import { get, query } from './api.js';
+import { get, query, readableDomain } from './api.js';
 import { fill, h, icon } from './dom.js';
 import { remember } from './router.js';
 import { button, empty, failure, loading, pendingParts, table } from './widgets.js';
@@ -59,6 +59,28 @@ export function liveSearch({ parameters, signal }, label, load) {
   return { input, results, update };
 }
 
+// Resolves to a search text with its international domain in the other spelling.
+async function respelled(text) {
+  const start = text.lastIndexOf('@') + 1;
+  const domain = text.slice(start).toLowerCase();
+  if (/^[\0-\x7f]*$/.test(domain)) return text.slice(0, start) + (await readableDomain(domain));
+  try {
+    return text.slice(0, start) + new URL(`http://${domain}`).hostname;
+  } catch {
+    return text;
+  }
+}
+
+// Resolves to a page of a list. The server compares names as they are stored, which can be in either
+// spelling of an international domain.
+async function loadPage(resource, { search = '', after, domain }) {
+  const load = text => get(resource + query({ search: text, after, domain, limit: PAGE_ROWS }));
+  const found = await load(search);
+  if (found[resource].length > 0) return found;
+  const other = await respelled(search);
+  return other.toLowerCase() === search.toLowerCase() ? found : load(other);
+}
+
 // Returns a card with the list at /api/RESOURCE. `fields` are as for table(), and `whenEmpty` has
 // the arguments of empty().
 export function pagedList(page, resource, { label, fields, whenEmpty }) {
@@ -67,10 +89,9 @@ export function pagedList(page, resource, { label, fields, whenEmpty }) {
     scrollTo(0, 0);
     results.querySelector('a, button')?.focus({ preventScroll: true });
   };
-  const { input, results, update } = liveSearch(page, label, async ({ search, after, domain }) => {
-    const { [resource]: rows, next } = await get(
-      resource + query({ search, after, domain, limit: PAGE_ROWS }),
-    );
+  const { input, results, update } = liveSearch(page, label, async state => {
+    const { search, after } = state;
+    const { [resource]: rows, next } = await loadPage(resource, state);
     const pager =
       (after || next) &&
       h(
