@@ -361,6 +361,17 @@ def test_an_administrator_manages_an_account(cluster, browser):
 
 
 @slow
+def test_a_refusal_names_the_role_of_an_account(cluster, browser):
+    administrator = add_account(cluster, "ann@" + add_domain(cluster), "domain-admin")
+    open_as(browser, cluster, administrator.name)
+    browser.click("New account")
+    browser.fill("Email address", "bob@" + add_domain(cluster))
+    browser.fill("Password", PASSWORD)
+    browser.click("Create account")
+    browser.see("Your role is restricted to the accounts of a different domain")
+
+
+@slow
 def test_the_operator_manages_a_domain(cluster, browser):
     admin = cluster.admin(1)
     open_as_operator(browser, cluster)
@@ -465,7 +476,8 @@ def test_a_user_manages_their_account(cluster, browser):
 
     client = connect(cluster, account, "Evolution")
     browser.click("Sessions")
-    browser.see("Evolution", "Recent logins")
+    browser.see("This browser", "Signed in until", "Evolution", "Recent logins")
+    assert "Node" not in browser.texts("th")
     submit(browser, "Sign out everywhere", {}, "Sign out everywhere")
     browser.see("You were signed out everywhere")
     with pytest.raises((imapc.Closed, ConnectionError)):

@@ -1,5 +1,6 @@
 // account_tables.js: the tables about an account, as `tidemark account show` prints them. Each
 // function takes the result of GET /accounts/NAME or GET /me.
+import { may } from './api.js';
 import { h, joined } from './dom.js';
 import { capitalized, counted, number, size, time } from './format.js';
 import { badge, bar, card, muted, table, tiles, usage } from './widgets.js';
@@ -54,7 +55,10 @@ const HIDDEN_SHARES = {
 
 const service = item => (item.service === 'console' ? 'Console' : item.service.toUpperCase());
 const client = item => [service(item), item.program && muted(' ', h('bdi', item.program))];
-const latest = item => [time(item.last), item.times > 1 && muted(` ${number(item.times)} times`)];
+const latest = item => [
+  time(item.last),
+  item.times > 1 && muted(` (${number(item.times)} times)`),
+];
 const hidden = share => share.why && `, ${HIDDEN_SHARES[share.why] ?? share.why}`;
 
 // Returns a card with a table, or false if there are no rows.
@@ -105,7 +109,7 @@ export function foldersCard(title, folders) {
 
 export const sessionsCard = ({ sessions, more_sessions: more }, buttons) =>
   card(
-    'Current sessions',
+    'Connected mail clients',
     {
       buttons,
       about: more > 0 && `${counted(more, 'more session is', 'more sessions are')} not listed.`,
@@ -113,9 +117,9 @@ export const sessionsCard = ({ sessions, more_sessions: more }, buttons) =>
     table(
       [
         ['Client', client],
-        ['Address', each => each.address],
+        ['IP address', each => each.address],
         ['Since', each => time(each.since)],
-        ['Node', each => each.node, 'number'],
+        may('accounts') && ['Node', each => each.node, 'number'],
       ],
       sessions,
       'No mail client is connected.',
@@ -130,8 +134,8 @@ export const loginsCard = ({ logins }) =>
     table(
       [
         ['Client', client],
-        ['Address', each => each.address],
-        ['Last', latest],
+        ['IP address', each => each.address],
+        ['Last login', latest, 'wide'],
       ],
       logins,
       'No recent logins are recorded.',
@@ -153,8 +157,8 @@ export const failuresCard = ({ failures, name }) =>
         ),
     ],
     ['Client', client],
-    ['Address', each => each.address],
-    ['Last', latest],
+    ['IP address', each => each.address],
+    ['Last attempt', latest, 'wide'],
   ]);
 
 export const deliveriesCard = (title, rows, about) =>
@@ -186,7 +190,7 @@ export const otherCards = account => [
         each.program ||
         (each.service === 'rule' ? 'The folder’s retention rule' : service(each) || 'Not recorded'),
     ],
-    ['Address', each => each.address],
+    ['IP address', each => each.address],
     ['Last', each => time(each.last)],
   ]),
   section('Shared by other users', account.shared_by_others, [

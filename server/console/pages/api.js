@@ -84,8 +84,10 @@ export async function request(method, url, body, timeout = TIMEOUT_MILLISECONDS)
   if (response.ok) return result;
   if (response.status === 401 && session && session === sentIn)
     setSession(null, 'Your session has ended. Sign in again.');
-  const message = asSentence(result?.error ?? `the request failed with status ${response.status}`);
-  throw Object.assign(new Error(message), { status: response.status });
+  const reason = result?.error ?? `the request failed with status ${response.status}`;
+  // An account with a role gets the refusals of a token with the same rights.
+  const message = session?.account ? reason.replace(/^this token /, 'your role ') : reason;
+  throw Object.assign(new Error(asSentence(message)), { status: response.status });
 }
 
 export const get = (url, timeout) => request('GET', url, undefined, timeout);

@@ -9,6 +9,7 @@ import {
 import { get, post, put, session, setSession } from './api.js';
 import { appPasswordsCard } from './app_passwords.js';
 import { h, sentence } from './dom.js';
+import { time } from './format.js';
 import { confirm, field, form } from './forms.js';
 import { button, card, columns, copyButton, empty, facts, heading, notice } from './widgets.js';
 
@@ -117,6 +118,11 @@ export async function sessionsPage() {
       about: 'If you do not recognize a login, change your password.',
       buttons: button('Sign out everywhere', signOutEverywhere, 'destructive'),
     }),
+    card(
+      'This browser',
+      { about: 'Sign-ins from other browsers appear as “Console” in the recent logins.' },
+      facts([['Signed in until', time(session.expires)]]),
+    ),
     sessionsCard(me),
     loginsCard(me),
     failuresCard(me),

@@ -54,7 +54,7 @@ function detailsOf({ from, sender, recipient, size: bytes, message_id: id, queue
       labeled('From ', from),
       sender !== from && labeled('envelope sender ', sender),
       labeled('to ', recipient),
-      bytes && size(bytes),
+      bytes && h('span.detail', size(bytes)),
       labeled('Message-ID ', id),
       labeled('queue ID ', queueId),
     ],
