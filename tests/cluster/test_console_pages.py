@@ -103,7 +103,7 @@ def test_a_failover_is_visible(cluster, browser):
     browser.see("Node 3 is down", "became the leader")
     command = browser.texts(".notice code")[0]
     assert subprocess.run(shlex.split(command), cwd=ROOT, env=cluster.env).returncode == 0
-    browser.see("Node 3 is up", "The cluster is healthy again")
+    browser.see("Node 3 is up", "Node 3 now holds", "The cluster is healthy again")
 
 
 @slow

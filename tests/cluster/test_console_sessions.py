@@ -1,6 +1,10 @@
 """The web console's sessions and its view of the cluster, on several nodes."""
 import os
+import subprocess
 
+import pytest
+
+from clusters import ROOT
 from consolec import Console
 from waiting import wait_until
 
@@ -33,3 +37,27 @@ def test_a_session_works_on_every_node_and_shows_a_failure(cluster):
     wait_until(lambda: not there.is_signed_in())
     cluster.start(victim)
     assert not support.is_signed_in(), "the node has missed the sign-out"
+
+
+@pytest.mark.slow
+def test_the_console_and_the_status_command_give_the_same_advice(cluster):
+    """The server and ops/status each have their own checks."""
+    victim = cluster.ids()[-1]
+
+    def problems():
+        return {problem["check"]: problem for problem in
+                cluster.admin(1).checked("GET", "/cluster/health")["problems"]}
+
+    def commands(text):
+        return [sorted(line[line.index("cluster "):].split()) for line in text.splitlines()
+                if "--node %d" % victim in line]
+
+    cluster.kill(victim)
+    wait_until(lambda: set(problems()) == {"running", "copied"})
+    found = problems()
+    printed = subprocess.run([os.path.join(ROOT, "ops", "cluster"), "status", "--dir", cluster.dir],
+                             env=cluster.env, text=True, stdout=subprocess.PIPE,
+                             stderr=subprocess.STDOUT, check=True).stdout
+    for problem in found.values():
+        assert problem["impact"] in printed
+    assert commands(found["running"]["advice"]) == commands(printed) != []

@@ -45,22 +45,22 @@ export const otherConsoles = () =>
     node => node.id !== session.node && node.state !== 'down' && /^https?:\/\//.test(node.console),
   );
 
-// Describes what is different between two samples. A failover is over within two seconds, so an
-// operator would otherwise miss it.
+// Describes what is different between two samples. A failover is over within two seconds, and a
+// small partition moves even faster, so an operator would otherwise miss them.
 function differences(before, health) {
   const old = new Map(before.nodes.map(node => [node.id, node]));
   const states = health.nodes
     .filter(node => node.state !== old.get(node.id)?.state)
     .map(node => `Node ${node.id} is ${node.state}.`);
-  const gains = health.nodes
-    .filter(node => node.state !== 'down' && node.leads > old.get(node.id)?.leads)
-    .map(
-      node =>
-        `Node ${node.id} became the leader of ${counted(node.leads - old.get(node.id).leads, 'more partition')}.`,
-    );
+  const gains = (key, verb, noun) =>
+    health.nodes
+      .map(node => [node, node[key] - (old.get(node.id)?.[key] ?? 0)])
+      .filter(([node, gain]) => node.state !== 'down' && gain > 0)
+      .map(([node, gain]) => `Node ${node.id} ${verb} ${counted(gain, noun)}.`);
   return [
     ...states,
-    ...gains,
+    ...gains('holds', 'now holds', 'more replica'),
+    ...gains('leads', 'became the leader of', 'more partition'),
     ...(health.healthy && !before.healthy ? ['The cluster is healthy again.'] : []),
   ];
 }
@@ -207,7 +207,7 @@ export async function clusterPage({ signal }) {
   const [state, status, nodes, work, grid] = [
     h('span'),
     h('div.stack', { role: 'status' }),
-    h('div'),
+    h('div.stack'),
     h('div.stack'),
     h('div.plots'),
   ];
@@ -217,8 +217,8 @@ export async function clusterPage({ signal }) {
     record(health);
     fill(state, badge('Live', 'info'));
     redraw(status, healthNotices(health));
-    redraw(nodes, nodesCard(health));
-    redraw(work, [movesCard(health), changesCard()]);
+    redraw(nodes, [nodesCard(health), movesCard(health)]);
+    redraw(work, changesCard());
     for (const plot of plots) {
       plot.add(health);
       plot.draw(Math.min(samples[0].time, health.time - SHORTEST_PERIOD_MILLISECONDS), health.time);
