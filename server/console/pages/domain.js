@@ -133,7 +133,11 @@ function deletionNotice(domain, signal) {
 
 function usageTiles(domain) {
   const link = (list, content) =>
-    h('a', { href: `#/${list}${query({ domain: !session.domain && domain.unicode_name })}` }, content);
+    h(
+      'a',
+      { href: `#/${list}${query({ domain: !session.domain && domain.unicode_name })}` },
+      content,
+    );
   const [storage, messages] = [h('span', '…'), h('span', '…')];
   get(`usage/domains${query({ domain: domain.name })}`)
     .then(({ domains: [row] }) => {

@@ -71,8 +71,8 @@ async function respelled(text) {
   }
 }
 
-// Resolves to a page of a list. The server compares names as they are stored, which can be in either
-// spelling of an international domain.
+// Resolves to a page of a list. The server compares names as they are stored, which can be in
+// either spelling of an international domain.
 async function loadPage(resource, { search = '', after, domain }) {
   const load = text => get(resource + query({ search: text, after, domain, limit: PAGE_ROWS }));
   const found = await load(search);
