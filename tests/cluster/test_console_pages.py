@@ -103,7 +103,7 @@ def test_a_failover_is_visible(cluster, browser):
     browser.see("Node 3 is down", "became the leader")
     command = browser.texts(".notice code")[0]
     assert subprocess.run(shlex.split(command), cwd=ROOT, env=cluster.env).returncode == 0
-    browser.see("Node 3 is up", "The cluster is healthy again")
+    browser.see("Node 3 is up", "Node 3 now holds", "The cluster is healthy again")
 
 
 @slow
@@ -361,6 +361,17 @@ def test_an_administrator_manages_an_account(cluster, browser):
 
 
 @slow
+def test_a_refusal_names_the_role_of_an_account(cluster, browser):
+    administrator = add_account(cluster, "ann@" + add_domain(cluster), "domain-admin")
+    open_as(browser, cluster, administrator.name)
+    browser.click("New account")
+    browser.fill("Email address", "bob@" + add_domain(cluster))
+    browser.fill("Password", PASSWORD)
+    browser.click("Create account")
+    browser.see("Your role is restricted to the accounts of a different domain")
+
+
+@slow
 def test_the_operator_manages_a_domain(cluster, browser):
     admin = cluster.admin(1)
     open_as_operator(browser, cluster)
@@ -373,7 +384,7 @@ def test_the_operator_manages_a_domain(cluster, browser):
     browser.see("The domain was added, but")
     browser.fill("Email address", "ann")
     browser.click("Add domain")
-    secrets(browser)
+    assert secrets(browser)[0] == "ann@müller.example"
     browser.see("müller.example", "DNS records")
     path = "/domains/xn--mller-kva.example"
     submit(browser, "Change limits", {"Maximum number of accounts": "5", "Default quota": "1g"},
@@ -404,6 +415,21 @@ def test_the_operator_manages_a_domain(cluster, browser):
            "Delete domain")
     browser.see("The domain was deleted")
     assert admin.request("GET", path)[0] == 404
+
+
+@slow
+def test_accounts_are_found_by_either_spelling_of_their_domain(cluster, browser):
+    add_domain(cluster, "bücher.example")
+    add_account(cluster, "ann@xn--bcher-kva.example")
+    open_as_operator(browser, cluster)
+    browser.go("#/domains/xn--bcher-kva.example")
+    submit(browser, "New account", {"Email address": "bob", "Password": PASSWORD}, "Create account")
+    browser.see("bob@bücher.example")
+    browser.click("Accounts")
+    for text, name in (("Ann@Bücher.example", "ann@xn--bcher-kva.example"),
+                       ("bob@xn--bcher-kva.example", "bob@bücher.example")):
+        browser.fill("Search by name or address", text)
+        wait_until(lambda: browser.texts("tbody a") == [name])
 
 
 @slow
@@ -450,7 +476,8 @@ def test_a_user_manages_their_account(cluster, browser):
 
     client = connect(cluster, account, "Evolution")
     browser.click("Sessions")
-    browser.see("Evolution", "Recent logins")
+    browser.see("This browser", "Signed in until", "Evolution", "Recent logins")
+    assert "Node" not in browser.texts("th")
     submit(browser, "Sign out everywhere", {}, "Sign out everywhere")
     browser.see("You were signed out everywhere")
     with pytest.raises((imapc.Closed, ConnectionError)):

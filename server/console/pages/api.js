@@ -84,11 +84,21 @@ export async function request(method, url, body, timeout = TIMEOUT_MILLISECONDS)
   if (response.ok) return result;
   if (response.status === 401 && session && session === sentIn)
     setSession(null, 'Your session has ended. Sign in again.');
-  const message = asSentence(result?.error ?? `the request failed with status ${response.status}`);
-  throw Object.assign(new Error(message), { status: response.status });
+  const reason = result?.error ?? `the request failed with status ${response.status}`;
+  // An account with a role gets the refusals of a token with the same rights.
+  const message = session?.account ? reason.replace(/^this token /, 'your role ') : reason;
+  throw Object.assign(new Error(asSentence(message)), { status: response.status });
 }
 
 export const get = (url, timeout) => request('GET', url, undefined, timeout);
 export const post = (url, body) => request('POST', url, body);
 export const put = (url, body) => request('PUT', url, body);
 export const remove = url => request('DELETE', url);
+
+// Resolves to the spelling of a domain that people read: bücher.example for xn--bcher-kva.example.
+// Browsers cannot decode it, so a domain that has not been added stays as it is.
+export async function readableDomain(name) {
+  if (!name?.includes('xn--')) return name;
+  const domain = await get(path`domains/${name}`).catch(() => null);
+  return domain?.unicode_name ?? name;
+}
