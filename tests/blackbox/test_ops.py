@@ -273,6 +273,18 @@ def test_a_busy_port_is_named(node, tmp_path):
         code=1, text="port %d is in use" % ports["imap"])
 
 
+@pytest.mark.slow
+def test_a_restart_keeps_the_edited_push_section(node):
+    _, data, start = node
+    config, jmap = data / "tidemarkd.yaml", ("--jmap", free_ports(1)[0])
+    edited = "push:\n  enabled: true\n  allow: [127.0.0.1]\n"
+    start(*jmap)
+    ops("stop", "--data", data)
+    config.write_text(config.read_text().replace("push: {enabled: true}\n", edited))
+    start(*jmap)
+    assert edited in config.read_text() and config.read_text().count("\npush:") == 1
+
+
 def test_accounts(node):
     ports, _, start = node
     start()

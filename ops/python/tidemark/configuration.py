@@ -28,14 +28,20 @@ MIN_INSYNC = 2
 CONTROL_PORT = 7143  # bulk and heartbeats have the next two
 
 
-def without(section: str, text: str) -> str:
-    """It ends where the next one begins."""
-    rest, inside = [], False
+def split_off(section: str, text: str) -> tuple[str, str]:
+    """Returns the section, which ends where the next one begins, and the rest of the text."""
+    own: list[str] = []
+    rest: list[str] = []
+    inside = False
     for line in text.splitlines(keepends=True):
-        if line[0] not in " \t#\n":
+        if line[0] not in " \t#\n}]":
             inside = line.startswith(section + ":")
-        rest += [] if inside else [line]
-    return "".join(rest)
+        (own if inside else rest).append(line)
+    return "".join(own), "".join(rest)
+
+
+def without(section: str, text: str) -> str:
+    return split_off(section, text)[1]
 
 
 def quoted(text: Any) -> str:

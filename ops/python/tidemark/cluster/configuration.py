@@ -30,7 +30,8 @@ def new_jmap_options(binary: str) -> list[str]:
 
 def alone(data: str, tls: str, host: str, ports: dict[str, int], jmap: list[str]) -> str:
     """`tls`: the folder with cert.pem and key.pem. `ports`: by service. `jmap`: some of
-    new_jmap_options(). Each line of NODE_OPTIONS in the environment adds or replaces a section."""
+    new_jmap_options(), and perhaps a section `push` that replaces PUSH. Each line of NODE_OPTIONS
+    in the environment adds or replaces a section."""
     lines = ["data: " + quoted(data)]
     lines += ['%s: {listen: "%s:%d"}' % (service, host, ports[service])
               for service in ("imap", "imaps", "lmtp", "admin")]
@@ -38,7 +39,7 @@ def alone(data: str, tls: str, host: str, ports: dict[str, int], jmap: list[str]
         secure = ', tls: "%s:%d"' % (host, ports["jmaps"]) if "jmaps" in ports else ""
         more = secure + (", " + WORKAROUNDS if WORKAROUNDS in jmap else "")
         lines.append('jmap: {listen: "%s:%d"%s}' % (host, ports["jmap"], more))
-        lines += [PUSH] if PUSH in jmap else []
+        lines += [option for option in jmap if option.startswith("push:")]
     lines += ["tls: {certificates: [{certificate: %s, key: %s}]}" % (
         quoted(tls + "/cert.pem"), quoted(tls + "/key.pem")),
         "auth: {plaintext_on_loopback: true}", *os.environ.get("NODE_OPTIONS", "").splitlines()]

@@ -15,8 +15,8 @@ from tidemark import certificates, programs
 from tidemark.admin import Admin
 from tidemark.cluster import console
 from tidemark.cluster.cold_trial import cold_section, configure_cold
-from tidemark.cluster.configuration import alone, new_jmap_options
-from tidemark.configuration import Configuration
+from tidemark.cluster.configuration import PUSH, alone, new_jmap_options
+from tidemark.configuration import Configuration, split_off
 from tidemark.first_accounts import DEMO, Account, account, default_accounts, put_account
 from tidemark.messages import Trouble, command_of, complain, print_json, run, say
 from tidemark.options import Kinds, parse, port, text
@@ -90,12 +90,15 @@ class Server:
     # ---- its start ----
 
     def jmap_options(self) -> list[str]:
-        """A server that has served JMAP without one of these options continues to do so."""
+        """A server that has served JMAP without one of these options continues to do so. The
+        section `push` stays as the user has edited it."""
         before = Configuration(self.config, self.binary)
         if "jmap" not in self.said.ports:
             return []
-        return [option for option in new_jmap_options(self.binary)
-                if not before.has("jmap") or option in before.text()]
+        known = new_jmap_options(self.binary)
+        push = split_off("push", before.text())[0].rstrip() if PUSH in known else ""
+        options = [o for o in known if not before.has("jmap") or o in before.text()]
+        return [*options, push] if push else options
 
     def write_config(self) -> None:
         configure_cold(self.data, self.said.cold, self.file("mail"))
