@@ -58,6 +58,7 @@ static void restrict_transfer(struct push_request *r)
 	(void)curl_easy_setopt(r->easy, CURLOPT_QUICK_EXIT, 1L);
 	/* With a directory of certificates, libcurl parses the CA file for each connection. */
 	(void)curl_easy_setopt(r->easy, CURLOPT_CAPATH, NULL);
+	(void)curl_easy_setopt(r->easy, CURLOPT_CA_CACHE_TIMEOUT, r->ca_max_age_seconds);
 	if (r->config->ca != NULL)
 		(void)curl_easy_setopt(r->easy, CURLOPT_CAINFO, r->config->ca);
 }

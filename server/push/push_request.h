@@ -34,6 +34,7 @@ struct push_request {
 	struct push_keys keys; /* no bytes: the text is not encrypted */
 	struct span text;      /* JSON */
 	bool is_urgent;
+	long ca_max_age_seconds; /* CA certificates that were read earlier are read again */
 
 	/* Private; {0} at first. */
 	CURL *easy;

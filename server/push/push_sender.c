@@ -18,6 +18,7 @@ enum {
 	VERIFICATION_BURST = 100,
 	POLL_MILLISECONDS = 60 * 1000,
 	TOKEN_REUSE_SECONDS = 3600,
+	CA_REUSE_SECONDS = 24 * 3600,
 	LOG_MILLISECONDS = 10 * 1000,
 };
 
@@ -85,6 +86,8 @@ struct push_sender {
 	GQueue running;       /* struct push_post */
 	unsigned lane_running[PUSH_LANES];
 	uint64_t quiet_until_ms, next_sweep_ms;
+	const struct config *config; /* of the post that was started last */
+	uint64_t config_since_ms;
 };
 
 /* ---- results ---- */
@@ -184,6 +187,18 @@ static const char *authorization_for(const struct push_post *post)
 	return service->authorization.bytes > 0 ? service->authorization.at : NULL;
 }
 
+/* libcurl caches the CA file by its name, but a reload must also apply new contents. */
+static long ca_max_age_seconds(struct push_sender *s, const struct config *config)
+{
+	uint64_t now = clock_boot_ms();
+
+	if (s->config != config) {
+		s->config = config;
+		s->config_since_ms = now;
+	}
+	return (long)CLAMP((now - s->config_since_ms) / 1000, 1, CA_REUSE_SECONDS);
+}
+
 static void start_post(struct push_sender *s, struct push_post *post)
 {
 	if (atomic_load(&post->is_cancelled) || clock_real_seconds() >= post->expires) {
@@ -191,6 +206,7 @@ static void start_post(struct push_sender *s, struct push_post *post)
 		return_post(s, post);
 		return;
 	}
+	post->request.ca_max_age_seconds = ca_max_age_seconds(s, post->config);
 	const char *authorization = authorization_for(post);
 	CURL *easy =
 		authorization == NULL ? NULL : push_request_begin(&post->request, authorization);

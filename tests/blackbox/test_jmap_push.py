@@ -2,6 +2,7 @@
 on loopback. tests/unit/test_push.c tests the rule for all other addresses."""
 import contextlib
 import os
+import shutil
 import signal
 import subprocess
 import time
@@ -12,8 +13,8 @@ import erasure
 from guard_site import BLOCK, MASTER, Site
 from http_users import base64url
 from jmapc import Jmap
-from push_service import VAPID, Device
-from server import ROOT, binary
+from push_service import VAPID, Device, push_section
+from server import ROOT, binary, certificates
 from variants import slow
 from waiting import wait_until
 
@@ -318,6 +319,22 @@ def test_account_show_has_the_service_but_not_the_url(site):
                            stdout=subprocess.PIPE).stdout
     assert site.push.origin in shown and "429" in shown
     assert device.path[1:] not in shown + str(user.get()) + "".join(site.server.logs)
+
+
+@pytest.mark.slow
+def test_a_failed_verification_is_shown_and_a_reload_reads_the_ca_file_again(own_site, tmp_path):
+    site, user = own_site, own_site.user()
+    trusted, ca = certificates() + "/ca.pem", tmp_path / "ca.pem"
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=other",
+                    "-keyout", tmp_path / "key.pem", "-out", ca], check=True, capture_output=True)
+    with reloaded(site, push_section(), push_section().replace(trusted, str(ca))):
+        assert "id" in new_device(site, user).create()
+        wait_until(lambda: "certificate" in (user.get()["push_subscriptions"][0]["error"] or ""))
+        cached = time.time()
+        wait_until(lambda: time.time() > cached + 1)  # the resolution of libcurl's cache
+        shutil.copy(trusted, ca)
+        with reloaded(site, "push: {", "push: {resume-restored: true, "):
+            new_device(site, user).subscribe()
 
 
 def test_a_restart_resumes_and_a_restored_copy_waits(own_site):
