@@ -438,6 +438,24 @@ def test_mail_on_another_disk(make_site, place):
             "! grep -F '%s' /etc/systemd/system/tidemarkd.service.d/paths.conf" % place)
 
 
+@pytest.mark.slow
+def test_a_machine_joins_with_the_cold_section_once_it_has_the_credentials(make_site):
+    """The store itself is down, which must not keep a machine from joining."""
+    site, keys = make_site(2, "plain"), "/etc/tidemark/main.s3"
+    section = "cold:\n  stores:\n    main: {url: 'http://127.0.0.1:1/m', credentials: %s}\n" % keys
+    add_keys = "printf 'aws_access_key_id = a\\naws_secret_access_key = b\\n' >" + keys
+    site.sh(1, "mkdir -p /etc/tidemark && %s && printf %%s %s >/etc/tidemark/tidemarkd.yaml" % (
+        add_keys, shlex.quote("data: /var/lib/tidemark\n" + section)))
+    site.sh(1, "ops/node init --advertise 10.0.0.1 --partitions 2")
+    said = site.sh(1, "ops/node token")
+    assert "first copy " + keys in said
+    token, join = json.loads(said.splitlines()[-1])["tokens"][0], "ops/node join --advertise 10.0.0.2"
+    assert "Copy %s from another node" % keys in site.sh(2, join + " <<<" + token, fails=True)
+    site.sh(2, add_keys + " && " + join)
+    assert site.sh(2, "cat /etc/tidemark/tidemarkd.yaml").count(section) == 1
+    site.wait_healthy(2, [1, 2])
+
+
 def test_a_node_that_was_alone_becomes_a_cluster(make_site):
     """With its accounts and its mail; first as a service, then with a copy on a second machine."""
     site = make_site(2, "plain")

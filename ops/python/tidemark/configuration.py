@@ -44,6 +44,12 @@ def without(section: str, text: str) -> str:
     return split_off(section, text)[1]
 
 
+def section_of(name: str, text: str) -> str:
+    """Returns the lines of a top-level section, or an empty string."""
+    found = re.search(r"^%s:.*(\n([ \t#}].*)?$)*" % name, text, re.M)
+    return found.group().rstrip() + "\n" if found else ""
+
+
 def quoted(text: Any) -> str:
     return json.dumps(text, ensure_ascii=False)
 

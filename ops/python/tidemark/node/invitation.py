@@ -6,13 +6,14 @@ import os
 import shutil
 
 from tidemark.node.admission import fetch_files, read_token
+from tidemark.node.cold_joining import SECTION_FILE
 from tidemark.etcd import Etcd, Silent
 from tidemark.machine import Machine, read
 from tidemark.node.machine_certificates import MachineCertificates
 from tidemark.messages import read_secret, warn_secret_shown
 from tidemark.node.node import Said
 
-FILES = ["cluster", "cluster.key", "etcd-urls", "ca.pem", "ca.key"]
+FILES = ["cluster", "cluster.key", "etcd-urls", "ca.pem", "ca.key", SECTION_FILE]
 
 
 class Invitation:
@@ -38,7 +39,8 @@ class Invitation:
         self.open()
         for name in ("ca.pem", "ca.key"):
             os.replace(os.path.join(self.folder, name), os.path.join(self.machine.tls, name))
-        for name in ("cluster.key", "etcd-urls", "cluster"):  # from now on no token is needed
+        # Once "cluster" is in place, no token is needed.
+        for name in (SECTION_FILE, "cluster.key", "etcd-urls", "cluster"):
             os.replace(os.path.join(self.folder, name), self.machine.file(name))
         self.refuse()
 
