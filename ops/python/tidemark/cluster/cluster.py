@@ -58,9 +58,10 @@ class Cluster:
             text += configuration.in_cluster(place.folder, urls, host, ports)
         else:
             text += "partitions: %d\n" % made.partitions
+        peers = [self.nodes.file(n, "tidemarkd.yaml") for n in self.nodes.ids() if n != node]
         os.makedirs(self.nodes.folder(node), exist_ok=True)
         with open(self.nodes.file(node, "tidemarkd.yaml"), "w", encoding="utf-8") as f:
-            f.write(text + cold_section(place.folder))
+            f.write(text + cold_section(place.folder, peers))
 
     def start(self, node: int) -> None:
         if not self.place.net.name and self.nodes.process(node).is_gone():

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import os
 import re
+from collections.abc import Iterable
 
 from tidemark.backup.cold_stores import stores_of_directory
-from tidemark.configuration import quoted
+from tidemark.configuration import quoted, section_of
 from tidemark.machine import read, write
 from tidemark.messages import Trouble, Usage, say
 
@@ -65,7 +66,10 @@ def is_in_environment() -> bool:
     return re.search("^cold:", os.environ.get("NODE_OPTIONS", ""), re.M) is not None
 
 
-def cold_section(folder: str) -> str:
-    """Returns the saved section, unless NODE_OPTIONS replaces it."""
-    text = "" if is_in_environment() else read(os.path.join(folder, SAVED)).strip()
-    return text + "\n" if text else ""
+def cold_section(folder: str, peers: Iterable[str] = ()) -> str:
+    """Returns the saved section, unless NODE_OPTIONS replaces it. `peers` are the configuration
+    files of other nodes. They take precedence, because the operator may have edited them."""
+    if is_in_environment():
+        return ""
+    sections = (section_of("cold", read(path)) for path in (*peers, os.path.join(folder, SAVED)))
+    return next(filter(None, sections), "")

@@ -46,8 +46,8 @@ def run(said: Said) -> int:
         configure_cold(folder, said.cold, said.data)
         make(cluster, said.data, "--jmap" in said.flags)
     elif said.cold and not cold_section(folder):
-        raise Trouble("cannot add a store, because the cluster in %s was created without --cold" %
-                      folder)
+        raise Trouble("cannot add a store, because the cluster in %s was created without --cold; "
+                      "add a `cold:` section to each node's tidemarkd.yaml instead" % folder)
     elif "--jmap" in said.flags and not cluster.place.has_jmap():
         raise Trouble("cannot enable JMAP, because the cluster in %s was created without --jmap" %
                       folder)
