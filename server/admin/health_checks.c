@@ -15,6 +15,7 @@ enum {
 	CERTIFICATE_WARNING_SECONDS = 14 * DAY_SECONDS,
 	BACKUP_LATE_SECONDS = 3 * HOUR_SECONDS,
 	SCRUB_LATE_SECONDS = 6 * HOUR_SECONDS,
+	HEARTBEAT_LATE_SECONDS = 2 * DAY_SECONDS,
 	DISK_WARNING_DIVISOR = 10,
 };
 
@@ -64,6 +65,17 @@ static const struct check {
 	{ "backup", true,
 	  "None now, but mail that is not in a backup cannot be restored if it is lost.",
 	  "systemctl enable --now tidemark-backup.timer\njournalctl -u tidemark-backup" },
+	{ "packs", false, "Some old messages cannot be read.", "tidemark cold status" },
+	{ "store", false, "Old messages may be unavailable.", "tidemark cold check" },
+	{ "store_configured", false, "Old messages may be unavailable.",
+	  "copy the `cold` section and the credentials from another node, and reload" },
+	{ "heartbeat", true, "None now, but a restored copy of the cluster could delete old mail.",
+	  "tidemark cold status" },
+	{ "expiry", true, "None, but deleted mail takes up space.", "tidemark cold status" },
+	{ "packing", true, "None now, but old mail stays on the nodes' disks.",
+	  "tidemark cold status" },
+	{ "encrypted", true, "None now, but a stolen disk may reveal mail.",
+	  "convert node {id}; see encryption.md in the manual" },
 };
 
 /* ops/cluster sets TIDEMARK_CLUSTER_COMMAND to its own command line, with {verb} in it. */
@@ -314,6 +326,82 @@ static void check_data(const struct health *h, json_int_t id, const json_t *s)
 		       json_sprintf("node %lld: the scrub is overdue", id));
 }
 
+static void check_stores(const struct health *h, json_int_t id, const json_t *s)
+{
+	static const struct {
+		const char *check, *metric, *state;
+		double limit;
+	} limits[] = {
+		{ "store", "tidemark_cold_store_failing", "does not work", 0 },
+		{ "heartbeat", "tidemark_cold_heartbeat_age_seconds", "has no recent heartbeat",
+		  HEARTBEAT_LATE_SECONDS },
+		{ "expiry", "tidemark_cold_expired_bytes", "still has expired packs", 0 },
+	};
+	double missing = health_metric(s, "tidemark_cold_missing", "", 0);
+
+	if (missing > 0)
+		report(h, "packs", id, 0,
+		       json_sprintf("node %lld: %.0f %s missing or damaged in the object store", id,
+				    missing, missing > 1 ? "packs are" : "pack is"));
+	for (size_t i = 0; i < G_N_ELEMENTS(limits); i++) {
+		json_t *stores = json_object_get(json_object_get(s, "metrics"), limits[i].metric);
+		const json_t *value;
+		const char *store;
+
+		json_object_foreach (stores, store, value)
+			if (json_number_value(value) > limits[i].limit)
+				report(h, limits[i].check, id, 0,
+				       json_sprintf("node %lld: object store %s %s", id, store,
+						    limits[i].state));
+	}
+	if (health_metric(s, "tidemark_cold_due_bytes", "", 0) > 0 &&
+	    health_metric(s, "tidemark_cold_paused_partitions", "", 0) > 0)
+		report(h, "packing", id, 0, json_sprintf("node %lld: packing is paused", id));
+}
+
+/* A node without a `cold` section has no such metrics, so it is compared with the others. Only a
+ * store that holds mail has a heartbeat. */
+static void check_stores_configured(const struct health *h, json_int_t id, const json_t *s)
+{
+	const json_t *other, *age;
+	const char *store;
+	size_t i;
+
+	if (s == NULL)
+		return;
+	json_array_foreach (h->reports, i, other) {
+		json_t *metrics = json_object_get(json_object_get(other, "summary"), "metrics");
+		json_t *ages = json_object_get(metrics, "tidemark_cold_heartbeat_age_seconds");
+
+		json_object_foreach (ages, store, age) {
+			if (health_metric(s, "tidemark_cold_store_failing", store, -1) >= 0)
+				continue;
+			report(h, "store_configured", id, 0,
+			       json_sprintf("node %lld: object store %s is not configured", id,
+					    store));
+			return;
+		}
+	}
+}
+
+/* Encryption is optional, so only a cluster that is partly encrypted gets a warning. */
+static void check_encryption(const struct health *h, json_int_t id)
+{
+	static const char metric[] = "tidemark_disk_encrypted";
+	const json_t *other;
+	size_t i;
+
+	if (health_metric(health_summary(h, id), metric, "", 1) > 0)
+		return;
+	json_array_foreach (h->reports, i, other) {
+		if (health_metric(json_object_get(other, "summary"), metric, "", 0) <= 0)
+			continue;
+		report(h, "encrypted", id, 0,
+		       json_sprintf("node %lld stores mail unencrypted, unlike other nodes", id));
+		return;
+	}
+}
+
 bool health_check(const struct health *h)
 {
 	json_int_t newest = 0;
@@ -338,6 +426,9 @@ bool health_check(const struct health *h)
 					    id));
 		check_resources(h, id, health_summary(h, id));
 		check_data(h, id, health_summary(h, id));
+		check_stores(h, id, health_summary(h, id));
+		check_stores_configured(h, id, health_summary(h, id));
+		check_encryption(h, id);
 	}
 	json_array_foreach (h->problems, i, one)
 		if (strcmp(admin_json_text(one, "severity"), "problem") == 0)

@@ -155,8 +155,11 @@ static void collect_store_metrics(struct metrics *m, const json_t *store, bool w
 				"Bytes of expired packs that could not be deleted."),
 		  number_at(store, "expired_bytes"));
 	gauge_set(metrics_gauge(m, "tidemark_cold_store_failing", labels,
-				"1 if this node's last request to the store has failed."),
-		  text_at(store, "failure")[0] != '\0');
+				"1 if this node's last request to the store has failed, or if a "
+				"store with live packs is not configured."),
+		  text_at(store, "failure")[0] != '\0' ||
+			  (json_is_false(json_object_get(store, "configured")) &&
+			   number_at(store, "live_packs") > 0));
 	if (writes_heartbeats && !json_is_null(json_object_get(store, "heartbeat")))
 		gauge_set(metrics_gauge(m, "tidemark_cold_heartbeat_age_seconds", labels,
 					"Longest time since a partition with live packs wrote a "

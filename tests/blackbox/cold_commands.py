@@ -23,3 +23,8 @@ def wait_packed(admin, mails):
     compressed by less than 30%."""
     wait_until(lambda: live_bytes(admin) > 0.72 * sum(map(len, mails)) and
                not any(n["due_bodies"] for n in node_reports(admin)))
+
+
+def health_problems(admin):
+    """Returns the problems that the web console shows, one per line."""
+    return "\n".join(p["what"] for p in admin.checked("GET", "/cluster/health")["problems"])

@@ -7,7 +7,7 @@ import pytest
 
 import imapc
 from bitflips import append_all, bodies, random_mail, run_script
-from cold_commands import cold, node_reports, wait_packed
+from cold_commands import cold, health_problems, node_reports, wait_packed
 from cold_stores import S3Mock, cold_section, flipped
 from s3_signing import write_credentials
 from server import Server
@@ -77,6 +77,7 @@ def test_a_check_finds_missing_and_damaged_packs_until_they_are_restored(site):
     assert "DAMAGED: store main, object " + name in text and "1 message is unreadable" in text
     series = 'tidemark_cold_unreadable_pack{store="main",object="%s",state="damaged"}' % name
     wait_until(lambda: series in server.admin.metrics())
+    assert "1 pack is missing or damaged" in health_problems(server.admin)
 
     mock.objects[name] = intact
     assert "40 messages verified" in cold(server.admin, "check", "--read")[0]
@@ -99,6 +100,7 @@ def test_new_credentials_are_reloaded_and_a_failing_store_is_reported(site, tmp_
     (tmp_path / "tidemarkd.yaml").write_text(  # as if ops/run had started it
         'admin: {listen: "127.0.0.1:%d"}\n' % server.ports["admin"])
     assert "object store main does not work" in run_script("status", "--data", tmp_path)[1]
+    assert "object store main does not work" in health_problems(server.admin)
     write_credentials(tmp_path, secret="new")
     reload_with(server, section)
     os.remove(mock.store["credentials"])

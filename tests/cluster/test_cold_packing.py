@@ -6,11 +6,12 @@ import signal
 
 import pytest
 
-from bitflips import LARGE, SMALL, append_all, bodies, random_mail
-from cold_commands import wait_packed
+from bitflips import LARGE, SMALL, append_all, bodies, random_mail, run_script
+from cold_commands import health_problems, wait_packed
 from cold_stores import S3Mock, cold_section, file_store
 from packing import DAILY, HEARTBEAT_BYTES, packs, reasons, total
 from replicas import assert_identical
+from test_disks import mounted
 from waiting import wait_until
 
 ROUNDS = DAILY | {"round": "500ms"}
@@ -129,3 +130,52 @@ def test_nothing_is_packed_before_the_upgrade_is_finalized(make_cluster, monkeyp
         cluster.ops("finalize")
         wait_packed(cluster.admin(1), mails)
         assert packs(mock) and bodies(cluster.connect(2, account)) == mails
+
+
+@pytest.mark.slow
+def test_a_new_node_inherits_the_store_and_one_without_it_is_reported(make_cluster, tmp_path):
+    cluster = make_cluster(partitions=1)
+    account, mails = cluster.account(), [random_mail(random, SMALL)]
+    append_all(cluster.connect(1, account), mails)
+    for node in cluster.ids():
+        set_section(cluster, node, cold_section({"main": file_store(tmp_path)}, test=ROUNDS))
+    wait_packed(cluster.admin(1), mails)
+    added = cluster.add()
+    assert cluster.admin(added).metrics()['tidemark_cold_store_failing{store="main"}'] == 0
+
+    odd = cluster.others(cluster.owner(account.name))[0]
+    set_section(cluster, odd, "")
+    problem = "node %d: object store main is not configured" % odd
+    wait_until(lambda: problem in health_problems(cluster.admin(added)))
+    assert problem in run_script("cluster", "status", "--dir", cluster.dir)[1]
+
+
+@pytest.mark.slow
+def test_draining_waits_for_disk_space(make_cluster, tmp_path):
+    cluster = mounted(make_cluster, partitions=1, small_disks=(1, 2, 3), disk_bytes=1 << 30)
+    store = file_store(tmp_path / "store")
+    account, mails = cluster.account(), [random_mail(random, 3 << 20) for _ in range(4)]
+    append_all(cluster.connect(1, account), mails)
+    for node in cluster.ids():
+        set_section(cluster, node, cold_section({"main": store}, test=ROUNDS, cache=0))
+    wait_packed(cluster.admin(1), mails)
+
+    def keep_full():  # the nodes keep freeing the space of the packed bodies
+        for disk in cluster.disks.values():
+            disk.narrow(1 << 20)
+        return "nearly full" in reasons(cluster.admin(1), "packing_paused")
+    keep_full()
+    for node in cluster.ids():
+        set_section(cluster, node,
+                    cold_section({"main": store | {"drain": True}}, test=ROUNDS, cache=0))
+    wait_until(keep_full)
+    assert bodies(cluster.connect(2, account)) == mails
+    for disk in cluster.disks.values():
+        disk.widen()
+    cluster.wait_healthy()
+    wait_until(lambda: total(cluster.admin(1), "partitions") == 1 and
+               total(cluster.admin(1), "dead_bytes") > sum(map(len, mails)) // 2 and
+               total(cluster.admin(1), "live_bytes") == 0)
+    os.rename(tmp_path / "store", tmp_path / "removed")
+    assert bodies(cluster.connect(3, account)) == mails
+    assert_identical(cluster)

@@ -1,10 +1,12 @@
 """The web console's sessions and its view of the cluster, on several nodes."""
 import os
+import re
 import subprocess
 
 import pytest
 
 from clusters import ROOT
+from cold_commands import health_problems
 from consolec import Console
 from waiting import wait_until
 
@@ -61,3 +63,16 @@ def test_the_console_and_the_status_command_give_the_same_advice(cluster):
     for problem in found.values():
         assert problem["impact"] in printed
     assert commands(found["running"]["advice"]) == commands(printed) != []
+
+
+@pytest.mark.slow
+def test_health_names_the_nodes_that_are_not_encrypted_yet(make_cluster):
+    cluster = make_cluster(partitions=1)
+    if cluster.admin(1).metrics()["tidemark_disk_encrypted"]:
+        pytest.skip("this disk is encrypted")
+    assert "unencrypted" not in health_problems(cluster.admin(1))
+    with open(os.path.join(cluster.dir, "node2", "tidemarkd.yaml"), "a") as f:
+        f.write("encryption: external\n")
+    cluster.ops("restart", "--node", 2)
+    wait_until(lambda: re.findall(r"node (\d) stores mail unencrypted",
+                                  health_problems(cluster.admin(1))) == ["1", "3"])

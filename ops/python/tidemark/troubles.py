@@ -282,6 +282,21 @@ def cold_of(name: str, f: Figures) -> Iterator[Trouble]:
                       "None now, but old mail stays on the nodes' disks.", status, soon=True)
 
 
+def unconfigured_stores_of(figures: dict[int, Figures]) -> Iterator[Trouble]:
+    """Compares the nodes, because one without a `cold` section has no such metrics."""
+    def stores(metric: str, *nodes: Figures) -> set[str]:
+        return {figure.label("store") for f in nodes for figure in f if figure.name == metric}
+
+    known = stores("tidemark_cold_store_failing", *figures.values())
+    in_use = stores("tidemark_cold_heartbeat_age_seconds", *figures.values())
+    for node, f in figures.items():
+        for store in sorted(known - stores("tidemark_cold_store_failing", f)) if f else []:
+            yield Trouble("node %d: object store %s is not configured" % (node, store),
+                          "Old messages may be unavailable.",
+                          "copy the `cold` section and the credentials from another node, and "
+                          "reload", soon=store not in in_use)
+
+
 def backup_of(name: str, at: float, commands: Commands) -> Iterator[Trouble]:
     if not commands.backs_up or at < 0 or time.time() - at < BACKUP_SECONDS:
         return
