@@ -18,7 +18,7 @@ RARE = {"flush.before-write": 2, "flush.written": 2, "flush.persisted": 1, "log.
         "janitor.evaluated": 1, "log.segment": 1, "recovery.adopted": 4, "recovery.replayed": 8,
         "partition.chunk-applied": 10, "bulk.synced": 10, "bulk.removed": 1}
 AT_START = ("recovery.adopted", "recovery.replayed")
-# A kill at these leaves the same data on disk as one at a neighboring point, or takes long to reach.
+# These leave the same data on disk as a neighboring point, or take long to reach.
 SLOW = ("conn.before-send", "conn.sent", "front.op-done", "log.before-write", "partition.logged",
         "partition.applied", "flush.before-write", "bulk.removed", "janitor.evaluated")
 AT_NEXT_RUN = ("bulk.removed",)  # the files of the one before are short, and go

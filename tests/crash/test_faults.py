@@ -43,7 +43,8 @@ def test_fault_at_the_start(make_server, point, how):
 
 
 @pytest.mark.parametrize("point,how", [
-    pytest.param(*case, marks=[pytest.mark.slow] * (case[0] not in IN_SHORT_RUN)) for case in CASES])
+    pytest.param(*case, marks=[pytest.mark.slow] * (case[0] not in IN_SHORT_RUN))
+    for case in CASES])
 def test_fault(make_server, point, how):
     if not with_hooks():
         pytest.skip("built without TIDEMARK_HOOKS")

@@ -113,7 +113,7 @@ static int get(const struct bucket *b, struct object_attempt *a)
 	memcpy(a->to, bytes + MIN(a->offset, size), a->call->received);
 	if (a->call->received < a->bytes)
 		return object_attempt_fail(a, ERR_CORRUPT, "the object is too short");
-	if (has_fault())
+	if (a->bytes > 0 && has_fault())
 		((char *)a->to)[below(a->bytes)] ^= 1;
 	return OK;
 }
