@@ -356,7 +356,7 @@ static void sink_signed_out(void *front, partition_id p, account_id a, uint64_t 
 	struct front_client *next;
 
 	if (o->signed_out != NULL)
-		o->signed_out(o->data, a, credentials);
+		o->signed_out(o->data, p, a, credentials);
 	for (struct front_client *k = f->first; k != NULL; k = next) {
 		next = k->next; /* it may go, but no other than itself */
 		if (k->ops->signed_out != NULL)

@@ -49,7 +49,7 @@ struct front_options {
 	struct loop *const *loops;    /* all of them, by index */
 	unsigned loop_count;
 	/* As of a front_client, once on each loop and before its clients; may be NULL. */
-	void (*signed_out)(void *data, account_id a, uint64_t credentials);
+	void (*signed_out)(void *data, partition_id p, account_id a, uint64_t credentials);
 	void *data;
 };
 

@@ -240,10 +240,12 @@ void http_login_done(struct dialog *d, enum auth_outcome how, const char *text,
 	struct http_session *s = http_session_of(d);
 
 	if (how == AUTH_DONE) {
+		partition_id p = router_partition(front_router(d->client.front), d->who.account);
+
 		/* After a ticket, `shown` belongs to an earlier request and must not be cached. */
 		if (http_field(http_head_of(s), "Authorization").at != NULL)
 			s->shown_until_ms =
-				http_logins_keep(logins_of(s), s->shown, who, now_ms(s));
+				http_logins_keep(logins_of(s), s->shown, p, who, now_ms(s));
 		s->limits = who->limits;
 		http_go_on(s);
 	} else {

@@ -10,6 +10,7 @@
 struct login {
 	uint8_t mac[HTTP_LOGIN_MAC_BYTES];
 	uint64_t until_ms;
+	partition_id partition; /* ids are unique only within it */
 	account_id id;
 	uint64_t credentials;
 	struct credential credential;
@@ -118,7 +119,7 @@ bool http_logins_find(struct http_logins *l, const uint8_t mac[static HTTP_LOGIN
 }
 
 uint64_t http_logins_keep(struct http_logins *l, const uint8_t mac[static HTTP_LOGIN_MAC_BYTES],
-			  const struct auth_account *who, uint64_t now_ms)
+			  partition_id p, const struct auth_account *who, uint64_t now_ms)
 {
 	struct login *one = g_malloc0(sizeof(*one) + who->key.bytes + who->name.bytes + 2);
 	uint64_t until_ms = now_ms + HTTP_LOGIN_SECONDS * 1000;
@@ -127,6 +128,7 @@ uint64_t http_logins_keep(struct http_logins *l, const uint8_t mac[static HTTP_L
 	memcpy(one->account, who->key.at, who->key.bytes);
 	one->name = memcpy(one->account + who->key.bytes + 1, who->name.at, who->name.bytes);
 	one->until_ms = until_ms;
+	one->partition = p;
 	one->id = who->id;
 	one->credentials = who->credentials;
 	one->credential = who->credential;
@@ -154,14 +156,15 @@ void http_logins_forget(struct http_logins *l, const uint8_t mac[static HTTP_LOG
 	(void)pthread_mutex_unlock(&l->lock);
 }
 
-void http_logins_sign_out(struct http_logins *l, account_id id, uint64_t credentials)
+void http_logins_sign_out(struct http_logins *l, partition_id p, account_id id,
+			  uint64_t credentials)
 {
 	(void)pthread_mutex_lock(&l->lock);
 	for (GList *at = l->oldest.head, *next; at != NULL; at = next) {
 		struct login *one = at->data;
 
 		next = at->next;
-		if (one->id.v == id.v && one->credentials != credentials)
+		if (one->partition.v == p.v && one->id.v == id.v && one->credentials != credentials)
 			drop(l, one);
 	}
 	(void)pthread_mutex_unlock(&l->lock);

@@ -30,10 +30,11 @@ bool http_logins_find(struct http_logins *l, const uint8_t mac[static HTTP_LOGIN
 		      uint64_t *until_ms);
 /* It was right just now. Returns until when that counts. */
 uint64_t http_logins_keep(struct http_logins *l, const uint8_t mac[static HTTP_LOGIN_MAC_BYTES],
-			  const struct auth_account *who, uint64_t now_ms);
+			  partition_id p, const struct auth_account *who, uint64_t now_ms);
 void http_logins_forget(struct http_logins *l, const uint8_t mac[static HTTP_LOGIN_MAC_BYTES]);
 /* The account with this number has these credentials now. Its logins are checked again, so a
- * password that is still right is not refused. So are those of this number in other partitions. */
-void http_logins_sign_out(struct http_logins *l, account_id id, uint64_t credentials);
+ * password that is still right is not refused. */
+void http_logins_sign_out(struct http_logins *l, partition_id p, account_id id,
+			  uint64_t credentials);
 
 #endif

@@ -111,9 +111,9 @@ struct jmap *jmap_create(const struct jmap_options *o)
 	return j;
 }
 
-void jmap_sign_out(struct jmap *j, account_id a, uint64_t credentials)
+void jmap_sign_out(struct jmap *j, partition_id p, account_id a, uint64_t credentials)
 {
-	http_logins_sign_out(j->http.logins, a, credentials);
+	http_logins_sign_out(j->http.logins, p, a, credentials);
 }
 
 void jmap_free(struct jmap **j)

@@ -34,7 +34,7 @@ struct jmap_options {
  * dialog_service. Never NULL. Thread: main. */
 struct jmap *jmap_create(const struct jmap_options *o);
 /* An account has these credentials now: forget its logins with others. Thread: any. */
-void jmap_sign_out(struct jmap *j, account_id a, uint64_t credentials);
+void jmap_sign_out(struct jmap *j, partition_id p, account_id a, uint64_t credentials);
 /* After the loops ended. Accepts NULL, leaves NULL. */
 void jmap_free(struct jmap **j);
 

@@ -336,12 +336,12 @@ static void open_sweeps(struct server *s)
 	s->erase_sweep = erase_sweep_new(s->fronts[0], s->eraser, s->node->partition_count);
 }
 
-static void on_signed_out(void *server, account_id a, uint64_t credentials)
+static void on_signed_out(void *server, partition_id p, account_id a, uint64_t credentials)
 {
 	const struct server *s = server;
 
 	if (s->jmap != NULL)
-		jmap_sign_out(s->jmap, a, credentials);
+		jmap_sign_out(s->jmap, p, a, credentials);
 }
 
 static int open_fronts(struct server *s)

@@ -138,6 +138,24 @@ def test_a_connection_for_each_request_does_not_flood_the_log(program, server, a
     assert len(lines) <= 3, lines  # two logins, and the end of the first connection
 
 
+def test_deleting_other_accounts_keeps_a_cached_login():
+    """The first account of each partition has the same id."""
+    s = serve().start()
+    try:
+        for name in ("joe", "ann", "bob"):
+            s.admin.add(name, "long enough")
+        p = Jmap(s, "joe", "long enough", Connection="close")
+        for name in ("ann", "bob"):
+            p.call(["Core/echo", {}])
+            s.admin.delete(name)
+        p.call(["Core/echo", {}])
+        p.close()
+        s.stop()
+        assert s.log_tail(1000).count('msg="logged in"') == 1
+    finally:
+        s.remove()
+
+
 def test_blocked_accounts_and_other_networks(program, server, account):
     def status(address):
         p = program(X_Forwarded_For=address, X_Forwarded_Proto="https")
