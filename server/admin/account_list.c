@@ -3,6 +3,7 @@
 #include "server/admin/account_search.h"
 #include "server/admin/admin_json.h"
 #include "server/admin/quota_json.h"
+#include "server/admin/role_route.h"
 #include "storage/base/account_filter.h"
 #include "storage/base/name_style.h"
 
@@ -35,6 +36,8 @@ static json_t *account_json(const Tm__ListedAccount *a)
 	}
 	if (a->limits != NULL)
 		(void)json_object_set_new(j, "quota", quota_limits_json(&limits));
+	if (a->role != TM__ACCOUNT_ROLE__ROLE_USER)
+		(void)json_object_set_new(j, "role", json_string(role_name(a->role)));
 	if (a->last_login != 0)
 		(void)json_object_set_new(j, "last_login", json_integer(a->last_login));
 	if (a->n_groups > 0)
@@ -77,7 +80,15 @@ static void on_searched(void *data, bool is_complete, const char *next)
 
 void account_list_route(struct account_routes *a, struct request *r)
 {
+	const char *with_role = request_parameter(r, "with_role");
 	struct list_query query;
+
+	if (with_role != NULL && strcmp(with_role, "true") != 0 &&
+	    strcmp(with_role, "false") != 0) {
+		request_error(r, MHD_HTTP_BAD_REQUEST,
+			      "the with_role parameter must be true or false");
+		return;
+	}
 	struct pending *p = list_query_take(r, &query) ? pending_about_all(a, r) : NULL;
 
 	if (p == NULL)
@@ -85,5 +96,6 @@ void account_list_route(struct account_routes *a, struct request *r)
 	struct account_list *l = arena_alloc(ask_arena(p->ask), sizeof(*l));
 
 	*l = (struct account_list){ p, json_array() };
+	query.with_role = with_role != NULL && strcmp(with_role, "true") == 0;
 	account_search(p, &query, add_account, on_searched, l);
 }

@@ -180,10 +180,14 @@ void account_search(struct pending *p, const struct list_query *query, account_s
 				      .keys = g_ptr_array_new() };
 	s->filter.contains = s->query.search;
 	s->filter.above = s->query.after;
+	s->filter.with_role = s->query.with_role;
 	if (query->domain[0] == '\0') {
 		scan_all(s);
 		return;
 	}
 	account_filter_set_domain(&s->filter, arena_of(s), query->domain);
-	domain_find(ask_new(p->accounts->loop), query->domain, on_domain, s);
+	if (query->with_role) /* the member rows of a domain have no roles */
+		scan_all(s);
+	else
+		domain_find(ask_new(p->accounts->loop), query->domain, on_domain, s);
 }

@@ -14,6 +14,7 @@ struct list_query {
 	char search[ACCOUNT_NAME_MAX_BYTES + 1];
 	char after[ACCOUNT_NAME_MAX_BYTES + 1];
 	unsigned limit; /* 0: everything */
+	bool with_role; /* set by GET /accounts, which alone has this parameter */
 };
 
 /* Answers the request and returns false if a parameter is invalid or names another domain than that

@@ -373,6 +373,13 @@ static void add_query_parameters(json_t *all, const char *path)
 		(void)json_array_append_new(
 			all, parameter_json("target", "query",
 					    "List only the aliases that name this account."));
+	if (strcmp(path, "/accounts") == 0) {
+		json_t *flag = parameter_json("with_role", "query",
+					      "List only the accounts whose role is not `user`.");
+
+		(void)json_object_set_new(flag, "schema", json_pack("{s:s}", "type", "boolean"));
+		(void)json_array_append_new(all, flag);
+	}
 	if (!has_all && strcmp(path, "/domains") != 0)
 		return;
 	json_t *limit = parameter_json("limit", "query",

@@ -198,10 +198,10 @@ static const struct named {
 	{ "ListedAccount",
 	  "`storage` and `messages` are the account's usage. `quota` contains its limits; null "
 	  "means no limit. An omitted field has its default: for example, the account is not "
-	  "blocked and belongs to no group.",
+	  "blocked, belongs to no group and has the role `user`.",
 	  "name*:string created*:time storage:bytes messages:integer quota:QuotaLimits "
 	  "suspended:boolean groups:[string] blocked:string names:string networks:[string] "
-	  "last_login:time" },
+	  "last_login:time role:" ACCOUNT_ROLES },
 	{ "Domain",
 	  "`name` is the ASCII spelling. `mail` tells what happens to incoming mail. A null limit "
 	  "means no limit. `max_storage` bounds `allocated`, the sum of the accounts' storage "

@@ -123,6 +123,7 @@ static void take_page(struct scan_reader *k, const Tm__AccountList *page)
 		const Tm__ListedAccount *a = page->accounts[i];
 
 		if (is_in_part(k->part, a->name) &&
+		    account_filter_selects_role(o->filter, a->role) &&
 		    account_filter_selects(o->filter, listed_account_name(a), a->former_names,
 					   a->n_former_names))
 			o->each(o->data, a);

@@ -1,5 +1,5 @@
-/* account_filter.h: the conditions on names in a ListAccounts read. The leader applies them, and so
- * does the sender, because earlier leaders skip these fields. Pure; any thread. */
+/* account_filter.h: the conditions on names and roles in a ListAccounts read. The leader applies
+ * them, and so does the sender, because earlier leaders skip these fields. Pure; any thread. */
 #ifndef STORAGE_BASE_ACCOUNT_FILTER_H
 #define STORAGE_BASE_ACCOUNT_FILTER_H
 
@@ -33,6 +33,11 @@ static inline bool account_filter_selects(const Tm__ListAccounts *filter, const 
 		if (account_filter_matches(filter, former_names[i]))
 			return true;
 	return account_filter_matches(filter, name);
+}
+
+static inline bool account_filter_selects_role(const Tm__ListAccounts *filter, Tm__AccountRole role)
+{
+	return !filter->with_role || role != TM__ACCOUNT_ROLE__ROLE_USER;
 }
 
 #endif

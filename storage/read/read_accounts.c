@@ -101,6 +101,7 @@ static bool is_wanted(const struct accounts_reader *r, const Tm__AccountRow *row
 	return (row->name[0] != '/' || r->shares) && strcmp(row->name, r->after) > 0 &&
 	       !(r->unsettled && row->settled) && !(r->renamed && row->current_name[0] == '\0') &&
 	       (r->keep_deleted == 0 || !is_keeping_right(r, row)) &&
+	       account_filter_selects_role(r->request, row->role) &&
 	       (r->group == NULL || row_in_group(row, r->group)) &&
 	       account_filter_selects(r->request, account_current_name(row), row->former_names,
 				      row->n_former_names);
@@ -136,6 +137,7 @@ static int take_account(void *data, const Tm__AccountRow *row)
 
 	tm__listed_account__init(a);
 	take_names(r, row, a);
+	a->role = row->role;
 	if (r->request->names_only) {
 		r->list.accounts[r->list.n_accounts++] = a;
 		return OK;

@@ -1,5 +1,6 @@
 """The server side of the web console: its listener, sessions, roles and routes."""
 import concurrent.futures
+import io
 import json
 import os
 import re
@@ -21,6 +22,8 @@ from panel import faults
 from ports import free_ports
 from server import ROOT, Server, binary
 from tidemark import panels
+from tidemark.account import table
+from tidemark.terminal import Terminal
 from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
@@ -539,3 +542,34 @@ def test_health_has_the_metrics_of_all_plots(site):
     logins = [n["metrics"]["tidemark_auth_attempts_total"]
               for n in (node, c.get("/cluster/health")["nodes"][0])]
     assert logins[0] == logins[1], "the requests of a session are not logins"
+
+
+@pytest.mark.slow
+def test_the_accounts_with_a_role_are_listed(site):
+    domain = "roles.example"
+    roles = {"b@" + domain: "support", "d@" + domain: "domain-admin", "e@" + domain: "operator"}
+    site.admin.checked("POST", "/domains", {"name": domain})
+    for name in "abcde":
+        site.admin.add("%s@%s" % (name, domain), "pw")
+    for name, role in roles.items():
+        site.admin.checked("PUT", "/accounts/%s/role" % name, {"role": role})
+    elsewhere = with_role(site, "support").name
+
+    def listed(query):
+        page = site.admin.checked("GET", "/accounts?" + query)
+        return {a["name"]: a.get("role") for a in page["accounts"]}, page.get("next")
+
+    assert listed("with_role=false&domain=" + domain)[0] == {
+        "a@" + domain: None, "c@" + domain: None, **roles}
+    everywhere = listed("with_role=true")[0]
+    assert all(everywhere.values()) and {elsewhere, *roles} <= set(everywhere)
+    first, after = listed("with_role=true&limit=2&domain=" + domain)
+    rest, end = listed("with_role=true&limit=2&domain=%s&after=%s" % (domain, after))
+    assert (len(first), first | rest, end) == (2, roles, None)
+    assert site.admin.request("GET", "/accounts?with_role=support")[0] == 400
+    own = console(site).login("d@" + domain, "pw").get("/accounts?with_role=true")
+    assert [a["name"] for a in own["accounts"]] == list(roles)
+    printed = tool(site, "account", "list", "--with-role", "--domain", domain)
+    assert json.loads(printed.stdout) == own
+    assert "domain-admin" in "".join(table.lines(Terminal(io.StringIO()), own))
+    assert "--with-role is valid only" in tool(site, "account", "show", "x", "--with-role").stderr

@@ -536,3 +536,19 @@ def test_every_page_fits_a_phone_and_labels_its_controls(cluster, browser):
     browser.click("Menu")
     browser.click("Storage")
     browser.see("Storage by folder")
+
+
+@slow
+def test_the_list_shows_who_has_a_role(cluster, browser):
+    plain, staff = cluster.account().name, cluster.account().name
+    cluster.admin(1).checked("PUT", "/accounts/%s/role" % staff, {"role": "support"})
+    open_as_operator(browser, cluster)
+    browser.click("Accounts")
+    browser.fill("Filter by role", "true")
+    for _ in range(2):
+        browser.see(staff, "Support")
+        browser.see_no(plain)
+        browser.reload()
+    browser.fill("Filter by role", "")
+    browser.fill("Search by name or address", plain)
+    browser.until("name => document.querySelector('tbody')?.innerText.includes(name)", plain)

@@ -88,8 +88,20 @@ export async function createAccount(domain) {
   location.hash = accountLink(name);
 }
 
-function accountList(page, tab) {
+const roleFilter = page => update =>
+  h(
+    'select',
+    {
+      'aria-label': 'Filter by role',
+      onchange: ({ target }) => update({ with_role: target.value, after: '' }),
+    },
+    h('option', { value: '' }, 'All accounts'),
+    h('option', { value: 'true', selected: page.parameters.with_role === 'true' }, 'With a role'),
+  );
+
+function accountList(page, tab, control) {
   return pagedList(page, 'accounts', {
+    control,
     label: 'Search by name or address',
     whenEmpty: ['There are no accounts yet.'],
     fields: [
@@ -115,7 +127,7 @@ export async function accountsPage(page) {
   const create = () => createAccount(session.domain ?? page.parameters.domain);
   return [
     heading('Accounts', { buttons: may('help') && button('New account', create, 'primary') }),
-    accountList(page, ''),
+    accountList(page, '', roleFilter(page)),
   ];
 }
 

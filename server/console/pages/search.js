@@ -73,8 +73,9 @@ async function respelled(text) {
 
 // Resolves to a page of a list. The server compares names as they are stored, which can be in
 // either spelling of an international domain.
-async function loadPage(resource, { search = '', after, domain }) {
-  const load = text => get(resource + query({ search: text, after, domain, limit: PAGE_ROWS }));
+async function loadPage(resource, { search = '', after, domain, with_role }) {
+  const load = text =>
+    get(resource + query({ search: text, after, domain, with_role, limit: PAGE_ROWS }));
   const found = await load(search);
   if (found[resource].length > 0) return found;
   const other = await respelled(search);
@@ -82,8 +83,8 @@ async function loadPage(resource, { search = '', after, domain }) {
 }
 
 // Returns a card with the list at /api/RESOURCE. `fields` are as for table(), and `whenEmpty` has
-// the arguments of empty().
-export function pagedList(page, resource, { label, fields, whenEmpty }) {
+// the arguments of empty(). control(update) returns a further control for the toolbar.
+export function pagedList(page, resource, { label, fields, whenEmpty, control }) {
   const turn = async (after, isNewEntry) => {
     await update({ after }, isNewEntry);
     scrollTo(0, 0);
@@ -101,7 +102,9 @@ export function pagedList(page, resource, { label, fields, whenEmpty }) {
       );
     if (rows.length > 0) return [table(fields, rows, '', PAGE_ROWS), pager];
     return [
-      search || after ? empty(`No ${resource} match your search.`) : empty(...whenEmpty),
+      search || after || state.with_role
+        ? empty(`No ${resource} match your search.`)
+        : empty(...whenEmpty),
       pager,
     ];
   });
@@ -116,5 +119,5 @@ export function pagedList(page, resource, { label, fields, whenEmpty }) {
       'chip',
       { 'aria-label': `Only ${domain}: show all domains` },
     );
-  return h('section.card', h('div.toolbar', input, filter), results);
+  return h('section.card', h('div.toolbar', input, control?.(update), filter), results);
 }

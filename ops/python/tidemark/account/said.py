@@ -119,6 +119,8 @@ def take_flag(said: Said, option: str) -> bool:
     """One that takes no value."""
     if option in ("--clear", "--json", "--update", "--earlier", "--release"):
         setattr(said, option[2:], True)
+    elif option == "--with-role":
+        said.query["with_role"] = "true"
     elif option in ("--hash", "--no-password"):
         said.secret_is = "hash" if option == "--hash" else "none"
     else:
@@ -169,7 +171,8 @@ def check(said: Said) -> None:
     if (said.scheme or said.update) and verb != "import":
         raise Usage("--scheme and --update are valid only with the import command")
     if said.query and verb != "list":
-        raise Usage("--%s is valid only with the list command" % next(iter(said.query)))
+        raise Usage("--%s is valid only with the list command"
+                    % next(iter(said.query)).replace("_", "-"))
     if verb == "rename" and not said.new_name:
         raise Usage("the new name is missing")
     if said.release and verb != "rename":

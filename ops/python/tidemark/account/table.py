@@ -25,7 +25,7 @@ def row_of(terminal: Terminal, account: dict[str, Any]) -> list[str]:
     return [clean(account["name"]), str(account.get("messages", "")),
             mail_size(account.get("storage", 0)), terminal.paint(used, colour) if colour else used,
             time_text(account["last_login"]) if "last_login" in account else "",
-            clean(", ".join(account.get("groups") or [])),
+            clean(", ".join(account.get("groups") or [])), clean(account.get("role", "")),
             terminal.paint(note, "red") if note else ""]
 
 
@@ -35,6 +35,6 @@ def lines(terminal: Terminal, answer: dict[str, Any]) -> list[str]:
     total = mail_size(sum(a.get("storage", 0) for a in accounts))
     rows = [row_of(terminal, a) for a in sorted(accounts, key=lambda a: (
         share_of(a) >= NEARLY, a.get("storage", 0)))]
-    head = ["account", "messages", "size", "quota used", "last login", "groups", ""]
+    head = ["account", "messages", "size", "quota used", "last login", "groups", "role", ""]
     return [*(terminal.table(head, rows) if rows else []), "",
             "%s, %s%s" % (counted(len(accounts), "account", "accounts"), total, more)]
