@@ -53,10 +53,10 @@ static json_t *alias_json(const struct description *d, const struct named_alias 
 		const Tm__AliasTarget *t = alias->row->targets[i];
 		const struct known_account *a = g_hash_table_lookup(d->accounts, t->key);
 
-		if (a == NULL)
-			(void)json_array_append_new(targets, json_string(t->address));
-		else if (a->id == t->account)
+		if (a != NULL && a->id == t->account)
 			(void)json_array_append_new(targets, target_json(d, t, a->name));
+		else if (a == NULL || !alias_may_see(d->user, t->address))
+			(void)json_array_append_new(targets, json_string(t->address));
 		else
 			(void)json_array_append_new(deleted, json_string(t->address));
 	}

@@ -34,6 +34,23 @@ struct alias_request {
 	json_t *answer;
 };
 
+static bool may_examine(const void *user, const char *name)
+{
+	return alias_may_see(user, name);
+}
+
+/* For a domain's token, the addresses of other domains are outside addresses, whether or not they
+ * exist here. */
+static void resolve_address(struct alias_request *q, enum resolver_purpose purpose,
+			    const char *address, resolver_then *then)
+{
+	struct resolver_query query = resolver_query_of(purpose, address);
+
+	query.may_examine = may_examine;
+	query.viewer = &q->user;
+	resolver_ask(q->pending->ask, &query, then, q);
+}
+
 /* ---- the answer ---- */
 
 static void on_delivery(void *data, const struct resolution *r)
@@ -42,8 +59,7 @@ static void on_delivery(void *data, const struct resolution *r)
 	json_t *dead_ends = json_array();
 
 	for (size_t i = 0; i < r->dead_end_count; i++)
-		if (alias_may_see(&q->user, r->dead_ends[i]))
-			(void)json_array_append_new(dead_ends, json_string(r->dead_ends[i]));
+		(void)json_array_append_new(dead_ends, json_string(r->dead_ends[i]));
 	(void)json_object_set_new(q->answer, "dead_ends", dead_ends);
 	(void)json_object_set_new(q->answer, "problem",
 				  r->status == RESOLVED ? json_null() : json_string(r->why));
@@ -54,11 +70,10 @@ static void on_delivery(void *data, const struct resolution *r)
 static void on_described(void *data, json_t *aliases)
 {
 	struct alias_request *q = data;
-	const struct resolver_query query = resolver_query_of(RESOLVE_RECIPIENT, q->alias.name);
 
 	q->answer = json_incref(json_array_get(aliases, 0));
 	json_decref(aliases);
-	resolver_ask(q->pending->ask, &query, on_delivery, q);
+	resolve_address(q, RESOLVE_RECIPIENT, q->alias.name, on_delivery);
 }
 
 static void describe(struct alias_request *q)
@@ -96,7 +111,6 @@ static void on_changed(void *data, struct ask *a, const Tm__OpResult *r)
 
 static void bind_next_target(struct alias_request *q);
 
-/* For a domain's token, the accounts of other domains are addresses like any other. */
 static void on_target(void *data, const struct resolution *r)
 {
 	struct alias_request *q = data;
@@ -107,7 +121,7 @@ static void on_target(void *data, const struct resolution *r)
 		pending_failed(q->pending, TM__OUTCOME__UNAVAILABLE);
 		return;
 	}
-	if (r->account_count == 1 && !r->is_alias && alias_may_see(&q->user, r->accounts[0].name)) {
+	if (r->account_count == 1 && !r->is_alias) {
 		t->key = arena_strdup(arena, span_str(r->accounts[0].key));
 		t->account = r->accounts[0].id.v;
 		if (r->accounts[0].detail != NULL)
@@ -118,16 +132,10 @@ static void on_target(void *data, const struct resolution *r)
 
 static void bind_next_target(struct alias_request *q)
 {
-	struct ask *a = q->pending->ask;
-
-	if (q->bound == q->row.n_targets) {
-		alias_put(a, q->alias.name, &q->row, q->version, on_changed, q);
-		return;
-	}
-	const struct resolver_query query =
-		resolver_query_of(RESOLVE_TARGET, q->row.targets[q->bound]->address);
-
-	resolver_ask(a, &query, on_target, q);
+	if (q->bound == q->row.n_targets)
+		alias_put(q->pending->ask, q->alias.name, &q->row, q->version, on_changed, q);
+	else
+		resolve_address(q, RESOLVE_TARGET, q->row.targets[q->bound]->address, on_target);
 }
 
 static void on_row(void *data, struct ask *a, const Tm__ReadFrame *f)

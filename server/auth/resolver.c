@@ -269,10 +269,32 @@ static bool is_stopped_by(struct resolver *r, Tm__Suspension suspension)
 	return true;
 }
 
+static void add_outside(struct resolver *r, const char *address)
+{
+	if (!is_for_sender(r) && is_new(r, "outside", address)) {
+		r->outside = arena_more(&r->arena, r->outside, r->result.outside_count,
+					sizeof(*r->outside));
+		r->outside[r->result.outside_count++] = address;
+	}
+	next_hop(r);
+}
+
+/* Returns true if this hop has ended because the viewer must not learn about `name`, which is its
+ * address or its account. */
+static bool is_hidden(struct resolver *r, const char *name)
+{
+	if (r->query.may_examine == NULL || r->query.may_examine(r->query.viewer, name))
+		return false;
+	add_outside(r, join(r, r->hop.local, "@", r->hop.domain));
+	return true;
+}
+
 static bool ask_userdb_first(struct resolver *r, const Tm__ReadFrame *f, const char *detail);
 
 static void take_account(struct resolver *r, const Tm__ReadFrame *f, const char *detail)
 {
+	if (is_hidden(r, account_current_name(f->account)))
+		return;
 	if (f->account->disabled) {
 		dead_end(r, &disabled);
 		return;
@@ -298,16 +320,10 @@ static void take_account(struct resolver *r, const Tm__ReadFrame *f, const char 
 
 static void take_outside(struct resolver *r)
 {
-	if (r->hop.is_suspended) {
+	if (r->hop.is_suspended)
 		dead_end(r, &deferred);
-		return;
-	}
-	if (!is_for_sender(r) && is_new(r, "outside", r->hop.address)) {
-		r->outside = arena_more(&r->arena, r->outside, r->result.outside_count,
-					sizeof(*r->outside));
-		r->outside[r->result.outside_count++] = r->hop.address;
-	}
-	next_hop(r);
+	else
+		add_outside(r, r->hop.address);
 }
 
 /* ---- aliases ---- */
@@ -613,6 +629,8 @@ static void next_hop(struct resolver *r)
 	r->hop = r->queue[r->taken++];
 	r->has_domain = r->has_asked_server = r->has_asked_userdb = false;
 	r->domain = NULL;
+	if (r->query.may_examine != NULL && is_hidden(r, join(r, r->hop.local, "@", r->hop.domain)))
+		return;
 	if (r->hop.key != NULL) {
 		const struct name_query q = row_query(r, NULL);
 

@@ -45,6 +45,10 @@ struct resolver_query {
 	enum resolver_purpose purpose;
 	struct span local;  /* unquoted, in any case */
 	struct span domain; /* may be empty */
+	/* If this is set, an address or an account for which it returns false is not examined and
+	 * counts as an outside address, so the result reveals nothing about it. */
+	bool (*may_examine)(const void *viewer, const char *name);
+	const void *viewer; /* must outlive the resolver */
 	/* The rest is for RESOLVE_RECIPIENT. */
 	uint64_t room_for;            /* bytes, for `is_full`; 0: the quota is not checked */
 	const char *entry, *or_entry; /* constants or NULL: annotations, for `has_entry` */

@@ -1,4 +1,6 @@
 """Aliases, catch-alls and domain aliases: who receives their mail, and who may send as them."""
+import re
+
 import pytest
 
 from guard_site import HAS_SIEVE
@@ -216,6 +218,46 @@ def test_a_token_stays_in_its_domain(site):
     made = token.checked("POST", "/aliases", {"name": "x@" + mine, "targets": [ann, "no@" + other]})
     assert made["dead_ends"] == []
     assert [a["name"] for a in token.checked("GET", "/aliases")["aliases"]] == ["x@" + mine]
+
+
+@pytest.mark.slow
+def test_a_token_cannot_tell_what_exists_in_another_domain(site):
+    mine, other, stopped = site.domain(), site.domain(), site.domain()
+    mirror = site.domain(alias_of=other)
+    joe, ann, gone, _ = site.add("joe@" + mine, "ann@" + other, "gone@" + other, "bob@" + stopped)
+    site.alias("loop@" + other, "loop@" + other)
+    site.alias("kept@" + mine, gone)
+    site.admin.checked("DELETE", "/accounts/" + gone)
+    site.admin.checked("POST", "/domains/%s/suspend" % stopped, {"mail": "reject"})
+    token, name = site.as_domain(mine), "x@" + mine
+
+    def responses(target):
+        found = [token.request(*request)[:2] for request in (
+            ("POST", "/aliases", {"name": name, "targets": [target]}),
+            ("PUT", "/aliases/" + name, {"targets": [target, "nobody@" + mine]}),
+            ("GET", "/aliases/" + name), ("GET", "/aliases?target=" + target),
+            ("GET", "/aliases/" + target), ("DELETE", "/former-names/" + target),
+            ("POST", "/accounts/%s/rename" % joe, {"name": target}),
+            ("PUT", "/accounts/%s/addresses" % joe, {"addresses": [target]}),
+            ("DELETE", "/aliases/" + name))]
+        return re.sub(r"created\W+\d+", "", str(found).replace(target, "TARGET"))
+
+    for target in "no@" + other, "loop@" + other, "bob@" + stopped, "no@" + mirror:
+        assert responses(target) == responses(ann), target
+    kept = token.checked("GET", "/aliases/kept@" + mine)
+    assert (kept["targets"], kept["deleted_targets"], kept["problem"]) == ([gone], [], None)
+    assert site.admin.checked("GET", "/aliases/kept@" + mine)["deleted_targets"] == [gone]
+    assert site.as_domain(mirror).checked("POST", "/aliases", {
+        "name": "x@" + mirror, "targets": ["no@" + mirror]})["problem"] is None
+
+    own = token.checked("POST", "/aliases", {"name": name, "targets": ["no@" + mine]})
+    assert own["problem"] == "no target of the alias exists" and own["dead_ends"] == ["no@" + mine]
+    assert token.checked("PUT", "/aliases/" + name, {"targets": [joe.upper()]})["targets"] == [joe]
+    token.checked("PUT", "/aliases/" + name, {"targets": [ann]})
+    assert site.send(name) == ([250], [250]) and site.count(ann) == [1]
+    token.checked("PUT", "/domains/" + mine, {"catch_all": ["no@" + other]})
+    wait_until(lambda: token.checked("PUT", "/aliases/" + name,
+                                     {"targets": ["no@" + mine]})["problem"] is None)
 
 
 def test_a_suspended_domain_keeps_or_refuses_the_mail_of_its_aliases(site):
