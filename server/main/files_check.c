@@ -78,6 +78,18 @@ static void check_there(struct check *k, const struct config *c, const char *key
 	tell_file(k, key, config_where(c, key), &why, &odd);
 }
 
+/* The server starts with a CA file that it cannot use, and fails only when it connects. */
+static void check_authorities(struct check *k, const struct config *c, const char *key,
+			      const char *file, bool is_error)
+{
+	struct buf why = { 0 }, odd = { 0 };
+
+	check_there(k, c, key, file, true);
+	if (file != NULL && access(file, R_OK) == 0 &&
+	    tls_check_authorities(file, is_error ? &why : &odd) != OK)
+		tell_file(k, key, config_where(c, key), &why, &odd);
+}
+
 /* The systemd unit hides and protects what is not its own: it has to be told of another place. */
 static void check_data(struct check *k, const struct config *c)
 {
@@ -107,8 +119,9 @@ static void check_users(struct check *k, const struct config *c)
 
 	check_there(k, c, "users.dovecot-socket", c->users.dovecot, false);
 	check_there(k, c, "users.dovecot-userdb-socket", c->users.dovecot_find, false);
-	check_there(k, c, "users.url-ca", c->users.http_ca, true);
-	check_there(k, c, "oauth.ca", c->oauth.ca, true);
+	/* Only warnings, because an error would keep an upgraded service from starting. */
+	check_authorities(k, c, "users.url-ca", c->users.http_ca, false);
+	check_authorities(k, c, "oauth.ca", c->oauth.ca, false);
 	check_there(k, c, "oauth.client-secret-file", c->oauth.secret_file, true);
 	if (c->oauth.keys != NULL && users_check_keys(c->oauth.keys, &why) != OK)
 		tell_file(k, "oauth.keys", config_where(c, "oauth.keys"), &why, &none);
@@ -159,7 +172,7 @@ int files_check(const struct config *c, const char *name, struct buf *errors, st
 	check_data(&k, c);
 	check_users(&k, c);
 	check_there(&k, c, "rspamd.password-file", c->rspamd.password_file, true);
-	check_there(&k, c, "push.ca", c->push.ca, true);
+	check_authorities(&k, c, "push.ca", c->push.ca, true);
 	check_scripts(&k, c);
 	if (c->cluster.is_there)
 		check_pair(&k, etcd, &client);

@@ -407,6 +407,27 @@ int tls_check_key(const struct tls_pair *pair, struct buf *why)
 	return rc;
 }
 
+int tls_check_authorities(const char *file, struct buf *why)
+{
+	X509_STORE *store = X509_STORE_new();
+
+	if (store == NULL)
+		abort();
+	ERR_clear_error();
+	int rc = X509_STORE_load_file(store, file) == 1 ? OK : ERR_BAD_INPUT;
+	STACK_OF(X509) *certificates = X509_STORE_get1_all_certs(store);
+
+	if (rc != OK || sk_X509_num(certificates) < 1) { /* it may have only revocation lists */
+		buf_printf(why, "%s: contains no certificate in PEM format, or a damaged one",
+			   file);
+		ERR_clear_error();
+		rc = ERR_BAD_INPUT;
+	}
+	sk_X509_pop_free(certificates, X509_free);
+	X509_STORE_free(store);
+	return rc;
+}
+
 int tls_check_clients(const char *ca_file, const char *crl_file, struct buf *why)
 {
 	SSL_CTX *ctx = context_for_check();

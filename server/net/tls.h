@@ -41,6 +41,8 @@ void tls_free(struct tls **t);
  * certificate that has expired); nothing is appended else. */
 int tls_check_certificate(const char *file, struct buf *why, struct buf *odd);
 int tls_check_key(const struct tls_pair *pair, struct buf *why);
+/* Fails unless the file has at least one certificate in PEM. */
+int tls_check_authorities(const char *file, struct buf *why);
 /* `crl_file` may be NULL. */
 int tls_check_clients(const char *ca_file, const char *crl_file, struct buf *why);
 

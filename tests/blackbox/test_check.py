@@ -71,6 +71,20 @@ def test_certificates_of_clients(folder):
         1, "c.yaml:5:3: tls.client-crl: client revocation list words.pem: no PEM data found\n")
 
 
+def test_a_ca_file_must_contain_a_certificate(folder):
+    def check_ca(line):
+        return check(folder, "  client_ca: ca.pem\n%s\n" % line)
+
+    (folder / "empty.pem").write_text("")
+    assert check_ca("push: {enabled: true, ca: ca.pem}") == (0, "")
+    for name in "empty.pem", "words.pem", "a.key", ".":
+        assert check_ca("push: {enabled: true, ca: %s}" % name) == (
+            1, "c.yaml:5:23: push.ca: %s: contains no certificate in PEM format, or a damaged "
+            "one\n" % name)
+    code, said = check_ca("users: {url: 'https://127.0.0.1:1/', url-ca: words.pem}")
+    assert code == 0 and "users.url-ca: words.pem: contains no certificate" in said
+
+
 def test_what_certbot_renews_gets_to_the_server(folder, tmp_path):
     """Its directory is root's; the hook copies, and the service reloads."""
     live, to, bin_ = tmp_path / "live" / "mail.test", tmp_path / "tls", tmp_path / "bin"
