@@ -90,6 +90,8 @@ static void look_at(struct placer *p, struct known_node *n)
 {
 	bool was_gone = n->gone;
 
+	if (n->boot_ms == 0)
+		n->boot_ms = p->now_ms;
 	if (!placer_is_here(p, n)) {
 		n->back_ms = 0;
 		if (n->away_ms == 0)
@@ -142,7 +144,10 @@ static void on_node(struct placer *p, const struct coordinator_row *row, bool wr
 		return;
 	if (n->revision == 0 || !means_the_same(&n->row, &row->node))
 		p->stale = true;
-	n->anew = n->anew || strcmp(n->row.boot, row->node.boot) != 0;
+	if (strcmp(n->row.boot, row->node.boot) != 0) {
+		n->anew = true;
+		n->boot_ms = 0;
+	}
 	n->row = row->node;
 	n->revision = row->revision;
 }
@@ -470,6 +475,7 @@ unsigned placer_nodes(const struct placer *p, struct placer_node **ret)
 	for (unsigned i = 0; i < p->node_count; i++) {
 		nodes[i].row = p->nodes[i].row;
 		nodes[i].silent_ms = silent_ms(p, &p->nodes[i]);
+		nodes[i].known_ms = p->nodes[i].boot_ms == 0 ? 0 : p->now_ms - p->nodes[i].boot_ms;
 		nodes[i].here = placer_is_here(p, &p->nodes[i]);
 	}
 	for (unsigned id = 0; id < p->options.partitions; id++)

@@ -69,6 +69,7 @@ struct placer_node {
 	struct node_row row;
 	bool here;          /* heard a moment ago, or this one */
 	uint64_t silent_ms; /* since it was heard */
+	uint64_t known_ms;  /* since this node learned of its current incarnation */
 	unsigned replicas;  /* as a member */
 	unsigned leads;     /* of these */
 	unsigned learns;    /* is being copied to it */

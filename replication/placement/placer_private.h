@@ -11,6 +11,7 @@ struct known_node {
 	uint64_t away_ms; /* since when it is silent, though it may have seemed back; 0: it is here
 			   */
 	uint64_t back_ms; /* ... since when it seems back; 0: it does not */
+	uint64_t boot_ms; /* the first tick with this incarnation; 0: the next one */
 	bool anew;        /* its row names a new incarnation, which was not heard yet */
 	bool gone;
 };

@@ -17,6 +17,7 @@ enum {
 	SCRUB_LATE_SECONDS = 6 * HOUR_SECONDS,
 	HEARTBEAT_LATE_SECONDS = 2 * DAY_SECONDS,
 	DISK_WARNING_DIVISOR = 10,
+	STARTING_MILLISECONDS = 5000, /* for a node to connect to the others */
 };
 
 /* ---- advice ---- */
@@ -30,6 +31,8 @@ static const struct check {
 	{ "running", false,
 	  "A node failure pauses clients for 1 to 2 seconds during failover. " MORE,
 	  "{start}\n{replace}     # if the node is permanently lost" },
+	{ "starting", false, "Clients of this node may have to wait or reconnect.",
+	  "wait a few seconds" },
 	{ "etcd_seen", false, "None now, but failover is not possible if a node fails.", "{etcd}" },
 	{ "undamaged", false, INTACT,
 	  "check the disk and the node's log\n"
@@ -173,6 +176,36 @@ bool health_is_down(const struct health *h, const json_t *node)
 
 /* ---- the checks ---- */
 
+/* Returns true if the node, or this one, has only just started. */
+static bool is_starting(const struct health *h, json_int_t id)
+{
+	const json_t *node;
+	size_t i;
+
+	json_array_foreach (h->nodes, i, node)
+		if (admin_json_number(node, "id") == id &&
+		    json_object_get(node, "known_ms") != NULL)
+			return admin_json_number(node, "known_ms") < STARTING_MILLISECONDS;
+	return false;
+}
+
+/* Reports a start, once, in place of a problem that it explains. Returns false if there is none. */
+static bool report_start(const struct health *h, json_int_t id)
+{
+	json_int_t self = admin_json_number(h->cluster, "node");
+	const json_t *problem;
+	size_t i;
+
+	if (!is_starting(h, id))
+		return false;
+	json_array_foreach (h->problems, i, problem)
+		if (strcmp(admin_json_text(problem, "check"), "starting") == 0)
+			return true;
+	id = is_starting(h, self) ? self : id;
+	report(h, "starting", id, 0, json_sprintf("node %lld is starting", id));
+	return true;
+}
+
 static void check_running(const struct health *h, const json_t *node)
 {
 	json_int_t id = admin_json_number(node, "id"),
@@ -186,7 +219,8 @@ static void check_running(const struct health *h, const json_t *node)
 		return;
 	}
 	json_array_foreach (h->reports, i, other) {
-		if (!health_lists(json_object_get(other, "silent"), id))
+		if (!health_lists(json_object_get(other, "silent"), id) || report_start(h, id) ||
+		    report_start(h, admin_json_number(other, "node")))
 			continue;
 		report(h, "connected", id, 0,
 		       json_sprintf("node %lld cannot reach node %lld at %s",
@@ -212,7 +246,7 @@ static void check_state(const struct health *h, json_int_t id, const json_t *sum
 	if (damaged > 0)
 		report(h, "undamaged", id, 0,
 		       json_sprintf("node %lld: %.0f of its replicas are damaged", id, damaged));
-	if (*why != '\0')
+	if (*why != '\0' && !report_start(h, id))
 		report(h, "ready", id, 0, json_sprintf("node %lld: %s", id, why));
 }
 

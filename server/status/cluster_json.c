@@ -205,14 +205,16 @@ static json_t *nodes_json(const struct node *self, const struct cluster_view *v)
 
 		(void)json_array_append_new(
 			list,
-			json_pack("{s:i, s:s, s:s, s:s, s:i, s:s, s:b, s:b, s:I, s:i, s:i}", "id",
-				  (int)n->row.id.v, "boot", n->row.boot, "address", n->row.address,
-				  "zone", n->row.zone, "protocol", (int)n->row.protocol, "state",
-				  node_state_name(n), "here", n->here, "reached",
+			json_pack("{s:i, s:s, s:s, s:s, s:i, s:s, s:b, s:b, s:I, s:I, s:i, s:i}",
+				  "id", (int)n->row.id.v, "boot", n->row.boot, "address",
+				  n->row.address, "zone", n->row.zone, "protocol",
+				  (int)n->row.protocol, "state", node_state_name(n), "here",
+				  n->here, "reached",
 				  n->row.id.v == self->db->identity.node ||
 					  node_reaches(self, n->row.id),
-				  "silent_ms", (json_int_t)n->silent_ms, "holds", (int)n->replicas,
-				  "leads", (int)n->leads));
+				  "silent_ms", (json_int_t)n->silent_ms, "known_ms",
+				  (json_int_t)n->known_ms, "holds", (int)n->replicas, "leads",
+				  (int)n->leads));
 	}
 	return list;
 }

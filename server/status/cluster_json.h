@@ -4,7 +4,7 @@
  *	 "protocol":1,"key":2,"keys":1,"ready":true,"why":"",
  *	 "coordinator":{"health":"well","why":"","unsettled":0,"open":0,"revision":17},
  *	 "nodes":[{"id":1,"boot":..,"address":..,"zone":..,"protocol":1,"state":"member",
- *	           "here":true,"silent_ms":0,"holds":256,"leads":86},..],
+ *	           "here":true,"silent_ms":0,"known_ms":9000,"holds":256,"leads":86},..],
  *	 "placer":{"here":true,"moving":0,"unfinished":0,"led_elsewhere":0},
  *	 "partitions":[{"id":0,"version":1,"leader":1,"followers":[2,3],"learner":0,"role":"leader",
  *	                "state":"leading","committed":..,"applied":..,"lag":{"2":0,"3":0},
@@ -16,6 +16,7 @@
  * "partitions" are those of which this node holds a replica; "lag" is the leader's; "percent" is
  * there while a snapshot is under way, "damaged" and "why" when there is something to say,
  * "growing":true until it had min_insync members once: changes need no others than it has.
+ * "known_ms" is the time since this node learned of that "boot".
  * "elsewhere" are the others, as the coordinator told them. */
 #ifndef SERVER_STATUS_CLUSTER_JSON_H
 #define SERVER_STATUS_CLUSTER_JSON_H

@@ -1,4 +1,5 @@
 """The web console's sessions and its view of the cluster, on several nodes."""
+import concurrent.futures
 import os
 import re
 import subprocess
@@ -76,3 +77,31 @@ def test_health_names_the_nodes_that_are_not_encrypted_yet(make_cluster):
     cluster.ops("restart", "--node", 2)
     wait_until(lambda: re.findall(r"node (\d) stores mail unencrypted",
                                   health_problems(cluster.admin(1))) == ["1", "3"])
+
+
+@pytest.mark.slow
+def test_a_node_that_starts_is_not_reported_as_misconfigured(make_cluster):
+    cluster = make_cluster(partitions=1)
+
+    def is_new(node):
+        return cluster.admin(node).checked("GET", "/cluster")["nodes"][2]["known_ms"] < 5000
+
+    wait_until(lambda: not is_new(1))
+    cluster.kill(3)
+    wait_until(lambda: "node 3 is not responding" in health_problems(cluster.admin(1)))
+    misleading = []
+
+    def is_healthy(node):
+        try:
+            was_new, problems = is_new(node), health_problems(cluster.admin(node))
+            if was_new and is_new(node):
+                misleading.extend(re.findall(".*(?:cannot reach|cut off).*", problems))
+        except (OSError, AssertionError, LookupError):  # node 3 does not answer yet
+            return False
+        return not problems
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        for done in [pool.submit(cluster.start, 3),
+                     *(pool.submit(wait_until, lambda n=n: is_healthy(n)) for n in (1, 3))]:
+            done.result()
+    assert misleading == []
