@@ -79,6 +79,8 @@ static const struct check {
 	  "tidemark cold status" },
 	{ "encrypted", true, "None now, but a stolen disk may reveal mail.",
 	  "convert node {id}; see encryption.md in the manual" },
+	{ "push", true, "Accounts that this node leads get no push messages.",
+	  "copy the `push` section from another node, and restart node {id}" },
 };
 
 /* ops/cluster sets TIDEMARK_CLUSTER_COMMAND to its own command line, with {verb} in it. */
@@ -418,22 +420,30 @@ static void check_stores_configured(const struct health *h, json_int_t id, const
 	}
 }
 
-/* Encryption is optional, so only a cluster that is partly encrypted gets a warning. */
-static void check_encryption(const struct health *h, json_int_t id)
+/* Returns true if the metric is 0 on this node and 1 on another. */
+static bool lacks_unlike_others(const struct health *h, json_int_t id, const char *metric)
 {
-	static const char metric[] = "tidemark_disk_encrypted";
 	const json_t *other;
 	size_t i;
 
 	if (health_metric(health_summary(h, id), metric, "", 1) > 0)
-		return;
-	json_array_foreach (h->reports, i, other) {
-		if (health_metric(json_object_get(other, "summary"), metric, "", 0) <= 0)
-			continue;
+		return false;
+	json_array_foreach (h->reports, i, other)
+		if (health_metric(json_object_get(other, "summary"), metric, "", 0) > 0)
+			return true;
+	return false;
+}
+
+/* These features are optional, so only a cluster that has them on some nodes gets a warning. */
+static void check_optional_features(const struct health *h, json_int_t id)
+{
+	if (lacks_unlike_others(h, id, "tidemark_disk_encrypted"))
 		report(h, "encrypted", id, 0,
 		       json_sprintf("node %lld stores mail unencrypted, unlike other nodes", id));
-		return;
-	}
+	if (lacks_unlike_others(h, id, "tidemark_push_enabled"))
+		report(h, "push", id, 0,
+		       json_sprintf("node %lld does not have push.enabled, unlike other nodes",
+				    id));
 }
 
 bool health_check(const struct health *h)
@@ -462,7 +472,7 @@ bool health_check(const struct health *h)
 		check_data(h, id, health_summary(h, id));
 		check_stores(h, id, health_summary(h, id));
 		check_stores_configured(h, id, health_summary(h, id));
-		check_encryption(h, id);
+		check_optional_features(h, id);
 	}
 	json_array_foreach (h->problems, i, one)
 		if (strcmp(admin_json_text(one, "severity"), "problem") == 0)

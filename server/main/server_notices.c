@@ -7,6 +7,7 @@
 #include "storage/base/err.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/mem.h"
+#include "storage/base/metrics.h"
 
 int server_open_learner(struct server *s)
 {
@@ -25,6 +26,9 @@ int server_open_learner(struct server *s)
 
 int server_open_push(struct server *s)
 {
+	gauge_set(metrics_gauge(s->metrics, "tidemark_push_enabled", NULL,
+				"1 if the node has started with the option push.enabled."),
+		  s->config.push.enabled);
 	if (!s->config.push.enabled)
 		return OK;
 	int rc = push_sender_open(s->metrics, &s->push_sender);

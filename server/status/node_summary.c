@@ -40,6 +40,7 @@ static const struct summed_metric {
 	{ "tidemark_partitions_led", NULL },
 	{ "tidemark_partitions_short_of_copies", NULL },
 	{ "tidemark_partitions_unavailable", NULL },
+	{ "tidemark_push_enabled", NULL },
 	{ "tidemark_replica_lag_max_entries", NULL },
 	{ "tidemark_scrub_affected_messages", NULL },
 	{ "tidemark_scrub_damaged", NULL },

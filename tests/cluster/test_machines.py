@@ -456,6 +456,28 @@ def test_a_machine_joins_with_the_cold_section_once_it_has_the_credentials(make_
     site.wait_healthy(2, [1, 2])
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("section, option", [
+    ("push: {enabled: true, ca: /etc/tidemark/push.pem}\n", ""), ("", "--jmap proxy")])
+def test_a_machine_joins_with_the_push_setting_of_the_cluster(make_site, section, option):
+    site, ca = make_site(2, "plain"), "/etc/tidemark/push.pem"
+    add_ca = ("openssl req -x509 -newkey ed25519 -nodes -keyout /dev/null -subj /CN=push -out %s && "
+              "chmod 644 %s" % (ca, ca))
+    site.sh(1, "mkdir -p /etc/tidemark && %s && printf %%s %s >/etc/tidemark/tidemarkd.yaml" % (
+        add_ca, shlex.quote("data: /var/lib/tidemark\n" + section)))
+    site.sh(1, "ops/node init --advertise 10.0.0.1 --partitions 2")
+    said = site.sh(1, "ops/node token")
+    assert ("first copy" in said) == bool(section)
+    join = "ops/node join --advertise 10.0.0.2 %s <<<%s" % (
+        option, json.loads(said.splitlines()[-1])["tokens"][0])
+    if section:
+        assert "Copy %s from another node" % ca in site.sh(2, join, fails=True)
+        site.sh(2, add_ca)
+    site.sh(2, join)
+    lines = site.sh(2, "cat /etc/tidemark/tidemarkd.yaml").splitlines(keepends=True)
+    assert "".join(line for line in lines if line.startswith("push:")) == section
+
+
 def test_a_node_that_was_alone_becomes_a_cluster(make_site):
     """With its accounts and its mail; first as a service, then with a copy on a second machine."""
     site = make_site(2, "plain")

@@ -1,11 +1,16 @@
 """Web push in a cluster: any node takes subscriptions and changes, and the leader sends."""
 import contextlib
+import os
+import re
 
 import pytest
 
+from bitflips import run_script
+from cold_commands import health_problems
 from imapc import Lit
 from push_service import Device, PushService, push_section
 from test_jmap_takeover import Node
+from waiting import wait_until
 
 
 @pytest.fixture
@@ -54,3 +59,24 @@ def test_a_shared_account_on_a_node_that_fails(push_cluster, service):
     cluster.kill(2)
     append(writer)
     device.catch_up(account=shared)
+
+
+@pytest.mark.slow
+def test_a_new_node_inherits_the_section_and_one_without_it_is_reported(make_cluster):
+    cluster = make_cluster(nodes=2, partitions=1)
+
+    def warnings():
+        texts = (health_problems(cluster.admin(1)),
+                 run_script("cluster", "status", "--dir", cluster.dir)[1])
+        return [re.findall(r"node (\d) does not have push.enabled", text) for text in texts]
+
+    assert warnings() == [[], []]
+    section = "push:\n  enabled: true\n  key-version: 7\n"
+    with open(os.path.join(cluster.dir, "node2", "tidemarkd.yaml"), "a") as f:
+        f.write(section)
+    added = cluster.add()
+    with open(os.path.join(cluster.dir, "node%d" % added, "tidemarkd.yaml")) as f:
+        assert section in f.read()
+    wait_until(lambda: warnings() == [["1", "2"]] * 2)
+    cluster.ops("restart", "--node", 2)
+    wait_until(lambda: warnings() == [["1"]] * 2)

@@ -23,8 +23,8 @@ from tidemark.node_reports import known_to, sharing_with_anyone
 from tidemark.page import page, read_sources, watched
 from tidemark.screen import local_encryption_line, screen, shared_line
 from tidemark.terminal import Terminal
-from tidemark.troubles import (Trouble, commands_of, encryption_of, soon_of, troubles_of,
-                               unconfigured_stores_of, upgrade_of)
+from tidemark.troubles import (Trouble, commands_of, disabled_push_of, encryption_of, soon_of,
+                               troubles_of, unconfigured_stores_of, upgrade_of)
 
 WATCH_SECONDS = 2
 WRONG = 3  # the exit code, if something is
@@ -49,7 +49,7 @@ class Look:
         figures = figures_of_all(self.admins)
         soon = [t for node, f in figures.items() for t in soon_of(node, f, commands)]
         return [*troubles_of(self.cluster, commands), *upgrade_of(self.cluster, commands),
-                *soon, *unconfigured_stores_of(figures),
+                *soon, *unconfigured_stores_of(figures), *disabled_push_of(figures),
                 *encryption_of(given.encryption())], figures
 
 

@@ -297,6 +297,17 @@ def unconfigured_stores_of(figures: dict[int, Figures]) -> Iterator[Trouble]:
                           "reload", soon=store not in in_use)
 
 
+def disabled_push_of(figures: dict[int, Figures]) -> Iterator[Trouble]:
+    """Web push is optional, so only nodes that disagree get a warning."""
+    enabled = {node: value(f, "tidemark_push_enabled", -1) for node, f in figures.items()}
+    for node, state in enabled.items():
+        if state == 0 and 1 in enabled.values():
+            yield Trouble("node %d does not have push.enabled, unlike other nodes" % node,
+                          "Accounts that this node leads get no push messages.",
+                          "copy the `push` section from another node, and restart node %d" % node,
+                          soon=True)
+
+
 def backup_of(name: str, at: float, commands: Commands) -> Iterator[Trouble]:
     if not commands.backs_up or at < 0 or time.time() - at < BACKUP_SECONDS:
         return

@@ -51,14 +51,14 @@ class Cluster:
         """Its directory."""
         place, made = self.place, self.place.made
         host, ports = place.net.host("node", node), place.ports(node)
+        peers = [self.nodes.file(n, "tidemarkd.yaml") for n in self.nodes.ids() if n != node]
         text = configuration.alone(self.nodes.file(node, "mail"), place.folder, host, ports,
-                                   place.jmap_options())
+                                   configuration.with_push_of(peers, place.jmap_options()))
         if made.etcd:
             urls = [place.etcds.url(m) for m in place.members]
             text += configuration.in_cluster(place.folder, urls, host, ports)
         else:
             text += "partitions: %d\n" % made.partitions
-        peers = [self.nodes.file(n, "tidemarkd.yaml") for n in self.nodes.ids() if n != node]
         os.makedirs(self.nodes.folder(node), exist_ok=True)
         with open(self.nodes.file(node, "tidemarkd.yaml"), "w", encoding="utf-8") as f:
             f.write(text + cold_section(place.folder, peers))

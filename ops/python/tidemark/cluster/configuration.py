@@ -7,7 +7,8 @@ import os
 import re
 import subprocess
 
-from tidemark.configuration import quoted
+from tidemark.configuration import quoted, section_of
+from tidemark.machine import read
 
 WORKAROUNDS = "client-workarounds: true"
 WORKAROUNDS_PROTOCOL = 7  # of the first release that has this option
@@ -28,6 +29,15 @@ def new_jmap_options(binary: str) -> list[str]:
     return [option for option, protocol in since.items() if protocol_of(binary) >= protocol]
 
 
+def with_push_of(peers: list[str], jmap: list[str]) -> list[str]:
+    """Replaces PUSH among the options with the `push` section that the configuration files of the
+    other nodes have, because the operator may have added, edited or removed it."""
+    sections = [section_of("push", text).rstrip() for text in map(read, peers) if text]
+    if not sections:
+        return jmap
+    return [option for option in jmap if option != PUSH] + list(filter(None, sections))[:1]
+
+
 def alone(data: str, tls: str, host: str, ports: dict[str, int], jmap: list[str]) -> str:
     """`tls`: the folder with cert.pem and key.pem. `ports`: by service. `jmap`: some of
     new_jmap_options(), and perhaps a section `push` that replaces PUSH. Each line of NODE_OPTIONS
@@ -39,7 +49,7 @@ def alone(data: str, tls: str, host: str, ports: dict[str, int], jmap: list[str]
         secure = ', tls: "%s:%d"' % (host, ports["jmaps"]) if "jmaps" in ports else ""
         more = secure + (", " + WORKAROUNDS if WORKAROUNDS in jmap else "")
         lines.append('jmap: {listen: "%s:%d"%s}' % (host, ports["jmap"], more))
-        lines += [option for option in jmap if option.startswith("push:")]
+    lines += [option for option in jmap if option.startswith("push:")]
     lines += ["tls: {certificates: [{certificate: %s, key: %s}]}" % (
         quoted(tls + "/cert.pem"), quoted(tls + "/key.pem")),
         "auth: {plaintext_on_loopback: true}", *os.environ.get("NODE_OPTIONS", "").splitlines()]

@@ -22,7 +22,7 @@ from dataclasses import dataclass
 
 from tidemark import programs
 from tidemark.certificates import pin_of
-from tidemark.node.cold_joining import SECTION_FILE, offer_section
+from tidemark.node.shared_sections import SECTIONS_FILE, offer_sections
 from tidemark.node.etcd_member import members_of
 from tidemark.machine import ADMIT_PORT, Machine, give_to, make_folder, write
 from tidemark.messages import Trouble, Usage, print_json
@@ -49,7 +49,7 @@ def files_of_cluster(machine: Machine) -> list[str]:
     """What every machine has."""
     return [machine.file("cluster"), machine.file("cluster.key"), machine.file("etcd-urls"),
             os.path.join(machine.tls, "ca.pem"), os.path.join(machine.tls, "ca.key"),
-            machine.file(SECTION_FILE)]
+            machine.file(SECTIONS_FILE)]
 
 
 def make_tokens(services: Services, count: int, files: list[str]) -> list[str]:
@@ -60,7 +60,7 @@ def make_tokens(services: Services, count: int, files: list[str]) -> list[str]:
     if not urls:
         raise Trouble("cannot create a token, because etcd is not responding")
     write(machine.file("etcd-urls"), ",".join(urls) + "\n")
-    offer_section(machine)
+    offer_sections(machine)
     place = "%s:%d" % (machine.address(), ADMIT_PORT)
     pin = url_safe(pin_of(machine.tls, "server"))
     made = []
@@ -194,7 +194,7 @@ def fetch_files(machine: Machine, token: Token, names: list[str], verb: str) -> 
     try:
         with tarfile.open(fileobj=io.BytesIO(said)) as tar:
             for name in names:
-                is_omitted = name == SECTION_FILE and name not in tar.getnames()  # before 0.12.0
+                is_omitted = name == SECTIONS_FILE and name not in tar.getnames()  # before 0.12.0
                 data = io.BytesIO() if is_omitted else tar.extractfile(name)
                 if data is None:
                     raise KeyError(name)

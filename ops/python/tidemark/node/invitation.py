@@ -6,14 +6,14 @@ import os
 import shutil
 
 from tidemark.node.admission import fetch_files, read_token
-from tidemark.node.cold_joining import SECTION_FILE
+from tidemark.node.shared_sections import SECTIONS_FILE
 from tidemark.etcd import Etcd, Silent
 from tidemark.machine import Machine, read
 from tidemark.node.machine_certificates import MachineCertificates
 from tidemark.messages import read_secret, warn_secret_shown
 from tidemark.node.node import Said
 
-FILES = ["cluster", "cluster.key", "etcd-urls", "ca.pem", "ca.key", SECTION_FILE]
+FILES = ["cluster", "cluster.key", "etcd-urls", "ca.pem", "ca.key", SECTIONS_FILE]
 
 
 class Invitation:
@@ -40,7 +40,7 @@ class Invitation:
         for name in ("ca.pem", "ca.key"):
             os.replace(os.path.join(self.folder, name), os.path.join(self.machine.tls, name))
         # Once "cluster" is in place, no token is needed.
-        for name in (SECTION_FILE, "cluster.key", "etcd-urls", "cluster"):
+        for name in (SECTIONS_FILE, "cluster.key", "etcd-urls", "cluster"):
             os.replace(os.path.join(self.folder, name), self.machine.file(name))
         self.refuse()
 

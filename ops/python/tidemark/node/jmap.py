@@ -68,7 +68,7 @@ def choose(config: Configuration, said: Said) -> None:
                       port)
     address = ('tls: "*:%d"' if said.jmap == "https" else 'listen: "127.0.0.1:%d"') % port
     said.jmap_lines = "jmap: {%s, client-workarounds: true}\n" % address
-    if not config.has("push"):
+    if said.verb != "join" and not config.has("push"):  # a joining node gets the cluster's
         said.jmap_lines += "push: {enabled: true}\n"
 
 

@@ -11,7 +11,7 @@ from tidemark.node.machine_certificates import MachineCertificates
 from tidemark.messages import Trouble, Usage, complain, say
 from tidemark.node import jmap
 from tidemark.node.anew import begin_anew, check_address
-from tidemark.node.cold_joining import adopt_section
+from tidemark.node.shared_sections import adopt_sections
 from tidemark.node.init import explain_jmap, write_cluster_configuration
 from tidemark.node.invitation import Invitation
 from tidemark.node.node import Node, Said
@@ -59,7 +59,7 @@ def become_node(node: Node, said: Said) -> None:
     machine = node.machine
     MachineCertificates(machine, said.advertise).make()
     write_cluster_configuration(machine, said, read(machine.file("etcd-urls")).split(","))
-    adopt_section(machine)
+    adopt_sections(machine)
     member = EtcdMember(node.services, said.advertise)
     member.check_version()  # before the cluster counts on this machine
     machine.run_once("--join", machine.uuid())

@@ -7,7 +7,7 @@ import shutil
 
 from tidemark.machine import Machine
 from tidemark.messages import Trouble, say
-from tidemark.node.cold_joining import SECTION_FILE
+from tidemark.node.shared_sections import SECTIONS_FILE
 from tidemark.node.services import Services
 
 
@@ -48,6 +48,6 @@ def forget_cluster(services: Services, keep_configuration: bool = False,
     if not keep_data:
         put_data_aside(machine)
     remove(machine.file("cluster.key"), machine.file("etcd-urls"), machine.tls,
-           machine.file(SECTION_FILE), os.path.join(machine.etcd_data, "data"))
+           machine.file(SECTIONS_FILE), os.path.join(machine.etcd_data, "data"))
     machine.config.leave_cluster(keep_configuration)
     remove(machine.file("created"))

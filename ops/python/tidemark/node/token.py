@@ -2,7 +2,7 @@
 from __future__ import annotations
 
 from tidemark.node.admission import files_of_cluster, make_tokens, print_tokens
-from tidemark.node.cold_joining import explain_stores
+from tidemark.node.shared_sections import explain_needs
 from tidemark.messages import Trouble, say
 from tidemark.node.node import Node, Said
 
@@ -14,6 +14,6 @@ def run(node: Node, _: Said) -> int:
     tokens = make_tokens(node.services, 1, files_of_cluster(node.machine))
     say("within an hour, run this command on the new machine: ops/node join --advertise ADDRESS")
     say("enter this token at the prompt: " + tokens[0])
-    explain_stores(node.machine)
+    explain_needs(node.machine)
     print_tokens(tokens)
     return 0
