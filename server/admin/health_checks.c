@@ -212,9 +212,14 @@ static void check_running(const struct health *h, const json_t *node)
 {
 	json_int_t id = admin_json_number(node, "id"),
 		   silent = admin_json_number(node, "silent_ms");
+	json_int_t self = admin_json_number(h->cluster, "node");
 	const json_t *other;
 	size_t i;
 
+	/* A node hears nobody while it recovers its data. */
+	if (health_is_down(h, node) && *admin_json_text(health_summary(h, self), "why") != '\0' &&
+	    report_start(h, self))
+		return;
 	if (health_is_down(h, node)) {
 		report(h, "running", id, silent > 0 ? clock_real_seconds() - silent / 1000 : 0,
 		       json_sprintf("node %lld is not responding", id));

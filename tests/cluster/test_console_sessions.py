@@ -1,8 +1,8 @@
 """The web console's sessions and its view of the cluster, on several nodes."""
-import concurrent.futures
 import os
 import re
 import subprocess
+import time
 
 import pytest
 
@@ -80,28 +80,17 @@ def test_health_names_the_nodes_that_are_not_encrypted_yet(make_cluster):
 
 
 @pytest.mark.slow
-def test_a_node_that_starts_is_not_reported_as_misconfigured(make_cluster):
+def test_the_nodes_know_since_when_another_one_runs(make_cluster):
+    """The health checks tell a start from a fault by this; see tests/unit/test_health.c."""
     cluster = make_cluster(partitions=1)
 
-    def is_new(node):
-        return cluster.admin(node).checked("GET", "/cluster")["nodes"][2]["known_ms"] < 5000
+    def seen(node):
+        return cluster.admin(1).checked("GET", "/cluster")["nodes"][node - 1]
 
-    wait_until(lambda: not is_new(1))
+    wait_until(lambda: seen(3)["known_ms"] > 2000)
+    boot, killed = seen(3)["boot"], time.monotonic()
     cluster.kill(3)
-    wait_until(lambda: "node 3 is not responding" in health_problems(cluster.admin(1)))
-    misleading = []
-
-    def is_healthy(node):
-        try:
-            was_new, problems = is_new(node), health_problems(cluster.admin(node))
-            if was_new and is_new(node):
-                misleading.extend(re.findall(".*(?:cannot reach|cut off).*", problems))
-        except (OSError, AssertionError, LookupError):  # node 3 does not answer yet
-            return False
-        return not problems
-
-    with concurrent.futures.ThreadPoolExecutor() as pool:
-        for done in [pool.submit(cluster.start, 3),
-                     *(pool.submit(wait_until, lambda n=n: is_healthy(n)) for n in (1, 3))]:
-            done.result()
-    assert misleading == []
+    cluster.start(3)
+    wait_until(lambda: seen(3)["boot"] != boot)
+    assert seen(3)["known_ms"] <= (time.monotonic() - killed) * 1000
+    assert seen(2)["known_ms"] > 2000

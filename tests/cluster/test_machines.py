@@ -461,8 +461,8 @@ def test_a_machine_joins_with_the_cold_section_once_it_has_the_credentials(make_
     ("push: {enabled: true, ca: /etc/tidemark/push.pem}\n", ""), ("", "--jmap proxy")])
 def test_a_machine_joins_with_the_push_setting_of_the_cluster(make_site, section, option):
     site, ca = make_site(2, "plain"), "/etc/tidemark/push.pem"
-    add_ca = ("openssl req -x509 -newkey ed25519 -nodes -keyout /dev/null -subj /CN=push -out %s && "
-              "chmod 644 %s" % (ca, ca))
+    add_ca = ("openssl req -x509 -newkey ed25519 -nodes -keyout /dev/null -subj /CN=push -out %s "
+              "&& chmod 644 %s" % (ca, ca))
     site.sh(1, "mkdir -p /etc/tidemark && %s && printf %%s %s >/etc/tidemark/tidemarkd.yaml" % (
         add_ca, shlex.quote("data: /var/lib/tidemark\n" + section)))
     site.sh(1, "ops/node init --advertise 10.0.0.1 --partitions 2")

@@ -1,0 +1,71 @@
+/* The health checks tell a node that is starting from one that is misconfigured or down. */
+#include "server/admin/health_checks.h"
+
+#include <check.h>
+#include <glib.h>
+
+enum { NEW = 100, OLD = 60000 };
+
+/* What node 1 sees of itself and of node 2, which it does not reach. */
+static const struct {
+	int own_ms, peer_ms;
+	bool is_heard;
+	const char *why, *problems;
+} cases[] = {
+	{ OLD, NEW, true, "", "node 2 is starting;" },
+	{ NEW, NEW, true, "cut off", "node 1 is starting;" },
+	{ NEW, NEW, false, "recovering", "node 1 is starting;" },
+	{ NEW, NEW, false, "", "node 2 is not responding;" },
+	{ OLD, NEW, false, "", "node 2 is not responding;" },
+	{ OLD, OLD, true, "cut off", "node 1: cut off;node 1 cannot reach node 2 at b;" },
+};
+
+START_TEST(a_start_replaces_the_problems_that_it_explains)
+{
+	json_t *cluster = json_pack("{s:i}", "node", 1);
+	json_t *reports = json_pack("[{s:i, s:[i], s:{s:s}}]", "node", 1, "silent", 2, "summary",
+				    "why", cases[_i].why);
+	const struct health h = {
+		.cluster = cluster,
+		.reports = reports,
+		.nodes = json_pack("[{s:i, s:i}, {s:i, s:i, s:b, s:s}]", "id", 1, "known_ms",
+				   cases[_i].own_ms, "id", 2, "known_ms", cases[_i].peer_ms, "here",
+				   cases[_i].is_heard, "address", "b"),
+		.partitions = json_array(),
+		.problems = json_array(),
+	};
+	GString *found = g_string_new("");
+	const json_t *problem;
+	size_t i;
+
+	ck_assert(!health_check(&h));
+	json_array_foreach (h.problems, i, problem)
+		g_string_append_printf(found, "%s;",
+				       json_string_value(json_object_get(problem, "what")));
+	ck_assert_str_eq(found->str, cases[_i].problems);
+	(void)g_string_free(found, TRUE);
+	json_decref(h.problems);
+	json_decref(h.partitions);
+	json_decref(h.nodes);
+	json_decref(reports);
+	json_decref(cluster);
+}
+END_TEST
+
+int main(void)
+{
+	Suite *s = suite_create("health");
+	TCase *all = tcase_create("all");
+
+	tcase_set_timeout(all, 120);
+	tcase_add_loop_test(all, a_start_replaces_the_problems_that_it_explains, 0,
+			    (int)G_N_ELEMENTS(cases));
+	suite_add_tcase(s, all);
+	SRunner *r = srunner_create(s);
+
+	srunner_run_all(r, CK_NORMAL);
+	int failed = srunner_ntests_failed(r);
+
+	srunner_free(r);
+	return failed == 0 ? 0 : 1;
+}
