@@ -19,16 +19,8 @@ struct dedup_row {
 };
 
 struct dedup {
-	GHashTable *rows;         /* client id -> struct dedup_row */
-	struct dedup_row *recent; /* the last that was put; or NULL */
+	GHashTable *rows; /* client id -> struct dedup_row */
 };
-
-static struct dedup_row *find_row(const struct dedup *d, const client_id *c)
-{
-	if (d->recent != NULL && memcmp(&d->recent->client, c, sizeof(*c)) == 0)
-		return d->recent;
-	return g_hash_table_lookup(d->rows, c);
-}
 
 static void row_drop_result(struct dedup_row *row)
 {
@@ -66,7 +58,7 @@ void dedup_free(struct dedup **d)
 enum dedup_answer dedup_look(const struct dedup *d, client_id c, uint64_t number,
 			     struct span *result)
 {
-	const struct dedup_row *row = find_row(d, &c);
+	const struct dedup_row *row = g_hash_table_lookup(d->rows, &c);
 
 	if (row == NULL)
 		return DEDUP_UNKNOWN;
@@ -82,7 +74,7 @@ enum dedup_answer dedup_look(const struct dedup *d, client_id c, uint64_t number
 
 bool dedup_was_named(struct dedup *d, client_id c)
 {
-	struct dedup_row *row = find_row(d, &c);
+	struct dedup_row *row = g_hash_table_lookup(d->rows, &c);
 	bool named = row != NULL && row->named;
 
 	if (row != NULL)
@@ -92,7 +84,7 @@ bool dedup_was_named(struct dedup *d, client_id c)
 
 static struct dedup_row *row_for(struct dedup *d, client_id c)
 {
-	struct dedup_row *row = find_row(d, &c);
+	struct dedup_row *row = g_hash_table_lookup(d->rows, &c);
 
 	if (row != NULL)
 		return row;
@@ -108,7 +100,6 @@ void dedup_put(struct dedup *d, client_id c, uint64_t number, struct span result
 {
 	struct dedup_row *row = row_for(d, c);
 
-	d->recent = row;
 	if (number < row->number)
 		return;
 	row->number = number;
@@ -141,7 +132,6 @@ static gboolean row_is_old(gpointer key, gpointer value, gpointer data)
 
 void dedup_age(struct dedup *d, uint64_t before_ms)
 {
-	d->recent = NULL;
 	g_hash_table_foreach_remove(d->rows, row_is_old, &before_ms);
 }
 
