@@ -100,6 +100,11 @@ bool mta_admit(struct dialog *d)
 	return false;
 }
 
+void mta_greet_silently(struct dialog *d)
+{
+	(void)mta_admit(d);
+}
+
 void mta_close_malformed(struct dialog *d)
 {
 	close_with_warning(d, MTA_INVALID, "malformed request");

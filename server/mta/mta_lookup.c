@@ -241,11 +241,6 @@ static bool take_lookup(struct dialog *d, struct span in)
 	return true;
 }
 
-static void greet_lookup(struct dialog *d)
-{
-	(void)mta_admit(d);
-}
-
 static void on_lookup_closed(struct dialog *d, enum conn_end why)
 {
 	struct lookup_session *s = lookup_session_of(d);
@@ -260,7 +255,7 @@ const struct dialog_protocol mta_lookup_protocol = {
 	.name = "lookup",
 	.session_bytes = sizeof(struct lookup_session),
 	.idle_seconds = MTA_IDLE_MAX_SECONDS,
-	.greet = greet_lookup,
+	.greet = mta_greet_silently,
 	.take = take_lookup,
 	.closed = on_lookup_closed,
 };

@@ -211,11 +211,6 @@ static bool take_policy(struct dialog *d, struct span in)
 	return true;
 }
 
-static void greet_policy(struct dialog *d)
-{
-	(void)mta_admit(d);
-}
-
 static void on_policy_closed(struct dialog *d, enum conn_end why)
 {
 	struct policy_session *s = policy_session_of(d);
@@ -230,7 +225,7 @@ const struct dialog_protocol mta_policy_protocol = {
 	.name = "policy",
 	.session_bytes = sizeof(struct policy_session),
 	.idle_seconds = MTA_IDLE_MAX_SECONDS,
-	.greet = greet_policy,
+	.greet = mta_greet_silently,
 	.take = take_policy,
 	.closed = on_policy_closed,
 };

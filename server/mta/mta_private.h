@@ -22,6 +22,8 @@ extern const struct dialog_protocol mta_sasl_protocol, mta_lookup_protocol, mta_
 
 /* Checks MX1 for a new connection. Returns false after closing it. */
 bool mta_admit(struct dialog *d);
+/* Only calls mta_admit(), for the protocols in which the client sends first. */
+void mta_greet_silently(struct dialog *d);
 void mta_count(const struct dialog *d, enum mta_outcome outcome);
 /* Counts and logs a request that cannot be parsed, and closes the connection. */
 void mta_close_malformed(struct dialog *d);
