@@ -1,10 +1,9 @@
 #include "server/config/option.h"
 
+#include "server/config/option_flaw.h"
 #include "storage/base/limits.h"
 #include "storage/base/name_style.h"
 #include "storage/base/resolve.h"
-
-#include <string.h>
 
 static const char *const reads_choices[] = { "lease", "strict", NULL };
 static const char *const encryption_choices[] = { "none", "required", "external", NULL };
@@ -20,194 +19,6 @@ static const char *const mechanism_choices[] = {
 	"PLAIN",   "LOGIN",       "SCRAM-SHA-1", "SCRAM-SHA-256", "SCRAM-SHA-256-PLUS", "EXTERNAL",
 	"XOAUTH2", "OAUTHBEARER", NULL
 };
-
-/* A name is none: it may lead anywhere. */
-static const char *bind_flaw(struct span text)
-{
-	const char *flaw = span_is(text, "*") ? NULL : resolve_flaw(text);
-
-	for (size_t i = 0; flaw == NULL && text.at[0] != '[' && i < text.bytes; i++)
-		if (strchr("*.0123456789", text.at[i]) == NULL)
-			return "is not an address";
-	return flaw;
-}
-
-static const char *uri_flaw(struct span text)
-{
-	const char *colon = memchr(text.at, ':', text.bytes);
-
-	return colon == NULL || colon == text.at ? "is not a URI" : NULL;
-}
-
-static const char *contact_flaw(struct span text)
-{
-	bool is_mail = text.bytes > 7 && memcmp(text.at, "mailto:", 7) == 0;
-	bool is_web = text.bytes > 8 && memcmp(text.at, "https://", 8) == 0;
-
-	return is_mail || is_web ? NULL : "does not begin with mailto: or https://";
-}
-
-static const char *folder_flaw(struct span text)
-{
-	if (text.bytes > 200)
-		return "is too long";
-	for (size_t i = 0; i < text.bytes; i++)
-		if (text.at[i] == '/' || (unsigned char)text.at[i] < ' ')
-			return "has an invalid character";
-	return span_is(text, "INBOX") ? "must not be INBOX, which always exists" : NULL;
-}
-
-static const char *port_flaw(struct span text)
-{
-	unsigned port = 0;
-
-	for (size_t i = 0; i < text.bytes && port <= UINT16_MAX; i++) {
-		if (text.at[i] < '0' || text.at[i] > '9')
-			return "is not a port";
-		port = port * 10 + (unsigned)(text.at[i] - '0');
-	}
-	return port == 0 || port > UINT16_MAX ? "is not a port" : NULL;
-}
-
-/* Passwords and tokens go there, or keys come from it; the log names it if nobody answers. */
-static const char *service_flaw(struct span text)
-{
-	static const char *const fine[] = { "https://", "http://127.0.0.1", "http://[::1]",
-					    "http://localhost" };
-
-	if (text.bytes != 0 && memchr(text.at, '@', text.bytes) != NULL)
-		return "contains a user name or password, which would appear in the log";
-	for (size_t i = 0; i < sizeof(fine) / sizeof(fine[0]); i++) {
-		size_t n = strlen(fine[i]);
-		if (text.bytes < n || !span_is(span_of(text.at, n), fine[i]))
-			continue;
-		if (i == 0 ? text.bytes > n : text.bytes == n || strchr(":/", text.at[n]) != NULL)
-			return NULL;
-	}
-	return "is not an HTTPS or loopback URL, so its traffic could be read or modified in "
-	       "transit";
-}
-
-static const char *field_flaw(struct span text)
-{
-	for (size_t i = 0; i < text.bytes; i++)
-		if (text.at[i] <= ' ' || text.at[i] > '~' || text.at[i] == ':')
-			return "is not a valid header field name";
-	return NULL;
-}
-
-static const char *relay_flaw(struct span text)
-{
-	static const char smtp[] = "smtp://";
-	size_t n = sizeof(smtp) - 1;
-
-	if (text.bytes <= n || !span_is(span_of(text.at, n), smtp))
-		return "is not the URL of an SMTP server";
-	struct span host = span_of(text.at + n, text.bytes - n);
-	const char *colon = memrchr(host.at, ':', host.bytes);
-	if (colon != NULL && memchr(colon, ']', (size_t)(host.at + host.bytes - colon)) == NULL) {
-		struct span port = span_of(colon + 1, (size_t)(host.at + host.bytes - colon) - 1);
-		if (port.bytes == 0 || port_flaw(port) != NULL)
-			return "is not a port";
-		host.bytes = (size_t)(colon - host.at);
-	}
-	return resolve_flaw(host);
-}
-
-/* The beginning of URLs: nothing but a host. */
-static const char *site_flaw(struct span text)
-{
-	static const char *const schemes[] = { "https://", "http://" };
-
-	for (size_t i = 0; i < sizeof(schemes) / sizeof(schemes[0]); i++) {
-		size_t n = strlen(schemes[i]);
-
-		if (text.bytes <= n || !span_is(span_of(text.at, n), schemes[i]))
-			continue;
-		for (size_t j = n; j < text.bytes; j++)
-			if (strchr(LETTERS_AND_DIGITS "-._:[]", text.at[j]) == NULL)
-				return "must contain only a scheme, a host name and a port";
-		return NULL;
-	}
-	return "is not an http:// or https:// URL";
-}
-
-/* A path is appended to the URL, and the log names it. */
-static const char *base_url_flaw(struct span text)
-{
-	size_t site_bytes = 0;
-
-	for (unsigned slashes = 0; site_bytes < text.bytes; site_bytes++)
-		if (text.at[site_bytes] == '/' && ++slashes == 3)
-			break;
-	for (size_t i = 0; i < text.bytes; i++)
-		if (text.at[i] <= ' ' || strchr("@?#", text.at[i]) != NULL)
-			return "must not contain a user name, a query or a blank";
-	return site_flaw(span_of(text.at, site_bytes));
-}
-
-/* A percent sign may follow the number. */
-static const char *percent_flaw(struct span text)
-{
-	unsigned percent = 0;
-
-	text.bytes -= text.at[text.bytes - 1] == '%';
-	for (size_t i = 0; i < text.bytes && percent <= 100; i++) {
-		if (text.at[i] < '0' || text.at[i] > '9')
-			return "is not a percentage";
-		percent = percent * 10 + (unsigned)(text.at[i] - '0');
-	}
-	return percent == 0 || percent > 100 ? "is not a percentage" : NULL;
-}
-
-static const char *author_flaw(struct span text)
-{
-	const char *bracket = memrchr(text.at, '<', text.bytes);
-
-	if (bracket != NULL && text.at[text.bytes - 1] == '>')
-		text = span_of(bracket + 1, (size_t)(text.at + text.bytes - bracket) - 2);
-	for (size_t i = 0; i < text.bytes; i++)
-		if ((unsigned char)text.at[i] <= ' ' || strchr("<>,;", text.at[i]) != NULL)
-			return "is not a mail address";
-	return text.bytes < 3 || memchr(text.at + 1, '@', text.bytes - 2) == NULL
-		       ? "is not a mail address"
-		       : NULL;
-}
-
-/* Braces around anything but a single word are ordinary text. */
-static const char *warning_flaw(struct span text)
-{
-	const char *end = text.at + text.bytes;
-
-	for (const char *at = text.at; at < end; at++) {
-		const char *stop = at + 1;
-
-		while (*at == '{' && stop < end && strchr(LETTERS_AND_DIGITS "_", *stop) != NULL)
-			stop++;
-		struct span word = span_of(at + 1, (size_t)(stop - at) - 1);
-
-		if (word.bytes > 0 && stop < end && *stop == '}' &&
-		    !span_eq(word, span_str("account")) && !span_eq(word, span_str("percent")) &&
-		    !span_eq(word, span_str("used")) && !span_eq(word, span_str("limit")))
-			return "has an unknown variable";
-	}
-	return NULL;
-}
-
-static const char *path_flaw(struct span text)
-{
-	return text.bytes == 0 || text.at[0] != '/' ? "is not an absolute path" : NULL;
-}
-
-static const char *delimiter_flaw(struct span text)
-{
-	if (span_eq(text, span_str("none")))
-		return NULL;
-	for (size_t i = 0; i < text.bytes; i++)
-		if (strchr("+-_=.", text.at[i]) == NULL)
-			return "has an invalid character";
-	return NULL;
-}
 
 enum { UNIX_PATH_BYTES = 107, URL_BYTES = 2000 };
 #define WARNING_ALLOWED "a text that may contain {account}, {percent}, {used} and {limit}"
@@ -272,7 +83,8 @@ const struct option options[] = {
 		 "permanently (552 5.2.2), so that the sender gets a bounce. defer: reject it "
 		 "temporarily (452 4.2.2), so that the mail server tries again for some days." },
 	{ "lmtp.delimiter", OPTION_STRING, AT(delivery.delimiter), .max = 5, .preset = "\"+\"",
-	  .flaw = delimiter_flaw, .allowed = "one or more of the characters +-_=. or the word none",
+	  .flaw = option_delimiter_flaw,
+	  .allowed = "one or more of the characters +-_=. or the word none",
 	  .doc = "The recipient delimiter, which separates the user from the detail in an address "
 		 "such as joe+lists@example.org. If you give several characters, the first one "
 		 "that occurs in an address applies. Sieve's subaddress extension uses the same "
@@ -298,15 +110,15 @@ const struct option options[] = {
 	  .doc = "Addresses on which the MTA can check a recipient's quota and a user's sender "
 		 "address, with Postfix's policy delegation protocol. Usually 127.0.0.1:7153." },
 	{ "mta.sasl-socket", OPTION_STRING, AT(mta.sasl_socket), .max = UNIX_PATH_BYTES,
-	  .example = "/run/tidemark-mta/sasl", .flaw = path_flaw,
+	  .example = "/run/tidemark-mta/sasl", .flaw = option_path_flaw,
 	  .allowed = "the path of a Unix socket",
 	  .doc = "Like mta.sasl, but a Unix socket. Any local process that can access the "
 		 "socket's directory can connect." },
 	{ "mta.lookup-socket", OPTION_STRING, AT(mta.lookup_socket), .max = UNIX_PATH_BYTES,
-	  .example = "/run/tidemark-mta/lookup", .flaw = path_flaw,
+	  .example = "/run/tidemark-mta/lookup", .flaw = option_path_flaw,
 	  .allowed = "the path of a Unix socket", .doc = "Like mta.lookup, but a Unix socket." },
 	{ "mta.policy-socket", OPTION_STRING, AT(mta.policy_socket), .max = UNIX_PATH_BYTES,
-	  .example = "/run/tidemark-mta/policy", .flaw = path_flaw,
+	  .example = "/run/tidemark-mta/policy", .flaw = option_path_flaw,
 	  .allowed = "the path of a Unix socket", .doc = "Like mta.policy, but a Unix socket." },
 	{ "mta.networks", OPTION_NETWORKS, AT(mta.networks), .max = CONFIG_LIST_MAX, .preset = "[]",
 	  .reloadable = true,
@@ -318,7 +130,8 @@ const struct option options[] = {
 	  .doc = "The public host name of the MTA, for Thunderbird's autoconfig file and `tidemark "
 		 "domain dns`. Defaults to about.hostname." },
 	{ "sending.relay", OPTION_STRING, AT(sending.relay), .max = URL_BYTES,
-	  .example = "smtp://127.0.0.1:25", .flaw = relay_flaw, .allowed = "smtp://HOST[:PORT]",
+	  .example = "smtp://127.0.0.1:25", .flaw = option_relay_flaw,
+	  .allowed = "smtp://HOST[:PORT]",
 	  .doc = "The SMTP server (relay) for outgoing mail: messages that users send by JMAP, "
 		 "Sieve redirects and vacation replies. The relay must accept mail from this "
 		 "machine without authentication. If no relay is set, JMAP does not offer sending, "
@@ -365,7 +178,8 @@ const struct option options[] = {
 		 "times this amount within a few minutes is temporarily limited to half a second "
 		 "per message." },
 	{ "sieve.spam-header", OPTION_STRING, AT(sieve.spam_header), .max = 100,
-	  .example = "X-Spam-Score", .flaw = field_flaw, .allowed = "the name of a header field",
+	  .example = "X-Spam-Score", .flaw = option_field_flaw,
+	  .allowed = "the name of a header field",
 	  .doc = "The header field in which your spam filter reports a message's spam score: a "
 		 "number or, if the field's name contains \"Level\", a row of stars. Setting this "
 		 "option enables the Sieve test spamtest (RFC 5235)." },
@@ -391,7 +205,7 @@ const struct option options[] = {
 		 "a reverse proxy that terminates TLS. The proxy must send X-Forwarded-For and "
 		 "X-Forwarded-Proto. These headers are trusted only from this machine and from "
 		 "limits.trusted." },
-	{ "jmap.url", OPTION_STRING, AT(jmap_url), .max = URL_BYTES, .flaw = site_flaw,
+	{ "jmap.url", OPTION_STRING, AT(jmap_url), .max = URL_BYTES, .flaw = option_site_flaw,
 	  .allowed = "https://HOST[:PORT]", .example = "https://mail.example.org",
 	  .reloadable = true,
 	  .doc = "The base URL at which clients reach JMAP. Defaults to the host name in each "
@@ -407,7 +221,7 @@ const struct option options[] = {
 		 "then opens HTTPS connections to push services. Set it on all nodes, including "
 		 "those that do not serve JMAP. Newly generated configurations with JMAP enable "
 		 "this option." },
-	{ "push.contact", OPTION_STRING, AT(push.contact), .max = 255, .flaw = contact_flaw,
+	{ "push.contact", OPTION_STRING, AT(push.contact), .max = 255, .flaw = option_contact_flaw,
 	  .example = "mailto:postmaster@example.org",
 	  .allowed = "mailto:ADDRESS or https://HOST/PATH", .reloadable = true,
 	  .doc = "How the operators of push services can contact you. Defaults to the postmaster "
@@ -432,7 +246,7 @@ const struct option options[] = {
 	  .reloadable = true,
 	  .doc = "Send push messages to the subscriptions in data that was restored from a backup. "
 		 "Enable it only if the restored server replaces the original, never in a clone." },
-	{ "about.admin", OPTION_STRING, AT(about.admin), .max = 1000, .flaw = uri_flaw,
+	{ "about.admin", OPTION_STRING, AT(about.admin), .max = 1000, .flaw = option_uri_flaw,
 	  .example = "mailto:postmaster@example.org", .allowed = "a URI such as mailto:NAME",
 	  .reloadable = true,
 	  .doc = "URI for contacting the administrator, for mail clients that ask for it (METADATA "
@@ -576,7 +390,7 @@ const struct option options[] = {
 	{ "console.tls", OPTION_LISTENS, AT(console.tls), .max = 1, .preset = "[]",
 	  .doc = "Address of the web console over HTTPS. The port uses the first certificate in "
 		 "tls.certificates." },
-	{ "console.url", OPTION_STRING, AT(console.url), .max = URL_BYTES, .flaw = site_flaw,
+	{ "console.url", OPTION_STRING, AT(console.url), .max = URL_BYTES, .flaw = option_site_flaw,
 	  .allowed = "https://HOST[:PORT]", .example = "https://console.example.org",
 	  .reloadable = true,
 	  .doc = "The URL of a reverse proxy in front of the web console. The proxy must send "
@@ -639,18 +453,18 @@ const struct option options[] = {
 		 "support and migration: as joe*support, or with joe as SASL authorization "
 		 "identity. Each such login is logged." },
 	{ "users.dovecot-socket", OPTION_STRING, AT(users.dovecot), .max = UNIX_PATH_BYTES,
-	  .example = "/run/dovecot/tidemark-client", .flaw = path_flaw,
+	  .example = "/run/dovecot/tidemark-client", .flaw = option_path_flaw,
 	  .allowed = "the path of a Unix socket",
 	  .doc = "Authentication socket of a Dovecot server (its name ends in -client). Dovecot "
 		 "checks the passwords of accounts that have no password in Tidemark." },
 	{ "users.dovecot-userdb-socket", OPTION_STRING, AT(users.dovecot_find),
-	  .max = UNIX_PATH_BYTES, .example = "/run/dovecot/tidemark-userdb", .flaw = path_flaw,
-	  .allowed = "the path of a Unix socket",
+	  .max = UNIX_PATH_BYTES, .example = "/run/dovecot/tidemark-userdb",
+	  .flaw = option_path_flaw, .allowed = "the path of a Unix socket",
 	  .doc = "The userdb socket of the same Dovecot server (its name ends in -userdb), used to "
 		 "look up which accounts exist. With users.create-accounts, mail for accounts that "
 		 "only Dovecot knows is then accepted." },
 	{ "users.url", OPTION_STRING, AT(users.http), .max = URL_BYTES,
-	  .example = "https://mail.example.org:9082/", .flaw = service_flaw,
+	  .example = "https://mail.example.org:9082/", .flaw = option_service_flaw,
 	  .allowed = SERVICE_ALLOWED,
 	  .doc = "URL of an HTTP service that checks the passwords of accounts that have no "
 		 "password in Tidemark. The service receives {\"username\", \"password\", "
@@ -685,7 +499,7 @@ const struct option options[] = {
 		 "means that the connection fails or the server has not answered for 30 seconds. "
 		 "During an outage, logins with other passwords fail with [UNAVAILABLE]." },
 	{ "oauth.introspection-url", OPTION_STRING, AT(oauth.url), .max = URL_BYTES,
-	  .example = "https://login.example.org/oauth/introspect", .flaw = service_flaw,
+	  .example = "https://login.example.org/oauth/introspect", .flaw = option_service_flaw,
 	  .allowed = SERVICE_ALLOWED,
 	  .doc = "URL of the token introspection service (RFC 7662) that validates access "
 		 "tokens." },
@@ -701,7 +515,7 @@ const struct option options[] = {
 	  .doc = "Public keys of the service that signs access tokens, as JWKS or PEM. JSON Web "
 		 "Tokens (RFC 7519) are validated locally with these keys." },
 	{ "oauth.keys-url", OPTION_STRING, AT(oauth.keys_url), .max = URL_BYTES,
-	  .example = "https://login.example.org/oauth/jwks", .flaw = service_flaw,
+	  .example = "https://login.example.org/oauth/jwks", .flaw = option_service_flaw,
 	  .allowed = SERVICE_ALLOWED,
 	  .doc = "URL at which the identity provider publishes its public keys (jwks_uri). The "
 		 "keys are fetched daily, and at most once a minute when a token names an unknown "
@@ -773,8 +587,9 @@ const struct option options[] = {
 		 "service must begin with a PROXY header (version 1 or 2), which gives the "
 		 "client's address. Limits, logs and delays after failed logins then use that "
 		 "address." },
-	{ "proxy.ports", OPTION_STRINGS, AT(proxy.ports), .max = CONFIG_LIST_MAX, .flaw = port_flaw,
-	  .allowed = "a port of a mail service", .preset = "[]", .reloadable = true,
+	{ "proxy.ports", OPTION_STRINGS, AT(proxy.ports), .max = CONFIG_LIST_MAX,
+	  .flaw = option_port_flaw, .allowed = "a port of a mail service", .preset = "[]",
+	  .reloadable = true,
 	  .doc = "The ports that load balancers connect to. Set this if other programs on the load "
 		 "balancers' machines connect to the remaining ports without a PROXY header. [] "
 		 "means all ports." },
@@ -783,7 +598,7 @@ const struct option options[] = {
 		 "/serving and the moment when it closes its ports: long enough for the load "
 		 "balancer to notice." },
 	{ "accounts.folders", OPTION_STRINGS, AT(accounts.folders), .max = NEW_FOLDERS_MAX,
-	  .has_blanks = true, .flaw = folder_flaw, .allowed = "a name without \"/\"",
+	  .has_blanks = true, .flaw = option_folder_flaw, .allowed = "a name without \"/\"",
 	  .preset = "[]",
 	  .doc = "Mailboxes that a new account gets in addition to INBOX, such as Sent, Drafts, "
 		 "Trash and Junk. Their special-use attributes are derived from their names, in "
@@ -815,7 +630,7 @@ const struct option options[] = {
 		 "overridden per account (tidemark account keep-deleted). "
 		 "Must be the same on all nodes." },
 	{ "accounts.deleted-folder", OPTION_STRING, AT(accounts.deleted_folder), .max = 200,
-	  .flaw = folder_flaw, .allowed = "a name without \"/\"", .preset = "Deleted mail",
+	  .flaw = option_folder_flaw, .allowed = "a name without \"/\"", .preset = "Deleted mail",
 	  .reloadable = true,
 	  .doc = "The name of newly created recovery folders for expunged messages. Existing "
 		 "folders keep their names." },
@@ -836,27 +651,27 @@ const struct option options[] = {
 		 "uploads are deleted. At least four times limits.message-size is always "
 		 "allowed." },
 	{ "quota-warnings.percent", OPTION_STRINGS, AT(quota_warnings.percent),
-	  .max = CONFIG_LIST_MAX, .flaw = percent_flaw, .allowed = "a number from 1 to 100",
+	  .max = CONFIG_LIST_MAX, .flaw = option_percent_flaw, .allowed = "a number from 1 to 100",
 	  .preset = "[]", .reloadable = true,
 	  .doc = "An account receives a warning in its INBOX when its storage or its number of "
 		 "messages reaches one of these percentages of its quota, for example [80, 95]. "
 		 "Use the same values on all nodes." },
 	{ "quota-warnings.from", OPTION_STRING, AT(quota_warnings.from), .max = 500,
-	  .example = "Support <support@example.org>", .flaw = author_flaw,
+	  .example = "Support <support@example.org>", .flaw = option_author_flaw,
 	  .allowed = "ADDRESS or NAME <ADDRESS>", .reloadable = true,
 	  .doc = "The From field of quota warnings. Defaults to postmaster at the account's "
 		 "domain." },
 	{ "quota-warnings.subject", OPTION_STRING, AT(quota_warnings.subject), .max = 500,
-	  .example = "Your mailbox is {percent}% full", .flaw = warning_flaw,
+	  .example = "Your mailbox is {percent}% full", .flaw = option_warning_flaw,
 	  .allowed = WARNING_ALLOWED, .reloadable = true,
 	  .doc = "The subject of quota warnings. Defaults to an English text." },
 	{ "quota-warnings.text", OPTION_STRING, AT(quota_warnings.text), .max = 8000,
-	  .example = "The mailbox {account} uses {used} of {limit}.", .flaw = warning_flaw,
+	  .example = "The mailbox {account} uses {used} of {limit}.", .flaw = option_warning_flaw,
 	  .allowed = WARNING_ALLOWED, .reloadable = true,
 	  .doc = "The body of quota warnings, as plain text. For several lines, write `text: |` "
 		 "and indent the lines below it. Defaults to an English text." },
 	{ "rspamd.url", OPTION_STRING, AT(rspamd.url), .max = URL_BYTES,
-	  .example = "http://127.0.0.1:11334", .flaw = base_url_flaw,
+	  .example = "http://127.0.0.1:11334", .flaw = option_base_url_flaw,
 	  .allowed = "http[s]://HOST[:PORT][/PATH]",
 	  .doc = "URL of rspamd's controller. If set, rspamd learns the messages that users move "
 		 "or copy into their Junk folder as spam, and those that they take out of it, "
@@ -907,8 +722,8 @@ const struct option options[] = {
 		 "line on all nodes, then move it to the first line on all, then remove the old "
 		 "one, with a reload after each step." },
 	{ "cluster.bind", OPTION_STRING, AT(cluster.bind), .max = PEER_ADDRESS_MAX_BYTES - 6,
-	  .flaw = bind_flaw, .allowed = "*, or an address (IPv6 in brackets)", .preset = "\"*\"",
-	  .apart = true,
+	  .flaw = option_bind_flaw, .allowed = "*, or an address (IPv6 in brackets)",
+	  .preset = "\"*\"", .apart = true,
 	  .doc = "Local address to listen on for other nodes; * means all addresses." },
 	{ "cluster.advertise", OPTION_STRING, AT(cluster.advertise),
 	  .max = PEER_ADDRESS_MAX_BYTES - 6, .flaw = resolve_flaw,
@@ -952,59 +767,3 @@ const struct option options[] = {
 	  .doc = "Maximum bandwidth, in bytes per second, for copying partitions to other nodes." },
 };
 const size_t option_count = sizeof(options) / sizeof(options[0]);
-
-/* - and _ are one. */
-static bool is_same_path(const char *a, const char *b)
-{
-	while (*a != '\0' && (*a == '_' ? '-' : *a) == (*b == '_' ? '-' : *b)) {
-		a++;
-		b++;
-	}
-	return *a == *b;
-}
-
-const struct option *option_find(const char *path)
-{
-	if (is_same_path("sieve.relay", path)) /* as protocol 5 called it */
-		path = "sending.relay";
-	for (size_t i = 0; i < option_count; i++)
-		if (is_same_path(options[i].path, path))
-			return &options[i];
-	return NULL;
-}
-
-/* What follows `group` and a dot in `path`; `path` itself for the empty group; NULL else. */
-static const char *below(const char *path, const char *group)
-{
-	size_t n = strlen(group);
-
-	if (n == 0)
-		return path;
-	return strncmp(path, group, n) == 0 && path[n] == '.' ? path + n + 1 : NULL;
-}
-
-bool option_is_group(const char *path)
-{
-	for (size_t i = 0; i < option_count; i++)
-		if (path[0] != '\0' && below(options[i].path, path) != NULL)
-			return true;
-	return false;
-}
-
-void option_put_keys(const char *group, struct buf *out)
-{
-	struct span last = { 0 };
-
-	for (size_t i = 0; i < option_count; i++) {
-		const char *key = below(options[i].path, group);
-		if (key == NULL)
-			continue;
-		struct span first = span_of(key, strcspn(key, "."));
-		if (span_eq(first, last))
-			continue;
-		if (last.at != NULL)
-			buf_puts(out, ", ");
-		buf_put_span(out, first);
-		last = first;
-	}
-}
