@@ -208,7 +208,8 @@ static const struct operation {
 	{ "/accounts/{name}/role", "PUT",
 	  "Set an account's role in the web console, and end its console sessions. `domain-admin` "
 	  "applies to the account's own domain. Only an operator can grant `support` and "
-	  "`operator`, or change an account that has one of them.",
+	  "`operator`, or change an account that has one of them. Support cannot change an "
+	  "account that has any role.",
 	  "role*:" ACCOUNT_ROLES, 204, NULL, "404 409 503" },
 	{ "/accounts/{name}/trace", "GET",
 	  "Show what happened to each message, the most recent first. `since` is the start of the "

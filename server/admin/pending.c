@@ -93,9 +93,20 @@ static bool is_limited(enum admin_right right)
 	return right == ADMIN_DOMAIN || right == ADMIN_SUPPORT;
 }
 
+/* A domain administrator has rights that support lacks, such as deleting accounts. */
 bool pending_outranks(Tm__AccountRole role, enum admin_right right)
 {
-	return is_limited(right) && role >= TM__ACCOUNT_ROLE__ROLE_SUPPORT;
+	if (right == ADMIN_SUPPORT)
+		return role != TM__ACCOUNT_ROLE__ROLE_USER;
+	return right == ADMIN_DOMAIN && role >= TM__ACCOUNT_ROLE__ROLE_SUPPORT;
+}
+
+const char *pending_why_outranked(Tm__AccountRole role)
+{
+	return role == TM__ACCOUNT_ROLE__ROLE_DOMAIN_ADMIN
+		       ? "only an operator or an administrator of the domain can change the "
+			 "account of a domain administrator"
+		       : "only an operator can change an account with the role support or operator";
 }
 
 /* Returns why the request may not change the account `name`, or NULL. */
@@ -105,7 +116,7 @@ static const char *protection_of(const struct account_routes *a, const struct re
 	if (!is_limited(r->user.right) || r->method[0] == '\0')
 		return NULL;
 	if (pending_outranks(r->account_role, r->user.right))
-		return PENDING_OUTRANKED;
+		return pending_why_outranked(r->account_role);
 	if (pending_is_privileged(a, name) ||
 	    (r->account_name != NULL && pending_is_privileged(a, r->account_name)))
 		return r->own_key == NULL

@@ -19,8 +19,6 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#define PENDING_OUTRANKED "only an operator can change an account with the role support or operator"
-
 struct account_routes {
 	/* Fixed. */
 	struct auth *auth;
@@ -80,6 +78,8 @@ bool pending_is_privileged(const struct account_routes *a, const char *name);
 
 /* Returns true if an account with this role is beyond the reach of a user with this right. */
 bool pending_outranks(Tm__AccountRole role, enum admin_right right);
+/* Returns the error text for a request that is refused for that reason. */
+const char *pending_why_outranked(Tm__AccountRole role);
 
 /* ---- answers: one of them, once; thread: any ---- */
 

@@ -161,7 +161,7 @@ static void on_former_name(void *data, struct ask *a, const Tm__ReadFrame *f, co
 	else if (f->account == NULL)
 		pending_error(p, MHD_HTTP_NOT_FOUND, no_former_name);
 	else if (pending_outranks(f->account->role, p->right))
-		pending_error(p, MHD_HTTP_FORBIDDEN, PENDING_OUTRANKED);
+		pending_error(p, MHD_HTTP_FORBIDDEN, pending_why_outranked(f->account->role));
 	else if (strcmp(account_current_name(f->account), name) == 0)
 		pending_error(p, MHD_HTTP_CONFLICT,
 			      "this is the current name of an account; rename the account first");

@@ -278,10 +278,10 @@ def test_each_role_has_the_described_routes(site):
 def test_lower_roles_cannot_change_or_grant_higher_ones(site):
     clients = (signed_in(site, "support"), signed_in(site, "domain-admin"),
                console(site).with_token(site.tokens["domain"]))
-    for role in "support", "operator":
+    for role in "domain-admin", "support", "operator":
         user = with_role(site, role)
         site.admin.checked("POST", user.page + "/rename", {"name": "new-" + user.name})
-        for c in clients:
+        for c in clients[:1] if role == "domain-admin" else clients:
             for route, (_, body) in ROUTES.items():
                 if re.match("(PUT|POST|DELETE) /(accounts|former-names)/", route):
                     body = json.loads(json.dumps(body).replace("{name}", user.name))
@@ -289,8 +289,10 @@ def test_lower_roles_cannot_change_or_grant_higher_ones(site):
             assert c.status("PUT", site.user().page + "/role", {"role": role}) == 403
     assert clients[0].status("PUT", "/accounts/" + MASTER, {"password": "x"}) == 403
     user = site.user()
+    clients[0].call("PUT", user.page, {"password": "from support"})
     clients[1].call("PUT", user.page + "/role", {"role": "domain-admin"})
-    clients[0].call("PUT", user.page, {"password": "new"})
+    assert clients[0].get(user.page)["role"] == "domain-admin"
+    clients[1].call("PUT", user.page, {"password": "new"})
     c = console(site).login(user.name, "new")
     assert c.get("/session")["domain"] == DOMAIN
     assert c.status("PUT", user.page, {"password": "without the old one"}) == 403

@@ -10,9 +10,9 @@ import { toast } from './widgets.js';
 
 export const baseOf = account => path`accounts/${account.name}`;
 
-// Only an operator may change the accounts of operators and of support staff.
-export const mayChange = account =>
-  may('operate') || (may('help') && !['operator', 'support'].includes(account.role));
+// Staff may not change an account whose role has a right that they lack.
+const NEEDED_TO_CHANGE = { operator: 'operate', support: 'operate', 'domain-admin': 'manage' };
+export const mayChange = account => may(NEEDED_TO_CHANGE[account.role] ?? 'help');
 
 export async function setPassword(account) {
   if (session.account && account.name === session.name) {
