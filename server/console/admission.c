@@ -4,20 +4,33 @@
  *	VISIT_IDENTIFIED  the result of that check becomes r->user
  *	VISIT_ADMITTED    the request is routed, again after each suspension */
 #include "server/admin/token_check.h"
+#include "server/config/network.h"
 #include "server/console/console_private.h"
+#include "storage/base/err.h"
+#include "storage/base/hex.h"
 
 #include <microhttpd.h>
+
+enum { IPV6_PREFIX_BYTES = 8 };
 
 static const char session_ended[] = "not signed in, or the session has ended";
 
 /* ---- VISIT_NEW ---- */
 
-/* The users behind a shared address are told apart by the name that they give. */
+/* The users behind a shared address are distinguished by the name that they give. One client
+ * usually controls a whole IPv6 /64, which therefore counts as one address. */
 static bool take_sign_in_slot(struct request *r, const char *name)
 {
 	const struct visit *v = r->gate_state;
-	char *key = g_strdup_printf("%s %.*s", v->client, v->is_shared ? ACCOUNT_NAME_MAX_BYTES : 0,
-				    name);
+	struct network address;
+	char prefix[2 * IPV6_PREFIX_BYTES + 1];
+	bool is_ipv6 = strchr(v->client, ':') != NULL &&
+		       network_parse(span_str(v->client), &address) == OK;
+
+	if (is_ipv6)
+		hex_write(prefix, address.address, IPV6_PREFIX_BYTES);
+	char *key = g_strdup_printf("%s %.*s", is_ipv6 ? prefix : v->client,
+				    v->is_shared ? ACCOUNT_NAME_MAX_BYTES : 0, name);
 	bool is_taken = console_take_slot(r, POOL_SIGN_IN, key);
 
 	g_free(key);

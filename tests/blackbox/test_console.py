@@ -191,7 +191,8 @@ def test_a_session_ends_with_its_token_or_its_domain(site):
     assert boss.login("boss@gone.example").get("/session")["role"] == "user"
 
 
-def test_sessions_expire_and_waiting_sign_ins_are_bounded():
+def start_with_long_delays():
+    """Returns a server whose login delays outlast a test, and its console's port."""
     port, = free_ports(1)
     s = Server(extra='partitions: 2\nconsole: {listen: "127.0.0.1:%d", session-time: 1s}\n' % port)
     s.write_config()
@@ -199,7 +200,29 @@ def test_sessions_expire_and_waiting_sign_ins_are_bounded():
         text = f.read().replace("\nauth: {", "\nauth: {failure-delay: 10s, ")
     with open(s.config, "w") as f:
         f.write(text)
-    s.start()
+    return s.start(), port
+
+
+def test_the_addresses_of_one_ipv6_network_share_the_limit_of_sign_ins():
+    s, port = start_with_long_delays()
+    answers = []
+
+    def guess(number):
+        c = Console(port, X_Forwarded_For="2001:db8::%x" % number, X_Forwarded_Proto="https")
+        answers.append(str(c.send("POST", "/api/session", {"name": "u%d" % number,
+                                                           "password": "wrong"})[1]))
+
+    with concurrent.futures.ThreadPoolExecutor(50) as pool:
+        try:
+            pool.map(guess, range(50))  # the throttle alone would let 20 pass and 32 wait
+            wait_until(lambda: any("too many concurrent requests" in a for a in answers))
+        finally:
+            s.stop()
+            s.remove()
+
+
+def test_sessions_expire_and_waiting_sign_ins_are_bounded():
+    s, port = start_with_long_delays()
     try:
         s.admin.add("ann", "pw")
         c = Console(port).login("ann")
@@ -216,7 +239,7 @@ def test_sessions_expire_and_waiting_sign_ins_are_bounded():
             guesses = [pool.submit(guess, number) for number in range(30)]
             wait_until(lambda: any(g.done() and g.result() == 429 for g in guesses))
             assert Console(port).try_login("ann") == 200
-            assert s.stop() == 0  # while the throttle delays logins
+            assert s.stop() == 0, s.log_tail()  # while the throttle delays logins
         assert 503 in [g.result() for g in guesses]
     finally:
         s.stop()
