@@ -213,7 +213,7 @@ static void run_step(struct packer *p, struct slot *s)
 	s->is_running = true;
 	s->is_inspecting = s->wants_inspection;
 	s->wants_inspection = false;
-	g_cond_signal(&p->wake); /* there may be more work, and somebody must watch for it */
+	g_cond_signal(&p->wake); /* there may be more work, for which a thread must wait */
 	g_mutex_unlock(&p->lock);
 	pack_job_step(s->job);
 	g_mutex_lock(&p->lock);

@@ -216,7 +216,7 @@ static void check_running(const struct health *h, const json_t *node)
 	const json_t *other;
 	size_t i;
 
-	/* A node hears nobody while it recovers its data. */
+	/* A node hears no peer while it recovers its data. */
 	if (health_is_down(h, node) && *admin_json_text(health_summary(h, self), "why") != '\0' &&
 	    report_start(h, self))
 		return;

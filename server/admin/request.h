@@ -1,5 +1,5 @@
 /* request.h: one HTTP request of the admin port, and how it is answered. Private to server/admin
- * and server/console. Thread: admin's, but for what pending.c sets. */
+ * and server/console. Thread: admin's, except for what pending.c sets. */
 #ifndef SERVER_ADMIN_REQUEST_H
 #define SERVER_ADMIN_REQUEST_H
 

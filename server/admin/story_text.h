@@ -7,7 +7,7 @@
 
 /* Returns {"when":..,"what":..,"text":..,"by":..}. A step may also be "flagged". */
 json_t *story_step_json(const struct story *s, const struct story_step *step);
-/* Returns the sentences that belong to no step, and that say where to look next. */
+/* Returns the sentences that belong to no step, and that suggest the next check. */
 json_t *story_notes_json(const struct story_mail *m);
 
 #endif

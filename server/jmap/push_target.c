@@ -69,7 +69,7 @@ static void on_push_result(void *target, const struct push_result *r)
 		t->is_gone = true;
 	else
 		delay_retry(t, r);
-	if (t->error != NULL && sent == NULL) /* `account show` explains a missing code at once */
+	if (t->error != NULL && sent == NULL) /* so `account show` can explain a missing code */
 		t->account->checkpoint_at = clock_real_seconds();
 	if (r->outcome != PUSH_ACCEPTED || t->is_behind)
 		pusher_wake(t->account, PUSH_DIRECT);

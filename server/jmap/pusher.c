@@ -250,7 +250,7 @@ static void stop_pusher(struct loop *l, void *data)
 	front_client_done(&p->client);
 }
 
-/* The front tells its oldest client last, so this one may end the others. */
+/* The front notifies its oldest client last, so this one may end the others. */
 static void on_front_stop(struct front_client *k, bool now)
 {
 	(void)now;

@@ -13,7 +13,7 @@
 enum push_priority {
 	PUSH_NOT_DUE,
 	PUSH_BACKGROUND, /* a new leader or configuration; probably nothing has changed */
-	PUSH_INDIRECT,   /* a shared account or a timer; may concern all accounts at once */
+	PUSH_INDIRECT,   /* a shared account or a timer; may concern all accounts together */
 	PUSH_DIRECT,     /* the account itself has changed */
 	PUSH_PRIORITIES
 };

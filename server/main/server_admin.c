@@ -100,7 +100,7 @@ static json_t *tell_cluster(void *data)
 	return j;
 }
 
-/* Returns NULL if the configuration does not tell where a browser finds this node's console. */
+/* Returns NULL if the configuration does not determine the URL of this node's console. */
 static json_t *console_url(const struct config *c)
 {
 	const struct config_listen *plain = c->console.listen.at;

@@ -1,4 +1,4 @@
-/* stores_file.h: the file DIR/stores, which tells the backup tools where the packed bodies of a
+/* stores_file.h: the file DIR/stores, which shows the backup tools where the packed bodies of a
  * data directory are. Backups include it. It contains no secrets:
  *
  *	{"keep_days": 30 or null, "stores": {NAME: {"url", "region", "credentials", "ca"}}}

@@ -19,7 +19,7 @@ struct push_sender;
 enum push_lane {
 	PUSH_LANE_CHANGE,
 	PUSH_LANE_RETRY,        /* the subscription's previous request has failed */
-	PUSH_LANE_VERIFICATION, /* also limited in rate, because anybody's URL may be given */
+	PUSH_LANE_VERIFICATION, /* also limited in rate, because a client may give any URL */
 	PUSH_LANES
 };
 
@@ -42,7 +42,7 @@ int push_sender_open(struct metrics *m, struct push_sender **ret);
 void push_sender_close(struct push_sender **s);
 
 /* Copies the message. `done` is called once on the loop, never from within this call, and the post
- * is then gone. Thread: the loop's, as for the next. */
+ * is then freed. Thread: the loop's, as for the next. */
 struct push_post *push_send(struct push_sender *s, const struct push_message *m, struct loop *l,
 			    push_done *done, void *data);
 /* No request begins any more, and `done` is not called. Accepts NULL, leaves NULL. */

@@ -9,7 +9,7 @@
  * message rows; every body and shape that is referred to is complete or packed, every other one
  * is a candidate; live bytes of packs against locations; usage against mailboxes; nothing above an
  * account's number; ids below the partition's counters; no row that cannot be decoded or belongs to
- * nobody; log and marks. */
+ * no account; log and marks. */
 #ifndef STORAGE_CHECK_CHECK_H
 #define STORAGE_CHECK_CHECK_H
 

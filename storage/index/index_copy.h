@@ -50,7 +50,7 @@ void index_import_free(struct index_import **i);
 /* ---- the indexer's side ---- */
 
 /* Claims a partition (IC2), and first resolves an import that was interrupted. `p` has the valid
- * generation. Returns false if the indexer must leave the partition alone for now. */
+ * generation. Returns false if the indexer must skip the partition and retry later. */
 bool text_index_claim(struct text_index *x, struct pgen p);
 void text_index_release(struct text_index *x, partition_id p);
 /* Returns true if an import holds the claim or waits for it. Thread: any. */

@@ -198,7 +198,7 @@ void pack_explain_deletion(struct pack_job *j)
 	if (j->unknown_round != 0 && status->round < resumes)
 		(void)g_snprintf(status->deletion_paused, sizeof(status->deletion_paused),
 				 "a store has objects that this cluster did not write, as after a "
-				 "restore or beside a clone; deletion resumes in %" PRIu64
+				 "restore or with a clone; deletion resumes in %" PRIu64
 				 " days unless more appear",
 				 resumes - status->round);
 	else

@@ -5,7 +5,7 @@ from push_service import Device
 
 class WebPush(Row):
     name, covers = "web-push", ["sender pusher"]
-    sender = "A push message is not a mail."
+    sender = "A push message is not email."
     history = "Push messages change no mail."
     memory = ("An account has at most 16 subscriptions, each with one request of 4 KiB in flight. "
               "test_jmap_push.py checks both limits.")

@@ -81,7 +81,7 @@ def test_health_names_the_nodes_that_are_not_encrypted_yet(make_cluster):
 
 @pytest.mark.slow
 def test_the_nodes_know_since_when_another_one_runs(make_cluster):
-    """The health checks tell a start from a fault by this; see tests/unit/test_health.c."""
+    """The health checks distinguish a start from a fault by this (tests/unit/test_health.c)."""
     cluster = make_cluster(partitions=1)
 
     def seen(node):

@@ -2,7 +2,7 @@
  *
  * The real job (storage/packer/) runs against the real rows and simulated buckets. Between any two
  * of its actions, clients change mail, and its leadership may end; the deposed job then continues
- * days later. Backups are restored beside the original or instead of it, stores are drained, clocks
+ * days later. Backups are restored as clones or to replace the original, stores are drained, clocks
  * jump, and buckets are down for longer than cold.keep.
  *
  * Every message of every running site must be readable every day, also in a backup that is restored

@@ -1,4 +1,4 @@
-/* The health checks tell a node that is starting from one that is misconfigured or down. */
+/* The health checks distinguish a starting node from one that is misconfigured or down. */
 #include "server/admin/health_checks.h"
 
 #include <check.h>

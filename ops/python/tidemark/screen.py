@@ -12,7 +12,7 @@ from tidemark.troubles import Trouble, line_of
 
 MOVES_SHOWN = 3
 NOTICE = "         user impact  "
-BELOW_LINES = 10  # what is said beside troubles and nodes
+BELOW_LINES = 10  # the lines in addition to the problems and the nodes
 STATES = {"up": "green", "down": "red", "silent": "red", "paused": "red"}
 
 

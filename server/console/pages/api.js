@@ -24,7 +24,7 @@ export const events = new EventTarget();
 
 export const may = permission => PERMISSIONS[permission].includes(session?.role);
 
-// `notice` tells the user on the sign-in page why the session has ended.
+// `notice` explains on the sign-in page why the session has ended.
 export function setSession(value, notice = '') {
   session = value;
   events.dispatchEvent(new CustomEvent('session', { detail: notice }));
@@ -95,7 +95,7 @@ export const post = (url, body) => request('POST', url, body);
 export const put = (url, body) => request('PUT', url, body);
 export const remove = url => request('DELETE', url);
 
-// Resolves to the spelling of a domain that people read: bücher.example for xn--bcher-kva.example.
+// Resolves to the spelling of a domain that users read: bücher.example for xn--bcher-kva.example.
 // Browsers cannot decode it, so a domain that has not been added stays as it is.
 export async function readableDomain(name) {
   if (!name?.includes('xn--')) return name;
