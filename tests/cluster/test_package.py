@@ -22,7 +22,8 @@ def package(tmp_path_factory):
     """Of the program that is tested; in a folder with a blank."""
     out = tmp_path_factory.mktemp("a package")
     command = [os.path.join(ROOT, "ops", "package"), "--version", "2.0", "--out", str(out)]
-    r = subprocess.run(command, env=dict(os.environ, TIDEMARKD=binary()), text=True, timeout=900,
+    env = dict(os.environ, TIDEMARKD=binary(), DPKG_DEB_COMPRESSOR_LEVEL="0")  # the fastest
+    r = subprocess.run(command, env=env, text=True, timeout=900,
                        stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
     assert r.returncode == 0, r.stderr
     return r.stdout.splitlines()[-1]
