@@ -142,6 +142,13 @@ static void end_visit(struct request *r)
 	g_free(v);
 }
 
+/* The loop may end before it has delivered the message of console_stop(). */
+static void on_loop_end(struct loop *loop, void *console)
+{
+	(void)loop;
+	console_cancel_logins(console);
+}
+
 struct console *console_new(const struct console_options *o)
 {
 	struct console *c = g_new0(struct console, 1);
@@ -158,6 +165,7 @@ struct console *console_new(const struct console_options *o)
 		c->local_not_before_ms = load_sessions_file(c->sessions_file, c->not_before_ms);
 	}
 	c->waiting = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+	loop_on_stop(front_loop(o->front), on_loop_end, c);
 	return c;
 }
 
