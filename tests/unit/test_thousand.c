@@ -18,12 +18,16 @@
 
 enum {
 	NODES = 1000,
+	SHORT_RUN_DIVISOR = 8,
 	NODES_MAX = 1010,
 	ZONES = 10,
 	PARTITIONS = 16384,
 	BANDWIDTH = 64, /* MB a second */
 	GIVE_UP_SECONDS = 200 * 3600,
 };
+
+/* The short run has a fraction of the nodes and partitions, with the same load on each node. */
+static unsigned node_count = NODES, partition_count = PARTITIONS;
 
 struct land {
 	struct coordinator coordinator; /* first */
@@ -197,21 +201,21 @@ static void say(const struct land *l, const char *what)
 /* As place_plan() would have it. */
 static void found(struct land *l)
 {
-	struct place_node *nodes = calloc(NODES, sizeof(*nodes));
-	struct place_wanted *plan = calloc(PARTITIONS, sizeof(*plan));
-	struct place_input in = { nodes, NODES, l->configs, PARTITIONS, 3 };
+	struct place_node *nodes = calloc(node_count, sizeof(*nodes));
+	struct place_wanted *plan = calloc(partition_count, sizeof(*plan));
+	struct place_input in = { nodes, node_count, l->configs, partition_count, 3 };
 
-	for (unsigned i = 0; i < NODES; i++) {
+	for (unsigned i = 0; i < node_count; i++) {
 		(void)snprintf(l->zones[(i + 1) % ZONES], sizeof(l->zones[0]), "z%u",
 			       (i + 1) % ZONES);
 		nodes[i] =
 			(struct place_node){ .id = { i + 1 }, .zone = l->zones[(i + 1) % ZONES] };
 	}
-	for (unsigned p = 0; p < PARTITIONS; p++)
-		l->configs[p] =
-			(struct configuration){ .version = 1, .leader = { p * 7 % NODES + 1 } };
+	for (unsigned p = 0; p < partition_count; p++)
+		l->configs[p] = (struct configuration){ .version = 1,
+							.leader = { p * 7 % node_count + 1 } };
 	place_plan(&in, plan);
-	for (unsigned p = 0; p < PARTITIONS; p++) {
+	for (unsigned p = 0; p < partition_count; p++) {
 		struct configuration *c = &l->configs[p];
 
 		c->leader = plan[p].nodes[0];
@@ -228,7 +232,7 @@ static struct land *land_new(double copy_megabytes)
 	struct land *l = calloc(1, sizeof(*l));
 	struct placer_options o = {
 		.self = { 1 },
-		.partitions = PARTITIONS,
+		.partitions = partition_count,
 		.copies = 3,
 		.coordinator = &l->coordinator,
 		.silent_since_ms = land_silent_since,
@@ -239,7 +243,7 @@ static struct land *land_new(double copy_megabytes)
 	l->now_ms = 1000000;
 	l->copy = copy_megabytes;
 	l->placer = placer_new(&o);
-	for (unsigned i = 1; i <= NODES; i++)
+	for (unsigned i = 1; i <= node_count; i++)
 		add_node(l, i);
 	found(l);
 	placer_on_event(l->placer, &(struct coordinator_event){ .kind = COORDINATOR_LISTED });
@@ -265,7 +269,7 @@ static void lose_zone(struct land *l, unsigned zone)
 		}
 	for (unsigned i = 0; i < 10; i++)
 		land_pass(l, PLACER_TICK_MILLISECONDS);
-	for (unsigned p = 0; p < PARTITIONS; p++) {
+	for (unsigned p = 0; p < partition_count; p++) {
 		struct configuration *c = &l->configs[p];
 		unsigned before = c->follower_count;
 
@@ -289,7 +293,8 @@ START_TEST(a_zone_is_lost)
 	measure(l);
 	land_settle(l, true);
 	say(l, "... and copied again, 10 GB a partition");
-	ck_assert_uint_le(l->now_ms - l->from_ms, 3600 * 1000);
+	/* In a smaller cluster, the copies are spread less evenly. */
+	ck_assert_uint_le(l->now_ms - l->from_ms, (node_count == NODES ? 3600u : 5400u) * 1000);
 	ck_assert_uint_le(l->worst_swaps, 200);
 	land_free(l);
 }
@@ -300,7 +305,7 @@ START_TEST(ten_nodes_come)
 	struct land *l = land_new(10000);
 
 	for (unsigned i = 1; i <= 10; i++)
-		add_node(l, NODES + i);
+		add_node(l, node_count + i);
 	land_settle(l, true);
 	say(l, "ten nodes come, 10 GB a partition");
 	ck_assert_uint_le(l->copies, 500);
@@ -313,7 +318,7 @@ END_TEST
 /* R10: it gives away what it leads, and is left out where it follows. */
 static void stop_node(struct land *l, unsigned node)
 {
-	for (unsigned p = 0; p < PARTITIONS; p++) {
+	for (unsigned p = 0; p < partition_count; p++) {
 		struct configuration *c = &l->configs[p];
 
 		if (!configuration_has_member(c, (node_id){ node }))
@@ -333,11 +338,11 @@ static void stop_node(struct land *l, unsigned node)
 /* It comes back after 3 s, and has missed next to nothing. */
 static void restart_some(struct land *l, unsigned first, unsigned step)
 {
-	for (unsigned i = first; i <= NODES; i += step)
+	for (unsigned i = first; i <= node_count; i += step)
 		stop_node(l, i);
 	for (unsigned i = 0; i < 30; i++)
 		land_pass(l, PLACER_TICK_MILLISECONDS);
-	for (unsigned i = first; i <= NODES; i += step) {
+	for (unsigned i = first; i <= node_count; i += step) {
 		l->dead[i] = false;
 		tell_row(l, i, "c");
 	}
@@ -348,7 +353,7 @@ START_TEST(a_rolling_restart)
 {
 	struct land *l = land_new(0);
 
-	restart_some(l, 7, NODES);
+	restart_some(l, 7, node_count);
 	say(l, "one node restarts");
 	ck_assert_uint_le(l->now_ms - l->from_ms, 15 * 1000);
 	land_settle(l, true);
@@ -370,6 +375,9 @@ int main(void)
 	if (getenv("TIDEMARK_LONG") != NULL) {
 		tcase_add_test(c, ten_nodes_come);
 		tcase_add_test(c, a_rolling_restart);
+	} else {
+		node_count /= SHORT_RUN_DIVISOR;
+		partition_count /= SHORT_RUN_DIVISOR;
 	}
 	suite_add_tcase(s, c);
 	SRunner *run = srunner_create(s);
