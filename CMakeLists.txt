@@ -316,6 +316,7 @@ set(LIBS_test_emails tm_replication)
 set(LIBS_test_email_model tm_replication)
 set(LIBS_test_body_lists tm_storage_mail)
 set(LIBS_test_identity tm_storage_datadir tm_storage_pack)
+set(LIBS_test_repair tm_storage_scrub -Wl,--wrap=thread_give_way)
 set(LIBS_test_sieve tm_server_sieve)
 set(LIBS_test_sieve_shares tm_server_sieve)
 # Those that play whole sessions (tests/unit/play.h) have a node over the simulators' loop and disk,

@@ -20,6 +20,7 @@
 #include "storage/state/flusher_replace.h"
 #include "storage/state/generation.h"
 
+#include <assert.h>
 #include <glib.h>
 #include <xxhash.h>
 
@@ -243,6 +244,18 @@ static void read_remote_rows(struct row_copy *c, uint32_t node)
 	buf_free(&key);
 }
 
+/* Makes a remote source the first one that is asked. Otherwise every batch would wait for the
+ * timeout of a node that has failed since its source was opened. */
+static void prefer_source(struct row_copy *c, unsigned i)
+{
+	unsigned first_remote = c->sources[0].node == 0;
+	struct row_source preferred = c->sources[i];
+
+	assert(i >= first_remote);
+	c->sources[i] = c->sources[first_remote];
+	c->sources[first_remote] = preferred;
+}
+
 /* Returns false if no suitable source can deliver the next row. */
 static bool read_next_rows(struct row_copy *c, log_seq base)
 {
@@ -261,8 +274,11 @@ static bool read_next_rows(struct row_copy *c, log_seq base)
 			read_local_rows(c, c->o->db->state_kv, c->snapshot);
 		else
 			read_remote_rows(c, s->node);
-		if (c->at_end || c->rows.bytes > 0)
-			return true;
+		if (!c->at_end && c->rows.bytes == 0)
+			continue;
+		if (s->node != 0)
+			prefer_source(c, i);
+		return true;
 	}
 }
 

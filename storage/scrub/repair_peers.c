@@ -4,6 +4,8 @@
 #include "storage/base/mem.h"
 #include "storage/kv/keys.h"
 
+#include <stdatomic.h>
+
 enum { CALL_MILLISECONDS = 5000, CALL_ATTEMPTS = 2 };
 /* The admin thread waits for these, and answers nothing else meanwhile. */
 enum { ADMIN_CALL_MILLISECONDS = 1000 };
@@ -50,7 +52,18 @@ bool repair_ask(const struct repair_peers *peers, uint32_t node, const Tm__Repai
 	return done;
 }
 
-int repair_fetch_chunk(const struct repair_peers *peers, struct span key, struct buf *ret)
+static void move_to_end(uint32_t *nodes, unsigned count, uint32_t node)
+{
+	for (unsigned i = 0; i + 1 < count; i++) {
+		if (nodes[i] == node) {
+			nodes[i] = nodes[i + 1];
+			nodes[i + 1] = node;
+		}
+	}
+}
+
+int repair_fetch_chunk(const struct repair_peers *peers, _Atomic uint32_t *silent_node,
+		       struct span key, struct buf *ret)
 {
 	Tm__RepairRequest request = TM__REPAIR_REQUEST__INIT;
 	uint32_t nodes[REPAIR_REPLICAS_MAX];
@@ -65,10 +78,13 @@ int repair_fetch_chunk(const struct repair_peers *peers, struct span key, struct
 	request.key.data = (uint8_t *)(uintptr_t)key.at + KEY_GENERATION_BYTES;
 	unsigned count = peers->replicas(peers->data, parts.p.partition, nodes);
 
+	move_to_end(nodes, count, atomic_load(silent_node));
 	for (unsigned i = 0; rc != OK && i < count; i++) {
 		Tm__RepairResponse *response = repair_call(peers, nodes[i], &request);
 
-		if (response != NULL && !response->failed) {
+		if (response == NULL) {
+			atomic_store(silent_node, nodes[i]);
+		} else if (!response->failed) {
 			buf_reset(ret);
 			buf_put(ret, response->value.data, response->value.len);
 			rc = OK;

@@ -57,6 +57,7 @@ struct scrubber {
 	_Atomic bool rebuilding;        /* SC3 */
 	_Atomic bool has_news;          /* a request or new damage interrupts slow work */
 	_Atomic unsigned row_replacers; /* SC3 */
+	_Atomic uint32_t silent_node;   /* for repair_fetch_chunk() */
 	_Atomic uint64_t verified_bytes, found, repaired, repairs;
 
 	/* Under `lock`, which is not held during I/O. Only the thread changes the second group. */
@@ -83,7 +84,7 @@ struct scrubber {
 	struct kv_file *files; /* of the cursor's area, listed when the pass entered it */
 	size_t file_count;
 	bool is_started, pass_is_due, survey_is_due;
-	bool unlimited; /* the current work ignores the limits */
+	bool unlimited; /* the current work ignores the limits, and does not give way */
 	struct thread_pace pace;
 	uint64_t paced_ns, paced_cpu_ns, paced_bytes;
 };

@@ -73,7 +73,7 @@ static int repair_chunk(struct scrubber *s, const struct damage *d)
 	int rc = kv_bulk_places(db->state_kv, (struct kv_range){ key, buf_span(&end) },
 				take_chunk_place, &chunk);
 	if (rc == OK && chunk.found && bulk_verify(db->bulk, &chunk.place) < 0) {
-		rc = repair_fetch_chunk(s->o.peers, key, &copy);
+		rc = repair_fetch_chunk(s->o.peers, &s->silent_node, key, &copy);
 		if (rc == OK)
 			rc = bulk_repair(db->bulk, &chunk.place, buf_span(&copy)); /* SC1 */
 		if (rc == OK)

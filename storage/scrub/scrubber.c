@@ -84,6 +84,8 @@ static bool keep_to_limits(struct scrubber *s)
 	return go;
 }
 
+/* Clients or the operator wait for unlimited work, so it does not give way. On busy cores, that
+ * would leave it a few percent of one core. */
 static bool scrub_pace_step(void *data, size_t bytes)
 {
 	struct scrubber *s = data;
@@ -92,11 +94,12 @@ static bool scrub_pace_step(void *data, size_t bytes)
 	s->paced_bytes += MAX(bytes, PACE_STEP_BYTES);
 	if (s->paced_bytes < PACE_BYTES)
 		return true;
+	if (s->unlimited) {
+		s->paced_bytes = 0;
+		return !atomic_load(&s->stopping);
+	}
 	thread_give_way(&s->pace);
-	if (!s->unlimited)
-		return keep_to_limits(s);
-	s->paced_bytes = 0;
-	return !atomic_load(&s->stopping);
+	return keep_to_limits(s);
 }
 
 struct kv_pacer scrub_pacer(struct scrubber *s)
@@ -283,9 +286,9 @@ static void on_damaged_chunk(void *data, struct span key)
 
 static int fetch_for_read(void *data, struct span key, struct buf *ret)
 {
-	const struct scrubber *s = data;
+	struct scrubber *s = data;
 
-	return repair_fetch_chunk(s->o.peers, key, ret);
+	return repair_fetch_chunk(s->o.peers, &s->silent_node, key, ret);
 }
 
 void scrubber_set_limits(struct scrubber *s, const struct scrub_limits *limits)
