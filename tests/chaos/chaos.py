@@ -130,10 +130,16 @@ class Chaos:
         if checker.returncode != 0:
             self.fail("the checker: %s" % json.dumps(verdict)[:4000])
 
+    def look_at_repairs(self):
+        try:
+            self.faults.repair_all()
+        except AssertionError as e:
+            self.fail(str(e))
+
     def look_at_clients(self):
         """Those of nodes that nothing happened to saw a pause and no error."""
         told = clients.read(os.path.join(self.cluster.dir, "history"), self.endpoints,
-                            self.faults.excused)
+                            self.faults.excused, bool(self.faults.damaged))
         self.say("%d ops; longest on nodes that lived: %s" % (told.ops, ", ".join(
             "%.1f s (%s at %.1f)" % (t, k, at - self.begun) for t, k, at in told.longest)))
         if told.errors:
@@ -152,11 +158,7 @@ class Chaos:
         self.cluster.ops("down")
         reports = {node: replicas.check(self.cluster.data(node)) for node in self.cluster.ids()}
         for node, report in reports.items():
-            if report["consistent"]:
-                continue
-            if node in self.faults.damaged and "damaged" in report["text"]:
-                self.say("ops/check has found the damage of node %d" % node)
-            else:
+            if not report["consistent"]:
                 self.fail("ops/check of node %d: %s" % (node, report["text"][-2000:]))
         compared, differences = replicas.compare(reports)
         self.say("compared the replicas of %d partitions" % compared)
@@ -172,6 +174,7 @@ class Chaos:
         self.say("%d faults; after the worst all was served again within %s s (%s)" % (
             len(self.served), *max(self.served, default=("?", "none"))))
         self.look_at_verdict(checker)
+        self.look_at_repairs()
         self.look_at_clients()
         self.look_at_logs()
         self.look_at_disks()

@@ -6,14 +6,17 @@ from collections import namedtuple
 Told = namedtuple("Told", "ops longest errors")
 # After 30 s an op is withdrawn, and 10 s later its session ends. The rest is for a busy machine.
 ANSWER_LIMIT = 30.0 + 10.0 + 10.0
+# A damaged leader fetches each message of a listing from another replica, and answers as it goes.
+DAMAGED_MESSAGE_SECONDS = 0.005
 OUR_OWN = ("no answer within", "timed out", "Connection refused")  # the client lost its patience
 
 SHOWN_OUT = "BYE The mailbox was deleted, or is not shared any more"
 
 
-def read(path, endpoints, excused):
+def read(path, endpoints, excused, has_damage):
     """`endpoints`: server -> node. `excused`: [node, from, until, errors?] of whose clients may stand
-    still, or also see errors; on the machine's monotonic clock."""
+    still, or also see errors; on the machine's monotonic clock. `has_damage`: some files
+    were damaged."""
     longest, errors, count = [], [], 0
     before = {}  # connection -> the end of its last op: what happened since, the next op is told
     with open(path) as f:
@@ -31,7 +34,8 @@ def read(path, endpoints, excused):
                        if n == node and since_last <= until and end >= since]
             if not excuses:
                 longest.append((round(end - start, 3), op["k"], start))
-            hung = not excuses and end - start > ANSWER_LIMIT
+            listed = len(op.get("list") or ()) if has_damage else 0
+            hung = not excuses and end - start > ANSWER_LIMIT + listed * DAMAGED_MESSAGE_SECONDS
             if hung or is_error(op) and not any(excuses):
                 errors.append("[%.3f %.3f] node %s, %s %s: %s %s" % (
                     op["t0"], op["t1"], node, op["c"], op["cmd"], op["r"],

@@ -14,6 +14,7 @@ import time
 DISK_LEFT = 256 * 1024   # bytes that a full disk still has
 LOSS = (0.05, 0.3)       # of all packets
 HEAL_LIMIT = 30.0        # seconds until a damaged node is whole, or says that it never will be
+REPAIR_LIMIT = 120.0     # seconds without another fault until all known damage is repaired
 RESTART_LIMIT = 120.0    # seconds for each node, on a busy machine
 DELAY = (0.05, 0.5)      # seconds; jitter comes on top
 
@@ -23,7 +24,7 @@ class Faults:
         self.cluster, self.rng, self.say = cluster, rng, say
         self.excused = []    # [node, from, until, errors?]: its clients may stand still, or see errors
         self.broken = set()  # nodes whose log may speak of errors
-        self.damaged = set()  # in a file that perhaps nobody has read since
+        self.damaged = set()  # nodes with a damaged file, which they may not have read yet
         self.first = set(cluster.ids())  # the checker talks to these
 
     def all(self):
@@ -214,10 +215,11 @@ class Faults:
     def damage(self):
         """A node is killed, and a file of its log or its state is damaged. It is made whole from the
         others; or it says clearly that it cannot be, and another one takes its place. The checker
-        keeps somebody to talk to."""
+        keeps somebody to talk to. Repairs may be interrupted by any fault except this one."""
         node = self.a_node()
         if not self.first & set(self.cluster.ids()) - self.broken - {node}:
             return
+        self.wait_repaired()
         data = self.cluster.data(node)
         self.excuse(node)
         self.broken.add(node)
@@ -233,9 +235,51 @@ class Faults:
             self.cluster.start(node)
             self.cluster.wait_healthy(HEAL_LIMIT)
         except AssertionError as e:
+            if self.wait_repaired() and self.becomes_healthy():
+                return
             said = [line for line in str(e).splitlines() if "level=error" in line]
             self.say("it cannot be healed: " + (said[-1] if said else str(e))[:300])
             self.replace(node)
+
+    def becomes_healthy(self):
+        with contextlib.suppress(AssertionError):
+            return self.cluster.wait_healthy(HEAL_LIMIT)
+        return False
+
+    def running_damaged(self):
+        return sorted(self.damaged & set(self.cluster.up()))
+
+    def unfinished_repairs(self):
+        """Returns the scrubber's report of each node that is repairing or has damage left."""
+        found = []
+        for node in self.running_damaged():
+            admin = self.cluster.admin(node)
+            try:
+                is_repairing = admin.checked("GET", "/cluster").get("repairing")
+                found += [r for r in admin.checked("GET", "/scrub")["nodes"] if r["node"] == node
+                          and (is_repairing or r["requested"] or r["damage"])]
+            except (AssertionError, OSError) as e:  # it is starting or ending
+                found.append({"node": node, "error": str(e)})
+        return found
+
+    def wait_repaired(self):
+        """Fails if a repair does not end. Returns True if there was one to wait for."""
+        begun, waited = time.monotonic(), False
+        while reports := self.unfinished_repairs():
+            assert time.monotonic() < begun + REPAIR_LIMIT, "not repaired within %g s: %s" % (
+                REPAIR_LIMIT, reports)
+            waited = True
+            time.sleep(0.5)
+        if waited:
+            self.say("waited %.1f s for repairs" % (time.monotonic() - begun))
+        return waited
+
+    def repair_all(self):
+        """Also has the nodes find and repair the damage that no client has read."""
+        self.wait_repaired()
+        for node in self.running_damaged():
+            self.cluster.admin(node).checked("POST", "/scrub", {"node": node})
+        self.wait_repaired()
 
     def stopped(self, status):
         """The nodes of which the status says that they hold what they cannot read."""
@@ -274,10 +318,12 @@ class Faults:
             self.cluster.ops(*args, **kw)
 
     def replace_stopped(self):
-        """Which ones were."""
+        """Returns the nodes that had stopped replicas. Replaces those that no repair helps."""
         nodes = self.stopped(self.cluster.status())
-        for node in nodes:
-            self.say("node %d has found its damage" % node)
+        if nodes:
+            self.wait_repaired()
+        for node in sorted(set(nodes) & set(self.stopped(self.cluster.status()))):
+            self.say("node %d has found damage that it does not repair" % node)
             self.replace(node)
         return nodes
 
