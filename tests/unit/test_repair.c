@@ -53,6 +53,7 @@ static unsigned list_replicas(void *data, partition_id p, uint32_t ret[static RE
 	return 2;
 }
 
+/* NOLINTNEXTLINE(readability-non-const-parameter): the type is that of struct repair_peers */
 static unsigned list_no_nodes(void *data, uint32_t ret[static REPAIR_NODES_MAX])
 {
 	(void)data, (void)ret;
