@@ -117,8 +117,8 @@ groups:
         annotations:
           summary: "The object store has objects that this cluster did not write"
           description: >-
-            No pack is deleted for cold.keep. This is normal after a restore. Otherwise, a copy of
-            the cluster is running: stop it, or set cold.read-only on it.
+            No pack is deleted for cold.keep, and at least for a week. This is normal after a restore.
+            Otherwise, a copy of the cluster is running: stop it, or set cold.read-only on it.
           runbook_url: file:///usr/share/doc/tidemark/ops/cold.md#restores-and-clones
 
       - alert: TidemarkColdHeartbeatOld

@@ -193,9 +193,9 @@ static int delete_expired(struct pack_job *j, const GPtrArray *packs)
 void pack_explain_deletion(struct pack_job *j)
 {
 	struct pack_status *status = &j->status;
-	uint64_t resumes = j->unknown_round + j->settings.keep_rounds;
+	uint64_t resumes = pack_suspension_end(j->unknown_round, j->settings.keep_rounds);
 
-	if (j->unknown_round != 0 && status->round < resumes)
+	if (status->round < resumes)
 		(void)g_snprintf(status->deletion_paused, sizeof(status->deletion_paused),
 				 "a store has objects that this cluster did not write, as after a "
 				 "restore or with a clone; deletion resumes in %" PRIu64

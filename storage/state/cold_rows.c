@@ -4,6 +4,9 @@
 #include <string.h>
 #include <xxhash.h>
 
+/* The rounds of two clusters drift and fail, so several may pass without a new heartbeat. */
+enum { SUSPENSION_MIN_ROUNDS = 7 };
+
 bool pack_name_is_valid(const Tm__PackName *name)
 {
 	return name != NULL && name->id.len == COLD_PACK_ID_BYTES && name->store[0] != '\0' &&
@@ -89,6 +92,14 @@ bool cold_row_header_matches(const Tm__ColdRow *row, struct span start)
 	       XXH3_64bits(start.at, row->header_bytes) == row->header_checksum;
 }
 
+uint64_t pack_suspension_end(uint64_t unknown_round, uint32_t keep_rounds)
+{
+	if (unknown_round == 0)
+		return 0;
+	return unknown_round +
+	       (keep_rounds > SUSPENSION_MIN_ROUNDS ? keep_rounds : SUSPENSION_MIN_ROUNDS);
+}
+
 bool pack_is_expired(const Tm__PackRow *pack, const Tm__PartitionRow *partition,
 		     uint32_t keep_rounds)
 {
@@ -96,6 +107,6 @@ bool pack_is_expired(const Tm__PackRow *pack, const Tm__PartitionRow *partition,
 		return false;
 	/* The round in which the pack died is not a full round. */
 	return partition->cold_round > pack->death_round + keep_rounds &&
-	       (partition->cold_unknown_round == 0 ||
-		partition->cold_round >= partition->cold_unknown_round + keep_rounds);
+	       partition->cold_round >=
+		       pack_suspension_end(partition->cold_unknown_round, keep_rounds);
 }

@@ -30,9 +30,11 @@ void cold_row_describe_header(Tm__ColdRow *row, struct span header);
 /* Returns true if `start` begins with the header that the row describes. */
 bool cold_row_header_matches(const Tm__ColdRow *row, struct span start);
 
+/* Returns the first round in which packs may expire again after `unknown_round` has found an
+ * unknown object. That is `keep_rounds` later, but at least a week. Returns 0 for round 0. */
+uint64_t pack_suspension_end(uint64_t unknown_round, uint32_t keep_rounds);
 /* Returns true if the object may be deleted: the pack has been dead for `keep_rounds` full rounds,
- * and none of the last `keep_rounds` rounds has found an unknown object. With 0 rounds, no pack
- * expires. */
+ * and no unknown object suspends expiry. With 0 rounds, no pack expires. */
 bool pack_is_expired(const Tm__PackRow *pack, const Tm__PartitionRow *partition,
 		     uint32_t keep_rounds);
 

@@ -524,6 +524,22 @@ START_TEST(a_pack_expires_after_full_rounds_without_unknown_objects)
 }
 END_TEST
 
+/* The rounds of two clusters drift, so some rounds find no new heartbeat of a running clone. */
+START_TEST(an_unknown_object_suspends_expiry_for_at_least_a_week)
+{
+	Tm__PartitionRow p = TM__PARTITION_ROW__INIT;
+	Tm__PackRow pack = TM__PACK_ROW__INIT;
+
+	pack.state = TM__PACK_STATE__PACK_DEAD;
+	p.cold_round = 2;
+	ck_assert(pack_is_expired(&pack, &p, 1));
+	p.cold_unknown_round = 2;
+	for (; p.cold_round < 9; p.cold_round++)
+		ck_assert(!pack_is_expired(&pack, &p, 1));
+	ck_assert(pack_is_expired(&pack, &p, 1));
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("cold_rows");
@@ -533,6 +549,7 @@ int main(void)
 	tcase_add_loop_test(c, replicas_get_the_same_rows, 0, G_N_ELEMENTS(histories));
 	tcase_add_test(c, a_damaged_chunk_does_not_stop_the_replica);
 	tcase_add_test(c, the_check_finds_wrong_rows);
+	tcase_add_test(c, an_unknown_object_suspends_expiry_for_at_least_a_week);
 	tcase_add_test(c, a_pack_expires_after_full_rounds_without_unknown_objects);
 	suite_add_tcase(s, c);
 	SRunner *r = srunner_create(s);
