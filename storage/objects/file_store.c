@@ -17,13 +17,18 @@
 
 #define STORE_MARKER "tidemark-store"
 
-enum { FILE_JOBS_MAX = 256, FILE_PIECE_BYTES = 1024 * 1024 };
+enum {
+	FILE_JOBS_MAX = 256,
+	FILE_PIECE_BYTES = 1024 * 1024,
+	ABANDONED_MAX_BYTES = 64 * 1024 * 1024,
+};
 
 /* Reference-counted, because jobs may outlive the backend. */
 struct file_store {
 	struct object_backend backend;
 	char *directory;
 	_Atomic unsigned jobs;
+	_Atomic size_t abandoned_bytes; /* of uploads that still hang */
 };
 
 /* Reference-counted by the caller and the job's thread. */
@@ -34,6 +39,8 @@ struct file_job {
 	uint64_t offset;
 	size_t bytes;
 	_Atomic uint64_t active_ms;
+	_Atomic bool is_abandoned;
+	size_t abandoned_bytes; /* its share of the store's */
 
 	/* The job's thread only, until is_done. */
 	struct buf data; /* the bytes to write, those that were read, or the listed entries */
@@ -60,6 +67,7 @@ static void clear_file_job(void *data)
 	struct file_job *j = data;
 
 	j->store->jobs--;
+	j->store->abandoned_bytes -= j->abandoned_bytes;
 	release_file_store(&j->store->backend);
 	buf_free(&j->data);
 	pthread_mutex_destroy(&j->lock);
@@ -120,7 +128,7 @@ static int read_object_file(struct file_job *j, int dir)
 	int error = fd < 0 ? errno : 0;
 
 	buf_reserve(&j->data, j->bytes);
-	while (error == 0 && j->data.bytes < j->bytes) {
+	while (error == 0 && j->data.bytes < j->bytes && !j->is_abandoned) {
 		ssize_t n = pread(fd, j->data.at + j->data.bytes,
 				  MIN(FILE_PIECE_BYTES, j->bytes - j->data.bytes),
 				  (off_t)(j->offset + j->data.bytes));
@@ -256,13 +264,18 @@ static int file_job_result(struct file_job *j, struct object_attempt *a)
 	return OK;
 }
 
-static int file_attempt(struct object_backend *b, struct object_attempt *a)
+/* Returns NULL if too many jobs hang, or too many bytes of uploads. */
+static struct file_job *start_file_job(struct file_store *s, const struct object_attempt *a)
 {
-	struct file_job *j = g_atomic_rc_box_new0(struct file_job);
+	size_t abandoned = s->abandoned_bytes;
 	pthread_t thread;
-	int rc;
 
-	j->store = g_atomic_rc_box_acquire((struct file_store *)b);
+	if (a->method == OBJECT_PUT && abandoned > 0 &&
+	    abandoned + a->data.bytes > ABANDONED_MAX_BYTES)
+		return NULL;
+	struct file_job *j = g_atomic_rc_box_new0(struct file_job);
+
+	j->store = g_atomic_rc_box_acquire(s);
 	j->method = a->method;
 	j->offset = a->offset;
 	j->bytes = a->bytes;
@@ -272,22 +285,37 @@ static int file_attempt(struct object_backend *b, struct object_attempt *a)
 	pthread_mutex_init(&j->lock, NULL);
 	pthread_cond_init(&j->done, NULL);
 	(void)g_atomic_rc_box_acquire(j);
-	bool has_started =
-		++j->store->jobs <= FILE_JOBS_MAX && thread_start(&thread, run_file_job, j) == OK;
-
-	if (has_started)
+	if (++s->jobs <= FILE_JOBS_MAX && thread_start(&thread, run_file_job, j) == OK) {
 		(void)pthread_detach(thread);
-	else
-		g_atomic_rc_box_release(j);
-	if (has_started && await_file_job(j, a)) {
-		rc = file_job_result(j, a);
-	} else if (object_attempt_is_cancelled(a)) {
-		rc = ERR_CLOSED;
-	} else {
-		a->was_unanswered = true;
-		rc = object_attempt_fail(a, ERR_TIMED_OUT, "%s did not answer in time",
-					 j->store->directory);
+		return j;
 	}
+	g_atomic_rc_box_release(j);
+	g_atomic_rc_box_release_full(j, clear_file_job);
+	return NULL;
+}
+
+static int fail_unanswered(const struct file_store *s, struct object_attempt *a)
+{
+	if (object_attempt_is_cancelled(a))
+		return ERR_CLOSED;
+	a->was_unanswered = true;
+	return object_attempt_fail(a, ERR_TIMED_OUT, "%s did not answer in time", s->directory);
+}
+
+static int file_attempt(struct object_backend *b, struct object_attempt *a)
+{
+	struct file_store *s = (struct file_store *)b;
+	struct file_job *j = start_file_job(s, a);
+
+	if (j == NULL)
+		return fail_unanswered(s, a);
+	if (!await_file_job(j, a)) {
+		j->is_abandoned = true;
+		j->abandoned_bytes = a->data.bytes;
+		s->abandoned_bytes += a->data.bytes;
+	}
+	int rc = j->is_abandoned ? fail_unanswered(s, a) : file_job_result(j, a);
+
 	g_atomic_rc_box_release_full(j, clear_file_job);
 	return rc;
 }

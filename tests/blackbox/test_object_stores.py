@@ -88,6 +88,25 @@ def test_a_directory_that_hangs_times_out(tmp_path):
         assert c("list", "c/1/")[0] == "timed-out"
 
 
+def test_uploads_to_a_directory_that_hangs_do_not_pile_up(tmp_path):
+    """Each upload that hangs keeps a thread, and a copy of its bytes."""
+    marker = tmp_path / "tidemark-store"
+    os.mkfifo(marker)
+    with open(tmp_path / "pack", "wb") as f:
+        f.truncate(33 << 20)
+    with client_of({"url": "file:%s" % tmp_path}, tmp_path, timeout_ms=50) as c:
+        def put():
+            return c("put", "c/1/%x" % random.getrandbits(64), tmp_path / "pack")[0]
+
+        threads = []
+        for _ in range(2):
+            assert put() == "timed-out"
+            threads.append(len(os.listdir("/proc/%d/task" % c.process.pid)))
+        assert threads[0] == threads[1]
+        with open(marker, "r+b", buffering=0):  # lets all jobs continue
+            wait_until(lambda: len(list(tmp_path.glob("c/1/*"))) > 1 or put() == "ok")
+
+
 def test_a_bucket_stores_objects_and_ignores_the_environment(mock, tmp_path):
     mock.page_size = 1
     with S3Mock(tmp_path) as proxy:
