@@ -12,7 +12,7 @@
 
 enum {
 	RECORD_MAX_NAMES = 1000, /* in each list of a ColdRound */
-	DELETE_MAX_FAILURES = 8, /* in one round */
+	DELETE_MAX_FAILURES = 8, /* of one store in one round */
 };
 static_assert(2 * RECORD_MAX_NAMES * (OBJECT_STORE_NAME_MAX_BYTES + PACK_ID_BYTES + 24) <
 		      COLD_RECORD_MAX_BYTES,
@@ -157,22 +157,21 @@ static int commit_round(struct pack_job *j, uint64_t round, const GPtrArray *unk
 	return OK;
 }
 
-/* Continues after a failure, since one protected object must not keep all others. Returns the last
- * error. */
-static int delete_expired(struct pack_job *j, const GPtrArray *packs)
+/* Deletes those of the packs that are in `store`. Continues after a failure, since one protected
+ * object must not keep all others. Returns the last error. */
+static int delete_in_store(struct pack_job *j, struct object_store *store, const GPtrArray *packs)
 {
+	const char *store_name = object_store_name(store);
+	struct pack_store_status *status = pack_store_status(j, store_name);
 	unsigned failures = 0;
 	int result = OK;
 
 	for (guint i = 0; i < packs->len && failures < DELETE_MAX_FAILURES; i++) {
 		const struct expired_pack *pack = packs->pdata[i];
-		const char *store_name = pack->name->store;
-		struct object_store *store = object_stores_find(j->o.objects, store_name);
-		struct pack_store_status *status = pack_store_status(j, store_name);
 		struct object_call call = { .cancel = j->o.host.cancel };
 		char name[PACK_OBJECT_NAME_BYTES];
 
-		if (store == NULL)
+		if (strcmp(pack->name->store, store_name) != 0)
 			continue;
 		pack_object_name(name, j->o.cluster, j->o.partition, pack_id_of(pack->name));
 		int rc = object_delete(store, name, &call);
@@ -186,6 +185,18 @@ static int delete_expired(struct pack_job *j, const GPtrArray *packs)
 		CRASH_POINT("round.deleted");
 		if (status != NULL)
 			status->expired_bytes -= MIN(status->expired_bytes, pack->bytes);
+	}
+	return result;
+}
+
+static int delete_expired(struct pack_job *j, const struct expired_packs *expired)
+{
+	int result = OK;
+
+	for (size_t i = 0; i < expired->listings->count; i++) {
+		int rc = delete_in_store(j, expired->listings->of[i].store, expired->present);
+
+		result = rc < 0 ? rc : result;
 	}
 	return result;
 }
@@ -246,7 +257,7 @@ static int advance(struct pack_job *j, struct expired_packs *expired)
 	/* Only the round that has recorded this listing's unknown objects may delete. */
 	if (rc < 0 || expired->partition.cold_round != round)
 		return rc;
-	return delete_expired(j, expired->present);
+	return delete_expired(j, expired);
 }
 
 int pack_round(struct pack_job *j)

@@ -124,6 +124,22 @@ def test_a_sparse_pack_is_repacked_and_a_full_store_becomes_empty(node, mock):
 
 
 @pytest.mark.slow
+def test_a_store_that_refuses_deletions_does_not_keep_the_packs_of_another(node, mock, tmp_path):
+    mails = store_mails(node, SMALL)
+    mock.fail("denied", ["DELETE"])
+    node.configure({"main": mock.store}, keep="1d")
+    wait_packed(node.admin, mails)
+    with S3Mock(tmp_path) as second:
+        second.fail("denied", ["DELETE"])
+        node.configure({"main": mock.store, "second": second.store}, keep="1d", write="second")
+        wait_packed(node.admin, mails + store_mails(node, SMALL))
+        wait_until(lambda: len(second.objects) > 30)  # heartbeats
+        node.admin.delete("joe")
+        second.fail(None)
+        wait_until(lambda: not second.objects)
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("options, reason", [({"keep": "forever"}, "cold.keep is forever"),
                                              ({"read-only": True}, "cold.read-only is set")])
 def test_options_that_prevent_deletion(node, mock, options, reason):
