@@ -137,15 +137,17 @@ static int write_message(struct fetch_reader *f, const struct looked_up *m)
 	return rc;
 }
 
-/* As write_message() for a message that is not open yet, and whose body may be cold. */
-static int begin_cold_message(struct fetch_reader *f, const struct looked_up *m)
+/* As write_message() for a message that is not open yet. Its body may be cold even without a view,
+ * if the node lacks the configuration of the store. */
+static int begin_message(struct fetch_reader *f, const struct looked_up *m)
 {
 	size_t before = f->out.bytes;
 
-	fetch_prefetch(f);
+	if (f->r.has_view)
+		fetch_prefetch(f);
 	int rc = write_message(f, m);
 
-	if (rc == OK && f->open)
+	if (f->r.has_view && rc == OK && f->open)
 		rc = fetch_verify_rest(f, m);
 	if (rc != ERR_UNAVAILABLE)
 		return rc;
@@ -260,8 +262,7 @@ static int next_frame(struct fetch_reader *f, Tm__ReadFrame *frame)
 		if (rc == OK && f->from != NULL)
 			rc = fetch_reopen_part(f, m);
 		if (rc == OK)
-			rc = f->r.has_view && !f->open ? begin_cold_message(f, m)
-						       : write_message(f, m);
+			rc = f->open ? write_message(f, m) : begin_message(f, m);
 		if (rc != OK)
 			return rc;
 		f->position.uid = m->entry->uid + !f->open;

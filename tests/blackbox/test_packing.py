@@ -139,6 +139,20 @@ def test_a_store_that_refuses_deletions_does_not_keep_the_packs_of_another(node,
         wait_until(lambda: not second.objects)
 
 
+def test_without_its_store_a_node_sends_local_mail_and_leaves_the_rest_unread(node, mock):
+    mails = store_mails(node, SMALL)
+    node.configure({"main": mock.store})
+    wait_packed(node.admin, mails)
+    node.configure({})
+    mails += store_mails(node, SMALL)
+    c = node.connect()
+    c.select("INBOX")
+    r = c.cmd("FETCH 1:2 BODY[]")
+    assert r.no and r.code == "UNAVAILABLE"
+    assert [items["BODY[]"] for _, items in r.fetches() if "BODY[]" in items] == mails[1:]
+    assert c.okay("SEARCH UNSEEN").search() == [1]
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("options, reason", [({"keep": "forever"}, "cold.keep is forever"),
                                              ({"read-only": True}, "cold.read-only is set")])
