@@ -3,10 +3,11 @@ during an upgrade."""
 import os
 import random
 import signal
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from bitflips import LARGE, SMALL, append_all, bodies, random_mail, run_script
+from bitflips import LARGE, SMALL, append_all, bodies, random_mail, run_script, write_to_files
 from cold_commands import health_problems, wait_packed
 from cold_stores import S3Mock, cold_section, file_store
 from packing import DAILY, HEARTBEAT_BYTES, packs, reasons, total
@@ -93,6 +94,43 @@ def test_nothing_is_packed_until_every_replica_can_read(make_cluster, tmp_path):
     set_section(cluster, odd, shared)
     wait_packed(admin, mails)
     assert bodies(cluster.connect(odd, account)) == mails
+    assert_identical(cluster)
+
+
+@pytest.mark.slow
+def test_nothing_is_packed_until_the_learner_can_read(make_cluster, monkeypatch, tmp_path):
+    def learner():
+        return cluster.status()["partitions"][0]["learner"]
+
+    def set_members(**options):
+        for node in 1, 2:
+            set_section(cluster, node, cold_section({"main": shared}, test=ROUNDS, **options))
+
+    monkeypatch.setenv("MIN_INSYNC", "1")
+    cluster = make_cluster(nodes=2, partitions=1, options=["snapshot-bandwidth: 64K"])
+    shared, private = (file_store(tmp_path / name) for name in ("shared", "private"))
+    account, mails = cluster.account(), [random_mail(random, 12 << 20)]  # three minutes to copy
+    append_all(cluster.connect(1, account), mails)
+    admin = cluster.admin(cluster.owner(account.name))
+    write_to_files(admin)
+    set_members(**{"read-only": True})
+    cluster.env["NODE_OPTIONS"] = cold_section({"main": private}, test=ROUNDS)
+    with ThreadPoolExecutor() as pool:
+        adding = pool.submit(cluster.ops, "add")
+        wait_until(lambda: learner() == 3)
+        set_members()
+        wait_until(lambda: total(admin, "live_packs") or
+                   "node 3 cannot read store main" in reasons(admin, "packing_paused"))
+        assert (learner(), total(admin, "live_packs"), total(admin, "due_bodies")) == (3, 0, 1)
+        cluster.ops("status")  # for the process id of the new node
+        set_section(cluster, 3, cold_section({"main": shared}, test=ROUNDS))
+        wait_packed(admin, mails)
+        assert learner() == 3
+        del cluster.env["NODE_OPTIONS"]
+        cluster.kill(3)
+        cluster.start(3)  # The next snapshot is small.
+        adding.result()
+    assert bodies(cluster.connect(3, account)) == mails
     assert_identical(cluster)
 
 
