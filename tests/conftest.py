@@ -36,6 +36,7 @@ def pytest_addoption(parser):
 def pytest_configure(config):
     for line in ("tidemark_only: what server/README.md decides; skipped against another server",
                  "needs(NAME...): capabilities; skipped where another server lacks one",
+                 "local_bodies(REASON): needs bodies in local files; skipped with TIDEMARK_COLD",
                  "thorough: left out by ops/test quick",
                  "slow: only in ops/test long"):
         config.addinivalue_line("markers", line)
@@ -52,6 +53,12 @@ def pytest_collection_modifyitems(config, items):
             item.add_marker(skip)
         elif name in differs:
             item.add_marker(pytest.mark.xfail(reason="Dovecot: " + differs[name], strict=False))
+
+
+def pytest_runtest_setup(item):
+    marker = item.get_closest_marker("local_bodies")
+    if marker and os.environ.get("TIDEMARK_COLD"):
+        pytest.skip(marker.args[0])
 
 
 def known_differences():

@@ -34,6 +34,13 @@ def file_store(folder):
     return {"url": "file:%s" % folder}
 
 
+def await_packing(c, *folders):
+    """With TIDEMARK_COLD, waits until the folders' bodies are packed, as each read then does."""
+    for folder in folders if os.environ.get("TIDEMARK_COLD") else ():
+        c.okay("EXAMINE " + folder)
+        c.okay("FETCH 1:* BODY.PEEK[]<0.1>")
+
+
 class S3Mock(http.server.ThreadingHTTPServer):
     """A context manager that serves the bucket `mail`. `store` is its entry for cold.stores.
 

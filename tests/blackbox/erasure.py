@@ -10,6 +10,7 @@ import struct
 import subprocess
 import tempfile
 
+from cold_stores import await_packing
 from imapc import Lit
 from server import ROOT
 
@@ -74,6 +75,7 @@ def fill_account(c):
     append(c, message(m["large body"], 200000), m["folder"])
     append(c, message(m["expunged"], 5000))
     c.okay('SETMETADATA INBOX (/private/comment "%s")' % m["metadata"])
+    await_packing(c, "INBOX", m["folder"])
     c.select()
     c.okay("STORE 3 +FLAGS (\\Deleted)")
     c.okay("EXPUNGE")

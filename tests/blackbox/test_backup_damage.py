@@ -10,11 +10,12 @@ from imapc import Lit
 from mails import simple_mail
 from test_backup import mails, place  # noqa: F401
 from tidemark.backup.vault import Vault
-from variants import slow
 
 pytestmark = pytest.mark.tidemark_only
 
 BULK, BLOB, TABLE = "bulk/*.bulk", "state/*.blob", "state/*.sst"
+DAMAGES_A_BODY = pytest.mark.local_bodies("damages the file that holds a body")
+PATTERNS = [*(pytest.param(pattern, marks=DAMAGES_A_BODY) for pattern in (BULK, BLOB)), TABLE]
 
 
 @pytest.fixture
@@ -70,7 +71,7 @@ def restored_mail(site):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("pattern", [BULK, *slow(BLOB, TABLE)])
+@pytest.mark.parametrize("pattern", PATTERNS)
 def test_damage_on_the_server_is_reported_until_it_is_repaired(site, pattern):
     path = largest(site, pattern)
     name = os.path.relpath(path, site.server.data)
@@ -88,7 +89,7 @@ def test_damage_on_the_server_is_reported_until_it_is_repaired(site, pattern):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("pattern", [BLOB, *slow(BULK, TABLE)])
+@pytest.mark.parametrize("pattern", PATTERNS)
 def test_an_intact_copy_outlives_damage_on_the_server(site, pattern):
     site.ops("backup")
     flip(largest(site, pattern), silently=False)
@@ -98,6 +99,7 @@ def test_an_intact_copy_outlives_damage_on_the_server(site, pattern):
 
 
 @pytest.mark.slow
+@DAMAGES_A_BODY
 def test_a_damaged_backup_file_is_not_overwritten_by_other_damage(site):
     site.ops("backup")
     path = largest(site, BULK)

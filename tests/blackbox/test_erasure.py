@@ -12,6 +12,7 @@ import pytest
 
 import imapc
 import jmapc
+from cold_stores import await_packing
 from erasure import (DAY, Clock, append, bodies, fill_account, find, is_erased, marker, message,
                      places, run_erase)
 from lmtpc import Lmtp
@@ -100,7 +101,8 @@ def test_the_deadline_holds_on_an_idle_node(node, tmp_path):
     found = find(node.data, markers)
     assert found.keys() == markers.keys()
     # The sweep of bulk/ may already have moved the large body into a blob file.
-    assert places(found) >= {"log/log", "state/sst", "state/blob", "words/sst"}
+    assert places(found) >= {"log/log", "state/sst", "words/sst"}
+    assert "state/blob" in places(found) or os.environ.get("TIDEMARK_COLD")
     assert node.admin.metrics()["tidemark_erasure_running"] == 0
 
     node.clock.set_ahead(29)
@@ -155,6 +157,7 @@ def test_single_messages_are_erased_if_that_is_enabled(node):
     for data in (message(markers["small"], 4000, markers["subject"]),
                  message(markers["large"], 100000), *kept):
         append(joe, data)
+    await_packing(joe, "INBOX")
     wait_for_index(node, 8)
     restart(node)
     assert "words/sst" in places(find(node.data, markers))

@@ -12,6 +12,7 @@ import pytest
 import imapc
 from bitflips import (LARGE, SMALL, append_all, assert_consistent, bodies, files, flip,
                       flip_in_mail, random_mail, run_script, scrub)
+from cold_stores import await_packing
 from logfiles import newest
 from server import Server, with_hooks
 from waiting import wait_until
@@ -27,6 +28,7 @@ def node():
     server.mails = [random_mail(random.Random(i), (SMALL, LARGE)[i % 2]) for i in range(4)]
     with client(server) as c:
         append_all(c, server.mails)
+        await_packing(c, "INBOX")
     yield server
     try:
         assert server.stop() == 0
@@ -65,6 +67,7 @@ def backup(server):
 
 
 @pytest.mark.slow
+@pytest.mark.local_bodies("damages the files that hold bodies")
 def test_it_names_the_damaged_messages_and_their_backup(node, tmp_path):
     made = backup(node)
     with client(node) as c:
@@ -98,6 +101,7 @@ def test_it_names_the_damaged_messages_and_their_backup(node, tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.local_bodies("damages the files that hold bodies")
 def test_it_names_a_damaged_message_that_is_still_cached(node):
     assert node.stop() == 0
     flip_in_mail(node.data, "state/*.blob", node.mails[2])  # so that no rebuild succeeds
@@ -128,6 +132,7 @@ def test_the_log_and_the_index_are_repaired_without_a_replica(node):
 
 
 @pytest.mark.slow
+@pytest.mark.local_bodies("a large local body keeps the pass busy")
 def test_a_pass_runs_by_itself_at_a_bounded_rate_and_resumes(node):
     with client(node) as c:
         append_all(c, [random_mail(random.Random(9), 40 * LARGE)])  # two minutes at this rate
