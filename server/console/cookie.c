@@ -5,23 +5,17 @@
  * The key is derived from the cluster's secret. */
 #include "server/admin/admin_json.h"
 #include "server/console/console_private.h"
+#include "storage/base/aes_gcm.h"
 #include "storage/base/base64.h"
 #include "storage/base/err.h"
 #include "storage/base/hex.h"
 #include "storage/base/wipe.h"
 
 #include <microhttpd.h>
-#include <openssl/evp.h>
 #include <openssl/rand.h>
 #include <stdlib.h>
 
-enum {
-	NONCE_BYTES = 12,
-	TAG_BYTES = 16,
-	KEY_BYTES = 32,
-	SEALED_MAX_BYTES = 2048,
-	NAME_HASH_BYTES = 4
-};
+enum { KEY_BYTES = 32, SEALED_MAX_BYTES = 2048, NAME_HASH_BYTES = 4 };
 
 /* Browsers do not separate cookies by port, so each cluster has its own name. The prefix keeps
  * sibling domains from setting the cookie. */
@@ -38,22 +32,14 @@ static void put_cookie_name(const struct visit *v, struct buf *out)
  * does not match. */
 static bool apply_cipher(const struct visit *v, struct buf *sealed, bool encrypts)
 {
-	uint8_t key[KEY_BYTES], *nonce = (uint8_t *)sealed->at, *text = nonce + NONCE_BYTES;
-	int bytes = (int)sealed->bytes - NONCE_BYTES - TAG_BYTES, written = 0;
-	uint8_t *tag = text + bytes;
-	EVP_CIPHER_CTX *x = EVP_CIPHER_CTX_new();
+	uint8_t key[KEY_BYTES], *nonce = (uint8_t *)sealed->at;
 
 	auth_sign(v->console->options.auth, "console cookie key", span_str(""), key);
 	bool is_done =
-		x != NULL &&
-		EVP_CipherInit_ex(x, EVP_aes_256_gcm(), NULL, key, nonce, encrypts) == 1 &&
-		EVP_CipherUpdate(x, text, &written, text, bytes) == 1 &&
-		(encrypts || EVP_CIPHER_CTX_ctrl(x, EVP_CTRL_GCM_SET_TAG, TAG_BYTES, tag) == 1) &&
-		EVP_CipherFinal_ex(x, tag, &written) == 1 &&
-		(!encrypts || EVP_CIPHER_CTX_ctrl(x, EVP_CTRL_GCM_GET_TAG, TAG_BYTES, tag) == 1);
+		aes_gcm(span_of(key, sizeof(key)), nonce, span_str(""), nonce + GCM_NONCE_BYTES,
+			sealed->bytes - GCM_NONCE_BYTES - GCM_TAG_BYTES, encrypts);
 
-	EVP_CIPHER_CTX_free(x);
-	OPENSSL_cleanse(key, sizeof(key));
+	explicit_bzero(key, sizeof(key));
 	return is_done;
 }
 
@@ -69,10 +55,11 @@ static void put_sealed_session(const struct visit *v, struct buf *out)
 	size_t bytes = json_dumpb(j, NULL, 0, JSON_COMPACT);
 	struct buf sealed = { 0 };
 
-	buf_reserve(&sealed, NONCE_BYTES + bytes + TAG_BYTES);
-	sealed.bytes = NONCE_BYTES + bytes + TAG_BYTES;
-	(void)json_dumpb(j, sealed.at + NONCE_BYTES, bytes, JSON_COMPACT);
-	if (RAND_bytes((uint8_t *)sealed.at, NONCE_BYTES) == 1 && apply_cipher(v, &sealed, true))
+	buf_reserve(&sealed, GCM_NONCE_BYTES + bytes + GCM_TAG_BYTES);
+	sealed.bytes = GCM_NONCE_BYTES + bytes + GCM_TAG_BYTES;
+	(void)json_dumpb(j, sealed.at + GCM_NONCE_BYTES, bytes, JSON_COMPACT);
+	if (RAND_bytes((uint8_t *)sealed.at, GCM_NONCE_BYTES) == 1 &&
+	    apply_cipher(v, &sealed, true))
 		base64_put(out, buf_span(&sealed));
 	buf_wipe(&sealed);
 	json_decref(j);
@@ -124,10 +111,10 @@ bool cookie_read(struct request *r)
 	const char *value = MHD_lookup_connection_value(r->connection, MHD_COOKIE_KIND, name.at);
 
 	if (value != NULL && base64_take(span_str(value), &sealed) == OK &&
-	    sealed.bytes > NONCE_BYTES + TAG_BYTES && sealed.bytes <= SEALED_MAX_BYTES &&
+	    sealed.bytes > GCM_NONCE_BYTES + GCM_TAG_BYTES && sealed.bytes <= SEALED_MAX_BYTES &&
 	    apply_cipher(v, &sealed, false))
-		j = json_loadb(sealed.at + NONCE_BYTES, sealed.bytes - NONCE_BYTES - TAG_BYTES, 0,
-			       NULL);
+		j = json_loadb(sealed.at + GCM_NONCE_BYTES,
+			       sealed.bytes - GCM_NONCE_BYTES - GCM_TAG_BYTES, 0, NULL);
 	take_session(j, &v->session);
 	json_decref(j);
 	buf_free(&name);

@@ -1,5 +1,6 @@
 #include "server/push/push_encrypt.h"
 
+#include "storage/base/aes_gcm.h"
 #include "storage/base/wipe.h"
 
 #include <openssl/evp.h>
@@ -7,7 +8,7 @@
 #include <openssl/rand.h>
 #include <stdlib.h>
 
-enum { HASH_BYTES = 32, TAG_BYTES = 16, RECORD_BYTES = 4096, LAST_RECORD_DELIMITER = 2 };
+enum { HASH_BYTES = 32, KEY_BYTES = 16, RECORD_BYTES = 4096, LAST_RECORD_DELIMITER = 2 };
 
 /* Only the first 16 and 12 bytes are used. */
 struct content_keys {
@@ -66,21 +67,6 @@ static bool derive_keys(const struct push_keys *keys, const struct push_nonce *n
 	return true;
 }
 
-/* Encrypts in place, and writes the tag after the data. */
-static void seal_record(const struct content_keys *keys, uint8_t *data, size_t bytes)
-{
-	EVP_CIPHER_CTX *cipher = EVP_CIPHER_CTX_new();
-	int written = 0;
-
-	if (cipher == NULL ||
-	    EVP_EncryptInit_ex(cipher, EVP_aes_128_gcm(), NULL, keys->key, keys->iv) != 1 ||
-	    EVP_EncryptUpdate(cipher, data, &written, data, (int)bytes) != 1 ||
-	    EVP_EncryptFinal_ex(cipher, data + bytes, &written) != 1 ||
-	    EVP_CIPHER_CTX_ctrl(cipher, EVP_CTRL_GCM_GET_TAG, TAG_BYTES, data + bytes) != 1)
-		abort();
-	EVP_CIPHER_CTX_free(cipher);
-}
-
 bool push_encrypt(const struct push_keys *keys, const struct push_nonce *nonce, struct span text,
 		  struct buf *out)
 {
@@ -98,9 +84,11 @@ bool push_encrypt(const struct push_keys *keys, const struct push_nonce *nonce, 
 
 	buf_put_span(out, text);
 	buf_putc(out, LAST_RECORD_DELIMITER);
-	buf_reserve(out, TAG_BYTES);
-	seal_record(&content, (uint8_t *)out->at + start, out->bytes - start);
-	out->bytes += TAG_BYTES;
+	buf_reserve(out, GCM_TAG_BYTES);
+	if (!aes_gcm(span_of(content.key, KEY_BYTES), content.iv, span_str(""),
+		     (uint8_t *)out->at + start, out->bytes - start, true))
+		abort();
+	out->bytes += GCM_TAG_BYTES;
 	explicit_bzero(&content, sizeof(content));
 	return true;
 }

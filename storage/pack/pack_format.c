@@ -1,14 +1,13 @@
 #include "storage/pack/pack_format.h"
 
+#include "storage/base/aes_gcm.h"
 #include "storage/base/cluster_lineage.h"
 #include "storage/base/err.h"
 #include "storage/base/hex.h"
 #include "storage/base/limits.h"
-#include "storage/base/mem.h"
 
 #include <assert.h>
 #include <glib.h>
-#include <openssl/evp.h>
 #include <openssl/rand.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,8 +15,6 @@
 
 enum {
 	COMPRESSION_LEVEL = 3,
-	NONCE_BYTES = 12,
-	TAG_BYTES = 16,
 	ASSOCIATED_BYTES = 1 + sizeof(guid) + 8,
 	COMPRESSED_MAX_BYTES = ZSTD_COMPRESSBOUND(MESSAGE_CHUNK_BYTES),
 };
@@ -98,20 +95,17 @@ size_t pack_chunk_bytes(uint64_t size, uint32_t n)
 	return (size_t)MIN(size - (uint64_t)n * MESSAGE_CHUNK_BYTES, MESSAGE_CHUNK_BYTES);
 }
 
-/* Returns a cipher that has taken the key, the nonce and the associated data of a chunk. */
-static EVP_CIPHER_CTX *cipher_new(const struct pack_body *b, uint32_t n, bool encrypts)
+/* Calls aes_gcm() with the key, the nonce and the associated data of chunk `n`. */
+static bool apply_chunk_cipher(const struct pack_body *b, uint32_t n, uint8_t *text, size_t bytes,
+			       bool encrypts)
 {
-	EVP_CIPHER_CTX *cipher = EVP_CIPHER_CTX_new();
-	uint8_t nonce[NONCE_BYTES] = { 0 }, associated[ASSOCIATED_BYTES] = { PACK_FORMAT };
-	int length;
+	uint8_t nonce[GCM_NONCE_BYTES] = { 0 }, associated[ASSOCIATED_BYTES] = { PACK_FORMAT };
 
-	be32_put(nonce + NONCE_BYTES - 4, n);
+	be32_put(nonce + GCM_NONCE_BYTES - 4, n);
 	memcpy(associated + 1, b->guid.b, sizeof(b->guid.b));
 	be64_put(associated + 1 + sizeof(b->guid.b), b->size);
-	require(cipher != NULL &&
-		EVP_CipherInit_ex(cipher, EVP_aes_256_gcm(), NULL, b->key, nonce, encrypts) == 1 &&
-		EVP_CipherUpdate(cipher, NULL, &length, associated, sizeof(associated)) == 1);
-	return cipher;
+	return aes_gcm(span_of(b->key, sizeof(b->key)), nonce,
+		       span_of(associated, sizeof(associated)), text, bytes, encrypts);
 }
 
 uint32_t pack_seal_chunk(const struct pack_body *b, uint32_t n, struct span plain, struct buf *out)
@@ -119,53 +113,29 @@ uint32_t pack_seal_chunk(const struct pack_body *b, uint32_t n, struct span plai
 	assert(plain.bytes == pack_chunk_bytes(b->size, n));
 	size_t bound = ZSTD_compressBound(plain.bytes);
 
-	buf_reserve(out, bound + TAG_BYTES);
+	buf_reserve(out, bound + GCM_TAG_BYTES);
 	uint8_t *stored = (uint8_t *)out->at + out->bytes;
 	size_t bytes = ZSTD_compress(stored, bound, plain.at, plain.bytes, COMPRESSION_LEVEL);
-	EVP_CIPHER_CTX *cipher = cipher_new(b, n, true);
-	int length;
 
-	require(!ZSTD_isError(bytes) &&
-		EVP_CipherUpdate(cipher, stored, &length, stored, (int)bytes) == 1 &&
-		EVP_CipherFinal_ex(cipher, stored + bytes, &length) == 1 &&
-		EVP_CIPHER_CTX_ctrl(cipher, EVP_CTRL_GCM_GET_TAG, TAG_BYTES, stored + bytes) == 1);
-	EVP_CIPHER_CTX_free(cipher);
-	out->bytes += bytes + TAG_BYTES;
-	return (uint32_t)(bytes + TAG_BYTES);
-}
-
-/* Writes all but the tag of `stored` to `ret`, decrypted. Returns false if the tag is wrong. */
-static bool decrypt(const struct pack_body *b, uint32_t n, struct span stored, uint8_t *ret)
-{
-	EVP_CIPHER_CTX *cipher = cipher_new(b, n, false);
-	size_t bytes = stored.bytes - TAG_BYTES;
-	uint8_t tag[TAG_BYTES];
-	int length;
-
-	memcpy(tag, stored.at + bytes, TAG_BYTES);
-	require(EVP_CipherUpdate(cipher, ret, &length, (const uint8_t *)stored.at, (int)bytes) ==
-			1 &&
-		EVP_CIPHER_CTX_ctrl(cipher, EVP_CTRL_GCM_SET_TAG, TAG_BYTES, tag) == 1);
-	bool is_authentic = EVP_CipherFinal_ex(cipher, ret + bytes, &length) == 1;
-
-	EVP_CIPHER_CTX_free(cipher);
-	return is_authentic;
+	require(!ZSTD_isError(bytes) && apply_chunk_cipher(b, n, stored, bytes, true));
+	out->bytes += bytes + GCM_TAG_BYTES;
+	return (uint32_t)(bytes + GCM_TAG_BYTES);
 }
 
 int pack_open_chunk(const struct pack_body *b, uint32_t n, struct span stored, struct buf *out)
 {
-	if (n >= pack_chunk_count(b->size) || stored.bytes <= TAG_BYTES ||
-	    stored.bytes > COMPRESSED_MAX_BYTES + TAG_BYTES)
+	if (n >= pack_chunk_count(b->size) || stored.bytes <= GCM_TAG_BYTES ||
+	    stored.bytes > COMPRESSED_MAX_BYTES + GCM_TAG_BYTES)
 		return ERR_CORRUPT;
-	size_t expected = pack_chunk_bytes(b->size, n);
-	uint8_t *compressed = mem_alloc(stored.bytes);
+	size_t expected = pack_chunk_bytes(b->size, n), bytes = stored.bytes - GCM_TAG_BYTES;
+	uint8_t *compressed = g_memdup2(stored.at, stored.bytes);
 
 	buf_reserve(out, expected + 1);
-	bool is_intact = decrypt(b, n, stored, compressed) &&
-			 ZSTD_decompress(out->at + out->bytes, expected, compressed,
-					 stored.bytes - TAG_BYTES) == expected;
+	bool is_intact =
+		apply_chunk_cipher(b, n, compressed, bytes, false) &&
+		ZSTD_decompress(out->at + out->bytes, expected, compressed, bytes) == expected;
 
-	free(compressed);
+	g_free(compressed);
 	if (!is_intact)
 		return ERR_CORRUPT;
 	out->bytes += expected;
