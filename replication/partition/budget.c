@@ -49,8 +49,7 @@ static void forget_idle_accounts(struct partition *p, uint64_t now_ms)
 
 		if (!is_idle(a, now_ms) || is_busy(p, a))
 			continue;
-		if (a->state == ACCOUNT_LOADED)
-			accounts_unindex(&p->accounts, a);
+		accounts_unindex(&p->accounts, a);
 		g_hash_table_iter_remove(&it);
 		account_free(&a);
 	}

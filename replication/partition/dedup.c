@@ -19,8 +19,16 @@ struct dedup_row {
 };
 
 struct dedup {
-	GHashTable *rows; /* client id -> struct dedup_row */
+	GHashTable *rows;         /* client id -> struct dedup_row */
+	struct dedup_row *recent; /* the last that was put; or NULL */
 };
+
+static struct dedup_row *find_row(const struct dedup *d, const client_id *c)
+{
+	if (d->recent != NULL && memcmp(&d->recent->client, c, sizeof(*c)) == 0)
+		return d->recent;
+	return g_hash_table_lookup(d->rows, c);
+}
 
 static void row_drop_result(struct dedup_row *row)
 {
@@ -58,7 +66,7 @@ void dedup_free(struct dedup **d)
 enum dedup_answer dedup_look(const struct dedup *d, client_id c, uint64_t number,
 			     struct span *result)
 {
-	const struct dedup_row *row = g_hash_table_lookup(d->rows, &c);
+	const struct dedup_row *row = find_row(d, &c);
 
 	if (row == NULL)
 		return DEDUP_UNKNOWN;
@@ -74,7 +82,7 @@ enum dedup_answer dedup_look(const struct dedup *d, client_id c, uint64_t number
 
 bool dedup_was_named(struct dedup *d, client_id c)
 {
-	struct dedup_row *row = g_hash_table_lookup(d->rows, &c);
+	struct dedup_row *row = find_row(d, &c);
 	bool named = row != NULL && row->named;
 
 	if (row != NULL)
@@ -84,7 +92,7 @@ bool dedup_was_named(struct dedup *d, client_id c)
 
 static struct dedup_row *row_for(struct dedup *d, client_id c)
 {
-	struct dedup_row *row = g_hash_table_lookup(d->rows, &c);
+	struct dedup_row *row = find_row(d, &c);
 
 	if (row != NULL)
 		return row;
@@ -100,6 +108,7 @@ void dedup_put(struct dedup *d, client_id c, uint64_t number, struct span result
 {
 	struct dedup_row *row = row_for(d, c);
 
+	d->recent = row;
 	if (number < row->number)
 		return;
 	row->number = number;
@@ -132,6 +141,7 @@ static gboolean row_is_old(gpointer key, gpointer value, gpointer data)
 
 void dedup_age(struct dedup *d, uint64_t before_ms)
 {
+	d->recent = NULL;
 	g_hash_table_foreach_remove(d->rows, row_is_old, &before_ms);
 }
 

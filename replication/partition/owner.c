@@ -60,6 +60,8 @@ static void publish(struct loop *l, void *data)
 		struct batch *b = o->logged;
 
 		o->logged = b->logged_next;
+		if (o->logged != NULL)
+			partition_prefetch(o->logged->partition);
 		partition_on_logged(b->partition, b, b->write.result);
 	}
 }

@@ -86,9 +86,6 @@ struct partition {
 	partition_id id;
 	struct owner *owner;
 
-	struct replica replica;
-	struct configuration heard;      /* while it was starting */
-	struct configuration remembered; /* the newest that it adopted before its start */
 	struct accounts accounts;
 	GHashTable *system_names; /* read_account.c: identifier -> account in this partition */
 	struct dedup *dedup;
@@ -117,6 +114,7 @@ struct partition {
 	struct tail tail;         /* W3 */
 	struct entry_group group; /* of what is applied */
 	log_seq apply_next;       /* the first that is not applied */
+	bool is_applying_late;    /* R3: committed entries wait for partition_apply_late() */
 	struct log_keep keep;
 	bool truncating;
 	log_seq truncated; /* the log on the disk, up to here at least */
@@ -140,19 +138,25 @@ struct partition {
 	bool dedup_unreadable;        /* a row could not be read: what it says is not known */
 	struct partition *next_ready; /* in one of the owner's lists */
 	bool ready;
-	struct partition_lead lead; /* partition_lead.c */
-	struct log_fetch *fetches;  /* partition_send.c: readers at the log for a peer */
-	struct snapshot *snapshot;  /* snapshot.h */
-	uint64_t unwanted_ms;       /* since when others have it all; 0: this copy is needed */
-	uint64_t made_room_ms;      /* when a copy was dropped for its room; 0: never */
-	bool settled;               /* node_partition_settled() was told */
-	bool stopped;               /* its log or state is damaged: answers UNAVAILABLE */
-	bool abandoned;             /* ... and what was in flight has been answered */
-	struct partition_restart restart;
+	struct log_fetch *fetches; /* partition_send.c: readers at the log for a peer */
+	struct snapshot *snapshot; /* snapshot.h */
+	uint64_t unwanted_ms;      /* since when others have it all; 0: this copy is needed */
+	uint64_t made_room_ms;     /* when a copy was dropped for its room; 0: never */
+	bool settled;              /* node_partition_settled() was told */
+	bool stopped;              /* its log or state is damaged: answers UNAVAILABLE */
+	bool abandoned;            /* ... and what was in flight has been answered */
 
 	/* The scrubber and the repair threads write these. */
 	_Atomic bool must_truncate;       /* the log has an unreadable entry */
 	_Atomic uint64_t paused_until_ms; /* no change is evaluated before; 0: no pause */
+
+	struct partition_restart restart;
+	struct partition_lead lead; /* partition_lead.c */
+
+	/* partition_prefetch() ends within the replica. */
+	struct replica replica;
+	struct configuration heard;      /* while it was starting */
+	struct configuration remembered; /* the newest that it adopted before its start */
 };
 
 /* What the disk holds of it at start: `entries` (owned from here) are those above C, in order. */
@@ -193,6 +197,8 @@ void partition_turn(struct partition *p);
 void partition_on_answer(struct partition *p, const struct coordinator_answer *a);
 /* A configuration that was heard of: a hint. */
 void partition_on_news(struct partition *p, const struct configuration *c);
+/* Prefetches what a step of the replica reads. */
+void partition_prefetch(const struct partition *p);
 /* What another node's replica says, or asks (streams.h, PEER_LEAVE); it stays the caller's. */
 void partition_take_message(struct partition *p, const struct replica_message *m);
 void partition_take_leave(struct partition *p, const struct transport_message *m);

@@ -280,6 +280,7 @@ static void let_go(struct partition *p, struct batch *b)
 
 static void publish_batch(struct partition *p, struct batch *b)
 {
+	batch_prefetch(b);
 	p->flight_first = b->next;
 	if (b->evaluated) {
 		partition_report_changes(p, b);
@@ -308,6 +309,7 @@ static void apply_from_tail(struct partition *p, log_seq seq)
 	struct log_entry *e = tail_at(&p->tail, seq);
 
 	assert(e != NULL); /* W3 */
+	log_entry_prefetch(tail_at(&p->tail, p->apply_next));
 	apply_entry(p, e, NULL);
 	if (seq.v <= p->replay_to)
 		CRASH_POINT("recovery.replayed");
@@ -315,6 +317,7 @@ static void apply_from_tail(struct partition *p, log_seq seq)
 
 void partition_apply(struct partition *p, log_seq to)
 {
+	p->is_applying_late = false;
 	while (p->apply_next.v <= to.v) {
 		struct batch *b = p->flight_first;
 		log_seq seq = p->apply_next;
@@ -402,6 +405,7 @@ void partition_give_up_flight(struct partition *p)
 
 void partition_abandon(struct partition *p)
 {
+	partition_apply_late(p);
 	p->stopped = true;
 	p->abandoned = true;
 	/* They stay in flight: the log writer has them, and what they point to is gone. */

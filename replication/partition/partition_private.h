@@ -63,6 +63,8 @@ void partition_submit(struct partition *p, struct batch *b, bool evaluated);
 void partition_propose(struct partition *p, const struct replica_out *out);
 /* Committed up to here. */
 void partition_apply(struct partition *p, log_seq to);
+/* A follower applies the committed entries that it has put off (R3). */
+void partition_apply_late(struct partition *p);
 /* R8: all that is in flight is answered NOT_LEADER; its entries stay in the tail. */
 void partition_give_up_flight(struct partition *p);
 /* Batches that changed nothing, and waited for a lease. */

@@ -15,6 +15,7 @@
 #include "storage/base/domain_filter.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/loop.h"
+#include "storage/base/prefetch.h"
 #include "storage/change/directory.h"
 #include "storage/change/outbox.h"
 #include "storage/change/upload_table.h"
@@ -58,6 +59,7 @@ static void on_written(struct log_write *lw, void *receiver)
 	int rc = lw->result;
 
 	(void)receiver;
+	partition_prefetch(p);
 	write_free(w);
 	if (rc != OK) {
 		node_disk_failed(p->owner->node, rc);
@@ -170,8 +172,43 @@ static void drop(struct partition *p)
 		partition_step(p, &(struct replica_input){ .kind = INPUT_NOT_INSTALLED });
 }
 
+/* Returns true for the inputs of normal replication, none of which changes the replica's role. */
+static bool is_routine(const struct replica_input *in)
+{
+	return (in->kind == INPUT_MESSAGE && in->message->config.leader.v == 0) || /* R19 */
+	       (in->kind == INPUT_WRITTEN && in->adopted == 0) || in->kind == INPUT_PROPOSE;
+}
+
+/* R3: nobody reads from a follower, and entries cost less if they are applied in a row. */
+static bool may_apply_late(const struct partition *p, const struct replica_input *in, log_seq to)
+{
+	enum { LATE_ENTRIES_MAX = 64, LATE_ENTRY_MAX_BYTES = 512 };
+
+	if (!is_routine(in) || p->replica.state != REPLICA_FOLLOWING ||
+	    p->replica.config.learner.v == p->replica.self.v ||
+	    to.v >= p->apply_next.v + LATE_ENTRIES_MAX)
+		return false;
+	if (in->kind != INPUT_MESSAGE)
+		return p->is_applying_late;
+	return in->message->count == 1 && in->message->entries[0]->bytes <= LATE_ENTRY_MAX_BYTES;
+}
+
+void partition_apply_late(struct partition *p)
+{
+	if (p->is_applying_late)
+		partition_apply(p, p->replica.applying);
+}
+
+/* After a routine input, only waiting requests can have become ready. The tick covers the rest. */
+static bool needs_turn(const struct partition *p, const struct replica_input *in)
+{
+	return !is_routine(in) || p->ops_first != NULL || p->chunks_first != NULL ||
+	       p->reads_first != NULL || p->unproven != NULL || p->renumber != NULL;
+}
+
 /* In the order of its fields. */
-static void carry_out(struct partition *p, const struct replica_out *out)
+static void carry_out(struct partition *p, const struct replica_input *in,
+		      const struct replica_out *out)
 {
 	struct coordinator *c = p->owner->node->coordinator;
 
@@ -195,7 +232,9 @@ static void carry_out(struct partition *p, const struct replica_out *out)
 		p->restart.open_swaps++;
 		c->swap(c, p->id, &out->wanted);
 	}
-	if (out->apply)
+	if (out->apply && may_apply_late(p, in, out->to))
+		p->is_applying_late = true;
+	else if (out->apply)
 		partition_apply(p, out->to);
 	if (out->stream)
 		snapshot_send(p, out->stream_to, out->transfer); /* busy: it asks again */
@@ -205,20 +244,28 @@ static void carry_out(struct partition *p, const struct replica_out *out)
 		drop(p);
 	if (out->recovered)
 		partition_has_recovered(p);
-	owner_ready(p->owner, p);
+	if (out->recovered || needs_turn(p, in))
+		owner_ready(p->owner, p);
+}
+
+void partition_prefetch(const struct partition *p)
+{
+	prefetch(p, offsetof(struct partition, replica.log.runs[2]));
 }
 
 void partition_step(struct partition *p, struct replica_input *in)
 {
 	struct replica_out out;
 
+	if (!is_routine(in))
+		partition_apply_late(p);
 	/* The loop's own time may be older than a promise that was made meanwhile. Entries are
 	 * applied within another step, whose time is recent enough. */
 	in->now_ms = in->kind == INPUT_APPLIED ? p->replica.now_ms : clock_boot_ms();
 	if (in->kind == INPUT_WRITTEN)
 		p->restart.written_ticket = in->ticket;
 	replica_step(&p->replica, in, &out);
-	carry_out(p, &out);
+	carry_out(p, in, &out);
 	partition_settle_if_known(p);
 }
 
@@ -227,7 +274,7 @@ void partition_start_replica(struct partition *p, const struct replica_start *s)
 	struct replica_out out;
 
 	replica_start(&p->replica, s, &out);
-	carry_out(p, &out);
+	carry_out(p, &(struct replica_input){ .kind = INPUT_TICK }, &out);
 }
 
 /* ---- what others say ---- */

@@ -130,6 +130,16 @@ void streams_flush(struct streams *s, node_id peer)
 
 /* ---- receiving ---- */
 
+/* `items` may be empty. */
+static void prefetch_partition_of(const struct owner *o, struct span items)
+{
+	partition_id p;
+
+	if (replica_stream_peek(items, &p) && p.v < o->node->partition_count &&
+	    o->partitions[p.v] != NULL)
+		partition_prefetch(o->partitions[p.v]);
+}
+
 static int take_stream(struct streams *s, const struct transport_message *m)
 {
 	const struct owner *o = s->owner;
@@ -141,6 +151,7 @@ static int take_stream(struct streams *s, const struct transport_message *m)
 		rc = replica_stream_get(&items, &s->incoming, &w);
 		if (rc != OK)
 			break;
+		prefetch_partition_of(o, items);
 		w.message.from = m->node;
 		w.message.to.v = o->node->db->identity.node;
 		if (w.partition.v >= o->node->partition_count)

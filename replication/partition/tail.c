@@ -5,7 +5,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-enum { TAIL_CAPACITY_MIN = 16 };
+enum { TAIL_CAPACITY_MIN = 16, TAIL_PREFETCH_ENTRIES = 8 };
 
 static struct log_entry **slot(const struct tail *t, uint64_t seq)
 {
@@ -58,6 +58,7 @@ static void forget(struct tail *t, uint64_t seq)
 void tail_drop(struct tail *t, log_seq seq)
 {
 	while (t->count > 0 && t->first <= seq.v) {
+		__builtin_prefetch(*slot(t, t->first + TAIL_PREFETCH_ENTRIES));
 		forget(t, t->first);
 		t->first++;
 	}

@@ -221,7 +221,6 @@ struct replica {
 	uint64_t swap_counter;
 
 	/* The log. */
-	struct log_versions log; /* log.last: proposed, or written down, or on its way there */
 	log_seq durable;
 	log_seq committed;
 	log_seq applied;     /* handed out and done */
@@ -283,6 +282,9 @@ struct replica {
 	unsigned passed_over_again; /* ... and how often before, one after the other */
 	node_id target; /* R10; before HANDING_OVER: as soon as the coordinator answers */
 	uint64_t hand_over_ms;
+
+	/* Last, because it is large and most of it is rarely used. */
+	struct log_versions log; /* log.last: proposed, or written down, or on its way there */
 };
 
 /* What the disk holds at start, beside the versions of the log's entries. */

@@ -164,6 +164,16 @@ static bool get_append(struct span *in, struct arena *a, struct replica_wire *w)
 	return true;
 }
 
+bool replica_stream_peek(struct span items, partition_id *ret)
+{
+	uint64_t head;
+
+	if (!get(&items, 2 * UINT16_MAX + 1, &head))
+		return false;
+	ret->v = (uint16_t)(head / 2);
+	return true;
+}
+
 int replica_stream_get(struct span *items, struct arena *a, struct replica_wire *ret)
 {
 	struct replica_wire w = { .message.is_steady = true };

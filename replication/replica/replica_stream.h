@@ -35,5 +35,7 @@ int replica_stream_unpack(struct span in, struct arena *a, struct span *ret);
 /* Takes the first item from *items, which is not empty. The caller fills in `from` and `to`, and
  * calls replica_wire_release(). OK or ERR_BAD_INPUT. */
 int replica_stream_get(struct span *items, struct arena *a, struct replica_wire *ret);
+/* Finds the partition of the first item. Returns false if there is none. */
+bool replica_stream_peek(struct span items, partition_id *ret);
 
 #endif

@@ -12,8 +12,6 @@ enum { ARENA_BLOCK_BYTES = 2048, ARENA_KEEP_BYTES = 16 * 1024, ARENA_ALIGN_BYTES
 struct arena_block {
 	struct arena_block *next;
 	size_t capacity;
-	size_t used;
-	size_t pad;
 	char bytes[];
 };
 static_assert(sizeof(struct arena_block) % ARENA_ALIGN_BYTES == 0, "the first byte is aligned");
@@ -43,6 +41,7 @@ void arena_free(struct arena *a)
 		a->blocks = b->next;
 		free(b);
 	}
+	a->left_bytes = 0;
 	a->used_bytes = 0;
 }
 
@@ -62,8 +61,8 @@ void arena_reset(struct arena *a)
 		a->blocks = b->next;
 		free(b);
 	}
-	if (a->blocks != NULL)
-		a->blocks->used = 0;
+	a->left_bytes = a->blocks == NULL ? 0 : a->blocks->capacity;
+	a->next = a->blocks == NULL ? NULL : a->blocks->bytes;
 	a->used_bytes = 0;
 }
 
@@ -77,17 +76,20 @@ static void add_block(struct arena *a, size_t bytes)
 	struct arena_block *b = mem_alloc(sizeof(*b) + capacity);
 	*b = (struct arena_block){ .next = a->blocks, .capacity = capacity };
 	a->blocks = b;
+	a->next = b->bytes;
+	a->left_bytes = capacity;
 }
 
 void *arena_alloc(struct arena *a, size_t bytes)
 {
 	assert(bytes < (size_t)1 << 40);
 	bytes = (bytes + ARENA_ALIGN_BYTES - 1) & ~(size_t)(ARENA_ALIGN_BYTES - 1);
-	if (a->blocks == NULL || a->blocks->capacity - a->blocks->used < bytes)
+	if (a->blocks == NULL || a->left_bytes < bytes)
 		add_block(a, bytes);
 
-	void *at = a->blocks->bytes + a->blocks->used;
-	a->blocks->used += bytes;
+	void *at = a->next;
+	a->next += bytes;
+	a->left_bytes -= bytes;
 	a->used_bytes += bytes;
 	return at;
 }

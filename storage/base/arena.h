@@ -12,7 +12,9 @@ struct arena_block;
 
 struct arena {
 	struct arena_block *blocks; /* newest first */
-	size_t used_bytes;          /* since the last reset */
+	char *next;                 /* the unused part of the newest block */
+	size_t left_bytes;
+	size_t used_bytes;     /* since the last reset */
 	ProtobufCAllocator pb; /* hand &a->pb to protobuf-c's unpack; never free what it made */
 };
 

@@ -1,8 +1,8 @@
 /* inbox.c: a stack that producers push whole chains on and the consumer takes as a whole.
  *
  * Invariants:
- *   IN1  `newest` links from the newest message to the oldest, so a chain is turned round once when
- *        it is pushed and once when it is taken; there is no pop of one message, hence no ABA.
+ *   IN1  `newest` links whole lists, from the newest to the oldest, so neither side walks over the
+ *        messages; there is no pop of one list, hence no ABA.
  *   IN2  `count` is never below the messages in the chain: a place is taken before the push and
  *        given back after the take.
  *   IN3  no wake-up is lost: a producer pushes, then reads `asleep`; the consumer sets `asleep`,
@@ -10,11 +10,15 @@
  *        other. */
 #include "storage/base/inbox.h"
 
+#include "storage/base/prefetch.h"
+
 #include <assert.h>
 #include <linux/futex.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
+
+enum { MESSAGE_PREFETCH_BYTES = 256 }; /* a message and the request that contains it */
 
 void message_list_put(struct message_list *l, struct message *m)
 {
@@ -36,6 +40,8 @@ struct message *message_list_take(struct message_list *l)
 	l->first = m->next;
 	if (l->first == NULL)
 		l->last = NULL;
+	else
+		prefetch(l->first, MESSAGE_PREFETCH_BYTES);
 	l->count--;
 	return m;
 }
@@ -55,23 +61,13 @@ void inbox_init(struct inbox *b, size_t capacity, void *receiver, void (*wake)(v
 
 /* ---- producers ---- */
 
-static struct message *chain_reverse(struct message *m)
-{
-	struct message *turned = NULL;
-
-	while (m != NULL) {
-		struct message *next = m->next;
-
-		m->next = turned;
-		turned = m;
-		m = next;
-	}
-	return turned;
-}
-
 static void inbox_wake(struct inbox *b)
 {
-	if (atomic_load(&b->asleep) == 0 || atomic_exchange(&b->asleep, 0) == 0)
+	uint32_t wanted = atomic_load(&b->asleep);
+
+	if (wanted > 1 && inbox_length(b) < wanted)
+		return;
+	if (wanted == 0 || atomic_exchange(&b->asleep, 0) == 0)
 		return; /* awake, or another producer wakes it */
 	if (b->wake != NULL)
 		b->wake(b->wake_data);
@@ -82,13 +78,13 @@ static void inbox_wake(struct inbox *b)
 /* The places are taken already, and the list is not empty. */
 static void inbox_push(struct inbox *b, struct message_list *l)
 {
-	struct message *oldest = l->first;
-	struct message *newest = l->last;
+	struct message *first = l->first;
 
+	first->last = l->last;
+	first->count = l->count;
 	*l = (struct message_list){ 0 };
-	chain_reverse(oldest);
-	oldest->next = atomic_load_explicit(&b->newest, memory_order_relaxed);
-	while (!atomic_compare_exchange_weak(&b->newest, &oldest->next, newest))
+	first->older_list = atomic_load_explicit(&b->newest, memory_order_relaxed);
+	while (!atomic_compare_exchange_weak(&b->newest, &first->older_list, first))
 		;
 }
 
@@ -166,10 +162,13 @@ struct message_list inbox_take(struct inbox *b)
 
 	if (atomic_load_explicit(&b->newest, memory_order_relaxed) == NULL)
 		return l; /* spares the empty inbox an atomic exchange */
-	l.last = atomic_exchange(&b->newest, NULL);
-	l.first = chain_reverse(l.last);
-	for (struct message *m = l.first; m != NULL; m = m->next)
-		l.count++;
+	for (struct message *m = atomic_exchange(&b->newest, NULL); m != NULL; m = m->older_list) {
+		if (l.first == NULL)
+			l.last = m->last;
+		m->last->next = l.first;
+		l.first = m;
+		l.count += m->count;
+	}
 	size_t before = atomic_fetch_sub_explicit(&b->count, l.count, memory_order_relaxed);
 	assert(before >= l.count); /* IN2 */
 	return l;
@@ -222,6 +221,18 @@ bool inbox_wait(struct inbox *b, int64_t timeout_ms)
 			return inbox_has_some(b); /* early by a spurious wake-up at worst */
 	}
 	return true;
+}
+
+bool inbox_wait_for_many(struct inbox *b, uint32_t count, int64_t timeout_us)
+{
+	struct timespec ts = { timeout_us / 1000000, timeout_us % 1000000 * 1000 };
+
+	assert(b->wake == NULL && count > 0);
+	atomic_store(&b->asleep, count);
+	if (atomic_load(&b->newest) == NULL || inbox_length(b) < count) /* IN3 */
+		syscall(SYS_futex, &b->asleep, FUTEX_WAIT_PRIVATE, count, &ts, NULL, 0);
+	inbox_woke(b);
+	return inbox_has_some(b);
 }
 
 void inbox_drop(struct inbox *b)

@@ -20,6 +20,10 @@ struct message {
 	/* Called instead of deliver() when the receiver is gone for good (shutting down). NULL:
 	 * there is nothing to free. */
 	void (*drop)(struct message *m);
+
+	/* The inbox's own, in the first message of a list that was pushed. */
+	struct message *older_list, *last;
+	size_t count;
 };
 
 /* {0} is empty. First in, first out. */
@@ -41,9 +45,9 @@ struct inbox {
 	void *wake_data;
 
 	/* Shared, a cache line of their own. */
-	_Alignas(64) _Atomic(struct message *) newest; /* linked from the newest to the oldest */
+	_Alignas(64) _Atomic(struct message *) newest; /* the first message of the newest list */
 	_Atomic size_t count;                          /* taken places, reserved ones included */
-	_Atomic uint32_t asleep;                       /* 1: the consumer needs a wake-up */
+	_Atomic uint32_t asleep;                       /* the count that wakes it; 0: awake */
 };
 
 /* `wake` makes the consumer look again, from any thread, and is called only when it sleeps. */
@@ -77,6 +81,8 @@ size_t inbox_deliver(struct inbox *b);
 /* Sleep until there is something, for at most `timeout_ms` (-1: without end; 0: just look).
  * True if there is something to take. Only for an inbox without `wake`. */
 bool inbox_wait(struct inbox *b, int64_t timeout_ms);
+/* As inbox_wait(), but only `count` messages end the sleep early. */
+bool inbox_wait_for_many(struct inbox *b, uint32_t count, int64_t timeout_us);
 /* For a consumer that sleeps elsewhere (epoll): announce it. False: there is something, do not
  * sleep. Afterwards, however it woke up, it calls inbox_woke(). */
 bool inbox_may_sleep(struct inbox *b);

@@ -49,6 +49,7 @@ static void make_tables(struct account *a)
 {
 	a->by_name = g_tree_new_full(compare_names, NULL, NULL, mailbox_free);
 	a->by_id = g_hash_table_new(g_int64_hash, g_int64_equal);
+	a->changed = NULL;
 	a->kept = NULL;
 	a->subscriptions = g_tree_new_full(compare_names, NULL, g_free, NULL);
 	a->declined = g_tree_new_full(compare_names, NULL, g_free, NULL);
@@ -112,6 +113,8 @@ void account_set_absent(struct account *a)
 
 struct mailbox *account_mailbox(const struct account *a, mailbox_id id)
 {
+	if (a->changed != NULL && a->changed->id.v == id.v)
+		return a->changed;
 	return g_hash_table_lookup(a->by_id, &id.v);
 }
 
@@ -326,6 +329,7 @@ void account_remove_mailbox(struct account *a, struct mailbox *m)
 	metadata_remove_mailbox(a->metadata, m->id.v);
 	if (a->kept == m)
 		a->kept = NULL;
+	a->changed = NULL;
 	g_hash_table_remove(a->by_id, &m->id.v);
 	a->names_bytes -= weight_of(m->name);
 	g_tree_remove(a->by_name, m->name);

@@ -115,8 +115,9 @@ struct account {
 	bool names_in_flight; /* a batch that changes names is in flight: nothing else meanwhile */
 	GTree *by_name;       /* char * -> struct mailbox *; owns them */
 	GHashTable *by_id;    /* uint64_t * -> struct mailbox * */
-	struct mailbox *kept; /* of these: with what was deleted lately (kept.h); or NULL */
-	GTree *subscriptions; /* char * -> char *; owns them */
+	struct mailbox *changed; /* of these: the last that an op changed; or NULL */
+	struct mailbox *kept;    /* of these: with what was deleted lately (kept.h); or NULL */
+	GTree *subscriptions;    /* char * -> char *; owns them */
 	GTree *declined;    /* likewise: mailboxes that others share, and it does not want to see */
 	GTree *shares;      /* char * -> struct share_note *; owns them */
 	size_t names_bytes; /* of all four, as ACCOUNT_NAMES_MAX_BYTES counts */

@@ -42,6 +42,7 @@ void accounts_forget(struct accounts *a)
 	GHashTableIter it;
 	gpointer value;
 
+	a->recent = NULL;
 	g_hash_table_iter_init(&it, a->by_name);
 	while (g_hash_table_iter_next(&it, NULL, &value)) {
 		struct account *one = value;
@@ -54,6 +55,8 @@ void accounts_forget(struct accounts *a)
 
 struct account *accounts_find(const struct accounts *a, const char *name)
 {
+	if (a->recent != NULL && strcmp(a->recent->name, name) == 0)
+		return a->recent;
 	return g_hash_table_lookup(a->by_name, name);
 }
 
@@ -66,11 +69,15 @@ struct account *accounts_get(struct accounts *a, const char *name, uint64_t now_
 		g_hash_table_insert(a->by_name, one->name, one);
 	}
 	one->used_ms = now_ms;
+	if (one->state == ACCOUNT_LOADED)
+		a->recent = one;
 	return one;
 }
 
 struct account *accounts_by_id(const struct accounts *a, account_id id)
 {
+	if (a->recent != NULL && a->recent->id.v == id.v && a->recent->state == ACCOUNT_LOADED)
+		return a->recent;
 	return id.v == 0 ? NULL : g_hash_table_lookup(a->by_id, &id.v);
 }
 
@@ -82,5 +89,8 @@ void accounts_index(struct accounts *a, struct account *one)
 
 void accounts_unindex(struct accounts *a, struct account *one)
 {
-	g_hash_table_remove(a->by_id, &one->id.v);
+	if (a->recent == one)
+		a->recent = NULL;
+	if (one->state == ACCOUNT_LOADED)
+		g_hash_table_remove(a->by_id, &one->id.v);
 }

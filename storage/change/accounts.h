@@ -27,8 +27,9 @@ struct partition_values {
 };
 
 struct accounts {
-	GHashTable *by_name;            /* char * -> struct account *; owns them */
-	GHashTable *by_id;              /* the loaded ones: uint64_t * -> struct account * */
+	GHashTable *by_name;    /* char * -> struct account *; owns them */
+	GHashTable *by_id;      /* the loaded ones: uint64_t * -> struct account * */
+	struct account *recent; /* the last loaded one that accounts_get() returned; or NULL */
 	struct partition_values values; /* committed */
 	struct partition_values work;   /* of the batch in evaluation or in flight */
 	struct threads *threads;        /* committed */

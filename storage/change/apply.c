@@ -70,6 +70,7 @@ int apply_to_work(struct evaluation *e, const Tm__Record *r)
 	int rc = m == NULL ? ERR_CORRUPT : apply_to_pages(eval_work(e, m), id, r);
 
 	if (rc == OK) {
+		a->changed = m;
 		eval_touch_account(e, a, false);
 		raise_number(a, number_by_mailbox(&m->work->counters));
 	}

@@ -2,13 +2,15 @@
 
 #include "storage/base/encode.h"
 #include "storage/base/mem.h"
+#include "storage/base/prefetch.h"
+#include "storage/change/account.h"
 #include "storage/change/threads.h"
 
 #include <assert.h>
 #include <stdlib.h>
 
 enum {
-	BATCH_POOL_MAX = 64,
+	BATCH_POOL_MAX = 256,        /* each busy partition has a batch in flight */
 	ENTRY_OVERHEAD_BYTES = 1024, /* of the entry around its changes */
 	CHANGE_OVERHEAD_BYTES = 16,  /* tag and length of one */
 };
@@ -20,8 +22,10 @@ struct batch *batch_take(struct batch_pool *pool, struct partition *p, partition
 	if (b != NULL) {
 		pool->first = b->next;
 		pool->count--;
+		prefetch(pool->first, offsetof(struct batch, ops) + sizeof(b->ops[0]));
 	} else {
-		b = mem_zalloc(1, sizeof(*b));
+		b = mem_alloc(sizeof(*b));
+		memset(b, 0, offsetof(struct batch, ops));
 		arena_init(&b->arena);
 		b->threads = threads_new();
 	}
@@ -76,6 +80,22 @@ void batch_pool_free(struct batch_pool *pool)
 		batch_destroy(b);
 	}
 	pool->count = 0;
+}
+
+void batch_prefetch(const struct batch *b)
+{
+	enum { RECORDS_BYTES = 768, JOB_BYTES = 256 };
+
+	prefetch(b, offsetof(struct batch, ops) + sizeof(b->ops[0]));
+	prefetch(b->changes, sizeof(b->changes[0]));
+	prefetch(b->arena.blocks, RECORDS_BYTES);
+	log_entry_prefetch(b->sealed);
+	if (b->op_count > 0)
+		prefetch(b->ops[0].job, JOB_BYTES);
+	if (b->touched != NULL)
+		prefetch(b->touched, sizeof(*b->touched));
+	if (b->touched_accounts != NULL)
+		prefetch(b->touched_accounts, sizeof(*b->touched_accounts));
 }
 
 bool batch_is_full(const struct batch *b)

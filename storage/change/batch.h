@@ -33,9 +33,7 @@ struct batch {
 
 	struct arena arena; /* records, results */
 	Tm__LogEntry entry;
-	Tm__Change *changes[BATCH_OPS_MAX];
-	ProtobufCBinaryData encoded[BATCH_OPS_MAX]; /* each change, but for large ones: */
-	bool has_large;      /* these are encoded when it is sealed, to be copied once only */
+	bool has_large;      /* a change is missing in `encoded`; sealing encodes it */
 	bool is_closed;      /* it takes no more ops, whatever room is left */
 	size_t packed_bytes; /* of the changes so far, without the entry's own few bytes */
 	bool evaluated;      /* not only chunks: W1 */
@@ -45,7 +43,6 @@ struct batch {
 
 	struct threads *threads; /* what its ops add to the partition's */
 
-	struct batch_op ops[BATCH_OPS_MAX];
 	unsigned op_count;
 	struct notice *notices, **notices_end; /* for after the commit (notice.h); in the arena */
 
@@ -54,6 +51,11 @@ struct batch {
 	Tm__EntryPiece
 		*piece; /* what is sealed instead of `entry` (entry_group.h); NULL: all of it */
 	struct log_entry *sealed;
+
+	/* Last, and not cleared: most batches use only the first element of each. */
+	struct batch_op ops[BATCH_OPS_MAX];
+	Tm__Change *changes[BATCH_OPS_MAX];
+	ProtobufCBinaryData encoded[BATCH_OPS_MAX]; /* except large ones, to copy them only once */
 };
 
 struct batch_pool {
@@ -65,6 +67,8 @@ struct batch *batch_take(struct batch_pool *pool, struct partition *p, partition
 void batch_give_back(struct batch_pool *pool, struct batch *b);
 void batch_pool_free(struct batch_pool *pool);
 
+/* Prefetches what committing a batch of one op reads. */
+void batch_prefetch(const struct batch *b);
 bool batch_is_full(const struct batch *b);
 /* Bytes of records that still fit. */
 size_t batch_room(const struct batch *b);

@@ -7,6 +7,7 @@
 #include "storage/base/err.h"
 #include "storage/base/huge_pool.h"
 #include "storage/base/mem.h"
+#include "storage/base/prefetch.h"
 #include "storage/log/wire_walk.h"
 
 #include <assert.h>
@@ -40,6 +41,14 @@ static struct log_entry *make(partition_id p, log_seq seq, uint64_t version, siz
 struct log_entry *log_entry_alloc(partition_id p, log_seq seq, uint64_t version, size_t bytes)
 {
 	return make(p, seq, version, bytes, 0);
+}
+
+void log_entry_prefetch(const struct log_entry *e)
+{
+	enum { FLAG_CHANGE_BYTES = 150 };
+
+	if (e != NULL)
+		prefetch(e, sizeof(*e) + FLAG_CHANGE_BYTES);
 }
 
 struct log_entry *log_entry_ref(struct log_entry *e)

@@ -48,6 +48,8 @@ struct log_entry *log_entry_join(const struct span parts[static 3], uint64_t sum
 /* The same, packed from the message. */
 struct log_entry *log_entry_pack(partition_id p, log_seq seq, uint64_t version,
 				 const Tm__LogEntry *e);
+/* Prefetches the entry, and its bytes if it is a typical flag change. Accepts NULL. */
+void log_entry_prefetch(const struct log_entry *e);
 struct log_entry *log_entry_ref(struct log_entry *e); /* returns e */
 void log_entry_unref(struct log_entry **e);           /* accepts NULL, leaves NULL */
 

@@ -14,6 +14,7 @@
 #include "storage/base/mem.h"
 #include "storage/base/metrics.h"
 #include "storage/base/mistakes.h"
+#include "storage/base/prefetch.h"
 #include "storage/base/thread.h"
 #include "storage/kv/room.h"
 #include "storage/log/log_bodies.h"
@@ -26,7 +27,7 @@
 #include <stdlib.h>
 
 enum { HOMES_MAX = 64 };
-enum { PACE_STEP_NANOSECONDS = 500 * 1000, PACE_STEPS = 4 };
+enum { PACE_MICROSECONDS = 2000 };
 
 /* What the newest batch, written or being written, makes of a partition's log. */
 struct track {
@@ -259,10 +260,21 @@ static void batch_join(struct log *l, struct message_list *writes)
 	}
 }
 
+/* Appends the write to *to, and prefetches what adding it to the batch will need. */
+static void prepare_write(struct log *l, struct log_write *w, struct message_list *to)
+{
+	message_list_put(to, &w->message);
+	if (w->count == 0)
+		return;
+	log_entry_prefetch(w->entries[0]);
+	prefetch(&l->tracks[w->partition.v], sizeof(struct track));
+	marks_prefetch(l->marks, w->partition);
+}
+
 /* Appends the writes in the inbox to *ret, except for those that it parks if `may_park`. */
 static void take_inbox(struct log *l, bool may_park, struct message_list *ret)
 {
-	struct message_list all = inbox_take(&l->inbox);
+	struct message_list all = inbox_take(&l->inbox), writes = { 0 };
 	uint64_t now_ms = clock_boot_ms();
 
 	for (struct message *m; (m = message_list_take(&all)) != NULL;) {
@@ -270,9 +282,12 @@ static void take_inbox(struct log *l, bool may_park, struct message_list *ret)
 			l->stop_seen = true;
 		else if (m == &l->run_ended)
 			l->has_run_ended = true;
-		else if (!may_park || !log_bodies_park(l->bodies, write_of(m), now_ms))
-			message_list_put(ret, m);
+		else
+			prepare_write(l, write_of(m), &writes);
 	}
+	for (struct message *m; (m = message_list_take(&writes)) != NULL;)
+		if (!may_park || !log_bodies_park(l->bodies, write_of(m), now_ms))
+			message_list_put(ret, m);
 }
 
 static void take_run(struct log *l)
@@ -492,15 +507,14 @@ static int64_t idle_ms(const struct log *l)
 		       : -1;
 }
 
-/* The writer sleeps outside its inbox while it waits for more writes, so they cost no wake-ups. */
+/* A write that arrives after a pause does not wait for others. */
 static void wait_for_writes(struct log *l)
 {
 	unsigned wanted = log_pace_wanted(&l->pace);
 
-	if (!inbox_wait(&l->inbox, idle_ms(l)))
-		return;
-	for (unsigned i = 0; i < PACE_STEPS && inbox_length(&l->inbox) < wanted; i++)
-		nanosleep(&(struct timespec){ .tv_nsec = PACE_STEP_NANOSECONDS }, NULL);
+	if (wanted == 0 || !log_bodies_is_empty(l->bodies) ||
+	    !inbox_wait_for_many(&l->inbox, wanted, PACE_MICROSECONDS))
+		(void)inbox_wait(&l->inbox, idle_ms(l));
 }
 
 static bool has_work(const struct log *l)

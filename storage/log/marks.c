@@ -9,6 +9,7 @@
 #include "storage/base/err.h"
 #include "storage/base/file.h"
 #include "storage/base/mem.h"
+#include "storage/base/prefetch.h"
 
 #include <assert.h>
 #include <fcntl.h>
@@ -254,6 +255,12 @@ bool marks_damaged(const struct marks *m, partition_id p)
 {
 	assert(p.v < m->partitions);
 	return m->marks[p.v].damaged;
+}
+
+void marks_prefetch(const struct marks *m, partition_id p)
+{
+	prefetch(&m->marks[p.v], sizeof(m->marks[0]));
+	prefetch(m->slots + (size_t)slot_of(p.v, 0) * SLOT_BYTES, (size_t)2 * SLOT_BYTES);
 }
 
 void marks_set(struct marks *m, partition_id p, struct log_pos pos)

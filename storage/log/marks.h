@@ -38,6 +38,8 @@ struct log_pos marks_get(const struct marks *m, partition_id p);
 bool marks_has(const struct marks *m, partition_id p);
 /* Both slots are damaged: what was acknowledged is not known. */
 bool marks_damaged(const struct marks *m, partition_id p);
+/* Prefetches the memory that marks_set() changes. */
+void marks_prefetch(const struct marks *m, partition_id p);
 /* Set it (lower, too: after a cut); marks_write() brings all that were set to the file. */
 void marks_set(struct marks *m, partition_id p, struct log_pos pos);
 /* OK; ERR_IO or ERR_NO_SPACE: they wait for the next call. */

@@ -113,6 +113,8 @@ static int cut_some(struct flusher *fl, struct cut *c, struct flush_state *s, ui
 	cut_use_visitors(c, &s->visitors);
 	while (rc == OK && n < s->cutting.count &&
 	       (bytes + cut_header_bytes(c) < FLUSH_BYTES || !cut_may_end(c))) {
+		if (n + 1 < s->cutting.count)
+			log_entry_prefetch(s->cutting.at[n + 1]);
 		rc = cut_add(c, s->cutting.at[n]);
 		bytes += s->cutting.at[n++]->bytes;
 	}

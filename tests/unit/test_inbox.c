@@ -45,7 +45,7 @@ static struct message *note_new(unsigned producer, uint64_t number)
 {
 	struct note *n = calloc(1, sizeof(*n));
 
-	*n = (struct note){ { NULL, note_deliver, note_drop }, producer, number };
+	*n = (struct note){ { .deliver = note_deliver, .drop = note_drop }, producer, number };
 	return &n->m;
 }
 
@@ -127,6 +127,36 @@ START_TEST(many_producers_one_sleeper)
 		pthread_join(p[i].thread, NULL);
 	ck_assert(!inbox_wait(&r.inbox, 0));
 	ck_assert(!inbox_wait(&r.inbox, 5));
+}
+END_TEST
+
+static void *offer_three(void *data)
+{
+	struct receiver *r = data;
+
+	for (uint64_t i = 1; i <= 3; i++) {
+		inbox_force_one(&r->inbox, note_new(0, i));
+		sched_yield();
+	}
+	return NULL;
+}
+
+/* With a lost wake-up, this test hangs. */
+START_TEST(a_sleeper_can_wait_for_many)
+{
+	for (int round = 0; round < 200; round++) {
+		struct receiver r = { 0 };
+		pthread_t thread;
+
+		inbox_init(&r.inbox, 10, &r, NULL, NULL);
+		pthread_create(&thread, NULL, offer_three, &r);
+		while (inbox_length(&r.inbox) < 3)
+			(void)inbox_wait_for_many(&r.inbox, 3, INT64_C(3600) * 1000 * 1000);
+		pthread_join(thread, NULL);
+		ck_assert(inbox_wait_for_many(&r.inbox, 4, 10)); /* fewer, after the timeout */
+		ck_assert_uint_eq(inbox_deliver(&r.inbox), 3);
+		ck_assert(!inbox_wait_for_many(&r.inbox, 1, 10));
+	}
 }
 END_TEST
 
@@ -274,6 +304,7 @@ int main(void)
 	tcase_add_test(t, order_and_bound);
 	tcase_add_test(t, many_producers_one_sleeper);
 	tcase_add_test(t, wakes_only_a_sleeper);
+	tcase_add_test(t, a_sleeper_can_wait_for_many);
 	tcase_add_test(t, pool_runs_all);
 	tcase_add_test(t, pool_is_bounded_and_drops);
 	tcase_add_test(t, pool_replaces_waiting_threads);

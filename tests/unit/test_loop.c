@@ -165,7 +165,7 @@ START_TEST(loops_pass_messages)
 	for (int i = 0; i < TOKENS; i++) {
 		struct token *t = calloc(1, sizeof(*t));
 
-		*t = (struct token){ { NULL, token_deliver, NULL }, &r, 0 };
+		*t = (struct token){ { .deliver = token_deliver }, &r, 0 };
 		ck_assert_int_eq(loop_post_one(r.loops[i % LOOPS], &t->m), OK);
 	}
 	while (atomic_load(&r.done) < TOKENS)
@@ -222,7 +222,7 @@ START_TEST(undelivered_messages_are_dropped)
 	struct ring r = { 0 };
 	struct token *t = calloc(1, sizeof(*t));
 
-	*t = (struct token){ { NULL, token_deliver, drop_count }, &r, 0 };
+	*t = (struct token){ { .deliver = token_deliver, .drop = drop_count }, &r, 0 };
 	ck_assert_int_eq(loop_create(0, &r.loops[0]), OK);
 	loop_on_stop(r.loops[0], ring_on_stop, &r);
 	ck_assert_int_eq(loop_post_one(r.loops[0], &t->m), OK);
