@@ -39,6 +39,7 @@ struct remote_op {
 struct remote_ops {
 	GHashTable *jobs; /* struct remote_key -> struct remote_op, from its frame to its answer */
 	GHashTable *clients; /* client id -> struct remote_client */
+	struct arena answer; /* of the result that is being sent */
 };
 
 static void remote_op_free(gpointer data)
@@ -64,6 +65,7 @@ struct remote_ops *remote_ops_new(void)
 	o->jobs = g_hash_table_new_full(remote_key_hash, remote_key_equal, NULL, remote_op_free);
 	o->clients =
 		g_hash_table_new_full(client_id_hash, client_id_equal, NULL, remote_client_free);
+	arena_init_large(&o->answer);
 	return o;
 }
 
@@ -73,6 +75,7 @@ void remote_ops_free(struct remote_ops **o)
 		return;
 	g_hash_table_destroy((*o)->jobs); /* late copies, whose askers were answered */
 	g_hash_table_destroy((*o)->clients);
+	arena_free(&(*o)->answer);
 	g_free(*o);
 	*o = NULL;
 }
@@ -83,10 +86,10 @@ static struct remote_ops *ops_of(const struct node *n, unsigned loop)
 }
 
 /* W9. Empty: the caller has to ask. */
-static ProtobufCBinaryData next_frame_of(struct remote_op *r)
+static ProtobufCBinaryData next_frame_of(const struct remote_op *r, struct arena *a)
 {
 	const Tm__Op *op = r->job.op;
-	Tm__Read *read = decode_arena(&tm__read__descriptor, &r->arena,
+	Tm__Read *read = decode_arena(&tm__read__descriptor, a,
 				      span_of(op->next_read.data, op->next_read.len));
 	struct remote_feeds *feeds = remote_table_of(r->node, r->owner)->feeds;
 	struct partition *p = remote_partition(r->node, r->owner, op->partition);
@@ -98,9 +101,9 @@ static ProtobufCBinaryData next_frame_of(struct remote_op *r)
 		read->account = op->account;
 		read->asker = op->asker;
 	}
-	if (read != NULL && (remote_feed_answer(feeds, p, r->key.front, read, &r->arena, &frame) ||
-			     read_changes_now(p, read, &r->arena, &frame, &view)))
-		bytes = encode_arena(&r->arena, &frame.base);
+	if (read != NULL && (remote_feed_answer(feeds, p, r->key.front, read, a, &frame) ||
+			     read_changes_now(p, read, a, &frame, &view)))
+		bytes = encode_arena(a, &frame.base);
 	if (bytes.bytes > PEER_SHORT_ANSWER_MAX_BYTES)
 		bytes.bytes = 0;
 	return (ProtobufCBinaryData){ bytes.bytes, (uint8_t *)(uintptr_t)bytes.at };
@@ -110,15 +113,17 @@ static ProtobufCBinaryData next_frame_of(struct remote_op *r)
 static void send_op_result(struct remote_op *r, const Tm__OpResult *result,
 			   const struct remote_client *noted)
 {
+	struct arena *a = &ops_of(r->node, r->owner)->answer;
 	Tm__OpResult sent = *result;
 	struct peer_frame *f;
 
 	if (result->outcome == TM__OUTCOME__DONE && r->job.op->next_read.len > 0)
-		sent.next_frame = next_frame_of(r);
+		sent.next_frame = next_frame_of(r, a);
 	if (noted != NULL && noted->result.bytes > 0 && sent.next_frame.len == 0)
 		f = peer_frame_again(r->node, r->owner, r->key.front, 0, buf_span(&noted->result));
 	else
 		f = peer_frame_new(r->node, PEER_OP_RESULT, r->owner, r->key.front, &sent.base);
+	arena_reset(a);
 	f->request = r->key.request;
 	f->number = r->header;
 	peer_frame_force(f);

@@ -197,8 +197,8 @@ struct streams *streams_new(struct owner *o)
 	struct streams *s = mem_zalloc(1, sizeof(*s));
 
 	s->owner = o;
-	arena_init(&s->packed);
-	arena_init(&s->incoming);
+	arena_init_large(&s->packed);
+	arena_init_large(&s->incoming);
 	return s;
 }
 

@@ -312,7 +312,7 @@ struct router *router_new(struct node *n, struct loop *l, void *front)
 	r->header_seed = r->last_request;
 	r->last_request >>= 1; /* far from its end */
 	r->upload_window = UPLOAD_WINDOW_CHUNKS;
-	arena_init(&r->arena);
+	arena_init_large(&r->arena);
 	loop_add_phase(l, LOOP_ANSWER, answer, r);
 	r->tick = loop_timer_new(l, tick, r);
 	loop_timer_start(r->tick, tick_ms(n), tick_ms(n));

@@ -7,7 +7,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-enum { ARENA_BLOCK_BYTES = 2048, ARENA_KEEP_BYTES = 16 * 1024, ARENA_ALIGN_BYTES = 16 };
+enum { ARENA_BLOCK_BYTES = 2048, ARENA_KEEP_BYTES = 16 * 1024 };
 
 struct arena_block {
 	struct arena_block *next;
@@ -31,6 +31,12 @@ void arena_init(struct arena *a)
 {
 	*a = (struct arena){ 0 };
 	a->pb = (ProtobufCAllocator){ pb_alloc, pb_free, a };
+}
+
+void arena_init_large(struct arena *a)
+{
+	arena_init(a);
+	arena_add_block(a, ARENA_KEEP_BYTES);
 }
 
 void arena_free(struct arena *a)
@@ -66,7 +72,7 @@ void arena_reset(struct arena *a)
 	a->used_bytes = 0;
 }
 
-static void add_block(struct arena *a, size_t bytes)
+void arena_add_block(struct arena *a, size_t bytes)
 {
 	size_t capacity = bytes > ARENA_BLOCK_BYTES ? bytes : ARENA_BLOCK_BYTES;
 
@@ -78,20 +84,6 @@ static void add_block(struct arena *a, size_t bytes)
 	a->blocks = b;
 	a->next = b->bytes;
 	a->left_bytes = capacity;
-}
-
-void *arena_alloc(struct arena *a, size_t bytes)
-{
-	assert(bytes < (size_t)1 << 40);
-	bytes = (bytes + ARENA_ALIGN_BYTES - 1) & ~(size_t)(ARENA_ALIGN_BYTES - 1);
-	if (a->blocks == NULL || a->left_bytes < bytes)
-		add_block(a, bytes);
-
-	void *at = a->next;
-	a->next += bytes;
-	a->left_bytes -= bytes;
-	a->used_bytes += bytes;
-	return at;
 }
 
 void *arena_zalloc(struct arena *a, size_t bytes)

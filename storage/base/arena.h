@@ -5,8 +5,11 @@
 
 #include "storage/base/bytes.h"
 
+#include <assert.h>
 #include <protobuf-c/protobuf-c.h>
 #include <stddef.h>
+
+enum { ARENA_ALIGN_BYTES = 16 };
 
 struct arena_block;
 
@@ -19,12 +22,30 @@ struct arena {
 };
 
 void arena_init(struct arena *a);
+/* For the few arenas of a thread that are reset all the time: they keep ARENA_KEEP_BYTES. */
+void arena_init_large(struct arena *a);
 void arena_free(struct arena *a);
 /* As arena_free(), and nothing of it stays in memory: there was a password or a hash in it. */
 void arena_wipe(struct arena *a);
 void arena_reset(struct arena *a);
+/* For arena_alloc(): starts a block with room for `bytes`. */
+void arena_add_block(struct arena *a, size_t bytes);
+
 /* Never NULL; 16-byte aligned, not cleared. The caller keeps `used_bytes` within its bound. */
-void *arena_alloc(struct arena *a, size_t bytes);
+static inline void *arena_alloc(struct arena *a, size_t bytes)
+{
+	assert(bytes < (size_t)1 << 40);
+	bytes = (bytes + ARENA_ALIGN_BYTES - 1) & ~(size_t)(ARENA_ALIGN_BYTES - 1);
+	if (a->blocks == NULL || a->left_bytes < bytes)
+		arena_add_block(a, bytes);
+
+	void *at = a->next;
+	a->next += bytes;
+	a->left_bytes -= bytes;
+	a->used_bytes += bytes;
+	return at;
+}
+
 void *arena_zalloc(struct arena *a, size_t bytes);
 /* A copy with a NUL behind it that `bytes` does not count. */
 struct span arena_copy(struct arena *a, struct span s);

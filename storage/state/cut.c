@@ -249,8 +249,8 @@ struct cut *cut_new(struct kv *state)
 	c->state = state;
 	c->rows = overlay_new(state);
 	c->batch = kv_batch_new(state);
-	arena_init(&c->arena);
-	arena_init(&c->kept);
+	arena_init_large(&c->arena);
+	arena_init_large(&c->kept);
 	/* A guid is 16 random bytes, as is a client's id. */
 	c->touched = g_hash_table_new(client_id_hash, client_id_equal);
 	c->news = g_array_new(FALSE, FALSE, sizeof(struct cut_news));

@@ -73,7 +73,7 @@ struct overlay *overlay_new(struct kv *kv)
 	struct overlay *o = mem_zalloc(1, sizeof(*o));
 
 	o->kv = kv;
-	arena_init(&o->arena);
+	arena_init_large(&o->arena);
 	o->bucket_count = BUCKETS_FIRST;
 	o->buckets = mem_zalloc(o->bucket_count, sizeof(struct row *));
 	o->sorted = g_tree_new_full(row_compare, NULL, NULL, NULL);
