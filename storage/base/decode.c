@@ -1,11 +1,13 @@
 #include "storage/base/decode.h"
 
 #include "storage/base/encode.h"
+#include "storage/base/hot_messages.h"
 
 #include <stdbool.h>
 #include <string.h>
 
 enum { DECODE_DEPTH_MAX = 16, VARINT_BITS_MAX = 64 };
+enum { TAG_END, TAG_FAILED }; /* no field has the number 0 */
 
 /* The bytes of one message that are still to be decoded. */
 struct input {
@@ -14,7 +16,7 @@ struct input {
 	unsigned depth;
 };
 
-static inline bool take_varint(struct input *in, uint64_t *ret)
+static __attribute__((noinline)) bool take_long_varint(struct input *in, uint64_t *ret)
 {
 	uint64_t value = 0;
 
@@ -28,6 +30,14 @@ static inline bool take_varint(struct input *in, uint64_t *ret)
 		}
 	}
 	return false;
+}
+
+static HOT_INLINE bool take_varint(struct input *in, uint64_t *ret)
+{
+	if (in->at == in->end || *in->at >= 0x80)
+		return take_long_varint(in, ret);
+	*ret = *in->at++;
+	return true;
 }
 
 /* Takes a length and that many bytes. */
@@ -73,8 +83,8 @@ static bool take_delimited(struct input *in, const ProtobufCFieldDescriptor *f, 
 }
 
 /* Takes one value that has the wire type `wire`. Types that the schemas hardly use fail. */
-static inline bool take_value(struct input *in, const ProtobufCFieldDescriptor *f, unsigned wire,
-			      void *member)
+static HOT_INLINE bool take_value(struct input *in, const ProtobufCFieldDescriptor *f,
+				  unsigned wire, void *member)
 {
 	uint64_t value = 0;
 	bool is_varint = wire == PROTOBUF_C_WIRE_TYPE_VARINT && take_varint(in, &value);
@@ -108,18 +118,18 @@ static inline bool take_value(struct input *in, const ProtobufCFieldDescriptor *
 }
 
 /* Returns the place of one more element of a repeated field. */
-static void *add_element(struct arena *a, const ProtobufCFieldDescriptor *f, char *m)
+static HOT_INLINE void *add_element(struct arena *a, const ProtobufCFieldDescriptor *f, char *m)
 {
 	size_t *count = (size_t *)(void *)(m + f->quantifier_offset);
 	char **elements = (char **)(void *)(m + f->offset);
 	size_t each = encode_value_bytes(f->type);
 
-	*elements = arena_more(a, *elements, *count, each);
+	*elements = *count == 0 ? arena_alloc(a, each) : arena_more(a, *elements, *count, each);
 	return *elements + each * (*count)++;
 }
 
-static bool take_repeated(struct input *in, const ProtobufCFieldDescriptor *f, unsigned wire,
-			  char *m)
+static HOT_INLINE bool take_repeated(struct input *in, const ProtobufCFieldDescriptor *f,
+				     unsigned wire, char *m)
 {
 	struct input part;
 
@@ -136,49 +146,84 @@ static bool take_repeated(struct input *in, const ProtobufCFieldDescriptor *f, u
 	return true;
 }
 
-/* The fields must arrive in the order of their numbers, which is the order of the descriptor. So
- * no field but a repeated one can occur twice. */
+static HOT_INLINE bool take_single(struct input *in, const ProtobufCFieldDescriptor *f,
+				   unsigned wire, char *m)
+{
+	if ((f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) == 0)
+		return f->label == PROTOBUF_C_LABEL_NONE && take_value(in, f, wire, m + f->offset);
+	uint32_t *chosen = (uint32_t *)(void *)(m + f->quantifier_offset);
+
+	if (*chosen != 0)
+		return false;
+	*chosen = f->id;
+	return take_value(in, f, wire, m + f->offset);
+}
+
+static inline uint64_t take_tag(struct input *in)
+{
+	uint64_t tag;
+
+	if (in->at == in->end)
+		return TAG_END;
+	return take_varint(in, &tag) && tag != TAG_END ? tag : TAG_FAILED;
+}
+
+/* Takes the field if `tag` belongs to it, and returns the tag that follows. The fields must arrive
+ * in the order of their numbers, which is the order of the descriptor. So no field but a repeated
+ * one can occur twice. */
+static HOT_INLINE uint64_t take_field(struct input *in, const ProtobufCFieldDescriptor *f,
+				      uint64_t tag, char *m)
+{
+	if (f->label != PROTOBUF_C_LABEL_REPEATED && tag >> 3 == f->id)
+		return take_single(in, f, tag & 7, m) ? take_tag(in) : TAG_FAILED;
+	while (f->label == PROTOBUF_C_LABEL_REPEATED && tag >> 3 == f->id)
+		tag = take_repeated(in, f, tag & 7, m) ? take_tag(in) : TAG_FAILED;
+	return tag;
+}
+
+static HOT_INLINE bool take_unrolled(struct input *in, const ProtobufCFieldDescriptor *fields,
+				     size_t count, char *m)
+{
+	uint64_t tag = take_tag(in);
+
+	HOT_UNROLL
+	for (size_t i = 0; i < count; i++)
+		tag = take_field(in, &fields[i], tag, m);
+	return tag == TAG_END;
+}
+
+#define DEFINE_TAKE(name, type, initial) \
+	static __attribute__((noinline)) ProtobufCMessage *take_hot_##name(struct input *in) \
+	{ \
+		type *m = arena_alloc(in->arena, sizeof(*m)); \
+\
+		*m = (type)initial; \
+		return take_unrolled(in, HOT_FIELDS(name), (char *)m) ? &m->base : NULL; \
+	}
+HOT_MESSAGES(DEFINE_TAKE)
+
+static __attribute__((noinline)) ProtobufCMessage *take_any(struct input *in,
+							    const ProtobufCMessageDescriptor *d)
+{
+	ProtobufCMessage *m = arena_alloc(in->arena, d->sizeof_message);
+	uint64_t tag = take_tag(in);
+
+	d->message_init(m);
+	for (unsigned i = 0; i < d->n_fields && tag != TAG_END; i++)
+		tag = take_field(in, &d->fields[i], tag, (char *)m);
+	return tag == TAG_END ? m : NULL;
+}
+
+#define TAKE_IF_HOT(name, type, initial) \
+	if (d == &tm__##name##__descriptor) \
+		return take_hot_##name(in);
+
 static ProtobufCMessage *take_message(struct input *in, const ProtobufCMessageDescriptor *d)
 {
-	const ProtobufCFieldDescriptor *f = d->fields;
-	unsigned left = d->n_fields;
-
 	if (in->depth > DECODE_DEPTH_MAX)
 		return NULL;
-	ProtobufCMessage *message = arena_alloc(in->arena, d->sizeof_message);
-	char *m = (char *)message;
-
-	d->message_init(message);
-	while (in->at < in->end) {
-		uint64_t tag;
-
-		if (!take_varint(in, &tag))
-			return NULL;
-		for (; left > 0 && f->id < tag >> 3; left--)
-			f++;
-		if (left == 0 || f->id != tag >> 3)
-			return NULL;
-		if (f->label == PROTOBUF_C_LABEL_REPEATED) {
-			if (!take_repeated(in, f, tag & 7, m))
-				return NULL;
-			continue;
-		}
-		if ((f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0) {
-			uint32_t *chosen = (uint32_t *)(void *)(m + f->quantifier_offset);
-
-			if (*chosen != 0)
-				return NULL;
-			*chosen = f->id;
-		}
-		if (f->label != PROTOBUF_C_LABEL_NONE &&
-		    (f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) == 0)
-			return NULL;
-		if (!take_value(in, f, tag & 7, m + f->offset))
-			return NULL;
-		f++;
-		left--;
-	}
-	return message;
+	HOT_MESSAGES(TAKE_IF_HOT)
+	return take_any(in, d);
 }
 
 void *decode_arena(const ProtobufCMessageDescriptor *d, struct arena *a, struct span bytes)

@@ -1,5 +1,7 @@
 #include "storage/base/encode.h"
 
+#include "storage/base/hot_messages.h"
+
 #include <assert.h>
 #include <string.h>
 
@@ -23,9 +25,9 @@ static void put(struct writer *w, const void *bytes, size_t count)
 		memcpy(w->at, bytes, count);
 }
 
-static void put_varint(struct writer *w, uint64_t v)
+static void put_long_varint(struct writer *w, uint64_t v)
 {
-	size_t count = v < 0x80 ? 1 : (size_t)(70 - __builtin_clzll(v)) / 7;
+	size_t count = (size_t)(70 - __builtin_clzll(v | 1)) / 7;
 
 	if (count > (size_t)(w->at - w->room)) {
 		w->full = true;
@@ -38,7 +40,15 @@ static void put_varint(struct writer *w, uint64_t v)
 	*at = (uint8_t)v;
 }
 
-static void put_tag(struct writer *w, const ProtobufCFieldDescriptor *f, enum wire type)
+static inline void put_varint(struct writer *w, uint64_t v)
+{
+	if (v < 0x80 && w->at > w->room)
+		*--w->at = (uint8_t)v;
+	else
+		put_long_varint(w, v);
+}
+
+static HOT_INLINE void put_tag(struct writer *w, const ProtobufCFieldDescriptor *f, enum wire type)
 {
 	put_varint(w, (uint64_t)f->id << 3 | type);
 }
@@ -51,7 +61,8 @@ static uint64_t zigzag(int64_t v)
 static void put_fields(struct writer *w, const ProtobufCMessage *m);
 
 /* What has a length before it. */
-static void put_long(struct writer *w, const ProtobufCFieldDescriptor *f, const void *member)
+static HOT_INLINE void put_long(struct writer *w, const ProtobufCFieldDescriptor *f,
+				const void *member)
 {
 	const uint8_t *end = w->at;
 
@@ -70,7 +81,8 @@ static void put_long(struct writer *w, const ProtobufCFieldDescriptor *f, const 
 }
 
 /* The value alone; how it is to be read. */
-static enum wire put_value(struct writer *w, const ProtobufCFieldDescriptor *f, const void *member)
+static HOT_INLINE enum wire put_value(struct writer *w, const ProtobufCFieldDescriptor *f,
+				      const void *member)
 {
 	switch (f->type) {
 	case PROTOBUF_C_TYPE_UINT32: put_varint(w, *(const uint32_t *)member); break;
@@ -97,33 +109,8 @@ static enum wire put_value(struct writer *w, const ProtobufCFieldDescriptor *f, 
 }
 static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "fixed numbers are copied as they are");
 
-size_t encode_value_bytes(ProtobufCType type)
-{
-	switch (type) {
-	case PROTOBUF_C_TYPE_BOOL: return sizeof(protobuf_c_boolean);
-	case PROTOBUF_C_TYPE_ENUM:
-	case PROTOBUF_C_TYPE_INT32:
-	case PROTOBUF_C_TYPE_SINT32:
-	case PROTOBUF_C_TYPE_UINT32:
-	case PROTOBUF_C_TYPE_FIXED32:
-	case PROTOBUF_C_TYPE_SFIXED32:
-	case PROTOBUF_C_TYPE_FLOAT: return 4;
-	case PROTOBUF_C_TYPE_BYTES: return sizeof(ProtobufCBinaryData);
-	case PROTOBUF_C_TYPE_INT64:
-	case PROTOBUF_C_TYPE_SINT64:
-	case PROTOBUF_C_TYPE_UINT64:
-	case PROTOBUF_C_TYPE_FIXED64:
-	case PROTOBUF_C_TYPE_SFIXED64:
-	case PROTOBUF_C_TYPE_DOUBLE:
-	case PROTOBUF_C_TYPE_STRING:
-	case PROTOBUF_C_TYPE_MESSAGE: break;
-	}
-	return 8; /* a number or a pointer */
-}
-static_assert(sizeof(void *) == 8, "a pointer is as long as a number of 64 bits");
-
-static void put_repeated(struct writer *w, const ProtobufCFieldDescriptor *f, const char *values,
-			 size_t count)
+static HOT_INLINE void put_repeated(struct writer *w, const ProtobufCFieldDescriptor *f,
+				    const char *values, size_t count)
 {
 	bool packed = (f->flags & PROTOBUF_C_FIELD_FLAG_PACKED) != 0;
 	size_t each = encode_value_bytes(f->type);
@@ -143,7 +130,7 @@ static void put_repeated(struct writer *w, const ProtobufCFieldDescriptor *f, co
 
 /* Is it what a field has that was never set? Then it is left out. Of those of which a message has
  * one at most, a number is there if it was chosen, also as 0. */
-static bool is_unset(const ProtobufCFieldDescriptor *f, const void *member)
+static HOT_INLINE bool is_unset(const ProtobufCFieldDescriptor *f, const void *member)
 {
 	if ((f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0)
 		return f->type == PROTOBUF_C_TYPE_MESSAGE && *(void *const *)member == NULL;
@@ -158,10 +145,13 @@ static bool is_unset(const ProtobufCFieldDescriptor *f, const void *member)
 						: *(const uint32_t *)member == 0;
 }
 
-static void put_field(struct writer *w, const ProtobufCFieldDescriptor *f, const char *m)
+static HOT_INLINE void put_field(struct writer *w, const ProtobufCFieldDescriptor *f, const char *m)
 {
 	const char *member = m + f->offset;
 
+	if ((f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0 &&
+	    *(const uint32_t *)(m + f->quantifier_offset) != f->id)
+		return;
 	if (f->label == PROTOBUF_C_LABEL_REPEATED)
 		put_repeated(w, f, *(const char *const *)member,
 			     *(const size_t *)(m + f->quantifier_offset));
@@ -180,19 +170,40 @@ static void put_unknown(struct writer *w, const ProtobufCMessage *m)
 	}
 }
 
+static HOT_INLINE void put_unrolled(struct writer *w, const ProtobufCFieldDescriptor *fields,
+				    size_t count, const char *m)
+{
+	HOT_UNROLL
+	for (size_t i = count; i > 0; i--)
+		put_field(w, &fields[i - 1], m);
+}
+
+#define DEFINE_PUT(name, type, initial) \
+	static __attribute__((noinline)) void put_hot_##name(struct writer *w, const char *m) \
+	{ \
+		put_unrolled(w, HOT_FIELDS(name), m); \
+	}
+HOT_MESSAGES(DEFINE_PUT)
+
+static __attribute__((noinline)) void put_any(struct writer *w, const ProtobufCMessageDescriptor *d,
+					      const char *m)
+{
+	for (unsigned i = d->n_fields; i-- > 0 && !w->full;)
+		put_field(w, &d->fields[i], m);
+}
+
+#define PUT_IF_HOT(name, type, initial) \
+	if (m->descriptor == &tm__##name##__descriptor) { \
+		put_hot_##name(w, (const char *)m); \
+		return; \
+	}
+
 static void put_fields(struct writer *w, const ProtobufCMessage *m)
 {
-	const ProtobufCMessageDescriptor *d = m->descriptor;
-
-	put_unknown(w, m);
-	for (unsigned i = d->n_fields; i-- > 0 && !w->full;) {
-		const ProtobufCFieldDescriptor *f = &d->fields[i];
-		const char *at = (const char *)m;
-
-		if ((f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) == 0 ||
-		    *(const uint32_t *)(at + f->quantifier_offset) == f->id)
-			put_field(w, f, at);
-	}
+	if (m->n_unknown_fields > 0)
+		put_unknown(w, m);
+	HOT_MESSAGES(PUT_IF_HOT)
+	put_any(w, m->descriptor, (const char *)m);
 }
 
 bool encode_into(const ProtobufCMessage *m, uint8_t room[static ENCODE_ROOM_BYTES],

@@ -25,6 +25,29 @@ struct span encode_arena(struct arena *a, const ProtobufCMessage *m);
 void encode_buf(struct buf *to, const ProtobufCMessage *m);
 
 /* Returns the size of a value of this type in a decoded message. */
-size_t encode_value_bytes(ProtobufCType type);
+static inline size_t encode_value_bytes(ProtobufCType type)
+{
+	switch (type) {
+	case PROTOBUF_C_TYPE_BOOL: return sizeof(protobuf_c_boolean);
+	case PROTOBUF_C_TYPE_ENUM:
+	case PROTOBUF_C_TYPE_INT32:
+	case PROTOBUF_C_TYPE_SINT32:
+	case PROTOBUF_C_TYPE_UINT32:
+	case PROTOBUF_C_TYPE_FIXED32:
+	case PROTOBUF_C_TYPE_SFIXED32:
+	case PROTOBUF_C_TYPE_FLOAT: return 4;
+	case PROTOBUF_C_TYPE_BYTES: return sizeof(ProtobufCBinaryData);
+	case PROTOBUF_C_TYPE_INT64:
+	case PROTOBUF_C_TYPE_SINT64:
+	case PROTOBUF_C_TYPE_UINT64:
+	case PROTOBUF_C_TYPE_FIXED64:
+	case PROTOBUF_C_TYPE_SFIXED64:
+	case PROTOBUF_C_TYPE_DOUBLE:
+	case PROTOBUF_C_TYPE_STRING:
+	case PROTOBUF_C_TYPE_MESSAGE: break;
+	}
+	return 8; /* a number or a pointer */
+}
+static_assert(sizeof(void *) == 8, "a pointer is as long as a number of 64 bits");
 
 #endif
