@@ -1,12 +1,15 @@
-/* gather.h: whether ops wait a moment for company.
+/* gather.h: decides whether ops wait for others, so that they are replicated together.
  *
- * What goes to other nodes costs them and us the same, whether it is one op or thirty: frames,
- * syncs, wake-ups. Clients that were just answered mostly come back at once. If what waits left
- * alone, they would find it in flight and make the next round, and the clients would go on in two
- * halves, each round half as large as it could be. So what waits is held until most of them are
- * back, for GATHER_MICROSECONDS at most; and if they do not come, the next rounds leave at once.
- * (Measured on three nodes, two cores, 32 clients: a quarter more changes in a second. On one node
- * a round costs too little: there it would lose.)
+ * A round of replication costs nearly the same for one op as for thirty: frames, syncs and
+ * wake-ups. Clients that were just answered mostly return at once. If the waiting ops left without
+ * them, the clients would split into groups, each with rounds of its own. So ops are held
+ *
+ *   - while a large round is in flight, and then
+ *   - until nearly all of its clients have returned.
+ *
+ * Each wait is limited to twice the duration of a round, within GATHER_MIN_MICROSECONDS and
+ * GATHER_MAX_MICROSECONDS. If the clients do not return, the next rounds do not wait for them. A
+ * standalone node never waits, because its rounds are cheap.
  *
  * Pure; one for each loop. */
 #ifndef REPLICATION_PARTITION_GATHER_H
@@ -15,17 +18,25 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct gather {            /* {0}: nothing is expected */
+enum { GATHER_LARGE_ROUND_OPS = 8 };
+
+/* {0} is valid. The times are those of any one clock. */
+struct gather {
+	uint32_t flying;   /* ops that are evaluated but not committed; the caller counts them */
 	uint32_t expected; /* ops in the next round */
-	uint64_t until_us; /* 0: nothing is held */
-	uint32_t let_go;   /* so many answers on, everything leaves at once: the last waits were in
-			      vain */
-	uint32_t in_vain;  /* waits, in a row */
+	uint64_t round_us; /* how long the last answered ops were in flight */
+	uint64_t left_us;  /* when the last held ops left */
+	uint64_t until_us; /* the end of the wait for returning clients; 0: there is none */
+	uint32_t let_go;  /* this many answers start no wait, because the last waits were in vain */
+	uint32_t in_vain; /* waits in a row */
 };
 
-/* So many ops were answered; `others` wait or are under way. `now_us` is any clock. */
-void gather_answered(struct gather *g, uint32_t answered, uint32_t others, uint64_t now_us);
-/* How long what waits shall wait on; 0: let it go. */
+/* `answered` ops were answered after `round_us` in flight, and `waiting` others wait. */
+void gather_answered(struct gather *g, uint32_t answered, uint32_t waiting, uint64_t round_us,
+		     uint64_t now_us);
+/* Returns false if a new op leaves at once. */
+bool gather_holds(const struct gather *g);
+/* Returns how much longer the `waiting` ops are held; 0: they leave now. */
 uint64_t gather_left_us(struct gather *g, uint32_t waiting, uint64_t now_us);
 
 #endif

@@ -171,7 +171,8 @@ struct owner *owner_new(struct node *n, struct loop *l)
 	o->partitions = mem_zalloc(n->partition_count, sizeof(struct partition *));
 	for (unsigned i = o->index; i < n->partition_count; i += n->loop_count)
 		o->partitions[i] = partition_new(o, (partition_id){ (uint16_t)i });
-	arena_init(&o->arena);
+	arena_init_large(&o->arena);
+	arena_init_large(&o->applied);
 	o->streams = streams_new(o);
 	o->remote = remote_table_new();
 	o->sign_outs = sign_outs_new();
@@ -197,6 +198,7 @@ void owner_free(struct owner **oo)
 	for (size_t i = 0; i < sizeof(o->groups) / sizeof(o->groups[0]); i++)
 		flag_groups_free(&o->groups[i]);
 	arena_free(&o->arena);
+	arena_free(&o->applied);
 	streams_free(&o->streams);
 	remote_table_free(&o->remote);
 	sign_outs_free(&o->sign_outs);

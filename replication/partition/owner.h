@@ -20,7 +20,6 @@ struct company {
 	struct gather gather;
 	struct partition *held;   /* with ops that wait for company */
 	uint32_t held_ops;        /* so many */
-	uint32_t flying;          /* ops that were evaluated and are not committed yet */
 	bool leaves;              /* what was held is being evaluated */
 	struct fine_timer *timer; /* NULL: the node is alone, and nothing is held */
 	uint64_t fires_us;        /* when it fires or fired */
@@ -42,7 +41,8 @@ struct owner {
 	struct remote_table *remote; /* jobs that came in frames */
 	struct sign_outs *sign_outs; /* that are said again */
 	uint64_t ticks;
-	struct arena arena; /* of one answer at a time */
+	struct arena arena;   /* of one answer at a time */
+	struct arena applied; /* of the log entry that is being applied */
 	struct streams *streams;
 	struct loop_timer *tick;
 	struct loop_timer *replica_tick; /* NULL: the node is alone */
@@ -62,8 +62,8 @@ void owner_logged(struct owner *o, struct batch *b);
 void owner_gather(struct owner *o);
 /* Shall the ops of p wait for company? If so they are evaluated when the loop lets all go. */
 bool owner_holds(struct owner *o, struct partition *p);
-/* `answered` ops were answered, while `waiting` others of the same partition waited for them. */
-void owner_answered(struct owner *o, uint32_t answered, uint32_t waiting);
+/* The ops of `b` are being answered, while `waiting` others of the same partition wait for them. */
+void owner_answered(struct owner *o, const struct batch *b, uint32_t waiting);
 /* At the end of LOOP_EVALUATE: evaluate what was held, if it is time. */
 void owner_let_go(struct owner *o);
 /* The node has others (node->peers): its replicas tick. Before the loop runs; thread: main. */

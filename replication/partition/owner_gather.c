@@ -5,6 +5,7 @@
 #include "storage/base/clock.h"
 #include "storage/base/fine_timer.h"
 #include "storage/base/loop.h"
+#include "storage/change/batch.h"
 
 static void look_again(void *data)
 {
@@ -22,7 +23,7 @@ bool owner_holds(struct owner *o, struct partition *p)
 {
 	struct company *c = &o->company;
 
-	if (c->timer == NULL || c->leaves || c->gather.until_us == 0)
+	if (c->timer == NULL || c->leaves || !gather_holds(&c->gather))
 		return false;
 	if (!p->held) {
 		p->held = true;
@@ -35,13 +36,17 @@ bool owner_holds(struct owner *o, struct partition *p)
 	return true;
 }
 
-void owner_answered(struct owner *o, uint32_t answered, uint32_t waiting)
+void owner_answered(struct owner *o, const struct batch *b, uint32_t waiting)
 {
 	struct company *c = &o->company;
 
-	if (c->timer != NULL)
-		gather_answered(&c->gather, answered, waiting + c->held_ops + c->flying,
-				clock_boot_ns() / 1000);
+	c->gather.flying -= b->op_count;
+	if (c->timer == NULL)
+		return;
+	gather_answered(&c->gather, b->op_count, waiting + c->held_ops,
+			(owner_now_ms(o) - b->came_ms) * 1000, clock_boot_ns() / 1000);
+	if (c->held != NULL)
+		loop_mark(o->loop, LOOP_EVALUATE);
 }
 
 /* The timer runs for whoever asked first; who would wait longer asks again when it fires. */

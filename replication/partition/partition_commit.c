@@ -161,7 +161,8 @@ void partition_submit(struct partition *p, struct batch *b, bool evaluated)
 	b->evaluated = evaluated;
 	if (evaluated) {
 		p->evaluated_in_flight = true; /* W1 */
-		p->owner->company.flying += b->op_count;
+		p->owner->company.gather.flying += b->op_count;
+		b->came_ms = owner_now_ms(p->owner);
 	}
 	if (batch_is_large(b) && node_knows(p->owner->node, FEATURE_LARGE))
 		propose_in_pieces(p, b);
@@ -237,17 +238,16 @@ static void decode_and_apply(struct partition *p, struct log_entry *e, bool repl
 {
 	struct log_entry *whole = entry_group_add(&p->group, e) == e ? e : p->group.whole;
 	Tm__LogEntry *decoded;
-	struct arena a;
 
 	if (whole == NULL)
 		return;
-	arena_init(&a);
-	int rc = log_entry_decode(whole, &a, &decoded);
+	struct arena *a = &p->owner->applied;
+	int rc = log_entry_decode(whole, a, &decoded);
 	if (rc == OK)
 		apply_changes(p, whole, decoded, replay);
 	else
 		partition_stop(p, "log entry", rc);
-	arena_free(&a);
+	arena_reset(a);
 }
 
 /* `b`: its batch, if it was evaluated here. */
@@ -286,8 +286,7 @@ static void publish_batch(struct partition *p, struct batch *b)
 		partition_report_changes(p, b);
 		publish_work(b);
 		p->evaluated_in_flight = false;
-		p->owner->company.flying -= b->op_count;
-		owner_answered(p->owner, b->op_count, (uint32_t)p->ops_waiting);
+		owner_answered(p->owner, b, (uint32_t)p->ops_waiting);
 	}
 	apply_entry(p, b->sealed, b);
 	partition_report(p, b->notices);
@@ -380,7 +379,7 @@ static void drop_work(struct batch *b)
 static void orphan(struct partition *p, struct batch *b)
 {
 	if (b->evaluated && b->entry.n_changes > 0)
-		p->owner->company.flying -= b->op_count;
+		p->owner->company.gather.flying -= b->op_count;
 	drop_work(b);
 	send_batch_elsewhere(p, b);
 	let_go(p, b);

@@ -201,7 +201,8 @@ enum {
 	INBOX_MAX_MESSAGES = 65536,
 	PARTITION_WAITING_MAX_OPS = 32768,
 	LOSS_MARGIN = 1 << 20, /* ids, UIDVALIDITYs: more than a lost end of a log can have given */
-	GATHER_MICROSECONDS = 2500, /* replication/partition/gather.h */
+	GATHER_MIN_MICROSECONDS = 2500, /* replication/partition/gather.h */
+	GATHER_MAX_MICROSECONDS = 20000,
 	PENDING_MAX_BYTES = 64 * 1024 * 1024,
 	FLUSH_BYTES = 8 * 1024 * 1024,
 	FLUSH_MILLISECONDS = 1000,

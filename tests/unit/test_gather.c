@@ -5,14 +5,14 @@
 #include <check.h>
 #include <stdlib.h>
 
-enum { NOW = 1000000 };
+enum { NOW = 1000000, SHORT_ROUND = 300 };
 
 START_TEST(one_client_never_waits)
 {
 	struct gather g = { 0 };
 
 	ck_assert_uint_eq(gather_left_us(&g, 1, NOW), 0);
-	gather_answered(&g, 1, 0, NOW);
+	gather_answered(&g, 1, 0, SHORT_ROUND, NOW);
 	ck_assert_uint_eq(gather_left_us(&g, 1, NOW + 10), 0);
 }
 END_TEST
@@ -21,17 +21,46 @@ START_TEST(most_are_waited_for)
 {
 	struct gather g = { 0 };
 
-	gather_answered(&g, 5, 3, NOW);
-	ck_assert_uint_eq(gather_left_us(&g, 3, NOW), GATHER_MICROSECONDS);
-	ck_assert_uint_eq(gather_left_us(&g, 5, NOW + 100), GATHER_MICROSECONDS - 100);
-	ck_assert_uint_eq(gather_left_us(&g, 6, NOW + 200), 0);
+	gather_answered(&g, 5, 3, SHORT_ROUND, NOW);
+	ck_assert_uint_eq(gather_left_us(&g, 3, NOW), GATHER_MIN_MICROSECONDS);
+	ck_assert_uint_eq(gather_left_us(&g, 5, NOW + 100), GATHER_MIN_MICROSECONDS - 100);
+	ck_assert_uint_eq(gather_left_us(&g, 8, NOW + 200), 0);
 	ck_assert_uint_eq(gather_left_us(&g, 1, NOW + 200), 0); /* it left */
+}
+END_TEST
+
+START_TEST(the_wait_follows_the_round_within_limits)
+{
+	const uint64_t rounds[] = { 0, 4000, 60000000 };
+	const uint64_t waits[] = { GATHER_MIN_MICROSECONDS, 8000, GATHER_MAX_MICROSECONDS };
+	struct gather g = { 0 };
+
+	gather_answered(&g, 32, 0, rounds[_i], NOW);
+	ck_assert_uint_eq(gather_left_us(&g, 29, NOW), waits[_i]);
+	ck_assert_uint_eq(gather_left_us(&g, 29, NOW + waits[_i]), 0);
+	gather_answered(&g, 32, 0, rounds[_i], NOW);
+	ck_assert(gather_holds(&g)); /* most had returned */
+	ck_assert_uint_eq(gather_left_us(&g, 30, NOW), 0);
+}
+END_TEST
+
+START_TEST(a_round_that_hangs_delays_others_only_briefly)
+{
+	struct gather g = { .flying = GATHER_LARGE_ROUND_OPS - 1 };
+
+	ck_assert(!gather_holds(&g));
+	g.flying++;
+	ck_assert(gather_holds(&g));
+	for (uint64_t now = NOW; now < 2 * NOW; now += GATHER_MIN_MICROSECONDS) {
+		ck_assert_uint_eq(gather_left_us(&g, 1, now), 0);
+		ck_assert_uint_eq(gather_left_us(&g, 1, now + 1), GATHER_MIN_MICROSECONDS - 1);
+	}
 }
 END_TEST
 
 static bool is_held(struct gather *g)
 {
-	gather_answered(g, 10, 0, NOW);
+	gather_answered(g, 10, 0, SHORT_ROUND, NOW);
 	return gather_left_us(g, 1, NOW) > 0;
 }
 
@@ -46,7 +75,7 @@ START_TEST(who_does_not_come_is_waited_for_ever_more_rarely)
 		while (!is_held(&g))
 			let_go++;
 		ck_assert_uint_ge(let_go, 2 * before);
-		ck_assert_uint_eq(gather_left_us(&g, 1, NOW + GATHER_MICROSECONDS), 0);
+		ck_assert_uint_eq(gather_left_us(&g, 1, NOW + GATHER_MIN_MICROSECONDS), 0);
 		before = let_go;
 	}
 	ck_assert_uint_gt(before, 8);
@@ -64,6 +93,8 @@ int main(void)
 
 	tcase_add_test(t, one_client_never_waits);
 	tcase_add_test(t, most_are_waited_for);
+	tcase_add_loop_test(t, the_wait_follows_the_round_within_limits, 0, 3);
+	tcase_add_test(t, a_round_that_hangs_delays_others_only_briefly);
 	tcase_add_test(t, who_does_not_come_is_waited_for_ever_more_rarely);
 	suite_add_tcase(s, t);
 	SRunner *r = srunner_create(s);
