@@ -11,6 +11,8 @@
 #include "storage/base/mem.h"
 
 #include <assert.h>
+#include <nettle/gcm.h>
+#include <nettle/memops.h>
 #include <openssl/core_names.h>
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
@@ -22,17 +24,24 @@ enum {
 	COMPACT_COUNTER_BITS = 56,
 	GCM_NONCE_BYTES = 12,
 	LABEL_MAX_BYTES = 96,
+	SHORT_FRAME_MAX_BYTES = 2048,
 };
 
 static_assert(SEAL_HEADER_BYTES == 4 + 1 + 1 + 1 + 1 + 8 + 4 + 4 + 4 + 8 + 8, "the layout");
 static_assert(SEAL_COMPACT_HEADER_BYTES == 1 + 4 + 4 + 4 + COMPACT_COUNTER_BITS / 8, "the layout");
 static_assert(SEAL_NONCE_BYTES == 8 + 8, "a salt stands where session and counter do");
 
+/* AES-256-GCM with one key. OpenSSL is faster for each byte, and Nettle for each frame. */
+struct cipher {
+	EVP_CIPHER_CTX *for_long;
+	struct gcm_aes256_ctx for_short;
+};
+
 /* The two directions of a session under one cluster key. */
 struct session_keys {
 	uint32_t id; /* of the cluster key */
-	EVP_CIPHER_CTX *seal;
-	EVP_CIPHER_CTX *open;
+	struct cipher *seal;
+	struct cipher *open;
 };
 
 struct seal_session {
@@ -283,7 +292,7 @@ static bool gcm_begin(EVP_CIPHER_CTX *ctx, uint64_t counter, const uint8_t *head
 	       EVP_CipherUpdate(ctx, NULL, &n, header, (int)bytes) == 1;
 }
 
-static bool gcm_update(EVP_CIPHER_CTX *ctx, uint8_t *to, struct span from)
+static bool gcm_add(EVP_CIPHER_CTX *ctx, uint8_t *to, struct span from)
 {
 	int n;
 
@@ -296,47 +305,88 @@ size_t seal_frame_bytes(const struct frame_contents *c)
 	return header_bytes(c->is_compact) + c->head.bytes + c->tail.bytes + SEAL_TAG_BYTES;
 }
 
+/* Encrypts or decrypts a short frame, and computes its tag. */
+static void gcm_short(struct gcm_aes256_ctx *ctx, bool seal, uint64_t counter, struct span from,
+		      uint8_t *frame, size_t header, uint8_t tag[static SEAL_TAG_BYTES])
+{
+	uint8_t nonce[GCM_NONCE_BYTES] = { 0 };
+
+	be64_put(nonce + 4, counter);
+	gcm_aes256_set_iv(ctx, sizeof(nonce), nonce);
+	gcm_aes256_update(ctx, header, frame);
+	if (seal)
+		gcm_aes256_encrypt(ctx, from.bytes, frame + header, (const uint8_t *)from.at);
+	else
+		gcm_aes256_decrypt(ctx, from.bytes, frame + header, (const uint8_t *)from.at);
+	gcm_aes256_digest(ctx, SEAL_TAG_BYTES, tag);
+}
+
 /* Writes the encrypted contents and the tag after the header, which `frame` has already. */
-static bool gcm_seal(EVP_CIPHER_CTX *ctx, uint64_t counter, const struct frame_contents *c,
+static bool gcm_seal(struct cipher *cipher, uint64_t counter, const struct frame_contents *c,
 		     uint8_t *frame)
 {
 	uint8_t *head = frame + header_bytes(c->is_compact), *tail = head + c->head.bytes;
 	uint8_t *tag = tail + c->tail.bytes;
+	EVP_CIPHER_CTX *ctx = cipher->for_long;
 	int n;
 
+	if (c->tail.bytes == 0 && c->head.bytes <= SHORT_FRAME_MAX_BYTES) {
+		gcm_short(&cipher->for_short, true, counter, c->head, frame,
+			  header_bytes(c->is_compact), tag);
+		return true;
+	}
 	return gcm_begin(ctx, counter, frame, header_bytes(c->is_compact)) &&
-	       gcm_update(ctx, head, c->head) && gcm_update(ctx, tail, c->tail) &&
+	       gcm_add(ctx, head, c->head) && gcm_add(ctx, tail, c->tail) &&
 	       EVP_CipherFinal_ex(ctx, tag, &n) == 1 &&
 	       EVP_CIPHER_CTX_ctrl(ctx, EVP_CTRL_GCM_GET_TAG, SEAL_TAG_BYTES, tag) == 1;
 }
 
 /* Decrypts the `bytes` between header and tag in place. Returns true if the frame is genuine. */
-static bool gcm_open(EVP_CIPHER_CTX *ctx, uint64_t counter, uint8_t *frame, size_t header,
+static bool gcm_open(struct cipher *cipher, uint64_t counter, uint8_t *frame, size_t header,
 		     size_t bytes)
 {
-	uint8_t *plain = frame + header, *tag = plain + bytes;
+	uint8_t *plain = frame + header, *tag = plain + bytes, expected[SEAL_TAG_BYTES];
+	EVP_CIPHER_CTX *ctx = cipher->for_long;
 	int n;
 
+	if (bytes <= SHORT_FRAME_MAX_BYTES) {
+		gcm_short(&cipher->for_short, false, counter, span_of(plain, bytes), frame, header,
+			  expected);
+		return memeql_sec(expected, tag, SEAL_TAG_BYTES) != 0;
+	}
 	return gcm_begin(ctx, counter, frame, header) &&
-	       gcm_update(ctx, plain, span_of(plain, bytes)) &&
+	       gcm_add(ctx, plain, span_of(plain, bytes)) &&
 	       EVP_CIPHER_CTX_ctrl(ctx, EVP_CTRL_GCM_SET_TAG, SEAL_TAG_BYTES, tag) == 1 &&
 	       EVP_CipherFinal_ex(ctx, tag, &n) == 1;
 }
 
-static EVP_CIPHER_CTX *gcm_new(const uint8_t key[SEAL_KEY_BYTES], bool seal)
+static struct cipher *cipher_new(const uint8_t key[SEAL_KEY_BYTES], bool seal)
 {
-	EVP_CIPHER_CTX *ctx = EVP_CIPHER_CTX_new();
+	struct cipher *c = mem_alloc(sizeof(*c));
 
-	if (ctx == NULL || EVP_CipherInit_ex(ctx, EVP_aes_256_gcm(), NULL, key, NULL, seal) != 1)
+	c->for_long = EVP_CIPHER_CTX_new();
+	if (c->for_long == NULL ||
+	    EVP_CipherInit_ex(c->for_long, EVP_aes_256_gcm(), NULL, key, NULL, seal) != 1)
 		abort();
-	return ctx;
+	gcm_aes256_set_key(&c->for_short, key);
+	return c;
+}
+
+/* Accepts NULL. */
+static void cipher_free(struct cipher *c)
+{
+	if (c == NULL)
+		return;
+	EVP_CIPHER_CTX_free(c->for_long);
+	OPENSSL_cleanse(c, sizeof(*c));
+	free(c);
 }
 
 /* ---- hello ---- */
 
 /* A context for one hello: its key comes from the salt in its header. */
-static EVP_CIPHER_CTX *hello_cipher(const struct seal_end *e, const struct frame_header *h,
-				    bool seal)
+static struct cipher *hello_cipher(const struct seal_end *e, const struct frame_header *h,
+				   bool seal)
 {
 	uint8_t salt[SEAL_NONCE_BYTES], key[SEAL_KEY_BYTES];
 	struct buf label = { 0 };
@@ -346,7 +396,7 @@ static EVP_CIPHER_CTX *hello_cipher(const struct seal_end *e, const struct frame
 	label_begin(&label, "tidemark hello", h->lane, h->from, h->to);
 	if (!derive(key_by_id(&e->keys, h->key), span_of(salt, sizeof(salt)), &label, key))
 		return NULL;
-	EVP_CIPHER_CTX *ctx = gcm_new(key, seal);
+	struct cipher *ctx = cipher_new(key, seal);
 	OPENSSL_cleanse(key, sizeof(key));
 	return ctx;
 }
@@ -363,9 +413,9 @@ int seal_hello(const struct seal_end *e, node_id to, enum frame_kind kind,
 	uint8_t *frame = (uint8_t *)out->at + out->bytes;
 	out->bytes += seal_frame_bytes(&c);
 	frame_header_put(frame, &h);
-	EVP_CIPHER_CTX *ctx = hello_cipher(e, &h, true);
+	struct cipher *ctx = hello_cipher(e, &h, true);
 	bool good = ctx != NULL && gcm_seal(ctx, 0, &c, frame);
-	EVP_CIPHER_CTX_free(ctx);
+	cipher_free(ctx);
 	return good ? OK : ERR_IO;
 }
 
@@ -373,10 +423,10 @@ enum peer_drop seal_open_hello(const struct seal_end *e, const struct frame_head
 			       uint8_t *frame, size_t bytes, struct span *ret)
 {
 	size_t plain = bytes - SEAL_OVERHEAD_BYTES;
-	EVP_CIPHER_CTX *ctx = hello_cipher(e, h, false);
+	struct cipher *ctx = hello_cipher(e, h, false);
 	bool good = ctx != NULL && gcm_open(ctx, 0, frame, SEAL_HEADER_BYTES, plain);
 
-	EVP_CIPHER_CTX_free(ctx);
+	cipher_free(ctx);
 	if (!good)
 		return DROP_DAMAGED;
 	*ret = span_of(frame + SEAL_HEADER_BYTES, plain);
@@ -399,8 +449,8 @@ struct seal_session *seal_session_new(const struct seal_session_facts *f)
 
 static void session_keys_clear(struct session_keys *k)
 {
-	EVP_CIPHER_CTX_free(k->seal);
-	EVP_CIPHER_CTX_free(k->open);
+	cipher_free(k->seal);
+	cipher_free(k->open);
 	*k = (struct session_keys){ 0 };
 }
 
@@ -430,8 +480,8 @@ uint64_t seal_session_counter(const struct seal_session *s)
 }
 
 /* One direction of the session under one cluster key. */
-static EVP_CIPHER_CTX *session_cipher(const struct seal_end *e, const struct seal_session *s,
-				      const uint8_t *cluster_key, bool seal)
+static struct cipher *session_cipher(const struct seal_end *e, const struct seal_session *s,
+				     const uint8_t *cluster_key, bool seal)
 {
 	const struct seal_session_facts *f = &s->facts;
 	const struct boot_id *from = seal ? &e->boot : &f->peer_boot;
@@ -446,7 +496,7 @@ static EVP_CIPHER_CTX *session_cipher(const struct seal_end *e, const struct sea
 	buf_putc(&label, (char)f->version);
 	if (!derive(cluster_key, span_of(f->nonces, sizeof(f->nonces)), &label, key))
 		abort();
-	EVP_CIPHER_CTX *ctx = gcm_new(key, seal);
+	struct cipher *ctx = cipher_new(key, seal);
 	OPENSSL_cleanse(key, sizeof(key));
 	return ctx;
 }

@@ -104,6 +104,36 @@ START_TEST(frame_opens_once)
 }
 END_TEST
 
+/* Two libraries seal frames, depending on their length and on whether they have a tail. */
+START_TEST(frames_of_all_shapes_are_sealed_alike)
+{
+	static const size_t lengths[] = { 1, 15, 16, 17, 2047, 2048, 2049, 4096 };
+	static char text[4096];
+	struct pair p = { .a = make_end(1, 7), .b = make_end(2, 7) };
+	struct buf frames[2] = { { 0 }, { 0 } };
+
+	fill_random(text, sizeof(text));
+	make_sessions(&p);
+	for (size_t tail = 0; tail < 2; tail++) {
+		size_t head = lengths[_i] - tail;
+		struct frame_contents c = { true, span_of(text, head), span_of(text + head, tail) };
+		struct seal_session *s = seal_session_new(seal_session_facts(p.at_a));
+
+		buf_reserve(&frames[tail], seal_frame_bytes(&c));
+		frames[tail].bytes = seal_frame_bytes(&c);
+		ck_assert_int_eq(seal_frame(&p.a, s, &c, (uint8_t *)frames[tail].at), OK);
+		seal_session_free(&s);
+	}
+	ck_assert(span_eq(buf_span(&frames[0]), buf_span(&frames[1])));
+	frames[1].at[frames[1].bytes - 1] ^= 1;
+	ck_assert_int_eq(open_copy(&p.b, p.at_b, &frames[1], NULL), DROP_DAMAGED);
+	ck_assert_int_eq(open_copy(&p.b, p.at_b, &frames[0], NULL), DROP_NONE);
+	buf_free(&frames[0]);
+	buf_free(&frames[1]);
+	pair_free(&p);
+}
+END_TEST
+
 /* Any change of any bit is noticed, and a frame that was tried in vain opens afterwards. */
 START_TEST(tampering_of_every_byte)
 {
@@ -482,6 +512,7 @@ int main(void)
 
 	rnd = random_start("seal");
 	tcase_add_loop_test(c, frame_opens_once, 0, 2);
+	tcase_add_loop_test(c, frames_of_all_shapes_are_sealed_alike, 0, 8);
 	tcase_add_loop_test(c, tampering_of_every_byte, 0, 2);
 	tcase_add_loop_test(c, any_length_is_taken, 0, 2);
 	tcase_add_test(c, reasons_are_told_apart);
