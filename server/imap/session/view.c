@@ -32,6 +32,8 @@ static void add_range(struct view *v, uint32_t lo, uint32_t hi)
 	}
 	roaring_bitmap_add_range_closed(v->uids, lo, hi);
 	v->exists += hi - lo + 1; /* all of them were new */
+	v->run_count = (lo == v->highest + 1 ? v->run_count : 0) + (hi - lo + 1);
+	v->highest = hi;
 	if (v->uidnext <= hi)
 		v->uidnext = hi < UINT32_MAX ? hi + 1 : hi;
 }
@@ -60,6 +62,11 @@ void view_copy(struct view *v, const struct view *from)
 
 /* ---- looking ---- */
 
+static bool is_in_run(const struct view *v, uint32_t uid)
+{
+	return uid <= v->highest && v->highest - uid < v->run_count;
+}
+
 modseq view_told(const struct view *v)
 {
 	uint64_t told = view_holds(v) && v->held_from <= v->seen ? v->held_from - 1 : v->seen;
@@ -75,19 +82,25 @@ bool view_holds(const struct view *v)
 
 bool view_uid_at(const struct view *v, seqno n, msg_uid *ret)
 {
-	return n.v >= 1 && n.v <= v->exists && roaring_bitmap_select(v->uids, n.v - 1, &ret->v);
+	if (n.v < 1 || n.v > v->exists)
+		return false;
+	if (v->exists - n.v >= v->run_count)
+		return roaring_bitmap_select(v->uids, n.v - 1, &ret->v);
+	ret->v = v->highest - (v->exists - n.v);
+	return true;
 }
 
 bool view_has(const struct view *v, msg_uid uid)
 {
-	return v->uids != NULL && roaring_bitmap_contains(v->uids, uid.v);
+	return is_in_run(v, uid.v) || (v->uids != NULL && roaring_bitmap_contains(v->uids, uid.v));
 }
 
 bool view_seqno_of(const struct view *v, msg_uid uid, seqno *ret)
 {
 	if (!view_has(v, uid))
 		return false;
-	ret->v = (uint32_t)roaring_bitmap_rank(v->uids, uid.v);
+	ret->v = is_in_run(v, uid.v) ? v->exists - (v->highest - uid.v)
+				     : (uint32_t)roaring_bitmap_rank(v->uids, uid.v);
 	return true;
 }
 
@@ -131,7 +144,7 @@ bool view_number(const struct view_numbers *n, msg_uid uid, seqno *ret)
 
 uint32_t view_highest_uid(const struct view *v)
 {
-	return v->exists == 0 ? 0 : roaring_bitmap_maximum(v->uids);
+	return v->highest;
 }
 
 /* `n` ascending UIDs at the end of `ret`. Most often they are neighbours, and one range. */
@@ -155,6 +168,10 @@ static void put_uids(const struct view *v, uint32_t lo, uint32_t hi, struct uids
 
 	if (v->exists == 0)
 		return;
+	if (is_in_run(v, lo)) {
+		uidset_add_range(ret, lo, hi < v->highest ? hi : v->highest);
+		return;
+	}
 	roaring_init_iterator(v->uids, &it);
 	if (!roaring_move_uint32_iterator_equalorlarger(&it, lo))
 		return;
@@ -176,6 +193,8 @@ void view_intersect(const struct view *v, struct uidset *s)
 {
 	struct uidset both = { 0 };
 
+	if (s->count > 0 && is_in_run(v, s->at[0].lo) && is_in_run(v, uidset_max(s)))
+		return;
 	for (uint32_t i = 0; i < s->count; i++)
 		put_uids(v, s->at[i].lo, s->at[i].hi, &both);
 	uidset_free(s);
@@ -305,6 +324,12 @@ void view_tell_vanished(struct view *v, struct uidset *gone)
 	for (uint32_t i = 0; i < gone->count; i++)
 		roaring_bitmap_remove_range_closed(v->uids, gone->at[i].lo, gone->at[i].hi);
 	v->exists -= (uint32_t)uidset_size(gone);
+	if (gone->count == 0 || !is_in_run(v, uidset_max(gone)))
+		return;
+	v->run_count = v->highest - uidset_max(gone);
+	if (v->run_count == 0 && v->exists > 0)
+		v->run_count = 1;
+	v->highest = v->exists == 0 ? 0 : roaring_bitmap_maximum(v->uids);
 }
 
 void view_tell_expunge(struct view *v, void (*tell)(void *data, seqno n), void *data,
@@ -327,6 +352,16 @@ size_t view_bytes(const struct view *v)
 	return bytes + (v->uids != NULL ? roaring_bitmap_size_in_bytes(v->uids) : 0);
 }
 
+static bool is_run_valid(const struct view *v)
+{
+	if (v->exists == 0)
+		return v->highest == 0 && v->run_count == 0;
+	uint64_t end = (uint64_t)v->highest + 1;
+
+	return v->highest == roaring_bitmap_maximum(v->uids) && v->run_count > 0 &&
+	       roaring_bitmap_contains_range(v->uids, end - v->run_count, end);
+}
+
 bool view_check(const struct view *v)
 {
 	struct uidset uids = { 0 };
@@ -336,7 +371,7 @@ bool view_check(const struct view *v)
 	view_uids(v, &uids);
 	uidset_copy(&held, &v->held);
 	uidset_subtract(&held, &uids);
-	good = held.count == 0 && uidset_size(&uids) == v->exists &&
+	good = held.count == 0 && uidset_size(&uids) == v->exists && is_run_valid(v) &&
 	       (v->exists == 0 || uidset_max(&uids) < v->uidnext) && view_told(v).v <= v->seen;
 	uidset_free(&uids);
 	uidset_free(&held);
