@@ -25,6 +25,7 @@ struct place {
 
 struct ring {
 	uint64_t floor;
+	bool is_used;      /* ring_reaches() has been called */
 	uint32_t capacity; /* 0 or a power of two */
 	uint32_t first;    /* the oldest */
 	uint32_t count;
@@ -176,7 +177,7 @@ void ring_changed(struct ring *r, const struct mailbox_pages *p, const struct ui
 	const struct page_entry *e;
 
 	r->answered = false;
-	if (uidset_size(uids) > RING_MAX_CHANGES) {
+	if (!r->is_used || uidset_size(uids) > RING_MAX_CHANGES) {
 		forget(r, seq);
 		return;
 	}
@@ -198,8 +199,9 @@ void ring_gone(struct ring *r, const struct uidset *uids)
 
 /* ---- asking ---- */
 
-bool ring_reaches(const struct ring *r, uint64_t since)
+bool ring_reaches(struct ring *r, uint64_t since)
 {
+	r->is_used = true;
 	return since >= r->floor;
 }
 
@@ -238,7 +240,7 @@ static size_t find_after(struct ring *r, uint64_t since, uint32_t below)
 const struct ring_change *const *ring_after(struct ring *r, uint64_t since, uint32_t below,
 					    size_t *count)
 {
-	assert(ring_reaches(r, since));
+	assert(since >= r->floor);
 	if (!r->answered || r->answered_since != since || r->answered_below != below) {
 		r->answered_count = find_after(r, since, below);
 		r->answered_since = since;

@@ -32,6 +32,7 @@ static void box_open(struct box *b)
 {
 	b->pages = pages_new((mailbox_id){ 1 }, 77);
 	b->ring = ring_new(1);
+	ck_assert(ring_reaches(b->ring, 1));
 	b->vanished = vanished_new(0);
 	b->all = (struct all_uids){ 0 };
 	arena_init(&b->arena);

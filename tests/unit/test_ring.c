@@ -26,6 +26,14 @@ static struct mailbox_pages *make(uint32_t n)
 	return p;
 }
 
+static struct ring *make_used_ring(void)
+{
+	struct ring *r = ring_new(1);
+
+	ck_assert(ring_reaches(r, 1));
+	return r;
+}
+
 static void change_check(const struct mailbox_pages *p, const struct ring_change *c)
 {
 	const struct page_entry *e = pages_find(p, c->uid);
@@ -167,7 +175,7 @@ END_TEST
 START_TEST(more_than_it_holds_raises_the_floor)
 {
 	struct mailbox_pages *p = make(RING_MAX_CHANGES + 100);
-	struct ring *r = ring_new(1);
+	struct ring *r = make_used_ring();
 	struct uidset uids = { 0 };
 	size_t n;
 
@@ -196,11 +204,30 @@ START_TEST(more_than_it_holds_raises_the_floor)
 }
 END_TEST
 
+START_TEST(an_unused_ring_keeps_nothing)
+{
+	struct mailbox_pages *p = make(5);
+	struct ring *r = ring_new(1);
+	struct uidset uids = { 0 };
+	size_t empty = ring_bytes(r);
+
+	uidset_add(&uids, 3);
+	ring_changed(r, p, &uids, 2);
+	ck_assert_uint_eq(ring_bytes(r), empty);
+	ck_assert(!ring_reaches(r, 1));
+	ring_changed(r, p, &uids, 3);
+	ck_assert(ring_reaches(r, 2));
+	ring_free(&r);
+	pages_drop(&p);
+	uidset_free(&uids);
+}
+END_TEST
+
 /* All records of a batch are applied before the ring hears of the first. */
 START_TEST(a_batch_is_told_after_all_of_it_was_applied)
 {
 	struct mailbox_pages *p = make(5);
-	struct ring *r = ring_new(1);
+	struct ring *r = make_used_ring();
 	struct uidset first = { 0 }, second = { 0 }, third = { 0 };
 	const struct ring_change *const *got;
 	size_t n;
@@ -309,6 +336,7 @@ int main(void)
 	tcase_set_timeout(t, 60);
 	tcase_add_test(t, model);
 	tcase_add_test(t, more_than_it_holds_raises_the_floor);
+	tcase_add_test(t, an_unused_ring_keeps_nothing);
 	tcase_add_test(t, a_batch_is_told_after_all_of_it_was_applied);
 	tcase_add_test(t, pruned_rows_raise_the_floor);
 	tcase_add_test(t, large_sets_are_forgotten_but_their_rows_counted);
