@@ -253,15 +253,22 @@ void partition_prefetch(const struct partition *p)
 	prefetch(p, offsetof(struct partition, replica.log.runs[2]));
 }
 
+/* The loop's own time may be older than a promise that was made meanwhile, which matters only to
+ * inputs that can change the replica's role. */
+static uint64_t time_of_step(const struct partition *p, const struct replica_input *in)
+{
+	if (in->kind == INPUT_APPLIED || is_routine(in))
+		return MAX(p->replica.now_ms, owner_now_ms(p->owner));
+	return clock_boot_ms();
+}
+
 void partition_step(struct partition *p, struct replica_input *in)
 {
 	struct replica_out out;
 
 	if (!is_routine(in))
 		partition_apply_late(p);
-	/* The loop's own time may be older than a promise that was made meanwhile. Entries are
-	 * applied within another step, whose time is recent enough. */
-	in->now_ms = in->kind == INPUT_APPLIED ? p->replica.now_ms : clock_boot_ms();
+	in->now_ms = time_of_step(p, in);
 	if (in->kind == INPUT_WRITTEN)
 		p->restart.written_ticket = in->ticket;
 	replica_step(&p->replica, in, &out);

@@ -25,12 +25,19 @@ struct cached_row {
 	uint8_t text[];
 };
 
+/* Repeats the numbers of a row, so that searches read no rows. */
+struct row_place {
+	uint64_t modseq;
+	uint32_t uid;
+	struct cached_row *row;
+};
+
 struct cached_feed {
 	struct peer_address leader;
 	uint64_t id;
 	struct feed_cache *cache;
 	uint64_t from, to;
-	GPtrArray *rows; /* struct cached_row, by ascending UID */
+	GArray *rows; /* struct row_place, by ascending UID */
 	size_t bytes;
 	uint64_t used_ms;
 	/* Since the last trim. */
@@ -57,6 +64,11 @@ static gboolean cached_feed_equal(gconstpointer va, gconstpointer vb)
 	return a->id == b->id && peer_address_eq(a->leader, b->leader);
 }
 
+static struct row_place *places_of(const struct cached_feed *f)
+{
+	return (struct row_place *)(void *)f->rows->data;
+}
+
 static void free_row(struct cached_feed *f, struct cached_row *r)
 {
 	f->bytes -= sizeof(*r) + r->row.text.len;
@@ -67,17 +79,16 @@ static void free_row(struct cached_feed *f, struct cached_row *r)
 /* Drops the rows up to this mod-sequence. */
 static void trim_feed(struct cached_feed *f, uint64_t up_to)
 {
+	struct row_place *rows = places_of(f);
 	guint kept = 0;
 
 	for (guint i = 0; i < f->rows->len; i++) {
-		struct cached_row *r = f->rows->pdata[i];
-
-		if (r->row.modseq > up_to)
-			f->rows->pdata[kept++] = r;
+		if (rows[i].modseq > up_to)
+			rows[kept++] = rows[i];
 		else
-			free_row(f, r);
+			free_row(f, rows[i].row);
 	}
-	g_ptr_array_set_size(f->rows, (gint)kept);
+	g_array_set_size(f->rows, kept);
 	f->from = MAX(f->from, up_to);
 	f->added = 0;
 	f->oldest_asked = UINT64_MAX;
@@ -89,7 +100,7 @@ static void cached_feed_free(gpointer data)
 
 	trim_feed(f, UINT64_MAX);
 	assert(f->bytes == 0);
-	g_ptr_array_free(f->rows, TRUE);
+	g_array_free(f->rows, TRUE);
 	g_free(f);
 }
 
@@ -128,7 +139,7 @@ void feed_cache_tick(struct feed_cache *cache, uint64_t now_ms)
 static void store_row(struct cached_feed *f, const Tm__ChangedRow *row)
 {
 	struct cached_row *r = mem_alloc(sizeof(*r) + row->text.len);
-	struct cached_row **rows = (struct cached_row **)f->rows->pdata;
+	struct row_place *rows = places_of(f), place = { row->modseq, row->uid, r };
 	guint low = 0, high = f->rows->len;
 
 	tm__changed_row__init(&r->row);
@@ -143,16 +154,16 @@ static void store_row(struct cached_feed *f, const Tm__ChangedRow *row)
 	while (low < high) {
 		guint middle = (low + high) / 2;
 
-		if (rows[middle]->row.uid < row->uid)
+		if (rows[middle].uid < row->uid)
 			low = middle + 1;
 		else
 			high = middle;
 	}
-	if (low < f->rows->len && rows[low]->row.uid == row->uid) {
-		free_row(f, rows[low]);
-		rows[low] = r;
+	if (low < f->rows->len && rows[low].uid == row->uid) {
+		free_row(f, rows[low].row);
+		rows[low] = place;
 	} else {
-		g_ptr_array_insert(f->rows, (gint)low, r);
+		g_array_insert_val(f->rows, low, place);
 	}
 }
 
@@ -164,7 +175,7 @@ static struct cached_feed *feed_of(struct feed_cache *cache, struct feed_source 
 	if (f == NULL) {
 		f = g_new(struct cached_feed, 1);
 		*f = key;
-		f->rows = g_ptr_array_new();
+		f->rows = g_array_new(FALSE, FALSE, sizeof(struct row_place));
 		f->oldest_asked = UINT64_MAX;
 		g_hash_table_add(cache->feeds, f);
 	}
@@ -184,14 +195,16 @@ static bool select_rows(const struct cached_feed *f, const Tm__Known *known, Tm_
 		return false;
 	}
 	c->rows = arena_alloc(a, (f->rows->len + 1) * sizeof(Tm__ChangedRow *));
-	c->n_rows = 0;
-	for (guint i = 0; i < f->rows->len; i++) {
-		Tm__ChangedRow *row = f->rows->pdata[i];
+	const struct row_place *rows = places_of(f);
+	size_t count = 0;
 
-		if (row->modseq > known->seen && row->uid < known->uidnext &&
-		    (vanished.count == 0 || !uidset_has(&vanished, row->uid)))
-			c->rows[c->n_rows++] = row;
+	for (guint i = 0; i < f->rows->len && rows[i].uid < known->uidnext; i++) {
+		c->rows[count] =
+			&rows[i].row->row; /* the next one overwrites it unless it counts */
+		if (vanished.count == 0 || !uidset_has(&vanished, rows[i].uid))
+			count += rows[i].modseq > known->seen;
 	}
+	c->n_rows = count;
 	uidset_free(&vanished);
 	return true;
 }

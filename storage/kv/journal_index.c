@@ -2,6 +2,7 @@
 
 #include "storage/base/bisect.h"
 #include "storage/base/mem.h"
+#include "storage/base/prefetch.h"
 
 #include <assert.h>
 #include <string.h>
@@ -148,6 +149,22 @@ bool journal_index_put(struct journal_index *x, struct journal_key key, struct j
 	b->at[k] = (struct journal_entry){ key, place };
 	b->count++;
 	return false;
+}
+
+void journal_index_prefetch(const struct journal_index *x, const struct journal_key *keys,
+			    size_t count)
+{
+	const struct journal_block *blocks[JOURNAL_PREFETCH_KEYS];
+
+	assert(count <= JOURNAL_PREFETCH_KEYS);
+	if (x->count == 0)
+		return;
+	for (size_t i = 0; i < count; i++) {
+		blocks[i] = x->blocks[block_of(x, keys[i])];
+		prefetch(blocks[i], sizeof(blocks[i]->count));
+	}
+	for (size_t i = 0; i < count; i++)
+		prefetch(&blocks[i]->at[blocks[i]->count - 1], 2 * sizeof(blocks[i]->at[0]));
 }
 
 /* Is something left of the block? */

@@ -12,7 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { JOURNAL_KEY_MAX_BYTES = 15 };
+enum { JOURNAL_KEY_MAX_BYTES = 15, JOURNAL_PREFETCH_KEYS = 32 };
 
 /* A key as two numbers that are ordered as its bytes are. */
 struct journal_key {
@@ -44,6 +44,9 @@ void journal_index_free(struct journal_index *x); /* slices are released before 
 /* True: the key was there, and *old is where. */
 bool journal_index_put(struct journal_index *x, struct journal_key key, struct journal_place place,
 		       struct journal_place *old);
+/* Prefetches what putting these keys will read, if each is the highest of its block. */
+void journal_index_prefetch(const struct journal_index *x, const struct journal_key *keys,
+			    size_t count);
 /* Drop the keys from `lo` to before `hi`; each place is told. */
 void journal_index_drop(struct journal_index *x, struct journal_key lo, struct journal_key hi,
 			void (*fn)(void *data, const struct journal_place *place), void *data);

@@ -201,26 +201,39 @@ static void forget(void *data, const struct journal_place *place)
 	k->live_bytes -= place->bytes;
 }
 
+static void take_row(struct kv_journal *k, const struct journal_row *r, struct journal_key key,
+		     uint32_t at)
+{
+	struct segment *s = &k->segments[k->count - 1];
+	struct journal_place old, place = { s->file.number, at, (uint32_t)r->bytes };
+
+	if (r->kind == JOURNAL_DELETE) {
+		journal_index_drop(&k->index, key, journal_key_of(r->second), forget, k);
+		return;
+	}
+	if (journal_index_put(&k->index, key, place, &old))
+		forget(k, &old);
+	s->bytes += r->bytes;
+	k->live_bytes += r->bytes;
+}
+
 /* Rows that stand in the newest segment from `at` on. */
 static void take_in(struct kv_journal *k, const uint8_t *rows, size_t bytes, uint32_t at)
 {
-	struct segment *s = &k->segments[k->count - 1];
-	struct journal_row r;
+	struct journal_row some[JOURNAL_PREFETCH_KEYS];
+	struct journal_key keys[JOURNAL_PREFETCH_KEYS];
 
-	for (size_t done = 0; done < bytes; done += r.bytes) {
-		journal_row_parse(rows + done, &r);
-		struct journal_key key = journal_key_of(r.key);
-		struct journal_place old,
-			place = { s->file.number, at + (uint32_t)done, (uint32_t)r.bytes };
+	for (size_t parsed = 0; parsed < bytes;) {
+		size_t count = 0;
 
-		if (r.kind == JOURNAL_DELETE) {
-			journal_index_drop(&k->index, key, journal_key_of(r.second), forget, k);
-			continue;
+		for (; count < JOURNAL_PREFETCH_KEYS && parsed < bytes; count++) {
+			journal_row_parse(rows + parsed, &some[count]);
+			keys[count] = journal_key_of(some[count].key);
+			parsed += some[count].bytes;
 		}
-		if (journal_index_put(&k->index, key, place, &old))
-			forget(k, &old);
-		s->bytes += r.bytes;
-		k->live_bytes += r.bytes;
+		journal_index_prefetch(&k->index, keys, count);
+		for (size_t i = 0; i < count; at += (uint32_t)some[i++].bytes)
+			take_row(k, &some[i], keys[i], at);
 	}
 }
 

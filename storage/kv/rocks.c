@@ -442,6 +442,7 @@ static int put_down(struct rocks *r, rocksdb_writebatch_t *batch)
 {
 	char *err = NULL;
 
+	rocksdb_set_perf_level(rocksdb_disable); /* by default each thread counts comparisons */
 	rocksdb_write(r->db, r->unsynced, batch, &err);
 	int rc = rocks_err(err, NULL);
 	if (rc == ERR_WOULD_WAIT)
