@@ -14,7 +14,7 @@ static uint64_t wait_limit_us(const struct gather *g)
 void gather_answered(struct gather *g, uint32_t answered, uint32_t waiting, uint64_t round_us,
 		     uint64_t now_us)
 {
-	g->round_us = round_us;
+	g->round_us = MIN(round_us, 2 * g->round_us + GATHER_MIN_MICROSECONDS); /* no outlier */
 	if (g->let_go > 0) {
 		g->let_go--;
 		return;
@@ -24,9 +24,14 @@ void gather_answered(struct gather *g, uint32_t answered, uint32_t waiting, uint
 		g->until_us = now_us + wait_limit_us(g);
 }
 
+static bool awaits_round(const struct gather *g)
+{
+	return g->flying >= GATHER_LARGE_ROUND_OPS && g->let_go == 0;
+}
+
 bool gather_holds(const struct gather *g)
 {
-	return g->until_us != 0 || g->flying >= GATHER_LARGE_ROUND_OPS;
+	return g->until_us != 0 || awaits_round(g);
 }
 
 /* A wait that brought three quarters of the clients back was not in vain. */
@@ -41,7 +46,7 @@ static void end_wait(struct gather *g, uint32_t waiting)
 
 uint64_t gather_left_us(struct gather *g, uint32_t waiting, uint64_t now_us)
 {
-	if (g->flying >= GATHER_LARGE_ROUND_OPS && now_us < g->left_us + wait_limit_us(g))
+	if (awaits_round(g) && now_us < g->left_us + wait_limit_us(g))
 		return g->left_us + wait_limit_us(g) - now_us;
 	if (now_us < g->until_us && waiting < g->expected - g->expected / MISSING_ONE_IN)
 		return g->until_us - now_us;

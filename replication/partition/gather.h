@@ -7,9 +7,10 @@
  *   - while a large round is in flight, and then
  *   - until nearly all of its clients have returned.
  *
- * Each wait is limited to twice the duration of a round, within GATHER_MIN_MICROSECONDS and
- * GATHER_MAX_MICROSECONDS. If the clients do not return, the next rounds do not wait for them. A
- * standalone node never waits, because its rounds are cheap.
+ * Each wait lasts at most twice as long as a round, a limit that is kept between
+ * GATHER_MIN_MICROSECONDS and GATHER_MAX_MICROSECONDS. If the clients do not return, for example
+ * because their partition hangs, both waits become exponentially rarer. A standalone node never
+ * waits, because its rounds are cheap.
  *
  * Pure; one for each loop. */
 #ifndef REPLICATION_PARTITION_GATHER_H
@@ -27,8 +28,8 @@ struct gather {
 	uint64_t round_us; /* how long the last answered ops were in flight */
 	uint64_t left_us;  /* when the last held ops left */
 	uint64_t until_us; /* the end of the wait for returning clients; 0: there is none */
-	uint32_t let_go;  /* this many answers start no wait, because the last waits were in vain */
-	uint32_t in_vain; /* waits in a row */
+	uint32_t let_go;   /* no op waits during this many answers, after waits in vain */
+	uint32_t in_vain;  /* waits in a row */
 };
 
 /* `answered` ops were answered after `round_us` in flight, and `waiting` others wait. */

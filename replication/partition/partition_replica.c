@@ -172,14 +172,16 @@ static void drop(struct partition *p)
 		partition_step(p, &(struct replica_input){ .kind = INPUT_NOT_INSTALLED });
 }
 
-/* Returns true for the inputs of normal replication, none of which changes the replica's role. */
+/* Returns true for the inputs of normal replication. None of them adopts a configuration or starts
+ * a takeover. */
 static bool is_routine(const struct replica_input *in)
 {
 	return (in->kind == INPUT_MESSAGE && in->message->config.leader.v == 0) || /* R19 */
 	       (in->kind == INPUT_WRITTEN && in->adopted == 0) || in->kind == INPUT_PROPOSE;
 }
 
-/* R3: nobody reads from a follower, and entries cost less if they are applied in a row. */
+/* R3: no client reads from a follower, and entries cost less if they are applied in a row. A large
+ * entry ends the wait when it arrives. */
 static bool may_apply_late(const struct partition *p, const struct replica_input *in, log_seq to)
 {
 	enum { LATE_ENTRIES_MAX = 64, LATE_ENTRY_MAX_BYTES = 512 };
@@ -199,7 +201,8 @@ void partition_apply_late(struct partition *p)
 		partition_apply(p, p->replica.applying);
 }
 
-/* After a routine input, only waiting requests can have become ready. The tick covers the rest. */
+/* After a routine input, only waiting requests can have become ready. Hints and the leader's own
+ * changes get their turn because INPUT_APPLIED is not routine. */
 static bool needs_turn(const struct partition *p, const struct replica_input *in)
 {
 	return !is_routine(in) || p->ops_first != NULL || p->chunks_first != NULL ||
@@ -254,7 +257,7 @@ void partition_prefetch(const struct partition *p)
 }
 
 /* The loop's own time may be older than a promise that was made meanwhile, which matters only to
- * inputs that can change the replica's role. */
+ * inputs that are not routine. */
 static uint64_t time_of_step(const struct partition *p, const struct replica_input *in)
 {
 	if (in->kind == INPUT_APPLIED || is_routine(in))

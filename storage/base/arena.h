@@ -22,7 +22,7 @@ struct arena {
 };
 
 void arena_init(struct arena *a);
-/* For the few arenas of a thread that are reset all the time: they keep ARENA_KEEP_BYTES. */
+/* For the few arenas of a thread that are reset all the time: they keep a block of 16 KiB. */
 void arena_init_large(struct arena *a);
 void arena_free(struct arena *a);
 /* As arena_free(), and nothing of it stays in memory: there was a password or a hash in it. */

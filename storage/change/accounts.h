@@ -52,7 +52,8 @@ struct account *accounts_get(struct accounts *a, const char *name, uint64_t now_
 /* NULL if it is not in memory. */
 struct account *accounts_find(const struct accounts *a, const char *name);
 struct account *accounts_by_id(const struct accounts *a, account_id id);
-/* Its id is known from now on; is not any more. */
+/* Its id is known from now on; is not any more. Call the second before an account is freed or
+ * stops being loaded. */
 void accounts_index(struct accounts *a, struct account *one);
 void accounts_unindex(struct accounts *a, struct account *one);
 

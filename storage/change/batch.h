@@ -38,7 +38,7 @@ struct batch {
 	size_t packed_bytes; /* of the changes so far, without the entry's own few bytes */
 	bool evaluated;      /* not only chunks: W1 */
 	bool logging;        /* the log writer has it */
-	uint64_t came_ms;    /* when it was submitted */
+	uint64_t came_ms;    /* when it was submitted; exact if it waits for the lease */
 	bool orphan;         /* done, or given up (R8): nobody waits for it but the log writer */
 
 	struct threads *threads; /* what its ops add to the partition's */

@@ -33,7 +33,7 @@ START_TEST(the_wait_follows_the_round_within_limits)
 {
 	const uint64_t rounds[] = { 0, 4000, 60000000 };
 	const uint64_t waits[] = { GATHER_MIN_MICROSECONDS, 8000, GATHER_MAX_MICROSECONDS };
-	struct gather g = { 0 };
+	struct gather g = { .round_us = rounds[_i] };
 
 	gather_answered(&g, 32, 0, rounds[_i], NOW);
 	ck_assert_uint_eq(gather_left_us(&g, 29, NOW), waits[_i]);
@@ -44,17 +44,34 @@ START_TEST(the_wait_follows_the_round_within_limits)
 }
 END_TEST
 
-START_TEST(a_round_that_hangs_delays_others_only_briefly)
+START_TEST(one_slow_answer_does_not_lengthen_the_wait_much)
 {
-	struct gather g = { .flying = GATHER_LARGE_ROUND_OPS - 1 };
+	struct gather g = { .round_us = SHORT_ROUND };
 
-	ck_assert(!gather_holds(&g));
-	g.flying++;
+	gather_answered(&g, 32, 0, 3000000, NOW);
+	ck_assert_uint_lt(gather_left_us(&g, 1, NOW), 3 * GATHER_MIN_MICROSECONDS);
+}
+END_TEST
+
+/* A single client works next to a partition whose ops stay in flight. */
+START_TEST(a_round_that_hangs_rarely_delays_others)
+{
+	struct gather g = { .flying = GATHER_LARGE_ROUND_OPS };
+	uint64_t now = NOW, left;
+	unsigned delayed = 0;
+
 	ck_assert(gather_holds(&g));
-	for (uint64_t now = NOW; now < 2 * NOW; now += GATHER_MIN_MICROSECONDS) {
-		ck_assert_uint_eq(gather_left_us(&g, 1, now), 0);
-		ck_assert_uint_eq(gather_left_us(&g, 1, now + 1), GATHER_MIN_MICROSECONDS - 1);
+	for (int i = 0; i < 1000; i++) {
+		uint64_t came = now;
+
+		while (gather_holds(&g) && (left = gather_left_us(&g, 1, now)) > 0)
+			now += left;
+		ck_assert_uint_le(now - came, 2 * GATHER_MIN_MICROSECONDS);
+		delayed += now > came;
+		now += SHORT_ROUND;
+		gather_answered(&g, 1, 0, SHORT_ROUND, now);
 	}
+	ck_assert_uint_lt(delayed, 20);
 }
 END_TEST
 
@@ -94,7 +111,8 @@ int main(void)
 	tcase_add_test(t, one_client_never_waits);
 	tcase_add_test(t, most_are_waited_for);
 	tcase_add_loop_test(t, the_wait_follows_the_round_within_limits, 0, 3);
-	tcase_add_test(t, a_round_that_hangs_delays_others_only_briefly);
+	tcase_add_test(t, one_slow_answer_does_not_lengthen_the_wait_much);
+	tcase_add_test(t, a_round_that_hangs_rarely_delays_others);
 	tcase_add_test(t, who_does_not_come_is_waited_for_ever_more_rarely);
 	suite_add_tcase(s, t);
 	SRunner *r = srunner_create(s);
