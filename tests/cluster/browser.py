@@ -2,12 +2,15 @@
 finds controls by their visible labels, and sends real mouse and key events. The browser can reach
 only loopback."""
 import base64
+import contextlib
+import errno
 import fcntl
 import json
 import os
 import select
 import shutil
 import signal
+import socket
 import subprocess
 import time
 
@@ -29,6 +32,17 @@ FIND = """(label, within) => {
 }"""
 
 
+def hide_network_changes():
+    """Chromium aborts its requests when another test creates a network interface. It learns of
+    that through netlink, which this function denies to the calling process."""
+    with contextlib.suppress(ImportError, OSError, RuntimeError):
+        import seccomp
+        rules = seccomp.SyscallFilter(seccomp.ALLOW)
+        rules.add_rule(seccomp.ERRNO(errno.EAFNOSUPPORT), "socket",
+                       seccomp.Arg(0, seccomp.EQ, int(socket.AF_NETLINK)))
+        rules.load()
+
+
 class Browser:
     def __init__(self, folder):
         program = shutil.which("chromium-headless-shell")
@@ -46,7 +60,7 @@ class Browser:
                  "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
                  "--user-data-dir=%s" % os.path.join(folder, "profile")],
                 pass_fds=ends, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                start_new_session=True)
+                start_new_session=True, preexec_fn=hide_network_changes)
         for fd in (commands, replies, *ends):
             os.close(fd)
         self.received, self.last_id, self.session = b"", 0, None
