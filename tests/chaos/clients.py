@@ -13,7 +13,7 @@ OUR_OWN = ("no answer within", "timed out", "Connection refused")  # the client 
 SHOWN_OUT = "BYE The mailbox was deleted, or is not shared any more"
 
 
-def read(path, endpoints, excused, has_damage):
+def read(path, endpoints, excused, has_damage=False):
     """`endpoints`: server -> node. `excused`: [node, from, until, errors?] of whose clients may stand
     still, or also see errors; on the machine's monotonic clock. `has_damage`: some files
     were damaged."""
