@@ -192,13 +192,13 @@ static HOT_INLINE bool take_unrolled(struct input *in, const ProtobufCFieldDescr
 	return tag == TAG_END;
 }
 
-#define DEFINE_TAKE(name, type, initial) \
+#define DEFINE_TAKE(name) \
 	static __attribute__((noinline)) ProtobufCMessage *take_hot_##name(struct input *in) \
 	{ \
-		type *m = arena_alloc(in->arena, sizeof(*m)); \
+		void *m = arena_alloc(in->arena, tm__##name##__descriptor.sizeof_message); \
 \
-		*m = (type)initial; \
-		return take_unrolled(in, HOT_FIELDS(name), (char *)m) ? &m->base : NULL; \
+		tm__##name##__init(m); \
+		return take_unrolled(in, HOT_FIELDS(name), m) ? m : NULL; \
 	}
 HOT_MESSAGES(DEFINE_TAKE)
 
@@ -214,7 +214,7 @@ static __attribute__((noinline)) ProtobufCMessage *take_any(struct input *in,
 	return tag == TAG_END ? m : NULL;
 }
 
-#define TAKE_IF_HOT(name, type, initial) \
+#define TAKE_IF_HOT(name) \
 	if (d == &tm__##name##__descriptor) \
 		return take_hot_##name(in);
 

@@ -178,7 +178,7 @@ static HOT_INLINE void put_unrolled(struct writer *w, const ProtobufCFieldDescri
 		put_field(w, &fields[i - 1], m);
 }
 
-#define DEFINE_PUT(name, type, initial) \
+#define DEFINE_PUT(name) \
 	static __attribute__((noinline)) void put_hot_##name(struct writer *w, const char *m) \
 	{ \
 		put_unrolled(w, HOT_FIELDS(name), m); \
@@ -192,7 +192,7 @@ static __attribute__((noinline)) void put_any(struct writer *w, const ProtobufCM
 		put_field(w, &d->fields[i], m);
 }
 
-#define PUT_IF_HOT(name, type, initial) \
+#define PUT_IF_HOT(name) \
 	if (m->descriptor == &tm__##name##__descriptor) { \
 		put_hot_##name(w, (const char *)m); \
 		return; \

@@ -26,8 +26,8 @@ struct view {
 	uint64_t seen;          /* S */
 	uint32_t uidnext;
 	uint32_t exists; /* of uids, held ones included */
-	/* The highest `run_count` UIDs have no gaps and end at `highest`. Most commands concern these
-	 * newest messages, and need not read the bitmap. */
+	/* The highest `run_count` UIDs have no gaps and end at `highest`. Most commands concern
+	 * these newest messages, and need not read the bitmap. */
 	uint32_t highest, run_count;
 };
 
