@@ -177,7 +177,7 @@ void ring_changed(struct ring *r, const struct mailbox_pages *p, const struct ui
 	const struct page_entry *e;
 
 	r->answered = false;
-	if (!r->is_used || uidset_size(uids) > RING_MAX_CHANGES) {
+	if ((!r->is_used && p->page_count <= 1) || uidset_size(uids) > RING_MAX_CHANGES) {
 		forget(r, seq);
 		return;
 	}

@@ -38,8 +38,8 @@ void ring_changed(struct ring *r, const struct mailbox_pages *p, const struct ui
 		  uint64_t seq);
 void ring_gone(struct ring *r, const struct uidset *uids);
 
-/* Can it tell everything after `since`? If not, walk the pages. A ring keeps changes only from the
- * first such question on, because a mailbox with a single session never needs them. */
+/* Can it tell everything after `since`? If not, walk the pages. While a mailbox has one page, which
+ * is quick to walk, its ring keeps changes only from the first such question on. */
 bool ring_reaches(struct ring *r, uint64_t since);
 /* The newest change of each message with uid < `below` and a modseq above `since`, ascending by
  * uid. The array is the ring's and valid until it is asked again or changed. since must be reached.

@@ -204,7 +204,22 @@ START_TEST(more_than_it_holds_raises_the_floor)
 }
 END_TEST
 
-START_TEST(an_unused_ring_keeps_nothing)
+START_TEST(the_ring_of_a_large_mailbox_is_ready_for_its_first_question)
+{
+	struct mailbox_pages *p = make(PAGE_ENTRIES + 1);
+	struct ring *r = ring_new(1);
+	struct uidset uids = { 0 };
+
+	uidset_add(&uids, 3);
+	ring_changed(r, p, &uids, 2);
+	ck_assert(ring_reaches(r, 1));
+	ring_free(&r);
+	pages_drop(&p);
+	uidset_free(&uids);
+}
+END_TEST
+
+START_TEST(the_unused_ring_of_a_small_mailbox_keeps_nothing)
 {
 	struct mailbox_pages *p = make(5);
 	struct ring *r = ring_new(1);
@@ -336,7 +351,8 @@ int main(void)
 	tcase_set_timeout(t, 60);
 	tcase_add_test(t, model);
 	tcase_add_test(t, more_than_it_holds_raises_the_floor);
-	tcase_add_test(t, an_unused_ring_keeps_nothing);
+	tcase_add_test(t, the_ring_of_a_large_mailbox_is_ready_for_its_first_question);
+	tcase_add_test(t, the_unused_ring_of_a_small_mailbox_keeps_nothing);
 	tcase_add_test(t, a_batch_is_told_after_all_of_it_was_applied);
 	tcase_add_test(t, pruned_rows_raise_the_floor);
 	tcase_add_test(t, large_sets_are_forgotten_but_their_rows_counted);
