@@ -25,6 +25,7 @@ POLL_SECONDS = 0.5
 ROWS_MAX_SECONDS = 600
 BUSY_CORES = 0.1  # a node that uses more is still compacting or freeing
 BUSY_MAX_SECONDS = 12
+NEGATIVE_LIMIT = -0.1  # per operation; less means that the idle consumption was not steady
 
 Json = dict[str, Any]
 T = TypeVar("T")
@@ -122,7 +123,11 @@ class Trial:
         if any(now.get(p, ())[:1] != holders[:1] for p, holders in self.replicas.items()):
             say("warning: leaders of %s (%s nodes) changed during '%s', which distorts the results"
                 % (self.system.build, self.system.shape, self.load.name))
-        return [self.result(slices, used) for slices, used in self.runs]
+        results = [self.result(slices, used) for slices, used in self.runs]
+        if any(result[key] < NEGATIVE_LIMIT for result in results for key in TOTALS):
+            say("warning: %s (%s nodes) had other work during '%s', which distorts the results; "
+                "measure again, or longer" % (self.system.build, self.system.shape, self.load.name))
+        return results
 
     def result(self, slices: list[Json], used: list[Reading]) -> Json:
         operations = sum(s["counted"] for s in slices)

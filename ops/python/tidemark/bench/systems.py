@@ -121,8 +121,13 @@ class RealSystem(System):
 
     def have_accounts(self, highest: int) -> None:
         numbers, self.created = range(self.created + 1, highest + 1), max(self.created, highest)
-        for_numbers(lambda n: self.admin.post("/accounts", {"name": self.name_of(n),
-                                                            "password": self.password}), numbers)
+        try:
+            for_numbers(lambda n: self.admin.post("/accounts", {
+                "name": self.name_of(n), "password": self.password}), numbers)
+        except Refused as e:
+            if e.status in (401, 403):  # this token has created none of them
+                self.created = numbers.start - 1
+            raise
 
     def delete_accounts(self) -> None:
         def delete(number: int) -> None:
