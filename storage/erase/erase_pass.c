@@ -213,8 +213,8 @@ static int await_copies(struct erase_pass *p)
 	if (!p->has_copy_count)
 		p->copy_count = data_copy_count(p->o.copy);
 	p->has_copy_count = true;
-	return rocks_unburied() == 0 && data_copy_are_removed(p->o.copy, p->copy_count) ? 0
-											: ERR_BUSY;
+	return rocks_undeleted() == 0 && data_copy_are_removed(p->o.copy, p->copy_count) ? 0
+											 : ERR_BUSY;
 }
 
 /* ---- the pass ---- */

@@ -222,7 +222,7 @@ int kv_erase(struct kv *kv, struct kv_erasure *e);
  * that the log still refers to one of them. Thread: as for kv_tidy(). */
 int kv_erase_bulk(struct kv *kv, struct kv_erasure *e);
 /* Replaces the RocksDB instance without losing a row, because its manifest quotes keys of files
- * that no longer exist. The old directory is gone when rocks_unburied() is 0. Thread: as for
+ * that no longer exist. The old directory is gone when rocks_undeleted() is 0. Thread: as for
  * kv_tidy(); holding the flusher also excludes flusher_replace(). */
 int kv_new_manifest(struct kv *kv);
 

@@ -40,7 +40,12 @@ static const char *const family_names[ROCKS_FAMILIES] = { "small", "message", "f
  * key of a partition begins like this. */
 static const char flush_key[] = "\xff\xff\xff\xff\xff\xff\xff\xff\xfe";
 
-static _Atomic unsigned flush_threads, unburied;
+static _Atomic unsigned flush_threads, unburied, undeleted;
+
+unsigned rocks_undeleted(void)
+{
+	return atomic_load(&undeleted);
+}
 
 unsigned rocks_unburied(void)
 {
@@ -324,9 +329,37 @@ static void wait_some(unsigned milliseconds)
 	nanosleep(&(struct timespec){ .tv_nsec = milliseconds * 1000000L }, NULL);
 }
 
+static void *close_run(void *r)
+{
+	end_db(r);
+	return NULL;
+}
+
+/* After a disk error, RocksDB 7.8 may wait forever for a flush when it closes. Returns false if the
+ * instance is still open after CLOSE_MAX_MILLISECONDS; the caller then joins *ret. */
+static bool close_in_time(struct rocks *r, pthread_t *ret)
+{
+	struct timespec end;
+
+	if (thread_start(ret, close_run, r) != OK) {
+		end_db(r);
+		return true;
+	}
+	(void)clock_gettime(CLOCK_REALTIME, &end);
+	end.tv_sec += CLOSE_MAX_MILLISECONDS / 1000;
+	return pthread_timedjoin_np(*ret, NULL, &end) == 0;
+}
+
+static void remove_away(const struct rocks *r)
+{
+	if (r->away != NULL)
+		rocks_dir_remove(r->away);
+}
+
 static void *bury_run(void *data)
 {
 	struct rocks *r = data;
+	pthread_t closer;
 
 	pthread_setname_np(pthread_self(), "state-close");
 	/* Else what it does in the background may wait for room forever, and keep some. Who reads
@@ -334,11 +367,16 @@ static void *bury_run(void *data)
 	rocksdb_cancel_all_background_work(r->db, 0);
 	while (atomic_load(&r->users) > 0)
 		wait_some(USERS_MILLISECONDS);
-	end_db(r);
+	bool is_closed = close_in_time(r, &closer);
+
+	remove_away(r);
+	atomic_fetch_sub(&undeleted, 1);
+	if (!is_closed) {
+		(void)pthread_join(closer, NULL);
+		remove_away(r); /* what it has written meanwhile */
+	}
 	close(r->dir_fd);
 	r->dir_fd = -1;
-	if (r->away != NULL)
-		rocks_dir_remove(r->away);
 	atomic_fetch_sub(&unburied, 1);
 	atomic_store(&r->buried, true);
 	return NULL;
@@ -351,6 +389,7 @@ void rocks_bury(struct rocks *r, const char *away)
 	if (away != NULL)
 		r->away = mem_strdup(away);
 	atomic_fetch_add(&unburied, 1);
+	atomic_fetch_add(&undeleted, 1);
 	if (thread_start(&thread, bury_run, r) == OK)
 		(void)pthread_detach(thread);
 }

@@ -92,6 +92,8 @@ void rocks_close(struct rocks *r);
 void rocks_bury(struct rocks *r, const char *away);
 /* How many cannot be closed, or not yet: exit() would wait for their threads. */
 unsigned rocks_unburied(void);
+/* How many of these still have their directory. One that cannot be closed loses it nevertheless. */
+unsigned rocks_undeleted(void);
 
 /* OK, ERR_NO_SPACE (not now, whatever the reason is). `tombstones` lists the batch's range
  * deletions (tombstone_list_put()). */

@@ -8,6 +8,7 @@
 #include <check.h>
 #include <fcntl.h>
 #include <glib.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -149,6 +150,40 @@ START_TEST(a_rebuilt_store_is_erased_again)
 }
 END_TEST
 
+static _Atomic bool closing_hangs;
+
+void __real_rocksdb_close(rocksdb_t *db);
+void __wrap_rocksdb_close(rocksdb_t *db);
+
+void __wrap_rocksdb_close(rocksdb_t *db)
+{
+	while (atomic_load(&closing_hangs))
+		g_usleep(1000);
+	__real_rocksdb_close(db);
+}
+
+/* An erasure waits for the directory of a replaced store. */
+START_TEST(a_replaced_store_that_cannot_close_loses_its_files)
+{
+	struct kv *kv = open_store(), *rebuilt;
+	char *away = g_strconcat(dir, ".gone-1", NULL);
+
+	ck_assert_int_eq(kv_create_beside(kv, &rebuilt), OK);
+	atomic_store(&closing_hangs, true);
+	ck_assert_int_eq(kv_replace(kv, &rebuilt), OK);
+	ck_assert(g_file_test(away, G_FILE_TEST_EXISTS) || rocks_undeleted() == 0);
+	while (rocks_undeleted() > 0)
+		g_usleep(1000);
+	ck_assert(!g_file_test(away, G_FILE_TEST_EXISTS));
+	ck_assert_uint_eq(rocks_unburied(), 1);
+	atomic_store(&closing_hangs, false);
+	while (rocks_unburied() > 0)
+		g_usleep(1000);
+	kv_close(&kv);
+	g_free(away);
+}
+END_TEST
+
 /* Flips a bit in each file with this suffix. */
 static void flip_bits(const char *suffix, size_t offset)
 {
@@ -204,6 +239,7 @@ END_TEST
 
 static void set_up(void)
 {
+	atomic_store(&closing_hangs, false);
 	memset(parent + sizeof(parent) - 7, 'X', 6);
 	ck_assert_ptr_nonnull(mkdtemp(parent));
 	dir = g_build_filename(parent, "state", NULL);
@@ -223,6 +259,7 @@ int main(void)
 	tcase_set_timeout(c, 300);
 	tcase_add_checked_fixture(c, set_up, tear_down);
 	tcase_add_loop_test(c, a_rebuilt_store_is_erased_again, 0, 2);
+	tcase_add_test(c, a_replaced_store_that_cannot_close_loses_its_files);
 	tcase_add_test(c, reclaiming_copies_bodies_only_if_much_is_garbage);
 	tcase_add_test(c, a_damaged_body_stops_the_erasure);
 	suite_add_tcase(s, c);
