@@ -18,6 +18,7 @@
 
 #include <pthread.h>
 #include <sched.h>
+#include <stdatomic.h>
 
 enum { LEADER = 1, LEARNER = 2, PARTITIONS = 4, READERS = 2, IDLE_MAX = 20000, STEP_MS = 20 };
 enum { TRANSFER = 4711 };
@@ -350,12 +351,16 @@ static void ask(void)
 struct meeting {
 	struct job job; /* first */
 	pthread_barrier_t *all;
+	_Atomic bool has_left;
 };
 
 static void meet(struct job *j, unsigned worker)
 {
+	struct meeting *m = (struct meeting *)j;
+
 	(void)worker;
-	(void)pthread_barrier_wait(((struct meeting *)j)->all);
+	(void)pthread_barrier_wait(m->all);
+	atomic_store(&m->has_left, true);
 }
 
 /* All readers meet here, so whatever they had to do before is done. */
@@ -366,11 +371,14 @@ static void readers_meet(struct side *s)
 
 	ck_assert_int_eq(pthread_barrier_init(&all, NULL, READERS + 1), 0);
 	for (int i = 0; i < READERS; i++) {
-		m[i] = (struct meeting){ { .run = meet }, &all };
+		m[i] = (struct meeting){ .job.run = meet, .all = &all };
 		while (workpool_offer(s->node.readers, &m[i].job) != OK)
 			(void)sched_yield();
 	}
 	(void)pthread_barrier_wait(&all);
+	for (int i = 0; i < READERS; i++)
+		while (!atomic_load(&m[i].has_left))
+			(void)sched_yield();
 	(void)pthread_barrier_destroy(&all);
 }
 
