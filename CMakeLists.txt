@@ -298,6 +298,8 @@ if(TIDEMARK_SIEVE AND DOVECOT_SUPPORTED AND PIGEONHOLE_LIBRARY)
 		COMPILE_OPTIONS "-std=gnu17;-Wno-pedantic;-DHAVE_CONFIG_H;-include;lib.h")
 	target_compile_options(tidemark-sieve PRIVATE -fno-sanitize=all) # its limit of memory is real
 	target_link_options(tidemark-sieve PRIVATE -fno-sanitize=all)
+	# Dovecot's HASH_TABLE macro repeats the const of its key type.
+	target_compile_options(tidemark-sieve PRIVATE -Wno-duplicate-decl-specifier)
 	target_link_directories(tidemark-sieve PRIVATE /usr/lib/dovecot)
 	target_link_libraries(tidemark-sieve PRIVATE dovecot-sieve dovecot-storage dovecot protobuf-c
 		xxhash PkgConfig::GLIB)

@@ -116,8 +116,8 @@ static void on_health(struct node_cluster *c, const struct coordinator_event *e)
 		[COORDINATOR_WELL] = "etcd is healthy",
 		[COORDINATOR_SILENT] = "etcd is unreachable; no failover until it answers",
 		[COORDINATOR_FULL] = "etcd is out of space; no failover until it has room",
-		[COORDINATOR_STOPPED] = "etcd was reset or restored from a backup; ignoring it "
-					"until its data are back, or the cluster is recovered",
+		[COORDINATOR_STOPPED] = ("etcd was reset or restored from a backup; ignoring it "
+					 "until its data are back, or the cluster is recovered"),
 	};
 
 	gauge_set(c->health, e->health);

@@ -7,7 +7,7 @@
 
 #include <stdatomic.h>
 
-enum { GONE = UINT32_MAX };
+#define GONE UINT32_MAX
 enum { SAMPLES = 32 }; /* mails of a segment that stand for all */
 
 /* A segment on its way into another one: at one of its tokens. */

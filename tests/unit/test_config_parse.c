@@ -510,8 +510,7 @@ START_TEST(what_is_not_utf_8_is_called_so)
 {
 	static const char mark[] = "\xef\xbb\xbf"
 				   "data: /d\r\nloops: 3\r\n";
-	static const char utf_16[][15] = { "\xff\xfe"
-					   "d\0a\0t\0a\0:\0",
+	static const char utf_16[][15] = { "\377\376d\0a\0t\0a\0:\0",
 					   "\xfe\xff\0d\0a\0t\0a\0:", "d\0a\0t\0a\0:\0" };
 
 	ck_assert_int_eq(parse(mark), OK);

@@ -98,7 +98,7 @@ START_TEST(the_file_has_all_runs)
 	struct trial t = trial_begin();
 	size_t end = 0;
 
-	disk = _i;
+	disk = (unsigned)_i;
 	for (size_t run = 0; end + (PARTS_MAX + 1) * PART_MAX_BYTES <= FILE_BYTES; run++) {
 		struct span parts[PARTS_MAX];
 		size_t count = run == 0 ? PARTS_MAX : random_below(&t.random, PARTS_MAX);

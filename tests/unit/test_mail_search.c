@@ -303,8 +303,8 @@ START_TEST(names_of_attachments)
 		"filename*1*=um%C3%A9;\n"
 		" filename*2=.png",
 		"Content-Disposition: attachment; filename=\"=?utf-8?q?r=C3=A9sum=C3=A9?=.png\"",
-		"Content-Disposition: attachment; filename=\"=?utf-8?b?csOpc3U?= "
-		"=?utf-8?b?bcOpLnBuZw?=\"",
+		("Content-Disposition: attachment; filename=\"=?utf-8?b?csOpc3U?= "
+		 "=?utf-8?b?bcOpLnBuZw?=\""),
 	};
 	for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
 		struct buf text = { 0 };

@@ -2,7 +2,7 @@
 
 #include "server/front/ask.h"
 
-enum { NOBODY = UINT32_MAX }; /* instead of a partition: no account, or its partition was asked */
+#define NOBODY UINT32_MAX /* instead of a partition: no account, or its partition was asked */
 
 struct rights_alive {
 	struct ask *ask; /* NULL: none is under way */

@@ -21,7 +21,7 @@ static void limit(int what, rlim_t most)
 {
 	const struct rlimit l = { most, most };
 
-	(void)setrlimit(what, &l);
+	(void)setrlimit((unsigned)what, &l);
 }
 
 void confine_resources(void)
