@@ -76,8 +76,7 @@ static void end_partition(struct sweep *s)
 	begin_partition(s);
 }
 
-/* Not inlined, because tests/measure/counts recognizes a running sweep by this function. */
-__attribute__((noinline)) void sweep_next(struct sweep *s, struct ask *a)
+void sweep_next(struct sweep *s, struct ask *a)
 {
 	const Tm__AccountList *page = s->page;
 
