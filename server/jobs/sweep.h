@@ -41,7 +41,7 @@ struct front *sweep_front(const struct sweep *s);
 void sweep_count(struct sweep *s, unsigned done);
 /* For ask_send_op(), if it is all that there is to do for an account: counts it, and goes on. */
 void sweep_on_op(void *sweep, struct ask *a, const Tm__OpResult *r);
-/* Go on. `a` is that of the account, whose callback it is; NULL: of a partition.
+/* Continues the sweep. `a` is the ask of the finished account, or NULL after a whole partition.
  * Not inlined, because tests/measure/counts recognizes a running sweep by this function. */
 __attribute__((noinline)) void sweep_next(struct sweep *s, struct ask *a);
 

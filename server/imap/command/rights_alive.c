@@ -2,7 +2,7 @@
 
 #include "server/front/ask.h"
 
-#define NOBODY UINT32_MAX /* instead of a partition: no account, or its partition was asked */
+#define NO_PARTITION UINT32_MAX /* the entry has no account, or its partition was already asked */
 
 struct rights_alive {
 	struct ask *ask; /* NULL: none is under way */
@@ -30,9 +30,9 @@ static void take_out(struct rights_alive *r, uint32_t partition, uint64_t accoun
 static uint32_t next_partition(const struct rights_alive *r)
 {
 	for (size_t i = 0; i < r->row->n_entries; i++)
-		if (r->partitions[i] != NOBODY)
+		if (r->partitions[i] != NO_PARTITION)
 			return r->partitions[i];
-	return NOBODY;
+	return NO_PARTITION;
 }
 
 static void on_deleted(void *data, struct ask *a, const Tm__ReadFrame *f);
@@ -61,8 +61,8 @@ static void on_deleted(void *data, struct ask *a, const Tm__ReadFrame *f)
 		take_out(r, partition, f->guests->readers[i]);
 	for (size_t i = 0; i < r->row->n_entries; i++)
 		if (r->partitions[i] == partition)
-			r->partitions[i] = NOBODY;
-	if (answered && next_partition(r) != NOBODY) {
+			r->partitions[i] = NO_PARTITION;
+	if (answered && next_partition(r) != NO_PARTITION) {
 		ask_next(r, a);
 		return;
 	}
@@ -84,9 +84,9 @@ struct rights_alive *rights_alive_begin(struct front *f, Tm__RightsRow *row, str
 	for (size_t i = 0; i < count; i++)
 		r->partitions[i] =
 			row->entries[i]->account == 0
-				? NOBODY
+				? NO_PARTITION
 				: router_partition(front_router(f), row->entries[i]->identifier).v;
-	if (count == 0 || next_partition(r) == NOBODY)
+	if (count == 0 || next_partition(r) == NO_PARTITION)
 		return NULL;
 	ask_next(r, ask_new(front_loop(f)));
 	return r;
