@@ -13,7 +13,7 @@
 
 #include <stdbool.h>
 
-/* Each feature is the version of the protocol that it came with. Released are 1 and 5 to 7: what
+/* Each feature is the version of the protocol that it came with. Released are 1 and 5 to 8: what
  * they speak is closed. 2 to 4 never were, and know what 1 knows. */
 enum feature {
 	FEATURE_LARGE = 5,    /* messages above MESSAGE_PRESET_BYTES, log entries in groups */
@@ -66,7 +66,12 @@ enum feature {
 	FEATURE_INDEX_COPY = 8, /* a partition's snapshot contains its search index */
 	FEATURE_ROLES = 8,      /* accounts have roles in the web console */
 	FEATURE_PUSH = 8,       /* accounts have JMAP push subscriptions */
-	PROTOCOL_NEWEST = 8,    /* the highest version above */
+
+	FEATURE_LOST_BODIES = 9, /* snapshots and repairs carry chunks that are lost */
+	FEATURE_HEAL = 9,        /* a restore replaces a lost body under its message's UID */
+	FEATURE_ROLLBACK = 9,    /* replicas report committed entries that their leader lacks */
+	FEATURE_LANE_PROBES = 9, /* nodes probe each lane to each peer */
+	PROTOCOL_NEWEST = 9,     /* the highest version above */
 };
 
 /* `protocol`: the version that the cluster is finalized for. */

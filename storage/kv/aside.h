@@ -1,0 +1,46 @@
+/* aside.h: data that the node no longer uses, but that may hold the only copy of a message.
+ *
+ *	DIR/aside/SECONDS-REASON[-pPARTITION]/   one item: a directory with any files
+ *
+ * Code that replaces or discards data on the word of something unverified moves that data here
+ * instead of deleting it. The node never reads an item; the operator does.
+ *
+ * Invariants:
+ *   AS1  An item is deleted only if its replacement was verified, if its space is needed, if an
+ *        erasure concerns it, or by the operator.
+ *   AS2  An erasure does not end while an item may contain data of the erased account.
+ *
+ * The functions return OK, ERR_NO_SPACE or ERR_IO. Thread: any that may block. */
+#ifndef STORAGE_KV_ASIDE_H
+#define STORAGE_KV_ASIDE_H
+
+#include <limits.h>
+#include <stddef.h>
+#include <stdint.h>
+
+enum aside_reason {
+	ASIDE_REPLACED,  /* files of a damaged store, until its replacement is verified */
+	ASIDE_DISCARDED, /* committed changes that the partition's leader does not have */
+};
+
+/* The partition of an item that may contain data of any partition. */
+enum { ASIDE_ALL_PARTITIONS = -1 };
+
+struct aside_item {
+	char path[PATH_MAX];
+	enum aside_reason reason;
+	int32_t partition;
+	int64_t created; /* in unix seconds */
+	uint64_t bytes;  /* of its files; only aside_list() sets it */
+};
+
+/* Creates an empty item in the data directory `dir`, durably. The caller writes or renames files
+ * into ret->path and syncs them before it gives up the originals. */
+int aside_create(const char *dir, enum aside_reason reason, int32_t partition,
+		 struct aside_item *ret);
+/* Lists all items, the oldest first. The caller frees *ret. */
+int aside_list(const char *dir, struct aside_item **ret, size_t *ret_count);
+/* Deletes an item, durably. An item that no longer exists is no error. */
+int aside_remove(const struct aside_item *item);
+
+#endif
