@@ -22,6 +22,7 @@ enum aside_reason {
 	ASIDE_REPLACED,  /* files of a damaged store, until its replacement is verified */
 	ASIDE_DISCARDED, /* committed changes that the partition's leader does not have */
 };
+enum { ASIDE_REASONS = ASIDE_DISCARDED + 1 };
 
 /* The partition of an item that may contain data of any partition. */
 enum { ASIDE_ALL_PARTITIONS = -1 };
@@ -33,6 +34,9 @@ struct aside_item {
 	int64_t created; /* in unix seconds */
 	uint64_t bytes;  /* of its files; only aside_list() sets it */
 };
+
+/* Returns the word that is used in an item's name and in metrics. */
+const char *aside_reason_name(enum aside_reason reason);
 
 /* Creates an empty item in the data directory `dir`, durably. The caller writes or renames files
  * into ret->path and syncs them before it gives up the originals. */
