@@ -90,6 +90,14 @@ bool dedup_was_named(struct dedup *d, client_id c)
 	return named;
 }
 
+void dedup_forget_name(struct dedup *d, client_id c)
+{
+	struct dedup_row *row = find_row(d, &c);
+
+	if (row != NULL)
+		row->named = false;
+}
+
 static struct dedup_row *row_for(struct dedup *d, client_id c)
 {
 	struct dedup_row *row = find_row(d, &c);

@@ -31,6 +31,8 @@ enum dedup_answer dedup_look(const struct dedup *d, client_id c, uint64_t number
 /* Has this leader already said in the log who that is? From now on it has, if it is known here: so
  * it says it with a client's first two changes, and of who was there before anybody asked. */
 bool dedup_was_named(struct dedup *d, client_id c);
+/* Makes the client's next change say who it is again. */
+void dedup_forget_name(struct dedup *d, client_id c);
 /* Remember (copies `result`). An older number than the known one is ignored. */
 void dedup_put(struct dedup *d, client_id c, uint64_t number, struct span result, bool withdrawn,
 	       uint64_t now_ms);

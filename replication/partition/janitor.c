@@ -57,6 +57,7 @@ struct search {
 	uint8_t body_kinds[JANITOR_BODIES_MAX]; /* enum body_kind */
 	client_id clients[JANITOR_RESULTS_MAX];
 	uint64_t numbers[JANITOR_RESULTS_MAX];
+	bool keeps_result[JANITOR_RESULTS_MAX]; /* CLIENT_ANONYMOUS */
 	struct purge purges[JANITOR_PURGES_MAX];
 	size_t history_count;
 	account_id histories[JANITOR_HISTORIES_MAX];
@@ -135,18 +136,21 @@ static int found_body(void *data, guid g, const struct candidate_row *row)
 static int found_result(void *data, client_id c, const Tm__DedupRow *row)
 {
 	struct search *s = data;
+	int fate =
+		s->erasure == NULL ? CLIENT_KEPT : janitor_erasure_judge_client(s->erasure, c, row);
 
-	int expires = s->erasure == NULL ? 0 : janitor_erasure_expires(s->erasure, c, row);
-
-	if (expires < 0)
-		return expires;
-	if (expires == 0 && row->when >= (row->lasting ? s->lasting_before : s->results_before))
+	if (fate < 0)
+		return fate;
+	if (row->when < (row->lasting ? s->lasting_before : s->results_before))
+		fate = CLIENT_EXPIRED;
+	if (fate == CLIENT_KEPT)
 		return OK;
 	if (s->result_count == JANITOR_RESULTS_MAX) {
 		s->more_results = true;
 		return 1;
 	}
 	s->clients[s->result_count] = c;
+	s->keeps_result[s->result_count] = fate == CLIENT_ANONYMOUS;
 	s->numbers[s->result_count++] = row->number;
 	return OK;
 }
@@ -377,15 +381,24 @@ static Tm__Record *evaluate_results(const struct partition *p, struct search *s,
 	tm__dedup_expired__init(r);
 	r->clients = alloc(a, s->result_count, sizeof(*r->clients));
 	r->numbers = alloc(a, s->result_count, sizeof(*r->numbers));
+	r->anonymous = alloc(a, s->result_count, sizeof(*r->anonymous));
 	for (size_t i = 0; i < s->result_count; i++) {
 		const client_id *c = &s->clients[i];
 
+		dedup_forget_name(p->dedup, *c);
+		if (s->keeps_result[i]) {
+			janitor_erasure_note_anonymous(s->erasure, *c);
+			r->anonymous[r->n_anonymous++] = copy(a, c->b, sizeof(c->b));
+			continue;
+		}
 		if (!result_is_unchanged(p, *c, s->numbers[i]))
 			continue;
 		r->clients[r->n_clients++] = copy(a, c->b, sizeof(c->b));
 		r->numbers[r->n_numbers++] = s->numbers[i];
 	}
-	return r->n_clients == 0 ? NULL : new_record(a, TM__RECORD__WHAT_DEDUP_EXPIRED, r);
+	return r->n_clients + r->n_anonymous == 0
+		       ? NULL
+		       : new_record(a, TM__RECORD__WHAT_DEDUP_EXPIRED, r);
 }
 
 /* JA3 */

@@ -2,6 +2,7 @@
 
 #include "replication/partition/owner.h"
 #include "replication/partition/shared.h"
+#include "storage/base/account_row.h"
 #include "storage/base/clock.h"
 #include "storage/change/upload_table.h"
 #include "storage/state/deletions.h"
@@ -46,6 +47,8 @@ bool janitor_erasure_start(struct janitor_erasure *e)
 	e->mailbox_limit = e->partition->accounts.values.next_mailbox;
 	e->before = clock_real_seconds() + CLOCK_SKEW_SECONDS;
 	e->has_cursor = false;
+	e->makes_anonymous = node_knows(e->partition->owner->node, FEATURE_ANONYMOUS);
+	e->last_anonymous = (client_id){ { 0 } };
 	return true;
 }
 
@@ -121,43 +124,74 @@ static bool has_keywords(const Tm__DedupRow *row, struct arena *a)
 	       any_has_keywords(r->store->failed, r->store->n_failed);
 }
 
-/* Returns 1 if the client had logged in to a deleted account of this partition, 0 or an error. */
-static int is_of_deleted_account(const struct janitor_erasure *e, const Tm__Visitor *who,
-				 int64_t when, struct arena *a)
+enum account_status { ACCOUNT_EXISTS, ACCOUNT_IS_DELETED, ACCOUNT_IS_UNKNOWN };
+
+/* Returns the status of the account that a client had logged in to at `when`, or an error. The
+ * visitor has the account's name, which is neither its key nor in its partition after a rename. */
+static int account_status_of(const struct janitor_erasure *e, const Tm__Visitor *who, int64_t when,
+			     struct arena *a)
 {
 	const struct partition *p = e->partition;
-	int64_t created = 0;
+	Tm__AccountRow *row = NULL;
 
-	if (who->account[0] == '\0' || node_partition_of(p->owner->node, who->account).v != p->id.v)
-		return 0;
-	int rc = store_account_created(e->snapshot, p->id, span_str(who->account), a, &created);
+	if (who->account[0] == '\0')
+		return ACCOUNT_EXISTS;
+	if (node_partition_of(p->owner->node, who->account).v != p->id.v)
+		return ACCOUNT_IS_UNKNOWN;
+	int rc = store_account_row(e->snapshot, p->id, span_str(who->account), a, &row);
 
-	if (rc == OK)
-		return created > when;
-	return rc == ERR_NOT_FOUND ? 1 : rc;
+	if (rc < 0 && rc != ERR_NOT_FOUND)
+		return rc;
+	if (rc == ERR_NOT_FOUND || row->created > when)
+		return e->accounts.deleted > 0 ? ACCOUNT_IS_DELETED : ACCOUNT_IS_UNKNOWN;
+	/* Within one second, an account may have been deleted and its name reused. */
+	if (row->created == when && e->accounts.deleted > 0 && row->id > 1)
+		return ACCOUNT_IS_UNKNOWN;
+	return account_answers_to(row, who->account) ? ACCOUNT_EXISTS : ACCOUNT_IS_UNKNOWN;
 }
 
-/* Without the history, nothing says whose client it was. Its keywords then wait for any retry. */
-int janitor_erasure_expires(struct janitor_erasure *e, client_id c, const Tm__DedupRow *row)
+/* The result may belong to an account that exists, so it has to outlast any retry. */
+static enum client_fate expire_after_retries(struct janitor_erasure *e, const Tm__DedupRow *row)
+{
+	if (row->when < clock_real_seconds() - RETRY_SECONDS)
+		return CLIENT_EXPIRED;
+	e->must_wait = true;
+	return CLIENT_KEPT;
+}
+
+static int judge_named_client(struct janitor_erasure *e, client_id c, const Tm__DedupRow *row,
+			      const Tm__Visitor *who, struct arena *a)
+{
+	int status = account_status_of(e, who, row->when, a);
+
+	if (status != ACCOUNT_IS_UNKNOWN)
+		return status < 0                 ? status
+		       : status == ACCOUNT_EXISTS ? CLIENT_KEPT
+						  : CLIENT_EXPIRED;
+	if (!e->makes_anonymous)
+		return (int)expire_after_retries(e, row);
+	return memcmp(c.b, e->last_anonymous.b, sizeof(c.b)) > 0 ? CLIENT_ANONYMOUS : CLIENT_KEPT;
+}
+
+/* Without a visitor, nothing says whose keywords a result contains. */
+int janitor_erasure_judge_client(struct janitor_erasure *e, client_id c, const Tm__DedupRow *row)
 {
 	const Tm__Visitor *who = NULL;
 	struct arena a;
 
-	if (e->accounts.deleted == 0 || row->lasting || row->when >= e->before)
-		return 0;
+	if (row->lasting || row->when >= e->before)
+		return CLIENT_KEPT;
 	arena_init(&a);
 	int rc = store_visitor(e->snapshot, e->partition->id, c, &a, &who);
 
-	if (rc == OK) {
-		rc = is_of_deleted_account(e, who, row->when, &a);
-	} else if (rc == ERR_NOT_FOUND && has_keywords(row, &a)) {
-		rc = row->when < clock_real_seconds() - RETRY_SECONDS;
-		e->must_wait = e->must_wait || rc == 0;
-	} else if (rc == ERR_NOT_FOUND) {
-		rc = 0;
-	}
+	if (rc == OK)
+		rc = judge_named_client(e, c, row, who, &a);
+	else if (rc == ERR_NOT_FOUND && e->accounts.deleted > 0 && has_keywords(row, &a))
+		rc = (int)expire_after_retries(e, row);
+	else if (rc == ERR_NOT_FOUND)
+		rc = CLIENT_KEPT;
 	arena_free(&a);
-	e->found_work = e->found_work || rc > 0;
+	e->found_work = e->found_work || rc > CLIENT_KEPT;
 	return rc;
 }
 
@@ -205,6 +239,12 @@ bool janitor_erasure_collects(struct janitor_erasure *e, guid g, enum body_kind 
 	e->found_work = e->found_work || verdict == BODY_COLLECT;
 	e->must_wait = e->must_wait || verdict == BODY_AWAIT;
 	return verdict == BODY_COLLECT;
+}
+
+void janitor_erasure_note_anonymous(struct janitor_erasure *e, client_id c)
+{
+	assert(memcmp(c.b, e->last_anonymous.b, sizeof(c.b)) > 0);
+	e->last_anonymous = c;
 }
 
 void janitor_erasure_end_scan(struct janitor_erasure *e, const guid *last_body,

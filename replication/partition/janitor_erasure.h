@@ -6,6 +6,8 @@
  *   - unreferenced bodies of any age. Only a JMAP upload names its account, so this includes
  *     other accounts' expunged messages, but not an upload that an existing account may still use.
  *   - stored results of ops that name a deleted account or may contain its keywords.
+ *   - the rows of table visitor whose account this partition cannot prove to exist, such as those
+ *     of guests. A session that continues names itself again with its next change.
  *   - if messages are erased too, the history that is past its retention.
  *
  * The collection is complete after a scan that found none of these and no deleted mailbox. A body
@@ -34,8 +36,10 @@ struct janitor_erasure {
 	int64_t before;         /* rows from this time on cannot be a deleted account's */
 	bool has_cursor;        /* the previous scan stopped after the body `cursor` */
 	guid cursor;
-	bool found_work; /* in this scan, or in those that it continues */
-	bool must_wait;  /* likewise */
+	bool makes_anonymous;     /* all nodes know FEATURE_ANONYMOUS */
+	client_id last_anonymous; /* the clients up to this one were examined in earlier scans */
+	bool found_work;          /* in this scan, or in those that it continues */
+	bool must_wait;           /* likewise */
 
 	/* Of a scan. */
 	struct store_snapshot *snapshot;
@@ -69,8 +73,13 @@ enum body_kind janitor_erasure_classify(const struct janitor_erasure *e, guid g,
 					const struct candidate_row *row, enum body_kind usual);
 /* `is_last` means that the scan does not see the following deleted mailboxes. */
 void janitor_erasure_note_purge(struct janitor_erasure *e, mailbox_id m, bool is_last);
-/* Returns 1 if the result is to be deleted now, 0 or an error. */
-int janitor_erasure_expires(struct janitor_erasure *e, client_id c, const Tm__DedupRow *row);
+enum client_fate {
+	CLIENT_KEPT,
+	CLIENT_ANONYMOUS, /* its row of table visitor is deleted, and its result stays for a retry */
+	CLIENT_EXPIRED,   /* both are deleted */
+};
+/* Returns an enum client_fate or an error. */
+int janitor_erasure_judge_client(struct janitor_erasure *e, client_id c, const Tm__DedupRow *row);
 /* Returns whether a history that begins at `oldest` is to be cut at `before` now. */
 bool janitor_erasure_forgets(struct janitor_erasure *e, int64_t oldest, int64_t before);
 
@@ -79,6 +88,8 @@ bool janitor_erasure_forgets(struct janitor_erasure *e, int64_t oldest, int64_t 
 /* Returns whether to delete a body now. `is_needed` is the janitor's own judgment. */
 bool janitor_erasure_collects(struct janitor_erasure *e, guid g, enum body_kind kind,
 			      bool is_needed);
+/* Records that a client is made anonymous. The clients of a collection are passed in key order. */
+void janitor_erasure_note_anonymous(struct janitor_erasure *e, client_id c);
 /* `last_body` is NULL if the scan has seen all bodies. */
 void janitor_erasure_end_scan(struct janitor_erasure *e, const guid *last_body,
 			      bool has_more_results);

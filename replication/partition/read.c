@@ -457,6 +457,11 @@ static void begin_body(struct partition *p, struct read_job *j)
 	read_begin_run(p, j, body_reader_new(j->read->body, p->owner->node->db->store, p->id));
 }
 
+static void begin_chunk(struct partition *p, struct read_job *j)
+{
+	read_begin_run(p, j, chunk_reader_new(j->read->chunk, p->owner->node->db->store, p->id));
+}
+
 /* `a` is NULL for the scopes that need no account. */
 static bool dispatch(struct partition *p, struct account *a, struct read_job *j)
 {

@@ -45,6 +45,7 @@ enum read_scope {
 	X(QUOTA, READ_OF_ACCOUNT, false, NEVER_WAITS(read_quota(p, a, j))) \
 	X(HISTORY, READ_OF_ACCOUNT, false, NEVER_WAITS(begin_history(p, a, j))) \
 	X(BODY, READ_OF_BODY, false, NEVER_WAITS(begin_body(p, j))) \
+	X(CHUNK, READ_OF_BODY, false, NEVER_WAITS(begin_chunk(p, j))) \
 	X(DIRECTORY, READ_OF_DIRECTORY, false, NEVER_WAITS(read_directory(p, j))) \
 	X(DIRECTORY_SCAN, READ_OF_PARTITION, false, NEVER_WAITS(read_directory(p, j))) \
 	X(ACCOUNTS, READ_OF_PARTITION, false, NEVER_WAITS(begin_accounts(p, j))) \

@@ -10,6 +10,7 @@
 #include "server/admin/alias_routes.h"
 #include "server/admin/audit.h"
 #include "server/admin/busy_route.h"
+#include "server/admin/chunk_routes.h"
 #include "server/admin/cluster_routes.h"
 #include "server/admin/cold_route.h"
 #include "server/admin/copy_routes.h"
@@ -67,7 +68,7 @@ static void route(struct request *r, const char *method)
 		   !erasure_route(a->accounts, r, method) && !alias_route(a->accounts, r, method) &&
 		   !former_name_route(a->accounts, r, method) &&
 		   !token_route(a->accounts, r, method) && !domain_route(a->accounts, r, method) &&
-		   !usage_route(a->accounts, r, method) &&
+		   !usage_route(a->accounts, r, method) && !chunk_route(a->accounts, r, method) &&
 		   !reach_route(a->accounts, r, &a->options, method) &&
 		   !health_route(a->accounts, r, &a->options, method) &&
 		   !scrub_route(r, &a->options, method) && !cold_route(r, &a->options, method) &&
@@ -132,7 +133,7 @@ static enum MHD_Result send_answer(struct request *r)
 
 static void take_body(struct request *r, const char *at, size_t bytes)
 {
-	if (r->body.bytes + bytes > ADMIN_BODY_MAX_BYTES)
+	if (r->body.bytes + bytes > chunk_route_body_max_bytes(r))
 		r->too_big = true;
 	else if (r->status == 0) /* else it is refused already */
 		buf_put(&r->body, at, bytes);

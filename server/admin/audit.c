@@ -28,11 +28,11 @@ static const char *action_of(const struct request *r, const json_t *body)
 	return deletes && strcmp(page, "/quota") == 0 ? "reset-quota" : NULL;
 }
 
-/* The texts of a vacation reply are private, too. */
+/* The texts of a vacation reply and the chunks of a message are private, too. */
 static bool is_secret(const char *key)
 {
 	static const char *const words[] = { "password", "hash",    "secret", "token",
-					     "key",      "subject", "Body" };
+					     "key",      "subject", "Body",   "content" };
 
 	for (size_t i = 0; i < G_N_ELEMENTS(words); i++)
 		if (strstr(key, words[i]) != NULL)

@@ -223,6 +223,7 @@ bool admin_user_may(const struct request *r, const char *method)
 	case ADMIN_NOTHING: return false;
 	case ADMIN_READ:
 		return request_is_get(method) && request_below(r, "/copy") == NULL &&
+		       request_below(r, "/chunks") == NULL &&
 		       request_below(r, "/erasures") == NULL &&
 		       request_below(r, "/tokens") == NULL && !is_history(r);
 	case ADMIN_DOMAIN: return is_of_domain(r, method);

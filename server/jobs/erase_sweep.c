@@ -1,18 +1,20 @@
 #include "server/jobs/erase_sweep.h"
 
 #include "server/jobs/guest_sweep.h"
+#include "server/jobs/share_sweep.h"
 
 #include <glib.h>
 
 struct collection {
 	uint64_t round; /* of the eraser */
 	uint64_t ticket;
-	bool has_removed_guests;
+	bool has_removed_guests; /* and the share records, whose keys name their owners */
 };
 
 struct erase_sweep {
 	struct eraser *eraser;
 	struct guests *guests;
+	struct share_cleaner *cleaner;
 	struct collection *collections; /* by partition */
 
 	struct sweep *sweep;
@@ -38,13 +40,23 @@ static void ask_leader(struct erase_sweep *s)
 	ask_send_read(a, on_leader_answer, s);
 }
 
-static void on_guests_removed(void *data, bool is_complete)
+static void on_shares_removed(void *data, bool is_complete)
 {
 	struct erase_sweep *s = data;
 
 	s->collections[s->partition.v].has_removed_guests = is_complete;
 	if (is_complete)
 		ask_leader(s); /* for the new log position */
+	else
+		sweep_next(s->sweep, NULL);
+}
+
+static void on_guests_removed(void *data, bool is_complete)
+{
+	struct erase_sweep *s = data;
+
+	if (is_complete)
+		share_cleaner_run(s->cleaner, s->sweep, s->partition.v, on_shares_removed, s);
 	else
 		sweep_next(s->sweep, NULL);
 }
@@ -86,6 +98,7 @@ static void erase_sweep_free(void *data)
 	struct erase_sweep *s = data;
 
 	g_free(s->guests);
+	g_free(s->cleaner);
 	g_free(s->collections);
 	g_free(s);
 }
@@ -107,6 +120,7 @@ struct sweep *erase_sweep_new(struct front *f, struct eraser *e, unsigned partit
 
 	s->eraser = e;
 	s->guests = guests_new();
+	s->cleaner = share_cleaner_new();
 	s->collections = g_new0(struct collection, partitions);
 	return sweep_new(f, &kind, 0, s);
 }

@@ -2,11 +2,23 @@
 
 #include "storage/base/limits.h"
 
+#include <glib.h>
 #include <string.h>
+
+struct share_cleaner {
+	struct sweep *sweep;
+	unsigned partition;
+	share_cleaner_then *then;
+	void *data;
+	bool has_failed;
+	const Tm__AccountList *page; /* lives as long as its ask */
+	size_t next;                 /* of its accounts */
+};
 
 /* The notes of one account; in the arena of its page. */
 struct notes {
 	struct sweep *sweep;
+	struct share_cleaner *cleaner; /* NULL: the sweep lists the accounts itself */
 	const Tm__ListedAccount *holder;
 	size_t next;
 };
@@ -18,6 +30,14 @@ static void list(const struct front *f, Tm__ListAccounts *l)
 }
 
 static void on_rights(void *data, struct ask *a, const Tm__ReadFrame *f);
+static void next_holder(struct share_cleaner *s, struct ask *a);
+
+static void record_outcome(const struct notes *n, Tm__Outcome outcome)
+{
+	if (n->cleaner != NULL && outcome != TM__OUTCOME__DONE &&
+	    outcome != TM__OUTCOME__NO_ACCOUNT)
+		n->cleaner->has_failed = true;
+}
 
 /* "anyone" of "/anyone/3"; else the account's name itself. */
 static char *identifier_of(struct ask *a, const char *holder)
@@ -35,7 +55,10 @@ static void ask_next(struct notes *n, struct ask *a)
 	const Tm__ListedAccount *holder = n->holder;
 
 	if (n->next == holder->n_shares || front_is_stopping(sweep_front(n->sweep))) {
-		sweep_next(n->sweep, a);
+		if (n->cleaner != NULL)
+			next_holder(n->cleaner, a);
+		else
+			sweep_next(n->sweep, a);
 		return;
 	}
 	Tm__ReadRights *rights =
@@ -49,6 +72,7 @@ static void on_forgotten(void *data, struct ask *a, const Tm__OpResult *r)
 {
 	struct notes *n = data;
 
+	record_outcome(n, r->outcome);
 	sweep_count(n->sweep, r->outcome == TM__OUTCOME__DONE);
 	n->next++;
 	ask_next(n, a);
@@ -82,6 +106,7 @@ static void on_rights(void *data, struct ask *a, const Tm__ReadFrame *f)
 	struct notes *n = data;
 	const Tm__ListedShare *note = n->holder->shares[n->next];
 
+	record_outcome(n, f->outcome);
 	if (is_over(note, f)) {
 		forget(n, a, note);
 	} else {
@@ -94,9 +119,62 @@ static void look(void *data, struct sweep *s, struct ask *a, const Tm__ListedAcc
 {
 	struct notes *n = arena_alloc(ask_arena(a), sizeof(*n));
 
-	(void)data;
-	*n = (struct notes){ .sweep = s, .holder = holder };
+	*n = (struct notes){ .sweep = s, .cleaner = data, .holder = holder };
 	ask_next(n, a);
+}
+
+/* ---- one partition, for another sweep ---- */
+
+static void on_holders(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	struct share_cleaner *s = data;
+
+	if (f->outcome != TM__OUTCOME__DONE || f->accounts == NULL) {
+		s->then(s->data, false);
+		return;
+	}
+	s->page = arena_copy_message(ask_arena(a), &f->accounts->base);
+	s->next = 0;
+	next_holder(s, a);
+}
+
+static void ask_holders(struct share_cleaner *s, const char *after)
+{
+	struct ask *a = ask_new(front_loop(sweep_front(s->sweep)));
+	Tm__Read *read = ask_read(a, NULL, TM__READ__WHAT_ACCOUNTS);
+
+	read->partition = s->partition;
+	read->accounts->after = arena_strdup(ask_arena(a), span_str(after));
+	read->accounts->shares = true;
+	ask_send_read(a, on_holders, s);
+}
+
+static void next_holder(struct share_cleaner *s, struct ask *a)
+{
+	const Tm__AccountList *page = s->page;
+
+	if (front_is_stopping(sweep_front(s->sweep)))
+		s->then(s->data, false);
+	else if (s->next < page->n_accounts)
+		look(s, s->sweep, a, page->accounts[s->next++]);
+	else if (page->more && page->n_accounts > 0)
+		ask_holders(s, page->accounts[page->n_accounts - 1]->name);
+	else
+		s->then(s->data, !s->has_failed);
+}
+
+struct share_cleaner *share_cleaner_new(void)
+{
+	return g_new0(struct share_cleaner, 1);
+}
+
+void share_cleaner_run(struct share_cleaner *s, struct sweep *sweep, unsigned partition,
+		       share_cleaner_then *then, void *data)
+{
+	*s = (struct share_cleaner){
+		.sweep = sweep, .partition = partition, .then = then, .data = data
+	};
+	ask_holders(s, "");
 }
 
 static const struct sweep_kind kind = {

@@ -19,4 +19,12 @@
 /* `seconds` between two rounds; 0: SHARE_SWEEP_SECONDS. Never NULL. */
 struct sweep *share_sweep_new(struct front *f, unsigned seconds);
 
+/* Cleans up one partition as part of another sweep, and then calls `then` instead of sweep_next().
+ * `is_complete` is false if a request has failed. */
+struct share_cleaner; /* opaque */
+typedef void share_cleaner_then(void *data, bool is_complete);
+struct share_cleaner *share_cleaner_new(void); /* never NULL; g_free() it */
+void share_cleaner_run(struct share_cleaner *s, struct sweep *sweep, unsigned partition,
+		       share_cleaner_then *then, void *data);
+
 #endif

@@ -71,6 +71,7 @@ enum feature {
 	FEATURE_HEAL = 9,        /* a restore replaces a lost body under its message's UID */
 	FEATURE_ROLLBACK = 9,    /* replicas report committed entries that their leader lacks */
 	FEATURE_LANE_PROBES = 9, /* nodes probe each lane to each peer */
+	FEATURE_ANONYMOUS = 9,   /* an erasure deletes who a client is, and keeps its result */
 	PROTOCOL_NEWEST = 9,     /* the highest version above */
 };
 

@@ -428,7 +428,7 @@ static void apply_chunk(struct accounts *all, const Tm__ChunkStored *c)
 {
 	guid g;
 
-	if (c->recalled)
+	if (c->recalled || c->healed)
 		return;
 	upload_table_stored(all->uploads, c);
 	if (c->uploader == 0 || c->guid.len != sizeof(g.b))

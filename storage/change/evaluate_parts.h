@@ -23,6 +23,7 @@ enum evaluated evaluate_store_flags(struct evaluation *e, const Tm__StoreFlags *
 enum evaluated evaluate_store_notes(struct evaluation *e, const Tm__StoreNotes *op);
 enum evaluated evaluate_append(struct evaluation *e, const Tm__Append *op);
 enum evaluated evaluate_put_chunk(struct evaluation *e, const Tm__PutChunk *op);
+enum evaluated evaluate_heal_chunk(struct evaluation *e, const Tm__HealChunk *op);
 enum evaluated evaluate_copy(struct evaluation *e, const Tm__Copy *op);
 enum evaluated evaluate_copy_in(struct evaluation *e, const Tm__CopyIn *op);
 enum evaluated evaluate_begin_move(struct evaluation *e, const Tm__BeginMove *op);

@@ -90,6 +90,8 @@ static enum evaluated unknown_op(struct evaluation *e)
  * partition_evaluate.c handles WITHDRAW before the evaluation. */
 #define OP_TABLE(X) \
 	X(PUT_CHUNK, OP_OWNER_ONLY, false, false, NO_STEP, evaluate_put_chunk(e, op->put_chunk)) \
+	X(HEAL_CHUNK, OP_OWNER_ONLY, false, false, NO_STEP, \
+	  evaluate_heal_chunk(e, op->heal_chunk)) \
 	X(APPEND, OP_GUESTS, append_has_uids(op->append), false, ADDS, \
 	  evaluate_append(e, op->append)) \
 	X(COPY, OP_GUESTS, false, op->copy->move != 0, NAMES(op->copy->source, op->copy->uids, 0), \

@@ -87,6 +87,8 @@ struct reader *guests_reader_new(const Tm__ReadGuests *request, struct store *st
 				 struct flusher *flusher, partition_id p);
 /* A piece of a body that no message has yet. `request` outlives it. Never NULL. */
 struct reader *body_reader_new(const Tm__ReadBody *request, struct store *store, partition_id p);
+/* A stored chunk of a message. `request` outlives it. Never NULL. */
+struct reader *chunk_reader_new(const Tm__ReadChunk *request, struct store *store, partition_id p);
 /* What happened to an account's mailboxes. Never NULL. */
 struct reader *history_reader_new(const Tm__ReadHistory *request, account_id account,
 				  struct store *store, struct flusher *flusher, partition_id p);

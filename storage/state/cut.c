@@ -158,6 +158,13 @@ static int dedup_expired(struct cut *c, const Tm__DedupExpired *r)
 		overlay_delete(c->rows, TABLE_DEDUP, key_dedup(&c->key, c->p, client));
 		cut_forget_visitor(c, client);
 	}
+	for (size_t i = 0; i < r->n_anonymous; i++) {
+		client_id client;
+
+		if (client_of(r->anonymous[i], &client) < 0)
+			return ERR_CORRUPT;
+		cut_forget_visitor(c, client);
+	}
 	return OK;
 }
 

@@ -91,12 +91,27 @@ static void put_chunk(struct cut *c, enum table t, struct span key, struct span 
 		overlay_put(c->rows, t, key, bytes);
 }
 
+/* The chunk goes into the row itself, because a reader looks there before it looks into bulk/. */
+static int heal_chunk(struct cut *c, guid g, const Tm__ChunkStored *r)
+{
+	bool is_used;
+	int rc = cut_body_is_used(c, g, &is_used);
+
+	if (rc < 0 || !is_used)
+		return rc;
+	overlay_replace(c->rows, r->shape ? TABLE_SHAPE : TABLE_BODY,
+			key_body(&c->key, c->p, g, r->shape, r->n), data_span(r->bytes));
+	return r->shape ? OK : cut_recall_healed(c, g, r->n);
+}
+
 int cut_chunk_stored(struct cut *c, const Tm__ChunkStored *r)
 {
 	guid g;
 
 	if (cut_guid(r->guid, &g) < 0 || r->n >= MESSAGE_MAX_BYTES / MESSAGE_CHUNK_BYTES + 1)
 		return ERR_CORRUPT;
+	if (r->healed)
+		return heal_chunk(c, g, r);
 	put_chunk(c, r->shape ? TABLE_SHAPE : TABLE_BODY,
 		  key_body(&c->key, c->p, g, r->shape, r->n), data_span(r->bytes));
 	struct touched *t = cut_touch_body(c, g, r->when);

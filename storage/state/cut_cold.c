@@ -187,6 +187,27 @@ int cut_bodies_packed(struct cut *c, const Tm__BodiesPacked *r)
 	return OK;
 }
 
+static int delete_location_if_local(struct cut *c, guid g, const Tm__ColdRow *location)
+{
+	for (uint32_t n = 0; n < location->n_chunk_bytes; n++) {
+		int rc = overlay_has(c->rows, TABLE_BODY, key_body(&c->key, c->p, g, false, n));
+
+		if (rc <= 0)
+			return rc; /* CO1 */
+	}
+	return delete_location(c, g, location);
+}
+
+int cut_recall_healed(struct cut *c, guid g, uint32_t n)
+{
+	Tm__ColdRow *location;
+	int rc = get_location(c, g, &location);
+
+	if (rc < 0 || location == NULL || n + 1 != location->n_chunk_bytes)
+		return rc;
+	return delete_location_if_local(c, g, location);
+}
+
 static int recall_body(struct cut *c, const Tm__RecalledBody *body)
 {
 	Tm__ColdRow *location;
@@ -198,12 +219,7 @@ static int recall_body(struct cut *c, const Tm__RecalledBody *body)
 
 	if (rc < 0 || location == NULL || !pack_name_eq(location->pack, body->pack))
 		return rc;
-	for (uint32_t n = 0; n < location->n_chunk_bytes; n++) {
-		rc = overlay_has(c->rows, TABLE_BODY, key_body(&c->key, c->p, g, false, n));
-		if (rc <= 0)
-			return rc; /* CO1 */
-	}
-	return delete_location(c, g, location);
+	return delete_location_if_local(c, g, location);
 }
 
 int cut_bodies_recalled(struct cut *c, const Tm__BodiesRecalled *r)

@@ -190,6 +190,8 @@ int cut_bodies_collected(struct cut *c, const Tm__BodiesCollected *r);
 int cut_pack_begun(struct cut *c, const Tm__PackBegun *r);
 int cut_bodies_packed(struct cut *c, const Tm__BodiesPacked *r);
 int cut_cold_round(struct cut *c, const Tm__ColdRound *r);
+/* Deletes the location of a packed body if `n` is its last chunk and all its chunks are local. */
+int cut_recall_healed(struct cut *c, guid g, uint32_t n);
 int cut_bodies_recalled(struct cut *c, const Tm__BodiesRecalled *r);
 int cut_messages_added(struct cut *c, const Tm__MessagesAdded *r);
 int cut_messages_copied(struct cut *c, const Tm__MessagesCopied *r);

@@ -19,8 +19,9 @@ struct row {
 	uint64_t hash;
 	enum table table;
 	bool deleted;
-	bool covered; /* by a deleted range, which suffices */
-	bool placed;  /* the value is a struct bulk_place */
+	bool covered;  /* by a deleted range, which suffices */
+	bool placed;   /* the value is a struct bulk_place */
+	bool replaces; /* the stored row is deleted first, wherever it is */
 	struct span key;
 	char *memory; /* the value */
 	size_t bytes;
@@ -178,6 +179,12 @@ void overlay_put_place(struct overlay *o, enum table t, struct span key, const s
 	assert(table_family(t) == KV_BODY);
 	overlay_put(o, t, key, span_of(p, sizeof(*p)));
 	find(o, t, key)->placed = true;
+}
+
+void overlay_replace(struct overlay *o, enum table t, struct span key, struct span value)
+{
+	overlay_put(o, t, key, value);
+	find(o, t, key)->replaces = true;
 }
 
 void overlay_delete(struct overlay *o, enum table t, struct span key)
@@ -374,6 +381,8 @@ size_t overlay_rows(const struct overlay *o)
 
 static void fill_row(const struct row *r, struct kv_batch *b)
 {
+	if (!r->deleted && r->replaces)
+		kv_batch_delete(b, table_family(r->table), r->key);
 	if (!r->deleted && r->placed)
 		kv_batch_put_place(b, table_family(r->table), r->key,
 				   (const struct bulk_place *)r->memory);

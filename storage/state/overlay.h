@@ -19,6 +19,8 @@ void overlay_put(struct overlay *o, enum table t, struct span key, struct span v
 /* Puts a chunk that is in bulk/. Only overlay_get() and overlay_has() may read such a row. */
 void overlay_put_place(struct overlay *o, enum table t, struct span key,
 		       const struct bulk_place *p);
+/* Works like overlay_put(), and also deletes the place that a chunk has in bulk/. */
+void overlay_replace(struct overlay *o, enum table t, struct span key, struct span value);
 void overlay_delete(struct overlay *o, enum table t, struct span key);
 /* Also drops the rows of the overlay that are in it. */
 void overlay_delete_range(struct overlay *o, enum table t, struct kv_range range);

@@ -121,9 +121,6 @@ struct account_counts {
 	uint64_t existing, deleted; /* the latter since the partition was created */
 };
 int store_count_accounts(struct store_snapshot *s, partition_id p, struct account_counts *ret);
-/* When the account with this name was created, in unix seconds. ERR_NOT_FOUND. Uses `a`. */
-int store_account_created(struct store_snapshot *s, partition_id p, struct span name,
-			  struct arena *a, int64_t *ret);
 /* Who a client is; *ret lives in `a`. ERR_NOT_FOUND. */
 int store_visitor(struct store_snapshot *s, partition_id p, client_id c, struct arena *a,
 		  const Tm__Visitor **ret);
@@ -230,6 +227,9 @@ int store_candidates(struct store_snapshot *s, partition_id p, int64_t before, s
 		     int (*fn)(void *data, guid g, const struct candidate_row *row), void *data);
 /* 1: a message has this body; 0. */
 int store_has_mail(struct store_snapshot *s, partition_id p, guid body);
+/* Finds one of the messages that have this body. ERR_NOT_FOUND. */
+int store_message_of_body(struct store_snapshot *s, partition_id p, guid body,
+			  struct message_info *ret);
 /* Deleted mailboxes that still have rows. */
 int store_purges(struct store_snapshot *s, partition_id p,
 		 int (*fn)(void *data, account_id a, mailbox_id m), void *data);
@@ -254,6 +254,8 @@ int store_messages(struct store *s, partition_id p, mailbox_id m, const msg_uid 
  * cannot be read now (store_body.h). */
 int store_body(struct store *s, partition_id p, guid g, uint64_t offset, size_t length,
 	       struct buf *out);
+/* Appends one chunk of a shape. */
+int store_shape_chunk(struct store *s, partition_id p, guid g, uint32_t n, struct buf *out);
 /* Append a whole shape. */
 int store_shape(struct store *s, partition_id p, const struct message_info *m, struct buf *out);
 /* Those of many messages, ascending by guid, as they stand on the disk: so it is several times

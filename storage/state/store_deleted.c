@@ -27,25 +27,6 @@ int store_count_accounts(struct store_snapshot *s, partition_id p, struct accoun
 	return OK;
 }
 
-int store_account_created(struct store_snapshot *s, partition_id p, struct span name,
-			  struct arena *a, int64_t *ret)
-{
-	struct key k;
-
-	if (name.bytes > ACCOUNT_NAME_MAX_BYTES)
-		return ERR_NOT_FOUND;
-	int rc = store_lookup(s, TABLE_ACCOUNT, key_account(&k, store_pgen(s->store, p), name));
-
-	if (rc != OK)
-		return rc;
-	const Tm__AccountRow *row = row_account(buf_span(&s->value), a);
-
-	if (row == NULL)
-		return ERR_CORRUPT;
-	*ret = row->created;
-	return OK;
-}
-
 int store_visitor(struct store_snapshot *s, partition_id p, client_id c, struct arena *a,
 		  const Tm__Visitor **ret)
 {

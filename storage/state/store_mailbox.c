@@ -322,6 +322,28 @@ int store_has_mail(struct store_snapshot *s, partition_id p, guid body)
 	return rc < 0 ? rc : found;
 }
 
+static int take_reference(void *data, struct span key, struct span value)
+{
+	(void)value;
+	return key_get(key, data) ? 1 : ERR_CORRUPT;
+}
+
+int store_message_of_body(struct store_snapshot *s, partition_id p, guid body,
+			  struct message_info *ret)
+{
+	struct key_parts parts = { .p = store_pgen(s->store, p),
+				   .table = TABLE_BODYREF,
+				   .guid = body };
+	struct key_parts found = { .uid = { 0 } };
+	struct key k;
+	int rc = store_walk(s, &parts, 1, take_reference, &found);
+
+	if (rc < 0 || found.uid.v == 0)
+		return rc < 0 ? rc : ERR_NOT_FOUND;
+	rc = store_lookup(s, TABLE_MESSAGE, key_message(&k, parts.p, found.mailbox, found.uid));
+	return rc < 0 ? rc : message_info_decode(buf_span(&s->value), ret);
+}
+
 struct nth_walk {
 	size_t left;
 	msg_uid uid;

@@ -233,13 +233,18 @@ int store_body_local(struct store *s, partition_id p, guid g, uint64_t offset, s
 	return read_body_range(s, p, g, (struct body_range){ offset, length }, REACH_LOCAL, out);
 }
 
+int store_shape_chunk(struct store *s, partition_id p, guid g, uint32_t n, struct buf *out)
+{
+	return chunk_read(s, p, g, true, n, 0, MESSAGE_CHUNK_BYTES, out);
+}
+
 int store_shape(struct store *s, partition_id p, const struct message_info *m, struct buf *out)
 {
 	uint32_t count = m->shape_chunks == 0 ? 1 : m->shape_chunks;
 	int rc = OK;
 
 	for (uint32_t n = 0; rc == OK && n < count; n++)
-		rc = chunk_read(s, p, m->guid, true, n, 0, MESSAGE_CHUNK_BYTES, out);
+		rc = store_shape_chunk(s, p, m->guid, n, out);
 	return rc;
 }
 

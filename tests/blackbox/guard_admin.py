@@ -66,6 +66,8 @@ ROUTES = {
     "PUT /accounts/{name}/role": (MANAGER, {"role": "domain-admin"}),
     "GET /accounts/{name}/trace": (MANAGER, None),
     RESTORE: (MANAGER, {"uids": "1"}),
+    "GET /chunks/{name}/{emailid}/{n}": (OPERATOR, None),
+    "PUT /chunks/{name}/{emailid}/{n}": (OPERATOR, {"size": 1, "content": "eA=="}),
     "DELETE /former-names/{name}": (MANAGER, None),
     "GET /aliases": (ANY, None),
     "POST /aliases": (MANAGER, {"name": "{name}", "targets": ["joe@elsewhere.example"]}),
@@ -102,7 +104,7 @@ LISTS = "GET /accounts", "GET /busy", "GET /usage/accounts", "GET /usage/account
 
 def method_and_path(route, name):
     """Fills in the route's placeholders for the account or alias `name`."""
-    return route.format(name=name, app="old", id=1, token="none",
+    return route.format(name=name, app="old", id=1, token="none", emailid="M" + 32 * "0", n=0,
                         domain=name.rpartition("@")[2]).split(" ", 1)
 
 
