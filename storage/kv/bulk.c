@@ -114,7 +114,8 @@ static uint64_t file_bytes(const char *dir)
 
 	if (statvfs(dir, &fs) == 0 && (uint64_t)fs.f_blocks * fs.f_frsize / DISK_PARTS < bytes)
 		bytes = (uint64_t)fs.f_blocks * fs.f_frsize / DISK_PARTS;
-	return bytes < BULK_FILE_BYTES / 32 ? BULK_FILE_BYTES / 32 : bytes;
+	return TEST_BOUND("TIDEMARK_BULK_FILE_BYTES",
+			  bytes < BULK_FILE_BYTES / 32 ? BULK_FILE_BYTES / 32 : (uint32_t)bytes);
 }
 
 uint64_t bulk_file_bytes(const struct bulk *b)
