@@ -27,6 +27,7 @@ class Box:
         self.copied = State(0, 0, 0)
         self.origins, self.named, self.faults = {}, {}, {}
         self.missing = 0, set()
+        self.unlisted = 0
 
     @property
     def state(self):
@@ -38,6 +39,9 @@ class Box:
 
     def entries(self):
         return {uid: Entry(frozenset(), 0) for uid in self.texts}
+
+    def gone(self, uids):
+        return set(uids) - self.texts.keys()
 
     def dates(self, first):
         return {uid: timestamp(NOW if text == OTHER else THEN)
@@ -55,7 +59,7 @@ class Box:
 
 
 class There:
-    instead = {}
+    instead, kept = {}, set()
 
     def __init__(self):
         self.boxes = {name: Box({uid: "copy %d" % uid for uid in (2, 3, 5, 6, 8)}, 10)

@@ -7,6 +7,7 @@ reads its responses by imap_response.py.
 """
 from __future__ import annotations
 
+import base64
 import re
 import socket
 import ssl
@@ -42,6 +43,7 @@ class Refused(Exception):
         self.code = found.group(1) if found else ""
         self.text = re.sub(r"^\[[^\]]*\] *", "", text)
         self.what, self.bad = what, bad
+        self.response = text  # with its code
         super().__init__("%s: %s" % (what, self.text))
 
     @property
@@ -230,10 +232,11 @@ class Imap(Connection):
         super().__init__(stream, what)
         self.number = 0
         self.tagged: dict[str, str] = {}
+        self.completion = ""  # the text, with its code, of the last tagged OK
         self.capabilities: set[str] = set()
         self.greeting = self.line()
         if not self.greeting.upper().startswith((b"* OK", b"* PREAUTH")):
-            raise Lost("%s: %s" % (what, self.greeting.decode("utf-8", "replace")))
+            raise Lost("%s: %s" % (what, self.greeting.decode("utf-8", "replace").strip()))
 
     def say(self, command: bytes | str) -> str:
         """Send one; the tag to wait for."""
@@ -253,26 +256,39 @@ class Imap(Connection):
         head = tag.encode() + b" "
         while (m := re.search(rb"\{(\d+)\}\r\n", data)) is not None:
             self.send(head + data[:m.end()])
-            if not self.response().startswith(b"+"):
-                raise Lost("%s: the server refused to accept a literal" % self.what)
+            if not self.is_continued(tag):
+                return  # answers() reports the refusal
             head = data[m.end():m.end() + int(m.group(1))]
             data = data[m.end() + int(m.group(1)):]
         self.send(head + data + b"\r\n")
 
+    def next_response(self) -> bytes:
+        """Returns the next response. A tagged one is also stored for answers()."""
+        data = self.response()
+        if data[:6].upper() == b"* BYE ":
+            raise Lost("%s: %s" % (self.what, data[6:].decode("utf-8", "replace")))
+        if not data.startswith((b"* ", b"+")):
+            word, _, rest = data.decode("utf-8", "replace").partition(" ")
+            self.tagged[word] = rest
+        return data
+
+    def is_continued(self, tag: str) -> bool:
+        """Waits for a continuation request. Returns False if the command has ended instead."""
+        while tag not in self.tagged:
+            if self.next_response().startswith(b"+"):
+                return True
+        return False
+
     def answers(self, tag: str) -> Iterator[bytes]:
         """Untagged responses, without "* ", until the command has ended. Refused if it failed."""
         while tag not in self.tagged:
-            data = self.response()
+            data = self.next_response()
             if data.startswith(b"* "):
-                if data[2:6].upper() == b"BYE ":
-                    raise Lost("%s: %s" % (self.what, data[6:].decode("utf-8", "replace")))
                 yield data[2:]
-            elif not data.startswith(b"+"):
-                word, _, rest = data.decode("utf-8", "replace").partition(" ")
-                self.tagged[word] = rest
         status, _, text = self.tagged.pop(tag).partition(" ")
         if status.upper() != "OK":
             raise Refused(self.what, text, status.upper() == "BAD")
+        self.completion = text
 
     def end(self, tag: str) -> list[bytes]:
         return list(self.answers(tag))
@@ -280,11 +296,24 @@ class Imap(Connection):
     def ask(self, command: bytes | str) -> list[bytes]:
         return self.end(self.say(command))
 
+    def authenticate(self, mechanism: str, message: bytes, after_error: bytes = b"") -> None:
+        """Runs a SASL mechanism that has one message. The OAuth mechanisms report an error as a
+        challenge, which the client must answer with `after_error`."""
+        encoded, command = base64.b64encode(message), b"AUTHENTICATE " + mechanism.encode()
+        tag = self.say(command + b" " + encoded if self.can("SASL-IR") else command)
+        if not self.can("SASL-IR") and self.is_continued(tag):
+            self.send(encoded + b"\r\n")
+        if self.is_continued(tag):
+            self.send(base64.b64encode(after_error) + b"\r\n")
+        if self.is_continued(tag):
+            self.send(b"*\r\n")
+        self.end(tag)
+
     def learn(self) -> None:
         """What the server can do, now."""
         for answer in self.ask("CAPABILITY"):
             words = answer.decode("ascii", "replace").upper().split()
-            if words[0] == "CAPABILITY":
+            if words[:1] == ["CAPABILITY"]:
                 self.capabilities = set(words[1:])
 
     def start_tls(self, stream: SocketStream, tls: ssl.SSLContext) -> None:

@@ -4,16 +4,21 @@ from __future__ import annotations
 
 from collections.abc import Callable, Set
 from dataclasses import replace
+from itertools import groupby
 
 from tidemark.migrate.copy_here import Copy
-from tidemark.migrate.mail import Entry, Folder, Mailbox, Result, State, Store
-from tidemark.migrate.putting import Putting, batches
+from tidemark.migrate.fetching import pages
+from tidemark.migrate.labels import Labels, with_identities
+from tidemark.migrate.mail import Entry, Folder, Mailbox, Message, Result, State, Store
+from tidemark.migrate.putting import BATCH_MESSAGES, Putting, batches
 from tidemark.migrate.tidemark import ORIGIN, UIDL, Notes, Tidemark
 from tidemark.messages import counted
 
 FAULTS_TOLD = 5
 
 Progress = Callable[[int], None]  # so many more messages are here
+# Stores a batch, by COPY if the flag is set, and returns the source UIDs that have arrived.
+Put = Callable[[list[Message], bool], set[int]]
 
 
 class Copies:
@@ -41,11 +46,12 @@ class Seen:
 
     def __init__(self, before: State, box: Mailbox) -> None:
         self.entries = box.entries()
+        self.unlisted = box.unlisted
         now = box.state
-        known = before.uidnext if before.uidvalidity == now.uidvalidity else 1
-        self.state = State(now.uidvalidity, max(known, max(self.entries, default=0) + 1),
-                           now.highestmodseq, len(self.entries))
-        self.quiet = before == self.state  # nothing has changed meanwhile
+        is_known = before.uidvalidity == now.uidvalidity and not self.unlisted
+        uidnext = max(before.uidnext if is_known else 1, max(self.entries, default=0) + 1)
+        self.state = State(now.uidvalidity, uidnext, now.highestmodseq, len(self.entries))
+        self.quiet = before == self.state and not self.unlisted  # nothing has changed meanwhile
 
     def mark(self) -> State:
         """With HIGHESTMODSEQ the next run looks at it only if it has changed."""
@@ -72,30 +78,70 @@ def other_uidls(box: Mailbox, target: Tidemark, copy: Copy) -> dict[int, str]:
             if here.get(uid, "%08x%08x" % (uid, validity)) != uidl}
 
 
+def unlisted_text(count: int) -> str:
+    return ("the source server counts %s that it does not list; run the import again, and check "
+            "the folder on that server if this persists" % counted(count, "message", "messages"))
+
+
 class Adding:
     def __init__(self, store: Store, target: Tidemark, result: Result, progress: Progress) -> None:
         self.store, self.target, self.result, self.progress = store, target, result, progress
+        self.tally, self.labels = result.tally, Labels(target, result)
 
     def problem(self, text: str) -> None:
         self.result.problems.append(text)
+
+    def transfer(self, box: Mailbox, seen: Seen, uids: list[int], put: Put) -> set[int]:
+        """Downloads the messages that no other folder here has. Returns those that are left."""
+        left = set(uids)
+        for is_here, group in groupby(uids, lambda uid: self.labels.has(seen.entries[uid])):
+            stretch = list(group)
+            for page in pages(stretch if is_here else [], BATCH_MESSAGES):
+                copied = put([Message(uid, b"", "") for uid in page], True)
+                left -= copied
+                self.progress(len(copied))
+                if len(copied) < len(page):
+                    break
+            for batch in batches(box.messages([uid for uid in stretch if uid in left])):
+                left -= put(batch, False)
+                self.progress(len(batch))
+        return left
+
+    def store_batch(self, putting: Putting, validity: int, batch: list[Message], by_copy: bool,
+                    entries: dict[int, Entry], notes: Notes) -> set[int]:
+        """All UIDs are those in Tidemark."""
+        entries = {m.uid: entries[m.uid] for m in batch}
+        if any(entry.identity for entry in entries.values()):
+            self.labels.load()
+        brought = (self.labels.copy(putting.name, validity, entries, notes) if by_copy
+                   else putting.put(batch, entries, with_identities(entries, notes)))
+        for uid in brought:
+            self.labels.add(putting.name, uid, entries[uid].identity)
+        return brought
 
     def add(self, copies: Copies, folder: Folder, box: Mailbox, new: list[int], seen: Seen,
             validity: int) -> set[int]:
         """Those that are still there, and not here now."""
         uidls = uidls_of(box, validity) if copies.name == "INBOX" and new else {}
-        putting, left = Putting(self.target, copies.name, self.result), set(new)
-        for batch in batches(box.messages(new)):
-            brought = putting.put(batch, seen.entries, uidls)
+        putting = Putting(self.target, copies.name, self.result)
+
+        def put(batch: list[Message], by_copy: bool) -> set[int]:
+            brought = self.store_batch(putting, validity, batch, by_copy, seen.entries, uidls)
             if brought:
                 copies.reach(State(seen.state.uidvalidity, max(brought) + 1, 0), brought)
-            left -= brought
-            self.progress(len(batch))
-        return self.unread(folder, box, left - putting.impossible) | putting.impossible
+            return brought
+        left = self.transfer(box, seen, new, put)
+        return self.account_for(folder, box, putting, left - putting.impossible) | (
+            putting.impossible)
 
-    def unread(self, folder: Folder, box: Mailbox, left: set[int]) -> set[int]:
-        """Those that did not come and are still there: most likely they were expunged meanwhile."""
-        if left - box.faults.keys():
-            left = left & self.store.open(folder).entries().keys()
+    def account_for(self, folder: Folder, box: Mailbox, putting: Putting,
+                    unread: set[int]) -> set[int]:
+        """Reports what was not copied as it is. Returns the `unread` that the source still has."""
+        gone = box.gone(sorted(unread)) if unread else set()
+        left = unread - gone
+        self.tally.expunged(folder.name, len(gone))
+        self.tally.miss(folder.name, "unreadable", len(left))
+        self.tally.miss(folder.name, "not_storable", len(putting.impossible))
         for uid in sorted(left)[:FAULTS_TOLD]:
             self.problem("%s: the source server cannot read the message with UID %d. Fix the "
                          "message on the source server, then copy it with --repair. %s"
@@ -103,28 +149,39 @@ class Adding:
         if len(left) > FAULTS_TOLD:
             self.problem("%s: the source server cannot read %s" % (folder.name, counted(
                 len(left) - FAULTS_TOLD, "more message", "more messages")))
+        if putting.undated:
+            self.result.remarks.append(
+                "%s: the source server reports no valid date for %s, so the date in the header or "
+                "the current time was used" % (folder.name,
+                                               counted(putting.undated, "message", "messages")))
         return left
 
     def add_as_new(self, folder: Folder, box: Mailbox, seen: Seen, uids: list[int]) -> set[int]:
         """Likewise, above all UIDs that were given here."""
-        name, left = folder.name, set(uids)
+        name = folder.name
         uidls = uidls_of(box, 0) if name == "INBOX" and uids else {}
-        putting = Putting(self.target, name, self.result)
-        for batch in batches(box.messages(uids)):
-            first = self.target.open(name).state.uidnext
-            new = {first + i: m for i, m in enumerate(batch)}
+        putting, impossible = Putting(self.target, name, self.result), set[int]()
+
+        def put(batch: list[Message], by_copy: bool) -> set[int]:
+            state = self.target.open(name).state
+            new = {state.uidnext + i: m for i, m in enumerate(batch)}
             notes = {uid: {ORIGIN: "%d %d" % (seen.state.uidvalidity, m.uid),
                            **uidls.get(m.uid, {})} for uid, m in new.items()}
             # Without a mod-sequence of its own each gets a new one, and programs are told.
-            entries = {uid: Entry(seen.entries[m.uid].flags, 0) for uid, m in new.items()}
-            brought = putting.put([replace(m, uid=uid) for uid, m in new.items()], entries, notes)
-            left -= {new[uid].uid for uid in brought | putting.impossible}
-            self.progress(len(batch))
-        came = len(uids) - len(left) - len(putting.impossible)
-        if came:
+            entries = {uid: replace(seen.entries[m.uid], modseq=0) for uid, m in new.items()}
+            putting.impossible = set()
+            brought = self.store_batch(putting, state.uidvalidity,
+                                       [replace(m, uid=uid) for uid, m in new.items()], by_copy,
+                                       entries, notes)
+            impossible.update(new[uid].uid for uid in putting.impossible)
+            return {new[uid].uid for uid in brought}
+        left = self.transfer(box, seen, uids, put)
+        putting.impossible = impossible
+        if len(uids) > len(left) and not folder.is_rest:
             self.result.remarks.append("%s: %s" % (name, counted(
-                came, "message got a new UID because its original UID was no longer available; "
+                len(uids) - len(left),
+                "message got a new UID because its original UID was no longer available; "
                 "clients will download it again",
                 "messages got new UIDs because their original UIDs were no longer available; "
                 "clients will download them again")))
-        return self.unread(folder, box, left) | putting.impossible
+        return self.account_for(folder, box, putting, left - impossible) | impossible

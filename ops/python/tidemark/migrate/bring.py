@@ -4,6 +4,9 @@ Both sides are compared and the differences made up for, so it can be broken off
 time, and each run takes what has changed since the last one: new, expunged and changed messages,
 renamed and deleted mailboxes. A mailbox that has not changed costs one line.
 
+A copy is removed only if the source confirms that its original is gone, and only after all folders
+have got their new messages, because the original may have been moved.
+
 What has come to Tidemark in another way is never removed: it is a problem that the report names.
 Copies are the messages below a UID that is kept with the mailbox (Copies); of later ones the date
 tells, and what has no message with its UID there is none.
@@ -14,8 +17,9 @@ not seen, or that could not come yet: it could not get its UID any more.
 from __future__ import annotations
 
 from collections.abc import Callable, Set
+from dataclasses import replace
 
-from tidemark.migrate.adding import Adding, Copies, Progress, Seen
+from tidemark.migrate.adding import Adding, Copies, Progress, Seen, unlisted_text
 from tidemark.migrate.copy_here import Copy
 from tidemark.migrate.mail import Entry, Folder, Mailbox, Result, State, Store
 from tidemark.migrate.putting import advised
@@ -43,7 +47,8 @@ def changes(there: dict[int, Entry], copy: Copy) -> list[tuple[Entry, list[int]]
     groups: dict[tuple[int, frozenset[str]], list[int]] = {}
     for uid in sorted(there.keys() & copy.entries.keys()):
         here, modseq = copy.entries[uid], 0 if uid in copy.moved else there[uid].modseq
-        if lower(there[uid].flags) != lower(here.flags) or modseq not in (0, here.modseq):
+        if there[uid].has_flags and (lower(there[uid].flags) != lower(here.flags)
+                                     or modseq not in (0, here.modseq)):
             groups.setdefault((modseq, there[uid].flags), []).append(uid)
     return [(Entry(flags, modseq), uids)
             for (modseq, flags), uids in sorted(groups.items(), key=lambda g: g[0][0])]
@@ -54,6 +59,17 @@ def stale_subscriptions(only_here: set[str], here: dict[str, Target]) -> set[str
     return {name for name in only_here if name not in here or here[name].copied.uidvalidity != 0}
 
 
+def validity_for(folder: Folder, uidvalidity: int) -> int:
+    """A folder that lacks most messages of its original must not match a client's cache."""
+    return uidvalidity + folder.is_rest
+
+
+def expect(result: Result, folders: list[Folder], states: dict[str, State]) -> None:
+    for name, state in states.items():
+        result.tally.expect(name, state.messages)
+    result.tally.is_whole = len(states) == len(folders)
+
+
 class Bringing(Adding):
     again = 3  # so often a mailbox is compared, if mail comes here meanwhile
 
@@ -62,7 +78,10 @@ class Bringing(Adding):
         self.folders = store.folders()
         self.states = store.states(self.folders)
         self.closed = {f.name for f in self.folders} - self.states.keys()  # their copies stay
+        self.untouched = self.closed | store.kept
         self.here = target.mailboxes()
+        self.leaving: dict[str, set[int]] = {}  # UIDs here whose originals are gone
+        expect(result, self.folders, self.states)
         self.waits: Refused | None = None  # what may work in a moment
 
     def all(self) -> None:
@@ -70,6 +89,7 @@ class Bringing(Adding):
         self.rename()
         self.delete()
         self.each(self.folder)
+        self.expunge()
         self.special_uses()
         self.subscriptions()
         if self.waits is not None:
@@ -139,7 +159,7 @@ class Bringing(Adding):
             twins = [f for f in self.states if self.states[f].uidvalidity == validity]
             old = [name for name, box in self.here.items()
                    if box.copied.uidvalidity == validity and not self.is_copy(name)
-                   and name not in self.closed]
+                   and name not in self.untouched]
             if (folder.name in self.here or len(twins) != 1 or len(old) != 1 or old[0] == "INBOX"
                     or gone.get(folder.name, 0) >= validity):  # it comes anew, as it is there
                 continue
@@ -151,7 +171,7 @@ class Bringing(Adding):
     def delete(self) -> None:
         for name, box in list(self.here.items()):
             if (box.copied.uidvalidity == 0 or self.is_copy(name) or name == "INBOX"
-                    or name in self.closed):
+                    or name in self.untouched):
                 continue
             if self.came_otherwise(box):
                 self.problem("%s: the folder was deleted on the source server, but has received "
@@ -200,7 +220,7 @@ class Bringing(Adding):
         there, here = self.store.subscriptions(), self.target.subscriptions()
         for name in sorted(there - here):
             self.target.subscribe(name, True)
-        for name in sorted(stale_subscriptions(here - there, self.here)):
+        for name in sorted(stale_subscriptions(here - there - self.untouched, self.here)):
             self.target.subscribe(name, False)
 
     # ---- one mailbox ----
@@ -208,22 +228,47 @@ class Bringing(Adding):
     def folder(self, folder: Folder) -> None:
         there, here = self.states[folder.name], self.here.get(folder.name)
         if (here is not None and there.highestmodseq > 0 and here.copied == there
+                and here.state.messages == there.messages
                 and here.state.uidnext <= max(there.uidnext, 1)):  # else other mail has come
             self.progress(there.messages)
             return
         box = self.store.open(folder)
-        validity = self.begin(folder.name, box.state.uidvalidity, here)
+        validity = self.begin(folder, box.state.uidvalidity, here)
         same = here is not None and here.copied.uidvalidity == box.state.uidvalidity
-        seen = Seen(there, box)
-        copies, missing = self.compare(folder, box, seen, validity,
-                                       here.copied.uidnext if here and same else 0)
+        seen = self.see(folder, box)
+        copied = here.copied.uidnext if here and same else 0
+        copies, missing = self.compare(folder, box, seen, validity, copied)
         self.target.settle(folder.name, validity, seen.state)
-        self.target.note_missing(folder.name, seen.state.uidnext, missing)
+        self.note_missing(folder.name, seen, missing)
         if copies is not None:
-            copies.reach(seen.mark(), set())
+            # Copies remain copies, even if the source now reports a lower UIDNEXT.
+            copies.reach(replace(seen.mark(), uidnext=max(seen.state.uidnext, copied)), set())
 
-    def begin(self, name: str, uidvalidity: int, here: Target | None) -> int:
+    def see(self, folder: Folder, box: Mailbox) -> Seen:
+        seen = Seen(self.states[folder.name], box)
+        self.tally.expect(folder.name, len(seen.entries) + seen.unlisted)
+        if seen.unlisted:
+            self.problem("%s: %s" % (folder.name, unlisted_text(seen.unlisted)))
+        return seen
+
+    def note_missing(self, name: str, seen: Seen, missing: set[int]) -> None:
+        """After an incomplete listing, any UID may belong to a message that was never here."""
+        self.target.note_missing(name, 0 if seen.unlisted else seen.state.uidnext, missing)
+
+    def wanted(self, folder: Folder, seen: Seen, copy: Copy) -> set[int]:
+        """Returns the listed messages that belong in the copy and are not in it."""
+        missing = seen.entries.keys() - copy.entries.keys()
+        have = len(copy.entries.keys() - seen.entries.keys())  # from a more complete listing
+        self.tally.miss(folder.name, "unlisted", max(0, seen.unlisted - have))
+        if folder.is_rest and missing:
+            elsewhere = self.labels.elsewhere(folder.name, seen.entries, missing, self.leaving)
+            self.tally.miss(folder.name, "in_other_folders", len(elsewhere))
+            missing -= elsewhere
+        return missing
+
+    def begin(self, folder: Folder, uidvalidity: int, here: Target | None) -> int:
         """Make it, if it is not there; its UIDVALIDITY here."""
+        name = folder.name
         if here is not None and here.copied.uidvalidity == uidvalidity:
             return here.state.uidvalidity
         if here is not None and name == "INBOX" and here.copied.uidvalidity != 0:
@@ -240,8 +285,8 @@ class Bringing(Adding):
         if here is not None and name != "INBOX":
             self.target.goes(here)  # a program has made it, and nobody has used it
             self.target.delete(name)
-        validity = self.target.make(name, uidvalidity)
-        if validity != uidvalidity:
+        validity = self.target.make(name, validity_for(folder, uidvalidity))
+        if validity != validity_for(folder, uidvalidity):
             self.result.remarks.append("%s: the folder got a new UIDVALIDITY, because it was "
                                        "deleted in Tidemark earlier or its original UIDVALIDITY is "
                                        "too high; clients will download it again" % name)
@@ -274,14 +319,15 @@ class Bringing(Adding):
                 "is needed if you expect them")))
             self.target.mark(name, State(seen.state.uidvalidity, min(strange | copy.covered), 0))
             copy.leave_out(strange)
-        self.follow(name, there, copy)
-        missing = sorted(there.keys() - copy.entries.keys())
+        self.follow(name, box, seen, copy)
+        missing = sorted(self.wanted(folder, seen, copy))
         new = [uid for uid in missing if uid >= copy.box.state.uidnext]
         lost = len(missing) - len(new)
         self.progress(len(there) - len(missing))
         if lost > 0 and validity != seen.state.uidvalidity:  # no program knows UIDs from there
             return None, self.add_as_new(folder, box, seen, missing)
         if lost > 0:
+            self.tally.miss(name, "needs_repair", lost)
             self.problem("%s: %s" % (name, counted(
                 lost, "message is missing in Tidemark, and its UID is no longer available; use "
                 "--repair to copy it with a new UID",
@@ -292,14 +338,26 @@ class Bringing(Adding):
         left = self.add(copies, folder, box, new, seen, validity) | (set(missing) - set(new))
         return copies if alone and not left else None, left
 
-    def follow(self, name: str, there: dict[int, Entry], copy: Copy) -> None:
-        """What has gone there, and other flags."""
-        gone, changed = copy.entries.keys() - there.keys(), changes(there, copy)
-        if gone or changed:
+    def follow(self, name: str, box: Mailbox, seen: Seen, copy: Copy) -> None:
+        """Updates the flags, and finds the copies whose originals are gone."""
+        absent = sorted(copy.entries.keys() - seen.entries.keys())
+        gone = box.gone(absent) if absent and not seen.unlisted else set()
+        self.leaving[name] = set(copy.here(gone))
+        if len(gone) < len(absent) and not seen.unlisted:
+            seen.quiet = False
+            self.problem("%s: the source server no longer lists %s, but does not confirm the "
+                         "deletion; nothing of it was deleted in Tidemark, so run the import again"
+                         % (name, counted(len(absent) - len(gone), "message", "messages")))
+        changed = changes(seen.entries, copy)
+        if changed:
             self.target.select(name)
-        if gone:
-            self.target.expunge(copy.here(gone))
-            self.result.removed += len(gone)
         for entry, uids in changed:
             self.target.set_flags(copy.here(uids), entry)
             self.result.changed += len(uids)
+
+    def expunge(self) -> None:
+        for name, uids in self.leaving.items():
+            if uids:
+                self.target.select(name)
+                self.target.expunge(sorted(uids))
+                self.result.removed += len(uids)

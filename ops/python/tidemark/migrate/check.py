@@ -1,14 +1,19 @@
-"""check.py: compares an account with the one that it was copied from, message by message."""
+"""check.py: compares an account with the one that it was copied from, message by message.
+
+It does not rely on the listing that the import uses: it also counts with STATUS and SEARCH, and
+reports every message that it could not compare."""
 from __future__ import annotations
 
 import hashlib
 
-from tidemark.migrate.adding import Progress, other_uidls
-from tidemark.migrate.bring import lower, stale_subscriptions
+from tidemark.migrate.adding import Progress, other_uidls, unlisted_text
+from tidemark.migrate.bring import expect, lower, stale_subscriptions
 from tidemark.migrate.copy_here import Copy
-from tidemark.migrate.mail import Folder, Mailbox, Message, Result, Store, timestamp
+from tidemark.migrate.labels import Labels
+from tidemark.migrate.mail import Entry, Folder, Mailbox, Message, Result, Store, timestamp
 from tidemark.migrate.reading import describe_faults
 from tidemark.migrate.tidemark import Target, Tidemark
+from tidemark.imap import Refused
 from tidemark.messages import counted
 
 DIFFERENCES_TOLD = 5
@@ -18,14 +23,47 @@ def key(m: Message) -> tuple[bytes, int]:
     return hashlib.sha256(m.body).digest(), timestamp(m.date)
 
 
-def compare_messages(there: Mailbox, target: Tidemark, name: str) -> list[str]:
-    old = there.entries()
+def source_entries(there: Mailbox, name: str, result: Result) -> tuple[dict[int, Entry], list[str]]:
+    """Returns the messages that FETCH or SEARCH finds, and the problems of the listing."""
+    uidnext, entries = there.state.uidnext, there.entries()
+    hidden = {uid for uid in there.searched() or ()
+              if uid not in entries and uid < (uidnext or there.state.uidnext)}
+    entries = entries | {uid: Entry(frozenset(), 0, has_flags=False) for uid in hidden}
+    unlisted = max(0, there.unlisted - len(hidden))
+    result.tally.expect(name, len(entries) + unlisted)
+    return entries, [unlisted_text(unlisted)] * (unlisted > 0)
+
+
+def compare_contents(there: Mailbox, copy: Copy, both: list[int]) -> list[str]:
+    found, uncompared = [], set(both)
+    right = {m.uid: key(m) for m in copy.box.messages(copy.here(both))}
+    for m in there.messages(both):
+        mine = right.get(copy.moved.get(m.uid, m.uid))
+        if mine is not None:
+            uncompared.discard(m.uid)
+            if mine[0] != key(m)[0]:
+                found.append("UID %d has different content in Tidemark" % m.uid)
+            elif m.has_date and mine != key(m):
+                found.append("UID %d has a different date in Tidemark" % m.uid)
+    return found + ["UID %d was not compared, because one server no longer returns it" % uid
+                    for uid in sorted(uncompared - there.faults.keys())
+                    if copy.moved.get(uid, uid) not in copy.box.faults]
+
+
+def compare_messages(there: Mailbox, labels: Labels, folder: Folder, result: Result) -> list[str]:
+    name, target, tally = folder.name, labels.target, result.tally
+    old, found = source_entries(there, name, result)
+    elsewhere = labels.elsewhere(name, old, old, {}) if folder.is_rest else set()
     copy = Copy(target, name, there.state.uidvalidity, old.keys())
     new = copy.entries
-    missing = old.keys() - new.keys()
+    missing = old.keys() - new.keys() - elsewhere
     deleted = target.deleted(name, missing)
-    found = ["UID %d is missing in Tidemark; use --repair to copy it" % uid
-             for uid in sorted(missing - deleted)]
+    tally.miss(name, "unlisted", max(0, tally.folders[name].source - len(old | new)))
+    tally.miss(name, "in_other_folders", len(elsewhere - new.keys()))
+    tally.miss(name, "not_copied", len(missing - deleted))
+    tally.miss(name, "deleted_in_tidemark", len(deleted))
+    found += ["UID %d is missing in Tidemark; use --repair to copy it" % uid
+              for uid in sorted(missing - deleted)]
     found += ["UID %d was deleted or moved in Tidemark; use --repair --deleted to copy it again"
               % uid
               for uid in sorted(deleted)]
@@ -33,14 +71,9 @@ def compare_messages(there: Mailbox, target: Tidemark, name: str) -> list[str]:
     both = sorted(old.keys() & new.keys())
     found += ["UID %d has different flags in Tidemark; run the import without --check to update "
               "them" % uid
-              for uid in both if lower(old[uid].flags) != lower(new[uid].flags)]
-    right = {m.uid: key(m) for m in copy.box.messages(copy.here(both))}
-    for m in there.messages(both):
-        mine = right.get(copy.moved.get(m.uid, m.uid))
-        if mine is not None and mine != key(m):
-            text = mine[0] != key(m)[0]
-            found.append("UID %d has %s in Tidemark"
-                         % (m.uid, "different content" if text else "a different date"))
+              for uid in both
+              if old[uid].has_flags and lower(old[uid].flags) != lower(new[uid].flags)]
+    found += compare_contents(there, copy, both)
     if name == "INBOX":
         again = len(other_uidls(there, target, copy))
         found += ["%s again; use --repair to fix the UIDLs" % counted(
@@ -53,6 +86,15 @@ def compare_messages(there: Mailbox, target: Tidemark, name: str) -> list[str]:
         found.append("the comparison is incomplete, because Tidemark "
                      + describe_faults(copy.box.faults))
     return found
+
+
+def compare_folder(store: Store, labels: Labels, folder: Folder, result: Result) -> list[str]:
+    try:
+        return compare_messages(store.open(folder), labels, folder, result)
+    except Refused as e:
+        if e.passes:
+            raise
+        return ["the folder was not compared: %s" % e]
 
 
 def uses_differ(folders: list[Folder], here: dict[str, Target]) -> list[str]:
@@ -69,7 +111,8 @@ def uses_differ(folders: list[Folder], here: dict[str, Target]) -> list[str]:
 
 def compare(store: Store, target: Tidemark, result: Result, progress: Progress) -> None:
     folders, here = store.folders(), target.mailboxes()
-    states = store.states(folders)
+    states, labels = store.states(folders), Labels(target, result)
+    expect(result, folders, states)
     for folder in folders:
         box, there = here.get(folder.name), states.get(folder.name)
         if box is None or there is None:
@@ -90,7 +133,7 @@ def compare(store: Store, target: Tidemark, result: Result, progress: Progress) 
             result.problems.append("%s: UIDNEXT or HIGHESTMODSEQ is lower in Tidemark than on the "
                                    "source server; run the import without --check to raise it"
                                    % folder.name)
-        found = compare_messages(store.open(folder), target, folder.name)
+        found = compare_folder(store, labels, folder, result)
         result.problems += ["%s: %s" % (folder.name, text) for text in found[:DIFFERENCES_TOLD]]
         if len(found) > DIFFERENCES_TOLD:
             result.problems.append("%s: %s" % (folder.name, counted(
@@ -99,7 +142,7 @@ def compare(store: Store, target: Tidemark, result: Result, progress: Progress) 
     result.problems += uses_differ(folders, here)
     subscribed, subscribed_here = store.subscriptions(), target.subscriptions()
     missing = (subscribed - subscribed_here) | stale_subscriptions(
-        subscribed_here - subscribed - target.closed, here)
+        subscribed_here - subscribed - target.closed - store.kept, here)
     if missing:
         result.problems.append("the subscriptions of these folders differ (run the import without "
                                "--check to update them): %s"

@@ -15,9 +15,11 @@ from collections.abc import Iterator
 from typing import IO, Any
 
 from tidemark.migrate import dovecot_version
-from tidemark.migrate.imap_store import ImapMailbox, ImapStore
+from tidemark.migrate.imap_mailbox import ImapMailbox
+from tidemark.migrate.imap_store import ImapStore
 from tidemark.migrate.mail import Folder, Message
 from tidemark.migrate.scripts import NOTHING, Scripts, home_of, of_home
+from tidemark.migrate.session import Session
 from tidemark.migrate.survey import Survey
 from tidemark.imap import Imap, Lost, ProcessStream, Refused
 
@@ -203,8 +205,10 @@ def said(log: IO[bytes]) -> str:
 def log_in(programs: Running | Files, log: IO[bytes]) -> Imap:
     """What the program says on stderr goes to `log`."""
     try:
-        return Imap(ProcessStream(programs.command("imap"), log.fileno(), programs.options),
+        imap = Imap(ProcessStream(programs.command("imap"), log.fileno(), programs.options),
                     "Dovecot")
+        imap.learn()
+        return imap
     except Lost as e:
         raise Refused("Dovecot cannot open the account %s" % programs.user,
                       said(log) or str(e)) from e
@@ -212,8 +216,12 @@ def log_in(programs: Running | Files, log: IO[bytes]) -> Imap:
 
 class DovecotMailbox(ImapMailbox):
     def __init__(self, store: DovecotStore, folder: Folder) -> None:
-        super().__init__(store.imap, folder, store.again)
-        self.programs = store.programs
+        super().__init__(store.session, folder, store.reported.get(folder.raw),
+                         lambda: store.status(folder))
+        self.programs, self.log = store.programs, store.log
+
+    def explain(self, why: Refused | Lost) -> str:
+        return (said(self.log) if isinstance(why, Lost) else "") or str(why)
 
     def read(self, uids: list[int]) -> Iterator[Message]:
         for message in super().read(uids):
@@ -240,15 +248,11 @@ class DovecotStore(ImapStore):
     def __init__(self, programs: Running | Files) -> None:
         self.programs = programs
         self.log = tempfile.TemporaryFile()
-        super().__init__(lambda: log_in(programs, self.log))
+        super().__init__(Session(lambda: log_in(programs, self.log)))
         if isinstance(programs, Files) and programs.has_dots:
             self.delimiter = "."  # for scripts
         if isinstance(programs, Files):
             self.style = None  # nobody knows what programs saw
-
-    def again(self) -> tuple[Imap, str]:
-        why = said(self.log)
-        return super().again()[0], why
 
     def open(self, folder: Folder) -> DovecotMailbox:
         return DovecotMailbox(self, folder)

@@ -2,38 +2,30 @@
 clients know; without it messages have none."""
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+import re
+from collections.abc import Iterator
+from contextlib import suppress
 
+from tidemark.imap import Lost, Refused, Unreachable, parse, quote
 from tidemark.migrate import names
-from tidemark.migrate.mail import Entry, Folder, Message, State, timestamp
-from tidemark.migrate.reading import Reading
-from tidemark.imap import Imap, Lost, Refused, Value, fetched, parse, quote, set_text
+from tidemark.migrate.imap_mailbox import ImapMailbox
+from tidemark.migrate.mail import Folder, State
+from tidemark.migrate.session import ABSENT, Session, is_temporary
+from tidemark.migrate.values import flags_of, state_of, text_of
 
 SPECIAL_USES = ("\\All", "\\Archive", "\\Drafts", "\\Flagged", "\\Junk", "\\Sent", "\\Trash")
 STATUS_AT_ONCE = 50
+COUNT = re.compile(rb'[( ]MESSAGES +"?[0-9]', re.I)
+# With any other code, a refused STATUS does not mean that the folder is gone.
+CODES_OF_ABSENCE = ("", "NONEXISTENT", "TRYCREATE", "CANNOT", "NOTPOSSIBLE")
 
 
-def text_of(value: Value) -> str:
-    return value.decode("utf-8", "replace") if isinstance(value, bytes) else str(value)
-
-
-def flags_of(value: Value) -> frozenset[str]:
-    return frozenset(str(f) for f in value if str(f).lower() != "\\recent")
-
-
-def state_of(items: list[Value]) -> State:
-    """From the list in a STATUS response."""
-    values = {str(k).upper(): int(v) for k, v in zip(items[::2], items[1::2])}
-    return State(values.get("UIDVALIDITY", 0), values.get("UIDNEXT", 0),
-                 values.get("HIGHESTMODSEQ", 0), values.get("MESSAGES", 0))
-
-
-def namespaces(imap: Imap) -> tuple[str, str, tuple[str, ...]]:
+def namespaces(session: Session) -> tuple[str, str, tuple[str, ...]]:
     """How own mailboxes begin, and what separates their levels; and how those of other people
     begin, and public ones."""
     prefix, delimiter = "", "/"
     others: tuple[str, ...] = ()
-    for answer in imap.ask("NAMESPACE") if imap.can("NAMESPACE") else ():
+    for answer in session.ask("NAMESPACE") if session.imap.can("NAMESPACE") else ():
         if answer.upper().startswith(b"NAMESPACE "):
             own, *more = parse(answer[10:])
             others = tuple(text_of(space[0]) for spaces in more for space in spaces or []
@@ -44,173 +36,137 @@ def namespaces(imap: Imap) -> tuple[str, str, tuple[str, ...]]:
     return prefix, delimiter, others
 
 
-class ImapMailbox:
-    """`again`: another connection when this one is lost, and why it was, if that is known."""
-
-    def __init__(self, imap: Imap, folder: Folder,
-                 again: Callable[[], tuple[Imap, str]] | None = None,
-                 is_tidemark: bool = False) -> None:
-        self.imap, self.folder, self.connect = imap, folder, again
-        self.is_tidemark = is_tidemark
-        self.uids: list[int] = []  # as entries() has found them
-        self.faults: dict[int, str] = {}
-        self.examine()
-
-    def examine(self) -> None:
-        condstore = " (CONDSTORE)" if self.imap.can("CONDSTORE") else ""
-        found = {"UIDVALIDITY": 0, "UIDNEXT": 0, "HIGHESTMODSEQ": 0}
-        self.exists = 0
-        for answer in self.imap.ask(b"EXAMINE " + quote(self.folder.raw) + condstore.encode()):
-            words = answer.decode("utf-8", "replace").replace("]", " ").replace("[", " ").split()
-            if len(words) > 2 and words[1].upper() in found:
-                found[words[1].upper()] = int(words[2])
-            elif len(words) > 1 and words[1].upper() == "EXISTS":
-                self.exists = int(words[0])
-        self.state = State(found["UIDVALIDITY"], found["UIDNEXT"], found["HIGHESTMODSEQ"],
-                           self.exists)
-
-    def again(self) -> str:
-        """What was seen stays as it is: only messages are read from now on."""
-        if self.connect is None:
-            raise Lost("%s: the connection was lost" % self.imap.what)
-        self.imap, why = self.connect()
-        before = self.state
-        self.examine()
-        if self.state.uidvalidity != before.uidvalidity:
-            raise Refused(self.folder.name, "the folder's UIDVALIDITY changed while the folder was "
-                                            "being read")
-        self.state = before
-        return why
-
-    def entries(self) -> dict[int, Entry]:
-        if self.exists == 0:
-            return {}
-        modseqs = self.state.highestmodseq > 0
-        found = {}
-        tag = self.imap.say("UID FETCH 1:* (UID FLAGS%s)" % (" MODSEQ" if modseqs else ""))
-        for items in fetched(self.imap.answers(tag)):
-            if "UID" in items and "FLAGS" in items:
-                modseq = items["MODSEQ"][0] if items.get("MODSEQ") else 0
-                found[int(items["UID"])] = Entry(flags_of(items["FLAGS"]), int(modseq))
-        # Some servers do not say it, and mail may have come since EXAMINE.
-        self.state.uidnext = max(self.state.uidnext, max(found, default=0) + 1)
-        self.uids = sorted(found)
-        return found
-
-    def dates(self, first: int) -> dict[int, int]:
-        tag = self.imap.say("UID FETCH %d:* (UID INTERNALDATE)" % first)
-        return {int(items["UID"]): timestamp(text_of(items["INTERNALDATE"]))
-                for items in fetched(self.imap.answers(tag))
-                if "UID" in items and "INTERNALDATE" in items}
-
-    def messages(self, uids: list[int]) -> Iterator[Message]:
-        wanted = set(uids)
-        return Reading(self.read, self.again, self.faults, self.is_tidemark).all(
-            uids, (uid for uid in self.uids if uid not in wanted))
-
-    def read(self, uids: list[int]) -> Iterator[Message]:
-        savedate = " SAVEDATE" if self.imap.can("SAVEDATE") else ""
-        wanted = set(uids)
-        tag = self.imap.say("UID FETCH %s (UID INTERNALDATE%s BODY.PEEK[])"
-                            % (set_text(uids), savedate))
-        for items in fetched(self.imap.answers(tag)):
-            body = items.get("BODY[]")
-            if items.get("UID") in wanted and body is not None:
-                saved = items.get("SAVEDATE")
-                yield Message(items["UID"], body if isinstance(body, bytes) else b"",
-                              text_of(items["INTERNALDATE"]), text_of(saved) if saved else "")
-
-    def headers(self, name: str) -> dict[int, str]:
-        """This field of the messages that have it."""
-        tag = self.imap.say("UID FETCH 1:* (UID BODY.PEEK[HEADER.FIELDS (%s)])" % name)
-        found = {}
-        for items in fetched(self.imap.answers(tag)):
-            text = b"".join(v for v in items.values() if isinstance(v, bytes))
-            if "UID" in items and b":" in text:
-                found[int(items["UID"])] = text_of(text.partition(b":")[2]).strip()
-        return found
-
-    def uidls(self) -> dict[int, str]:
-        return {}
+def states_in(answers: list[bytes]) -> dict[str, State]:
+    """Returns the STATUS responses that have a count and a UIDVALIDITY, by raw name."""
+    found = {}
+    for answer in answers:
+        if answer.upper().startswith(b"STATUS ") and COUNT.search(answer):
+            *name, items = parse(answer[7:])
+            if isinstance(items, list) and state_of(items).uidvalidity:
+                found[" ".join(map(text_of, name))] = state_of(items)
+    return found
 
 
 class ImapStore:
-    """`log_in`: another connection, as who has the account; they are the store's."""
-
-    def __init__(self, log_in: Callable[[], Imap]) -> None:
-        self.log_in = log_in
-        self.imap = log_in()
+    def __init__(self, session: Session) -> None:
+        self.session = session
         self.names: dict[str, str] = {}    # as they are called here
         self.instead: dict[str, str] = {}  # Naming
-        self.imap.learn()
-        self.prefix, self.delimiter, self.others = namespaces(self.imap)
+        self.unselectable: set[str] = set()
+        self.reported: dict[str, State] = {}  # by raw name
+        self.imap = session.imap  # the first connection, for its greeting and capabilities
+        self.prefix, self.delimiter, self.others = namespaces(session)
+        self.separator = self.delimiter  # in commands; `delimiter` is that of Sieve scripts
         # How programs see names there, as Tidemark calls it; None: as they never do here.
         self.style = names.STYLES.get((self.delimiter, self.prefix))
 
-    def again(self) -> tuple[Imap, str]:
-        self.imap.close()
-        self.imap = self.log_in()
-        self.imap.learn()
-        return self.imap, ""
-
-    def listed(self, command: str) -> Iterator[tuple[list[str], str | None, str]]:
-        """Attributes, delimiter and name of each own mailbox that a LIST or LSUB answers."""
-        for answer in self.imap.ask(command):
+    def listed(self, command: str) -> Iterator[tuple[set[str], str | None, str]]:
+        """Yields the attributes, in lower case, the delimiter and the name of each own mailbox that
+        a LIST or LSUB returns."""
+        for answer in self.session.ask(command, must_work=True):
             word, _, rest = answer.partition(b" ")
             if word.upper() in (b"LIST", b"LSUB"):
-                attributes, delimiter, name = parse(rest)[:3]
+                attributes, delimiter, name, *more = parse(rest)
                 between = None if delimiter is None else text_of(delimiter)
-                if not (text_of(name) + (between or "")).startswith(self.others):
-                    yield [str(a) for a in attributes], between, text_of(name)
+                # Some servers quote neither spaces nor the name NIL.
+                raw = " ".join("NIL" if part is None else text_of(part)
+                               for part in (name, *more) if not isinstance(part, list))
+                if not (raw + (between or "")).startswith(self.others):
+                    yield {text_of(a).lower() for a in attributes or ()}, between, raw
 
     def folders(self) -> list[Folder]:
-        pattern = quote(self.prefix + "*").decode()
-        command = 'LIST "" %s' % pattern
-        if self.imap.can("SPECIAL-USE", "LIST-EXTENDED"):
-            command += " RETURN (SPECIAL-USE)"
+        plain = 'LIST "" %s' % quote(self.prefix + "*").decode()
+        has_uses = self.imap.can("SPECIAL-USE", "LIST-EXTENDED")
+        # No count tells whether a LIST is complete, so a remote server is asked twice. With a
+        # prefix, INBOX may not match the pattern.
+        commands = [plain + " RETURN (SPECIAL-USE)" * has_uses, *[plain] * self.session.is_remote,
+                    'LIST "" INBOX']
         found: dict[str, tuple[str, tuple[str, ...]]] = {}  # special use and levels
-        for more in (command, 'LIST "" INBOX'):  # with a prefix, INBOX may stand beside it
-            for attributes, delimiter, raw in self.listed(more):
-                lower = {a.lower() for a in attributes}
-                if not lower & {"\\noselect", "\\nonexistent"}:
-                    use = next((u for u in SPECIAL_USES if u.lower() in lower), "")
+        for command in commands:
+            for attributes, delimiter, raw in self.listed(command):
+                raw = "INBOX" if raw.upper() == "INBOX" else raw
+                self.separator = delimiter or self.separator
+                if attributes & {"\\noselect", "\\nonexistent"}:
+                    self.unselectable.add(raw)
+                else:
+                    use = next((u for u in SPECIAL_USES if u.lower() in attributes), "")
                     found.setdefault(raw, (use, names.levels_of(raw, delimiter, self.prefix)))
+        found.setdefault("INBOX", ("", ("INBOX",)))
         naming = names.Naming({raw: levels for raw, (_, levels) in found.items()})
         self.names, self.instead = naming.names, naming.instead
         return [Folder(naming.names[raw], raw, use) for raw, (use, _) in found.items()]
 
+    def find(self, name: str) -> Folder | None:
+        """Asks for a folder that LIST has omitted. Returns None if the server confirms that it does
+        not exist. `name` is as names.py gives it."""
+        raw = names.to_wire(name, self.separator, self.prefix)
+        # A server that ignores case would return a folder that was renamed from "a" to "A".
+        if raw in self.unselectable or raw.lower() in map(str.lower, self.names):
+            return None
+        try:
+            self.session.ask(self.status_command(raw))
+        except Refused as e:
+            if ABSENT.search(e.response) or (e.code in CODES_OF_ABSENCE and not is_temporary(e)):
+                return None
+        self.names[raw] = name
+        return Folder(name, raw)
+
     def subscriptions(self) -> set[str]:
         return {self.names.get(raw) or names.from_wire(raw, delimiter, self.prefix)
                 for attributes, delimiter, raw in self.listed('LSUB "" "%s*"' % self.prefix)
-                if "\\noselect" not in {a.lower() for a in attributes}}
+                if "\\noselect" not in attributes}
+
+    def status_command(self, raw: str) -> bytes:
+        return b"STATUS %s (MESSAGES UIDNEXT UIDVALIDITY%s)" % (
+            quote(raw), b" HIGHESTMODSEQ" * self.imap.can("CONDSTORE"))
+
+    def status(self, folder: Folder) -> State | None:
+        with suppress(Refused):
+            found = states_in(self.session.ask(self.status_command(folder.raw)))
+            return found.get(folder.raw) or (found.popitem()[1] if len(found) == 1 else None)
+        return None
+
+    def pipelined(self, folders: list[Folder]) -> dict[str, State]:
+        """Returns the states that the first attempt yields, by raw name."""
+        imap, answers = self.session.imap, list[bytes]()
+        try:
+            for tag in [imap.say(self.status_command(f.raw)) for f in folders]:
+                with suppress(Refused):
+                    answers.extend(imap.answers(tag))
+        except Lost:
+            self.session.drop()
+        return states_in(answers)
 
     def states(self, folders: list[Folder]) -> dict[str, State]:
         """By name; a mailbox that cannot be looked at is left out."""
-        modseq = " HIGHESTMODSEQ" if self.imap.can("CONDSTORE") else ""
-        items = " (MESSAGES UIDNEXT UIDVALIDITY%s)" % modseq
+        self.session.reopen = None
         found = {}
         for i in range(0, len(folders), STATUS_AT_ONCE):
             some = folders[i:i + STATUS_AT_ONCE]
-            tags = [self.imap.say(b"STATUS " + quote(f.raw) + items.encode()) for f in some]
-            for folder, tag in zip(some, tags):
-                try:
-                    answers = self.imap.end(tag)
-                except Refused:
-                    continue
-                for answer in answers:
-                    if answer.upper().startswith(b"STATUS "):
-                        found[folder.name] = state_of(parse(answer[7:])[1])
+            quick = self.pipelined(some)
+            for folder in some:
+                state = quick.get(folder.raw) or self.status(folder) or self.examined(folder)
+                if state is not None:
+                    found[folder.name] = self.reported[folder.raw] = state
         return found
 
+    def examined(self, folder: Folder) -> State | None:
+        try:
+            return ImapMailbox(self.session, folder).state
+        except Unreachable:
+            raise
+        except (Refused, Lost):
+            return None
+
     def open(self, folder: Folder) -> ImapMailbox:
-        return ImapMailbox(self.imap, folder, self.again)
+        return ImapMailbox(self.session, folder, self.reported.get(folder.raw),
+                           lambda: self.status(folder))
 
     def close(self) -> None:
-        try:
-            self.imap.ask("LOGOUT")
-        except Exception:  # noqa: B902 - it is over in any case
-            pass
-        self.imap.close()
+        if self.session.connection is not None:
+            with suppress(Refused, Lost):
+                self.session.connection.ask("LOGOUT")
+        self.session.drop()
 
 
-__all__ = ["ImapMailbox", "ImapStore", "Refused"]
+__all__ = ["ImapMailbox", "ImapStore", "flags_of", "text_of"]

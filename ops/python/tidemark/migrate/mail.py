@@ -8,6 +8,8 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Protocol
 
+from tidemark.migrate.tally import Tally
+
 
 DATE = "%d-%b-%Y %H:%M:%S %z"
 MONTHS = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec")
@@ -36,6 +38,7 @@ class Folder:
     name: str                    # names.py
     raw: str = ""                # as the server writes it
     special_use: str = ""        # "\\Sent"
+    is_rest: bool = False        # it contributes only the messages that no other folder has
 
 
 @dataclass
@@ -52,6 +55,8 @@ class Entry:
     """A message without its text."""
     flags: frozenset[str]        # without \\Recent; case of keywords as there
     modseq: int
+    identity: int = 0            # the same in all its folders (labels.py); 0 if unknown
+    has_flags: bool = True       # False if the server did not report them
 
 
 @dataclass
@@ -60,15 +65,23 @@ class Message:
     body: bytes
     date: str                    # as IMAP writes it: "17-Jul-1996 02:44:25 -0700"
     savedate: str = ""
+    has_date: bool = True        # False if `date` replaces a missing or invalid one
 
 
 class Mailbox(Protocol):
     """An open folder."""
     state: State
     uids: list[int]              # as entries() has found them
+    unlisted: int                # how many more the server counts
     faults: dict[int, str]       # messages that messages() could not read, and why
 
     def entries(self) -> dict[int, Entry]: ...
+
+    def gone(self, uids: list[int]) -> set[int]:
+        """Returns those of the UIDs that the server confirms not to exist."""
+
+    def searched(self) -> set[int] | None:
+        """Returns all UIDs, found without entries(), or None if the server cannot search."""
 
     def dates(self, first: int) -> dict[int, int]:
         """Of the messages from this UID on, as timestamp()."""
@@ -83,6 +96,7 @@ class Mailbox(Protocol):
 class Store(Protocol):
     """One account on the server that is left."""
     instead: dict[str, str]      # folders that another one keeps from the name behind them
+    kept: set[str]               # folders in Tidemark that are left out, and must not be touched
 
     def folders(self) -> list[Folder]: ...
     def subscriptions(self) -> set[str]: ...
@@ -104,5 +118,6 @@ class Result:
     scripts: int = 0             # of Sieve, that are there now
     left_out: str = ""           # why it was not looked at
     names: str = ""              # how programs see its mailboxes from now on
+    tally: Tally = field(default_factory=Tally)
     problems: list[str] = field(default_factory=list)
     remarks: list[str] = field(default_factory=list)  # that people want to know; all is well

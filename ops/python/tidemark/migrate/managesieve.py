@@ -24,8 +24,9 @@ class ManageSieve(Connection):
     def learn(self, answers: list[list[Value]]) -> None:
         self.capabilities = {text_of(a[0]).upper(): text_of(a[-1]) for a in answers if a}
 
-    def end(self) -> list[list[Value]]:
-        """What comes before the OK; Refused if it is none."""
+    def end(self, cancels: bool = False) -> list[list[Value]]:
+        """What comes before the OK; Refused if it is none. With `cancels`, a SASL challenge, by
+        which OAuth reports an error, cancels the login."""
         found: list[list[Value]] = []
         while True:
             values = parse(self.response())
@@ -38,6 +39,8 @@ class ManageSieve(Connection):
                 raise Refused(self.what, "[%s] %s" % (code, text_of(text).strip()))
             if status:
                 raise Lost("%s: the server's response is not valid ManageSieve" % self.what)
+            if cancels and len(values) == 1 and not found:
+                self.send(b'"*"\r\n')
             found.append(values)
 
     def ask(self, command: str, *strings: bytes) -> list[list[Value]]:
@@ -50,7 +53,9 @@ class ManageSieve(Connection):
         self.learn(self.end())
 
     def log_in(self, mechanism: str, message: str) -> None:
-        self.ask("AUTHENTICATE", mechanism.encode(), base64.b64encode(message.encode()))
+        self.send(b'AUTHENTICATE "%s" %s\r\n' % (mechanism.encode(),
+                                                 literal(base64.b64encode(message.encode()))))
+        self.end(cancels=True)
 
     # ---- scripts ----
 

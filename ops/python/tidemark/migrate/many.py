@@ -14,6 +14,8 @@ from tidemark.migrate.accounts import Account
 from tidemark.migrate.mail import Result
 from tidemark.migrate.putting import advised
 from tidemark.migrate.report import Progress, tell
+from tidemark.migrate.session import GivenUp
+from tidemark.migrate.tally import Tally
 from tidemark.admin import AdminError
 from tidemark.imap import Lost, Refused, Unreachable
 from tidemark.stopping import stop
@@ -61,12 +63,13 @@ def attempt(move: Move, account: Account, result: Result, progress: Progress) ->
     result.problems.clear()
     result.remarks.clear()
     result.folders = result.messages = 0
+    result.tally = Tally()
     try:
         move(account, result, progress.add)
     except Refused as e:
         result.problems.append("%s: %s" % (e.what, advised(e)))
         return e if e.passes else None
-    except AdminError as e:
+    except (AdminError, GivenUp) as e:
         result.problems.append(str(e))
     except (Lost, OSError) as e:
         result.problems.append(str(e))
@@ -92,7 +95,7 @@ def one(move: Move, account: Account, patience: Patience, progress: Progress) ->
     return result
 
 
-def move_all(move: Move, accounts: list[Account], jobs: int) -> int:
+def move_all(move: Move, accounts: list[Account], jobs: int, has_tally: bool = False) -> int:
     """The exit code."""
     stop.catch()
     progress, patience = Progress(len(accounts)), Patience()
@@ -102,5 +105,5 @@ def move_all(move: Move, accounts: list[Account], jobs: int) -> int:
     finally:
         progress.end()
     stop.done()
-    tell(results)
+    tell(results, has_tally)
     return 1 if any(r.problems or r.left_out for r in results) else 0

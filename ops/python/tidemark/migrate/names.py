@@ -71,6 +71,13 @@ def from_wire(raw: str, delimiter: str | None, prefix: str) -> str:
     return from_levels(levels_of(raw, delimiter, prefix))
 
 
+def to_wire(name: str, delimiter: str, prefix: str) -> str:
+    """Reverses from_wire(), as far as that has lost nothing."""
+    levels = [level.replace(".", "/") if delimiter == "." else level.replace("\u2215", "/")
+              for level in name.split("/")]
+    return name if name == "INBOX" else prefix + encode_utf7(delimiter.join(levels))
+
+
 class Naming:
     """Mailboxes whose names differ on another server have different names here as well. Dovecot
     tells "\u00fc" in one character from "u" with two dots behind it, which look the same and are

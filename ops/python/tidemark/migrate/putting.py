@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from tidemark.migrate.mail import Entry, Message, Result
-from tidemark.migrate.tidemark import ORIGIN, Notes, Tidemark
+from tidemark.migrate.tidemark import IDENTITY, ORIGIN, Notes, Tidemark
 from tidemark.imap import Refused
 
 BATCH_MESSAGES = 200
@@ -52,6 +52,7 @@ class Putting:
     def __init__(self, target: Tidemark, name: str, result: Result) -> None:
         self.target, self.name, self.result = target, name, result
         self.impossible: set[int] = set()
+        self.undated = 0
 
     def put(self, batch: list[Message], entries: dict[int, Entry], notes: Notes) -> set[int]:
         """The UIDs of all but those that never can be here, which are found by halves. Refused:
@@ -72,12 +73,13 @@ class Putting:
     def put_plain(self, m: Message, entry: Entry, notes: Notes, why: Refused) -> set[int]:
         """Rather without its keywords and POP3 UIDL than not at all."""
         system = frozenset(f for f in entry.flags if f.startswith("\\"))
-        origin = {uid: {ORIGIN: note[ORIGIN]} for uid, note in notes.items() if ORIGIN in note}
+        origin = {key: value for key, value in notes.get(m.uid, {}).items()
+                  if key in (ORIGIN, IDENTITY)}
         what = "%s: message with UID %d, %d bytes" % (self.name, m.uid, len(m.body))
         if why.code != "TOOBIG" and (system != entry.flags or m.uid in notes):
             try:
                 self.target.append(self.name, [m], {m.uid: replace(entry, flags=system)},
-                                   origin)
+                                   {m.uid: origin} if origin else {})
                 self.count([m])
                 self.result.remarks.append("%s: copied without its keywords: %s"
                                            % (what, why.text))
@@ -96,4 +98,5 @@ class Putting:
 
     def count(self, batch: list[Message]) -> None:
         self.result.added += len(batch)
+        self.undated += sum(not m.has_date for m in batch)
         self.result.bytes += sum(len(m.body) for m in batch)

@@ -1,25 +1,32 @@
-"""reading.py: messages of a server that cannot read all of them.
+"""reading.py: downloads messages in ascending order from a server that may send them in any order,
+omit some, or fail.
 
-Dovecot ends the connection at a mail whose file it cannot open, or whose size is another than the
-file's name says. Such a mail is asked for once more, alone, and then left out. It counts as damaged
-only if the server can read another one right afterwards: else nothing is wrong with the mail, and
-all that is left may still come.
+A message that a later one has overtaken in Tidemark cannot get its UID any more, so none is passed
+over lightly. It is requested again, alone, and counts as damaged only if the server can read
+another message meanwhile. Otherwise the fault is the server's, and the rest of the folder waits.
 
-A server may also leave messages out, answer the others, and then refuse the command. Tidemark does
-that with messages whose object store is unavailable.
+Dovecot ends the connection at a message whose file it cannot open. Tidemark omits the messages
+whose object store is unavailable, sends the others, and then refuses the command.
 """
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+import tempfile
+from collections import deque
+from collections.abc import Iterator
+from dataclasses import replace
+from itertools import count, islice
+from typing import IO, Protocol
 
-from tidemark.migrate.mail import Message
-from tidemark.imap import Lost, Refused
+from tidemark.imap import Lost, Refused, Unreachable
 from tidemark.messages import counted
+from tidemark.migrate.fetching import pages
+from tidemark.migrate.mail import Message
+from tidemark.migrate.session import Session, is_throttling
 
 AT_ONCE = 200
 WITNESSES = 3
-
-Read = Callable[[list[int]], Iterator[Message]]
+HELD_IN_MEMORY_BYTES = 64 << 20
+NO_CONTENT = "the server returns no content for it"
 
 
 def describe_faults(faults: dict[int, str]) -> str:
@@ -29,57 +36,130 @@ def describe_faults(faults: dict[int, str]) -> str:
         counted(len(faults), "message", "messages"), uid, faults[uid])
 
 
+class Readable(Protocol):
+    session: Session
+    is_tidemark: bool
+    uids: list[int]
+    faults: dict[int, str]
+
+    def read(self, uids: list[int]) -> Iterator[Message]:
+        """Yields what one command returns, each message once."""
+
+    def gone(self, uids: list[int]) -> set[int]: ...
+
+    def explain(self, why: Refused | Lost) -> str: ...
+
+
+class Queue:
+    """Puts messages in order. Those that arrive early wait in `spool`."""
+
+    def __init__(self, uids: list[int], spool: IO[bytes]) -> None:
+        self.order, self.spool = deque(uids), spool
+        self.outstanding = set(uids)
+        self.held: dict[int, tuple[Message, int, int]] = {}  # with offset and size of the body
+
+    def put(self, message: Message) -> Iterator[Message]:
+        if message.uid == self.order[0]:
+            yield message
+        else:
+            self.held[message.uid] = (replace(message, body=b""), self.spool.seek(0, 2),
+                                      self.spool.write(message.body))
+        yield from self.settle({message.uid})
+
+    def settle(self, uids: set[int]) -> Iterator[Message]:
+        """Stops waiting for these UIDs, and yields the messages whose turn it then is."""
+        self.outstanding -= uids
+        while self.order and self.order[0] not in self.outstanding:
+            if (held := self.held.pop(self.order.popleft(), None)) is not None:
+                self.spool.seek(held[1])
+                yield replace(held[0], body=self.spool.read(held[2]))
+
+
 class Reading:
-    """`read`: the messages with these UIDs, ascending, by one command. `again`: connects after a
-    connection was lost, and may know more of why; or raises Lost. `faults` gets what could not be
-    read, and why. `is_tidemark`: before an UNAVAILABLE, the server has sent all that it can."""
+    def __init__(self, box: Readable, uids: list[int]) -> None:
+        self.box, self.session, self.uids = box, box.session, uids
+        wanted = set(uids)
+        self.witnesses = list(islice((uid for uid in reversed(box.uids) if uid not in wanted),
+                                     WITNESSES))
+        if self.session.is_remote:
+            self.witnesses += sorted({*uids[len(uids) // 2:][:1], *uids[-1:]})
+        self.readable = 0  # the last message that has arrived
 
-    def __init__(self, read: Read, again: Callable[[], str], faults: dict[int, str],
-                 is_tidemark: bool = False) -> None:
-        self.read, self.again, self.faults = read, again, faults
-        self.is_tidemark = is_tidemark
+    def all(self) -> Iterator[Message]:
+        for uid in self.uids:
+            self.box.faults.pop(uid, None)
+        for group in pages(self.uids, AT_ONCE):
+            with tempfile.SpooledTemporaryFile(HELD_IN_MEMORY_BYTES) as spool:
+                queue = Queue(group, spool)
+                while queue.outstanding:
+                    yield from self.request(queue)
 
-    def all(self, uids: list[int], others: Iterable[int]) -> Iterator[Message]:
-        """`others`: what else is in the mailbox."""
-        left, witnesses = uids, list(others)[-WITNESSES:]
-        while left:
-            # One at a time: a server may mix the answers to several, and UIDs have to ascend.
-            some, left = left[:AT_ONCE], left[AT_ONCE:]
-            last, missing = 0, set(some)
+    def request(self, queue: Queue) -> Iterator[Message]:
+        """Sends one command for the outstanding messages, and deals with what it omits."""
+        asked = sorted(queue.outstanding)[:self.session.limit]
+        failure: Refused | Lost | None = None
+        try:
+            for message in self.box.read(asked):
+                self.readable = message.uid
+                self.session.progressed()
+                yield from queue.put(message)
+        except Unreachable:
+            raise
+        except (Refused, Lost) as e:
+            if self.box.is_tidemark and isinstance(e, Lost):
+                raise  # it cannot reconnect; the whole account is tried again
+            failure = e
+        yield from queue.settle({uid for uid in asked if uid in self.box.faults})
+        missing = [uid for uid in asked if uid in queue.outstanding]
+        if not missing or (failure is None and len(missing) < len(asked)):
+            return
+        if failure is None:
+            gone = self.box.gone(missing) if self.session.is_remote else set(missing)
+            yield from queue.settle(gone)
+            missing = [uid for uid in missing if uid not in gone]
+        elif self.session.is_remote and is_throttling(failure):
+            self.session.wait_out(failure)
+            return
+        elif (self.box.is_tidemark and isinstance(failure, Refused)
+              and failure.code == "UNAVAILABLE"):
+            self.box.faults.update(dict.fromkeys(missing, str(failure)))
+            yield from queue.settle(set(missing))
+            return
+        for uid in missing[:1]:
+            single = self.insist(uid)
+            yield from queue.settle({uid}) if single is None else queue.put(single)
+
+    def attempt(self, uid: int) -> Message | str:
+        """Returns the message, or the reason why it did not arrive."""
+        while True:
             try:
-                for message in self.read(some):
-                    last = message.uid
-                    missing.discard(last)
-                    self.faults.pop(last, None)
-                    yield message
+                return next(iter(list(self.box.read([uid]))), NO_CONTENT)
+            except Unreachable:
+                raise
             except (Refused, Lost) as e:
-                why = self.go_on(e)
-                is_final = self.is_tidemark and isinstance(e, Refused) and e.code == "UNAVAILABLE"
-                after = [uid for uid in some if uid > last and not is_final]
-                for uid in sorted(missing.difference(after)) if isinstance(e, Refused) else ():
-                    self.faults.setdefault(uid, why)
-                yield from self.alone(after[:1], witnesses)
-                left = after[1:] + left
-            if last:
-                witnesses = [last, *witnesses][:WITNESSES]
+                if self.box.is_tidemark and isinstance(e, Lost):
+                    raise
+                if not (self.session.is_remote and is_throttling(e)):
+                    return self.box.explain(e)
+                self.session.wait_out(e)
 
-    def go_on(self, why: Refused | Lost) -> str:
-        return (self.again() if isinstance(why, Lost) else "") or str(why)
-
-    def alone(self, uids: list[int], witnesses: list[int]) -> Iterator[Message]:
-        """One that the others stopped at, if there is one."""
-        try:
-            yield from self.read(uids) if uids else ()
-        except (Refused, Lost) as e:
-            why = self.go_on(e)
-            if witnesses and not any(self.reads(uid) for uid in witnesses):
-                raise Refused("UID %d" % uids[0],
-                              "the source server currently cannot read any message: " + why) from e
-            self.faults[uids[0]] = why
-
-    def reads(self, uid: int) -> bool:
-        try:
-            return any(self.read([uid]))
-        except (Refused, Lost) as e:
-            self.go_on(e)
-            return False
+    def insist(self, uid: int) -> Message | None:
+        """Returns None if the message is damaged or gone."""
+        witnesses = [other for other in [self.readable, *self.witnesses] if other not in (0, uid)]
+        has_failed_alone, failures = False, count()
+        while isinstance(found := self.attempt(uid), str):
+            if uid in self.box.faults or (found == NO_CONTENT and not self.session.is_remote):
+                return None
+            if self.session.is_remote and self.box.gone([uid]):
+                return None
+            others_work = any(isinstance(self.attempt(other), Message) for other in witnesses)
+            # The server may have recovered between the two requests, so one failure is no proof.
+            if (others_work and has_failed_alone) or not self.session.pause(next(failures)):
+                if witnesses and not others_work:
+                    raise Refused("UID %d" % uid, "the source server currently cannot read any "
+                                                  "message: " + found)
+                self.box.faults[uid] = found
+                return None
+            has_failed_alone = others_work
+        self.session.progressed()
+        return found

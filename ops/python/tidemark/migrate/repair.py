@@ -12,8 +12,8 @@ way under such a UID gets a new one, too.
 """
 from __future__ import annotations
 
-from tidemark.migrate.adding import Copies, Seen, other_uidls
-from tidemark.migrate.bring import Bringing, others
+from tidemark.migrate.adding import Copies, other_uidls
+from tidemark.migrate.bring import Bringing, others, validity_for
 from tidemark.migrate.copy_here import Copy
 from tidemark.migrate.mail import Folder, Mailbox, State
 from tidemark.imap import Refused
@@ -34,15 +34,16 @@ class Repairing(Bringing):
 
     def mend(self, folder: Folder) -> None:
         name, here = folder.name, self.here.get(folder.name)
-        if (here is None and not self.with_deleted
-                and self.target.is_deleted(name, self.states[name].uidvalidity)):
+        if here is None and not self.with_deleted and self.target.is_deleted(
+                name, validity_for(folder, self.states[name].uidvalidity)):
+            self.tally.miss(name, "deleted_in_tidemark", self.states[name].messages)
             self.stays_deleted(name, "the folder was deleted in Tidemark and was not copied again")
             return
         if here is None or (here.copied.uidvalidity == 0 and here.state.uidnext <= 1):
             self.folder(folder)
             return
         box = self.store.open(folder)
-        seen = Seen(self.states[name], box)
+        seen = self.see(folder, box)
         there = seen.state
         is_copy = here.copied.uidvalidity == there.uidvalidity
         if here.copied.uidvalidity != 0 and not is_copy:
@@ -51,7 +52,7 @@ class Repairing(Bringing):
         copy = Copy(self.target, name, there.uidvalidity, seen.entries.keys())
         strange = others(box, copy, seen.entries.keys(), here.copied.uidnext if is_copy else 0)
         copy.leave_out(strange)
-        missing = self.never_here(name, seen.entries.keys() - copy.entries.keys())
+        missing = self.never_here(name, self.wanted(folder, seen, copy))
         left: set[int] = set()
         self.progress(len(seen.entries) - len(missing))
         if not is_copy:
@@ -64,7 +65,7 @@ class Repairing(Bringing):
             missing = missing[:len(missing) - len(free)]
             self.make_way(name, there, strange | copy.covered, bool(missing))
         left |= self.add_as_new(folder, box, seen, missing)
-        self.target.note_missing(name, there.uidnext, left)
+        self.note_missing(name, seen, left)
         if name == "INBOX":
             self.name_as_there(box, copy)
 
@@ -74,6 +75,7 @@ class Repairing(Bringing):
     def never_here(self, name: str, missing: set[int]) -> list[int]:
         deleted = set() if self.with_deleted else self.target.deleted(name, missing)
         if deleted:
+            self.tally.miss(name, "deleted_in_tidemark", len(deleted))
             self.stays_deleted(name, counted(
                 len(deleted), "message was deleted or moved in Tidemark and was not copied again",
                 "messages were deleted or moved in Tidemark and were not copied again"))

@@ -6,7 +6,7 @@ import sys
 import threading
 import time
 
-from tidemark.migrate import names
+from tidemark.migrate import names, tally
 from tidemark.migrate.mail import Result
 from tidemark import progress
 from tidemark.messages import counted
@@ -57,7 +57,7 @@ class Progress:
               file=sys.stderr)
 
 
-def tell(results: list[Result]) -> None:
+def tell(results: list[Result], has_tally: bool) -> None:
     """A line for each problem and remark, and everything as one line of JSON."""
     for r in results:
         for text in r.remarks + r.problems:
@@ -77,4 +77,7 @@ def tell(results: list[Result]) -> None:
              for key in ("folders", "messages", "added", "changed", "removed", "bytes",
                          "scripts")}
     failed = [r.account for r in results if r.problems or r.left_out]
-    print(json.dumps({"accounts": len(results), **total, "problems": failed}))
+    counts = tally.totals([r.tally for r in results]) if has_tally else {}
+    if has_tally:
+        print(tally.sentence(counts), file=sys.stderr)
+    print(json.dumps({"accounts": len(results), **total, "problems": failed, **counts}))

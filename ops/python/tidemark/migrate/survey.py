@@ -128,6 +128,9 @@ def is_as_before(there: Look, target: Tidemark, style: str, result: Result) -> b
     if len(kept) != 5 or kept[0] != there.digest or kept[1] != look_here(target, style):
         return False
     result.folders, result.messages, result.scripts = map(int, kept[2:])
+    result.tally.expect("", result.messages)
+    result.tally.is_whole = True
+    result.tally.close({"": sum(box.state.messages for box in target.mailboxes().values())})
     return True
 
 

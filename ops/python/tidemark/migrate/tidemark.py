@@ -10,8 +10,12 @@ from collections.abc import Iterable
 from dataclasses import astuple, dataclass, field
 
 from tidemark.migrate import names
-from tidemark.migrate.imap_store import SPECIAL_USES, ImapMailbox, namespaces, state_of, text_of
+from tidemark.migrate.fetching import searched
+from tidemark.migrate.imap_mailbox import ImapMailbox
+from tidemark.migrate.imap_store import SPECIAL_USES, namespaces
 from tidemark.migrate.mail import Entry, Folder, Message, State
+from tidemark.migrate.session import Session
+from tidemark.migrate.values import SYSTEM, number_of, state_of, text_of
 from tidemark.imap import Imap, Refused, fetched, parse, quote, set_text
 
 MECHANISM = "X-TIDEMARK-IMPORT"
@@ -24,7 +28,7 @@ GONE_MAX_BYTES = 16000                         # last UIDVALIDITY; the oldest ar
 VALUE_MAX_BYTES = 60000  # of an annotation
 SCRIPTS = "/private/vendor/tidemark/sieve/list"      # of the account: whether it has some
 COPIED_SCRIPTS = "/private/vendor/tidemark/import/scripts"  # what was brought, as it was then
-SYSTEM = {f.lower(): f for f in ("\\Seen", "\\Answered", "\\Flagged", "\\Deleted", "\\Draft")}
+IDENTITY = "/vendor/tidemark/import-id"  # on a message: Entry.identity
 
 Notes = dict[int, dict[str, str]]  # annotations of messages, by UID
 
@@ -50,6 +54,16 @@ def flags_text(flags: frozenset[str]) -> str:
     return " ".join(f for f in good if f in SYSTEM.values() or not f.startswith("\\"))
 
 
+def notes_text(notes: dict[str, str]) -> str:
+    return " ".join("%s (value.priv %s)" % (name, quote(value).decode())
+                    for name, value in notes.items())
+
+
+def store_flags(uids: list[int], entry: Entry) -> str:
+    condition = " (IMPORTED %d)" % entry.modseq if entry.modseq else ""
+    return "UID STORE %s%s FLAGS.SILENT (%s)" % (set_text(uids), condition, flags_text(entry.flags))
+
+
 class Tidemark:
     def __init__(self, imap: Imap, account: str, secret: str) -> None:
         self.imap = imap
@@ -58,7 +72,7 @@ class Tidemark:
         imap.learn()
         command = re.split("[ /]", os.environ.get("ME", "import"))[-1]
         imap.ask('ID ("name" "tidemark %s")' % command)  # for the account history
-        _, _, self.others = namespaces(imap)
+        _, _, self.others = namespaces(Session(lambda: imap))
         self.closed: set[str] = set()  # mailboxes into which no client can put anything
 
     # ---- mailboxes ----
@@ -203,7 +217,8 @@ class Tidemark:
 
     def open(self, name: str) -> ImapMailbox:
         """To be read."""
-        return ImapMailbox(self.imap, Folder(name, names.encode_utf7(name)), is_tidemark=True)
+        return ImapMailbox(Session(lambda: self.imap), Folder(name, names.encode_utf7(name)),
+                           is_tidemark=True)
 
     def since(self, name: str, first: int) -> list[int]:
         """UIDs from this one on."""
@@ -220,9 +235,7 @@ class Tidemark:
         self.imap.ask("UID EXPUNGE " + set_text(uids))  # whether \\Deleted or not
 
     def set_flags(self, uids: list[int], entry: Entry) -> None:
-        condition = " (IMPORTED %d)" % entry.modseq if entry.modseq else ""
-        self.imap.ask("UID STORE %s%s FLAGS.SILENT (%s)" % (set_text(uids), condition,
-                                                            flags_text(entry.flags)))
+        self.imap.ask(store_flags(uids, entry))
 
     def append(self, name: str, messages: list[Message], entries: dict[int, Entry],
                notes: Notes) -> None:
@@ -237,9 +250,7 @@ class Tidemark:
                 item += ' SAVEDATE "%s"' % m.savedate
             item += ") "
             if m.uid in notes:
-                item += "ANNOTATION (%s) " % " ".join(
-                    "%s (value.priv %s)" % (entry_name, quote(value).decode())
-                    for entry_name, value in notes[m.uid].items())
+                item += "ANNOTATION (%s) " % notes_text(notes[m.uid])
             heads.append(item.encode())
         self.put(name, heads, [m.body for m in messages])
 
@@ -280,6 +291,40 @@ class Tidemark:
         found = self.notes(set_text(uids), ORIGIN) if uids else {}
         return {uid: int(text.split()[1]) for uid, text in found.items()
                 if text.split()[0] == str(uidvalidity)}
+
+    def identities(self, name: str) -> list[tuple[int, int]]:
+        """Returns UID and Entry.identity of the messages that have one."""
+        self.imap.ask(b"EXAMINE " + wire_name(name))
+        return [(uid, number_of(text)) for uid, text in self.notes("1:*", IDENTITY).items()]
+
+    def copy_as(self, name: str, uids: list[int], to: str, uidvalidity: int, first: int) -> bool:
+        """Copies messages so that they get consecutive UIDs from `first`. Returns False, without
+        copying any, if one of them is gone."""
+        self.imap.ask(b"EXAMINE " + wire_name(name))
+        if searched(self.imap.ask("UID SEARCH UID " + set_text(uids))) != set(uids):
+            return False
+        self.settle(to, uidvalidity, State(0, first, 0))
+        self.imap.ask(b"UID COPY %s %s" % (set_text(uids).encode(), wire_name(to)))
+        found = re.match(r"\[COPYUID \d+ \S+ ([0-9:,]+)", self.imap.completion)
+        if found and found[1] == set_text(list(range(first, first + len(uids)))):
+            return True
+        if found:
+            self.select(to)
+            self.imap.ask("UID EXPUNGE " + found[1])
+        raise Refused(to, "[ALREADYEXISTS] This UID is or was in use")
+
+    def amend(self, name: str, entries: dict[int, Entry], notes: Notes) -> None:
+        """Replaces the flags and annotations that copies have inherited from their originals."""
+        if not entries:
+            return
+        self.select(name)
+        commands = ["UID STORE %s ANNOTATION (%s (value.priv NIL) %s (value.priv NIL))"
+                    % (set_text(sorted(entries)), ORIGIN, UIDL)]
+        commands += ["UID STORE %d ANNOTATION (%s)" % (uid, notes_text(notes[uid]))
+                     for uid in entries if uid in notes]
+        commands += [store_flags([uid], entry) for uid, entry in entries.items()]
+        for tag in [self.imap.say(command) for command in commands]:
+            self.imap.end(tag)
 
     def move(self, name: str, uids: list[int], to: str) -> None:
         self.select(name)

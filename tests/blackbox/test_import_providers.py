@@ -1,0 +1,163 @@
+"""The import's logins and its choice of folders, with mocks of Gmail and Exchange."""
+import pytest
+
+import source_runs
+from source_mock import DROP, EXCHANGE, mails
+
+pytestmark = pytest.mark.tidemark_only
+move = source_runs.move
+
+ALL_MAIL = "[Gmail]/All Mail"
+
+
+# ---- logins ----
+
+@pytest.mark.parametrize("offer, message", [
+    ("AUTH=XOAUTH2", "user=%s\1auth=Bearer %s\1\1"),
+    ("SASL-IR AUTH=OAUTHBEARER", "n,a=%s,\1auth=Bearer %s\1\1")])
+def test_a_token_is_read_for_each_login(move, tmp_path, offer, message):
+    source, name = move.source, move.person.name
+    source.capabilities = "ID LOGINDISABLED " + offer
+    source.inbox.add(*mails(2))
+    valid, path = ["first"], tmp_path / name
+    source.accepts = lambda *login: login == (offer.rpartition("=")[2], message % (name, valid[0]))
+    path.write_text("wrong\n")
+    move.run("--oauth-file", str(tmp_path / "%u"), code=1)
+    assert "Invalid credentials" in move.said and "wrong" not in move.said
+
+    def expire(command, response):
+        if "BODY" not in command or valid[0] != "first":
+            return response
+        valid[0] = "second"
+        path.write_text('{"token_type": "Bearer", "access_token": "second"}')
+        return ["BYE Session invalidated - AccessTokenExpired", DROP]
+    source.tamper = expire
+    path.write_bytes("first\r\n".encode("utf-16"))
+    move.run("--oauth-command", 'cat %s/"$IMAP_USER"' % tmp_path)
+    assert move.is_exact() and any(command.startswith("ID (") for command in source.commands)
+    move.run("--oauth-command", "exit 3", code=1)
+    assert "exit code 3" in move.said
+
+
+def test_a_master_user_by_authorization_identity(move):
+    move.source.capabilities = "AUTH=PLAIN"
+    wanted = ("PLAIN", move.person.name + "\0admin\0secret")
+    move.source.accepts = lambda *login: login == wanted
+    move.run("--master", "admin")
+    move.source.logins.clear()
+    move.run("--master", "admin", "--auth", "plain")
+    assert move.source.logins == [wanted]
+    move.run("--master", "admin", "--separator", "*", code=1)
+
+
+# ---- Gmail ----
+
+def gmail(move):
+    """Ten messages, which its folders show as 22."""
+    source, ten = move.source, mails(10)
+    source.capabilities = "X-GM-EXT-1 CONDSTORE"
+    ten[2].flags = r"(\Flagged)"
+    source.folder(ALL_MAIL, r"\All").add(*ten)
+    source.inbox.add(*ten[:6])
+    source.folder("Work").add(ten[0], ten[1], ten[1], ten[6], ten[3]).remove(3)
+    source.folder("[Gmail]/Starred", r"\Flagged").add(ten[2], ten[7])
+    return ten
+
+
+def email_ids(move):
+    """Returns the EMAILIDs of each body."""
+    c, found = move.client(), {}
+    for name in move.bodies():
+        c.okay('EXAMINE "%s"' % name)
+        for f in c.okay("FETCH 1:* (EMAILID BODY.PEEK[])").all("FETCH"):
+            found.setdefault(f.items["BODY[]"], set()).add(f.items["EMAILID"][0])
+    return found
+
+
+def test_a_message_with_labels_is_downloaded_once(move):
+    source, ten = move.source, gmail(move)
+    assert move.counts() == (22, 14, {"in_other_folders": 8})
+    found = move.bodies()
+    assert list(found[ALL_MAIL].values()) == [ten[8].body, ten[9].body]
+    assert found["Work"] == {uid: mail.body for uid, mail in source.folders["Work"].mails.items()}
+    assert move.contents()["[Gmail]/Starred"][1][0] == {"\\flagged"}
+    assert move.run()["changed"] == 0
+
+    source.inbox.remove(5)  # It is archived.
+    source.inbox.add(ten[6])
+    source.folders[ALL_MAIL].add(*mails(1, 11))
+    assert move.counts() == (23, 16, {"in_other_folders": 7})
+    assert ten[4].body in move.bodies()[ALL_MAIL].values()
+    assert move.counts("--all-mail", "full") == (23, 23, {})
+    assert set(source.downloads.values()) == {1}
+    assert [len(ids) for ids in email_ids(move).values()] == [1] * 11
+    assert move.counts("--all-mail", "rest") == move.counts("--check") == (23, 23, {})
+
+
+def test_all_mail_has_the_messages_of_a_label_that_is_left_out(move):
+    ten = gmail(move)
+    expected = (22, 13, {"excluded": 2, "in_other_folders": 7})
+    for mode in ((), ("--check",), ("--repair",)):
+        assert move.counts("--exclude", "[Gmail]/Star*", *mode) == expected
+    assert ten[7].body in move.bodies()[ALL_MAIL].values()
+
+
+def test_labels_in_an_account_that_is_over_its_quota(move):
+    gmail(move)
+    move.server.admin.request("PUT", "/accounts/%s/quota" % move.person.name, {"messages": 3})
+    assert move.counts() == (22, 14, {"in_other_folders": 8})
+    assert "stored once for each" in move.said
+
+
+# ---- leaving out and renaming ----
+
+def exchange(move):
+    move.source.inbox.add(*mails(1))
+    for name in ("Calendar", "Calendar/Birthdays", "Contacts", "Kalender"):
+        move.source.folder(name).add(*mails(2))
+
+
+def test_calendar_and_contacts_are_left_out(move):
+    exchange(move)
+    move.source.greeting = EXCHANGE
+    for mode in ((), (), ("--check",)):
+        assert move.counts(*mode) == (9, 3, {"calendar_or_contacts": 6})
+        assert "Calendar, Calendar/Birthdays, Contacts" in move.said
+    move.run("--include", "Contacts")
+    assert move.counts() == (9, 5, {"calendar_or_contacts": 4})
+
+
+def test_the_defaults_apply_only_to_a_first_import(move):
+    move.source.inbox.add(*mails(1))
+    move.run()
+    move.source.greeting = EXCHANGE
+    move.source.folder("Calendar").add(*mails(2, 20))
+    gmail(move)
+    assert move.counts() == (25, 25, {}) and move.is_exact()
+
+
+def test_leaving_out_deletes_nothing(move):
+    exchange(move)
+    move.run()
+    before, folders = move.bodies(), move.source.folders
+    folders["Calendar"].remove(1)
+    del folders["Calendar/Birthdays"]
+    folders["Cards"] = folders.pop("Contacts")
+    assert move.run("--exclude", "calendar", "--exclude", "Cards")["removed"] == 0
+    assert move.bodies() == before
+    assert move.run("--exclude", "INBOX", code=2) is None
+
+
+def test_renames_are_remembered_and_move_what_has_arrived(move):
+    source = move.source
+    for name in ("Sent Items", "A", "A/x", "A/y"):
+        source.folder(name).add(*mails(1)).validity = 14  # as on Exchange
+    move.run("--rename", "Sent Items=Sent")
+    move.run("--rename", "A=B", "--check", code=1)
+    assert move.run("--rename", "A=B/C", "--rename", "A/y=Y")["added"] == 0
+    assert move.counts() == move.counts("--check") == (4, 4, {})
+    assert move.bodies().keys() == {"Sent", "B/C", "B/C/x", "Y"}
+    move.run("--rename", "A/x=Y", code=1)
+    assert "does not merge" in move.said
+    del source.folders["A/x"]
+    assert move.run()["removed"] == 1
