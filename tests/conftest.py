@@ -9,6 +9,7 @@ Tests marked tidemark_only hold what server/README.md decides, where other serve
 import itertools
 import os
 import sys
+import time
 import uuid
 
 import pytest
@@ -31,6 +32,8 @@ def pytest_addoption(parser):
     group.addoption("--user", default=os.environ.get("IMAP_USER"))
     group.addoption("--password", default=os.environ.get("IMAP_PASSWORD", "pass"))
     group.addoption("--seed", default=os.environ.get("TIDEMARK_SEED"), type=int)
+    group.addoption("--deadline", type=float, metavar="UNIX-SECONDS",
+                    help="skip the tests that have not begun by this time")
 
 
 def pytest_configure(config):
@@ -38,7 +41,7 @@ def pytest_configure(config):
                  "needs(NAME...): capabilities; skipped where another server lacks one",
                  "local_bodies(REASON): needs bodies in local files; skipped with TIDEMARK_COLD",
                  "thorough: left out by ops/test quick",
-                 "slow: only in ops/test long"):
+                 "slow: left out by ops/test"):
         config.addinivalue_line("markers", line)
 
 
@@ -56,6 +59,9 @@ def pytest_collection_modifyitems(config, items):
 
 
 def pytest_runtest_setup(item):
+    deadline = item.config.getoption("--deadline")
+    if deadline is not None and time.time() > deadline:
+        pytest.skip("the deadline has passed")
     marker = item.get_closest_marker("local_bodies")
     if marker and os.environ.get("TIDEMARK_COLD"):
         pytest.skip(marker.args[0])

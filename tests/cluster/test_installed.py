@@ -13,7 +13,7 @@ from ports import free_ports
 from server import binary
 from variants import slow
 
-RELEASE = os.path.join(ROOT, "build", "release")
+BUILD = os.path.dirname(binary())
 HOOKS = ("TIDEMARKD", "TIDEMARK_CALLED")
 
 
@@ -33,9 +33,9 @@ def cloned(top):
 
 
 def installed(top):
-    if not os.path.exists(os.path.join(RELEASE, "bench")):
-        pytest.skip("the release build is missing")
-    run("cmake", "--install", RELEASE, "--prefix", top / "a prefix")
+    if not os.path.exists(os.path.join(BUILD, "bench")):
+        pytest.skip("the load generator is not built")
+    run("cmake", "--install", BUILD, "--prefix", top / "a prefix")
     return [top / "a prefix" / "bin" / "tidemark"], {"HOME": str(top)}
 
 
