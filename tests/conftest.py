@@ -41,7 +41,8 @@ def pytest_configure(config):
                  "needs(NAME...): capabilities; skipped where another server lacks one",
                  "local_bodies(REASON): needs bodies in local files; skipped with TIDEMARK_COLD",
                  "thorough: left out by ops/test quick",
-                 "slow: left out by ops/test"):
+                 "ci: left out by ops/test, but not by CI",
+                 "slow: left out by ops/test, and mostly by CI"):
         config.addinivalue_line("markers", line)
 
 
