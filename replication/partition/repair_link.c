@@ -20,6 +20,7 @@
 
 enum { REQUEST_HEAD_BYTES = 8, RESPONSE_HEAD_BYTES = 16, PART_BYTES = SNAPSHOT_PIECE_BYTES };
 enum { SERVER_THREADS = 2, SERVER_QUEUE_MAX = 256, PAUSE_MILLISECONDS = 1500 };
+enum { HOLDERS_MAX = 2 + FOLLOWERS_MAX + FORMER_MEMBERS_MAX };
 
 static_assert((int)HEARTBEAT_PEERS_MAX <= (int)REPAIR_NODES_MAX, "all peers can be listed");
 
@@ -200,11 +201,10 @@ void repair_link_note(struct repair_link *l, partition_id p, const struct config
 
 /* A replica that was removed still has committed data, which is the same everywhere. Only after an
  * accepted loss (R11) may it hold entries that the partition has given up. */
-static unsigned list_replicas(void *data, partition_id p, uint32_t ret[static REPAIR_REPLICAS_MAX])
+static unsigned list_holders(struct repair_link *l, partition_id p,
+			     node_id nodes[static HOLDERS_MAX])
 {
-	struct repair_link *l = data;
-	node_id nodes[2 + FOLLOWERS_MAX + FORMER_MEMBERS_MAX];
-	unsigned count = 0, listed = 0;
+	unsigned count = 0;
 
 	pthread_mutex_lock(&l->lock);
 	struct configuration c = l->configs[p.v];
@@ -217,6 +217,33 @@ static unsigned list_replicas(void *data, partition_id p, uint32_t ret[static RE
 	for (unsigned i = 0; c.loss == 0 && i < c.former_count; i++)
 		if (c.former[i].node.v != c.learner.v)
 			nodes[count++] = c.former[i].node;
+	return count;
+}
+
+/* A node that was removed from the cluster is no peer any more. */
+static bool reaches_all_holders(void *data, partition_id p)
+{
+	struct repair_link *l = data;
+	node_id holders[HOLDERS_MAX], peers[HEARTBEAT_PEERS_MAX];
+	unsigned count = list_holders(l, p, holders);
+	unsigned peer_count = heartbeat_peers(peers_heartbeat(l->node->peers), peers);
+	bool is_known = false;
+
+	for (unsigned i = 0; i < count; i++) {
+		is_known = is_known || holders[i].v != 0;
+		for (unsigned k = 0; k < peer_count; k++)
+			if (peers[k].v == holders[i].v && !node_reaches(l->node, holders[i]))
+				return false;
+	}
+	return is_known;
+}
+
+static unsigned list_replicas(void *data, partition_id p, uint32_t ret[static REPAIR_REPLICAS_MAX])
+{
+	struct repair_link *l = data;
+	node_id nodes[HOLDERS_MAX];
+	unsigned count = list_holders(l, p, nodes), listed = 0;
+
 	for (unsigned i = 0; i < count && listed < REPAIR_REPLICAS_MAX; i++)
 		if (nodes[i].v != 0 && nodes[i].v != l->node->db->identity.node &&
 		    node_reaches(l->node, nodes[i]))
@@ -262,6 +289,7 @@ struct repair_link *repair_link_new(struct node *n)
 	l->peers = (struct repair_peers){ .data = l,
 					  .is_enabled = repair_is_enabled,
 					  .replicas = list_replicas,
+					  .reaches_all = reaches_all_holders,
 					  .nodes = list_reachable_nodes,
 					  .call = call_node,
 					  .pause = pause_changes,

@@ -19,6 +19,8 @@
 #include <glib.h>
 #include <stdlib.h>
 
+enum { WARNING_MILLISECONDS = 60 * 1000 };
+
 struct snapshot {
 	struct partition *partition;
 	struct snapshot_ways ways;
@@ -26,6 +28,7 @@ struct snapshot {
 	struct snapshot_receiver *receiver;
 	struct snapshot_installer *installer;
 	bool replaces_rows; /* it has called scrubber_enter_rows() */
+	uint64_t next_warning_ms;
 };
 
 static void send(void *data, struct transport_message *m)
@@ -76,17 +79,28 @@ int snapshot_send(struct partition *p, node_id to, uint64_t transfer)
 {
 	struct snapshot *s = snapshot_of(p);
 	uint64_t now_ms = owner_now_ms(p->owner);
+	const struct snapshot_format format = {
+		.has_index = node_knows(p->owner->node, FEATURE_INDEX_COPY),
+		.has_lost_chunks = node_knows(p->owner->node, FEATURE_LOST_BODIES),
+	};
 
 	if (s->sender != NULL && !snapshot_sender_has_ended(s->sender) &&
 	    snapshot_sender_id(s->sender).transfer == transfer &&
 	    snapshot_sender_to(s->sender).v == to.v)
 		return OK; /* it goes on by itself */
+	if (s->sender != NULL && snapshot_sender_result(s->sender) == ERR_MISSING &&
+	    !format.has_lost_chunks && now_ms >= s->next_warning_ms) {
+		log_warn("cannot send a snapshot with a lost message before the upgrade is "
+			 "finalized",
+			 LOG_PARTITION(p->id),
+			 LOG_STR("hint", "finalize, or run `tidemark scrub` to find the message"));
+		s->next_warning_ms = now_ms + WARNING_MILLISECONDS;
+	}
 	if (!snapshot_sender_free(&s->sender))
 		return ERR_BUSY;
-	s->sender =
-		snapshot_sender_new(&s->ways, to, (struct snapshot_id){ transfer, draw_stream() },
-				    (log_seq){ atomic_load(&p->flush.flushed_seq) },
-				    node_knows(p->owner->node, FEATURE_INDEX_COPY), now_ms);
+	s->sender = snapshot_sender_new(
+		&s->ways, to, (struct snapshot_id){ transfer, draw_stream() },
+		(log_seq){ atomic_load(&p->flush.flushed_seq) }, format, now_ms);
 	log_info("sending snapshot", LOG_PARTITION(p->id), LOG_U64("to", to.v));
 	return OK;
 }

@@ -168,7 +168,8 @@ static int verify_some(struct snapshot_receiver *r, uint8_t *piece)
 	int rc = OK;
 
 	while (rc == OK && !row_place_is_end(&r->place) && r->place.offset < end)
-		rc = row_stream_next(&stream, &r->place, piece, &bytes);
+		rc = row_stream_next_whole(&stream, (struct chunk_substitute){ 0 }, &r->place,
+					   piece, &bytes);
 	return rc;
 }
 
@@ -196,6 +197,10 @@ static void run_verify(struct snapshot_work *w)
 	r->result = row_sink_is_whole(&r->sink) ? verify_some(r, piece) : ERR_CORRUPT;
 	if (r->result == OK && row_place_is_end(&r->place))
 		r->result = verify_end(r);
+	/* The rows that the snapshot replaces may have the last intact copy of a chunk. */
+	if (r->result == OK && row_place_is_end(&r->place))
+		r->result =
+			row_sink_rescue(&r->sink, store_pgen(r->ways.db->store, r->ways.partition));
 	if (r->result == OK && row_place_is_end(&r->place))
 		r->result = row_sink_persist(&r->sink);
 	if (r->result == OK && row_place_is_end(&r->place) && r->index != NULL)

@@ -7,8 +7,10 @@
 #include "storage/datadir/db.h"
 #include "storage/index/index_copy.h"
 #include "storage/state/row_stream.h"
+#include "storage/state/store_body.h"
 
 #include <assert.h>
+#include <glib.h>
 #include <stdlib.h>
 
 enum {
@@ -36,7 +38,7 @@ struct snapshot_sender {
 	struct snapshot_ways ways;
 	node_id to;
 	struct snapshot_id id;
-	bool with_index;
+	bool with_index, with_lost_chunks;
 
 	/* The loop's. */
 	enum sender_state state;
@@ -62,6 +64,7 @@ struct snapshot_sender {
 	uint64_t next;                     /* piece */
 	bool at_end;                       /* `next` is behind the last piece */
 	uint64_t pieces;                   /* to be sent by the step */
+	GHashTable *is_lost; /* GBytes: the keys of the unreadable chunks; the value is a bool */
 	int result;
 };
 
@@ -87,6 +90,26 @@ static int open_snapshot(struct snapshot_sender *s)
 	return rc < 0 ? rc : row_stream_applied(&stream, &s->pos);
 }
 
+/* A piece may be made several times, and must have the same bytes each time. */
+static int substitute_chunk(void *data, struct span key, struct buf *ret)
+{
+	struct snapshot_sender *s = data;
+	GBytes *name = g_bytes_new(key.at, key.bytes);
+	gpointer was_lost = NULL;
+	bool is_known = g_hash_table_lookup_extended(s->is_lost, name, NULL, &was_lost);
+	int rc = was_lost != NULL ? ERR_MISSING : store_fetch_copy(s->ways.db->store, key, ret);
+
+	if (rc == OK || (s->with_lost_chunks && (!is_known || was_lost != NULL))) {
+		if (rc < 0)
+			buf_reset(ret);
+		g_hash_table_insert(s->is_lost, name, GINT_TO_POINTER(rc < 0));
+		return OK;
+	}
+	g_bytes_unref(name);
+	/* While replicas cannot be asked, only another leader can deliver an intact copy. */
+	return rc == ERR_UNSUPPORTED ? ERR_CORRUPT : ERR_MISSING;
+}
+
 static int send_piece(struct snapshot_sender *s)
 {
 	struct row_stream stream = { s->ways.db->state_kv, s->snapshot, s->p };
@@ -99,9 +122,12 @@ static int send_piece(struct snapshot_sender *s)
 					.is_index = at.is_index };
 	uint8_t *out = m->at + SNAPSHOT_PIECE_HEAD_BYTES;
 	size_t bytes;
-	int rc = at.is_index ? index_export_next(s->ways.db->index, s->p.partition, &at.place, out,
-						 &bytes)
-			     : row_stream_next(&stream, &at.place, out, &bytes);
+	int rc = at.is_index
+			 ? index_export_next(s->ways.db->index, s->p.partition, &at.place, out,
+					     &bytes)
+			 : row_stream_next_whole(&stream,
+						 (struct chunk_substitute){ substitute_chunk, s },
+						 &at.place, out, &bytes);
 
 	if (rc < 0) {
 		transport_message_free(m);
@@ -283,8 +309,8 @@ void snapshot_sender_take(struct snapshot_sender *s, const struct snapshot_credi
 /* ---- life ---- */
 
 struct snapshot_sender *snapshot_sender_new(const struct snapshot_ways *w, node_id to,
-					    struct snapshot_id id, log_seq hold, bool with_index,
-					    uint64_t now_ms)
+					    struct snapshot_id id, log_seq hold,
+					    struct snapshot_format format, uint64_t now_ms)
 {
 	struct snapshot_sender *s = mem_zalloc(1, sizeof(*s));
 
@@ -292,7 +318,10 @@ struct snapshot_sender *snapshot_sender_new(const struct snapshot_ways *w, node_
 	s->to = to;
 	s->id = id;
 	s->hold = hold;
-	s->with_index = with_index && w->db->index != NULL;
+	s->with_index = format.has_index && w->db->index != NULL;
+	s->with_lost_chunks = format.has_lost_chunks;
+	s->is_lost = g_hash_table_new_full(g_bytes_hash, g_bytes_equal,
+					   (GDestroyNotify)g_bytes_unref, NULL);
 	s->until = SNAPSHOT_PIECE_BYTES; /* the learner says how much more */
 	s->repeat_ms = SNAPSHOT_REPEAT_MILLISECONDS;
 	s->now_ms = s->moved_ms = s->heard_ms = now_ms;
@@ -314,6 +343,7 @@ bool snapshot_sender_free(struct snapshot_sender **s)
 	snapshot_sender_end(*s);
 	if ((*s)->work.busy)
 		return false;
+	g_hash_table_destroy((*s)->is_lost);
 	free(*s);
 	*s = NULL;
 	return true;

@@ -6,6 +6,8 @@
  * as fast as bandwidth and credits allow. After a gap, or silence, the sender goes back to what the
  * learner has: it keeps the places of the pieces in the window, not the pieces.
  *
+ * A chunk that is unreadable here is fetched from another replica, or else is sent as lost.
+ *
  * Thread: the partition's loop; steps run on reader threads. */
 #ifndef REPLICATION_SNAPSHOT_SNAPSHOT_SENDER_H
 #define REPLICATION_SNAPSHOT_SNAPSHOT_SENDER_H
@@ -15,11 +17,16 @@
 
 struct snapshot_sender;
 
-/* `hold`: a seq that surely is in state/. `with_index`: the learner understands pieces of the
- * search index. Never NULL. */
+/* What the learner understands. */
+struct snapshot_format {
+	bool has_index;       /* pieces of the search index */
+	bool has_lost_chunks; /* otherwise a chunk that no replica has ends it with ERR_MISSING */
+};
+
+/* `hold`: a seq that surely is in state/. Never NULL. */
 struct snapshot_sender *snapshot_sender_new(const struct snapshot_ways *w, node_id to,
-					    struct snapshot_id id, log_seq hold, bool with_index,
-					    uint64_t now_ms);
+					    struct snapshot_id id, log_seq hold,
+					    struct snapshot_format format, uint64_t now_ms);
 /* False: a step is under way; call again later. Then *s is NULL. */
 bool snapshot_sender_free(struct snapshot_sender **s);
 /* No step is under way and none will be. Thread: any. */

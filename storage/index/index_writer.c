@@ -227,11 +227,25 @@ bool index_writer_add_copy(struct index_writer *w, uint32_t uid, guid body)
 	return number != 0;
 }
 
-int index_writer_add(struct index_writer *w, uint32_t uid, guid body,
-		     const struct mail_source *source)
+/* Ends the mail whose words begin at w->first_post, and returns its number. */
+static uint32_t append_mail(struct index_writer *w, uint32_t uid, guid body)
 {
 	uint32_t number = w->highest + 1 + w->mail_count;
 
+	if (w->mail_count == w->mail_capacity) {
+		w->mail_capacity = w->mail_capacity == 0 ? 256 : w->mail_capacity * 2;
+		w->mails = mem_resize(w->mails, w->mail_capacity, sizeof(*w->mails));
+		w->bodies = mem_resize(w->bodies, w->mail_capacity, sizeof(*w->bodies));
+	}
+	w->bodies[w->mail_count] = body;
+	w->mails[w->mail_count++] = (uint32_t)w->first_post;
+	index_numbers_add(&w->numbers, uid, number);
+	return number;
+}
+
+int index_writer_add(struct index_writer *w, uint32_t uid, guid body,
+		     const struct mail_source *source)
+{
 	memset(w->odd, 0, sizeof(w->odd));
 	buf_reset(&w->text);
 	w->serial++;
@@ -242,19 +256,22 @@ int index_writer_add(struct index_writer *w, uint32_t uid, guid body,
 		w->post_count = w->first_post;
 		return rc;
 	}
-	if (w->mail_count == w->mail_capacity) {
-		w->mail_capacity = w->mail_capacity == 0 ? 256 : w->mail_capacity * 2;
-		w->mails = mem_resize(w->mails, w->mail_capacity, sizeof(*w->mails));
-		w->bodies = mem_resize(w->bodies, w->mail_capacity, sizeof(*w->bodies));
-	}
-	w->bodies[w->mail_count] = body;
-	w->mails[w->mail_count++] = (uint32_t)w->first_post;
-	index_numbers_add(&w->numbers, uid, number);
+	uint32_t number = append_mail(w, uid, body);
+
 	if (w->odd[IN_FIELD] || w->odd[IN_NAMED] || (w->full && w->place != IN_PART))
 		uidset_add(&w->header, number);
 	if (w->odd[IN_PART] || w->full)
 		uidset_add(&w->parts, number);
 	return OK;
+}
+
+void index_writer_add_unreadable(struct index_writer *w, uint32_t uid, guid body)
+{
+	w->first_post = w->post_count;
+	uint32_t number = append_mail(w, uid, body);
+
+	uidset_add(&w->header, number);
+	uidset_add(&w->parts, number);
 }
 
 /* ---- a segment ---- */

@@ -72,6 +72,8 @@ bool index_writer_add_copy(struct index_writer *w, uint32_t uid, guid body);
 /* Else. An error is that of source->read: the mail is not in it, and the writer is as before. */
 int index_writer_add(struct index_writer *w, uint32_t uid, guid body,
 		     const struct mail_source *source);
+/* Adds a mail whose words are unknown. Every search for a text then reads it. */
+void index_writer_add_unreadable(struct index_writer *w, uint32_t uid, guid body);
 size_t index_writer_bytes(const struct index_writer *w); /* of memory */
 /* One segment of the mails (known, upto], durable or not (a crash may take the last ones back). */
 int index_writer_finish(struct index_writer **w, uint32_t upto);

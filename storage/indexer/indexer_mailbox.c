@@ -49,7 +49,12 @@ static int add_mail(struct indexer *x, struct index_writer *w, const struct mail
 		rc = store_shape(x->store, x->partition, &m->info, &x->shape);
 	if (rc == OK)
 		rc = shape_decode(buf_span(&x->shape), &x->arena, &source.shape);
-	return rc == OK ? index_writer_add(w, m->uid.v, m->info.guid, &source) : rc;
+	if (rc == OK)
+		rc = index_writer_add(w, m->uid.v, m->info.guid, &source);
+	if (rc != ERR_CORRUPT)
+		return rc;
+	index_writer_add_unreadable(w, m->uid.v, m->info.guid); /* it may come back */
+	return OK;
 }
 
 /* Is it gone, and not only its body? */

@@ -11,6 +11,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <glib.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
@@ -24,14 +25,17 @@
 #include <xxh_x86dispatch.h>
 #endif
 
-#define SUFFIX ".bulk"
+#define SUFFIX         ".bulk"
+#define TRIMMED_SUFFIX ".bulk.new"
 enum { CACHED_BYTES = 8 << 20 }; /* of what was written last, and up to twice that */
 enum { DISK_PARTS = 256 };       /* a file is one at most */
+enum { TRIM_PAGE_BYTES = 4096 };
 
 struct bulk {
 	/* Fixed. */
 	char *dir;
 	uint64_t file_bytes;
+	uint32_t last_inherited; /* this process writes only files above it */
 
 	pthread_mutex_t lock;
 	struct bulk_file *files; /* ascending; that of this run is the last */
@@ -94,17 +98,64 @@ static void file_add(struct bulk *b, uint32_t number, uint64_t bytes)
 	b->files[b->count++] = (struct bulk_file){ .number = number, .bytes = bytes };
 }
 
-static void file_found(struct bulk *b, const char *name)
+/* Appends the directory's files up to a number to `files`, ascending. */
+static int list_directory(const char *dir, uint32_t up_to, GArray *files)
 {
-	char path[PATH_MAX];
+	DIR *d = opendir(dir);
 	struct stat st;
-	uint32_t number;
 
-	if (!file_number(name, SUFFIX, &number))
-		return;
-	file_path(path, b->dir, number, SUFFIX);
-	if (number != 0 && stat(path, &st) == 0)
-		file_add(b, number, (uint64_t)st.st_size);
+	if (d == NULL)
+		return errno == ENOENT ? OK : file_error();
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe): the stream is not shared. */
+	for (const struct dirent *e; (e = readdir(d)) != NULL;) {
+		struct bulk_file f = { 0 };
+
+		if (!file_number(e->d_name, SUFFIX, &f.number) || f.number == 0 ||
+		    f.number > up_to || fstatat(dirfd(d), e->d_name, &st, 0) < 0)
+			continue;
+		f.bytes = (uint64_t)st.st_size;
+		g_array_append_val(files, f);
+	}
+	closedir(d);
+	g_array_sort(files, ascending);
+	return OK;
+}
+
+/* Reads the list of the files up to a number from the directory, because the operator may have
+ * removed a file or put one back. None of these files may be written any more. */
+static int refresh_files(struct bulk *b, uint32_t up_to)
+{
+	GArray *files = g_array_new(FALSE, FALSE, sizeof(struct bulk_file));
+	int rc = list_directory(b->dir, up_to, files);
+
+	pthread_mutex_lock(&b->lock);
+	for (size_t i = 0; i < b->count; i++)
+		if (rc < 0 || b->files[i].number > up_to)
+			g_array_append_val(files, b->files[i]);
+	b->count = files->len;
+	b->files = mem_resize(b->files, b->count, sizeof(b->files[0]));
+	if (b->count > 0)
+		memcpy(b->files, files->data, b->count * sizeof(b->files[0]));
+	pthread_mutex_unlock(&b->lock);
+	g_array_unref(files);
+	return rc;
+}
+
+static int refresh_ended_files(struct bulk *b)
+{
+	pthread_mutex_lock(&b->lock);
+	uint32_t ended = b->ended;
+	pthread_mutex_unlock(&b->lock);
+	return refresh_files(b, ended);
+}
+
+/* Returns NULL if the file is not listed. The caller holds the lock. */
+static struct bulk_file *listed_file(const struct bulk *b, uint32_t number)
+{
+	const struct bulk_file wanted = { .number = number };
+
+	return b->count == 0 ? NULL
+			     : bsearch(&wanted, b->files, b->count, sizeof(wanted), ascending);
 }
 
 static uint64_t file_bytes(const char *dir)
@@ -133,24 +184,16 @@ uint64_t bulk_free_bytes(const struct bulk *b)
 int bulk_open(const char *dir, struct bulk **ret, struct buf *why)
 {
 	struct bulk *b = mem_zalloc(1, sizeof(*b));
-	DIR *d = file_make_dir(dir) < 0 ? NULL : opendir(dir);
-	struct dirent *e;
 
 	b->fd = -1;
 	b->dir = mem_strdup(dir);
 	pthread_mutex_init(&b->lock, NULL);
-	if (d == NULL) {
+	if (file_make_dir(dir) < 0 || refresh_files(b, UINT32_MAX) < 0) {
 		buf_printf(why, "%s: %s", dir, strerror(errno));
 		bulk_close(&b);
 		return file_error();
 	}
-	while ((e = readdir(d)) != NULL)
-		file_found(b, e->d_name);
-	closedir(d);
-	if (b->count > 0)
-		qsort(b->files, b->count, sizeof(b->files[0]), ascending);
-	b->number = b->count > 0 ? b->files[b->count - 1].number : 0;
-	b->ended = b->number;
+	bulk_reserve(b, bulk_highest(b));
 	b->file_bytes = file_bytes(b->dir);
 	*ret = b;
 	return OK;
@@ -175,12 +218,45 @@ void bulk_close(struct bulk **ret)
 	*ret = NULL;
 }
 
+void bulk_reserve(struct bulk *b, uint32_t number)
+{
+	pthread_mutex_lock(&b->lock);
+	if (number > b->number) {
+		assert(b->fd < 0 && b->added_count == 0);
+		b->number = b->ended = b->last_inherited = number;
+	}
+	pthread_mutex_unlock(&b->lock);
+}
+
+uint32_t bulk_highest(struct bulk *b)
+{
+	pthread_mutex_lock(&b->lock);
+	uint32_t highest = MAX(b->ended, b->count > 0 ? b->files[b->count - 1].number : 0);
+	pthread_mutex_unlock(&b->lock);
+	return highest;
+}
+
 /* ---- writing ---- */
+
+/* Returns true if the open file was removed, replaced or truncated from outside. */
+static bool has_lost_open_file(const struct bulk *b)
+{
+	struct stat opened, named;
+	char path[PATH_MAX];
+
+	if (b->fd < 0)
+		return false;
+	file_path(path, b->dir, b->number, SUFFIX);
+	return fstat(b->fd, &opened) < 0 || stat(path, &named) < 0 ||
+	       opened.st_ino != named.st_ino || (uint64_t)named.st_size < b->end;
+}
 
 static void begin_adding(struct bulk *b)
 {
+	bool is_lost = has_lost_open_file(b);
+
 	pthread_mutex_lock(&b->lock);
-	bool another = b->number <= b->ended || b->end >= b->file_bytes;
+	bool another = b->number <= b->ended || b->end >= b->file_bytes || is_lost;
 
 	if (another)
 		b->ended = b->number;
@@ -313,6 +389,8 @@ int bulk_read(struct bulk *b, const struct bulk_place *p, void *to)
 
 	if (rc < 0)
 		return rc;
+	if (bulk_place_is_lost(p))
+		return ERR_CORRUPT;
 	file_path(path, b->dir, p->file, SUFFIX);
 	int fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOMEM))
@@ -350,21 +428,31 @@ int bulk_verify(struct bulk *b, const struct bulk_place *p)
 	return rc;
 }
 
+bool bulk_holds(struct bulk *b, const struct bulk_place *p)
+{
+	pthread_mutex_lock(&b->lock);
+	const struct bulk_file *f = listed_file(b, p->file);
+	bool holds = f != NULL && p->at + p->bytes <= f->bytes;
+	pthread_mutex_unlock(&b->lock);
+	return holds;
+}
+
 int bulk_repair(struct bulk *b, const struct bulk_place *p, struct span copy)
 {
 	char path[PATH_MAX];
 
-	if (copy.bytes != p->bytes || bulk_sum(copy) != p->sum)
-		return ERR_CORRUPT;
+	if (p->file <= b->last_inherited || !bulk_holds(b, p))
+		return ERR_UNSUPPORTED;
+	assert(copy.bytes == p->bytes && bulk_sum(copy) == p->sum);
 	file_path(path, b->dir, p->file, SUFFIX);
-	int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600); /* the file may be lost */
+	int fd = open(path, O_WRONLY | O_CLOEXEC);
 	if (fd < 0)
-		return file_error();
+		return errno == ENOENT ? ERR_UNSUPPORTED : file_error();
 	int rc = file_write(fd, p->at, copy.at, copy.bytes);
 	if (rc == OK)
 		rc = file_sync(fd);
 	close(fd);
-	return rc < 0 ? rc : file_sync_dir(b->dir);
+	return rc;
 }
 
 /* ---- files ---- */
@@ -379,6 +467,7 @@ static bool is_settled(const struct bulk *b, uint32_t number)
 
 size_t bulk_files(struct bulk *b, struct bulk_file **ret)
 {
+	(void)refresh_ended_files(b); /* after an error, the previous list applies */
 	pthread_mutex_lock(&b->lock);
 	size_t count = b->count;
 
@@ -436,8 +525,11 @@ static int link_all(const struct bulk *b, const char *to, struct buf *sizes)
 	for (size_t i = 0; i < b->count; i++) {
 		file_path(from, b->dir, b->files[i].number, SUFFIX);
 		file_path(path, to, b->files[i].number, SUFFIX);
-		if (link(from, path) < 0)
-			return file_error();
+		if (link(from, path) < 0) {
+			if (errno != ENOENT || access(from, F_OK) == 0)
+				return file_error();
+			continue; /* the rows of the copy show what is missing */
+		}
 		buf_printf(sizes, "%s %llu %llu\n", strrchr(path, '/') + 1,
 			   (unsigned long long)b->files[i].bytes,
 			   (unsigned long long)made_ns(path));
@@ -453,6 +545,9 @@ int bulk_link(struct bulk *b, const char *to)
 	(void)snprintf(dir, sizeof(dir), "%s/bulk", to);
 	(void)snprintf(path, sizeof(path), "%s/sizes", dir);
 	int rc = file_make_dir(dir);
+
+	if (rc == OK)
+		rc = refresh_ended_files(b);
 	pthread_mutex_lock(&b->lock);
 	if (rc == OK)
 		rc = link_all(b, dir, &sizes);
@@ -481,14 +576,22 @@ static int file_remove(const char *path)
 	return unlink(path);
 }
 
+/* The caller holds the lock. */
+static bool has_reader_before(const struct bulk *b, uint64_t since)
+{
+	for (const struct bulk_reader *r = b->readers; r != NULL; r = r->next)
+		if (r->began < since)
+			return true;
+	return false;
+}
+
 bool bulk_remove(struct bulk *b, uint32_t file, uint64_t since)
 {
 	char path[PATH_MAX];
-	bool read = false;
 
 	pthread_mutex_lock(&b->lock);
-	for (const struct bulk_reader *r = b->readers; r != NULL; r = r->next)
-		read = read || r->began < since;
+	bool read = has_reader_before(b, since);
+
 	for (size_t i = 0; !read && i < b->count; i++)
 		if (b->files[i].number == file) {
 			b->count--;
@@ -498,9 +601,79 @@ bool bulk_remove(struct bulk *b, uint32_t file, uint64_t since)
 	pthread_mutex_unlock(&b->lock);
 	if (read)
 		return false;
+	file_path(path, b->dir, file, TRIMMED_SUFFIX); /* a crash may have left it */
+	(void)unlink(path);
 	file_path(path, b->dir, file, SUFFIX);
-	/* If it cannot be removed, it is found after the next start. */
+	/* If it cannot be removed, the next listing finds it. */
 	if (file_remove(path) == 0)
 		CRASH_POINT("bulk.removed");
 	return true;
+}
+
+/* Copies a place page by page, so that a bad sector costs no more than its own bytes. */
+static int copy_damaged_place(int from, int to, const struct bulk_place *p)
+{
+	char page[TRIM_PAGE_BYTES];
+	int rc = OK;
+
+	for (uint64_t at = p->at, end = at + p->bytes; rc == OK && at < end; at += sizeof(page)) {
+		ssize_t bytes = pread(from, page, MIN(sizeof(page), end - at), (off_t)at);
+
+		if (bytes > 0)
+			rc = file_write(to, at, page, (size_t)bytes);
+		else if (bytes < 0 && errno != EIO)
+			rc = file_error();
+	}
+	return rc;
+}
+
+static int write_trimmed(int from, const char *path, const struct bulk_place *kept, size_t count)
+{
+	int to = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+	int rc = to < 0 ? file_error() : OK;
+
+	for (size_t i = 0; rc == OK && i < count; i++)
+		rc = copy_damaged_place(from, to, &kept[i]);
+	if (rc == OK)
+		rc = file_sync(to);
+	if (to >= 0)
+		close(to);
+	return rc;
+}
+
+/* The old file is not changed, because a copy of the data directory may have a link to it. */
+int bulk_trim(struct bulk *b, uint32_t file, uint64_t since, const struct bulk_place *kept,
+	      size_t count)
+{
+	char path[PATH_MAX], trimmed[PATH_MAX];
+	struct stat st;
+
+	assert(bulk_is_settled(b, file) && count > 0);
+	pthread_mutex_lock(&b->lock);
+	bool read = has_reader_before(b, since);
+	pthread_mutex_unlock(&b->lock);
+	if (read)
+		return ERR_BUSY;
+	file_path(path, b->dir, file, SUFFIX);
+	file_path(trimmed, b->dir, file, TRIMMED_SUFFIX);
+	int old = open(path, O_RDWR | O_CLOEXEC);
+
+	if (old < 0)
+		return errno == ENOENT ? OK : file_error();
+	int rc = write_trimmed(old, trimmed, kept, count);
+
+	pthread_mutex_lock(&b->lock); /* for link_all() */
+	struct bulk_file *listed = listed_file(b, file);
+
+	if (rc == OK)
+		rc = file_rename(trimmed, path);
+	if (listed != NULL && stat(path, &st) == 0)
+		listed->bytes = (uint64_t)st.st_size;
+	pthread_mutex_unlock(&b->lock);
+	if (rc < 0)
+		(void)unlink(trimmed);
+	else if (fstat(old, &st) == 0 && st.st_nlink == 0 && ftruncate(old, 0) < 0)
+		rc = file_error(); /* the writer may still have it open */
+	close(old);
+	return rc;
 }

@@ -10,6 +10,7 @@
  *   BU1  a row says where a chunk stands only when the chunk is on the disk.
  *   BU2  a file is removed when no row that is on the disk refers to it, and nobody reads who may
  *        have seen such a row (bulk_sweep.h).
+ *   BU3  no number is used for a second file, even if the first one is missing (bulk_ledger.h).
  *
  * A run of the program begins a file of its own; a file that is long enough is followed by another.
  * Each chunk has its checksum where its place is written. */
@@ -40,6 +41,13 @@ void bulk_place_put(uint8_t out[static BULK_PLACE_BYTES], const struct bulk_plac
 /* False: bytes that are no place. */
 bool bulk_place_get(struct span bytes, struct bulk_place *ret);
 
+/* The place of a chunk that is lost. To older releases it is a place in a missing file. */
+#define BULK_PLACE_LOST ((struct bulk_place){ .file = UINT32_MAX })
+static inline bool bulk_place_is_lost(const struct bulk_place *p)
+{
+	return p->file == UINT32_MAX;
+}
+
 /* Thread: any; best the one that has the bytes in its cache. */
 uint64_t bulk_sum(struct span chunk);
 
@@ -47,6 +55,11 @@ uint64_t bulk_sum(struct span chunk);
  * bulk_close(). */
 int bulk_open(const char *dir, struct bulk **ret, struct buf *why);
 void bulk_close(struct bulk **b); /* accepts NULL, leaves NULL */
+
+/* Keeps new files above this number (BU3). Call it before the first bulk_add(). */
+void bulk_reserve(struct bulk *b, uint32_t number);
+/* Returns the highest number that is reserved or has a file. */
+uint32_t bulk_highest(struct bulk *b);
 
 /* ---- the log writer's, which lends bulk_write() to the body writer (log_bodies.h) ---- */
 
@@ -74,8 +87,11 @@ void bulk_leave(struct bulk *b, struct bulk_reader *r);
 int bulk_read(struct bulk *b, const struct bulk_place *p, void *to);
 /* Works like bulk_read(), but bypasses the page cache, and returns no data. */
 int bulk_verify(struct bulk *b, const struct bulk_place *p);
-/* Overwrites a damaged chunk with an intact copy, and syncs it. Returns ERR_CORRUPT and writes
- * nothing if the copy does not have the chunk's checksum. */
+/* Returns true if the file existed and reached to the end of the place when it was last listed. */
+bool bulk_holds(struct bulk *b, const struct bulk_place *p);
+/* Overwrites a damaged chunk with a copy that has its checksum, and syncs it. Returns
+ * ERR_UNSUPPORTED unless this process has written the file and it is still there, because only
+ * then is it certain that no other chunk is at that place. Thread: as for bulk_trim(). */
 int bulk_repair(struct bulk *b, const struct bulk_place *p, struct span copy);
 
 /* ---- files, for bulk_sweep.h ---- */
@@ -86,7 +102,7 @@ struct bulk_file {
 	bool ended;   /* nothing more is written to it */
 	bool settled; /* ... and no more rows will refer to it than do */
 };
-/* All, ascending; the caller frees *ret. */
+/* All that are in the directory now, ascending; the caller frees *ret. */
 size_t bulk_files(struct bulk *b, struct bulk_file **ret);
 bool bulk_is_settled(struct bulk *b, uint32_t file);
 /* What is written from now on goes into another file, so that this one can settle. */
@@ -105,5 +121,10 @@ uint64_t bulk_now(struct bulk *b);
 /* Remove a file that nobody refers to since `since`. False: somebody who began before that still
  * reads; try again later. */
 bool bulk_remove(struct bulk *b, uint32_t file, uint64_t since);
+/* Works like bulk_remove(), but keeps the bytes at the given places: the file is replaced by one
+ * that has holes everywhere else. Returns OK, ERR_BUSY while somebody reads, or the disk's error.
+ * Thread: the flusher, or one that holds it. */
+int bulk_trim(struct bulk *b, uint32_t file, uint64_t since, const struct bulk_place *kept,
+	      size_t count);
 
 #endif

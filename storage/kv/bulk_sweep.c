@@ -16,24 +16,26 @@ enum {
 	MANY_CHUNKS = 512,   /* ... unless more were deleted */
 };
 
-/* All places are between them, since a key begins with its partition. */
-static const char lowest[] = "\0", highest[] = "\xff\xff";
-
 struct counted {
 	struct bulk_file file;
 	uint64_t live;
-	uint64_t gaps;  /* zeros between the live chunks and the next page boundaries */
-	bool is_packed; /* an older release wrote it, without gaps */
-	bool is_erased; /* it had no deleted chunk at some time during the current erasure */
-	bool has_unreadable_chunk;
-	bool moves;           /* out of it, whatever is left */
-	bool waits;           /* ... when the log needs it no more */
-	uint64_t empty_since; /* bulk_now(); 0: it is not, as far as we know */
+	uint64_t proven;       /* the part of `live` that is certain to be in the file */
+	uint64_t gaps;         /* zeros between the proven chunks and the next page boundaries */
+	bool is_packed;        /* an older release wrote it, without gaps */
+	bool is_erased;        /* it had no deleted chunk at some time during the current erasure */
+	int error;             /* of a read or a trim that can be tried again */
+	struct buf kept;       /* struct bulk_place: the unreadable chunks of a file that moves */
+	uint64_t trimmed_live; /* `live` when the file was last trimmed; 0: never */
+	bool moves;            /* out of it, whatever is left */
+	bool waits;            /* ... when the log needs it no more */
+	uint64_t empty_since;  /* bulk_now(); 0: it is not, as far as we know */
 };
 
 struct bulk_sweep {
 	struct kv *state;
 	struct bulk *bulk;
+	struct bulk_ledger *ledger;
+	_Atomic bool has_doubt;
 	_Atomic bool hinted;
 	_Atomic bool expects_deletions;
 	_Atomic unsigned deleted; /* since the last pass: chunks, about */
@@ -51,21 +53,30 @@ struct bulk_sweep {
 	/* A step. */
 	struct buf from;
 	unsigned seen;
-	size_t moved;
+	size_t moved, verified; /* bytes */
+	bool has_writes;
 	struct kv_batch *batch;
 	struct buf value;
 };
 
-struct bulk_sweep *bulk_sweep_new(struct kv *state, struct bulk *b)
+struct bulk_sweep *bulk_sweep_new(struct kv *state, struct bulk *b, struct bulk_ledger *ledger)
 {
 	struct bulk_sweep *s = mem_zalloc(1, sizeof(*s));
 
 	s->state = state;
 	s->bulk = b;
+	s->ledger = ledger;
 	s->hinted = true; /* what the last run knew is gone */
 	s->steps = STEPS_BETWEEN - STEPS_FIRST;
 	s->batch = state->ops->batch_new(state);
 	return s;
+}
+
+static void free_counted_files(struct bulk_sweep *s)
+{
+	for (size_t i = 0; i < s->count; i++)
+		buf_free(&s->files[i].kept);
+	free(s->files);
 }
 
 void bulk_sweep_free(struct bulk_sweep **ret)
@@ -78,7 +89,7 @@ void bulk_sweep_free(struct bulk_sweep **ret)
 	buf_free(&s->next);
 	buf_free(&s->from);
 	buf_free(&s->value);
-	free(s->files);
+	free_counted_files(s);
 	free(s);
 	*ret = NULL;
 }
@@ -98,6 +109,11 @@ void bulk_sweep_request(struct bulk_sweep *s)
 void bulk_sweep_expect_deletions(struct bulk_sweep *s, bool expects)
 {
 	atomic_store(&s->expects_deletions, expects);
+}
+
+void bulk_sweep_set_doubt(struct bulk_sweep *s, bool has_doubt)
+{
+	atomic_store(&s->has_doubt, has_doubt);
 }
 
 bool bulk_sweep_lacks_room(const struct bulk_sweep *s)
@@ -149,32 +165,81 @@ static void begin(struct bulk_sweep *s)
 		if (before != NULL) {
 			files[i].moves = before->moves;
 			files[i].is_erased = before->is_erased;
-			files[i].empty_since = before->empty_since;
+			files[i].empty_since = before->kept.bytes > 0 ? 0 : before->empty_since;
+			files[i].trimmed_live = before->trimmed_live;
 		}
 	}
 	free(now);
-	free(s->files);
+	free_counted_files(s);
 	s->files = files;
 	s->count = count;
 	s->passing = count > 0;
 	s->steps = 0;
 	atomic_store(&s->deleted, 0);
 	buf_reset(&s->next);
-	buf_put(&s->next, lowest, 1);
+	buf_put_span(&s->next, bulk_ledger_places().lo);
 }
 
-/* What cannot be read stays where it is, and its file with it. */
-static bool move(struct bulk_sweep *s, struct span key, const struct bulk_place *p)
+static bool awaits_erasure(const struct bulk_sweep *s, const struct counted *c)
+{
+	return c->file.number <= s->erase_up_to && !c->is_erased;
+}
+
+/* Returns true if a place in this file may cover the bytes of a chunk that has to be erased. */
+static bool needs_proof(const struct bulk_sweep *s, const struct counted *c)
+{
+	return awaits_erasure(s, c) && c->file.number <= atomic_load(&s->ledger->last_ambiguous);
+}
+
+static int read_value(struct bulk_sweep *s, const struct bulk_place *p)
 {
 	buf_reset(&s->value);
 	buf_reserve(&s->value, p->bytes);
-	if (bulk_read(s->bulk, p, s->value.at) < 0)
+	return bulk_read(s->bulk, p, s->value.at);
+}
+
+/* Returns false if the chunk still needs the file. An unreadable chunk keeps its place even if its
+ * bytes have to go, so that it comes back with an intact copy of the file. */
+static bool move(struct bulk_sweep *s, struct counted *c, struct span key,
+		 const struct bulk_place *p)
+{
+	const struct kv_ops *ops = s->state->ops;
+	int rc = read_value(s, p);
+
+	if (rc == OK) {
+		ops->batch_put(s->batch, KV_BODY, key, span_of(s->value.at, p->bytes),
+			       span_of("", 0));
+		s->moved += p->bytes;
+	} else {
+		s->verified += p->bytes;
+	}
+	/* A later put may have replaced the chunk. */
+	if (rc == OK || ops->get(s->state, NULL, KV_BODY, key, &s->value) == OK) {
+		ops->batch_delete(s->batch, KV_PLACES, key);
+		s->has_writes = true;
+		return true;
+	}
+	if (rc == ERR_CORRUPT && needs_proof(s, c))
+		return true;
+	if (rc == ERR_NO_MEMORY)
+		c->error = rc;
+	buf_put(&c->kept, p, sizeof(*p));
+	return false;
+}
+
+static bool is_proven(struct bulk_sweep *s, const struct counted *c, const struct bulk_place *p)
+{
+	if (c->moves || p->at + p->bytes > c->file.bytes)
 		return false;
-	s->state->ops->batch_put(s->batch, KV_BODY, key, span_of(s->value.at, p->bytes),
-				 span_of("", 0));
-	s->state->ops->batch_delete(s->batch, KV_PLACES, key);
-	s->moved += p->bytes;
-	return true;
+	if (!needs_proof(s, c) || !c->file.settled)
+		return true;
+	s->verified += p->bytes;
+	return read_value(s, p) == OK;
+}
+
+static bool is_step_full(const struct bulk_sweep *s)
+{
+	return s->seen == STEP_PLACES || s->moved + s->verified >= STEP_BYTES;
 }
 
 static int look(void *data, struct span key, struct span value)
@@ -185,14 +250,17 @@ static int look(void *data, struct span key, struct span value)
 	if (!bulk_place_get(value, &p))
 		return ERR_CORRUPT;
 	struct counted *c = counted_of(s, p.file);
-	if (c != NULL && !(c->moves && move(s, key, &p))) {
+	if (c != NULL && !(c->moves && move(s, c, key, &p))) {
 		c->live += p.bytes;
-		c->has_unreadable_chunk = c->moves;
-		c->gaps += direct_gap(p.bytes);
 		c->is_packed = c->is_packed || direct_gap(p.at) != 0;
+		if (is_proven(s, c, &p)) {
+			c->proven += p.bytes;
+			c->gaps += direct_gap(p.bytes);
+		}
 	}
 	kv_key_above(&s->next, key);
-	return ++s->seen == STEP_PLACES || s->moved >= STEP_BYTES;
+	s->seen++;
+	return is_step_full(s);
 }
 
 /* Is the rest of it better off in state/? A third may be garbage; short files go, too, since short
@@ -211,12 +279,7 @@ static bool is_sparse(const struct bulk_sweep *s, const struct counted *c)
 
 static bool has_deleted_chunks(const struct counted *c)
 {
-	return c->live + (c->is_packed ? 0 : c->gaps) < c->file.bytes;
-}
-
-static bool awaits_erasure(const struct bulk_sweep *s, const struct counted *c)
-{
-	return c->file.number <= s->erase_up_to && !c->is_erased;
+	return c->proven + (c->is_packed ? 0 : c->gaps) < c->file.bytes;
 }
 
 static void pass_at_once(struct bulk_sweep *s)
@@ -230,7 +293,8 @@ static void judge(struct bulk_sweep *s, struct counted *c)
 	if (awaits_erasure(s, c) && c->file.settled && !has_deleted_chunks(c))
 		c->is_erased = true;
 	if ((c->live == 0 && c->file.settled) || c->moves ||
-	    !(is_sparse(s, c) || awaits_erasure(s, c)))
+	    !((is_sparse(s, c) && (c->live == 0 || c->live != c->trimmed_live)) ||
+	      awaits_erasure(s, c)))
 		return;
 	c->moves = c->file.settled && c->live <= s->room;
 	c->waits = !c->file.settled;
@@ -257,9 +321,11 @@ static void look_at_waiting(struct bulk_sweep *s)
 		}
 }
 
+/* A file also counts as empty if only unreadable chunks are left in it. */
 static bool is_empty(const struct counted *c)
 {
-	return c->file.settled && c->live == 0 && c->empty_since == 0;
+	return c->file.settled && (c->live == 0 || c->kept.bytes > 0) && c->error == OK &&
+	       c->empty_since == 0;
 }
 
 static int end(struct bulk_sweep *s)
@@ -282,6 +348,19 @@ static int end(struct bulk_sweep *s)
 	return rc;
 }
 
+static void trim(struct bulk_sweep *s, struct counted *c)
+{
+	c->error = bulk_trim(s->bulk, c->file.number, c->empty_since,
+			     (const struct bulk_place *)(void *)c->kept.at,
+			     c->kept.bytes / sizeof(struct bulk_place));
+	if (c->error < 0)
+		return;
+	c->trimmed_live = c->live;
+	c->empty_since = 0;
+	c->moves = false;
+	c->is_erased = true;
+}
+
 static void remove_empty(struct bulk_sweep *s)
 {
 	size_t left = 0;
@@ -289,16 +368,28 @@ static void remove_empty(struct bulk_sweep *s)
 	if (s->passing)
 		return;
 	for (size_t i = 0; i < s->count; i++) {
-		const struct counted *c = &s->files[i];
+		struct counted *c = &s->files[i];
 
-		if (c->empty_since == 0 || !bulk_remove(s->bulk, c->file.number, c->empty_since))
+		if (c->empty_since != 0 && c->kept.bytes > 0)
+			trim(s, c);
+		if (c->empty_since == 0 || c->kept.bytes > 0 ||
+		    !bulk_remove(s->bulk, c->file.number, c->empty_since))
 			s->files[left++] = *c;
 	}
 	s->count = left;
 }
 
+static bool is_suspended(struct bulk_sweep *s)
+{
+	return atomic_load(&s->has_doubt) || kv_is_damaged(s->state);
+}
+
 int bulk_sweep_step(struct bulk_sweep *s)
 {
+	if (is_suspended(s)) {
+		bulk_sweep_again(s);
+		return OK;
+	}
 	remove_empty(s);
 	if (!s->passing) {
 		look_at_waiting(s);
@@ -313,14 +404,15 @@ int bulk_sweep_step(struct bulk_sweep *s)
 	buf_reset(&s->from);
 	buf_put_span(&s->from, buf_span(&s->next));
 	s->seen = 0;
-	s->moved = 0;
+	s->moved = s->verified = 0;
+	s->has_writes = false;
 	s->state->ops->batch_clear(s->batch);
 	int rc = s->state->ops->iterate(
 		s->state, NULL, KV_PLACES,
-		(struct kv_range){ buf_span(&s->from), span_of(highest, 2) }, look, s);
-	if (rc == OK && s->moved > 0)
+		(struct kv_range){ buf_span(&s->from), bulk_ledger_places().hi }, look, s);
+	if (rc == OK && s->has_writes)
 		rc = s->state->ops->write(s->state, s->batch, false);
-	if (rc == OK && s->seen < STEP_PLACES && s->moved < STEP_BYTES)
+	if (rc == OK && !is_step_full(s))
 		rc = end(s);
 	if (rc < 0) {
 		s->passing = false;
@@ -341,14 +433,14 @@ static int erasure_outlook(const struct bulk_sweep *s)
 
 		if (!awaits_erasure(s, c))
 			continue;
-		if (c->empty_since != 0)
+		if (c->error < 0)
+			rc = c->error;
+		else if (c->empty_since != 0)
 			rc = ERR_BUSY;
 		else if (!c->file.settled)
 			rc = ERR_WOULD_WAIT;
 		else if (!c->moves)
 			rc = ERR_NO_SPACE;
-		else if (c->has_unreadable_chunk)
-			rc = ERR_CORRUPT;
 		else
 			return 1;
 	}
@@ -360,21 +452,27 @@ int bulk_sweep_erase(struct bulk_sweep *s, struct kv_erasure *e)
 	if (e->stage == 0) { /* counts from before the start prove nothing */
 		for (size_t i = 0; i < s->count; i++)
 			s->files[i].is_erased = false;
-		s->passing = false;
+		bulk_sweep_again(s);
 		s->erase_up_to = (uint32_t)e->last_file;
 		e->stage = 1;
 	}
 	if (!s->passing)
 		pass_at_once(s);
-	s->moved = 0;
+	s->moved = s->verified = 0;
 	int rc = bulk_sweep_step(s);
 
-	e->written_bytes = s->moved;
+	if (is_suspended(s)) {
+		bulk_sweep_again(s);
+		return ERR_CORRUPT;
+	}
+	e->written_bytes = s->moved + s->verified;
 	if (rc < 0 || s->passing)
 		return rc < 0 ? rc : 1;
 	remove_empty(s);
 	rc = erasure_outlook(s);
-	if (rc == 0)
-		s->erase_up_to = 0;
-	return rc;
+	if (rc != 0)
+		return rc;
+	s->erase_up_to = 0;
+	atomic_store(&s->ledger->last_ambiguous, 0); /* each file was verified or emptied */
+	return 0;
 }

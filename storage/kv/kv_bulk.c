@@ -7,6 +7,7 @@
 #include "storage/kv/kv_rocksdb.h"
 
 #include <assert.h>
+#include <stdatomic.h>
 
 enum { PAGE_PLACES = 64 };
 
@@ -15,6 +16,8 @@ struct kv_bulk {
 	struct kv *state;
 	struct bulk *bulk;
 	struct bulk_sweep *sweep;
+	struct bulk_ledger ledger;
+	_Atomic bool delays_erasure;
 	void (*on_damage)(void *data, struct span key); /* may be NULL */
 	void *damage_data;
 };
@@ -28,6 +31,8 @@ struct bulk_batch {
 	struct kv_batch head;
 	struct kv_batch *state;
 };
+
+static struct kv_bulk *kv_bulk_wrap(struct kv *state, struct bulk *b);
 
 static struct kv_bulk *bulk_of(struct kv *kv)
 {
@@ -90,7 +95,7 @@ static int bytes_read(struct kv_bulk *k, struct span key, const struct bulk_plac
 	int rc = bulk_read(k->bulk, p, ret->at);
 	if (rc == OK)
 		ret->bytes = p->bytes;
-	else if (rc != ERR_NO_MEMORY)
+	else if (rc != ERR_NO_MEMORY && !bulk_place_is_lost(p))
 		k->kv.unreadable = true;
 	if (rc < 0 && rc != ERR_NO_MEMORY && k->on_damage != NULL)
 		k->on_damage(k->damage_data, key);
@@ -121,18 +126,22 @@ static int place_get(struct kv_bulk *k, const struct asked *a, struct buf *ret)
 	return a->tier == KV_MEMORY ? ERR_WOULD_WAIT : bytes_read(k, a->key, &p, ret);
 }
 
-/* Between the looks it may have been moved from KV_PLACES to KV_BODY: hence the third. */
+/* Between the looks it may have been moved from KV_PLACES to KV_BODY: hence the third. A place
+ * also stands in for an unreadable row in KV_BODY, because a later put may have written it. */
 static int body_get(struct kv_bulk *k, const struct asked *a, struct buf *ret)
 {
 	struct bulk_reader reader;
 	int rc = state_get(k, a, KV_BODY, ret);
 
-	if (rc != ERR_NOT_FOUND)
+	if (rc != ERR_NOT_FOUND && rc != ERR_CORRUPT && rc != ERR_IO)
 		return noted(k, rc);
 	bulk_enter(k->bulk, &reader);
-	rc = place_get(k, a, ret);
+	int placed = place_get(k, a, ret);
+
 	bulk_leave(k->bulk, &reader);
-	if (rc == ERR_NOT_FOUND && a->snapshot == NULL)
+	if (placed != ERR_NOT_FOUND)
+		rc = placed;
+	else if (rc == ERR_NOT_FOUND && a->snapshot == NULL)
 		rc = state_get(k, a, KV_BODY, ret);
 	return noted(k, rc);
 }
@@ -429,6 +438,7 @@ static int write_batch(struct kv *kv, struct kv_batch *b, bool sync)
 {
 	struct kv_bulk *k = bulk_of(kv);
 
+	bulk_ledger_save(&k->ledger, k->state, k->bulk);
 	return noted(k, k->state->ops->write(k->state, state_batch(b), sync));
 }
 
@@ -448,6 +458,7 @@ static uint64_t tidy(struct kv *kv, bool hurry)
 		bulk_sweep_expect_deletions(k->sweep, false);
 		bulk_sweep_hurry(k->sweep);
 	}
+	bulk_ledger_save(&k->ledger, k->state, k->bulk);
 	(void)noted(k, bulk_sweep_step(k->sweep)); /* more room than it needs: no harm */
 	return hurry && bulk_sweep_lacks_room(k->sweep) ? UINT64_MAX : wanted;
 }
@@ -475,19 +486,29 @@ static bool figure(struct kv *kv, const char *name, uint64_t *ret)
 
 /* ---- erasure ---- */
 
+static int note_erasure(struct kv_bulk *k, int rc)
+{
+	if (rc == ERR_CORRUPT || (rc < 0 && kv_is_damaged(k->state)))
+		atomic_store(&k->delays_erasure, true);
+	return noted(k, rc);
+}
+
 static int erase_state(struct kv *kv, struct kv_erasure *e)
 {
-	return noted(bulk_of(kv), kv_erase(bulk_of(kv)->state, e));
+	return note_erasure(bulk_of(kv), kv_erase(bulk_of(kv)->state, e));
 }
 
 static int erase_bulk(struct kv *kv, struct kv_erasure *e)
 {
-	return noted(bulk_of(kv), bulk_sweep_erase(bulk_of(kv)->sweep, e));
+	struct kv_bulk *k = bulk_of(kv);
+
+	bulk_ledger_save(&k->ledger, k->state, k->bulk);
+	return note_erasure(k, bulk_sweep_erase(k->sweep, e));
 }
 
 static int new_manifest(struct kv *kv)
 {
-	return noted(bulk_of(kv), kv_new_manifest(bulk_of(kv)->state));
+	return note_erasure(bulk_of(kv), kv_new_manifest(bulk_of(kv)->state));
 }
 
 void kv_bulk_expect_deletions(struct kv *kv, bool expects)
@@ -509,13 +530,22 @@ static int must_reopen(struct kv *kv)
 	return kv_must_reopen(bulk_of(kv)->state);
 }
 
+/* Takes over `state`, which is to replace the store of `k`. */
+static struct kv *wrap_successor(const struct kv_bulk *k, struct kv *state)
+{
+	struct kv_bulk *next = kv_bulk_wrap(state, k->bulk);
+
+	next->ledger.last_ambiguous = atomic_load(&k->ledger.last_ambiguous);
+	return &next->kv;
+}
+
 static int reopen(struct kv *kv, struct kv **ret)
 {
 	struct kv_bulk *k = bulk_of(kv);
 	int rc = kv_reopen(k->state, ret);
 
 	if (rc == OK)
-		*ret = kv_bulk_new(*ret, k->bulk);
+		*ret = wrap_successor(k, *ret);
 	return rc;
 }
 
@@ -526,10 +556,12 @@ static int replace(struct kv *kv, struct kv **with)
 	bulk_sweep_free(&next->sweep);
 	int rc = kv_replace(k->state, &next->state);
 	if (rc < 0) {
-		next->sweep = bulk_sweep_new(next->state, next->bulk);
+		next->sweep = bulk_sweep_new(next->state, next->bulk, &next->ledger);
 		return rc;
 	}
 	bulk_sweep_again(k->sweep);
+	atomic_store(&k->ledger.saved, 0);
+	atomic_store(&k->delays_erasure, false);
 	free(next);
 	*with = NULL;
 	return OK;
@@ -557,7 +589,7 @@ static int state_create_beside(struct kv *kv, struct kv **ret)
 	int rc = kv_create_beside(bulk_of(kv)->state, ret);
 
 	if (rc == OK)
-		*ret = kv_bulk_new(*ret, bulk_of(kv)->bulk);
+		*ret = wrap_successor(bulk_of(kv), *ret);
 	return rc;
 }
 
@@ -565,6 +597,18 @@ void kv_bulk_watch(struct kv *kv, void (*fn)(void *data, struct span key), void 
 {
 	bulk_of(kv)->on_damage = fn;
 	bulk_of(kv)->damage_data = data;
+}
+
+void kv_bulk_set_doubt(struct kv *kv, bool has_doubt)
+{
+	bulk_sweep_set_doubt(bulk_of(kv)->sweep, has_doubt);
+	if (!has_doubt)
+		atomic_store(&bulk_of(kv)->delays_erasure, false);
+}
+
+bool kv_bulk_delays_erasure(struct kv *kv)
+{
+	return atomic_load(&bulk_of(kv)->delays_erasure);
 }
 
 void kv_bulk_drop_cache(struct kv *kv)
@@ -604,6 +648,59 @@ int kv_bulk_stored(struct kv *kv, const struct kv_snapshot *s, struct kv_range r
 
 	assert(s != NULL);
 	return noted(k, bodies_iterate(k, state_snapshot(s), range, fn, place_fn, data));
+}
+
+/* ---- lost chunks ---- */
+
+int kv_bulk_place(struct kv *kv, const struct kv_snapshot *s, struct span key,
+		  struct bulk_place *ret)
+{
+	struct kv_bulk *k = bulk_of(kv);
+	struct asked a = { .snapshot = state_snapshot(s), .tier = KV_ALL, .key = key };
+	struct buf value = { 0 };
+	int rc = state_get(k, &a, KV_PLACES, &value);
+
+	if (rc == OK && !bulk_place_get(buf_span(&value), ret))
+		rc = ERR_CORRUPT;
+	buf_free(&value);
+	return noted(k, rc);
+}
+
+int kv_bulk_is_present(struct kv *kv, const struct kv_snapshot *s, struct span key)
+{
+	struct kv_bulk *k = bulk_of(kv);
+	struct asked a = { .snapshot = state_snapshot(s), .tier = KV_ALL, .key = key };
+	struct buf value = { 0 };
+	struct bulk_place place;
+	int placed = kv_bulk_place(kv, s, key, &place);
+
+	if (placed == OK && bulk_holds(k->bulk, &place))
+		return OK;
+	int rc = state_get(k, &a, KV_BODY, &value);
+
+	buf_free(&value);
+	if (rc == ERR_NOT_FOUND)
+		rc = placed == OK ? ERR_CORRUPT : placed;
+	return noted(k, rc);
+}
+
+void kv_bulk_put_lost(struct kv_batch *b, struct span key)
+{
+	assert(kv_has_bulk(b->kv));
+	batch_put_place(b, KV_BODY, key, &BULK_PLACE_LOST);
+}
+
+void kv_bulk_put_repaired(struct kv_batch *b, struct span key, struct span chunk)
+{
+	assert(kv_has_bulk(b->kv) && chunk.bytes > 0);
+	batch_put(b, KV_BODY, key, chunk, span_of("", 0));
+	state_batch(b)->kv->ops->batch_delete(state_batch(b), KV_PLACES, key);
+	bulk_sweep_hint(bulk_of(b->kv)->sweep);
+}
+
+bool kv_bulk_lacked_chunks(struct kv *kv)
+{
+	return bulk_of(kv)->ledger.lacks_chunks;
 }
 
 /* ---- life ---- */
@@ -652,13 +749,26 @@ static const struct kv_ops ops = {
 	.create_beside = state_create_beside,
 };
 
-struct kv *kv_bulk_new(struct kv *state, struct bulk *b)
+static struct kv_bulk *kv_bulk_wrap(struct kv *state, struct bulk *b)
 {
 	struct kv_bulk *k = mem_zalloc(1, sizeof(*k));
 
 	k->kv = (struct kv){ .ops = &ops };
 	k->state = state;
 	k->bulk = b;
-	k->sweep = bulk_sweep_new(state, b);
+	k->sweep = bulk_sweep_new(state, b, &k->ledger);
+	return k;
+}
+
+struct kv *kv_bulk_new(struct kv *state, struct bulk *b)
+{
+	struct kv_bulk *k = kv_bulk_wrap(state, b);
+
+	bulk_ledger_load(&k->ledger, state, b);
 	return &k->kv;
+}
+
+bool kv_has_bulk(const struct kv *kv)
+{
+	return kv->ops == &ops;
 }

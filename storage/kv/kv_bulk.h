@@ -5,6 +5,9 @@
  * body that is put with its bytes (a snapshot's) stands in KV_BODY itself. kv_tidy() is the
  * flusher's, and takes back room in bulk/ (bulk_sweep.h).
  *
+ * A chunk is *lost* if its place is unreadable, or is BULK_PLACE_LOST. It reads as ERR_CORRUPT and
+ * counts for kv_has(). Any later put replaces it, because a row in KV_BODY hides the place.
+ *
  * KV_BODY has kv_get(), kv_get_tier(), kv_iterate() and batches. */
 #ifndef STORAGE_KV_KV_BULK_H
 #define STORAGE_KV_KV_BULK_H
@@ -12,8 +15,25 @@
 #include "storage/kv/bulk.h"
 #include "storage/kv/kv.h"
 
-/* Takes over `state`; `b` outlives it. Never NULL. */
+/* Takes over `state`; `b` outlives it. It reads all places, and writes nothing. Never NULL. */
 struct kv *kv_bulk_new(struct kv *state, struct bulk *b);
+/* Returns true if `kv` comes from kv_bulk_new(). The stores of simulations do not. */
+bool kv_has_bulk(const struct kv *kv);
+
+/* ---- lost chunks; `kv` comes from kv_bulk_new() ---- */
+
+/* Looks up the place of a chunk. Returns ERR_NOT_FOUND if it has none. */
+int kv_bulk_place(struct kv *kv, const struct kv_snapshot *s, struct span key,
+		  struct bulk_place *ret);
+/* Returns OK if the chunk is in state/, or within a file of bulk/, which is not read. Returns
+ * ERR_NOT_FOUND if it has no row, and otherwise ERR_CORRUPT or the error of a read. */
+int kv_bulk_is_present(struct kv *kv, const struct kv_snapshot *s, struct span key);
+/* Records that a chunk which has no row is lost. */
+void kv_bulk_put_lost(struct kv_batch *b, struct span key);
+/* Puts the chunk into state/ itself, and deletes its place. */
+void kv_bulk_put_repaired(struct kv_batch *b, struct span key, struct span chunk);
+/* Returns true if kv_bulk_new() has found a lost chunk, or a missing or truncated file. */
+bool kv_bulk_lacked_chunks(struct kv *kv);
 
 /* ---- after bodies were packed; `kv` comes from kv_bulk_new() ---- */
 
@@ -30,6 +50,10 @@ typedef int (*kv_place_fn)(void *data, struct span key, const struct bulk_place 
 /* From now on, `fn` receives the key of each chunk that a read finds damaged, on the reader's
  * thread. Call it while nothing reads. */
 void kv_bulk_watch(struct kv *kv, void (*fn)(void *data, struct span key), void *data);
+/* Implements bulk_sweep_set_doubt(). */
+void kv_bulk_set_doubt(struct kv *kv, bool has_doubt);
+/* Returns true if an erasure waits for a rebuild of state/. */
+bool kv_bulk_delays_erasure(struct kv *kv);
 /* Makes the next reads use the files, because a cached block can hide damage in its file. */
 void kv_bulk_drop_cache(struct kv *kv);
 /* Iterates over the chunks in bulk/ without reading them. Their files stay until it returns. */

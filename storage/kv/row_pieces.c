@@ -12,6 +12,8 @@ enum { ROW_HEAD_MAX_BYTES = 10 + 10 };
 /* A piece that is being filled. */
 struct filling {
 	struct row_format format;
+	row_iterate_fn iterate;
+	const void *how;
 	struct row_place *at;
 	uint8_t *out;
 	size_t bytes;
@@ -76,13 +78,27 @@ static int stream_range(const struct row_source *s, struct filling *f)
 
 	if (from.key_bytes > 0)
 		range.lo = span_of(from.key, from.key_bytes);
-	return kv_iterate(s->kv, s->snapshot, r->family, range, stream_row, f);
+	return f->iterate(f->how, r->family, range, stream_row, f);
+}
+
+static int iterate_source(const void *source, enum kv_family f, struct kv_range range, kv_row_fn fn,
+			  void *data)
+{
+	const struct row_source *s = source;
+
+	return kv_iterate(s->kv, s->snapshot, f, range, fn, data);
 }
 
 int row_pieces_next(const struct row_source *s, struct row_place *at, uint8_t *out, size_t *ret)
 {
+	return row_pieces_next_with(s, iterate_source, s, at, out, ret);
+}
+
+int row_pieces_next_with(const struct row_source *s, row_iterate_fn iterate, const void *how,
+			 struct row_place *at, uint8_t *out, size_t *ret)
+{
 	struct row_place next = *at;
-	struct filling f = { .format = s->format, .at = &next };
+	struct filling f = { .format = s->format, .iterate = iterate, .how = how, .at = &next };
 	int rc = OK;
 
 	f.out = out;

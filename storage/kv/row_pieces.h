@@ -54,6 +54,12 @@ static inline bool row_place_is_end(const struct row_place *at)
 /* Writes the next piece to `out`, which has SNAPSHOT_PIECE_BYTES, and its length to *ret. Advances
  * *at on success only. */
 int row_pieces_next(const struct row_source *s, struct row_place *at, uint8_t *out, size_t *ret);
+/* Works like kv_iterate() over the source. */
+typedef int (*row_iterate_fn)(const void *how, enum kv_family f, struct kv_range range,
+			      kv_row_fn fn, void *data);
+/* Works like row_pieces_next(), but gets the rows from `iterate`. */
+int row_pieces_next_with(const struct row_source *s, row_iterate_fn iterate, const void *how,
+			 struct row_place *at, uint8_t *out, size_t *ret);
 /* Calls `fn` for each row that the bytes complete, and keeps an incomplete row in `rest`. `fn`
  * returns OK or an error. Returns ERR_CORRUPT if the bytes are not rows of this format. */
 int row_pieces_decode(struct row_format f, struct buf *rest, struct span bytes, kv_row_fn fn,

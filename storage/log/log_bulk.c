@@ -94,8 +94,10 @@ static int found_row(void *data, struct span key, struct span value)
 	log_seq seq;
 
 	if (log_key_entry_get(key, &p, &seq) && p.v < lb->partitions &&
-	    log_row_place(value, &place))
+	    log_row_place(value, &place)) {
+		bulk_reserve(lb->bulk, place.file); /* BU3 */
 		need_add(lb, p, seq, place.file);
+	}
 	return OK;
 }
 
@@ -109,11 +111,13 @@ int log_bulk_open(struct kv *log, struct bulk *b, unsigned partitions, struct lo
 	lb->bulk = b;
 	lb->partitions = partitions;
 	lb->needs = mem_zalloc(partitions, sizeof(lb->needs[0]));
-	if (b != NULL && bulk_bytes(b) > 0)
+	if (b != NULL)
 		rc = kv_iterate(log, NULL, KV_LOG,
 				(struct kv_range){ log_key_version(&k[0], (partition_id){ 0 }),
 						   log_key_version(&k[1], end) },
 				found_row, lb);
+	if (rc == ERR_CORRUPT && bulk_bytes(b) == 0)
+		rc = OK; /* no file depends on the unreadable rows */
 	if (rc == OK)
 		*ret = lb;
 	else

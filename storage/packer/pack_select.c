@@ -70,7 +70,7 @@ static int is_large_enough(struct walk *w, const struct message_info *m)
 
 	if (rc == OK)
 		rc = shape_decode_top(buf_span(&w->shape), &w->scratch, &shape);
-	if (rc == ERR_NOT_FOUND || rc == ERR_CORRUPT)
+	if (rc == ERR_NOT_FOUND || rc == ERR_CORRUPT || rc == ERR_MISSING)
 		return 0; /* it was just deleted, or the scrubber must repair it first */
 	return rc != OK ? rc : m->size >= shape->root->header_bytes + j->settings.min_bytes;
 }

@@ -46,8 +46,10 @@ int body_verify(const struct stored_body *b, uint64_t offset, uint64_t bytes)
 {
 	struct buf last_byte = { 0 };
 	uint64_t end = offset + bytes;
-	int rc = store_is_view(b->store) ? store_body_is_cold(b->store, b->partition, b->guid) : 0;
+	int rc = store_body_is_suspect(b->store, b->guid);
 
+	if (rc == 0 && store_is_view(b->store))
+		rc = store_body_is_cold(b->store, b->partition, b->guid);
 	if (rc <= 0)
 		return rc;
 	for (rc = OK; rc == OK && offset < end;) {

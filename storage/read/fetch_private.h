@@ -22,7 +22,8 @@ struct fetch_reader {
 	struct pages_walk walk;
 	bool started;
 	bool needs_shape;
-	bool some_unavailable; /* a cold message was left out */
+	bool some_unavailable; /* a message was left out */
+	bool some_lost;        /* ... because no replica has its body */
 
 	/* What another leader had begun to answer, and is expunged by now; it comes first. */
 	struct looked_up begun;

@@ -4,8 +4,9 @@
  *
  * A message that is not in the store any more is left out before a byte of it is written; one
  * whose body cannot be read in the middle of a literal ends the reader with an error, and the
- * session has to close (C6). A cold message is verified before its first frame is handed out. If
- * its store fails, the message is left out and the last frame has the outcome UNAVAILABLE.
+ * session has to close (C6). A message that is cold or known to be damaged is verified before its
+ * first frame is handed out. If it is lost or its store fails, the message is left out and the last
+ * frame has the outcome UNAVAILABLE.
  *
  * An answer that was cut is gone on with from the position of the last frame that arrived. What
  * can change of a message stands in the piece that opens it; the parts that follow never change,
@@ -14,6 +15,7 @@
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/read/fetch_private.h"
+#include "storage/state/store_body.h"
 
 #include <assert.h>
 
@@ -30,6 +32,8 @@ static const unsigned needs_info_items = FETCH_INTERNALDATE | FETCH_ENVELOPE | F
 
 static const unsigned needs_shape_items =
 	FETCH_ENVELOPE | FETCH_BODY | FETCH_BODYSTRUCTURE | FETCH_PREVIEW;
+
+static const char lost_text[] = "Some messages are damaged and cannot be read";
 
 struct piece {
 	uint32_t uid;
@@ -147,10 +151,12 @@ static int begin_message(struct fetch_reader *f, const struct looked_up *m)
 		fetch_prefetch(f);
 	int rc = write_message(f, m);
 
-	if (f->r.has_view && rc == OK && f->open)
+	if (rc == OK && f->open &&
+	    (f->r.has_view || store_body_is_suspect(f->r.store, m->info.guid)))
 		rc = fetch_verify_rest(f, m);
-	if (rc != ERR_UNAVAILABLE)
+	if (rc != ERR_UNAVAILABLE && rc != ERR_MISSING)
 		return rc;
+	f->some_lost = f->some_lost || rc == ERR_MISSING;
 	f->late = clock_boot_ms() >= f->until; /* such messages never fill a frame */
 	header_filter_finish(&f->filter);
 	g_array_set_size(f->pieces, f->pieces->len - 1);
@@ -259,6 +265,12 @@ static int next_frame(struct fetch_reader *f, Tm__ReadFrame *frame)
 			f->r.some_gone = true;
 			continue;
 		}
+		if (rc == ERR_MISSING && f->from == NULL) {
+			done_with_current(f);
+			f->some_unavailable = f->some_lost = true;
+			rc = OK;
+			continue;
+		}
 		if (rc == OK && f->from != NULL)
 			rc = fetch_reopen_part(f, m);
 		if (rc == OK)
@@ -279,7 +291,7 @@ static int next_frame(struct fetch_reader *f, Tm__ReadFrame *frame)
 	frame->end = m == NULL;
 	if (f->some_unavailable && frame->end) {
 		frame->outcome = TM__OUTCOME__UNAVAILABLE;
-		frame->text = (char *)(uintptr_t)COLD_UNAVAILABLE_TEXT;
+		frame->text = (char *)(uintptr_t)(f->some_lost ? lost_text : COLD_UNAVAILABLE_TEXT);
 	}
 	return m != NULL;
 }

@@ -544,7 +544,12 @@ int search_matcher_test(struct search_matcher *m, const struct search_context *c
 			const struct page_entry *e, const struct message_info *info, bool *ret)
 {
 	look_at(m, c, e, info);
-	return test_node(m, &m->root, ret);
+	int rc = test_node(m, &m->root, ret);
+
+	if (rc != ERR_MISSING)
+		return rc;
+	*ret = false; /* the result depends on a lost body */
+	return OK;
 }
 
 /* ---- how good a match is ---- */

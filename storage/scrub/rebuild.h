@@ -16,6 +16,15 @@
 #include "storage/kv/kv_file.h"
 #include "storage/scrub/repair_peers.h"
 
+/* Allows a rebuild to mark chunks as lost that no reachable replica has. It does so if all other
+ * nodes that may have a chunk have responded, and otherwise only if it is overdue. */
+struct rebuild_losses {
+	bool is_overdue;
+
+	uint64_t chunks;   /* that the new store lacks */
+	bool is_postponed; /* the rebuild has failed at a chunk that it may give up when overdue */
+};
+
 struct rebuild_options {
 	struct db *db;
 	const struct repair_peers *peers; /* NULL: there are no other replicas */
@@ -24,7 +33,8 @@ struct rebuild_options {
 	bool (*sleep)(void *data, unsigned milliseconds);
 	/* Verifies the files of the new store. It may be NULL. Its argument is pacer.data. */
 	int (*verify)(void *data, struct kv *rebuilt);
-	uint64_t *fetched_rows; /* counts the rows that other replicas have sent */
+	uint64_t *fetched_rows;        /* counts the rows that other replicas have sent */
+	struct rebuild_losses *losses; /* NULL: no chunk may be lost */
 };
 
 /* Returns OK if state/ has been replaced. After an error, state/ is unchanged. ERR_MISSING means

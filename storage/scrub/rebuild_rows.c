@@ -9,13 +9,14 @@
  *   RB2  Bodies never change, so they may also come from a later source. The entries in between add
  *        or delete exactly the bodies in which the two differ, and the log replays those entries.
  *        This excludes a source with packs, because the records of packs read the bodies.
- *   RB3  The local log continues the base without a gap, so no acknowledged change is lost. */
+ *   RB3  The local log continues the base without a gap, so no acknowledged change is lost.
+ *   RB4  A chunk is given up only after all bases have failed without that. */
 #include "storage/base/err.h"
 #include "storage/base/mistakes.h"
 #include "storage/kv/kv_bulk.h"
 #include "storage/log/log_repair.h"
 #include "storage/log/marks.h"
-#include "storage/scrub/rebuild.h"
+#include "storage/scrub/rebuild_salvage.h"
 #include "storage/state/catch_up.h"
 #include "storage/state/flusher_replace.h"
 #include "storage/state/generation.h"
@@ -53,6 +54,10 @@ struct row_copy {
 	bool at_end;            /* of the family */
 	struct kv_batch *batch; /* NULL while the rows are read back */
 	struct row_sum rows;
+
+	bool lacks_chunk; /* a base has failed at a chunk that may be given up */
+	bool may_lose;    /* RB4 */
+	uint64_t lost;    /* chunks, with the current base */
 };
 
 /* ---- sources ---- */
@@ -282,6 +287,41 @@ static bool read_next_rows(struct row_copy *c, log_seq base)
 	}
 }
 
+/* Takes the next chunk on its own. Returns ERR_MISSING if the copy cannot continue. */
+static int salvage_next_chunk(struct row_copy *c, log_seq base)
+{
+	struct rebuild_losses *losses = c->o->losses;
+	const struct chunk_salvage salvage = {
+		.o = c->o,
+		.rebuilt = { c->to, NULL, c->p },
+		.local = c->snapshot,
+		.local_is_base = c->snapshot != NULL && c->sources[0].seq.v == base.v,
+		.put_row = copy_row,
+		.put_place = copy_place,
+		.data = c,
+	};
+	struct buf key = { 0 };
+
+	if (c->family != KV_BODY || losses == NULL)
+		return ERR_MISSING;
+	buf_put_span(&key, buf_span(&c->next));
+	int rc = rebuild_salvage_chunk(&salvage, &key);
+	bool is_lost = rc == SALVAGE_NO_COPY || (rc == SALVAGE_UNCERTAIN && losses->is_overdue);
+
+	c->lacks_chunk = c->lacks_chunk || is_lost;
+	if (is_lost && c->may_lose) {
+		(void)copy_place(c, buf_span(&key), &BULK_PLACE_LOST);
+		c->lost++;
+	} else if (is_lost || rc == SALVAGE_UNCERTAIN) {
+		losses->is_postponed = losses->is_postponed || !is_lost;
+		rc = ERR_MISSING;
+	}
+	kv_key_above(&c->next, buf_span(&key));
+	c->at_end = rc == SALVAGE_END;
+	buf_free(&key);
+	return rc < 0 ? rc : OK;
+}
+
 /* ---- all rows ---- */
 
 /* Copies all rows if there is a batch, and otherwise reads them back from `written`. */
@@ -300,8 +340,9 @@ static int pass_over_rows(struct row_copy *c, log_seq base, const struct kv_snap
 				rc = c->at_end || c->rows.bytes > 0 ? OK : ERR_IO;
 			} else {
 				kv_batch_clear(c->batch);
-				rc = read_next_rows(c, base) ? kv_write(c->to, c->batch, false)
-							     : ERR_MISSING;
+				rc = read_next_rows(c, base) ? OK : salvage_next_chunk(c, base);
+				if (rc == OK)
+					rc = kv_write(c->to, c->batch, false);
 			}
 			if (rc == OK && !c->o->pacer.step(c->o->pacer.data, c->rows.bytes))
 				rc = ERR_CLOSED;
@@ -356,6 +397,7 @@ static int rebuild_from_base(struct row_copy *c, log_seq base)
 
 	if (!log_continues(c, base))
 		return ERR_MISSING;
+	c->lost = 0;
 	int rc = base.v == 0 ? OK : copy_and_read_back(c, base);
 
 	(void)flusher_position(db->flusher, c->p.partition, &flushed);
@@ -415,6 +457,11 @@ int rebuild_partition(const struct rebuild_options *o, struct kv *to, partition_
 
 	if (rc == ERR_MISSING && o->peers != NULL)
 		rc = pause_partition(&c) ? rebuild_from_sources(&c) : ERR_CLOSED;
+	c.may_lose = true;
+	if (rc == ERR_MISSING && c.lacks_chunk)
+		rc = rebuild_from_sources(&c);
+	if (rc == OK && c.lost > 0)
+		o->losses->chunks += c.lost;
 	buf_free(&c.next);
 	return rc;
 }

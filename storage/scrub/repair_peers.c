@@ -93,3 +93,16 @@ int repair_fetch_chunk(const struct repair_peers *peers, _Atomic uint32_t *silen
 	}
 	return rc;
 }
+
+int repair_search_chunk(const struct repair_peers *peers, struct span key, struct buf *ret,
+			bool *ret_asked_all)
+{
+	_Atomic uint32_t silent_node = 0;
+	struct key_parts parts;
+	bool reaches_all = peers != NULL && peers->reaches_all != NULL && key_get(key, &parts) &&
+			   peers->reaches_all(peers->data, parts.p.partition);
+	int rc = repair_fetch_chunk(peers, &silent_node, key, ret);
+
+	*ret_asked_all = rc == ERR_MISSING && reaches_all && silent_node == 0;
+	return rc;
+}

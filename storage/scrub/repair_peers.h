@@ -17,6 +17,8 @@ struct repair_peers {
 	bool (*is_enabled)(void *data);
 	/* Lists the other reachable nodes that may hold the partition, and returns their count. */
 	unsigned (*replicas)(void *data, partition_id p, uint32_t ret[static REPAIR_REPLICAS_MAX]);
+	/* Returns true if no node that may hold the partition is unreachable. May be NULL. */
+	bool (*reaches_all)(void *data, partition_id p);
 	/* Lists all other reachable nodes, and returns their count. */
 	unsigned (*nodes)(void *data, uint32_t ret[static REPAIR_NODES_MAX]);
 	/* Sends an encoded request and waits for the encoded response. Returns OK, ERR_TIMED_OUT or
@@ -44,5 +46,9 @@ bool repair_ask(const struct repair_peers *peers, uint32_t node, const Tm__Repai
  * a read of many chunks waits for its timeout only once. */
 int repair_fetch_chunk(const struct repair_peers *peers, _Atomic uint32_t *silent_node,
 		       struct span key, struct buf *ret);
+/* Works like repair_fetch_chunk(). After ERR_MISSING, *ret_asked_all is true if every node that
+ * may have the chunk has responded. */
+int repair_search_chunk(const struct repair_peers *peers, struct span key, struct buf *ret,
+			bool *ret_asked_all);
 
 #endif

@@ -3,14 +3,13 @@
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
 #include "storage/base/logfmt.h"
-#include "storage/kv/kv_bulk.h"
 #include "storage/log/log_repair.h"
 #include "storage/scrub/scrub_private.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { STEP_CHUNKS = 8, LOG_SLICE_BYTES = 1 << 20, LOG_POLL_MILLISECONDS = 10 };
+enum { LOG_SLICE_BYTES = 1 << 20, LOG_POLL_MILLISECONDS = 10 };
 enum { RETRY_MILLISECONDS = 1000 };
 
 /* ---- files ---- */
@@ -85,74 +84,6 @@ static int verify_next_file(struct scrubber *s, struct scrub_cursor *c)
 	}
 	c->file = s->files[i].number + 1;
 	c->bytes += s->files[i].bytes;
-	return OK;
-}
-
-/* ---- bulk/ ---- */
-
-struct chunk_step {
-	struct scrubber *scrubber;
-	struct scrub_cursor *cursor;
-	unsigned chunks;
-	size_t bytes;
-};
-
-static int verify_chunk(void *data, struct span key, const struct bulk_place *place)
-{
-	struct chunk_step *step = data;
-	struct scrub_cursor *c = step->cursor;
-
-	if (key.bytes >= SCRUB_KEY_BYTES)
-		return ERR_CORRUPT;
-	int rc = bulk_verify(step->scrubber->o.db->bulk, place);
-	if (rc == ERR_NO_MEMORY)
-		return rc;
-	if (rc < 0) {
-		struct damage d = { .area = SCRUB_BULK, .key_bytes = key.bytes };
-
-		memcpy(d.key, key.at, key.bytes);
-		(void)snprintf(d.file, sizeof(d.file), "%08u.bulk", place->file);
-		scrub_damage_add(step->scrubber, d);
-	}
-	memcpy(c->key, key.at, key.bytes);
-	c->key[key.bytes] = 0;
-	c->key_bytes = key.bytes + 1;
-	step->bytes += place->bytes;
-	return ++step->chunks == STEP_CHUNKS;
-}
-
-/* Only the rows of state/ have the checksums, so the chunks are read in the order of their keys.
- * Returns 1 after the last chunk. */
-static int verify_next_chunks(struct scrubber *s, struct scrub_cursor *c)
-{
-	struct chunk_step step = { .scrubber = s, .cursor = c };
-	struct scrub_cursor from = *c;
-	struct kv_pacer pacer = scrub_pacer(s);
-	uint8_t end[2];
-
-	from.key_bytes = MAX(from.key_bytes, sizeof(end));
-	unsigned partition = be16_get(from.key);
-	if (partition >= s->o.db->identity.partitions)
-		return 1;
-	be16_put(end, (uint16_t)(partition + 1));
-	int rc = kv_bulk_places(
-		s->o.db->state_kv,
-		(struct kv_range){ span_of(from.key, from.key_bytes), span_of(end, sizeof(end)) },
-		verify_chunk, &step);
-
-	c->bytes += step.bytes;
-	if (rc == ERR_NO_MEMORY)
-		return rc;
-	if (rc < 0) { /* state/ is damaged */
-		pthread_mutex_lock(&s->lock);
-		s->has_gaps = true;
-		pthread_mutex_unlock(&s->lock);
-	}
-	if (step.chunks < STEP_CHUNKS) {
-		memcpy(c->key, end, sizeof(end));
-		c->key_bytes = sizeof(end);
-	}
-	(void)pacer.step(pacer.data, step.bytes);
 	return OK;
 }
 
@@ -256,7 +187,7 @@ void scrub_pass_step(struct scrubber *s)
 	pthread_mutex_lock(&s->lock);
 	s->total_bytes = total;
 	pthread_mutex_unlock(&s->lock);
-	int rc = c.area == SCRUB_BULK ? verify_next_chunks(s, &c) : verify_next_file(s, &c);
+	int rc = c.area == SCRUB_BULK ? scrub_verify_next_bodies(s, &c) : verify_next_file(s, &c);
 
 	if (rc == 1 && c.area == SCRUB_LOG)
 		rc = verify_rest_of_log(s);
@@ -268,6 +199,7 @@ void scrub_pass_step(struct scrubber *s)
 	s->cursor = c;
 	if (c.area == SCRUB_AREAS) {
 		s->finished = clock_real_seconds();
+		s->is_complete = !s->has_gaps;
 		s->dirty = true;
 	}
 	pthread_mutex_unlock(&s->lock);

@@ -2,7 +2,9 @@
  *
  *	scrubber.c      the thread: what to do next, and how fast
  *	scrub_pass.c    verifies one piece of the data after the other
+ *	scrub_bodies.c  the part of a pass that covers bodies
  *	scrub_repair.c  repairs each area
+ *	scrub_chunks.c  repairs single chunks
  *	scrub_survey.c  finds the messages that damage has made unreadable
  *	scrub_record.c  the known damage and the progress, in memory and in DIR/scrub */
 #ifndef STORAGE_SCRUB_SCRUB_PRIVATE_H
@@ -20,7 +22,7 @@ enum scrub_area { SCRUB_STATE, SCRUB_BULK, SCRUB_LOG, SCRUB_WORDS, SCRUB_AREAS }
 /* Returns the name of the area's directory. */
 const char *scrub_area_name(enum scrub_area area);
 
-/* A damaged file, or a damaged chunk in bulk/. */
+/* A damaged file, or a chunk that is damaged in bulk/ or lost. */
 struct damage {
 	enum scrub_area area;
 	char file[KV_FILE_NAME_BYTES]; /* empty if the read that failed does not know the file */
@@ -59,13 +61,15 @@ struct scrubber {
 	_Atomic unsigned row_replacers; /* SC3 */
 	_Atomic uint32_t silent_node;   /* for repair_fetch_chunk() */
 	_Atomic uint64_t verified_bytes, found, repaired, repairs;
+	_Atomic uint64_t changes; /* of the list of damage, and requests for a pass */
 
 	/* Under `lock`, which is not held during I/O. Only the thread changes the second group. */
 	pthread_mutex_t lock;
 	pthread_cond_t changed;
 	struct scrub_limits limits;
-	GArray *damage; /* struct damage */
-	bool has_gaps;  /* the pass has skipped data, or some damage did not fit into the list */
+	GArray *damage;   /* struct damage */
+	bool has_gaps;    /* the pass has skipped data, or some damage did not fit into the list */
+	bool is_complete; /* the last pass has ended without gaps */
 	bool start_requested;
 	bool on_request; /* the pass and the repairs of scrubber_run_now() are in progress */
 	bool dirty;      /* the file must be written now */
@@ -84,7 +88,10 @@ struct scrubber {
 	struct kv_file *files; /* of the cursor's area, listed when the pass entered it */
 	size_t file_count;
 	bool is_started, pass_is_due, survey_is_due;
-	bool unlimited; /* the current work ignores the limits, and does not give way */
+	uint64_t surveyed_changes; /* `changes` before the last survey */
+	bool awaits_intact_copy;   /* the last rebuild failed only because of bodies */
+	bool has_hurried;          /* an erasure has made the next rebuild due */
+	bool unlimited;            /* the current work ignores the limits, and does not give way */
 	struct thread_pace pace;
 	uint64_t paced_ns, paced_cpu_ns, paced_bytes;
 };
@@ -112,24 +119,48 @@ int scrub_verify_log(struct scrubber *s, partition_id p);
 /* Waits for the result of a job of log_repair.h. */
 int scrub_await_log(struct scrubber *s);
 
+/* ---- scrub_bodies.c ---- */
+
+/* Verifies the next few chunks or bodies, and advances *c. Returns 1 after the last one. */
+int scrub_verify_next_bodies(struct scrubber *s, struct scrub_cursor *c);
+/* Lists the chunks that have BULK_PLACE_LOST, or whose file is missing or too short. */
+void scrub_report_missing_chunks(struct scrubber *s);
+
+/* ---- scrub_chunks.c ---- */
+
+/* `place` is NULL if it is not known. */
+struct damage scrub_chunk_damage(struct span key, const struct bulk_place *place);
+/* Repairs the chunks in an array of struct damage, and removes them from the list. Returns OK,
+ * ERR_MISSING if one is lost, or another error. */
+int scrub_repair_chunks(struct scrubber *s, const GArray *damage);
+
 /* ---- scrub_repair.c ---- */
 
+/* Returns the time until a rebuild of state/ may give up bodies of which a copy could turn up. */
+uint64_t scrub_patience_ms(struct scrubber *s);
 /* Returns OK if the area has no damage left, ERR_BUSY if the repair has to wait for another node,
  * or another error. *ret_obstacle is then a constant text for the operator. */
 int scrub_repair(struct scrubber *s, enum scrub_area area, const char **ret_obstacle);
 
 /* ---- scrub_survey.c ---- */
 
-/* Replaces s->affected. Returns OK or ERR_CLOSED. */
+/* Replaces s->affected. Returns OK, or the error of body_survey_run(). */
 int scrub_survey(struct scrubber *s);
 
 /* ---- scrub_record.c; these take the lock ---- */
 
 void scrub_record_load(struct scrubber *s);
 void scrub_record_save(struct scrubber *s);
-/* Does nothing if the damage is already known. Thread: any. */
-void scrub_damage_add(struct scrubber *s, struct damage d);
+/* Does nothing if the damage is already known. Returns false if the list is full. Thread: any. */
+bool scrub_damage_add(struct scrubber *s, struct damage d);
+/* Removes damage that was repaired (SC4). */
 void scrub_damage_remove(struct scrubber *s, const struct damage *d);
+/* Removes damage whose data is gone. */
+void scrub_damage_forget(struct scrubber *s, const struct damage *d);
+/* Records that the pass has skipped data. */
+void scrub_note_gap(struct scrubber *s);
+/* Returns true if known damage may affect the body. `scrubber` is one. Thread: any. */
+bool scrub_suspects(void *scrubber, guid body);
 /* Returns a copy of the area's damage, which the caller frees with g_array_unref(). */
 GArray *scrub_damage_in(struct scrubber *s, enum scrub_area area);
 size_t scrub_damage_count(struct scrubber *s, enum scrub_area area);

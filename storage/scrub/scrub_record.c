@@ -5,6 +5,7 @@
 #include "storage/base/file.h"
 #include "storage/base/hex.h"
 #include "storage/base/logfmt.h"
+#include "storage/kv/kv_bulk.h"
 #include "storage/scrub/scrub_private.h"
 
 #include <stdio.h>
@@ -46,13 +47,23 @@ static size_t count_in_area(const struct scrubber *s, enum scrub_area area)
 	return count;
 }
 
-void scrub_damage_add(struct scrubber *s, struct damage d)
+/* The caller holds the lock. */
+static void publish_damage(struct scrubber *s)
+{
+	kv_bulk_set_doubt(s->o.db->state_kv, count_in_area(s, SCRUB_STATE) > 0);
+	atomic_fetch_add(&s->changes, 1);
+}
+
+bool scrub_damage_add(struct scrubber *s, struct damage d)
 {
 	d.since = clock_real_seconds();
 	pthread_mutex_lock(&s->lock);
-	bool is_new = damage_index(s, &d) == s->damage->len;
+	guint known = damage_index(s, &d);
+	bool is_new = known == s->damage->len;
 	guint unnamed = damage_index(s, &(struct damage){ .area = d.area });
 
+	if (!is_new && d.file[0] != '\0') /* a read does not know the file of a chunk */
+		memcpy(g_array_index(s->damage, struct damage, known).file, d.file, sizeof(d.file));
 	if (is_new && d.area != SCRUB_BULK && unnamed < s->damage->len) {
 		/* It is probably what an earlier read has met. */
 		memcpy(g_array_index(s->damage, struct damage, unnamed).file, d.file,
@@ -60,7 +71,9 @@ void scrub_damage_add(struct scrubber *s, struct damage d)
 		s->dirty = true;
 		is_new = false;
 	}
-	if (is_new && count_in_area(s, d.area) == SCRUB_DAMAGE_MAX) {
+	bool fits = !is_new || count_in_area(s, d.area) < SCRUB_DAMAGE_MAX;
+
+	if (!fits) {
 		s->has_gaps = true;
 		is_new = false;
 	}
@@ -68,6 +81,7 @@ void scrub_damage_add(struct scrubber *s, struct damage d)
 		g_array_append_val(s->damage, d);
 		s->dirty = s->attempts[d.area].has_new_damage = true;
 		atomic_fetch_add(&s->found, 1);
+		publish_damage(s);
 		atomic_store(&s->has_news, true);
 		pthread_cond_broadcast(&s->changed);
 	}
@@ -75,9 +89,10 @@ void scrub_damage_add(struct scrubber *s, struct damage d)
 	if (is_new)
 		log_error("damaged data found", LOG_STR("directory", scrub_area_name(d.area)),
 			  d.file[0] == '\0' ? LOG_END : LOG_STR("file", d.file));
+	return fits;
 }
 
-void scrub_damage_remove(struct scrubber *s, const struct damage *d)
+void scrub_damage_forget(struct scrubber *s, const struct damage *d)
 {
 	pthread_mutex_lock(&s->lock);
 	guint i = damage_index(s, d);
@@ -86,12 +101,44 @@ void scrub_damage_remove(struct scrubber *s, const struct damage *d)
 		g_array_remove_index(s->damage, i);
 	s->dirty = true;
 	s->repaired_ms = clock_boot_ms();
+	publish_damage(s);
 	pthread_mutex_unlock(&s->lock);
-	atomic_fetch_add(&s->repaired, 1);
 	if (d->area == SCRUB_STATE || d->area == SCRUB_BULK)
 		atomic_fetch_add(&s->repairs, 1);
+}
+
+void scrub_damage_remove(struct scrubber *s, const struct damage *d)
+{
+	scrub_damage_forget(s, d);
+	atomic_fetch_add(&s->repaired, 1);
 	log_info("damaged data repaired", LOG_STR("directory", scrub_area_name(d->area)),
 		 d->file[0] == '\0' ? LOG_END : LOG_STR("file", d->file));
+}
+
+void scrub_note_gap(struct scrubber *s)
+{
+	pthread_mutex_lock(&s->lock);
+	s->has_gaps = true;
+	pthread_mutex_unlock(&s->lock);
+}
+
+bool scrub_suspects(void *scrubber, guid body)
+{
+	enum { BODY_ID_OFFSET = KEY_GENERATION_BYTES + 1 };
+	struct scrubber *s = scrubber;
+
+	pthread_mutex_lock(&s->lock);
+	bool suspects = s->damage->len >= SCRUB_DAMAGE_MAX;
+
+	for (guint i = 0; !suspects && i < s->damage->len; i++) {
+		const struct damage *d = &g_array_index(s->damage, struct damage, i);
+
+		suspects = d->area == SCRUB_STATE ||
+			   (d->area == SCRUB_BULK &&
+			    memcmp(d->key + BODY_ID_OFFSET, body.b, sizeof(body.b)) == 0);
+	}
+	pthread_mutex_unlock(&s->lock);
+	return suspects;
 }
 
 GArray *scrub_damage_in(struct scrubber *s, enum scrub_area area)
@@ -235,7 +282,9 @@ void scrub_record_load(struct scrubber *s)
 		s->cursor.key_bytes = key_from_text(key, s->cursor.key);
 		for (size_t i = 0; i < json_array_size(damage); i++)
 			damage_from_json(s, json_array_get(damage, i));
+		s->is_complete = finished > 0 && !gaps;
 	}
+	publish_damage(s);
 	json_decref(record);
 }
 
@@ -247,17 +296,17 @@ json_t *scrubber_report(struct scrubber *s)
 	const char *state = atomic_load(&s->rebuilding)    ? "rebuilding"
 			    : s->cursor.area < SCRUB_AREAS ? "verifying"
 							   : "idle";
-	json_t *report =
-		json_pack("{s:I,s:s,s:b,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:o,s:I,s:o,s:I}", "node",
-			  (json_int_t)s->o.db->identity.node, "state", state, "requested",
-			  s->on_request, "period", (json_int_t)(s->limits.period_ms / 1000),
-			  "started", (json_int_t)s->started, "finished", (json_int_t)s->finished,
-			  "verified", (json_int_t)s->cursor.bytes, "total",
-			  (json_int_t)s->total_bytes, "found", (json_int_t)atomic_load(&s->found),
-			  "repaired", (json_int_t)atomic_load(&s->repaired), "damage",
-			  damage_to_json(s, true), "affected_count", (json_int_t)s->affected_count,
-			  "affected", json_deep_copy(s->affected), "stopped",
-			  (json_int_t)atomic_load(s->o.stopped_partitions));
+	json_t *report = json_pack(
+		"{s:I,s:s,s:b,s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:o,s:I,s:o,s:I,s:b}", "node",
+		(json_int_t)s->o.db->identity.node, "state", state, "requested", s->on_request,
+		"period", (json_int_t)(s->limits.period_ms / 1000), "started",
+		(json_int_t)s->started, "finished", (json_int_t)s->finished, "verified",
+		(json_int_t)s->cursor.bytes, "total", (json_int_t)s->total_bytes, "found",
+		(json_int_t)atomic_load(&s->found), "repaired",
+		(json_int_t)atomic_load(&s->repaired), "damage", damage_to_json(s, true),
+		"affected_count", (json_int_t)s->affected_count, "affected",
+		json_deep_copy(s->affected), "stopped",
+		(json_int_t)atomic_load(s->o.stopped_partitions), "complete", s->is_complete);
 	pthread_mutex_unlock(&s->lock);
 	return report;
 }

@@ -1,6 +1,7 @@
 /* scrub_repair.c: repairs the known damage of one area. Each repair first checks whether the damage
  * still exists, because a compaction or a deletion may have removed the data meanwhile. */
 #include "storage/base/clock.h"
+#include "storage/base/crash_point.h"
 #include "storage/base/err.h"
 #include "storage/base/logfmt.h"
 #include "storage/kv/kv_bulk.h"
@@ -10,9 +11,11 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 
 enum { POLL_MILLISECONDS = 20, TRUNCATION_POLL_MILLISECONDS = 250 };
 enum { WAIT_MILLISECONDS = 10 * 1000 }; /* for another thread */
+enum { PATIENCE_SECONDS = 3600 };       /* for a replica to return, or a file to be put back */
 
 /* Removes the damaged files from the list that are intact now, or are no longer needed. */
 static int forget_obsolete_damage(struct scrubber *s, enum scrub_area area)
@@ -48,59 +51,13 @@ static void forget_all_damage(struct scrubber *s, enum scrub_area area)
 
 /* ---- bulk/ ---- */
 
-struct chunk_lookup {
-	struct bulk_place place;
-	bool found;
-};
-
-static int take_chunk_place(void *data, struct span key, const struct bulk_place *place)
-{
-	(void)key;
-	*(struct chunk_lookup *)data = (struct chunk_lookup){ *place, true };
-	return 1;
-}
-
-static int repair_chunk(struct scrubber *s, const struct damage *d)
-{
-	struct db *db = s->o.db;
-	struct span key = span_of(d->key, d->key_bytes);
-	struct chunk_lookup chunk = { .found = false };
-	struct buf end = { 0 }, copy = { 0 };
-	struct bulk_reader reader;
-
-	kv_key_above(&end, key);
-	bulk_enter(db->bulk, &reader);
-	int rc = kv_bulk_places(db->state_kv, (struct kv_range){ key, buf_span(&end) },
-				take_chunk_place, &chunk);
-	if (rc == OK && chunk.found && bulk_verify(db->bulk, &chunk.place) < 0) {
-		rc = repair_fetch_chunk(s->o.peers, &s->silent_node, key, &copy);
-		if (rc == OK)
-			rc = bulk_repair(db->bulk, &chunk.place, buf_span(&copy)); /* SC1 */
-		if (rc == OK)
-			rc = bulk_verify(db->bulk, &chunk.place);
-	}
-	bulk_leave(db->bulk, &reader);
-	buf_free(&end);
-	buf_free(&copy);
-	return rc;
-}
-
 static int repair_bulk(struct scrubber *s)
 {
 	GArray *damage = scrub_damage_in(s, SCRUB_BULK);
-	int result = OK;
+	int rc = scrub_repair_chunks(s, damage);
 
-	for (guint i = 0; i < damage->len && result != ERR_CLOSED; i++) {
-		const struct damage *d = &g_array_index(damage, struct damage, i);
-		int rc = atomic_load(&s->stopping) ? ERR_CLOSED : repair_chunk(s, d);
-
-		if (rc == OK)
-			scrub_damage_remove(s, d);
-		else
-			result = rc;
-	}
 	g_array_unref(damage);
-	return result;
+	return rc;
 }
 
 /* ---- log/ ---- */
@@ -249,10 +206,62 @@ static int verify_rebuilt(void *data, struct kv *rebuilt)
 	return rc == ERR_CORRUPT ? ERR_IO : rc;
 }
 
+/* The bodies of such a table are intact in the blob files, and come back with the table. */
+static bool lacks_table_file(struct scrubber *s)
+{
+	struct kv_file *files;
+	size_t count = scrub_list_files(s, SCRUB_STATE, &files);
+	char path[PATH_MAX];
+	bool lacks = false;
+	struct stat st;
+
+	for (size_t i = 0; !lacks && i < count; i++) {
+		(void)snprintf(path, sizeof(path), "%s/state/%s", s->dir, files[i].name);
+		lacks = files[i].kind == KV_FILE_TABLE &&
+			(stat(path, &st) < 0 || (uint64_t)st.st_size < files[i].bytes);
+	}
+	free(files);
+	return lacks;
+}
+
+uint64_t scrub_patience_ms(struct scrubber *s)
+{
+	int64_t patience =
+		(int64_t)TEST_BOUND("TIDEMARK_REBUILD_PATIENCE_SECONDS", PATIENCE_SECONDS);
+	int64_t now = clock_real_seconds(), since = now;
+	GArray *damage = scrub_damage_in(s, SCRUB_STATE);
+
+	for (guint i = 0; i < damage->len; i++)
+		since = MIN(since, g_array_index(damage, struct damage, i).since);
+	g_array_unref(damage);
+	if (kv_bulk_delays_erasure(s->o.db->state_kv) && !lacks_table_file(s))
+		return 0;
+	return (uint64_t)MAX(since + patience - now, 0) * 1000;
+}
+
+/* The chunks that the rebuild has given up take the place of the damage in state/ (SC4). */
+static void record_rebuild(struct scrubber *s, const struct rebuild_losses *losses)
+{
+	if (losses->chunks == 0) {
+		forget_all_damage(s, SCRUB_STATE);
+		return;
+	}
+	GArray *damage = scrub_damage_in(s, SCRUB_STATE);
+
+	log_error("the rebuilt message store lacks parts of messages; the old store is kept aside",
+		  LOG_U64("chunks", losses->chunks));
+	scrub_report_missing_chunks(s);
+	for (guint i = 0; i < damage->len; i++)
+		scrub_damage_forget(s, &g_array_index(damage, struct damage, i));
+	g_array_unref(damage);
+}
+
 static int rebuild_in_turn(struct scrubber *s)
 {
 	uint64_t fetched_rows = 0;
+	struct rebuild_losses losses = { .is_overdue = scrub_patience_ms(s) == 0 };
 	const struct rebuild_options o = { .fetched_rows = &fetched_rows,
+					   .losses = &losses,
 					   .db = s->o.db,
 					   .peers = s->o.peers,
 					   .pacer = { rebuild_step, s },
@@ -267,6 +276,7 @@ static int rebuild_in_turn(struct scrubber *s)
 	log_info("rebuilding the message store");
 	int rc = rebuild_state(&o);
 
+	s->awaits_intact_copy = rc == ERR_MISSING && losses.is_postponed;
 	if (rc == ERR_CLOSED && !atomic_load(&s->stopping))
 		rc = ERR_NO_SPACE;
 	if (rc < 0) {
@@ -274,7 +284,7 @@ static int rebuild_in_turn(struct scrubber *s)
 		return rc;
 	}
 	log_info("message store rebuilt", LOG_U64("fetched_rows", fetched_rows));
-	forget_all_damage(s, SCRUB_STATE);
+	record_rebuild(s, &losses);
 	if (s->cursor.area == SCRUB_STATE) { /* the new files have just been verified */
 		g_clear_pointer(&s->files, free);
 		pthread_mutex_lock(&s->lock);
@@ -303,12 +313,13 @@ static int repair_state(struct scrubber *s, bool is_first_attempt)
 
 /* ---- any area ---- */
 
-static const char *obstacle_text(const struct scrubber *s, int rc)
+static const char *obstacle_text(const struct scrubber *s, enum scrub_area area, int rc)
 {
 	bool is_standalone = s->o.peers == NULL;
 
 	if (rc == ERR_BUSY)
-		return "another node is rebuilding its message store";
+		return area == SCRUB_BULK ? "a snapshot is being installed"
+					  : "another node is rebuilding its message store";
 	if (rc == ERR_TIMED_OUT)
 		return "the data is still in use";
 	if (rc == ERR_NO_SPACE)
@@ -328,6 +339,6 @@ int scrub_repair(struct scrubber *s, enum scrub_area area, const char **ret_obst
 		 : area == SCRUB_LOG  ? repair_log(s)
 				      : repair_words(s);
 
-	*ret_obstacle = rc == OK ? NULL : obstacle_text(s, rc);
+	*ret_obstacle = rc == OK ? NULL : obstacle_text(s, area, rc);
 	return rc;
 }

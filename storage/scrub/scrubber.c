@@ -5,6 +5,7 @@
 #include "storage/base/mem.h"
 #include "storage/kv/kv_bulk.h"
 #include "storage/scrub/scrub_private.h"
+#include "storage/state/store_body.h"
 
 #include <time.h>
 
@@ -14,6 +15,8 @@ enum { CONNECT_MILLISECONDS = 2000 };      /* after a start, until the other nod
 enum { RESTART_MILLISECONDS = 10 * 1000 }; /* after a repair, until stopped replicas run */
 enum { SLOWEST_BYTES_PER_SECOND = 1 << 20, PACE_BYTES = 64 * 1024, PACE_STEP_BYTES = 1024 };
 enum { RETRY_MILLISECONDS = 1000, RETRY_MAX_MILLISECONDS = 6 * 3600 * 1000 };
+/* Lost chunks are cheap to retry, and come back soon after a copy has appeared. */
+enum { LOST_RETRY_MILLISECONDS = 4000, LOST_RETRY_EACH_MILLISECONDS = 200 };
 /* After so many failures in a row, a repair is not expected to succeed soon. */
 enum { STANDALONE_FAILURES = 1, CLUSTER_FAILURES = 3 };
 
@@ -123,6 +126,16 @@ static bool has_given_up(const struct scrubber *s, enum scrub_area area)
 	return s->attempts[area].failures >= (is_final ? STANDALONE_FAILURES : CLUSTER_FAILURES);
 }
 
+static uint64_t longest_retry_ms(struct scrubber *s, enum scrub_area area)
+{
+	if (area == SCRUB_BULK)
+		return LOST_RETRY_MILLISECONDS +
+		       LOST_RETRY_EACH_MILLISECONDS * scrub_damage_count(s, SCRUB_BULK);
+	if (area == SCRUB_STATE && s->awaits_intact_copy)
+		return scrub_patience_ms(s) + RETRY_MILLISECONDS;
+	return RETRY_MAX_MILLISECONDS;
+}
+
 static void record_attempt(struct scrubber *s, enum scrub_area area, int rc, const char *obstacle)
 {
 	struct repair_attempts *a = &s->attempts[area];
@@ -130,6 +143,7 @@ static void record_attempt(struct scrubber *s, enum scrub_area area, int rc, con
 	/* Two nodes that have asked for their turn at the same time must not do so again. */
 	uint64_t delay_ms =
 		(uint64_t)g_random_int_range(RETRY_MILLISECONDS / 10, RETRY_MILLISECONDS);
+	uint64_t longest_ms = longest_retry_ms(s, area);
 
 	pthread_mutex_lock(&s->lock);
 	if (rc != ERR_BUSY && !(rc == ERR_UNSUPPORTED && gave_up))
@@ -138,10 +152,10 @@ static void record_attempt(struct scrubber *s, enum scrub_area area, int rc, con
 		delay_ms = 0;
 	else if (rc != ERR_BUSY && s->o.peers == NULL &&
 		 (rc == ERR_MISSING || rc == ERR_UNSUPPORTED))
-		delay_ms = RETRY_MAX_MILLISECONDS;
+		delay_ms = longest_ms;
 	else if (rc != ERR_BUSY && rc != ERR_UNSUPPORTED) /* these two are cheap to retry */
-		delay_ms += MIN((uint64_t)RETRY_MILLISECONDS << MIN(a->failures - 1, 20),
-				RETRY_MAX_MILLISECONDS);
+		delay_ms +=
+			MIN((uint64_t)RETRY_MILLISECONDS << MIN(a->failures - 1, 20), longest_ms);
 	a->next_ms = clock_boot_ms() + delay_ms;
 	if (!(rc == ERR_BUSY && gave_up)) /* waiting for our turn is not why we gave up */
 		a->obstacle = obstacle;
@@ -160,7 +174,6 @@ static bool attempt_due_repairs(struct scrubber *s)
 
 	for (size_t i = 0; i < G_N_ELEMENTS(order) && !atomic_load(&s->stopping); i++) {
 		enum scrub_area area = order[i];
-		bool gave_up = has_given_up(s, area);
 		const char *obstacle;
 
 		if (scrub_damage_count(s, area) == 0 || clock_boot_ms() < s->attempts[area].next_ms)
@@ -172,9 +185,8 @@ static bool attempt_due_repairs(struct scrubber *s)
 		record_attempt(s, area, rc, obstacle);
 		if (area != SCRUB_STATE && area != SCRUB_BULK)
 			continue;
-		bool is_lost = rc == ERR_MISSING || (rc < 0 && s->o.peers == NULL);
-		if ((is_lost && !gave_up && has_given_up(s, area)) ||
-		    (rc == OK && s->affected_count > 0))
+		if (s->surveyed_changes != atomic_load(&s->changes) &&
+		    (has_given_up(s, area) || (rc == OK && s->affected_count > 0)))
 			s->survey_is_due = true;
 		pthread_mutex_lock(&s->lock);
 		s->pass_is_due = s->pass_is_due || (rc == OK && s->has_gaps);
@@ -188,16 +200,22 @@ static bool attempt_due_repairs(struct scrubber *s)
 /* Takes in what other threads have reported. */
 static void take_scrub_news(struct scrubber *s)
 {
+	bool delays_erasure = kv_bulk_delays_erasure(s->o.db->state_kv);
+
 	notice_failed_reads(s);
 	pthread_mutex_lock(&s->lock);
 	bool has_news = atomic_exchange(&s->has_news, false), requested = s->start_requested;
 
+	if (delays_erasure && !s->has_hurried)
+		s->attempts[SCRUB_STATE].next_ms = 0;
+	s->has_hurried = delays_erasure;
 	s->start_requested = false;
 	for (enum scrub_area area = 0; has_news && area < SCRUB_AREAS; area++)
 		if (requested || s->attempts[area].has_new_damage)
 			s->attempts[area] = (struct repair_attempts){ 0 };
 	pthread_mutex_unlock(&s->lock);
 	if (requested) {
+		atomic_fetch_add(&s->changes, 1); /* the affected messages may have moved */
 		s->pass_is_due = false;
 		scrub_pass_begin(s);
 	}
@@ -242,7 +260,10 @@ static void scrub_turn(struct scrubber *s)
 		scrub_record_save(s);
 	set_unlimited(s, on_request);
 	if (s->survey_is_due && !(on_request && in_pass)) {
+		s->surveyed_changes = atomic_load(&s->changes);
 		s->survey_is_due = scrub_survey(s) < 0;
+		if (s->survey_is_due)
+			(void)scrub_sleep(s, RETRY_MILLISECONDS);
 	} else if (in_pass) {
 		scrub_pass_step(s);
 	} else if (s->pass_is_due || is_time_for_pass(s)) {
@@ -264,6 +285,8 @@ static void *scrubber_run(void *data)
 
 	pthread_setname_np(pthread_self(), "scrubber");
 	thread_be_patient(true);
+	if (kv_bulk_lacked_chunks(s->o.db->state_kv))
+		scrub_report_missing_chunks(s);
 	if (s->o.peers != NULL)
 		(void)scrub_sleep(s, CONNECT_MILLISECONDS);
 	begin_paced_piece(s);
@@ -278,16 +301,15 @@ static void *scrubber_run(void *data)
 
 static void on_damaged_chunk(void *data, struct span key)
 {
-	struct damage d = { .area = SCRUB_BULK, .key_bytes = MIN(key.bytes, SCRUB_KEY_BYTES) };
-
-	memcpy(d.key, key.at, d.key_bytes);
-	scrub_damage_add(data, d);
+	scrub_damage_add(data, scrub_chunk_damage(key, NULL));
 }
 
 static int fetch_for_read(void *data, struct span key, struct buf *ret)
 {
 	struct scrubber *s = data;
 
+	if (s->o.peers == NULL)
+		return ERR_MISSING;
 	return repair_fetch_chunk(s->o.peers, &s->silent_node, key, ret);
 }
 
@@ -370,8 +392,8 @@ struct scrubber *scrubber_new(const struct scrubber_options *o)
 	pthread_condattr_destroy(&attr);
 	scrub_record_load(s);
 	kv_bulk_watch(o->db->state_kv, on_damaged_chunk, s);
-	if (o->peers != NULL)
-		store_set_fallback(o->db->store, fetch_for_read, s);
+	store_set_fallback(o->db->store, fetch_for_read, s);
+	store_set_suspects(o->db->store, scrub_suspects);
 	return s;
 }
 

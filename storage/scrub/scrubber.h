@@ -1,7 +1,7 @@
 /* scrubber.h: a thread that verifies all data of a node, remembers the damage that it or a read has
  * found, and repairs it.
  *
- *	bulk/   a damaged chunk is overwritten with another replica's copy
+ *	bulk/   a damaged chunk is replaced by another replica's copy, and is lost until one exists
  *	log/    the rows that are still needed move to new segments
  *	state/  is rebuilt from its readable rows and other replicas (rebuild.h)
  *	words/  is deleted and built again
@@ -10,6 +10,7 @@
  *   SC1  Damaged data is replaced only by data that has been verified.
  *   SC2  Damage stays in the file DIR/scrub until it is repaired, or its data is no longer needed.
  *   SC3  No partition's rows are replaced by a snapshot while state/ is rebuilt.
+ *   SC4  Damage counts as repaired only if its data has been read back, or was not needed.
  *
  * Thread: any, unless a function states otherwise. */
 #ifndef STORAGE_SCRUB_SCRUBBER_H

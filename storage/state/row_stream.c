@@ -2,6 +2,7 @@
 
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
+#include "storage/kv/kv_bulk.h"
 #include "storage/state/generation.h"
 
 static const struct row_format state_format = { KEY_GENERATION_BYTES,
@@ -9,8 +10,26 @@ static const struct row_format state_format = { KEY_GENERATION_BYTES,
 
 /* ---- from rows to bytes ---- */
 
-int row_stream_next(const struct row_stream *s, struct row_place *at, uint8_t *out, size_t *ret)
+struct stream_reading {
+	struct body_rows rows;
+	struct chunk_substitute
+		substitute; /* without a function, an unreadable chunk is an error */
+};
+
+static int iterate_stream(const void *how, enum kv_family f, struct kv_range range, kv_row_fn fn,
+			  void *data)
 {
+	const struct stream_reading *r = how;
+
+	if (f == KV_BODY && r->substitute.fn != NULL && kv_has_bulk(r->rows.kv))
+		return body_inventory_iterate(&r->rows, range, r->substitute, fn, data);
+	return kv_iterate(r->rows.kv, r->rows.snapshot, f, range, fn, data);
+}
+
+static int next_piece(const struct row_stream *s, struct chunk_substitute substitute,
+		      struct row_place *at, uint8_t *out, size_t *ret)
+{
+	const struct stream_reading reading = { { s->state, s->snapshot, s->p }, substitute };
 	struct row_range ranges[KV_FAMILIES];
 	struct row_source source = { s->state, s->snapshot, ranges, KV_FAMILIES, state_format };
 	struct key key;
@@ -18,7 +37,28 @@ int row_stream_next(const struct row_stream *s, struct row_place *at, uint8_t *o
 
 	for (unsigned f = 0; f < KV_FAMILIES; f++)
 		ranges[f] = (struct row_range){ (enum kv_family)f, prefix };
-	return row_pieces_next(&source, at, out, ret);
+	return row_pieces_next_with(&source, iterate_stream, &reading, at, out, ret);
+}
+
+int row_stream_next(const struct row_stream *s, struct row_place *at, uint8_t *out, size_t *ret)
+{
+	return next_piece(s, (struct chunk_substitute){ 0 }, at, out, ret);
+}
+
+static int substitute_nothing(void *data, struct span key, struct buf *ret)
+{
+	(void)data;
+	(void)key;
+	buf_reset(ret);
+	return OK;
+}
+
+int row_stream_next_whole(const struct row_stream *s, struct chunk_substitute substitute,
+			  struct row_place *at, uint8_t *out, size_t *ret)
+{
+	if (substitute.fn == NULL)
+		substitute.fn = substitute_nothing;
+	return next_piece(s, substitute, at, out, ret);
 }
 
 int row_stream_applied(const struct row_stream *s, struct log_pos *ret)
@@ -39,7 +79,12 @@ static int take_row(void *data, struct span rest, struct span value)
 	struct span key = span_of(k->key.at, k->key.bytes);
 	if (!key_get(key, &parts) || parts.table == TABLE_POINTER)
 		return ERR_CORRUPT;
-	kv_batch_put(k->batch, table_family(parts.table), key, value);
+	if (table_family(parts.table) == KV_BODY && value.bytes == 0 && kv_has_bulk(k->state)) {
+		kv_bulk_put_lost(k->batch, key);
+		buf_put_span(&k->lost, key);
+	} else {
+		kv_batch_put(k->batch, table_family(parts.table), key, value);
+	}
 	k->rows++;
 	return OK;
 }
@@ -62,6 +107,30 @@ int row_sink_write(struct row_sink *k)
 	return rc;
 }
 
+int row_sink_rescue(struct row_sink *k, struct pgen from)
+{
+	struct buf copy = { 0 };
+	struct key old;
+	size_t key_bytes = key_body(&old, from, (guid){ 0 }, false, 0).bytes;
+	int rc = OK;
+
+	for (size_t at = 0; rc == OK && at < k->lost.bytes; at += key_bytes) {
+		struct span key = span_of(k->lost.at + at, key_bytes);
+
+		memcpy(old.at + KEY_GENERATION_BYTES, key.at + KEY_GENERATION_BYTES,
+		       key_bytes - KEY_GENERATION_BYTES);
+		rc = kv_get(k->state, NULL, KV_BODY, span_of(old.at, key_bytes), &copy);
+		if (rc == OK && copy.bytes > 0) {
+			kv_bulk_put_repaired(k->batch, key, buf_span(&copy));
+			rc = row_sink_write(k);
+		} else if (rc != ERR_NO_MEMORY) {
+			rc = OK;
+		}
+	}
+	buf_free(&copy);
+	return rc;
+}
+
 int row_sink_persist(const struct row_sink *k)
 {
 	return kv_flush_since(k->state, k->epoch);
@@ -76,6 +145,7 @@ void row_sink_free(struct row_sink *k)
 {
 	kv_batch_free(&k->batch);
 	buf_free(&k->rest);
+	buf_free(&k->lost);
 	*k = (struct row_sink){ 0 };
 }
 

@@ -5,7 +5,8 @@
  *
  * The format is that of row_pieces.h, family by family. Keys start at their table, without
  * partition and generation. The same rows make the same bytes on every node, so what was written
- * can be compared with what was sent by streaming it once more.
+ * can be compared with what was sent by streaming it once more. A chunk with an empty value
+ * is lost (FEATURE_LOST_BODIES); other chunks are never empty.
  *
  * Rows are written as batches, not ingested as files: what is under a generation that no pointer
  * names is seen by nobody, so nothing else has to be atomic; memory is that of the store's write
@@ -19,6 +20,7 @@
 #include "storage/base/buf.h"
 #include "storage/kv/row_pieces.h"
 #include "storage/log/log.h"
+#include "storage/state/body_inventory.h"
 
 #include <stdbool.h>
 
@@ -32,6 +34,10 @@ struct row_stream {
 
 /* Works like row_pieces_next(). */
 int row_stream_next(const struct row_stream *s, struct row_place *at, uint8_t *out, size_t *ret);
+/* Works like row_stream_next(), but an unreadable chunk gets its value from `substitute`. Without a
+ * function, it is streamed as lost. */
+int row_stream_next_whole(const struct row_stream *s, struct chunk_substitute substitute,
+			  struct row_place *at, uint8_t *out, size_t *ret);
 /* C of a generation: the seq and version in its partition row; {0, 0}: it has none. */
 int row_stream_applied(const struct row_stream *s, struct log_pos *ret);
 
@@ -45,13 +51,17 @@ struct row_sink {
 	struct buf rest; /* the beginning of a row */
 	struct key key;  /* of the newest row; without partition and generation */
 	uint64_t rows;
-	uint32_t epoch; /* kv_epoch() when it began */
+	struct buf lost; /* the keys of the lost chunks, which all have the same length */
+	uint32_t epoch;  /* kv_epoch() when it began */
 };
 
 /* The next bytes of the stream become rows of the sink's batch. ERR_CORRUPT: they are none. */
 int row_sink_put(struct row_sink *k, struct span bytes);
 /* Write what was put. ERR_NO_SPACE: the same call may succeed later. */
 int row_sink_write(struct row_sink *k);
+/* Replaces lost chunks with the copies that the generation `from` has. Call it after the rows have
+ * been compared with the stream. ERR_NO_SPACE: the same call may succeed later. */
+int row_sink_rescue(struct row_sink *k, struct pgen from);
 /* Bring all of it to the disk. ERR_MISSING: state/ was opened again meanwhile, and some may be
  * gone: begin anew. ERR_NO_SPACE: later. */
 int row_sink_persist(const struct row_sink *k);

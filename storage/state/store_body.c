@@ -206,6 +206,23 @@ int store_preview(struct store *s, partition_id p, guid g, struct buf *out)
 	return rc;
 }
 
+/* ---- lost bodies ---- */
+
+void store_set_suspects(struct store *s, bool (*fn)(void *data, guid body))
+{
+	s->suspects = fn;
+}
+
+bool store_body_is_suspect(const struct store *s, guid g)
+{
+	return s->suspects != NULL && s->suspects(s->fallback_data, g);
+}
+
+int store_fetch_copy(const struct store *s, struct span key, struct buf *ret)
+{
+	return s->fallback == NULL ? ERR_UNSUPPORTED : s->fallback(s->fallback_data, key, ret);
+}
+
 /* ---- prefetching; an error is left to the read that follows ---- */
 
 bool store_plan_read(struct store *view, partition_id p, guid g, uint64_t offset, uint64_t length)

@@ -36,6 +36,18 @@ int store_body_is_cold(struct store *s, partition_id p, guid g);
 /* Appends the preview that was stored when the body was packed. ERR_NOT_FOUND: it is not cold. */
 int store_preview(struct store *s, partition_id p, guid g, struct buf *out);
 
+/* ---- lost bodies ---- */
+
+/* `fn` receives the data of store_set_fallback(), and returns true if known damage may affect the
+ * body. Call it while nothing reads. */
+void store_set_suspects(struct store *s, bool (*fn)(void *data, guid body));
+/* Returns true if a read of the body is likely to fail midway. */
+bool store_body_is_suspect(const struct store *s, guid g);
+/* Asks the other replicas for a chunk, as a store_fetch_fn does. */
+int store_fetch_copy(const struct store *s, struct span key, struct buf *ret);
+
+/* ---- prefetching ---- */
+
 /* Adds a range of a body to the next store_prefetch(), unless the range is local. The range may
  * extend beyond the body. Returns false if the prefetch is full, which an empty one never is. */
 bool store_plan_read(struct store *view, partition_id p, guid g, uint64_t offset, uint64_t length);

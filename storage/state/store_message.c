@@ -199,6 +199,8 @@ static inline int read_body_range(struct store *s, partition_id p, guid g, struc
 		uint32_t chunk = (uint32_t)(offset / MESSAGE_CHUNK_BYTES);
 		int rc = chunk_read(s, p, g, false, chunk, at, n, out);
 
+		if (rc == ERR_MISSING && store_body_is_cold(s, p, g) == 1)
+			rc = ERR_NOT_FOUND; /* the pack has it */
 		if (rc == ERR_NOT_FOUND && reach != REACH_LOCAL) {
 			const struct chunk_slice c = { p,  g, chunk,
 						       at, n, reach == REACH_OBJECT_STORE };

@@ -28,7 +28,8 @@ struct store {
 	bool has_guessed;        /* a generation */
 	store_fetch_fn fallback; /* may be NULL */
 	void *fallback_data;
-	struct cold_cache *cold;    /* may be NULL */
+	bool (*suspects)(void *fallback_data, guid body); /* may be NULL */
+	struct cold_cache *cold;                          /* may be NULL */
 	struct cold_cursor *cursor; /* of a view (store_body.h); otherwise NULL */
 	bool has_awaited_in_vain;   /* store_await_packing() */
 };

@@ -7,6 +7,7 @@
 #include "storage/kv/kv_bulk.h"
 
 #include <dirent.h>
+#include <glib.h>
 
 enum { BODIES = 200, CHUNK_MAX = 48 << 10, PASS_STEPS = 310, SOON_STEPS = 10 };
 
@@ -333,6 +334,211 @@ START_TEST(damage_is_told)
 }
 END_TEST
 
+/* ---- missing files and lost chunks ---- */
+
+static uint32_t file_of(struct node *n, uint32_t i)
+{
+	struct bulk_place place;
+	char key[8];
+
+	ck_assert_int_eq(kv_bulk_place(n->kv, NULL, key_of(i, key), &place), OK);
+	return place.file;
+}
+
+static int read_body(struct node *n, uint32_t i)
+{
+	struct buf found = { 0 };
+	char key[8], *at = malloc(CHUNK_MAX);
+	int rc = kv_get(n->kv, NULL, KV_BODY, key_of(i, key), &found);
+
+	ck_assert(rc < 0 || span_eq(buf_span(&found), body_of(i, at)));
+	buf_free(&found);
+	free(at);
+	return rc;
+}
+
+/* Returns true if the first file contains the start of the body. */
+static bool first_file_has(const struct node *n, uint32_t i)
+{
+	char path[160], *bytes, *at = malloc(CHUNK_MAX);
+	gsize size;
+	bool has = false;
+
+	bulk_path(n, "/00000001.bulk", path);
+	if (g_file_get_contents(path, &bytes, &size, NULL)) {
+		has = memmem(bytes, size, body_of(i, at).at, 512) != NULL;
+		g_free(bytes);
+	}
+	free(at);
+	return has;
+}
+
+static int erase_files(struct node *n)
+{
+	struct kv_erasure e = { .last_file = bulk_highest(n->bulk) };
+	int rc = 1;
+
+	bulk_end_file(n->bulk, (uint32_t)e.last_file);
+	for (unsigned step = 0; rc == 1 && step < PASS_STEPS; step++)
+		rc = kv_erase_bulk(n->kv, &e);
+	return rc;
+}
+
+static void restart(struct node *n)
+{
+	ck_assert_int_eq(kv_flush(n->kv), OK);
+	node_close(n);
+	node_open(n);
+}
+
+/* Leaves the rows as an older release writes them. */
+static void delete_ledger(struct node *n)
+{
+	ck_assert_int_eq(kv_flush(n->kv), OK);
+	node_close(n);
+	struct kv *kv = kv_make(&n->dir, false);
+	struct kv_batch *b = kv_batch_new(kv);
+
+	kv_batch_delete(b, KV_PLACES, span_str("\xff\xff\xff\xff\xff\xff\xff\xff\xfd"));
+	ck_assert_int_eq(kv_write(kv, b, false), OK);
+	ck_assert_int_eq(kv_flush(kv), OK);
+	kv_batch_free(&b);
+	kv_close(&kv);
+	node_open(n);
+}
+
+START_TEST(numbers_are_not_reused)
+{
+	enum { SWEPT, REMOVED, REMOVED_BEFORE_UPGRADE };
+	struct node n = { .dir = dir_make() };
+	char path[160];
+
+	node_open(&n);
+	put(&n, 1, true);
+	bulk_path(&n, "/00000001.bulk", path);
+	if (_i == SWEPT) {
+		drop(&n, 1);
+		ck_assert_int_eq(erase_files(&n), 0);
+	} else {
+		ck_assert_int_eq(unlink(path), 0);
+	}
+	(_i == REMOVED_BEFORE_UPGRADE ? delete_ledger : restart)(&n);
+	ck_assert_uint_eq(files_of(&n), 0);
+	ck_assert(kv_bulk_lacked_chunks(n.kv) == (_i != SWEPT));
+	put(&n, 2, true);
+	ck_assert_uint_eq(file_of(&n, 2), 2);
+	node_end(&n);
+}
+END_TEST
+
+START_TEST(new_chunks_do_not_go_into_a_removed_file)
+{
+	struct node n = { .dir = dir_make() };
+	char path[160];
+
+	node_open(&n);
+	put(&n, 1, true);
+	bulk_path(&n, "/00000001.bulk", path);
+	ck_assert_int_eq(unlink(path), 0);
+	put(&n, 2, true);
+	ck_assert_int_eq(read_body(&n, 2), OK);
+	node_end(&n);
+}
+END_TEST
+
+/* The places that are left are as long as the truncated file, which still has the deleted chunk. */
+START_TEST(an_erasure_keeps_only_the_damaged_bytes)
+{
+	struct node n = { .dir = dir_make() };
+	char path[160], *whole;
+	gsize size;
+
+	node_open(&n);
+	for (uint32_t i = 1; i < 6; i += i == 2 ? 2 : 1)
+		put(&n, i, true);
+	bulk_path(&n, "/00000001.bulk", path);
+	ck_assert(g_file_get_contents(path, &whole, &size, NULL));
+	ck_assert_int_eq(truncate(path, (off_t)size / 8 * 5), 0);
+	drop(&n, 1);
+	restart(&n);
+	ck_assert_int_eq(erase_files(&n), 0);
+	ck_assert(!first_file_has(&n, 1) && first_file_has(&n, 4));
+	ck_assert_int_eq(read_body(&n, 2), OK);
+	ck_assert_int_eq(read_body(&n, 4), ERR_CORRUPT);
+	ck_assert(g_file_set_contents(path, whole, (gssize)size, NULL));
+	ck_assert_int_eq(read_body(&n, 4), OK);
+	ck_assert_int_eq(erase_files(&n), 0);
+	ck_assert_uint_eq(files_of(&n), 0);
+	ck_assert_int_eq(read_body(&n, 5), OK);
+	g_free(whole);
+	node_end(&n);
+}
+END_TEST
+
+/* An older release has written body 1 into a file with the number of the one that had body 2. */
+START_TEST(a_reused_number_hides_nothing_from_an_erasure)
+{
+	struct node n = { .dir = dir_make() };
+	char key[8], *at = malloc(CHUNK_MAX);
+	struct bulk_place place;
+
+	node_open(&n);
+	put(&n, 1, true);
+	ck_assert_int_eq(kv_bulk_place(n.kv, NULL, key_of(1, key), &place), OK);
+	place.sum = bulk_sum(body_of(2, at));
+	kv_batch_put_place(n.batch, KV_BODY, key_of(2, key), &place);
+	ck_assert_int_eq(kv_write(n.kv, n.batch, false), OK);
+	delete_ledger(&n);
+	ck_assert_int_eq(bulk_repair(n.bulk, &place, body_of(2, at)), ERR_UNSUPPORTED);
+	ck_assert_int_eq(read_body(&n, 1), OK);
+	drop(&n, 1);
+	ck_assert_int_eq(erase_files(&n), 0);
+	ck_assert(!first_file_has(&n, 1));
+	ck_assert_int_eq(read_body(&n, 2), ERR_CORRUPT);
+	free(at);
+	node_end(&n);
+}
+END_TEST
+
+START_TEST(any_put_replaces_a_lost_chunk)
+{
+	struct node n = { .dir = dir_make() };
+	char key[8];
+
+	node_open(&n);
+	kv_bulk_put_lost(n.batch, key_of(1, key));
+	ck_assert_int_eq(kv_write(n.kv, n.batch, false), OK);
+	restart(&n);
+	ck_assert_int_eq(read_body(&n, 1), ERR_CORRUPT);
+	ck_assert_int_eq(kv_has(n.kv, NULL, KV_BODY, key_of(1, key)), 1);
+	ck_assert(!kv_is_unreadable(n.kv));
+	ck_assert_int_eq(erase_files(&n), 0);
+	put(&n, 1, _i == 1);
+	ck_assert_int_eq(read_body(&n, 1), OK);
+	node_end(&n);
+}
+END_TEST
+
+START_TEST(nothing_is_deleted_while_the_store_is_in_doubt)
+{
+	struct node n = { .dir = dir_make() };
+
+	node_open(&n);
+	put(&n, 1, true);
+	drop(&n, 1);
+	restart(&n);
+	kv_bulk_set_doubt(n.kv, true);
+	for (unsigned k = 0; k < PASS_STEPS; k++)
+		kv_tidy(n.kv, false);
+	ck_assert_int_eq(erase_files(&n), ERR_CORRUPT);
+	ck_assert_uint_eq(files_of(&n), 1);
+	kv_bulk_set_doubt(n.kv, false);
+	ck_assert_int_eq(erase_files(&n), 0);
+	ck_assert_uint_eq(files_of(&n), 0);
+	node_end(&n);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("bulk");
@@ -347,6 +553,12 @@ int main(void)
 	tcase_add_test(t, what_the_log_needs_stays);
 	tcase_add_test(t, a_file_goes_soon_after_the_log_let_go);
 	tcase_add_test(t, damage_is_told);
+	tcase_add_loop_test(t, numbers_are_not_reused, 0, 3);
+	tcase_add_test(t, new_chunks_do_not_go_into_a_removed_file);
+	tcase_add_test(t, an_erasure_keeps_only_the_damaged_bytes);
+	tcase_add_test(t, a_reused_number_hides_nothing_from_an_erasure);
+	tcase_add_loop_test(t, any_put_replaces_a_lost_chunk, 0, 2);
+	tcase_add_test(t, nothing_is_deleted_while_the_store_is_in_doubt);
 	suite_add_tcase(s, t);
 	r = srunner_create(s);
 	srunner_run_all(r, CK_ENV);

@@ -1,0 +1,130 @@
+"""A body that a standalone node has lost is named, stops nothing else, and comes back with an intact
+copy. tests/cluster/test_lost_replicated_bodies.py covers snapshots and repairs."""
+import os
+import random
+import shutil
+
+import pytest
+
+import imapc
+from bitflips import LARGE, SMALL, append_all, files, flip, flip_in_mail, random_mail
+from erasure import find, marker, message
+from lost_bodies import SMALL_FILES, assert_served, erase, named, reports, scrub_now
+from server import Server
+from waiting import wait_until
+
+pytestmark = [pytest.mark.tidemark_only,
+              pytest.mark.local_bodies("damages the files that hold bodies")]
+
+
+def client(server, name="joe"):
+    c = imapc.Client(server.host, server.ports["imap"])
+    c.login(name, "secret")
+    return c
+
+
+@pytest.fixture
+def node():
+    """A stopped server. Its only file in bulk/ has joe's UID 2, and a message of ann."""
+    server = Server(env=SMALL_FILES).start()
+    server.mails = [random_mail(random.Random(i), size)
+                    for i, size in enumerate((SMALL, 2 * LARGE, SMALL))]
+    server.markers = {"small": marker(), "large": marker()}
+    for name, mails in ("joe", server.mails), ("ann", [message(server.markers["small"], SMALL),
+                                                       message(server.markers["large"], LARGE)]):
+        server.admin.add(name, "secret")
+        with client(server, name) as c:
+            append_all(c, mails)
+    assert server.stop() == 0
+    yield server
+    try:
+        assert server.stop() == 0
+    finally:
+        server.remove()
+
+
+def assert_named(server, uids):
+    wait_until(lambda: named(reports(server.admin)[0]) == [("joe", "INBOX", uid) for uid in uids])
+    assert server.admin.metrics()["tidemark_scrub_affected_messages"] == len(uids)
+    with client(server) as c:
+        assert_served(c, server.mails, uids)
+
+
+def erase_ann(server):
+    erase(server.admin, "ann")
+    assert find(server.data, server.markers) == {}
+
+
+@pytest.mark.parametrize("what", ["newest", pytest.param("directory", marks=pytest.mark.slow),
+                                  pytest.param("older", marks=pytest.mark.slow)])
+def test_a_missing_file_is_damage_until_it_is_put_back(node, what):
+    def append_one():
+        node.mails.append(random_mail(random.Random(len(node.mails)), LARGE))
+        with client(node) as c:
+            append_all(c, node.mails[-1:])
+
+    [path] = files(node.data, "bulk/*")
+    if what == "older":
+        node.start()
+        append_one()
+        assert node.stop() == 0
+    os.rename(path, node.path("removed"))
+    if what == "directory":
+        shutil.rmtree(os.path.dirname(path))
+    node.start()
+    append_one()
+    assert not os.path.exists(path)  # its number is not used again
+    wait_until(lambda: ("ann", "INBOX", 2) in named(reports(node.admin)[0]))  # without a scrub
+    erase_ann(node)
+    [report] = scrub_now(node.admin)
+    assert {(d["directory"], d["file"]) for d in report["damage"]} == {
+        ("bulk", os.path.basename(path))}
+    assert_named(node, [2])
+    os.rename(node.path("removed"), path)
+    assert_named(node, [])
+    assert not reports(node.admin)[0]["damage"]
+
+
+def test_an_erasure_passes_lost_bodies_in_any_file(node):
+    flip_in_mail(node.data, "state/*.blob", node.mails[0])
+    flip_in_mail(node.data, "bulk/*", node.mails[1])
+    shutil.rmtree(os.path.join(node.data, "words"))
+    erase_ann(node.start())
+    [report] = scrub_now(node.admin)
+    assert report["complete"] and [d["directory"] for d in report["damage"]] == ["bulk"] * 2
+    assert_named(node, [1, 2])
+    wait_until(lambda: node.admin.metrics()["tidemark_search_index_messages"] == 3)
+    with client(node) as c:
+        c.select("INBOX")
+        assert c.okay('UID SEARCH BODY "%s"' % node.mails[2][-40:-20].decode()).search() == [3]
+
+
+@pytest.mark.slow
+def test_a_rebuild_waits_for_a_file_to_be_put_back(node):
+    [path] = files(node.data, "state/*.blob")
+    shutil.copy(path, node.path("intact"))
+    flip_in_mail(node.data, "state/*.blob", node.mails[0])
+    [report] = scrub_now(node.start().admin)
+    assert [d["file"] for d in report["damage"]] == [os.path.basename(path)]
+    assert_named(node, [1])
+    assert node.stop() == 0
+    shutil.copy(node.path("intact"), path)
+    assert not scrub_now(node.start().admin)[0]["damage"]
+    assert_named(node, [])
+
+
+@pytest.mark.slow
+def test_an_overdue_rebuild_gives_up_the_bodies_of_a_damaged_table(node):
+    erase_ann(node.start())  # so that the log cannot supply them
+    assert node.stop() == 0
+    for path in files(node.data, "state/*.sst"):
+        with open(path, "rb") as f:
+            if b"namebody" in f.read():
+                flip(path, 10)
+    node.env["TIDEMARK_REBUILD_PATIENCE_SECONDS"] = "1"
+    node.start()
+    scrub_now(node.admin)
+    wait_until(lambda: {d["directory"] for d in reports(node.admin)[0]["damage"]} == {"bulk"})
+    assert reports(node.admin)[0]["repaired"] == 0
+    assert_named(node, [1, 2, 3])
+    assert files(node.data, "aside/*/state/*.blob")

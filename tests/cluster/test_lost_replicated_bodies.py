@@ -1,0 +1,146 @@
+"""A body that all replicas have lost blocks no snapshot, erasure or repair, and a missing file of
+bulk/ is repaired from the other replicas."""
+import os
+import random
+
+import pytest
+
+from bitflips import (KINDS, LARGE, SMALL, append_all, files, flip, flip_in_mail, random_mail,
+                      write_to_files)
+from erasure import find, marker, message
+from lost_bodies import (LIMIT_SECONDS, SMALL_FILES, assert_served, erase, named, reports,
+                         scrub_now)
+from server import with_hooks
+from waiting import wait_until
+
+
+@pytest.fixture
+def stored(make_cluster, monkeypatch):
+    """Returns a function that makes a cluster with one partition and truncated logs. The account
+    joe has a body in a blob file, two in bulk/, and one more in the blob file."""
+    def make():
+        for name, value in SMALL_FILES.items():
+            monkeypatch.setenv(name, value)
+        cluster = make_cluster(partitions=1)
+        cluster.joe, cluster.ann = cluster.account(), cluster.account()
+        cluster.mails = [random_mail(random.Random(i), size)
+                         for i, size in enumerate((SMALL, LARGE, LARGE, SMALL))]
+        cluster.markers = {"ann": marker()}
+        append_all(cluster.connect(1, cluster.joe), cluster.mails)
+        append_all(cluster.connect(1, cluster.ann), [message(cluster.markers["ann"], LARGE)])
+        erase(cluster.admin(1), cluster.account().name)
+        return cluster
+    return make
+
+
+def stop(cluster, nodes):
+    cluster.close_clients()
+    for n in nodes:
+        cluster.ops("stop", "--node", n)
+
+
+def replace_follower(cluster):
+    """Returns the remaining nodes, the new one last."""
+    gone = cluster.others(cluster.owner(cluster.joe.name))[0]
+    kept = cluster.others(gone)
+    cluster.kill(gone)
+    cluster.ops("remove", "--node", gone, "--lost")
+    return kept + [cluster.add()]
+
+
+def append_one(cluster, node):
+    cluster.mails.append(random_mail(random.Random(len(cluster.mails)), LARGE))
+    append_all(cluster.connect(node, cluster.joe), cluster.mails[-1:])
+
+
+def erase_ann(cluster, nodes):
+    erase(cluster.admin(nodes[0]), cluster.ann.name)
+    assert [find(cluster.data(n), cluster.markers) for n in nodes] == [{}] * len(nodes)
+
+
+def await_named(cluster, node, uids):
+    expected = [[(cluster.joe.name, "INBOX", uid) for uid in uids]] * 3
+    wait_until(lambda: [named(r) for r in reports(cluster.admin(node))] == expected, LIMIT_SECONDS)
+    assert_served(cluster.connect(node, cluster.joe), cluster.mails, uids)
+
+
+def test_bodies_that_all_replicas_have_lost_stop_nothing_else(stored):
+    cluster = stored()
+    leader = cluster.owner(cluster.joe.name)
+    [path] = files(cluster.data(leader), "bulk/*")
+    with open(path, "rb") as f:
+        intact = f.read()
+    for n in cluster.ids():
+        flip_in_mail(cluster.data(n), "state/*.blob", cluster.mails[0])
+        flip_in_mail(cluster.data(n), "bulk/*", cluster.mails[1])
+    flip_in_mail(cluster.data(leader), "bulk/*", cluster.mails[2])
+    flip_in_mail(cluster.data(leader), "state/*.blob", cluster.mails[3])
+    nodes = replace_follower(cluster)
+    cluster.wait_until(lambda s: len(s["partitions"][0]["followers"]) == 2)
+    append_one(cluster, leader)
+    erase_ann(cluster, nodes)
+    found = scrub_now(cluster.admin(leader))
+    assert [[d["directory"] for d in r["damage"]] for r in found] == [["bulk"] * 2] * 3
+    await_named(cluster, leader, [1, 2])
+    assert not any("partition stopped" in cluster.log(n) for n in nodes)
+    with open(path, "wb") as f:
+        f.write(intact)
+    await_named(cluster, leader, [1])
+
+
+@pytest.mark.slow
+def test_a_missing_file_is_repaired_without_touching_newer_mail(stored):
+    cluster = stored()
+    stop(cluster, [2])
+    [path] = files(cluster.data(2), "bulk/*")
+    os.remove(path)
+    append_one(cluster, 1)
+    cluster.start(2)
+    cluster.wait_healthy()
+    wait_until(lambda: (r := reports(cluster.admin(2))[0])["repaired"] and not r["damage"])
+    found = [r["found"] for r in scrub_now(cluster.admin(2))]
+    assert [r["found"] for r in scrub_now(cluster.admin(2))] == found
+    erase_ann(cluster, cluster.ids())
+    write_to_files(cluster.admin(2))
+    for mail in cluster.mails:
+        assert any(mail[-60:-30] in open(name, "rb").read() for kind in KINDS[1:]
+                   for name in files(cluster.data(2), "copy/" + kind))
+
+
+@pytest.mark.slow
+def test_a_returning_replica_brings_the_only_copy_back(stored):
+    cluster = stored()
+    stop(cluster, [3])
+    for n in 1, 2:
+        flip_in_mail(cluster.data(n), "bulk/*", cluster.mails[1])
+    append_one(cluster, 1)
+    cluster.admin(1).delete(cluster.ann.name)
+    for n in 1, 2:  # the repair truncates the log, so that node 3 needs a snapshot
+        flip_in_mail(cluster.data(n), "bulk/*", cluster.mails[-1] if n == 1 else cluster.mails[2])
+        flip(files(cluster.data(n), "log/*.log")[-1], 13)
+    assert all(r["affected_count"] == 1 for r in scrub_now(cluster.admin(1)))
+    cluster.start(3)
+    cluster.wait_healthy()
+    await_named(cluster, 1, [])
+
+
+@pytest.mark.slow
+def test_before_finalize_a_lost_body_delays_only_the_snapshot(stored, monkeypatch):
+    if not with_hooks():
+        pytest.skip("built without TIDEMARK_HOOKS")
+    monkeypatch.setenv("TIDEMARK_PROTOCOL", "8")
+    cluster = stored()
+    del cluster.env["TIDEMARK_PROTOCOL"]
+    for n in cluster.ids():
+        stop(cluster, [n])
+        flip_in_mail(cluster.data(n), "bulk/*", cluster.mails[1])
+        cluster.start(n)
+        cluster.wait_healthy()
+    nodes = replace_follower(cluster)
+    wait_until(lambda: any("before the upgrade is finalized" in cluster.log(n) for n in nodes),
+               LIMIT_SECONDS)
+    append_one(cluster, nodes[0])
+    assert not any("partition stopped" in cluster.log(n) for n in nodes)
+    cluster.admin(nodes[0]).checked("POST", "/cluster/finalize")
+    cluster.wait_until(lambda s: len(s["partitions"][0]["followers"]) == 2)
+    await_named(cluster, nodes[0], [2])
