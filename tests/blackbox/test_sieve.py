@@ -159,6 +159,12 @@ def test_names_of_another_server(s):
                                               "INBOX")] == [2, 1, 1, 1, 1]
 
 
+def test_lines_that_end_in_cr(s):
+    s.activate("carla", '# my filters\rrequire ["fileinto", "mailbox"];\rfileinto :create "Old";\r')
+    assert codes(s.deliver("carla")) == [250]
+    assert len(s.mails("carla", "Old")) == 1
+
+
 def test_which_name_is_meant(s):
     """First the one that is written; Roundcube writes modified UTF-7."""
     names = ["INBOX.Kunden", "&ANw-bungen", "tmp/new", "~joe", "INBOX.Alt", "cur"]

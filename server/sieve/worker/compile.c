@@ -28,12 +28,30 @@ static size_t count_mark(const Tm__SieveScript *s)
 	return s->text.len >= 3 && memcmp(s->text.data, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
 }
 
+/* Returns the text with LF in place of each bare CR. Pigeonhole ends a comment only at LF, so it
+ * would take a script with CR line ends for one long comment. */
+static struct istream *open_text(const Tm__SieveScript *s)
+{
+	size_t mark = count_mark(s), bytes = s->text.len - mark;
+	char *copy = i_malloc(bytes + 1);
+
+	for (size_t i = 0; i < bytes; i++) {
+		const uint8_t *at = s->text.data + mark + i;
+		bool is_bare = at[0] == '\r' && (i + 1 == bytes || at[1] != '\n');
+
+		copy[i] = (char)(is_bare ? '\n' : at[0]);
+	}
+	struct istream *text = i_stream_create_copy_from_data(copy, bytes);
+
+	i_free(copy);
+	return text;
+}
+
 /* A stream of lines: one that is in memory is at its end from the start, and then Pigeonhole misses
  * the text behind "text: # a comment". */
 static struct sieve_script *open_script(struct sieve_instance *sieve, const Tm__SieveScript *s)
 {
-	size_t mark = count_mark(s);
-	struct istream *text = i_stream_create_from_data(s->text.data + mark, s->text.len - mark);
+	struct istream *text = open_text(s);
 	struct istream *lines = i_stream_create_crlf(text);
 	struct sieve_script *script = dovecot_script_new(sieve, s->name, lines);
 
