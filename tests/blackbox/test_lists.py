@@ -40,7 +40,8 @@ def saved(tmp_path):
     "Winter 2027;J;jürgen@example.org;\n",
     "user,domain,password\ndi,example.org,Sommer2026\njürgen,example.org,Winter 2027\n",
     "+---+---+\n| username | password |\n+---+---+\n| di@example.org | Sommer2026 |\n"
-    "| jürgen@example.org | Winter 2027 |\n+---+---+\n", CLEAN + CLEAN])
+    "| jürgen@example.org | Winter 2027 |\n+---+---+\n", CLEAN + CLEAN,
+    CLEAN + "Total,,1200\n", CLEAN + "Summe;2\n", "email,password\n" + CLEAN + ",Total:,1.2 GB"])
 def test_a_table_of_passwords(saved, text):
     found = read_users(saved(text), "")
     assert found.faults == []
@@ -68,6 +69,7 @@ def test_one_account(saved, text, expected, storage):
     ("di@example.org Secret", "not an account name"), ("di Secret", "invalid account name"),
     ("di:Secret2026abx", "--scheme PLAIN"), ("di,66a3b97330f7d94ed84bf9b7cb634e2c", "--scheme"),
     ("ann,%s\ndi,Secret" % HASH, "--scheme"), ("di,Secret,more", "more columns"),
+    ("ann@example.org,x1\ndisk,,1200", "neither a mail address"),
     ("Secret,di@example.org", "not in the first column"),
     ("di,{PLAIN}Secret,more", "too many columns"),
     ("ann@bücher.test,x1\nann@xn--bcher-kva.test,Secret", "already listed in line 1"),
@@ -85,6 +87,10 @@ def test_an_ambiguous_line_is_rejected_without_showing_its_password(saved, text,
         "p;w", '"p;w"'), "user,login,secret\njoe,old,p;w\nann\n"])
 def test_the_list_of_an_import(saved, text):
     assert read_list(saved(text)) == [Account("joe", "old", "p;w"), Account("ann")]
+
+
+def test_a_total_is_no_account(saved):
+    assert read_list(saved("joe\ntotal\nTotal,,1200\n")) == [Account("joe"), Account("total")]
 
 
 def test_a_password_never_becomes_a_name_in_an_import(saved):

@@ -7,6 +7,7 @@ import urllib.parse
 
 from tidemark import options
 from tidemark.admin import Admin, Json, local_or_given, path_part
+from tidemark.alias_import import import_aliases
 from tidemark.messages import Usage, counted, print_json, run, say
 from tidemark.terminal import Terminal, clean
 
@@ -14,6 +15,7 @@ PAGE_SIZE = 500
 COMMON: options.Kinds = {"--admin": options.admin, "--token": options.text}
 OPTIONS: dict[str, options.Kinds] = {
     "add": COMMON, "set": COMMON, "delete": COMMON, "show": {**COMMON, "--json": None},
+    "import": {**COMMON, "--update": None},
     "list": {**COMMON, "--json": None, "--domain": options.domain, "--search": options.text}}
 
 
@@ -56,7 +58,7 @@ def change(admin: Admin, verb: str, name: str, targets: list[str]) -> None:
 
 def check_words(verb: str, words: list[str]) -> None:
     if verb != "list" and not words:
-        raise Usage("the name of the alias is missing")
+        raise Usage("the %s is missing" % ("file" if verb == "import" else "name of the alias"))
     if verb in ("add", "set"):
         if len(words) == 1:
             raise Usage("specify at least one target after the name of the alias")
@@ -68,18 +70,22 @@ def main() -> int:
     verb = sys.argv[1] if sys.argv[1:] else ""
     if verb not in OPTIONS:
         raise Usage(("unknown command '%s'" % verb if verb else "a command is missing")
-                    + ": use add, set, show, delete or list")
+                    + ": use add, set, show, delete, list or import")
     words: list[str] = []
 
     def take_word(word: str) -> bool:
         words.extend(re.findall(r"[^\s,;]+", word) if words else [word])
         return True
 
+    arguments = ["/dev/stdin" if (verb, word) == ("import", "-") else word for word in sys.argv[2:]]
     given = {option: values[-1] for option, values in
-             options.parse(verb, sys.argv[2:], OPTIONS[verb], take_word).items()}
+             options.parse(verb, arguments, OPTIONS[verb], take_word).items()}
     check_words(verb, words)
     admin = local_or_given(given.get("--admin", ""), given.get("--token", ""))
     wants_json = "--json" in given or not sys.stdout.isatty()
+    if verb == "import":
+        return import_aliases(admin, words[0], "--update" in given, all_aliases(admin, {}),
+                              warnings_of)
     if verb in ("add", "set"):
         change(admin, verb, words[0], words[1:])
     elif verb == "delete":

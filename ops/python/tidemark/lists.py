@@ -16,6 +16,10 @@ NO_DATA = re.compile(r'[-+=\s,;|:"]*|"?#.*|```\w*|\(\d+ rows?\)')
 QUOTED = re.compile(r' *"((?:[^"]|"")*)" *')
 UNCLOSED = re.compile(r' *"(?:[^"]|"")*')
 ADDRESS = re.compile(r"[^\s,;|:\"]+@[\w.-]+")
+# The row that a spreadsheet or a report adds below a table.
+TOTAL = re.compile(r"((grand|sub)[ -]?)?totals?( .*)?|sum|count|average|(gesamt|zwischen)?summe|"
+                   r"gesamt(ergebnis)?|insgesamt|ergebnis|anzahl|somme|suma|totale|totaal", re.I)
+AMOUNT = re.compile(r"[-\d.,'\s]*([KMGT]i?B?|%|bytes|accounts?|users?|mailboxes)?|=.*\)", re.I)
 QUOTED_LINES_MAX = 50
 TITLE_ROWS_MAX = 10
 
@@ -214,12 +218,35 @@ def split_heading(rows: list[Row]) -> Table:
     return Table([row for row in rows[found + 1:] if row.cells != heading.cells], heading.cells)
 
 
-def read_table(path: str, separators: str = SEPARATORS) -> Table:
-    """Reads the file, or stdin if `path` is "-". Each row may use any of `separators`."""
-    with open(0 if path == "-" else path, "rb") as f:
-        lines = decode(f.read(), path)
-    rows = [row for row in rows_of(lines, separators, path) if row.cells]
+def without_totals(rows: list[Row]) -> list[Row]:
+    """An account may be called "total", so the row must also differ from the others."""
+    has_addresses = any("@" in row.text for row in rows)
+    kept = []
+    for row in rows:
+        label, *amounts = [cell.strip() for cell in row.cells if cell.strip()]
+        if (TOTAL.fullmatch(label.rstrip(":")) and "@" not in row.text
+                and all(map(AMOUNT.fullmatch, amounts))
+                and (has_addresses or not label.islower() or (amounts and not row.cell(1)))):
+            say("skipped the total in line %d" % row.number)
+        else:
+            kept.append(row)
+    return kept
+
+
+def read_lines(path: str) -> list[str]:
+    """Reads the file, or stdin if `path` is "-"."""
+    with open(0 if path in ("-", "/dev/stdin") else path, "rb") as f:
+        return decode(f.read(), path)
+
+
+def data_rows(lines: list[str], separators: str, path: str) -> list[Row]:
+    """Each row may use any of `separators`."""
+    rows = without_totals([row for row in rows_of(lines, separators, path) if row.cells])
     while rows and all(row.separator != ":" and not row.cells[0] for row in rows):
         for row in rows:  # The table starts in a later column, or is drawn with "|".
             del row.cells[0]
-    return split_heading(rows)
+    return rows
+
+
+def read_table(path: str, separators: str = SEPARATORS) -> Table:
+    return split_heading(data_rows(read_lines(path), separators, path))

@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from tidemark.account_names import name_key
 from tidemark.lists import HEADING_UNIT, SEPARATORS, Row, Table, name_fault, read_table
-from tidemark.messages import say
+from tidemark.messages import counted, say
 from tidemark.migrate.quota_rules import BadQuota, Quota, quota_of
 from tidemark.sizes import parse_size
 
@@ -197,6 +197,12 @@ def is_misplaced(table: Table, fields: Fields) -> bool:
             and re.fullmatch(r"[\w.+-]+@[\w.-]+\.[^\W\d]{2,}", fields.password) is not None)
 
 
+def is_stray(fields: Fields, has_addresses: bool) -> bool:
+    """Detects a note or a sum below a table of mail addresses, whatever its wording is."""
+    return (has_addresses and "@" not in fields.name and not fields.password
+            and fields.row.separator != ":")
+
+
 def line_of(fields: Fields, scheme: str, is_plaintext: bool) -> Line:
     try:
         quota = quota_of(fields.quota)
@@ -220,6 +226,14 @@ def warn_of_columns(table: Table, rows: list[Fields]) -> None:
             "name,password,quota" % unknown[0])
 
 
+def warn_of_passwords(lines: list[Line]) -> None:
+    without = [line for line in lines if line.hash is None]
+    if 0 < len(without) < len(lines):
+        say("warning: %s no password, first %s in line %d" % (
+            counted(len(without), "account has", "accounts have"), without[0].name,
+            without[0].number))
+
+
 def read_users(path: str, scheme: str) -> UserList:
     """`scheme`: of passwords without a {SCHEME} prefix; empty if it was not specified."""
     table = read_table(path, SEPARATORS + ":")
@@ -233,6 +247,7 @@ def read_users(path: str, scheme: str) -> UserList:
         say("the list contains no password hashes, so its passwords are read as plaintext")
     found = UserList([], [], [f.name for f in rows if not may_log_in(f)])
     first: dict[str, Line] = {}
+    has_addresses = all("@" in f.name for f in rows if f.password) and any(f.password for f in rows)
     for fields in filter(may_log_in, rows):
         number, fault = fields.row.number, name_fault(fields.name)
         if fault is None and len(fields.name.split()) > 1 and not fields.password:
@@ -240,6 +255,9 @@ def read_users(path: str, scheme: str) -> UserList:
         if fault is None and is_misplaced(table, fields):
             fault = ("the mail address is not in the first column; add a heading row that names "
                      "the columns, such as password,email")
+        if fault is None and is_stray(fields, has_addresses):
+            fault = ("the row has neither a mail address nor a password, unlike the others; remove "
+                     "it, or write * as its password if it is an account")
         if fault is not None:
             found.faults.append("line %d: %s" % (number, fault))
             continue
@@ -253,4 +271,5 @@ def read_users(path: str, scheme: str) -> UserList:
                 found.lines.append(line)
         except BadLine as e:
             found.faults.append("line %d, %s: %s" % (number, fields.name, e))
+    warn_of_passwords(found.lines)
     return found

@@ -1,0 +1,145 @@
+"""alias_import.py: ops/alias import. Each entry of a list becomes an alias, a domain's catch-all or
+a domain alias, or gets a message that says why it cannot."""
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+
+from tidemark.account_names import name_key
+from tidemark.admin import Admin, Json, NoAnswer, Refused, path_part
+from tidemark.alias_list import Alias, read_aliases
+from tidemark.messages import command_of, counted, print_json, say
+
+AT_ONCE = 8
+PLACEHOLDER = re.compile(r"anything|domain|virtual|ok|x|yes|-", re.I)
+
+
+class BadEntry(Exception):
+    """The entry cannot be imported."""
+
+
+def keys(addresses: list[str]) -> set[str]:
+    return set(map(name_key, addresses))
+
+
+class AliasImport:
+    def __init__(self, admin: Admin, entries: list[Alias], existing: list[Json],
+                 update: bool) -> None:
+        self.admin, self.update = admin, update
+        self.existing = {name_key(alias["name"]): alias for alias in existing}
+        self.accounts = keys([account["name"] for account in admin.get("/accounts")["accounts"]])
+        self.listed = keys([entry.name for entry in entries])
+        self.domains = {name.partition("@")[2] for name in self.listed | self.accounts}
+        self.doubtful: list[str] = []  # aliases whose targets may only be later in the list
+
+    def is_domain_marker(self, entry: Alias) -> bool:
+        """Detects "example.org anything", by which Postfix declares a virtual alias domain."""
+        return "@" not in entry.name and "." in entry.name and (
+            name_key("@" + entry.name)[1:] in self.domains
+            or (len(entry.targets) == 1 and PLACEHOLDER.fullmatch(entry.targets[0]) is not None))
+
+    def check(self, entry: Alias) -> None:
+        if entry.name.startswith(("/", "!")):
+            raise BadEntry("Tidemark has no aliases with regular expressions")
+        if not entry.targets:
+            raise BadEntry("expected a name, followed by its targets")
+        for target in entry.targets:
+            if target.startswith(("|", "/", ":include:")):
+                raise BadEntry("Tidemark does not deliver to commands, files or :include: lists; "
+                               "keep this alias in your MTA")
+            name = name_key(target.partition("+")[0])
+            if "@" not in target and not any(name in known for known in (
+                    self.accounts, self.listed, self.existing)):
+                raise BadEntry("the target '%s' is not a mail address, an account or an alias"
+                               % target)
+
+    def outcome(self, is_same: bool, change: Callable[[], object]) -> str:
+        """Deals with an entry that the server already has."""
+        if is_same:
+            return "existing"
+        if not self.update:
+            return "different"
+        change()
+        return "changed"
+
+    def add_to_domain(self, name: str, targets: list[str]) -> str:
+        page = "/domains/" + path_part(name)
+        try:
+            domain = self.admin.get(page)
+        except Refused as e:
+            if e.status != 404:
+                raise
+            raise BadEntry("add the domain first: %s add %s" % (command_of("domain"), name)) from e
+        setting: Json = {"catch_all": targets}
+        is_same = keys(domain["catch_all"]) == keys(targets)
+        if len(targets) == 1 and targets[0].startswith("@"):
+            setting = {"alias_of": targets[0][1:]}
+            is_same = name_key("@" + (domain["alias_of"] or "")) == name_key(targets[0])
+        if any(domain[key] for key in setting):
+            return self.outcome(is_same, lambda: self.admin.ask("PUT", page, setting))
+        self.admin.ask("PUT", page, setting)
+        return "added"
+
+    def add(self, entry: Alias) -> str:
+        """Returns what became of the entry."""
+        if self.is_domain_marker(entry):
+            return "domain"
+        self.check(entry)
+        name = entry.name
+        if name.startswith(("@", "*@")):
+            return self.add_to_domain(name.partition("@")[2], entry.targets)
+        # In Postfix, the target @other.example keeps the local part.
+        targets = [name.partition("@")[0] + t if t.startswith("@") else t for t in entry.targets]
+        if keys(targets) == {name_key(name)}:  # PostfixAdmin has such an entry for each account
+            if name_key(name) not in self.accounts and name_key(name.partition("@")[0]) not in (
+                    self.accounts):
+                raise BadEntry("its only target is itself, and there is no such account")
+            return "skipped"
+        if name_key(name) in self.accounts or name_key(name) in keys(targets):
+            raise BadEntry("an alias cannot have the name of an account; forward the account's "
+                           "mail with redirect in a Sieve script")
+        if (old := self.existing.get(name_key(name))) is not None:
+            return self.outcome(keys(old["targets"]) == keys(targets), lambda: self.note(
+                self.admin.ask("PUT", "/aliases/" + path_part(name), {"targets": targets})))
+        self.note(self.admin.post("/aliases", {"name": name, "targets": targets}))
+        return "added"
+
+    def note(self, alias: Json) -> None:
+        if alias["dead_ends"] or alias["problem"]:
+            self.doubtful.append(alias["name"])
+
+
+def import_aliases(admin: Admin, path: str, update: bool, existing: list[Json],
+                   warnings_of: Callable[[Json], list[str]]) -> int:
+    found = read_aliases(path)
+    for fault in found.faults:
+        say(fault)
+    work = AliasImport(admin, found.aliases, existing, update)
+    count = {"added": 0, "changed": 0, "existing": 0, "different": 0, "skipped": 0,
+             "failed": len(found.faults)}
+    with ThreadPoolExecutor(AT_ONCE) as pool:
+        try:
+            for entry, job in [(entry, pool.submit(work.add, entry)) for entry in found.aliases]:
+                try:
+                    outcome = job.result()
+                except (BadEntry, Refused) as e:
+                    outcome = "failed"
+                    say("line %d, %s: %s" % (entry.number, entry.name, e))
+                if outcome == "domain":
+                    outcome = "skipped"
+                    say("line %d: skipped the domain %s; add domains with %s add"
+                        % (entry.number, entry.name, command_of("domain")))
+                count[outcome] += 1
+        except (NoAnswer, KeyboardInterrupt):
+            pool.shutdown(cancel_futures=True)
+            raise
+    for name in sorted(work.doubtful):
+        for warning in warnings_of(admin.get("/aliases/" + path_part(name))):
+            say("warning: %s: %s" % (name, warning))
+    if count["different"]:
+        say("%s; use --update to apply the targets from the list" % counted(
+            count["different"], "alias already existed and keeps its other targets",
+            "aliases already existed and keep their other targets"))
+    print_json(count)
+    return 1 if count["failed"] else 0
