@@ -68,7 +68,12 @@ class Connection(socketserver.StreamRequestHandler):
         self.wfile.write(("* OK %s\r\n" % self.source.greeting).encode())
         with contextlib.suppress(OSError):
             for line in self.rfile:
-                tag, _, command = line.decode().strip().partition(" ")
+                tag, _, command = line.decode("latin1").strip().partition(" ")
+                if literal := re.search(r"\{(\d+)\}$", command):
+                    self.wfile.write(b"+ go on\r\n")
+                    command = '%s"%s"%s' % (command[:literal.start()],
+                                            self.rfile.read(int(literal[1])).decode("latin1"),
+                                            self.rfile.readline().decode().rstrip())
                 self.source.commands.append(command)
                 *untagged, end = self.source.tamper(command, self.run(command))
                 text = "".join("* %s\r\n" % one for one in untagged)
@@ -79,7 +84,8 @@ class Connection(socketserver.StreamRequestHandler):
     def run(self, command):
         self.by_uid = command.startswith("UID ")
         verb, _, rest = command.removeprefix("UID ").partition(" ")
-        self.words = [quoted or atom for quoted, atom in re.findall(r'"([^"]*)"|(\S+)', rest)]
+        self.words = [quoted.replace('\\"', '"') or atom
+                      for quoted, atom in re.findall(r'"((?:\\.|[^"])*)"|(\S+)', rest)]
         return getattr(self, verb.lower(), lambda: ["OK done"])()
 
     def capability(self):

@@ -147,6 +147,21 @@ def test_endless_throttling_ends_the_account_and_the_next_run_resumes(move):
     assert move.run()["added"] == 2 and move.is_exact()
 
 
+def test_odd_folder_names(move):
+    for name in ('5" disks', "Entw\xfcrfe"):  # The mock sends them unescaped, and in Latin-1.
+        move.source.folder(name).add(*mails(1))
+    assert move.counts() == move.counts("--check") == (2, 2, {})
+
+
+def test_a_folder_stays_if_the_source_fails_to_confirm_its_deletion(move):
+    move.source.folder("Work").add(*mails(1))
+    move.run()
+    del move.source.folders["Work"]
+    move.source.tamper = lambda command, usual: (
+        ["NO [SERVERBUG] Oops"] if "Work" in command else usual)
+    assert move.run(code=1)["uncounted_accounts"] == 1 and "Work" in move.bodies()
+
+
 def test_responses_in_any_order_and_odd_values(move):
     source = move.source
     source.splits, source.capabilities = True, "CONDSTORE"

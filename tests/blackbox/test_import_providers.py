@@ -1,8 +1,13 @@
 """The import's logins and its choice of folders, with mocks of Gmail and Exchange."""
 import pytest
 
+import dovecots
 import source_runs
+from imapc import Lit
+from moves import at, fill
 from source_mock import DROP, EXCHANGE, mails
+from tidemark.migrate.dovecot_version import is_2_4
+from tidemark.migrate.tidemark import Tidemark
 
 pytestmark = pytest.mark.tidemark_only
 move = source_runs.move
@@ -50,6 +55,27 @@ def test_a_master_user_by_authorization_identity(move):
     move.run("--master", "admin", "--separator", "*", code=1)
 
 
+@pytest.mark.slow
+@pytest.mark.skipif(not dovecots.here() or is_2_4(), reason="needs Dovecot 2.3, and root")
+def test_the_logins_with_a_real_server(move, monkeypatch):
+    """Dovecot 2.3 checks a token as if it were the password."""
+    dovecot = dovecots.Dovecot()
+    with open(dovecot.config, "a") as f:
+        f.write("auth_mechanisms = plain xoauth2 oauthbearer\nauth_failure_delay = 0\n")
+    dovecot.start()
+    try:
+        fill(at(dovecot, move.person), "INBOX", 2)
+        monkeypatch.setenv("IMAP_PASSWORD", "master")
+        source = ("--from", "%s:%d" % (dovecot.host, dovecot.port))
+        for login in (("--master", "admin", "--auth", "plain"), ("--oauth-command", "echo pass"),
+                      ("--oauth-command", "echo pass", "--auth", "oauthbearer")):
+            assert move.counts(*source, *login) == (2, 2, {})
+        move.run(*source, "--oauth-command", "echo wrong", "--auth", "oauthbearer", code=1)
+        assert "Authentication failed" in move.said
+    finally:
+        dovecot.stop()
+
+
 # ---- Gmail ----
 
 def gmail(move):
@@ -92,6 +118,20 @@ def test_a_message_with_labels_is_downloaded_once(move):
     assert set(source.downloads.values()) == {1}
     assert [len(ids) for ids in email_ids(move).values()] == [1] * 11
     assert move.counts("--all-mail", "rest") == move.counts("--check") == (23, 23, {})
+
+
+def test_mail_that_takes_the_uid_of_a_copy_is_noticed(move, monkeypatch):
+    gmail(move)
+    settle, intruder = Tidemark.settle, [Lit(b"Subject: new\r\n\r\n", plus=True)]
+
+    def settle_and_deliver(self, name, *rest):
+        settle(self, name, *rest)
+        if name == "Work" and intruder:
+            move.client().okay("APPEND Work ", intruder.pop())
+    monkeypatch.setattr(Tidemark, "settle", settle_and_deliver)
+    assert move.counts(code=1)[2]["needs_repair"] == 2
+    assert move.counts("--repair")[2] == {"in_other_folders": 8}
+    assert len(move.bodies()["Work"]) == 5
 
 
 def test_all_mail_has_the_messages_of_a_label_that_is_left_out(move):
@@ -145,6 +185,8 @@ def test_leaving_out_deletes_nothing(move):
     folders["Cards"] = folders.pop("Contacts")
     assert move.run("--exclude", "calendar", "--exclude", "Cards")["removed"] == 0
     assert move.bodies() == before
+    move.run("--exclude", "*", "--exclude", "INBOX.Cards")
+    assert "--exclude INBOX.Cards matches no folder" in move.said and move.bodies() == before
     assert move.run("--exclude", "INBOX", code=2) is None
 
 

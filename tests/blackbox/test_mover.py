@@ -13,7 +13,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from tidemark.migrate import dovecot, many, script_names, scripts, to_maildir
+from tidemark.migrate import choice, dovecot, many, script_names, scripts, to_maildir
 from tidemark.migrate.accounts import Account
 from tidemark.migrate.here import Here
 from tidemark.migrate.mail import Result
@@ -287,6 +287,12 @@ def test_scripts_in_a_home(tmp_path):
 ])
 def test_mailboxes_in_scripts(there, here):
     assert script_names.as_here(there.encode(), ".", "INBOX.").decode() == here
+
+
+def test_renamed_folders_in_scripts():
+    script = b'# filters\rfileinto "INBOX.A.x";\rfileinto "INBOX.Ab";\r'
+    assert script_names.with_renames(script, lambda name: choice.renamed(name, {"A": "B/C"}), ".",
+                                     "INBOX.") == script.replace(b"A.x", b"B.C.x")
 
 
 @pytest.fixture

@@ -158,7 +158,7 @@ def parse(data: bytes) -> list[Value]:
 
 
 def quote(text: str | bytes) -> bytes:
-    data = text if isinstance(text, bytes) else text.encode()
+    data = text if isinstance(text, bytes) else text.encode("utf-8", "surrogateescape")
     if re.search(rb"[\x00\r\n\x80-\xff]", data):
         return b"{%d}\r\n%s" % (len(data), data)
     return b'"' + data.replace(b"\\", b"\\\\").replace(b'"', b'\\"') + b'"'

@@ -22,6 +22,7 @@ from tidemark.migrate.tidemark import MARK, Target, Tidemark
 
 SETTINGS = MARK + "/folders"
 EXCHANGE = re.compile(rb"Microsoft.Exchange", re.I)
+EXCHANGE_FOLDERS = {"Calendar", "Contacts", "Deleted Items", "Outbox"}
 ALL_MAIL = ("[Gmail]/All Mail", "[Google Mail]/All Mail")  # if the attribute \All is missing
 # Exchange names its folders in the language of the mailbox, and gives them no attribute.
 CALENDAR_AND_CONTACTS = [pair.split("|") for pair in (
@@ -69,6 +70,13 @@ def renames_of(options: argparse.Namespace) -> dict[str, str]:
     return found
 
 
+def patterns_of(options: argparse.Namespace) -> dict[str, str]:
+    """Returns the folder pattern of each option, by the option's text."""
+    return {"%s %s" % (option, pattern): pattern for option, patterns in (
+        ("--exclude", options.exclude), ("--include", options.include),
+        ("--rename", list(renames_of(options)))) for pattern in patterns}
+
+
 def check_options(options: argparse.Namespace) -> None:
     renames_of(options)
     if "INBOX" in map(folder_name, options.exclude):
@@ -77,15 +85,24 @@ def check_options(options: argparse.Namespace) -> None:
 
 def renamed(name: str, renames: dict[str, str]) -> str:
     """Applies the rule for the folder itself, or for its nearest parent that has one."""
-    old = max((old for old in renames if (name + "/").startswith(old + "/")), key=len, default="")
+    old = max((old for old in renames if matches(old, name, is_exact=True)), key=len, default="")
     return ((renames[old] + name[len(old):]).lstrip("/") or name) if old else name
 
 
-def matches(pattern: str, name: str) -> bool:
+def matches(pattern: str, name: str, is_exact: bool = False) -> bool:
     """Returns whether the pattern matches the folder or a parent. Only * is special, because
     Gmail's names contain brackets."""
+    if is_exact:
+        return (name + "/").startswith(pattern + "/")
     parts = unicodedata.normalize("NFC", pattern).strip("/").split("*")
     return re.fullmatch(".*".join(map(re.escape, parts)) + "(/.*)?", name, re.I) is not None
+
+
+def is_exchange(store: ImapStore, folders: list[Folder]) -> bool:
+    """An administrator can change the greeting."""
+    return (EXCHANGE.search(store.imap.greeting) is not None
+            or bool(store.imap.capabilities & {"CLIENTACCESSRULES", "XPROXY3"})
+            or (store.session.is_remote and EXCHANGE_FOLDERS <= {f.name for f in folders}))
 
 
 def calendar_and_contacts(folders: list[Folder]) -> list[str]:
@@ -102,29 +119,32 @@ class ChosenStore:
         self.store, self.target, self.options, self.result = store, target, options, result
         self.here = target.mailboxes()
         self.copies = {name: box for name, box in self.here.items() if box.copied.uidvalidity}
-        self.stored = self.load_settings()
+        listed = store.folders()
+        self.stored = self.load_settings(listed)
         self.settings = replace(self.stored, all_mail=options.all_mail or self.stored.all_mail,
                                 renames=self.stored.renames | renames_of(options))
-        listed = store.folders()
         self.instead = store.instead
         self.original = listed + self.omitted(listed)
         self.not_mail = calendar_and_contacts(listed) if self.settings.mail_only else []
         self.chosen = [self.as_here(f) for f in self.original if not self.reason(f.name)]
         self.chosen.sort(key=lambda folder: folder.is_rest)  # it depends on all the others
+        result.matched = {option for option, pattern in patterns_of(options).items()
+                          if any(matches(pattern, f.name, is_exact=option.startswith("--rename"))
+                                 for f in self.original)}
         self.check_names()
         self.follow_renames()
         self.kept = self.leave_out()
 
     # ---- settings ----
 
-    def load_settings(self) -> Settings:
+    def load_settings(self, listed: list[Folder]) -> Settings:
         self.text = self.target.entry(SETTINGS)
         if self.text:
             values = json.loads(self.text)
             return Settings(values["mail_only"], values["all_mail"], values["renames"])
         if self.copies:
             return Settings()
-        return Settings(mail_only=EXCHANGE.search(self.store.imap.greeting) is not None,
+        return Settings(mail_only=is_exchange(self.store, listed),
                         all_mail="rest" if self.store.imap.can(GMAIL) else "full")
 
     def save_settings(self) -> None:

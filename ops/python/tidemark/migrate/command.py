@@ -21,7 +21,8 @@ from tidemark.migrate.many import move_all
 from tidemark.migrate.names import STYLES
 from tidemark.migrate.nodes import Nodes
 from tidemark.migrate.repair import Repairing
-from tidemark.migrate.script_names import as_here
+from tidemark.migrate.report import tell
+from tidemark.migrate.script_names import as_here, with_renames
 from tidemark.migrate.scripts import BringingScripts, Scripts, bring_missing, compare_scripts
 from tidemark.migrate.session import GivenUp, Session
 from tidemark.migrate.survey import Look, Survey, is_as_before, keep
@@ -29,7 +30,7 @@ from tidemark.migrate.tidemark import Tidemark
 from tidemark.account_names import name_key, stored_name
 from tidemark.admin import AdminError
 from tidemark.imap import Lost, Refused
-from tidemark.messages import counted, read_secret_line
+from tidemark.messages import counted, read_secret_line, say
 
 PATIENCE_SECONDS = 600
 
@@ -105,7 +106,7 @@ class Importing:
             try:
                 chosen = choice.ChosenStore(store, target, self.options, result)
                 self.move_mail(chosen, target, result, progress)
-                self.move_scripts(account, store, target, result, same_names)
+                self.move_scripts(account, store, target, result, same_names, chosen.name_here)
                 if there:
                     keep(there, target, self.here.names(account.name)[0], result)
             finally:
@@ -134,6 +135,14 @@ class Importing:
                                        "import with --check"
                                        % (name, counted(deficit, "message", "messages")))
 
+    def report(self, results: list[Result]) -> None:
+        matched = {option for result in results for option in result.matched}
+        for option in choice.patterns_of(self.options):
+            if option not in matched and any(result.tally.is_counted for result in results):
+                say("warning: %s matches no folder; write names as Lists/Old, without a prefix "
+                    "such as INBOX." % option)
+        tell(results, has_tally=True)
+
     # ---- Sieve ----
 
     def old_scripts(self, account: Account, store: ImapStore) -> Scripts | None:
@@ -160,13 +169,16 @@ class Importing:
             sieve.close()
 
     def move_scripts(self, account: Account, store: ImapStore, target: Tidemark,
-                     result: Result, same_names: bool) -> None:
+                     result: Result, same_names: bool, rename: Callable[[str], str]) -> None:
         there, copied = self.old_scripts(account, store), target.copied_scripts()
         if there is None or not (there.texts or copied):
             return
         if not same_names:
             there.texts = {name: as_here(text, store.delimiter, store.prefix)
                            for name, text in there.texts.items()}
+        style = (store.delimiter, store.prefix) if same_names else ("/", "")
+        there.texts = {name: with_renames(text, rename, *style)
+                       for name, text in there.texts.items()}
         sieve = self.here.scripts(account.name)
         try:
             if self.options.check:
@@ -223,4 +235,4 @@ def run() -> int:
     importing.make_accounts(accounts)
     if not (options.check or options.repair or options.style or choice.is_given(options)):
         importing.survey = dovecot.survey_of(options.source, [a.there for a in accounts])
-    return move_all(importing.move, accounts, options.jobs, has_tally=True)
+    return move_all(importing.move, accounts, options.jobs, importing.report)

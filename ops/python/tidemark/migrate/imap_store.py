@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator
 from contextlib import suppress
 
-from tidemark.imap import Lost, Refused, Unreachable, parse, quote
+from tidemark.imap import Lost, Refused, Unreachable, Value, parse, quote
 from tidemark.migrate import names
 from tidemark.migrate.imap_mailbox import ImapMailbox
 from tidemark.migrate.mail import Folder, State
@@ -16,6 +16,7 @@ from tidemark.migrate.values import flags_of, state_of, text_of
 SPECIAL_USES = ("\\All", "\\Archive", "\\Drafts", "\\Flagged", "\\Junk", "\\Sent", "\\Trash")
 STATUS_AT_ONCE = 50
 COUNT = re.compile(rb'[( ]MESSAGES +"?[0-9]', re.I)
+LOOSE_LIST = re.compile(rb'\((.*?)\) +(?:NIL|"\\?(.)") +"?(.*?)"?', re.I)
 # With any other code, a refused STATUS does not mean that the folder is gone.
 CODES_OF_ABSENCE = ("", "NONEXISTENT", "TRYCREATE", "CANNOT", "NOTPOSSIBLE")
 
@@ -36,14 +37,33 @@ def namespaces(session: Session) -> tuple[str, str, tuple[str, ...]]:
     return prefix, delimiter, others
 
 
+def raw_name(values: list[Value]) -> str:
+    """Returns a name that quote() turns into the server's own bytes. Some servers quote neither
+    spaces nor the name NIL."""
+    return " ".join(value.decode("utf-8", "surrogateescape") if isinstance(value, bytes)
+                    else "NIL" if value is None else str(value)
+                    for value in values if not isinstance(value, list))
+
+
+def list_values(data: bytes) -> list[Value]:
+    """Parses a LIST response, even if the server has not escaped the quotes in the name."""
+    try:
+        return parse(data)
+    except Lost:
+        if (m := LOOSE_LIST.fullmatch(data)) is None:
+            raise
+        return [m[1].split(), m[2], m[3]]
+
+
 def states_in(answers: list[bytes]) -> dict[str, State]:
     """Returns the STATUS responses that have a count and a UIDVALIDITY, by raw name."""
     found = {}
     for answer in answers:
-        if answer.upper().startswith(b"STATUS ") and COUNT.search(answer):
-            *name, items = parse(answer[7:])
-            if isinstance(items, list) and state_of(items).uidvalidity:
-                found[" ".join(map(text_of, name))] = state_of(items)
+        with suppress(Lost):
+            if answer.upper().startswith(b"STATUS ") and COUNT.search(answer):
+                *name, items = parse(answer[7:])
+                if isinstance(items, list) and state_of(items).uidvalidity:
+                    found[raw_name(name)] = state_of(items)
     return found
 
 
@@ -66,11 +86,8 @@ class ImapStore:
         for answer in self.session.ask(command, must_work=True):
             word, _, rest = answer.partition(b" ")
             if word.upper() in (b"LIST", b"LSUB"):
-                attributes, delimiter, name, *more = parse(rest)
-                between = None if delimiter is None else text_of(delimiter)
-                # Some servers quote neither spaces nor the name NIL.
-                raw = " ".join("NIL" if part is None else text_of(part)
-                               for part in (name, *more) if not isinstance(part, list))
+                attributes, delimiter, *name = list_values(rest)
+                between, raw = None if delimiter is None else text_of(delimiter), raw_name(name)
                 if not (raw + (between or "")).startswith(self.others):
                     yield {text_of(a).lower() for a in attributes or ()}, between, raw
 

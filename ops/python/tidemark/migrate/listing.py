@@ -15,6 +15,7 @@ from tidemark.migrate.session import Session
 from tidemark.migrate.values import flags_of, modseq_of, number_of
 
 PAGE = 500  # numbers in one command, which then stays below 8 KB (RFC 7162, 4)
+FRUITLESS_PAGES_MAX = 3  # in a row; each may have cost a pause
 
 
 class Listing:
@@ -67,6 +68,16 @@ class Listing:
     def fetch(self, command: str, numbers: str) -> None:
         self.run("%s %s (%s)" % (command, numbers, " ".join(self.items)))
 
+    def fetch_pages(self, command: str, numbers: list[int]) -> None:
+        fruitless = 0
+        for page in pages(numbers, min(PAGE, self.session.limit)):
+            before, refusal = len(self.entries), self.refusal
+            self.fetch(command, set_text(page))
+            has_failed = self.refusal is not refusal and len(self.entries) == before
+            fruitless = fruitless + 1 if has_failed else 0
+            if fruitless == FRUITLESS_PAGES_MAX:
+                return
+
     def list_all(self) -> None:
         if 0 < self.due <= self.session.limit:
             self.fetch("UID FETCH", "1:*")
@@ -80,8 +91,7 @@ class Listing:
         left = self.gaps()
         while left:
             limit = self.session.limit
-            for page in pages(left, min(PAGE, limit)):
-                self.fetch("FETCH", set_text(page))
+            self.fetch_pages("FETCH", left)
             before, left = len(left), self.gaps()
             if len(left) >= before and self.session.limit == limit:
                 break
@@ -93,8 +103,7 @@ class Listing:
             self.run("NOOP")  # reports the expunges
         if self.unlisted():
             hidden = sorted((search_all(self.session, len(self.uids)) or set()) - set(self.entries))
-            for page in pages(hidden, min(PAGE, self.session.limit)):
-                self.fetch("UID FETCH", set_text(page))
+            self.fetch_pages("UID FETCH", hidden)
             for uid in hidden:
                 self.add(uid, {})
 

@@ -118,6 +118,7 @@ class Result:
     scripts: int = 0             # of Sieve, that are there now
     left_out: str = ""           # why it was not looked at
     names: str = ""              # how programs see its mailboxes from now on
+    matched: set[str] = field(default_factory=set)  # options that have applied to a folder
     tally: Tally = field(default_factory=Tally)
     problems: list[str] = field(default_factory=list)
     remarks: list[str] = field(default_factory=list)  # that people want to know; all is well

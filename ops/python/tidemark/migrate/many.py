@@ -95,7 +95,8 @@ def one(move: Move, account: Account, patience: Patience, progress: Progress) ->
     return result
 
 
-def move_all(move: Move, accounts: list[Account], jobs: int, has_tally: bool = False) -> int:
+def move_all(move: Move, accounts: list[Account], jobs: int,
+             report: Callable[[list[Result]], None] = tell) -> int:
     """The exit code."""
     stop.catch()
     progress, patience = Progress(len(accounts)), Patience()
@@ -105,5 +106,5 @@ def move_all(move: Move, accounts: list[Account], jobs: int, has_tally: bool = F
     finally:
         progress.end()
     stop.done()
-    tell(results, has_tally)
+    report(results)
     return 1 if any(r.problems or r.left_out for r in results) else 0

@@ -156,8 +156,9 @@ class Reading:
             # The server may have recovered between the two requests, so one failure is no proof.
             if (others_work and has_failed_alone) or not self.session.pause(next(failures)):
                 if witnesses and not others_work:
-                    raise Refused("UID %d" % uid, "the source server currently cannot read any "
-                                                  "message: " + found)
+                    code = "[UNAVAILABLE] " if self.session.is_remote else ""  # many.py retries
+                    raise Refused("UID %d" % uid, code + "the source server currently cannot read "
+                                                         "any message: " + found)
                 self.box.faults[uid] = found
                 return None
             has_failed_alone = others_work

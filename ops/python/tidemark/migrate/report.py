@@ -57,7 +57,7 @@ class Progress:
               file=sys.stderr)
 
 
-def tell(results: list[Result], has_tally: bool) -> None:
+def tell(results: list[Result], has_tally: bool = False) -> None:
     """A line for each problem and remark, and everything as one line of JSON."""
     for r in results:
         for text in r.remarks + r.problems:

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
 
 from tidemark.migrate.names import exchanged, from_levels
 
-TOKEN = re.compile(rb'#[^\n]*|/\*.*?\*/|"(?:\\.|[^"\\])*"|:?[a-z_][a-z0-9_]*:?|[;{}]', re.S | re.I)
-TEXT = re.compile(rb"[ \t]*(?:#[^\n]*)?\r?\n.*?^\.\r?$", re.S | re.M)  # what follows `text:`
+TOKEN = re.compile(rb'#[^\r\n]*|/\*.*?\*/|"(?:\\.|[^"\\])*"|:?[a-z_][a-z0-9_]*:?|[;{}]',
+                   re.S | re.I)
+# What follows `text:`. A line may end in CR, LF or both.
+TEXT = re.compile(rb"[ \t]*(?:#[^\r\n]*)?(?=[\r\n]).*?[\r\n]\.(?![^\r\n])", re.S)
 
 
 def mailbox_strings(script: bytes) -> list[tuple[int, int]]:
@@ -44,14 +47,29 @@ def name_here(name: str, delimiter: str, prefix: str) -> str:
     return from_levels(exchanged(level, delimiter) for level in levels)
 
 
+def converted(script: bytes, convert: Callable[[str], str]) -> bytes:
+    parts, at = [], 0
+    for begin, end in sorted(mailbox_strings(script)):
+        name = script[begin:end].decode("utf-8", "surrogateescape")
+        parts += [script[at:begin], convert(name).encode("utf-8", "surrogateescape")]
+        at = end
+    return b"".join(parts) + script[at:]
+
+
 def as_here(script: bytes, delimiter: str, prefix: str) -> bytes:
     """`delimiter` and `prefix` are the other server's."""
     if delimiter in ("", "\\") or (delimiter == "/" and not prefix):
         return script
-    parts, at = [], 0
-    for begin, end in sorted(mailbox_strings(script)):
-        name = script[begin:end].decode("utf-8", "surrogateescape")
-        parts += [script[at:begin],
-                  name_here(name, delimiter, prefix).encode("utf-8", "surrogateescape")]
-        at = end
-    return b"".join(parts) + script[at:]
+    return converted(script, lambda name: name_here(name, delimiter, prefix))
+
+
+def with_renames(script: bytes, rename: Callable[[str], str], delimiter: str, prefix: str) -> bytes:
+    """Applies --rename to a script whose names have this delimiter and prefix."""
+    def convert(name: str) -> str:
+        old = name_here(name, delimiter, prefix)
+        if rename(old) == old:
+            return name
+        levels = [level.replace(".", "/") if delimiter == "." else level
+                  for level in rename(old).split("/")]
+        return re.sub(r'(["\\])', r"\\\1", prefix + delimiter.join(levels))
+    return converted(script, convert)

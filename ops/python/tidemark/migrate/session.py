@@ -34,12 +34,12 @@ class GivenUp(Exception):
 def is_throttling(why: Refused | Lost) -> bool:
     if isinstance(why, Lost):
         return THROTTLED.search(str(why)) is not None
-    return why.code in ("THROTTLED", "LIMIT", "OVERQUOTA") or bool(
+    return why.code in ("THROTTLED", "OVERQUOTA") or bool(
         THROTTLED.search(why.text) and not ABSENT.search(why.response))
 
 
 def is_temporary(why: Refused | Lost) -> bool:
-    return isinstance(why, Lost) or why.passes or bool(
+    return isinstance(why, Lost) or why.passes or why.code == "LIMIT" or bool(
         TEMPORARY.search(why.response) and not ABSENT.search(why.response))
 
 
