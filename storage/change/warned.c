@@ -26,6 +26,9 @@ uint32_t warned_after(const struct evaluation *e, const struct usage *next)
 		return 0;
 	if (e->imports || e->op->what_case == TM__OP__WHAT_IMPORT_MAILBOX)
 		return SUSPENDED_PERCENT;
+	/* An import uses COPY for a message that the source has in several folders. */
+	if (next->warned == SUSPENDED_PERCENT && e->op->what_case == TM__OP__WHAT_COPY)
+		return SUSPENDED_PERCENT;
 	if (e->op->what_case == TM__OP__WHAT_APPEND && e->op->append->quota_warning != 0)
 		return e->op->append->quota_warning;
 	if (next->warned == 0)

@@ -11,6 +11,10 @@ pytestmark = pytest.mark.tidemark_only
 move = source_runs.move
 
 
+def ci(*values):
+    return [pytest.param(value, marks=pytest.mark.ci) for value in values]
+
+
 def hide(uids, commands=""):
     """Returns a `tamper` that omits these messages from the responses to matching commands."""
     def tamper(command, response):
@@ -23,7 +27,7 @@ def hide(uids, commands=""):
 
 
 @pytest.mark.parametrize("count, limit", [
-    (130, 50), pytest.param(1200, 1000, marks=pytest.mark.slow)])
+    (130, 50), pytest.param(1200, 1000, marks=pytest.mark.ci)])
 @pytest.mark.parametrize("is_announced", [True, False])
 def test_a_message_limit(move, count, limit, is_announced):
     move.source.limit = limit
@@ -117,7 +121,7 @@ def test_mail_that_is_expunged_during_a_run_is_no_problem(move):
 THROTTLED = ["BAD Request is throttled. Suggested Backoff Time: 2500 milliseconds"]
 
 
-@pytest.mark.parametrize("refusal", [THROTTLED, [DROP], *slow(
+@pytest.mark.parametrize("refusal", [THROTTLED, [DROP], *ci(
     ["NO [UNAVAILABLE] Try again"], ["BYE [OVERQUOTA] Account exceeded bandwidth limits", DROP],
     ["NO [LIMIT] Not now"], ["BAD User is authenticated but not connected."], ["NO Go away"])])
 @pytest.mark.parametrize("trigger", [".*BODY", *slow("STATUS", "EXAMINE", "LIST", ".*FLAGS")])

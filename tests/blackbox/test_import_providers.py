@@ -55,7 +55,7 @@ def test_a_master_user_by_authorization_identity(move):
     move.run("--master", "admin", "--separator", "*", code=1)
 
 
-@pytest.mark.slow
+@pytest.mark.ci
 @pytest.mark.skipif(not dovecots.here() or is_2_4(), reason="needs Dovecot 2.3, and root")
 def test_the_logins_with_a_real_server(move, monkeypatch):
     """Dovecot 2.3 checks a token as if it were the password."""

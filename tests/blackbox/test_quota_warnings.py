@@ -132,6 +132,17 @@ def test_no_warning_takes_a_uid_during_an_import(warning_server):
     assert user.percents()[0] == 80
 
 
+def test_no_warning_follows_the_copies_of_an_import(warning_server):
+    user = User(warning_server, messages=5)
+    importer = enter(warning_server, lambda: imapc.Client(
+        warning_server.host, warning_server.ports["imap"]), user)
+    importer.okay("XIMPORT INBOX (UIDVALIDITY %d)" % OLD)
+    assert bring(importer, "INBOX", [1, 2], 40).ok
+    for command in ("XIMPORT Label (UIDVALIDITY 5)", "EXAMINE INBOX", "UID COPY 1:2 Label"):
+        importer.okay(command)
+    assert user.percents() == [] and bring(importer, "INBOX", [3], 41).ok
+
+
 def test_no_second_warning_after_a_crash(warning_server):
     user = User(warning_server, storage=100000)
     user.deliver(82000)
