@@ -1,7 +1,7 @@
 """clusters.py: a real cluster for tests, made and handled by ops/cluster: real processes on
 loopback or in a network of their own (nets.py), real etcd. What must happen at an exact moment (kill, pause) is done by pid.
 
-Environment: TIDEMARKD (the binary), TIDEMARK_ARGS (as for tests/blackbox).
+Environment: TIDEMARKD (the binary), TIDEMARK_ARGS and TIDEMARK_LOOPS (as for tests/blackbox).
 """
 import contextlib
 import json
@@ -32,6 +32,7 @@ from tidemark.process import is_alive  # noqa: E402
 PREFIX = "tidemark cluster's-"
 PORTS = 120          # in a row, more than any cluster of the tests uses
 NODES_EVER = 12      # the last id that these are enough for
+LOOPS = 4            # of each node; with fewer, each lane between nodes has only one channel
 OPS_LIMIT = 240.0    # seconds; one call of ops/cluster
 SETTLE_LIMIT = 60.0  # until everything is whole again
 
@@ -122,14 +123,15 @@ def spread(s, nodes):
 
 
 class Cluster:
-    def __init__(self, nodes=3, etcd=1, partitions=16, args="--loops 2", net=None, small_disks=(),
+    def __init__(self, nodes=3, etcd=1, partitions=16, args="", net=None, small_disks=(),
                  disk_bytes=disks.ROOMY, hanging_disks=(), options=(), program=None, data=None,
-                 jmap=False, cold=None):
+                 jmap=False, cold=None, power_disks=False):
         """`options`: more lines for the section `cluster` of the configuration. With a `net`, which
         end() ends, its clients speak TLS: they are not on loopback. The nodes `small_disks` have
         their data on disks of `disk_bytes` that can get full, `hanging_disks` on some that can hang
         (self.disks). `program`: instead of the binary; `data`: a data directory to begin with.
-        `jmap`: the nodes have the services "jmap" and "jmaps". `cold`: the value of --cold."""
+        `jmap`: the nodes have the services "jmap" and "jmaps". `cold`: the value of --cold.
+        `power_disks`: each node and etcd has a disk that can lose power."""
         clear_left()
         self.dir = tempfile.mkdtemp(prefix=PREFIX)
         whose = os.path.join(self.dir, "owner")
@@ -139,7 +141,8 @@ class Cluster:
         self.net, self.disks = net, {}
         self.env = dict(os.environ, TIDEMARKD=program or binary())
         self.env.setdefault("ASAN_OPTIONS", "detect_leaks=0:abort_on_error=0:exitcode=99")
-        self.env.setdefault("TIDEMARK_ARGS", args)
+        self.env["TIDEMARK_ARGS"] = "--loops %s %s" % (  # The last --loops applies.
+            self.env.get("TIDEMARK_LOOPS", LOOPS), self.env.get("TIDEMARK_ARGS", args))
         self.env.setdefault("TIDEMARK_INDEX_QUIET_MILLISECONDS", "200")
         self.env["CLUSTER_OPTIONS"] = "\n".join(options)
         self.clients = []
@@ -152,7 +155,13 @@ class Cluster:
                 self.disks[node] = disks.SmallDisk(self.data(node), disk_bytes)
             for node in hanging_disks:
                 self.disks[node] = disks.HangingDisk(self.data(node))
-            self.ops("up", "--nodes", nodes, "--etcd", etcd, "--partitions", partitions,
+            if power_disks:
+                for node in range(1, nodes + 1):
+                    self.disks[node] = disks.PowerDisk(self.data(node))
+            if power_disks and etcd:
+                self.disks["etcd"] = disks.PowerDisk(os.path.join(self.dir, "etcd", "1", "data"))
+            self.ops("up", "--nodes", nodes, *(["--etcd", etcd] if etcd else []),
+                     "--partitions", partitions,
                      "--base-port", free_ports(PORTS)[0], "--account", "demo:demo",
                      *(["--from", data] if data else []), *["--jmap"] * jmap,
                      *(["--cold", cold] if cold else []), limit=OPS_LIMIT)
@@ -358,6 +367,16 @@ class Cluster:
                 return a
             time.sleep(0.02)
         raise AssertionError("node %s leads nothing" % owner)
+
+    def account_somewhere(self, known):
+        """A new account in a partition that is not `known`, and which."""
+        admin = self.admin(self.up()[0])
+        while True:
+            a = Account("m" + uuid.uuid4().hex[:8], "pw", None)
+            said = admin.checked("GET", "/cluster/owner/" + a.name)
+            if said["partition"] not in known:
+                admin.add(a.name, a.password)
+                return a, said["partition"]
 
     def up(self):
         return [i for i in self.ids() if self.process_state("nodes", self.nodes[i]) == "up"]

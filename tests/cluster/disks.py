@@ -1,11 +1,14 @@
 """disks.py: disks in trouble, for the data of one node: a tmpfs that can be narrowed until it is
-full, and a file system in a file that can hang."""
+full, and file systems in a file that can hang or lose power."""
+import fcntl
 import os
+import struct
 import subprocess
 
 ROOMY = 8 << 30  # bytes; only what is used takes memory
-HANGING_BYTES = 2 << 30  # ... takes space
+IMAGE_BYTES = 2 << 30  # ... takes space
 HANGS_AT_MOST = 120  # seconds
+EXT4_IOC_SHUTDOWN, EXT4_GOING_FLAGS_NOLOGFLUSH = 0x8004587D, 2
 
 
 def run(*command):
@@ -56,18 +59,55 @@ class SmallDisk:
         subprocess.run(["umount", "-l", self.where], check=True)
 
 
-class HangingDisk:
-    """Whoever writes to it while it hangs waits, and cannot even be killed."""
+class ImageDisk:
+    """An ext4 file system in a file next to its mount point."""
+    OPTIONS = "loop"
 
     def __init__(self, where):
         """OSError if this machine does not let us mount."""
         self.where, self.file = where, where.rstrip("/") + ".disk"
         os.makedirs(where, exist_ok=True)
         with open(self.file, "wb") as f:
-            f.truncate(HANGING_BYTES)
+            f.truncate(IMAGE_BYTES)
         run("mkfs.ext4", "-q", self.file)
-        run("mount", "-o", "loop", self.file, self.where)
+        self.mount()
         os.rmdir(os.path.join(self.where, "lost+found"))  # a new node wants an empty directory
+
+    def mount(self):
+        run("mount", "-o", self.OPTIONS, self.file, self.where)
+
+    def end(self):
+        subprocess.run(["umount", "-l", self.where], check=True)
+
+
+class PowerDisk(ImageDisk):
+    """A power cut discards everything that was not synced."""
+    OPTIONS = "loop,commit=600"  # The journal is not committed by chance.
+
+    def cut(self):
+        """All further reads and writes fail, until power_on()."""
+        fd = os.open(self.where, os.O_RDONLY | os.O_DIRECTORY)
+        try:
+            # On any other file system, the ioctl would stop the machine's own disk.
+            device = os.fstat(fd).st_dev
+            with open("/sys/dev/block/%d:%d/loop/backing_file"
+                      % (os.major(device), os.minor(device))) as f:
+                if not os.path.samefile(f.read().rstrip("\n"), self.file):
+                    raise AssertionError("%s is not on %s" % (self.where, self.file))
+            fcntl.ioctl(fd, EXT4_IOC_SHUTDOWN, struct.pack("I", EXT4_GOING_FLAGS_NOLOGFLUSH))
+        finally:
+            os.close(fd)
+
+    def power_on(self):
+        """Returns False if a process still uses the disk."""
+        if subprocess.run(["umount", self.where], stderr=subprocess.DEVNULL).returncode != 0:
+            return False
+        self.mount()
+        return True
+
+
+class HangingDisk(ImageDisk):
+    """Whoever writes to it while it hangs waits, and cannot even be killed."""
 
     def hang(self):
         """Ends by itself, so that a test that is killed does not leave the machine with it."""
@@ -81,4 +121,4 @@ class HangingDisk:
 
     def end(self):
         subprocess.run(["fsfreeze", "-u", self.where], check=False, stderr=subprocess.DEVNULL)
-        subprocess.run(["umount", "-l", self.where], check=True)
+        super().end()

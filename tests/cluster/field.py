@@ -9,12 +9,11 @@ import subprocess
 import tempfile
 import threading
 import time
-import uuid
 
 import clusters
 import disks
 import nets
-from clusters import Account, Cluster, OpsError
+from clusters import Cluster, OpsError
 from server import binary
 
 CLOCK = "clock_jump"
@@ -49,19 +48,9 @@ class Field(Cluster):
         os.environ["CLOCK_JUMP_SO"] = build_clock(self.tools.name)
         # What was expunged long ago shall not be copied to each new node.
         super().__init__(nodes, etcd=3, partitions=PARTITIONS, net=self.net,
-                         args="--loops 1 --collect-after 240",
+                         args="--collect-after 240",
                          options=["snapshot-bandwidth: 2M"],
                          program=os.path.join(clusters.HERE, "jumpy_tidemarkd"))
-
-    def account_somewhere(self, known):
-        """A new account in a partition that is not `known`, and which."""
-        admin = self.admin(self.up()[0])
-        while True:
-            a = Account("m" + uuid.uuid4().hex[:8], "pw", None)
-            said = admin.checked("GET", "/cluster/owner/" + a.name)
-            if said["partition"] not in known:
-                admin.add(a.name, a.password)
-                return a, said["partition"]
 
     def may_grow(self, by):
         return max(self.nodes_ever) + by <= IDS

@@ -48,7 +48,7 @@ def test_repacking_and_recalling_survive_failovers(make_cluster, tmp_path):
             cluster.start(leader)
             cluster.wait_healthy()
 
-        cluster = make_cluster(partitions=1, args="--loops 2 --collect-after 1")
+        cluster = make_cluster(partitions=1, args="--collect-after 1")
         account, deleted = cluster.account(), cluster.account()
         mails = [random_mail(random, size) for size in (SMALL, LARGE, 3 * LARGE) * 3]
         append_all(cluster.connect(1, account), mails)

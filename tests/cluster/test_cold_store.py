@@ -39,7 +39,7 @@ def test_mail_is_packed_while_leaders_are_killed_and_the_store_is_stopped(make_c
         (tmp_path / "cold.yaml").write_text(
             cold_section({"main": store.store}, keep="3d", cache=0, bandwidth="2M"))
         cluster = make_cluster(partitions=4, jmap=True, cold=tmp_path / "cold.yaml",
-                               args="--loops 2 --collect-after 1")
+                               args="--collect-after 1")
         cluster.wait_spread()
         mails = {cluster.account(owner=n): [] for n in cluster.ids()}
         first = next(iter(mails))

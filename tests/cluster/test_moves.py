@@ -19,7 +19,7 @@ def assert_all_accounts_on_each(c, a):
 
 
 def test_a_node_comes_and_another_is_drained_and_removed(make_cluster):
-    c = make_cluster(3, partitions=PARTITIONS, args="--loops 2 --collect-after 3")
+    c = make_cluster(3, partitions=PARTITIONS, args="--collect-after 3")
     a = c.account()
     x = c.others(a.owner)[0]
     fill(c.connect(x, a), 300)
