@@ -12,7 +12,7 @@ from tidemark.alias_list import Alias, read_aliases
 from tidemark.messages import command_of, counted, print_json, say
 
 AT_ONCE = 8
-PLACEHOLDER = re.compile(r"anything|domain|virtual|ok|x|yes|-", re.I)
+DOMAIN_VALUE = re.compile(r"anything|domain|virtual|ok|x|yes|-", re.I)
 
 
 class BadEntry(Exception):
@@ -37,7 +37,7 @@ class AliasImport:
         """Detects "example.org anything", by which Postfix declares a virtual alias domain."""
         return "@" not in entry.name and "." in entry.name and (
             name_key("@" + entry.name)[1:] in self.domains
-            or (len(entry.targets) == 1 and PLACEHOLDER.fullmatch(entry.targets[0]) is not None))
+            or (len(entry.targets) == 1 and DOMAIN_VALUE.fullmatch(entry.targets[0]) is not None))
 
     def check(self, entry: Alias) -> None:
         if entry.name.startswith(("/", "!")):
