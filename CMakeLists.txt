@@ -194,7 +194,7 @@ room(replication/snapshot USES replication/coordinator replication/transport
 room(replication/partition USES replication/coordinator replication/replica replication/transport
 	replication/placement replication/snapshot storage/datadir storage/indexer storage/kv
 	storage/log storage/state storage/mailbox storage/change storage/read storage/erase
-	storage/scrub storage/packer storage/objects)
+	storage/scrub storage/packer storage/objects storage/backup)
 room(replication/router USES replication/partition replication/coordinator replication/transport
 	storage/change storage/mail)
 room(replication/packer USES replication/partition replication/router storage/objects storage/pack

@@ -146,6 +146,7 @@ static const struct router_door door = {
 	.finish_move = carry_finish_move,
 	.signed_out = router_signed_out,
 	.configuration = node_cluster_note,
+	.is_removed = node_cluster_is_removed,
 };
 
 int node_attach(struct node *n, struct loop *const *loops, unsigned count,

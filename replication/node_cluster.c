@@ -4,6 +4,7 @@
 #include "replication/coordinator/coordinator_etcd.h"
 #include "replication/coordinator/known_nodes.h"
 #include "replication/node_placer.h"
+#include "replication/partition/last_run.h"
 #include "replication/partition/owner.h"
 #include "replication/partition/peers.h"
 #include "replication/router/router_loop.h"
@@ -19,6 +20,7 @@
 #include "storage/kv/room.h"
 
 #include <glib.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -35,6 +37,10 @@ struct node_cluster {
 	_Atomic bool registered;
 	_Atomic bool listed;
 	_Atomic int64_t health_since;
+	_Atomic bool is_refused;
+
+	pthread_mutex_t mutex; /* of: */
+	GHashTable *removed;   /* a set of node ids */
 };
 
 /* ---- answers and news ---- */
@@ -106,6 +112,7 @@ static void refuse(struct node_cluster *c, const char *why)
 {
 	log_error(why, LOG_U64("node", c->node->db->identity.node),
 		  LOG_STR("cluster", c->node->db->identity.cluster));
+	atomic_store(&c->is_refused, true);
 	if (c->options->refused != NULL)
 		c->options->refused(c->options->data);
 }
@@ -128,10 +135,22 @@ static void on_health(struct node_cluster *c, const struct coordinator_event *e)
 		log_error(says[e->health], LOG_STR("why", e->why));
 }
 
-static void on_node(const struct node_cluster *c, const struct node_row *row)
+bool node_cluster_is_removed(const struct node *n, node_id other)
+{
+	(void)pthread_mutex_lock(&n->cluster->mutex);
+	bool is_removed = g_hash_table_contains(n->cluster->removed, GUINT_TO_POINTER(other.v));
+	(void)pthread_mutex_unlock(&n->cluster->mutex);
+	return is_removed;
+}
+
+static void on_node(struct node_cluster *c, const struct node_row *row)
 {
 	struct peers *peers = c->node->peers;
 
+	(void)pthread_mutex_lock(&c->mutex);
+	if (row->state == NODE_REMOVED)
+		(void)g_hash_table_add(c->removed, GUINT_TO_POINTER(row->id.v));
+	(void)pthread_mutex_unlock(&c->mutex);
 	if (row->id.v == c->node->db->identity.node)
 		return;
 	if (row->state == NODE_REMOVED)
@@ -232,8 +251,7 @@ static void on_event(void *data, const struct coordinator_event *e)
 		return;
 	case COORDINATOR_CLONED:
 		refuse(c, "stopping: another process runs as this node: its data directory was "
-			  "copied. If its disk is an old copy, remove the node as lost, and join "
-			  "again");
+			  "copied. Stop one of the two");
 		return;
 	case COORDINATOR_BAD_ROW:
 		log_error("configuration of a partition is missing in etcd, or unreadable",
@@ -292,6 +310,9 @@ int node_cluster_open(struct node *n)
 
 	c->node = n;
 	c->options = n->options.cluster;
+	(void)pthread_mutex_init(&c->mutex, NULL);
+	c->removed = g_hash_table_new(NULL, NULL);
+	n->last_run = last_run_open(n->options.db.dir, n->partition_count, n->loaders);
 	c->health = metrics_gauge(c->options->metrics, "tidemark_coordinator_health", NULL,
 				  "State of etcd: 0 healthy, 1 unreachable, 2 out of space, 3 "
 				  "reset or restored from a backup and ignored.");
@@ -337,6 +358,13 @@ static bool ran_as(void *data, const char *boot)
 	return identity_ran_as(n->options.db.dir, boot);
 }
 
+static void succeeds(void *data, const char *boot)
+{
+	const struct node *n = data;
+
+	last_run_judge(n->last_run, boot);
+}
+
 /* On a full disk in the reserve: this node may be needed to delete what fills the disk. */
 static int begin_run(const struct node *n)
 {
@@ -366,6 +394,7 @@ int node_cluster_start(struct node *n)
 		.node = { n->db->identity.node },
 		.boot = n->db->identity.boot,
 		.ran_as = ran_as,
+		.succeeds = succeeds,
 		.data = n,
 		.mark_path = mark,
 		.nodes_path = nodes,
@@ -392,14 +421,35 @@ int node_cluster_start(struct node *n)
 	return rc;
 }
 
+/* R20: while etcd is away, the next run may acknowledge entries without being registered (R9). A
+ * copy of this directory would then vouch for a disk that lacks them. */
+static void record_clean_stop(const struct node *n)
+{
+	struct coordinator_status etcd;
+
+	n->coordinator->status(n->coordinator, &etcd);
+	if (!node_cluster_is_ready(n->cluster) || atomic_load(&n->cluster->is_refused) ||
+	    atomic_load(&n->disk_failure_told) || etcd.health != COORDINATOR_WELL)
+		return;
+	bool *is_verified = mem_zalloc(n->partition_count, sizeof(*is_verified));
+
+	for (partition_id p = { 0 }; p.v < n->partition_count; p.v++)
+		is_verified[p.v] = partition_is_verified(node_partition(n, p));
+	last_run_stop(n->last_run, n->db->identity.boot, is_verified);
+	free(is_verified);
+}
+
 void node_cluster_stop(struct node *n)
 {
 	if (n->cluster == NULL)
 		return;
 	if (n->peers != NULL)
 		peers_stop(n->peers);
-	if (n->coordinator != NULL)
-		n->coordinator->close(&n->coordinator);
+	atomic_store(&n->is_closing, true);
+	if (n->coordinator == NULL)
+		return;
+	record_clean_stop(n);
+	n->coordinator->close(&n->coordinator);
 }
 
 void node_cluster_close(struct node *n)
@@ -408,6 +458,9 @@ void node_cluster_close(struct node *n)
 		return;
 	node_placer_close(n);
 	peers_close(&n->peers);
+	last_run_free(&n->last_run);
+	g_hash_table_destroy(n->cluster->removed);
+	(void)pthread_mutex_destroy(&n->cluster->mutex);
 	free(n->cluster->inboxes);
 	if (n->cluster->known != NULL)
 		g_array_free(n->cluster->known, TRUE);

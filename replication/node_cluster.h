@@ -38,4 +38,7 @@ const struct node_row *node_cluster_known(const struct node *n, unsigned i);
 void node_cluster_note(struct node *n, unsigned loop, partition_id p,
 		       const struct configuration *c);
 
+/* Implements router_door.is_removed. Thread: any. */
+bool node_cluster_is_removed(const struct node *n, node_id other);
+
 #endif

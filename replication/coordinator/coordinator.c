@@ -107,6 +107,10 @@ bool configuration_eq(const struct configuration *a, const struct configuration 
 			return false;
 	if (a->former_count != b->former_count || a->loss != b->loss)
 		return false;
+	for (unsigned i = 0; i < RESUMPTIONS_MAX; i++)
+		if (a->resumed[i].seq.v != b->resumed[i].seq.v ||
+		    a->resumed[i].version != b->resumed[i].version)
+			return false;
 	for (unsigned i = 0; i < a->former_count; i++)
 		if (a->former[i].node.v != b->former[i].node.v ||
 		    a->former[i].version != b->former[i].version)

@@ -31,6 +31,13 @@ struct former_member {
 	uint64_t version;
 };
 
+/* R22: the first entry that was committed after a restart without some of the replicas. */
+enum { RESUMPTIONS_MAX = 3 };
+struct resumption {
+	log_seq seq;
+	uint64_t version; /* of that entry; 0: there is none */
+};
+
 struct configuration {
 	uint64_t version; /* 0: there is none */
 	node_id leader;
@@ -49,6 +56,7 @@ struct configuration {
 	/* It began with fewer than min_insync members and has not had so many yet: until then those
 	 * are enough for changes (R14). */
 	bool growing;
+	struct resumption resumed[RESUMPTIONS_MAX]; /* the newest first */
 };
 
 static inline bool swap_id_eq(const struct swap_id *a, const struct swap_id *b)

@@ -32,6 +32,9 @@ struct coordinator_etcd_options {
 	/* Has this node, as its directory remembers, run as `boot`? NULL: nothing is remembered.
 	 * Thread: the coordinator's. */
 	bool (*ran_as)(void *data, const char *boot);
+	/* The node's row names `boot`, which may be empty, and this run is about to replace it. May
+	 * be NULL. Thread: the coordinator's. */
+	void (*succeeds)(void *data, const char *boot);
 	void *data;
 	/* The file that keeps how far we have seen etcd's history; NULL: forgotten at the end. */
 	const char *mark_path;

@@ -158,6 +158,18 @@ static void set_former(json_t *j, const struct configuration *c)
 		abort();
 }
 
+/* [[seq, version], ..] */
+static void set_resumed(json_t *j, const struct configuration *c)
+{
+	json_t *list = json_array();
+
+	for (unsigned i = 0; i < RESUMPTIONS_MAX && c->resumed[i].version != 0; i++)
+		json_array_append_new(list, json_pack("[I, I]", (json_int_t)c->resumed[i].seq.v,
+						      (json_int_t)c->resumed[i].version));
+	if (json_object_set_new(j, "resumed", list) < 0)
+		abort();
+}
+
 void row_put_config(struct buf *out, const struct configuration *c, const struct swap_name *swap)
 {
 	json_t *j = json_object();
@@ -177,6 +189,8 @@ void row_put_config(struct buf *out, const struct configuration *c, const struct
 		set_former(j, c);
 	if (c->loss != 0)
 		set_number(j, "loss", c->loss);
+	if (c->resumed[0].version != 0)
+		set_resumed(j, c);
 	set_text(j, "swap", swap->text);
 	put_json(out, j);
 }
@@ -317,6 +331,21 @@ static void get_former(const json_t *j, struct configuration *c)
 	}
 }
 
+static void get_resumed(const json_t *j, struct configuration *c)
+{
+	const json_t *list = json_object_get(j, "resumed");
+
+	for (size_t i = 0; i < RESUMPTIONS_MAX; i++) {
+		const json_t *one = json_array_get(list, i);
+		struct resumption r;
+
+		if (!number_of(json_array_get(one, 0), INT64_MAX, &r.seq.v) ||
+		    !number_of(json_array_get(one, 1), INT64_MAX, &r.version))
+			return;
+		c->resumed[i] = r;
+	}
+}
+
 /* Each node has one part in it. */
 static bool config_makes_sense(const struct configuration *c)
 {
@@ -368,6 +397,7 @@ int row_take_config(struct span value, struct configuration *ret, struct swap_na
 		(void)get_number(j, "loss", INT64_MAX, &c.loss);
 	c.growing = json_is_true(json_object_get(j, "growing"));
 	get_former(j, &c);
+	get_resumed(j, &c);
 	json_decref(j);
 	if (!fine)
 		return ERR_BAD_INPUT;

@@ -7,6 +7,7 @@
  *	/tidemark/<cluster uuid>/part/00017   {"version":5,"leader":1,"followers":[2,3],"learner":4,
  *	                                       "former":[[5,3]],"swap":"1:<boot id>:17"};
  *	                                       "loss":4, or "lossy":true for "loss":5;
+ *	                                       "resumed":[[SEQ,VERSION]], if it was (R22);
  *	                                       "growing":true until it had min_insync members
  *	/tidemark/<cluster uuid>/placer       {"swap":"1:<boot id>:18"}, under a lease
  *

@@ -1,13 +1,14 @@
 /* etcd_nodes.c: rows of nodes and of the cluster, and the registration of this incarnation.
  *
  * A node writes its boot id into its row by compare-and-swap at start. A copy of its data directory
- * is noticed by any of three signs:
+ * that runs alongside the node is noticed by either of two signs:
  *
- *   - the row names a run of which this directory does not know: the node went on after the copy
- *   - the row names another address than ours, and another process is there: it still runs
- *   - later another boot id stands there than ours: a copy was quicker than these two
+ *   - another process answers at the address in the row. This is checked if the address is not
+ *     ours, or if the row names a run of which this directory does not know
+ *   - later another boot id stands there than ours: a copy was quicker than that check
  *
- * A copy that ran would be taken for a member that has everything, which it has not. */
+ * If the directory does not know of the run and no other process answers, the directory is
+ * outdated, which coordinator_etcd_options.succeeds has to deal with. */
 #include "replication/coordinator/etcd_state.h"
 #include "replication/coordinator/peer_address.h"
 #include "storage/base/err.h"
@@ -107,9 +108,8 @@ static bool may_follow(struct etcd *e, const struct node_row *before)
 		e->reg.waits_for_list = true;
 		return false;
 	}
-	if (o->ran_as(o->data, before->boot) &&
-	    !(moved && !is_of_another(e, before->address) &&
-	      peer_address_ask(before->address) == PEER_ANOTHER))
+	if ((!moved && o->ran_as(o->data, before->boot)) || is_of_another(e, before->address) ||
+	    peer_address_ask(before->address) != PEER_ANOTHER)
 		return true;
 	clone_found(e);
 	return false;
@@ -135,6 +135,8 @@ static void got_own_row(struct etcd *e, struct etcd_read *r, const struct etcd_r
 	if (before.boot[0] != '\0' && strcmp(before.boot, reg->self.boot) != 0 &&
 	    !may_follow(e, &before))
 		return;
+	if (e->options.succeeds != NULL)
+		e->options.succeeds(e->options.data, before.boot);
 	memcpy(reg->boot_before, before.boot, sizeof(reg->boot_before));
 	reg->self.state = before.state;
 	reg->state = REG_WRITING;

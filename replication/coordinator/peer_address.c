@@ -46,7 +46,24 @@ static bool end_eq(const struct end *a, const struct end *b)
 	return a->port == b->port && memcmp(&a->at, &b->at, sizeof(a->at)) == 0;
 }
 
-/* Is the other end of this connection in this process? Whoever has it has accepted it. */
+/* Returns whether `fd` listens at the end `there` of a connection, which it may not have accepted
+ * yet. A connection within this machine has the same address at both ends. */
+static bool listens_at(int fd, const struct end *here, const struct end *there)
+{
+	static const struct in6_addr any_v4 = { .s6_addr = { [10] = 0xff, [11] = 0xff } };
+	struct end mine;
+	int listens = 0;
+	socklen_t bytes = sizeof(listens);
+
+	if (getsockopt(fd, SOL_SOCKET, SO_ACCEPTCONN, &listens, &bytes) != 0 || listens == 0 ||
+	    !end_of(fd, getsockname, &mine))
+		return false;
+	if (IN6_IS_ADDR_UNSPECIFIED(&mine.at) || IN6_ARE_ADDR_EQUAL(&mine.at, &any_v4))
+		mine.at = here->at;
+	return end_eq(&mine, there);
+}
+
+/* Is the other end of this connection in this process? */
 static bool ends_here(int fd)
 {
 	struct end here, there, mine, its;
@@ -61,6 +78,7 @@ static bool ends_here(int fd)
 
 		found = end_of(other, getsockname, &mine) && end_of(other, getpeername, &its) &&
 			end_eq(&mine, &there) && end_eq(&its, &here);
+		found = found || listens_at(other, &here, &there);
 	}
 	(void)closedir(all);
 	return found;

@@ -81,6 +81,15 @@ struct partition_restart {
 	unsigned open_swaps;     /* that the coordinator has not answered */
 };
 
+/* Disks that were rolled back (partition_rollback.c). */
+struct partition_rollback {
+	bool knows_origin;   /* the replica has had its INPUT_ORIGIN */
+	bool is_waiting;     /* R20: as it was last logged */
+	bool is_copying;     /* R22: a job writes the copy in aside/ */
+	struct log_pos kept; /* where the copy ends that was set aside last */
+	uint64_t retry_ms;   /* after a failure, no copy begins before this */
+};
+
 struct partition {
 	/* Fixed at open. */
 	partition_id id;
@@ -151,6 +160,7 @@ struct partition {
 	_Atomic uint64_t paused_until_ms; /* no change is evaluated before; 0: no pause */
 
 	struct partition_restart restart;
+	struct partition_rollback rollback;
 	struct partition_lead lead; /* partition_lead.c */
 
 	/* partition_prefetch() ends within the replica. */
@@ -219,6 +229,8 @@ const struct configuration *partition_config(const struct partition *p);
 bool partition_leave(struct partition *p);
 /* Every REPLICA_TICK_MILLISECONDS, on a node with others. */
 void partition_replica_tick(struct partition *p);
+/* R20: returns whether a clean stop may vouch for the replica. Thread: main, after the loops. */
+bool partition_is_verified(const struct partition *p);
 /* A round of heartbeats was answered. */
 void partition_on_round(struct partition *p);
 /* snapshot.h calls them. */
@@ -235,6 +247,9 @@ struct partition_status {
 	log_seq last, committed, applied;
 	uint64_t last_version; /* of the last entry */
 	bool damaged, stopped, yields, swap_open;
+	bool diverged;          /* R22: it has changes that the partition has lost */
+	unsigned awaited_count; /* R20: the leader waits for one of these */
+	node_id awaited[FOLLOWERS_MAX];
 	unsigned lag_count; /* a leader: of each follower, and of the learner */
 	struct {
 		node_id node;

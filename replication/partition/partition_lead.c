@@ -73,6 +73,20 @@ static void count_promises(const struct partition *p, struct peer_facts *facts, 
 	}
 }
 
+/* R20, R21: only a leader's tick needs these. */
+static void find_incarnations(const struct partition *p, struct peer_facts *facts, unsigned count)
+{
+	const struct node *n = p->owner->node;
+	struct boot_id boot;
+
+	for (unsigned i = 0; i < count; i++) {
+		if (heartbeat_peer_boot(heartbeat_of(p), facts[i].node, &boot))
+			facts[i].boot = be64_get(boot.b);
+		if (!replica_is_verified(&p->replica))
+			facts[i].removed = n->door->is_removed(n, facts[i].node);
+	}
+}
+
 /* Those that could be members again. */
 static void find_former(const struct partition *p, struct replica_input *in)
 {
@@ -95,6 +109,8 @@ void partition_step_with_facts(struct partition *p, enum replica_input_kind kind
 	if (p->owner->node->peers != NULL) {
 		in.peer_count = find_facts(p, facts);
 		find_former(p, &in);
+		if (replica_leads(&p->replica))
+			find_incarnations(p, facts, in.peer_count);
 	}
 	if (kind == INPUT_EXCEPTED)
 		count_promises(p, facts, in.peer_count);
@@ -410,7 +426,7 @@ bool partition_leave(struct partition *p)
 	if (r->config.leader.v == r->self.v) {
 		node_id heir = best_heir(p);
 
-		if (!some_follower_stays(p))
+		if (!some_follower_stays(p) || p->rollback.is_waiting)
 			return true; /* there is nobody */
 		if (r->state == REPLICA_LEADING && heir.v != 0)
 			(void)partition_hand_over(p, heir);
@@ -472,7 +488,9 @@ void partition_replica_tick(struct partition *p)
 {
 	if (p->abandoned)
 		return;
+	partition_update_origin(p);
 	partition_step_with_facts(p, INPUT_TICK);
+	partition_note_waiting(p);
 	place_recall(p);
 	if (learner_is_full(p))
 		snapshot_send_end(p);

@@ -11,6 +11,7 @@
  *   partition_unwanted.c   what is held of a partition that lives elsewhere goes
  *   partition_start.c      what the disk holds at a start
  *   partition_restart.c    a stopped replica starts again after a repair
+ *   partition_rollback.c   a disk may be an old copy; lost changes are set aside
  *   partition.c            life, accounts, time
  *
  * Thread: the partition's loop. */
@@ -120,6 +121,19 @@ bool partition_leads_not(const struct partition *p);
 /* What a refused op or read is told: in a cluster only who leads for certain can say that it did
  * not happen. */
 Tm__Outcome partition_refusal(struct partition *p);
+
+/* ---- partition_rollback.c ---- */
+
+/* R20: returns what is known about the previous run when a replica starts. */
+enum replica_origin partition_origin(const struct partition *p);
+/* Tells the replica the rest as soon as it is known. Call it before each answer of the coordinator,
+ * and each tick. */
+void partition_update_origin(struct partition *p);
+/* R20: logs that the leader has begun to wait. Call it each tick. */
+void partition_note_waiting(struct partition *p);
+/* R22: returns true if the replica's data is in aside/. Otherwise it starts to copy the data, and
+ * INPUT_NOT_INSTALLED follows. */
+bool partition_set_aside(struct partition *p);
 
 /* ---- partition_notices.c ---- */
 

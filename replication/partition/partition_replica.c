@@ -19,6 +19,7 @@
 #include "storage/change/directory.h"
 #include "storage/change/outbox.h"
 #include "storage/change/upload_table.h"
+#include "storage/log/marks.h"
 #include "storage/objects/object_stores.h"
 
 #include <string.h>
@@ -128,8 +129,12 @@ static void write_down(struct partition *p, const struct replica_write *w)
 
 static void say_damaged(struct partition *p)
 {
-	log_error("partition is damaged on this node: its log is missing acknowledged entries",
-		  LOG_PARTITION(p->id));
+	if (partition_origin(p) == ORIGIN_OUTDATED) /* last_run_judge() has logged the reason */
+		log_warn("replica is outdated, and must rejoin", LOG_PARTITION(p->id));
+	else
+		log_error("partition is damaged on this node: its log is missing acknowledged "
+			  "entries",
+			  LOG_PARTITION(p->id));
 	if (p->owner->node->peers != NULL || p->replica.accept_loss)
 		return; /* R11: the others have it, or nobody will */
 	p->stopped = true;
@@ -243,7 +248,7 @@ static void carry_out(struct partition *p, const struct replica_input *in,
 		snapshot_send(p, out->stream_to, out->transfer); /* busy: it asks again */
 	if (out->install)
 		install(p, out->transfer);
-	if (out->drop)
+	if (out->drop && (!out->set_aside || partition_set_aside(p)))
 		drop(p);
 	if (out->recovered)
 		partition_has_recovered(p);
@@ -265,6 +270,15 @@ static uint64_t time_of_step(const struct partition *p, const struct replica_inp
 	return clock_boot_ms();
 }
 
+/* R22: after a crash, a replica must still know which of its entries are committed. */
+static void note_committed(const struct partition *p, log_seq seq)
+{
+	const struct node *n = p->owner->node;
+
+	if (n->peers != NULL)
+		marks_note_committed(n->db->marks, p->id, seq);
+}
+
 void partition_step(struct partition *p, struct replica_input *in)
 {
 	struct replica_out out;
@@ -275,6 +289,8 @@ void partition_step(struct partition *p, struct replica_input *in)
 	if (in->kind == INPUT_WRITTEN)
 		p->restart.written_ticket = in->ticket;
 	replica_step(&p->replica, in, &out);
+	if (out.apply || in->kind == INPUT_INSTALLED)
+		note_committed(p, p->replica.committed);
 	carry_out(p, in, &out);
 	partition_settle_if_known(p);
 }
@@ -282,8 +298,13 @@ void partition_step(struct partition *p, struct replica_input *in)
 void partition_start_replica(struct partition *p, const struct replica_start *s)
 {
 	struct replica_out out;
+	struct replica_start start = *s;
 
-	replica_start(&p->replica, s, &out);
+	start.origin = partition_origin(p);
+	if (p->owner->node->peers != NULL)
+		start.committed = marks_committed(p->owner->node->db->marks, p->id);
+	replica_start(&p->replica, &start, &out);
+	note_committed(p, p->replica.known);
 	carry_out(p, &(struct replica_input){ .kind = INPUT_TICK }, &out);
 }
 
@@ -295,6 +316,7 @@ void partition_on_answer(struct partition *p, const struct coordinator_answer *a
 		return;
 	if (a->kind != COORDINATOR_READ && p->restart.open_swaps > 0)
 		p->restart.open_swaps--;
+	partition_update_origin(p);
 	partition_step(
 		p, &(struct replica_input){
 			   .kind = a->kind == COORDINATOR_SWAPPED ? INPUT_SWAPPED : INPUT_CONFIG,
@@ -457,7 +479,9 @@ void partition_status(const struct partition *p, struct partition_status *ret)
 		.stopped = p->stopped,
 		.yields = r->yields,
 		.swap_open = r->swap.open,
+		.diverged = r->diverged,
 	};
+	ret->awaited_count = replica_awaited(r, ret->awaited);
 	if (!replica_leads(r))
 		return;
 	for (unsigned i = 0; i < r->peer_count; i++) {

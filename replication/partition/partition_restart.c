@@ -131,7 +131,7 @@ static bool is_at_rest(const struct partition *p, uint64_t now_ms)
 	return now_ms > p->restart.stopped_ms + HEARTBEAT_PROMISE_MILLISECONDS &&
 	       p->restart.open_swaps == 0 && p->restart.written_ticket >= r->ticket &&
 	       p->loads == NULL && p->fetches == NULL && !p->truncating &&
-	       !janitor_is_searching(p->janitor) && snapshot_is_idle(p);
+	       !p->rollback.is_copying && !janitor_is_searching(p->janitor) && snapshot_is_idle(p);
 }
 
 void partition_restart_if_repaired(struct partition *p, uint64_t now_ms)

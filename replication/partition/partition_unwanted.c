@@ -8,7 +8,9 @@
  * then it is taken on again, and gets what is left. If that is too much for its disk, this happens
  * once in PARTITION_UNWANTED_SECONDS.
  *
- * Such a copy does not hear of deleted accounts either, so an erasure shortens the wait as well. */
+ * Such a copy does not hear of deleted accounts either, so an erasure shortens the wait as well.
+ *
+ * The replica first checks that the leader has its committed entries (R22). */
 #include "replication/partition/owner.h"
 #include "replication/partition/partition_private.h"
 #include "replication/partition/peers.h"
@@ -84,5 +86,7 @@ void partition_drop_unwanted(struct partition *p, uint64_t now_ms)
 		return;
 	if (in_the_way)
 		p->made_room_ms = now_ms;
-	partition_step(p, &(struct replica_input){ .kind = INPUT_UNWANTED });
+	partition_step(p, &(struct replica_input){ .kind = INPUT_UNWANTED,
+						   .leader_compares = node_knows(
+							   p->owner->node, FEATURE_ROLLBACK) });
 }

@@ -22,6 +22,7 @@ enum { NODE_OP_KINDS = 256 }; /* above the highest Tm__Op.what_case */
 struct change_sink;
 struct counter;
 struct eraser;
+struct last_run;
 struct node;
 struct loop;
 struct node_cluster;
@@ -110,6 +111,8 @@ struct router_door {
 	/* A replica of this node has adopted a configuration; thread: loop `loop`. */
 	void (*configuration)(struct node *n, unsigned loop, partition_id p,
 			      const struct configuration *c);
+	/* Returns whether the operator has removed that node from the cluster. */
+	bool (*is_removed)(const struct node *n, node_id other);
 };
 
 struct node {
@@ -135,8 +138,9 @@ struct node {
 	struct pack_probes *pack_probes; /* NULL: it is alone */
 	struct snapshot_bounds snapshot_bounds;
 	struct renumber_wanted *renumber_wanted;
-	struct eraser *eraser; /* the server's; may be NULL */
-	uint64_t boot;         /* the first 16 digits of its boot id */
+	struct last_run *last_run; /* NULL: it is alone */
+	struct eraser *eraser;     /* the server's; may be NULL */
+	uint64_t boot;             /* the first 16 digits of its boot id */
 	const struct change_sink *sink;
 	const struct router_door *door;
 	struct counter *ops[NODE_OP_KINDS]; /* by Tm__Op.what_case; NULL: nobody counts */
@@ -157,6 +161,8 @@ struct node {
 	_Atomic unsigned settled;                    /* partitions that are recovered or given up */
 	_Atomic unsigned stopped;                    /* of these, given up */
 	_Atomic bool disk_failure_told;
+	_Atomic bool is_setting_aside; /* R22: a partition is being copied */
+	_Atomic bool is_closing;       /* that copy is to be given up */
 	struct {
 		_Atomic unsigned round; /* of asking the loops */
 		_Atomic unsigned told;  /* of them, in this round */

@@ -78,10 +78,12 @@ void replica_commit_to(struct replica *r, log_seq seq, struct replica_out *out)
 	if (seq.v <= r->committed.v)
 		return;
 	r->committed = seq;
+	if (!out->apply)
+		out->from = r->applying;
 	out->apply = true;
-	out->from = r->applying;
 	out->to = seq;
 	r->applying = seq;
+	rollback_on_commit(r);
 }
 
 /* Asked to drop what is committed: a bug or damage, and no further step makes it better. */
@@ -172,6 +174,10 @@ void replica_adopt(struct replica *r, const struct configuration *c, struct repl
 	r->adopted_ms = r->now_ms;
 	r->timers_ms = r->now_ms; /* whom it hears of now it has not missed before */
 	r->taking_over = false;
+	if (r->answered_ms == 0) /* R20: it may have followed a leader that was deposed long ago */
+		r->compared = false;
+	rollback_on_config(r, &before);
+	rollback_review(r, out);
 	if (!replica_leads(r))
 		r->leads_ms = r->now_ms;
 	if (won && c->leader.v == r->self.v)
@@ -199,7 +205,7 @@ void replica_adopt(struct replica *r, const struct configuration *c, struct repl
  * change its followers that often while something waits for them. */
 static void commit_forgotten(struct replica *r, struct replica_out *out)
 {
-	replica_commit_to(r, r->log.base.seq, out);
+	replica_commit_to(r, r->known.v > r->log.base.seq.v ? r->known : r->log.base.seq, out);
 }
 
 /* R9: nothing is acknowledged before the configuration was read. */
@@ -224,7 +230,9 @@ static void begin_with(struct replica *r, const struct configuration *c, struct 
 	r->config = *c;
 	r->began = c->version;
 	r->state = c->leader.v == r->self.v ? REPLICA_CLAIMING : REPLICA_FOLLOWING;
+	rollback_on_config(r, &(struct configuration){ 0 });
 	commit_forgotten(r, out);
+	rollback_review(r, out);
 	if (mistake_active("restart-in-old-version") && r->state == REPLICA_CLAIMING && !r->damaged)
 		leader_begin(r, out);
 }
@@ -283,6 +291,7 @@ void replica_start(struct replica *r, const struct replica_start *s, struct repl
 		.started_ms = s->now_ms,
 		.damaged = falls_short(s),
 		.accept_loss = s->accept_loss,
+		.origin = s->origin,
 		.mark = s->mark.seq,
 		.adopted = s->adopted,
 		.adopted_durable = s->adopted,
@@ -296,6 +305,8 @@ void replica_start(struct replica *r, const struct replica_start *s, struct repl
 		.timers_ms = s->now_ms,
 	};
 	out->damaged = r->damaged;
+	if (!r->damaged && s->committed.v <= r->durable.v)
+		r->known = s->committed;
 	if (!r->damaged && r->adopted > 0) /* R11: a mark that was lost in part is whole again */
 		replica_writes(r, out)->adopt = r->adopted;
 	replica_read_config(r, out); /* R9 */
@@ -317,11 +328,16 @@ static void on_tell(struct replica *r, const struct replica_message *m, struct r
 	if (!behind && m->from.v == r->config.leader.v) {
 		r->met = true;
 		r->helpless_ms = m->helpless ? r->now_ms : r->helpless_ms;
+		rollback_on_log_shown(r, m);
 	}
-	if (replica_speaks(r) && (behind || (replica_leads(r) && p == NULL)))
-		replica_send(r, MESSAGE_TELL, m->from, out);
-	else if (!behind && m->damaged && p != NULL && !p->learner)
+	if (replica_speaks(r) && (behind || (replica_leads(r) && p == NULL))) {
+		struct replica_message *answer = replica_send(r, MESSAGE_TELL, m->from, out);
+
+		if (answer != NULL && !behind)
+			rollback_show_log(r, m->prev.seq, answer);
+	} else if (!behind && m->damaged && p != NULL && !p->learner && replica_is_verified(r)) {
 		damage_on_told(r, p, out);
+	}
 }
 
 /* R9: who leads says so itself, in a version that is not below what this replica has adopted. Is it
@@ -331,8 +347,8 @@ static void on_tell(struct replica *r, const struct replica_message *m, struct r
  * leads (I2). */
 static bool leader_is_heard(const struct replica *r, const struct replica_message *m)
 {
-	return !r->damaged && m->kind == MESSAGE_APPEND && m->from.v == m->config.leader.v &&
-	       m->to.v == r->self.v &&
+	return !r->damaged && r->origin != ORIGIN_OUTDATED && m->kind == MESSAGE_APPEND &&
+	       m->from.v == m->config.leader.v && m->to.v == r->self.v &&
 	       (m->config.version >= r->adopted || mistake_active("acks-before-config"));
 }
 
@@ -430,8 +446,8 @@ static void dispatch(struct replica *r, const struct replica_input *in, struct r
 		advance(r, out);
 		return;
 	case INPUT_CONFIG:
-		r->answered_ms = r->now_ms;
 		learn(r, &in->config, out);
+		r->answered_ms = r->now_ms;
 		hand_over_begin(r, r->target, out);
 		return;
 	case INPUT_SWAPPED:
@@ -455,7 +471,11 @@ static void dispatch(struct replica *r, const struct replica_input *in, struct r
 		r->transfer = 0;
 		return;
 	case INPUT_TRUNCATED: log_versions_truncate(&r->log, in->seq); return;
-	case INPUT_UNWANTED: join_drop(r, out); return;
+	case INPUT_UNWANTED: join_drop(r, in, out); return;
+	case INPUT_ORIGIN:
+		r->origin = in->origin;
+		rollback_review(r, out);
+		return;
 	}
 }
 

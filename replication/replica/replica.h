@@ -1,14 +1,15 @@
-/* replica.h: one partition's part in the replication protocol (R1 to R19), pure: no threads, clock,
+/* replica.h: one partition's part in the replication protocol (R1 to R22), pure: no threads, clock,
  * sockets or disk. Whoever drives it (replication/partition/partition_replica.c; tests/sim) hands
  * in one thing that happened (struct replica_input), and carries out what stands in struct
  * replica_out afterwards, in the order of its fields.
  *
  * Where the rules stand, each marked by its name:
  *	replica.c           start, the dispatch, adopting, R8, R9
- *	replica_leader.c    R1, R3, R4, R5 (from the swap on), R12 to R17
+ *	replica_leader.c    R1, R3, R4, R5 (from the swap on), R12 to R17, R21
  *	replica_follower.c  R2, R3 (a member learns what is committed), R5 (until the swap)
  *	replica_swap.c      R6
  *	replica_join.c      R7, R10, R11
+ *	replica_rollback.c  R20, R22
  *	replica_lease.c     leases
  *
  * Invariants, checked after every step by replica_check():
@@ -16,7 +17,7 @@
  *   RC2  nothing is proposed before the replica is recovered (R5), and only in its own version (I2)
  *   RC3  the adopted version never falls (I4)
  *   RC4  a damaged replica (R11) does not lead
- *   RC5  what is committed is never dropped (I5) */
+ *   RC5  what is committed is never dropped, unless it was set aside (I5, R22) */
 #ifndef REPLICATION_REPLICA_REPLICA_H
 #define REPLICATION_REPLICA_REPLICA_H
 
@@ -40,7 +41,7 @@ enum replica_message_kind {
 	MESSAGE_APPEND = 1, /* R1: prev, entries, committed, last */
 	MESSAGE_ACK,        /* R2: verified, damaged */
 	MESSAGE_REFUSE,     /* R2: prev (what was refused), end, committed, damaged */
-	MESSAGE_TELL,       /* nothing but the configuration, to who may not know it */
+	MESSAGE_TELL,       /* the configuration, to who may not know it; R22: prev.seq, end */
 	MESSAGE_OFFER,      /* R7: the log does not reach back far enough: a snapshot? */
 	MESSAGE_REQUEST,    /* R7: yes, as transfer `transfer` */
 };
@@ -70,6 +71,13 @@ struct replica_message {
 
 /* ---- what goes in ---- */
 
+/* R20: how the previous run of this replica has ended. */
+enum replica_origin {
+	ORIGIN_CRASH,      /* or it is not known yet: the disk may be an old copy */
+	ORIGIN_CLEAN_STOP, /* the disk has everything that the replica has acknowledged */
+	ORIGIN_OUTDATED,   /* the disk does not know of that run (D2) */
+};
+
 enum replica_input_kind {
 	INPUT_MESSAGE,  /* message: a peer's */
 	INPUT_TICK,     /* peers: every REPLICA_TICK_MILLISECONDS */
@@ -93,6 +101,7 @@ enum replica_input_kind {
 	INPUT_NOT_INSTALLED, /* what was wanted by out.install or out.drop did not happen */
 	INPUT_TRUNCATED,     /* seq: the log begins behind it (S6) */
 	INPUT_UNWANTED,      /* the partition has all its copies without this one (S9, drop) */
+	INPUT_ORIGIN,        /* origin: once, before any swap of this incarnation can succeed */
 };
 
 struct replica_input {
@@ -107,6 +116,8 @@ struct replica_input {
 	bool scarce; /* TICK: it is, or soon will be */
 	/* MESSAGE: an empty learner gets a snapshot even if the log reaches back to its start. */
 	bool prefers_snapshot;
+	bool leader_compares; /* UNWANTED: all nodes know FEATURE_ROLLBACK */
+	enum replica_origin origin;
 	uint64_t ticket;
 	uint64_t adopted;
 	log_seq end;
@@ -152,9 +163,10 @@ struct replica_out {
 	uint64_t transfer;
 	bool install;   /* S9: what came as r->transfer, then INPUT_INSTALLED */
 	bool drop;      /* S9: all that there is of it, then INPUT_INSTALLED with pos {0, 0} */
+	bool set_aside; /* R22: with `drop`: first keep a copy, after `apply` */
 	bool recovered; /* from now on ops may be evaluated, reads served (under the lease) */
 	bool deposed;   /* R8: leads no more; what is in flight has an unknown outcome */
-	bool damaged;   /* R11: found at start */
+	bool damaged;   /* R11: found at start, or by INPUT_ORIGIN */
 	bool lost;      /* R11: leads without what is missing, which was acknowledged once */
 	bool alarm;     /* it was asked to drop what is committed, and has stopped */
 };
@@ -174,6 +186,7 @@ enum replica_state {
 /* What a leader knows of a follower or of the learner. */
 struct replica_peer {
 	node_id node;
+	uint64_t boot; /* R21: the incarnation of which all this is known */
 	bool learner;
 	bool provisional; /* R7: a learner whose Acks and promises count */
 	bool damaged;     /* R11: it says so */
@@ -219,6 +232,14 @@ struct replica {
 			*/
 	struct open_swap swap;
 	uint64_t swap_counter;
+
+	/* Disks that were rolled back. */
+	enum replica_origin origin;
+	bool compared;             /* R20: its log with that of another member, since its start */
+	bool diverged;             /* R22: it has committed entries that the partition has lost */
+	uint64_t contained_in;     /* ... or the leader of this version has shown to have them */
+	uint64_t resumes_after;    /* R22: the first entry above this version is to be recorded, */
+	struct resumption resumed; /* ... and is this one, until the configuration has it */
 
 	/* The log. */
 	log_seq durable;
@@ -295,9 +316,11 @@ struct replica_start {
 	uint64_t now_ms;
 	uint64_t adopted; /* the highest version that was adopted; 0: none yet */
 	const struct log_versions *log;
-	struct log_pos applied; /* C: what state/ holds; not beyond the end of the log (S8) */
-	struct log_pos mark;    /* what this replica once acknowledged */
-	bool accept_loss;       /* R11: if it is damaged and alone, lead with what is left */
+	struct log_pos applied;     /* C: what state/ holds; not beyond the end of the log (S8) */
+	struct log_pos mark;        /* what this replica once acknowledged */
+	log_seq committed;          /* R22: the log is known to be committed up to here; may be 0 */
+	enum replica_origin origin; /* if it is known already */
+	bool accept_loss;           /* R11: if it is damaged and alone, lead with what is left */
 };
 
 void replica_start(struct replica *r, const struct replica_start *s, struct replica_out *out);
@@ -306,6 +329,10 @@ void replica_step(struct replica *r, const struct replica_input *in, struct repl
 
 /* The replica leads its configuration, recovered or not. */
 bool replica_leads(const struct replica *r);
+/* R20: returns whether the replica has reason to believe that its disk was not rolled back. */
+bool replica_is_verified(const struct replica *r);
+/* R20: lists the members of which one must answer before this leader goes on; returns how many. */
+unsigned replica_awaited(const struct replica *r, node_id ret[static FOLLOWERS_MAX]);
 /* R5, R12: may an op be evaluated now, and its entry proposed? */
 bool replica_may_propose(const struct replica *r);
 /* R12: has it the members that a change needs? */

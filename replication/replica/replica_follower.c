@@ -169,7 +169,7 @@ static void learn_committed(struct replica *r, const struct replica_message *m, 
 static bool is_addressed(const struct replica *r, const struct replica_message *m)
 {
 	return m->config.version == r->adopted && m->from.v == r->config.leader.v &&
-	       r->state == REPLICA_FOLLOWING && !r->installing &&
+	       r->state == REPLICA_FOLLOWING && !r->installing && !r->diverged &&
 	       (replica_is_follower(r) || replica_is_learner(r));
 }
 
@@ -184,11 +184,26 @@ static bool contradicts(const struct replica *r, struct log_pos pos)
 			  : r->log.base.version != 0 && pos.version > r->log.base.version;
 }
 
+/* Entries of older versions were in the leader's log when it began, so no Append is too old to
+ * show them. */
+static bool lacks_older_entries(const struct replica *r, const struct replica_message *m)
+{
+	log_seq next = { m->last.v + 1 };
+
+	if (next.v > r->committed.v)
+		return false;
+	uint64_t version =
+		log_versions_at(&r->log, next.v > r->log.base.seq.v ? next : r->log.base.seq);
+
+	return version < m->config.version;
+}
+
 /* I1: whoever leads has all that is committed. Only one that went on after an accepted loss has not
  * (R11), or whose disk was put back from a copy: that one lets us lead when it hears of it (R9). */
 static bool leader_lacks(struct replica *r, const struct replica_message *m)
 {
-	bool lacks = m->last.v < r->committed_before.v || contradicts(r, m->prev);
+	bool lacks = m->last.v < r->committed_before.v || lacks_older_entries(r, m) ||
+		     contradicts(r, m->prev);
 
 	if (!lacks)
 		r->lacks_ms = 0;
@@ -209,11 +224,11 @@ static bool leader_persists(const struct replica *r, const struct replica_messag
 	return found;
 }
 
-/* A learner takes over what there is now. A member cannot: then something is wrong. */
+/* A learner takes over what there is now (R22). A member cannot: then something is wrong. */
 static void give_up_log(struct replica *r, struct replica_out *out)
 {
 	if (replica_is_learner(r))
-		join_begin_anew(r, out);
+		r->diverged = true;
 	else
 		replica_alarm(r, out);
 }
@@ -250,7 +265,9 @@ void follower_on_append(struct replica *r, const struct replica_message *m, stru
 	r->owes_refusal = false;
 	if (r->leaders_last.v == 0)
 		r->leaders_last = m->last;
-	r->vouched = r->vouched || r->verified.v >= r->leaders_last.v;
+	r->compared = r->compared || r->verified.v >= r->leaders_last.v;
+	r->vouched =
+		r->vouched || r->verified.v > r->leaders_last.v; /* so all members were heard */
 	r->beyond.v = r->log.last.v > m->last.v ? r->log.last.v : 0;
 	learn_committed(r, m, verified, out);
 	damage_heal(r, out);
@@ -293,7 +310,7 @@ static bool may_take_over(const struct replica *r)
 		return false;
 	if (r->damaged || r->installing || r->full_ms != 0)
 		return false;
-	if (r->outdone_ms != 0 && !r->vouched &&
+	if (r->outdone_ms != 0 && !r->compared &&
 	    r->now_ms < r->outdone_ms + REPLICA_ALONE_MILLISECONDS)
 		return false; /* R9: who has more may come back */
 	if (r->durable.v < r->log.last.v || r->adopted_durable < r->adopted)
@@ -371,7 +388,8 @@ static bool hears_too_few(const struct replica *r, const struct replica_input *i
 /* R5: itself as the leader, the remaining followers as followers. Who is silent, too, is left out
  * at once, if enough remain. A leader that yields or is helpless, and is heard, has everything: it
  * is a follower if they are too few without it, else it joins again. So does one that can't write:
- * as a follower it would acknowledge nothing, and nobody could even read. */
+ * as a follower it would acknowledge nothing, and nobody could even read. R20: without a
+ * follower to compare its log with, an unverified replica keeps all members. */
 static struct configuration wanted_takeover(const struct replica *r, const struct replica_input *in,
 					    bool *ret_enough)
 {
@@ -387,6 +405,11 @@ static struct configuration wanted_takeover(const struct replica *r, const struc
 
 		if (lease_is_silent(&f, r->timers_ms, r->now_ms, 0))
 			less = config_without(&less, f.node);
+	}
+	if (less.follower_count == 0 && !replica_is_verified(r)) {
+		all = config_with_follower(&all, r->config.leader);
+		*ret_enough = heard && !old.stuck && replica_is_enough(r, 2);
+		return all;
 	}
 	if (heard && !old.stuck && config_members(&less) < r->min_insync) {
 		less = config_with_follower(&less, r->config.leader);
@@ -505,4 +528,7 @@ void follower_tick(struct replica *r, const struct replica_input *in, struct rep
 	relent(r, in);
 	find_out(r, in, out);
 	follower_advance(r, out);
+	rollback_review(r, out);
+	if (!out->apply && !out->excepted)
+		rollback_discard(r, out);
 }

@@ -12,6 +12,8 @@ static bool may_swap(const struct replica *r)
  * once, recovered or not. Nothing is committed before the lost ones are left out (R4). */
 static bool may_grow(const struct replica *r)
 {
+	if (!replica_is_verified(r) && !mistake_active("grows-without-comparing"))
+		return false; /* R20: a member that has only this log could vouch for it */
 	return may_swap(r) || (replica_lacks_members(r) && replica_leads(r) && !r->swap.open &&
 			       r->state != REPLICA_HANDING_OVER);
 }
@@ -150,7 +152,8 @@ void join_offer(struct replica *r, struct replica_peer *p, struct replica_out *o
 {
 	if (!p->learner) /* a member has everything, or it is damaged, or an old copy */
 		damage_on_told(r, p, out);
-	else if ((r->state == REPLICA_LEADING || replica_lacks_members(r)) && replica_speaks(r))
+	else if ((r->state == REPLICA_LEADING || replica_lacks_members(r)) && replica_speaks(r) &&
+		 replica_is_verified(r) && r->resumed.version == 0) /* R20, R22 */
 		replica_send(r, MESSAGE_OFFER, p->node, out);
 }
 
@@ -179,10 +182,10 @@ void join_on_offer(struct replica *r, const struct replica_message *m, struct re
 {
 	if (m->config.version != r->adopted || m->from.v != r->config.leader.v ||
 	    r->state != REPLICA_FOLLOWING || !replica_is_learner(r) || r->installing ||
-	    !replica_speaks(r))
+	    r->diverged || !replica_speaks(r))
 		return;
 	if (r->lacks_ms != 0) { /* R9: it does not let us lead, and its history is another one */
-		join_begin_anew(r, out);
+		r->diverged = true;
 		return;
 	}
 	if (r->transfer == 0)
@@ -212,7 +215,7 @@ void join_on_snapshot(struct replica *r, const struct replica_input *in, struct 
 	}
 	if (r->transfer == 0 || in->transfer != r->transfer || r->installing)
 		return;
-	if (reaches || r->state != REPLICA_FOLLOWING) {
+	if (reaches || r->state != REPLICA_FOLLOWING || r->diverged) {
 		r->transfer = 0;
 		return;
 	}
@@ -233,6 +236,9 @@ void join_on_installed(struct replica *r, struct log_pos pos, struct replica_out
 	r->cut_to = pos.seq;
 	r->verified = (log_seq){ 0 };
 	r->committed_before = (log_seq){ 0 };
+	r->diverged = false;
+	r->lacks_ms = 0;
+	r->resumed = (struct resumption){ 0 };
 	if (pos.seq.v == 0)
 		r->damaged =
 			false; /* R11: what was short of its mark is gone, and so is the mark */
@@ -249,10 +255,10 @@ void join_begin_anew(struct replica *r, struct replica_out *out)
 /* S9, drop: a replica that the configuration does not name owes nobody anything. It can be named
  * again as a learner only, and nothing is taken from that leader before all is gone (`installing`),
  * so each later Ack speaks of the log that is then there. */
-void join_drop(struct replica *r, struct replica_out *out)
+void join_drop(struct replica *r, const struct replica_input *in, struct replica_out *out)
 {
 	if (r->state != REPLICA_FOLLOWING || r->swap.open || r->installing || !replica_speaks(r) ||
-	    replica_is_follower(r) || replica_is_learner(r))
+	    replica_is_follower(r) || replica_is_learner(r) || !rollback_may_drop(r, in, out))
 		return;
 	join_begin_anew(r, out);
 }
@@ -336,13 +342,16 @@ void damage_on_told(struct replica *r, struct replica_peer *p, struct replica_ou
 
 /* R9: after a start its own log may be an old copy of itself, and the others are the only ones who
  * can tell. More often they have a few entries more that nobody was answered for: then whoever has
- * them may as well lead. A learner may lack what a follower has, which gets a while to say so. */
+ * them may as well lead. A learner may lack what a follower has, which gets a while to say so.
+ * If it has committed entries that all members lack, it leads as well. */
 bool damage_on_outdone(struct replica *r, const struct replica_message *m, struct replica_out *out)
 {
-	bool has_all = config_has_follower(&r->config, m->from) || r->config.follower_count == 0;
+	bool is_proven = m->committed.v > r->log.last.v && r->state == REPLICA_LEADING;
+	bool has_all = config_has_follower(&r->config, m->from) || r->config.follower_count == 0 ||
+		       is_proven;
 
-	if (m->damaged || r->vouched || log_versions_last(&r->log).version > r->began ||
-	    mistake_active("old-copy-leads"))
+	if (m->damaged || (r->vouched && !is_proven) ||
+	    log_versions_last(&r->log).version > r->began || mistake_active("old-copy-leads"))
 		return false;
 	if (!has_all)
 		return r->now_ms < r->started_ms + REPLICA_CUT_OFF_MILLISECONDS;
@@ -413,6 +422,7 @@ void damage_accept(struct replica *r, struct replica_out *out)
 	if (!r->damaged || !r->accept_loss || r->config.follower_count > 0)
 		return;
 	r->damaged = false;
+	r->resumes_after = r->adopted - 1;
 	out->lost = true;
 }
 

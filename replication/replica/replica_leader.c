@@ -1,5 +1,5 @@
 /* replica_leader.c: what a leader does: propose and send (R1), commit (R3), give up followers (R4),
- * recover (R5), and keep still when too few are left (R12). */
+ * recover (R5), keep still when too few are left (R12), and notice restarts (R21). */
 #include "replication/replica/replica_parts.h"
 
 #include <string.h>
@@ -134,8 +134,34 @@ static void probe(struct replica *r, struct replica_peer *p, struct replica_out 
 /* An answer to something else than the last probe, or to what has been verified since, is old. */
 static bool is_old_refusal(const struct replica_peer *p, const struct replica_message *m)
 {
-	return m->prev.seq.v == 0 || (p->answered && m->prev.seq.v <= p->acked.v) ||
+	return (m->prev.seq.v == 0 && (m->committed.v == 0 || !p->probing)) ||
+	       (p->answered && m->prev.seq.v <= p->acked.v) ||
 	       (p->probing && m->prev.seq.v != p->sent.v);
+}
+
+/* R21: the peer's disk may no longer have what it has acknowledged. */
+static void forget_acks(const struct replica *r, struct replica_peer *p)
+{
+	if (mistake_active("restart-not-noticed"))
+		return;
+	p->provisional = p->provisional && r->swap.open; /* R6 */
+	p->answered = false;
+	p->acked = (log_seq){ 0 };
+	p->probing = true;
+	p->sent = r->log.last;
+	p->sent_ms = 0; /* greet() probes */
+}
+
+static void notice_restart(const struct replica *r, struct replica_peer *p,
+			   const struct replica_input *in)
+{
+	uint64_t boot = lease_facts(in->peers, in->peer_count, p->node).boot;
+
+	if (boot == 0 || boot == p->boot)
+		return;
+	if (p->boot != 0)
+		forget_acks(r, p);
+	p->boot = boot;
 }
 
 /* What is committed there is not what stands here: one of the two histories has ended, by an
@@ -172,18 +198,22 @@ void leader_on_refuse(struct replica *r, const struct replica_message *m, bool p
 	p->spared = false;
 	p->met = true;
 	if (m->damaged && !p->learner) {
-		damage_on_told(r, p, out); /* R11 */
+		r->compared = r->compared || !shows_more(r, p, m); /* R20 */
+		damage_on_told(r, p, out);                         /* R11 */
 		return;
 	}
 	if (m->damaged)
 		join_counts_anew(r, p, m->prev.seq);
 	if (shows_more(r, p, m) && damage_on_outdone(r, m, out))
 		return;
+	/* R21: an Ack of its previous incarnation may arrive after the news of its restart. */
+	if (p->answered && p->acked.v != 0 && m->prev.seq.v == p->acked.v)
+		forget_acks(r, p);
 	if (is_old_refusal(p, m))
 		return;
+	r->compared = r->compared || !p->learner; /* R20 */
 	if (contradicts_us(m) || m->committed.v > r->log.last.v) {
-		if (p->learner)
-			join_offer(r, p, out); /* then it begins anew */
+		join_offer(r, p, out); /* then it begins anew (R22) */
 		return;
 	}
 	p->probing = true;
@@ -257,6 +287,7 @@ void leader_on_ack(struct replica *r, const struct replica_message *m, struct re
 	if (m->verified.v == r->log.last.v && m->end.seq.v > r->log.last.v &&
 	    damage_on_outdone(r, m, out))
 		return;
+	r->compared = r->compared || (!p->learner && m->verified.v == r->log.last.v); /* R20 */
 	p->answered = true;
 	p->far = false;
 	p->probing = false;
@@ -454,6 +485,11 @@ static void give_up_lost(struct replica *r, const struct replica_input *in, stru
 	bool too_few = !replica_is_enough(r, config_members(&less)) &&
 		       r->now_ms < r->alone_ms + REPLICA_ALONE_MILLISECONDS;
 
+	if (!replica_is_verified(r)) { /* R20 */
+		r->yields = r->yields || too_few;
+		return;
+	}
+
 	if (r->yields && !too_few && !is_deaf(r))
 		r->lease_from_ms = r->now_ms;
 	r->yields = too_few || is_deaf(r);
@@ -480,6 +516,7 @@ static void meet(struct replica *r, const struct replica_peer *before, node_id n
 		before++;
 	p->waiting_ms = before->waiting_ms;
 	p->spared = before->spared;
+	p->boot = before->boot;
 	p->met = before->learner && before->met;
 }
 
@@ -496,6 +533,7 @@ void leader_begin(struct replica *r, struct replica_out *out)
 		r->state = REPLICA_RECOVERING;
 		r->has_heirs = r->config.follower_count > 0; /* the next tick knows better */
 	}
+	r->compared = r->compared || r->config.follower_count == 0; /* R20: there is no other */
 	r->yields = false;
 	r->cramped = r->crowded = false;
 	r->alone_ms = 0;
@@ -720,11 +758,17 @@ static void ask_for_help(struct replica *r, struct replica_out *out)
 
 void leader_tick(struct replica *r, const struct replica_input *in, struct replica_out *out)
 {
-	for (unsigned i = 0; i < r->peer_count; i++)
+	for (unsigned i = 0; i < r->peer_count; i++) {
+		notice_restart(r, &r->peers[i], in);
 		repeat(r, &r->peers[i], out);
+	}
+	if (!replica_is_verified(r))
+		rollback_release(r, in, out);
 	hand_over_tick(r, in, out);
 	join_tick(r, in, out);
 	give_up_lost(r, in, out);
+	if (r->resumed.version != 0 && r->state == REPLICA_LEADING && !r->swap.open)
+		swap_open(r, r->config, out); /* R22 */
 	look_for_hope(r, in);
 	ask_for_help(r, out);
 	doubt(r, in, out);

@@ -28,6 +28,8 @@
  * 0: never. */
 struct peer_facts {
 	node_id node;
+	bool removed;      /* R20: the operator has removed it from the cluster */
+	uint64_t boot;     /* R21: identifies its incarnation; 0: not known */
 	uint64_t heard_ms; /* when its newest heartbeat came */
 	uint64_t names;    /* the version in which it says to lead this partition; 0: it does not */
 	bool yields;       /* that said: it does not lead this partition any more (R12) */

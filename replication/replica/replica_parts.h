@@ -94,7 +94,7 @@ void join_on_offer(struct replica *r, const struct replica_message *m, struct re
 void join_on_request(struct replica *r, const struct replica_message *m, struct replica_out *out);
 void join_on_snapshot(struct replica *r, const struct replica_input *in, struct replica_out *out);
 void join_on_installed(struct replica *r, struct log_pos pos, struct replica_out *out);
-void join_drop(struct replica *r, struct replica_out *out);
+void join_drop(struct replica *r, const struct replica_input *in, struct replica_out *out);
 /* The leader: its learner p, which has refused an Append behind `refused`, needs more. */
 void join_counts_anew(const struct replica *r, struct replica_peer *p, log_seq refused);
 /* All that there is of it goes; then its leader sends a snapshot. */
@@ -115,5 +115,23 @@ void damage_hand_over(struct replica *r, const struct replica_input *tick, struc
 void damage_accept(struct replica *r, struct replica_out *out);
 /* What was verified is durable: is that enough? */
 void damage_heal(struct replica *r, struct replica_out *out);
+
+/* ---- replica_rollback.c ---- */
+
+/* R20: an unverified leader goes on alone if the operator has removed all its followers. */
+void rollback_release(struct replica *r, const struct replica_input *in, struct replica_out *out);
+/* Draws the conclusions from the origin and from the configuration in force. */
+void rollback_review(struct replica *r, struct replica_out *out);
+/* R22: these find the resumption, and put it into the next configuration. */
+void rollback_on_config(struct replica *r, const struct configuration *before);
+void rollback_on_commit(struct replica *r);
+void rollback_note_resumption(const struct replica *r, struct configuration *wanted);
+/* Returns whether an unwanted copy may be dropped now. If that is not known, it asks the leader,
+ * which answers with rollback_show_log(). */
+bool rollback_may_drop(struct replica *r, const struct replica_input *in, struct replica_out *out);
+void rollback_show_log(const struct replica *r, log_seq asked, struct replica_message *answer);
+void rollback_on_log_shown(struct replica *r, const struct replica_message *m);
+/* Takes the next step if the replica has diverged. */
+void rollback_discard(struct replica *r, struct replica_out *out);
 
 #endif

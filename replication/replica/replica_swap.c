@@ -90,6 +90,7 @@ void swap_open(struct replica *r, struct configuration wanted, struct replica_ou
 	wanted.growing = r->config.growing && config_members(&wanted) < r->min_insync;
 	wanted.by = (struct swap_id){ r->self, r->boot, ++r->swap_counter };
 	note_former(r, &wanted);
+	rollback_note_resumption(r, &wanted);
 	r->swap = (struct open_swap){ .open = true, .since_ms = r->now_ms, .wanted = wanted };
 	out->swap = true;
 	out->wanted = wanted;

@@ -41,6 +41,8 @@ struct parts {
 	uint32_t followers[FOLLOWERS_MAX];
 	Tm__PeerFormerMember former[FORMER_MEMBERS_MAX];
 	Tm__PeerFormerMember *former_list[FORMER_MEMBERS_MAX];
+	Tm__PeerPosition resumed[RESUMPTIONS_MAX];
+	Tm__PeerPosition *resumed_list[RESUMPTIONS_MAX];
 	Tm__PeerPosition prev, end;
 	Tm__PeerAppend append;
 	Tm__PeerAck ack;
@@ -51,6 +53,14 @@ struct parts {
 	Tm__PeerEntry entries[REPLICA_WINDOW_ENTRIES];
 	Tm__PeerEntry *list[REPLICA_WINDOW_ENTRIES];
 };
+
+static Tm__PeerPosition *put_pos(Tm__PeerPosition *at, struct log_pos pos)
+{
+	tm__peer_position__init(at);
+	at->seq = pos.seq.v;
+	at->version = pos.version;
+	return at;
+}
 
 static void put_former(struct parts *w, const struct configuration *c)
 {
@@ -83,14 +93,11 @@ static void put_config(struct parts *w, const struct configuration *c)
 	w->by.counter = c->by.counter;
 	w->config.loss = c->loss;
 	put_former(w, c);
-}
-
-static Tm__PeerPosition *put_pos(Tm__PeerPosition *at, struct log_pos pos)
-{
-	tm__peer_position__init(at);
-	at->seq = pos.seq.v;
-	at->version = pos.version;
-	return at;
+	w->config.resumed = w->resumed_list;
+	for (unsigned i = 0; i < RESUMPTIONS_MAX && c->resumed[i].version != 0; i++)
+		w->resumed_list[w->config.n_resumed++] =
+			put_pos(&w->resumed[i],
+				(struct log_pos){ c->resumed[i].seq, c->resumed[i].version });
 }
 
 static void put_append(struct parts *w, const struct replica_message *m)
@@ -141,6 +148,8 @@ static void put_what(struct parts *w, const struct replica_message *m)
 		w->m.what_case = TM__PEER_MESSAGE__WHAT_TELL;
 		w->m.tell = &w->tell;
 		w->tell.helpless = m->helpless;
+		w->tell.compared = m->prev.seq.v;
+		w->tell.nearest = m->prev.seq.v != 0 ? put_pos(&w->end, m->end) : NULL;
 		return;
 	case MESSAGE_OFFER:
 		tm__peer_offer__init(&w->offer);
@@ -208,6 +217,13 @@ static bool get_config(const Tm__PeerConfiguration *c, struct configuration *ret
 	for (size_t i = 0; i < c->n_former; i++)
 		configuration_add_former(ret, (struct former_member){ { c->former[i]->node },
 								      c->former[i]->version });
+	for (size_t i = 0; i < c->n_resumed && i < RESUMPTIONS_MAX; i++) {
+		const Tm__PeerPosition *at = c->resumed[i];
+
+		if (at->seq > REPLICA_SEQ_MAX || at->version > c->version)
+			return false;
+		ret->resumed[i] = (struct resumption){ { at->seq }, at->version };
+	}
 	return makes_sense(ret);
 }
 
@@ -274,7 +290,8 @@ static bool get_what(const Tm__PeerMessage *m, struct arena *a, struct replica_w
 	case TM__PEER_MESSAGE__WHAT_TELL:
 		r->kind = MESSAGE_TELL;
 		r->helpless = m->tell->helpless;
-		return true;
+		return get_seq(m->tell->compared, &r->prev.seq) &&
+		       (r->prev.seq.v == 0 || get_pos(m->tell->nearest, &r->end));
 	case TM__PEER_MESSAGE__WHAT_OFFER: r->kind = MESSAGE_OFFER; return true;
 	case TM__PEER_MESSAGE__WHAT_REQUEST:
 		r->kind = MESSAGE_REQUEST;

@@ -70,6 +70,8 @@ static const char *why_of(const struct partition_status *s)
 		return "its log or data is damaged";
 	if (s->damaged)
 		return "its log is missing acknowledged entries";
+	if (s->diverged)
+		return "it has changes that the partition has lost, and must set them aside";
 	if (s->yields)
 		return "fewer replicas than min-insync are reachable";
 	if (s->swap_open)
@@ -105,6 +107,25 @@ static void put_log(json_t *j, const struct partition_status *s)
 		put(j, "damaged", json_true());
 }
 
+/* R20 */
+static void put_awaited(json_t *j, const struct partition_status *s, node_id self)
+{
+	json_t *list = json_array();
+	struct buf names = { 0 };
+
+	for (unsigned i = 0; i < s->awaited_count; i++) {
+		(void)json_array_append_new(list, json_integer(s->awaited[i].v));
+		buf_printf(&names, "%snode %u", i == 0 ? "" : " or ", s->awaited[i].v);
+	}
+	put(j, "awaited", list);
+	put(j, "why",
+	    json_sprintf("node %u did not stop cleanly, and waits for %.*s to check that its disk "
+			 "was not "
+			 "rolled back",
+			 self.v, (int)names.bytes, names.at));
+	buf_free(&names);
+}
+
 static json_t *partition_json(unsigned id, const struct cluster_view_partition *p, node_id self)
 {
 	const struct partition_status *s = &p->status;
@@ -122,6 +143,8 @@ static json_t *partition_json(unsigned id, const struct cluster_view_partition *
 	put_log(j, s);
 	if (why != NULL)
 		put(j, "why", json_string(why));
+	if (s->awaited_count > 0)
+		put_awaited(j, s, self);
 	return j;
 }
 

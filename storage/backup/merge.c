@@ -30,8 +30,15 @@ static int write_log(struct db *db, struct log_write *w)
 	return log_step(db->log);
 }
 
+/* Who may end a copy early; {0}: nobody. */
+struct supervisor {
+	int (*check)(void *data);
+	void *data;
+};
+
 /* Rows that no pointer names yet. */
-static int copy_rows(struct db *to, const struct row_stream *from, struct pgen p, bool *ret_read)
+static int copy_rows(struct db *to, const struct row_stream *from, struct pgen p,
+		     struct supervisor s, bool *ret_read)
 {
 	uint8_t *piece = mem_alloc(SNAPSHOT_PIECE_BYTES);
 	struct row_sink sink = { .state = to->state_kv, .to = p };
@@ -46,6 +53,8 @@ static int copy_rows(struct db *to, const struct row_stream *from, struct pgen p
 			    row_sink_put(&sink, span_of(piece, bytes)) == OK;
 		if (*ret_read)
 			rc = row_sink_write(&sink);
+		if (rc == OK && s.check != NULL)
+			rc = s.check(s.data);
 	}
 	*ret_read = *ret_read && (rc < 0 || row_sink_is_whole(&sink));
 	row_sink_free(&sink);
@@ -54,7 +63,8 @@ static int copy_rows(struct db *to, const struct row_stream *from, struct pgen p
 }
 
 /* Steps 1, 2, 4 and 5 of generation.h. */
-static int take(struct db *to, struct db *from, const struct db_partition *f, enum merged_what *ret)
+static int take(struct db *to, struct db *from, const struct db_partition *f, struct supervisor s,
+		enum merged_what *ret)
 {
 	partition_id p = f->p.partition;
 	struct log_write draw = { .partition = p,
@@ -67,7 +77,7 @@ static int take(struct db *to, struct db *from, const struct db_partition *f, en
 	struct pgen made = { p, draw.generation };
 
 	if (rc == OK)
-		rc = copy_rows(to, &rows, made, &read);
+		rc = copy_rows(to, &rows, made, s, &read);
 	if (rc == OK && read)
 		rc = generation_install(to->state_kv, made, f->applied);
 	if (rc == OK && read)
@@ -90,10 +100,22 @@ static int merge_one(struct db *to, struct db *from, partition_id p, struct merg
 	if (log_pos_reaches(t.applied, f.applied))
 		ret->what = t.applied.seq.v == 0 ? MERGED_EMPTY : MERGED_KEPT;
 	else
-		rc = take(to, from, &f, &ret->what);
+		rc = take(to, from, &f, (struct supervisor){ 0 }, &ret->what);
 	if (ret->what == MERGED_TAKEN)
 		ret->here = f.applied;
 	return rc;
+}
+
+int merge_partition(struct db *to, struct db *from, partition_id p, int (*check)(void *data),
+		    void *data)
+{
+	struct db_partition f = { .p = store_pgen(from->store, p) };
+	enum merged_what what = MERGED_UNREADABLE;
+	int rc = generation_applied(from->state_kv, NULL, f.p, &f.applied);
+
+	if (rc == OK)
+		rc = take(to, from, &f, (struct supervisor){ check, data }, &what);
+	return rc == OK && what != MERGED_TAKEN ? ERR_CORRUPT : rc;
 }
 
 int merge_all(struct db *to, struct db *from, void (*told)(const struct merged *m), struct buf *why)

@@ -80,6 +80,12 @@ const char *const mistake_names[] = {
 	"stream-never-left",           /* R19: an unanswered Append is repeated in the stream */
 	"stream-commits-all",          /* R19: an item names the end of the log as committed */
 	"stream-renames-entries",      /* R19: older entries get the version of their item */
+	"removes-without-comparing",   /* R20: a restarted replica trusts its disk */
+	"grows-without-comparing",     /* R20: ... enough to add a member, which vouches for it */
+	"released-without-loss",       /* R20: the UIDVALIDITYs stay */
+	"restart-not-noticed",         /* R21: what a follower acknowledged before still counts */
+	"discards-silently",           /* R22: committed entries that the leader lacks */
+	"resumption-not-recorded",     /* R22: a snapshot replaces them unnoticed */
 
 	/* Those that the simulated driver, disk and etcd make. */
 	"no-dedup",                       /* an op that is repeated is evaluated again */
@@ -87,6 +93,7 @@ const char *const mistake_names[] = {
 	"older-numbers-taken",            /* of ops, after newer ones */
 	"lease-before-pin",               /* is looked at, instead of after it */
 	"mark-within-the-log",            /* R11: it is lost with what it speaks of */
+	"any-clean-stop-counts",          /* R20: also that of a replica that was not verified */
 	"stale-reads-of-etcd",            /* are taken for current */
 	"swap-does-not-compare",          /* but sets */
 	"restarted-nodes-report-nothing", /* when etcd has lost everything */

@@ -340,7 +340,7 @@ int identity_join(const char *dir, const struct db_identity *id, struct buf *why
 int identity_leave(const char *dir, const struct db_identity *id, struct buf *why)
 {
 	/* What speaks of them. */
-	static const char *const others[] = { "addresses", "boots", "etcd", "nodes" };
+	static const char *const others[] = { "addresses", "boots", "etcd", "nodes", "verified" };
 	struct db_identity own = *id;
 	size_t lineage = cluster_lineage_offset(id->cluster);
 	char path[PATH_MAX_BYTES];

@@ -352,6 +352,7 @@ static int batch_mark(struct log *l)
 	}
 	int rc = marks_write(l->marks);
 	l->marks_dirty = l->marks_dirty || l->touched_count > 0;
+	l->has_new_marks = l->has_new_marks || l->touched_count > 0;
 	if (rc == OK && marks_must_sync(l->marks))
 		rc = marks_sync(l->marks);
 	if (rc == OK)
@@ -483,11 +484,23 @@ int log_sync_marks(struct log *l)
 
 /* ---- the thread ---- */
 
+/* After this time, even a follower has heard that its last entry is committed. */
+enum { COMMIT_MILLISECONDS = 2 * REPLICA_REPEAT_MILLISECONDS };
+
 static void sync_marks_if_due(struct log *l)
 {
 	uint64_t now = clock_boot_ms();
+	bool is_sync_due = now - l->marks_synced_ms >= MARKS_SYNC_MILLISECONDS;
+	bool is_idle = l->commits_due_ms != 0 && now >= l->commits_due_ms;
 
-	if (now - l->marks_synced_ms < MARKS_SYNC_MILLISECONDS)
+	if (l->has_new_marks)
+		l->commits_due_ms = now + COMMIT_MILLISECONDS;
+	else if (is_idle)
+		l->commits_due_ms = 0;
+	l->has_new_marks = false;
+	if ((is_sync_due || is_idle) && marks_catch_up(l->marks))
+		(void)marks_write(l->marks); /* after an error, the next batch writes them */
+	if (!is_sync_due)
 		return;
 	l->marks_synced_ms = now;
 	int rc = log_sync_marks(l);
@@ -502,6 +515,8 @@ static int64_t idle_ms(const struct log *l)
 
 	if (run_ms >= 0)
 		return run_ms;
+	if (l->commits_due_ms != 0)
+		return COMMIT_MILLISECONDS;
 	return l->marks_dirty || room_is_scarce(l->room) || !log_bodies_is_empty(l->bodies)
 		       ? MARKS_SYNC_MILLISECONDS
 		       : -1;

@@ -43,7 +43,9 @@ struct log {
 	unsigned touched_count;
 	struct log_pace pace;
 	bool marks_dirty;
+	bool has_new_marks; /* in this turn of the writer */
 	uint64_t marks_synced_ms;
+	uint64_t commits_due_ms; /* when the last batch is probably committed; 0: it is noted */
 	bool stop_seen;
 	bool has_run_ended; /* `run_ended` has arrived, so it can be sent again */
 	pthread_t thread;

@@ -1,8 +1,9 @@
 /* marks.c: two slots per partition, written in turns, each with a counter and a checksum.
  *
  * Format 1, big-endian. Header, 4096 bytes: magic (8) | format (4) | partitions (4) | zeros.
- * Slot, 64 bytes: counter (8) | version (8) | seq (8) | partition (2) | zeros | XXH64 of what is
- * before it (8). A slot never crosses a sector. */
+ * Slot, 64 bytes: counter (8) | version (8) | seq (8) | partition (2) | committed seq (8) | zeros |
+ * XXH64 of what is before it (8). Releases before 0.13 ignore the committed seq, and write 0. A
+ * slot never crosses a sector. */
 #include "storage/log/marks.h"
 
 #include "storage/base/crash_point.h"
@@ -13,6 +14,7 @@
 
 #include <assert.h>
 #include <fcntl.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <unistd.h>
 #include <xxhash.h>
@@ -26,15 +28,17 @@ static const uint8_t marks_magic[8] = "TMMARKS";
 struct mark {
 	uint64_t counter; /* of the newest slot; 0: none was ever written */
 	struct log_pos pos;
-	bool damaged; /* there is something, but nothing valid */
+	log_seq committed; /* at most pos.seq */
+	bool damaged;      /* there is something, but nothing valid */
 };
 
 struct marks {
 	struct marks_file file;
 	unsigned partitions;
 	struct mark *marks;
-	uint8_t *slots;      /* the file behind its header */
-	uint64_t *unwritten; /* a bit for each slot */
+	_Atomic uint64_t *committed; /* for each partition; any thread */
+	uint8_t *slots;              /* the file behind its header */
+	uint64_t *unwritten;         /* a bit for each slot */
 	bool must_sync; /* some partition's first mark, or one that fell, is not on the disk yet */
 };
 
@@ -50,6 +54,7 @@ static void slot_put(uint8_t out[static SLOT_BYTES], unsigned partition, const s
 	be64_put(out + 8, m->pos.version);
 	be64_put(out + 16, m->pos.seq.v);
 	be16_put(out + 24, (uint16_t)partition);
+	be64_put(out + 26, m->committed.v);
 	be64_put(out + SUM_AT, XXH64(out, SUM_AT, 0));
 }
 
@@ -60,6 +65,7 @@ static bool slot_get(const uint8_t in[static SLOT_BYTES], unsigned partition, st
 	ret->counter = be64_get(in);
 	ret->pos.version = be64_get(in + 8);
 	ret->pos.seq.v = be64_get(in + 16);
+	ret->committed.v = be64_get(in + 26);
 	return ret->counter > 0;
 }
 
@@ -156,6 +162,8 @@ static int marks_load(struct marks *m)
 		slot_correct(slot, i / 2);
 		slot_load(slot, i / 2, &m->marks[i / 2]);
 	}
+	for (unsigned i = 0; i < m->partitions; i++)
+		atomic_store(&m->committed[i], m->marks[i].committed.v);
 	/* After a failed sync this may not be on the disk, and nothing would bring it there. */
 	if (rc == OK)
 		rc = m->file.write(m->file.data, HEADER_BYTES, m->slots, bytes);
@@ -215,6 +223,7 @@ int marks_open_file(struct marks_file file, unsigned partitions, struct marks **
 	struct marks *m = mem_zalloc(1, sizeof(*m));
 
 	m->marks = mem_zalloc(partitions, sizeof(m->marks[0]));
+	m->committed = mem_zalloc(partitions, sizeof(m->committed[0]));
 	m->file = file;
 	m->partitions = partitions;
 	int rc = marks_header(m);
@@ -233,6 +242,7 @@ void marks_close(struct marks **m)
 		return;
 	(*m)->file.close((*m)->file.data);
 	free((*m)->marks);
+	free((*m)->committed);
 	free((*m)->slots);
 	free((*m)->unwritten);
 	free(*m);
@@ -263,11 +273,46 @@ void marks_prefetch(const struct marks *m, partition_id p)
 	prefetch(m->slots + (size_t)slot_of(p.v, 0) * SLOT_BYTES, (size_t)2 * SLOT_BYTES);
 }
 
+log_seq marks_committed(const struct marks *m, partition_id p)
+{
+	assert(p.v < m->partitions);
+	return (log_seq){ atomic_load_explicit(&m->committed[p.v], memory_order_relaxed) };
+}
+
+void marks_note_committed(struct marks *m, partition_id p, log_seq seq)
+{
+	assert(p.v < m->partitions);
+	atomic_store_explicit(&m->committed[p.v], seq.v, memory_order_relaxed);
+}
+
+static log_seq committed_up_to(const struct marks *m, partition_id p, log_seq end)
+{
+	log_seq committed = marks_committed(m, p);
+
+	return committed.v < end.v ? committed : end;
+}
+
+bool marks_catch_up(struct marks *m)
+{
+	bool has_set = false;
+
+	for (partition_id p = { 0 }; p.v < m->partitions; p.v++) {
+		const struct mark *mark = &m->marks[p.v];
+
+		if (committed_up_to(m, p, mark->pos.seq).v <= mark->committed.v)
+			continue;
+		marks_set(m, p, mark->pos);
+		has_set = true;
+	}
+	return has_set;
+}
+
 void marks_set(struct marks *m, partition_id p, struct log_pos pos)
 {
 	assert(p.v < m->partitions);
 	struct mark *old = &m->marks[p.v], next = { .counter = old->counter + 1, .pos = pos };
 
+	next.committed = committed_up_to(m, p, pos.seq);
 	if (old->counter > 0 && is_unwritten(m, slot_of(p.v, old->counter)))
 		next.counter = old->counter; /* the other slot is what the file has */
 	unsigned slot = slot_of(p.v, next.counter);

@@ -42,6 +42,12 @@ bool marks_damaged(const struct marks *m, partition_id p);
 void marks_prefetch(const struct marks *m, partition_id p);
 /* Set it (lower, too: after a cut); marks_write() brings all that were set to the file. */
 void marks_set(struct marks *m, partition_id p, struct log_pos pos);
+/* R22: the log is committed up to `seq`. This is a hint, which is stored with the partition's next
+ * mark and is 0 if none was stored. Thread: any. */
+void marks_note_committed(struct marks *m, partition_id p, log_seq seq);
+log_seq marks_committed(const struct marks *m, partition_id p);
+/* Sets the marks again whose hint has risen. Returns whether there were any. */
+bool marks_catch_up(struct marks *m);
 /* OK; ERR_IO or ERR_NO_SPACE: they wait for the next call. */
 int marks_write(struct marks *m);
 int marks_sync(struct marks *m);

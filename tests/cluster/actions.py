@@ -284,8 +284,9 @@ class EmptyDisk(Lost):
         clear(self.field.data(self.node))
 
 
-class OldCopy(EmptyDisk):
-    """Its disk was restored from a copy; others have seen what it acknowledged since."""
+class OldCopy(Action):
+    """Its disk was restored from a copy; others have seen what it acknowledged since. It starts,
+    and rejoins."""
 
     def prepare(self):
         f = self.field
@@ -298,12 +299,13 @@ class OldCopy(EmptyDisk):
         f.revive(self.node)
         f.wait_healthy()
         self.without(self.node)
-        self.new = self.expect_new()
-        return Roles(leader, self.new, follower)
+        clear(f.data(self.node))
+        shutil.copytree(self.copy, f.data(self.node), dirs_exist_ok=True)
+        return Roles(leader, self.node, follower)
 
-    def spoil(self):
-        clear(self.field.data(self.node))
-        shutil.copytree(self.copy, self.field.data(self.node), dirs_exist_ok=True)
+    def run(self):
+        self.field.away.discard(self.node)
+        return self.field.said_by("start", "--node", self.node)
 
 
 def clear(folder):

@@ -65,20 +65,18 @@ def test_a_copy_of_a_running_node_is_stopped(cluster, tmp_path):
 
 
 @pytest.mark.slow
-def test_an_old_copy_is_stopped(cluster, tmp_path):
-    """The node ran after it was copied, and what it acknowledged then the copy does not have."""
+def test_an_old_copy_of_a_running_node_is_stopped(cluster, tmp_path):
+    """The copy does not know the node's last start, like a directory with a damaged `boots`."""
     a = cluster.account(owner=2)
     cluster.ops("stop", "--node", 2)
     copy = Copy(cluster, 2, tmp_path)
     cluster.start(2)
     cluster.wait_healthy()
     t = Tally(cluster.connect(1, a))
-    cluster.kill(2)
     code, log = copy.run()
     t.end()
     assert code == REFUSED and "its data directory was copied" in log, log[-3000:]
-    cluster.start(2)
-    cluster.wait_healthy()
+    assert cluster.up() == [1, 2, 3] and cluster.wait_healthy()["healthy"]
     assert subjects(cluster.connect(2, a, select="INBOX")) == t.done
 
 

@@ -68,10 +68,18 @@ static const char *const mistakes[] = {
 	"stream-never-left",
 	"stream-commits-all",
 	"stream-renames-entries",
+	"removes-without-comparing",
+	"grows-without-comparing",
+	"released-without-loss",
+	"restart-not-noticed",
+	"discards-silently",
+	"resumption-not-recorded",
+	"any-clean-stop-counts",
 };
 
 struct totals {
 	uint64_t commits, reads, crashes, takeovers, snapshots, hand_overs, damages, excused;
+	uint64_t rollbacks, set_aside;
 	uint64_t could_ms, dead_ms, restless_ms, longest_ms, longest_seed; /* patient lives */
 	uint64_t slow, slowest, slowest_seed; /* to become available again; s */
 };
@@ -85,6 +93,8 @@ static void add(struct totals *t, const struct world *w)
 	t->snapshots += w->snapshots;
 	t->hand_overs += w->hand_overs;
 	t->damages += w->damages;
+	t->rollbacks += w->rollback.count;
+	t->set_aside += w->rollback.set_aside;
 	t->excused += w->excused;
 	t->could_ms += w->could_ms;
 	t->dead_ms += w->dead_ms;
@@ -231,6 +241,8 @@ static int find_bugs(uint64_t from, uint64_t to, bool verbose)
 	       "); members changed without end for %" PRIu64 " s\n",
 	       t.could_ms / 1000, t.dead_ms / 1000, t.longest_ms, t.longest_seed,
 	       t.restless_ms / 1000);
+	printf("%" PRIu64 " disks rolled back, %" PRIu64 " copies set aside\n", t.rollbacks,
+	       t.set_aside);
 	return 0;
 }
 

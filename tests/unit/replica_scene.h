@@ -71,6 +71,7 @@ static inline void begin_with(struct scene *s, struct configuration config)
 					       .boot = 7,
 					       .min_insync = 2,
 					       .now_ms = s->now_ms,
+					       .origin = ORIGIN_CLEAN_STOP,
 					       .log = &log },
 		      &s->out);
 	s->now_ms += 10;

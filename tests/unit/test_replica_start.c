@@ -254,7 +254,7 @@ END_TEST
 static void come_back_to_a_loss(struct scene *s)
 {
 	struct log_versions log = { 0 };
-	struct configuration c = { .version = 16, .leader = { 2 }, .learner = { 1 } };
+	struct configuration c = { .version = 16, .leader = { 2 }, .learner = { 1 }, .loss = 12 };
 
 	*s = (struct scene){ .now_ms = START_MS };
 	for (int i = 0; i < 3; i++)
@@ -287,7 +287,8 @@ START_TEST(after_an_accepted_loss_a_copy_that_has_more_begins_anew)
 	probe(&s, (struct log_pos){ { 2 }, 4 }, 2); /* it lacks the third, and may let us lead */
 	ck_assert(!s.out.drop && s.out.sends[0].kind == MESSAGE_REFUSE);
 	hear(&s, MESSAGE_OFFER, 2, s.r.config); /* it does not */
-	ck_assert(s.out.drop && s.out.send_count == 0);
+	tick(&s, 100);
+	ck_assert(s.out.drop && s.out.set_aside && s.out.send_count == 0);
 	step(&s, (struct replica_input){ .kind = INPUT_INSTALLED });
 	probe(&s, (struct log_pos){ { 2 }, 4 }, 2);
 	ck_assert(!s.out.drop && s.out.sends[0].kind == MESSAGE_REFUSE); /* it wants a snapshot */
@@ -296,7 +297,8 @@ START_TEST(after_an_accepted_loss_a_copy_that_has_more_begins_anew)
 	probe(&s, (struct log_pos){ { 3 }, 12 }, 9); /* it has another third */
 	ck_assert(!s.out.drop && s.out.sends[0].kind == MESSAGE_REFUSE);
 	hear(&s, MESSAGE_OFFER, 2, s.r.config);
-	ck_assert(s.out.drop && s.out.send_count == 0);
+	tick(&s, 100);
+	ck_assert(s.out.drop && s.out.set_aside && s.out.send_count == 0);
 }
 END_TEST
 
@@ -371,14 +373,15 @@ START_TEST(a_longer_log_of_an_older_version_is_less)
 }
 END_TEST
 
-/* Who has followed since its start lacks nothing that was answered. */
+/* Who has got a new entry since its start lacks nothing that was answered. */
 START_TEST(who_followed_since_its_start_leads_with_less)
 {
 	struct scene s;
 
 	come_back_to_a_loss(&s);
-	s.r.committed_before.v = 0;
-	ck_assert(!s.r.vouched);
+	s.r.committed_before.v = s.r.committed.v = s.r.applied.v = s.r.known.v = 0;
+	probe(&s, (struct log_pos){ { 2 }, 4 }, 2);
+	ck_assert(!s.r.vouched); /* its leader may not have heard all members yet */
 	probe(&s, (struct log_pos){ { 3 }, 4 }, 3);
 	ck_assert(s.r.vouched);
 	step(&s, (struct replica_input){ .kind = INPUT_CONFIG,
@@ -431,7 +434,7 @@ START_TEST(a_follower_says_what_its_leader_lacks)
 	struct scene s;
 
 	come_back_to_a_loss(&s);
-	s.r.committed_before.v = 0;
+	s.r.committed_before.v = s.r.committed.v = s.r.applied.v = s.r.known.v = 0;
 	probe(&s, (struct log_pos){ { 3 }, 4 }, 3);
 	ck_assert(s.out.sends[0].kind == MESSAGE_ACK && s.out.sends[0].end.seq.v == 0);
 	probe(&s, (struct log_pos){ { 2 }, 4 }, 2);

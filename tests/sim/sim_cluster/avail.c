@@ -124,16 +124,26 @@ static bool some_member_is_slow(const struct world *w, unsigned members)
 	return false;
 }
 
+/* R20: a member that has crashed goes on only after it has met another one. */
+static bool must_wait(const struct world *w, unsigned present, unsigned members)
+{
+	return present != members && __builtin_popcount(present) == 1 &&
+	       !replica_is_verified(&w->nodes[__builtin_ctz(present)].r);
+}
+
 /* The largest company that could serve; 0: none could. */
 static unsigned who_could_serve(struct world *w)
 {
 	unsigned members = members_of(&w->etcd), best = 0;
 
-	if (w->loss > 0 || w->slow > 0 || w->etcd_slow > 0 || some_member_is_slow(w, members))
+	if (w->rollback.has_lost || w->loss > 0 || w->slow > 0 || w->etcd_slow > 0 ||
+	    some_member_is_slow(w, members))
 		return 0;
 	for (unsigned set = 2; set < 2u << w->node_count; set += 2) {
 		if (__builtin_popcount(set) <= __builtin_popcount(best) || (set & members) == 0 ||
 		    !is_company(w, set))
+			continue;
+		if (must_wait(w, set & members, members))
 			continue;
 		if (is_complete(w, set) || (some_reach_etcd(w, set & members) &&
 					    count_useful(w, set, members) >= w->min_insync))

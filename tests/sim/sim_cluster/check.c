@@ -55,7 +55,7 @@ bool check_has_committed(const struct world *w, const struct sim_node *n)
  * everybody while one leads that can't know what it lacks: until then it may take others on. */
 void check_members(struct world *w)
 {
-	if (disk_is_old_somewhere(w))
+	if (disk_is_old_somewhere(w) || w->rollback.has_lost)
 		return;
 	const struct configuration *c = &w->etcd;
 
@@ -118,10 +118,42 @@ static void first_commit(struct world *w, const struct log_entry *e)
 	check_members(w);
 }
 
+/* After a loss, `committed` stays as it was, and describes the history that has ended. */
+static bool was_committed(const struct world *w, log_seq seq, uint64_t version)
+{
+	return seq.v > 0 && seq.v <= w->committed_count &&
+	       w->committed[seq.v - 1].version == version;
+}
+
+static void find_fork(struct world *w, const struct sim_node *n, const struct log_entry *e)
+{
+	if (w->rollback.fork.v == 0 && replica_leads(&n->r) && e->version == n->r.adopted &&
+	    !was_committed(w, e->seq, e->version))
+		w->rollback.fork = e->seq;
+}
+
+void check_discards(struct world *w, const struct sim_node *n, const struct replica_out *out)
+{
+	const struct replica *r = &n->r;
+	log_seq known = out->apply ? out->from : r->committed;
+	uint64_t version = log_versions_at(&r->log, known);
+	bool is_lost = w->rollback.fork.v != 0 && known.v >= w->rollback.fork.v &&
+		       was_committed(w, known, version);
+
+	w->rollback.set_aside += out->set_aside;
+	if (out->set_aside && !w->rollback.has_lost)
+		check_fail(w, "R22", "node %u reports a loss, and there is none", n->id.v);
+	if (is_lost && (!out->set_aside || w->etcd.loss <= version))
+		check_fail(w, "R22", "node %u silently discards the committed seq %llu", n->id.v,
+			   (unsigned long long)known.v);
+}
+
 /* A node applies e: the first one commits it, all others must see the same. */
 void check_applies(struct world *w, struct sim_node *n, const struct log_entry *e)
 {
-	if (e->seq.v == w->committed_count + 1)
+	if (w->rollback.has_lost)
+		find_fork(w, n, e);
+	else if (e->seq.v == w->committed_count + 1)
 		first_commit(w, e);
 	else if (e->seq.v > w->committed_count)
 		check_fail(w, "I3", "node %u applies seq %llu without the one before", n->id.v,
@@ -228,8 +260,11 @@ void check_started(struct world *w, struct sim_node *n)
 void check_swapped(struct world *w)
 {
 	const struct configuration *c = &w->etcd;
+	const struct sim_node *leader = &w->nodes[c->leader.v];
 
-	if (c->follower_count == 0 && w->nodes[c->leader.v].disk.damaged)
+	/* An outdated disk that is the only member needs --accept-loss. */
+	if (c->follower_count == 0 &&
+	    (w->rolls_back ? leader->disk.is_outdated : leader->disk.damaged))
 		w->excused = true;
 	check_members(w);
 }
@@ -240,6 +275,14 @@ void check_recovered(struct world *w, const struct sim_node *n)
 {
 	if (n->r.adopted > w->recovered)
 		w->recovered = n->r.adopted;
+	if (!w->rolls_back || w->rollback.has_lost || n->r.adopted < w->recovered ||
+	    has_committed(w, &n->disk))
+		return;
+	say(w, n, "lacks the committed seq %zu", w->committed_count);
+	w->rollback.has_lost = true;
+	if (!w->rollback.may_fork && n->r.config.loss == 0)
+		check_fail(w, "R20", "node %u serves without the committed seq %zu", n->id.v,
+			   w->committed_count);
 }
 
 /* While a change of the leader is open, both may think that they lead, and one of them may read: as
@@ -263,6 +306,8 @@ void check_answer(struct world *w, const struct client *c, const struct result *
 	bool wrote = op->kind != OP_READ && r->outcome == DONE;
 
 	w->reads += op->kind == OP_READ;
+	if (w->rollback.has_lost)
+		return;
 	if (r->modseq > w->truth.keys[op->key].modseq ||
 	    (r->modseq > 0 && w->written[op->key][r->modseq] != r->token))
 		check_fail(w, "P1", "client %u is told what is not committed", op->client);
@@ -279,7 +324,11 @@ void check_answer(struct world *w, const struct client *c, const struct result *
 
 bool check_is_lost(const struct world *w)
 {
-	return w->etcd.follower_count == 0 && w->etcd.leader.v == w->lost.v;
+	for (unsigned i = 1; i <= w->node_count; i++)
+		if (configuration_has_member(&w->etcd, w->nodes[i].id) && i != w->lost.v &&
+		    !w->nodes[i].disk.is_outdated)
+			return false;
+	return true;
 }
 
 /* All copies are members, and all have applied everything. */

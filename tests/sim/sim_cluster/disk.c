@@ -103,6 +103,7 @@ void disk_submit(struct world *w, struct sim_node *n, const struct replica_write
 
 	s->w = *wr;
 	s->config = n->r.config;
+	s->committed = n->r.committed;
 	s->w.count = count;
 	s->entries = calloc(count + 1, sizeof(struct log_entry *));
 	for (size_t i = 0; i < count; i++)
@@ -147,6 +148,8 @@ static void write_happens(struct sim_disk *d, struct sim_write *s)
 		sim_log_add(&d->log, s->entries[i]);
 	if (!s->w.keep_mark && !s->install)
 		set_mark(d, sim_log_last(&d->log));
+	if (!s->w.keep_mark || s->install)
+		d->committed = s->committed;
 }
 
 static void write_free(struct sim_write *s)
@@ -260,7 +263,7 @@ void disk_put_back(struct world *w, struct sim_node *n, const struct sim_disk *c
 	disk_copy(&n->disk, copy);
 	n->disk.damaged = n->disk.old = !check_has_committed(w, n);
 	n->adopted_ever = copy->adopted;
-	w->damages++;
+	w->rollback.count++;
 	say(w, n, "gets its disk back as it was at %llu",
 	    (unsigned long long)sim_log_last(&n->disk.log).seq.v);
 }

@@ -36,7 +36,7 @@ static void attempt(struct world *w, struct sim_node *n)
 	uint64_t repeat = 500u * MS << (n->attempts < 3 ? n->attempts : 3);
 
 	n->attempts++;
-	if (!lost(w, n)) {
+	if (!lost(w, n) && n->etcd_boot == n->boot) { /* D2 */
 		struct event *e = world_event(w, EV_ETCD_SWAP, swap_takes(w));
 
 		e->from = n->id.v;

@@ -206,7 +206,7 @@ static void lose_one(struct world *w)
 {
 	struct sim_node *n = any_node(w);
 
-	if (per_mille(w, 600) || w->etcd.follower_count == 0 || w->emptied)
+	if (per_mille(w, 600) || w->etcd.follower_count == 0 || w->emptied || w->lost.v != 0)
 		return;
 	for (unsigned i = 1; i <= w->node_count; i++)
 		if (w->nodes[i].disk.damaged)

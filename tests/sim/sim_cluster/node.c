@@ -30,6 +30,8 @@ struct replica_input node_facts(struct world *w, struct sim_node *n,
 
 		facts[i] = (struct peer_facts){
 			.node = peers[i],
+			.removed = w->nodes[peers[i].v].removed && etcd_is_reached(w, n),
+			.boot = h->peer_boot,
 			.heard_ms = h->heard_ms,
 			.names = h->names,
 			.full = h->full,
@@ -200,6 +202,8 @@ static void carry_out(struct world *w, struct sim_node *n, const struct replica_
 		etcd_read(w, n);
 	if (out->swap)
 		etcd_swap(w, n, &out->wanted);
+	if (out->install || out->drop)
+		check_discards(w, n, out);
 	if (out->apply)
 		apply_out(w, n, out->from, out->to);
 	if (out->stream)
@@ -259,6 +263,7 @@ void node_start(struct world *w, struct sim_node *n)
 	n->transfer_at = n->streaming = 0;
 	n->started_ms = node_ms(w, n);
 	n->registered = n->boot;
+	rollback_on_start(n);
 	n->map = (struct configuration){ 0 };
 	place_start(w, n);
 	n->list_at = w->now + 60 * SECOND;
@@ -278,6 +283,8 @@ void node_start(struct world *w, struct sim_node *n)
 			      .log = &versions,
 			      .applied = d->state.applied,
 			      .mark = mark,
+			      .committed = d->committed,
+			      .origin = d->is_outdated ? ORIGIN_OUTDATED : ORIGIN_CRASH,
 		      },
 		      &out);
 	check_started(w, n);
@@ -309,6 +316,13 @@ void node_crash(struct world *w, struct sim_node *n, bool power)
 	disk_crash(w, n, power);
 }
 
+void node_shut_down(struct world *w, struct sim_node *n)
+{
+	say(w, n, "shuts down");
+	rollback_on_shutdown(w, n);
+	node_crash(w, n, false);
+}
+
 /* An Ack of an earlier version comes at last (R3). */
 static void deliver_old_ack(struct world *w, struct sim_node *n)
 {
@@ -325,11 +339,16 @@ void node_on_tick(struct world *w, struct sim_node *n)
 
 	if (replica_leads(&n->r) && !w->calm)
 		deliver_old_ack(w, n);
+	rollback_register(w, n);
 	in.kind = INPUT_TICK;
 	node_step(w, n, &in);
 	place_tick(w, n);
-	if (!w->calm && !w->patient && per_mille(w, 50)) /* nobody's copy may go at any time */
-		node_step(w, n, &(struct replica_input){ .kind = INPUT_UNWANTED });
+	/* A copy that the configuration does not name may be dropped at any time. */
+	if (!w->calm && (w->rolls_back ? w->seed % 16 == 1 && w->etcd.follower_count >= 2
+				       : !w->patient && per_mille(w, 50)))
+		node_step(
+			w, n,
+			&(struct replica_input){ .kind = INPUT_UNWANTED, .leader_compares = true });
 	if (w->now >= n->list_at) {
 		n->list_at = w->now + 60 * SECOND;
 		etcd_read(w, n);
@@ -431,6 +450,7 @@ void node_on_config(struct world *w, struct sim_node *n, const struct event *e)
 		return; /* settled before */
 	if (e->how == CONFIG_WATCHED && n->r.state == REPLICA_STARTING)
 		return; /* R9 wants a read */
+	rollback_register(w, n);
 	n->asked = true;
 	place_on_news(n, &e->config);
 	client_on_map(n, &e->config);

@@ -99,54 +99,6 @@ static void leave_alone(struct world *w)
 	world_event(w, EV_FAULT, between(w, 32 * SECOND, 34 * SECOND))->from = leader->id.v;
 }
 
-static bool is_well(const struct world *w, const struct sim_node *n)
-{
-	return n->up && n->paused_until <= w->now && n->full_until <= w->now && !n->disk.damaged &&
-	       !n->r.damaged;
-}
-
-static void copy_disk(struct world *w, struct sim_node *n)
-{
-	if (!is_well(w, n))
-		return;
-	disk_copy(&w->copy.disk, &n->disk);
-	w->copy.node = n->id.v;
-	w->copy.boot = n->boot;
-	say(w, n, "its disk is copied");
-}
-
-/* A power cut, say, and then one machine is put back from the copy. Its log ends where that was
- * made, and only the others know that there was more: they are all there again soon. */
-static void put_back(struct world *w)
-{
-	struct sim_node *n = &w->nodes[w->copy.node];
-
-	if (w->min_insync < 2 || w->etcd.growing || w->etcd.follower_count == 0 ||
-	    w->copy.boot != n->boot)
-		return;
-	for (unsigned i = 1; i <= w->node_count; i++)
-		if (!is_well(w, &w->nodes[i]))
-			return;
-	for (unsigned i = 1; i <= w->node_count; i++) {
-		node_crash(w, &w->nodes[i], false);
-		world_event(w, EV_START, between(w, 0, 3 * SECOND))->from = i;
-	}
-	disk_put_back(w, n, &w->copy.disk);
-	join_all(w);
-}
-
-/* Only in some lives: one trouble more, and others than before would follow in all of them. */
-static bool has_copies(struct world *w)
-{
-	if (!w->sealed || per_mille(w, 500))
-		return false;
-	if (w->copy.boot == 0 || per_mille(w, 300))
-		copy_disk(w, any_node(w));
-	else
-		put_back(w);
-	return true;
-}
-
 static void damage(struct world *w, struct sim_node *n)
 {
 	if (!n->up || n->paused_until > w->now)
@@ -157,7 +109,7 @@ static void damage(struct world *w, struct sim_node *n)
 	world_event(w, EV_START, a_while(w))->from = n->id.v;
 }
 
-/* In other lives than copies, for the same reason. */
+/* Only in some lives: one trouble more, and others than before would follow in all of them. */
 static bool has_bad_disks(struct world *w)
 {
 	if (w->seed % 4 != 2 || per_mille(w, 500))
@@ -208,16 +160,12 @@ void trouble_on_event(struct world *w)
 {
 	if (w->calm)
 		return;
-	if (disk_is_old_somewhere(w)) { /* who loses one of the others now loses mail */
-		plan(w, SECOND);
-		return;
-	}
 	if (w->troubles == 0) {
 		w->troubles = 1 + (unsigned)sim_below(&w->random, 3);
 		if (per_mille(w, 500))
 			place_hand_over(w);
 	}
-	if (!has_copies(w) && !has_bad_disks(w) && !is_overloaded(w))
+	if (!has_bad_disks(w) && !is_overloaded(w))
 		one_trouble(w);
 	if (--w->troubles > 0)
 		plan(w, per_mille(w, 500) ? between(w, 0, 20 * MS) : between(w, 0, 3 * SECOND));

@@ -7,6 +7,7 @@
 #include <string.h>
 
 enum { FAULTS_SECONDS = 16, TROUBLES_SECONDS = 80, CALM_SECONDS = 90, EVENTS_MAX = 3000000 };
+enum { RELEASE_SECONDS = 20 };
 
 uint64_t between(struct world *w, uint64_t from, uint64_t to)
 {
@@ -129,7 +130,7 @@ struct event *net_event_after(struct world *w, enum event_kind kind, unsigned fr
 		return NULL;
 	if (w->now < w->mute_until[from][to] && kind != EV_BEAT && kind != EV_BEAT_ANSWER)
 		return NULL;
-	bool sealed = w->sealed && kind == EV_MESSAGE;
+	bool sealed = w->rolls_back && kind == EV_MESSAGE;
 
 	if (sealed && !w->nodes[to].up)
 		return NULL;
@@ -183,6 +184,7 @@ static void carry_out(struct world *w, struct event *e)
 	case EV_CONFIG: node_on_config(w, n, e); return;
 	case EV_FAULT: fault_on_event(w, e); return;
 	case EV_TROUBLE: trouble_on_event(w); return;
+	case EV_ROLLBACK: rollback_on_event(w, e); return;
 	case EV_LOOK: avail_on_look(w); return;
 	case EV_START: start_again(w, e); return;
 	case EV_RECOVER: recover_on_event(w); return;
@@ -261,10 +263,10 @@ static void choose_kind(struct world *w)
 	w->restless = per_mille(w, 300) ? 300 : 30;
 	w->blind = per_mille(w, 300) ? 1000 : 300;
 	w->strict = per_mille(w, 100);
-	w->patient = per_mille(w, 300);
+	w->rolls_back = w->seed % 8 == 1;
+	w->patient = per_mille(w, 300) || w->rolls_back;
 	if (w->patient)
 		w->restless = w->blind = 0;
-	w->sealed = w->patient && w->seed % 4 == 1;
 	w->forgets = !w->patient && w->seed % 4 == 0;
 	w->snapshot_seconds = per_mille(w, 700) ? 0 : (unsigned)between(w, 1, 15);
 	w->keeps = w->snapshot_seconds == 0 ? 40 : 10000;
@@ -331,6 +333,8 @@ static void settle(struct world *w)
 			return;
 		w->excused = w->excused || check_is_lost(w);
 		w->settled_after = s + 1;
+		if (s >= RELEASE_SECONDS)
+			rollback_release_lost(w);
 		if (all_are_served(w, numbers) && check_is_available(w))
 			return;
 	}
@@ -341,12 +345,14 @@ void world_run(struct world *w)
 {
 	w->random.state = w->seed;
 	found(w);
-	if (w->patient) {
+	if (w->rolls_back)
+		world_event(w, EV_ROLLBACK, 2 * SECOND);
+	else if (w->patient)
 		trouble_plan(w);
-		world_event(w, EV_LOOK, SECOND);
-	} else {
+	else
 		fault_plan(w);
-	}
+	if (w->patient)
+		world_event(w, EV_LOOK, SECOND);
 	if (!run_until(w, (w->patient ? TROUBLES_SECONDS : FAULTS_SECONDS) * (uint64_t)SECOND))
 		return;
 	fault_calm(w);
@@ -367,10 +373,10 @@ void world_free(struct world *w)
 	for (unsigned i = 1; i <= w->node_count; i++) {
 		place_stop(&w->nodes[i]);
 		disk_free(&w->nodes[i].disk);
+		disk_free(&w->nodes[i].copy);
 		sim_log_reset(&w->nodes[i].log, (struct log_pos){ 0 });
 		free(w->nodes[i].log.entries);
 	}
-	disk_free(&w->copy.disk);
 	check_free(w);
 	free(w);
 }

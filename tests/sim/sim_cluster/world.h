@@ -22,6 +22,7 @@ enum {
 	HISTORY_MAX = 4096,
 	VERSIONS_MAX = 1024,
 	OLD_ACKS = 16,
+	BOOTS_REMEMBERED = 64,
 	STARVE_ROUND = 5 * SECOND,
 };
 
@@ -46,6 +47,7 @@ struct sim_write {
 	bool install;               /* S9 */
 	struct sim_state state;
 	struct configuration config; /* with w.adopt */
+	log_seq committed;
 	uint64_t since, done_at;
 };
 
@@ -55,8 +57,12 @@ struct sim_disk {
 	struct configuration config; /* the newest that was written with it */
 	struct sim_state state;
 	struct log_pos mark, mark_synced;
-	bool damaged; /* it lost what was acknowledged (R11); the world knows */
-	bool old;     /* ... since it was put back from a copy: the node can't know */
+	log_seq committed; /* R22: stored with the mark */
+	bool damaged;      /* it lost what was acknowledged (R11); the world knows */
+	bool old;          /* ... since it was put back from a copy: the node can't know */
+	uint64_t boots[BOOTS_REMEMBERED]; /* the newest first */
+	uint64_t stopped_boot;            /* R20: it ended cleanly, and was trusted; or 0 */
+	bool is_outdated;                 /* D2: etcd knew of a start that `boots` lacked */
 	struct sim_write *queue;
 	size_t first, end, capacity; /* of the queue */
 	uint64_t slow_until, slow_by;
@@ -90,6 +96,7 @@ struct sim_node {
 	bool up;
 	uint64_t boot;
 	uint64_t registered; /* the newest incarnation that etcd knows of */
+	uint64_t etcd_boot;  /* the same, but only if that one has reached etcd (D2) */
 	uint64_t started_ms;
 	uint64_t paused_until;
 	/* Its loops get no CPU for `starves` of each STARVE_ROUND; its heartbeats do. */
@@ -98,12 +105,15 @@ struct sim_node {
 	uint64_t etcd_cut_until; /* it alone does not reach etcd */
 	uint64_t streams_at;     /* when it learns that the upgrade is finalized (R19) */
 	bool draining;
+	bool removed; /* by the operator, as lost */
 	int64_t clock_offset;
 	int drift_ppm;
 	struct replica r;
 	struct sim_log log; /* in memory: with what is on its way to the disk */
 	struct machine machine;
 	struct sim_disk disk;
+	struct sim_disk copy; /* of `disk`, if has_copy */
+	bool has_copy;
 	struct sim_heart hearts[NODES_MAX + 1];
 
 	/* Ops: as replication/partition/partition.c. */
@@ -183,6 +193,7 @@ enum event_kind {
 	EV_CONFIG, /* an answer of etcd, or a watch */
 	EV_FAULT,
 	EV_TROUBLE,
+	EV_ROLLBACK,
 	EV_LOOK,
 	EV_START,
 	EV_RECOVER, /* somebody tries to make etcd anew */
@@ -268,7 +279,7 @@ struct world {
 	unsigned blind;    /* changes of the configuration that a watch does not show */
 	bool measures;     /* avail.c counts, and finds nothing wrong */
 	bool patient;      /* troubles last, and nothing new comes for a while */
-	bool sealed;       /* disks are copied; messages reach no later incarnation (N4) */
+	bool rolls_back;   /* disks are put back; messages reach no later incarnation (N4) */
 	bool strict;       /* reads: strict; clocks stand still during pauses */
 	unsigned keeps;    /* entries of the log, at most, for who was away */
 	unsigned snapshot_seconds; /* that one takes; 0: nearly nothing */
@@ -313,11 +324,15 @@ struct world {
 	uint64_t reached_at[NODES_MAX + 1]; /* when each node was last seen not to be cut off */
 	uint64_t could_ms, dead_ms, longest_ms, restless_ms;
 	unsigned troubles; /* that are still to come at this moment */
-	struct {           /* of a node's disk, made while it ran */
-		struct sim_disk disk;
-		unsigned node;
-		uint64_t boot;
-	} copy;
+
+	struct {
+		unsigned step;
+		unsigned away; /* the node that failed in the first step; or 0 */
+		bool may_fork; /* no node can notice in time what the old disks lack */
+		bool has_lost; /* a leader has recovered without committed entries */
+		uint64_t count, set_aside;
+		log_seq fork; /* the first entry that was committed in their place; or 0 */
+	} rollback;
 
 	uint64_t commits, reads, crashes, takeovers, snapshots, hand_overs, damages;
 };
@@ -342,6 +357,8 @@ void say(struct world *w, const struct sim_node *n, const char *format, ...)
 
 void node_start(struct world *w, struct sim_node *n);
 void node_crash(struct world *w, struct sim_node *n, bool power);
+/* Ends the process cleanly, without giving its partition away. */
+void node_shut_down(struct world *w, struct sim_node *n);
 void node_stop(struct world *w, struct sim_node *n);
 void node_step(struct world *w, struct sim_node *n, struct replica_input *in);
 uint64_t node_ms(const struct world *w, const struct sim_node *n);
@@ -465,6 +482,16 @@ void avail_on_refusal(struct world *w, const struct sim_node *n);
 /* Etcd is about to take a configuration. */
 void avail_on_swap(struct world *w, const struct configuration *c);
 
+/* ---- rollback.c ---- */
+
+void rollback_on_event(struct world *w, const struct event *e);
+/* A node starts, registers in etcd if it can (D2), or records a clean stop. */
+void rollback_on_start(struct sim_node *n);
+void rollback_register(struct world *w, struct sim_node *n);
+void rollback_on_shutdown(const struct world *w, struct sim_node *n);
+/* The operator removes the lost node if a partition waits for it. */
+void rollback_release_lost(struct world *w);
+
 /* ---- check.c ---- */
 
 bool check_has_committed(const struct world *w, const struct sim_node *n);
@@ -477,6 +504,8 @@ void check_promise(struct world *w, const struct sim_node *n);
 void check_step(struct world *w, struct sim_node *n, const struct replica_input *in,
 		const struct replica_out *out);
 void check_applies(struct world *w, struct sim_node *n, const struct log_entry *e);
+/* R22: n is about to drop its copy, or to install a snapshot. */
+void check_discards(struct world *w, const struct sim_node *n, const struct replica_out *out);
 void check_swapped(struct world *w);
 /* I1, after a disk has changed. */
 void check_members(struct world *w);

@@ -26,7 +26,11 @@ def remove_lost(node: Node, lost: int) -> None:
     address = node.address_of(lost)
     if not address:
         raise Trouble("there is no node %d" % lost)
+    waiting = [p for p in node.page().get("partitions", []) if p.get("awaited") == [lost]]
     insist(NOTICE_SECONDS, lambda: node.wish(lost, "lost"))
+    if waiting:
+        say("the partitions that waited for node %d continue without it. Their mailboxes get a new "
+            "UIDVALIDITY, because that node may have had newer changes" % lost)
     remove_lost_member(node, lost, address)
     refresh_configuration(node.machine)
     node.wait_until("whole", DAY)
