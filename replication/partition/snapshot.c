@@ -19,7 +19,7 @@
 #include <glib.h>
 #include <stdlib.h>
 
-enum { WARNING_MILLISECONDS = 60 * 1000 };
+enum { LOST_RETRY_MILLISECONDS = 60 * 1000 };
 
 struct snapshot {
 	struct partition *partition;
@@ -28,7 +28,7 @@ struct snapshot {
 	struct snapshot_receiver *receiver;
 	struct snapshot_installer *installer;
 	bool replaces_rows; /* it has called scrubber_enter_rows() */
-	uint64_t next_warning_ms;
+	uint64_t next_attempt_ms; /* after a transfer has ended at a lost chunk */
 };
 
 static void send(void *data, struct transport_message *m)
@@ -75,6 +75,19 @@ static uint64_t draw_stream(void)
 	return (uint64_t)g_random_int() << 32 | g_random_int();
 }
 
+/* Every attempt would send all rows up to the lost chunk again. */
+static bool must_wait_for_chunk(struct snapshot *s, uint64_t now_ms)
+{
+	if (s->sender != NULL && snapshot_sender_result(s->sender) == ERR_MISSING &&
+	    snapshot_sender_free(&s->sender)) {
+		log_warn("cannot send a snapshot with a lost message before the upgrade is finalized",
+			 LOG_PARTITION(s->partition->id),
+			 LOG_STR("hint", "finalize, or run `tidemark scrub` to find the message"));
+		s->next_attempt_ms = now_ms + LOST_RETRY_MILLISECONDS;
+	}
+	return now_ms < s->next_attempt_ms;
+}
+
 int snapshot_send(struct partition *p, node_id to, uint64_t transfer)
 {
 	struct snapshot *s = snapshot_of(p);
@@ -88,15 +101,7 @@ int snapshot_send(struct partition *p, node_id to, uint64_t transfer)
 	    snapshot_sender_id(s->sender).transfer == transfer &&
 	    snapshot_sender_to(s->sender).v == to.v)
 		return OK; /* it goes on by itself */
-	if (s->sender != NULL && snapshot_sender_result(s->sender) == ERR_MISSING &&
-	    !format.has_lost_chunks && now_ms >= s->next_warning_ms) {
-		log_warn("cannot send a snapshot with a lost message before the upgrade is "
-			 "finalized",
-			 LOG_PARTITION(p->id),
-			 LOG_STR("hint", "finalize, or run `tidemark scrub` to find the message"));
-		s->next_warning_ms = now_ms + WARNING_MILLISECONDS;
-	}
-	if (!snapshot_sender_free(&s->sender))
+	if ((!format.has_lost_chunks && must_wait_for_chunk(s, now_ms)) || !snapshot_sender_free(&s->sender))
 		return ERR_BUSY;
 	s->sender = snapshot_sender_new(
 		&s->ways, to, (struct snapshot_id){ transfer, draw_stream() },

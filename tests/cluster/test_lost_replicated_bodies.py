@@ -2,6 +2,7 @@
 bulk/ is repaired from the other replicas."""
 import os
 import random
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -39,13 +40,13 @@ def stop(cluster, nodes):
         cluster.ops("stop", "--node", n)
 
 
-def replace_follower(cluster):
-    """Returns the remaining nodes, the new one last."""
+def remove_follower(cluster):
+    """Returns the remaining nodes."""
     gone = cluster.others(cluster.owner(cluster.joe.name))[0]
     kept = cluster.others(gone)
     cluster.kill(gone)
     cluster.ops("remove", "--node", gone, "--lost")
-    return kept + [cluster.add()]
+    return kept
 
 
 def append_one(cluster, node):
@@ -75,7 +76,7 @@ def test_bodies_that_all_replicas_have_lost_stop_nothing_else(stored):
         flip_in_mail(cluster.data(n), "bulk/*", cluster.mails[1])
     flip_in_mail(cluster.data(leader), "bulk/*", cluster.mails[2])
     flip_in_mail(cluster.data(leader), "state/*.blob", cluster.mails[3])
-    nodes = replace_follower(cluster)
+    nodes = remove_follower(cluster) + [cluster.add()]
     cluster.wait_until(lambda s: len(s["partitions"][0]["followers"]) == 2)
     append_one(cluster, leader)
     erase_ann(cluster, nodes)
@@ -136,11 +137,14 @@ def test_before_finalize_a_lost_body_delays_only_the_snapshot(stored, monkeypatc
         flip_in_mail(cluster.data(n), "bulk/*", cluster.mails[1])
         cluster.start(n)
         cluster.wait_healthy()
-    nodes = replace_follower(cluster)
-    wait_until(lambda: any("before the upgrade is finalized" in cluster.log(n) for n in nodes),
-               LIMIT_SECONDS)
-    append_one(cluster, nodes[0])
-    assert not any("partition stopped" in cluster.log(n) for n in nodes)
-    cluster.admin(nodes[0]).checked("POST", "/cluster/finalize")
+    nodes = remove_follower(cluster)
+    with ThreadPoolExecutor() as pool:
+        adding = pool.submit(cluster.add)
+        wait_until(lambda: any("before the upgrade is finalized" in cluster.log(n) for n in nodes),
+                   LIMIT_SECONDS)
+        append_one(cluster, nodes[0])
+        assert not any("partition stopped" in cluster.log(n) for n in nodes)
+        cluster.admin(nodes[0]).checked("POST", "/cluster/finalize")
+        adding.result()
     cluster.wait_until(lambda s: len(s["partitions"][0]["followers"]) == 2)
     await_named(cluster, nodes[0], [2])
