@@ -5,6 +5,8 @@
 #include "replication/replica/config_row.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/mistakes.h"
+#include "storage/state/catch_up.h"
+#include "storage/state/deletions.h"
 
 static int keep_entry(void *data, struct log_entry **e)
 {
@@ -77,6 +79,19 @@ static void begin_anew(const struct db_partition *d, struct partition_start *s)
 	s->applied = d->applied;
 }
 
+/* A lost body costs a standalone node only its message. Returns true if the rows have advanced. */
+static bool skip_lost_chunks(struct node *n, const struct db_partition *d)
+{
+	struct db *db = n->db;
+
+	if (n->peers != NULL ||
+	    catch_up_past_lost_chunks(db->state_kv, db->log, d->p, d->applied.seq) < 0)
+		return false;
+	deletions_add_copy(db->deletions); /* the eraser has not seen these entries */
+	return true;
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): each repetition starts from a later entry */
 int partition_start_read(struct node *n, partition_id id, struct partition_start *ret)
 {
 	struct db_partition d;
@@ -90,6 +105,10 @@ int partition_start_read(struct node *n, partition_id id, struct partition_start
 	s.entries = g_ptr_array_new_with_free_func(entry_unref);
 	if (d.seam == SEAM_FINE)
 		rc = log_read(n->db->log, id, replay_from(&d), keep_entry, s.entries);
+	if ((rc == ERR_CORRUPT || rc == ERR_IO) && skip_lost_chunks(n, &d)) {
+		g_ptr_array_free(s.entries, TRUE);
+		return partition_start_read(n, id, ret);
+	}
 	bool lost = d.short_of_mark || (rc == OK && d.mark_damaged);
 	bool damaged = rc == ERR_CORRUPT || d.seam == SEAM_DAMAGED;
 

@@ -27,7 +27,7 @@ struct snapshot {
 	struct snapshot_sender *sender;
 	struct snapshot_receiver *receiver;
 	struct snapshot_installer *installer;
-	bool replaces_rows; /* it has called scrubber_enter_rows() */
+	bool replaces_rows;       /* it has called scrubber_enter_rows() */
 	uint64_t next_attempt_ms; /* after a transfer has ended at a lost chunk */
 };
 
@@ -80,7 +80,8 @@ static bool must_wait_for_chunk(struct snapshot *s, uint64_t now_ms)
 {
 	if (s->sender != NULL && snapshot_sender_result(s->sender) == ERR_MISSING &&
 	    snapshot_sender_free(&s->sender)) {
-		log_warn("cannot send a snapshot with a lost message before the upgrade is finalized",
+		log_warn("cannot send a snapshot with a lost message before the upgrade is "
+			 "finalized",
 			 LOG_PARTITION(s->partition->id),
 			 LOG_STR("hint", "finalize, or run `tidemark scrub` to find the message"));
 		s->next_attempt_ms = now_ms + LOST_RETRY_MILLISECONDS;
@@ -101,7 +102,8 @@ int snapshot_send(struct partition *p, node_id to, uint64_t transfer)
 	    snapshot_sender_id(s->sender).transfer == transfer &&
 	    snapshot_sender_to(s->sender).v == to.v)
 		return OK; /* it goes on by itself */
-	if ((!format.has_lost_chunks && must_wait_for_chunk(s, now_ms)) || !snapshot_sender_free(&s->sender))
+	if ((!format.has_lost_chunks && must_wait_for_chunk(s, now_ms)) ||
+	    !snapshot_sender_free(&s->sender))
 		return ERR_BUSY;
 	s->sender = snapshot_sender_new(
 		&s->ways, to, (struct snapshot_id){ transfer, draw_stream() },

@@ -414,11 +414,12 @@ static const struct named {
 	  "`requested` is true until a requested scrub has ended. `started` and `finished` are 0 "
 	  "before the first pass. `found` and `repaired` count since the node's start. `affected` "
 	  "lists the first 1,000 items that are unreadable on this node and could not be repaired. "
-	  "`stopped` is the number of partitions that damage has stopped.",
+	  "`stopped` is the number of partitions that damage has stopped. `complete` is true if "
+	  "the last pass could account for all data.",
 	  "node*:integer state*:idle|verifying|rebuilding requested*:boolean period*:integer "
 	  "started*:time finished*:time verified*:bytes total*:bytes found*:integer "
 	  "repaired*:integer damage*:[Damage] affected_count*:integer affected*:[Affected] "
-	  "stopped*:integer" },
+	  "stopped*:integer complete:boolean" },
 	{ "Damage",
 	  "A damaged file, or a damaged part of a message in a file. `file` is empty if it is not "
 	  "known. `obstacle` is the reason why the last repair failed.",

@@ -12,6 +12,7 @@
 #include "storage/kv/kv_journal.h"
 #include "storage/kv/kv_rocksdb.h"
 #include "storage/kv/rocks.h"
+#include "storage/log/log_repair.h"
 #include "storage/log/marks.h"
 #include "storage/state/generation.h"
 #include "storage/state/store_body.h"
@@ -374,12 +375,6 @@ bool db_left_threads(void)
 
 /* ---- how log and state join ---- */
 
-static int version_of(void *data, struct log_entry **e)
-{
-	*(uint64_t *)data = (*e)->version;
-	return 1;
-}
-
 /* The version that the log has at C, which is within it. */
 static int version_at(struct db *db, const struct db_partition *part, uint64_t *ret)
 {
@@ -387,7 +382,7 @@ static int version_at(struct db *db, const struct db_partition *part, uint64_t *
 		*ret = part->log.base.version;
 		return OK;
 	}
-	return log_read(db->log, part->p.partition, part->applied.seq, version_of, ret);
+	return log_stored_version(db->log, part->p.partition, part->applied.seq, ret);
 }
 
 /* S9: the state was installed, or dropped, and the log does not begin there yet. */

@@ -2,6 +2,7 @@
  * any; of struct log only what is fixed at open. */
 #include "storage/base/err.h"
 #include "storage/log/log_private.h"
+#include "storage/log/log_repair.h"
 #include "storage/log/log_row.h"
 
 /* ---- what a partition's log holds ---- */
@@ -84,6 +85,7 @@ struct reading {
 	partition_id partition;
 	uint64_t next; /* 0: any */
 	bool began;
+	bool *is_lost; /* NULL: an unreadable chunk is an error */
 	int (*fn)(void *data, struct log_entry **e);
 	void *data;
 };
@@ -101,7 +103,9 @@ static int reading_row(void *data, struct span key, struct span value)
 		return r->began ? ERR_CORRUPT : ERR_NOT_FOUND;
 	r->began = true;
 	r->next = seq.v + 1;
-	int rc = log_row_get(value, p, seq, r->log->bulk, &e);
+	if (r->is_lost != NULL)
+		*r->is_lost = false;
+	int rc = log_row_get_despite_loss(value, p, seq, r->log->bulk, &e, r->is_lost);
 	if (rc == OK)
 		rc = r->fn(r->data, &e);
 	else
@@ -113,7 +117,16 @@ static int reading_row(void *data, struct span key, struct span value)
 int log_read(struct log *l, partition_id p, log_seq from,
 	     int (*fn)(void *data, struct log_entry **e), void *data)
 {
-	struct reading r = { .log = l, .partition = p, .next = from.v, .fn = fn, .data = data };
+	return log_read_despite_loss(l, p, from, NULL, fn, data);
+}
+
+/* NOLINTNEXTLINE(readability-non-const-parameter): reading_row() writes it */
+int log_read_despite_loss(struct log *l, partition_id p, log_seq from, bool *is_lost,
+			  int (*fn)(void *data, struct log_entry **e), void *data)
+{
+	struct reading r = {
+		.log = l, .partition = p, .next = from.v, .is_lost = is_lost, .fn = fn, .data = data
+	};
 	struct bulk_reader reader;
 	struct key k[2];
 
@@ -159,4 +172,15 @@ int log_rows(struct log *l, partition_id p, log_seq after, log_seq last,
 			    log_entries_between(k, p, (log_seq){ w.next }, (log_seq){ last.v + 1 }),
 			    walk_row, &w);
 	return rc == OK && w.next != last.v + 1 ? ERR_NOT_FOUND : rc;
+}
+
+static int take_row_version(void *version, log_seq seq, struct span row)
+{
+	(void)seq;
+	return log_row_version(row, version) ? OK : ERR_CORRUPT;
+}
+
+int log_stored_version(struct log *l, partition_id p, log_seq seq, uint64_t *ret)
+{
+	return log_rows(l, p, (log_seq){ seq.v - 1 }, seq, take_row_version, ret);
 }

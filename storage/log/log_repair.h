@@ -12,6 +12,13 @@
 /* Reads the bounds of a partition's log from its files. Returns OK, ERR_CORRUPT or ERR_IO. */
 int log_stored_bounds(struct log *l, partition_id p, struct log_bounds *ret);
 
+/* Sets *ret to the version of an entry, without reading its chunk. Errors: as log_read(). */
+int log_stored_version(struct log *l, partition_id p, log_seq seq, uint64_t *ret);
+/* Works like log_read(), but also delivers entries whose chunk in bulk/ is unreadable. During such
+ * a call of `fn`, *is_lost is true, the chunk is zeros, and only its place may be used. */
+int log_read_despite_loss(struct log *l, partition_id p, log_seq from, bool *is_lost,
+			  int (*fn)(void *data, struct log_entry **e), void *data);
+
 /* Keeps the entries after `seq` in the log: a truncation that goes further is skipped. UINT64_MAX
  * releases them. */
 void log_pin(struct log *l, partition_id p, log_seq seq);

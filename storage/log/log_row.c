@@ -47,7 +47,7 @@ bool log_row_place(struct span value, struct bulk_place *ret)
 	       bulk_place_get(span_of(value.at + VERSION_BYTES, BULK_PLACE_BYTES), ret);
 }
 
-static int chunk_get(struct log_entry *e, struct span value, struct bulk *b)
+static int chunk_get(struct log_entry *e, struct span value, struct bulk *b, bool *ret_is_lost)
 {
 	const char *rest = value.at + APART_BYTES;
 	size_t before = be32_get((const uint8_t *)rest - 4), bytes = value.bytes - APART_BYTES;
@@ -57,11 +57,23 @@ static int chunk_get(struct log_entry *e, struct span value, struct bulk *b)
 	memcpy(e->at, rest, before);
 	memcpy(e->at + before + e->place.bytes, rest + before, bytes - before);
 	atomic_store(&e->placed, true);
-	return bulk_read(b, &e->place, e->at + before);
+	int rc = bulk_read(b, &e->place, e->at + before);
+
+	if (ret_is_lost == NULL || (rc != ERR_CORRUPT && rc != ERR_IO))
+		return rc;
+	memset(e->at + before, 0, e->place.bytes);
+	*ret_is_lost = true;
+	return OK;
 }
 
 int log_row_get(struct span value, partition_id p, log_seq seq, struct bulk *b,
 		struct log_entry **ret)
+{
+	return log_row_get_despite_loss(value, p, seq, b, ret, NULL);
+}
+
+int log_row_get_despite_loss(struct span value, partition_id p, log_seq seq, struct bulk *b,
+			     struct log_entry **ret, bool *ret_is_lost)
 {
 	struct bulk_place place;
 	uint64_t version;
@@ -79,7 +91,7 @@ int log_row_get(struct span value, partition_id p, log_seq seq, struct bulk *b,
 	struct log_entry *e =
 		log_entry_alloc(p, seq, version, value.bytes - APART_BYTES + place.bytes);
 	e->place = place;
-	int rc = chunk_get(e, value, b);
+	int rc = chunk_get(e, value, b, ret_is_lost);
 	if (rc == OK)
 		*ret = e;
 	else

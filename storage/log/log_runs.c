@@ -1,14 +1,9 @@
 #include "storage/log/log_runs.h"
 
 #include "storage/base/err.h"
+#include "storage/log/log_repair.h"
 
 #include <string.h>
-
-static int take_version(void *data, struct log_entry **e)
-{
-	*(uint64_t *)data = (*e)->version;
-	return 1;
-}
 
 /* Where the version of `end` begins: *before is the entry before that. False: unreadable. */
 static bool find_first(struct log *l, partition_id p, struct log_pos base, struct log_pos end,
@@ -21,7 +16,7 @@ static bool find_first(struct log *l, partition_id p, struct log_pos base, struc
 		log_seq middle = { low.seq.v + (high - low.seq.v) / 2 };
 		uint64_t version = 0;
 
-		if (log_read(l, p, middle, take_version, &version) < 0)
+		if (log_stored_version(l, p, middle, &version) < 0)
 			return false;
 		if (version == end.version)
 			high = middle.v;

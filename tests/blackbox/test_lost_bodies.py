@@ -85,6 +85,19 @@ def test_a_missing_file_is_damage_until_it_is_put_back(node, what):
     assert not reports(node.admin)[0]["damage"]
 
 
+def test_a_lost_body_does_not_stop_the_replay_after_a_crash(node):
+    node.mails += [random_mail(random.Random(7), LARGE), random_mail(random.Random(8), SMALL)]
+    with client(node.start()) as c:
+        append_all(c, node.mails[-2:])
+    node.kill()
+    path = files(node.data, "bulk/*")[-1]
+    os.rename(path, node.path("removed"))
+    with client(node.start()) as c:
+        assert_served(c, node.mails, [4])
+        os.rename(node.path("removed"), path)
+        assert_served(c, node.mails)
+
+
 def test_an_erasure_passes_lost_bodies_in_any_file(node):
     flip_in_mail(node.data, "state/*.blob", node.mails[0])
     flip_in_mail(node.data, "bulk/*", node.mails[1])
@@ -99,7 +112,7 @@ def test_an_erasure_passes_lost_bodies_in_any_file(node):
         assert c.okay('UID SEARCH BODY "%s"' % node.mails[2][-40:-20].decode()).search() == [3]
 
 
-@pytest.mark.slow
+@pytest.mark.ci
 def test_a_rebuild_waits_for_a_file_to_be_put_back(node):
     [path] = files(node.data, "state/*.blob")
     shutil.copy(path, node.path("intact"))
@@ -113,7 +126,7 @@ def test_a_rebuild_waits_for_a_file_to_be_put_back(node):
     assert_named(node, [])
 
 
-@pytest.mark.slow
+@pytest.mark.ci
 def test_an_overdue_rebuild_gives_up_the_bodies_of_a_damaged_table(node):
     erase_ann(node.start())  # so that the log cannot supply them
     assert node.stop() == 0

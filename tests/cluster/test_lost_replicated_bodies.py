@@ -6,9 +6,9 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from bitflips import (KINDS, LARGE, SMALL, append_all, files, flip, flip_in_mail, random_mail,
+from bitflips import (KINDS, LARGE, SMALL, append_all, files, flip_in_mail, random_mail,
                       write_to_files)
-from erasure import find, marker, message
+from erasure import find, marker, message, run_erase
 from lost_bodies import (LIMIT_SECONDS, SMALL_FILES, assert_served, erase, named, reports,
                          scrub_now)
 from server import with_hooks
@@ -89,7 +89,7 @@ def test_bodies_that_all_replicas_have_lost_stop_nothing_else(stored):
     await_named(cluster, leader, [1])
 
 
-@pytest.mark.slow
+@pytest.mark.ci
 def test_a_missing_file_is_repaired_without_touching_newer_mail(stored):
     cluster = stored()
     stop(cluster, [2])
@@ -116,13 +116,13 @@ def test_a_returning_replica_brings_the_only_copy_back(stored):
         flip_in_mail(cluster.data(n), "bulk/*", cluster.mails[1])
     append_one(cluster, 1)
     cluster.admin(1).delete(cluster.ann.name)
-    for n in 1, 2:  # the repair truncates the log, so that node 3 needs a snapshot
-        flip_in_mail(cluster.data(n), "bulk/*", cluster.mails[-1] if n == 1 else cluster.mails[2])
-        flip(files(cluster.data(n), "log/*.log")[-1], 13)
-    assert all(r["affected_count"] == 1 for r in scrub_now(cluster.admin(1)))
+    run_erase(cluster.admin(1), cluster.ann.name)  # so that node 3 needs a snapshot
+    wait_until(lambda: cluster.admin(1).request("POST", "/scrub", {})[0] < 300)
+    assert [r["affected_count"] for r in scrub_now(cluster.admin(1))] == [1, 1]
     cluster.start(3)
     cluster.wait_healthy()
     await_named(cluster, 1, [])
+    assert "snapshot received" in cluster.log(3)
 
 
 @pytest.mark.slow
