@@ -181,7 +181,8 @@ room(storage/datadir USES storage/kv storage/log storage/state storage/indexer s
 	storage/cold)
 room(storage/check USES storage/kv storage/state storage/datadir)
 room(storage/backup USES storage/kv storage/log storage/state storage/datadir)
-room(storage/erase USES storage/kv storage/log storage/state storage/datadir storage/backup)
+room(storage/erase USES storage/kv storage/log storage/state storage/datadir storage/backup
+	storage/scrub)
 room(storage/scrub USES storage/kv storage/log storage/state storage/index storage/indexer
 	storage/datadir)
 room(storage/packer USES storage/state storage/mail storage/objects storage/pack)

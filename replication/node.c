@@ -1,5 +1,6 @@
 #include "replication/node.h"
 
+#include "replication/coordinator/known_nodes.h"
 #include "replication/coordinator_local.h"
 #include "replication/node_cluster.h"
 #include "replication/node_placer.h"
@@ -44,6 +45,23 @@ static uint64_t boot_number(const struct db_identity *id)
 	return be64_get(boot.b);
 }
 
+/* Returns false if no other node can have a copy of this node's data. Without the file `nodes`,
+ * the number of nodes is unknown. */
+static bool has_replicas(const struct node_options *o)
+{
+	if (o->cluster->copies == 1)
+		return false;
+	char *path = g_build_filename(o->db.dir, "nodes", NULL);
+	GArray *known = known_nodes_load(path);
+	unsigned count = 0;
+
+	for (guint i = 0; i < known->len; i++)
+		count += g_array_index(known, struct node_row, i).state != NODE_REMOVED;
+	g_array_free(known, TRUE);
+	g_free(path);
+	return count != 1;
+}
+
 /* One of several is not made by starting it. */
 static int must_have_joined(struct node *n, struct buf *why)
 {
@@ -51,6 +69,7 @@ static int must_have_joined(struct node *n, struct buf *why)
 	int rc = identity_open(n->options.db.dir, 0, &id, why);
 
 	n->options.db.must_exist = true;
+	n->options.db.has_replicas = rc == OK && id.clustered && has_replicas(&n->options);
 	if (rc == ERR_NOT_FOUND)
 		buf_puts(why, "; create a cluster (--create-cluster) or join one (--join). If this "
 			      "node's disk was lost, remove the old node from the cluster as lost "
@@ -105,7 +124,7 @@ int node_open(const struct node_options *o, struct node **ret, struct buf *why)
 	if (n->options.pages_bytes == 0)
 		n->options.pages_bytes = (size_t)512 << 20;
 
-	n->options.db.renew_marks = o->accept_loss;
+	n->options.db.accepts_loss = o->accept_loss;
 	n->options.db.tolerates_damage = true;
 	int rc = o->cluster != NULL ? must_have_joined(n, why) : OK;
 	if (rc == OK)

@@ -17,6 +17,7 @@
 #include "storage/change/apply.h"
 #include "storage/change/batch.h"
 #include "storage/change/watch.h"
+#include "storage/erase/aside_keeper.h"
 #include "storage/erase/eraser.h"
 
 #include <assert.h>
@@ -287,6 +288,22 @@ static bool is_in_sync(const struct partition *p)
 		node_reaches(n, r->config.leader));
 }
 
+static enum copy_status copy_status_of(const struct partition *p)
+{
+	const struct replica *r = &p->replica;
+	const struct configuration *c = &r->config;
+	const struct node *n = p->owner->node;
+
+	if (is_in_sync(p))
+		return r->damaged ? COPIES_UNKNOWN : COPIES_SETTLED;
+	if (p->stopped || r->state != REPLICA_FOLLOWING || configuration_has_member(c, r->self) ||
+	    !node_reaches(n, c->leader))
+		return COPIES_UNKNOWN;
+	return c->learner.v != r->self.v && 1 + c->follower_count >= n->options.cluster->copies
+		       ? COPIES_SETTLED
+		       : COPIES_ELSEWHERE;
+}
+
 void partition_tick(struct partition *p, uint64_t now_ms)
 {
 	partition_expire_waiting(p, now_ms);
@@ -300,6 +317,9 @@ void partition_tick(struct partition *p, uint64_t now_ms)
 	janitor_age_uploads(p->janitor, p->accounts.uploads);
 	if (is_in_sync(p))
 		eraser_note_in_sync(p->owner->node->eraser, p->id);
+	if (p->owner->node->peers != NULL && p->owner->node->eraser != NULL)
+		aside_keeper_note_copies(eraser_aside_keeper(p->owner->node->eraser), p->id,
+					 copy_status_of(p));
 	if (partition_recovered(p) && !p->stopped) {
 		janitor_tick(p->janitor, now_ms);
 		partition_finish_moves(p, now_ms);

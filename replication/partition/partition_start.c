@@ -120,8 +120,10 @@ int partition_start_read(struct node *n, partition_id id, struct partition_start
 		say_mark_damage(n, id, &d);
 	else if (lost || damaged)
 		say_damage(n, id, &d);
-	s.accept_loss = n->options.accept_loss && (n->peers != NULL || !damaged);
-	if (n->peers != NULL && damaged)
+	bool is_too_old = d.seam == SEAM_DAMAGED && d.applied.seq.v < d.log.base.seq.v;
+
+	s.accept_loss = n->options.accept_loss && (n->peers != NULL || !damaged || is_too_old);
+	if (damaged && (n->peers != NULL || s.accept_loss))
 		begin_anew(&d, &s);
 	s.pgen = d.p;
 	s.log_base = d.log.base.seq;

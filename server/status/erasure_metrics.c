@@ -2,7 +2,10 @@
 
 #include "storage/base/clock.h"
 #include "storage/base/metrics.h"
+#include "storage/erase/aside_keeper.h"
 #include "storage/erase/eraser.h"
+
+#include <stdio.h>
 
 static double pending_seconds(void *eraser)
 {
@@ -33,8 +36,25 @@ static double written_bytes(void *eraser)
 	return (double)eraser_figures(eraser).written_bytes;
 }
 
+static void collect_aside(void *eraser, struct metrics *into)
+{
+	for (enum aside_reason reason = 0; (int)reason < ASIDE_REASONS; reason++) {
+		struct aside_figures f = aside_keeper_figures(eraser_aside_keeper(eraser), reason);
+		char label[32];
+
+		(void)snprintf(label, sizeof(label), "reason=\"%s\"", aside_reason_name(reason));
+		gauge_set(metrics_gauge(into, "tidemark_aside_items", label,
+					"Items in aside/ of the data directory."),
+			  (int64_t)f.items);
+		gauge_set(metrics_gauge(into, "tidemark_aside_bytes", label,
+					"Size of the files in aside/ of the data directory."),
+			  (int64_t)f.bytes);
+	}
+}
+
 void erasure_metrics_register(struct metrics *m, struct eraser *e)
 {
+	metrics_collector(m, collect_aside, e);
 	metrics_callback(
 		m, METRIC_GAUGE, "tidemark_erasure_pending_seconds", "",
 		"Age of the oldest deletion that is not yet erased from this node's files; "

@@ -55,6 +55,8 @@ const char *const crash_point_names[] = {
 	"install.deleted",
 	"rebuild.flushed",
 	"rebuild.replaced",
+	"open.kept",
+	"open.emptied",
 	"pack.begun",
 	"pack.written",
 	"pack.verified",

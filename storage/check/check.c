@@ -130,7 +130,11 @@ static int check_strangers(struct db *db, struct strangers *s)
 		rc = kv_iterate(db->state_kv, NULL, (enum kv_family)f,
 				(struct kv_range){ span_of(lo, 2), span_of(end, sizeof(end)) },
 				stranger, s);
-	return rc;
+	if (rc != ERR_CORRUPT)
+		return rc;
+	s->finding(s->data, "a block of state/ is damaged");
+	s->count++;
+	return OK;
 }
 
 static int check_partition(struct db *db, partition_id p, struct strangers *s,
@@ -140,7 +144,8 @@ static int check_partition(struct db *db, partition_id p, struct strangers *s,
 	int rc = census_read(db->state_kv, store_pgen(db->store, p), s->finding, s->data, &c);
 
 	if (rc == ERR_CORRUPT) {
-		s->finding(s->data, "a block of state/ is damaged: a partition cannot be read");
+		s->finding(s->data,
+			   "a block of state/ or bulk/ is damaged: a partition cannot be read");
 		r->findings++;
 		return OK;
 	}

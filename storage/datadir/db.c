@@ -4,10 +4,13 @@
 #include "storage/base/cpus.h"
 #include "storage/base/err.h"
 #include "storage/base/file.h"
+#include "storage/base/logfmt.h"
 #include "storage/base/mem.h"
 #include "storage/cold/cold_cache.h"
 #include "storage/datadir/identity.h"
+#include "storage/datadir/inspect.h"
 #include "storage/datadir/log_upgrade.h"
+#include "storage/datadir/safeguard.h"
 #include "storage/kv/kv_bulk.h"
 #include "storage/kv/kv_journal.h"
 #include "storage/kv/kv_rocksdb.h"
@@ -63,11 +66,11 @@ static bool owner_is_ending(int fd)
 	return known && state == 'Z';
 }
 
-static int lock_wait(int fd)
+static int lock_wait(int fd, int kind)
 {
 	int ms = 0;
 
-	while (flock(fd, LOCK_EX | LOCK_NB) < 0) {
+	while (flock(fd, kind | LOCK_NB) < 0) {
 		if (errno != EWOULDBLOCK)
 			return -1;
 		if (ms >= (owner_is_ending(fd) ? LOCK_ENDING_MILLISECONDS : LOCK_WAIT_MILLISECONDS))
@@ -87,22 +90,25 @@ static void lock_sign(int fd)
 	(void)!pwrite(fd, pid, LOCK_PID_BYTES, 0);
 }
 
-static int lock_take(const char *dir, int *ret, struct buf *why)
+static int lock_take(const struct db_options *o, int *ret, struct buf *why)
 {
 	char path[PATH_MAX_BYTES];
-	int rc = path_of(dir, "lock", path);
-	int fd = rc < 0 ? -1 : open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	int rc = path_of(o->dir, "lock", path);
+	int fd =
+		rc < 0 ? -1
+		       : open(path, (o->read_only ? O_RDONLY : O_RDWR | O_CREAT) | O_CLOEXEC, 0600);
 
+	if (rc == OK && fd < 0 && o->read_only && errno == ENOENT)
+		return OK; /* no node has run in this copy */
 	if (fd < 0) {
 		buf_printf(why, "%s: %s", path, strerror(errno));
 		return ERR_IO;
 	}
-	if (lock_wait(fd) < 0) {
+	if (lock_wait(fd, o->read_only ? LOCK_SH : LOCK_EX) < 0) {
 		buf_printf(why, "%s is in use by another process", path);
 		close(fd);
 		return ERR_BUSY;
 	}
-	lock_sign(fd);
 	*ret = fd;
 	return OK;
 }
@@ -122,60 +128,125 @@ static int bulk_of(const struct db_options *o, struct bulk **ret, struct buf *wh
 	char path[PATH_MAX_BYTES];
 	int rc = path_of(o->dir, "bulk", path);
 
-	return rc < 0 ? rc : bulk_open(path, ret, why);
+	if (rc < 0)
+		return rc;
+	return o->read_only ? bulk_open_read_only(path, ret, why) : bulk_open(path, ret, why);
 }
 
-static int state_kv_open(const struct db_options *o, struct bulk *b, struct kv **ret,
+static int state_kv_open(const struct db_options *o, bool may_create, struct kv **ret,
 			 struct buf *why)
 {
 	char path[PATH_MAX_BYTES];
 	struct kv_rocksdb_options ko = {
 		.dir = path,
-		.cache_bytes = o->cache_bytes == 0 ? STATE_CACHE_BYTES : o->cache_bytes,
+		.access = may_create ? ROCKS_CREATE : ROCKS_WRITE,
+		.cache_bytes = o->cache_bytes,
 		.threads = threads_for_cores(o->cores, CORES_PER_ROCKSDB_JOB, 2),
 		.tolerates_damage = o->tolerates_damage,
 	};
 	int rc = path_of(o->dir, "state", path);
 
-	if (rc == OK)
-		rc = kv_rocksdb_open(&ko, ret, why);
-	if (rc == OK)
-		*ret = kv_bulk_new(*ret, b);
-	return rc;
+	return rc < 0 ? rc : kv_rocksdb_open(&ko, ret, why);
 }
 
-static int marks_of(struct db *db, const char *dir, bool renew, struct buf *why)
+static int marks_of(struct db *db, const char *dir, struct buf *why)
 {
 	char path[PATH_MAX_BYTES];
 	int rc = path_of(dir, "marks", path);
 
 	if (rc == OK)
 		rc = marks_open(path, db->identity.partitions, &db->marks);
-	if (rc == ERR_CORRUPT && renew) {
-		rc = marks_renew(path, db->identity.partitions);
-		if (rc == OK)
-			rc = marks_open(path, db->identity.partitions, &db->marks);
-	}
 	if (rc < 0)
 		buf_printf(why, "%s: %s", path, err_name(rc));
 	return rc;
 }
 
-static int open_files(struct db *db, const struct db_options *o, struct buf *why)
+/* Sets *ret_is_missing, and proposes an identity in db->identity, if the file has to be created.
+ * The file has no checksum, but the marks confirm the number of partitions, which decides where an
+ * account is stored. */
+static int identity_of(struct db *db, const struct db_options *o, bool *ret_is_missing,
+		       struct buf *why)
 {
-	int rc = lock_take(o->dir, &db->lock_fd, why);
+	char path[PATH_MAX_BYTES];
+	size_t before = why->bytes;
+	unsigned stored = path_of(o->dir, "marks", path) == OK ? marks_stored_partitions(path) : 0;
+	int rc = identity_open(o->dir, 0, &db->identity, why);
+
+	*ret_is_missing = rc == ERR_NOT_FOUND && !o->must_exist;
+	if (*ret_is_missing && path_of(o->dir, "boots", path) == OK && access(path, F_OK) == 0) {
+		buf_puts(why,
+			 ", but the directory has the data of a cluster node; put the file back");
+		return rc;
+	}
+	if (*ret_is_missing) {
+		why->bytes = before;
+		db->identity.partitions = stored != 0 ? stored : o->partitions;
+		return OK;
+	}
+	if (rc < 0 || stored == 0 || stored == db->identity.partitions)
+		return rc;
+	buf_printf(why,
+		   "%s/node specifies %u partitions, but %s/marks was written for %u; correct the "
+		   "file, or put the right one back",
+		   o->dir, db->identity.partitions, o->dir, stored);
+	return ERR_CORRUPT;
+}
+
+static int open_for_reading(struct db *db, const struct db_options *o, struct buf *why)
+{
+	int rc = inspect_open_marks(o->dir, db->identity.partitions, &db->marks, why);
+
+	if (rc == OK)
+		rc = inspect_open_log(o->dir, &db->log_kv, why);
+	if (rc == OK)
+		rc = bulk_of(o, &db->bulk, why);
+	return rc < 0 ? rc : inspect_open_state(o->dir, o->cache_bytes, &db->state_kv, why);
+}
+
+static int open_for_writing(struct db *db, const struct db_options *o, bool creates_identity,
+			    struct buf *why)
+{
+	struct safeguard_result guard;
 
 	db->room = room_new(o->dir);
+	int rc = safeguard_directory(o, &db->identity, &guard, why);
+
+	if (rc < 0)
+		return rc;
+	lock_sign(db->lock_fd);
+	if (creates_identity && !guard.may_create_state)
+		log_warn("the file `node` is missing, so this server gets a new identity",
+			 LOG_STR("data", o->dir),
+			 LOG_STR("hint", "backups and object stores need the old file"));
+	if (creates_identity)
+		rc = identity_open(o->dir, db->identity.partitions, &db->identity, why);
 	if (rc == OK)
-		rc = identity_open(o->dir, o->must_exist ? 0 : o->partitions, &db->identity, why);
-	if (rc == OK)
-		rc = marks_of(db, o->dir, o->renew_marks, why);
+		rc = marks_of(db, o->dir, why);
 	if (rc == OK)
 		rc = log_kv_open(o, &db->log_kv, why);
 	if (rc == OK)
-		rc = bulk_of(o, &db->bulk, why);
+		rc = state_kv_open(o, guard.may_create_state, &db->state_kv, why);
 	if (rc == OK)
-		rc = state_kv_open(o, db->bulk, &db->state_kv, why);
+		rc = bulk_of(o, &db->bulk, why);
+	if (rc == OK && guard.must_keep_bulk) {
+		db->bulk_hold = mem_alloc(sizeof(*db->bulk_hold));
+		bulk_enter(db->bulk, db->bulk_hold);
+	}
+	return rc;
+}
+
+static int open_files(struct db *db, const struct db_options *o, struct buf *why)
+{
+	bool lacks_identity = false;
+	int rc = lock_take(o, &db->lock_fd, why);
+
+	if (rc == OK)
+		rc = identity_of(db, o, &lacks_identity, why);
+	if (rc == OK)
+		rc = o->read_only ? open_for_reading(db, o, why)
+				  : open_for_writing(db, o, lacks_identity, why);
+	if (rc == OK)
+		db->state_kv = kv_bulk_new(db->state_kv, db->bulk);
 	return rc;
 }
 
@@ -184,6 +255,9 @@ static int open_files(struct db *db, const struct db_options *o, struct buf *why
 static int sweep(struct db *db)
 {
 	unsigned swept;
+
+	if (db->bulk_hold != NULL || kv_is_damaged(db->state_kv))
+		return OK;
 	int rc = generations_sweep(db->state_kv, db->store, &swept);
 
 	if (swept > 0)
@@ -228,6 +302,8 @@ static int open_parts(struct db *db, const struct db_options *o)
 	db->deletions = deletions_new(db->identity.partitions);
 	if (rc == OK)
 		rc = store_open(db->state_kv, db->young, db->identity.partitions, &db->store);
+	if (o->read_only)
+		return rc;
 	/* With a guessed generation, the sweep would delete valid rows. Only other replicas can
 	 * help then. */
 	if (rc == OK && store_knows_generations(db->store))
@@ -257,7 +333,7 @@ static int open_parts(struct db *db, const struct db_options *o)
 	return rc;
 }
 
-static struct db *db_new(void)
+struct db *db_new(void)
 {
 	struct db *db = mem_zalloc(1, sizeof(*db));
 
@@ -314,6 +390,9 @@ int db_open(const struct db_options *from, struct db **ret, struct buf *why)
 
 	if (o.partitions == 0)
 		o.partitions = PARTITIONS_DEFAULT;
+	if (o.cache_bytes == 0)
+		o.cache_bytes = STATE_CACHE_BYTES;
+	assert(!o.read_only || (o.must_exist && o.index == DB_INDEX_LEFT));
 	if (!o.must_exist && file_make_dir(o.dir) < 0)
 		buf_printf(why, "%s: %s. ", o.dir, strerror(errno));
 	int rc = try_open(&o, ret, &again, why);
@@ -354,6 +433,9 @@ void db_close(struct db **ret)
 	deletions_free(&db->deletions);
 	kv_close(&db->state_kv);
 	kv_close(&db->log_kv);
+	if (db->bulk_hold != NULL)
+		bulk_leave(db->bulk, db->bulk_hold);
+	free(db->bulk_hold);
 	bulk_close(&db->bulk);
 	marks_close(&db->marks);
 	room_free(&db->room);
@@ -391,8 +473,11 @@ static bool is_installing(const struct db_partition *part, const struct generati
 	if (!g->installed || part->applied.seq.v != g->pos.seq.v ||
 	    part->applied.version != g->pos.version)
 		return false;
-	return part->applied.seq.v < part->log.base.seq.v ||
-	       !log_pos_reaches(part->log.last, part->applied);
+	/* A snapshot is never installed below the log's beginning, and only a drop is. Otherwise the
+	 * store is an old copy from the time of the installation. */
+	if (part->applied.seq.v < part->log.base.seq.v)
+		return g->pos.seq.v == 0 && part->log.generation <= g->generation;
+	return !log_pos_reaches(part->log.last, part->applied);
 }
 
 static int seam_of(struct db *db, struct db_partition *part)

@@ -5,6 +5,7 @@
  *	DIR/marks   marks.h
  *	DIR/log/    kv_journal.h; large chunks of bodies stand in DIR/bulk/, bulk.h
  *	DIR/state/  RocksDB; DIR/reserve is for a full disk, room.h
+ *	DIR/aside/  aside.h
  *	DIR/words/  the search index, text_index.h: made out of state/ by indexer.h
  *
  * Where the rules of storage stand, each marked by its name:
@@ -36,6 +37,7 @@
 #include "storage/state/store.h"
 #include "storage/state/young.h"
 
+struct bulk_reader;
 struct cold_cache;
 struct object_stores;
 
@@ -48,7 +50,9 @@ struct db_options {
 	size_t cache_bytes;  /* block cache of state/; 0: 64 MiB */
 	unsigned cores;      /* from which the numbers of threads are derived; 0: one */
 	bool must_exist;     /* a directory without a node is an error (ops/check) */
-	bool renew_marks;    /* a file of marks that cannot be opened is replaced: all damaged */
+	bool read_only;      /* no file changes, and db_start() must not be called */
+	bool accepts_loss;   /* a state/ that would be refused is used or replaced (safeguard.h) */
+	bool has_replicas;   /* as well, because other nodes have the data */
 	uint32_t flush_ms;   /* of the flusher; 0: FLUSH_MILLISECONDS */
 	enum db_index index;
 	bool tolerates_damage;         /* open state/ even if tables are damaged, to repair it */
@@ -72,6 +76,7 @@ struct db {
 	struct indexer *indexer;       /* as well */
 	struct object_stores *objects; /* as in db_options */
 	struct cold_cache *cold;       /* NULL without `objects` */
+	struct bulk_reader *bulk_hold; /* prevents the removal of files from bulk/; or NULL */
 	int lock_fd;                   /* -1: none */
 	bool stepped; /* no threads: log_step() and flusher_step() are somebody else's (tests/sim)
 		       */
@@ -79,8 +84,10 @@ struct db {
 
 /* Opens or makes all of it; no thread runs yet. On failure `why` has one line for people. ERR_BUSY:
  * another process holds the lock; ERR_BAD_INPUT: an identity of another format. On 0 *ret owns it:
- * db_close(). */
+ * db_close(). ERR_CORRUPT: see safeguard.h. */
 int db_open(const struct db_options *o, struct db **ret, struct buf *why);
+/* Returns a db without any part, for db_close(). */
+struct db *db_new(void);
 /* Put a node's parts together over stores that are open already; takes them over, also on failure.
  * tests/sim brings a simulated disk. The result is `stepped`. */
 int db_assemble(const struct db_identity *id, struct kv *log_kv, struct kv *state_kv,

@@ -70,14 +70,23 @@ static int remove_tree(const char *path)
 	return rc == 0 || errno == ENOENT ? OK : file_error();
 }
 
-static int set_aside(const char *now, const char *old)
+static bool has_current(const char *dir)
 {
 	char current[PATH_MAX_BYTES + 8];
 
-	(void)snprintf(current, sizeof(current), "%s/CURRENT", now);
-	if (access(current, F_OK) < 0)
-		return OK;
-	return file_rename(now, old);
+	(void)snprintf(current, sizeof(current), "%s/CURRENT", dir);
+	return access(current, F_OK) == 0;
+}
+
+/* CURRENT is deleted first, so that a crash cannot leave a part that looks like the whole log. */
+static int remove_old_log(const char *old)
+{
+	char current[PATH_MAX_BYTES + 8];
+
+	(void)snprintf(current, sizeof(current), "%s/CURRENT", old);
+	int rc = unlink(current) < 0 ? file_error() : file_sync_dir(old);
+
+	return rc < 0 ? rc : remove_tree(old);
 }
 
 int log_upgrade(const char *dir, struct buf *why)
@@ -87,15 +96,18 @@ int log_upgrade(const char *dir, struct buf *why)
 	if (snprintf(old, sizeof(old), "%s/log.old", dir) >= PATH_MAX_BYTES)
 		return ERR_BAD_INPUT;
 	(void)snprintf(now, sizeof(now), "%s/log", dir);
-	int rc = set_aside(now, old);
+	int rc = has_current(now) ? file_rename(now, old) : OK;
 	if (rc == OK && access(old, F_OK) < 0)
 		return OK;
+	/* Without CURRENT, log.old is the remainder of a finished upgrade, and log/ is complete. */
+	if (rc == OK && !has_current(old) && access(now, F_OK) == 0)
+		return remove_tree(old);
 	if (rc == OK)
 		rc = remove_tree(now);
 	if (rc == OK)
 		rc = copy_all(old, now, why);
 	if (rc == OK)
-		rc = remove_tree(old);
+		rc = remove_old_log(old);
 	if (rc < 0 && why->bytes == 0)
 		buf_printf(why, "cannot rewrite %s: %s", now, err_name(rc));
 	return rc;

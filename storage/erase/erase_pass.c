@@ -9,7 +9,16 @@
 #include <glib.h>
 #include <stdatomic.h>
 
-enum part { PART_TARGETS, PART_STATE, PART_INDEX, PART_LOG, PART_BULK, PART_COPIES, PARTS };
+enum part {
+	PART_TARGETS,
+	PART_STATE,
+	PART_INDEX,
+	PART_LOG,
+	PART_BULK,
+	PART_COPIES,
+	PART_ASIDE,
+	PARTS
+};
 enum { POLL_MICROSECONDS = 5000 };
 
 /* How far a partition's log has to be truncated. */
@@ -217,6 +226,11 @@ static int await_copies(struct erase_pass *p)
 											 : ERR_BUSY;
 }
 
+static int erase_items_aside(struct erase_pass *p)
+{
+	return erase_aside_step(p->o.aside);
+}
+
 /* ---- the pass ---- */
 
 /* A step returns 1 if more steps follow, 0 at the end of the part, or the reason for waiting. */
@@ -236,6 +250,8 @@ static const struct part_def {
 			"waiting for the readers of bulk/" },
 	[PART_COPIES] = { await_copies, (1U << PART_COPIES) - 1, "finishing",
 			  "waiting for a backup or a long read to end" },
+	[PART_ASIDE] = { erase_items_aside, (1U << PART_ASIDE) - 1, "finishing",
+			 "waiting for the disk" },
 };
 
 static bool may_run(const struct erase_pass *p, unsigned part)
@@ -297,7 +313,7 @@ struct erase_step erase_pass_step(struct erase_pass *p, bool is_urgent)
 			rc = parts[i].step(p);
 		p->is_done[i] = rc == 0;
 		bytes += p->written_bytes;
-		if (p->is_done[PART_COPIES]) {
+		if (p->is_done[PARTS - 1]) {
 			end_pass(p);
 			return (struct erase_step){ PASS_ENDED, parts[i].working, OK, 0 };
 		}

@@ -9,6 +9,7 @@
 #define STORAGE_ERASE_ERASE_PASS_H
 
 #include "storage/backup/data_copy.h"
+#include "storage/erase/erase_aside.h"
 #include "storage/erase/erasure_file.h"
 
 struct erase_pass; /* opaque; it is reused for each pass */
@@ -19,6 +20,7 @@ struct erase_pass_options {
 	const char *dir;
 	struct erasure_state *state; /* receives the progress that survives a restart */
 	const _Atomic bool *cancel;  /* when it becomes true, no further step may follow */
+	struct erase_aside *aside;
 };
 
 struct erase_pass *erase_pass_new(const struct erase_pass_options *o); /* never NULL */

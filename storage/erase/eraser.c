@@ -65,6 +65,7 @@ static void update(struct eraser *e)
 	if (e->served_count < e->request_count)
 		e->state.requested = e->requests[(e->request_count - 1) % ERASER_REQUESTS_MAX].when;
 	pthread_mutex_unlock(&e->lock);
+	aside_keeper_step(e->keeper);
 	eraser_update_pending(e, now);
 	eraser_save(e, false);
 	int64_t oldest = deletion_earlier(e->state.pending, e->state.running);
@@ -311,7 +312,8 @@ static void *eraser_run(void *data)
 
 /* ---- life ---- */
 
-struct eraser *eraser_new(struct db *db, struct data_copy *copy, const char *dir)
+struct eraser *eraser_new(struct db *db, struct data_copy *copy, struct scrubber *scrubber,
+			  const char *dir)
 {
 	struct eraser *e = mem_zalloc(1, sizeof(*e));
 	unsigned count = db->identity.partitions;
@@ -331,9 +333,11 @@ struct eraser *eraser_new(struct db *db, struct data_copy *copy, const char *dir
 	pthread_cond_init(&e->changed, &attr);
 	pthread_condattr_destroy(&attr);
 	eraser_load(e);
+	e->keeper = aside_keeper_new(db, scrubber, dir);
+	e->aside = erase_aside_new(dir, db->identity.clustered, &e->state);
 	e->reclaimer = (struct reclaimer){ .db = db, .dir = dir, .cancel = &e->is_stopping };
-	e->pass = erase_pass_new(
-		&(struct erase_pass_options){ db, copy, dir, &e->state, &e->is_stopping });
+	e->pass = erase_pass_new(&(struct erase_pass_options){ db, copy, dir, &e->state,
+							       &e->is_stopping, e->aside });
 	return e;
 }
 
@@ -375,6 +379,8 @@ void eraser_free(struct eraser **ret)
 		return;
 	assert(!e->is_started);
 	erase_pass_free(e->pass);
+	erase_aside_free(e->aside);
+	aside_keeper_free(e->keeper);
 	reclaimer_free(&e->reclaimer);
 	pthread_cond_destroy(&e->changed);
 	pthread_mutex_destroy(&e->lock);
@@ -449,6 +455,11 @@ struct erasure_answer eraser_request(struct eraser *e, uint64_t id)
 	if (answer.is_done)
 		answer.activity = "done";
 	return answer;
+}
+
+struct aside_keeper *eraser_aside_keeper(const struct eraser *e)
+{
+	return e->keeper;
 }
 
 struct eraser_figures eraser_figures(struct eraser *e)

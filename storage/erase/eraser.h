@@ -26,9 +26,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct aside_keeper;
 struct data_copy;
 struct db;
 struct eraser; /* opaque */
+struct scrubber;
 
 struct erasure_settings {
 	int64_t deadline_seconds; /* 0: rounds start only on request */
@@ -42,7 +44,8 @@ int64_t erasure_history_seconds(const struct erasure_settings *s);
 /* ---- life; thread: main ---- */
 
 /* The arguments stay valid until eraser_stop(). Never NULL. */
-struct eraser *eraser_new(struct db *db, struct data_copy *copy, const char *dir);
+struct eraser *eraser_new(struct db *db, struct data_copy *copy, struct scrubber *scrubber,
+			  const char *dir);
 void eraser_configure(struct eraser *e, const struct erasure_settings *s);
 /* Starts the thread, after db_start(). OK or ERR_IO. */
 int eraser_start(struct eraser *e);
@@ -68,6 +71,9 @@ bool eraser_awaits_replica(const struct eraser *e, partition_id p);
 log_seq eraser_log_limit(const struct eraser *e, partition_id p);
 
 /* ---- for operators ---- */
+
+/* Returns the keeper of DIR/aside, which runs on the eraser's thread. */
+struct aside_keeper *eraser_aside_keeper(const struct eraser *e);
 
 struct erasure_answer {
 	bool is_done;

@@ -49,6 +49,8 @@ static void take_deletions(struct eraser *e, int64_t now)
 	if (!e->settings.includes_messages)
 		return;
 	add_pending(e, t.oldest_message);
+	if (t.oldest_message != 0)
+		erase_aside_note_messages(e->aside);
 	if (t.newest_message > s->newest_message)
 		s->newest_message = t.newest_message;
 }
@@ -79,10 +81,22 @@ static void count_deletions(struct eraser *e, partition_id id, int64_t now)
 		add_pending(e, unknown_time(e, now));
 	if (is_replaced || known->in_sync_at == 0)
 		known->in_sync_at = e->db->identity.clustered && applied.seq.v > 0 ? now : 0;
+	erase_aside_count(e->aside, id, counts.deleted, e->lost_account[id.v]);
 	known->generation = generation;
 	known->deleted_accounts = (int64_t)counts.deleted;
 	e->is_unchecked[id.v] = false;
 	e->lost_account[id.v] = false;
+}
+
+/* ER3 also applies to the copies in DIR/aside. A running round covers them already. */
+static void count_items_aside(struct eraser *e)
+{
+	const struct aside_item *items;
+	size_t count = aside_keeper_items(e->keeper, &items);
+	int64_t outdated_since = erase_aside_update(e->aside, items, count);
+
+	if (e->state.running == 0)
+		add_pending(e, outdated_since);
 }
 
 void eraser_update_pending(struct eraser *e, int64_t now)
@@ -99,6 +113,7 @@ void eraser_update_pending(struct eraser *e, int64_t now)
 		if (atomic_exchange(&e->signals[i].was_in_sync, false))
 			s->partitions[i].in_sync_at = now;
 	}
+	count_items_aside(e);
 	if (s->history_from != 0 && e->settings.deadline_seconds > 0 &&
 	    s->history_from <= unknown_time(e, now) && s->running == 0) {
 		add_pending(e, s->history_from);

@@ -5,6 +5,7 @@
 #ifndef STORAGE_ERASE_ERASER_PRIVATE_H
 #define STORAGE_ERASE_ERASER_PRIVATE_H
 
+#include "storage/erase/aside_keeper.h"
 #include "storage/erase/erase_pass.h"
 #include "storage/erase/eraser.h"
 #include "storage/erase/reclaimer.h"
@@ -31,6 +32,8 @@ struct eraser {
 	struct db *db;
 	const char *dir;
 	struct erase_pass *pass;
+	struct erase_aside *aside;
+	struct aside_keeper *keeper;
 	struct partition_signals *signals;
 
 	/* Main's. */

@@ -4,10 +4,12 @@
 #include "storage/base/err.h"
 #include "storage/base/file.h"
 #include "storage/base/mem.h"
+#include "storage/kv/rocks_copy.h"
 
 #include <assert.h>
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <fts.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -67,16 +69,17 @@ int aside_create(const char *dir, enum aside_reason reason, int32_t partition,
 	return rc;
 }
 
-/* Calls `visit` for everything in the tree at `path`, for a directory after its contents. Files
- * that disappear meanwhile are skipped. */
-static int walk(const char *path, int (*visit)(const FTSENT *entry, void *data), void *data)
+/* Calls `visit` for everything in the tree at `path`, for a directory before and after its
+ * contents. Files that disappear meanwhile are skipped. */
+static int walk(const char *path, int fts_options, int (*visit)(const FTSENT *entry, void *data),
+		void *data)
 {
 	char copy[PATH_MAX];
 	char *roots[] = { copy, NULL };
 	int rc = OK;
 
 	(void)snprintf(copy, sizeof(copy), "%s", path);
-	FTS *tree = fts_open(roots, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
+	FTS *tree = fts_open(roots, FTS_PHYSICAL | FTS_NOCHDIR | fts_options, NULL);
 
 	if (tree == NULL)
 		return file_error();
@@ -84,7 +87,7 @@ static int walk(const char *path, int (*visit)(const FTSENT *entry, void *data),
 		if (entry->fts_info == FTS_NS || entry->fts_info == FTS_DNR ||
 		    entry->fts_info == FTS_ERR)
 			rc = entry->fts_errno == ENOENT ? OK : ERR_IO;
-		else if (entry->fts_info != FTS_D)
+		else
 			rc = visit(entry, data);
 	}
 	(void)fts_close(tree);
@@ -149,7 +152,8 @@ int aside_list(const char *dir, struct aside_item **ret, size_t *ret_count)
 		}
 		if (!item_parse(root, entry->d_name, &item))
 			continue;
-		(void)walk(item.path, add_size, &item.bytes); /* an unreadable item still counts */
+		(void)walk(item.path, 0, add_size,
+			   &item.bytes); /* an unreadable item still counts */
 		items = mem_resize(items, count + 1, sizeof(*items));
 		items[count++] = item;
 	}
@@ -166,9 +170,47 @@ int aside_list(const char *dir, struct aside_item **ret, size_t *ret_count)
 	return OK;
 }
 
+struct link_job {
+	const char *to;
+	size_t prefix_bytes; /* of the source paths, which `to` replaces */
+};
+
+static int link_entry(const FTSENT *entry, void *data)
+{
+	const struct link_job *job = data;
+	char to[PATH_MAX];
+
+	if (snprintf(to, sizeof(to), "%s%s", job->to, entry->fts_path + job->prefix_bytes) >=
+	    (int)sizeof(to))
+		return ERR_IO;
+	if (entry->fts_info == FTS_D)
+		return mkdir(to, 0700) == 0 ? OK : file_error();
+	if (entry->fts_info == FTS_DP)
+		return file_sync_dir(to);
+	if (entry->fts_info != FTS_F ||
+	    linkat(AT_FDCWD, entry->fts_path, AT_FDCWD, to, AT_SYMLINK_FOLLOW) == 0 ||
+	    errno == ENOENT)
+		return OK;
+	return rocks_copy_file(entry->fts_path, to);
+}
+
+int aside_link(const struct aside_item *item, const char *dir, const char *name)
+{
+	char from[PATH_MAX];
+
+	if (snprintf(from, sizeof(from), "%s/%s", dir, name) >= (int)sizeof(from))
+		return ERR_IO;
+	int rc = walk(from, FTS_COMFOLLOW, link_entry,
+		      &(struct link_job){ item->path, strlen(dir) });
+
+	return rc < 0 ? rc : file_sync_dir(item->path);
+}
+
 static int remove_entry(const FTSENT *entry, void *data)
 {
 	(void)data;
+	if (entry->fts_info == FTS_D)
+		return OK;
 	return remove(entry->fts_path) == 0 || errno == ENOENT ? OK : file_error();
 }
 
@@ -179,7 +221,7 @@ int aside_remove(const struct aside_item *item)
 
 	assert(name != NULL);
 	(void)snprintf(root, sizeof(root), "%.*s", (int)(name - item->path), item->path);
-	int rc = walk(item->path, remove_entry, NULL);
+	int rc = walk(item->path, 0, remove_entry, NULL);
 
 	return rc == OK && access(root, F_OK) == 0 ? file_sync_dir(root) : rc;
 }

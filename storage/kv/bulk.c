@@ -181,14 +181,14 @@ uint64_t bulk_free_bytes(const struct bulk *b)
 	return statvfs(b->dir, &fs) == 0 ? (uint64_t)fs.f_bavail * fs.f_frsize : UINT64_MAX;
 }
 
-int bulk_open(const char *dir, struct bulk **ret, struct buf *why)
+int bulk_open_read_only(const char *dir, struct bulk **ret, struct buf *why)
 {
 	struct bulk *b = mem_zalloc(1, sizeof(*b));
 
 	b->fd = -1;
 	b->dir = mem_strdup(dir);
 	pthread_mutex_init(&b->lock, NULL);
-	if (file_make_dir(dir) < 0 || refresh_files(b, UINT32_MAX) < 0) {
+	if (refresh_files(b, UINT32_MAX) < 0 && errno != ENOENT) {
 		buf_printf(why, "%s: %s", dir, strerror(errno));
 		bulk_close(&b);
 		return file_error();
@@ -197,6 +197,15 @@ int bulk_open(const char *dir, struct bulk **ret, struct buf *why)
 	b->file_bytes = file_bytes(b->dir);
 	*ret = b;
 	return OK;
+}
+
+int bulk_open(const char *dir, struct bulk **ret, struct buf *why)
+{
+	int rc = file_make_dir(dir);
+
+	if (rc < 0)
+		buf_printf(why, "%s: %s", dir, strerror(errno));
+	return rc < 0 ? rc : bulk_open_read_only(dir, ret, why);
 }
 
 void bulk_close(struct bulk **ret)

@@ -54,6 +54,8 @@ uint64_t bulk_sum(struct span chunk);
 /* Makes the directory; its parent must exist. On failure `why` says what failed. On 0 *ret owns it:
  * bulk_close(). */
 int bulk_open(const char *dir, struct bulk **ret, struct buf *why);
+/* Works like bulk_open(), but creates nothing. A missing directory is empty. */
+int bulk_open_read_only(const char *dir, struct bulk **ret, struct buf *why);
 void bulk_close(struct bulk **b); /* accepts NULL, leaves NULL */
 
 /* Keeps new files above this number (BU3). Call it before the first bulk_add(). */

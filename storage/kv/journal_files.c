@@ -64,7 +64,7 @@ static int file_open(const char *dir, uint32_t name, int flags, struct journal_f
 
 	file_path(path, dir, name, SUFFIX);
 	*ret = (struct journal_file){ .name = name, .end = JOURNAL_HEADER_BYTES };
-	ret->fd = open(path, O_RDWR | O_CLOEXEC | flags, 0600);
+	ret->fd = open(path, O_CLOEXEC | flags, 0600);
 	if (ret->fd < 0)
 		return file_error();
 	int rc = fstat(ret->fd, &st) < 0 ? ERR_IO : file_read(ret->fd, 0, header, sizeof(header));
@@ -77,14 +77,17 @@ static int file_open(const char *dir, uint32_t name, int flags, struct journal_f
 	return OK;
 }
 
-int journal_files_open(const char *dir, struct journal_file **ret, size_t *count, struct buf *why)
+int journal_files_open(const char *dir, bool read_only, struct journal_file **ret, size_t *count,
+		       struct buf *why)
 {
-	DIR *d = file_make_dir(dir) < 0 ? NULL : opendir(dir);
+	DIR *d = !read_only && file_make_dir(dir) < 0 ? NULL : opendir(dir);
 	struct dirent *e;
 	int rc = OK;
 
 	*ret = NULL;
 	*count = 0;
+	if (d == NULL && read_only && errno == ENOENT)
+		return OK;
 	if (d == NULL) {
 		buf_printf(why, "%s: %s", dir, strerror(errno));
 		return file_error();
@@ -95,7 +98,7 @@ int journal_files_open(const char *dir, struct journal_file **ret, size_t *count
 		if (!file_number(e->d_name, SUFFIX, &name))
 			continue;
 		*ret = mem_resize(*ret, *count + 1, sizeof(**ret));
-		rc = file_open(dir, name, 0, &(*ret)[*count]);
+		rc = file_open(dir, name, read_only ? O_RDONLY : O_RDWR, &(*ret)[*count]);
 		if (rc < 0)
 			buf_printf(why, "%s/%s: %s", dir, e->d_name, strerror(errno));
 		else
@@ -164,7 +167,7 @@ size_t journal_files_chain(struct journal_file *files, size_t count, uint32_t ne
 
 int journal_file_make(const char *dir, uint32_t name, struct journal_file *ret)
 {
-	int rc = file_open(dir, name, O_CREAT | O_EXCL, ret);
+	int rc = file_open(dir, name, O_RDWR | O_CREAT | O_EXCL, ret);
 
 	if (rc < 0)
 		return rc;
@@ -183,6 +186,13 @@ int journal_file_begin(struct journal_file *f, uint64_t size_max, struct journal
 	if (f->size < JOURNAL_HEADER_BYTES)
 		f->size = JOURNAL_HEADER_BYTES;
 	return rc < 0 ? rc : file_sync(f->fd);
+}
+
+bool journal_file_is_shared(const struct journal_file *f)
+{
+	struct stat st;
+
+	return fstat(f->fd, &st) == 0 && st.st_nlink > 1;
 }
 
 void journal_file_close(struct journal_file *f, const char *dir)

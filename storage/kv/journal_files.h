@@ -38,8 +38,10 @@ struct journal_file {
 /* Returns the number of the segment that begins with this header, or 0 if the header is invalid. */
 uint32_t journal_header_number(const uint8_t header[static JOURNAL_HEADER_BYTES]);
 
-/* All of them, in any order; the caller closes them and frees *ret. Makes the directory. */
-int journal_files_open(const char *dir, struct journal_file **ret, size_t *count, struct buf *why);
+/* All of them, in any order; the caller closes them and frees *ret. Makes the directory,
+ * unless `read_only`. */
+int journal_files_open(const char *dir, bool read_only, struct journal_file **ret, size_t *count,
+		       struct buf *why);
 /* The newest segment whose number is not above `newest`, and those that it needs, become the first
  * of `files`, oldest first; how many is returned. If one is missing, it is an earlier segment that
  * needs none that is; 0: there is none. */
@@ -55,6 +57,8 @@ struct journal_page {
 /* Begin a segment in a file: write and sync the header that stands in *f. What the file has beyond
  * `size_max` is given back. */
 int journal_file_begin(struct journal_file *f, uint64_t size_max, struct journal_page *page);
+/* Returns true if the file has another hard link (aside.h), so that it must not be reused. */
+bool journal_file_is_shared(const struct journal_file *f);
 /* Close it and, with `dir`, remove it. */
 void journal_file_close(struct journal_file *f, const char *dir);
 

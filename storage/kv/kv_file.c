@@ -14,6 +14,18 @@
 /* No block or row is this large, so a damaged length cannot exhaust the memory. */
 enum { PIECE_MAX_BYTES = 64 << 20 };
 
+static bool at_full_speed(void *data, size_t bytes)
+{
+	(void)data;
+	(void)bytes;
+	return true;
+}
+
+struct kv_pacer kv_pacer_unlimited(void)
+{
+	return (struct kv_pacer){ at_full_speed, NULL };
+}
+
 int file_scan_read(struct file_scan *s, uint64_t offset, uint64_t bytes, const uint8_t **ret)
 {
 	if (offset > s->file->bytes || bytes > s->file->bytes - offset || bytes > PIECE_MAX_BYTES)

@@ -30,6 +30,9 @@ struct kv_pacer {
 	void *data;
 };
 
+/* Returns a pacer that neither sleeps nor cancels. */
+struct kv_pacer kv_pacer_unlimited(void);
+
 /* Reads the file DIR/NAME from the disk, not from the page cache. Returns OK, ERR_CORRUPT (the
  * file is damaged, unreadable or missing), ERR_CLOSED (cancelled) or ERR_NO_MEMORY (no free file
  * descriptor). The store may delete or reuse a file at any time, so a failure means damage only if

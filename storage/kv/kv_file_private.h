@@ -21,6 +21,8 @@ int file_scan_read(struct file_scan *s, uint64_t offset, uint64_t bytes, const u
 int rocks_verify_table(struct file_scan *s);
 int rocks_verify_blobs(struct file_scan *s);
 int rocks_verify_manifest(struct file_scan *s);
+/* Calls `fn` with each key of a complete blob file, and returns its first result that is not 0. */
+int rocks_blob_keys(struct file_scan *s, kv_row_fn fn, void *data);
 /* Calls `fn` with the start and the end of each range tombstone of a table. */
 int rocks_table_tombstones(struct file_scan *s, kv_row_fn fn, void *data);
 

@@ -54,6 +54,7 @@ struct kv_journal {
 	/* Fixed at open. */
 	char *dir;
 	uint32_t segment_bytes;
+	bool read_only;
 
 	/* Under `lock`; only the writer changes them, but for `readings`. */
 	pthread_mutex_t lock;
@@ -155,6 +156,11 @@ static uint32_t oldest_needed(const struct kv_journal *k, uint32_t otherwise)
 	return otherwise;
 }
 
+static bool is_next_spare_shared(const struct kv_journal *k)
+{
+	return k->spare_count > 0 && journal_file_is_shared(&k->spare[k->spare_count - 1]);
+}
+
 static int segment_begin(struct kv_journal *k)
 {
 	struct journal_file f;
@@ -162,7 +168,7 @@ static int segment_begin(struct kv_journal *k)
 
 	set_aside(k);
 	uint32_t number = ++k->newest;
-	if (k->spare_count > 0 && !k->erasing)
+	if (k->spare_count > 0 && !k->erasing && !is_next_spare_shared(k))
 		f = k->spare[--k->spare_count];
 	else
 		rc = journal_file_make(k->dir, number, &f);
@@ -186,7 +192,8 @@ static int segment_begin(struct kv_journal *k)
 	pthread_mutex_unlock(&k->lock);
 	k->begun = true;
 	k->stamp = 0;
-	while (k->spare_count > (k->frugal || k->erasing ? 0 : SPARE_FILES))
+	while (k->spare_count > (k->frugal || k->erasing ? 0 : SPARE_FILES) ||
+	       is_next_spare_shared(k))
 		journal_file_close(&k->spare[--k->spare_count], k->dir);
 	return OK;
 }
@@ -435,7 +442,7 @@ static int put_down(struct kv_journal *k, struct buf *rows, bool sync)
 	uint8_t *at = (uint8_t *)rows->at + JOURNAL_PAGE_BYTES;
 	struct journal_file *f = k->begun ? &k->segments[k->count - 1].file : NULL;
 
-	assert(bytes < UINT32_MAX - k->segment_bytes);
+	assert(!k->read_only && bytes < UINT32_MAX - k->segment_bytes);
 	if (f == NULL || (f->end > JOURNAL_HEADER_BYTES && f->end + bytes > k->segment_bytes)) {
 		int rc = segment_begin(k);
 
@@ -731,7 +738,7 @@ static int recover(struct kv_journal *k, struct buf *why)
 {
 	struct journal_file *files;
 	size_t count = 0;
-	int rc = journal_files_open(k->dir, &files, &count, why);
+	int rc = journal_files_open(k->dir, k->read_only, &files, &count, why);
 
 	for (size_t i = 0; i < count; i++) {
 		k->newest = files[i].number > k->newest ? files[i].number : k->newest;
@@ -742,9 +749,9 @@ static int recover(struct kv_journal *k, struct buf *why)
 	for (size_t i = k->count; i < count; i++)
 		spare_add(k, &files[i]);
 	free(files);
-	if (rc == OK && k->count > 0)
+	if (rc == OK && !k->read_only && k->count > 0)
 		rc = write_again(k);
-	if (rc == OK)
+	if (rc == OK && !k->read_only)
 		rc = file_sync_dir(k->dir);
 	if (rc < 0 && why->bytes == 0)
 		buf_printf(why, "%s: %s", k->dir, err_name(rc));
@@ -792,6 +799,7 @@ int kv_journal_open(const struct kv_journal_options *o, struct kv **ret, struct 
 
 	k->kv = (struct kv){ .ops = &journal_ops, .is_log = true };
 	k->dir = mem_strdup(o->dir);
+	k->read_only = o->read_only;
 	k->segment_bytes = o->segment_bytes == 0 ? JOURNAL_SEGMENT_BYTES : o->segment_bytes;
 	pthread_mutex_init(&k->lock, NULL);
 	k->carried = journal_batch_new(&k->kv);

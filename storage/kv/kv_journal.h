@@ -17,6 +17,7 @@
 struct kv_journal_options {
 	const char *dir;        /* made if it is not there; its parent must exist */
 	uint32_t segment_bytes; /* of each file; 0: JOURNAL_SEGMENT_BYTES */
+	bool read_only;         /* no file changes, and a missing directory is an empty log */
 };
 
 /* What is there after a damage is what was there at some moment before: the marks know what is

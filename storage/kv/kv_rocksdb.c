@@ -14,14 +14,17 @@
 #include "storage/base/err.h"
 #include "storage/base/file.h"
 #include "storage/base/mem.h"
+#include "storage/kv/aside.h"
 #include "storage/kv/kv_rocks_private.h"
 #include "storage/kv/rocks_copy.h"
+#include "storage/kv/rocks_inventory.h"
 #include "storage/kv/rocks_scan.h"
 #include "storage/kv/rocks_tombstones.h"
 
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <glib.h>
 #include <limits.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -155,6 +158,7 @@ static int kv_rocks_write(struct kv *kv, struct kv_batch *b, bool sync)
 	struct rocks *r = kv_rocks_enter(kv_rocks_of(kv));
 
 	assert(!sync); /* without a WAL there is nothing to sync */
+	assert(!r->is_read_only);
 	return written(kv_rocks_of(kv), r,
 		       rocks_write(r, batch_of(b)->batch, buf_span(&batch_of(b)->tombstones)));
 }
@@ -200,9 +204,16 @@ static int open_despite_damage(struct rocks_options *o, bool beside, struct kv *
 		o->still = o->lenient = true;
 		rc = kv_rocks_open(o, beside, ret, why);
 	}
-	if (rc == OK)
-		kv_rocks_of(*ret)->tolerates_damage = true;
-	return rc;
+	if (rc < 0)
+		return rc;
+	struct kv_rocksdb *k = kv_rocks_of(*ret);
+	struct rocks_inventory files;
+
+	k->tolerates_damage = true;
+	/* RocksDB opens a blob file only when it needs it. */
+	if (rocks_inventory_take(*ret, &files) == OK && files.missing_count > 0)
+		atomic_store(&atomic_load(&k->now)->damaged, true);
+	return OK;
 }
 
 static int rocks_must_reopen(struct kv *kv)
@@ -224,6 +235,32 @@ static bool has_room(const char *dir)
 	return why != ENOSPC && why != EDQUOT;
 }
 
+/* The copy is opened from the manifest on the disk, which may have lost records that the running
+ * instance still has in memory. In that case only a rebuild preserves all rows. `before` lists the
+ * running instance's files before the copy was made. */
+static int verify_copy(struct kv *kv, const struct rocks_inventory *before, struct rocks_options o)
+{
+	struct rocks_inventory copied, after;
+	struct kv *copy = NULL;
+	struct buf why = { 0 };
+
+	o.access = ROCKS_READ;
+	o.lenient = true;
+	int rc = kv_rocks_open(&o, false, &copy, &why);
+
+	if (rc == OK)
+		rc = rocks_inventory_take(copy, &copied);
+	if (rc == OK)
+		rc = rocks_inventory_take(kv, &after);
+	if (rc == OK && (copied.missing_count > after.missing_count ||
+			 (copied.newest_listed < before->newest_listed &&
+			  copied.newest_listed < after.newest_listed)))
+		rc = ERR_CORRUPT;
+	kv_close(&copy);
+	buf_free(&why);
+	return rc;
+}
+
 static int rocks_reopen(struct kv *kv, struct kv **ret)
 {
 	struct kv_rocksdb *k = kv_rocks_of(kv);
@@ -232,6 +269,7 @@ static int rocks_reopen(struct kv *kv, struct kv **ret)
 	struct buf why = { 0 };
 	struct rocks_options o = {
 		.dir = dir,
+		.access = ROCKS_WRITE,
 		.cache = k->cache,
 		.buffer_bytes = k->buffer_bytes,
 		.threads = k->threads,
@@ -239,7 +277,15 @@ static int rocks_reopen(struct kv *kv, struct kv **ret)
 	};
 
 	(void)snprintf(dir, sizeof(dir), "%s.new", k->dir);
-	int rc = has_room(k->dir) ? rocks_copy(r, dir) : ERR_NO_SPACE;
+	struct rocks_inventory before;
+	int rc = has_room(k->dir) ? rocks_inventory_take(kv, &before) : ERR_NO_SPACE;
+
+	if (rc == OK)
+		rc = rocks_copy(r, dir);
+	if (rc == OK && (rc = verify_copy(kv, &before, o)) < 0)
+		rocks_copy_undo(r, dir);
+	if (rc == ERR_CORRUPT)
+		atomic_store(&r->damaged, true);
 	kv_rocks_leave(r);
 	if (rc == OK)
 		rc = k->tolerates_damage ? open_despite_damage(&o, true, ret, &why)
@@ -284,13 +330,31 @@ static bool rocks_is_damaged(struct kv *kv)
 	return damaged;
 }
 
+/* The damaged store may have rows that its rebuild lacks. */
+static int keep_replaced_store(const struct kv_rocksdb *k, struct aside_item *ret)
+{
+	char *dir = g_path_get_dirname(k->dir), *name = g_path_get_basename(k->dir);
+	int rc = aside_create(dir, ASIDE_REPLACED, ASIDE_ALL_PARTITIONS, ret);
+
+	if (rc == OK)
+		rc = aside_link(ret, dir, name);
+	g_free(dir);
+	g_free(name);
+	return rc;
+}
+
 static int rocks_replace(struct kv *kv, struct kv **with)
 {
 	struct kv_rocksdb *k = kv_rocks_of(kv), *next = kv_rocks_of(*with);
 	struct rocks *old = atomic_load(&k->now), *r = atomic_load(&next->now);
 	char away[PATH_MAX];
-	int rc = file_exchange(k->dir, next->dir);
+	struct aside_item kept = { .path = "" };
+	int rc = next->rebuilds != NULL ? keep_replaced_store(k, &kept) : OK;
 
+	if (rc == OK)
+		rc = file_exchange(k->dir, next->dir);
+	if (rc < 0 && kept.path[0] != '\0')
+		(void)aside_remove(&kept);
 	if (rc < 0)
 		return rc;
 	/* What stands at next->dir now goes when nobody reads it any more. */
@@ -418,12 +482,14 @@ int kv_rocksdb_open(const struct kv_rocksdb_options *o, struct kv **ret, struct 
 {
 	struct rocks_options ro = {
 		.dir = o->dir,
+		.access = o->access,
+		.lenient = o->access == ROCKS_READ,
 		.cache = rocksdb_cache_create_lru(o->cache_bytes),
 		.buffer_bytes = o->buffer_bytes,
 		.threads = o->threads,
 	};
 
-	int rc = rocks_dirs_mend(o->dir);
+	int rc = o->access == ROCKS_READ ? OK : rocks_dirs_mend(o->dir);
 	if (rc < 0)
 		buf_printf(why, "%s.old cannot be renamed to %s", o->dir, o->dir);
 	else if (o->tolerates_damage)

@@ -6,8 +6,16 @@
 #include "storage/base/buf.h"
 #include "storage/kv/kv.h"
 
+/* A writable instance deletes every table and blob file that its manifest does not list. */
+enum rocks_access {
+	ROCKS_CREATE, /* creates the store if there is none; the directory's parent must exist */
+	ROCKS_WRITE,  /* the store must exist */
+	ROCKS_READ,   /* changes no file, and opens the store even if tables are damaged */
+};
+
 struct kv_rocksdb_options {
-	const char *dir;       /* made if it is not there; its parent must exist */
+	const char *dir;
+	enum rocks_access access;
 	size_t cache_bytes;    /* block cache */
 	size_t buffer_bytes;   /* of rows that are not on the disk yet; 0: as state/ */
 	unsigned threads;      /* for flushes and compactions */

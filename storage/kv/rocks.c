@@ -2,45 +2,31 @@
 
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
-#include "storage/base/file.h"
 #include "storage/base/mem.h"
 #include "storage/base/thread.h"
 #include "storage/kv/rocks_copy.h"
+#include "storage/kv/rocks_private.h"
 #include "storage/kv/rocks_tombstones.h"
 
 #include <assert.h>
 #include <dirent.h>
-#include <errno.h>
 #include <fcntl.h>
 #include <sched.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
 enum { DEFAULT_FAMILY = ROCKS_FAMILIES - 1, FORCE_OPTIMIZED = 3 };
-enum { STATE_BUFFER_BYTES = 32 << 20, STATE_BUFFERS_BYTES = 96 << 20 };
-/* The sooner bodies are on the disk, the less of the log goes there a second time. */
-enum { BODY_BUFFER_BYTES = 16 << 20 };
-/* What is written anew on a full disk shall have a place there: in small pieces. */
-enum { BODY_TABLE_BYTES = 8 << 20, PARTITIONS_LOOKED_AT = 64 };
-/* Files go to the disk while they are written. In one piece they would hold up the log's syncs. */
-enum { WRITE_BEHIND_BYTES = 256 << 10 };
-enum { WRITE_GROUP_BYTES = 16 << 20 };
-/* RocksDB uses one in so many background jobs for flushes, and the rest for compactions. */
-enum { JOBS_PER_FLUSH = 4 };
+enum { PARTITIONS_LOOKED_AT = 64 };
 enum { LOOK_MILLISECONDS = 50, USERS_MILLISECONDS = 20, CLOSE_MAX_MILLISECONDS = 3000 };
 enum { REWRITE_POLL_MILLISECONDS = 5 };
-
-static const char *const family_names[ROCKS_FAMILIES] = { "small", "message", "flags",
-							  "body",  "places",  "default" };
 
 /* Its value counts the flushes: the row is on the disk when all that was written before it is. No
  * key of a partition begins like this. */
 static const char flush_key[] = "\xff\xff\xff\xff\xff\xff\xff\xff\xfe";
 
-static _Atomic unsigned flush_threads, unburied, undeleted;
+static _Atomic unsigned unburied, undeleted;
 
 unsigned rocks_undeleted(void)
 {
@@ -52,12 +38,6 @@ unsigned rocks_unburied(void)
 	return atomic_load(&unburied);
 }
 
-const char *rocks_family_name(unsigned family)
-{
-	assert(family < ROCKS_FAMILIES);
-	return family_names[family];
-}
-
 int rocks_err(char *text, struct buf *why)
 {
 	int rc = ERR_IO;
@@ -67,8 +47,9 @@ int rocks_err(char *text, struct buf *why)
 	if (strstr(text, "No space left") != NULL || strstr(text, "Space limit") != NULL ||
 	    strstr(text, "quota exceeded") != NULL || strstr(text, "Write stall") != NULL)
 		rc = ERR_NO_SPACE;
-	else if (strncmp(text, "Corruption", 10) == 0 || strstr(text, "While pread") != NULL)
-		rc = ERR_CORRUPT; /* or the disk cannot read it, which is as bad */
+	else if (strncmp(text, "Corruption", 10) == 0 || strstr(text, "While pread") != NULL ||
+		 (strstr(text, "for random read") != NULL && strstr(text, "No such file") != NULL))
+		rc = ERR_CORRUPT; /* an unreadable or missing file is as bad as a damaged one */
 	else if (strstr(text, "Too many open files") != NULL)
 		rc = ERR_NO_MEMORY;
 	else if (strncmp(text, "Result incomplete", 17) == 0) /* of KV_MEMORY */
@@ -77,239 +58,6 @@ int rocks_err(char *text, struct buf *why)
 		buf_puts(why, text);
 	rocksdb_free(text);
 	return rc;
-}
-
-/* ---- opening ---- */
-
-static void table_options(rocksdb_cache_t *cache, rocksdb_options_t *o, bool bloom)
-{
-	rocksdb_block_based_table_options_t *t = rocksdb_block_based_options_create();
-
-	rocksdb_block_based_options_set_block_cache(t, cache);
-	rocksdb_block_based_options_set_block_size(t, 16 << 10);
-	rocksdb_block_based_options_set_format_version(t, 5);
-	rocksdb_block_based_options_set_cache_index_and_filter_blocks(t, 1);
-	rocksdb_block_based_options_set_cache_index_and_filter_blocks_with_high_priority(t, 1);
-	rocksdb_block_based_options_set_pin_l0_filter_and_index_blocks_in_cache(t, 1);
-	if (bloom)
-		rocksdb_block_based_options_set_filter_policy(
-			t, rocksdb_filterpolicy_create_bloom_full(10));
-	rocksdb_options_set_block_based_table_factory(o, t);
-	rocksdb_block_based_options_destroy(t);
-}
-
-/* For what the C API has no function. */
-static rocksdb_options_t *options_of(const char *text)
-{
-	rocksdb_options_t *none = rocksdb_options_create(), *o = rocksdb_options_create();
-	char *err = NULL;
-
-	rocksdb_get_options_from_string(none, text, o, &err);
-	assert(err == NULL);
-	rocksdb_options_destroy(none);
-	return o;
-}
-
-/* What is in memory at its end, the log has as well: a flush then could wait forever. Most rows
- * that are asked for are not there, but on the disk, or nowhere: a filter says that sooner than a
- * search in memory. Concurrent writes form groups that fill the memtables in parallel; a thread
- * that waits for its group sleeps instead of spinning. Insert hints must stay off: RocksDB 7.8
- * applies a hint of the rows' memtable to that of the range deletions, and aborts. */
-static rocksdb_options_t *common_options(unsigned threads, bool filter)
-{
-	char text[256];
-
-	(void)snprintf(text, sizeof(text),
-		       "avoid_flush_during_shutdown=true;enable_write_thread_adaptive_yield=false;"
-		       "max_write_batch_group_size_bytes=%d;%s",
-		       WRITE_GROUP_BYTES,
-		       filter ? "memtable_whole_key_filtering=true;"
-				"memtable_prefix_bloom_size_ratio=0.02"
-			      : "");
-	rocksdb_options_t *o = options_of(text);
-
-	rocksdb_options_set_create_if_missing(o, 1);
-	rocksdb_options_set_create_missing_column_families(o, 1);
-	rocksdb_options_set_max_background_jobs(o, (int)threads);
-	rocksdb_options_set_skip_stats_update_on_db_open(o, 1);
-	rocksdb_options_set_info_log_level(o, ROCKS_QUIETEST_LOG);
-	rocksdb_options_set_keep_log_file_num(o, 2);
-	rocksdb_options_set_bytes_per_sync(o, WRITE_BEHIND_BYTES);
-	rocksdb_options_set_max_open_files(o, 1024);
-	rocksdb_options_set_compression(o, rocksdb_lz4_compression);
-	rocksdb_options_set_level_compaction_dynamic_level_bytes(o, 1);
-	return o;
-}
-
-/* A body is written once and then left where it is: its values go into blob files, which
- * compactions do not copy, but for kv_tidy(). LZ4, because with zstd a third of the time of a
- * delivery is compression. */
-static void body_options(rocksdb_cache_t *cache, rocksdb_options_t *o)
-{
-	rocksdb_options_set_write_buffer_size(o, BODY_BUFFER_BYTES);
-	rocksdb_options_set_enable_blob_files(o, 1);
-	rocksdb_options_set_min_blob_size(o, 2048);
-	rocksdb_options_set_blob_file_size(o, 64 << 20);
-	rocksdb_options_set_target_file_size_base(o, BODY_TABLE_BYTES);
-	rocksdb_options_set_blob_compression_type(o, rocksdb_lz4_compression);
-	rocksdb_options_set_blob_gc_age_cutoff(o, 0.5);
-	rocksdb_options_set_blob_gc_force_threshold(o, 0.25);
-	rocksdb_options_set_blob_cache(o, cache);
-}
-
-static rocksdb_options_t *family_options(const struct rocks_options *from, int family)
-{
-	rocksdb_options_t *o = common_options(from->threads, family != KV_FLAGS);
-
-	rocksdb_options_set_atomic_flush(o, 1);
-	rocksdb_options_set_write_buffer_size(o, from->buffer_bytes == 0 ? STATE_BUFFER_BYTES
-									 : from->buffer_bytes);
-	rocksdb_options_set_db_write_buffer_size(
-		o, from->buffer_bytes == 0 ? STATE_BUFFERS_BYTES : 2 * from->buffer_bytes);
-	if (from->buffer_bytes != 0) /* what is compacted at a time is as small */
-		rocksdb_options_set_target_file_size_base(o, 2 * from->buffer_bytes);
-	rocksdb_options_set_max_write_buffer_number(o, 4);
-	rocksdb_options_set_disable_auto_compactions(o, from->still);
-	rocksdb_options_set_paranoid_checks(o, !from->lenient);
-	/* Mailboxes are loaded by walking flags; that needs no filter. */
-	table_options(from->cache, o, family != KV_FLAGS);
-	if (family == KV_BODY)
-		body_options(from->cache, o);
-	return o;
-}
-
-static void options_free(struct rocks *r)
-{
-	for (int i = 0; i < ROCKS_FAMILIES; i++)
-		if (r->options[i] != NULL)
-			rocksdb_options_destroy(r->options[i]);
-	rocksdb_writeoptions_destroy(r->unsynced);
-	rocksdb_readoptions_destroy(r->persisted);
-}
-
-static struct rocks *rocks_new(const struct rocks_options *o)
-{
-	struct rocks *r = mem_zalloc(1, sizeof(*r));
-	pthread_condattr_t attr;
-
-	r->dir_fd = -1;
-	r->still = o->still;
-	r->epoch = 1;
-	pthread_mutex_init(&r->lock, NULL);
-	pthread_condattr_init(&attr);
-	pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
-	pthread_cond_init(&r->changed, &attr);
-	pthread_condattr_destroy(&attr);
-	for (int i = 0; i < ROCKS_FAMILIES; i++)
-		r->options[i] = family_options(o, i);
-	r->unsynced = rocksdb_writeoptions_create();
-	rocksdb_writeoptions_disable_WAL(r->unsynced, 1);
-	r->flush_threads = o->threads > JOBS_PER_FLUSH ? o->threads / JOBS_PER_FLUSH : 1;
-	r->persisted = rocksdb_readoptions_create();
-	rocksdb_readoptions_set_read_tier(r->persisted, 2);
-	return r;
-}
-
-static void rocks_free(struct rocks *r)
-{
-	options_free(r);
-	tombstones_free(r->tombstones);
-	if (r->dir_fd >= 0)
-		close(r->dir_fd);
-	pthread_cond_destroy(&r->changed);
-	pthread_mutex_destroy(&r->lock);
-	buf_free(&r->compacted.lo);
-	buf_free(&r->compacted.hi);
-	free(r->away);
-	free(r);
-}
-
-/* RocksDB finds its files by their names, and the directory may get another one meanwhile: it goes
- * by the descriptor. */
-static int dir_take(struct rocks *r, const char *dir, char path[static 64], struct buf *why)
-{
-	int rc = file_make_dir(dir);
-
-	if (rc < 0) {
-		buf_printf(why, "%s: %s", dir, strerror(errno));
-		return rc;
-	}
-	r->dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (r->dir_fd < 0) {
-		buf_printf(why, "%s: %s", dir, strerror(errno));
-		return ERR_IO;
-	}
-	(void)snprintf(path, 64, "/proc/self/fd/%d", r->dir_fd);
-	return OK;
-}
-
-/* In words for people the directory has its own name. */
-static void words_put(struct buf *why, struct span text, const char *path, const char *dir)
-{
-	struct buf copy = { 0 };
-
-	buf_put_span(&copy, text);
-	buf_putc(&copy, '\0');
-	const char *at = copy.at;
-	for (const char *hit; (hit = strstr(at, path)) != NULL; at = hit + strlen(path)) {
-		buf_put(why, at, (size_t)(hit - at));
-		buf_puts(why, dir);
-	}
-	buf_puts(why, at);
-	buf_free(&copy);
-}
-
-/* All databases of a process share the threads that flush, and one that hangs keeps its own. */
-static void threads_for_all(void)
-{
-	rocksdb_env_t *env = rocksdb_create_default_env();
-
-	rocksdb_env_set_high_priority_background_threads(env, (int)atomic_load(&flush_threads));
-	rocksdb_env_destroy(env);
-}
-
-/* The count on the disk. */
-static uint64_t flushes_found(struct rocks *r)
-{
-	uint64_t found = 0;
-	size_t bytes = 0;
-	char *err = NULL;
-	char *value = rocksdb_get_cf(r->db, r->persisted, r->handles[KV_PLACES], flush_key,
-				     sizeof(flush_key) - 1, &bytes, &err);
-
-	if (rocks_err(err, NULL) == OK && value != NULL && bytes == 8)
-		found = be64_get((uint8_t *)value);
-	if (value != NULL)
-		rocksdb_free(value);
-	return found;
-}
-
-int rocks_open(const struct rocks_options *o, struct rocks **ret, struct buf *why)
-{
-	struct rocks *r = rocks_new(o);
-	struct buf words = { 0 };
-	char path[64];
-	char *err = NULL;
-	int rc = dir_take(r, o->dir, path, why);
-
-	if (rc == OK) {
-		r->db = rocksdb_open_column_families(
-			r->options[0], path, ROCKS_FAMILIES, family_names,
-			(const rocksdb_options_t *const *)r->options, r->handles, &err);
-		rc = rocks_err(err, &words);
-		words_put(why, buf_span(&words), path, o->dir);
-		buf_free(&words);
-	}
-	if (rc < 0) {
-		rocks_free(r);
-		return rc;
-	}
-	r->tombstones = tombstones_new(r);
-	r->flushes = flushes_found(r); /* of the runs before: the next one has another number */
-	atomic_fetch_add(&flush_threads, r->flush_threads);
-	threads_for_all();
-	*ret = r;
-	return OK;
 }
 
 /* ---- the end ---- */
@@ -321,7 +69,7 @@ static void end_db(struct rocks *r)
 		rocksdb_column_family_handle_destroy(r->handles[i]);
 	rocksdb_close(r->db);
 	r->db = NULL;
-	atomic_fetch_sub(&flush_threads, r->flush_threads);
+	rocks_release_threads(r);
 }
 
 static void wait_some(unsigned milliseconds)
@@ -505,6 +253,21 @@ int rocks_write(struct rocks *r, rocksdb_writebatch_t *batch, struct span tombst
 
 /* ---- to the disk ---- */
 
+uint64_t rocks_flushes_found(struct rocks *r)
+{
+	uint64_t found = 0;
+	size_t bytes = 0;
+	char *err = NULL;
+	char *value = rocksdb_get_cf(r->db, r->persisted, r->handles[KV_PLACES], flush_key,
+				     sizeof(flush_key) - 1, &bytes, &err);
+
+	if (rocks_err(err, NULL) == OK && value != NULL && bytes == 8)
+		found = be64_get((uint8_t *)value);
+	if (value != NULL)
+		rocksdb_free(value);
+	return found;
+}
+
 static int count_flush(struct rocks *r)
 {
 	rocksdb_writebatch_t *b = rocksdb_writebatch_create();
@@ -608,7 +371,7 @@ static int flush_all(struct rocks *r)
 		return ERR_NO_SPACE;
 	}
 	(void)pthread_detach(thread);
-	if (!wait_for_flush(r) || flushes_found(r) != r->flushes) {
+	if (!wait_for_flush(r) || rocks_flushes_found(r) != r->flushes) {
 		(void)rocks_broken(r);
 		break_off(r, ERR_NO_SPACE);
 	} else {
@@ -731,7 +494,7 @@ static int rewrite_start(struct rocks *r, struct rewrite *w)
 		return ERR_NO_MEMORY;
 	}
 	(void)pthread_detach(thread);
-	while (w->holders > 1 && flushes_found(r) != r->flushes && !has_error(r))
+	while (w->holders > 1 && rocks_flushes_found(r) != r->flushes && !has_error(r))
 		wait_some(REWRITE_POLL_MILLISECONDS);
 	return rocks_broken(r);
 }

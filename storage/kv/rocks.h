@@ -20,6 +20,7 @@
 
 #include "storage/base/buf.h"
 #include "storage/kv/kv.h"
+#include "storage/kv/kv_rocksdb.h"
 
 #include <pthread.h>
 #include <rocksdb/c.h>
@@ -41,6 +42,7 @@ struct rocks {
 	int dir_fd;
 	unsigned flush_threads; /* its share of the process's */
 	bool still;             /* RK4 */
+	bool is_read_only;
 
 	/* Set before others see it. */
 	uint32_t epoch; /* kv_epoch() */
@@ -70,7 +72,8 @@ struct rocks {
 };
 
 struct rocks_options {
-	const char *dir; /* made if it is not there */
+	const char *dir;
+	enum rocks_access access;
 	rocksdb_cache_t *cache;
 	size_t buffer_bytes; /* 0: as state/ */
 	unsigned threads;

@@ -2,6 +2,7 @@
 
 #include "storage/base/err.h"
 #include "storage/base/file.h"
+#include "storage/kv/rocks_inventory.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -46,11 +47,12 @@ static int copy_bytes(int from, int to)
 	return rc == OK ? file_sync(to) : rc;
 }
 
-static int copy_file(int from_dir, int to_dir, const char *name)
+static int copy_file_as(int from_dir, const char *name, int to_dir, const char *new_name)
 {
 	int from = openat(from_dir, name, O_RDONLY | O_CLOEXEC);
-	int to = from < 0 ? -1
-			  : openat(to_dir, name, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+	int to = from < 0
+			 ? -1
+			 : openat(to_dir, new_name, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 	int rc = to < 0 ? file_error() : copy_bytes(from, to);
 
 	if (from >= 0)
@@ -58,6 +60,16 @@ static int copy_file(int from_dir, int to_dir, const char *name)
 	if (to >= 0)
 		close(to);
 	return rc;
+}
+
+static int copy_file(int from_dir, int to_dir, const char *name)
+{
+	return copy_file_as(from_dir, name, to_dir, name);
+}
+
+int rocks_copy_file(const char *from, const char *to)
+{
+	return copy_file_as(AT_FDCWD, from, AT_FDCWD, to);
 }
 
 /* CURRENT names the manifest, which names the tables; its newest rows may be cut, as by a crash. */
@@ -77,13 +89,6 @@ static int copy_names(int from_dir, int to_dir)
 	return rc;
 }
 
-static bool has_rows(const char *name)
-{
-	const char *dot = strrchr(name, '.');
-
-	return dot != NULL && (strcmp(dot, ".sst") == 0 || strcmp(dot, ".blob") == 0);
-}
-
 /* One that is gone meanwhile was needed by nobody. */
 static int link_rows(int from_dir, int to_dir)
 {
@@ -97,7 +102,8 @@ static int link_rows(int from_dir, int to_dir)
 		return file_error();
 	}
 	for (struct dirent *e; rc == OK && (e = readdir(d)) != NULL;)
-		if ((has_rows(e->d_name) || strcmp(e->d_name, ROCKS_REBUILT_FILE) == 0) &&
+		if ((rocks_file_has_rows(e->d_name) ||
+		     strcmp(e->d_name, ROCKS_REBUILT_FILE) == 0) &&
 		    linkat(from_dir, e->d_name, to_dir, e->d_name, 0) < 0 && errno != ENOENT)
 			rc = file_error();
 	closedir(d);
@@ -143,8 +149,7 @@ void rocks_copy_undo(struct rocks *r, const char *to)
 
 /* ---- its directory ---- */
 
-/* One of ours, and not what somebody else has put there. */
-static bool is_beside(const char *name, const char *own)
+bool rocks_dir_is_leftover(const char *name, const char *own)
 {
 	size_t n = strlen(own);
 
@@ -170,7 +175,7 @@ int rocks_dirs_mend(const char *dir)
 	}
 	DIR *d = opendir(parent[0] == '\0' ? "/" : parent);
 	for (struct dirent *e; d != NULL && (e = readdir(d)) != NULL;)
-		if (is_beside(e->d_name, own + 1) &&
+		if (rocks_dir_is_leftover(e->d_name, own + 1) &&
 		    snprintf(path, sizeof(path), "%s/%s", parent, e->d_name) < PATH_MAX)
 			rocks_dir_remove(path);
 	if (d != NULL)

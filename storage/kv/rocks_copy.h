@@ -14,6 +14,10 @@ void rocks_copy_undo(struct rocks *r, const char *to);
 /* Before `dir` is opened: what a crash during file_exchange() has left is put in order, and what
  * stood beside it is no more. OK, ERR_NO_SPACE, ERR_IO: it must not be opened. */
 int rocks_dirs_mend(const char *dir);
+/* Returns true if rocks_dirs_mend() would delete `name` next to the store's directory `own`. */
+bool rocks_dir_is_leftover(const char *name, const char *own);
 void rocks_dir_remove(const char *dir);
+/* Copies a file and syncs the copy. Returns OK, ERR_NO_SPACE or ERR_IO. */
+int rocks_copy_file(const char *from, const char *to);
 
 #endif

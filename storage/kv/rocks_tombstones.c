@@ -114,20 +114,13 @@ static int note_tombstone(void *data, struct span lo, struct span hi)
 	return OK;
 }
 
-static bool at_full_speed(void *data, size_t bytes)
-{
-	(void)data;
-	(void)bytes;
-	return true;
-}
-
 /* If the table is damaged, or a compaction has just replaced it, all of its keys count. */
 static GBytes *read_table(const struct rocks *r, const rocksdb_livefiles_t *live, int i)
 {
 	const char *name = rocksdb_livefiles_name(live, i);
 	const char *family = rocksdb_livefiles_column_family_name(live, i);
 	struct kv_file file = { .kind = KV_FILE_TABLE, .bytes = rocksdb_livefiles_size(live, i) };
-	struct file_scan scan = { .file = &file, .pacer = { at_full_speed, NULL } };
+	struct file_scan scan = { .file = &file, .pacer = kv_pacer_unlimited() };
 	struct table_tombstones t = { 0 };
 
 	while (strcmp(family, rocks_family_name(t.family)) != 0)

@@ -300,6 +300,29 @@ int rocks_verify_blobs(struct file_scan *s)
 	return rc;
 }
 
+int rocks_blob_keys(struct file_scan *s, kv_row_fn fn, void *data)
+{
+	uint64_t end = s->file->bytes - BLOB_FOOTER_BYTES;
+	const uint8_t *at = NULL;
+	int rc = file_scan_read(s, end, BLOB_FOOTER_BYTES, &at);
+
+	if (rc == OK && le32_get(at) != BLOB_MAGIC)
+		rc = ERR_CORRUPT;
+	for (uint64_t offset = BLOB_HEADER_BYTES; rc == OK && offset < end;) {
+		if ((rc = file_scan_read(s, offset, BLOB_RECORD_BYTES, &at)) < 0)
+			return rc;
+		if (stored_crc(at, 24) != le32_get(at + 24))
+			return ERR_CORRUPT;
+		uint64_t key_bytes = le64_get(at), value_bytes = le64_get(at + 8);
+
+		rc = file_scan_read(s, offset + BLOB_RECORD_BYTES, key_bytes, &at);
+		if (rc == OK)
+			rc = fn(data, span_of(at, key_bytes), span_of("", 0));
+		offset += BLOB_RECORD_BYTES + key_bytes + value_bytes;
+	}
+	return rc;
+}
+
 /* ---- the manifest ---- */
 
 /* A record is: the CRC of type and data (4), the length of the data (2), type (1), data. */

@@ -13,9 +13,11 @@
 #include "storage/base/prefetch.h"
 
 #include <assert.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include <xxhash.h>
 
@@ -197,6 +199,17 @@ static int marks_make(const struct marks *m, uint8_t byte)
 	return rc < 0 ? rc : m->file.sync(m->file.data);
 }
 
+static bool marks_stores_slots(const struct marks *m)
+{
+	uint8_t slot[SLOT_BYTES];
+
+	for (unsigned i = 0; i < slots_count(m); i++)
+		if (m->file.read(m->file.data, slot_offset(i / 2, i), slot, sizeof(slot)) < 0 ||
+		    !slot_is_empty(slot))
+			return true;
+	return false;
+}
+
 /* A new file gets its header and its size; an old one must be ours. The node's identity determines
  * the header, so a single flipped bit is corrected. marks_load() syncs the correction. */
 static int marks_header(struct marks *m)
@@ -208,9 +221,11 @@ static int marks_header(struct marks *m)
 
 	if (rc < 0)
 		return rc;
-	if (memcmp(header, zeros, sizeof(header)) == 0)
-		return marks_make(m, 0);
 	header_put(m, expected);
+	if (memcmp(header, zeros, sizeof(header)) == 0) /* intact slots survive a lost header */
+		return marks_stores_slots(m)
+			       ? m->file.write(m->file.data, 0, expected, sizeof(expected))
+			       : marks_make(m, 0);
 	for (unsigned i = 0; i < HEADER_USED_BYTES; i++)
 		flipped += __builtin_popcount(header[i] ^ expected[i]);
 	if (flipped == 1)
@@ -391,12 +406,12 @@ static void fd_close(void *data)
 	free(data);
 }
 
-static int file_open(const char *path, struct marks_file *ret)
+static int file_open(const char *path, int flags, struct marks_file *ret)
 {
-	int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	int fd = open(path, flags | O_CLOEXEC, 0600);
 
 	if (fd < 0)
-		return file_error();
+		return errno == ENOENT && flags == O_RDONLY ? ERR_NOT_FOUND : file_error();
 	int *data = mem_alloc(sizeof(*data));
 	*data = fd;
 	*ret = (struct marks_file){ fd_read, fd_write, fd_sync, fd_close, data };
@@ -406,15 +421,58 @@ static int file_open(const char *path, struct marks_file *ret)
 int marks_open(const char *path, unsigned partitions, struct marks **ret)
 {
 	struct marks_file file;
-	int rc = file_open(path, &file);
+	int rc = file_open(path, O_RDWR | O_CREAT, &file);
 
 	return rc < 0 ? rc : marks_open_file(file, partitions, ret);
+}
+
+static int skip_write(void *data, uint64_t offset, const void *from, size_t bytes)
+{
+	(void)data;
+	(void)offset;
+	(void)from;
+	(void)bytes;
+	return OK;
+}
+
+static int skip_sync(void *data)
+{
+	(void)data;
+	return OK;
+}
+
+int marks_open_read_only(const char *path, unsigned partitions, struct marks **ret)
+{
+	struct marks_file file;
+	int rc = file_open(path, O_RDONLY, &file);
+
+	file.write = skip_write;
+	file.sync = skip_sync;
+	return rc < 0 ? rc : marks_open_file(file, partitions, ret);
+}
+
+unsigned marks_stored_partitions(const char *path)
+{
+	uint8_t header[HEADER_USED_BYTES];
+	struct stat st;
+	int fd = open(path, O_RDONLY | O_CLOEXEC);
+
+	if (fd < 0)
+		return 0;
+	bool is_read = fstat(fd, &st) == 0 && file_read(fd, 0, header, sizeof(header)) == OK;
+	unsigned partitions = is_read ? be32_get(header + 12) : 0;
+
+	close(fd);
+	return is_read && memcmp(header, marks_magic, sizeof(marks_magic)) == 0 &&
+			       (uint64_t)st.st_size == slot_offset(partitions, 0)
+		       ? partitions
+		       : 0;
 }
 
 int marks_renew(const char *path, unsigned partitions)
 {
 	struct marks m = { .partitions = partitions };
-	int rc = file_open(path, &m.file);
+	int rc = file_open(path, O_RDWR | O_CREAT, &m.file);
 
 	if (rc < 0)
 		return rc;

@@ -26,6 +26,10 @@ struct marks_file {
 /* Open or make the file for `partitions` partitions. OK, ERR_IO, ERR_NO_SPACE, ERR_CORRUPT (not a
  * file of marks). On 0 *ret owns it: marks_close(). */
 int marks_open(const char *path, unsigned partitions, struct marks **ret);
+/* Works like marks_open(), but never changes the file. Returns ERR_NOT_FOUND if there is none. */
+int marks_open_read_only(const char *path, unsigned partitions, struct marks **ret);
+/* Returns the number of partitions on which the file's header and size agree, or 0. */
+unsigned marks_stored_partitions(const char *path);
 /* Make a file in which every mark is damaged of one that cannot be opened any more. */
 int marks_renew(const char *path, unsigned partitions);
 /* The same over another file, which it closes. */

@@ -239,8 +239,20 @@ def soon_of(node: int, f: Figures, commands: Commands) -> Iterator[Trouble]:
                       "search the node's log for \"erasure is delayed\", or increase erasure.rate",
                       now - pending + deadline, soon=True)
     yield from scrub_of(name, f)
+    yield from aside_of(name, f)
     yield from cold_of(name, f)
     yield from backup_of(name, value(f, "tidemark_backup_time_seconds", -1), commands)
+
+
+def aside_of(name: str, f: Figures) -> Iterator[Trouble]:
+    kept = ["%s of %s data (%s)" % (counted(int(items), "item", "items"), reason,
+                                    size_text(value(f, "tidemark_aside_bytes", reason=reason)))
+            for reason in ("replaced", "discarded")
+            if (items := value(f, "tidemark_aside_items", reason=reason))]
+    if kept:
+        yield Trouble("%s keeps aside %s" % (name, " and ".join(kept)),
+                      "None. Replaced data is deleted when its replacement is verified.",
+                      "see aside/ in the node's data directory", soon=True)
 
 
 def scrub_of(name: str, f: Figures) -> Iterator[Trouble]:

@@ -1,0 +1,186 @@
+#include "storage/erase/erase_aside.h"
+
+#include "storage/base/err.h"
+#include "storage/base/file.h"
+#include "storage/base/logfmt.h"
+#include "storage/base/mem.h"
+
+#include <assert.h>
+#include <glib.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+struct partition_facts {
+	uint64_t deleted_accounts; /* the highest count, because a refilled copy starts at 0 */
+	bool has_deletion;
+	bool had_copy;
+};
+
+struct erase_aside {
+	const char *dir;
+	char *path;
+	bool is_clustered;
+	const struct erasure_state *state;
+	struct partition_facts *partitions;
+	bool is_saved;
+};
+
+static bool has_copy(const struct erase_aside *a, unsigned partition)
+{
+	return a->state->partitions[partition].in_sync_at != 0;
+}
+
+/* ---- the file ---- */
+
+static bool parse_line(const char *line, struct partition_facts *ret)
+{
+	char *flags;
+	uint64_t count = strtoull(line, &flags, 10);
+
+	if (flags == line || strlen(flags) != strlen(" dc\n") || flags[0] != ' ')
+		return false;
+	*ret = (struct partition_facts){ count, flags[1] != '.', flags[2] != '.' };
+	return true;
+}
+
+static void load_facts(struct erase_aside *a)
+{
+	const struct erasure_state *s = a->state;
+	bool is_pending = s->pending != 0 || s->running != 0;
+	FILE *file = fopen(a->path, "re");
+	char line[64];
+
+	for (unsigned i = 0; i < s->partition_count; i++) {
+		struct partition_facts *p = &a->partitions[i];
+		uint64_t known = (uint64_t)s->partitions[i].deleted_accounts;
+
+		if (file == NULL || fgets(line, sizeof(line), file) == NULL || !parse_line(line, p))
+			*p = (struct partition_facts){ .deleted_accounts = known,
+						       .has_deletion = is_pending && known > 0 };
+		p->had_copy |= has_copy(a, i);
+	}
+	if (file != NULL)
+		(void)fclose(file);
+}
+
+static void save_facts(struct erase_aside *a)
+{
+	struct buf text = { 0 };
+
+	for (unsigned i = 0; i < a->state->partition_count; i++) {
+		const struct partition_facts *p = &a->partitions[i];
+
+		buf_printf(&text, "%" PRIu64 " %c%c\n", p->deleted_accounts,
+			   p->has_deletion ? 'd' : '.', p->had_copy ? 'c' : '.');
+	}
+	a->is_saved = file_replace(a->path, text.at, text.bytes) == OK;
+	buf_free(&text);
+}
+
+struct erase_aside *erase_aside_new(const char *dir, bool is_clustered,
+				    const struct erasure_state *state)
+{
+	struct erase_aside *a = mem_alloc(sizeof(*a));
+
+	*a = (struct erase_aside){
+		.dir = dir,
+		.path = g_build_filename(dir, "erasure-partitions", NULL),
+		.is_clustered = is_clustered,
+		.state = state,
+		.partitions = mem_zalloc(state->partition_count, sizeof(*a->partitions)),
+	};
+	load_facts(a);
+	return a;
+}
+
+void erase_aside_free(struct erase_aside *a)
+{
+	g_free(a->path);
+	free(a->partitions);
+	free(a);
+}
+
+/* ---- deletions ---- */
+
+static void set_flag(struct erase_aside *a, bool *flag, bool value)
+{
+	a->is_saved = a->is_saved && *flag == value;
+	*flag = value;
+}
+
+void erase_aside_count(struct erase_aside *a, partition_id p, uint64_t deleted_accounts,
+		       bool has_deletion)
+{
+	assert(p.v < a->state->partition_count);
+	struct partition_facts *facts = &a->partitions[p.v];
+
+	if (has_deletion || deleted_accounts > facts->deleted_accounts)
+		set_flag(a, &facts->has_deletion, true);
+	if (deleted_accounts > facts->deleted_accounts) {
+		facts->deleted_accounts = deleted_accounts;
+		a->is_saved = false;
+	}
+}
+
+void erase_aside_note_messages(struct erase_aside *a)
+{
+	for (unsigned i = 0; i < a->state->partition_count; i++)
+		set_flag(a, &a->partitions[i].has_deletion, true);
+}
+
+/* ---- items ---- */
+
+static bool may_contain(const struct aside_item *item, unsigned partition)
+{
+	return item->partition == ASIDE_ALL_PARTITIONS || (unsigned)item->partition == partition;
+}
+
+static bool may_miss_deletions(const struct erase_aside *a, const struct aside_item *item)
+{
+	for (unsigned i = 0; a->is_clustered && i < a->state->partition_count; i++)
+		if (may_contain(item, i) && !has_copy(a, i) &&
+		    (a->partitions[i].had_copy || item->partition != ASIDE_ALL_PARTITIONS))
+			return true;
+	return false;
+}
+
+static bool has_deletion(const struct erase_aside *a, const struct aside_item *item)
+{
+	for (unsigned i = 0; i < a->state->partition_count; i++)
+		if (may_contain(item, i) && a->partitions[i].has_deletion)
+			return true;
+	return false;
+}
+
+int64_t erase_aside_update(struct erase_aside *a, const struct aside_item *items, size_t count)
+{
+	for (unsigned i = 0; i < a->state->partition_count; i++) {
+		bool *had_copy = &a->partitions[i].had_copy;
+
+		set_flag(a, had_copy, has_copy(a, i) || (*had_copy && count > 0));
+	}
+	if (!a->is_saved)
+		save_facts(a);
+	for (size_t i = 0; i < count; i++)
+		if (may_miss_deletions(a, &items[i]))
+			return items[i].created;
+	return 0;
+}
+
+int erase_aside_step(struct erase_aside *a)
+{
+	struct aside_item *items = NULL;
+	size_t count = 0;
+	int rc = aside_list(a->dir, &items, &count);
+
+	for (size_t i = 0; rc == OK && i < count; i++)
+		if ((has_deletion(a, &items[i]) || may_miss_deletions(a, &items[i])) &&
+		    (rc = aside_remove(&items[i])) == OK)
+			log_warn("data that was kept aside is deleted", LOG_STR("path", items[i].path),
+				 LOG_STR("why", "it may contain data that must be erased"));
+	free(items);
+	/* A deletion that arrived during the pass is still in the files, and so in a later item. */
+	for (unsigned i = 0; rc == OK && a->state->pending == 0 && i < a->state->partition_count; i++)
+		set_flag(a, &a->partitions[i].has_deletion, false);
+	return rc;
+}

@@ -1,0 +1,40 @@
+/* erase_aside.h: the part of an erasure pass that deletes items of aside.h (AS2).
+ *
+ * An item may be the only copy of acknowledged mail, and passes also follow snapshots and rebuilds.
+ * So a pass deletes an item only if one of the item's partitions
+ *   - has had a deletion that no pass has erased yet, or
+ *   - has no copy on this node any more, so that the node does not learn of its deletions (ER3).
+ *
+ * DIR/erasure-partitions remembers this across restarts. It has a line for each partition: the
+ * highest number of deleted accounts that was seen, "d" for a deletion that is not erased, and "c"
+ * for a copy that an item may contain; "." means no. Without a valid line, every deletion counts as
+ * not erased while the eraser has any pending.
+ *
+ * Thread: the eraser's. */
+#ifndef STORAGE_ERASE_ERASE_ASIDE_H
+#define STORAGE_ERASE_ERASE_ASIDE_H
+
+#include "storage/base/ids.h"
+#include "storage/erase/erasure_file.h"
+#include "storage/kv/aside.h"
+
+struct erase_aside; /* opaque */
+
+/* `dir` and `state`, which is loaded already, outlive the result. Never NULL. */
+struct erase_aside *erase_aside_new(const char *dir, bool is_clustered,
+				    const struct erasure_state *state);
+void erase_aside_free(struct erase_aside *a);
+
+/* Records how many deleted accounts the partition has. `has_deletion` means that the node has just
+ * applied a record that deletes data of an account. */
+void erase_aside_count(struct erase_aside *a, partition_id p, uint64_t deleted_accounts,
+		       bool has_deletion);
+/* Records a deletion of messages that must be erased. Its partition is unknown. */
+void erase_aside_note_messages(struct erase_aside *a);
+/* Saves the file if necessary. Returns the creation time of the oldest item that may miss
+ * deletions, or 0. */
+int64_t erase_aside_update(struct erase_aside *a, const struct aside_item *items, size_t count);
+/* Deletes the items that the pass concerns. Returns OK, ERR_NO_SPACE or ERR_IO. */
+int erase_aside_step(struct erase_aside *a);
+
+#endif
