@@ -5,6 +5,7 @@
 #include "replication/node_cluster.h"
 #include "replication/node_placer.h"
 #include "replication/packer/packer.h"
+#include "replication/partition/disk_probe.h"
 #include "replication/partition/owner.h"
 #include "replication/partition/peers.h"
 #include "replication/partition/renumber_wanted.h"
@@ -156,6 +157,7 @@ int node_open(const struct node_options *o, struct node **ret, struct buf *why)
 	}
 	n->boot = boot_number(&n->db->identity);
 	open_scrubber(n);
+	n->disk_probe = disk_probe_start(o->db.dir);
 	*ret = n;
 	return OK;
 }
@@ -353,6 +355,7 @@ void node_close(struct node **nn)
 	packer_stop(n->packer);
 	pack_probes_free(&n->pack_probes);
 	node_cluster_stop(n);
+	disk_probe_stop(&n->disk_probe);
 	workpool_close(&n->readers);
 	workpool_close(&n->searchers);
 	workpool_close(&n->loaders);

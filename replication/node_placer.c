@@ -5,6 +5,7 @@
 #include "replication/partition/peers.h"
 #include "replication/partition/place_carry.h"
 #include "replication/transport/heartbeat.h"
+#include "replication/transport/lane_health.h"
 #include "replication/transport/transport.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
@@ -17,6 +18,8 @@ struct node_placer {
 	struct node *node;
 	struct placer *placer;
 	struct loop_timer *tick;
+	bool is_impaired;          /* it does not stand for election meanwhile */
+	_Atomic bool has_resigned; /* permanently */
 };
 
 /* ---- orders ---- */
@@ -64,12 +67,31 @@ static uint64_t silent_since_ms(void *data, node_id node)
 	return heartbeat_silent_since_ms(peers_heartbeat(n->peers), node);
 }
 
+static bool is_impaired(void *data, node_id node)
+{
+	const struct node *n = ((struct node_placer *)data)->node;
+
+	return lane_health_is_impaired(peers_heartbeat(n->peers), node);
+}
+
 /* ---- life ---- */
+
+/* G10: the orders of a node with blocked lanes may not arrive. */
+static void update_candidacy(struct node_placer *p)
+{
+	struct coordinator *c = p->node->coordinator;
+
+	if (p->is_impaired == is_impaired(p, (node_id){ p->node->db->identity.node }))
+		return;
+	p->is_impaired = !p->is_impaired;
+	c->placer(c, !p->is_impaired && !atomic_load(&p->has_resigned));
+}
 
 static void tick(void *data)
 {
 	struct node_placer *p = data;
 
+	update_candidacy(p);
 	placer_tick(p->placer, loop_now_ms(p->node->loops[0]));
 }
 
@@ -83,6 +105,7 @@ void node_placer_open(struct node *n)
 		.gone_ms = n->options.cluster->replace_after_ms,
 		.coordinator = n->coordinator,
 		.silent_since_ms = silent_since_ms,
+		.is_impaired = is_impaired,
 		.send = send_order,
 		.data = p,
 	};
@@ -135,8 +158,10 @@ void node_placer_on_news(struct node *n, const struct coordinator_news *news)
 
 void node_placer_resign(struct node *n)
 {
-	if (n->placer != NULL)
-		n->coordinator->placer(n->coordinator, false);
+	if (n->placer == NULL)
+		return;
+	atomic_store(&n->placer->has_resigned, true);
+	n->coordinator->placer(n->coordinator, false);
 }
 
 struct wish_message {

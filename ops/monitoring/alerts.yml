@@ -54,6 +54,41 @@ groups:
             this node. Run `tidemark status` to see the cause and which nodes to start or repair.
           runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#failures
 
+      - alert: TidemarkPortBlocked
+        expr: tidemark_lane_blocked_peers{direction="out"} > 0
+        for: 1m
+        labels: {severity: critical, problem: network}
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach the {{ $labels.lane }} port of {{ $value }}
+            running nodes"
+          description: >-
+            A firewall rule is probably missing. Mail may be slow, and is unavailable through nodes
+            that have no working lane. Run `tidemark status` to see which port to open.
+          runbook_url: file:///usr/share/doc/tidemark/ops/monitoring.md#probes
+
+      - alert: TidemarkDiskNotWorking
+        expr: tidemark_disk_probe_ok == 0
+        for: 2m
+        labels: {severity: critical, covered_on_node_by: disk-full}
+        annotations:
+          summary: "Test writes to the data disk of {{ $labels.instance }} fail or hang"
+          description: >-
+            Other nodes take over its partitions if they can. Check the disk and the kernel's log.
+            If the disk is broken, replace the node.
+          runbook_url: file:///usr/share/doc/tidemark/ops/monitoring.md#probes
+
+      # The metric itself waits for ten seconds. This alert therefore precedes those that name the
+      # cause, which then mute its repetitions.
+      - alert: TidemarkPartitionCannotCommit
+        expr: tidemark_partitions_stalled > 0
+        labels: {severity: critical, covered_by: no-leader disk-full}
+        annotations:
+          summary: "{{ $value }} partitions on {{ $labels.instance }} cannot commit changes"
+          description: >-
+            Users whose accounts are in these partitions can neither change nor receive mail. Run
+            `tidemark status` to see the cause.
+          runbook_url: file:///usr/share/doc/tidemark/ops/monitoring.md#probes
+
       - alert: TidemarkCopyDamaged
         expr: tidemark_partitions_damaged > 0
         for: 5m

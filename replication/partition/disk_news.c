@@ -1,5 +1,6 @@
 #include "replication/partition/disk_news.h"
 
+#include "replication/partition/disk_probe.h"
 #include "replication/partition/shared.h"
 #include "storage/base/logfmt.h"
 #include "storage/indexer/indexer.h"
@@ -107,5 +108,8 @@ const char *disk_trouble(const struct node *n)
 {
 	if (log_failed(n->db->log) < 0 || flusher_failed(n->db->flusher) < 0)
 		return "the disk failed";
-	return state_of(n) == DISK_FINE ? NULL : "the disk is full or not writable";
+	bool is_writable =
+		state_of(n) == DISK_FINE && disk_probe_health(n->disk_probe) != DISK_UNWRITABLE;
+
+	return is_writable ? NULL : "the disk is full or not writable";
 }

@@ -1,6 +1,7 @@
 #include "replication/partition/owner.h"
 
 #include "replication/partition/budget.h"
+#include "replication/partition/partition_health.h"
 #include "replication/partition/peer_frame.h"
 #include "replication/partition/repair_link.h"
 #include "replication/partition/shared.h"
@@ -121,6 +122,7 @@ static void replica_tick(void *data)
 	struct owner *o = data;
 
 	each(o, partition_replica_tick);
+	each(o, partition_avoid_blocked_lanes);
 }
 
 void owner_meet_peers(struct owner *o)

@@ -2,6 +2,7 @@
 #include "replication/partition/janitor.h"
 #include "replication/partition/load.h"
 #include "replication/partition/owner.h"
+#include "replication/partition/partition_health.h"
 #include "replication/partition/partition_private.h"
 #include "replication/partition/read.h"
 #include "replication/partition/renumber.h"
@@ -306,6 +307,7 @@ static enum copy_status copy_status_of(const struct partition *p)
 
 void partition_tick(struct partition *p, uint64_t now_ms)
 {
+	partition_sample_commits(p, now_ms);
 	partition_expire_waiting(p, now_ms);
 	own_change_settle(p);
 	partition_truncate_damage(p);

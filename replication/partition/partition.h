@@ -11,6 +11,7 @@
 #ifndef REPLICATION_PARTITION_PARTITION_H
 #define REPLICATION_PARTITION_PARTITION_H
 
+#include "replication/partition/commit_watch.h"
 #include "replication/partition/dedup.h"
 #include "replication/partition/gather.h"
 #include "replication/partition/log_keep.h"
@@ -159,6 +160,7 @@ struct partition {
 	_Atomic bool must_truncate;       /* the log has an unreadable entry */
 	_Atomic uint64_t paused_until_ms; /* no change is evaluated before; 0: no pause */
 
+	struct commit_watch commits;
 	struct partition_restart restart;
 	struct partition_rollback rollback;
 	struct partition_lead lead; /* partition_lead.c */

@@ -3,6 +3,7 @@
  * (R5), and how it is given away when the node stops. */
 #include "replication/partition/load.h"
 #include "replication/partition/owner.h"
+#include "replication/partition/partition_health.h"
 #include "replication/partition/partition_private.h"
 #include "replication/partition/peers.h"
 #include "replication/partition/place_carry.h"
@@ -48,7 +49,7 @@ static unsigned find_facts(const struct partition *p,
 	for (unsigned i = 0; i < count; i++)
 		facts[i] = (struct peer_facts){
 			.node = peers[i],
-			.heard_ms = heartbeat_silent_since_ms(h, peers[i]),
+			.heard_ms = partition_heard_ms(p, peers[i]),
 			.yields = heartbeat_leader_stopped(h, peers[i], p->id, r->adopted),
 			.full = heartbeat_peer_is_full(h, peers[i]),
 			.scarce = heartbeat_peer_is_scarce(h, peers[i]),

@@ -3,10 +3,12 @@
 #include "replication/partition/peers.h"
 
 #include "replication/partition/body_lane.h"
+#include "replication/partition/disk_probe.h"
 #include "replication/partition/peer_pieces.h"
 #include "replication/partition/peers_private.h"
 #include "replication/partition/shared.h"
 #include "replication/transport/heartbeat.h"
+#include "replication/transport/lane_health.h"
 #include "replication/transport/transport.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
@@ -52,6 +54,26 @@ static unsigned peer_channels(void *data, node_id peer, enum peer_lane lane)
 	return heartbeat_channels(((const struct peers *)data)->heartbeat, peer, lane);
 }
 
+static enum peer_lane choose_lane(void *data, node_id peer, enum peer_lane lane)
+{
+	return lane_health_route(((const struct peers *)data)->heartbeat, peer, lane);
+}
+
+static bool may_probe(void *data)
+{
+	return node_knows(((const struct peers *)data)->node, FEATURE_LANE_PROBES);
+}
+
+static unsigned send_probe(void *data, node_id peer, enum peer_lane lane, unsigned turn)
+{
+	const struct peers *p = data;
+	struct boot_id boot;
+	bool is_met = heartbeat_peer_boot(p->heartbeat, peer, &boot);
+
+	assert(is_met); /* only a peer that is heard gets probes */
+	return transport_probe(p->transport, peer, boot, lane, turn);
+}
+
 /* Thread: the heartbeats'. */
 static void peer_back(void *data, node_id peer)
 {
@@ -63,8 +85,10 @@ static void peer_back(void *data, node_id peer)
 static uint64_t disk_busy_since_ms(void *data)
 {
 	const struct peers *p = data;
+	uint64_t log_ms = log_busy_since_ms(p->node->db->log);
+	uint64_t probe_ms = disk_probe_broken_since_ms(p->node->disk_probe);
 
-	return log_busy_since_ms(p->node->db->log);
+	return log_ms == 0 || (probe_ms != 0 && probe_ms < log_ms) ? probe_ms : log_ms;
 }
 
 static bool disk_is_full(void *data)
@@ -100,6 +124,7 @@ static int open_transport(struct peers *p, const struct peers_options *o, struct
 		.copy_large = body_lane_copy,
 		.deliver = peers_deliver,
 		.peer_channels = peer_channels,
+		.choose_lane = choose_lane,
 		.is_compact = is_compact,
 		.proof = proof,
 		.data = p,
@@ -127,6 +152,8 @@ static int open_heartbeat(struct peers *p, const struct peers_options *o, struct
 		.disk_is_scarce = disk_is_scarce,
 		.peer_back = peer_back,
 		.channels = announced_channels,
+		.may_probe = may_probe,
+		.send_probe = send_probe,
 		.round_answered = peers_round_answered,
 		.data = p,
 	};

@@ -32,6 +32,7 @@ enum peer_message_kind {
 	PEER_STREAM = 46, /* streams.h */
 	/* Since FEATURE_BODY_LANE. */
 	PEER_BODY_APPEND = 60, /* body_lane.h; in the bulk lane */
+			       /* 63 is TRANSPORT_PROBE. */
 };
 
 struct peers_options {

@@ -6,17 +6,20 @@
 #include "replication/partition/shared.h"
 #include "replication/placement/place_order.h"
 #include "replication/transport/heartbeat.h"
+#include "replication/transport/lane_health.h"
 #include "replication/transport/transport.h"
 #include "storage/base/clock.h"
 #include "storage/base/logfmt.h"
 #include "storage/kv/room.h"
 
-/* It says so, or has asked to be left out. A node that came back has another boot id. */
+/* It says so, has asked to be left out, or cannot be reached. A node that came back has another
+ * boot id. */
 static bool wants_to_leave(const struct partition *p, node_id node)
 {
 	struct boot_id boot;
 
-	if (!partition_may_give_to(p, node))
+	if (!partition_may_give_to(p, node) ||
+	    lane_health_is_severed(peers_heartbeat(p->owner->node->peers), node))
 		return true;
 	for (unsigned i = 0; i < FORMER_MEMBERS_MAX; i++) {
 		const struct leave_request *l = &p->lead.left[i];
@@ -40,6 +43,14 @@ static bool lacks_room(const struct partition *p, node_id node)
 	return is_scarce(p, node) && !room_is_scarce(p->owner->node->db->room);
 }
 
+/* G10. The placer may not know it yet. */
+static bool has_worse_lanes(const struct partition *p, node_id node)
+{
+	const struct heartbeat *h = peers_heartbeat(p->owner->node->peers);
+
+	return lane_health_penalty(h, node) > lane_health_penalty(h, p->replica.self);
+}
+
 static void say(const struct partition *p, const char *what, node_id node)
 {
 	log_info(what, LOG_PARTITION(p->id), LOG_U64("peer", node.v),
@@ -52,7 +63,7 @@ static void take_step(struct partition *p, struct place_step s)
 	case PLACE_NOTHING: return;
 	case PLACE_TAKE_ON:
 		if (!wants_to_leave(p, s.node) && !lacks_room(p, s.node) &&
-		    partition_take_on(p, s.node))
+		    !has_worse_lanes(p, s.node) && partition_take_on(p, s.node))
 			say(p, "adding learner (placement plan)", s.node);
 		return;
 	case PLACE_LEAVE_OUT:
@@ -60,7 +71,8 @@ static void take_step(struct partition *p, struct place_step s)
 			say(p, "removing replica (placement plan)", s.node);
 		return;
 	case PLACE_HAND_OVER:
-		if (!wants_to_leave(p, s.node) && partition_hand_over(p, s.node))
+		if (!wants_to_leave(p, s.node) && !has_worse_lanes(p, s.node) &&
+		    partition_hand_over(p, s.node))
 			say(p, "transferring leadership (placement plan)", s.node);
 		return;
 	}

@@ -21,6 +21,7 @@ enum { NODE_OP_KINDS = 256 }; /* above the highest Tm__Op.what_case */
 
 struct change_sink;
 struct counter;
+struct disk_probe;
 struct eraser;
 struct last_run;
 struct node;
@@ -134,6 +135,7 @@ struct node {
 	struct repair_link *repair;      /* NULL: it is alone */
 	struct sent_chunks *sent_chunks; /* likewise */
 	struct scrubber *scrubber;       /* NULL in a simulation */
+	struct disk_probe *disk_probe;   /* likewise */
 	struct packer *packer;
 	struct pack_probes *pack_probes; /* NULL: it is alone */
 	struct snapshot_bounds snapshot_bounds;

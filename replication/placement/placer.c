@@ -84,6 +84,12 @@ bool placer_is_here(const struct placer *p, const struct known_node *n)
 	       silent_ms(p, n) < HEARTBEAT_SILENT_MILLISECONDS;
 }
 
+/* G10: the plan treats such a node as absent. */
+static bool is_impaired(const struct placer *p, const struct known_node *n)
+{
+	return p->options.is_impaired != NULL && p->options.is_impaired(p->options.data, n->row.id);
+}
+
 /* The heartbeats forget a silence when this node itself was late; that does not bring anybody
  * back. Who is back stays so for a while, or has registered as a new incarnation. */
 static void look_at(struct placer *p, struct known_node *n)
@@ -92,7 +98,7 @@ static void look_at(struct placer *p, struct known_node *n)
 
 	if (n->boot_ms == 0)
 		n->boot_ms = p->now_ms;
-	if (!placer_is_here(p, n)) {
+	if (!placer_is_here(p, n) || is_impaired(p, n)) {
 		n->back_ms = 0;
 		if (n->away_ms == 0)
 			n->away_ms = p->now_ms;
@@ -108,7 +114,9 @@ static void look_at(struct placer *p, struct known_node *n)
 		return;
 	p->stale = true;
 	if (p->elected && n->gone)
-		log_warn("node presumed dead; re-replicating its partitions",
+		log_warn(placer_is_here(p, n)
+				 ? "a node's lanes stay blocked; re-replicating its partitions"
+				 : "node presumed dead; re-replicating its partitions",
 			 LOG_U64("gone-node", n->row.id.v));
 }
 

@@ -24,6 +24,8 @@ struct placer_options {
 	struct coordinator *coordinator;
 	/* Since when nothing was heard of the node, in ms of CLOCK_BOOTTIME. */
 	uint64_t (*silent_since_ms)(void *data, node_id node);
+	/* Returns true if the node's lanes are worse than those of others (G10). May be NULL. */
+	bool (*is_impaired)(void *data, node_id node);
 	/* To the leader of `p`; may get lost. */
 	void (*send)(void *data, node_id leader, partition_id p, const struct place_order *o);
 	void *data;

@@ -444,14 +444,16 @@ void router_take_read_state(struct router *r, const struct peer_frame *f)
 
 	if (c == NULL)
 		return;
-	c->deadline_ms = loop_now_ms(r->loop) + SESSION_OP_DEADLINE_SECONDS * 1000;
 	if (f->modseq != 0) {
 		ask_again(r, c);
 		return;
 	}
 	if (f->number <= c->got) {
+		/* It is still at work, or waits for credits. A report of frames that never arrive
+		 * must not extend the deadline, or the read would be repeated forever. */
+		c->deadline_ms = loop_now_ms(r->loop) + SESSION_OP_DEADLINE_SECONDS * 1000;
 		c->missing_seen = 0;
-		return; /* it is still at work, or waits for credits */
+		return;
 	}
 	if (c->missing_seen == c->got + 1)
 		ask_again(r, c); /* was missing the last time, too: it is lost, not late */

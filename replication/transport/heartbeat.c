@@ -26,7 +26,7 @@
 enum {
 	HEARTBEAT_MAGIC = 0x68627474,
 	ITEM_MAX_BYTES = 3 + 10 + 1, /* heartbeat_state.h, on the wire */
-	HEAD_MAX_BYTES = 1 + 10 + 1 + 3 + HEARTBEAT_LANES * 10,
+	HEAD_MAX_BYTES = 1 + 10 + 2 + 3 + HEARTBEAT_LANES * 10,
 	INBOX_MAX = 4096,
 	FRAME_LEAST_BYTES = 4096, /* few partitions: how nodes meet is longer than their beats */
 	ROUND_NAP_NANOSECONDS = 100 * 1000,
@@ -59,6 +59,7 @@ static void take_beat(struct heartbeat *h, struct heartbeat_peer *p, struct hear
 		return;
 	heartbeat_publish_promise(p); /* HB3: before the answer is filled */
 	heartbeat_publish_beat(h, p, &f->list);
+	atomic_store(&p->lane_report, f->lane_report);
 	for (size_t i = 0; i < HEARTBEAT_LANES; i++) {
 		if (atomic_load(&p->more_channels[i]) != f->more_channels[i]) /* loops read it */
 			atomic_store(&p->more_channels[i], f->more_channels[i]);
@@ -143,6 +144,7 @@ static void put_beat(struct heartbeat *h, struct heartbeat_peer *p, size_t room,
 		.leaving = atomic_load(&h->leaving),
 		.full = h->o.disk_is_full != NULL && h->o.disk_is_full(h->o.data),
 		.scarce = h->o.disk_is_scarce != NULL && h->o.disk_is_scarce(h->o.data),
+		.lane_report = lane_health_report(h, p),
 		.has_opened = true
 	};
 
@@ -320,6 +322,7 @@ static void on_tick(struct heartbeat *h, uint64_t now)
 		heartbeat_publish_silence(p);
 		beat(h, p, now);
 	}
+	lane_health_tick(h, now);
 	atomic_store(&h->ticked_ms, now); /* after the silences: heartbeat_silent_since_ms() */
 }
 

@@ -54,6 +54,11 @@ struct heartbeat_options {
 	/* Returns how many channels of the lane the peers may use. NULL: one. Thread: the
 	 * heartbeats'. */
 	unsigned (*channels)(void *data, enum peer_lane lane);
+	/* Returns true if all nodes know lane probes (lane_health.h). NULL: they do not.
+	 * Thread: the heartbeats', as for the next. */
+	bool (*may_probe)(void *data);
+	/* Implemented by transport_probe(). */
+	unsigned (*send_probe)(void *data, node_id peer, enum peer_lane lane, unsigned turn);
 	void *data;
 };
 

@@ -5,6 +5,7 @@
 
 #include "replication/transport/heartbeat.h"
 #include "replication/transport/heartbeat_state.h"
+#include "replication/transport/lane_probe.h"
 #include "storage/base/inbox.h"
 
 #include <glib.h>
@@ -28,6 +29,8 @@ struct heartbeat_peer {
 	_Atomic bool full;                               /* its disk, as it says */
 	_Atomic bool scarce;                             /* ... or nearly */
 	_Atomic unsigned more_channels[HEARTBEAT_LANES]; /* that it has, after the first */
+	_Atomic unsigned lane_report;                    /* its newest (lane_health.c) */
+	_Atomic enum lane_state lane_states[LANES];      /* from this node to it */
 	_Atomic uint64_t silent_since_ms;
 	_Atomic uint64_t promised_ms; /* until when we promised */
 	_Atomic uint64_t counted_ms;  /* HB4: of partitions that are not excepted */
@@ -54,6 +57,7 @@ struct heartbeat_peer {
 	GArray *named_now;            /* and in `named` */
 	bool silent;
 	uint64_t redial_ms;
+	struct lane_probe probes[LANES];
 };
 
 /* A partition that we lead. */
@@ -103,11 +107,16 @@ struct heartbeat {
 	struct watch_loop *loops;
 	struct histogram *round_trip;
 	struct counter *late;
+	struct lane_verdict verdicts[LANES];
+	unsigned heard_peers;
 
 	/* The thread writes, anyone reads. */
 	_Atomic bool stopped;     /* we are stuck, and say so */
 	_Atomic uint64_t well_ms; /* no more since then: whoever heard it may have taken over */
 	_Atomic uint64_t ticked_ms;
+	_Atomic unsigned lane_faults;    /* this node's, as in a lane report */
+	_Atomic unsigned lowest_penalty; /* of this node and the peers that it hears */
+	_Atomic bool has_blocked_lane;   /* to or from any peer */
 };
 
 /* NULL: it was never in the map. Thread: any. */
@@ -123,6 +132,15 @@ void heartbeat_list_names(struct heartbeat *h, node_id peer, struct heartbeat_li
 /* Of what the peer's beat named, what we promise nothing for. The promise was noted (HB3). */
 void heartbeat_list_exceptions(const struct heartbeat *h, const struct heartbeat_list *named,
 			       struct heartbeat_list *ret);
+
+/* ---- lane_health.c; thread: the heartbeats' ---- */
+
+/* Evaluates the probes of all peers, and sends those that are due. */
+void lane_health_tick(struct heartbeat *h, uint64_t now_ms);
+/* Returns the lane report for the next beat to the peer. */
+unsigned lane_health_report(const struct heartbeat *h, const struct heartbeat_peer *p);
+/* Forgets the proofs of a peer that has restarted or was removed. */
+void lane_health_restart(struct heartbeat_peer *p);
 
 /* ---- publishing; thread: the heartbeats' ---- */
 

@@ -417,6 +417,8 @@ void heartbeat_publish_nothing(struct heartbeat_peer *p)
 	atomic_store(&p->leaving, false);
 	atomic_store(&p->full, false);
 	atomic_store(&p->scarce, false);
+	atomic_store(&p->lane_report, 0);
+	lane_health_restart(p);
 	replace_entries(p->named, &p->named_now, g_array_new(FALSE, FALSE, sizeof(uint16_t)));
 	heartbeat_publish_silence(p);
 }

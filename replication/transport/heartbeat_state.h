@@ -43,17 +43,19 @@ void heartbeat_list_free(struct heartbeat_list *l);
 
 enum heartbeat_kind { HEARTBEAT_BEAT = 1, HEARTBEAT_ANSWER };
 enum { HEARTBEAT_LANES = 2 }; /* control and bulk */
+enum { HEARTBEAT_LANE_REPORT_BITS = 6 };
 
 /* kind (1) | number, flags, count as varints | per item: partition (as a difference), version and
  * flags as varints | in a beat: a mark of each lane as a varint. Since FEATURE_BODY_LANE, if a
  * lane has several channels: for each lane the number of further channels and their marks. */
 struct heartbeat_frame {
 	enum heartbeat_kind kind;
-	uint64_t number; /* of the beat, from 1, in one incarnation of its sender */
-	bool stopped;    /* the sender's disk or a loop of it is stuck: it leads nothing */
-	bool leaving;    /* the sender is about to stop: it wants to lead nothing more */
-	bool full;       /* the sender's disk is full, */
-	bool scarce;     /* ... or nearly */
+	uint64_t number;      /* of the beat, from 1, in one incarnation of its sender */
+	bool stopped;         /* the sender's disk or a loop of it is stuck: it leads nothing */
+	bool leaving;         /* the sender is about to stop: it wants to lead nothing more */
+	bool full;            /* the sender's disk is full, */
+	bool scarce;          /* ... or nearly */
+	unsigned lane_report; /* lane_health.c; in the flags, since FEATURE_LANE_PROBES */
 	struct heartbeat_list list;
 	/* In a beat: the receiver's newest frame that came in each channel (link_proof.h). */
 	bool has_opened;                         /* else it is of an older version */

@@ -36,12 +36,16 @@
 #include <unistd.h>
 
 static const struct lane_def lanes[LANES] = {
-	[LANE_HEARTBEAT] = { "heartbeat", HEARTBEAT_FRAME_MAX_BYTES, 0, 0 },
-	[LANE_CONTROL] = { "control", TRANSPORT_CONTROL_FRAME_MAX_BYTES, LINK_CONTROL_SOCKETS_MAX,
+	[LANE_HEARTBEAT] = { "heartbeat", HEARTBEAT_FRAME_MAX_BYTES, HEARTBEAT_FRAME_MAX_BYTES, 0,
+			     0 },
+	[LANE_CONTROL] = { "control", TRANSPORT_CONTROL_FRAME_MAX_BYTES,
+			   TRANSPORT_CONTROL_FRAME_MAX_BYTES, LINK_CONTROL_SOCKETS_MAX,
 			   LINK_CONTROL_SEND_BYTES },
-	[LANE_BULK] = { "bulk", TRANSPORT_BULK_FRAME_MAX_BYTES, LINK_BULK_SOCKETS_MAX,
-			LINK_BULK_SEND_BYTES },
+	[LANE_BULK] = { "bulk", TRANSPORT_BULK_FRAME_MAX_BYTES, TRANSPORT_CONTROL_FRAME_MAX_BYTES,
+			LINK_BULK_SOCKETS_MAX, LINK_BULK_SEND_BYTES },
 };
+static_assert(TRANSPORT_BULK_FRAME_MAX_BYTES <= TRANSPORT_CONTROL_FRAME_MAX_BYTES,
+	      "each of the two lanes can carry the messages of the other");
 static_assert(LANES <= 1 << SEAL_LANE_BITS && TRANSPORT_CHANNELS_MAX << SEAL_LANE_BITS <= 0x80,
 	      "lane and channel fit the lane byte");
 
@@ -52,7 +56,7 @@ const char *peer_lane_name(enum peer_lane lane)
 
 size_t link_room(enum peer_lane lane)
 {
-	return lanes[lane].frame_max_bytes - SEAL_OVERHEAD_BYTES;
+	return lanes[lane].frame_bytes - SEAL_OVERHEAD_BYTES;
 }
 
 uint64_t link_now_ms(const struct link *l)
@@ -207,6 +211,15 @@ void link_forget_sessions(struct link_peer *p)
 {
 	for (size_t i = 0; i < SESSIONS; i++)
 		seal_session_free(&p->sessions[i]);
+}
+
+void link_expect_boot(struct link *l, node_id node, struct boot_id boot)
+{
+	struct link_peer *p = link_peer_of(l, node);
+
+	if (p != NULL && p->sessions[0] != NULL &&
+	    !boot_id_eq(seal_session_facts(p->sessions[0])->peer_boot, boot))
+		link_forget_sessions(p);
 }
 
 static void peer_free(gpointer data)

@@ -77,7 +77,8 @@ int link_open(const struct link_options *o, struct link **ret);
 /* Accepts NULL, leaves NULL. What nanomsg has not handed to TCP yet is lost: see link_is_idle(). */
 void link_close(struct link **l);
 uint16_t link_port(const struct link *l);
-/* At most this many plain bytes fit into the largest frame of a lane. */
+/* At most this many plain bytes fit into a frame of a lane. Only a message of the control lane that
+ * takes the bulk lane instead (N9) may exceed it, because older releases would reject the frame. */
 size_t link_room(enum peer_lane lane);
 
 /* The peer is in the map, at "HOST:PORT"; a new address is dialled at once. ERR_BAD_INPUT: not such
@@ -96,6 +97,9 @@ void link_unwant(struct link *l, node_id peer);
 /* Give up the connection to the peer and make a new one, if there is one: TCP would wait as long
  * again as the peer was away. */
 void link_redial(struct link *l, node_id peer);
+
+/* Forgets the sessions with any other incarnation of the peer than this one. */
+void link_expect_boot(struct link *l, node_id peer, struct boot_id boot);
 
 /* A turn: link_prepare(), a wait until link_ready_fd() is readable or the time is over,
  * link_woke(), link_take(). A thread that does nothing else calls link_turn(). */

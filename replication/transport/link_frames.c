@@ -56,6 +56,11 @@ static enum peer_drop take_hello(struct link *l, struct link_peer *p, const stru
 	hello.version = h->version;
 	draw_random(now.random, sizeof(now.random));
 	handshake_take(&p->handshake, &l->end, p->node, &hello, &now, &step);
+	/* N9: if only the peer's port is blocked, its challenges are all that can arrive. Reporting
+	 * them shows that this node's port is open. */
+	if (h->kind == FRAME_CHALLENGE && p->proof != NULL &&
+	    l->now_ms - p->opened_ms >= LINK_PROOF_MILLISECONDS)
+		link_proof_opened(p->proof, link_mark(h->session, h->counter));
 	if (step.session)
 		install_session(l, p, &step);
 	if (step.reply) {

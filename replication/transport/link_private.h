@@ -39,9 +39,10 @@ struct link_peer {
 
 struct lane_def {
 	const char *name;
-	size_t frame_max_bytes;
-	unsigned nanomsg_max; /* of its connections */
-	int send_bytes;       /* the socket buffer of these */
+	size_t frame_bytes;     /* the most that its own messages need */
+	size_t frame_max_bytes; /* with those of a blocked lane (N9) */
+	unsigned nanomsg_max;   /* of its connections */
+	int send_bytes;         /* the socket buffer of these */
 };
 
 struct link {

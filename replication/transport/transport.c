@@ -14,6 +14,7 @@
 struct transport {
 	node_id self;
 	unsigned (*peer_channels)(void *data, node_id peer, enum peer_lane lane);
+	enum peer_lane (*choose_lane)(void *data, node_id peer, enum peer_lane lane);
 	void *data;
 	/* The channels of the control lane, followed by those of the bulk lane. */
 	struct transport_lane *channels[2 * TRANSPORT_CHANNELS_MAX];
@@ -53,6 +54,7 @@ int transport_open(const struct transport_options *o, struct transport **ret)
 
 	t->self = o->self;
 	t->peer_channels = o->peer_channels;
+	t->choose_lane = o->choose_lane;
 	t->data = o->data;
 	t->control_count = t->count;
 	if (rc == OK)
@@ -126,18 +128,39 @@ void transport_redial(struct transport *t, node_id peer)
 
 /* N7. With few peers, the messages to each peer are spread by their loop or partition. Many peers
  * keep all threads busy anyway, and more connections would only make the frames smaller. */
-struct inbox *transport_inbox(struct transport *t, enum peer_lane lane,
-			      const struct transport_message *m)
+static unsigned choose_channel(const struct transport *t, enum peer_lane lane, node_id peer,
+			       uint32_t to)
 {
-	struct transport_lane *const *channels = channels_of(t, lane);
 	unsigned own = lane == LANE_CONTROL ? t->control_count : t->count - t->control_count;
 
 	if (own == 1 || t->peer_channels == NULL)
-		return transport_lane_inbox(channels[0]);
-	unsigned theirs = t->peer_channels(t->data, m->node, lane);
-	bool has_few_peers = transport_lane_peers(channels[0]) <= TRANSPORT_SPREAD_PEERS_MAX;
-	uint32_t key = has_few_peers ? m->to : t->self.v + m->node.v;
+		return 0;
+	unsigned theirs = t->peer_channels(t->data, peer, lane);
+	unsigned peers = transport_lane_peers(channels_of(t, lane)[0]);
+	uint32_t key = peers <= TRANSPORT_SPREAD_PEERS_MAX ? to : t->self.v + peer.v;
 
 	assert(theirs > 0);
-	return transport_lane_inbox(channels[key % MIN(own, theirs)]);
+	return key % MIN(own, theirs);
+}
+
+struct inbox *transport_inbox(struct transport *t, enum peer_lane lane,
+			      const struct transport_message *m)
+{
+	if (t->choose_lane != NULL)
+		lane = t->choose_lane(t->data, m->node, lane);
+	return transport_lane_inbox(channels_of(t, lane)[choose_channel(t, lane, m->node, m->to)]);
+}
+
+unsigned transport_probe(struct transport *t, node_id peer, struct boot_id boot,
+			 enum peer_lane lane, unsigned turn)
+{
+	struct transport_message *m = transport_message_new(0);
+	unsigned channel = choose_channel(t, lane, peer, turn);
+
+	m->node = peer;
+	m->boot = boot;
+	m->kind = TRANSPORT_PROBE;
+	if (!inbox_offer_one(transport_lane_inbox(channels_of(t, lane)[channel]), &m->message))
+		transport_message_free(m);
+	return channel;
 }

@@ -28,6 +28,7 @@
 struct transport; /* the fields are private to transport.c */
 
 enum transport_target { TO_PARTITION, TO_LOOP };
+enum { TRANSPORT_PROBE = 63 }; /* a kind of message that is never delivered */
 
 /* On its way out `node` is who it is for, on its way in who it is from. */
 struct transport_message {
@@ -43,7 +44,7 @@ struct transport_message {
 	void *owner;
 	/* Only on its way in. */
 	uint8_t version;          /* of the protocol that both nodes speak */
-	struct boot_id boot;      /* the sender's incarnation */
+	struct boot_id boot;      /* the sender's incarnation; a probe has the receiver's */
 	_Atomic uint64_t *budget; /* private, as is the next */
 	uint64_t queued_ms;
 	size_t bytes;
@@ -76,6 +77,8 @@ struct transport_options {
 	void (*deliver)(struct message *m, void *receiver);
 	/* Returns how many channels the peer has (heartbeat_channels()). NULL: one. Thread: any. */
 	unsigned (*peer_channels)(void *data, node_id peer, enum peer_lane lane);
+	/* Implemented by lane_health_route(). May be NULL. Thread: any. */
+	enum peer_lane (*choose_lane)(void *data, node_id peer, enum peer_lane lane);
 	/* Returns true if all peers can read compact frames. May be NULL. Thread: a lane's. */
 	bool (*is_compact)(void *data);
 	/* What the heartbeats know of the lane (heartbeat_proof()). May be NULL. Thread: the
@@ -117,8 +120,13 @@ struct transport_message *transport_message_new(size_t bytes);
 void transport_message_free(struct transport_message *m);
 /* Returns where to send this message, whose `node` and `to` are set: by loop_send(), or
  * inbox_offer(). The lane owns it from then on. What a loop sends in one turn to one peer leaves in
- * one frame for each channel. */
+ * one frame for each channel. While `lane` is blocked, the other lane takes the message (N9). */
 struct inbox *transport_inbox(struct transport *t, enum peer_lane lane,
 			      const struct transport_message *m);
+/* Sends an empty message in this lane, even if it is blocked, and returns its channel. Successive
+ * values of `turn` cover all channels that carry messages to the peer. `boot` is the peer's
+ * current incarnation. */
+unsigned transport_probe(struct transport *t, node_id peer, struct boot_id boot,
+			 enum peer_lane lane, unsigned turn);
 
 #endif

@@ -59,7 +59,7 @@ struct transport_lane {
 	enum peer_lane lane;
 	unsigned channel, channel_count;
 	struct transport_lane *const *channels;
-	size_t message_max, queue_max;
+	size_t queue_max;
 	bool (*is_compact)(void *data);
 	struct transport_message *(*copy_large)(uint8_t kind, struct span contents);
 	struct inbox *(*route)(void *data, const struct transport_message *m);
@@ -149,7 +149,11 @@ static void on_outgoing(struct message *message, void *receiver)
 	struct transport_message *m = (struct transport_message *)message;
 	enum peer_drop drop = DROP_NONE;
 
-	assert(m->bytes + m->tail.bytes <= l->message_max);
+	assert(m->bytes + m->tail.bytes <= transport_message_max(LANE_CONTROL));
+	/* A peer that has restarted cannot open the probe, and cannot report that if this node's
+	 * port is blocked. Its own port would then appear to be blocked too. */
+	if (m->kind == TRANSPORT_PROBE)
+		link_expect_boot(l->link, m->node, m->boot);
 	if (!link_want(l->link, m->node)) {
 		drop = DROP_NO_PEER;
 	} else if (l->queued_bytes + weight(m) > TRANSPORT_QUEUES_MAX_BYTES ||
@@ -257,8 +261,10 @@ static bool on_fill(void *data, node_id to, size_t room, struct link_filling *fr
 	assert(l->sealing == NULL);
 	frame->is_compact = l->is_compact != NULL && l->is_compact(l->data);
 	while (l->sealing == NULL && (m = queue_first(q)) != NULL &&
-	       frame->bytes.bytes + ENVELOPE_BYTES + m->bytes + m->tail.bytes <= room)
+	       frame->bytes.bytes + ENVELOPE_BYTES + m->bytes + m->tail.bytes <= room) {
 		put_message(l, queue_take(l, q), frame);
+		room = MIN(room, link_room(l->lane)); /* only a single message may need more */
+	}
 	if (queue_first(q) == NULL)
 		link_had_all(l->link, to);
 	return frame->bytes.bytes > 0;
@@ -341,7 +347,8 @@ static void on_frame(void *data, const struct seal_session_facts *from, struct s
 	int rc;
 
 	while ((rc = wire_get_envelope(&plain, &e)) == OK) {
-		enum peer_drop drop = deliver_one(l, from, &e);
+		enum peer_drop drop =
+			e.kind == TRANSPORT_PROBE ? DROP_NONE : deliver_one(l, from, &e);
 		if (drop != DROP_NONE)
 			link_count_drop(l->link, drop, from->peer, 1);
 	}
@@ -675,7 +682,6 @@ int transport_lane_open(const struct transport_options *o, enum peer_lane lane, 
 	l->channel = channel;
 	l->channel_count = MAX(o->channels[lane], 1);
 	l->channels = channels;
-	l->message_max = transport_message_max(lane);
 	l->queue_max =
 		lane == LANE_BULK ? TRANSPORT_BULK_QUEUE_MAX_BYTES : TRANSPORT_PEER_QUEUE_MAX_BYTES;
 	l->is_compact = o->is_compact;

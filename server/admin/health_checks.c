@@ -1,6 +1,7 @@
 #include "server/admin/health_checks.h"
 
 #include "server/admin/admin_json.h"
+#include "server/admin/health_probes.h"
 #include "storage/base/clock.h"
 #include "storage/base/time_units.h"
 
@@ -41,6 +42,18 @@ static const struct check {
 	  "check the node's log" },
 	{ "connected", false, "A link failure pauses clients for 1 to 2 seconds during failover.",
 	  "check cluster.advertise, and that the cluster ports are open in both directions" },
+	{ "disks_work", false, "Accounts are unavailable if no other node can lead them. " MORE,
+	  "check the disk and the kernel's log on node {id}\n"
+	  "{replace}     # if the disk is broken; then add a new node" },
+	{ "lanes_open", false,
+	  "Mail may be slow. It is unavailable through nodes that have no working lane.",
+	  "open this TCP port for all other nodes, in the firewalls of both machines" },
+	{ "committing", false, "The accounts in these partitions cannot be changed. " DEFERRED,
+	  "fix the other problems first, then check the log of node {id}" },
+	{ "measured", false, "Unknown.",
+	  "try again in a few seconds, then check the log of node {id}" },
+	{ "finalized", true, "None now, but a blocked cluster port would go unnoticed.",
+	  "tidemark node finalize" },
 	{ "etcd_whole", false,
 	  "None now. If etcd loses its quorum, a node failure makes mail unavailable.", "{etcd}" },
 	{ "writable", false, "The accounts in these partitions are read-only. " DEFERRED,
@@ -118,8 +131,7 @@ static json_t *advice_json(const char *advice, json_int_t node)
 	return j;
 }
 
-/* Steals `what`. `since` is in unix seconds, or 0 if it is unknown. */
-static void report(const struct health *h, const char *check, json_int_t node, json_int_t since,
+void health_report(const struct health *h, const char *check, json_int_t node, json_int_t since,
 		   json_t *what)
 {
 	const struct check *c = checks;
@@ -204,7 +216,7 @@ static bool report_start(const struct health *h, json_int_t id)
 		if (strcmp(admin_json_text(problem, "check"), "starting") == 0)
 			return true;
 	id = is_starting(h, self) ? self : id;
-	report(h, "starting", id, 0, json_sprintf("node %lld is starting", id));
+	health_report(h, "starting", id, 0, json_sprintf("node %lld is starting", id));
 	return true;
 }
 
@@ -221,18 +233,19 @@ static void check_running(const struct health *h, const json_t *node)
 	    report_start(h, self))
 		return;
 	if (health_is_down(h, node)) {
-		report(h, "running", id, silent > 0 ? clock_real_seconds() - silent / 1000 : 0,
-		       json_sprintf("node %lld is not responding", id));
+		health_report(h, "running", id,
+			      silent > 0 ? clock_real_seconds() - silent / 1000 : 0,
+			      json_sprintf("node %lld is not responding", id));
 		return;
 	}
 	json_array_foreach (h->reports, i, other) {
 		if (!health_lists(json_object_get(other, "silent"), id) || report_start(h, id) ||
 		    report_start(h, admin_json_number(other, "node")))
 			continue;
-		report(h, "connected", id, 0,
-		       json_sprintf("node %lld cannot reach node %lld at %s",
-				    admin_json_number(other, "node"), id,
-				    admin_json_text(node, "address")));
+		health_report(h, "connected", id, 0,
+			      json_sprintf("node %lld cannot reach node %lld at %s",
+					   admin_json_number(other, "node"), id,
+					   admin_json_text(node, "address")));
 		return;
 	}
 }
@@ -245,25 +258,29 @@ static void check_state(const struct health *h, json_int_t id, const json_t *sum
 	double damaged = health_metric(summary, "tidemark_partitions_damaged", "", 0);
 
 	if (*health != '\0' && strcmp(health, "well") != 0)
-		report(h, "etcd_seen", id, admin_json_number(etcd, "since"),
-		       json_sprintf("node %lld: etcd is %s", id,
-				    strcmp(health, "silent") == 0 ? "unreachable"
-				    : strcmp(health, "full") == 0 ? "out of space"
-								  : "no longer trusted"));
+		health_report(h, "etcd_seen", id, admin_json_number(etcd, "since"),
+			      json_sprintf("node %lld: etcd is %s", id,
+					   strcmp(health, "silent") == 0 ? "unreachable"
+					   : strcmp(health, "full") == 0 ? "out of space"
+									 : "no longer trusted"));
 	if (damaged > 0)
-		report(h, "undamaged", id, 0,
-		       json_sprintf("node %lld: %.0f of its replicas are damaged", id, damaged));
-	if (*why != '\0' && !report_start(h, id))
-		report(h, "ready", id, 0, json_sprintf("node %lld: %s", id, why));
+		health_report(
+			h, "undamaged", id, 0,
+			json_sprintf("node %lld: %.0f of its replicas are damaged", id, damaged));
+	bool is_explained =
+		strcmp(why, admin_json_text(json_object_get(summary, "probes"), "why")) == 0;
+
+	if (*why != '\0' && !is_explained && !report_start(h, id))
+		health_report(h, "ready", id, 0, json_sprintf("node %lld: %s", id, why));
 }
 
 static void report_partitions(const struct health *h, const char *check, json_int_t count,
 			      const char *state)
 {
 	if (count > 0)
-		report(h, check, 0, 0,
-		       json_sprintf("%lld %s %s", count,
-				    count == 1 ? "partition is" : "partitions are", state));
+		health_report(h, check, 0, 0,
+			      json_sprintf("%lld %s %s", count,
+					   count == 1 ? "partition is" : "partitions are", state));
 }
 
 static void check_partitions(const struct health *h)
@@ -304,11 +321,12 @@ static void check_etcd_members(const struct health *h)
 	json_int_t wanted = admin_json_number(etcd, "members_wanted");
 
 	if (silent > 0)
-		report(h, "etcd_whole", 0, 0,
-		       json_sprintf("%lld of %lld etcd members do not respond", silent, members));
+		health_report(
+			h, "etcd_whole", 0, 0,
+			json_sprintf("%lld of %lld etcd members do not respond", silent, members));
 	else if (members > 0 && members < wanted)
-		report(h, "etcd_whole", 0, 0,
-		       json_sprintf("etcd has %lld of %lld members", members, wanted));
+		health_report(h, "etcd_whole", 0, 0,
+			      json_sprintf("etcd has %lld of %lld members", members, wanted));
 }
 
 static void check_resources(const struct health *h, json_int_t id, const json_t *s)
@@ -325,25 +343,26 @@ static void check_resources(const struct health *h, json_int_t id, const json_t 
 		double end = health_metric(s, expiry, uses[i][0], soon);
 
 		if (end < soon)
-			report(h, uses[i][1], id, 0,
-			       json_sprintf("node %lld: the certificate for %s %s", id, uses[i][0],
-					    end > now ? "expires within 14 days" : "has expired"));
+			health_report(
+				h, uses[i][1], id, 0,
+				json_sprintf("node %lld: the certificate for %s %s", id, uses[i][0],
+					     end > now ? "expires within 14 days" : "has expired"));
 	}
 	if (free_bytes * DISK_WARNING_DIVISOR <
 	    health_metric(s, "tidemark_disk_total_bytes", "", 1))
-		report(h, "disk", id, 0,
-		       json_sprintf("node %lld: only %.1f GB of disk space is free", id,
-				    free_bytes / 1e9));
+		health_report(h, "disk", id, 0,
+			      json_sprintf("node %lld: only %.1f GB of disk space is free", id,
+					   free_bytes / 1e9));
 	if (behind > HOUR_SECONDS)
-		report(h, "index", id, (json_int_t)(now - behind),
-		       json_sprintf("node %lld: the search index is lagging", id));
+		health_report(h, "index", id, (json_int_t)(now - behind),
+			      json_sprintf("node %lld: the search index is lagging", id));
 	/* Only an installed service has this variable of systemd, and a backup timer. */
 	if (backup >= 0 && now - backup > BACKUP_LATE_SECONDS &&
 	    g_getenv("RUNTIME_DIRECTORY") != NULL)
-		report(h, "backup", id, (json_int_t)backup,
-		       json_sprintf("node %lld: %s", id,
-				    backup > 0 ? "no new backup has completed"
-					       : "there is no backup"));
+		health_report(h, "backup", id, (json_int_t)backup,
+			      json_sprintf("node %lld: %s", id,
+					   backup > 0 ? "no new backup has completed"
+						      : "there is no backup"));
 }
 
 static void check_data(const struct health *h, json_int_t id, const json_t *s)
@@ -354,17 +373,17 @@ static void check_data(const struct health *h, json_int_t id, const json_t *s)
 	double due = health_metric(s, "tidemark_scrub_due_time_seconds", "", 0);
 
 	if (deadline > 0 && pending > deadline)
-		report(h, "erasure", id, (json_int_t)(now - pending + deadline),
-		       json_sprintf("node %lld: an erasure is overdue", id));
+		health_report(h, "erasure", id, (json_int_t)(now - pending + deadline),
+			      json_sprintf("node %lld: an erasure is overdue", id));
 	if (health_metric(s, "tidemark_scrub_affected_messages", "", 0) > 0)
-		report(h, "readable", id, 0,
-		       json_sprintf("node %lld: damaged data cannot be repaired", id));
+		health_report(h, "readable", id, 0,
+			      json_sprintf("node %lld: damaged data cannot be repaired", id));
 	else if (health_metric(s, "tidemark_scrub_damaged", "", 0) > 0)
-		report(h, "repaired", id, 0,
-		       json_sprintf("node %lld: damaged data is not repaired yet", id));
+		health_report(h, "repaired", id, 0,
+			      json_sprintf("node %lld: damaged data is not repaired yet", id));
 	if (due > 0 && now > due + SCRUB_LATE_SECONDS)
-		report(h, "scrub", id, (json_int_t)due,
-		       json_sprintf("node %lld: the scrub is overdue", id));
+		health_report(h, "scrub", id, (json_int_t)due,
+			      json_sprintf("node %lld: the scrub is overdue", id));
 }
 
 static void check_stores(const struct health *h, json_int_t id, const json_t *s)
@@ -381,9 +400,10 @@ static void check_stores(const struct health *h, json_int_t id, const json_t *s)
 	double missing = health_metric(s, "tidemark_cold_missing", "", 0);
 
 	if (missing > 0)
-		report(h, "packs", id, 0,
-		       json_sprintf("node %lld: %.0f %s missing or damaged in the object store", id,
-				    missing, missing > 1 ? "packs are" : "pack is"));
+		health_report(
+			h, "packs", id, 0,
+			json_sprintf("node %lld: %.0f %s missing or damaged in the object store",
+				     id, missing, missing > 1 ? "packs are" : "pack is"));
 	for (size_t i = 0; i < G_N_ELEMENTS(limits); i++) {
 		json_t *stores = json_object_get(json_object_get(s, "metrics"), limits[i].metric);
 		const json_t *value;
@@ -391,13 +411,14 @@ static void check_stores(const struct health *h, json_int_t id, const json_t *s)
 
 		json_object_foreach (stores, store, value)
 			if (json_number_value(value) > limits[i].limit)
-				report(h, limits[i].check, id, 0,
-				       json_sprintf("node %lld: object store %s %s", id, store,
-						    limits[i].state));
+				health_report(h, limits[i].check, id, 0,
+					      json_sprintf("node %lld: object store %s %s", id,
+							   store, limits[i].state));
 	}
 	if (health_metric(s, "tidemark_cold_due_bytes", "", 0) > 0 &&
 	    health_metric(s, "tidemark_cold_paused_partitions", "", 0) > 0)
-		report(h, "packing", id, 0, json_sprintf("node %lld: packing is paused", id));
+		health_report(h, "packing", id, 0,
+			      json_sprintf("node %lld: packing is paused", id));
 }
 
 /* A node without a `cold` section has no such metrics, so it is compared with the others. Only a
@@ -417,9 +438,9 @@ static void check_stores_configured(const struct health *h, json_int_t id, const
 		json_object_foreach (ages, store, age) {
 			if (health_metric(s, "tidemark_cold_store_failing", store, -1) >= 0)
 				continue;
-			report(h, "store_configured", id, 0,
-			       json_sprintf("node %lld: object store %s is not configured", id,
-					    store));
+			health_report(h, "store_configured", id, 0,
+				      json_sprintf("node %lld: object store %s is not configured",
+						   id, store));
 			return;
 		}
 	}
@@ -443,12 +464,14 @@ static bool lacks_unlike_others(const struct health *h, json_int_t id, const cha
 static void check_optional_features(const struct health *h, json_int_t id)
 {
 	if (lacks_unlike_others(h, id, "tidemark_disk_encrypted"))
-		report(h, "encrypted", id, 0,
-		       json_sprintf("node %lld stores mail unencrypted, unlike other nodes", id));
+		health_report(
+			h, "encrypted", id, 0,
+			json_sprintf("node %lld stores mail unencrypted, unlike other nodes", id));
 	if (lacks_unlike_others(h, id, "tidemark_push_enabled"))
-		report(h, "push", id, 0,
-		       json_sprintf("node %lld does not have push.enabled, unlike other nodes",
-				    id));
+		health_report(
+			h, "push", id, 0,
+			json_sprintf("node %lld does not have push.enabled, unlike other nodes",
+				     id));
 }
 
 bool health_check(const struct health *h)
@@ -464,15 +487,19 @@ bool health_check(const struct health *h)
 		check_running(h, one);
 		check_state(h, id, health_summary(h, id));
 	}
+	health_check_probes(h);
 	check_partitions(h);
+	health_check_commits(h);
 	check_etcd_members(h);
+	health_check_unknown(h);
 	json_array_foreach (h->nodes, i, one) {
 		json_int_t id = admin_json_number(one, "id");
 
 		if (admin_json_number(one, "protocol") < newest)
-			report(h, "upgraded", id, 0,
-			       json_sprintf("an older version of Tidemark is running on node %lld",
-					    id));
+			health_report(
+				h, "upgraded", id, 0,
+				json_sprintf("an older version of Tidemark is running on node %lld",
+					     id));
 		check_resources(h, id, health_summary(h, id));
 		check_data(h, id, health_summary(h, id));
 		check_stores(h, id, health_summary(h, id));

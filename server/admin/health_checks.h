@@ -20,6 +20,11 @@ struct health {
 /* Appends to h->problems, causes first. Returns true if there are only warnings. */
 bool health_check(const struct health *h);
 
+/* Appends a problem of a known check. Steals `what`. `since` is in unix seconds, or 0 if it is
+ * unknown. */
+void health_report(const struct health *h, const char *check, json_int_t node, json_int_t since,
+		   json_t *what);
+
 bool health_is_down(const struct health *h, const json_t *node);
 /* Returns NULL if the node has sent none. */
 const json_t *health_summary(const struct health *h, json_int_t node);

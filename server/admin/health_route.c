@@ -61,13 +61,14 @@ static json_t *node_json(const struct health *h, const json_t *node)
 		holds += is_leader || health_lists(json_object_get(partition, "followers"), id);
 	}
 	return json_pack(
-		"{s:I, s:s, s:s, s:s, s:I, s:I, s:o, s:o, s:O?, s:O?, s:O?}", "id", id, "address",
-		admin_json_text(node, "address"), "zone", admin_json_text(node, "zone"), "state",
-		strcmp(state, "member") == 0 ? "up" : state, "holds", holds, "leads", leads,
-		"disk_free", bytes_json(summary, "tidemark_disk_free_bytes"), "disk_total",
+		"{s:I, s:s, s:s, s:s, s:I, s:I, s:o, s:o, s:O?, s:O?, s:O?, s:O?}", "id", id,
+		"address", admin_json_text(node, "address"), "zone", admin_json_text(node, "zone"),
+		"state", strcmp(state, "member") == 0 ? "up" : state, "holds", holds, "leads",
+		leads, "disk_free", bytes_json(summary, "tidemark_disk_free_bytes"), "disk_total",
 		bytes_json(summary, "tidemark_disk_total_bytes"), "sampled",
 		json_object_get(summary, "sampled"), "metrics", json_object_get(summary, "metrics"),
-		"console", json_object_get(summary, "console"));
+		"console", json_object_get(summary, "console"), "probes",
+		json_object_get(summary, "probes"));
 }
 
 static json_t *moving_json(const struct health *h)

@@ -1,5 +1,6 @@
 /* node_poll.h: sends one ReadNode concurrently to all other nodes that are reachable, and does
- * not wait long for any of them. Nodes are polled only in a cluster that has FEATURE_ROLES.
+ * not wait long for any of them. A node that has no recent summary yet is asked again. Nodes
+ * are polled only in a cluster that has FEATURE_ROLES.
  * Thread: admin's; the callbacks run on the loop. */
 #ifndef SERVER_ADMIN_NODE_POLL_H
 #define SERVER_ADMIN_NODE_POLL_H

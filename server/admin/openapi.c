@@ -264,7 +264,7 @@ static const struct operation {
 	  "node*:integer cluster*:string boot*:string partition_count*:integer protocol*:integer "
 	  "ready*:boolean why*:string min_insync:integer copies:integer replace_after_ms:integer "
 	  "nodes:[object] placer:object boots:[string] coordinator*:object partitions*:[object] "
-	  "elsewhere*:[object] repairing:boolean",
+	  "elsewhere*:[object] probes*:object repairing:boolean",
 	  "503" },
 	{ "/cluster/health", "GET",
 	  "Get the problems of the cluster with advice, its nodes, and the partitions that are "

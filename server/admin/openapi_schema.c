@@ -438,12 +438,12 @@ static const struct named {
 	  "severity*:problem|warning" },
 	{ "NodeHealth",
 	  "`holds` and `leads` count partitions. `metrics` has the main metrics at the time "
-	  "`sampled`, in milliseconds since 1970, each summed by at most one label. Other nodes "
-	  "take a sample only on request, so their values are null in the first of a series of "
-	  "requests. `console` is the URL of the node's web console.",
+	  "`sampled`, in milliseconds since 1970, each summed by at most one label. `probes` "
+	  "has the measured state of its disk, lanes and commits. These values are null if the "
+	  "node has sent no report. `console` is the URL of the node's web console.",
 	  "id*:integer address*:string zone*:string state*:up|down|draining holds*:integer "
 	  "leads*:integer disk_free*:bytes? disk_total*:bytes? sampled*:integer? "
-	  "metrics*:object? "
+	  "metrics*:object? probes*:object? "
 	  "console*:string?" },
 	{ "Move", "A partition that is being copied to another node.",
 	  "partition*:integer from*:integer to*:integer percent*:integer?" },

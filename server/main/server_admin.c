@@ -9,6 +9,7 @@
 #include "server/status/cluster_json.h"
 #include "server/status/cluster_wish.h"
 #include "server/status/node_summary.h"
+#include "server/status/probe_report.h"
 #include "server/status/reach.h"
 #include "server/status/scrub_status.h"
 #include "storage/base/err.h"
@@ -31,7 +32,7 @@ static const char *why_not_ready(void *data)
 		return disk_trouble(s->node);
 	if (atomic_load(&s->node->stopped) > 0)
 		return "some partitions are damaged";
-	return s->ready ? NULL : "starting";
+	return s->ready ? probe_trouble(s->node) : "starting";
 }
 
 /* ... or nothing that it could serve. */

@@ -6,6 +6,7 @@
 #include "replication/transport/peer_protocol.h"
 #include "replication/transport/seal.h"
 #include "server/status/cluster_view.h"
+#include "server/status/probe_report.h"
 #include "storage/datadir/identity.h"
 
 #include <stdio.h>
@@ -272,6 +273,7 @@ json_t *cluster_json(struct node *n, const char *not_ready)
 		put(j, "boots", boots_json(n));
 	}
 	put(j, "coordinator", coordinator_json(n));
+	put(j, "probes", probe_report(n, v));
 	put(j, "partitions", partitions_json(v, self));
 	put(j, "elsewhere", elsewhere_json(v, self));
 	cluster_view_free(&v);

@@ -3,6 +3,7 @@
 #include "replication/node.h"
 #include "server/status/cluster_json.h"
 #include "server/status/cluster_view.h"
+#include "server/status/probe_report.h"
 #include "storage/base/clock.h"
 #include "storage/base/limits.h"
 #include "storage/base/mem.h"
@@ -22,26 +23,33 @@ struct state_gauge {
 struct cluster_metrics {
 	struct node *node;
 	struct state_gauge states[REPLICA_STOPPED + 1];
-	pthread_mutex_t lock; /* both below */
-	uint64_t taken_ms;    /* 0: never */
+	pthread_mutex_t lock;   /* all below */
+	uint64_t taken_ms;      /* 0: never */
+	uint64_t unanswered_ms; /* since when a loop does not answer; 0: all do */
 	struct cluster_figures figures;
 };
 
-/* The figures, not older than they may be. While loops are stuck, the last ones. */
+/* The figures, not older than they may be. While loops are stuck, the last ones, except that
+ * the partitions count as stalled. */
 static struct cluster_figures figures(struct cluster_metrics *c)
 {
 	const struct node_cluster_options *o = c->node->options.cluster;
-	uint64_t now = clock_boot_ms();
 
 	(void)pthread_mutex_lock(&c->lock);
+	uint64_t now = clock_boot_ms();
+
 	if (c->taken_ms == 0 || now - c->taken_ms > CLUSTER_FIGURES_MILLISECONDS) {
 		struct cluster_view *v = cluster_view_take(c->node);
 
 		if (v != NULL)
 			cluster_view_sum(v, (node_id){ c->node->db->identity.node },
 					 o == NULL ? 1 : o->copies, &c->figures);
+		if (v != NULL || c->unanswered_ms == 0)
+			c->unanswered_ms = v != NULL ? 0 : now;
+		else if (now >= c->unanswered_ms + COMMIT_STALL_MILLISECONDS)
+			c->figures.stalled = MAX(c->figures.stalled, c->figures.led);
 		cluster_view_free(&v);
-		c->taken_ms = now;
+		c->taken_ms = clock_boot_ms(); /* or each gauge would wait for a stuck loop */
 	}
 	struct cluster_figures f = c->figures;
 	(void)pthread_mutex_unlock(&c->lock);
@@ -65,6 +73,7 @@ VALUE(learning)
 VALUE(short_of_copies)
 VALUE(damaged)
 VALUE(unavailable)
+VALUE(stalled)
 VALUE(peers_silent)
 VALUE(lag_max)
 VALUE(lag_sum)
@@ -107,6 +116,9 @@ static const struct {
 	  "Partitions that this node cannot serve, because they have no leader or the leader is "
 	  "unreachable.",
 	  get_unavailable },
+	{ "tidemark_partitions_stalled",
+	  "Partitions on this node that have not been able to commit for ten seconds.",
+	  get_stalled },
 	{ "tidemark_peers_silent", "Other nodes that this node cannot reach.", get_peers_silent },
 	{ "tidemark_replica_lag_max_entries",
 	  "Largest replication lag of a follower, in log entries.", get_lag_max },
@@ -137,6 +149,7 @@ struct cluster_metrics *cluster_metrics_new(struct metrics *m, struct node *n)
 	for (unsigned i = 0; i < sizeof(gauges) / sizeof(gauges[0]); i++)
 		metrics_callback(m, METRIC_GAUGE, gauges[i].name, "", gauges[i].help,
 				 gauges[i].value, c);
+	probe_metrics(m, n);
 	return c;
 }
 

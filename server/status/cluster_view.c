@@ -65,6 +65,8 @@ static void count_loop(struct census *c, unsigned loop)
 			continue;
 		partition_status(p, &c->view->at[i].status);
 		c->view->at[i].percent = snapshot_progress(p);
+		c->view->at[i].stalled_ms = commit_watch_stalled_ms(&p->commits);
+		c->view->at[i].obstacle = p->commits.obstacle;
 		c->view->at[i].leader = router_leader(r, p->id);
 		c->view->at[i].served = is_served(c->node, p, c->view->at[i].leader);
 	}
@@ -248,6 +250,7 @@ void cluster_view_sum(const struct cluster_view *v, node_id self, unsigned copie
 		const struct partition_status *s = &v->at[i].status;
 
 		f.unavailable += !v->at[i].served;
+		f.stalled += v->at[i].stalled_ms != 0;
 		if (!cluster_view_holds(&v->at[i], self))
 			continue;
 		assert(s->state <= REPLICA_STOPPED);

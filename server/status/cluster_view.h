@@ -18,6 +18,8 @@ struct cluster_view_partition {
 	node_id leader;             /* as the loop's map knows it; 0: nobody */
 	struct configuration known; /* as the coordinator told it; version 0: it did not */
 	bool served;                /* this node leads it, or reaches who does */
+	uint64_t stalled_ms;        /* commit_watch_stalled_ms() */
+	enum commit_obstacle obstacle;
 };
 
 struct cluster_view {
@@ -44,6 +46,7 @@ struct cluster_figures {
 	unsigned short_of_copies;               /* led, with fewer members than wanted */
 	unsigned damaged;
 	unsigned unavailable; /* partitions that are not served, as far as this node knows */
+	unsigned stalled;     /* partitions that cannot commit */
 	unsigned peers_silent;
 	uint64_t lag_max; /* entries that a follower has not acknowledged */
 	uint64_t lag_sum;

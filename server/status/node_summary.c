@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { SAMPLE_MIN_MILLISECONDS = 250, SAMPLE_MAX_MILLISECONDS = 10000 };
+enum { SAMPLE_MIN_MILLISECONDS = 250, SAMPLE_MAX_MILLISECONDS = 2000 };
 
 /* Those of the plots (ops/python/tidemark/panels.py) and of server/admin/health_checks.c. */
 static const struct summed_metric {
@@ -121,9 +121,10 @@ json_t *node_summary(struct metrics *m, const json_t *cluster)
 	     line = strtok_r(NULL, "\n", &rest))
 		sum_line(metrics, line);
 	buf_free(&text);
-	return json_pack("{s:I, s:O*, s:O*, s:o, s:o}", "sampled", now_ms, "why",
+	return json_pack("{s:I, s:O*, s:O*, s:O*, s:o, s:o}", "sampled", now_ms, "why",
 			 json_object_get(cluster, "why"), "coordinator",
-			 json_object_get(cluster, "coordinator"), "copying", copying_json(cluster),
+			 json_object_get(cluster, "coordinator"), "probes",
+			 json_object_get(cluster, "probes"), "copying", copying_json(cluster),
 			 "metrics", metrics);
 }
 

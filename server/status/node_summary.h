@@ -1,9 +1,10 @@
 /* node_summary.h: the state and the main metrics of a node, small enough for one frame:
  *
  *	{"sampled":UNIX_MS, "why":"", "coordinator":{..}, "copying":{"PARTITION":PERCENT},
- *	 "metrics":{"NAME":{"LABEL":VALUE}, "NAME_bucket":{"LABEL":{"LE":VALUE}}}}
+ *	 "probes":{..}, "metrics":{"NAME":{"LABEL":VALUE}, "NAME_bucket":{"LABEL":{"LE":VALUE}}}}
  *
- * Each metric is summed by at most one label. `why` and `coordinator` are from cluster_json.h. */
+ * Each metric is summed by at most one label. `why`, `coordinator` and `probes` are from
+ * cluster_json.h. */
 #ifndef SERVER_STATUS_NODE_SUMMARY_H
 #define SERVER_STATUS_NODE_SUMMARY_H
 

@@ -1,6 +1,8 @@
 #include "server/status/reach.h"
 
 #include "replication/node.h"
+#include "replication/partition/peers.h"
+#include "replication/transport/lane_health.h"
 #include "server/status/cluster_view.h"
 #include "storage/base/clock.h"
 #include "storage/base/limits.h"
@@ -41,6 +43,17 @@ static void look(struct reach *r, uint64_t now)
 	cluster_view_free(&v);
 }
 
+/* With one of the two lanes left, a node still serves its clients (N9). */
+static bool has_lost_both_lanes(const struct node *n)
+{
+	const struct heartbeat *h = peers_heartbeat(n->peers);
+	node_id self = { n->db->identity.node };
+
+	return lane_health_is_impaired(h, self) &&
+	       lane_health_fault(h, self, LANE_CONTROL) != LANE_FAULT_NONE &&
+	       lane_health_fault(h, self, LANE_BULK) != LANE_FAULT_NONE;
+}
+
 const char *reach_trouble(struct reach *r)
 {
 	const char *why = NULL;
@@ -54,7 +67,7 @@ const char *reach_trouble(struct reach *r)
 		look(r, now);
 		r->looked_ms = clock_boot_ms();
 	}
-	if (r->lacking_ms != 0 && r->is_cut_off)
+	if ((r->lacking_ms != 0 && r->is_cut_off) || has_lost_both_lanes(r->node))
 		why = "cut off from most of the other nodes";
 	else if (r->lacking_ms != 0 && now - r->lacking_ms >= TAKEOVER_PATIENCE_MILLISECONDS)
 		why = "most accounts are unavailable";

@@ -26,6 +26,7 @@ import time
 TUNSETIFF, IFF_TUN, IFF_NO_PI = 0x400454CA, 1, 0x1000
 PACKET_MAX = 65536
 WAITING_MAX = 10000   # packets on their way; what comes above that is lost, as on any line
+DROP_TABLE, NOWHERE = 7, 253  # a routing table, and its gateway, which does not exist
 NAMES = range(1, 250)  # of networks on one machine at once
 
 
@@ -73,6 +74,7 @@ class Net:
         self.name = None
         self.addresses = {}
         self.spoilt = set()
+        self.blocked = []  # (place, rule)
         self.relay = Relay()
         try:
             self.take_name()
@@ -144,8 +146,21 @@ class Net:
                 if both:
                     self.spoil(b, a)
 
+    def block_port(self, source, target, port):
+        """Silently drops what one place sends to a TCP port of the other, as a firewall does."""
+        rule = "to %s.%d ipproto tcp dport %d table %d" % (
+            self.prefix, self.addresses[target], port, DROP_TABLE)
+        ip("route replace %s.0/24 via %s.%d table %d" % (
+            self.prefix, self.prefix, NOWHERE, DROP_TABLE),
+           "neigh replace %s.%d lladdr 02:00:00:00:00:01 dev eth0" % (self.prefix, NOWHERE),
+           "rule add " + rule, inside=self.space(source))
+        self.blocked.append((source, rule))
+
     def mend(self):
         """Everything is whole again."""
+        while self.blocked:
+            source, rule = self.blocked.pop()
+            ip("rule del " + rule, inside=self.space(source))
         for source, target in self.spoilt:
             ip("route del %s.%d/32 dev spoilt" % (self.prefix, self.addresses[target]),
                inside=self.space(source))

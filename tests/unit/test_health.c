@@ -52,6 +52,52 @@ START_TEST(a_start_replaces_the_problems_that_it_explains)
 }
 END_TEST
 
+#define WORKING "{\"disk\":\"working\"}"
+
+/* The protocol of node 2, and its probes. */
+static const struct {
+	int protocol;
+	const char *probes, *problem;
+} measurements[] = {
+	{ 9, WORKING, NULL },
+	{ 8, "", NULL },
+	{ 9, "", "the health of node 2 is unknown: it has sent no report" },
+	{ 9, "{\"disk\":\"unknown\"}",
+	  "the health of node 2 is unknown: the probe of its disk has no result" },
+	{ 9, "{\"unproven\":[1]}",
+	  "the health of node 2 is unknown: it has no result of its probes to node 1" },
+};
+
+START_TEST(health_is_unknown_without_a_measurement)
+{
+	int protocol = measurements[_i].protocol;
+	json_t *cluster = json_pack("{s:i, s:i, s:{s:i}}", "node", 1, "protocol", 9, "coordinator",
+				    "protocol", protocol);
+	json_t *reports = json_pack("[{s:i, s:{s:o}}, {s:i, s:{s:o*}}]", "node", 1, "summary",
+				    "probes", json_loads(WORKING, 0, NULL), "node", 2, "summary",
+				    "probes", json_loads(measurements[_i].probes, 0, NULL));
+	const struct health h = {
+		.cluster = cluster,
+		.reports = reports,
+		.nodes = json_pack("[{s:i, s:i}, {s:i, s:i}]", "id", 1, "protocol", 9, "id", 2,
+				   "protocol", protocol),
+		.partitions = json_array(),
+		.problems = json_array(),
+	};
+
+	ck_assert(health_check(&h) == (measurements[_i].problem == NULL));
+	if (measurements[_i].problem != NULL)
+		ck_assert_str_eq(
+			json_string_value(json_object_get(json_array_get(h.problems, 0), "what")),
+			measurements[_i].problem);
+	json_decref(h.problems);
+	json_decref(h.partitions);
+	json_decref(h.nodes);
+	json_decref(reports);
+	json_decref(cluster);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("health");
@@ -60,6 +106,8 @@ int main(void)
 	tcase_set_timeout(all, 120);
 	tcase_add_loop_test(all, a_start_replaces_the_problems_that_it_explains, 0,
 			    (int)G_N_ELEMENTS(cases));
+	tcase_add_loop_test(all, health_is_unknown_without_a_measurement, 0,
+			    (int)G_N_ELEMENTS(measurements));
 	suite_add_tcase(s, all);
 	SRunner *r = srunner_create(s);
 

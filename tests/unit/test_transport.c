@@ -105,7 +105,8 @@ START_TEST(sizes_from_nothing_to_the_largest)
 	peer_acquaint(&a, &b);
 	for (enum peer_lane lane = LANE_CONTROL; lane <= LANE_BULK; lane++) {
 		size_t most = transport_message_max(lane);
-		size_t sizes[] = { 0, 1, most - 1, most, 1, most, 0 };
+		size_t detoured = transport_message_max(LANE_CONTROL); /* N9 */
+		size_t sizes[] = { 0, 1, most - 1, most, 1, most, 0, detoured, 1 };
 
 		for (size_t i = 0; i < sizeof(sizes) / sizeof(*sizes); i++)
 			peer_send(&a, lane, 2, sizes[i], i);

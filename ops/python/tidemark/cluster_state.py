@@ -12,6 +12,7 @@ import os
 from collections.abc import Iterator
 from typing import Any, Optional
 
+from tidemark import probes
 from tidemark.node_reports import Json, ask
 
 Reason = tuple[str, Optional[Json], str]  # what is not so, of which partition, and why
@@ -57,6 +58,9 @@ class Cluster:
         self.rows = self.newest_rows()
         self.partitions = self.merge()
         self.moving = self.moves()
+        self.relayed: dict[int, Json] = {n["id"]: n["relayed"] for n in nodes if "relayed" in n}
+        self.probes = {n: said["probes"] for n, said in {**self.relayed, **self.said}.items()
+                       if said.get("probes")}
 
     # ---- what there is ----
 
@@ -153,7 +157,8 @@ class Cluster:
 
     # What there is to be healthy, in this order; for each there is an advice in troubles.py.
     CHECKS = ("running", "etcd_seen", "undamaged", "ready", "connected", "reached", "is_reached",
-              "etcd_whole", "writable", "grown", "serving", "copied")
+              "disks_work", "lanes_open", "others_well", "etcd_whole", "writable", "grown",
+              "serving", "committing", "copied", "measured")
 
     def healthy(self) -> Iterator[Reason]:
         for check in self.CHECKS:
@@ -181,8 +186,35 @@ class Cluster:
 
     def ready(self) -> Iterator[Reason]:
         for n, said in sorted(self.said.items()):
-            if said.get("why"):
+            if said.get("why") and said["why"] != said.get("probes", {}).get("why"):
                 yield "node %d: %s" % (n, said["why"]), None, ""
+
+    def disks_work(self) -> Iterator[Reason]:
+        return ((text, None, "") for text in probes.broken_disks(self.probes))
+
+    def lanes_open(self) -> Iterator[Reason]:
+        return ((text, None, "") for text in probes.blocked_ports(self.probes))
+
+    def committing(self) -> Iterator[Reason]:
+        return ((text, None, "") for text in probes.stalled_partitions(self.probes))
+
+    def measured(self) -> Iterator[Reason]:
+        """Without a measurement, the health of a running node is unknown."""
+        new = {n for n, said in self.said.items()
+               if said.get("protocol", 0) >= probes.PROBES_PROTOCOL}
+        if any(self.said[n]["coordinator"]["protocol"] >= probes.SUMMARY_PROTOCOL for n in new):
+            new |= {n for n in self.far
+                    if self.rows.get(n, {}).get("protocol", 0) >= probes.PROBES_PROTOCOL}
+        return ((text, None, "") for text in probes.unknowns(self.probes, new))
+
+    def relayed_problems(self) -> list[Json]:
+        """Returns the problems of the nodes that cannot be asked from here, as the console shows
+        them, except for those that the checks here derive from the probes."""
+        return [p for _, node in sorted(self.relayed.items()) for p in node["problems"]
+                if p["check"] not in ("disks_work", "committing")]
+
+    def others_well(self) -> Iterator[Reason]:
+        return ((p["what"], None, "") for p in self.relayed_problems())
 
     def connected(self) -> Iterator[Reason]:
         """Two that run and take each other for dead: a third one may know better."""
@@ -384,6 +416,7 @@ def status(processes: Json) -> tuple[Json, Cluster]:
     for n in processes["nodes"]:
         if n["id"] not in c.said and n["id"] not in c.far and n.get("state", "up") == "up":
             n["state"] = "silent"
+        n.pop("relayed", None)
         row = c.rows.get(n["id"], {})
         if n.get("state") == "up" and row.get("state", "member") != "member":
             n["state"] = row["state"]

@@ -11,9 +11,10 @@ from tidemark.messages import Trouble
 Json = dict[str, Any]
 
 ASK_SECONDS = 3.0
+HEALTH_SECONDS = 6.0  # the node waits for the others
 
 
-def ask(node: Json, page: str = "/cluster") -> Optional[Json]:
+def ask(node: Json, page: str = "/cluster", seconds: float = ASK_SECONDS) -> Optional[Json]:
     """None: it says nothing. With a "report" it was asked before, on its own machine; with a
     "token", a file, it is not on this machine, or seems so."""
     if "report" in node:
@@ -22,7 +23,7 @@ def ask(node: Json, page: str = "/cluster") -> Optional[Json]:
     if node.get("state") in ("down", "paused") or "admin" not in node:
         return None
     try:
-        return Admin(node["admin"], node.get("token", ""), ASK_SECONDS).get(page)
+        return Admin(node["admin"], node.get("token", ""), seconds).get(page)
     except Trouble:
         return None
 
@@ -31,6 +32,15 @@ def silent_to_others(admin: str) -> dict[int, set[int]]:
     """Who does not answer each of the nodes that this one reaches. A release before can't tell."""
     said = ask({"admin": admin}, "/cluster/reach") or {}
     return {n["node"]: set(n["silent"]) for n in said.get("nodes", [])}
+
+
+def relayed_health(admin: str) -> dict[int, Json]:
+    """Returns the "probes" and the "problems" that this node has collected from each node."""
+    health = ask({"admin": admin}, "/cluster/health", HEALTH_SECONDS) or {}
+    return {n["id"]: {"probes": n.get("probes"),
+                      "problems": [p for p in health["problems"] if p["severity"] == "problem"
+                                   and p["what"].startswith("node %d: " % n["id"])]}
+            for n in health.get("nodes", [])}
 
 
 def known_to(admin: str, ask_others: bool = False) -> list[Json]:
@@ -44,6 +54,7 @@ def known_to(admin: str, ask_others: bool = False) -> list[Json]:
     rows = [row for row in said.get("nodes", []) if row["state"] != "removed"]
     missing = not all(row["here"] for row in rows)
     silent = silent_to_others(admin) if missing or ask_others else {}
+    health = relayed_health(admin) if ask_others else {}
     nodes = []
     for row in rows:
         here = row["here"] or any(row["id"] not in s for n, s in silent.items() if n != row["id"])
@@ -51,6 +62,8 @@ def known_to(admin: str, ask_others: bool = False) -> list[Json]:
                 "state": "up" if here else "down"}
         if row["id"] == said["node"]:
             node["admin"] = admin
+        elif row["id"] in health:
+            node["relayed"] = health[row["id"]]
         if row["id"] in silent:
             node["silent"] = sorted(silent[row["id"]])
         nodes.append(node)

@@ -18,10 +18,12 @@ STATES = {"up": "green", "down": "red", "silent": "red", "paused": "red"}
 
 def headline(terminal: Terminal, status: dict[str, Any], troubles: list[Trouble]) -> str:
     count = len(status["nodes"])
-    wrong = sum(not t.soon and not t.follows for t in troubles)
+    wrong = sum(not t.soon and not t.follows and not t.is_unknown for t in troubles)
     what = "1 node" if count == 1 else "%d nodes" % count
     if wrong:
         said = terminal.paint("%d problem%s" % (wrong, "s" * (wrong > 1)), "red")
+    elif any(t.is_unknown for t in troubles):
+        said = terminal.paint("health unknown", "yellow")
     elif not status["healthy"]:
         said = terminal.paint("NOT healthy", "red")
     else:
@@ -32,7 +34,9 @@ def headline(terminal: Terminal, status: dict[str, Any], troubles: list[Trouble]
 
 
 def lines_of_trouble(terminal: Terminal, t: Trouble) -> list[str]:
-    word = terminal.paint("warning", "yellow") if t.soon else terminal.paint("problem", "red")
+    word = (terminal.paint("warning", "yellow") if t.soon else
+            terminal.paint("unknown", "yellow") if t.is_unknown else
+            terminal.paint("problem", "red"))
     if t.follows:
         return terminal.folded(" effect  ", clean(line_of(t))) + terminal.folded(NOTICE, t.notice)
     head, *rest = terminal.folded("         ", clean(line_of(t)))

@@ -27,6 +27,7 @@ from tidemark.troubles import (Trouble, commands_of, disabled_push_of, encryptio
                                troubles_of, unconfigured_stores_of, upgrade_of)
 
 WATCH_SECONDS = 2
+PROBES_SECONDS = 3
 WRONG = 3  # the exit code, if something is
 
 Processes = Callable[[], dict[str, Any]]  # as cluster_state.py takes them
@@ -51,6 +52,16 @@ class Look:
         return [*troubles_of(self.cluster, commands), *upgrade_of(self.cluster, commands),
                 *soon, *unconfigured_stores_of(figures), *disabled_push_of(figures),
                 *encryption_of(given.encryption())], figures
+
+
+def measured_look(given: argparse.Namespace) -> Look:
+    """Waits briefly for the first probes of a node that has just started."""
+    end = time.monotonic() + PROBES_SECONDS
+    while True:
+        look = Look(given)
+        if not any(look.cluster.measured()) or time.monotonic() > end:
+            return look
+        time.sleep(PROBES_SECONDS / 10)
 
 
 def remember(troubles: list[Trouble], seen: dict[str, float]) -> None:
@@ -124,7 +135,7 @@ def main(arguments: list[str], processes: Processes,
         if not in_terminal:
             raise messages.Trouble("--watch needs a terminal")
         return watch(given, Terminal(sys.stdout))
-    look = Look(given)
+    look = measured_look(given)
     if given.html:
         write_page(given, look)
     has_problem = not look.status["healthy"]

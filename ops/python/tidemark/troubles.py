@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from urllib.parse import urlsplit
 
+from tidemark import probes
 from tidemark.cluster_state import Cluster, lines
 from tidemark.encryption import LocalEncryption
 from tidemark.figures import Figures, value
@@ -35,6 +36,7 @@ class Trouble:
     since: float = 0    # unix seconds; 0: that is not known
     soon: bool = False  # it will be wrong within days
     follows: bool = False  # from what stands before it; that has the command
+    is_unknown: bool = False  # a measurement is missing
 
 
 @dataclass
@@ -51,6 +53,7 @@ class Commands:
     ports: str = ("check that ports 7143 to 7148 are open in both directions\n"
                   "nc -vz ADDRESS 7143     # on each machine, with the other's address")
     backs_up: bool = False  # by a timer
+    finalize: str = ""
 
 
 def commands_of(kind: str, me: str, place: str) -> Commands:
@@ -62,7 +65,8 @@ def commands_of(kind: str, me: str, place: str) -> Commands:
                         add="%s add%s" % (me, where), log="%s/node{id}/log" % place,
                         etcd="%s start%s --etcd {member}" % (me, where),
                         resume="%s resume%s --node {id}" % (me, where),
-                        resume_etcd="%s resume%s --etcd {member}" % (me, where))
+                        resume_etcd="%s resume%s --etcd {member}" % (me, where),
+                        finalize="%s finalize%s" % (me, where))
     if kind == "run":
         log = "%s/tidemarkd.log" % place
         return Commands(start=me, replace=me, add=me, log=log, etcd=me)
@@ -72,7 +76,7 @@ def commands_of(kind: str, me: str, place: str) -> Commands:
                         me, me),
                     log="journalctl -u tidemarkd -p warning",
                     etcd="systemctl restart tidemark-etcd     # on {host}",
-                    backs_up=True)
+                    backs_up=True, finalize="%s finalize" % me)
 
 
 MORE = "If another node fails, mail may become unavailable."
@@ -89,6 +93,14 @@ ADVICE = {
     "connected": ("A link failure pauses clients for 1 to 2 seconds during failover.", "{ports}"),
     "reached": ("Partitions cannot be copied to this node.", "{ports}"),
     "is_reached": ("Users who are connected to this node cannot access their mail.", "{ports}"),
+    "disks_work": ("Accounts are unavailable if no other node can lead them. " + MORE,
+                   "check the disk and the kernel's log on node {id}\n"
+                   "{replace}     # if the disk is broken; then add a new node"),
+    "lanes_open": ("Mail may be slow. It is unavailable through nodes that have no working lane.",
+                   "open this TCP port for all other nodes, in the firewalls of both machines"),
+    "committing": ("The accounts in these partitions cannot be changed. " + DEFERRED,
+                   "check the log of node {id}: {log}"),
+    "measured": ("Unknown.", "try again in a few seconds, then check the log of node {id}: {log}"),
     "etcd_whole": ("None now. If etcd loses its quorum, a node failure makes mail unavailable.",
                    "{etcd}"),
     "writable": ("The accounts in these partitions are read-only. " + DEFERRED,
@@ -121,7 +133,8 @@ def since_of(cluster: Cluster, check: str) -> float:
     return min((at for at in begun if at), default=0)
 
 
-CAUSES, EFFECTS = {"running", "undamaged", "connected", "is_reached"}, {"serving", "copied"}
+CAUSES = {"running", "undamaged", "connected", "is_reached", "disks_work", "lanes_open"}
+EFFECTS = {"serving", "committing", "copied"}
 
 
 def troubles_of(cluster: Cluster, commands: Commands) -> list[Trouble]:
@@ -147,6 +160,10 @@ def of_one(commands: Commands) -> Trouble:
 
 def troubles_by(cluster: Cluster, check: str,
                 commands: Commands) -> Iterator[Trouble]:
+    if check == "others_well":
+        yield from (Trouble(p["what"], p["impact"], p["advice"], p["since"] or 0)
+                    for p in cluster.relayed_problems())
+        return
     notice, do = ADVICE[check]
     found = lines(getattr(cluster, check)())
     for n, text in enumerate(alike(found) if check == "etcd_seen" else found):
@@ -154,6 +171,8 @@ def troubles_by(cluster: Cluster, check: str,
         if check == "running":
             node = sorted(cluster.away())[min(n, len(cluster.away()) - 1)]
             since = silent_since(cluster, node)
+        if check == "committing" and node:
+            since = time.time() - probes.longest_stall_seconds(cluster.probes[node])
         is_paused = any(row["id"] == node and row.get("state") == "paused"
                         for row in cluster.processes["nodes"])
         if do == "{etcd}":
@@ -162,7 +181,7 @@ def troubles_by(cluster: Cluster, check: str,
             action = told("{resume}", commands, node)
         else:
             action = told(do, commands, node)
-        yield Trouble(text, notice, action, since)
+        yield Trouble(text, notice, action, since, is_unknown=check == "measured")
 
 
 def etcd_action(cluster: Cluster, commands: Commands, problem: str) -> str:
@@ -208,6 +227,13 @@ def upgrade_of(cluster: Cluster, commands: Commands) -> Iterator[Trouble]:
         yield Trouble(text, "None, but the features of the new version are not available yet.",
                       told("install the new version, then run: {start}", commands, node_in(text)),
                       soon=True)
+    protocols = [r.get("protocol", 0) for r in cluster.rows.values() if r.get("state") != "removed"]
+    if len(protocols) > 1 and min(protocols) >= probes.PROBES_PROTOCOL and any(
+            0 < said["coordinator"]["protocol"] < probes.PROBES_PROTOCOL
+            for said in cluster.said.values()):
+        yield Trouble("the cluster ports are not probed until the upgrade is finalized",
+                      "None now, but a blocked cluster port would go unnoticed.",
+                      commands.finalize, soon=True)
 
 
 def soon_of(node: int, f: Figures, commands: Commands) -> Iterator[Trouble]:
