@@ -84,8 +84,11 @@ public class JavaMail {
 		List<byte[]> mails = new ArrayList<>();
 		List<Message> messages = new ArrayList<>();
 		for (int i = 6; i < args.length; i++) {
-			mails.add(Files.readAllBytes(Paths.get(args[i])));
-			MimeMessage m = new MimeMessage(null, new ByteArrayInputStream(mails.get(i - 6)));
+			MimeMessage m = new MimeMessage(null, Files.newInputStream(Paths.get(args[i])));
+			// JavaMail sends a bare CR as CRLF, and adds a missing end of the header.
+			ByteArrayOutputStream sent = new ByteArrayOutputStream();
+			m.writeTo(new com.sun.mail.util.CRLFOutputStream(sent));
+			mails.add(sent.toByteArray());
 			m.setFlag(i == 6 ? Flags.Flag.SEEN : Flags.Flag.FLAGGED, true);
 			messages.add(m);
 		}
