@@ -84,9 +84,9 @@ void partition_drop_unwanted(struct partition *p, uint64_t now_ms)
 
 	if (now_ms < p->unwanted_ms + (is_urgent ? short_patience_ms(p) : patience_ms(p)))
 		return;
-	if (in_the_way)
-		p->made_room_ms = now_ms;
 	partition_step(p, &(struct replica_input){ .kind = INPUT_UNWANTED,
 						   .leader_compares = node_knows(
 							   p->owner->node, FEATURE_ROLLBACK) });
+	if (in_the_way && p->replica.installing)
+		p->made_room_ms = now_ms;
 }

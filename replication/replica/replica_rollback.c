@@ -162,8 +162,10 @@ void rollback_on_log_shown(struct replica *r, const struct replica_message *m)
 	if (r->state != REPLICA_FOLLOWING || config_concerns(&r->config, r->self) ||
 	    r->installing || m->prev.seq.v == 0 || m->prev.seq.v != r->committed.v)
 		return;
-	if (m->end.seq.v < r->committed.v || m->end.version < version ||
-	    (m->end.seq.v == r->committed.v && m->end.version != version))
+	bool is_other = m->end.seq.v == r->committed.v ? m->end.version != version
+						       : m->end.version < version;
+
+	if (m->end.seq.v < r->committed.v || (is_other && version != 0 && m->end.version != 0))
 		r->diverged = true;
 	else
 		r->contained_in = r->adopted;
