@@ -9,7 +9,9 @@ import time
 
 import pytest
 
+import releases
 from clusters import ROOT
+from erasure import run_erase
 from imapc import Lit
 from mails import simple_mail
 from server import Server, binary
@@ -248,9 +250,9 @@ def test_a_snapshot_does_not_replace_lost_mail_silently(cluster, mail):
     """After an erasure, the logs no longer reach back to where the histories differ."""
     lose_mail(cluster, mail)
     mail.append(1, 12)
-    for _ in range(2):
-        run(ROOT + "/ops/account", "erase", cluster.account().name, "--admin",
-            cluster.nodes[1]["admin"])
+    erased = cluster.account()
+    cluster.admin(1).delete(erased.name)
+    assert "may still have the data: 3." in run_erase(cluster.admin(1), erased.name).stderr
     cluster.start(3)
     wait_until_set_aside(cluster, mail)
 
@@ -263,6 +265,35 @@ def test_a_crash_after_setting_aside_loses_nothing(cluster, mail):
     cluster.wait_until(lambda s: items(cluster, 3), what="set aside")
     kill(cluster, 1, 2, 3)
     cluster.ops("up")
+    wait_until_set_aside(cluster, mail)
+
+
+@pytest.mark.slow
+def test_the_other_nodes_may_run_an_earlier_release(make_cluster):
+    """The rolled-back node 1 is the only one that is upgraded, and then the intact node 3."""
+    old = {"TIDEMARKD": releases.program(8)}
+    cluster = make_cluster(partitions=PARTITIONS, program=old["TIDEMARKD"])
+    mail = Mail(cluster)
+    stop(cluster, 3)
+    copy_disk(cluster, 1)
+    mail.append(1, 3)
+    kill(cluster, 1, 2)
+    put_back(cluster, 1)
+    cluster.env["TIDEMARKD"] = binary()
+    cluster.start(1)
+    wait_for_waiting(cluster)
+    cluster.env.update(old)
+    cluster.ops("up")
+    mail.check_whole()
+
+    cluster.ops("restart", "--node", 1)
+    cluster.env["TIDEMARKD"] = binary()
+    cluster.ops("restart", "--node", 3)
+    cluster.env.update(old)
+    lose_mail(cluster, mail)
+    mail.append(1)
+    cluster.env["TIDEMARKD"] = binary()
+    cluster.start(3)
     wait_until_set_aside(cluster, mail)
 
 
