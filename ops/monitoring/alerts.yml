@@ -101,6 +101,18 @@ groups:
             node by following the procedure for a lost node.
           runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#a-damaged-node
 
+      - alert: TidemarkChangesSetAside
+        expr: tidemark_aside_items{reason="discarded"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has set aside acknowledged changes"
+          description: >-
+            Disks were rolled back or damaged, and partitions have continued without these changes.
+            Restore the missing messages from aside/ in the node's data directory, and then delete
+            the items there.
+          runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#a-nodes-disk-was-restored-from-an-old-copy
+
       - alert: TidemarkDataDamaged
         expr: tidemark_scrub_damaged > 0
         for: 1h

@@ -75,6 +75,8 @@ static const struct check {
 	{ "erasure", true, "Deleted data is still in the node's files and in its new backups.",
 	  "search the node's log for \"erasure is delayed\", or increase erasure.rate" },
 	{ "readable", false, "Some messages cannot be read.", "tidemark scrub" },
+	{ "set_aside", true, "Some messages may be missing.",
+	  "restore them from aside/ on node {id}, as trouble.md in the manual explains" },
 	{ "repaired", true, INTACT, "tidemark scrub" },
 	{ "scrub", true, "None now, but damaged data may go unnoticed.",
 	  "raise scrub.bandwidth and scrub.cpu-percent" },
@@ -381,6 +383,9 @@ static void check_data(const struct health *h, json_int_t id, const json_t *s)
 	else if (health_metric(s, "tidemark_scrub_damaged", "", 0) > 0)
 		health_report(h, "repaired", id, 0,
 			      json_sprintf("node %lld: damaged data is not repaired yet", id));
+	if (health_metric(s, "tidemark_aside_items", "discarded", 0) > 0)
+		health_report(h, "set_aside", id, 0,
+			      json_sprintf("node %lld: acknowledged changes were set aside", id));
 	if (due > 0 && now > due + SCRUB_LATE_SECONDS)
 		health_report(h, "scrub", id, (json_int_t)due,
 			      json_sprintf("node %lld: the scrub is overdue", id));

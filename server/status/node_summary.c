@@ -17,6 +17,7 @@ static const struct summed_metric {
 	{ "process_resident_memory_bytes", NULL },
 	{ "tidemark_accounts_full", NULL },
 	{ "tidemark_accounts_mail_bytes", NULL },
+	{ "tidemark_aside_items", "reason" },
 	{ "tidemark_auth_attempts_total", "outcome" },
 	{ "tidemark_backup_time_seconds", NULL },
 	{ "tidemark_certificate_expiry_time_seconds", "use" },

@@ -28,7 +28,8 @@ class Mail:
         self.cluster, self.count, by_partition = cluster, 0, {}
         while len(by_partition) < PARTITIONS:
             a = cluster.account()
-            by_partition[cluster.admin(1).checked("GET", "/cluster/owner/" + a.name)["partition"]] = a
+            owner = cluster.admin(1).checked("GET", "/cluster/owner/" + a.name)
+            by_partition[owner["partition"]] = a
         self.subjects = {a: {} for a in by_partition.values()}
         self.append(1)
         self.validities = self.read(1)[0]
@@ -211,7 +212,10 @@ def restore_from_aside(cluster, node, names):
     server = Server()
     try:
         shutil.copytree(first, server.data)
-        server.write_config()
+        with open(server.config, "w") as f:
+            print("data:", server.data, file=f)
+            for name in ("imap", "admin"):
+                print('%s: {listen: "127.0.0.1:%d"}' % (name, server.ports[name]), file=f)
         for other in others:
             run(*server.command(), "--merge", other)
         run(*server.command(), "--restored", "--whole")
@@ -225,6 +229,11 @@ def restore_from_aside(cluster, node, names):
         server.remove()
 
 
+def is_alarm_raised(cluster):
+    problems = cluster.admin(1).checked("GET", "/cluster/health")["problems"]
+    return "node 3: acknowledged changes were set aside" in [p["what"] for p in problems]
+
+
 def test_lost_mail_is_set_aside_and_can_be_restored(cluster, mail):
     lost = lose_mail(cluster, mail)
     mail.append(1)  # under a UID that another message had
@@ -233,6 +242,7 @@ def test_lost_mail_is_set_aside_and_can_be_restored(cluster, mail):
     wait_until_set_aside(cluster, mail)
     assert "UIDVALIDITY" in session.okay("UID FETCH 1:* FLAGS").codes()
     assert "the partition has lost acknowledged changes" in cluster.log(3)
+    cluster.wait_until(lambda _: is_alarm_raised(cluster), what="reported")
     restore_from_aside(cluster, 3, [a.name for a in lost])
     for a, found in mail.read(1)[1].items():
         assert sorted(found.values()) == sorted({*lost[a].values(), *mail.subjects[a].values()})

@@ -271,14 +271,16 @@ def soon_of(node: int, f: Figures, commands: Commands) -> Iterator[Trouble]:
 
 
 def aside_of(name: str, f: Figures) -> Iterator[Trouble]:
-    kept = ["%s of %s data (%s)" % (counted(int(items), "item", "items"), reason,
-                                    size_text(value(f, "tidemark_aside_bytes", reason=reason)))
-            for reason in ("replaced", "discarded")
-            if (items := value(f, "tidemark_aside_items", reason=reason))]
-    if kept:
-        yield Trouble("%s keeps aside %s" % (name, " and ".join(kept)),
-                      "None. Replaced data is deleted when its replacement is verified.",
-                      "see aside/ in the node's data directory", soon=True)
+    advice = {
+        "discarded": ("Acknowledged changes were lost, so some messages may be missing.",
+                      "restore them from aside/, as trouble.md in the manual explains"),
+        "replaced": ("None. Replaced data is deleted when its replacement is verified.",
+                     "see aside/ in the node's data directory")}
+    for reason, (notice, do) in advice.items():
+        if items := value(f, "tidemark_aside_items", reason=reason):
+            yield Trouble("%s keeps aside %s of %s data (%s)" % (
+                name, counted(int(items), "item", "items"), reason,
+                size_text(value(f, "tidemark_aside_bytes", reason=reason))), notice, do, soon=True)
 
 
 def scrub_of(name: str, f: Figures) -> Iterator[Trouble]:
