@@ -180,11 +180,11 @@ room(storage/indexer USES storage/kv storage/state storage/index storage/mail st
 room(storage/datadir USES storage/kv storage/log storage/state storage/indexer storage/objects
 	storage/cold)
 room(storage/check USES storage/kv storage/state storage/datadir)
-room(storage/backup USES storage/kv storage/log storage/state storage/datadir)
-room(storage/erase USES storage/kv storage/log storage/state storage/datadir storage/backup
-	storage/scrub)
 room(storage/scrub USES storage/kv storage/log storage/state storage/index storage/indexer
 	storage/datadir)
+room(storage/backup USES storage/kv storage/log storage/state storage/datadir storage/scrub)
+room(storage/erase USES storage/kv storage/log storage/state storage/datadir storage/backup
+	storage/scrub)
 room(storage/packer USES storage/state storage/mail storage/objects storage/pack)
 room(replication/coordinator)
 room(replication/replica USES replication/coordinator storage/log)

@@ -479,6 +479,17 @@ groups:
             set up yet, enable them with `systemctl enable --now tidemark-backup.timer`.
           runbook_url: file:///usr/share/doc/tidemark/ops/backup.md#backup-and-restore
 
+      - alert: TidemarkBackupIncomplete
+        expr: tidemark_backup_incomplete > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last backup of node {{ $labels.instance }} is incomplete"
+          description: >-
+            `journalctl -u tidemark-backup` names the missing messages. Run `tidemark scrub --now`,
+            follow its advice, and then make another backup.
+          runbook_url: file:///usr/share/doc/tidemark/ops/backup.md#incomplete-backups
+
       - alert: TidemarkErasureOverdue
         expr: tidemark_erasure_pending_seconds > (tidemark_erasure_deadline_seconds > 0)
         for: 15m

@@ -75,7 +75,7 @@ enum body_kind janitor_erasure_classify(const struct janitor_erasure *e, guid g,
 void janitor_erasure_note_purge(struct janitor_erasure *e, mailbox_id m, bool is_last);
 enum client_fate {
 	CLIENT_KEPT,
-	CLIENT_ANONYMOUS, /* its row of table visitor is deleted, and its result stays for a retry */
+	CLIENT_ANONYMOUS, /* its visitor is deleted, and its result stays for a retry */
 	CLIENT_EXPIRED,   /* both are deleted */
 };
 /* Returns an enum client_fate or an error. */

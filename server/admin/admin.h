@@ -109,7 +109,7 @@ struct admin_options {
 	 * storage/backup/data_copy.h. copy_look NULL: there is no such page. */
 	json_t *(*copy_look)(void *data);
 	int (*copy_begin)(void *data);
-	int (*copy_taken)(void *data, const char *name, int64_t oldest);
+	int (*copy_taken)(void *data, const char *name, int64_t oldest, bool is_complete);
 	int (*copy_end)(void *data);
 	/* The page /scrub, as in server/status/scrub_status.h. NULL: there is no such page. */
 	json_t *(*scrub_report)(void *data);

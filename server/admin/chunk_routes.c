@@ -3,12 +3,13 @@
 #include "server/admin/pending.h"
 #include "storage/base/base64.h"
 #include "storage/base/err.h"
+#include "storage/base/hex.h"
 #include "storage/base/limits.h"
-#include "storage/kv/bulk.h"
 
 #include <glib.h>
 #include <microhttpd.h>
 #include <string.h>
+#include <xxhash.h>
 
 static const char prefix[] = "/chunks";
 
@@ -32,15 +33,9 @@ static bool parse_chunk_name(const char *text, struct chunk_request *q)
 {
 	guint64 n;
 
-	if (!g_str_has_prefix(text, "/M"))
+	if (!g_str_has_prefix(text, "/M") || !hex_read(text + 2, q->body.b, sizeof(q->body.b)))
 		return false;
-	text += 2;
-	for (size_t i = 0; i < sizeof(q->body.b); i++, text += 2) {
-		if (!g_ascii_isxdigit(text[0]) || !g_ascii_isxdigit(text[1]))
-			return false;
-		q->body.b[i] = (uint8_t)(g_ascii_xdigit_value(text[0]) * 16 +
-					 g_ascii_xdigit_value(text[1]));
-	}
+	text += 2 + 2 * sizeof(q->body.b);
 	if (*text != '/' || !g_ascii_string_to_unsigned(text + 1, 10, 0, UINT32_MAX, &n, NULL))
 		return false;
 	q->n = (uint32_t)n;
@@ -148,7 +143,7 @@ static void ask_for_chunk(struct pending *p, const struct chunk_request *parsed)
 	read->compare = q->content.bytes > 0;
 	if (read->compare) {
 		q->content = arena_copy(ask_arena(p->ask), q->content);
-		read->sum = bulk_sum(q->content);
+		read->sum = XXH3_64bits(q->content.at, q->content.bytes);
 	}
 	ask_needs(p->ask, FEATURE_HEAL);
 	ask_send_read(p->ask, read->compare ? on_compared : on_read, q);

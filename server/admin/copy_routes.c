@@ -27,12 +27,17 @@ static void put(struct request *r, const struct admin_options *o)
 	const char *name = json_string_value(json_object_get(j, "taken"));
 	const json_t *oldest = json_object_get(j, "oldest");
 	bool good = oldest == NULL || (json_is_integer(oldest) && json_integer_value(oldest) >= 0);
+	const json_t *complete = json_object_get(j, "complete");
 
-	if (name == NULL || !good || json_object_size(j) != (oldest == NULL ? 1 : 2))
+	if (name == NULL || !good || (complete != NULL && !json_is_boolean(complete)) ||
+	    json_object_size(j) != 1u + (oldest != NULL) + (complete != NULL))
 		request_error(r, MHD_HTTP_BAD_REQUEST,
-			      "send {\"taken\":NAME} or {\"taken\":NAME,\"oldest\":SECONDS}");
+			      "send {\"taken\":NAME}, optionally with \"oldest\":SECONDS and "
+			      "\"complete\":false");
 	else
-		answer(r, o->copy_taken(o->data, name, json_integer_value(oldest)),
+		answer(r,
+		       o->copy_taken(o->data, name, json_integer_value(oldest),
+				     !json_is_false(complete)),
 		       MHD_HTTP_NO_CONTENT);
 	json_decref(j);
 }

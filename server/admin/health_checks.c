@@ -83,6 +83,8 @@ static const struct check {
 	{ "backup", true,
 	  "None now, but mail that is not in a backup cannot be restored if it is lost.",
 	  "systemctl enable --now tidemark-backup.timer\njournalctl -u tidemark-backup" },
+	{ "backup_incomplete", true, "Some mail cannot be restored from the newest backup.",
+	  "tidemark scrub --now\ntidemark backup" },
 	{ "packs", false, "Some old messages cannot be read.", "tidemark cold status" },
 	{ "store", false, "Old messages may be unavailable.", "tidemark cold check" },
 	{ "store_configured", false, "Old messages may be unavailable.",
@@ -358,6 +360,9 @@ static void check_resources(const struct health *h, json_int_t id, const json_t 
 	if (behind > HOUR_SECONDS)
 		health_report(h, "index", id, (json_int_t)(now - behind),
 			      json_sprintf("node %lld: the search index is lagging", id));
+	if (health_metric(s, "tidemark_backup_incomplete", "", 0) > 0)
+		health_report(h, "backup_incomplete", id, 0,
+			      json_sprintf("node %lld: the last backup is incomplete", id));
 	/* Only an installed service has this variable of systemd, and a backup timer. */
 	if (backup >= 0 && now - backup > BACKUP_LATE_SECONDS &&
 	    g_getenv("RUNTIME_DIRECTORY") != NULL)

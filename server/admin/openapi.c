@@ -299,8 +299,8 @@ static const struct operation {
 	  "409 503" },
 	{ "/copy", "PUT",
 	  "Record that a backup was made from the copy. `oldest` is the time of the oldest "
-	  "retained backup.",
-	  "taken*:string oldest:time", 204, NULL, "404 409 503" },
+	  "retained backup. `complete` is false if the backup lacks mail or has damaged files.",
+	  "taken*:string oldest:time complete:boolean", 204, NULL, "404 409 503" },
 	{ "/copy", "DELETE", "Remove the copy of the data directory.", NULL, 204, NULL,
 	  "404 409 503" },
 	/* Only the web console has the rest. */

@@ -13,6 +13,7 @@
 #include "server/main/restored.h"
 #include "server/main/server.h"
 #include "server/main/store_check.h"
+#include "server/main/verify_copy.h"
 #include "storage/backup/changes.h"
 #include "storage/backup/merge.h"
 #include "storage/base/err.h"
@@ -504,7 +505,7 @@ int main(int argc, char **argv)
 	if (o.check_store != NULL)
 		return store_check(o.check_store, o.digests);
 	if (o.verify_copy != NULL)
-		return store_verify_copy(o.verify_copy);
+		return verify_copy_main(o.verify_copy);
 	if (o.encryption_of != NULL)
 		return encryption_print(o.encryption_of);
 	if (o.config == NULL)

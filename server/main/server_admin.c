@@ -164,11 +164,11 @@ static int begin_copy(void *data)
 	return data_copy_begin(s->copy);
 }
 
-static int take_copy(void *data, const char *name, int64_t oldest)
+static int take_copy(void *data, const char *name, int64_t oldest, bool is_complete)
 {
 	const struct server *s = data;
 
-	return data_copy_taken(s->copy, name, oldest);
+	return data_copy_taken(s->copy, name, oldest, is_complete);
 }
 
 static int end_copy(void *data)
@@ -197,6 +197,13 @@ static double last_backup(void *data)
 	const struct server *s = data;
 
 	return (double)data_copy_taken_at(s->copy);
+}
+
+static double incomplete_backup(void *data)
+{
+	const struct server *s = data;
+
+	return data_copy_was_incomplete(s->copy);
 }
 
 static double oldest_backup(void *data)
@@ -354,8 +361,11 @@ int server_open_admins(struct server *s)
 
 	metrics_callback(
 		s->metrics, METRIC_GAUGE, "tidemark_backup_time_seconds", "",
-		"Time of this node's last backup, in seconds since 1970; 0 if there is none.",
+		"Time of this node's last complete backup, in seconds since 1970; 0 if none.",
 		last_backup, s);
+	metrics_callback(s->metrics, METRIC_GAUGE, "tidemark_backup_incomplete", "",
+			 "1 if this node's last backup lacks mail or has damaged files.",
+			 incomplete_backup, s);
 	metrics_callback(
 		s->metrics, METRIC_GAUGE, "tidemark_backup_oldest_time_seconds", "",
 		"Time of this node's oldest retained backup, in seconds since 1970; 0 if unknown.",

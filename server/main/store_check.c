@@ -1,18 +1,16 @@
 #include "server/main/store_check.h"
 
-#include "storage/backup/copy_verify.h"
 #include "storage/base/err.h"
 #include "storage/base/mem.h"
 #include "storage/check/check.h"
 #include "storage/check/check_files.h"
 #include "storage/scrub/body_survey.h"
 
-#include <glib.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { REPORT_BYTES = 4 << 20, LISTED_MESSAGES_MAX = 1000 };
+enum { LISTED_MESSAGES_MAX = 1000 };
 
 static void print_finding(void *data, const char *text)
 {
@@ -86,60 +84,4 @@ int store_check(const char *dir, bool digests)
 	db_close(&db);
 	buf_free(&why);
 	return rc == OK && r.findings == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
-}
-
-/* `data` points to the number of bytes that are not yet reported. */
-static bool report_progress(void *data, size_t bytes)
-{
-	size_t *unreported = data;
-
-	*unreported += bytes;
-	if (*unreported < REPORT_BYTES)
-		return true;
-	(void)printf("read %zu\n", *unreported);
-	*unreported = 0;
-	return fflush(stdout) == 0 && getchar() == '\n';
-}
-
-/* Returns false if the list is malformed. */
-static bool read_file_list(GArray *files)
-{
-	char line[KV_FILE_NAME_BYTES + 32];
-
-	while (fgets(line, sizeof(line), stdin) != NULL) {
-		struct copy_file file = { 0 };
-		char *name;
-
-		if (line[0] == '\n')
-			return true;
-		file.from = strtoull(line, &name, 10);
-		if (*name != ' ' ||
-		    g_strlcpy(file.name, g_strstrip(name), sizeof(file.name)) >= sizeof(file.name))
-			return false;
-		g_array_append_val(files, file);
-	}
-	return false;
-}
-
-int store_verify_copy(const char *dir)
-{
-	static const char *const words[] = {
-		[COPY_UNVERIFIED] = "unverified",
-		[COPY_INTACT] = "intact",
-		[COPY_DAMAGED] = "damaged",
-	};
-	GArray *list = g_array_new(FALSE, FALSE, sizeof(struct copy_file));
-	size_t unreported = 0;
-	int rc = read_file_list(list) ? OK : ERR_BAD_INPUT;
-	struct copy_file *files = (void *)list->data;
-
-	if (rc == OK)
-		rc = copy_verify(dir, files, list->len,
-				 (struct kv_pacer){ report_progress, &unreported });
-	for (guint i = 0; rc == OK && i < list->len; i++)
-		(void)printf("%s %s\n", words[files[i].verdict], files[i].name);
-	if (rc != OK)
-		(void)fprintf(stderr, "tidemarkd: cannot verify %s: %s\n", dir, err_name(rc));
-	g_array_free(list, TRUE);
-	return rc == OK ? EXIT_SUCCESS : EXIT_FAILURE;
 }

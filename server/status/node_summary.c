@@ -19,6 +19,7 @@ static const struct summed_metric {
 	{ "tidemark_accounts_mail_bytes", NULL },
 	{ "tidemark_aside_items", "reason" },
 	{ "tidemark_auth_attempts_total", "outcome" },
+	{ "tidemark_backup_incomplete", NULL },
 	{ "tidemark_backup_time_seconds", NULL },
 	{ "tidemark_certificate_expiry_time_seconds", "use" },
 	{ "tidemark_cold_due_bytes", NULL },

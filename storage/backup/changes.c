@@ -230,6 +230,10 @@ int changes_replay(struct db *db, const char *path, struct replay_limit limit, s
 		return ERR_IO;
 	}
 	int rc = read_rows(&r, f);
+	for (partition_id p = { 0 }; rc == OK && p.v < db->identity.partitions; p.v++)
+		rc = changes_settle(db, p, &(struct db_partition){ 0 });
+	if (rc == OK)
+		rc = kv_flush(db->state_kv);
 	entries_free(&r.open);
 	entries_free(&r.ready);
 	entry_group_free(&r.group);

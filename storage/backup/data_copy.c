@@ -35,7 +35,8 @@ struct data_copy {
 	uint32_t uidvalidity;
 	char after[DATA_COPY_NAME_BYTES + 1];
 
-	_Atomic int64_t taken_at, oldest;
+	_Atomic int64_t taken_at, oldest; /* the former is that of the last complete backup */
+	_Atomic bool is_incomplete;       /* the last backup */
 
 	pthread_mutex_t lock; /* of: */
 	pthread_cond_t changed;
@@ -53,8 +54,9 @@ static void copied_path(const struct data_copy *c, char ret[static PATH_MAX_BYTE
 }
 
 /* DIR/copied: a name, on a line for each partition the place from which its log is kept, and since
- * when there are backups. */
-static int write_copied(const struct data_copy *c, const char *name)
+ * when there are backups. After an incomplete backup, a last line has the time of the previous
+ * complete one; otherwise that is the file's time. */
+static int write_copied(const struct data_copy *c, const char *name, bool is_complete)
 {
 	char path[PATH_MAX_BYTES + 32];
 	struct buf text = { 0 };
@@ -65,6 +67,8 @@ static int write_copied(const struct data_copy *c, const char *name)
 		buf_printf(&text, "%llu %llu\n", (unsigned long long)c->at[i].seq.v,
 			   (unsigned long long)c->at[i].version);
 	buf_printf(&text, "oldest %lld\n", (long long)c->oldest);
+	if (!is_complete)
+		buf_printf(&text, "complete %lld\n", (long long)c->taken_at);
 	int rc = file_replace(path, text.at, text.bytes);
 	buf_free(&text);
 	return rc;
@@ -98,17 +102,20 @@ static bool read_copied(struct data_copy *c, FILE *f)
 	return whole;
 }
 
-/* 0: it is of a release that did not write it. */
-static int64_t read_oldest(FILE *f)
+/* Earlier releases wrote neither of these lines. */
+static void read_times(struct data_copy *c, FILE *f)
 {
 	char line[DATA_COPY_NAME_BYTES + 2];
-	int64_t oldest = 0;
 
-	while (fgets(line, sizeof(line), f) != NULL)
+	while (fgets(line, sizeof(line), f) != NULL) {
 		if (strncmp(line, "oldest ", 7) == 0)
-			oldest = strtoll(line + 7, NULL, 10);
+			c->oldest = strtoll(line + 7, NULL, 10);
+		if (strncmp(line, "complete ", 9) == 0) {
+			c->taken_at = strtoll(line + 9, NULL, 10);
+			c->is_incomplete = true;
+		}
+	}
 	rewind(f);
-	return oldest;
 }
 
 /* As before the restart, unless that was long ago. */
@@ -121,9 +128,11 @@ static void hold_again(struct data_copy *c)
 	FILE *f = fopen(path, "re");
 	if (f == NULL)
 		return;
-	c->taken_at = fstat(fileno(f), &st) == 0 ? st.st_mtime : 0;
-	c->oldest = read_oldest(f);
-	if (clock_real_seconds() < c->taken_at + LOG_HOLD_MAX_SECONDS && read_copied(c, f))
+	int64_t written = fstat(fileno(f), &st) == 0 ? st.st_mtime : 0;
+
+	c->taken_at = written;
+	read_times(c, f);
+	if (clock_real_seconds() < written + LOG_HOLD_MAX_SECONDS && read_copied(c, f))
 		log_hold_set(log_hold_of(c->db->log), c->at);
 	(void)fclose(f);
 }
@@ -386,7 +395,7 @@ static void truncate_logs(const struct data_copy *c)
 	}
 }
 
-int data_copy_taken(struct data_copy *c, const char *name, int64_t oldest)
+int data_copy_taken(struct data_copy *c, const char *name, int64_t oldest, bool is_complete)
 {
 	size_t bytes = strlen(name);
 
@@ -394,10 +403,12 @@ int data_copy_taken(struct data_copy *c, const char *name, int64_t oldest)
 		return ERR_BAD_INPUT;
 	(void)pthread_mutex_lock(&c->lock);
 	c->oldest = oldest;
-	int rc = c->state == DATA_COPY_READY ? write_copied(c, name) : ERR_NOT_FOUND;
+	int rc = c->state == DATA_COPY_READY ? write_copied(c, name, is_complete) : ERR_NOT_FOUND;
 	if (rc == OK) {
 		memcpy(c->name, name, bytes + 1);
-		c->taken_at = clock_real_seconds();
+		if (is_complete)
+			c->taken_at = clock_real_seconds();
+		c->is_incomplete = !is_complete;
 		log_hold_set(log_hold_of(c->db->log), c->at);
 		truncate_logs(c);
 	}
@@ -408,6 +419,11 @@ int data_copy_taken(struct data_copy *c, const char *name, int64_t oldest)
 int64_t data_copy_taken_at(const struct data_copy *c)
 {
 	return c->taken_at;
+}
+
+bool data_copy_was_incomplete(const struct data_copy *c)
+{
+	return c->is_incomplete;
 }
 
 int64_t data_copy_oldest(const struct data_copy *c)

@@ -37,11 +37,13 @@ int data_copy_begin(struct data_copy *c);
 /* It is safe elsewhere under this name, of up to DATA_COPY_NAME_BYTES. `oldest`: when the first of
  * those was made that are there, in unix seconds; 0: nobody says. ERR_NOT_FOUND: there is none that
  * is ready; ERR_BAD_INPUT; ERR_NO_SPACE, ERR_IO. */
-int data_copy_taken(struct data_copy *c, const char *name, int64_t oldest);
+int data_copy_taken(struct data_copy *c, const char *name, int64_t oldest, bool is_complete);
 /* As it was said last. */
 int64_t data_copy_oldest(const struct data_copy *c);
-/* When that was last, in unix seconds; 0: never. */
+/* Returns when the last complete backup was taken, in unix seconds, or 0. */
 int64_t data_copy_taken_at(const struct data_copy *c);
+/* Returns whether the last backup was incomplete. */
+bool data_copy_was_incomplete(const struct data_copy *c);
 /* Remove it. ERR_BUSY: it is in work. */
 int data_copy_end(struct data_copy *c);
 

@@ -49,7 +49,8 @@ static int copy_rows(struct db *to, const struct row_stream *from, struct pgen p
 	while (rc == OK && *ret_read && !row_place_is_end(&at)) {
 		size_t bytes;
 
-		*ret_read = row_stream_next(from, &at, piece, &bytes) == OK &&
+		*ret_read = row_stream_next_whole(from, (struct chunk_substitute){ 0 }, &at, piece,
+						  &bytes) == OK &&
 			    row_sink_put(&sink, span_of(piece, bytes)) == OK;
 		if (*ret_read)
 			rc = row_sink_write(&sink);

@@ -177,13 +177,30 @@ static int kv_rocks_compact(struct kv *kv, enum kv_family f, struct kv_range ran
 	return written(kv_rocks_of(kv), r, rocks_compact(r, f, range, false));
 }
 
+/* RocksDB makes no checkpoint while a file is missing, but a backup has to save the others. */
+static int copy_remaining_files(struct rocks *r, const char *to)
+{
+	int rc = rocks_flush(r);
+
+	if (rc == OK)
+		rc = rocks_copy(r, to);
+	if (rc == OK)
+		rocks_copy_release(r);
+	return rc;
+}
+
 static int kv_rocks_copy(struct kv *kv, const char *to)
 {
 	struct rocks *r = kv_rocks_enter(kv_rocks_of(kv));
 	char path[PATH_MAX];
 
 	(void)snprintf(path, sizeof(path), "%s/state", to);
-	return written(kv_rocks_of(kv), r, rocks_checkpoint(r, path));
+	int rc = rocks_checkpoint(r, path);
+	struct rocks_inventory files;
+
+	if (rc < 0 && rocks_inventory_take(kv, &files) == OK && files.missing_count > 0)
+		rc = copy_remaining_files(r, path);
+	return written(kv_rocks_of(kv), r, rc);
 }
 
 /* ---- another takes its place ---- */

@@ -134,7 +134,7 @@ int rocks_copy(struct rocks *r, const char *to)
 	return rc;
 }
 
-void rocks_copy_undo(struct rocks *r, const char *to)
+void rocks_copy_release(struct rocks *r)
 {
 	char *err = NULL;
 
@@ -144,6 +144,11 @@ void rocks_copy_undo(struct rocks *r, const char *to)
 	rocksdb_enable_file_deletions(r->db, 0, &err);
 #endif
 	(void)rocks_err(err, NULL);
+}
+
+void rocks_copy_undo(struct rocks *r, const char *to)
+{
+	rocks_copy_release(r);
 	rocks_dir_remove(to);
 }
 

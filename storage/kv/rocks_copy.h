@@ -9,7 +9,9 @@
 
 /* What is in `to` is removed first. OK, ERR_NO_SPACE, ERR_IO: again later. */
 int rocks_copy(struct rocks *r, const char *to);
-/* Removes the copy, and lets `r` delete its obsolete files again. */
+/* Lets `r` delete its obsolete files again, which rocks_copy() has stopped. */
+void rocks_copy_release(struct rocks *r);
+/* Does that, and removes the copy. */
 void rocks_copy_undo(struct rocks *r, const char *to);
 /* Before `dir` is opened: what a crash during file_exchange() has left is put in order, and what
  * stood beside it is no more. OK, ERR_NO_SPACE, ERR_IO: it must not be opened. */

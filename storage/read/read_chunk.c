@@ -3,11 +3,12 @@
  * so it never stops the replica. */
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
-#include "storage/kv/bulk.h"
 #include "storage/read/reader_kinds.h"
+#include "storage/state/store_body.h"
 
 #include <glib.h>
 #include <string.h>
+#include <xxhash.h>
 
 struct chunk_reader {
 	struct reader r; /* first */
@@ -37,6 +38,19 @@ static int read_stored_chunk(struct chunk_reader *c, guid body, uint32_t n)
 					 &c->chunk);
 	return store_body(c->r.store, c->r.partition, body, at,
 			  (size_t)MIN(a->size - at, MESSAGE_CHUNK_BYTES), &c->chunk);
+}
+
+static bool contradicts_request(const struct chunk_reader *c, guid body)
+{
+	uint32_t n = c->request->n;
+	bool is_shape = n >= c->answer.body_chunks;
+	uint64_t sum;
+
+	if (c->answer.readable)
+		return XXH3_64bits(c->chunk.at, c->chunk.bytes) != c->request->sum;
+	return store_chunk_sum(c->r.store, c->r.partition, body, is_shape,
+			       is_shape ? n - c->answer.body_chunks : n, &sum) &&
+	       sum != c->request->sum;
 }
 
 static int chunk_next(struct reader *reader, Tm__ReadFrame *frame)
@@ -72,7 +86,7 @@ static int chunk_next(struct reader *reader, Tm__ReadFrame *frame)
 	frame->chunk = a;
 	if (a->readable && !request->compare)
 		a->bytes = (ProtobufCBinaryData){ c->chunk.bytes, (uint8_t *)c->chunk.at };
-	else if (a->readable && bulk_sum(buf_span(&c->chunk)) != request->sum)
+	else if (request->compare && contradicts_request(c, body))
 		frame->outcome = TM__OUTCOME__CHANGED;
 	return 0;
 }

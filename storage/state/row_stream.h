@@ -32,7 +32,7 @@ struct row_stream {
 	struct pgen p;
 };
 
-/* Works like row_pieces_next(). */
+/* Works like row_pieces_next(). For tests. */
 int row_stream_next(const struct row_stream *s, struct row_place *at, uint8_t *out, size_t *ret);
 /* Works like row_stream_next(), but an unreadable chunk gets its value from `substitute`. Without a
  * function, it is streamed as lost. */

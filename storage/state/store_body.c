@@ -8,6 +8,7 @@
 #include "storage/base/mem.h"
 #include "storage/base/workpool.h"
 #include "storage/cold/cold_cursor.h"
+#include "storage/kv/kv_bulk.h"
 #include "storage/state/store_cold.h"
 #include "storage/state/store_private.h"
 
@@ -160,6 +161,20 @@ int store_read_cold(struct store *s, const struct chunk_slice *c, struct buf *ou
 	}
 	arena_free(&a);
 	return rc;
+}
+
+bool store_chunk_sum(struct store *s, partition_id p, guid g, bool shape, uint32_t n, uint64_t *ret)
+{
+	struct bulk_place place;
+	struct key k;
+
+	if (!kv_has_bulk(s->state) ||
+	    kv_bulk_place(s->state, NULL, key_body(&k, store_pgen(s, p), g, shape, n), &place) !=
+		    OK ||
+	    bulk_place_is_lost(&place))
+		return false;
+	*ret = place.sum;
+	return true;
 }
 
 int store_body_is_cold(struct store *s, partition_id p, guid g)

@@ -31,6 +31,10 @@ int store_body_local(struct store *s, partition_id p, guid g, uint64_t offset, s
  * ERR_WOULD_WAIT. */
 int store_body_try(struct store *view, partition_id p, guid g, uint64_t offset, size_t length,
 		   struct buf *out);
+/* Returns the checksum (XXH3) that a chunk had when it was put into bulk/, even if it is
+ * unreadable now. Returns false if there is none. */
+bool store_chunk_sum(struct store *s, partition_id p, guid g, bool shape, uint32_t n,
+		     uint64_t *ret);
 /* Returns 1 if the body has a location in an object store, 0 if not, or an error. */
 int store_body_is_cold(struct store *s, partition_id p, guid g);
 /* Appends the preview that was stored when the body was packed. ERR_NOT_FOUND: it is not cold. */

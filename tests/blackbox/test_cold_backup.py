@@ -75,13 +75,40 @@ def mails_at(port):
 
 def test_undelete_of_a_packed_message(place):
     said, _ = place.ops("backup", "--keep", 28, code=2)
-    assert "readable for only 27 days" in said and not os.path.exists(place.vault)
+    assert "readable for only 27 days" in said
+    assert len(place.ops("restore", "--list")[1].splitlines()) == 1
     assert "warning: all backups are kept" in place.ops("backup")[0]
     with place.client() as c:
         before = mails(c)
         expunge(c, "1")
         assert place.ops("undelete", "joe")[1]["added"] == 1
         assert mails(c) == before
+
+
+def test_a_body_whose_pack_is_lost_is_healed(mock):
+    place = Place(extra="partitions: 1\n")
+    try:
+        with place.client() as c:
+            add_mail(c, "first")
+            before = mails(c)
+        place.ops("backup")
+        assert place.server.stop() == 0
+        place.server.extra = options_for(mock)
+        place.server.write_config()
+        place.server.start()
+        wait_packed(place.server.admin, 1)
+        place.ops("backup")
+        mock.objects.clear()
+        mock.fail("denied", ["PUT"])
+        said, result = place.ops("restore", "joe", "--into")
+        assert (result["healed"], result["added"]) == (1, 0) and "already present" not in said
+        assert mails_at(place.server.ports["imap"]) == before
+        wait_until(lambda: not any(value for name, value in place.server.admin.metrics().items()
+                                   if name.startswith("tidemark_cold_bytes{") and '"live"' in name))
+        assert place.server.stop() == 0
+        ops("check", "--data", place.server.data)
+    finally:
+        place.server.remove()
 
 
 @pytest.mark.slow

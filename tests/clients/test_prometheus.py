@@ -139,6 +139,8 @@ CASES = {
     "VersionsDiffer": (builds("x", "y", "y"), builds("y", "y", "y")),
     "BackupOld": ({"tidemark_backup_time_seconds" + A: "%dx600" % (5 * HOUR)},
                   {"tidemark_backup_time_seconds" + A: "%dx600" % (8 * HOUR)}),
+    "BackupIncomplete": ({"tidemark_backup_incomplete" + A: "1x600"},
+                         {"tidemark_backup_incomplete" + A: "0x600"}),
     "ErasureOverdue": ({"tidemark_erasure_pending_seconds" + A: "86400+60x600",
                         "tidemark_erasure_deadline_seconds" + A: "86400x600"},
                        {"tidemark_erasure_pending_seconds" + A: "86400+60x600",

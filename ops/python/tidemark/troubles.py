@@ -267,6 +267,10 @@ def soon_of(node: int, f: Figures, commands: Commands) -> Iterator[Trouble]:
     yield from scrub_of(name, f)
     yield from aside_of(name, f)
     yield from cold_of(name, f)
+    if value(f, "tidemark_backup_incomplete", 0):
+        yield Trouble(name + ": the last backup is incomplete",
+                      "Some mail cannot be restored from the newest backup.",
+                      "run `tidemark scrub --now`, and then make another backup", soon=True)
     yield from backup_of(name, value(f, "tidemark_backup_time_seconds", -1), commands)
 
 

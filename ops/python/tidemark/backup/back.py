@@ -12,11 +12,11 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 
+from tidemark.backup.words import counted
 from tidemark.migrate.bring import lower
 from tidemark.migrate.imap_store import ImapMailbox, flags_of, text_of
 from tidemark.migrate.mail import Entry, Message, Result, timestamp
 from tidemark.migrate.putting import batches
-from tidemark.migrate.reading import describe_faults
 from tidemark.migrate.tidemark import MARK, Target, Tidemark, flags_text, wire_name
 from tidemark.account_names import name_key
 from tidemark.imap import Refused, Value, fetched, parse, quote, set_text
@@ -151,6 +151,8 @@ class Back:
         self.then, self.now, self.result, self.progress = then, now, result, progress
         self.may_grant = may_grant
         self.texts: dict[str, bytes] = {}  # of what was put back: see read_texts()
+        self.present: dict[str, list[Known]] = {}  # by folder, the backup's messages that are there
+        self.twins: set[tuple[str, int]] = set()   # the folders and UIDs of those that got no copy
         self.there, self.here = then.mailboxes(), now.mailboxes()
 
     def make(self, source: Target, name: str) -> None:
@@ -201,6 +203,9 @@ class Back:
         self.result.folders += 1
         then = self.then.open(name)
         old = known(then)
+        if messages and into != name and name in self.here:
+            emailids = {m.emailid for m in old}
+            self.present[name] = [m for m in known(self.now.open(name)) if m.emailid in emailids]
         if into not in self.here and (not messages or (not old and into != name)):
             return
         self.make(self.there[name], into)
@@ -208,10 +213,12 @@ class Back:
         twins = same(then, now, old, known(now))
         there = {a.uid for a, _ in twins}
         self.result.messages += len(old)
+        self.twins.update((into, m.uid) for _, m in twins)
         self.progress(len(twins))
         if flags:
             self.flags(into, twins)
         if messages:
+            self.present[into] = [m for _, m in twins]
             self.messages(then, [m for m in old if m.uid not in there], into)
 
     def flags(self, name: str, twins: list[tuple[Known, Known]]) -> None:
@@ -254,7 +261,10 @@ class Back:
             self.progress(len(batch))
         faults = {uid: box.faults[uid] for uid in uids if uid in box.faults}
         if faults:
-            self.result.problems.append("%s: %s" % (into, describe_faults(faults)))
+            self.result.problems.append(
+                "%s: cannot read %s in the backup (folder %s, UID %s): %s" % (
+                    into, counted(len(faults), "message", "messages"), box.folder.name,
+                    set_text(list(faults)), faults[min(faults)]))
 
     def put(self, into: str, batch: list[Message], heads: dict[int, bytes]) -> None:
         """One that is refused keeps none of the others away."""

@@ -7,22 +7,35 @@ import sys
 import time
 
 from tidemark.backup import checksums, cold_stores
+from tidemark.backup.audit import is_audited, lack_text, missing_lines
 from tidemark.backup.commands import admin_options, main
 from tidemark.backup.pace import Pace, done_by
-from tidemark.backup.taking import take
+from tidemark.backup.taking import Taken, take
 from tidemark.backup.vault import Content, Share, Vault
 from tidemark.backup.words import PLACE, counted, retention_of, size_text, time_text
 from tidemark.migrate.admin import Admin
-from tidemark.messages import Trouble, complain, say
+from tidemark.messages import Trouble, command_of, complain, say
 from tidemark.progress import Progress
 
 AFFECTED_TOLD = 3
 NICE = 10  # people come first, also where no timer has begun it
 
 
+def report_losses(t: Taken, keep: float) -> None:
+    if t.audit.damaged:
+        complain("damaged or missing on the server: " + ", ".join(t.audit.damaged))
+    for line in missing_lines(t.audit.missing):
+        complain("not in this backup: " + line)
+    if t.audit.missing or not t.audit.is_whole:
+        complain("this backup is incomplete: it lacks %s" % lack_text(t.audit.missing))
+    if keep and not t.expiry.removed:
+        say("no old backups are deleted")
+    say("run `%s --now`, which repairs the damage or prints how to heal it, and then make another "
+        "backup" % command_of("scrub"))
+
+
 def save(vault: Vault, admin: Admin, keep: float) -> int:
     began = time.monotonic()
-    cold_stores.check_retention(cold_stores.stores_of_server(admin), keep)
     os.nice(NICE)
     t = take(vault, admin, keep, Pace(lambda: done_by(admin)).rest)
     total = sum(content.size for content in t.run.files.values())
@@ -37,19 +50,26 @@ def save(vault: Vault, admin: Admin, keep: float) -> int:
     if t.near:
         say("warning: the backup directory %s is on the same disk as the mail; keep a copy "
             "elsewhere in case this disk fails" % vault.path)
-    if t.damaged:
-        complain("this backup contains damaged data, because these files are damaged on the "
-                 "server: %s. No old backups are deleted. Run `tidemark scrub --now`, and then "
-                 "make another backup" % ", ".join(t.damaged))
-    print(json.dumps({"time": t.run.time, "bytes": total, "new": t.new, "removed": t.removed,
-                      "share": t.share.name, "damaged": t.damaged}))
-    return 1 if t.damaged else 0
+    for at in t.expiry.spared:
+        say("keeping the expired backup of %s, because later backups lack some of its mail"
+            % time_text(at))
+    if not t.audit.is_complete():
+        report_losses(t, keep)
+    print(json.dumps({"time": t.run.time, "bytes": total, "new": t.new,
+                      "removed": t.expiry.removed, "share": t.share.name,
+                      "damaged": t.audit.damaged, "complete": t.audit.is_complete(),
+                      "missing": t.audit.missing}), flush=True)
+    if not t.audit.is_complete():
+        return 1
+    cold_stores.check_retention(cold_stores.stores_of_server(admin), keep)
+    return 0
 
 
 def check(vault: Vault) -> int:
     """Reads everything back."""
     vault.open()
     progress, problems, count, size = Progress("checking backups", 0, size_text), [], 0, 0
+    details: list[str] = []
     for share in vault.shares():
         with share.locked(False):
             users: dict[str, dict[int, Content]] = {}
@@ -61,20 +81,27 @@ def check(vault: Vault) -> int:
                 except Trouble as e:
                     problems.append(str(e))
             size += sum(max(c.size for c in runs.values()) for runs in users.values())
-            found = changed_files(share, users, progress)
-            found = {**copied_damage(share, users, progress), **found}
+            changed = changed_files(share, users, progress)
+            copied, incomplete = verify_runs(share, users, progress)
+            found = {**copied, **changed}
             for file, problem in sorted(found.items()):
                 share.distrust(next(iter(users[file].values())))
                 problems.append("%s; %s" % (problem, needed_by(sorted(users[file]))))
+            explained = {at for file in found for at in users[file]}
+            for text, times in incomplete.items():
+                (details if explained.issuperset(times) else problems).append(
+                    "%s %s" % (backups_text(times), text))
     progress.end()
-    for problem in problems:
+    if not count:
+        problems.append("there is no backup in %s yet" % vault.path)
+    for problem in problems + details:
         complain(problem)
-    if problems:
-        say("the next backup copies the damaged files again if the server has intact copies; run "
-            "--check again after that backup")
-    else:
+    if not problems:
         say("%s complete and undamaged (%s checked)"
             % (counted(count, "backup is", "backups are"), size_text(size)))
+    elif count:
+        say("the next backup copies the damaged files again if the server has intact copies; run "
+            "--check again after that backup")
     if has_cold_mail(vault):
         say("the backups do not contain the message bodies that are in the object store; verify "
             "those with `tidemark cold check`")
@@ -87,11 +114,15 @@ def has_cold_mail(vault: Vault) -> bool:
                if (run := share.newest()) is not None)
 
 
-def needed_by(times: list[int]) -> str:
+def backups_text(times: list[int]) -> str:
     more = len(times) - AFFECTED_TOLD
-    return "this file is needed by the backup%s of %s%s" % (
+    return "the backup%s of %s%s" % (
         "s" * (len(times) > 1), ", ".join(time_text(at) for at in times[:AFFECTED_TOLD]),
         " and %d more" % more if more > 0 else "")
+
+
+def needed_by(times: list[int]) -> str:
+    return "this file is needed by " + backups_text(times)
 
 
 def changed_files(share: Share, users: dict[str, dict[int, Content]],
@@ -110,23 +141,43 @@ def changed_files(share: Share, users: dict[str, dict[int, Content]],
     return found
 
 
-def copied_damage(share: Share, users: dict[str, dict[int, Content]],
-                  progress: Progress) -> dict[str, str]:
-    """Describes each file that fails the server's checksums. Each byte is verified with the first
-    run that has it."""
-    found, verified = {}, dict.fromkeys(users, 0)
-    for at in sorted({at for runs in users.values() for at in runs}):
+def loss_text(findings: checksums.Findings) -> str:
+    """Describes what a backup lacks, or returns an empty string."""
+    if not findings.is_audited:
+        return "cannot be verified against the rows, because the message store cannot be opened"
+    lost = missing_lines(findings.missing) + ["the file " + name for name in findings.absent]
+    return "cannot restore all mail; missing: " + "; ".join(lost) if lost else ""
+
+
+def verify_runs(share: Share, users: dict[str, dict[int, Content]],
+                progress: Progress) -> tuple[dict[str, str], dict[str, list[int]]]:
+    """Describes each file that fails the server's checksums, and lists the incomplete runs by what
+    they lack. Each byte is verified with the first run that has it, and each message of the newest
+    run is read."""
+    damaged, verified = {}, dict.fromkeys(users, 0)
+    incomplete: dict[str, list[int]] = {}
+    times = sorted({at for runs in users.values() for at in runs})
+    overlap: dict[str, int] = {}
+    for at in times:
         files = share.run(at).files
-        offsets = {name: verified[c.file] for name, c in files.items()
-                   if verified[c.file] < c.size and c.file not in found}
-        for name, verdict in checksums.verify(share, files, offsets, progress.add).items():
+        if not is_audited(share, share.run(at)):
+            verified.update({files[name].file: min(offset, verified[files[name].file])
+                             for name, offset in overlap.items() if name in files})
+        offsets = {name: verified[c.file] for name, c in files.items() if verified[c.file] < c.size}
+        if at == times[-1]:
+            progress.total += sum(content.size for content in files.values())
+        findings = checksums.verify(share, files, offsets, progress.add, at == times[-1])
+        for name, verdict in findings.files.items():
             content = files[name]
             if verdict == checksums.INTACT:
                 verified[content.file] = content.size
             elif verdict == checksums.DAMAGED:
-                found[content.file] = "%s is damaged, because %s was damaged on the server" % (
+                damaged[content.file] = "%s is damaged, because %s was damaged on the server" % (
                     share.file_path(content.file), name)
-    return found
+        if text := loss_text(findings):
+            incomplete.setdefault(text, []).append(at)
+        overlap = checksums.overlap_of(files)
+    return damaged, incomplete
 
 
 def run() -> int:

@@ -69,14 +69,16 @@ def stores_of_server(admin: Admin, cluster: str = "") -> ColdStores:
 
 
 def check_retention(cold: ColdStores, keep_seconds: float) -> None:
-    """Refuses to keep backups for longer than they are readable. 0 keeps all backups."""
+    """Complains, after the backup, if backups are kept for longer than they are readable. 0 keeps
+    all backups."""
     days = cold.guaranteed_days()
     if days is None:
         return
     limit = ("old messages in a backup stay readable for only %s (cold.keep minus %d days)"
              % (counted(days, "day", "days"), MARGIN_DAYS))
     if keep_seconds > days * DAY_SECONDS:
-        raise Usage("--keep is too long, because %s; shorten it, or raise cold.keep" % limit)
+        raise Usage("the backup was made, but --keep is too long, because %s; shorten it, or raise "
+                    "cold.keep" % limit)
     if not keep_seconds:
         say("warning: all backups are kept, but %s; pass --keep, or set cold.keep to forever"
             % limit)

@@ -17,12 +17,15 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 
-from tidemark.backup import cold_stores
+from tidemark.admin import Json
+from tidemark.backup import checksums, cold_stores
+from tidemark.backup.audit import lack_text, missing_lines
 from tidemark.backup.choose import newest_before
-from tidemark.backup.unpack import Wanted, configured, die_with_parent, offline, unpack, unpacked
+from tidemark.backup.unpack import (UNCHANGED, Wanted, configured, die_with_parent, offline, unpack,
+                                    unpacked)
 from tidemark.backup.vault import Damaged, Run, Share, Vaults, sync_directory
 from tidemark.backup.words import size_text, time_text
-from tidemark.messages import Trouble, say
+from tidemark.messages import Trouble, command_of, say
 from tidemark.progress import Progress
 
 USER = "tidemark"  # the server's, where it is installed
@@ -147,20 +150,20 @@ class Merging:
             try:
                 if self.reached:
                     self.add(part)
-                else:
-                    self.begin(part)
+                else:  # the last candidate has to serve even if its tables are damaged
+                    self.begin(part, UNCHANGED if part is parts[-1] else (".bulk",))
             except Damaged as e:
                 say("%s; skipping the backup of node %d" % (e, part.run.node))
                 self.damaged.append(part)
         if not self.reached:
             raise Trouble("cannot restore: the backups of all nodes are damaged")
 
-    def begin(self, part: Part) -> None:
+    def begin(self, part: Part, salvages: tuple[str, ...]) -> None:
         shutil.rmtree(self.work)  # what a damaged one has left
         os.mkdir(self.work)
         with part.share.locked(False):
-            self.reached.append(unpack(Wanted(part.share, part.run, self.moment), self.work, False,
-                                       self.program, self.progress.add))
+            wanted = Wanted(part.share, part.run, self.moment, salvages=salvages)
+            self.reached.append(unpack(wanted, self.work, False, self.program, self.progress.add))
 
     def add(self, part: Part) -> None:
         """Its files are copied, or linked, and then read."""
@@ -218,6 +221,19 @@ def finish(program: str, work: str, parts: list[Part]) -> None:
         part.share.raise_floor(max(floor, int(time.time())) + 2 * MARGIN)
 
 
+def read_back(program: str, work: str) -> tuple[list[Json], list[str]]:
+    """Reads each restored message, and returns the unreadable ones and the problems."""
+    with Progress("verifying", size_of(work), size_text) as progress:
+        findings = checksums.read_all(program, work, progress.add)
+    problems = ["not restored: " + line for line in missing_lines(findings.missing)]
+    problems += ["the backup lacks the file " + name for name in findings.absent]
+    problems += ["%s is damaged; run `%s --now` after the start" % (name, command_of("scrub"))
+                 for name, verdict in findings.files.items() if verdict == checksums.DAMAGED]
+    if not findings.is_audited:
+        problems.append("the restored messages could not be read back")
+    return findings.missing, problems
+
+
 def explain_cold_mail(path: str, run: Run) -> None:
     cold = cold_stores.stores_of_directory(path)
     if cold.stores:
@@ -242,10 +258,11 @@ def restore_all(vaults: Vaults, moment: float, path: str, program: str, incomple
             merging = Merging(program, moment, work, progress)
             merging.all(parts)
         finish(program, work, parts)
+        missing, unreadable = read_back(program, work)
         owner, size = owner_of(), size_of(work)
         give(work, owner)
         os.chown(path, *owner)
-    reached, problems = merging.reached, merging.problems(parts)
+    reached, problems = merging.reached, merging.problems(parts) + unreadable
     say("%s now contains the data as of %s%s. Its size is %s. You can start a server with this "
         "data directory"
         % (path, time_text(max(reached)),
@@ -254,6 +271,9 @@ def restore_all(vaults: Vaults, moment: float, path: str, program: str, incomple
     explain_cold_mail(path, parts[-1].run)
     for problem in problems:
         say(problem)
+    if missing:
+        say("the restore lacks %s. If another backup has them, start the server and run `%s "
+            "ACCOUNT --heal`" % (lack_text(missing), command_of("restore")))
     print(json.dumps({"time": max(reached), "data": path, "bytes": size, "nodes": len(parts),
-                      "problems": problems}))
+                      "problems": problems, "missing": missing}))
     return 1 if problems else 0

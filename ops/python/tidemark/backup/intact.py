@@ -7,6 +7,7 @@ from __future__ import annotations
 from contextlib import closing, suppress
 
 from tidemark.admin import AdminError, Json
+from tidemark.backup.audit import audit_of
 from tidemark.backup.identity import find_identity, identity_of
 from tidemark.backup.unpack import Wanted, past
 from tidemark.backup.vault import Share, Vault
@@ -19,13 +20,16 @@ from tidemark.migrate.tidemark import Tidemark, wire_name
 OPENED_MAX = 12
 
 
-def candidates(vault: Vault) -> list[tuple[int, Share]]:
-    """Returns the newest backups, and older ones at doubling distances, down to the oldest."""
+def candidates(vault: Vault, affected: list[Json]) -> list[tuple[int, Share]]:
+    """Returns the newest backups, and older ones at doubling distances, down to the oldest. It
+    skips those whose audits list all affected messages as missing."""
     try:
         vault.open()
     except Trouble:
         return []
-    runs = sorted(((at, share) for share in vault.shares() for at in share.whole_times()),
+    bodies = {(item["partition"], item.get("id", "")) for item in affected}
+    runs = sorted(((at, share) for share in vault.shares() for at in share.whole_times()
+                   if (audit := audit_of(share, at)) is None or bodies - audit.bodies()),
                   key=lambda run: -run[0])
     chosen = {min(2 ** i - 1, len(runs) - 1) for i in range(OPENED_MAX - 1)} | {2, len(runs) - 1}
     return [run for i, run in enumerate(runs) if i in chosen]
@@ -70,7 +74,7 @@ def find_backups(program: str, vault: Vault, admin: Admin, affected: list[Json])
     mailbox that holds the item in that backup."""
     for item in affected:
         item["backup"] = None
-    for at, share in candidates(vault) if affected else []:
+    for at, share in candidates(vault, affected) if affected else []:
         wanted: dict[str, list[Json]] = {}
         for item in affected:
             if item["backup"] is None and "account" in item:

@@ -42,14 +42,18 @@ class Copy:
     after: str        # the run at which its file of changes begins
     state: State
 
-    def taken(self, name: str, oldest: int) -> None:
-        """It is safe under this name: the next one's changes begin here. `oldest`: of the runs."""
+    def taken(self, name: str, oldest: int, is_complete: bool) -> None:
+        """It is safe under this name: the next one's changes begin here. `oldest`: of the runs.
+        Earlier releases would count an incomplete backup as a good one, so they do not learn of it.
+        """
         try:
-            self.admin.ask("PUT", "/copy", {"taken": name, "oldest": oldest})
+            self.admin.ask("PUT", "/copy", {"taken": name, "oldest": oldest,
+                                            **({} if is_complete else {"complete": False})})
         except AdminError as e:
             if e.status != 400:
                 raise
-            self.admin.ask("PUT", "/copy", {"taken": name})  # a release before
+            if is_complete:
+                self.admin.ask("PUT", "/copy", {"taken": name})  # a release before
 
     def identity(self) -> dict[str, str]:
         """The lines of the file `node`."""
@@ -67,7 +71,8 @@ class Copy:
                 if os.path.basename(folder) == "bulk":
                     if name not in bulk:
                         continue
-                    found.size, made = bulk[name]
+                    size, made = bulk[name]
+                    found.size = min(size, st.st_size)  # the audit finds what a truncation took
                     if made:
                         found.stamp, found.grows = [st.st_ino, made], True
                 yield found
@@ -97,7 +102,8 @@ def wait_for_copy(admin: Admin) -> dict[str, object]:
         time.sleep(LOOK_SECONDS)
     if facts["state"] != "ready":
         raise Trouble("the server could not create a snapshot of its data directory: %s" % (
-            "its disk is full" if facts["error"] == "no-space" else facts["error"]))
+            "its disk is full, or its message store is damaged" if facts["error"] == "no-space"
+            else facts["error"]))
     return dict(facts)
 
 

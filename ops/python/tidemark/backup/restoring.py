@@ -7,14 +7,17 @@ import os
 import sys
 import time
 from collections.abc import Iterable
-from contextlib import suppress
+from contextlib import closing, suppress
 
 from tidemark.backup.anew import Passwords, make, passwords_in
-from tidemark.backup.back import MADE, Back
+from tidemark.backup.audit import audit_of, lack_text
+from tidemark.backup.back import MADE, Back, Known, known as known_in_box
 from tidemark.backup.choose import near, newest_before
 from tidemark.backup.commands import main, server_options, tell, words_of
 from tidemark.backup.everything import restore_all
+from tidemark.backup.healing import Healing, find_unreadable
 from tidemark.backup.identity import Identity, identity_of, name_in_backup
+from tidemark.backup.session import Server, Session
 from tidemark.backup.taking import catch_up
 from tidemark.backup.unpack import Wanted, past
 from tidemark.backup.vault import Share, Vaults
@@ -31,8 +34,9 @@ from tidemark.progress import Progress
 class Restoring:
     def __init__(self, options: argparse.Namespace, moment: float) -> None:
         self.options, self.moment = options, moment
-        self.vaults, self.here = Vaults(options.source), Here(options)
+        self.vaults, self.here = Vaults(options.source), Server(options)
         self.results: list[Result] = []
+        self.healed = 0  # messages
         self.near = ""
         self.gone: set[str] = set()  # accounts that are made again
         self.identities: dict[str, Identity] = {}  # of the renamed accounts
@@ -51,7 +55,30 @@ class Restoring:
             found += [n for n in some if n not in found]
         return found
 
-    def account(self, then: Tidemark, now: Tidemark, name: str, at: int) -> Result:
+    def heal(self, now: Session, folders: dict[str, list[Known]],
+             result: Result) -> set[tuple[str, int]]:
+        """Heals those of the messages that are unreadable, and returns their folders and UIDs."""
+        unreadable = find_unreadable(now, folders)
+        found = {copy for lost in unreadable.values() for copy in lost.copies}
+        healing = Healing(self.options.program, self.vaults, self.here, result.account)
+        healing.heal(unreadable, self.moment)
+        self.healed += len(healing.healed)
+        result.problems += healing.problems()
+        return found
+
+    def heal_only(self) -> int:
+        self.vaults.open()
+        for name in dict.fromkeys(self.options.names):
+            with closing(self.here.account(name)) as now:
+                names = self.folders([*now.mailboxes(), *now.closed], int(time.time()))
+                folders = {folder: known_in_box(now.open(folder)) for folder in names}
+                self.results.append(Result(name, len(folders)))
+                if not self.heal(now, folders, self.results[-1]):
+                    say("%s: %s read; none needs healing" % (name, counted(
+                        sum(map(len, folders.values())), "message was", "messages were")))
+        return tell(self.results, {"healed": self.healed})
+
+    def account(self, then: Tidemark, now: Session, name: str, at: int) -> Result:
         result = Result(name)
         progress = Progress(name + ": restoring messages", 0, number_text)
         back = Back(then, now, result, progress.add)
@@ -71,11 +98,11 @@ class Restoring:
                 % (name, counted(result.changed, "message", "messages"), time_text(at)))
         if only_flags:
             return result
+        present = len(back.twins - self.heal(now, back.present, result))
         say("%s: restored %s as of %s%s%s" % (
             name, counted(result.added, "message", "messages"), time_text(at),
             " into " + beside[:-1] if beside else "",
-            "; %s already present" % counted(result.messages - result.added, "was", "were")
-            if result.messages > result.added else ""))
+            "; %s already present" % counted(present, "was", "were") if present else ""))
         return result
 
     def look(self, data: str) -> None:
@@ -153,7 +180,7 @@ class Restoring:
             raise Trouble("there was no account %s at %s; accounts at that time include: %s. If "
                           "the account was deleted, specify an earlier time with --at"
                           % (wanted[0], time_text(runs[0][0]), self.near))
-        return tell(self.results)
+        return tell(self.results, {"healed": self.healed})
 
 
 def list_runs(vaults: Vaults) -> int:
@@ -163,7 +190,11 @@ def list_runs(vaults: Vaults) -> int:
         raise Trouble("there is no backup in %s yet" % vaults.path)
     for share in shares:
         for at in share.times():
-            print(time_text(at) + ("  " + share.name if len(shares) > 1 else ""))
+            print(time_text(at) + ("  " + share.name if len(shares) > 1 else ""), flush=True)
+            if (audit := audit_of(share, at)) is not None and not audit.is_complete():
+                say("the backup of %s is %s" % (time_text(at), (
+                    "incomplete: it lacks " + lack_text(audit.missing)
+                    if audit.missing else "damaged")))
     return 0
 
 
@@ -177,11 +208,14 @@ def options_of() -> argparse.Namespace:
     p.add_argument("--folder", action="append")
     p.add_argument("--into", action="store_true")
     p.add_argument("--flags", action="store_true")
+    p.add_argument("--heal", action="store_true")
     p.add_argument("names", nargs="*")
     options = p.parse_args(words_of(sys.argv[1:]))
     if bool(options.to) == bool(options.names) and not options.list:
         raise Usage("specify either the accounts to restore, or --to with a new data directory for "
                     "a full restore")
+    if options.heal and (options.to or options.into or options.flags):
+        raise Usage("--heal changes nothing else, so it excludes --to, --into and --flags")
     options.source = options.source or [PLACE]
     return options
 
@@ -197,7 +231,8 @@ def run() -> int:
     if options.to:
         return restore_all(Vaults(options.source), moment, options.to, options.program,
                            options.incomplete)
-    return Restoring(options, moment).run()
+    restoring = Restoring(options, moment)
+    return restoring.heal_only() if options.heal else restoring.run()
 
 
 sys.exit(main(run, "run the same command again to continue"))

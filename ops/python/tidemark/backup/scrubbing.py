@@ -8,13 +8,13 @@ import time
 
 from tidemark import cold
 from tidemark.admin import Json, Refused
+from tidemark.backup.audit import place_text
 from tidemark.backup.commands import admin_options, main
 from tidemark.backup.intact import find_backups
 from tidemark.backup.vault import Vault
 from tidemark.backup.words import PLACE, counted, size_text, time_text
 from tidemark.messages import Trouble, command_of, print_json, say
 from tidemark.migrate.admin import Admin
-from tidemark.terminal import clean
 
 POLL_SECONDS = 0.2
 PROGRESS_SECONDS = 10
@@ -87,37 +87,48 @@ def show_damage(n: Json) -> None:
             n["node"], counted(n["stopped"], "partition is", "partitions are")))
 
 
-def affected_text(a: Json) -> str:
-    if "account" not in a:
-        return "accounts in partition %d" % a["partition"]
-    if "mailbox" not in a:
-        return "%s: the whole account" % clean(a["account"])
-    return "%s: folder %s%s" % (clean(a["account"]), clean(a["mailbox"]),
-                                ", UID %d" % a["uid"] if "uid" in a else "")
+def restore_command(a: Json, options: argparse.Namespace) -> str:
+    """Returns the command that heals a message, or else restores its folder or its account."""
+    at = ["--at", time_text(a["backup"])] if a["backup"] else []
+    if "id" in a:
+        words = [a["account"], "--folder", a["mailbox"], *at, "--heal"]
+    else:
+        folder = ["--folder", a["backup_mailbox"]] if "backup_mailbox" in a else []
+        words = [a["account"], *folder, *at]
+    for option, value, usual in (("--from", options.source, PLACE),
+                                 ("--admin", options.admin, admin_options().get_default("admin")),
+                                 ("--token", options.token, "")):
+        words += [option, value] if value != usual else []
+    return "%s %s" % (command_of("restore"), shlex.join(words))
 
 
 def show_affected(n: Json, options: argparse.Namespace, is_cluster: bool) -> None:
-    """Names what is unreadable, and the commands that restore it."""
-    commands: dict[str, None] = {}
+    """Names what is unreadable, and the commands that heal or restore it."""
     for a in n["affected"][:MESSAGES_SHOWN]:
-        say("unreadable on node %d: %s; %s" % (
-            n["node"], affected_text(a),
+        say("unreadable on node %d: %s%s; %s" % (
+            n["node"], place_text(a), ", UID %d" % a["uid"] if "uid" in a else "",
             "intact in the backup of " + time_text(a["backup"]) if a["backup"] else
             "no backup in %s is known to have it" % options.source))
-        if a["backup"] and "account" in a:
-            folder = ["--folder", a["backup_mailbox"]] if "backup_mailbox" in a else []
-            source = ["--from", options.source] if options.source != PLACE else []
-            commands[shlex.join([a["account"], *folder, "--at", time_text(a["backup"]),
-                                 *source])] = None
     if n["affected_count"] > MESSAGES_SHOWN:
         say("... and %d more" % (n["affected_count"] - MESSAGES_SHOWN))
-    if commands and is_cluster:
-        say("other replicas may still serve these messages; restore only those that clients "
-            "cannot read")
-    for words in commands:
-        say("to restore: %s %s" % (command_of("restore"), words))
-    if commands:
+    commands = {restore_command(a, options): "id" in a for a in n["affected"]
+                if "id" in a or (a["backup"] and "account" in a)}
+    for command in commands:
+        say("to restore: " + command)
+    if not all(commands.values()):
+        if is_cluster:
+            say("other replicas may still serve these messages; restore only those that clients "
+                "cannot read")
         say("then move the restored messages to their folders, and expunge the unreadable ones")
+
+
+def verdict_text(n: Json) -> str:
+    if n["damage"] or n["affected_count"]:
+        return "DAMAGE REMAINS"
+    if n.get("complete", True):
+        return "no known damage"
+    return "damage unknown: " + ("the last pass could not account for all data" if n["finished"]
+                                 else "not verified yet")
 
 
 def scrub_packs(admin: Admin, now: bool, node: int | None) -> Json | None:
@@ -157,7 +168,7 @@ def run() -> int:
     report = (scrub_now if options.now else fetch_report)(admin, options.node)
     for n in report["nodes"]:
         say("node %d: %s; %s%s" % (
-            n["node"], progress_text(n), "DAMAGE REMAINS" if n["damage"] else "no known damage",
+            n["node"], progress_text(n), verdict_text(n),
             "; %s since its start" % counted(n["repaired"], "repair", "repairs")
             if n["repaired"] else ""))
         show_damage(n)
@@ -166,7 +177,8 @@ def run() -> int:
     for node in report["silent"]:
         say("node %d: no answer. It is unreachable, or an upgrade is not finalized; in that case, "
             "run this command on each node" % node)
-    remains = any(n["damage"] or n["stopped"] for n in report["nodes"])
+    remains = any(n["damage"] or n["stopped"] or n["affected_count"]
+                  or (options.now and not n.get("complete", True)) for n in report["nodes"])
     packs = scrub_packs(admin, options.now, options.node)
     if packs is not None:
         report["packs"] = packs

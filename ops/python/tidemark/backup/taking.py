@@ -13,7 +13,9 @@ from dataclasses import dataclass
 from typing import BinaryIO
 
 from tidemark.backup import checksums
+from tidemark.backup.audit import Audit, files_hash, is_audited, save_audit
 from tidemark.backup.node import Copy, File, copy_of
+from tidemark.backup.retention import Expiry, expire
 from tidemark.backup.unpack import remove_left
 from tidemark.backup.vault import NEW, Content, Run, Share, Vault
 from tidemark.backup.words import size_text
@@ -32,6 +34,10 @@ class Taking:
         self.old = newest.files if newest is not None else {}
         self.unverified: dict[str, int] = {}  # by name, the offset up to which it is verified
         self.damaged: list[str] = []          # the names of which there is no intact copy
+        self.findings = checksums.Findings()  # of the files that the run finally has
+        self.doubted = (checksums.overlap_of(self.old)
+                        if newest is not None and is_audited(share, newest)
+                        else dict.fromkeys(self.old, 0))
 
     def open(self, file: File) -> BinaryIO:
         return open(os.path.join(self.copy.path, file.name), "rb")
@@ -47,6 +53,8 @@ class Taking:
                 if not self.share.repair(f, old):
                     return None
             self.unverified[file.name] = 0
+        elif file.name in self.doubted:
+            self.unverified[file.name] = self.doubted[file.name]
         return Content(old.file, old.stamp, list(old.pieces))
 
     def copied(self, file: File) -> Content:
@@ -97,12 +105,13 @@ class Taking:
             progress.add(size)
             self.share.rest()
         with progress:
-            verdicts = checksums.verify(self.share, files, self.unverified, on_read)
+            self.findings = checksums.verify(self.share, files, self.unverified, on_read)
+        verdicts = self.findings.files
         for name, verdict in verdicts.items():
             if verdict == checksums.INTACT:
                 self.share.trust(files[name])
                 del self.unverified[name]
-        return {name: verdicts[name] for name in self.unverified}
+        return {name: verdict for name, verdict in verdicts.items() if verdict != checksums.INTACT}
 
     def replace_damaged(self, listed: list[File], files: dict[str, Content]) -> None:
         """Verifies the new data, and replaces each damaged file for which an intact copy exists."""
@@ -114,10 +123,12 @@ class Taking:
             self.unverified.update(dict.fromkeys(others, 0))
             verdicts = self.verify({**files, **others})
             files.update({name: other for name, other in others.items() if name not in verdicts})
+            if others.keys() & verdicts.keys():  # the findings are of the rejected copies
+                verdicts = self.verify(files)
         for name in verdicts:
             self.share.distrust(files[name])  # so the next run copies and verifies it again
         self.damaged = sorted([name for name in verdicts if verdicts[name] == checksums.DAMAGED]
-                              or verdicts)
+                              + self.findings.absent or verdicts)
 
     def run(self) -> Run:
         who = self.copy.identity()
@@ -158,10 +169,10 @@ class Taken:
     run: Run
     share: Share
     new: int      # bytes
-    removed: int  # old runs
+    expiry: Expiry
     near: bool    # on the disk where the mail is
     trouble: str  # of the server, or nothing
-    damaged: list[str]  # files of which neither the server nor the backup has an intact copy
+    audit: Audit
 
 
 def add(vault: Vault, copy: Copy, keep: float, rest: Callable[[], None]) -> Taken:
@@ -176,17 +187,19 @@ def add(vault: Vault, copy: Copy, keep: float, rest: Callable[[], None]) -> Take
             clean(share)
         time.sleep(min(max(run.time - time.time(), 0), 1))  # it is named by a moment that is over
         share.put_before(run.time)
+        audit = Audit(files_hash(run), taking.damaged, taking.findings.missing,
+                      taking.findings.is_audited)
+        save_audit(share, run.time, audit)
         share.add(run)
         # What is damaged now may be whole in the old ones.
-        removed = (share.remove_before(time.time() - keep)
-                   if keep and not copy.state.trouble and not taking.damaged else 0)
+        may_expire = keep and not copy.state.trouble and audit.names_all_losses()
+        expiry = expire(share, keep) if may_expire else Expiry()
         if taking.damaged:
             with suppress(Trouble):
                 share.sweep()  # deletes the second copies that were damaged too
-        copy.taken(share.name_of(run.time), share.times()[0])
+        copy.taken(share.name_of(run.time), share.times()[0], audit.is_complete())
         near = os.stat(share.path).st_dev == os.stat(copy.path).st_dev
-    return Taken(run, share, int(taking.progress.done), removed, near, copy.state.trouble,
-                 taking.damaged)
+    return Taken(run, share, int(taking.progress.done), expiry, near, copy.state.trouble, audit)
 
 
 def take(vault: Vault, admin: Admin, keep: float,

@@ -19,6 +19,7 @@ from tidemark.backup.recalling import Recalling
 from tidemark.backup.remembered import Remembered
 from tidemark.backup.reviving import Reviving
 from tidemark.backup.searching import Searching
+from tidemark.backup.session import Server
 from tidemark.backup.vault import Share, Vault
 from tidemark.backup.words import PLACE, counted, span_of, time_text
 from tidemark.migrate.admin import page_of
@@ -144,7 +145,7 @@ def run() -> int:
     p.add_argument("names", nargs="+")
     options = p.parse_args(words_of(sys.argv[1:]))
     since = time.time() - span_of(options.since)
-    here = Here(options)
+    here = Server(options)
     backups = Backups(Vault(options.source), here.admin)
     done = [undelete(options, here, backups, name, since) for name in options.names]
     elsewhere = [{"account": u.account, "folder": folder, "messages": len(mails)}

@@ -20,15 +20,15 @@ import tempfile
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from tidemark.backup import cold_stores
+from tidemark.backup.session import Server
 from tidemark.backup.vault import Content, Progress, Run, Share
 from tidemark.backup.words import size_text, time_text
 from tidemark.backup.writing import Writing
 from tidemark.migrate.admin import Admin
-from tidemark.migrate.here import Here
 from tidemark import progress as shown
 from tidemark.messages import Trouble, say
 
@@ -43,23 +43,23 @@ PR_SET_PDEATHSIG = 1
 UNTIL_MAX = 2**32 - 1
 
 
-def write(share: Share, content: Content, path: str, progress: Progress) -> None:
+def write(wanted: Wanted, content: Content, path: str, progress: Progress) -> None:
     with open(path, "wb") as f:
         out = Writing(f.fileno())
-        for data in share.read(content, path.endswith(".bulk")):
+        for data in wanted.share.read(content, path.endswith(wanted.salvages)):
             out.write(data)
             progress(len(data))
 
 
-def place(share: Share, content: Content, path: str, links: bool, progress: Progress) -> None:
+def place(wanted: Wanted, content: Content, path: str, links: bool, progress: Progress) -> None:
     """With `links`, what a server never changes is not copied, if that is possible."""
     os.makedirs(os.path.dirname(path), exist_ok=True)
     if links and path.endswith(UNCHANGED):
         with suppress(OSError):  # another disk
-            os.link(share.file_path(content.file), path)
+            os.link(wanted.share.file_path(content.file), path)
             progress(content.size)
             return
-    write(share, content, path, progress)
+    write(wanted, content, path, progress)
 
 
 def later_changes(share: Share, run: Run) -> Run | None:
@@ -73,14 +73,18 @@ def later_changes(share: Share, run: Run) -> Run | None:
 
 def files_at(share: Share, run: Run, moment: float) -> tuple[dict[str, Content], int]:
     """The files that are needed for the moment, and the moment that can be had."""
-    files = {name: content for name, content in run.files.items() if name != CHANGES}
+    own = {name: content for name, content in run.files.items() if name != CHANGES}
+    files = dict(own)
     later = later_changes(share, run) if moment > run.time else None
     if later is None:
         return files, run.time
     for name, content in later.files.items():
         if name == CHANGES or name.startswith("bulk/"):
             if name in files and files[name].stamp != content.stamp:
-                return dict(run.files), run.time  # a name that came again: both are needed
+                return own, run.time  # a name that came again: both are needed
+            if name in files and files[name].file != content.file and (
+                    content.size < files[name].size or share.is_distrusted(content)):
+                return own, run.time  # the server's file was damaged in between
             files[name] = content
     if cold_stores.FILE in later.files:  # the changes may refer to the first store
         files.setdefault(cold_stores.FILE, later.files[cold_stores.FILE])
@@ -95,6 +99,7 @@ class Wanted:
     moment: float
     partition: int | None = None  # the others may be as they were when the run was made
     entry: int = 0  # the last log entry of `partition` that is wanted, instead of `moment`
+    salvages: tuple[str, ...] = UNCHANGED  # of these files, a damaged copy is better than none
 
 
 def unpack(wanted: Wanted, to: str, links: bool, program: str, progress: Progress) -> int:
@@ -105,22 +110,39 @@ def unpack(wanted: Wanted, to: str, links: bool, program: str, progress: Progres
     if damaged:
         say("warning: the backup of %s has damaged files (%s); if data is missing, use an earlier "
             "backup" % (time_text(run.time), ", ".join(sorted(damaged))))
+    changes = files.pop(CHANGES, None)
     try:
         for name, content in files.items():
-            place(wanted.share, content, os.path.join(to, name), links, progress)
+            place(wanted, content, os.path.join(to, name), links, progress)
+        if changes is None or not (wanted.entry or reached > run.time):
+            return run.time
+        try:
+            place(wanted, changes, os.path.join(to, CHANGES), links, progress)
+            return replay(wanted, to, program, reached)
+        except Trouble as e:
+            if wanted.entry:
+                raise
+            say("warning: using the state of %s, because the later changes are damaged: %s"
+                % (time_text(run.time), e))
+        for entry in list(os.scandir(to)):
+            (shutil.rmtree if entry.is_dir() else os.unlink)(entry.path)
     except OSError as e:
         raise Trouble("cannot copy the backup to %s: %s" % (to, e.strerror)) from e
+    return unpack(replace(wanted, moment=run.time), to, links, program, progress)
+
+
+def replay(wanted: Wanted, to: str, program: str, reached: int) -> int:
+    """Applies and deletes the file of changes, and returns the time that the data has then."""
     changes = os.path.join(to, CHANGES)
-    if os.path.exists(changes):
-        if wanted.entry:
-            offline(program, to, "--replay", changes, "--until", str(UNTIL_MAX),
-                    "--only", str(wanted.partition), "--last-entry", str(wanted.entry))
-            reached = int(wanted.moment)
-        elif reached > run.time:
-            only = [] if wanted.partition is None else ["--only", str(wanted.partition)]
-            offline(program, to, "--replay", changes, "--until", str(reached - 1), *only)
-        os.unlink(changes)
-    return max(reached, run.time)
+    if wanted.entry:
+        offline(program, to, "--replay", changes, "--until", str(UNTIL_MAX),
+                "--only", str(wanted.partition), "--last-entry", str(wanted.entry))
+        reached = int(wanted.moment)
+    else:
+        only = [] if wanted.partition is None else ["--only", str(wanted.partition)]
+        offline(program, to, "--replay", changes, "--until", str(reached - 1), *only)
+    os.unlink(changes)
+    return max(reached, wanted.run.time)
 
 
 def die_with_parent() -> None:
@@ -201,7 +223,7 @@ def configure(folder: str, data: str, port: int, cold: dict[str, Any]) -> tuple[
     return path, admin
 
 
-def wait_ready(here: Here, process: subprocess.Popen[bytes], log: str) -> None:
+def wait_ready(here: Server, process: subprocess.Popen[bytes], log: str) -> None:
     end = time.monotonic() + START_SECONDS
     while process.poll() is None and time.monotonic() < end:
         if here.admin.is_ready():
@@ -213,13 +235,13 @@ def wait_ready(here: Here, process: subprocess.Popen[bytes], log: str) -> None:
 
 
 @contextmanager
-def serving(program: str, data: str, cold: dict[str, Any]) -> Iterator[Here]:
+def serving(program: str, data: str, cold: dict[str, Any]) -> Iterator[Server]:
     """A server on a data directory, for this process alone."""
     with tempfile.TemporaryDirectory(prefix="tidemark-") as folder:  # a socket's path is short
         port = free_port()
         config, admin = configure(folder, data, port, cold)
-        here = Here(argparse.Namespace(admin=admin, token=None, insecure=True,
-                                       server="127.0.0.1:%d" % port))
+        here = Server(argparse.Namespace(admin=admin, token=None, insecure=True,
+                                         server="127.0.0.1:%d" % port))
         log = os.path.join(folder, "log")
         with open(log, "wb") as f:
             process = subprocess.Popen([program, "--config", config, "--repair-names"],
@@ -256,7 +278,7 @@ def unpacked(program: str, wanted: Wanted, progress: Progress,
 
 @contextmanager
 def past(program: str, wanted: Wanted, live: Admin,
-         look: Callable[[str], None] = lambda _: None) -> Iterator[tuple[Here, int]]:
+         look: Callable[[str], None] = lambda _: None) -> Iterator[tuple[Server, int]]:
     """The server as it was, and when that was. `live` is the running server. `look` may read the
     data directory before the private server starts."""
     size = sum(content.size for content in wanted.run.files.values())

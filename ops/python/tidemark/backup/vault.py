@@ -2,6 +2,7 @@
 
     DIR/format                    "tidemark-backup 1"
     DIR/NODE/runs/TIME.json       one run: the files of a data directory, and what was in them
+    DIR/NODE/audits/TIME.json     what that run lacks (audit.py)
     DIR/NODE/files/ab/abcd..      a file of it, named by the SHA-256 of what is in it, or, if it
                                   grows at its end, of its name: nothing is written twice
     DIR/NODE/files/ab/abcd...bad  this file of it is damaged
@@ -21,7 +22,7 @@ import json
 import os
 import re
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from typing import BinaryIO
@@ -158,8 +159,8 @@ class Share:
 
     def __init__(self, path: str) -> None:
         self.path, self.name = path, os.path.basename(path)
-        self.runs, self.files, self.given, self.used = (
-            os.path.join(path, name) for name in ("runs", "files", "uidvalidity", "uses"))
+        self.runs, self.audits, self.files, self.given, self.used = (
+            os.path.join(path, name) for name in ("runs", "audits", "files", "uidvalidity", "uses"))
         self.whole: list[int] = []  # times of runs, once they were looked at
         self.read_last: dict[int, Run] = {}
         self.rest: Callable[[], None] = lambda: None  # between pieces that are written (pace.py)
@@ -183,6 +184,9 @@ class Share:
 
     def run_path(self, at: int) -> str:
         return os.path.join(self.runs, time.strftime(RUN_NAME, time.gmtime(at)) + ".json")
+
+    def audit_path(self, at: int) -> str:
+        return os.path.join(self.audits, os.path.basename(self.run_path(at)))
 
     def times(self) -> list[int]:
         """Of all runs, ascending."""
@@ -249,6 +253,8 @@ class Share:
                     now -= 1
                 run.begun = run.time = now = now - 1
                 run.after = ""  # its changes have times of that clock
+                with suppress(FileNotFoundError):
+                    os.replace(self.audit_path(at), self.audit_path(now))
                 write_text(self.run_path(now), run.dump())
             os.unlink(self.run_path(at))
 
@@ -325,8 +331,8 @@ class Share:
         return intact
 
     def read(self, content: Content, what_there_is: bool = False) -> Iterator[bytes]:
-        """Trouble, at the latest at the end, if it is not what was written. `what_there_is`: of
-        large messages each has its own checksum, so the others are good."""
+        """Trouble, at the latest at the end, if it is not what was written. `what_there_is`:
+        each chunk and each block has its own checksum, so the others are good."""
         path = self.file_path(content.file)
         try:
             with open(path, "rb") as f:
@@ -339,25 +345,37 @@ class Share:
                         continue
                     if not what_there_is:
                         raise Damaged("%s is damaged" % path)
-                    say("warning: the backup file %s is damaged; some large messages cannot be "
-                        "restored" % path)
+                    say("warning: the backup file %s is damaged; some messages in it may be lost"
+                        % path)
         except OSError as e:
             if not what_there_is:
                 raise Damaged("%s: %s" % (path, e.strerror)) from e
-            say("warning: cannot read the backup file %s (%s); the large messages in it cannot be "
+            say("warning: cannot read the backup file %s (%s); the messages in it cannot be "
                 "restored" % (path, e.strerror))
 
     # ---- what is not needed ----
 
-    def remove_before(self, moment: float) -> int:
-        """Older runs, but never the newest one, and what only they need. How many."""
-        old = [at for at in self.times()[:-1] if at < moment]
+    def remove_before(self, moment: float, spared: Collection[int] = ()) -> int:
+        """Older runs, but never the newest one or those in `spared`, and what only they need. How
+        many."""
+        times = self.times()
+        old = {at for at in times[:-1] if at < moment and at not in spared}
         for at in old:
             os.unlink(self.run_path(at))
         if old:
             sync_directory(self.runs)
+            if min(self.times()) < max(old):
+                self.forget_uses(old)
             self.sweep()
         return len(old)
+
+    def forget_uses(self, removed: set[int]) -> None:
+        """Passes the files of removed runs on to the older runs that remain, if those need them."""
+        times = self.times()
+        older = {content.file: at for at in times if at < max(removed)
+                 for content in self.run(at).files.values()}
+        uses = {file: at for file, at in self.uses().items() if at > max(removed)}
+        write_text(self.used, json.dumps({"of": times[-1], "files": {**older, **uses}}))
 
     def uses(self) -> dict[str, int]:
         """By file the last run that needs it. Of a terabyte, to read all runs takes minutes."""
@@ -374,6 +392,9 @@ class Share:
             for name in names:
                 if name.removesuffix(BAD) not in needed:
                     os.unlink(os.path.join(folder, name))
+        if os.path.isdir(self.audits):
+            for name in set(os.listdir(self.audits)) - set(os.listdir(self.runs)):
+                os.unlink(os.path.join(self.audits, name))
 
 
 # ---- all of it ----
