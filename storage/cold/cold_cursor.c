@@ -17,6 +17,7 @@ enum {
 	CLAIMS_MAX_BYTES = 48 * 1024 * 1024,
 	FAILURES_MAX = OBJECT_STORES_MAX,
 	ATTEMPTS_MAX = 3,
+	DENIED_OBJECTS_MAX = 8,
 };
 
 /* CR2 */
@@ -33,7 +34,8 @@ struct cold_cursor {
 	GQueue claims; /* struct cold_extent, least recently used first */
 	size_t claimed_bytes;
 	GArray *failures; /* struct failure, oldest first */
-	GArray *plan;     /* struct cold_fetch */
+	unsigned denials;
+	GArray *plan; /* struct cold_fetch */
 	uint64_t planned_bytes;
 
 	/* The last chunk that was read, because readers take a chunk in several slices. */
@@ -118,7 +120,9 @@ static void record_failure(struct cold_cursor *c, const struct cold_object *o, i
 
 	if (rc == ERR_CORRUPT) /* the object's other bodies may be intact */
 		return;
-	if (rc != ERR_NOT_FOUND)
+	/* A policy or an encryption key may deny single objects, but wrong credentials deny all. */
+	if (rc == ERR_DENIED ? ++c->denials > DENIED_OBJECTS_MAX
+			     : rc != ERR_NOT_FOUND && rc != ERR_UNSUPPORTED)
 		f.object.name[0] = '\0';
 	if (c->failures->len == FAILURES_MAX)
 		g_array_remove_index(c->failures, 0);

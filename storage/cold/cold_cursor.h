@@ -3,8 +3,8 @@
  *
  *   CR1  Every failure of a store, including a missing object and a wrong tag, is ERR_UNAVAILABLE.
  *        It is never ERR_NOT_FOUND, which readers take for an expunged message.
- *   CR2  After a failure, the cursor sends no request to that store (or for that missing object)
- *        for cold.timeout, so a read of many messages does not wait for each of them.
+ *   CR2  After a failure, the cursor sends no request to that store for cold.timeout, so a read
+ *        does not wait for each message. A missing, archived or denied object blocks only itself.
  *
  * Thread: one at a time, and not an event loop, except for cold_cursor_new() and _free(). */
 #ifndef STORAGE_COLD_COLD_CURSOR_H

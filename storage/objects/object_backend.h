@@ -40,7 +40,8 @@ struct object_attempt {
 
 	/* Set by the backend on failure. */
 	bool may_retry;
-	bool was_unanswered; /* no response began to arrive (OS2) */
+	bool was_unanswered;     /* no response began to arrive (OS2) */
+	uint64_t retry_after_ms; /* the pause that the store has asked for, or 0 */
 };
 
 struct object_backend {

@@ -11,14 +11,16 @@
 
 #include <assert.h>
 #include <glib.h>
+#include <limits.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 enum {
-	ATTEMPTS_MAX = 6,
-	UNANSWERED_MAX = 3,
+	PROBE_UNANSWERED_MAX = 3,
 	BACKOFF_FIRST_MILLISECONDS = 50,
+	BACKOFF_DOUBLINGS_MAX = 5,
+	LAST_ATTEMPT_MILLISECONDS = 250, /* a shorter one would time out, and hide the reason */
 	SLOWEST_BYTES_PER_MILLISECOND = 256,
 	DOWN_SILENCE_MILLISECONDS = 500,
 	FULL_WAIT_EVERY_TIMEOUTS = 6, /* OS2: once a minute by default */
@@ -39,6 +41,7 @@ struct object_store {
 	_Atomic uint64_t timeout_ms;
 	_Atomic uint64_t answers;      /* counts the attempts that the store answered */
 	_Atomic uint64_t full_wait_ms; /* OS2: when a request may wait in full; 0: not down */
+	_Atomic uint64_t next_put_ms;  /* OS1: the end of the pause that the last PUT was given */
 
 	pthread_mutex_t lock;
 	struct object_backend **backend; /* a GLib reference-counted box; NULL: not configured */
@@ -113,6 +116,7 @@ void object_store_configure(struct object_store *s, const struct cold_settings *
 	s->read_only = settings->read_only;
 	s->timeout_ms = settings->timeout_ms;
 	s->full_wait_ms = 0;
+	s->next_put_ms = 0;
 }
 
 void object_store_free(struct object_store *s)
@@ -179,6 +183,7 @@ static enum result result_of(int rc)
 static int attempt_once(struct object_store *s, struct object_attempt *a)
 {
 	a->may_retry = a->was_unanswered = false;
+	a->retry_after_ms = 0;
 	a->call->received = 0;
 	a->call->why[0] = '\0';
 	if (object_attempt_is_cancelled(a))
@@ -205,34 +210,59 @@ static int attempt_once(struct object_store *s, struct object_attempt *a)
 	return rc;
 }
 
-/* Sleeps before a retry. Returns false if too little time is left for one. */
-static bool back_off(const struct object_attempt *a, unsigned failures)
+static void sleep_until(const struct object_attempt *a, uint64_t until_ms)
 {
-	int32_t limit_ms = BACKOFF_FIRST_MILLISECONDS << (failures - 1);
-	uint64_t until_ms = clock_boot_ms() + (uint64_t)g_random_int_range(limit_ms / 2, limit_ms);
-
-	if (until_ms >= a->deadline_ms)
-		return false;
 	while (clock_boot_ms() < until_ms && !object_attempt_is_cancelled(a))
 		g_usleep(10 * G_TIME_SPAN_MILLISECOND);
+}
+
+/* Sleeps before a retry. Returns false if too little time is left for one before `end_ms`. */
+static bool back_off(const struct object_attempt *a, unsigned failures, uint64_t end_ms)
+{
+	int32_t limit_ms = BACKOFF_FIRST_MILLISECONDS << MIN(failures - 1, BACKOFF_DOUBLINGS_MAX);
+	uint64_t pause_ms = (uint64_t)g_random_int_range(limit_ms / 2, limit_ms);
+	uint64_t earliest_ms = clock_boot_ms() + a->retry_after_ms;
+
+	if (earliest_ms + LAST_ATTEMPT_MILLISECONDS >= end_ms)
+		return false;
+	sleep_until(a, MIN(earliest_ms + pause_ms, end_ms - LAST_ATTEMPT_MILLISECONDS));
 	return true;
 }
 
-/* Retries as OS1 allows, but gives up after `unanswered_max` attempts without an answer. */
+/* Retries for cold.timeout after the first failure (OS1), but gives up after `unanswered_max`
+ * attempts without an answer. */
 static int attempt_with_retries(struct object_store *s, struct object_attempt *a,
 				unsigned unanswered_max)
 {
+	uint64_t end_ms = a->deadline_ms;
 	unsigned unanswered = 0;
 
+	assert(a->method != OBJECT_PUT);
 	for (unsigned attempts = 1;; attempts++) {
 		int rc = attempt_once(s, a);
 
+		end_ms = MIN(end_ms, clock_boot_ms() + s->timeout_ms);
 		unanswered += a->was_unanswered;
-		if (rc == OK || !a->may_retry || a->method == OBJECT_PUT ||
-		    attempts == ATTEMPTS_MAX || unanswered == unanswered_max ||
-		    !back_off(a, attempts))
+		if (rc == OK || !a->may_retry || unanswered == unanswered_max ||
+		    !back_off(a, attempts, end_ms))
 			return rc;
 	}
+}
+
+/* OS1. The caller's retry is the next PUT, so that one waits for the store's Retry-After. */
+static int attempt_put(struct object_store *s, struct object_attempt *a)
+{
+	uint64_t now_ms = clock_boot_ms(), due_ms = s->next_put_ms;
+
+	if (due_ms > now_ms + s->timeout_ms)
+		return object_attempt_fail(a, ERR_BUSY, "the store has asked for a pause");
+	sleep_until(a, due_ms);
+	a->deadline_ms += clock_boot_ms() - now_ms;
+	int rc = attempt_once(s, a);
+
+	if (rc != OK && a->retry_after_ms > 0)
+		s->next_put_ms = clock_boot_ms() + a->retry_after_ms;
+	return rc;
 }
 
 static uint64_t next_full_wait_ms(const struct object_store *s)
@@ -250,10 +280,10 @@ static bool must_fail_fast(struct object_store *s)
 		!atomic_compare_exchange_strong(&s->full_wait_ms, &due_ms, next_full_wait_ms(s)));
 }
 
-/* A missing object is no failure of the store, and neither is a refusal to show lifecycle rules. */
+/* The state of one object is no failure of the store, nor is a refusal to show lifecycle rules. */
 static void record_outcome(struct object_store *s, const struct object_attempt *a, int rc)
 {
-	bool works = rc == OK || rc == ERR_NOT_FOUND || rc == ERR_CORRUPT;
+	bool works = rc == OK || rc == ERR_NOT_FOUND || rc == ERR_CORRUPT || rc == ERR_UNSUPPORTED;
 
 	if (a->method == OBJECT_LIFECYCLE)
 		return;
@@ -267,6 +297,8 @@ static int run_request(struct object_store *s, struct object_attempt *a, struct 
 	uint64_t answers = s->answers, up = 0, timeout_ms = s->timeout_ms;
 	uint64_t transfer_ms = (a->data.bytes + a->bytes) / SLOWEST_BYTES_PER_MILLISECOND;
 	bool is_hurried = a->method != OBJECT_PUT && must_fail_fast(s);
+	/* A call with a limit of its own is a probe, which should report an outage quickly. */
+	unsigned unanswered_max = c->timeout_ms > 0 ? PROBE_UNANSWERED_MAX : UINT_MAX;
 
 	a->call = c;
 	a->stopping = s->stopping;
@@ -277,12 +309,14 @@ static int run_request(struct object_store *s, struct object_attempt *a, struct 
 		a->silence_ms = MIN(timeout_ms, DOWN_SILENCE_MILLISECONDS);
 	if (s->read_only && (a->method == OBJECT_PUT || a->method == OBJECT_DELETE))
 		return object_attempt_fail(a, ERR_DENIED, "cold.read-only is set");
-	int rc = attempt_with_retries(s, a, is_hurried ? 1 : UNANSWERED_MAX);
+	int rc = a->method == OBJECT_PUT
+			 ? attempt_put(s, a)
+			 : attempt_with_retries(s, a, is_hurried ? 1 : unanswered_max);
 
 	if (is_hurried && a->was_unanswered && s->full_wait_ms == 0 &&
 	    clock_boot_ms() < a->deadline_ms) {
 		a->silence_ms = timeout_ms; /* another request has found that the store is back */
-		rc = attempt_with_retries(s, a, UNANSWERED_MAX);
+		rc = attempt_with_retries(s, a, unanswered_max);
 	}
 	if (rc == ERR_CLOSED)
 		return object_attempt_fail(a, rc, "the request was cancelled");

@@ -3,17 +3,17 @@
  * Every request blocks, so an event loop must not make one. A request ends within
  * OBJECT_CANCEL_MILLISECONDS after it was cancelled, whatever the store does. Errors:
  *
- *   ERR_NOT_FOUND  GET only: the store reports that the object does not exist
- *   ERR_CORRUPT    GET only: the object ends before the requested range does
- *   ERR_DENIED     the store refuses the credentials, or this node must not write (cold.read-only)
- *   ERR_NO_SPACE   the store is full
- *   ERR_TIMED_OUT  the store is unreachable, or did not answer in time
- *   ERR_BUSY       the store asks for fewer requests, or reports an internal error
- *   ERR_IO         any other failure, such as a missing bucket or an unmounted directory
- *   ERR_CLOSED     the request was cancelled, or the node is stopping
- *
+ *   ERR_NOT_FOUND    GET only: the store reports that the object does not exist
+ *   ERR_CORRUPT      GET only: the object ends before the requested range does
+ *   ERR_UNSUPPORTED  GET only: the object is archived, and must be restored first
+ *   ERR_DENIED       the store refuses the credentials, or cold.read-only forbids the request
+ *   ERR_NO_SPACE     the store is full
+ *   ERR_TIMED_OUT    the store is unreachable, or did not answer in time
+ *   ERR_BUSY         the store asks for fewer requests, or reports an internal error
+ *   ERR_IO           any other failure, such as a missing bucket or an unmounted directory
+ *   ERR_CLOSED       the request was cancelled, or the node is stopping
  *   OS1  A PUT is sent once. After a failure the object may exist or appear later, so the caller
- *        retries under a new name. GET, DELETE and LIST are retried with back-off and jitter.
+ *        retries under a new name. The others are retried for cold.timeout. All obey Retry-After.
  *   OS2  While a store answers nothing, a request other than PUT waits only half a second for an
  *        answer and is not retried. Now and then one waits longer, in case the store is slow.
  *   OS3  Nothing that a store returns is trusted: callers authenticate the bytes.

@@ -43,6 +43,7 @@ static enum s3_key key_of_name(const char *name, size_t bytes)
 		{ "accesskeyid", "accesskey", "keyid" },
 		{ "secretaccesskey", "secretkey", "secret", "applicationkey" },
 		{ "sessiontoken", "securitytoken" },
+		{ "proxy" },
 	};
 	char letters[48] = "";
 	const char *word = letters;
@@ -70,6 +71,9 @@ static void set_key(struct key_parser *p, enum s3_key key, const char *value, un
 {
 	if (key == S3_KEYS || value[0] == '\0')
 		return;
+	if (key == S3_PROXY && !g_str_has_prefix(value, "http://") &&
+	    !g_str_has_prefix(value, "https://"))
+		record_flaw(p, line, "the proxy is not a URL; write proxy = http://HOST:PORT");
 	for (const char *c = value; *c != '\0'; c++)
 		if (!g_ascii_isgraph(*c))
 			record_flaw(p, line, "a key contains a space or a non-ASCII character");

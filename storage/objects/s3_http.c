@@ -3,13 +3,13 @@
 #include "storage/base/clock.h"
 #include "storage/base/curl_why.h"
 #include "storage/base/err.h"
-#include "storage/base/hex.h"
+#include "storage/base/logfmt.h"
 #include "storage/base/mem.h"
+#include "storage/objects/s3_signature.h"
 
 #include <curl/curl.h>
 #include <glib.h>
 #include <inttypes.h>
-#include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -17,13 +17,15 @@ enum {
 	RESPONSE_MAX_BYTES = 4 * 1024 * 1024, /* a page of 1,000 objects has about 400 KiB */
 	TRANSFER_BUFFER_BYTES = 256 * 1024,
 	IDLE_CONNECTIONS_MAX = 80,
+	RETRY_AFTER_MAX_SECONDS = 3600,
+	SKEW_MIN_SECONDS = 60, /* stores tolerate five to fifteen minutes */
 };
 
 struct s3_http {
-	char *signature; /* CURLOPT_AWS_SIGV4 */
-	char *ca;
+	char *region, *ca;
 	struct s3_credentials credentials;
-	GAsyncQueue *idle; /* CURLM, each with its open connection */
+	GAsyncQueue *idle;            /* CURLM, each with its open connection */
+	_Atomic int64_t skew_seconds; /* the store's clock minus this machine's */
 };
 
 struct s3_transfer {
@@ -33,6 +35,7 @@ struct s3_transfer {
 	size_t sent;
 	uint64_t position; /* GET: the offset in the object of the next byte that arrives */
 	uint64_t active_ms;
+	int64_t skew_seconds; /* with which the request was signed */
 	bool has_enough;
 	const char *flaw; /* of the response */
 };
@@ -47,7 +50,7 @@ struct s3_http *s3_http_new(const char *region, const char *ca, struct s3_creden
 	struct s3_http *h = mem_zalloc(1, sizeof(*h));
 
 	(void)curl_global_init(CURL_GLOBAL_DEFAULT);
-	h->signature = g_strdup_printf("aws:amz:%s:s3", region);
+	h->region = g_strdup(region);
 	h->ca = g_strdup(ca);
 	h->credentials = *credentials;
 	*credentials = (struct s3_credentials){ 0 };
@@ -59,7 +62,7 @@ void s3_http_free(struct s3_http *h)
 {
 	g_async_queue_unref(h->idle);
 	s3_credentials_free(&h->credentials);
-	g_free(h->signature);
+	g_free(h->region);
 	g_free(h->ca);
 	free(h);
 	curl_global_cleanup();
@@ -129,46 +132,37 @@ static size_t on_body_bytes(const char *from, size_t one, size_t count, void *da
 	return bytes;
 }
 
-static struct curl_slist *with_header(struct curl_slist *list, const char *name, const char *value)
+static struct curl_slist *request_headers(const struct s3_http *h, const char *url,
+					  const struct s3_transfer *t)
 {
-	char *line = g_strconcat(name, ": ", value, NULL);
+	const struct object_attempt *a = t->attempt;
+	struct s3_signed_request request = { .method = a->method == OBJECT_PUT      ? "PUT"
+						       : a->method == OBJECT_DELETE ? "DELETE"
+										    : "GET",
+					     .url = url,
+					     .body = a->data,
+					     .seconds = clock_real_seconds() + t->skew_seconds };
+	char **lines = s3_signature_headers(&h->credentials, h->region, &request);
+	struct curl_slist *list = NULL;
 
-	list = curl_slist_append(list, line);
-	g_free(line);
+	for (size_t i = 0; lines[i] != NULL; i++)
+		list = curl_slist_append(list, lines[i]);
+	g_strfreev(lines);
 	return list;
-}
-
-/* Some servers verify only the SHA-256 of an upload, and others only its MD5. */
-static struct curl_slist *request_headers(const struct s3_http *h, const struct object_attempt *a)
-{
-	const char *token = h->credentials.keys[S3_SESSION_TOKEN];
-	unsigned char digest[EVP_MAX_MD_SIZE];
-	char text[2 * EVP_MAX_MD_SIZE + 1];
-	unsigned bytes = 0;
-
-	(void)EVP_Digest(a->data.at, a->data.bytes, digest, &bytes, EVP_sha256(), NULL);
-	hex_write(text, digest, bytes);
-	struct curl_slist *list = with_header(NULL, "x-amz-content-sha256", text);
-
-	if (a->method == OBJECT_PUT &&
-	    EVP_Digest(a->data.at, a->data.bytes, digest, &bytes, EVP_md5(), NULL) == 1) {
-		(void)EVP_EncodeBlock((unsigned char *)text, digest, (int)bytes);
-		list = with_header(list, "Content-MD5", text);
-	}
-	return token == NULL ? list : with_header(list, "x-amz-security-token", token);
 }
 
 static void set_endpoint_options(const struct s3_http *h, CURL *easy)
 {
+	const char *proxy = h->credentials.keys[S3_PROXY];
+
 	(void)curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
-	(void)curl_easy_setopt(easy, CURLOPT_PROXY, "");
+	(void)curl_easy_setopt(easy, CURLOPT_PROXY, proxy == NULL ? "" : proxy);
+	(void)curl_easy_setopt(easy, CURLOPT_NOPROXY, "");
+	(void)curl_easy_setopt(easy, CURLOPT_SUPPRESS_CONNECT_HEADERS, 1L);
 	(void)curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
 	(void)curl_easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L); /* never wait for a name server */
 	(void)curl_easy_setopt(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
 	(void)curl_easy_setopt(easy, CURLOPT_USERAGENT, "tidemark");
-	(void)curl_easy_setopt(easy, CURLOPT_AWS_SIGV4, h->signature);
-	(void)curl_easy_setopt(easy, CURLOPT_USERNAME, h->credentials.keys[S3_ACCESS_KEY]);
-	(void)curl_easy_setopt(easy, CURLOPT_PASSWORD, h->credentials.keys[S3_SECRET_KEY]);
 	if (h->ca != NULL) {
 		(void)curl_easy_setopt(easy, CURLOPT_CAINFO, h->ca);
 		(void)curl_easy_setopt(easy, CURLOPT_CAPATH, NULL);
@@ -220,10 +214,10 @@ static CURLcode run_transfer(CURLM *multi, struct s3_transfer *t)
 	return done == NULL ? CURLE_FAILED_INIT : done->data.result;
 }
 
-static int transfer_result(const struct s3_transfer *t, CURLcode code)
+static int transfer_result(const struct s3_http *h, const struct s3_transfer *t, CURLcode code)
 {
 	struct object_attempt *a = t->attempt;
-	long os_error = 0;
+	long os_error = 0, proxy_status = 0;
 
 	(void)curl_easy_getinfo(t->easy, CURLINFO_RESPONSE_CODE, &t->response->status);
 	if (code == CURLE_OK || t->has_enough)
@@ -235,23 +229,76 @@ static int transfer_result(const struct s3_transfer *t, CURLcode code)
 	if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE)
 		return object_attempt_fail(a, ERR_IO, "cannot verify the store's certificate: %s",
 					   curl_why(t->easy, code));
-	a->may_retry = true;
+	(void)curl_easy_getinfo(t->easy, CURLINFO_HTTP_CONNECTCODE, &proxy_status);
+	a->may_retry = proxy_status / 100 != 4;
 	a->was_unanswered = t->response->status < 200;
+	if (proxy_status >= 300)
+		return object_attempt_fail(a, a->may_retry ? ERR_TIMED_OUT : ERR_DENIED,
+					   "the proxy does not connect to the store: HTTP %ld",
+					   proxy_status);
 	if (code == CURLE_OPERATION_TIMEDOUT)
 		return object_attempt_fail(a, ERR_TIMED_OUT, "the store did not answer in time");
 	(void)curl_easy_getinfo(t->easy, CURLINFO_OS_ERRNO, &os_error);
 	if (code == CURLE_COULDNT_CONNECT && os_error != 0)
-		return object_attempt_fail(a, ERR_TIMED_OUT, "cannot connect: %s",
+		return object_attempt_fail(a, ERR_TIMED_OUT, "cannot connect%s: %s",
+					   h->credentials.keys[S3_PROXY] == NULL ? ""
+										 : " to the proxy",
 					   g_strerror((int)os_error));
 	return object_attempt_fail(a, a->was_unanswered ? ERR_TIMED_OUT : ERR_IO, "%s",
 				   curl_why(t->easy, code));
 }
 
+/* Returns the time in a header of the response, or -1. */
+static int64_t header_time(CURL *easy, const char *name)
+{
+	struct curl_header *header = NULL;
+
+	if (curl_easy_header(easy, name, 0, CURLH_HEADER, -1, &header) != CURLHE_OK ||
+	    strchr(header->value, ':') == NULL)
+		return -1;
+	return curl_getdate(header->value, NULL);
+}
+
+/* A date in Retry-After refers to the store's clock. */
+static uint64_t retry_after_ms(CURL *easy)
+{
+	int64_t until = header_time(easy, "Retry-After"), now = header_time(easy, "Date");
+	curl_off_t seconds = 0;
+
+	if (until >= 0 && now >= 0)
+		seconds = until - now;
+	else
+		(void)curl_easy_getinfo(easy, CURLINFO_RETRY_AFTER, &seconds);
+	return (uint64_t)CLAMP(seconds, 0, RETRY_AFTER_MAX_SECONDS) * 1000;
+}
+
+/* Adopts the store's time if it has refused a request that was signed with another time. The error
+ * code is not examined, because the providers use different ones. */
+static bool correct_clock(struct s3_http *h, const struct s3_transfer *t)
+{
+	long status = t->response->status;
+	int64_t date =
+		status == 400 || status == 401 || status == 403 ? header_time(t->easy, "Date") : -1;
+	int64_t skew = date - clock_real_seconds(), used = t->skew_seconds;
+
+	if (date < 0 || llabs(skew - used) < SKEW_MIN_SECONDS)
+		return false;
+	if (atomic_compare_exchange_strong(&h->skew_seconds, &used, skew) &&
+	    llabs(skew) >= SKEW_MIN_SECONDS)
+		log_warn(
+			"the clock differs from the object store's; check the time synchronization",
+			LOG_I64("store_ahead_seconds", skew));
+	return true;
+}
+
 int s3_http_request(struct s3_http *h, const char *url, struct object_attempt *a,
 		    struct s3_response *response)
 {
-	struct s3_transfer t = { .easy = curl_easy_init(), .attempt = a, .response = response };
-	struct curl_slist *headers = request_headers(h, a);
+	struct s3_transfer t = { .easy = curl_easy_init(),
+				 .attempt = a,
+				 .response = response,
+				 .skew_seconds = h->skew_seconds };
+	struct curl_slist *headers = request_headers(h, url, &t);
 	CURLM *multi = g_async_queue_try_pop(h->idle);
 	int rc;
 
@@ -266,7 +313,9 @@ int s3_http_request(struct s3_http *h, const char *url, struct object_attempt *a
 		set_endpoint_options(h, t.easy);
 		set_transfer_options(&t);
 		(void)curl_multi_add_handle(multi, t.easy);
-		rc = transfer_result(&t, run_transfer(multi, &t));
+		rc = transfer_result(h, &t, run_transfer(multi, &t));
+		response->retry_after_ms = rc == OK ? retry_after_ms(t.easy) : 0;
+		response->is_skewed = rc == OK && correct_clock(h, &t);
 		(void)curl_multi_remove_handle(multi, t.easy);
 	}
 	curl_easy_cleanup(t.easy);

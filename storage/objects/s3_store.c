@@ -1,4 +1,8 @@
-/* s3_store.c: translates attempts into S3 requests, and responses into errors. */
+/* s3_store.c: translates attempts into S3 requests, and responses into errors.
+ *
+ * https://HOST/FIRST/REST names the bucket FIRST, or a bucket in HOST with the prefix FIRST/REST.
+ * Objects have the same URLs in both cases, but listings and lifecycle rules do not. The first
+ * listing that succeeds decides which is meant. */
 #include "storage/objects/s3_store.h"
 
 #include "storage/base/err.h"
@@ -8,13 +12,42 @@
 
 #include <glib.h>
 #include <stdlib.h>
+#include <string.h>
+
+struct s3_address {
+	char *bucket, *prefix; /* as in struct store_url */
+};
 
 struct s3_store {
 	struct object_backend backend;
-	char *bucket, *prefix; /* as in struct store_url */
-	struct s3_http *http;  /* NULL: the credentials could not be read */
+	struct s3_address in_path, in_host;     /* by where the bucket is named */
+	const struct s3_address *_Atomic known; /* one of the two; NULL: not decided yet */
+	struct s3_http *http;                   /* NULL: the credentials could not be read */
 	char *credentials_flaw;
 };
+
+/* Returns true for the statuses and codes that the AWS SDKs retry. */
+static bool is_transient(long status, const char *code)
+{
+	static const char *const codes[] = { "BandwidthLimitExceeded",
+					     "IDPCommunicationError",
+					     "InternalError",
+					     "LimitExceededException",
+					     "OperationAborted",
+					     "PriorRequestNotComplete",
+					     "ProvisionedThroughputExceededException",
+					     "RequestLimitExceeded",
+					     "RequestTimeout",
+					     "RequestTimeoutException",
+					     "ServiceUnavailable",
+					     "SlowDown",
+					     "TooManyRequestsException",
+					     "TransactionInProgressException",
+					     NULL };
+
+	return status == 429 || status == 408 || (status >= 500 && status != 501) ||
+	       strstr(code, "Throttl") != NULL || g_strv_contains(codes, code);
+}
 
 static int error_of_response(struct object_attempt *a, const struct s3_response *r)
 {
@@ -29,12 +62,23 @@ static int error_of_response(struct object_attempt *a, const struct s3_response 
 	if (r->status == 507 || g_strv_contains(full, e.code)) {
 		rc = ERR_NO_SPACE;
 		advice = "the store is full: ";
+	} else if (is_transient(r->status, e.code)) {
+		rc = ERR_BUSY;
+		a->may_retry = true;
+		a->retry_after_ms = r->retry_after_ms;
+	} else if (strcmp(e.code, "InvalidObjectState") == 0 && a->method == OBJECT_GET) {
+		rc = ERR_UNSUPPORTED;
+		advice = "the object is archived; restore it at the provider: ";
+	} else if (r->is_skewed || strcmp(e.code, "RequestTimeTooSkewed") == 0) {
+		rc = ERR_DENIED;
+		a->may_retry = r->is_skewed;
+		advice = "this machine's clock differs from the store's: ";
+	} else if (r->status == 407) {
+		rc = ERR_DENIED;
+		advice = "the proxy refuses the request; check its user name and password: ";
 	} else if (r->status == 401 || r->status == 403) {
 		rc = ERR_DENIED;
 		advice = "the store refuses the request; check the credentials and the region: ";
-	} else if (r->status == 429 || r->status == 408 || (r->status >= 500 && r->status != 501)) {
-		rc = ERR_BUSY;
-		a->may_retry = true;
 	} else if (strcmp(e.code, "NoSuchKey") == 0 && a->method == OBJECT_GET) {
 		rc = ERR_NOT_FOUND;
 	} else if (r->status == 404) {
@@ -51,7 +95,7 @@ static int error_of_response(struct object_attempt *a, const struct s3_response 
 
 static int request_object(struct s3_store *s, struct object_attempt *a, struct s3_response *r)
 {
-	char *url = g_strconcat(s->bucket, "/", s->prefix, a->name, NULL);
+	char *url = g_strconcat(s->in_path.bucket, "/", s->in_path.prefix, a->name, NULL);
 	int rc = s3_http_request(s->http, url, a, r);
 
 	g_free(url);
@@ -70,10 +114,10 @@ static void put_encoded(GString *url, const char *before, const char *value)
 	g_string_append_uri_escaped(url, value, NULL, false);
 }
 
-static int request_page(struct s3_store *s, struct object_attempt *a, struct s3_listing *listing,
-			struct s3_response *r)
+static int request_page(struct s3_store *s, const struct s3_address *at, struct object_attempt *a,
+			struct s3_listing *listing, struct s3_response *r)
 {
-	GString *url = g_string_new(s->bucket);
+	GString *url = g_string_new(at->bucket);
 
 	g_string_append(url, "/?");
 	if (listing->token.bytes > 0) {
@@ -81,31 +125,35 @@ static int request_page(struct s3_store *s, struct object_attempt *a, struct s3_
 		put_encoded(url, "continuation-token=", listing->token.at);
 		g_string_append_c(url, '&');
 	}
-	put_encoded(url, "list-type=2&prefix=", s->prefix);
+	put_encoded(url, "list-type=2&prefix=", at->prefix);
 	put_encoded(url, "", a->name);
 	if (a->after[0] != '\0') {
-		put_encoded(url, "&start-after=", s->prefix);
+		put_encoded(url, "&start-after=", at->prefix);
 		put_encoded(url, "", a->after);
 	}
 	int rc = s3_http_request(s->http, url->str, a, r);
 
 	g_string_free(url, true);
-	if (rc == OK && r->status != 200)
+	if (rc != OK || (r->status == 200 && s3_parse_listing(buf_span(&r->body), listing) == OK))
+		return rc;
+	struct s3_error e;
+
+	s3_parse_error(buf_span(&r->body), &e);
+	if (r->status != 200 || e.code[0] != '\0')
 		return error_of_response(a, r);
-	if (rc == OK && s3_parse_listing(buf_span(&r->body), listing) != OK)
-		return object_attempt_fail(a, ERR_IO,
-					   "the response is not the listing of a bucket; check "
-					   "that the URL names an S3 endpoint and a bucket");
-	return rc;
+	return object_attempt_fail(a, ERR_IO,
+				   "the response is not the listing of a bucket; check that the "
+				   "URL names an S3 endpoint and a bucket");
 }
 
 /* A versioned bucket may send pages without a key, which only a token can continue. */
-static int request_listing(struct s3_store *s, struct object_attempt *a, struct s3_response *r)
+static int request_listing_at(struct s3_store *s, const struct s3_address *at,
+			      struct object_attempt *a, struct s3_response *r)
 {
-	struct s3_listing listing = { .base = s->prefix, .prefix = a->name, .page = a->page };
+	struct s3_listing listing = { .base = at->prefix, .prefix = a->name, .page = a->page };
 	int rc;
 
-	while ((rc = request_page(s, a, &listing, r)) == OK && listing.token.bytes > 0) {
+	while ((rc = request_page(s, at, a, &listing, r)) == OK && listing.token.bytes > 0) {
 		if (object_attempt_is_cancelled(a) || clock_boot_ms() >= a->deadline_ms) {
 			rc = object_attempt_fail(a, ERR_TIMED_OUT, "the listing does not end");
 			break;
@@ -115,11 +163,57 @@ static int request_listing(struct s3_store *s, struct object_attempt *a, struct 
 	return rc;
 }
 
+/* If neither address works, reports the failure of the first one. */
+static int request_listing(struct s3_store *s, struct object_attempt *a, struct s3_response *r)
+{
+	const struct s3_address *known = s->known, *at = known != NULL ? known : &s->in_path;
+	int rc = request_listing_at(s, at, a, r);
+
+	if (known == NULL && (rc == ERR_IO || rc == ERR_DENIED) && !a->may_retry) {
+		char why[OBJECT_WHY_BYTES];
+		int first = rc;
+
+		memcpy(why, a->call->why, sizeof(why));
+		buf_reset(&a->page->entries);
+		buf_reset(&a->page->next);
+		at = &s->in_host;
+		rc = request_listing_at(s, at, a, r);
+		if ((rc == ERR_IO || rc == ERR_DENIED) && !a->may_retry)
+			return object_attempt_fail(a, first, "%s", why);
+		if (rc == OK)
+			a->call->why[0] = '\0';
+	}
+	if (rc == OK)
+		s->known = at;
+	return rc;
+}
+
+/* Sets s->known by means of a listing. */
+static int find_address(struct s3_store *s, struct object_attempt *a, struct s3_response *r)
+{
+	struct object_page page = { 0 };
+
+	a->page = &page;
+	a->after = "";
+	int rc = request_listing(s, a, r);
+
+	a->page = NULL;
+	buf_free(&page.entries);
+	buf_free(&page.next);
+	return rc;
+}
+
 static int request_lifecycle(struct s3_store *s, struct object_attempt *a, struct s3_response *r)
 {
-	char *url = g_strconcat(s->bucket, "/?lifecycle=", NULL);
-	char *prefix = g_strconcat(s->prefix, a->name, NULL);
-	int rc = s3_http_request(s->http, url, a, r);
+	int rc = s->known == NULL ? find_address(s, a, r) : OK;
+
+	if (rc != OK)
+		return rc;
+	const struct s3_address *at = s->known;
+	char *url = g_strconcat(at->bucket, "/?lifecycle=", NULL);
+	char *prefix = g_strconcat(at->prefix, a->name, NULL);
+
+	rc = s3_http_request(s->http, url, a, r);
 	bool has_none = r->status == 404 || r->status == 405 || r->status == 501;
 
 	if (rc == OK && r->status != 200 && !has_none)
@@ -153,10 +247,27 @@ static void s3_free(struct object_backend *b)
 
 	if (s->http != NULL)
 		s3_http_free(s->http);
-	g_free(s->bucket);
-	g_free(s->prefix);
+	g_free(s->in_path.bucket);
+	g_free(s->in_path.prefix);
+	g_free(s->in_host.bucket);
+	g_free(s->in_host.prefix);
 	g_free(s->credentials_flaw);
 	free(s);
+}
+
+static void set_addresses(struct s3_store *s, const struct store_url *url)
+{
+	const char *host = strstr(url->bucket, "://") + 3, *first = strchr(host, '/');
+	char *name = g_strndup(host, strcspn(host, ":/"));
+
+	s->in_path = (struct s3_address){ g_strdup(url->bucket), g_strdup(url->prefix) };
+	if (first == NULL || strchr(name, '.') == NULL || g_hostname_is_ip_address(name))
+		s->known = &s->in_path;
+	else
+		s->in_host =
+			(struct s3_address){ g_strndup(url->bucket, (size_t)(first - url->bucket)),
+					     g_strconcat(first + 1, "/", url->prefix, NULL) };
+	g_free(name);
 }
 
 struct object_backend *s3_store_new(const struct s3_store_options *o, struct buf *why)
@@ -166,8 +277,7 @@ struct object_backend *s3_store_new(const struct s3_store_options *o, struct buf
 	size_t before = why->bytes;
 
 	s->backend = (struct object_backend){ s3_attempt, s3_free };
-	s->bucket = g_strdup(o->url->bucket);
-	s->prefix = g_strdup(o->url->prefix);
+	set_addresses(s, o->url);
 	if (s3_credentials_read(o->credentials, &credentials, why) == OK)
 		s->http = s3_http_new(o->region == NULL ? "us-east-1" : o->region, o->ca,
 				      &credentials);

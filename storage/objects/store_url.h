@@ -1,7 +1,7 @@
 /* store_url.h: the address of an object store, in one of these forms. Pure.
  *
  *	https://HOST[:PORT]/BUCKET[/PREFIX]   or http://
- *	https://BUCKET.HOST
+ *	https://BUCKET.HOST[/PREFIX]          parsed like the first form; see s3_store.c
  *	file:/DIRECTORY                       or file:///DIRECTORY; not percent-encoded */
 #ifndef STORAGE_OBJECTS_STORE_URL_H
 #define STORAGE_OBJECTS_STORE_URL_H

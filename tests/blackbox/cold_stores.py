@@ -1,4 +1,5 @@
 """cold_stores.py: object stores for tests: a directory, and an S3 mock that injects faults."""
+import calendar
 import collections
 import contextlib
 import hashlib
@@ -17,7 +18,9 @@ from s3_signing import REGION, SECRET_KEY, authorization, content_md5, write_cre
 
 ERRORS = {"503": (503, "SlowDown"), "500": (500, "InternalError"), "denied": (403, "AccessDenied"),
           "404": (404, "NoSuchKey"), "full": (403, "QuotaExceeded"),
-          "redirect": (307, "TemporaryRedirect")}
+          "redirect": (307, "TemporaryRedirect"), "archived": (403, "InvalidObjectState"),
+          "idle": (400, "RequestTimeout"), "throttled": (403, "RequestThrottled"),
+          "error-200": (200, "InternalError")}
 
 
 def cold_section(stores, **options):
@@ -50,6 +53,11 @@ class S3Mock(http.server.ThreadingHTTPServer):
     latency     seconds before each response
     page_size   the most objects in one page of a listing
     lifecycle   the XML of the bucket's lifecycle rules, or None
+    refused     name -> the key of ERRORS with which each GET of that object fails immediately
+    retry_after the header Retry-After of injected errors, or None
+    skew        seconds by which the store's clock is ahead
+
+    The bucket is also served under the host name mail.localhost.
     """
     request_queue_size = 512
 
@@ -64,6 +72,7 @@ class S3Mock(http.server.ThreadingHTTPServer):
         self.objects, self.requests = {}, collections.Counter()
         self.secret, self.region, self.lifecycle = SECRET_KEY, REGION, None
         self.latency, self.page_size, self.in_flight, self.peak = 0, 1000, 0, 0
+        self.refused, self.retry_after, self.skew = {}, None, 0
         self.changed = threading.Condition()
         self.fault, self.fault_methods, self.faults_left = None, None, None
 
@@ -114,16 +123,20 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def log_message(self, *_):
         pass
 
+    def date_time_string(self, timestamp=None):
+        return super().date_time_string(time.time() + self.server.skew)
+
     def serve(self):
         mock = self.server
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         path, _, query = self.path.partition("?")
+        path = "/mail" * self.headers["Host"].startswith("mail.localhost") + path
         bucket, _, name = unquote(path)[1:].partition("/")
         query = dict(parse_qsl(query, keep_blank_values=True))
         method = self.command if name else "LIFECYCLE" if "lifecycle" in query else "LIST"
         fault = mock.begin(method)
         try:
-            time.sleep(mock.latency)
+            time.sleep(0 if name in mock.refused else mock.latency)
             response = fault != "close" and (self.refusal(bucket, body, fault) or
                                              self.perform(method, name, query, body, fault))
         finally:
@@ -141,12 +154,16 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def refusal(self, bucket, body, fault):
         given = self.headers.get("Authorization", "")
         names = re.search("SignedHeaders=([^,]*)", given)
-        signed = {n: self.headers.get(n, "") for n in names[1].split(";")} if names else {}
+        signed = {n: ",".join(self.headers.get_all(n, []))
+                  for n in names[1].split(";")} if names else {}
         if not {"host", "x-amz-date", "x-amz-content-sha256"} <= set(signed):
             return error(403, "AccessDenied")
         if given != authorization(self.command, self.path, signed, self.server.secret,
                                   self.server.region):
             return error(403, "SignatureDoesNotMatch")
+        if abs(calendar.timegm(time.strptime(signed["x-amz-date"], "%Y%m%dT%H%M%SZ"))
+               - time.time() - self.server.skew) > 900:
+            return error(403, "RequestTimeTooSkewed")
         if signed["x-amz-content-sha256"] != hashlib.sha256(body).hexdigest() or \
                 (self.command == "PUT" and self.headers["Content-MD5"] != content_md5(body)):
             return error(400, "BadDigest")
@@ -173,6 +190,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         data = objects.get(name)
         if data is None:
             return error(404, "NoSuchKey")
+        if name in self.server.refused:
+            return error(*ERRORS[self.server.refused[name]])
         if fault == "whole":
             return 200, data, {}
         first, last = map(int, self.headers["Range"].removeprefix("bytes=").split("-"))
@@ -194,6 +213,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def respond(self, status, body, headers, fault):
         self.send_response(status)
+        if fault in ERRORS and self.server.retry_after:
+            self.send_header("Retry-After", self.server.retry_after)
         if status == 307:
             self.send_header("Location", self.server.url + "/redirected")
         for name, value in (headers | {"Content-Length": len(body)}).items():

@@ -190,6 +190,11 @@ def test_search_prefetches_and_a_stall_delays_nothing_else(cold):
 @pytest.mark.parametrize("fault", ["404", *slow("503", "denied", "truncate", "false-200")])
 def test_a_failing_store_expunges_nothing(cold, fault):
     c = cold.c
+    if fault in ("503", "truncate"):  # These are retried until the timeout.
+        cold.restart_idle("1s")
+        c = login(cold.server)
+        c.select()
+        cold.jmap = Jmap(cold.server, "ann", "pw")
     cold.mock.fail(fault)
     r = c.cmd("UID FETCH 1:* BODY.PEEK[]")
     assert is_unavailable(r) and bodies(r) == {RECENT_UID: MAILS[RECENT_UID]}
@@ -210,6 +215,8 @@ def test_a_failing_store_expunges_nothing(cold, fault):
             call(cold, "Email/parse", blobIds=[blob_id(cold, 1)])} == {"serverUnavailable"}
     cold.mock.fail(None)
     assert bodies(c.okay("UID FETCH 1:* BODY.PEEK[]")) == MAILS
+    if c is not cold.c:
+        cold.restart_idle()
 
 
 def test_damage_is_found_before_the_literal_and_leaves_the_message_unread(cold):

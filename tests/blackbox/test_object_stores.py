@@ -6,10 +6,13 @@ import random
 import signal
 import ssl
 import subprocess
+import time
+from email.utils import formatdate
 
 import pytest
 
 from cold_stores import S3Mock, file_store
+from http_proxy import HttpProxy
 from ports import free_ports
 from radosgw import Radosgw
 from s3_signing import write_credentials
@@ -57,6 +60,12 @@ def client_of(store, folder, timeout_ms=60000, env=None):
 def mock(tmp_path):
     with S3Mock(tmp_path) as m:
         yield m
+
+
+def tls_context():
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(certificates() + "/localhost.pem", certificates() + "/localhost.key")
+    return tls
 
 
 def check_contract(c):
@@ -121,7 +130,7 @@ def test_a_bucket_stores_objects_and_ignores_the_environment(mock, tmp_path):
 def test_reads_are_retried_and_a_put_is_sent_once(mock, tmp_path):
     mock.objects["c/1/a"] = b"0123456789"
     with client_of(mock.store, tmp_path) as c:
-        for fault in ("503", "truncate", "close", "whole"):
+        for fault in ("503", "truncate", "close", "whole", "idle", "throttled"):
             mock.fail(fault, times=1)
             assert c("get", "c/1/a", 2, 4) == ("ok", b"2345".hex())
             mock.fail(fault, times=1)
@@ -132,8 +141,87 @@ def test_reads_are_retried_and_a_put_is_sent_once(mock, tmp_path):
             mock.requests.clear()
             mock.fail(fault, times=1)
             assert c.put("c/1/b", b"b")[0] == error and mock.requests == {"PUT": 1}
+        mock.fail("error-200", times=1)
+        assert c("list", "c/1/") == ("ok", "c/1/a:10")
         mock.fail("false-200")
         assert c("list", "c/1/")[0] == "io"
+
+
+@pytest.mark.parametrize("fault, times", [("503", 6), ("close", 4)])
+def test_only_the_timeout_limits_the_retries(mock, tmp_path, fault, times):
+    mock.objects["c/1/a"] = b"a"
+    with client_of(mock.store, tmp_path) as c:
+        mock.fail(fault, times=times)
+        assert c("get", "c/1/a", 0, 1) == ("ok", "61")
+    with client_of(mock.store, tmp_path, timeout_ms=500) as c:
+        mock.fail(fault)
+        assert c("get", "c/1/a", 0, 8 << 20)[0] in ("busy", "timed-out")
+
+
+def test_retry_after_is_obeyed(mock, tmp_path):
+    with client_of(mock.store, tmp_path) as c:
+        mock.retry_after, began = "1", time.monotonic()
+        mock.fail("503", times=1)
+        assert c.put("c/1/a", b"a")[0] == "busy" and c.put("c/1/b", b"b")[0] == "ok"
+        mock.fail("503", times=1)
+        assert c("get", "c/1/b", 0, 1) == ("ok", "62")
+        assert time.monotonic() - began >= 1.99 and mock.requests == {"PUT": 2, "GET": 2}
+        mock.skew = -800  # By this machine's clock, the date has passed.
+        mock.retry_after = formatdate(time.time() - 100, usegmt=True)
+        mock.fail("503", times=2)
+        assert c("get", "c/1/b", 0, 1)[0] == c.put("c/1/c", b"c")[0] == "busy"
+        assert c.put("c/1/d", b"d") == ("busy", "the store has asked for a pause")
+        assert mock.requests == {"PUT": 3, "GET": 3}
+
+
+def test_requests_are_signed_with_the_time_of_the_store(mock, tmp_path, capfd):
+    with client_of(mock.store, tmp_path) as c:
+        mock.skew = 3 * 86400
+        assert "clock differs" in c.put("c/1/x", b"x")[1] and mock.requests == {"PUT": 1}
+        assert c.put("c/1/a", b"a") == ("ok", "")
+        for mock.skew in (-3600, 0):
+            mock.requests.clear()
+            assert c("get", "c/1/a", 0, 1) == c("get", "c/1/a", 0, 1) == ("ok", "61")
+            assert mock.requests == {"GET": 3}
+    assert capfd.readouterr().err.count("the clock differs") == 2
+
+
+@pytest.mark.parametrize("host, path, prefix", [
+    ("mail.localhost", "/site/a", "site/a/"), ("mail.localhost", "/mail", "mail/"),
+    ("mail.localhost", "", ""), ("s3.localhost", "/mail/site", "site/")])
+def test_the_bucket_is_named_in_the_host_or_in_the_path(mock, tmp_path, host, path, prefix):
+    store = mock.store | {"url": "http://%s:%d%s" % (host, mock.server_address[1], path)}
+    with client_of(store, tmp_path) as c:
+        check_contract(c)
+    assert prefix + "c/1/b" in mock.objects
+    mock.lifecycle = ("<LifecycleConfiguration><Rule><Prefix>%sc/</Prefix><Status>Enabled</Status>"
+                      "<Expiration><Days>9</Days></Expiration></Rule></LifecycleConfiguration>"
+                      % prefix)
+    with client_of(store, tmp_path) as c:
+        assert "deletes packs" in c("lifecycle", "c/")[1]
+    with client_of(store, tmp_path) as c:
+        mock.fail("denied")
+        assert c("list", "c/1/")[0] == "denied"
+
+
+@pytest.mark.parametrize("has_tls", [False, True])
+def test_requests_use_the_proxy_of_the_credentials_file(tmp_path, has_tls):
+    with S3Mock(tmp_path, tls_context() if has_tls else None) as mock, \
+            HttpProxy(mock.server_address[1]) as proxy:
+        def client(url):
+            with open(write_credentials(tmp_path), "a") as f:
+                f.write("proxy = %s\n" % url)
+            return client_of(mock.store | {"ca": certificates() + "/ca.pem"}, tmp_path,
+                             env=os.environ | {"no_proxy": "*"})
+        with client(proxy.url) as c:
+            check_contract(c)
+        assert proxy.methods == ({"CONNECT"} if has_tls else {"GET", "PUT"})
+        mock.requests.clear()
+        for url in proxy.url.replace("joe", "jim"), proxy.url.removeprefix("http://"):
+            with client(url) as c:
+                error, why = c("list", "c/1/")
+                assert error == "denied" and "the proxy" in why and "hidden" not in why
+        assert not mock.requests
 
 
 def test_a_stalled_request_can_be_cancelled(mock, tmp_path):
@@ -147,19 +235,20 @@ def test_a_stalled_request_can_be_cancelled(mock, tmp_path):
 
 def test_requests_fail_fast_while_nothing_answers(mock, tmp_path):
     mock.objects["c/1/a"] = b"a"
-    with client_of(mock.store, tmp_path, timeout_ms=3_600_000) as c:
+    with client_of(mock.store, tmp_path, timeout_ms=3000) as c:
         mock.fail("close")
         assert c("get", "c/1/a", 0, 1)[0] == "timed-out"
+        mock.requests.clear()
+        assert c("get", "c/1/a", 0, 1)[0] == "timed-out" and mock.requests["GET"] <= 1
         mock.fail("stall")
-        assert c("get", "c/1/a", 0, 1)[0] == "timed-out"
+        began = time.monotonic()
+        assert c("get", "c/1/a", 0, 1)[0] == "timed-out" and time.monotonic() - began < 2.9
         mock.fail(None)
         wait_until(lambda: c("get", "c/1/a", 0, 1) == ("ok", "61"))
 
 
 def test_tls_needs_the_stores_authority(tmp_path):
-    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    tls.load_cert_chain(certificates() + "/localhost.pem", certificates() + "/localhost.key")
-    with S3Mock(tmp_path, tls) as mock:
+    with S3Mock(tmp_path, tls_context()) as mock:
         with client_of(mock.store, tmp_path) as c:
             assert "cannot verify the store's certificate" in c("list", "c/1/")[1]
         with client_of(mock.store | {"ca": certificates() + "/ca.pem"}, tmp_path) as c:
