@@ -177,12 +177,15 @@ static int compare_partitions(struct db *db, struct comparison *c)
 			return rc;
 		c->has_rows |= p.applied.seq.v > 0;
 		c->has_entries |= p.log.last.seq.v > 0 || p.log.adopted > 0;
-		c->is_incomplete |= p.mark_damaged;
+		c->is_incomplete |= p.mark_damaged || p.short_of_mark;
 		if (!c->is_too_old && !p.installing && p.applied.seq.v < p.log.base.seq.v) {
 			c->is_too_old = true;
 			c->first_too_old = p;
 		}
-		if (!c->is_short && p.short_of_mark) {
+		/* A replica that has adopted a newer version since has reported its loss (R11). */
+		bool is_reported = db->identity.clustered && p.log.adopted > p.mark.version;
+
+		if (!c->is_short && p.short_of_mark && !is_reported) {
 			c->is_short = true;
 			c->first_short = p;
 		}

@@ -68,7 +68,8 @@ static int fill_item(const char *dir, const struct aside_item *item, struct span
 	return rc < 0 ? rc : file_replace(why, problem.at, problem.bytes);
 }
 
-static int keep_aside(const char *dir, enum aside_reason reason, struct span problem)
+static int keep_aside(const char *dir, enum aside_reason reason, enum log_level level,
+		      struct span problem)
 {
 	struct aside_item item;
 	int rc = aside_create(dir, reason, ASIDE_ALL_PARTITIONS, &item);
@@ -76,8 +77,8 @@ static int keep_aside(const char *dir, enum aside_reason reason, struct span pro
 	if (rc == OK && (rc = fill_item(dir, &item, problem)) < 0)
 		(void)aside_remove(&item);
 	if (rc == OK)
-		log_error("the data directory is damaged; its files are kept aside",
-			  LOG_SPAN("why", problem), LOG_STR("path", item.path));
+		log_at(level, "the data directory is damaged; its files are kept aside",
+		       LOG_SPAN("why", problem), LOG_STR("path", item.path), LOG_END);
 	return rc;
 }
 
@@ -132,7 +133,8 @@ static int prepare(const struct db_options *o, const struct db_identity *id,
 
 	assert(problem.bytes > 0);
 	if (replaces || in->has_doubtful_files || !is_kept_already(o->dir, problem))
-		rc = keep_aside(o->dir, is_only_copy ? ASIDE_DISCARDED : ASIDE_REPLACED, problem);
+		rc = keep_aside(o->dir, is_only_copy ? ASIDE_DISCARDED : ASIDE_REPLACED,
+				in->has_doubtful_files ? LOG_LEVEL_WARN : LOG_LEVEL_ERROR, problem);
 	if (rc < 0)
 		return rc;
 	CRASH_POINT("open.kept");

@@ -33,7 +33,7 @@ struct aside_keeper {
 	struct aside_item *items;
 	size_t count;
 	uint64_t next_listing_ms;
-	int64_t scrub_requested;  /* in unix seconds; 0: never */
+	int64_t scrub_requested;     /* in unix seconds; 0: never */
 	char scrubbed_for[PATH_MAX]; /* the newest replaced item at that time */
 };
 
@@ -83,7 +83,8 @@ static const struct aside_item *choose_for_space(const struct aside_keeper *k)
 	const struct aside_item *replaced = find_oldest(k, ASIDE_REPLACED);
 	struct room_figures room;
 
-	if (replaced != NULL && room_is_scarce(k->db->room) && are_all_partitions(k, COPIES_ELSEWHERE))
+	if (replaced != NULL && room_is_scarce(k->db->room) &&
+	    are_all_partitions(k, COPIES_ELSEWHERE))
 		return replaced;
 	room_figures(k->db->room, &room);
 	if (!room_is_short(k->db->room) || room.missing_bytes == 0 ||
@@ -97,12 +98,13 @@ static const struct aside_item *choose_for_space(const struct aside_keeper *k)
 static bool is_scrub_clean(const struct aside_keeper *k)
 {
 	json_t *report = scrubber_report(k->scrubber);
-	bool is_clean = json_is_false(json_object_get(report, "requested")) &&
-			!json_is_false(json_object_get(report, "complete")) &&
-			json_integer_value(json_object_get(report, "finished")) >= k->scrub_requested &&
-			json_array_size(json_object_get(report, "damage")) == 0 &&
-			json_integer_value(json_object_get(report, "affected_count")) == 0 &&
-			json_integer_value(json_object_get(report, "stopped")) == 0;
+	bool is_clean =
+		json_is_false(json_object_get(report, "requested")) &&
+		!json_is_false(json_object_get(report, "complete")) &&
+		json_integer_value(json_object_get(report, "finished")) >= k->scrub_requested &&
+		json_array_size(json_object_get(report, "damage")) == 0 &&
+		json_integer_value(json_object_get(report, "affected_count")) == 0 &&
+		json_integer_value(json_object_get(report, "stopped")) == 0;
 
 	json_decref(report);
 	return is_clean && !kv_is_damaged(k->db->state_kv);

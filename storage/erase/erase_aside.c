@@ -176,11 +176,13 @@ int erase_aside_step(struct erase_aside *a)
 	for (size_t i = 0; rc == OK && i < count; i++)
 		if ((has_deletion(a, &items[i]) || may_miss_deletions(a, &items[i])) &&
 		    (rc = aside_remove(&items[i])) == OK)
-			log_warn("data that was kept aside is deleted", LOG_STR("path", items[i].path),
+			log_warn("data that was kept aside is deleted",
+				 LOG_STR("path", items[i].path),
 				 LOG_STR("why", "it may contain data that must be erased"));
 	free(items);
 	/* A deletion that arrived during the pass is still in the files, and so in a later item. */
-	for (unsigned i = 0; rc == OK && a->state->pending == 0 && i < a->state->partition_count; i++)
+	for (unsigned i = 0; rc == OK && a->state->pending == 0 && i < a->state->partition_count;
+	     i++)
 		set_flag(a, &a->partitions[i].has_deletion, false);
 	return rc;
 }

@@ -5,6 +5,7 @@
 #include "tests/unit/random.h"
 #include "tests/unit/storage_fixture.h"
 
+#include "storage/datadir/inspect.h"
 #include "storage/datadir/log_upgrade.h"
 #include "storage/kv/journal_files.h"
 #include "storage/kv/keys.h"
@@ -674,12 +675,14 @@ START_TEST(a_log_of_rocksdb_is_taken_over)
 	rocksdb_writeoptions_destroy(w);
 	rocksdb_options_destroy(o);
 
-	for (int again = 0; again < 2; again++) {
+	for (int upgrades = 0; upgrades < 3; upgrades++) {
 		uint64_t next = 1;
 		struct key hi;
+		struct kv *kv = NULL;
 
-		ck_assert_int_eq(log_upgrade(d.path, &why), OK);
-		struct kv *kv = open_at(path);
+		if (upgrades > 0)
+			ck_assert_int_eq(log_upgrade(d.path, &why), OK);
+		ck_assert_int_eq(inspect_open_log(d.path, &kv, &why), OK);
 		ck_assert_int_eq(
 			kv_iterate(kv, NULL, KV_LOG,
 				   (struct kv_range){ log_key_version(&k, (partition_id){ 5 }),
