@@ -252,6 +252,24 @@ START_TEST(only_what_is_pointed_to_outlives_a_start)
 }
 END_TEST
 
+/* The copy looks like an interrupted installation, but the log has long since moved on. */
+START_TEST(a_store_from_the_time_of_its_installation_is_too_old)
+{
+	struct fixture_dir dir = dir_make();
+	struct db *db = db_make(&dir);
+	struct buf why = { 0 };
+
+	rows_fill(db->state_kv, to, pos, 5, 1000);
+	ck_assert_int_eq(generation_install(db->state_kv, to, pos), OK);
+	log_do(db,
+	       &(struct log_write){ .begin = true, .base = { { pos.seq.v + 5 }, pos.version } });
+	db_close(&db);
+	ck_assert_int_eq(db_open(&(struct db_options){ .dir = dir.path }, &db, &why), ERR_CORRUPT);
+	buf_free(&why);
+	dir_remove(&dir);
+}
+END_TEST
+
 /* S8 after a crash between the pointer and the log: whatever the log held, it begins anew there. */
 START_TEST(a_log_that_does_not_fit_begins_anew)
 {

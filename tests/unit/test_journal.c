@@ -5,6 +5,7 @@
 #include "tests/unit/random.h"
 #include "tests/unit/storage_fixture.h"
 
+#include "storage/base/file.h"
 #include "storage/datadir/inspect.h"
 #include "storage/datadir/log_upgrade.h"
 #include "storage/kv/journal_files.h"
@@ -647,6 +648,39 @@ START_TEST(after_damage_it_is_as_it_once_was)
 }
 END_TEST
 
+START_TEST(a_segment_that_is_kept_aside_is_not_reused)
+{
+	struct journal *j = journal_make("a_segment_that_is_kept_aside_is_not_reused");
+	struct fixture_dir other = dir_make();
+	char segment[128], kept[128];
+	uint8_t before[JOURNAL_PAGE_BYTES], after[JOURNAL_PAGE_BYTES];
+
+	put_entries(j, 0);
+	ck_assert_int_eq(kv_write(j->kv, j->batch, true), OK);
+	journal_shut(j);
+	snprintf(segment, sizeof(segment), "%s/00000001.log", j->dir.path);
+	snprintf(kept, sizeof(kept), "%s/kept", other.path);
+	ck_assert_int_eq(link(segment, kept), 0);
+	int fd = open(kept, O_RDONLY);
+	ck_assert_int_eq(file_read(fd, 0, before, sizeof(before)), OK);
+
+	journal_open(j);
+	for (unsigned i = 0; i < 500; i++) {
+		kv_batch_clear(j->batch);
+		drop_between(j, 0, 0, SEQS_MAX);
+		j->model.last[0] = 0;
+		put_entries(j, 0);
+		ck_assert_int_eq(kv_write(j->kv, j->batch, true), OK);
+	}
+	ck_assert_int_lt(access(segment, F_OK), 0);
+	ck_assert_int_eq(file_read(fd, 0, after, sizeof(after)), OK);
+	ck_assert_mem_eq(before, after, sizeof(before));
+	close(fd);
+	dir_remove(&other);
+	journal_free(j);
+}
+END_TEST
+
 /* ---- what it was before ---- */
 
 START_TEST(a_log_of_rocksdb_is_taken_over)
@@ -714,6 +748,7 @@ int main(void)
 	tcase_add_test(t, others_read_while_one_writes);
 	tcase_add_test(t, a_batch_is_there_whole_or_not);
 	tcase_add_test(t, after_damage_it_is_as_it_once_was);
+	tcase_add_test(t, a_segment_that_is_kept_aside_is_not_reused);
 	tcase_add_test(t, a_log_of_rocksdb_is_taken_over);
 	suite_add_tcase(s, t);
 	SRunner *r = srunner_create(s);
