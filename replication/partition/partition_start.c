@@ -79,6 +79,17 @@ static void begin_anew(const struct db_partition *d, struct partition_start *s)
 	s->applied = d->applied;
 }
 
+/* A member never drops its rows. So this is no interrupted drop, but a copy of state/ from before
+ * the partition returned to this node. */
+static bool is_outdated_drop(const struct node *n, const struct db_partition *d)
+{
+	struct configuration c;
+
+	return n->peers != NULL && d->installing && d->applied.seq.v == 0 &&
+	       config_row_get(&d->log.config, &c) &&
+	       configuration_has_member(&c, (node_id){ n->db->identity.node });
+}
+
 /* A lost body costs a standalone node only its message. Returns true if the rows have advanced. */
 static bool skip_lost_chunks(struct node *n, const struct db_partition *d)
 {
@@ -110,7 +121,7 @@ int partition_start_read(struct node *n, partition_id id, struct partition_start
 		return partition_start_read(n, id, ret);
 	}
 	bool lost = d.short_of_mark || (rc == OK && d.mark_damaged);
-	bool damaged = rc == ERR_CORRUPT || d.seam == SEAM_DAMAGED;
+	bool damaged = rc == ERR_CORRUPT || d.seam == SEAM_DAMAGED || is_outdated_drop(n, &d);
 
 	if (rc != OK && rc != ERR_CORRUPT) {
 		g_ptr_array_free(s.entries, TRUE);

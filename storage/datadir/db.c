@@ -473,7 +473,7 @@ static bool is_installing(const struct db_partition *part, const struct generati
 	if (!g->installed || part->applied.seq.v != g->pos.seq.v ||
 	    part->applied.version != g->pos.version)
 		return false;
-	/* A snapshot is never installed below the log's beginning, and only a drop is. Otherwise the
+	/* Only a drop is installed below the log's beginning. In any other case, the
 	 * store is an old copy from the time of the installation. */
 	if (part->applied.seq.v < part->log.base.seq.v)
 		return g->pos.seq.v == 0 && part->log.generation <= g->generation;

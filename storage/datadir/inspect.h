@@ -36,7 +36,7 @@ struct inspection {
 int inspect_directory(const char *dir, const struct db_identity *id, struct inspection *ret,
 		      struct buf *why);
 
-/* Returns the name of the store's directory, which a crash during file_exchange() may have changed. */
+/* Returns the name of the store's directory, which an interrupted file_exchange() changes. */
 const char *inspect_state_name(const char *dir);
 /* These open a part of the data directory read-only. The log may have the format of any release.
  * Unusable marks are opened as an empty file. The store returns ERR_CORRUPT if it is missing or

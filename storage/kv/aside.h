@@ -42,9 +42,9 @@ const char *aside_reason_name(enum aside_reason reason);
  * into ret->path and syncs them before it gives up the originals. */
 int aside_create(const char *dir, enum aside_reason reason, int32_t partition,
 		 struct aside_item *ret);
-/* Gives the item the file or directory DIR/NAME under the same name, durably. Files are hard-linked,
- * or copied if that is impossible, so their owner must not overwrite them afterwards. A name that
- * does not exist is no error. */
+/* Gives the item the file or directory DIR/NAME under the same name, durably. Files are
+ * hard-linked if possible, so their owner must not overwrite them afterwards. A name that does not
+ * exist is no error. */
 int aside_link(const struct aside_item *item, const char *dir, const char *name);
 /* Lists all items, the oldest first. The caller frees *ret. */
 int aside_list(const char *dir, struct aside_item **ret, size_t *ret_count);

@@ -38,6 +38,13 @@ unsigned rocks_unburied(void)
 	return atomic_load(&unburied);
 }
 
+/* RocksDB reports a missing table or blob file when it reads the file's size or opens it. */
+static bool names_missing_file(const char *text)
+{
+	return strstr(text, "No such file") != NULL &&
+	       (strstr(text, "for random read") != NULL || strstr(text, "file for size") != NULL);
+}
+
 int rocks_err(char *text, struct buf *why)
 {
 	int rc = ERR_IO;
@@ -48,7 +55,7 @@ int rocks_err(char *text, struct buf *why)
 	    strstr(text, "quota exceeded") != NULL || strstr(text, "Write stall") != NULL)
 		rc = ERR_NO_SPACE;
 	else if (strncmp(text, "Corruption", 10) == 0 || strstr(text, "While pread") != NULL ||
-		 (strstr(text, "for random read") != NULL && strstr(text, "No such file") != NULL))
+		 names_missing_file(text))
 		rc = ERR_CORRUPT; /* an unreadable or missing file is as bad as a damaged one */
 	else if (strstr(text, "Too many open files") != NULL)
 		rc = ERR_NO_MEMORY;

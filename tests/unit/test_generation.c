@@ -259,7 +259,7 @@ START_TEST(a_store_from_the_time_of_its_installation_is_too_old)
 	struct db *db = db_make(&dir);
 	struct buf why = { 0 };
 
-	rows_fill(db->state_kv, to, pos, 5, 1000);
+	rows_applied(db->state_kv, to, pos);
 	ck_assert_int_eq(generation_install(db->state_kv, to, pos), OK);
 	log_do(db,
 	       &(struct log_write){ .begin = true, .base = { { pos.seq.v + 5 }, pos.version } });
@@ -353,6 +353,7 @@ int main(void)
 	tcase_add_test(c, a_missing_or_damaged_piece_shows);
 	tcase_add_test(c, generations_are_drawn_once);
 	tcase_add_test(c, only_what_is_pointed_to_outlives_a_start);
+	tcase_add_test(c, a_store_from_the_time_of_its_installation_is_too_old);
 	tcase_add_test(c, a_log_that_does_not_fit_begins_anew);
 	tcase_add_test(c, keys_say_how_far_it_is);
 	suite_add_tcase(s, c);
