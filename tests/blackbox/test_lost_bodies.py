@@ -1,4 +1,4 @@
-"""A body that a standalone node has lost is named, stops nothing else, and comes back with an intact
+"""A body that a standalone node has lost is named, stops nothing else, and comes back with a good
 copy. tests/cluster/test_lost_replicated_bodies.py covers snapshots and repairs."""
 import os
 import random
@@ -85,31 +85,35 @@ def test_a_missing_file_is_damage_until_it_is_put_back(node, what):
     assert not reports(node.admin)[0]["damage"]
 
 
-def test_a_lost_body_does_not_stop_the_replay_after_a_crash(node):
+def search_for_end(c, mail):
+    return c.okay('UID SEARCH BODY "%s"' % mail.split(b"\r\n")[-4][:20].decode()).search()
+
+
+def test_a_lost_body_stops_neither_the_replay_nor_the_index(node):
     node.mails += [random_mail(random.Random(7), LARGE), random_mail(random.Random(8), SMALL)]
     with client(node.start()) as c:
         append_all(c, node.mails[-2:])
     node.kill()
     path = files(node.data, "bulk/*")[-1]
     os.rename(path, node.path("removed"))
+    shutil.rmtree(os.path.join(node.data, "words"))
     with client(node.start()) as c:
         assert_served(c, node.mails, [4])
+        wait_until(lambda: node.admin.metrics()["tidemark_search_index_messages"] == 7)
+        assert (search_for_end(c, node.mails[3]), search_for_end(c, node.mails[4])) == ([], [5])
         os.rename(node.path("removed"), path)
         assert_served(c, node.mails)
+        assert search_for_end(c, node.mails[3]) == [4]
 
 
+@pytest.mark.ci
 def test_an_erasure_passes_lost_bodies_in_any_file(node):
     flip_in_mail(node.data, "state/*.blob", node.mails[0])
     flip_in_mail(node.data, "bulk/*", node.mails[1])
-    shutil.rmtree(os.path.join(node.data, "words"))
     erase_ann(node.start())
     [report] = scrub_now(node.admin)
     assert report["complete"] and [d["directory"] for d in report["damage"]] == ["bulk"] * 2
     assert_named(node, [1, 2])
-    wait_until(lambda: node.admin.metrics()["tidemark_search_index_messages"] == 3)
-    with client(node) as c:
-        c.select("INBOX")
-        assert c.okay('UID SEARCH BODY "%s"' % node.mails[2][-40:-20].decode()).search() == [3]
 
 
 @pytest.mark.ci

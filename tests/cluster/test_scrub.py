@@ -72,8 +72,10 @@ def test_each_node_has_other_damaged_messages(make_cluster):
     wait_until(lambda: reports(cluster, leader)[0]["repaired"] >= 2)  # without a scrub
     scrub(cluster.admin(1), "--now")
     assert sum(versions(cluster)) <= before + 8  # no storm; the balancer may still move a leader
-    nodes = assert_repaired(cluster, [])
-    assert all(n["repaired"] >= 3 for n in nodes)
+    assert_repaired(cluster, [])
+    for n in cluster.ids():  # a write may have renewed the damaged page of the log
+        repaired = re.findall(r'data repaired" directory=(\w+)', cluster.log(n))
+        assert {"bulk", "state"} <= set(repaired)
     assert not any("partition stopped" in cluster.log(n) for n in cluster.ids())
     times = sorted((line.split()[0], "rebuilding" in line) for n in cluster.ids()
                    for line in cluster.log(n).splitlines()
