@@ -159,7 +159,7 @@ int body_inventory_next_key(const struct body_rows *r, struct span from, struct 
 			rc = iterate_from_body(r, TABLE_CANDIDATE, s.body, offer_candidate, &s);
 		if (rc == OK && s.is_found)
 			key_body(ret, r->p, s.found_body, s.is_shape, s.found_chunk);
-		if (rc < 0 || s.is_found)
+		if (rc != OK || s.is_found)
 			return rc;
 		if (s.is_shape)
 			return ERR_NOT_FOUND;
@@ -192,7 +192,7 @@ static int pass_named_chunk(const struct body_rows *r, struct chunk_walk *w, str
 	struct key k;
 	int rc = body_inventory_next_key(r, buf_span(&w->next), &k);
 
-	if (rc < 0)
+	if (rc != OK)
 		return rc;
 	struct span key = span_of(k.at, k.bytes);
 
