@@ -217,7 +217,7 @@ def node_in(text: str) -> int:
 
 
 def told(do: str, commands: Commands, node: int) -> str:
-    return do.format(**vars(commands)).replace("{id}", str(node) if node else "ID")
+    return do.format(id="{id}", **vars(commands)).replace("{id}", str(node) if node else "ID")
 
 
 # ---- within days ----
