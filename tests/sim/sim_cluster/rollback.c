@@ -14,6 +14,8 @@
 
 #include <string.h>
 
+static const uint64_t second = SECOND, millisecond = MS;
+
 static bool is_well(const struct world *w, const struct sim_node *n)
 {
 	return n->up && n->paused_until <= w->now && !disk_is_damaged(&n->disk) && !n->r.damaged;
@@ -49,18 +51,18 @@ static void copy_disk(struct world *w, struct sim_node *n)
 	if (!is_well(w, n) || n->has_copy)
 		return;
 	if (stops && per_mille(w, 300))
-		n->etcd_cut_until = w->now + 10 * SECOND;
+		n->etcd_cut_until = w->now + 10 * second;
 	if (stops)
 		node_shut_down(w, n);
 	if (stops && per_mille(w, 200))
-		n->etcd_cut_until = w->now + 10 * SECOND;
+		n->etcd_cut_until = w->now + 10 * second;
 	disk_copy(&n->copy, &n->disk);
 	n->has_copy = true;
 	say(w, n, "its disk is copied");
 	if (!stops && per_mille(w, 150))
 		node_crash(w, n, false);
 	if (!n->up)
-		start_after(w, n, between(w, 10 * MS, 500 * MS));
+		start_after(w, n, between(w, 10 * millisecond, 500 * millisecond));
 }
 
 static void copy_disks(struct world *w)
@@ -113,15 +115,16 @@ static void put_back(struct world *w)
 		if (dies[i])
 			start_after(
 				w, n,
-				late ? between(w, 45 * SECOND, 60 * SECOND)
-				     : between(w, 0, per_mille(w, 600) ? 500 * MS : 3 * SECOND));
+				late ? between(w, 45 * second, 60 * second)
+				     : between(w, 0,
+					       per_mille(w, 600) ? 500 * millisecond : 3 * second));
 		if (n->has_copy)
 			disk_put_back(w, n, &n->copy);
 		n->has_copy = false;
 	}
 	w->rollback.away = 0;
 	if (per_mille(w, 300))
-		world_event(w, EV_ROLLBACK, between(w, 4 * SECOND, 8 * SECOND))->flag = true;
+		world_event(w, EV_ROLLBACK, between(w, 4 * second, 8 * second))->flag = true;
 	w->rollback.may_fork = w->rollback.may_fork || is_undetectable(w);
 }
 
@@ -133,12 +136,12 @@ static void restart_leader(struct world *w)
 	if (!n->up || n->r.state != REPLICA_RECOVERING)
 		return;
 	node_shut_down(w, n);
-	start_after(w, n, 100 * MS);
+	start_after(w, n, 100 * millisecond);
 }
 
 void rollback_on_event(struct world *w, const struct event *e)
 {
-	uint64_t delay = between(w, 2 * SECOND, 4 * SECOND);
+	uint64_t delay = between(w, 2 * second, 4 * second);
 
 	if (w->calm || w->rollback.has_lost)
 		return;
@@ -161,7 +164,7 @@ void rollback_on_event(struct world *w, const struct event *e)
 	default:
 		put_back(w);
 		w->rollback.step = 0;
-		delay = between(w, 15 * SECOND, 20 * SECOND);
+		delay = between(w, 15 * second, 20 * second);
 		break;
 	}
 	world_event(w, EV_ROLLBACK, delay);
