@@ -11,6 +11,7 @@ from server import binary
 from test_cuts import cut_cluster
 from test_disks import mounted
 from test_failures import append
+from test_status import says, show  # noqa: F401 (a fixture)
 from tidemark import cluster_state, node_reports
 from waiting import wait_until
 
@@ -251,3 +252,21 @@ def test_health_is_unknown_without_a_measurement(protocol, probes, why):
         {"id": 2, "state": "up", "relayed": {"probes": probes, "problems": []}}]})
     assert found["why"] == (["the health of node 2 is unknown: " + why] if why else [])
     assert found["healthy"] == (why is None)
+
+
+@pytest.mark.parametrize("probes, problems, lines", [
+    (None, [], ["health unknown", "check the log of node 2"]),
+    (dict(PROBES, disk="failing", stalled=[{"why": "x", "seconds": 12, "count": 1,
+                                            "partitions": [0]}]), [],
+     ["1 problem", "node 2: the disk is failing", "kernel's log on node 2", "cannot commit"]),
+    (PROBES, [{"check": "readable", "what": "node 2: damaged data", "severity": "problem",
+               "impact": "", "advice": "tidemark scrub", "since": None}],
+     ["1 problem", "node 2: damaged data", "tidemark scrub"])])
+def test_status_shows_what_another_machine_reports(says, probes, problems, lines):  # noqa: F811
+    rows = [{"id": node, "state": "member", "here": True, "address": "h:1", "protocol": 9}
+            for node in (1, 2)]
+    shown = show(says({
+        "/cluster": {"node": 1, "protocol": 9, "coordinator": {"protocol": 9}, "nodes": rows,
+                     "probes": PROBES, "partitions": [{"id": 0, "leader": 2, "followers": [1]}]},
+        "/cluster/health": {"nodes": [{"id": 2, "probes": probes}], "problems": problems}}))
+    assert shown.returncode == 3 and all(line in shown.stderr for line in lines), shown.stderr

@@ -87,7 +87,7 @@ START_TEST(a_thousand_nodes_probe_rarely_but_repeat_a_lost_probe)
 	struct lane_scene s = { .peers = 1000 };
 
 	ck_assert_int_eq(pass(&s, 100000), LANE_OPEN);
-	ck_assert_uint_le(s.sent * s.peers, 100 * 50);
+	ck_assert_uint_le(s.sent, 5); /* 50 a second, for all peers together */
 	s.blocked_channels = 15;
 	(void)pass(&s, 500);
 	ck_assert(s.probe.is_outstanding);
