@@ -490,6 +490,18 @@ groups:
             follow its advice, and then make another backup.
           runbook_url: file:///usr/share/doc/tidemark/ops/backup.md#incomplete-backups
 
+      # The metric is -1 on a node that makes no off-site copies.
+      - alert: TidemarkOffsiteOld
+        expr: time() - (tidemark_offsite_time_seconds >= 0) > 6 * 3600
+        for: 30m
+        labels: {severity: warning, covered_on_node_by: disk-full}
+        annotations:
+          summary: "Node {{ $labels.instance }} has no off-site copy from the last six hours"
+          description: >-
+            Run `journalctl -u tidemark-offsite` to see why copies are failing, and
+            `tidemark offsite list` to see what can be restored.
+          runbook_url: file:///usr/share/doc/tidemark/ops/encryption.md#encrypted-off-site-backups
+
       - alert: TidemarkErasureOverdue
         expr: tidemark_erasure_pending_seconds > (tidemark_erasure_deadline_seconds > 0)
         for: 15m

@@ -15,6 +15,7 @@
 enum {
 	CERTIFICATE_WARNING_SECONDS = 14 * DAY_SECONDS,
 	BACKUP_LATE_SECONDS = 3 * HOUR_SECONDS,
+	OFFSITE_LATE_SECONDS = 6 * HOUR_SECONDS,
 	SCRUB_LATE_SECONDS = 6 * HOUR_SECONDS,
 	HEARTBEAT_LATE_SECONDS = 2 * DAY_SECONDS,
 	DISK_WARNING_DIVISOR = 10,
@@ -85,6 +86,8 @@ static const struct check {
 	  "systemctl enable --now tidemark-backup.timer\njournalctl -u tidemark-backup" },
 	{ "backup_incomplete", true, "Some mail cannot be restored from the newest backup.",
 	  "tidemark scrub --now\ntidemark backup" },
+	{ "offsite", true, "None now, but recent mail cannot be restored if this site is lost.",
+	  "journalctl -u tidemark-offsite" },
 	{ "packs", false, "Some old messages cannot be read.", "tidemark cold status" },
 	{ "store", false, "Old messages may be unavailable.", "tidemark cold check" },
 	{ "store_configured", false, "Old messages may be unavailable.",
@@ -340,6 +343,7 @@ static void check_resources(const struct health *h, json_int_t id, const json_t 
 	double free_bytes = health_metric(s, "tidemark_disk_free_bytes", "", 1);
 	double behind = health_metric(s, "tidemark_search_index_behind_seconds", "", 0);
 	double backup = health_metric(s, "tidemark_backup_time_seconds", "", -1);
+	double offsite = health_metric(s, "tidemark_offsite_time_seconds", "", -1);
 	const char *const uses[][2] = { { "clients", "certificate" },
 					{ "etcd", "etcd_certificate" } };
 
@@ -363,6 +367,11 @@ static void check_resources(const struct health *h, json_int_t id, const json_t 
 	if (health_metric(s, "tidemark_backup_incomplete", "", 0) > 0)
 		health_report(h, "backup_incomplete", id, 0,
 			      json_sprintf("node %lld: the last backup is incomplete", id));
+	if (offsite >= 0 && now - offsite > OFFSITE_LATE_SECONDS)
+		health_report(h, "offsite", id, (json_int_t)offsite,
+			      json_sprintf("node %lld: %s", id,
+					   offsite > 0 ? "no new backup has been copied off site"
+						       : "there is no off-site copy"));
 	/* Only an installed service has this variable of systemd, and a backup timer. */
 	if (backup >= 0 && now - backup > BACKUP_LATE_SECONDS &&
 	    g_getenv("RUNTIME_DIRECTORY") != NULL)

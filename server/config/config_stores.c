@@ -91,8 +91,8 @@ void config_store_set(struct config_reader *r, struct config_store *store, struc
 	const char *flaw = NULL;
 
 	if (field == NULL && !span_is(key, "drain")) {
-		flaw = "unknown option; allowed: url, region, credentials (a file with the keys), "
-		       "ca, drain";
+		flaw = "unknown option; allowed: url, region, credentials (a file with the keys "
+		       "and an optional proxy), ca, drain";
 	} else if (field == NULL) {
 		flaw = option_parse_bool(value, &store->drain) ? NULL : "is not true or false";
 	} else if (*field != NULL) {

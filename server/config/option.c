@@ -330,7 +330,8 @@ const struct option options[] = {
 		 "change. `url` is https://HOST/BUCKET, or file:/DIRECTORY for a directory that "
 		 "all "
 		 "nodes share and that contains a file named tidemark-store. S3 needs "
-		 "`credentials`, a file with the access key and the secret key. `region` defaults "
+		 "`credentials`, a file with the access key, the secret key and optionally a line "
+		 "`proxy = http://HOST:PORT`. `region` defaults "
 		 "to us-east-1, and `ca` replaces the system's certificate authorities. `drain: "
 		 "true` moves all mail out of the store. Use the same stores on all nodes." },
 	{ "cold.write", OPTION_STRING, AT(cold.write), .example = "main", .reloadable = true,

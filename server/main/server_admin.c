@@ -9,6 +9,7 @@
 #include "server/status/cluster_json.h"
 #include "server/status/cluster_wish.h"
 #include "server/status/node_summary.h"
+#include "server/status/offsite_time.h"
 #include "server/status/probe_report.h"
 #include "server/status/reach.h"
 #include "server/status/scrub_status.h"
@@ -213,6 +214,13 @@ static double oldest_backup(void *data)
 	return (double)data_copy_oldest(s->copy);
 }
 
+static double last_offsite_copy(void *data)
+{
+	const struct server *s = data;
+
+	return (double)offsite_time_read(s->config.data);
+}
+
 /* ---- opening ---- */
 
 void server_make_console(struct server *s)
@@ -370,6 +378,10 @@ int server_open_admins(struct server *s)
 		s->metrics, METRIC_GAUGE, "tidemark_backup_oldest_time_seconds", "",
 		"Time of this node's oldest retained backup, in seconds since 1970; 0 if unknown.",
 		oldest_backup, s);
+	metrics_callback(s->metrics, METRIC_GAUGE, "tidemark_offsite_time_seconds", "",
+			 "Time of this node's newest complete backup that was copied off site, in "
+			 "seconds since 1970; 0 if none; -1 if `tidemark offsite` is not in use.",
+			 last_offsite_copy, s);
 	(void)snprintf(s->admin_token, sizeof(s->admin_token), "%s/admin-token", c->data);
 	(void)snprintf(s->admin_tokens, sizeof(s->admin_tokens), "%s/admin-tokens", c->data);
 	if (c->admin.count + c->console.listen.count + c->console.tls.count > 0 &&

@@ -1,4 +1,5 @@
-"""The commands of tidemark-offsite.service, with a real restic and a local repository."""
+"""ops/offsite and its unit, with a real restic and a local repository."""
+import json
 import os
 import re
 import shutil
@@ -10,33 +11,170 @@ import imapc
 from mails import simple_mail
 from server import ROOT, Server, binary
 
-pytestmark = [pytest.mark.slow, pytest.mark.tidemark_only,
+pytestmark = [pytest.mark.tidemark_only,
               pytest.mark.skipif(not shutil.which("restic"), reason="restic is not installed")]
 
+METRIC = "tidemark_offsite_time_seconds"
+EXPIRE_ALL = ("--keep", "0.001s")
+with open(ROOT + "/ops/systemd/tidemark-offsite.service") as unit:
+    UNIT_ARGUMENTS = re.search("^ExecStart=/usr/bin/tidemark offsite (.*)", unit.read(),
+                               re.M)[1].split()
 
-def test_the_offsite_copy_is_encrypted_and_can_be_restored(tmp_path):
-    env = dict(os.environ, RESTIC_REPOSITORY=str(tmp_path / "repository"), RESTIC_PASSWORD="secret",
-               RESTIC_CACHE_DIR=str(tmp_path / "cache"), TIDEMARKD=binary())
 
-    def run(*command, cwd=None):
-        subprocess.run(command, env=env, cwd=cwd, check=True)
+class Machine:
+    """A server, its backup directory and its offsite.env."""
 
-    def has_plain_text(folder):
-        return subprocess.run(["grep", "-rq", "confidential", tmp_path / folder]).returncode == 0
-    s = Server(extra="partitions: 1\n").start()
-    try:
-        s.admin.add("joe", "pw")
-        with imapc.Client(s.host, s.ports["imap"]) as c:
-            c.login("joe", "pw")
-            c.okay("APPEND INBOX ", imapc.Lit(simple_mail(body="confidential\r\n" * 20000)))
-        run(ROOT + "/ops/backup", "--to", tmp_path / "backups", "--admin",
-            "127.0.0.1:%d" % s.ports["admin"])
-    finally:
-        s.remove()
-    run("restic", "init")
-    with open(ROOT + "/ops/systemd/tidemark-offsite.service") as f:
-        for command in re.findall("^ExecStart=(.*)", f.read(), re.M):
-            run(*command.split(), cwd=tmp_path / "backups")
-    run("restic", "restore", "latest", "--target", tmp_path / "restored")
-    assert has_plain_text("restored") and not has_plain_text("repository")
-    run(ROOT + "/ops/backup", "--check", "--to", tmp_path / "restored")
+    def __init__(self, folder):
+        self.folder, self.backups, self.server = folder, folder / "backups", None
+        self.env = {k: v for k, v in os.environ.items() if not k.startswith("RESTIC_")}
+        self.env["TIDEMARKD"] = binary()
+        self.variables = {"RESTIC_REPOSITORY": str(folder / "repository"),
+                          "RESTIC_PASSWORD": "a se#cret$",
+                          "RESTIC_CACHE_DIR": str(folder / "cache")}
+        (folder / "offsite.env").write_text(
+            "# ours\n" + "".join('%s="%s"\n' % pair for pair in self.variables.items()))
+        self.restic("init")
+
+    def install(self):
+        """Replaces the server by an empty one, and loses its backups."""
+        if self.server:
+            self.server.remove()
+            shutil.rmtree(self.backups)
+        self.server = Server(extra="partitions: 1\n").start()
+        self.admin = "--admin", "127.0.0.1:%d" % self.server.ports["admin"]
+
+    def run(self, *command, code=0, cwd=None, env=None):
+        done = subprocess.run(command, env=self.env | (env or {}), cwd=cwd, capture_output=True,
+                              text=True)
+        assert done.returncode == code, done.stderr
+        self.stderr = done.stderr
+        return done.stdout
+
+    def restic(self, *arguments, cwd=None):
+        return self.run("restic", *arguments, cwd=cwd, env=self.variables)
+
+    def offsite(self, *arguments, **options):
+        out = self.run(ROOT + "/ops/offsite", *arguments, "--env", self.folder / "offsite.env",
+                       **options)
+        return out and json.loads(out)
+
+    def backup(self):
+        return json.loads(self.run(ROOT + "/ops/backup", "--to", self.backups, *self.admin))
+
+    def copy(self, *arguments, code=0):
+        """Runs the command of the unit."""
+        out = self.run(ROOT + "/ops/offsite", *UNIT_ARGUMENTS, *self.admin, *arguments, code=code,
+                       cwd=self.backups, env=self.variables)
+        return out and json.loads(out)
+
+    def status(self):
+        done = subprocess.run([ROOT + "/ops/status", *self.admin], env=self.env, text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        return done.stdout
+
+    def snapshots(self):
+        return len(os.listdir(self.folder / "repository" / "snapshots"))
+
+    def has_plain_text(self, name):
+        return subprocess.run(["grep", "-rq", "confidential", self.folder / name]).returncode == 0
+
+
+@pytest.fixture
+def machine(tmp_path):
+    m = Machine(tmp_path)
+    m.install()
+    m.server.admin.add("joe", "pw")
+    with imapc.Client(m.server.host, m.server.ports["imap"]) as c:
+        c.login("joe", "pw")
+        c.okay("APPEND INBOX ", imapc.Lit(simple_mail(body="confidential\r\n" * 20000)))
+    m.first = m.backup()
+    m.cluster = m.first["share"].partition("-")[2]
+    yield m
+    m.server.remove()
+
+
+@pytest.mark.ci
+def test_a_reinstalled_machine_neither_prunes_nor_hides_the_real_backup(machine):
+    m, restored = machine, machine.folder / "restored"
+    assert m.server.admin.metrics()[METRIC] == -1
+    m.copy()
+    assert abs(m.server.admin.metrics()[METRIC] - m.first["time"]) < 1
+    assert "off site" not in m.status()
+    m.install()
+    m.backup()
+    m.copy()
+    assert m.copy(*EXPIRE_ALL)["removed"] == 1 and m.snapshots() == 2
+    listed = m.offsite("restore", "--to", restored, code=1)["series"]
+    assert "--cluster" in m.stderr and not restored.exists()
+    assert [s["cluster"] == m.cluster for s in listed] == [False, True]
+    m.offsite("restore", "--to", restored, "--cluster", m.cluster)
+    assert m.has_plain_text("restored") and not m.has_plain_text("repository")
+    m.run(ROOT + "/ops/backup", "--check", "--to", restored)
+
+
+@pytest.mark.slow
+def test_legacy_snapshots_are_restorable_and_deleted_only_on_request(machine):
+    m = machine
+    m.restic("backup", "--tag", "tidemark", "--exclude", "restore-*", ".", cwd=m.backups)
+    m.offsite("forget", "--legacy", code=1)
+    assert "--force" in m.stderr
+    assert m.offsite("restore", "--to", m.folder / "restored")["series"][0]["legacy"] == 1
+    assert m.has_plain_text("restored")
+    m.offsite("restore", "--to", m.folder / "restored", code=1)
+    m.backup()
+    m.copy()
+    assert m.copy(*EXPIRE_ALL)["removed"] == 1
+    m.copy()
+    m.restic("forget", "--tag", "tidemark", "--keep-last", "1")  # as the unit of 0.12.0 selects
+    assert m.snapshots() == 3
+    assert [(s["snapshots"], s["legacy"]) for s in m.offsite("list")["series"]] == [(3, 1)]
+    assert m.offsite("forget", "--legacy") == {"removed": 1} and m.snapshots() == 2
+
+
+@pytest.mark.slow
+def test_the_same_node_with_a_new_backup_directory_begins_a_new_series(machine):
+    m = machine
+    old = m.copy()["snapshot"]
+    shutil.rmtree(m.backups)
+    m.backups.mkdir()
+    m.copy(*EXPIRE_ALL, code=1)
+    assert "there is no backup" in m.stderr and m.snapshots() == 1
+    m.backup()
+    assert m.copy(*EXPIRE_ALL)["removed"] == 0
+    m.offsite("restore", "--to", m.folder / "restored", code=1)
+    assert "--snapshot" in m.stderr
+    m.offsite("restore", "--to", m.folder / "restored", "--snapshot", old)
+    assert not list(m.folder.glob("restored/*/offsite-origin"))
+    m.offsite("forget", "--series", old, code=1)
+    assert m.offsite("forget", "--series", old, "--force") == {"removed": 1}
+    assert m.snapshots() == 1
+
+
+@pytest.mark.slow
+def test_a_doubtful_backup_is_copied_but_prunes_nothing(machine):
+    m, share = machine, machine.backups / machine.first["share"]
+
+    def refusal():
+        before = m.snapshots()
+        assert m.copy(*EXPIRE_ALL, code=1)["removed"] == 0 and m.snapshots() == before + 1
+        return m.stderr
+    audit, run = next(share.glob("audits/*")), next(share.glob("runs/*"))
+    intact = audit.read_text()
+    audit.write_text(json.dumps(json.loads(intact) | {"damaged": ["bulk/00000001.bulk"]}))
+    assert "is incomplete" in refusal() and m.server.admin.metrics()[METRIC] == 0
+    assert m.offsite("list")["series"][0]["flaw"] == "incomplete"
+    audit.write_text(intact)
+    file = max(share.glob("files/*/*"), key=lambda f: f.stat().st_size)
+    file.rename(m.folder / "aside")
+    assert "missing or damaged" in refusal() and m.server.admin.metrics()[METRIC] == 0
+    (m.folder / "aside").rename(file)
+    run.write_text(json.dumps(json.loads(run.read_text()) | {"time": 86400}))
+    for path in audit, run:
+        path.rename(path.with_name("19700102T000000Z.json"))
+    assert "last 24 hours" in refusal() and m.server.admin.metrics()[METRIC] == 86400
+    assert "no new backup has been copied off site" in m.status()
+    m.backups.rename(m.folder / "aside")
+    m.backups.mkdir()
+    m.install()
+    (m.folder / "aside").rename(m.backups)
+    assert "no backup of this server" in refusal() and m.server.admin.metrics()[METRIC] == 0

@@ -22,6 +22,7 @@ from tidemark.terminal import duration_text, since_text, size_text
 DAY, HOUR = 86400, 3600
 CERTIFICATE_SECONDS = 14 * DAY
 BACKUP_SECONDS = 3 * HOUR
+OFFSITE_SECONDS = 6 * HOUR
 INDEX_SECONDS = HOUR
 HEARTBEAT_SECONDS = 2 * DAY
 SCRUB_LATE_SECONDS = 6 * HOUR
@@ -272,6 +273,7 @@ def soon_of(node: int, f: Figures, commands: Commands) -> Iterator[Trouble]:
                       "Some mail cannot be restored from the newest backup.",
                       "run `tidemark scrub --now`, and then make another backup", soon=True)
     yield from backup_of(name, value(f, "tidemark_backup_time_seconds", -1), commands)
+    yield from offsite_of(name, value(f, "tidemark_offsite_time_seconds", -1))
 
 
 def aside_of(name: str, f: Figures) -> Iterator[Trouble]:
@@ -359,6 +361,14 @@ def backup_of(name: str, at: float, commands: Commands) -> Iterator[Trouble]:
                   "None now, but mail that is not in a backup cannot be restored if it is lost.",
                   "journalctl -u tidemark-backup" if at else
                   "systemctl enable --now tidemark-backup.timer", at, soon=True)
+
+
+def offsite_of(name: str, at: float) -> Iterator[Trouble]:
+    if at >= 0 and time.time() - at > OFFSITE_SECONDS:
+        yield Trouble(name + (": no new backup has been copied off site" if at
+                              else ": there is no off-site copy"),
+                      "None now, but recent mail cannot be restored if this site is lost.",
+                      "journalctl -u tidemark-offsite", at, soon=True)
 
 
 def encryption_of(local: LocalEncryption) -> Iterator[Trouble]:

@@ -1,0 +1,1 @@
+"""The command ops/offsite: encrypted copies of the backup directory in a restic repository."""

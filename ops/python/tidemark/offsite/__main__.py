@@ -1,0 +1,142 @@
+"""Started by ops/offsite, whose head explains the options."""
+from __future__ import annotations
+
+import os
+import re
+import sys
+import tempfile
+
+from tidemark import admin, options
+from tidemark.backup.commands import main
+from tidemark.backup.vault import Vault, sync_directory
+from tidemark.backup.words import PLACE, retention_of, size_text, time_text
+from tidemark.messages import Trouble, Usage, complain, counted, print_json, say
+from tidemark.offsite.copying import copy
+from tidemark.offsite.restic import Restic
+from tidemark.offsite.series import Series, describe, find_series
+from tidemark.terminal import Terminal, clean
+
+
+def identifier(option: str, value: str) -> str:
+    if not re.fullmatch("[0-9a-f]{8}[0-9a-f-]*", value):
+        raise Usage("%s: '%s' is not an id that `ops/offsite list` shows" % (option, value))
+    return value
+
+
+VERBS: dict[str, options.Kinds] = {
+    "copy": {"--from": options.text, "--keep": options.text, "--admin": options.admin},
+    "list": {},
+    "restore": {"--to": options.text, "--cluster": identifier, "--snapshot": identifier},
+    "forget": {"--legacy": None, "--series": identifier, "--force": None},
+}
+COLUMNS = ["CLUSTER", "NODE", "HOST", "OLDEST BACKUP", "NEWEST BACKUP", "SIZE", "SNAPSHOT",
+           "SNAPSHOTS", "LEGACY", "PROBLEM"]
+
+
+def show(restic: Restic, series: list[Series]) -> None:
+    facts = [describe(restic, s) for s in series]
+    terminal = Terminal(sys.stderr)
+    if facts:
+        terminal.show(terminal.table(COLUMNS, [
+            [f["cluster"], str(f["node"]), clean(f["host"]), time_text(f["first"]),
+             time_text(f["time"]), size_text(f["bytes"]), f["snapshot"], str(f["snapshots"]),
+             str(f["legacy"] or ""), f["flaw"]] for f in facts]))
+    print_json({"series": facts})
+
+
+def list_series(restic: Restic) -> int:
+    series = find_series(restic)
+    show(restic, series)
+    if not series:
+        raise Trouble("the repository has no backup")
+    return 0
+
+
+def fetch(restic: Restic, series: Series, vault: Vault) -> bool:
+    """Restores a node's directory. Returns whether its newest backup has all its files."""
+    share = vault.share(series.share)
+    with tempfile.TemporaryDirectory(prefix="restore-", dir=vault.path) as partial:
+        restic.run("restore", "--no-lock", series.snapshots[0].id, "--target", partial,
+                   "--include", "/" + series.share)
+        os.rename(os.path.join(partial, series.share), share.path)
+    sync_directory(vault.path)
+    at = share.times()[-1]
+    if all(map(share.has, share.run(at).files.values())):
+        return True
+    complain("node %d: files of the backup of %s are missing or damaged; run `ops/backup --check "
+             "--to %s`, or restore an earlier snapshot" % (series.node, time_text(at), vault.path))
+    return False
+
+
+def restore(restic: Restic, vault: Vault, cluster: str, snapshot: str) -> int:
+    series = [s for s in find_series(restic, snapshot) if s.cluster.startswith(cluster[:8])]
+    if not series:
+        raise Trouble("there is no such backup in the repository; see `ops/offsite list`")
+    show(restic, series)
+    if len({s.cluster for s in series}) > 1:
+        raise Trouble("the repository has backups of several clusters, and the newest may be of "
+                      "an empty, reinstalled server; choose one with --cluster")
+    if len({s.share for s in series}) < len(series):
+        raise Trouble("the repository has several series of one node, and the newest may be of "
+                      "an empty, reinstalled server; choose one with --snapshot")
+    vault.make()
+    present = {share.name for share in vault.shares()}
+    if any(not name.endswith("-" + series[0].cluster) for name in present):
+        raise Trouble("%s has backups of another cluster; choose a new directory" % vault.path)
+    is_whole = True
+    for s in series:
+        if s.share in present:
+            complain("node %d was not restored, because %s already has backups of it"
+                     % (s.node, vault.path))
+        is_whole &= s.share not in present and fetch(restic, s, vault)
+    if is_whole:
+        say("fetched the backups of %s; continue with `ops/restore --from %s --to DIR`"
+            % (counted(len(series), "node", "nodes"), vault.path))
+    return 0 if is_whole else 1
+
+
+def forget(restic: Restic, newest: str, is_forced: bool) -> int:
+    """Deletes the series with this newest snapshot, or without one the legacy snapshots."""
+    series = find_series(restic)
+    if newest:
+        ids = {snapshot.id for s in series if s.snapshots[0].id.startswith(newest)
+               for snapshot in s.snapshots}
+        if not ids:
+            raise Trouble("no series ends with the snapshot %s; see `ops/offsite list`" % newest)
+    chosen = [s for s in restic.snapshots() if (s.id in ids if newest else s.is_legacy)]
+    lost = [s for s in series if s.snapshots[0] in chosen]
+    if lost and not is_forced:
+        show(restic, lost)
+        raise Trouble("no other snapshot has the backups above, which may hold the only keys of "
+                      "an object store; pass --force to delete them")
+    restic.forget(chosen)
+    say("deleted " + counted(len(chosen), "snapshot", "snapshots"))
+    print_json({"removed": len(chosen)})
+    return 0
+
+
+def run() -> int:
+    verb = sys.argv[1] if len(sys.argv) > 1 else ""
+    if verb not in VERBS:
+        raise Usage("specify copy, list, restore or forget")
+    given = {name: values[-1] for name, values in
+             options.parse(verb, sys.argv[2:], {**VERBS[verb], "--env": options.text}).items()}
+    env_file = given.get("--env", "")
+    os.umask(0o077)
+    if verb == "copy":
+        return copy(env_file, Vault(given.get("--from", PLACE)),
+                    admin.Admin(given.get("--admin") or admin.usual()),
+                    retention_of(given.get("--keep", "3")) or float("inf"))
+    if verb == "list":
+        return list_series(Restic(env_file))
+    if verb == "restore":
+        if not given.get("--to"):
+            raise Usage("restore needs --to DIR")
+        return restore(Restic(env_file), Vault(given["--to"]), given.get("--cluster", ""),
+                       given.get("--snapshot", ""))
+    if ("--legacy" in given) == ("--series" in given):
+        raise Usage("forget needs either --legacy or --series")
+    return forget(Restic(env_file), given.get("--series", ""), "--force" in given)
+
+
+sys.exit(main(run, "you can run the command again"))

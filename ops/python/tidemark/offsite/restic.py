@@ -1,0 +1,111 @@
+"""restic.py: runs restic on the repository that the environment or offsite.env names."""
+from __future__ import annotations
+
+import json
+import os
+import re
+import shlex
+import shutil
+import subprocess
+from dataclasses import dataclass
+from datetime import datetime
+
+from tidemark.messages import Trouble
+
+ENV_FILE = "/etc/tidemark/offsite.env"
+TAG = "tidemark-offsite"
+LEGACY_TAG = "tidemark"  # The unit of 0.12.0 prunes all snapshots with this tag.
+EXIT_UNREADABLE_FILES = 3  # `restic backup` has made a snapshot without them
+
+
+@dataclass
+class Snapshot:
+    id: str
+    time: float
+    host: str
+    tags: list[str]
+
+    @property
+    def short_id(self) -> str:
+        return self.id[:8]
+
+    @property
+    def is_legacy(self) -> bool:
+        return TAG not in self.tags
+
+
+def read_variables(path: str) -> dict[str, str]:
+    """Reads NAME=VALUE lines, with the quoting of systemd's EnvironmentFile."""
+    variables = {}
+    with open(path, encoding="utf-8", errors="surrogateescape") as f:
+        text = f.read().replace("\\\n", "")
+    for name, value in re.findall(r"^[ \t]*(?:export +)?(\w+)[ \t]*=(.*)", text, re.M):
+        value = value.strip()
+        if value.startswith('"'):
+            value = re.sub(r"\\(.)", lambda m: m[1] if m[1] in "$`" else m[0], value)
+        try:
+            variables[name] = ("".join(shlex.split(value)) if value.startswith(("'", '"'))
+                               else re.sub(r"\\(.)", r"\1", value))
+        except ValueError:
+            raise Trouble("%s: the value of %s has no closing quote" % (path, name)) from None
+    return variables
+
+
+def names_repository(env: dict[str, str]) -> bool:
+    return bool(env.get("RESTIC_REPOSITORY") or env.get("RESTIC_REPOSITORY_FILE"))
+
+
+class Restic:
+    def __init__(self, env_file: str) -> None:
+        if shutil.which("restic") is None:
+            raise Trouble("restic is missing; install the package restic")
+        self.env = dict(os.environ)
+        if env_file or not names_repository(self.env):
+            self.env.update(read_variables(env_file or ENV_FILE))
+        if not names_repository(self.env):
+            raise Trouble("%s does not set RESTIC_REPOSITORY" % (env_file or ENV_FILE))
+
+    def run(self, *arguments: str, cwd: str | None = None, tolerated: int = 0) -> str:
+        """Returns restic's output. Its error messages go to stderr."""
+        done = subprocess.run(["restic", "--quiet", *arguments], env=self.env, cwd=cwd,
+                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, errors="replace")
+        if done.returncode not in (0, tolerated):
+            raise Trouble("restic %s has failed with exit code %d"
+                          % (arguments[0], done.returncode))
+        return done.stdout
+
+    def snapshots(self) -> list[Snapshot]:
+        """Returns Tidemark's snapshots, oldest first."""
+        listed = json.loads(self.run("snapshots", "--no-lock", "--json", "--tag", TAG,
+                                     "--tag", LEGACY_TAG))
+        found = [Snapshot(s["id"], datetime.fromisoformat(s["time"]).timestamp(),
+                          s.get("hostname", ""), s["tags"]) for s in listed or []]
+        return sorted(found, key=lambda s: s.time)
+
+    def backup(self, directory: str, tags: list[str], excluded: list[str]) -> str:
+        """Returns the id of the new snapshot, which may be abbreviated."""
+        self.run("unlock")  # removes only the locks of processes that have ended
+        # The directory may be a symbolic link, which restic would not follow as an argument.
+        output = self.run("backup", "--json", "--tag", ",".join([TAG, *tags]),
+                          *("--exclude=" + pattern for pattern in excluded), ".",
+                          cwd=directory, tolerated=EXIT_UNREADABLE_FILES)
+        found = re.search(r'"snapshot_id": *"([0-9a-f]+)"', output)
+        if found is None:
+            raise Trouble("restic backup has not reported a snapshot")
+        return found[1]
+
+    def sizes(self, snapshot: str) -> dict[str, int]:
+        """Returns the size of each file of a snapshot, by its path without the leading slash."""
+        nodes = map(json.loads, self.run("ls", "--no-lock", "--json", snapshot).splitlines())
+        return {n["path"][1:]: n.get("size", 0) for n in nodes if n.get("type") == "file"}
+
+    def find(self, *patterns: str) -> dict[str, list[str]]:
+        """Returns the matching paths by snapshot id, for all snapshots of Tidemark."""
+        output = self.run("find", "--no-lock", "--json", "--tag", TAG, "--tag", LEGACY_TAG,
+                          *patterns)
+        return {found["snapshot"]: [match["path"] for match in found["matches"]]
+                for found in json.loads(output or "[]")}
+
+    def forget(self, snapshots: list[Snapshot]) -> None:
+        if snapshots:
+            self.run("forget", "--prune", *(s.id for s in snapshots))
