@@ -28,7 +28,7 @@ size_t chunk_route_body_max_bytes(const struct request *r)
 	       (request_below(r, prefix) != NULL ? MESSAGE_CHUNK_BYTES / 3 * 4 : 0);
 }
 
-/* Parses "/EMAILID/N". */
+/* Parses "/EMAILID-N". */
 static bool parse_chunk_name(const char *text, struct chunk_request *q)
 {
 	guint64 n;
@@ -36,7 +36,7 @@ static bool parse_chunk_name(const char *text, struct chunk_request *q)
 	if (!g_str_has_prefix(text, "/M") || !hex_read(text + 2, q->body.b, sizeof(q->body.b)))
 		return false;
 	text += 2 + 2 * sizeof(q->body.b);
-	if (*text != '/' || !g_ascii_string_to_unsigned(text + 1, 10, 0, UINT32_MAX, &n, NULL))
+	if (*text != '-' || !g_ascii_string_to_unsigned(text + 1, 10, 0, UINT32_MAX, &n, NULL))
 		return false;
 	q->n = (uint32_t)n;
 	return true;

@@ -1,4 +1,4 @@
-/* chunk_routes.h: /chunks/NAME/EMAILID/N, with which `tidemark restore` heals a message in place.
+/* chunk_routes.h: /chunks/NAME/EMAILID-N, with which `tidemark restore` heals a message in place.
  * It gets each chunk from the private server that reads a backup, and puts it into the running one.
  *
  * A body id is random and its bytes never change, so equal EMAILIDs mean equal bytes. PUT also

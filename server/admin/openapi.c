@@ -222,11 +222,12 @@ static const struct operation {
 	  "Junk folder with the id `from`. The body is the field "
 	  "`restore` of a `TracedMail`. If the folder does not exist, the messages go to INBOX.",
 	  "uids*:string folder:string from:integer", 200, "folder*:string", "404 409 503" },
-	{ "/chunks/{name}/{emailid}/{n}", "GET",
-	  "Get one stored chunk of a message, for `tidemark restore`. `size` is that of the "
+	{ "/chunks/{name}/{id}", "GET",
+	  "Get one stored chunk of a message, for `tidemark restore`. Its ID is EMAILID-N. "
+	  "N counts from 0, and the MIME structure follows the body. `size` is that of the "
 	  "message, and `content` is base64, or null if the chunk is unreadable.",
 	  NULL, 200, "size*:integer chunks*:integer content*:string?", "404 409 503" },
-	{ "/chunks/{name}/{emailid}/{n}", "PUT",
+	{ "/chunks/{name}/{id}", "PUT",
 	  "Heal a message in place: store one chunk again on all replicas, as GET has returned it "
 	  "from a backup. The status is 409 if it contradicts what is known of the message.",
 	  "size*:integer content*:string", 204, NULL, "404 409 503" },
@@ -359,12 +360,7 @@ static const char *parameter_text(const char *name)
 		return "The name of a domain, in its Unicode or its ASCII spelling.";
 	if (strcmp(name, "app") == 0)
 		return "The name of an application password.";
-	if (strcmp(name, "emailid") == 0)
-		return "The EMAILID of a message.";
-	if (strcmp(name, "n") == 0)
-		return "The number of a chunk, from 0. Those of the MIME structure follow the "
-		       "body.";
-	return strcmp(name, "id") == 0 ? "The ID of the node or the erasure."
+	return strcmp(name, "id") == 0 ? "The ID of the node, the erasure or the chunk."
 				       : "The name of the account or the alias.";
 }
 

@@ -66,8 +66,8 @@ ROUTES = {
     "PUT /accounts/{name}/role": (MANAGER, {"role": "domain-admin"}),
     "GET /accounts/{name}/trace": (MANAGER, None),
     RESTORE: (MANAGER, {"uids": "1"}),
-    "GET /chunks/{name}/{emailid}/{n}": (OPERATOR, None),
-    "PUT /chunks/{name}/{emailid}/{n}": (OPERATOR, {"size": 1, "content": "eA=="}),
+    "GET /chunks/{name}/{id}": (OPERATOR, None),
+    "PUT /chunks/{name}/{id}": (OPERATOR, {"size": 1, "content": "eA=="}),
     "DELETE /former-names/{name}": (MANAGER, None),
     "GET /aliases": (ANY, None),
     "POST /aliases": (MANAGER, {"name": "{name}", "targets": ["joe@elsewhere.example"]}),
@@ -104,7 +104,7 @@ LISTS = "GET /accounts", "GET /busy", "GET /usage/accounts", "GET /usage/account
 
 def method_and_path(route, name):
     """Fills in the route's placeholders for the account or alias `name`."""
-    return route.format(name=name, app="old", id=1, token="none", emailid="M" + 32 * "0", n=0,
+    return route.format(name=name, app="old", id=1, token="none",
                         domain=name.rpartition("@")[2]).split(" ", 1)
 
 
@@ -168,6 +168,9 @@ class Route(Row):
             yield "quota", "test_console.py restores into an account that is over quota."
             yield "reused_name", "The route stores only mail, which is deleted with the account."
             yield "full_disk", "The route sends a MOVE, which op_table.c allows on a full disk."
+        if "/chunks/" in self.route:
+            yield "quota", "The route only replaces the bytes of a message that exists."
+            yield "full_disk", "The route needs a message; op_table.c refuses it on a full disk."
         if "eras" in self.route:
             yield "full_disk", "tests/crash/test_disk_full.py erases on a full disk."
         if not self.is_allowed:
@@ -287,7 +290,7 @@ class Route(Row):
             assert "Deleted mail" not in [folder["name"] for folder in user.get()["folders"]]
 
     def memory(self, site):
-        assert self.call(site, "large@" + DOMAIN, {"padding": "x" * 100_000}) == 413
+        assert self.call(site, "large@" + DOMAIN, {"padding": "x" * 200_000}) == 413
 
     def history(self, site):
         """The log names the token that made a change."""

@@ -69,12 +69,17 @@ def filled(path, name=ANN):
     return path.format(name=quote(name), app="phone", id="1", token="none", domain="example.org")
 
 
-def test_answers_are_as_described(panels, ann):
+def test_answers_are_as_described(far, panels, ann):
     panel = panels["all"]
+    with imapc.Client(far.host, far.ports["imap"]) as c:
+        c.login(ANN, "pw")
+        c.okay("EXAMINE Work")
+        chunk = "%s-0" % c.okay("FETCH 1 EMAILID").by_number()[1]["EMAILID"][0]
+    panel.call("get", "/accounts")  # waits until the message has become rows
     for path, method, page in pages(panel):
         if method != "get":
             continue
-        status, said = panel.call(method, filled(path))
+        status, said = panel.call(method, filled(path.replace("{name}/{id}", "{name}/" + chunk)))
         assert status == 200 or path == "/readyz", (path, said)
         (kind, content), = page["responses"][str(status)]["content"].items()
         assert kind.startswith("text/") == isinstance(said, str), path

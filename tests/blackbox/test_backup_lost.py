@@ -105,6 +105,7 @@ def test_a_lost_file_is_named_kept_in_a_backup_and_healed(site):
     assert "complete and undamaged" in site.ops("backup", "--check")[0]
 
 
+@pytest.mark.ci
 def test_scrub_prints_the_command_that_heals_a_small_body(site):
     site.ops("backup")
     restart(site, lambda: flip_in_mail(site.server.data, "state/*.blob", site.mails[0]))
@@ -120,7 +121,7 @@ def test_scrub_prints_the_command_that_heals_a_small_body(site):
 
 def test_the_route_refuses_bytes_that_are_not_the_message(site):
     emailid = listing(site)[0][1][2]["EMAILID"][0]
-    path, admin = "/chunks/joe/%s/" % emailid, site.server.admin
+    path, admin = "/chunks/joe/%s-" % emailid, site.server.admin
     chunks = [admin.checked("GET", path + str(n)) for n in range(3)]
     assert b"".join(base64.b64decode(c["content"]) for c in chunks[:2]) == site.mails[1]
 
@@ -129,7 +130,7 @@ def test_the_route_refuses_bytes_that_are_not_the_message(site):
 
     other = base64.b64encode(site.mails[2][:128 << 10]).decode()
     assert put(0, other) == put(2, chunks[1]["content"]) == 409
-    assert put(3, other) == put(0, other, path="/chunks/joe/M%s/" % ("0" * 32)) == 404
+    assert put(3, other) == put(0, other, path="/chunks/joe/M%s-" % ("0" * 32)) == 404
     assert put(0, "") == put(0, "?") == 400
     restart(site, lambda: os.unlink(first_bulk_file(site)))
     assert admin.checked("GET", path + "0")["content"] is None

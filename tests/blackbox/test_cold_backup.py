@@ -85,6 +85,7 @@ def test_undelete_of_a_packed_message(place):
         assert mails(c) == before
 
 
+@pytest.mark.ci
 def test_a_body_whose_pack_is_lost_is_healed(mock):
     place = Place(extra="partitions: 1\n")
     try:

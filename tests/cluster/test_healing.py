@@ -2,9 +2,9 @@
 import random
 from concurrent.futures import ThreadPoolExecutor
 
-from bitflips import LARGE, SMALL, flip_in_mail, scrub
+from bitflips import LARGE, flip_in_mail
 from test_backup_of_one import ops
-from test_scrub import assert_repaired, stored
+from test_scrub import assert_repaired, reports, stored
 from waiting import wait_until
 
 
@@ -12,25 +12,23 @@ def heals(cluster, node):
     return cluster.admin(node).metrics()['tidemark_ops_total{op="HealChunk"}']
 
 
-def test_healing_reaches_all_replicas_and_survives_the_leader(make_cluster, tmp_path):
-    cluster = make_cluster(partitions=2)
-    account, mails = stored(cluster, random.Random(1), [20 * LARGE, SMALL])
-    ops(cluster, 1, "backup", "--to", tmp_path / "vault")
-    cluster.close_clients()
+def test_healing_reaches_all_replicas_and_survives_the_leader(make_cluster, tmp_path, monkeypatch):
+    monkeypatch.setenv("TIDEMARK_BULK_FILE_BYTES", "8000000")  # the sweep leaves the file alone
+    cluster, vault = make_cluster(partitions=2), tmp_path / "vault"
+    account, mails = stored(cluster, random.Random(1), [20 * LARGE])
+    ops(cluster, 1, "backup", "--to", vault)
     for n in cluster.ids():
         flip_in_mail(cluster.data(n), "bulk/*.bulk", mails[0])
-        flip_in_mail(cluster.data(n), "state/*.blob", mails[1])
-    scrub(cluster.admin(1), "--now", code=3)
-    assert account.name + ": folder INBOX, UID 1:2" in ops(
-        cluster, 1, "backup", "--to", tmp_path / "vault", code=1)
+    said = ops(cluster, 2, "backup", "--to", vault, code=1)
+    assert account.name + ": folder INBOX, UID 1" in said
     leader = cluster.owner(account.name)
     other = cluster.others(leader)[0]
     with ThreadPoolExecutor() as pool:
         restore = pool.submit(ops, cluster, other, "restore", account.name, "--heal", "--from",
-                              tmp_path / "vault", "--server", cluster.nodes[other]["imap"])
-        wait_until(lambda: restore.done() or heals(cluster, leader) > 0, 120, step=0.01)
+                              vault, "--server", cluster.nodes[other]["imap"])
+        wait_until(lambda: restore.done() or heals(cluster, leader) > 0)
         cluster.kill(leader)
-        assert restore.result()["healed"] == 2
+        assert restore.result()["healed"] == 1
     cluster.start(leader)
-    cluster.wait_healthy()
+    wait_until(lambda: len(reports(cluster, other)) == 3, step=0.5)
     assert_repaired(cluster, [(account, mails)])

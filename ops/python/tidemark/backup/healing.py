@@ -56,7 +56,7 @@ def find_unreadable(now: Session, folders: dict[str, list[Known]]) -> dict[str, 
 
 
 def chunk_path(account: str, emailid: str, n: int) -> str:
-    return "/chunks/%s/%s/%d" % (path_part(account), emailid, n)
+    return "/chunks/%s/%s-%d" % (path_part(account), emailid, n)
 
 
 class Healing:

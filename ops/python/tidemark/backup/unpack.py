@@ -125,7 +125,10 @@ def unpack(wanted: Wanted, to: str, links: bool, program: str, progress: Progres
             say("warning: using the state of %s, because the later changes are damaged: %s"
                 % (time_text(run.time), e))
         for entry in list(os.scandir(to)):
-            (shutil.rmtree if entry.is_dir() else os.unlink)(entry.path)
+            if entry.is_dir():
+                shutil.rmtree(entry.path)
+            else:
+                os.unlink(entry.path)
     except OSError as e:
         raise Trouble("cannot copy the backup to %s: %s" % (to, e.strerror)) from e
     return unpack(replace(wanted, moment=run.time), to, links, program, progress)
