@@ -56,6 +56,7 @@ class S3Mock(http.server.ThreadingHTTPServer):
     refused     name -> the key of ERRORS with which each GET of that object fails immediately
     retry_after the header Retry-After of injected errors, or None
     skew        seconds by which the store's clock is ahead
+    token       the session token that requests must have, or None
 
     The bucket is also served under the host name mail.localhost.
     """
@@ -72,7 +73,7 @@ class S3Mock(http.server.ThreadingHTTPServer):
         self.objects, self.requests = {}, collections.Counter()
         self.secret, self.region, self.lifecycle = SECRET_KEY, REGION, None
         self.latency, self.page_size, self.in_flight, self.peak = 0, 1000, 0, 0
-        self.refused, self.retry_after, self.skew = {}, None, 0
+        self.refused, self.retry_after, self.skew, self.token = {}, None, 0, None
         self.changed = threading.Condition()
         self.fault, self.fault_methods, self.faults_left = None, None, None
 
@@ -161,6 +162,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if given != authorization(self.command, self.path, signed, self.server.secret,
                                   self.server.region):
             return error(403, "SignatureDoesNotMatch")
+        if signed.get("x-amz-security-token") != self.server.token:
+            return error(400, "InvalidToken")
         if abs(calendar.timegm(time.strptime(signed["x-amz-date"], "%Y%m%dT%H%M%SZ"))
                - time.time() - self.server.skew) > 900:
             return error(403, "RequestTimeTooSkewed")

@@ -186,6 +186,14 @@ def test_requests_are_signed_with_the_time_of_the_store(mock, tmp_path, capfd):
     assert capfd.readouterr().err.count("the clock differs") == 2
 
 
+def test_a_session_token_is_signed(mock, tmp_path):
+    with open(mock.store["credentials"], "a") as f:
+        f.write("aws_session_token = to/ken+=\n")
+    mock.token = "to/ken+="
+    with client_of(mock.store, tmp_path) as c:
+        assert c.put("c/1/a", b"a") == ("ok", "")
+
+
 @pytest.mark.parametrize("host, path, prefix", [
     ("mail.localhost", "/site/a", "site/a/"), ("mail.localhost", "/mail", "mail/"),
     ("mail.localhost", "", ""), ("s3.localhost", "/mail/site", "site/")])
