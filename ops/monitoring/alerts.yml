@@ -113,10 +113,21 @@ groups:
             the items there.
           runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#a-nodes-disk-was-restored-from-an-old-copy
 
+      - alert: TidemarkMessagesLost
+        expr: tidemark_scrub_affected_messages > 0
+        for: 10m
+        labels: {severity: critical, problem: unrepaired, covered_on_node_by: damaged}
+        annotations:
+          summary: "{{ $value }} messages on {{ $labels.instance }} have no intact copy"
+          description: >-
+            Run `tidemark scrub`. It names each message by account, folder and UID, and prints the
+            command that restores it from a backup.
+          runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#damaged-data
+
       - alert: TidemarkDataDamaged
         expr: tidemark_scrub_damaged > 0
         for: 1h
-        labels: {severity: critical, problem: unrepaired, covered_on_node_by: damaged}
+        labels: {severity: critical, problem: unrepaired, covered_on_node_by: damaged unrepaired}
         annotations:
           summary: "{{ $labels.instance }} has damaged data that is not repaired yet"
           description: >-

@@ -48,6 +48,7 @@ FAILURES = {
     "stopped-replica": ("CopyDamaged@a DataDamaged@a ScrubOverdue@a ErasureOverdue@a "
                         "CopiesMissing@b", "CopyDamaged@a"),
     "damaged-message": ("DataDamaged@a ScrubOverdue@a ErasureOverdue@a", "DataDamaged@a"),
+    "lost-message": ("MessagesLost@a DataDamaged@a", "MessagesLost@a"),
     "no-memory": ("ClientMemoryShort@a MailDeferred", "MailDeferred"),
     "other-nodes": ("CopyDamaged@a DataDamaged@b ScrubOverdue@c ErasureOverdue@c "
                     "ClientMemoryShort@a",) * 2,

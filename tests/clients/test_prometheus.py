@@ -79,6 +79,8 @@ CASES = {
                     {"tidemark_partitions_damaged" + A: "0x600"}),
     "ChangesSetAside": ({'tidemark_aside_items{reason="discarded"}': "1x600"},
                         {'tidemark_aside_items{reason="replaced"}': "1x600"}),
+    "MessagesLost": ({"tidemark_scrub_affected_messages" + A: "0x580 1x20"},
+                     {"tidemark_scrub_affected_messages" + A: "0x600"}),
     "DataDamaged": ({"tidemark_scrub_damaged" + A: "1x600"},
                     {"tidemark_scrub_damaged" + A: "0x580 1x20"}),
     "ScrubOverdue": ({"tidemark_scrub_due_time_seconds" + A: "%dx600" % HOUR},
