@@ -53,7 +53,7 @@ static int take_reference(void *data, struct span key, struct span value)
 
 	if (rc == OK)
 		rc = message_info_decode(buf_span(&w->value), &message);
-	if (rc < 0)
+	if (rc != OK)
 		return rc == ERR_NOT_FOUND ? OK : rc;
 	struct named_body body = body_of_message(&message);
 

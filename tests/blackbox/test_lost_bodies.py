@@ -117,6 +117,15 @@ def test_an_erasure_passes_lost_bodies_in_any_file(node):
 
 
 @pytest.mark.ci
+def test_an_erasure_passes_a_missing_blob_file(node):
+    [path] = files(node.data, "state/*.blob")
+    os.remove(path)
+    assert scrub_now(node.start().admin)[0]["damage"]
+    erase_ann(node)
+    assert_named(node, [1, 2, 3])  # the last chunk of UID 2 was too short for bulk/
+
+
+@pytest.mark.ci
 def test_a_rebuild_waits_for_a_file_to_be_put_back(node):
     [path] = files(node.data, "state/*.blob")
     shutil.copy(path, node.path("intact"))
