@@ -14,8 +14,8 @@ from clusters import ROOT, Account
 sys.path.append(os.path.join(ROOT, "tests", "chaos"))
 import clients  # noqa: E402
 
-# Cheap, and telling; the others are for ops/test long.
-ALWAYS = (("join-log", "one-way-cut"), ("swap-out", "etcd-gone"))
+# CI runs these cells; the others are for ops/test long.
+IN_CI = (("join-log", "one-way-cut"), ("swap-out", "etcd-gone"))
 
 
 class Says:
@@ -65,7 +65,8 @@ def played():
 
 
 @pytest.mark.parametrize("action, failure", [
-    pytest.param(a, b, id="%s-%s" % (a, b), marks=() if (a, b) in ALWAYS else pytest.mark.slow)
+    pytest.param(a, b, id="%s-%s" % (a, b),
+                 marks=pytest.mark.ci if (a, b) in IN_CI else pytest.mark.slow)
     for a, b in matrix.cells()])
 def test_it_serves_again(played, action, failure, seed):
     why = played.may_be(failure)
