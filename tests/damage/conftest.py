@@ -1,0 +1,35 @@
+"""The populated data directories. Each process builds them once, and each test damages a copy."""
+import os
+import sys
+
+import pytest
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path[:0] = [HERE]
+sys.path.append(os.path.join(os.path.dirname(HERE), "cluster"))
+
+from damage_sites import OneNode, ThreeNodes  # noqa: E402
+from server import binary, with_hooks  # noqa: E402
+
+
+def populated(kind):
+    if not os.path.exists(binary()):
+        pytest.skip("%s is not built" % binary())
+    if not with_hooks():
+        pytest.skip("built without TIDEMARK_HOOKS")
+    site = kind()
+    try:
+        site.populate()
+        yield site
+    finally:
+        site.remove()
+
+
+@pytest.fixture(scope="session")
+def one_node():
+    yield from populated(OneNode)
+
+
+@pytest.fixture(scope="session")
+def three_nodes():
+    yield from populated(ThreeNodes)
