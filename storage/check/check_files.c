@@ -63,10 +63,11 @@ static void verify_marks(struct file_check *c, struct db *db)
 {
 	unsigned count = 0;
 
-	for (uint16_t i = 0; i < db->identity.partitions; i++) {
+	for (unsigned i = 0; i < db->identity.partitions; i++) {
 		struct db_partition p;
 
-		count += db_partition(db, (partition_id){ i }, &p) == OK && p.mark_damaged;
+		count +=
+			db_partition(db, (partition_id){ (uint16_t)i }, &p) == OK && p.mark_damaged;
 	}
 	if (count == 0)
 		return;

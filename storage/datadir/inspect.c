@@ -133,8 +133,8 @@ static bool is_state_leftover(const char *name)
 
 static bool has_any_mark(const struct db *db)
 {
-	for (uint16_t i = 0; i < db->identity.partitions; i++)
-		if (marks_has(db->marks, (partition_id){ i }))
+	for (unsigned i = 0; i < db->identity.partitions; i++)
+		if (marks_has(db->marks, (partition_id){ (uint16_t)i }))
 			return true;
 	return false;
 }
@@ -165,9 +165,9 @@ struct comparison {
 
 static int compare_partitions(struct db *db, struct comparison *c)
 {
-	for (uint16_t i = 0; i < db->identity.partitions; i++) {
+	for (unsigned i = 0; i < db->identity.partitions; i++) {
 		struct db_partition p;
-		int rc = db_partition(db, (partition_id){ i }, &p);
+		int rc = db_partition(db, (partition_id){ (uint16_t)i }, &p);
 
 		if (rc == ERR_CORRUPT || rc == ERR_IO) {
 			c->is_incomplete = c->has_rows = true;
@@ -223,16 +223,17 @@ static int look_for_bulk_file(void *data, struct span key, struct span value)
 }
 
 /* Returns true if an unlisted file may be the successor of a file that is gone, whose path is then
- * in `ret`. A compaction replaces tables and blob files, and the sweep moves the chunks of a file
- * in bulk/ into a blob file. The log repeats neither. */
+ * in `ret`. A compaction replaces tables, and the sweep moves the chunks of a file in bulk/ into a
+ * blob file. The log repeats neither. A missing blob file alone is no such sign: a compaction would
+ * have deleted tables too, and one that fails because of it leaves unlisted files. */
 static bool find_superseded_file(const char *dir, struct kv *state,
 				 const struct rocks_inventory *files, char ret[static PATH_MAX])
 {
 	struct bulk_search search = { .state = state };
 
-	if (files->missing_count > 0 &&
-	    files->newest_unlisted.number > files->oldest_missing.number) {
-		(void)snprintf(ret, PATH_MAX, "%s/state/%s", dir, files->oldest_missing.name);
+	if (files->oldest_missing_table.number != 0 &&
+	    files->newest_unlisted.number > files->oldest_missing_table.number) {
+		(void)snprintf(ret, PATH_MAX, "%s/state/%s", dir, files->oldest_missing_table.name);
 		return true;
 	}
 	if (files->newest_unlisted.number == 0)

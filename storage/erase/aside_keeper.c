@@ -167,7 +167,7 @@ void aside_keeper_step(struct aside_keeper *k)
 
 	if (delete_one(k)) {
 		list_items(k);
-		pause_ms += 2 * PAUSE_MILLISECONDS;
+		pause_ms += UINT64_C(2) * PAUSE_MILLISECONDS;
 	}
 	k->next_listing_ms = clock_boot_ms() + pause_ms;
 }

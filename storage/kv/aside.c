@@ -144,6 +144,7 @@ int aside_list(const char *dir, struct aside_item **ret, size_t *ret_count)
 		rc = ERR_IO;
 	while (rc == OK && listing != NULL) {
 		errno = 0;
+		/* NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread has this stream */
 		const struct dirent *entry = readdir(listing);
 
 		if (entry == NULL) {

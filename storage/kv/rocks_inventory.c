@@ -56,6 +56,7 @@ static int list_directory(int dir_fd, GHashTable *names)
 			close(fd);
 		return rc;
 	}
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread has this stream */
 	for (const struct dirent *entry; errno = 0, (entry = readdir(listing)) != NULL;)
 		if (rocks_file_has_rows(entry->d_name))
 			g_hash_table_add(names, g_strdup(entry->d_name));
@@ -109,8 +110,9 @@ int rocks_inventory_take(struct kv *kv, struct rocks_inventory *ret)
 		if (g_hash_table_remove(names, files[i].name) ||
 		    (may_change && !is_still_listed(kv, &files[i])))
 			continue;
-		if (inventory.missing_count++ == 0)
-			inventory.oldest_missing = files[i];
+		inventory.missing_count++;
+		if (files[i].kind == KV_FILE_TABLE && inventory.oldest_missing_table.number == 0)
+			inventory.oldest_missing_table = files[i];
 	}
 	g_hash_table_foreach(names, count_unlisted, &inventory);
 	g_hash_table_destroy(names);

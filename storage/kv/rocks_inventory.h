@@ -16,7 +16,7 @@ struct rocks_inventory {
 	struct kv_file manifest;
 	uint64_t newest_listed;
 	size_t missing_count;
-	struct kv_file oldest_missing;
+	struct kv_file oldest_missing_table;
 	struct kv_file newest_unlisted;
 };
 

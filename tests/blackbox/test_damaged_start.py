@@ -185,8 +185,9 @@ def test_check_reads_an_intact_directory_without_changing_it(node):
     assert code == 0, text
 
 
-@pytest.mark.parametrize("kind", ["state/*.sst", "state/*.blob", "bulk/*.bulk", "words/*.sst",
-                                  "marks"])
+@pytest.mark.parametrize("kind", ["state/*.blob", "marks", *(
+    pytest.param(kind, marks=pytest.mark.ci)
+    for kind in ("state/*.sst", "bulk/*.bulk", "words/*.sst"))])
 def test_check_finds_a_missing_file(node, kind):
     os.remove(files(node.data, kind)[-1])
     code, text = check(node)
@@ -194,8 +195,10 @@ def test_check_finds_a_missing_file(node, kind):
 
 
 def test_a_missing_blob_file_can_be_put_back_after_a_start(node):
+    """A compaction that needs the file fails, and leaves an unlisted table."""
     missing = files(node.data, "state/*.blob")[-1]
     os.rename(missing, node.path("missing"))
+    shutil.copy(files(node.data, "state/*.sst")[0], path(node, "state/999999.sst"))
     node.start()
     node.wait_log("damaged data found")
     node.stop()

@@ -8,7 +8,7 @@ static void put_file(const char *dir, const char *name, const char *text)
 {
 	char path[PATH_MAX + 32];
 
-	snprintf(path, sizeof(path), "%s/%s", dir, name);
+	(void)snprintf(path, sizeof(path), "%s/%s", dir, name);
 	ck_assert_int_eq(file_replace(path, text, strlen(text)), OK);
 }
 
@@ -16,7 +16,7 @@ static void make_dir(const char *dir, const char *name)
 {
 	char path[PATH_MAX + 32];
 
-	snprintf(path, sizeof(path), "%s/%s", dir, name);
+	(void)snprintf(path, sizeof(path), "%s/%s", dir, name);
 	ck_assert_int_eq(mkdir(path, 0700), 0);
 }
 

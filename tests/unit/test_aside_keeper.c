@@ -14,10 +14,10 @@ enum { KIB = 1 << 10, TOTAL_KIB = 64 << 10, PLENTY_KIB = 32 << 10, SCARCE_KIB = 
 
 static uint64_t free_kib;
 
-int statvfs(const char *path, struct statvfs *ret)
+int statvfs(const char *file, struct statvfs *buf)
 {
-	(void)path;
-	*ret = (struct statvfs){ .f_frsize = KIB, .f_blocks = TOTAL_KIB, .f_bavail = free_kib };
+	(void)file;
+	*buf = (struct statvfs){ .f_frsize = KIB, .f_blocks = TOTAL_KIB, .f_bavail = free_kib };
 	return 0;
 }
 
