@@ -916,8 +916,9 @@ def test_one_damaged_message_does_not_take_the_others_away(place):
         f.seek(1000)
         f.write(b"damage")
     data = place.server.path("restored")
-    said, _ = place.ops("restore", "--to", data)
+    said, _ = place.ops("restore", "--to", data, code=1)
     assert path in said and "some large messages cannot be restored" in said
+    assert "not restored: joe: folder INBOX, UID 1" in said
     other = place.started_with(data)
     try:
         with place.client(other) as c:

@@ -334,6 +334,8 @@ class Share:
         """Trouble, at the latest at the end, if it is not what was written. `what_there_is`:
         each chunk and each block has its own checksum, so the others are good."""
         path = self.file_path(content.file)
+        # Only files of bulk/ are not named by their contents.
+        lost = "messages" if content.file in dict(content.pieces) else "large messages"
         try:
             with open(path, "rb") as f:
                 for piece, size in content.pieces:
@@ -345,13 +347,13 @@ class Share:
                         continue
                     if not what_there_is:
                         raise Damaged("%s is damaged" % path)
-                    say("warning: the backup file %s is damaged; some messages in it may be lost"
-                        % path)
+                    say("warning: the backup file %s is damaged; some %s cannot be restored"
+                        % (path, lost))
         except OSError as e:
             if not what_there_is:
                 raise Damaged("%s: %s" % (path, e.strerror)) from e
-            say("warning: cannot read the backup file %s (%s); the messages in it cannot be "
-                "restored" % (path, e.strerror))
+            say("warning: cannot read the backup file %s (%s); the %s in it cannot be restored"
+                % (path, e.strerror, lost))
 
     # ---- what is not needed ----
 
