@@ -47,14 +47,26 @@ static void want(struct renumber_wanted *w, unsigned long p)
 	w->count++;
 }
 
+static void want_all(struct renumber_wanted *w)
+{
+	for (unsigned i = 0; i < w->partitions; i++)
+		want(w, i);
+}
+
+/* A damaged line counts as "all", because a needless new UIDVALIDITY loses nothing. */
 static void take_line(struct renumber_wanted *w, const char *line)
 {
-	if (line[0] >= '0' && line[0] <= '9')
-		want(w, strtoul(line, NULL, 10));
-	for (unsigned i = 0; i < w->partitions && strcmp(line, "all\n") == 0; i++)
-		want(w, i);
-	if (strncmp(line, "above ", 6) == 0)
-		w->above = (uint32_t)strtoul(line + 6, NULL, 10);
+	bool is_above = strncmp(line, "above ", 6) == 0;
+	const char *digits = is_above ? line + 6 : line;
+	char *end = NULL;
+	unsigned long number = strtoul(digits, &end, 10);
+
+	if (end == digits || *end != '\n')
+		want_all(w);
+	else if (is_above)
+		w->above = (uint32_t)number;
+	else
+		want(w, number);
 }
 
 struct renumber_wanted *renumber_wanted_open(const char *dir, unsigned partitions)
@@ -70,6 +82,8 @@ struct renumber_wanted *renumber_wanted_open(const char *dir, unsigned partition
 	FILE *f = fopen(path, "re");
 	while (f != NULL && fgets(line, sizeof(line), f) != NULL)
 		take_line(w, line);
+	if (f != NULL && ftell(f) == 0) /* It was truncated. */
+		want_all(w);
 	if (f != NULL)
 		(void)fclose(f);
 	return w;

@@ -36,7 +36,7 @@ int secret_load(const char *dir, uint8_t ret[32])
 		return errno == ENOENT ? make(dir, ret) : ERR_IO;
 	ssize_t bytes = read(fd, ret, SECRET_BYTES);
 	close(fd);
-	return bytes == SECRET_BYTES ? OK : ERR_CORRUPT;
+	return bytes == SECRET_BYTES ? OK : make(dir, ret);
 }
 
 int secret_keep(const char *dir, const uint8_t secret[32])

@@ -6,7 +6,7 @@
 
 #include <stdint.h>
 
-/* OK, ERR_NO_SPACE, ERR_IO, or ERR_CORRUPT: the file is not 32 bytes long. */
+/* Replaces a file that is too short or unreadable. Returns OK, ERR_NO_SPACE or ERR_IO. */
 int secret_load(const char *dir, uint8_t ret[32]);
 /* Another from now on. OK, ERR_NO_SPACE or ERR_IO. Thread: any, one at a time. */
 int secret_keep(const char *dir, const uint8_t secret[32]);

@@ -52,7 +52,7 @@ int64_t tls_good_until(struct tls *t);
 int64_t tls_file_good_until(const char *file);
 
 /* Write a key (P-256, mode 0600) and a certificate of its own for `names` (DNS names or addresses;
- * the first is the CN), valid for ten years, if `cert_file` is not there yet. 0, or ERR_IO.
+ * the first is the CN), valid for ten years, unless a usable pair exists. 0, or ERR_IO.
  * For trying out on loopback. */
 int tls_make_self_signed(const char *cert_file, const char *key_file, const char *const *names,
 			 size_t count);

@@ -7,9 +7,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/pem.h>
 #include <openssl/rand.h>
+#include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 #include <stdio.h>
 #include <string.h>
@@ -97,10 +99,23 @@ static int write_pem(const char *file, EVP_PKEY *key, X509 *cert, mode_t mode)
 	return ok == 1 ? file_rename(aside, file) : ERR_IO;
 }
 
+/* Returns whether both files can be read and belong together. */
+static bool is_usable(const char *cert_file, const char *key_file)
+{
+	SSL_CTX *ctx = SSL_CTX_new(TLS_server_method());
+	bool usable = ctx != NULL && SSL_CTX_use_certificate_chain_file(ctx, cert_file) == 1 &&
+		      SSL_CTX_use_PrivateKey_file(ctx, key_file, SSL_FILETYPE_PEM) == 1 &&
+		      SSL_CTX_check_private_key(ctx) == 1;
+
+	SSL_CTX_free(ctx);
+	ERR_clear_error();
+	return usable;
+}
+
 int tls_make_self_signed(const char *cert_file, const char *key_file, const char *const *names,
 			 size_t count)
 {
-	if (access(cert_file, F_OK) == 0)
+	if (is_usable(cert_file, key_file))
 		return OK;
 
 	EVP_PKEY *key = EVP_EC_gen("P-256");
@@ -109,7 +124,7 @@ int tls_make_self_signed(const char *cert_file, const char *key_file, const char
 	if (rc == OK)
 		rc = write_pem(key_file, key, NULL, 0600);
 	if (rc == OK)
-		rc = write_pem(cert_file, NULL, cert, 0644); /* last: it says all is there */
+		rc = write_pem(cert_file, NULL, cert, 0644);
 	X509_free(cert);
 	EVP_PKEY_free(key);
 	return rc;
