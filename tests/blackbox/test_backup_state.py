@@ -14,11 +14,11 @@ class Admin:
         assert (method, page) == ("GET", "/cluster")
         return {"node": 2, "why": self.whys.pop(0), "elsewhere": [{"id": 5}],
                 "partitions": [{"id": 1, "learner": 2}, {"id": 2, "learner": 3},
-                               {"id": 3, "learner": 0}]}
+                               {"id": 3, "learner": 0, "damaged": True}]}
 
 
 def test_it_waits_until_the_server_has_recovered():
-    assert node.state_of(Admin("recovering", "starting", "")) == node.State(2, "")
+    assert node.state_of(Admin("recovering", "starting", "")) == node.State(2, "", [3])
 
 
 def test_damaged_partitions_are_told():

@@ -125,14 +125,14 @@ class Run:
         vault = self.path("vault-%d" % self.backups)
         done = run_tool("backup", "--admin", address(self.site.admin), "--to", vault)
         assert done.returncode in (0, 1), done.stderr
+        if done.returncode == 1:
+            checked = run_tool("backup", "--check", "--to", vault)
+            assert checked.returncode == 1, "--check accepts it: " + checked.stderr
         if done.returncode == 1 and self.row.cost in (Cost.ROWS, Cost.LOG):
             return False
         lacking = self.lacking_in(vault, done.returncode == 0)
         assert not (done.returncode == 0 and lacking), "success, but it lacks %s" % lacking
         assert lacking <= self.in_file, "it lacks intact messages: %s" % (lacking - self.in_file)
-        if lacking:
-            checked = run_tool("backup", "--check", "--to", vault)
-            assert checked.returncode == 1, "--check accepts it: " + checked.stderr
         return done.returncode == 0
 
     def lacking_in(self, vault, is_complete):

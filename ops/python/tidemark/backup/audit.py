@@ -56,6 +56,12 @@ def audit_of(share: Share, at: int) -> Audit | None:
     return None
 
 
+def outdated_partitions(share: Share, at: int) -> list[Json]:
+    """Returns the partitions that lacked acknowledged changes, which no file of the run shows."""
+    audit = audit_of(share, at)
+    return [item for item in audit.missing if item.get("outdated")] if audit else []
+
+
 def is_audited(share: Share, run: Run) -> bool:
     """Returns whether all files of the run that are not distrusted have passed a verification."""
     audit = audit_of(share, run.time)

@@ -7,7 +7,7 @@ import sys
 import time
 
 from tidemark.backup import checksums, cold_stores
-from tidemark.backup.audit import is_audited, lack_text, missing_lines
+from tidemark.backup.audit import is_audited, lack_text, missing_lines, outdated_partitions
 from tidemark.backup.commands import admin_options, main
 from tidemark.backup.pace import Pace, done_by
 from tidemark.backup.taking import Taken, take
@@ -174,6 +174,7 @@ def verify_runs(share: Share, users: dict[str, dict[int, Content]],
             elif verdict == checksums.DAMAGED:
                 damaged[content.file] = "%s is damaged, because %s was damaged on the server" % (
                     share.file_path(content.file), name)
+        findings.missing += outdated_partitions(share, at)
         if text := loss_text(findings):
             incomplete.setdefault(text, []).append(at)
         overlap = checksums.overlap_of(files)

@@ -30,6 +30,7 @@ class File:
 class State:
     missing: int  # partitions that are not here, as there are more nodes than copies
     trouble: str  # or nothing
+    damaged: list[int]  # partitions whose replica here lacks acknowledged changes, or has stopped
 
 
 @dataclass
@@ -116,7 +117,9 @@ def state_of(admin: Admin) -> State:
                           % MAKING_SECONDS)
         time.sleep(LOOK_SECONDS)
     learning = sum(p["learner"] == said["node"] for p in said["partitions"])
-    return State(len(said["elsewhere"]) + learning, said["why"])
+    damaged = [p["id"] for p in said["partitions"]
+               if p.get("damaged") and p["learner"] != said["node"]]
+    return State(len(said["elsewhere"]) + learning, said["why"], damaged)
 
 
 @contextmanager

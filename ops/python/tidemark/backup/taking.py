@@ -187,7 +187,8 @@ def add(vault: Vault, copy: Copy, keep: float, rest: Callable[[], None]) -> Take
             clean(share)
         time.sleep(min(max(run.time - time.time(), 0), 1))  # it is named by a moment that is over
         share.put_before(run.time)
-        audit = Audit(files_hash(run), taking.damaged, taking.findings.missing,
+        outdated = [{"partition": p, "outdated": True} for p in copy.state.damaged]
+        audit = Audit(files_hash(run), taking.damaged, taking.findings.missing + outdated,
                       taking.findings.is_audited)
         save_audit(share, run.time, audit)
         share.add(run)
