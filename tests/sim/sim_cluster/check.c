@@ -148,9 +148,26 @@ void check_discards(struct world *w, const struct sim_node *n, const struct repl
 			   (unsigned long long)known.v);
 }
 
+/* A leader that serves without a committed entry has forked the history. */
+static void check_for_loss(struct world *w, const struct sim_node *n)
+{
+	if (!w->rolls_back || w->rollback.has_lost || n->r.adopted < w->recovered ||
+	    has_committed(w, &n->disk))
+		return;
+	say(w, n, "lacks the committed seq %zu", w->committed_count);
+	w->rollback.has_lost = true;
+	if (!w->rollback.may_fork && n->r.config.loss == 0)
+		check_fail(w, "R20", "node %u serves without the committed seq %zu", n->id.v,
+			   w->committed_count);
+}
+
 /* A node applies e: the first one commits it, all others must see the same. */
 void check_applies(struct world *w, struct sim_node *n, const struct log_entry *e)
 {
+	/* An old disk can bring back an uncommitted tail, which its recovery then commits. */
+	if (replica_leads(&n->r) && e->seq.v <= w->committed_count &&
+	    w->committed[e->seq.v - 1].id != entry_id(e))
+		check_for_loss(w, n);
 	if (w->rollback.has_lost)
 		find_fork(w, n, e);
 	else if (e->seq.v == w->committed_count + 1)
@@ -275,14 +292,7 @@ void check_recovered(struct world *w, const struct sim_node *n)
 {
 	if (n->r.adopted > w->recovered)
 		w->recovered = n->r.adopted;
-	if (!w->rolls_back || w->rollback.has_lost || n->r.adopted < w->recovered ||
-	    has_committed(w, &n->disk))
-		return;
-	say(w, n, "lacks the committed seq %zu", w->committed_count);
-	w->rollback.has_lost = true;
-	if (!w->rollback.may_fork && n->r.config.loss == 0)
-		check_fail(w, "R20", "node %u serves without the committed seq %zu", n->id.v,
-			   w->committed_count);
+	check_for_loss(w, n);
 }
 
 /* While a change of the leader is open, both may think that they lead, and one of them may read: as
