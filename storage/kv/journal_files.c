@@ -188,11 +188,11 @@ int journal_file_begin(struct journal_file *f, uint64_t size_max, struct journal
 	return rc < 0 ? rc : file_sync(f->fd);
 }
 
-bool journal_file_is_shared(const struct journal_file *f)
+bool journal_file_is_reusable(const struct journal_file *f)
 {
 	struct stat st;
 
-	return fstat(f->fd, &st) == 0 && st.st_nlink > 1;
+	return fstat(f->fd, &st) == 0 && st.st_nlink == 1;
 }
 
 void journal_file_close(struct journal_file *f, const char *dir)

@@ -57,8 +57,8 @@ struct journal_page {
 /* Begin a segment in a file: write and sync the header that stands in *f. What the file has beyond
  * `size_max` is given back. */
 int journal_file_begin(struct journal_file *f, uint64_t size_max, struct journal_page *page);
-/* Returns true if the file has another hard link (aside.h), so that it must not be reused. */
-bool journal_file_is_shared(const struct journal_file *f);
+/* Returns false if the file has another hard link (aside.h), or was removed from outside. */
+bool journal_file_is_reusable(const struct journal_file *f);
 /* Close it and, with `dir`, remove it. */
 void journal_file_close(struct journal_file *f, const char *dir);
 

@@ -156,9 +156,9 @@ static uint32_t oldest_needed(const struct kv_journal *k, uint32_t otherwise)
 	return otherwise;
 }
 
-static bool is_next_spare_shared(const struct kv_journal *k)
+static bool is_next_spare_unusable(const struct kv_journal *k)
 {
-	return k->spare_count > 0 && journal_file_is_shared(&k->spare[k->spare_count - 1]);
+	return k->spare_count > 0 && !journal_file_is_reusable(&k->spare[k->spare_count - 1]);
 }
 
 static int segment_begin(struct kv_journal *k)
@@ -168,7 +168,7 @@ static int segment_begin(struct kv_journal *k)
 
 	set_aside(k);
 	uint32_t number = ++k->newest;
-	if (k->spare_count > 0 && !k->erasing && !is_next_spare_shared(k))
+	if (k->spare_count > 0 && !k->erasing && !is_next_spare_unusable(k))
 		f = k->spare[--k->spare_count];
 	else
 		rc = journal_file_make(k->dir, number, &f);
@@ -193,7 +193,7 @@ static int segment_begin(struct kv_journal *k)
 	k->begun = true;
 	k->stamp = 0;
 	while (k->spare_count > (k->frugal || k->erasing ? 0 : SPARE_FILES) ||
-	       is_next_spare_shared(k))
+	       is_next_spare_unusable(k))
 		journal_file_close(&k->spare[--k->spare_count], k->dir);
 	return OK;
 }

@@ -4,6 +4,7 @@
 #include "storage/kv/kv_file.h"
 #include "storage/kv/kv_rocks_private.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <glib.h>
 #include <stdio.h>
@@ -62,10 +63,12 @@ static void list_manifest(const struct rocks *r, GArray *files)
 	struct kv_file f = { .kind = KV_FILE_MANIFEST };
 	int fd = openat(r->dir_fd, "CURRENT", O_RDONLY | O_CLOEXEC);
 
-	if (fd < 0)
+	if (fd < 0 && errno != ENOENT)
 		return;
-	(void)file_read(fd, 0, f.name, sizeof(f.name) - 1);
-	close(fd);
+	if (fd >= 0) {
+		(void)file_read(fd, 0, f.name, sizeof(f.name) - 1);
+		close(fd);
+	}
 	f.name[strcspn(f.name, "\n")] = '\0';
 	if (!g_str_has_prefix(f.name, prefix) || !g_str_is_ascii(f.name) ||
 	    faccessat(r->dir_fd, f.name, F_OK, 0) != 0)

@@ -131,6 +131,23 @@ def test_the_log_and_the_index_are_repaired_without_a_replica(node):
         assert bodies(c) == node.mails + [fresh]
 
 
+@pytest.mark.ci
+@pytest.mark.parametrize("pattern", ["log/*", "state/CURRENT"])
+def test_files_that_are_removed_from_a_running_node_are_replaced(node, pattern):
+    restart(node)  # which leaves a spare file in log/
+    restart(node)
+    for path in files(node.data, pattern):
+        os.remove(path)
+    found = scrub_now(node)
+    assert found["repaired"] and not found["damage"]
+    fresh = random_mail(random.Random(9), SMALL)
+    with client(node) as c:
+        append_all(c, [fresh])
+    node.kill()
+    with client(node.start()) as c:
+        assert bodies(c) == node.mails + [fresh]
+
+
 @pytest.mark.slow
 @pytest.mark.local_bodies("a large local body keeps the pass busy")
 def test_a_pass_runs_by_itself_at_a_bounded_rate_and_resumes(node):
