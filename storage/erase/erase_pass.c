@@ -313,7 +313,7 @@ struct erase_step erase_pass_step(struct erase_pass *p, bool is_urgent)
 			rc = parts[i].step(p);
 		p->is_done[i] = rc == 0;
 		bytes += p->written_bytes;
-		if (p->is_done[PARTS - 1]) {
+		if (p->is_done[PART_BULK] && p->is_done[PARTS - 1]) {
 			end_pass(p);
 			return (struct erase_step){ PASS_ENDED, parts[i].working, OK, 0 };
 		}
@@ -328,6 +328,12 @@ struct erase_step erase_pass_step(struct erase_pass *p, bool is_urgent)
 			break;
 	}
 	return first_wait;
+}
+
+void erase_pass_limit_to_bulk(struct erase_pass *p)
+{
+	for (unsigned i = 0; i < PARTS; i++)
+		p->is_done[i] = i != PART_TARGETS && i != PART_BULK;
 }
 
 log_seq erase_pass_log_limit(const struct erase_pass *p, partition_id id)

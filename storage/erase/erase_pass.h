@@ -36,6 +36,8 @@ struct erase_step {
 /* Takes the next step; the one after PASS_ENDED starts a new pass. An urgent pass gives up the log
  * that is retained for the next backup, and on a full disk the search index. */
 struct erase_step erase_pass_step(struct erase_pass *p, bool is_urgent);
+/* Limits the next pass to bulk/. Call it before the first step. */
+void erase_pass_limit_to_bulk(struct erase_pass *p);
 
 /* Returns the last log entry that the pass wants truncated, or 0. Thread: any. */
 log_seq erase_pass_log_limit(const struct erase_pass *p, partition_id id);

@@ -281,7 +281,12 @@ static void run_round(struct eraser *e)
 
 	if (e->state.is_collected == 0 && !collect_pending(e, &requests))
 		return;
-	if (e->state.is_collected != 0 && !run_pass(e))
+	/* A file that was put back into bulk/ may contain an account that is erased elsewhere. */
+	bool checks_bulk = e->state.is_collected == 0 && requests > e->served_count;
+
+	if (checks_bulk)
+		erase_pass_limit_to_bulk(e->pass);
+	if ((e->state.is_collected != 0 || checks_bulk) && !run_pass(e))
 		return;
 	update(e);
 	pthread_mutex_lock(&e->lock);

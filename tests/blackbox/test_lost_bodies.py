@@ -8,7 +8,7 @@ import pytest
 
 import imapc
 from bitflips import LARGE, SMALL, append_all, files, flip, flip_in_mail, random_mail
-from erasure import find, marker, message
+from erasure import find, marker, message, run_erase
 from lost_bodies import SMALL_FILES, assert_served, erase, named, reports, scrub_now
 from server import Server
 from waiting import wait_until
@@ -114,6 +114,19 @@ def test_an_erasure_passes_lost_bodies_in_any_file(node):
     [report] = scrub_now(node.admin)
     assert report["complete"] and [d["directory"] for d in report["damage"]] == ["bulk"] * 2
     assert_named(node, [1, 2])
+
+
+@pytest.mark.ci
+def test_a_repeated_erasure_covers_a_file_that_was_put_back(node):
+    [path] = files(node.data, "bulk/*")
+    os.rename(path, node.path("removed"))
+    erase_ann(node.start())
+    os.rename(node.path("removed"), path)
+    assert find(node.data, node.markers)
+    assert run_erase(node.admin, "ann").returncode == 0
+    assert find(node.data, node.markers) == {}
+    with client(node) as c:
+        assert_served(c, node.mails, [])
 
 
 @pytest.mark.ci
