@@ -190,7 +190,8 @@ class OneNode(Site):
             config = re.sub("^tls:.*", "", f.read(), flags=re.M)
         os.mkdir(self.server.path("store"))
         with open(self.server.config, "w") as f:
-            f.write(config + cold_section({"main": file_store(self.server.path("store"))}))
+            f.write(config + cold_section({"main": file_store(self.server.path("store"))},
+                                          after="365d", test={}))  # No body is packed.
         self.start()
         assert run_tool("token", "add", "--data", self.data, "panel", "read").returncode == 0
         self.stop()

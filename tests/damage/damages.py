@@ -94,8 +94,10 @@ def flipped(path, older, messages):
 
 
 def older_copy(path, older, messages):
-    assert older, "%s has no older copy" % path
-    replace(path, older)
+    """Removes a file that did not exist at that time."""
+    delete(path)
+    if older:
+        replace(path, older)
 
 
 def flipped_in_bodies(path, older, messages):
