@@ -41,6 +41,7 @@ def results(path):
                 for line in map(json.loads, f)}
 
 
+@pytest.mark.ci
 def test_a_running_cluster_is_measured_and_left_as_it_was(cluster, tmp_path):
     def address(node, service):
         return "%s:%d" % (cluster.host(node), cluster.port(node, service))

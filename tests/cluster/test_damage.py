@@ -44,6 +44,7 @@ def accepting(make_cluster):
     return cluster
 
 
+@pytest.mark.ci
 def test_nothing_is_given_up_that_others_have(accepting):
     cluster, a = accepting, accepting.account(owner=2)
     c = cluster.connect(1, a, select="INBOX")

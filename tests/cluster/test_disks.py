@@ -118,6 +118,7 @@ def test_too_many_disks_are_full(with_small_disks):
         assert cluster.connect(n, a, select="INBOX").cmd("STORE 1 +FLAGS (again%d)" % n).ok
 
 
+@pytest.mark.ci
 def test_mail_is_deleted_to_make_room(with_small_disks):
     """All disks are full: what takes away goes on, through every node."""
     cluster = with_small_disks(1, 2, 3)
@@ -229,6 +230,7 @@ def serves(cluster, node):
         return False
 
 
+@pytest.mark.ci
 def test_the_owners_disk_hangs(make_cluster):
     """The node is alive and answers heartbeats; it gives up by itself what it leads."""
     cluster = mounted(make_cluster, hanging_disks=(2,))

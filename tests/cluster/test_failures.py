@@ -136,6 +136,7 @@ def test_the_owner_is_killed_under_a_fetch_of_10000(cluster):
     assert [n for n, _ in got["r"].fetches()] == list(range(1, 10001))
 
 
+@pytest.mark.ci
 def test_the_owner_is_killed_under_an_append_of_20_mb(cluster):
     a = cluster.account()
     o, (x, y) = a.owner, cluster.others(a.owner)
@@ -257,6 +258,7 @@ def test_without_etcd_the_owner_is_away_for_a_moment(cluster):
     cluster.heal()
 
 
+@pytest.mark.ci
 def test_etcd_and_then_the_owner_are_killed(cluster):
     """No failover without the coordinator; when it is back, it happens."""
     a = cluster.account()

@@ -16,6 +16,7 @@ SCRIPT = (b'require ["vacation", "duplicate"];\n'
           b'if duplicate { discard; } else { vacation :days 1 "I am away."; }')
 
 
+@pytest.mark.ci
 def test_one_reply_and_one_mail_of_each_kind(make_cluster):
     relay = Relay()
     relay.start()

@@ -13,6 +13,7 @@ def holders(cluster):
     return [{p["leader"], *p["followers"]} for p in cluster.status()["partitions"]]
 
 
+@pytest.mark.ci
 def test_a_dead_leader_is_replaced(make_cluster, seed):
     cluster = make_cluster(5, partitions=2)
     with Load(cluster, 2, seed) as load:

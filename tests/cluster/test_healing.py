@@ -2,6 +2,8 @@
 import random
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
+
 from bitflips import LARGE, flip_in_mail
 from test_backup_of_one import ops
 from test_scrub import assert_repaired, reports, stored
@@ -12,6 +14,7 @@ def heals(cluster, node):
     return cluster.admin(node).metrics()['tidemark_ops_total{op="HealChunk"}']
 
 
+@pytest.mark.ci
 def test_healing_reaches_all_replicas_and_survives_the_leader(make_cluster, tmp_path, monkeypatch):
     monkeypatch.setenv("TIDEMARK_BULK_FILE_BYTES", "8000000")  # the sweep leaves the file alone
     cluster, vault = make_cluster(partitions=2), tmp_path / "vault"

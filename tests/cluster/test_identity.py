@@ -80,6 +80,7 @@ def test_an_old_copy_of_a_running_node_is_stopped(cluster, tmp_path):
     assert subjects(cluster.connect(2, a, select="INBOX")) == t.done
 
 
+@pytest.mark.ci
 def test_a_node_gets_another_name(cluster):
     """What answers at its former address is itself; the others find it by the new name."""
     a = cluster.account()

@@ -1,6 +1,8 @@
 """Mail of another server comes in through one node, while the node dies that leads the account."""
 import base64
 
+import pytest
+
 from imapc import Lit
 from mails import simple_mail
 
@@ -16,6 +18,7 @@ def importer(cluster, node, account):
     return c
 
 
+@pytest.mark.ci
 def test_an_import_outlives_the_leader(cluster):
     account = cluster.account(owner=2)
     c = importer(cluster, 1, account)

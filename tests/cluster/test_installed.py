@@ -39,6 +39,7 @@ def installed(top):
     return [top / "a prefix" / "bin" / "tidemark"], {"HOME": str(top)}
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("get", [cloned, *slow(installed)])
 def test_the_main_job(tmp_path, get):
     tidemark, env = get(tmp_path)
@@ -69,6 +70,7 @@ def test_the_main_job(tmp_path, get):
     assert json.loads(run(*tidemark, "check", "--data", data, **env).stdout)["consistent"]
 
 
+@pytest.mark.ci
 def test_an_installed_copy_is_whole(tmp_path):
     """Every command has a manual page, is completed by the shell, and names itself as called."""
     tidemark, env = installed(tmp_path)

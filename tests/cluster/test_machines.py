@@ -518,6 +518,7 @@ def test_a_node_that_was_alone_becomes_a_cluster(make_site):
     c.okay("APPEND INBOX ", Lit(simple_mail(), plus=True))
 
 
+@pytest.mark.ci
 def test_a_token_admits_one_machine(make_site):
     """Without systemd, as in a container. The port is closed when no token is left."""
     site = make_site(3, "plain")

@@ -4,6 +4,8 @@ import os
 import re
 import time
 
+import pytest
+
 from clusters import held, spread
 from test_failures import STALL_LIMIT, Tally, fill, subjects
 
@@ -70,6 +72,7 @@ def without_placer(c):
     return was
 
 
+@pytest.mark.ci
 def test_a_former_member_comes_back_when_it_is_needed(make_cluster):
     """Two of three are left, and the third has come back, but its placer is gone. When one of the two
     dies, changes wait for the former member, not for a placer."""

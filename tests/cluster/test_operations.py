@@ -76,6 +76,7 @@ def test_the_key_is_changed_under_load(cluster):
     assert cluster.status()["healthy"]
 
 
+@pytest.mark.ci
 def test_down_and_up_again(cluster):
     a = cluster.account()
     c = cluster.connect(1, a)

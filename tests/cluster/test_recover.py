@@ -125,6 +125,7 @@ def old_copy(cluster, node, running):
     return made, before
 
 
+@pytest.mark.ci
 def test_who_comes_back_with_an_old_copy_leads_nothing_that_it_lacks(make_cluster):
     """Etcd lives, and knows of no later run of this node."""
     cluster = make_cluster()
@@ -261,6 +262,7 @@ def test_a_copy_of_a_clusters_node_goes_on_alone(make_cluster):
         alone.remove()
 
 
+@pytest.mark.ci
 def test_whoever_leads_after_a_loss_gives_new_uidvalidities(make_cluster):
     """The recovery has named another one, and that never came to it."""
     cluster = make_cluster(partitions=2)

@@ -98,6 +98,7 @@ def test_what_people_are_told_through_two_deaths(cluster):
     assert said["notes"]["commands without the right to them"] > 10
 
 
+@pytest.mark.ci
 def test_what_each_has_read_survives_the_leader(cluster):
     """\\Seen is each reader's own, on any node and through the death of the leader."""
     owner, guest = cluster.account(owner=2), cluster.account(owner=3)

@@ -405,6 +405,7 @@ def full_under_load(server, where, seconds):
     consistent(server)
 
 
+@pytest.mark.ci
 def test_full_under_load(make_server, small_disk):
     """Also when the store should have been flushed many times meanwhile."""
     server = make_server(parent=small_disk, env={"TIDEMARK_UNFLUSHED_SECONDS": "2"}).start()

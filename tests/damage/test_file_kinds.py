@@ -4,6 +4,8 @@ import json
 import os
 import re
 
+import pytest
+
 from damage_sites import run_tool
 from file_kinds import ROWS, has_row
 from server import ROOT
@@ -30,6 +32,7 @@ def test_each_file_of_a_real_node_has_a_row(one_node, three_nodes):
     assert not has_row("state/UNKNOWN") and not has_row("unknown")
 
 
+@pytest.mark.ci
 def test_the_logs_cannot_replace_the_state(one_node, three_nodes):
     for site in one_node, three_nodes:
         site.reset("stopped")

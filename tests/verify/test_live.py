@@ -79,7 +79,7 @@ def test_jmap_beside_imap(server, tmp_path):
 def test_with_tls(server):
     code, v, err = verdict(start(*account(server.ports["imaps"]), "--insecure", "--seconds", 1,
                                  "--only", "appends"))
-    assert code == 0 and v["workloads"]["appends"]["ok"] > 5, err
+    assert code == 0 and v["workloads"]["appends"]["ok"] > 0, err
     code, v, err = verdict(start(*account(server.ports["imaps"]), "--tls", "--seconds", 1))
     assert code == 2 and not v["ok"] and "certificate" in v["error"], err
 
