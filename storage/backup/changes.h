@@ -21,8 +21,8 @@ struct replay_limit {
 };
 
 /* Applies to a database that is not started what such a file has behind C, up to the limit. It
- * becomes rows, so that it can be verified without a start. On failure `why` has a line for people, and the data directory
- * is of no use. Thread: main. */
+ * becomes rows, so that it can be verified without a start. On failure `why` has a line for people,
+ * and the data directory is of no use. Thread: main. */
 int changes_replay(struct db *db, const char *path, struct replay_limit limit, struct buf *why);
 /* What was replayed becomes rows at once, for who reads them without a start. Thread: main. */
 int changes_settle(struct db *db, partition_id p, struct db_partition *ret);
