@@ -23,6 +23,7 @@ struct erase_aside {
 	const struct erasure_state *state;
 	struct partition_facts *partitions;
 	bool is_saved;
+	int64_t due_until;
 };
 
 static bool has_copy(const struct erase_aside *a, unsigned partition)
@@ -114,7 +115,7 @@ void erase_aside_count(struct erase_aside *a, partition_id p, uint64_t deleted_a
 	assert(p.v < a->state->partition_count);
 	struct partition_facts *facts = &a->partitions[p.v];
 
-	if (has_deletion || deleted_accounts > facts->deleted_accounts)
+	if (has_deletion || erasure_has_new_deletions(facts->deleted_accounts, deleted_accounts))
 		set_flag(a, &facts->has_deletion, true);
 	if (deleted_accounts > facts->deleted_accounts) {
 		facts->deleted_accounts = deleted_accounts;
@@ -152,8 +153,17 @@ static bool has_deletion(const struct erase_aside *a, const struct aside_item *i
 	return false;
 }
 
-int64_t erase_aside_update(struct erase_aside *a, const struct aside_item *items, size_t count)
+static bool must_be_erased(const struct erase_aside *a, const struct aside_item *item)
 {
+	bool is_due = item->reason != ASIDE_DISCARDED || item->created <= a->due_until;
+
+	return has_deletion(a, item) || (is_due && may_miss_deletions(a, item));
+}
+
+int64_t erase_aside_update(struct erase_aside *a, const struct aside_item *items, size_t count,
+			   int64_t due_until)
+{
+	a->due_until = due_until;
 	for (unsigned i = 0; i < a->state->partition_count; i++) {
 		bool *had_copy = &a->partitions[i].had_copy;
 
@@ -174,8 +184,7 @@ int erase_aside_step(struct erase_aside *a)
 	int rc = aside_list(a->dir, &items, &count);
 
 	for (size_t i = 0; rc == OK && i < count; i++)
-		if ((has_deletion(a, &items[i]) || may_miss_deletions(a, &items[i])) &&
-		    (rc = aside_remove(&items[i])) == OK)
+		if (must_be_erased(a, &items[i]) && (rc = aside_remove(&items[i])) == OK)
 			log_warn("data that was kept aside is deleted",
 				 LOG_STR("path", items[i].path),
 				 LOG_STR("why", "it may contain data that must be erased"));

@@ -4,6 +4,8 @@
  * So a pass deletes an item only if one of the item's partitions
  *   - has had a deletion that no pass has erased yet, or
  *   - has no copy on this node any more, so that the node does not learn of its deletions (ER3).
+ *     A node also has no copy while it fetches the one that replaces discarded changes, so those
+ *     stay until a request or the deadline covers the time when they were set aside.
  *
  * DIR/erasure-partitions remembers this across restarts. It has a line for each partition: the
  * highest number of deleted accounts that was seen, "d" for a deletion that is not erased, and "c"
@@ -32,8 +34,9 @@ void erase_aside_count(struct erase_aside *a, partition_id p, uint64_t deleted_a
 /* Records a deletion of messages that must be erased. Its partition is unknown. */
 void erase_aside_note_messages(struct erase_aside *a);
 /* Saves the file if necessary. Returns the creation time of the oldest item that may miss
- * deletions, or 0. */
-int64_t erase_aside_update(struct erase_aside *a, const struct aside_item *items, size_t count);
+ * deletions, or 0. Deletions up to the time `due_until` must be erased now. */
+int64_t erase_aside_update(struct erase_aside *a, const struct aside_item *items, size_t count,
+			   int64_t due_until);
 /* Deletes the items that the pass concerns. Returns OK, ERR_NO_SPACE or ERR_IO. */
 int erase_aside_step(struct erase_aside *a);
 

@@ -40,7 +40,7 @@ static bool has_used_quarters(const struct eraser *e, int64_t deleted, int64_t q
 		(deadline > 0 && clock_real_seconds() - deleted >= deadline * quarters / 4));
 }
 
-static bool has_open_request(struct eraser *e)
+bool eraser_has_open_request(struct eraser *e)
 {
 	pthread_mutex_lock(&e->lock);
 	bool has = e->served_count < e->request_count;
@@ -50,7 +50,7 @@ static bool has_open_request(struct eraser *e)
 
 static bool is_round_due(struct eraser *e)
 {
-	return has_open_request(e) || e->state.running != 0 ||
+	return eraser_has_open_request(e) || e->state.running != 0 ||
 	       has_used_quarters(e, e->state.pending, 2) ||
 	       has_used_quarters(e, eraser_oldest_copy(e), 2);
 }
@@ -221,7 +221,7 @@ static bool run_pass(struct eraser *e)
 
 	log_info("erasure pass started", LOG_I64("oldest_deletion", e->state.running));
 	do {
-		step = erase_pass_step(e->pass, has_open_request(e) ||
+		step = erase_pass_step(e->pass, eraser_has_open_request(e) ||
 							has_used_quarters(e, e->state.running, 3));
 		written_bytes += step.written_bytes;
 		set_activity(e, step.activity, step.written_bytes);

@@ -77,7 +77,8 @@ static void count_deletions(struct eraser *e, partition_id id, int64_t now)
 	if (is_replaced)
 		add_pending(e, deletion_earlier(known->in_sync_at, now - DELETION_LAG_SECONDS));
 	if (e->is_unchecked[id.v] &&
-	    (is_replaced || (int64_t)counts.deleted > known->deleted_accounts))
+	    (is_replaced ||
+	     erasure_has_new_deletions((uint64_t)known->deleted_accounts, counts.deleted)))
 		add_pending(e, unknown_time(e, now));
 	if (is_replaced || known->in_sync_at == 0)
 		known->in_sync_at = e->db->identity.clustered && applied.seq.v > 0 ? now : 0;
@@ -88,12 +89,22 @@ static void count_deletions(struct eraser *e, partition_id id, int64_t now)
 	e->lost_account[id.v] = false;
 }
 
+/* Returns the time up to which deletions must be erased now. */
+static int64_t due_until(struct eraser *e, int64_t now)
+{
+	int64_t by_deadline = e->settings.deadline_seconds > 0 ? unknown_time(e, now) : 0;
+
+	if (eraser_has_open_request(e))
+		return INT64_MAX;
+	return by_deadline > e->state.requested ? by_deadline : e->state.requested;
+}
+
 /* ER3 also applies to the copies in DIR/aside. A running round covers them already. */
-static void count_items_aside(struct eraser *e)
+static void count_items_aside(struct eraser *e, int64_t now)
 {
 	const struct aside_item *items;
 	size_t count = aside_keeper_items(e->keeper, &items);
-	int64_t outdated_since = erase_aside_update(e->aside, items, count);
+	int64_t outdated_since = erase_aside_update(e->aside, items, count, due_until(e, now));
 
 	if (e->state.running == 0)
 		add_pending(e, outdated_since);
@@ -113,7 +124,7 @@ void eraser_update_pending(struct eraser *e, int64_t now)
 		if (atomic_exchange(&e->signals[i].was_in_sync, false))
 			s->partitions[i].in_sync_at = now;
 	}
-	count_items_aside(e);
+	count_items_aside(e, now);
 	if (s->history_from != 0 && e->settings.deadline_seconds > 0 &&
 	    s->history_from <= unknown_time(e, now) && s->running == 0) {
 		add_pending(e, s->history_from);

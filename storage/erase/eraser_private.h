@@ -72,4 +72,7 @@ void eraser_save(struct eraser *e, bool is_final);
 /* Returns since when the oldest copy of a partition has been out of sync, or 0 (ER3). */
 int64_t eraser_oldest_copy(const struct eraser *e);
 
+/* Returns whether a request waits for a round. The lock is not held. */
+bool eraser_has_open_request(struct eraser *e);
+
 #endif

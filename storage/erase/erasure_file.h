@@ -8,6 +8,7 @@
 #ifndef STORAGE_ERASE_ERASURE_FILE_H
 #define STORAGE_ERASE_ERASURE_FILE_H
 
+#include "storage/base/limits.h"
 #include "storage/kv/kv.h"
 
 /* Times are in unix seconds, and 0 means none. */
@@ -31,6 +32,13 @@ struct erasure_state {
 	unsigned partition_count;
 	struct erasure_partition *partitions;
 };
+
+/* Compares two numbers of deleted accounts of a partition. They include the account ids that each
+ * renewal of UIDVALIDITY skips. */
+static inline bool erasure_has_new_deletions(uint64_t before, uint64_t after)
+{
+	return after > before && (after - before) % LOSS_MARGIN != 0;
+}
 
 /* Fills in *s, whose partitions are allocated. Leaves *s unchanged and returns false if the file is
  * missing or damaged. */

@@ -214,6 +214,8 @@ def restore_from_aside(cluster, node, names):
         shutil.copytree(first, server.data)
         with open(server.config, "w") as f:
             print("data:", server.data, file=f)
+            for name in ("imaps", "lmtp"):
+                print("%s: {listen: []}" % name, file=f)
             for name in ("imap", "admin"):
                 print('%s: {listen: "127.0.0.1:%d"}' % (name, server.ports[name]), file=f)
         for other in others:
@@ -246,6 +248,21 @@ def test_lost_mail_is_set_aside_and_can_be_restored(cluster, mail):
     restore_from_aside(cluster, 3, [a.name for a in lost])
     for a, found in mail.read(1)[1].items():
         assert sorted(found.values()) == sorted({*lost[a].values(), *mail.subjects[a].values()})
+
+
+@pytest.mark.ci
+def test_an_erasure_spares_the_lost_mail_of_other_partitions(cluster, mail):
+    """The new UIDVALIDITY comes with a gap in the account ids, which is no deletion."""
+    erased = next(iter(lose_mail(cluster, mail)))
+    mail.append(1)
+    cluster.start(3)
+    wait_until_set_aside(cluster, mail)
+    partition = cluster.admin(1).checked("GET", "/cluster/owner/" + erased.name)["partition"]
+    others = [item for item in items(cluster, 3) if "-p%d/" % partition not in item]
+    cluster.ops("restart", "--node", 3)
+    cluster.admin(1).delete(erased.name)
+    assert run_erase(cluster.admin(1), erased.name).returncode == 0
+    assert items(cluster, 3) == others
 
 
 @pytest.mark.ci
