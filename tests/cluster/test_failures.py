@@ -186,6 +186,7 @@ def test_a_paused_owner_comes_back_deposed(cluster):
     # What the paused one finds in its socket when it goes on must not be answered from old state.
     old.send_raw("x1 FETCH 1 (FLAGS)\r\n")
     time.sleep(10)
+    assert cluster.owner(a.name) != o  # afterwards, the balancer may give the partition back
     cluster.resume(o)
     flags = []
     r = old.read_response()
@@ -194,7 +195,6 @@ def test_a_paused_owner_comes_back_deposed(cluster):
             flags.append(r.items.get("FLAGS"))
         r = old.read_response()
     assert r.name == "OK" and any("while-paused" in f for f in flags), (r, flags)
-    assert cluster.owner(a.name) != o
     cluster.wait_healthy()
     for n in cluster.ids():
         f = cluster.connect(n, a, select="INBOX").okay("FETCH 1 (FLAGS)").fetches()[0][1]
