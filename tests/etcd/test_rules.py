@@ -1,4 +1,6 @@
 """One member that is well: swaps, reads, hints, rows, registration, the placer."""
+import json
+import socket
 import time
 
 import etcds
@@ -115,10 +117,13 @@ def test_no_swap_of_a_copy_takes_effect(etcd, node, cluster):
     """It may lack what the node acknowledged after the copy was made."""
     a = cluster(etcd)
     a.ask("register", what="registered")
-    copy = node(etcd, ran_as="0" * 32)
-    copy.wait("listed")
-    copy.say("swap", 0, 2, 1, "2,3")
-    copy.ask("register", what="cloned")
+    with socket.create_server(("127.0.0.1", 0)) as running:  # stands in for the node's port
+        row = etcd.value("node/1") | {"address": "%s:%d" % running.getsockname()}
+        etcd.ctl("put", "/tidemark/%s/node/1" % etcd.cluster, json.dumps(row))
+        copy = node(etcd, ran_as="0" * 32)
+        copy.wait("listed")
+        copy.say("swap", 0, 2, 1, "2,3")
+        copy.ask("register", what="cloned")
     assert copy.ask("read", 0)["version"] == 1
     assert copy.status()["open"] == 0 and etcd.value("part/00000")["version"] == 1
     again = node(etcd, ran_as=a.boot)

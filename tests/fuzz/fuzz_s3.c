@@ -41,7 +41,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (s3_credentials_parse(bytes, "keys", &credentials, &text) == OK) {
 		for (int i = 0; i < S3_KEYS; i++)
 			assert(credentials.keys[i] == NULL
-				       ? i == S3_SESSION_TOKEN
+				       ? i == S3_SESSION_TOKEN || i == S3_PROXY
 				       : strpbrk(credentials.keys[i], " \r\n") == NULL);
 		s3_credentials_free(&credentials);
 	}

@@ -154,6 +154,12 @@ bool store_plan_read(struct store *view, partition_id p, guid g, uint64_t offset
 	abort();
 }
 
+bool store_body_is_suspect(const struct store *s, guid g)
+{
+	(void)s, (void)g;
+	return false;
+}
+
 void store_prefetch(struct store *view)
 {
 	(void)view;

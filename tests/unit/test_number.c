@@ -74,6 +74,16 @@ static const Tm__OpResult *put_chunk_op(void)
 	return op(TM__OP__WHAT_PUT_CHUNK, &p);
 }
 
+static const Tm__OpResult *heal_chunk_op(void)
+{
+	static uint8_t id[16] = { 9 };
+	Tm__HealChunk h = TM__HEAL_CHUNK__INIT;
+
+	h.guid = (ProtobufCBinaryData){ sizeof(id), id };
+	h.bytes = (ProtobufCBinaryData){ 3, (uint8_t *)(uintptr_t) "x\r\n" };
+	return op(TM__OP__WHAT_HEAL_CHUNK, &h);
+}
+
 static const Tm__OpResult *append_op(void)
 {
 	(void)append("a\r\n", 0);
@@ -584,6 +594,7 @@ static const struct line {
 } lines[] = {
 	{ TM__OP__WHAT_CREATE_ACCOUNT, create_account_op, DRAWS },
 	{ TM__OP__WHAT_PUT_CHUNK, put_chunk_op, NONE }, /* no mail yet */
+	{ TM__OP__WHAT_HEAL_CHUNK, heal_chunk_op, NONE },
 	{ TM__OP__WHAT_APPEND, append_op, DRAWS },
 	{ TM__OP__WHAT_STORE_FLAGS, store_op, DRAWS },
 	{ TM__OP__WHAT_STORE_FLAGS, store_op, NONE }, /* they have it already */

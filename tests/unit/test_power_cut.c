@@ -128,8 +128,9 @@ static int machine_try(struct machine *m)
 	snprintf(marks, sizeof(marks), "%s/marks", m->dir.path);
 	int rc = marks_open(marks, PARTITIONS, &m->marks);
 	if (rc == OK)
-		rc = kv_journal_open(&(struct kv_journal_options){ log, SEGMENT_BYTES }, &m->kv,
-				     &why);
+		rc = kv_journal_open(
+			&(struct kv_journal_options){ .dir = log, .segment_bytes = SEGMENT_BYTES },
+			&m->kv, &why);
 	if (rc == OK)
 		rc = log_open(m->kv, m->marks, NULL, PARTITIONS, &m->log);
 	buf_free(&why);
