@@ -117,6 +117,7 @@ def test_every_page_of_an_account_is_described(panels):
         assert described == set(methods.split(", ")) - {"HEAD"}, path
 
 
+@pytest.mark.ci
 def test_tokens_may_do_what_is_described(panels, ann):
     """What changes something is only tried where it is refused."""
     for path, method, page in pages(panels["all"]):

@@ -273,6 +273,7 @@ def tool(server, *words, ca=True, **variables):
                           capture_output=True, text=True)
 
 
+@pytest.mark.ci
 def test_the_tools_use_the_tls_port(tmp_path):
     with contextlib.ExitStack() as stack:
         s = Reached()

@@ -216,6 +216,7 @@ def test_what_several_nodes_had_is_put_together(place):
             other.remove()
 
 
+@pytest.mark.ci
 def test_a_deleted_account_comes_back_with_its_passwords(place):
     admin = place.server.admin
     phone = admin.checked("POST", "/accounts/joe/app-passwords", {"name": "phone"})
@@ -1277,6 +1278,7 @@ def session(server):
     return c
 
 
+@pytest.mark.ci
 def test_a_directory_in_use_is_no_copy():
     server = Server()
     try:

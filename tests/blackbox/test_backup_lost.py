@@ -141,6 +141,7 @@ def test_the_route_refuses_bytes_that_are_not_the_message(site):
     assert chunks[2]["content"][:20] not in "".join(site.server.logs)
 
 
+@pytest.mark.ci
 def test_a_restore_reads_past_a_message_that_no_backup_has(site):
     path = files(site.server.data, "bulk/*.bulk")[0]
     restart(site, lambda: os.truncate(path, 140_000))  # breaks off a FETCH in its second chunk

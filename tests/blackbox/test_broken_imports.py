@@ -269,6 +269,7 @@ def test_copies_follow_the_other_server_after_a_run_that_was_broken_off(events):
     assert exact > events / 3
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("name", ["INBOX", *slow("work")])
 @pytest.mark.parametrize("why", [Lost("broken off"), *slow(
     Refused("here", "[UNAVAILABLE] Disk full"), Refused("here", "[OVERQUOTA] Quota exceeded"),

@@ -201,6 +201,7 @@ def test_a_trial_server_keeps_its_store(tmp_path):
         ops("stop", "--data", tmp_path / "trial", code=None)
 
 
+@pytest.mark.ci
 def test_the_index_is_rebuilt_when_the_store_returns(place, mock):
     """A backup has no search index. An unavailable body must not count as indexed."""
     def indexed():

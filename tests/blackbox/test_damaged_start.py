@@ -277,6 +277,7 @@ def test_killed_while_the_store_is_replaced(node, point):
     assert contents(os.path.join(items(node)[0], "state")) == before
 
 
+@pytest.mark.ci
 def test_a_manifest_that_is_damaged_while_the_server_runs_loses_nothing(node):
     """An erasure opens the store again from its files."""
     node.start()

@@ -115,6 +115,7 @@ def test_the_deadline_holds_on_an_idle_node(node, tmp_path):
     assert ann.okay("SEARCH BODY ann").search() == [1, 2, 3]
 
 
+@pytest.mark.ci
 def test_the_command_erases_now_and_spares_a_new_account_of_that_name(node):
     ann = log_in(node, "ann")
     assert "no account with this name was deleted" in run_erase(node.admin, "joe").stderr

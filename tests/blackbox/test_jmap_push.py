@@ -337,6 +337,7 @@ def test_a_failed_verification_is_shown_and_a_reload_reads_the_ca_file_again(own
             new_device(site, user).subscribe()
 
 
+@pytest.mark.ci
 def test_a_restart_resumes_and_a_restored_copy_waits(own_site):
     site, server, user = own_site, own_site.server, own_site.user()
     device, witness = (new_device(site, user).subscribe() for _ in range(2))

@@ -363,6 +363,7 @@ def identity(server):
         return f.read().splitlines()
 
 
+@pytest.mark.ci
 def test_only_jmap_locks_older_programs_out(place):
     """They refuse a fifth line."""
     place.server.kill()

@@ -89,6 +89,7 @@ def search_for_end(c, mail):
     return c.okay('UID SEARCH BODY "%s"' % mail.split(b"\r\n")[-4][:20].decode()).search()
 
 
+@pytest.mark.ci
 def test_a_lost_body_stops_neither_the_replay_nor_the_index(node):
     node.mails += [random_mail(random.Random(7), LARGE), random_mail(random.Random(8), SMALL)]
     with client(node.start()) as c:

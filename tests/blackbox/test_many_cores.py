@@ -3,6 +3,8 @@ import glob
 import os
 import subprocess
 
+import pytest
+
 import imapc
 from erasure import append, find, marker, message, run_erase
 from server import ROOT, Server, binary
@@ -41,6 +43,7 @@ def assert_intact(server, name, word):
     assert [event["set"] for event in history["flags"]] == [["\\Flagged"]]
 
 
+@pytest.mark.ci
 def test_rows_and_index_are_written_by_several_threads():
     server = Server(loops=12, extra="partitions: 8\n").start()
     try:

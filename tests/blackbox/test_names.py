@@ -256,6 +256,7 @@ def test_below_inbox(server, connect, account):
     assert c.cmd("CREATE INBOX.y" + long).code == "LIMIT"
 
 
+@pytest.mark.ci
 def test_of_one_account(server, connect, account):
     """It counts at once, since programs that are logged in have to log in again."""
     first = connect(account)

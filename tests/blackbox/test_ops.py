@@ -178,6 +178,7 @@ explain_alone(m, [])"""
     assert r.returncode == 0 and all(text in r.stderr for text in said), r.stderr
 
 
+@pytest.mark.ci
 def test_a_cluster_of_one(tmp_path):
     """ops/cluster with the same names; with etcd and more nodes it is in tests/cluster."""
     if not shutil.which("curl"):
@@ -301,6 +302,7 @@ def test_accounts(node):
     ops("account", "add", "a/b c", "--password", "x", *at, code=1, text="invalid account name")
 
 
+@pytest.mark.ci
 def test_wrong_calls_are_one_line(tmp_path):
     ops("stop", code=1, text="--data DIR")
     ops("stop", "--data", tmp_path / "nowhere", code=1, text="no directory")

@@ -110,6 +110,7 @@ def test_changes_and_the_shutdown_do_not_wait_for_a_stalled_upload(node, mock):
     assert node.stop() == 0
 
 
+@pytest.mark.ci
 def test_a_sparse_pack_is_repacked_and_a_full_store_becomes_empty(node, mock):
     mails = store_mails(node, LARGE, SMALL)
     node.configure({"main": mock.store}, keep="1d")

@@ -209,6 +209,7 @@ def ops_account(s, *args):
     return json.loads(r.stdout) if r.returncode == 0 else r.stderr
 
 
+@pytest.mark.ci
 def test_defaults_administrators_and_the_script(own_server):
     s = own_server
     for name in ("joe", "the.boss"):

@@ -72,6 +72,7 @@ def subscribed(s, who):
     return {str(r.values[2]) for r in released.log_in(s, who).okay('LSUB "" *').all("LSUB")}
 
 
+@pytest.mark.ci
 def test_folders_of_older_accounts_are_subscribed_once(old):
     """Those that were made with the account, unless its owner or another server chose."""
     s, _ = old(5)
@@ -97,6 +98,7 @@ def joe_by_jmap(s):
     return Mail(s, SimpleNamespace(name="joe", password=released.PASSWORD))
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("protocol", [1, 5, 6])
 def test_jmap_shows_older_mail_and_follows_it(old, protocol):
     """Its rows do not say with which number it came, and each mailbox has counted alone."""

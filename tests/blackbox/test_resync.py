@@ -421,6 +421,7 @@ def test_whoever_is_cut_off_loses_nothing(server, connect, account, fill, seed, 
     go(Run(server, account, random.Random(seed * 8 + k), 4))
 
 
+@pytest.mark.ci
 def test_nor_does_any_of_several_people(server, connect, account, new_account, fill, seed):
     c = connect(account)
     c.okay("CREATE t")

@@ -332,6 +332,7 @@ def test_random_histories_agree_with_the_model(connect, account, seed):
         compare(c, rng, mails)
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("chunk", [300, 10000], ids=["prepared", "read"])
 def test_stored_mail_agrees_with_the_model(seed, chunk):
     """After a restart the indexer has prepared what is compared, or it is read from the disk, that

@@ -149,6 +149,7 @@ def activate(server, account, name, script):
     c.close()
 
 
+@pytest.mark.ci
 @needs_worker
 def test_the_line_of_a_persons_filter():
     with open_filters() as server:
@@ -167,6 +168,7 @@ def flags(mail):
             for s in mail["steps"] if s["what"] == "flagged"]
 
 
+@pytest.mark.ci
 def test_who_set_and_cleared_flags():
     """While a queue changes others of the same mail without a pause."""
     with open_server() as own:
@@ -191,6 +193,7 @@ def test_who_set_and_cleared_flags():
         assert "by Phone 2 (IMAP), 127.0.0.1, session" in text
 
 
+@pytest.mark.ci
 def test_who_read_it_in_a_shared_folder():
     with open_server("sharing: {seen: own}\n") as own:
         own.admin.add("ann", "pw")
@@ -243,6 +246,7 @@ def test_an_empty_result_names_the_option_that_may_have_hidden_the_message():
             assert code == 1 and wanted in text and ("MTA" in text) == ("MTA" in wanted), text
 
 
+@pytest.mark.ci
 def test_who_was_there_before_all_that_is_remembered():
     """As all programs are that an upgrade finds connected."""
     with open_server("history: {days: 0}\n") as own:

@@ -47,6 +47,7 @@ def open_crowd(server):
     return socks
 
 
+@pytest.mark.ci
 def test_crowd(make_server, many_files):
     server = make_server().start()
     socks = open_crowd(server)

@@ -152,6 +152,7 @@ def read_or_be_told(server, book):
     return False
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("kind", ["state/*.sst", "state/*.blob", "bulk/*"])
 def test_damaged_block(killed, kind):
     server, book = killed
@@ -168,6 +169,7 @@ def test_damaged_block(killed, kind):
     assert says_error(server), server.log_tail()
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("where", [
     "slots", *(pytest.param(w, marks=pytest.mark.slow) for w in ("head", "file", "zeros"))])
 def test_damaged_marks(killed, where):

@@ -76,6 +76,7 @@ def fault(make_server, seed, point, how, nth):
     consistent(server)
 
 
+@pytest.mark.ci
 def test_one_unreadable_partition(make_server):
     """Rows of one account can't be read when more are written. It is refused at once, others are
     served, however much they bring, and whoever asks is told."""
