@@ -23,6 +23,7 @@ from server import ROOT, START_LIMIT, Server, binary
 from tidemark.cluster.changes import join
 from tidemark.cluster.cluster import Cluster as ManagedCluster
 from tidemark.cluster.place import Place, made_of
+from tidemark.offsite.copying import report_time
 from waiting import wait_until
 
 TOOL_LIMIT = 90.0  # seconds
@@ -194,6 +195,7 @@ class OneNode(Site):
                                           after="365d", test={}))  # No body is packed.
         self.start()
         assert run_tool("token", "add", "--data", self.data, "panel", "read").returncode == 0
+        report_time(self.data, 1)
         self.stop()
         self.record_files()
 

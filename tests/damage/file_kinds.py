@@ -111,7 +111,7 @@ ROWS = [
     Row("constants", ("state/IDENTITY", "state/OPTIONS-*", "words/IDENTITY", "words/OPTIONS-*",
                       "secret", "admin-token", "lock", "reserve"),
         overrides={"older": "An older copy has the same meaning."}),
-    Row("optional", ("admin-tokens", "stores", "self-signed.pem", "self-signed.key"),
+    Row("optional", ("admin-tokens", "stores", "offsite", "self-signed.pem", "self-signed.key"),
         overrides={"older": "An older copy is a valid file with the settings of that time."},
         prepare="use_optional_files", three_nodes=AS_ON_ONE_NODE),
     Row("renumber", ("renumber",), prepare="mark_restored", three_nodes=AS_ON_ONE_NODE,

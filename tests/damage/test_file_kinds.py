@@ -25,6 +25,7 @@ def test_the_rows_and_the_manual_list_the_same_files():
     assert not [p for p in patterns if not fnmatch.filter(names, p)]
 
 
+@pytest.mark.ci
 def test_each_file_of_a_real_node_has_a_row(one_node, three_nodes):
     seen = one_node.files_seen | three_nodes.files_seen
     assert {"state/CURRENT", "words/CURRENT", "boots"} <= seen
