@@ -1,4 +1,5 @@
 """A full disk: changes are refused with certainty, reads go on, and it recovers by itself."""
+import itertools
 import os
 import subprocess
 import tempfile
@@ -92,6 +93,7 @@ def test_full_and_back(make_server, small_disk):
     load = books.Load(server, book, 1)
     with books.connect(server, "INBOX") as c:
         load.append_one(c, "INBOX", "first-s")
+        c.okay("CREATE scratch")
         ballast = fill(small_disk)
         appending, ends = start_appending(server, load)
         wait_until(lambda: is_full(server), limit=FULL_LIMIT)
@@ -119,15 +121,22 @@ def deferral_is_explained(server):
 
 
 def refused_and_readable(server, c):
-    for command in ("UID STORE 1 +FLAGS (\\Seen)", "CREATE full", "UID COPY 1 out",
-                    ("APPEND INBOX ", Lit(b"Subject: x\r\n\r\n", plus=True))):
-        r = c.cmd(*((command,) if isinstance(command, str) else command))
-        assert r.no and r.code == "UNAVAILABLE", (command, r)
+    """The server may win some space back at any time, which the client that appends takes again."""
+    def is_refused(*command):
+        r = c.cmd(*command)
+        assert r.ok or r.code == "UNAVAILABLE", (command, r)
+        return r.no
+
+    numbers = itertools.count()
+    for attempt in (lambda: is_refused("UID STORE 1 %sFLAGS (\\Seen)" % "+-"[next(numbers) % 2]),
+                    lambda: is_refused("CREATE full%d" % next(numbers)),
+                    lambda: is_refused("UID COPY 1 scratch"),
+                    lambda: is_refused("APPEND scratch ", Lit(b"Subject: x\r\n\r\n", plus=True))):
+        wait_until(attempt, limit=FULL_LIMIT)
     assert b"first-s" in c.okay("UID FETCH 1 (FLAGS BODY.PEEK[])").by_uid()[1]["BODY[]"]
     assert 1 in c.okay("UID SEARCH SUBJECT first").search()
     with books.connect(server, "claims") as other:
         assert other.mirror.exists == books.CLAIMS
-    # The server may have won some room back by now, which the client that appends takes again.
     wait_until(lambda: server.admin.request("GET", "/readyz")[0] == 503, limit=FULL_LIMIT)
     assert imapc.Client(server.host, server.ports["imap"]).close() is None
 
