@@ -105,6 +105,7 @@ def test_full_and_back(make_server, small_disk):
         appending.join(120)
         assert not appending.is_alive() and not ends, ends
         wait_until(lambda: load.append_one(c, "INBOX", "last-s") is not None)
+        c.okay("DELETE scratch")  # the book does not know its messages
     assert server.running()
     books.check(server, book)
     assert server.stop() == 0
