@@ -111,7 +111,7 @@ unsigned lane_health_report(const struct heartbeat *h, const struct heartbeat_pe
 
 	for (enum peer_lane lane = LANE_CONTROL; lane <= LANE_BULK; lane++)
 		if (p->probes[lane].state == LANE_BLOCKED)
-			report |= REPORT_BLOCKED << report_shift(lane);
+			report |= (unsigned)REPORT_BLOCKED << report_shift(lane);
 	return report;
 }
 
