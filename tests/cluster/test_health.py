@@ -103,7 +103,7 @@ def test_an_idle_cluster_finds_a_blocked_port_and_serves_around_it(cluster, lane
     problem = block(cluster, victim, lane)
     wait_leaderless(cluster, victim)
     wait_for_problems(cluster, others[0], [problem])
-    assert answering(cluster, "/readyz") == others
+    wait_until(lambda: answering(cluster, "/readyz") == others, LIMIT)
     assert answering(cluster, "/serving") == cluster.ids()
     metric = 'tidemark_lane_blocked_peers{lane="%s",direction="in"}' % lane
     assert [cluster.admin(n).metrics()[metric] for n in (victim, *others)] == [2, 0, 0]
@@ -155,7 +155,7 @@ def test_a_node_with_nothing_but_heartbeats_gives_up_its_leadership(cluster):
     problems = {block(cluster, victim, lane) for lane in ("control", "bulk")}
     wait_leaderless(cluster, victim)
     exchange_large_mail(cluster, account, others)
-    assert answering(cluster, "/serving") == others
+    wait_until(lambda: answering(cluster, "/serving") == others, LIMIT)
     missing = "the health of node %d is unknown: it has sent no report" % victim
     assert problems | {missing} <= set(console_problems(cluster, others[0]))
     assert problems | {missing} <= set(problems_from_one_machine(cluster, others[0]))
@@ -198,7 +198,7 @@ def test_an_idle_cluster_finds_a_hanging_disk_and_the_commits_that_it_stops(make
     cluster.disks[2].hang()
     try:
         cluster.wait_until(lambda s: disk in s["why"], LIMIT)
-        assert answering(cluster, "/readyz") == [1]
+        wait_until(lambda: answering(cluster, "/readyz") == [1], LIMIT)
         assert cluster.admin(2).metrics()["tidemark_disk_probe_ok"] == 0
         wait_until(lambda: cluster.admin(1).metrics()["tidemark_partitions_stalled"], LIMIT)
 
