@@ -168,18 +168,23 @@ static int identity_of(struct db *db, const struct db_options *o, bool *ret_is_m
 		       struct buf *why)
 {
 	char path[PATH_MAX_BYTES];
-	size_t before = why->bytes;
+	struct buf reason = { 0 }; /* `why` must stay unallocated after a success */
 	unsigned stored = path_of(o->dir, "marks", path) == OK ? marks_stored_partitions(path) : 0;
-	int rc = identity_open(o->dir, 0, &db->identity, why);
+	int rc = identity_open(o->dir, 0, &db->identity, &reason);
 
 	*ret_is_missing = rc == ERR_NOT_FOUND && !o->must_exist;
-	if (*ret_is_missing && path_of(o->dir, "boots", path) == OK && access(path, F_OK) == 0) {
+	bool was_clustered =
+		*ret_is_missing && path_of(o->dir, "boots", path) == OK && access(path, F_OK) == 0;
+
+	if (rc < 0 && (was_clustered || !*ret_is_missing))
+		buf_put_span(why, buf_span(&reason));
+	buf_free(&reason);
+	if (was_clustered) {
 		buf_puts(why,
 			 ", but the directory has the data of a cluster node; put the file back");
 		return rc;
 	}
 	if (*ret_is_missing) {
-		why->bytes = before;
 		db->identity.partitions = stored != 0 ? stored : o->partitions;
 		return OK;
 	}
