@@ -331,7 +331,7 @@ void replica_step(struct replica *r, const struct replica_input *in, struct repl
 bool replica_leads(const struct replica *r);
 /* R20: returns whether the replica has reason to believe that its disk was not rolled back. */
 bool replica_is_verified(const struct replica *r);
-/* R20: lists the members of which one must answer before this leader goes on; returns how many. */
+/* R20: lists the members of which one must answer before this leader serves; returns how many. */
 unsigned replica_awaited(const struct replica *r, node_id ret[static FOLLOWERS_MAX]);
 /* R5, R12: may an op be evaluated now, and its entry proposed? */
 bool replica_may_propose(const struct replica *r);

@@ -118,7 +118,7 @@ void damage_heal(struct replica *r, struct replica_out *out);
 
 /* ---- replica_rollback.c ---- */
 
-/* R20: an unverified leader goes on alone if the operator has removed all its followers. */
+/* R20: an unverified leader continues alone if the operator has removed all its followers. */
 void rollback_release(struct replica *r, const struct replica_input *in, struct replica_out *out);
 /* Draws the conclusions from the origin and from the configuration in force. */
 void rollback_review(struct replica *r, struct replica_out *out);

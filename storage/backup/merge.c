@@ -30,7 +30,7 @@ static int write_log(struct db *db, struct log_write *w)
 	return log_step(db->log);
 }
 
-/* Who may end a copy early; {0}: nobody. */
+/* The callback that may end a copy early; {0} means that there is none. */
 struct supervisor {
 	int (*check)(void *data);
 	void *data;

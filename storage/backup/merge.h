@@ -36,7 +36,7 @@ int merge_all(struct db *to, struct db *from, void (*told)(const struct merged *
 	      struct buf *why);
 
 /* Copies the rows of one partition into `to`, which lacks it, durably. `from` may be
- * started, but nobody may write to that partition. `check` is called between the pieces, and ends
+ * started, but nothing may write to that partition. `check` is called between the pieces, and ends
  * the copy with its error. ERR_CORRUPT: a row is unreadable. Thread: any that may block. */
 int merge_partition(struct db *to, struct db *from, partition_id p, int (*check)(void *data),
 		    void *data);

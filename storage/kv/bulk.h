@@ -124,7 +124,7 @@ uint64_t bulk_now(struct bulk *b);
  * reads; try again later. */
 bool bulk_remove(struct bulk *b, uint32_t file, uint64_t since);
 /* Works like bulk_remove(), but keeps the bytes at the given places: the file is replaced by one
- * that has holes everywhere else. Returns OK, ERR_BUSY while somebody reads, or the disk's error.
+ * that has holes everywhere else. Returns OK, ERR_BUSY during a read, or the disk's error.
  * Thread: the flusher, or one that holds it. */
 int bulk_trim(struct bulk *b, uint32_t file, uint64_t since, const struct bulk_place *kept,
 	      size_t count);

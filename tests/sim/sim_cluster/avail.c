@@ -124,7 +124,7 @@ static bool some_member_is_slow(const struct world *w, unsigned members)
 	return false;
 }
 
-/* R20: a member that has crashed goes on only after it has met another one. */
+/* R20: a member that has crashed continues only after it has met another one. */
 static bool must_wait(const struct world *w, unsigned present, unsigned members)
 {
 	return present != members && __builtin_popcount(present) == 1 &&
