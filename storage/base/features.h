@@ -72,6 +72,7 @@ enum feature {
 	FEATURE_ROLLBACK = 9,    /* replicas report committed entries that their leader lacks */
 	FEATURE_LANE_PROBES = 9, /* nodes probe each lane to each peer */
 	FEATURE_ANONYMOUS = 9,   /* an erasure deletes who a client is, and keeps its result */
+	FEATURE_STORE_ID = 9,    /* the rows of packs record the identity of their store */
 	PROTOCOL_NEWEST = 9,     /* the highest version above */
 };
 

@@ -59,6 +59,7 @@ int cut_pack_begun(struct cut *c, const Tm__PackBegun *r)
 	Tm__PackRow row = TM__PACK_ROW__INIT;
 
 	row.heartbeat = r->heartbeat;
+	row.identity = r->identity;
 	int rc = create_pack(c, r->pack, &row);
 
 	return rc == ERR_EXISTS ? OK : rc;
