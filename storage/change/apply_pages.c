@@ -257,6 +257,7 @@ int apply_to_pages(struct mailbox_pages *p, uint64_t id, const Tm__Record *r)
 	case TM__RECORD__WHAT_BODIES_PACKED:
 	case TM__RECORD__WHAT_COLD_ROUND:
 	case TM__RECORD__WHAT_BODIES_RECALLED:
+	case TM__RECORD__WHAT_PACK_EXAMINED:
 	case TM__RECORD__WHAT_METADATA_CHANGED:
 	case TM__RECORD__WHAT_HISTORY_FORGOTTEN:
 	case TM__RECORD__WHAT_HISTORY_NOTED:

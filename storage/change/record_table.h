@@ -46,6 +46,7 @@
 	X(BODIES_PACKED, bodies_packed, 0, 0, NULL, NULL, NULL, OK) \
 	X(COLD_ROUND, cold_round, 0, 0, NULL, NULL, NULL, OK) \
 	X(BODIES_RECALLED, bodies_recalled, 0, 0, NULL, NULL, NULL, OK) \
+	X(PACK_EXAMINED, pack_examined, 0, 0, NULL, NULL, NULL, OK) \
 	X(DEDUP_EXPIRED, dedup_expired, 0, 0, NULL, NULL, NULL, OK) \
 	X(OUTBOX_CHANGED, outbox_changed, 0, 0, NULL, NULL, NULL, OK) \
 	X(DIRECTORY_CHANGED, directory_changed, 0, 0, NULL, NULL, NULL, OK) \

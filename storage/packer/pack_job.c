@@ -174,8 +174,10 @@ static void copy_totals(struct pack_job *j, const Tm__PacksAnswer *from, bool ar
 		struct pack_store_status *s = &to->stores[to->store_count++];
 
 		*s = (struct pack_store_status){
-			.packs = t->open_packs + t->live_packs + t->dead_packs,
+			.packs = t->open_packs + t->live_packs + t->lost_packs + t->dead_packs,
 			.live_packs = t->live_packs,
+			.lost_packs = t->lost_packs,
+			.lost_bodies = t->lost_bodies,
 			.unknown_packs = t->unknown_packs,
 			.live_bytes = t->live_bytes,
 			.unused_bytes = t->unused_bytes,

@@ -14,6 +14,8 @@ enum {
 struct pack_store_status {
 	char name[OBJECT_STORE_NAME_MAX_BYTES + 1];
 	uint64_t packs, live_packs; /* `packs` counts all states */
+	uint64_t lost_packs;        /* all their bodies are lost; `live_packs` omits them */
+	uint64_t lost_bodies;       /* in all packs; `live_bytes` omits them */
 	uint64_t unknown_packs;     /* dead rows of objects that this cluster did not write */
 	uint64_t live_bytes;        /* of the bodies in live packs */
 	uint64_t unused_bytes;      /* the rest of the live packs */

@@ -67,6 +67,9 @@ Tm__PackRow *row_pack(struct span bytes, struct arena *a)
 {
 	Tm__PackRow *row = tm__pack_row__unpack(&a->pb, bytes.bytes, (const uint8_t *)bytes.at);
 
+	for (size_t i = 0; row != NULL && row->loss != NULL && i < row->loss->n_bodies; i++)
+		if (row->loss->bodies[i]->guid.len != sizeof(guid))
+			return NULL;
 	return row == NULL || (unsigned)row->state > TM__PACK_STATE__PACK_DEAD ? NULL : row;
 }
 
@@ -90,6 +93,19 @@ bool cold_row_header_matches(const Tm__ColdRow *row, struct span start)
 {
 	return start.bytes >= row->header_bytes &&
 	       XXH3_64bits(start.at, row->header_bytes) == row->header_checksum;
+}
+
+const Tm__LostBody *pack_lost_body(const Tm__PackRow *pack, guid body)
+{
+	for (size_t i = 0; pack->loss != NULL && i < pack->loss->n_bodies; i++)
+		if (memcmp(pack->loss->bodies[i]->guid.data, body.b, sizeof(body.b)) == 0)
+			return pack->loss->bodies[i];
+	return NULL;
+}
+
+bool pack_has_lost(const Tm__PackRow *pack, guid body)
+{
+	return pack->loss != NULL && (pack->loss->missing || pack_lost_body(pack, body) != NULL);
 }
 
 uint64_t pack_suspension_end(uint64_t unknown_round, uint32_t keep_rounds)

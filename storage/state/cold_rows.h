@@ -30,6 +30,11 @@ void cold_row_describe_header(Tm__ColdRow *row, struct span header);
 /* Returns true if `start` begins with the header that the row describes. */
 bool cold_row_header_matches(const Tm__ColdRow *row, struct span start);
 
+/* Returns the body's entry among the damaged bodies of the pack, or NULL. */
+const Tm__LostBody *pack_lost_body(const Tm__PackRow *pack, guid body);
+/* Returns true if the pack is recorded as missing, or this body of it as damaged. */
+bool pack_has_lost(const Tm__PackRow *pack, guid body);
+
 /* Returns the first round in which packs may expire again after `unknown_round` has found an
  * unknown object. That is `keep_rounds` later, but at least a week. Returns 0 for round 0. */
 uint64_t pack_suspension_end(uint64_t unknown_round, uint32_t keep_rounds);

@@ -237,6 +237,7 @@ static int add_record(struct cut *c, const Tm__Record *r)
 	case TM__RECORD__WHAT_BODIES_PACKED: return cut_bodies_packed(c, r->bodies_packed);
 	case TM__RECORD__WHAT_COLD_ROUND: return cut_cold_round(c, r->cold_round);
 	case TM__RECORD__WHAT_BODIES_RECALLED: return cut_bodies_recalled(c, r->bodies_recalled);
+	case TM__RECORD__WHAT_PACK_EXAMINED: return cut_pack_examined(c, r->pack_examined);
 	case TM__RECORD__WHAT_ENTRY_PIECE: /* entry_group.h has taken it */
 	case TM__RECORD__WHAT__NOT_SET:
 	case _TM__RECORD__WHAT__CASE_IS_INT_SIZE: break;

@@ -7,7 +7,9 @@
  *   CO1  a body to which a message refers has all its chunks, a location, or both.
  *   CO2  a location names a live pack. The pack's live bytes and bodies are the sums over its
  *        locations, and a pack without a location is not live.
- *   CO3  a body with a location has a message or is a candidate, so its key is deleted with it. */
+ *   CO3  a body with a location has a message or is a candidate, so its key is deleted with it.
+ *
+ * A pack's loss lists only bodies that are in the pack, and changes none of the above. */
 #include "storage/base/err.h"
 #include "storage/base/mistakes.h"
 #include "storage/state/cold_rows.h"
@@ -80,8 +82,20 @@ static int get_location(struct cut *c, guid g, Tm__ColdRow **ret)
 	return *ret == NULL ? ERR_CORRUPT : OK;
 }
 
+static void remove_from_loss(Tm__PackRow *pack, guid g)
+{
+	Tm__PackLoss *loss = pack->loss;
+	const Tm__LostBody *lost = pack_lost_body(pack, g);
+
+	for (size_t i = 0; lost != NULL && i < loss->n_bodies; i++)
+		if (loss->bodies[i] == lost)
+			loss->bodies[i] = loss->bodies[--loss->n_bodies];
+	if (loss != NULL && (loss->missing ? pack->live_bodies == 0 : loss->n_bodies == 0))
+		pack->loss = NULL;
+}
+
 /* Subtracts a location that is being deleted or replaced from its pack (CO2). */
-static int debit(struct cut *c, const Tm__ColdRow *location)
+static int debit(struct cut *c, guid g, const Tm__ColdRow *location)
 {
 	uint64_t bytes = cold_row_packed_bytes(location);
 	Tm__PackRow *pack;
@@ -94,6 +108,7 @@ static int debit(struct cut *c, const Tm__ColdRow *location)
 	pack->live_bytes -= bytes;
 	if (--pack->live_bodies == 0)
 		mark_dead(c, pack);
+	remove_from_loss(pack, g);
 	put_pack(c, location->pack, pack);
 	return OK;
 }
@@ -101,7 +116,7 @@ static int debit(struct cut *c, const Tm__ColdRow *location)
 static int delete_location(struct cut *c, guid g, const Tm__ColdRow *location)
 {
 	overlay_delete(c->rows, TABLE_COLD, key_cold(&c->key, c->p, g));
-	return debit(c, location);
+	return debit(c, g, location);
 }
 
 int cut_forget_location(struct cut *c, guid g)
@@ -160,9 +175,9 @@ static int pack_body(struct cut *c, const Tm__PackedBody *body, Tm__PackName *na
 	pack->live_bodies++;
 	if (previous == NULL || mistake_active("cold-missed-debit"))
 		return OK;
-	rc = debit(c, previous);
+	rc = debit(c, g, previous);
 	if (rc == OK && mistake_active("cold-double-debit"))
-		(void)debit(c, previous);
+		(void)debit(c, g, previous);
 	return rc;
 }
 
@@ -229,6 +244,53 @@ int cut_bodies_recalled(struct cut *c, const Tm__BodiesRecalled *r)
 
 	for (size_t i = 0; rc == OK && i < r->n_bodies; i++)
 		rc = recall_body(c, r->bodies[i]);
+	return rc;
+}
+
+/* ---- losses ---- */
+
+/* Skips a body that has left the pack or is listed twice. */
+static int add_to_loss(struct cut *c, const Tm__PackName *name, const Tm__LostBody *body,
+		       Tm__PackRow *pack)
+{
+	Tm__ColdRow *location;
+	guid g;
+
+	if (cut_guid(body->guid, &g) < 0)
+		return ERR_CORRUPT;
+	int rc = get_location(c, g, &location);
+
+	if (rc < 0 || location == NULL || !pack_name_eq(location->pack, name) ||
+	    pack_lost_body(pack, g) != NULL)
+		return rc;
+	Tm__LostBody *lost = arena_alloc(&c->arena, sizeof(*lost));
+
+	*lost = *body;
+	lost->bytes = cold_row_packed_bytes(location);
+	pack->loss->bodies[pack->loss->n_bodies++] = lost;
+	return OK;
+}
+
+int cut_pack_examined(struct cut *c, const Tm__PackExamined *r)
+{
+	Tm__PackLoss loss = TM__PACK_LOSS__INIT;
+	Tm__PackRow *pack;
+	int rc = get_pack(c, r->pack, &pack);
+
+	if (rc < 0 || pack->state != TM__PACK_STATE__PACK_LIVE)
+		return rc == ERR_NOT_FOUND ? OK : rc;
+	loss.missing = r->loss != NULL && r->loss->missing;
+	size_t count = r->loss == NULL || loss.missing ? 0 : r->loss->n_bodies;
+
+	loss.bodies = arena_alloc(&c->arena, (count + 1) * sizeof(Tm__LostBody *));
+	pack->loss = &loss;
+	for (size_t i = 0; rc == OK && i < count; i++)
+		rc = add_to_loss(c, r->pack, r->loss->bodies[i], pack);
+	if (!loss.missing && loss.n_bodies == 0)
+		pack->loss = NULL;
+	if (rc == OK)
+		put_pack(c, r->pack, pack);
+	pack->loss = NULL;
 	return rc;
 }
 

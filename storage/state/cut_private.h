@@ -193,6 +193,7 @@ int cut_cold_round(struct cut *c, const Tm__ColdRound *r);
 /* Deletes the location of a packed body if `n` is its last chunk and all its chunks are local. */
 int cut_recall_healed(struct cut *c, guid g, uint32_t n);
 int cut_bodies_recalled(struct cut *c, const Tm__BodiesRecalled *r);
+int cut_pack_examined(struct cut *c, const Tm__PackExamined *r);
 int cut_messages_added(struct cut *c, const Tm__MessagesAdded *r);
 int cut_messages_copied(struct cut *c, const Tm__MessagesCopied *r);
 int cut_flags_changed(struct cut *c, const Tm__FlagsChanged *r);

@@ -159,6 +159,25 @@ static Tm__PackTotals *totals_of_store(struct totals_walk *w, const char *store)
 	return t;
 }
 
+static void add_live_pack(Tm__PackTotals *t, const Tm__PackRow *row)
+{
+	const Tm__PackLoss *loss = row->loss;
+	uint64_t lost = loss == NULL ? 0 : loss->missing ? row->live_bodies : loss->n_bodies;
+	uint64_t bytes = row->live_bytes;
+
+	t->lost_bodies += lost;
+	if (loss != NULL && lost >= row->live_bodies) {
+		t->lost_packs++;
+		return;
+	}
+	for (size_t i = 0; i < lost; i++)
+		bytes -= loss->bodies[i]->bytes;
+	t->live_packs++;
+	t->live_bodies += row->live_bodies - lost;
+	t->live_bytes += bytes;
+	t->unused_bytes += row->bytes - bytes;
+}
+
 static int add_to_totals(void *data, const Tm__PackName *name, const Tm__PackRow *row)
 {
 	Tm__PackTotals *t = totals_of_store(data, name->store);
@@ -166,10 +185,7 @@ static int add_to_totals(void *data, const Tm__PackName *name, const Tm__PackRow
 	if (row->state == TM__PACK_STATE__PACK_OPEN) {
 		t->open_packs++;
 	} else if (row->state == TM__PACK_STATE__PACK_LIVE) {
-		t->live_packs++;
-		t->live_bodies += row->live_bodies;
-		t->live_bytes += row->live_bytes;
-		t->unused_bytes += row->bytes - row->live_bytes;
+		add_live_pack(t, row);
 	} else {
 		t->dead_packs++;
 		t->dead_bytes += row->bytes;
