@@ -4,7 +4,7 @@ Against Tidemark (default): one server for the session, one account for each tes
 Against any other IMAP server, to see whether the tests themselves are right:
     pytest tests/blackbox --server 127.0.0.1:143 --password pass [--lmtp 127.0.0.1:24] [--user U]
 Without --user each test takes a name of its own ("any name, password pass" of a test Dovecot).
-Tests marked tidemark_only hold what server/README.md decides, where other servers may differ.
+Tests marked tidemark_only hold what the pages in docs/ decide, where other servers may differ.
 """
 import itertools
 import os
@@ -37,7 +37,7 @@ def pytest_addoption(parser):
 
 
 def pytest_configure(config):
-    for line in ("tidemark_only: what server/README.md decides; skipped against another server",
+    for line in ("tidemark_only: what the pages in docs/ decide; skipped against another server",
                  "needs(NAME...): capabilities; skipped where another server lacks one",
                  "local_bodies(REASON): needs bodies in local files; skipped with TIDEMARK_COLD",
                  "thorough: left out by ops/test quick",

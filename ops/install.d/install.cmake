@@ -21,7 +21,7 @@ install(DIRECTORY ops DESTINATION ${SHARED} USE_SOURCE_PERMISSIONS
 	REGEX "/ops/(test|package|coverage.py|results.py)$" EXCLUDE)
 install(FILES server/console/pages/plots.js server/console/pages/plots.css
 	DESTINATION ${SHARED}/server/console/pages)
-foreach(page ops server server/jmap replication storage)
+foreach(page ops replication storage)
 	file(GLOB pages CONFIGURE_DEPENDS ${page}/*.md)
 	install(FILES ${pages} DESTINATION share/doc/tidemark/${page})
 endforeach()

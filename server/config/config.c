@@ -1,7 +1,8 @@
 /* config.c: libyaml's events against the table of options.
  *
  * One reader goes over the events once, holding the path of keys it is below. It reads the example
- * first, so that every option has the default that the example shows, and then the file.
+ * first, so that every option has the default that the example shows, and then the file. libcyaml
+ * is not used, because it reported wrong line numbers.
  *
  *   CF1  a mistake costs one line and skips the value it is in; reading goes on, so that many
  *        mistakes are told at once. What libyaml can not parse ends it. */

@@ -6,7 +6,12 @@
  *	/jmap/api                              requests: api.c, parse.c, request.c
  *	/jmap/download/ACCOUNT/BLOB/NAME       mails and their parts: download.c
  *	/jmap/events                           an event whenever the account changes: events.c
- *	/jmap/upload/ACCOUNT                   files for new mails and scripts: upload.c */
+ *	/jmap/upload/ACCOUNT                   files for new mails and scripts: upload.c
+ *
+ * call/ processes requests, and opens accounts and blobs; call/method.h explains how to add a
+ * method. The methods are in mail/ (Mailbox, Thread, Email), send/ (Identity, EmailSubmission,
+ * VacationResponse) and script/ (SieveScript). form/ has pure functions for ids, states, patches
+ * and header fields. docs/jmap.md defines the rules. */
 #ifndef SERVER_JMAP_JMAP_H
 #define SERVER_JMAP_JMAP_H
 

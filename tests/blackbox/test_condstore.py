@@ -1,4 +1,4 @@
-"""CONDSTORE: RFC 7162 section 3.1, clause by clause, with the rules F and Q of server/README.md."""
+"""CONDSTORE: RFC 7162 section 3.1, clause by clause, with the rules F and Q of docs/imap.md."""
 import threading
 
 import pytest

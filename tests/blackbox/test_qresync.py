@@ -1,4 +1,4 @@
-"""QRESYNC: RFC 7162 section 3.2, clause by clause, with the rules Q of server/README.md."""
+"""QRESYNC: RFC 7162 section 3.2, clause by clause, with the rules Q of docs/imap.md."""
 import os
 
 import pytest

@@ -3,7 +3,8 @@
  * (replication/router/upload.h).
  *
  * In the flow: cmd_append.c checks that a message may come -> [assembly] -> durable chunks, and one
- * op that makes the messages exist.
+ * op that makes the messages exist. While the upload's window is full, the session does not read
+ * from the client's socket.
  *
  * Thread: the session's loop. */
 #ifndef SERVER_IMAP_COMMAND_ASSEMBLY_H

@@ -1,7 +1,20 @@
 /* pipeline.c: the course of one command (C1): read, looked up in the table, checked against the
  * state, run, answered; then the next.
  *
- * The dialog calls session_take() as long as there is input and no command runs. */
+ * The dialog calls session_take() as long as there is input and no command runs. Then:
+ *
+ *   1. The parser (parser.h) turns the connection's input into a struct imap_command.
+ *   2. Its row in the command table (command_def.h) gives the states that allow it, its handler,
+ *      and the updates that it may send.
+ *   3. The handler sends an op, which changes data, or a read, which returns frames of about
+ *      128 KiB from one snapshot. front.h and the router take it to the account's leader, and bring
+ *      the result back to the session's loop.
+ *   4. The session reports the changes that the command allows (T2; sync.h, tell.h), and appends
+ *      the response to the output, which the loop sends with one system call per iteration.
+ *
+ * Each partition belongs to one loop. If this node leads the partition, the connection moves to
+ * that loop at login, and at SELECT to the loop of the mailbox. A STORE or APPEND then involves
+ * only two threads: that loop and the log's writer. */
 #include "server/config/config.h"
 #include "server/dialog/message_limit.h"
 #include "server/imap/session/contexts.h"

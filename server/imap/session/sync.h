@@ -4,7 +4,8 @@
  *
  * If new messages came to a session that may claim \Recent, the read is cut off after that news,
  * the claim is made, and the read is sent again: so what is told in front of EXISTS and in the data
- * is right (M6). Nothing has been told by then.
+ * is right (M6). Nothing has been told by then. The claim raises a value that the mailbox stores:
+ * the lowest UID that no read-write session has announced yet.
  *
  * Thread: the session's loop. */
 #ifndef SERVER_IMAP_SESSION_SYNC_H

@@ -1,7 +1,14 @@
 /* view.h: what one session has been told of its selected mailbox. Pure: no sockets, no clock, no
  * store.
  *
- * Invariants: the rules V1 to V3; view_check() looks at the first two.
+ * A view consists of a bitmap of the UIDs that the client knows, and of these values:
+ *   held  the UIDs whose expunge has not been reported yet. They stay in the bitmap (V1).
+ *   S     `seen`, the sync point: the last change that the session has received (V2).
+ *   T     the HIGHESTMODSEQ that is reported to the client. Only view_told() computes it.
+ *
+ * Invariants: the rules V1 to V3 of docs/imap.md; view_check() checks the first two. Every UID in
+ * the view is below its `uidnext`. If a list of changes arrives only in part, S falls back and the
+ * session requests them again. T does not fall, because it rises only after they were reported.
  *
  * Thread: the session's loop. */
 #ifndef SERVER_IMAP_SESSION_VIEW_H
