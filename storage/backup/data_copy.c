@@ -7,7 +7,6 @@
 #include "storage/base/file.h"
 #include "storage/base/mem.h"
 #include "storage/base/thread.h"
-#include "storage/kv/rocks_copy.h"
 #include "storage/log/log_hold.h"
 #include "storage/log/marks.h"
 
@@ -165,7 +164,7 @@ static void keep_while_used(struct data_copy *c)
 		if (pthread_cond_timedwait(&c->changed, &c->lock, &at) != ETIMEDOUT || is_used(c) ||
 		    c->state != DATA_COPY_READY)
 			continue;
-		rocks_dir_remove(c->path);
+		(void)file_remove_tree(c->path);
 		c->state = DATA_COPY_NONE;
 	}
 }
@@ -187,8 +186,8 @@ struct data_copy *data_copy_new(struct db *db, const char *dir)
 	c->at = mem_zalloc(db->identity.partitions, sizeof(*c->at));
 	hold_again(c);
 	if (!is_used(c)) {
-		rocks_dir_remove(c->made);
-		rocks_dir_remove(c->path);
+		(void)file_remove_tree(c->made);
+		(void)file_remove_tree(c->path);
 	}
 	return c;
 }
@@ -308,14 +307,14 @@ static void *run(void *data)
 	struct data_copy *c = data;
 	struct log_pos *before = mem_zalloc(c->db->identity.partitions, sizeof(*before));
 
-	rocks_dir_remove(c->made);
-	rocks_dir_remove(c->path);
+	(void)file_remove_tree(c->made);
+	(void)file_remove_tree(c->path);
 	int rc = make_parts(c, before);
 	free(before);
 	if (rc == OK)
 		rc = file_rename(c->made, c->path);
 	if (rc < 0)
-		rocks_dir_remove(c->made);
+		(void)file_remove_tree(c->made);
 	(void)pthread_mutex_lock(&c->lock);
 	c->state = rc == OK ? DATA_COPY_READY : DATA_COPY_FAILED;
 	c->error = rc;
@@ -437,7 +436,7 @@ int data_copy_end(struct data_copy *c)
 	int rc = c->state == DATA_COPY_IN_WORK ? ERR_BUSY : OK;
 
 	if (rc == OK) {
-		rocks_dir_remove(c->path);
+		(void)file_remove_tree(c->path);
 		c->state = DATA_COPY_NONE;
 	}
 	(void)pthread_mutex_unlock(&c->lock);
@@ -460,8 +459,8 @@ bool data_copy_are_removed(struct data_copy *c, uint64_t count)
 
 	if (c->state == DATA_COPY_NONE || c->state == DATA_COPY_FAILED) {
 		if (!is_used(c)) {
-			rocks_dir_remove(c->made);
-			rocks_dir_remove(c->path);
+			(void)file_remove_tree(c->made);
+			(void)file_remove_tree(c->path);
 		}
 		are_removed = access(c->made, F_OK) < 0 && access(c->path, F_OK) < 0;
 	}

@@ -4,10 +4,13 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <fts.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+enum { COPY_BYTES = 64 << 10 };
 
 int file_error(void)
 {
@@ -151,6 +154,65 @@ int file_exchange(const char *a, const char *b)
 	rc = sync_parent(a);
 	if (rc == OK || exchange(a, b) < 0) /* no way back: it has happened */
 		return OK;
+	return rc;
+}
+
+/* ---- copies and trees ---- */
+
+static int copy_bytes(int from, int to)
+{
+	char at[COPY_BYTES];
+	uint64_t done = 0;
+	int rc = OK;
+
+	for (ssize_t n; rc == OK && (n = pread(from, at, sizeof(at), (off_t)done)) != 0;
+	     done += (uint64_t)n) {
+		if (n < 0)
+			return file_error();
+		rc = file_write(to, done, at, (size_t)n);
+	}
+	return rc == OK ? file_sync(to) : rc;
+}
+
+int file_copy_at(int from_dir, const char *name, int to_dir, const char *new_name)
+{
+	int from = openat(from_dir, name, O_RDONLY | O_CLOEXEC);
+	int to = from < 0
+			 ? -1
+			 : openat(to_dir, new_name, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+	int rc = to < 0 ? file_error() : copy_bytes(from, to);
+
+	if (from >= 0)
+		close(from);
+	if (to >= 0)
+		close(to);
+	return rc;
+}
+
+int file_copy(const char *from, const char *to)
+{
+	return file_copy_at(AT_FDCWD, from, AT_FDCWD, to);
+}
+
+int file_remove_tree(const char *path)
+{
+	char root[PATH_MAX];
+	char *roots[] = { root, NULL };
+	int rc = OK;
+
+	if (snprintf(root, sizeof(root), "%s", path) >= (int)sizeof(root))
+		return ERR_IO;
+	FTS *tree = fts_open(roots, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
+
+	if (tree == NULL)
+		return errno == ENOENT ? OK : file_error();
+	for (const FTSENT *entry; (entry = fts_read(tree)) != NULL;)
+		if (entry->fts_info != FTS_D && remove(entry->fts_path) < 0 && errno != ENOENT &&
+		    rc == OK)
+			rc = file_error();
+	if (errno != 0 && rc == OK)
+		rc = file_error();
+	(void)fts_close(tree);
 	return rc;
 }
 

@@ -28,6 +28,13 @@ int file_rename(const char *from, const char *to);
  * all is as before. */
 int file_exchange(const char *a, const char *b);
 
+/* Copies a file and syncs the copy. The second form works like openat(). */
+int file_copy(const char *from, const char *to);
+int file_copy_at(int from_dir, const char *name, int to_dir, const char *new_name);
+/* Deletes a file or a directory with its contents, without following links or syncing. It continues
+ * after an error, and returns the first one. A path that does not exist is no error. */
+int file_remove_tree(const char *path);
+
 /* DIR/00000001SUFFIX, and which number a name in a directory has; false: it is another file's. */
 void file_path(char ret[static PATH_MAX], const char *dir, uint32_t number, const char *suffix);
 bool file_number(const char *name, const char *suffix, uint32_t *ret);

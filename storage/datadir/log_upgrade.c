@@ -7,13 +7,11 @@
 #include "storage/kv/kv_journal.h"
 #include "storage/kv/kv_rocksdb.h"
 
-#include <errno.h>
-#include <ftw.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
-enum { COPY_BYTES = 1 << 20, TREE_FILES = 16 };
+enum { COPY_BYTES = 1 << 20 };
 
 struct copy {
 	struct kv *to;
@@ -55,21 +53,6 @@ static int copy_all(const char *from, const char *to, struct buf *why)
 	return rc;
 }
 
-static int remove_one(const char *path, const struct stat *st, int kind, struct FTW *where)
-{
-	(void)st;
-	(void)kind;
-	(void)where;
-	return remove(path);
-}
-
-static int remove_tree(const char *path)
-{
-	int rc = nftw(path, remove_one, TREE_FILES, FTW_DEPTH | FTW_PHYS);
-
-	return rc == 0 || errno == ENOENT ? OK : file_error();
-}
-
 static bool has_current(const char *dir)
 {
 	char current[PATH_MAX_BYTES + 8];
@@ -86,7 +69,7 @@ static int remove_old_log(const char *old)
 	(void)snprintf(current, sizeof(current), "%s/CURRENT", old);
 	int rc = unlink(current) < 0 ? file_error() : file_sync_dir(old);
 
-	return rc < 0 ? rc : remove_tree(old);
+	return rc < 0 ? rc : file_remove_tree(old);
 }
 
 int log_upgrade(const char *dir, struct buf *why)
@@ -101,9 +84,9 @@ int log_upgrade(const char *dir, struct buf *why)
 		return OK;
 	/* Without CURRENT, log.old is the remainder of a finished upgrade, and log/ is complete. */
 	if (rc == OK && !has_current(old) && access(now, F_OK) == 0)
-		return remove_tree(old);
+		return file_remove_tree(old);
 	if (rc == OK)
-		rc = remove_tree(now);
+		rc = file_remove_tree(now);
 	if (rc == OK)
 		rc = copy_all(old, now, why);
 	if (rc == OK)

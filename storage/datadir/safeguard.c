@@ -64,7 +64,7 @@ static int fill_item(const char *dir, const struct aside_item *item, struct span
 			rc = aside_link(item, dir, name);
 	g_dir_close(listing);
 	if (rc == OK && access(marks, F_OK) == 0) /* it is overwritten in place */
-		rc = rocks_copy_file(marks, kept_marks);
+		rc = file_copy(marks, kept_marks);
 	return rc < 0 ? rc : file_replace(why, problem.at, problem.bytes);
 }
 

@@ -13,7 +13,6 @@
 #include "storage/base/mem.h"
 #include "storage/index/index_merge.h"
 #include "storage/kv/kv_rocksdb.h"
-#include "storage/kv/rocks_copy.h"
 #include "storage/mail/collation.h"
 
 #include <assert.h>
@@ -103,7 +102,7 @@ static int open_store(const char *dir, struct kv **ret)
 static int begin_anew(struct text_index *x)
 {
 	kv_close(&x->kv);
-	rocks_dir_remove(x->dir);
+	(void)file_remove_tree(x->dir);
 	index_recent_clear(&x->recent);
 	atomic_store(&x->segments, 0);
 	atomic_store(&x->mails, 0);
@@ -115,7 +114,7 @@ static int begin_anew(struct text_index *x)
 static int set_aside(struct text_index *x)
 {
 	kv_close(&x->kv);
-	rocks_dir_remove(x->old_dir);
+	(void)file_remove_tree(x->old_dir);
 	int rc = file_rename(x->dir, x->old_dir);
 	return rc == OK ? begin_anew(x) : rc;
 }
@@ -125,7 +124,7 @@ void index_old_close(struct text_index *x)
 	pthread_rwlock_wrlock(&x->lock);
 	kv_close(&x->old);
 	pthread_rwlock_unlock(&x->lock);
-	rocks_dir_remove(x->old_dir);
+	(void)file_remove_tree(x->old_dir);
 }
 
 /* It is of use as long as it is whole. */
@@ -187,8 +186,8 @@ void text_index_remove(const char *dir)
 {
 	char *old = join(dir, old_suffix);
 
-	rocks_dir_remove(dir);
-	rocks_dir_remove(old);
+	(void)file_remove_tree(dir);
+	(void)file_remove_tree(old);
 	free(old);
 }
 
@@ -205,7 +204,7 @@ void text_index_close(struct text_index **ret)
 	kv_close(&x->kv);
 	kv_close(&x->old);
 	if (atomic_load(&x->damaged))
-		rocks_dir_remove(x->dir);
+		(void)file_remove_tree(x->dir);
 	pthread_rwlock_destroy(&x->lock);
 	pthread_rwlock_destroy(&x->copy_lock);
 	pthread_mutex_destroy(&x->export_lock);

@@ -4,7 +4,6 @@
 #include "storage/base/err.h"
 #include "storage/base/file.h"
 #include "storage/base/mem.h"
-#include "storage/kv/rocks_copy.h"
 
 #include <assert.h>
 #include <dirent.h>
@@ -192,7 +191,7 @@ static int link_entry(const FTSENT *entry, void *data)
 	    linkat(AT_FDCWD, entry->fts_path, AT_FDCWD, to, AT_SYMLINK_FOLLOW) == 0 ||
 	    errno == ENOENT)
 		return OK;
-	return rocks_copy_file(entry->fts_path, to);
+	return file_copy(entry->fts_path, to);
 }
 
 int aside_link(const struct aside_item *item, const char *dir, const char *name)
@@ -207,14 +206,6 @@ int aside_link(const struct aside_item *item, const char *dir, const char *name)
 	return rc < 0 ? rc : file_sync_dir(item->path);
 }
 
-static int remove_entry(const FTSENT *entry, void *data)
-{
-	(void)data;
-	if (entry->fts_info == FTS_D)
-		return OK;
-	return remove(entry->fts_path) == 0 || errno == ENOENT ? OK : file_error();
-}
-
 int aside_remove(const struct aside_item *item)
 {
 	char root[PATH_MAX];
@@ -222,7 +213,7 @@ int aside_remove(const struct aside_item *item)
 
 	assert(name != NULL);
 	(void)snprintf(root, sizeof(root), "%.*s", (int)(name - item->path), item->path);
-	int rc = walk(item->path, 0, remove_entry, NULL);
+	int rc = file_remove_tree(item->path);
 
 	return rc == OK && access(root, F_OK) == 0 ? file_sync_dir(root) : rc;
 }

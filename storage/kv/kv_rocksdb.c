@@ -72,7 +72,7 @@ static void kv_rocks_close(struct kv *kv)
 	if (r != NULL)
 		rocks_close(r);
 	if (r != NULL && k->beside)
-		rocks_dir_remove(k->dir); /* it took nobody's place */
+		(void)file_remove_tree(k->dir); /* it took nobody's place */
 	while ((r = k->older) != NULL) {
 		k->older = r->older;
 		rocks_close(r);
@@ -322,7 +322,7 @@ static int rocks_create_beside(struct kv *kv, struct kv **ret)
 				   .threads = k->threads };
 
 	(void)snprintf(dir, sizeof(dir), "%s.rebuilt", k->dir);
-	rocks_dir_remove(dir);
+	(void)file_remove_tree(dir);
 	atomic_store(&k->is_rebuilding, true);
 	int rc = kv_rocks_open(&o, true, ret, &why);
 

@@ -2,9 +2,9 @@
 
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
+#include "storage/base/file.h"
 #include "storage/base/mem.h"
 #include "storage/base/thread.h"
-#include "storage/kv/rocks_copy.h"
 #include "storage/kv/rocks_private.h"
 #include "storage/kv/rocks_tombstones.h"
 
@@ -108,7 +108,7 @@ static bool close_in_time(struct rocks *r, pthread_t *ret)
 static void remove_away(const struct rocks *r)
 {
 	if (r->away != NULL)
-		rocks_dir_remove(r->away);
+		(void)file_remove_tree(r->away);
 }
 
 static void *bury_run(void *data)

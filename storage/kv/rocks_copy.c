@@ -7,69 +7,17 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { COPY_BYTES = 64 << 10, TREE_FILES = 16 };
-
-static int remove_one(const char *path, const struct stat *st, int flag, struct FTW *f)
-{
-	(void)st;
-	(void)flag;
-	(void)f;
-	(void)remove(path); /* what stays is in nobody's way */
-	return 0;
-}
-
-void rocks_dir_remove(const char *dir)
-{
-	(void)nftw(dir, remove_one, TREE_FILES, FTW_DEPTH | FTW_PHYS);
-}
-
 /* ---- its files ---- */
-
-static int copy_bytes(int from, int to)
-{
-	char at[COPY_BYTES];
-	uint64_t done = 0;
-	int rc = OK;
-
-	for (ssize_t n; rc == OK && (n = pread(from, at, sizeof(at), (off_t)done)) != 0;
-	     done += (uint64_t)n) {
-		if (n < 0)
-			return file_error();
-		rc = file_write(to, done, at, (size_t)n);
-	}
-	return rc == OK ? file_sync(to) : rc;
-}
-
-static int copy_file_as(int from_dir, const char *name, int to_dir, const char *new_name)
-{
-	int from = openat(from_dir, name, O_RDONLY | O_CLOEXEC);
-	int to = from < 0
-			 ? -1
-			 : openat(to_dir, new_name, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-	int rc = to < 0 ? file_error() : copy_bytes(from, to);
-
-	if (from >= 0)
-		close(from);
-	if (to >= 0)
-		close(to);
-	return rc;
-}
 
 static int copy_file(int from_dir, int to_dir, const char *name)
 {
-	return copy_file_as(from_dir, name, to_dir, name);
-}
-
-int rocks_copy_file(const char *from, const char *to)
-{
-	return copy_file_as(AT_FDCWD, from, AT_FDCWD, to);
+	return file_copy_at(from_dir, name, to_dir, name);
 }
 
 /* CURRENT names the manifest, which names the tables; its newest rows may be cut, as by a crash. */
@@ -114,7 +62,7 @@ int rocks_copy(struct rocks *r, const char *to)
 {
 	char *err = NULL;
 
-	rocks_dir_remove(to);
+	(void)file_remove_tree(to);
 	if (mkdir(to, 0700) < 0)
 		return file_error();
 	int fd = open(to, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -149,7 +97,7 @@ void rocks_copy_release(struct rocks *r)
 void rocks_copy_undo(struct rocks *r, const char *to)
 {
 	rocks_copy_release(r);
-	rocks_dir_remove(to);
+	(void)file_remove_tree(to);
 }
 
 /* ---- its directory ---- */
@@ -182,7 +130,7 @@ int rocks_dirs_mend(const char *dir)
 	for (struct dirent *e; d != NULL && (e = readdir(d)) != NULL;)
 		if (rocks_dir_is_leftover(e->d_name, own + 1) &&
 		    snprintf(path, sizeof(path), "%s/%s", parent, e->d_name) < PATH_MAX)
-			rocks_dir_remove(path);
+			(void)file_remove_tree(path);
 	if (d != NULL)
 		closedir(d);
 	return OK;

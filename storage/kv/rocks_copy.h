@@ -18,8 +18,5 @@ void rocks_copy_undo(struct rocks *r, const char *to);
 int rocks_dirs_mend(const char *dir);
 /* Returns true if rocks_dirs_mend() would delete `name` next to the store's directory `own`. */
 bool rocks_dir_is_leftover(const char *name, const char *own);
-void rocks_dir_remove(const char *dir);
-/* Copies a file and syncs the copy. Returns OK, ERR_NO_SPACE or ERR_IO. */
-int rocks_copy_file(const char *from, const char *to);
 
 #endif

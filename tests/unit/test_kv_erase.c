@@ -1,9 +1,9 @@
 /* test_kv_erase.c: an erasure leaves no deleted row in any file, even if the store is rebuilt
  * meanwhile, and it does not end if it meets damage. */
 #include "storage/base/err.h"
+#include "storage/base/file.h"
 #include "storage/kv/kv_rocksdb.h"
 #include "storage/kv/rocks.h"
-#include "storage/kv/rocks_copy.h"
 
 #include <check.h>
 #include <fcntl.h>
@@ -247,7 +247,7 @@ static void set_up(void)
 
 static void tear_down(void)
 {
-	rocks_dir_remove(parent);
+	(void)file_remove_tree(parent);
 	g_free(dir);
 }
 

@@ -1,11 +1,11 @@
 /* test_kv_file.c: the verification of a store's files accepts what the stores write, and notices a
  * flipped bit in any byte of it. */
 #include "storage/base/err.h"
+#include "storage/base/file.h"
 #include "storage/kv/journal_files.h"
 #include "storage/kv/kv_file.h"
 #include "storage/kv/kv_journal.h"
 #include "storage/kv/kv_rocksdb.h"
-#include "storage/kv/rocks_copy.h"
 
 #include <check.h>
 #include <fcntl.h>
@@ -136,7 +136,7 @@ static void make_directory(void)
 
 static void remove_directory(void)
 {
-	rocks_dir_remove(dir);
+	(void)file_remove_tree(dir);
 }
 
 int main(void)

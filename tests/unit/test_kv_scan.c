@@ -1,8 +1,8 @@
 /* test_kv_scan.c: an iteration over RocksDB delivers exactly the rows of its range, or fails. */
 #include "storage/base/err.h"
+#include "storage/base/file.h"
 #include "storage/kv/kv_file.h"
 #include "storage/kv/kv_rocksdb.h"
-#include "storage/kv/rocks_copy.h"
 
 #include <check.h>
 #include <fcntl.h>
@@ -208,7 +208,7 @@ static void tear_down(void)
 {
 	kv_close(&kv);
 	g_rand_free(rng);
-	rocks_dir_remove(dir);
+	(void)file_remove_tree(dir);
 }
 
 int main(void)
