@@ -74,6 +74,15 @@ int file_sync_dir(const char *dir)
 
 /* ---- names ---- */
 
+const char *file_join(char ret[static PATH_MAX], const char *dir, const char *name)
+{
+	if (snprintf(ret, PATH_MAX, "%s/%s", dir, name) >= PATH_MAX) {
+		memset(ret, 'x', PATH_MAX - 1); /* a single name above NAME_MAX */
+		ret[0] = '/';
+	}
+	return ret;
+}
+
 static int sync_parent(const char *path)
 {
 	char dir[PATH_MAX];

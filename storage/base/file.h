@@ -19,6 +19,10 @@ int file_sync_dir(const char *dir);
 /* A directory for its owner alone; it may be there. */
 int file_make_dir(const char *dir);
 
+/* Writes DIR/NAME to `ret`, and returns that. If it does not fit, the result is a path that every
+ * system call rejects with ENAMETOOLONG. */
+const char *file_join(char ret[static PATH_MAX], const char *dir, const char *name);
+
 /* The file is these bytes from now on, for its owner alone, and never half of them: they are
  * written beside it first, as PATH.new. */
 int file_replace(const char *path, const void *from, size_t bytes);

@@ -42,13 +42,6 @@ enum {
 	LOCK_PID_BYTES = 12,
 };
 
-static int path_of(const char *dir, const char *name, char ret[static PATH_MAX_BYTES])
-{
-	int n = snprintf(ret, PATH_MAX_BYTES, "%s/%s", dir, name);
-
-	return n > 0 && n < PATH_MAX_BYTES ? OK : ERR_BAD_INPUT;
-}
-
 /* A process that was killed has no main thread any more, but holds its files until the last of its
  * threads has run once more. On busy cores that takes a while. */
 static bool owner_is_ending(int fd)
@@ -93,12 +86,10 @@ static void lock_sign(int fd)
 static int lock_take(const struct db_options *o, int *ret, struct buf *why)
 {
 	char path[PATH_MAX_BYTES];
-	int rc = path_of(o->dir, "lock", path);
-	int fd =
-		rc < 0 ? -1
-		       : open(path, (o->read_only ? O_RDONLY : O_RDWR | O_CREAT) | O_CLOEXEC, 0600);
+	int fd = open(file_join(path, o->dir, "lock"),
+		      (o->read_only ? O_RDONLY : O_RDWR | O_CREAT) | O_CLOEXEC, 0600);
 
-	if (rc == OK && fd < 0 && o->read_only && errno == ENOENT)
+	if (fd < 0 && o->read_only && errno == ENOENT)
 		return OK; /* no node has run in this copy */
 	if (fd < 0) {
 		buf_printf(why, "%s: %s", path, strerror(errno));
@@ -116,20 +107,17 @@ static int lock_take(const struct db_options *o, int *ret, struct buf *why)
 static int log_kv_open(const struct db_options *o, struct kv **ret, struct buf *why)
 {
 	char path[PATH_MAX_BYTES];
-	int rc = path_of(o->dir, "log", path);
+	int rc = log_upgrade(o->dir, why);
 
-	if (rc == OK)
-		rc = log_upgrade(o->dir, why);
+	(void)file_join(path, o->dir, "log");
 	return rc < 0 ? rc : kv_journal_open(&(struct kv_journal_options){ .dir = path }, ret, why);
 }
 
 static int bulk_of(const struct db_options *o, struct bulk **ret, struct buf *why)
 {
 	char path[PATH_MAX_BYTES];
-	int rc = path_of(o->dir, "bulk", path);
 
-	if (rc < 0)
-		return rc;
+	(void)file_join(path, o->dir, "bulk");
 	return o->read_only ? bulk_open_read_only(path, ret, why) : bulk_open(path, ret, why);
 }
 
@@ -138,24 +126,21 @@ static int state_kv_open(const struct db_options *o, bool may_create, struct kv 
 {
 	char path[PATH_MAX_BYTES];
 	struct kv_rocksdb_options ko = {
-		.dir = path,
+		.dir = file_join(path, o->dir, "state"),
 		.access = may_create ? ROCKS_CREATE : ROCKS_WRITE,
 		.cache_bytes = o->cache_bytes,
 		.threads = threads_for_cores(o->cores, CORES_PER_ROCKSDB_JOB, 2),
 		.tolerates_damage = o->tolerates_damage,
 	};
-	int rc = path_of(o->dir, "state", path);
 
-	return rc < 0 ? rc : kv_rocksdb_open(&ko, ret, why);
+	return kv_rocksdb_open(&ko, ret, why);
 }
 
 static int marks_of(struct db *db, const char *dir, struct buf *why)
 {
 	char path[PATH_MAX_BYTES];
-	int rc = path_of(dir, "marks", path);
+	int rc = marks_open(file_join(path, dir, "marks"), db->identity.partitions, &db->marks);
 
-	if (rc == OK)
-		rc = marks_open(path, db->identity.partitions, &db->marks);
 	if (rc < 0)
 		buf_printf(why, "%s: %s", path, err_name(rc));
 	return rc;
@@ -169,12 +154,11 @@ static int identity_of(struct db *db, const struct db_options *o, bool *ret_is_m
 {
 	char path[PATH_MAX_BYTES];
 	struct buf reason = { 0 }; /* `why` must stay unallocated after a success */
-	unsigned stored = path_of(o->dir, "marks", path) == OK ? marks_stored_partitions(path) : 0;
+	unsigned stored = marks_stored_partitions(file_join(path, o->dir, "marks"));
 	int rc = identity_open(o->dir, 0, &db->identity, &reason);
 
 	*ret_is_missing = rc == ERR_NOT_FOUND && !o->must_exist;
-	bool was_clustered =
-		*ret_is_missing && path_of(o->dir, "boots", path) == OK && access(path, F_OK) == 0;
+	bool was_clustered = *ret_is_missing && access(file_join(path, o->dir, "boots"), F_OK) == 0;
 
 	if (rc < 0 && (was_clustered || !*ret_is_missing))
 		buf_put_span(why, buf_span(&reason));
@@ -275,8 +259,9 @@ static void open_index(struct db *db, const struct db_options *o)
 {
 	char path[PATH_MAX_BYTES];
 
-	if (o->index == DB_INDEX_LEFT || path_of(o->dir, "words", path) < 0)
+	if (o->index == DB_INDEX_LEFT)
 		return;
+	(void)file_join(path, o->dir, "words");
 	if (o->index == DB_INDEX_REMOVED) {
 		text_index_remove(path);
 		return;

@@ -109,12 +109,6 @@ static int identity_make(const char *path, struct db_identity *id)
 	return identity_write(path, id);
 }
 
-static int path_of(const char *dir, const char *name, char ret[static PATH_MAX_BYTES])
-{
-	return snprintf(ret, PATH_MAX_BYTES, "%s/%s", dir, name) < PATH_MAX_BYTES ? OK
-										  : ERR_BAD_INPUT;
-}
-
 static const char *why_not(int rc)
 {
 	return rc == ERR_BAD_INPUT
@@ -130,9 +124,7 @@ int identity_open(const char *dir, unsigned partitions, struct db_identity *ret,
 	struct db_identity id = { .partitions = partitions };
 	uint8_t boot[RANDOM_BYTES];
 
-	int rc = path_of(dir, "node", path);
-	if (rc == OK)
-		rc = text_read(path, text, sizeof(text));
+	int rc = text_read(file_join(path, dir, "node"), text, sizeof(text));
 	if (rc == OK)
 		rc = text_parse(text, &id);
 	else if (rc == ERR_NOT_FOUND && partitions > 0)
@@ -151,10 +143,7 @@ int identity_refuse_older(const char *dir, enum feature f, struct buf *why)
 {
 	char path[PATH_MAX_BYTES];
 	char text[TEXT_MAX_BYTES];
-	int rc = path_of(dir, "node", path);
-
-	if (rc == OK)
-		rc = text_read(path, text, sizeof(text));
+	int rc = text_read(file_join(path, dir, "node"), text, sizeof(text));
 	const char *line = rc == OK ? strstr(text, "\nprotocol ") : NULL;
 
 	if (rc == OK && (line == NULL || strtoul(line + strlen("\nprotocol "), NULL, 10) < f)) {
@@ -179,11 +168,9 @@ int identity_refuse_older(const char *dir, enum feature f, struct buf *why)
 static int boots_read(const char *dir, char path[static PATH_MAX_BYTES],
 		      char text[static BOOTS_MAX_BYTES])
 {
-	int rc = path_of(dir, "boots", path);
-
 	text[0] = '\0';
-	if (rc == OK)
-		rc = text_read(path, text, BOOTS_MAX_BYTES);
+	int rc = text_read(file_join(path, dir, "boots"), text, BOOTS_MAX_BYTES);
+
 	return rc == ERR_NOT_FOUND ? OK : rc;
 }
 
@@ -268,7 +255,7 @@ bool identity_has_data(const char *dir)
 	char path[PATH_MAX_BYTES];
 
 	for (size_t i = 0; i < sizeof(kept) / sizeof(kept[0]); i++)
-		if (path_of(dir, kept[i], path) == OK && access(path, F_OK) == 0)
+		if (access(file_join(path, dir, kept[i]), F_OK) == 0)
 			return true;
 	return false;
 }
@@ -277,7 +264,7 @@ static bool has_run_among_others(const char *dir)
 {
 	char path[PATH_MAX_BYTES];
 
-	return path_of(dir, "boots", path) == OK && access(path, F_OK) == 0;
+	return access(file_join(path, dir, "boots"), F_OK) == 0;
 }
 
 int identity_found(const char *dir, const struct db_identity *id, struct buf *why)
@@ -285,20 +272,19 @@ int identity_found(const char *dir, const struct db_identity *id, struct buf *wh
 	char path[PATH_MAX_BYTES];
 	char text[TEXT_MAX_BYTES];
 	struct db_identity old = { 0 }, own = *id;
-	int rc = path_of(dir, "node", path);
 
-	if (rc == OK && has_run_among_others(dir)) {
+	if (has_run_among_others(dir)) {
 		buf_printf(why,
 			   "%s: this node was part of a cluster; if etcd has lost its data, "
 			   "recover the cluster; if this is a backup, run --restored first",
 			   dir);
 		return ERR_EXISTS;
 	}
-	if (rc != OK || text_read(path, text, sizeof(text)) != OK || text_parse(text, &old) != OK ||
-	    old.clustered)
+	if (text_read(file_join(path, dir, "node"), text, sizeof(text)) != OK ||
+	    text_parse(text, &old) != OK || old.clustered)
 		return identity_join(dir, id, why);
 	old.clustered = own.clustered = true;
-	rc = is_same(&old, &own) ? identity_write(path, &own) : ERR_EXISTS;
+	int rc = is_same(&old, &own) ? identity_write(path, &own) : ERR_EXISTS;
 	if (rc == ERR_EXISTS)
 		buf_printf(why, "%s: belongs to a standalone node (%u of %s, with %u partitions)",
 			   path, old.node, old.cluster, old.partitions);
@@ -312,11 +298,9 @@ int identity_join(const char *dir, const struct db_identity *id, struct buf *why
 	char path[PATH_MAX_BYTES];
 	char text[TEXT_MAX_BYTES];
 	struct db_identity own = *id;
-	int rc = path_of(dir, "node", path);
+	int rc = text_read(file_join(path, dir, "node"), text, sizeof(text));
 
 	own.clustered = true;
-	if (rc == OK)
-		rc = text_read(path, text, sizeof(text));
 	if (rc == OK)
 		return compare(path, text, &own, why);
 	if (rc == ERR_NOT_FOUND && identity_has_data(dir)) {
@@ -344,18 +328,16 @@ int identity_leave(const char *dir, const struct db_identity *id, struct buf *wh
 	struct db_identity own = *id;
 	size_t lineage = cluster_lineage_offset(id->cluster);
 	char path[PATH_MAX_BYTES];
-	int rc = path_of(dir, "node", path);
 
 	own.clustered = false;
 	own.node = 1;
 	uuid_draw(own.cluster);
 	memcpy(own.cluster + lineage, id->cluster + lineage, sizeof(own.cluster) - lineage);
-	if (rc == OK)
-		rc = identity_write(path, &own);
+	int rc = identity_write(file_join(path, dir, "node"), &own);
+
 	if (rc < 0)
 		buf_printf(why, "%s: %s", path, why_not(rc));
 	for (size_t i = 0; rc == OK && i < sizeof(others) / sizeof(others[0]); i++)
-		if (path_of(dir, others[i], path) == OK)
-			(void)unlink(path);
+		(void)unlink(file_join(path, dir, others[i]));
 	return rc;
 }

@@ -19,23 +19,17 @@
 
 enum { CACHE_BYTES = 8 << 20 };
 
-static const char *join(char ret[static PATH_MAX], const char *dir, const char *name)
-{
-	(void)snprintf(ret, PATH_MAX, "%s/%s", dir, name);
-	return ret;
-}
-
 static bool is_absent(const char *dir, const char *name)
 {
 	char path[PATH_MAX];
 
-	return access(join(path, dir, name), F_OK) < 0 && errno == ENOENT;
+	return access(file_join(path, dir, name), F_OK) < 0 && errno == ENOENT;
 }
 
 static bool has_entry(const char *dir, const char *subdirectory, bool (*matches)(const char *name))
 {
 	char path[PATH_MAX];
-	GDir *listing = g_dir_open(join(path, dir, subdirectory), 0, NULL);
+	GDir *listing = g_dir_open(file_join(path, dir, subdirectory), 0, NULL);
 	bool has = false;
 
 	if (listing == NULL)
@@ -56,20 +50,21 @@ int inspect_open_log(const char *dir, struct kv **ret, struct buf *why)
 							       : NULL;
 
 	if (old != NULL) /* log_upgrade.h */
-		return kv_rocksdb_open(&(struct kv_rocksdb_options){ .dir = join(path, dir, old),
-								     .access = ROCKS_READ,
-								     .cache_bytes = CACHE_BYTES,
-								     .threads = 1 },
-				       ret, why);
-	return kv_journal_open(
-		&(struct kv_journal_options){ .dir = join(path, dir, "log"), .read_only = true },
-		ret, why);
+		return kv_rocksdb_open(
+			&(struct kv_rocksdb_options){ .dir = file_join(path, dir, old),
+						      .access = ROCKS_READ,
+						      .cache_bytes = CACHE_BYTES,
+						      .threads = 1 },
+			ret, why);
+	return kv_journal_open(&(struct kv_journal_options){ .dir = file_join(path, dir, "log"),
+							     .read_only = true },
+			       ret, why);
 }
 
 int inspect_open_marks(const char *dir, unsigned partitions, struct marks **ret, struct buf *why)
 {
 	char path[PATH_MAX];
-	int rc = marks_open_read_only(join(path, dir, "marks"), partitions, ret);
+	int rc = marks_open_read_only(file_join(path, dir, "marks"), partitions, ret);
 
 	if (rc == ERR_NOT_FOUND || rc == ERR_CORRUPT)
 		rc = marks_open_read_only("/dev/null", partitions, ret);
@@ -92,7 +87,7 @@ int inspect_open_state(const char *dir, size_t cache_bytes, struct kv **ret, str
 		buf_printf(why, "%s/state is missing", dir);
 		return ERR_CORRUPT;
 	}
-	int rc = rocks_manifest_name(join(path, dir, inspect_state_name(dir)), manifest);
+	int rc = rocks_manifest_name(file_join(path, dir, inspect_state_name(dir)), manifest);
 
 	if (rc < 0) {
 		buf_printf(why, "%s/CURRENT %s", path,
@@ -238,7 +233,7 @@ static bool find_superseded_file(const char *dir, struct kv *state,
 	}
 	if (files->newest_unlisted.number == 0)
 		return false;
-	(void)join(search.dir, dir, "bulk");
+	(void)file_join(search.dir, dir, "bulk");
 	rocks_inventory_unlisted_keys(state, look_for_bulk_file, &search);
 	memcpy(ret, search.missing, PATH_MAX);
 	return ret[0] != '\0';
@@ -289,7 +284,7 @@ static void judge(const char *dir, struct db *db, const struct rocks_inventory *
 		  const struct comparison *c, struct inspection *in)
 {
 	char path[PATH_MAX];
-	bool is_manifest_intact = kv_file_verify(join(path, dir, inspect_state_name(dir)),
+	bool is_manifest_intact = kv_file_verify(file_join(path, dir, inspect_state_name(dir)),
 						 &files->manifest, kv_pacer_unlimited()) == OK;
 	bool is_proven = is_manifest_intact && !c->is_incomplete && files->missing_count == 0 &&
 			 !kv_is_damaged(db->state_kv);
@@ -304,7 +299,7 @@ static void judge(const char *dir, struct db *db, const struct rocks_inventory *
 			dir, files->manifest.name, path, files->newest_unlisted.name);
 	} else if (!db->identity.clustered && !store_knows_generations(db->store)) {
 		in->verdict = STATE_UNREADABLE;
-		name_damaged_table(join(path, dir, inspect_state_name(dir)), db->state_kv,
+		name_damaged_table(file_join(path, dir, inspect_state_name(dir)), db->state_kv,
 				   &in->problem);
 	} else if (c->is_too_old || c->is_short) {
 		judge_positions(dir, files, c, in);
@@ -348,7 +343,7 @@ static bool is_marks_header_damaged(const char *dir, unsigned partitions)
 {
 	char path[PATH_MAX];
 	struct marks *marks = NULL;
-	int rc = marks_open_read_only(join(path, dir, "marks"), partitions, &marks);
+	int rc = marks_open_read_only(file_join(path, dir, "marks"), partitions, &marks);
 
 	marks_close(&marks);
 	return rc == ERR_CORRUPT;
