@@ -50,7 +50,7 @@ static void list_items(struct aside_keeper *k)
 	k->count = count;
 	for (size_t i = 0; i < count; i++) {
 		sums[items[i].reason].items++;
-		sums[items[i].reason].bytes += items[i].bytes;
+		sums[items[i].reason].bytes += aside_size(&items[i]);
 	}
 	for (unsigned reason = 0; reason < ASIDE_REASONS; reason++) {
 		atomic_store(&k->item_counts[reason], sums[reason].items);

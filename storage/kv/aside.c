@@ -102,6 +102,14 @@ static int add_size(const FTSENT *entry, void *data)
 	return OK;
 }
 
+uint64_t aside_size(const struct aside_item *item)
+{
+	uint64_t bytes = 0;
+
+	(void)walk(item->path, 0, add_size, &bytes);
+	return bytes;
+}
+
 /* Returns false if aside_create() has not made this name. */
 static bool item_parse(const char *root, const char *name, struct aside_item *ret)
 {
@@ -152,8 +160,6 @@ int aside_list(const char *dir, struct aside_item **ret, size_t *ret_count)
 		}
 		if (!item_parse(root, entry->d_name, &item))
 			continue;
-		(void)walk(item.path, 0, add_size,
-			   &item.bytes); /* an unreadable item still counts */
 		items = mem_resize(items, count + 1, sizeof(*items));
 		items[count++] = item;
 	}

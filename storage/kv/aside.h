@@ -32,7 +32,6 @@ struct aside_item {
 	enum aside_reason reason;
 	int32_t partition;
 	int64_t created; /* in unix seconds */
-	uint64_t bytes;  /* of its files; only aside_list() sets it */
 };
 
 /* Returns the word that is used in an item's name and in metrics. */
@@ -48,6 +47,8 @@ int aside_create(const char *dir, enum aside_reason reason, int32_t partition,
 int aside_link(const struct aside_item *item, const char *dir, const char *name);
 /* Lists all items, the oldest first. The caller frees *ret. */
 int aside_list(const char *dir, struct aside_item **ret, size_t *ret_count);
+/* Returns the total size of the item's files, as far as they can be listed. */
+uint64_t aside_size(const struct aside_item *item);
 /* Deletes an item, durably. An item that no longer exists is no error. */
 int aside_remove(const struct aside_item *item);
 

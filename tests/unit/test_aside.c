@@ -52,7 +52,7 @@ START_TEST(items_are_listed_oldest_first_and_removed)
 	ck_assert_int_eq(items[0].partition, ASIDE_ALL_PARTITIONS);
 	ck_assert_str_eq(items[1].path, first.path);
 	ck_assert(items[1].reason == ASIDE_DISCARDED && items[1].partition == 7);
-	ck_assert_uint_eq(items[1].bytes, 8);
+	ck_assert_uint_eq(aside_size(&items[1]), 8);
 	free(items);
 
 	ck_assert_int_eq(aside_remove(&first), OK);
