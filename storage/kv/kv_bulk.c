@@ -3,7 +3,7 @@
 
 #include "storage/base/err.h"
 #include "storage/base/mem.h"
-#include "storage/kv/bulk_sweep.h"
+#include "storage/kv/kv_bulk_private.h"
 #include "storage/kv/kv_rocksdb.h"
 
 #include <assert.h>
@@ -11,51 +11,7 @@
 
 enum { PAGE_PLACES = 64 };
 
-struct kv_bulk {
-	struct kv kv;
-	struct kv *state;
-	struct bulk *bulk;
-	struct bulk_sweep *sweep;
-	struct bulk_ledger ledger;
-	_Atomic bool delays_erasure;
-	void (*on_damage)(void *data, struct span key); /* may be NULL */
-	void *damage_data;
-};
-
-struct bulk_snapshot {
-	struct kv_snapshot *state;
-	struct bulk_reader reader;
-};
-
-struct bulk_batch {
-	struct kv_batch head;
-	struct kv_batch *state;
-};
-
 static struct kv_bulk *kv_bulk_wrap(struct kv *state, struct bulk *b);
-
-static struct kv_bulk *bulk_of(struct kv *kv)
-{
-	return (struct kv_bulk *)kv;
-}
-
-static struct kv_batch *state_batch(struct kv_batch *b)
-{
-	return ((struct bulk_batch *)b)->state;
-}
-
-static struct kv_snapshot *state_snapshot(const struct kv_snapshot *s)
-{
-	return s == NULL ? NULL : ((const struct bulk_snapshot *)s)->state;
-}
-
-/* What the disk did below shows above. */
-static int noted(struct kv_bulk *k, int rc)
-{
-	if (k->state->unreadable)
-		k->kv.unreadable = true;
-	return rc;
-}
 
 /* ---- snapshots ---- */
 
@@ -593,12 +549,6 @@ static int state_create_beside(struct kv *kv, struct kv **ret)
 	return rc;
 }
 
-void kv_bulk_watch(struct kv *kv, void (*fn)(void *data, struct span key), void *data)
-{
-	bulk_of(kv)->on_damage = fn;
-	bulk_of(kv)->damage_data = data;
-}
-
 void kv_bulk_set_doubt(struct kv *kv, bool has_doubt)
 {
 	bulk_sweep_set_doubt(bulk_of(kv)->sweep, has_doubt);
@@ -616,31 +566,6 @@ void kv_bulk_drop_cache(struct kv *kv)
 	kv_rocksdb_drop_cache(bulk_of(kv)->state);
 }
 
-struct place_walk {
-	kv_place_fn fn;
-	void *data;
-};
-
-static int place_walk_row(void *data, struct span key, struct span value)
-{
-	const struct place_walk *w = data;
-	struct bulk_place place;
-
-	return bulk_place_get(value, &place) ? w->fn(w->data, key, &place) : ERR_CORRUPT;
-}
-
-int kv_bulk_places(struct kv *kv, struct kv_range range, kv_place_fn fn, void *data)
-{
-	struct kv_bulk *k = bulk_of(kv);
-	struct place_walk w = { fn, data };
-	struct bulk_reader reader;
-
-	bulk_enter(k->bulk, &reader);
-	int rc = k->state->ops->iterate(k->state, NULL, KV_PLACES, range, place_walk_row, &w);
-	bulk_leave(k->bulk, &reader);
-	return noted(k, rc);
-}
-
 int kv_bulk_stored(struct kv *kv, const struct kv_snapshot *s, struct kv_range range, kv_row_fn fn,
 		   kv_place_fn place_fn, void *data)
 {
@@ -648,59 +573,6 @@ int kv_bulk_stored(struct kv *kv, const struct kv_snapshot *s, struct kv_range r
 
 	assert(s != NULL);
 	return noted(k, bodies_iterate(k, state_snapshot(s), range, fn, place_fn, data));
-}
-
-/* ---- lost chunks ---- */
-
-int kv_bulk_place(struct kv *kv, const struct kv_snapshot *s, struct span key,
-		  struct bulk_place *ret)
-{
-	struct kv_bulk *k = bulk_of(kv);
-	struct asked a = { .snapshot = state_snapshot(s), .tier = KV_ALL, .key = key };
-	struct buf value = { 0 };
-	int rc = state_get(k, &a, KV_PLACES, &value);
-
-	if (rc == OK && !bulk_place_get(buf_span(&value), ret))
-		rc = ERR_CORRUPT;
-	buf_free(&value);
-	return noted(k, rc);
-}
-
-int kv_bulk_is_present(struct kv *kv, const struct kv_snapshot *s, struct span key)
-{
-	struct kv_bulk *k = bulk_of(kv);
-	struct asked a = { .snapshot = state_snapshot(s), .tier = KV_ALL, .key = key };
-	struct buf value = { 0 };
-	struct bulk_place place;
-	int placed = kv_bulk_place(kv, s, key, &place);
-
-	if (placed == OK && bulk_holds(k->bulk, &place))
-		return OK;
-	int rc = state_get(k, &a, KV_BODY, &value);
-
-	buf_free(&value);
-	if (rc == ERR_NOT_FOUND)
-		rc = placed == OK ? ERR_CORRUPT : placed;
-	return noted(k, rc);
-}
-
-void kv_bulk_put_lost(struct kv_batch *b, struct span key)
-{
-	assert(kv_has_bulk(b->kv));
-	batch_put_place(b, KV_BODY, key, &BULK_PLACE_LOST);
-}
-
-void kv_bulk_put_repaired(struct kv_batch *b, struct span key, struct span chunk)
-{
-	assert(kv_has_bulk(b->kv) && chunk.bytes > 0);
-	batch_put(b, KV_BODY, key, chunk, span_of("", 0));
-	state_batch(b)->kv->ops->batch_delete(state_batch(b), KV_PLACES, key);
-	bulk_sweep_hint(bulk_of(b->kv)->sweep);
-}
-
-bool kv_bulk_lacked_chunks(struct kv *kv)
-{
-	return bulk_of(kv)->ledger.lacks_chunks;
 }
 
 /* ---- life ---- */

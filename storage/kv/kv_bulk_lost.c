@@ -1,0 +1,93 @@
+/* kv_bulk_lost.c: finds, records and repairs the lost chunks of kv_bulk.h. */
+#include "storage/base/err.h"
+#include "storage/kv/kv_bulk_private.h"
+
+#include <assert.h>
+
+/* Reads a row of the underlying store, without following a place into bulk/. */
+static int stored_row(struct kv_bulk *k, const struct kv_snapshot *s, enum kv_family f,
+		      struct span key, struct buf *ret)
+{
+	return s != NULL ? k->state->ops->get(k->state, state_snapshot(s), f, key, ret)
+			 : k->state->ops->get_tier(k->state, KV_ALL, f, key, ret);
+}
+
+void kv_bulk_watch(struct kv *kv, void (*fn)(void *data, struct span key), void *data)
+{
+	bulk_of(kv)->on_damage = fn;
+	bulk_of(kv)->damage_data = data;
+}
+
+struct place_walk {
+	kv_place_fn fn;
+	void *data;
+};
+
+static int place_walk_row(void *data, struct span key, struct span value)
+{
+	const struct place_walk *w = data;
+	struct bulk_place place;
+
+	return bulk_place_get(value, &place) ? w->fn(w->data, key, &place) : ERR_CORRUPT;
+}
+
+int kv_bulk_places(struct kv *kv, struct kv_range range, kv_place_fn fn, void *data)
+{
+	struct kv_bulk *k = bulk_of(kv);
+	struct place_walk w = { fn, data };
+	struct bulk_reader reader;
+
+	bulk_enter(k->bulk, &reader);
+	int rc = k->state->ops->iterate(k->state, NULL, KV_PLACES, range, place_walk_row, &w);
+	bulk_leave(k->bulk, &reader);
+	return noted(k, rc);
+}
+
+int kv_bulk_place(struct kv *kv, const struct kv_snapshot *s, struct span key,
+		  struct bulk_place *ret)
+{
+	struct kv_bulk *k = bulk_of(kv);
+	struct buf value = { 0 };
+	int rc = stored_row(k, s, KV_PLACES, key, &value);
+
+	if (rc == OK && !bulk_place_get(buf_span(&value), ret))
+		rc = ERR_CORRUPT;
+	buf_free(&value);
+	return noted(k, rc);
+}
+
+int kv_bulk_is_present(struct kv *kv, const struct kv_snapshot *s, struct span key)
+{
+	struct kv_bulk *k = bulk_of(kv);
+	struct buf value = { 0 };
+	struct bulk_place place;
+	int placed = kv_bulk_place(kv, s, key, &place);
+
+	if (placed == OK && bulk_holds(k->bulk, &place))
+		return OK;
+	int rc = stored_row(k, s, KV_BODY, key, &value);
+
+	buf_free(&value);
+	if (rc == ERR_NOT_FOUND)
+		rc = placed == OK ? ERR_CORRUPT : placed;
+	return noted(k, rc);
+}
+
+void kv_bulk_put_lost(struct kv_batch *b, struct span key)
+{
+	assert(kv_has_bulk(b->kv));
+	b->kv->ops->batch_put_place(b, KV_BODY, key, &BULK_PLACE_LOST);
+}
+
+void kv_bulk_put_repaired(struct kv_batch *b, struct span key, struct span chunk)
+{
+	assert(kv_has_bulk(b->kv) && chunk.bytes > 0);
+	b->kv->ops->batch_put(b, KV_BODY, key, chunk, span_of("", 0));
+	state_batch(b)->kv->ops->batch_delete(state_batch(b), KV_PLACES, key);
+	bulk_sweep_hint(bulk_of(b->kv)->sweep);
+}
+
+bool kv_bulk_lacked_chunks(struct kv *kv)
+{
+	return bulk_of(kv)->ledger.lacks_chunks;
+}
