@@ -31,7 +31,7 @@ int copy_store_open(const char *dir, struct copy_store *ret)
 	if (rc == OK)
 		rc = kv_rocksdb_open(&options, &c.state, &why);
 	if (rc == OK) {
-		c.state = kv_bulk_new(c.state, c.bulk);
+		c.state = kv_bulk_new_read_only(c.state, c.bulk);
 		rc = store_open(c.state, NULL, identity.partitions, &c.store);
 	}
 	buf_free(&why);

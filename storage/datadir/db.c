@@ -235,7 +235,8 @@ static int open_files(struct db *db, const struct db_options *o, struct buf *why
 		rc = o->read_only ? open_for_reading(db, o, why)
 				  : open_for_writing(db, o, lacks_identity, why);
 	if (rc == OK)
-		db->state_kv = kv_bulk_new(db->state_kv, db->bulk);
+		db->state_kv = o->read_only ? kv_bulk_new_read_only(db->state_kv, db->bulk)
+					    : kv_bulk_new(db->state_kv, db->bulk);
 	return rc;
 }
 

@@ -640,6 +640,11 @@ struct kv *kv_bulk_new(struct kv *state, struct bulk *b)
 	return &k->kv;
 }
 
+struct kv *kv_bulk_new_read_only(struct kv *state, struct bulk *b)
+{
+	return &kv_bulk_wrap(state, b)->kv;
+}
+
 bool kv_has_bulk(const struct kv *kv)
 {
 	return kv->ops == &ops;

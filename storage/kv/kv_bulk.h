@@ -17,6 +17,8 @@
 
 /* Takes over `state`; `b` outlives it. It reads all places, and writes nothing. Never NULL. */
 struct kv *kv_bulk_new(struct kv *state, struct bulk *b);
+/* Works like kv_bulk_new() without reading the places. The result must not be written. */
+struct kv *kv_bulk_new_read_only(struct kv *state, struct bulk *b);
 /* Returns true if `kv` comes from kv_bulk_new(). The stores of simulations do not. */
 bool kv_has_bulk(const struct kv *kv);
 
