@@ -75,6 +75,9 @@ static const struct check {
 	  "after an import, wait for the index to catch up" },
 	{ "erasure", true, "Deleted data is still in the node's files and in its new backups.",
 	  "search the node's log for \"erasure is delayed\", or increase erasure.rate" },
+	{ "erasure_blocked", true, "Deleted data may still be in the node's files.",
+	  "restore the mail in aside/ on node {id} and delete it, as erasure.md in the manual "
+	  "explains" },
 	{ "readable", false, "Some messages cannot be read.", "tidemark scrub" },
 	{ "set_aside", true, "Some messages may be missing.",
 	  "restore them from aside/ on node {id}, as trouble.md in the manual explains" },
@@ -391,6 +394,11 @@ static void check_data(const struct health *h, json_int_t id, const json_t *s)
 	if (deadline > 0 && pending > deadline)
 		health_report(h, "erasure", id, (json_int_t)(now - pending + deadline),
 			      json_sprintf("node %lld: an erasure is overdue", id));
+	if (health_metric(s, "tidemark_erasure_blocking_items", "", 0) > 0)
+		health_report(
+			h, "erasure_blocked", id, 0,
+			json_sprintf("node %lld: an erasure waits for data that is kept aside",
+				     id));
 	if (health_metric(s, "tidemark_scrub_affected_messages", "", 0) > 0)
 		health_report(h, "readable", id, 0,
 			      json_sprintf("node %lld: damaged data cannot be repaired", id));

@@ -26,6 +26,11 @@ static double is_running(void *eraser)
 	return eraser_figures(eraser).is_running;
 }
 
+static double blocking_items(void *eraser)
+{
+	return eraser_figures(eraser).blocking_items;
+}
+
 static double passes(void *eraser)
 {
 	return (double)eraser_figures(eraser).passes;
@@ -64,6 +69,9 @@ void erasure_metrics_register(struct metrics *m, struct eraser *e)
 			 "The value of erasure.deadline.", deadline_seconds, e);
 	metrics_callback(m, METRIC_GAUGE, "tidemark_erasure_running", "",
 			 "1 while this node is erasing deleted data.", is_running, e);
+	metrics_callback(m, METRIC_GAUGE, "tidemark_erasure_blocking_items", "",
+			 "Items in aside/ that must be deleted before an erasure is complete.",
+			 blocking_items, e);
 	metrics_callback(m, METRIC_COUNTER, "tidemark_erasure_passes_total", "",
 			 "Completed erasure passes.", passes, e);
 	metrics_callback(m, METRIC_COUNTER, "tidemark_erasure_written_bytes_total", "",

@@ -34,6 +34,7 @@ static const struct summed_metric {
 	{ "tidemark_disk_encrypted", NULL },
 	{ "tidemark_disk_free_bytes", NULL },
 	{ "tidemark_disk_total_bytes", NULL },
+	{ "tidemark_erasure_blocking_items", NULL },
 	{ "tidemark_erasure_deadline_seconds", NULL },
 	{ "tidemark_erasure_pending_seconds", NULL },
 	{ "tidemark_lmtp_deliveries_total", "outcome" },

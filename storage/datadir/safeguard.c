@@ -68,17 +68,26 @@ static int fill_item(const char *dir, const struct aside_item *item, struct span
 	return rc < 0 ? rc : file_replace(why, problem.at, problem.bytes);
 }
 
-static int keep_aside(const char *dir, enum aside_reason reason, enum log_level level,
-		      struct span problem)
+static int keep_aside(const struct db_options *o, const struct inspection *in)
 {
+	struct span problem = buf_span(&in->problem);
+	bool is_only_copy = in->lacks_entries && !o->has_replicas;
 	struct aside_item item;
-	int rc = aside_create(dir, reason, ASIDE_ALL_PARTITIONS, &item);
+	int rc = aside_create(o->dir, is_only_copy ? ASIDE_DISCARDED : ASIDE_REPLACED,
+			      ASIDE_ALL_PARTITIONS, &item);
 
-	if (rc == OK && (rc = fill_item(dir, &item, problem)) < 0)
-		(void)aside_remove(&item);
+	if (rc < 0)
+		return rc;
+	if (in->lacks_entries && o->has_replicas) /* they may have lost the entries too */
+		rc = aside_protect(&item);
 	if (rc == OK)
-		log_at(level, "the data directory is damaged; its files are kept aside",
+		rc = fill_item(o->dir, &item, problem);
+	if (rc == OK)
+		log_at(in->has_doubtful_files ? LOG_LEVEL_WARN : LOG_LEVEL_ERROR,
+		       "the data directory is damaged; its files are kept aside",
 		       LOG_SPAN("why", problem), LOG_STR("path", item.path), LOG_END);
+	else
+		(void)aside_remove(&item);
 	return rc;
 }
 
@@ -128,13 +137,11 @@ static int prepare(const struct db_options *o, const struct db_identity *id,
 {
 	g_autofree char *marks = g_build_filename(o->dir, "marks", NULL);
 	struct span problem = buf_span(&in->problem);
-	bool is_only_copy = in->lacks_entries && !o->has_replicas;
 	int rc = OK;
 
 	assert(problem.bytes > 0);
 	if (replaces || in->has_doubtful_files || !is_kept_already(o->dir, problem))
-		rc = keep_aside(o->dir, is_only_copy ? ASIDE_DISCARDED : ASIDE_REPLACED,
-				in->has_doubtful_files ? LOG_LEVEL_WARN : LOG_LEVEL_ERROR, problem);
+		rc = keep_aside(o, in);
 	if (rc < 0)
 		return rc;
 	CRASH_POINT("open.kept");

@@ -172,12 +172,6 @@ void aside_keeper_step(struct aside_keeper *k)
 	k->next_listing_ms = clock_boot_ms() + pause_ms;
 }
 
-size_t aside_keeper_items(const struct aside_keeper *k, const struct aside_item **ret)
-{
-	*ret = k->items;
-	return k->count;
-}
-
 void aside_keeper_note_copies(struct aside_keeper *k, partition_id p, enum copy_status status)
 {
 	assert(p.v < k->db->identity.partitions);

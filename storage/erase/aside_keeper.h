@@ -32,8 +32,6 @@ void aside_keeper_free(struct aside_keeper *k);
 
 /* Call it at least once a second. It lists the items from time to time. */
 void aside_keeper_step(struct aside_keeper *k);
-/* Returns the number of items, which stay in *ret until the next step. */
-size_t aside_keeper_items(const struct aside_keeper *k, const struct aside_item **ret);
 
 /* Thread: any. */
 void aside_keeper_note_copies(struct aside_keeper *k, partition_id p, enum copy_status status);

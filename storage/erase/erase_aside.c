@@ -1,14 +1,20 @@
 #include "storage/erase/erase_aside.h"
 
+#include "storage/base/clock.h"
 #include "storage/base/err.h"
 #include "storage/base/file.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/mem.h"
+#include "storage/state/deletions.h"
 
 #include <assert.h>
+#include <errno.h>
 #include <glib.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <unistd.h>
+
+static const char unerased_file[] = "unerased";
 
 struct partition_facts {
 	uint64_t deleted_accounts; /* the highest count, because a refilled copy starts at 0 */
@@ -24,6 +30,7 @@ struct erase_aside {
 	struct partition_facts *partitions;
 	bool is_saved;
 	int64_t due_until;
+	struct aside_backlog backlog; /* of the last listing */
 };
 
 static bool has_copy(const struct erase_aside *a, unsigned partition)
@@ -160,10 +167,32 @@ static bool must_be_erased(const struct erase_aside *a, const struct aside_item 
 	return has_deletion(a, item) || (is_due && may_miss_deletions(a, item));
 }
 
-int64_t erase_aside_update(struct erase_aside *a, const struct aside_item *items, size_t count,
-			   int64_t due_until)
+/* Returns the time in the item's mark, or 0 if it has none. A damaged mark still counts. */
+static int64_t unerased_since(const struct aside_item *item)
 {
+	char path[PATH_MAX];
+	g_autofree char *text = NULL;
+	gint64 since = MAX(item->created, 1);
+
+	if (access(file_join(path, item->path, unerased_file), F_OK) < 0 && errno == ENOENT)
+		return 0;
+	if (g_file_get_contents(path, &text, NULL, NULL))
+		(void)g_ascii_string_to_signed(g_strchomp(text), 10, 1, clock_real_seconds(),
+					       &since, NULL);
+	return since;
+}
+
+struct aside_backlog erase_aside_update(struct erase_aside *a, int64_t due_until)
+{
+	struct aside_backlog backlog = { 0 };
+	struct aside_item *items = NULL;
+	size_t count = 0;
+
 	a->due_until = due_until;
+	if (aside_list(a->dir, &items, &count) < 0) {
+		a->backlog.outdated_since = clock_real_seconds() - 1; /* a pass then waits */
+		return a->backlog;
+	}
 	for (unsigned i = 0; i < a->state->partition_count; i++) {
 		bool *had_copy = &a->partitions[i].had_copy;
 
@@ -171,10 +200,44 @@ int64_t erase_aside_update(struct erase_aside *a, const struct aside_item *items
 	}
 	if (!a->is_saved)
 		save_facts(a);
-	for (size_t i = 0; i < count; i++)
-		if (may_miss_deletions(a, &items[i]))
-			return items[i].created;
-	return 0;
+	for (size_t i = 0; i < count; i++) {
+		int64_t since = unerased_since(&items[i]);
+
+		backlog.blocked_since = deletion_earlier(backlog.blocked_since, since);
+		if (since != 0)
+			backlog.blocking[items[i].reason]++;
+		else if (backlog.outdated_since == 0 && may_miss_deletions(a, &items[i]))
+			backlog.outdated_since = items[i].created;
+	}
+	free(items);
+	a->backlog = backlog;
+	return backlog;
+}
+
+static int mark_unerased(const struct erase_aside *a, const struct aside_item *item)
+{
+	char path[PATH_MAX], text[32];
+
+	(void)snprintf(text, sizeof(text), "%" PRId64 "\n", a->state->running);
+	int rc = file_replace(file_join(path, item->path, unerased_file), text, strlen(text));
+
+	if (rc == OK)
+		log_warn("an erasure waits for data that is kept aside",
+			 LOG_STR("path", item->path),
+			 LOG_STR("why", "it may hold the only copy of other mail"));
+	return rc;
+}
+
+static int erase_item(const struct erase_aside *a, const struct aside_item *item)
+{
+	if (aside_is_protected(item))
+		return mark_unerased(a, item);
+	int rc = aside_remove(item);
+
+	if (rc == OK)
+		log_warn("data that was kept aside is deleted", LOG_STR("path", item->path),
+			 LOG_STR("why", "it may contain data that must be erased"));
+	return rc;
 }
 
 int erase_aside_step(struct erase_aside *a)
@@ -184,10 +247,8 @@ int erase_aside_step(struct erase_aside *a)
 	int rc = aside_list(a->dir, &items, &count);
 
 	for (size_t i = 0; rc == OK && i < count; i++)
-		if (must_be_erased(a, &items[i]) && (rc = aside_remove(&items[i])) == OK)
-			log_warn("data that was kept aside is deleted",
-				 LOG_STR("path", items[i].path),
-				 LOG_STR("why", "it may contain data that must be erased"));
+		if (must_be_erased(a, &items[i]) && unerased_since(&items[i]) == 0)
+			rc = erase_item(a, &items[i]);
 	free(items);
 	/* A deletion that arrived during the pass is still in the files, and so in a later item. */
 	for (unsigned i = 0; rc == OK && a->state->pending == 0 && i < a->state->partition_count;

@@ -1,13 +1,17 @@
-/* erase_aside.h: the part of an erasure pass that deletes items of aside.h (AS2).
+/* erase_aside.h: the part of an erasure pass that covers the items of aside.h (AS2).
  *
- * An item may be the only copy of acknowledged mail, and passes also follow snapshots and rebuilds.
- * So a pass deletes an item only if one of the item's partitions
+ * Passes also follow snapshots and rebuilds, so a pass concerns an item only if one of the item's
+ * partitions
  *   - has had a deletion that no pass has erased yet, or
  *   - has no copy on this node any more, so that the node does not learn of its deletions (ER3).
  *     A node also has no copy while it fetches the one that replaces discarded changes, so those
  *     stay until a request or the deadline covers the time when they were set aside.
  *
- * DIR/erasure-partitions remembers this across restarts. It has a line for each partition: the
+ * The pass deletes such an item, unless that is protected. It then writes the time of the oldest
+ * deletion to the file ITEM/unerased, and ends. The item blocks the erasure, but no further pass,
+ * until the operator or aside_keeper.h deletes it.
+ *
+ * DIR/erasure-partitions has a line for each partition, for use after a restart: the
  * highest number of deleted accounts that was seen, "d" for a deletion that is not erased, and "c"
  * for a copy that an item may contain; "." means no. Without a valid line, every deletion counts as
  * not erased while the eraser has any pending.
@@ -33,11 +37,17 @@ void erase_aside_count(struct erase_aside *a, partition_id p, uint64_t deleted_a
 		       bool has_deletion);
 /* Records a deletion of messages that must be erased. Its partition is unknown. */
 void erase_aside_note_messages(struct erase_aside *a);
-/* Saves the file if necessary. Returns the creation time of the oldest item that may miss
- * deletions, or 0. Deletions up to the time `due_until` must be erased now. */
-int64_t erase_aside_update(struct erase_aside *a, const struct aside_item *items, size_t count,
-			   int64_t due_until);
-/* Deletes the items that the pass concerns. Returns OK, ERR_NO_SPACE or ERR_IO. */
+
+/* Times are in unix seconds, and 0 means none. */
+struct aside_backlog {
+	int64_t outdated_since; /* of the oldest item that may miss deletions, and needs a pass */
+	int64_t blocked_since;  /* the oldest deletion that a blocking item may contain */
+	unsigned blocking[ASIDE_REASONS]; /* the numbers of those items */
+};
+/* Lists the items, and saves the file if necessary. Deletions up to the time `due_until` must be
+ * erased now. */
+struct aside_backlog erase_aside_update(struct erase_aside *a, int64_t due_until);
+/* Deletes or marks the items that the pass concerns. Returns OK, ERR_NO_SPACE or ERR_IO. */
 int erase_aside_step(struct erase_aside *a);
 
 #endif

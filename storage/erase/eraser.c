@@ -21,6 +21,11 @@ enum {
 };
 
 static const char idle[] = "idle";
+/* `tidemark account erase` stops waiting at an activity that begins with "blocked". */
+static const char awaits_operator[] =
+	"blocked by aside/*-discarded*, which may hold the only copy of other mail";
+static const char awaits_scrub[] =
+	"waiting until a scrub finds no damage, or you delete aside/*-replaced";
 
 int64_t erasure_history_seconds(const struct erasure_settings *s)
 {
@@ -70,9 +75,15 @@ static void update(struct eraser *e)
 	eraser_save(e, false);
 	int64_t oldest = deletion_earlier(e->state.pending, e->state.running);
 	int64_t copy = eraser_oldest_copy(e);
+	const unsigned *blocking = e->backlog.blocking;
 
 	pthread_mutex_lock(&e->lock);
 	e->oldest_deletion = oldest;
+	e->blocker = blocking[ASIDE_DISCARDED] > 0  ? awaits_operator
+		     : blocking[ASIDE_REPLACED] > 0 ? awaits_scrub
+						    : NULL;
+	e->figures.blocking_items = blocking[ASIDE_DISCARDED] + blocking[ASIDE_REPLACED];
+	oldest = deletion_earlier(oldest, e->backlog.blocked_since);
 	e->figures.oldest_deletion =
 		copy < now - DELETION_LAG_SECONDS ? deletion_earlier(oldest, copy) : oldest;
 	pthread_mutex_unlock(&e->lock);
@@ -456,9 +467,10 @@ struct erasure_answer eraser_request(struct eraser *e, uint64_t id)
 		.activity = e->activity == idle ? "starting" : e->activity,
 	};
 
+	if (answer.is_done) /* AS2 */
+		answer = (struct erasure_answer){ e->blocker == NULL,
+						  e->blocker == NULL ? "done" : e->blocker };
 	pthread_mutex_unlock(&e->lock);
-	if (answer.is_done)
-		answer.activity = "done";
 	return answer;
 }
 

@@ -87,6 +87,7 @@ struct eraser_figures {
 	int64_t oldest_deletion; /* that is not erased, in unix seconds; 0: none */
 	int64_t deadline_seconds;
 	bool is_running;
+	unsigned blocking_items; /* in DIR/aside; see erase_aside.h */
 	uint64_t passes, written_bytes;
 };
 struct eraser_figures eraser_figures(struct eraser *e);

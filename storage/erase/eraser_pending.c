@@ -102,12 +102,9 @@ static int64_t due_until(struct eraser *e, int64_t now)
 /* ER3 also applies to the copies in DIR/aside. A running round covers them already. */
 static void count_items_aside(struct eraser *e, int64_t now)
 {
-	const struct aside_item *items;
-	size_t count = aside_keeper_items(e->keeper, &items);
-	int64_t outdated_since = erase_aside_update(e->aside, items, count, due_until(e, now));
-
+	e->backlog = erase_aside_update(e->aside, due_until(e, now));
 	if (e->state.running == 0)
-		add_pending(e, outdated_since);
+		add_pending(e, e->backlog.outdated_since);
 }
 
 void eraser_update_pending(struct eraser *e, int64_t now)

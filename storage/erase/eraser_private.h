@@ -49,11 +49,13 @@ struct eraser {
 	struct eraser_figures figures;
 	int64_t oldest_deletion; /* pending or running */
 	const char *activity;
+	const char *blocker; /* what the items in DIR/aside wait for; NULL: none blocks */
 	_Atomic bool is_stopping;
 
 	/* The thread's. */
 	struct erasure_settings settings;
 	struct erasure_state state;
+	struct aside_backlog backlog;
 	uint64_t round;
 	bool *is_unchecked; /* by partition: it was not compared with the file yet */
 	bool *lost_account; /* by partition: deletions.h has reported the deletion and its time */

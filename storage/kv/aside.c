@@ -20,6 +20,8 @@ static const char *const reason_names[ASIDE_REASONS] = {
 	[ASIDE_DISCARDED] = "discarded",
 };
 
+static const char protected_file[] = "protected";
+
 const char *aside_reason_name(enum aside_reason reason)
 {
 	assert((unsigned)reason < ASIDE_REASONS);
@@ -66,6 +68,21 @@ int aside_create(const char *dir, enum aside_reason reason, int32_t partition,
 	if (rc == OK)
 		*ret = item;
 	return rc;
+}
+
+int aside_protect(const struct aside_item *item)
+{
+	char path[PATH_MAX];
+
+	return file_replace(file_join(path, item->path, protected_file), "", 0);
+}
+
+bool aside_is_protected(const struct aside_item *item)
+{
+	char path[PATH_MAX];
+
+	return item->reason == ASIDE_DISCARDED ||
+	       access(file_join(path, item->path, protected_file), F_OK) == 0 || errno != ENOENT;
 }
 
 /* Calls `visit` for everything in the tree at `path`, for a directory before and after its

@@ -6,8 +6,8 @@
  * instead of deleting it. The node never reads an item; the operator does.
  *
  * Invariants:
- *   AS1  An item is deleted only if its replacement was verified, if its space is needed, if an
- *        erasure concerns it, or by the operator.
+ *   AS1  An item is deleted only if its replacement was verified, if its space is needed, or by the
+ *        operator. An erasure may also delete an item that is not protected.
  *   AS2  An erasure does not end while an item may contain data of the erased account.
  *
  * The functions return OK, ERR_NO_SPACE or ERR_IO. Thread: any that may block. */
@@ -15,6 +15,7 @@
 #define STORAGE_KV_ASIDE_H
 
 #include <limits.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -45,6 +46,10 @@ int aside_create(const char *dir, enum aside_reason reason, int32_t partition,
  * hard-linked if possible, so their owner must not overwrite them afterwards. A name that does not
  * exist is no error. */
 int aside_link(const struct aside_item *item, const char *dir, const char *name);
+/* Records durably that the item has acknowledged changes which the node's store lacks. */
+int aside_protect(const struct aside_item *item);
+/* Returns true after aside_protect(), for all discarded changes, and in case of doubt. */
+bool aside_is_protected(const struct aside_item *item);
 /* Lists all items, the oldest first. The caller frees *ret. */
 int aside_list(const char *dir, struct aside_item **ret, size_t *ret_count);
 /* Returns the total size of the item's files, as far as they can be listed. */

@@ -300,18 +300,31 @@ def check_after_stop(server):
     return check(server)[0]
 
 
-def test_an_erasure_deletes_the_items_of_its_partition_only(node):
+def status(server):
+    return subprocess.run([os.path.join(ROOT, "ops", "status"), "--admin",
+                           "127.0.0.1:%d" % server.ports["admin"]], text=True, capture_output=True)
+
+
+def test_discarded_changes_of_its_partition_block_an_erasure(node):
     for partition in range(4):
         os.makedirs(path(node, "aside/1000-discarded-p%d" % partition))
     os.makedirs(path(node, "aside/1000-discarded"))
     node.start()
     assert node.admin.metrics()['tidemark_aside_items{reason="discarded"}'] == 5
-    status = subprocess.run([os.path.join(ROOT, "ops", "status"), "--admin",
-                             "127.0.0.1:%d" % node.ports["admin"]], text=True, capture_output=True)
-    assert "keeps aside 5 items of discarded data" in status.stderr, status.stderr
+    assert "keeps aside 5 items of discarded data" in status(node).stderr
     node.admin.delete("joe")
     wait_until(lambda: node.admin.metrics()["tidemark_erasure_pending_seconds"])
     assert node.stop() == 0
     node.start()
+    for _ in range(2):
+        done = run_erase(node.admin, "joe")
+        assert done.returncode == 1 and "delete the items in aside/" in done.stderr, done.stderr
+        assert len(items(node)) == 5
+        assert node.admin.metrics()["tidemark_erasure_pending_seconds"] > 0
+        assert "an erasure waits for data that is kept aside" in status(node).stderr
+        assert node.stop() == 0
+        node.start()
+    for mark in files(node.data, "aside/*/unerased"):
+        shutil.rmtree(os.path.dirname(mark))
     assert run_erase(node.admin, "joe").returncode == 0
     assert len(items(node)) == len(items(node, "discarded-p?")) == 3

@@ -50,7 +50,7 @@ def test_a_node_refills_its_store_and_keeps_the_old_one_until_then(make_cluster,
     cluster.start(2)
     cluster.wait_for_log(2, lambda log: "its files are kept aside" in log, what="kept aside")
     item, = files(data, "aside/*-replaced")
-    assert before.items() <= contents(item).items()
+    assert before.items() <= contents(item).items() and "protected" in os.listdir(item)
     for n in 1, 3:
         cluster.resume(n)
     wait_until(lambda: not os.path.exists(item))

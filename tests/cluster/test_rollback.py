@@ -251,7 +251,7 @@ def test_lost_mail_is_set_aside_and_can_be_restored(cluster, mail):
 
 
 @pytest.mark.ci
-def test_an_erasure_spares_the_lost_mail_of_other_partitions(cluster, mail):
+def test_an_erasure_waits_for_the_lost_mail_of_its_partition(cluster, mail):
     """The new UIDVALIDITY comes with a gap in the account ids, which is no deletion."""
     erased = next(iter(lose_mail(cluster, mail)))
     mail.append(1)
@@ -261,6 +261,11 @@ def test_an_erasure_spares_the_lost_mail_of_other_partitions(cluster, mail):
     others = [item for item in items(cluster, 3) if "-p%d/" % partition not in item]
     cluster.ops("restart", "--node", 3)
     cluster.admin(1).delete(erased.name)
+    done = run_erase(cluster.admin(1), erased.name)
+    assert done.returncode == 1 and "only copy of other mail: 3." in done.stderr, done.stderr
+    assert len(items(cluster, 3)) > len(others)
+    for mark in glob.glob(cluster.data(3) + "/aside/*/unerased"):
+        shutil.rmtree(os.path.dirname(mark))
     assert run_erase(cluster.admin(1), erased.name).returncode == 0
     assert items(cluster, 3) == others
 

@@ -9,6 +9,7 @@ import contextlib
 import glob
 import json
 import os
+import shutil
 import time
 import traceback
 
@@ -33,7 +34,7 @@ class Run:
         self.originals = {}   # damaged path -> its intact copy
         self.in_file = set()  # the messages whose bodies were in a damaged file
         self.hit = set()      # those of them that have lost bytes
-        self.discarded = []   # items in aside/, which only an erasure may delete
+        self.discarded = []   # items in aside/, which only the operator may delete
         self.failures = []
         self.backups = 0
 
@@ -174,8 +175,14 @@ class Run:
         if may_wait and status == 503:
             return
         assert status == 204, text
-        done = run_tool("account", "erase", ERASED, "--admin", address(self.site.admin),
-                        limit=BLOCKED_SECONDS if may_wait else TOOL_LIMIT)
+        command = "account", "erase", ERASED, "--admin", address(self.site.admin)
+        done = run_tool(*command, limit=BLOCKED_SECONDS if may_wait else TOOL_LIMIT)
+        assert all(map(os.path.exists, self.discarded)), "discarded changes were deleted"
+        if done.returncode == 1 and self.discarded:
+            for item in self.discarded:
+                shutil.rmtree(item)
+            self.discarded = []
+            done = run_tool(*command, limit=BLOCKED_SECONDS if may_wait else TOOL_LIMIT)
         assert done.returncode == 0 or may_wait, "it does not succeed: " + done.stderr[-500:]
         if done.returncode == 0:
             for data in folders:

@@ -1,13 +1,16 @@
-/* Which passes of the eraser delete discarded changes. */
+/* Which passes of the eraser concern an item in aside/, and what they do with it. */
 #include "tests/unit/storage_fixture.h"
 
 #include "storage/erase/erase_aside.h"
 
-static bool survives_pass(struct erase_aside *a, const struct aside_item *item, int64_t due_until)
+/* Returns true if the item blocks the erasure after a pass. */
+static bool blocks_after_pass(struct erase_aside *a, const struct aside_item *item,
+			      int64_t due_until)
 {
-	(void)erase_aside_update(a, item, 1, due_until);
+	(void)erase_aside_update(a, due_until);
 	ck_assert_int_eq(erase_aside_step(a), OK);
-	return access(item->path, F_OK) == 0;
+	ck_assert_int_eq(access(item->path, F_OK), 0);
+	return erase_aside_update(a, due_until).blocking[item->reason] > 0;
 }
 
 START_TEST(skipped_account_ids_are_no_deletion)
@@ -20,15 +23,15 @@ START_TEST(skipped_account_ids_are_no_deletion)
 
 	ck_assert_int_eq(aside_create(d.path, ASIDE_DISCARDED, 0, &item), OK);
 	erase_aside_count(a, (partition_id){ 0 }, 3 + LOSS_MARGIN, false);
-	ck_assert(survives_pass(a, &item, INT64_MAX));
+	ck_assert(!blocks_after_pass(a, &item, INT64_MAX));
 	erase_aside_count(a, (partition_id){ 0 }, 4 + 2 * LOSS_MARGIN, false);
-	ck_assert(!survives_pass(a, &item, 0));
+	ck_assert(blocks_after_pass(a, &item, 0));
 	erase_aside_free(a);
 	dir_remove(&d);
 }
 END_TEST
 
-START_TEST(without_a_copy_discarded_changes_stay_until_they_are_due)
+START_TEST(without_a_copy_discarded_changes_block_nothing_until_they_are_due)
 {
 	struct fixture_dir d = dir_make();
 	struct erasure_partition partition = { 0 };
@@ -37,9 +40,36 @@ START_TEST(without_a_copy_discarded_changes_stay_until_they_are_due)
 	struct aside_item item;
 
 	ck_assert_int_eq(aside_create(d.path, ASIDE_DISCARDED, 0, &item), OK);
-	ck_assert(survives_pass(a, &item, item.created - 1));
-	ck_assert_int_eq(erase_aside_update(a, &item, 1, 0), item.created);
-	ck_assert(!survives_pass(a, &item, item.created));
+	ck_assert(!blocks_after_pass(a, &item, item.created - 1));
+	ck_assert_int_eq(erase_aside_update(a, 0).outdated_since, item.created);
+	ck_assert(blocks_after_pass(a, &item, item.created));
+	ck_assert_int_eq(erase_aside_update(a, 0).outdated_since, 0); /* no further pass */
+	erase_aside_free(a);
+	dir_remove(&d);
+}
+END_TEST
+
+START_TEST(a_pass_deletes_only_unprotected_items)
+{
+	struct fixture_dir d = dir_make();
+	struct erasure_partition partition = { .in_sync_at = 1 };
+	struct erasure_state state = { .running = 1234,
+				       .partition_count = 1,
+				       .partitions = &partition };
+	struct erase_aside *a = erase_aside_new(d.path, true, &state);
+	struct aside_item plain, kept;
+
+	ck_assert_int_eq(aside_create(d.path, ASIDE_REPLACED, ASIDE_ALL_PARTITIONS, &plain), OK);
+	ck_assert_int_eq(aside_create(d.path, ASIDE_REPLACED, ASIDE_ALL_PARTITIONS, &kept), OK);
+	ck_assert_int_eq(aside_protect(&kept), OK);
+	for (; state.running < 1236; state.running++) {
+		erase_aside_count(a, (partition_id){ 0 }, 1, true);
+		ck_assert(blocks_after_pass(a, &kept, 0));
+		ck_assert_int_eq(erase_aside_update(a, 0).blocked_since, 1234);
+	}
+	ck_assert_int_ne(access(plain.path, F_OK), 0);
+	ck_assert_int_eq(aside_remove(&kept), OK);
+	ck_assert_int_eq(erase_aside_update(a, 0).blocked_since, 0);
 	erase_aside_free(a);
 	dir_remove(&d);
 }
@@ -51,7 +81,8 @@ int main(void)
 	TCase *t = tcase_create("erase_aside");
 
 	tcase_add_test(t, skipped_account_ids_are_no_deletion);
-	tcase_add_test(t, without_a_copy_discarded_changes_stay_until_they_are_due);
+	tcase_add_test(t, without_a_copy_discarded_changes_block_nothing_until_they_are_due);
+	tcase_add_test(t, a_pass_deletes_only_unprotected_items);
 	suite_add_tcase(s, t);
 	SRunner *r = srunner_create(s);
 	srunner_run_all(r, CK_ENV);

@@ -287,6 +287,11 @@ def aside_of(name: str, f: Figures) -> Iterator[Trouble]:
             yield Trouble("%s keeps aside %s of %s data (%s)" % (
                 name, counted(int(items), "item", "items"), reason,
                 size_text(value(f, "tidemark_aside_bytes", reason=reason))), notice, do, soon=True)
+    if value(f, "tidemark_erasure_blocking_items"):
+        yield Trouble("%s: an erasure waits for data that is kept aside" % name,
+                      "Deleted data may still be in the node's files.",
+                      "restore the mail in aside/ and delete it, as erasure.md in the manual "
+                      "explains", soon=True)
 
 
 def scrub_of(name: str, f: Figures) -> Iterator[Trouble]:

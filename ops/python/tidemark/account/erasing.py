@@ -23,7 +23,7 @@ def start(admin: Admin, page: str, name: str, earlier: bool) -> Any:
 
 
 def wait_for_nodes(admin: Admin, progress: Any) -> Any:
-    """Returns the final progress. Fails if only unreachable nodes are left."""
+    """Returns the final progress. Fails if only unreachable or blocked nodes are left."""
     shown: dict[int, str] = {}
     pause = FIRST_POLL_SECONDS
     last_working = time.monotonic()
@@ -35,8 +35,15 @@ def wait_for_nodes(admin: Admin, progress: Any) -> Any:
         if progress["done"]:
             return progress
         left = [node for node in progress["nodes"] if not node["done"]]
-        if any(node["reached"] for node in left):
+        blocked = [node for node in left if node["activity"].startswith("blocked")]
+        if any(node["reached"] and node not in blocked for node in left):
             last_working = time.monotonic()
+        elif blocked:
+            raise Trouble("the erasure is not complete, because these nodes keep data aside that "
+                          "may contain the account, and the only copy of other mail: %s. Restore "
+                          "that mail as trouble.md in the manual explains, delete the items in "
+                          "aside/ that have a file `unerased`, and run this command again"
+                          % ", ".join(str(node["node"]) for node in blocked))
         elif time.monotonic() - last_working > UNREACHABLE_SECONDS:
             raise Trouble("the erasure is not complete, because these nodes are unreachable and "
                           "may still have the data: %s. Run this command again when they are "
