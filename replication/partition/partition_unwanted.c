@@ -10,10 +10,11 @@
  *
  * Such a copy does not hear of deleted accounts either, so an erasure shortens the wait as well.
  *
- * The replica first checks that the leader has its committed entries (R22). */
+ * The replica first checks that the leader has its committed entries (R22) and bodies. */
 #include "replication/partition/owner.h"
 #include "replication/partition/partition_private.h"
 #include "replication/partition/peers.h"
+#include "replication/partition/repair_link.h"
 #include "replication/partition/shared.h"
 #include "replication/transport/heartbeat.h"
 #include "storage/base/limits.h"
@@ -83,6 +84,8 @@ void partition_drop_unwanted(struct partition *p, uint64_t now_ms)
 	bool is_urgent = in_the_way || eraser_awaits_replica(p->owner->node->eraser, p->id);
 
 	if (now_ms < p->unwanted_ms + (is_urgent ? short_patience_ms(p) : patience_ms(p)))
+		return;
+	if (!repair_link_may_drop(p->owner->node->repair, p->id, p->replica.config.leader))
 		return;
 	partition_step(p, &(struct replica_input){ .kind = INPUT_UNWANTED,
 						   .leader_compares = node_knows(

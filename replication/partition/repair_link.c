@@ -11,15 +11,18 @@
 #include "replication/transport/transport.h"
 #include "storage/base/clock.h"
 #include "storage/base/limits.h"
+#include "storage/base/logfmt.h"
 #include "storage/base/mem.h"
 #include "storage/base/workpool.h"
 #include "storage/scrub/repair_server.h"
+#include "storage/scrub/spare_copy.h"
 
 #include <pthread.h>
 #include <time.h>
 
 enum { REQUEST_HEAD_BYTES = 8, RESPONSE_HEAD_BYTES = 16, PART_BYTES = SNAPSHOT_PIECE_BYTES };
 enum { SERVER_THREADS = 2, SERVER_QUEUE_MAX = 256, PAUSE_MILLISECONDS = 1500 };
+enum { SPARE_RETRY_MILLISECONDS = 2000, SPARE_VALID_MILLISECONDS = 10 * 1000 };
 enum { HOLDERS_MAX = 2 + FOLLOWERS_MAX + FORMER_MEMBERS_MAX };
 
 static_assert((int)HEARTBEAT_PEERS_MAX <= (int)REPAIR_NODES_MAX, "all peers can be listed");
@@ -33,12 +36,24 @@ struct waiting_call {
 	struct waiting_call *next;
 };
 
+/* The comparison of an unused copy with its leader's (spare_copy.h). */
+struct spare_check {
+	struct job job; /* first */
+	struct repair_link *link;
+	partition_id partition;
+	node_id leader;
+	_Atomic bool is_running; /* the other fields are then the job's, otherwise the owner's */
+	int result;
+	uint64_t ended_ms; /* 0: it has never run */
+};
+
 struct repair_link {
 	/* Fixed once it is started. */
 	struct node *node;
 	struct repair_peers peers;
 	struct repair_server *server;
-	struct workpool *pool;
+	struct workpool *pool, *spare_pool;
+	struct spare_check *spare_checks; /* by partition */
 
 	/* Under `lock`. */
 	pthread_mutex_t lock;
@@ -278,6 +293,51 @@ static char *forward_cold_request(void *data, int kind)
 	return o->answer_cold == NULL ? NULL : o->answer_cold(o->data, kind);
 }
 
+/* ---- unused copies ---- */
+
+static void run_spare_check(struct job *job, unsigned worker)
+{
+	struct spare_check *c = (struct spare_check *)job;
+	int rc = spare_copy_check(c->link->node->db, &c->link->peers, c->partition, c->leader.v);
+
+	(void)worker;
+	if (rc == ERR_BUSY && c->result != ERR_BUSY)
+		log_warn("keeping an unused replica, because it has mail that the leader has lost",
+			 LOG_PARTITION(c->partition));
+	c->result = rc;
+	c->ended_ms = clock_boot_ms();
+	atomic_store(&c->is_running, false);
+}
+
+static void drop_spare_check(struct job *job)
+{
+	atomic_store(&((struct spare_check *)job)->is_running, false);
+}
+
+bool repair_link_may_drop(struct repair_link *l, partition_id p, node_id leader)
+{
+	if (l == NULL || !node_knows(l->node, FEATURE_LOST_BODIES))
+		return true;
+	struct spare_check *c = &l->spare_checks[p.v];
+
+	if (atomic_load(&c->is_running) || !node_reaches(l->node, leader))
+		return false;
+	uint64_t pause_ms = c->result == OK ? SPARE_VALID_MILLISECONDS : SPARE_RETRY_MILLISECONDS;
+
+	if (c->ended_ms != 0 && clock_boot_ms() < c->ended_ms + pause_ms)
+		return c->result == OK;
+	c->job = (struct job){ .run = run_spare_check, .drop = drop_spare_check };
+	c->link = l;
+	c->partition = p;
+	c->leader = leader;
+	pthread_mutex_lock(&l->lock);
+	atomic_store(&c->is_running, true);
+	if (l->stopping || l->spare_pool == NULL || workpool_offer(l->spare_pool, &c->job) != OK)
+		atomic_store(&c->is_running, false);
+	pthread_mutex_unlock(&l->lock);
+	return false;
+}
+
 /* ---- life ---- */
 
 struct repair_link *repair_link_new(struct node *n)
@@ -295,6 +355,7 @@ struct repair_link *repair_link_new(struct node *n)
 					  .pause = pause_changes,
 					  .answer_cold = forward_cold_request };
 	l->configs = mem_zalloc(n->partition_count, sizeof(*l->configs));
+	l->spare_checks = mem_zalloc(n->partition_count, sizeof(*l->spare_checks));
 	l->last_id = n->boot; /* a response to an earlier process matches no call */
 	pthread_mutex_init(&l->lock, NULL);
 	pthread_condattr_init(&attr);
@@ -307,7 +368,9 @@ struct repair_link *repair_link_new(struct node *n)
 int repair_link_start(struct repair_link *l)
 {
 	l->server = repair_server_new(l->node->db, &l->peers, l->node->scrubber);
-	return workpool_open("repair", SERVER_THREADS, SERVER_QUEUE_MAX, &l->pool);
+	int rc = workpool_open("repair", SERVER_THREADS, SERVER_QUEUE_MAX, &l->pool);
+
+	return rc < 0 ? rc : workpool_open("spare", 1, l->node->partition_count, &l->spare_pool);
 }
 
 const struct repair_peers *repair_link_peers(const struct repair_link *l)
@@ -329,6 +392,7 @@ void repair_link_stop(struct repair_link *l)
 	l->stopping = true;
 	pthread_cond_broadcast(&l->changed);
 	pthread_mutex_unlock(&l->lock);
+	workpool_close(&l->spare_pool);
 	workpool_close(&l->pool);
 	repair_server_free(&l->server);
 }
@@ -342,6 +406,7 @@ void repair_link_free(struct repair_link **ll)
 	assert(l->calls == NULL && l->server == NULL);
 	pthread_cond_destroy(&l->changed);
 	pthread_mutex_destroy(&l->lock);
+	free(l->spare_checks);
 	free(l->configs);
 	free(l);
 	*ll = NULL;

@@ -31,6 +31,9 @@ const struct repair_peers *repair_link_peers(const struct repair_link *l);
 void repair_link_note(struct repair_link *l, partition_id p, const struct configuration *c);
 /* Handles a PEER_REPAIR_REQUEST or PEER_REPAIR_RESPONSE, which stays the caller's. */
 void repair_link_take(struct repair_link *l, const struct transport_message *m);
+/* G8: returns true if a recent check has shown that the leader needs no chunk of this node's unused
+ * copy. Otherwise it starts a check. Accepts NULL. Thread: the partition's owner. */
+bool repair_link_may_drop(struct repair_link *l, partition_id p, node_id leader);
 /* Releases what other nodes have abandoned. Accepts NULL. */
 void repair_link_tick(struct repair_link *l);
 

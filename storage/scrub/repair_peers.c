@@ -62,36 +62,49 @@ static void move_to_end(uint32_t *nodes, unsigned count, uint32_t node)
 	}
 }
 
-int repair_fetch_chunk(const struct repair_peers *peers, _Atomic uint32_t *silent_node,
-		       struct span key, struct buf *ret)
+int repair_fetch_chunk_from(const struct repair_peers *peers, uint32_t node, struct span key,
+			    struct buf *ret)
 {
 	Tm__RepairRequest request = TM__REPAIR_REQUEST__INIT;
-	uint32_t nodes[REPAIR_REPLICAS_MAX];
 	struct key_parts parts;
-	int rc = ERR_MISSING;
 
-	if (peers == NULL || !peers->is_enabled(peers->data) || !key_get(key, &parts))
-		return ERR_UNSUPPORTED;
+	if (!key_get(key, &parts))
+		return ERR_MISSING;
 	request.kind = TM__REPAIR_REQUEST__KIND__CHUNK;
 	request.partition = parts.p.partition.v;
 	request.key.len = key.bytes - KEY_GENERATION_BYTES;
 	request.key.data = (uint8_t *)(uintptr_t)key.at + KEY_GENERATION_BYTES;
+	Tm__RepairResponse *response = repair_call(peers, node, &request);
+	int rc = response == NULL ? ERR_TIMED_OUT : response->failed ? ERR_MISSING : OK;
+
+	if (rc == OK) {
+		buf_reset(ret);
+		buf_put(ret, response->value.data, response->value.len);
+	}
+	repair_response_free(&response);
+	return rc;
+}
+
+int repair_fetch_chunk(const struct repair_peers *peers, _Atomic uint32_t *silent_node,
+		       struct span key, struct buf *ret)
+{
+	uint32_t nodes[REPAIR_REPLICAS_MAX];
+	struct key_parts parts;
+
+	if (peers == NULL || !peers->is_enabled(peers->data) || !key_get(key, &parts))
+		return ERR_UNSUPPORTED;
 	unsigned count = peers->replicas(peers->data, parts.p.partition, nodes);
 
 	move_to_end(nodes, count, atomic_load(silent_node));
-	for (unsigned i = 0; rc != OK && i < count; i++) {
-		Tm__RepairResponse *response = repair_call(peers, nodes[i], &request);
+	for (unsigned i = 0; i < count; i++) {
+		int rc = repair_fetch_chunk_from(peers, nodes[i], key, ret);
 
-		if (response == NULL) {
+		if (rc == OK)
+			return OK;
+		if (rc == ERR_TIMED_OUT)
 			atomic_store(silent_node, nodes[i]);
-		} else if (!response->failed) {
-			buf_reset(ret);
-			buf_put(ret, response->value.data, response->value.len);
-			rc = OK;
-		}
-		repair_response_free(&response);
 	}
-	return rc;
+	return ERR_MISSING;
 }
 
 int repair_search_chunk(const struct repair_peers *peers, struct span key, struct buf *ret,

@@ -41,6 +41,9 @@ void repair_response_free(Tm__RepairResponse **r);
 /* Sends a request, and returns true if the node has carried it out. */
 bool repair_ask(const struct repair_peers *peers, uint32_t node, const Tm__RepairRequest *request);
 
+/* Asks one node for a chunk. Returns OK, ERR_MISSING, or ERR_TIMED_OUT without a response. */
+int repair_fetch_chunk_from(const struct repair_peers *peers, uint32_t node, struct span key,
+			    struct buf *ret);
 /* Fetches the chunk with this key from another replica, like a store_fetch_fn (store.h). All calls
  * share *silent_node, the last node that has not responded, or 0. That node is asked last, so that
  * a read of many chunks waits for its timeout only once. */

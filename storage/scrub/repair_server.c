@@ -5,6 +5,7 @@
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/base/mem.h"
+#include "storage/scrub/spare_copy.h"
 #include "storage/state/flusher_replace.h"
 
 #include <pthread.h>
@@ -112,6 +113,13 @@ static int serve_open(struct repair_server *s, struct row_session opened, struct
 	return OK;
 }
 
+static void begin_rows(struct repair_answer *a)
+{
+	a->response.keys = arena_alloc(&a->arena, RESPONSE_ROWS * sizeof(ProtobufCBinaryData));
+	a->response.values = arena_alloc(&a->arena, RESPONSE_ROWS * sizeof(ProtobufCBinaryData));
+	a->response.end = true;
+}
+
 static int answer_row(void *data, struct span key, struct span value)
 {
 	struct repair_answer *a = data;
@@ -132,9 +140,7 @@ static int serve_rows(struct repair_server *s, const struct row_session *session
 
 	if (r->family >= KV_FAMILIES)
 		return ERR_BAD_INPUT;
-	a->response.keys = arena_alloc(&a->arena, RESPONSE_ROWS * sizeof(ProtobufCBinaryData));
-	a->response.values = arena_alloc(&a->arena, RESPONSE_ROWS * sizeof(ProtobufCBinaryData));
-	a->response.end = true;
+	begin_rows(a);
 	local_key(session->p, r->key, &from);
 	struct kv_range range = { buf_span(&from),
 				  key_after(&end, key_generation(&end, session->p)) };
@@ -143,6 +149,21 @@ static int serve_rows(struct repair_server *s, const struct row_session *session
 
 	a->response.end = a->response.end && rc == OK;
 	buf_free(&from);
+	return rc;
+}
+
+static int serve_lacking(struct repair_server *s, uint32_t from, struct pgen p,
+			 const Tm__RepairRequest *r, struct repair_answer *a)
+{
+	struct buf key = { 0 };
+
+	if (s->scrubber == NULL)
+		return ERR_UNSUPPORTED;
+	begin_rows(a);
+	local_key(p, r->key, &key);
+	int rc = spare_copy_list_lacking(s->scrubber, from, p, buf_span(&key), answer_row, a);
+
+	buf_free(&key);
 	return rc;
 }
 
@@ -211,6 +232,8 @@ static int serve_repair(struct repair_server *s, uint32_t from, const Tm__Repair
 				  a);
 	case TM__REPAIR_REQUEST__KIND__ROWS:
 	case TM__REPAIR_REQUEST__KIND__CLOSE: return serve_in_session(s, from, r, a);
+	case TM__REPAIR_REQUEST__KIND__LACKING:
+		return serve_lacking(s, from, store_pgen(s->db->store, p), r, a);
 	case TM__REPAIR_REQUEST__KIND__PAUSE: s->peers->pause(s->peers->data, p); return OK;
 	case TM__REPAIR_REQUEST__KIND__TURN:
 	case TM__REPAIR_REQUEST__KIND__SCRUB:

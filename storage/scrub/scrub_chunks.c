@@ -67,6 +67,20 @@ static int is_packed(const struct db *db, const struct chunk_repair *r)
 	return kv_has(db->state_kv, NULL, table_family(TABLE_COLD), key_cold(&k, r->p, parts.guid));
 }
 
+/* The configuration may no longer name the node. A body's id has the same content everywhere, even
+ * after the partition has given up entries. */
+static int fetch_from_spare_copy(struct scrubber *s, struct chunk_repair *r)
+{
+	_Atomic uint32_t *holder = &s->spare_holders[r->p.partition.v];
+	uint32_t node = atomic_load(holder);
+	int rc = node == 0 ? ERR_MISSING
+			   : repair_fetch_chunk_from(s->o.peers, node, r->key, &r->copy);
+
+	if (rc == ERR_TIMED_OUT) /* it calls again when it is back */
+		atomic_store(holder, 0);
+	return rc;
+}
+
 static int fetch_copy(struct scrubber *s, struct chunk_repair *r)
 {
 	int rc = s->o.peers == NULL
@@ -75,6 +89,8 @@ static int fetch_copy(struct scrubber *s, struct chunk_repair *r)
 
 	if (rc == ERR_UNSUPPORTED)
 		return rc;
+	if (rc == ERR_MISSING)
+		rc = fetch_from_spare_copy(s, r);
 	r->state = rc == OK && is_valid_copy(r) ? CHUNK_REPLACED
 		   : is_packed(s->o.db, r) == 1 ? CHUNK_OBSOLETE
 						: CHUNK_LOST;

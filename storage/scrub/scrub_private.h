@@ -56,10 +56,11 @@ struct scrubber {
 
 	/* Shared. */
 	_Atomic bool stopping;
-	_Atomic bool rebuilding;        /* SC3 */
-	_Atomic bool has_news;          /* a request or new damage interrupts slow work */
-	_Atomic unsigned row_replacers; /* SC3 */
-	_Atomic uint32_t silent_node;   /* for repair_fetch_chunk() */
+	_Atomic bool rebuilding;         /* SC3 */
+	_Atomic bool has_news;           /* a request or new damage interrupts slow work */
+	_Atomic unsigned row_replacers;  /* SC3 */
+	_Atomic uint32_t silent_node;    /* for repair_fetch_chunk() */
+	_Atomic uint32_t *spare_holders; /* by partition: the last caller of spare_copy.h, or 0 */
 	_Atomic uint64_t verified_bytes, found, repaired, repairs;
 	_Atomic uint64_t changes; /* of the list of damage, and requests for a pass */
 

@@ -385,6 +385,7 @@ struct scrubber *scrubber_new(const struct scrubber_options *o)
 	s->limits = (struct scrub_limits){ 0, SLOWEST_BYTES_PER_SECOND, 1 };
 	s->damage = g_array_new(FALSE, FALSE, sizeof(struct damage));
 	s->affected = json_array();
+	s->spare_holders = mem_zalloc(o->db->identity.partitions, sizeof(*s->spare_holders));
 	pthread_mutex_init(&s->lock, NULL);
 	pthread_condattr_init(&attr);
 	pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
@@ -435,6 +436,7 @@ void scrubber_free(struct scrubber **ss)
 	json_decref(s->affected);
 	pthread_cond_destroy(&s->changed);
 	pthread_mutex_destroy(&s->lock);
+	free(s->spare_holders);
 	free(s->files);
 	free(s->dir);
 	free(s);
