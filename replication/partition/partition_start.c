@@ -5,6 +5,7 @@
 #include "replication/replica/config_row.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/mistakes.h"
+#include "storage/log/marks.h"
 #include "storage/state/catch_up.h"
 #include "storage/state/deletions.h"
 
@@ -90,13 +91,15 @@ static bool is_outdated_drop(const struct node *n, const struct db_partition *d)
 	       configuration_has_member(&c, (node_id){ n->db->identity.node });
 }
 
-/* A lost body costs a standalone node only its message. Returns true if the rows have advanced. */
+/* A lost body costs only its message, if its entry is known to be committed. Returns
+ * true if the rows have advanced. */
 static bool skip_lost_chunks(struct node *n, const struct db_partition *d)
 {
 	struct db *db = n->db;
+	log_seq committed =
+		n->peers == NULL ? d->log.last.seq : marks_committed(db->marks, d->p.partition);
 
-	if (n->peers != NULL ||
-	    catch_up_past_lost_chunks(db->state_kv, db->log, d->p, d->applied.seq) < 0)
+	if (catch_up_past_lost_chunks(db->state_kv, db->log, d->p, d->applied.seq, committed) < 0)
 		return false;
 	deletions_add_copy(db->deletions); /* the eraser has not seen these entries */
 	return true;

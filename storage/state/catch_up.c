@@ -84,22 +84,72 @@ int catch_up(struct kv *state, struct log *l, struct pgen p, log_seq to)
 	return rc;
 }
 
+struct loss_search {
+	struct pgen p;
+	log_seq committed, last_lost;
+	bool is_lost;    /* the chunk of the current entry */
+	struct buf keys; /* of the lost chunks, each a struct key */
+};
+
 static int note_lost_entry(void *data, struct log_entry **e)
 {
-	struct catching_up *c = data;
+	struct loss_search *s = data;
+	struct arena a;
 
-	if (c->is_lost)
-		c->to = (*e)->seq;
-	return OK;
+	if ((*e)->seq.v > s->committed.v)
+		return 1;
+	if (!s->is_lost)
+		return OK;
+	s->last_lost = (*e)->seq;
+	arena_init(&a);
+	Tm__LogEntry *decoded = NULL;
+	int rc = log_entry_decode(*e, &a, &decoded);
+
+	for (size_t i = 0; rc == OK && i < decoded->n_changes; i++) {
+		for (size_t k = 0; k < decoded->changes[i]->n_records; k++) {
+			const Tm__Record *r = decoded->changes[i]->records[k];
+			struct key key = { 0 };
+			guid body;
+
+			if (r->what_case != TM__RECORD__WHAT_CHUNK_STORED ||
+			    r->chunk_stored->guid.len != sizeof(body.b))
+				continue;
+			memcpy(body.b, r->chunk_stored->guid.data, sizeof(body.b));
+			(void)key_body(&key, s->p, body, r->chunk_stored->shape,
+				       r->chunk_stored->n);
+			buf_put(&s->keys, &key, sizeof(key));
+		}
+	}
+	arena_free(&a);
+	return rc;
 }
 
-int catch_up_past_lost_chunks(struct kv *state, struct log *l, struct pgen p, log_seq applied)
+/* A failed read reports the chunk to the scrubber, which looks for a copy. */
+static void report_lost_chunks(struct kv *state, struct span keys)
 {
-	struct catching_up c = { .p = p };
-	int rc = log_read_despite_loss(l, p.partition, (log_seq){ applied.v + 1 }, &c.is_lost,
-				       note_lost_entry, &c);
+	struct buf chunk = { 0 };
+	struct key key;
+
+	for (size_t at = 0; at < keys.bytes; at += sizeof(key)) {
+		memcpy(&key, keys.at + at, sizeof(key));
+		(void)kv_get(state, NULL, KV_BODY, span_of(key.at, key.bytes), &chunk);
+	}
+	buf_free(&chunk);
+}
+
+int catch_up_past_lost_chunks(struct kv *state, struct log *l, struct pgen p, log_seq applied,
+			      log_seq committed)
+{
+	struct loss_search s = { .p = p, .committed = committed };
+	int rc = log_read_despite_loss(l, p.partition, (log_seq){ applied.v + 1 }, &s.is_lost,
+				       note_lost_entry, &s);
 
 	if (rc == OK)
-		rc = c.to.v == 0 ? ERR_NOT_FOUND : catch_up(state, l, p, c.to);
-	return rc == OK ? kv_flush(state) : rc;
+		rc = s.last_lost.v == 0 ? ERR_NOT_FOUND : catch_up(state, l, p, s.last_lost);
+	if (rc == OK)
+		rc = kv_flush(state);
+	if (rc == OK)
+		report_lost_chunks(state, buf_span(&s.keys));
+	buf_free(&s.keys);
+	return rc;
 }

@@ -13,9 +13,10 @@
 /* Bring the rows of `p` in `state` up to `to`, which the log has. OK, ERR_NO_SPACE, ERR_IO,
  * ERR_CORRUPT: the log cannot say. A chunk that is unreadable in bulk/ becomes a lost one. */
 int catch_up(struct kv *state, struct log *l, struct pgen p, log_seq to);
-/* Brings the rows durably up to the last entry after `applied` whose chunk is unreadable, so that
- * log_read() can deliver the rest. All entries must be committed, and the flusher must not write
- * this partition yet. Returns ERR_NOT_FOUND if there is no such entry. */
-int catch_up_past_lost_chunks(struct kv *state, struct log *l, struct pgen p, log_seq applied);
+/* Brings the rows durably up to the last entry after `applied` and up to `committed` whose chunk is
+ * unreadable, so that log_read() can deliver the rest. The flusher must not write this partition
+ * yet. Returns ERR_NOT_FOUND if there is no such entry. */
+int catch_up_past_lost_chunks(struct kv *state, struct log *l, struct pgen p, log_seq applied,
+			      log_seq committed);
 
 #endif
