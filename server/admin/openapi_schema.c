@@ -423,7 +423,7 @@ static const struct named {
 	{ "Damage",
 	  "A damaged file, or a damaged part of a message in a file. `file` is empty if it is not "
 	  "known. `obstacle` is the reason why the last repair failed.",
-	  "directory*:state|bulk|log|words file*:string since*:time obstacle:string" },
+	  "directory*:state|bulk|log|words|. file*:string since*:time obstacle:string" },
 	{ "Affected",
 	  "An unreadable message, or else a whole mailbox, account or partition. `id` is the "
 	  "EMAILID.",

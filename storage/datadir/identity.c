@@ -17,6 +17,8 @@
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <glib.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -30,6 +32,10 @@ enum {
 	TEXT_MAX_BYTES = 256,
 	RANDOM_BYTES = 16,
 };
+
+/* A running node may raise the file's protocol while the scrubber repairs the file. */
+static pthread_mutex_t file_lock = PTHREAD_MUTEX_INITIALIZER;
+static unsigned raised_protocol; /* the highest one that this process has written */
 
 static void random_fill(uint8_t out[static RANDOM_BYTES])
 {
@@ -92,14 +98,30 @@ static int text_parse(const char *text, struct db_identity *ret)
 	return OK;
 }
 
-static int identity_write(const char *path, const struct db_identity *id)
+/* Returns 0 if the text has no such line. */
+static unsigned protocol_in(const char *text)
+{
+	const char *line = strstr(text, "\nprotocol ");
+
+	return line == NULL ? 0 : (unsigned)strtoul(line + strlen("\nprotocol "), NULL, 10);
+}
+
+static int write_with_protocol(const char *path, const struct db_identity *id, unsigned protocol)
 {
 	char text[TEXT_MAX_BYTES];
+	int bytes = snprintf(text, sizeof(text), "format %d\ncluster %s\nnode %u\npartitions %u\n",
+			     id->clustered ? FORMAT_CLUSTERED : FORMAT_ALONE, id->cluster, id->node,
+			     id->partitions);
 
-	snprintf(text, sizeof(text), "format %d\ncluster %s\nnode %u\npartitions %u\n",
-		 id->clustered ? FORMAT_CLUSTERED : FORMAT_ALONE, id->cluster, id->node,
-		 id->partitions);
+	if (protocol != 0)
+		(void)snprintf(text + bytes, sizeof(text) - (size_t)bytes, "protocol %u\n",
+			       protocol);
 	return file_replace(path, text, strlen(text));
+}
+
+static int identity_write(const char *path, const struct db_identity *id)
+{
+	return write_with_protocol(path, id, 0);
 }
 
 static int identity_make(const char *path, struct db_identity *id)
@@ -143,21 +165,51 @@ int identity_refuse_older(const char *dir, enum feature f, struct buf *why)
 {
 	char path[PATH_MAX_BYTES];
 	char text[TEXT_MAX_BYTES];
+	struct db_identity id = { 0 };
+
+	pthread_mutex_lock(&file_lock);
 	int rc = text_read(file_join(path, dir, "node"), text, sizeof(text));
-	const char *line = rc == OK ? strstr(text, "\nprotocol ") : NULL;
 
-	if (rc == OK && (line == NULL || strtoul(line + strlen("\nprotocol "), NULL, 10) < f)) {
-		struct buf more = { 0 };
-
-		buf_put(&more, text, line == NULL ? strlen(text) : (size_t)(line - text));
-		while (more.bytes > 0 && more.at[more.bytes - 1] == '\n')
-			more.bytes--;
-		buf_printf(&more, "\nprotocol %d\n", (int)f);
-		rc = file_replace(path, more.at, more.bytes);
-		buf_free(&more);
-	}
-	if (rc < 0)
+	if (rc == OK)
+		rc = text_parse(text, &id);
+	if (rc == OK && protocol_in(text) < (unsigned)f)
+		rc = write_with_protocol(path, &id, (unsigned)f);
+	if (rc == OK)
+		raised_protocol = MAX(raised_protocol, (unsigned)f);
+	else
 		buf_printf(why, "%s: %s", path, why_not(rc));
+	pthread_mutex_unlock(&file_lock);
+	return rc;
+}
+
+/* ---- damage ---- */
+
+bool identity_is_damaged(const char *dir, const struct db_identity *id, unsigned *protocol)
+{
+	char path[PATH_MAX_BYTES];
+	char text[TEXT_MAX_BYTES];
+	struct db_identity found = { 0 };
+	int rc = text_read(file_join(path, dir, "node"), text, sizeof(text));
+
+	if (rc < 0)
+		return rc == ERR_NOT_FOUND || errno == EIO;
+	if (text_parse(text, &found) < 0 || strcmp(found.cluster, id->cluster) != 0 ||
+	    found.node != id->node || found.partitions != id->partitions ||
+	    found.clustered != id->clustered || protocol_in(text) < *protocol)
+		return true;
+	*protocol = protocol_in(text);
+	return false;
+}
+
+int identity_repair(const char *dir, const struct db_identity *id, unsigned protocol)
+{
+	char path[PATH_MAX_BYTES];
+
+	pthread_mutex_lock(&file_lock);
+	int rc = write_with_protocol(file_join(path, dir, "node"), id,
+				     MAX(protocol, raised_protocol));
+
+	pthread_mutex_unlock(&file_lock);
 	return rc;
 }
 

@@ -33,6 +33,12 @@ int identity_open(const char *dir, unsigned partitions, struct db_identity *ret,
  * node that is open. A running cluster has `finalize` as well. */
 int identity_refuse_older(const char *dir, enum feature f, struct buf *why);
 
+/* Returns true if DIR/node is missing, or no longer contains `id` and at least *protocol as its
+ * minimum protocol. Otherwise it raises *protocol to the file's. */
+bool identity_is_damaged(const char *dir, const struct db_identity *id, unsigned *protocol);
+/* Writes DIR/node again, durably. `protocol` may be 0. Returns OK, ERR_NO_SPACE or ERR_IO. */
+int identity_repair(const char *dir, const struct db_identity *id, unsigned protocol);
+
 /* From now on this directory runs as `boot`, durably: DIR/boots holds the one that was registered
  * last, however long ago, and the newest others, BOOTS_KEPT in all. OK, ERR_NO_SPACE or ERR_IO. */
 int identity_begin(const char *dir, const char *boot);

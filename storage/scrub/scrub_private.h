@@ -18,7 +18,7 @@
 
 enum { SCRUB_KEY_BYTES = 32, SCRUB_DAMAGE_MAX = 1000, SCRUB_AFFECTED_MAX = 1000 };
 
-enum scrub_area { SCRUB_STATE, SCRUB_BULK, SCRUB_LOG, SCRUB_WORDS, SCRUB_AREAS };
+enum scrub_area { SCRUB_STATE, SCRUB_BULK, SCRUB_LOG, SCRUB_WORDS, SCRUB_IDENTITY, SCRUB_AREAS };
 /* Returns the name of the area's directory. */
 const char *scrub_area_name(enum scrub_area area);
 
@@ -85,7 +85,8 @@ struct scrubber {
 
 	/* The thread's. */
 	pthread_t thread;
-	uint64_t saved_ms;
+	uint64_t saved_ms, next_identity_ms;
+	unsigned min_protocol; /* in the file `node`, when it was last intact */
 	struct kv_file *files; /* of the cursor's area, listed when the pass entered it */
 	size_t file_count;
 	bool is_started, pass_is_due, survey_is_due;

@@ -13,7 +13,7 @@
 
 const char *scrub_area_name(enum scrub_area area)
 {
-	static const char *const names[] = { "state", "bulk", "log", "words", "" };
+	static const char *const names[] = { "state", "bulk", "log", "words", ".", "" };
 
 	return names[area];
 }

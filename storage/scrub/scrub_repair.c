@@ -3,6 +3,7 @@
 #include "storage/base/clock.h"
 #include "storage/base/crash_point.h"
 #include "storage/base/err.h"
+#include "storage/base/file.h"
 #include "storage/base/logfmt.h"
 #include "storage/kv/kv_bulk.h"
 #include "storage/log/log_repair.h"
@@ -311,6 +312,33 @@ static int repair_state(struct scrubber *s, bool is_first_attempt)
 	return rc;
 }
 
+/* ---- the file `node` ---- */
+
+/* The operator may have put another data directory in the place of this one. */
+static bool holds_directory(const struct scrubber *s)
+{
+	char path[PATH_MAX];
+	struct stat held, named;
+
+	return fstat(s->o.db->lock_fd, &held) == 0 &&
+	       stat(file_join(path, s->dir, "lock"), &named) == 0 && held.st_dev == named.st_dev &&
+	       held.st_ino == named.st_ino;
+}
+
+static int repair_identity(struct scrubber *s)
+{
+	const struct db_identity *id = &s->o.db->identity;
+	int rc = OK;
+
+	if (identity_is_damaged(s->dir, id, &s->min_protocol))
+		rc = holds_directory(s) ? identity_repair(s->dir, id, s->min_protocol) : ERR_EXISTS;
+	if (rc == OK && identity_is_damaged(s->dir, id, &s->min_protocol)) /* SC4 */
+		rc = ERR_IO;
+	if (rc == OK)
+		forget_all_damage(s, SCRUB_IDENTITY);
+	return rc;
+}
+
 /* ---- any area ---- */
 
 static const char *obstacle_text(const struct scrubber *s, enum scrub_area area, int rc)
@@ -320,6 +348,8 @@ static const char *obstacle_text(const struct scrubber *s, enum scrub_area area,
 	if (rc == ERR_BUSY)
 		return area == SCRUB_BULK ? "a snapshot is being installed"
 					  : "another node is rebuilding its message store";
+	if (rc == ERR_EXISTS)
+		return "the data directory or its file `lock` was replaced";
 	if (rc == ERR_TIMED_OUT)
 		return "the data is still in use";
 	if (rc == ERR_NO_SPACE)
@@ -334,10 +364,11 @@ static const char *obstacle_text(const struct scrubber *s, enum scrub_area area,
 
 int scrub_repair(struct scrubber *s, enum scrub_area area, const char **ret_obstacle)
 {
-	int rc = area == SCRUB_STATE  ? repair_state(s, s->attempts[area].obstacle == NULL)
-		 : area == SCRUB_BULK ? repair_bulk(s)
-		 : area == SCRUB_LOG  ? repair_log(s)
-				      : repair_words(s);
+	int rc = area == SCRUB_STATE   ? repair_state(s, s->attempts[area].obstacle == NULL)
+		 : area == SCRUB_BULK  ? repair_bulk(s)
+		 : area == SCRUB_LOG   ? repair_log(s)
+		 : area == SCRUB_WORDS ? repair_words(s)
+				       : repair_identity(s);
 
 	*ret_obstacle = rc == OK ? NULL : obstacle_text(s, area, rc);
 	return rc;

@@ -10,6 +10,7 @@
 #include <time.h>
 
 enum { IDLE_MILLISECONDS = 1000, SAVE_MILLISECONDS = 60 * 1000 };
+enum { IDENTITY_MILLISECONDS = 60 * 1000 };
 enum { FIRST_PASS_SECONDS = 10 * 60 };     /* after the first start, which has other work to do */
 enum { CONNECT_MILLISECONDS = 2000 };      /* after a start, until the other nodes are reachable */
 enum { RESTART_MILLISECONDS = 10 * 1000 }; /* after a repair, until stopped replicas run */
@@ -26,6 +27,15 @@ static void notice_failed_reads(struct scrubber *s)
 		scrub_damage_add(s, (struct damage){ .area = SCRUB_STATE });
 	if (kv_is_unreadable(s->o.db->log_kv) && scrub_damage_count(s, SCRUB_LOG) == 0)
 		scrub_damage_add(s, (struct damage){ .area = SCRUB_LOG });
+}
+
+/* Only this process can replace the file, so the check does not wait for a pass. */
+static void verify_identity(struct scrubber *s)
+{
+	s->next_identity_ms = clock_boot_ms() + IDENTITY_MILLISECONDS;
+	if (s->o.db->lock_fd >= 0 &&
+	    identity_is_damaged(s->dir, &s->o.db->identity, &s->min_protocol))
+		scrub_damage_add(s, (struct damage){ .area = SCRUB_IDENTITY, .file = "node" });
 }
 
 /* ---- speed ---- */
@@ -169,7 +179,8 @@ static void record_attempt(struct scrubber *s, enum scrub_area area, int rc, con
  * state/ comes last, because its rebuild reads the log. */
 static bool attempt_due_repairs(struct scrubber *s)
 {
-	static const enum scrub_area order[] = { SCRUB_BULK, SCRUB_LOG, SCRUB_WORDS, SCRUB_STATE };
+	static const enum scrub_area order[] = { SCRUB_IDENTITY, SCRUB_BULK, SCRUB_LOG, SCRUB_WORDS,
+						 SCRUB_STATE };
 	uint64_t repaired = atomic_load(&s->repaired);
 
 	for (size_t i = 0; i < G_N_ELEMENTS(order) && !atomic_load(&s->stopping); i++) {
@@ -214,6 +225,8 @@ static void take_scrub_news(struct scrubber *s)
 		if (requested || s->attempts[area].has_new_damage)
 			s->attempts[area] = (struct repair_attempts){ 0 };
 	pthread_mutex_unlock(&s->lock);
+	if (requested || clock_boot_ms() >= s->next_identity_ms)
+		verify_identity(s);
 	if (requested) {
 		atomic_fetch_add(&s->changes, 1); /* the affected messages may have moved */
 		s->pass_is_due = false;
@@ -392,6 +405,7 @@ struct scrubber *scrubber_new(const struct scrubber_options *o)
 	pthread_cond_init(&s->changed, &attr);
 	pthread_condattr_destroy(&attr);
 	scrub_record_load(s);
+	verify_identity(s);
 	kv_bulk_watch(o->db->state_kv, on_damaged_chunk, s);
 	store_set_fallback(o->db->store, fetch_for_read, s);
 	store_set_suspects(o->db->store, scrub_suspects);

@@ -5,6 +5,7 @@
  *	log/    the rows that are still needed move to new segments
  *	state/  is rebuilt from its readable rows and other replicas (rebuild.h)
  *	words/  is deleted and built again
+ *	node    is written again from memory
  *
  * Invariants:
  *   SC1  Damaged data is replaced only by data that has been verified.

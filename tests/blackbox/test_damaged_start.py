@@ -1,5 +1,6 @@
 """A standalone server that is started or checked with a damaged data directory destroys nothing.
 tests/cluster/test_damaged_start.py has the repair from other replicas."""
+import json
 import os
 import random
 import shutil
@@ -13,6 +14,7 @@ from bitflips import LARGE, SMALL, append_all, bodies, files, flip, random_mail,
 from damaged_store import contents, flip_record_length, manifest, record_offsets
 from erasure import run_erase
 from logfiles import newest, used
+from lost_bodies import scrub_now
 from server import ROOT, Server, binary, with_hooks
 from waiting import wait_until
 
@@ -248,6 +250,38 @@ def test_the_marks_confirm_the_number_of_partitions(node):
     node.extra = ""
     node.write_config()
     assert_serves_everything(node)
+
+
+def identity(server):
+    with open(path(server, "node")) as f:
+        return f.read()
+
+
+def write_identity(server, text):
+    with open(path(server, "node"), "w") as f:
+        f.write(text)
+
+
+def test_the_scrubber_restores_the_identity(node):
+    node.start()
+    node.admin.checked("POST", "/domains", {"name": "example.org"})
+    text = identity(node)
+    assert "protocol" in text
+    os.remove(path(node, "node"))
+    report, = scrub_now(node.admin)
+    assert (report["repaired"], report["damage"], identity(node)) == (1, [], text)
+
+    # Without its lock, the directory may be another server's.
+    os.rename(path(node, "lock"), path(node, "lock.away"))
+    write_identity(node, other := text.replace("node 1", "node 2"))
+    node.admin.checked("POST", "/scrub", {})
+    wait_until(lambda: "obstacle" in str(node.admin.checked("GET", "/scrub")))
+    done = status(node)
+    assert done.returncode == 3 and "damaged data is not repaired yet" in done.stderr
+    assert not json.loads(done.stdout)["healthy"] and identity(node) == other
+    assert not node.admin.checked("GET", "/cluster/health")["healthy"]
+    os.rename(path(node, "lock.away"), path(node, "lock"))
+    assert not scrub_now(node.admin)[0]["damage"] and identity(node) == text
 
 
 def test_a_damaged_manifest_that_the_log_bridges_is_kept_until_a_scrub(node):
