@@ -81,7 +81,7 @@ static const struct check {
 	{ "readable", false, "Some messages cannot be read.", "tidemark scrub" },
 	{ "set_aside", true, "Some messages may be missing.",
 	  "restore them from aside/ on node {id}, as trouble.md in the manual explains" },
-	{ "repaired", true, INTACT, "tidemark scrub" },
+	{ "repaired", false, INTACT, "tidemark scrub" },
 	{ "scrub", true, "None now, but damaged data may go unnoticed.",
 	  "raise scrub.bandwidth and scrub.cpu-percent" },
 	{ "backup", true,

@@ -23,8 +23,8 @@ from tidemark.node_reports import known_to, sharing_with_anyone
 from tidemark.page import page, read_sources, watched
 from tidemark.screen import local_encryption_line, screen, shared_line
 from tidemark.terminal import Terminal
-from tidemark.troubles import (Trouble, commands_of, disabled_push_of, encryption_of, soon_of,
-                               troubles_of, unconfigured_stores_of, upgrade_of)
+from tidemark.troubles import (Trouble, commands_of, disabled_push_of, encryption_of, scrub_of,
+                               soon_of, troubles_of, unconfigured_stores_of, upgrade_of)
 
 WATCH_SECONDS = 2
 PROBES_SECONDS = 3
@@ -52,6 +52,13 @@ class Look:
         return [*troubles_of(self.cluster, commands), *upgrade_of(self.cluster, commands),
                 *soon, *unconfigured_stores_of(figures), *disabled_push_of(figures),
                 *encryption_of(given.encryption())], figures
+
+    def add_damage(self) -> None:
+        """Known damage makes the JSON report unhealthy too."""
+        found = [t.what for node, f in figures_of_all(self.admins).items()
+                 for t in scrub_of("node %d" % node, f) if not t.soon]
+        self.status.update(healthy=self.status["healthy"] and not found,
+                           why=self.status["why"] + found)
 
 
 def measured_look(given: argparse.Namespace) -> Look:
@@ -138,6 +145,8 @@ def main(arguments: list[str], processes: Processes,
     look = measured_look(given)
     if given.html:
         write_page(given, look)
+    if not in_terminal:
+        look.add_damage()
     has_problem = not look.status["healthy"]
     if not given.quiet:
         has_problem |= show(given, Terminal(sys.stdout if in_terminal else sys.stderr), look)

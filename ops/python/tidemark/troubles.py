@@ -303,7 +303,7 @@ def scrub_of(name: str, f: Figures) -> Iterator[Trouble]:
     elif damaged:
         yield Trouble("%s: damaged data is not repaired yet" % name,
                       "None, as long as other nodes have intact replicas.",
-                      as_called("ops/scrub"), soon=True)
+                      as_called("ops/scrub"))
     if due and time.time() > due + SCRUB_LATE_SECONDS:
         yield Trouble("%s: the scrub is overdue" % name,
                       "None now, but damaged data may go unnoticed.",
