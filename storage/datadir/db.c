@@ -17,6 +17,7 @@
 #include "storage/kv/rocks.h"
 #include "storage/log/log_repair.h"
 #include "storage/log/marks.h"
+#include "storage/objects/object_stores.h"
 #include "storage/state/generation.h"
 #include "storage/state/store_body.h"
 
@@ -146,32 +147,50 @@ static int marks_of(struct db *db, const char *dir, struct buf *why)
 	return rc;
 }
 
-/* Sets *ret_is_missing, and proposes an identity in db->identity, if the file has to be created.
- * The file has no checksum, but the marks confirm the number of partitions, which decides where an
- * account is stored. */
-static int identity_of(struct db *db, const struct db_options *o, bool *ret_is_missing,
+/* What the start has to do with the file `node`. */
+struct identity_plan {
+	bool is_missing, is_damaged;
+	bool is_new;       /* the cluster id is lost */
+	unsigned protocol; /* of a damaged file */
+};
+
+/* Packs are found by the cluster id, so a server with an object store must not get a new one. */
+static bool salvage_identity(struct db *db, const struct db_options *o, struct identity_plan *plan)
+{
+	return identity_salvage(o->dir, &db->identity, &plan->protocol, &plan->is_new) &&
+	       !(plan->is_new && o->objects != NULL && object_stores_exist(o->objects));
+}
+
+/* Fills in *plan, and proposes an identity in db->identity if the file has to be written. The file
+ * has no checksum, but the marks confirm the number of partitions, which decides where an account
+ * is stored. */
+static int identity_of(struct db *db, const struct db_options *o, struct identity_plan *plan,
 		       struct buf *why)
 {
 	char path[PATH_MAX_BYTES];
 	struct buf reason = { 0 }; /* `why` must stay unallocated after a success */
 	unsigned stored = marks_stored_partitions(file_join(path, o->dir, "marks"));
 	int rc = identity_open(o->dir, 0, &db->identity, &reason);
+	bool may_write = rc < 0 && !o->must_exist;
+	bool was_clustered = may_write && access(file_join(path, o->dir, "boots"), F_OK) == 0;
 
-	*ret_is_missing = rc == ERR_NOT_FOUND && !o->must_exist;
-	bool was_clustered = *ret_is_missing && access(file_join(path, o->dir, "boots"), F_OK) == 0;
-
-	if (rc < 0 && (was_clustered || !*ret_is_missing))
+	if (may_write && !was_clustered) {
+		db->identity.partitions = stored != 0 ? stored : o->partitions;
+		plan->is_missing = plan->is_new = rc == ERR_NOT_FOUND;
+		plan->is_damaged =
+			rc == ERR_BAD_INPUT && stored != 0 && salvage_identity(db, o, plan);
+	}
+	if (plan->is_missing || plan->is_damaged)
+		rc = OK;
+	if (rc < 0)
 		buf_put_span(why, buf_span(&reason));
 	buf_free(&reason);
-	if (was_clustered) {
+	if (was_clustered && rc == ERR_NOT_FOUND)
 		buf_puts(why,
 			 ", but the directory has the data of a cluster node; put the file back");
-		return rc;
-	}
-	if (*ret_is_missing) {
-		db->identity.partitions = stored != 0 ? stored : o->partitions;
-		return OK;
-	}
+	else if (rc == ERR_BAD_INPUT)
+		buf_puts(why,
+			 "; use the release that wrote it, or put the file back from a backup");
 	if (rc < 0 || stored == 0 || stored == db->identity.partitions)
 		return rc;
 	buf_printf(why,
@@ -192,8 +211,19 @@ static int open_for_reading(struct db *db, const struct db_options *o, struct bu
 	return rc < 0 ? rc : inspect_open_state(o->dir, o->cache_bytes, &db->state_kv, why);
 }
 
-static int open_for_writing(struct db *db, const struct db_options *o, bool creates_identity,
-			    struct buf *why)
+static int write_identity(struct db *db, const struct db_options *o,
+			  const struct identity_plan *plan, struct buf *why)
+{
+	int rc = plan->is_damaged ? identity_repair(o->dir, &db->identity, plan->protocol) : OK;
+
+	if (rc < 0)
+		buf_printf(why, "%s/node is damaged, and cannot be written: %s", o->dir,
+			   err_name(rc));
+	return rc < 0 ? rc : identity_open(o->dir, db->identity.partitions, &db->identity, why);
+}
+
+static int open_for_writing(struct db *db, const struct db_options *o,
+			    const struct identity_plan *plan, struct buf *why)
 {
 	struct safeguard_result guard;
 
@@ -203,12 +233,16 @@ static int open_for_writing(struct db *db, const struct db_options *o, bool crea
 	if (rc < 0)
 		return rc;
 	lock_sign(db->lock_fd);
-	if (creates_identity && !guard.may_create_state)
-		log_warn("the file `node` is missing, so this server gets a new identity",
+	if (plan->is_new && !guard.may_create_state)
+		log_warn("the file `node` is missing or illegible, so this server gets a new "
+			 "identity",
 			 LOG_STR("data", o->dir),
 			 LOG_STR("hint", "backups and object stores need the old file"));
-	if (creates_identity)
-		rc = identity_open(o->dir, db->identity.partitions, &db->identity, why);
+	else if (plan->is_damaged)
+		log_warn("the file `node` is damaged, and is written again",
+			 LOG_STR("data", o->dir));
+	if (plan->is_missing || plan->is_damaged)
+		rc = write_identity(db, o, plan, why);
 	if (rc == OK)
 		rc = marks_of(db, o->dir, why);
 	if (rc == OK)
@@ -226,14 +260,14 @@ static int open_for_writing(struct db *db, const struct db_options *o, bool crea
 
 static int open_files(struct db *db, const struct db_options *o, struct buf *why)
 {
-	bool lacks_identity = false;
+	struct identity_plan plan = { 0 };
 	int rc = lock_take(o, &db->lock_fd, why);
 
 	if (rc == OK)
-		rc = identity_of(db, o, &lacks_identity, why);
+		rc = identity_of(db, o, &plan, why);
 	if (rc == OK)
 		rc = o->read_only ? open_for_reading(db, o, why)
-				  : open_for_writing(db, o, lacks_identity, why);
+				  : open_for_writing(db, o, &plan, why);
 	if (rc == OK)
 		db->state_kv = o->read_only ? kv_bulk_new_read_only(db->state_kv, db->bulk)
 					    : kv_bulk_new(db->state_kv, db->bulk);

@@ -201,6 +201,35 @@ bool identity_is_damaged(const char *dir, const struct db_identity *id, unsigned
 	return false;
 }
 
+bool identity_salvage(const char *dir, struct db_identity *ret, unsigned *ret_protocol,
+		      bool *ret_is_new)
+{
+	enum { FORMAT_OFFSET = sizeof("format ") - 1 };
+	char path[PATH_MAX_BYTES];
+	char text[TEXT_MAX_BYTES] = "";
+	struct db_identity id = { .node = 1, .partitions = ret->partitions };
+
+	if (text_read(file_join(path, dir, "node"), text, sizeof(text)) < 0)
+		return false;
+	const char *last = strstr(text, "\npartitions ");
+	const char *rest = last == NULL ? NULL : strchr(last + 1, '\n');
+
+	/* Another format or an unknown line may be a newer release's guard against a downgrade. */
+	if (strtoul(text + FORMAT_OFFSET, NULL, 10) > FORMAT_ALONE ||
+	    protocol_in(text) > PROTOCOL_NEWEST || (rest != NULL && !is_rest_known(rest)))
+		return false;
+	*ret_is_new = true;
+	for (const char *at = text; *ret_is_new && *at != '\0'; at++) {
+		(void)g_strlcpy(id.cluster, at, sizeof(id.cluster));
+		*ret_is_new = !g_uuid_string_is_valid(id.cluster);
+	}
+	if (*ret_is_new)
+		uuid_draw(id.cluster);
+	*ret = id;
+	*ret_protocol = protocol_in(text);
+	return true;
+}
+
 int identity_repair(const char *dir, const struct db_identity *id, unsigned protocol)
 {
 	char path[PATH_MAX_BYTES];

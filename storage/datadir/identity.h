@@ -36,6 +36,11 @@ int identity_refuse_older(const char *dir, enum feature f, struct buf *why);
 /* Returns true if DIR/node is missing, or no longer contains `id` and at least *protocol as its
  * minimum protocol. Otherwise it raises *protocol to the file's. */
 bool identity_is_damaged(const char *dir, const struct db_identity *id, unsigned *protocol);
+/* Proposes a standalone identity with ret->partitions partitions for a DIR/node that cannot be
+ * parsed. *ret_is_new is true if the cluster id is illegible. Returns false if the file may be a
+ * cluster node's or a newer release's. */
+bool identity_salvage(const char *dir, struct db_identity *ret, unsigned *ret_protocol,
+		      bool *ret_is_new);
 /* Writes DIR/node again, durably. `protocol` may be 0. Returns OK, ERR_NO_SPACE or ERR_IO. */
 int identity_repair(const char *dir, const struct db_identity *id, unsigned protocol);
 

@@ -262,6 +262,20 @@ def write_identity(server, text):
         f.write(text)
 
 
+def test_it_starts_with_a_damaged_identity_unless_that_may_be_newer(node):
+    text = identity(node)
+    for newer in text.replace("format 1", "format 3"), text.replace("node", "nodd") + "lock 1\n":
+        write_identity(node, newer)
+        node.start(wait=False)
+        assert node.wait_end(60) == 1 and identity(node) == newer
+    write_identity(node, text.replace("cluster", "clustes").replace("ions 4", "ions $"))
+    assert_serves_everything(node)
+    assert node.stop() == 0 and identity(node) == text
+    write_identity(node, text[:30])
+    assert_serves_everything(node)
+    node.wait_log("gets a new identity")
+
+
 def test_the_scrubber_restores_the_identity(node):
     node.start()
     node.admin.checked("POST", "/domains", {"name": "example.org"})
