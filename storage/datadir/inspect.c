@@ -15,6 +15,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 enum { CACHE_BYTES = 8 << 20 };
@@ -217,6 +218,38 @@ static int look_for_bulk_file(void *data, struct span key, struct span value)
 	return 1;
 }
 
+/* A compaction deletes its input only after its output is complete. So the table that a crash has
+ * interrupted, or an unlisted blob file, is no successor. */
+static bool has_newer_unlisted_table(const char *dir, struct kv *state, uint64_t number)
+{
+	char state_dir[PATH_MAX], path[PATH_MAX];
+	GDir *listing = g_dir_open(file_join(state_dir, dir, inspect_state_name(dir)), 0, NULL);
+	struct kv_file *listed;
+	bool has = false;
+
+	if (listing == NULL)
+		return true;
+	size_t count = kv_files(state, &listed);
+
+	for (const char *name; !has && (name = g_dir_read_name(listing)) != NULL;) {
+		struct kv_file f = { .kind = KV_FILE_TABLE, .number = strtoull(name, NULL, 10) };
+		struct stat st;
+		size_t i = 0;
+
+		while (i < count && strcmp(listed[i].name, name) != 0)
+			i++;
+		if (i < count || f.number <= number || !g_str_has_suffix(name, ".sst"))
+			continue;
+		(void)g_strlcpy(f.name, name, sizeof(f.name));
+		has = stat(file_join(path, state_dir, name), &st) < 0;
+		f.bytes = has ? 0 : (uint64_t)st.st_size;
+		has = has || kv_file_verify(state_dir, &f, kv_pacer_unlimited()) != ERR_CORRUPT;
+	}
+	g_dir_close(listing);
+	free(listed);
+	return has;
+}
+
 /* Returns true if an unlisted file may be the successor of a file that is gone, whose path is then
  * in `ret`. A compaction replaces tables, and the sweep moves the chunks of a file in bulk/ into a
  * blob file. The log repeats neither. A missing blob file alone is no such sign: a compaction would
@@ -227,7 +260,7 @@ static bool find_superseded_file(const char *dir, struct kv *state,
 	struct bulk_search search = { .state = state };
 
 	if (files->oldest_missing_table.number != 0 &&
-	    files->newest_unlisted.number > files->oldest_missing_table.number) {
+	    has_newer_unlisted_table(dir, state, files->oldest_missing_table.number)) {
 		(void)snprintf(ret, PATH_MAX, "%s/state/%s", dir, files->oldest_missing_table.name);
 		return true;
 	}

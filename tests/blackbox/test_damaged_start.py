@@ -209,6 +209,24 @@ def test_a_missing_blob_file_can_be_put_back_after_a_start(node):
     assert_serves_everything(node)
 
 
+def test_an_interrupted_table_is_not_the_successor_of_a_missing_one(node):
+    def has_bodies(table):
+        with open(table, "rb") as f:
+            return b"namebody" in f.read()
+
+    missing = next(filter(has_bodies, files(node.data, "state/*.sst")))
+    os.rename(missing, node.path("missing"))
+    shutil.copy(node.path("missing"), unlisted := path(node, "state/999999.sst"))
+    node.start(wait=False)
+    assert node.wait_end(60) == 1
+    os.truncate(unlisted, os.path.getsize(unlisted) // 2)
+    node.start()
+    node.wait_log("its files are kept aside")
+    node.stop()
+    os.rename(node.path("missing"), missing)
+    assert_serves_everything(node)
+
+
 def test_a_log_that_lacks_entries_is_kept_aside_once(node):
     node.start()
     with client(node) as c:
