@@ -19,10 +19,10 @@ from waiting import wait_until
 def stored(make_cluster, monkeypatch):
     """Returns a function that makes a cluster with one partition and truncated logs. The account
     joe has a body in a blob file, two in bulk/, and one more in the blob file."""
-    def make():
+    def make(**options):
         for name, value in SMALL_FILES.items():
             monkeypatch.setenv(name, value)
-        cluster = make_cluster(partitions=1)
+        cluster = make_cluster(partitions=1, **options)
         cluster.joe, cluster.ann = cluster.account(), cluster.account()
         cluster.mails = [random_mail(random.Random(i), size)
                          for i, size in enumerate((SMALL, LARGE, LARGE, SMALL))]
@@ -87,6 +87,40 @@ def test_bodies_that_all_replicas_have_lost_stop_nothing_else(stored):
     with open(path, "wb") as f:
         f.write(intact)
     await_named(cluster, leader, [1])
+
+
+@pytest.mark.ci
+def test_a_former_replica_hands_over_the_only_copy_before_it_drops_it(stored):
+    cluster = stored(nodes=4, options=["replace-after: 5s"], args="--collect-after 1")
+    [p] = cluster.status()["partitions"]
+    leader, (former, follower) = p["leader"], p["followers"]
+    dropped = cluster.log(former).count("surplus replica deleted")
+    for n in leader, follower:
+        flip_in_mail(cluster.data(n), "bulk/*", cluster.mails[1])
+    cluster.kill(former)
+    cluster.wait_until(lambda s: len(set(s["partitions"][0]["followers"]) - {former}) == 2)
+    assert_served(cluster.connect(leader, cluster.joe), cluster.mails, [2])
+    cluster.start(former)
+    cluster.wait_for_log(former, lambda log: log.count("surplus replica deleted") > dropped,
+                         LIMIT_SECONDS, "dropped")
+    assert_served(cluster.connect(leader, cluster.joe), cluster.mails)
+
+
+def test_a_chunk_that_all_logs_have_lost_costs_only_its_message(make_cluster):
+    cluster = make_cluster(partitions=1)
+    cluster.joe, cluster.mails = cluster.account(), []
+    for _ in range(3):
+        append_one(cluster, 1)
+    for n in cluster.ids():
+        cluster.pause(n)
+    for n in cluster.ids():
+        cluster.kill(n)
+        flip_in_mail(cluster.data(n), "bulk/*", cluster.mails[0])
+    for n in cluster.ids():
+        cluster.start(n)
+    cluster.wait_healthy()
+    append_one(cluster, 1)
+    await_named(cluster, 1, [1])
 
 
 @pytest.mark.ci
