@@ -65,6 +65,12 @@ def await_named(cluster, node, uids):
     assert_served(cluster.connect(node, cluster.joe), cluster.mails, uids)
 
 
+def await_members(cluster, count, without):
+    cluster.wait_until(lambda s: any(
+        len(members := {p["leader"], *p["followers"]}) == count and without not in members
+        for p in s["partitions"]))
+
+
 def test_bodies_that_all_replicas_have_lost_stop_nothing_else(stored):
     cluster = stored()
     leader = cluster.owner(cluster.joe.name)
@@ -98,8 +104,12 @@ def test_a_former_replica_hands_over_the_only_copy_before_it_drops_it(stored):
     for n in leader, follower:
         flip_in_mail(cluster.data(n), "bulk/*", cluster.mails[1])
     cluster.kill(former)
-    cluster.wait_until(lambda s: len(set(s["partitions"][0]["followers"]) - {former}) == 2)
+    await_members(cluster, 3, without=former)
     assert_served(cluster.connect(leader, cluster.joe), cluster.mails, [2])
+    stop(cluster, [follower])  # The next configuration no longer names the former replica.
+    await_members(cluster, 2, without=follower)
+    cluster.start(follower)
+    await_members(cluster, 3, without=former)
     cluster.start(former)
     cluster.wait_for_log(former, lambda log: log.count("surplus replica deleted") > dropped,
                          LIMIT_SECONDS, "dropped")
