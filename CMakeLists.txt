@@ -252,7 +252,7 @@ include(server/console/files.cmake)
 room(server/status USES server/admin server/config server/net replication replication/coordinator
 	replication/partition replication/placement replication/router replication/transport
 	storage/cold storage/datadir storage/erase storage/scrub replication/packer storage/objects
-	storage/packer)
+	storage/pack storage/packer)
 
 # Everything except the program's own files.
 add_library(tm_server INTERFACE)
@@ -316,6 +316,7 @@ pkg_check_modules(CHECK IMPORTED_TARGET check)
 # What ops/test builds for TSan is linked with what it tests, so that the rest need not be built.
 set(LIBS_test_cpus tm_storage_base)
 set(LIBS_test_pack_format tm_storage_pack)
+set(LIBS_test_s3_lifecycle tm_storage_objects)
 set(LIBS_test_store_body tm_storage_state)
 set(LIBS_test_inbox tm_storage_base)
 set(LIBS_test_loop tm_storage_base)

@@ -169,6 +169,36 @@ groups:
             why the store fails, and `tidemark cold check` to find missing packs.
           runbook_url: file:///usr/share/doc/tidemark/ops/cold.md#failures
 
+      - alert: TidemarkColdStoreWrong
+        expr: tidemark_cold_store_wrong + tidemark_cold_store_unconfigured > 0
+        labels: {severity: critical, problem: cold-store}
+        annotations:
+          summary: "{{ $labels.instance }} has a wrong URL, or none, for store {{ $labels.store }}"
+          description: >-
+            Old messages may be unavailable, and nothing is packed into this store. Correct the
+            `cold` section and reload. `tidemark cold status` has the details.
+          runbook_url: file:///usr/share/doc/tidemark/ops/cold.md#the-identity-of-a-store
+
+      - alert: TidemarkColdRuleDeletesPacks
+        expr: tidemark_cold_rules_deleting > 0
+        labels: {severity: critical, problem: cold-store}
+        annotations:
+          summary: "A lifecycle rule deletes the packs in store {{ $labels.store }}"
+          description: >-
+            The provider will destroy old mail, so packing is paused. Remove the rule that
+            `tidemark cold check` names.
+          runbook_url: file:///usr/share/doc/tidemark/ops/cold.md#lifecycle-rules
+
+      - alert: TidemarkColdRulesDoubtful
+        expr: tidemark_cold_rules_archiving + tidemark_cold_rules_unreadable > 0
+        for: 1h
+        labels: {severity: warning, covered_by: cold-store}
+        annotations:
+          summary: "The lifecycle rules of store {{ $labels.store }} archive packs or are unreadable"
+          description: >-
+            Old mail may become unreadable. `tidemark cold check` says what to do.
+          runbook_url: file:///usr/share/doc/tidemark/ops/cold.md#lifecycle-rules
+
       - alert: TidemarkColdUnknownObjects
         expr: sum by (job) (increase(tidemark_cold_unknown_total[25h])) > 0
         labels: {severity: warning}

@@ -16,7 +16,9 @@ enum {
 	MEMORY_MAX_BYTES = 320 << 20, /* for the bodies and packs of all threads */
 	IDLE_MIN_MILLISECONDS = 10,
 	IDLE_MAX_MILLISECONDS = 1000,
-	WAIT_MILLISECONDS = 10, /* between two checks for memory or bandwidth */
+	WAIT_MILLISECONDS = 10,             /* between two checks for memory or bandwidth */
+	USE_MIN_MILLISECONDS = 1000,        /* between two calls of use_changed() */
+	USE_MAX_MILLISECONDS = 3600 * 1000, /* a follower's rows change without a job */
 };
 
 struct slot {
@@ -34,6 +36,7 @@ struct slot {
 	/* Likewise, but while the slot is running they belong to its thread. */
 	struct pack_job *job; /* NULL: this node does not lead the partition */
 	uint64_t version;     /* of the configuration in which the step began */
+	bool has_stores;      /* were configured when the job was created */
 	uint64_t reserved_bytes;
 };
 
@@ -41,6 +44,7 @@ struct packer {
 	/* Fixed. */
 	struct node *node;
 	struct slot *slots; /* by partition */
+	struct packer_hooks hooks;
 
 	/* Thread: main. */
 	pthread_t threads[THREADS];
@@ -51,6 +55,8 @@ struct packer {
 	bool is_stopping;
 	bool has_watcher; /* an idle thread checks the slots periodically; the others sleep */
 	unsigned next;    /* the slot at which the search for work continues */
+	bool has_use_changed, is_reporting_use;
+	uint64_t use_reported_ms;
 	uint64_t unknown_total;
 	uint64_t reserved_bytes;
 	GQueue memory_queue; /* the slots that wait for memory, so that large bodies get it too */
@@ -86,6 +92,20 @@ static int host_check_replicas(void *data, const Tm__PackName *pack, struct buf 
 	struct slot *s = data;
 
 	return packer_link_check_replicas(s->link, s->version, pack, why);
+}
+
+static void host_find_witnesses(void *data, const char *store, struct store_witnesses *ret)
+{
+	const struct packer_hooks *hooks = &((const struct slot *)data)->packer->hooks;
+
+	hooks->find_witnesses(hooks->data, store, ret);
+}
+
+static bool host_knows_identities(void *data)
+{
+	const struct slot *s = data;
+
+	return node_knows(s->packer->node, FEATURE_STORE_ID);
 }
 
 static void pause_unlocked(struct packer *p)
@@ -160,6 +180,8 @@ static struct pack_job *new_job(struct slot *s)
 			  .check_replicas = host_check_replicas,
 			  .throttle = host_throttle,
 			  .reserve = host_reserve,
+			  .find_witnesses = host_find_witnesses,
+			  .knows_identities = host_knows_identities,
 			  .cancel = &s->partition->own.version_changed,
 			  .data = s },
 	});
@@ -177,6 +199,10 @@ static bool prepare_slot(struct slot *s, const struct cold_settings *settings, b
 		s->wants_inspection = false;
 		return false;
 	}
+	if (s->has_stores != (settings->store_count > 0))
+		pack_job_free(&s->job);
+	s->has_stores = settings->store_count > 0;
+	s->wants_inspection = s->wants_inspection && s->has_stores;
 	if (s->job == NULL)
 		s->job = new_job(s);
 	else if (version != s->version)
@@ -193,7 +219,7 @@ static bool prepare_slot(struct slot *s, const struct cold_settings *settings, b
 static struct slot *find_work(struct packer *p, const struct cold_settings *settings)
 {
 	unsigned count = p->node->partition_count;
-	bool may_run = settings->store_count > 0 && node_knows(p->node, FEATURE_COLD);
+	bool may_run = node_knows(p->node, FEATURE_COLD);
 
 	for (unsigned i = 0; i < count; i++) {
 		struct slot *s = &p->slots[p->next];
@@ -203,6 +229,32 @@ static struct slot *find_work(struct packer *p, const struct cold_settings *sett
 			return s;
 	}
 	return NULL;
+}
+
+/* Returns a number that changes with the stores that have live packs, and with their identities. */
+static uint64_t use_of(const struct pack_status *status)
+{
+	uint64_t use = 0;
+
+	for (unsigned i = 0; status != NULL && i < status->store_count; i++)
+		if (status->stores[i].live_packs > 0)
+			use += status->stores[i].identity + g_str_hash(status->stores[i].name);
+	return use;
+}
+
+static void report_use_if_due(struct packer *p)
+{
+	uint64_t pause_ms = p->has_use_changed ? USE_MIN_MILLISECONDS : USE_MAX_MILLISECONDS;
+
+	if (p->is_reporting_use || clock_boot_ms() < p->use_reported_ms + pause_ms)
+		return;
+	p->is_reporting_use = true;
+	p->has_use_changed = false;
+	g_mutex_unlock(&p->lock);
+	p->hooks.use_changed(p->hooks.data);
+	g_mutex_lock(&p->lock);
+	p->is_reporting_use = false;
+	p->use_reported_ms = clock_boot_ms();
 }
 
 static void run_step(struct packer *p, struct slot *s)
@@ -217,6 +269,7 @@ static void run_step(struct packer *p, struct slot *s)
 	g_mutex_unlock(&p->lock);
 	pack_job_step(s->job);
 	g_mutex_lock(&p->lock);
+	p->has_use_changed = p->has_use_changed || use_of(s->status) != use_of(status);
 	g_free(s->status);
 	s->status = g_memdup2(status, sizeof(*status));
 	p->unknown_total += status->unknown_objects - unknown_before;
@@ -255,6 +308,8 @@ static void *run_thread(void *data)
 			run_step(p, s);
 		else
 			wait_for_work(p, &settings);
+		if (!p->is_stopping)
+			report_use_if_due(p);
 	}
 	g_mutex_unlock(&p->lock);
 	return NULL;
@@ -277,14 +332,25 @@ struct packer *packer_new(struct node *n)
 	return p;
 }
 
+void packer_set_hooks(struct packer *p, const struct packer_hooks *hooks)
+{
+	assert(p->thread_count == 0);
+	p->hooks = *hooks;
+}
+
 void packer_configure(struct packer *p)
 {
-	if (object_stores_settings(p->node->db->objects).store_count == 0)
+	unsigned threads = object_stores_exist(p->node->db->objects) ? THREADS : 1;
+
+	if (p->hooks.find_witnesses == NULL)
 		return;
+	g_mutex_lock(&p->lock);
+	p->has_use_changed = true;
+	g_mutex_unlock(&p->lock);
 	for (unsigned i = 0; i < p->node->partition_count; i++)
 		if (p->slots[i].link == NULL)
 			p->slots[i].link = packer_link_new(p->slots[i].partition);
-	for (; p->thread_count < THREADS; p->thread_count++) {
+	for (; p->thread_count < threads; p->thread_count++) {
 		if (thread_start(&p->threads[p->thread_count], run_thread, p) < 0) {
 			log_error("cannot start a packer thread");
 			break;
@@ -357,6 +423,8 @@ bool packer_status(struct packer *p, partition_id partition, struct pack_status 
 	g_mutex_lock(&p->lock);
 	*ret = s->status != NULL ? *s->status : (struct pack_status){ 0 };
 	g_mutex_unlock(&p->lock);
+	/* An older protocol has no packs. */
+	ret->has_stores = ret->has_stores || !node_knows(p->node, FEATURE_COLD);
 	if (why != NULL)
 		(void)g_strlcpy(ret->packing_paused, why, sizeof(ret->packing_paused));
 	else if (settings.keep_rounds == 0)

@@ -1,8 +1,8 @@
 /* packer.h: runs the jobs (storage/packer/pack_job.h) of all partitions that this node leads.
  *
  * A fixed number of threads take turns over the partitions, one step at a time. So the node's
- * requests, memory and bandwidth are bounded however many partitions it leads. No thread exists
- * until a store is configured.
+ * requests, memory and bandwidth are bounded however many partitions it leads. Until a store is
+ * configured there is only one thread, which reads the rows of packs.
  *
  * Thread: any, unless a function states otherwise. No function waits for a store. */
 #ifndef REPLICATION_PACKER_PACKER_H
@@ -12,10 +12,22 @@
 
 struct node;
 struct packer; /* opaque */
+struct store_witnesses;
 
-/* The node's partitions exist. Thread: main, as for the next three. */
+/* The services of the server. They run on the packer's threads, and may block. */
+struct packer_hooks {
+	/* As in struct pack_host. */
+	void (*find_witnesses)(void *data, const char *store, struct store_witnesses *ret);
+	/* Reports that other stores than before may hold this node's live packs. */
+	void (*use_changed)(void *data);
+	void *data;
+};
+
+/* The node's partitions exist. Thread: main, as for the next four. */
 struct packer *packer_new(struct node *n);
-/* Starts the threads if a store is configured. Call it after the start and after each reload. */
+/* Call it before the start. Without hooks, no thread runs. */
+void packer_set_hooks(struct packer *p, const struct packer_hooks *hooks);
+/* Starts the threads. Call it after the start and after each reload. */
 void packer_configure(struct packer *p);
 /* Cancels the jobs and waits for the threads. The loops must have ended. Accepts NULL. */
 void packer_stop(struct packer *p);

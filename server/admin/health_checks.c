@@ -94,7 +94,13 @@ static const struct check {
 	{ "packs", false, "Some old messages cannot be read.", "tidemark cold status" },
 	{ "store", false, "Old messages may be unavailable.", "tidemark cold check" },
 	{ "store_configured", false, "Old messages may be unavailable.",
-	  "copy the `cold` section and the credentials from another node, and reload" },
+	  "copy the `cold` section and the credentials from another node or a backup, and reload" },
+	{ "store_identity", false, "Old messages may be unavailable, and packing is paused.",
+	  "correct the store's url, and reload; see cold.md in the manual" },
+	{ "lifecycle", false, "The provider will destroy old mail. Packing is paused.",
+	  "remove the rule that `tidemark cold check` names" },
+	{ "lifecycle_safe", true, "None now, but old mail may become unreadable.",
+	  "tidemark cold check" },
 	{ "heartbeat", true, "None now, but a restored copy of the cluster could delete old mail.",
 	  "tidemark cold status" },
 	{ "expiry", true, "None, but deleted mail takes up space.", "tidemark cold status" },
@@ -420,6 +426,14 @@ static void check_stores(const struct health *h, json_int_t id, const json_t *s)
 		double limit;
 	} limits[] = {
 		{ "store", "tidemark_cold_store_failing", "does not work", 0 },
+		{ "store_configured", "tidemark_cold_store_unconfigured", "is not configured", 0 },
+		{ "store_identity", "tidemark_cold_store_wrong", "has the wrong identity", 0 },
+		{ "lifecycle", "tidemark_cold_rules_deleting",
+		  "has a lifecycle rule that deletes packs", 0 },
+		{ "lifecycle_safe", "tidemark_cold_rules_archiving",
+		  "has a lifecycle rule that archives packs", 0 },
+		{ "lifecycle_safe", "tidemark_cold_rules_unreadable",
+		  "does not show its lifecycle rules", 0 },
 		{ "heartbeat", "tidemark_cold_heartbeat_age_seconds", "has no recent heartbeat",
 		  HEARTBEAT_LATE_SECONDS },
 		{ "expiry", "tidemark_cold_expired_bytes", "still has expired packs", 0 },
@@ -448,8 +462,8 @@ static void check_stores(const struct health *h, json_int_t id, const json_t *s)
 			      json_sprintf("node %lld: packing is paused", id));
 }
 
-/* A node without a `cold` section has no such metrics, so it is compared with the others. Only a
- * store that holds mail has a heartbeat. */
+/* A node without a `cold` section that leads no packs has no such metrics, so it is compared with
+ * the others. Only a store that holds mail has a heartbeat. */
 static void check_stores_configured(const struct health *h, json_int_t id, const json_t *s)
 {
 	const json_t *other, *age;

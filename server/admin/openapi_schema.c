@@ -379,22 +379,29 @@ static const struct named {
 	{ "Cold",
 	  "`partitions` is the number in the cluster. `silent` lists the nodes that did not "
 	  "answer. "
-	  "Until an upgrade is finalized, only this node answers.",
-	  "node*:integer partitions*:integer nodes*:[ColdNode] silent*:[integer]" },
+	  "Until an upgrade is finalized, only this node answers. `backup` is this node's last "
+	  "complete backup, or 0.",
+	  "node*:integer partitions*:integer nodes*:[ColdNode] silent*:[integer] backup*:time" },
 	{ "ColdNode",
 	  "The sums over the `partitions` that the node leads, as of their last round or pack. "
 	  "`write` is empty if no store receives packs. `keep_days` is 0 for forever. `missing`, "
 	  "`damaged`, `unknown` and `failures` describe the last listings. `problems` names at "
 	  "most "
-	  "16 packs of each partition, and 1,000 in all.",
-	  "node*:integer write*:string read_only*:boolean keep_days*:days partitions*:integer "
+	  "16 packs of each partition, and 1,000 in all. `unread` counts the partitions whose rows "
+	  "are not included yet.",
+	  "unread:integer node*:integer write*:string read_only*:boolean keep_days*:days "
+	  "partitions*:integer "
 	  "due_bodies*:integer due_bytes*:bytes missing*:integer damaged*:integer unknown*:integer "
 	  "stores*:[ColdStore] packing_paused*:[ColdReason] deletion_paused*:[ColdReason] "
 	  "failures*:[ColdReason] problems*:[ColdProblem] check*:ColdCheck" },
 	{ "ColdStore",
 	  "`heartbeat` is the oldest among the partitions that have live packs, 0 if one of them "
 	  "has none, and null if there are no live packs. `failure` is why the node's last request "
-	  "has failed, or empty.",
+	  "has failed, or empty. `wrong` is true if the URL does not lead to the cluster's packs. "
+	  "`identities` and `witnesses` name some of the objects by which the partitions recognize "
+	  "the store. `rules` is the worst lifecycle rule.",
+	  "wrong:boolean rules:harmless|unreadable|archive|delete rules_advice:string "
+	  "identities:[string] witnesses:[string] "
 	  "name*:string configured*:boolean drain*:boolean failure*:string packs*:integer "
 	  "live_packs*:integer "
 	  "live_bytes*:bytes unused_bytes*:bytes dead_bytes*:bytes expired_bytes*:bytes "

@@ -1,5 +1,6 @@
 #include "server/main/cold_setup.h"
 
+#include "server/main/stores_file.h"
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
 #include "storage/base/logfmt.h"
@@ -62,7 +63,8 @@ static void open_backends(const struct config *c, struct object_store_setup *ret
 		ret[i] = (struct object_store_setup){ store->name, store->drain,
 						      url.directory != NULL
 							      ? file_store_new(url.directory)
-							      : s3_store_new(&s3, &flaw) };
+							      : s3_store_new(&s3, &flaw),
+						      store->url };
 		buf_puts(why, why->bytes > 0 && flaw.bytes > 0 ? "; " : "");
 		buf_put_span(why, buf_span(&flaw));
 		buf_free(&flaw);
@@ -96,6 +98,8 @@ void cold_setup_apply(const struct config *c, struct object_stores *all, bool is
 struct store_probe {
 	struct object_store *store;
 	struct store_url url;
+	const char *identity; /* the object that the store must have; NULL: it is unknown */
+	char finding[2 * OBJECT_WHY_BYTES]; /* about a store that works */
 	bool must_write, has_thread;
 	pthread_t thread;
 	struct object_call call;
@@ -107,19 +111,64 @@ static int stop_at_first_object(G_GNUC_UNUSED void *data, G_GNUC_UNUSED const ch
 	return ERR_EXISTS;
 }
 
+/* A failed request finds nothing. Without an identity, only rules for the whole store count. */
+static void examine_store(struct store_probe *p)
+{
+	struct object_call call = { .timeout_ms = PROBE_MILLISECONDS };
+	const char *object = p->identity != NULL ? p->identity : "check/";
+	char *prefix = g_strndup(object, strcspn(object, "/") + 1);
+	struct buf rules = { 0 };
+	char byte;
+
+	if (p->identity != NULL &&
+	    object_get(p->store, object, 0, 1, &byte, &call) == ERR_NOT_FOUND)
+		(void)g_snprintf(
+			p->finding, sizeof(p->finding),
+			"the store has the wrong identity, because it lacks the object %s; "
+			"old mail may be unreadable, so check the url",
+			object);
+	else if (object_lifecycle(p->store, prefix, &rules, &call) == OK)
+		(void)g_strlcpy(p->finding, object_store_rules(p->store).text, sizeof(p->finding));
+	buf_free(&rules);
+	g_free(prefix);
+}
+
 /* Lists an unused prefix, which tests the URL and the credentials without changing anything. */
 static void *probe_store(void *data)
 {
 	struct store_probe *p = data;
 	const char *directory = p->url.directory;
 
-	if (object_list(p->store, "check/", &p->call, stop_at_first_object, NULL) == OK &&
-	    directory != NULL && p->must_write && access(directory, W_OK) != 0)
+	if (object_list(p->store, "check/", &p->call, stop_at_first_object, NULL) != OK)
+		return NULL;
+	examine_store(p);
+	if (directory != NULL && p->must_write && access(directory, W_OK) != 0)
 		(void)g_snprintf(p->call.why, sizeof(p->call.why),
 				 "cannot write to %s: %s (if the service's user owns this "
 				 "directory, run `tidemark node restart`)",
 				 directory, g_strerror(errno));
 	return NULL;
+}
+
+static const char *identity_in(const json_t *use, const char *store)
+{
+	const char *object = json_string_value(json_object_get(use, store));
+
+	return object != NULL && object_name_is_valid(span_str(object)) ? object : NULL;
+}
+
+static void warn_of_absent_stores(const struct config *c, const char *file, json_t *use,
+				  struct object_stores *all, struct buf *warnings)
+{
+	const json_t *identity;
+	const char *name;
+
+	json_object_foreach (use, name, identity)
+		if (object_stores_find(all, name) == NULL)
+			buf_printf(warnings,
+				   "%s: cold.stores: the store %s holds old mail, but is not "
+				   "configured; %s/stores has its last settings\n",
+				   file, name, c->data);
 }
 
 void cold_setup_probe(const struct config *c, const char *file, struct buf *warnings)
@@ -129,15 +178,18 @@ void cold_setup_probe(const struct config *c, const char *file, struct buf *warn
 	struct store_probe probes[OBJECT_STORES_MAX];
 	struct object_stores *all = object_stores_new(NULL);
 	struct buf repeated = { 0 }; /* the requests fail with the same reasons */
+	json_t *use = stores_file_use(c->data);
 
 	log_set_level(LOG_LEVEL_ERROR);
 	open_backends(c, setups, &repeated);
 	object_stores_configure(all, &settings, setups);
+	warn_of_absent_stores(c, file, use, all, warnings);
 	for (size_t i = 0; i < c->cold.store_count; i++) {
 		struct store_probe *p = &probes[i];
 
 		*p = (struct store_probe){ .store = object_stores_find(all, setups[i].name),
 					   .url = url_of_store(&c->cold.stores[i]),
+					   .identity = identity_in(use, setups[i].name),
 					   .must_write = !settings.read_only,
 					   .call.timeout_ms = PROBE_MILLISECONDS };
 		p->has_thread = thread_start(&p->thread, probe_store, p) == OK;
@@ -154,12 +206,15 @@ void cold_setup_probe(const struct config *c, const char *file, struct buf *warn
 			object_stores_stop(all);
 			(void)pthread_join(p->thread, NULL);
 		}
-		if (p->call.why[0] != '\0')
+		const char *why = p->call.why[0] != '\0' ? p->call.why : p->finding;
+
+		if (why[0] != '\0')
 			buf_printf(warnings, "%s:%u:%u: cold.stores.%s: %s\n", file, store->at.line,
-				   store->at.column, store->name, p->call.why);
+				   store->at.column, store->name, why);
 		store_url_free(&p->url);
 	}
 	log_set_level(LOG_LEVEL_INFO);
 	object_stores_free(&all);
 	buf_free(&repeated);
+	json_decref(use);
 }

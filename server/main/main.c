@@ -7,6 +7,7 @@
 #include "server/main/cold_setup.h"
 #include "server/main/encryption.h"
 #include "server/main/files_check.h"
+#include "server/main/pack_audit.h"
 #include "server/main/passwords.h"
 #include "server/main/permissions.h"
 #include "server/main/process_memory.h"
@@ -75,6 +76,9 @@ static const char usage[] =
 	"       tidemarkd --verify-copy DIR\n"
 	"                   used by `tidemark backup`: verify the checksums in the files of DIR\n"
 	"                   that stdin lists\n"
+	"       tidemarkd --config FILE --verify-packs\n"
+	"                   used by `tidemark restore`: ask the object stores for the packs of\n"
+	"                   a stopped server's data directory\n"
 	"       tidemarkd --config FILE --passwords\n"
 	"                   used by `tidemark restore`: print the password hashes in a stopped\n"
 	"                   server's data directory, as one line of JSON for each account\n"
@@ -104,6 +108,7 @@ struct options {
 	unsigned nodes, partitions, node, above, until;
 	guint64 last_entry;
 	bool check, print_config, version, help, restored, whole, passwords, has_only, digests;
+	bool verify_packs;
 	struct server_options server;
 };
 
@@ -178,6 +183,7 @@ static bool take_option(int option, const char *value, struct options *o)
 	case 'y': o->replay = value; return true;
 	case 'm': o->merge = value; return true;
 	case 'w': o->whole = true; return true;
+	case 'K': o->verify_packs = true; return true;
 	case 'W': o->passwords = true; return true;
 	case 'V': o->version = true; return true;
 	case 'h': o->help = true; return true;
@@ -214,6 +220,7 @@ static bool parse_options(int argc, char **argv, struct options *o)
 		{ "last-entry", required_argument, NULL, 'L' },
 		{ "merge", required_argument, NULL, 'm' },
 		{ "whole", no_argument, NULL, 'w' },
+		{ "verify-packs", no_argument, NULL, 'K' },
 		{ "passwords", no_argument, NULL, 'W' },
 		{ "accept-loss", no_argument, NULL, 'a' },
 		{ "repair-names", no_argument, NULL, 'n' },
@@ -517,6 +524,7 @@ int main(int argc, char **argv)
 		     : o.replay != NULL                   ? replay(&config, &o)
 		     : o.merge != NULL                    ? merge(&config, o.merge)
 		     : o.passwords                        ? print_passwords(&config)
+		     : o.verify_packs                     ? pack_audit_main(&config)
 		     : o.restored                         ? mark_restored(&config, &o)
 		     : o.create != NULL || o.join != NULL ? set_up(&config, &o)
 							  : run(&config, &o);

@@ -3,6 +3,7 @@
 #include "replication/coordinator/known_nodes.h"
 #include "replication/partition/renumber_wanted.h"
 #include "replication/replica/config_row.h"
+#include "server/main/stores_file.h"
 #include "storage/base/err.h"
 #include "storage/datadir/db.h"
 #include "storage/state/store_cold.h"
@@ -128,6 +129,8 @@ int restored_mark(const char *dir, uint32_t above, bool whole, struct buf *why)
 		rc = identity_leave(dir, &db->identity, why);
 	if (rc == OK && has_packs(db))
 		rc = identity_refuse_older(dir, FEATURE_COLD, why);
+	if (rc == OK)
+		stores_file_record_use(dir, db);
 	db_close(&db);
 	return rc;
 }

@@ -584,6 +584,7 @@ static int open_all(struct server *s)
 	s->cluster_metrics = cluster_metrics_new(s->metrics, s->node);
 	cold_metrics_register(s->metrics, s->node);
 	s->cold_check = cold_check_new(s->node);
+	server_serve_packer(s);
 	s->reach = reach_new(s->node);
 	s->account_metrics = account_metrics_new(s->metrics, s->node);
 	open_services(s);

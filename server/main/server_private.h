@@ -135,6 +135,8 @@ void server_on_notice(void *server, struct loop *l, const struct notice *n);
 json_t *server_cold_report(void *server);
 json_t *server_cold_check(void *server, bool reads);
 char *server_answer_cold(void *server, int kind);
+/* Gives the packer its hooks. Thread: main, before the start. */
+void server_serve_packer(struct server *s);
 
 /* ---- server_stop.c ---- */
 

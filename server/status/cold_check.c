@@ -70,10 +70,12 @@ static void check_lifecycle(struct cold_check *c, struct object_store *store)
 	char prefix[PACK_OBJECT_NAME_BYTES];
 	struct buf rules = { 0 };
 
-	pack_object_prefix(prefix, c->node->db->identity.cluster, (partition_id){ 0 });
-	strchr(prefix, '/')[1] = '\0'; /* of all partitions */
-	if (object_lifecycle(store, prefix, &rules, &call) != OK)
-		buf_printf(&rules, "cannot read the lifecycle rules: %s\n", call.why);
+	pack_cluster_prefix(prefix, c->node->db->identity.cluster);
+	if (object_lifecycle(store, prefix, &rules, &call) != OK) {
+		struct store_rules known = object_store_rules(store);
+
+		buf_printf(&rules, "%s\n", known.text[0] != '\0' ? known.text : call.why);
+	}
 	buf_putc(&rules, '\0');
 	char **lines = g_strsplit(rules.at, "\n", COLD_PROBLEMS_SHOWN);
 

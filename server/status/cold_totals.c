@@ -1,6 +1,7 @@
 #include "server/status/cold_totals.h"
 
 #include "replication/packer/packer.h"
+#include "server/status/cold_stores.h"
 #include "storage/base/clock.h"
 #include "storage/objects/object_stores.h"
 
@@ -71,6 +72,7 @@ static json_t *add_store_totals(json_t *stores, const char *name, struct object_
 			  "failure", failure, "packs", 0, "live_packs", 0, "live_bytes", 0,
 			  "unused_bytes", 0, "dead_bytes", 0, "expired_bytes", 0, "heartbeat");
 
+	cold_store_begin(totals, store);
 	(void)json_array_append_new(stores, totals);
 	return totals;
 }
@@ -112,6 +114,20 @@ static void count_partition(json_t *totals, const struct pack_status *s)
 			(void)json_array_append_new(problems, cold_problem_json(&s->problems[i]));
 }
 
+static void add_identities(json_t *totals, const char *cluster, partition_id p,
+			   const struct pack_status *s)
+{
+	const json_t *stores = json_object_get(totals, "stores");
+
+	add_to_number(totals, "unread", !s->has_stores);
+	for (unsigned i = 0; i < s->store_count; i++)
+		cold_store_add_witnesses(element_with(stores, "name", s->stores[i].name), cluster,
+					 p, &s->stores[i]);
+	for (unsigned i = 0; i < s->wrong_count; i++)
+		(void)json_object_set_new(element_with(stores, "name", s->wrong_stores[i]), "wrong",
+					  json_true());
+}
+
 json_t *cold_totals_json(struct node *n)
 {
 	struct cold_settings settings = object_stores_settings(n->db->objects);
@@ -128,9 +144,13 @@ json_t *cold_totals_json(struct node *n)
 	for (size_t i = 0; i < count; i++)
 		(void)add_store_totals(json_object_get(totals, "stores"),
 				       object_store_name(stores[i]), stores[i]);
-	for (unsigned p = 0; p < n->partition_count; p++)
-		if (packer_status(n->packer, (partition_id){ (uint16_t)p }, &status))
-			count_partition(totals, &status);
+	(void)json_object_set_new(totals, "unread", json_integer(0));
+	for (partition_id p = { 0 }; p.v < n->partition_count; p.v++) {
+		if (!packer_status(n->packer, p, &status))
+			continue;
+		count_partition(totals, &status);
+		add_identities(totals, n->db->identity.cluster, p, &status);
+	}
 	return totals;
 }
 
@@ -151,6 +171,7 @@ static void collect_store_metrics(struct metrics *m, const json_t *store, bool w
 			number_at(store, states[i][1]));
 	}
 	(void)snprintf(labels, sizeof(labels), "store=\"%s\"", name);
+	cold_store_measure(m, store, labels);
 	gauge_set(metrics_gauge(m, "tidemark_cold_expired_bytes", labels,
 				"Bytes of expired packs that could not be deleted."),
 		  number_at(store, "expired_bytes"));
@@ -183,11 +204,13 @@ static void collect_cold_metrics(void *data, struct metrics *m)
 {
 	struct node *n = data;
 	struct cold_settings settings = object_stores_settings(n->db->objects);
-
-	if (settings.store_count == 0)
-		return;
 	json_t *totals = cold_totals_json(n);
 	const json_t *stores = json_object_get(totals, "stores");
+
+	if (json_array_size(stores) == 0) {
+		json_decref(totals);
+		return;
+	}
 	const json_t *problems = json_object_get(totals, "problems");
 	const json_t *paused = json_object_get(totals, "packing_paused");
 	struct gauge *paused_partitions =

@@ -18,7 +18,7 @@ json_t *cold_problem_json(const struct pack_problem *problem);
 /* Counts one more partition for `reason` in an array of ColdReason, unless `reason` is empty. */
 void cold_reason_count(json_t *reasons, const char *reason);
 
-/* The metrics exist while a store is configured. */
+/* The metrics exist while a store is configured, or the rows of a led partition name one. */
 void cold_metrics_register(struct metrics *m, struct node *n);
 
 #endif

@@ -41,6 +41,7 @@ const char *const mistake_names[] = {
 	"cold-no-heartbeat",         /* CP6 */
 	"cold-unknown-ignored",      /* CP7 */
 	"cold-blind-rounds-count",   /* CP7: while a shared store is down */
+	"cold-identity-ignored",     /* CP10 */
 	"cold-expiry-by-date",       /* CP7: instead of by rounds */
 
 	/* The replica's, by rule (tests/sim/sim_cluster.c). */

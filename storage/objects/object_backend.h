@@ -32,6 +32,7 @@ struct object_attempt {
 	const char *after;        /* LIST: names up to this one are omitted; "" at first */
 	struct object_page *page; /* LIST: empty when the attempt begins */
 	struct buf *rules;        /* LIFECYCLE: gets a line for each rule that endangers objects */
+	struct store_rules worst_rule; /* LIFECYCLE: set on success, if there are rules */
 
 	uint64_t deadline_ms; /* by clock_boot_ms() */
 	uint64_t silence_ms;  /* the attempt also ends after this time without any progress */

@@ -15,6 +15,7 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <xxhash.h>
 
 enum {
 	PROBE_UNANSWERED_MAX = 3,
@@ -38,7 +39,7 @@ struct object_store {
 
 	/* Any thread. */
 	_Atomic bool drains, read_only;
-	_Atomic uint64_t timeout_ms;
+	_Atomic uint64_t timeout_ms, address;
 	_Atomic uint64_t answers;      /* counts the attempts that the store answered */
 	_Atomic uint64_t full_wait_ms; /* OS2: when a request may wait in full; 0: not down */
 	_Atomic uint64_t next_put_ms;  /* OS1: the end of the pause that the last PUT was given */
@@ -46,6 +47,8 @@ struct object_store {
 	pthread_mutex_t lock;
 	struct object_backend **backend; /* a GLib reference-counted box; NULL: not configured */
 	char failure[OBJECT_WHY_BYTES];
+	uint64_t moves;
+	struct store_rules rules;
 };
 
 static void free_backend(void *box)
@@ -100,8 +103,11 @@ void object_store_configure(struct object_store *s, const struct cold_settings *
 			    const struct object_store_setup *setup)
 {
 	struct object_backend **box = NULL;
+	uint64_t address = 1;
 
 	if (setup != NULL) {
+		address |= XXH3_64bits_withSeed(setup->url, strlen(setup->url),
+						XXH3_64bits(s->name, strlen(s->name)));
 		box = g_atomic_rc_box_new(struct object_backend *);
 		*box = setup->backend;
 	}
@@ -110,6 +116,11 @@ void object_store_configure(struct object_store *s, const struct cold_settings *
 
 	s->backend = box;
 	s->failure[0] = '\0';
+	s->rules.read_ms = 0;
+	if (atomic_exchange(&s->address, address) != address) {
+		s->moves++;
+		s->rules = (struct store_rules){ 0 };
+	}
 	pthread_mutex_unlock(&s->lock);
 	release_backend(previous);
 	s->drains = setup != NULL && setup->drains;
@@ -136,6 +147,29 @@ void object_store_failure(struct object_store *s, char ret[static OBJECT_WHY_BYT
 	pthread_mutex_lock(&s->lock);
 	memcpy(ret, s->failure, sizeof(s->failure));
 	pthread_mutex_unlock(&s->lock);
+}
+
+struct store_rules object_store_rules(struct object_store *s)
+{
+	pthread_mutex_lock(&s->lock);
+	struct store_rules rules = s->rules;
+
+	pthread_mutex_unlock(&s->lock);
+	return rules;
+}
+
+uint64_t object_store_address(const struct object_store *s)
+{
+	return s->address;
+}
+
+uint64_t object_store_moves(struct object_store *s)
+{
+	pthread_mutex_lock(&s->lock);
+	uint64_t moves = s->moves;
+
+	pthread_mutex_unlock(&s->lock);
+	return moves;
 }
 
 bool object_store_drains(const struct object_store *s)
@@ -355,12 +389,40 @@ int object_delete(struct object_store *s, const char *name, struct object_call *
 	return run_request(s, &a, c);
 }
 
+/* A harmful rule counts until a later answer lacks it. After an outage, the next caller asks again.
+ * The lock is held. */
+static void record_rules(struct object_store *s, const struct object_attempt *a, int rc)
+{
+	enum rules_verdict before = s->rules.verdict;
+
+	if (rc == OK) {
+		s->rules = a->worst_rule;
+	} else if (before <= RULES_UNREADABLE) {
+		s->rules.verdict = RULES_UNREADABLE;
+		(void)g_snprintf(s->rules.text, sizeof(s->rules.text),
+				 "cannot read the lifecycle rules (%s); allow the key "
+				 "s3:GetLifecycleConfiguration, or make sure that no rule expires "
+				 "objects",
+				 a->call->why);
+	}
+	s->rules.read_ms = rc != OK && (a->may_retry || a->was_unanswered) ? 0 : clock_boot_ms();
+	if (s->rules.verdict != before && s->rules.verdict != RULES_HARMLESS)
+		log_warn("check the lifecycle rules of the object store", LOG_STR("store", s->name),
+			 LOG_STR("why", s->rules.text));
+}
+
 int object_lifecycle(struct object_store *s, const char *prefix, struct buf *rules,
 		     struct object_call *c)
 {
 	struct object_attempt a = { .method = OBJECT_LIFECYCLE, .name = prefix, .rules = rules };
+	uint64_t moves = object_store_moves(s);
+	int rc = run_request(s, &a, c);
 
-	return run_request(s, &a, c);
+	pthread_mutex_lock(&s->lock);
+	if (rc != ERR_CLOSED && moves == s->moves)
+		record_rules(s, &a, rc);
+	pthread_mutex_unlock(&s->lock);
+	return rc;
 }
 
 /* Reports the entries of a page, which must continue the ascending order after `last`. */

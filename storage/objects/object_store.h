@@ -65,10 +65,26 @@ typedef int object_found_fn(void *data, const char *name, uint64_t bytes);
 int object_list(struct object_store *s, const char *prefix, struct object_call *c,
 		object_found_fn *found, void *data);
 
+/* In ascending order of harm. */
+enum rules_verdict { RULES_HARMLESS, RULES_UNREADABLE, RULES_ARCHIVE, RULES_DELETE };
+
+/* What the last object_lifecycle() has found. */
+struct store_rules {
+	enum rules_verdict verdict;
+	char text[2 * OBJECT_WHY_BYTES]; /* for the operator; empty if they are harmless */
+	uint64_t read_ms;                /* by clock_boot_ms(); 0: they must be read again */
+};
+
 /* Appends a line for each lifecycle rule that may expire or archive objects below `prefix`. */
 int object_lifecycle(struct object_store *s, const char *prefix, struct buf *rules,
 		     struct object_call *c);
+struct store_rules object_store_rules(struct object_store *s);
 
+/* Returns a hash of the store's name and URL, which is never 0. */
+uint64_t object_store_address(const struct object_store *s);
+/* Counts the reloads that have changed the URL. All requests between two calls with the same result
+ * have used the same URL. */
+uint64_t object_store_moves(struct object_store *s);
 const char *object_store_name(const struct object_store *s);
 /* Copies the reason why the last request has failed, or "" if the store works. */
 void object_store_failure(struct object_store *s, char ret[static OBJECT_WHY_BYTES]);

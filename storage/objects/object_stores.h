@@ -15,6 +15,7 @@ struct object_store_setup {
 	const char *name;
 	bool drains;
 	struct object_backend *backend;
+	const char *url;
 };
 
 /* Returns an empty set. `metrics` may be NULL, and otherwise outlives the set. */

@@ -219,7 +219,7 @@ static int request_lifecycle(struct s3_store *s, struct object_attempt *a, struc
 	if (rc == OK && r->status != 200 && !has_none)
 		rc = error_of_response(a, r);
 	else if (rc == OK && !has_none &&
-		 s3_parse_lifecycle(buf_span(&r->body), prefix, a->rules) != OK)
+		 s3_parse_lifecycle(buf_span(&r->body), prefix, a->rules, &a->worst_rule) != OK)
 		rc = object_attempt_fail(a, ERR_IO, "the response has no lifecycle rules");
 	g_free(prefix);
 	g_free(url);

@@ -1,21 +1,17 @@
 #include "storage/objects/s3_xml.h"
 
 #include "storage/base/err.h"
-#include "storage/base/printable.h"
 
 #include <glib.h>
 #include <string.h>
 
 enum { XML_PATH_MAX_BYTES = 256, XML_TEXT_MAX_BYTES = 4096 };
 
-/* Receives each element when it ends. `path` is like "/Contents/Key", and "" for the root. */
-typedef void element_fn(void *data, const char *path, const char *text);
-
 struct xml_walk {
 	const char *root;
 	GString *path, *text;
 	unsigned roots;
-	element_fn *element;
+	s3_element_fn *element;
 	void *data;
 };
 
@@ -61,8 +57,7 @@ static void on_element_text(G_GNUC_UNUSED GMarkupParseContext *context, const ch
 		g_string_append_len(w->text, text, (gssize)bytes);
 }
 
-/* Returns true if `xml` is a whole document with this root. */
-static bool walk_xml(struct span xml, const char *root, element_fn *element, void *data)
+bool s3_walk_xml(struct span xml, const char *root, s3_element_fn *element, void *data)
 {
 	static const GMarkupParser parser = { .start_element = on_element_start,
 					      .end_element = on_element_end,
@@ -95,7 +90,7 @@ static void on_error_element(void *data, const char *path, const char *text)
 void s3_parse_error(struct span xml, struct s3_error *ret)
 {
 	*ret = (struct s3_error){ 0 };
-	(void)walk_xml(xml, "Error", on_error_element, ret);
+	(void)s3_walk_xml(xml, "Error", on_error_element, ret);
 }
 
 struct listing_parser {
@@ -150,7 +145,7 @@ int s3_parse_listing(struct span xml, struct s3_listing *listing)
 	struct buf *next = &listing->page->next;
 
 	buf_reset(&listing->token);
-	if (!walk_xml(xml, "ListBucketResult", on_listing_element, &p) || p.is_invalid ||
+	if (!s3_walk_xml(xml, "ListBucketResult", on_listing_element, &p) || p.is_invalid ||
 	    p.is_truncated == p.is_last)
 		return ERR_BAD_INPUT;
 	if (p.is_last || next->bytes > 0)
@@ -158,50 +153,4 @@ int s3_parse_listing(struct span xml, struct s3_listing *listing)
 	if (p.is_last)
 		buf_reset(next);
 	return p.is_last || next->bytes + listing->token.bytes > 0 ? OK : ERR_BAD_INPUT;
-}
-
-struct lifecycle_parser {
-	const char *prefix;
-	struct buf *rules;
-	struct lifecycle_rule {
-		char id[64];
-		bool is_enabled, is_elsewhere, expires, archives;
-	} rule;
-};
-
-static void on_lifecycle_element(void *data, const char *path, const char *text)
-{
-	static const char *const readable_classes[] = { "STANDARD_IA", "ONEZONE_IA", "GLACIER_IR",
-							"INTELLIGENT_TIERING", NULL };
-	struct lifecycle_parser *p = data;
-	struct lifecycle_rule *r = &p->rule;
-
-	if (strcmp(path, "/Rule/ID") == 0)
-		g_strlcpy(r->id, text, sizeof(r->id));
-	r->is_enabled |= strcmp(path, "/Rule/Status") == 0 && strcmp(text, "Enabled") == 0;
-	r->is_elsewhere |= g_str_has_suffix(path, "/Prefix") &&
-			   !g_str_has_prefix(p->prefix, text) && !g_str_has_prefix(text, p->prefix);
-	r->expires |= strcmp(path, "/Rule/Expiration/Days") == 0 ||
-		      strcmp(path, "/Rule/Expiration/Date") == 0;
-	r->archives |= strcmp(path, "/Rule/Transition/StorageClass") == 0 &&
-		       !g_strv_contains(readable_classes, text);
-	if (strcmp(path, "/Rule") != 0)
-		return;
-	if (r->is_enabled && !r->is_elsewhere && (r->expires || r->archives)) {
-		char *id = printable_text(r->id, false);
-
-		buf_printf(p->rules, "the lifecycle rule \"%s\" %s\n", id,
-			   r->expires ? "deletes packs, which destroys mail"
-				      : "archives packs, which may make mail unreadable");
-		g_free(id);
-	}
-	*r = (struct lifecycle_rule){ 0 };
-}
-
-int s3_parse_lifecycle(struct span xml, const char *prefix, struct buf *rules)
-{
-	struct lifecycle_parser p = { .prefix = prefix, .rules = rules };
-
-	return walk_xml(xml, "LifecycleConfiguration", on_lifecycle_element, &p) ? OK
-										 : ERR_BAD_INPUT;
 }

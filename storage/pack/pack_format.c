@@ -42,6 +42,22 @@ void pack_key_generate(uint8_t ret[static PACK_KEY_BYTES])
 	require(RAND_priv_bytes(ret, PACK_KEY_BYTES) == 1);
 }
 
+void pack_cluster_prefix(char ret[static PACK_OBJECT_NAME_BYTES], const char *cluster)
+{
+	(void)snprintf(ret, PACK_OBJECT_NAME_BYTES, "%s/",
+		       cluster + cluster_lineage_offset(cluster));
+}
+
+void pack_identity_name(char ret[static PACK_OBJECT_NAME_BYTES], const char *cluster,
+			uint64_t identity)
+{
+	int length =
+		snprintf(ret, PACK_OBJECT_NAME_BYTES, "%s/identity/%016llx",
+			 cluster + cluster_lineage_offset(cluster), (unsigned long long)identity);
+
+	assert(length > 0 && length < PACK_OBJECT_NAME_BYTES);
+}
+
 void pack_object_prefix(char ret[static PACK_OBJECT_NAME_BYTES], const char *cluster,
 			partition_id p)
 {

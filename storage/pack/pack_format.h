@@ -65,4 +65,11 @@ uint32_t pack_seal_chunk(const struct pack_body *b, uint32_t n, struct span plai
  * nothing unless `stored` is exactly what pack_seal_chunk() wrote for this body and number. */
 int pack_open_chunk(const struct pack_body *b, uint32_t n, struct span stored, struct buf *out);
 
+/* Writes the prefix of all objects of the cluster. */
+void pack_cluster_prefix(char ret[static PACK_OBJECT_NAME_BYTES], const char *cluster);
+/* Writes the name of the object that proves a store's identity. It is outside of the partitions'
+ * prefixes, so no release lists it. */
+void pack_identity_name(char ret[static PACK_OBJECT_NAME_BYTES], const char *cluster,
+			uint64_t identity);
+
 #endif

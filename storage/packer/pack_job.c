@@ -57,7 +57,8 @@ void pack_job_note_interruption(struct pack_job *j)
 {
 	j->has_begun = false;
 	j->verified_store[0] = '\0';
-	j->retry_ms = 0;
+	j->retry_ms = j->rows_ms = 0;
+	j->row_reads = 0;
 }
 
 void pack_job_request_inspection(struct pack_job *j)
@@ -184,22 +185,21 @@ static void copy_totals(struct pack_job *j, const Tm__PacksAnswer *from, bool ar
 			.dead_bytes = t->dead_bytes,
 			.expired_bytes = old == NULL ? 0 : old->expired_bytes,
 			.heartbeat_time = t->heartbeat,
+			.identity = t->identity,
 		};
+		memcpy(s->live_id.b, t->live_id.data, t->live_id.len);
 		(void)g_strlcpy(s->name, t->store, sizeof(s->name));
 	}
 }
 
-int pack_refresh_status(struct pack_job *j)
+static int read_totals(struct pack_job *j)
 {
 	struct store_snapshot *s = NULL;
 	Tm__PacksAnswer totals;
 	struct arena a;
-	int rc = pack_flush(j);
+	int rc = store_snapshot_open(j->o.store, &s);
 
-	if (rc < 0)
-		return rc;
 	arena_init(&a);
-	rc = store_snapshot_open(j->o.store, &s);
 	if (rc == OK)
 		rc = store_pack_totals(s, j->o.partition, &a, &totals);
 	if (rc == OK) {
@@ -207,6 +207,7 @@ int pack_refresh_status(struct pack_job *j)
 
 		status.round = totals.round;
 		status.round_time = totals.round_time;
+		status.has_stores = true;
 		status.store_count = 0;
 		copy_totals(j, &totals, true, &status);
 		copy_totals(j, &totals, false, &status);
@@ -216,6 +217,13 @@ int pack_refresh_status(struct pack_job *j)
 	store_snapshot_close(&s);
 	arena_free(&a);
 	return rc < 0 ? pack_fail(j, rc, "cannot read the rows of packs (%s)", err_name(rc)) : OK;
+}
+
+int pack_refresh_status(struct pack_job *j)
+{
+	int rc = pack_flush(j);
+
+	return rc < 0 ? rc : read_totals(j);
 }
 
 /* ---- what is due ---- */
@@ -229,8 +237,8 @@ static void describe_rules(const struct pack_job *j, const struct cold_settings 
 	buf_printf(out, "%s %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu32, s->write, s->after_ms,
 		   s->min_age_ms, s->min_bytes, s->keep_rounds);
 	for (size_t i = 0; i < count; i++)
-		buf_printf(out, " %s:%d", object_store_name(stores[i]),
-			   object_store_drains(stores[i]));
+		buf_printf(out, " %s:%d:%" PRIu64, object_store_name(stores[i]),
+			   object_store_drains(stores[i]), object_store_moves(stores[i]));
 }
 
 static bool have_rules_changed(const struct pack_job *j, const struct cold_settings *s)
@@ -265,15 +273,21 @@ static bool is_inspection_due(const struct pack_job *j, uint64_t now_ms)
 	return j->must_inspect || (j->recheck_ms != 0 && now_ms >= j->recheck_ms);
 }
 
+static bool may_begin(const struct pack_job *j, const struct cold_settings *s, uint64_t now_ms)
+{
+	return s->store_count > 0 && now_ms >= j->retry_ms &&
+	       (j->must_inspect ||
+		now_ms >= j->created_ms + MIN(s->min_age_ms, START_MAX_MILLISECONDS));
+}
+
 bool pack_job_is_due(const struct pack_job *j, const struct cold_settings *settings)
 {
 	uint64_t now_ms = clock_boot_ms();
 
 	if (!j->has_begun)
-		return now_ms >= j->retry_ms &&
-		       (j->must_inspect || now_ms >= j->created_ms + MIN(settings->min_age_ms,
-									 START_MAX_MILLISECONDS));
-	if (is_inspection_due(j, now_ms) || is_round_due(j, settings, now_ms))
+		return now_ms >= j->rows_ms || may_begin(j, settings, now_ms);
+	if (is_inspection_due(j, now_ms) || is_round_due(j, settings, now_ms) ||
+	    j->stores_mark != pack_stores_mark(j))
 		return true;
 	return !settings->read_only &&
 	       ((j->scan.is_open && now_ms >= j->retry_ms) || is_scan_due(j, settings, now_ms));
@@ -308,6 +322,31 @@ static void pause_packing(struct pack_job *j, int rc)
 	show_pause(j);
 }
 
+/* Health depends on the rows, so they are read before the job begins, and also without a store. A
+ * node without a store forces no flush, and reads again instead. */
+static void read_rows(struct pack_job *j)
+{
+	bool is_final = j->settings.store_count > 0;
+	int rc = is_final ? pack_refresh_status(j) : read_totals(j);
+
+	j->rows_ms = is_final && rc == OK
+			     ? UINT64_MAX
+			     : clock_boot_ms() + doubled_ms(j->row_reads++, RETRY_MAX_MILLISECONDS);
+}
+
+/* After a change of a URL, or the end of an upgrade, the stores are verified again. */
+static void notice_changed_stores(struct pack_job *j)
+{
+	uint64_t mark = pack_stores_mark(j);
+
+	if (mark == j->stores_mark)
+		return;
+	j->stores_mark = mark;
+	j->verified_store[0] = '\0';
+	j->status.wrong_count = 0;
+	j->must_inspect = j->must_inspect || j->status.store_count > 0;
+}
+
 /* CP7: the wall clock only places the first round of a leader. */
 static int begin(struct pack_job *j)
 {
@@ -331,7 +370,7 @@ static int inspect_between_rounds(struct pack_job *j)
 	int rc = j->lacks_heartbeat && !j->settings.read_only ? pack_write_heartbeats(j) : OK;
 
 	if (rc == OK)
-		rc = pack_inspect(j, &listings);
+		rc = pack_inspect_stores(j, &listings);
 	pack_listings_free(&listings);
 	pack_explain_deletion(j);
 	return rc;
@@ -352,6 +391,8 @@ static void run_round(struct pack_job *j, bool is_due)
 {
 	uint64_t start_ms = clock_boot_ms(), round = j->status.round;
 
+	if (j->must_inspect)
+		j->retry_ms = 0; /* the operator may have removed the cause of a pause */
 	j->must_inspect = false;
 	int rc = is_due && !j->settings.read_only ? pack_round(j) : inspect_between_rounds(j);
 
@@ -472,12 +513,18 @@ static int continue_scan(struct pack_job *j)
 void pack_job_step(struct pack_job *j)
 {
 	j->settings = object_stores_settings(j->o.objects);
+	if (!j->has_begun && !may_begin(j, &j->settings, clock_boot_ms())) {
+		read_rows(j);
+		return;
+	}
+	j->rows_ms = UINT64_MAX;
 	int rc = j->has_begun ? OK : begin(j);
 
 	if (rc < 0) {
 		pause_packing(j, rc);
 		return;
 	}
+	notice_changed_stores(j);
 	bool has_round = is_round_due(j, &j->settings, clock_boot_ms());
 
 	if (has_round || is_inspection_due(j, clock_boot_ms()))

@@ -7,6 +7,8 @@
  *	pack_source.c   reads them from local chunks or from their present packs
  *	pack_write.c    writes one pack and commits it; returns bodies to local chunks
  *	pack_inspect.c  lists the stores, and reads a sample
+ *	pack_identity.c whether a store is the right one, and its lifecycle rules
+ *	pack_stores.c   discards the listings of other stores
  *	pack_round.c    the daily round: heartbeats, ColdRound, DELETE
  *
  * The job is sequential and blocks. It reaches the log and the other replicas only through struct
@@ -27,6 +29,16 @@ struct object_stores;
 struct pack_job; /* opaque */
 struct store;
 
+enum { WITNESSES_MAX = 9 };
+
+/* Objects by which the partitions that have live packs in a store recognize it. */
+struct store_witnesses {
+	bool is_complete; /* all partitions have reported */
+	unsigned identity_count, pack_count;
+	uint64_t identities[WITNESSES_MAX];
+	char packs[WITNESSES_MAX][PACK_OBJECT_NAME_BYTES];
+};
+
 /* The services of the job's node. They block, and return ERR_NOT_LEADER as soon as the partition's
  * configuration differs from the one in which the present step began. */
 struct pack_host {
@@ -41,6 +53,10 @@ struct pack_host {
 	int (*throttle)(void *data, uint64_t bytes);
 	/* Waits until the job may use this much memory, which it then holds until its step ends. */
 	int (*reserve)(void *data, uint64_t bytes);
+	/* Asks the leaders of all partitions, and fills in *ret, which is zeroed. */
+	void (*find_witnesses)(void *data, const char *store, struct store_witnesses *ret);
+	/* Returns true if the cluster is finalized for store identities. Does not block. */
+	bool (*knows_identities)(void *data);
 	const _Atomic bool *cancel; /* ends the step's requests and scans */
 	void *data;
 };
@@ -60,7 +76,7 @@ void pack_job_free(struct pack_job **job); /* accepts NULL, leaves NULL */
 /* Returns true if a step has work to do under these settings. Does not block. */
 bool pack_job_is_due(const struct pack_job *j, const struct cold_settings *settings);
 /* Runs the round if it is due, and then counts the backlog or moves one batch of bodies. Failures
- * appear in the status, and a later step retries. */
+ * appear in the status, and a later step retries. Without a store, it only reads the rows. */
 void pack_job_step(struct pack_job *j);
 /* Reports that the configuration has changed, so another node may have led in between. */
 void pack_job_note_interruption(struct pack_job *j);

@@ -50,6 +50,16 @@ struct pack_job {
 	pack_id verified_id;
 	uint64_t attempts; /* for the planted mistake "cold-numbered-names" */
 
+	/* The result of the last pack_identify_store(). */
+	struct {
+		uint64_t identity;
+		bool is_in_store; /* its object is known to exist */
+		uint64_t moves;   /* of the store, before the first request */
+	} identified;
+	uint64_t stores_mark; /* when the present step began */
+	uint64_t rows_ms;     /* when a job that has not begun reads the rows */
+	unsigned row_reads;
+
 	bool must_inspect;
 	bool lacks_heartbeat; /* the last attempt has failed for some store */
 	uint64_t recheck_ms;  /* when a failed heartbeat or inspection is retried; 0: none failed */
@@ -156,6 +166,29 @@ const struct pack_listing *pack_complete_listing(const struct pack_listings *l, 
 /* Records that a pack is missing (ERR_NOT_FOUND) or damaged (ERR_CORRUPT). `where` may be NULL. */
 void pack_report(struct pack_job *j, const Tm__PackName *pack, int error,
 		 const struct pack_sample *where);
+
+/* ---- pack_identity.c ---- */
+
+/* Returns OK if the store is the one that holds the cluster's live packs, or if there are none.
+ * Returns ERR_NOT_FOUND if it is another one, and other errors if that is unknown. Writes
+ * nothing. */
+int pack_identify_store(struct pack_job *j, const char *store);
+/* Identifies a store before a write, and writes its identity if that is absent. *ret_identity is 0
+ * until the cluster is finalized. */
+int pack_claim_store(struct pack_job *j, const char *store, uint64_t *ret_identity);
+/* Returns OK if the store is still the one that pack_claim_store() has just found. */
+int pack_confirm_store(struct pack_job *j, const char *store, uint64_t identity);
+/* Returns true if a heartbeat must record or restore the identity of the store just identified. */
+bool pack_lacks_identity(const struct pack_job *j, const struct pack_store_status *s);
+/* Reads the lifecycle rules if that is due. Fails if one of them deletes packs. */
+int pack_check_rules(struct pack_job *j, struct object_store *store);
+
+/* ---- pack_stores.c ---- */
+
+/* Works like pack_inspect(), but only the listings of identified stores are complete. */
+int pack_inspect_stores(struct pack_job *j, struct pack_listings *ret);
+/* Returns a number that changes with the stores' URLs, and when the cluster is finalized. */
+uint64_t pack_stores_mark(const struct pack_job *j);
 
 /* ---- pack_round.c ---- */
 

@@ -173,6 +173,8 @@ static int delete_in_store(struct pack_job *j, struct object_store *store, const
 
 		if (strcmp(pack->name->store, store_name) != 0)
 			continue;
+		if (j->stores_mark != pack_stores_mark(j))
+			return pack_fail(j, ERR_BUSY, "the stores have just changed");
 		pack_object_name(name, j->o.cluster, j->o.partition, pack_id_of(pack->name));
 		int rc = object_delete(store, name, &call);
 
@@ -275,7 +277,7 @@ int pack_round(struct pack_job *j)
 	if (rc == OK)
 		rc = pack_write_heartbeats(j);
 	if (rc == OK)
-		rc = pack_inspect(j, &listings);
+		rc = pack_inspect_stores(j, &listings);
 	if (rc == OK)
 		rc = advance(j, &expired);
 	g_ptr_array_free(expired.present, TRUE);

@@ -22,7 +22,15 @@ struct pack_store_status {
 	uint64_t dead_bytes;
 	uint64_t expired_bytes; /* of dead packs that the last round should have deleted */
 	int64_t heartbeat_time; /* of the newest heartbeat, in unix seconds; 0: there is none */
+	uint64_t identity;      /* of the store (CP10); 0: no row has one */
+	pack_id live_id;        /* of one of the live packs, if there are any */
 };
+
+/* Lost packs count, because their objects may return. */
+static inline bool pack_store_has_mail(const struct pack_store_status *s)
+{
+	return s != NULL && s->live_packs + s->lost_packs > 0;
+}
 
 /* One chunk of a packed body. */
 struct pack_sample {
@@ -46,8 +54,11 @@ struct pack_status {
 	char packing_paused[PACK_REASON_BYTES];
 	char deletion_paused[PACK_REASON_BYTES];
 
+	bool has_stores; /* the rows were read, so that `stores` is valid */
 	unsigned store_count;
 	struct pack_store_status stores[OBJECT_STORES_MAX];
+	unsigned wrong_count; /* the stores whose identity is wrong */
+	char wrong_stores[OBJECT_STORES_MAX][OBJECT_STORE_NAME_MAX_BYTES + 1];
 
 	uint64_t unknown_objects; /* found by this job */
 	uint64_t listed_unknown;  /* in the last listings */

@@ -244,6 +244,8 @@ static int write_pack(struct pack_job *j, struct attempt *a)
 	int rc = begun.heartbeat ? OK : j->o.host.throttle(j->o.host.data, 2 * a->record.bytes);
 
 	if (rc == OK)
+		rc = pack_claim_store(j, begun.pack->store, &begun.identity);
+	if (rc == OK)
 		rc = pack_commit(j, TM__RECORD__WHAT_PACK_BEGUN, &begun);
 	if (rc < 0)
 		return rc;
@@ -258,6 +260,8 @@ static int write_pack(struct pack_job *j, struct attempt *a)
 		rc = check_replicas(j, a->record.pack);
 		CRASH_POINT("pack.verified");
 	}
+	if (rc == OK)
+		rc = pack_confirm_store(j, begun.pack->store, begun.identity);
 	if (rc == OK && !begun.heartbeat)
 		rc = omit_deleted(j, a);
 	if (rc == OK)
@@ -283,9 +287,12 @@ int pack_write_heartbeat(struct pack_job *j, const char *store)
 int pack_check_store(struct pack_job *j)
 {
 	const char *store = j->settings.write;
+	struct object_store *objects = object_stores_find(j->o.objects, store);
 	int rc = strcmp(j->verified_store, store) == 0 ? OK : pack_write_heartbeat(j, store);
 	struct arena a;
 
+	if (rc == OK && objects != NULL)
+		rc = pack_check_rules(j, objects);
 	if (rc < 0)
 		return rc;
 	arena_init(&a);
@@ -306,7 +313,7 @@ static void count_pack(struct pack_job *j, const struct attempt *a)
 	log_info("bodies packed", LOG_PARTITION(j->o.partition),
 		 LOG_STR("store", a->record.pack->store), LOG_U64("bodies", a->record.n_bodies),
 		 LOG_U64("bytes", a->record.bytes));
-	if (s == NULL) {
+	if (s == NULL || s->live_packs == 0) {
 		(void)pack_refresh_status(j); /* the end of the scan reports a failure */
 		return;
 	}

@@ -137,6 +137,11 @@ int store_packs(struct store_snapshot *s, partition_id p, const Tm__PackName *af
 	return walk_after(s, p, TABLE_PACK, key, visit_pack, &w);
 }
 
+struct store_totals {
+	Tm__PackTotals totals; /* first */
+	int64_t identity_rank;
+};
+
 struct totals_walk {
 	struct arena *arena;
 	Tm__PacksAnswer answer;
@@ -149,11 +154,12 @@ static Tm__PackTotals *totals_of_store(struct totals_walk *w, const char *store)
 	for (size_t i = 0; i < to->n_totals; i++)
 		if (strcmp(to->totals[i]->store, store) == 0)
 			return to->totals[i];
-	Tm__PackTotals *t = arena_alloc(w->arena, sizeof(*t));
+	Tm__PackTotals *t = arena_zalloc(w->arena, sizeof(struct store_totals));
 
 	tm__pack_totals__init(t);
 	t->store = arena_strdup(w->arena, span_str(store));
 	t->heartbeat_id.data = arena_alloc(w->arena, COLD_PACK_ID_BYTES);
+	t->live_id.data = arena_alloc(w->arena, COLD_PACK_ID_BYTES);
 	to->totals = arena_more(w->arena, to->totals, to->n_totals, sizeof(Tm__PackTotals *));
 	to->totals[to->n_totals++] = t;
 	return t;
@@ -178,6 +184,17 @@ static void add_live_pack(Tm__PackTotals *t, const Tm__PackRow *row)
 	t->unused_bytes += row->bytes - bytes;
 }
 
+/* Live packs of an earlier release have no identity, so a heartbeat supplies it. */
+static void note_identity(struct store_totals *t, const Tm__PackRow *row)
+{
+	int64_t rank = row->state == TM__PACK_STATE__PACK_LIVE ? INT64_MAX : row->created;
+
+	if (row->identity != 0 && rank >= t->identity_rank) {
+		t->totals.identity = row->identity;
+		t->identity_rank = rank;
+	}
+}
+
 static int add_to_totals(void *data, const Tm__PackName *name, const Tm__PackRow *row)
 {
 	Tm__PackTotals *t = totals_of_store(data, name->store);
@@ -186,11 +203,14 @@ static int add_to_totals(void *data, const Tm__PackName *name, const Tm__PackRow
 		t->open_packs++;
 	} else if (row->state == TM__PACK_STATE__PACK_LIVE) {
 		add_live_pack(t, row);
+		t->live_id.len = COLD_PACK_ID_BYTES;
+		memcpy(t->live_id.data, name->id.data, COLD_PACK_ID_BYTES);
 	} else {
 		t->dead_packs++;
 		t->dead_bytes += row->bytes;
 		t->unknown_packs += row->unknown != 0;
 	}
+	note_identity((struct store_totals *)t, row);
 	if (row->heartbeat && row->verified && row->created >= t->heartbeat) {
 		t->heartbeat = row->created;
 		t->heartbeat_id.len = COLD_PACK_ID_BYTES;

@@ -37,6 +37,15 @@ def file_store(folder):
     return {"url": "file:%s" % folder}
 
 
+def identities(mock):
+    return {name for name in mock.objects.copy() if "/identity/" in name}
+
+
+def pack_objects(mock):
+    """Returns the names of the packs and heartbeats."""
+    return {name for name in mock.objects.copy() if "/identity/" not in name}
+
+
 def await_packing(c, *folders):
     """With TIDEMARK_COLD, waits until the folders' bodies are packed, as each read then does."""
     for folder in folders if os.environ.get("TIDEMARK_COLD") else ():

@@ -83,7 +83,8 @@ int main(int argc, char **argv)
 					  .timeout_ms = g_ascii_strtoull(argv[3], NULL, 10) };
 	struct object_store_setup setup = { "main", false,
 					    url.directory != NULL ? file_store_new(url.directory)
-								  : s3_store_new(&s3, &out) };
+								  : s3_store_new(&s3, &out),
+					    argv[1] };
 	struct object_stores *all = object_stores_new(NULL);
 
 	object_stores_configure(all, &settings, &setup);

@@ -72,7 +72,7 @@ def test_a_check_finds_missing_and_damaged_packs_until_they_are_restored(site):
     assert "MISSING: store main, object " + name in text and "1 unknown object" in text
     assert text.count("lifecycle rule") == 1 and '"all" deletes packs' in text
 
-    mock.objects[name] = flipped(intact)
+    mock.objects[name], mock.lifecycle = flipped(intact), None
     text, _ = cold(server.admin, "check", "--read", code=3)
     assert "DAMAGED: store main, object " + name in text and "1 message is unreadable" in text
     series = 'tidemark_cold_unreadable_pack{store="main",object="%s",state="damaged"}' % name

@@ -7,7 +7,7 @@ import pytest
 
 from bitflips import LARGE, SMALL, append_all, assert_consistent, bodies, random_mail, scrub
 from cold_commands import wait_packed
-from cold_stores import S3Mock, flipped
+from cold_stores import S3Mock, flipped, pack_objects
 from imapc import Lit
 from mails import simple_mail
 from packing import DAILY, FAST, Node, packs, reasons, total, wait_rounds
@@ -121,7 +121,7 @@ def test_a_sparse_pack_is_repacked_and_a_full_store_becomes_empty(node, mock):
     assert bodies(node.connect()) == mails[1:] and len(packs(mock)) == 1
     mock.fail("full", ["PUT"])
     node.admin.delete("joe")
-    wait_until(lambda: not mock.objects)
+    wait_until(lambda: not pack_objects(mock))
 
 
 @pytest.mark.slow
@@ -137,7 +137,7 @@ def test_a_store_that_refuses_deletions_does_not_keep_the_packs_of_another(node,
         wait_until(lambda: len(second.objects) > 30)  # heartbeats
         node.admin.delete("joe")
         second.fail(None)
-        wait_until(lambda: not second.objects)
+        wait_until(lambda: not pack_objects(second))
 
 
 def test_without_its_store_a_node_sends_local_mail_and_leaves_the_rest_unread(node, mock):
@@ -184,11 +184,11 @@ def test_draining_brings_all_mail_back(node, mock, tmp_path, via_second_store):
     with S3Mock(tmp_path) as second:
         if via_second_store:
             node.configure(stores | {"second": second.store}, keep="1d")
-            wait_until(lambda: not mock.objects)
+            wait_until(lambda: not pack_objects(mock))
             assert local_messages(node, second) == [] and bodies(node.connect()) == mails
             stores["second"] = second.store | {"drain": True}
         node.configure(stores, keep="1d")
-        wait_until(lambda: not mock.objects and not second.objects)
+        wait_until(lambda: not pack_objects(mock) and not pack_objects(second))
     assert node.stop() == 0
     assert_consistent(node.data)
     assert bodies(node.start().connect()) == mails
@@ -229,7 +229,7 @@ def test_a_clone_deletes_nothing_until_its_original_stops(node, mock):
         assert "did not write" in reasons(clone.admin, "deletion_paused")
         assert bodies(node.connect()) == mails
         assert node.stop() == 0
-        wait_until(lambda: not mock.objects)
+        wait_until(lambda: not pack_objects(mock))
     finally:
         clone.remove()
 

@@ -9,7 +9,7 @@ import pytest
 
 from bitflips import LARGE, SMALL, append_all, bodies, random_mail, run_script, write_to_files
 from cold_commands import health_problems, wait_packed
-from cold_stores import S3Mock, cold_section, file_store
+from cold_stores import S3Mock, cold_section, file_store, pack_objects
 from packing import DAILY, HEARTBEAT_BYTES, packs, reasons, total
 from replicas import assert_identical
 from test_disks import mounted
@@ -67,7 +67,7 @@ def test_repacking_and_recalling_survive_failovers(make_cluster, tmp_path):
             set_section(cluster, node, section(drain=True))
         kill_leader_during("GET")
         mock.latency = 0
-        wait_until(lambda: not mock.objects)
+        wait_until(lambda: not pack_objects(mock))
         assert bodies(cluster.connect(2, account)) == mails
         assert_identical(cluster)
 

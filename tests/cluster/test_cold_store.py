@@ -88,4 +88,5 @@ def test_mail_is_packed_while_leaders_are_killed_and_the_store_is_stopped(make_c
         cluster.close_clients()
         for account in mails:
             admin.delete(account.name)
-        wait_until(lambda: live_bytes(admin) == 0 and not store.sizes(), step=0.5)
+        wait_until(lambda: live_bytes(admin) == 0 and
+                   all("/identity/" in name for name in store.sizes()), step=0.5)

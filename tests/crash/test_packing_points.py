@@ -39,7 +39,7 @@ def test_killed_at(tmp_path, point):
             wait_packed(node.admin, mails)
             assert bodies(node.connect()) == mails
             node.configure({"main": store | {"drain": True}}, keep="1d")
-        wait_until(lambda: not glob.glob("%s/*/*/*" % tmp_path))
+        wait_until(lambda: not glob.glob("%s/*/0/*" % tmp_path))
         assert bodies(node.connect()) == mails
         assert node.stop() == 0
         consistent(node)

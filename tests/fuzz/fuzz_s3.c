@@ -37,7 +37,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		assert(end != NULL && parse_page(span_of(data, (size_t)(end - bytes.at))) != OK);
 	}
 	s3_parse_error(bytes, &error);
-	(void)s3_parse_lifecycle(bytes, "base/c/", &text);
+	(void)s3_parse_lifecycle(bytes, "base/c/", &text, &(struct store_rules){ 0 });
 	if (s3_credentials_parse(bytes, "keys", &credentials, &text) == OK) {
 		for (int i = 0; i < S3_KEYS; i++)
 			assert(credentials.keys[i] == NULL

@@ -1,9 +1,9 @@
-/* sim_cold.c: packing and deleting (replication/README.md, CP1 to CP9) over simulated months.
+/* sim_cold.c: packing and deleting (replication/README.md, CP1 to CP10) over simulated months.
  *
  * The real job (storage/packer/) runs against the real rows and simulated buckets. Between any two
  * of its actions, clients change mail, and its leadership may end; the deposed job then continues
  * days later. Backups are restored as clones or to replace the original, stores are drained, clocks
- * jump, and buckets are down for longer than cold.keep.
+ * jump, a URL is mistyped, and buckets are down for longer than cold.keep.
  *
  * Every message of every running site must be readable every day, also in a backup that is restored
  * within the guarantee. In the end, the buckets must hold only what the last site needs.
@@ -186,6 +186,23 @@ static void run_idle(struct site *s)
 	s->is_idle = false;
 }
 
+/* Clients deliver mail meanwhile, but delete none, so that the store keeps its live packs. */
+static void run_mistyped(struct site *s)
+{
+	if (!mail_is_in_store(s, "a"))
+		return;
+	s->is_mistyped = s->is_idle = true;
+	site_configure(s, s->layout);
+	for (unsigned i = 0; i < 2 * TICKS_PER_DAY; i++) {
+		site_set_clock(s);
+		mail_deliver(s);
+		run_tick(false);
+	}
+	s->is_mistyped = s->is_idle = false;
+	site_configure(s, s->layout);
+	run_days(2, false);
+}
+
 static void run_period(void)
 {
 	unsigned running;
@@ -195,6 +212,8 @@ static void run_period(void)
 		site_configure(s, (enum layout)below(LAYOUTS));
 	run_trouble();
 	run_days(2, true);
+	if (chance(15))
+		run_mistyped(s);
 	if (chance(15))
 		jump_clock(s);
 	if (chance(30))
@@ -235,6 +254,8 @@ static bool run(uint64_t seed, char why[static SIM_WHY_BYTES])
 	sim_clock_set(DAY_MS);
 	for (unsigned i = 0; i < BUCKETS; i++)
 		bucket_init(&world.buckets[i]);
+	bucket_init(&world.elsewhere);
+	world.finalized_ms = below(60) * DAY_MS;
 	(void)site_start(&(struct backup){ 0 });
 	for (unsigned i = 0; i < PERIODS; i++)
 		run_period();

@@ -59,7 +59,7 @@ static void configure(const char *store, uint64_t cache_bytes)
 						.timeout_ms = 600000 };
 
 	object_stores_configure(w.objects, &settings,
-				&(struct object_store_setup){ store, false, &backend });
+				&(struct object_store_setup){ store, false, &backend, "" });
 }
 
 static void set_up(void)

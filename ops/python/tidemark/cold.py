@@ -9,6 +9,7 @@ from collections.abc import Iterable
 from tidemark.admin import Admin, Json, Refused
 from tidemark.backup.commands import admin_options, main
 from tidemark.backup.words import size_text, time_text
+from tidemark.cold_safety import show_safety
 from tidemark.messages import Trouble, counted, print_json, say
 from tidemark.migrate.here import Usage
 from tidemark.terminal import clean
@@ -16,6 +17,7 @@ from tidemark.terminal import clean
 POLL_SECONDS = 0.2
 PROGRESS_SECONDS = 10
 SILENCE_SECONDS = 30  # how long a node that has stopped answering is waited for
+SETTLE_SECONDS = 20
 PROBLEMS_SHOWN = 50
 NOT_ALL_READABLE = 3
 NODE_SUMS = "partitions", "due_bodies", "due_bytes", "missing", "damaged", "unknown"
@@ -29,6 +31,20 @@ def fetch_report(admin: Admin) -> Json:
         if e.status == 404:
             raise Trouble("this node runs a release without object stores; upgrade it first") from e
         raise
+
+
+def uncovered_partitions(report: Json) -> int:
+    return int(report["partitions"] - sum(n["partitions"] - n.get("unread", 0)
+                                          for n in report["nodes"]))
+
+
+def fetch_settled_report(admin: Admin) -> Json:
+    """Waits a little for leaders that have just started."""
+    report, end = fetch_report(admin), time.monotonic() + SETTLE_SECONDS
+    while uncovered_partitions(report) > 0 and not report["silent"] and time.monotonic() < end:
+        time.sleep(POLL_SECONDS)
+        report = fetch_report(admin)
+    return report
 
 
 def total_of(nodes: list[Json]) -> Json:
@@ -99,16 +115,17 @@ def show_status(report: Json) -> bool:
     show_reasons("deletion is paused", (n["deletion_paused"] for n in nodes))
     show_reasons("the last listing failed", (n["failures"] for n in nodes))
     show_problems((p for n in nodes for p in n["problems"]), total["missing"] + total["damaged"])
-    absent = report["partitions"] - total["partitions"]
+    is_safe = show_safety(report, [])
+    absent = uncovered_partitions(report)
     if absent > 0:
         say("these numbers omit " + counted(absent, "partition", "partitions"))
-    return absent <= 0 and not total["missing"] + total["damaged"]
+    return is_safe and absent <= 0 and not total["missing"] + total["damaged"]
 
 
 def run_check(admin: Admin, reads: bool) -> Json:
     """Starts the check, and returns the report after its end. A node that has not taken part in
     this check counts as silent."""
-    if not any(n["stores"] for n in fetch_report(admin)["nodes"]):
+    if not any(n["stores"] for n in fetch_settled_report(admin)["nodes"]):
         raise Trouble("no object store is configured (cold.stores)")
     started = {n["node"] for n in admin.post("/cold/check", {"read": reads})["nodes"]}
     shown = busy = time.monotonic()
@@ -134,8 +151,7 @@ def show_check(report: Json, reads: bool) -> bool:
     checks = [n["check"] for n in nodes]
     checked = len({p for c in checks for p in c["partitions"]})
     problems = [p for n in nodes for p in n["problems"] + n["check"]["problems"]]
-    for warning in sorted({w for c in checks for w in c["warnings"]}):
-        say("warning: " + clean(warning))
+    is_safe = show_safety(report, [w for c in checks for w in c["warnings"]])
     if total["unknown"]:
         say("warning: %s that this cluster did not write; a restored copy may be using the store"
             % counted(total["unknown"], "unknown object", "unknown objects"))
@@ -152,10 +168,12 @@ def show_check(report: Json, reads: bool) -> bool:
         say("the check is INCOMPLETE: it covered %d of %d partitions"
             % (checked, report["partitions"]))
         return False
+    is_archived = any(s.get("rules") == "archive" for n in nodes for s in n["stores"])
     say("checked %s: %s" % (
         counted(sum(s["live_packs"] for s in total["stores"].values()), "pack", "packs"),
-        "SOME ARE UNREADABLE" if problems else "no problems found"))
-    return not problems
+        "SOME ARE UNREADABLE" if problems else "THE STORE IS NOT SAFE" if not is_safe else
+        "see the warnings" if is_archived else "no problems found"))
+    return is_safe and not problems
 
 
 def run() -> int:
@@ -167,7 +185,8 @@ def run() -> int:
     if options.read and options.verb != "check":
         raise Usage("--read is an option of check")
     admin = Admin(options.admin, options.token)
-    report = run_check(admin, options.read) if options.verb == "check" else fetch_report(admin)
+    report = (run_check(admin, options.read) if options.verb == "check"
+              else fetch_settled_report(admin))
     report["nodes"].sort(key=lambda n: n["node"])
     report["total"] = total_of(report["nodes"])
     for node in sorted(report["silent"]):

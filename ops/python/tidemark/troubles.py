@@ -310,6 +310,27 @@ def scrub_of(name: str, f: Figures) -> Iterator[Trouble]:
                       "raise scrub.bandwidth and scrub.cpu-percent", due, soon=True)
 
 
+STORE_FAULTS = {
+    "tidemark_cold_store_unconfigured": (
+        "is not configured", "Old messages are unavailable.",
+        "copy the `cold` section and the credentials from another node or a backup, and reload",
+        False),
+    "tidemark_cold_store_wrong": (
+        "has the wrong identity", "Old messages may be unavailable, and packing is paused.",
+        "correct the store's url, and reload; see cold.md in the manual", False),
+    "tidemark_cold_rules_deleting": (
+        "has a lifecycle rule that deletes packs",
+        "The provider will destroy old mail. Packing is paused.",
+        "remove the rule that `%(check)s` names", False),
+    "tidemark_cold_rules_archiving": (
+        "has a lifecycle rule that archives packs", "None now, but old mail may become unreadable.",
+        "remove the rule that `%(check)s` names", True),
+    "tidemark_cold_rules_unreadable": (
+        "does not show its lifecycle rules", "None now, but a rule could delete old mail.",
+        "allow the store's key s3:GetLifecycleConfiguration, and run `%(check)s`", True),
+}
+
+
 def cold_of(name: str, f: Figures) -> Iterator[Trouble]:
     status, check = as_called("ops/cold status"), as_called("ops/cold check")
     missing = int(value(f, "tidemark_cold_missing"))
@@ -319,7 +340,10 @@ def cold_of(name: str, f: Figures) -> Iterator[Trouble]:
             status)
     for figure, found in f.items():
         store = "%s: object store %s" % (name, figure.label("store"))
-        if figure.name == "tidemark_cold_store_failing" and found:
+        if figure.name in STORE_FAULTS and found:
+            state, effect, advice, soon = STORE_FAULTS[figure.name]
+            yield Trouble("%s %s" % (store, state), effect, advice % {"check": check}, soon=soon)
+        elif figure.name == "tidemark_cold_store_failing" and found:
             yield Trouble(store + " does not work", "Old messages may be unavailable.", check)
         elif figure.name == "tidemark_cold_heartbeat_age_seconds" and found > HEARTBEAT_SECONDS:
             yield Trouble(store + " has no recent heartbeat",
@@ -334,7 +358,7 @@ def cold_of(name: str, f: Figures) -> Iterator[Trouble]:
 
 
 def unconfigured_stores_of(figures: dict[int, Figures]) -> Iterator[Trouble]:
-    """Compares the nodes, because one without a `cold` section has no such metrics."""
+    """Compares the nodes, because one without a `cold` section or packs has no such metrics."""
     def stores(metric: str, *nodes: Figures) -> set[str]:
         return {figure.label("store") for f in nodes for figure in f if figure.name == metric}
 

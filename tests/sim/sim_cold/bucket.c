@@ -118,6 +118,11 @@ static int get(const struct bucket *b, struct object_attempt *a)
 	return OK;
 }
 
+static bool is_identity(const char *name)
+{
+	return strstr(name, "/identity/") != NULL;
+}
+
 static int list(const struct bucket *b, struct object_attempt *a)
 {
 	uint64_t at_ms = clock_boot_ms() - (world.is_troubled && chance(30) ? below(DAY_MS) : 0);
@@ -128,7 +133,8 @@ static int list(const struct bucket *b, struct object_attempt *a)
 		const struct object *o = g_tree_node_value(n);
 		struct object_entry entry = { .bytes = g_bytes_get_size(o->bytes) };
 
-		if (o->created_ms > at_ms || o->deleted_ms <= at_ms)
+		if (o->created_ms > at_ms || o->deleted_ms <= at_ms ||
+		    is_identity(g_tree_node_key(n)))
 			continue;
 		(void)g_strlcpy(entry.name, g_tree_node_key(n), sizeof(entry.name));
 		buf_put(&a->page->entries, &entry, sizeof(entry));
@@ -148,6 +154,8 @@ static int attempt(struct object_backend *backend, struct object_attempt *a)
 		interleave();
 	if (!world.is_checking && (b->is_down || (has_fault() && chance(50))))
 		return object_attempt_fail(a, ERR_BUSY, "the store is down");
+	if (a->method == OBJECT_LIFECYCLE)
+		return OK;
 	if (a->method == OBJECT_GET)
 		return get(b, a);
 	return a->method == OBJECT_LIST ? list(b, a) : change(b, a);
@@ -173,7 +181,8 @@ unsigned bucket_count(const struct bucket *b, size_t min_bytes)
 	for (GTreeNode *n = g_tree_node_first(b->objects); n != NULL; n = g_tree_node_next(n)) {
 		const struct object *o = g_tree_node_value(n);
 
-		count += o->deleted_ms == UINT64_MAX && g_bytes_get_size(o->bytes) >= min_bytes;
+		count += o->deleted_ms == UINT64_MAX && g_bytes_get_size(o->bytes) >= min_bytes &&
+			 !is_identity(g_tree_node_key(n));
 	}
 	return count;
 }

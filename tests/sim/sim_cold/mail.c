@@ -164,6 +164,12 @@ void mail_act(struct site *s)
 		add_message(s, ++world.next_body);
 }
 
+void mail_deliver(struct site *s)
+{
+	if (s->mail.count < MESSAGES_MAX)
+		add_message(s, ++world.next_body);
+}
+
 void mail_delete_all(struct site *s)
 {
 	while (s->mail.count > 0)
@@ -229,6 +235,24 @@ static struct pack_check check_packs(struct site *s)
 	arena_free(&a);
 	store_snapshot_close(&snapshot);
 	return c;
+}
+
+bool mail_is_in_store(struct site *s, const char *store)
+{
+	struct store_snapshot *snapshot = flushed_snapshot(s);
+	Tm__PacksAnswer answer;
+	bool has_packs = false;
+	struct arena a;
+
+	arena_init(&a);
+	if (store_pack_totals(snapshot, PARTITION, &a, &answer) < 0)
+		found("the rows of packs cannot be read");
+	for (size_t i = 0; i < answer.n_totals; i++)
+		has_packs |= answer.totals[i]->live_packs > 0 &&
+			     strcmp(answer.totals[i]->store, store) == 0;
+	arena_free(&a);
+	store_snapshot_close(&snapshot);
+	return has_packs;
 }
 
 void mail_check(struct site *s)

@@ -124,6 +124,21 @@ static int host_allow(void *data, uint64_t bytes)
 	return OK;
 }
 
+/* The site has no other partition. */
+static void host_find_witnesses(void *data, const char *store, struct store_witnesses *ret)
+{
+	(void)data;
+	(void)store;
+	interleave();
+	ret->is_complete = true;
+}
+
+static bool host_knows_identities(void *data)
+{
+	(void)data;
+	return clock_boot_ms() >= world.finalized_ms;
+}
+
 /* ---- leaders ---- */
 
 void site_set_clock(const struct site *s)
@@ -145,7 +160,7 @@ void site_change_leader(struct site *s)
 		.cluster = CLUSTER_ID,
 		.partition = PARTITION,
 		.host = { host_commit, host_flush, host_check_replicas, host_allow, host_allow,
-			  &l->cancel, l },
+			  host_find_witnesses, host_knows_identities, &l->cancel, l },
 	});
 	pack_job_request_inspection(l->job); /* so that it starts immediately */
 	g_ptr_array_add(s->leaders, l);
@@ -185,9 +200,10 @@ void site_configure(struct site *s, enum layout layout)
 					  .min_bytes = 16 };
 	const struct object_store_setup stores[BUCKETS] = {
 		{ "a", layout == DRAINS_A_INTO_B || layout == DRAINS_BOTH,
-		  bucket_backend_new(&world.buckets[0]) },
+		  bucket_backend_new(s->is_mistyped ? &world.elsewhere : &world.buckets[0]),
+		  s->is_mistyped ? "typo" : "a" },
 		{ "b", layout == DRAINS_B_INTO_A || layout == DRAINS_BOTH,
-		  bucket_backend_new(&world.buckets[1]) },
+		  bucket_backend_new(&world.buckets[1]), "b" },
 	};
 
 	if (layout != DRAINS_BOTH)

@@ -53,6 +53,7 @@ struct site {
 	struct object_stores *objects;
 	struct cold_cache *cache;
 	enum layout layout;
+	bool is_mistyped; /* the URL of store a leads elsewhere */
 	struct mail mail;
 
 	uint64_t seq;
@@ -80,7 +81,9 @@ struct bucket {
 struct world {
 	struct sim_random random;
 	struct bucket buckets[BUCKETS];
-	GPtrArray *sites; /* also the stopped ones */
+	struct bucket elsewhere; /* where a mistyped URL leads */
+	uint64_t finalized_ms;   /* from when stores get identities */
+	GPtrArray *sites;        /* also the stopped ones */
 	uint32_t next_body;
 	bool is_troubled;     /* requests fail, and leaders change */
 	bool is_checking;     /* the checker's requests never fail */
@@ -112,7 +115,7 @@ void bucket_init(struct bucket *b);
 struct object_backend *bucket_backend_new(struct bucket *b);
 /* Carries out the late requests whose time has come, or all of them. */
 void bucket_deliver_late(struct bucket *b, bool all);
-/* Counts the objects of at least this size. */
+/* Counts the packs and heartbeats of at least this size. */
 unsigned bucket_count(const struct bucket *b, size_t min_bytes);
 
 /* ---- site.c ---- */
@@ -133,6 +136,8 @@ void site_flush(struct site *s);
 
 /* Delivers, copies or expunges a message, or collects unreferenced bodies. */
 void mail_act(struct site *s);
+void mail_deliver(struct site *s);
+bool mail_is_in_store(struct site *s, const char *store);
 void mail_collect(struct site *s);
 void mail_delete_all(struct site *s);
 /* Reads every message, and checks the rows of packs. */

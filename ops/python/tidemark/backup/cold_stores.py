@@ -25,10 +25,18 @@ PREFIX_AT = 19  # object names use the rest of the cluster id, which a restore p
 class ColdStores:
     stores: dict[str, dict[str, Any]] = field(default_factory=dict)  # as in cold.stores
     keep_days: int | None = None  # None: packs are never deleted
+    options: dict[str, str] = field(default_factory=dict)  # the rest of the `cold` section
 
     def guaranteed_days(self) -> int | None:
         """Returns how long a backup stays readable, or None if there is no limit."""
         return None if self.keep_days is None else max(self.keep_days - MARGIN_DAYS, 0)
+
+    def section_text(self) -> str:
+        """Returns the `cold` section as YAML."""
+        options = self.options or {"keep": "%dd" % self.keep_days if self.keep_days else "forever"}
+        return "\n".join(["cold:", *("  %s: %s" % item for item in options.items()), "  stores:",
+                          *("    %s: %s" % (name, json.dumps(store, ensure_ascii=False))
+                            for name, store in self.stores.items())])
 
     def read_only_section(self) -> dict[str, Any]:
         """Returns the options with which a server reads the stores and never changes them."""
@@ -49,7 +57,7 @@ def stores_of_directory(data: str) -> ColdStores:
     try:
         with open(path, "rb") as f:
             values = json.load(f)
-        return ColdStores(dict(values["stores"]), values["keep_days"])
+        return ColdStores(dict(values["stores"]), values["keep_days"], values.get("options", {}))
     except FileNotFoundError:
         return ColdStores()
     except (ValueError, LookupError, TypeError) as e:

@@ -21,6 +21,7 @@ from tidemark.admin import Json
 from tidemark.backup import checksums, cold_stores
 from tidemark.backup.audit import lack_text, missing_lines
 from tidemark.backup.choose import newest_before
+from tidemark.backup.cold_audit import PackAudit, audit_packs
 from tidemark.backup.unpack import (UNCHANGED, Wanted, configured, die_with_parent, offline, unpack,
                                     unpacked)
 from tidemark.backup.vault import Damaged, Run, Share, Vaults, sync_directory
@@ -234,13 +235,18 @@ def read_back(program: str, work: str) -> tuple[list[Json], list[str]]:
     return findings.missing, problems
 
 
-def explain_cold_mail(path: str, run: Run) -> None:
+def verify_cold_mail(program: str, path: str, run: Run) -> PackAudit:
     cold = cold_stores.stores_of_directory(path)
     if cold.stores:
         cold_stores.warn_if_expired(cold, run)
         say("old message bodies are in the object store, so the server needs the original's `cold` "
-            "section. Add `read-only: true` to it for a rehearsal. The stores were: %s"
-            % ", ".join("%s (%s)" % (name, store["url"]) for name, store in cold.stores.items()))
+            "section and its credentials. Set `read-only: true` in it for a rehearsal. It was:\n"
+            + cold.section_text())
+    if not os.path.exists(os.path.join(path, cold_stores.FILE)):
+        return PackAudit()
+    packs = audit_packs(program, path, cold)
+    packs.explain()
+    return packs
 
 
 def restore_all(vaults: Vaults, moment: float, path: str, program: str, incomplete: bool) -> int:
@@ -268,12 +274,14 @@ def restore_all(vaults: Vaults, moment: float, path: str, program: str, incomple
         % (path, time_text(max(reached)),
            " (for some accounts, as of %s)" % time_text(min(reached))
            if min(reached) < max(reached) else "", size_text(size)))
-    explain_cold_mail(path, parts[-1].run)
+    packs = verify_cold_mail(program, path, parts[-1].run)
+    problems += packs.problems()
     for problem in problems:
         say(problem)
     if missing:
         say("the restore lacks %s. If another backup has them, start the server and run `%s "
             "ACCOUNT --heal`" % (lack_text(missing), command_of("restore")))
     print(json.dumps({"time": max(reached), "data": path, "bytes": size, "nodes": len(parts),
-                      "problems": problems, "missing": missing}))
+                      "problems": problems, "missing": missing, "missing_packs": packs.missing,
+                      "packs_verified": packs.is_complete()}))
     return 1 if problems else 0

@@ -1,0 +1,16 @@
+/* pack_audit.h: implements --verify-packs, with which `tidemark restore --to` asks the stores
+ * whether the packs of a stopped data directory exist. It changes nothing, and prints JSON:
+ *
+ *	{"stores": {NAME: {"packs": N, "unverified": N, "why": TEXT}},
+ *	 "missing": [{"store", "object", "state": "missing" or "damaged", "bodies": N}]}
+ *
+ * `stores` has every store with live packs. `why` explains the unverified ones. Thread: main. */
+#ifndef SERVER_MAIN_PACK_AUDIT_H
+#define SERVER_MAIN_PACK_AUDIT_H
+
+#include "server/config/config.h"
+
+/* Returns the exit code, which is 0 if the rows could be read. */
+int pack_audit_main(const struct config *c);
+
+#endif
