@@ -231,8 +231,9 @@ bool pack_lacks_identity(const struct pack_job *j, const struct pack_store_statu
 int pack_check_rules(struct pack_job *j, struct object_store *store)
 {
 	struct store_rules rules = object_store_rules(store);
+	/* With a whole round, the next one could come a moment too early. */
 	uint64_t valid_ms = rules.verdict == RULES_HARMLESS
-				    ? j->settings.round_ms
+				    ? j->settings.round_ms / 2
 				    : MIN(j->settings.round_ms, RULES_RECHECK_MILLISECONDS);
 
 	if (rules.read_ms == 0 || clock_boot_ms() >= rules.read_ms + valid_ms) {

@@ -323,7 +323,7 @@ def test_the_check_only_warns_of_stores(mock, tmp_path):
                        ("port", "Connection refused"), ("absent", "No such file"),
                        ("two", "two:5: there is more than one"), ("unmounted", "mount the")):
         assert text in warned.pop(name)
-    assert not warned and set(mock.requests) == {"LIST"}
+    assert not warned and set(mock.requests) == {"LIST", "LIFECYCLE"}
 
 
 @pytest.mark.slow
