@@ -14,7 +14,10 @@
  * meta also has "secret":"<64 hex>" (struct cluster_meta). A value is at most
  * COORDINATOR_VALUE_MAX_BYTES; "learner", "former", "loss" and empty texts are left out. What is
  * read may have fields of a later version, which are ignored; what we know must be right, or the
- * row is unreadable (ERR_BAD_INPUT). */
+ * row is unreadable (ERR_BAD_INPUT).
+ *
+ * "swap" identifies the request that wrote the value (E3): it consists of the node id, the boot id
+ * and a counter. */
 #ifndef REPLICATION_COORDINATOR_COORDINATOR_ROWS_H
 #define REPLICATION_COORDINATOR_COORDINATOR_ROWS_H
 

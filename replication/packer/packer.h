@@ -4,6 +4,10 @@
  * requests, memory and bandwidth are bounded however many partitions it leads. Until a store is
  * configured there is only one thread, which reads the rows of packs.
  *
+ * There are eight threads, each with one request in flight. They share 320 MiB of memory and
+ * cold.bandwidth. A change of the configuration or a shutdown cancels a request without waiting for
+ * it.
+ *
  * Thread: any, unless a function states otherwise. No function waits for a store. */
 #ifndef REPLICATION_PACKER_PACKER_H
 #define REPLICATION_PACKER_PACKER_H

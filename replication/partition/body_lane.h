@@ -12,6 +12,11 @@
  *
  * If the chunk is omitted, its guid (16) and number (4) take its place in the entry.
  *
+ *   N8  A chunk travels on the bulk lane, both to the leader and from it. The partition's other
+ *       entries follow on that lane until the replica has caught up, so that they do not overtake
+ *       the chunk. One that arrives out of order anyway is rejected as usual (R2). An upload has up
+ *       to 4 MiB in flight, or 1 MiB if the network is slow or the loop is busy.
+ *
  * Thread: the partition's loop. */
 #ifndef REPLICATION_PARTITION_BODY_LANE_H
 #define REPLICATION_PARTITION_BODY_LANE_H

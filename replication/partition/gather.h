@@ -12,6 +12,10 @@
  * because their partition hangs, both waits become exponentially rarer. A standalone node never
  * waits, because its rounds are cheap.
  *
+ *   W8  A round is large from eight ops on, so a client that is alone on its loop never waits. The
+ *       limit of each wait is between 2.5 ms and 20 ms. The log writer may add a delay of its own
+ *       (storage/log/log_pace.h).
+ *
  * Pure; one for each loop. */
 #ifndef REPLICATION_PARTITION_GATHER_H
 #define REPLICATION_PARTITION_GATHER_H

@@ -4,7 +4,12 @@
  *
  * A front-end loop gives every header a new id and never reuses an id. In a PEER_OP frame, `number`
  * is the id (0: none), and `modseq` is 1 if the op lacks its header. In the PEER_OP_RESULT frame,
- * `number` is an enum op_header_state. Thread: the loop's. */
+ * `number` is an enum op_header_state.
+ *
+ *   O10  The leader stores a header when the session sends it twice within 30 s. If it no longer
+ *        has the header, it requests the complete op. Retries always contain the header.
+ *
+ * Thread: the loop's. */
 #ifndef REPLICATION_PARTITION_OP_HEADER_H
 #define REPLICATION_PARTITION_OP_HEADER_H
 

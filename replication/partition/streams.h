@@ -5,6 +5,19 @@
  * produces for one peer leave as one message (R19, replica_stream.h). Every other message leaves on
  * its own (replica_wire.h, body_lane.h).
  *
+ * With many accounts, almost every change is an entry of its own, so streams save most messages.
+ *
+ *   R19  Every partition keeps its own log, and R1 to R3 apply to each item as to a separate
+ *        message. An Append is steady if its receiver has acknowledged an entry in the current
+ *        version, has rejected none since, and has not owed an answer for 0.2 s. An unanswered
+ *        Append is therefore repeated with the configuration, which a restarted follower may need
+ *        (R9). An Ack is steady unless it reports a damaged log (R11) or one that is longer than
+ *        the leader's (R9). A replica ignores an item with a higher version than its own, because
+ *        it cannot adopt a configuration from it.
+ *
+ * Streams are used once protocol 7 is finalized. Nodes may have different numbers of loops, so a
+ * loop passes on the items for partitions that it does not own.
+ *
  * Thread: the loop's. */
 #ifndef REPLICATION_PARTITION_STREAMS_H
 #define REPLICATION_PARTITION_STREAMS_H

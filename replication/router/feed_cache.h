@@ -1,6 +1,13 @@
 /* feed_cache.h: the changed rows that leaders have sent to this loop, from which the answers of all
  * its sessions are completed (W10). The leader's side is remote_feeds.c. The leader still
  * checks each session's rights, and decides from which feed the session is answered.
+ *
+ *   W10  Changed flags travel once to each loop, as a feed, and each session still sees exactly
+ *        what a read of its own would return. The leader computes the session's new and expunged
+ *        messages. A user with private flags in a shared mailbox gets a separate feed, and
+ *        annotations are not part of any. If the cache has a gap, because an answer was lost or the
+ *        session is far behind, the session sends a separate read.
+ *
  * Thread: the loop's. */
 #ifndef REPLICATION_ROUTER_FEED_CACHE_H
 #define REPLICATION_ROUTER_FEED_CACHE_H

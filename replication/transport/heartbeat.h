@@ -16,6 +16,9 @@
  *
  * The rules themselves (700 ms, 1 s, who must have answered) are the replica's.
  *
+ *   L6  A node never promises a partition while it starts to take it over. The order of the writes
+ *       and reads under "what we promised" ensures this.
+ *
  * Thread: any, if nothing else is said; wait-free where reads and ops pass, but for
  * heartbeat_name(), which takes a short lock. */
 #ifndef REPLICATION_TRANSPORT_HEARTBEAT_H

@@ -7,6 +7,9 @@
  * that get nowhere are given up and made anew (and so never grow so old that the kernel reports an
  * error nanomsg would abort on).
  *
+ * Of nanomsg's 512 sockets, the control lane uses up to 200 and the bulk lane up to 100. The bulk
+ * lane requests socket buffers of 2 MiB, which Linux limits to net.core.wmem_max.
+ *
  * Thread: the link's. */
 #ifndef REPLICATION_TRANSPORT_LINK_SOCKET_H
 #define REPLICATION_TRANSPORT_LINK_SOCKET_H

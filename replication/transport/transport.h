@@ -13,7 +13,25 @@
  * not keep up, dies or restarts; nobody is told, but it is counted (tidemark_peer_drops_total). So
  * whatever must happen is repeated by its own sender. Messages of one thread to one loop or
  * partition of a peer in one lane arrive in order, except for a moment when a connection breaks or
- * the number of channels changes: do not rely on it. */
+ * the number of channels changes: do not rely on it.
+ *
+ *   N2  Sending never blocks. A message is dropped if it cannot be sent within a second, or does
+ *       not fit into the peer's queue: 8 MiB for each control channel, 24 MiB for each bulk one.
+ *   N3  A connection that makes no progress is reopened. Heartbeats report the last frame received
+ *       on each channel, which reveals a silent failure within about a second (link_proof.h).
+ *   N5  An incoming connection is unauthenticated until a frame proves the cluster key. The number
+ *       of these is limited, and the address that has the most loses one first (link_door.h).
+ *   N6  Dedicated threads resolve host names, because an unresponsive DNS server would block
+ *       nanomsg and curl, and delay all heartbeats. The last address of each name is cached in
+ *       DIR/addresses, and so survives a restart.
+ *   N7  A lane has up to 32 channels, which share its port. Each loop runs one control channel
+ *       itself, so an entry usually passes from the leader's loop to the follower's without another
+ *       thread. The bulk lane has one channel, with its own thread, for every two loops. Heartbeats
+ *       announce the number of channels, and the number of the receiving partition or loop selects
+ *       one. A node with more than 16 peers uses only one for each, which limits its connections.
+ *
+ * Channels, N8 and the compact frame headers (seal.h) are used once protocol 7 is finalized. Until
+ * then, the first loop runs the whole control lane. */
 #ifndef REPLICATION_TRANSPORT_TRANSPORT_H
 #define REPLICATION_TRANSPORT_TRANSPORT_H
 

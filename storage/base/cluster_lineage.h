@@ -1,6 +1,10 @@
 /* cluster_lineage.h: the part of a cluster's UUID that survives a restore. A restored cluster gets
  * a new UUID, so that no node mistakes it for the original, but must still find the original's
- * packs. Pure. */
+ * packs.
+ *
+ * That part is the last two groups of the UUID, with which the names of objects begin.
+ *
+ * Pure. */
 #ifndef STORAGE_BASE_CLUSTER_LINEAGE_H
 #define STORAGE_BASE_CLUSTER_LINEAGE_H
 

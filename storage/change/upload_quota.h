@@ -5,6 +5,10 @@
  *
  * Every replica builds the list from the candidate rows and from the records that it applies, so
  * the list survives a restart and a failover.
+ *
+ * The entry of a chunk that exceeds the quota also deletes the oldest uploads. The janitor deletes
+ * uploads early only if the disk is nearly full.
+ *
  * Thread: the partition's loop. */
 #ifndef STORAGE_CHANGE_UPLOAD_QUOTA_H
 #define STORAGE_CHANGE_UPLOAD_QUOTA_H

@@ -1,6 +1,19 @@
 /* watch.h: who wants to hear when a mailbox changes (W7). Kept by the partition, apart from its
  * mailboxes, so that a watch survives when one is unloaded.
- * Hints are gathered and leave once per turn: watch_tell(). Thread: the partition's loop. */
+ * Hints are gathered and leave once per turn: watch_tell().
+ *
+ * The sessions that a hint wakes are selected as follows:
+ *
+ *   - A change that affects only one user of a shared mailbox wakes only that user's sessions.
+ *   - Each hint identifies the previous one. A loop that detects a gap cannot know which user was
+ *     affected, so it wakes all sessions that watch the mailbox.
+ *   - If several woken sessions ask the same question for the same user, their loop sends it once
+ *     and gives the answer to all of them.
+ *   - A session that follows all mailboxes of an account has a single watch. It remembers a
+ *     position in the partition's log instead of a mod-sequence, and requests the changes since
+ *     that position.
+ *
+ * Thread: the partition's loop. */
 #ifndef STORAGE_CHANGE_WATCH_H
 #define STORAGE_CHANGE_WATCH_H
 

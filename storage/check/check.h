@@ -9,7 +9,10 @@
  * message rows; every body and shape that is referred to is complete or packed, every other one
  * is a candidate; live bytes of packs against locations; usage against mailboxes; nothing above an
  * account's number; ids below the partition's counters; no row that cannot be decoded or belongs to
- * no account; log and marks. */
+ * no account; log and marks.
+ *
+ * A user's private data in a shared mailbox must refer only to existing messages, and no row may
+ * belong to a mailbox that no longer exists. Object stores are not read. */
 #ifndef STORAGE_CHECK_CHECK_H
 #define STORAGE_CHECK_CHECK_H
 

@@ -6,6 +6,13 @@
  *   CR2  After a failure, the cursor sends no request to that store for cold.timeout, so a read
  *        does not wait for each message. A missing, archived or denied object blocks only itself.
  *
+ * The size of a request depends on the situation:
+ *
+ *   - A miss requests the rest of the body, up to 8 MiB.
+ *   - A miss next to a cached range requests twice that range's size, from 512 KiB to 8 MiB.
+ *   - FETCH, COPY and JMAP prefetch the next 16 MiB in up to 32 requests, which neighbors share.
+ *   - SEARCH prefetches the next 32 bodies that the index and the other criteria leave undecided.
+ *
  * Thread: one at a time, and not an event loop, except for cold_cursor_new() and _free(). */
 #ifndef STORAGE_COLD_COLD_CURSOR_H
 #define STORAGE_COLD_COLD_CURSOR_H

@@ -24,6 +24,15 @@
  *	S13 pending is bounded: evaluation waits                            flusher.h
  *	S16 flag changes are written late                                   flusher_due.c
  *
+ * DIR/node has format 1 on a standalone node and 2 on a cluster node. The --from of `tidemark node
+ * init` converts the first into the second, and `tidemarkd --restored` converts a backup that has
+ * all partitions back. The log's files and rows, the keys of state/, snapshots, DIR/marks and
+ * DIR/etcd have format 1. Older directories are completed as follows:
+ *
+ *   - A log that is still a RocksDB is converted at startup (log_upgrade.h).
+ *   - A log that has only the version of a configuration gets the rest at its next change.
+ *   - Missing column families are created when state/ is opened.
+ *
  * Thread: main. Call db_open() after forking. */
 #ifndef STORAGE_DATADIR_DB_H
 #define STORAGE_DATADIR_DB_H

@@ -4,6 +4,27 @@
  * The pass consists of parts, each of which advances in short steps. A part that has to wait does
  * not stop the later ones, which may free the space that it needs.
  *
+ * Deleted data leaves each kind of file as follows:
+ *
+ *   SST           Each family is compacted to the last level, one key range at a time, while the
+ *                 flusher keeps writing (kv_rocks_erase.c).
+ *   blobs         Further compactions copy the live bodies out of the oldest files, in batches that
+ *                 fit into the free space.
+ *   MANIFEST      It quotes the first and last keys of former tables, and keys contain names.
+ *                 RocksDB is reopened, and writes a new one.
+ *   words/        The indexer deletes the rows of deleted accounts and words.before. The files are
+ *                 then rewritten like those of state/.
+ *   log/          All logs are truncated, the remaining entries move to new files, and all reused
+ *                 files are deleted.
+ *   bulk/         The live chunks of each file that contains a deleted chunk move into RocksDB.
+ *   aside/        Items are deleted or marked (erase_aside.h).
+ *   copy          The pass waits until the backup that reads the copy has ended.
+ *
+ * A compaction that meets a damaged block changes nothing, and the pass waits for the rebuild. A
+ * rebuild can copy rows that are deleted meanwhile, so the pass never ends during one, and rewrites
+ * the new store from its beginning. The empty file state/REBUILT records this across restarts. Each
+ * rebuild also counts as a deletion, like a snapshot from another replica.
+ *
  * Thread: the eraser's, unless stated otherwise. */
 #ifndef STORAGE_ERASE_ERASE_PASS_H
 #define STORAGE_ERASE_ERASE_PASS_H

@@ -4,6 +4,20 @@
  * never. When packing pauses, the reclaimer therefore flushes state/, which also lets the log
  * release its files in bulk/, and rewrites the bodies' files if enough of them is garbage.
  *
+ * It runs when packing has paused for 30 seconds, and at least once an hour during packing. After
+ * the flush, it takes these steps:
+ *
+ *   1  It compacts the bodies' SST files at erasure.rate, unless that would write more than 8 KiB
+ *      for each deleted chunk.
+ *   2  It rewrites the blob files if more than a quarter of their bytes is garbage.
+ *   3  It deletes the files in bulk/ of which more than a third is garbage, after moving their live
+ *      chunks into RocksDB.
+ *
+ * This was measured with 814 messages that average 99 KB with headers of 1.9 KB: 414 from the
+ * SpamAssassin corpus, and 400 more with a random attachment. Without the log, each took 98 KB.
+ * Packing all of them wrote 4 KB locally for each and left 3.4 KB, including 1.8 KB of search
+ * index. Packing four of five, mixed in the same files, wrote 30 KB and left 22 KB.
+ *
  * Thread: the eraser's, between its rounds. */
 #ifndef STORAGE_ERASE_RECLAIMER_H
 #define STORAGE_ERASE_RECLAIMER_H

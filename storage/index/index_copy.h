@@ -11,6 +11,9 @@
  *        become visible only if they are complete and their generation of the state store is
  *        installed. Otherwise they are deleted, also after a crash.
  *
+ * A problem with the index never fails the transfer. The learner builds its own if it cannot store
+ * the copy, if the formats differ, or if protocol 8 is not finalized.
+ *
  * Thread: any that may block, unless stated otherwise; one at a time for each partition. */
 #ifndef STORAGE_INDEX_INDEX_COPY_H
 #define STORAGE_INDEX_INDEX_COPY_H

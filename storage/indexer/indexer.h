@@ -16,7 +16,15 @@
  *	     thrown away: those that were not found may only have moved.
  *	IX4  Only the first thread repairs, erases or sweeps the index, while the others pause.
  *	IX5  It leaves a partition alone while a snapshot replaces its index (index_copy.h).
- *	IX6  A mailbox is indexed only up to its first unavailable body, and is retried later. */
+ *	IX6  A mailbox is indexed only up to its first unavailable body, and is retried later.
+ *
+ * When other threads need all cores, each indexer takes 5% of one. A mailbox in which a search had
+ * to read more than 100 unindexed messages is indexed at full speed. Indexing pauses while the disk
+ * is full. The rows of deleted mailboxes, old UIDVALIDITY values and departed partitions are
+ * removed within an hour.
+ *
+ * Packed bodies are read in bursts of at most 128 bodies or 8 MiB, at up to a quarter of
+ * cold.bandwidth. The retry of IX6 follows after a minute. */
 #ifndef STORAGE_INDEXER_INDEXER_H
 #define STORAGE_INDEXER_INDEXER_H
 

@@ -1,11 +1,17 @@
 /* bulk_ledger.h: which file numbers of bulk/ have been used (BU3).
  *
- * The rows are the authority: each start reads all places. One more row covers the files that no
+ * The rows are the authority: a start reads all places. One more row covers the files that no
  * place names any more, and tells the files of older releases from the others. Those releases
  * reused the number of a missing file, so a place in one of their files may point into the chunk of
  * another message.
  *
- * `state` is the store below kv_bulk.h. Thread: any that may block. */
+ * `state` is the store below kv_bulk.h.
+ *
+ * A start that opens the store for writing reads the places in the log and in state/, which also
+ * reveals missing and truncated files. The first erasure verifies the chunks of a file from before
+ * 0.13.0, and keeps no damaged bytes of it.
+ *
+ * Thread: any that may block. */
 #ifndef STORAGE_KV_BULK_LEDGER_H
 #define STORAGE_KV_BULK_LEDGER_H
 

@@ -5,6 +5,63 @@
  * log/:   partition (2) | table (1) | fields
  *
  * Generation 0 belongs to no rows; under it stands the partition's pointer (rule S9).
+ *
+ * `enum table` lists each table's key fields and the type of its value, which is mostly a message
+ * of proto/row.proto. The tables of a partition hold:
+ *
+ *   pointer       the generation of the valid rows.
+ *   partition     C, the last UIDVALIDITY, the next account and mailbox ids, and the round (CP6).
+ *   dedup         the number and result of a client's last op (O5).
+ *   visitor       a client's software, address and account. The row is deleted with the dedup row,
+ *                 or by an erasure unless the partition can prove that the account exists.
+ *   outbox        the messages of an unfinished MOVE to another account.
+ *   directory     domains, members, names, tokens and push subscriptions (change/directory.h).
+ *   pack          an object in a store: its state, size, live bytes and round of death.
+ *
+ * The tables of an account hold:
+ *
+ *   account       its current and former names, SCRAM verifiers or imported hash, application
+ *                 passwords, settings and last login.
+ *   usage         its size and number of messages, the last quota warning, and a counter of changes
+ *                 to mailbox names and subscriptions.
+ *   quota         its own limits. They are separate because a password change overwrites the whole
+ *                 account row.
+ *   subscription  a subscribed name, or a shared mailbox that the user has declined to see.
+ *   tombstone     the last UIDVALIDITY of a name that no longer exists. When old rows are deleted,
+ *                 the row with the empty name preserves their maximum.
+ *   share         a hint that an owner may have shared a mailbox. An outdated one costs LIST only
+ *                 one lookup.
+ *   threadref     the thread id for the hash of a Message-ID.
+ *   history       the account history (state/cut_history.c).
+ *   flagging      the flag history, whose recent runs are in flag_log (state/flaggings.h).
+ *   departure     the expunge records for JMAP (state/departures.h).
+ *
+ * The tables of a mailbox hold:
+ *
+ *   mailbox       its name, UIDVALIDITY and special use.
+ *   counters      UIDNEXT, HIGHESTMODSEQ and the other values that change often.
+ *   rights        its ACL, which is separate so that a RENAME of many mailboxes need not rewrite
+ *                 it.
+ *   keyword       the name for a keyword's slot.
+ *   metadata      mailbox and account annotations, which are loaded with the account's mailbox
+ *                 names.
+ *   vanished      the UIDs that one op has expunged.
+ *   purge         the mark of a deleted mailbox that still has rows.
+ *
+ * The tables of messages hold:
+ *
+ *   message       what never changes: the body id, size, dates and thread id.
+ *   flags         the mod-sequence, size, system flags and keyword slots. There are millions of
+ *                 these rows, so they have a compact encoding of their own.
+ *   own           a user's private \Seen flags and mod-sequences, which are in memory only while
+ *                 that user has the mailbox in use (mailbox/own_state.h).
+ *   note          an annotation and its mod-sequence, which are loaded with the messages.
+ *   body          up to 128 KiB of a body; shape holds as much of its MIME structure.
+ *   cold          a packed body's location, key, header and preview. The table shares the family of
+ *                 message, which has no blob files.
+ *   bodyref       a reference from a message to its body.
+ *   candidate     the mark of an unreferenced body (S12), and the account of a JMAP upload.
+ *
  * Pure; any thread. */
 #ifndef STORAGE_KV_KEYS_H
 #define STORAGE_KV_KEYS_H

@@ -14,6 +14,16 @@
  *   RK4  a compaction that meets what cannot be read fails each time, and with it all writes: the
  *        next one makes none. Whoever wants what cannot be read is told; all else goes on.
  *
+ * To flush all families atomically (S7), the node requests the compaction of an empty family, which
+ * flushes all of them as a side effect. rocksdb_flush_cf() would flush them separately, and
+ * rocksdb_flush() only one.
+ *
+ * A failed instance keeps its directory, state.gone-N, until its last read has ended and it is
+ * closed. Its hard links keep tables on the disk meanwhile. Deleting them earlier would free
+ * little, because most are open, and a read may still need the others. Its flushes and compactions
+ * are cancelled immediately, because they would wait for space while their half-written files
+ * occupy the disk.
+ *
  * Thread: any. */
 #ifndef STORAGE_KV_ROCKS_H
 #define STORAGE_KV_ROCKS_H

@@ -13,6 +13,9 @@
  *        while an earlier one of its partition is.
  *   LB3  at most one run is in progress, and only the body writer appends to bulk/ during a run.
  *
+ * A run of 512 KiB or more is written with direct I/O (direct_write.h), from memory in huge pages
+ * (huge_pool.h).
+ *
  * Thread: the log writer, unless a function names another. */
 #ifndef STORAGE_LOG_LOG_BODIES_H
 #define STORAGE_LOG_LOG_BODIES_H

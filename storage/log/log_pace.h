@@ -3,7 +3,12 @@
  * With many loops, writes arrive one by one, and each sync would serve only a few of them. A
  * partition is busy if it appears again within a few batches: its clients send their next change as
  * soon as they have an answer. The writer waits briefly until half of the busy partitions have
- * submitted a write. A few clients never wait. Pure. */
+ * submitted a write. A few clients never wait.
+ *
+ * It waits for at most 2 ms, only on a cluster node with several loops, and only while at least six
+ * partitions are busy (W8).
+ *
+ * Pure. */
 #ifndef STORAGE_LOG_LOG_PACE_H
 #define STORAGE_LOG_LOG_PACE_H
 

@@ -5,6 +5,9 @@
  * A mark is written after the log's sync and before the write is posted back, and synced once a
  * second: it costs no fsync, and survives any death of the process.
  *
+ * The file is synced immediately only when a partition is added or its mark is lowered. It is read
+ * only at startup, which corrects a single flipped bit in the header and in each slot.
+ *
  * Thread: the log writer; before that, who opens. */
 #ifndef STORAGE_LOG_MARKS_H
 #define STORAGE_LOG_MARKS_H

@@ -1,6 +1,5 @@
 /* pack_job.h: the job with which a partition's leader moves old bodies into packs, and deletes
- * packs that are no longer needed. replication/README.md, "Packing old bodies", has the rules CP1
- * to CP9.
+ * packs that are no longer needed.
  *
  *	pack_job.c      what is due, and the pauses after failures
  *	pack_select.c   which bodies must move
@@ -13,6 +12,50 @@
  *
  * The job is sequential and blocks. It reaches the log and the other replicas only through struct
  * pack_host, so a simulator can run it. It keeps nothing that the next leader needs.
+ *
+ * The job starts once protocol 8 is finalized. Each step belongs to one version of the
+ * configuration, and the leader refuses its records in any other. tests/sim/sim_cold.c runs the
+ * following rules through months of failovers, late requests, restores and clones.
+ *
+ *   CP1  Selection. A daily scan visits the messages by mailbox and UID. A body is due if it has a
+ *        local chunk, exceeds its header by 4 KiB, is older than cold.after by INTERNALDATE, and
+ *        arrived at least a day ago. A pack takes up to 500 bodies and 32 MiB. A larger body is
+ *        packed alone, and stays local above 128 MiB. The scan skips a body that it cannot read.
+ *   CP2  One PUT for each name. The job commits PackBegun before the PUT, so the partition has a
+ *        row for each object that it may have written. Every attempt has a new random name and new
+ *        keys, because a failed PUT may still arrive, damaged, after a retry has been verified.
+ *   CP3  Read-back. The job reads the whole pack back, decrypts it with the rows that it is about
+ *        to commit, and compares it with the source.
+ *   CP4  All replicas can read. Every follower and the learner must read the start of the new pack
+ *        with its own configuration and credentials. To avoid useless uploads, the job first makes
+ *        the same check with its latest object, which is a heartbeat at first. A node without the
+ *        store, or with a file: directory that is not shared, pauses packing. So does a replica
+ *        that was removed less than ten minutes ago, because it may only be restarting.
+ *   CP5  One entry drops the local copies. Only after CP3 and CP4 does the job commit BodiesPacked.
+ *        If the job ends earlier, the pack stays open, the next round marks it dead, and its bodies
+ *        are packed again.
+ *   CP6  The round. At least 24 hours after the previous one, the job writes an empty pack, the
+ *        heartbeat, to every store in which the partition has live packs. It continues after a
+ *        failure, because a full store must be able to shrink. It lists the partition's prefix in
+ *        every store, and commits ColdRound with the objects that have no row and the expired packs
+ *        whose objects no longer exist. It then deletes the expired packs, but only in stores that
+ *        it has listed completely. A failed heartbeat or listing is retried after a minute, and
+ *        then at doubling intervals, without a new round.
+ *   CP7  Expiry counts committed rounds. A pack expires when it has been dead for cold.keep full
+ *        rounds, and none of that many recent rounds, and at least seven, has found an unknown
+ *        object. So a deposed leader cannot advance expiry, and a clock jump gains one day. A
+ *        restored cluster and its original see each other's heartbeats as unknown objects, so
+ *        neither deletes. While a store that has shown unknown objects cannot be listed, rounds do
+ *        not count. An id that the partition has written to any store is never unknown, so renaming
+ *        a store deletes nothing.
+ *   CP8  Inspection. In each round, after a failover and on request, the job compares the listings
+ *        with the live packs and reads eight random chunks. It confirms a missing pack with a GET,
+ *        because a listing may be old. It reads a damaged chunk again in each inspection, until the
+ *        object is restored.
+ *   CP9  Repacking and draining. A body is also due if its store drains, or if its pack is 60 days
+ *        old and less than half alive. CP2 to CP5 move it to the current store. If there is none,
+ *        the job commits the body's chunks again, and then BodiesRecalled. That pauses while the
+ *        disk of a member is nearly full.
  *
  * Thread: any that may block, but only one at a time. */
 #ifndef STORAGE_PACKER_PACK_JOB_H

@@ -13,6 +13,17 @@
  *   SC3  No partition's rows are replaced by a snapshot while state/ is rebuilt.
  *   SC4  Damage counts as repaired only if its data has been read back, or was not needed.
  *
+ * A pass starts every half scrub.period and aims to take a quarter of it. Its position is saved
+ * every minute. It drops each file from the page cache and reads the file itself (kv_file.h);
+ * RocksDB's C API cannot verify one, so rocks_verify.c parses them. A file is damaged only if it
+ * fails twice and its store still needs it. If damage hides some rows, the report is not
+ * `complete`.
+ *
+ * The replacement of a chunk goes into RocksDB, unless this process has written the file and the
+ * log still refers to it. Until the repair ends, a leader fetches each unreadable chunk that a
+ * client requests from another replica, with one round trip each. A replica that has not responded
+ * is asked last.
+ *
  * Thread: any, unless a function states otherwise. */
 #ifndef STORAGE_SCRUB_SCRUBBER_H
 #define STORAGE_SCRUB_SCRUBBER_H

@@ -9,7 +9,15 @@
  * cannot displace other events with them.
  *
  * The first change of a client says who it is, and table visitor keeps that as long as its results.
- * Each event has a copy: it can be read when the client is long forgotten. */
+ * Each event has a copy: it can be read when the client is long forgotten.
+ *
+ * Row 0 also counts the failed deliveries, whose rate the leader limits (undelivered.h). The
+ * janitor deletes the rows that are older than history.days.
+ *
+ * A copy or move records both the source and the target UIDs, so `tidemark trace` can follow a
+ * message back to its delivery. Since protocol 7, each expunge and each arrival from another
+ * account has a cause, and a delivery lists its actions. For records without these fields, a
+ * replica writes the same rows as one of an earlier release. */
 #include "storage/base/err.h"
 #include "storage/state/cut_private.h"
 

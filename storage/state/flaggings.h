@@ -10,6 +10,17 @@
  *   - of a change that was joined from too many UIDs the lowest and the highest are kept.
  *
  * What comes of changes depends on them alone, not on when the row was written and read in between.
+ *
+ * A row holds at most 256 events. Eight clients that use a mailbox as a queue and change 20,000
+ * flags in an hour thus produce 0.5 KB, while a user's occasional changes stay separate. A joined
+ * event keeps only its first and last mod-sequence, so the history cannot synchronize clients.
+ *
+ * The leader lists the changed flags in the record. They are appended to flag_log, in runs that end
+ * at a pause of more than two seconds. About once in 1,024 changes, an account's runs are folded
+ * into flagging, where the limits apply (cut_flagging.c). Before protocol 7 is finalized, each
+ * change rewrites its row of flagging instead. The row of hour 0 also records when the account's
+ * flag history begins.
+ *
  * Pure, but for memory. */
 #ifndef STORAGE_STATE_FLAGGINGS_H
 #define STORAGE_STATE_FLAGGINGS_H

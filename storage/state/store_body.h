@@ -2,8 +2,17 @@
  * packed in an object store.
  *
  * A *view* is the store as one reader uses it. It keeps the ranges that it has fetched, even with
- * no cache, and it can prefetch. All functions of store.h accept a view. Thread: any; a view is
- * one thread's at a time. */
+ * no cache, and it can prefetch. All functions of store.h accept a view.
+ *
+ * store_body() tries the local chunk first. After a miss it looks for the cold row and the chunk in
+ * one snapshot, because a drain may move the body in between. After a failure it reads the location
+ * again, in case the body was repacked. Headers and previews come from the row, or from the pack if
+ * this replica's first chunk was damaged when the body was packed.
+ *
+ * Before FETCH or a JMAP download sends the first frame of a long message, it authenticates all
+ * requested chunks, so that a damaged object does not break off a literal.
+ *
+ * Thread: any; a view is one thread's at a time. */
 #ifndef STORAGE_STATE_STORE_BODY_H
 #define STORAGE_STATE_STORE_BODY_H
 

@@ -1,4 +1,4 @@
-/* sim_cold.c: packing and deleting (replication/README.md, CP1 to CP10) over simulated months.
+/* sim_cold.c: packing and deleting (pack_job.h, CP1 to CP10) over simulated months.
  *
  * The real job (storage/packer/) runs against the real rows and simulated buckets. Between any two
  * of its actions, clients change mail, and its leadership may end; the deposed job then continues
