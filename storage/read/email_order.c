@@ -109,6 +109,14 @@ bool email_order_asks(const struct email_order *o)
 
 /* ---- reading mails ---- */
 
+static void use_own_index(struct email_order *o)
+{
+	sort_index_unref(&o->index);
+	o->index = sort_index_new();
+	o->own = true;
+	o->done = 0;
+}
+
 static void begin(struct email_order *o, const struct email_view *v, const struct bits *found)
 {
 	mail_ids_lock(v->ids);
@@ -119,10 +127,7 @@ static void begin(struct email_order *o, const struct email_view *v, const struc
 	sort_index_unlock(o->index);
 	if (o->done >= v->email_count || bits_size(found) >= (v->email_count - o->done) / FEW_PART)
 		return;
-	sort_index_unref(&o->index);
-	o->index = sort_index_new();
-	o->own = true;
-	o->done = 0;
+	use_own_index(o);
 }
 
 struct unread {
@@ -143,7 +148,7 @@ static unsigned take_unread(struct email_order *o, const struct email_view *v,
 	return count;
 }
 
-/* Another reader may have added it meanwhile. */
+/* Another reader may have added it meanwhile. ERR_MISSING: it is lost, and the index is shared. */
 static int read_mail(struct email_order *o, const struct email_view *v, const struct unread *m)
 {
 	struct sort_facts f = { .uid = m->email,
@@ -156,9 +161,12 @@ static int read_mail(struct email_order *o, const struct email_view *v, const st
 
 	if (rc == ERR_NOT_FOUND)
 		return OK; /* it has gone */
-	if (rc != OK)
+	if (rc == ERR_MISSING && o->own)
+		sort_facts_make_lost(&f);
+	else if (rc == OK)
+		sort_facts_make(&o->maker, shape, &f);
+	else
 		return rc;
-	sort_facts_make(&o->maker, shape, &f);
 	sort_index_lock(o->index);
 	if (sort_index_known(o->index) < f.uid)
 		sort_index_add(o->index, &f);
@@ -180,6 +188,10 @@ int email_order_learn(struct email_order *o, const struct email_view *v, const s
 	while (rc == OK && (count = take_unread(o, v, found, at)) > 0) {
 		for (unsigned i = 0; i < count && rc == OK; i++)
 			rc = read_mail(o, v, &at[i]);
+		if (rc == ERR_MISSING) {
+			use_own_index(o);
+			rc = OK;
+		}
 		if (rc == OK && sort_index_bytes(o->index) > SORT_INDEX_MAX_BYTES)
 			rc = ERR_TOO_BIG;
 		if (rc == OK && clock_boot_ms() >= until)

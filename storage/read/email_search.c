@@ -177,7 +177,7 @@ static unsigned take_unknown(struct email_search *s, struct unknown_mail at[stat
 	return count;
 }
 
-/* Whatever has gone meanwhile has no files. */
+/* Whatever has gone meanwhile has no files. Nor has a lost message, but that is not remembered. */
 static int look_at(struct email_search *s, struct unknown_mail *m)
 {
 	const struct shape *shape;
@@ -185,7 +185,7 @@ static int look_at(struct email_search *s, struct unknown_mail *m)
 	arena_reset(&s->arena);
 	int rc = email_read_shape(s->v, &m->mail, &s->shape_bytes, &s->arena, &shape);
 
-	if (rc == ERR_NOT_FOUND)
+	if (rc == ERR_NOT_FOUND || rc == ERR_MISSING)
 		return OK;
 	if (rc == OK)
 		m->marks =

@@ -4,6 +4,7 @@
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
+#include "storage/mail/mime_scan.h"
 #include "storage/mail/text_match.h"
 #include "storage/read/body_access.h"
 #include "storage/read/email_readers.h"
@@ -129,6 +130,11 @@ static int add_header(struct emails_reader *s, const struct mail_source *m, Tm__
 	return rc;
 }
 
+static int unless_tolerated(const Tm__ReadEmails *q, int rc)
+{
+	return rc == ERR_MISSING && q->tolerates_loss ? OK : rc;
+}
+
 /* What stands in the mail itself. */
 static int add_contents(struct emails_reader *s, const struct message_info *mail, Tm__Email *out)
 {
@@ -140,12 +146,19 @@ static int add_contents(struct emails_reader *s, const struct message_info *mail
 		return OK;
 	int rc = email_read_shape(s->r.emails, mail, &s->shape_bytes, &s->arena, &source.shape);
 
+	if (rc == ERR_MISSING && q->tolerates_loss) { /* it appears as an empty message */
+		buf_reset(&s->shape_bytes);
+		shape_encode(mime_scan_whole(&s->arena, span_of("", 0)), &s->shape_bytes);
+		out->shape = arena_copy_bytes(&s->arena, buf_span(&s->shape_bytes));
+		s->bytes += out->shape.len;
+		return OK;
+	}
 	if (rc == OK && q->shapes)
 		out->shape = arena_copy_bytes(&s->arena, buf_span(&s->shape_bytes));
 	if (rc == OK && q->previews)
-		rc = add_preview(s, mail->guid, source.shape, out);
+		rc = unless_tolerated(q, add_preview(s, mail->guid, source.shape, out));
 	if (rc == OK && q->headers)
-		rc = add_header(s, &source, out);
+		rc = unless_tolerated(q, add_header(s, &source, out));
 	s->bytes += out->shape.len;
 	return rc;
 }

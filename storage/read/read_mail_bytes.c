@@ -84,10 +84,10 @@ static int read_piece(struct mail_bytes_reader *s)
 	if (n > 0)
 		rc = store_body(v->store, v->partition, g, m->at + s->position.offset, n,
 				&s->bytes);
-	if (s->r.has_view && rc == OK && s->position.offset == 0 && n < left)
+	if (rc == OK && s->position.offset == 0 && n < left)
 		rc = body_verify(&(struct stored_body){ v->store, v->partition, g, s->r.stop },
 				 m->at + n, left - n);
-	if (rc == ERR_NOT_FOUND) {
+	if (rc == ERR_NOT_FOUND || (rc == ERR_MISSING && s->request->tolerates_loss)) {
 		s->bytes.bytes = p.at;
 		p.missing = true;
 		rc = OK;

@@ -4,7 +4,8 @@
  * frames, so that it can be cancelled and others get the thread.
  *
  * The index is the mailbox's, and what one reader has added, all have. If few messages are found
- * among many that it does not know, they get an index of their own. */
+ * among many that it does not know, they get an index of their own. So do all if the structure of
+ * one is lost, so that no later command inherits its wrong position. */
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
@@ -63,6 +64,14 @@ static uint64_t count_unknown(const struct sort_reader *s, uint32_t known)
 	return n;
 }
 
+static void use_own_index(struct sort_reader *s)
+{
+	sort_index_unref(&s->index);
+	s->index = sort_index_new();
+	s->own = true;
+	s->done = 0;
+}
+
 static void begin_reading(struct sort_reader *s)
 {
 	if (s->index != NULL) {
@@ -72,12 +81,8 @@ static void begin_reading(struct sort_reader *s)
 	}
 	uint64_t unknown = count_unknown(s, s->done);
 
-	if (s->index == NULL || uidset_size(&s->found) < unknown / FEW_PART) {
-		sort_index_unref(&s->index);
-		s->index = sort_index_new();
-		s->own = true;
-		s->done = 0;
-	}
+	if (s->index == NULL || uidset_size(&s->found) < unknown / FEW_PART)
+		use_own_index(s);
 	s->step = s->own || s->r.index == NULL || unknown < LOADED_MIN ? READING : LOADING;
 }
 
@@ -175,6 +180,10 @@ static int read_some(struct sort_reader *s)
 		return rc < 0 ? rc : OK;
 	s->in_slice = false;
 	s->r.progress += s->slice.count;
+	if (s->slice.has_lost && !s->own) {
+		use_own_index(s);
+		return OK;
+	}
 	sort_index_lock(s->index);
 	sort_slice_add(&s->slice, s->index);
 	s->done = sort_index_known(s->index);

@@ -594,5 +594,8 @@ int search_matcher_score(struct search_matcher *m, const struct search_context *
 		rc = score_of(m, &m->root, &sum, &count);
 	if (rc == OK)
 		*ret = count == 0 ? 100 : sum / count > 0 ? sum / count : 1;
-	return rc;
+	if (rc != ERR_MISSING)
+		return rc;
+	*ret = 1; /* it matches, but its text is lost */
+	return OK;
 }

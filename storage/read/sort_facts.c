@@ -79,6 +79,13 @@ static uint32_t first_id(const struct shape_hashes *ids, struct span text)
 	return close != NULL && memchr(open, '"', (size_t)(close - open)) != NULL ? 2 : 1;
 }
 
+void sort_facts_make_lost(struct sort_facts *f)
+{
+	f->sent = f->arrival;
+	for (unsigned i = 0; i < SORT_TEXTS; i++)
+		f->texts[i] = span_of("", 0);
+}
+
 void sort_facts_make(struct sort_maker *m, const struct shape *s, struct sort_facts *f)
 {
 	const struct shape_envelope *e = s->root->envelope;

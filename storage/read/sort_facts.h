@@ -17,5 +17,8 @@ void sort_maker_free(struct sort_maker *m);
 /* Fill in all but uid, size and arrival, which must be there. The texts live until the next call,
  * the parents as long as the shape. */
 void sort_facts_make(struct sort_maker *m, const struct shape *s, struct sort_facts *f);
+/* Likewise for a message whose MIME structure is lost, which sorts as if it had no header. Such
+ * facts must not outlive the command, because the message may be healed. */
+void sort_facts_make_lost(struct sort_facts *f);
 
 #endif

@@ -62,6 +62,7 @@ static void grow(struct sort_slice *s)
 void sort_slice_begin(struct sort_slice *s)
 {
 	s->count = s->with_row = s->found = s->made = 0;
+	s->has_lost = false;
 	buf_reset(&s->texts);
 	buf_reserve(&s->texts, 1); /* the empty text stands somewhere, too */
 }
@@ -187,11 +188,16 @@ static int take_shape(void *data, size_t i, struct span bytes)
 	const struct shape *shape;
 
 	arena_reset(&s->arena);
-	int rc = shape_decode_top(bytes, &s->arena, &shape);
+	if (bytes.bytes == 0) {
+		s->has_lost = true;
+		sort_facts_make_lost(&f);
+	} else {
+		int rc = shape_decode_top(bytes, &s->arena, &shape);
 
-	if (rc != OK)
-		return rc;
-	sort_facts_make(&s->maker, shape, &f);
+		if (rc != OK)
+			return rc;
+		sort_facts_make(&s->maker, shape, &f);
+	}
 	keep_facts(s, m, &f);
 	m->found = true;
 	return OK;

@@ -20,6 +20,7 @@ struct sort_slice {
 	uint32_t with_row; /* so many were looked for, */
 	uint32_t found;    /* ... so many of these are there, */
 	uint32_t made;     /* ... and of so many the structure was read, in the order of bodies */
+	bool has_lost;     /* the structure of some message is lost (sort_facts_make_lost()) */
 	struct buf texts;  /* of all */
 	size_t most_bytes; /* of these */
 	struct sort_maker maker;

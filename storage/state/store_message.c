@@ -277,6 +277,7 @@ static bool stands_apart(struct store *s, partition_id p, const struct shape_nam
 	       (s->young != NULL && young_chunk(s->young, p, name->body, true, 0, 0, 0, &none));
 }
 
+/* The callback receives an empty span for a lost shape. */
 static int shape_apart(struct store *s, partition_id p, const struct shape_name *name, size_t i,
 		       const struct shapes *to)
 {
@@ -284,8 +285,8 @@ static int shape_apart(struct store *s, partition_id p, const struct shape_name 
 	struct buf b = { 0 };
 	int rc = store_shape(s, p, &m, &b);
 
-	if (rc == OK)
-		rc = to->fn(to->data, i, buf_span(&b));
+	if (rc == OK || rc == ERR_MISSING)
+		rc = to->fn(to->data, i, rc == OK ? buf_span(&b) : span_of("", 0));
 	buf_free(&b);
 	return rc == ERR_NOT_FOUND ? OK : rc;
 }

@@ -19,6 +19,7 @@ struct email_get {
 	partition_id partition;
 	uint64_t room; /* for texts */
 	json_t *list;
+	bool tolerates_loss;
 	Tm__EmailState state;
 	void *caller; /* the state of the call */
 	email_objects_then *then;
@@ -78,6 +79,7 @@ static void on_emails(struct jmap_call *c, const Tm__ReadFrame *f)
 		(void)json_array_append_new(list, email_json(c, f->emails->emails[i]));
 	if (f->state != NULL)
 		g->state = *f->state;
+	g->bytes.tolerates_loss = g->tolerates_loss;
 	if (f->end)
 		mail_bytes_read(c, on_bytes);
 }
@@ -96,6 +98,8 @@ void email_objects_read(struct jmap_call *c, const json_t *ids, const struct ema
 				 .then = then };
 	c->state = g;
 	email_guids_put(jmap_arena(c), ids, what);
+	/* A call for only a lost Email fails, but it must not withhold other Emails. */
+	what->tolerates_loss = g->tolerates_loss = what->n_guids > 1;
 	what->shapes = email_wants_shape(w);
 	what->headers = email_wants_header(w);
 	what->previews = (w->email & EMAIL_PREVIEW) != 0;

@@ -7,6 +7,7 @@
 void mail_bytes_add(struct mail_bytes *b, struct wanted_bytes *w)
 {
 	w->next = NULL;
+	w->is_missing = false;
 	if (b->first == NULL)
 		b->first = w;
 	else
@@ -27,6 +28,7 @@ static void on_pieces(struct jmap_call *c, const Tm__ReadFrame *f)
 
 		if (p->last)
 			b->first = w->next;
+		w->is_missing = p->missing;
 		w->take(w, span_of(p->bytes.data, p->bytes.len), p->last);
 	}
 	if (f->end && f->outcome != TM__OUTCOME__DONE)
@@ -61,6 +63,7 @@ static void ask(struct jmap_call *c)
 	Tm__ReadMailBytes *what = jmap_read(c, TM__READ__WHAT_MAIL_BYTES)->mail_bytes;
 	struct wanted_bytes *w = b->first;
 
+	what->tolerates_loss = b->tolerates_loss;
 	what->ranges = arena_alloc(jmap_arena(c), count * sizeof(*what->ranges));
 	for (what->n_ranges = 0; what->n_ranges < count; w = w->next)
 		what->ranges[what->n_ranges++] = range_of(jmap_arena(c), w);

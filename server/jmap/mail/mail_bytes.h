@@ -20,6 +20,7 @@ struct wanted_bytes {
 	/* The next ones, and at last, with `end`, maybe none. The mail may be gone: then there is
 	 * nothing but the end. */
 	void (*take)(struct wanted_bytes *w, struct span piece, bool end);
+	bool is_missing; /* set before the end: the mail is gone or lost */
 	struct wanted_bytes *next;
 };
 
@@ -27,6 +28,7 @@ struct wanted_bytes {
 struct mail_bytes {
 	struct wanted_bytes *first, *last;
 	void (*then)(struct jmap_call *c);
+	bool tolerates_loss;  /* a lost mail counts as gone, and does not refuse the call */
 	uint64_t taken_bytes; /* of `first`, by mail_bytes_take() */
 };
 

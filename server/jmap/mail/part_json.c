@@ -193,7 +193,8 @@ static void want_size(const struct part_maker *m, const struct shape_part *p, js
 		return;
 	struct size_wanted *s = arena_zalloc(jmap_arena(m->call), sizeof(*s));
 
-	s->bytes = (struct wanted_bytes){ m->of.mail, shape_body_at(p), bytes, take_size, NULL };
+	s->bytes = (struct wanted_bytes){ m->of.mail, shape_body_at(p), bytes, take_size,
+					  .next = NULL };
 	s->part = part;
 	s->is_base64 = kind == TRANSFER_BASE64;
 	if (s->is_base64) {
@@ -241,7 +242,7 @@ static void want_header(const struct part_maker *m, const struct shape_part *p, 
 
 	h->bytes = (struct wanted_bytes){ m->of.mail, p->header_at,
 					  MIN(p->header_bytes, EMAIL_HEADER_MAX_BYTES), take_header,
-					  NULL };
+					  .next = NULL };
 	h->call = m->call;
 	h->wanted = m->wanted;
 	h->part = part;
@@ -433,7 +434,7 @@ static bool is_odd(const struct value_wanted *v, struct span text)
 
 static void finish_value(struct value_wanted *v)
 {
-	bool has_all = v->bytes.bytes == v->part.body_bytes;
+	bool has_all = v->bytes.bytes == v->part.body_bytes && !v->bytes.is_missing;
 
 	if (v->decoder != NULL)
 		text_decoder_finish(v->decoder, &v->text);
@@ -443,7 +444,8 @@ static void finish_value(struct value_wanted *v)
 
 	*v->room -= text.bytes;
 	(void)json_object_set_new(v->value, "value", header_text_json(text));
-	(void)json_object_set_new(v->value, "isEncodingProblem", json_boolean(is_odd(v, text)));
+	(void)json_object_set_new(v->value, "isEncodingProblem",
+				  json_boolean(is_odd(v, text) || v->bytes.is_missing));
 	(void)json_object_set_new(v->value, "isTruncated",
 				  json_boolean(!has_all || text.bytes < all.bytes));
 	drop_value(v);
@@ -502,7 +504,7 @@ void part_add_value(const struct part_maker *m, const struct shape_part *p, json
 	v->bytes = (struct wanted_bytes){ m->of.mail, shape_body_at(p),
 					  MIN(p->body_bytes,
 					      v->max_bytes * STORED_TIMES + STORED_MORE_BYTES),
-					  take_value, NULL };
+					  take_value, .next = NULL };
 	keep_part(jmap_arena(m->call), p, v);
 	v->call = m->call;
 	v->room = m->room;

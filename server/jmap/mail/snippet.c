@@ -182,6 +182,7 @@ static void on_emails(struct jmap_call *c, const Tm__ReadFrame *f)
 		if (!c->is_out_of_memory)
 			want_text(c, e, snippet);
 	}
+	s->bytes.tolerates_loss = true;
 	if (f->end)
 		mail_bytes_read(c, answer);
 }
@@ -209,5 +210,6 @@ void jmap_snippet_get(struct jmap_call *c)
 	email_guids_put(jmap_arena(c), json_object_get(c->arguments, "emailIds"), what);
 	what->shapes = true;
 	what->headers = true;
+	what->tolerates_loss = true;
 	jmap_send_read(c, on_emails);
 }
