@@ -199,7 +199,7 @@ room(replication/partition USES replication/coordinator replication/replica repl
 room(replication/router USES replication/partition replication/coordinator replication/transport
 	storage/change storage/mail)
 room(replication/packer USES replication/partition replication/router storage/objects storage/pack
-	storage/packer)
+	storage/packer storage/cold)
 room(replication USES replication/packer storage/packer replication/coordinator replication/replica replication/transport
 	replication/placement replication/snapshot replication/partition replication/router
 	storage/datadir storage/kv storage/log storage/state storage/mailbox storage/change storage/read

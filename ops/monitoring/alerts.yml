@@ -156,7 +156,7 @@ groups:
           summary: "Object {{ $labels.object }} is {{ $labels.state }} in store {{ $labels.store }}"
           description: >-
             The old messages in this pack are unavailable. Copy the object back from an earlier
-            version or a mirror. `tidemark cold check --read` names all such objects.
+            version or a mirror. `tidemark cold check --read` names the affected messages.
           runbook_url: file:///usr/share/doc/tidemark/ops/cold.md#failures
 
       - alert: TidemarkColdReadsFailing

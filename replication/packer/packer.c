@@ -6,6 +6,7 @@
 #include "storage/base/clock.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/thread.h"
+#include "storage/cold/cold_cache.h"
 #include "storage/objects/object_stores.h"
 #include "storage/packer/pack_job.h"
 
@@ -149,8 +150,9 @@ static int host_reserve(void *data, uint64_t bytes)
 	struct slot *s = data;
 	struct packer *p = s->packer;
 
-	assert(s->reserved_bytes == 0 && bytes <= MEMORY_MAX_BYTES);
+	assert(bytes <= MEMORY_MAX_BYTES);
 	g_mutex_lock(&p->lock);
+	p->reserved_bytes -= s->reserved_bytes;
 	g_queue_push_tail(&p->memory_queue, s);
 	while (!is_cancelled(s) && (g_queue_peek_head(&p->memory_queue) != s ||
 				    p->reserved_bytes + bytes > MEMORY_MAX_BYTES))
@@ -317,6 +319,11 @@ static void *run_thread(void *data)
 
 /* ---- life cycle ---- */
 
+static void on_suspect_read(void *data, partition_id partition, guid body, uint32_t chunk)
+{
+	packer_suspect(data, partition, (struct pack_sample){ body, chunk });
+}
+
 struct packer *packer_new(struct node *n)
 {
 	struct packer *p = g_new0(struct packer, 1);
@@ -329,6 +336,7 @@ struct packer *packer_new(struct node *n)
 	}
 	g_mutex_init(&p->lock);
 	g_cond_init(&p->wake);
+	cold_cache_observe(n->db->cold, on_suspect_read, p);
 	return p;
 }
 
@@ -361,7 +369,10 @@ void packer_configure(struct packer *p)
 
 void packer_stop(struct packer *p)
 {
-	if (p == NULL || p->thread_count == 0)
+	if (p == NULL)
+		return;
+	cold_cache_observe(p->node->db->cold, NULL, NULL);
+	if (p->thread_count == 0)
 		return;
 	g_mutex_lock(&p->lock);
 	p->is_stopping = true;
@@ -459,9 +470,16 @@ void packer_suspect(struct packer *p, partition_id partition, struct pack_sample
 	struct slot *s = &p->slots[partition.v];
 
 	g_mutex_lock(&p->lock);
-	if (s->suspects.bytes < PACK_PROBLEMS_MAX * sizeof(chunk))
+	if (s->suspects.bytes < PACK_SUSPECTS_MAX * sizeof(chunk))
 		buf_put(&s->suspects, &chunk, sizeof(chunk));
-	s->wants_inspection = true;
+	g_mutex_unlock(&p->lock);
+}
+
+void packer_inspect_partition(struct packer *p, partition_id partition)
+{
+	g_mutex_lock(&p->lock);
+	p->slots[partition.v].wants_inspection = true;
+	g_cond_signal(&p->wake);
 	g_mutex_unlock(&p->lock);
 }
 

@@ -46,9 +46,10 @@ uint64_t packer_unknown_total(struct packer *p);
 
 /* Makes all jobs list their stores and read a sample now. */
 void packer_inspect_now(struct packer *p);
-/* Adds a chunk that was found damaged to the next inspection of its partition. */
+void packer_inspect_partition(struct packer *p, partition_id partition);
+/* Passes a chunk to pack_job_suspect(). Reads of clients do so by themselves. */
 void packer_suspect(struct packer *p, partition_id partition, struct pack_sample chunk);
-/* Returns true until the inspections of the last packer_inspect_now() have ended. */
+/* Returns true until the inspections that were requested with the functions above have ended. */
 bool packer_is_inspecting(struct packer *p);
 
 #endif

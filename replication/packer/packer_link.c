@@ -245,7 +245,8 @@ int packer_link_commit(struct packer_link *l, uint64_t version, Tm__Record *reco
 	l->version = version;
 	l->change = (struct own_change){
 		.record = record,
-		.feature = FEATURE_COLD,
+		.feature = record->what_case == TM__RECORD__WHAT_PACK_EXAMINED ? FEATURE_LOST_BODIES
+									       : FEATURE_COLD,
 		.version = version,
 		.needs_room = record->what_case == TM__RECORD__WHAT_CHUNK_STORED,
 		.done = on_committed,

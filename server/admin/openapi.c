@@ -148,7 +148,7 @@ static const struct operation {
 	{ "/scrub", "GET",
 	  "Get the progress of the scrubber and the known damage of each node. `silent` lists the "
 	  "nodes that did not answer. Until an upgrade is finalized, only this node answers.",
-	  NULL, 200, "node*:integer nodes*:[Scrub] silent*:[integer]", "" },
+	  NULL, 200, "node*:integer nodes*:[Scrub] silent*:[integer] imap:ImapListener", "" },
 	{ "/scrub", "POST",
 	  "Verify all data now, and repair the damage: on the node `node`, or else on all "
 	  "reachable nodes.",

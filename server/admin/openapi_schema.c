@@ -381,7 +381,10 @@ static const struct named {
 	  "answer. "
 	  "Until an upgrade is finalized, only this node answers. `backup` is this node's last "
 	  "complete backup, or 0.",
-	  "node*:integer partitions*:integer nodes*:[ColdNode] silent*:[integer] backup*:time" },
+	  "node*:integer partitions*:integer nodes*:[ColdNode] silent*:[integer] backup*:time "
+	  "imap:ImapListener" },
+	{ "ImapListener", "The first IMAP listener of the node that has answered.",
+	  "address*:string port*:integer tls*:boolean" },
 	{ "ColdNode",
 	  "The sums over the `partitions` that the node leads, as of their last round or pack. "
 	  "`write` is empty if no store receives packs. `keep_days` is 0 for forever. `missing`, "
@@ -399,24 +402,33 @@ static const struct named {
 	  "has none, and null if there are no live packs. `failure` is why the node's last request "
 	  "has failed, or empty. `wrong` is true if the URL does not lead to the cluster's packs. "
 	  "`identities` and `witnesses` name some of the objects by which the partitions recognize "
-	  "the store. `rules` is the worst lifecycle rule.",
+	  "the store. `rules` is the worst lifecycle rule. The live numbers omit the "
+	  "`lost_bodies`.",
 	  "wrong:boolean rules:harmless|unreadable|archive|delete rules_advice:string "
 	  "identities:[string] witnesses:[string] "
 	  "name*:string configured*:boolean drain*:boolean failure*:string packs*:integer "
-	  "live_packs*:integer "
+	  "live_packs*:integer lost_bodies:integer "
 	  "live_bytes*:bytes unused_bytes*:bytes dead_bytes*:bytes expired_bytes*:bytes "
 	  "heartbeat*:time?" },
 	{ "ColdReason",
 	  "A sentence for the operator, and the number of partitions that it concerns.",
 	  "reason*:string partitions*:integer" },
 	{ "ColdProblem", "A live pack that cannot be read.",
-	  "store*:string object*:string state*:missing|damaged" },
+	  "store*:string object*:string state*:missing|damaged|archived" },
+	{ "ColdAffected",
+	  "Unreadable messages of one mailbox. `uids` is a set as in IMAP. `lost` is false if the "
+	  "loss is not proven, as for an archived pack or a store with a wrong identity.",
+	  "account*:string mailbox*:string uidvalidity*:integer uids*:string count*:integer "
+	  "lost*:boolean" },
 	{ "ColdCheck",
 	  "The node's running or last check; `started` is 0 if there was none. `partitions` lists "
-	  "those that were checked completely. `problems` are the findings of `read`.",
+	  "those that were checked completely. `problems` are the findings of `read`. "
+	  "`affected` is filled in at the end, with up to 3 MB; `affected_count` counts all "
+	  "messages.",
 	  "running*:boolean read*:boolean started*:time read_bytes*:bytes intact_bodies*:integer "
 	  "unreadable_bodies*:integer partitions*:[integer] problems*:[ColdProblem] "
-	  "failures*:[ColdReason] warnings*:[string]" },
+	  "failures*:[ColdReason] warnings*:[string] affected:[ColdAffected] "
+	  "affected_count:integer" },
 	{ "Scrub",
 	  "`requested` is true until a requested scrub has ended. `started` and `finished` are 0 "
 	  "before the first pass. `found` and `repaired` count since the node's start. `affected` "

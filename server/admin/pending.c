@@ -252,6 +252,9 @@ void pending_failed(struct pending *p, Tm__Outcome outcome)
 		pending_error(p, MHD_HTTP_NOT_FOUND, "no such account");
 	else if (outcome == TM__OUTCOME__SIGNED_OUT && p->self != NULL)
 		pending_error(p, MHD_HTTP_UNAUTHORIZED, "the session has ended; sign in again");
+	else if (outcome == TM__OUTCOME__NO_ROOM)
+		pending_error(p, MHD_HTTP_SERVICE_UNAVAILABLE,
+			      "the disk is full; nothing was changed");
 	else if (outcome == TM__OUTCOME__UNKNOWN_FATE)
 		pending_error(p, MHD_HTTP_SERVICE_UNAVAILABLE,
 			      "it is unknown whether the change was made; please check");

@@ -440,6 +440,12 @@ static int listen_on(struct server *s, const char *service, const struct config_
 			return rc;
 		}
 		s->listeners[s->listener_count++] = l;
+		if (g_str_has_prefix(service, "imap") && s->first_imap.port == 0) {
+			(void)g_strlcpy(s->first_imap.address, o.address,
+					sizeof(s->first_imap.address));
+			s->first_imap.port = listener_port(l);
+			s->first_imap.has_tls = o.tls != NULL;
+		}
 		log_info("listening", LOG_STR("service", service), LOG_STR("address", o.address),
 			 LOG_U64("port", listener_port(l)));
 	}

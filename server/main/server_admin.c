@@ -179,11 +179,21 @@ static int end_copy(void *data)
 	return data_copy_end(s->copy);
 }
 
+json_t *server_add_imap(const struct server *s, json_t *report)
+{
+	if (s->first_imap.port != 0)
+		(void)json_object_set_new(report, "imap",
+					  json_pack("{ss si sb}", "address", s->first_imap.address,
+						    "port", s->first_imap.port, "tls",
+						    s->first_imap.has_tls));
+	return report;
+}
+
 static json_t *tell_scrub(void *data)
 {
 	const struct server *s = data;
 
-	return scrub_status_json(s->node);
+	return server_add_imap(s, scrub_status_json(s->node));
 }
 
 static int begin_scrub(void *data, uint32_t node)

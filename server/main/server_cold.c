@@ -21,7 +21,7 @@ static json_t *ask_all_nodes_about_cold(const struct server *s, Tm__RepairReques
 	json_t *all = node_reports_gather(s->node, serve_cold_request(s, kind), kind, FEATURE_COLD);
 
 	(void)json_object_set_new(all, "partitions", json_integer(s->node->partition_count));
-	return all;
+	return server_add_imap(s, all);
 }
 
 static json_t *answer_admin(const struct server *s, Tm__RepairRequest__Kind kind)

@@ -65,6 +65,11 @@ struct server {
 	struct jmap *jmap;               /* likewise */
 	struct listener *listeners[LISTENERS_MAX];
 	unsigned listener_count;
+	struct {
+		char address[64];
+		uint16_t port; /* 0: there is none */
+		bool has_tls;
+	} first_imap; /* listener */
 	struct data_copy *copy;
 	struct eraser *eraser;
 	struct admin *secure_admin;   /* over TLS; NULL: it is off */
@@ -91,6 +96,8 @@ void server_log_not_listening(const char *service, const char *address, uint16_t
 
 /* ---- server_admin.c ---- */
 
+/* Adds the first IMAP listener to a report, for the commands that tools print. Returns `report`. */
+json_t *server_add_imap(const struct server *s, json_t *report);
 /* Creates the state of the web console, which other nodes use even if it has no listener here. */
 void server_make_console(struct server *s);
 /* Open the admin ports, those of the metrics and the socket. The loops run. 0 or an error, which

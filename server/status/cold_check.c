@@ -5,21 +5,29 @@
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
 #include "storage/base/thread.h"
-#include "storage/packer/pack_verify.h"
+#include "storage/packer/pack_affected.h"
 
 #include <glib.h>
+
+/* The report must fit into one frame between nodes. */
+enum { AFFECTED_MAX_BYTES = 3 << 20, AFFECTED_OVERHEAD_BYTES = 128 };
 
 struct cold_check {
 	struct node *node;
 	_Atomic bool is_stopping;
 
+	/* The check's thread only; they describe the present partition. */
+	struct pack_findings *findings;
+	bool has_suspects, has_unreadable;
+
 	GMutex lock; /* guards the rest */
 	pthread_t thread;
 	bool has_thread, is_running, reads;
 	int64_t started;
-	uint64_t read_bytes, intact_bodies, unreadable_bodies;
+	uint64_t read_bytes, intact_bodies, unreadable_bodies, affected_count;
+	size_t affected_bytes;
 	/* The arrays of a ColdCheck. */
-	json_t *partitions, *problems, *failures, *warnings;
+	json_t *partitions, *problems, *failures, *warnings, *affected;
 };
 
 struct cold_check *cold_check_new(struct node *n)
@@ -32,6 +40,7 @@ struct cold_check *cold_check_new(struct node *n)
 	c->problems = json_array();
 	c->failures = json_array();
 	c->warnings = json_array();
+	c->affected = json_array();
 	return c;
 }
 
@@ -59,6 +68,7 @@ void cold_check_free(struct cold_check **check)
 	json_decref(c->problems);
 	json_decref(c->failures);
 	json_decref(c->warnings);
+	json_decref(c->affected);
 	g_mutex_clear(&c->lock);
 	g_free(c);
 	*check = NULL;
@@ -96,12 +106,63 @@ static void on_pack_verified(void *data, const struct verified_pack *pack)
 	g_mutex_lock(&c->lock);
 	c->read_bytes += pack->read_bytes;
 	c->intact_bodies += pack->intact_bodies;
-	c->unreadable_bodies += pack->unreadable_bodies;
-	if (pack->unreadable_bodies > 0 && json_array_size(c->problems) < COLD_PROBLEMS_SHOWN)
+	c->unreadable_bodies += pack->unreadable->len;
+	if (pack->unreadable->len > 0 && json_array_size(c->problems) < COLD_PROBLEMS_SHOWN)
 		(void)json_array_append_new(c->problems, cold_problem_json(&pack->name));
 	g_mutex_unlock(&c->lock);
-	if (pack->unreadable_bodies > 0)
-		packer_suspect(c->node->packer, pack->partition, pack->damage);
+	pack_findings_add_verified(c->findings, pack);
+	c->has_unreadable = c->has_unreadable || pack->unreadable->len > 0;
+	c->has_suspects = c->has_suspects || pack->is_surprise;
+	if (pack->is_surprise)
+		packer_suspect(c->node->packer, pack->partition, pack->surprise);
+}
+
+static void on_affected(void *data, const struct affected_mailbox *m)
+{
+	struct cold_check *c = data;
+	struct buf uids = { 0 };
+
+	uidset_text(m->uids, &uids);
+	g_mutex_lock(&c->lock);
+	c->affected_count += uidset_size(m->uids);
+	/* Escaping may double the length of a name. */
+	c->affected_bytes += AFFECTED_OVERHEAD_BYTES + uids.bytes +
+			     2 * (strlen(m->account) + strlen(m->mailbox));
+	if (c->affected_bytes <= AFFECTED_MAX_BYTES)
+		(void)json_array_append_new(
+			c->affected,
+			json_pack("{ss ss sI ss% sI sb}", "account", m->account, "mailbox",
+				  m->mailbox, "uidvalidity", (json_int_t)m->uidvalidity, "uids",
+				  uids.at, uids.bytes, "count", (json_int_t)uidset_size(m->uids),
+				  "lost", m->is_lost));
+	g_mutex_unlock(&c->lock);
+	buf_free(&uids);
+}
+
+static void await_inspections(const struct cold_check *c)
+{
+	while (packer_is_inspecting(c->node->packer) && !c->is_stopping)
+		g_usleep(20 * G_TIME_SPAN_MILLISECOND);
+}
+
+/* Lets the job record what the reading has found, and then names the messages. Returns why that has
+ * failed, or "". */
+static const char *name_affected(struct cold_check *c, const struct pack_verification *v)
+{
+	struct pack_status status;
+
+	if (c->has_suspects) {
+		packer_inspect_partition(c->node->packer, v->partition);
+		await_inspections(c);
+	}
+	if (!packer_status(c->node->packer, v->partition, &status))
+		return "the partition has moved to another node; repeat the check";
+	if (status.problem_count == 0 && !c->has_unreadable && !pack_status_has_lost(&status))
+		return "";
+	pack_findings_add_status(c->findings, v, &status);
+	return pack_findings_name(c->findings, v, on_affected) == OK
+		       ? ""
+		       : "cannot find the messages of the unreadable packs";
 }
 
 /* Completes the check of a partition whose inspection has ended with `status`. */
@@ -116,13 +177,18 @@ static void finish_partition_check(struct cold_check *c, partition_id p,
 				       .verified = on_pack_verified,
 				       .data = c,
 				       .cancel = &c->is_stopping };
-	const char *failure = status->inspection_failure;
-	struct pack_status afterwards;
+	/* Without a store, the check only names the recorded losses. */
+	const char *failure = object_stores_exist(db->objects) ? status->inspection_failure
+							       : "no store is configured";
 
+	c->findings = pack_findings_new();
+	c->has_suspects = c->has_unreadable = false;
 	if (failure[0] == '\0' && reads && pack_verify_partition(&v) != OK)
 		failure = v.why;
-	else if (!packer_status(c->node->packer, p, &afterwards))
-		failure = "the partition has moved to another node; repeat the check";
+	const char *naming_failure = name_affected(c, &v);
+
+	failure = failure[0] == '\0' ? naming_failure : failure;
+	pack_findings_free(&c->findings);
 	g_mutex_lock(&c->lock);
 	cold_reason_count(c->failures, failure);
 	if (failure[0] == '\0')
@@ -141,13 +207,14 @@ static void check_led_partitions(struct cold_check *c, bool reads)
 		if (packer_status(n->packer, p, &status))
 			before[p.v] = status.inspections;
 	packer_inspect_now(n->packer);
-	while (packer_is_inspecting(n->packer) && !c->is_stopping)
-		g_usleep(20 * G_TIME_SPAN_MILLISECOND);
+	await_inspections(c);
 	for (partition_id p = { 0 }; p.v < n->partition_count; p.v++)
 		was_inspected[p.v] = packer_status(n->packer, p, &status) &&
 				     status.inspections > 0 && status.inspections != before[p.v];
 	for (partition_id p = { 0 }; p.v < n->partition_count && !c->is_stopping; p.v++)
-		if (was_inspected[p.v] && packer_status(n->packer, p, &status))
+		if (packer_status(n->packer, p, &status) &&
+		    (was_inspected[p.v] ||
+		     (!object_stores_exist(n->db->objects) && pack_status_has_lost(&status))))
 			finish_partition_check(c, p, &status, reads);
 	g_free(was_inspected);
 	g_free(before);
@@ -161,6 +228,8 @@ static void clear_findings(struct cold_check *c)
 	(void)json_array_clear(c->problems);
 	(void)json_array_clear(c->failures);
 	(void)json_array_clear(c->warnings);
+	(void)json_array_clear(c->affected);
+	c->affected_count = c->affected_bytes = 0;
 }
 
 static void *run_cold_check(void *data)
@@ -212,6 +281,11 @@ json_t *cold_check_report(struct cold_check *c)
 		"problems", json_deep_copy(c->problems), "failures", json_deep_copy(c->failures),
 		"warnings", json_deep_copy(c->warnings));
 
+	/* The list may be long, and a running check is polled. */
+	(void)json_object_set_new(check, "affected",
+				  c->is_running ? json_array() : json_deep_copy(c->affected));
+	(void)json_object_set_new(check, "affected_count",
+				  json_integer((json_int_t)c->affected_count));
 	g_mutex_unlock(&c->lock);
 	/* The totals come second, so that they include the findings of a check that has ended. */
 	json_t *report = cold_totals_json(c->node);

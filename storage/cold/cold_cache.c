@@ -70,6 +70,8 @@ struct cold_cache {
 	unsigned prefetches, waiting;
 	GHashTable *waiting_by_account; /* name -> count */
 	struct log_limit log_limit;
+	cold_suspect_fn *observer;
+	void *observer_data;
 };
 
 /* ---- extents; all functions of this section need the lock ---- */
@@ -438,6 +440,24 @@ void cold_cache_report(struct cold_cache *c, const char *store, const char *obje
 	if (may_log)
 		log_warn("cannot read a cold body", LOG_STR("store", store),
 			 LOG_STR("object", object), LOG_STR("why", why), LOG_LEFT_OUT(left_out));
+}
+
+void cold_cache_observe(struct cold_cache *c, cold_suspect_fn *fn, void *data)
+{
+	if (c == NULL)
+		return;
+	pthread_mutex_lock(&c->lock);
+	c->observer = fn;
+	c->observer_data = data;
+	pthread_mutex_unlock(&c->lock);
+}
+
+void cold_cache_suspect(struct cold_cache *c, partition_id p, guid body, uint32_t chunk)
+{
+	pthread_mutex_lock(&c->lock);
+	if (c->observer != NULL)
+		c->observer(c->observer_data, p, body, chunk);
+	pthread_mutex_unlock(&c->lock);
 }
 
 /* ---- objects and settings ---- */

@@ -60,7 +60,15 @@ void cold_cache_measure(struct cold_cache *c, struct metrics *m);
 /* Returns true if a store is configured. Accepts NULL. */
 bool cold_cache_has_stores(const struct cold_cache *c);
 
+/* Receives a chunk that a read has found missing or damaged, or readable although it is recorded as
+ * lost. It runs under the cache's lock. */
+typedef void cold_suspect_fn(void *data, partition_id p, guid body, uint32_t chunk);
+/* Replaces the observer, which may be NULL. Accepts a NULL cache. */
+void cold_cache_observe(struct cold_cache *c, cold_suspect_fn *fn, void *data);
+
 /* ---- for cold_cursor.c ---- */
+
+void cold_cache_suspect(struct cold_cache *c, partition_id p, guid body, uint32_t chunk);
 
 /* Returns false if the store is not configured. */
 bool cold_cache_locate(const struct cold_cache *c, const char *store, partition_id p, pack_id id,

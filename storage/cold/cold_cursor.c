@@ -183,8 +183,8 @@ static int load_chunk(struct cold_cursor *c, const struct cold_location *l, uint
 	return rc == ERR_WOULD_WAIT && !f->is_prefetch ? ERR_UNAVAILABLE : rc;
 }
 
-int cold_cursor_read(struct cold_cursor *c, const struct cold_location *l, uint32_t n,
-		     bool may_wait, struct span *ret)
+static int read_from_pack(struct cold_cursor *c, const struct cold_location *l, uint32_t n,
+			  bool may_wait, struct span *ret)
 {
 	struct cold_wait w = { may_wait ? c->account : NULL, c->stop, "" };
 	struct cold_range chunk;
@@ -194,8 +194,9 @@ int cold_cursor_read(struct cold_cursor *c, const struct cold_location *l, uint3
 		return OK;
 	}
 	if (!locate_chunk(c, l, n, &chunk)) {
-		cold_cache_report(c->cache, l->store, chunk.object.name,
-				  "the store is not in cold.stores");
+		if (!l->is_lost)
+			cold_cache_report(c->cache, l->store, chunk.object.name,
+					  "the store is not in cold.stores");
 		return ERR_UNAVAILABLE;
 	}
 	struct cold_fetch f = rest_of_body(l, n, &chunk, may_wait);
@@ -211,13 +212,24 @@ int cold_cursor_read(struct cold_cursor *c, const struct cold_location *l, uint3
 	c->chunk = n;
 	if (rc == OK)
 		*ret = buf_span(&c->plain);
+	if (l->is_lost ? rc == OK && n == l->lost_chunk : rc == ERR_NOT_FOUND || rc == ERR_CORRUPT)
+		cold_cache_suspect(c->cache, l->partition, l->body.guid, n);
 	if (rc == OK || rc == ERR_WOULD_WAIT || rc == ERR_UNAVAILABLE)
 		return rc;
 	if (c->stop != NULL && *c->stop)
 		return ERR_CLOSED;
 	record_failure(c, &chunk.object, rc);
-	cold_cache_report(c->cache, l->store, chunk.object.name, w.why);
+	if (!l->is_lost)
+		cold_cache_report(c->cache, l->store, chunk.object.name, w.why);
 	return ERR_UNAVAILABLE;
+}
+
+int cold_cursor_read(struct cold_cursor *c, const struct cold_location *l, uint32_t n,
+		     bool may_wait, struct span *ret)
+{
+	int rc = read_from_pack(c, l, n, may_wait, ret);
+
+	return rc == ERR_UNAVAILABLE && l->is_lost ? ERR_MISSING : rc;
 }
 
 /* ---- prefetching ---- */

@@ -5,6 +5,8 @@
  *        It is never ERR_NOT_FOUND, which readers take for an expunged message.
  *   CR2  After a failure, the cursor sends no request to that store for cold.timeout, so a read
  *        does not wait for each message. A missing, archived or denied object blocks only itself.
+ *   CR3  A body that is recorded as lost is requested like any other, so a good copy serves it
+ *        immediately. Only its failures differ: they are ERR_MISSING, as for a lost local body.
  *
  * The size of a request depends on the situation:
  *
@@ -30,6 +32,8 @@ struct cold_location {
 	uint64_t pack_bytes; /* 0: unknown */
 	uint64_t offset;
 	const uint32_t *chunks; /* the stored length of each of the body's chunks */
+	bool is_lost;
+	uint32_t lost_chunk; /* of a lost body: one that was unreadable */
 };
 
 /* Waits count towards the limit of `account`. A wait ends with ERR_CLOSED when *stop becomes true.

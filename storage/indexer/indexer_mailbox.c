@@ -51,7 +51,7 @@ static int add_mail(struct indexer *x, struct index_writer *w, const struct mail
 		rc = shape_decode(buf_span(&x->shape), &x->arena, &source.shape);
 	if (rc == OK)
 		rc = index_writer_add(w, m->uid.v, m->info.guid, &source);
-	if (rc != ERR_CORRUPT)
+	if (rc != ERR_CORRUPT && rc != ERR_MISSING)
 		return rc;
 	index_writer_add_unreadable(w, m->uid.v, m->info.guid); /* it may come back */
 	return OK;

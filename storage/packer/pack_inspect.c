@@ -1,5 +1,6 @@
 /* pack_inspect.c: compares the listings of the stores with the pack rows, and reads a bounded
- * sample of packed chunks (CP8). It changes nothing, so a read-only node does it too. */
+ * sample of packed chunks (CP8). A read-only node does it too, but records no loss. */
+#include "storage/base/clock.h"
 #include "storage/base/err.h"
 #include "storage/base/logfmt.h"
 #include "storage/packer/pack_private.h"
@@ -12,10 +13,17 @@ enum {
 
 /* ---- problems ---- */
 
+enum pack_fault pack_fault_of(int error)
+{
+	return error == ERR_NOT_FOUND     ? PACK_MISSING
+	       : error == ERR_UNSUPPORTED ? PACK_ARCHIVED
+					  : PACK_DAMAGED;
+}
+
 void pack_report(struct pack_job *j, const Tm__PackName *pack, int error,
 		 const struct pack_sample *where)
 {
-	struct pack_problem problem = { .is_missing = error == ERR_NOT_FOUND };
+	struct pack_problem problem = { .id = pack_id_of(pack), .fault = pack_fault_of(error) };
 	struct pack_status *status = &j->status;
 
 	(void)g_strlcpy(problem.store, pack->store, sizeof(problem.store));
@@ -25,7 +33,8 @@ void pack_report(struct pack_job *j, const Tm__PackName *pack, int error,
 
 	if (!g_hash_table_add(j->problems, key))
 		return;
-	*(problem.is_missing ? &status->missing : &status->damaged) += 1;
+	status->missing += problem.fault == PACK_MISSING;
+	status->damaged += problem.fault == PACK_DAMAGED;
 	if (where != NULL && j->damaged_samples->len < PACK_PROBLEMS_MAX)
 		g_array_append_val(j->damaged_samples, *where);
 	if (status->problem_count == PACK_PROBLEMS_MAX)
@@ -33,7 +42,10 @@ void pack_report(struct pack_job *j, const Tm__PackName *pack, int error,
 	status->problems[status->problem_count++] = problem;
 	if (was_logged)
 		return;
-	if (problem.is_missing)
+	if (problem.fault == PACK_ARCHIVED)
+		log_error("cold object is archived", LOG_PARTITION(j->o.partition),
+			  LOG_STR("store", problem.store), LOG_STR("object", problem.object));
+	else if (problem.fault == PACK_MISSING)
 		log_error("cold object is missing", LOG_PARTITION(j->o.partition),
 			  LOG_STR("store", problem.store), LOG_STR("object", problem.object));
 	else
@@ -120,8 +132,22 @@ struct comparison {
 	struct pack_listings *listings;
 	struct arena arena;
 	uint64_t own_objects; /* listed objects that this cluster has written */
-	GPtrArray *unlisted;  /* Tm__PackName of live packs, in the arena */
+	GPtrArray *unlisted;  /* Tm__PackName of live packs that are not known to be missing */
+	GArray *samples;
 };
+
+/* Reading one lost chunk again shows whether the object was replaced. */
+static void sample_loss(struct comparison *c, const Tm__PackName *name, const Tm__PackLoss *loss)
+{
+	if (loss->n_bodies == 0) {
+		pack_doubt(c->job, name); /* it was missing */
+		return;
+	}
+	struct pack_sample sample = { .chunk = loss->bodies[0]->chunk };
+
+	memcpy(sample.body.b, loss->bodies[0]->guid.data, sizeof(sample.body.b));
+	g_array_append_val(c->samples, sample);
+}
 
 static int compare_row(void *data, const Tm__PackName *name, const Tm__PackRow *row)
 {
@@ -144,11 +170,17 @@ static int compare_row(void *data, const Tm__PackName *name, const Tm__PackRow *
 		return OK;
 	const struct listed_pack *listed = g_hash_table_lookup(own->objects, name->id.data);
 
-	if (listed == NULL)
+	if (listed == NULL && (row->loss == NULL || !row->loss->missing))
 		g_ptr_array_add(c->unlisted,
 				pack_name_new(&c->arena, name->store, pack_id_of(name)));
-	else if (listed->bytes != row->bytes)
+	if (listed == NULL)
+		return OK;
+	if (listed->bytes != row->bytes)
 		pack_report(c->job, name, ERR_CORRUPT, NULL);
+	if (row->loss != NULL)
+		sample_loss(c, name, row->loss);
+	else if (listed->bytes != row->bytes)
+		pack_doubt(c->job, name);
 	return OK;
 }
 
@@ -172,9 +204,11 @@ static void confirm_missing(struct pack_job *j, const GPtrArray *unlisted)
 	buf_free(&header);
 }
 
-static int compare(struct pack_job *j, struct pack_listings *listings)
+static int compare(struct pack_job *j, struct pack_listings *listings, GArray *samples)
 {
-	struct comparison c = { .job = j, .listings = listings, .unlisted = g_ptr_array_new() };
+	struct comparison c = {
+		.job = j, .listings = listings, .unlisted = g_ptr_array_new(), .samples = samples
+	};
 	Tm__PartitionRow partition;
 
 	arena_init(&c.arena);
@@ -187,6 +221,9 @@ static int compare(struct pack_job *j, struct pack_listings *listings)
 		j->status.listed_unknown = listed - MIN(listed, c.own_objects);
 		confirm_missing(j, c.unlisted);
 	}
+	/* What cannot be proven now has been reported, and the next inspection tries again. */
+	for (size_t i = 0; rc == OK && !j->settings.read_only && i < listings->count; i++)
+		(void)pack_record_missing(j, object_store_name(listings->of[i].store), c.unlisted);
 	g_ptr_array_free(c.unlisted, TRUE);
 	arena_free(&c.arena);
 	return rc;
@@ -230,46 +267,86 @@ static int choose_samples(struct pack_job *j, GArray *samples)
 	return rc < 0 ? pack_fail(j, rc, "cannot read the locations (%s)", err_name(rc)) : OK;
 }
 
-static int read_chunk(struct pack_job *j, const struct pack_sample *sample, const Tm__ColdRow *row)
+/* Returns true if the result of reading the chunk differs from what the pack's row records. */
+static bool contradicts_row(struct pack_job *j, struct pack_sample sample, const Tm__PackName *name,
+			    bool is_intact, struct arena *a)
 {
-	struct pack_body body = pack_body_of(sample->body, row);
-	struct buf stored = { 0 }, plain = { 0 };
-	uint64_t offset = row->offset;
+	Tm__PackRow *pack = NULL;
 
-	for (uint32_t n = 0; n < sample->chunk; n++)
-		offset += row->chunk_bytes[n];
-	int rc = pack_get(j, row->pack, offset, row->chunk_bytes[sample->chunk], &stored);
+	if (store_pack_newest(j->o.store, j->o.partition, name, a, &pack) < 0)
+		return false;
+	const Tm__LostBody *lost = pack_lost_body(pack, sample.body);
 
-	if (rc == OK)
-		rc = pack_open_chunk(&body, sample->chunk, buf_span(&stored), &plain);
-	buf_free(&stored);
+	return is_intact ? lost != NULL && lost->chunk == sample.chunk
+			 : !pack_has_lost(pack, sample.body);
+}
+
+/* Returns the errors that concern the whole store. */
+static int read_sample(struct pack_job *j, const struct pack_listings *listings,
+		       struct pack_sample sample, struct arena *a)
+{
+	struct buf plain = { 0 };
+	Tm__ColdRow *row;
+
+	if (store_cold_newest(j->o.store, j->o.partition, sample.body, a, &row) < 0 ||
+	    sample.chunk >= row->n_chunk_bytes)
+		return OK;
+	const struct pack_listing *listing = pack_complete_listing(listings, row->pack->store);
+
+	if (listing == NULL || g_hash_table_contains(j->losses.doubted, row->pack->id.data))
+		return OK;
+	int rc = pack_read_chunk(j, sample, row, &plain);
+
 	buf_free(&plain);
-	return rc;
+	if (rc != OK && rc != ERR_NOT_FOUND && rc != ERR_CORRUPT && rc != ERR_UNSUPPORTED)
+		return rc;
+	if (rc != OK)
+		pack_report(j, row->pack, rc, &sample);
+	if ((rc == OK || rc == ERR_CORRUPT) &&
+	    g_hash_table_contains(listing->objects, row->pack->id.data) &&
+	    contradicts_row(j, sample, row->pack, rc == OK, a))
+		pack_doubt(j, row->pack);
+	return OK;
 }
 
 static void read_samples(struct pack_job *j, const struct pack_listings *listings,
 			 const GArray *samples)
 {
-	struct arena a;
+	int rc = OK;
 
-	arena_init(&a);
-	for (guint i = 0; i < samples->len; i++) {
-		const struct pack_sample *sample = &g_array_index(samples, struct pack_sample, i);
-		Tm__ColdRow *row;
+	for (guint i = 0; rc == OK && i < samples->len; i++) {
+		struct arena a;
 
-		if (store_cold_newest(j->o.store, j->o.partition, sample->body, &a, &row) < 0 ||
-		    pack_complete_listing(listings, row->pack->store) == NULL)
-			continue;
-		int rc = read_chunk(j, sample, row);
-
-		if (rc == ERR_NOT_FOUND || rc == ERR_CORRUPT) {
-			pack_report(j, row->pack, rc, sample);
-		} else if (rc < 0) {
-			note_failure(j);
-			break;
-		}
+		arena_init(&a);
+		rc = read_sample(j, listings, g_array_index(samples, struct pack_sample, i), &a);
+		arena_wipe(&a);
 	}
-	arena_wipe(&a);
+	if (rc < 0)
+		note_failure(j);
+}
+
+/* ---- recorded losses ---- */
+
+static int report_loss(void *data, const Tm__PackName *name, const Tm__PackRow *row)
+{
+	if (row->loss != NULL)
+		pack_report(data, name, row->loss->missing ? ERR_NOT_FOUND : ERR_CORRUPT, NULL);
+	return OK;
+}
+
+/* Corrects the rows, and reports their losses, also those in stores that have not answered. */
+static int settle_losses(struct pack_job *j)
+{
+	Tm__PartitionRow partition;
+
+	if (!j->settings.read_only && pack_examine_doubted(j) < 0)
+		note_failure(j);
+	int rc = j->losses.has_changed ? pack_refresh_status(j) : OK;
+
+	if (j->losses.has_changed && !j->scan.is_open)
+		j->repeat_ms = clock_boot_ms(); /* other bodies are due now */
+	j->scan.must_repeat = j->scan.must_repeat || j->losses.has_changed;
+	return rc < 0 ? rc : pack_walk_rows(j, &partition, report_loss, j);
 }
 
 int pack_inspect(struct pack_job *j, struct pack_listings *ret)
@@ -285,7 +362,12 @@ int pack_inspect(struct pack_job *j, struct pack_listings *ret)
 		list_store(j, &ret->of[i]);
 	}
 	GArray *samples = g_array_copy(j->damaged_samples);
+	GArray *suspects = j->losses.suspects;
+	bool has_suspects = suspects->len > 0;
 
+	g_array_append_vals(samples, suspects->data, suspects->len);
+	g_array_set_size(suspects, 0);
+	g_hash_table_remove_all(j->losses.doubted);
 	if (rc == OK && j->status.inspection_failure[0] == '\0')
 		forget_problems(j);
 	for (unsigned i = 0; i < j->status.store_count; i++) {
@@ -298,13 +380,16 @@ int pack_inspect(struct pack_job *j, struct pack_listings *ret)
 		}
 	}
 	if (rc == OK)
-		rc = compare(j, ret);
+		rc = compare(j, ret, samples);
 	if (rc == OK)
 		rc = choose_samples(j, samples);
 	if (rc == OK)
 		read_samples(j, ret, samples);
-	else
+	if (rc == OK)
+		rc = settle_losses(j);
+	if (rc < 0)
 		note_failure(j);
+	pack_plan_loss_recheck(j, has_suspects);
 	g_array_free(samples, TRUE);
 	j->status.inspections++;
 	return pack_is_cancelled(j) ? ERR_NOT_LEADER : rc;

@@ -29,6 +29,8 @@ struct pack_job *pack_job_new(const struct pack_job_options *o)
 	j->problems = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
 	j->earlier_problems = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
 	j->damaged_samples = g_array_new(FALSE, FALSE, sizeof(struct pack_sample));
+	j->losses.suspects = g_array_new(FALSE, FALSE, sizeof(struct pack_sample));
+	j->losses.doubted = pack_id_set_new();
 	return j;
 }
 
@@ -43,6 +45,8 @@ void pack_job_free(struct pack_job **job)
 	g_hash_table_destroy(j->problems);
 	g_hash_table_destroy(j->earlier_problems);
 	g_array_free(j->damaged_samples, TRUE);
+	g_array_free(j->losses.suspects, TRUE);
+	g_hash_table_destroy(j->losses.doubted);
 	buf_free(&j->scan_rules);
 	g_free(j);
 	*job = NULL;
@@ -64,12 +68,6 @@ void pack_job_note_interruption(struct pack_job *j)
 void pack_job_request_inspection(struct pack_job *j)
 {
 	j->must_inspect = true;
-}
-
-void pack_job_suspect(struct pack_job *j, struct pack_sample chunk)
-{
-	if (j->damaged_samples->len < PACK_PROBLEMS_MAX)
-		g_array_append_val(j->damaged_samples, chunk);
 }
 
 /* ---- for all parts of the job ---- */
@@ -270,13 +268,14 @@ static bool is_round_due(const struct pack_job *j, const struct cold_settings *s
 
 static bool is_inspection_due(const struct pack_job *j, uint64_t now_ms)
 {
-	return j->must_inspect || (j->recheck_ms != 0 && now_ms >= j->recheck_ms);
+	return j->must_inspect || (j->recheck_ms != 0 && now_ms >= j->recheck_ms) ||
+	       pack_losses_are_due(j, now_ms);
 }
 
 static bool may_begin(const struct pack_job *j, const struct cold_settings *s, uint64_t now_ms)
 {
 	return s->store_count > 0 && now_ms >= j->retry_ms &&
-	       (j->must_inspect ||
+	       (j->must_inspect || pack_losses_are_due(j, now_ms) ||
 		now_ms >= j->created_ms + MIN(s->min_age_ms, START_MAX_MILLISECONDS));
 }
 

@@ -8,6 +8,8 @@
  *	pack_inspect.c  lists the stores, and reads a sample
  *	pack_identity.c whether a store is the right one, and its lifecycle rules
  *	pack_stores.c   discards the listings of other stores
+ *	pack_loss.c     records which bodies a store has lost
+ *	pack_salvage.c  copies their intact chunks out of a draining store
  *	pack_round.c    the daily round: heartbeats, ColdRound, DELETE
  *
  * The job is sequential and blocks. It reaches the log and the other replicas only through struct
@@ -94,7 +96,8 @@ struct pack_host {
 	int (*check_replicas)(void *data, const Tm__PackName *pack, struct buf *why);
 	/* Waits until the node's bandwidth limit allows a transfer of this size. */
 	int (*throttle)(void *data, uint64_t bytes);
-	/* Waits until the job may use this much memory, which it then holds until its step ends. */
+	/* Waits until the job may use this much memory, which it then holds until its step ends or
+	 * it calls this again. */
 	int (*reserve)(void *data, uint64_t bytes);
 	/* Asks the leaders of all partitions, and fills in *ret, which is zeroed. */
 	void (*find_witnesses)(void *data, const char *store, struct store_witnesses *ret);
@@ -125,7 +128,7 @@ void pack_job_step(struct pack_job *j);
 void pack_job_note_interruption(struct pack_job *j);
 /* Makes the next step list the stores and read a sample. */
 void pack_job_request_inspection(struct pack_job *j);
-/* Adds a chunk to the next sample. While it is damaged, it stays in the sample. */
+/* Reports a chunk whose state differs from what the rows record. An inspection follows soon. */
 void pack_job_suspect(struct pack_job *j, struct pack_sample chunk);
 
 /* The result is valid until the next step. */

@@ -26,6 +26,15 @@ struct pack_scan {
 	uint64_t skipped_bodies, skipped_bytes;
 };
 
+struct pack_losses {
+	GArray *suspects;    /* struct pack_sample, for the next inspection */
+	GHashTable *doubted; /* the pack_id of each pack that the present inspection reads whole */
+	bool has_changed;    /* the present inspection has committed a record */
+	uint64_t resume_ms;  /* suspects cause no inspection before then */
+	uint64_t recheck_ms; /* when unreadable packs are inspected again; 0: there are none */
+	unsigned rechecks;
+};
+
 struct pack_job {
 	struct pack_job_options o;
 	struct cold_settings settings; /* of the present step */
@@ -66,6 +75,13 @@ struct pack_job {
 	unsigned rechecks;    /* consecutive */
 	GHashTable *problems, *earlier_problems; /* "STORE OBJECT" of missing and damaged packs */
 	GArray *damaged_samples;                 /* struct pack_sample; they are read again */
+	struct pack_losses losses;
+};
+
+enum body_loss {
+	BODY_NOT_LOST,
+	BODY_LOST,
+	BODY_SALVAGEABLE, /* it is lost, its store drains, and it may have intact chunks */
 };
 
 /* A body that must move. */
@@ -74,6 +90,7 @@ struct pack_item {
 	Tm__ColdRow *location; /* NULL: it has only local chunks */
 	struct buf bytes;      /* the whole body, once it is loaded */
 	bool is_loaded;
+	enum body_loss loss;
 };
 
 struct pack_batch {
@@ -138,12 +155,15 @@ int pack_scan_next(struct pack_job *j, struct pack_batch *b);
 int pack_get(struct pack_job *j, const Tm__PackName *pack, uint64_t offset, size_t bytes,
 	     struct buf *out);
 struct pack_body pack_body_of(guid body, const Tm__ColdRow *location);
+/* Reads one chunk from its pack, and appends its plain bytes to `out`. */
+int pack_read_chunk(struct pack_job *j, struct pack_sample chunk, const Tm__ColdRow *location,
+		    struct buf *out);
 /* Decrypts a body whose chunks begin at `stored`, and appends it to `out`. On ERR_CORRUPT,
  * *ret_chunk is the damaged chunk. */
 int pack_open_body(guid body, const Tm__ColdRow *location, const char *stored, struct buf *out,
 		   uint32_t *ret_chunk);
 /* Loads the bodies of a batch. Those that cannot be read stay unloaded, and j->why has the reason.
- * Fails only if the step must end. */
+ * Lost ones are salvaged and leave the batch. Fails only if the step must end. */
 int pack_load(struct pack_job *j, struct pack_batch *b);
 
 /* ---- pack_write.c ---- */
@@ -163,7 +183,10 @@ int pack_inspect(struct pack_job *j, struct pack_listings *ret);
 void pack_listings_free(struct pack_listings *l);
 /* Returns NULL unless the store was listed completely. */
 const struct pack_listing *pack_complete_listing(const struct pack_listings *l, const char *store);
-/* Records that a pack is missing (ERR_NOT_FOUND) or damaged (ERR_CORRUPT). `where` may be NULL. */
+/* Returns what the error of a GET means for the pack. */
+enum pack_fault pack_fault_of(int error);
+/* Records that a pack is missing (ERR_NOT_FOUND), damaged (ERR_CORRUPT) or archived
+ * (ERR_UNSUPPORTED) in the status. `where` may be NULL. */
 void pack_report(struct pack_job *j, const Tm__PackName *pack, int error,
 		 const struct pack_sample *where);
 
@@ -189,6 +212,24 @@ int pack_check_rules(struct pack_job *j, struct object_store *store);
 int pack_inspect_stores(struct pack_job *j, struct pack_listings *ret);
 /* Returns a number that changes with the stores' URLs, and when the cluster is finalized. */
 uint64_t pack_stores_mark(const struct pack_job *j);
+
+/* ---- pack_loss.c ---- */
+
+bool pack_losses_are_due(const struct pack_job *j, uint64_t now_ms);
+/* Ends an inspection, and plans the next one if packs are unreadable. */
+void pack_plan_loss_recheck(struct pack_job *j, bool had_suspects);
+/* Records those packs of the store as missing for which there is proof. `unlisted` has the
+ * Tm__PackName of live packs that a complete listing lacks. Ends at the first without proof. */
+int pack_record_missing(struct pack_job *j, const char *store, const GPtrArray *unlisted);
+/* Notes that the row of a listed pack may be wrong about its loss. */
+void pack_doubt(struct pack_job *j, const Tm__PackName *pack);
+/* Reads the doubted packs whole, and corrects their rows. */
+int pack_examine_doubted(struct pack_job *j);
+
+/* ---- pack_salvage.c ---- */
+
+/* Commits the intact chunks of a salvageable body that are not local yet. */
+int pack_salvage(struct pack_job *j, const struct pack_item *item);
 
 /* ---- pack_round.c ---- */
 

@@ -82,8 +82,12 @@ int pack_write_heartbeats(struct pack_job *j)
 	j->verified_store[0] = '\0'; /* that object may expire */
 	for (unsigned i = 0; i < j->status.store_count; i++) {
 		const struct pack_store_status *s = &j->status.stores[i];
+		/* Lost packs need protection from a clone too, unless the store was removed. */
+		bool is_used =
+			s->live_packs > 0 ||
+			(s->lost_packs > 0 && object_stores_find(j->o.objects, s->name) != NULL);
 
-		if (s->live_packs == 0 || mistake_active("cold-no-heartbeat"))
+		if (!is_used || mistake_active("cold-no-heartbeat"))
 			continue;
 		int rc = pack_write_heartbeat(j, s->name);
 

@@ -105,8 +105,26 @@ static int is_due(struct walk *w, const struct message_info *m, Tm__ColdRow **re
 	return is_local == 1 || must_leave_pack(j, (*ret)->pack);
 }
 
+/* A body whose pack row is unreadable counts as not lost, so it is tried. */
+static enum body_loss loss_of(struct walk *w, guid body, const Tm__ColdRow *location)
+{
+	const struct pack_job *j = w->job;
+	Tm__PackRow *pack = NULL;
+
+	if (location == NULL ||
+	    store_pack(w->snapshot, j->o.partition, location->pack, &w->scratch, &pack) < 0 ||
+	    !pack_has_lost(pack, body))
+		return BODY_NOT_LOST;
+	const struct object_store *store = object_stores_find(j->o.objects, location->pack->store);
+	bool drains = store != NULL && object_store_drains(store);
+
+	return drains && !pack->loss->missing && location->n_chunk_bytes > 1 ? BODY_SALVAGEABLE
+									     : BODY_LOST;
+}
+
 /* Returns false if the batch has no room for the body. */
-static bool add_to_batch(struct pack_batch *b, const struct message_info *m, Tm__ColdRow *location)
+static bool add_to_batch(struct pack_batch *b, const struct message_info *m, Tm__ColdRow *location,
+			 enum body_loss loss)
 {
 	for (size_t i = 0; i < b->count; i++)
 		if (guid_eq(b->items[i].message.guid, m->guid))
@@ -117,6 +135,7 @@ static bool add_to_batch(struct pack_batch *b, const struct message_info *m, Tm_
 	struct pack_item *item = &b->items[b->count++];
 
 	item->message = *m;
+	item->loss = loss;
 	if (location != NULL) {
 		location->header.len = 0;
 		item->location = arena_copy_message(&b->arena, &location->base);
@@ -136,13 +155,20 @@ static int visit(void *data, const struct message_info *m)
 
 	if (rc < 0)
 		return rc;
+	enum body_loss loss = rc == 1 ? loss_of(w, m->guid, location) : BODY_NOT_LOST;
+
+	if (loss == BODY_LOST) /* it can move only if a COPY has made it local again */
+		rc = store_is_chunk_local(w->snapshot, j->o.partition, m->guid,
+					  (uint32_t)location->n_chunk_bytes - 1);
+	if (rc < 0)
+		return rc;
 	if (rc == 1 && w->batch == NULL) {
 		if (!j->scan.is_open)
 			j->scan.cursor = w->done;
 		j->scan.is_open = true;
 		w->due_bodies++;
 		w->due_bytes += m->size;
-	} else if (rc == 1 && !add_to_batch(w->batch, m, location)) {
+	} else if (rc == 1 && !add_to_batch(w->batch, m, location, loss)) {
 		w->is_full = true;
 		return 1;
 	}

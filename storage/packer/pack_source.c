@@ -40,6 +40,24 @@ struct pack_body pack_body_of(guid body, const Tm__ColdRow *location)
 	return b;
 }
 
+int pack_read_chunk(struct pack_job *j, struct pack_sample chunk, const Tm__ColdRow *location,
+		    struct buf *out)
+{
+	struct pack_body body = pack_body_of(chunk.body, location);
+	struct buf stored = { 0 };
+	uint64_t offset = location->offset;
+
+	assert(chunk.chunk < location->n_chunk_bytes);
+	for (uint32_t n = 0; n < chunk.chunk; n++)
+		offset += location->chunk_bytes[n];
+	int rc = pack_get(j, location->pack, offset, location->chunk_bytes[chunk.chunk], &stored);
+
+	if (rc == OK)
+		rc = pack_open_chunk(&body, chunk.chunk, buf_span(&stored), out);
+	buf_free(&stored);
+	return rc;
+}
+
 int pack_open_body(guid body, const Tm__ColdRow *location, const char *stored, struct buf *out,
 		   uint32_t *ret_chunk)
 {
@@ -93,6 +111,7 @@ static void open_item(struct pack_job *j, struct pack_item *item, const char *st
 	if (item->is_loaded)
 		return;
 	pack_report(j, pack, ERR_CORRUPT, &where);
+	pack_job_suspect(j, where);
 	(void)pack_fail(j, ERR_CORRUPT, "a pack in store %s is damaged", pack->store);
 }
 
@@ -128,7 +147,14 @@ static int load_neighbours(struct pack_job *j, struct pack_item *const *items, s
 	if (rc == ERR_NOT_LEADER || pack_is_cancelled(j))
 		return ERR_NOT_LEADER;
 	if (rc == ERR_NOT_FOUND || rc == ERR_CORRUPT) {
+		const struct pack_item *last = items[count - 1];
+
 		pack_report(j, pack, rc, NULL);
+		pack_job_suspect(
+			j, (struct pack_sample){ last->message.guid,
+						 (uint32_t)last->location->n_chunk_bytes - 1 });
+	} else if (rc == ERR_UNSUPPORTED) { /* only this pack is archived */
+		j->scan.must_repeat = true;
 	} else if (rc < 0) {
 		g_ptr_array_add(j->scan.failed_stores, store);
 		j->scan.must_repeat = true;
@@ -152,20 +178,42 @@ static void load_local(struct pack_job *j, struct pack_item *item)
 	(void)pack_fail(j, rc, "cannot read the local body %s (%s)", id, err_name(rc));
 }
 
+/* Removes the lost bodies that have no local copy, so that they neither pause nor count. */
+static int pass_over_lost(struct pack_job *j, struct pack_batch *b)
+{
+	size_t kept = 0;
+	int rc = OK;
+
+	for (size_t i = 0; i < b->count; i++) {
+		struct pack_item *item = &b->items[i];
+
+		if (rc == OK && !item->is_loaded && item->loss == BODY_SALVAGEABLE)
+			rc = pack_salvage(j, item);
+		if (rc == OK && !item->is_loaded && item->loss != BODY_NOT_LOST)
+			buf_free(&item->bytes);
+		else
+			b->items[kept++] = *item;
+	}
+	b->count = kept;
+	return rc;
+}
+
 int pack_load(struct pack_job *j, struct pack_batch *b)
 {
 	struct pack_item *packed[PACK_BATCH_MAX_BODIES];
 	struct buf range = { 0 };
 	size_t count = 0;
-	int rc = OK;
 
 	for (size_t i = 0; i < b->count; i++) {
 		if (pack_is_cancelled(j))
 			return ERR_NOT_LEADER;
 		load_local(j, &b->items[i]);
+	}
+	int rc = pass_over_lost(j, b);
+
+	for (size_t i = 0; i < b->count; i++)
 		if (!b->items[i].is_loaded && b->items[i].location != NULL)
 			packed[count++] = &b->items[i];
-	}
 	qsort(packed, count, sizeof(struct pack_item *), by_location);
 	for (size_t i = 0, n; rc == OK && i < count; i += n) {
 		n = count_neighbours(packed + i, count - i);

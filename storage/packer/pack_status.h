@@ -8,6 +8,7 @@
 enum {
 	PACK_REASON_BYTES = 400,
 	PACK_PROBLEMS_MAX = 16,
+	PACK_SUSPECTS_MAX = 4096, /* that wait for one inspection */
 };
 
 /* The partition's packs in one store, as of the last round or pack. */
@@ -38,11 +39,14 @@ struct pack_sample {
 	uint32_t chunk;
 };
 
+enum pack_fault { PACK_DAMAGED, PACK_MISSING, PACK_ARCHIVED };
+
 /* A live pack that cannot be read. */
 struct pack_problem {
 	char store[OBJECT_STORE_NAME_MAX_BYTES + 1];
 	char object[PACK_OBJECT_NAME_BYTES];
-	bool is_missing; /* otherwise it is damaged */
+	pack_id id;
+	enum pack_fault fault;
 };
 
 struct pack_status {
@@ -64,9 +68,17 @@ struct pack_status {
 	uint64_t listed_unknown;  /* in the last listings */
 	uint64_t inspections;     /* listings with a sample that this job has ended */
 	uint64_t missing, damaged;
-	unsigned problem_count; /* the first of the missing and damaged packs */
+	unsigned problem_count; /* the first of the unreadable packs */
 	struct pack_problem problems[PACK_PROBLEMS_MAX];
 	char inspection_failure[PACK_REASON_BYTES]; /* why the last one was incomplete, or empty */
 };
+
+static inline bool pack_status_has_lost(const struct pack_status *s)
+{
+	for (unsigned i = 0; i < s->store_count; i++)
+		if (s->stores[i].lost_bodies > 0)
+			return true;
+	return false;
+}
 
 #endif

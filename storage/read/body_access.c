@@ -48,7 +48,7 @@ int body_verify(const struct stored_body *b, uint64_t offset, uint64_t bytes)
 	uint64_t end = offset + bytes;
 	int rc = store_body_is_suspect(b->store, b->guid);
 
-	if (rc == 0 && store_is_view(b->store))
+	if (rc == 0)
 		rc = store_body_is_cold(b->store, b->partition, b->guid);
 	if (rc <= 0)
 		return rc;

@@ -17,7 +17,7 @@ int body_put_preview(const struct stored_body *b, const struct shape *shape, str
 
 /* Reads and verifies a range of a body that is cold or known to be damaged. A reader calls this
  * before it sends the first of several frames, because later it can report a failure only by
- * closing the connection. Cold bodies need a view as b->store. Errors: as store_body(). */
+ * closing the connection. With an object store, b->store is a view. Errors: as store_body(). */
 int body_verify(const struct stored_body *b, uint64_t offset, uint64_t bytes);
 
 #endif

@@ -83,9 +83,10 @@ int fetch_go_on_with_part(struct fetch_reader *f, const struct looked_up *m);
 /* Go on in the message that was cut, which is *m if it is still there. */
 int fetch_reopen_part(struct fetch_reader *f, const struct looked_up *m);
 
-/* ---- fetch_cold.c; only with r.has_view ---- */
+/* ---- fetch_cold.c ---- */
 
-/* Requests the bodies of the message at hand and of those that follow, unless that was done. */
+/* Requests the bodies of the message at hand and of those that follow, unless that was done.
+ * Needs r.has_view. */
 void fetch_prefetch(struct fetch_reader *f);
 /* Calls body_verify() for all that is still to be written of the open message. */
 int fetch_verify_rest(struct fetch_reader *f, const struct looked_up *m);

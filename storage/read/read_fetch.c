@@ -151,8 +151,7 @@ static int begin_message(struct fetch_reader *f, const struct looked_up *m)
 		fetch_prefetch(f);
 	int rc = write_message(f, m);
 
-	if (rc == OK && f->open &&
-	    (f->r.has_view || store_body_is_suspect(f->r.store, m->info.guid)))
+	if (rc == OK && f->open)
 		rc = fetch_verify_rest(f, m);
 	if (rc != ERR_UNAVAILABLE && rc != ERR_MISSING)
 		return rc;

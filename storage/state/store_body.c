@@ -71,16 +71,17 @@ static struct cold_location location_of(struct store *s, partition_id p, guid g,
 				   .partition = p,
 				   .offset = row->offset,
 				   .chunks = row->chunk_bytes };
-	struct buf value = { 0 };
-	struct key k;
-	int rc = kv_get(s->state, NULL, table_family(TABLE_PACK),
-			pack_key(&k, store_pgen(s, p), row->pack), &value);
-	const Tm__PackRow *pack = rc == OK ? row_pack(buf_span(&value), a) : NULL;
+	Tm__PackRow *pack = NULL;
 
 	memcpy(l.body.key, row->key.data, sizeof(l.body.key));
 	memcpy(l.pack.b, row->pack->id.data, sizeof(l.pack.b));
-	l.pack_bytes = pack == NULL ? 0 : pack->bytes;
-	buf_free(&value);
+	if (store_pack_newest(s, p, row->pack, a, &pack) < 0)
+		return l;
+	const Tm__LostBody *lost = pack_lost_body(pack, g);
+
+	l.pack_bytes = pack->bytes;
+	l.is_lost = pack_has_lost(pack, g);
+	l.lost_chunk = lost == NULL ? 0 : lost->chunk;
 	return l;
 }
 
@@ -153,11 +154,13 @@ int store_read_cold(struct store *s, const struct chunk_slice *c, struct buf *ou
 		const Tm__PackName *tried = row->pack;
 
 		rc = read_packed(s, c, row, &a, out);
-		if (rc != ERR_UNAVAILABLE || moves == MOVES_FOLLOWED_MAX)
+		if ((rc != ERR_UNAVAILABLE && rc != ERR_MISSING) || moves == MOVES_FOLLOWED_MAX)
 			break;
+		int failure = rc;
+
 		rc = look_up(s, c, &a, &row, out);
 		if (rc == OK && row != NULL && pack_name_eq(row->pack, tried))
-			rc = ERR_UNAVAILABLE;
+			rc = failure;
 	}
 	arena_free(&a);
 	return rc;

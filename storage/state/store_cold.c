@@ -104,6 +104,22 @@ int store_pack(struct store_snapshot *s, partition_id p, const Tm__PackName *nam
 	return OK;
 }
 
+int store_pack_newest(struct store *s, partition_id p, const Tm__PackName *name, struct arena *a,
+		      Tm__PackRow **ret)
+{
+	struct key k;
+	struct buf value = { 0 };
+	int rc = kv_get(s->state, NULL, table_family(TABLE_PACK),
+			pack_key(&k, store_pgen(s, p), name), &value);
+	Tm__PackRow *row = rc == OK ? row_pack(buf_span(&value), a) : NULL;
+
+	buf_free(&value);
+	if (row == NULL)
+		return rc < 0 ? rc : ERR_CORRUPT;
+	*ret = row;
+	return OK;
+}
+
 struct pack_walk {
 	struct arena *arena;
 	int (*fn)(void *data, const Tm__PackName *name, const Tm__PackRow *row);
@@ -272,13 +288,19 @@ int store_partition_messages(struct store_snapshot *s, partition_id p,
 			  visit_message, &w);
 }
 
-int store_has_local_chunk(struct store_snapshot *s, partition_id p, const struct message_info *m)
+int store_is_chunk_local(struct store_snapshot *s, partition_id p, guid body, uint32_t n)
 {
 	struct key k;
+
+	return kv_has(s->store->state, s->kv, KV_BODY,
+		      key_body(&k, store_pgen(s->store, p), body, false, n));
+}
+
+int store_has_local_chunk(struct store_snapshot *s, partition_id p, const struct message_info *m)
+{
 	int rc = 0;
 
 	for (uint32_t n = 0; rc == 0 && (n == 0 || n < m->chunks); n++)
-		rc = kv_has(s->store->state, s->kv, KV_BODY,
-			    key_body(&k, store_pgen(s->store, p), m->guid, false, n));
+		rc = store_is_chunk_local(s, p, m->guid, n);
 	return rc;
 }

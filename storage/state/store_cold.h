@@ -24,6 +24,9 @@ int store_colds(struct store_snapshot *s, partition_id p, const guid *after, str
 /* Reads a pack's row into `a`. Returns ERR_NOT_FOUND if it has none. */
 int store_pack(struct store_snapshot *s, partition_id p, const Tm__PackName *name, struct arena *a,
 	       Tm__PackRow **ret);
+/* Likewise from the newest state. */
+int store_pack_newest(struct store *s, partition_id p, const Tm__PackName *name, struct arena *a,
+		      Tm__PackRow **ret);
 /* Walks over the packs by id and store, from the start or after the pack `after`. The name and the
  * row live in `a`, which is reset before each call. */
 int store_packs(struct store_snapshot *s, partition_id p, const Tm__PackName *after,
@@ -47,5 +50,7 @@ int store_partition_messages(struct store_snapshot *s, partition_id p,
 /* Returns 1 if any chunk of the message's body is local, and otherwise 0. Reads nothing from
  * bulk/. */
 int store_has_local_chunk(struct store_snapshot *s, partition_id p, const struct message_info *m);
+/* Likewise for chunk `n`. */
+int store_is_chunk_local(struct store_snapshot *s, partition_id p, guid body, uint32_t n);
 
 #endif

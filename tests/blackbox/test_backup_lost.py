@@ -111,8 +111,7 @@ def test_scrub_prints_the_command_that_heals_a_small_body(site):
     restart(site, lambda: flip_in_mail(site.server.data, "state/*.blob", site.mails[0]))
     text, _ = bitflips.scrub(site.server.admin, "--now", "--from", site.vault, code=3)
     script, *words = shlex.split(text.partition("to restore: ")[2].splitlines()[0])
-    code, text, result = bitflips.run_script(
-        os.path.basename(script), *words, "--server", "127.0.0.1:%d" % site.server.ports["imap"])
+    code, text, result = bitflips.run_script(os.path.basename(script), *words)
     assert (code, result["healed"]) == (0, 1), text
     bitflips.scrub(site.server.admin, "--now")
     restart(site)

@@ -135,6 +135,25 @@ static void recall(uint8_t body, uint8_t pack)
 	commit();
 }
 
+/* `bodies` has one byte for each damaged body. NULL stands for a missing pack. */
+static void record_loss(uint8_t pack, const char *bodies)
+{
+	Tm__PackExamined *r = MAKE(&maker, PackExamined, pack_examined, PACK_EXAMINED);
+	Tm__PackLoss loss = TM__PACK_LOSS__INIT;
+	Tm__LostBody entries[4], *pointers[4];
+
+	r->pack = pack_name(pack);
+	r->loss = &loss;
+	loss.missing = bodies == NULL;
+	loss.bodies = pointers;
+	for (size_t i = 0; bodies != NULL && bodies[i] != '\0'; i++) {
+		tm__lost_body__init(&entries[i]);
+		entries[i].guid = make_bytes(&maker, make_guid((uint8_t)bodies[i]).b, 16);
+		pointers[loss.n_bodies++] = &entries[i];
+	}
+	commit();
+}
+
 /* `unknown` and `removed` are packs, or 0. */
 static void commit_round(uint64_t round, bool continues, uint8_t unknown, uint8_t removed)
 {
@@ -409,6 +428,38 @@ static void rounds_count_once_and_spare_live_packs(void)
 	ck_assert(t->live_packs == 1 && t->dead_packs == 1 && t->unknown_packs == 1);
 }
 
+static void assert_lost(uint64_t bodies, uint64_t packs, unsigned live_chunks)
+{
+	const Tm__PackTotals *t = totals().totals[0];
+
+	ck_assert_uint_eq(t->lost_bodies, bodies);
+	ck_assert_uint_eq(t->lost_packs, packs);
+	ck_assert_uint_eq(t->live_bytes, (uint64_t)live_chunks * CHUNK_IN_PACK_BYTES);
+}
+
+static void a_loss_keeps_the_keys_and_ends_with_its_bodies(void)
+{
+	write_pack(1, "\1\2");
+	record_loss(1, NULL);
+	assert_lost(2, 1, 0);
+	assert_packed(LARGE, 1);
+	assert_live_chunks(1, 3);
+	record_loss(1, "");
+	assert_lost(0, 0, 3);
+	record_loss(1, "\2\2\7");
+	assert_lost(1, 0, 1);
+	write_pack(2, "\2");
+	record_loss(1, "\2"); /* it has left */
+	record_loss(3, NULL); /* there is no such pack */
+	ck_assert(pack_row(1)->loss == NULL);
+	record_loss(1, "\1");
+	assert_lost(1, 1, 2);
+	expunge(1);
+	collect(SMALL);
+	assert_lost(0, 0, 2);
+	ck_assert(pack_row(1)->loss == NULL);
+}
+
 static void (*const histories[])(void) = {
 	packing_keeps_only_the_header,
 	repacking_and_collecting_debit_the_packs,
@@ -418,6 +469,7 @@ static void (*const histories[])(void) = {
 	a_location_stays_until_all_chunks_are_back,
 	deleting_the_account_deletes_its_keys,
 	rounds_count_once_and_spare_live_packs,
+	a_loss_keeps_the_keys_and_ends_with_its_bodies,
 };
 
 START_TEST(replicas_get_the_same_rows)

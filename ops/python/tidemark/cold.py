@@ -1,6 +1,7 @@
 """The program of ops/cold, whose help text explains the options."""
 from __future__ import annotations
 
+import argparse
 import collections
 import sys
 import time
@@ -8,7 +9,8 @@ from collections.abc import Iterable
 
 from tidemark.admin import Admin, Json, Refused
 from tidemark.backup.commands import admin_options, main
-from tidemark.backup.words import size_text, time_text
+from tidemark.backup.words import PLACE, size_text, time_text
+from tidemark.cold_losses import show_affected
 from tidemark.cold_safety import show_safety
 from tidemark.messages import Trouble, counted, print_json, say
 from tidemark.migrate.here import Usage
@@ -74,6 +76,9 @@ def show_store(name: str, sums: Json, nodes: list[Json]) -> None:
         clean(name), role, size_text(sums["live_bytes"]),
         counted(sums["live_packs"], "pack", "packs"), size_text(sums["unused_bytes"]),
         size_text(sums["dead_bytes"])))
+    if lost := sum(s.get("lost_bodies", 0) for s in entries.values()):
+        say("  %s LOST, and not counted above; `cold check` names them"
+            % counted(lost, "message is", "messages are"))
     heartbeats = [s["heartbeat"] for s in entries.values() if s["heartbeat"] is not None]
     if heartbeats:
         say("  oldest heartbeat: " + (time_text(min(heartbeats)) if min(heartbeats) else "none"))
@@ -98,7 +103,7 @@ def show_problems(problems: Iterable[Json], count: int) -> None:
         say("... and %d more" % more)
     if lines:
         say("the mail in these packs is unavailable; copy each object back from an earlier version "
-            "or a mirror")
+            "or a mirror, or restore it if it is archived")
 
 
 def show_status(report: Json) -> bool:
@@ -119,7 +124,8 @@ def show_status(report: Json) -> bool:
     absent = uncovered_partitions(report)
     if absent > 0:
         say("these numbers omit " + counted(absent, "partition", "partitions"))
-    return is_safe and absent <= 0 and not total["missing"] + total["damaged"]
+    has_lost = any(s.get("lost_bodies") for n in nodes for s in n["stores"])
+    return is_safe and absent <= 0 and not has_lost and not any(n["problems"] for n in nodes)
 
 
 def run_check(admin: Admin, reads: bool) -> Json:
@@ -145,7 +151,7 @@ def run_check(admin: Admin, reads: bool) -> Json:
         time.sleep(POLL_SECONDS)
 
 
-def show_check(report: Json, reads: bool) -> bool:
+def show_check(report: Json, options: argparse.Namespace) -> bool:
     """Returns True if all partitions were checked and all packs are readable."""
     nodes, total = report["nodes"], report["total"]
     checks = [n["check"] for n in nodes]
@@ -157,7 +163,8 @@ def show_check(report: Json, reads: bool) -> bool:
             % counted(total["unknown"], "unknown object", "unknown objects"))
     show_reasons("the check failed", (c["failures"] for c in checks))
     show_problems(problems, total["missing"] + total["damaged"])
-    if reads:
+    has_affected = show_affected(report, options)
+    if options.read:
         unreadable = sum(c["unreadable_bodies"] for c in checks)
         say("read %s; %s" % (size_text(sum(c["read_bytes"] for c in checks)),
                              counted(unreadable, "message is", "messages are") + " unreadable"
@@ -171,15 +178,17 @@ def show_check(report: Json, reads: bool) -> bool:
     is_archived = any(s.get("rules") == "archive" for n in nodes for s in n["stores"])
     say("checked %s: %s" % (
         counted(sum(s["live_packs"] for s in total["stores"].values()), "pack", "packs"),
-        "SOME ARE UNREADABLE" if problems else "THE STORE IS NOT SAFE" if not is_safe else
+        "SOME ARE UNREADABLE" if problems or has_affected else
+        "THE STORE IS NOT SAFE" if not is_safe else
         "see the warnings" if is_archived else "no problems found"))
-    return is_safe and not problems
+    return is_safe and not problems and not has_affected
 
 
 def run() -> int:
     p = admin_options()
     p.add_argument("verb", choices=("status", "check"))
     p.add_argument("--read", action="store_true")
+    p.add_argument("--from", dest="source", default=PLACE)
     p.add_argument("--token", default="")
     options = p.parse_args()
     if options.read and options.verb != "check":
@@ -191,7 +200,7 @@ def run() -> int:
     report["total"] = total_of(report["nodes"])
     for node in sorted(report["silent"]):
         say("node %d: no answer. It is unreachable, or an upgrade is not finalized" % node)
-    is_fine = show_check(report, options.read) if options.verb == "check" else show_status(report)
+    is_fine = show_check(report, options) if options.verb == "check" else show_status(report)
     print_json(report)
     return 0 if is_fine else NOT_ALL_READABLE
 

@@ -14,6 +14,8 @@ from tidemark import admin
 from tidemark.imap import Lost, Refused
 from tidemark.messages import Trouble, complain, say
 
+IMAP_DEFAULT = "127.0.0.1:143"
+
 
 def admin_options() -> argparse.ArgumentParser:
     p = argparse.ArgumentParser(prog=os.environ["ME"], add_help=False)
@@ -25,7 +27,7 @@ def server_options() -> argparse.ArgumentParser:
     """Of the server that runs, and the program that reads a backup."""
     p = admin_options()
     p.add_argument("--program", required=True)
-    p.add_argument("--server", default="127.0.0.1:143")
+    p.add_argument("--server", default=IMAP_DEFAULT)
     p.add_argument("--token")
     p.add_argument("--insecure", action="store_true")
     return p

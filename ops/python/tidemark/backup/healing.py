@@ -10,7 +10,7 @@ import base64
 import hashlib
 import time
 from collections.abc import Iterator
-from contextlib import closing
+from contextlib import closing, suppress
 from dataclasses import dataclass, field
 
 from tidemark.admin import AdminError, NoAnswer, path_part
@@ -27,6 +27,7 @@ from tidemark.migrate.admin import Admin
 
 RETRY_SECONDS = 90  # covers the election of a new leader
 PAUSE_SECONDS = 0.5
+DISK_FULL_TEXT = "the disk is full"  # in a refusal of the admin port
 
 Copies = list[tuple[str, int]]  # folders and UIDs
 
@@ -65,6 +66,7 @@ class Healing:
         self.unreadable: dict[str, Unreadable] = {}  # by EMAILID
         self.healed: Copies = []
         self.tried_packs: set[tuple[str, str]] = set()
+        self.lacks_room = False
 
     def put_chunk(self, path: str, size: int, content: str) -> None:
         end = time.monotonic() + RETRY_SECONDS
@@ -73,7 +75,9 @@ class Healing:
                 self.here.admin.ask("PUT", path, {"size": size, "content": content})
                 return
             except AdminError as e:
-                if not (e.status == 503 or isinstance(e, NoAnswer)) or time.monotonic() > end:
+                self.lacks_room = DISK_FULL_TEXT in str(e)
+                may_pass = (e.status == 503 and not self.lacks_room) or isinstance(e, NoAnswer)
+                if not may_pass or time.monotonic() > end:
                     raise
             time.sleep(PAUSE_SECONDS)
 
@@ -112,6 +116,8 @@ class Healing:
                     digest = self.transfer(there.admin, name, emailid)
                 except AdminError as e:
                     lost.why = "the server did not accept the backup's copy: %s" % e
+                    if self.lacks_room:
+                        break
                     continue
                 if digest is not None and self.reads_back(now, lost.copies[0], digest):
                     self.healed += self.unreadable.pop(emailid).copies
@@ -138,7 +144,7 @@ class Healing:
         partition = self.here.admin.partition(self.account, share.run(times[-1]).partitions)
         later: dict[str, str] = {}
         for at in [at for at in times if at <= moment < times[-1]][-1:] + times[::-1]:
-            if partition is None or not self.unreadable:
+            if partition is None or not self.unreadable or self.lacks_room:
                 return
             with share.locked(False):
                 verdicts = {emailid: verdict for (_, emailid), verdict in find_bodies(
@@ -151,6 +157,16 @@ class Healing:
                 yield Wanted(share, share.run(at), float("inf"), partition), logged
             later = verdicts
 
+    def explain(self, emailids: list[str], why: str) -> None:
+        for emailid in self.unreadable.keys() & emailids:
+            self.unreadable[emailid].why = why
+
+    def refresh_cold_status(self) -> None:
+        """Otherwise a pack that is no longer needed is reported until its next inspection."""
+        with suppress(AdminError):
+            if any(n["problems"] for n in self.here.admin.get("/cold")["nodes"]):
+                self.here.admin.post("/cold/check", {})
+
     def heal(self, unreadable: dict[str, Unreadable], moment: float) -> None:
         self.unreadable = unreadable
         for share in self.vaults.shares() if unreadable else ():
@@ -160,8 +176,14 @@ class Healing:
                         self.from_backup(wanted, emailids)
                     except Trouble as e:
                         say("skipping the backup of %s: %s" % (time_text(wanted.run.time), e))
+                        self.explain(emailids, "a backup that may have it cannot be opened: %s" % e)
             except Trouble as e:
                 say("skipping the backups in %s: %s" % (share.path, e))
+        if self.lacks_room:
+            self.explain(list(self.unreadable), "the server's disk is full; free some space, and "
+                                                "repeat the command")
+        if self.healed:
+            self.refresh_cold_status()
 
     def problems(self) -> list[str]:
         """Names the messages that are still unreadable."""

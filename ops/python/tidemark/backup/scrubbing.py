@@ -2,18 +2,18 @@
 from __future__ import annotations
 
 import argparse
-import shlex
 import sys
 import time
 
-from tidemark import cold
+from tidemark import cold, cold_losses
 from tidemark.admin import Json, Refused
 from tidemark.backup.audit import place_text
 from tidemark.backup.commands import admin_options, main
+from tidemark.backup.heal_hint import restore_command
 from tidemark.backup.intact import find_backups
 from tidemark.backup.vault import Vault
 from tidemark.backup.words import PLACE, counted, size_text, time_text
-from tidemark.messages import Trouble, command_of, print_json, say
+from tidemark.messages import Trouble, print_json, say
 from tidemark.migrate.admin import Admin
 
 POLL_SECONDS = 0.2
@@ -87,22 +87,16 @@ def show_damage(n: Json) -> None:
             n["node"], counted(n["stopped"], "partition is", "partitions are")))
 
 
-def restore_command(a: Json, options: argparse.Namespace) -> str:
-    """Returns the command that heals a message, or else restores its folder or its account."""
+def restore_words(a: Json) -> list[str]:
+    """Returns the arguments that heal a message, or else restore its folder or its account."""
     at = ["--at", time_text(a["backup"])] if a["backup"] else []
     if "id" in a:
-        words = [a["account"], "--folder", a["mailbox"], *at, "--heal"]
-    else:
-        folder = ["--folder", a["backup_mailbox"]] if "backup_mailbox" in a else []
-        words = [a["account"], *folder, *at]
-    for option, value, usual in (("--from", options.source, PLACE),
-                                 ("--admin", options.admin, admin_options().get_default("admin")),
-                                 ("--token", options.token, "")):
-        words += [option, value] if value != usual else []
-    return "%s %s" % (command_of("restore"), shlex.join(words))
+        return [a["account"], "--folder", a["mailbox"], *at, "--heal"]
+    folder = ["--folder", a["backup_mailbox"]] if "backup_mailbox" in a else []
+    return [a["account"], *folder, *at]
 
 
-def show_affected(n: Json, options: argparse.Namespace, is_cluster: bool) -> None:
+def show_affected(n: Json, options: argparse.Namespace, report: Json) -> None:
     """Names what is unreadable, and the commands that heal or restore it."""
     for a in n["affected"][:MESSAGES_SHOWN]:
         say("unreadable on node %d: %s%s; %s" % (
@@ -111,12 +105,12 @@ def show_affected(n: Json, options: argparse.Namespace, is_cluster: bool) -> Non
             "no backup in %s is known to have it" % options.source))
     if n["affected_count"] > MESSAGES_SHOWN:
         say("... and %d more" % (n["affected_count"] - MESSAGES_SHOWN))
-    commands = {restore_command(a, options): "id" in a for a in n["affected"]
-                if "id" in a or (a["backup"] and "account" in a)}
+    commands = {restore_command(restore_words(a), options, report): "id" in a
+                for a in n["affected"] if "id" in a or (a["backup"] and "account" in a)}
     for command in commands:
         say("to restore: " + command)
     if not all(commands.values()):
-        if is_cluster:
+        if len(report["nodes"]) > 1 or options.node is not None:
             say("other replicas may still serve these messages; restore only those that clients "
                 "cannot read")
         say("then move the restored messages to their folders, and expunge the unreadable ones")
@@ -131,8 +125,8 @@ def verdict_text(n: Json) -> str:
                                  else "not verified yet")
 
 
-def scrub_packs(admin: Admin, now: bool, node: int | None) -> Json | None:
-    """Shows the missing and damaged packs, after a new listing if `now` is set. Returns None if no
+def scrub_packs(admin: Admin, options: argparse.Namespace) -> Json | None:
+    """Shows the missing and damaged packs, after a new listing with --now. Returns None if no
     object store is configured."""
     try:
         report = admin.get("/cold")
@@ -142,8 +136,8 @@ def scrub_packs(admin: Admin, now: bool, node: int | None) -> Json | None:
         raise
     if not any(n["stores"] for n in report["nodes"]):
         return None
-    report = cold.run_check(admin, False) if now else report
-    nodes = [n for n in report["nodes"] if node in (None, n["node"])]
+    report = cold.run_check(admin, False) if options.now else report
+    nodes = [n for n in report["nodes"] if options.node in (None, n["node"])]
     total = cold.total_of(nodes)
     packs = {"live": sum(s["live_packs"] for s in total["stores"].values()),
              "missing": total["missing"], "damaged": total["damaged"],
@@ -153,6 +147,8 @@ def scrub_packs(admin: Admin, now: bool, node: int | None) -> Json | None:
         counted(packs["live"], "pack", "packs"), packs["missing"], packs["damaged"]))
     cold.show_reasons("the listing failed", [packs["failures"]])
     cold.show_problems(packs["problems"], packs["missing"] + packs["damaged"])
+    if options.now:
+        cold_losses.show_affected(report | {"nodes": nodes}, options)
     return packs
 
 
@@ -173,13 +169,13 @@ def run() -> int:
             if n["repaired"] else ""))
         show_damage(n)
         find_backups(options.program, Vault(options.source), admin, n["affected"])
-        show_affected(n, options, len(report["nodes"]) > 1 or options.node is not None)
+        show_affected(n, options, report)
     for node in report["silent"]:
         say("node %d: no answer. It is unreachable, or an upgrade is not finalized; in that case, "
             "run this command on each node" % node)
     remains = any(n["damage"] or n["stopped"] or n["affected_count"]
                   or (options.now and not n.get("complete", True)) for n in report["nodes"])
-    packs = scrub_packs(admin, options.now, options.node)
+    packs = scrub_packs(admin, options)
     if packs is not None:
         report["packs"] = packs
         remains = remains or bool(packs["problems"] or packs["failures"])

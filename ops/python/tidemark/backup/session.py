@@ -15,7 +15,9 @@ from tidemark.migrate.mail import Folder, Message
 from tidemark.migrate.tidemark import Tidemark
 
 BATCH_MESSAGES = 200
-COLD_TEXT = "Old messages are temporarily unavailable"  # the server has sent all the others
+# With these refusals, the server has sent all the other messages.
+PARTIAL_TEXTS = ("Old messages are temporarily unavailable",
+                 "Some messages are damaged and cannot be read")
 
 
 class Mailbox(ImapMailbox):
@@ -44,7 +46,7 @@ class Mailbox(ImapMailbox):
             why = e.text if isinstance(e, Refused) else "the server broke off the message"
             if isinstance(e, Lost):
                 self.imap.ask("NOOP")  # reconnects, or fails if the server itself is gone
-            if len(uids) == 1 or why == COLD_TEXT:
+            if len(uids) == 1 or why in PARTIAL_TEXTS:
                 self.faults.update(dict.fromkeys(left, why))
             else:
                 for uid in left:

@@ -1,0 +1,38 @@
+"""A restore that cannot heal because the disk is full reports that, and can be repeated."""
+import os
+import random
+
+import pytest
+
+from bitflips import LARGE, append_all, bodies, files, random_mail
+from test_backup import Place
+from test_disk_full import FULL_LIMIT, RESUME_LIMIT, fill, is_full, small_disk
+from waiting import wait_until
+
+__all__ = ["small_disk"]
+
+
+@pytest.mark.ci
+@pytest.mark.local_bodies("removes the file that holds a body")
+def test_healing_names_a_full_disk(small_disk, tmp_path):
+    place, mails = Place(folder=small_disk), [random_mail(random, LARGE)]
+    server, place.vault = place.server, tmp_path / "vault"
+    try:
+        with place.client() as c:
+            append_all(c, mails)
+        place.ops("backup")
+        assert server.stop() == 0
+        os.remove(files(server.data, "bulk/*")[0])
+        server.start()
+        ballast = fill(small_disk)
+        wait_until(lambda: is_full(server), limit=FULL_LIMIT)
+        text, _ = place.ops("restore", "joe", "--heal", code=1)
+        assert "UID 1: unreadable and not healed, because the server's disk is full" in text
+        os.remove(ballast)
+        wait_until(lambda: not is_full(server), limit=RESUME_LIMIT)
+        assert place.ops("restore", "joe", "--heal")[1]["healed"] == 1
+        with place.client() as c:
+            assert bodies(c) == mails
+        assert server.stop() == 0
+    finally:
+        server.remove()
