@@ -7,7 +7,10 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 find_package(PkgConfig REQUIRED)
 find_program(CCACHE ccache)
 if(CCACHE)
-	set(CMAKE_C_COMPILER_LAUNCHER ${CCACHE})
+	# Without the first setting, ccache preprocesses each new file twice. Without the second, it
+	# ignores the files that use a precompiled header.
+	set(CMAKE_C_COMPILER_LAUNCHER env CCACHE_DEPEND=1 CCACHE_SLOPPINESS=pch_defines,time_macros
+		${CCACHE})
 endif()
 
 option(TIDEMARK_WERROR "warnings are errors (CI)" OFF)
@@ -15,6 +18,7 @@ option(TIDEMARK_SANITIZE_ADDRESS "ASan and UBSan" OFF)
 option(TIDEMARK_SANITIZE_THREAD "TSan" OFF)
 option(TIDEMARK_FUZZ "build the libFuzzer targets (clang)" OFF)
 option(TIDEMARK_COVERAGE "count lines" OFF)
+option(TIDEMARK_PCH "precompile the system headers, which hides missing includes" OFF)
 option(TIDEMARK_SIEVE "build the Sieve worker if Dovecot 2.3 or 2.4 is installed" ON)
 option(TIDEMARK_HOOKS "crash points, disk faults and compiled-in mistakes (tests only)" OFF)
 
@@ -91,7 +95,18 @@ if(TIDEMARK_LTO AND CMAKE_BUILD_TYPE STREQUAL Release AND CMAKE_C_COMPILER_ID ST
 endif()
 # Asserts stay on in every build: no NDEBUG.
 set(CMAKE_C_FLAGS_RELEASE "-O2")
-set(CMAKE_C_FLAGS_DEBUG "-O1")
+# The debug build optimizes only the modules in which the tests spend much time (HOT_MODULES).
+if(TIDEMARK_SANITIZE_ADDRESS OR TIDEMARK_SANITIZE_THREAD OR TIDEMARK_FUZZ)
+	set(CMAKE_C_FLAGS_DEBUG "-O1")
+else()
+	set(CMAKE_C_FLAGS_DEBUG "")
+	if(CMAKE_BUILD_TYPE STREQUAL Debug AND NOT TIDEMARK_COVERAGE)
+		set(HOT_MODULES storage/base storage/mail)
+	endif()
+	if(CMAKE_BUILD_TYPE STREQUAL Debug AND CMAKE_C_COMPILER_ID STREQUAL GNU)
+		add_compile_options(-Wno-maybe-uninitialized) # It is unreliable without the optimizer.
+	endif()
+endif()
 
 pkg_check_modules(LIBS REQUIRED IMPORTED_TARGET libuv openssl zlib glib-2.0 gmime-3.0 libgsasl
 	libprotobuf-c rocksdb libmicrohttpd jansson libcurl yaml-0.1 libxxhash nanomsg libargon2 nettle
@@ -129,6 +144,21 @@ target_compile_options(tm_proto PRIVATE -w)
 target_include_directories(tm_proto SYSTEM PUBLIC ${CMAKE_BINARY_DIR}/gen)
 target_link_libraries(tm_proto PUBLIC PkgConfig::LIBS)
 
+# GLib's headers take longer to compile than most of our files.
+if(TIDEMARK_PCH)
+	file(CONFIGURE OUTPUT gen/system_headers.c CONTENT "typedef int not_empty;\n")
+	add_library(system_headers OBJECT ${CMAKE_BINARY_DIR}/gen/system_headers.c)
+	target_link_libraries(system_headers PRIVATE PkgConfig::LIBS)
+	target_precompile_headers(system_headers PRIVATE <glib.h> <protobuf-c/protobuf-c.h> <stdio.h>
+		<stdlib.h> <string.h>)
+endif()
+# The target must have the default level of optimization.
+function(use_precompiled_headers target)
+	if(TIDEMARK_PCH)
+		target_precompile_headers(${target} REUSE_FROM system_headers)
+	endif()
+endfunction()
+
 # Each source folder is a static library, declared by room(). Its files may include headers of their
 # own folder, of storage/base, of proto and of the folders listed after USES. tests/lint/includes
 # enforces these lines. server/main, the program, may include everything.
@@ -138,6 +168,11 @@ function(room dir)
 	file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${dir}/*.c)
 	add_library(${name} STATIC ${sources})
 	target_include_directories(${name} PUBLIC ${CMAKE_SOURCE_DIR})
+	if(dir IN_LIST HOT_MODULES)
+		target_compile_options(${name} PRIVATE -O1)
+	else()
+		use_precompiled_headers(${name})
+	endif()
 	foreach(used storage/base ${R_USES})
 		if(NOT used STREQUAL dir)
 			string(REPLACE "/" "_" used tm_${used})
@@ -263,6 +298,7 @@ target_link_libraries(tm_server INTERFACE tm_server_imap_command tm_server_lmtp 
 file(GLOB MAIN CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/server/main/*.c)
 add_executable(tidemarkd ${MAIN})
 target_link_libraries(tidemarkd PRIVATE tm_server)
+use_precompiled_headers(tidemarkd)
 set_source_files_properties(${CMAKE_SOURCE_DIR}/server/main/main.c
 	${CMAKE_SOURCE_DIR}/server/console/session_routes.c
 	${CMAKE_SOURCE_DIR}/server/status/process_metrics.c PROPERTIES
@@ -363,6 +399,8 @@ if(CHECK_FOUND)
 			-include ${CMAKE_SOURCE_DIR}/tests/unit/marks.h)
 		if(TIDEMARK_SANITIZE_ADDRESS) # half the time to compile, and no more to run
 			target_compile_options(${name} PRIVATE -O0)
+		else()
+			use_precompiled_headers(${name})
 		endif()
 		add_test(NAME ${name} COMMAND ${name})
 		set_tests_properties(${name} PROPERTIES ENVIRONMENT "CK_FORK=no"

@@ -8,9 +8,6 @@ set -euo pipefail
 unset CDPATH # with it, cd prints
 ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 
-# Otherwise ccache preprocesses each new file twice, which adds a fifth to a first build.
-export CCACHE_DEPEND=1
-
 # Where programs are, and where scripts may put what they make or fetch. An installed copy has its
 # programs beside ops/, and builds nothing.
 PROGRAMS=$ROOT/build/release
