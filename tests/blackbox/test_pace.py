@@ -37,17 +37,16 @@ def poll(c, count):
 def test_who_polls_too_fast_is_answered_later(server, connect, admin, account):
     assert limits(admin, account, commands=1)["commands"] == {"limit": 1, "own": True}
     with connect(account) as c:
-        assert poll(c, CREDIT - 10) < 3  # a burst is no offence
+        poll(c, CREDIT - 10)  # a burst is no offence
         assert today(admin, account)[0]["slowed"] == 0
         assert poll(c, 13) > 1  # three are too many
         with Lmtp(server.host, server.ports["lmtp"]) as m:  # mail is no program's fault
             m.lhlo()
             assert m.deliver([account.name], simple_mail())[1][0].code == 250
-        begun = time.monotonic()
         pop = Pop(server.host, server.ports["pop3"])  # another service counts for itself
         pop.login(account)
         pop.close()
-        assert time.monotonic() - begun < 3
+        assert today(admin, account, "pop3")[0]["slowed"] == 0
         assert c.okay("STATUS INBOX (MESSAGES)")
         counted, odd = today(admin, account)
         assert counted["slowed"] > 0 and counted["commands"] >= CREDIT

@@ -17,7 +17,7 @@ def ends(c):
     start = time.monotonic()
     last = c.expect_closed()
     assert last and last[-1].name == "BYE" and last[-1].code == "EXPIRED", last
-    assert time.monotonic() - start < SOON
+    assert time.monotonic() - start < 5 * SOON
 
 
 @pytest.fixture

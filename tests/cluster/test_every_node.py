@@ -9,7 +9,7 @@ from imapc import Lit
 from mails import simple_mail
 from scram import Scram
 
-SOON = 2.0  # seconds; on a busy machine under a sanitizer
+SOON = 7.0  # seconds; the renewal of a watch would report the change after ten
 LEADERS_LIMIT = 120.0  # ... until leaderships are back where they were
 
 

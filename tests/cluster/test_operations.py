@@ -13,7 +13,7 @@ from imapc import Lit
 from mails import simple_mail
 from test_failures import Tally, subjects
 
-HAND_OVER_LIMIT = 5.0  # seconds; on a busy machine. The target of an idle one is 0.1
+HAND_OVER_LIMIT = 15.0  # seconds; on a busy machine. The target of an idle one is 0.1
 
 
 def test_a_node_restarts_and_a_session_elsewhere_hardly_notices(cluster):

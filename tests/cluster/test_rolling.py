@@ -6,8 +6,8 @@ import pytest
 
 from visitors import Visitor, longest
 
-PAUSE_LIMIT = 3.0  # seconds; on a busy machine. Without other load it is some 0.3
-AWAY = 6.0         # seconds that a node needs for its restart: longer than one waits for nothing
+AWAY = 6.0  # seconds that a node needs for its restart: longer than one waits for nothing
+PAUSE_LIMIT = AWAY - 1  # no client waits for that restart; tests/measure/cluster has the timing
 
 
 def visitors_of(cluster):

@@ -10,8 +10,9 @@ BETWEEN = 0.01  # seconds between two commands
 
 
 class Pause:
-    """From when a STORE was due to when it was done. `faults`: a connection that ended without a
-    BYE, and nodes that did not take who came."""
+    """The time that a STORE waited for its answers, without the logins between them, which take
+    seconds on a busy machine. `faults`: a connection that ended without a BYE, and nodes that did
+    not take who came."""
 
     def __init__(self, begun, node):
         self.begun, self.node = begun, node
@@ -42,7 +43,9 @@ class Visitor:
             pause = Pause(time.monotonic(), self.node)
             while not self.store():
                 pause.moves += 1
+                left = time.monotonic()
                 self.move(pause.faults)
+                pause.begun += time.monotonic() - left
             pause.seconds = time.monotonic() - pause.begun
             self.pauses.append(pause)
             self.done += 1

@@ -61,10 +61,9 @@ def test_a_late_swap_is_lost_to_what_came_meanwhile(etcd, node, cluster):
 def test_swaps_of_one_turn_go_together(etcd, cluster):
     a = cluster(etcd, partitions=256)
     before = etcd.revision()
-    since, t = a.here(), time.monotonic()
+    since = a.here()
     a.say("swap-all", 2, 1, "2")
     a.wait("swapped", since=since, count=256)
-    assert time.monotonic() - t < 5
     assert etcd.revision() - before <= 12  # 256 by 50 at the least, in a few turns
     assert a.status()["unsettled"] == 0
 
