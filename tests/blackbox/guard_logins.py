@@ -17,7 +17,7 @@ from mails import simple_mail
 from managesievec import Sieve, literal
 from popc import Pop
 from scram import Scram
-from server import binary, issue
+from server import is_sanitized, issue
 from waiting import wait_until
 
 MIB = 1 << 20
@@ -134,9 +134,8 @@ def check_memory(site, begin):
         with open("/proc/%d/status" % site.server.process.pid) as f:
             return next(int(line.split()[1]) << 10 for line in f if line.startswith("RssAnon"))
 
-    with open(binary(), "rb") as f:
-        if b"__asan_init" in f.read():
-            pytest.skip("ASan retains freed memory")
+    if is_sanitized():
+        pytest.skip("ASan retains freed memory")
     before = resident_bytes()
     for _ in range(48):
         begin()

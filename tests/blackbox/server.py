@@ -40,6 +40,13 @@ def with_hooks():
         return b"TIDEMARK_CRASH_AT" in f.read()
 
 
+@functools.cache
+def is_sanitized():
+    """A sanitizer retains freed memory, so the memory use of such a binary means nothing."""
+    with open(binary(), "rb") as f:
+        return re.search(rb"__[at]san_init", f.read()) is not None
+
+
 def config_text(data, ports, certificates, client_ca, loops):
     """The only place in the tests that knows the configuration's keys."""
     certs = ", ".join('{certificate: "%s", key: "%s"}' % pair for pair in certificates)

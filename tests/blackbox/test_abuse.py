@@ -10,6 +10,7 @@ import pytest
 
 from imapc import Closed, Lit, ProtocolError
 from mails import simple_mail
+from server import is_sanitized
 from variants import slow
 
 pytestmark = pytest.mark.tidemark_only
@@ -50,7 +51,7 @@ def flood(c, data, times):
 
 def memory(server):
     """Resident bytes; 0 under a sanitizer, which keeps what was freed."""
-    if "asan" in os.environ.get("TIDEMARKD", "") or "tsan" in os.environ.get("TIDEMARKD", ""):
+    if is_sanitized():
         return 0
     with open("/proc/%d/status" % server.process.pid) as f:
         for line in f:

@@ -14,11 +14,11 @@ import pytest
 
 from imapc import Lit
 from jmapc import CORE, MAIL, serve
-from server import with_hooks
+from server import is_sanitized, with_hooks
 from test_jmap_bounds import MIB, multipart, send, status_of
 from test_jmap_mail import Mail
 from test_jmap_uploads import Login, charged, path_of, running
-from test_memory_budget import MESSAGE, REFUSALS, imap, is_sanitized
+from test_memory_budget import MESSAGE, REFUSALS, imap
 from waiting import wait_until
 
 pytestmark = [pytest.mark.slow, pytest.mark.tidemark_only]
@@ -116,7 +116,7 @@ def attack():
     node = serve()
     node.loops = 1
     with running(node):
-        if is_sanitized(node):
+        if is_sanitized():
             pytest.skip("sanitizers change memory use and speed")
         resource.prlimit(node.process.pid, resource.RLIMIT_AS, (3 * 10**9, 3 * 10**9))
         node.signal(1)

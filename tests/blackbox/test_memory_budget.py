@@ -9,6 +9,7 @@ import pytest
 
 from imapc import Client, Lit
 from jmapc import CORE, serve
+from server import is_sanitized
 from test_jmap_bounds import MIB, send, status_of
 from test_jmap_mail import Mail
 from test_jmap_uploads import Login, charged, running
@@ -177,16 +178,11 @@ def test_a_sorted_list_is_charged():
         wait_until(lambda: c.cmd("SORT RETURN (ALL) (SIZE) UTF-8 ALL").ok)
 
 
-def is_sanitized(node):
-    with open("/proc/%d/maps" % node.process.pid) as f:
-        return "san.so" in f.read()
-
-
 @pytest.mark.slow
 def test_the_default_budget_follows_the_limit_of_the_process_and_exhaustion_is_logged():
     node = serve().start()
     try:
-        if is_sanitized(node):
+        if is_sanitized():
             pytest.skip("sanitizers need unlimited address space")
         client = Mail(node, Login(node, "ann"))
         resource.prlimit(node.process.pid, resource.RLIMIT_CORE, (0, 0))

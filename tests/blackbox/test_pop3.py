@@ -9,7 +9,7 @@ import imapc
 from mails import simple_mail
 from popc import Pop
 from scram import Scram
-from server import Server
+from server import Server, is_sanitized
 
 pytestmark = pytest.mark.tidemark_only
 
@@ -324,7 +324,7 @@ def test_a_mail_of_150_mb_is_not_held_in_memory(fill):
         p.okay("USER joe")
         p.okay("PASS pass")
         assert p.many("RETR 1") == mail
-        assert memory() - before < 32 * 1024
+        assert is_sanitized() or memory() - before < 32 * 1024
         p.close()
         assert s.stop() == 0
     finally:
