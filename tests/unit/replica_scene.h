@@ -36,7 +36,7 @@ static inline struct configuration config_of(uint64_t version, uint32_t leader, 
 }
 
 /* All that was written is durable. */
-static inline void sync(struct scene *s)
+static inline void sync_scene(struct scene *s)
 {
 	if (s->out.write.ticket != 0)
 		step(s, (struct replica_input){ .kind = INPUT_WRITTEN,
@@ -58,7 +58,7 @@ static inline void start_with(struct scene *s, const struct log_versions *log, u
 					       .mark = log_versions_last(log),
 					       .log = log },
 		      &s->out);
-	sync(s);
+	sync_scene(s);
 }
 
 static inline void begin_with(struct scene *s, struct configuration config)
@@ -76,7 +76,7 @@ static inline void begin_with(struct scene *s, struct configuration config)
 		      &s->out);
 	s->now_ms += 10;
 	step(s, (struct replica_input){ .kind = INPUT_CONFIG, .config = config });
-	sync(s);
+	sync_scene(s);
 }
 
 static inline void begin(struct scene *s, uint32_t leader, uint32_t a, uint32_t b)
@@ -130,7 +130,7 @@ static inline void claim(struct scene *s)
 	tick(s, HEARTBEAT_PROMISE_MILLISECONDS);
 	ck_assert(s->r.swap.open);
 	step(s, (struct replica_input){ .kind = INPUT_SWAPPED, .config = s->r.swap.wanted });
-	sync(s);
+	sync_scene(s);
 }
 
 /* ... and both followers acknowledge. */
@@ -157,7 +157,7 @@ static inline void take_on(struct scene *s, uint32_t node)
 	step(s, (struct replica_input){ .kind = INPUT_TAKE_ON, .node = { node } });
 	ck_assert(s->out.swap && s->out.wanted.learner.v == node);
 	step(s, (struct replica_input){ .kind = INPUT_SWAPPED, .config = s->r.swap.wanted });
-	sync(s);
+	sync_scene(s);
 }
 
 static inline void hear(struct scene *s, enum replica_message_kind kind, uint32_t from,
@@ -184,7 +184,7 @@ static inline void swapped(struct scene *s)
 {
 	ck_assert(s->r.swap.open);
 	step(s, (struct replica_input){ .kind = INPUT_SWAPPED, .config = s->r.swap.wanted });
-	sync(s);
+	sync_scene(s);
 }
 
 /* Node 1 is the only one of a cluster that begins, or of one that has lost the others. */
@@ -199,7 +199,7 @@ static inline void lead_alone(struct scene *s, bool growing)
 	*s = (struct scene){ .now_ms = START_MS };
 	replica_start(&s->r, &start, &s->out);
 	step(s, (struct replica_input){ .kind = INPUT_CONFIG, .config = alone });
-	sync(s);
+	sync_scene(s);
 	tick(s, HEARTBEAT_PROMISE_MILLISECONDS);
 	swapped(s);
 	ck_assert_int_eq(s->r.state, REPLICA_LEADING);

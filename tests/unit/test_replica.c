@@ -219,7 +219,7 @@ START_TEST(who_hears_the_learner_is_not_cut_off)
 
 	begin(&s, 2, 1, 3);
 	step(&s, (struct replica_input){ .kind = INPUT_CONFIG, .config = c });
-	sync(&s);
+	sync_scene(&s);
 	while (!s.out.excepted && s.now_ms < START_MS + REPLICA_CUT_OFF_MILLISECONDS) {
 		answer(&s);
 		s.now_ms += 100;
@@ -245,7 +245,7 @@ START_TEST(who_hears_a_former_member_takes_over_at_once)
 
 	begin(&s, 2, 1, 3);
 	step(&s, (struct replica_input){ .kind = INPUT_CONFIG, .config = two });
-	sync(&s);
+	sync_scene(&s);
 	while (!s.out.excepted && s.now_ms < START_MS + 3000) {
 		answer(&s);
 		s.now_ms += 100;
@@ -333,7 +333,7 @@ static bool follow_the_helpless(struct scene *s, bool falls_silent)
 	begin(s, 2, 1, 3);
 	s->r.min_insync = 3;
 	step(s, (struct replica_input){ .kind = INPUT_CONFIG, .config = two });
-	sync(s);
+	sync_scene(s);
 	m.config = two;
 	for (int i = 0; i < 100 && !s->out.swap; i++) {
 		enum replica_input_kind kind = s->out.excepted ? INPUT_EXCEPTED : INPUT_TICK;
@@ -385,7 +385,7 @@ START_TEST(nobody_takes_over_who_can_do_no_more)
 	begin(&s, 2, 1, 3);
 	s.r.min_insync = 3;
 	step(&s, (struct replica_input){ .kind = INPUT_CONFIG, .config = c });
-	sync(&s);
+	sync_scene(&s);
 	while (!s.out.excepted && s.now_ms < START_MS + 2 * REPLICA_ALONE_MILLISECONDS) {
 		if (s.now_ms == START_MS + REPLICA_ALONE_MILLISECONDS + 10)
 			s.r.min_insync = 2; /* now two are enough */

@@ -107,7 +107,7 @@ START_TEST(a_full_follower_stays_while_nobody_has_plenty_of_room)
 
 	/* It takes nothing at all any more. */
 	step(&s, (struct replica_input){ .kind = INPUT_PROPOSE });
-	sync(&s);
+	sync_scene(&s);
 	ack_up_to(&s, 2, s.r.log.last.v);
 	pass(&s, REPLICA_UNANSWERED_MILLISECONDS + 100);
 	ck_assert(s.out.swap && s.out.wanted.follower_count == 1);
@@ -233,7 +233,7 @@ START_TEST(a_stuck_follower_ends_no_reads)
 	ack(&s, 2);
 	ck_assert(s.r.config.follower_count == 1 && replica_may_propose(&s.r));
 	step(&s, (struct replica_input){ .kind = INPUT_PROPOSE });
-	sync(&s);
+	sync_scene(&s);
 	f.promise_version = s.r.adopted;
 	for (int i = 0; i < 1000; i++) {
 		s.now_ms += 100;

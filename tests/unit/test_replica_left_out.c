@@ -54,7 +54,7 @@ START_TEST(nobody_waits_for_a_learner_that_lost_its_log)
 	take_on(&s, 4);
 	followers_ack(&s, 0);
 	step(&s, (struct replica_input){ .kind = INPUT_PROPOSE });
-	sync(&s);
+	sync_scene(&s);
 	ack(&s, 4);
 	ck_assert(s.r.peers[2].provisional);
 	struct replica_message m = { .kind = MESSAGE_REFUSE,
@@ -81,7 +81,7 @@ START_TEST(nobody_waits_for_a_learner_that_needs_a_snapshot)
 	followers_ack(&s, 0);
 	for (uint64_t seq = 1; seq <= 3; seq++) {
 		step(&s, (struct replica_input){ .kind = INPUT_PROPOSE });
-		sync(&s);
+		sync_scene(&s);
 		if (seq == 3)
 			ack(&s, 4);
 		followers_ack(&s, seq);
@@ -120,7 +120,7 @@ static void wait_for_the_second(struct scene *s)
 {
 	lead(s);
 	step(s, (struct replica_input){ .kind = INPUT_PROPOSE });
-	sync(s);
+	sync_scene(s);
 	for (uint64_t ms = 0; ms < REPLICA_UNANSWERED_MILLISECONDS - 200; ms += 100) {
 		ack_up_to(s, 3, 1);
 		tick(s, 100);

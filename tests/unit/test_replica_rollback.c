@@ -25,9 +25,9 @@ static void restart(struct scene *s, struct configuration c)
 					       .committed = { LAST - 1 },
 					       .log = &log },
 		      &s->out);
-	sync(s);
+	sync_scene(s);
 	step(s, (struct replica_input){ .kind = INPUT_CONFIG, .config = c });
-	sync(s);
+	sync_scene(s);
 }
 
 /* Returns the message as its receiver gets it. */

@@ -21,7 +21,7 @@ START_TEST(after_a_restart_it_follows_who_leads)
 
 	start(&s, (struct replica_start){ .adopted = VERSION, .log = &log });
 	ck_assert(s.out.read_config);
-	sync(&s);
+	sync_scene(&s);
 	hear(&s, MESSAGE_APPEND, 3, config_of(VERSION - 1, 3, 1, 2)); /* it led once */
 	ck_assert(s.r.state == REPLICA_STARTING && s.out.send_count == 0);
 	hear(&s, MESSAGE_TELL, 2, config_of(VERSION, 2, 1, 3));
@@ -44,7 +44,7 @@ START_TEST(a_stream_reaches_only_a_replica_that_knows_its_version)
 	struct scene s = { .now_ms = START_MS };
 
 	start(&s, (struct replica_start){ .adopted = VERSION, .log = &log });
-	sync(&s);
+	sync_scene(&s);
 	hear(&s, MESSAGE_APPEND, 2, (struct configuration){ .version = VERSION });
 	ck_assert(s.r.state == REPLICA_STARTING && s.out.send_count == 0);
 	hear(&s, MESSAGE_APPEND, 2, config_of(VERSION, 2, 1, 3));
@@ -67,7 +67,7 @@ START_TEST(an_unanswered_append_is_repeated_with_the_configuration)
 	lead(&s);
 	step(&s, (struct replica_input){ .kind = INPUT_PROPOSE });
 	ck_assert(s.out.send_count == 2 && s.out.sends[0].is_steady && s.out.sends[1].is_steady);
-	sync(&s);
+	sync_scene(&s);
 	ack_up_to(&s, 2, 1);
 	tick(&s, REPLICA_REPEAT_MILLISECONDS);
 	ck_assert(s.out.send_count == 1 && s.out.sends[0].to.v == 3 && !s.out.sends[0].is_steady);
@@ -104,7 +104,7 @@ START_TEST(it_starts_after_very_many_failovers)
 	start(&s, (struct replica_start){
 			  .adopted = versions, .mark = log_versions_last(&log), .log = &log });
 	ck_assert(!s.out.apply && !s.out.damaged);
-	sync(&s);
+	sync_scene(&s);
 	step(&s, (struct replica_input){ .kind = INPUT_CONFIG,
 					 .config = config_of(versions, 2, 1, 3) });
 	/* What later versions follow is committed; the rest, its leader will say. */
@@ -138,9 +138,9 @@ START_TEST(an_uncommitted_log_gives_way_to_a_snapshot)
 					  .applied = { { 1 }, 4 },
 					  .mark = log_versions_last(&log),
 					  .log = &log });
-	sync(&s);
+	sync_scene(&s);
 	step(&s, (struct replica_input){ .kind = INPUT_CONFIG, .config = c });
-	sync(&s);
+	sync_scene(&s);
 	struct replica_message m = {
 		.kind = MESSAGE_OFFER, .from = { 2 }, .to = { 1 }, .config = c
 	};
@@ -216,7 +216,7 @@ START_TEST(a_loss_is_accepted_if_nobody_has_it)
 	step(&s, (struct replica_input){ .kind = INPUT_SWAPPED, .config = s.r.swap.wanted });
 	ck_assert(s.out.lost && !s.r.damaged && replica_leads(&s.r));
 	uint64_t loss = s.r.config.version;
-	sync(&s);
+	sync_scene(&s);
 	tick(&s, REPLICA_ALONE_MILLISECONDS);
 	step(&s, (struct replica_input){ .kind = INPUT_TAKE_ON, .node = { 2 } });
 	ck_assert(s.out.swap && s.out.wanted.learner.v == 2);
@@ -261,10 +261,10 @@ static void come_back_to_a_loss(struct scene *s)
 		log_versions_add(&log, 4);
 	start_with(s, &log, 10);
 	step(s, (struct replica_input){ .kind = INPUT_CONFIG, .config = c });
-	sync(s);
+	sync_scene(s);
 	c.version++; /* what it knew before this is in every honest leader's log */
 	step(s, (struct replica_input){ .kind = INPUT_CONFIG, .config = c });
-	sync(s);
+	sync_scene(s);
 }
 
 static void probe(struct scene *s, struct log_pos prev, uint64_t last)
@@ -312,7 +312,7 @@ static void lead_again(struct scene *s, struct configuration c)
 		log_versions_add(&log, VERSION - 1);
 	start_with(s, &log, VERSION);
 	step(s, (struct replica_input){ .kind = INPUT_CONFIG, .config = c });
-	sync(s);
+	sync_scene(s);
 	claim(s);
 }
 
@@ -386,7 +386,7 @@ START_TEST(who_followed_since_its_start_leads_with_less)
 	ck_assert(s.r.vouched);
 	step(&s, (struct replica_input){ .kind = INPUT_CONFIG,
 					 .config = config_of(s.r.adopted + 1, 1, 2, 3) });
-	sync(&s);
+	sync_scene(&s);
 	claim(&s);
 	show(&s, MESSAGE_ACK, 3, (struct log_pos){ { 8 }, 4 });
 	ck_assert(!s.out.swap && replica_leads(&s.r));
@@ -422,7 +422,7 @@ START_TEST(who_has_proposed_something_since_its_start_leads_on)
 	ack_up_to(&s, 2, 5);
 	ack_up_to(&s, 3, 5);
 	step(&s, (struct replica_input){ .kind = INPUT_PROPOSE });
-	sync(&s);
+	sync_scene(&s);
 	show_more(&s, MESSAGE_REFUSE, 3);
 	ck_assert(!s.out.swap && replica_leads(&s.r));
 }
