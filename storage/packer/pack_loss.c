@@ -1,5 +1,8 @@
-/* pack_loss.c: records in the pack rows which bodies a store has lost, and which have come back
- * (CP12). A record needs proof:
+/* pack_loss.c: records in the pack rows which bodies a store has lost, and which have come back.
+ *
+ *   CP12  A body counts as lost only if its store has proved the loss.
+ *
+ * These are the proofs:
  *
  *   PL1  A pack is missing if a complete listing lacks it, a GET does not find it, and the store
  *        has the right identity.
