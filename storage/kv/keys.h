@@ -15,7 +15,7 @@
  *   visitor       a client's software, address and account. The row is deleted with the dedup row,
  *                 or by an erasure unless the partition can prove that the account exists.
  *   outbox        the messages of an unfinished MOVE to another account.
- *   directory     domains, members, names, tokens and push subscriptions (change/directory.h).
+ *   directory     domains, members, names, tokens and push subscriptions (directory.h).
  *   pack          an object in a store: its state, size, live bytes and round of death.
  *
  * The tables of an account hold:
@@ -32,9 +32,9 @@
  *   share         a hint that an owner may have shared a mailbox. An outdated one costs LIST only
  *                 one lookup.
  *   threadref     the thread id for the hash of a Message-ID.
- *   history       the account history (state/cut_history.c).
- *   flagging      the flag history, whose recent runs are in flag_log (state/flaggings.h).
- *   departure     the expunge records for JMAP (state/departures.h).
+ *   history       the account history (cut_history.c).
+ *   flagging      the flag history, whose recent runs are in flag_log (flaggings.h).
+ *   departure     the expunge records for JMAP (departures.h).
  *
  * The tables of a mailbox hold:
  *
@@ -54,7 +54,7 @@
  *   flags         the mod-sequence, size, system flags and keyword slots. There are millions of
  *                 these rows, so they have a compact encoding of their own.
  *   own           a user's private \Seen flags and mod-sequences, which are in memory only while
- *                 that user has the mailbox in use (mailbox/own_state.h).
+ *                 that user has the mailbox in use (own_state.h).
  *   note          an annotation and its mod-sequence, which are loaded with the messages.
  *   body          up to 128 KiB of a body; shape holds as much of its MIME structure.
  *   cold          a packed body's location, key, header and preview. The table shares the family of

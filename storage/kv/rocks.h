@@ -15,8 +15,8 @@
  *        next one makes none. Whoever wants what cannot be read is told; all else goes on.
  *
  * To flush all families atomically (S7), the node requests the compaction of an empty family, which
- * flushes all of them as a side effect. rocksdb_flush_cf() would flush them separately, and
- * rocksdb_flush() only one.
+ * flushes all of them as a side effect. RocksDB's C functions for flushing would flush them
+ * separately, or only one of them.
  *
  * A failed instance keeps its directory, state.gone-N, until its last read has ended and it is
  * closed. Its hard links keep tables on the disk meanwhile. Deleting them earlier would free

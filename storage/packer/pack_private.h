@@ -158,10 +158,6 @@ struct pack_body pack_body_of(guid body, const Tm__ColdRow *location);
 /* Reads one chunk from its pack, and appends its plain bytes to `out`. */
 int pack_read_chunk(struct pack_job *j, struct pack_sample chunk, const Tm__ColdRow *location,
 		    struct buf *out);
-/* Decrypts a body whose chunks begin at `stored`, and appends it to `out`. On ERR_CORRUPT,
- * *ret_chunk is the damaged chunk. */
-int pack_open_body(guid body, const Tm__ColdRow *location, const char *stored, struct buf *out,
-		   uint32_t *ret_chunk);
 /* Loads the bodies of a batch. Those that cannot be read stay unloaded, and j->why has the reason.
  * Lost ones are salvaged and leave the batch. Fails only if the step must end. */
 int pack_load(struct pack_job *j, struct pack_batch *b);
@@ -195,12 +191,12 @@ void pack_report(struct pack_job *j, const Tm__PackName *pack, int error,
 /* Returns OK if the store is the one that holds the cluster's live packs, or if there are none.
  * Returns ERR_NOT_FOUND if it is another one, and other errors if that is unknown. Writes
  * nothing. */
-int pack_identify_store(struct pack_job *j, const char *store);
+int pack_identify_store(struct pack_job *j, const char *name);
 /* Identifies a store before a write, and writes its identity if that is absent. *ret_identity is 0
  * until the cluster is finalized. */
-int pack_claim_store(struct pack_job *j, const char *store, uint64_t *ret_identity);
+int pack_claim_store(struct pack_job *j, const char *name, uint64_t *ret_identity);
 /* Returns OK if the store is still the one that pack_claim_store() has just found. */
-int pack_confirm_store(struct pack_job *j, const char *store, uint64_t identity);
+int pack_confirm_store(struct pack_job *j, const char *name, uint64_t identity);
 /* Returns true if a heartbeat must record or restore the identity of the store just identified. */
 bool pack_lacks_identity(const struct pack_job *j, const struct pack_store_status *s);
 /* Reads the lifecycle rules if that is due. Fails if one of them deletes packs. */

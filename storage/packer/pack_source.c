@@ -58,8 +58,10 @@ int pack_read_chunk(struct pack_job *j, struct pack_sample chunk, const Tm__Cold
 	return rc;
 }
 
-int pack_open_body(guid body, const Tm__ColdRow *location, const char *stored, struct buf *out,
-		   uint32_t *ret_chunk)
+/* Decrypts a body whose chunks begin at `stored`, and appends it to `out`. On ERR_CORRUPT,
+ * *ret_chunk is the damaged chunk. */
+static int open_body(guid body, const Tm__ColdRow *location, const char *stored, struct buf *out,
+		     uint32_t *ret_chunk)
 {
 	struct pack_body b = pack_body_of(body, location);
 	int rc = OK;
@@ -106,8 +108,8 @@ static void open_item(struct pack_job *j, struct pack_item *item, const char *st
 	struct pack_sample where = { .body = item->message.guid };
 	const Tm__PackName *pack = item->location->pack;
 
-	item->is_loaded = pack_open_body(where.body, item->location, stored, &item->bytes,
-					 &where.chunk) == OK;
+	item->is_loaded =
+		open_body(where.body, item->location, stored, &item->bytes, &where.chunk) == OK;
 	if (item->is_loaded)
 		return;
 	pack_report(j, pack, ERR_CORRUPT, &where);
