@@ -434,8 +434,6 @@ bool packer_status(struct packer *p, partition_id partition, struct pack_status 
 	g_mutex_lock(&p->lock);
 	*ret = s->status != NULL ? *s->status : (struct pack_status){ 0 };
 	g_mutex_unlock(&p->lock);
-	/* An older protocol has no packs. */
-	ret->has_stores = ret->has_stores || !node_knows(p->node, FEATURE_COLD);
 	if (why != NULL)
 		(void)g_strlcpy(ret->packing_paused, why, sizeof(ret->packing_paused));
 	else if (settings.keep_rounds == 0)

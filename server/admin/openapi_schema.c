@@ -391,7 +391,8 @@ static const struct named {
 	  "`damaged`, `unknown` and `failures` describe the last listings. `problems` names at "
 	  "most "
 	  "16 packs of each partition, and 1,000 in all. `unread` counts the partitions whose rows "
-	  "are not included yet.",
+	  "are not included yet, and `read` lists those whose rows are.",
+	  "read:[integer] "
 	  "unread:integer node*:integer write*:string read_only*:boolean keep_days*:days "
 	  "partitions*:integer "
 	  "due_bodies*:integer due_bytes*:bytes missing*:integer damaged*:integer unknown*:integer "

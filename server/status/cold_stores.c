@@ -66,22 +66,40 @@ static void collect_witnesses(const json_t *store, struct store_witnesses *w)
 			w->identities[w->identity_count++] = identity;
 }
 
+/* The nodes answer at different moments, so two of them may report one partition, and none another.
+ * A node of an earlier release gives only a count. */
+static bool covers_all_partitions(const json_t *report)
+{
+	GHashTable *seen = g_hash_table_new(NULL, NULL);
+	json_int_t unreported = json_integer_value(json_object_get(report, "partitions"));
+	const json_t *node, *partition;
+	size_t i, k;
+
+	json_array_foreach (json_object_get(report, "nodes"), i, node) {
+		const json_t *read = json_object_get(node, "read");
+
+		if (read == NULL)
+			unreported -= json_integer_value(json_object_get(node, "partitions"));
+		json_array_foreach (read, k, partition)
+			g_hash_table_add(seen,
+					 GSIZE_TO_POINTER((size_t)json_integer_value(partition)));
+	}
+	unreported -= g_hash_table_size(seen);
+	g_hash_table_unref(seen);
+	return unreported == 0;
+}
+
 void cold_store_witnesses(const json_t *report, const char *store, struct store_witnesses *ret)
 {
-	json_int_t unreported = json_integer_value(json_object_get(report, "partitions"));
 	const json_t *node, *entry;
 	size_t i, k;
 
-	ret->is_complete = true;
-	json_array_foreach (json_object_get(report, "nodes"), i, node) {
-		unreported -= json_integer_value(json_object_get(node, "partitions")) -
-			      json_integer_value(json_object_get(node, "unread"));
+	ret->is_complete = covers_all_partitions(report);
+	json_array_foreach (json_object_get(report, "nodes"), i, node)
 		json_array_foreach (json_object_get(node, "stores"), k, entry)
 			if (g_strcmp0(json_string_value(json_object_get(entry, "name")), store) ==
 			    0)
 				collect_witnesses(entry, ret);
-	}
-	ret->is_complete = ret->is_complete && unreported == 0;
 }
 
 static bool has_verdict(const json_t *totals, enum rules_verdict verdict)

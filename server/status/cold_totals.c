@@ -125,7 +125,8 @@ static void add_identities(json_t *totals, const char *cluster, partition_id p,
 {
 	const json_t *stores = json_object_get(totals, "stores");
 
-	add_to_number(totals, "unread", !s->has_stores);
+	if (s->has_stores)
+		(void)json_array_append_new(json_object_get(totals, "read"), json_integer(p.v));
 	for (unsigned i = 0; i < s->store_count; i++)
 		cold_store_add_witnesses(element_with(stores, "name", s->stores[i].name), cluster,
 					 p, &s->stores[i]);
@@ -151,10 +152,13 @@ json_t *cold_totals_json(struct node *n)
 		(void)add_store_totals(json_object_get(totals, "stores"),
 				       object_store_name(stores[i]), stores[i]);
 	(void)json_object_set_new(totals, "unread", json_integer(0));
+	(void)json_object_set_new(totals, "read", json_array());
 	for (partition_id p = { 0 }; p.v < n->partition_count; p.v++) {
 		if (!packer_status(n->packer, p, &status))
 			continue;
 		count_partition(totals, &status);
+		/* With an older protocol, no job will read the rows. */
+		add_to_number(totals, "unread", !status.has_stores && node_knows(n, FEATURE_COLD));
 		add_identities(totals, n->db->identity.cluster, p, &status);
 	}
 	return totals;
