@@ -29,5 +29,4 @@ def test_more_sessions_do_not_make_a_store_send_more(cluster):
     cluster.connect(front, account).okay("APPEND INBOX", *[
         part for n in range(24) for part in (" (%s) " % KEYWORD, Lit(simple_mail(str(n)), True))])
     few, many = (bytes_per_store(cluster, account, front, n) for n in (4, 24))
-    # 20 more rows would be 20 more keywords. The margin is for heartbeats on a busy machine.
-    assert many < few + 12 * len(KEYWORD)
+    assert many < few + 3 * len(KEYWORD)  # 20 more rows would be 20 more keywords
