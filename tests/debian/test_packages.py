@@ -57,7 +57,7 @@ def switch_to_trixie(systems, number):
 
 
 def upgrade_as_in_the_manual(systems, number):
-    with open(os.path.join(ROOT, "ops/trouble.md")) as f:
+    with open(os.path.join(ROOT, "docs/upgrade.md")) as f:
         block = re.search(r"### Upgrading from Debian 12 to 13.*?```\n(.*?)```", f.read(), re.S)[1]
     systems.sh(number, "cp %s ." % systems.upload(number, trees.package("trixie")))
     systems.sh(number, block)
