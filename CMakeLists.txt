@@ -280,9 +280,16 @@ room(server/jmap/script USES server/jmap/form server/jmap/call server/front serv
 room(server/jmap USES server/jmap/form server/jmap/call server/jmap/mail server/jmap/send
 	server/jmap/script server/front server/net server/dialog server/auth server/http server/config
 	server/sieve server/push server/directory storage/change storage/mail replication/router)
-room(server/admin USES server/front server/dialog server/jobs server/auth server/config
-	server/directory server/imap/syntax server/sieve server/push storage/change)
-room(server/console USES server/admin server/front server/auth server/config server/jmap/send)
+room(server/admin USES server/http server/front server/dialog server/jobs server/auth server/config
+	server/directory storage/change)
+room(server/admin/reports USES server/admin server/http server/front server/dialog server/jobs
+	server/auth server/config server/directory server/imap/syntax server/sieve server/push
+	storage/change)
+room(server/admin/routes USES server/admin server/admin/reports server/http server/front
+	server/dialog server/jobs server/auth server/config server/directory server/imap/syntax
+	server/sieve server/push storage/change)
+room(server/console USES server/admin server/admin/reports server/admin/routes server/http
+	server/front server/auth server/config server/jmap/send)
 include(server/console/files.cmake)
 room(server/status USES server/admin server/config server/net replication replication/coordinator
 	replication/partition replication/placement replication/router replication/transport
@@ -291,7 +298,7 @@ room(server/status USES server/admin server/config server/net replication replic
 
 # Everything except the program's own files.
 add_library(tm_server INTERFACE)
-target_link_libraries(tm_server INTERFACE tm_server_imap_command tm_server_lmtp tm_server_admin
+target_link_libraries(tm_server INTERFACE tm_server_imap_command tm_server_lmtp tm_server_admin_routes
 	tm_server_managesieve tm_server_pop3 tm_server_jmap tm_server_sieve tm_server_status
 	tm_replication tm_server_mta tm_server_spam tm_server_console tm_storage_check tm_storage_backup)
 

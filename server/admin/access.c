@@ -70,7 +70,7 @@ static bool is_our_token(const struct access *a, struct span said)
 struct span access_bearer(const struct request *r)
 {
 	static const char scheme[] = "Bearer ";
-	const char *said = request_header(r, MHD_HTTP_HEADER_AUTHORIZATION);
+	const char *said = request_header(r, "Authorization");
 
 	if (said == NULL || !span_is(span_of(said, strnlen(said, sizeof(scheme) - 1)), scheme))
 		return span_str("");
@@ -156,7 +156,7 @@ static bool address_is_ours(const char *host, int fd)
 /* No Host at all is HTTP/1.0, which no browser speaks. */
 bool access_host_is_local(const struct request *r)
 {
-	const char *host = request_header(r, MHD_HTTP_HEADER_HOST);
+	const char *host = request_header(r, "Host");
 	char name[INET6_ADDRSTRLEN + 1];
 
 	if (host == NULL)
@@ -177,15 +177,15 @@ bool access_host_is_local(const struct request *r)
 
 static bool has_body(const struct request *r)
 {
-	const char *length = request_header(r, MHD_HTTP_HEADER_CONTENT_LENGTH);
+	const char *length = request_header(r, "Content-Length");
 
 	return (length != NULL && strcmp(length, "0") != 0) ||
-	       request_header(r, MHD_HTTP_HEADER_TRANSFER_ENCODING) != NULL;
+	       request_header(r, "Transfer-Encoding") != NULL;
 }
 
 bool access_body_is_json(const struct request *r)
 {
-	const char *type = request_header(r, MHD_HTTP_HEADER_CONTENT_TYPE);
+	const char *type = request_header(r, "Content-Type");
 
 	if (type == NULL)
 		return !has_body(r);
@@ -222,7 +222,7 @@ static void refuse_request(struct access *a, struct request *r, int status, cons
 /* These two log the wording of earlier releases, because operators' log filters match it. */
 static void refuse_unknown(struct access *a, struct request *r, struct log_field user)
 {
-	request_error(r, MHD_HTTP_UNAUTHORIZED,
+	request_error(r, HTTP_UNAUTHORIZED,
 		      a->only_tokens
 			      ? "not authorized: this request needs a token (see `tidemark token`)"
 			      : "not authorized: run this as root or as the server's user "
@@ -239,8 +239,7 @@ static void refuse_unknown(struct access *a, struct request *r, struct log_field
 
 static void refuse_token(struct access *a, struct request *r)
 {
-	request_error(r, MHD_HTTP_FORBIDDEN,
-		      "this token does not have the right to make this request");
+	request_error(r, HTTP_FORBIDDEN, "this token does not have the right to make this request");
 	log_refusal(a, r, "this token may not do that", LOG_STR("token", r->user.name));
 }
 
@@ -251,11 +250,11 @@ static void authorize(struct access *a, struct request *r, const char *method,
 
 	if (!admin_user_may(r, method))
 		refuse_token(a, r);
-	else if (changes && request_header(r, MHD_HTTP_HEADER_ORIGIN) != NULL)
-		refuse_request(a, r, MHD_HTTP_FORBIDDEN, "requests from browsers are not allowed",
+	else if (changes && request_header(r, "Origin") != NULL)
+		refuse_request(a, r, HTTP_FORBIDDEN, "requests from browsers are not allowed",
 			       user);
 	else if (changes && !access_body_is_json(r))
-		refuse_request(a, r, MHD_HTTP_UNSUPPORTED_MEDIA_TYPE,
+		refuse_request(a, r, HTTP_UNSUPPORTED_MEDIA_TYPE,
 			       "the Content-Type must be " REQUEST_JSON, user);
 }
 
@@ -265,7 +264,7 @@ void access_check(struct access *a, struct request *r, const char *method)
 	struct log_field user = LOG_END;
 
 	if (!has_names && !access_host_is_local(r))
-		refuse_request(a, r, MHD_HTTP_FORBIDDEN,
+		refuse_request(a, r, HTTP_FORBIDDEN,
 			       "the Host header must be localhost or the address of this port",
 			       user);
 	else if (!is_known(a, r, &user))
@@ -285,7 +284,7 @@ bool access_confirm(struct access *a, struct account_routes *routes, struct requ
 		return false;
 	}
 	if (r->token == TOKEN_CHECKED && r->user.right == ADMIN_NOTHING)
-		refuse_request(a, r, MHD_HTTP_UNAUTHORIZED,
+		refuse_request(a, r, HTTP_UNAUTHORIZED,
 			       "not authorized: this token is unknown or revoked, or its domain "
 			       "has been deleted",
 			       LOG_END);

@@ -16,7 +16,7 @@
 #ifndef SERVER_ADMIN_ACCESS_H
 #define SERVER_ADMIN_ACCESS_H
 
-#include "server/admin/account_routes.h"
+#include "server/admin/pending.h"
 #include "server/admin/request.h"
 #include "storage/base/log_limit.h"
 

@@ -1,33 +1,15 @@
-/* admin.c: the HTTP server; what it answers stands in open_pages.c and the files
- * *_routes.c. libmicrohttpd calls on_request() on its one thread: first for the header, then
+/* admin.c: the HTTP server; dispatch.c finds the answers. libmicrohttpd calls on_request() on its one thread: first for the header, then
  * for each piece of the body, then once more for the answer; and again if the request was suspended
  * there. */
 #include "server/admin/admin.h"
 
 #include "server/admin/access.h"
-#include "server/admin/account_routes.h"
 #include "server/admin/admin_connections.h"
-#include "server/admin/alias_routes.h"
 #include "server/admin/audit.h"
-#include "server/admin/busy_route.h"
-#include "server/admin/chunk_routes.h"
-#include "server/admin/cluster_routes.h"
-#include "server/admin/cold_route.h"
-#include "server/admin/copy_routes.h"
-#include "server/admin/domain_routes.h"
-#include "server/admin/erase_routes.h"
+#include "server/admin/dispatch.h"
 #include "server/admin/gate.h"
-#include "server/admin/health_route.h"
 #include "server/admin/listen.h"
-#include "server/admin/open_pages.h"
-#include "server/admin/openapi.h"
-#include "server/admin/reach_routes.h"
-#include "server/admin/rename_routes.h"
 #include "server/admin/request.h"
-#include "server/admin/scrub_route.h"
-#include "server/admin/sharing_routes.h"
-#include "server/admin/token_routes.h"
-#include "server/admin/usage_routes.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/base/logfmt.h"
@@ -53,29 +35,6 @@ struct admin {
 	struct admin_connections connections;
 	char *certificate, *key; /* g_free(); what is in the files */
 };
-
-/* The request is complete, and allowed: answer it, or suspend it. */
-static void route(struct request *r, const char *method)
-{
-	struct admin *a = r->admin;
-
-	if (r->too_big)
-		request_error(r, MHD_HTTP_CONTENT_TOO_LARGE, "request body too large");
-	else if (!open_page_route(r, &a->options, method) &&
-		 (a->options.only_open_pages ||
-		  (!openapi_route(r, method) && !account_route(a->accounts, r, method) &&
-		   !sharing_route(a->accounts, r, method) && !busy_route(a->accounts, r, method) &&
-		   !erasure_route(a->accounts, r, method) && !alias_route(a->accounts, r, method) &&
-		   !former_name_route(a->accounts, r, method) &&
-		   !token_route(a->accounts, r, method) && !domain_route(a->accounts, r, method) &&
-		   !usage_route(a->accounts, r, method) && !chunk_route(a->accounts, r, method) &&
-		   !reach_route(a->accounts, r, &a->options, method) &&
-		   !health_route(a->accounts, r, &a->options, method) &&
-		   !scrub_route(r, &a->options, method) && !cold_route(r, &a->options, method) &&
-		   !cluster_route(a->accounts, r, &a->options, method) &&
-		   !copy_route(r, &a->options, method))))
-		request_error(r, MHD_HTTP_NOT_FOUND, "not found");
-}
 
 /* ---- libmicrohttpd ---- */
 
@@ -105,6 +64,7 @@ static void *on_uri(void *data, const char *uri, struct MHD_Connection *connecti
 	struct request *r = mem_zalloc(1, sizeof(*r));
 
 	*r = (struct request){ .magic = REQUEST_MAGIC, .admin = data, .connection = connection };
+	r->options = &r->admin->options;
 	set_path(r, uri);
 	counter_add(r->admin->requests, 1);
 	return r;
@@ -118,12 +78,12 @@ static enum MHD_Result send_answer(struct request *r)
 	if (out == NULL)
 		return MHD_NO;
 	if (r->type != NULL)
-		(void)MHD_add_response_header(out, MHD_HTTP_HEADER_CONTENT_TYPE, r->type);
-	if (r->status == MHD_HTTP_UNAUTHORIZED)
-		(void)MHD_add_response_header(out, MHD_HTTP_HEADER_WWW_AUTHENTICATE, "Bearer");
+		(void)MHD_add_response_header(out, "Content-Type", r->type);
+	if (r->status == HTTP_UNAUTHORIZED)
+		(void)MHD_add_response_header(out, "WWW-Authenticate", "Bearer");
 	if (r->allow != NULL)
-		(void)MHD_add_response_header(out, MHD_HTTP_HEADER_ALLOW, r->allow);
-	(void)MHD_add_response_header(out, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
+		(void)MHD_add_response_header(out, "Allow", r->allow);
+	(void)MHD_add_response_header(out, "Cache-Control", "no-store");
 	if (r->admin->options.gate != NULL)
 		r->admin->options.gate->respond(r, out);
 	enum MHD_Result rc = MHD_queue_response(r->connection, (unsigned)r->status, out);
@@ -133,7 +93,7 @@ static enum MHD_Result send_answer(struct request *r)
 
 static void take_body(struct request *r, const char *at, size_t bytes)
 {
-	if (r->body.bytes + bytes > chunk_route_body_max_bytes(r))
+	if (r->body.bytes + bytes > dispatch_body_max_bytes(r))
 		r->too_big = true;
 	else if (r->status == 0) /* else it is refused already */
 		buf_put(&r->body, at, bytes);
@@ -156,7 +116,7 @@ static void check_header(struct request *r, const char *method)
 	(void)snprintf(r->method, sizeof(r->method), "%s", request_is_get(method) ? "" : method);
 	if (a->options.gate != NULL)
 		a->options.gate->begin(a->options.gate->data, &a->access, r, method);
-	else if (!a->options.only_open_pages && (!open_page_is(r) || a->access.only_tokens))
+	else if (!a->options.only_open_pages && (!dispatch_is_public(r) || a->access.only_tokens))
 		access_check(&a->access, r, method);
 }
 
@@ -193,16 +153,16 @@ static enum MHD_Result on_request(void *data, struct MHD_Connection *connection,
 	/* A request with a status was refused; or suspended, answered, and resumed. */
 	if (r->status == 0 && is_admitted(r, method)) {
 		trust_if_known(r);
-		route(r, method);
+		dispatch(r->admin->accounts, r, method);
 	}
 	if (r->suspended) {
 		r->suspended = false;
 		return MHD_YES;
 	}
 	if (r->gathered != NULL)
-		request_json(r, MHD_HTTP_OK, r->refine(r, r->gathered));
+		request_json(r, HTTP_OK, r->refine(r, r->gathered));
 	if (r->method[0] != '\0' && r->user.right != ADMIN_NOTHING &&
-	    r->status != MHD_HTTP_FORBIDDEN) /* else the log has it already */
+	    r->status != HTTP_FORBIDDEN) /* else the log has it already */
 		audit_log(r);
 	return send_answer(r);
 }

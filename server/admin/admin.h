@@ -49,6 +49,7 @@
 struct activity;
 struct meters;
 struct admin;
+struct admin_api;
 struct admin_gate;
 struct front;
 
@@ -77,6 +78,7 @@ struct admin_options {
 	const char *token_file;        /* NULL: nobody gets in with a token */
 	const char *tokens_file;       /* of other programs (user.h); NULL: likewise */
 	bool only_open_pages;          /* what everybody may see; the rest is not there */
+	const struct admin_api *api;   /* the operations that it serves */
 	const struct admin_gate *gate; /* gate.h; NULL: access.h applies */
 	struct loop *loop;             /* from whose front account ops are sent */
 	struct front *front;           /* of that loop */

@@ -5,7 +5,6 @@
 
 #include <assert.h>
 #include <glib.h>
-#include <microhttpd.h>
 #include <stdlib.h>
 
 /* Names the change of a request whose method and path do not. Returns NULL for other requests. */
@@ -21,7 +20,7 @@ static const char *action_of(const struct request *r, const json_t *body)
 	if (*rest == '\0')
 		return "create-account";
 	const char *page = strchr(rest + 1, '/');
-	bool deletes = strcmp(r->method, MHD_HTTP_METHOD_DELETE) == 0;
+	bool deletes = strcmp(r->method, "DELETE") == 0;
 
 	if (page == NULL)
 		return deletes ? "delete-account" : "set-password";
@@ -78,8 +77,7 @@ void audit_log(const struct request *r)
 {
 	/* The body of an invalid request can have a secret anywhere. After 503, the change may
 	 * have been made. */
-	bool is_valid =
-		r->status < MHD_HTTP_BAD_REQUEST || r->status == MHD_HTTP_SERVICE_UNAVAILABLE;
+	bool is_valid = r->status < HTTP_BAD_REQUEST || r->status == HTTP_SERVICE_UNAVAILABLE;
 	json_t *body = is_valid && r->body.bytes > 0 ? request_body(r) : NULL;
 	const char *action = is_valid ? action_of(r, body) : NULL;
 	char address[REQUEST_ADDRESS_BYTES];

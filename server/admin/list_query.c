@@ -3,7 +3,6 @@
 #include "storage/base/idna.h"
 
 #include <glib.h>
-#include <microhttpd.h>
 
 /* A search may contain characters that no name has; it then finds nothing. */
 static bool take_text(const char *given, char ret[static ACCOUNT_NAME_MAX_BYTES + 1])
@@ -29,19 +28,18 @@ bool list_query_take(struct request *r, struct list_query *ret)
 
 	*ret = (struct list_query){ .limit = 0 };
 	if (domain != NULL && !admin_user_narrow(&sees, domain)) {
-		request_error(r, MHD_HTTP_BAD_REQUEST,
+		request_error(r, HTTP_BAD_REQUEST,
 			      "the domain parameter is not a valid domain name");
 	} else if (r->user.right == ADMIN_DOMAIN && !idna_same(sees.domain, r->user.domain)) {
-		request_error(r, MHD_HTTP_FORBIDDEN,
-			      "this token is restricted to a different domain");
+		request_error(r, HTTP_FORBIDDEN, "this token is restricted to a different domain");
 	} else if (limit != NULL &&
 		   !g_ascii_string_to_unsigned(limit, 10, 1, LIST_LIMIT_MAX, &number, NULL)) {
-		request_error(r, MHD_HTTP_BAD_REQUEST,
+		request_error(r, HTTP_BAD_REQUEST,
 			      "the limit parameter must be a number from 1 to 1000");
 	} else if (!take_text(request_parameter(r, "search"), ret->search) ||
 		   !take_text(request_parameter(r, "after"), ret->after)) {
 		request_error(
-			r, MHD_HTTP_BAD_REQUEST,
+			r, HTTP_BAD_REQUEST,
 			"the search and after parameters must be UTF-8, and no longer than a name");
 	} else {
 		if (sees.right == ADMIN_DOMAIN)

@@ -2,20 +2,19 @@
 
 #include "storage/base/metrics.h"
 
-#include <microhttpd.h>
 #include <string.h>
 
 static void get_health(const struct admin_options *o, struct request *r)
 {
 	(void)o;
-	request_text(r, MHD_HTTP_OK, "ok");
+	request_text(r, HTTP_OK, "ok");
 }
 
 static void get_ready(const struct admin_options *o, struct request *r)
 {
 	const char *why = o->not_ready == NULL ? NULL : o->not_ready(o->data);
 
-	request_text(r, why == NULL ? MHD_HTTP_OK : MHD_HTTP_SERVICE_UNAVAILABLE,
+	request_text(r, why == NULL ? HTTP_OK : HTTP_SERVICE_UNAVAILABLE,
 		     why == NULL ? "ready" : why);
 }
 
@@ -23,20 +22,20 @@ static void get_serving(const struct admin_options *o, struct request *r)
 {
 	const char *why = o->not_serving == NULL ? NULL : o->not_serving(o->data);
 
-	request_text(r, why == NULL ? MHD_HTTP_OK : MHD_HTTP_SERVICE_UNAVAILABLE,
+	request_text(r, why == NULL ? HTTP_OK : HTTP_SERVICE_UNAVAILABLE,
 		     why == NULL ? "serving" : why);
 }
 
 static void get_metrics(const struct admin_options *o, struct request *r)
 {
-	r->status = MHD_HTTP_OK;
+	r->status = HTTP_OK;
 	r->type = "text/plain; version=0.0.4; charset=utf-8";
 	metrics_render(o->metrics, &r->answer);
 }
 
 static void get_status(const struct admin_options *o, struct request *r)
 {
-	r->status = MHD_HTTP_OK;
+	r->status = HTTP_OK;
 	r->type = REQUEST_JSON;
 	if (o->status != NULL)
 		o->status(o->data, &r->answer);

@@ -72,7 +72,7 @@ static struct pending *wait_with(struct account_routes *a, struct request *r, st
 	}
 	(void)pthread_mutex_unlock(&a->lock);
 	if (closing) {
-		request_error(r, MHD_HTTP_SERVICE_UNAVAILABLE, "the server is shutting down");
+		request_error(r, HTTP_SERVICE_UNAVAILABLE, "the server is shutting down");
 		ask_drop(&ask);
 		return NULL;
 	}
@@ -130,7 +130,7 @@ struct pending *pending_about(struct account_routes *a, struct request *r, struc
 	struct buf normal = { 0 };
 
 	if (account_name_normalise(name, &normal) != 0) {
-		request_error(r, MHD_HTTP_BAD_REQUEST, "invalid account name");
+		request_error(r, HTTP_BAD_REQUEST, "invalid account name");
 		buf_free(&normal);
 		return NULL;
 	}
@@ -140,7 +140,7 @@ struct pending *pending_about(struct account_routes *a, struct request *r, struc
 
 	buf_free(&normal);
 	if (protection != NULL) {
-		request_error(r, MHD_HTTP_FORBIDDEN, protection);
+		request_error(r, HTTP_FORBIDDEN, protection);
 		ask_drop(&ask);
 		return NULL;
 	}
@@ -182,7 +182,7 @@ void pending_json(struct pending *p, int status, json_t *j)
 
 	if (r == NULL) {
 		json_decref(j);
-	} else if (r->refine != NULL && status == MHD_HTTP_OK) {
+	} else if (r->refine != NULL && status == HTTP_OK) {
 		r->status = status;
 		r->gathered = j;
 	} else {
@@ -196,7 +196,7 @@ void pending_document(struct pending *p, const char *type, struct buf *body)
 	struct request *r = begin_answer(p);
 
 	if (r != NULL) {
-		r->status = MHD_HTTP_OK;
+		r->status = HTTP_OK;
 		r->type = type;
 		buf_put_span(&r->answer, buf_span(body));
 	}
@@ -218,7 +218,7 @@ void pending_no_content(struct pending *p)
 	struct request *r = begin_answer(p);
 
 	if (r != NULL)
-		r->status = MHD_HTTP_NO_CONTENT;
+		r->status = HTTP_NO_CONTENT;
 	end_answer(p, r);
 }
 
@@ -243,23 +243,22 @@ void pending_resume(struct pending *p, void (*update)(struct request *r, void *d
 void pending_failed(struct pending *p, Tm__Outcome outcome)
 {
 	if (outcome == TM__OUTCOME__CANNOT)
-		pending_error(p, MHD_HTTP_CONFLICT,
+		pending_error(p, HTTP_CONFLICT,
 			      "not available until all nodes are upgraded and the cluster is "
 			      "finalized");
 	else if (outcome == TM__OUTCOME__NAME_EXISTS)
-		pending_error(p, MHD_HTTP_CONFLICT, "the account already exists");
+		pending_error(p, HTTP_CONFLICT, "the account already exists");
 	else if (outcome == TM__OUTCOME__NO_ACCOUNT)
-		pending_error(p, MHD_HTTP_NOT_FOUND, "no such account");
+		pending_error(p, HTTP_NOT_FOUND, "no such account");
 	else if (outcome == TM__OUTCOME__SIGNED_OUT && p->self != NULL)
-		pending_error(p, MHD_HTTP_UNAUTHORIZED, "the session has ended; sign in again");
+		pending_error(p, HTTP_UNAUTHORIZED, "the session has ended; sign in again");
 	else if (outcome == TM__OUTCOME__NO_ROOM)
-		pending_error(p, MHD_HTTP_SERVICE_UNAVAILABLE,
-			      "the disk is full; nothing was changed");
+		pending_error(p, HTTP_SERVICE_UNAVAILABLE, "the disk is full; nothing was changed");
 	else if (outcome == TM__OUTCOME__UNKNOWN_FATE)
-		pending_error(p, MHD_HTTP_SERVICE_UNAVAILABLE,
+		pending_error(p, HTTP_SERVICE_UNAVAILABLE,
 			      "it is unknown whether the change was made; please check");
 	else
-		pending_error(p, MHD_HTTP_SERVICE_UNAVAILABLE,
+		pending_error(p, HTTP_SERVICE_UNAVAILABLE,
 			      "temporarily unavailable; nothing was changed");
 }
 
@@ -272,7 +271,7 @@ void pending_op_failed(struct pending *p, const Tm__OpResult *r)
 	char *why = g_strdup(r->text);
 
 	why[0] = g_ascii_tolower(why[0]);
-	pending_error(p, MHD_HTTP_CONFLICT, why);
+	pending_error(p, HTTP_CONFLICT, why);
 	g_free(why);
 }
 
@@ -282,7 +281,7 @@ static void on_account(void *data, struct ask *a, const Tm__ReadFrame *f)
 
 	(void)a;
 	if (f->outcome == TM__OUTCOME__DONE && f->account != NULL)
-		pending_json(p, MHD_HTTP_OK, p->tell(p, f->account));
+		pending_json(p, HTTP_OK, p->tell(p, f->account));
 	else
 		pending_failed(p, f->outcome);
 }
@@ -324,7 +323,7 @@ static void on_resolved(void *data, struct ask *a, const Tm__ReadFrame *f, const
 	struct request *r = begin_answer(p);
 
 	if (r != NULL && f->account != NULL && !is_visible(r, f->account)) {
-		request_error(r, MHD_HTTP_FORBIDDEN,
+		request_error(r, HTTP_FORBIDDEN,
 			      "this name belongs to an account of a different domain");
 	} else if (r != NULL) {
 		r->account = g_strdup(name);
@@ -420,7 +419,7 @@ void account_routes_stop(struct account_routes *a)
 	while (a->waiting != NULL) {
 		struct request *r = a->waiting;
 		unlink_waiting(r);
-		request_error(r, MHD_HTTP_SERVICE_UNAVAILABLE, "the server is shutting down");
+		request_error(r, HTTP_SERVICE_UNAVAILABLE, "the server is shutting down");
 		MHD_resume_connection(r->connection);
 	}
 	(void)pthread_mutex_unlock(&a->lock);

@@ -13,7 +13,8 @@
 #ifndef SERVER_ADMIN_PENDING_H
 #define SERVER_ADMIN_PENDING_H
 
-#include "server/admin/account_routes.h"
+#include "server/admin/admin.h"
+#include "server/admin/request.h"
 #include "server/front/ask.h"
 
 #include <pthread.h>
@@ -39,6 +40,19 @@ struct account_routes {
 	bool closing;
 	struct request *waiting; /* AR1 */
 };
+
+/* ---- thread: main, except for account_routes_forget() ---- */
+
+/* The caller owns it: account_routes_free(), once no request is left. */
+struct account_routes *account_routes_new(const struct admin_options *o);
+/* The request ends, answered or not. */
+void account_routes_forget(struct account_routes *a, struct request *r);
+/* Answer and resume all that wait; refuse what still comes. */
+void account_routes_stop(struct account_routes *a);
+/* Accepts NULL, leaves NULL. */
+void account_routes_free(struct account_routes **a);
+
+/* ---- thread: admin's ---- */
 
 struct pending;
 /* What a page says of an account. */

@@ -17,8 +17,7 @@ const char *request_below(const struct request *r, const char *page)
 
 bool request_is_get(const char *method)
 {
-	return strcmp(method, MHD_HTTP_METHOD_GET) == 0 ||
-	       strcmp(method, MHD_HTTP_METHOD_HEAD) == 0;
+	return strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0;
 }
 
 bool request_method_in(const char *methods, const char *method)
@@ -87,5 +86,5 @@ void request_error(struct request *r, int status, const char *what)
 void request_not_allowed(struct request *r, const char *allow)
 {
 	r->allow = allow;
-	request_error(r, MHD_HTTP_METHOD_NOT_ALLOWED, "method not allowed");
+	request_error(r, HTTP_METHOD_NOT_ALLOWED, "method not allowed");
 }

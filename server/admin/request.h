@@ -5,6 +5,7 @@
 
 #include "proto/op.pb-c.h"
 #include "server/admin/user.h"
+#include "server/http/http_status.h"
 #include "storage/base/buf.h"
 
 #include <jansson.h>
@@ -12,6 +13,7 @@
 #include <stdint.h>
 
 struct admin;
+struct admin_options;
 struct pending;
 struct MHD_Connection;
 
@@ -26,6 +28,7 @@ enum token_state { TOKEN_DECIDED, TOKEN_UNCHECKED, TOKEN_CHECKED };
 struct request {
 	uint32_t magic;
 	struct admin *admin;
+	const struct admin_options *options; /* of the listener */
 	struct MHD_Connection *connection;
 	struct admin_user user;
 	enum token_state token;

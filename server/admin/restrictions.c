@@ -9,7 +9,6 @@
 #include "storage/change/account.h"
 
 #include <glib.h>
-#include <microhttpd.h>
 #include <string.h>
 
 #define DOMAIN_BLOCK_SUFFIX " (blocked by the domain administrator)"
@@ -93,9 +92,9 @@ static void on_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 	const char *refusal = refusal_for(q, row);
 
 	if (refusal != NULL) {
-		pending_error(p, MHD_HTTP_FORBIDDEN, refusal);
+		pending_error(p, HTTP_FORBIDDEN, refusal);
 	} else if (q->action == ACTION_IMPORT) {
-		pending_json(p, MHD_HTTP_OK, p->tell(p, row));
+		pending_json(p, HTTP_OK, p->tell(p, row));
 	} else {
 		q->change.networks_by_domain =
 			q->change.n_networks > 0 && !has_operator_networks(row) &&

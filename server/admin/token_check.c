@@ -5,7 +5,6 @@
 #include "server/directory/domain_find.h"
 
 #include <assert.h>
-#include <microhttpd.h>
 
 /* In the arena of its ask. */
 struct token_check {

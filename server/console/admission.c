@@ -9,8 +9,6 @@
 #include "storage/base/err.h"
 #include "storage/base/hex.h"
 
-#include <microhttpd.h>
-
 enum { IPV6_PREFIX_BYTES = 8 };
 
 static const char session_ended[] = "not signed in, or the session has ended";
@@ -76,7 +74,7 @@ static void check_sign_in(struct account_routes *routes, struct request *r)
 	if (json_unpack(body, "{s:s !}", "token", &token) == 0)
 		check_token(routes, r, span_str(token));
 	else if (json_unpack(body, "{s:s, s:s !}", "name", &name, "password", &password) != 0)
-		request_error(r, MHD_HTTP_BAD_REQUEST,
+		request_error(r, HTTP_BAD_REQUEST,
 			      "invalid request body: send {\"name\":..,\"password\":..} or "
 			      "{\"token\":..}");
 	else if (take_sign_in_slot(r, name))
@@ -89,16 +87,16 @@ static void identify(struct account_routes *routes, struct request *r, const cha
 	struct visit *v = r->gate_state;
 	bool is_session = strcmp(r->path.at, "/session") == 0;
 
-	v->signs_in = is_session && strcmp(method, MHD_HTTP_METHOD_POST) == 0;
+	v->signs_in = is_session && strcmp(method, "POST") == 0;
 	v->login.outcome = AUTH_CANCELLED; /* until a login has ended */
 	if (v->signs_in)
 		check_sign_in(routes, r);
-	else if (is_session && strcmp(method, MHD_HTTP_METHOD_DELETE) == 0)
+	else if (is_session && strcmp(method, "DELETE") == 0)
 		sign_out_route(routes, r);
 	else if (access_bearer(r).bytes > 0)
 		check_token(routes, r, access_bearer(r));
 	else if (!cookie_read(r))
-		request_error(r, MHD_HTTP_UNAUTHORIZED, session_ended);
+		request_error(r, HTTP_UNAUTHORIZED, session_ended);
 	else if (v->session.token[0] != '\0')
 		check_token(routes, r, span_str(v->session.token));
 	else if (take_session_slot(r))
@@ -131,9 +129,9 @@ static void accept_password(struct request *r)
 	struct visit *v = r->gate_state;
 
 	if (v->login.outcome != AUTH_DONE) {
-		console_refuse_login(r, MHD_HTTP_UNAUTHORIZED, "wrong name or password");
+		console_refuse_login(r, HTTP_UNAUTHORIZED, "wrong name or password");
 	} else if (v->login.by_master) {
-		access_refuse(v->access, r, MHD_HTTP_FORBIDDEN,
+		access_refuse(v->access, r, HTTP_FORBIDDEN,
 			      "a master user cannot sign in to the console as another user");
 	} else {
 		v->session.by_app_password = v->login.by_app_password;
@@ -146,10 +144,10 @@ static void accept_ticket(struct request *r)
 	const struct visit *v = r->gate_state;
 
 	if (v->login.outcome == AUTH_UNAVAILABLE)
-		console_refuse_login(r, MHD_HTTP_UNAUTHORIZED, session_ended);
+		console_refuse_login(r, HTTP_UNAUTHORIZED, session_ended);
 	else if (v->login.outcome != AUTH_DONE ||
 		 v->login.access_version != v->session.access_version)
-		request_error(r, MHD_HTTP_UNAUTHORIZED, session_ended);
+		request_error(r, HTTP_UNAUTHORIZED, session_ended);
 	else
 		take_role(r);
 }
@@ -161,7 +159,7 @@ static void accept_user(struct request *r)
 	if (v->login.outcome != AUTH_CANCELLED)
 		(v->signs_in ? accept_password : accept_ticket)(r);
 	else if (r->user.right == ADMIN_NOTHING)
-		access_refuse(v->access, r, MHD_HTTP_UNAUTHORIZED,
+		access_refuse(v->access, r, HTTP_UNAUTHORIZED,
 			      "this token is unknown or revoked, or its domain has been deleted");
 }
 
@@ -172,9 +170,9 @@ bool console_admit(struct account_routes *routes, struct request *r, const char 
 	struct visit *v = r->gate_state;
 
 	if (r->too_big)
-		request_error(r, MHD_HTTP_CONTENT_TOO_LARGE, "request body too large");
+		request_error(r, HTTP_CONTENT_TOO_LARGE, "request body too large");
 	else if (r->bad_path)
-		request_error(r, MHD_HTTP_NOT_FOUND, "not found");
+		request_error(r, HTTP_NOT_FOUND, "not found");
 	else if (!v->is_api)
 		console_file_route(r, method);
 	else if (v->stage == VISIT_NEW)
@@ -193,7 +191,7 @@ bool console_admit(struct account_routes *routes, struct request *r, const char 
 	else if (request_below(r, "/me") != NULL)
 		me_route(routes, r, method);
 	else if (!admin_user_may(r, method))
-		access_refuse(v->access, r, MHD_HTTP_FORBIDDEN,
+		access_refuse(v->access, r, HTTP_FORBIDDEN,
 			      "your role does not allow this request");
 	else
 		return true;

@@ -102,12 +102,12 @@ static bool url_has_host(const char *url, const char *host)
 static bool is_cross_site(const struct request *r, const struct config *c)
 {
 	const char *site = request_header(r, "Sec-Fetch-Site");
-	const char *origin = request_header(r, MHD_HTTP_HEADER_ORIGIN);
+	const char *origin = request_header(r, "Origin");
 	const char *origin_host = origin == NULL ? NULL : strstr(origin, "://");
 
 	if (site != NULL && strcmp(site, "same-origin") != 0 && strcmp(site, "none") != 0)
 		return true;
-	return origin != NULL && !url_has_host(origin, request_header(r, MHD_HTTP_HEADER_HOST)) &&
+	return origin != NULL && !url_has_host(origin, request_header(r, "Host")) &&
 	       (origin_host == NULL || !url_has_host(c->console.url, origin_host + strlen("://")));
 }
 
@@ -123,7 +123,7 @@ void browser_check(struct request *r, const char *method)
 	else if (!v->is_https && !network_is_loopback(v->client))
 		why = "the console needs HTTPS; a reverse proxy must send X-Forwarded-Proto: https";
 	else if (!v->access->only_tokens && !access_host_is_local(r) &&
-		 !url_has_host(c->console.url, request_header(r, MHD_HTTP_HEADER_HOST)))
+		 !url_has_host(c->console.url, request_header(r, "Host")))
 		why = "the Host header must be localhost, the address of this port, or the host of "
 		      "console.url";
 	else if (v->is_api && is_cross_site(r, c))
@@ -132,8 +132,8 @@ void browser_check(struct request *r, const char *method)
 	else if (changes && request_header(r, CHANGE_HEADER) == NULL)
 		why = "a change needs the header " CHANGE_HEADER;
 	if (why != NULL)
-		access_refuse(v->access, r, MHD_HTTP_FORBIDDEN, why);
+		access_refuse(v->access, r, HTTP_FORBIDDEN, why);
 	else if (changes && !access_body_is_json(r))
-		access_refuse(v->access, r, MHD_HTTP_UNSUPPORTED_MEDIA_TYPE,
+		access_refuse(v->access, r, HTTP_UNSUPPORTED_MEDIA_TYPE,
 			      "the Content-Type must be " REQUEST_JSON);
 }

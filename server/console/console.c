@@ -81,7 +81,7 @@ bool console_take_slot(struct request *r, enum console_pool pool, const char *ke
 	}
 	g_mutex_unlock(&c->lock);
 	if (v->slot == NULL)
-		access_refuse(v->access, r, MHD_HTTP_TOO_MANY_REQUESTS,
+		access_refuse(v->access, r, HTTP_TOO_MANY_REQUESTS,
 			      "too many concurrent requests; try again later");
 	return v->slot != NULL;
 }

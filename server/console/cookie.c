@@ -3,7 +3,7 @@
  *	nonce (12) | the session as JSON, encrypted with AES-256-GCM | tag (16)
  *
  * The key is derived from the cluster's secret. */
-#include "server/admin/admin_json.h"
+#include "server/admin/reports/admin_json.h"
 #include "server/console/console_private.h"
 #include "storage/base/aes_gcm.h"
 #include "storage/base/base64.h"
@@ -79,7 +79,7 @@ void cookie_write(const struct visit *v, struct MHD_Response *out)
 		buf_puts(&header, "; Max-Age=0");
 	buf_printf(&header, "; Path=/; HttpOnly; SameSite=Strict%s", v->is_https ? "; Secure" : "");
 	buf_putc(&header, '\0');
-	(void)MHD_add_response_header(out, MHD_HTTP_HEADER_SET_COOKIE, header.at);
+	(void)MHD_add_response_header(out, "Set-Cookie", header.at);
 	buf_wipe(&header);
 }
 

@@ -1,8 +1,6 @@
 /* files.c: serves the files of pages/, which the build embeds in the program (files.cmake). */
 #include "server/console/console_private.h"
 
-#include <microhttpd.h>
-
 static const struct embedded_file {
 	const char *path, *type;
 	size_t bytes;
@@ -19,11 +17,11 @@ void console_file_route(struct request *r, const char *method)
 	while (i < G_N_ELEMENTS(embedded_files) && strcmp(path, embedded_files[i].path) != 0)
 		i++;
 	if (i == G_N_ELEMENTS(embedded_files)) {
-		request_error(r, MHD_HTTP_NOT_FOUND, "not found");
+		request_error(r, HTTP_NOT_FOUND, "not found");
 	} else if (!request_is_get(method)) {
 		request_not_allowed(r, "GET, HEAD");
 	} else {
-		r->status = MHD_HTTP_OK;
+		r->status = HTTP_OK;
 		r->type = embedded_files[i].type;
 		buf_put(&r->answer, embedded_files[i].contents, embedded_files[i].bytes);
 	}

@@ -4,7 +4,6 @@
 #include "server/front/front.h"
 
 #include <assert.h>
-#include <microhttpd.h>
 
 /* In the arena of the pending request, whose ask is never sent. */
 struct running_login {
@@ -131,20 +130,18 @@ void console_refuse_login(struct request *r, int wrong, const char *text)
 	bool has_reason = l->why[0] != '\0' && g_utf8_validate(l->why, -1, NULL);
 
 	if (l->outcome == AUTH_UNAVAILABLE)
-		request_error(r, MHD_HTTP_SERVICE_UNAVAILABLE,
+		request_error(r, HTTP_SERVICE_UNAVAILABLE,
 			      "the account is temporarily unavailable; try again later");
 	else if (l->outcome == AUTH_TOO_MANY)
-		request_error(r, MHD_HTTP_TOO_MANY_REQUESTS,
+		request_error(r, HTTP_TOO_MANY_REQUESTS,
 			      "too many login attempts; try again later");
 	else if (l->outcome == AUTH_BLOCKED)
-		request_error(r, MHD_HTTP_FORBIDDEN,
-			      has_reason ? l->why : "the account is blocked");
+		request_error(r, HTTP_FORBIDDEN, has_reason ? l->why : "the account is blocked");
 	else if (l->outcome == AUTH_EXPIRED)
-		request_error(r, MHD_HTTP_FORBIDDEN,
-			      has_reason ? l->why : "the password has expired");
+		request_error(r, HTTP_FORBIDDEN, has_reason ? l->why : "the password has expired");
 	else if (l->outcome == AUTH_NEEDS_TLS)
 		request_error(
-			r, MHD_HTTP_FORBIDDEN,
+			r, HTTP_FORBIDDEN,
 			"this server accepts no passwords: auth.mechanisms lacks PLAIN and LOGIN");
 	else
 		request_error(r, wrong, text);

@@ -1,11 +1,9 @@
 /* me_routes.c: the routes below /me, with which users manage their own accounts. */
-#include "server/admin/account_password.h"
-#include "server/admin/account_show.h"
-#include "server/admin/app_password_routes.h"
+#include "server/admin/routes/account_password.h"
+#include "server/admin/routes/account_show.h"
+#include "server/admin/routes/app_password_routes.h"
 #include "server/config/client_settings.h"
 #include "server/console/console_private.h"
-
-#include <microhttpd.h>
 
 static json_t *own_account_json(const struct request *r, json_t *account)
 {
@@ -47,7 +45,7 @@ static void show_client_settings(struct account_routes *routes, struct request *
 			list, json_pack("{s:s, s:s, s:i, s:s}", "protocol", servers[i].protocol,
 					"host", servers[i].host, "port", (int)servers[i].port,
 					"security", servers[i].security));
-	request_json(r, MHD_HTTP_OK,
+	request_json(r, HTTP_OK,
 		     json_pack("{s:s%, s:o}", "username", name.at, name.bytes, "servers", list));
 }
 
@@ -65,7 +63,7 @@ static void set_own_password(struct account_routes *routes, struct request *r, s
 		console_log_in(routes, r, r->account_name, old);
 	} else if (l->outcome != AUTH_DONE || l->by_app_password || l->by_master ||
 		   l->account != v->session.account) {
-		console_refuse_login(r, MHD_HTTP_FORBIDDEN, "the old password is wrong");
+		console_refuse_login(r, HTTP_FORBIDDEN, "the old password is wrong");
 	} else {
 		p = pending_about(routes, r, name);
 	}
@@ -83,15 +81,15 @@ static void change_own_password(struct account_routes *routes, struct request *r
 
 	(void)method;
 	if (v->session.by_app_password)
-		access_refuse(v->access, r, MHD_HTTP_FORBIDDEN,
+		access_refuse(v->access, r, HTTP_FORBIDDEN,
 			      "an application password cannot change the password");
 	else if (!v->login.has_password)
 		access_refuse(
-			v->access, r, MHD_HTTP_FORBIDDEN,
+			v->access, r, HTTP_FORBIDDEN,
 			"another server checks the password of this account; change it there");
 	else if (json_unpack(body, "{s:s, s:s !}", "old_password", &old, "password",
 			     &secret.password) != 0)
-		request_error(r, MHD_HTTP_BAD_REQUEST,
+		request_error(r, HTTP_BAD_REQUEST,
 			      "invalid request body: send {\"old_password\":..,\"password\":..}");
 	else if (account_secret_check(r, routes->auth, &secret))
 		set_own_password(routes, r, name, old, &secret);
@@ -107,10 +105,10 @@ static void own_app_passwords(struct account_routes *routes, struct request *r, 
 
 	if (v->session.by_app_password && !request_is_get(method))
 		access_refuse(
-			v->access, r, MHD_HTTP_FORBIDDEN,
+			v->access, r, HTTP_FORBIDDEN,
 			"an application password cannot create or revoke application passwords");
 	else if (json_object_get(body, "hash") != NULL)
-		request_error(r, MHD_HTTP_BAD_REQUEST,
+		request_error(r, HTTP_BAD_REQUEST,
 			      "invalid request body: send {\"name\":\"phone\"}");
 	else
 		app_password_route(routes, r, method, name, request_below(r, "/me/app-passwords"));
@@ -150,8 +148,7 @@ void me_route(struct account_routes *routes, struct request *r, const char *meth
 	size_t i = 0;
 
 	if (r->own_key == NULL) {
-		access_refuse(v->access, r, MHD_HTTP_FORBIDDEN,
-			      "a token has no account of its own");
+		access_refuse(v->access, r, HTTP_FORBIDDEN, "a token has no account of its own");
 		return;
 	}
 	if (r->self == NULL)
@@ -161,7 +158,7 @@ void me_route(struct account_routes *routes, struct request *r, const char *meth
 	if (request_below(r, "/me/app-passwords") != NULL)
 		own_app_passwords(routes, r, method, span_str(r->account));
 	else if (i == G_N_ELEMENTS(me_pages))
-		request_error(r, MHD_HTTP_NOT_FOUND, "not found");
+		request_error(r, HTTP_NOT_FOUND, "not found");
 	else if (!request_method_in(me_pages[i].methods, method))
 		request_not_allowed(r, me_pages[i].methods);
 	else

@@ -1,9 +1,7 @@
 /* me_vacation.c: /me/vacation reads and changes the account's VacationResponse of JMAP. */
-#include "server/admin/admin_json.h"
+#include "server/admin/reports/admin_json.h"
 #include "server/console/console_private.h"
 #include "server/jmap/send/vacation.h"
-
-#include <microhttpd.h>
 
 enum { VACATION_TRIES_MAX = 5 };
 
@@ -30,11 +28,10 @@ static void answer_vacation(struct vacation_request *q, Tm__Outcome outcome)
 	if (j != NULL) {
 		(void)json_object_del(j, "id");
 		(void)json_object_set_new(j, "available", json_boolean(q->is_available));
-		pending_json(q->pending, MHD_HTTP_OK, j);
+		pending_json(q->pending, HTTP_OK, j);
 	} else if (outcome == TM__OUTCOME__OVER_QUOTA || outcome == TM__OUTCOME__TOO_BIG ||
 		   outcome == TM__OUTCOME__TOO_MANY_ENTRIES) {
-		pending_error(q->pending, MHD_HTTP_CONFLICT,
-			      "the account has no space for this text");
+		pending_error(q->pending, HTTP_CONFLICT, "the account has no space for this text");
 	} else {
 		pending_failed(q->pending, outcome);
 	}
@@ -73,7 +70,7 @@ static void on_vacation_read(void *data, struct ask *a, const Tm__ReadFrame *f)
 
 	if (error != NULL) {
 		release_vacation(q);
-		pending_error(p, MHD_HTTP_BAD_REQUEST, admin_json_text(error, "description"));
+		pending_error(p, HTTP_BAD_REQUEST, admin_json_text(error, "description"));
 		json_decref(error);
 		return;
 	}
@@ -106,7 +103,7 @@ void me_vacation_route(struct account_routes *routes, struct request *r, const c
 	(void)json_object_del(changes, "available");
 	if (!request_is_get(method) && json_object_size(changes) == 0)
 		request_error(
-			r, MHD_HTTP_BAD_REQUEST,
+			r, HTTP_BAD_REQUEST,
 			"invalid request body: send some of isEnabled, fromDate, toDate, subject, "
 			"textBody and htmlBody");
 	else

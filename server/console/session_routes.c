@@ -1,11 +1,9 @@
 /* session_routes.c: /session signs in, describes the session, and signs out. */
-#include "server/admin/account_password.h"
-#include "server/admin/node_poll.h"
+#include "server/admin/reports/node_poll.h"
+#include "server/admin/routes/account_password.h"
 #include "server/console/console_private.h"
 #include "server/front/activity.h"
 #include "storage/base/clock.h"
-
-#include <microhttpd.h>
 
 static void start_session(struct request *r)
 {
@@ -57,7 +55,7 @@ void session_route(struct request *r, const char *method)
 	if (v->signs_in)
 		start_session(r);
 	if (v->signs_in || request_is_get(method))
-		request_json(r, MHD_HTTP_OK, session_json(r));
+		request_json(r, HTTP_OK, session_json(r));
 	else
 		request_not_allowed(r, "GET, HEAD, POST, DELETE");
 }
@@ -74,7 +72,7 @@ void sign_out_route(struct account_routes *routes, struct request *r)
 
 	v->cookie = COOKIE_CLEAR;
 	if (!cookie_read(r)) {
-		r->status = MHD_HTTP_NO_CONTENT;
+		r->status = HTTP_NO_CONTENT;
 		return;
 	}
 	console_sign_out(v->console, &v->session);

@@ -2,6 +2,7 @@
 #include "replication/node.h"
 #include "replication/partition/disk_news.h"
 #include "server/admin/admin.h"
+#include "server/admin/routes/api.h"
 #include "server/console/console.h"
 #include "server/front/front.h"
 #include "server/imap/session/session.h"
@@ -250,6 +251,7 @@ static int open_one(struct server *s, const char *service, const struct admin_op
 {
 	struct admin_options o = *where;
 
+	o.api = &admin_api;
 	o.loop = s->loops[0];
 	o.front = s->fronts[0];
 	o.partitions = s->node->partition_count;

@@ -9,7 +9,7 @@
 
 enum { SAMPLE_MIN_MILLISECONDS = 250, SAMPLE_MAX_MILLISECONDS = 2000 };
 
-/* Those of the plots (ops/python/tidemark/panels.py) and of server/admin/health_checks.c. */
+/* Those of the plots (ops/python/tidemark/panels.py) and of server/admin/reports/health_checks.c. */
 static const struct summed_metric {
 	const char *name, *by;
 } summed[] = {

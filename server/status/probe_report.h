@@ -1,5 +1,5 @@
 /* probe_report.h: what this node has measured of its disk, its lanes and its partitions' commits.
- * server/admin/health_probes.c and ops/python/tidemark/probes.py interpret the report:
+ * server/admin/reports/health_probes.c and ops/python/tidemark/probes.py interpret the report:
  *
  *	{"disk":"working", "why":"",
  *	 "blocked":[{"from":2,"to":1,"lane":"bulk","address":"10.0.0.1:7144"}], "unproven":[3],

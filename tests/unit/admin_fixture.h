@@ -6,6 +6,7 @@
 #include "tests/unit/unwatched.h"
 
 #include "server/admin/admin.h"
+#include "server/admin/routes/api.h"
 #include "server/auth/scram.h"
 #include "server/front/front.h"
 #include "storage/base/err.h"
@@ -286,6 +287,7 @@ static inline void options_for_all(struct admin_options *o)
 	*o = (struct admin_options){ .address = "127.0.0.1",
 				     .token_file = token_file,
 				     .loop = loop,
+				     .api = &admin_api,
 				     .partitions = PARTITIONS,
 				     .auth = auth,
 				     .metrics = metrics,

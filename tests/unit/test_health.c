@@ -1,5 +1,5 @@
 /* The health checks distinguish a starting node from one that is misconfigured or down. */
-#include "server/admin/health_checks.h"
+#include "server/admin/reports/health_checks.h"
 
 #include <check.h>
 #include <glib.h>

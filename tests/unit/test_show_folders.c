@@ -1,5 +1,5 @@
 /* Folders of an account, and who sees them, as GET /accounts/NAME says it. */
-#include "server/admin/show_folders.h"
+#include "server/admin/reports/show_folders.h"
 #include "storage/base/mem.h"
 #include "storage/base/right_bits.h"
 

@@ -1,5 +1,5 @@
 /* What is said to be odd about an account. */
-#include "server/admin/show_odd.h"
+#include "server/admin/reports/show_odd.h"
 #include "storage/base/clock.h"
 #include "storage/base/limits.h"
 

@@ -1,6 +1,6 @@
 """probes.py: interprets what the nodes have measured of their disks, lanes and commits.
 
-server/status/probe_report.h describes a node's report. server/admin/health_probes.c finds the same
+server/status/probe_report.h describes a node's report. server/admin/reports/health_probes.c finds the same
 problems, in the same words, for the web console.
 """
 from __future__ import annotations

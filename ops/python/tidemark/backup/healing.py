@@ -1,7 +1,7 @@
 """healing.py: heals the unreadable messages of an account in place, from any backup that has them.
 
 A body never changes, so the time of the backup does not matter. The chunks go from a private server
-on the backup to the running one (server/admin/chunk_routes.h). A message counts as healed only when
+on the backup to the running one (server/admin/routes/chunk_routes.h). A message counts as healed only when
 IMAP has delivered the same bytes again.
 """
 from __future__ import annotations

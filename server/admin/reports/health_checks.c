@@ -1,0 +1,554 @@
+#include "server/admin/reports/health_checks.h"
+
+#include "server/admin/reports/admin_json.h"
+#include "server/admin/reports/health_probes.h"
+#include "storage/base/clock.h"
+#include "storage/base/time_units.h"
+
+#include <glib.h>
+#include <string.h>
+
+#define MORE     "If another node fails, mail may become unavailable."
+#define DEFERRED "Incoming mail waits in the MTA's queue."
+#define INTACT   "None, as long as other nodes have intact replicas."
+
+enum {
+	CERTIFICATE_WARNING_SECONDS = 14 * DAY_SECONDS,
+	BACKUP_LATE_SECONDS = 3 * HOUR_SECONDS,
+	OFFSITE_LATE_SECONDS = 6 * HOUR_SECONDS,
+	SCRUB_LATE_SECONDS = 6 * HOUR_SECONDS,
+	HEARTBEAT_LATE_SECONDS = 2 * DAY_SECONDS,
+	DISK_WARNING_DIVISOR = 10,
+	STARTING_MILLISECONDS = 5000, /* for a node to connect to the others */
+};
+
+/* ---- advice ---- */
+
+/* In `advice`, {id} is a node, and the other words in braces are those of commands[]. */
+static const struct check {
+	const char *name;
+	bool is_warning;
+	const char *impact, *advice;
+} checks[] = {
+	{ "running", false,
+	  "A node failure pauses clients for 1 to 2 seconds during failover. " MORE,
+	  "{start}\n{replace}     # if the node is permanently lost" },
+	{ "starting", false, "Clients of this node may have to wait or reconnect.",
+	  "wait a few seconds" },
+	{ "etcd_seen", false, "None now, but failover is not possible if a node fails.", "{etcd}" },
+	{ "undamaged", false, INTACT,
+	  "check the disk and the node's log\n"
+	  "{replace}     # if the node does not repair itself; then add a new node" },
+	{ "ready", false, "Accounts that this node leads may be slow or unavailable.",
+	  "check the node's log" },
+	{ "connected", false, "A link failure pauses clients for 1 to 2 seconds during failover.",
+	  "check cluster.advertise, and that the cluster ports are open in both directions" },
+	{ "disks_work", false, "Accounts are unavailable if no other node can lead them. " MORE,
+	  "check the disk and the kernel's log on node {id}\n"
+	  "{replace}     # if the disk is broken; then add a new node" },
+	{ "lanes_open", false,
+	  "Mail may be slow. It is unavailable through nodes that have no working lane.",
+	  "open this TCP port for all other nodes, in the firewalls of both machines" },
+	{ "committing", false, "The accounts in these partitions cannot be changed. " DEFERRED,
+	  "fix the other problems first, then check the log of node {id}" },
+	{ "measured", false, "Unknown.",
+	  "try again in a few seconds, then check the log of node {id}" },
+	{ "finalized", true, "None now, but a blocked cluster port would go unnoticed.",
+	  "tidemark node finalize" },
+	{ "etcd_whole", false,
+	  "None now. If etcd loses its quorum, a node failure makes mail unavailable.", "{etcd}" },
+	{ "writable", false, "The accounts in these partitions are read-only. " DEFERRED,
+	  "start the nodes that are down\n{add}" },
+	{ "grown", false, "None now, but a single disk failure would lose mail.", "{add}" },
+	{ "serving", false, "The accounts in these partitions are unavailable. " DEFERRED,
+	  "start the nodes that are down" },
+	{ "copied", false, "None now. " MORE,
+	  "start any nodes that are down, and wait for the copying to finish" },
+	{ "upgraded", true, "None, but the features of the new version are not available yet.",
+	  "install the new version on node {id}, and restart the node" },
+	{ "certificate", true, "Mail clients refuse to connect once the certificate has expired.",
+	  "renew the certificate, then run: systemctl reload tidemarkd" },
+	{ "etcd_certificate", true, "None now. " MORE, "{start}" },
+	{ "disk", true, "When the disk is full, incoming mail waits in the MTA's queue.",
+	  "free some disk space\n{add}" },
+	{ "index", true, "Full-text searches are slow.",
+	  "after an import, wait for the index to catch up" },
+	{ "erasure", true, "Deleted data is still in the node's files and in its new backups.",
+	  "search the node's log for \"erasure is delayed\", or increase erasure.rate" },
+	{ "erasure_blocked", true, "Deleted data may still be in the node's files.",
+	  "restore the mail in aside/ on node {id} and delete it, as erasure.md in the manual "
+	  "explains" },
+	{ "readable", false, "Some messages cannot be read.", "tidemark scrub" },
+	{ "set_aside", true, "Some messages may be missing.",
+	  "restore them from aside/ on node {id}, as trouble.md in the manual explains" },
+	{ "repaired", false, INTACT, "tidemark scrub" },
+	{ "scrub", true, "None now, but damaged data may go unnoticed.",
+	  "raise scrub.bandwidth and scrub.cpu-percent" },
+	{ "backup", true,
+	  "None now, but mail that is not in a backup cannot be restored if it is lost.",
+	  "systemctl enable --now tidemark-backup.timer\njournalctl -u tidemark-backup" },
+	{ "backup_incomplete", true, "Some mail cannot be restored from the newest backup.",
+	  "tidemark scrub --now\ntidemark backup" },
+	{ "offsite", true, "None now, but recent mail cannot be restored if this site is lost.",
+	  "journalctl -u tidemark-offsite" },
+	{ "packs", false, "Some old messages cannot be read.", "tidemark cold status" },
+	{ "store", false, "Old messages may be unavailable.", "tidemark cold check" },
+	{ "store_configured", false, "Old messages may be unavailable.",
+	  "copy the `cold` section and the credentials from another node or a backup, and reload" },
+	{ "store_identity", false, "Old messages may be unavailable, and packing is paused.",
+	  "correct the store's url, and reload; see cold.md in the manual" },
+	{ "lifecycle", false, "The provider will destroy old mail. Packing is paused.",
+	  "remove the rule that `tidemark cold check` names" },
+	{ "lifecycle_safe", true, "None now, but old mail may become unreadable.",
+	  "tidemark cold check" },
+	{ "heartbeat", true, "None now, but a restored copy of the cluster could delete old mail.",
+	  "tidemark cold status" },
+	{ "expiry", true, "None, but deleted mail takes up space.", "tidemark cold status" },
+	{ "packing", true, "None now, but old mail stays on the nodes' disks.",
+	  "tidemark cold status" },
+	{ "encrypted", true, "None now, but a stolen disk may reveal mail.",
+	  "convert node {id}; see encryption.md in the manual" },
+	{ "push", true, "Accounts that this node leads get no push messages.",
+	  "copy the `push` section from another node, and restart node {id}" },
+};
+
+/* ops/cluster sets TIDEMARK_CLUSTER_COMMAND to its own command line, with {verb} in it. */
+static const struct {
+	const char *word, *installed, *verb;
+} commands[] = {
+	{ "{start}", "tidemark node restart     # on the machine of node {id}",
+	  "start --node {id}" },
+	{ "{replace}", "tidemark node remove --lost {id}", "remove --node {id} --lost" },
+	{ "{add}",
+	  "add a node: run `tidemark node token`, then `tidemark node join` on the new machine",
+	  "add" },
+	{ "{etcd}", "systemctl restart tidemark-etcd     # on each etcd member that is down",
+	  "start --etcd ID" },
+};
+
+static json_t *advice_json(const char *advice, json_int_t node)
+{
+	const char *trial = g_getenv("TIDEMARK_CLUSTER_COMMAND");
+	GString *text = g_string_new(advice);
+	char id[24];
+
+	for (size_t i = 0; i < G_N_ELEMENTS(commands); i++) {
+		(void)g_string_replace(text, commands[i].word,
+				       trial != NULL ? trial : commands[i].installed, 0);
+		(void)g_string_replace(text, "{verb}", commands[i].verb, 0);
+	}
+	(void)g_snprintf(id, sizeof(id), "%lld", node);
+	(void)g_string_replace(text, "{id}", id, 0);
+	char *valid = g_utf8_make_valid(text->str, -1);
+	json_t *j = json_string(valid);
+
+	g_free(valid);
+	(void)g_string_free(text, TRUE);
+	return j;
+}
+
+void health_report(const struct health *h, const char *check, json_int_t node, json_int_t since,
+		   json_t *what)
+{
+	const struct check *c = checks;
+
+	while (strcmp(c->name, check) != 0)
+		c++;
+	(void)json_array_append_new(h->problems,
+				    json_pack("{s:s, s:o, s:s, s:o, s:o, s:s}", "check", check,
+					      "what", what, "impact", c->impact, "advice",
+					      advice_json(c->advice, node), "since",
+					      admin_json_or_null(since), "severity",
+					      c->is_warning ? "warning" : "problem"));
+}
+
+/* ---- what the nodes have reported ---- */
+
+bool health_lists(const json_t *ids, json_int_t node)
+{
+	for (size_t i = 0; i < json_array_size(ids); i++)
+		if (json_integer_value(json_array_get(ids, i)) == node)
+			return true;
+	return false;
+}
+
+static const json_t *report_of(const struct health *h, json_int_t node)
+{
+	for (size_t i = 0; i < json_array_size(h->reports); i++)
+		if (admin_json_number(json_array_get(h->reports, i), "node") == node)
+			return json_array_get(h->reports, i);
+	return NULL;
+}
+
+const json_t *health_summary(const struct health *h, json_int_t node)
+{
+	return json_object_get(report_of(h, node), "summary");
+}
+
+double health_metric(const json_t *summary, const char *name, const char *label, double missing)
+{
+	const json_t *value =
+		json_object_get(json_object_get(json_object_get(summary, "metrics"), name), label);
+
+	return json_is_number(value) ? json_number_value(value) : missing;
+}
+
+/* A node is down if it has not answered, and no node that has answered can reach it. */
+bool health_is_down(const struct health *h, const json_t *node)
+{
+	json_int_t id = admin_json_number(node, "id");
+
+	for (size_t i = 0; i < json_array_size(h->reports); i++)
+		if (!health_lists(json_object_get(json_array_get(h->reports, i), "silent"), id))
+			return false;
+	return report_of(h, id) == NULL && !json_is_true(json_object_get(node, "here"));
+}
+
+/* ---- the checks ---- */
+
+/* Returns true if the node, or this one, has only just started. */
+static bool is_starting(const struct health *h, json_int_t id)
+{
+	const json_t *node;
+	size_t i;
+
+	json_array_foreach (h->nodes, i, node)
+		if (admin_json_number(node, "id") == id &&
+		    json_object_get(node, "known_ms") != NULL)
+			return admin_json_number(node, "known_ms") < STARTING_MILLISECONDS;
+	return false;
+}
+
+/* Reports a start, once, in place of a problem that it explains. Returns false if there is none. */
+static bool report_start(const struct health *h, json_int_t id)
+{
+	json_int_t self = admin_json_number(h->cluster, "node");
+	const json_t *problem;
+	size_t i;
+
+	if (!is_starting(h, id))
+		return false;
+	json_array_foreach (h->problems, i, problem)
+		if (strcmp(admin_json_text(problem, "check"), "starting") == 0)
+			return true;
+	id = is_starting(h, self) ? self : id;
+	health_report(h, "starting", id, 0, json_sprintf("node %lld is starting", id));
+	return true;
+}
+
+static void check_running(const struct health *h, const json_t *node)
+{
+	json_int_t id = admin_json_number(node, "id"),
+		   silent = admin_json_number(node, "silent_ms");
+	json_int_t self = admin_json_number(h->cluster, "node");
+	const json_t *other;
+	size_t i;
+
+	/* A node hears no peer while it recovers its data. */
+	if (health_is_down(h, node) && *admin_json_text(health_summary(h, self), "why") != '\0' &&
+	    report_start(h, self))
+		return;
+	if (health_is_down(h, node)) {
+		health_report(h, "running", id,
+			      silent > 0 ? clock_real_seconds() - silent / 1000 : 0,
+			      json_sprintf("node %lld is not responding", id));
+		return;
+	}
+	json_array_foreach (h->reports, i, other) {
+		if (!health_lists(json_object_get(other, "silent"), id) || report_start(h, id) ||
+		    report_start(h, admin_json_number(other, "node")))
+			continue;
+		health_report(h, "connected", id, 0,
+			      json_sprintf("node %lld cannot reach node %lld at %s",
+					   admin_json_number(other, "node"), id,
+					   admin_json_text(node, "address")));
+		return;
+	}
+}
+
+static void check_state(const struct health *h, json_int_t id, const json_t *summary)
+{
+	const json_t *etcd = json_object_get(summary, "coordinator");
+	const char *health = admin_json_text(etcd, "health"),
+		   *why = admin_json_text(summary, "why");
+	double damaged = health_metric(summary, "tidemark_partitions_damaged", "", 0);
+
+	if (*health != '\0' && strcmp(health, "well") != 0)
+		health_report(h, "etcd_seen", id, admin_json_number(etcd, "since"),
+			      json_sprintf("node %lld: etcd is %s", id,
+					   strcmp(health, "silent") == 0 ? "unreachable"
+					   : strcmp(health, "full") == 0 ? "out of space"
+									 : "no longer trusted"));
+	if (damaged > 0)
+		health_report(
+			h, "undamaged", id, 0,
+			json_sprintf("node %lld: %.0f of its replicas are damaged", id, damaged));
+	bool is_explained =
+		strcmp(why, admin_json_text(json_object_get(summary, "probes"), "why")) == 0;
+
+	if (*why != '\0' && !is_explained && !report_start(h, id))
+		health_report(h, "ready", id, 0, json_sprintf("node %lld: %s", id, why));
+}
+
+static void report_partitions(const struct health *h, const char *check, json_int_t count,
+			      const char *state)
+{
+	if (count > 0)
+		health_report(h, check, 0, 0,
+			      json_sprintf("%lld %s %s", count,
+					   count == 1 ? "partition is" : "partitions are", state));
+}
+
+static void check_partitions(const struct health *h)
+{
+	const json_t *own = health_summary(h, admin_json_number(h->cluster, "node")), *one;
+	json_int_t members = 0, read_only = 0, growing = 0, short_of_copies = 0, moving = 0;
+	size_t i;
+
+	json_array_foreach (h->nodes, i, one)
+		members += strcmp(admin_json_text(one, "state"), "member") == 0;
+	json_array_foreach (h->partitions, i, one) {
+		json_int_t holders =
+			1 + (json_int_t)json_array_size(json_object_get(one, "followers"));
+
+		if (admin_json_number(one, "leader") == 0)
+			continue;
+		if (holders < admin_json_number(h->cluster, "min_insync"))
+			++*(json_object_get(one, "growing") != NULL ? &growing : &read_only);
+		else if (holders < MIN(admin_json_number(h->cluster, "copies"), members))
+			short_of_copies++;
+		else if (admin_json_number(one, "learner") != 0)
+			moving++;
+	}
+	report_partitions(h, "serving",
+			  (json_int_t)health_metric(own, "tidemark_partitions_unavailable", "", 0),
+			  "unavailable");
+	report_partitions(h, "writable", read_only, "read-only");
+	report_partitions(h, "grown", growing, "not redundant yet");
+	report_partitions(h, "copied", short_of_copies, "under-replicated");
+	report_partitions(h, "copied", moving, "being copied");
+}
+
+static void check_etcd_members(const struct health *h)
+{
+	const json_t *etcd = json_object_get(h->cluster, "coordinator");
+	json_int_t members = admin_json_number(etcd, "members");
+	json_int_t silent = admin_json_number(etcd, "members_silent");
+	json_int_t wanted = admin_json_number(etcd, "members_wanted");
+
+	if (silent > 0)
+		health_report(
+			h, "etcd_whole", 0, 0,
+			json_sprintf("%lld of %lld etcd members do not respond", silent, members));
+	else if (members > 0 && members < wanted)
+		health_report(h, "etcd_whole", 0, 0,
+			      json_sprintf("etcd has %lld of %lld members", members, wanted));
+}
+
+static void check_resources(const struct health *h, json_int_t id, const json_t *s)
+{
+	static const char expiry[] = "tidemark_certificate_expiry_time_seconds";
+	double now = (double)clock_real_seconds(), soon = now + CERTIFICATE_WARNING_SECONDS;
+	double free_bytes = health_metric(s, "tidemark_disk_free_bytes", "", 1);
+	double behind = health_metric(s, "tidemark_search_index_behind_seconds", "", 0);
+	double backup = health_metric(s, "tidemark_backup_time_seconds", "", -1);
+	double offsite = health_metric(s, "tidemark_offsite_time_seconds", "", -1);
+	const char *const uses[][2] = { { "clients", "certificate" },
+					{ "etcd", "etcd_certificate" } };
+
+	for (size_t i = 0; i < G_N_ELEMENTS(uses); i++) {
+		double end = health_metric(s, expiry, uses[i][0], soon);
+
+		if (end < soon)
+			health_report(
+				h, uses[i][1], id, 0,
+				json_sprintf("node %lld: the certificate for %s %s", id, uses[i][0],
+					     end > now ? "expires within 14 days" : "has expired"));
+	}
+	if (free_bytes * DISK_WARNING_DIVISOR <
+	    health_metric(s, "tidemark_disk_total_bytes", "", 1))
+		health_report(h, "disk", id, 0,
+			      json_sprintf("node %lld: only %.1f GB of disk space is free", id,
+					   free_bytes / 1e9));
+	if (behind > HOUR_SECONDS)
+		health_report(h, "index", id, (json_int_t)(now - behind),
+			      json_sprintf("node %lld: the search index is lagging", id));
+	if (health_metric(s, "tidemark_backup_incomplete", "", 0) > 0)
+		health_report(h, "backup_incomplete", id, 0,
+			      json_sprintf("node %lld: the last backup is incomplete", id));
+	if (offsite >= 0 && now - offsite > OFFSITE_LATE_SECONDS)
+		health_report(h, "offsite", id, (json_int_t)offsite,
+			      json_sprintf("node %lld: %s", id,
+					   offsite > 0 ? "no new backup has been copied off site"
+						       : "there is no off-site copy"));
+	/* Only an installed service has this variable of systemd, and a backup timer. */
+	if (backup >= 0 && now - backup > BACKUP_LATE_SECONDS &&
+	    g_getenv("RUNTIME_DIRECTORY") != NULL)
+		health_report(h, "backup", id, (json_int_t)backup,
+			      json_sprintf("node %lld: %s", id,
+					   backup > 0 ? "no new backup has completed"
+						      : "there is no backup"));
+}
+
+static void check_data(const struct health *h, json_int_t id, const json_t *s)
+{
+	double now = (double)clock_real_seconds();
+	double pending = health_metric(s, "tidemark_erasure_pending_seconds", "", 0);
+	double deadline = health_metric(s, "tidemark_erasure_deadline_seconds", "", 0);
+	double due = health_metric(s, "tidemark_scrub_due_time_seconds", "", 0);
+
+	if (deadline > 0 && pending > deadline)
+		health_report(h, "erasure", id, (json_int_t)(now - pending + deadline),
+			      json_sprintf("node %lld: an erasure is overdue", id));
+	if (health_metric(s, "tidemark_erasure_blocking_items", "", 0) > 0)
+		health_report(
+			h, "erasure_blocked", id, 0,
+			json_sprintf("node %lld: an erasure waits for data that is kept aside",
+				     id));
+	if (health_metric(s, "tidemark_scrub_affected_messages", "", 0) > 0)
+		health_report(h, "readable", id, 0,
+			      json_sprintf("node %lld: damaged data cannot be repaired", id));
+	else if (health_metric(s, "tidemark_scrub_damaged", "", 0) > 0)
+		health_report(h, "repaired", id, 0,
+			      json_sprintf("node %lld: damaged data is not repaired yet", id));
+	if (health_metric(s, "tidemark_aside_items", "discarded", 0) > 0)
+		health_report(h, "set_aside", id, 0,
+			      json_sprintf("node %lld: acknowledged changes were set aside", id));
+	if (due > 0 && now > due + SCRUB_LATE_SECONDS)
+		health_report(h, "scrub", id, (json_int_t)due,
+			      json_sprintf("node %lld: the scrub is overdue", id));
+}
+
+static void check_stores(const struct health *h, json_int_t id, const json_t *s)
+{
+	static const struct {
+		const char *check, *metric, *state;
+		double limit;
+	} limits[] = {
+		{ "store", "tidemark_cold_store_failing", "does not work", 0 },
+		{ "store_configured", "tidemark_cold_store_unconfigured", "is not configured", 0 },
+		{ "store_identity", "tidemark_cold_store_wrong", "has the wrong identity", 0 },
+		{ "lifecycle", "tidemark_cold_rules_deleting",
+		  "has a lifecycle rule that deletes packs", 0 },
+		{ "lifecycle_safe", "tidemark_cold_rules_archiving",
+		  "has a lifecycle rule that archives packs", 0 },
+		{ "lifecycle_safe", "tidemark_cold_rules_unreadable",
+		  "does not show its lifecycle rules", 0 },
+		{ "heartbeat", "tidemark_cold_heartbeat_age_seconds", "has no recent heartbeat",
+		  HEARTBEAT_LATE_SECONDS },
+		{ "expiry", "tidemark_cold_expired_bytes", "still has expired packs", 0 },
+	};
+	double missing = health_metric(s, "tidemark_cold_missing", "", 0);
+
+	if (missing > 0)
+		health_report(
+			h, "packs", id, 0,
+			json_sprintf("node %lld: %.0f %s missing or damaged in the object store",
+				     id, missing, missing > 1 ? "packs are" : "pack is"));
+	for (size_t i = 0; i < G_N_ELEMENTS(limits); i++) {
+		json_t *stores = json_object_get(json_object_get(s, "metrics"), limits[i].metric);
+		const json_t *value;
+		const char *store;
+
+		json_object_foreach (stores, store, value)
+			if (json_number_value(value) > limits[i].limit)
+				health_report(h, limits[i].check, id, 0,
+					      json_sprintf("node %lld: object store %s %s", id,
+							   store, limits[i].state));
+	}
+	if (health_metric(s, "tidemark_cold_due_bytes", "", 0) > 0 &&
+	    health_metric(s, "tidemark_cold_paused_partitions", "", 0) > 0)
+		health_report(h, "packing", id, 0,
+			      json_sprintf("node %lld: packing is paused", id));
+}
+
+/* A node without a `cold` section that leads no packs has no such metrics, so it is compared with
+ * the others. Only a store that holds mail has a heartbeat. */
+static void check_stores_configured(const struct health *h, json_int_t id, const json_t *s)
+{
+	const json_t *other, *age;
+	const char *store;
+	size_t i;
+
+	if (s == NULL)
+		return;
+	json_array_foreach (h->reports, i, other) {
+		json_t *metrics = json_object_get(json_object_get(other, "summary"), "metrics");
+		json_t *ages = json_object_get(metrics, "tidemark_cold_heartbeat_age_seconds");
+
+		json_object_foreach (ages, store, age) {
+			if (health_metric(s, "tidemark_cold_store_failing", store, -1) >= 0)
+				continue;
+			health_report(h, "store_configured", id, 0,
+				      json_sprintf("node %lld: object store %s is not configured",
+						   id, store));
+			return;
+		}
+	}
+}
+
+/* Returns true if the metric is 0 on this node and 1 on another. */
+static bool lacks_unlike_others(const struct health *h, json_int_t id, const char *metric)
+{
+	const json_t *other;
+	size_t i;
+
+	if (health_metric(health_summary(h, id), metric, "", 1) > 0)
+		return false;
+	json_array_foreach (h->reports, i, other)
+		if (health_metric(json_object_get(other, "summary"), metric, "", 0) > 0)
+			return true;
+	return false;
+}
+
+/* These features are optional, so only a cluster that has them on some nodes gets a warning. */
+static void check_optional_features(const struct health *h, json_int_t id)
+{
+	if (lacks_unlike_others(h, id, "tidemark_disk_encrypted"))
+		health_report(
+			h, "encrypted", id, 0,
+			json_sprintf("node %lld stores mail unencrypted, unlike other nodes", id));
+	if (lacks_unlike_others(h, id, "tidemark_push_enabled"))
+		health_report(
+			h, "push", id, 0,
+			json_sprintf("node %lld does not have push.enabled, unlike other nodes",
+				     id));
+}
+
+bool health_check(const struct health *h)
+{
+	json_int_t newest = 0;
+	const json_t *one;
+	size_t i;
+
+	json_array_foreach (h->nodes, i, one) {
+		json_int_t id = admin_json_number(one, "id");
+
+		newest = MAX(newest, admin_json_number(one, "protocol"));
+		check_running(h, one);
+		check_state(h, id, health_summary(h, id));
+	}
+	health_check_probes(h);
+	check_partitions(h);
+	health_check_commits(h);
+	check_etcd_members(h);
+	health_check_unknown(h);
+	json_array_foreach (h->nodes, i, one) {
+		json_int_t id = admin_json_number(one, "id");
+
+		if (admin_json_number(one, "protocol") < newest)
+			health_report(
+				h, "upgraded", id, 0,
+				json_sprintf("an older version of Tidemark is running on node %lld",
+					     id));
+		check_resources(h, id, health_summary(h, id));
+		check_data(h, id, health_summary(h, id));
+		check_stores(h, id, health_summary(h, id));
+		check_stores_configured(h, id, health_summary(h, id));
+		check_optional_features(h, id);
+	}
+	json_array_foreach (h->problems, i, one)
+		if (strcmp(admin_json_text(one, "severity"), "problem") == 0)
+			return false;
+	return true;
+}

@@ -1,0 +1,36 @@
+/* health_checks.h: finds a cluster's problems from what one node sees, each with its impact and
+ * with advice. `tidemark status` (ops/python/tidemark/troubles.py) makes the same checks from the
+ * outside, so that it works when no node answers. Private to server/admin. Thread: any. */
+#ifndef SERVER_ADMIN_REPORTS_HEALTH_CHECKS_H
+#define SERVER_ADMIN_REPORTS_HEALTH_CHECKS_H
+
+#include <jansson.h>
+#include <stdbool.h>
+
+struct health {
+	const json_t *cluster; /* the page /cluster */
+	/* [{"node":..,"silent":[..],"summary":{..}},..] of the nodes that have answered, this one
+	 * included. The summary (server/status/node_summary.h) may be missing. */
+	const json_t *reports;
+	json_t *nodes;      /* from `cluster`, except for removed ones */
+	json_t *partitions; /* from `cluster` */
+	json_t *problems;   /* the result */
+};
+
+/* Appends to h->problems, causes first. Returns true if there are only warnings. */
+bool health_check(const struct health *h);
+
+/* Appends a problem of a known check. Steals `what`. `since` is in unix seconds, or 0 if it is
+ * unknown. */
+void health_report(const struct health *h, const char *check, json_int_t node, json_int_t since,
+		   json_t *what);
+
+bool health_is_down(const struct health *h, const json_t *node);
+/* Returns NULL if the node has sent none. */
+const json_t *health_summary(const struct health *h, json_int_t node);
+/* Returns `missing` if the summary is NULL or lacks the metric. */
+double health_metric(const json_t *summary, const char *name, const char *label, double missing);
+/* Returns true if the array contains the node's id. */
+bool health_lists(const json_t *ids, json_int_t node);
+
+#endif

@@ -1,0 +1,238 @@
+#include "server/admin/routes/app_password_routes.h"
+
+#include "server/admin/pending.h"
+#include "server/admin/reports/admin_json.h"
+#include "server/admin/routes/account_password.h"
+#include "server/admin/routes/account_secret.h"
+#include "server/auth/password_hash.h"
+#include "storage/base/limits.h"
+#include "storage/base/logfmt.h"
+#include "storage/base/wipe.h"
+#include "storage/change/account.h"
+
+#include <assert.h>
+#include <glib.h>
+#include <openssl/crypto.h>
+#include <openssl/rand.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* Four groups of four of these 32: 80 bits, easy to type, nothing that looks like another. */
+#define LETTERS "abcdefghijkmnpqrstuvwxyz23456789"
+enum { PASSWORD_LETTERS = 16, GROUP_LETTERS = 4, PASSWORD_BYTES = 20 };
+static_assert(sizeof(LETTERS) - 1 == 32, "five bits of randomness each");
+
+/* One that is added or revoked, in the arena of its ask. */
+struct app {
+	struct pending *pending;
+	const char *said; /* for the log */
+	char *name;
+	char password[PASSWORD_BYTES]; /* that was made up; else empty */
+	uint64_t number;               /* AccountRow.password after a revocation; otherwise 0 */
+	uint64_t credentials;          /* likewise, for request.renewed */
+};
+
+/* ---- listing ---- */
+
+json_t *app_passwords_json(const Tm__AccountRow *row)
+{
+	json_t *list = json_array();
+
+	for (size_t i = 0; i < row->n_app_passwords; i++) {
+		const Tm__AppPassword *a = row->app_passwords[i];
+
+		(void)json_array_append_new(list,
+					    json_pack("{s:s, s:I, s:o}", "name", a->name, "created",
+						      (json_int_t)a->created, "last_used",
+						      admin_json_or_null(a->last_used)));
+	}
+	return list;
+}
+
+static json_t *list_of(const struct pending *p, const Tm__AccountRow *row)
+{
+	(void)p;
+	return json_pack("{s:o}", "app_passwords", app_passwords_json(row));
+}
+
+/* ---- adding and revoking ---- */
+
+static void answer_app(struct request *r, void *data)
+{
+	const struct app *app = data;
+
+	r->renewed = app->credentials;
+	request_json(r, HTTP_OK,
+		     json_pack("{s:s, s:s*}", "name", app->name, "password",
+			       app->password[0] == '\0' ? NULL : app->password));
+}
+
+/* A revocation ends all sessions. The owner's console session continues with the new credentials,
+ * unless another change has followed. */
+static void on_row_after_revocation(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	struct app *app = data;
+
+	(void)a;
+	if (f->account != NULL && f->account->password == app->number)
+		app->credentials = account_credentials(f->account);
+	pending_resume(app->pending, answer_app, app);
+}
+
+static void on_changed(void *data, struct ask *a, const Tm__OpResult *r)
+{
+	struct app *app = data;
+	struct pending *p = app->pending;
+
+	if (r->outcome == TM__OUTCOME__DONE)
+		log_info(app->said, LOG_STR("account", p->name), LOG_STR("name", app->name));
+	if (r->outcome == TM__OUTCOME__DONE && app->number != 0 && p->self != NULL) {
+		(void)ask_read(a, p->key, TM__READ__WHAT_ACCOUNT_ROW);
+		ask_send_read(a, on_row_after_revocation, app);
+	} else if (r->outcome == TM__OUTCOME__DONE) {
+		pending_resume(p, answer_app, app);
+	} else if (r->outcome == TM__OUTCOME__NAME_EXISTS) {
+		pending_error(p, HTTP_CONFLICT,
+			      "an application password with this name already exists");
+	} else if (r->outcome == TM__OUTCOME__NO_MAILBOX) {
+		pending_error(p, HTTP_NOT_FOUND, "no such application password");
+	} else if (r->outcome == TM__OUTCOME__LIMIT) {
+		pending_error(p, HTTP_CONFLICT,
+			      "the account has too many application passwords, or too many with "
+			      "hashes imported from another server");
+	} else {
+		pending_failed(p, r->outcome);
+	}
+}
+
+static struct app *app_of(struct pending *p, const char *name, const char *said)
+{
+	struct app *app = arena_zalloc(ask_arena(p->ask), sizeof(*app));
+
+	app->pending = p;
+	app->said = said;
+	app->name = arena_strdup(ask_arena(p->ask), span_str(name));
+	return app;
+}
+
+/* The op, but for what happens to the password. */
+static Tm__ChangeAccount *change_of(const struct app *app)
+{
+	struct pending *p = app->pending;
+	Tm__Op *op = ask_op(p->ask, p->key, TM__OP__WHAT_CHANGE_ACCOUNT);
+	Tm__ChangeAccount *c = op->change_account;
+
+	op->asker = p->self;
+	c->app_password = arena_alloc(ask_arena(p->ask), sizeof(*c->app_password));
+	tm__app_password__init(c->app_password);
+	c->app_password->name = app->name;
+	/* An older leader would take it for a change of the password, to none. */
+	ask_needs(p->ask, FEATURE_LOGINS);
+	return c;
+}
+
+static void make_up(char password[static PASSWORD_BYTES])
+{
+	unsigned char random[PASSWORD_LETTERS];
+	char *to = password;
+
+	if (RAND_bytes(random, sizeof(random)) != 1)
+		abort(); /* without randomness nothing here is safe */
+	for (int i = 0; i < PASSWORD_LETTERS; i++) {
+		if (i > 0 && i % GROUP_LETTERS == 0)
+			*to++ = '-';
+		*to++ = LETTERS[random[i] % 32];
+	}
+	*to = '\0';
+	OPENSSL_cleanse(random, sizeof(random));
+}
+
+/* Of what another server has, or of one that is made up. The password itself is not kept. */
+static char *hash_of(struct app *app, const char *given)
+{
+	struct buf password = { 0 }, hash = { 0 };
+
+	if (given == NULL) {
+		make_up(app->password);
+		password_hash_make(span_str(app->password), &hash);
+	} else if (password_hash_is_plain(span_str(given), &password)) {
+		password_hash_make(buf_span(&password), &hash);
+	} else {
+		buf_puts(&hash, given);
+	}
+	char *copy = arena_strdup(ask_arena(app->pending->ask), buf_span(&hash));
+	buf_wipe(&password);
+	buf_free(&hash);
+	return copy;
+}
+
+static void add(struct pending *p, const char *name, const char *hash)
+{
+	struct app *app = app_of(p, name, "application password added");
+
+	change_of(app)->app_password->hash = hash_of(app, hash);
+	if (hash != NULL)
+		ask_needs(p->ask, password_hash_feature(span_str(hash)));
+	ask_send_op(p->ask, on_changed, app);
+}
+
+static void revoke_app(struct account_routes *a, struct request *r, struct span account,
+		       const char *name)
+{
+	struct pending *p = pending_about(a, r, account);
+
+	if (p == NULL)
+		return;
+	struct app *app = app_of(p, name, "application password revoked");
+	app->number = account_password_number();
+	change_of(app)->password = app->number;
+	ask_send_op(p->ask, on_changed, app);
+}
+
+/* ---- what is asked ---- */
+
+/* People see it in a list, and type it. */
+static bool is_app_name(const char *name)
+{
+	size_t n = name == NULL ? 0 : strlen(name);
+
+	for (const char *p = name; n > 0 && *p != '\0'; p++)
+		if ((unsigned char)*p < ' ' || *p == '/' || *p == 0x7f)
+			return false;
+	return n > 0 && n <= ACCOUNT_NAME_MAX_BYTES && g_utf8_validate(name, -1, NULL);
+}
+
+/* {"name":"phone"}, or with the "hash" that it had on another server. */
+static void add_app(struct account_routes *a, struct request *r, struct span account)
+{
+	json_t *j = request_body(r);
+	const char *name = json_string_value(json_object_get(j, "name"));
+	const struct account_secret s = { .hash = account_secret_hash(j) };
+	struct pending *p;
+
+	if (json_object_size(j) != (s.hash == NULL ? 1 : 2) || !is_app_name(name))
+		request_error(
+			r, HTTP_BAD_REQUEST,
+			"invalid request body: send {\"name\":\"phone\"} with no slash in the "
+			"name; add \"hash\" to import a password hash from another server");
+	else if (s.hash != NULL && account_secret_fault(&s) != NULL)
+		request_error(r, HTTP_BAD_REQUEST, account_secret_fault(&s));
+	else if ((p = pending_about(a, r, account)) != NULL)
+		add(p, name, s.hash);
+	json_decref(j);
+}
+
+void app_password_route(struct account_routes *a, struct request *r, const char *method,
+			struct span account, const char *rest)
+{
+	if (*rest == '/' && strcmp(method, "DELETE") == 0 && is_app_name(rest + 1))
+		revoke_app(a, r, account, rest + 1);
+	else if (*rest == '/')
+		request_not_allowed(r, "DELETE");
+	else if (strcmp(method, "POST") == 0)
+		add_app(a, r, account);
+	else if (request_is_get(method))
+		pending_tell_account(pending_about(a, r, account), list_of);
+	else
+		request_not_allowed(r, "GET, HEAD, POST");
+}

@@ -1,0 +1,221 @@
+#include "server/admin/routes/domain_routes.h"
+
+#include "server/admin/list_query.h"
+#include "server/admin/reports/admin_json.h"
+#include "server/admin/reports/domain_json.h"
+#include "server/admin/routes/dns_route.h"
+#include "server/admin/routes/domain_change.h"
+#include "server/directory/directory_ask.h"
+#include "server/directory/domain_find.h"
+#include "storage/base/idna.h"
+
+#include <glib.h>
+#include <string.h>
+
+#define INVALID_NAME "invalid domain name"
+
+/* ---- GET /domains ---- */
+
+/* In the arena of the pending request. */
+struct domain_list {
+	struct pending *pending;
+	struct list_query query;
+	GPtrArray *rows; /* of the domains found, in the arena */
+};
+
+/* The search covers both spellings, so the leaders cannot apply it. */
+static bool is_listed(const struct list_query *q, const Tm__DomainRow *d)
+{
+	if (!domain_is_added(d) || strcmp(d->name, q->after) <= 0)
+		return false;
+	if (strstr(d->name, q->search) != NULL)
+		return true;
+	char *unicode = strstr(d->name, "xn--") == NULL ? NULL : idna_to_unicode(d->name);
+	bool is_found = unicode != NULL && strstr(unicode, q->search) != NULL;
+
+	g_free(unicode);
+	return is_found;
+}
+
+static void add_domain(struct domain_list *l, const Tm__DomainRow *d)
+{
+	if (is_listed(&l->query, d))
+		g_ptr_array_add(l->rows, arena_copy_message(ask_arena(l->pending->ask), &d->base));
+}
+
+static void add_entry(void *data, const Tm__DirectoryEntry *entry)
+{
+	add_domain(data, entry->row->domain);
+}
+
+static gint compare_domains(gconstpointer a, gconstpointer b)
+{
+	return strcmp((*(const Tm__DomainRow *const *)a)->name,
+		      (*(const Tm__DomainRow *const *)b)->name);
+}
+
+static json_t *page_json(struct domain_list *l)
+{
+	guint count = l->query.limit == 0 ? l->rows->len : MIN(l->rows->len, l->query.limit);
+	json_t *domains = json_array();
+	const Tm__DomainRow *last = NULL;
+
+	g_ptr_array_sort(l->rows, compare_domains);
+	for (guint i = 0; i < count; i++) {
+		last = l->rows->pdata[i];
+		(void)json_array_append_new(domains, domain_json(last));
+	}
+	return json_pack("{s:o, s:s*}", "domains", domains, "next",
+			 last != NULL && count < l->rows->len ? last->name : NULL);
+}
+
+static void on_listed(void *data, struct ask *a, Tm__Outcome outcome)
+{
+	struct domain_list *l = data;
+
+	(void)a;
+	if (outcome == TM__OUTCOME__DONE)
+		pending_json(l->pending, HTTP_OK, page_json(l));
+	else
+		pending_failed(l->pending, outcome);
+	g_ptr_array_free(l->rows, TRUE);
+}
+
+static void on_only_domain(void *data, struct ask *a, Tm__Outcome outcome, const Tm__DomainRow *row)
+{
+	add_domain(data, row);
+	on_listed(data, a, outcome);
+}
+
+static void list_domains(struct account_routes *a, struct request *r)
+{
+	static char prefix[] = DOMAIN_PREFIX;
+	Tm__ReadDirectory read = TM__READ_DIRECTORY__INIT;
+	struct list_query query;
+	struct pending *p = list_query_take(r, &query) ? pending_about_all(a, r) : NULL;
+
+	if (p == NULL)
+		return;
+	struct domain_list *l = arena_alloc(ask_arena(p->ask), sizeof(*l));
+
+	*l = (struct domain_list){ p, query, g_ptr_array_new() };
+	read.prefix = prefix;
+	read.after = domain_key(ask_arena(p->ask), query.after);
+	if (query.domain[0] != '\0')
+		domain_find(p->ask, query.domain, on_only_domain, l);
+	else
+		directory_scan(p->ask, a->partitions, &read, add_entry, on_listed, l);
+}
+
+/* ---- one domain ---- */
+
+static void on_shown(void *data, struct ask *a, Tm__Outcome outcome, const Tm__DomainRow *row)
+{
+	(void)a;
+	if (outcome != TM__OUTCOME__DONE)
+		pending_failed(data, outcome);
+	else if (domain_is_added(row))
+		pending_json(data, HTTP_OK, domain_json(row));
+	else
+		pending_error(data, HTTP_NOT_FOUND, "no such domain");
+}
+
+static void show_domain(struct account_routes *a, struct request *r, const char *name)
+{
+	struct pending *p = pending_about_all(a, r);
+
+	if (p != NULL)
+		domain_find(p->ask, name, on_shown, p);
+}
+
+static void change_domain(struct account_routes *a, struct request *r, const Tm__ChangeDomain *op,
+			  const char *fault)
+{
+	struct pending *p = fault == NULL ? pending_about_all(a, r) : NULL;
+
+	if (fault != NULL)
+		request_error(r, HTTP_BAD_REQUEST, fault);
+	if (p != NULL)
+		domain_change_start(p, op);
+}
+
+static void post_domain(struct account_routes *a, struct request *r, json_t *body,
+			struct arena *arena)
+{
+	Tm__ChangeDomain op = TM__CHANGE_DOMAIN__INIT;
+	const char *name = json_string_value(json_object_get(body, "name"));
+
+	op.action = TM__CHANGE_DOMAIN__ACTION__ADD;
+	op.name = name == NULL ? NULL : domain_normalise(arena, name);
+	change_domain(a, r, &op,
+		      name == NULL ? "invalid request body: send {\"name\":..} and any settings"
+		      : op.name == NULL ? INVALID_NAME
+					: domain_json_take_settings(body, arena, &op));
+}
+
+/* An alias domain would deliver into another customer's domain, and let its users send as this
+ * one. */
+static bool may_set(const struct request *r, const json_t *body)
+{
+	return r->user.right != ADMIN_DOMAIN ||
+	       json_object_size(body) == (json_object_get(body, "catch_all") != NULL ? 1 : 0);
+}
+
+static void route_one(struct account_routes *a, struct request *r, const char *method, json_t *body,
+		      struct arena *arena)
+{
+	const char *name = request_below(r, "/domains") + 1, *page = name + strcspn(name, "/");
+	Tm__ChangeDomain op = TM__CHANGE_DOMAIN__INIT;
+	bool suspends = strcmp(page, "/suspend") == 0;
+
+	op.name =
+		domain_normalise(arena, arena_strdup(arena, span_of(name, (size_t)(page - name))));
+	if (op.name != NULL && strcmp(page, "/dns") == 0) {
+		dns_route(a, r, method, op.name);
+	} else if (*page != '\0' && !suspends && strcmp(page, "/resume") != 0 &&
+		   strcmp(page, "/dns") != 0) {
+		request_error(r, HTTP_NOT_FOUND, "not found");
+	} else if (op.name == NULL) {
+		request_error(r, HTTP_BAD_REQUEST, INVALID_NAME);
+	} else if (*page != '\0' && strcmp(method, "POST") != 0) {
+		request_not_allowed(r, "POST");
+	} else if (*page != '\0') {
+		op.action = TM__CHANGE_DOMAIN__ACTION__SUSPEND;
+		change_domain(a, r, &op, suspends ? domain_json_take_suspension(body, &op) : NULL);
+	} else if (request_is_get(method)) {
+		show_domain(a, r, op.name);
+	} else if (strcmp(method, "DELETE") == 0) {
+		op.action = TM__CHANGE_DOMAIN__ACTION__DELETE;
+		change_domain(a, r, &op, NULL);
+	} else if (strcmp(method, "PUT") != 0) {
+		request_not_allowed(r, "GET, HEAD, PUT, DELETE");
+	} else if (may_set(r, body)) {
+		change_domain(a, r, &op, domain_json_take_settings(body, arena, &op));
+	} else {
+		request_error(r, HTTP_FORBIDDEN,
+			      "this token can change only the catch-all of its domain");
+	}
+}
+
+bool domain_route(struct account_routes *a, struct request *r, const char *method)
+{
+	const char *rest = request_below(r, "/domains");
+
+	if (rest == NULL || r->bad_path)
+		return false;
+	json_t *body = r->body.bytes == 0 ? json_object() : request_body(r);
+	struct arena arena;
+
+	arena_init(&arena);
+	if (*rest == '/')
+		route_one(a, r, method, body, &arena);
+	else if (request_is_get(method))
+		list_domains(a, r);
+	else if (strcmp(method, "POST") == 0)
+		post_domain(a, r, body, &arena);
+	else
+		request_not_allowed(r, "GET, HEAD, POST");
+	arena_free(&arena);
+	json_decref(body);
+	return true;
+}

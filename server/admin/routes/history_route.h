@@ -1,0 +1,14 @@
+/* history_route.h: /accounts/NAME/history: what happened to an account's mail, the oldest first.
+ * Private to server/admin. Thread: admin's. */
+#ifndef SERVER_ADMIN_ROUTES_HISTORY_ROUTE_H
+#define SERVER_ADMIN_ROUTES_HISTORY_ROUTE_H
+
+#include "server/admin/routes/account_routes.h"
+#include "storage/base/bytes.h"
+
+struct request;
+
+void history_route(struct account_routes *a, struct request *r, const char *method,
+		   struct span name);
+
+#endif

@@ -1,0 +1,186 @@
+#include "server/admin/routes/rename_routes.h"
+
+#include "server/admin/restrictions.h"
+#include "server/auth/account_name.h"
+#include "server/auth/auth.h"
+#include "server/auth/stored_name.h"
+#include "server/config/config.h"
+#include "server/directory/name_change.h"
+#include "server/front/front.h"
+#include "storage/base/account_row.h"
+#include "storage/base/err.h"
+#include "storage/base/logfmt.h"
+
+/* Allocated in the arena of the pending request. */
+struct rename_request {
+	struct pending *pending;
+	enum admin_right right;
+	const char *name; /* the new one */
+};
+
+static const char name_in_use[] = "an account or an alias already has the new name";
+
+static void on_renamed(void *data, struct ask *a, const Tm__OpResult *r)
+{
+	const struct rename_request *q = data;
+	struct pending *p = q->pending;
+
+	(void)a;
+	if (r->outcome == TM__OUTCOME__DONE) {
+		log_info("account renamed", LOG_STR("account", q->name), LOG_STR("from", p->name));
+		pending_json(p, HTTP_OK, json_pack("{s:s}", "name", q->name));
+	} else if (r->outcome == TM__OUTCOME__NAME_EXISTS) {
+		pending_error(p, HTTP_CONFLICT, name_in_use);
+	} else if (r->outcome == TM__OUTCOME__LIMIT) {
+		pending_error(p, HTTP_CONFLICT,
+			      "the account has 20 former names; release one of them first");
+	} else if (r->outcome == TM__OUTCOME__CHANGED) {
+		pending_error(p, HTTP_CONFLICT,
+			      "another request has just changed the account; nothing was changed");
+	} else {
+		pending_op_failed(p, r);
+	}
+}
+
+/* Finds the new name in either spelling. An account may change its own spelling. */
+static void on_new_name(void *data, struct ask *a, const Tm__ReadFrame *f, const char *name)
+{
+	struct rename_request *q = data;
+	struct pending *p = q->pending;
+
+	(void)name;
+	if (f->account != NULL ? strcmp(f->account->name, p->key) != 0
+			       : name_row_is_alias(f->name_row))
+		pending_error(p, HTTP_CONFLICT, name_in_use);
+	else if (f->account == NULL && f->outcome != TM__OUTCOME__NO_ACCOUNT)
+		pending_failed(p, f->outcome);
+	else
+		account_rename(a, p->key, q->name, on_renamed, q);
+}
+
+static bool is_configured(const struct pending *p, const char *name)
+{
+	const struct config *c = front_config(front_of(p->accounts->loop));
+
+	return pending_is_privileged(p->accounts, name) ||
+	       (c != NULL && config_strings_has(&c->sharing.accounts, name));
+}
+
+static void on_account(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	struct rename_request *q = data;
+	struct pending *p = q->pending;
+	const Tm__AccountRow *row = f->account;
+
+	if (row == NULL)
+		pending_failed(p, f->outcome);
+	else if (q->right == ADMIN_DOMAIN && restrictions_has_operator_block(row))
+		pending_error(p, HTTP_FORBIDDEN,
+			      "this token cannot make this request while the operator blocks the "
+			      "account");
+	else if (is_configured(p, p->name) || is_configured(p, q->name))
+		pending_error(
+			p, q->right == ADMIN_DOMAIN ? HTTP_FORBIDDEN : HTTP_CONFLICT,
+			"the old or the new name is a master user, an administrator or a public "
+			"account in the server's configuration");
+	else if (row->n_verifiers == 0 && row->hash[0] == '\0' &&
+		 auth_has_external_server(p->accounts->auth))
+		pending_error(p, HTTP_CONFLICT,
+			      "an external server authenticates this account by its name; give the "
+			      "account a password first");
+	else
+		stored_name_find(a, &(struct name_query){ .name = q->name }, on_new_name, q);
+}
+
+static void begin_rename(struct account_routes *a, struct request *r, struct span old_name,
+			 struct span new_name)
+{
+	struct pending *p = pending_about(a, r, old_name);
+
+	if (p == NULL)
+		return;
+	struct rename_request *q = arena_alloc(ask_arena(p->ask), sizeof(*q));
+
+	*q = (struct rename_request){ p, r->user.right, arena_strdup(ask_arena(p->ask), new_name) };
+	(void)ask_read(p->ask, p->key, TM__READ__WHAT_ACCOUNT_ROW);
+	ask_needs(p->ask, FEATURE_ALIASES);
+	ask_send_read(p->ask, on_account, q);
+}
+
+void rename_route(struct account_routes *a, struct request *r, const char *method, struct span name)
+{
+	json_t *body = request_body(r);
+	const char *given = NULL;
+	struct buf normal = { 0 };
+
+	(void)method;
+	if (json_unpack(body, "{s:s !}", "name", &given) != 0)
+		request_error(r, HTTP_BAD_REQUEST, "invalid request body: send {\"name\":..}");
+	else if (account_name_normalise(span_str(given), &normal) != OK)
+		request_error(r, HTTP_BAD_REQUEST, "invalid account name");
+	else if (account_name_fault(buf_span(&normal)) != NULL)
+		request_error(r, HTTP_BAD_REQUEST, account_name_fault(buf_span(&normal)));
+	else if (!admin_user_has(&r->user, buf_span(&normal)))
+		request_error(r, HTTP_FORBIDDEN,
+			      "this token is restricted to the accounts of a different domain");
+	else
+		begin_rename(a, r, name, buf_span(&normal));
+	buf_free(&normal);
+	json_decref(body);
+}
+
+/* ---- former names ---- */
+
+static const char no_former_name[] = "no account has this as a former name";
+
+static void on_released(void *data, struct ask *a, const Tm__OpResult *r)
+{
+	struct pending *p = data;
+
+	(void)a;
+	if (r->outcome == TM__OUTCOME__DONE) {
+		log_info("former name released", LOG_STR("name", p->given));
+		pending_no_content(p);
+	} else if (r->outcome == TM__OUTCOME__NO_ACCOUNT) {
+		pending_error(p, HTTP_NOT_FOUND, no_former_name);
+	} else {
+		pending_op_failed(p, r);
+	}
+}
+
+/* A domain's token may release a name of its domain even if the account has left the domain. */
+static void on_former_name(void *data, struct ask *a, const Tm__ReadFrame *f, const char *name)
+{
+	struct pending *p = data;
+
+	p->given = arena_strdup(ask_arena(a), span_str(name));
+	if (f->account == NULL && f->outcome != TM__OUTCOME__NO_ACCOUNT)
+		pending_failed(p, f->outcome);
+	else if (f->account == NULL)
+		pending_error(p, HTTP_NOT_FOUND, no_former_name);
+	else if (pending_outranks(f->account->role, p->right))
+		pending_error(p, HTTP_FORBIDDEN, pending_why_outranked(f->account->role));
+	else if (strcmp(account_current_name(f->account), name) == 0)
+		pending_error(p, HTTP_CONFLICT,
+			      "this is the current name of an account; rename the account first");
+	else
+		name_remove(a, name, on_released, p);
+}
+
+bool former_name_route(struct account_routes *a, struct request *r, const char *method)
+{
+	const char *rest = request_below(r, "/former-names");
+
+	if (rest == NULL || *rest != '/' || r->bad_path)
+		return false;
+	if (strcmp(method, "DELETE") != 0) {
+		request_not_allowed(r, "DELETE");
+		return true;
+	}
+	struct pending *p = pending_about(a, r, span_str(rest + 1));
+
+	if (p != NULL)
+		stored_name_find(p->ask, &(struct name_query){ .name = p->given }, on_former_name,
+				 p);
+	return true;
+}

@@ -1,0 +1,11 @@
+/* restore_route.h: POST /accounts/NAME/restore moves messages out of the recovery folder
+ * (storage/change/kept.h), Trash or Junk. Private to server/admin. Thread: admin's. */
+#ifndef SERVER_ADMIN_ROUTES_RESTORE_ROUTE_H
+#define SERVER_ADMIN_ROUTES_RESTORE_ROUTE_H
+
+#include "server/admin/routes/account_routes.h"
+
+void restore_route(struct account_routes *a, struct request *r, const char *method,
+		   struct span name);
+
+#endif

@@ -1,0 +1,11 @@
+/* token_routes.h: creates, lists and revokes stored tokens (stored_token.h) at /tokens. Private to
+ * server/admin. Thread: admin's. */
+#ifndef SERVER_ADMIN_ROUTES_TOKEN_ROUTES_H
+#define SERVER_ADMIN_ROUTES_TOKEN_ROUTES_H
+
+#include "server/admin/pending.h"
+
+/* Returns false if the path is not below /tokens. */
+bool token_route(struct account_routes *a, struct request *r, const char *method);
+
+#endif

@@ -1,0 +1,10 @@
+/* trace_route.h: GET /accounts/NAME/trace shows what happened to each message, and how a deleted
+ * message can be brought back. Private to server/admin. Thread: admin's. */
+#ifndef SERVER_ADMIN_ROUTES_TRACE_ROUTE_H
+#define SERVER_ADMIN_ROUTES_TRACE_ROUTE_H
+
+#include "server/admin/routes/account_routes.h"
+
+void trace_route(struct account_routes *a, struct request *r, const char *method, struct span name);
+
+#endif
