@@ -344,7 +344,7 @@ static void tell_twice(struct config_reader *r, const char *path, size_t line)
 /* False, and told, if the option was set before. */
 static bool first_time(struct config_reader *r, const struct option *o, yaml_mark_t at)
 {
-	yaml_mark_t *seen = &r->seen[o - options];
+	yaml_mark_t *seen = &r->seen[option_index(o)];
 
 	if (seen->line != SIZE_MAX) {
 		tell_twice(r, o->path, seen->line);
@@ -478,7 +478,7 @@ static void read_text(struct config_reader *r, struct span text, const char *nam
 	r->has_event = false;
 	r->broken = false;
 	r->group_count = 0;
-	for (size_t i = 0; i < option_count; i++)
+	for (size_t i = 0; i < option_count(); i++)
 		r->seen[i].line = SIZE_MAX;
 	if (yaml_parser_initialize(&r->yaml) == 0)
 		abort(); /* out of memory */
@@ -505,8 +505,8 @@ static void set_hostname(struct config *c)
 /* What the example only mentions. */
 static void set_apart(struct config *c)
 {
-	for (size_t i = 0; i < option_count; i++) {
-		const struct option *o = &options[i];
+	for (size_t i = 0; i < option_count(); i++) {
+		const struct option *o = option_row(i);
 		struct buf why = { 0 };
 		struct span preset;
 
@@ -523,9 +523,9 @@ static void set_apart(struct config *c)
 
 static void keep_places(struct config *c, const struct config_reader *r)
 {
-	struct config_place *at = arena_alloc(&c->arena, option_count * sizeof(*at));
+	struct config_place *at = arena_alloc(&c->arena, option_count() * sizeof(*at));
 
-	for (size_t i = 0; i < option_count; i++)
+	for (size_t i = 0; i < option_count(); i++)
 		at[i] = r->seen[i].line == SIZE_MAX ? (struct config_place){ 0 }
 						    : place_of(r->seen[i]);
 	c->places = at;
@@ -533,7 +533,7 @@ static void keep_places(struct config *c, const struct config_reader *r)
 
 struct config_place config_where(const struct config *c, const char *path)
 {
-	return c->places[option_find(path) - options];
+	return c->places[option_index(option_find(path))];
 }
 
 int config_parse(struct span text, const char *name, struct config *ret, struct buf *errors)
@@ -543,7 +543,7 @@ int config_parse(struct span text, const char *name, struct config *ret, struct 
 	struct config_reader r = { .errors = errors };
 
 	static_assert(OPTIONS_MAX >= 96, "each option has a place");
-	assert(option_count <= OPTIONS_MAX);
+	assert(option_count() <= OPTIONS_MAX);
 	arena_init(&c->arena);
 	r.c = c;
 	set_apart(c);

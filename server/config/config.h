@@ -1,5 +1,5 @@
 /* config.h: what `--config FILE` says. YAML, read as libyaml's events against one table of options
- * (option.c), which also prints the commented example: an option exists in one place only.
+ * (option.h), which also prints the commented example: an option exists in one place only.
  *
  * Thread: main reads it before anything starts. A struct config is plain data and immutable
  * afterwards; a reload makes a second one, with what may change (config_keep_started). */

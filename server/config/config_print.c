@@ -87,20 +87,20 @@ void config_print_example(struct buf *out)
 		    "written as [a, b] or as a, b. `tidemarkd --config FILE --check` "
 		    "validates a file.");
 	buf_putc(out, '\n');
-	for (size_t i = 0; i < option_count; i++) {
-		struct span group = group_of(&options[i]);
+	for (size_t i = 0; i < option_count(); i++) {
+		struct span group = group_of(option_row(i));
 		if (group.bytes != 0 && !span_eq(group, last))
-			put_group(out, &options[i], group);
+			put_group(out, option_row(i), group);
 		last = group;
-		put_option(out, &options[i], group);
+		put_option(out, option_row(i), group);
 	}
 }
 
 void config_print(const struct config *c, struct buf *out)
 {
-	for (size_t i = 0; i < option_count; i++) {
-		buf_printf(out, "%s=", options[i].path);
-		option_put_value(&options[i], c, out);
+	for (size_t i = 0; i < option_count(); i++) {
+		buf_printf(out, "%s=", option_row(i)->path);
+		option_put_value(option_row(i), c, out);
 		buf_putc(out, '\n');
 	}
 }
@@ -109,15 +109,15 @@ size_t config_reload_check(const struct config *now, const struct config *next, 
 {
 	size_t count = 0;
 
-	for (size_t i = 0; i < option_count; i++) {
+	for (size_t i = 0; i < option_count(); i++) {
 		struct buf a = { 0 }, b = { 0 };
-		if (!options[i].reloadable) {
-			option_put_value(&options[i], now, &a);
-			option_put_value(&options[i], next, &b);
+		if (!option_row(i)->reloadable) {
+			option_put_value(option_row(i), now, &a);
+			option_put_value(option_row(i), next, &b);
 		}
 		if (!span_eq(buf_span(&a), buf_span(&b))) {
 			buf_printf(lines, "%s: changes only take effect after a restart\n",
-				   options[i].path);
+				   option_row(i)->path);
 			count++;
 		}
 		buf_free(&a);
@@ -128,9 +128,9 @@ size_t config_reload_check(const struct config *now, const struct config *next, 
 
 void config_keep_started(const struct config *now, struct config *next)
 {
-	for (size_t i = 0; i < option_count; i++)
-		if (!options[i].reloadable)
-			memcpy(option_at(&options[i], next), option_at_const(&options[i], now),
-			       option_bytes(&options[i]));
+	for (size_t i = 0; i < option_count(); i++)
+		if (!option_row(i)->reloadable)
+			memcpy(option_at(option_row(i), next), option_at_const(option_row(i), now),
+			       option_bytes(option_row(i)));
 	next->cluster.is_there = now->cluster.is_there;
 }

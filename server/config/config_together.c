@@ -8,7 +8,7 @@
 
 static yaml_mark_t seen_at(const struct config_reader *r, const char *path)
 {
-	return r->seen[option_find(path) - options];
+	return r->seen[option_index(option_find(path))];
 }
 
 /* Where the group begins; false: it is not there. */
@@ -28,8 +28,8 @@ static void check_required(struct config_reader *r)
 	yaml_mark_t cluster = { 0 }, top = { 0 };
 
 	r->c->cluster.is_there = group_at(r, "cluster", &cluster);
-	for (size_t i = 0; i < option_count; i++) {
-		const struct option *o = &options[i];
+	for (size_t i = 0; i < option_count(); i++) {
+		const struct option *o = option_row(i);
 
 		if (!o->required || r->seen[i].line != SIZE_MAX || r->broken)
 			continue;

@@ -51,8 +51,10 @@ struct option {
 	const char *doc; /* sentences */
 };
 
-extern const struct option options[];
-extern const size_t option_count;
+/* The rows are in options_*.c, and are numbered in the order of the example. */
+size_t option_count(void);
+const struct option *option_row(size_t index);
+size_t option_index(const struct option *o);
 
 /* The option of this path, with - or _ between words; NULL if there is none. */
 const struct option *option_find(const char *path);

@@ -17,9 +17,9 @@ const struct option *option_find(const char *path)
 {
 	if (is_same_path("sieve.relay", path)) /* as protocol 5 called it */
 		path = "sending.relay";
-	for (size_t i = 0; i < option_count; i++)
-		if (is_same_path(options[i].path, path))
-			return &options[i];
+	for (size_t i = 0; i < option_count(); i++)
+		if (is_same_path(option_row(i)->path, path))
+			return option_row(i);
 	return NULL;
 }
 
@@ -35,8 +35,8 @@ static const char *below(const char *path, const char *group)
 
 bool option_is_group(const char *path)
 {
-	for (size_t i = 0; i < option_count; i++)
-		if (path[0] != '\0' && below(options[i].path, path) != NULL)
+	for (size_t i = 0; i < option_count(); i++)
+		if (path[0] != '\0' && below(option_row(i)->path, path) != NULL)
 			return true;
 	return false;
 }
@@ -45,8 +45,8 @@ void option_put_keys(const char *group, struct buf *out)
 {
 	struct span last = { 0 };
 
-	for (size_t i = 0; i < option_count; i++) {
-		const char *key = below(options[i].path, group);
+	for (size_t i = 0; i < option_count(); i++) {
+		const char *key = below(option_row(i)->path, group);
 		if (key == NULL)
 			continue;
 		struct span first = span_of(key, strcspn(key, "."));

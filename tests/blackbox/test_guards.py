@@ -27,7 +27,7 @@ ROWS += guard_console.rows() + guard_push.rows()
 
 # Where the product lists its ways in: the kind, the source files, and a pattern for the name.
 SOURCES = [
-    ("listener", "server/config/option.c", r'"([\w.-]+)",\s+OPTION_LISTENS'),
+    ("listener", "server/config/options_*.c", r'"([\w.-]+)",\s+OPTION_LISTENS'),
     ("mechanism", "server/auth/auth.c", r'\{ "([A-Z0-9-]+)", AUTH_\w+ \}'),
     ("mechanism", "server/auth/*.h", r'#define \w+_MECHANISM\s+"(.+)"'),
     ("login", "server/auth/auth.h", r"struct auth_attempt \*(auth_\w+)\("),

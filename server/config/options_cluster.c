@@ -1,0 +1,77 @@
+/* The options of the cluster. */
+#include "server/config/option_flaw.h"
+#include "server/config/option_tables.h"
+#include "storage/base/limits.h"
+#include "storage/base/resolve.h"
+
+static const char *const reads_choices[] = { "lease", "strict", NULL };
+
+static const struct option rows[] = {
+	{ "cluster.etcd", OPTION_STRINGS, AT(cluster.etcd), .max = ETCD_ENDPOINTS_MAX,
+	  .prefix = "https://", .example = "[\"https://10.0.0.1:2379\"]", .required = true,
+	  .apart = true,
+	  .doc = "Client URLs of the etcd cluster, which stores the nodes and the leaders of "
+		 "partitions. One member is enough; list all of them if you can." },
+	{ "cluster.etcd-ca", OPTION_STRING, AT(cluster.etcd_ca),
+	  .example = "/etc/tidemark/etcd-ca.pem", .required = true, .apart = true,
+	  .doc = "CA certificate of the etcd servers, in PEM." },
+	{ "cluster.etcd-cert", OPTION_STRING, AT(cluster.etcd_cert),
+	  .example = "/etc/tidemark/etcd.pem", .required = true, .apart = true,
+	  .doc = "Client certificate of this node for etcd, in PEM." },
+	{ "cluster.etcd-key", OPTION_STRING, AT(cluster.etcd_key),
+	  .example = "/etc/tidemark/etcd.key", .required = true, .apart = true,
+	  .doc = "Private key of this node's client certificate for etcd, in PEM." },
+	{ "cluster.key", OPTION_STRING, AT(cluster.key), .example = "/etc/tidemark/cluster.key",
+	  .required = true, .apart = true, .reloadable = true,
+	  .doc = "File with the cluster key, which encrypts the traffic between nodes: one or two "
+		 "lines, each with a generation (a number) and 64 hexadecimal digits. The first "
+		 "key encrypts, both decrypt. To change the key, add the new one as the second "
+		 "line on all nodes, then move it to the first line on all, then remove the old "
+		 "one, with a reload after each step." },
+	{ "cluster.bind", OPTION_STRING, AT(cluster.bind), .max = PEER_ADDRESS_MAX_BYTES - 6,
+	  .flaw = option_bind_flaw, .allowed = "*, or an address (IPv6 in brackets)",
+	  .preset = "\"*\"", .apart = true,
+	  .doc = "Local address to listen on for other nodes; * means all addresses." },
+	{ "cluster.advertise", OPTION_STRING, AT(cluster.advertise),
+	  .max = PEER_ADDRESS_MAX_BYTES - 6, .flaw = resolve_flaw,
+	  .allowed = "a name, or an address (IPv6 in brackets)", .example = "10.0.0.1",
+	  .required = true, .apart = true,
+	  .doc = "Address or name at which the other nodes reach this one (IPv6 in brackets)." },
+	{ "cluster.control-port", OPTION_NUMBER, AT(cluster.control_port), .min = 1,
+	  .max = UINT16_MAX, .preset = "7143", .apart = true,
+	  .doc = "Port for replication and for requests forwarded between nodes." },
+	{ "cluster.bulk-port", OPTION_NUMBER, AT(cluster.bulk_port), .min = 1, .max = UINT16_MAX,
+	  .preset = "7144", .apart = true,
+	  .doc = "Port for bulk data between nodes: message bodies, snapshots, large results." },
+	{ "cluster.heartbeat-port", OPTION_NUMBER, AT(cluster.heartbeat_port), .min = 1,
+	  .max = UINT16_MAX, .preset = "7145", .apart = true,
+	  .doc = "Port for heartbeats between nodes." },
+	{ "cluster.min-insync", OPTION_NUMBER, AT(cluster.min_insync), .min = 1,
+	  .max = CLUSTER_COPIES_MAX, .preset = "2", .apart = true,
+	  .doc = "Minimum number of nodes that must have a change on disk before it is answered "
+		 "OK. "
+		 "With fewer available, a partition is read-only." },
+	{ "cluster.copies", OPTION_NUMBER, AT(cluster.copies), .min = 1, .max = CLUSTER_COPIES_MAX,
+	  .preset = "3", .apart = true,
+	  .doc = "Replication factor: number of nodes that hold a copy of each partition, if the "
+		 "cluster has that many. Must be the same on all nodes." },
+	{ "cluster.zone", OPTION_STRING, AT(cluster.zone), .max = NODE_ZONE_MAX_BYTES,
+	  .characters = LETTERS_AND_DIGITS "-._", .example = "rack-1", .apart = true,
+	  .doc = "Failure domain of this node, such as its rack or data center. Replicas are "
+		 "placed in different zones." },
+	{ "cluster.reads", OPTION_CHOICE, AT(cluster.reads), .choices = reads_choices,
+	  .preset = "lease", .apart = true,
+	  .doc = "How a leader makes sure that it is still the leader before it answers a read. "
+		 "lease: by a time-limited lease from its followers. strict: by asking them for "
+		 "each read, for machines whose clock may stop, such as virtual machines that are "
+		 "paused." },
+	{ "cluster.replace-after", OPTION_DURATION, AT(cluster.replace_after_ms), .min = 5000,
+	  .max = (uint64_t)30 * 24 * 3600 * 1000, .preset = "10m", .apart = true,
+	  .doc = "Time after which an unreachable node is presumed dead and its partitions are "
+		 "re-replicated to other nodes. Must be the same on all nodes." },
+	{ "cluster.snapshot-bandwidth", OPTION_SIZE, AT(cluster.snapshot_bytes), .min = 64 * 1024,
+	  .max = (uint64_t)1 << 40, .preset = "64M", .apart = true,
+	  .doc = "Maximum bandwidth, in bytes per second, for copying partitions to other nodes." },
+};
+
+const struct option_table cluster_options_table = { rows, sizeof(rows) / sizeof(rows[0]) };

@@ -1,0 +1,238 @@
+/* The options of the services for mail clients and the MTA. */
+#include "server/config/option_flaw.h"
+#include "server/config/option_tables.h"
+#include "storage/base/limits.h"
+
+static const char *const recipient_choices[] = { "any-domain", "whole-address", NULL };
+static const char *const over_quota_choices[] = { "refuse", "defer", NULL };
+static const char *const vacation_choices[] = { "empty", "account", NULL };
+
+enum { UNIX_PATH_BYTES = 107 };
+
+static const struct option rows[] = {
+	{ "imap.listen", OPTION_LISTENS, AT(imap), .max = CONFIG_LIST_MAX, .preset = "\"*:143\"",
+	  .doc = "Addresses to listen on for IMAP with STARTTLS." },
+	{ "imaps.listen", OPTION_LISTENS, AT(imaps), .max = CONFIG_LIST_MAX, .preset = "\"*:993\"",
+	  .doc = "Addresses to listen on for IMAP over implicit TLS." },
+	{ "pop3.listen", OPTION_LISTENS, AT(pop3), .max = CONFIG_LIST_MAX, .preset = "[]",
+	  .doc = "Addresses to listen on for POP3 with STLS, usually \"*:110\". POP3 is off unless "
+		 "pop3.listen or pop3s.listen is set." },
+	{ "pop3s.listen", OPTION_LISTENS, AT(pop3s), .max = CONFIG_LIST_MAX, .preset = "[]",
+	  .doc = "Addresses to listen on for POP3 over implicit TLS, usually \"*:995\"." },
+	{ "lmtp.listen", OPTION_LISTENS, AT(lmtp), .max = CONFIG_LIST_MAX, .preset = "127.0.0.1:24",
+	  .doc = "Addresses to listen on for mail delivery by LMTP. There is no authentication: "
+		 "make sure that only your mail servers can reach them." },
+	{ "lmtp.socket", OPTION_STRING, AT(delivery.socket), .prefix = "/",
+	  .example = "/run/tidemarkd/lmtp.sock",
+	  .doc = "Path of a Unix socket for LMTP, for an MTA on this machine. Any local process "
+		 "that can access the socket's directory can connect." },
+	{ "lmtp.recipients", OPTION_CHOICE, AT(delivery.recipients), .choices = recipient_choices,
+	  .preset = "any-domain",
+	  .doc = "How recipients are matched to accounts. any-domain: mail for joe@example.org "
+		 "goes to the account joe@example.org if it exists, else to the account joe, "
+		 "and joe can log in by either name. whole-address: to the account "
+		 "joe@example.org only." },
+	{ "lmtp.domains", OPTION_STRINGS, AT(delivery.domains), .max = CONFIG_LIST_MAX,
+	  .preset = "[]",
+	  .doc = "With lmtp.recipients any-domain: the domains whose mail is delivered to accounts "
+		 "without a domain in their names, which can also log in with that address. An "
+		 "empty list means every domain. In both modes, mta.lookup confirms only the "
+		 "listed "
+		 "domains and those added with `tidemark domain`." },
+	{ "lmtp.over-quota", OPTION_CHOICE, AT(delivery.over_quota), .choices = over_quota_choices,
+	  .preset = "refuse", .reloadable = true,
+	  .doc = "What to do with mail for an account that is over quota. refuse: reject it "
+		 "permanently (552 5.2.2), so that the sender gets a bounce. defer: reject it "
+		 "temporarily (452 4.2.2), so that the mail server tries again for some days." },
+	{ "lmtp.delimiter", OPTION_STRING, AT(delivery.delimiter), .max = 5, .preset = "\"+\"",
+	  .flaw = option_delimiter_flaw,
+	  .allowed = "one or more of the characters +-_=. or the word none",
+	  .doc = "The recipient delimiter, which separates the user from the detail in an address "
+		 "such as joe+lists@example.org. If you give several characters, the first one "
+		 "that occurs in an address applies. Sieve's subaddress extension uses the same "
+		 "delimiter. Use the same value on all nodes." },
+	{ "lmtp.detail-folders", OPTION_BOOL, AT(delivery.detail_folders), .preset = "true",
+	  .reloadable = true,
+	  .doc = "Whether mail for joe+lists@example.org is filed into joe's folder lists, if that "
+		 "folder exists. Any sender can then put mail into Sent or Drafts, so newly "
+		 "generated configurations disable this option." },
+	{ "lmtp.announce-dsn", OPTION_BOOL, AT(delivery.announces_dsn), .preset = "false",
+	  .reloadable = true,
+	  .doc = "Announce the DSN extension. Postfix passes the original recipient (ORCPT) "
+		 "to Sieve only if it is announced. The MTA still reports failed deliveries, but "
+		 "neither the MTA nor Tidemark then reports successful ones. Newly generated "
+		 "configurations enable this option." },
+	{ "mta.sasl", OPTION_LISTENS, AT(mta.sasl), .max = 8, .preset = "[]",
+	  .doc = "Addresses on which the MTA can authenticate users who submit mail, with "
+		 "Dovecot's auth client protocol. Usually 127.0.0.1:7151." },
+	{ "mta.lookup", OPTION_LISTENS, AT(mta.lookup), .max = 8, .preset = "[]",
+	  .doc = "Addresses on which the MTA can look up domains, mailboxes, aliases and senders, "
+		 "with Postfix's socketmap protocol. Usually 127.0.0.1:7152." },
+	{ "mta.policy", OPTION_LISTENS, AT(mta.policy), .max = 8, .preset = "[]",
+	  .doc = "Addresses on which the MTA can check a recipient's quota and a user's sender "
+		 "address, with Postfix's policy delegation protocol. Usually 127.0.0.1:7153." },
+	{ "mta.sasl-socket", OPTION_STRING, AT(mta.sasl_socket), .max = UNIX_PATH_BYTES,
+	  .example = "/run/tidemark-mta/sasl", .flaw = option_path_flaw,
+	  .allowed = "the path of a Unix socket",
+	  .doc = "Like mta.sasl, but a Unix socket. Any local process that can access the "
+		 "socket's directory can connect." },
+	{ "mta.lookup-socket", OPTION_STRING, AT(mta.lookup_socket), .max = UNIX_PATH_BYTES,
+	  .example = "/run/tidemark-mta/lookup", .flaw = option_path_flaw,
+	  .allowed = "the path of a Unix socket", .doc = "Like mta.lookup, but a Unix socket." },
+	{ "mta.policy-socket", OPTION_STRING, AT(mta.policy_socket), .max = UNIX_PATH_BYTES,
+	  .example = "/run/tidemark-mta/policy", .flaw = option_path_flaw,
+	  .allowed = "the path of a Unix socket", .doc = "Like mta.policy, but a Unix socket." },
+	{ "mta.networks", OPTION_NETWORKS, AT(mta.networks), .max = CONFIG_LIST_MAX, .preset = "[]",
+	  .reloadable = true,
+	  .doc = "Networks of MTAs on other machines. Only this machine and these networks may "
+		 "connect to mta.sasl, mta.lookup and mta.policy. These protocols have no "
+		 "encryption and carry passwords, so list only private networks." },
+	{ "mta.hostname", OPTION_STRING, AT(mta.hostname), .max = 253,
+	  .characters = LETTERS_AND_DIGITS "-.", .example = "smtp.example.org", .reloadable = true,
+	  .doc = "The public host name of the MTA, for Thunderbird's autoconfig file and `tidemark "
+		 "domain dns`. Defaults to about.hostname." },
+	{ "sending.relay", OPTION_STRING, AT(sending.relay), .max = URL_BYTES,
+	  .example = "smtp://127.0.0.1:25", .flaw = option_relay_flaw,
+	  .allowed = "smtp://HOST[:PORT]",
+	  .doc = "The SMTP server (relay) for outgoing mail: messages that users send by JMAP, "
+		 "Sieve redirects and vacation replies. The relay must accept mail from this "
+		 "machine without authentication. If no relay is set, JMAP does not offer sending, "
+		 "and Sieve scripts that send mail are rejected. The older name of this option, "
+		 "sieve.relay, also works." },
+	{ "sending.timeout", OPTION_DURATION, AT(sending.timeout_ms), .min = 100, .max = 240000,
+	  .preset = "50s",
+	  .doc = "Timeout for submitting one message to the relay. A reverse proxy in front of "
+		 "JMAP needs a longer timeout than this." },
+	{ "sending.mails-per-hour", OPTION_NUMBER, AT(sending.hour_max), .max = 1000000,
+	  .preset = "500", .reloadable = true,
+	  .doc = "Maximum number of messages that one account may send by JMAP per hour, across "
+		 "all nodes. Each recipient counts as one message. 0 means no limit. Sieve scripts "
+		 "have a separate limit, sieve.mails-per-hour." },
+	{ "sending.mails-per-day", OPTION_NUMBER, AT(sending.day_max), .max = 10000000,
+	  .preset = "3000", .reloadable = true,
+	  .doc = "Like sending.mails-per-hour, but per 24 hours." },
+	{ "sieve.enabled", OPTION_BOOL, AT(sieve.enabled), .preset = "false",
+	  .doc = "Filter incoming mail with Sieve scripts: the global scripts in sieve.before and "
+		 "sieve.after, and the account's active script. Requires the package "
+		 "dovecot-sieve." },
+	{ "sieve.before", OPTION_STRINGS, AT(sieve.before), .max = CONFIG_LIST_MAX, .prefix = "/",
+	  .has_blanks = true, .preset = "[]", .reloadable = true,
+	  .doc = "Files with global scripts that run for every message, in this order, before the "
+		 "account's script. If a script files, discards or rejects a message, later "
+		 "scripts do not run." },
+	{ "sieve.after", OPTION_STRINGS, AT(sieve.after), .max = CONFIG_LIST_MAX, .prefix = "/",
+	  .has_blanks = true, .preset = "[]", .reloadable = true,
+	  .doc = "Files with global scripts that run after the account's script, for messages that "
+		 "would still be kept in INBOX." },
+	{ "sieve.mails-per-hour", OPTION_NUMBER, AT(sieve.hour_max), .max = 1000000,
+	  .preset = "500",
+	  .doc = "Maximum number of messages that the Sieve scripts of one account may send per "
+		 "hour, across all nodes: redirects, replies and notifications. Each recipient "
+		 "counts as one message. Over the limit, redirected messages stay in INBOX, and "
+		 "replies and notifications are not sent. 0 means no limit. Redirects by global "
+		 "scripts are not counted." },
+	{ "sieve.mails-per-day", OPTION_NUMBER, AT(sieve.day_max), .max = 10000000,
+	  .preset = "3000", .doc = "Like sieve.mails-per-hour, but per 24 hours." },
+	{ "sieve.timeout", OPTION_DURATION, AT(sieve.timeout_ms), .min = 100, .max = 60000,
+	  .preset = "10s",
+	  .doc = "CPU time that Sieve scripts may use for one message. Scripts that take longer "
+		 "are stopped, and the message is delivered to INBOX. An account that uses three "
+		 "times this amount within a few minutes is temporarily limited to half a second "
+		 "per message." },
+	{ "sieve.spam-header", OPTION_STRING, AT(sieve.spam_header), .max = 100,
+	  .example = "X-Spam-Score", .flaw = option_field_flaw,
+	  .allowed = "the name of a header field",
+	  .doc = "The header field in which your spam filter reports a message's spam score: a "
+		 "number or, if the field's name contains \"Level\", a row of stars. Setting this "
+		 "option enables the Sieve test spamtest (RFC 5235)." },
+	{ "sieve.spam-score", OPTION_NUMBER, AT(sieve.spam_score), .min = 1, .max = 1000,
+	  .preset = "15",
+	  .doc = "The score, or number of stars, that means certain spam. spamtest maps this score "
+		 "to 10." },
+	{ "sieve.vacation-sender", OPTION_CHOICE, AT(sieve.vacation_sender),
+	  .choices = vacation_choices, .preset = "empty", .reloadable = true,
+	  .doc = "The envelope sender of vacation replies. empty: <>, which prevents mail loops. "
+		 "account: the account's address, for relays and recipients that refuse mail "
+		 "from <>; the account then receives the bounces." },
+	{ "managesieve.listen", OPTION_LISTENS, AT(managesieve), .max = CONFIG_LIST_MAX,
+	  .preset = "[]",
+	  .doc = "Addresses to listen on for ManageSieve with STARTTLS, which lets users edit "
+		 "their Sieve scripts. The usual port is 4190." },
+	{ "jmap.tls", OPTION_LISTENS, AT(jmap_tls), .max = CONFIG_LIST_MAX, .preset = "[]",
+	  .doc = "Addresses to listen on for JMAP over HTTPS, usually \"*:443\". JMAP is off "
+		 "unless "
+		 "jmap.tls or jmap.listen is set." },
+	{ "jmap.listen", OPTION_LISTENS, AT(jmap), .max = CONFIG_LIST_MAX, .preset = "[]",
+	  .doc = "Addresses to listen on for JMAP over plain HTTP, such as \"127.0.0.1:8080\", for "
+		 "a reverse proxy that terminates TLS. The proxy must send X-Forwarded-For and "
+		 "X-Forwarded-Proto. These headers are trusted only from this machine and from "
+		 "limits.trusted." },
+	{ "jmap.url", OPTION_STRING, AT(jmap_url), .max = URL_BYTES, .flaw = option_site_flaw,
+	  .allowed = "https://HOST[:PORT]", .example = "https://mail.example.org",
+	  .reloadable = true,
+	  .doc = "The base URL at which clients reach JMAP. Defaults to the host name in each "
+		 "client's request." },
+	{ "jmap.client-workarounds", OPTION_BOOL, AT(jmap_workarounds), .preset = "false",
+	  .reloadable = true,
+	  .doc = "Deviate from the JMAP RFCs as far as the clients aerc and Twake Mail need it. "
+		 "Uploads are then answered with HTTP status 200 instead of 201, and a few "
+		 "nonstandard property names are accepted. Newly generated configurations enable "
+		 "this option." },
+	{ "push.enabled", OPTION_BOOL, AT(push.enabled), .preset = "false",
+	  .doc = "Let JMAP clients register a URL to which changes are sent (web push). The node "
+		 "then opens HTTPS connections to push services. Set it on all nodes, including "
+		 "those that do not serve JMAP. Newly generated configurations with JMAP enable "
+		 "this option." },
+	{ "push.contact", OPTION_STRING, AT(push.contact), .max = 255, .flaw = option_contact_flaw,
+	  .example = "mailto:postmaster@example.org",
+	  .allowed = "mailto:ADDRESS or https://HOST/PATH", .reloadable = true,
+	  .doc = "How the operators of push services can contact you. Defaults to the postmaster "
+		 "at about.hostname." },
+	{ "push.allow", OPTION_NETWORKS, AT(push.allow), .max = CONFIG_LIST_MAX, .preset = "[]",
+	  .reloadable = true,
+	  .doc = "Networks that push messages may be sent to in addition to public addresses. "
+		 "Every user can make the server send HTTPS requests to all ports in them." },
+	{ "push.deny", OPTION_NETWORKS, AT(push.deny), .max = CONFIG_LIST_MAX, .preset = "[]",
+	  .reloadable = true,
+	  .doc = "Networks that push messages are never sent to, even if they are public or in "
+		 "push.allow. List your own public networks here." },
+	{ "push.ca", OPTION_STRING, AT(push.ca), .example = "/etc/tidemark/push-ca.pem",
+	  .reloadable = true,
+	  .doc = "A file with the CA certificates for push services, in PEM. Replaces the "
+		 "system's." },
+	{ "push.key-version", OPTION_NUMBER, AT(push.key_version), .min = 1, .max = 1000000,
+	  .preset = "1", .reloadable = true,
+	  .doc = "Increase this number on all nodes to replace the cluster's VAPID key. That ends "
+		 "all push subscriptions, and clients have to subscribe again." },
+	{ "push.resume-restored", OPTION_BOOL, AT(push.resume_restored), .preset = "false",
+	  .reloadable = true,
+	  .doc = "Send push messages to the subscriptions in data that was restored from a backup. "
+		 "Enable it only if the restored server replaces the original, never in a clone." },
+	{ "about.admin", OPTION_STRING, AT(about.admin), .max = 1000, .flaw = option_uri_flaw,
+	  .example = "mailto:postmaster@example.org", .allowed = "a URI such as mailto:NAME",
+	  .reloadable = true,
+	  .doc = "URI for contacting the administrator, for mail clients that ask for it (METADATA "
+		 "server entry /shared/admin)." },
+	{ "about.comment", OPTION_STRING, AT(about.comment), .max = 1000,
+	  .example = "Mail of Example Inc.", .reloadable = true,
+	  .doc = "Comment on this server, for mail clients (METADATA server entry "
+		 "/shared/comment)." },
+	{ "about.hostname", OPTION_STRING, AT(about.hostname), .max = 253,
+	  .characters = LETTERS_AND_DIGITS "-.", .example = "mail.example.org", .reloadable = true,
+	  .doc = "The host name to which mail clients connect, for Thunderbird's autoconfig file "
+		 "and `tidemark domain dns`. Defaults to the option hostname." },
+	{ "rspamd.url", OPTION_STRING, AT(rspamd.url), .max = URL_BYTES,
+	  .example = "http://127.0.0.1:11334", .flaw = option_base_url_flaw,
+	  .allowed = "http[s]://HOST[:PORT][/PATH]",
+	  .doc = "URL of rspamd's controller. If set, rspamd learns the messages that users move "
+		 "or copy into their Junk folder as spam, and those that they take out of it, "
+		 "except to Trash, as ham. Set it on all nodes." },
+	{ "rspamd.password-file", OPTION_STRING, AT(rspamd.password_file),
+	  .example = "/etc/tidemark/rspamd.password",
+	  .doc = "A file whose first line is the controller's password (enable_password). By "
+		 "default, rspamd needs none from its own machine." },
+	{ "rspamd.timeout", OPTION_DURATION, AT(rspamd.timeout_ms), .min = 100, .max = 600000,
+	  .preset = "30s", .doc = "Timeout for learning one message." },
+};
+
+const struct option_table services_options_table = { rows, sizeof(rows) / sizeof(rows[0]) };
