@@ -1,42 +1,22 @@
 #include "storage/kv/rocks.h"
 
-#include "storage/base/clock.h"
 #include "storage/base/err.h"
-#include "storage/base/file.h"
 #include "storage/base/mem.h"
 #include "storage/base/thread.h"
 #include "storage/kv/rocks_private.h"
 #include "storage/kv/rocks_tombstones.h"
 
 #include <assert.h>
-#include <dirent.h>
-#include <fcntl.h>
-#include <sched.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <time.h>
-#include <unistd.h>
 
 enum { DEFAULT_FAMILY = ROCKS_FAMILIES - 1, FORCE_OPTIMIZED = 3 };
-enum { PARTITIONS_LOOKED_AT = 64 };
-enum { LOOK_MILLISECONDS = 50, USERS_MILLISECONDS = 20, CLOSE_MAX_MILLISECONDS = 3000 };
+enum { LOOK_MILLISECONDS = 50 };
 enum { REWRITE_POLL_MILLISECONDS = 5 };
 
 /* Its value counts the flushes: the row is on the disk when all that was written before it is. No
  * key of a partition begins like this. */
 static const char flush_key[] = "\xff\xff\xff\xff\xff\xff\xff\xff\xfe";
-
-static _Atomic unsigned unburied, undeleted;
-
-unsigned rocks_undeleted(void)
-{
-	return atomic_load(&undeleted);
-}
-
-unsigned rocks_unburied(void)
-{
-	return atomic_load(&unburied);
-}
 
 /* RocksDB reports a missing table or blob file when it reads the file's size or opens it. */
 static bool names_missing_file(const char *text)
@@ -65,106 +45,6 @@ int rocks_err(char *text, struct buf *why)
 		buf_puts(why, text);
 	rocksdb_free(text);
 	return rc;
-}
-
-/* ---- the end ---- */
-
-static void end_db(struct rocks *r)
-{
-	/* Debian's build has its asserts on: handles go first. */
-	for (int i = 0; i < ROCKS_FAMILIES; i++)
-		rocksdb_column_family_handle_destroy(r->handles[i]);
-	rocksdb_close(r->db);
-	r->db = NULL;
-	rocks_release_threads(r);
-}
-
-static void wait_some(unsigned milliseconds)
-{
-	nanosleep(&(struct timespec){ .tv_nsec = milliseconds * 1000000L }, NULL);
-}
-
-static void *close_run(void *r)
-{
-	end_db(r);
-	return NULL;
-}
-
-/* After a disk error, RocksDB 7.8 may wait forever for a flush when it closes. Returns false if the
- * instance is still open after CLOSE_MAX_MILLISECONDS; the caller then joins *ret. */
-static bool close_in_time(struct rocks *r, pthread_t *ret)
-{
-	struct timespec end;
-
-	if (thread_start(ret, close_run, r) != OK) {
-		end_db(r);
-		return true;
-	}
-	(void)clock_gettime(CLOCK_REALTIME, &end);
-	end.tv_sec += CLOSE_MAX_MILLISECONDS / 1000;
-	return pthread_timedjoin_np(*ret, NULL, &end) == 0;
-}
-
-static void remove_away(const struct rocks *r)
-{
-	if (r->away != NULL)
-		(void)file_remove_tree(r->away);
-}
-
-static void *bury_run(void *data)
-{
-	struct rocks *r = data;
-	pthread_t closer;
-
-	pthread_setname_np(pthread_self(), "state-close");
-	/* Else what it does in the background may wait for room forever, and keep some. Who reads
-	 * goes on. */
-	rocksdb_cancel_all_background_work(r->db, 0);
-	while (atomic_load(&r->users) > 0)
-		wait_some(USERS_MILLISECONDS);
-	bool is_closed = close_in_time(r, &closer);
-
-	remove_away(r);
-	atomic_fetch_sub(&undeleted, 1);
-	if (!is_closed) {
-		(void)pthread_join(closer, NULL);
-		remove_away(r); /* what it has written meanwhile */
-	}
-	close(r->dir_fd);
-	r->dir_fd = -1;
-	atomic_fetch_sub(&unburied, 1);
-	atomic_store(&r->buried, true);
-	return NULL;
-}
-
-void rocks_bury(struct rocks *r, const char *away)
-{
-	pthread_t thread;
-
-	if (away != NULL)
-		r->away = mem_strdup(away);
-	atomic_fetch_add(&unburied, 1);
-	atomic_fetch_add(&undeleted, 1);
-	if (thread_start(&thread, bury_run, r) == OK)
-		(void)pthread_detach(thread);
-}
-
-void rocks_close(struct rocks *r)
-{
-	if (r->away == NULL && atomic_load(&r->broken) == OK) {
-		while (atomic_load(&r->users) > 0) /* the last steps of a flush */
-			sched_yield();
-		end_db(r);
-		rocks_free(r);
-		return;
-	}
-	if (r->away == NULL)
-		rocks_bury(r, NULL);
-	uint64_t end = clock_boot_ms() + CLOSE_MAX_MILLISECONDS;
-	while (!atomic_load(&r->buried) && clock_boot_ms() < end)
-		wait_some(USERS_MILLISECONDS);
-	if (atomic_load(&r->buried))
-		rocks_free(r);
 }
 
 /* ---- writes and flushes exclude each other (RK1) ---- */
@@ -584,106 +464,4 @@ int rocks_broken(struct rocks *r)
 	rocksdb_writebatch_destroy(b);
 	break_off(r, ERR_NO_SPACE);
 	return atomic_load(&r->broken);
-}
-
-/* ---- blob files ---- */
-
-struct blob_file {
-	uint64_t number; /* the higher, the younger */
-	uint64_t bytes;
-};
-
-static int by_number(const void *a, const void *b)
-{
-	const struct blob_file *x = a, *y = b;
-
-	return x->number < y->number ? -1 : x->number > y->number;
-}
-
-static size_t blob_files(struct rocks *r, struct blob_file **ret)
-{
-	int fd = openat(r->dir_fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	DIR *d = fd < 0 ? NULL : fdopendir(fd);
-	size_t count = 0;
-	struct stat st;
-
-	if (d == NULL && fd >= 0)
-		close(fd);
-	for (struct dirent *e; d != NULL && (e = readdir(d)) != NULL;) {
-		char *end;
-		unsigned long number = strtoul(e->d_name, &end, 10);
-
-		if (end == e->d_name || strcmp(end, ".blob") != 0 ||
-		    fstatat(r->dir_fd, e->d_name, &st, 0) < 0)
-			continue;
-		*ret = mem_resize(*ret, count + 1, sizeof(**ret));
-		(*ret)[count++] = (struct blob_file){ number, (uint64_t)st.st_size };
-	}
-	if (d != NULL)
-		closedir(d);
-	return count;
-}
-
-/* Of a partition: the first bytes of its keys are its number. */
-static uint64_t tables_of(struct rocks *r, uint16_t partition)
-{
-	uint8_t lo[2], hi[2];
-	const char *from = (const char *)lo, *to = (const char *)hi;
-	size_t bytes = sizeof(lo);
-	uint64_t size = 0;
-	char *err = NULL;
-
-	be16_put(lo, partition);
-	be16_put(hi, (uint16_t)(partition + 1));
-	rocksdb_approximate_sizes_cf(r->db, r->handles[KV_BODY], 1, &from, &bytes, &to, &bytes,
-				     &size, &err);
-	return rocks_err(err, NULL) == OK ? size : 0;
-}
-
-/* The largest of the first ones is as large as any; beside it those tables go that it shares. */
-bool rocks_tables_beside(struct rocks *r, uint64_t *ret)
-{
-	uint64_t largest = 0;
-
-	if (rocksdb_property_int_cf(r->db, r->handles[KV_BODY], "rocksdb.live-sst-files-size",
-				    ret) != 0)
-		return false;
-	if (*ret <= 2 * BODY_TABLE_BYTES)
-		return true;
-	for (uint16_t p = 0; p < PARTITIONS_LOOKED_AT; p++) {
-		uint64_t size = tables_of(r, p);
-
-		largest = size > largest ? size : largest;
-	}
-	if (largest > 0 && largest + 2 * BODY_TABLE_BYTES < *ret)
-		*ret = largest + 2 * BODY_TABLE_BYTES;
-	return true;
-}
-
-uint64_t rocks_oldest_blobs(struct rocks *r, uint64_t least, uint64_t most)
-{
-	struct blob_file *files = NULL;
-	size_t count = blob_files(r, &files);
-	uint64_t bytes = 0, last = 0;
-
-	if (count > 0)
-		qsort(files, count, sizeof(files[0]), by_number);
-	for (size_t i = 0; i < count && bytes + files[i].bytes <= most; i++) {
-		bytes += files[i].bytes;
-		last = files[i].number;
-	}
-	free(files);
-	return bytes < least ? 0 : last;
-}
-
-uint64_t rocks_blobs_left(struct rocks *r, uint64_t files, uint64_t last)
-{
-	struct blob_file *found = NULL;
-	size_t count = blob_files(r, &found);
-	uint64_t younger = 0;
-
-	for (size_t i = 0; i < count; i++)
-		younger += found[i].number > last;
-	free(found);
-	return count == 0 || younger > files ? 0 : files - younger;
 }

@@ -1,8 +1,10 @@
-/* rocks_private.h: what rocks.c and rocks_open.c share. */
+/* rocks_private.h: what rocks.c, rocks_open.c, rocks_close.c and rocks_sizes.c share. */
 #ifndef STORAGE_KV_ROCKS_PRIVATE_H
 #define STORAGE_KV_ROCKS_PRIVATE_H
 
 #include "storage/kv/rocks.h"
+
+#include <time.h>
 
 /* Tables are small, so that a nearly full disk has space to rewrite one. */
 enum { BODY_TABLE_BYTES = 8 << 20 };
@@ -13,5 +15,10 @@ void rocks_free(struct rocks *r);
 void rocks_release_threads(const struct rocks *r);
 /* Returns the value of the flush counter that is on the disk. */
 uint64_t rocks_flushes_found(struct rocks *r);
+
+static inline void wait_some(unsigned milliseconds)
+{
+	nanosleep(&(struct timespec){ .tv_nsec = milliseconds * 1000000L }, NULL);
+}
 
 #endif
