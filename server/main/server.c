@@ -1,10 +1,7 @@
-/* server.c: everything is opened in its order, started, reloaded and closed. The admin ports are in
- * server_admin.c, the good-bye to clients in server_stop.c. */
+/* server.c: opens all parts in their order, starts them and closes them. */
 #include "server/main/server.h"
 
 #include "replication/node.h"
-#include "replication/packer/packer.h"
-#include "replication/partition/peers.h"
 #include "server/admin/admin.h"
 #include "server/auth/auth.h"
 #include "server/console/console.h"
@@ -85,74 +82,6 @@ enum {
 void server_nap(void)
 {
 	nanosleep(&(struct timespec){ .tv_nsec = NAP_MILLISECONDS * 1000000L }, NULL);
-}
-
-/* ---- what the configuration says, in the words of each part ---- */
-
-static struct auth_options auth_options(const struct server *s, const struct config *c)
-{
-	struct auth_options o = {
-		.mechanisms = (unsigned)c->auth.mechanisms,
-		.plaintext_on_loopback = c->auth.plaintext_on_loopback,
-		.iterations = (uint32_t)c->auth.iterations,
-		.min_password_length = (unsigned)c->auth.min_password_length,
-		.failure_delay_ms = c->auth.failure_delay_ms,
-		.failure_delay_max_ms = c->auth.failure_delay_max_ms,
-		.masters = c->auth.masters.at,
-		.master_count = c->auth.masters.count,
-		.users = s->users,
-		.newcomers = c->users.create,
-		.records_logins = true,
-		.threads = 2,
-		.metrics = s->metrics,
-	};
-
-	return o;
-}
-
-int server_with_tls(const struct config *c, int (*fn)(void *data, const struct tls_config *t),
-		    void *data)
-{
-	struct tls_config t = { .client_ca_file = c->tls.client_ca,
-				.client_crl_file = c->tls.client_crl,
-				.only_1_3 = c->tls.min_version == CONFIG_TLS_1_3 };
-	struct tls_pair own;
-	char cert[FILE_NAME_MAX_BYTES], key[FILE_NAME_MAX_BYTES];
-
-	if (c->tls.certificate_count == 0) {
-		const char *names[] = { "localhost", "127.0.0.1", "::1", c->hostname };
-
-		(void)snprintf(cert, sizeof(cert), "%s/self-signed.pem", c->data);
-		(void)snprintf(key, sizeof(key), "%s/self-signed.key", c->data);
-		int rc = tls_make_self_signed(cert, key, names, c->hostname == NULL ? 3 : 4);
-		if (rc != OK)
-			return rc;
-		own = (struct tls_pair){ cert, key };
-		t.pairs = &own;
-		t.count = 1;
-		return fn(data, &t);
-	}
-	struct tls_pair *pairs = mem_zalloc(c->tls.certificate_count, sizeof(*pairs));
-	for (size_t i = 0; i < c->tls.certificate_count; i++)
-		pairs[i] = (struct tls_pair){ c->tls.certificates[i].certificate,
-					      c->tls.certificates[i].key };
-	t.pairs = pairs;
-	t.count = c->tls.certificate_count;
-	int rc = fn(data, &t);
-	free(pairs);
-	return rc;
-}
-
-static int make_tls(void *data, const struct tls_config *t)
-{
-	struct server *s = data;
-	struct buf why = { 0 };
-	int rc = s->tls == NULL ? tls_create(t, &s->tls, &why) : tls_reload(s->tls, t, &why);
-
-	if (rc != OK)
-		log_error("cannot load TLS certificates", LOG_SPAN("why", buf_span(&why)));
-	buf_free(&why);
-	return rc;
 }
 
 /* ---- opening ---- */
@@ -312,7 +241,7 @@ static int open_auth(struct server *s)
 	int rc = server_open_users(s);
 	if (rc != OK)
 		return rc;
-	struct auth_options o = auth_options(s, &s->config);
+	struct auth_options o = server_auth_options(s, &s->config);
 	rc = secret_load(s->config.data, o.secret);
 
 	if (rc != OK) {
@@ -415,137 +344,6 @@ static void open_services(struct server *s)
 	});
 }
 
-/* ---- ports ---- */
-
-void server_log_not_listening(const char *service, const char *address, uint16_t port, int rc)
-{
-	log_error("cannot listen", LOG_STR("service", service), LOG_STR("address", address),
-		  LOG_U64("port", port),
-		  rc == ERR_EXISTS ? LOG_STR("error", "in use by another process") : LOG_ERR(rc));
-}
-
-static int listen_on(struct server *s, const char *service, const struct config_listens *on,
-		     const struct listener_options *like)
-{
-	for (size_t i = 0; i < on->count; i++) {
-		struct listener_options o = *like;
-		struct listener *l = NULL;
-
-		o.address = on->at[i].address;
-		o.port = on->at[i].port;
-		int rc = s->listener_count == LISTENERS_MAX ? ERR_TOO_BIG
-							    : listener_open(s->net, &o, &l);
-		if (rc != OK) {
-			server_log_not_listening(service, o.address, o.port, rc);
-			return rc;
-		}
-		s->listeners[s->listener_count++] = l;
-		if (g_str_has_prefix(service, "imap") && s->first_imap.port == 0) {
-			(void)g_strlcpy(s->first_imap.address, o.address,
-					sizeof(s->first_imap.address));
-			s->first_imap.port = listener_port(l);
-			s->first_imap.has_tls = o.tls != NULL;
-		}
-		log_info("listening", LOG_STR("service", service), LOG_STR("address", o.address),
-			 LOG_U64("port", listener_port(l)));
-	}
-	return OK;
-}
-
-/* Listens on TCP addresses and, unless `path` is NULL, on a Unix socket. */
-static int listen_with_socket(struct server *s, const char *service,
-			      const struct config_listens *on, const char *path,
-			      const struct listener_options *like)
-{
-	struct config_listen file = { .address = path };
-	const struct config_listens socket = { &file, path == NULL ? 0 : 1 };
-	int rc = listen_on(s, service, on, like);
-
-	return rc == OK ? listen_on(s, service, &socket, like) : rc;
-}
-
-static int open_mta_ports(struct server *s)
-{
-	const struct config *c = &s->config;
-	const struct {
-		const struct config_listens *on;
-		const char *path;
-	} ports[MTA_PROTOCOLS] = {
-		[MTA_SASL] = { &c->mta.sasl, c->mta.sasl_socket },
-		[MTA_LOOKUP] = { &c->mta.lookup, c->mta.lookup_socket },
-		[MTA_POLICY] = { &c->mta.policy, c->mta.policy_socket },
-	};
-	int rc = OK;
-
-	for (enum mta_protocol p = 0; p < MTA_PROTOCOLS && rc == OK; p++) {
-		struct dialog_service *service = mta_service_for(s->mta, p);
-		const struct listener_options o = { .handler = &dialog_handler, .data = service };
-
-		rc = listen_with_socket(s, service->protocol->name, ports[p].on, ports[p].path, &o);
-	}
-	return rc;
-}
-
-static int open_ports(struct server *s)
-{
-	struct listener_options imap = {
-		.handler = &dialog_handler,
-		.data = &s->imap->dialog,
-		.logs_in = true,
-		.refusal = "* BYE [UNAVAILABLE] Too many connections, try again later\r\n",
-	};
-	struct listener_options imaps = imap;
-	struct listener_options pop3 = {
-		.handler = &dialog_handler,
-		.data = s->pop3,
-		.logs_in = true,
-		.refusal = "-ERR [SYS/TEMP] Too many connections, try again later\r\n",
-	};
-	struct listener_options pop3s = pop3;
-	struct listener_options lmtp = {
-		.handler = &dialog_handler,
-		.data = s->lmtp,
-		.refusal = "421 4.3.2 Too many connections, try again later\r\n",
-	};
-
-	struct listener_options managesieve = {
-		.handler = &dialog_handler,
-		.data = s->managesieve,
-		.logs_in = true,
-		.refusal = "BYE (TRYLATER) \"Too many connections, try again later\"\r\n",
-	};
-
-	struct listener_options jmap = {
-		.handler = &dialog_handler,
-		.data = s->jmap,
-		.logs_in = true,
-		.refusal = "HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\n"
-			   "Content-Length: 0\r\n\r\n",
-	};
-	struct listener_options jmap_tls = jmap;
-
-	imaps.tls = pop3s.tls = jmap_tls.tls = s->tls;
-	int rc = listen_on(s, "imap", &s->config.imap, &imap);
-	if (rc == OK)
-		rc = listen_on(s, "imaps", &s->config.imaps, &imaps);
-	if (rc == OK)
-		rc = listen_on(s, "pop3", &s->config.pop3, &pop3);
-	if (rc == OK)
-		rc = listen_on(s, "pop3s", &s->config.pop3s, &pop3s);
-	if (rc == OK)
-		rc = listen_with_socket(s, "lmtp", &s->config.lmtp, s->config.delivery.socket,
-					&lmtp);
-	if (rc == OK)
-		rc = open_mta_ports(s);
-	if (rc == OK)
-		rc = listen_on(s, "managesieve", &s->config.managesieve, &managesieve);
-	if (rc == OK)
-		rc = listen_on(s, "jmap", &s->config.jmap, &jmap);
-	if (rc == OK)
-		rc = listen_on(s, "jmap", &s->config.jmap_tls, &jmap_tls);
-	return rc;
-}
-
 /* ---- life ---- */
 
 static unsigned count_loops(const struct server *s)
@@ -566,7 +364,7 @@ static int open_all(struct server *s)
 	if (rc == OK)
 		rc = open_loops(s);
 	if (rc == OK)
-		rc = server_with_tls(&s->config, make_tls, s);
+		rc = server_load_tls(s, &s->config);
 	if (rc == OK)
 		rc = open_auth(s);
 	if (rc == OK)
@@ -601,7 +399,7 @@ static int open_all(struct server *s)
 	server_set_scrub(&s->config, s->node);
 	server_set_sharing(&s->config, s->node, &s->sharing);
 	server_set_erasure(&s->config, s->node);
-	return open_ports(s);
+	return server_open_ports(s);
 }
 
 int server_open(struct config *config, const struct server_options *o, struct server **ret)
@@ -671,20 +469,9 @@ static int wait_until_ready(const struct server *s)
 	return OK;
 }
 
-static void log_doubts(const struct config *c)
-{
-	for (size_t start = 0, i = 0; i < c->doubts.bytes; i++) {
-		if (c->doubts.at[i] != '\n')
-			continue;
-		log_warn("a value in the configuration is probably a mistake",
-			 LOG_SPAN("why", span_of(c->doubts.at + start, i - start)));
-		start = i + 1;
-	}
-}
-
 int server_start(struct server *s)
 {
-	log_doubts(&s->config);
+	server_log_doubts(&s->config);
 	server_make_console(s);
 	int rc = node_start(s->node);
 
@@ -708,111 +495,6 @@ int server_start(struct server *s)
 	log_info("ready", LOG_STR("data", s->config.data), LOG_U64("loops", s->loop_count));
 	systemd_tell("READY=1");
 	return OK;
-}
-
-static void say_changes(const struct server *s, const struct config *next)
-{
-	struct buf lines = { 0 };
-
-	if (config_reload_check(&s->config, next, &lines) > 0)
-		log_warn("some changed options take effect only after a restart",
-			 LOG_SPAN("options", buf_span(&lines)));
-	buf_free(&lines);
-}
-
-/* What other nodes say is opened with the new keys from now on, and ours sealed with the first. */
-static void reload_keys(struct server *s, const struct config *next)
-{
-	struct buf errors = { 0 };
-	struct seal_keys keys;
-	unsigned generation;
-
-	if (s->node->peers == NULL || !next->cluster.is_there)
-		return;
-	if (cluster_keys(next, &keys, &generation, &errors) == OK) {
-		peers_set_keys(s->node->peers, &keys);
-		atomic_store(&s->keys, generation * 16ull + keys.count);
-		log_info("cluster keys reloaded", LOG_U64("keys", keys.count));
-	} else {
-		log_error("cannot reload the cluster keys; keeping the current ones",
-			  LOG_SPAN("why", buf_span(&errors)));
-	}
-	explicit_bzero(&keys, sizeof(keys));
-	buf_free(&errors);
-}
-
-static void reload_scripts(struct server *s, const struct config *next)
-{
-	struct buf why = { 0 };
-
-	if (server_read_scripts(s, next, &why) != OK)
-		log_error("cannot reload the Sieve scripts; keeping the current ones",
-			  LOG_SPAN("why", buf_span(&why)));
-	buf_free(&why);
-}
-
-/* Takes `next` over. */
-static void use_reloaded(struct server *s, const struct config *next)
-{
-	struct reloaded *r = mem_zalloc(1, sizeof(*r));
-
-	r->config = *next;
-	r->before = s->reloaded;
-	config_keep_started(&s->config, &r->config);
-	s->reloaded = r;
-	server_set_scrub(&r->config, s->node);
-	server_set_sharing(&r->config, s->node, &r->sharing);
-	server_set_erasure(&r->config, s->node);
-	for (unsigned i = 0; i < s->loop_count; i++)
-		front_set_config(s->fronts[i], &r->config);
-}
-
-static void free_reloaded(struct server *s)
-{
-	while (s->reloaded != NULL) {
-		struct reloaded *r = s->reloaded;
-
-		s->reloaded = r->before;
-		config_free(&r->config);
-		free(r);
-	}
-}
-
-void server_reload(struct server *s, const char *file)
-{
-	struct config next;
-	struct buf errors = { 0 };
-
-	systemd_tell("RELOADING=1");
-	if (config_load(file, &next, &errors) != OK) {
-		log_error("cannot reload the configuration; keeping the current one",
-			  LOG_SPAN("why", buf_span(&errors)));
-	} else {
-		struct auth_options o = auth_options(s, &next);
-
-		say_changes(s, &next);
-		log_doubts(&next);
-		log_set_level((enum log_level)next.log.level);
-		auth_reload(s->auth, &o);
-		server_set_limits(&next, s->net, s->imap);
-		server_set_quotas(&next, s->node, s->lmtp);
-		server_set_pace(&next, s->meters);
-		server_set_memory(&next, s->memory);
-		server_look_at_accounts(s->node, s->auth);
-		reload_keys(s, &next);
-		reload_scripts(s, &next);
-		cold_setup_apply(&next, s->objects, true);
-		stores_file_update(s->config.data, &next);
-		int tls = server_with_tls(&next, make_tls, s);
-		if (tls == OK) /* else the certificate is bad, or its key not there yet */
-			server_renew_admin(s, &next);
-		use_reloaded(s, &next);
-		packer_configure(s->node->packer);
-		if (tls == OK)
-			log_info("reloaded", LOG_STR("file", file));
-	}
-	buf_free(&errors);
-	systemd_tell("READY=1");
 }
 
 void server_close(struct server **ss)
@@ -877,7 +559,7 @@ void server_close(struct server **ss)
 	cluster_metrics_free(&s->cluster_metrics);
 	reach_free(&s->reach);
 	account_metrics_free(&s->account_metrics);
-	free_reloaded(s);
+	server_free_reloaded(s);
 	config_free(&s->config);
 	free(s->loops);
 	free(s->fronts);

@@ -4,6 +4,7 @@
 #define SERVER_MAIN_SERVER_PRIVATE_H
 
 #include "replication/node.h"
+#include "server/auth/auth.h"
 #include "server/config/config.h"
 #include "server/main/server.h"
 #include "server/net/tls.h"
@@ -91,6 +92,11 @@ struct server {
 
 /* Between two looks at what is waited for. */
 void server_nap(void);
+
+/* ---- server_ports.c ---- */
+
+/* Returns 0 or an error, which it has logged. */
+int server_open_ports(struct server *s);
 /* Why a port could not be opened, in the words of who has to do something about it. */
 void server_log_not_listening(const char *service, const char *address, uint16_t port, int rc);
 
@@ -106,8 +112,14 @@ int server_open_admins(struct server *s);
 /* Those over TLS are opened again if their certificate has changed. */
 void server_renew_admin(struct server *s, const struct config *now);
 
-/* ---- server.c ---- */
+/* ---- server_reload.c ---- */
 
+struct auth_options server_auth_options(const struct server *s, const struct config *c);
+/* Loads or replaces the certificates. Returns 0 or an error, which it has logged. */
+int server_load_tls(struct server *s, const struct config *c);
+/* Logs the values that are valid, but probably mistakes. */
+void server_log_doubts(const struct config *c);
+void server_free_reloaded(struct server *s);
 /* Call with the certificates of the configuration, or self-signed ones in the data directory. */
 int server_with_tls(const struct config *c, int (*fn)(void *data, const struct tls_config *t),
 		    void *data);
