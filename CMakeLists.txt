@@ -268,6 +268,7 @@ room(server/pop3 USES server/front server/net server/dialog server/auth server/i
 room(server/mta USES server/front server/net server/dialog server/auth server/config
 	replication/router)
 room(server/http USES server/front server/net server/dialog server/auth)
+room(server/autoconfig USES server/http server/front server/config)
 room(server/jmap/form USES storage/mail)
 room(server/jmap/call USES server/jmap/form server/front server/net server/dialog server/auth
 	server/http server/config server/sieve storage/mail replication/router)
@@ -279,7 +280,8 @@ room(server/jmap/send USES server/jmap/form server/jmap/call server/jmap/mail se
 room(server/jmap/script USES server/jmap/form server/jmap/call server/front server/sieve)
 room(server/jmap USES server/jmap/form server/jmap/call server/jmap/mail server/jmap/send
 	server/jmap/script server/front server/net server/dialog server/auth server/http server/config
-	server/sieve server/push server/directory storage/change storage/mail replication/router)
+	server/sieve server/push server/directory server/autoconfig storage/change storage/mail
+	replication/router)
 room(server/admin USES server/http server/front server/dialog server/jobs server/auth server/config
 	server/directory storage/change)
 room(server/admin/reports USES server/admin server/http server/front server/dialog server/jobs

@@ -1,6 +1,7 @@
 /* jmap.c: which methods there are, and what there is by which URL. */
 #include "server/jmap/jmap.h"
 
+#include "server/autoconfig/autoconfig.h"
 #include "server/dialog/message_limit.h"
 #include "server/http/http_logins.h"
 #include "server/jmap/call/account_open.h"
@@ -54,11 +55,11 @@ static const struct http_route routes[] = {
 	{ .path = "/.well-known/autoconfig/mail/config-v1.1.xml",
 	  .methods = HTTP_GET,
 	  .is_public = true,
-	  .run = jmap_autoconfig_get },
+	  .run = autoconfig_get },
 	{ .path = "/mail/config-v1.1.xml",
 	  .methods = HTTP_GET,
 	  .is_public = true,
-	  .run = jmap_autoconfig_get },
+	  .run = autoconfig_get },
 	{ .path = NULL },
 };
 

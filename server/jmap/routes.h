@@ -15,11 +15,6 @@ void jmap_api_closed(struct jmap_session *s);
 /* Frees a response that is still being sent, if there is one. */
 void jmap_api_drop(struct jmap_session *s);
 
-/* ---- autoconfig.c ---- */
-
-/* Answers with Thunderbird's autoconfig file. */
-void jmap_autoconfig_get(struct http_session *s);
-
 /* ---- session.c ---- */
 
 /* GET of the session resource (RFC 8620 2). */

@@ -1,11 +1,9 @@
-/* autoconfig.c: the file from which Thunderbird and other clients configure an account.
- *
- * The file is the same for every address and domain. It therefore needs no login, reveals no
- * account and repeats nothing from the request. The client fills in the placeholders. */
+#include "server/autoconfig/autoconfig.h"
+
 #include "server/config/client_settings.h"
-#include "server/jmap/routes.h"
 
 #include <glib.h>
+#include <string.h>
 
 static void put_autoconfig_server(struct buf *out, const struct client_server *s)
 {
@@ -25,7 +23,7 @@ static void put_autoconfig_server(struct buf *out, const struct client_server *s
 	g_free(xml);
 }
 
-void jmap_autoconfig_get(struct http_session *s)
+void autoconfig_get(struct http_session *s)
 {
 	struct client_server servers[CLIENT_SERVERS_MAX];
 	size_t count = config_client_servers(front_config(s->dialog.client.front), servers);
