@@ -101,10 +101,10 @@ def make_site():
 
 
 def example():
-    """The commands of ops/README.md, each with the number of its machine (0: any)."""
-    with open(os.path.join(ROOT, "ops", "README.md")) as f:
+    """The commands of docs/cluster.md, each with the number of its machine (0: any)."""
+    with open(os.path.join(ROOT, "docs", "cluster.md")) as f:
         text = f.read()
-    block = re.search(r'id="on-three-machines".*?```\n(.*?)```', text, re.S).group(1)
+    block = re.search(r'## Setting up three machines.*?```\n(.*?)```', text, re.S).group(1)
     assert len(block.splitlines()) < 20
     for line in block.splitlines():
         if not line.startswith("#"):
