@@ -1,6 +1,7 @@
 #include "server/admin/access.h"
 
 #include "server/admin/admin.h"
+#include "server/admin/dispatch.h"
 #include "server/admin/peer_user.h"
 #include "server/admin/stored_token.h"
 #include "server/admin/token_check.h"
@@ -248,7 +249,7 @@ static void authorize(struct access *a, struct request *r, const char *method,
 {
 	bool changes = !request_is_get(method);
 
-	if (!admin_user_may(r, method))
+	if (!dispatch_permits(r, method))
 		refuse_token(a, r);
 	else if (changes && request_header(r, "Origin") != NULL)
 		refuse_request(a, r, HTTP_FORBIDDEN, "requests from browsers are not allowed",

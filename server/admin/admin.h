@@ -1,34 +1,5 @@
 /* admin.h: the admin HTTP port, for people, scripts and Prometheus; on loopback by default. Who may
- * ask for what: access.h.
- *
- *   GET    /healthz          200 while the process lives
- *   GET    /readyz           200 once everything is recovered and the ports are open, else 503
- *   GET    /serving          200 while new clients are welcome, else 503: for load balancers
- *   GET    /metrics          Prometheus' text format
- *   GET    /status           JSON
- *   GET    /accounts         {"accounts":[{"name":..,"created":..,"storage":..,"messages":..,
- *                            "quota":{"storage":..,..}},..]}, of the whole cluster
- *   POST   /accounts         {"name":..,"password":..}     201 {"name":..}, 409
- *   GET    /accounts/NAME    all about one of them: account_show.h
- *   PUT    /accounts/NAME    {"password":..}               204, 404
- *   DELETE /accounts/NAME                                  204, 404
- *   POST   /accounts/NAME/kick    its sessions end; 204, 404
- *   GET    /accounts/NAME/addresses  {"addresses":["info@example.org"]}
- *   PUT    /accounts/NAME/addresses  the same             204, 404. addresses_route.c
- *   GET    /accounts/NAME/names   {"names":"INBOX.","own":true}
- *   PUT    /accounts/NAME/names   {"names":"INBOX."}       204, 404. names_route.c
- *   GET    /accounts/NAME/quota   {"name":..,"storage":{"used":..,"limit":..,"own":..},..}
- *   PUT    /accounts/NAME/quota   {"storage":..,"messages":..,"mailboxes":..}, or some of it; 200
- *   DELETE /accounts/NAME/quota   as the configuration says again; 200, as GET. quota_json.h
- *   POST   /accounts/NAME/erase, GET /erasures/ID    erase_routes.h
- *          /accounts/NAME/role, /trace, /restore    role_route.h, trace_route.h, restore_route.h
- *          /cluster/health     health_route.h
- *          /cluster...         cluster_routes.h
- *          /copy               copy_routes.h
- *          /scrub              scrub_route.h
- *          /cold...            cold_route.h
- *
- *   GET    /openapi.json     all of this, for programs
+ * ask for what: access.h. Its operations are listed in routes/api.c.
  *
  * libmicrohttpd runs it on one thread of its own. Account ops go as a message to a loop, which asks
  * the router; the HTTP request is suspended meanwhile and answers 503 when nobody answered in time.
@@ -108,15 +79,15 @@ struct admin_options {
 	 * ERR_BAD_INPUT: it can not be, *ret_why (a constant) says why; ERR_TIMED_OUT. */
 	int (*cluster_wish)(void *data, const struct admin_wish *w, const char **ret_why);
 	/* The page /copy (copy_routes.h): its JSON, the caller's; the others as in
-	 * storage/backup/data_copy.h. copy_look NULL: there is no such page. */
+	 * storage/backup/data_copy.h. */
 	json_t *(*copy_look)(void *data);
 	int (*copy_begin)(void *data);
 	int (*copy_taken)(void *data, const char *name, int64_t oldest, bool is_complete);
 	int (*copy_end)(void *data);
-	/* The page /scrub, as in server/status/scrub_status.h. NULL: there is no such page. */
+	/* The page /scrub, as in server/status/scrub_status.h. */
 	json_t *(*scrub_report)(void *data);
 	int (*scrub_start)(void *data, uint32_t node);
-	/* Return the bodies of the pages of cold_route.h. NULL: there are no such pages. */
+	/* Return the bodies of the pages of cold_route.h. */
 	json_t *(*cold_report)(void *data);
 	json_t *(*cold_check)(void *data, bool reads);
 };

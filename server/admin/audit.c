@@ -1,5 +1,6 @@
 #include "server/admin/audit.h"
 
+#include "server/admin/dispatch.h"
 #include "storage/base/limits.h"
 #include "storage/base/logfmt.h"
 
@@ -10,21 +11,11 @@
 /* Names the change of a request whose method and path do not. Returns NULL for other requests. */
 static const char *action_of(const struct request *r, const json_t *body)
 {
-	const char *rest = request_below(r, "/accounts");
-	const json_t *blocked = json_object_get(body, "blocked");
+	const struct operation *o = dispatch_operation(r, r->method);
 
-	if (blocked != NULL && (rest == NULL || *rest != '\0'))
-		return json_is_null(blocked) ? "unblock" : "block";
-	if (rest == NULL)
+	if (o == NULL)
 		return NULL;
-	if (*rest == '\0')
-		return "create-account";
-	const char *page = strchr(rest + 1, '/');
-	bool deletes = strcmp(r->method, "DELETE") == 0;
-
-	if (page == NULL)
-		return deletes ? "delete-account" : "set-password";
-	return deletes && strcmp(page, "/quota") == 0 ? "reset-quota" : NULL;
+	return o->action_of != NULL ? o->action_of(body) : o->action;
 }
 
 /* The texts of a vacation reply and the chunks of a message are private, too. */

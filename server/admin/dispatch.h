@@ -2,17 +2,16 @@
 #ifndef SERVER_ADMIN_DISPATCH_H
 #define SERVER_ADMIN_DISPATCH_H
 
-#include "server/admin/pending.h"
+#include "server/admin/operation.h"
 
-struct admin_api {
-	bool (*route)(struct account_routes *a, struct request *r, const char *method);
-	size_t (*body_max_bytes)(const struct request *r);
-};
-
+/* Returns NULL if the listener has no operation with this method and the request's path. */
+const struct operation *dispatch_operation(const struct request *r, const char *method);
 /* Returns true if the path needs no credentials. */
 bool dispatch_is_public(const struct request *r);
+/* Returns true if r->user may make the request. */
+bool dispatch_permits(const struct request *r, const char *method);
 size_t dispatch_body_max_bytes(const struct request *r);
-/* Answers or suspends a request that is complete and authorized. */
+/* Answers or suspends a request that is complete and permitted. */
 void dispatch(struct account_routes *a, struct request *r, const char *method);
 
 #endif

@@ -20,16 +20,6 @@ bool request_is_get(const char *method)
 	return strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0;
 }
 
-bool request_method_in(const char *methods, const char *method)
-{
-	size_t n = strlen(method);
-
-	for (const char *p = methods; *p != '\0'; p += strcspn(p, " "), p += *p == ' ')
-		if (strcspn(p, ",") == n && strncmp(p, method, n) == 0)
-			return true;
-	return false;
-}
-
 const char *request_header(const struct request *r, const char *name)
 {
 	return MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, name);

@@ -39,6 +39,11 @@ struct request {
 	bool too_big;   /* the body is */
 	bool suspended; /* in this call; its answer comes in a later one */
 	struct buf body;
+	/* The parameters of the path (operation.h), for the handler. */
+	struct span name;
+	char domain[ADMIN_DOMAIN_MAX_BYTES + 1];
+	const char *item;
+
 	bool is_alias; /* pending_resolve() has found an alias */
 	/* From pending_resolve(), or NULL. All are freed with g_free(). */
 	char *account;      /* the name in the request, in its stored spelling */
@@ -69,8 +74,6 @@ struct request {
 /* What follows `page` in the path, empty or from a slash on; NULL: it is another page. */
 const char *request_below(const struct request *r, const char *page);
 bool request_is_get(const char *method); /* or HEAD */
-/* `methods` has the form of an Allow header. */
-bool request_method_in(const char *methods, const char *method);
 /* Both return NULL if the request has none with this name. */
 const char *request_header(const struct request *r, const char *name);
 const char *request_parameter(const struct request *r, const char *name);

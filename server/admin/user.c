@@ -1,6 +1,5 @@
 #include "server/admin/user.h"
 
-#include "server/admin/request.h"
 #include "server/auth/account_name.h"
 #include "storage/base/err.h"
 #include "storage/base/hex.h"
@@ -134,104 +133,6 @@ bool admin_user_has(const struct admin_user *u, struct span account)
 
 	buf_free(&name);
 	return has;
-}
-
-/* The lists contain only the token's domain. domain_routes.c checks the body of a PUT. */
-static bool may_use_domains(const struct admin_user *u, const char *rest, const char *method)
-{
-	if (*rest == '\0')
-		return request_is_get(method);
-	bool is_dns = g_str_has_suffix(rest + 1, "/dns");
-	char *name = g_strndup(rest + 1, strlen(rest + 1) - (is_dns ? strlen("/dns") : 0));
-	bool is_own = idna_same(name, u->domain);
-
-	g_free(name);
-	return is_own && (request_is_get(method) || strcmp(method, "PUT") == 0);
-}
-
-/* Lists contain only the token's domain, and alias_routes.c checks the name of a new alias. */
-static bool may_use_name(const struct admin_user *u, const char *rest)
-{
-	return *rest == '\0' || admin_user_has(u, span_str(rest + 1));
-}
-
-/* Groups reach into other domains: what is shared with one is shared with all that are in it. */
-static bool is_of_domain(const struct request *r, const char *method)
-{
-	const char *rest = request_below(r, "/accounts");
-
-	if (request_below(r, "/domains") != NULL)
-		return may_use_domains(&r->user, request_below(r, "/domains"), method);
-	if (request_below(r, "/usage") != NULL)
-		return request_is_get(method);
-	if (request_below(r, "/aliases") != NULL)
-		return may_use_name(&r->user, request_below(r, "/aliases"));
-	if (request_below(r, "/former-names") != NULL)
-		return may_use_name(&r->user, request_below(r, "/former-names"));
-	if (rest == NULL)
-		return request_is_get(method) && (strcmp(r->path.at, "/openapi.json") == 0 ||
-						  strcmp(r->path.at, "/busy") == 0);
-	if (*rest == '\0') /* the lists have these accounts only; who is made is looked at */
-		return true;
-	size_t n = strcspn(++rest, "/");
-	if (strcmp(rest + n, "/limits") == 0 && !request_is_get(method))
-		return false; /* rate limits protect the operator's nodes and other customers */
-	if (strcmp(rest + n, "/erase") == 0)
-		return false; /* it makes all nodes rewrite their files */
-	return strcmp(rest + n, "/groups") != 0 && admin_user_has(&r->user, span_of(rest, n));
-}
-
-/* What people wrote to each other is nothing for monitoring. */
-static bool is_history(const struct request *r)
-{
-	const char *rest = request_below(r, "/accounts"), *page = strrchr(r->path.at, '/');
-
-	return rest != NULL && page != NULL &&
-	       (strcmp(page, "/history") == 0 || strcmp(page, "/trace") == 0);
-}
-
-/* `page` follows the account's name. Support deletes no mail, and does not read it. */
-static bool support_may_change(const char *page, const char *method)
-{
-	static const char *const pages[] = { "/access", "/addresses", "/kick",
-					     "/quota",  "/rename",    "/restore" };
-
-	for (size_t i = 0; i < G_N_ELEMENTS(pages); i++)
-		if (strcmp(page, pages[i]) == 0)
-			return true;
-	return *page == '\0' ? strcmp(method, "PUT") == 0
-			     : g_str_has_prefix(page, "/app-passwords");
-}
-
-static bool is_for_support(const struct request *r, const char *method)
-{
-	const char *rest = request_below(r, "/accounts");
-
-	if (request_below(r, "/aliases") != NULL || request_below(r, "/former-names") != NULL)
-		return true;
-	if (request_is_get(method))
-		return rest != NULL || request_below(r, "/domains") != NULL ||
-		       request_below(r, "/usage") != NULL || strcmp(r->path.at, "/busy") == 0 ||
-		       strcmp(r->path.at, "/openapi.json") == 0;
-	return rest != NULL &&
-	       (*rest == '\0' || support_may_change(rest + 1 + strcspn(rest + 1, "/"), method));
-}
-
-bool admin_user_may(const struct request *r, const char *method)
-{
-	switch (r->user.right) {
-	case ADMIN_NOTHING: return false;
-	case ADMIN_READ:
-		return request_is_get(method) && request_below(r, "/copy") == NULL &&
-		       request_below(r, "/chunks") == NULL &&
-		       request_below(r, "/erasures") == NULL &&
-		       request_below(r, "/tokens") == NULL && !is_history(r);
-	case ADMIN_DOMAIN: return is_of_domain(r, method);
-	case ADMIN_ALL: return true;
-	case ADMIN_SUPPORT: return is_for_support(r, method);
-	case ADMIN_SELF: return request_is_get(method) && strcmp(r->path.at, "/openapi.json") == 0;
-	}
-	return false;
 }
 
 const char *admin_user_role(const struct admin_user *u)

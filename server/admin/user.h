@@ -36,8 +36,6 @@ enum admin_right {
 	ADMIN_SELF,    /* the account that has signed in */
 };
 
-struct request;
-
 struct admin_user {
 	enum admin_right right;
 	char name[sizeof("account:") + ACCOUNT_NAME_MAX_BYTES]; /* a token's, or "account:NAME" */
@@ -49,8 +47,6 @@ struct admin_user {
 bool admin_user_find(const char *file, struct span token, struct admin_user *ret);
 /* Let it be for the accounts of this domain. False: that is no name of one. */
 bool admin_user_narrow(struct admin_user *u, const char *domain);
-/* May r->user do this to what stands in the path? */
-bool admin_user_may(const struct request *r, const char *method);
 /* Is this an account that they may change? */
 bool admin_user_has(const struct admin_user *u, struct span account);
 /* Returns the name of the user's role in the web console. */

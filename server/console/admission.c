@@ -3,9 +3,11 @@
  *	VISIT_NEW         a password, a token or a cookie is checked, which may suspend the request
  *	VISIT_IDENTIFIED  the result of that check becomes r->user
  *	VISIT_ADMITTED    the request is routed, again after each suspension */
+#include "server/admin/dispatch.h"
 #include "server/admin/token_check.h"
 #include "server/config/network.h"
 #include "server/console/console_private.h"
+#include "server/console/console_routes.h"
 #include "storage/base/err.h"
 #include "storage/base/hex.h"
 
@@ -85,14 +87,14 @@ static void check_sign_in(struct account_routes *routes, struct request *r)
 static void identify(struct account_routes *routes, struct request *r, const char *method)
 {
 	struct visit *v = r->gate_state;
-	bool is_session = strcmp(r->path.at, "/session") == 0;
+	const struct operation *o = dispatch_operation(r, method);
 
-	v->signs_in = is_session && strcmp(method, "POST") == 0;
+	v->signs_in = o != NULL && o->run == session_post;
 	v->login.outcome = AUTH_CANCELLED; /* until a login has ended */
 	if (v->signs_in)
 		check_sign_in(routes, r);
-	else if (is_session && strcmp(method, "DELETE") == 0)
-		sign_out_route(routes, r);
+	else if (o != NULL && o->run == session_delete)
+		session_delete(routes, r);
 	else if (access_bearer(r).bytes > 0)
 		check_token(routes, r, access_bearer(r));
 	else if (!cookie_read(r))
@@ -184,16 +186,10 @@ bool console_admit(struct account_routes *routes, struct request *r, const char 
 	if (v->stage == VISIT_IDENTIFIED)
 		accept_user(r);
 	v->stage = VISIT_ADMITTED;
-	if (r->status != 0)
+	if (r->status != 0 || (request_below(r, OWN_ACCOUNT_PATH) != NULL && !me_admit(r)))
 		return false;
-	if (strcmp(r->path.at, "/session") == 0)
-		session_route(r, method);
-	else if (request_below(r, "/me") != NULL)
-		me_route(routes, r, method);
-	else if (!admin_user_may(r, method))
+	if (!dispatch_permits(r, method))
 		access_refuse(v->access, r, HTTP_FORBIDDEN,
 			      "your role does not allow this request");
-	else
-		return true;
-	return false;
+	return r->status == 0;
 }

@@ -113,12 +113,5 @@ void console_cancel_logins(struct console *c);
 
 bool console_admit(struct account_routes *routes, struct request *r, const char *method);
 void console_file_route(struct request *r, const char *method);
-/* GET and POST /session, for a request that has been admitted. */
-void session_route(struct request *r, const char *method);
-/* DELETE /session. */
-void sign_out_route(struct account_routes *routes, struct request *r);
-void me_route(struct account_routes *routes, struct request *r, const char *method);
-void me_vacation_route(struct account_routes *routes, struct request *r, const char *method,
-		       struct span name);
 
 #endif

@@ -1,6 +1,7 @@
 /* me_vacation.c: /me/vacation reads and changes the account's VacationResponse of JMAP. */
 #include "server/admin/reports/admin_json.h"
 #include "server/console/console_private.h"
+#include "server/console/console_routes.h"
 #include "server/jmap/send/vacation.h"
 
 enum { VACATION_TRIES_MAX = 5 };
@@ -93,21 +94,12 @@ static void read_vacation(struct vacation_request *q)
 	ask_send_read(p->ask, on_vacation_read, q);
 }
 
-void me_vacation_route(struct account_routes *routes, struct request *r, const char *method,
-		       struct span name)
+/* Steals `changes`, which is NULL if the reply is only read. */
+static void start_vacation(struct account_routes *a, struct request *r, json_t *changes)
 {
 	const struct config *c = console_config(((struct visit *)r->gate_state)->console);
-	json_t *changes = request_is_get(method) ? NULL : request_body(r);
-	struct pending *p = NULL;
+	struct pending *p = pending_about(a, r, r->name);
 
-	(void)json_object_del(changes, "available");
-	if (!request_is_get(method) && json_object_size(changes) == 0)
-		request_error(
-			r, HTTP_BAD_REQUEST,
-			"invalid request body: send some of isEnabled, fromDate, toDate, subject, "
-			"textBody and htmlBody");
-	else
-		p = pending_about(routes, r, name);
 	if (p == NULL) {
 		json_decref(changes);
 		return;
@@ -119,4 +111,24 @@ void me_vacation_route(struct account_routes *routes, struct request *r, const c
 						c->sieve.enabled && c->sending.relay != NULL,
 					.changes = changes };
 	read_vacation(q);
+}
+
+void me_get_vacation(struct account_routes *a, struct request *r)
+{
+	start_vacation(a, r, NULL);
+}
+
+void me_put_vacation(struct account_routes *a, struct request *r)
+{
+	json_t *changes = request_body(r);
+
+	(void)json_object_del(changes, "available");
+	if (json_object_size(changes) > 0) {
+		start_vacation(a, r, changes);
+		return;
+	}
+	request_error(r, HTTP_BAD_REQUEST,
+		      "invalid request body: send some of isEnabled, fromDate, toDate, subject, "
+		      "textBody and htmlBody");
+	json_decref(changes);
 }

@@ -2,6 +2,7 @@
 #include "server/admin/reports/node_poll.h"
 #include "server/admin/routes/account_password.h"
 #include "server/console/console_private.h"
+#include "server/console/console_routes.h"
 #include "server/front/activity.h"
 #include "storage/base/clock.h"
 
@@ -48,16 +49,16 @@ static json_t *session_json(const struct request *r)
 		"node", (json_int_t)o->node, "version", TIDEMARK_VERSION);
 }
 
-void session_route(struct request *r, const char *method)
+void session_get(struct account_routes *a, struct request *r)
 {
-	const struct visit *v = r->gate_state;
+	(void)a;
+	request_json(r, HTTP_OK, session_json(r));
+}
 
-	if (v->signs_in)
-		start_session(r);
-	if (v->signs_in || request_is_get(method))
-		request_json(r, HTTP_OK, session_json(r));
-	else
-		request_not_allowed(r, "GET, HEAD, POST, DELETE");
+void session_post(struct account_routes *a, struct request *r)
+{
+	start_session(r);
+	session_get(a, r);
 }
 
 static void on_nodes_informed(void *pending)
@@ -66,7 +67,7 @@ static void on_nodes_informed(void *pending)
 }
 
 /* It does not check the account or the token again, so it also works during an outage. */
-void sign_out_route(struct account_routes *routes, struct request *r)
+void session_delete(struct account_routes *a, struct request *r)
 {
 	struct visit *v = r->gate_state;
 
@@ -79,8 +80,8 @@ void sign_out_route(struct account_routes *routes, struct request *r)
 	r->user.right = ADMIN_SELF; /* for the audit log */
 	(void)g_snprintf(r->user.name, sizeof(r->user.name), "%s%s",
 			 v->session.token[0] == '\0' ? "account:" : "", v->session.name);
-	json_t *cluster = routes->cluster(routes->data);
-	struct pending *p = pending_about_all(routes, r);
+	json_t *cluster = a->cluster(a->data);
+	struct pending *p = pending_about_all(a, r);
 	struct node_poll poll = { TM__READ_NODE__INIT, NULL, on_nodes_informed, p };
 
 	poll.read.ended_session = v->session.id;

@@ -4,6 +4,7 @@
 #include "server/admin/admin.h"
 #include "server/admin/routes/api.h"
 #include "server/console/console.h"
+#include "server/console/console_routes.h"
 #include "server/front/front.h"
 #include "server/imap/session/session.h"
 #include "server/main/server_private.h"
@@ -251,7 +252,7 @@ static int open_one(struct server *s, const char *service, const struct admin_op
 {
 	struct admin_options o = *where;
 
-	o.api = &admin_api;
+	o.api = o.gate != NULL ? &console_api : &admin_api;
 	o.loop = s->loops[0];
 	o.front = s->fronts[0];
 	o.partitions = s->node->partition_count;

@@ -1,98 +1,58 @@
 """guard_admin.py: the rows of test_guards.py for each admin route with each token scope."""
 import http.client
 import json
+import os
+import re
 import uuid
 
 import imapc
 from guard_site import BLOCK, DOMAIN, ELSEWHERE, MASTER, OTHER_CUSTOMER, SCOPES, Row
 from panel import Panel
+from server import ROOT
 
-ANY, OPERATOR = ("read", "domain", "all"), ("all",)
-MONITOR, MANAGER = ("read", "all"), ("domain", "all")
+ROLES = {"read": "FOR_(READ_ONLY|STAFF|ALL)", "domain": "FOR_(DOMAIN|STAFF|ALL)", "all": ""}
 ERASE = "POST /accounts/{name}/erase"
 RESTORE = "POST /accounts/{name}/restore"
 RENAME = "POST /accounts/{name}/rename"
 
-# The scopes that may call each route, and a body. The server's own table is not consulted, so that
-# a new route needs a decision. None of these bodies changes the cluster.
-ROUTES = {
-    "GET /healthz": (MONITOR, None),
-    "GET /readyz": (MONITOR, None),
-    "GET /serving": (MONITOR, None),
-    "GET /metrics": (MONITOR, None),
-    "GET /status": (MONITOR, None),
-    "GET /openapi.json": (ANY, None),
-    "GET /domains": (ANY, None),
-    "POST /domains": (OPERATOR, {}),
-    "GET /domains/{domain}": (ANY, None),
-    "PUT /domains/{domain}": (MANAGER, {"catch_all": []}),
-    "DELETE /domains/{domain}": (OPERATOR, None),
-    "POST /domains/{domain}/suspend": (OPERATOR, {}),
-    "POST /domains/{domain}/resume": (OPERATOR, None),
-    "GET /domains/{domain}/dns": (ANY, None),
-    "GET /usage/domains": (ANY, None),
-    "GET /usage/domains.csv": (ANY, None),
-    "GET /usage/accounts": (ANY, None),
-    "GET /usage/accounts.csv": (ANY, None),
-    "GET /accounts": (ANY, None),
-    "POST /accounts": (MANAGER, {"name": "{name}", "password": "pw"}),
-    "GET /accounts/{name}": (ANY, None),
-    "PUT /accounts/{name}": (MANAGER, {"password": "pw"}),
-    "DELETE /accounts/{name}": (MANAGER, None),
-    "PUT /accounts/{name}/access": (MANAGER, {"blocked": None, "networks": ["127.0.0.0/8"]}),
-    "GET /accounts/{name}/addresses": (ANY, None),
-    "PUT /accounts/{name}/addresses": (MANAGER, {"addresses": ["info@" + DOMAIN]}),
-    ERASE: (OPERATOR, {"earlier": True}),
-    "PUT /accounts/{name}/groups": (OPERATOR, {"groups": ["staff"]}),
-    "GET /accounts/{name}/history": (MANAGER, None),
-    "GET /accounts/{name}/keep-deleted": (ANY, None),
-    "PUT /accounts/{name}/keep-deleted": (MANAGER, {"days": 3}),
-    "POST /accounts/{name}/kick": (MANAGER, None),
-    "POST /accounts/{name}/import": (MANAGER, None),
-    "GET /accounts/{name}/limits": (ANY, None),
-    "PUT /accounts/{name}/limits": (OPERATOR, {"commands": 777}),
-    "GET /accounts/{name}/names": (ANY, None),
-    "PUT /accounts/{name}/names": (MANAGER, {"names": "."}),
-    "GET /accounts/{name}/quota": (ANY, None),
-    "PUT /accounts/{name}/quota": (MANAGER, {"messages": 1}),
-    "DELETE /accounts/{name}/quota": (MANAGER, None),
-    "GET /accounts/{name}/app-passwords": (ANY, None),
-    "POST /accounts/{name}/app-passwords": (MANAGER, {"name": "phone"}),
-    "DELETE /accounts/{name}/app-passwords/{app}": (MANAGER, None),
-    "GET /tokens": (OPERATOR, None),
-    "POST /tokens": (OPERATOR, {}),
-    "DELETE /tokens/{token}": (OPERATOR, None),
-    RENAME: (MANAGER, {"name": "new-{name}"}),
-    "PUT /accounts/{name}/role": (MANAGER, {"role": "domain-admin"}),
-    "GET /accounts/{name}/trace": (MANAGER, None),
-    RESTORE: (MANAGER, {"uids": "1"}),
-    "GET /chunks/{name}/{id}": (OPERATOR, None),
-    "PUT /chunks/{name}/{id}": (OPERATOR, {"size": 1, "content": "eA=="}),
-    "DELETE /former-names/{name}": (MANAGER, None),
-    "GET /aliases": (ANY, None),
-    "POST /aliases": (MANAGER, {"name": "{name}", "targets": ["joe@elsewhere.example"]}),
-    "GET /aliases/{name}": (ANY, None),
-    "PUT /aliases/{name}": (MANAGER, {"targets": ["joe@elsewhere.example"]}),
-    "DELETE /aliases/{name}": (MANAGER, None),
-    "GET /busy": (ANY, None),
-    "GET /erasures/{id}": (OPERATOR, None),
-    "GET /sharing": (MONITOR, None),
-    "GET /cluster": (MONITOR, None),
-    "GET /cluster/health": (MONITOR, None),
-    "GET /cluster/reach": (MONITOR, None),
-    "GET /cluster/owner/{name}": (MONITOR, None),
-    "POST /cluster/nodes/{id}": (OPERATOR, {}),
-    "POST /cluster/accept": (OPERATOR, {"etcd": 0}),
-    "POST /cluster/finalize": (OPERATOR, None),
-    "GET /cold": (MONITOR, None),
-    "POST /cold/check": (OPERATOR, {}),
-    "GET /scrub": (MONITOR, None),
-    "POST /scrub": (OPERATOR, {}),
-    "GET /copy": (OPERATOR, None),
-    "POST /copy": (OPERATOR, None),
-    "PUT /copy": (OPERATOR, {}),
-    "DELETE /copy": (OPERATOR, None),
+# Valid bodies for the routes that need one. None of them changes the cluster.
+BODIES = {
+    "PUT /domains/{domain}": {"catch_all": []},
+    "POST /accounts": {"name": "{name}", "password": "pw"},
+    "PUT /accounts/{name}": {"password": "pw"},
+    "PUT /accounts/{name}/access": {"blocked": None, "networks": ["127.0.0.0/8"]},
+    "PUT /accounts/{name}/addresses": {"addresses": ["info@" + DOMAIN]},
+    ERASE: {"earlier": True},
+    "PUT /accounts/{name}/groups": {"groups": ["staff"]},
+    "PUT /accounts/{name}/keep-deleted": {"days": 3},
+    "PUT /accounts/{name}/limits": {"commands": 777},
+    "PUT /accounts/{name}/names": {"names": "."},
+    "PUT /accounts/{name}/quota": {"messages": 1},
+    "POST /accounts/{name}/app-passwords": {"name": "phone"},
+    RENAME: {"name": "new-{name}"},
+    "PUT /accounts/{name}/role": {"role": "domain-admin"},
+    RESTORE: {"uids": "1"},
+    "PUT /chunks/{name}/{id}": {"size": 1, "content": "eA=="},
+    "POST /aliases": {"name": "{name}", "targets": ["joe@elsewhere.example"]},
+    "PUT /aliases/{name}": {"targets": ["joe@elsewhere.example"]},
+    "POST /cluster/accept": {"etcd": 0},
 }
+
+
+def read_routes():
+    """Returns the scopes that may call each route, and a body, from the server's table. The cells
+    check that the server enforces them, and admin_replay.txt that released ones do not change."""
+    with open(os.path.join(ROOT, "server/admin/routes/api.c")) as f:
+        rows = re.findall(r'^\t\{ "([A-Z]+)", "(.+?)",(.*?) \},$', f.read(), re.M | re.S)
+    routes = {}
+    for method, path, columns in rows:
+        route = "%s %s" % (method, path.replace("...", ""))
+        scopes = [scope for scope, roles in ROLES.items() if re.search(roles, columns)]
+        routes[route] = scopes, BODIES.get(route, {} if ".body =" in columns else None)
+    return routes
+
+
+ROUTES = read_routes()
 # A domain token gets 403 for these routes while the operator restricts the account.
 REFUSED_IF_BLOCKED = {"DELETE /accounts/{name}", "PUT /accounts/{name}/access",
                       "PUT /accounts/{name}/keep-deleted", "POST /accounts/{name}/import", RENAME}

@@ -85,12 +85,11 @@ static void send_change(struct pending *p, enum admin_right right, const json_t 
 	restrictions_change(p, right, &change, pending_changed);
 }
 
-void access_route(struct account_routes *a, struct request *r, const char *method, struct span name)
+void access_put(struct account_routes *a, struct request *r)
 {
 	json_t *j = request_body(r);
-	struct pending *p = is_good(j) ? pending_about(a, r, name) : NULL;
+	struct pending *p = is_good(j) ? pending_about(a, r, r->name) : NULL;
 
-	(void)method;
 	if (!is_good(j))
 		request_error(
 			r, HTTP_BAD_REQUEST,
@@ -100,4 +99,13 @@ void access_route(struct account_routes *a, struct request *r, const char *metho
 	if (p != NULL)
 		send_change(p, r->user.right, j);
 	json_decref(j);
+}
+
+const char *access_action(const json_t *body)
+{
+	const json_t *blocked = json_object_get(body, "blocked");
+
+	if (blocked == NULL)
+		return NULL;
+	return json_is_null(blocked) ? "unblock" : "block";
 }

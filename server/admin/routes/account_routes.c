@@ -2,24 +2,9 @@
 
 #include "server/admin/pending.h"
 #include "server/admin/restrictions.h"
-#include "server/admin/routes/access_routes.h"
-#include "server/admin/routes/account_list.h"
 #include "server/admin/routes/account_password.h"
 #include "server/admin/routes/account_secret.h"
 #include "server/admin/routes/account_settings.h"
-#include "server/admin/routes/account_show.h"
-#include "server/admin/routes/addresses_route.h"
-#include "server/admin/routes/app_password_routes.h"
-#include "server/admin/routes/erase_routes.h"
-#include "server/admin/routes/history_route.h"
-#include "server/admin/routes/keep_route.h"
-#include "server/admin/routes/names_route.h"
-#include "server/admin/routes/pace_route.h"
-#include "server/admin/routes/quota_routes.h"
-#include "server/admin/routes/rename_routes.h"
-#include "server/admin/routes/restore_route.h"
-#include "server/admin/routes/role_route.h"
-#include "server/admin/routes/trace_route.h"
 #include "server/auth/account_name.h"
 #include "server/auth/auth.h"
 #include "storage/base/err.h"
@@ -31,9 +16,9 @@
 #include <jansson.h>
 #include <string.h>
 
-static void delete_account(struct account_routes *a, struct request *r, struct span name)
+void account_delete(struct account_routes *a, struct request *r)
 {
-	struct pending *p = pending_about(a, r, name);
+	struct pending *p = pending_about(a, r, r->name);
 
 	if (p != NULL)
 		restrictions_delete_account(p, r->user.right);
@@ -116,20 +101,28 @@ static void take_password(struct account_routes *a, struct request *r, const str
 	json_decref(root);
 }
 
+void account_post(struct account_routes *a, struct request *r)
+{
+	take_password(a, r, NULL);
+}
+
+void account_put(struct account_routes *a, struct request *r)
+{
+	take_password(a, r, &r->name);
+}
+
 /* ---- groups ---- */
 
-static void put_groups(struct account_routes *a, struct request *r, const char *method,
-		       struct span name)
+void account_put_groups(struct account_routes *a, struct request *r)
 {
 	json_t *body = request_body(r);
 	Tm__AccountRow row = TM__ACCOUNT_ROW__INIT;
 	struct arena arena;
 
-	(void)method;
 	arena_init(&arena);
 	bool is_valid = json_object_size(body) == 1 &&
 			account_groups_take(json_object_get(body, "groups"), &arena, &row);
-	struct pending *p = is_valid ? pending_about(a, r, name) : NULL;
+	struct pending *p = is_valid ? pending_about(a, r, r->name) : NULL;
 
 	if (!is_valid)
 		request_error(r, HTTP_BAD_REQUEST, "send {\"groups\":[\"NAME\",..]}");
@@ -150,11 +143,10 @@ static void put_groups(struct account_routes *a, struct request *r, const char *
 
 /* ---- sessions, imports ---- */
 
-void account_kick(struct account_routes *a, struct request *r, const char *method, struct span name)
+void account_kick(struct account_routes *a, struct request *r)
 {
-	struct pending *p = pending_about(a, r, name);
+	struct pending *p = pending_about(a, r, r->name);
 
-	(void)method;
 	if (p == NULL)
 		return;
 	Tm__Op *op = ask_op(p->ask, p->key, TM__OP__WHAT_CHANGE_ACCOUNT);
@@ -181,97 +173,10 @@ static json_t *import_secret(const struct pending *p, const Tm__AccountRow *row)
 	return j;
 }
 
-static void allow_import(struct account_routes *a, struct request *r, const char *method,
-			 struct span name)
+void account_allow_import(struct account_routes *a, struct request *r)
 {
-	struct pending *p = pending_about(a, r, name);
+	struct pending *p = pending_about(a, r, r->name);
 
-	(void)method;
 	if (p != NULL)
 		restrictions_allow_import(p, r->user.right, import_secret);
-}
-
-/* ---- routes ---- */
-
-static void route_account(struct account_routes *a, struct request *r, const char *method,
-			  struct span name)
-{
-	if (request_is_get(method))
-		account_show(a, r, name);
-	else if (strcmp(method, "PUT") == 0)
-		take_password(a, r, &name);
-	else
-		delete_account(a, r, name);
-}
-
-/* What there is below /accounts/NAME, but for application passwords. */
-static const struct page {
-	const char *path;
-	const char *methods; /* no others reach run() */
-	void (*run)(struct account_routes *a, struct request *r, const char *method,
-		    struct span name);
-} pages[] = {
-	{ "", "GET, HEAD, PUT, DELETE", route_account },
-	{ "/access", "PUT", access_route },
-	{ "/addresses", "GET, HEAD, PUT", addresses_route },
-	{ "/erase", "POST", erase_route },
-	{ "/groups", "PUT", put_groups },
-	{ "/history", "GET, HEAD", history_route },
-	{ "/import", "POST", allow_import },
-	{ "/keep-deleted", "GET, HEAD, PUT", keep_route },
-	{ "/kick", "POST", account_kick },
-	{ "/limits", "GET, HEAD, PUT", pace_route },
-	{ "/names", "GET, HEAD, PUT", names_route },
-	{ "/quota", "GET, HEAD, PUT, DELETE", quota_route },
-	{ "/rename", "POST", rename_route },
-	{ "/restore", "POST", restore_route },
-	{ "/role", "PUT", role_route },
-	{ "/trace", "GET, HEAD", trace_route },
-};
-
-/* No account has a slash in its name. */
-static void route_one(struct account_routes *a, struct request *r, const char *method,
-		      const char *name)
-{
-	static const char apps[] = "/app-passwords";
-	const struct page *page = &pages[0];
-	const char *path = name + strcspn(name, "/");
-	struct span account = span_of(name, (size_t)(path - name));
-
-	if (!pending_resolve(a, r, &account))
-		return;
-	if (strncmp(path, apps, sizeof(apps) - 1) == 0) {
-		path += sizeof(apps) - 1;
-		if (*path == '\0' || *path == '/') {
-			app_password_route(a, r, method, account, path);
-			return;
-		}
-	}
-	for (size_t i = 1; i < sizeof(pages) / sizeof(pages[0]); i++)
-		if (strcmp(path, pages[i].path) == 0)
-			page = &pages[i];
-	if (page == &pages[0] && *path != '\0')
-		request_error(r, HTTP_NOT_FOUND,
-			      "no such route; note that account names cannot contain a slash");
-	else if (request_method_in(page->methods, method))
-		page->run(a, r, method, account);
-	else
-		request_not_allowed(r, page->methods);
-}
-
-bool account_route(struct account_routes *a, struct request *r, const char *method)
-{
-	const char *rest = request_below(r, "/accounts");
-
-	if (rest == NULL || r->bad_path || strcmp(rest, "/") == 0)
-		return false;
-	if (*rest == '/')
-		route_one(a, r, method, rest + 1);
-	else if (strcmp(method, "POST") == 0)
-		take_password(a, r, NULL);
-	else if (request_is_get(method))
-		account_list_route(a, r);
-	else
-		request_not_allowed(r, "GET, HEAD, POST");
-	return true;
 }

@@ -545,10 +545,10 @@ static json_t *other_nodes(const json_t *cluster)
 	return others;
 }
 
-void account_show(struct account_routes *a, struct request *r, struct span name)
+void account_show(struct account_routes *a, struct request *r)
 {
 	json_t *cluster = a->cluster == NULL ? NULL : a->cluster(a->data);
-	struct pending *p = pending_about(a, r, name);
+	struct pending *p = pending_about(a, r, r->name);
 
 	if (p != NULL) {
 		struct show *s = arena_zalloc(ask_arena(p->ask), sizeof(*s));

@@ -14,8 +14,8 @@
 #ifndef SERVER_ADMIN_ROUTES_ACCOUNT_SHOW_H
 #define SERVER_ADMIN_ROUTES_ACCOUNT_SHOW_H
 
-#include "server/admin/routes/account_routes.h"
+#include "server/admin/pending.h"
 
-void account_show(struct account_routes *a, struct request *r, struct span name);
+void account_show(struct account_routes *a, struct request *r);
 
 #endif

@@ -48,13 +48,13 @@ static void send_change(struct pending *p, struct span lines)
 	ask_send_op(p->ask, pending_changed, p);
 }
 
-static void put_addresses(struct account_routes *a, struct request *r, struct span name)
+void addresses_put(struct account_routes *a, struct request *r)
 {
 	json_t *j = request_body(r);
 	struct buf lines = { 0 };
 	unsigned refusal = take_addresses(
 		r, json_object_size(j) == 1 ? json_object_get(j, "addresses") : NULL, &lines);
-	struct pending *p = refusal == 0 ? pending_about(a, r, name) : NULL;
+	struct pending *p = refusal == 0 ? pending_about(a, r, r->name) : NULL;
 
 	if (refusal == HTTP_FORBIDDEN)
 		request_error(r, HTTP_FORBIDDEN,
@@ -84,16 +84,10 @@ static void on_read(void *data, struct ask *a, const Tm__ReadFrame *f)
 	g_strfreev(all);
 }
 
-void addresses_route(struct account_routes *a, struct request *r, const char *method,
-		     struct span name)
+void addresses_get(struct account_routes *a, struct request *r)
 {
 	static char *entries[] = { entry };
-
-	if (!request_is_get(method)) {
-		put_addresses(a, r, name);
-		return;
-	}
-	struct pending *p = pending_about(a, r, name);
+	struct pending *p = pending_about(a, r, r->name);
 
 	if (p == NULL)
 		return;

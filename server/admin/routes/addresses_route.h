@@ -3,10 +3,10 @@
 #ifndef SERVER_ADMIN_ROUTES_ADDRESSES_ROUTE_H
 #define SERVER_ADMIN_ROUTES_ADDRESSES_ROUTE_H
 
-#include "server/admin/routes/account_routes.h"
+#include "server/admin/pending.h"
 #include "storage/base/bytes.h"
 
-void addresses_route(struct account_routes *a, struct request *r, const char *method,
-		     struct span name);
+void addresses_get(struct account_routes *a, struct request *r);
+void addresses_put(struct account_routes *a, struct request *r);
 
 #endif

@@ -3,7 +3,6 @@
 #include "server/admin/routes/alias_routes.h"
 
 #include "server/admin/routes/alias_json.h"
-#include "server/admin/routes/alias_list.h"
 #include "server/auth/account_name.h"
 #include "server/auth/mail_name.h"
 #include "server/auth/resolver.h"
@@ -254,7 +253,7 @@ static bool check_targets(struct request *r, const json_t *targets)
 	return true;
 }
 
-static void create_alias(struct account_routes *a, struct request *r)
+void aliases_post(struct account_routes *a, struct request *r)
 {
 	json_t *body = request_body(r), *targets = NULL;
 	const char *name = NULL;
@@ -272,36 +271,23 @@ static void create_alias(struct account_routes *a, struct request *r)
 	json_decref(body);
 }
 
-static void replace_targets(struct account_routes *a, struct request *r, struct span name)
+void aliases_put(struct account_routes *a, struct request *r)
 {
 	json_t *body = request_body(r), *targets = NULL;
 
 	if (json_unpack(body, "{s:o !}", "targets", &targets) != 0)
 		request_error(r, HTTP_BAD_REQUEST, "invalid request body: send {\"targets\":[..]}");
 	else if (check_targets(r, targets))
-		begin(a, r, ALIAS_REPLACE, name, targets);
+		begin(a, r, ALIAS_REPLACE, r->name, targets);
 	json_decref(body);
 }
 
-bool alias_route(struct account_routes *a, struct request *r, const char *method)
+void aliases_get(struct account_routes *a, struct request *r)
 {
-	const char *rest = request_below(r, "/aliases");
+	begin(a, r, ALIAS_SHOW, r->name, NULL);
+}
 
-	if (rest == NULL || r->bad_path || strcmp(rest, "/") == 0)
-		return false;
-	if (*rest == '\0' && request_is_get(method))
-		alias_list(a, r);
-	else if (*rest == '\0' && strcmp(method, "POST") == 0)
-		create_alias(a, r);
-	else if (*rest == '\0')
-		request_not_allowed(r, "GET, HEAD, POST");
-	else if (request_is_get(method))
-		begin(a, r, ALIAS_SHOW, span_str(rest + 1), NULL);
-	else if (strcmp(method, "PUT") == 0)
-		replace_targets(a, r, span_str(rest + 1));
-	else if (strcmp(method, "DELETE") == 0)
-		begin(a, r, ALIAS_DELETE, span_str(rest + 1), NULL);
-	else
-		request_not_allowed(r, "GET, HEAD, PUT, DELETE");
-	return true;
+void aliases_delete(struct account_routes *a, struct request *r)
+{
+	begin(a, r, ALIAS_DELETE, r->name, NULL);
 }

@@ -4,7 +4,9 @@
 
 #include "server/admin/pending.h"
 
-/* Returns false if the request is for another route. */
-bool alias_route(struct account_routes *a, struct request *r, const char *method);
+void aliases_post(struct account_routes *a, struct request *r);
+void aliases_get(struct account_routes *a, struct request *r);
+void aliases_put(struct account_routes *a, struct request *r);
+void aliases_delete(struct account_routes *a, struct request *r);
 
 #endif

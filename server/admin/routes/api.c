@@ -1,36 +1,412 @@
+/* api.c: one row for each operation of the admin API. server/admin/operation.h explains the
+ * columns. */
 #include "server/admin/routes/api.h"
 
+#include "server/admin/routes/access_routes.h"
+#include "server/admin/routes/account_list.h"
 #include "server/admin/routes/account_routes.h"
+#include "server/admin/routes/account_show.h"
+#include "server/admin/routes/addresses_route.h"
+#include "server/admin/routes/alias_list.h"
 #include "server/admin/routes/alias_routes.h"
+#include "server/admin/routes/app_password_routes.h"
 #include "server/admin/routes/busy_route.h"
 #include "server/admin/routes/chunk_routes.h"
 #include "server/admin/routes/cluster_routes.h"
 #include "server/admin/routes/cold_route.h"
 #include "server/admin/routes/copy_routes.h"
+#include "server/admin/routes/dns_route.h"
 #include "server/admin/routes/domain_routes.h"
 #include "server/admin/routes/erase_routes.h"
 #include "server/admin/routes/health_route.h"
+#include "server/admin/routes/history_route.h"
+#include "server/admin/routes/keep_route.h"
+#include "server/admin/routes/names_route.h"
+#include "server/admin/routes/open_pages.h"
 #include "server/admin/routes/openapi.h"
+#include "server/admin/routes/openapi_schema.h"
+#include "server/admin/routes/pace_route.h"
+#include "server/admin/routes/quota_routes.h"
 #include "server/admin/routes/reach_routes.h"
 #include "server/admin/routes/rename_routes.h"
+#include "server/admin/routes/restore_route.h"
+#include "server/admin/routes/role_route.h"
 #include "server/admin/routes/scrub_route.h"
 #include "server/admin/routes/sharing_routes.h"
 #include "server/admin/routes/token_routes.h"
+#include "server/admin/routes/trace_route.h"
+#include "server/admin/routes/unmatched.h"
 #include "server/admin/routes/usage_routes.h"
 
-static bool route(struct account_routes *a, struct request *r, const char *method)
-{
-	const struct admin_options *o = r->options;
+#include <glib.h>
 
-	return openapi_route(r, method) || account_route(a, r, method) ||
-	       sharing_route(a, r, method) || busy_route(a, r, method) ||
-	       erasure_route(a, r, method) || alias_route(a, r, method) ||
-	       former_name_route(a, r, method) || token_route(a, r, method) ||
-	       domain_route(a, r, method) || usage_route(a, r, method) ||
-	       chunk_route(a, r, method) || reach_route(a, r, o, method) ||
-	       health_route(a, r, o, method) || scrub_route(r, o, method) ||
-	       cold_route(r, o, method) || cluster_route(a, r, o, method) ||
-	       copy_route(r, o, method);
-}
+#define PASSWORD "password/:string? hash/:string"
+#define DOMAIN_SETTINGS \
+	"max_accounts:count? max_aliases:count? max_storage:size? default_quota:size? " \
+	"catch_all:[string] alias_of:string?"
+#define PRESET "null selects the default from the server's configuration."
 
-const struct admin_api admin_api = { route, chunk_route_body_max_bytes };
+/* clang-format off */
+#define BY_DOMAIN { "domain", QUERY_TEXT, "List only this domain." }
+#define PAGING \
+	{ "limit", QUERY_PAGE_SIZE, "The size of a page. Without it, everything is returned." }, \
+	{ "after", QUERY_TEXT, "List only the names after this one. For the next page, pass the " \
+			       "field `next` of the response, which the last page does not have." }, \
+	{ "search", QUERY_TEXT, "List only the names that contain this text, in any case." }
+/* clang-format on */
+
+static const struct query_parameter domain_query[] = { PAGING, { 0 } };
+static const struct query_parameter usage_query[] = { BY_DOMAIN, { 0 } };
+static const struct query_parameter token_query[] = { BY_DOMAIN, PAGING, { 0 } };
+static const struct query_parameter account_query[] = {
+	BY_DOMAIN,
+	{ "with_role", QUERY_BOOLEAN, "List only the accounts whose role is not `user`." },
+	PAGING,
+	{ 0 },
+};
+static const struct query_parameter alias_query[] = {
+	BY_DOMAIN,
+	{ "target", QUERY_TEXT, "List only the aliases that name this account." },
+	PAGING,
+	{ 0 },
+};
+static const struct query_parameter trace_query[] = {
+	{ "search", QUERY_TEXT,
+	  "A part of a subject, an address, a Message-ID or a folder's name." },
+	{ "since", QUERY_TEXT,
+	  "List only messages with an event since this time, in seconds since 1970." },
+	{ "limit", QUERY_TEXT, "The number of messages, at most 200. The default is 50." },
+	{ 0 },
+};
+
+static const struct operation operations[] = {
+	{ "GET", "/healthz", open_page_health, .roles = FOR_READ_ONLY, .is_public = true,
+	  .summary = "Check that the process is alive.", .answer = ANSWER_TEXT },
+	{ "GET", "/readyz", open_page_ready, .roles = FOR_READ_ONLY, .is_public = true,
+	  .summary = "Check that the node has finished recovery and that its disk is healthy.",
+	  .answer = ANSWER_TEXT, .faults = "503" },
+	{ "GET", "/serving", open_page_serving, .roles = FOR_READ_ONLY, .is_public = true,
+	  .summary = "Check that the node accepts new clients. Intended for load balancers.",
+	  .answer = ANSWER_TEXT, .faults = "503" },
+	{ "GET", "/metrics", open_page_metrics, .roles = FOR_READ_ONLY, .is_public = true,
+	  .summary = "Get metrics in the Prometheus text format.", .answer = ANSWER_TEXT },
+	{ "GET", "/status", open_page_status, .roles = FOR_READ_ONLY, .is_public = true,
+	  .summary = "Get a short status summary of this node.",
+	  .answer = "node*:integer cluster*:string partitions*:integer recovered*:integer "
+		    "stopped*:integer ready*:boolean" },
+	{ "GET", "/openapi.json", openapi_get, .roles = FOR_ALL_ROLES,
+	  .summary = "Get this OpenAPI description.", .answer = "" },
+	{ "GET", "/domains", domains_list, .roles = FOR_STAFF,
+	  .summary = "List the domains by name. A domain token sees only its own.",
+	  .query = domain_query, .answer = "domains*:[Domain] next:string",
+	  .faults = "400 409 503" },
+	{ "POST", "/domains", domains_post,
+	  .summary = "Add a domain. It adopts the existing accounts and aliases whose names end "
+		     "in it. The fields are described in `Domain`.",
+	  .body = "name*:string " DOMAIN_SETTINGS, .status = 201, .answer = "Domain",
+	  .faults = "409 503" },
+	{ "GET", "/domains/{domain}", domains_get, .roles = FOR_STAFF,
+	  .summary = "Get a domain with its limits and its state.", .answer = "Domain",
+	  .faults = "404 409 503" },
+	{ "PUT", "/domains/{domain}", domains_put, .roles = FOR_DOMAIN,
+	  .summary = "Change a domain. Omitted keys are left unchanged. A limit cannot be lower "
+		     "than what the domain has. A domain token can change only `catch_all`.",
+	  .body = DOMAIN_SETTINGS, .answer = "Domain", .faults = "404 409 503" },
+	{ "DELETE", "/domains/{domain}", domains_delete,
+	  .summary = "Delete a domain with its accounts, their mail, its aliases and its tokens. "
+		     "If `state` is still `deleting`, the deletion continues in the background; "
+		     "GET then returns 404 when it is complete. Repeating the request resumes an "
+		     "interrupted deletion immediately.",
+	  .status = 202, .answer = "Domain", .faults = "404 409 503" },
+	{ "POST", "/domains/{domain}/suspend", domains_suspend,
+	  .summary = "Stop logins, sending and forwarding for a domain, and close its sessions. "
+		     "`mail` selects what happens to incoming mail; the default is `accept`.",
+	  .body = "mail:accept|defer|reject", .answer = "Domain", .faults = "404 409 503" },
+	{ "POST", "/domains/{domain}/resume", domains_resume,
+	  .summary = "End the suspension of a domain.", .answer = "Domain",
+	  .faults = "404 409 503" },
+	{ "GET", "/domains/{domain}/dns", dns_get, .roles = FOR_STAFF,
+	  .summary = "List the DNS records that lead mail servers and mail clients to this server.",
+	  .answer = "records*:[DnsRecord] warning*:string?" },
+	{ "GET", "/usage/domains", usage_by_domain, .roles = FOR_STAFF,
+	  .summary = "Get the current usage of each domain, for billing.", .query = usage_query,
+	  .answer = "domains*:[DomainUsage]", .faults = "400 503" },
+	{ "GET", "/usage/domains.csv", usage_by_domain_csv, .roles = FOR_STAFF,
+	  .summary = "Get /usage/domains as CSV with a heading row.", .query = usage_query,
+	  .answer = ANSWER_CSV, .faults = "400 503" },
+	{ "GET", "/usage/accounts", usage_by_account, .roles = FOR_STAFF,
+	  .summary = "Get the current usage of each account, for billing.", .query = usage_query,
+	  .answer = "accounts*:[AccountUsage]", .faults = "400 503" },
+	{ "GET", "/usage/accounts.csv", usage_by_account_csv, .roles = FOR_STAFF,
+	  .summary = "Get /usage/accounts as CSV with a heading row.", .query = usage_query,
+	  .answer = ANSWER_CSV, .faults = "400 503" },
+	{ "GET", "/accounts", account_list_route, .roles = FOR_STAFF,
+	  .summary = "List the accounts by name. A domain token sees only the accounts of its "
+		     "domain.",
+	  .query = account_query, .answer = "accounts*:[ListedAccount] next:string",
+	  .faults = "400 503" },
+	{ "POST", "/accounts", account_post, .roles = FOR_DOMAIN | FOR_SUPPORT,
+	  .action = "create-account",
+	  .summary = "Create an account with a password, or with a password hash from another "
+		     "server ({SCHEME}...). A null `password` creates an account without a "
+		     "password. The response contains the `name` in lower case. The other keys "
+		     "are optional, and have the same meaning as in the routes below "
+		     "/accounts/{name}. A domain token cannot set `groups` or `limits`.",
+	  .body = "name*:string " PASSWORD
+		  " quota:NewQuota limits:NewLimits groups:[string] blocked:string? "
+		  "networks:[string] names:/|.|INBOX/|INBOX.? keep_deleted:days?",
+	  .status = 201, .answer = "name*:string", .faults = "409 503" },
+	{ "GET", "/accounts/{name}", account_show, .roles = FOR_STAFF,
+	  .summary = "Get the details of an account for support staff: warnings, usage, folders, "
+		     "sessions, failed logins, scripts, groups and login restrictions.",
+	  .answer = "Account", .faults = "404 503" },
+	{ "PUT", "/accounts/{name}", account_put, .roles = FOR_DOMAIN | FOR_SUPPORT,
+	  .action = "set-password",
+	  .summary = "Change an account's password, given in the same way as when creating an "
+		     "account. The account's sessions are closed.",
+	  .body = PASSWORD, .status = 204, .faults = "404 409 503" },
+	{ "DELETE", "/accounts/{name}", account_delete, .roles = FOR_DOMAIN,
+	  .action = "delete-account", .summary = "Delete an account with all its mail.",
+	  .status = 204, .faults = "404 503" },
+	{ "PUT", "/accounts/{name}/access", access_put, .roles = FOR_DOMAIN | FOR_SUPPORT,
+	  .action_of = access_action,
+	  .summary = "Block an account, or restrict its logins to certain networks "
+		     "(192.0.2.0/24). `blocked` is a one-line reason that is shown to clients "
+		     "that try to log in. Setting `blocked` to null and `networks` to [] removes "
+		     "the restrictions. Omitted keys are left unchanged. A domain token cannot "
+		     "change the operator's block or list of networks, and a note is appended to "
+		     "its reason.",
+	  .body = "blocked:string? networks:[string]", .status = 204, .faults = "404 409 503" },
+	{ "GET", "/accounts/{name}/addresses", addresses_get, .roles = FOR_STAFF,
+	  .summary = "List the addresses that an account may send from by JMAP, in addition to "
+		     "its own address.",
+	  .answer = "addresses*:[string]", .faults = "404 503" },
+	{ "PUT", "/accounts/{name}/addresses", addresses_put, .roles = FOR_DOMAIN | FOR_SUPPORT,
+	  .summary = "Set the addresses that an account may send from by JMAP. *@example.org "
+		     "means all addresses of a domain. A domain token can only assign addresses "
+		     "in its own domain.",
+	  .body = "addresses*:[string]", .status = 204, .faults = "404 409 503" },
+	{ "GET", "/accounts/{name}/app-passwords", app_password_list, .roles = FOR_STAFF,
+	  .summary = "List an account's application passwords, without the secrets.",
+	  .answer = "app_passwords*:[AppPassword]", .faults = "404 503" },
+	{ "POST", "/accounts/{name}/app-passwords", app_password_post,
+	  .roles = FOR_DOMAIN | FOR_SUPPORT,
+	  .summary = "Add an application password. The response contains the generated "
+		     "`password`, which is shown only once. If the request contains a `hash` from "
+		     "another server, no password is generated.",
+	  .body = "name*:string hash:string", .answer = "name*:string password:string",
+	  .faults = "404 409 503" },
+	{ "DELETE", "/accounts/{name}/app-passwords/{app...}", app_password_delete,
+	  .roles = FOR_DOMAIN | FOR_SUPPORT,
+	  .summary = "Revoke an application password. All sessions of the account are closed.",
+	  .answer = "name*:string", .faults = "404 409 503" },
+	{ "POST", "/accounts/{name}/erase", erase_post,
+	  .summary = "Start erasing a deleted account from the files of all nodes, together with "
+		     "all other deleted accounts. If an account with this name exists, the "
+		     "request fails unless `earlier` is true; the existing account is never "
+		     "changed. Follow the progress at /erasures/{id}.",
+	  .body = "earlier:boolean", .status = 202, .answer = "Erasure", .faults = "404 409 503" },
+	{ "PUT", "/accounts/{name}/groups", account_put_groups,
+	  .summary = "Set the groups that an account belongs to.", .body = "groups*:[string]",
+	  .status = 204, .faults = "404 503" },
+	{ "GET", "/accounts/{name}/history", history_get, .roles = FOR_DOMAIN | FOR_SUPPORT,
+	  .summary = "Get an account's history, oldest first, including who made each change. "
+		     "`events` lists messages that arrived or were moved or deleted; `flags` "
+		     "lists flag changes.",
+	  .answer = "name*:string folders*:[HistoryFolder] events*:[Event] flags*:[Flagging]",
+	  .faults = "404 409 503" },
+	{ "POST", "/accounts/{name}/import", account_allow_import, .roles = FOR_DOMAIN,
+	  .summary = "Get a secret that lets `tidemark import` log in to the account on this node "
+		     "for five minutes.",
+	  .answer = "secret*:string", .faults = "404 503" },
+	{ "GET", "/accounts/{name}/keep-deleted", keep_get, .roles = FOR_STAFF,
+	  .summary = "Get the number of days for which expunged messages stay in the account's "
+		     "folder for deleted mail. 0 means that there is no such folder. `own` is "
+		     "true if the value was set for this account.",
+	  .answer = "days*:days own*:boolean", .faults = "404 409 503" },
+	{ "PUT", "/accounts/{name}/keep-deleted", keep_put, .roles = FOR_DOMAIN,
+	  .summary = "Set the number of days for which expunged messages stay in the account's "
+		     "folder for deleted mail. 0 deletes the folder with its contents. " PRESET,
+	  .body = "days*:days?", .status = 204, .faults = "404 409 503" },
+	{ "POST", "/accounts/{name}/kick", account_kick, .roles = FOR_DOMAIN | FOR_SUPPORT,
+	  .summary = "Close all sessions of an account. Its clients can log in again.",
+	  .status = 204, .faults = "404 409 503" },
+	{ "GET", "/accounts/{name}/limits", pace_get, .roles = FOR_STAFF,
+	  .summary = "Get an account's rate limits, which apply per service and node: `commands` "
+		     "is in commands per second, and `traffic` is in bytes per day.",
+	  .answer = "Limits", .faults = "404 409 503" },
+	{ "PUT", "/accounts/{name}/limits", pace_put,
+	  .summary = "Change one or both rate limits of an account. The new limits apply from the "
+		     "next login.",
+	  .body = "commands:limit traffic:limit", .answer = "Limits", .faults = "404 409 503" },
+	{ "GET", "/accounts/{name}/names", names_get, .roles = FOR_STAFF,
+	  .summary = "Get the style in which an account's clients see mailbox names: the "
+		     "hierarchy separator, and whether all mailboxes are below INBOX. `own` is "
+		     "true if the style was set for this account.",
+	  .answer = "names*:/|.|INBOX/|INBOX. own*:boolean", .faults = "404 409 503" },
+	{ "PUT", "/accounts/{name}/names", names_put, .roles = FOR_DOMAIN,
+	  .summary = "Set the style in which an account's clients see mailbox names. " PRESET,
+	  .body = "names*:/|.|INBOX/|INBOX.?", .status = 204, .faults = "404 409 503" },
+	{ "GET", "/accounts/{name}/quota", quota_route_get, .roles = FOR_STAFF,
+	  .summary = "Get an account's quota usage and limits.", .answer = "Quota",
+	  .faults = "404 409 503" },
+	{ "PUT", "/accounts/{name}/quota", quota_route_put, .roles = FOR_DOMAIN | FOR_SUPPORT,
+	  .summary = "Change some or all quota limits of an account. `storage` is in bytes and is "
+		     "rounded up to a multiple of 1024.",
+	  .body = "storage:limit messages:limit mailboxes:limit", .answer = "Quota",
+	  .faults = "404 409 503" },
+	{ "DELETE", "/accounts/{name}/quota", quota_route_reset, .roles = FOR_DOMAIN | FOR_SUPPORT,
+	  .action = "reset-quota",
+	  .summary = "Reset an account's quota limits to the configured defaults.",
+	  .answer = "Quota", .faults = "404 409 503" },
+	{ "POST", "/accounts/{name}/rename", rename_post, .roles = FOR_DOMAIN | FOR_SUPPORT,
+	  .summary = "Rename an account, and close its sessions. No mail is moved. The old name "
+		     "receives mail and logs in until it is released. A domain token can only "
+		     "rename within its domain.",
+	  .body = "name*:string", .answer = "name*:string", .faults = "404 409 503" },
+	{ "POST", "/accounts/{name}/restore", restore_post, .roles = FOR_DOMAIN | FOR_SUPPORT,
+	  .summary = "Move messages out of the account's folder for deleted mail, or out of the "
+		     "Trash or Junk folder with the id `from`. The body is the field `restore` of "
+		     "a `TracedMail`. If the folder does not exist, the messages go to INBOX.",
+	  .body = "uids*:string folder:string from:integer", .answer = "folder*:string",
+	  .faults = "404 409 503" },
+	{ "PUT", "/accounts/{name}/role", role_put, .roles = FOR_DOMAIN,
+	  .summary = "Set an account's role in the web console, and end its console sessions. "
+		     "`domain-admin` applies to the account's own domain. Only an operator can "
+		     "grant `support` and `operator`, or change an account that has one of them. "
+		     "Support cannot change an account that has any role.",
+	  .body = "role*:" ACCOUNT_ROLES, .status = 204, .faults = "404 409 503" },
+	{ "GET", "/accounts/{name}/trace", trace_get, .roles = FOR_DOMAIN | FOR_SUPPORT,
+	  .summary = "Show what happened to each message, the most recent first. `since` is the "
+		     "start of the history, and `total` is the number of matches.",
+	  .query = trace_query,
+	  .answer = "name*:string since*:time total*:integer mails*:[TracedMail] "
+		    "folder_steps*:[Step]",
+	  .faults = "404 409 503" },
+	{ "DELETE", "/former-names/{name...}", former_name_delete,
+	  .roles = FOR_DOMAIN | FOR_SUPPORT,
+	  .summary = "Release a former name of a renamed account, so that it can be used again.",
+	  .status = 204, .faults = "404 409 503" },
+	{ "GET", "/aliases", alias_list, .roles = FOR_STAFF,
+	  .summary = "List the aliases by name. A domain token sees only the aliases of its "
+		     "domain.",
+	  .query = alias_query, .answer = "aliases*:[ListedAlias] next:string",
+	  .faults = "400 503" },
+	{ "POST", "/aliases", aliases_post, .roles = FOR_DOMAIN | FOR_SUPPORT,
+	  .summary = "Create an alias with 1 to 100 targets: accounts, other aliases or outside "
+		     "addresses. The accounts among them may send as the alias.",
+	  .body = "name*:string targets*:[string]", .status = 201, .answer = "Alias",
+	  .faults = "409 503" },
+	{ "GET", "/aliases/{name...}", aliases_get, .roles = FOR_STAFF,
+	  .summary = "Get an alias, and check whether its mail is delivered.", .answer = "Alias",
+	  .faults = "404 409 503" },
+	{ "PUT", "/aliases/{name...}", aliases_put, .roles = FOR_DOMAIN | FOR_SUPPORT,
+	  .summary = "Replace the targets of an alias.", .body = "targets*:[string]",
+	  .answer = "Alias", .faults = "404 409 503" },
+	{ "DELETE", "/aliases/{name...}", aliases_delete, .roles = FOR_DOMAIN | FOR_SUPPORT,
+	  .summary = "Delete an alias.", .status = 204, .faults = "404 409 503" },
+	{ "GET", "/tokens", token_list,
+	  .summary = "List the tokens that are stored in the cluster.", .query = token_query,
+	  .answer = "tokens*:[Token] next:string", .faults = "400 503" },
+	{ "POST", "/tokens", token_post,
+	  .summary = "Create a token. `rights` is read, all or domain:example.org. The token "
+		     "cannot be retrieved again.",
+	  .body = "name*:string rights*:string", .status = 201,
+	  .answer = "name*:string rights*:string created*:time token*:string",
+	  .faults = "409 503" },
+	{ "DELETE", "/tokens/{token...}", token_delete, .summary = "Revoke a token.", .status = 204,
+	  .faults = "404 503" },
+	{ "GET", "/busy", busy_get, .roles = FOR_STAFF,
+	  .summary = "List today's commands and bytes on this node, per account and service. A "
+		     "domain token sees only the accounts of its domain.",
+	  .answer = "accounts*:[Busy]" },
+	{ "GET", "/erasures/{id...}", erasure_get,
+	  .summary = "Get the progress of an erasure. A node that has missed the erasure, or has "
+		     "restarted, starts it now.",
+	  .answer = "Erasure", .faults = "409 503" },
+	{ "GET", "/sharing", sharing_get, .roles = FOR_READ_ONLY,
+	  .summary = "List the accounts that share mailboxes with all users although they are not "
+		     "in `sharing.accounts`.",
+	  .answer = "anyone*:[string]", .faults = "503" },
+	{ "GET", "/cluster", cluster_get, .roles = FOR_READ_ONLY,
+	  .summary = "Get this node's view of the partitions, the nodes and etcd. Later versions "
+		     "may add fields.",
+	  .answer = "node*:integer cluster*:string boot*:string partition_count*:integer "
+		    "protocol*:integer ready*:boolean why*:string min_insync:integer "
+		    "copies:integer replace_after_ms:integer nodes:[object] placer:object "
+		    "boots:[string] coordinator*:object partitions*:[object] elsewhere*:[object] "
+		    "probes*:object repairing:boolean",
+	  .faults = "503" },
+	{ "GET", "/cluster/health", health_get, .roles = FOR_READ_ONLY,
+	  .summary = "Get the problems of the cluster with advice, its nodes, and the partitions "
+		     "that are moving. `time` is in milliseconds since 1970. `healthy` ignores "
+		     "warnings.",
+	  .answer = "time*:integer node*:integer healthy*:boolean partition_count*:integer "
+		    "problems*:[Problem] nodes*:[NodeHealth] moving*:[Move]",
+	  .faults = "503" },
+	{ "GET", "/cluster/reach", reach_get, .roles = FOR_READ_ONLY,
+	  .summary = "List the nodes that cannot reach each other.", .answer = "nodes*:[Reach]",
+	  .faults = "503" },
+	{ "GET", "/cluster/owner/{name...}", cluster_get_owner, .roles = FOR_READ_ONLY,
+	  .summary = "Get the partition of an account, and the leader of that partition.",
+	  .answer = "partition*:integer leader*:integer", .faults = "503" },
+	{ "POST", "/cluster/nodes/{id...}", cluster_post_node,
+	  .summary = "Change the state of a node. Prefer `tidemark node`, which waits for the "
+		     "result and prints the next step.",
+	  .body = "state*:member|draining|removed|lost", .status = 204, .faults = "404 409 503" },
+	{ "POST", "/cluster/accept", cluster_post_accept,
+	  .summary = "Recover the cluster after etcd has lost data. The field `etcd` is the URL "
+		     "of the new etcd. Prefer `tidemark node recover`.",
+	  .body = "etcd:string", .status = 204, .faults = "409 503" },
+	{ "POST", "/cluster/finalize", cluster_post_finalize,
+	  .summary = "Finalize an upgrade after all nodes have been upgraded. Prefer `tidemark "
+		     "node finalize`.",
+	  .status = 204, .faults = "409 503" },
+	{ "GET", "/cold", cold_get, .roles = FOR_READ_ONLY,
+	  .summary = "Get each node's report on the old mail in object stores, without a request "
+		     "to a store.",
+	  .answer = "Cold" },
+	{ "POST", "/cold/check", cold_post_check,
+	  .summary = "Start comparing the stores with the nodes' data, on all reachable nodes. "
+		     "With `read`, also verify every pack. `GET /cold` shows the progress and the "
+		     "result.",
+	  .body = "read:boolean", .status = 202, .answer = "Cold" },
+	{ "GET", "/scrub", scrub_get, .roles = FOR_READ_ONLY,
+	  .summary = "Get the progress of the scrubber and the known damage of each node. "
+		     "`silent` lists the nodes that did not answer. Until an upgrade is "
+		     "finalized, only this node answers.",
+	  .answer = "node*:integer nodes*:[Scrub] silent*:[integer] imap:ImapListener" },
+	{ "POST", "/scrub", scrub_post,
+	  .summary = "Verify all data now, and repair the damage: on the node `node`, or else on "
+		     "all reachable nodes.",
+	  .body = "node:integer", .status = 202, .faults = "404 503" },
+	{ "GET", "/copy", copy_get,
+	  .summary = "Get the state of the copy of the data directory that `tidemark backup` uses.",
+	  .answer = "state*:none|in-work|ready|failed directory*:string error*:string "
+		    "uidvalidity*:integer after*:string" },
+	{ "POST", "/copy", copy_post, .summary = "Start making a copy of the data directory.",
+	  .status = 202, .faults = "409 503" },
+	{ "PUT", "/copy", copy_put,
+	  .summary = "Record that a backup was made from the copy. `oldest` is the time of the "
+		     "oldest retained backup. `complete` is false if the backup lacks mail or has "
+		     "damaged files.",
+	  .body = "taken*:string oldest:time complete:boolean", .status = 204,
+	  .faults = "404 409 503" },
+	{ "DELETE", "/copy", copy_delete, .summary = "Remove the copy of the data directory.",
+	  .status = 204, .faults = "404 409 503" },
+	{ "GET", "/chunks/{name}/{id...}", chunk_route,
+	  .summary = "Get one stored chunk of a message, for `tidemark restore`. Its ID is "
+		     "EMAILID-N. N counts from 0, and the MIME structure follows the body. `size` "
+		     "is that of the message, and `content` is base64, or null if the chunk is "
+		     "unreadable.",
+	  .answer = "size*:integer chunks*:integer content*:string?", .faults = "404 409 503" },
+	{ "PUT", "/chunks/{name}/{id...}", chunk_route,
+	  .summary = "Heal a message in place: store one chunk again on all replicas, as GET has "
+		     "returned it from a backup. The status is 409 if it contradicts what is "
+		     "known of the message.",
+	  .body = "size*:integer content*:string",
+	  .extra_body_bytes = (size_t)MESSAGE_CHUNK_BYTES / 3 * 4, .status = 204,
+	  .faults = "404 409 503" },
+};
+
+const struct admin_api admin_api = { operations, G_N_ELEMENTS(operations), admin_unmatched, NULL };

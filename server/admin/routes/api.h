@@ -2,7 +2,7 @@
 #ifndef SERVER_ADMIN_ROUTES_API_H
 #define SERVER_ADMIN_ROUTES_API_H
 
-#include "server/admin/dispatch.h"
+#include "server/admin/operation.h"
 
 extern const struct admin_api admin_api;
 

@@ -176,21 +176,6 @@ static void add(struct pending *p, const char *name, const char *hash)
 	ask_send_op(p->ask, on_changed, app);
 }
 
-static void revoke_app(struct account_routes *a, struct request *r, struct span account,
-		       const char *name)
-{
-	struct pending *p = pending_about(a, r, account);
-
-	if (p == NULL)
-		return;
-	struct app *app = app_of(p, name, "application password revoked");
-	app->number = account_password_number();
-	change_of(app)->password = app->number;
-	ask_send_op(p->ask, on_changed, app);
-}
-
-/* ---- what is asked ---- */
-
 /* People see it in a list, and type it. */
 static bool is_app_name(const char *name)
 {
@@ -202,8 +187,26 @@ static bool is_app_name(const char *name)
 	return n > 0 && n <= ACCOUNT_NAME_MAX_BYTES && g_utf8_validate(name, -1, NULL);
 }
 
+void app_password_delete(struct account_routes *a, struct request *r)
+{
+	if (!is_app_name(r->item)) {
+		request_not_allowed(r, "DELETE");
+		return;
+	}
+	struct pending *p = pending_about(a, r, r->name);
+
+	if (p == NULL)
+		return;
+	struct app *app = app_of(p, r->item, "application password revoked");
+	app->number = account_password_number();
+	change_of(app)->password = app->number;
+	ask_send_op(p->ask, on_changed, app);
+}
+
+/* ---- what is asked ---- */
+
 /* {"name":"phone"}, or with the "hash" that it had on another server. */
-static void add_app(struct account_routes *a, struct request *r, struct span account)
+void app_password_post(struct account_routes *a, struct request *r)
 {
 	json_t *j = request_body(r);
 	const char *name = json_string_value(json_object_get(j, "name"));
@@ -217,22 +220,12 @@ static void add_app(struct account_routes *a, struct request *r, struct span acc
 			"name; add \"hash\" to import a password hash from another server");
 	else if (s.hash != NULL && account_secret_fault(&s) != NULL)
 		request_error(r, HTTP_BAD_REQUEST, account_secret_fault(&s));
-	else if ((p = pending_about(a, r, account)) != NULL)
+	else if ((p = pending_about(a, r, r->name)) != NULL)
 		add(p, name, s.hash);
 	json_decref(j);
 }
 
-void app_password_route(struct account_routes *a, struct request *r, const char *method,
-			struct span account, const char *rest)
+void app_password_list(struct account_routes *a, struct request *r)
 {
-	if (*rest == '/' && strcmp(method, "DELETE") == 0 && is_app_name(rest + 1))
-		revoke_app(a, r, account, rest + 1);
-	else if (*rest == '/')
-		request_not_allowed(r, "DELETE");
-	else if (strcmp(method, "POST") == 0)
-		add_app(a, r, account);
-	else if (request_is_get(method))
-		pending_tell_account(pending_about(a, r, account), list_of);
-	else
-		request_not_allowed(r, "GET, HEAD, POST");
+	pending_tell_account(pending_about(a, r, r->name), list_of);
 }

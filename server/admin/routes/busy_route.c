@@ -23,19 +23,10 @@ static void put_meter(void *data, const char *name, const struct meter *m)
 		(void)json_array_append_new(l->accounts, one);
 }
 
-bool busy_route(struct account_routes *a, struct request *r, const char *method)
+void busy_get(struct account_routes *a, struct request *r)
 {
-	const char *rest = request_below(r, "/busy");
-
-	if (rest == NULL || *rest != '\0' || r->bad_path)
-		return false;
-	if (!request_is_get(method)) {
-		request_not_allowed(r, "GET, HEAD");
-		return true;
-	}
 	struct busy_list l = { &r->user, json_array() };
 
 	meters_each(a->meters, put_meter, &l);
 	request_json(r, HTTP_OK, json_pack("{s:o}", "accounts", l.accounts));
-	return true;
 }

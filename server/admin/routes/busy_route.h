@@ -3,9 +3,8 @@
 #ifndef SERVER_ADMIN_ROUTES_BUSY_ROUTE_H
 #define SERVER_ADMIN_ROUTES_BUSY_ROUTE_H
 
-#include "server/admin/routes/account_routes.h"
+#include "server/admin/pending.h"
 
-/* False: it is another path. */
-bool busy_route(struct account_routes *a, struct request *r, const char *method);
+void busy_get(struct account_routes *a, struct request *r);
 
 #endif

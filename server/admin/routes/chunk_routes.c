@@ -10,8 +10,6 @@
 #include <string.h>
 #include <xxhash.h>
 
-static const char prefix[] = "/chunks";
-
 /* In the arena of the pending request. */
 struct chunk_request {
 	struct pending *pending;
@@ -21,20 +19,14 @@ struct chunk_request {
 	struct span content; /* of a PUT */
 };
 
-size_t chunk_route_body_max_bytes(const struct request *r)
-{
-	return ADMIN_BODY_MAX_BYTES +
-	       (request_below(r, prefix) != NULL ? MESSAGE_CHUNK_BYTES / 3 * 4 : 0);
-}
-
-/* Parses "/EMAILID-N". */
+/* Parses "EMAILID-N". */
 static bool parse_chunk_name(const char *text, struct chunk_request *q)
 {
 	guint64 n;
 
-	if (!g_str_has_prefix(text, "/M") || !hex_read(text + 2, q->body.b, sizeof(q->body.b)))
+	if (*text != 'M' || !hex_read(text + 1, q->body.b, sizeof(q->body.b)))
 		return false;
-	text += 2 + 2 * sizeof(q->body.b);
+	text += 1 + 2 * sizeof(q->body.b);
 	if (*text != '-' || !g_ascii_string_to_unsigned(text + 1, 10, 0, UINT32_MAX, &n, NULL))
 		return false;
 	q->n = (uint32_t)n;
@@ -148,30 +140,21 @@ static void ask_for_chunk(struct pending *p, const struct chunk_request *parsed)
 	ask_send_read(p->ask, read->compare ? on_compared : on_read, q);
 }
 
-bool chunk_route(struct account_routes *a, struct request *r, const char *method)
+void chunk_route(struct account_routes *a, struct request *r)
 {
-	static const char methods[] = "GET, HEAD, PUT";
-	const char *rest = request_below(r, prefix);
 	struct chunk_request q = { 0 };
 	struct buf content = { 0 };
 	struct pending *p = NULL;
 
-	if (rest == NULL || *rest != '/' || r->bad_path)
-		return false;
-	struct span name = span_of(rest + 1, strcspn(rest + 1, "/"));
-
-	if (!request_method_in(methods, method))
-		request_not_allowed(r, methods);
-	else if (!parse_chunk_name(name.at + name.bytes, &q))
+	if (!parse_chunk_name(r->item, &q))
 		request_error(r, HTTP_NOT_FOUND, "no such message or chunk");
-	else if (!request_is_get(method) && !parse_content(r, &q.size, &content))
+	else if (r->method[0] != '\0' && !parse_content(r, &q.size, &content))
 		request_error(r, HTTP_BAD_REQUEST,
 			      "invalid request body: send {\"size\":BYTES,\"content\":BASE64}");
-	else if (pending_resolve(a, r, &name))
-		p = pending_about(a, r, name);
+	else if (pending_resolve(a, r, &r->name))
+		p = pending_about(a, r, r->name);
 	q.content = buf_span(&content);
 	if (p != NULL)
 		ask_for_chunk(p, &q);
 	buf_free(&content);
-	return true;
 }

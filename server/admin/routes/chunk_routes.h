@@ -7,11 +7,8 @@
 #ifndef SERVER_ADMIN_ROUTES_CHUNK_ROUTES_H
 #define SERVER_ADMIN_ROUTES_CHUNK_ROUTES_H
 
-#include "server/admin/routes/account_routes.h"
+#include "server/admin/pending.h"
 
-/* Returns false if the request is for another route. */
-bool chunk_route(struct account_routes *a, struct request *r, const char *method);
-/* Returns how long the body of this request may be. */
-size_t chunk_route_body_max_bytes(const struct request *r);
+void chunk_route(struct account_routes *a, struct request *r);
 
 #endif

@@ -7,18 +7,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* What follows `prefix` in the path; NULL: it does not begin so. */
-static const char *rest_of(const struct request *r, const char *prefix)
+void cluster_get(struct account_routes *a, struct request *r)
 {
-	size_t n = strlen(prefix);
+	json_t *j = r->options->cluster == NULL ? NULL : r->options->cluster(r->options->data);
 
-	return strncmp(r->path.at, prefix, n) == 0 ? r->path.at + n : NULL;
-}
-
-static void get_cluster(struct request *r, const struct admin_options *o)
-{
-	json_t *j = o->cluster == NULL ? NULL : o->cluster(o->data);
-
+	(void)a;
 	if (j == NULL)
 		request_error(r, HTTP_SERVICE_UNAVAILABLE,
 			      "the server is overloaded: a thread is not responding");
@@ -26,22 +19,22 @@ static void get_cluster(struct request *r, const struct admin_options *o)
 		request_json(r, HTTP_OK, j);
 }
 
-static void get_owner(struct account_routes *a, struct request *r, const struct admin_options *o,
-		      struct span name)
+void cluster_get_owner(struct account_routes *a, struct request *r)
 {
 	struct buf normal = { 0 };
 	json_t *j = NULL;
 
-	if (!pending_resolve_briefly(a, r, &name))
+	if (!pending_resolve_briefly(a, r, &r->name))
 		return;
-	if (r->bad_path || account_name_normalise(name, &normal) < 0) {
+	if (account_name_normalise(r->name, &normal) < 0) {
 		request_error(r, HTTP_BAD_REQUEST, "invalid account name");
 		buf_free(&normal);
 		return;
 	}
 	buf_putc(&normal, '\0');
-	if (o->cluster_owner != NULL)
-		j = o->cluster_owner(o->data, r->account_name != NULL ? r->account_key : normal.at);
+	if (r->options->cluster_owner != NULL)
+		j = r->options->cluster_owner(r->options->data,
+					      r->account_name != NULL ? r->account_key : normal.at);
 	buf_free(&normal);
 	if (j == NULL)
 		request_error(r, HTTP_SERVICE_UNAVAILABLE,
@@ -64,8 +57,9 @@ static void answer_wish(struct request *r, int rc, const char *why)
 		request_error(r, HTTP_SERVICE_UNAVAILABLE, "etcd does not answer");
 }
 
-static void wish(struct request *r, const struct admin_options *o, const struct admin_wish *w)
+static void wish(struct request *r, const struct admin_wish *w)
 {
+	const struct admin_options *o = r->options;
 	const char *why = "the cluster cannot make this change";
 	int rc = o->cluster_wish == NULL ? ERR_UNSUPPORTED : o->cluster_wish(o->data, w, &why);
 
@@ -92,13 +86,15 @@ static bool take_state(const char *name, struct admin_wish *w)
 	return false;
 }
 
-static void post_node(struct request *r, const struct admin_options *o, const char *id)
+void cluster_post_node(struct account_routes *a, struct request *r)
 {
+	const char *id = r->item;
 	char *end = NULL;
 	unsigned long node = strtoul(id, &end, 10);
 	json_t *j = request_body(r);
 	struct admin_wish w = { .node = (uint32_t)node };
 
+	(void)a;
 	if (*id < '1' || *id > '9' || *end != '\0' || node > UINT32_MAX)
 		request_error(r, HTTP_NOT_FOUND, "no such node");
 	else if (!json_is_object(j) || json_object_size(j) != 1 ||
@@ -106,62 +102,25 @@ static void post_node(struct request *r, const struct admin_options *o, const ch
 		request_error(r, HTTP_BAD_REQUEST,
 			      "send {\"state\":\"member\"|\"draining\"|\"removed\"|\"lost\"}");
 	else
-		wish(r, o, &w);
+		wish(r, &w);
 	json_decref(j);
 }
 
-static void post_accept(struct request *r, const struct admin_options *o)
+void cluster_post_accept(struct account_routes *a, struct request *r)
 {
 	json_t *j = request_body(r), *etcd = json_object_get(j, "etcd");
 	struct admin_wish w = { .kind = ADMIN_WISH_ACCEPT, .etcd = json_string_value(etcd) };
 
+	(void)a;
 	if (etcd != NULL && w.etcd == NULL)
 		request_error(r, HTTP_BAD_REQUEST, "send {\"etcd\":\"https://HOST:PORT\"} or {}");
 	else
-		wish(r, o, &w);
+		wish(r, &w);
 	json_decref(j);
 }
 
-static void post_finalize(struct request *r, const struct admin_options *o)
+void cluster_post_finalize(struct account_routes *a, struct request *r)
 {
-	wish(r, o, &(struct admin_wish){ .kind = ADMIN_WISH_FINALIZE });
-}
-
-static void post(struct request *r, const struct admin_options *o, const char *method,
-		 void (*take)(struct request *r, const struct admin_options *o))
-{
-	if (strcmp(method, "POST") == 0)
-		take(r, o);
-	else
-		request_not_allowed(r, "POST");
-}
-
-bool cluster_route(struct account_routes *a, struct request *r, const struct admin_options *o,
-		   const char *method)
-{
-	bool is_get = request_is_get(method);
-	const char *rest = request_below(r, "/cluster");
-	const char *name;
-
-	if (rest == NULL)
-		return false;
-	if (*rest == '\0' && is_get)
-		get_cluster(r, o);
-	else if (*rest == '\0')
-		request_not_allowed(r, "GET, HEAD");
-	else if ((name = rest_of(r, "/cluster/owner/")) != NULL && is_get)
-		get_owner(a, r, o, span_str(name));
-	else if (name != NULL)
-		request_not_allowed(r, "GET, HEAD");
-	else if ((name = rest_of(r, "/cluster/nodes/")) != NULL && strcmp(method, "POST") == 0)
-		post_node(r, o, name);
-	else if (name != NULL)
-		request_not_allowed(r, "POST");
-	else if (strcmp(rest, "/accept") == 0)
-		post(r, o, method, post_accept);
-	else if (strcmp(rest, "/finalize") == 0)
-		post(r, o, method, post_finalize);
-	else
-		request_error(r, HTTP_NOT_FOUND, "not found");
-	return true;
+	(void)a;
+	wish(r, &(struct admin_wish){ .kind = ADMIN_WISH_FINALIZE });
 }

@@ -14,12 +14,12 @@
 #ifndef SERVER_ADMIN_ROUTES_CLUSTER_ROUTES_H
 #define SERVER_ADMIN_ROUTES_CLUSTER_ROUTES_H
 
-#include "server/admin/admin.h"
-#include "server/admin/request.h"
-#include "server/admin/routes/account_routes.h"
+#include "server/admin/pending.h"
 
-/* False: the path is none of these. Thread: admin's. */
-bool cluster_route(struct account_routes *a, struct request *r, const struct admin_options *o,
-		   const char *method);
+void cluster_get(struct account_routes *a, struct request *r);
+void cluster_get_owner(struct account_routes *a, struct request *r);
+void cluster_post_node(struct account_routes *a, struct request *r);
+void cluster_post_accept(struct account_routes *a, struct request *r);
+void cluster_post_finalize(struct account_routes *a, struct request *r);
 
 #endif

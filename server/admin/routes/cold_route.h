@@ -5,10 +5,9 @@
 #ifndef SERVER_ADMIN_ROUTES_COLD_ROUTE_H
 #define SERVER_ADMIN_ROUTES_COLD_ROUTE_H
 
-#include "server/admin/admin.h"
-#include "server/admin/request.h"
+#include "server/admin/pending.h"
 
-/* Returns false if the request is for another path. Thread: admin's. */
-bool cold_route(struct request *r, const struct admin_options *o, const char *method);
+void cold_get(struct account_routes *a, struct request *r);
+void cold_post_check(struct account_routes *a, struct request *r);
 
 #endif

@@ -20,7 +20,7 @@ static void answer(struct request *r, int rc, int status)
 			      rc == ERR_NO_SPACE ? "the disk is full" : err_name(rc));
 }
 
-static void put(struct request *r, const struct admin_options *o)
+void copy_put(struct account_routes *a, struct request *r)
 {
 	json_t *j = request_body(r);
 	const char *name = json_string_value(json_object_get(j, "taken"));
@@ -28,6 +28,7 @@ static void put(struct request *r, const struct admin_options *o)
 	bool good = oldest == NULL || (json_is_integer(oldest) && json_integer_value(oldest) >= 0);
 	const json_t *complete = json_object_get(j, "complete");
 
+	(void)a;
 	if (name == NULL || !good || (complete != NULL && !json_is_boolean(complete)) ||
 	    json_object_size(j) != 1u + (oldest != NULL) + (complete != NULL))
 		request_error(r, HTTP_BAD_REQUEST,
@@ -35,27 +36,26 @@ static void put(struct request *r, const struct admin_options *o)
 			      "\"complete\":false");
 	else
 		answer(r,
-		       o->copy_taken(o->data, name, json_integer_value(oldest),
-				     !json_is_false(complete)),
+		       r->options->copy_taken(r->options->data, name, json_integer_value(oldest),
+					      !json_is_false(complete)),
 		       HTTP_NO_CONTENT);
 	json_decref(j);
 }
 
-bool copy_route(struct request *r, const struct admin_options *o, const char *method)
+void copy_get(struct account_routes *a, struct request *r)
 {
-	const char *rest = request_below(r, "/copy");
+	(void)a;
+	request_json(r, HTTP_OK, r->options->copy_look(r->options->data));
+}
 
-	if (rest == NULL || *rest != '\0' || o->copy_look == NULL)
-		return false;
-	if (request_is_get(method))
-		request_json(r, HTTP_OK, o->copy_look(o->data));
-	else if (strcmp(method, "POST") == 0)
-		answer(r, o->copy_begin(o->data), HTTP_ACCEPTED);
-	else if (strcmp(method, "PUT") == 0)
-		put(r, o);
-	else if (strcmp(method, "DELETE") == 0)
-		answer(r, o->copy_end(o->data), HTTP_NO_CONTENT);
-	else
-		request_not_allowed(r, "GET, HEAD, POST, PUT, DELETE");
-	return true;
+void copy_post(struct account_routes *a, struct request *r)
+{
+	(void)a;
+	answer(r, r->options->copy_begin(r->options->data), HTTP_ACCEPTED);
+}
+
+void copy_delete(struct account_routes *a, struct request *r)
+{
+	(void)a;
+	answer(r, r->options->copy_end(r->options->data), HTTP_NO_CONTENT);
 }

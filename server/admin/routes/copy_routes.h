@@ -12,10 +12,11 @@
 #ifndef SERVER_ADMIN_ROUTES_COPY_ROUTES_H
 #define SERVER_ADMIN_ROUTES_COPY_ROUTES_H
 
-#include "server/admin/admin.h"
-#include "server/admin/request.h"
+#include "server/admin/pending.h"
 
-/* False: the path is another. Thread: admin's. */
-bool copy_route(struct request *r, const struct admin_options *o, const char *method);
+void copy_get(struct account_routes *a, struct request *r);
+void copy_post(struct account_routes *a, struct request *r);
+void copy_put(struct account_routes *a, struct request *r);
+void copy_delete(struct account_routes *a, struct request *r);
 
 #endif

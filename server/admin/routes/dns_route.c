@@ -70,13 +70,8 @@ static json_t *dns_records(const struct config *c, const char *domain)
 	return records;
 }
 
-void dns_route(const struct account_routes *a, struct request *r, const char *method,
-	       const char *domain)
+void dns_get(struct account_routes *a, struct request *r)
 {
-	if (!request_is_get(method)) {
-		request_not_allowed(r, "GET, HEAD");
-		return;
-	}
 	const struct config *c = front_config(a->front);
 	const char *host = config_public_host(c);
 	json_t *warning =
@@ -88,5 +83,5 @@ void dns_route(const struct account_routes *a, struct request *r, const char *me
 
 	request_json(
 		r, HTTP_OK,
-		json_pack("{s:o, s:o}", "records", dns_records(c, domain), "warning", warning));
+		json_pack("{s:o, s:o}", "records", dns_records(c, r->domain), "warning", warning));
 }

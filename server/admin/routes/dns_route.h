@@ -4,10 +4,8 @@
 #ifndef SERVER_ADMIN_ROUTES_DNS_ROUTE_H
 #define SERVER_ADMIN_ROUTES_DNS_ROUTE_H
 
-#include "server/admin/routes/account_routes.h"
+#include "server/admin/pending.h"
 
-/* `domain` is in the ASCII spelling. */
-void dns_route(const struct account_routes *a, struct request *r, const char *method,
-	       const char *domain);
+void dns_get(struct account_routes *a, struct request *r);
 
 #endif

@@ -3,7 +3,6 @@
 #include "server/admin/list_query.h"
 #include "server/admin/reports/admin_json.h"
 #include "server/admin/reports/domain_json.h"
-#include "server/admin/routes/dns_route.h"
 #include "server/admin/routes/domain_change.h"
 #include "server/directory/directory_ask.h"
 #include "server/directory/domain_find.h"
@@ -11,8 +10,6 @@
 
 #include <glib.h>
 #include <string.h>
-
-#define INVALID_NAME "invalid domain name"
 
 /* ---- GET /domains ---- */
 
@@ -87,7 +84,7 @@ static void on_only_domain(void *data, struct ask *a, Tm__Outcome outcome, const
 	on_listed(data, a, outcome);
 }
 
-static void list_domains(struct account_routes *a, struct request *r)
+void domains_list(struct account_routes *a, struct request *r)
 {
 	static char prefix[] = DOMAIN_PREFIX;
 	Tm__ReadDirectory read = TM__READ_DIRECTORY__INIT;
@@ -120,12 +117,12 @@ static void on_shown(void *data, struct ask *a, Tm__Outcome outcome, const Tm__D
 		pending_error(data, HTTP_NOT_FOUND, "no such domain");
 }
 
-static void show_domain(struct account_routes *a, struct request *r, const char *name)
+void domains_get(struct account_routes *a, struct request *r)
 {
 	struct pending *p = pending_about_all(a, r);
 
 	if (p != NULL)
-		domain_find(p->ask, name, on_shown, p);
+		domain_find(p->ask, r->domain, on_shown, p);
 }
 
 static void change_domain(struct account_routes *a, struct request *r, const Tm__ChangeDomain *op,
@@ -139,18 +136,36 @@ static void change_domain(struct account_routes *a, struct request *r, const Tm_
 		domain_change_start(p, op);
 }
 
-static void post_domain(struct account_routes *a, struct request *r, json_t *body,
-			struct arena *arena)
+static json_t *optional_body(const struct request *r)
+{
+	return r->body.bytes == 0 ? json_object() : request_body(r);
+}
+
+static Tm__ChangeDomain change_of(char *name, Tm__ChangeDomain__Action action)
 {
 	Tm__ChangeDomain op = TM__CHANGE_DOMAIN__INIT;
-	const char *name = json_string_value(json_object_get(body, "name"));
 
-	op.action = TM__CHANGE_DOMAIN__ACTION__ADD;
-	op.name = name == NULL ? NULL : domain_normalise(arena, name);
+	op.name = name;
+	op.action = action;
+	return op;
+}
+
+void domains_post(struct account_routes *a, struct request *r)
+{
+	json_t *body = request_body(r);
+	const char *name = json_string_value(json_object_get(body, "name"));
+	struct arena arena;
+
+	arena_init(&arena);
+	Tm__ChangeDomain op = change_of(name == NULL ? NULL : domain_normalise(&arena, name),
+					TM__CHANGE_DOMAIN__ACTION__ADD);
+
 	change_domain(a, r, &op,
 		      name == NULL ? "invalid request body: send {\"name\":..} and any settings"
-		      : op.name == NULL ? INVALID_NAME
-					: domain_json_take_settings(body, arena, &op));
+		      : op.name == NULL ? "invalid domain name"
+					: domain_json_take_settings(body, &arena, &op));
+	arena_free(&arena);
+	json_decref(body);
 }
 
 /* An alias domain would deliver into another customer's domain, and let its users send as this
@@ -161,61 +176,41 @@ static bool may_set(const struct request *r, const json_t *body)
 	       json_object_size(body) == (json_object_get(body, "catch_all") != NULL ? 1 : 0);
 }
 
-static void route_one(struct account_routes *a, struct request *r, const char *method, json_t *body,
-		      struct arena *arena)
+void domains_put(struct account_routes *a, struct request *r)
 {
-	const char *name = request_below(r, "/domains") + 1, *page = name + strcspn(name, "/");
-	Tm__ChangeDomain op = TM__CHANGE_DOMAIN__INIT;
-	bool suspends = strcmp(page, "/suspend") == 0;
-
-	op.name =
-		domain_normalise(arena, arena_strdup(arena, span_of(name, (size_t)(page - name))));
-	if (op.name != NULL && strcmp(page, "/dns") == 0) {
-		dns_route(a, r, method, op.name);
-	} else if (*page != '\0' && !suspends && strcmp(page, "/resume") != 0 &&
-		   strcmp(page, "/dns") != 0) {
-		request_error(r, HTTP_NOT_FOUND, "not found");
-	} else if (op.name == NULL) {
-		request_error(r, HTTP_BAD_REQUEST, INVALID_NAME);
-	} else if (*page != '\0' && strcmp(method, "POST") != 0) {
-		request_not_allowed(r, "POST");
-	} else if (*page != '\0') {
-		op.action = TM__CHANGE_DOMAIN__ACTION__SUSPEND;
-		change_domain(a, r, &op, suspends ? domain_json_take_suspension(body, &op) : NULL);
-	} else if (request_is_get(method)) {
-		show_domain(a, r, op.name);
-	} else if (strcmp(method, "DELETE") == 0) {
-		op.action = TM__CHANGE_DOMAIN__ACTION__DELETE;
-		change_domain(a, r, &op, NULL);
-	} else if (strcmp(method, "PUT") != 0) {
-		request_not_allowed(r, "GET, HEAD, PUT, DELETE");
-	} else if (may_set(r, body)) {
-		change_domain(a, r, &op, domain_json_take_settings(body, arena, &op));
-	} else {
-		request_error(r, HTTP_FORBIDDEN,
-			      "this token can change only the catch-all of its domain");
-	}
-}
-
-bool domain_route(struct account_routes *a, struct request *r, const char *method)
-{
-	const char *rest = request_below(r, "/domains");
-
-	if (rest == NULL || r->bad_path)
-		return false;
-	json_t *body = r->body.bytes == 0 ? json_object() : request_body(r);
+	Tm__ChangeDomain op = change_of(r->domain, TM__CHANGE_DOMAIN__ACTION__SET);
+	json_t *body = optional_body(r);
 	struct arena arena;
 
 	arena_init(&arena);
-	if (*rest == '/')
-		route_one(a, r, method, body, &arena);
-	else if (request_is_get(method))
-		list_domains(a, r);
-	else if (strcmp(method, "POST") == 0)
-		post_domain(a, r, body, &arena);
+	if (may_set(r, body))
+		change_domain(a, r, &op, domain_json_take_settings(body, &arena, &op));
 	else
-		request_not_allowed(r, "GET, HEAD, POST");
+		request_error(r, HTTP_FORBIDDEN,
+			      "this token can change only the catch-all of its domain");
 	arena_free(&arena);
 	json_decref(body);
-	return true;
+}
+
+void domains_delete(struct account_routes *a, struct request *r)
+{
+	Tm__ChangeDomain op = change_of(r->domain, TM__CHANGE_DOMAIN__ACTION__DELETE);
+
+	change_domain(a, r, &op, NULL);
+}
+
+void domains_suspend(struct account_routes *a, struct request *r)
+{
+	Tm__ChangeDomain op = change_of(r->domain, TM__CHANGE_DOMAIN__ACTION__SUSPEND);
+	json_t *body = optional_body(r);
+
+	change_domain(a, r, &op, domain_json_take_suspension(body, &op));
+	json_decref(body);
+}
+
+void domains_resume(struct account_routes *a, struct request *r)
+{
+	Tm__ChangeDomain op = change_of(r->domain, TM__CHANGE_DOMAIN__ACTION__SUSPEND);
+
+	change_domain(a, r, &op, NULL);
 }

@@ -4,7 +4,12 @@
 
 #include "server/admin/pending.h"
 
-/* Returns false if the path is not one of these routes. */
-bool domain_route(struct account_routes *a, struct request *r, const char *method);
+void domains_list(struct account_routes *a, struct request *r);
+void domains_post(struct account_routes *a, struct request *r);
+void domains_get(struct account_routes *a, struct request *r);
+void domains_put(struct account_routes *a, struct request *r);
+void domains_delete(struct account_routes *a, struct request *r);
+void domains_suspend(struct account_routes *a, struct request *r);
+void domains_resume(struct account_routes *a, struct request *r);
 
 #endif

@@ -189,17 +189,16 @@ static bool take_earlier(const struct request *r, bool *ret)
 	return is_valid;
 }
 
-void erase_route(struct account_routes *a, struct request *r, const char *method, struct span name)
+void erase_post(struct account_routes *a, struct request *r)
 {
 	client_id random = client_id_draw();
 	bool earlier;
 
-	(void)method;
 	if (!take_earlier(r, &earlier)) {
 		request_error(r, HTTP_BAD_REQUEST, "send {} or {\"earlier\":true}");
 		return;
 	}
-	struct pending *p = pending_about(a, r, name);
+	struct pending *p = pending_about(a, r, r->name);
 	struct erasure_poll *q =
 		p == NULL ? NULL : poll_new(p, be64_get(random.b) % ERASURE_ID_MAX + 1);
 
@@ -213,25 +212,17 @@ void erase_route(struct account_routes *a, struct request *r, const char *method
 
 /* ---- GET /erasures/ID ---- */
 
-bool erasure_route(struct account_routes *a, struct request *r, const char *method)
+void erasure_get(struct account_routes *a, struct request *r)
 {
-	const char *rest = request_below(r, "/erasures");
 	guint64 id = 0;
 
-	if (rest == NULL || *rest != '/' || r->bad_path)
-		return false;
-	if (!request_is_get(method)) {
-		request_not_allowed(r, "GET, HEAD");
-		return true;
-	}
-	if (!g_ascii_string_to_unsigned(rest + 1, 10, 1, ERASURE_ID_MAX, &id, NULL)) {
+	if (!g_ascii_string_to_unsigned(r->item, 10, 1, ERASURE_ID_MAX, &id, NULL)) {
 		request_error(r, HTTP_BAD_REQUEST, "invalid erasure id");
-		return true;
+		return;
 	}
 	struct pending *p = pending_about_all(a, r);
 	struct erasure_poll *q = p == NULL ? NULL : poll_new(p, id);
 
 	if (q != NULL)
 		ask_all_nodes(q, HTTP_OK);
-	return true;
 }

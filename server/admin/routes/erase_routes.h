@@ -9,10 +9,9 @@
 #ifndef SERVER_ADMIN_ROUTES_ERASE_ROUTES_H
 #define SERVER_ADMIN_ROUTES_ERASE_ROUTES_H
 
-#include "server/admin/routes/account_routes.h"
+#include "server/admin/pending.h"
 
-void erase_route(struct account_routes *a, struct request *r, const char *method, struct span name);
-/* Returns false if the path is not below /erasures. */
-bool erasure_route(struct account_routes *a, struct request *r, const char *method);
+void erase_post(struct account_routes *a, struct request *r);
+void erasure_get(struct account_routes *a, struct request *r);
 
 #endif

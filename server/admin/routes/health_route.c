@@ -141,21 +141,17 @@ static void answer_health(void *data)
 	pending_json(q->pending, HTTP_OK, answer);
 }
 
-bool health_route(struct account_routes *a, struct request *r, const struct admin_options *o,
-		  const char *method)
+void health_get(struct account_routes *a, struct request *r)
 {
-	if (r->bad_path || strcmp(r->path.at, "/cluster/health") != 0 || o->summary == NULL)
-		return false;
-	json_t *cluster = request_is_get(method) ? o->cluster(o->data) : NULL;
+	const struct admin_options *o = r->options;
+	json_t *cluster = o->cluster(o->data);
 	struct pending *p = cluster != NULL ? pending_about_all(a, r) : NULL;
 
-	if (!request_is_get(method))
-		request_not_allowed(r, "GET, HEAD");
-	else if (cluster == NULL)
+	if (cluster == NULL)
 		request_error(r, HTTP_SERVICE_UNAVAILABLE, "an event loop does not answer");
 	if (p == NULL) {
 		json_decref(cluster);
-		return true;
+		return;
 	}
 	struct health_request *q = arena_alloc(ask_arena(p->ask), sizeof(*q));
 	struct node_poll poll = { TM__READ_NODE__INIT, take_report, answer_health, q };
@@ -164,5 +160,4 @@ bool health_route(struct account_routes *a, struct request *r, const struct admi
 				      json_pack("[o]", own_report(cluster, o->summary(o->data))) };
 	poll.read.summary = true;
 	node_poll_start(p, cluster, &poll);
-	return true;
 }

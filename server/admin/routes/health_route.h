@@ -4,10 +4,8 @@
 #ifndef SERVER_ADMIN_ROUTES_HEALTH_ROUTE_H
 #define SERVER_ADMIN_ROUTES_HEALTH_ROUTE_H
 
-#include "server/admin/routes/account_routes.h"
+#include "server/admin/pending.h"
 
-/* Returns false if the request has another path. */
-bool health_route(struct account_routes *a, struct request *r, const struct admin_options *o,
-		  const char *method);
+void health_get(struct account_routes *a, struct request *r);
 
 #endif

@@ -95,12 +95,10 @@ static void on_page(void *data, struct ask *a, const Tm__ReadFrame *f)
 	}
 }
 
-void history_route(struct account_routes *a, struct request *r, const char *method,
-		   struct span name)
+void history_get(struct account_routes *a, struct request *r)
 {
-	struct pending *p = pending_about(a, r, name);
+	struct pending *p = pending_about(a, r, r->name);
 
-	(void)method;
 	if (p == NULL)
 		return;
 	struct history *h = arena_zalloc(ask_arena(p->ask), sizeof(*h));

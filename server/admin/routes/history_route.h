@@ -3,12 +3,9 @@
 #ifndef SERVER_ADMIN_ROUTES_HISTORY_ROUTE_H
 #define SERVER_ADMIN_ROUTES_HISTORY_ROUTE_H
 
-#include "server/admin/routes/account_routes.h"
+#include "server/admin/pending.h"
 #include "storage/base/bytes.h"
 
-struct request;
-
-void history_route(struct account_routes *a, struct request *r, const char *method,
-		   struct span name);
+void history_get(struct account_routes *a, struct request *r);
 
 #endif

@@ -45,13 +45,13 @@ static void on_set(void *data, struct ask *a, const Tm__OpResult *result)
 	ask_send_op(a, pending_changed, p);
 }
 
-static void put_days(struct account_routes *a, struct request *r, struct span name)
+void keep_put(struct account_routes *a, struct request *r)
 {
 	uint32_t days = 0;
 	json_t *root = request_body(r);
 	bool good =
 		json_object_size(root) == 1 && keep_json_take(json_object_get(root, "days"), &days);
-	struct pending *p = good ? pending_about(a, r, name) : NULL;
+	struct pending *p = good ? pending_about(a, r, r->name) : NULL;
 
 	json_decref(root);
 	if (!good)
@@ -69,10 +69,7 @@ static void put_days(struct account_routes *a, struct request *r, struct span na
 	restrictions_change(p, r->user.right, &change, on_set);
 }
 
-void keep_route(struct account_routes *a, struct request *r, const char *method, struct span name)
+void keep_get(struct account_routes *a, struct request *r)
 {
-	if (request_is_get(method))
-		pending_tell_account(pending_about(a, r, name), days_json);
-	else
-		put_days(a, r, name);
+	pending_tell_account(pending_about(a, r, r->name), days_json);
 }

@@ -27,13 +27,13 @@ static json_t *names_json(const struct pending *p, const Tm__AccountRow *row)
 	return json_pack("{s:s, s:b}", "names", name_styles[style], "own", (int)own);
 }
 
-static void put_names(struct account_routes *a, struct request *r, struct span name)
+void names_put(struct account_routes *a, struct request *r)
 {
 	uint32_t names = 0;
 	json_t *root = request_body(r);
 	bool good = json_object_size(root) == 1 &&
 		    names_json_take(json_object_get(root, "names"), &names);
-	struct pending *p = good ? pending_about(a, r, name) : NULL;
+	struct pending *p = good ? pending_about(a, r, r->name) : NULL;
 
 	json_decref(root);
 	if (!good)
@@ -51,10 +51,7 @@ static void put_names(struct account_routes *a, struct request *r, struct span n
 	ask_send_op(p->ask, pending_changed, p);
 }
 
-void names_route(struct account_routes *a, struct request *r, const char *method, struct span name)
+void names_get(struct account_routes *a, struct request *r)
 {
-	if (request_is_get(method))
-		pending_tell_account(pending_about(a, r, name), names_json);
-	else
-		put_names(a, r, name);
+	pending_tell_account(pending_about(a, r, r->name), names_json);
 }

@@ -3,12 +3,13 @@
 #ifndef SERVER_ADMIN_ROUTES_NAMES_ROUTE_H
 #define SERVER_ADMIN_ROUTES_NAMES_ROUTE_H
 
-#include "server/admin/routes/account_routes.h"
+#include "server/admin/pending.h"
 #include "storage/base/bytes.h"
 
 #include <jansson.h>
 
-void names_route(struct account_routes *a, struct request *r, const char *method, struct span name);
+void names_get(struct account_routes *a, struct request *r);
+void names_put(struct account_routes *a, struct request *r);
 
 /* Parses a style or null into the value for AccountRow. Returns false if it is invalid. */
 bool names_json_take(const json_t *names, uint32_t *ret);

@@ -3,9 +3,8 @@
 #ifndef SERVER_ADMIN_ROUTES_OPENAPI_H
 #define SERVER_ADMIN_ROUTES_OPENAPI_H
 
-#include "server/admin/request.h"
+#include "server/admin/pending.h"
 
-/* False: it is another page. Thread: admin's. */
-bool openapi_route(struct request *r, const char *method);
+void openapi_get(struct account_routes *a, struct request *r);
 
 #endif

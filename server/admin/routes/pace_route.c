@@ -55,12 +55,12 @@ static void on_set(void *data, struct ask *a, const Tm__OpResult *result)
 		pending_failed(p, result->outcome);
 }
 
-static void put_limits(struct account_routes *a, struct request *r, struct span name)
+void pace_put(struct account_routes *a, struct request *r)
 {
 	json_t *j = request_body(r);
 	Tm__ChangeAccount limits;
 	bool good = pace_json_take(j, &limits);
-	struct pending *p = good ? pending_about(a, r, name) : NULL;
+	struct pending *p = good ? pending_about(a, r, r->name) : NULL;
 
 	json_decref(j);
 	if (!good)
@@ -75,10 +75,7 @@ static void put_limits(struct account_routes *a, struct request *r, struct span 
 	ask_send_op(p->ask, on_set, p);
 }
 
-void pace_route(struct account_routes *a, struct request *r, const char *method, struct span name)
+void pace_get(struct account_routes *a, struct request *r)
 {
-	if (request_is_get(method))
-		pending_tell_account(pending_about(a, r, name), limits_json);
-	else
-		put_limits(a, r, name);
+	pending_tell_account(pending_about(a, r, r->name), limits_json);
 }

@@ -4,12 +4,13 @@
 #define SERVER_ADMIN_ROUTES_PACE_ROUTE_H
 
 #include "proto/op.pb-c.h"
-#include "server/admin/routes/account_routes.h"
+#include "server/admin/pending.h"
 #include "storage/base/bytes.h"
 
 #include <jansson.h>
 
-void pace_route(struct account_routes *a, struct request *r, const char *method, struct span name);
+void pace_get(struct account_routes *a, struct request *r);
+void pace_put(struct account_routes *a, struct request *r);
 
 /* Parses the body of a PUT. Returns false if it is invalid. */
 bool pace_json_take(const json_t *j, Tm__ChangeAccount *c);

@@ -50,13 +50,13 @@ static void set_quota(struct pending *p, unsigned about, const struct quota *lim
 	member_send_op(p->ask, on_set, p);
 }
 
-static void put_quota(struct account_routes *a, struct request *r, struct span name)
+void quota_route_put(struct account_routes *a, struct request *r)
 {
 	json_t *j = request_body(r);
 	struct quota limits;
 	unsigned about;
 	bool good = quota_json_take(j, &limits, &about);
-	struct pending *p = good ? pending_about(a, r, name) : NULL;
+	struct pending *p = good ? pending_about(a, r, r->name) : NULL;
 
 	json_decref(j);
 	if (!good)
@@ -69,17 +69,19 @@ static void put_quota(struct account_routes *a, struct request *r, struct span n
 		set_quota(p, about, &limits);
 }
 
-void quota_route(struct account_routes *a, struct request *r, const char *method, struct span name)
+void quota_route_get(struct account_routes *a, struct request *r)
+{
+	struct pending *p = pending_about(a, r, r->name);
+
+	if (p != NULL)
+		read_quota(p);
+}
+
+void quota_route_reset(struct account_routes *a, struct request *r)
 {
 	const struct quota presets = quota_all(QUOTA_PRESET);
+	struct pending *p = pending_about(a, r, r->name);
 
-	if (strcmp(method, "PUT") == 0) {
-		put_quota(a, r, name);
-		return;
-	}
-	struct pending *p = pending_about(a, r, name);
-	if (p != NULL && request_is_get(method))
-		read_quota(p);
-	else if (p != NULL)
+	if (p != NULL)
 		set_quota(p, (1u << QUOTA_RESOURCES) - 1, &presets);
 }

@@ -2,9 +2,10 @@
 #ifndef SERVER_ADMIN_ROUTES_QUOTA_ROUTES_H
 #define SERVER_ADMIN_ROUTES_QUOTA_ROUTES_H
 
-#include "server/admin/routes/account_routes.h"
+#include "server/admin/pending.h"
 
-/* `method`: GET, HEAD, PUT or DELETE. */
-void quota_route(struct account_routes *a, struct request *r, const char *method, struct span name);
+void quota_route_get(struct account_routes *a, struct request *r);
+void quota_route_put(struct account_routes *a, struct request *r);
+void quota_route_reset(struct account_routes *a, struct request *r);
 
 #endif

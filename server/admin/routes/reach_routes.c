@@ -47,19 +47,10 @@ static void begin(struct account_routes *a, struct request *r, const json_t *clu
 	node_round_begin(p->ask, &nodes, "", (account_id){ 0 }, on_node, q);
 }
 
-bool reach_route(struct account_routes *a, struct request *r, const struct admin_options *o,
-		 const char *method)
+void reach_get(struct account_routes *a, struct request *r)
 {
-	const char *rest = request_below(r, "/cluster/reach");
+	json_t *cluster = a->cluster(a->data);
 
-	if (rest == NULL || *rest != '\0' || o->cluster == NULL)
-		return false;
-	if (!request_is_get(method)) {
-		request_not_allowed(r, "GET, HEAD");
-		return true;
-	}
-	json_t *cluster = o->cluster(o->data);
 	begin(a, r, cluster);
 	json_decref(cluster);
-	return true;
 }

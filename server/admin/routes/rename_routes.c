@@ -107,13 +107,12 @@ static void begin_rename(struct account_routes *a, struct request *r, struct spa
 	ask_send_read(p->ask, on_account, q);
 }
 
-void rename_route(struct account_routes *a, struct request *r, const char *method, struct span name)
+void rename_post(struct account_routes *a, struct request *r)
 {
 	json_t *body = request_body(r);
 	const char *given = NULL;
 	struct buf normal = { 0 };
 
-	(void)method;
 	if (json_unpack(body, "{s:s !}", "name", &given) != 0)
 		request_error(r, HTTP_BAD_REQUEST, "invalid request body: send {\"name\":..}");
 	else if (account_name_normalise(span_str(given), &normal) != OK)
@@ -124,7 +123,7 @@ void rename_route(struct account_routes *a, struct request *r, const char *metho
 		request_error(r, HTTP_FORBIDDEN,
 			      "this token is restricted to the accounts of a different domain");
 	else
-		begin_rename(a, r, name, buf_span(&normal));
+		begin_rename(a, r, r->name, buf_span(&normal));
 	buf_free(&normal);
 	json_decref(body);
 }
@@ -167,20 +166,11 @@ static void on_former_name(void *data, struct ask *a, const Tm__ReadFrame *f, co
 		name_remove(a, name, on_released, p);
 }
 
-bool former_name_route(struct account_routes *a, struct request *r, const char *method)
+void former_name_delete(struct account_routes *a, struct request *r)
 {
-	const char *rest = request_below(r, "/former-names");
-
-	if (rest == NULL || *rest != '/' || r->bad_path)
-		return false;
-	if (strcmp(method, "DELETE") != 0) {
-		request_not_allowed(r, "DELETE");
-		return true;
-	}
-	struct pending *p = pending_about(a, r, span_str(rest + 1));
+	struct pending *p = pending_about(a, r, r->name);
 
 	if (p != NULL)
 		stored_name_find(p->ask, &(struct name_query){ .name = p->given }, on_former_name,
 				 p);
-	return true;
 }

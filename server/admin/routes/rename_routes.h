@@ -4,10 +4,7 @@
 
 #include "server/admin/pending.h"
 
-/* POST /accounts/NAME/rename */
-void rename_route(struct account_routes *a, struct request *r, const char *method,
-		  struct span name);
-/* DELETE /former-names/NAME. Returns false if the request is for another route. */
-bool former_name_route(struct account_routes *a, struct request *r, const char *method);
+void rename_post(struct account_routes *a, struct request *r);
+void former_name_delete(struct account_routes *a, struct request *r);
 
 #endif

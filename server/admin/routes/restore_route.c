@@ -98,8 +98,7 @@ static void start_restore(struct pending *p, const struct uidset *uids, uint64_t
 	ask_send_read(p->ask, on_folders, q);
 }
 
-void restore_route(struct account_routes *a, struct request *r, const char *method,
-		   struct span name)
+void restore_post(struct account_routes *a, struct request *r)
 {
 	json_t *body = request_body(r);
 	const char *text = NULL, *folder = "INBOX";
@@ -107,7 +106,6 @@ void restore_route(struct account_routes *a, struct request *r, const char *meth
 	struct uidset uids = { 0 };
 	struct pending *p = NULL;
 
-	(void)method;
 	if (json_unpack(body, "{s:s, s?s, s?I !}", "uids", &text, "folder", &folder, "from",
 			&from) != 0 ||
 	    !admin_json_uids(json_object_get(body, "uids"), &uids) ||
@@ -117,7 +115,7 @@ void restore_route(struct account_routes *a, struct request *r, const char *meth
 			"invalid request body: send {\"uids\":\"1:3,5\",\"folder\":\"INBOX\"} with "
 			"at most 10000 UIDs");
 	else
-		p = pending_about(a, r, name);
+		p = pending_about(a, r, r->name);
 	if (p != NULL)
 		start_restore(p, &uids, (uint64_t)from, folder);
 	uidset_free(&uids);

@@ -3,9 +3,8 @@
 #ifndef SERVER_ADMIN_ROUTES_RESTORE_ROUTE_H
 #define SERVER_ADMIN_ROUTES_RESTORE_ROUTE_H
 
-#include "server/admin/routes/account_routes.h"
+#include "server/admin/pending.h"
 
-void restore_route(struct account_routes *a, struct request *r, const char *method,
-		   struct span name);
+void restore_post(struct account_routes *a, struct request *r);
 
 #endif

@@ -31,12 +31,11 @@ static bool parse_role(const struct request *r, Tm__AccountRole *ret)
 	return i < G_N_ELEMENTS(role_names);
 }
 
-void role_route(struct account_routes *a, struct request *r, const char *method, struct span name)
+void role_put(struct account_routes *a, struct request *r)
 {
 	Tm__AccountRole role;
 	struct pending *p = NULL;
 
-	(void)method;
 	if (!parse_role(r, &role))
 		request_error(r, HTTP_BAD_REQUEST,
 			      "invalid request body: send {\"role\":..} with operator, support, "
@@ -48,7 +47,7 @@ void role_route(struct account_routes *a, struct request *r, const char *method,
 		request_error(r, HTTP_CONFLICT,
 			      "a domain administrator must have a name that ends in the domain");
 	else
-		p = pending_about(a, r, name);
+		p = pending_about(a, r, r->name);
 	if (p == NULL)
 		return;
 	Tm__ChangeAccount *c = ask_op(p->ask, p->key, TM__OP__WHAT_CHANGE_ACCOUNT)->change_account;

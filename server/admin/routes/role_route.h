@@ -3,10 +3,10 @@
 #ifndef SERVER_ADMIN_ROUTES_ROLE_ROUTE_H
 #define SERVER_ADMIN_ROUTES_ROLE_ROUTE_H
 
-#include "server/admin/routes/account_routes.h"
+#include "server/admin/pending.h"
 
 /* Returns "user" for a role that this release does not know. Thread: any. */
 const char *role_name(Tm__AccountRole role);
-void role_route(struct account_routes *a, struct request *r, const char *method, struct span name);
+void role_put(struct account_routes *a, struct request *r);
 
 #endif

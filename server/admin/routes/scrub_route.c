@@ -4,15 +4,16 @@
 
 #include <string.h>
 
-static void post_scrub(struct request *r, const struct admin_options *o)
+void scrub_post(struct account_routes *a, struct request *r)
 {
 	json_t *body = r->body.bytes == 0 ? json_object() : request_body(r);
 	const json_t *given = json_object_get(body, "node");
 	json_int_t node = json_integer_value(given);
 	bool valid = json_is_object(body) && json_object_size(body) == (given == NULL ? 0 : 1) &&
 		     (given == NULL || (node > 0 && node <= UINT32_MAX));
-	int rc = valid ? o->scrub_start(o->data, (uint32_t)node) : ERR_BAD_INPUT;
+	int rc = valid ? r->options->scrub_start(r->options->data, (uint32_t)node) : ERR_BAD_INPUT;
 
+	(void)a;
 	json_decref(body);
 	if (rc == OK)
 		r->status = HTTP_ACCEPTED;
@@ -27,17 +28,8 @@ static void post_scrub(struct request *r, const struct admin_options *o)
 		request_error(r, HTTP_SERVICE_UNAVAILABLE, "a node did not answer; try again");
 }
 
-bool scrub_route(struct request *r, const struct admin_options *o, const char *method)
+void scrub_get(struct account_routes *a, struct request *r)
 {
-	const char *rest = request_below(r, "/scrub");
-
-	if (rest == NULL || *rest != '\0' || o->scrub_report == NULL)
-		return false;
-	if (request_is_get(method))
-		request_json(r, HTTP_OK, o->scrub_report(o->data));
-	else if (strcmp(method, "POST") == 0)
-		post_scrub(r, o);
-	else
-		request_not_allowed(r, "GET, HEAD, POST");
-	return true;
+	(void)a;
+	request_json(r, HTTP_OK, r->options->scrub_report(r->options->data));
 }

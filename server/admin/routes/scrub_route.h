@@ -5,10 +5,9 @@
 #ifndef SERVER_ADMIN_ROUTES_SCRUB_ROUTE_H
 #define SERVER_ADMIN_ROUTES_SCRUB_ROUTE_H
 
-#include "server/admin/admin.h"
-#include "server/admin/request.h"
+#include "server/admin/pending.h"
 
-/* Returns false if the request is for another path. Thread: admin's. */
-bool scrub_route(struct request *r, const struct admin_options *o, const char *method);
+void scrub_get(struct account_routes *a, struct request *r);
+void scrub_post(struct account_routes *a, struct request *r);
 
 #endif

@@ -85,23 +85,15 @@ static void on_page(void *data, struct ask *a, const Tm__ReadFrame *f)
 	name_next_owner(l, a);
 }
 
-bool sharing_route(struct account_routes *a, struct request *r, const char *method)
+void sharing_get(struct account_routes *a, struct request *r)
 {
-	const char *rest = request_below(r, "/sharing");
-
-	if (rest == NULL || *rest != '\0' || r->bad_path)
-		return false;
-	if (!request_is_get(method)) {
-		request_not_allowed(r, "GET, HEAD");
-		return true;
-	}
 	struct pending *p = pending_about_all(a, r);
+
 	if (p == NULL)
-		return true;
+		return;
 	Tm__ListAccounts *list = ask_read(p->ask, NULL, TM__READ__WHAT_ACCOUNTS)->accounts;
 
 	list->after = arena_strdup(ask_arena(p->ask), span_str(HOLDER));
 	list->shares = true;
 	ask_send_read(p->ask, on_page, p);
-	return true;
 }

@@ -3,9 +3,8 @@
 #ifndef SERVER_ADMIN_ROUTES_SHARING_ROUTES_H
 #define SERVER_ADMIN_ROUTES_SHARING_ROUTES_H
 
-#include "server/admin/routes/account_routes.h"
+#include "server/admin/pending.h"
 
-/* False: it is another path. */
-bool sharing_route(struct account_routes *a, struct request *r, const char *method);
+void sharing_get(struct account_routes *a, struct request *r);
 
 #endif

@@ -99,7 +99,7 @@ static void create_token(struct pending *p, const char *name, const char *rights
 	}
 }
 
-static void post_token(struct account_routes *a, struct request *r)
+void token_post(struct account_routes *a, struct request *r)
 {
 	json_t *body = request_body(r);
 	const char *name = json_string_value(json_object_get(body, "name"));
@@ -153,8 +153,9 @@ static void on_token_to_revoke(void *data, struct ask *a, const Tm__ReadFrame *f
 	}
 }
 
-static void revoke_token(struct account_routes *a, struct request *r, const char *name)
+void token_delete(struct account_routes *a, struct request *r)
 {
+	const char *name = r->item;
 	struct pending *p = NULL;
 
 	if (stored_token_name_is_valid(span_str(name)))
@@ -228,7 +229,7 @@ static void on_all_tokens(void *data, struct ask *a, Tm__Outcome outcome)
 	g_ptr_array_unref(l->tokens);
 }
 
-static void list_tokens(struct account_routes *a, struct request *r)
+void token_list(struct account_routes *a, struct request *r)
 {
 	Tm__ReadDirectory rows = TM__READ_DIRECTORY__INIT;
 	struct list_query query;
@@ -241,23 +242,4 @@ static void list_tokens(struct account_routes *a, struct request *r)
 	*l = (struct token_list){ p, query, g_ptr_array_new() };
 	rows.prefix = arena_strdup(ask_arena(p->ask), span_str(TOKEN_PREFIX));
 	directory_scan(p->ask, a->partitions, &rows, on_listed_token, on_all_tokens, l);
-}
-
-bool token_route(struct account_routes *a, struct request *r, const char *method)
-{
-	const char *rest = request_below(r, "/tokens");
-
-	if (rest == NULL || r->bad_path)
-		return false;
-	if (*rest == '/' && strcmp(method, "DELETE") == 0)
-		revoke_token(a, r, rest + 1);
-	else if (*rest == '/')
-		request_not_allowed(r, "DELETE");
-	else if (strcmp(method, "POST") == 0)
-		post_token(a, r);
-	else if (request_is_get(method))
-		list_tokens(a, r);
-	else
-		request_not_allowed(r, "GET, HEAD, POST");
-	return true;
 }

@@ -5,7 +5,8 @@
 
 #include "server/admin/pending.h"
 
-/* Returns false if the path is not below /tokens. */
-bool token_route(struct account_routes *a, struct request *r, const char *method);
+void token_list(struct account_routes *a, struct request *r);
+void token_post(struct account_routes *a, struct request *r);
+void token_delete(struct account_routes *a, struct request *r);
 
 #endif

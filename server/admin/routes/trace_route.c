@@ -366,7 +366,7 @@ static json_t *trace_json(const struct request *r, json_t *history)
 	return j;
 }
 
-void trace_route(struct account_routes *a, struct request *r, const char *method, struct span name)
+void trace_get(struct account_routes *a, struct request *r)
 {
 	struct trace_query q;
 
@@ -378,5 +378,5 @@ void trace_route(struct account_routes *a, struct request *r, const char *method
 		return;
 	}
 	r->refine = trace_json;
-	history_route(a, r, method, name);
+	history_get(a, r);
 }

@@ -3,8 +3,8 @@
 #ifndef SERVER_ADMIN_ROUTES_TRACE_ROUTE_H
 #define SERVER_ADMIN_ROUTES_TRACE_ROUTE_H
 
-#include "server/admin/routes/account_routes.h"
+#include "server/admin/pending.h"
 
-void trace_route(struct account_routes *a, struct request *r, const char *method, struct span name);
+void trace_get(struct account_routes *a, struct request *r);
 
 #endif

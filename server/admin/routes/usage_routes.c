@@ -160,25 +160,13 @@ static void on_accounts(void *data, bool is_complete, const char *next)
 		directory_scan(ask_new(a->loop), a->partitions, &read, add_entry, on_domains, u);
 }
 
-bool usage_route(struct account_routes *a, struct request *r, const char *method)
+static void start_report(struct account_routes *a, struct request *r, struct usage_report report)
 {
-	static const char *const pages[] = { "/domains", "/domains.csv", "/accounts",
-					     "/accounts.csv", NULL };
-	const char *page = request_below(r, "/usage");
 	struct list_query query;
-
-	if (page == NULL || r->bad_path || !g_strv_contains(pages, page))
-		return false;
-	if (!request_is_get(method)) {
-		request_not_allowed(r, "GET, HEAD");
-		return true;
-	}
-	struct usage_report report = { .by_account = g_str_has_prefix(page, "/accounts"),
-				       .is_csv = g_str_has_suffix(page, ".csv") };
 
 	report.pending = list_query_take(r, &query) ? pending_about_all(a, r) : NULL;
 	if (report.pending == NULL)
-		return true;
+		return;
 	struct usage_report *u = arena_alloc(ask_arena(report.pending->ask), sizeof(*u));
 
 	*u = report;
@@ -187,5 +175,24 @@ bool usage_route(struct account_routes *a, struct request *r, const char *method
 	u->rows = json_array();
 	u->domains = json_object();
 	account_search(u->pending, &u->query, add_account, on_accounts, u);
-	return true;
+}
+
+void usage_by_domain(struct account_routes *a, struct request *r)
+{
+	start_report(a, r, (struct usage_report){ .by_account = false });
+}
+
+void usage_by_domain_csv(struct account_routes *a, struct request *r)
+{
+	start_report(a, r, (struct usage_report){ .is_csv = true });
+}
+
+void usage_by_account(struct account_routes *a, struct request *r)
+{
+	start_report(a, r, (struct usage_report){ .by_account = true });
+}
+
+void usage_by_account_csv(struct account_routes *a, struct request *r)
+{
+	start_report(a, r, (struct usage_report){ .by_account = true, .is_csv = true });
 }

@@ -5,7 +5,9 @@
 
 #include "server/admin/pending.h"
 
-/* Returns false if the path is not one of these routes. */
-bool usage_route(struct account_routes *a, struct request *r, const char *method);
+void usage_by_domain(struct account_routes *a, struct request *r);
+void usage_by_domain_csv(struct account_routes *a, struct request *r);
+void usage_by_account(struct account_routes *a, struct request *r);
+void usage_by_account_csv(struct account_routes *a, struct request *r);
 
 #endif
