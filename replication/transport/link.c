@@ -500,21 +500,22 @@ static void link_init_metrics(struct link *l, struct metrics *m)
 	metrics_label(&labels, "lane", span_str(l->lane->name));
 	buf_putc(&labels, '\0');
 	l->frames_sent = metrics_counter(m, "tidemark_peer_frames_sent_total", labels.at,
-					 "Frames sent to other nodes.");
+					 "Frames sent to other nodes, by `lane`.");
 	l->frames_taken = metrics_counter(
 		m, "tidemark_peer_frames_received_total", labels.at,
-		"Frames received from other nodes, including unauthenticated frames.");
+		"Frames received from other nodes, including unauthenticated frames, by `lane`.");
 	l->bytes_sent = metrics_counter(m, "tidemark_peer_sent_bytes_total", labels.at,
-					"Bytes of frames sent to other nodes.");
+					"Bytes of frames sent to other nodes, by `lane`.");
 	l->bytes_taken = metrics_counter(m, "tidemark_peer_received_bytes_total", labels.at,
-					 "Bytes of frames received from other nodes.");
-	l->handshakes = metrics_counter(m, "tidemark_peer_sessions_total", labels.at,
-					"Encrypted sessions established with other nodes.");
+					 "Bytes of frames received from other nodes, by `lane`.");
+	l->handshakes =
+		metrics_counter(m, "tidemark_peer_sessions_total", labels.at,
+				"Encrypted sessions established with other nodes, by `lane`.");
 	l->redials = metrics_counter(m, "tidemark_peer_redials_total", labels.at,
-				     "Reconnections to other nodes.");
-	l->crowds = metrics_counter(
-		m, "tidemark_peer_rebinds_total", labels.at,
-		"Times that a cluster port had too many unauthenticated connections.");
+				     "Reconnections to other nodes, by `lane`.");
+	l->crowds = metrics_counter(m, "tidemark_peer_rebinds_total", labels.at,
+				    "Times that the cluster port of a `lane` had too many "
+				    "unauthenticated connections.");
 	peer_drops_init(&l->drops, m, l->lane->name);
 	buf_free(&labels);
 }

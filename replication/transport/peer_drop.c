@@ -49,8 +49,9 @@ void peer_drops_init(struct peer_drops *d, struct metrics *m, const char *lane)
 		buf_putc(&labels, ',');
 		metrics_label(&labels, "reason", span_str(kinds[why].name));
 		buf_putc(&labels, '\0');
-		d->counters[why] = metrics_counter(m, "tidemark_peer_drops_total", labels.at,
-						   "Dropped messages between nodes.");
+		d->counters[why] =
+			metrics_counter(m, "tidemark_peer_drops_total", labels.at,
+					"Dropped messages between nodes, by `lane` and `reason`.");
 		buf_free(&labels);
 	}
 }

@@ -54,7 +54,7 @@ static void register_metrics(struct auth *a, struct metrics *m)
 		metrics_label(&label, "outcome", span_str(auth_outcome_names[i]));
 		buf_putc(&label, '\0');
 		a->outcomes[i] = metrics_counter(m, "tidemark_auth_attempts_total", label.at,
-						 "Finished authentication attempts.");
+						 "Finished authentication attempts, by `outcome`.");
 		buf_free(&label);
 	}
 	a->delayed = metrics_counter(

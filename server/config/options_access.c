@@ -69,7 +69,7 @@ static const struct option rows[] = {
 	{ "auth.plaintext-on-loopback", OPTION_BOOL, AT(auth.plaintext_on_loopback),
 	  .preset = "false", .reloadable = true,
 	  .doc = "Allow passwords without TLS from clients on this machine. Other clients always "
-		 "need TLS." },
+		 "need TLS. If false, local clients without TLS can log in only with SCRAM." },
 	{ "auth.iterations", OPTION_NUMBER, AT(auth.iterations), .min = SCRAM_ITERATIONS_MIN,
 	  .max = SCRAM_ITERATIONS_MAX, .preset = "20000", .reloadable = true,
 	  .doc = "PBKDF2 iterations for new passwords. More iterations make stolen hashes harder "
@@ -85,7 +85,8 @@ static const struct option rows[] = {
 	  .preset = "1s", .reloadable = true,
 	  .doc = "Delay of a login after several failed ones; it doubles with each further "
 		 "failure. Failures are counted per account and address, and more leniently per "
-		 "address." },
+		 "address. The first three failures cause no delay. Up to eight attempts for one "
+		 "account and address can wait; further ones are refused." },
 	{ "auth.failure-delay-max", OPTION_DURATION, AT(auth.failure_delay_max_ms), .max = 600000,
 	  .preset = "15s", .reloadable = true, .doc = "The longest delay after failed logins." },
 	{ "auth.administrators", OPTION_STRINGS, AT(auth.administrators), .max = CONFIG_LIST_MAX,
@@ -200,13 +201,13 @@ static const struct option rows[] = {
 		 "a minute. Responses to clients over the limit are delayed. 0 means no limit. "
 		 "Mail clients never reach 1000; applications that use mailboxes as queues may "
 		 "need more. This limit and limits.traffic can be overridden per account (tidemark "
-		 "account limits)." },
+		 "account limits). Newly generated configurations set 2000." },
 	{ "limits.traffic", OPTION_SIZE, AT(limits.traffic), .max = (uint64_t)1 << 60,
 	  .preset = "0", .reloadable = true,
 	  .doc = "Bytes per day (UTC) that all clients of one account together may send and "
 		 "receive through one service on this node, for example 200G. Over the limit, "
 		 "these clients are throttled to about 64 KB per second in total. 0 means no "
-		 "limit." },
+		 "limit. Newly generated configurations set 200G." },
 	{ "limits.trusted", OPTION_NETWORKS, AT(limits.trusted), .max = CONFIG_LIST_MAX,
 	  .preset = "[]", .reloadable = true,
 	  .doc = "Networks of webmail servers, from which many users connect: failed logins of one "
@@ -220,7 +221,7 @@ static const struct option rows[] = {
 	  .reloadable = true,
 	  .doc = "Maximum length of an IMAP command after login, without its literals. Clients "
 		 "send long commands when they list thousands of scattered messages. Newly "
-		 "generated configurations set 2M." },
+		 "generated configurations set 2M. A longer command gets `BAD Command too long`." },
 	{ "limits.login-time", OPTION_DURATION, AT(limits.login_ms), .min = 1000, .max = 3600000,
 	  .preset = "3m", .doc = "Time that a client has to log in after connecting." },
 	{ "limits.idle-time", OPTION_DURATION, AT(limits.idle_ms), .min = 1000, .max = 24 * 3600000,

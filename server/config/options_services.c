@@ -50,7 +50,8 @@ static const struct option rows[] = {
 	  .doc = "The recipient delimiter, which separates the user from the detail in an address "
 		 "such as joe+lists@example.org. If you give several characters, the first one "
 		 "that occurs in an address applies. Sieve's subaddress extension uses the same "
-		 "delimiter. Use the same value on all nodes." },
+		 "delimiter. Use the same value on all nodes. An account whose name contains the "
+		 "delimiter takes precedence." },
 	{ "lmtp.detail-folders", OPTION_BOOL, AT(delivery.detail_folders), .preset = "true",
 	  .reloadable = true,
 	  .doc = "Whether mail for joe+lists@example.org is filed into joe's folder lists, if that "

@@ -57,19 +57,21 @@ static const struct option rows[] = {
 		 "Set it on a copy of a cluster that runs alongside the original." },
 	{ "cold.cache", OPTION_SIZE, AT(cold.cache_bytes), .max = (uint64_t)1 << 40,
 	  .preset = "512M", .reloadable = true,
-	  .doc = "Maximum memory for bodies that were read from a store. 0 turns the cache off." },
+	  .doc = "Maximum memory for bodies that were read from a store. 0 turns the cache off. "
+		 "Reads in progress take up to 128M more." },
 	{ "cold.bandwidth", OPTION_SIZE, AT(cold.bytes_per_second), .max = (uint64_t)1 << 40,
 	  .preset = "64M", .reloadable = true,
 	  .doc = "Maximum number of bytes per second that this node transfers to and from the "
-		 "stores "
-		 "in the background. Clients' reads are not limited. 0 means no limit." },
+		 "stores in the background. Clients' reads are not limited. 0 means no limit. "
+		 "Packing transfers each pack twice, because it reads the pack back." },
 	{ "cold.timeout", OPTION_DURATION, AT(cold.timeout_ms), .min = 100, .max = 300000,
 	  .preset = "10s", .reloadable = true,
 	  .doc = "Time for which a client waits for a store before it gets NO [UNAVAILABLE]." },
 	{ "cold.test.round", OPTION_DURATION, AT(cold.round_ms), .min = 10, .max = 86400000,
 	  .preset = "1d", .reloadable = true,
 	  .doc = "For tests only: the time between two daily rounds of packing and deletion. Each "
-		 "day of cold.keep then lasts one round." },
+		 "day of cold.keep then lasts one round. Never shorten it on a writable copy of a "
+		 "real cluster, which would delete the original's packs." },
 	{ "cold.test.min-age", OPTION_DURATION, AT(cold.min_age_ms), .max = 86400000,
 	  .preset = "1d", .reloadable = true,
 	  .doc = "For tests only: the time since its arrival before which no body is packed." },

@@ -8,7 +8,7 @@ struct histogram *service_latency(struct metrics *m, const char *service)
 	buf_putc(&label, '\0');
 	struct histogram *h = metrics_histogram(m, "tidemark_command_seconds", label.at,
 						"Time from receiving a complete command to the end "
-						"of its response, by service, excluding IDLE.");
+						"of its response, by `service`, excluding IDLE.");
 	buf_free(&label);
 	return h;
 }

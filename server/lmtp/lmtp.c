@@ -29,7 +29,8 @@ static const char *const verb_names[VERBS] = {
 static struct counter *outcome_counter(struct metrics *m, const char *label)
 {
 	return metrics_counter(m, "tidemark_lmtp_deliveries_total", label,
-			       "Deliveries by outcome, one per recipient.");
+			       "Deliveries, one per recipient, by `outcome`: delivered, deferred, "
+			       "refused or unknown-recipient.");
 }
 
 static void register_metrics(struct lmtp *lm, struct metrics *m)
@@ -39,7 +40,7 @@ static void register_metrics(struct lmtp *lm, struct metrics *m)
 		metrics_label(&label, "command", span_str(verb_names[i]));
 		buf_putc(&label, '\0');
 		lm->commands[i] = metrics_counter(m, "tidemark_lmtp_commands_total", label.at,
-						  "LMTP commands received.");
+						  "LMTP commands received, by `command`.");
 		buf_free(&label);
 	}
 	lm->delivered = outcome_counter(m, "outcome=\"delivered\"");

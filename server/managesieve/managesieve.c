@@ -28,8 +28,9 @@ struct managesieve *managesieve_create(const struct managesieve_options *o)
 
 		metrics_label(&label, "command", span_str(managesieve_verb_name(v)));
 		buf_putc(&label, '\0');
-		m->commands[v] = metrics_counter(o->metrics, "tidemark_managesieve_commands_total",
-						 label.at, "ManageSieve commands received.");
+		m->commands[v] =
+			metrics_counter(o->metrics, "tidemark_managesieve_commands_total", label.at,
+					"ManageSieve commands received, by `command`.");
 		buf_free(&label);
 	}
 	return m;

@@ -32,12 +32,12 @@ static void init_service(struct mta_service *s, const struct dialog_protocol *p,
 	(void)snprintf(labels, sizeof(labels), "service=\"%s\"", p->name);
 	dialog_service_init(&s->dialog, p, NULL,
 			    metrics_gauge(m, "tidemark_mta_sessions", labels,
-					  "Open connections of MTAs, by service."));
+					  "Open connections of MTAs, by `service`."));
 	for (int i = 0; i < MTA_OUTCOMES; i++) {
 		(void)snprintf(labels, sizeof(labels), "service=\"%s\",outcome=\"%s\"", p->name,
 			       outcomes[i]);
 		s->outcomes[i] = metrics_counter(m, "tidemark_mta_requests_total", labels,
-						 "Requests of MTAs, by service and outcome.");
+						 "Requests of MTAs, by `service` and `outcome`.");
 	}
 }
 

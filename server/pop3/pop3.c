@@ -22,7 +22,7 @@ static struct counter *command_counter(struct metrics *m, enum pop3_verb v, cons
 	(void)g_snprintf(label, sizeof(label), "command=\"%s\",outcome=\"%s\"", pop3_verb_name(v),
 			 outcome);
 	return metrics_counter(m, "tidemark_pop3_commands_total", label,
-			       "POP3 commands answered, by outcome.");
+			       "POP3 commands answered, by `command` and `outcome`.");
 }
 
 static void register_metrics(struct pop3 *p, struct metrics *m)

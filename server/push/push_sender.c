@@ -408,8 +408,11 @@ static void register_push_metrics(struct push_sender *s, struct metrics *m)
 	};
 
 	for (int i = 0; i < PUSH_OUTCOMES; i++)
-		s->outcomes[i] = metrics_counter(m, "tidemark_push_requests_total", labels[i],
-						 "Requests to push services.");
+		s->outcomes[i] = metrics_counter(
+			m, "tidemark_push_requests_total", labels[i],
+			"Requests to push services, by `outcome`: accepted, gone (404, 410), "
+			"throttled (429), rejected (other statuses below 500), failed (no "
+			"response, or 5xx) or denied (the address is not allowed).");
 	s->pending = metrics_gauge(m, "tidemark_push_pending", NULL,
 				   "Push messages that are queued or being sent.");
 }

@@ -139,7 +139,10 @@ static void register_metrics(struct relay *r, struct metrics *m)
 	};
 
 	static const char name[] = "tidemark_sieve_mails_total";
-	static const char help[] = "Messages that Sieve scripts sent through the relay.";
+	static const char help[] =
+		"Messages that Sieve scripts sent, by `outcome`: sent, refused (by the relay), "
+		"unavailable (the relay accepts no mail) or limited (by the account's rate limit; "
+		"the log names the account).";
 
 	if (m == NULL)
 		return;

@@ -589,8 +589,11 @@ static void register_metrics(struct sieve *s, struct metrics *m)
 	if (m == NULL)
 		return;
 	for (int i = 0; i <= SIEVE_ABSENT; i++)
-		s->ended[i] = metrics_counter(m, "tidemark_sieve_runs_total", labels[i],
-					      "Sieve scripts that were run or checked.");
+		s->ended[i] = metrics_counter(
+			m, "tidemark_sieve_runs_total", labels[i],
+			"Sieve scripts that were run or checked, by `outcome`: done, stopped (they "
+			"ran too long; the log names the account) or unavailable (scripts cannot "
+			"run, so mail is deferred).");
 	s->alive = metrics_gauge(m, "tidemark_sieve_workers", NULL, "Sieve worker processes.");
 }
 

@@ -230,13 +230,18 @@ static void register_learn_metrics(struct spam_learner *l, struct metrics *m)
 			char *labels = g_strdup_printf("class=\"%s\",outcome=\"%s\"",
 						       is_spam ? "spam" : "ham", names[i]);
 
-			l->results[is_spam][i] =
-				metrics_counter(m, "tidemark_spam_learn_total", labels,
-						"Messages that rspamd was to learn.");
+			l->results[is_spam][i] = metrics_counter(
+				m, "tidemark_spam_learn_total", labels,
+				"Messages that rspamd was to learn, by `class` and `outcome`: "
+				"learned, ignored (already known, or too short), failed (an error "
+				"or a timeout; see the log), dropped (the queue was full) or gone "
+				"(moved or deleted before its turn).");
 			g_free(labels);
 		}
 	metrics_callback(m, METRIC_GAUGE, "tidemark_spam_learn_queue", NULL,
-			 "Messages that wait to be learned by rspamd.", count_waiting, l);
+			 "Messages that wait to be learned by rspamd. Rises while it is "
+			 "unreachable or slow.",
+			 count_waiting, l);
 }
 
 int spam_learner_open(struct front *f, struct spam_learner **ret, struct buf *why)

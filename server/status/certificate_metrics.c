@@ -25,7 +25,7 @@ static double for_etcd(void *data)
 void certificate_metrics_register(struct metrics *m, struct tls *t, const struct config *c)
 {
 	static const char name[] = "tidemark_certificate_expiry_time_seconds";
-	static const char help[] = "Earliest expiry time of the TLS certificates for each use "
+	static const char help[] = "Earliest expiry time of the TLS certificates for each `use` "
 				   "(clients or etcd), in seconds since 1970.";
 
 	metrics_callback(m, METRIC_GAUGE, name, "use=\"clients\"", help, for_clients, t);

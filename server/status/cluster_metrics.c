@@ -121,8 +121,12 @@ static const struct {
 	  get_stalled },
 	{ "tidemark_peers_silent", "Other nodes that this node cannot reach.", get_peers_silent },
 	{ "tidemark_replica_lag_max_entries",
-	  "Largest replication lag of a follower, in log entries.", get_lag_max },
-	{ "tidemark_replica_lag_entries", "Total replication lag of all followers, in log entries.",
+	  "Most log entries that one follower has not acknowledged, in the partitions that this "
+	  "node leads.",
+	  get_lag_max },
+	{ "tidemark_replica_lag_entries",
+	  "Log entries that followers have not acknowledged, summed over the partitions that this "
+	  "node leads.",
 	  get_lag_sum },
 	{ "tidemark_etcd_members_missing",
 	  "Missing etcd members. etcd should have three members, or five in a cluster of seven or "
@@ -144,7 +148,7 @@ struct cluster_metrics *cluster_metrics_new(struct metrics *m, struct node *n)
 		g->state = i;
 		(void)snprintf(g->label, sizeof(g->label), "state=\"%s\"", cluster_state_name(i));
 		metrics_callback(m, METRIC_GAUGE, "tidemark_replicas", g->label,
-				 "Replicas on this node, by state.", in_state, g);
+				 "Replicas on this node, by `state`.", in_state, g);
 	}
 	for (unsigned i = 0; i < sizeof(gauges) / sizeof(gauges[0]); i++)
 		metrics_callback(m, METRIC_GAUGE, gauges[i].name, "", gauges[i].help,

@@ -110,19 +110,21 @@ static bool has_verdict(const json_t *totals, enum rules_verdict verdict)
 void cold_store_measure(struct metrics *m, const json_t *totals, const char *labels)
 {
 	gauge_set(metrics_gauge(m, "tidemark_cold_store_unconfigured", labels,
-				"1 if the store holds mail, but is not in cold.stores."),
+				"1 if the `store` holds mail, but is not in cold.stores."),
 		  json_is_false(json_object_get(totals, "configured")) &&
 			  json_integer_value(json_object_get(totals, "live_packs")) > 0);
-	gauge_set(metrics_gauge(m, "tidemark_cold_store_wrong", labels,
-				"1 if the store's URL does not lead to this cluster's packs."),
-		  json_is_true(json_object_get(totals, "wrong")));
+	gauge_set(
+		metrics_gauge(m, "tidemark_cold_store_wrong", labels,
+			      "1 if the URL of the `store` does not lead to this cluster's packs."),
+		json_is_true(json_object_get(totals, "wrong")));
 	gauge_set(metrics_gauge(m, "tidemark_cold_rules_deleting", labels,
-				"1 if a lifecycle rule of the bucket deletes packs."),
+				"1 if a lifecycle rule of the `store` deletes packs."),
 		  has_verdict(totals, RULES_DELETE));
 	gauge_set(metrics_gauge(m, "tidemark_cold_rules_archiving", labels,
-				"1 if a lifecycle rule archives packs, and none deletes them."),
+				"1 if a lifecycle rule of the `store` archives packs, and none "
+				"deletes them."),
 		  has_verdict(totals, RULES_ARCHIVE));
 	gauge_set(metrics_gauge(m, "tidemark_cold_rules_unreadable", labels,
-				"1 if the lifecycle rules of the bucket cannot be read."),
+				"1 if the lifecycle rules of the `store` cannot be read."),
 		  has_verdict(totals, RULES_UNREADABLE));
 }

@@ -177,16 +177,19 @@ static void collect_store_metrics(struct metrics *m, const json_t *store, bool w
 			       states[i][0]);
 		gauge_set(
 			metrics_gauge(m, "tidemark_cold_bytes", labels,
-				      "Bytes in the packs of the partitions that this node leads."),
+				      "Bytes in the packs of the partitions that this node leads, "
+				      "by `store` and `state`: live (bodies), unused (the rest of "
+				      "their packs) or dead (packs without a live body)."),
 			number_at(store, states[i][1]));
 	}
 	(void)snprintf(labels, sizeof(labels), "store=\"%s\"", name);
 	cold_store_measure(m, store, labels);
-	gauge_set(metrics_gauge(m, "tidemark_cold_expired_bytes", labels,
-				"Bytes of expired packs that could not be deleted."),
-		  number_at(store, "expired_bytes"));
+	gauge_set(
+		metrics_gauge(m, "tidemark_cold_expired_bytes", labels,
+			      "Bytes of expired packs that could not be deleted from the `store`."),
+		number_at(store, "expired_bytes"));
 	gauge_set(metrics_gauge(m, "tidemark_cold_store_failing", labels,
-				"1 if this node's last request to the store has failed, or if a "
+				"1 if this node's last request to the `store` has failed, or if a "
 				"store with live packs is not configured."),
 		  text_at(store, "failure")[0] != '\0' ||
 			  (json_is_false(json_object_get(store, "configured")) &&
@@ -194,7 +197,7 @@ static void collect_store_metrics(struct metrics *m, const json_t *store, bool w
 	if (writes_heartbeats && !json_is_null(json_object_get(store, "heartbeat")))
 		gauge_set(metrics_gauge(m, "tidemark_cold_heartbeat_age_seconds", labels,
 					"Longest time since a partition with live packs wrote a "
-					"heartbeat."),
+					"heartbeat to the `store`."),
 			  MAX(clock_real_seconds() - number_at(store, "heartbeat"), 0));
 }
 
@@ -205,7 +208,8 @@ static void collect_problem_metric(struct metrics *m, const json_t *problem)
 				       text_at(problem, "state"));
 
 	gauge_set(metrics_gauge(m, "tidemark_cold_unreadable_pack", labels,
-				"1 for each of the first ten missing or damaged packs."),
+				"1 for each of the first ten unreadable packs, by `store`, "
+				"`object` and `state`: missing or damaged."),
 		  1);
 	g_free(labels);
 }

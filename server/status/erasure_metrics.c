@@ -49,11 +49,13 @@ static void collect_aside(void *eraser, struct metrics *into)
 
 		(void)snprintf(label, sizeof(label), "reason=\"%s\"", aside_reason_name(reason));
 		gauge_set(metrics_gauge(into, "tidemark_aside_items", label,
-					"Items in aside/ of the data directory."),
+					"Items in aside/ of the data directory, by `reason`."),
 			  (int64_t)f.items);
-		gauge_set(metrics_gauge(into, "tidemark_aside_bytes", label,
-					"Size of the files in aside/ of the data directory."),
-			  (int64_t)f.bytes);
+		gauge_set(
+			metrics_gauge(
+				into, "tidemark_aside_bytes", label,
+				"Size of the files in aside/ of the data directory, by `reason`."),
+			(int64_t)f.bytes);
 	}
 }
 

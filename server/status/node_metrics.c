@@ -256,7 +256,8 @@ static const struct row node_rows[] = {
 	  loaders_waiting },
 	{ METRIC_GAUGE, "tidemark_loop_queue", "Messages queued for the event loops.",
 	  loops_waiting },
-	{ METRIC_COUNTER, "tidemark_loop_busy_seconds_total", "Time that event loops were busy.",
+	{ METRIC_COUNTER, "tidemark_loop_busy_seconds_total",
+	  "Time that event loops were busy. Its rate is the number of cores that they use.",
 	  loops_busy },
 	{ METRIC_GAUGE, "tidemark_rocksdb_memtable_bytes", "Size of RocksDB's memtables.",
 	  state_memtables },
@@ -327,15 +328,15 @@ static void count_ops(struct metrics *m, struct node *n)
 
 		assert(field->id < NODE_OP_KINDS);
 		g_snprintf(labels, sizeof(labels), "op=\"%s\"", op->short_name);
-		n->ops[field->id] =
-			metrics_counter(m, "tidemark_ops_total", labels,
-					"Write operations received by partitions of this node.");
+		n->ops[field->id] = metrics_counter(
+			m, "tidemark_ops_total", labels,
+			"Write operations received by partitions of this node, by `op`.");
 	}
 	n->reads = metrics_counter(m, "tidemark_reads_total", "",
 				   "Reads received by partitions of this node.");
-	n->over_quota = metrics_counter(
-		m, "tidemark_over_quota_total", "",
-		"Changes and new messages refused because the account is over quota.");
+	n->over_quota = metrics_counter(m, "tidemark_over_quota_total", "",
+					"Changes and new messages refused because the account is "
+					"over quota. Rises steadily if a client keeps retrying.");
 }
 
 void node_metrics_register(struct metrics *m, struct node *n, struct net *net)

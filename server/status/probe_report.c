@@ -171,8 +171,9 @@ json_t *probe_report(const struct node *n, const struct cluster_view *v)
 static void collect_lane(const struct node *n, enum peer_lane lane, struct metrics *into)
 {
 	static const char name[] = "tidemark_lane_blocked_peers";
-	static const char help[] = "Running nodes that this node cannot reach in this lane (out), "
-				   "or that cannot reach this node (in).";
+	static const char help[] =
+		"Running nodes that are cut off in a `lane`, by `direction`: out (this node cannot "
+		"reach them) or in (they cannot reach this node).";
 	const struct heartbeat *h = peers_heartbeat(n->peers);
 	node_id peers[HEARTBEAT_PEERS_MAX];
 	unsigned count = heartbeat_peers(h, peers), to = 0, from = 0;

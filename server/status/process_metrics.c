@@ -137,10 +137,10 @@ void process_metrics_register(struct metrics *m)
 				"Start time of the process, in seconds since 1970."),
 		  clock_real_seconds());
 	put_build(&labels);
-	gauge_set(
-		metrics_gauge(m, "tidemark_build_info", labels.at,
-			      "Always 1. The label `protocol` is the newest cluster protocol that "
-			      "this node supports; `build` is the same for identical builds."),
-		1);
+	gauge_set(metrics_gauge(m, "tidemark_build_info", labels.at,
+				"Always 1. `version` is the release, `protocol` is the newest "
+				"cluster protocol that this node supports, and `build` is the same "
+				"for identical builds."),
+		  1);
 	buf_free(&labels);
 }

@@ -76,7 +76,9 @@ void scrub_metrics_register(struct metrics *m, struct node *n)
 		  "Bytes that the scrubber has read to verify and repair data.",
 		  scrub_verified_bytes },
 		{ METRIC_COUNTER, "tidemark_scrub_found_total",
-		  "Damaged files and parts of messages that were found.", scrub_found },
+		  "Damaged files and parts of messages that were found. A count that keeps rising "
+		  "indicates failing hardware.",
+		  scrub_found },
 		{ METRIC_COUNTER, "tidemark_scrub_repaired_total",
 		  "Damaged files and parts of messages that were repaired.", scrub_repaired },
 		{ METRIC_GAUGE, "tidemark_scrub_damaged",

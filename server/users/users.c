@@ -434,7 +434,8 @@ static void count_answers(struct users *u, struct metrics *m)
 
 	for (int i = 0; m != NULL && i <= USERS_UNAVAILABLE; i++)
 		u->said[i] = metrics_counter(m, "tidemark_users_answers_total", labels[i],
-					     "Answers from external authentication servers.");
+					     "Responses of external authentication servers, by "
+					     "`answer`: yes, no, blocked, expired or unavailable.");
 }
 
 static void free_all(struct users *u)

@@ -39,7 +39,8 @@ static struct counter *refusal_counter(struct metrics *m, const char *labels)
 {
 	return metrics_counter(m, "tidemark_client_memory_refusals_total", labels,
 			       "Commands refused and connections closed for lack of memory, by the "
-			       "limit that was reached.");
+			       "`limit` that was reached: account or node. The log line `memory "
+			       "limit reached` names the account.");
 }
 
 struct memory_budget *memory_budget_new(struct metrics *m)

@@ -93,7 +93,8 @@ struct object_store *object_store_new(const char *name, const _Atomic bool *stop
 				       results[r]);
 			s->requests[m][r] =
 				metrics_counter(metrics, "tidemark_cold_requests_total", labels,
-						"Requests to object stores, including retries.");
+						"Requests to object stores, including retries, by "
+						"`store`, `method` and `result`.");
 		}
 	}
 	return s;

@@ -20,15 +20,16 @@ static void register_kind(struct session_metrics *s, struct metrics *m, enum com
 		buf_putc(&labels, ',');
 		metrics_label(&labels, "outcome", span_str(outcomes[i]));
 		buf_putc(&labels, '\0');
-		s->commands[kind][i] = metrics_counter(m, "tidemark_imap_commands_total", labels.at,
-						       "IMAP commands completed.");
+		s->commands[kind][i] =
+			metrics_counter(m, "tidemark_imap_commands_total", labels.at,
+					"IMAP commands completed, by `command` and `outcome`.");
 	}
 	buf_reset(&labels);
 	metrics_label(&labels, "command", span_str(command_kind_name(kind)));
 	buf_putc(&labels, '\0');
 	s->latency[kind] =
 		metrics_histogram(m, "tidemark_imap_command_seconds", labels.at,
-				  "Time from the complete command to its tagged response.");
+				  "Time from the complete `command` to its tagged response.");
 	buf_free(&labels);
 }
 

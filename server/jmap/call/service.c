@@ -21,7 +21,7 @@ static struct counter *counter_of(struct metrics *m, const char *method, const c
 
 	(void)g_snprintf(label, sizeof(label), "method=\"%s\",outcome=\"%s\"", method, outcome);
 	return metrics_counter(m, "tidemark_jmap_calls_total", label,
-			       "Method calls answered by JMAP, by outcome.");
+			       "JMAP method calls, by `method` and `outcome`.");
 }
 
 static void serve(struct jmap *j, struct metrics *m, const char *name, const struct jmap_method *is)

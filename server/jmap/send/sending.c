@@ -86,7 +86,10 @@ struct sending_service *sending_service_new(struct relay *r, struct metrics *m)
 	for (int i = 0; m != NULL && i < FATES; i++)
 		s->mails[i] = metrics_counter(
 			m, "tidemark_jmap_mails_total", labels[i],
-			"Messages that JMAP clients submitted for sending, by outcome.");
+			"Messages that JMAP clients submitted for sending, by `outcome`: sent, "
+			"refused (by the relay), unavailable (the relay accepts no mail), unknown "
+			"(it did not respond, and may have sent the message) or limited (by the "
+			"account's rate limit). The log names the account of each failure.");
 	return s;
 }
 
