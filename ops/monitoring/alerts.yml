@@ -16,6 +16,9 @@
 #   covered_on_node_by  lists the problems that mute this alert, if they occur on the same node
 #
 # Give an alert a longer `for` than the alerts that cover it.
+#
+# An alert's runbook_url is its section of docs/reference/alerts.md, which is generated from the
+# annotations condition, description and procedure_url (the section of the manual that applies).
 groups:
   - name: tidemark
     rules:
@@ -25,12 +28,14 @@ groups:
         labels: {severity: critical, problem: node-down}
         annotations:
           summary: "Tidemark node {{ $labels.instance }} is down or unreachable"
+          condition: Prometheus cannot scrape a node.
           description: >-
             Prometheus cannot scrape this node. If the node is down, its partitions fail over to the
             other nodes of the cluster, and its clients have to reconnect. Run
             `systemctl status tidemarkd` on the node. If the machine is permanently lost, run
             `tidemark node remove --lost ID` on another node.
-          runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#a-lost-damaged-or-stolen-node
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarknodedown
+          procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#replacing-a-node
 
       - alert: TidemarkNodesCutOff
         expr: tidemark_peers_silent > 0
@@ -38,10 +43,12 @@ groups:
         labels: {severity: critical, problem: network, covered_by: node-down no-leader}
         annotations:
           summary: "Node {{ $labels.instance }} cannot reach {{ $value }} other nodes"
+          condition: A node cannot reach other nodes.
           description: >-
             The other nodes are down, or the network between the nodes has failed. Run
             `tidemark status` to see which nodes cannot reach each other.
-          runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#failures
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarknodescutoff
+          procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#what-clients-notice
 
       - alert: TidemarkPartitionWithoutLeader
         expr: tidemark_partitions_unavailable > 0
@@ -49,10 +56,12 @@ groups:
         labels: {severity: critical, problem: no-leader}
         annotations:
           summary: "{{ $value }} partitions have no leader that {{ $labels.instance }} can reach"
+          condition: A partition has no leader that a node can reach.
           description: >-
             Users whose accounts are in these partitions can neither read nor receive mail through
             this node. Run `tidemark status` to see the cause and which nodes to start or repair.
-          runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#failures
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkpartitionwithoutleader
+          procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#what-clients-notice
 
       - alert: TidemarkPortBlocked
         expr: tidemark_lane_blocked_peers{direction="out"} > 0
@@ -61,10 +70,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot reach the {{ $labels.lane }} port of {{ $value }}
             running nodes"
+          condition: A node cannot reach one cluster port of a running node.
           description: >-
             A firewall rule is probably missing. Mail may be slow, and is unavailable through nodes
             that have no working lane. Run `tidemark status` to see which port to open.
-          runbook_url: file:///usr/share/doc/tidemark/ops/monitoring.md#probes
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkportblocked
+          procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#a-blocked-port
 
       - alert: TidemarkDiskNotWorking
         expr: tidemark_disk_probe_ok == 0
@@ -72,10 +83,12 @@ groups:
         labels: {severity: critical, covered_on_node_by: disk-full}
         annotations:
           summary: "Test writes to the data disk of {{ $labels.instance }} fail or hang"
+          condition: Test writes to a node's disk fail or hang.
           description: >-
             Other nodes take over its partitions if they can. Check the disk and the kernel's log.
             If the disk is broken, replace the node.
-          runbook_url: file:///usr/share/doc/tidemark/ops/monitoring.md#probes
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkdisknotworking
+          procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#a-failed-disk
 
       # The metric itself waits for ten seconds. This alert therefore precedes those that name the
       # cause, which then mute its repetitions.
@@ -84,10 +97,12 @@ groups:
         labels: {severity: critical, covered_by: no-leader disk-full}
         annotations:
           summary: "{{ $value }} partitions on {{ $labels.instance }} cannot commit changes"
+          condition: A partition has not been able to commit for ten seconds, whatever the cause.
           description: >-
             Users whose accounts are in these partitions can neither change nor receive mail. Run
             `tidemark status` to see the cause.
-          runbook_url: file:///usr/share/doc/tidemark/ops/monitoring.md#probes
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkpartitioncannotcommit
+          procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#troubleshooting
 
       - alert: TidemarkCopyDamaged
         expr: tidemark_partitions_damaged > 0
@@ -95,11 +110,13 @@ groups:
         labels: {severity: critical, problem: damaged}
         annotations:
           summary: "{{ $value }} partition replicas on {{ $labels.instance }} are damaged"
+          condition: A replica of a partition is damaged.
           description: >-
             Replicas on other nodes serve the affected accounts. Run `tidemark scrub` to see
             whether the node is repairing itself. If it cannot, check its disk, then replace the
             node by following the procedure for a lost node.
-          runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#a-damaged-node
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkcopydamaged
+          procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#damaged-data
 
       - alert: TidemarkChangesSetAside
         expr: tidemark_aside_items{reason="discarded"} > 0
@@ -107,11 +124,13 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has set aside acknowledged changes"
+          condition: A node keeps acknowledged changes that its partitions have lost.
           description: >-
             Disks were rolled back or damaged, and partitions have continued without these changes.
             Restore the missing messages from aside/ in the node's data directory, and then delete
             the items there.
-          runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#a-nodes-disk-was-restored-from-an-old-copy
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkchangessetaside
+          procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#acknowledged-changes-were-set-aside
 
       - alert: TidemarkMessagesLost
         expr: tidemark_scrub_affected_messages > 0
@@ -119,10 +138,12 @@ groups:
         labels: {severity: critical, problem: unrepaired, covered_on_node_by: damaged}
         annotations:
           summary: "{{ $value }} messages on {{ $labels.instance }} have no intact copy"
+          condition: A node has messages of which it finds no intact copy.
           description: >-
             Run `tidemark scrub`. It names each message by account, folder and UID, and prints the
             command that restores it from a backup.
-          runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#damaged-data
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkmessageslost
+          procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#lost-messages
 
       - alert: TidemarkDataDamaged
         expr: tidemark_scrub_damaged > 0
@@ -130,10 +151,12 @@ groups:
         labels: {severity: critical, problem: unrepaired, covered_on_node_by: damaged unrepaired}
         annotations:
           summary: "{{ $labels.instance }} has damaged data that is not repaired yet"
+          condition: A node has damaged data that it has not repaired.
           description: >-
             Run `tidemark scrub` to see what prevents the repair, which messages are affected and
             which backup has them. Check the node's disk.
-          runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#damaged-data
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkdatadamaged
+          procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#damaged-data
 
       - alert: TidemarkScrubOverdue
         expr: >-
@@ -143,51 +166,62 @@ groups:
         labels: {severity: warning, covered_on_node_by: damaged unrepaired}
         annotations:
           summary: "{{ $labels.instance }} has not verified its data within scrub.period"
+          condition: A node's verification of all its data is more than six hours late.
           description: >-
             Damage may go unnoticed. Run `tidemark scrub` to see the progress. Raise
             `scrub.bandwidth` and `scrub.cpu-percent`, or run `tidemark scrub --now` at a quiet
             time.
-          runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#damaged-data
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkscruboverdue
+          procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#damaged-data
 
       - alert: TidemarkColdPackUnreadable
         expr: tidemark_cold_unreadable_pack > 0
         labels: {severity: critical}
         annotations:
           summary: "Object {{ $labels.object }} is {{ $labels.state }} in store {{ $labels.store }}"
+          condition: A pack of old mail is missing or damaged. The alert names the object.
           description: >-
             The old messages in this pack are unavailable. Copy the object back from an earlier
             version or a mirror. `tidemark cold check --read` names the affected messages.
-          runbook_url: file:///usr/share/doc/tidemark/ops/cold.md#failures
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkcoldpackunreadable
+          procedure_url: file:///usr/share/doc/tidemark/docs/old-mail.md#failures
 
       - alert: TidemarkColdReadsFailing
         expr: increase(tidemark_cold_read_failures_total[10m]) > 0
         labels: {severity: critical, problem: cold-store}
         annotations:
           summary: "{{ $labels.instance }} cannot read old messages from the object store"
+          condition: >-
+            A node could not read an old message from its object store in the last ten minutes.
           description: >-
             Clients get a temporary error for these messages. Run `tidemark cold status` to see
             why the store fails, and `tidemark cold check` to find missing packs.
-          runbook_url: file:///usr/share/doc/tidemark/ops/cold.md#failures
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkcoldreadsfailing
+          procedure_url: file:///usr/share/doc/tidemark/docs/old-mail.md#failures
 
       - alert: TidemarkColdStoreWrong
         expr: tidemark_cold_store_wrong + tidemark_cold_store_unconfigured > 0
         labels: {severity: critical, problem: cold-store}
         annotations:
           summary: "{{ $labels.instance }} has a wrong URL, or none, for store {{ $labels.store }}"
+          condition: A store that holds mail has a wrong URL, or is not configured.
           description: >-
             Old messages may be unavailable, and nothing is packed into this store. Correct the
             `cold` section and reload. `tidemark cold status` has the details.
-          runbook_url: file:///usr/share/doc/tidemark/ops/cold.md#the-identity-of-a-store
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkcoldstorewrong
+          procedure_url: file:///usr/share/doc/tidemark/docs/old-mail.md#the-identity-of-a-store
 
       - alert: TidemarkColdRuleDeletesPacks
         expr: tidemark_cold_rules_deleting > 0
         labels: {severity: critical, problem: cold-store}
         annotations:
           summary: "A lifecycle rule deletes the packs in store {{ $labels.store }}"
+          condition: A lifecycle rule of a store deletes packs.
           description: >-
             The provider will destroy old mail, so packing is paused. Remove the rule that
             `tidemark cold check` names.
-          runbook_url: file:///usr/share/doc/tidemark/ops/cold.md#lifecycle-rules
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkcoldruledeletespacks
+          procedure_url: file:///usr/share/doc/tidemark/docs/old-mail.md#lifecycle-rules
 
       - alert: TidemarkColdRulesDoubtful
         expr: tidemark_cold_rules_archiving + tidemark_cold_rules_unreadable > 0
@@ -195,19 +229,23 @@ groups:
         labels: {severity: warning, covered_by: cold-store}
         annotations:
           summary: "The lifecycle rules of store {{ $labels.store }} archive packs or are unreadable"
+          condition: A store's lifecycle rules archive packs, or cannot be read.
           description: >-
             Old mail may become unreadable. `tidemark cold check` says what to do.
-          runbook_url: file:///usr/share/doc/tidemark/ops/cold.md#lifecycle-rules
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkcoldrulesdoubtful
+          procedure_url: file:///usr/share/doc/tidemark/docs/old-mail.md#lifecycle-rules
 
       - alert: TidemarkColdUnknownObjects
         expr: sum by (job) (increase(tidemark_cold_unknown_total[25h])) > 0
         labels: {severity: warning}
         annotations:
           summary: "The object store has objects that this cluster did not write"
+          condition: An object store has new objects that this cluster did not write.
           description: >-
             No pack is deleted for cold.keep, and at least for a week. This is normal after a restore.
             Otherwise, a copy of the cluster is running: stop it, or set cold.read-only on it.
-          runbook_url: file:///usr/share/doc/tidemark/ops/cold.md#restores-and-clones
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkcoldunknownobjects
+          procedure_url: file:///usr/share/doc/tidemark/docs/old-mail.md#restores-and-clones
 
       - alert: TidemarkColdHeartbeatOld
         expr: tidemark_cold_heartbeat_age_seconds > 2 * 86400
@@ -215,10 +253,12 @@ groups:
         labels: {severity: warning, covered_by: cold-store no-leader, covered_on_node_by: disk-full}
         annotations:
           summary: "{{ $labels.instance }} has written no heartbeat to {{ $labels.store }} for two days"
+          condition: A node has written no heartbeat to an object store for two days.
           description: >-
             Without heartbeats, a restored copy of the cluster may eventually delete this cluster's
             packs. Run `tidemark cold status` to see why the store cannot be written.
-          runbook_url: file:///usr/share/doc/tidemark/ops/cold.md#deletion
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkcoldheartbeatold
+          procedure_url: file:///usr/share/doc/tidemark/docs/old-mail.md#restores-and-clones
 
       - alert: TidemarkColdBacklog
         expr: tidemark_cold_due_bytes > 0 and delta(tidemark_cold_due_bytes[1h]) >= 0
@@ -226,10 +266,12 @@ groups:
         labels: {severity: warning, covered_by: cold-store node-down no-leader}
         annotations:
           summary: "The backlog of packing on {{ $labels.instance }} has not shrunk for six hours"
+          condition: Old mail is due for packing, and the backlog does not shrink.
           description: >-
             Old mail stays on the nodes' disks. Run `tidemark cold status` to see why packing is
             paused.
-          runbook_url: file:///usr/share/doc/tidemark/ops/cold.md#failures
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkcoldbacklog
+          procedure_url: file:///usr/share/doc/tidemark/docs/old-mail.md#failures
 
       - alert: TidemarkColdExpiredPacks
         expr: tidemark_cold_expired_bytes > 0
@@ -237,10 +279,12 @@ groups:
         labels: {severity: warning, covered_by: cold-store}
         annotations:
           summary: "{{ $labels.instance }} cannot delete expired packs from {{ $labels.store }}"
+          condition: A node cannot delete expired packs.
           description: >-
             Check that the store's credentials allow listing and deleting objects, and that the
             bucket has no object lock. `tidemark cold status` shows the error.
-          runbook_url: file:///usr/share/doc/tidemark/ops/cold.md#deletion
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkcoldexpiredpacks
+          procedure_url: file:///usr/share/doc/tidemark/docs/old-mail.md#deletion
 
       # When a node has been down for ten minutes (cluster.replace-after), the other nodes create
       # new replicas of its partitions.
@@ -250,10 +294,12 @@ groups:
         labels: {severity: warning, covered_by: node-down network no-leader damaged disk-full}
         annotations:
           summary: "{{ $value }} partitions led by {{ $labels.instance }} have too few replicas"
+          condition: A partition has fewer replicas than `cluster.copies`.
           description: >-
             One more node failure may make the accounts in these partitions unavailable. Start the
             node that is down, or add a new node with `tidemark node join`.
-          runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#a-lost-damaged-or-stolen-node
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkcopiesmissing
+          procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#replacing-a-node
 
       - alert: TidemarkDiskFull
         expr: tidemark_log_full == 1
@@ -261,11 +307,13 @@ groups:
         labels: {severity: critical, problem: disk-full}
         annotations:
           summary: "The data disk of {{ $labels.instance }} is full"
+          condition: A node's data disk is full.
           description: >-
             New messages are deferred and stay in the queue of the MTA. Users can still read and
             delete messages. Free some disk space; the node then resumes accepting writes
             automatically.
-          runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#a-full-disk
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkdiskfull
+          procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#a-full-disk
 
       - alert: TidemarkDiskFillsUp
         expr: predict_linear(tidemark_disk_free_bytes[6h], 24 * 3600) < 0
@@ -273,11 +321,13 @@ groups:
         labels: {severity: warning, problem: disk-filling, covered_on_node_by: disk-full}
         annotations:
           summary: "The data disk of {{ $labels.instance }} will be full within 24 hours"
+          condition: At the current rate of growth, a node's data disk will be full within 24 hours.
           description: >-
             This forecast is based on the growth of disk usage in the last six hours. Free some
             space, enlarge the disk, or add a node. `tidemark account list` shows how much storage
             each account uses.
-          runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#a-full-disk
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkdiskfillsup
+          procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#a-full-disk
 
       - alert: TidemarkDiskAlmostFull
         expr: tidemark_disk_free_bytes / tidemark_disk_total_bytes < 0.1
@@ -286,10 +336,12 @@ groups:
         annotations:
           summary: "Only {{ $value | humanizePercentage }} of the data disk of
             {{ $labels.instance }} is free"
+          condition: Less than 10% of a node's data disk is free.
           description: >-
             When the disk is full, new messages are deferred. Free some space, enlarge the disk, or
             add a node. `tidemark account list` shows how much storage each account uses.
-          runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#a-full-disk
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkdiskalmostfull
+          procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#a-full-disk
 
       - alert: TidemarkSlowDisk
         expr: >-
@@ -300,11 +352,13 @@ groups:
         annotations:
           summary: "Disk writes on {{ $labels.instance }} take {{ $value | humanizeDuration }} (99th
             percentile)"
+          condition: The 99th percentile of a node's fsync latency is above 100 ms.
           description: >-
             Every change to a mailbox waits for a write to the log on disk, so clients see slow
             responses. Check for other processes that use the disk, for a dead battery in the disk
             controller, and for a failing disk (`smartctl -a`).
-          runbook_url: file:///usr/share/doc/tidemark/ops/monitoring.md#metrics
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkslowdisk
+          procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#a-failed-disk
 
       - alert: TidemarkCertificateExpires
         expr: tidemark_certificate_expiry_time_seconds - time() < 14 * 86400
@@ -313,12 +367,14 @@ groups:
         annotations:
           summary: "The TLS certificate for {{ $labels.use }} on {{ $labels.instance }} expires in
             {{ $value | humanizeDuration }}"
+          condition: A certificate for clients or for etcd expires in less than 14 days.
           description: >-
             When the certificate expires, mail clients will refuse to connect or, if it is an etcd
             certificate, the node will lose its connection to etcd. Renew a mail certificate and
             run `systemctl reload tidemarkd`. To renew an etcd certificate, run
             `tidemark node restart`.
-          runbook_url: file:///usr/share/doc/tidemark/ops/README.md#certificates
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkcertificateexpires
+          procedure_url: file:///usr/share/doc/tidemark/docs/install.md#tls-certificates
 
       - alert: TidemarkAllMailRefused
         expr: >-
@@ -329,12 +385,16 @@ groups:
         labels: {severity: critical, problem: all-refused}
         annotations:
           summary: "{{ $value }} nodes of {{ $labels.job }} reject almost all incoming messages"
+          condition: >-
+            A node rejects more than 90% of incoming messages, and at least five in 15 minutes.
+            Unknown recipients count as rejections.
           description: >-
             Rejected messages bounce and are not delivered later. Common causes are a domain that
             is missing from lmtp.domains, and a server-wide Sieve script that rejects messages. Run
             `journalctl -u tidemarkd -g 'not delivered.*reply="5'` on each node; the field "why" has
             the cause.
-          runbook_url: file:///usr/share/doc/tidemark/ops/monitoring.md#logs
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkallmailrefused
+          procedure_url: file:///usr/share/doc/tidemark/docs/domains-and-aliases.md#how-an-address-finds-its-account
 
       - alert: TidemarkRelayUnavailable
         expr: >-
@@ -345,11 +405,13 @@ groups:
         labels: {severity: critical, problem: relay}
         annotations:
           summary: "The outgoing SMTP relay of {{ $labels.job }} does not accept messages"
+          condition: The outgoing SMTP relay did not accept five messages in 15 minutes.
           description: >-
             JMAP clients cannot send, and messages that Sieve scripts redirect are deferred. Run
             `journalctl -u tidemarkd -g 'the relay (takes no|has not)'` to see the error, and check
             the server that sending.relay names.
-          runbook_url: file:///usr/share/doc/tidemark/ops/monitoring.md#other-metrics-to-watch
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkrelayunavailable
+          procedure_url: file:///usr/share/doc/tidemark/docs/jmap-and-push.md#sending-by-jmap
 
       - alert: TidemarkPasswordServerDown
         expr: >-
@@ -360,12 +422,14 @@ groups:
         labels: {severity: critical, problem: password-server}
         annotations:
           summary: "{{ $value }} nodes of {{ $labels.job }} get no answer from the password server"
+          condition: The external authentication server does not answer most of a node's requests.
           description: >-
             Users cannot log in unless their login is cached. Check Dovecot's authentication
             service with its database, or the HTTP service. Run
             `journalctl -u tidemarkd -g 'no (answer|connection)|outcome=unavailable'` to see the
             errors and the affected accounts.
-          runbook_url: file:///usr/share/doc/tidemark/ops/monitoring.md#logs
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkpasswordserverdown
+          procedure_url: file:///usr/share/doc/tidemark/docs/accounts.md#external-authentication
 
       # The next alerts look back in time. These two rules keep them from reporting the effects of a
       # problem after it has ended, when it no longer mutes them.
@@ -396,11 +460,15 @@ groups:
           covered_by: node-down network no-leader disk-full password-server relay
         annotations:
           summary: "{{ $value | humanizePercentage }} of incoming messages are being deferred"
+          condition: >-
+            More than 5% of incoming messages, and at least five in 15 minutes, are deferred.
+            Deferrals for accounts that are over quota do not count.
           description: >-
             Deferred messages stay in the queue of the MTA, which retries them and bounces them
             after several days. Run `journalctl -u tidemarkd -g 'not delivered.*reply="4'` on each
             node; the field "why" has the cause.
-          runbook_url: file:///usr/share/doc/tidemark/ops/monitoring.md#logs
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkmaildeferred
+          procedure_url: file:///usr/share/doc/tidemark/docs/support.md#tracing-a-message
 
       - alert: TidemarkMailRefused
         expr: >-
@@ -411,11 +479,13 @@ groups:
         labels: {severity: warning, covered_by: all-refused}
         annotations:
           summary: "{{ $value | humanizePercentage }} of incoming messages are being rejected"
+          condition: More than 10% of incoming messages, and at least five in an hour, are rejected.
           description: >-
             Rejected messages bounce back to their senders. The usual causes are accounts that are
             over quota, and Sieve scripts. Run
             `journalctl -u tidemarkd -g 'not delivered.*reply="5'` to see the accounts and causes.
-          runbook_url: file:///usr/share/doc/tidemark/ops/people.md#quotas
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkmailrefused
+          procedure_url: file:///usr/share/doc/tidemark/docs/accounts.md#when-an-account-is-over-quota
 
       # Lack of memory also defers deliveries. The critical alert then notifies, not this warning.
       - alert: TidemarkClientMemoryShort
@@ -424,11 +494,13 @@ groups:
         labels: {severity: warning, covered_by: no-leader deferred}
         annotations:
           summary: "{{ $labels.instance }} is refusing commands for lack of memory"
+          condition: A node refuses commands because its memory for clients is running out.
           description: >-
             Clients hold more than half of the node's memory budget. Run
             `journalctl -u tidemarkd -g 'memory limit reached'` to see the refused accounts and how
             much they hold. Block abusive accounts, or raise `memory.clients`.
-          runbook_url: file:///usr/share/doc/tidemark/ops/monitoring.md#other-metrics-to-watch
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkclientmemoryshort
+          procedure_url: file:///usr/share/doc/tidemark/docs/imap.md#memory-limits
 
       - alert: TidemarkManyUnknownRecipients
         expr: >-
@@ -440,10 +512,14 @@ groups:
         labels: {severity: warning, covered_by: all-refused}
         annotations:
           summary: "{{ $value | humanizePercentage }} of incoming mail is for unknown recipients"
+          condition: >-
+            More than 25% of incoming messages, and at least 20 in an hour, are for addresses that
+            no account has.
           description: >-
             A domain may be missing from lmtp.domains, or the MTA may not check recipients. Run
             `journalctl -u tidemarkd -g 'not delivered.*reply="550 5.1.1'` to see the addresses.
-          runbook_url: file:///usr/share/doc/tidemark/ops/monitoring.md#logs
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkmanyunknownrecipients
+          procedure_url: file:///usr/share/doc/tidemark/docs/domains-and-aliases.md#how-an-address-finds-its-account
 
       - alert: TidemarkLoginsUnavailable
         expr: >-
@@ -455,11 +531,15 @@ groups:
         labels: {severity: critical, covered_by: password-server no-leader network}
         annotations:
           summary: "{{ $value | humanizePercentage }} of logins fail because of a server problem"
+          condition: >-
+            More than 10% of logins, and at least three in five minutes, fail because of a server
+            problem.
           description: >-
             The nodes cannot check passwords or tokens. Run
             `journalctl -u tidemarkd -g 'outcome=unavailable'` to see the affected accounts, and
             `tidemark account show NAME` to see the reason.
-          runbook_url: file:///usr/share/doc/tidemark/ops/people.md#complaints
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkloginsunavailable
+          procedure_url: file:///usr/share/doc/tidemark/docs/support.md#checking-an-account
 
       - alert: TidemarkManyFailedLogins
         expr: sum by (job) (rate(tidemark_auth_attempts_total{outcome="failed"}[5m])) > 1
@@ -467,11 +547,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanize }} logins per second are failing"
+          condition: More than one login per second fails.
           description: >-
             An attacker may be guessing passwords, or a client may be using an outdated password.
             Run `journalctl -u tidemarkd -g "not authenticated"` to see the client addresses.
             fail2ban can block these addresses automatically.
-          runbook_url: file:///usr/share/doc/tidemark/ops/people.md#fail2ban
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkmanyfailedlogins
+          procedure_url: file:///usr/share/doc/tidemark/docs/accounts.md#failed-logins-and-fail2ban
 
       - alert: TidemarkEtcdAway
         expr: tidemark_coordinator_health != 0
@@ -479,11 +561,14 @@ groups:
         labels: {severity: critical, problem: etcd, covered_by: node-down network no-leader}
         annotations:
           summary: "Node {{ $labels.instance }} cannot use etcd"
+          condition: >-
+            A node cannot use etcd, for example because etcd is unreachable or has lost its quorum.
           description: >-
             Users are not affected yet, but failover does not work without etcd: if a node fails
             now, no other node takes over its partitions. Run `tidemark status` to see the cause,
             and `systemctl status tidemark-etcd` on the machines that run etcd.
-          runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#a-lost-etcd
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarketcdaway
+          procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#recovering-etcd
 
       - alert: TidemarkEtcdShortOfMembers
         expr: tidemark_etcd_members_missing + tidemark_etcd_members_silent > 0
@@ -491,11 +576,13 @@ groups:
         labels: {severity: warning, covered_by: node-down network no-leader etcd}
         annotations:
           summary: "{{ $value }} etcd members are missing or unreachable"
+          condition: An etcd member is missing or does not respond.
           description: >-
             etcd may lose its quorum if one more member fails. Run `tidemark status` to see which
             machine is affected. Then start etcd on that machine, or remove the machine from the
             cluster.
-          runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#a-lost-etcd
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarketcdshortofmembers
+          procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#recovering-etcd
 
       - alert: TidemarkVersionsDiffer
         expr: count by (job) (count by (job, build) (tidemark_build_info)) > 1
@@ -503,10 +590,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The nodes of {{ $labels.job }} run {{ $value }} different Tidemark versions"
+          condition: The nodes of a cluster run different builds of Tidemark.
           description: >-
             A rolling upgrade has not been completed. Install the new package on all machines, then
             run `tidemark node restart` on each machine in turn.
-          runbook_url: file:///usr/share/doc/tidemark/ops/trouble.md#upgrade-and-the-way-back
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkversionsdiffer
+          procedure_url: file:///usr/share/doc/tidemark/docs/upgrade.md#a-cluster
 
       # tidemark-backup.timer makes a backup every hour.
       - alert: TidemarkBackupOld
@@ -515,10 +604,12 @@ groups:
         labels: {severity: warning, covered_on_node_by: disk-full}
         annotations:
           summary: "Node {{ $labels.instance }} has not been backed up in the last three hours"
+          condition: A node's newest complete backup is more than three hours old.
           description: >-
             Run `journalctl -u tidemark-backup` to see why backups are failing. If backups are not
             set up yet, enable them with `systemctl enable --now tidemark-backup.timer`.
-          runbook_url: file:///usr/share/doc/tidemark/ops/backup.md#backup-and-restore
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkbackupold
+          procedure_url: file:///usr/share/doc/tidemark/docs/backup.md#making-backups
 
       - alert: TidemarkBackupIncomplete
         expr: tidemark_backup_incomplete > 0
@@ -526,10 +617,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The last backup of node {{ $labels.instance }} is incomplete"
+          condition: A node's last backup lacks mail or has damaged files.
           description: >-
             `journalctl -u tidemark-backup` names the missing messages. Run `tidemark scrub --now`,
             follow its advice, and then make another backup.
-          runbook_url: file:///usr/share/doc/tidemark/ops/backup.md#incomplete-backups
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkbackupincomplete
+          procedure_url: file:///usr/share/doc/tidemark/docs/backup.md#incomplete-backups
 
       # The metric is -1 on a node that makes no off-site copies.
       - alert: TidemarkOffsiteOld
@@ -538,10 +631,14 @@ groups:
         labels: {severity: warning, covered_on_node_by: disk-full}
         annotations:
           summary: "Node {{ $labels.instance }} has no off-site copy from the last six hours"
+          condition: >-
+            A node makes off-site copies, but the newest complete backup in them is more than six
+            hours old.
           description: >-
             Run `journalctl -u tidemark-offsite` to see why copies are failing, and
             `tidemark offsite list` to see what can be restored.
-          runbook_url: file:///usr/share/doc/tidemark/ops/encryption.md#encrypted-off-site-backups
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkoffsiteold
+          procedure_url: file:///usr/share/doc/tidemark/docs/backup.md#off-site-copies
 
       - alert: TidemarkErasureOverdue
         expr: tidemark_erasure_pending_seconds > (tidemark_erasure_deadline_seconds > 0)
@@ -553,11 +650,13 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} still has data that was deleted
             {{ $value | humanizeDuration }} ago"
+          condition: A node still has deleted data after `erasure.deadline`.
           description: >-
             The deadline for erasing deleted data has passed. Run
             `journalctl -u tidemarkd -g 'erasure is delayed'`; the field "why" has the cause. If
             there is no such line, increase `erasure.rate`.
-          runbook_url: file:///usr/share/doc/tidemark/ops/erasure.md#an-overdue-erasure
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkerasureoverdue
+          procedure_url: file:///usr/share/doc/tidemark/docs/erasure.md#an-overdue-erasure
 
       - alert: TidemarkNodeUnencrypted
         expr: tidemark_disk_encrypted == 0 and on (job) max by (job) (tidemark_disk_encrypted) == 1
@@ -565,10 +664,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.instance }} stores mail unencrypted, unlike other nodes"
+          condition: A node's data is not encrypted, although that of another node is.
           description: >-
             A stolen disk of this node would reveal mail. Convert the node, and set
             `encryption: required` so that it cannot start without its encrypted disk.
-          runbook_url: file:///usr/share/doc/tidemark/ops/encryption.md#converting-a-cluster
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarknodeunencrypted
+          procedure_url: file:///usr/share/doc/tidemark/docs/encryption.md#converting-a-cluster
 
       - alert: TidemarkPushFailing
         expr: >-
@@ -580,11 +681,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Most push messages from {{ $labels.instance }} are not delivered"
+          condition: >-
+            In 30 minutes, a node's failed push messages outnumber the delivered ones by more than
+            50.
           description: >-
             JMAP clients learn about new mail late. Run
             `journalctl -u tidemarkd -g 'a push service did not accept a message'` to see the
             errors, and check the node's DNS, its outgoing HTTPS and its clock.
-          runbook_url: file:///usr/share/doc/tidemark/ops/push.md#monitoring
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkpushfailing
+          procedure_url: file:///usr/share/doc/tidemark/docs/jmap-and-push.md#monitoring-web-push
 
       - alert: TidemarkSearchIndexBehind
         expr: tidemark_search_index_behind_seconds > 3600
@@ -593,8 +698,10 @@ groups:
         annotations:
           summary: "The search index on {{ $labels.instance }} is {{ $value | humanizeDuration }}
             behind"
+          condition: The search index lags more than one hour behind new messages.
           description: >-
             Full-text searches are slow for messages that are not indexed yet. A backlog is normal
             after an import and clears by itself. Otherwise, the node is short of CPU time or its
             disk is full.
-          runbook_url: file:///usr/share/doc/tidemark/ops/monitoring.md#metrics
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarksearchindexbehind
+          procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#rebuilding-the-search-index

@@ -198,21 +198,10 @@ def test_each_alert_rings_when_it_should(tmp_path):
     assert r.returncode == 0, r.stdout + r.stderr
 
 
-def test_each_alert_has_a_test_and_a_section_of_the_manual():
+def test_each_alert_has_a_test():
     with open(ALERTS) as f:
         text = f.read()
     assert re.findall(r"- alert: Tidemark(\w+)", text) == list(CASES)
-    links = re.findall(r"runbook_url: file:///usr/share/doc/tidemark/(ops/\w+.md)#(\S+)", text)
-    assert len(links) == len(CASES)
-    assert not [anchor for page, anchor in links if anchor not in anchors(page)]
-
-
-def anchors(page):
-    with open(os.path.join(ROOT, page)) as f:
-        text = f.read()
-    return set(re.findall(r'<a id="(.*?)">', text)) | {
-        re.sub(r"[^a-z0-9 -]", "", heading.lower()).replace(" ", "-")
-        for heading in re.findall(r"^#+ (.*)", text, re.M)}
 
 
 # --- the dashboard

@@ -1,0 +1,1 @@
+"""Renders the pages of docs/reference/ from the product's tables. tests/lint/reference runs it."""
