@@ -1,4 +1,4 @@
-/* console.h: the server side of the web console (ops/console.md).
+/* console.h: the server side of the web console (docs/console.md).
  *
  * The console is a gate (server/admin/gate.h) on an admin listener. It serves the files of pages/,
  * and below /api the admin API and its own routes:

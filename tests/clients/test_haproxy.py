@@ -1,5 +1,5 @@
-"""HAProxy before two servers, as ops/README.md sets it up: it ends TLS, names the client, and sends
-nobody to a server that is about to stop."""
+"""HAProxy before two servers, as docs/cluster.md sets it up: it ends TLS, names the client, and
+sends nobody to a server that is about to stop."""
 import signal
 import socket
 import ssl

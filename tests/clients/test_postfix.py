@@ -45,7 +45,7 @@ def test_postfix_receives_refuses_and_submits(s):
 
 @pytest.mark.slow
 def test_postfix_sends_for_jmap(s):
-    """As ops/README.md sets it up; the mail comes back to another account here."""
+    """As docs/jmap-and-push.md sets it up; the mail comes back to another account here."""
     with Postfix(s.config, "message_size_limit = 10240000\nsmtpd_sender_restrictions = "
                  "check_sender_access inline:{barred@example.org=reject}\n") as p:
         with open(s.config, "a") as f:

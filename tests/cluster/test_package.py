@@ -94,8 +94,8 @@ def test_two_commands_make_a_mail_server(make_site, package):
                                  fails=True)  # without a configuration
     said = site.sh(1, "tidemark node init --domain example.org")
     assert "tidemark account add NAME" in said
-    pages = re.findall(r"/usr/share/doc/tidemark/ops/\w+\.md", said)
-    assert said.count("ops/") == len(pages), said  # no command has its name of the checkout
+    pages = re.findall(r"/usr/share/doc/tidemark/\S+\.md", said)
+    assert pages and "ops/" not in said, said  # no command has its name of the checkout
     site.sh(1, "ls " + " ".join(pages))
     site.sh(1, "tidemark account add joe <<<secret")
     with machines.network_of(site.machines[1].pid), smtplib.LMTP("127.0.0.1", 24) as lmtp:

@@ -106,14 +106,18 @@ class Machine:
         self.run, self.log = place("run"), place("var/log/tidemark")
         self.tokens = os.path.join(self.run, "tidemark-tokens")  # which admit other machines
         self.program, self.library = place("usr/sbin/tidemarkd"), place("usr/lib/tidemark")
-        self.manual = place("usr/share/doc/tidemark/ops/README.md")
+        self.documentation = place("usr/share/doc/tidemark")
         if programs.is_installed():  # perhaps elsewhere than in /usr
             self.program = os.path.realpath(os.path.join(programs.ROOT, "tidemarkd"))
             self.library = programs.ROOT
-            self.manual = os.path.realpath(os.path.join(
-                programs.ROOT, "../../share/doc/tidemark/ops/README.md"))
+            self.documentation = os.path.realpath(os.path.join(
+                programs.ROOT, "../../share/doc/tidemark"))
         self.config = Configuration(self.file("tidemarkd.yaml"), self.program)
         self.data = self.config.data() or place("var/lib/tidemark")
+
+    def page(self, path: str) -> str:
+        """Returns where a page of the manual is installed, given its path in the checkout."""
+        return os.path.join(self.documentation, path)
 
     def file(self, name: str) -> str:
         """In /etc/tidemark."""

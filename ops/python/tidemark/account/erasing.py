@@ -41,8 +41,8 @@ def wait_for_nodes(admin: Admin, progress: Any) -> Any:
         elif blocked:
             raise Trouble("the erasure is not complete, because these nodes keep data aside that "
                           "may contain the account, and the only copy of other mail: %s. Restore "
-                          "that mail as trouble.md in the manual explains, delete the items in "
-                          "aside/ that have a file `unerased`, and run this command again"
+                          "that mail as troubleshooting.md in the manual explains, delete the "
+                          "items in aside/ that have a file `unerased`, and run this command again"
                           % ", ".join(str(node["node"]) for node in blocked))
         elif time.monotonic() - last_working > UNREACHABLE_SECONDS:
             raise Trouble("the erasure is not complete, because these nodes are unreachable and "

@@ -81,16 +81,16 @@ The mail server is running and will start automatically at boot.
   JMAP           %s
   incoming mail  %s
   certificate    self-signed until you configure your own in %s;
-                 see "Certificates" in %s
+                 see "TLS certificates" in %s
   cluster        to make this machine the first node, run `ops/node init --advertise ADDRESS`""" % (
-        host, ports_text(machine), jmap.explained(machine.config, host, machine.manual),
-        lmtp_text(machine), machine.config.path, machine.manual))
+        host, ports_text(machine), jmap.explained(machine.config, host, machine.page(jmap.PAGE)),
+        lmtp_text(machine), machine.config.path, machine.page("docs/install.md")))
 
 
 def explain_jmap(machine: Machine, said: Said) -> None:
     if machine.config.has("jmap"):
         show("  JMAP           " +
-             jmap.explained(machine.config, host_name(said.domains), machine.manual))
+             jmap.explained(machine.config, host_name(said.domains), machine.page(jmap.PAGE)))
 
 
 def host_name(domains: list[str]) -> str:
@@ -118,7 +118,7 @@ def lmtp_text(machine: Machine) -> str:
     if re.match(r"0\.0\.0\.0:|\[::\]:", at):
         at = "127.0.0.1:" + at.rpartition(":")[2]
     return "over LMTP at %s. To configure your MTA, run `ops/mta postfix` or\n" \
-        "%17s`ops/mta exim`; see %s" % (at, "", machine.manual.replace("README.md", "mta.md"))
+        "%17s`ops/mta exim`; see %s" % (at, "", machine.page("docs/mta.md"))
 
 
 # ---- the first of a cluster

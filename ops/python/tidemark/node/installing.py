@@ -1,11 +1,11 @@
 """installing.py: programs, users and units on this machine. An installed copy has them already."""
 from __future__ import annotations
 
+import glob
 import os
 import pwd
 import shutil
 import subprocess
-import glob
 
 from tidemark import programs
 from tidemark.machine import Machine, install_program, make_folder
@@ -41,6 +41,15 @@ def make_user(name: str, home: str) -> None:
             raise Trouble("cannot create the user %s" % name) from None
 
 
+def install_manual(machine: Machine) -> None:
+    """Copies the pages of a checkout to where the package has them."""
+    shutil.copytree(os.path.join(programs.ROOT, "docs"), machine.page("docs"), dirs_exist_ok=True)
+    for pattern in "*.md", "ops/*.md", "replication/*.md", "storage/*.md", "tests/*.md":
+        for page in glob.glob(pattern, root_dir=programs.ROOT):
+            os.makedirs(os.path.dirname(machine.page(page)), exist_ok=True)
+            shutil.copy(os.path.join(programs.ROOT, page), machine.page(page))
+
+
 def install_units(services: Services) -> None:
     """An installed copy has its own, which those of a checkout would hide."""
     if not services.has_systemd:
@@ -56,9 +65,7 @@ def install_units(services: Services) -> None:
         elif os.path.exists(target):
             os.remove(target)
     if not programs.is_installed():  # the units name the manual
-        os.makedirs(os.path.dirname(machine.manual), exist_ok=True)
-        for page in glob.glob(os.path.join(glob.escape(programs.ROOT), "ops/*.md")):
-            shutil.copy(page, os.path.dirname(machine.manual))
+        install_manual(machine)
     services.systemctl("daemon-reload")
 
 

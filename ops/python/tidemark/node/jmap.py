@@ -10,6 +10,7 @@ from tidemark.configuration import Configuration
 from tidemark.messages import Trouble, Usage, say
 from tidemark.node.node import Said
 
+PAGE = "docs/jmap-and-push.md"
 PORTS = {"https": 443, "proxy": 8080}
 WAYS = (*PORTS, "off")
 QUESTION = """\
@@ -86,6 +87,5 @@ def explained(config: Configuration, host: str, manual: str) -> str:
     if port:
         return "https://%s%s/.well-known/jmap" % (host, "" if port == "443" else ":" + port)
     if behind:
-        return "at http://%s, for your reverse proxy;\n%17ssee \"JMAP\" in %s" % (
-            behind, "", manual)
-    return "off; see \"JMAP\" in %s" % manual
+        return "at http://%s, for your reverse proxy;\n%17ssee %s" % (behind, "", manual)
+    return "off; see %s" % manual
