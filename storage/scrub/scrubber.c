@@ -228,6 +228,8 @@ static void take_scrub_news(struct scrubber *s)
 	if (requested || clock_boot_ms() >= s->next_identity_ms)
 		verify_identity(s);
 	if (requested) {
+		/* The pass reads only rows, and must see all that was stored or healed before. */
+		(void)flusher_flush_now(s->o.db->flusher, false);
 		atomic_fetch_add(&s->changes, 1); /* the affected messages may have moved */
 		s->pass_is_due = false;
 		scrub_pass_begin(s);

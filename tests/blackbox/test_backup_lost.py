@@ -9,6 +9,7 @@ import pytest
 
 import bitflips
 from bitflips import LARGE, SMALL, append_all, files, flip_in_mail, random_mail
+from lost_bodies import scrub_now
 from test_backup import Place
 from tidemark.backup.vault import Vault
 
@@ -136,6 +137,7 @@ def test_the_route_refuses_bytes_that_are_not_the_message(site):
     assert put(0, other) == 409  # the chunk's place still has its checksum
     assert put(1, chunks[0]["content"]) == put(0, chunks[0]["content"], size=1) == 409
     assert [put(n, chunks[n]["content"]) for n in range(3)] == [204] * 3
+    assert not scrub_now(admin)[0]["damage"]  # before the next flush is due
     assert_all_readable(site)
     assert chunks[2]["content"][:20] not in "".join(site.server.logs)
 
