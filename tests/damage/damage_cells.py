@@ -25,6 +25,7 @@ from server import Server
 from waiting import wait_until
 
 BLOCKED_SECONDS = 8  # An erasure that waits for a repair is watched for this long.
+RECORD_END_BYTES = 500
 
 
 class Run:
@@ -80,6 +81,8 @@ class Run:
             older = self.row.find(self.site.saved_data("older", data), pattern)
             self.row.damages()[self.damage](path, older, self.site.messages)
             after = contents(path)
+            if self.damage == "truncated":  # A message continues after its last piece.
+                after = after[:-RECORD_END_BYTES]
             for m in self.site.messages:
                 if pieces := m.pieces_in(before):
                     self.in_file.add(m)
