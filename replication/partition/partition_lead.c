@@ -17,6 +17,7 @@
 #include "replication/transport/heartbeat.h"
 #include "replication/transport/transport.h"
 #include "storage/base/clock.h"
+#include "storage/base/crash_point.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/loop.h"
 #include "storage/base/notice.h"
@@ -395,9 +396,10 @@ static bool is_let_go(const struct partition *p)
 static bool is_restarting(const struct partition *p, node_id node)
 {
 	const struct heartbeat *h = heartbeat_of(p);
+	uint64_t limit_ms = TEST_BOUND("TIDEMARK_RESTART_MILLISECONDS", RESTART_MILLISECONDS);
 
 	return heartbeat_peer_leaves(h, node) &&
-	       clock_boot_ms() < heartbeat_silent_since_ms(h, node) + RESTART_MILLISECONDS;
+	       clock_boot_ms() < heartbeat_silent_since_ms(h, node) + limit_ms;
 }
 
 /* Too few would be left, but soon there is one more: who is being made a member, or was the last

@@ -54,6 +54,7 @@
 #include "server/users/users.h"
 #include "storage/base/clock.h"
 #include "storage/base/cpus.h"
+#include "storage/base/crash_point.h"
 #include "storage/base/err.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/loop.h"
@@ -505,7 +506,8 @@ void server_close(struct server **ss)
 		return;
 	systemd_tell("STOPPING=1");
 	if (s->started && !server_failed(s) && !server_refused(s))
-		node_hand_over_all(s->node, HAND_OVER_MILLISECONDS);
+		node_hand_over_all(s->node, TEST_BOUND("TIDEMARK_RESTART_MILLISECONDS",
+						       HAND_OVER_MILLISECONDS));
 	object_stores_stop(s->objects);
 	cold_check_stop(s->cold_check);
 	admin_close(&s->secure_admin);

@@ -1,13 +1,16 @@
 """Nodes are restarted one after the other while mail programs are connected to each of them."""
-import threading
+import signal
 import time
 
 import pytest
 
+from clusters import has_live_threads
+from server import with_hooks
 from visitors import Visitor, longest
+from waiting import wait_until
 
-AWAY = 6.0  # seconds that a node needs for its restart: longer than one waits for nothing
-PAUSE_LIMIT = AWAY - 1  # no client waits for that restart; tests/measure/cluster has the timing
+NEEDLESS_WAIT = 3.0  # seconds; a node that expects no other has left by then
+PAUSE_LIMIT = 5.0  # for a busy machine; tests/measure/cluster has the timing
 
 
 def visitors_of(cluster):
@@ -22,23 +25,27 @@ def end(visitors):
     return [p for v in visitors for p in v.pauses if p.faults]
 
 
-def test_a_node_stays_until_others_can_do_without_it(cluster):
+def test_a_node_stays_until_others_can_do_without_it(make_cluster, monkeypatch):
     """The next node is told to stop while the one before is still away: it waits, and so do those
     who are connected to it, until the others can take them and their changes."""
+    if not with_hooks():
+        pytest.skip("built without TIDEMARK_HOOKS")
+    monkeypatch.setenv("TIDEMARK_RESTART_MILLISECONDS", "40000")  # a busy machine starts slowly
+    cluster = make_cluster(3)
     first, second, third = cluster.ids()
-    visitors = visitors_of(cluster)
+    visitors, leaving = visitors_of(cluster), cluster.nodes[second]["pid"]
     cluster.ops("stop", "--node", first)
-    back = threading.Timer(AWAY, cluster.start, [first])
-    back.start()
-    cluster.ops("stop", "--node", second)
-    back.join()
-    time.sleep(1)  # of life afterwards
-    faults = end(visitors)
-    cluster.start(second)
-    assert not faults, faults
-    assert {v.node for v in visitors} == {third}
-    for moved in (False, True):
-        assert longest(visitors, moved).seconds < PAUSE_LIMIT, longest(visitors, moved)
+    cluster.signal(second, signal.SIGTERM)
+    wait_until(lambda: "transferring leadership" in cluster.log(second))
+    time.sleep(NEEDLESS_WAIT)
+    assert "session closed by server" not in cluster.log(second)
+    stored = [v.done for v in visitors]
+    wait_until(lambda: all(v.done > n + 1 for v, n in zip(visitors, stored)))
+    cluster.start(first)
+    wait_until(lambda: not has_live_threads(leaving), 60)
+    wait_until(lambda: {v.node for v in visitors} == {third})
+    assert not end(visitors)
+    assert "was not transferred" not in cluster.log(second)
 
 
 @pytest.mark.slow
