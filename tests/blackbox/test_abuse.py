@@ -110,6 +110,7 @@ def test_bare_lf_and_bare_cr(connect, account, others):
     c.close()
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("seqs", ["1:4294967295", "4294967295:1", "1,4294967295", "*:1",
                                   "4294967295", "1:4294967295," * 500 + "1"])
 def test_huge_sets(box, seqs):
@@ -203,6 +204,7 @@ def test_a_client_that_never_reads(connect, account, fill, others, server):
     assert memory(server) - before < 100 << 20
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("how", ["reset", *slow("close")])
 def test_a_client_that_goes_in_the_middle_of_a_long_answer(connect, account, others, how):
     """Its read waits for room in a connection that is gone."""
@@ -300,6 +302,7 @@ def test_many_connections_at_once(server, connect, account, others, count):
 
 
 # --- LIST
+@pytest.mark.ci
 
 def test_list_patterns_full_of_wildcards_hold_up_nobody(connect, account, others):
     """What can match in very many ways is matched in one way; and the patterns are not too many."""
@@ -381,6 +384,7 @@ def search_in_one_mail(connect, account):
     return c
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("long_read", [long_search, *slow(search_in_one_mail, long_fetch)])
 def test_a_long_read_ends_when_its_client_is_gone(connect, account, admin, others, long_read):
     before = admin.metrics()["tidemark_imap_sessions"]
@@ -433,6 +437,7 @@ def send_rubbish(server):
             pass
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("what", ["rubbish", *slow("handshakes", "ids", "sasl")])
 def test_strangers_do_not_fill_the_log(server, connect, others, what):
     """What may be caused without a login is counted, but not all of it written."""

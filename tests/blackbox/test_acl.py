@@ -586,6 +586,7 @@ def test_groups_outlive_a_restart(own_server):
     assert "Other Users/ann/INBOX" in names(log_in("joe"))
 
 
+@pytest.mark.ci
 def test_notes_of_who_shares_go_with_the_last_right(own_server):
     """Else whoever has shared something once would be asked by every LIST, and count, for good."""
     log_in = own_server(args=("--collect-after", "1"),

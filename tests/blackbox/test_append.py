@@ -236,6 +236,7 @@ def test_multiappend_broken_off_by_an_empty_literal(c):
     assert c.okay("STATUS INBOX (MESSAGES)").one("STATUS").values[1] == ["MESSAGES", 0]
 
 
+@pytest.mark.ci
 @pytest.mark.tidemark_only
 def test_multiappend_beyond_savelimit(c):
     """RFC 9738: more than SAVELIMIT messages at once: NO [MESSAGELIMIT 10000]."""

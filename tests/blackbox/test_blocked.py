@@ -132,6 +132,7 @@ def test_accounts_that_may_use_some_services(server, dovecot):
             assert login("only" + allowed) == (service == allowed), (allowed, service)
 
 
+@pytest.mark.ci
 def test_mail_that_is_on_another_server(server, dovecot):
     """Dovecot would send its clients there. An account that is here is opened."""
     s = server

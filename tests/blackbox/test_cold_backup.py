@@ -73,6 +73,7 @@ def mails_at(port):
         return mails(c)
 
 
+@pytest.mark.ci
 def test_undelete_of_a_packed_message(place):
     said, _ = place.ops("backup", "--keep", 28, code=2)
     assert "readable for only 27 days" in said

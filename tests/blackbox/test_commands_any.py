@@ -170,6 +170,7 @@ def test_wrong_arguments_are_bad(c, arg):
     assert c.okay("NOOP")
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("arg", [
     "FETCH", "FETCH 1", "FETCH x FLAGS", "FETCH 0 FLAGS", "FETCH 1 FOO", "FETCH 1 ()",
     "FETCH 1 (FLAGS", "FETCH 1 FLAGS)", "FETCH 1 (FLAGS))", "FETCH 1, FLAGS", "FETCH ,1 FLAGS",

@@ -172,6 +172,7 @@ def test_a_thousand_keywords_then_limit(box):
     assert c.okay("STORE 1 +FLAGS (k5)")
 
 
+@pytest.mark.ci
 @pytest.mark.tidemark_only
 def test_unused_keyword_slots_are_used_again(box):
     c = box(1)

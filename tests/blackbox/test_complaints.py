@@ -97,6 +97,7 @@ def test_a_colleague_moved_it_out_of_a_shared_folder(server):
             in warnings(server, "office"))
 
 
+@pytest.mark.ci
 def test_a_master_user_deleted_it(server):
     add(server, "support", "mia")
     with program(server, "mia*support", "Helpdesk") as c:
@@ -192,6 +193,7 @@ def test_a_filter_filed_it_into_the_folder_of_another_account(server):
 
 
 # ---- "A message never arrived"
+@pytest.mark.ci
 
 def test_it_was_deferred_until_the_account_had_room(server):
     add(server, "full")
@@ -216,6 +218,7 @@ def test_its_announced_size_was_too_large(server):
     assert 'msg="not delivered"' in line and "limits.message-size" in line
 
 
+@pytest.mark.ci
 def test_its_domain_is_not_configured(server):
     add(server, "dom")
     with Lmtp(server.host, server.ports["lmtp"]) as m:

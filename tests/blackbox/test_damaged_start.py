@@ -196,6 +196,7 @@ def test_check_finds_a_missing_file(node, kind):
     assert code == 1, text
 
 
+@pytest.mark.ci
 def test_a_missing_blob_file_can_be_put_back_after_a_start(node):
     """A compaction that needs the file fails, and leaves an unlisted table."""
     missing = files(node.data, "state/*.blob")[-1]
@@ -209,6 +210,7 @@ def test_a_missing_blob_file_can_be_put_back_after_a_start(node):
     assert_serves_everything(node)
 
 
+@pytest.mark.ci
 def test_an_interrupted_table_is_not_the_successor_of_a_missing_one(node):
     def has_bodies(table):
         with open(table, "rb") as f:
@@ -371,6 +373,7 @@ def status(server):
                            "127.0.0.1:%d" % server.ports["admin"]], text=True, capture_output=True)
 
 
+@pytest.mark.ci
 def test_discarded_changes_of_its_partition_block_an_erasure(node):
     for partition in range(4):
         os.makedirs(path(node, "aside/1000-discarded-p%d" % partition))

@@ -10,6 +10,7 @@ from server import Server
 pytestmark = pytest.mark.tidemark_only
 
 
+@pytest.mark.ci
 def test_a_message_that_must_be_read_from_disk_is_not_reported_as_expunged():
     server = Server(extra="partitions: 1\n")
     mails = [random_mail(random.Random(i), 200) for i in range(200)]

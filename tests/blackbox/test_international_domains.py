@@ -186,6 +186,7 @@ def test_an_external_user_gets_no_second_account():
         d.remove()
 
 
+@pytest.mark.ci
 def test_two_accounts_of_an_earlier_release_stay_separate(tmp_path):
     """Version 0.10.0 wrote the archive, which has nothing but these two accounts."""
     with tarfile.open(os.path.join(HERE, "released", "two_spellings.tar.xz")) as t:

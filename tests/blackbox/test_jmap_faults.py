@@ -269,6 +269,7 @@ def nested(levels, filter):
     return filter
 
 
+@pytest.mark.ci
 def test_filters_and_properties_are_bounded(mail):
     many = {"operator": "OR", "conditions": [{"name": "x"}] * 1000}
     for filter in ({"text": "a " * 1500}, {"text": "a " * 4000000},

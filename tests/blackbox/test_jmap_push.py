@@ -189,6 +189,7 @@ def test_404_and_410_end_the_subscription(site):
     wait_until(lambda: stored(user) == [], step=0.2)
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("status", [429, *slow(503, 500, 307)])
 def test_a_failed_message_is_retried_after_a_pause(site, status):
     user, pause = site.user(), 3 if status in (429, 503) else 0

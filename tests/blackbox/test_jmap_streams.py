@@ -240,6 +240,7 @@ def test_a_ticket_does_not_validate_a_wrong_password(program, server, account):
     browser.close()
 
 
+@pytest.mark.ci
 def test_who_has_gone_is_forgotten(program, server):
     def there():
         return server.admin.metrics()["tidemark_jmap_sessions"]

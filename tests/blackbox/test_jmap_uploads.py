@@ -107,6 +107,7 @@ def test_a_refused_upload_ends_the_connection_after_its_body(mail):  # noqa: F81
 SMALL_QUOTA = "quota: {uploads: 1M}\nlimits: {message-size: 256K}\n"
 
 
+@pytest.mark.ci
 def test_the_oldest_uploads_are_deleted_also_after_a_restart():
     with running(serve(SMALL_QUOTA)) as node:
         ann, other = Login(node, "ann"), Mail(node, Login(node, "bob"))

@@ -215,6 +215,7 @@ def test_application_passwords(connect, account, server):
     assert ops_account(server, "app-password", account.name, "--revoke", "phone").returncode == 1
 
 
+@pytest.mark.ci
 def test_an_application_password_is_not_kept_itself():
     label, password = "label-" + uuid.uuid4().hex, "secret-" + uuid.uuid4().hex
     s = Server().start()

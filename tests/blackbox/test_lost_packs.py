@@ -96,6 +96,7 @@ def named(text):
             for state in ("LOST: ", "UNAVAILABLE: ") if state in line]
 
 
+@pytest.mark.ci
 def test_damage_that_a_client_finds_is_recorded_and_does_not_stop_a_drain(site):
     intact = site.damage_second_chunk()
     wait_until(lambda: LOST_TEXT in site.refusal(2))
@@ -129,6 +130,7 @@ def test_damage_that_a_client_finds_is_recorded_and_does_not_stop_a_drain(site):
     site.assert_served()
 
 
+@pytest.mark.ci
 def test_only_the_right_store_proves_that_a_pack_is_missing(site):
     site.restart(main=site.mock.store | {"url": site.mock.url + "/mistyped", "drain": True})
     assert named(cold(site.admin, "check", code=3)[0]) == [

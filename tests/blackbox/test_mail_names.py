@@ -193,6 +193,7 @@ def test_sharing_with_an_address(server):
     assert c.cmd("SETACL Box ernie@elsewhere.example lr").code == "NONEXISTENT"
 
 
+@pytest.mark.ci
 def test_who_tries_names_waits(server):
     """With however many connections; and stands in the log. Others share at once."""
     s = server

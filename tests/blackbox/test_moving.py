@@ -291,6 +291,7 @@ def test_names_that_look_like_numbers(dovecot, server):
                      for box in boxes}
 
 
+@pytest.mark.ci
 def test_accounts_are_made(dovecot, server):
     fill(at(dovecot, type("P", (), {"name": "made", "password": "pass"})), "INBOX", 2)
     assert bring(dovecot, server, "made", more=["--create"])[0]["added"] == 2

@@ -148,6 +148,7 @@ def test_a_terminal_shows_tables(node):
     assert "ops/run --data" in shown, shown
 
 
+@pytest.mark.ci
 def test_what_it_says_can_be_pasted(node):
     """From another directory, too."""
     _, data, start = node
@@ -159,6 +160,7 @@ def test_what_it_says_can_be_pasted(node):
     assert not (data / "tidemarkd.pid").exists()
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("listen, said", [
     ("", ["port 993 (TLS) or 143 (STARTTLS)", "LMTP at 127.0.0.1:24.", "mta postfix"]),
     ("imaps: {listen: '10.0.0.1:1993'}\nimap: {listen: []}\nlmtp: {listen: '*:1024'}\n",

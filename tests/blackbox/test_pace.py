@@ -55,6 +55,7 @@ def test_who_polls_too_fast_is_answered_later(server, connect, admin, account):
     assert admin.metrics()["tidemark_clients_slowed_total"] > 0
 
 
+@pytest.mark.ci
 def test_more_bytes_than_a_day_allows_come_slowly_and_whole(connect, admin, account):
     limits(admin, account, traffic=100000)
     body = simple_mail(body="".join("%070d\r\n" % i for i in range(4000)))

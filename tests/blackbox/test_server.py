@@ -348,6 +348,7 @@ def test_qresync_is_exact_over_a_kill(own_server):
     assert sorted(i["UID"] for _, i in r.fetches()) == [7]
 
 
+@pytest.mark.ci
 def test_ops_check_says_consistent_after_a_kill(own_server):
     s = own_server()
     s.admin.add("joe", "pw")

@@ -131,6 +131,7 @@ def neighbour(cluster, tmp_path):
     p.wait()
 
 
+@pytest.mark.ci
 def test_a_node_of_another_cluster_is_ignored(cluster, neighbour):
     """It even has our key. It is dropped, counted, and told in the log now and then."""
     a = cluster.account()

@@ -116,6 +116,7 @@ def test_a_former_replica_hands_over_the_only_copy_before_it_drops_it(stored):
     assert_served(cluster.connect(leader, cluster.joe), cluster.mails)
 
 
+@pytest.mark.ci
 def test_a_chunk_that_all_logs_have_lost_costs_only_its_message(make_cluster):
     cluster = make_cluster(partitions=1)
     cluster.joe, cluster.mails = cluster.account(), []

@@ -478,6 +478,7 @@ def test_a_machine_joins_with_the_push_setting_of_the_cluster(make_site, section
     assert "".join(line for line in lines if line.startswith("push:")) == section
 
 
+@pytest.mark.ci
 def test_a_node_that_was_alone_becomes_a_cluster(make_site):
     """With its accounts and its mail; first as a service, then with a copy on a second machine."""
     site = make_site(2, "plain")

@@ -53,6 +53,7 @@ def test_without_etcd_nothing_is_begun(cluster):
     assert {i: n["pid"] for i, n in cluster.nodes.items()} == pids
 
 
+@pytest.mark.ci
 def test_the_key_is_changed_while_a_node_stands_still(cluster):
     """It is asked again when it goes on."""
     cluster.pause(3)

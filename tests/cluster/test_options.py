@@ -82,6 +82,7 @@ def test_a_node_that_is_gone_is_replaced(make_cluster):
         assert subjects(cluster.connect(n, a, select="INBOX")) == t.done
 
 
+@pytest.mark.ci
 def test_strict_reads_of_guests_are_not_slow(make_cluster):
     """Whether a guest may go on is proven for each frame, which takes a heartbeat."""
     cluster = make_cluster(options=["reads: strict"])

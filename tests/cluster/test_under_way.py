@@ -97,6 +97,7 @@ def pop3_at(cluster, node):
     return Pop(cluster.host(node), port)
 
 
+@pytest.mark.ci
 def test_the_leader_dies_while_pop3_fetches(cluster):
     """The mail comes whole, and what was deleted is gone, by whoever leads afterwards."""
     x, owner = cluster.ids()[:2]

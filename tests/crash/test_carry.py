@@ -8,6 +8,7 @@ import pytest
 import book
 from conftest import consistent, with_hooks
 from imapc import Client, Closed, Lit
+from variants import ci
 
 LIMIT = 60.0
 COUNT = 5
@@ -36,7 +37,7 @@ def prepare(server):
 
 
 @pytest.mark.parametrize("refused", [False, pytest.param(True, marks=pytest.mark.slow)])
-@pytest.mark.parametrize("point", ["carry.begun", "carry.arrived", "carry.end"])
+@pytest.mark.parametrize("point", ["carry.arrived", *ci("carry.begun", "carry.end")])
 def test_killed_while_moving(make_server, point, refused):
     if not with_hooks():
         pytest.skip("built without TIDEMARK_HOOKS")

@@ -21,6 +21,8 @@ AT_START = ("recovery.adopted", "recovery.replayed")
 # These leave the same data on disk as a neighboring point, or take long to reach.
 SLOW = ("conn.before-send", "conn.sent", "front.op-done", "log.before-write", "partition.logged",
         "partition.applied", "flush.before-write", "bulk.removed", "janitor.evaluated")
+# ops/test kills once in the log, the flush, the recovery and bulk/. CI runs the other points.
+FIRST = ("log.segment", "flush.written", "recovery.replayed", "bulk.synced")
 AT_NEXT_RUN = ("bulk.removed",)  # the files of the one before are short, and go
 AT_END = ("flush.persisted", "log.truncated")
 
@@ -64,8 +66,9 @@ def load_until_dead(server, book, seed, point):
     assert died_at_its_point(server), "%s was never visited" % point
 
 
-@pytest.mark.parametrize("point", [pytest.param(p, marks=[pytest.mark.slow] * (p in SLOW))
-                                   for p in crash_points()])
+@pytest.mark.parametrize("point", [
+    pytest.param(p, marks=pytest.mark.slow if p in SLOW else [pytest.mark.ci] * (p not in FIRST))
+    for p in crash_points()])
 def test_killed_at(make_server, point):
     if not with_hooks():
         pytest.skip("built without TIDEMARK_HOOKS")

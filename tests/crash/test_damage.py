@@ -9,6 +9,7 @@ import book as books
 import imapc
 from conftest import consistent, errors, says_error, with_hooks
 from logfiles import newest, used
+from variants import ci
 from waiting import wait_until
 
 NOT_HELD = "log is missing acknowledged entries"
@@ -63,7 +64,7 @@ def refuses(server):
         assert r.no and r.code == "UNAVAILABLE", r
 
 
-@pytest.mark.parametrize("damage", [cut_end, cut_middle, flip], ids=lambda f: f.__name__)
+@pytest.mark.parametrize("damage", [cut_end, *ci(cut_middle, flip)], ids=lambda f: f.__name__)
 def test_log_lost_what_was_acknowledged(killed, damage):
     server, book = killed
     damage(newest(server.data))

@@ -24,6 +24,7 @@ CASES = [("log.write", "EIO:1"), ("log.write", "ENOSPC:3"), ("marks.write", "EIO
          ("state.read", "EIO:0"), ("flush.read", "EIO:1"), ("log.read", "EIO:1"),
          ("bulk.write", "EIO:1"), ("bulk.write", "ENOSPC:3"), ("bulk.read", "EIO:1")]
 IN_SHORT_RUN = ("log.write", "state.write", "state.read", "bulk.write")
+ONE_OF_EACH = [("log.write", "EIO:1"), ("state.write", "ENOSPC:3"), ("state.read", "EIO:1")]
 FIRST = [("log.write", "EIO:1"), ("marks.write", "EIO:1")]  # before anybody is served
 NTH = {"state.read": (100, 300), "marks.sync": (1, 2)}  # the latter comes once a second
 STOPS = ("log.write", "marks.write", "marks.sync", "bulk.write")
@@ -43,7 +44,8 @@ def test_fault_at_the_start(make_server, point, how):
 
 
 @pytest.mark.parametrize("point,how", [
-    pytest.param(*case, marks=[pytest.mark.slow] * (case[0] not in IN_SHORT_RUN))
+    pytest.param(*case, marks=pytest.mark.slow if case[0] not in IN_SHORT_RUN
+                 else [pytest.mark.ci] * (case not in ONE_OF_EACH))
     for case in CASES])
 def test_fault(make_server, point, how):
     if not with_hooks():
