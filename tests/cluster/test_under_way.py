@@ -5,6 +5,8 @@ import base64
 import os
 import random
 
+import pytest
+
 from imapc import Lit
 from mails import simple_mail
 from popc import Pop
