@@ -1,5 +1,4 @@
 """routes.md, from the OpenAPI document of the web console, which includes the admin API's."""
-import itertools
 import re
 from collections.abc import Iterator
 from typing import Any
@@ -20,6 +19,17 @@ ROLES = {
                     "its domain",
     "support": "An account with this role, in the web console",
     "user": "Any other account, in the web console",
+}
+# The sections of the page, and the first words of their paths. The last one takes all others.
+SECTIONS = {
+    "Accounts": ("accounts", "former-names", "erasures", "busy", "sharing"),
+    "Domains and aliases": ("domains", "aliases", "usage"),
+    "Tokens": ("tokens",),
+    "Health and metrics": ("healthz", "readyz", "serving", "status", "metrics"),
+    "Cluster": ("cluster",),
+    "Backups and stored data": ("copy", "chunks", "scrub", "cold"),
+    "Web console": ("session", "me"),
+    "Other routes": (),
 }
 
 
@@ -74,7 +84,8 @@ def facts_of(operation: Json, is_console_only: bool) -> Iterator[str]:
 
 
 def section_of(path: str) -> str:
-    return "Routes of " + re.split(r"[/.]", path)[1]
+    word = re.split(r"[/.]", path)[1]
+    return next(name for name, words in SECTIONS.items() if word in words or not words)
 
 
 def render(console: Json, admin: Json) -> str:
@@ -84,9 +95,9 @@ def render(console: Json, admin: Json) -> str:
     blocks = [markup.paragraph(markup.escape(console["info"]["description"])),
               markup.paragraph(INTRODUCTION), "## Roles",
               markup.table(["Role", "Who has it"], roles)]
-    for section, paths in itertools.groupby(sorted(console["paths"]), section_of):
+    for section in SECTIONS:
         blocks.append("## " + section)
-        for path in paths:
+        for path in sorted(p for p in console["paths"] if section_of(p) == section):
             for method, operation in console["paths"][path].items():
                 facts = facts_of(operation, path not in admin["paths"])
                 blocks += ["### %s %s" % (method.upper(), path),

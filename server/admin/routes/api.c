@@ -83,7 +83,8 @@ static const struct operation operations[] = {
 	{ "GET", "/healthz", open_page_health, .roles = FOR_READ_ONLY, .is_public = true,
 	  .summary = "Check that the process is alive.", .answer = ANSWER_TEXT },
 	{ "GET", "/readyz", open_page_ready, .roles = FOR_READ_ONLY, .is_public = true,
-	  .summary = "Check that the node has finished recovery and that its disk is healthy.",
+	  .summary = "Check that the node has finished recovery, passes its probes, and has a disk "
+		     "that is neither full nor damaged.",
 	  .answer = ANSWER_TEXT, .faults = "503" },
 	{ "GET", "/serving", open_page_serving, .roles = FOR_READ_ONLY, .is_public = true,
 	  .summary = "Check that the node accepts new clients. Intended for load balancers.",
@@ -193,7 +194,8 @@ static const struct operation operations[] = {
 	  .roles = FOR_DOMAIN | FOR_SUPPORT,
 	  .summary = "Add an application password. The response contains the generated "
 		     "`password`, which is shown only once. If the request contains a `hash` from "
-		     "another server, no password is generated.",
+		     "another server, no password is generated. An account can have at most five "
+		     "such imported ones.",
 	  .body = "name*:string hash:string", .answer = "name*:string password:string",
 	  .faults = "404 409 503" },
 	{ "DELETE", "/accounts/{name}/app-passwords/{app...}", app_password_delete,
@@ -217,7 +219,7 @@ static const struct operation operations[] = {
 	  .faults = "404 409 503" },
 	{ "POST", "/accounts/{name}/import", account_allow_import, .roles = FOR_DOMAIN,
 	  .summary = "Get a secret that lets `tidemark import` log in to the account on this node "
-		     "for five minutes.",
+		     "for five minutes, unless its password or login restrictions change.",
 	  .answer = "secret*:string", .faults = "404 503" },
 	{ "GET", "/accounts/{name}/keep-deleted", keep_get, .roles = FOR_STAFF,
 	  .summary = "Get the number of days for which expunged messages stay in the account's "
@@ -317,8 +319,8 @@ static const struct operation operations[] = {
 	{ "DELETE", "/tokens/{token...}", token_delete, .summary = "Revoke a token.", .status = 204,
 	  .faults = "404 503" },
 	{ "GET", "/busy", busy_get, .roles = FOR_STAFF,
-	  .summary = "List today's commands and bytes on this node, per account and service. A "
-		     "domain token sees only the accounts of its domain.",
+	  .summary = "List the commands and bytes on this node since midnight UTC, per account and "
+		     "service. A domain token sees only the accounts of its domain.",
 	  .answer = "accounts*:[Busy]" },
 	{ "GET", "/erasures/{id...}", erasure_get,
 	  .summary = "Get the progress of an erasure. A node that has missed the erasure, or has "
