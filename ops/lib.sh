@@ -1,8 +1,9 @@
 # shellcheck shell=bash
 # lib.sh: what the scripts in ops/ share. Sourced, never run.
 #
-# A script sets ME (its name for messages) before it sources this, and calls
-# `help_if_asked "$@"`: the comment at the head of a script is its --help.
+# A script sets ME (its name for messages) before it sources this. Most then call `start`, and
+# ops/python/tidemark/cli does the rest. One that must work without Python calls
+# `help_if_asked "$@"`: the comment at its head is its --help.
 
 set -euo pipefail
 unset CDPATH # with it, cd prints
@@ -62,45 +63,31 @@ usage() { die "$* (see $ME --help)"; }
 print_help() {
 	awk 'NR == 1 { next } /^#/ { sub(/^# ?/, ""); print; next } { exit }' "$0" | as_called
 }
-help_if_asked() {
+asks_for_help() {
 	local a
 	for a in "$@"; do
-		case $a in
-		-h | --help)
-			print_help
-			exit 0
-			;;
-		esac
+		[[ $a != -h && $a != --help ]] || return 0
 	done
+	return 1
 }
+help_if_asked() { if asks_for_help "$@"; then print_help && exit 0; fi; }
 
 # Where Python finds what the scripts are made of.
 PARTS=$ROOT/ops/python
 
-# start MODULE ARGUMENT...: from here on everything is Python, which a fresh machine may lack.
+# start COMMAND ARGUMENT...: from here on everything is Python, which a fresh machine may lack.
 start() {
 	if ! command -v python3 >/dev/null; then
+		help_if_asked "$@" # a request for help installs nothing
 		command -v apt-get >/dev/null || die "python3 is missing; install it and run the command again"
 		say "installing python3"
 		apt_install python3
 	fi
-	COMMAND=$(command_of NAME) ME=$ME PYTHONPATH=$PARTS exec python3 -m "$@"
+	COMMAND=$(command_of NAME) ME=$ME PYTHONPATH=$PARTS exec python3 -m tidemark.cli "$@"
 }
 
 # need_value OPTION ARGS-LEFT: an option that takes a value has one.
 need_value() { [ "$2" -ge 2 ] || usage "$1 needs a value"; }
-
-# read_secret WHAT: sets SECRET: a line of stdin, which a terminal does not show.
-read_secret() {
-	SECRET=
-	if [ -t 0 ]; then
-		IFS= read -r -s -p "$1: " SECRET && echo >&2
-	else
-		IFS= read -r SECRET || true # the last line may have no end
-		SECRET=${SECRET%$'\r'} SECRET=${SECRET#$'\xef\xbb\xbf'} # as Windows saves files
-	fi
-	[ -n "$SECRET" ] || usage "no $1 was given on stdin"
-}
 
 # The old way still works.
 warn_secret_shown() { # WHAT
@@ -112,6 +99,7 @@ enter it at the prompt or pass it on stdin"
 # that it is on the command line of no process that stays.
 hide_password() {
 	ARGUMENTS=()
+	if asks_for_help "$@"; then ARGUMENTS=(--help) && return; fi
 	while [ $# -gt 0 ]; do
 		case $1 in
 		--password)

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# bash: commands, verbs and options of tidemark, from their help; where a value follows, files.
+# bash: commands, verbs and options of tidemark, from its table; where a value follows, files.
 _tidemark() {
 	local before=("${COMP_WORDS[@]:1:COMP_CWORD-1}")
 	mapfile -t COMPREPLY < <(compgen -W "$(tidemark --complete "${before[@]}" 2>/dev/null)" \

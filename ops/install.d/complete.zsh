@@ -1,5 +1,5 @@
 #compdef tidemark
-# zsh: commands, verbs and options of tidemark, from their help; where a value follows, files.
+# zsh: commands, verbs and options of tidemark, from its table; where a value follows, files.
 local -a next
 next=(${(f)"$(tidemark --complete "${(@)words[2,CURRENT-1]}" 2>/dev/null)"})
 if (( $#next )); then compadd -a next; else _files; fi

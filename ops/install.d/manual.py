@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""manual.py: the manual pages, made from what programs say of themselves: --help of `tidemark` and
-of each of its commands, --help and --print-config of tidemarkd. Used by `cmake --install`.
+"""manual.py: the manual pages, made from the table of commands, and from --help and --print-config
+of tidemarkd. Used by `cmake --install`.
 
 usage: manual.py TIDEMARK TIDEMARKD DIR    (the two programs; DIR/man1, man5, man8 are made)
 """
@@ -8,7 +8,14 @@ import os
 import re
 import subprocess
 import sys
-from typing import Iterator, Optional
+from typing import Iterable, Iterator, Optional
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "python"))
+
+from tidemark.cli import help  # noqa: E402
+from tidemark.cli.table import Command, commands  # noqa: E402
+from tidemark.messages import with_caller  # noqa: E402
 
 ROW = re.compile(r" {2,4}(\S.*?) {2,}(\S.*)| {2}(--\S.*)")
 PART = re.compile(r"--[a-z-]+[^:]*: |Allowed: ")  # begins a line of its own
@@ -16,12 +23,11 @@ OPTION = re.compile(r"(?: {2}){0,2}#?([a-z][a-z-]*): *(.*)")
 OTHERS = {"tidemark": "tidemarkd(8), tidemarkd.yaml(5)",
           "tidemarkd": "tidemark(1), tidemarkd.yaml(5)",
           "tidemarkd.yaml": "tidemarkd(8), tidemark-node(1)"}
-PLACE = "The operator's manual starts at /usr/share/doc/tidemark/ops/README.md."
+PLACE = "The operator's manual starts at /usr/share/doc/tidemark/README.md."
 
 
 def said(program: str, *arguments: str) -> str:
-    """Named as people call it, whatever its path is here."""
-    environment = {**os.environ, "TIDEMARK_CALLED": "tidemark", "LC_ALL": "C.UTF-8"}
+    environment = {**os.environ, "LC_ALL": "C.UTF-8"}
     return subprocess.run([program, *arguments], env=environment, stdout=subprocess.PIPE, text=True,
                           stdin=subprocess.DEVNULL, check=True).stdout
 
@@ -93,13 +99,39 @@ def usage(text: str) -> tuple[str, str]:
     return re.sub(r"^ {7}", "", found.group(1), flags=re.M), text[found.end():]
 
 
-def command_page(name: str, text: str) -> str:
-    first, _, _ = text.partition("\n\n")
-    what = re.split(r"\.(?:\s|$)", first.partition(": ")[2].replace("\n", " "))[0]
-    more = first.partition(": ")[2].replace("\n", " ")[len(what) + 1:].strip()
-    synopsis, rest = usage(text)
-    return page(name, 1, what, [("SYNOPSIS", list(verbatim(synopsis.split("\n")))),
-                                ("DESCRIPTION", list(body(more + "\n\n" + rest)))])
+def called(text: str) -> str:
+    return roff(with_caller(text, "tidemark"))
+
+
+def synopsis_of(lines: Iterable[str]) -> list[str]:
+    return [".nf", *map(called, lines), ".fi"]
+
+
+def described(blocks: Iterable[help.Block]) -> Iterator[str]:
+    for text, term in blocks:
+        yield (".PP" if term is None else ".IP \\(bu 2" if not term else ".IP" if term == " " else
+               ".TP\n.B " + roff(term))
+        yield called(text)
+
+
+def overview_page(installed: str) -> str:
+    """`installed` is the program, whose directory has only the commands that are installed."""
+    folder = os.path.dirname(os.path.realpath(installed))
+    blocks = [block for block in help.overview_blocks()
+              if not block.term or os.path.exists(os.path.join(folder, block.term))]
+    return page("tidemark", 1, help.SUMMARY, [("SYNOPSIS", synopsis_of(help.FORMS)),
+                                              ("DESCRIPTION", list(described(blocks)))])
+
+
+def command_page(command: Command) -> str:
+    forms = [line for verb in command.verbs for line in help.usage_lines(command, verb)]
+    lines = list(described(help.prose(command.text)))
+    for verb in command.verbs:
+        if verb.name:
+            lines.append(".SS " + called("%s: %s" % (verb.name, verb.summary)))
+        lines += described(help.verb_blocks(command, verb))
+    return page("tidemark-" + command.name, 1, with_caller(command.summary, "tidemark"),
+                [("SYNOPSIS", synopsis_of(forms)), ("DESCRIPTION", lines)])
 
 
 def server_page(text: str) -> str:
@@ -143,13 +175,11 @@ def config_page(text: str) -> str:
 
 def main() -> None:
     tidemark, tidemarkd, out = sys.argv[1:]
-    pages = {"man1/tidemark.1": command_page("tidemark", said(tidemark, "help")),
+    pages = {"man1/tidemark.1": overview_page(tidemark),
              "man5/tidemarkd.yaml.5": config_page(said(tidemarkd, "--print-config")),
              "man8/tidemarkd.8": server_page(said(tidemarkd, "--help"))}
-    for name in said(tidemark, "--complete").split():
-        if name != "help":
-            pages["man1/tidemark-%s.1" % name] = command_page(
-                "tidemark-" + name, said(tidemark, name, "--help"))
+    for name, command in commands().items():
+        pages["man1/tidemark-%s.1" % name] = command_page(command)
     for path, text in pages.items():
         os.makedirs(os.path.dirname(os.path.join(out, path)), exist_ok=True)
         with open(os.path.join(out, path), "w", encoding="utf-8") as f:

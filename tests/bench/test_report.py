@@ -19,7 +19,7 @@ def report(tmp_path, lines):
     """(the page, the table)"""
     file = tmp_path / "compare.jsonl"
     file.write_text("".join(json.dumps(x) + "\n" for x in lines))
-    done = subprocess.run([sys.executable, "-m", "tidemark.bench", "report", str(file),
+    done = subprocess.run([sys.executable, "-m", "tidemark.cli", "bench", "report", str(file),
                            "--html", str(tmp_path / "r.html"), "--markdown", str(tmp_path / "r.md")],
                           env=dict(os.environ, PYTHONPATH=os.path.join(ROOT, "ops", "python")),
                           stderr=subprocess.PIPE, text=True)

@@ -1,13 +1,14 @@
 """source_runs.py: runs the import from a mock source in the test's own process, where waiting takes
 no time."""
 import json
-import sys
 
 import pytest
 
 import moves
 from source_mock import Source
-from tidemark.migrate import command, here
+from tidemark.cli.parser import run
+from tidemark.cli.table import load
+from tidemark.migrate import command
 from tidemark.stopping import stop
 
 
@@ -28,11 +29,10 @@ class Move:
 
     def run(self, *options, code=0):
         """Returns the last line."""
-        self.monkeypatch.setattr(sys, "argv", [
-            "import", "--from", self.source.address, *options, self.person.name,
+        actual = run(load("import"), [
+            "--from", self.source.address, *options, self.person.name,
             "--server", "%s:%d" % (self.server.host, self.server.ports["imap"]),
             "--admin", "%s:%d" % (self.server.host, self.server.ports["admin"])])
-        actual = here.main(command.run)
         out, self.said = self.capsys.readouterr()
         assert actual == code, self.said
         return json.loads(out.splitlines()[-1]) if out else None

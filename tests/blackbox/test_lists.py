@@ -5,7 +5,7 @@ import sys
 import pytest
 
 from tidemark import messages
-from tidemark.account.said import limit_of
+from tidemark.account.values import limit
 from tidemark.account.user_list import read_users
 from tidemark.backup import words
 from tidemark.migrate.accounts import Account, BadList, read_list
@@ -109,9 +109,9 @@ def test_a_password_file_from_windows(monkeypatch):
 
 def test_a_size_is_shown_as_it_was_typed():
     for typed, shown in (("20M", "20 MB"), ("500 mb", "500 MB"), ("1,5GiB", "1.5 GB")):
-        assert mail_size(limit_of("quota", "--storage", typed)) == shown
+        assert mail_size(limit("--storage", typed)) == shown
     with pytest.raises(messages.Usage):
-        limit_of("quota", "--storage", "1,024M")
+        limit("--storage", "1,024M")
 
 
 def test_months_are_not_minutes(capsys):

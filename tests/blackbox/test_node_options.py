@@ -7,12 +7,18 @@ import subprocess
 import pytest
 
 from server import ROOT, binary
+from tidemark.cli.parser import parse
+from tidemark.cli.table import load
 from tidemark.configuration import Configuration
 from tidemark.messages import Trouble, Usage
 from tidemark.node import jmap
-from tidemark.node.options import said_to_node
+from tidemark.node.verbs import said_of
 
 pytestmark = pytest.mark.tidemark_only
+
+
+def said_to_node(arguments):
+    return said_of(parse(load("node"), arguments))
 
 
 def test_what_is_said():
@@ -30,11 +36,10 @@ def test_what_is_said():
 
 
 @pytest.mark.parametrize("call, why", [
-    ("", "a command is missing: init, join, status, ..."),
-    ("frob", "unknown command 'frob'"),
+    ("statsu", "unknown command 'statsu'; did you mean status?"),
     ("status --frob", "status: unknown option '--frob'"),
-    ("token --advertise a", "token: unknown option '--advertise'"),
-    ("join one two", "join: unknown option 'two'"),
+    ("token --advertise a", "--advertise is valid only with init and join"),
+    ("join one two", "unexpected argument 'two'; join takes TOKEN"),
     ("join --advertise", "--advertise needs a value"),
     ("join --advertise a/b",
      "--advertise: 'a/b' is not an IP address or host name (put IPv6 addresses in brackets)"),
@@ -42,7 +47,7 @@ def test_what_is_said():
     ("init --partitions 0", "--partitions: '0' is not a number from 1 to 99999"),
     ("join --jmap on", "--jmap: 'on' is not https, proxy or off"),
     ("remove --lost x", "--lost: 'x' is not a number from 1 to 99999"),
-    ("lock-out x", "lock-out: unknown option 'x'"),
+    ("lock-out x", "'x' is not the ID of a node"),
     ("restart --admin x", "--admin: 'x' is not HOST:PORT or https://HOST:PORT"),
 ])
 def test_a_wrong_call_is_explained(call, why, monkeypatch):

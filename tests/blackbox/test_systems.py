@@ -32,7 +32,7 @@ def system(tmp_path):
 
 
 def test_without_apt_missing_dependencies_are_listed(system):
-    r = system("start tidemark.cluster.run")
+    r = system("start run")
     assert r.returncode == 1 and "python3 is missing" in r.stderr
     present = dict.fromkeys(("cc", "cmake", "protoc_c", "openssl", "curl", "python3"), "")
     r = system("install_packages build", pkg_config='[ "$2" != rocksdb ]', **present)

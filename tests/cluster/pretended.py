@@ -19,7 +19,8 @@ from tidemark import machine, messages  # noqa: E402
 from tidemark.node import machine_certificates  # noqa: E402
 from tidemark.admin import Admin, NoAnswer  # noqa: E402
 from tidemark.etcd import Etcd, Member  # noqa: E402
-from tidemark.node import __main__, init, invitation, join, node, restart, rotate_key  # noqa: E402
+from tidemark.cli import parser, table  # noqa: E402
+from tidemark.node import init, invitation, join, node, restart, rotate_key, verbs  # noqa: E402
 from tidemark.node.node import Node  # noqa: E402
 from tidemark.node.services import Services  # noqa: E402
 
@@ -259,7 +260,7 @@ invitation.read_secret = lambda _: "token"
 invitation.fetch_files = fetch_files
 rotate_key.WAIT_SECONDS = 1
 rotate_key.seal = lambda way, text, key: text
-__main__.Machine = Pretended
+verbs.Machine = Pretended
 exec(os.environ["CHANGED"])
 os.makedirs("run/systemd/system", exist_ok=True)
-messages.run(lambda: __main__.main(sys.argv[1:]))
+messages.run(lambda: parser.run(table.load("node"), sys.argv[1:]))

@@ -15,7 +15,7 @@ LIMIT = 300.0   # seconds
 @pytest.mark.slow
 def test_the_owner_is_killed_under_load(cluster):
     run = subprocess.run(
-        [sys.executable, "-m", "tidemark.bench", "trial-cluster", "flags-shared", "--cluster",
+        [sys.executable, "-m", "tidemark.cli", "bench", "flags-shared", "--cluster",
          cluster.dir, "--kill-at", "1", "--clients", "6", "--seconds", "5", "--messages", "200"],
         env=dict(cluster.env, PYTHONPATH=os.path.join(ROOT, "ops", "python"),
                  BENCH=os.path.join(os.path.dirname(binary()), "bench")),
@@ -29,7 +29,7 @@ def test_the_owner_is_killed_under_load(cluster):
 
 def bench(cluster, *arguments):
     return subprocess.run(
-        [sys.executable, "-m", "tidemark.bench", *map(str, arguments)],
+        [sys.executable, "-m", "tidemark.cli", "bench", *map(str, arguments)],
         env=dict(cluster.env, PYTHONPATH=os.path.join(ROOT, "ops", "python"),
                  BENCH=os.path.join(os.path.dirname(binary()), "bench")),
         capture_output=True, text=True, timeout=LIMIT)

@@ -1,19 +1,18 @@
-"""The program of ops/cold, whose help text explains the options."""
+"""The program of ops/cold."""
 from __future__ import annotations
 
 import argparse
 import collections
-import sys
 import time
 from collections.abc import Iterable
 
 from tidemark.admin import Admin, Json, Refused
-from tidemark.backup.commands import admin_options, main
-from tidemark.backup.words import PLACE, size_text, time_text
+from tidemark.backup.commands import guarded
+from tidemark.backup.words import size_text, time_text
+from tidemark.cli.parser import Given
 from tidemark.cold_losses import show_affected
 from tidemark.cold_safety import show_safety
-from tidemark.messages import Trouble, counted, print_json, say
-from tidemark.migrate.here import Usage
+from tidemark.messages import Trouble, counted, print_json, say, silenced
 from tidemark.terminal import clean
 
 POLL_SECONDS = 0.2
@@ -184,15 +183,8 @@ def show_check(report: Json, options: argparse.Namespace) -> bool:
     return is_safe and not problems and not has_affected
 
 
-def run() -> int:
-    p = admin_options()
-    p.add_argument("verb", choices=("status", "check"))
-    p.add_argument("--read", action="store_true")
-    p.add_argument("--from", dest="source", default=PLACE)
-    p.add_argument("--token", default="")
-    options = p.parse_args()
-    if options.read and options.verb != "check":
-        raise Usage("--read is an option of check")
+@guarded("a check that has started continues")
+def run(options: Given) -> int:
     admin = Admin(options.admin, options.token)
     report = (run_check(admin, options.read) if options.verb == "check"
               else fetch_settled_report(admin))
@@ -200,10 +192,7 @@ def run() -> int:
     report["total"] = total_of(report["nodes"])
     for node in sorted(report["silent"]):
         say("node %d: no answer. It is unreachable, or an upgrade is not finalized" % node)
-    is_fine = show_check(report, options) if options.verb == "check" else show_status(report)
+    with silenced(options.json):
+        is_fine = show_check(report, options) if options.verb == "check" else show_status(report)
     print_json(report)
     return 0 if is_fine else NOT_ALL_READABLE
-
-
-if __name__ == "__main__":
-    sys.exit(main(run, "a check that has started continues"))

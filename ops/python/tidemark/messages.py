@@ -3,11 +3,13 @@ was called. A script ops/NAME may have been called as `tidemark NAME`: then all 
 from __future__ import annotations
 
 import getpass
+import io
 import json
 import os
 import re
 import sys
-from typing import Any, Callable, NoReturn
+from contextlib import nullcontext, redirect_stderr
+from typing import Any, Callable, ContextManager, NoReturn
 
 from tidemark.terminal import clean, clean_json
 
@@ -33,11 +35,20 @@ def command_of(script: str) -> str:
     return os.environ.get("COMMAND", "ops/NAME").rpartition("NAME")[0] + script
 
 
-def as_called(text: str) -> str:
-    """ "ops/node" as people here call it. """
-    name = os.environ.get("TIDEMARK_CALLED", "")
+def with_caller(text: str, name: str) -> str:
+    """Replaces "ops/node" by "NAME node", and likewise for the other scripts."""
     script = r"(?<![A-Za-z0-9_./~-])ops/(?!tidemark\b)(?=[a-z])"
     return re.sub(script, lambda _: name + " ", text) if name else text
+
+
+def as_called(text: str) -> str:
+    """ "ops/node" as people here call it. """
+    return with_caller(text, os.environ.get("TIDEMARK_CALLED", ""))
+
+
+def silenced(is_silent: bool) -> ContextManager[object]:
+    """Discards a report on stderr, which --json replaces."""
+    return redirect_stderr(io.StringIO()) if is_silent else nullcontext()
 
 
 def say(text: str, priority: str = "") -> None:

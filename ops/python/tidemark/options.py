@@ -1,19 +1,52 @@
-"""options.py: what is said to a command: --NAME VALUE, and words. What is wrong is one line."""
+"""options.py: the checks for values that several commands take. Each receives the name of the
+option and its value, and returns the converted value or raises Usage."""
 from __future__ import annotations
 
 import re
-from typing import Any, Callable, Mapping, Optional
+from typing import Callable
 
 from tidemark.account_names import ascii_domain
 from tidemark.admin import address_of
+from tidemark.cli.parser import Given, alternatives
 from tidemark.messages import Usage
 
-Check = Callable[[str, str], Any]  # takes the option and its value; Usage, if that can't be
-Kinds = Mapping[str, Optional[Check]]  # of an option; None: it takes no value
 
-
-def text(_: str, value: str) -> str:
+def nonempty(name: str, value: str) -> str:
+    if not value:
+        raise Usage("%s must not be empty" % name)
     return value
+
+
+def words(_: str, value: str) -> list[str]:
+    return re.findall(r"[^\s,;]+", value)
+
+
+def directory(_: str, value: str) -> str:
+    return value.removesuffix("/")
+
+
+def one_of(*choices: str, fold: bool = False) -> Callable[[str, str], str]:
+    """Returns a check for these values, which with `fold` ignores the case."""
+    def check(option: str, value: str) -> str:
+        chosen = value.lower() if fold else value
+        if chosen not in choices:
+            raise Usage("%s: '%s' is not %s" % (option, value, alternatives(choices)))
+        return chosen
+    return check
+
+
+def integer(option: str, value: str) -> int:
+    try:
+        return int(value)
+    except ValueError:
+        raise Usage("%s: '%s' is not a whole number" % (option, value)) from None
+
+
+def real(option: str, value: str) -> float:
+    try:
+        return float(value)
+    except ValueError:
+        raise Usage("%s: '%s' is not a number" % (option, value)) from None
 
 
 def number(option: str, value: str) -> int:
@@ -55,34 +88,19 @@ def admin(option: str, value: str) -> str:
     return address_of(value)
 
 
-# Those of every command that shows how a cluster is, for status.py.
-SHOWS: Kinds = {"--json": None, "--quiet": None, "--watch": None, "--html": text,
-                "--seconds": seconds}
+def admin_or_empty(option: str, value: str) -> str:
+    return value and admin(option, value)
 
 
-def shown_of(said: dict[str, list[Any]]) -> list[str]:
-    """As status.py takes them."""
-    return [str(word) for option in SHOWS if option in said
-            for word in (option, said[option][-1]) if word is not True]
+def endpoint(option: str, value: str) -> tuple[str, int]:
+    found = re.fullmatch(r"(?:\[([^\]]+)\]|([^:\s]+)):(\d{1,5})", value)
+    if not found or not 0 < int(found[3]) < 65536:
+        raise Usage("%s: '%s' is not HOST:PORT" % (option, value))
+    return found[1] or found[2], int(found[3])
 
 
-def parse(verb: str, arguments: list[str], known: Kinds,
-          take_word: Callable[[str], bool] = lambda _: False) -> dict[str, list[Any]]:
-    """Each option that was said, with its values in this order. `take_word` is given what is no
-    option, and says whether it knows what to do with it."""
-    said: dict[str, list[Any]] = {}
-    rest = iter(arguments)
-    for word in rest:
-        if not word.startswith("-") and take_word(word):
-            continue
-        if word not in known:
-            raise Usage("%sunknown option '%s'" % (verb + ": " if verb else "", word))
-        check = known[word]
-        if check is None:
-            said.setdefault(word, []).append(True)
-            continue
-        value = next(rest, None)
-        if value is None:
-            raise Usage("%s needs a value" % word)
-        said.setdefault(word, []).append(check(word, value))
-    return said
+def shown_of(given: Given) -> list[str]:
+    """Returns the options of the display, as status.py takes them."""
+    shown = given.only("json", "quiet", "watch", "html", "seconds")
+    return [str(word) for name, value in shown.items() for word in ("--" + name, value)
+            if word is not True]

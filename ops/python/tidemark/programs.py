@@ -39,12 +39,20 @@ def existing(program: str) -> str:
     return program
 
 
-def tidemarkd() -> str:
-    """The server's program. In a checkout it is built, unless TIDEMARKD names one."""
-    given = os.environ.get("TIDEMARKD", "")
-    if not given:
+def unbuilt_tidemarkd() -> str:
+    """Returns the path of the server's program, which need not exist."""
+    return os.environ.get("TIDEMARKD") or release()
+
+
+def built_tidemarkd() -> str:
+    """Returns the same path. In a checkout the program is built, unless TIDEMARKD names one."""
+    if not os.environ.get("TIDEMARKD"):
         shell("need_programs tidemarkd")
-    return existing(given or release())
+    return unbuilt_tidemarkd()
+
+
+def tidemarkd() -> str:
+    return existing(built_tidemarkd())
 
 
 @functools.lru_cache(maxsize=None)

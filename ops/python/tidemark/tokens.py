@@ -1,19 +1,19 @@
 """The program of ops/token. Tokens are stored in the cluster, through the admin API, or in the file
 admin-tokens of a data directory (server/admin/user.h)."""
-import argparse
 import hashlib
 import os
 import re
 import secrets
 import time
 import urllib.parse
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 
 from tidemark import options
 from tidemark.admin import Admin, Json, NoAnswer, Refused, path_part, usual
+from tidemark.cli.parser import Given
 from tidemark.configuration import DATA
-from tidemark.messages import Trouble, Usage, read_secret_line, run, say
+from tidemark.messages import Trouble, Usage, print_json, read_secret_line, say
 from tidemark.waiting import take_lock
 
 CONFIG = "/etc/tidemark/tidemarkd.yaml"
@@ -110,7 +110,7 @@ def check(name: str, rights: str) -> None:
                       rights)
 
 
-def add(data: str, name: str, rights: str, given: bool) -> None:
+def add(data: str, name: str, rights: str, given: bool) -> str:
     check(name, rights)
     refuse_known(Tokens(data), name)
     token = given_token() if given else secrets.token_urlsafe(32)
@@ -122,8 +122,7 @@ def add(data: str, name: str, rights: str, given: bool) -> None:
         tokens = Tokens(data)  # another command may have added one since
         refuse_known(tokens, name)
         tokens.write(tokens.lines + lines)
-    if not given:
-        print(token)
+    return token
 
 
 def remove(data: str, name: str) -> None:
@@ -138,7 +137,7 @@ class Stores:
     """The places where a command looks for tokens. With --data it is only that directory's file,
     with --admin only the cluster, and otherwise the cluster and the installed service's file."""
 
-    def __init__(self, o: argparse.Namespace) -> None:
+    def __init__(self, o: Given) -> None:
         self.admin = None if o.data else Admin(o.admin or usual(), o.token)
         self.data: str = o.data or ("" if o.admin or not os.path.exists(CONFIG)
                                     else installed_data())
@@ -163,17 +162,17 @@ class Stores:
                 raise
         return None
 
-    def add(self, name: str, rights: str, given: bool) -> None:
+    def add(self, name: str, rights: str, given: bool) -> Json:
         check(name, rights)
         if self.data:
             refuse_known(Tokens(self.data), name)
         stored = None if given else self.ask("POST", "/tokens", {"name": name, "rights": rights})
         if stored is not None:
-            print(stored["token"])
-            return
-        add(self.data or installed_data(), name, rights, given)
+            return {"stored": "cluster", "token": stored["token"]}
+        token = add(self.data or installed_data(), name, rights, given)
         if self.admin is not None and not given:
             say("this token is valid only on this machine")
+        return {"stored": "file", "token": None if given else token}
 
     def remove(self, name: str) -> None:
         is_in_file = name in self.in_file()
@@ -182,53 +181,45 @@ class Stores:
         if self.ask("DELETE", "/tokens/" + path_part(name)) is None and not is_in_file:
             raise Trouble("there is no token named %s" % name)
 
-    def show(self, domain: str | None) -> None:
+    def tokens(self, domain: str | None) -> list[Json]:
         query = "?" + urllib.parse.urlencode({"domain": domain}) if domain else ""
         stored = (self.ask("GET", "/tokens" + query) or {}).get("tokens", [])
-        in_file = [(name, rights) for name, rights in self.in_file().items()
-                   if not domain or rights.lower() == "domain:" + domain.lower()]
-        for name, rights in sorted(in_file + [(t["name"], t["rights"]) for t in stored]):
-            print("%-20s %s" % (name, rights))
+        found = [{"name": name, "rights": rights, "stored": "file"}
+                 for name, rights in self.in_file().items()
+                 if not domain or rights.lower() == "domain:" + domain.lower()]
+        found += [{**token, "stored": "cluster"} for token in stored]
+        return sorted(found, key=lambda token: (token["name"], token["rights"]))
 
 
-def arguments() -> argparse.Namespace:
-    p = argparse.ArgumentParser(prog=os.environ.get("ME", "ops/token"), add_help=False,
-                                allow_abbrev=False)
-    verbs = p.add_subparsers(dest="verb", required=True)
-    for verb in ("add", "list", "remove"):
-        v = verbs.add_parser(verb, add_help=False, allow_abbrev=False)
-        v.add_argument("--data")
-        v.add_argument("--admin")
-        v.add_argument("--token", default="")
-        if verb == "list":
-            v.add_argument("--domain")
-        else:
-            v.add_argument("name", metavar="NAME")
-        if verb == "add":
-            v.add_argument("rights", metavar="RIGHTS")
-            v.add_argument("--given", action="store_true")
-    o = p.parse_args()
-    if o.admin:
-        options.admin("--admin", o.admin)
-        if o.data or getattr(o, "given", False):
+def add_token(stores: Stores, given: Given) -> None:
+    added = stores.add(given.name, given.rights, given.given)
+    if given.json:
+        print_json({"name": given.name, "rights": given.rights, **added})
+    elif added["token"]:
+        print(added["token"])
+
+
+def list_tokens(stores: Stores, given: Given) -> None:
+    tokens = stores.tokens(given.domain)
+    if given.json:
+        print_json({"tokens": tokens})
+    else:
+        for token in tokens:
+            print("%(name)-20s %(rights)s" % token)
+
+
+def delete_token(stores: Stores, given: Given) -> None:
+    stores.remove(given.name)
+    if given.json:
+        print_json({"name": given.name, "done": "deleted"})
+
+
+def call(verb: Callable[[Stores, Given], None], given: Given) -> None:
+    if given.admin:
+        options.admin("--admin", given.admin)
+        if given.data or given.given:
             raise Usage("--data and --given use a token file, so they do not work with --admin")
-    return o
-
-
-def main() -> int:
-    o = arguments()
     try:
-        stores = Stores(o)
-        if o.verb == "add":
-            stores.add(o.name, o.rights, o.given)
-        elif o.verb == "remove":
-            stores.remove(o.name)
-        else:
-            stores.show(o.domain)
+        verb(Stores(given), given)
     except OSError as e:
         raise Trouble(str(e)) from e
-    return 0
-
-
-if __name__ == "__main__":
-    run(main)

@@ -10,9 +10,9 @@ import os
 import signal
 import subprocess
 
+from tidemark.cli.parser import Given
 from tidemark.migrate import names
 
-from tidemark.account.said import Said
 from tidemark.account.user_list import Access, Line, read_users
 from tidemark.account_names import name_key
 from tidemark.admin import Admin, NoAnswer, Refused, path_part
@@ -23,7 +23,7 @@ NAMES_TOLD = 10
 EVERYBODY = Access(None, [])
 
 
-def bring(admin: Admin, line: Line, said: Said, closed: set[str]) -> str:
+def bring(admin: Admin, line: Line, said: Given, closed: set[str]) -> str:
     """What became of it: "added", "changed" or "existing". `closed`: accounts that are here, and
     not open to everybody. None is open for a moment that shall not be."""
     path = "/accounts/" + path_part(line.name)
@@ -98,7 +98,7 @@ def advise_names(admin: Admin, account: str) -> None:
             % (names.example(style), style))
 
 
-def bring_all(admin: Admin, said: Said) -> int:
+def bring_all(admin: Admin, said: Given) -> int:
     signal.signal(signal.SIGINT, signal.SIG_DFL)  # Ctrl-C waits for no thread
     if said.name != "-" and not os.access(said.name, os.R_OK):
         raise Usage("cannot read the file %s" % said.name)

@@ -1,18 +1,18 @@
-"""Started by ops/backup, whose head explains the options."""
+"""The program of ops/backup."""
 from __future__ import annotations
 
 import json
 import os
-import sys
 import time
 
 from tidemark.backup import checksums, cold_stores
 from tidemark.backup.audit import is_audited, lack_text, missing_lines, outdated_partitions
-from tidemark.backup.commands import admin_options, main
+from tidemark.backup.commands import guarded
 from tidemark.backup.pace import Pace, done_by
 from tidemark.backup.taking import Taken, take
 from tidemark.backup.vault import Content, Share, Vault
-from tidemark.backup.words import PLACE, counted, retention_of, size_text, time_text
+from tidemark.backup.words import counted, retention_of, size_text, time_text
+from tidemark.cli.parser import Given
 from tidemark.migrate.admin import Admin
 from tidemark.messages import Trouble, command_of, complain, say
 from tidemark.progress import Progress
@@ -181,16 +181,9 @@ def verify_runs(share: Share, users: dict[str, dict[int, Content]],
     return damaged, incomplete
 
 
-def run() -> int:
-    p = admin_options()
-    p.add_argument("--to", default=PLACE)
-    p.add_argument("--keep", default="0")
-    p.add_argument("--check", action="store_true")
-    options = p.parse_args()
+@guarded("earlier backups are not affected, and you can run the backup again")
+def run(options: Given) -> int:
     os.umask(0o077)
     vault = Vault(options.to)
     return check(vault) if options.check else save(vault, Admin(options.admin),
                                                    retention_of(options.keep))
-
-
-sys.exit(main(run, "earlier backups are not affected, and you can run the backup again"))

@@ -1,49 +1,18 @@
-"""commands.py: what ops/backup, ops/restore and ops/undelete have in common: options, and how they
-end."""
+"""commands.py: how ops/backup, ops/restore and the related commands end."""
 from __future__ import annotations
 
-import argparse
 import json
 import os
 import sys
 from collections.abc import Callable
 
+from tidemark.cli.parser import Given
 from tidemark.migrate.here import Usage
 from tidemark.migrate.mail import Result
-from tidemark import admin
 from tidemark.imap import Lost, Refused
 from tidemark.messages import Trouble, complain, say
 
-IMAP_DEFAULT = "127.0.0.1:143"
-
-
-def admin_options() -> argparse.ArgumentParser:
-    p = argparse.ArgumentParser(prog=os.environ["ME"], add_help=False)
-    p.add_argument("--admin", default=admin.usual())
-    return p
-
-
-def server_options() -> argparse.ArgumentParser:
-    """Of the server that runs, and the program that reads a backup."""
-    p = admin_options()
-    p.add_argument("--program", required=True)
-    p.add_argument("--server", default=IMAP_DEFAULT)
-    p.add_argument("--token")
-    p.add_argument("--insecure", action="store_true")
-    return p
-
-
-def words_of(words: list[str]) -> list[str]:
-    """Of the command line. A folder may be called "-rf", which argparse takes for an option."""
-    found: list[str] = []
-    for i, word in enumerate(words):
-        if word == "--":
-            return found + words[i:]
-        if found and found[-1] == "--folder" and not word.startswith("--"):
-            found[-1] += "=" + word
-        else:
-            found.append(word)
-    return found
+Run = Callable[[Given], int]
 
 
 def tell(results: list[Result], more: dict[str, object] | None = None) -> int:
@@ -74,3 +43,8 @@ def main(run: Callable[[], int], stopped: str) -> int:
         say("interrupted; " + stopped)
         return 130
     return 1
+
+
+def guarded(stopped: str) -> Callable[[Run], Run]:
+    """Makes a function end as main() does. `stopped` is the advice after an interruption."""
+    return lambda run: lambda given: main(lambda: run(given), stopped)

@@ -6,8 +6,8 @@ import argparse
 import shlex
 
 from tidemark import admin
-from tidemark.backup.commands import IMAP_DEFAULT
 from tidemark.backup.words import PLACE
+from tidemark.cli.common import IMAP_DEFAULT
 from tidemark.messages import command_of
 from tidemark.migrate.here import split_address
 

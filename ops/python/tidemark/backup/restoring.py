@@ -1,10 +1,9 @@
-"""Started by ops/restore, whose head explains the options."""
+"""The program of ops/restore."""
 from __future__ import annotations
 
 import argparse
 import fnmatch
 import os
-import sys
 import time
 from collections.abc import Iterable
 from contextlib import closing, suppress
@@ -13,7 +12,7 @@ from tidemark.backup.anew import Passwords, make, passwords_in
 from tidemark.backup.audit import audit_of, lack_text
 from tidemark.backup.back import MADE, Back, Known, known as known_in_box
 from tidemark.backup.choose import near, newest_before
-from tidemark.backup.commands import main, server_options, tell, words_of
+from tidemark.backup.commands import guarded, tell
 from tidemark.backup.everything import restore_all
 from tidemark.backup.healing import Healing, find_unreadable
 from tidemark.backup.identity import Identity, identity_of, name_in_backup
@@ -22,12 +21,13 @@ from tidemark.backup.taking import catch_up
 from tidemark.backup.unpack import Wanted, past
 from tidemark.backup.vault import Share, Vaults
 from tidemark.backup.words import PLACE, counted, moment_of, number_text, time_text
+from tidemark.cli.parser import Given
 from tidemark.migrate.here import Here, Usage
 from tidemark.migrate.mail import Result
 from tidemark.migrate.tidemark import Tidemark
 from tidemark.account_names import has_two_spellings, stored_name
 from tidemark.admin import AdminError
-from tidemark.messages import Trouble, say
+from tidemark.messages import Trouble, print_json, say
 from tidemark.progress import Progress
 
 
@@ -183,48 +183,44 @@ class Restoring:
         return tell(self.results, {"healed": self.healed})
 
 
-def list_runs(vaults: Vaults) -> int:
+def list_runs(vaults: Vaults, as_json: bool) -> int:
     vaults.open()
     shares = vaults.shares()
     if not shares:
         raise Trouble("there is no backup in %s yet" % vaults.path)
+    backups = []
     for share in shares:
         for at in share.times():
+            audit = audit_of(share, at)
+            backups.append({"time": at, "source": share.name,
+                            "complete": None if audit is None else audit.is_complete()})
+            if as_json:
+                continue
             print(time_text(at) + ("  " + share.name if len(shares) > 1 else ""), flush=True)
-            if (audit := audit_of(share, at)) is not None and not audit.is_complete():
+            if audit is not None and not audit.is_complete():
                 say("the backup of %s is %s" % (time_text(at), (
                     "incomplete: it lacks " + lack_text(audit.missing)
                     if audit.missing else "damaged")))
+    if as_json:
+        print_json({"backups": backups})
     return 0
 
 
-def options_of() -> argparse.Namespace:
-    p = server_options()
-    p.add_argument("--from", dest="source", action="append")
-    p.add_argument("--incomplete", action="store_true")
-    p.add_argument("--list", action="store_true")
-    p.add_argument("--at")
-    p.add_argument("--to")
-    p.add_argument("--folder", action="append")
-    p.add_argument("--into", action="store_true")
-    p.add_argument("--flags", action="store_true")
-    p.add_argument("--heal", action="store_true")
-    p.add_argument("names", nargs="*")
-    options = p.parse_args(words_of(sys.argv[1:]))
+def check_options(options: Given) -> None:
     if bool(options.to) == bool(options.names) and not options.list:
         raise Usage("specify either the accounts to restore, or --to with a new data directory for "
                     "a full restore")
     if options.heal and (options.to or options.into or options.flags):
         raise Usage("--heal changes nothing else, so it excludes --to, --into and --flags")
     options.source = options.source or [PLACE]
-    return options
 
 
-def run() -> int:
-    options = options_of()
+@guarded("run the same command again to continue")
+def run(options: Given) -> int:
+    check_options(options)
     os.umask(0o077)
     if options.list:
-        return list_runs(Vaults(options.source))
+        return list_runs(Vaults(options.source), options.json)
     moment = moment_of(options.at) if options.at else float("inf")
     if options.at:
         say("searching the backups for the state at %s" % time_text(moment))
@@ -233,6 +229,3 @@ def run() -> int:
                            options.incomplete)
     restoring = Restoring(options, moment)
     return restoring.heal_only() if options.heal else restoring.run()
-
-
-sys.exit(main(run, "run the same command again to continue"))

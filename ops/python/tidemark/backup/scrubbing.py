@@ -1,19 +1,19 @@
-"""The program of ops/scrub, whose help text explains the options."""
+"""The program of ops/scrub."""
 from __future__ import annotations
 
 import argparse
-import sys
 import time
 
 from tidemark import cold, cold_losses
 from tidemark.admin import Json, Refused
 from tidemark.backup.audit import place_text
-from tidemark.backup.commands import admin_options, main
+from tidemark.backup.commands import guarded
 from tidemark.backup.heal_hint import restore_command
 from tidemark.backup.intact import find_backups
 from tidemark.backup.vault import Vault
-from tidemark.backup.words import PLACE, counted, size_text, time_text
-from tidemark.messages import Trouble, print_json, say
+from tidemark.backup.words import counted, size_text, time_text
+from tidemark.cli.parser import Given
+from tidemark.messages import Trouble, print_json, say, silenced
 from tidemark.migrate.admin import Admin
 
 POLL_SECONDS = 0.2
@@ -152,16 +152,8 @@ def scrub_packs(admin: Admin, options: argparse.Namespace) -> Json | None:
     return packs
 
 
-def run() -> int:
-    p = admin_options()
-    p.add_argument("--program", required=True)
-    p.add_argument("--now", action="store_true")
-    p.add_argument("--node", type=int)
-    p.add_argument("--from", dest="source", default=PLACE)
-    p.add_argument("--token", default="")
-    options = p.parse_args()
-    admin = Admin(options.admin, options.token)
-    report = (scrub_now if options.now else fetch_report)(admin, options.node)
+def show_report(admin: Admin, report: Json, options: Given) -> int:
+    """Adds the backups and the packs to the report, and returns the exit code."""
     for n in report["nodes"]:
         say("node %d: %s; %s%s" % (
             n["node"], progress_text(n), verdict_text(n),
@@ -179,9 +171,14 @@ def run() -> int:
     if packs is not None:
         report["packs"] = packs
         remains = remains or bool(packs["problems"] or packs["failures"])
-    print_json(report)
     return DAMAGE_REMAINS if remains or report["silent"] else 0
 
 
-if __name__ == "__main__":
-    sys.exit(main(run, "the nodes continue to scrub"))
+@guarded("the nodes continue to scrub")
+def run(options: Given) -> int:
+    admin = Admin(options.admin, options.token)
+    report = (scrub_now if options.now else fetch_report)(admin, options.node)
+    with silenced(options.json):
+        code = show_report(admin, report, options)
+    print_json(report)
+    return code

@@ -1,38 +1,24 @@
-"""Started by ops/trace, whose head explains the options."""
+"""The program of ops/trace."""
 from __future__ import annotations
 
 import argparse
 import json
-import sys
 import time
 from collections import Counter
 from typing import Any
 
 from tidemark.admin import AdminError
-from tidemark.backup.commands import admin_options, main, words_of
+from tidemark.backup.commands import guarded
 from tidemark.backup.linking import linked, name_from_sources
 from tidemark.backup.story import Mail, Step, Story
 from tidemark.backup.trace_text import ATTEMPTS, print_attempts, print_folder_steps, print_mails
 from tidemark.backup.words import DAY_SECONDS, counted, moment_of, time_text
+from tidemark.cli.parser import Given
 from tidemark.migrate.admin import Admin, page_of
 from tidemark.migrate.here import Usage
 from tidemark.messages import say
 
 Json = dict[str, Any]
-
-
-def options() -> argparse.Namespace:
-    p = admin_options()
-    p.add_argument("account")
-    which = p.add_mutually_exclusive_group()
-    which.add_argument("--message-id", default="")
-    which.add_argument("--subject", default="")
-    which.add_argument("--folder", default="")
-    p.add_argument("--address", default="")
-    p.add_argument("--since")
-    p.add_argument("--token")
-    p.add_argument("--json", action="store_true")
-    return p.parse_args(words_of(sys.argv[1:]))
 
 
 def matches(mail: Mail, o: argparse.Namespace, folders: set[int]) -> bool:
@@ -103,8 +89,10 @@ def story_of(admin: Admin, account: str) -> Story | None:
         return None
 
 
-def run() -> int:
-    o = options()
+@guarded("nothing was changed")
+def run(o: Given) -> int:
+    if len(o.only("message_id", "subject", "folder")) > 1:
+        raise Usage("specify only one of --message-id, --subject and --folder")
     asked = bool(o.message_id or o.subject or o.folder or o.address)
     if "" in (o.account, o.since):
         raise Usage("the account name and --since must not be empty")
@@ -139,7 +127,3 @@ def run() -> int:
     else:
         say(why_nothing_matches(story, o, history))
     return 1
-
-
-if __name__ == "__main__":
-    sys.exit(main(run, "nothing was changed"))

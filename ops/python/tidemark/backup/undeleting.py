@@ -8,12 +8,12 @@ from __future__ import annotations
 import argparse
 import os
 import shlex
-import sys
 import time
 
+from tidemark import admin
 from tidemark.backup.backups import Backups
 from tidemark.backup.choose import near
-from tidemark.backup.commands import admin_options, main, server_options, tell, words_of
+from tidemark.backup.commands import guarded, tell
 from tidemark.backup.elsewhere import Places, tell as tell_places
 from tidemark.backup.recalling import Recalling
 from tidemark.backup.remembered import Remembered
@@ -22,6 +22,7 @@ from tidemark.backup.searching import Searching
 from tidemark.backup.session import Server
 from tidemark.backup.vault import Share, Vault
 from tidemark.backup.words import PLACE, counted, span_of, time_text
+from tidemark.cli.parser import Given
 from tidemark.migrate.admin import page_of
 from tidemark.migrate.here import Here
 from tidemark.admin import AdminError
@@ -115,7 +116,7 @@ def restore_command(options: argparse.Namespace, account: str, folder: str, at: 
     words = [account, "--folder", folder, "--at", time_text(at), "--into"]
     for option, value, usual in (("--from", options.source, PLACE),
                                  ("--server", options.server, "127.0.0.1:143"),
-                                 ("--admin", options.admin, admin_options().get_default("admin")),
+                                 ("--admin", options.admin, admin.usual()),
                                  ("--token", options.token, None)):
         words += [option, value] if value != usual else []
     words += ["--insecure"] if options.insecure else []
@@ -137,13 +138,8 @@ def undelete(options: argparse.Namespace, here: Here, backups: Backups, name: st
     return found
 
 
-def run() -> int:
-    p = server_options()
-    p.add_argument("--from", dest="source", default=PLACE)
-    p.add_argument("--folder", action="append", default=[])
-    p.add_argument("--since", default="3d")
-    p.add_argument("names", nargs="+")
-    options = p.parse_args(words_of(sys.argv[1:]))
+@guarded("run the same command again to continue")
+def run(options: Given) -> int:
     since = time.time() - span_of(options.since)
     here = Server(options)
     backups = Backups(Vault(options.source), here.admin)
@@ -152,6 +148,3 @@ def run() -> int:
                  for u in done for folder, mails in u.places.items()]
     return tell([u.reviving.result for u in done], {
         "backups": sum(u.reviving.moments for u in done), "elsewhere": elsewhere})
-
-
-sys.exit(main(run, "run the same command again to continue"))

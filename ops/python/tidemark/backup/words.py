@@ -5,6 +5,7 @@ import re
 import time
 from datetime import datetime, timedelta
 
+from tidemark.cli.common import BACKUP_DIRECTORY
 from tidemark.migrate.here import Usage
 from tidemark.messages import counted as counted  # noqa: F401 - the backup commands use it
 from tidemark.messages import say
@@ -20,7 +21,7 @@ AGO = re.compile(r"(\d+(?:\.\d+)?) *(%s)(?: ago)?" % "|".join(SECONDS), re.I)
 CLOCK = re.compile(r"(?:(today|yesterday)[ ,]*(?:at )?)?(\d{1,2}):(\d\d)(?::(\d\d))?", re.I)
 EXAMPLES = '"2026-12-21 14:00", "yesterday 14:00", "14:00" or "3h"'
 NIGHT_SECONDS = DAY_SECONDS // 2  # so long "23:56" is the last evening's
-PLACE = "/var/backups/tidemark"
+PLACE = BACKUP_DIRECTORY
 
 
 def span_of(text: str) -> float:

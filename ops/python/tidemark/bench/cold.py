@@ -18,7 +18,7 @@ from typing import Any
 from tidemark.imap import Imap, Lost, Refused, fetched
 
 from .cold_node import ACCOUNTS, ColdNode, wait_for
-from .tool import ME, OUT, Failed, Results, measure, say
+from .tool import Failed, Results, measure, say
 
 Json = dict[str, Any]
 
@@ -153,15 +153,7 @@ class Run:
         self.measure_space()
 
 
-def main(argv: list[str]) -> int:
-    p = argparse.ArgumentParser(prog=ME + " cold", add_help=False)
-    p.add_argument("--messages", type=int, default=10000)
-    p.add_argument("--size", type=int, default=75000)
-    p.add_argument("--latency", type=int, default=50)
-    p.add_argument("--mail")
-    p.add_argument("--data", default="/var/tmp")
-    p.add_argument("--out", default=OUT)
-    o = p.parse_args(argv)
+def main(o: argparse.Namespace) -> int:
     for option, least, most in (("messages", 50, 10**6), ("size", 10000, 10**6),
                                 ("latency", 0, 5000)):
         if not least <= getattr(o, option) <= most:

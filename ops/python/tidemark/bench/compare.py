@@ -1,5 +1,4 @@
 """compare.py: Tidemark, Dovecot and Cyrus on this machine, in turns."""
-import argparse
 import os
 import re
 import shutil
@@ -8,7 +7,7 @@ import tempfile
 
 from . import report
 from .servers import ACCOUNTS, everybody, measure_server
-from .tool import ME, OUT, Failed, Results, machine, measure, say, wait_quiet
+from .tool import Failed, Results, machine, measure, say, wait_quiet
 from .trial_cluster import measure_with_kill
 
 RATES = (250, 1000, 4000, 8000, 16000, 32000)
@@ -97,24 +96,12 @@ def jmap_rows_of(o):
     return [r for r in rows if re.search(o.rows, r.name)]
 
 
-def options(argv):
-    p = argparse.ArgumentParser(prog=ME + " compare", add_help=False, allow_abbrev=False)
-    p.add_argument("--quick", action="store_true")
-    p.add_argument("--rounds", type=int)
-    p.add_argument("--seconds", type=float)
-    p.add_argument("--rows", default="")
-    p.add_argument("--servers", default="")
-    p.add_argument("--large", type=int)
-    p.add_argument("--connections", type=int)
-    p.add_argument("--out", default=OUT)
-    p.add_argument("--data", default="/var/tmp")
-    o = p.parse_args(argv)
+def add_defaults(o):
     o.rounds = o.rounds or (1 if o.quick else 3)
     o.seconds = o.seconds or (1 if o.quick else 2)
     o.large = o.large or (2000 if o.quick else 10000)
     o.connections = o.connections or (100 if o.quick else 1000)
     o.listed = 50 if o.quick else 1000
-    return o
 
 
 def chosen(o, jmap=False):
@@ -227,8 +214,8 @@ def minutes(o, servers):
     return 1 + o.rounds * len(servers) * runs * (o.seconds + 2.5) / 60
 
 
-def main(argv):
-    o = options(argv)
+def main(o):
+    add_defaults(o)
     servers = chosen(o)
     results = Results(os.path.join(o.out, "compare.jsonl"))
     o.data = own_directory(o.data)

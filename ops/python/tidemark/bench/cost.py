@@ -17,7 +17,7 @@ from .cost_runs import Plan, for_all, measure_load
 from .loads import Load, parse_load
 from .servers import free_ports
 from .systems import System, TrialSystem
-from .tool import ME, OUT, Failed, machine, say
+from .tool import Failed, machine, say
 
 LOADS = "own,own:288,shared,claims,rest,append,large"
 NODES_MAX, LOOPS_MAX = 100, 64
@@ -50,21 +50,12 @@ def parse_loads(text: str) -> list[Load]:
     return [parse_load(one) for one in dict.fromkeys(text.split(","))]
 
 
-def parse_common_arguments(p: argparse.ArgumentParser, argv: list[str], runs: int,
-                           seconds: float) -> argparse.Namespace:
-    """Adds the options that `cost` and `cluster` share, with these defaults."""
-    p.add_argument("--loads", default="")
-    p.add_argument("--roles", action="store_true")
-    p.add_argument("--runs", type=int, default=runs)
-    p.add_argument("--seconds", type=float, default=seconds)
-    p.add_argument("--mailboxes", type=int, default=2000)
-    p.add_argument("--out", default=OUT)
-    o = p.parse_intermixed_args(argv)
+def check_common_options(o: argparse.Namespace) -> None:
+    """Checks the options that `cost` and `cluster` share."""
     for option, most in (("runs", 1000), ("seconds", 3600), ("mailboxes", 15000)):
         if not 0 < getattr(o, option) <= most:
             raise Failed("--%s must be above 0 and at most %d" % (option, most))
     os.makedirs(o.out, exist_ok=True)
-    return o
 
 
 def check_roles(o: argparse.Namespace, sizes: list[int]) -> None:
@@ -99,12 +90,8 @@ def publish(lines: list[Json], folder: str, name: str) -> None:
     say("the results of all runs are in " + path)
 
 
-def main(argv: list[str]) -> int:
-    p = argparse.ArgumentParser(prog=ME + " cost", add_help=False, allow_abbrev=False)
-    p.add_argument("builds", nargs="*")
-    p.add_argument("--nodes", default="3")
-    p.add_argument("--data", default="/var/tmp")
-    o = parse_common_arguments(p, argv, runs=5, seconds=1.0)
+def main(o: argparse.Namespace) -> int:
+    check_common_options(o)
     loads = parse_loads(o.loads or LOADS)
     shapes = [parse_shape(text) for text in dict.fromkeys(o.nodes.split(","))]
     check_roles(o, [nodes for nodes, _ in shapes])

@@ -7,27 +7,18 @@ from . import report
 from .axes import AXES, Run, sizes
 from .compare import own_directory, start_all, stop_all
 from .servers import Tidemark, free_ports, measure_server
-from .tool import ME, OUT, Failed, Results, machine, say
+from .tool import Failed, Results, machine, say
 
 FILES_BESIDE = 1000  # that a server has open beside its connections, at most
 
 
-def options(argv: list[str]) -> argparse.Namespace:
-    p = argparse.ArgumentParser(prog=ME + " growth", add_help=False, allow_abbrev=False)
-    p.add_argument("--quick", action="store_true")
-    p.add_argument("--max", type=int)
-    p.add_argument("--only", default=",".join(AXES))
-    p.add_argument("--seconds", type=float)
-    p.add_argument("--out", default=OUT)
-    p.add_argument("--data", default="/var/tmp")
-    o = p.parse_args(argv)
+def add_defaults(o: argparse.Namespace) -> None:
     o.max = o.max or (1000 if o.quick else 10 ** 6)
     o.seconds = o.seconds or (1 if o.quick else 3)
-    o.only = o.only.split(",")
+    o.only = list(AXES) if o.only is None else o.only.split(",")
     for what in o.only:
         if what not in AXES:
             raise Failed("--only: unknown value '%s'; choose from %s" % (what, ", ".join(AXES)))
-    return o
 
 
 def most_connections() -> int:
@@ -81,8 +72,8 @@ class Growth:
                 stop_all(started, os.path.join(data, server.key))
 
 
-def main(argv: list[str]) -> int:
-    o = options(argv)
+def main(o: argparse.Namespace) -> int:
+    add_defaults(o)
     results = Results(os.path.join(o.out, "growth.jsonl"))
     o.data = own_directory(o.data)
     results.add(machine(o.data))

@@ -8,28 +8,16 @@ from tidemark.messages import Trouble
 
 from . import cost
 from .systems import RealSystem
-from .tool import ME, Failed, say
+from .tool import Failed, say
 
 LOADS = "own:64/node,%s:32/node,large:2/node"
 
 
-def parse_arguments(argv: list[str]) -> argparse.Namespace:
-    p = argparse.ArgumentParser(prog=ME + " cluster", add_help=False, allow_abbrev=False)
-    for option in ("--server", "--metrics", "--lmtp"):
-        p.add_argument(option, action="append", default=[])
-    p.add_argument("--admin", default=admin.usual())
-    p.add_argument("--token-file", default="")
-    p.add_argument("--domain", default="")
-    p.add_argument("--tls", action="store_true")
-    o = cost.parse_common_arguments(p, argv, runs=3, seconds=3.0)
+def main(o: argparse.Namespace) -> int:
+    cost.check_common_options(o)
     if not o.server or len(o.metrics) != len(o.server) or len(o.lmtp) not in (0, len(o.server)):
         raise Failed("give --server and --metrics (and --lmtp, if at all) once for each node, in "
                      "the same order")
-    return o
-
-
-def main(argv: list[str]) -> int:
-    o = parse_arguments(argv)
     loads = cost.parse_loads(o.loads or LOADS % ("lmtp" if o.lmtp else "append"))
     if not o.lmtp and any(load.mode == "lmtp" for load in loads):
         raise Failed("the load 'lmtp' requires --lmtp")

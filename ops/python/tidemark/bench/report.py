@@ -1,5 +1,4 @@
 """report.py: what was measured, as one HTML page that needs nothing else, and as a table."""
-import argparse
 import html
 import os
 import statistics
@@ -7,7 +6,7 @@ import statistics
 from . import growing
 from . import table as tables
 from tidemark.svg import Plot
-from .tool import ME, OUT, Failed, read_results, say
+from .tool import ME, Failed, read_results, say
 
 COLOURS = {"tidemark": "#1565c0", "tidemark-3": "#00a3a3", "dovecot-always": "#c62828",
            "dovecot": "#f08a24", "cyrus": "#7b5ea7"}
@@ -230,13 +229,7 @@ def write(directory, files=None, to_html=None, to_markdown=None):
     say("wrote the report to %s and its table to %s" % (to_html, to_markdown))
 
 
-def main(argv):
-    p = argparse.ArgumentParser(prog=ME + " report", add_help=False, allow_abbrev=False)
-    p.add_argument("files", nargs="*")
-    p.add_argument("--html")
-    p.add_argument("--markdown")
-    p.add_argument("--out", default=OUT)
-    o = p.parse_args(argv)
+def main(o):
     for path in o.files:
         if not os.path.exists(path):
             raise Failed("there is no file " + path)

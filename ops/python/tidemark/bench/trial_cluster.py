@@ -1,12 +1,11 @@
 """trial_cluster.py: ops/bench MODE --cluster DIR [--kill-at S]: a run on a cluster of ops/cluster,
 in which the node that leads the partition can be killed."""
-import argparse
 import json
 import os
 import shlex
 
 from .servers import cluster_args
-from .tool import ME, ROOT, Failed, measure, script
+from .tool import ROOT, Failed, measure, script
 
 
 def kill_command(directory, account):
@@ -27,21 +26,30 @@ def measure_with_kill(mode, args, directory, account, seconds):
     return dict(result, killed_node=int(node))
 
 
-def main(argv):
-    p = argparse.ArgumentParser(prog=ME, add_help=False, allow_abbrev=False)
-    p.add_argument("mode")
-    p.add_argument("--cluster", required=True)
-    p.add_argument("--kill-at", type=float)
-    p.add_argument("--user", default="demo")
-    o, rest = p.parse_known_args(argv)
+def load_options(o):
+    """Returns the options that are meant for the load generator."""
+    words = []
+    for option in o.row.options:
+        value = getattr(o, option.attribute)
+        if option.repeat:
+            words += [word for one in value for word in (option.name, one)]
+        elif value is True:
+            words.append(option.name)
+    return words
+
+
+def main(o):
+    if not o.cluster:
+        raise Failed("--cluster is missing")
+    o.user = o.user or ["demo"]
     processes = json.loads(script("cluster", "status", "--dir", o.cluster, "--quiet"))
-    args = cluster_args(processes) + ["--user", o.user] + rest
+    args = cluster_args(processes) + load_options(o)
     if o.kill_at is None:
-        result = measure(o.mode, args)
+        result = measure(o.verb, args)
     elif len(processes["nodes"]) < 3:
         raise Failed("--kill-at requires a cluster of at least three nodes")
     else:
-        account = o.user.replace("%u", "1")
-        result = measure_with_kill(o.mode, args, os.path.abspath(o.cluster), account, o.kill_at)
+        account = o.user[-1].replace("%u", "1")
+        result = measure_with_kill(o.verb, args, os.path.abspath(o.cluster), account, o.kill_at)
     print(json.dumps(result))
     return 0 if result["ok"] else 1

@@ -89,7 +89,11 @@ def add_node(cluster: Cluster) -> int:
 def add(cluster: Cluster, said: Said) -> int:
     need_etcd(cluster, said.verb)
     cluster.binary = find_binary(cluster.place.made.binary)
-    print(add_node(cluster))
+    node = add_node(cluster)
+    if said.json:
+        print_json({"node": node})
+    else:
+        print(node)
     return 0
 
 

@@ -13,13 +13,13 @@ from typing import NoReturn, Optional
 
 from tidemark import certificates, programs
 from tidemark.admin import Admin
+from tidemark.cli.parser import Given
 from tidemark.cluster import console
 from tidemark.cluster.cold_trial import cold_section, configure_cold
 from tidemark.cluster.configuration import PUSH, alone, new_jmap_options
 from tidemark.configuration import Configuration, split_off
-from tidemark.first_accounts import DEMO, Account, account, default_accounts, put_account
-from tidemark.messages import Trouble, command_of, complain, print_json, run, say
-from tidemark.options import Kinds, parse, port, text
+from tidemark.first_accounts import DEMO, Account, default_accounts, put_account
+from tidemark.messages import Trouble, command_of, complain, print_json, say
 from tidemark.process import Process, is_used, show_end
 from tidemark.waiting import wait_for
 
@@ -27,9 +27,6 @@ READY_SECONDS = 60
 MANAGESIEVE = 14190
 SERVICES = ("imap", "imaps", "lmtp", "admin")
 MTA_SERVICES = ("sasl", "lookup", "policy")
-OPTIONS: Kinds = {"--detach": None, "--restored": None, "--data": text, "--account": account,
-                  "--cold": text,
-                  **{"--" + s: port for s in (*SERVICES, "managesieve", "jmap", "mta", "console")}}
 
 
 @dataclass
@@ -44,16 +41,12 @@ class Said:
     cold: str = ""
 
 
-def said_to_run(arguments: list[str]) -> Said:
-    given = parse("", arguments, OPTIONS)
-    said = Said(accounts=given.get("--account", []), detach="--detach" in given,
-                restored="--restored" in given, managesieve=given.get("--managesieve", [0])[-1])
-    said.data = given.get("--data", [said.data])[-1]
-    said.cold = given.get("--cold", [""])[-1]
-    said.ports.update((s, given["--" + s][-1]) for s in (*SERVICES, "jmap", "console")
-                      if "--" + s in given)
-    if "--mta" in given:
-        said.ports.update(zip(MTA_SERVICES, range(given["--mta"][-1], 65536)))
+def said_of(given: Given) -> Said:
+    said = given.fill(Said())
+    said.ports.update((s, getattr(given, s)) for s in (*SERVICES, "jmap", "console")
+                      if s in given.passed)
+    if given.mta:
+        said.ports.update(zip(MTA_SERVICES, range(given.mta, 65536)))
     return said
 
 
@@ -205,8 +198,8 @@ def explain(server: Server) -> str:
     return "\n".join([*lines, "Stop it with: " + server.stop_command()])
 
 
-def main() -> int:
-    said = said_to_run(sys.argv[1:])
+def main(given: Given) -> int:
+    said = said_of(given)
     os.umask(0o077)
     try:
         os.makedirs(said.data, exist_ok=True)
@@ -218,13 +211,9 @@ def main() -> int:
     server.write_config()
     server.start()
     server.make_accounts()
-    print(explain(server))
+    print(explain(server), file=sys.stderr if given.json else sys.stdout)
     print_json({"pid": server.process.pid(), **{s: server.at(s) for s in server.said.ports},
                 "data": server.data})
     if not said.detach:
         server.stay()
     return 0
-
-
-if __name__ == "__main__":
-    run(main)

@@ -3,22 +3,20 @@ from __future__ import annotations
 
 import os
 import signal
-import sys
 
+from tidemark.cli.parser import Given
 from tidemark.machine import read
-from tidemark.messages import Trouble, Usage, run, say
+from tidemark.messages import Trouble, say
 from tidemark.process import Process
 from tidemark.waiting import wait_for
 
 STOP_SECONDS = 60
 
 
-def main() -> int:
-    if len(sys.argv) != 3 or sys.argv[1] != "--data":
-        raise Usage("usage: ops/stop --data DIR")
-    data = os.path.realpath(sys.argv[2])
+def main(given: Given) -> int:
+    data = os.path.realpath(given.data)
     if not os.path.isdir(data):
-        raise Trouble("there is no directory %s" % sys.argv[2])
+        raise Trouble("there is no directory %s" % given.data)
     process = Process(os.path.join(data, "tidemarkd.pid"), os.path.join(data, "tidemarkd.yaml"))
     known = read(process.pid_file)
     if not known:
@@ -32,7 +30,3 @@ def main() -> int:
     process.forget()
     say("stopped the server (pid %s)" % known)
     return 0
-
-
-if __name__ == "__main__":
-    run(main)

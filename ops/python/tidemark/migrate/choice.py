@@ -45,13 +45,6 @@ def folder_name(text: str) -> str:
     return names.from_levels(text.strip("/").split("/")) if text.strip("/") else ""
 
 
-def add_options(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--exclude", action="append", default=[])
-    parser.add_argument("--include", action="append", default=[])
-    parser.add_argument("--rename", action="append", default=[])
-    parser.add_argument("--all-mail", choices=("rest", "full"))
-
-
 def is_given(options: argparse.Namespace) -> bool:
     return bool(options.exclude or options.include or options.rename or options.all_mail)
 

@@ -1,4 +1,4 @@
-"""command.py: the options of ops/import, and the steps for one account."""
+"""command.py: the program of ops/import, and the steps for one account."""
 from __future__ import annotations
 
 import argparse
@@ -10,15 +10,15 @@ from collections.abc import Callable
 from contextlib import suppress
 from http import HTTPStatus
 
-from tidemark.migrate import choice, dovecot, logins
+from tidemark.cli.parser import Given
+from tidemark.migrate import choice, dovecot, here, logins
 from tidemark.migrate.accounts import Account
 from tidemark.migrate.bring import Bringing
 from tidemark.migrate.check import compare
-from tidemark.migrate.here import Usage, accounts_of, connect_sieve, options_of, sieve_beside
+from tidemark.migrate.here import Usage, accounts_of, connect_sieve, sieve_beside
 from tidemark.migrate.imap_store import ImapStore
 from tidemark.migrate.mail import Result, Store
 from tidemark.migrate.many import move_all
-from tidemark.migrate.names import STYLES
 from tidemark.migrate.nodes import Nodes
 from tidemark.migrate.repair import Repairing
 from tidemark.migrate.report import tell
@@ -31,8 +31,6 @@ from tidemark.account_names import name_key, stored_name
 from tidemark.admin import AdminError
 from tidemark.imap import Lost, Refused
 from tidemark.messages import counted, read_secret_line, say
-
-PATIENCE_SECONDS = 600
 
 
 def password_for(options: argparse.Namespace, accounts: list[Account]) -> str:
@@ -209,19 +207,7 @@ class Importing:
             self.here.create(name, secrets.token_urlsafe(32))
 
 
-def run() -> int:
-    p = options_of()
-    p.add_argument("--from", dest="source", required=True)
-    p.add_argument("--old-sieve")
-    p.add_argument("--patience", type=int, default=PATIENCE_SECONDS)
-    logins.add_options(p)
-    choice.add_options(p)
-    p.add_argument("--create", action="store_true")
-    p.add_argument("--check", action="store_true")
-    p.add_argument("--repair", action="store_true")
-    p.add_argument("--deleted", action="store_true")
-    p.add_argument("--names", dest="style", choices=sorted(STYLES.values()))
-    options = p.parse_args()
+def run(options: Given) -> int:
     if options.check and options.repair:
         raise Usage("--check and --repair cannot be used together")
     if options.deleted and not options.repair:
@@ -236,3 +222,7 @@ def run() -> int:
     if not (options.check or options.repair or options.style or choice.is_given(options)):
         importing.survey = dovecot.survey_of(options.source, [a.there for a in accounts])
     return move_all(importing.move, accounts, options.jobs, importing.report)
+
+
+def main(given: Given) -> int:
+    return here.main(lambda: run(given))

@@ -1,14 +1,14 @@
-"""Started by ops/export, whose head explains the options."""
+"""exporting.py: the program of ops/export."""
 from __future__ import annotations
 
 import os
-import sys
 from collections.abc import Callable
 
+from tidemark.cli.parser import Given
 from tidemark.migrate.accounts import Account
 from tidemark.migrate.dovecot import place_of
 from tidemark.migrate.files import files_of, owner_of
-from tidemark.migrate.here import Usage, accounts_of, main, options_of
+from tidemark.migrate.here import Usage, accounts_of, main as guarded
 from tidemark.migrate.mail import Result
 from tidemark.migrate.many import move_all
 from tidemark.migrate.nodes import Nodes
@@ -28,10 +28,7 @@ def export_scripts(here: Nodes, account: Account, place: str, result: Result) ->
     result.scripts = len(scripts.texts)
 
 
-def run() -> int:
-    p = options_of()
-    p.add_argument("--to", required=True)
-    options = p.parse_args()
+def run(options: Given) -> int:
     if not options.to.startswith("maildir:"):
         raise Usage("--to must have the form maildir:/path/%u")
     here = Nodes(options)
@@ -49,4 +46,5 @@ def run() -> int:
     return move_all(move, accounts_of(options), options.jobs)
 
 
-sys.exit(main(run))
+def main(given: Given) -> int:
+    return guarded(lambda: run(given))

@@ -130,19 +130,6 @@ class Here:
 
 # ---- options ----
 
-def options_of() -> argparse.ArgumentParser:
-    p = argparse.ArgumentParser(prog=os.environ["ME"], add_help=False)
-    p.add_argument("--list")
-    p.add_argument("--server", default="127.0.0.1:143")
-    p.add_argument("--sieve")
-    p.add_argument("--admin", default=admin.usual())
-    p.add_argument("--token")
-    p.add_argument("--jobs", type=int, default=4)
-    p.add_argument("--insecure", action="store_true")
-    p.add_argument("names", nargs="*")
-    return p
-
-
 def accounts_of(options: argparse.Namespace) -> list[Account]:
     accounts = [Account(name) for name in options.names]
     if options.list:

@@ -1,13 +1,14 @@
-"""Started by ops/sieve, whose head explains the options."""
+"""keeping.py: the verbs of ops/sieve."""
 from __future__ import annotations
 
 import sys
+from typing import Callable
 
-from tidemark.migrate.here import Here, Usage, main, options_of
-from tidemark.imap import Lost, Refused
+from tidemark.cli.parser import Given
+from tidemark.migrate.here import Here, main
+from tidemark.migrate.managesieve import ManageSieve
+from tidemark.messages import print_json
 from tidemark.terminal import clean
-
-NAMES = {"list": 1, "get": 2, "put": 2, "activate": 2, "delete": 2}  # the account is one
 
 
 def print_script(script: bytes) -> None:
@@ -19,33 +20,38 @@ def print_script(script: bytes) -> None:
         sys.stdout.buffer.write(script)
 
 
-def run() -> int:
-    words = sys.argv[1:]
-    end = words.index("--") if "--" in words else len(words)  # behind it are names alone
-    options = options_of().parse_intermixed_args(words[:end])
-    verb, *names = [*options.names, *words[end + 1:]] or [""]
-    if verb not in NAMES:
-        raise Usage("specify a command: list, get, put, activate or delete")
-    if len(names) != NAMES[verb]:
-        raise Usage("%s: expected an account name%s"
-                    % (verb, "" if NAMES[verb] == 1 else " and a script name"))
-    try:
-        sieve = Here(options).scripts(names[0])
-        if verb == "list":
-            scripts = sieve.scripts()
-            for name in scripts.texts:
-                print(clean(name) + (" *" if name == scripts.active else ""))
-        elif verb == "get":
-            print_script(sieve.get(names[1]))
-        elif verb == "put":
-            sieve.put(names[1], sys.stdin.buffer.read())
-        elif verb == "activate":
-            sieve.activate(names[1])
-        else:
-            sieve.delete(names[1])
-    except (Lost, Refused) as e:
-        raise Usage(e) from e
-    return 0
+def list_scripts(sieve: ManageSieve, given: Given) -> None:
+    scripts = sieve.scripts()
+    if given.json:
+        print_json({"scripts": [{"name": name, "active": name == scripts.active}
+                                for name in scripts.texts]})
+    else:
+        for name in scripts.texts:
+            print(clean(name) + (" *" if name == scripts.active else ""))
 
 
-sys.exit(main(run))
+def get(sieve: ManageSieve, given: Given) -> None:
+    script = sieve.get(given.script)
+    if given.json:
+        print_json({"name": given.script, "script": script.decode(errors="replace")})
+    else:
+        print_script(script)
+
+
+def put(sieve: ManageSieve, given: Given) -> None:
+    sieve.put(given.script, sys.stdin.buffer.read())
+
+
+def activate(sieve: ManageSieve, given: Given) -> None:
+    sieve.activate(given.script)
+
+
+def delete(sieve: ManageSieve, given: Given) -> None:
+    sieve.delete(given.script)
+
+
+def call(verb: Callable[[ManageSieve, Given], None], given: Given) -> int:
+    def run() -> int:
+        verb(Here(given).scripts(given.account), given)
+        return 0
+    return main(run)

@@ -17,18 +17,9 @@ from tidemark.migrate.here import Usage, connect
 from tidemark.migrate.session import GivenUp, is_temporary, is_throttling
 
 OAUTH = ("XOAUTH2", "OAUTHBEARER")  # the first that the server offers is used
-MECHANISMS = ("login", "plain", "xoauth2", "oauthbearer")
 BEARER_TOKEN = re.compile(r"(?:Bearer +)?([\x21\x23-\x7a|~]+)", re.I)
 JSON_TOKEN = re.compile(r'"access_?token"\s*:\s*"([^"]+)"', re.I)
 COMMAND_SECONDS = 120
-
-
-def add_options(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--master")
-    parser.add_argument("--separator")
-    parser.add_argument("--auth", type=str.lower, choices=MECHANISMS)
-    parser.add_argument("--oauth-file")
-    parser.add_argument("--oauth-command")
 
 
 def uses_oauth(options: argparse.Namespace) -> bool:

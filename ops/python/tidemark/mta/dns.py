@@ -6,8 +6,9 @@ import ipaddress
 
 from tidemark import options
 from tidemark.account_names import ascii_domain
-from tidemark.messages import Usage, say
-from tidemark.mta.settings import DEFAULT_FILE, Settings
+from tidemark.cli.parser import Given
+from tidemark.messages import Usage, print_json, say
+from tidemark.mta.settings import Settings
 
 # The SRV name, the option and the priority. Clients prefer the lowest priority.
 SERVICES = [("imaps", "imaps.listen", 0), ("imap", "imap.listen", 1),
@@ -35,24 +36,18 @@ def records(settings: Settings, domain: str) -> list[tuple[str, str, str]]:
     return found + [("autoconfig." + domain, "CNAME", host + ".")] * (https == 443)
 
 
-def run(arguments: list[str]) -> int:
-    names: list[str] = []
-
-    def take_name(word: str) -> bool:
-        names.append(word)
-        return True
-
-    given = options.parse("dns", arguments, {"--config": options.text}, take_name)
-    if len(names) != 1:
-        raise Usage("dns needs one domain name")
-    domain = ascii_domain(options.domain("dns", names[0])).removesuffix(".")
+def run(given: Given) -> int:
+    domain = ascii_domain(options.domain("dns", given.name)).removesuffix(".")
     if not all(0 < len(label) < 64 for label in domain.split(".")):
-        raise Usage("dns: '%s' is not a valid domain name" % names[0])
-    settings = Settings(given.get("--config", [DEFAULT_FILE])[-1])
+        raise Usage("dns: '%s' is not a valid domain name" % given.name)
+    settings = Settings(given.config)
     if "." not in settings.public_host():
         say("warning: %s is not a public host name; set about.hostname in %s" %
             (settings.public_host(), settings.path))
     found = records(settings, domain)
+    if given.json:
+        print_json({"records": [dict(zip(("name", "type", "value"), one)) for one in found]})
+        return 0
     width = max(len(name) for name, _, _ in found) + 1
     for name, kind, value in found:
         print("%-*s IN %-5s %s" % (width, name + ".", kind, value))

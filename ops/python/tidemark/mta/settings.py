@@ -12,8 +12,6 @@ from tidemark.configuration import MTA_LINE
 from tidemark.messages import Trouble
 from tidemark.sizes import parse_size
 
-DEFAULT_FILE = "/etc/tidemark/tidemarkd.yaml"
-
 
 class Settings:
     def __init__(self, path: str) -> None:

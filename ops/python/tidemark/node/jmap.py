@@ -21,12 +21,6 @@ Do you want to serve JMAP, which some webmail and mobile clients use?
 """
 
 
-def way(option: str, value: str) -> str:
-    if value not in WAYS:
-        raise Usage("%s: '%s' is not https, proxy or off" % (option, value))
-    return value
-
-
 def ask() -> str:
     print(QUESTION, end="", file=sys.stderr)
     while True:

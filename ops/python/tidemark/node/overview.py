@@ -1,24 +1,20 @@
-"""overview.py: the program of ops/status: which server of this machine is meant, and how it is.
-
-usage: python3 -m tidemark.node.overview [OPTION]...
-"""
+"""overview.py: the program of ops/status: which server of this machine is meant, and how it is."""
 from __future__ import annotations
 
 import os
 import re
 import shlex
-import sys
 from glob import iglob
 
 from tidemark import messages, status
 from tidemark.admin import TLS, TOKEN_VARIABLE
+from tidemark.cli.parser import Given, run
+from tidemark.cli.table import load
 from tidemark.cluster.place import Place, made_of
 from tidemark.machine import Machine, read
 from tidemark.messages import Trouble, Usage
-from tidemark.node import __main__ as node_program
-from tidemark.options import SHOWS, Kinds, admin, parse, shown_of, text
+from tidemark.options import shown_of
 
-KNOWN: Kinds = {**SHOWS, "--admin": admin, "--token": text, "--data": text, "--dir": text}
 ADMIN = re.compile(r'^admin: \{listen: "(.*)"\}', re.M)  # as ops/run writes it
 NODE = re.compile(r"(.*)/node[0-9]+")  # a directory of ops/cluster
 
@@ -85,16 +81,16 @@ def show_run(folder: str, shown: list[str]) -> int:
                        lambda: {"nodes": [dict(n) for n in nodes], "etcd": []})
 
 
-def main() -> int:
-    said = parse("", sys.argv[1:], KNOWN)
-    shown = shown_of(said)
-    if "--token" in said:
-        if not said.get("--admin", [""])[-1].startswith(TLS):
+def main(given: Given) -> int:
+    shown = shown_of(given)
+    if given.token is not None:
+        if not (given.admin or "").startswith(TLS):
             raise Usage("--token needs --admin https://HOST:PORT")
-        os.environ[TOKEN_VARIABLE] = said["--token"][-1]
-    kind, folder = next(((k, said[k][-1]) for k in ("--dir", "--data") if k in said), ("", ""))
-    if not kind and "--admin" in said:
-        found = servers_here(said["--admin"][-1])
+        os.environ[TOKEN_VARIABLE] = given.token
+    kind, folder = next((("--" + k, getattr(given, k)) for k in ("dir", "data")
+                         if k in given.passed), ("", ""))
+    if not kind and given.admin:
+        found = servers_here(given.admin)
         kind, folder = found[0] if len(found) == 1 else ("", "")
     elif not kind and not Machine().config.exists():
         kind, folder = started_here()
@@ -103,9 +99,5 @@ def main() -> int:
     if kind == "--data":
         return show_run(folder, shown)
     call_as("node")
-    at = ["--admin", said["--admin"][-1]] if "--admin" in said else []
-    return node_program.main(["status", *at, *shown])
-
-
-if __name__ == "__main__":
-    messages.run(main)
+    at = ["--admin", given.admin] if given.admin else []
+    return run(load("node"), ["status", *at, *shown])

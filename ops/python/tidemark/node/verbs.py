@@ -1,25 +1,23 @@
-"""The program of ops/node, whose head explains the verbs.
-
-usage: python3 -m tidemark.node VERB [OPTION]...
-"""
+"""verbs.py: what precedes every verb of ops/node."""
 from __future__ import annotations
 
-import importlib
 import os
-import sys
 from contextlib import nullcontext
+from typing import Callable
 
-from tidemark import messages
 from tidemark.admin import TLS
+from tidemark.cli.parser import Given
 from tidemark.etcd import Silent
 from tidemark.machine import Machine
 from tidemark.messages import Trouble, say
 from tidemark.node.leaving import forget_cluster
 from tidemark.node.locking import one_at_a_time
 from tidemark.node.node import Node, Said
-from tidemark.node.options import said_to_node
 from tidemark.node.services import Services
 from tidemark.node.status import show_server
+from tidemark.options import shown_of
+
+Verb = Callable[[Node, Said], int]
 
 
 def check_machine(machine: Machine, verb: str) -> None:
@@ -34,7 +32,7 @@ def check_machine(machine: Machine, verb: str) -> None:
                       "first")
 
 
-def run(said: Said, machine: Machine) -> int:
+def run(verb: Verb, said: Said, machine: Machine) -> int:
     changes_etcd = said.verb in ("join", "remove", "etcd", "recover") and not said.lost
     with one_at_a_time(machine) if changes_etcd else nullcontext():
         if machine.is_half_forgotten():
@@ -43,23 +41,22 @@ def run(said: Said, machine: Machine) -> int:
                 say("this machine was removed from the cluster")
                 return 0
         check_machine(machine, said.verb)
-        verb = importlib.import_module("tidemark.node." + said.verb.replace("-", "_"))
-        return int(verb.run(Node(machine, said.admin), said))
+        return verb(Node(machine, said.admin), said)
 
 
-def main(arguments: list[str]) -> int:
-    said = said_to_node(arguments)
+def said_of(given: Given) -> Said:
+    return given.fill(Said(given.verb, shown=shown_of(given)))
+
+
+def call(verb: Verb, given: Given) -> int:
+    said = said_of(given)
     machine = Machine()
-    if said.verb == "status" and "--admin" in arguments and (
+    if said.verb == "status" and given.admin and (
             said.admin.startswith(TLS) or not (machine.is_node() or machine.is_alone())):
         return show_server(said.admin, said.shown)
     if os.geteuid() != 0:
         raise Trouble("this command must be run as root")
     try:
-        return run(said, machine)
+        return run(verb, said, machine)
     except Silent as e:
         raise Trouble("the request to etcd failed: %s" % e) from e
-
-
-if __name__ == "__main__":
-    messages.run(lambda: main(sys.argv[1:]))

@@ -1,34 +1,21 @@
-"""Started by ops/offsite, whose head explains the options."""
+"""verbs.py: the verbs of ops/offsite."""
 from __future__ import annotations
 
 import os
-import re
 import sys
 import tempfile
 
-from tidemark import admin, options
-from tidemark.backup.commands import main
+from tidemark import admin
+from tidemark.backup.commands import Run, main
 from tidemark.backup.vault import Vault, sync_directory
-from tidemark.backup.words import PLACE, retention_of, size_text, time_text
+from tidemark.backup.words import retention_of, size_text, time_text
+from tidemark.cli.parser import Given
 from tidemark.messages import Trouble, Usage, complain, counted, print_json, say
 from tidemark.offsite.copying import copy
 from tidemark.offsite.restic import Restic
 from tidemark.offsite.series import Series, describe, find_series
 from tidemark.terminal import Terminal, clean
 
-
-def identifier(option: str, value: str) -> str:
-    if not re.fullmatch("[0-9a-f]{8}[0-9a-f-]*", value):
-        raise Usage("%s: '%s' is not an id that `ops/offsite list` shows" % (option, value))
-    return value
-
-
-VERBS: dict[str, options.Kinds] = {
-    "copy": {"--from": options.text, "--keep": options.text, "--admin": options.admin},
-    "list": {},
-    "restore": {"--to": options.text, "--cluster": identifier, "--snapshot": identifier},
-    "forget": {"--legacy": None, "--series": identifier, "--force": None},
-}
 COLUMNS = ["CLUSTER", "NODE", "HOST", "OLDEST BACKUP", "NEWEST BACKUP", "SIZE", "SNAPSHOT",
            "SNAPSHOTS", "LEGACY", "PROBLEM"]
 
@@ -115,28 +102,25 @@ def forget(restic: Restic, newest: str, is_forced: bool) -> int:
     return 0
 
 
-def run() -> int:
-    verb = sys.argv[1] if len(sys.argv) > 1 else ""
-    if verb not in VERBS:
-        raise Usage("specify copy, list, restore or forget")
-    given = {name: values[-1] for name, values in
-             options.parse(verb, sys.argv[2:], {**VERBS[verb], "--env": options.text}).items()}
-    env_file = given.get("--env", "")
-    os.umask(0o077)
-    if verb == "copy":
-        return copy(env_file, Vault(given.get("--from", PLACE)),
-                    admin.Admin(given.get("--admin") or admin.usual()),
-                    retention_of(given.get("--keep", "3")) or float("inf"))
-    if verb == "list":
-        return list_series(Restic(env_file))
-    if verb == "restore":
-        if not given.get("--to"):
-            raise Usage("restore needs --to DIR")
-        return restore(Restic(env_file), Vault(given["--to"]), given.get("--cluster", ""),
-                       given.get("--snapshot", ""))
-    if ("--legacy" in given) == ("--series" in given):
+def run_copy(given: Given) -> int:
+    return copy(given.env, Vault(given.source), admin.Admin(given.admin),
+                retention_of(given.keep) or float("inf"))
+
+
+def run_list(given: Given) -> int:
+    return list_series(Restic(given.env))
+
+
+def run_restore(given: Given) -> int:
+    return restore(Restic(given.env), Vault(given.to), given.cluster, given.snapshot)
+
+
+def run_forget(given: Given) -> int:
+    if given.legacy == bool(given.series):
         raise Usage("forget needs either --legacy or --series")
-    return forget(Restic(env_file), given.get("--series", ""), "--force" in given)
+    return forget(Restic(given.env), given.series, given.force)
 
 
-sys.exit(main(run, "you can run the command again"))
+def call(verb: Run, given: Given) -> int:
+    os.umask(0o077)
+    return main(lambda: verb(given), "you can run the command again")

@@ -1,21 +1,18 @@
-"""The program of ops/cluster, whose head explains the verbs.
-
-usage: python3 -m tidemark.cluster VERB --dir DIR [OPTION]...
-"""
+"""verbs.py: the simple verbs of ops/cluster, and what precedes every verb."""
 from __future__ import annotations
 
 import os
-import sys
 from typing import Callable
 
 from tidemark import status
 from tidemark.admin import path_part
-from tidemark.cluster import changes, keys, recover, up
+from tidemark.cli.parser import Given
+from tidemark.cluster import changes
 from tidemark.cluster.cluster import ETCD_IS_OLDER, Cluster, find_binary
 from tidemark.cluster.place import Place, made_of
-from tidemark.cluster.said import Said, said_to_cluster
+from tidemark.cluster.said import Said, said_of
 from tidemark.etcd import Silent
-from tidemark.messages import Trouble, Usage, print_json, run, say
+from tidemark.messages import Trouble, Usage, print_json, say
 
 
 def show_status(cluster: Cluster, said: Said) -> int:
@@ -24,12 +21,13 @@ def show_status(cluster: Cluster, said: Said) -> int:
 
 
 def owner(cluster: Cluster, said: Said) -> int:
-    if not said.account:
-        raise Usage("owner: --account is missing")
     found = cluster.place.any_admin().get("/cluster/owner/" + path_part(said.account))
     if not found.get("leader"):
         raise Trouble("the partition of %s has no leader" % said.account)
-    print(found["leader"])
+    if said.json:
+        print_json({"account": said.account, "node": found["leader"]})
+    else:
+        print(found["leader"])
     return 0
 
 
@@ -82,27 +80,15 @@ def down(cluster: Cluster, _: Said) -> int:
     return 0
 
 
-VERBS: dict[str, Callable[[Cluster, Said], int]] = {
-    "status": show_status, "owner": owner, "kill": signal_one, "stop": signal_one,
-    "start": signal_one, "pause": signal_one, "resume": signal_one, "restart": changes.restart,
-    "add": changes.add, "drain": changes.drain, "remove": changes.remove,
-    "rotate-key": keys.rotate, "recover": recover.recover, "finalize": finalize, "down": down,
-}
-
-
-def main() -> int:
-    said = said_to_cluster(sys.argv[1:])
+def call(verb: Callable[..., int], given: Given) -> int:
+    said = said_of(given)
     os.umask(0o077)
     try:
         if said.verb == "up":
-            return up.run(said)
+            return verb(said)
         if not os.path.isdir(said.dir):
             raise Trouble("there is no directory %s" % said.dir)
         folder = os.path.realpath(said.dir)
-        return VERBS[said.verb](Cluster(Place(folder, made_of(folder))), said)
+        return verb(Cluster(Place(folder, made_of(folder))), said)
     except Silent as e:
         raise Trouble("the request to etcd failed: %s" % e) from e
-
-
-if __name__ == "__main__":
-    run(main)

@@ -1,27 +1,27 @@
-"""The program of ops/account, whose head explains the verbs.
-
-usage: python3 -m tidemark.account VERB [NAME] [OPTION]...
-"""
+"""verbs.py: the verbs of ops/account."""
 from __future__ import annotations
 
 import sys
 import urllib.parse
-from typing import Any, Callable
+from typing import Any, Callable, List, Optional
 
 from tidemark.account import busy, erasing, importing, show, table, user_list
-from tidemark.account.said import LIMITS, Said, said_to_account
 from tidemark.account_names import normal_name
 from tidemark.admin import local_or_given, path_part
-from tidemark.messages import Usage, print_json, read_secret, run, warn_secret_shown
+from tidemark.cli.parser import Given
+from tidemark.messages import Usage, print_json, read_secret, warn_secret_shown
 from tidemark.terminal import Terminal, clean_json
+
+QUOTA = ("storage", "messages", "mailboxes")
+RATES = ("commands", "traffic")
 
 
 class Account:
     """One, and what is said about it."""
 
-    def __init__(self, said: Said) -> None:
+    def __init__(self, said: Given) -> None:
         self.said, self.admin = said, local_or_given(said.admin, said.token)
-        self.page = "/accounts/" + path_part(said.name)
+        self.page = "/accounts/" + path_part(getattr(said, "name", ""))
 
     # ---- what a verb prints, or None ----
 
@@ -48,31 +48,39 @@ class Account:
     def secret(self) -> dict[str, Any]:
         """What opens the account."""
         said = self.said
-        if said.secret_is == "none":
+        kind = said.last_of("hash", "no_password") or "password"
+        if kind == "no_password":
             return {"password": None}
         if said.password is None:
-            return {said.secret_is: read_secret("%s for %s" % (said.secret_is, said.name))}
+            return {kind: read_secret("%s for %s" % (kind, said.name))}
         if not said.password:
             raise Usage("the password is empty")
         warn_secret_shown("the password")
-        return {said.secret_is: said.password}
+        return {kind: said.password}
+
+    def words(self) -> List[str]:
+        return [word for several in self.said.lists for word in several]
 
     def add(self) -> None:
         body: dict[str, Any] = {"name": self.said.name, **self.secret()}
-        for key in "quota", "limits":
-            if given := {k: v for k, v in self.said.limits.items() if LIMITS["--" + k] == key}:
+        for key, names in ("quota", QUOTA), ("limits", RATES):
+            if given := self.said.only(*names):
                 body[key] = given
         self.change("POST", "/accounts", body, "added")
+
+    def import_list(self) -> int:
+        return importing.bring_all(self.admin, self.said)
 
     def passwd(self) -> None:
         self.change("PUT", self.page, self.secret(), "changed")
 
     def app_password(self) -> None:
         page = self.page + "/app-passwords"
-        if self.said.app == "--new":
-            self.ask("POST", page, {"name": self.said.label})
-        elif self.said.app == "--revoke":
-            self.ask("DELETE", page + "/" + path_part(self.said.label))
+        action = self.said.last_of("new", "revoke")
+        if action == "new":
+            self.ask("POST", page, {"name": self.said.new})
+        elif action == "revoke":
+            self.ask("DELETE", page + "/" + path_part(self.said.revoke))
         else:
             self.ask("GET", page)
 
@@ -96,7 +104,7 @@ class Account:
         self.change("POST", self.page + "/kick", {}, "kicked")
 
     def groups(self) -> None:
-        self.change("PUT", self.page + "/groups", {"groups": self.said.words}, "changed")
+        self.change("PUT", self.page + "/groups", {"groups": self.words()}, "changed")
 
     def role(self) -> None:
         if self.said.role:
@@ -113,10 +121,10 @@ class Account:
         self.change("PUT", self.page + "/access", {"blocked": None}, "unblocked")
 
     def networks(self) -> None:
-        self.change("PUT", self.page + "/access", {"networks": self.said.words}, "changed")
+        self.change("PUT", self.page + "/access", {"networks": self.words()}, "changed")
 
     def addresses(self) -> None:
-        page, words = self.page + "/addresses", self.said.words
+        page, words = self.page + "/addresses", self.words()
         if words:
             self.change("PUT", page, {"addresses": [] if words == ["none"] else words}, "changed")
         else:
@@ -131,23 +139,25 @@ class Account:
 
     def keep_deleted(self) -> None:
         page, days = self.page + "/keep-deleted", self.said.days
-        if days == "":
+        if days is None:
             self.ask("GET", page)
         else:
             self.change("PUT", page, {"days": None if days == "default" else days}, "changed")
 
     def quota(self) -> None:
-        page = self.page + "/quota"
+        page, limits = self.page + "/quota", self.said.only(*QUOTA)
+        if self.said.clear and limits:
+            raise Usage("--clear cannot be combined with new limits")
         if self.said.clear:
             self.ask("DELETE", page)
-        elif self.said.limits:
-            self.ask("PUT", page, self.said.limits)
+        elif limits:
+            self.ask("PUT", page, limits)
         else:
             self.ask("GET", page)
 
     def limits(self) -> None:
-        if self.said.limits:
-            self.ask("PUT", self.page + "/limits", self.said.limits)
+        if limits := self.said.only(*RATES):
+            self.ask("PUT", self.page + "/limits", limits)
         else:
             self.ask("GET", self.page + "/limits")
 
@@ -156,7 +166,10 @@ class Account:
 
     def list(self) -> None:
         self.said.json = self.said.json or not sys.stdout.isatty()
-        query = urllib.parse.urlencode(self.said.query, errors="surrogateescape")
+        filters = self.said.only("domain", "search", "limit", "after")
+        if self.said.with_role:
+            filters["with_role"] = "true"
+        query = urllib.parse.urlencode(filters, errors="surrogateescape")
         self.for_people("/accounts?" + query if query else "/accounts", table.lines)
 
     def busy(self) -> None:
@@ -168,30 +181,5 @@ class Account:
             shown.show(busy.lines(shown, accounts))
 
 
-VERBS: dict[str, Callable[[Account], None]] = {
-    "add": Account.add, "passwd": Account.passwd, "app-password": Account.app_password,
-    "delete": Account.delete, "kick": Account.kick, "groups": Account.groups,
-    "block": Account.block, "unblock": Account.unblock, "networks": Account.networks,
-    "names": Account.names, "keep-deleted": Account.keep_deleted, "limits": Account.limits,
-    "addresses": Account.addresses, "erase": Account.erase,
-    "rename": Account.rename, "release": Account.release, "role": Account.role,
-    "list": Account.list, "show": Account.show, "quota": Account.quota, "busy": Account.busy,
-}
-
-
-def main() -> int:
-    if not sys.argv[1:] or not sys.argv[1]:
-        raise Usage("a command is missing: add, passwd, app-password, import, delete, erase, "
-                    "kick, groups, block, unblock, networks, addresses, names, keep-deleted, "
-                    "limits, role, rename, release, list, busy, show or quota")
-    said = said_to_account(sys.argv[1:])
-    if said.verb == "import":
-        return importing.bring_all(local_or_given(said.admin, said.token), said)
-    if said.verb not in VERBS:
-        raise Usage("unknown command '%s'" % said.verb)
-    VERBS[said.verb](Account(said))
-    return 0
-
-
-if __name__ == "__main__":
-    run(main)
+def call(verb: Callable[[Account], Optional[int]], given: Given) -> Optional[int]:
+    return verb(Account(given))

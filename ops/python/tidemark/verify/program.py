@@ -1,13 +1,13 @@
 """ops/verify: see its --help."""
-import argparse
 import gc
 import json
 import os
 import random
-import re
 import sys
 import threading
 import time
+
+from tidemark.messages import Usage, read_secret
 
 from . import (history, plot, work_appends, work_claims, work_jmap, work_moves, work_notes,
                work_registers, work_replicas, work_rights, work_seen)
@@ -44,64 +44,44 @@ def say(text):
     print("%s: %s" % (ME, text), file=sys.stderr, flush=True)
 
 
-def endpoint(text):
-    m = re.fullmatch(r"(?:\[([^\]]+)\]|([^:\s]+)):(\d{1,5})", text)
-    if not m or not 0 < int(m.group(3)) < 65536:
-        raise argparse.ArgumentTypeError("'%s' is not HOST:PORT" % text)
-    return (m.group(1) or m.group(2), int(m.group(3)))
-
-
 def workloads(text):
     chosen = text.split(",")
     for name in chosen:
         if name not in WORKLOADS:
-            raise argparse.ArgumentTypeError("unknown workload '%s'; choose from %s" % (
-                name, ", ".join(WORKLOADS)))
+            raise Usage("unknown workload '%s'; choose from %s" % (name, ", ".join(WORKLOADS)))
     return chosen
 
 
-def options():
-    p = argparse.ArgumentParser(prog=ME, add_help=False)
-    p.add_argument("--server", action="append", nargs="+", type=endpoint, default=[])
-    p.add_argument("--jmap", action="extend", nargs="+", type=endpoint, default=[])
-    p.add_argument("--user")
-    p.add_argument("--jmap-user")
-    p.add_argument("--guests", action="extend", nargs="+", default=[])
-    p.add_argument("--password", default=os.environ.get("IMAP_PASSWORD"))
-    p.add_argument("--seconds", type=float, default=30.0)
-    p.add_argument("--clients", type=int, default=4)
-    p.add_argument("--seed", type=int)
-    p.add_argument("--history")
-    p.add_argument("--plot")
-    p.add_argument("--tls", dest="tls", action="store_const", const="verified")
-    p.add_argument("--insecure", dest="tls", action="store_const", const="insecure")
-    p.add_argument("--only", type=workloads, default=list(WORKLOADS))
-    p.add_argument("--check")
-    p.add_argument("--strict", action="store_true")
-    p.add_argument("--timeout", type=float, default=60.0)
-    p.add_argument("--keep", action="store_true")
-    o = p.parse_args()
-    o.server = [e for some in o.server for e in some]
-    if not o.check and (not o.server or o.user is None or o.password is None):
-        p.error("--server, --user and a password are required (see %s --help)" % ME)
+def check_options(o):
+    o.only = list(WORKLOADS) if o.only is None else workloads(o.only)
+    o.tls = {"tls": "verified", "insecure": "insecure"}.get(o.last_of("tls", "insecure"))
+    if not o.check and (not o.server or o.user is None):
+        raise Usage("--server, --user and a password are required")
     is_chosen = o.only != list(WORKLOADS)
     if "jmap" in o.only and not o.jmap:
         if is_chosen:
-            p.error("the jmap workload requires --jmap")
+            raise Usage("the jmap workload requires --jmap")
         o.only.remove("jmap")
     if OF_SEVERAL & set(o.only) and not o.guests:
         if is_chosen:
-            p.error("these workloads require --guests: %s"
-                    % " ".join(sorted(OF_SEVERAL & set(o.only))))
+            raise Usage("these workloads require --guests: %s"
+                        % " ".join(sorted(OF_SEVERAL & set(o.only))))
         o.only = [w for w in o.only if w not in OF_SEVERAL]
     if o.clients < 2:
-        p.error("--clients must be at least 2")
-    return o
+        raise Usage("--clients must be at least 2")
 
 
-def main():
+def main(o):
     gc.disable()  # it would look through the whole history, while all clients stand still
-    o = options()
+    if o.password is None:
+        o.password = os.environ.get("IMAP_PASSWORD")
+    if o.password is None and o.user is not None and not o.check:
+        o.password = read_secret("password")
+    try:
+        check_options(o)
+    except Usage as e:
+        say(str(e))
+        return EXIT_NO_VERDICT
     try:
         head, ops, failed = check_file(o) if o.check else run(o)
     except (Unwilling, Lost, OSError, ValueError) as e:
@@ -341,7 +321,3 @@ def tell(v):
     say("no violations found" if v["ok"] else
         "%d violations" % v["violated"] if v["violated"] else
         "no verdict: some checks were inconclusive")
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -1,0 +1,74 @@
+"""values.py: the checks for the values that ops/account takes."""
+from __future__ import annotations
+
+import ipaddress
+import os
+import re
+from typing import Union
+
+from tidemark.messages import Usage
+from tidemark.options import words
+from tidemark.sizes import parse_size
+
+Limit = Union[int, str, None]  # None: there is none; "default": that of the configuration
+
+SIZES = ("--storage", "--traffic")
+ROLES = ("operator", "support", "domain-admin", "user")
+
+
+def limit(option: str, value: str) -> Limit:
+    if value in ("none", "default"):
+        return None if value == "none" else value
+    size = parse_size(value) if option in SIZES else None
+    if size is not None:
+        number = size
+    elif re.fullmatch("0|[1-9][0-9]{0,14}", value):
+        number = int(value)
+    elif option in SIZES:
+        raise Usage("%s: '%s' is not a valid limit; specify a number of bytes, a size with the "
+                    "unit K, M, G or T (such as 5G), none or default" % (option, value))
+    else:
+        raise Usage("%s: '%s' is not a valid limit; specify a number, none or default"
+                    % (option, value))
+    if number == 0:
+        raise Usage("%s: a limit of 0 would allow nothing; use none for no limit" % option)
+    return number
+
+
+def days(_: str, word: str) -> Union[int, str]:
+    found = re.fullmatch("([0-9]{1,4}) ?(d|days?)?", word, re.I)
+    if word != "default" and found is None:
+        raise Usage("'%s' is not a valid retention; specify a number of days or default" % word)
+    return word if found is None else int(found[1])
+
+
+def network_of(word: str) -> str:
+    try:
+        given = ipaddress.ip_interface(word)
+    except ValueError:
+        raise Usage("'%s' is not a valid network; specify an IP address or a network such as "
+                    "192.0.2.0/24 or 2001:db8::/32" % word) from None
+    if int(given.ip) != int(given.network.network_address):
+        raise Usage("'%s' is not a valid network, because it has host bits set; did you mean %s?"
+                    % (word, given.network))
+    return word
+
+
+def split(name: str, word: str) -> list[str]:
+    return words(name, word) or [word]
+
+
+def networks(name: str, word: str) -> list[str]:
+    return [network_of(one) for one in split(name, word)]
+
+
+def role(_: str, word: str) -> str:
+    if word.lower() not in ROLES:
+        raise Usage("'%s' is not a role; specify one of: %s" % (word, ", ".join(ROLES)))
+    return word.lower()
+
+
+def readable(option: str, path: str) -> str:
+    if path and not os.access(path, os.R_OK):
+        raise Usage("%s: cannot read the file %s" % (option, path))
+    return path

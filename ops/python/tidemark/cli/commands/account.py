@@ -1,0 +1,193 @@
+"""The table of ops/account."""
+from dataclasses import replace
+
+from tidemark import options
+from tidemark.account import values
+from tidemark.cli.common import RUNNING_ADMIN, TOKEN
+from tidemark.cli.table import Command, Option, Verb, Word
+
+NAME = Word("NAME", "name", "the name of the account", options.nonempty)
+DONE = 'Prints {"name":..,"done":"%s"}.'
+CHANGED = DONE % "changed"
+SPECIAL_LIMITS = """SIZE and N may also be "none" (no limit) or "default" (the value in the
+    server's configuration)."""
+PASSWORD_INPUT = """Prompts for the password, or reads it as one line from stdin (ops/account
+    add joe <FILE)."""
+SECRET = (
+    Option("--hash", "", """The input is a password hash from another server, such as
+           {SHA512-CRYPT}$6$.."""),
+    Option("--no-password", "", """Store no password. Either password logins fail, or an
+           external authentication server checks the password."""),
+    Option("--password", "P", """Use this password instead of prompting. Every user of this
+           machine can read it while the command runs."""))
+QUOTA = (
+    Option("--storage", "SIZE", """The maximum total size of the account's messages, such as
+           500M, 5GB or 1.5G (K, M, G and T are powers of 1024).""", values.limit),
+    Option("--messages", "N", """The maximum number of messages in all of the account's
+           mailboxes together.""", values.limit),
+    Option("--mailboxes", "N", "The maximum number of mailboxes.", values.limit))
+RATES = (
+    Option("--commands", "N", """The maximum number of commands per second, averaged over one
+           minute.""", values.limit),
+    Option("--traffic", "SIZE", """The maximum amount of data that the clients send and receive
+           per day.""", values.limit))
+
+COMMAND = Command(
+    "create, change, delete and list the accounts of a running server, and set their quotas",
+    (Verb("add", "create an account", "account.verbs:Account.add",
+          PASSWORD_INPUT + " " + SPECIAL_LIMITS, (NAME,), SECRET + QUOTA + RATES, DONE % "added"),
+     Verb("passwd", "change an account's password", "account.verbs:Account.passwd",
+          PASSWORD_INPUT, (NAME,), SECRET, CHANGED),
+     Verb("app-password", "list, create or revoke application passwords",
+          "account.verbs:Account.app_password",
+          """Lists the account's application passwords. An application password lets a client
+          log in without knowing the account's main password.""", (NAME,),
+          (Option("--new", "LABEL", """Create an application password and print it. It cannot
+                  be displayed again."""),
+           Option("--revoke", "LABEL", """Delete this application password and end all sessions
+                  of the account.""")),
+          """Prints {"app_passwords":[{"name":LABEL,"created":..,"last_used":..},..]}, or
+          {"name":LABEL,"password":..} for a new password. last_used is accurate to the hour,
+          and is null if the password was never used."""),
+     Verb("import", "create accounts from a list, with their password hashes",
+          "account.verbs:Account.import_list",
+          """Creates the accounts listed in FILE (- means stdin), with their password hashes.
+          FILE has one account per line, in one of these formats:
+          - NAME:HASH[:..]: a Dovecot passwd-file, including its quotas, nologin, reason and
+            allow_nets; or /etc/shadow, whose system users and users who cannot log in are
+            skipped.
+          - NAME,PASSWORD: a table from a spreadsheet or a database query, separated by commas,
+            tabs, semicolons or |, such as docker-mailserver's postfix-accounts.cf. A heading
+            row can name the columns, such as email, password, quota and domain.
+          - NAME: an account without a password, as printed by doveadm user '*'.
+
+          HASH is in Dovecot's {SCHEME}.. notation, or in a format of crypt(3), Argon2 or
+          Mailu. PASSWORD is such a hash, or plaintext if the table contains no hashes.
+          Existing accounts are not changed, so you can repeat the import. The command reports
+          each rejected line and imports the remaining lines.""",
+          (Word("FILE", "name", "the name of the file", options.nonempty),),
+          (Option("--scheme", "SCHEME", """The scheme of passwords without a {SCHEME} prefix,
+                  such as PLAIN or PLAIN-MD5, like Dovecot's default_pass_scheme.""", default=""),
+           Option("--update", "", """Also apply the passwords and settings in FILE to existing
+                  accounts.""")), 'Prints {"added":N,"changed":N,"existing":N,"failed":N}.'),
+     Verb("rename", "give an account a new name", "account.verbs:Account.rename",
+          """Gives an account a new name, also in another domain. No mail is moved, and clients
+          download nothing again, but they must reconnect. The old name still receives mail and
+          logs in.""",
+          (Word("OLD", "name", "the name of the account", options.nonempty),
+           Word("NEW", "new_name", "the new name", options.nonempty)),
+          (Option("--release", "", "Also release the old name."),),
+          'Prints {"name":NEW,"from":OLD,"done":"renamed"}.'),
+     Verb("release", "free a former name", "account.verbs:Account.release",
+          "Ends the use of a former name. The name is then free for a new account or an alias.",
+          (Word("OLD", "name", "the former name", options.nonempty),), json=DONE % "released"),
+     Verb("delete", "delete an account and its mail", "account.verbs:Account.delete",
+          """Removes an account and all of its mail. The nodes erase the data from their files
+          within the time erasure.deadline (30 days by default).""", (NAME,),
+          json=DONE % "deleted"),
+     Verb("erase", "erase a deleted account from all nodes' files now",
+          "account.verbs:Account.erase",
+          """Erases a deleted account from the files of all nodes now, and waits until that is
+          done. It rewrites most of the nodes' data, which can take hours, and also erases all
+          other deleted accounts. It fails if a node stays unreachable. Existing backups are
+          not changed.""", (NAME,),
+          (Option("--earlier", "", """NAME belongs to a new account; erase the deleted accounts
+                  that had the name."""),),
+          'Prints {"name":..,"done":"erased","nodes":[ID,..]}.'),
+     Verb("kick", "end an account's sessions", "account.verbs:Account.kick",
+          "Ends all sessions of the account, on all nodes. The user can log in again.", (NAME,),
+          json=DONE % "kicked"),
+     Verb("groups", "set an account's groups", "account.verbs:Account.groups",
+          """Sets the groups that the account belongs to. Users can share a mailbox with a
+          group under the identifier "$GROUP". The account's sessions end, and its clients must
+          log in again.""", (NAME, Word("GROUP", "lists", "", values.split, repeat=True)),
+          json=CHANGED),
+     Verb("role", "show or set an account's role in the web console",
+          "account.verbs:Account.role",
+          """Sets what the account may do in the web console: operator (everything), support
+          (the accounts of all domains), domain-admin (the account's own domain) or user (only
+          the account itself, which is the default). Without ROLE, the command shows the
+          current role.""", (NAME, Word("ROLE", "role", "", values.role)),
+          json=CHANGED + ' Without ROLE, it prints {"name":..,"role":ROLE}.'),
+     Verb("block", "reject all logins to an account", "account.verbs:Account.block",
+          """Rejects all logins to the account, with any kind of credentials, and ends its
+          sessions. Rejected clients receive the text WHY. Mail is still delivered, and master
+          users can still log in to the account.""", (NAME, Word("WHY", "why")),
+          json=DONE % "blocked"),
+     Verb("unblock", "allow logins to a blocked account again", "account.verbs:Account.unblock",
+          "", (NAME,), json=DONE % "unblocked"),
+     Verb("networks", "restrict an account's logins to certain networks",
+          "account.verbs:Account.networks",
+          """Restricts the account's logins to the given networks, such as 192.0.2.0/24
+          2001:db8::/32. If you specify no network, logins are allowed from any address.""",
+          (NAME, Word("NETWORK", "lists", "", values.networks, repeat=True)), json=CHANGED),
+     Verb("addresses", "show or set an account's additional sender addresses",
+          "account.verbs:Account.addresses",
+          """Sets the sender addresses that the account may use over JMAP in addition to its
+          own, such as info@example.org, or '*@example.org' for a whole domain. "none" removes
+          all additional addresses. If you specify no address, the command shows the current
+          ones. This setting does not affect incoming mail: your MTA decides where mail for
+          these addresses is delivered.""",
+          (NAME, Word("ADDRESS", "lists", "", values.split, repeat=True)),
+          json=CHANGED + ' Without ADDRESS, it prints {"addresses":[..]}.'),
+     Verb("names", "show or set the style of an account's mailbox names",
+          "account.verbs:Account.names",
+          """Sets how clients see the account's mailbox names, so that a migrated account keeps
+          the names that it had on the old server. STYLE is / (Lists/C), . (Lists.C), INBOX/
+          (INBOX/Lists/C), INBOX. (INBOX.Lists.C), or "default" (the value of accounts.names in
+          the configuration). A change ends the account's sessions. Without STYLE, the command
+          shows the style in effect.""", (NAME, Word("STYLE", "style")),
+          json=CHANGED + ' Without STYLE, it prints {"names":STYLE,"own":true}.'),
+     Verb("keep-deleted", "show or set how long deleted messages are kept",
+          "account.verbs:Account.keep_deleted",
+          """Sets for how many days deleted messages stay in the account's "Deleted mail"
+          folder. 0 removes that folder and the messages in it. "default" uses the value of
+          accounts.keep-deleted in the configuration. Without DAYS, the command shows the
+          retention in effect.""", (NAME, Word("DAYS", "days", "", values.days)),
+          json=CHANGED + ' Without DAYS, it prints {"days":N,"own":true}.'),
+     Verb("quota", "show or change an account's quota", "account.verbs:Account.quota",
+          """Shows the account's usage and quota limits. With options, it changes the limits
+          that you specify and keeps the other limits. """ + SPECIAL_LIMITS, (NAME,),
+          (*QUOTA,
+           Option("--clear", "", """Remove the account's own limits, so that the configured
+                  defaults apply again.""")),
+          """Prints {"name":..,"storage":{"used":BYTES,"limit":BYTES,"own":true},"messages":..,
+          "mailboxes":..}. A limit of null means no limit, and "own" is true if the limit was
+          set for this account."""),
+     Verb("limits", "show or change an account's rate limits", "account.verbs:Account.limits",
+          """Shows or changes the account's rate limits, which apply per protocol and per node.
+          The server delays its responses to clients that exceed a limit. New limits take
+          effect at the next login. """ + SPECIAL_LIMITS, (NAME,), RATES,
+          'Prints {"commands":{"limit":N,"own":true},"traffic":..}.'),
+     Verb("show", "show an overview of one account", "account.verbs:Account.show",
+          """Prints an overview of one account, starting with any warnings. The overview lists
+          the folders and the users they are shared with, the sessions on all nodes, recent
+          logins, the reasons for failed logins, and recent actions of filters and clients.
+          Each node remembers logins only since its last start.""", (NAME,),
+          json="With --json, the command prints the response of the admin API instead."),
+     Verb("list", "list the accounts", "account.verbs:Account.list",
+          """Prints a table of all accounts if stdout is a terminal. The largest accounts and
+          those near their quota come last. With --json, or if stdout is not a terminal, the
+          command prints JSON.""", (),
+          (Option("--domain", "DOMAIN", "List only the accounts of this domain."),
+           Option("--search", "TEXT", "List only the accounts whose names contain TEXT."),
+           Option("--with-role", "", """List only the operators, the support staff and the
+                  domain administrators."""),
+           Option("--limit", "N", "List only the first N accounts by name (up to 1000)."),
+           Option("--after", "NAME", """List only the accounts after this one, to get the next
+                  page.""")),
+          """The JSON is
+          {"accounts":[{"name":..,"created":..,"storage":BYTES,"messages":N,"quota":{..},
+          "groups":[..],"blocked":WHY,"networks":[..],"names":STYLE,"last_login":TIME,
+          "role":ROLE},..]}, with the accounts of the whole cluster."""),
+     Verb("busy", "list the accounts whose clients are most active",
+          "account.verbs:Account.busy",
+          """Measures the activity on this node for five seconds and lists the accounts whose
+          clients are most active, with the busiest account last. Incoming mail is not counted.""",
+          json="""With --json, or if stdout is not a terminal, the command prints
+          {"accounts":[{"name":..,"service":..,"commands":N,"traffic":BYTES},..]}, where
+          commands and traffic are per second.""")),
+    """If an account name begins with a hyphen, put it last, after --: ops/account delete --
+    -x. New accounts cannot have such names.""",
+    (RUNNING_ADMIN, replace(TOKEN, check=values.readable), Option("--password", "P", "")),
+    around="account.verbs:call")

@@ -1,0 +1,29 @@
+"""common.py: the options that several commands share."""
+from tidemark import admin, options
+from tidemark.cli.table import Option
+
+ADMIN_HELP = """The server's admin port, https://HOST:PORT for its TLS port, or the path of its
+    Unix socket (default: the socket of the installed service if it %s, otherwise
+    127.0.0.1:1080). Without a token, you must be root or the server's user on the server's
+    machine."""
+ADMIN = Option("--admin", "HOST:PORT", ADMIN_HELP % "exists", default=admin.usual)
+RUNNING_ADMIN = Option("--admin", "HOST:PORT", ADMIN_HELP % "is running", options.admin_or_empty,
+                       "")
+TOKEN = Option("--token", "FILE", """The file with an API token (see ops/token). From another
+               machine, use it with the TLS port: --admin https://HOST:PORT.""", default="")
+INSECURE = Option("--insecure", "", "Do not verify TLS certificates.")
+IMAP_DEFAULT = "127.0.0.1:143"
+IMAP_SERVER = Option("--server", "HOST:PORT", """The IMAP address of the running node (default:
+                     127.0.0.1:143).""", default=IMAP_DEFAULT)
+BACKUP_DIRECTORY = "/var/backups/tidemark"
+BACKUPS = Option("--from", "DIR", """The directory that ops/backup wrote (default:
+                 /var/backups/tidemark).""", default=BACKUP_DIRECTORY, dest="source")
+CONFIG = Option("--config", "FILE", """Tidemark's configuration (default:
+                /etc/tidemark/tidemarkd.yaml).""", default="/etc/tidemark/tidemarkd.yaml")
+STATUS_DISPLAY = (
+    Option("--quiet", "", "The same as --json."),
+    Option("--watch", "", "Refresh the display every 2 seconds until you press Ctrl-C."),
+    Option("--html", "FILE", """Collect metrics from the nodes, then write an HTML page with
+           the status and the same graphs as the Grafana dashboard."""),
+    Option("--seconds", "N", "How long --html collects metrics (default: 30 seconds).",
+           options.seconds))
