@@ -39,6 +39,9 @@ def table(heads: list[str], rows: list[list[str]]) -> str:
     return "\n".join(lines)
 
 
+def notice(source: str) -> str:
+    return "<!-- Generated from %s by tests/lint/reference --fix. Do not edit. -->\n\n" % source
+
+
 def page(title: str, source: str, blocks: list[str]) -> str:
-    notice = "<!-- Generated from %s by tests/lint/reference --fix. Do not edit. -->" % source
-    return "\n\n".join([notice, "# " + title, *blocks]) + "\n"
+    return notice(source) + "\n\n".join(["# " + title, *blocks]) + "\n"
