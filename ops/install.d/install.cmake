@@ -22,7 +22,7 @@ install(DIRECTORY ops DESTINATION ${SHARED} USE_SOURCE_PERMISSIONS
 install(FILES server/console/pages/plots.js server/console/pages/plots.css
 	DESTINATION ${SHARED}/server/console/pages)
 # The pages of ops/ only forward the links of earlier releases to docs/.
-foreach(page ops replication storage tests)
+foreach(page ops replication storage tests tests/mail)
 	file(GLOB pages CONFIGURE_DEPENDS ${page}/*.md)
 	install(FILES ${pages} DESTINATION share/doc/tidemark/${page})
 endforeach()

@@ -97,10 +97,10 @@ def test_two_commands_make_a_mail_server(make_site, package):
     pages = re.findall(r"/usr/share/doc/tidemark/\S+\.md", said)
     assert pages and "ops/" not in said, said  # no command has its name of the checkout
     site.sh(1, "ls " + " ".join(pages))
-    # The changelog, the pages that alerts and units name, and one that earlier alerts name.
+    # The changelog, the pages that alerts and units name, and those for earlier alerts.
     named = site.sh(1, "grep -ho '/usr/share/doc/[^#]*md' /usr/lib/systemd/system/tidemark* "
                     "/usr/lib/tidemark/ops/monitoring/alerts.yml")
-    site.sh(1, "cd /usr/share/doc/tidemark && ls CHANGELOG.md ops/trouble.md " +
+    site.sh(1, "cd /usr/share/doc/tidemark && ls CHANGELOG.md ops/*.md " +
             " ".join(set(named.split())))
     site.sh(1, "tidemark account add joe <<<secret")
     with machines.network_of(site.machines[1].pid), smtplib.LMTP("127.0.0.1", 24) as lmtp:

@@ -44,8 +44,8 @@ def make_user(name: str, home: str) -> None:
 def install_manual(machine: Machine) -> None:
     """Copies the pages of a checkout to where the package has them."""
     shutil.copytree(os.path.join(programs.ROOT, "docs"), machine.page("docs"), dirs_exist_ok=True)
-    for pattern in "*.md", "ops/*.md", "replication/*.md", "storage/*.md", "tests/*.md":
-        for page in glob.glob(pattern, root_dir=programs.ROOT):
+    for folder in ".", "ops", "replication", "storage", "tests", "tests/mail":
+        for page in glob.glob(folder + "/*.md", root_dir=programs.ROOT):
             os.makedirs(os.path.dirname(machine.page(page)), exist_ok=True)
             shutil.copy(os.path.join(programs.ROOT, page), machine.page(page))
 
