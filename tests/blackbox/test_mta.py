@@ -306,7 +306,7 @@ def test_dns_records(generated):
     ("lmtp: {delimiter: '@'}", ["mta", "exim"], "lmtp.delimiter"),
     ("mta: {sasl: '127.0.0.1:1'}", ["mta", "exim", "--host", "10.0.0.1"], "another machine"),
     ("", ["mta", "sendmail"], "postfix or exim"), ("", ["mta", "exim", "--master"], "--master"),
-    ("", ["domain", "dns"], "one domain"), ("", ["domain", "dns", "a..b"], "not a valid")])
+    ("", ["domain", "dns"], "is missing"), ("", ["domain", "dns", "a..b"], "not a valid")])
 def test_the_commands_explain_what_is_wrong(tmp_path, text, arguments, complaint):
     (tmp_path / "tidemarkd.yaml").write_text("data: /d\n%s\n" % text)
     done = tidemark(*arguments, "--config", str(tmp_path / "tidemarkd.yaml"))
