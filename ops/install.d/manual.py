@@ -111,7 +111,7 @@ def described(blocks: Iterable[help.Block]) -> Iterator[str]:
     for text, term in blocks:
         yield (".PP" if term is None else ".IP \\(bu 2" if not term else ".IP" if term == " " else
                ".TP\n.B " + roff(term))
-        yield called(text)
+        yield called(text).replace(',"', ',\\:"')  # a line may break within JSON
 
 
 def overview_page(installed: str) -> str:
