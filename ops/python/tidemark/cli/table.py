@@ -21,7 +21,7 @@ Check = Callable[[str, str], Any]
 @dataclass(frozen=True)
 class Option:
     name: str
-    value: str  # the placeholder in the help; empty for a flag
+    value: str  # what the help calls the value; empty for a flag
     help: str  # empty: the option is accepted, but not shown
     check: Optional[Check] = None
     default: Any = None  # a function is called once the command line is known to be valid
@@ -60,7 +60,7 @@ class Verb:
     json: str = ""  # describes the JSON output; only a verb that has one accepts --json
     aliases: tuple[str, ...] = ()
     forms: tuple[str, ...] = ()  # the usage lines, if one generated line cannot express them
-    choices: tuple[str, ...] = ()  # the words that select this verb, if `name` is a placeholder
+    choices: tuple[str, ...] = ()  # the words that select this verb, if `name` only describes them
 
     @property
     def spellings(self) -> tuple[str, ...]:
