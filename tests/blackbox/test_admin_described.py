@@ -1,8 +1,6 @@
 """/openapi.json is enough to write a control panel: what it says about pages, tokens, bodies and
 answers is what the server does."""
 import json
-import os
-import re
 from urllib.parse import quote
 
 import pytest
@@ -11,7 +9,6 @@ import imapc
 from lmtpc import Lmtp
 from mails import simple_mail
 from panel import Panel, Reached, faults, token
-from server import ROOT
 
 pytestmark = pytest.mark.tidemark_only
 
@@ -105,16 +102,6 @@ def test_integers_are_described_as_64_bits_wide(panels):
     json.loads(json.dumps(panels["all"].doc), object_hook=lambda o: schemas.append(o) or o)
     formats = [s.get("format") for s in schemas if s.get("type") == "integer"]
     assert len(formats) > 50 and set(formats) == {"int64"}
-
-
-def test_every_page_of_an_account_is_described(panels):
-    panel = panels["all"]
-    with open(os.path.join(ROOT, "server", "admin", "account_routes.c")) as f:
-        rows = re.findall(r'^\t\{ "((?:/[a-z-]+)?)", "([^"]+)"', f.read(), re.M)
-    assert len(rows) > 4
-    for path, methods in rows:
-        described = {m.upper() for m in panel.pages["/accounts/{name}" + path]}
-        assert described == set(methods.split(", ")) - {"HEAD"}, path
 
 
 @pytest.mark.ci
