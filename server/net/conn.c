@@ -12,6 +12,7 @@
 
 #include <arpa/inet.h>
 #include <assert.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -315,6 +316,11 @@ const char *conn_peer(const struct conn *c, char text[static CONN_ADDRESS_BYTES]
 	else
 		(void)snprintf(text, CONN_ADDRESS_BYTES, "%.45s:%u", address, port);
 	return text;
+}
+
+int conn_duplicate_socket(const struct conn *c)
+{
+	return fcntl(c->fd, F_DUPFD_CLOEXEC, 0);
 }
 
 bool conn_is_loopback(const struct conn *c)

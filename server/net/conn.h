@@ -171,6 +171,9 @@ enum { CONN_ADDRESS_BYTES = 64 };
 const char *conn_peer(const struct conn *c, char text[static CONN_ADDRESS_BYTES]);
 /* The address alone, as authentication delays want it. */
 const char *conn_peer_address(const struct conn *c, char text[static CONN_ADDRESS_BYTES]);
+/* Returns another descriptor of the socket, which the caller closes, or -1. It is only for asking
+ * the kernel about the two ends. */
+int conn_duplicate_socket(const struct conn *c);
 bool conn_is_loopback(const struct conn *c); /* 127.0.0.0/8, ::1, ::ffff:127.0.0.0/104 */
 bool conn_is_unix(const struct conn *c);     /* by a Unix socket: it has no address */
 bool conn_is_trusted(const struct conn *c);  /* that, or a network that the operator has named */

@@ -104,6 +104,7 @@ static void port_welcome(struct port_socket *p, int fd, const union net_address 
 	const struct listener *l = p->listener;
 	struct net_guest guest;
 
+	net_make_room(p->loop);
 	if (!net_admit(l->net, from, l->options.logs_in, &guest)) {
 		port_refuse(l, fd);
 		return;
@@ -294,7 +295,8 @@ static int listen_on(const union net_address *at, socklen_t bytes, bool shared, 
 /* A file has one socket: all loops accept from it. */
 static int listener_bind_file(struct listener *l)
 {
-	int rc = unix_listen(l->options.address, 0666, LISTEN_BACKLOG, &l->sockets[0].fd);
+	int rc = unix_listen(l->options.address, l->options.is_private_socket ? 0600 : 0666,
+			     LISTEN_BACKLOG, &l->sockets[0].fd);
 
 	l->has_file = rc == OK;
 	for (size_t i = 1; i < l->count && rc == OK; i++) {
@@ -310,7 +312,7 @@ static int listener_bind(struct listener *l)
 	union net_address at;
 	socklen_t bytes;
 
-	if (l->options.address[0] == '/')
+	if (l->options.address[0] == '/' || l->options.is_private_socket)
 		return listener_bind_file(l);
 	int rc = address_parse(l->options.address, l->options.port, &at, &bytes);
 

@@ -17,7 +17,8 @@ struct listener;
 struct listener_options {
 	/* "127.0.0.1", "::1", "0.0.0.0", "::" (both families); "/...": a Unix socket there */
 	const char *address;
-	uint16_t port;                      /* 0: any; listener_port() tells which */
+	uint16_t port;          /* 0: any; listener_port() tells which */
+	bool is_private_socket; /* `address` is a Unix socket that only this user can open */
 	const struct conn_handler *handler; /* stays valid */
 	void *data;                         /* conn_data() at on_open() */
 	struct tls *tls;                    /* not NULL: TLS from the first byte */

@@ -147,7 +147,7 @@ static bool address_admit(struct net *n, const union net_address *from, bool log
 	uint64_t strangers = *at == NULL ? 0 : (*at)->strangers;
 
 	g->trusted = is_trusted(n, from);
-	g->stranger = logs_in && !g->trusted;
+	g->stranger = logs_in && (!g->trusted || n->evicts_from > 0);
 	bool crowd = g->stranger && strangers >= strangers_max;
 	bool ok = here < max && !crowd;
 	if (ok) {
@@ -204,6 +204,42 @@ void net_know(struct net *n, const union net_address *from, struct net_guest *g)
 	if (g->stranger)
 		address_leave(n, from, true, false);
 	g->stranger = false;
+}
+
+void net_make_room(struct loop *l)
+{
+	struct net_loop *nl = net_loop_of(l);
+	struct net *n = nl->net;
+	struct conn *victim = NULL;
+	uint64_t most = 0;
+	uint8_t key[16];
+
+	if (n->evicts_from == 0 || atomic_load(&n->connections) < n->evicts_from)
+		return;
+	pthread_mutex_lock(&n->lock);
+	for (struct conn_link *at = nl->conns; at != NULL; at = at->next) { /* the newest first */
+		if (!at->conn->admitted || !at->conn->guest.stranger)
+			continue;
+		address_key(&at->conn->peer, key);
+		uint64_t strangers = (*address_find(n, key))->strangers;
+
+		if (strangers >= most) {
+			most = strangers;
+			victim = at->conn;
+		}
+	}
+	pthread_mutex_unlock(&n->lock);
+	if (victim == NULL)
+		return;
+	net_leave(n, &victim->peer, &victim->guest); /* now, because more may arrive in this turn */
+	victim->admitted = victim->guest.stranger = false;
+	conn_abort(victim, CONN_END_CLOSED);
+}
+
+void net_set_eviction(struct net *n, uint64_t connections)
+{
+	assert(n->count == 1);
+	n->evicts_from = connections;
 }
 
 void net_set_strangers(struct net *n, uint64_t per_address)

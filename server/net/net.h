@@ -28,6 +28,10 @@ void net_set_limits(struct net *n, uint64_t connections, uint64_t per_address);
 /* Of those per address, how many may not have logged in yet. Not for the trusted. Default: as many
  * as per address. Thread: any. */
 void net_set_strangers(struct net *n, uint64_t per_address);
+/* Keeps unauthenticated clients, even local ones, from filling a net that has one loop. From this
+ * many connections on, a new one evicts the oldest unauthenticated connection of the address that
+ * has the most of them. Thread: main, before the loop runs. */
+void net_set_eviction(struct net *n, uint64_t connections);
 /* Networks that are trusted beside this machine; `at` is copied. Thread: any. */
 void net_set_trusted(struct net *n, const struct network *at, size_t count);
 

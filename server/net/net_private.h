@@ -65,6 +65,7 @@ struct net {
 	struct net_loop *loops;
 	size_t count;
 	uint64_t hash_seed;
+	uint64_t evicts_from; /* net_set_eviction(); 0: never */
 
 	/* Any thread. */
 	_Atomic uint64_t connections_max;
@@ -113,6 +114,8 @@ struct net_guest {
 	bool stranger; /* has not logged in, and is not trusted */
 };
 
+/* Evicts a connection if net_set_eviction() calls for that. */
+void net_make_room(struct loop *l);
 /* May one more come from there? Counts it if so; net_leave() takes it back. `logs_in`: it is a
  * stranger until then. Thread: any. */
 bool net_admit(struct net *n, const union net_address *from, bool logs_in, struct net_guest *ret);
