@@ -160,7 +160,11 @@ static uint64_t time_left(const struct dialog *d, bool waiting)
 								       : 0;
 	if (is_stranger(d))
 		return visitor_login_ms(&d->who, d->client.front);
-	return d->partial ? SESSION_LITERAL_STALL_MAX_SECONDS * 1000ull : idle_time_left(d);
+	unsigned idle_seconds = protocol_of(d)->idle_seconds;
+	bool is_impatient = idle_seconds > 0 && idle_seconds < SESSION_LITERAL_STALL_MAX_SECONDS;
+
+	return d->partial && !is_impatient ? SESSION_LITERAL_STALL_MAX_SECONDS * 1000ull
+					   : idle_time_left(d);
 }
 
 /* ---- taking ---- */

@@ -102,7 +102,8 @@ static void begin_request(struct http_session *s)
 	struct http_request *r = s->request;
 
 	r->route = find_route(s);
-	if (r->head.method == HTTP_OPTIONS) {
+	if (r->head.method == HTTP_OPTIONS &&
+	    (r->route == NULL || !takes_method(r->route, HTTP_OPTIONS))) {
 		answer_options(s);
 	} else if (r->route == NULL) {
 		http_refuse(s, 404, "No resource exists at this URL");
@@ -214,16 +215,24 @@ static void refuse_head(struct http_session *s, int status)
 
 static bool take_head(struct http_session *s, struct span in)
 {
-	int n = http_head_end(in);
+	bool is_lenient = http_site_of(s)->is_lenient;
+	struct buf text = { 0 };
+	int n = is_lenient ? http_copy_lenient_head(in, &text) : http_head_end(in);
 
 	if (n == 0)
 		return false;
 	struct http_request *r = s->request = mem_zalloc(1, sizeof(*r));
 
+	r->text = text;
 	if (n > 0) {
-		buf_put(&r->text, in.at, (size_t)n);
-		conn_consume(s->dialog.conn, (size_t)n);
-		n = http_parse_head(buf_span(&r->text), &r->head);
+		size_t sent_bytes = (size_t)n;
+
+		if (!is_lenient)
+			buf_put(&r->text, in.at, sent_bytes);
+		conn_consume(s->dialog.conn, sent_bytes);
+		n = is_lenient ? http_parse_lenient_head(buf_span(&r->text), &r->head)
+			       : http_parse_head(buf_span(&r->text), &r->head);
+		r->head.stays = r->head.stays && r->text.bytes == sent_bytes; /* HT6 */
 	}
 	s->must_close = false;
 	http_body_begin(&r->reading, &r->head);
@@ -338,16 +347,16 @@ void http_service_begin(struct http_service *h, const struct http_site *site,
 	h->protocol = (struct dialog_protocol){
 		.name = site->name,
 		.session_bytes = site->session_bytes,
-		.idle_seconds = HTTP_IDLE_MAX_SECONDS,
+		.idle_seconds = site->idle_seconds > 0 ? site->idle_seconds : HTTP_IDLE_MAX_SECONDS,
 		.take = take,
 		.challenge = http_challenge,
-		.login_done = http_login_done,
+		.login_done = accounts != NULL ? http_login_done : NULL,
 		.bye = bye,
 		.closed = closed,
 		.end = end,
 		.prove = prove,
 	};
-	h->logins = http_logins_new();
+	h->logins = accounts != NULL ? http_logins_new() : NULL;
 	dialog_service_init(&h->dialog, &h->protocol, accounts, sessions_gauge(m, site->name));
 	dialog_service_measure(&h->dialog, m);
 }

@@ -20,6 +20,8 @@
  *   HT4  An answer that is sent before the request's body was read ends the connection. A proxy
  *        stops sending that body, so the bytes that follow could be another client's request.
  *   HT5  The end of an answer releases the request's dialog_charge().
+ *   HT6  A request with a bare LF is the last on its connection, since a proxy may frame it
+ *        differently. Only a lenient site accepts it.
  *
  * Thread: the loop of the connection. */
 #ifndef SERVER_HTTP_HTTP_H
@@ -34,7 +36,7 @@ struct http_session;
 
 struct http_route {
 	const char *path; /* one that ends with "/" also means all below it. NULL: the last route */
-	unsigned methods; /* enum http_method; GET is HEAD, too */
+	unsigned methods; /* enum http_method; GET is HEAD, too; OPTIONS is otherwise automatic */
 	bool is_public;   /* it needs no login, and must not touch an account */
 	size_t body_max_bytes;
 	/* Returns the limit instead, if the limit depends on the configuration. May be NULL. */
@@ -53,7 +55,9 @@ struct http_site {
 	const char *name;     /* of the service: "jmap", in the log */
 	size_t session_bytes; /* of a struct that begins with a struct http_session */
 	const struct http_route *routes;
-	const char *fields; /* of all answers, each with its CRLF */
+	const char *fields;    /* of all answers, each with its CRLF */
+	unsigned idle_seconds; /* 0: HTTP_IDLE_MAX_SECONDS */
+	bool is_lenient; /* it also accepts hand-written requests: http_parse_lenient_head() */
 
 	/* As of a dialog_protocol; each may be NULL. */
 	void (*closed)(struct http_session *s);
@@ -70,7 +74,8 @@ struct http_service {
 	struct http_logins *logins;
 };
 
-/* `m` may be NULL. http_service_end(), after the loops. Thread: main. */
+/* `m` may be NULL. So may `accounts`, if all routes are public: then clients have no deadline for a
+ * login. http_service_end(), after the loops. Thread: main. */
 void http_service_begin(struct http_service *h, const struct http_site *site,
 			struct account_sessions *accounts, struct metrics *m);
 void http_service_end(struct http_service *h);
@@ -105,6 +110,8 @@ bool http_is_secure(const struct http_session *s);
 /* One more field of the answer, before it begins. Nothing in it is checked. */
 void http_add_field(struct http_session *s, const char *fmt, ...)
 	__attribute__((format(printf, 2, 3)));
+/* Adds fields that are formatted already, each with its CRLF. */
+void http_add_fields(struct http_session *s, struct span fields);
 /* All of it. */
 void http_answer(struct http_session *s, unsigned status, const char *type, struct span body);
 /* An error, as RFC 7807 has it. */

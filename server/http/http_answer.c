@@ -17,6 +17,7 @@ static const char *reason(unsigned status)
 	} reasons[] = {
 		{ 200, "OK" },
 		{ 201, "Created" },
+		{ 202, "Accepted" },
 		{ 204, "No Content" },
 		{ 206, "Partial Content" },
 		{ 400, "Bad Request" },
@@ -25,11 +26,13 @@ static const char *reason(unsigned status)
 		{ 404, "Not Found" },
 		{ 405, "Method Not Allowed" },
 		{ 408, "Request Timeout" },
+		{ 409, "Conflict" },
 		{ 413, "Content Too Large" },
 		{ 415, "Unsupported Media Type" },
 		{ 416, "Range Not Satisfiable" },
 		{ 429, "Too Many Requests" },
 		{ 431, "Request Header Fields Too Large" },
+		{ 500, "Internal Server Error" },
 		{ 501, "Unsupported" },
 		{ 503, "Service Unavailable" },
 		{ 505, "HTTP Version Not Supported" },
@@ -51,6 +54,11 @@ void http_add_field(struct http_session *s, const char *fmt, ...)
 	va_end(args);
 	buf_printf(&s->request->fields, "%s\r\n", text);
 	g_free(text);
+}
+
+void http_add_fields(struct http_session *s, struct span fields)
+{
+	buf_put_span(&s->request->fields, fields);
 }
 
 /* Made once a second. The names are English: the process has no other locale. */
@@ -85,6 +93,8 @@ static struct buf *put_head(struct http_session *s, unsigned status, const char 
 	buf_put_span(out, buf_span(&r->fields));
 	if (http_ends_connection(s))
 		buf_puts(out, "Connection: close\r\n");
+	else if (r->head.is_old)
+		buf_puts(out, "Connection: keep-alive\r\n");
 	return out;
 }
 
@@ -122,6 +132,7 @@ void http_refuse_for_memory(struct http_session *s)
 /* HTTP/1.0 knows no chunks: there the end of the connection is that of the body. */
 void http_begin(struct http_session *s, unsigned status, const char *type)
 {
+	s->must_close = s->must_close || s->request->head.is_old;
 	struct buf *out = put_head(s, status, type);
 
 	s->request->is_chunked = !s->request->head.is_old;

@@ -19,11 +19,14 @@ static bool is_token(struct span s)
 	return s.bytes > 0;
 }
 
-static bool is_visible(struct span s)
+static bool is_visible(struct span s, bool allows_utf8)
 {
-	for (size_t i = 0; i < s.bytes; i++)
-		if (s.at[i] <= ' ' || s.at[i] > '~')
+	for (size_t i = 0; i < s.bytes; i++) {
+		unsigned char c = (unsigned char)s.at[i];
+
+		if (c <= ' ' || (c > '~' && !allows_utf8))
 			return false;
+	}
 	return true;
 }
 
@@ -118,17 +121,18 @@ static bool take_target(struct span target, struct http_head *h)
 	       (h->path.at[0] == '/' || (h->method == HTTP_OPTIONS && span_is(h->path, "*")));
 }
 
-static int take_request(struct span line, struct http_head *h)
+static int take_request(struct span line, bool is_lenient, struct http_head *h)
 {
 	struct span method = cut(&line, ' '), target = cut(&line, ' ');
 
-	if (!is_token(method) || target.bytes == 0 || !is_visible(target) || line.bytes != 8 ||
-	    memcmp(line.at, "HTTP/", 5) != 0 || line.at[6] != '.')
+	if (!is_token(method) || target.bytes == 0 || !is_visible(target, is_lenient) ||
+	    line.bytes != 8 || memcmp(line.at, "HTTP/", 5) != 0 || line.at[6] != '.')
 		return BAD;
 	if (line.at[5] != '1' || (line.at[7] != '0' && line.at[7] != '1'))
 		return BAD_VERSION;
 	h->is_old = line.at[7] == '0';
 	h->method = method_of(method);
+	h->method_name = method;
 	return take_target(target, h) ? 0 : BAD;
 }
 
@@ -207,14 +211,14 @@ static bool has_token(const struct http_head *h, const char *name, const char *t
 	return false;
 }
 
-static int take_host(struct http_head *h)
+static int take_host(bool is_lenient, struct http_head *h)
 {
 	size_t hosts = count_fields(h, "Host");
 
 	h->host = http_field(h, "Host");
-	if (hosts > 1 || (hosts == 0 && !h->is_old))
+	if (hosts > 1 || (hosts == 0 && !h->is_old && !is_lenient))
 		return BAD;
-	for (size_t i = 0; i < h->host.bytes; i++) {
+	for (size_t i = 0; i < h->host.bytes && !is_lenient; i++) {
 		char c = h->host.at[i];
 
 		if (!(c >= '0' && c <= '9') && !(c >= 'a' && c <= 'z') && !(c >= 'A' && c <= 'Z') &&
@@ -224,7 +228,7 @@ static int take_host(struct http_head *h)
 	return 0;
 }
 
-static int take_fields(struct span in, struct http_head *h)
+static int take_fields(struct span in, bool is_lenient, struct http_head *h)
 {
 	struct span line;
 	int rc = 0;
@@ -232,10 +236,11 @@ static int take_fields(struct span in, struct http_head *h)
 	while (rc == 0 && take_line(&in, &line) && line.bytes > 0)
 		rc = take_field(line, h);
 	if (rc == 0)
-		rc = take_host(h);
+		rc = take_host(is_lenient, h);
 	if (rc == 0)
 		rc = take_length(h);
-	h->stays = !h->is_old && !has_token(h, "Connection", "close");
+	h->stays = (!h->is_old || (is_lenient && has_token(h, "Connection", "keep-alive"))) &&
+		   !has_token(h, "Connection", "close");
 	h->expects = !h->is_old && span_is(http_field(h, "Expect"), "100-continue");
 	return rc;
 }
@@ -263,7 +268,35 @@ int http_head_end(struct span in)
 	return in.bytes < HTTP_HEAD_MAX_BYTES ? 0 : TOO_LARGE;
 }
 
-int http_parse_head(struct span text, struct http_head *ret)
+int http_copy_lenient_head(struct span in, struct buf *ret)
+{
+	struct span rest =
+		span_of(in.at, in.bytes < HTTP_HEAD_MAX_BYTES ? in.bytes : HTTP_HEAD_MAX_BYTES);
+	bool has_request_line = false, uses_lf = false, is_complete = false;
+
+	while (!is_complete && rest.bytes > 0 && memchr(rest.at, '\n', rest.bytes) != NULL) {
+		struct span line = cut(&rest, '\n');
+		bool has_cr = line.bytes > 0 && line.at[line.bytes - 1] == '\r';
+
+		line.bytes -= has_cr;
+		if (!has_request_line)
+			uses_lf = !has_cr;
+		is_complete = line.bytes == 0 && ret->bytes > 0;
+		has_request_line = has_request_line || line.bytes > 0;
+		buf_put_span(ret, line);
+		buf_puts(ret, has_cr || uses_lf || line.bytes == 0 ? "\r\n" : "\n");
+	}
+	if (!is_complete)
+		buf_put_span(ret, rest);
+	int rc = ret->bytes == 0 ? 0 : http_head_end(buf_span(ret));
+
+	if (rc > 0)
+		return (int)(rest.at - in.at);
+	buf_free(ret);
+	return rc == 0 && is_complete ? BAD : rc;
+}
+
+static int parse_head(struct span text, bool is_lenient, struct http_head *ret)
 {
 	size_t empty = empty_line(text);
 	struct span rest = span_of(text.at + empty, text.bytes - empty), line = { 0 };
@@ -271,9 +304,19 @@ int http_parse_head(struct span text, struct http_head *ret)
 	ret->field_count = 0;
 	ret->body_bytes = 0;
 	(void)take_line(&rest, &line);
-	int rc = take_request(line, ret);
+	int rc = take_request(line, is_lenient, ret);
 
-	return rc < 0 ? rc : take_fields(rest, ret);
+	return rc < 0 ? rc : take_fields(rest, is_lenient, ret);
+}
+
+int http_parse_head(struct span text, struct http_head *ret)
+{
+	return parse_head(text, false, ret);
+}
+
+int http_parse_lenient_head(struct span text, struct http_head *ret)
+{
+	return parse_head(text, true, ret);
 }
 
 /* ---- bodies ---- */

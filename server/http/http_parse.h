@@ -28,6 +28,7 @@ struct http_field {
 /* Spans point into what was parsed. */
 struct http_head {
 	enum http_method method;
+	struct span method_name;
 	struct span path;    /* as it was sent, from its "/"; of "OPTIONS *" it is "*" */
 	struct span query;   /* behind the "?" */
 	struct span host;    /* with its port; empty: none was named, which only HTTP/1.0 may do */
@@ -46,6 +47,16 @@ int http_head_end(struct span in);
 /* Understand what http_head_end() has found. 0; else the status with which the request is refused,
  * negative, and the connection has to end: nothing behind it can be trusted. */
 int http_parse_head(struct span text, struct http_head *ret);
+
+/* The same two steps for health checks and scripts, which often write requests by hand. A request
+ * may lack Host or have any text in it, may have UTF-8 in its target, and may ask for keep-alive in
+ * HTTP/1.0. A bare LF may end the head; it may end a field only if it ends the request line, which
+ * no proxy forwards. The rules for the length of a body are as strict as above.
+ *
+ * The first step returns what http_head_end() would. If that is positive, the empty buffer *ret
+ * gets the head with CRLF line ends. */
+int http_copy_lenient_head(struct span in, struct buf *ret);
+int http_parse_lenient_head(struct span text, struct http_head *ret);
 
 /* The first field of this name; .at NULL: there is none. */
 struct span http_field(const struct http_head *h, const char *name);

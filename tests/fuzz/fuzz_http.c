@@ -79,8 +79,26 @@ static size_t take(struct play *p)
 
 #include "tests/fuzz/cut.h"
 
+/* A lenient site finds the same head wherever a strict one finds any. */
+static void check_lenient(struct span in)
+{
+	struct buf text = { 0 };
+	struct http_head h;
+	int strict = http_head_end(in), n = http_copy_lenient_head(in, &text);
+
+	if (n > 0 && (size_t)n > in.bytes)
+		abort();
+	if (n > 0)
+		(void)http_parse_lenient_head(buf_span(&text), &h);
+	if (strict > 0 && http_parse_head(span_of(in.at, (size_t)strict), &h) == 0 &&
+	    (n != strict || !span_eq(buf_span(&text), span_of(in.at, (size_t)strict))))
+		abort();
+	buf_free(&text);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
+	check_lenient(span_of(data, bytes));
 	play_whole_and_cut(data, bytes);
 	return 0;
 }
