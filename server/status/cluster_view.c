@@ -179,13 +179,16 @@ static void ask(struct census *c, struct loop *l)
 		loop_gone(&cm->message);
 }
 
-static bool wait_for_all(struct census *c)
+static bool wait_for_all(struct census *c, unsigned ms)
 {
 	struct timespec end;
 	int rc = 0;
 
 	clock_gettime(CLOCK_MONOTONIC, &end);
-	end.tv_sec += CLUSTER_VIEW_MILLISECONDS / 1000;
+	long ns = end.tv_nsec + (long)(ms % 1000) * 1000000;
+
+	end.tv_sec += (time_t)(ms / 1000) + ns / 1000000000;
+	end.tv_nsec = ns % 1000000000;
 	(void)pthread_mutex_lock(&c->lock);
 	while (c->missing > 0 && rc == 0)
 		rc = pthread_cond_timedwait(&c->changed, &c->lock, &end);
@@ -194,19 +197,37 @@ static bool wait_for_all(struct census *c)
 	return all;
 }
 
-struct cluster_view *cluster_view_take(struct node *n)
+struct cluster_view *cluster_view_collect(struct census **late)
 {
-	struct census *c = census_new(n);
+	struct census *c = *late;
 	struct cluster_view *v = NULL;
 
-	for (unsigned i = 0; i < n->loop_count; i++)
-		ask(c, n->loops[i]);
-	if (wait_for_all(c)) {
+	*late = NULL;
+	if (c == NULL)
+		return NULL;
+	if (wait_for_all(c, 0)) {
 		v = c->view; /* no loop touches it any more */
 		c->view = NULL;
 	}
 	release(c);
 	return v;
+}
+
+struct cluster_view *cluster_view_take_within(struct node *n, unsigned ms, struct census **late)
+{
+	assert(*late == NULL);
+	*late = census_new(n);
+	for (unsigned i = 0; i < n->loop_count; i++)
+		ask(*late, n->loops[i]);
+	return wait_for_all(*late, ms) ? cluster_view_collect(late) : NULL;
+}
+
+struct cluster_view *cluster_view_take(struct node *n)
+{
+	struct census *late = NULL;
+	struct cluster_view *v = cluster_view_take_within(n, CLUSTER_VIEW_MILLISECONDS, &late);
+
+	return v != NULL ? v : cluster_view_collect(&late);
 }
 
 void cluster_view_free(struct cluster_view **v)

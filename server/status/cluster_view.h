@@ -10,6 +10,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+struct census;
 struct node;
 
 struct cluster_view_partition {
@@ -33,6 +34,12 @@ struct cluster_view {
 
 /* NULL: a loop did not answer within CLUSTER_VIEW_MILLISECONDS. The caller frees it. */
 struct cluster_view *cluster_view_take(struct node *n);
+/* Like cluster_view_take(), but waits only for `ms`. If that is too short, *late is left with the
+ * open poll, for cluster_view_collect(). */
+struct cluster_view *cluster_view_take_within(struct node *n, unsigned ms, struct census **late);
+/* Returns the view if all loops have answered by now, or NULL. Ends the poll in both cases, and
+ * leaves NULL. Accepts NULL. */
+struct cluster_view *cluster_view_collect(struct census **late);
 void cluster_view_free(struct cluster_view **v); /* accepts NULL, leaves NULL */
 
 /* Is it a replica of the partition: leader, follower or learner? */

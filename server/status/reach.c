@@ -11,12 +11,15 @@
 #include <pthread.h>
 #include <stdlib.h>
 
+enum { REACH_WAIT_MILLISECONDS = 250 }; /* well below the timeout of a health check */
+
 struct reach {
 	struct node *node;
 	pthread_mutex_t lock; /* all below */
 	uint64_t looked_ms;   /* 0: never */
 	uint64_t lacking_ms;  /* since when most accounts are not served; 0: they are */
 	bool is_cut_off;
+	struct census *late; /* the last poll, if the loops were too busy to answer in time */
 };
 
 static bool serves_most(const struct cluster_view *v)
@@ -28,11 +31,8 @@ static bool serves_most(const struct cluster_view *v)
 	return 2 * served > v->partitions;
 }
 
-/* While loops are stuck, what was seen last counts. */
-static void look(struct reach *r, uint64_t now)
+static void record_view(struct reach *r, struct cluster_view *v, uint64_t now)
 {
-	struct cluster_view *v = cluster_view_take(r->node);
-
 	if (v == NULL)
 		return;
 	if (serves_most(v))
@@ -41,6 +41,13 @@ static void look(struct reach *r, uint64_t now)
 		r->lacking_ms = now;
 	r->is_cut_off = 2 * (v->peers_reached + 1) <= v->peers + 1;
 	cluster_view_free(&v);
+}
+
+/* While loops are busy or stuck, what was seen last counts. */
+static void look(struct reach *r, uint64_t now)
+{
+	record_view(r, cluster_view_collect(&r->late), now);
+	record_view(r, cluster_view_take_within(r->node, REACH_WAIT_MILLISECONDS, &r->late), now);
 }
 
 /* With one of the two lanes left, a node still serves its clients (N9). */
@@ -86,8 +93,12 @@ struct reach *reach_new(struct node *n)
 
 void reach_free(struct reach **r)
 {
-	if (*r != NULL)
-		(void)pthread_mutex_destroy(&(*r)->lock);
+	if (*r == NULL)
+		return;
+	struct cluster_view *unused = cluster_view_collect(&(*r)->late);
+
+	cluster_view_free(&unused);
+	(void)pthread_mutex_destroy(&(*r)->lock);
 	free(*r);
 	*r = NULL;
 }
