@@ -282,8 +282,8 @@ room(server/jmap USES server/jmap/form server/jmap/call server/jmap/mail server/
 	server/jmap/script server/front server/net server/dialog server/auth server/http server/config
 	server/sieve server/push server/directory server/autoconfig storage/change storage/mail
 	replication/router)
-room(server/admin USES server/http server/front server/dialog server/jobs server/auth server/config
-	server/directory storage/change)
+room(server/admin USES server/http server/net server/front server/dialog server/jobs server/auth
+	server/config server/directory storage/change)
 room(server/admin/reports USES server/admin server/http server/front server/dialog server/jobs
 	server/auth server/config server/directory server/imap/syntax server/sieve server/push
 	storage/change)

@@ -13,7 +13,6 @@
 
 #include <arpa/inet.h>
 #include <fcntl.h>
-#include <microhttpd.h>
 #include <openssl/crypto.h>
 #include <stdio.h>
 #include <sys/random.h>
@@ -97,14 +96,6 @@ bool access_take_token(const struct access *a, struct request *r, struct span to
 
 /* ---- who it is ---- */
 
-static int socket_of(const struct request *r)
-{
-	const union MHD_ConnectionInfo *i =
-		MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_CONNECTION_FD);
-
-	return i == NULL ? -1 : i->connect_fd;
-}
-
 static bool is_ours(int fd, struct log_field *ret_user)
 {
 	uid_t user;
@@ -121,7 +112,7 @@ static bool is_known(const struct access *a, struct request *r, struct log_field
 {
 	if (!a->is_private && access_take_token(a, r, access_bearer(r)))
 		return true;
-	if (!a->is_private && (a->only_tokens || !is_ours(socket_of(r), ret_user)))
+	if (!a->is_private && (a->only_tokens || !is_ours(r->socket, ret_user)))
 		return false;
 	r->user = (struct admin_user){ .right = ADMIN_ALL, .name = "root or the server's user" };
 	return true;
@@ -173,7 +164,7 @@ bool access_host_is_local(const struct request *r)
 			return false;
 	memcpy(name, at, n);
 	name[n] = '\0';
-	return span_is(span_str(name), "localhost") || address_is_ours(name, socket_of(r));
+	return span_is(span_str(name), "localhost") || address_is_ours(name, r->socket);
 }
 
 static bool has_body(const struct request *r)

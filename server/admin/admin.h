@@ -1,7 +1,7 @@
 /* admin.h: the admin HTTP port, for people, scripts and Prometheus; on loopback by default. Who may
  * ask for what: access.h. Its operations are listed in routes/api.c.
  *
- * libmicrohttpd runs it on one thread of its own. Account ops go as a message to a loop, which asks
+ * It has threads of its own (exchange.h). Account ops go as a message to a mail loop, which asks
  * the router; the HTTP request is suspended meanwhile and answers 503 when nobody answered in time.
  * Errors are JSON as well: {"error":".."}. */
 #ifndef SERVER_ADMIN_ADMIN_H
@@ -62,7 +62,7 @@ struct admin_options {
 	struct activity *activity; /* server/front/activity.h */
 	struct meters *meters;     /* server/dialog/meters.h */
 
-	void *data; /* for the callbacks, which run on admin's thread */
+	void *data; /* for the callbacks, which run on the listener's workers */
 	/* NULL: new clients are welcome. Else why not (a constant). */
 	const char *(*not_serving)(void *data);
 	/* NULL: ready. Else why not (a constant). */
@@ -92,12 +92,13 @@ struct admin_options {
 	json_t *(*cold_check)(void *data, bool reads);
 };
 
-/* 0, or an error of listen.h. The strings stay the caller's. On 0 *ret owns it: admin_close().
- * Thread: main. */
+/* 0, or an error of listener_open(). The strings stay the caller's. On 0 *ret owns it:
+ * admin_close(). Thread: main. */
 int admin_open(const struct admin_options *o, struct admin **ret);
 uint16_t admin_port(const struct admin *a);
-/* Is its TLS as these options say, with what is in the files now? Thread: main. */
-bool admin_is_current(const struct admin *a, const struct admin_options *now);
+/* Reads the certificate and key of `o` for new connections. Logs and returns an error, after which
+ * the previous ones stay in use. Thread: main. */
+int admin_load_tls(struct admin *a, const struct admin_options *o);
 /* Make the token that such a file holds, if it is missing. 0 or ERR_IO. Thread: main. */
 int admin_make_token(const char *file);
 /* Ends what is under way. Before the loops end. Accepts NULL, leaves NULL. */

@@ -1,12 +1,10 @@
 /* gate.h: replaces the checks of access.h on one listener, and adds routes to it. The web console
  * (server/console) is a gate, and may use the headers that are otherwise private to server/admin.
- * Thread: the listener's, for all callbacks. */
+ * Thread: one of the listener's workers; for end(), its loop. */
 #ifndef SERVER_ADMIN_GATE_H
 #define SERVER_ADMIN_GATE_H
 
 #include "server/admin/access.h"
-
-struct MHD_Response;
 
 struct admin_gate {
 	void *data;
@@ -16,7 +14,7 @@ struct admin_gate {
 	 * the request is answered or suspended; after a suspension, it is called again. */
 	bool (*admit)(struct account_routes *routes, struct request *r, const char *method);
 	/* Adds headers to the response. */
-	void (*respond)(struct request *r, struct MHD_Response *out);
+	void (*respond)(struct request *r);
 	/* The request has ended, with or without a response. Called only after begin(). */
 	void (*end)(struct request *r);
 };

@@ -1,5 +1,6 @@
 #include "server/admin/pending.h"
 
+#include "server/admin/exchange.h"
 #include "server/auth/account_name.h"
 #include "server/auth/administrators.h"
 #include "server/auth/auth.h"
@@ -9,7 +10,6 @@
 #include "storage/base/mem.h"
 
 #include <glib.h>
-#include <microhttpd.h>
 #include <stdlib.h>
 
 /* ---- who waits ---- */
@@ -68,7 +68,6 @@ static struct pending *wait_with(struct account_routes *a, struct request *r, st
 	if (!closing) {
 		link_waiting(r, p);
 		r->suspended = true;
-		MHD_suspend_connection(r->connection);
 	}
 	(void)pthread_mutex_unlock(&a->lock);
 	if (closing) {
@@ -171,7 +170,7 @@ static void end_answer(struct pending *p, struct request *answered)
 	struct account_routes *a = p->accounts;
 
 	if (answered != NULL)
-		MHD_resume_connection(answered->connection);
+		exchange_resume(answered);
 	(void)pthread_mutex_unlock(&a->lock);
 	accounts_release(a);
 }
@@ -404,14 +403,6 @@ struct account_routes *account_routes_new(const struct admin_options *o)
 	return a;
 }
 
-void account_routes_forget(struct account_routes *a, struct request *r)
-{
-	(void)pthread_mutex_lock(&a->lock);
-	if (r->pending != NULL)
-		unlink_waiting(r);
-	(void)pthread_mutex_unlock(&a->lock);
-}
-
 void account_routes_stop(struct account_routes *a)
 {
 	(void)pthread_mutex_lock(&a->lock);
@@ -420,7 +411,7 @@ void account_routes_stop(struct account_routes *a)
 		struct request *r = a->waiting;
 		unlink_waiting(r);
 		request_error(r, HTTP_SERVICE_UNAVAILABLE, "the server is shutting down");
-		MHD_resume_connection(r->connection);
+		exchange_resume(r);
 	}
 	(void)pthread_mutex_unlock(&a->lock);
 }

@@ -41,12 +41,10 @@ struct account_routes {
 	struct request *waiting; /* AR1 */
 };
 
-/* ---- thread: main, except for account_routes_forget() ---- */
+/* ---- thread: main ---- */
 
 /* The caller owns it: account_routes_free(), once no request is left. */
 struct account_routes *account_routes_new(const struct admin_options *o);
-/* The request ends, answered or not. */
-void account_routes_forget(struct account_routes *a, struct request *r);
 /* Answer and resume all that wait; refuse what still comes. */
 void account_routes_stop(struct account_routes *a);
 /* Accepts NULL, leaves NULL. */
@@ -58,7 +56,7 @@ struct pending;
 /* What a page says of an account. */
 typedef json_t *pending_tell(const struct pending *p, const Tm__AccountRow *row);
 
-/* In the arena of its ask; it may outlive request and daemon. */
+/* In the arena of its ask; it may outlive request and listener. */
 struct pending {
 	struct ask *ask;
 	char *name;      /* the account's current name; empty: it is about all */

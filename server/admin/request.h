@@ -1,5 +1,5 @@
 /* request.h: one HTTP request of the admin port, and how it is answered. Private to server/admin
- * and server/console. Thread: admin's, except for what pending.c sets. */
+ * and server/console. Thread: a worker (exchange.h), except for what pending.c sets. */
 #ifndef SERVER_ADMIN_REQUEST_H
 #define SERVER_ADMIN_REQUEST_H
 
@@ -8,14 +8,15 @@
 #include "server/http/http_status.h"
 #include "storage/base/buf.h"
 
+#include <glib.h>
 #include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
 
-struct admin;
 struct admin_options;
+struct conn;
+struct http_head;
 struct pending;
-struct MHD_Connection;
 
 #define REQUEST_MAGIC 0x4e90e571u
 #define REQUEST_JSON  "application/json"
@@ -27,15 +28,15 @@ enum token_state { TOKEN_DECIDED, TOKEN_UNCHECKED, TOKEN_CHECKED };
 
 struct request {
 	uint32_t magic;
-	struct admin *admin;
 	const struct admin_options *options; /* of the listener */
-	struct MHD_Connection *connection;
+	int socket; /* a duplicate, which stays valid if the connection closes; or -1 */
+	char peer[REQUEST_ADDRESS_BYTES];
+	GPtrArray *headers, *query; /* names and values in turn */
 	struct admin_user user;
 	enum token_state token;
 	char method[8];  /* that changes something; else "" */
 	struct buf path; /* decoded, without the query; NUL behind */
 	bool bad_path;
-	bool begun;     /* on_request() was called */
 	bool too_big;   /* the body is */
 	bool suspended; /* in this call; its answer comes in a later one */
 	struct buf body;
@@ -61,21 +62,27 @@ struct request {
 	uint64_t renewed;    /* the credentials of `self` after it has revoked a password; or 0 */
 
 	/* If set, it turns the JSON of pending_json() with status 200 into the answer. It runs
-	 * on admin's thread, so that no event loop has to do lengthy work. */
+	 * on the worker, so that no event loop has to do lengthy work. */
 	json_t *(*refine)(const struct request *r, json_t *gathered);
 	json_t *gathered;
 
 	int status; /* 0: no answer yet */
 	const char *type;
 	const char *allow; /* of a 405 */
+	struct buf answer_headers;
 	struct buf answer;
 };
+
+/* Copies all that handlers need from the header and the connection. Thread: the listener's loop. */
+void request_begin(struct request *r, const struct http_head *h, const struct conn *c);
+void request_end(struct request *r);
 
 /* What follows `page` in the path, empty or from a slash on; NULL: it is another page. */
 const char *request_below(const struct request *r, const char *page);
 bool request_is_get(const char *method); /* or HEAD */
-/* Both return NULL if the request has none with this name. */
+/* These return NULL if the request has none with this name. */
 const char *request_header(const struct request *r, const char *name);
+const char *request_last_header(const struct request *r, const char *name);
 const char *request_parameter(const struct request *r, const char *name);
 /* Writes the IP address of the connection's peer, which is empty for a Unix socket. */
 void request_peer(const struct request *r, char ret[static REQUEST_ADDRESS_BYTES]);
@@ -83,6 +90,7 @@ void request_peer(const struct request *r, char ret[static REQUEST_ADDRESS_BYTES
 /* What its body says, without a key twice: json_decref(). NULL: it is no JSON. */
 json_t *request_body(const struct request *r);
 
+void request_add_header(struct request *r, const char *name, const char *value);
 /* Each sets status, type and answer. */
 void request_text(struct request *r, int status, const char *text);
 void request_json(struct request *r, int status, json_t *j); /* steals j */

@@ -7,8 +7,6 @@
 #include "server/console/console_private.h"
 #include "storage/base/err.h"
 
-#include <microhttpd.h>
-
 #define CHANGE_HEADER "X-Tidemark-Console"
 
 static const char *const security_headers[][2] = {
@@ -23,10 +21,10 @@ static const char *const security_headers[][2] = {
 	{ "Cross-Origin-Resource-Policy", "same-origin" },
 };
 
-void browser_add_headers(struct MHD_Response *out)
+void browser_add_headers(struct request *r)
 {
 	for (size_t i = 0; i < G_N_ELEMENTS(security_headers); i++)
-		(void)MHD_add_response_header(out, security_headers[i][0], security_headers[i][1]);
+		request_add_header(r, security_headers[i][0], security_headers[i][1]);
 }
 
 /* ---- reverse proxies ---- */
@@ -36,19 +34,12 @@ struct forwarded {
 };
 
 /* The proxy's own value is the last one, after those that the client has sent. */
-static enum MHD_Result take_forwarded(void *data, enum MHD_ValueKind kind, const char *name,
-				      const char *value)
+static const char *last_value(const struct request *r, const char *name)
 {
-	struct forwarded *f = data;
+	const char *value = request_last_header(r, name);
 	const char *comma = value == NULL ? NULL : strrchr(value, ',');
-	const char *last = comma == NULL ? value : comma + 1 + strspn(comma + 1, " \t");
 
-	(void)kind;
-	if (g_ascii_strcasecmp(name, "X-Forwarded-For") == 0)
-		f->address = last;
-	else if (g_ascii_strcasecmp(name, "X-Forwarded-Proto") == 0)
-		f->scheme = last;
-	return MHD_YES;
+	return comma == NULL ? value : comma + 1 + strspn(comma + 1, " \t");
 }
 
 static bool is_trusted_address(const struct config *c, const char *address)
@@ -66,7 +57,8 @@ static bool find_browser(struct request *r, const struct config *c)
 
 	request_peer(r, v->client);
 	if (is_trusted_address(c, v->client))
-		(void)MHD_get_connection_values(r->connection, MHD_HEADER_KIND, take_forwarded, &f);
+		f = (struct forwarded){ last_value(r, "X-Forwarded-For"),
+					last_value(r, "X-Forwarded-Proto") };
 	if (f.address != NULL) {
 		if (strchr(f.address, '/') != NULL ||
 		    network_parse(span_str(f.address), &parsed) != OK)

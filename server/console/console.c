@@ -3,7 +3,6 @@
 #include "storage/base/clock.h"
 #include "storage/base/file.h"
 
-#include <microhttpd.h>
 #include <openssl/crypto.h>
 #include <unistd.h>
 
@@ -119,7 +118,7 @@ static void begin_visit(void *data, struct access *a, struct request *r, const c
 	browser_check(r, method);
 }
 
-static void add_visit_headers(struct request *r, struct MHD_Response *out)
+static void add_visit_headers(struct request *r)
 {
 	struct visit *v = r->gate_state;
 
@@ -128,8 +127,8 @@ static void add_visit_headers(struct request *r, struct MHD_Response *out)
 		v->session.credentials = r->renewed;
 		v->cookie = COOKIE_SET;
 	}
-	browser_add_headers(out);
-	cookie_write(v, out);
+	browser_add_headers(r);
+	cookie_write(r);
 }
 
 static void end_visit(struct request *r)

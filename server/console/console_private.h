@@ -89,14 +89,14 @@ bool console_take_slot(struct request *r, enum console_pool pool, const char *ke
 
 /* Finds the client's address, and refuses requests that another site may have caused. */
 void browser_check(struct request *r, const char *method);
-void browser_add_headers(struct MHD_Response *out);
+void browser_add_headers(struct request *r);
 
 /* ---- cookie.c ---- */
 
 /* Sets the visit's session. Returns false if the request has no valid cookie. */
 bool cookie_read(struct request *r);
 /* Adds the header that the visit's `cookie` calls for. */
-void cookie_write(const struct visit *v, struct MHD_Response *out);
+void cookie_write(struct request *r);
 
 /* ---- login.c ---- */
 

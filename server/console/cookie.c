@@ -11,7 +11,6 @@
 #include "storage/base/hex.h"
 #include "storage/base/wipe.h"
 
-#include <microhttpd.h>
 #include <openssl/rand.h>
 #include <stdlib.h>
 
@@ -65,8 +64,9 @@ static void put_sealed_session(const struct visit *v, struct buf *out)
 	json_decref(j);
 }
 
-void cookie_write(const struct visit *v, struct MHD_Response *out)
+void cookie_write(struct request *r)
 {
+	const struct visit *v = r->gate_state;
 	struct buf header = { 0 };
 
 	if (v->cookie == COOKIE_KEEP)
@@ -79,7 +79,7 @@ void cookie_write(const struct visit *v, struct MHD_Response *out)
 		buf_puts(&header, "; Max-Age=0");
 	buf_printf(&header, "; Path=/; HttpOnly; SameSite=Strict%s", v->is_https ? "; Secure" : "");
 	buf_putc(&header, '\0');
-	(void)MHD_add_response_header(out, "Set-Cookie", header.at);
+	request_add_header(r, "Set-Cookie", header.at);
 	buf_wipe(&header);
 }
 
@@ -100,6 +100,17 @@ static void take_session(const json_t *j, struct console_session *s)
 	(void)g_strlcpy(s->token, admin_json_text(j, "token"), sizeof(s->token));
 }
 
+/* Returns the value that follows `prefix`, "NAME=", in the Cookie header, or an empty span. */
+static struct span find_cookie(const struct request *r, const char *prefix)
+{
+	for (const char *p = request_header(r, "Cookie"); p != NULL; p = strchr(p, ';')) {
+		p += strspn(p, "; \t");
+		if (g_str_has_prefix(p, prefix))
+			return span_of(p + strlen(prefix), strcspn(p + strlen(prefix), "; \t"));
+	}
+	return span_str("");
+}
+
 bool cookie_read(struct request *r)
 {
 	struct visit *v = r->gate_state;
@@ -107,10 +118,8 @@ bool cookie_read(struct request *r)
 	json_t *j = NULL;
 
 	put_cookie_name(v, &name);
-	buf_putc(&name, '\0');
-	const char *value = MHD_lookup_connection_value(r->connection, MHD_COOKIE_KIND, name.at);
-
-	if (value != NULL && base64_take(span_str(value), &sealed) == OK &&
+	buf_put(&name, "=", sizeof("="));
+	if (base64_take(find_cookie(r, name.at), &sealed) == OK &&
 	    sealed.bytes > GCM_NONCE_BYTES + GCM_TAG_BYTES && sealed.bytes <= SEALED_MAX_BYTES &&
 	    apply_cipher(v, &sealed, false))
 		j = json_loadb(sealed.at + GCM_NONCE_BYTES,

@@ -318,9 +318,8 @@ static int open_with_tls(struct server *s, const struct tls_config *t,
 					 .token_file = s->admin_token,
 					 .tokens_file = s->admin_tokens };
 
-	if (*admin != NULL && admin_is_current(*admin, &o))
-		return OK;
-	admin_close(admin);
+	if (*admin != NULL)
+		return admin_load_tls(*admin, &o);
 	return open_one(s, gate != NULL ? "console over TLS" : "admin over TLS", &o, admin);
 }
 

@@ -109,7 +109,7 @@ void server_make_console(struct server *s);
 /* Open the admin ports, those of the metrics and the socket. The loops run. 0 or an error, which
  * the log has. */
 int server_open_admins(struct server *s);
-/* Those over TLS are opened again if their certificate has changed. */
+/* Reloads the certificate of the ports that use TLS. */
 void server_renew_admin(struct server *s, const struct config *now);
 
 /* ---- server_reload.c ---- */

@@ -258,12 +258,18 @@ def test_a_new_certificate_is_shown_after_a_reload(far):
         return ssl.get_server_certificate(("127.0.0.1", far.ports["far"]))
 
     before = shown()
+    trust = ssl.create_default_context(cafile=far.path("ca.pem"))
+    established = http.client.HTTPSConnection("localhost", far.ports["far"], context=trust)
     for end in ".pem", ".key":
         with open(far.path("other.example" + end), "rb") as f:
             new = f.read()
         with open(far.path("localhost" + end), "wb") as f:
             f.write(new)
-    reload(far)
+    with contextlib.closing(established):
+        established.connect()
+        reload(far)
+        established.request("GET", "/healthz")
+        assert established.getresponse().status == 401
     assert shown() != before
 
 
