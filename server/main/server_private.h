@@ -85,8 +85,9 @@ struct server {
 	char admin_socket[FILE_NAME_MAX_BYTES];
 	bool started;
 	_Atomic bool ready;
-	_Atomic bool leaving;  /* load balancers are told to send nobody any more */
-	_Atomic bool refused;  /* by the cluster */
+	_Atomic bool leaving;               /* load balancers are told to send nobody any more */
+	_Atomic unsigned undelivered_stops; /* messages of server_stop.c */
+	_Atomic bool refused;               /* by the cluster */
 	_Atomic uint64_t keys; /* the generation that seals, times 16, and how many are live */
 };
 

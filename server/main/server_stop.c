@@ -36,6 +36,7 @@ struct stop_message {
 	struct message message;
 	struct front *front;
 	enum stop_stage stage;
+	_Atomic unsigned *undelivered;
 };
 
 static void stop_front(struct message *m, void *receiver)
@@ -47,6 +48,7 @@ static void stop_front(struct message *m, void *receiver)
 		net_drop_all(front_loop(s->front));
 	else
 		front_stop(s->front, s->stage == STOP_NOW);
+	atomic_fetch_sub(s->undelivered, 1);
 	free(s);
 }
 
@@ -64,6 +66,8 @@ static void tell_fronts(struct server *s, enum stop_stage stage)
 		m->message.drop = drop_stop_message;
 		m->front = s->fronts[i];
 		m->stage = stage;
+		m->undelivered = &s->undelivered_stops;
+		atomic_fetch_add(m->undelivered, 1);
 		inbox_force_one(loop_inbox(s->loops[i]), &m->message);
 	}
 }
@@ -77,9 +81,11 @@ static bool nobody_is_connected(const struct server *s)
 }
 
 /* A client whose connection is gone stays until its op or read is answered; an upload that was
- * given up, until its chunks are. */
+ * given up, until its chunks are. A loop that lags may still have admin requests in its inbox. */
 static bool nobody_waits(const struct server *s)
 {
+	if (atomic_load(&s->undelivered_stops) > 0)
+		return false;
 	for (unsigned i = 0; i < s->loop_count; i++)
 		if (front_clients(s->fronts[i]) > 0)
 			return false;
