@@ -1,7 +1,6 @@
 """guard_site.py: the server on which test_guards.py runs its table, and the type of a row."""
 import contextlib
 import functools
-import io
 import itertools
 import os
 import signal
@@ -72,9 +71,7 @@ class Site:
             self.admin.add(name, "pw")
         self.tokens = {}
         for scope, rights in {**SCOPES, "hoster": "domain:hoster.example"}.items():
-            with contextlib.redirect_stdout(io.StringIO()) as printed:
-                tokens.add(s.data, scope, rights, False)
-            self.tokens[scope] = printed.getvalue().strip()
+            self.tokens[scope] = tokens.add(s.data, scope, rights, False)
 
     def configure(self, keep_deleted):
         s = self.server
