@@ -204,7 +204,6 @@ static bool prepare_slot(struct slot *s, const struct cold_settings *settings, b
 	if (s->has_stores != (settings->store_count > 0))
 		pack_job_free(&s->job);
 	s->has_stores = settings->store_count > 0;
-	s->wants_inspection = s->wants_inspection && s->has_stores;
 	if (s->job == NULL)
 		s->job = new_job(s);
 	else if (version != s->version)
@@ -239,7 +238,7 @@ static uint64_t use_of(const struct pack_status *status)
 	uint64_t use = 0;
 
 	for (unsigned i = 0; status != NULL && i < status->store_count; i++)
-		if (status->stores[i].live_packs > 0)
+		if (pack_store_has_mail(&status->stores[i]))
 			use += status->stores[i].identity + g_str_hash(status->stores[i].name);
 	return use;
 }
@@ -454,8 +453,6 @@ uint64_t packer_unknown_total(struct packer *p)
 
 void packer_inspect_now(struct packer *p)
 {
-	if (object_stores_settings(p->node->db->objects).store_count == 0)
-		return;
 	g_mutex_lock(&p->lock);
 	for (unsigned i = 0; i < p->node->partition_count; i++)
 		p->slots[i].wants_inspection = true;

@@ -5,6 +5,7 @@
 #include "storage/base/logfmt.h"
 #include "storage/datadir/db.h"
 #include "storage/pack/pack_format.h"
+#include "storage/packer/pack_affected.h"
 #include "storage/state/store_cold.h"
 
 #include <glib.h>
@@ -17,11 +18,12 @@ enum { CONFIRM_MAX_REQUESTS = 256, REQUEST_MILLISECONDS = 15000 };
 struct audit {
 	struct db *db;
 	struct object_stores *objects;
-	json_t *stores, *missing;
+	json_t *stores, *missing, *affected;
 	unsigned confirmed; /* unlisted packs that a GET has not found either */
 
 	partition_id partition;
-	json_t *listings; /* of the partition: store -> object -> size */
+	json_t *listings;               /* of the partition: store -> object -> size */
+	struct pack_findings *findings; /* likewise */
 };
 
 static int add_listed_size(void *data, const char *name, uint64_t bytes)
@@ -107,15 +109,42 @@ static int audit_pack(void *data, const Tm__PackName *name, const Tm__PackRow *r
 								    : ERR_CORRUPT;
 
 	count_in(totals, "packs");
-	if (rc == ERR_NOT_FOUND || rc == ERR_CORRUPT)
+	if (rc == ERR_NOT_FOUND || rc == ERR_CORRUPT) {
+		pack_findings_add_pack(a->findings, id);
 		(void)json_array_append_new(a->missing,
 					    json_pack("{ss ss ss sI}", "store", name->store,
 						      "object", object, "state",
 						      rc == ERR_CORRUPT ? "damaged" : "missing",
 						      "bodies", (json_int_t)row->live_bodies));
-	else if (rc != OK)
+	} else if (rc != OK) {
 		count_in(totals, "unverified");
+	}
 	return OK;
+}
+
+static void add_affected_mailbox(void *affected, const struct affected_mailbox *m)
+{
+	struct buf uids = { 0 };
+
+	if (m->is_lost)
+		return;
+	uidset_text(m->uids, &uids);
+	(void)json_array_append_new(affected,
+				    json_pack("{ss ss ss%}", "account", m->account, "mailbox",
+					      m->mailbox, "uids", uids.at, uids.bytes));
+	buf_free(&uids);
+}
+
+/* The packs are reported even if their messages cannot be found. */
+static void name_affected_messages(const struct audit *a)
+{
+	static const _Atomic bool never = false;
+	const struct pack_verification v = { .store = a->db->store,
+					     .partition = a->partition,
+					     .data = a->affected,
+					     .cancel = &never };
+
+	(void)pack_findings_name(a->findings, &v, add_affected_mailbox);
 }
 
 static int audit_partitions(struct audit *a)
@@ -126,8 +155,14 @@ static int audit_partitions(struct audit *a)
 
 	arena_init(&arena);
 	for (; rc == OK && a->partition.v < a->db->identity.partitions; a->partition.v++) {
+		size_t missing_before = json_array_size(a->missing);
+
 		a->listings = json_object();
+		a->findings = pack_findings_new();
 		rc = store_packs(s, a->partition, NULL, &arena, audit_pack, a);
+		if (json_array_size(a->missing) > missing_before)
+			name_affected_messages(a);
+		pack_findings_free(&a->findings);
 		json_decref(a->listings);
 	}
 	arena_free(&arena);
@@ -140,8 +175,10 @@ int pack_audit_main(const struct config *c)
 	struct db_options options = { .dir = c->data, .must_exist = true, .read_only = true };
 	struct audit a = { .objects = object_stores_new(NULL),
 			   .stores = json_object(),
-			   .missing = json_array() };
-	json_t *result = json_pack("{so so}", "stores", a.stores, "missing", a.missing);
+			   .missing = json_array(),
+			   .affected = json_array() };
+	json_t *result = json_pack("{so so so}", "stores", a.stores, "missing", a.missing,
+				   "affected", a.affected);
 	struct buf why = { 0 };
 
 	log_set_level(LOG_LEVEL_ERROR);

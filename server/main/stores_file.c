@@ -151,7 +151,8 @@ static void add_use(json_t *use, const char *cluster, const Tm__PackTotals *t)
 
 	if (t->identity != 0)
 		pack_identity_name(object, cluster, t->identity);
-	if (t->live_packs > 0 && json_string_length(json_object_get(use, t->store)) == 0)
+	if (t->live_packs + t->lost_packs > 0 &&
+	    json_string_length(json_object_get(use, t->store)) == 0)
 		(void)json_object_set_new(use, t->store, json_string(object));
 }
 

@@ -6,8 +6,9 @@
  *	 "stores": {NAME: {"url", "region", "credentials", "ca", "drain"}},
  *	 "in_use": {NAME: the object with the store's identity, or ""}}
  *
- * `in_use` lists the stores in which this node's rows have live packs. Such a store stays in
- * `stores` when the configuration loses it. Release 0.12.0 wrote neither `options` nor `in_use`.
+ * `in_use` lists the stores in which this node's rows have live packs, including lost ones. Such a
+ * store stays in `stores` when the configuration loses it. Release 0.12.0 wrote neither `options`
+ * nor `in_use`.
  *
  * Thread: any that may block. The functions that write log their failures. */
 #ifndef SERVER_MAIN_STORES_FILE_H

@@ -46,11 +46,15 @@ void cold_store_add_witnesses(json_t *totals, const char *cluster, partition_id 
 static void collect_witnesses(const json_t *store, struct store_witnesses *w)
 {
 	const json_t *packs = json_object_get(store, "witnesses"), *item;
+	uint64_t live = (uint64_t)json_integer_value(json_object_get(store, "live_packs"));
+	uint64_t lost = (uint64_t)json_integer_value(json_object_get(store, "lost_packs"));
 	guint64 identity;
 	size_t i;
 
+	w->all_packs += live + lost;
+	w->lost_packs += lost;
 	/* A node of an earlier release names none. */
-	if (packs == NULL && json_integer_value(json_object_get(store, "live_packs")) > 0)
+	if (packs == NULL && live > 0)
 		w->is_complete = false;
 	json_array_foreach (packs, i, item) {
 		const char *name = json_string_value(item);

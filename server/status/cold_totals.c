@@ -77,6 +77,7 @@ static json_t *add_store_totals(json_t *stores, const char *name, struct object_
 			  "unused_bytes", 0, "dead_bytes", 0, "expired_bytes", 0, "heartbeat");
 
 	cold_store_begin(totals, store);
+	(void)json_object_set_new(totals, "lost_packs", json_integer(0));
 	(void)json_object_set_new(totals, "lost_bodies", json_integer(0));
 	(void)json_array_append_new(stores, totals);
 	return totals;
@@ -90,6 +91,7 @@ static void count_store(json_t *stores, const struct pack_store_status *s)
 		totals = add_store_totals(stores, s->name, NULL);
 	add_to_number(totals, "packs", s->packs);
 	add_to_number(totals, "live_packs", s->live_packs);
+	add_to_number(totals, "lost_packs", s->lost_packs);
 	add_to_number(totals, "lost_bodies", s->lost_bodies);
 	add_to_number(totals, "live_bytes", s->live_bytes);
 	add_to_number(totals, "unused_bytes", s->unused_bytes);

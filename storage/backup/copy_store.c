@@ -88,7 +88,7 @@ int copy_store_read_body(const struct copy_store *c, partition_id p, guid body,
 		struct named_body chunks = body_of_message(&message);
 
 		*ret_pack = (guid){ { 0 } };
-		if (location != NULL) {
+		if (location != NULL && store_is_all_local(s, p, body, location) != 1) {
 			memcpy(ret_pack->b, location->pack->id.data, sizeof(ret_pack->b));
 			chunks.chunks = 0;
 		}

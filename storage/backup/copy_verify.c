@@ -8,6 +8,7 @@
 #include "storage/scrub/body_survey.h"
 #include "storage/state/body_inventory.h"
 #include "storage/state/generation.h"
+#include "storage/state/store_cold.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,6 +20,7 @@ struct verifier {
 	const struct copy_verification *v;
 	GHashTable *bulk_files; /* by file number: the index in v->files, plus 1 */
 	GHashTable *suspects;   /* the ids of bodies with an unreadable chunk in bulk/ */
+	GHashTable *lost;       /* the ids of bodies that their packs have lost */
 	bool doubts_state;      /* CV1 has failed */
 	bool doubts_places;     /* some could not be read */
 	struct body_rows rows;  /* of the partition whose places are being verified */
@@ -228,10 +230,33 @@ static int verify_chunks(struct verifier *s)
 
 /* ---- the rows ---- */
 
+static void add_lost_body(void *lost, guid body)
+{
+	g_hash_table_add(lost, g_memdup2(&body, sizeof(body)));
+}
+
+/* CV4. Rows that are unreadable because of a damaged file are reported with that file. */
+static int find_lost_bodies(struct verifier *s)
+{
+	struct store *store = s->v->copy->store;
+	struct store_snapshot *snapshot = NULL;
+	int rc = store_snapshot_open(store, &snapshot);
+
+	for (partition_id p = { 0 }; rc == OK && p.v < store_partitions(store); p.v++) {
+		rc = store_lost_bodies(snapshot, p, add_lost_body, s->lost);
+		if (s->doubts_state && !is_fatal(rc))
+			rc = OK;
+	}
+	store_snapshot_close(&snapshot);
+	return rc;
+}
+
 static enum survey_depth depth_of_body(void *data, guid body)
 {
 	const struct verifier *s = data;
 
+	if (g_hash_table_contains(s->lost, &body))
+		return SURVEY_LOST;
 	if (s->v->reads_all || s->doubts_places || g_hash_table_contains(s->suspects, &body))
 		return SURVEY_READ;
 	return s->doubts_state ? SURVEY_PRESENT : SURVEY_SKIP;
@@ -248,7 +273,7 @@ static int name_missing_messages(struct verifier *s, json_t **ret)
 	uint64_t count;
 
 	if (s->v->reads_all || s->doubts_state || s->doubts_places ||
-	    g_hash_table_size(s->suspects) > 0)
+	    g_hash_table_size(s->suspects) > 0 || g_hash_table_size(s->lost) > 0)
 		return body_survey_run(&survey, ret, &count);
 	*ret = json_array();
 	return OK;
@@ -281,6 +306,8 @@ static int audit_rows(struct verifier *s, json_t **ret)
 	int rc = verify_chunks(s);
 
 	if (rc == OK)
+		rc = find_lost_bodies(s);
+	if (rc == OK)
 		rc = name_missing_messages(s, &missing);
 	if (rc == OK)
 		rc = name_outdated_partitions(s->v->copy, missing);
@@ -298,6 +325,7 @@ int copy_verify(const struct copy_verification *v, json_t **ret_missing)
 		.bulk_files = g_hash_table_new(NULL, NULL),
 		/* A guid is 16 random bytes, as is a client's id. */
 		.suspects = g_hash_table_new_full(client_id_hash, client_id_equal, g_free, NULL),
+		.lost = g_hash_table_new_full(guid_hash, guid_equal, g_free, NULL),
 	};
 	int rc = verify_state_files(&s);
 
@@ -305,6 +333,7 @@ int copy_verify(const struct copy_verification *v, json_t **ret_missing)
 	if (rc == OK && v->copy->state != NULL)
 		rc = audit_rows(&s, ret_missing);
 	g_hash_table_destroy(s.suspects);
+	g_hash_table_destroy(s.lost);
 	g_hash_table_destroy(s.bulk_files);
 	return rc;
 }

@@ -7,6 +7,7 @@
  *   CV1  Each file that the manifest lists exists, and has passed a verification, now or earlier.
  *   CV2  Each place that a message needs lies within a file of bulk/, and has passed one too.
  *   CV3  The rows of each partition reach the position that the running node has put into `marks`.
+ *   CV4  The row of no pack records a lost body. The object stores are not asked.
  *
  * Only if one of these fails are the messages walked, in order to name the unreadable ones.
  *

@@ -28,10 +28,15 @@ void pack_findings_free(struct pack_findings **findings)
 	g_clear_pointer(findings, g_free);
 }
 
+void pack_findings_add_pack(struct pack_findings *f, pack_id id)
+{
+	g_hash_table_add(f->packs, g_memdup2(&id, sizeof(id)));
+}
+
 static void add_problem(struct pack_findings *f, const struct pack_problem *p)
 {
 	if (p->fault != PACK_DAMAGED)
-		g_hash_table_add(f->packs, g_memdup2(&p->id, sizeof(p->id)));
+		pack_findings_add_pack(f, p->id);
 }
 
 void pack_findings_add_verified(struct pack_findings *f, const struct verified_pack *pack)
@@ -121,16 +126,6 @@ struct naming {
 	struct uidset lost, unproven; /* of the present mailbox */
 };
 
-/* Returns 1 if each chunk has a local copy, as after a COPY from another account. */
-static int is_all_local(const struct naming *n, guid body, const Tm__ColdRow *location)
-{
-	int rc = 1;
-
-	for (uint32_t i = 0; rc == 1 && i < location->n_chunk_bytes; i++)
-		rc = store_is_chunk_local(n->snapshot, n->v->partition, body, i);
-	return rc;
-}
-
 static int judge_message(void *data, msg_uid uid, const struct message_info *m)
 {
 	struct naming *n = data;
@@ -151,7 +146,7 @@ static int judge_message(void *data, msg_uid uid, const struct message_info *m)
 	if (!is_lost && !g_hash_table_contains(n->findings->bodies, &m->guid) &&
 	    !g_hash_table_contains(n->findings->packs, location->pack->id.data))
 		return OK;
-	rc = is_all_local(n, m->guid, location);
+	rc = store_is_all_local(n->snapshot, n->v->partition, m->guid, location);
 	if (rc == 0)
 		uidset_add(is_lost ? &n->lost : &n->unproven, uid.v);
 	return MIN(rc, OK);

@@ -17,6 +17,8 @@ struct pack_findings; /* opaque: what a check has found unreadable in one partit
 
 struct pack_findings *pack_findings_new(void);
 void pack_findings_free(struct pack_findings **findings); /* accepts NULL, leaves NULL */
+/* Adds a pack of which no body can be read. */
+void pack_findings_add_pack(struct pack_findings *f, pack_id id);
 /* Adds the missing and archived packs of an inspection. The status names only the first, so the
  * stores of `v` may be listed again. */
 void pack_findings_add_status(struct pack_findings *f, const struct pack_verification *v,

@@ -3,6 +3,9 @@
  *   CP10  Nothing is written or deleted in a store, and no listing of it counts, unless it has its
  *         identity or the cluster's live packs. Only a store without any live pack may be new.
  *   CP11  Nothing is packed into a store while a lifecycle rule would delete it there.
+ *   CP13  Nothing is packed into a store that lacks more than one pack and more than a tenth of
+ *         them, as an unfinished copy does even if it has the identity. If the cluster has only one
+ *         or two packs, one is enough once the store has left its first URL.
  *
  * The identity is a number. The rows of packs record it, and the store has an object with it in
  * its name. It is first derived from the store's name and URL, so that partitions agree without
@@ -17,6 +20,7 @@
 
 enum {
 	SAMPLE_PACKS = 9,
+	LACKING_MAX_PERCENT = 10,
 	RULES_RECHECK_MILLISECONDS = 60 * 1000, /* while they are harmful or unreadable */
 };
 
@@ -224,6 +228,76 @@ bool pack_lacks_identity(const struct pack_job *j, const struct pack_store_statu
 {
 	return pack_store_has_mail(s) && may_write_identity(j) &&
 	       (s->identity == 0 || !j->identified.is_in_store);
+}
+
+/* ---- whether the store has the packs ---- */
+
+static bool lacks_too_many(uint64_t lacking, uint64_t all, bool has_moved)
+{
+	return lacking > 1 ? 100 * lacking > LACKING_MAX_PERCENT * all
+			   : lacking == 1 && all <= 2 && has_moved;
+}
+
+/* Returns true if the store has an identity, but not the one that its present URL would yield. */
+static bool has_left_first_url(struct pack_job *j, struct object_store *store,
+			       const struct store_witnesses *w)
+{
+	const struct pack_store_status *own = pack_store_status(j, object_store_name(store));
+	uint64_t identity = pack_store_has_mail(own) ? own->identity : 0;
+
+	if (identity == 0 && w->identity_count > 0)
+		identity = w->identities[0];
+	return identity != 0 && identity != object_store_address(store);
+}
+
+static bool is_witness(const struct store_witnesses *w, const char *object)
+{
+	for (unsigned i = 0; i < w->pack_count; i++)
+		if (strcmp(w->packs[i], object) == 0)
+			return true;
+	return false;
+}
+
+/* The recorded losses cover all packs, but lag behind a change of the URL. So a sample of this and
+ * other partitions is looked up too. */
+int pack_check_holdings(struct pack_job *j, struct object_store *store)
+{
+	struct live_sample own = { .store = object_store_name(store) };
+	uint64_t mark = pack_stores_mark(j), asked = 0, lacking = 0;
+	struct store_witnesses w = { 0 };
+	Tm__PartitionRow partition;
+
+	if (j->scan.has_found_packs && j->scan.found_mark == mark)
+		return OK;
+	if (pack_walk_rows(j, &partition, add_live_pack, &own) < 0)
+		return ERR_IO;
+	j->o.host.find_witnesses(j->o.host.data, own.store, &w);
+	for (unsigned i = 0; i < own.count + w.pack_count; i++) {
+		char name[PACK_OBJECT_NAME_BYTES];
+
+		if (i < own.count)
+			pack_object_name(name, j->o.cluster, j->o.partition, own.ids[i]);
+		if (i < own.count && is_witness(&w, name))
+			continue;
+		int rc = find_object(j, store, i < own.count ? name : w.packs[i - own.count]);
+
+		if (rc < 0 && rc != ERR_NOT_FOUND)
+			return rc;
+		asked++;
+		lacking += rc == ERR_NOT_FOUND;
+	}
+	bool has_moved = has_left_first_url(j, store, &w);
+
+	if (lacks_too_many(lacking, asked, has_moved && w.all_packs <= 2) ||
+	    lacks_too_many(w.lost_packs, w.all_packs, has_moved))
+		return pack_fail(
+			j, ERR_NOT_FOUND,
+			"store %s lacks too many of this cluster's packs; check its URL, copy "
+			"the objects back, or heal or expunge the lost messages",
+			own.store);
+	j->scan.has_found_packs = true;
+	j->scan.found_mark = mark;
+	return OK;
 }
 
 /* ---- lifecycle rules ---- */

@@ -334,6 +334,15 @@ static int report_loss(void *data, const Tm__PackName *name, const Tm__PackRow *
 	return OK;
 }
 
+int pack_report_recorded(struct pack_job *j)
+{
+	Tm__PartitionRow partition;
+
+	forget_problems(j);
+	return pack_status_has_lost(&j->status) ? pack_walk_rows(j, &partition, report_loss, j)
+						: OK;
+}
+
 /* Corrects the rows, and reports their losses, also those in stores that have not answered. */
 static int settle_losses(struct pack_job *j)
 {

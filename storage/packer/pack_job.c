@@ -68,6 +68,7 @@ void pack_job_note_interruption(struct pack_job *j)
 void pack_job_request_inspection(struct pack_job *j)
 {
 	j->must_inspect = true;
+	j->rows_ms = 0; /* without a store, only the rows are read */
 }
 
 /* ---- for all parts of the job ---- */
@@ -322,12 +323,15 @@ static void pause_packing(struct pack_job *j, int rc)
 }
 
 /* Health depends on the rows, so they are read before the job begins, and also without a store. A
- * node without a store forces no flush, and reads again instead. */
+ * node without a store forces no flush unless it reports a loss, and reads again instead. */
 static void read_rows(struct pack_job *j)
 {
 	bool is_final = j->settings.store_count > 0;
-	int rc = is_final ? pack_refresh_status(j) : read_totals(j);
+	int rc = is_final || pack_status_has_lost(&j->status) ? pack_refresh_status(j)
+							      : read_totals(j);
 
+	if (rc == OK && !is_final)
+		rc = pack_report_recorded(j);
 	j->rows_ms = is_final && rc == OK
 			     ? UINT64_MAX
 			     : clock_boot_ms() + doubled_ms(j->row_reads++, RETRY_MAX_MILLISECONDS);

@@ -79,6 +79,8 @@ enum { WITNESSES_MAX = 9 };
 /* Objects by which the partitions that have live packs in a store recognize it. */
 struct store_witnesses {
 	bool is_complete; /* all partitions have reported */
+	uint64_t all_packs,
+		lost_packs; /* the live packs in the store, and the lost ones among them */
 	unsigned identity_count, pack_count;
 	uint64_t identities[WITNESSES_MAX];
 	char packs[WITNESSES_MAX][PACK_OBJECT_NAME_BYTES];
@@ -126,7 +128,7 @@ bool pack_job_is_due(const struct pack_job *j, const struct cold_settings *setti
 void pack_job_step(struct pack_job *j);
 /* Reports that the configuration has changed, so another node may have led in between. */
 void pack_job_note_interruption(struct pack_job *j);
-/* Makes the next step list the stores and read a sample. */
+/* Makes the next step list the stores and read a sample, or else read the rows again. */
 void pack_job_request_inspection(struct pack_job *j);
 /* Reports a chunk whose state differs from what the rows record. An inspection follows soon. */
 void pack_job_suspect(struct pack_job *j, struct pack_sample chunk);

@@ -22,7 +22,9 @@ struct pack_scan {
 	bool drains;              /* a draining store has live packs */
 	GHashTable *sparse;       /* the pack_id of each pack that must be repacked */
 	GPtrArray *failed_stores; /* from which this pass reads no more bodies */
-	bool must_repeat;         /* bodies were skipped for a reason that may pass */
+	bool has_found_packs; /* pack_check_holdings() has succeeded since the last inspection */
+	uint64_t found_mark;  /* pack_stores_mark() before that */
+	bool must_repeat;     /* bodies were skipped for a reason that may pass */
 	uint64_t skipped_bodies, skipped_bytes;
 };
 
@@ -179,6 +181,8 @@ int pack_inspect(struct pack_job *j, struct pack_listings *ret);
 void pack_listings_free(struct pack_listings *l);
 /* Returns NULL unless the store was listed completely. */
 const struct pack_listing *pack_complete_listing(const struct pack_listings *l, const char *store);
+/* Replaces the status's problems with the losses that the rows record. Asks no store. */
+int pack_report_recorded(struct pack_job *j);
 /* Returns what the error of a GET means for the pack. */
 enum pack_fault pack_fault_of(int error);
 /* Records that a pack is missing (ERR_NOT_FOUND), damaged (ERR_CORRUPT) or archived
@@ -199,6 +203,8 @@ int pack_claim_store(struct pack_job *j, const char *name, uint64_t *ret_identit
 int pack_confirm_store(struct pack_job *j, const char *name, uint64_t identity);
 /* Returns true if a heartbeat must record or restore the identity of the store just identified. */
 bool pack_lacks_identity(const struct pack_job *j, const struct pack_store_status *s);
+/* Fails if the store lacks so many of the cluster's packs that it must not receive more (CP13). */
+int pack_check_holdings(struct pack_job *j, struct object_store *store);
 /* Reads the lifecycle rules if that is due. Fails if one of them deletes packs. */
 int pack_check_rules(struct pack_job *j, struct object_store *store);
 

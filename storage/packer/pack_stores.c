@@ -50,6 +50,7 @@ uint64_t pack_stores_mark(const struct pack_job *j)
 int pack_inspect_stores(struct pack_job *j, struct pack_listings *ret)
 {
 	j->status.wrong_count = 0;
+	j->scan.has_found_packs = false;
 	restore_identities(j);
 	int rc = pack_inspect(j, ret);
 

@@ -245,6 +245,8 @@ static int write_pack(struct pack_job *j, struct attempt *a)
 
 	if (rc == OK)
 		rc = pack_claim_store(j, begun.pack->store, &begun.identity);
+	if (rc == OK && !begun.heartbeat && j->scan.found_mark != pack_stores_mark(j))
+		rc = pack_fail(j, ERR_BUSY, "the stores have just changed");
 	if (rc == OK)
 		rc = pack_commit(j, TM__RECORD__WHAT_PACK_BEGUN, &begun);
 	if (rc < 0)
@@ -293,6 +295,8 @@ int pack_check_store(struct pack_job *j)
 
 	if (rc == OK && objects != NULL)
 		rc = pack_check_rules(j, objects);
+	if (rc == OK && objects != NULL)
+		rc = pack_check_holdings(j, objects);
 	if (rc < 0)
 		return rc;
 	arena_init(&a);

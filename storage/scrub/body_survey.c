@@ -94,7 +94,9 @@ static int survey_message(void *data, const struct flags_row *row)
 	enum survey_depth depth = o->depth == NULL ? SURVEY_READ : o->depth(o->data, info.guid);
 	struct named_body body = body_of_message(&info);
 
-	if (depth != SURVEY_SKIP)
+	if (depth == SURVEY_LOST)
+		rc = ERR_CORRUPT;
+	else if (depth != SURVEY_SKIP)
 		rc = check_chunks(v, depth, body.guid, false, body.chunks);
 	if (depth != SURVEY_SKIP && rc == OK)
 		rc = check_chunks(v, depth, body.guid, true, body.shape_chunks);

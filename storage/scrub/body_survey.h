@@ -15,6 +15,7 @@ enum survey_depth {
 	SURVEY_SKIP,    /* the body counts as intact */
 	SURVEY_PRESENT, /* see kv_bulk_is_present() */
 	SURVEY_READ,    /* each chunk is read, and its checksum verified */
+	SURVEY_LOST,    /* the body counts as unreadable */
 };
 
 struct body_survey {

@@ -304,3 +304,61 @@ int store_has_local_chunk(struct store_snapshot *s, partition_id p, const struct
 		rc = store_is_chunk_local(s, p, m->guid, n);
 	return rc;
 }
+
+int store_is_all_local(struct store_snapshot *s, partition_id p, guid body,
+		       const Tm__ColdRow *location)
+{
+	int rc = 1;
+
+	for (uint32_t n = 0; rc == 1 && n < location->n_chunk_bytes; n++)
+		rc = store_is_chunk_local(s, p, body, n);
+	return rc;
+}
+
+/* ---- lost bodies ---- */
+
+struct loss_walk {
+	struct store_snapshot *snapshot;
+	partition_id partition;
+	struct arena arena;
+	bool has_loss;
+	void (*fn)(void *data, guid body);
+	void *data;
+};
+
+static int stop_at_loss(void *data, const Tm__PackName *name, const Tm__PackRow *row)
+{
+	struct loss_walk *w = data;
+
+	(void)name;
+	w->has_loss = row->loss != NULL;
+	return w->has_loss;
+}
+
+static int visit_if_lost(void *data, guid body, const Tm__ColdRow *location)
+{
+	struct loss_walk *w = data;
+	Tm__PackRow *pack = NULL;
+	int rc = store_pack(w->snapshot, w->partition, location->pack, &w->arena, &pack);
+
+	if (rc < 0 || !pack_has_lost(pack, body))
+		return rc;
+	rc = store_is_all_local(w->snapshot, w->partition, body, location);
+	if (rc == 0)
+		w->fn(w->data, body);
+	return rc < 0 ? rc : OK;
+}
+
+int store_lost_bodies(struct store_snapshot *s, partition_id p, void (*fn)(void *data, guid body),
+		      void *data)
+{
+	struct loss_walk w = { .snapshot = s, .partition = p, .fn = fn, .data = data };
+
+	arena_init(&w.arena);
+	int rc = store_packs(s, p, NULL, &w.arena, stop_at_loss, &w);
+
+	if (rc == OK && w.has_loss)
+		rc = store_colds(s, p, NULL, &w.arena, visit_if_lost, &w);
+	arena_wipe(&w.arena); /* it holds keys */
+	return rc;
+}

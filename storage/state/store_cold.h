@@ -52,5 +52,14 @@ int store_partition_messages(struct store_snapshot *s, partition_id p,
 int store_has_local_chunk(struct store_snapshot *s, partition_id p, const struct message_info *m);
 /* Likewise for chunk `n`. */
 int store_is_chunk_local(struct store_snapshot *s, partition_id p, guid body, uint32_t n);
+/* Returns 1 if each chunk of a packed body has a local copy, as after a COPY from another account,
+ * and otherwise 0. */
+int store_is_all_local(struct store_snapshot *s, partition_id p, guid body,
+		       const Tm__ColdRow *location);
+
+/* Calls `fn` for each body whose pack's row records its loss, unless it is all local. Reads the
+ * locations only if a pack has a loss. */
+int store_lost_bodies(struct store_snapshot *s, partition_id p, void (*fn)(void *data, guid body),
+		      void *data);
 
 #endif

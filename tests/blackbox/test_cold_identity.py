@@ -101,6 +101,56 @@ def test_no_partition_packs_into_a_mistyped_prefix(mock, tmp_path):
         server.remove()
 
 
+def test_no_partition_packs_into_a_copy_that_has_only_the_identity(mock):
+    def reload(prefix):
+        reload_with(server, cold_section({"main": mock.store | {"url": mock.url + prefix}},
+                                         test=FAST, cache=0))
+
+    def deliver(name):
+        with imapc.Client(server.host, server.ports["imap"]) as c:
+            c.login(name, "password")
+            append_all(c, [mail])
+
+    def copy(objects):
+        mock.objects.update({"copy" + name[4:]: mock.objects[name] for name in objects})
+
+    server, mail = Server(extra="partitions: 2\n"), random_mail(random, SMALL)
+    names = ["user%d" % i for i in range(6)]
+    try:
+        server.start()
+        for name in names:
+            server.admin.add(name, "password")
+        deliver(names[0])
+        reload("/mail")
+        wait_packed(server.admin, [mail])
+        first = packs(mock)
+        copy(identities(mock))
+        reload("/copy")
+        for name in names:
+            deliver(name)
+        # Only one of the two partitions has a pack.
+        wait_until(lambda: [2] == [r["partitions"] for r in node_reports(server.admin)[0]
+                                   ["packing_paused"] if "lacks too many" in r["reason"]])
+        assert packs(mock) == first
+        wait_until(lambda: "packing is paused" in health_problems(server.admin))
+        copy(first)
+        wait_packed(server.admin, [mail] * 7)
+        assert server.stop() == 0
+    finally:
+        server.remove()
+
+
+def test_one_lost_pack_does_not_pause_packing_but_two_do(node, mock):
+    node.configure({"main": mock.store})
+    for lost in 1, 2:
+        wait_packed(node.admin, store_mails(node, SMALL))
+        del mock.objects[min(packs(mock))]
+        wait_until(lambda: total(node.admin, "lost_packs") == lost)
+    store_mails(node, SMALL)
+    wait_until(lambda: "lacks too many" in reasons(node.admin, "packing_paused"))
+    assert not packs(mock)
+
+
 def test_a_deleted_identity_returns_and_a_deleting_rule_pauses_packing(node, mock):
     mails = store_mails(node, SMALL)
     node.configure({"main": mock.store})
@@ -147,6 +197,7 @@ def test_a_restore_verifies_the_packs_and_a_server_without_the_section_is_unheal
         pack = mock.objects.pop(name)
         text, result = restore("missing", code=1)
         assert "MISSING: store main, object " + name in text and result["missing_packs"]
+        assert "pack: joe: folder INBOX, UID 1" in text
         mock.objects[name] = pack
         credentials = mock.store["credentials"]
         os.rename(credentials, credentials + ".away")
@@ -190,7 +241,7 @@ def test_what_a_restore_says_about_the_store(mock, tmp_path, fault):
             mock.fail(fault)
         text = ops("restore", "--from", place.vault, "--to", tmp_path / "data",
                    code=int(fault == "truncated")).stderr
-        assert {None: "has the 1 pack", "503": "were not verified",
+        assert {None: "No contents were read", "503": "were not verified",
                 "truncated": "DAMAGED: store main"}[fault] in text
     finally:
         place.server.remove()

@@ -14,6 +14,8 @@ from erasure import run_erase
 from lost_bodies import assert_served
 from packing import DAILY, packs, reasons, total
 from test_backup import Place
+from test_backup_lost import SOON, share_of
+from test_backup_lost import named as named_missing
 from test_trace import trace
 from waiting import wait_until
 
@@ -50,10 +52,10 @@ class Site(Place):
         wait_until(lambda: total(self.admin, "live_packs") == 2)
         self.second, = packs(self.mock) - {self.first}
 
-    def restart(self, **stores):
+    def restart(self, cache=0, **stores):
         assert self.server.stop() == 0
         self.server.extra = "partitions: 1\n" + (
-            cold_section(stores, test=DAILY, cache=0) if stores else "")
+            cold_section(stores, test=DAILY, cache=cache) if stores else "")
         self.server.write_config()
         self.admin = self.server.start().admin
         wait_until(lambda: total(self.admin, "partitions") == 1)
@@ -162,6 +164,49 @@ def test_a_plain_restore_heals_the_messages_of_a_missing_pack(site):
     assert "no problems found" in cold(site.admin, "check")[0]
 
 
+@with_backup
+def test_backups_spare_the_last_copy_of_a_lost_pack_and_a_cache_does_not_hide_it(site):
+    good, = share_of(site).times()
+    site.restart(main=site.mock.store, cache="16M")
+    site.assert_served()
+    packed = site.ops("backup")[1]["time"]
+    del site.mock.objects[site.first]
+    assert "checked 2 packs" in cold(site.admin, "check", code=3)[0]
+    text, result = site.ops("backup", "--keep", SOON, code=1)
+    assert "joe: folder INBOX, UID 1:3" in text and len(result["missing"]) == 4
+    assert share_of(site).times() == [good, packed, result["time"]]
+    text, _ = site.ops("backup", "--check", code=1)
+    assert "joe: folder Work, UID 1" in text and "undamaged" not in text
+
+    site.assert_served()  # from the cache
+    assert site.ops("restore", "JOE", "--heal")[1]["healed"] == 4
+    site.restart(main=site.mock.store)
+    site.assert_served()
+    assert site.ops("backup", "--keep", SOON)[1]["removed"] == 3
+
+
+@with_backup
+def test_backups_from_before_the_loss_of_a_whole_store_stay(site):
+    good, = share_of(site).times()
+    site.mock.objects.clear()  # Without the identity, no loss is recorded.
+    cold(site.admin, "check", code=3)
+    for _ in range(2):
+        text, result = site.ops("backup", "--keep", SOON)
+        assert "has the wrong identity" in text and share_of(site).times() == [good, result["time"]]
+
+
+def test_a_loss_is_reported_without_the_cold_section(site):
+    del site.mock.objects[site.second]
+    site.restart(main=site.mock.store | {"drain": True})
+    wait_until(lambda: total(site.admin, "lost_bodies") == 1 and
+               not total(site.admin, "live_packs"))
+    site.restart()
+    wait_until(lambda: "1 pack is missing or damaged" in health_problems(site.admin))
+    assert named_missing(site.ops("backup", code=1)[1]) == [("joe", "INBOX", 4)]
+    text, _ = site.ops("restore", "--to", site.server.path("restored"), code=1)
+    assert "not restored: joe: folder INBOX, UID 4" in text and site.mock.url in text
+
+
 @pytest.mark.ci
 @with_backup
 def test_a_lost_pack_stops_nothing_else(site):
@@ -182,7 +227,7 @@ def test_a_lost_pack_stops_nothing_else(site):
     site.admin.delete("ann")
     assert run_erase(site.admin, "ann").returncode == 0
     assert trace(site.server, "joe")[0] == 0
-    site.ops("backup")
+    site.ops("backup", code=1)
 
     text, _ = cold(site.admin, "check", "--from", site.vault, code=3)
     script, *words = shlex.split(text.partition("to heal from a backup: ")[2].splitlines()[0])

@@ -6,7 +6,7 @@ import time
 import pytest
 
 from bitflips import LARGE, SMALL, append_all, assert_consistent, bodies, random_mail, scrub
-from cold_commands import wait_packed
+from cold_commands import node_reports, wait_packed
 from cold_stores import S3Mock, flipped, pack_objects
 from imapc import Lit
 from mails import simple_mail
@@ -203,10 +203,11 @@ def test_draining_rescues_the_intact_bodies_of_a_damaged_pack(node, mock):
     intact, mock.objects[name] = mock.objects[name], mock.objects[name][:-100]
     node.configure({"main": mock.store | {"drain": True}})
     node.wait_log("bodies recalled")
-    wait_until(lambda: total(node.admin, "due_bodies") == 1)
+    wait_until(lambda: total(node.admin, "lost_bodies") == 1)
     assert local_messages(node, mock) == [1, 2]
     mock.objects[name] = intact
-    wait_until(lambda: total(node.admin, "live_packs") == 0)
+    wait_until(lambda: not any(s["live_packs"] + s["lost_packs"]
+                               for s in node_reports(node.admin)[0]["stores"]))
     assert local_messages(node, mock) == [1, 2, 3]
 
 

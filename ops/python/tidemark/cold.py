@@ -176,8 +176,9 @@ def show_check(report: Json, options: argparse.Namespace) -> bool:
         return False
     is_archived = any(s.get("rules") == "archive" for n in nodes for s in n["stores"])
     say("checked %s: %s" % (
-        counted(sum(s["live_packs"] for s in total["stores"].values()), "pack", "packs"),
-        "SOME ARE UNREADABLE" if problems or has_affected else
+        counted(sum(s["live_packs"] + s.get("lost_packs", 0) for n in nodes for s in n["stores"]),
+                "pack", "packs"),
+        "SOME MESSAGES ARE UNREADABLE" if problems or has_affected else
         "THE STORE IS NOT SAFE" if not is_safe else
         "see the warnings" if is_archived else "no problems found"))
     return is_safe and not problems and not has_affected

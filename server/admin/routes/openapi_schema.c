@@ -404,11 +404,11 @@ static const struct named {
 	  "has failed, or empty. `wrong` is true if the URL does not lead to the cluster's packs. "
 	  "`identities` and `witnesses` name some of the objects by which the partitions recognize "
 	  "the store. `rules` is the worst lifecycle rule. The live numbers omit the "
-	  "`lost_bodies`.",
+	  "`lost_packs` and `lost_bodies`.",
 	  "wrong:boolean rules:harmless|unreadable|archive|delete rules_advice:string "
 	  "identities:[string] witnesses:[string] "
 	  "name*:string configured*:boolean drain*:boolean failure*:string packs*:integer "
-	  "live_packs*:integer lost_bodies:integer "
+	  "live_packs*:integer lost_packs:integer lost_bodies:integer "
 	  "live_bytes*:bytes unused_bytes*:bytes dead_bytes*:bytes expired_bytes*:bytes "
 	  "heartbeat*:time?" },
 	{ "ColdReason",

@@ -27,6 +27,7 @@ class Audit:
     damaged: list[str]   # files that are damaged or absent
     missing: list[Json]  # unreadable messages, or the folders and accounts that contain them
     is_whole: bool       # all rows were examined
+    doubt: str = ""      # why the object store may have lost messages that `missing` omits
 
     def is_complete(self) -> bool:
         return self.is_whole and not self.damaged and not self.missing

@@ -16,6 +16,7 @@ from tidemark.cli.parser import Given
 from tidemark.migrate.admin import Admin
 from tidemark.messages import Trouble, command_of, complain, say
 from tidemark.progress import Progress
+from tidemark.terminal import clean
 
 AFFECTED_TOLD = 3
 NICE = 10  # people come first, also where no timer has begun it
@@ -53,6 +54,10 @@ def save(vault: Vault, admin: Admin, keep: float) -> int:
     for at in t.expiry.spared:
         say("keeping the expired backup of %s, because later backups lack some of its mail"
             % time_text(at))
+    if t.expiry.doubt:
+        say("warning: keeping expired backups, which may have the only copy of old messages, "
+            "because a recent backup found that %s; run `%s check`"
+            % (clean(t.expiry.doubt), command_of("cold")))
     if not t.audit.is_complete():
         report_losses(t, keep)
     print(json.dumps({"time": t.run.time, "bytes": total, "new": t.new,
@@ -70,6 +75,7 @@ def check(vault: Vault) -> int:
     vault.open()
     progress, problems, count, size = Progress("checking backups", 0, size_text), [], 0, 0
     details: list[str] = []
+    has_bad_files = False
     for share in vault.shares():
         with share.locked(False):
             users: dict[str, dict[int, Content]] = {}
@@ -84,6 +90,7 @@ def check(vault: Vault) -> int:
             changed = changed_files(share, users, progress)
             copied, incomplete = verify_runs(share, users, progress)
             found = {**copied, **changed}
+            has_bad_files = has_bad_files or bool(found)
             for file, problem in sorted(found.items()):
                 share.distrust(next(iter(users[file].values())))
                 problems.append("%s; %s" % (problem, needed_by(sorted(users[file]))))
@@ -99,12 +106,15 @@ def check(vault: Vault) -> int:
     if not problems:
         say("%s complete and undamaged (%s checked)"
             % (counted(count, "backup is", "backups are"), size_text(size)))
-    elif count:
+    elif has_bad_files:
         say("the next backup copies the damaged files again if the server has intact copies; run "
             "--check again after that backup")
+    elif count:
+        say("run `%s --now`, which prints how to heal messages that are still lost, and then make "
+            "another backup" % command_of("scrub"))
     if has_cold_mail(vault):
         say("the backups do not contain the message bodies that are in the object store; verify "
-            "those with `tidemark cold check`")
+            "those with `tidemark cold check --read`")
     print(json.dumps({"runs": count, "bytes": size, "problems": len(problems)}))
     return 1 if problems else 0
 

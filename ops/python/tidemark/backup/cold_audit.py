@@ -7,6 +7,7 @@ import tempfile
 from dataclasses import dataclass, field
 
 from tidemark.admin import Json
+from tidemark.backup.audit import FOLDERS_SHOWN
 from tidemark.backup.cold_stores import ColdStores
 from tidemark.backup.unpack import die_with_parent
 from tidemark.backup.words import counted
@@ -20,6 +21,7 @@ PACKS_SHOWN = 50
 class PackAudit:
     stores: dict[str, Json] = field(default_factory=dict)  # see server/main/pack_audit.h
     missing: list[Json] = field(default_factory=list)
+    affected: list[Json] = field(default_factory=list)
     failure: str = ""  # why no store was asked
 
     def is_complete(self) -> bool:
@@ -34,18 +36,21 @@ class PackAudit:
                 say("warning: the packs in the store %s were not verified (%s); %s"
                     % (name, clean(store["why"]), advice))
             elif not any(pack["store"] == name for pack in self.missing):
-                say("the store %s has the %s of this backup"
+                say("the store %s lists the %s of this backup. No contents were read; to verify "
+                    "them, run `tidemark cold check --read` after the start"
                     % (name, counted(store["packs"], "pack", "packs")))
 
     def problems(self) -> list[str]:
         lines = ["%s: store %s, object %s, with %s" % (
             pack["state"].upper(), pack["store"], pack["object"],
             counted(pack["bodies"], "message", "messages")) for pack in self.missing[:PACKS_SHOWN]]
+        lines += [clean("in a missing or damaged pack: %s: folder %s, UID %s" % (
+            a["account"], a["mailbox"], a["uids"])) for a in self.affected[:FOLDERS_SHOWN]]
         if self.missing:
             lines.append(
                 "%s missing or damaged. Check the store's URL, or copy the objects back from an "
                 "earlier version or a mirror. After the start, `tidemark cold check --read` names "
-                "the messages" % counted(len(self.missing), "pack is", "packs are"))
+                "all messages" % counted(len(self.missing), "pack is", "packs are"))
         return lines
 
 

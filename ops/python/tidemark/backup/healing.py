@@ -1,8 +1,8 @@
 """healing.py: heals the unreadable messages of an account in place, from any backup that has them.
 
 A body never changes, so the time of the backup does not matter. The chunks go from a private server
-on the backup to the running one (server/admin/routes/chunk_routes.h). A message counts as healed only when
-IMAP has delivered the same bytes again.
+on the backup to the running one (server/admin/routes/chunk_routes.h). A message counts as healed
+only when IMAP has delivered the same bytes again.
 """
 from __future__ import annotations
 
@@ -39,9 +39,12 @@ class Unreadable:
     why: str = "no backup has an intact copy"
 
 
-def find_unreadable(now: Session, folders: dict[str, list[Known]]) -> dict[str, Unreadable]:
-    """Reads each body once, and returns the unreadable ones by EMAILID."""
-    is_readable: dict[str, bool] = {}
+def find_unreadable(now: Session, folders: dict[str, list[Known]],
+                    lost: set[tuple[str, int]]) -> dict[str, Unreadable]:
+    """Reads each body once, and returns the unreadable ones by EMAILID. The folders and UIDs in
+    `lost` count as unreadable even if a cache still has them."""
+    is_readable = {m.emailid: False for name, some in folders.items() for m in some
+                   if (name, m.uid) in lost}
     found: dict[str, Unreadable] = {}
     for name, some in folders.items():
         box = now.open(name)

@@ -12,6 +12,7 @@ from tidemark.backup.anew import Passwords, make, passwords_in
 from tidemark.backup.audit import audit_of, lack_text
 from tidemark.backup.back import MADE, Back, Known, known as known_in_box
 from tidemark.backup.choose import near, newest_before
+from tidemark.backup.cold_faults import PackLosses, find_pack_losses
 from tidemark.backup.commands import guarded, tell
 from tidemark.backup.everything import restore_all
 from tidemark.backup.healing import Healing, find_unreadable
@@ -37,6 +38,7 @@ class Restoring:
         self.vaults, self.here = Vaults(options.source), Server(options)
         self.results: list[Result] = []
         self.healed = 0  # messages
+        self.pack_losses: PackLosses | None = None
         self.near = ""
         self.gone: set[str] = set()  # accounts that are made again
         self.identities: dict[str, Identity] = {}  # of the renamed accounts
@@ -58,7 +60,13 @@ class Restoring:
     def heal(self, now: Session, folders: dict[str, list[Known]],
              result: Result) -> set[tuple[str, int]]:
         """Heals those of the messages that are unreadable, and returns their folders and UIDs."""
-        unreadable = find_unreadable(now, folders)
+        if self.pack_losses is None:
+            self.pack_losses = find_pack_losses(self.here.admin, self.options.heal)
+        if not self.pack_losses.is_complete:
+            result.problems.append("the check of the object store has not named all lost messages; "
+                                   "repeat the command")
+        unreadable = find_unreadable(now, folders,
+                                     self.pack_losses.of_account(self.here.admin, result.account))
         found = {copy for lost in unreadable.values() for copy in lost.copies}
         healing = Healing(self.options.program, self.vaults, self.here, result.account)
         healing.heal(unreadable, self.moment)

@@ -2,6 +2,9 @@
 
 For each body that an unexpired backup lacks, the newest backup that has it stays. That a backup has
 a body is proven by reading it on each run, so no audit has to be trusted for a deletion.
+
+While an object store is in doubt, nobody knows which bodies the new backups lack. The backups from
+before the doubt then stay, and only the later ones expire, so the directory stops growing.
 """
 from __future__ import annotations
 
@@ -15,12 +18,15 @@ from tidemark.backup.words import DAY_SECONDS
 
 # After a loss that no backup covers, older backups may still have parts of the mail.
 GRACE_SECONDS = DAY_SECONDS
+# A node that has just started does not know yet that its store is faulty.
+DOUBT_BACKUPS = 2
 
 
 @dataclass
 class Expiry:
     removed: int = 0
     spared: list[int] = field(default_factory=list)  # expired backups that have missing mail
+    doubt: str = ""  # why further expired backups stay
 
 
 def find_holders(share: Share, audits: dict[int, Audit | None],
@@ -55,5 +61,8 @@ def expire(share: Share, keep_seconds: float) -> Expiry:
     holders, nowhere = find_holders(share, audits, wanted)
     if nowhere.difference(*(lacking[at] for at in lacking if at < now - GRACE_SECONDS)):
         return Expiry()
-    return Expiry(share.remove_before(now - keep_seconds, holders),
-                  [at for at in expired if at in holders])
+    doubts = {at: audit.doubt for at, audit in audits.items() if audit is not None and audit.doubt}
+    doubt = next((doubts[at] for at in times[:-DOUBT_BACKUPS - 1:-1] if at in doubts), "")
+    earlier = set(expired) - doubts.keys() if doubt else set()
+    return Expiry(share.remove_before(now - keep_seconds, holders | earlier),
+                  [at for at in expired if at in holders], doubt if earlier else "")

@@ -12,8 +12,9 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import BinaryIO
 
-from tidemark.backup import checksums
+from tidemark.backup import checksums, cold_stores
 from tidemark.backup.audit import Audit, files_hash, is_audited, save_audit
+from tidemark.backup.cold_faults import store_doubt
 from tidemark.backup.node import Copy, File, copy_of
 from tidemark.backup.retention import Expiry, expire
 from tidemark.backup.unpack import remove_left
@@ -189,7 +190,8 @@ def add(vault: Vault, copy: Copy, keep: float, rest: Callable[[], None]) -> Take
         share.put_before(run.time)
         outdated = [{"partition": p, "outdated": True} for p in copy.state.damaged]
         audit = Audit(files_hash(run), taking.damaged, taking.findings.missing + outdated,
-                      taking.findings.is_audited)
+                      taking.findings.is_audited,
+                      store_doubt(copy.admin) if cold_stores.FILE in run.files else "")
         save_audit(share, run.time, audit)
         share.add(run)
         # What is damaged now may be whole in the old ones.
