@@ -279,7 +279,7 @@ def soon_of(node: int, f: Figures, commands: Commands) -> Iterator[Trouble]:
 def aside_of(name: str, f: Figures) -> Iterator[Trouble]:
     advice = {
         "discarded": ("Acknowledged changes were lost, so some messages may be missing.",
-                      "restore them from aside/, as trouble.md in the manual explains"),
+                      "restore them from aside/, as troubleshooting.md in the manual explains"),
         "replaced": ("None. Replaced data is deleted when its replacement is verified.",
                      "see aside/ in the node's data directory")}
     for reason, (notice, do) in advice.items():
@@ -317,7 +317,7 @@ STORE_FAULTS = {
         False),
     "tidemark_cold_store_wrong": (
         "has the wrong identity", "Old messages may be unavailable, and packing is paused.",
-        "correct the store's url, and reload; see cold.md in the manual", False),
+        "correct the store's url, and reload; see old-mail.md in the manual", False),
     "tidemark_cold_rules_deleting": (
         "has a lifecycle rule that deletes packs",
         "The provider will destroy old mail. Packing is paused.",
