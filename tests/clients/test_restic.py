@@ -10,6 +10,9 @@ import pytest
 import imapc
 from mails import simple_mail
 from server import ROOT, Server, binary
+from tidemark.backup.vault import Vault
+from tidemark.offsite import verifying
+from tidemark.offsite.restic import Restic
 
 pytestmark = [pytest.mark.tidemark_only,
               pytest.mark.skipif(not shutil.which("restic"), reason="restic is not installed")]
@@ -110,6 +113,47 @@ def test_a_reinstalled_machine_neither_prunes_nor_hides_the_real_backup(machine)
     m.offsite("restore", "--to", restored, "--cluster", m.cluster)
     assert m.has_plain_text("restored") and not m.has_plain_text("repository")
     m.run(ROOT + "/ops/backup", "--check", "--to", restored)
+
+
+@pytest.mark.ci
+def test_a_damaged_backup_does_not_replace_an_intact_snapshot(machine):
+    m = machine
+    m.copy()
+    file = max(m.backups.glob("*/files/*/*"), key=lambda f: f.stat().st_size)
+    file.write_bytes(bytes(file.stat().st_size))
+    line = m.copy(*EXPIRE_ALL, code=1)
+    assert not line["complete"] and file.name in m.stderr and m.snapshots() == 2
+    m.offsite("restore", "--to", m.folder / "restored", code=1)
+    assert "--snapshot" in m.stderr
+    m.backup()  # repairs the file
+    assert m.copy(*EXPIRE_ALL)["removed"] == 2
+
+
+@pytest.mark.ci
+def test_the_last_snapshot_with_the_backups_of_another_node_stays(machine):
+    m, other = machine, machine.backups / ("node9-" + machine.cluster)
+    shutil.copytree(m.backups / m.first["share"], other)
+    for run in other.glob("runs/*"):
+        run.write_text(json.dumps(json.loads(run.read_text()) | {"node": 9}))
+    m.copy()
+    shutil.rmtree(other)
+    assert m.copy(*EXPIRE_ALL)["removed"] == 0
+
+
+@pytest.mark.slow
+def test_data_that_the_repository_has_lost_prevents_pruning(machine, monkeypatch):
+    m = machine
+    snapshot = m.copy()["snapshot"]
+    monkeypatch.setattr(verifying, "START_COST_BYTES", 0)  # so that single files are read
+    restic = Restic(str(m.folder / "offsite.env"))
+    sizes, needed = restic.sizes(snapshot), verifying.needed_files(Vault(m.backups))
+    largest = max(needed, key=sizes.get)
+    assert verifying.read_back(restic, snapshot, {largest: needed[largest]}, sizes) == {largest}
+    for pack in m.folder.glob("repository/data/*/*"):
+        if not list(m.folder.glob("cache/*/data/*/" + pack.name)):  # it holds no directories
+            pack.unlink()
+    m.copy(*EXPIRE_ALL, code=1)
+    assert m.snapshots() == 2
 
 
 @pytest.mark.slow

@@ -3,6 +3,7 @@
 A snapshot is deleted only if it has the same cluster, node and origin as a new snapshot that is
 proven to hold a complete and recent backup. The origin is a random id in the node's backup
 directory. It is left out of the snapshots, so a directory that was lost or restored has a new one.
+The newest snapshot of a series (series.py) always stays, because no later one has its backups.
 """
 from __future__ import annotations
 
@@ -19,10 +20,13 @@ from tidemark.backup.words import DAY_SECONDS, time_text
 from tidemark.machine import data_says, read
 from tidemark.messages import Trouble, complain, counted, print_json, say
 from tidemark.offsite.restic import Restic, Snapshot
+from tidemark.offsite.series import find_series
+from tidemark.offsite.verifying import VERIFIED_FILE, damage_in, needed_files
 
 ORIGIN_FILE = "offsite-origin"
 STATUS_FILE = "offsite"  # in the data directory: server/status/offsite_time.h
-EXCLUDED = ["restore-*", ORIGIN_FILE + "*"]  # the former exist while a restore reads a backup
+# The first exist while a restore reads a backup.
+EXCLUDED = ["restore-*", ORIGIN_FILE + "*", VERIFIED_FILE + "*"]
 RECENT_SECONDS = DAY_SECONDS
 
 
@@ -97,9 +101,14 @@ def prune(restic: Restic, new: str, tags: list[str], keep_seconds: float) -> int
         return s.time < time.time() - keep_seconds and not s.id.startswith(new)
     expired = list(filter(is_expired, restic.snapshots()))
     own = [s for s in expired if set(tags) <= set(s.tags)]
+    if own:
+        heads = [series.snapshots[0] for series in find_series(restic)]
+        own = [s for s in own if s not in heads]
+    if own:
+        restic.run("check", "--no-lock", "--with-cache")  # finds data lost after its upload
     restic.forget(own)
     if len(expired) > len(own):
-        say("keeping %s of other servers, directories or releases; see `ops/offsite list`"
+        say("keeping %s of other servers, directories, series or releases; see `ops/offsite list`"
             % counted(len(expired) - len(own), "old snapshot", "old snapshots"))
     return len(own)
 
@@ -111,14 +120,21 @@ def copy(env_file: str, vault: Vault, admin: Admin, keep_seconds: float) -> int:
     restic = Restic(env_file)
     share, run, is_own = choose_backup(vault, data)
     tags = ["cluster=" + run.cluster, "node=%d" % run.node, "origin=" + origin_of(share)]
+    try:
+        needed, flaw = needed_files(vault), ""
+    except Trouble as e:  # the rest is still worth a copy
+        needed, flaw = {}, str(e)
     snapshot = restic.backup(vault.path, tags, EXCLUDED)
     say("copied the backups up to %s into the snapshot %s" % (time_text(run.time), snapshot[:8]))
-    flaw = flaw_of(share, run, restic.sizes(snapshot))
+    sizes = restic.sizes(snapshot)
+    if lack := flaw_of(share, run, sizes):
+        flaw = "the newest backup " + lack
+    flaw = flaw or damage_in(restic, snapshot, sizes, needed, share)
     if is_own and not flaw:
         report_time(data, run.time)
     reason = ""
     if flaw:
-        reason = "the newest backup " + flaw
+        reason = flaw
     elif not is_own:
         reason = ("%s has no backup of this server" % vault.path if data
                   else "the server is not running")

@@ -7,8 +7,11 @@ import re
 import shlex
 import shutil
 import subprocess
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import datetime
+from typing import IO
 
 from tidemark.messages import Trouble
 
@@ -65,10 +68,12 @@ class Restic:
         if not names_repository(self.env):
             raise Trouble("%s does not set RESTIC_REPOSITORY" % (env_file or ENV_FILE))
 
-    def run(self, *arguments: str, cwd: str | None = None, tolerated: int = 0) -> str:
+    def run(self, *arguments: str, cwd: str | None = None, tolerated: int = 0,
+            is_quiet: bool = True) -> str:
         """Returns restic's output. Its error messages go to stderr."""
-        done = subprocess.run(["restic", "--quiet", *arguments], env=self.env, cwd=cwd,
-                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, errors="replace")
+        done = subprocess.run(["restic", *["--quiet"] * is_quiet, *arguments], env=self.env,
+                              cwd=cwd, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                              errors="replace")
         if done.returncode not in (0, tolerated):
             raise Trouble("restic %s has failed with exit code %d"
                           % (arguments[0], done.returncode))
@@ -98,6 +103,23 @@ class Restic:
         """Returns the size of each file of a snapshot, by its path without the leading slash."""
         nodes = map(json.loads, self.run("ls", "--no-lock", "--json", snapshot).splitlines())
         return {n["path"][1:]: n.get("size", 0) for n in nodes if n.get("type") == "file"}
+
+    def changed(self, old: str, new: str) -> set[str]:
+        """Returns the paths, without the leading slash, whose contents differ between snapshots."""
+        # With --quiet, newer versions of restic omit the changes.
+        lines = self.run("diff", "--no-lock", "--json", old, new, is_quiet=False).splitlines()
+        return {change["path"][1:] for change in map(json.loads, lines) if "path" in change}
+
+    @contextmanager
+    def dump(self, snapshot: str, path: str) -> Iterator[IO[bytes]]:
+        """Yields a file, or a directory as a tar archive. The stream ends early if restic fails."""
+        with subprocess.Popen(["restic", "--quiet", "dump", "--no-lock", snapshot, "/" + path],
+                              env=self.env, stdin=subprocess.DEVNULL,
+                              stdout=subprocess.PIPE) as process:
+            assert process.stdout is not None
+            yield process.stdout
+            while process.stdout.read(1 << 20):  # a closed pipe would make restic complain
+                pass
 
     def find(self, *patterns: str) -> dict[str, list[str]]:
         """Returns the matching paths by snapshot id, for all snapshots of Tidemark."""

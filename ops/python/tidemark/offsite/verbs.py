@@ -14,6 +14,7 @@ from tidemark.messages import Trouble, Usage, complain, counted, print_json, say
 from tidemark.offsite.copying import copy
 from tidemark.offsite.restic import Restic
 from tidemark.offsite.series import Series, describe, find_series
+from tidemark.offsite.verifying import Needed, is_damaged_here
 from tidemark.terminal import Terminal, clean
 
 COLUMNS = ["CLUSTER", "NODE", "HOST", "OLDEST BACKUP", "NEWEST BACKUP", "SIZE", "SNAPSHOT",
@@ -40,7 +41,7 @@ def list_series(restic: Restic) -> int:
 
 
 def fetch(restic: Restic, series: Series, vault: Vault) -> bool:
-    """Restores a node's directory. Returns whether its newest backup has all its files."""
+    """Restores a node's directory. Returns whether its newest backup is intact."""
     share = vault.share(series.share)
     with tempfile.TemporaryDirectory(prefix="restore-", dir=vault.path) as partial:
         restic.run("restore", "--no-lock", series.snapshots[0].id, "--target", partial,
@@ -48,10 +49,12 @@ def fetch(restic: Restic, series: Series, vault: Vault) -> bool:
         os.rename(os.path.join(partial, series.share), share.path)
     sync_directory(vault.path)
     at = share.times()[-1]
-    if all(map(share.has, share.run(at).files.values())):
+    if not any(is_damaged_here(Needed(share, c)) for c in share.run(at).files.values()):
         return True
     complain("node %d: files of the backup of %s are missing or damaged; run `ops/backup --check "
-             "--to %s`, or restore an earlier snapshot" % (series.node, time_text(at), vault.path))
+             "--to %s`, or restore an earlier snapshot (%s) into a new directory with --snapshot"
+             % (series.node, time_text(at), vault.path,
+                ", ".join(s.short_id for s in series.snapshots[1:]) or "if there is one"))
     return False
 
 

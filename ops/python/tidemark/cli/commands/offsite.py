@@ -20,9 +20,9 @@ COMMAND = Command(
     "copy the backups to another site with restic, and fetch them from there",
     (Verb("copy", "copy the backups into a new snapshot", "offsite.verbs:run_copy",
           """Copies the backup directory into a new snapshot, which is tagged with the cluster
-          and the node. If that has a complete and recent backup of this node, it deletes the
-          older snapshots that the same node made of the same directory; otherwise it exits
-          with 1.""", (),
+          and the node. If that reads back intact and has a complete and recent backup of this
+          node, it deletes the older snapshots that the same node made of the same directory;
+          otherwise it exits with 1.""", (),
           (BACKUPS,
            Option("--keep", "DAYS", """How long to keep snapshots (default: 3; 0 keeps all).
                   You can add a unit.""", default="3"),
