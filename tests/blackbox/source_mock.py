@@ -23,6 +23,7 @@ class Mail:
     date: str = DATE  # None omits the item
     identity: int = 0
     modseq: int = 1
+    size: int = None  # RFC822.SIZE, if it is not that of the body
 
 
 @dataclass
@@ -160,6 +161,7 @@ class Connection(socketserver.StreamRequestHandler):
             mail = self.selected.mails[uid]
             values = {"UID": uid, "FLAGS": mail.flags, "INTERNALDATE": mail.date,
                       "MODSEQ": "(%d)" % mail.modseq, "X-GM-MSGID": mail.identity,
+                      "RFC822.SIZE": len(mail.body) if mail.size is None else mail.size,
                       "BODY[]": "{%d}\r\n%s" % (len(mail.body), mail.body.decode("latin1"))}
             self.source.downloads[mail.body] += "BODY[]" in asked
             items = ["%s %s" % (name, values[name]) for name in asked if values[name] is not None]

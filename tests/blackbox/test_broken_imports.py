@@ -112,6 +112,9 @@ class Here:
     def mark(self, name, copied):
         self.boxes[name].copied = copied
 
+    def note_raw_name(self, name, raw):
+        pass
+
     def note_missing(self, name, uidnext, uids):
         self.boxes[name].missing = uidnext, uids
 
@@ -124,7 +127,8 @@ class Here:
 
     def open(self, name):
         self.selected = box = self.boxes[name]
-        return SimpleNamespace(state=box.state, entries=box.entries, dates=box.dates)
+        return SimpleNamespace(state=box.state, entries=box.entries, dates=box.dates,
+                               messages=box.messages)
 
     def origins(self, uidvalidity, uids):
         return {uid: self.selected.origins[uid] for uid in uids if uid in self.selected.origins}

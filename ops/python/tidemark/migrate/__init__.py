@@ -8,6 +8,7 @@ An import (command.py) goes through these:
     logins.py       logs in to it; session.py: outlasts throttling and disconnects
     choice.py       which of its folders, and under which names
     imap_mailbox.py one of them: listing.py finds all its messages, reading.py downloads them
+    sizes.py        whether a downloaded message is whole; contents.py: whether it equals its copy
     bring.py        makes the account here a copy of the one there; --repair: repair.py
     labels.py       Gmail's messages that are in several folders
     tidemark.py     the account here

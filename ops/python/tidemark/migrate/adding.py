@@ -149,6 +149,11 @@ class Adding:
         if len(left) > FAULTS_TOLD:
             self.problem("%s: the source server cannot read %s" % (folder.name, counted(
                 len(left) - FAULTS_TOLD, "more message", "more messages")))
+        if putting.notices:
+            self.problem("%s: Exchange has returned only a notice instead of %s, first UID %d in "
+                         "Tidemark. The notices were imported; save the originals with Outlook" % (
+                             folder.name, counted(len(putting.notices), "message", "messages"),
+                             putting.notices[0]))
         if putting.undated:
             self.result.remarks.append(
                 "%s: the source server reports no valid date for %s, so the date in the header or "

@@ -5,7 +5,8 @@ time, and each run takes what has changed since the last one: new, expunged and 
 renamed and deleted mailboxes. A mailbox that has not changed costs one line.
 
 A copy is removed only if the source confirms that its original is gone, and only after all folders
-have got their new messages, because the original may have been moved.
+have got their new messages, because the original may have been moved. A folder with a new
+UIDVALIDITY replaces its copy only after its contents have shown that it is the same folder.
 
 What has come to Tidemark in another way is never removed: it is a problem that the report names.
 Copies are the messages below a UID that is kept with the mailbox (Copies); of later ones the date
@@ -20,12 +21,17 @@ from collections.abc import Callable, Set
 from dataclasses import replace
 
 from tidemark.migrate.adding import Adding, Copies, Progress, Seen, unlisted_text
+from tidemark.migrate.contents import doubt_about_successor
 from tidemark.migrate.copy_here import Copy
 from tidemark.migrate.mail import Entry, Folder, Mailbox, Result, State, Store
 from tidemark.migrate.putting import advised
 from tidemark.migrate.tidemark import Target, Tidemark
 from tidemark.imap import Refused
 from tidemark.messages import counted
+
+NEW_INBOX = ("the source server has a new INBOX, and %s; check that its mail storage is mounted, "
+             "and that this is the right account. Nothing was changed. If the source is right, "
+             "delete the account in Tidemark and import it again")
 
 
 def lower(flags: frozenset[str]) -> frozenset[str]:
@@ -83,29 +89,31 @@ class Bringing(Adding):
         self.leaving: dict[str, set[int]] = {}  # UIDs here whose originals are gone
         expect(result, self.folders, self.states)
         self.waits: Refused | None = None  # what may work in a moment
+        self.is_complete = not self.closed  # all messages of the source have arrived
 
     def all(self) -> None:
         self.look()
+        self.check_inbox()
         self.rename()
-        self.delete()
+        self.make_room()
+        self.labels.vanished = set(self.vanished())
         self.each(self.folder)
-        self.expunge()
-        self.special_uses()
-        self.subscriptions()
         if self.waits is not None:
             raise self.waits
+        self.expunge()
+        self.delete_vanished()
+        self.special_uses()
+        self.subscriptions()
 
     def look(self) -> None:
         if "INBOX" not in self.states:  # it is always there: the rest would be wrong, too
             raise Refused("INBOX", "the source server cannot open this folder")
         if self.is_empty_disk():
-            raise Refused("INBOX", "the source server has a new INBOX and no mail at all; check "
-                                   "that its mail storage is mounted. Nothing was changed. If the "
-                                   "account really is empty, delete it in Tidemark and import it "
-                                   "again")
+            raise Refused("INBOX", NEW_INBOX % "most imported folders are missing or empty")
         for name in self.closed:
             self.problem("%s: the source server cannot open this folder; check that server's log, "
-                         "then run the import again" % name)
+                         "then run the import again%s" % (name, (name in self.here) * (
+                             ". If it was deleted there, delete it in Tidemark too")))
         for name, wanted in self.store.instead.items():
             self.result.remarks.append("%s: the folder was given this name because two folders on "
                                        "the source server would both be named \"%s\""
@@ -114,10 +122,15 @@ class Bringing(Adding):
 
     def is_empty_disk(self) -> bool:
         """Dovecot makes a new INBOX where it finds none."""
-        inbox = self.here.get("INBOX")
-        return (inbox is not None and inbox.copied.uidvalidity != 0 and not self.is_copy("INBOX")
-                and any(box.state.messages for box in self.here.values() if box.copied.uidvalidity)
-                and not any(state.messages for state in self.states.values()))
+        sizes = {name: box.state.messages for name, box in self.here.items()
+                 if box.copied.uidvalidity and name not in self.untouched}
+        absent = sum(size for name, size in sizes.items()
+                     if name not in self.states or not self.states[name].messages)
+        return "INBOX" in sizes and not self.is_copy("INBOX") and 2 * absent > sum(sizes.values())
+
+    def check_inbox(self) -> None:
+        if "INBOX" in self.orphans() and (doubt := self.doubt("INBOX")):
+            raise Refused("INBOX", NEW_INBOX % doubt)
 
     def each(self, bring: Callable[[Folder], None]) -> None:
         """One that is refused keeps none of the others away."""
@@ -127,6 +140,7 @@ class Bringing(Adding):
             try:
                 self.settled(bring, folder)
             except Refused as e:
+                self.is_complete = False
                 if e.passes:  # the account is tried again; most likely others say the same
                     self.waits = self.waits or e
                 else:
@@ -168,20 +182,69 @@ class Bringing(Adding):
             self.result.changed += 1
             self.here = self.target.mailboxes()
 
-    def delete(self) -> None:
-        for name, box in list(self.here.items()):
-            if (box.copied.uidvalidity == 0 or self.is_copy(name) or name == "INBOX"
-                    or name in self.untouched):
-                continue
-            if self.came_otherwise(box):
-                self.problem("%s: the folder was deleted on the source server, but has received "
-                             "new mail in Tidemark; it was kept, so delete it yourself if it is "
-                             "not needed" % name)
-                continue
-            self.target.goes(box)
-            self.target.delete(name)
-            self.result.removed += box.state.messages
-            del self.here[name]
+    def orphans(self) -> list[str]:
+        """Returns the copies whose originals no longer have their names."""
+        return [name for name, box in self.here.items() if box.copied.uidvalidity
+                and not self.is_copy(name) and name not in self.untouched]
+
+    def vanished(self) -> list[str]:
+        """Returns the copies that the source, asked by name, has confirmed not to have."""
+        return [name for name in self.orphans() if name not in self.states]
+
+    def doubt(self, name: str) -> str:
+        """Returns why the source's folder must not replace the copy that has its name, or ""."""
+        box, old = self.store.open(next(f for f in self.folders if f.name == name)), self.here[name]
+        validity = box.state.uidvalidity  # that of STATUS may have been wrong
+        self.states[name] = replace(self.states[name], uidvalidity=validity)
+        if self.is_copy(name) or not old.state.messages:
+            return ""
+        is_renamed = any(self.here[other].copied.uidvalidity == validity
+                         for other in self.orphans())
+        others = self.came_otherwise(old)
+        here = self.target.open(name)
+        copies = [] if is_renamed and name != "INBOX" else sorted(here.entries().keys() - others)
+        return doubt_about_successor(box, here, copies)
+
+    def make_room(self) -> None:
+        """Deletes the copies whose names have passed to a folder with another UIDVALIDITY."""
+        doubts = {}
+        for name in (set(self.orphans()) & self.states.keys()) - {"INBOX"}:
+            try:
+                doubts[name] = self.doubt(name)
+            except Refused as e:
+                if e.passes:
+                    raise
+                doubts[name] = "it cannot be read (%s)" % e.text
+        for name, doubt in sorted(doubts.items()):
+            if doubt:
+                self.problem("%s: the folder has a new UIDVALIDITY on the source server, and %s. "
+                             "The copy was kept; if the source is right, delete the folder in "
+                             "Tidemark and run the import again" % (name, doubt))
+                self.folders = [f for f in self.folders if f.name != name]
+                self.is_complete = False
+            elif not self.is_copy(name):
+                self.delete(name)
+
+    def delete_vanished(self) -> None:
+        self.here = self.target.mailboxes()
+        for name in self.vanished():
+            if self.is_complete:
+                self.delete(name)
+            else:
+                self.problem("%s: the source server no longer has this folder. It was kept, "
+                             "because its messages may be among those that have not arrived" % name)
+
+    def delete(self, name: str) -> None:
+        box = self.here[name]
+        if self.came_otherwise(box):
+            self.problem("%s: the folder was deleted on the source server, but has received new "
+                         "mail in Tidemark; it was kept, so delete it yourself if it is not needed"
+                         % name)
+            return
+        self.target.goes(box)
+        self.target.delete(name)
+        self.result.removed += box.state.messages
+        del self.here[name]
 
     def came_otherwise(self, box: Target) -> set[int]:
         """Messages in a copy that are none."""
@@ -230,10 +293,12 @@ class Bringing(Adding):
         if (here is not None and there.highestmodseq > 0 and here.copied == there
                 and here.state.messages == there.messages
                 and here.state.uidnext <= max(there.uidnext, 1)):  # else other mail has come
+            self.target.note_raw_name(folder.name, folder.raw)
             self.progress(there.messages)
             return
         box = self.store.open(folder)
         validity = self.begin(folder, box.state.uidvalidity, here)
+        self.target.note_raw_name(folder.name, folder.raw)
         same = here is not None and here.copied.uidvalidity == box.state.uidvalidity
         seen = self.see(folder, box)
         copied = here.copied.uidnext if here and same else 0
@@ -253,6 +318,7 @@ class Bringing(Adding):
 
     def note_missing(self, name: str, seen: Seen, missing: set[int]) -> None:
         """After an incomplete listing, any UID may belong to a message that was never here."""
+        self.is_complete &= not (missing or seen.unlisted)
         self.target.note_missing(name, 0 if seen.unlisted else seen.state.uidnext, missing)
 
     def wanted(self, folder: Folder, seen: Seen, copy: Copy) -> set[int]:
@@ -271,6 +337,10 @@ class Bringing(Adding):
         name = folder.name
         if here is not None and here.copied.uidvalidity == uidvalidity:
             return here.state.uidvalidity
+        if (here is not None and here.copied.uidvalidity != 0
+                and uidvalidity != self.states[name].uidvalidity):  # doubt() has not seen it
+            raise Refused(name, "[UNAVAILABLE] the source server reports two different UIDVALIDITY "
+                                "values for this folder")
         if here is not None and name == "INBOX" and here.copied.uidvalidity != 0:
             self.begin_inbox(here)
             self.target.mark(name, State(uidvalidity, 0, 0))

@@ -4,23 +4,18 @@ It does not rely on the listing that the import uses: it also counts with STATUS
 reports every message that it could not compare."""
 from __future__ import annotations
 
-import hashlib
-
 from tidemark.migrate.adding import Progress, other_uidls, unlisted_text
 from tidemark.migrate.bring import expect, lower, stale_subscriptions
+from tidemark.migrate.contents import differences
 from tidemark.migrate.copy_here import Copy
 from tidemark.migrate.labels import Labels
-from tidemark.migrate.mail import Entry, Folder, Mailbox, Message, Result, Store, timestamp
+from tidemark.migrate.mail import Entry, Folder, Mailbox, Result, Store
 from tidemark.migrate.reading import describe_faults
 from tidemark.migrate.tidemark import Target, Tidemark
 from tidemark.imap import Refused
 from tidemark.messages import counted
 
 DIFFERENCES_TOLD = 5
-
-
-def key(m: Message) -> tuple[bytes, int]:
-    return hashlib.sha256(m.body).digest(), timestamp(m.date)
 
 
 def source_entries(there: Mailbox, name: str, result: Result) -> tuple[dict[int, Entry], list[str]]:
@@ -35,16 +30,10 @@ def source_entries(there: Mailbox, name: str, result: Result) -> tuple[dict[int,
 
 
 def compare_contents(there: Mailbox, copy: Copy, both: list[int]) -> list[str]:
-    found, uncompared = [], set(both)
-    right = {m.uid: key(m) for m in copy.box.messages(copy.here(both))}
-    for m in there.messages(both):
-        mine = right.get(copy.moved.get(m.uid, m.uid))
-        if mine is not None:
-            uncompared.discard(m.uid)
-            if mine[0] != key(m)[0]:
-                found.append("UID %d has different content in Tidemark" % m.uid)
-            elif m.has_date and mine != key(m):
-                found.append("UID %d has a different date in Tidemark" % m.uid)
+    different, uncompared = differences(there, copy, both)
+    found = ["UID %d has %s in Tidemark; use --repair to replace the copy"
+             % (uid, "a different date" if difference.is_date_only else "different content")
+             for uid, difference in different.items()]
     return found + ["UID %d was not compared, because one server no longer returns it" % uid
                     for uid in sorted(uncompared - there.faults.keys())
                     if copy.moved.get(uid, uid) not in copy.box.faults]

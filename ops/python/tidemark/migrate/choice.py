@@ -113,6 +113,8 @@ class ChosenStore:
         self.here = target.mailboxes()
         self.copies = {name: box for name, box in self.here.items() if box.copied.uidvalidity}
         listed = store.folders()
+        store.session.sizes.are_ignored = options.keep_truncated
+        store.session.sizes.are_estimates = is_exchange(store, listed) or store.imap.can(GMAIL)
         self.stored = self.load_settings(listed)
         self.settings = replace(self.stored, all_mail=options.all_mail or self.stored.all_mail,
                                 renames=self.stored.renames | renames_of(options))
@@ -169,8 +171,17 @@ class ChosenStore:
     def omitted(self, listed: list[Folder]) -> list[Folder]:
         """Returns the folders that have a copy and still exist, although LIST lacks them."""
         unlisted = self.copies.keys() - {self.earlier_name(f.name) for f in listed}
-        return [folder for name in sorted(unlisted) for origin in self.origins_of(name)
-                if (folder := self.store.find(origin)) is not None]
+        return [folder for name in sorted(unlisted) if (folder := self.find(name)) is not None]
+
+    def find(self, name: str) -> Folder | None:
+        """The source's own spelling comes first, because the translation of a name cannot always be
+        reversed, and the source's prefix or separator may have changed."""
+        origins = self.origins_of(name) or [name]
+        if raw := self.target.raw_name(name):
+            spelled = names.from_wire(raw, self.store.separator, self.store.prefix)
+            if folder := self.store.find(spelled if spelled in origins else origins[0], raw):
+                return folder
+        return next(filter(None, map(self.store.find, origins)), None)
 
     def check_names(self) -> None:
         first: dict[str, str] = {}

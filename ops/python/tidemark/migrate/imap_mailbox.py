@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from dataclasses import replace
 
 from tidemark.imap import Imap, Lost, Refused, quote, set_text
@@ -11,7 +12,8 @@ from tidemark.migrate.listing import PAGE, Listing, confirm_gone, search_all
 from tidemark.migrate.mail import Entry, Folder, Message, State, timestamp
 from tidemark.migrate.reading import Reading
 from tidemark.migrate.session import GivenUp, Session
-from tidemark.migrate.values import date_in, date_of, modseq_of, text_of
+from tidemark.migrate.sizes import SAMPLES_MIN, shortness_text
+from tidemark.migrate.values import date_in, date_of, modseq_of, number_of, text_of
 from tidemark.stopping import stop
 
 GMAIL = "X-GM-EXT-1"
@@ -30,6 +32,7 @@ class ImapMailbox:
         self.uids: list[int] = []  # as entries() has found them
         self.unlisted = 0
         self.faults: dict[int, str] = {}
+        self.truncated: dict[int, str] = {}  # what the last read() has rejected, and why
         self.listing: Listing | None = None  # while entries() runs
         session.reopen = None
         self.state = session.retry(self.examine, must_work=True)
@@ -118,17 +121,42 @@ class ImapMailbox:
         return Reading(self, uids).all()
 
     def read(self, uids: list[int]) -> Iterator[Message]:
-        savedate = " SAVEDATE" if self.imap.can("SAVEDATE") else ""
+        """Omits the messages that are not whole."""
+        sizes, short = self.session.sizes, []
+        self.truncated = {}
+        for message, size in self.download(uids):
+            if self.is_tidemark or sizes.is_whole((self.folder.raw, message.uid), message.body,
+                                                  size):
+                yield message
+            else:
+                short.append((message, size))
+        if short and len(sizes.samples) <= SAMPLES_MIN:
+            asked = set(uids)
+            if others := [uid for uid in self.uids if uid not in asked][-SAMPLES_MIN:]:
+                with suppress(Refused):
+                    list(self.download(others))
+        for message, size in short:  # more is known about the server's sizes now
+            if sizes.is_whole((self.folder.raw, message.uid), message.body, size):
+                yield message
+            else:
+                self.truncated[message.uid] = shortness_text(len(message.body), size)
+
+    def download(self, uids: list[int]) -> Iterator[tuple[Message, int | None]]:
+        """Yields each message with the size that the server reports for it."""
+        needed = ["INTERNALDATE"] + ["RFC822.SIZE"] * (not self.is_tidemark)
+        asked = " ".join(needed + ["SAVEDATE"] * self.imap.can("SAVEDATE"))
         wanted = set(uids)
-        answers = self.session.answers("UID FETCH %s (UID INTERNALDATE%s BODY.PEEK[])"
-                                       % (set_text(uids), savedate))
-        for uid, items in by_uid(answers, {"INTERNALDATE", "BODY[]"}):
-            body = items.get("BODY[]")
+        answers = self.session.answers("UID FETCH %s (UID %s BODY.PEEK[])"
+                                       % (set_text(uids), asked))
+        for uid, items in by_uid(answers, {*needed, "BODY[]"}):
+            body, size = items.get("BODY[]"), items.get("RFC822.SIZE")
             if uid in wanted and isinstance(body, bytes):
                 wanted.remove(uid)
                 date = date_of(items.get("INTERNALDATE"))
+                size = None if size is None else number_of(size)
+                self.session.sizes.learn((self.folder.raw, uid), body, size)
                 yield Message(uid, body, date or date_in(body), date_of(items.get("SAVEDATE")),
-                              has_date=bool(date))
+                              has_date=bool(date)), size
         if wanted and "[THROTTLED]" in self.imap.completion.upper():  # Gmail adds it to an OK
             raise Refused(self.imap.what, "[THROTTLED] " + self.imap.completion)
 

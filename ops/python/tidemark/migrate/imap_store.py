@@ -10,15 +10,13 @@ from tidemark.imap import Lost, Refused, Unreachable, Value, parse, quote
 from tidemark.migrate import names
 from tidemark.migrate.imap_mailbox import ImapMailbox
 from tidemark.migrate.mail import Folder, State
-from tidemark.migrate.session import ABSENT, Session, is_temporary
+from tidemark.migrate.session import Session, confirms_absence
 from tidemark.migrate.values import flags_of, state_of, text_of
 
 SPECIAL_USES = ("\\All", "\\Archive", "\\Drafts", "\\Flagged", "\\Junk", "\\Sent", "\\Trash")
 STATUS_AT_ONCE = 50
 COUNT = re.compile(rb'[( ]MESSAGES +"?[0-9]', re.I)
 LOOSE_LIST = re.compile(rb'\((.*?)\) +(?:NIL|"\\?(.)") +"?(.*?)"?', re.I)
-# With any other code, a refused STATUS does not mean that the folder is gone.
-CODES_OF_ABSENCE = ("", "NONEXISTENT", "TRYCREATE", "CANNOT", "NOTPOSSIBLE")
 
 
 def namespaces(session: Session) -> tuple[str, str, tuple[str, ...]]:
@@ -72,7 +70,6 @@ class ImapStore:
         self.session = session
         self.names: dict[str, str] = {}    # as they are called here
         self.instead: dict[str, str] = {}  # Naming
-        self.unselectable: set[str] = set()
         self.reported: dict[str, State] = {}  # by raw name
         self.imap = session.imap  # the first connection, for its greeting and capabilities
         self.prefix, self.delimiter, self.others = namespaces(session)
@@ -99,34 +96,45 @@ class ImapStore:
         commands = [plain + " RETURN (SPECIAL-USE)" * has_uses, *[plain] * self.session.is_remote,
                     'LIST "" INBOX']
         found: dict[str, tuple[str, tuple[str, ...]]] = {}  # special use and levels
+        unselectable: dict[str, tuple[str, tuple[str, ...]]] = {}
         for command in commands:
             for attributes, delimiter, raw in self.listed(command):
                 raw = "INBOX" if raw.upper() == "INBOX" else raw
                 self.separator = delimiter or self.separator
-                if attributes & {"\\noselect", "\\nonexistent"}:
-                    self.unselectable.add(raw)
-                else:
-                    use = next((u for u in SPECIAL_USES if u.lower() in attributes), "")
-                    found.setdefault(raw, (use, names.levels_of(raw, delimiter, self.prefix)))
+                use = next((u for u in SPECIAL_USES if u.lower() in attributes), "")
+                group = unselectable if attributes & {"\\noselect", "\\nonexistent"} else found
+                group.setdefault(raw, (use, names.levels_of(raw, delimiter, self.prefix)))
+        for raw in sorted(unselectable.keys() - found.keys()):  # the attribute may be wrong
+            is_name = all(unselectable[raw][1])  # "a/" may stand for "a"
+            if is_name and (state := self.status(Folder(raw, raw))) and state.messages:
+                found[raw] = unselectable[raw]
         found.setdefault("INBOX", ("", ("INBOX",)))
         naming = names.Naming({raw: levels for raw, (_, levels) in found.items()})
         self.names, self.instead = naming.names, naming.instead
         return [Folder(naming.names[raw], raw, use) for raw, (use, _) in found.items()]
 
-    def find(self, name: str) -> Folder | None:
+    def find(self, name: str, raw: str = "") -> Folder | None:
         """Asks for a folder that LIST has omitted. Returns None if the server confirms that it does
-        not exist. `name` is as names.py gives it."""
-        raw = names.to_wire(name, self.separator, self.prefix)
-        # A server that ignores case would return a folder that was renamed from "a" to "A".
-        if raw in self.unselectable or raw.lower() in map(str.lower, self.names):
+        not exist, or lists it under another name. `name` is as names.py gives it."""
+        folder = Folder(name, raw or names.to_wire(name, self.separator, self.prefix))
+        if folder.raw in self.names:
             return None
+        state = self.status(folder)
+        if state is None and self.is_absent(folder.raw):
+            return None
+        # A server that ignores case returns a folder that was renamed from "a" to "A".
+        if state and any(self.status(Folder(name, other)) == state for other in self.names
+                         if other.lower() == folder.raw.lower()):
+            return None
+        self.names[folder.raw] = name
+        return folder
+
+    def is_absent(self, raw: str) -> bool:
         try:
-            self.session.ask(self.status_command(raw))
+            self.session.ask(b"EXAMINE " + quote(raw))
         except Refused as e:
-            if ABSENT.search(e.response) or (e.code in CODES_OF_ABSENCE and not is_temporary(e)):
-                return None
-        self.names[raw] = name
-        return Folder(name, raw)
+            return confirms_absence(e, names.decode_utf7(raw))
+        return False
 
     def subscriptions(self) -> set[str]:
         return {self.names.get(raw) or names.from_wire(raw, delimiter, self.prefix)

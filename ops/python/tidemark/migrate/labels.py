@@ -34,6 +34,7 @@ class Labels:
         self.folders: dict[str, dict[int, int]] | None = None  # UIDs by identity
         self.locations: dict[int, Location] = {}
         self.can_copy = True
+        self.vanished: set[str] = set()  # folders that are about to be deleted
 
     def load(self) -> dict[str, dict[int, int]]:
         if self.folders is None:
@@ -56,7 +57,8 @@ class Labels:
     def elsewhere(self, name: str, entries: dict[int, Entry], uids: Iterable[int],
                   leaving: dict[str, set[int]]) -> set[int]:
         """Returns those of `uids` that another folder has, and that are not `leaving` it."""
-        others = {identity for folder, messages in self.load().items() if folder != name
+        others = {identity for folder, messages in self.load().items()
+                  if folder != name and folder not in self.vanished
                   for identity, uid in messages.items() if uid not in leaving.get(folder, ())}
         return {uid for uid in uids if entries[uid].identity in others}
 

@@ -11,7 +11,7 @@ from contextlib import suppress
 from tidemark.imap import Refused, set_text
 from tidemark.migrate.fetching import Items, by_uid, events, pages, searched
 from tidemark.migrate.mail import Entry
-from tidemark.migrate.session import Session
+from tidemark.migrate.session import Session, is_temporary
 from tidemark.migrate.values import flags_of, modseq_of, number_of
 
 PAGE = 500  # numbers in one command, which then stays below 8 KB (RFC 7162, 4)
@@ -129,11 +129,14 @@ def confirm_gone(session: Session, uids: list[int], present: list[int]) -> set[i
     gone: set[int] = set()
     for page in pages(uids, max(1, min(PAGE, session.limit - len(controls)))):
         asked, results = set_text(sorted({*page, *controls})), []
-        with suppress(Refused):
-            results.append({uid for uid, _ in by_uid(session.ask("UID FETCH %s (UID)" % asked),
-                                                     set())})
-        with suppress(Refused):
-            results.append(searched(session.ask("UID SEARCH UID " + asked)))
+        for command in ("UID FETCH %s (UID)", "UID SEARCH UID %s"):
+            try:
+                answers = session.ask(command % asked)
+            except Refused as e:
+                if is_temporary(e) and not controls:  # the other command's silence proves nothing
+                    return gone
+                continue
+            results.append(searched(answers) | {uid for uid, _ in by_uid(answers, set())})
         if any(not controls or found.intersection(controls) for found in results):
             gone |= set(page).difference(*results)
     return gone

@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from tidemark.migrate.mail import Entry, Message, Result
+from tidemark.migrate.sizes import is_failure_notice
 from tidemark.migrate.tidemark import IDENTITY, ORIGIN, Notes, Tidemark
 from tidemark.imap import Refused
 
@@ -53,6 +54,7 @@ class Putting:
         self.target, self.name, self.result = target, name, result
         self.impossible: set[int] = set()
         self.undated = 0
+        self.notices: list[int] = []
 
     def put(self, batch: list[Message], entries: dict[int, Entry], notes: Notes) -> set[int]:
         """The UIDs of all but those that never can be here, which are found by halves. Refused:
@@ -99,4 +101,5 @@ class Putting:
     def count(self, batch: list[Message]) -> None:
         self.result.added += len(batch)
         self.undated += sum(not m.has_date for m in batch)
+        self.notices += [m.uid for m in batch if is_failure_notice(m.body)]
         self.result.bytes += sum(len(m.body) for m in batch)

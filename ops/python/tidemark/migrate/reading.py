@@ -41,6 +41,7 @@ class Readable(Protocol):
     is_tidemark: bool
     uids: list[int]
     faults: dict[int, str]
+    truncated: dict[int, str]
 
     def read(self, uids: list[int]) -> Iterator[Message]:
         """Yields what one command returns, each message once."""
@@ -114,7 +115,8 @@ class Reading:
         if not missing or (failure is None and len(missing) < len(asked)):
             return
         if failure is None:
-            gone = self.box.gone(missing) if self.session.is_remote else set(missing)
+            gone = (self.box.gone(missing) if self.session.is_remote
+                    else set(missing) - self.box.truncated.keys())
             yield from queue.settle(gone)
             missing = [uid for uid in missing if uid not in gone]
         elif self.session.is_remote and is_throttling(failure):
@@ -133,7 +135,8 @@ class Reading:
         """Returns the message, or the reason why it did not arrive."""
         while True:
             try:
-                return next(iter(list(self.box.read([uid]))), NO_CONTENT)
+                found = list(self.box.read([uid]))
+                return found[0] if found else self.box.truncated.get(uid, NO_CONTENT)
             except Unreachable:
                 raise
             except (Refused, Lost) as e:
@@ -152,10 +155,11 @@ class Reading:
                 return None
             if self.session.is_remote and self.box.gone([uid]):
                 return None
+            is_truncated = uid in self.box.truncated
             others_work = any(isinstance(self.attempt(other), Message) for other in witnesses)
             # The server may have recovered between the two requests, so one failure is no proof.
             if (others_work and has_failed_alone) or not self.session.pause(next(failures)):
-                if witnesses and not others_work:
+                if witnesses and not others_work and not is_truncated:
                     code = "[UNAVAILABLE] " if self.session.is_remote else ""  # many.py retries
                     raise Refused("UID %d" % uid, code + "the source server currently cannot read "
                                                          "any message: " + found)

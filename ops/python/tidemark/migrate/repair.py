@@ -1,5 +1,5 @@
-"""repair.py: brings what is missing here, and changes nothing else, so that it can be said also
-when people work here already.
+"""repair.py: brings what is missing here and replaces copies that differ from their originals. It
+changes nothing else, so it can run while users already work here.
 
 What people have deleted here, or moved elsewhere, stays so: each run notes what has not come, and
 all else has been here. What came with a release that noted nothing counts as never here.
@@ -12,14 +12,18 @@ way under such a UID gets a new one, too.
 """
 from __future__ import annotations
 
-from tidemark.migrate.adding import Copies, other_uidls
+from dataclasses import replace
+
+from tidemark.migrate.adding import Copies, Seen, other_uidls
 from tidemark.migrate.bring import Bringing, others, validity_for
+from tidemark.migrate.contents import Difference, differences, key
 from tidemark.migrate.copy_here import Copy
 from tidemark.migrate.mail import Folder, Mailbox, State
 from tidemark.imap import Refused
 from tidemark.messages import counted
 
 ROOM = 100_000  # for mail that still comes to a mailbox of the other server
+REPLACED = "Replaced by repair"  # the folder for copies that have something their originals lack
 
 
 class Repairing(Bringing):
@@ -52,6 +56,7 @@ class Repairing(Bringing):
         copy = Copy(self.target, name, there.uidvalidity, seen.entries.keys())
         strange = others(box, copy, seen.entries.keys(), here.copied.uidnext if is_copy else 0)
         copy.leave_out(strange)
+        different = self.different(name, box, seen, copy)
         missing = self.never_here(name, self.wanted(folder, seen, copy))
         left: set[int] = set()
         self.progress(len(seen.entries) - len(missing))
@@ -68,6 +73,44 @@ class Repairing(Bringing):
         self.note_missing(name, seen, left)
         if name == "INBOX":
             self.name_as_there(box, copy)
+        if different:
+            self.replace_copies(folder, box, seen, copy, different)
+
+    def different(self, name: str, box: Mailbox, seen: Seen, copy: Copy) -> dict[int, Difference]:
+        """Returns the copies that differ from an original that reads the same twice."""
+        found, uncompared = differences(box, copy, sorted(seen.entries.keys() & copy.entries))
+        stable = {m.uid: found[m.uid] for m in box.messages(sorted(found))
+                  if key(m) == found[m.uid].original}
+        if len(stable) < len(found):
+            self.problem("%s: the source server returns UID %d differently each time, so its copy "
+                         "was not replaced" % (name, min(found.keys() - stable.keys())))
+        if uncompared:
+            self.result.remarks.append("%s: %s could not be compared; see --check" % (
+                name, counted(len(uncompared), "message", "messages")))
+        return stable
+
+    def replace_copies(self, folder: Folder, box: Mailbox, seen: Seen, copy: Copy,
+                       different: dict[int, Difference]) -> None:
+        """The new copies get the flags of the old ones, which stay until the new ones are here."""
+        name, validity = folder.name, seen.state.uidvalidity
+        if copy.box.state.uidvalidity == validity:
+            self.make_way(name, seen.state, set(), True)
+        for uid in different:
+            seen.entries[uid] = replace(seen.entries[uid], flags=copy.entries[uid].flags)
+        self.labels.can_copy = False  # the copies in other folders may be just as wrong
+        self.add_as_new(folder, box, seen, sorted(different))
+        now = Copy(self.target, name, validity, seen.entries.keys())
+        done = [uid for uid in different if now.moved.get(uid) not in (None, copy.moved.get(uid))]
+        if contained := copy.here(uid for uid in done if different[uid].is_contained):
+            self.target.select(name)
+            self.target.expunge(contained)
+            self.result.removed += len(contained)
+        if rest := copy.here(uid for uid in done if not different[uid].is_contained):
+            if REPLACED not in self.target.mailboxes():
+                self.target.create(REPLACED)
+            self.target.move(name, rest, REPLACED)
+            self.result.remarks.append('%s: moved %s with other content to the folder "%s"' % (
+                name, counted(len(rest), "earlier copy", "earlier copies"), REPLACED))
 
     def stays_deleted(self, name: str, text: str) -> None:
         self.result.remarks.append("%s: %s; add --deleted to copy deleted mail too" % (name, text))

@@ -13,6 +13,7 @@ from typing import TypeVar
 
 from tidemark.imap import Imap, Lost, Refused, Unreachable
 from tidemark.messages import say
+from tidemark.migrate.sizes import Sizes
 from tidemark.stopping import stop
 
 T = TypeVar("T")
@@ -22,7 +23,8 @@ PAUSE_MAX_SECONDS = 60
 THROTTLED = re.compile(r"throttl|back-?off|rate.?limit|bandwidth|slow down|too many "
                        r"(simultaneous|concurrent|connections|requests|commands)", re.I)
 TEMPORARY = re.compile(r"unavailable|temporar|try (again|later)|busy|not connected|expired", re.I)
-ABSENT = re.compile(r"NONEXISTENT|n.t exist|no such|unknown mailbox|not found", re.I)
+ABSENT = re.compile(r"NONEXISTENT|n.t exist|no such|unknown mailbox|not (be )?found"
+                    r"|n.t (a )?selectable", re.I)
 SUGGESTED = re.compile(r"back-?off time: *([0-9]{1,9}) *millisec", re.I)
 MESSAGELIMIT = re.compile(r"MESSAGELIMIT[= ]([1-9][0-9]{0,9})", re.I)  # RFC 9738
 
@@ -43,6 +45,16 @@ def is_temporary(why: Refused | Lost) -> bool:
         TEMPORARY.search(why.response) and not ABSENT.search(why.response))
 
 
+def confirms_absence(why: Refused, name: str) -> bool:
+    """Returns whether the refusal states that there is no such folder. The text may repeat the
+    folder's name, which must not be taken for a reason."""
+    text = re.sub(r"(?<!\w)%s(?!\w)" % re.escape(name), "", why.text, count=1)
+    if why.bad or TEMPORARY.search(text) or THROTTLED.search(text):
+        return False
+    return why.code in ("NONEXISTENT", "TRYCREATE") or (
+        why.code in ("", "CANNOT", "NOTPOSSIBLE") and ABSENT.search(text) is not None)
+
+
 def is_unexplained(why: Refused | Lost) -> bool:
     return isinstance(why, Refused) and not why.code and not ABSENT.search(why.text)
 
@@ -60,6 +72,7 @@ class Session:
         self.reopen: Callable[[], None] | None = None  # selects the open folder again
         self.limit = 1 << 32  # messages in one command
         self.waited = 0.0     # seconds of throttling since the last progress
+        self.sizes = Sizes()
 
     @property
     def is_remote(self) -> bool:

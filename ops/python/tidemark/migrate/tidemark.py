@@ -21,6 +21,7 @@ from tidemark.imap import Imap, Refused, fetched, parse, quote, set_text
 MECHANISM = "X-TIDEMARK-IMPORT"
 MARK = "/private/vendor/tidemark/import"  # on a mailbox: the other server's, as it was last seen
 MISSING = MARK + "/missing"               # beside it: its UIDNEXT, and what had not come by then
+RAW = MARK + "/name"                      # likewise: its name as that server writes it, in JSON
 UIDL = "/vendor/tidemark/pop3-uidl"       # on a message: its POP3 UIDL, if it is not the usual one
 ORIGIN = "/vendor/tidemark/import-from"   # its UIDVALIDITY and UID there, if its UID is another
 GONE = "/private/vendor/tidemark/import/gone"  # of the account: names that copies had, with their
@@ -124,12 +125,21 @@ class Tidemark:
                 if e.code != "LIMIT" and not e.bad and (e.code != "CANNOT" or name == "INBOX"):
                     raise
         if name != "INBOX":
-            self.imap.ask(b"CREATE " + wire_name(name))
+            self.create(name)
         return self.mailboxes()[name].state.uidvalidity
 
     def mark(self, name: str, copied: State) -> None:
         self.imap.ask(b'SETMETADATA %s (%s "%d %d %d %d")' % (
             wire_name(name), MARK.encode(), *astuple(copied)))
+
+    def raw_name(self, name: str) -> str:
+        """Returns "" for a copy that an earlier release has made."""
+        return str(json.loads(self.entry(RAW, name) or '""'))
+
+    def note_raw_name(self, name: str, raw: str) -> None:
+        if raw != self.raw_name(name):
+            self.imap.ask(b"SETMETADATA %s (%s %s)" % (wire_name(name), RAW.encode(),
+                                                       quote(json.dumps(raw))))
 
     def note_missing(self, name: str, uidnext: int, uids: set[int]) -> None:
         """All other messages below this UID have been here."""
@@ -171,6 +181,9 @@ class Tidemark:
         while len(json.dumps(gone)) > GONE_MAX_BYTES:
             del gone[next(iter(gone))]
         self.annotate(GONE, json.dumps(gone))
+
+    def create(self, name: str) -> None:
+        self.imap.ask(b"CREATE " + wire_name(name))
 
     def rename(self, old: str, new: str) -> None:
         self.imap.ask(b"RENAME %s %s" % (wire_name(old), wire_name(new)))

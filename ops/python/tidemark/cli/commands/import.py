@@ -80,12 +80,13 @@ COMMAND = Command(
                   passwords."""),
            Option("--check", "", """Change nothing; count the messages independently of the
                   import, and compare the content, date and flags of each on both servers."""),
-           Option("--repair", "", """Copy the messages that --check reports as missing, and
-                  change nothing else. A message keeps its UID if that UID is still available;
+           Option("--repair", "", """Copy the messages that --check reports as missing or
+                  different. A message keeps its UID if that UID is still available;
                   otherwise it gets a new UID, and the command reports that. Messages that
                   users have deleted or moved in Tidemark are not copied again."""),
            Option("--deleted", "", """With --repair: also copy messages that users have deleted
                   or moved in Tidemark."""),
+           Option("--keep-truncated", "", "Accept messages that look truncated, unless empty."),
            Option("--names", "STYLE", """How clients see folder names in Tidemark: / (Lists/C),
                   . (Lists.C), INBOX/ or INBOX. (INBOX.Lists.C). The default is the style that
                   the source server reports, unless "tidemark account names" has set a style
