@@ -18,11 +18,6 @@ static const struct {
 	{ "$NotJunk", "marked as not junk", "no longer marked as not junk" },
 };
 
-static bool step_is(const struct story_step *step, const char *what)
-{
-	return strcmp(step->what, what) == 0;
-}
-
 static const char *cause_of(const struct story_step *step, const char *key)
 {
 	return admin_json_text(json_object_get(step->event, "cause"), key);
@@ -79,10 +74,10 @@ static void put_attempt_text(struct buf *out, const struct story_step *step)
 {
 	const char *decision = admin_json_text(step->about, "decision");
 
-	buf_printf(out, "%s%s", step_is(step, "submitted") ? "submitted for sending; " : "",
+	buf_printf(out, "%s%s", story_step_is(step, "submitted") ? "submitted for sending; " : "",
 		   *decision != '\0' ? decision : "not stored");
-	if (step->repeats > 0)
-		buf_printf(out, " (%lld times)", step->repeats + 1);
+	if (step->changes > 0)
+		buf_printf(out, " (%lld times)", step->changes);
 }
 
 static void put_step_text(struct buf *out, const struct story *s, const struct story_step *step)
@@ -91,23 +86,23 @@ static void put_step_text(struct buf *out, const struct story *s, const struct s
 	const char *to = story_folder_name(s, step->to, step->event);
 	bool keeps_copy = step->to != 0 && step->to == s->recovery;
 
-	if (step_is(step, "flagged"))
+	if (story_step_is(step, "flagged"))
 		put_flagging_text(out, step->event, folder);
-	else if (step_is(step, "came"))
+	else if (story_step_is(step, "came"))
 		put_arrival_text(out, step, folder);
 	else if (step->about != NULL)
 		put_attempt_text(out, step);
-	else if (step_is(step, "folder-renamed"))
+	else if (story_step_is(step, "folder-renamed"))
 		buf_printf(out, "the folder %s was renamed to %s",
 			   admin_json_text(step->event, "name"),
 			   admin_json_text(step->event, "new_name"));
-	else if (step_is(step, "folder-deleted"))
+	else if (story_step_is(step, "folder-deleted"))
 		buf_printf(out, "the folder %s was deleted with its messages", folder);
-	else if (step_is(step, "removed"))
+	else if (story_step_is(step, "removed"))
 		buf_printf(out, "deleted from %s, or moved to another account", folder);
-	else if (step_is(step, "deleted") && strcmp(cause_of(step, "what"), "replaced") == 0)
+	else if (story_step_is(step, "deleted") && strcmp(cause_of(step, "what"), "replaced") == 0)
 		buf_printf(out, "replaced by a new version in %s", folder);
-	else if (step_is(step, "deleted"))
+	else if (story_step_is(step, "deleted"))
 		buf_printf(out, "deleted from %s", folder);
 	else if (step->to == 0)
 		buf_printf(out, "moved from %s to %s of the account %s", folder,
@@ -129,7 +124,7 @@ static void put_client_text(struct buf *out, const struct story *s, const struct
 		   *address = admin_json_text(who, "address");
 	char *protocol = g_ascii_strup(service, -1);
 
-	if (strcmp(cause_of(step, "what"), "folder-full") == 0) {
+	if (step->makes_room) {
 		buf_puts(out, "the server, to make room for newly deleted messages");
 		account = address = "";
 	} else if (*service == '\0') {
@@ -185,7 +180,7 @@ json_t *story_notes_json(const struct story_mail *m)
 			(void)json_array_append_new(
 				notes, json_sprintf("A filter could not send to %s", detail));
 	}
-	if (step_is(last, "deferred"))
+	if (story_step_is(last, "deferred"))
 		(void)json_array_append_new(notes,
 					    json_string("The MTA retries deferred messages. Check "
 							"whether this one is still in its queue."));

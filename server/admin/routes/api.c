@@ -76,6 +76,15 @@ static const struct query_parameter trace_query[] = {
 	{ "since", QUERY_TEXT,
 	  "List only messages with an event since this time, in seconds since 1970." },
 	{ "limit", QUERY_TEXT, "The number of messages, at most 200. The default is 50." },
+	{ "offset", QUERY_TEXT, "The `next` of the previous page." },
+	{ "message_id", QUERY_TEXT, "A whole Message-ID." },
+	{ "subject", QUERY_TEXT, "A part of a subject." },
+	{ "address", QUERY_TEXT, "A part of the From address or of an envelope address." },
+	{ "folder", QUERY_TEXT, "The present or a former name of a folder." },
+	{ "complete", QUERY_BOOLEAN,
+	  "With `true`, the answer has all steps with all their fields, and the subjects of "
+	  "messages from other accounts that you may read. Messages are in the order of their "
+	  "arrival, and a page ends after 50,000 steps instead of `limit` messages." },
 	{ 0 },
 };
 
@@ -279,11 +288,18 @@ static const struct operation operations[] = {
 		     "Support cannot change an account that has any role.",
 	  .body = "role*:" ACCOUNT_ROLES, .status = 204, .faults = "404 409 503" },
 	{ "GET", "/accounts/{name}/trace", trace_get, .roles = FOR_DOMAIN | FOR_SUPPORT,
-	  .summary = "Show what happened to each message, the most recent first. `since` is the "
-		     "start of the history, and `total` is the number of matches.",
+	  .summary =
+		  "Show what happened to each message, the most recent first. `since` is the "
+		  "start of the history, and `total` is the number of matches. Only "
+		  "`complete` adds the fields from `folders` on. `matching` counts the messages "
+		  "that match at any time, and `nameless` all of which nothing but steps is "
+		  "known. `at_limit` is the last time when too many deliveries failed to record "
+		  "them all, or 0. `truncated` is true if the history is too long to be followed "
+		  "whole.",
 	  .query = trace_query,
 	  .answer = "name*:string since*:time total*:integer mails*:[TracedMail] "
-		    "folder_steps*:[Step]",
+		    "next:integer folder_steps*:[Step] folders:[HistoryFolder] matching:integer "
+		    "nameless:integer at_limit:time actions:[ActionCount] truncated:boolean",
 	  .faults = "404 409 503" },
 	{ "DELETE", "/former-names/{name...}", former_name_delete,
 	  .roles = FOR_DOMAIN | FOR_SUPPORT,

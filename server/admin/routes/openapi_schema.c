@@ -475,8 +475,17 @@ static const struct named {
 	  "message_id:string subject:string from:string size:bytes sender:string recipient:string "
 	  "queue_id:string decision:string flags:[string] actions:[Action] count*:integer "
 	  "steps*:[Step] notes*:[string] folders*:[string] restore*:object? undelete*:string?" },
-	{ "Step", "An event. `what` is a machine-readable code; `by` describes the client.",
-	  "when*:time what*:string text*:string by*:string" },
+	{ "Step",
+	  "An event. `what` is a machine-readable code; `by` describes the client. Only a complete "
+	  "trace has the optional fields. `folder` and `to` are the names at that time. `account` "
+	  "is the other account of a copy or a move. The other fields are those of `Event`, `Mail` "
+	  "and `Flagging`; `until` and `changes` also describe repeated deferrals.",
+	  "when*:time what*:string text*:string by*:string folder:string to:string "
+	  "folder_id:integer to_id:integer modseq:integer who:Visitor cause:string account:string "
+	  "decision:string flags:[string] set:[string] cleared:[string] until:time changes:integer "
+	  "some:boolean" },
+	{ "ActionCount", "How often the account history has recorded an `Action`.",
+	  "what*:string detail*:string times*:integer" },
 	{ "ConsoleSession",
 	  "A session of the web console. `account` is false for a token. `domain` is that of a "
 	  "domain administrator. `app_password` is true if the user signed in with one.",

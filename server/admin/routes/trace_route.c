@@ -1,6 +1,8 @@
 #include "server/admin/routes/trace_route.h"
 
 #include "server/admin/reports/admin_json.h"
+#include "server/admin/reports/story_facts.h"
+#include "server/admin/reports/story_filter.h"
 #include "server/admin/reports/story_text.h"
 #include "server/admin/routes/history_route.h"
 #include "storage/base/clock.h"
@@ -13,11 +15,13 @@ enum {
 	TRACE_STEPS_MAX = 100,    /* of one message; the newest are shown */
 	TRACE_FLAG_STEPS_MAX = 8, /* likewise */
 	TRACE_GROUP_MAX = 1000,   /* messages in one entry */
+	TRACE_PAGE_STEPS = 50000, /* end a page of a complete trace, and bound one message */
 };
 
 struct trace_query {
-	const char *search;
-	guint64 since, limit;
+	struct story_filter filter;
+	guint64 since, limit, offset;
+	enum story_detail detail;
 };
 
 /* Messages without a recorded subject that had the same fate are one entry. */
@@ -34,61 +38,52 @@ static bool take_number(const char *text, guint64 min, guint64 max, guint64 *ret
 	return text == NULL || g_ascii_string_to_unsigned(text, 10, min, max, ret, NULL);
 }
 
-static bool parse_trace_query(const struct request *r, struct trace_query *ret)
+static bool take_text(const struct request *r, const char *name, const char **ret)
 {
-	const char *search = request_parameter(r, "search");
+	const char *text = request_parameter(r, name);
 
-	*ret = (struct trace_query){ search != NULL ? search : "", 0, TRACE_LIMIT_DEFAULT };
-	return strlen(ret->search) <= TRACE_SEARCH_MAX_BYTES &&
-	       g_utf8_validate(ret->search, -1, NULL) &&
-	       take_number(request_parameter(r, "since"), 0, INT64_MAX, &ret->since) &&
-	       take_number(request_parameter(r, "limit"), 1, TRACE_LIMIT_MAX, &ret->limit);
+	*ret = text != NULL ? text : "";
+	return strlen(*ret) <= TRACE_SEARCH_MAX_BYTES && g_utf8_validate(*ret, -1, NULL);
+}
+
+/* Returns why the query is invalid, or NULL. */
+static const char *parse_trace_query(const struct request *r, struct trace_query *ret)
+{
+	const char *complete = request_parameter(r, "complete");
+	struct story_filter *f = &ret->filter;
+
+	*ret = (struct trace_query){ .limit = TRACE_LIMIT_DEFAULT };
+	if (!take_text(r, "search", &f->search) ||
+	    !take_number(request_parameter(r, "since"), 0, INT64_MAX, &ret->since) ||
+	    !take_number(request_parameter(r, "limit"), 1, TRACE_LIMIT_MAX, &ret->limit))
+		return "invalid parameters: search must be at most 1000 bytes of UTF-8, since a "
+		       "time in seconds since 1970, and limit a number from 1 to 200";
+	if (!take_text(r, "message_id", &f->message_id) || !take_text(r, "subject", &f->subject) ||
+	    !take_text(r, "address", &f->address) || !take_text(r, "folder", &f->folder))
+		return "a Message-ID, a subject, an address or a folder name must be at most 1000 "
+		       "bytes of UTF-8";
+	if (g_strcmp0(complete, "true") == 0)
+		ret->detail = STORY_COMPLETE;
+	else if (complete != NULL && strcmp(complete, "false") != 0)
+		return "complete must be true or false";
+	if (!take_number(request_parameter(r, "offset"), 0, G_MAXUINT, &ret->offset))
+		return "offset must be a number";
+	return NULL;
 }
 
 /* ---- selecting ---- */
-
-static char *folded_text(const char *text)
-{
-	char *folded = g_utf8_casefold(text, -1),
-	     *normal = g_utf8_normalize(folded, -1, G_NORMALIZE_NFC);
-
-	g_free(folded);
-	return normal;
-}
-
-static bool contains_folded(const char *text, const char *wanted)
-{
-	char *folded = folded_text(text);
-	bool contains = strstr(folded, wanted) != NULL;
-
-	g_free(folded);
-	return contains;
-}
-
-static bool mail_matches(const struct story *s, const struct story_mail *m, const char *wanted)
-{
-	static const char *const keys[] = { "subject",   "from",       "sender",
-					    "recipient", "message_id", "queue_id" };
-
-	if (*wanted == '\0')
-		return true;
-	for (size_t i = 0; i < G_N_ELEMENTS(keys); i++)
-		if (contains_folded(admin_json_text(m->about, keys[i]), wanted))
-			return true;
-	for (guint i = 0; i < m->stays->len; i++)
-		if (contains_folded(story_folder_name(s, story_stay_at(m, i)->folder, NULL),
-				    wanted))
-			return true;
-	return false;
-}
 
 static bool have_same_fate(const struct story_mail *a, const struct story_mail *b)
 {
 	if (a->about != NULL || b->about != NULL || a->steps->len != b->steps->len)
 		return false;
-	for (guint i = 0; i < a->steps->len; i++)
-		if (story_step_at(a->steps, i)->event != story_step_at(b->steps, i)->event)
+	for (guint i = 0; i < a->steps->len; i++) {
+		const struct story_step *x = story_step_at(a->steps, i),
+					*y = story_step_at(b->steps, i);
+
+		if (x->event != y->event || x->to != y->to || !story_step_is(x, y->what))
 			return false;
+	}
 	return true;
 }
 
@@ -134,20 +129,33 @@ static void clear_entry(gpointer e)
 	uidset_free(&((struct trace_entry *)e)->uids);
 }
 
-static GArray *select_entries(const struct story *s, const char *wanted, json_int_t since)
+static json_int_t last_time(const struct story_mail *m)
+{
+	json_int_t time = 0;
+
+	for (guint i = 0; i < m->steps->len; i++) {
+		const struct story_step *step = story_step_at(m->steps, i);
+
+		time = MAX(time, MAX(step->when, step->until));
+	}
+	return time;
+}
+
+/* A complete trace is in the order of arrival, so that new events rarely shift its pages. */
+static GArray *select_entries(const struct story *s, const struct trace_query *q)
 {
 	GArray *entries = g_array_new(FALSE, FALSE, sizeof(struct trace_entry));
 
 	g_array_set_clear_func(entries, clear_entry);
 	for (guint i = 0; i < s->mails->len; i++) {
 		const struct story_mail *m = s->mails->pdata[i];
-		json_int_t time = admin_json_number(
-			story_step_at(m->steps, m->steps->len - 1)->event, "when");
+		json_int_t time = last_time(m);
 
-		if (time >= since && mail_matches(s, m, wanted))
+		if (time >= (json_int_t)q->since && story_filter_has_mail(&q->filter, s, m))
 			add_entry(entries, s, m, time);
 	}
-	g_array_sort(entries, newest_entry_first);
+	if (q->detail == STORY_BRIEF)
+		g_array_sort(entries, newest_entry_first);
 	return entries;
 }
 
@@ -190,30 +198,21 @@ static bool concerns(const struct flagging *f, const struct story_mail *m)
 	return false;
 }
 
-/* The change goes after the message has entered the folder, and before it leaves. */
-static void insert_flagging(GArray *steps, const struct flagging *f)
+static json_t *step_json(const struct story *s, const struct story_step *step)
 {
-	const struct story_step flagged = { .event = f->event,
-					    .what = "flagged",
-					    .folder = f->folder };
-	json_int_t when = admin_json_number(f->event, "when");
-	guint at = steps->len;
+	json_t *j = story_step_json(s, step);
 
-	for (; at > 0; at--) {
-		const struct story_step *s = story_step_at(steps, at - 1);
-		json_int_t time = admin_json_number(s->event, "when");
-
-		if (s->to == f->folder || (s->folder == f->folder && strcmp(s->what, "came") == 0))
-			break;
-		if (time < when)
-			break;
-	}
-	g_array_insert_val(steps, at, flagged);
+	if (s->detail == STORY_COMPLETE)
+		story_put_step_facts(j, s, step);
+	return j;
 }
 
+/* `flaggings` are the flag changes that the story lacks. */
 static json_t *steps_json(const struct story *s, const struct story_mail *m,
 			  const GArray *flaggings)
 {
+	guint most = s->detail == STORY_COMPLETE ? TRACE_PAGE_STEPS : TRACE_STEPS_MAX;
+	const json_t *newest[TRACE_FLAG_STEPS_MAX];
 	GArray *steps = g_array_copy(m->steps);
 	json_t *all = json_array();
 	unsigned found = 0;
@@ -221,13 +220,13 @@ static json_t *steps_json(const struct story *s, const struct story_mail *m,
 	for (guint i = flaggings->len; i > 0 && found < TRACE_FLAG_STEPS_MAX; i--) {
 		const struct flagging *f = &g_array_index(flaggings, struct flagging, i - 1);
 
-		if (concerns(f, m)) {
-			insert_flagging(steps, f);
-			found++;
-		}
+		if (concerns(f, m))
+			newest[found++] = f->event;
 	}
-	for (guint i = steps->len - MIN(steps->len, TRACE_STEPS_MAX); i < steps->len; i++)
-		(void)json_array_append_new(all, story_step_json(s, story_step_at(steps, i)));
+	while (found > 0)
+		story_insert_flagging(steps, newest[--found], false);
+	for (guint i = steps->len - MIN(steps->len, most); i < steps->len; i++)
+		(void)json_array_append_new(all, step_json(s, story_step_at(steps, i)));
 	g_array_unref(steps);
 	return all;
 }
@@ -286,9 +285,10 @@ static json_t *entry_json(const struct story *s, const struct trace_entry *e,
 	const struct story_mail *m = e->mail;
 	json_t *j = m->about != NULL ? json_deep_copy(m->about) : json_object(),
 	       *folders = json_array();
+	size_t most = s->detail == STORY_COMPLETE ? TRACE_PAGE_STEPS : TRACE_STEPS_MAX;
 	bool is_gone = true;
 
-	for (guint i = 0; i < m->stays->len && json_array_size(folders) < TRACE_STEPS_MAX; i++) {
+	for (guint i = 0; i < m->stays->len && json_array_size(folders) < most; i++) {
 		const struct story_stay *stay = story_stay_at(m, i);
 
 		if (stay->has_left)
@@ -310,33 +310,44 @@ static json_t *entry_json(const struct story *s, const struct trace_entry *e,
 
 /* ---- the answer ---- */
 
-static json_t *folder_steps_json(const struct story *s, const struct trace_query *q,
-				 const char *wanted)
+static json_t *folder_steps_json(const struct story *s, const struct trace_query *q)
 {
+	bool is_complete = q->detail == STORY_COMPLETE;
+	guint count = s->folder_steps->len;
 	json_t *all = json_array();
 
-	for (guint i = s->folder_steps->len; i > 0 && json_array_size(all) < q->limit; i--) {
-		const struct story_step *step = story_step_at(s->folder_steps, i - 1);
+	for (guint i = 0; i < count && (is_complete || json_array_size(all) < q->limit); i++) {
+		const struct story_step *step =
+			story_step_at(s->folder_steps, is_complete ? i : count - 1 - i);
 
-		if (admin_json_number(step->event, "when") >= (json_int_t)q->since &&
-		    (contains_folded(admin_json_text(step->event, "name"), wanted) ||
-		     contains_folded(admin_json_text(step->event, "new_name"), wanted)))
-			(void)json_array_append_new(all, story_step_json(s, step));
+		if (step->when >= (json_int_t)q->since &&
+		    story_filter_has_folder_step(&q->filter, s, step))
+			(void)json_array_append_new(all, step_json(s, step));
 	}
 	return all;
 }
 
-/* Users paste a Message-ID with its angle brackets. */
-static char *wanted_text(const char *search)
+/* Sets `mails`, and `next` if more follow. Returns false if steps of a message were left out. */
+static bool put_page(json_t *to, const struct story *s, const struct trace_query *q,
+		     const GArray *entries)
 {
-	char *wanted = g_strstrip(folded_text(search));
-	size_t n = strlen(wanted);
+	bool is_complete = q->detail == STORY_COMPLETE, has_all_steps = true;
+	GArray *flaggings = parse_flaggings(is_complete ? NULL : s->history);
+	guint64 room = is_complete ? TRACE_PAGE_STEPS : q->limit, next = q->offset;
+	json_t *mails = json_array();
 
-	if (n > 2 && wanted[0] == '<' && wanted[n - 1] == '>') {
-		memmove(wanted, wanted + 1, n - 2);
-		wanted[n - 2] = '\0';
+	for (guint64 used = 0; next < entries->len && used < room; next++) {
+		const struct trace_entry *e = &g_array_index(entries, struct trace_entry, next);
+
+		(void)json_array_append_new(mails, entry_json(s, e, flaggings));
+		used += is_complete ? e->mail->steps->len : 1;
+		has_all_steps = has_all_steps && e->mail->steps->len <= TRACE_PAGE_STEPS;
 	}
-	return wanted;
+	(void)json_object_set_new(to, "mails", mails);
+	if (next < entries->len)
+		(void)json_object_set_new(to, "next", json_integer((json_int_t)next));
+	g_array_unref(flaggings);
+	return has_all_steps;
 }
 
 static json_t *trace_json(const struct request *r, json_t *history)
@@ -345,38 +356,37 @@ static json_t *trace_json(const struct request *r, json_t *history)
 	struct story s;
 
 	(void)parse_trace_query(r, &q);
-	story_build(&s, history);
-	char *wanted = wanted_text(q.search);
-	GArray *entries = select_entries(&s, wanted, (json_int_t)q.since);
-	GArray *flaggings = parse_flaggings(history);
-	json_t *mails = json_array();
+	story_filter_prepare(&q.filter);
+	story_build(&s, history, q.detail);
+	GArray *entries = select_entries(&s, &q);
+	json_t *j = json_pack("{s:s, s:I, s:I}", "name", admin_json_text(history, "name"), "since",
+			      s.since, "total", (json_int_t)entries->len);
+	bool has_all_steps = put_page(j, &s, &q, entries);
 
-	for (guint i = 0; i < entries->len && i < q.limit; i++)
-		(void)json_array_append_new(
-			mails,
-			entry_json(&s, &g_array_index(entries, struct trace_entry, i), flaggings));
-	json_t *j = json_pack("{s:s, s:I, s:I, s:o, s:o}", "name", admin_json_text(history, "name"),
-			      "since", s.since, "total", (json_int_t)entries->len, "mails", mails,
-			      "folder_steps", folder_steps_json(&s, &q, wanted));
-
-	g_array_unref(flaggings);
+	(void)json_object_set_new(j, "folder_steps", folder_steps_json(&s, &q));
+	if (q.detail == STORY_COMPLETE) {
+		story_put_summary(j, &s, &q.filter);
+		(void)json_object_set_new(j, "truncated",
+					  json_boolean(s.is_truncated || !has_all_steps));
+	}
 	g_array_unref(entries);
-	g_free(wanted);
 	story_free(&s);
+	story_filter_free(&q.filter);
 	return j;
 }
 
 void trace_get(struct account_routes *a, struct request *r)
 {
 	struct trace_query q;
+	const char *fault = parse_trace_query(r, &q);
 
-	if (!parse_trace_query(r, &q)) {
-		request_error(r, HTTP_BAD_REQUEST,
-			      "invalid parameters: search must be at most 1000 bytes of UTF-8, "
-			      "since a time "
-			      "in seconds since 1970, and limit a number from 1 to 200");
+	if (fault != NULL) {
+		request_error(r, HTTP_BAD_REQUEST, fault);
 		return;
 	}
 	r->refine = trace_json;
-	history_get(a, r);
+	if (q.detail == STORY_COMPLETE)
+		history_get_with_sources(a, r);
+	else
+		history_get(a, r);
 }

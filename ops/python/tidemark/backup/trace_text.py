@@ -3,10 +3,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import replace
-from typing import Any
+from typing import Any, Protocol
 
-from tidemark.backup.linking import is_restored
-from tidemark.backup.story import NOT_STORED, Mail, Step, Story
+from tidemark.backup.traced import Step, TracedMail, about_of
 from tidemark.backup.words import size_text, time_text
 from tidemark.terminal import clean
 
@@ -30,8 +29,18 @@ ATTEMPTS = {  # failed deliveries that the nodes remember
     "recipient-unknown": "refused: no account has the address %s",
     "recipient-deferred": "deferred: the account of %s could not be looked up",
 }
+NOT_STORED = ("not-kept", "deferred", "submitted")  # steps that changed no folder
+RESTORERS = ("tidemark undelete", "tidemark restore", "tidemark console")  # as in the history
 FLAG_STEPS = 8  # of a mail that are told one by one
 JOINED_SECONDS = 60
+
+
+class Account(Protocol):
+    recovery: set[int]  # the ids of the folders for deleted mail
+
+
+def is_restored(step: Step) -> bool:
+    return step.what in ("came", "moved") and dict(step.who).get("program") in RESTORERS
 
 
 def shown(text: str) -> str:
@@ -103,7 +112,7 @@ def result_text(step: Step, about: dict[str, Any]) -> str:
                    if step.changes else "")
 
 
-def what_text(step: Step, about: dict[str, Any], story: Story) -> str:
+def what_text(step: Step, about: dict[str, Any], story: Account) -> str:
     folder, to = shown(step.folder), shown(step.to)
     copy = "; a copy was kept in " + to if to else ""
     if step.what == "flagged":
@@ -129,7 +138,7 @@ def what_text(step: Step, about: dict[str, Any], story: Story) -> str:
     return "%s from %s to %s" % ("restored" if is_restored(step) else step.what, folder, to)
 
 
-def title(mail: Mail) -> str:
+def title(mail: TracedMail) -> str:
     about = mail.about
     if not about:
         return ("A message whose subject and sender were not recorded"
@@ -147,7 +156,7 @@ def title(mail: Mail) -> str:
     return ", ".join(parts)
 
 
-def remarks(mail: Mail, sent_folders: set[int]) -> Iterable[str]:
+def remarks(mail: TracedMail, sent_folders: set[int]) -> Iterable[str]:
     """Yields the facts that belong to no step, and where to look next."""
     for action in mail.about.get("actions", ()):
         if action["what"] in PROBLEMS:
@@ -196,11 +205,12 @@ def print_event(step: Step, what: str, account: str) -> None:
                                        modseq))
 
 
-def print_mails(story: Story, mails: Iterable[Mail], account: str, sent_folders: set[int]) -> None:
+def print_mails(story: Account, mails: Iterable[TracedMail], account: str,
+                sent_folders: set[int]) -> None:
     """Messages without a subject that had the same fate are printed together."""
-    together: dict[Any, list[Mail]] = {}
+    together: dict[Any, list[TracedMail]] = {}
     for mail in mails:
-        key = id(mail) if mail.about else (tuple(mail.steps), *story.folders(mail))
+        key = id(mail) if mail.about else (tuple(mail.steps), *mail.folders)
         together.setdefault(key, []).append(mail)
     for same in together.values():
         mail = same[0]
@@ -213,9 +223,12 @@ def print_mails(story: Story, mails: Iterable[Mail], account: str, sent_folders:
                 print_event(step, what_text(step, mail.about, story), account)
         for remark in remarks(mail, sent_folders):
             print("  note: " + remark)
-        folders = [shown(name) for name in story.folders(mail)]
-        print("  now: %s\n" % ("in " + ", ".join(folders) if folders
-                               else "not in any folder of this account"))
+        print_whereabouts(mail.folders)
+
+
+def print_whereabouts(folders: list[str]) -> None:
+    print("  now: %s\n" % ("in " + ", ".join(map(shown, folders)) if folders
+                           else "not in any folder of this account"))
 
 
 def print_folder_steps(steps: list[Step], account: str) -> None:
@@ -224,6 +237,25 @@ def print_folder_steps(steps: list[Step], account: str) -> None:
     for step in steps:
         print_event(step, "%s was %s" % (shown(step.folder), "renamed to " + shown(step.to)
                                          if step.to else "deleted with all its messages"), account)
+
+
+def print_worded(answer: dict[str, Any]) -> None:
+    """Prints the answer of a node of release 0.12.0, which has each step only as a sentence."""
+    def print_steps(steps: list[dict[str, Any]]) -> None:
+        for s in steps:
+            print("  %s  %s\n%21s  by %s" % (time_text(s["when"]), shown(s["text"]), "",
+                                             shown(s["by"])))
+
+    for m in reversed(answer["mails"]):
+        text = title(TracedMail(about_of(m), [Step(s["when"], s["what"]) for s in m["steps"]]))
+        print(text.replace("A message", "%d messages" % m["count"]) if m["count"] > 1 else text)
+        print_steps(m["steps"])
+        for note in m["notes"]:
+            print("  note: " + shown(note))
+        print_whereabouts(m["folders"])
+    if answer["folder_steps"]:
+        print("Folders")
+    print_steps(answer["folder_steps"][::-1])
 
 
 def print_attempts(attempts: list[dict[str, Any]]) -> None:

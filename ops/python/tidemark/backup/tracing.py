@@ -3,15 +3,14 @@ from __future__ import annotations
 
 import argparse
 import json
+import math
 import time
-from collections import Counter
 from typing import Any
 
-from tidemark.admin import AdminError
 from tidemark.backup.commands import guarded
-from tidemark.backup.linking import linked, name_from_sources
-from tidemark.backup.story import Mail, Step, Story
-from tidemark.backup.trace_text import ATTEMPTS, print_attempts, print_folder_steps, print_mails
+from tidemark.backup.trace_text import (ATTEMPTS, print_attempts, print_folder_steps, print_mails,
+                                        print_worded)
+from tidemark.backup.traced import Trace, about_of, read_trace
 from tidemark.backup.words import DAY_SECONDS, counted, moment_of, time_text
 from tidemark.cli.parser import Given
 from tidemark.migrate.admin import Admin, page_of
@@ -20,48 +19,25 @@ from tidemark.messages import say
 
 Json = dict[str, Any]
 
-
-def matches(mail: Mail, o: argparse.Namespace, folders: set[int]) -> bool:
-    """`folders` are those that --folder names."""
-    about = mail.about
-    addresses = " ".join(about.get(key, "") for key in ("from", "sender", "recipient"))
-    return ((not o.message_id or about.get("message_id") == o.message_id.strip(" <>"))
-            and o.subject.casefold() in about.get("subject", "").casefold()
-            and o.address.casefold() in addresses.casefold()
-            and (not o.folder or any(folders.intersection(s.folders) for s in mail.steps)))
+OLDER_NODE_MAILS_MAX = 200
 
 
-def last_time(mail: Mail) -> int:
-    return max(max(s.when, s.until) for s in mail.steps)
-
-
-def folder_steps(story: Story, o: argparse.Namespace, since: float) -> list[Step]:
-    """Returns deletions and renames of folders, which also affect messages without any event."""
-    if o.message_id or o.subject or o.address:
-        return []
-    named = story.called(o.folder)
-    return [s for s in story.folder_steps
-            if s.when >= since and (not o.folder or s.folders[0] in named)]
-
-
-def unrecorded_attempts(report: Json, history: Json, o: argparse.Namespace,
+def unrecorded_attempts(report: Json, trace: Trace, o: argparse.Namespace,
                         since: float) -> list[Json]:
     """Returns the failed deliveries that the nodes remember and that the history lacks."""
-    recorded = Counter((a["what"], a["detail"]) for e in history["events"]
-                       for about in e.get("mails", ()) for a in about.get("actions", ()))
     has_old_notes = any(f["what"] == "not-stored" for f in report["filters"])
-    found = [{**f, "times": f["times"] - recorded[f["what"], f["detail"]]}
+    found = [{**f, "times": f["times"] - trace.actions.get((f["what"], f["detail"]), 0)}
              for f in report["filters"] if f["what"] in ATTEMPTS and f["last"] >= since
              and not (has_old_notes and f["what"] in ("refused", "discarded"))
              and (f["tried"] or o.address.casefold() in f["detail"].casefold())]
     return [f for f in found if f["times"] > 0 and not o.folder]
 
 
-def why_nothing_matches(story: Story, o: argparse.Namespace, history: Json) -> str:
+def why_nothing_matches(trace: Trace, o: argparse.Namespace) -> str:
     """Points to the MTA only if neither the period nor a filter can have hidden the message."""
-    if not story.began:
+    if not trace.began:
         return "this account has no history yet"
-    text = "the account history, which begins at %s, has no " % time_text(story.began)
+    text = "the account history, which begins at %s, has no " % time_text(trace.began)
     if o.folder:
         return text + ("message in a folder with exactly this name. Omit --folder to see the "
                        "messages of all folders")
@@ -73,20 +49,30 @@ def why_nothing_matches(story: Story, o: argparse.Namespace, history: Json) -> s
                  "whether the message was delivered to this account" % (
                      "message with this Message-ID" if o.message_id
                      else "message from or to this address" if o.address else "messages"))
-    if nameless := sum(not m.about for m in story.mails):
+    if nameless := trace.nameless:
         text += (". The history also has events of %s whose subject and sender are unknown; use "
                  "--folder or only --since to see them" % counted(nameless, "message", "messages"))
-    if limited := [e["when"] for e in history["events"] if e.get("at_limit")]:
+    if trace.at_limit:
         text += (". Too many deliveries failed in the hour of %s for all of them to be recorded; "
-                 "see the server's log" % time_text(limited[-1]))
+                 "see the server's log" % time_text(trace.at_limit))
     return text
 
 
-def story_of(admin: Admin, account: str) -> Story | None:
-    try:
-        return Story({**admin.get(page_of(account, "/history")), "flags": []})
-    except AdminError:
-        return None
+def trace_on_older_node(admin: Admin, name: str, o: argparse.Namespace, since: int) -> int:
+    """A node of release 0.12.0 has only the search of the web console."""
+    answer = read_trace(admin, name, search=o.message_id or o.subject or o.folder or o.address,
+                        since=since, limit=OLDER_NODE_MAILS_MAX)
+    if o.json:
+        print(json.dumps({"account": name, "since": answer["since"], "mails": [
+            {**about_of(m), "steps": m["steps"], "folders": m["folders"]}
+            for m in reversed(answer["mails"]) for _ in range(m["count"])],
+            "folder_steps": answer["folder_steps"][::-1], "attempts": []}))
+    else:
+        print_worded(answer)
+    say("this node runs an earlier release, so this trace is incomplete: it has at most %d "
+        "messages, one filter that matches any field, fewer details, and no subjects from other "
+        "accounts or failed deliveries. Use --admin with an upgraded node" % OLDER_NODE_MAILS_MAX)
+    return 0 if answer["mails"] or answer["folder_steps"] else 1
 
 
 @guarded("nothing was changed")
@@ -100,30 +86,32 @@ def run(o: Given) -> int:
     admin = Admin(o.admin, o.token or "")
     report = admin.get(page_of(o.account, ""))
     name = report["name"]
-    history = admin.get(page_of(name, "/history"))
-    story = Story(history)
-    name_from_sources(story.mails, lambda account: story_of(admin, account))
-    named = story.called(o.folder)
-    matching = [m for m in linked(story.mails) if matches(m, o, named)]
-    mails = [m for m in matching if last_time(m) >= since]
-    folders = folder_steps(story, o, since)
+    first_second = max(math.ceil(since), 0)
+    trace = Trace.read(admin, name, since=first_second, message_id=o.message_id, subject=o.subject,
+                       folder=o.folder, address=o.address)
+    if trace is None:
+        return trace_on_older_node(admin, name, o, first_second)
+    mails, folders = trace.mails, trace.folder_steps
     is_answered = bool(mails and (o.message_id or o.subject))
-    attempts = [] if is_answered else unrecorded_attempts(report, history, o, since)
+    attempts = [] if is_answered else unrecorded_attempts(report, trace, o, since)
     if o.json:
-        print(json.dumps({"account": name, "since": story.began, "mails": [
-            {**m.about, "steps": [s.json() for s in m.steps], "folders": story.folders(m)}
+        print(json.dumps({"account": name, "since": trace.began, "mails": [
+            {**m.about, "steps": [s.json() for s in m.steps], "folders": m.folders}
             for m in mails], "folder_steps": [s.json() for s in folders], "attempts": attempts}))
     else:
-        print_mails(story, mails, name, {f["id"] for f in history["folders"] if f.get("sent_mail")})
+        print_mails(trace, mails, name, trace.sent_folders)
         print_folder_steps(folders, name)
         print_attempts(attempts)
+    if trace.is_truncated:
+        say("the account history is too long to be traced whole, so some events are missing; "
+            "GET %s lists them all" % page_of(name, "/history"))
     if mails or folders:
         return 0
-    if matching:
+    if trace.matching:
         say("no matching message has an event since %s; use an earlier --since to see older events"
             % time_text(since))
     elif attempts:
         say("no stored message matches; the message may be one of the failed deliveries above")
     else:
-        say(why_nothing_matches(story, o, history))
+        say(why_nothing_matches(trace, o))
     return 1
