@@ -61,8 +61,9 @@ void session_post(struct account_routes *a, struct request *r)
 	session_get(a, r);
 }
 
-static void on_nodes_informed(void *pending)
+static void on_nodes_informed(void *pending, Tm__Outcome outcome)
 {
+	(void)outcome;
 	pending_no_content(pending);
 }
 
@@ -82,10 +83,14 @@ void session_delete(struct account_routes *a, struct request *r)
 			 v->session.token[0] == '\0' ? "account:" : "", v->session.name);
 	json_t *cluster = a->cluster(a->data);
 	struct pending *p = pending_about_all(a, r);
-	struct node_poll poll = { TM__READ_NODE__INIT, NULL, on_nodes_informed, p };
+	struct node_poll poll = { .read = TM__READ_NODE__INIT,
+				  .needs = FEATURE_ROLES,
+				  .within_ms = NODE_POLL_BRIEF_MILLISECONDS,
+				  .done = on_nodes_informed,
+				  .data = p };
 
 	poll.read.ended_session = v->session.id;
 	if (p != NULL)
-		node_poll_start(p, cluster, &poll);
+		node_poll_start(p, node_choose(cluster), &poll);
 	json_decref(cluster);
 }

@@ -46,6 +46,7 @@ struct ask {
 
 	bool waits;         /* a callback is due */
 	bool calling;       /* it is on the stack */
+	bool is_held;       /* see ask_hold() */
 	bool loop_is_gone;  /* before it took the question */
 	unsigned under_way; /* questions that will come back here, with or without a callback */
 	struct message to_loop;
@@ -60,7 +61,7 @@ static struct ask *ask_checked(struct ask *a)
 
 static void free_if_over(struct ask *a)
 {
-	if (a->waits || a->calling || a->under_way > 0)
+	if (a->waits || a->calling || a->is_held || a->under_way > 0)
 		return;
 	if (a->line != NULL)
 		front_client_done(&a->line->client);
@@ -365,6 +366,19 @@ void ask_send_read(struct ask *a, ask_read_then *then, void *data)
 void ask_send_frames(struct ask *a, ask_read_then *then, void *data)
 {
 	send_read(a, then, data, true);
+}
+
+void ask_hold(struct ask *a)
+{
+	assert(!ask_checked(a)->is_held);
+	a->is_held = true;
+}
+
+void ask_release(struct ask *a)
+{
+	assert(ask_checked(a)->is_held);
+	a->is_held = false;
+	free_if_over(a);
 }
 
 void ask_drop(struct ask **a)

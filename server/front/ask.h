@@ -73,6 +73,11 @@ void ask_send_read(struct ask *a, ask_read_then *then, void *data);
  * tests want that.) */
 void ask_send_frames(struct ask *a, ask_read_then *then, void *data);
 
+/* Keeps the ask and its arena alive without a question (AK2), while its owner waits for other asks.
+ * ask_release() ends it, unless it has been sent again or its callback is running. */
+void ask_hold(struct ask *a);
+void ask_release(struct ask *a);
+
 /* No callback comes any more. An op that was sent goes on, a read does not. Accepts NULL, leaves
  * NULL. Whoever keeps the pointer for this forgets it when the ask ends (AK2). Thread: the loop's,
  * once it is sent. */

@@ -7,13 +7,12 @@ is not so.
 """
 from __future__ import annotations
 
-import concurrent.futures
 import os
 from collections.abc import Iterator
 from typing import Any, Optional
 
 from tidemark import probes
-from tidemark.node_reports import Json, ask
+from tidemark.node_reports import Json, ask, ask_all
 
 Reason = tuple[str, Optional[Json], str]  # what is not so, of which partition, and why
 
@@ -52,9 +51,8 @@ class Cluster:
         self.processes = processes
         nodes = processes["nodes"]
         self.far = {n["id"] for n in nodes if "admin" not in n and n.get("state") == "up"}
-        with concurrent.futures.ThreadPoolExecutor(max(len(nodes), 1)) as pool:
-            self.said: dict[int, Json] = {
-                n["id"]: a for n, a in zip(nodes, pool.map(ask, nodes)) if a}
+        self.said: dict[int, Json] = {
+            n: a for n, a in ask_all(ask, {n["id"]: n for n in nodes}).items() if a}
         self.rows = self.newest_rows()
         self.partitions = self.merge()
         self.moving = self.moves()

@@ -1,12 +1,12 @@
 """figures.py: the metrics of a node, as its admin port tells them."""
 from __future__ import annotations
 
-import concurrent.futures
 import re
 from dataclasses import dataclass
 
 from tidemark.admin import Admin
 from tidemark.messages import Trouble
+from tidemark.node_reports import ask_all
 
 ASK_SECONDS = 5
 LINE = re.compile(r"^([a-zA-Z_:][\w:]*)(?:\{(.*)\})? (\S+)$")
@@ -47,8 +47,7 @@ def figures_of(admin: str) -> Figures:
 
 def figures_of_all(admins: dict[int, str]) -> dict[int, Figures]:
     """Of each node, all asked at once."""
-    with concurrent.futures.ThreadPoolExecutor(max(len(admins), 1)) as pool:
-        return dict(zip(admins, pool.map(figures_of, admins.values())))
+    return ask_all(figures_of, admins)
 
 
 def value(figures: Figures, name: str, default: float = 0, **labels: str) -> float:

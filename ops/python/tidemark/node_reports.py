@@ -3,12 +3,15 @@ ports). A node is a JSON object: its "id" and, as far as it is known, "state" an
 (HOST:PORT)."""
 from __future__ import annotations
 
-from typing import Any, Optional
+import concurrent.futures
+from typing import Any, Callable, Optional, TypeVar
 
 from tidemark.admin import Admin
 from tidemark.messages import Trouble
 
 Json = dict[str, Any]
+Target = TypeVar("Target")
+Answer = TypeVar("Answer")
 
 ASK_SECONDS = 3.0
 HEALTH_SECONDS = 6.0  # the node waits for the others
@@ -26,6 +29,12 @@ def ask(node: Json, page: str = "/cluster", seconds: float = ASK_SECONDS) -> Opt
         return Admin(node["admin"], node.get("token", ""), seconds).get(page)
     except Trouble:
         return None
+
+
+def ask_all(request: Callable[[Target], Answer], nodes: dict[int, Target]) -> dict[int, Answer]:
+    """Queries the nodes concurrently, and returns the answers by node id."""
+    with concurrent.futures.ThreadPoolExecutor(max(len(nodes), 1)) as pool:
+        return dict(zip(nodes, pool.map(request, nodes.values())))
 
 
 def silent_to_others(admin: str) -> dict[int, set[int]]:

@@ -1,9 +1,9 @@
 #include "server/admin/reports/node_poll.h"
 
-#include "server/admin/reports/node_round.h"
+#include "server/admin/reports/admin_json.h"
 #include "storage/base/loop.h"
 
-enum { POLL_MILLISECONDS = 1000, FIRST_PAUSE_MILLISECONDS = 30, RETRIES_MAX = 5 };
+enum { FIRST_PAUSE_MILLISECONDS = 30, RETRIES_MAX = 5 };
 
 /* In the arena of the pending request. */
 struct running_poll {
@@ -11,6 +11,7 @@ struct running_poll {
 	struct ask *owner;
 	struct loop *loop;
 	size_t unanswered;
+	Tm__Outcome outcome;
 };
 
 struct node_query {
@@ -20,12 +21,35 @@ struct node_query {
 	struct loop_timer *pause;
 };
 
+struct node_choice node_choose(const json_t *cluster)
+{
+	struct node_choice nodes = { .count = 0 };
+	const json_t *node;
+	size_t i;
+
+	json_array_foreach (json_object_get(cluster, "nodes"), i, node)
+		if (admin_json_number(node, "id") != admin_json_number(cluster, "node") &&
+		    json_is_true(json_object_get(node, "reached")) &&
+		    nodes.count < HEARTBEAT_PEERS_MAX)
+			nodes.ids[nodes.count++] = (uint32_t)admin_json_number(node, "id");
+	return nodes;
+}
+
+json_t *node_silent_json(const Tm__NodeAnswer *answer)
+{
+	json_t *silent = json_array();
+
+	for (size_t i = 0; i < answer->n_silent; i++)
+		(void)json_array_append_new(silent, json_integer(answer->silent[i]));
+	return json_pack("{s:I, s:o}", "node", (json_int_t)answer->node, "silent", silent);
+}
+
 static void end_poll(struct running_poll *w)
 {
 	struct ask *owner = w->owner;
 
-	w->poll.done(w->poll.data);
-	ask_drop(&owner);
+	w->poll.done(w->poll.data, w->outcome);
+	ask_release(owner);
 }
 
 static void on_polled(void *data, struct ask *a, const Tm__ReadFrame *f);
@@ -37,8 +61,8 @@ static void send_query(struct node_query *q)
 
 	*read = q->poll->poll.read;
 	read->node = q->node;
-	ask_needs(a, FEATURE_ROLES);
-	ask_within(a, POLL_MILLISECONDS);
+	ask_needs(a, q->poll->poll.needs);
+	ask_within(a, q->poll->poll.within_ms);
 	ask_send_read(a, on_polled, q);
 }
 
@@ -65,17 +89,19 @@ static void on_polled(void *data, struct ask *a, const Tm__ReadFrame *f)
 	}
 	if (f->node != NULL && w->poll.each != NULL)
 		w->poll.each(w->poll.data, f->node);
+	if (f->outcome == TM__OUTCOME__CANNOT)
+		w->outcome = f->outcome;
 	if (--w->unanswered == 0)
 		end_poll(w);
 }
 
-void node_poll_start(struct pending *p, const json_t *cluster, const struct node_poll *poll)
+void node_poll_start(struct pending *p, struct node_choice nodes, const struct node_poll *poll)
 {
 	struct running_poll *w = arena_alloc(ask_arena(p->ask), sizeof(*w));
-	struct node_choice nodes;
 
-	node_choose(cluster, &nodes);
-	*w = (struct running_poll){ *poll, p->ask, p->accounts->loop, nodes.count };
+	ask_hold(p->ask);
+	*w = (struct running_poll){ *poll, p->ask, p->accounts->loop, nodes.count,
+				    TM__OUTCOME__DONE };
 	if (nodes.count == 0) {
 		end_poll(w);
 		return;

@@ -1,21 +1,37 @@
-/* node_poll.h: sends one ReadNode concurrently to all other nodes that are reachable, and does
- * not wait long for any of them. A node that has no recent summary yet is asked again. Nodes
- * are polled only in a cluster that has FEATURE_ROLES.
- * Thread: admin's; the callbacks run on the loop. */
+/* node_poll.h: sends one ReadNode concurrently to all other nodes that are reachable. A node that
+ * has no recent summary yet is asked again.
+ * Thread: admin's, or the loop's; the callbacks run on the loop. */
 #ifndef SERVER_ADMIN_REPORTS_NODE_POLL_H
 #define SERVER_ADMIN_REPORTS_NODE_POLL_H
 
 #include "server/admin/pending.h"
+#include "storage/base/limits.h"
+
+enum { NODE_POLL_BRIEF_MILLISECONDS = 1000 };
+
+struct node_choice {
+	uint32_t ids[HEARTBEAT_PEERS_MAX];
+	size_t count;
+};
 
 struct node_poll {
-	Tm__ReadNode read;                                      /* without `node` and `account` */
+	Tm__ReadNode read; /* without `node` */
+	enum feature needs;
+	uint32_t within_ms;                                     /* 0: the router's deadline */
 	void (*each)(void *data, const Tm__NodeAnswer *answer); /* may be NULL */
-	void (*done)(void *data); /* called immediately if there is no other node */
+	/* Gets DONE even if some nodes were silent, and CANNOT if the cluster lacks `needs`. It is
+	 * called immediately if there is no other node. */
+	void (*done)(void *data, Tm__Outcome outcome);
 	void *data;
 };
 
-/* `cluster` is the page /cluster, or NULL. `done` has to answer the pending request, whose ask is
- * dropped afterwards. */
-void node_poll_start(struct pending *p, const json_t *cluster, const struct node_poll *poll);
+/* Returns the nodes to poll. `cluster` is the page /cluster, or NULL. */
+struct node_choice node_choose(const json_t *cluster);
+
+/* `done` has to answer the pending request, or to send its ask again. */
+void node_poll_start(struct pending *p, struct node_choice nodes, const struct node_poll *poll);
+
+/* Returns {"node":ID,"silent":[ID..]} for the caller. */
+json_t *node_silent_json(const Tm__NodeAnswer *answer);
 
 #endif

@@ -4,7 +4,7 @@
 
 #include "server/admin/pending.h"
 #include "server/admin/reports/admin_json.h"
-#include "server/admin/reports/node_round.h"
+#include "server/admin/reports/node_poll.h"
 #include "server/admin/reports/quota_json.h"
 #include "server/admin/reports/show_folders.h"
 #include "server/admin/reports/show_happened.h"
@@ -422,22 +422,22 @@ static void ask_push(struct show *s)
 
 /* ---- what the nodes have seen ---- */
 
-static void take_node(struct show *s, const Tm__NodeAnswer *said)
+static void take_node(void *data, const Tm__NodeAnswer *said)
 {
+	struct show *s = data;
+
 	show_happened_add(s->to, &s->user, said);
 	for (size_t i = json_array_size(s->missing); i > 0; i--)
 		if (json_integer_value(json_array_get(s->missing, i - 1)) == said->node)
 			(void)json_array_remove(s->missing, i - 1);
 }
 
-static void on_node(void *data, const Tm__NodeAnswer *said, Tm__Outcome outcome)
+static void on_nodes(void *data, Tm__Outcome outcome)
 {
 	struct show *s = data;
 
 	if (outcome != TM__OUTCOME__DONE)
 		fail(s, outcome);
-	else if (said != NULL)
-		take_node(s, said);
 	else
 		next(s);
 }
@@ -447,16 +447,20 @@ static void ask_nodes(struct show *s)
 	const struct account_routes *a = s->pending->accounts;
 	const account_id id = { s->asker->account };
 	Tm__NodeAnswer said = TM__NODE_ANSWER__INIT;
+	struct node_poll poll = { .read = TM__READ_NODE__INIT,
+				  .needs = FEATURE_SEEN,
+				  .each = take_node,
+				  .done = on_nodes,
+				  .data = s };
 
 	said.node = a->node;
 	activity_tell(a->activity, s->pending->key, id, arena_of(s), &said);
 	meters_tell(a->meters, s->pending->key, id, arena_of(s), &said);
 	show_happened_begin(s->to);
 	show_happened_add(s->to, &s->user, &said);
-	if (s->nodes.count > 0)
-		node_round_begin(s->pending->ask, &s->nodes, s->pending->key, id, on_node, s);
-	else
-		next(s);
+	poll.read.account = s->pending->key;
+	poll.read.account_id = id.v;
+	node_poll_start(s->pending, s->nodes, &poll);
 }
 
 /* ---- the account history ---- */
@@ -556,7 +560,7 @@ void account_show(struct account_routes *a, struct request *r)
 		s->pending = p;
 		s->user = r->user;
 		s->to = json_object();
-		node_choose(cluster, &s->nodes);
+		s->nodes = node_choose(cluster);
 		s->missing = other_nodes(cluster);
 		next(s);
 	}

@@ -14,14 +14,10 @@ struct health_request {
 static void take_report(void *data, const Tm__NodeAnswer *answer)
 {
 	const struct health_request *q = data;
-	json_t *silent = json_array();
+	json_t *report = node_silent_json(answer);
 
-	for (size_t i = 0; i < answer->n_silent; i++)
-		(void)json_array_append_new(silent, json_integer(answer->silent[i]));
-	(void)json_array_append_new(q->reports,
-				    json_pack("{s:I, s:o, s:o*}", "node", (json_int_t)answer->node,
-					      "silent", silent, "summary",
-					      json_loads(answer->summary, 0, NULL)));
+	(void)json_object_set_new(report, "summary", json_loads(answer->summary, 0, NULL));
+	(void)json_array_append_new(q->reports, report);
 }
 
 /* Steals `summary`. */
@@ -110,7 +106,7 @@ static json_t *current_nodes(const json_t *cluster)
 	return nodes;
 }
 
-static void answer_health(void *data)
+static void answer_health(void *data, Tm__Outcome outcome)
 {
 	const struct health_request *q = data;
 	struct health h = { .cluster = q->cluster,
@@ -122,6 +118,7 @@ static void answer_health(void *data)
 	const json_t *node;
 	size_t i;
 
+	(void)outcome; /* the checks report the nodes that were not asked */
 	(void)json_array_extend(h.partitions, json_object_get(q->cluster, "partitions"));
 	(void)json_array_extend(h.partitions, json_object_get(q->cluster, "elsewhere"));
 	bool is_healthy = health_check(&h);
@@ -154,10 +151,15 @@ void health_get(struct account_routes *a, struct request *r)
 		return;
 	}
 	struct health_request *q = arena_alloc(ask_arena(p->ask), sizeof(*q));
-	struct node_poll poll = { TM__READ_NODE__INIT, take_report, answer_health, q };
+	struct node_poll poll = { .read = TM__READ_NODE__INIT,
+				  .needs = FEATURE_ROLES,
+				  .within_ms = NODE_POLL_BRIEF_MILLISECONDS,
+				  .each = take_report,
+				  .done = answer_health,
+				  .data = q };
 
 	*q = (struct health_request){ p, cluster,
 				      json_pack("[o]", own_report(cluster, o->summary(o->data))) };
 	poll.read.summary = true;
-	node_poll_start(p, cluster, &poll);
+	node_poll_start(p, node_choose(cluster), &poll);
 }
