@@ -9,7 +9,7 @@
 
 enum { SAMPLE_MIN_MILLISECONDS = 250, SAMPLE_MAX_MILLISECONDS = 2000 };
 
-/* Those of the plots (ops/python/tidemark/panels.py) and of server/admin/reports/health_checks.c. */
+/* Those of the plots (ops/python/tidemark/panels.py) and of the health checks. */
 static const struct summed_metric {
 	const char *name, *by;
 } summed[] = {
@@ -17,6 +17,7 @@ static const struct summed_metric {
 	{ "process_resident_memory_bytes", NULL },
 	{ "tidemark_accounts_full", NULL },
 	{ "tidemark_accounts_mail_bytes", NULL },
+	{ "tidemark_aside_bytes", "reason" },
 	{ "tidemark_aside_items", "reason" },
 	{ "tidemark_auth_attempts_total", "outcome" },
 	{ "tidemark_backup_incomplete", NULL },

@@ -1,4 +1,5 @@
 """An idle cluster finds blocked ports, hanging disks and partitions that cannot commit."""
+import json
 import os
 import subprocess
 
@@ -11,8 +12,8 @@ from server import binary
 from test_cuts import cut_cluster
 from test_disks import mounted
 from test_failures import append
-from test_status import says, show  # noqa: F401 (a fixture)
-from tidemark import cluster_state, node_reports
+from test_status import partition, says, show  # noqa: F401 (a fixture)
+from tidemark import cluster_state, node_reports, troubles
 from waiting import wait_until
 
 LIMIT = 90.0  # seconds
@@ -270,3 +271,30 @@ def test_status_shows_what_another_machine_reports(says, probes, problems, lines
                      "probes": PROBES, "partitions": [{"id": 0, "leader": 2, "followers": [1]}]},
         "/cluster/health": {"nodes": [{"id": 2, "probes": probes}], "problems": problems}}))
     assert shown.returncode == 3 and all(line in shown.stderr for line in lines), shown.stderr
+
+
+def test_the_checks_from_the_outside_agree_with_the_server(cluster):
+    def inside():
+        problems = cluster.admin(1).checked("GET", "/cluster/health")["problems"]
+        return {p["check"]: p["impact"] for p in problems if p["check"] in troubles.ADVICE}
+
+    def outside():
+        state = cluster_state.Cluster({"nodes": [dict(cluster.nodes[n], id=n) for n in (1, 2, 3)]})
+        return {check: impact for check, (impact, _) in troubles.ADVICE.items()
+                if any(getattr(state, check)())}
+
+    cluster.kill(3)
+    wait_until(lambda: (found := inside()) == outside() and set(found) == {"running", "copied"},
+               LIMIT)
+
+
+def test_status_fails_for_unrepaired_damage_that_0_12_0_calls_a_warning(says):  # noqa: F811
+    what = "node 1: damaged data is not repaired yet"
+    shown = show(says({
+        "/cluster": {"node": 1, "protocol": 8, "partitions": [partition(0, 1, [], "leading")],
+                     "nodes": [{"id": 1, "state": "member", "here": True, "address": "h:1"}]},
+        "/cluster/health": {"healthy": True, "problems": [
+            {"check": "repaired", "what": what, "impact": "None.", "advice": "tidemark scrub",
+             "since": None, "severity": "warning"}]}}))
+    assert shown.returncode == 3 and shown.stderr.count(what) == 1, shown.stderr
+    assert json.loads(shown.stdout)["why"] == [what]

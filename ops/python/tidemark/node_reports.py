@@ -37,6 +37,12 @@ def ask_all(request: Callable[[Target], Answer], nodes: dict[int, Target]) -> di
         return dict(zip(nodes, pool.map(request, nodes.values())))
 
 
+def health_of(node: Json) -> Json:
+    """Returns the node's diagnosis of the cluster, or {} if it gives none."""
+    health = ask(node, "/cluster/health", HEALTH_SECONDS) or {}
+    return health if "problems" in health else {}
+
+
 def silent_to_others(admin: str) -> dict[int, set[int]]:
     """Who does not answer each of the nodes that this one reaches. A release before can't tell."""
     said = ask({"admin": admin}, "/cluster/reach") or {}
@@ -45,7 +51,7 @@ def silent_to_others(admin: str) -> dict[int, set[int]]:
 
 def relayed_health(admin: str) -> dict[int, Json]:
     """Returns the "probes" and the "problems" that this node has collected from each node."""
-    health = ask({"admin": admin}, "/cluster/health", HEALTH_SECONDS) or {}
+    health = health_of({"admin": admin})
     return {n["id"]: {"probes": n.get("probes"),
                       "problems": [p for p in health["problems"] if p["severity"] == "problem"
                                    and p["what"].startswith("node %d: " % n["id"])]}

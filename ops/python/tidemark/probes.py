@@ -1,7 +1,8 @@
 """probes.py: interprets what the nodes have measured of their disks, lanes and commits.
 
-server/status/probe_report.h describes a node's report. server/admin/reports/health_probes.c finds the same
-problems, in the same words, for the web console.
+server/status/probe_report.h describes a node's report. The waits for a healthy cluster need these
+findings even if the nodes cannot reach each other. server/admin/reports/health_probes.c finds the
+same problems in the same words, which tests/cluster/test_health.py verifies.
 """
 from __future__ import annotations
 

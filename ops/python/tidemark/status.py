@@ -19,12 +19,13 @@ from typing import Any, Callable
 from tidemark import cluster_state, messages
 from tidemark.encryption import LocalEncryption
 from tidemark.figures import Figures, figures_of_all
-from tidemark.node_reports import known_to, sharing_with_anyone
+from tidemark.node_reports import Json, ask_all, health_of, known_to, sharing_with_anyone
 from tidemark.page import page, read_sources, watched
 from tidemark.screen import local_encryption_line, screen, shared_line
 from tidemark.terminal import Terminal
-from tidemark.troubles import (Trouble, commands_of, disabled_push_of, encryption_of, scrub_of,
-                               soon_of, troubles_of, unconfigured_stores_of, upgrade_of)
+from tidemark.troubles import (DAMAGE_CHECKS, Trouble, backup_of, commands_of, damage_of,
+                               encryption_of, reported_problems, soon_of, trouble_of, troubles_of,
+                               upgrade_of)
 
 WATCH_SECONDS = 2
 PROBES_SECONDS = 3
@@ -44,19 +45,28 @@ class Look:
         self.admins = {n["id"]: n["admin"] for n in self.status["nodes"]
                        if "admin" in n and n.get("state", "up") not in ("down", "paused")}
 
+    @functools.cached_property
+    def healths(self) -> dict[int, Json]:
+        """The diagnosis of each node that gives one."""
+        nodes = {n["id"]: n for n in self.status["nodes"] if n["id"] in self.cluster.said}
+        return {node: health for node, health in ask_all(health_of, nodes).items() if health}
+
     def add_figures(self, given: argparse.Namespace) -> tuple[list[Trouble], dict[int, Figures]]:
         """For people: troubles, and metrics of the nodes that can be asked."""
         commands = commands_of(given.kind, os.environ.get("ME", "ops/node"), given.place)
         figures = figures_of_all(self.admins)
-        soon = [t for node, f in figures.items() for t in soon_of(node, f, commands)]
+        found = [t for node, f in figures.items()
+                 for t in (backup_of if node in self.healths else soon_of)(node, f, commands)]
+        found += map(trouble_of, reported_problems(self.healths, self.cluster))
         return [*troubles_of(self.cluster, commands), *upgrade_of(self.cluster, commands),
-                *soon, *unconfigured_stores_of(figures), *disabled_push_of(figures),
-                *encryption_of(given.encryption())], figures
+                *{t.what: t for t in found}.values(), *encryption_of(given.encryption())], figures
 
     def add_damage(self) -> None:
         """Known damage makes the JSON report unhealthy too."""
-        found = [t.what for node, f in figures_of_all(self.admins).items()
-                 for t in scrub_of("node %d" % node, f) if not t.soon]
+        others = {node: at for node, at in self.admins.items() if node not in self.healths}
+        found = [t.what for node, f in figures_of_all(others).items() for t in damage_of(node, f)]
+        found += [p["what"] for p in reported_problems(self.healths, self.cluster)
+                  if p["check"] in DAMAGE_CHECKS and p["what"] not in found]
         self.status.update(healthy=self.status["healthy"] and not found,
                            why=self.status["why"] + found)
 

@@ -1,10 +1,12 @@
 """troubles.py: what is wrong, since when, what people notice of it, and the command that mends it.
 
-What makes a cluster unhealthy comes from cluster_state.py; each of its checks has an advice here.
-What will go wrong within days comes from the metrics, as in monitoring/alerts.yml.
+The nodes diagnose themselves (server/admin/reports/health_checks.h). Only the availability of nodes
+and partitions comes from cluster_state.py, which also works if nodes are silent or old; each of its
+checks has an advice here.
 """
 from __future__ import annotations
 
+import os
 import re
 import shlex
 import time
@@ -16,16 +18,13 @@ from tidemark import probes
 from tidemark.cluster_state import Cluster, lines
 from tidemark.encryption import LocalEncryption
 from tidemark.figures import Figures, value
-from tidemark.messages import as_called, counted
+from tidemark.messages import as_called
+from tidemark.node_reports import Json
 from tidemark.terminal import duration_text, since_text, size_text
 
 DAY, HOUR = 86400, 3600
 CERTIFICATE_SECONDS = 14 * DAY
 BACKUP_SECONDS = 3 * HOUR
-OFFSITE_SECONDS = 6 * HOUR
-INDEX_SECONDS = HOUR
-HEARTBEAT_SECONDS = 2 * DAY
-SCRUB_LATE_SECONDS = 6 * HOUR
 DISK_SHARE = 0.1
 
 
@@ -54,7 +53,6 @@ class Commands:
     ports: str = ("check that ports 7143 to 7148 are open in both directions\n"
                   "nc -vz ADDRESS 7143     # on each machine, with the other's address")
     backs_up: bool = False  # by a timer
-    finalize: str = ""
 
 
 def commands_of(kind: str, me: str, place: str) -> Commands:
@@ -66,8 +64,7 @@ def commands_of(kind: str, me: str, place: str) -> Commands:
                         add="%s add%s" % (me, where), log="%s/node{id}/log" % place,
                         etcd="%s start%s --etcd {member}" % (me, where),
                         resume="%s resume%s --node {id}" % (me, where),
-                        resume_etcd="%s resume%s --etcd {member}" % (me, where),
-                        finalize="%s finalize%s" % (me, where))
+                        resume_etcd="%s resume%s --etcd {member}" % (me, where))
     if kind == "run":
         log = "%s/tidemarkd.log" % place
         return Commands(start=me, replace=me, add=me, log=log, etcd=me)
@@ -77,7 +74,7 @@ def commands_of(kind: str, me: str, place: str) -> Commands:
                         me, me),
                     log="journalctl -u tidemarkd -p warning",
                     etcd="systemctl restart tidemark-etcd     # on {host}",
-                    backs_up=True, finalize="%s finalize" % me)
+                    backs_up=True)
 
 
 MORE = "If another node fails, mail may become unavailable."
@@ -221,24 +218,42 @@ def told(do: str, commands: Commands, node: int) -> str:
     return do.format(id="{id}", **vars(commands)).replace("{id}", str(node) if node else "ID")
 
 
-# ---- within days ----
+# ---- what the nodes report ----
+
+# The checks of the server that cluster_state.py and upgrade_of() make from the outside.
+OUTSIDE_CHECKS = {*Cluster.CHECKS, "starting", "upgraded"}
+DAMAGE_CHECKS = ("readable", "repaired")  # 0.12.0 reports the second as a mere warning
+
+
+def trouble_of(problem: Json) -> Trouble:
+    advice = problem["advice"]
+    if not os.environ.get("TIDEMARK_CALLED"):
+        advice = re.sub(r"(^|`)tidemark (?=[a-z])", r"\1ops/", advice, flags=re.M)
+    is_warning = problem["severity"] == "warning" and problem["check"] not in DAMAGE_CHECKS
+    return Trouble(problem.get("detail", problem["what"]), problem["impact"], advice,
+                   problem["since"] or 0, soon=is_warning)
+
+
+def reported_problems(healths: dict[int, Json], cluster: Cluster) -> list[Json]:
+    """Returns the problems in the nodes' pages /cluster/health that troubles_of() lacks. A node's
+    own page takes precedence, because the others have an older sample of it."""
+    shown = {p["what"] for p in cluster.relayed_problems()}
+    found = {p["what"]: p for node, health in sorted(healths.items()) for p in health["problems"]
+             if p["check"] not in OUTSIDE_CHECKS and p["what"] not in shown
+             and node_in(p["what"]) not in healths.keys() - {node}}
+    return list(found.values())
+
 
 def upgrade_of(cluster: Cluster, commands: Commands) -> Iterator[Trouble]:
     for text in lines(cluster.upgraded()):
         yield Trouble(text, "None, but the features of the new version are not available yet.",
                       told("install the new version, then run: {start}", commands, node_in(text)),
                       soon=True)
-    protocols = [r.get("protocol", 0) for r in cluster.rows.values() if r.get("state") != "removed"]
-    if len(protocols) > 1 and min(protocols) >= probes.PROBES_PROTOCOL and any(
-            0 < said["coordinator"]["protocol"] < probes.PROBES_PROTOCOL
-            for said in cluster.said.values()):
-        yield Trouble("the cluster ports are not probed until the upgrade is finalized",
-                      "None now, but a blocked cluster port would go unnoticed.",
-                      commands.finalize, soon=True)
 
 
 def soon_of(node: int, f: Figures, commands: Commands) -> Iterator[Trouble]:
-    """`f`: its metrics. Those that a release before does not have say nothing."""
+    """Makes the most urgent checks from the metrics of a node that has no page /cluster/health,
+    because it is older than 0.12.0 or because one of its event loops hangs."""
     name, now = "node %d" % node, time.time()
     for use in ("clients", "etcd"):
         left = value(f, "tidemark_certificate_expiry_time_seconds", now + DAY * 1000, use=use) - now
@@ -254,150 +269,29 @@ def soon_of(node: int, f: Figures, commands: Commands) -> Iterator[Trouble]:
         yield Trouble("%s: only %s of disk space is free" % (name, size_text(free)),
                       "When the disk is full, incoming mail waits in the MTA's queue.",
                       "free some disk space\n%s" % commands.add, soon=True)
-    behind = value(f, "tidemark_search_index_behind_seconds")
-    if behind > INDEX_SECONDS:
-        yield Trouble("%s: the search index is lagging" % name, "Full-text searches are slow.",
-                      "after an import, wait for the index to catch up", now - behind, soon=True)
-    pending = value(f, "tidemark_erasure_pending_seconds")
-    deadline = value(f, "tidemark_erasure_deadline_seconds")
-    if 0 < deadline < pending:
-        yield Trouble("%s: an erasure is overdue" % name,
-                      "Deleted data is still in the node's files and in its new backups.",
-                      "search the node's log for \"erasure is delayed\", or increase erasure.rate",
-                      now - pending + deadline, soon=True)
-    yield from scrub_of(name, f)
-    yield from aside_of(name, f)
-    yield from cold_of(name, f)
-    if value(f, "tidemark_backup_incomplete", 0):
-        yield Trouble(name + ": the last backup is incomplete",
-                      "Some mail cannot be restored from the newest backup.",
-                      "run `tidemark scrub --now`, and then make another backup", soon=True)
-    yield from backup_of(name, value(f, "tidemark_backup_time_seconds", -1), commands)
-    yield from offsite_of(name, value(f, "tidemark_offsite_time_seconds", -1))
+    yield from damage_of(node, f)
+    yield from backup_of(node, f, commands)
 
 
-def aside_of(name: str, f: Figures) -> Iterator[Trouble]:
-    advice = {
-        "discarded": ("Acknowledged changes were lost, so some messages may be missing.",
-                      "restore them from aside/, as troubleshooting.md in the manual explains"),
-        "replaced": ("None. Replaced data is deleted when its replacement is verified.",
-                     "see aside/ in the node's data directory")}
-    for reason, (notice, do) in advice.items():
-        if items := value(f, "tidemark_aside_items", reason=reason):
-            yield Trouble("%s keeps aside %s of %s data (%s)" % (
-                name, counted(int(items), "item", "items"), reason,
-                size_text(value(f, "tidemark_aside_bytes", reason=reason))), notice, do, soon=True)
-    if value(f, "tidemark_erasure_blocking_items"):
-        yield Trouble("%s: an erasure waits for data that is kept aside" % name,
-                      "Deleted data may still be in the node's files.",
-                      "restore the mail in aside/ and delete it, as erasure.md in the manual "
-                      "explains", soon=True)
-
-
-def scrub_of(name: str, f: Figures) -> Iterator[Trouble]:
-    damaged, due = value(f, "tidemark_scrub_damaged"), value(f, "tidemark_scrub_due_time_seconds")
-    affected = value(f, "tidemark_scrub_affected_messages")
-    if affected:
+def damage_of(node: int, f: Figures) -> Iterator[Trouble]:
+    name = "node %d" % node
+    if value(f, "tidemark_scrub_affected_messages"):
         yield Trouble("%s: damaged data cannot be repaired" % name,
                       "Some messages cannot be read.", as_called("ops/scrub"))
-    elif damaged:
+    elif value(f, "tidemark_scrub_damaged"):
         yield Trouble("%s: damaged data is not repaired yet" % name,
-                      "None, as long as other nodes have intact replicas.",
-                      as_called("ops/scrub"))
-    if due and time.time() > due + SCRUB_LATE_SECONDS:
-        yield Trouble("%s: the scrub is overdue" % name,
-                      "None now, but damaged data may go unnoticed.",
-                      "raise scrub.bandwidth and scrub.cpu-percent", due, soon=True)
+                      "None, as long as other nodes have intact replicas.", as_called("ops/scrub"))
 
 
-STORE_FAULTS = {
-    "tidemark_cold_store_unconfigured": (
-        "is not configured", "Old messages are unavailable.",
-        "copy the `cold` section and the credentials from another node or a backup, and reload",
-        False),
-    "tidemark_cold_store_wrong": (
-        "has the wrong identity", "Old messages may be unavailable, and packing is paused.",
-        "correct the store's url, and reload; see old-mail.md in the manual", False),
-    "tidemark_cold_rules_deleting": (
-        "has a lifecycle rule that deletes packs",
-        "The provider will destroy old mail. Packing is paused.",
-        "remove the rule that `%(check)s` names", False),
-    "tidemark_cold_rules_archiving": (
-        "has a lifecycle rule that archives packs", "None now, but old mail may become unreadable.",
-        "remove the rule that `%(check)s` names", True),
-    "tidemark_cold_rules_unreadable": (
-        "does not show its lifecycle rules", "None now, but a rule could delete old mail.",
-        "allow the store's key s3:GetLifecycleConfiguration, and run `%(check)s`", True),
-}
-
-
-def cold_of(name: str, f: Figures) -> Iterator[Trouble]:
-    status, check = as_called("ops/cold status"), as_called("ops/cold check")
-    missing = int(value(f, "tidemark_cold_missing"))
-    if missing:
-        yield Trouble("%s: %s missing or damaged in the object store" % (
-            name, counted(missing, "pack is", "packs are")), "Some old messages cannot be read.",
-            status)
-    for figure, found in f.items():
-        store = "%s: object store %s" % (name, figure.label("store"))
-        if figure.name in STORE_FAULTS and found:
-            state, effect, advice, soon = STORE_FAULTS[figure.name]
-            yield Trouble("%s %s" % (store, state), effect, advice % {"check": check}, soon=soon)
-        elif figure.name == "tidemark_cold_store_failing" and found:
-            yield Trouble(store + " does not work", "Old messages may be unavailable.", check)
-        elif figure.name == "tidemark_cold_heartbeat_age_seconds" and found > HEARTBEAT_SECONDS:
-            yield Trouble(store + " has no recent heartbeat",
-                          "None now, but a restored copy of the cluster could delete old mail.",
-                          status, soon=True)
-        elif figure.name == "tidemark_cold_expired_bytes" and found:
-            yield Trouble(store + " still has expired packs",
-                          "None, but deleted mail takes up space.", status, soon=True)
-    if value(f, "tidemark_cold_due_bytes") and value(f, "tidemark_cold_paused_partitions"):
-        yield Trouble("%s: packing is paused" % name,
-                      "None now, but old mail stays on the nodes' disks.", status, soon=True)
-
-
-def unconfigured_stores_of(figures: dict[int, Figures]) -> Iterator[Trouble]:
-    """Compares the nodes, because one without a `cold` section or packs has no such metrics."""
-    def stores(metric: str, *nodes: Figures) -> set[str]:
-        return {figure.label("store") for f in nodes for figure in f if figure.name == metric}
-
-    known = stores("tidemark_cold_store_failing", *figures.values())
-    in_use = stores("tidemark_cold_heartbeat_age_seconds", *figures.values())
-    for node, f in figures.items():
-        for store in sorted(known - stores("tidemark_cold_store_failing", f)) if f else []:
-            yield Trouble("node %d: object store %s is not configured" % (node, store),
-                          "Old messages may be unavailable.",
-                          "copy the `cold` section and the credentials from another node, and "
-                          "reload", soon=store not in in_use)
-
-
-def disabled_push_of(figures: dict[int, Figures]) -> Iterator[Trouble]:
-    """Web push is optional, so only nodes that disagree get a warning."""
-    enabled = {node: value(f, "tidemark_push_enabled", -1) for node, f in figures.items()}
-    for node, state in enabled.items():
-        if state == 0 and 1 in enabled.values():
-            yield Trouble("node %d does not have push.enabled, unlike other nodes" % node,
-                          "Accounts that this node leads get no push messages.",
-                          "copy the `push` section from another node, and restart node %d" % node,
-                          soon=True)
-
-
-def backup_of(name: str, at: float, commands: Commands) -> Iterator[Trouble]:
+def backup_of(node: int, f: Figures, commands: Commands) -> Iterator[Trouble]:
+    """Applies to every node, because only a node that systemd runs knows that backups are due."""
+    name, at = "node %d" % node, value(f, "tidemark_backup_time_seconds", -1)
     if not commands.backs_up or at < 0 or time.time() - at < BACKUP_SECONDS:
         return
     yield Trouble(name + (": no new backup has completed" if at else ": there is no backup"),
                   "None now, but mail that is not in a backup cannot be restored if it is lost.",
                   "journalctl -u tidemark-backup" if at else
                   "systemctl enable --now tidemark-backup.timer", at, soon=True)
-
-
-def offsite_of(name: str, at: float) -> Iterator[Trouble]:
-    if at >= 0 and time.time() - at > OFFSITE_SECONDS:
-        yield Trouble(name + (": no new backup has been copied off site" if at
-                              else ": there is no off-site copy"),
-                      "None now, but recent mail cannot be restored if this site is lost.",
-                      "journalctl -u tidemark-offsite", at, soon=True)
 
 
 def encryption_of(local: LocalEncryption) -> Iterator[Trouble]:

@@ -54,7 +54,7 @@ static const struct check {
 	{ "measured", false, "Unknown.",
 	  "try again in a few seconds, then check the log of node {id}" },
 	{ "finalized", true, "None now, but a blocked cluster port would go unnoticed.",
-	  "tidemark node finalize" },
+	  "{finalize}" },
 	{ "etcd_whole", false,
 	  "None now. If etcd loses its quorum, a node failure makes mail unavailable.", "{etcd}" },
 	{ "writable", false, "The accounts in these partitions are read-only. " DEFERRED,
@@ -79,8 +79,11 @@ static const struct check {
 	  "restore the mail in aside/ on node {id} and delete it, as erasure.md in the manual "
 	  "explains" },
 	{ "readable", false, "Some messages cannot be read.", "tidemark scrub" },
-	{ "set_aside", true, "Some messages may be missing.",
+	{ "set_aside", true, "Acknowledged changes were lost, so some messages may be missing.",
 	  "restore them from aside/ on node {id}, as troubleshooting.md in the manual explains" },
+	{ "replaced_aside", true,
+	  "None. Replaced data is deleted when its replacement is verified.",
+	  "see aside/ in the data directory of node {id}" },
 	{ "repaired", false, INTACT, "tidemark scrub" },
 	{ "scrub", true, "None now, but damaged data may go unnoticed.",
 	  "raise scrub.bandwidth and scrub.cpu-percent" },
@@ -95,12 +98,16 @@ static const struct check {
 	{ "store", false, "Old messages may be unavailable.", "tidemark cold check" },
 	{ "store_configured", false, "Old messages may be unavailable.",
 	  "copy the `cold` section and the credentials from another node or a backup, and reload" },
+	{ "store_prepared", true, "None now, but old messages may become unavailable.",
+	  "copy the `cold` section and the credentials from another node, and reload" },
 	{ "store_identity", false, "Old messages may be unavailable, and packing is paused.",
 	  "correct the store's url, and reload; see old-mail.md in the manual" },
 	{ "lifecycle", false, "The provider will destroy old mail. Packing is paused.",
 	  "remove the rule that `tidemark cold check` names" },
 	{ "lifecycle_safe", true, "None now, but old mail may become unreadable.",
-	  "tidemark cold check" },
+	  "remove the rule that `tidemark cold check` names" },
+	{ "lifecycle_known", true, "None now, but a rule could delete old mail.",
+	  "allow the store's key s3:GetLifecycleConfiguration, and run `tidemark cold check`" },
 	{ "heartbeat", true, "None now, but a restored copy of the cluster could delete old mail.",
 	  "tidemark cold status" },
 	{ "expiry", true, "None, but deleted mail takes up space.", "tidemark cold status" },
@@ -122,6 +129,7 @@ static const struct {
 	{ "{add}",
 	  "add a node: run `tidemark node token`, then `tidemark node join` on the new machine",
 	  "add" },
+	{ "{finalize}", "tidemark node finalize", "finalize" },
 	{ "{etcd}", "systemctl restart tidemark-etcd     # on each etcd member that is down",
 	  "start --etcd ID" },
 };
@@ -155,11 +163,29 @@ void health_report(const struct health *h, const char *check, json_int_t node, j
 	while (strcmp(c->name, check) != 0)
 		c++;
 	(void)json_array_append_new(h->problems,
-				    json_pack("{s:s, s:o, s:s, s:o, s:o, s:s}", "check", check,
-					      "what", what, "impact", c->impact, "advice",
-					      advice_json(c->advice, node), "since",
+				    json_pack("{s:s, s:O, s:o, s:s, s:o, s:o, s:s}", "check", check,
+					      "what", what, "detail", what, "impact", c->impact,
+					      "advice", advice_json(c->advice, node), "since",
 					      admin_json_or_null(since), "severity",
 					      c->is_warning ? "warning" : "problem"));
+}
+
+/* Adds the figures to the problem that was reported last. Steals `detail`. */
+static void set_detail(const struct health *h, json_t *detail)
+{
+	(void)json_object_set_new(json_array_get(h->problems, json_array_size(h->problems) - 1),
+				  "detail", detail);
+}
+
+/* Returns "5 B", "1.2 GB" or "12 GB". The caller frees it. */
+static char *bytes_text(double bytes)
+{
+	static const char *const units[] = { "B", "KB", "MB", "GB", "TB" };
+	size_t unit = 0;
+
+	for (; bytes >= 1000 && unit + 1 < G_N_ELEMENTS(units); unit++)
+		bytes /= 1000;
+	return g_strdup_printf("%.*f %s", bytes < 10 && unit > 0, bytes, units[unit]);
 }
 
 /* ---- what the nodes have reported ---- */
@@ -345,31 +371,67 @@ static void check_etcd_members(const struct health *h)
 			      json_sprintf("etcd has %lld of %lld members", members, wanted));
 }
 
+static void check_certificate(const struct health *h, json_int_t id, const char *use,
+			      const char *check)
+{
+	double now = (double)clock_real_seconds();
+	double left =
+		health_metric(health_summary(h, id), "tidemark_certificate_expiry_time_seconds",
+			      use, now + CERTIFICATE_WARNING_SECONDS) -
+		now;
+	bool is_days = left >= 2 * DAY_SECONDS, is_hours = left >= 2 * HOUR_SECONDS;
+
+	if (left >= CERTIFICATE_WARNING_SECONDS)
+		return;
+	health_report(h, check, id, 0,
+		      json_sprintf("node %lld: the certificate for %s %s", id, use,
+				   left > 0 ? "expires within 14 days" : "has expired"));
+	if (left <= 0)
+		return;
+	int count = (int)left / (is_days ? DAY_SECONDS : is_hours ? HOUR_SECONDS : 60);
+
+	set_detail(h, json_sprintf("node %lld: the certificate for %s expires in %d %s%s", id, use,
+				   count,
+				   is_days    ? "day"
+				   : is_hours ? "hour"
+					      : "minute",
+				   count == 1 ? "" : "s"));
+}
+
+static void check_aside(const struct health *h, json_int_t id, const char *reason,
+			const char *check, const char *what)
+{
+	const json_t *s = health_summary(h, id);
+	double items = health_metric(s, "tidemark_aside_items", reason, 0);
+
+	if (items <= 0)
+		return;
+	char *size = bytes_text(health_metric(s, "tidemark_aside_bytes", reason, 0));
+
+	health_report(h, check, id, 0, json_sprintf("node %lld: %s set aside", id, what));
+	set_detail(h, json_sprintf("node %lld keeps aside %.0f item%s of %s data (%s)", id, items,
+				   items > 1 ? "s" : "", reason, size));
+	g_free(size);
+}
+
 static void check_resources(const struct health *h, json_int_t id, const json_t *s)
 {
-	static const char expiry[] = "tidemark_certificate_expiry_time_seconds";
-	double now = (double)clock_real_seconds(), soon = now + CERTIFICATE_WARNING_SECONDS;
+	double now = (double)clock_real_seconds();
 	double free_bytes = health_metric(s, "tidemark_disk_free_bytes", "", 1);
 	double behind = health_metric(s, "tidemark_search_index_behind_seconds", "", 0);
 	double backup = health_metric(s, "tidemark_backup_time_seconds", "", -1);
 	double offsite = health_metric(s, "tidemark_offsite_time_seconds", "", -1);
-	const char *const uses[][2] = { { "clients", "certificate" },
-					{ "etcd", "etcd_certificate" } };
 
-	for (size_t i = 0; i < G_N_ELEMENTS(uses); i++) {
-		double end = health_metric(s, expiry, uses[i][0], soon);
-
-		if (end < soon)
-			health_report(
-				h, uses[i][1], id, 0,
-				json_sprintf("node %lld: the certificate for %s %s", id, uses[i][0],
-					     end > now ? "expires within 14 days" : "has expired"));
-	}
+	check_certificate(h, id, "clients", "certificate");
+	check_certificate(h, id, "etcd", "etcd_certificate");
 	if (free_bytes * DISK_WARNING_DIVISOR <
-	    health_metric(s, "tidemark_disk_total_bytes", "", 1))
+	    health_metric(s, "tidemark_disk_total_bytes", "", 1)) {
+		char *size = bytes_text(free_bytes);
+
 		health_report(h, "disk", id, 0,
-			      json_sprintf("node %lld: only %.1f GB of disk space is free", id,
-					   free_bytes / 1e9));
+			      json_sprintf("node %lld: only %s of disk space is free", id, size));
+		g_free(size);
+	}
 	if (behind > HOUR_SECONDS)
 		health_report(h, "index", id, (json_int_t)(now - behind),
 			      json_sprintf("node %lld: the search index is lagging", id));
@@ -411,9 +473,8 @@ static void check_data(const struct health *h, json_int_t id, const json_t *s)
 	else if (health_metric(s, "tidemark_scrub_damaged", "", 0) > 0)
 		health_report(h, "repaired", id, 0,
 			      json_sprintf("node %lld: damaged data is not repaired yet", id));
-	if (health_metric(s, "tidemark_aside_items", "discarded", 0) > 0)
-		health_report(h, "set_aside", id, 0,
-			      json_sprintf("node %lld: acknowledged changes were set aside", id));
+	check_aside(h, id, "discarded", "set_aside", "acknowledged changes were");
+	check_aside(h, id, "replaced", "replaced_aside", "replaced data was");
 	if (due > 0 && now > due + SCRUB_LATE_SECONDS)
 		health_report(h, "scrub", id, (json_int_t)due,
 			      json_sprintf("node %lld: the scrub is overdue", id));
@@ -432,7 +493,7 @@ static void check_stores(const struct health *h, json_int_t id, const json_t *s)
 		  "has a lifecycle rule that deletes packs", 0 },
 		{ "lifecycle_safe", "tidemark_cold_rules_archiving",
 		  "has a lifecycle rule that archives packs", 0 },
-		{ "lifecycle_safe", "tidemark_cold_rules_unreadable",
+		{ "lifecycle_known", "tidemark_cold_rules_unreadable",
 		  "does not show its lifecycle rules", 0 },
 		{ "heartbeat", "tidemark_cold_heartbeat_age_seconds", "has no recent heartbeat",
 		  HEARTBEAT_LATE_SECONDS },
@@ -466,25 +527,31 @@ static void check_stores(const struct health *h, json_int_t id, const json_t *s)
  * the others. Only a store that holds mail has a heartbeat. */
 static void check_stores_configured(const struct health *h, json_int_t id, const json_t *s)
 {
-	const json_t *other, *age;
+	static const char known[] = "tidemark_cold_store_failing";
+	json_t *missing = json_object(); /* store -> whether it holds mail */
+	const json_t *other, *value;
 	const char *store;
 	size_t i;
 
-	if (s == NULL)
-		return;
 	json_array_foreach (h->reports, i, other) {
-		json_t *metrics = json_object_get(json_object_get(other, "summary"), "metrics");
-		json_t *ages = json_object_get(metrics, "tidemark_cold_heartbeat_age_seconds");
+		const json_t *summary = json_object_get(other, "summary");
 
-		json_object_foreach (ages, store, age) {
-			if (health_metric(s, "tidemark_cold_store_failing", store, -1) >= 0)
-				continue;
-			health_report(h, "store_configured", id, 0,
-				      json_sprintf("node %lld: object store %s is not configured",
-						   id, store));
-			return;
+		json_object_foreach (json_object_get(json_object_get(summary, "metrics"), known),
+				     store, value) {
+			bool holds_mail =
+				json_is_true(json_object_get(missing, store)) ||
+				health_metric(summary, "tidemark_cold_heartbeat_age_seconds", store,
+					      -1) >= 0;
+
+			if (s != NULL && health_metric(s, known, store, -1) < 0)
+				(void)json_object_set_new(missing, store, json_boolean(holds_mail));
 		}
 	}
+	json_object_foreach (missing, store, value)
+		health_report(
+			h, json_is_true(value) ? "store_configured" : "store_prepared", id, 0,
+			json_sprintf("node %lld: object store %s is not configured", id, store));
+	json_decref(missing);
 }
 
 /* Returns true if the metric is 0 on this node and 1 on another. */

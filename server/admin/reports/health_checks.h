@@ -1,6 +1,7 @@
 /* health_checks.h: finds a cluster's problems from what one node sees, each with its impact and
- * with advice. `tidemark status` (ops/python/tidemark/troubles.py) makes the same checks from the
- * outside, so that it works when no node answers. Private to server/admin. Thread: any. */
+ * with advice. The console and `tidemark status` show them. Only the availability of nodes and
+ * partitions is also checked from the outside (ops/python/tidemark/cluster_state.py), because that
+ * must work when nodes do not answer. Private to server/admin. Thread: any. */
 #ifndef SERVER_ADMIN_REPORTS_HEALTH_CHECKS_H
 #define SERVER_ADMIN_REPORTS_HEALTH_CHECKS_H
 

@@ -453,8 +453,9 @@ static const struct named {
 	  "name*:string type*:MX|SRV|CNAME value*:string" },
 	{ "Problem",
 	  "`check` is a machine-readable code. `impact` describes what users notice. `advice` has "
-	  "one command or instruction per line. A warning will become a problem within days.",
-	  "check*:string what*:string impact*:string advice*:string since*:time? "
+	  "one command or instruction per line. A warning will become a problem within days. "
+	  "`detail` is `what` with exact figures, if there are any.",
+	  "check*:string what*:string detail*:string impact*:string advice*:string since*:time? "
 	  "severity*:problem|warning" },
 	{ "NodeHealth",
 	  "`holds` and `leads` count partitions. `metrics` has the main metrics at the time "

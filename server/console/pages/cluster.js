@@ -91,10 +91,10 @@ function healthNotices({ healthy, problems, nodes, partition_count: partitions }
   const summary = `${counted(nodes.length, 'node')} and ${counted(partitions, 'partition')}. All accounts are available.`;
   return [
     healthy && notice('good', 'Healthy', h('p', summary)),
-    problems.map(({ severity, what, since, impact, advice }) =>
+    problems.map(({ severity, what, detail, since, impact, advice }) =>
       notice(
         severity === 'warning' ? 'warn' : 'bad',
-        capitalized(what),
+        capitalized(detail ?? what),
         h(
           'p',
           since && muted(`Since ${time(since).replace('Today, ', '')}. `),
