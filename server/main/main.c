@@ -2,6 +2,7 @@
  * server.c. */
 #include "replication/cluster_setup.h"
 #include "replication/transport/peer_protocol.h"
+#include "server/admin/reports/dns_records.h"
 #include "server/config/config.h"
 #include "server/main/cluster.h"
 #include "server/main/cold_setup.h"
@@ -73,6 +74,8 @@ static const char usage[] =
 	"       tidemarkd --encryption-of PATH\n"
 	"                   print how a file, directory or block device is encrypted: dm-crypt,\n"
 	"                   fscrypt or none\n"
+	"       tidemarkd --config FILE --dns-records DOMAIN\n"
+	"                   used by `tidemark domain dns`: print the domain's DNS records as JSON\n"
 	"       tidemarkd --verify-copy DIR\n"
 	"                   used by `tidemark backup`: verify the checksums in the files of DIR\n"
 	"                   that stdin lists\n"
@@ -100,6 +103,7 @@ struct options {
 	const char *check_store;
 	const char *verify_copy;
 	const char *encryption_of;
+	const char *dns_domain;
 	const char *replay;        /* a file of changes */
 	partition_id only;         /* of one partition, if has_only */
 	const char *merge;         /* another data directory */
@@ -180,6 +184,7 @@ static bool take_option(int option, const char *value, struct options *o)
 	case 'd': o->digests = true; return true;
 	case 'v': o->verify_copy = value; return true;
 	case 'e': o->encryption_of = value; return true;
+	case 'D': o->dns_domain = value; return g_str_is_ascii(value);
 	case 'y': o->replay = value; return true;
 	case 'm': o->merge = value; return true;
 	case 'w': o->whole = true; return true;
@@ -210,6 +215,7 @@ static bool parse_options(int argc, char **argv, struct options *o)
 		{ "digests", no_argument, NULL, 'd' },
 		{ "verify-copy", required_argument, NULL, 'v' },
 		{ "encryption-of", required_argument, NULL, 'e' },
+		{ "dns-records", required_argument, NULL, 'D' },
 		{ "version", no_argument, NULL, 'V' },
 		{ "help", no_argument, NULL, 'h' },
 		{ "restored", no_argument, NULL, 'R' },
@@ -277,6 +283,15 @@ static int print_config(const struct config *c)
 	(void)fwrite(out.at, 1, out.bytes, stdout);
 	buf_free(&out);
 	return EXIT_SUCCESS;
+}
+
+static int print_dns_records(const struct config *c, const char *domain)
+{
+	json_t *records = dns_records_json(c, domain);
+	bool is_printed = json_dumpf(records, stdout, JSON_COMPACT) == 0 && putchar('\n') != EOF;
+
+	json_decref(records);
+	return is_printed ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
 /* --check: can the server use it, and is it meant? */
@@ -520,6 +535,7 @@ int main(int argc, char **argv)
 	if (load(o.config, &config) != OK)
 		return EXIT_FAILURE;
 	int status = o.print_config                       ? print_config(&config)
+		     : o.dns_domain != NULL               ? print_dns_records(&config, o.dns_domain)
 		     : o.check                            ? check(&config, o.config)
 		     : o.replay != NULL                   ? replay(&config, &o)
 		     : o.merge != NULL                    ? merge(&config, o.merge)

@@ -1,87 +1,10 @@
 #include "server/admin/routes/dns_route.h"
 
 #include "server/admin/pending.h"
-#include "server/config/client_settings.h"
-#include "server/config/network.h"
+#include "server/admin/reports/dns_records.h"
 #include "server/front/front.h"
-
-#include <glib.h>
-
-enum { HTTPS_PORT = 443 };
-
-/* Returns 0 if the service is off, or reachable only from this machine. */
-static unsigned public_port(const struct config_listens *on)
-{
-	for (size_t i = 0; i < on->count; i++)
-		if (!network_is_loopback(on->at[i].address))
-			return on->at[i].port;
-	return 0;
-}
-
-static const char *final_dot(const char *host)
-{
-	return g_str_has_suffix(host, ".") ? "" : ".";
-}
-
-/* Steals `name` and `value`. */
-static void add_record(json_t *records, json_t *name, const char *type, json_t *value)
-{
-	(void)json_array_append_new(
-		records, json_pack("{s:o, s:s, s:o}", "name", name, "type", type, "value", value));
-}
-
-/* RFC 6186, RFC 8314, RFC 5804 and RFC 8620. Clients prefer the lowest priority. */
-static json_t *dns_records(const struct config *c, const char *domain)
-{
-	const char *host = config_public_host(c), *mta = config_mta_host(c);
-	unsigned https = public_port(&c->jmap_tls);
-	json_t *records = json_array();
-
-	if (https == 0 &&
-	    c->jmap.count > 0) /* a reverse proxy is assumed to use the standard port */
-		https = HTTPS_PORT;
-	const struct {
-		const char *name;
-		unsigned priority, port;
-		const char *host;
-	} services[] = {
-		{ "imaps", 0, public_port(&c->imaps), host },
-		{ "imap", 1, public_port(&c->imap), host },
-		{ "pop3s", 10, public_port(&c->pop3s), host },
-		{ "pop3", 11, public_port(&c->pop3), host },
-		{ "sieve", 0, public_port(&c->managesieve), host },
-		{ "jmap", 0, https, host },
-		{ "submissions", 0, SUBMISSIONS_PORT, mta },
-		{ "submission", 1, SUBMISSION_PORT, mta },
-	};
-
-	add_record(records, json_string(domain), "MX",
-		   json_sprintf("10 %s%s", mta, final_dot(mta)));
-	for (size_t i = 0; i < G_N_ELEMENTS(services); i++)
-		if (services[i].port != 0)
-			add_record(records, json_sprintf("_%s._tcp.%s", services[i].name, domain),
-				   "SRV",
-				   json_sprintf("%u 1 %u %s%s", services[i].priority,
-						services[i].port, services[i].host,
-						final_dot(services[i].host)));
-	if (https == HTTPS_PORT)
-		add_record(records, json_sprintf("autoconfig.%s", domain), "CNAME",
-			   json_sprintf("%s%s", host, final_dot(host)));
-	return records;
-}
 
 void dns_get(struct account_routes *a, struct request *r)
 {
-	const struct config *c = front_config(a->front);
-	const char *host = config_public_host(c);
-	json_t *warning =
-		strchr(host, '.') != NULL
-			? json_null()
-			: json_sprintf("%s is not a public host name; the operator must set "
-				       "about.hostname",
-				       host);
-
-	request_json(
-		r, HTTP_OK,
-		json_pack("{s:o, s:o}", "records", dns_records(c, r->domain), "warning", warning));
+	request_json(r, HTTP_OK, dns_records_json(front_config(a->front), r->domain));
 }

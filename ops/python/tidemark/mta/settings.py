@@ -13,16 +13,22 @@ from tidemark.messages import Trouble
 from tidemark.sizes import parse_size
 
 
+def printed_by_server(path: str, *options: str) -> str:
+    """Returns what tidemarkd prints for a configuration file. No server has to be running."""
+    with open(path, "rb"):
+        pass  # A missing file is reported before a checkout starts to build the server.
+    done = subprocess.run([programs.tidemarkd(), "--config", path, *options],
+                          capture_output=True, text=True, check=False)
+    if done.returncode != 0:
+        raise Trouble(done.stderr.strip() or "cannot read " + path)
+    return done.stdout
+
+
 class Settings:
     def __init__(self, path: str) -> None:
-        with open(path, "rb"):
-            pass  # A missing file is reported before a checkout starts to build the server.
-        done = subprocess.run([programs.tidemarkd(), "--config", path, "--print-config"],
-                              capture_output=True, text=True, check=False)
-        if done.returncode != 0:
-            raise Trouble(done.stderr.strip() or "cannot read " + path)
+        printed = printed_by_server(path, "--print-config")
         self.path = path
-        self.values: dict[str, str] = dict(re.findall(r"^([a-z0-9.-]+)=(.*)", done.stdout, re.M))
+        self.values: dict[str, str] = dict(re.findall(r"^([a-z0-9.-]+)=(.*)", printed, re.M))
 
     def listeners(self, option: str) -> list[tuple[str, int]]:
         """Returns hosts and ports. An IPv6 address is in brackets."""
