@@ -48,7 +48,7 @@ groups:
             The other nodes are down, or the network between the nodes has failed. Run
             `tidemark status` to see which nodes cannot reach each other.
           runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarknodescutoff
-          procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#what-clients-notice
+          procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#nodes-cannot-reach-each-other
 
       - alert: TidemarkPartitionWithoutLeader
         expr: tidemark_partitions_unavailable > 0
@@ -61,7 +61,7 @@ groups:
             Users whose accounts are in these partitions can neither read nor receive mail through
             this node. Run `tidemark status` to see the cause and which nodes to start or repair.
           runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkpartitionwithoutleader
-          procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#what-clients-notice
+          procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#accounts-are-unavailable
 
       - alert: TidemarkPortBlocked
         expr: tidemark_lane_blocked_peers{direction="out"} > 0
@@ -102,7 +102,7 @@ groups:
             Users whose accounts are in these partitions can neither change nor receive mail. Run
             `tidemark status` to see the cause.
           runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkpartitioncannotcommit
-          procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#troubleshooting
+          procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#accounts-are-unavailable
 
       - alert: TidemarkCopyDamaged
         expr: tidemark_partitions_damaged > 0
@@ -231,7 +231,7 @@ groups:
           summary: "The lifecycle rules of store {{ $labels.store }} archive packs or are unreadable"
           condition: A store's lifecycle rules archive packs, or cannot be read.
           description: >-
-            Old mail may become unreadable. `tidemark cold check` says what to do.
+            Old mail may become unreadable. `tidemark cold check` reports what to do.
           runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkcoldrulesdoubtful
           procedure_url: file:///usr/share/doc/tidemark/docs/old-mail.md#lifecycle-rules
 
@@ -358,7 +358,7 @@ groups:
             responses. Check for other processes that use the disk, for a dead battery in the disk
             controller, and for a failing disk (`smartctl -a`).
           runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkslowdisk
-          procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#a-failed-disk
+          procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#a-slow-disk
 
       - alert: TidemarkCertificateExpires
         expr: tidemark_certificate_expiry_time_seconds - time() < 14 * 86400
@@ -468,7 +468,7 @@ groups:
             after several days. Run `journalctl -u tidemarkd -g 'not delivered.*reply="4'` on each
             node; the field "why" has the cause.
           runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkmaildeferred
-          procedure_url: file:///usr/share/doc/tidemark/docs/support.md#tracing-a-message
+          procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#mail-is-deferred
 
       - alert: TidemarkMailRefused
         expr: >-
