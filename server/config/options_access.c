@@ -64,8 +64,8 @@ static const struct option rows[] = {
 	  .preset = "[PLAIN, LOGIN, SCRAM-SHA-1, SCRAM-SHA-256, SCRAM-SHA-256-PLUS, EXTERNAL, "
 		    "XOAUTH2, OAUTHBEARER]",
 	  .reloadable = true,
-	  .doc = "The SASL mechanisms that are offered: XOAUTH2 and OAUTHBEARER only if oauth.keys "
-		 "or oauth.introspection-url is set." },
+	  .doc = "The SASL mechanisms that are offered: XOAUTH2 and OAUTHBEARER only if "
+		 "oauth.keys, oauth.keys-url or oauth.introspection-url is set." },
 	{ "auth.plaintext-on-loopback", OPTION_BOOL, AT(auth.plaintext_on_loopback),
 	  .preset = "false", .reloadable = true,
 	  .doc = "Allow passwords without TLS from clients on this machine. Other clients always "

@@ -76,10 +76,10 @@ static const struct option rows[] = {
 	  .is_retention = true, .max = UINT64_C(3650) * 86400000, .preset = "0", .reloadable = true,
 	  .doc = "How long expunged messages stay in a recovery folder, for example 14d. Users can "
 		 "read the messages there and move them back. The folder does not count toward the "
-		 "quota, but its size is limited to the size of the account's quota. 0 turns the "
-		 "feature off: existing recovery folders receive no more messages and are deleted "
-		 "after 30 days. A time under an hour keeps the messages forever. Can be "
-		 "overridden per account (tidemark account keep-deleted). "
+		 "quota. Once it has reached the size of the quota, it keeps only messages that "
+		 "arrived before then. 0 turns the feature off: existing recovery folders receive "
+		 "no more messages and are deleted after 30 days. A time under an hour keeps the "
+		 "messages forever. Can be overridden per account (tidemark account keep-deleted). "
 		 "Must be the same on all nodes." },
 	{ "accounts.deleted-folder", OPTION_STRING, AT(accounts.deleted_folder), .max = 200,
 	  .flaw = option_folder_flaw, .allowed = "a name without \"/\"", .preset = "Deleted mail",

@@ -29,16 +29,15 @@ static const struct option rows[] = {
 	{ "lmtp.recipients", OPTION_CHOICE, AT(delivery.recipients), .choices = recipient_choices,
 	  .preset = "any-domain",
 	  .doc = "How recipients are matched to accounts. any-domain: mail for joe@example.org "
-		 "goes to the account joe@example.org if it exists, else to the account joe, "
-		 "and joe can log in by either name. whole-address: to the account "
-		 "joe@example.org only." },
+		 "is delivered to the account joe@example.org if it exists, and otherwise to the "
+		 "account joe if lmtp.domains allows that; joe can then log in by either name. "
+		 "whole-address: to the account joe@example.org only." },
 	{ "lmtp.domains", OPTION_STRINGS, AT(delivery.domains), .max = CONFIG_LIST_MAX,
 	  .preset = "[]",
 	  .doc = "With lmtp.recipients any-domain: the domains whose mail is delivered to accounts "
 		 "without a domain in their names, which can also log in with that address. An "
-		 "empty list means every domain. In both modes, mta.lookup confirms only the "
-		 "listed "
-		 "domains and those added with `tidemark domain`." },
+		 "empty list means every domain that was not added with `tidemark domain`. In "
+		 "both modes, mta.lookup confirms only the listed and the added domains." },
 	{ "lmtp.over-quota", OPTION_CHOICE, AT(delivery.over_quota), .choices = over_quota_choices,
 	  .preset = "refuse", .reloadable = true,
 	  .doc = "What to do with mail for an account that is over quota. refuse: reject it "
