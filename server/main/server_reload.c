@@ -1,4 +1,4 @@
-/* server_reload.c: applies the options that a reload can change, at the start and at each reload. */
+/* server_reload.c: applies the reloadable options, at the start and at each reload. */
 #include "replication/packer/packer.h"
 #include "replication/partition/peers.h"
 #include "server/auth/auth.h"

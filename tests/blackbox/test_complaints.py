@@ -193,8 +193,8 @@ def test_a_filter_filed_it_into_the_folder_of_another_account(server):
 
 
 # ---- "A message never arrived"
-@pytest.mark.ci
 
+@pytest.mark.ci
 def test_it_was_deferred_until_the_account_had_room(server):
     add(server, "full")
     server.admin.checked("PUT", "/accounts/full/quota", {"messages": 1})

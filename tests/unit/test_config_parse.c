@@ -292,10 +292,10 @@ START_TEST(mistakes_say_where_and_what_is_allowed)
 	       "{certificate: FILE, key: FILE}\n");
 	refuse("a: &x b\ndata: *x\n",
 	       "t.yaml:1:1: a: unknown option; allowed: data, hostname, loops, readers, "
-	       "partitions, encryption, imap, imaps, pop3, pop3s, lmtp, mta, sending, sieve, "
-	       "managesieve, jmap, push, about, sharing, history, erasure, scrub, cold, "
-	       "admin, console, tls, auth, users, oauth, limits, proxy, "
-	       "accounts, quota, quota-warnings, rspamd, search, log, memory, cluster\n"
+	       "partitions, encryption, search, log, memory, imap, imaps, pop3, pop3s, lmtp, mta, "
+	       "sending, sieve, managesieve, jmap, push, about, rspamd, sharing, history, "
+	       "accounts, quota, quota-warnings, erasure, scrub, cold, "
+	       "admin, console, tls, auth, users, oauth, limits, proxy, cluster\n"
 	       "t.yaml:2:7: data: YAML aliases are not supported; put a value that begins with * "
 	       "in "
 	       "quotes\n");
