@@ -14,6 +14,9 @@ import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 BOOT_LIMIT = 60.0
+# A bridge without an address of its own takes the lowest of its ports. When that machine died, the
+# others could not reach the test's clients until their ARP entries expired, a minute later.
+SWITCH_MAC = "02:00:00:00:00:fe"
 CLONE_NEWNET = 0x40000000
 libc = ctypes.CDLL(None, use_errno=True)
 
@@ -157,7 +160,7 @@ class Machines:
         self.all = []
         self.switch, self.network = unshared(["--net"], ["sleep", "infinity"])
         try:
-            for command in (["link", "add", "switch", "type", "bridge"],
+            for command in (["link", "add", "switch", "address", SWITCH_MAC, "type", "bridge"],
                             ["link", "set", "switch", "up"],
                             ["addr", "add", "10.0.0.254/24", "dev", "switch"]):
                 run("nsenter", "-t", str(self.network), "-n", "ip", *command)

@@ -92,7 +92,8 @@ class Net:
         why = None
         for i in random.sample(NAMES, 20):
             try:
-                ip("link add tmnet%d type bridge" % i)
+                # Without an address of its own, a bridge changes it when ports come and go.
+                ip("link add tmnet%d address 02:00:00:00:%02x:fe type bridge" % (i, i))
             except OSError as e:
                 why = e
                 continue
