@@ -10,9 +10,9 @@ import pytest
 
 import machines
 from clusters import ROOT
-from server import binary, with_hooks
+from server import with_hooks
 from test_failures import STALL_LIMIT, Tally, subjects
-from test_machines import Site
+from test_machines import Site, program
 
 OLD, NEW = 8, 9  # protocols of the release before, and of this one
 
@@ -22,7 +22,7 @@ def package(tmp_path_factory):
     """Of the program that is tested; in a folder with a blank."""
     out = tmp_path_factory.mktemp("a package")
     command = [os.path.join(ROOT, "ops", "package"), "--version", "2.0", "--out", str(out)]
-    env = dict(os.environ, TIDEMARKD=binary(), DPKG_DEB_COMPRESSOR_LEVEL="0")  # the fastest
+    env = dict(os.environ, TIDEMARKD=program(), DPKG_DEB_COMPRESSOR_LEVEL="0")  # the fastest
     r = subprocess.run(command, env=env, text=True, timeout=900,
                        stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
     assert r.returncode == 0, r.stderr
