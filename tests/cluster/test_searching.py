@@ -1,13 +1,13 @@
 """The search index of each node is its own, made from what it has: after a failover, and after a
-loss that was accepted, searches find what is there, and nothing else."""
+loss of changes, searches find what is there, and nothing else."""
 import random
-import signal
 
 import pytest
 
 from imapc import Lit
 from mails import simple_mail
-from test_recover import empty_etcd, stop, without
+from test_recover import without
+from test_rollback import copy_disk, kill, put_back
 from test_sorting import wait_for_index
 
 WORDS = ("alpha", "beta", "gamma", "delta", "設定", "встреча")
@@ -60,33 +60,33 @@ def test_searches_are_exact_whoever_leads(cluster):
 
 @pytest.mark.slow
 def test_what_was_lost_is_not_found(make_cluster):
-    """Nodes 1 and 2 have mails in their index that a recovery gives up; others get their UIDs."""
+    """Node 3 has messages in its index that the partition loses; others get their UIDs."""
     cluster = make_cluster(partitions=2)
     a = cluster.account()
     box = Mailbox(a, 2)
     box.add(cluster.connect(1, a), 20)
-    wait_for_index(cluster, 20)
-    stop(cluster, 3, signal.SIGKILL)
-    cluster.wait_until(without(3), what="without node 3")
+    for n in 1, 2:
+        copy_disk(cluster, n)
+    cluster.wait_healthy()
     kept = dict(box.words)
     box.add(cluster.connect(1, a), 20, always=["lost"])
     wait_for_index(cluster, 40)
     box.words = kept
+    kill(cluster, 1, 2, 3)
     for n in 1, 2:
-        stop(cluster, n, signal.SIGKILL)
-    empty_etcd(cluster)
-    cluster.start(3)
-    cluster.ops("recover", "--accept-loss")
-    for n in 1, 2:
+        put_back(cluster, n)
         cluster.start(n)
-    cluster.wait_healthy()
-    c = cluster.connect(3, a)
-    box.check(c, "lost")
-    box.add(c, 20, always=["found"])
+    cluster.wait_until(without(3), what="without node 3")
+    box.add(cluster.connect(1, a), 20, always=["found"])
     assert sorted(box.words) == list(range(1, 41))
-    wait_for_index(cluster, 40)
-    for _ in range(2):  # nodes 1 and 2 lead sooner or later
-        box.check(cluster.connect(1, a), "lost", "found")
-        cluster.kill(cluster.owner(a.name))
-        box.check(cluster.connect(cluster.up()[0], a), "lost", "found")
+    cluster.start(3)
+    cluster.wait_healthy()
+    for _ in range(20):  # either follower may take over
+        c = cluster.connect(3, a)
+        if (owner := cluster.owner(a.name)) != 3:
+            cluster.kill(owner)
+        box.check(c, "lost", "found")
+        if cluster.owner(a.name) == 3:
+            return
         cluster.heal()
+    pytest.fail("node 3 never led the account's partition")
