@@ -101,6 +101,8 @@ void dispatch(struct account_routes *a, struct request *r, const char *method)
 		return;
 	else if (o == NULL)
 		refuse_method(r);
+	else if (o->is_lengthy && r->turn != TURN_GIVEN)
+		r->turn = TURN_WANTED;
 	else
 		o->run(a, r);
 }

@@ -11,7 +11,7 @@ bool dispatch_is_public(const struct request *r);
 /* Returns true if r->user may make the request. */
 bool dispatch_permits(const struct request *r, const char *method);
 size_t dispatch_body_max_bytes(const struct request *r);
-/* Answers or suspends a request that is complete and permitted. */
+/* Answers or suspends a request that is complete and permitted, or sets r->turn to TURN_WANTED. */
 void dispatch(struct account_routes *a, struct request *r, const char *method);
 
 #endif

@@ -29,12 +29,15 @@ struct exchanges {
 	unsigned requests_max; /* of each worker */
 
 	struct request_worker api, health;
+	struct workpool *refiner; /* EX3 */
 	_Atomic bool is_stopping;
 
 	/* The loop's. */
 	struct message stop;
 	bool has_stopped;
-	unsigned away; /* requests that are with a worker or suspended */
+	unsigned away; /* requests that are with a worker, suspended or in `queue` */
+	GQueue queue;  /* of struct exchange, which wait for a turn */
+	unsigned turns;
 };
 
 struct admin_session {
@@ -57,7 +60,7 @@ struct exchange {
 	bool is_checked, awaits_body, is_trusted;
 	uint64_t announced_bytes; /* Content-Length */
 	size_t body_max_bytes;
-	struct job job;
+	struct job job, refining;
 	struct message trusted, returned;
 };
 
@@ -119,12 +122,32 @@ static void admit_and_dispatch(struct exchange *x)
 	}
 }
 
+static void refine_answer(struct exchange *x)
+{
+	struct request *r = &x->request;
+
+	if (x->all->is_stopping || (x->is_abandoned && request_is_get(x->method)))
+		request_error(r, HTTP_SERVICE_UNAVAILABLE, shutting_down);
+	else
+		request_json(r, HTTP_OK, r->refine(r, r->gathered));
+	json_decref(g_steal_pointer(&r->gathered));
+}
+
+static void run_on_refiner(struct job *j, unsigned thread)
+{
+	struct exchange *x = EXCHANGE_OF(j, refining);
+
+	(void)thread;
+	refine_answer(x);
+	exchange_resume(&x->request);
+}
+
 static void complete_response(struct exchange *x)
 {
 	struct request *r = &x->request;
 
 	if (r->gathered != NULL)
-		request_json(r, HTTP_OK, r->refine(r, r->gathered));
+		refine_answer(x);
 	if (r->method[0] != '\0' && r->user.right != ADMIN_NOTHING &&
 	    r->status != HTTP_FORBIDDEN) /* The log has a refusal already. */
 		audit_log(r);
@@ -155,7 +178,13 @@ static void run_on_worker(struct job *j, unsigned thread)
 		r->suspended = false;
 		return;
 	}
-	if (r->status == 0 && !x->awaits_body)
+	if (r->gathered != NULL && r->turn == TURN_GIVEN) {
+		int rc = workpool_offer(x->all->refiner, &x->refining);
+
+		assert(rc == OK); /* The queue has room for all turns. */
+		return;
+	}
+	if (r->status == 0 && !x->awaits_body && r->turn != TURN_WANTED)
 		request_error(r, HTTP_INTERNAL_ERROR, "the handler has not answered");
 	if (r->status != 0)
 		complete_response(x);
@@ -226,6 +255,16 @@ static void on_trusted(struct message *m, void *loop)
 		conn_has_logged_in(c);
 }
 
+static void give_turns(struct exchanges *all)
+{
+	for (; all->turns < EXCHANGE_TURNS && !g_queue_is_empty(&all->queue); all->turns++) {
+		struct exchange *x = g_queue_pop_head(&all->queue);
+
+		x->request.turn = TURN_GIVEN;
+		exchange_resume(&x->request);
+	}
+}
+
 static void on_returned(struct message *m, void *loop)
 {
 	struct exchange *x = EXCHANGE_OF(m, returned);
@@ -233,6 +272,15 @@ static void on_returned(struct message *m, void *loop)
 	struct http_session *s = &x->session->http;
 
 	(void)loop;
+	if (x->request.turn == TURN_WANTED) {
+		g_queue_push_tail(&all->queue, x);
+		give_turns(all);
+		return;
+	}
+	if (x->request.turn == TURN_GIVEN) {
+		all->turns--;
+		give_turns(all);
+	}
 	all->away--;
 	if (x->request.status != 0)
 		send_response(x);
@@ -264,6 +312,7 @@ static void on_header(struct http_session *s)
 	x->awaits_body = h->is_chunked || h->body_bytes > 0;
 	x->announced_bytes = h->body_bytes;
 	x->job.run = run_on_worker;
+	x->refining.run = run_on_refiner;
 	x->trusted.deliver = on_trusted;
 	x->returned.deliver = on_returned;
 	if (!request_is_get(x->method))
@@ -359,6 +408,8 @@ int exchanges_open(const struct admin_options *o, struct loop *loop, unsigned re
 	all->stop.deliver = on_stop;
 	int rc = open_worker(all, "admin-api", &all->api);
 
+	if (rc == OK)
+		rc = workpool_open("admin-refine", 1, EXCHANGE_TURNS, &all->refiner);
 	return rc != OK ? rc : open_worker(all, "admin-health", &all->health);
 }
 
@@ -381,6 +432,7 @@ void exchanges_close(struct exchanges **all)
 	if (gone == NULL)
 		return;
 	assert(gone->api.requests == 0 && gone->health.requests == 0);
+	workpool_close(&gone->refiner);
 	workpool_close(&gone->api.pool);
 	workpool_close(&gone->health.pool);
 	account_routes_free(&gone->accounts);

@@ -9,11 +9,15 @@
  *   EX1  A request is with the loop, with its worker, or suspended (pending.h). The dialog waits in
  *        the last two cases, so the request outlives its connection.
  *   EX2  A worker has one thread, so a request that is resumed early waits for its handler to
- *        return. */
+ *        return.
+ *   EX3  At most EXCHANGE_TURNS lengthy operations run at a time. The others wait with the loop.
+ *        They are refined on a thread of their own, so that they delay no other request. */
 #ifndef SERVER_ADMIN_EXCHANGE_H
 #define SERVER_ADMIN_EXCHANGE_H
 
 #include "server/admin/admin.h"
+
+enum { EXCHANGE_TURNS = 4 };
 
 struct exchanges;
 struct request;

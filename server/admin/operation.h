@@ -45,6 +45,7 @@ struct operation {
 	void (*run)(struct account_routes *a, struct request *r);
 	unsigned roles;          /* FOR_..., besides the operator */
 	bool is_public;          /* It needs no credentials, except over TLS and in the console. */
+	bool is_lengthy;         /* It takes much time or memory, so it waits for a turn (EX3). */
 	size_t extra_body_bytes; /* beyond ADMIN_BODY_MAX_BYTES */
 
 	/* The action in the audit log, if the method and the path do not tell enough. */

@@ -26,6 +26,9 @@ enum { REQUEST_ADDRESS_BYTES = 64 }; /* of IPv6, with the name of an interface *
 /* The progress of a token that only the cluster can confirm (token_check.h). */
 enum token_state { TOKEN_DECIDED, TOKEN_UNCHECKED, TOKEN_CHECKED };
 
+/* The progress of a lengthy operation (exchange.h, EX3). */
+enum request_turn { TURN_NONE, TURN_WANTED, TURN_GIVEN };
+
 struct request {
 	uint32_t magic;
 	const struct admin_options *options; /* of the listener */
@@ -39,6 +42,7 @@ struct request {
 	bool bad_path;
 	bool too_big;   /* the body is */
 	bool suspended; /* in this call; its answer comes in a later one */
+	enum request_turn turn;
 	struct buf body;
 	/* The parameters of the path (operation.h), for the handler. */
 	struct span name;
@@ -62,7 +66,7 @@ struct request {
 	uint64_t renewed;    /* the credentials of `self` after it has revoked a password; or 0 */
 
 	/* If set, it turns the JSON of pending_json() with status 200 into the answer. It runs
-	 * on the worker, so that no event loop has to do lengthy work. */
+	 * on a worker, so that no event loop has to do lengthy work. */
 	json_t *(*refine)(const struct request *r, json_t *gathered);
 	json_t *gathered;
 

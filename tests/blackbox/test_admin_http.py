@@ -3,6 +3,7 @@ refused as ambiguous, and what still answers while other threads are stuck."""
 import contextlib
 import json
 import signal
+import select
 import socket
 import struct
 
@@ -164,6 +165,17 @@ def test_health_checks_answer_while_other_threads_are_stuck(server, threads):
             for path in "/healthz", "/readyz", "/serving", "/status":
                 assert server.admin.request("GET", path)[0] == 200
         assert waiting.status() == 200
+
+
+def test_a_slow_trace_delays_no_other_request(server):
+    server.admin.add("traced", "pw")
+    with Client(server, b"") as tracing:
+        with stopped_threads(server.process.pid, "admin-refine"):
+            tracing.send(b"GET /accounts/traced/trace HTTP/1.0\r\n\r\n")
+            for path in "/accounts/traced/history", "/accounts", "/metrics":
+                assert server.admin.request("GET", path)[0] == 200
+            assert not select.select([tracing.socket], [], [], 0)[0]
+        assert tracing.status() == 200
 
 
 def test_stuck_requests_leave_connections_for_health_checks():

@@ -40,6 +40,8 @@ static struct {
 	_Atomic bool leaderless;
 	_Atomic bool hold;
 	_Atomic bool held;
+	struct read_call *histories; /* held back while `hold` is set */
+	_Atomic unsigned history_reads;
 	char last[64];      /* op */
 	char last_read[64]; /* account */
 	bool right_password;
@@ -104,6 +106,16 @@ static inline void answer_account_row(struct read_call *c)
 	front_sink()->read_frame(front, c, &frame);
 }
 
+static inline void answer_history(struct read_call *c)
+{
+	Tm__HistoryAnswer empty = TM__HISTORY_ANSWER__INIT;
+	Tm__ReadFrame frame = TM__READ_FRAME__INIT;
+
+	frame.end = true;
+	frame.history = &empty;
+	front_sink()->read_frame(front, c, &frame);
+}
+
 /* Partition 7 has two accounts, a page for each; 9 has one, 11 may be without a leader. */
 static inline void answer_read(struct loop_deferred *d)
 {
@@ -117,6 +129,10 @@ static inline void answer_read(struct loop_deferred *d)
 		loop_defer(loop, d, answer_read);
 	if (c->read.what_case == TM__READ__WHAT_ACCOUNT_ROW) {
 		answer_account_row(c);
+		return;
+	}
+	if (c->read.what_case == TM__READ__WHAT_HISTORY) {
+		answer_history(c);
 		return;
 	}
 	list.accounts = &accounts;
@@ -137,10 +153,27 @@ static inline void answer_read(struct loop_deferred *d)
 void router_read(struct router *r, struct read_call *c)
 {
 	(void)r;
+	if (fake.hold && c->read.what_case == TM__READ__WHAT_HISTORY) {
+		c->next = fake.histories;
+		fake.histories = c;
+		fake.history_reads++;
+		return;
+	}
 	if (fake.reads == NULL)
 		loop_defer(loop, &fake.deferred_read, answer_read);
 	c->next = fake.reads;
 	fake.reads = c;
+}
+
+static inline void release_histories(struct message *m, void *data)
+{
+	(void)m;
+	(void)data;
+	fake.hold = false;
+	for (struct read_call *c; (c = fake.histories) != NULL;) {
+		fake.histories = c->next;
+		router_read(NULL, c);
+	}
 }
 
 void router_read_cancel(struct router *r, struct read_call *c)

@@ -1,6 +1,8 @@
 /* The pages of the admin port, over real sockets. */
 #include "tests/unit/admin_fixture.h"
 
+#include "server/admin/exchange.h"
+
 START_TEST(health_ready_metrics_status)
 {
 	ck_assert_int_eq(ask("GET /healthz", NULL), 200);
@@ -179,6 +181,33 @@ START_TEST(clients_and_server_may_go_away_meanwhile)
 }
 END_TEST
 
+/* With _i == 1, the listener closes while the requests wait. */
+START_TEST(lengthy_requests_take_turns)
+{
+	static struct message release;
+	int fds[3 * EXCHANGE_TURNS];
+
+	fake.hold = true;
+	for (size_t i = 0; i < G_N_ELEMENTS(fds); i++) {
+		fds[i] = dial();
+		send_request(fds[i],
+			     i % 2 ? "GET /accounts/joe/trace" : "GET /accounts/joe/history", "",
+			     NULL);
+	}
+	while (fake.history_reads < EXCHANGE_TURNS)
+		(void)usleep(1000);
+	for (int i = 0; i < 5; i++) /* Each takes the same path as the requests before it. */
+		ck_assert_int_eq(ask("GET /accounts/joe/names", NULL), 200);
+	ck_assert_uint_eq(fake.history_reads, EXCHANGE_TURNS);
+	if (_i == 1)
+		admin_close(&admin);
+	release = (struct message){ .deliver = release_histories };
+	ck_assert_int_eq(loop_post_one(loop, &release), OK);
+	for (size_t i = 0; i < G_N_ELEMENTS(fds); i++)
+		ck_assert_int_eq(read_reply(fds[i]) == 200, _i == 0);
+}
+END_TEST
+
 START_TEST(a_port_is_taken_once)
 {
 	const struct admin_options o = { .address = "127.0.0.1", .port = admin_port(admin) };
@@ -207,6 +236,7 @@ int main(void)
 	tcase_add_test(t, what_an_operator_wants_is_passed_on);
 	tcase_add_test(t, requests_do_not_wait_for_each_other);
 	tcase_add_test(t, clients_and_server_may_go_away_meanwhile);
+	tcase_add_loop_test(t, lengthy_requests_take_turns, 0, 2);
 	tcase_add_test(t, a_port_is_taken_once);
 	suite_add_tcase(suite, t);
 	SRunner *r = srunner_create(suite);

@@ -221,6 +221,7 @@ static const struct operation operations[] = {
 	  .summary = "Set the groups that an account belongs to.", .body = "groups*:[string]",
 	  .status = 204, .faults = "404 503" },
 	{ "GET", "/accounts/{name}/history", history_get, .roles = FOR_DOMAIN | FOR_SUPPORT,
+	  .is_lengthy = true,
 	  .summary = "Get an account's history, oldest first, including who made each change. "
 		     "`events` lists messages that arrived or were moved or deleted; `flags` "
 		     "lists flag changes.",
@@ -288,6 +289,7 @@ static const struct operation operations[] = {
 		     "Support cannot change an account that has any role.",
 	  .body = "role*:" ACCOUNT_ROLES, .status = 204, .faults = "404 409 503" },
 	{ "GET", "/accounts/{name}/trace", trace_get, .roles = FOR_DOMAIN | FOR_SUPPORT,
+	  .is_lengthy = true,
 	  .summary =
 		  "Show what happened to each message, the most recent first. `since` is the "
 		  "start of the history, and `total` is the number of matches. Only "
