@@ -13,6 +13,7 @@ from tidemark.configuration import Configuration
 from tidemark.messages import Trouble, Usage
 from tidemark.node import jmap
 from tidemark.node.verbs import said_of
+from tidemark.options import Display
 
 pytestmark = pytest.mark.tidemark_only
 
@@ -29,8 +30,8 @@ def test_what_is_said():
     assert (said.token, said.advertise, said.zone) == ("TOKEN", "[fd00::1]", "r1")
     said = said_to_node("recover --accept-loss 2.json --with 10.0.0.2 3.json".split())
     assert said.accept_loss and said.reports == ["2.json", "3.json"]
-    assert said_to_node(["status", "--json", "--html", "x", "--seconds", "3"]).shown == [
-        "--json", "--html", "x", "--seconds", "3.0"]
+    assert said_to_node(["status", "--json", "--html", "x", "--seconds", "3"]).display == Display(
+        quiet=True, html="x", seconds=3)
     assert said_to_node(["remove", "--lost", "7"]).lost == 7
     assert said_to_node(["lock-out", "3"]).stolen == 3
 

@@ -113,15 +113,16 @@ def test_a_line_that_is_cut_makes_no_node_dead(cut_line):
 
 
 SHOW = """import json, sys
-from tidemark import messages, status
-messages.run(lambda: status.main(sys.argv[2:], lambda: json.loads(sys.argv[1])))"""
+from tidemark import messages, options, status
+messages.run(lambda: status.main(options.Display(quiet="--json" in sys.argv),
+                                 status.Source(lambda: json.loads(sys.argv[1]), of=sys.argv[2])))"""
 
 
 def show(admin, *options, **env):
     """As ops/node calls it."""
     processes = '{"nodes":[],"etcd":[{"id":"one","client":"https://10.0.0.1:7147"}]}'
     return subprocess.run(
-        ["python3", "-c", SHOW, processes, "--of", admin, *options],
+        ["python3", "-c", SHOW, processes, admin, *options],
         env={**os.environ, "ME": "ops/node", **env, "PYTHONPATH": MODULES}, text=True,
         capture_output=True, timeout=60)
 

@@ -3,6 +3,7 @@ option and its value, and returns the converted value or raises Usage."""
 from __future__ import annotations
 
 import re
+from dataclasses import dataclass
 from typing import Callable
 
 from tidemark.account_names import ascii_domain
@@ -99,8 +100,14 @@ def endpoint(option: str, value: str) -> tuple[str, int]:
     return found[1] or found[2], int(found[3])
 
 
-def shown_of(given: Given) -> list[str]:
-    """Returns the options of the display, as status.py takes them."""
-    shown = given.only("json", "quiet", "watch", "html", "seconds")
-    return [str(word) for name, value in shown.items() for word in ("--" + name, value)
-            if word is not True]
+@dataclass(frozen=True)
+class Display:
+    """How a status is shown."""
+    quiet: bool = False  # only JSON
+    watch: bool = False
+    html: str = ""
+    seconds: float = 30
+
+
+def display_of(given: Given) -> Display:
+    return Display(bool(given.only("json", "quiet")), **given.only("watch", "html", "seconds"))

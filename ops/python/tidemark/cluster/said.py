@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 
 from tidemark.cli.parser import Given
 from tidemark.first_accounts import Account
-from tidemark.options import shown_of
+from tidemark.options import Display, display_of
 
 
 @dataclass
@@ -23,9 +23,9 @@ class Said:
     node: int = 0
     json: bool = False
     flags: set[str] = field(default_factory=set)
-    shown: list[str] = field(default_factory=list)  # options of status.py
+    display: Display = Display()
 
 
 def said_of(given: Given) -> Said:
     flags = {"--" + name.replace("_", "-") for name in given.passed if getattr(given, name) is True}
-    return given.fill(Said(given.verb, flags=flags, shown=shown_of(given)))
+    return given.fill(Said(given.verb, flags=flags, display=display_of(given)))

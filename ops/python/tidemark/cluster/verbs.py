@@ -16,8 +16,9 @@ from tidemark.messages import Trouble, Usage, print_json, say
 
 
 def show_status(cluster: Cluster, said: Said) -> int:
-    return status.main(["--kind", "cluster", "--place", cluster.place.folder, "--always-0",
-                        *said.shown], cluster.place.processes)
+    status.main(said.display, status.Source(cluster.place.processes, "cluster",
+                                            cluster.place.folder))
+    return 0
 
 
 def owner(cluster: Cluster, said: Said) -> int:

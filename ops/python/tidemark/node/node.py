@@ -13,6 +13,7 @@ from tidemark.machine import Machine
 from tidemark.messages import Trouble, as_called
 from tidemark.node.paths import allow_paths
 from tidemark.node.services import Services
+from tidemark.options import Display
 from tidemark.waiting import wait_for
 
 START_SECONDS = 600  # a start replays the log
@@ -41,7 +42,7 @@ class Said:
     reports: list[str] = field(default_factory=list)
     accept_loss: bool = False
     undo: bool = False
-    shown: list[str] = field(default_factory=list)  # options of status.py
+    display: Display = Display()
 
 
 def show(text: str) -> None:

@@ -8,12 +8,12 @@ from glob import iglob
 
 from tidemark import messages, status
 from tidemark.admin import TLS, TOKEN_VARIABLE
-from tidemark.cli.parser import Given, run
-from tidemark.cli.table import load
+from tidemark.cli.parser import Given
 from tidemark.cluster.place import Place, made_of
 from tidemark.machine import Machine, read
 from tidemark.messages import Trouble, Usage
-from tidemark.options import shown_of
+from tidemark.node import status as node_status, verbs
+from tidemark.options import Display, display_of
 
 ADMIN = re.compile(r'^admin: \{listen: "(.*)"\}', re.M)  # as ops/run writes it
 NODE = re.compile(r"(.*)/node[0-9]+")  # a directory of ops/cluster
@@ -62,27 +62,26 @@ def call_as(command: str) -> None:
 
 # ---- each kind of server
 
-def show_cluster(folder: str, shown: list[str]) -> int:
+def show_cluster(folder: str, display: Display) -> int:
     if not os.path.isdir(folder):
         raise Trouble("there is no directory %s" % folder)
     folder = os.path.abspath(folder)
     call_as("cluster")
-    return status.main(["--kind", "cluster", "--place", folder, *shown],
-                       Place(folder, made_of(folder)).processes)
+    return status.main(display, status.Source(Place(folder, made_of(folder)).processes, "cluster",
+                                              folder))
 
 
-def show_run(folder: str, shown: list[str]) -> int:
+def show_run(folder: str, display: Display) -> int:
     found = ADMIN.search(read(os.path.join(folder, "tidemarkd.yaml")))
     if found is None:
         raise Trouble("no server was started in %s by `ops/run`" % folder)
     nodes = [{"id": 1, "admin": found.group(1)}]
     call_as("run --data " + shlex.quote(folder))
-    return status.main(["--kind", "run", "--place", folder, *shown],
-                       lambda: {"nodes": [dict(n) for n in nodes], "etcd": []})
+    return status.main(display, status.Source(
+        lambda: {"nodes": [dict(n) for n in nodes], "etcd": []}, "run", folder))
 
 
 def main(given: Given) -> int:
-    shown = shown_of(given)
     if given.token is not None:
         if not (given.admin or "").startswith(TLS):
             raise Usage("--token needs --admin https://HOST:PORT")
@@ -95,9 +94,9 @@ def main(given: Given) -> int:
     elif not kind and not Machine().config.exists():
         kind, folder = started_here()
     if kind == "--dir":
-        return show_cluster(folder, shown)
+        return show_cluster(folder, display_of(given))
     if kind == "--data":
-        return show_run(folder, shown)
+        return show_run(folder, display_of(given))
     call_as("node")
-    at = ["--admin", given.admin] if given.admin else []
-    return run(load("node"), ["status", *at, *shown])
+    given.verb = "status"
+    return verbs.call(node_status.run, given)

@@ -1,12 +1,15 @@
 """status.py: ops/node status."""
 from __future__ import annotations
 
+import functools
+
 from tidemark import status
 from tidemark.admin import Admin, Json
 from tidemark.encryption import local_encryption
 from tidemark.etcd import Silent
 from tidemark.messages import Trouble, complain
 from tidemark.node.node import Node, Said
+from tidemark.options import Display
 
 NO_ANSWER = 1
 
@@ -39,21 +42,23 @@ def why_silent(node: Node) -> Trouble:
     return Trouble("node %s is not running; start it with `ops/node restart`" % number)
 
 
-def show_server(admin: str, shown: list[str]) -> int:
+def show_server(admin: str, display: Display) -> int:
     """Shows a server that is not this machine's service, as its admin port describes it."""
     if len(Admin(admin).get("/cluster").get("nodes", [])) > 1:
-        return status.main(["--of", admin, *shown], lambda: {"nodes": [], "etcd": []})
-    return status.main(shown, lambda: {"nodes": [{"id": 1, "admin": admin}], "etcd": []})
+        return status.main(display, status.Source(lambda: {"nodes": [], "etcd": []}, of=admin))
+    return status.main(display, status.Source(
+        lambda: {"nodes": [{"id": 1, "admin": admin}], "etcd": []}))
 
 
 def run(node: Node, said: Said) -> int:
-    def show(*arguments: str) -> int:
-        return status.main([*arguments, *said.shown], lambda: processes(node),
-                           lambda: local_encryption(node.machine))
+    def show(of: str = "") -> int:
+        return status.main(said.display, status.Source(
+            lambda: processes(node), of=of,
+            encryption=functools.cache(lambda: local_encryption(node.machine))))
     if node.machine.is_alone():
         return show()
     try:
-        return show("--of", node.admin.at)
+        return show(node.admin.at)
     except Trouble as e:
         complain(str(e))
     if node.runs():

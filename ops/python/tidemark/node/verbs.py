@@ -15,7 +15,7 @@ from tidemark.node.locking import one_at_a_time
 from tidemark.node.node import Node, Said
 from tidemark.node.services import Services
 from tidemark.node.status import show_server
-from tidemark.options import shown_of
+from tidemark.options import display_of
 
 Verb = Callable[[Node, Said], int]
 
@@ -45,7 +45,7 @@ def run(verb: Verb, said: Said, machine: Machine) -> int:
 
 
 def said_of(given: Given) -> Said:
-    return given.fill(Said(given.verb, shown=shown_of(given)))
+    return given.fill(Said(given.verb, display=display_of(given)))
 
 
 def call(verb: Verb, given: Given) -> int:
@@ -53,7 +53,7 @@ def call(verb: Verb, given: Given) -> int:
     machine = Machine()
     if said.verb == "status" and given.admin and (
             said.admin.startswith(TLS) or not (machine.is_node() or machine.is_alone())):
-        return show_server(said.admin, said.shown)
+        return show_server(said.admin, said.display)
     if os.geteuid() != 0:
         raise Trouble("this command must be run as root")
     try:
