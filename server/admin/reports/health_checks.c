@@ -24,7 +24,8 @@ enum {
 
 /* ---- advice ---- */
 
-/* In `advice`, {id} is a node, and the other words in braces are those of commands[]. */
+/* The lines of `advice` are alternatives. In them, {id} is a node, and the other words in braces
+ * are those of commands[]. */
 static const struct check {
 	const char *name;
 	bool is_warning;
@@ -91,7 +92,7 @@ static const struct check {
 	  "None now, but mail that is not in a backup cannot be restored if it is lost.",
 	  "systemctl enable --now tidemark-backup.timer\njournalctl -u tidemark-backup" },
 	{ "backup_incomplete", true, "Some mail cannot be restored from the newest backup.",
-	  "tidemark scrub --now\ntidemark backup" },
+	  "run `tidemark scrub --now`, and then `tidemark backup`" },
 	{ "offsite", true, "None now, but recent mail cannot be restored if this site is lost.",
 	  "journalctl -u tidemark-offsite" },
 	{ "packs", false, "Some old messages cannot be read.", "tidemark cold status" },
