@@ -262,7 +262,7 @@ def test_health_is_unknown_without_a_measurement(protocol, probes, why):
      ["1 problem", "node 2: the disk is failing", "kernel's log on node 2", "cannot commit"]),
     (PROBES, [{"check": "readable", "what": "node 2: damaged data", "severity": "problem",
                "impact": "", "advice": "tidemark scrub", "since": None}],
-     ["1 problem", "node 2: damaged data", "tidemark scrub"])])
+     ["1 problem", "node 2: damaged data", "ops/scrub"])])
 def test_status_shows_what_another_machine_reports(says, probes, problems, lines):  # noqa: F811
     rows = [{"id": node, "state": "member", "here": True, "address": "h:1", "protocol": 9}
             for node in (1, 2)]
@@ -288,13 +288,29 @@ def test_the_checks_from_the_outside_agree_with_the_server(cluster):
                LIMIT)
 
 
-def test_status_fails_for_unrepaired_damage_that_0_12_0_calls_a_warning(says):  # noqa: F811
-    what = "node 1: damaged data is not repaired yet"
-    shown = show(says({
-        "/cluster": {"node": 1, "protocol": 8, "partitions": [partition(0, 1, [], "leading")],
-                     "nodes": [{"id": 1, "state": "member", "here": True, "address": "h:1"}]},
-        "/cluster/health": {"healthy": True, "problems": [
-            {"check": "repaired", "what": what, "impact": "None.", "advice": "tidemark scrub",
-             "since": None, "severity": "warning"}]}}))
+def lone_node(problems):
+    """Returns the pages of a node of release 0.12.0. Without `problems`, one is missing."""
+    return {"/cluster": {"node": 1, "protocol": 8, "partitions": [partition(0, 1, [], "leading")],
+                         "nodes": [{"id": 1, "state": "member", "here": True, "address": "h:1"}]},
+            "/cluster/health": problems and {"problems": problems}}
+
+
+@pytest.mark.parametrize("check, severity, called, action", [
+    ("repaired", "warning", "", "ops/scrub"),  # only a warning in 0.12.0
+    ("packs", "problem", "ops/tidemark", "ops/tidemark scrub")])
+def test_a_diagnosed_problem_is_also_in_the_json(says, check, severity, called,  # noqa: F811
+                                                 action):
+    what = "node 1: something is damaged"
+    shown = show(says(lone_node([{"check": check, "what": what, "impact": "None.", "since": None,
+                                  "advice": "tidemark scrub", "severity": severity}])),
+                 TIDEMARK_CALLED=called)
     assert shown.returncode == 3 and shown.stderr.count(what) == 1, shown.stderr
-    assert json.loads(shown.stdout)["why"] == [what]
+    assert "  %s\n" % action in shown.stderr
+    status = json.loads(shown.stdout)
+    assert not status["healthy"] and status["why"] == [what]
+
+
+def test_a_node_without_a_diagnosis_is_not_healthy(says):  # noqa: F811
+    shown = show(says(lone_node(None)))
+    assert shown.returncode == 3 and "it has sent no diagnosis" in shown.stderr, shown.stderr
+    assert not json.loads(shown.stdout)["healthy"]

@@ -19,9 +19,8 @@ from tidemark.options import Display
 from tidemark.page import page, read_sources, watched
 from tidemark.screen import local_encryption_line, screen, shared_line
 from tidemark.terminal import Terminal
-from tidemark.troubles import (DAMAGE_CHECKS, Trouble, backup_of, commands_of, damage_of,
-                               encryption_of, reported_problems, soon_of, trouble_of, troubles_of,
-                               upgrade_of)
+from tidemark.troubles import (Trouble, backup_of, commands_of, encryption_of, reported_problems,
+                               soon_of, trouble_of, troubles_of, undiagnosed, upgrade_of)
 
 WATCH_SECONDS = 2
 PROBES_SECONDS = 3
@@ -57,22 +56,24 @@ class Look:
         nodes = {n["id"]: n for n in self.status["nodes"] if n["id"] in self.cluster.said}
         return {node: health for node, health in ask_all(health_of, nodes).items() if health}
 
+    def diagnosed(self, figures: dict[int, Figures]) -> list[Trouble]:
+        """Returns what the nodes diagnose, and for those that do not, what their metrics show."""
+        found = [t for node, f in figures.items()
+                 for t in (backup_of if node in self.healths else soon_of)(node, f, self.commands)]
+        found += map(trouble_of, reported_problems(self.healths, self.cluster))
+        found += undiagnosed(self.healths, self.cluster, self.commands)
+        return list({t.what: t for t in found}.values())
+
     def add_figures(self) -> tuple[list[Trouble], dict[int, Figures]]:
         """For people: troubles, and metrics of the nodes that can be asked."""
-        commands, figures = self.commands, figures_of_all(self.admins)
-        found = [t for node, f in figures.items()
-                 for t in (backup_of if node in self.healths else soon_of)(node, f, commands)]
-        found += map(trouble_of, reported_problems(self.healths, self.cluster))
-        return [*troubles_of(self.cluster, commands), *upgrade_of(self.cluster, commands),
-                *{t.what: t for t in found}.values(),
-                *encryption_of(self.source.encryption())], figures
+        figures = figures_of_all(self.admins)
+        return [*troubles_of(self.cluster, self.commands), *upgrade_of(self.cluster, self.commands),
+                *self.diagnosed(figures), *encryption_of(self.source.encryption())], figures
 
-    def add_damage(self) -> None:
-        """Known damage makes the JSON report unhealthy too."""
+    def add_diagnoses(self) -> None:
+        """Makes the JSON report unhealthy for each problem that the text shows."""
         others = {node: at for node, at in self.admins.items() if node not in self.healths}
-        found = [t.what for node, f in figures_of_all(others).items() for t in damage_of(node, f)]
-        found += [p["what"] for p in reported_problems(self.healths, self.cluster)
-                  if p["check"] in DAMAGE_CHECKS and p["what"] not in found]
+        found = [t.what for t in self.diagnosed(figures_of_all(others)) if not t.soon]
         self.status.update(healthy=self.status["healthy"] and not found,
                            why=self.status["why"] + found)
 
@@ -144,7 +145,7 @@ def main(display: Display, source: Source) -> int:
     if display.html:
         write_page(display, look)
     if not in_terminal:
-        look.add_damage()
+        look.add_diagnoses()
     has_problem = not look.status["healthy"]
     if not display.quiet:
         has_problem |= show(Terminal(sys.stdout if in_terminal else sys.stderr), look)

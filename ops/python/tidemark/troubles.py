@@ -6,7 +6,6 @@ checks has an advice here.
 """
 from __future__ import annotations
 
-import os
 import re
 import shlex
 import time
@@ -159,8 +158,7 @@ def of_one(commands: Commands) -> Trouble:
 def troubles_by(cluster: Cluster, check: str,
                 commands: Commands) -> Iterator[Trouble]:
     if check == "others_well":
-        yield from (Trouble(p["what"], p["impact"], p["advice"], p["since"] or 0)
-                    for p in cluster.relayed_problems())
+        yield from map(trouble_of, cluster.relayed_problems())
         return
     notice, do = ADVICE[check]
     found = lines(getattr(cluster, check)())
@@ -226,9 +224,7 @@ DAMAGE_CHECKS = ("readable", "repaired")  # 0.12.0 reports the second as a mere 
 
 
 def trouble_of(problem: Json) -> Trouble:
-    advice = problem["advice"]
-    if not os.environ.get("TIDEMARK_CALLED"):
-        advice = re.sub(r"(^|`)tidemark (?=[a-z])", r"\1ops/", advice, flags=re.M)
+    advice = as_called(re.sub(r"(^|`)tidemark (?=[a-z])", r"\1ops/", problem["advice"], flags=re.M))
     is_warning = problem["severity"] == "warning" and problem["check"] not in DAMAGE_CHECKS
     return Trouble(problem.get("detail", problem["what"]), problem["impact"], advice,
                    problem["since"] or 0, soon=is_warning)
@@ -242,6 +238,16 @@ def reported_problems(healths: dict[int, Json], cluster: Cluster) -> list[Json]:
              if p["check"] not in OUTSIDE_CHECKS and p["what"] not in shown
              and node_in(p["what"]) not in healths.keys() - {node}}
     return list(found.values())
+
+
+def undiagnosed(healths: dict[int, Json], cluster: Cluster,
+                commands: Commands) -> Iterator[Trouble]:
+    """Reports the nodes that owe a diagnosis, because their metrics do not show every problem."""
+    notice, do = ADVICE["measured"]
+    for node, said in sorted(cluster.said.items()):
+        if node not in healths and said.get("protocol", 0) >= probes.SUMMARY_PROTOCOL:
+            yield Trouble("the health of node %d is unknown: it has sent no diagnosis" % node,
+                          notice, told(do, commands, node), is_unknown=True)
 
 
 def upgrade_of(cluster: Cluster, commands: Commands) -> Iterator[Trouble]:
@@ -269,12 +275,7 @@ def soon_of(node: int, f: Figures, commands: Commands) -> Iterator[Trouble]:
         yield Trouble("%s: only %s of disk space is free" % (name, size_text(free)),
                       "When the disk is full, incoming mail waits in the MTA's queue.",
                       "free some disk space\n%s" % commands.add, soon=True)
-    yield from damage_of(node, f)
     yield from backup_of(node, f, commands)
-
-
-def damage_of(node: int, f: Figures) -> Iterator[Trouble]:
-    name = "node %d" % node
     if value(f, "tidemark_scrub_affected_messages"):
         yield Trouble("%s: damaged data cannot be repaired" % name,
                       "Some messages cannot be read.", as_called("ops/scrub"))
