@@ -6,6 +6,7 @@ import types
 
 import pytest
 
+import imapc
 from mails import simple_mail
 from panel import Panel, Reached, token
 from test_trace import deliver, mails, program, steps, trace
@@ -58,6 +59,24 @@ def test_renames_and_exact_filters(server):
     assert "next" not in second and first["mails"][0]["subject"] != second["mails"][0]["subject"]
     for query in "complete=yes", "offset=-1", "subject=%ff", "folder=" + "x" * 1001:
         assert server.admin.request("GET", page + query)[0] == 400
+
+
+def test_a_restored_message_is_not_taken_for_another_with_its_id(server):
+    def append(c, subject):
+        c.okay("APPEND INBOX ", imapc.Lit(b"Message-ID: <1@x>\r\nSubject: %s\r\n\r\n" % subject))
+
+    server.admin.add("twin", "pw")
+    with program(server, "twin", "Phone") as c:
+        append(c, b"one")
+        append(c, b"two")
+        for command in "SELECT INBOX", r"STORE 1 +FLAGS (\Deleted)", "EXPUNGE":
+            c.okay(command)
+    with imapc.Client(server.host, server.ports["imap"]) as c:
+        c.login("twin", "pw")
+        c.okay('ID ("name" "tidemark restore")')
+        append(c, b"two")
+    assert [(m["subject"], m["folders"]) for m in mails(server, "twin")] == [
+        ("one", []), ("two", ["INBOX"]), ("two", ["INBOX"])]
 
 
 @pytest.mark.slow

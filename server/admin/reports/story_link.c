@@ -70,6 +70,13 @@ static struct story_step *last_step(const struct story_mail *m)
 	return story_step_at(m->steps, m->steps->len - 1);
 }
 
+/* Subjects are not recorded while history.subjects is false. */
+static bool subjects_differ(const json_t *a, const json_t *b)
+{
+	return json_object_get(a, "subject") != NULL && json_object_get(b, "subject") != NULL &&
+	       !story_agree_on(a, b, "subject");
+}
+
 /* Returns true if `m` is a later stage of `earlier`, which has the same key. */
 static bool continues(const struct story_mail *earlier, const struct story_mail *m)
 {
@@ -84,7 +91,8 @@ static bool continues(const struct story_mail *earlier, const struct story_mail 
 		       (json_object_get(earlier->about, "recipient") == NULL ||
 			story_step_is(story_step_at(earlier->steps, 0), "submitted"));
 	return earlier->present == 0 && story_step_restores(first) &&
-	       story_agree_on(earlier->about, m->about, "size");
+	       story_agree_on(earlier->about, m->about, "size") &&
+	       !subjects_differ(earlier->about, m->about);
 }
 
 static void append_steps(const struct story_mail *earlier, const struct story_mail *m)
