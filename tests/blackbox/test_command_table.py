@@ -8,7 +8,7 @@ import pytest
 
 from server import ROOT
 from tidemark.cli import help
-from tidemark.cli.__main__ import completions
+from tidemark.cli.__main__ import completions, execute
 from tidemark.cli.parser import find_option, parse, run
 from tidemark.cli.table import commands, function_of, load
 
@@ -66,6 +66,11 @@ def test_the_help_of_a_verb_covers_only_that_verb():
     text = tidemark("account", "quota", "--help")
     assert "--storage SIZE" in text and "--hash" not in text and text.count("\n") < 40
     assert tidemark("help", "account", "quota") == text
+
+
+def test_help_is_a_name_after_two_hyphens(capsys):
+    assert execute(load("account"), ["show", "--", "joe", "-h"]) == 1
+    assert "unexpected argument '-h'" in capsys.readouterr().err
 
 
 def test_completion():

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import sys
 from contextlib import suppress
+from itertools import takewhile
 from typing import Optional
 
 from tidemark import messages
@@ -44,7 +45,7 @@ def completions(words: list[str]) -> list[str]:
 
 
 def execute(command: Command, arguments: list[str]) -> int:
-    if {"-h", "--help"} & set(arguments):
+    if {"-h", "--help"} & set(takewhile(lambda word: word != "--", arguments)):
         from tidemark.cli.help import help_text
         print(help_text(command, named_verb(command, arguments)))
         return 0
