@@ -299,6 +299,15 @@ def test_dns_records(generated):
         "autoconfig.@ IN CNAME mail.example.org."]
 
 
+def test_dns_records_name_a_program_that_is_too_old(tmp_path, monkeypatch):
+    old = tmp_path / "tidemarkd"
+    old.write_text("#!/bin/sh\necho 'tidemarkd: unknown option, invalid value' >&2; exit 64\n")
+    old.chmod(0o755)
+    monkeypatch.setenv("TIDEMARKD", str(old))
+    done = tidemark("domain", "dns", "example.org", "--config", str(old))
+    assert done.returncode == 1 and "is older than this command" in done.stderr, done.stderr
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("text, arguments, complaint", [
     ("", ["mta", "postfix"], 'mta: {sasl: "127.0.0.1:7151"'),

@@ -19,6 +19,8 @@ def printed_by_server(path: str, *options: str) -> str:
         pass  # A missing file is reported before a checkout starts to build the server.
     done = subprocess.run([programs.tidemarkd(), "--config", path, *options],
                           capture_output=True, text=True, check=False)
+    if done.returncode != 0 and "tidemarkd: unknown option" in done.stderr:
+        raise Trouble("%s is older than this command; upgrade or rebuild it" % done.args[0])
     if done.returncode != 0:
         raise Trouble(done.stderr.strip() or "cannot read " + path)
     return done.stdout
