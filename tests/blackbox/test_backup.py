@@ -577,10 +577,23 @@ def test_what_no_backup_has_is_told(place):
         here, place.vault = place.vault, place.server.path("another")
         place.ops("backup")
         place.vault = here
-        said, r = place.ops("undelete", "joe", "--since", "1h")
-        assert r["added"] == 0
-        assert ("cannot recover 1 message from INBOX (deleted at 20" in said) != (
-            "no backup contains 1 message that arrived in INBOX after 20" in said)
+        p = place.ops("undelete", "joe", "--since", "1h", wait=False)
+        out, said = p.communicate(timeout=300)
+        is_known = "cannot recover 1 message from INBOX (deleted at 20" in said
+        assert is_known != ("no backup contains 1 message that arrived in INBOX after 20" in said)
+        assert (p.returncode, json.loads(out)["added"]) == (int(is_known), 0), said
+
+
+def test_undelete_fails_for_a_lost_message_with_the_id_of_another(place):
+    with place.client() as c:
+        for subject in "one", "one", "two":
+            c.okay("APPEND INBOX ", Lit("Message-ID: <1@x>\r\nSubject: %s\r\n\r\n" % subject))
+        expunge(c, "1")
+        c.okay("APPEND INBOX ", Lit("Message-ID: <1@x>\r\nSubject: six\r\n\r\n"))
+    next_second()
+    place.ops("backup")
+    said, r = place.ops("undelete", "joe", code=1)
+    assert "cannot recover 1 message from INBOX" in said and r["problems"] == ["joe"]
 
 
 def come_and_go(place, c, names, folder="INBOX"):

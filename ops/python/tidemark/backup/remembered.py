@@ -143,18 +143,18 @@ class Remembered:
 
 
 def returned(mails: list[Mail]) -> set[int]:
-    """Which of them came back since: each later one of the same Message-ID and size stands for one
-    that was deleted before."""
+    """Which of them came back since: each later one of the same Message-ID, subject and size stands
+    for one that was deleted before. Within a second, the log entries tell the order."""
     alike: dict[Any, list[int]] = defaultdict(list)
     for i, mail in enumerate(mails):
         if mail.about.get("message_id"):
-            alike[mail.about["message_id"], mail.about.get("size")].append(i)
+            alike[tuple(map(mail.about.get, ("message_id", "subject", "size")))].append(i)
     found = set()
     for same in alike.values():
         later = iter(same[1:])
         for i in same[:-1]:
-            left = max(s.left for s in mails[i].stays) if mails[i].stays else 0
-            if not mails[i].places and any(j > i and mails[j].stays
-                                           and mails[j].stays[0].came >= left for j in later):
+            left = max(((s.left, s.entries[1]) for s in mails[i].stays), default=(0, 0))
+            if not mails[i].places and any((s.came, s.entries[0]) >= left for j in later if j > i
+                                           for s in mails[j].stays[:1]):
                 found.add(i)
     return found
