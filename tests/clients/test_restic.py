@@ -13,6 +13,7 @@ from server import ROOT, Server, binary
 from tidemark.backup.vault import Vault
 from tidemark.offsite import verifying
 from tidemark.offsite.restic import Restic
+from waiting import wait_until
 
 pytestmark = [pytest.mark.tidemark_only,
               pytest.mark.skipif(not shutil.which("restic"), reason="restic is not installed")]
@@ -27,16 +28,17 @@ with open(ROOT + "/ops/systemd/tidemark-offsite.service") as unit:
 class Machine:
     """A server, its backup directory and its offsite.env."""
 
-    def __init__(self, folder):
+    def __init__(self, folder, repository=None):
         self.folder, self.backups, self.server = folder, folder / "backups", None
         self.env = {k: v for k, v in os.environ.items() if not k.startswith("RESTIC_")}
         self.env["TIDEMARKD"] = binary()
-        self.variables = {"RESTIC_REPOSITORY": str(folder / "repository"),
+        self.variables = {"RESTIC_REPOSITORY": str(repository or folder / "repository"),
                           "RESTIC_PASSWORD": "a se#cret$",
                           "RESTIC_CACHE_DIR": str(folder / "cache")}
         (folder / "offsite.env").write_text(
             "# ours\n" + "".join('%s="%s"\n' % pair for pair in self.variables.items()))
-        self.restic("init")
+        if repository is None:
+            self.restic("init")
 
     def install(self):
         """Replaces the server by an empty one, and loses its backups."""
@@ -69,6 +71,11 @@ class Machine:
         out = self.run(ROOT + "/ops/offsite", *UNIT_ARGUMENTS, *self.admin, *arguments, code=code,
                        cwd=self.backups, env=self.variables)
         return out and json.loads(out)
+
+    def start(self, *command):
+        return subprocess.Popen(command, env=self.env | self.variables, cwd=self.backups, text=True,
+                                stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                                stderr=subprocess.PIPE)
 
     def status(self):
         done = subprocess.run([ROOT + "/ops/status", *self.admin], env=self.env, text=True,
@@ -138,6 +145,35 @@ def test_the_last_snapshot_with_the_backups_of_another_node_stays(machine):
     m.copy()
     shutil.rmtree(other)
     assert m.copy(*EXPIRE_ALL)["removed"] == 0
+
+
+@pytest.mark.ci
+def test_servers_that_share_a_repository_wait_for_locks_and_prune_only_their_own(machine):
+    def copy_while_locked(*holder):
+        """The holder keeps its lock until it has read its input."""
+        with m.start("restic", *holder) as lock:
+            wait_until(lambda: list(m.folder.glob("repository/locks/" + "[0-9a-f]" * 64)))
+            copies = [one.start(ROOT + "/ops/offsite", *UNIT_ARGUMENTS, *one.admin, *EXPIRE_ALL)
+                      for one in (m, other)]
+            waits = [any("waiting" in line for line in copy.stderr) for copy in copies]
+            lock.communicate(m.variables["RESTIC_PASSWORD"])
+        outputs = [copy.communicate() for copy in copies]
+        assert waits == [True, True] and [copy.returncode for copy in copies] == [0, 0], outputs
+        return [json.loads(out)["removed"] for out, _ in outputs]
+
+    m = machine
+    (m.folder / "other").mkdir()
+    other = Machine(m.folder / "other", m.folder / "repository")
+    other.install()
+    try:
+        other.backup()
+        assert copy_while_locked("key", "passwd", "--new-password-file", "/dev/stdin") == [0, 0]
+        assert copy_while_locked("backup", "--stdin") == [1, 1]  # It blocks only the pruning.
+        assert [(s["snapshots"], s["flaw"]) for s in m.offsite("list")["series"]] == [(1, "")] * 2
+        other.offsite("restore", "--to", m.folder / "restored", "--cluster", m.cluster)
+        assert m.has_plain_text("restored")
+    finally:
+        other.server.remove()
 
 
 @pytest.mark.slow

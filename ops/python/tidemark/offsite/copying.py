@@ -105,7 +105,7 @@ def prune(restic: Restic, new: str, tags: list[str], keep_seconds: float) -> int
         heads = [series.snapshots[0] for series in find_series(restic)]
         own = [s for s in own if s not in heads]
     if own:
-        restic.run("check", "--no-lock", "--with-cache")  # finds data lost after its upload
+        restic.run("check", "--with-cache")  # finds data lost after its upload
     restic.forget(own)
     if len(expired) > len(own):
         say("keeping %s of other servers, directories, series or releases; see `ops/offsite list`"
@@ -117,7 +117,7 @@ def copy(env_file: str, vault: Vault, admin: Admin, keep_seconds: float) -> int:
     data = data_directory(admin)
     if data and not os.path.exists(os.path.join(data, STATUS_FILE)):
         report_time(data, 0)  # so that monitoring notices if no copy ever succeeds
-    restic = Restic(env_file)
+    restic = Restic(env_file, is_locking=True)
     share, run, is_own = choose_backup(vault, data)
     tags = ["cluster=" + run.cluster, "node=%d" % run.node, "origin=" + origin_of(share)]
     try:

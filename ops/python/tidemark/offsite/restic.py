@@ -1,24 +1,36 @@
-"""restic.py: runs restic on the repository that the environment or offsite.env names."""
+"""restic.py: runs restic on the repository that the environment or offsite.env names.
+
+Several nodes may share a repository. Pruning then needs it for itself, so a command waits while
+another one has it locked.
+"""
 from __future__ import annotations
 
+import io
 import json
 import os
+import random
 import re
 import shlex
 import shutil
 import subprocess
+import sys
+import tempfile
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import datetime
 from typing import IO
 
-from tidemark.messages import Trouble
+from tidemark.messages import Trouble, say
 
 ENV_FILE = "/etc/tidemark/offsite.env"
 TAG = "tidemark-offsite"
 LEGACY_TAG = "tidemark"  # The unit of 0.12.0 prunes all snapshots with this tag.
 EXIT_UNREADABLE_FILES = 3  # `restic backup` has made a snapshot without them
+LOCKED = "repository is already locked"
+LOCK_WAIT_SECONDS = 40 * 60  # restic considers another machine's lock stale after 30 minutes
+LOCK_PAUSE_MAX_SECONDS = 60
 
 
 @dataclass
@@ -58,11 +70,23 @@ def names_repository(env: dict[str, str]) -> bool:
     return bool(env.get("RESTIC_REPOSITORY") or env.get("RESTIC_REPOSITORY_FILE"))
 
 
+def take_text(file: IO[str]) -> str:
+    """Returns the contents of the file, and empties it."""
+    file.seek(0)
+    text = file.read()
+    file.truncate(0)
+    return text
+
+
 class Restic:
-    def __init__(self, env_file: str) -> None:
+    """Unless it `is_locking`, it reads without locks, and so needs no right to write."""
+
+    def __init__(self, env_file: str, is_locking: bool = False) -> None:
         if shutil.which("restic") is None:
             raise Trouble("restic is missing; install the package restic")
         self.env = dict(os.environ)
+        self.lock_options = [] if is_locking else ["--no-lock"]
+        self.waited = 0.0  # seconds, for locks
         if env_file or not names_repository(self.env):
             self.env.update(read_variables(env_file or ENV_FILE))
         if not names_repository(self.env):
@@ -71,17 +95,39 @@ class Restic:
     def run(self, *arguments: str, cwd: str | None = None, tolerated: int = 0,
             is_quiet: bool = True) -> str:
         """Returns restic's output. Its error messages go to stderr."""
-        done = subprocess.run(["restic", *["--quiet"] * is_quiet, *arguments], env=self.env,
-                              cwd=cwd, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                              errors="replace")
+        while True:
+            done = subprocess.run(["restic", *["--quiet"] * is_quiet, *arguments], env=self.env,
+                                  cwd=cwd, stdin=subprocess.DEVNULL, capture_output=True,
+                                  errors="replace")
+            if not self.wait_for_lock(done.returncode, done.stderr):
+                break
         if done.returncode not in (0, tolerated):
             raise Trouble("restic %s has failed with exit code %d"
                           % (arguments[0], done.returncode))
         return done.stdout
 
+    def wait_for_lock(self, code: int, errors: str) -> bool:
+        """Returns True, after a pause, if a command that has ended like this must be repeated.
+        Otherwise it passes the command's error messages on."""
+        is_locked = code != 0 and LOCKED in errors
+        if not is_locked or self.waited >= LOCK_WAIT_SECONDS:
+            sys.stderr.write(errors)
+            return False
+        if not self.waited:
+            say("waiting, because another process has locked the repository")
+        # Two commands that start together both fail, so they must not pause equally long.
+        seconds = min(1 + self.waited / 4, LOCK_PAUSE_MAX_SECONDS) * random.uniform(0.5, 1.5)
+        time.sleep(seconds)
+        self.waited += seconds
+        self.remove_stale_locks()
+        return True
+
+    def remove_stale_locks(self) -> None:
+        self.run("unlock")
+
     def snapshots(self) -> list[Snapshot]:
         """Returns Tidemark's snapshots, oldest first."""
-        listed = json.loads(self.run("snapshots", "--no-lock", "--json", "--tag", TAG,
+        listed = json.loads(self.run("snapshots", *self.lock_options, "--json", "--tag", TAG,
                                      "--tag", LEGACY_TAG))
         found = [Snapshot(s["id"], datetime.fromisoformat(s["time"]).timestamp(),
                           s.get("hostname", ""), s["tags"]) for s in listed or []]
@@ -89,7 +135,7 @@ class Restic:
 
     def backup(self, directory: str, tags: list[str], excluded: list[str]) -> str:
         """Returns the id of the new snapshot, which may be abbreviated."""
-        self.run("unlock")  # removes only the locks of processes that have ended
+        self.remove_stale_locks()
         # The directory may be a symbolic link, which restic would not follow as an argument.
         output = self.run("backup", "--json", "--tag", ",".join([TAG, *tags]),
                           *("--exclude=" + pattern for pattern in excluded), ".",
@@ -101,29 +147,40 @@ class Restic:
 
     def sizes(self, snapshot: str) -> dict[str, int]:
         """Returns the size of each file of a snapshot, by its path without the leading slash."""
-        nodes = map(json.loads, self.run("ls", "--no-lock", "--json", snapshot).splitlines())
-        return {n["path"][1:]: n.get("size", 0) for n in nodes if n.get("type") == "file"}
+        # Older versions of `restic ls` take no lock.
+        output = self.run("find", *self.lock_options, "--json", "--snapshot", snapshot, "*")
+        return {n["path"][1:]: n.get("size", 0) for found in json.loads(output or "[]")
+                for n in found["matches"] if n.get("type") == "file"}
 
     def changed(self, old: str, new: str) -> set[str]:
         """Returns the paths, without the leading slash, whose contents differ between snapshots."""
         # With --quiet, newer versions of restic omit the changes.
-        lines = self.run("diff", "--no-lock", "--json", old, new, is_quiet=False).splitlines()
+        lines = self.run("diff", *self.lock_options, "--json", old, new,
+                         is_quiet=False).splitlines()
         return {change["path"][1:] for change in map(json.loads, lines) if "path" in change}
 
     @contextmanager
     def dump(self, snapshot: str, path: str) -> Iterator[IO[bytes]]:
         """Yields a file, or a directory as a tar archive. The stream ends early if restic fails."""
-        with subprocess.Popen(["restic", "--quiet", "dump", "--no-lock", snapshot, "/" + path],
-                              env=self.env, stdin=subprocess.DEVNULL,
-                              stdout=subprocess.PIPE) as process:
-            assert process.stdout is not None
-            yield process.stdout
-            while process.stdout.read(1 << 20):  # a closed pipe would make restic complain
-                pass
+        command = ["restic", "--quiet", "dump", *self.lock_options, snapshot, "/" + path]
+        while True:
+            with (tempfile.TemporaryFile("w+", errors="replace") as errors,
+                  subprocess.Popen(command, env=self.env, stdin=subprocess.DEVNULL,
+                                   stdout=subprocess.PIPE, stderr=errors) as process):
+                assert isinstance(process.stdout, io.BufferedReader)
+                if not process.stdout.peek(1):
+                    if self.wait_for_lock(process.wait(), take_text(errors)):
+                        continue
+                yield process.stdout
+                while process.stdout.read(1 << 20):  # a closed pipe would make restic complain
+                    pass
+                process.wait()
+                sys.stderr.write(take_text(errors))
+                return
 
     def find(self, *patterns: str) -> dict[str, list[str]]:
         """Returns the matching paths by snapshot id, for all snapshots of Tidemark."""
-        output = self.run("find", "--no-lock", "--json", "--tag", TAG, "--tag", LEGACY_TAG,
+        output = self.run("find", *self.lock_options, "--json", "--tag", TAG, "--tag", LEGACY_TAG,
                           *patterns)
         return {found["snapshot"]: [match["path"] for match in found["matches"]]
                 for found in json.loads(output or "[]")}
