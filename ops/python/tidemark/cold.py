@@ -35,8 +35,14 @@ def fetch_report(admin: Admin) -> Json:
 
 
 def uncovered_partitions(report: Json) -> int:
-    return int(report["partitions"] - sum(n["partitions"] - n.get("unread", 0)
-                                          for n in report["nodes"]))
+    """The nodes answer at different moments, so two may report the same partition. A node of 0.12.0
+    gives only a count. So do all nodes while the protocol is too old for packs, because they then
+    read no rows."""
+    nodes = report["nodes"]
+    read = {partition for n in nodes for partition in n.get("read", [])}
+    unnamed = sum(n["partitions"] - n.get("unread", 0) for n in nodes
+                  if "read" not in n or not read)
+    return int(report["partitions"] - len(read) - unnamed)
 
 
 def fetch_settled_report(admin: Admin) -> Json:
