@@ -100,6 +100,55 @@ def test_all_mail_takes_the_messages_of_a_deleted_label(move):
     assert move.counts() == (2, 2, {}) and set(move.source.downloads.values()) == {1}
 
 
+def test_copies_stay_if_the_source_was_restored_from_an_older_backup(move):
+    inbox = move.source.inbox.add(*mails(5))
+    move.run()
+    inbox.remove(2, 4, 5)
+    inbox.uidnext = 4
+    assert move.run(code=1)["removed"] == 1 and "keeps 2 messages from UID 4" in move.said
+
+
+# ---- the wrong account ----
+
+def log_in_as(move, folder, login):
+    """Returns the options for another login name on the source."""
+    (folder / "list").write_text("%s,%s\n" % (move.person.name, login))
+    return "--list", str(folder / "list")
+
+
+@pytest.mark.parametrize("offer", ["", "X-GM-EXT-1"])
+def test_another_account_with_the_same_uidvalidity_changes_nothing(move, tmp_path, offer):
+    source, other = move.source, log_in_as(move, tmp_path, "other")
+    source.capabilities = offer
+    source.inbox.add(*mails(4))
+    source.folder("Work").add(*mails(2, 5))
+    move.run()
+    before, right = move.contents(), source.folders
+    turned_over = Folder(7, uidnext=9).add(*mails(2, 20))
+    for inbox, options, said in (
+            (Folder(7).add(*mails(2, 20)), (), "other messages under the UIDs"),
+            (Folder(7).add(*mails(9, 20)), (*other, "--repair"), "other messages under the UIDs"),
+            (Folder(7), (), "the UIDNEXT of INBOX has decreased"),
+            (turned_over, other, "they came from %s at" % move.person.name)):
+        source.folders = {"INBOX": inbox}
+        move.run(*options, code=1)
+        assert said in move.said and move.contents() == before
+    source.folders = right
+    source.inbox.remove(1)
+    assert move.run(*other)["removed"] == 1  # The account was renamed on the source.
+    source.folders = {"INBOX": turned_over}
+    assert move.run(*other)["removed"] == 5 and move.is_exact()
+
+
+def test_a_source_that_formats_messages_differently_each_time_is_recognized(move):
+    inbox = move.source.inbox.add(*(Mail(b"Message-ID: <%d@a>\r\n\r\n" % n) for n in range(3)))
+    move.run()
+    for mail in inbox.mails.values():
+        mail.body = b"Status: RO\r\n" + mail.body
+    inbox.remove(2)
+    assert move.run()["removed"] == 1
+
+
 # ---- contents ----
 
 @pytest.mark.parametrize("greeting, parts", [
@@ -125,6 +174,29 @@ def test_estimated_sizes_cost_no_message(move, greeting):
     assert move.counts() == move.counts("--check") == (5, 5, {})
     move.source.inbox.add(Mail(TEXT, size=5000))
     assert move.counts() == (6, 6, {}) and move.is_exact() and move.now == 0
+
+
+@pytest.mark.parametrize("size", [9000, 100], ids=["too high", "too low"])
+def test_a_message_with_an_estimated_size_must_arrive_twice_alike(move, size):
+    move.source.greeting, cuts = EXCHANGE, [50, 200, 60, 200]
+    mail = move.source.inbox.add(Mail(TEXT[:17 + 11 * 40], size=size)).mails[1]
+
+    def cut_differently(command, response):
+        if "BODY" in command and cuts:
+            mail.body = TEXT[:17 + 11 * cuts.pop(0)]
+        return response
+    move.source.tamper = cut_differently
+    assert move.counts() == (1, 1, {}) and move.bodies() == {"INBOX": {1: TEXT}}
+    assert ("at the end of 1 message, first INBOX, UID 1" in move.said) == (size > len(TEXT))
+
+
+def test_keep_truncated_accepts_all_but_empty_messages(move):
+    parts = [TEXT[:100], TEXT[:17 + 11 * 50], MULTIPART[:-7], b""]
+    move.source.inbox.add(*(Mail(part, size=len(TEXT)) for part in parts))
+    assert move.counts("--keep-truncated", code=1) == (4, 3, {"unreadable": 1})
+    assert list(move.bodies()["INBOX"].values()) == parts[:3]
+    move.run("--check", code=1)
+    assert "add --keep-truncated" in move.said
 
 
 def test_repair_replaces_copies_that_differ(move):

@@ -7,6 +7,7 @@ An import (command.py) goes through these:
     dovecot.py      the other server: a Dovecot on this machine; imap_store.py: any by IMAP
     logins.py       logs in to it; session.py: outlasts throttling and disconnects
     choice.py       which of its folders, and under which names
+    recognition.py  whether it is the account from which the copies came
     imap_mailbox.py one of them: listing.py finds all its messages, reading.py downloads them
     sizes.py        whether a downloaded message is whole; contents.py: whether it equals its copy
     bring.py        makes the account here a copy of the one there; --repair: repair.py

@@ -408,9 +408,23 @@ class Bringing(Adding):
         left = self.add(copies, folder, box, new, seen, validity) | (set(missing) - set(new))
         return copies if alone and not left else None, left
 
+    def absent(self, name: str, seen: Seen, copy: Copy) -> list[int]:
+        """Returns the copies that the source may have expunged. It cannot have done that with a UID
+        that it has yet to assign."""
+        found = copy.entries.keys() - seen.entries.keys()
+        uidnext = max(self.states[name].uidnext, seen.state.uidnext)
+        beyond = {uid for uid in found if uid >= uidnext and self.states[name].uidnext}
+        if beyond and not seen.unlisted:
+            seen.quiet = False
+            self.problem("%s: the folder's UIDNEXT has decreased on the source server, as after a "
+                         "restore from a backup. Tidemark keeps %s from UID %d on; if the source "
+                         "is right, delete that mail in Tidemark"
+                         % (name, counted(len(beyond), "message", "messages"), min(beyond)))
+        return sorted(found - beyond)
+
     def follow(self, name: str, box: Mailbox, seen: Seen, copy: Copy) -> None:
         """Updates the flags, and finds the copies whose originals are gone."""
-        absent = sorted(copy.entries.keys() - seen.entries.keys())
+        absent = self.absent(name, seen, copy)
         gone = box.gone(absent) if absent and not seen.unlisted else set()
         self.leaving[name] = set(copy.here(gone))
         if len(gone) < len(absent) and not seen.unlisted:

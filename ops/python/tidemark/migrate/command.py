@@ -20,10 +20,12 @@ from tidemark.migrate.imap_store import ImapStore
 from tidemark.migrate.mail import Result, Store
 from tidemark.migrate.many import move_all
 from tidemark.migrate.nodes import Nodes
+from tidemark.migrate.recognition import Recognition
 from tidemark.migrate.repair import Repairing
 from tidemark.migrate.report import tell
 from tidemark.migrate.script_names import as_here, with_renames
-from tidemark.migrate.scripts import BringingScripts, Scripts, bring_missing, compare_scripts
+from tidemark.migrate.scripts import (BringingScripts, Scripts, bring_missing, compare_scripts,
+                                      confirmed_scripts, original_name)
 from tidemark.migrate.session import GivenUp, Session
 from tidemark.migrate.survey import Look, Survey, is_as_before, keep
 from tidemark.migrate.tidemark import Tidemark
@@ -103,7 +105,11 @@ class Importing:
             target = self.here.account(account.name)
             try:
                 chosen = choice.ChosenStore(store, target, self.options, result)
+                if not self.options.check:
+                    source = "%s at %s" % (account.there, self.options.source)
+                    Recognition(chosen, target, source).check(self.options.repair)
                 self.move_mail(chosen, target, result, progress)
+                result.remarks += store.session.sizes.remarks()
                 self.move_scripts(account, store, target, result, same_names, chosen.name_here)
                 if there:
                     keep(there, target, self.here.names(account.name)[0], result)
@@ -143,10 +149,11 @@ class Importing:
 
     # ---- Sieve ----
 
-    def old_scripts(self, account: Account, store: ImapStore) -> Scripts | None:
-        """None: the other server has no ManageSieve."""
+    def old_scripts(self, account: Account, store: ImapStore, expected: set[str]) -> Scripts | None:
+        """None: the other server has no ManageSieve. It is asked by name for the `expected` scripts
+        that it does not list."""
         if isinstance(store, dovecot.DovecotStore):
-            return store.programs.scripts()
+            return confirmed_scripts(store.programs, expected)
         if self.no_scripts:
             return None
         address = self.options.old_sieve or sieve_beside(self.options.source)
@@ -162,13 +169,14 @@ class Importing:
         try:
             offered = set(sieve.capabilities.get("SASL", "").upper().split())
             sieve.log_in(*self.logins.sasl(account, offered))
-            return sieve.scripts()
+            return confirmed_scripts(sieve, expected)
         finally:
             sieve.close()
 
     def move_scripts(self, account: Account, store: ImapStore, target: Tidemark,
                      result: Result, same_names: bool, rename: Callable[[str], str]) -> None:
-        there, copied = self.old_scripts(account, store), target.copied_scripts()
+        copied = target.copied_scripts()
+        there = self.old_scripts(account, store, set(map(original_name, copied)))
         if there is None or not (there.texts or copied):
             return
         if not same_names:

@@ -18,12 +18,13 @@ from tidemark.migrate import dovecot_version
 from tidemark.migrate.imap_mailbox import ImapMailbox
 from tidemark.migrate.imap_store import ImapStore
 from tidemark.migrate.mail import Folder, Message
-from tidemark.migrate.scripts import NOTHING, Scripts, home_of, of_home
+from tidemark.migrate.scripts import NOTHING, Scripts, home_of, is_gone_from_home, of_home
 from tidemark.migrate.session import Session
 from tidemark.migrate.survey import Survey
 from tidemark.imap import Imap, Lost, ProcessStream, Refused
 
 FORMATS = ("maildir", "mdbox", "sdbox", "mbox", "dbox")
+DOVEADM_NOT_FOUND = 68  # an exit code
 NOGROUP = 65534
 CONFIG = """
 protocols = imap pop3
@@ -143,6 +144,11 @@ class Running(Programs):
             found.active = alone.active
         return found
 
+    def lacks_script(self, name: str) -> bool:
+        """Without its Sieve plugin, doveadm lists no scripts, and fails here with EX_USAGE."""
+        return subprocess.run([*self.doveadm, "sieve", "get", "-u", self.user, "--", name],
+                              check=False, capture_output=True).returncode == DOVEADM_NOT_FOUND
+
     def close(self) -> None:
         pass
 
@@ -190,6 +196,9 @@ class Files(Programs):
 
     def scripts(self) -> Scripts:
         return of_home(home_of(self.root))
+
+    def lacks_script(self, name: str) -> bool:
+        return is_gone_from_home(home_of(self.root), name)
 
     def close(self) -> None:
         self.folder.cleanup()

@@ -5,6 +5,7 @@ import base64
 import ssl
 
 from tidemark.migrate.scripts import Scripts
+from tidemark.migrate.session import confirms_absence
 from tidemark.imap import Connection, Lost, Refused, SocketStream, Stream, Value, parse
 
 
@@ -67,6 +68,13 @@ class ManageSieve(Connection):
             if len(values) > 1:
                 found.active = name
         return found
+
+    def lacks_script(self, name: str) -> bool:
+        try:
+            self.ask("GETSCRIPT", name.encode())
+        except Refused as e:
+            return confirms_absence(e, name)
+        return False
 
     def get(self, name: str) -> bytes:
         return bytes(self.ask("GETSCRIPT", name.encode())[0][0])

@@ -26,6 +26,26 @@ NOTHING = b"keep;\r\n"  # what an empty one means, as which it would be refused
 class Scripts:
     texts: dict[str, bytes] = field(default_factory=dict)
     active: str = ""
+    unconfirmed: set[str] = field(default_factory=set)  # not listed, but not known to be gone
+
+
+class Source(Protocol):
+    def scripts(self) -> Scripts: ...
+
+    def lacks_script(self, name: str) -> bool:
+        """Returns whether the server, asked by name, confirms that it has no such script."""
+
+
+def confirmed_scripts(source: Source, expected: set[str]) -> Scripts:
+    """No count shows whether a listing is complete, so it proves no deletion."""
+    found = source.scripts()
+    found.unconfirmed = {name for name in expected - found.texts.keys()
+                         if not source.lacks_script(name)}
+    return found
+
+
+def original_name(name: str) -> str:
+    return name.removesuffix(FLAWED)
 
 
 class Keeper(Protocol):
@@ -65,6 +85,13 @@ def of_home(home: str) -> Scripts:
             if found.active not in found.texts:
                 found.texts[found.active] = read(active)
     return found
+
+
+def is_gone_from_home(home: str, name: str) -> bool:
+    """A directory without the folder sieve may be a copy of the mail only."""
+    with files_of(owner_of(home)):
+        return (os.path.isdir(os.path.join(home, "sieve"))
+                and not os.path.lexists(os.path.join(home, "sieve", file_of(name))))
 
 
 def write_home(home: str, scripts: Scripts) -> None:
@@ -114,6 +141,9 @@ class BringingScripts:
     def is_copy(self, name: str) -> bool:
         return name in self.here.texts and digest(self.here.texts[name]) == self.copied.get(name)
 
+    def is_unconfirmed(self, name: str) -> bool:
+        return original_name(name) in self.there.unconfirmed and name not in self.there.texts
+
     def all(self) -> dict[str, str]:
         """What is copied now."""
         for name, text in self.there.texts.items():
@@ -124,8 +154,13 @@ class BringingScripts:
                 self.problem(name, "Tidemark has a different script with this name, which was "
                                    "kept; delete it to import the source server's version")
         self.activate()
-        for name in self.copied.keys() - self.now.keys():
-            if self.is_copy(name) and name != self.here.active:
+        for name in filter(self.is_copy, sorted(self.copied.keys() - self.now.keys())):
+            if self.is_unconfirmed(name):
+                self.now[name] = self.copied[name]
+                self.problem(name, "the source server no longer lists the script, but does not "
+                                   "confirm its deletion. It was kept; run the import again, or "
+                                   "delete it with tidemark sieve delete")
+            elif name != self.here.active:
                 self.target.delete(name)
                 self.result.removed += 1
         return self.now
@@ -154,6 +189,8 @@ class BringingScripts:
     def activate(self) -> None:
         now, then = self.here.active, self.there.active
         if now == then or (then and self.now.get(then) != digest(self.there.texts[then])):
+            return
+        if not then and self.is_unconfirmed(now):
             return
         if now and not self.is_copy(now):
             self.problem(now, "this script was created or changed in Tidemark and remains active; "

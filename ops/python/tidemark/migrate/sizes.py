@@ -3,12 +3,17 @@
 The size alone does not decide it: Exchange estimates sizes, and other servers count line ends
 differently. A message that is shorter than its size is therefore whole if it ends with its closing
 MIME boundary, or if it ends with a complete line and the server's sizes are unreliable.
+
+In the second case nothing proves that no lines are missing. The message is accepted once two
+downloads have had the same length, which rules out a transfer that was cut short, and it is
+reported. The same goes for one that is longer than its size, which is not reported.
 """
 from __future__ import annotations
 
 import re
 from email.parser import BytesHeaderParser
 
+from tidemark.messages import counted
 from tidemark.migrate.values import HEADER_MAX_BYTES
 
 SAMPLES_MIN = 3
@@ -47,8 +52,15 @@ class Sizes:
         self.are_ignored = False    # by the operator
         self.are_estimates = False  # as is known of the provider
         self.samples: dict[Key, bool] = {}  # whether the size was exact
+        # Of the messages that do not fit their sizes: the greatest length, and how often it came.
+        self.lengths: dict[Key, tuple[int, int]] = {}
+        self.unproven: set[Key] = set()  # accepted, although shorter than their sizes
 
     def learn(self, key: Key, body: bytes, size: int | None) -> None:
+        if size and not fits(body, size) and not is_closed(body):
+            longest, times = self.lengths.get(key, (0, 0))
+            if len(body) >= longest:
+                self.lengths[key] = len(body), times + 1 if len(body) == longest else 1
         if size and len(self.samples) < SAMPLES_MAX:
             if fits(body, size):
                 self.samples[key] = True
@@ -62,10 +74,19 @@ class Sizes:
         """`size` is None if the server has reported none."""
         if not body:
             return size == 0
-        if self.are_ignored or not size or len(body) > size or fits(body, size):
+        if self.are_ignored or not size or fits(body, size) or (closed := is_closed(body)):
             return True
-        if (closed := is_closed(body)) is not None:
-            return closed
+        longest, times = self.lengths[key]
+        if len(body) < longest or times < 2:
+            return False
+        if len(body) > size:
+            return True
+        if closed is None and self.may_be_estimate(key, body):
+            self.unproven.add(key)
+            return True
+        return False
+
+    def may_be_estimate(self, key: Key, body: bytes) -> bool:
         header_end = HEADER_END.search(body)
         if header_end is None or not body.endswith(b"\n"):
             return False
@@ -73,9 +94,18 @@ class Sizes:
         return self.are_estimates or (header_end.end() < len(body)
                                       and others.count(False) > others.count(True))
 
+    def remarks(self) -> list[str]:
+        if not self.unproven:
+            return []
+        return ["the source server only estimates sizes, so it cannot be proven that no lines are "
+                "missing at the end of %s, first %s, UID %d"
+                % (counted(len(self.unproven), "message", "messages"), *min(self.unproven))]
+
 
 def shortness_text(length: int, size: int | None) -> str:
     if not length:
         return "the server returns an empty message"
+    if size is not None and length > size:
+        return "the server returns another length each time; --keep-truncated accepts that"
     return ("the server returns only %d of its %s bytes; if that is the whole message, add "
             "--keep-truncated" % (length, size))
