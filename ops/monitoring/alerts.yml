@@ -182,7 +182,8 @@ groups:
           condition: A pack of old mail is missing or damaged. The alert names the object.
           description: >-
             The old messages in this pack are unavailable. Copy the object back from an earlier
-            version or a mirror. `tidemark cold check --read` names the affected messages.
+            version or a mirror. `tidemark cold check --read` names the affected messages. Packing
+            pauses while the store lacks many packs; after a change of its URL, finish the copy.
           runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkcoldpackunreadable
           procedure_url: file:///usr/share/doc/tidemark/docs/old-mail.md#failures
 

@@ -133,6 +133,10 @@ def test_no_partition_packs_into_a_copy_that_has_only_the_identity(mock):
                                    ["packing_paused"] if "lacks too many" in r["reason"]])
         assert packs(mock) == first
         wait_until(lambda: "packing is paused" in health_problems(server.admin))
+        # The alerts ColdPackUnreadable and ColdBacklog depend on these.
+        wait_until(lambda: {"tidemark_cold_unreadable_pack", "tidemark_cold_due_bytes"} <= {
+            name.partition("{")[0] for name, value in server.admin.metrics().items() if value > 0})
+        assert "lacks too many" in cold(server.admin, "status", code=3)[0]
         copy(first)
         wait_packed(server.admin, [mail] * 7)
         assert server.stop() == 0
