@@ -30,7 +30,8 @@ class Move:
     def run(self, *options, code=0):
         """Returns the last line."""
         actual = run(load("import"), [
-            "--from", self.source.address, *options, *[self.person.name] * ("--list" not in options),
+            "--from", self.source.address, *options,
+            *[self.person.name] * ("--list" not in options),
             "--server", "%s:%d" % (self.server.host, self.server.ports["imap"]),
             "--admin", "%s:%d" % (self.server.host, self.server.ports["admin"])])
         out, self.said = self.capsys.readouterr()
