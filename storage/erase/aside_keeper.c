@@ -5,6 +5,7 @@
 #include "storage/base/logfmt.h"
 #include "storage/base/mem.h"
 #include "storage/datadir/db.h"
+#include "storage/erase/erase_aside.h"
 #include "storage/kv/room.h"
 #include "storage/scrub/scrubber.h"
 
@@ -58,14 +59,6 @@ static void list_items(struct aside_keeper *k)
 	}
 }
 
-static const struct aside_item *find_oldest(const struct aside_keeper *k, enum aside_reason reason)
-{
-	for (size_t i = 0; i < k->count; i++)
-		if (k->items[i].reason == reason)
-			return &k->items[i];
-	return NULL;
-}
-
 static bool are_all_partitions(const struct aside_keeper *k, enum copy_status at_least)
 {
 	for (unsigned i = 0; k->db->identity.clustered && i < k->db->identity.partitions; i++)
@@ -76,38 +69,74 @@ static bool are_all_partitions(const struct aside_keeper *k, enum copy_status at
 
 /* ---- space ---- */
 
-/* Returns the item that has to give up its space, or NULL. An item that may be the only copy stays
- * until writes are refused, and also then if the items are too small to end that. */
-static const struct aside_item *choose_for_space(const struct aside_keeper *k)
+/* A protected item gives way only to the copies that other nodes are about to send, and not while
+ * this node is known to lack data. */
+static bool may_give_way(const struct aside_keeper *k, const struct aside_item *item)
 {
-	const struct aside_item *replaced = find_oldest(k, ASIDE_REPLACED);
+	struct scrub_figures scrub;
+
+	if (!aside_is_protected(item))
+		return true;
+	scrubber_figures(k->scrubber, &scrub);
+	return item->reason == ASIDE_REPLACED && scrub.damaged == 0 &&
+	       are_all_partitions(k, COPIES_ELSEWHERE) && !are_all_partitions(k, COPIES_SETTLED);
+}
+
+/* While a partition has no known copy, the items stay until writes are refused, and also then if
+ * they are too small to end that. */
+static bool is_space_needed(const struct aside_keeper *k)
+{
 	struct room_figures room;
 
-	if (replaced != NULL && room_is_scarce(k->db->room) &&
-	    are_all_partitions(k, COPIES_ELSEWHERE))
-		return replaced;
+	if (are_all_partitions(k, COPIES_ELSEWHERE))
+		return room_is_scarce(k->db->room);
 	room_figures(k->db->room, &room);
-	if (!room_is_short(k->db->room) || room.missing_bytes == 0 ||
-	    room.missing_bytes > k->item_bytes[ASIDE_REPLACED] + k->item_bytes[ASIDE_DISCARDED])
-		return NULL;
-	return replaced != NULL ? replaced : find_oldest(k, ASIDE_DISCARDED);
+	return room_is_short(k->db->room) && room.missing_bytes > 0 &&
+	       room.missing_bytes <= k->item_bytes[ASIDE_REPLACED];
+}
+
+/* Returns the item that has to give up its space, or NULL. */
+static const struct aside_item *choose_for_space(const struct aside_keeper *k)
+{
+	for (size_t i = 0; i < k->count && is_space_needed(k); i++)
+		if (may_give_way(k, &k->items[i]))
+			return &k->items[i];
+	return NULL;
 }
 
 /* ---- verification ---- */
 
-static bool is_scrub_clean(const struct aside_keeper *k)
+enum scrub_verdict { SCRUB_UNPROVEN, SCRUB_LACKS_BODIES, SCRUB_CLEAN };
+
+static bool has_only_lost_chunks(const json_t *damage)
+{
+	for (size_t i = 0; i < json_array_size(damage); i++) {
+		const json_t *directory = json_object_get(json_array_get(damage, i), "directory");
+
+		if (strcmp(json_string_value(directory), "bulk") != 0)
+			return false;
+	}
+	return true;
+}
+
+/* A scrub is also incomplete if more chunks are lost than it can list. */
+static enum scrub_verdict judge_scrub(const struct aside_keeper *k)
 {
 	json_t *report = scrubber_report(k->scrubber);
-	bool is_clean =
+	const json_t *damage = json_object_get(report, "damage");
+	bool has_intact_rows =
 		json_is_false(json_object_get(report, "requested")) &&
-		!json_is_false(json_object_get(report, "complete")) &&
 		json_integer_value(json_object_get(report, "finished")) >= k->scrub_requested &&
-		json_array_size(json_object_get(report, "damage")) == 0 &&
-		json_integer_value(json_object_get(report, "affected_count")) == 0 &&
-		json_integer_value(json_object_get(report, "stopped")) == 0;
+		json_integer_value(json_object_get(report, "stopped")) == 0 &&
+		has_only_lost_chunks(damage) && !kv_is_damaged(k->db->state_kv);
+	bool lacks_bodies = json_array_size(damage) > 0;
+	bool is_complete = json_is_true(json_object_get(report, "complete")) &&
+			   json_integer_value(json_object_get(report, "affected_count")) == 0;
 
 	json_decref(report);
-	return is_clean && !kv_is_damaged(k->db->state_kv);
+	if (!has_intact_rows)
+		return SCRUB_UNPROVEN;
+	return lacks_bodies ? SCRUB_LACKS_BODIES : is_complete ? SCRUB_CLEAN : SCRUB_UNPROVEN;
 }
 
 /* Returns an item whose replacement is verified, or NULL. */
@@ -118,15 +147,24 @@ static const struct aside_item *choose_verified(struct aside_keeper *k)
 	for (size_t i = 0; i < k->count; i++)
 		if (k->items[i].reason == ASIDE_REPLACED)
 			newest = &k->items[i];
-	if (newest == NULL || !are_all_partitions(k, COPIES_SETTLED) ||
-	    scrubber_is_rebuilding(k->scrubber))
+	if (newest == NULL || !are_all_partitions(k, COPIES_SETTLED))
 		return NULL;
 	if (strcmp(k->scrubbed_for, newest->path) != 0) {
 		memcpy(k->scrubbed_for, newest->path, sizeof(k->scrubbed_for));
 		k->scrub_requested = clock_real_seconds();
 		scrubber_run_now(k->scrubber);
 	}
-	return is_scrub_clean(k) ? find_oldest(k, ASIDE_REPLACED) : NULL;
+	enum scrub_verdict verdict = judge_scrub(k);
+
+	for (size_t i = 0; verdict != SCRUB_UNPROVEN && i < k->count; i++) {
+		const struct aside_item *item = &k->items[i];
+
+		if (verdict == SCRUB_CLEAN
+			    ? item->reason == ASIDE_REPLACED
+			    : !aside_is_protected(item) && erase_aside_is_marked(item))
+			return item;
+	}
+	return NULL;
 }
 
 /* ---- the interface ---- */
@@ -134,6 +172,8 @@ static const struct aside_item *choose_verified(struct aside_keeper *k)
 /* One item at a time, because the free space is measured only once a second. */
 static bool delete_one(struct aside_keeper *k)
 {
+	if (scrubber_is_rebuilding(k->scrubber)) /* its item may be incomplete */
+		return false;
 	const struct aside_item *verified = choose_verified(k);
 	const struct aside_item *item = verified != NULL ? verified : choose_for_space(k);
 

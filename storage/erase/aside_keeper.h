@@ -2,7 +2,8 @@
  * space is needed (AS1).
  *
  * A replacement is verified when every partition is settled, and a complete scrub that started
- * after that leaves no damage. The keeper requests that scrub.
+ * after that leaves no damage. The keeper requests that scrub. Lost bodies do not count if an
+ * erasure waits for the item, unless that is protected and so may have them.
  *
  * Thread: the eraser's, unless stated otherwise. */
 #ifndef STORAGE_ERASE_ASIDE_KEEPER_H

@@ -182,6 +182,11 @@ static int64_t unerased_since(const struct aside_item *item)
 	return since;
 }
 
+bool erase_aside_is_marked(const struct aside_item *item)
+{
+	return unerased_since(item) != 0;
+}
+
 struct aside_backlog erase_aside_update(struct erase_aside *a, int64_t due_until)
 {
 	struct aside_backlog backlog = { 0 };
@@ -228,18 +233,6 @@ static int mark_unerased(const struct erase_aside *a, const struct aside_item *i
 	return rc;
 }
 
-static int erase_item(const struct erase_aside *a, const struct aside_item *item)
-{
-	if (aside_is_protected(item))
-		return mark_unerased(a, item);
-	int rc = aside_remove(item);
-
-	if (rc == OK)
-		log_warn("data that was kept aside is deleted", LOG_STR("path", item->path),
-			 LOG_STR("why", "it may contain data that must be erased"));
-	return rc;
-}
-
 int erase_aside_step(struct erase_aside *a)
 {
 	struct aside_item *items = NULL;
@@ -247,8 +240,8 @@ int erase_aside_step(struct erase_aside *a)
 	int rc = aside_list(a->dir, &items, &count);
 
 	for (size_t i = 0; rc == OK && i < count; i++)
-		if (must_be_erased(a, &items[i]) && unerased_since(&items[i]) == 0)
-			rc = erase_item(a, &items[i]);
+		if (must_be_erased(a, &items[i]) && !erase_aside_is_marked(&items[i]))
+			rc = mark_unerased(a, &items[i]);
 	free(items);
 	/* A deletion that arrived during the pass is still in the files, and so in a later item. */
 	for (unsigned i = 0; rc == OK && a->state->pending == 0 && i < a->state->partition_count;

@@ -7,7 +7,7 @@
  *     A node also has no copy while it fetches the one that replaces discarded changes, so those
  *     stay until a request or the deadline covers the time when they were set aside.
  *
- * The pass deletes such an item, unless that is protected. It then writes the time of the oldest
+ * A pass does not verify the store, so it deletes no item. It writes the time of the oldest
  * deletion to the file ITEM/unerased, and ends. The item blocks the erasure, but no further pass,
  * until the operator or aside_keeper.h deletes it.
  *
@@ -47,7 +47,9 @@ struct aside_backlog {
 /* Lists the items, and saves the file if necessary. Deletions up to the time `due_until` must be
  * erased now. */
 struct aside_backlog erase_aside_update(struct erase_aside *a, int64_t due_until);
-/* Deletes or marks the items that the pass concerns. Returns OK, ERR_NO_SPACE or ERR_IO. */
+/* Marks the items that the pass concerns. Returns OK, ERR_NO_SPACE or ERR_IO. */
 int erase_aside_step(struct erase_aside *a);
+/* Returns true if an erasure waits for the item. */
+bool erase_aside_is_marked(const struct aside_item *item);
 
 #endif

@@ -17,7 +17,7 @@
  *   log/          All logs are truncated, the remaining entries move to new files, and all reused
  *                 files are deleted.
  *   bulk/         The live chunks of each file that contains a deleted chunk move into RocksDB.
- *   aside/        Items are deleted or marked (erase_aside.h).
+ *   aside/        Items are marked, and deleted later (erase_aside.h).
  *   copy          The pass waits until the backup that reads the copy has ended.
  *
  * A compaction that meets a damaged block changes nothing, and the pass waits for the rebuild. A

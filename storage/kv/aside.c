@@ -229,6 +229,14 @@ int aside_link(const struct aside_item *item, const char *dir, const char *name)
 	return rc < 0 ? rc : file_sync_dir(item->path);
 }
 
+static int unlink_nested_file(const FTSENT *entry, void *data)
+{
+	(void)data;
+	if (entry->fts_info == FTS_F && entry->fts_level > 1)
+		(void)unlink(entry->fts_path);
+	return OK;
+}
+
 int aside_remove(const struct aside_item *item)
 {
 	char root[PATH_MAX];
@@ -236,6 +244,8 @@ int aside_remove(const struct aside_item *item)
 
 	assert(name != NULL);
 	(void)snprintf(root, sizeof(root), "%.*s", (int)(name - item->path), item->path);
+	/* The mail is deleted first, so that a crash does not leave it without the item's marks. */
+	(void)walk(item->path, 0, unlink_nested_file, NULL);
 	int rc = file_remove_tree(item->path);
 
 	return rc == OK && access(root, F_OK) == 0 ? file_sync_dir(root) : rc;

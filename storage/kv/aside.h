@@ -7,7 +7,8 @@
  *
  * Invariants:
  *   AS1  An item is deleted only if its replacement was verified, if its space is needed, or by the
- *        operator. An erasure may also delete an item that is not protected.
+ *        operator. A protected item gives up its space only for its replacement, so discarded
+ *        changes never do.
  *   AS2  An erasure does not end while an item may contain data of the erased account.
  *
  * The functions return OK, ERR_NO_SPACE or ERR_IO. Thread: any that may block. */
@@ -46,7 +47,7 @@ int aside_create(const char *dir, enum aside_reason reason, int32_t partition,
  * hard-linked if possible, so their owner must not overwrite them afterwards. A name that does not
  * exist is no error. */
 int aside_link(const struct aside_item *item, const char *dir, const char *name);
-/* Records durably that the item has acknowledged changes which the node's store lacks. */
+/* Records durably that the item may have acknowledged mail which the node's store lacks. */
 int aside_protect(const struct aside_item *item);
 /* Returns true after aside_protect(), for all discarded changes, and in case of doubt. */
 bool aside_is_protected(const struct aside_item *item);

@@ -21,8 +21,16 @@ int file_scan_read(struct file_scan *s, uint64_t offset, uint64_t bytes, const u
 int rocks_verify_table(struct file_scan *s);
 int rocks_verify_blobs(struct file_scan *s);
 int rocks_verify_manifest(struct file_scan *s);
-/* Calls `fn` with each key of a complete blob file, and returns its first result that is not 0. */
-int rocks_blob_keys(struct file_scan *s, kv_row_fn fn, void *data);
+/* Verifies only the header and the footer, without which RocksDB reads none of the blobs. */
+int rocks_verify_blob_ends(struct file_scan *s);
+typedef int (*blob_record_fn)(void *data, struct span key, uint64_t offset);
+/* Calls `fn` for each record of a blob file, which may be truncated, and returns its first result
+ * that is not 0. Returns ERR_CORRUPT if damage hides the remaining records. */
+int rocks_blob_records(struct file_scan *s, blob_record_fn fn, void *data);
+/* Works like rocks_blob_records(), but returns ERR_CORRUPT for a file that is not complete. */
+int rocks_blob_keys(struct file_scan *s, blob_record_fn fn, void *data);
+/* Verifies the record at `offset`, which must have this key, and decompresses its value. */
+int rocks_blob_value(struct file_scan *s, uint64_t offset, struct span key, struct buf *ret);
 /* Calls `fn` with the start and the end of each range tombstone of a table. */
 int rocks_table_tombstones(struct file_scan *s, kv_row_fn fn, void *data);
 

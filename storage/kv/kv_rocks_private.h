@@ -19,6 +19,7 @@ struct kv_rocksdb {
 	rocksdb_cache_t *cache;
 	rocksdb_readoptions_t *newest[ROCKS_TIERS];
 	struct kv_rocksdb *rebuilds; /* the store whose kv_create_beside() created it, or NULL */
+	bool lacks_intact_data;      /* which that store has; set before kv_replace() */
 
 	_Atomic(struct rocks *) now;
 	_Atomic bool is_rebuilding; /* the store of kv_create_beside() exists */
@@ -68,7 +69,13 @@ bool kv_rocks_figure(struct kv *kv, const char *name, uint64_t *ret);
 
 size_t kv_rocks_files(struct kv *kv, struct kv_file **ret);
 
-/* ---- kv_rocks_tidy.c: likewise ---- */
+/* ---- kv_rocks_replaced.c ---- */
+
+struct aside_item;
+/* Keeps the store aside that `rebuilt` is about to replace. *ret may be set after an error too. */
+int kv_rocks_keep_replaced(const struct kv_rocksdb *rebuilt, struct aside_item *ret);
+
+/* ---- kv_rocks_tidy.c: of struct kv_ops ---- */
 
 uint64_t kv_rocks_tidy(struct kv *kv, bool hurry);
 void kv_rocks_rest(struct kv *kv, bool rests);

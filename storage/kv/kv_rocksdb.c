@@ -347,26 +347,13 @@ static bool rocks_is_damaged(struct kv *kv)
 	return damaged;
 }
 
-/* The damaged store may have rows that its rebuild lacks. */
-static int keep_replaced_store(const struct kv_rocksdb *k, struct aside_item *ret)
-{
-	char *dir = g_path_get_dirname(k->dir), *name = g_path_get_basename(k->dir);
-	int rc = aside_create(dir, ASIDE_REPLACED, ASIDE_ALL_PARTITIONS, ret);
-
-	if (rc == OK)
-		rc = aside_link(ret, dir, name);
-	g_free(dir);
-	g_free(name);
-	return rc;
-}
-
 static int rocks_replace(struct kv *kv, struct kv **with)
 {
 	struct kv_rocksdb *k = kv_rocks_of(kv), *next = kv_rocks_of(*with);
 	struct rocks *old = atomic_load(&k->now), *r = atomic_load(&next->now);
 	char away[PATH_MAX];
 	struct aside_item kept = { .path = "" };
-	int rc = next->rebuilds != NULL ? keep_replaced_store(k, &kept) : OK;
+	int rc = next->rebuilds != NULL ? kv_rocks_keep_replaced(next, &kept) : OK;
 
 	if (rc == OK)
 		rc = file_exchange(k->dir, next->dir);

@@ -122,6 +122,19 @@ int rocks_inventory_take(struct kv *kv, struct rocks_inventory *ret)
 	return rc;
 }
 
+struct key_walk {
+	kv_row_fn fn;
+	void *data;
+};
+
+static int pass_blob_key(void *data, struct span key, uint64_t offset)
+{
+	const struct key_walk *walk = data;
+
+	(void)offset;
+	return walk->fn(walk->data, key, span_of("", 0));
+}
+
 static int walk_blob_file(int dir_fd, const char *name, kv_row_fn fn, void *data)
 {
 	struct kv_file file = { .kind = KV_FILE_BLOB };
@@ -132,7 +145,7 @@ static int walk_blob_file(int dir_fd, const char *name, kv_row_fn fn, void *data
 	if (scan.fd < 0)
 		return ERR_IO;
 	file.bytes = fstat(scan.fd, &st) == 0 ? (uint64_t)st.st_size : 0;
-	int rc = rocks_blob_keys(&scan, fn, data);
+	int rc = rocks_blob_keys(&scan, pass_blob_key, &(struct key_walk){ fn, data });
 
 	close(scan.fd);
 	buf_free(&scan.data);

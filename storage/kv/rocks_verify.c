@@ -20,7 +20,7 @@ enum { TABLE_FORMAT = 5, TRAILER_BYTES = 5, FOOTER_BYTES = 53, FOOTER_FORMAT_AT 
 enum { INDEX_MAX_BYTES = 64 << 20 };
 enum { KEY_SEQUENCE_BYTES = 8 }; /* the sequence number and type at the end of a stored key */
 enum { BLOB_MAGIC = 2395959, BLOB_HEADER_BYTES = 30, BLOB_RECORD_BYTES = 32 };
-enum { BLOB_FOOTER_BYTES = 32 };
+enum { BLOB_FOOTER_BYTES = 32, BLOB_MAX_BYTES = 64 << 20 };
 enum { MANIFEST_BLOCK_BYTES = 32768, MANIFEST_RECORD_BYTES = 7 };
 static const uint64_t table_magic = UINT64_C(0x88e241b785f4cff7);
 
@@ -279,48 +279,91 @@ static int blob_record_verify(struct file_scan *s, uint64_t *offset)
 	return rc == OK && stored_crc(at, bytes) != crc ? ERR_CORRUPT : rc;
 }
 
-int rocks_verify_blobs(struct file_scan *s)
+/* The header has no checksum, but we know all its fields: magic, version, column family, flags,
+ * compression and the range of expiry times. */
+int rocks_verify_blob_ends(struct file_scan *s)
 {
-	uint64_t offset = BLOB_HEADER_BYTES, end = s->file->bytes - BLOB_FOOTER_BYTES;
 	const uint8_t *at = NULL;
 	int rc = file_scan_read(s, 0, BLOB_HEADER_BYTES, &at);
 
-	/* The header has no checksum, but we know all its fields: magic, version, column family,
-	 * flags, compression and the range of expiry times. */
 	if (rc == OK && (le32_get(at) != BLOB_MAGIC || le32_get(at + 4) != 1 ||
 			 le32_get(at + 8) != s->file->family || at[12] != 0 ||
 			 at[13] != COMPRESSION_LZ4 || !are_zeros(at + 14, at + BLOB_HEADER_BYTES)))
 		rc = ERR_CORRUPT;
-	while (rc == OK && offset < end)
-		rc = blob_record_verify(s, &offset);
 	if (rc == OK)
-		rc = file_scan_read(s, offset, BLOB_FOOTER_BYTES, &at);
+		rc = file_scan_read(s, s->file->bytes - BLOB_FOOTER_BYTES, BLOB_FOOTER_BYTES, &at);
 	if (rc == OK && (le32_get(at) != BLOB_MAGIC || stored_crc(at, 28) != le32_get(at + 28)))
 		rc = ERR_CORRUPT;
 	return rc;
 }
 
-int rocks_blob_keys(struct file_scan *s, kv_row_fn fn, void *data)
+int rocks_verify_blobs(struct file_scan *s)
 {
-	uint64_t end = s->file->bytes - BLOB_FOOTER_BYTES;
-	const uint8_t *at = NULL;
-	int rc = file_scan_read(s, end, BLOB_FOOTER_BYTES, &at);
+	uint64_t offset = BLOB_HEADER_BYTES, end = s->file->bytes - BLOB_FOOTER_BYTES;
+	int rc = rocks_verify_blob_ends(s);
 
-	if (rc == OK && le32_get(at) != BLOB_MAGIC)
-		rc = ERR_CORRUPT;
-	for (uint64_t offset = BLOB_HEADER_BYTES; rc == OK && offset < end;) {
+	while (rc == OK && offset < end)
+		rc = blob_record_verify(s, &offset);
+	return rc == OK && offset != end ? ERR_CORRUPT : rc;
+}
+
+int rocks_blob_records(struct file_scan *s, blob_record_fn fn, void *data)
+{
+	const uint8_t *at = NULL;
+	int rc = OK;
+
+	/* What is no longer than a record's head is the footer, or the end of a truncated file. */
+	for (uint64_t offset = BLOB_HEADER_BYTES;
+	     rc == OK && offset + BLOB_RECORD_BYTES < s->file->bytes;) {
 		if ((rc = file_scan_read(s, offset, BLOB_RECORD_BYTES, &at)) < 0)
 			return rc;
 		if (stored_crc(at, 24) != le32_get(at + 24))
 			return ERR_CORRUPT;
 		uint64_t key_bytes = le64_get(at), value_bytes = le64_get(at + 8);
+		uint64_t left = s->file->bytes - offset - BLOB_RECORD_BYTES;
 
+		if (key_bytes > left || value_bytes > left - key_bytes)
+			return OK;
 		rc = file_scan_read(s, offset + BLOB_RECORD_BYTES, key_bytes, &at);
 		if (rc == OK)
-			rc = fn(data, span_of(at, key_bytes), span_of("", 0));
+			rc = fn(data, span_of(at, key_bytes), offset);
 		offset += BLOB_RECORD_BYTES + key_bytes + value_bytes;
 	}
 	return rc;
+}
+
+int rocks_blob_value(struct file_scan *s, uint64_t offset, struct span key, struct buf *ret)
+{
+	uint64_t next = offset, bytes = 0;
+	int rc = blob_record_verify(s, &next);
+
+	if (rc < 0)
+		return rc;
+	const uint8_t *at = (const uint8_t *)s->data.at;
+	const uint8_t *end = at + (next - offset - BLOB_RECORD_BYTES);
+
+	if ((size_t)(end - at) <= key.bytes || !span_eq(span_of(at, key.bytes), key))
+		return ERR_CORRUPT;
+	at += key.bytes;
+	if (!varint_get(&at, end, &bytes) || bytes > BLOB_MAX_BYTES)
+		return ERR_CORRUPT;
+	buf_reset(ret);
+	buf_reserve(ret, bytes);
+	if (LZ4_decompress_safe((const char *)at, ret->at, (int)(end - at), (int)bytes) !=
+	    (int)bytes)
+		return ERR_CORRUPT;
+	ret->bytes = bytes;
+	return OK;
+}
+
+int rocks_blob_keys(struct file_scan *s, blob_record_fn fn, void *data)
+{
+	const uint8_t *at = NULL;
+	int rc = file_scan_read(s, s->file->bytes - BLOB_FOOTER_BYTES, BLOB_FOOTER_BYTES, &at);
+
+	if (rc == OK && le32_get(at) != BLOB_MAGIC)
+		rc = ERR_CORRUPT;
+	return rc < 0 ? rc : rocks_blob_records(s, fn, data);
 }
 
 /* ---- the manifest ---- */

@@ -13,6 +13,7 @@
 #define STORAGE_SCRUB_REBUILD_H
 
 #include "storage/datadir/db.h"
+#include "storage/kv/blob_salvage.h"
 #include "storage/kv/kv_file.h"
 #include "storage/scrub/repair_peers.h"
 
@@ -31,10 +32,12 @@ struct rebuild_options {
 	struct kv_pacer pacer;
 	/* Sleeps, and returns false to cancel the rebuild. Its argument is pacer.data. */
 	bool (*sleep)(void *data, unsigned milliseconds);
-	/* Verifies the files of the new store. It may be NULL. Its argument is pacer.data. */
+	/* Verifies the files of the new store, just before it replaces the old one. It may be NULL.
+	 * Its argument is pacer.data. */
 	int (*verify)(void *data, struct kv *rebuilt);
-	uint64_t *fetched_rows;        /* counts the rows that other replicas have sent */
-	struct rebuild_losses *losses; /* NULL: no chunk may be lost */
+	const struct blob_salvage *blobs; /* of the old store; may be NULL */
+	uint64_t *fetched_rows;           /* counts the rows that other replicas have sent */
+	struct rebuild_losses *losses;    /* NULL: no chunk may be lost */
 };
 
 /* Returns OK if state/ has been replaced. After an error, state/ is unchanged. ERR_MISSING means

@@ -14,10 +14,15 @@ static int salvage_locally(const struct chunk_salvage *s, struct span key, struc
 		(void)s->put_row(s->data, key, buf_span(value));
 	if (rc != ERR_CORRUPT && rc != ERR_IO)
 		return rc;
-	if (kv_bulk_place(old, s->local, key, &place) < 0)
-		return rc;
-	(void)s->put_place(s->data, key, &place);
-	return OK;
+	if (kv_bulk_place(old, s->local, key, &place) == OK) {
+		(void)s->put_place(s->data, key, &place);
+		return OK;
+	}
+	int found = s->o->blobs == NULL ? ERR_NOT_FOUND : blob_salvage_get(s->o->blobs, key, value);
+
+	if (found == OK)
+		(void)s->put_row(s->data, key, buf_span(value));
+	return found == ERR_NOT_FOUND ? rc : found;
 }
 
 static int salvage_key(const struct chunk_salvage *s, struct span key, struct buf *value)
@@ -27,7 +32,7 @@ static int salvage_key(const struct chunk_salvage *s, struct span key, struct bu
 
 	if (rc == OK || (rc == ERR_NOT_FOUND && s->local_is_base))
 		return SALVAGE_DONE;
-	if (rc == ERR_NO_MEMORY)
+	if (rc == ERR_NO_MEMORY || rc == ERR_CLOSED)
 		return rc;
 	if (repair_search_chunk(s->o->peers, key, value, &has_asked_all) == OK) {
 		(void)s->put_row(s->data, key, buf_span(value));

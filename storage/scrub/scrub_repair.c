@@ -6,6 +6,7 @@
 #include "storage/base/file.h"
 #include "storage/base/logfmt.h"
 #include "storage/kv/kv_bulk.h"
+#include "storage/kv/kv_rocks_replaced.h"
 #include "storage/log/log_repair.h"
 #include "storage/scrub/rebuild.h"
 #include "storage/scrub/scrub_private.h"
@@ -187,24 +188,77 @@ static bool has_space_for_copy(struct scrubber *s)
 	return !room_is_scarce(s->o.db->room) && bytes < bulk_free_bytes(s->o.db->bulk);
 }
 
+struct rebuild_run {
+	struct scrubber *scrubber;
+	struct rebuild_losses losses;
+	struct blob_salvage *blobs;
+};
+
 /* A rebuild gives up before it fills the disk. */
 static bool rebuild_step(void *data, size_t bytes)
 {
-	struct scrubber *s = data;
+	struct scrubber *s = ((struct rebuild_run *)data)->scrubber;
 
 	return scrub_pacer(s).step(s, bytes) && !room_is_scarce(s->o.db->room);
 }
 
+static bool rebuild_sleep(void *data, unsigned milliseconds)
+{
+	return scrub_sleep(((struct rebuild_run *)data)->scrubber, milliseconds);
+}
+
+/* The chunks that a damaged table refers to may be intact in a blob file or in bulk/. Otherwise a
+ * rebuild gives up only those whose own bytes are damaged or missing. */
+static bool may_hide_intact_chunks(const struct rebuild_run *run)
+{
+	struct kv_file *files;
+	size_t count = scrub_list_files(run->scrubber, SCRUB_STATE, &files);
+	bool may_hide = !blob_salvage_is_complete(run->blobs);
+
+	for (size_t i = 0; !may_hide && i < count; i++)
+		may_hide = files[i].kind == KV_FILE_TABLE &&
+			   scrub_verify_file(run->scrubber, SCRUB_STATE, NULL, &files[i]) != OK;
+	free(files);
+	return may_hide;
+}
+
 static int verify_rebuilt(void *data, struct kv *rebuilt)
 {
+	const struct rebuild_run *run = data;
 	struct kv_file *files;
 	size_t count = kv_files(rebuilt, &files);
 	int rc = OK;
 
 	for (size_t i = 0; rc == OK && i < count; i++)
-		rc = scrub_verify_file(data, SCRUB_STATE, rebuilt, &files[i]);
+		rc = scrub_verify_file(run->scrubber, SCRUB_STATE, rebuilt, &files[i]);
 	free(files);
+	if (rc == OK && run->losses.chunks > 0 && may_hide_intact_chunks(run))
+		kv_rocks_protect_replaced(rebuilt);
 	return rc == ERR_CORRUPT ? ERR_IO : rc;
+}
+
+static int run_rebuild(struct rebuild_run *run, uint64_t *fetched_rows)
+{
+	struct scrubber *s = run->scrubber;
+	struct kv_pacer pacer = { rebuild_step, run };
+	char dir[PATH_MAX];
+	struct kv_file *files;
+	size_t count = scrub_list_files(s, SCRUB_STATE, &files);
+	int rc = blob_salvage_open(file_join(dir, s->dir, "state"), files, count, pacer,
+				   &run->blobs);
+
+	free(files);
+	if (rc == OK)
+		rc = rebuild_state(&(struct rebuild_options){ .fetched_rows = fetched_rows,
+							      .losses = &run->losses,
+							      .blobs = run->blobs,
+							      .db = s->o.db,
+							      .peers = s->o.peers,
+							      .pacer = pacer,
+							      .sleep = rebuild_sleep,
+							      .verify = verify_rebuilt });
+	blob_salvage_close(&run->blobs);
+	return rc;
 }
 
 /* The bodies of such a table are intact in the blob files, and come back with the table. */
@@ -260,14 +314,7 @@ static void record_rebuild(struct scrubber *s, const struct rebuild_losses *loss
 static int rebuild_in_turn(struct scrubber *s)
 {
 	uint64_t fetched_rows = 0;
-	struct rebuild_losses losses = { .is_overdue = scrub_patience_ms(s) == 0 };
-	const struct rebuild_options o = { .fetched_rows = &fetched_rows,
-					   .losses = &losses,
-					   .db = s->o.db,
-					   .peers = s->o.peers,
-					   .pacer = { rebuild_step, s },
-					   .sleep = scrub_sleep,
-					   .verify = verify_rebuilt };
+	struct rebuild_run run = { .scrubber = s, .losses.is_overdue = scrub_patience_ms(s) == 0 };
 
 	if (!is_our_turn(s->o.peers))
 		return ERR_BUSY;
@@ -275,9 +322,9 @@ static int rebuild_in_turn(struct scrubber *s)
 		if (ms >= WAIT_MILLISECONDS || !scrub_sleep(s, POLL_MILLISECONDS))
 			return ERR_TIMED_OUT;
 	log_info("rebuilding the message store");
-	int rc = rebuild_state(&o);
+	int rc = run_rebuild(&run, &fetched_rows);
 
-	s->awaits_intact_copy = rc == ERR_MISSING && losses.is_postponed;
+	s->awaits_intact_copy = rc == ERR_MISSING && run.losses.is_postponed;
 	if (rc == ERR_CLOSED && !atomic_load(&s->stopping))
 		rc = ERR_NO_SPACE;
 	if (rc < 0) {
@@ -285,7 +332,7 @@ static int rebuild_in_turn(struct scrubber *s)
 		return rc;
 	}
 	log_info("message store rebuilt", LOG_U64("fetched_rows", fetched_rows));
-	record_rebuild(s, &losses);
+	record_rebuild(s, &run.losses);
 	if (s->cursor.area == SCRUB_STATE) { /* the new files have just been verified */
 		g_clear_pointer(&s->files, free);
 		pthread_mutex_lock(&s->lock);

@@ -140,6 +140,17 @@ def test_an_erasure_passes_a_missing_blob_file(node):
 
 
 @pytest.mark.ci
+def test_a_rebuild_salvages_the_bodies_of_a_truncated_blob_file(node):
+    erase_ann(node.start())  # so that the log cannot supply them
+    assert node.stop() == 0
+    for path in files(node.data, "state/*.blob"):
+        os.truncate(path, os.path.getsize(path) - 20)  # into the footer
+    [report] = scrub_now(node.start().admin)
+    assert report["repaired"] and not report["damage"]
+    assert_named(node, [])
+
+
+@pytest.mark.ci
 def test_a_rebuild_waits_for_a_file_to_be_put_back(node):
     [path] = files(node.data, "state/*.blob")
     shutil.copy(path, node.path("intact"))
@@ -167,4 +178,14 @@ def test_an_overdue_rebuild_gives_up_the_bodies_of_a_damaged_table(node):
     wait_until(lambda: {d["directory"] for d in reports(node.admin)[0]["damage"]} == {"bulk"})
     assert reports(node.admin)[0]["repaired"] == 0
     assert_named(node, [1, 2, 3])
-    assert files(node.data, "aside/*/state/*.blob")
+    # The bodies are still intact in the old store, so an erasure has to wait for the operator.
+    node.admin.add("bob", "secret")
+    node.admin.delete("bob")
+    page = "/erasures/%d" % node.admin.checked("POST", "/accounts/bob/erase", {})["id"]
+    wait_until(lambda: (p := node.admin.checked("GET", page))["done"] or "aside/" in str(p))
+    scrub_now(node.admin)
+    [item] = files(node.data, "aside/*")
+    assert files(item, "state/*.blob") and {"protected", "bulk"} <= set(os.listdir(item))
+    assert not node.admin.checked("GET", page)["done"]
+    shutil.rmtree(item)
+    wait_until(lambda: node.admin.checked("GET", page)["done"])

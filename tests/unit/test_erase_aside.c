@@ -49,7 +49,7 @@ START_TEST(without_a_copy_discarded_changes_block_nothing_until_they_are_due)
 }
 END_TEST
 
-START_TEST(a_pass_deletes_only_unprotected_items)
+START_TEST(a_pass_deletes_no_item)
 {
 	struct fixture_dir d = dir_make();
 	struct erasure_partition partition = { .in_sync_at = 1 };
@@ -67,7 +67,8 @@ START_TEST(a_pass_deletes_only_unprotected_items)
 		ck_assert(blocks_after_pass(a, &kept, 0));
 		ck_assert_int_eq(erase_aside_update(a, 0).blocked_since, 1234);
 	}
-	ck_assert_int_ne(access(plain.path, F_OK), 0);
+	ck_assert(erase_aside_is_marked(&plain));
+	ck_assert_int_eq(aside_remove(&plain), OK);
 	ck_assert_int_eq(aside_remove(&kept), OK);
 	ck_assert_int_eq(erase_aside_update(a, 0).blocked_since, 0);
 	erase_aside_free(a);
@@ -82,7 +83,7 @@ int main(void)
 
 	tcase_add_test(t, skipped_account_ids_are_no_deletion);
 	tcase_add_test(t, without_a_copy_discarded_changes_block_nothing_until_they_are_due);
-	tcase_add_test(t, a_pass_deletes_only_unprotected_items);
+	tcase_add_test(t, a_pass_deletes_no_item);
 	suite_add_tcase(s, t);
 	SRunner *r = srunner_create(s);
 	srunner_run_all(r, CK_ENV);
