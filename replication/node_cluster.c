@@ -18,6 +18,7 @@
 #include "storage/base/metrics.h"
 #include "storage/base/resolve.h"
 #include "storage/kv/room.h"
+#include "storage/scrub/own_files.h"
 
 #include <glib.h>
 #include <pthread.h>
@@ -227,6 +228,7 @@ static void note_registration(const struct node *n)
 	if (rc < 0)
 		log_warn("cannot note in the data directory that this node is registered",
 			 LOG_ERR(rc));
+	scrub_watch_boots(n->scrubber);
 }
 
 static void on_event(void *data, const struct coordinator_event *e)

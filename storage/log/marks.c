@@ -15,6 +15,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -39,6 +40,7 @@ struct marks {
 	unsigned partitions;
 	struct mark *marks;
 	_Atomic uint64_t *committed; /* for each partition; any thread */
+	pthread_mutex_t lock;        /* for changes of the next two, and of the file */
 	uint8_t *slots;              /* the file behind its header */
 	uint64_t *unwritten;         /* a bit for each slot */
 	bool must_sync; /* some partition's first mark, or one that fell, is not on the disk yet */
@@ -239,6 +241,7 @@ int marks_open_file(struct marks_file file, unsigned partitions, struct marks **
 
 	m->marks = mem_zalloc(partitions, sizeof(m->marks[0]));
 	m->committed = mem_zalloc(partitions, sizeof(m->committed[0]));
+	pthread_mutex_init(&m->lock, NULL);
 	m->file = file;
 	m->partitions = partitions;
 	int rc = marks_header(m);
@@ -256,6 +259,7 @@ void marks_close(struct marks **m)
 	if (*m == NULL)
 		return;
 	(*m)->file.close((*m)->file.data);
+	pthread_mutex_destroy(&(*m)->lock);
 	free((*m)->marks);
 	free((*m)->committed);
 	free((*m)->slots);
@@ -331,15 +335,17 @@ void marks_set(struct marks *m, partition_id p, struct log_pos pos)
 	if (old->counter > 0 && is_unwritten(m, slot_of(p.v, old->counter)))
 		next.counter = old->counter; /* the other slot is what the file has */
 	unsigned slot = slot_of(p.v, next.counter);
+	pthread_mutex_lock(&m->lock);
 	slot_put(m->slots + (size_t)slot * SLOT_BYTES, p.v, &next);
 	m->unwritten[slot / 64] |= 1ull << slot % 64;
+	pthread_mutex_unlock(&m->lock);
 	m->must_sync = m->must_sync || next.counter == 1 || !log_pos_reaches(pos, old->pos);
 	*old = next;
 }
 
 /* One write for all that stand near each other: a call costs more than the bytes between them,
  * which are as they were. */
-int marks_write(struct marks *m)
+static int write_changed_slots(struct marks *m)
 {
 	unsigned end = slots_count(m), first;
 
@@ -360,6 +366,15 @@ int marks_write(struct marks *m)
 			m->unwritten[i / 64] &= ~(1ull << i % 64);
 	}
 	return OK;
+}
+
+int marks_write(struct marks *m)
+{
+	pthread_mutex_lock(&m->lock);
+	int rc = write_changed_slots(m);
+
+	pthread_mutex_unlock(&m->lock);
+	return rc;
 }
 
 bool marks_must_sync(const struct marks *m)
@@ -478,5 +493,60 @@ int marks_renew(const char *path, unsigned partitions)
 		return rc;
 	rc = marks_make(&m, 0xff); /* no slot: all of them are damaged */
 	m.file.close(m.file.data);
+	return rc;
+}
+
+/* ---- damage while the file is open ---- */
+
+static bool is_named(const struct marks *m, const char *path)
+{
+	struct stat held, named;
+
+	return fstat(fd_of(m->file.data), &held) == 0 && stat(path, &named) == 0 &&
+	       held.st_dev == named.st_dev && held.st_ino == named.st_ino &&
+	       (uint64_t)held.st_size == slot_offset(m->partitions, 0);
+}
+
+bool marks_file_differs(struct marks *m, const char *path)
+{
+	size_t bytes = (size_t)slot_offset(m->partitions, 0);
+	uint8_t *stored = mem_alloc(bytes);
+	uint8_t header[HEADER_BYTES];
+
+	assert(m->file.write == fd_write);
+	header_put(m, header);
+	pthread_mutex_lock(&m->lock);
+	bool differs = !is_named(m, path) || fd_read(m->file.data, 0, stored, bytes) < 0 ||
+		       memcmp(stored, header, sizeof(header)) != 0;
+
+	for (unsigned i = 0; !differs && i < slots_count(m); i++)
+		differs = !is_unwritten(m, i) &&
+			  memcmp(stored + slot_offset(i / 2, i), m->slots + (size_t)i * SLOT_BYTES,
+				 SLOT_BYTES) != 0;
+	pthread_mutex_unlock(&m->lock);
+	free(stored);
+	return differs;
+}
+
+/* The descriptor keeps its number, because the log writer syncs it without the lock. A sync that
+ * still reaches the old file covers nothing that the new one lacks. */
+int marks_rewrite(struct marks *m, const char *path)
+{
+	size_t bytes = (size_t)slot_offset(m->partitions, 0);
+	uint8_t *contents = mem_alloc(bytes);
+
+	assert(m->file.write == fd_write);
+	header_put(m, contents);
+	pthread_mutex_lock(&m->lock);
+	memcpy(contents + HEADER_BYTES, m->slots, bytes - HEADER_BYTES);
+	int rc = file_replace(path, contents, bytes);
+	int fd = rc == OK ? open(path, O_RDWR | O_CLOEXEC) : -1;
+
+	if (rc == OK && (fd < 0 || dup3(fd, fd_of(m->file.data), O_CLOEXEC) < 0))
+		rc = ERR_IO;
+	pthread_mutex_unlock(&m->lock);
+	if (fd >= 0)
+		close(fd);
+	free(contents);
 	return rc;
 }

@@ -5,8 +5,8 @@
  * A mark is written after the log's sync and before the write is posted back, and synced once a
  * second: it costs no fsync, and survives any death of the process.
  *
- * The file is synced immediately only when a partition is added or its mark is lowered. It is read
- * only at startup, which corrects a single flipped bit in the header and in each slot.
+ * The file is synced immediately only when a partition is added or its mark is lowered. It is
+ * loaded only at startup, which corrects a single flipped bit in the header and in each slot.
  *
  * Thread: the log writer; before that, who opens. */
 #ifndef STORAGE_LOG_MARKS_H
@@ -62,5 +62,12 @@ int marks_sync(struct marks *m);
  * acknowledged. So a partition with entries and without a mark has lost it, and no power cut brings
  * back a mark that a whole log falls short of. */
 bool marks_must_sync(const struct marks *m);
+
+/* These are for the marks of marks_open(), with the same `path`. Thread: any that may block. */
+
+/* Returns true if the file was removed or replaced, or does not contain what was written. */
+bool marks_file_differs(struct marks *m, const char *path);
+/* Replaces the file durably with the marks in memory. Returns OK, ERR_NO_SPACE or ERR_IO. */
+int marks_rewrite(struct marks *m, const char *path);
 
 #endif

@@ -5,6 +5,7 @@
  *	scrub_bodies.c  the part of a pass that covers bodies
  *	scrub_repair.c  repairs each area
  *	scrub_chunks.c  repairs single chunks
+ *	own_files.c     verifies and repairs `node`, `marks` and `boots`
  *	scrub_survey.c  finds the messages that damage has made unreadable
  *	scrub_record.c  the known damage and the progress, in memory and in DIR/scrub */
 #ifndef STORAGE_SCRUB_SCRUB_PRIVATE_H
@@ -56,7 +57,8 @@ struct scrubber {
 
 	/* Shared. */
 	_Atomic bool stopping;
-	_Atomic bool rebuilding;         /* SC3 */
+	_Atomic bool rebuilding; /* SC3 */
+	_Atomic bool watches_boots;
 	_Atomic bool has_news;           /* a request or new damage interrupts slow work */
 	_Atomic unsigned row_replacers;  /* SC3 */
 	_Atomic uint32_t silent_node;    /* for repair_fetch_chunk() */
@@ -85,7 +87,7 @@ struct scrubber {
 
 	/* The thread's. */
 	pthread_t thread;
-	uint64_t saved_ms, next_identity_ms;
+	uint64_t saved_ms, next_own_files_ms;
 	unsigned min_protocol; /* in the file `node`, when it was last intact */
 	struct kv_file *files; /* of the cursor's area, listed when the pass entered it */
 	size_t file_count;
@@ -143,6 +145,13 @@ uint64_t scrub_patience_ms(struct scrubber *s);
 /* Returns OK if the area has no damage left, ERR_BUSY if the repair has to wait for another node,
  * or another error. *ret_obstacle is then a constant text for the operator. */
 int scrub_repair(struct scrubber *s, enum scrub_area area, const char **ret_obstacle);
+
+/* ---- own_files.c ---- */
+
+/* Reports their damage as SCRUB_IDENTITY, and sets the time of the next call. */
+void scrub_verify_own_files(struct scrubber *s);
+/* Returns OK, ERR_EXISTS if the directory is no longer this process's, or the error of a write. */
+int scrub_repair_own_files(struct scrubber *s);
 
 /* ---- scrub_survey.c ---- */
 

@@ -359,33 +359,6 @@ static int repair_state(struct scrubber *s, bool is_first_attempt)
 	return rc;
 }
 
-/* ---- the file `node` ---- */
-
-/* The operator may have put another data directory in the place of this one. */
-static bool holds_directory(const struct scrubber *s)
-{
-	char path[PATH_MAX];
-	struct stat held, named;
-
-	return fstat(s->o.db->lock_fd, &held) == 0 &&
-	       stat(file_join(path, s->dir, "lock"), &named) == 0 && held.st_dev == named.st_dev &&
-	       held.st_ino == named.st_ino;
-}
-
-static int repair_identity(struct scrubber *s)
-{
-	const struct db_identity *id = &s->o.db->identity;
-	int rc = OK;
-
-	if (identity_is_damaged(s->dir, id, &s->min_protocol))
-		rc = holds_directory(s) ? identity_repair(s->dir, id, s->min_protocol) : ERR_EXISTS;
-	if (rc == OK && identity_is_damaged(s->dir, id, &s->min_protocol)) /* SC4 */
-		rc = ERR_IO;
-	if (rc == OK)
-		forget_all_damage(s, SCRUB_IDENTITY);
-	return rc;
-}
-
 /* ---- any area ---- */
 
 static const char *obstacle_text(const struct scrubber *s, enum scrub_area area, int rc)
@@ -415,7 +388,7 @@ int scrub_repair(struct scrubber *s, enum scrub_area area, const char **ret_obst
 		 : area == SCRUB_BULK  ? repair_bulk(s)
 		 : area == SCRUB_LOG   ? repair_log(s)
 		 : area == SCRUB_WORDS ? repair_words(s)
-				       : repair_identity(s);
+				       : scrub_repair_own_files(s);
 
 	*ret_obstacle = rc == OK ? NULL : obstacle_text(s, area, rc);
 	return rc;

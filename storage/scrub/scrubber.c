@@ -10,7 +10,6 @@
 #include <time.h>
 
 enum { IDLE_MILLISECONDS = 1000, SAVE_MILLISECONDS = 60 * 1000 };
-enum { IDENTITY_MILLISECONDS = 60 * 1000 };
 enum { FIRST_PASS_SECONDS = 10 * 60 };     /* after the first start, which has other work to do */
 enum { CONNECT_MILLISECONDS = 2000 };      /* after a start, until the other nodes are reachable */
 enum { RESTART_MILLISECONDS = 10 * 1000 }; /* after a repair, until stopped replicas run */
@@ -27,15 +26,6 @@ static void notice_failed_reads(struct scrubber *s)
 		scrub_damage_add(s, (struct damage){ .area = SCRUB_STATE });
 	if (kv_is_unreadable(s->o.db->log_kv) && scrub_damage_count(s, SCRUB_LOG) == 0)
 		scrub_damage_add(s, (struct damage){ .area = SCRUB_LOG });
-}
-
-/* Only this process can replace the file, so the check does not wait for a pass. */
-static void verify_identity(struct scrubber *s)
-{
-	s->next_identity_ms = clock_boot_ms() + IDENTITY_MILLISECONDS;
-	if (s->o.db->lock_fd >= 0 &&
-	    identity_is_damaged(s->dir, &s->o.db->identity, &s->min_protocol))
-		scrub_damage_add(s, (struct damage){ .area = SCRUB_IDENTITY, .file = "node" });
 }
 
 /* ---- speed ---- */
@@ -225,8 +215,8 @@ static void take_scrub_news(struct scrubber *s)
 		if (requested || s->attempts[area].has_new_damage)
 			s->attempts[area] = (struct repair_attempts){ 0 };
 	pthread_mutex_unlock(&s->lock);
-	if (requested || clock_boot_ms() >= s->next_identity_ms)
-		verify_identity(s);
+	if (requested || clock_boot_ms() >= s->next_own_files_ms)
+		scrub_verify_own_files(s);
 	if (requested) {
 		/* The pass reads only rows, and must see all that was stored or healed before. */
 		(void)flusher_flush_now(s->o.db->flusher, false);
@@ -407,7 +397,7 @@ struct scrubber *scrubber_new(const struct scrubber_options *o)
 	pthread_cond_init(&s->changed, &attr);
 	pthread_condattr_destroy(&attr);
 	scrub_record_load(s);
-	verify_identity(s);
+	scrub_verify_own_files(s);
 	kv_bulk_watch(o->db->state_kv, on_damaged_chunk, s);
 	store_set_fallback(o->db->store, fetch_for_read, s);
 	store_set_suspects(o->db->store, scrub_suspects);

@@ -318,6 +318,22 @@ def test_the_scrubber_restores_the_identity(node):
     assert not scrub_now(node.admin)[0]["damage"] and identity(node) == text
 
 
+def test_the_scrubber_restores_the_marks(node):
+    marks = path(node, "marks")
+    node.start()
+    for count, damage in enumerate((lambda: shutil.copy(os.path.join(node.older, "marks"), marks),
+                                    lambda: os.remove(marks)), 1):
+        damage()
+        report, = scrub_now(node.admin)
+        assert (report["repaired"], report["damage"]) == (count, [])
+    with client(node) as c:
+        append_all(c, MAILS[:1])
+    assert scrub_now(node.admin)[0]["found"] == 2  # the new file has received that mark
+    node.kill()
+    with client(node.start()) as c:
+        assert bodies(c) == MAILS + MAILS[:1]
+
+
 def test_a_damaged_manifest_that_the_log_bridges_is_kept_until_a_scrub(node):
     with open(manifest(node.data), "ab") as f:
         f.write(b"\1\2\3\4\xff\x10\1torn")

@@ -8,6 +8,7 @@ import pytest
 from bitflips import LARGE, SMALL, bodies, files, run_script
 from damaged_store import contents, flip_record_length, manifest
 from erasure import run_erase
+from lost_bodies import scrub_now
 from test_scrub import stored
 from waiting import wait_until
 
@@ -61,3 +62,15 @@ def test_a_node_refills_its_store_and_keeps_the_old_one_until_then(make_cluster,
         cluster.kill(n)
     code, text, checked = run_script("check", "--data", data)
     assert code == 0 and checked["messages"] == len(mails), text
+
+
+@pytest.mark.ci
+def test_the_scrubber_restores_the_record_of_this_start(make_cluster):
+    cluster = make_cluster(partitions=1)
+    os.remove(os.path.join(cluster.data(2), "boots"))
+    found = {r["node"]: (r["repaired"], r["damage"]) for r in scrub_now(cluster.admin(2))}
+    assert found == {1: (0, []), 2: (1, []), 3: (0, [])}
+    cluster.kill(2)
+    cluster.start(2)
+    cluster.wait_healthy()
+    assert "the data directory is outdated" not in cluster.log(2)
