@@ -23,6 +23,7 @@
 enum { REQUEST_HEAD_BYTES = 8, RESPONSE_HEAD_BYTES = 16, PART_BYTES = SNAPSHOT_PIECE_BYTES };
 enum { SERVER_THREADS = 2, SERVER_QUEUE_MAX = 256, PAUSE_MILLISECONDS = 1500 };
 enum { SPARE_RETRY_MILLISECONDS = 2000, SPARE_VALID_MILLISECONDS = 10 * 1000 };
+enum { SPARE_RESUME_MILLISECONDS = 60 * 1000 }; /* after a longer pause, a check starts over */
 enum { HOLDERS_MAX = 2 + FOLLOWERS_MAX + FORMER_MEMBERS_MAX };
 
 static_assert((int)HEARTBEAT_PEERS_MAX <= (int)REPAIR_NODES_MAX, "all peers can be listed");
@@ -44,6 +45,7 @@ struct spare_check {
 	node_id leader;
 	_Atomic bool is_running; /* the other fields are then the job's, otherwise the owner's */
 	int result;
+	struct buf from;
 	uint64_t ended_ms; /* 0: it has never run */
 };
 
@@ -298,7 +300,8 @@ static char *forward_cold_request(void *data, int kind)
 static void run_spare_check(struct job *job, unsigned worker)
 {
 	struct spare_check *c = (struct spare_check *)job;
-	int rc = spare_copy_check(c->link->node->db, &c->link->peers, c->partition, c->leader.v);
+	int rc = spare_copy_check(c->link->node->db, &c->link->peers, c->partition, c->leader.v,
+				  &c->from);
 
 	(void)worker;
 	if (rc == ERR_BUSY && c->result != ERR_BUSY)
@@ -329,6 +332,8 @@ bool repair_link_may_drop(struct repair_link *l, partition_id p, node_id leader)
 	c->job = (struct job){ .run = run_spare_check, .drop = drop_spare_check };
 	c->link = l;
 	c->partition = p;
+	if (c->leader.v != leader.v || clock_boot_ms() > c->ended_ms + SPARE_RESUME_MILLISECONDS)
+		buf_reset(&c->from);
 	c->leader = leader;
 	pthread_mutex_lock(&l->lock);
 	atomic_store(&c->is_running, true);
@@ -406,6 +411,8 @@ void repair_link_free(struct repair_link **ll)
 	assert(l->calls == NULL && l->server == NULL);
 	pthread_cond_destroy(&l->changed);
 	pthread_mutex_destroy(&l->lock);
+	for (unsigned i = 0; i < l->node->partition_count; i++)
+		buf_free(&l->spare_checks[i].from);
 	free(l->spare_checks);
 	free(l->configs);
 	free(l);

@@ -155,14 +155,20 @@ static int serve_rows(struct repair_server *s, const struct row_session *session
 static int serve_lacking(struct repair_server *s, uint32_t from, struct pgen p,
 			 const Tm__RepairRequest *r, struct repair_answer *a)
 {
-	struct buf key = { 0 };
+	struct buf key = { 0 }, next = { 0 };
 
 	if (s->scrubber == NULL)
 		return ERR_UNSUPPORTED;
 	begin_rows(a);
 	local_key(p, r->key, &key);
-	int rc = spare_copy_list_lacking(s->scrubber, from, p, buf_span(&key), answer_row, a);
+	int rc =
+		spare_copy_list_lacking(s->scrubber, from, p, buf_span(&key), answer_row, a, &next);
 
+	a->response.end = rc == OK && next.bytes == 0;
+	if (rc == OK && next.bytes > 0)
+		a->response.value = answer_copy(a, span_of(next.at + KEY_GENERATION_BYTES,
+							   next.bytes - KEY_GENERATION_BYTES));
+	buf_free(&next);
 	buf_free(&key);
 	return rc;
 }

@@ -1,8 +1,12 @@
 #include "storage/scrub/spare_copy.h"
 
+#include "storage/base/clock.h"
 #include "storage/base/err.h"
 #include "storage/kv/kv_bulk.h"
 #include "storage/scrub/scrub_private.h"
+
+/* The limits of one request, which has to be answered within seconds. */
+enum { STEP_BYTES = 4 << 20, STEP_MILLISECONDS = 500 };
 
 /* ---- the node with the unused copy ---- */
 
@@ -28,26 +32,26 @@ static int look_for_chunks(const struct db *db, partition_id p, const Tm__Repair
 }
 
 int spare_copy_check(const struct db *db, const struct repair_peers *peers, partition_id p,
-		     uint32_t leader)
+		     uint32_t leader, struct buf *from)
 {
 	Tm__RepairRequest request = TM__REPAIR_REQUEST__INIT;
-	struct buf from = { 0 };
 	int rc = OK;
 
 	request.kind = TM__REPAIR_REQUEST__KIND__LACKING;
 	request.partition = p.v;
 	for (bool has_more = true; rc == OK && has_more;) {
-		request.key = (ProtobufCBinaryData){ from.bytes, (uint8_t *)from.at };
+		request.key = (ProtobufCBinaryData){ from->bytes, (uint8_t *)from->at };
 		Tm__RepairResponse *r = repair_call(peers, leader, &request);
 
-		if (r == NULL || r->failed || (!r->end && r->n_keys == 0))
+		if (r == NULL || r->failed || (!r->end && r->value.len == 0)) {
 			rc = ERR_TIMED_OUT;
-		else if ((rc = look_for_chunks(db, p, r)) == OK && (has_more = !r->end))
-			kv_key_above(&from, span_of(r->keys[r->n_keys - 1].data,
-						    r->keys[r->n_keys - 1].len));
+		} else if ((rc = look_for_chunks(db, p, r)) == OK) {
+			has_more = !r->end;
+			buf_reset(from);
+			buf_put(from, r->value.data, r->value.len);
+		}
 		repair_response_free(&r);
 	}
-	buf_free(&from);
 	return rc;
 }
 
@@ -55,55 +59,62 @@ int spare_copy_check(const struct db *db, const struct repair_peers *peers, part
 
 struct lack_scan {
 	struct scrubber *scrubber;
-	GArray *known; /* struct damage, in the scanned range */
 	kv_row_fn fn;
 	void *data;
+	size_t bytes;
+	uint64_t end_ms;
+	struct buf *next;
 };
 
-static bool is_known(const struct lack_scan *scan, struct span key)
+/* Returns 1 if the step ends with this chunk. */
+static int count_chunk(struct lack_scan *scan, struct span key, size_t bytes, bool is_last)
 {
-	for (guint i = 0; i < scan->known->len; i++) {
-		const struct damage *d = &g_array_index(scan->known, struct damage, i);
+	scan->bytes += key.bytes + bytes;
+	if (!is_last && scan->bytes < STEP_BYTES && clock_boot_ms() < scan->end_ms)
+		return OK;
+	kv_key_above(scan->next, key);
+	return 1;
+}
 
-		if (span_eq(span_of(d->key, d->key_bytes), key))
-			return true;
-	}
-	return false;
+/* RocksDB has verified the checksum. */
+static int pass_stored_chunk(void *data, struct span key, struct span value)
+{
+	return count_chunk(data, key, value.bytes, false);
 }
 
 static int list_if_lacking(void *data, struct span key, const struct bulk_place *place)
 {
-	const struct lack_scan *scan = data;
+	struct lack_scan *scan = data;
+	int rc = bulk_verify(scan->scrubber->o.db->bulk, place);
 
-	if (!bulk_holds(scan->scrubber->o.db->bulk, place))
+	if (rc == ERR_NO_MEMORY)
+		return rc;
+	if (rc < 0) {
 		(void)scrub_damage_add(scan->scrubber, scrub_chunk_damage(key, place));
-	else if (!is_known(scan, key))
-		return OK;
-	return scan->fn(scan->data, key, span_of("", 0));
+		rc = scan->fn(scan->data, key, span_of("", 0));
+	}
+	return rc < 0 ? rc : count_chunk(scan, key, place->bytes, rc > 0);
 }
 
 /* A chunk without any row gets BULK_PLACE_LOST from its first repair, so the places cover it. */
 int spare_copy_list_lacking(struct scrubber *s, uint32_t holder, struct pgen p, struct span from,
-			    kv_row_fn fn, void *data)
+			    kv_row_fn fn, void *data, struct buf *ret_next)
 {
 	struct kv *state = s->o.db->state_kv;
+	struct lack_scan scan = { s, fn, data, 0, clock_boot_ms() + STEP_MILLISECONDS, ret_next };
+	struct kv_snapshot *snapshot = NULL;
 	struct key end;
 	struct kv_range range = { from, key_after(&end, key_generation(&end, p)) };
 
 	atomic_store(&s->spare_holders[p.partition.v], holder);
 	if (kv_is_damaged(state) || scrub_damage_count(s, SCRUB_STATE) > 0)
 		return ERR_CORRUPT;
-	struct lack_scan scan = { s, scrub_damage_in(s, SCRUB_BULK), fn, data };
+	buf_reset(ret_next);
+	int rc = kv_snapshot(state, &snapshot);
 
-	for (guint i = scan.known->len; i > 0; i--) {
-		const struct damage *d = &g_array_index(scan.known, struct damage, i - 1);
-		struct span key = span_of(d->key, d->key_bytes);
-
-		if (span_compare(key, range.lo) < 0 || span_compare(key, range.hi) >= 0)
-			g_array_remove_index_fast(scan.known, i - 1);
-	}
-	int rc = kv_bulk_places(state, range, list_if_lacking, &scan);
-
-	g_array_unref(scan.known);
+	if (rc == OK)
+		rc = kv_bulk_stored(state, snapshot, range, pass_stored_chunk, list_if_lacking,
+				    &scan);
+	kv_release(state, &snapshot);
 	return rc;
 }

@@ -1,6 +1,6 @@
 /* spare_copy.h: keeps a node from dropping an unused copy of a partition (G8) while that has a
- * chunk which the leader lacks. The leader lists the chunks that it knows to be damaged or lost,
- * and from then on also asks this node for them.
+ * chunk which the leader lacks. The leader reads all its chunks, a few for each request, and lists
+ * those that are damaged or lost. From then on it also asks this node for them.
  *
  * Thread: any that may block. */
 #ifndef STORAGE_SCRUB_SPARE_COPY_H
@@ -9,13 +9,15 @@
 #include "storage/scrub/scrubber.h"
 
 /* Returns OK if the leader lacks no chunk that is readable here, ERR_BUSY if it lacks one, and
- * ERR_TIMED_OUT if it has given no complete list. */
+ * ERR_TIMED_OUT if it has given no complete list. *from is empty at first and after OK, and
+ * otherwise lets the next call skip the chunks that this leader has verified. */
 int spare_copy_check(const struct db *db, const struct repair_peers *peers, partition_id p,
-		     uint32_t leader);
+		     uint32_t leader, struct buf *from);
 
-/* The leader's side: passes the keys that it lacks in `p` to `fn`, in order from `from` on and with
- * empty values, until that returns 1. Returns ERR_CORRUPT while state/ is damaged. */
+/* The leader's side: reads some chunks of `p`, in order from `from` on. It passes the keys that it
+ * lacks to `fn` with empty values, until that returns 1. *ret_next is then the key at which to
+ * continue, or empty at the end. Returns ERR_CORRUPT while state/ is damaged. */
 int spare_copy_list_lacking(struct scrubber *s, uint32_t holder, struct pgen p, struct span from,
-			    kv_row_fn fn, void *data);
+			    kv_row_fn fn, void *data, struct buf *ret_next);
 
 #endif

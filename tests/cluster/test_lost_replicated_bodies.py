@@ -97,7 +97,10 @@ def test_bodies_that_all_replicas_have_lost_stop_nothing_else(stored):
 
 @pytest.mark.ci
 def test_a_former_replica_hands_over_the_only_copy_before_it_drops_it(stored):
+    """The other replicas know that they have lost UID 2, but have not noticed the rest."""
     cluster = stored(nodes=4, options=["replace-after: 5s"], args="--collect-after 1")
+    for _ in range(2):  # so that the leader needs several steps to read the partition
+        append_all(cluster.connect(1, cluster.ann), [message(marker(), 15 * LARGE)])
     [p] = cluster.status()["partitions"]
     leader, (former, follower) = p["leader"], p["followers"]
     dropped = cluster.log(former).count("surplus replica deleted")
@@ -110,6 +113,9 @@ def test_a_former_replica_hands_over_the_only_copy_before_it_drops_it(stored):
     await_members(cluster, 2, without=follower)
     cluster.start(follower)
     await_members(cluster, 3, without=former)
+    for n in cluster.others(former):
+        write_to_files(cluster.admin(n))
+        flip_in_mail(cluster.data(n), "*/*.b[lu]*", cluster.mails[2])
     cluster.start(former)
     cluster.wait_for_log(former, lambda log: log.count("surplus replica deleted") > dropped,
                          LIMIT_SECONDS, "dropped")
