@@ -10,7 +10,7 @@ import imapc
 from bitflips import SMALL, append_all, bodies, random_mail, run_script
 from cold_commands import cold, health_problems, node_reports, wait_packed
 from cold_stores import S3Mock, cold_section, file_store, identities, pack_objects
-from packing import DAILY, FAST, Node, packs, reasons, total, wait_rounds
+from packing import DAILY, FAST, HEARTBEAT_BYTES, Node, packs, reasons, total, wait_rounds
 from server import Server, binary
 from test_backup import Place
 from test_cold_backup import add_mail, mails_at, ops, options_for
@@ -61,7 +61,9 @@ def wait_use_recorded(server):
 
 def test_no_partition_packs_into_a_mistyped_prefix(mock, tmp_path):
     def reload(url):
-        reload_with(server, cold_section({"main": mock.store | {"url": url}}, test=FAST, cache=0))
+        # No heartbeat may expire, because it would be unknown if a round saw half of the copy.
+        reload_with(server, cold_section({"main": mock.store | {"url": url}}, test=FAST, cache=0,
+                                         keep="3000d"))
 
     def log_in(name):
         c = imapc.Client(server.host, server.ports["imap"])
@@ -84,7 +86,9 @@ def test_no_partition_packs_into_a_mistyped_prefix(mock, tmp_path):
         # Only one of the two partitions has a pack.
         wait_until(lambda: [2] == [r["partitions"] for r in node_reports(server.admin)[0]
                                    ["packing_paused"] if "wrong identity" in r["reason"]])
-        assert not [name for name in mock.objects.copy() if name.startswith("mial/")]
+        # A heartbeat that was in flight at the reload may arrive there.
+        assert not [name for name, data in mock.objects.copy().items() if name.startswith("mial/")
+                    and (len(data) != HEARTBEAT_BYTES or "/identity/" in name)]
         assert server.admin.metrics()['tidemark_cold_store_wrong{store="main"}'] == 1
         for text in (health_problems(server.admin), status_text(server, tmp_path),
                      cold(server.admin, "status", code=3)[0], check_warnings(server)):
