@@ -577,14 +577,13 @@ def test_what_no_backup_has_is_told(place):
         here, place.vault = place.vault, place.server.path("another")
         place.ops("backup")
         place.vault = here
-        p = place.ops("undelete", "joe", "--since", "1h", wait=False)
-        out, said = p.communicate(timeout=300)
-        is_known = "cannot recover 1 message from INBOX (deleted at 20" in said
-        assert is_known != ("no backup contains 1 message that arrived in INBOX after 20" in said)
-        assert (p.returncode, json.loads(out)["added"]) == (int(is_known), 0), said
+        said, r = place.ops("undelete", "joe", "--since", "1h")
+        assert r["added"] == 0
+        assert ("cannot recover 1 message from INBOX (deleted at 20" in said) != (
+            "no backup contains 1 message that arrived in INBOX after 20" in said)
 
 
-def test_undelete_fails_for_a_lost_message_with_the_id_of_another(place):
+def test_undelete_reports_a_lost_message_with_the_id_of_another(place):
     with place.client() as c:
         for subject in "one", "one", "two":
             c.okay("APPEND INBOX ", Lit("Message-ID: <1@x>\r\nSubject: %s\r\n\r\n" % subject))
@@ -592,8 +591,8 @@ def test_undelete_fails_for_a_lost_message_with_the_id_of_another(place):
         c.okay("APPEND INBOX ", Lit("Message-ID: <1@x>\r\nSubject: six\r\n\r\n"))
     next_second()
     place.ops("backup")
-    said, r = place.ops("undelete", "joe", code=1)
-    assert "cannot recover 1 message from INBOX" in said and r["problems"] == ["joe"]
+    said, r = place.ops("undelete", "joe")
+    assert "cannot recover 1 message from INBOX" in said and r["added"] == 0
 
 
 def come_and_go(place, c, names, folder="INBOX"):

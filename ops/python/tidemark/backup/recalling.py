@@ -217,8 +217,8 @@ class Recalling:
             what = (counted(mails, "message", "messages") + " from" if mails
                     else "the other messages of the folder" if name in self.waiting
                     else "the whole folder")
-            self.reviving.result.problems.append(
-                "cannot recover %s %s (deleted %s): not found in any backup" % (what, name, when))
+            say("%s: cannot recover %s %s (deleted %s): not found in any backup" % (
+                self.account, what, name, when))
 
     # ---- what was moved ----
 

@@ -16,8 +16,7 @@ COMMAND = Command(
 
           The output also reports deleted messages that no backup contains, and the current
           folders of messages that were only moved. Messages that are still in the "Deleted
-          mail" folder are recovered without a backup. The exit code is 1 if a message is known
-          to be deleted and cannot be recovered.""",
+          mail" folder are recovered without a backup.""",
           (Word("ACCOUNT", "names", "the account name", repeat=True),),
           (Option("--folder", "NAME", """Recover only messages that were in this folder; may be
                   repeated. Old versions of drafts are recovered only if you name their folder.""",
