@@ -1,5 +1,5 @@
-/* node_poll.h: sends one ReadNode concurrently to all other nodes that are reachable. A node that
- * has no recent summary yet is asked again.
+/* node_poll.h: sends one ReadNode to several nodes concurrently. A node that has no recent summary
+ * yet is asked again.
  * Thread: admin's, or the loop's; the callbacks run on the loop. */
 #ifndef SERVER_ADMIN_REPORTS_NODE_POLL_H
 #define SERVER_ADMIN_REPORTS_NODE_POLL_H
@@ -20,12 +20,12 @@ struct node_poll {
 	uint32_t within_ms;                                     /* 0: the router's deadline */
 	void (*each)(void *data, const Tm__NodeAnswer *answer); /* may be NULL */
 	/* Gets DONE even if some nodes were silent, and CANNOT if the cluster lacks `needs`. It is
-	 * called immediately if there is no other node. */
+	 * called immediately if there is no node to ask. */
 	void (*done)(void *data, Tm__Outcome outcome);
 	void *data;
 };
 
-/* Returns the nodes to poll. `cluster` is the page /cluster, or NULL. */
+/* Returns the other nodes that are reachable. `cluster` is the page /cluster, or NULL. */
 struct node_choice node_choose(const json_t *cluster);
 
 /* `done` has to answer the pending request, or to send its ask again. */

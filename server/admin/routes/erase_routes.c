@@ -1,6 +1,7 @@
 #include "server/admin/routes/erase_routes.h"
 
 #include "server/admin/pending.h"
+#include "server/admin/reports/node_poll.h"
 #include "server/directory/directory_ask.h"
 #include "storage/base/logfmt.h"
 #include "storage/change/domain_rows.h"
@@ -11,80 +12,78 @@
 /* Ids have 53 bits, so that every JSON library reads them exactly. */
 #define ERASURE_ID_MAX ((UINT64_C(1) << 53) - 1)
 
-struct node_to_ask {
+struct erasing_node {
 	uint32_t id;
-	bool is_reached;
+	bool is_reachable, is_done;
+	const char *activity; /* NULL: it has not answered */
 };
 
 /* Allocated in the arena of the pending request. */
 struct erasure_poll {
 	struct pending *pending;
+	struct arena *arena;
 	uint64_t id;
 	bool allows_existing;
 	int status; /* of the answer */
-	struct node_to_ask *nodes;
-	size_t node_count, asked_count;
-	json_t *answers;
-	bool is_done;
+	struct erasing_node *nodes;
+	size_t node_count;
 };
 
 /* ---- asking all nodes ---- */
 
-/* `answer` is NULL if the node did not answer. */
-static void add_answer(struct erasure_poll *q, const Tm__NodeAnswer *answer)
-{
-	bool is_done = answer != NULL && answer->erasure_done;
-
-	(void)json_array_append_new(
-		q->answers,
-		json_pack("{s:I, s:b, s:b, s:s}", "node", (json_int_t)q->nodes[q->asked_count++].id,
-			  "reached", answer != NULL, "done", is_done, "activity",
-			  answer != NULL ? answer->erasure_activity : "unreachable"));
-	q->is_done = q->is_done && is_done;
-}
-
-static void on_node_answer(void *data, struct ask *a, const Tm__ReadFrame *f);
-
-static void ask_next_node(struct erasure_poll *q)
-{
-	struct pending *p = q->pending;
-
-	while (q->asked_count < q->node_count && !q->nodes[q->asked_count].is_reached)
-		add_answer(q, NULL);
-	if (q->asked_count == q->node_count) {
-		pending_json(p, q->status,
-			     json_pack("{s:I, s:b, s:o}", "id", (json_int_t)q->id, "done",
-				       q->is_done, "nodes", q->answers));
-		return;
-	}
-	Tm__ReadNode *read = ask_read(p->ask, NULL, TM__READ__WHAT_NODE)->node;
-
-	read->node = q->nodes[q->asked_count].id;
-	read->erasure = q->id;
-	ask_needs(p->ask, FEATURE_ERASURE);
-	ask_send_read(p->ask, on_node_answer, q);
-}
-
-static void on_node_answer(void *data, struct ask *a, const Tm__ReadFrame *f)
+static void on_node_answer(void *data, const Tm__NodeAnswer *answer)
 {
 	struct erasure_poll *q = data;
 
-	(void)a;
-	if (f->outcome == TM__OUTCOME__CANNOT) {
-		json_decref(q->answers);
-		pending_failed(q->pending, f->outcome);
+	for (size_t i = 0; i < q->node_count; i++) {
+		if (q->nodes[i].id != answer->node)
+			continue;
+		q->nodes[i].is_done = answer->erasure_done;
+		q->nodes[i].activity = arena_strdup(q->arena, span_str(answer->erasure_activity));
+	}
+}
+
+static void on_all_answers(void *data, Tm__Outcome outcome)
+{
+	const struct erasure_poll *q = data;
+
+	if (outcome != TM__OUTCOME__DONE) {
+		pending_failed(q->pending, outcome);
 		return;
 	}
-	add_answer(q, f->outcome == TM__OUTCOME__DONE ? f->node : NULL);
-	ask_next_node(q);
+	json_t *nodes = json_array();
+	bool is_done = true;
+
+	for (size_t i = 0; i < q->node_count; i++) {
+		const struct erasing_node *n = &q->nodes[i];
+
+		(void)json_array_append_new(
+			nodes,
+			json_pack("{s:I, s:b, s:b, s:s}", "node", (json_int_t)n->id, "reached",
+				  n->activity != NULL, "done", n->is_done, "activity",
+				  n->activity != NULL ? n->activity : "unreachable"));
+		is_done = is_done && n->is_done;
+	}
+	pending_json(q->pending, q->status,
+		     json_pack("{s:I, s:b, s:o}", "id", (json_int_t)q->id, "done", is_done, "nodes",
+			       nodes));
 }
 
 static void ask_all_nodes(struct erasure_poll *q, int status)
 {
+	struct node_poll poll = { .read = TM__READ_NODE__INIT,
+				  .needs = FEATURE_ERASURE,
+				  .each = on_node_answer,
+				  .done = on_all_answers,
+				  .data = q };
+	struct node_choice reachable = { .count = 0 };
+
+	for (size_t i = 0; i < q->node_count && reachable.count < HEARTBEAT_PEERS_MAX; i++)
+		if (q->nodes[i].is_reachable)
+			reachable.ids[reachable.count++] = q->nodes[i].id;
 	q->status = status;
-	q->answers = json_array();
-	q->is_done = true;
-	ask_next_node(q);
+	poll.read.erasure = q->id;
+	node_poll_start(q->pending, reachable, &poll);
 }
 
 /* Returns NULL after answering the request if the cluster's nodes are unknown. */
@@ -98,15 +97,17 @@ static struct erasure_poll *poll_new(struct pending *p, uint64_t id)
 	size_t i;
 
 	q->pending = p;
+	q->arena = ask_arena(p->ask);
 	q->id = id;
-	q->nodes = arena_alloc(ask_arena(p->ask), (json_array_size(nodes) + 1) * sizeof(*q->nodes));
+	q->nodes = arena_alloc(q->arena, (json_array_size(nodes) + 1) * sizeof(*q->nodes));
 	if (is_alone)
-		q->nodes[q->node_count++] = (struct node_to_ask){ a->node, true };
+		q->nodes[q->node_count++] =
+			(struct erasing_node){ .id = a->node, .is_reachable = true };
 	json_array_foreach (is_alone ? NULL : nodes, i, node)
 		if (g_strcmp0(json_string_value(json_object_get(node, "state")), "removed") != 0)
-			q->nodes[q->node_count++] = (struct node_to_ask){
-				(uint32_t)json_integer_value(json_object_get(node, "id")),
-				json_is_true(json_object_get(node, "reached"))
+			q->nodes[q->node_count++] = (struct erasing_node){
+				.id = (uint32_t)json_integer_value(json_object_get(node, "id")),
+				.is_reachable = json_is_true(json_object_get(node, "reached"))
 			};
 	json_decref(cluster);
 	if (q->node_count > 0)
