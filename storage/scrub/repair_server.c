@@ -161,8 +161,8 @@ static int serve_lacking(struct repair_server *s, uint32_t from, struct pgen p,
 		return ERR_UNSUPPORTED;
 	begin_rows(a);
 	local_key(p, r->key, &key);
-	int rc =
-		spare_copy_list_lacking(s->scrubber, from, p, buf_span(&key), answer_row, a, &next);
+	int rc = spare_copy_list_lacking(s->scrubber, from, p, buf_span(&key),
+					 (struct lacking_sink){ answer_row, a }, &next);
 
 	a->response.end = rc == OK && next.bytes == 0;
 	if (rc == OK && next.bytes > 0)

@@ -59,8 +59,7 @@ int spare_copy_check(const struct db *db, const struct repair_peers *peers, part
 
 struct lack_scan {
 	struct scrubber *scrubber;
-	kv_row_fn fn;
-	void *data;
+	struct lacking_sink sink;
 	size_t bytes;
 	uint64_t end_ms;
 	struct buf *next;
@@ -91,17 +90,17 @@ static int list_if_lacking(void *data, struct span key, const struct bulk_place 
 		return rc;
 	if (rc < 0) {
 		(void)scrub_damage_add(scan->scrubber, scrub_chunk_damage(key, place));
-		rc = scan->fn(scan->data, key, span_of("", 0));
+		rc = scan->sink.fn(scan->sink.data, key, span_of("", 0));
 	}
 	return rc < 0 ? rc : count_chunk(scan, key, place->bytes, rc > 0);
 }
 
 /* A chunk without any row gets BULK_PLACE_LOST from its first repair, so the places cover it. */
 int spare_copy_list_lacking(struct scrubber *s, uint32_t holder, struct pgen p, struct span from,
-			    kv_row_fn fn, void *data, struct buf *ret_next)
+			    struct lacking_sink sink, struct buf *ret_next)
 {
 	struct kv *state = s->o.db->state_kv;
-	struct lack_scan scan = { s, fn, data, 0, clock_boot_ms() + STEP_MILLISECONDS, ret_next };
+	struct lack_scan scan = { s, sink, 0, clock_boot_ms() + STEP_MILLISECONDS, ret_next };
 	struct kv_snapshot *snapshot = NULL;
 	struct key end;
 	struct kv_range range = { from, key_after(&end, key_generation(&end, p)) };

@@ -14,10 +14,15 @@
 int spare_copy_check(const struct db *db, const struct repair_peers *peers, partition_id p,
 		     uint32_t leader, struct buf *from);
 
+struct lacking_sink {
+	kv_row_fn fn;
+	void *data;
+};
+
 /* The leader's side: reads some chunks of `p`, in order from `from` on. It passes the keys that it
- * lacks to `fn` with empty values, until that returns 1. *ret_next is then the key at which to
+ * lacks to `sink` with empty values, until that returns 1. *ret_next is then the key at which to
  * continue, or empty at the end. Returns ERR_CORRUPT while state/ is damaged. */
 int spare_copy_list_lacking(struct scrubber *s, uint32_t holder, struct pgen p, struct span from,
-			    kv_row_fn fn, void *data, struct buf *ret_next);
+			    struct lacking_sink sink, struct buf *ret_next);
 
 #endif
