@@ -42,6 +42,7 @@ static struct {
 	_Atomic bool held;
 	struct read_call *histories; /* held back while `hold` is set */
 	_Atomic unsigned history_reads;
+	_Atomic unsigned history_answers;
 	char last[64];      /* op */
 	char last_read[64]; /* account */
 	bool right_password;
@@ -114,6 +115,7 @@ static inline void answer_history(struct read_call *c)
 	frame.end = true;
 	frame.history = &empty;
 	front_sink()->read_frame(front, c, &frame);
+	fake.history_answers++;
 }
 
 /* Partition 7 has two accounts, a page for each; 9 has one, 11 may be without a leader. */

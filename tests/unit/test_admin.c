@@ -205,6 +205,9 @@ START_TEST(lengthy_requests_take_turns)
 	ck_assert_int_eq(loop_post_one(loop, &release), OK);
 	for (size_t i = 0; i < G_N_ELEMENTS(fds); i++)
 		ck_assert_int_eq(read_reply(fds[i]) == 200, _i == 0);
+	/* The loop must not stop before each history has read its events and its flags. */
+	while (fake.history_answers < 2 * fake.history_reads)
+		(void)usleep(1000);
 }
 END_TEST
 
