@@ -9,7 +9,7 @@ import pytest
 import nets
 from clusters import Cluster
 from mails import simple_mail
-from test_damage import STOPPED, fill_state, lead_with_spoilt_state
+from test_damage import STOPPED, fill_state, spoil_state, start_as_leader
 from test_failures import STALL_LIMIT, Tally, append, subjects
 from waiting import wait_until
 
@@ -301,7 +301,8 @@ def test_a_node_without_etcd_and_without_a_copy_leaves_an_owner_that_stopped():
     with cut_cluster(nodes=4) as c:
         a = c.account(owner=2)
         there = fill_state(c.connect(2, a, select="INBOX"))
-        lead_with_spoilt_state(c, a, 2)
+        c.ops("stop", "--node", 2)  # writes the rows to files, and empties the caches
+        start_as_leader(c, a, 2)
         said = c.admin(1).checked("GET", "/cluster/owner/" + a.name)
         p = next(p for p in c.status()["partitions"] if p["id"] == said["partition"])
         x, y = c.others(2, *p["followers"])[0], p["followers"][0]
@@ -309,6 +310,7 @@ def test_a_node_without_etcd_and_without_a_copy_leaves_an_owner_that_stopped():
         idle = c.connect(x, a, select="INBOX")
         tag = idle.idle()
         c.net.cut(["node%d" % x], ["etcd1"])
+        spoil_state(c.data(2))  # any earlier, a compaction could find it and start the repair
         assert subjects(c.connect(y, a, select="INBOX")) == there
         assert STOPPED in c.log(2)
         append(c.connect(y, a), simple_mail())

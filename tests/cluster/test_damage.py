@@ -109,6 +109,10 @@ def fill_state(c):
 def lead_with_spoilt_state(cluster, account, node):
     cluster.ops("stop", "--node", node)
     spoil_state(cluster.data(node))
+    start_as_leader(cluster, account, node)
+
+
+def start_as_leader(cluster, account, node):
     cluster.start(node)
     while (owner := cluster.owner(account.name)) != node:
         cluster.wait_healthy()
