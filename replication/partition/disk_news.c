@@ -91,7 +91,7 @@ void disk_news_tick(struct disk_news *d, struct node *n)
 	}
 	tell_index(d, n);
 	flusher_figures(n->db->flusher, &f);
-	if (f.reopened > d->reopened && kv_is_unreadable(n->db->state_kv))
+	if (f.reopened > d->reopened && kv_is_damaged(n->db->state_kv))
 		log_error("a part of the message store cannot be read; the rest stays in service",
 			  LOG_STR("data", n->options.db.dir),
 			  LOG_STR("hint", n->peers == NULL ? "restore a backup on another disk"
