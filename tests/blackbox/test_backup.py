@@ -25,7 +25,8 @@ from tidemark.backup.pace import Done, Pace
 from tidemark.backup.present import Moment, Present
 from tidemark.backup.vault import Content, Run, Share
 from mails import simple_mail
-from tidemark.migrate.here import Here, Usage
+from tidemark.migrate.here import Here
+from tidemark.migrate.usage import Usage
 from server import ROOT, Server, binary, with_hooks
 from test_trace import trace
 from variants import slow

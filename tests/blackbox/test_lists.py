@@ -9,7 +9,7 @@ from tidemark.account.values import limit
 from tidemark.account.user_list import read_users
 from tidemark.backup import words
 from tidemark.migrate.accounts import Account, BadList, read_list
-from tidemark.migrate.here import Usage
+from tidemark.migrate.usage import Usage
 from tidemark.terminal import mail_size
 
 pytestmark = pytest.mark.tidemark_only

@@ -14,7 +14,7 @@ from tidemark.backup.words import DAY_SECONDS, counted, time_text
 from tidemark.machine import data_says
 from tidemark.messages import Trouble, say
 from tidemark.migrate.admin import Admin
-from tidemark.migrate.here import Usage
+from tidemark.migrate.usage import Usage
 
 FILE = "stores"
 MARGIN_DAYS = 3  # a backup stays readable for this much less than cold.keep

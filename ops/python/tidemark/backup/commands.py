@@ -7,7 +7,7 @@ import sys
 from collections.abc import Callable
 
 from tidemark.cli.parser import Given
-from tidemark.migrate.here import Usage
+from tidemark.migrate.usage import Usage
 from tidemark.migrate.mail import Result
 from tidemark.imap import Lost, Refused
 from tidemark.messages import Trouble, complain, say

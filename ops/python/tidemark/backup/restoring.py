@@ -23,7 +23,8 @@ from tidemark.backup.unpack import Wanted, past
 from tidemark.backup.vault import Share, Vaults
 from tidemark.backup.words import PLACE, counted, moment_of, number_text, time_text
 from tidemark.cli.parser import Given
-from tidemark.migrate.here import Here, Usage
+from tidemark.migrate.here import Here
+from tidemark.migrate.usage import Usage
 from tidemark.migrate.mail import Result
 from tidemark.migrate.tidemark import Tidemark
 from tidemark.account_names import has_two_spellings, stored_name

@@ -14,7 +14,7 @@ from tidemark.backup.traced import Trace, about_of, read_trace
 from tidemark.backup.words import DAY_SECONDS, counted, moment_of, time_text
 from tidemark.cli.parser import Given
 from tidemark.migrate.admin import Admin, page_of
-from tidemark.migrate.here import Usage
+from tidemark.migrate.usage import Usage
 from tidemark.messages import say
 
 Json = dict[str, Any]

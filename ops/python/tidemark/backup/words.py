@@ -6,7 +6,7 @@ import time
 from datetime import datetime, timedelta
 
 from tidemark.cli.common import BACKUP_DIRECTORY
-from tidemark.migrate.here import Usage
+from tidemark.migrate.usage import Usage
 from tidemark.messages import counted as counted  # noqa: F401 - the backup commands use it
 from tidemark.messages import say
 

@@ -14,7 +14,7 @@ from dataclasses import asdict, dataclass, field, replace
 
 from tidemark.imap import Refused
 from tidemark.migrate import names
-from tidemark.migrate.here import Usage
+from tidemark.migrate.usage import Usage
 from tidemark.migrate.imap_mailbox import GMAIL
 from tidemark.migrate.imap_store import ImapStore
 from tidemark.migrate.mail import Folder, Mailbox, Result, State

@@ -15,7 +15,8 @@ from tidemark.migrate import choice, dovecot, here, logins
 from tidemark.migrate.accounts import Account
 from tidemark.migrate.bring import Bringing
 from tidemark.migrate.check import compare
-from tidemark.migrate.here import Usage, accounts_of, connect_sieve, sieve_beside
+from tidemark.migrate.here import accounts_of, connect_sieve, sieve_beside
+from tidemark.migrate.usage import Usage
 from tidemark.migrate.imap_store import ImapStore
 from tidemark.migrate.mail import Result, Store
 from tidemark.migrate.many import move_all

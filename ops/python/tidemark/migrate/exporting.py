@@ -8,7 +8,8 @@ from tidemark.cli.parser import Given
 from tidemark.migrate.accounts import Account
 from tidemark.migrate.dovecot import place_of
 from tidemark.migrate.files import files_of, owner_of
-from tidemark.migrate.here import Usage, accounts_of, main as guarded
+from tidemark.migrate.here import accounts_of, main as guarded
+from tidemark.migrate.usage import Usage
 from tidemark.migrate.mail import Result
 from tidemark.migrate.many import move_all
 from tidemark.migrate.nodes import Nodes

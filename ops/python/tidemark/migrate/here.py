@@ -13,6 +13,7 @@ from tidemark.migrate.accounts import Account, BadList, read_list
 from tidemark.migrate.admin import Admin
 from tidemark.migrate.managesieve import ManageSieve
 from tidemark.migrate.tidemark import MECHANISM, Tidemark
+from tidemark.migrate.usage import Usage
 from tidemark import admin
 from tidemark.account_names import normal_name
 from tidemark.imap import Imap, Lost, Refused, SocketStream, Unreachable
@@ -25,10 +26,6 @@ CONNECT_SECONDS = 30.0
 SIEVE_PORT = 4190
 SIEVE_CONNECT_SECONDS = 10.0
 ANSWER_SECONDS = 600.0
-
-
-class Usage(Exception):
-    """The options make no sense together."""
 
 
 # ---- connections ----

@@ -13,7 +13,8 @@ from tidemark.lists import decode
 from tidemark.messages import Trouble
 from tidemark.migrate.accounts import Account
 from tidemark.migrate.dovecot import place_of
-from tidemark.migrate.here import Usage, connect
+from tidemark.migrate.here import connect
+from tidemark.migrate.usage import Usage
 from tidemark.migrate.session import GivenUp, is_temporary, is_throttling
 
 OAUTH = ("XOAUTH2", "OAUTHBEARER")  # the first that the server offers is used

@@ -6,7 +6,8 @@ import argparse
 from collections.abc import Callable
 from typing import TypeVar
 
-from tidemark.migrate.here import Here, Usage, split_address
+from tidemark.migrate.here import Here, split_address
+from tidemark.migrate.usage import Usage
 from tidemark.migrate.managesieve import ManageSieve
 from tidemark.migrate.tidemark import Tidemark
 from tidemark.admin import AdminError
