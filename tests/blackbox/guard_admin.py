@@ -189,7 +189,7 @@ class Route(Row):
         if self.scope == "domain" and self.route in refused:
             assert status == 403
         else:
-            assert status == 409 if self.route == "POST /accounts" else status < 300
+            assert status == 409 if self.route == "POST /accounts" else status < 300, status
         if status < 300 and self.route in ("DELETE /accounts/{name}",
                                            "PUT /accounts/{name}/access"):
             return
@@ -239,12 +239,14 @@ class Route(Row):
         user = self.new_user(site)
         if self.route == "PUT /accounts/{name}/keep-deleted":
             user.put("/keep-deleted", {"days": 14})
+        if self.route == "GET /domains/{domain}":
+            assert site.admin.request("POST", "/domains", {"name": DOMAIN})[0] in (201, 409)
         yield
-        status = self.call(site, user.name)
+        status = self.call(site, "new-" * (self.route == "POST /accounts") + user.name)
         writes = self.changes and self.route not in ("DELETE /accounts/{name}",
                                                      "POST /accounts/{name}/import")
         if self.route != "GET /serving":  # its answer depends on the other nodes
-            assert status == 503 if writes or self.route == "GET /readyz" else status < 300
+            assert status == 503 if writes or self.route == "GET /readyz" else status < 300, status
         if self.route in REMEDIES:
             assert self.call(site, user.name, REMEDIES[self.route]) == 204
             assert "Deleted mail" not in [folder["name"] for folder in user.get()["folders"]]

@@ -68,9 +68,19 @@ def import_secret(site, user):
 
 
 def ticket(site, user):
-    wait_until(lambda: user.jmap.http.request("GET", "/.well-known/jmap")[0] == 200)
-    url = user.jmap.http.session()["eventSourceUrl"]
-    return Login(user.name, url.rpartition("ticket=")[2], user.name)
+    urls = []
+
+    def fetch_url():
+        """A recent change of the account may still refuse the request, or close its connection."""
+        user.jmap.http.http.close()
+        with contextlib.suppress(ConnectionError):
+            status, _, body = user.jmap.http.request("GET", "/.well-known/jmap")
+            if status == 200:
+                urls.append(json.loads(body)["eventSourceUrl"])
+        return urls
+
+    wait_until(fetch_url)
+    return Login(user.name, urls[0].rpartition("ticket=")[2], user.name)
 
 
 BOUND_TO_ACCOUNT = application_password, import_secret, ticket
