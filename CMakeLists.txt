@@ -77,10 +77,11 @@ if(TIDEMARK_HOOKS)
 else()
 	add_compile_definitions(TIDEMARK_HOOKS=0)
 endif()
-# More than a hundred programs are linked for the tests: mold takes the least time.
+# About 200 programs are linked for the tests. mold takes the least time, and Ninja already keeps
+# all cores busy.
 find_program(MOLD ld.mold)
 if(MOLD AND CMAKE_BUILD_TYPE STREQUAL Debug)
-	add_link_options(-fuse-ld=mold)
+	add_link_options(-fuse-ld=mold -Wl,--no-threads)
 endif()
 # Functions and lines are named everywhere; variables, which take a fifth of the time to compile, are
 # for debuggers, which have the debug build.
@@ -149,8 +150,8 @@ if(TIDEMARK_PCH)
 	file(CONFIGURE OUTPUT gen/system_headers.c CONTENT "typedef int not_empty;\n")
 	add_library(system_headers OBJECT ${CMAKE_BINARY_DIR}/gen/system_headers.c)
 	target_link_libraries(system_headers PRIVATE PkgConfig::LIBS)
-	target_precompile_headers(system_headers PRIVATE <glib.h> <protobuf-c/protobuf-c.h> <stdio.h>
-		<stdlib.h> <string.h>)
+	set(SYSTEM_HEADERS <glib.h> <protobuf-c/protobuf-c.h> <stdio.h> <stdlib.h> <string.h>)
+	target_precompile_headers(system_headers PRIVATE ${SYSTEM_HEADERS})
 endif()
 # The target must have the default level of optimization.
 function(use_precompiled_headers target)
@@ -396,6 +397,18 @@ foreach(name dialog jmap_http jmap_request pop3_session session_basic session_fe
 endforeach()
 file(GLOB UNIT CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/unit/test_*.c)
 if(CHECK_FOUND)
+	set(UNIT_HEADER ${CMAKE_SOURCE_DIR}/tests/unit/marks.h)
+	set(UNIT_OPTIONS -Wno-pedantic -Wno-missing-prototypes)
+	if(TIDEMARK_SANITIZE_ADDRESS) # half the time to compile, and no more to run
+		list(APPEND UNIT_OPTIONS -O0)
+	endif()
+	# GCC ignores a precompiled header that follows another header, so the tests have their own.
+	if(TIDEMARK_PCH)
+		add_library(unit_headers OBJECT ${CMAKE_BINARY_DIR}/gen/system_headers.c)
+		target_link_libraries(unit_headers PRIVATE PkgConfig::LIBS PkgConfig::CHECK)
+		target_compile_options(unit_headers PRIVATE ${UNIT_OPTIONS})
+		target_precompile_headers(unit_headers PRIVATE ${SYSTEM_HEADERS} ${UNIT_HEADER})
+	endif()
 	foreach(file ${UNIT})
 		get_filename_component(name ${file} NAME_WE)
 		add_executable(${name} ${TEST_PROGRAM} ${file} ${SOURCES_${name}})
@@ -404,12 +417,11 @@ if(CHECK_FOUND)
 			set(LIBS_${name} tm_server)
 		endif()
 		target_link_libraries(${name} PRIVATE ${LIBS_${name}} PkgConfig::CHECK)
-		target_compile_options(${name} PRIVATE -Wno-pedantic -Wno-missing-prototypes
-			-include ${CMAKE_SOURCE_DIR}/tests/unit/marks.h)
-		if(TIDEMARK_SANITIZE_ADDRESS) # half the time to compile, and no more to run
-			target_compile_options(${name} PRIVATE -O0)
+		target_compile_options(${name} PRIVATE ${UNIT_OPTIONS})
+		if(TIDEMARK_PCH)
+			target_precompile_headers(${name} REUSE_FROM unit_headers)
 		else()
-			use_precompiled_headers(${name})
+			target_compile_options(${name} PRIVATE -include ${UNIT_HEADER})
 		endif()
 		add_test(NAME ${name} COMMAND ${name})
 		set_tests_properties(${name} PROPERTIES ENVIRONMENT "CK_FORK=no"
