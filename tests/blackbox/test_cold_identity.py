@@ -105,6 +105,7 @@ def test_no_partition_packs_into_a_mistyped_prefix(mock, tmp_path):
         server.remove()
 
 
+@pytest.mark.ci
 def test_no_partition_packs_into_a_copy_that_has_only_the_identity(mock):
     def reload(prefix):
         reload_with(server, cold_section({"main": mock.store | {"url": mock.url + prefix}},
@@ -186,6 +187,7 @@ def test_a_deleted_identity_returns_and_a_deleting_rule_pauses_packing(node, moc
     assert "s3:GetLifecycleConfiguration" in text and "run `tidemark backup`" in text
 
 
+@pytest.mark.ci
 def test_a_restore_verifies_the_packs_and_a_server_without_the_section_is_unhealthy(mock, tmp_path):
     def restore(name, code=0):
         done = ops("restore", "--from", place.vault, "--to", tmp_path / name, code=code)

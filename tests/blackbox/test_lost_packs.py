@@ -164,6 +164,7 @@ def test_a_plain_restore_heals_the_messages_of_a_missing_pack(site):
     assert "no problems found" in cold(site.admin, "check")[0]
 
 
+@pytest.mark.ci
 @with_backup
 def test_backups_spare_the_last_copy_of_a_lost_pack_and_a_cache_does_not_hide_it(site):
     good, = share_of(site).times()
@@ -185,6 +186,7 @@ def test_backups_spare_the_last_copy_of_a_lost_pack_and_a_cache_does_not_hide_it
     assert site.ops("backup", "--keep", SOON)[1]["removed"] == 3
 
 
+@pytest.mark.ci
 @with_backup
 def test_backups_from_before_the_loss_of_a_whole_store_stay(site):
     good, = share_of(site).times()
@@ -195,6 +197,7 @@ def test_backups_from_before_the_loss_of_a_whole_store_stay(site):
         assert "has the wrong identity" in text and share_of(site).times() == [good, result["time"]]
 
 
+@pytest.mark.ci
 def test_a_loss_is_reported_without_the_cold_section(site):
     del site.mock.objects[site.second]
     site.restart(main=site.mock.store | {"drain": True})

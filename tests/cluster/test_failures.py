@@ -299,6 +299,7 @@ def test_the_leaders_of_both_are_killed(make_cluster):
     print("longest stall %.2f s" % t.longest)
 
 
+@pytest.mark.ci
 def test_a_killed_node_catches_up_and_can_lead_again(cluster):
     a = cluster.account()
     o, (x, y) = a.owner, cluster.others(a.owner)

@@ -192,6 +192,7 @@ def test_a_blocked_node_gets_no_new_replicas():
         cluster.wait_until(lambda s: len(held(s)) == 8, LIMIT)
 
 
+@pytest.mark.ci
 def test_an_idle_cluster_finds_a_hanging_disk_and_the_commits_that_it_stops(make_cluster):
     cluster = mounted(make_cluster, nodes=2, partitions=2, hanging_disks=(2,))
     cluster.wait_spread()

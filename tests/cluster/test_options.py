@@ -67,6 +67,7 @@ def test_fewer_than_min_insync_take_no_changes(make_cluster):
     assert subjects(cluster.connect(1, a, select="INBOX")) in ([1, 3], [1, 3, 9])
 
 
+@pytest.mark.ci
 def test_a_node_that_is_gone_is_replaced(make_cluster):
     cluster = make_cluster(4, options=["replace-after: 5s"])
     a = cluster.account(owner=4)

@@ -85,7 +85,7 @@ class Installed(Site):
         return json.loads(self.sh(number, "tidemark node status --quiet").splitlines()[-1])
 
 
-@pytest.mark.thorough
+@pytest.mark.ci
 def test_two_commands_make_a_mail_server(make_site, package):
     site = make_site(1)
     assert "librocksdb" in site.sh(1, "dpkg-deb -f '%s' Depends" % package)

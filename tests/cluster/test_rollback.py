@@ -162,6 +162,7 @@ def test_after_a_clean_stop_a_node_goes_on_alone(cluster, mail):
     mail.check_whole()
 
 
+@pytest.mark.ci
 def test_a_rolled_back_follower_blocks_no_writes(cluster, mail):
     """The leader cannot remove it in the meantime, because too few replicas would remain."""
     stop(cluster, 3)
@@ -342,8 +343,8 @@ def put_back_boots(cluster, node):
     shutil.copy(cluster.data(node) + ".copy/boots", cluster.data(node))
 
 
-@pytest.mark.parametrize("spoil", [put_back, *(pytest.param(f, marks=pytest.mark.ci) for f in (
-    damage_boots, remove_boots, put_back_boots))])
+@pytest.mark.ci
+@pytest.mark.parametrize("spoil", [put_back, damage_boots, remove_boots, put_back_boots])
 def test_a_directory_that_does_not_know_the_last_start_rejoins(cluster, mail, spoil):
     """The copy is of a stopped node, and so records a clean stop."""
     cluster.ops("down")

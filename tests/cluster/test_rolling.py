@@ -25,6 +25,7 @@ def end(visitors):
     return [p for v in visitors for p in v.pauses if p.faults]
 
 
+@pytest.mark.ci
 def test_a_node_stays_until_others_can_do_without_it(make_cluster, monkeypatch):
     """The next node is told to stop while the one before is still away: it waits, and so do those
     who are connected to it, until the others can take them and their changes."""

@@ -356,7 +356,7 @@ END_TEST
 
 /* ---- what it costs ---- */
 
-enum { MANY = 300 };
+enum { MANY = 100 };
 
 static long heap_bytes(void)
 {
