@@ -21,7 +21,6 @@ struct erasing_node {
 /* Allocated in the arena of the pending request. */
 struct erasure_poll {
 	struct pending *pending;
-	struct arena *arena;
 	uint64_t id;
 	bool allows_existing;
 	int status; /* of the answer */
@@ -39,7 +38,8 @@ static void on_node_answer(void *data, const Tm__NodeAnswer *answer)
 		if (q->nodes[i].id != answer->node)
 			continue;
 		q->nodes[i].is_done = answer->erasure_done;
-		q->nodes[i].activity = arena_strdup(q->arena, span_str(answer->erasure_activity));
+		q->nodes[i].activity = arena_strdup(ask_arena(q->pending->ask),
+						    span_str(answer->erasure_activity));
 	}
 }
 
@@ -97,9 +97,8 @@ static struct erasure_poll *poll_new(struct pending *p, uint64_t id)
 	size_t i;
 
 	q->pending = p;
-	q->arena = ask_arena(p->ask);
 	q->id = id;
-	q->nodes = arena_alloc(q->arena, (json_array_size(nodes) + 1) * sizeof(*q->nodes));
+	q->nodes = arena_alloc(ask_arena(p->ask), (json_array_size(nodes) + 1) * sizeof(*q->nodes));
 	if (is_alone)
 		q->nodes[q->node_count++] =
 			(struct erasing_node){ .id = a->node, .is_reachable = true };
