@@ -271,6 +271,7 @@ def test_a_silent_store_times_out_once_and_does_not_delay_shutdown(cold):
     cold.restart_idle()
     c = login(cold.server)
     c.select()
+    cold.mock.fail("stall")
     c.send("UID FETCH 1 BODY.PEEK[]")
     wait_until(lambda: metric(cold.server, "tidemark_cold_waiting") == 1)
     cold.restart_idle()
