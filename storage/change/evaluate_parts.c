@@ -310,24 +310,6 @@ static bool add_name(struct evaluation *e, struct mailbox *m, const char *name, 
 	return true;
 }
 
-/* How many of the names are not in the table (each counted once); at least one more than that can
- * have, if they are too many: clients may name a hundred thousand. */
-static uint32_t count_new(const struct keywords *k, char **names, size_t count)
-{
-	const char *new[MAILBOX_KEYWORDS_MAX + 1];
-	uint32_t n = 0;
-
-	for (size_t i = 0; i < count && n <= MAILBOX_KEYWORDS_MAX; i++) {
-		bool seen = keywords_find(k, span_str(names[i])) >= 0;
-
-		for (uint32_t j = 0; !seen && j < n; j++)
-			seen = span_eq_nocase(span_str(names[i]), span_str(new[j]));
-		if (!seen)
-			new[n++] = names[i];
-	}
-	return n;
-}
-
 bool eval_keywords(struct evaluation *e, struct mailbox *m, char **names, size_t count, bool create,
 		   struct slots *ret)
 {
@@ -337,7 +319,7 @@ bool eval_keywords(struct evaluation *e, struct mailbox *m, char **names, size_t
 	if (count == 0)
 		return true;
 	/* Nothing is named in the work state before it is known that all names fit. */
-	uint32_t new = create ? count_new(now->keywords, names, count) : 0u;
+	uint32_t new = create ? keywords_count_new(now->keywords, names, count) : 0u;
 	if (new > pages_free_slots(now, new))
 		return false;
 

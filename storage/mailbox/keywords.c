@@ -73,6 +73,26 @@ int keywords_find(const struct keywords *k, struct span name)
 	return -1;
 }
 
+uint32_t keywords_count_new(const struct keywords *k, char **names, size_t count)
+{
+	uint32_t hashes[MAILBOX_KEYWORDS_MAX + 1], n = 0;
+	const char *new[MAILBOX_KEYWORDS_MAX + 1];
+
+	for (size_t i = 0; i < count && n <= MAILBOX_KEYWORDS_MAX; i++) {
+		struct span name = span_str(names[i]);
+		uint32_t hash = name_hash(name);
+		bool seen = keywords_find(k, name) >= 0;
+
+		for (uint32_t j = 0; !seen && j < n; j++)
+			seen = hashes[j] == hash && span_is(name, new[j]);
+		if (!seen) {
+			hashes[n] = hash;
+			new[n++] = names[i];
+		}
+	}
+	return n;
+}
+
 struct span keywords_name(const struct keywords *k, uint32_t slot)
 {
 	if (slot >= k->top || k->slots[slot].name == NULL)

@@ -24,6 +24,9 @@ void keywords_unref(struct keywords **k);
 
 /* The slot of a name, or -1. Thread: any that holds a reference, as below. */
 int keywords_find(const struct keywords *k, struct span name);
+/* Returns how many different names are not in the table. It stops above MAILBOX_KEYWORDS_MAX,
+ * because a client may send a hundred thousand. */
+uint32_t keywords_count_new(const struct keywords *k, char **names, size_t count);
 /* The name of a slot; `at` is NULL if the slot has none. Valid while the reference is held and the
  * table is not changed. */
 struct span keywords_name(const struct keywords *k, uint32_t slot);
