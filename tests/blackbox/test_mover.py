@@ -64,7 +64,7 @@ def test_the_sieve_port_of_another_server():
 
 
 STOPPED = """
-import os, signal, socket, sys, threading
+import os, signal, socket, sys, threading, time, traceback
 from tidemark.migrate import here, many
 from tidemark import imap
 from tidemark.migrate.accounts import Account
@@ -92,6 +92,19 @@ def waits_for_a_server(progress):
 def waits_for_a_process(progress):
     waits(imap.ProcessStream(["sleep", "600"], 2, {}), signal.SIGINT)
 
+def gets_the_signal_itself(progress):
+    stream = imap.SocketStream("127.0.0.1", server.getsockname()[1], None, 600)
+    while not is_main_thread_waiting():
+        time.sleep(0.01)
+    signal.pthread_kill(threading.get_ident(), signal.SIGTERM)
+    assert stream.receive() == b""
+    raise imap.Lost("the connection was closed")
+
+def is_main_thread_waiting():
+    frame = sys._current_frames()[threading.main_thread().ident]
+    names = [f.name for f in traceback.extract_stack(frame)]
+    return names[-1] == "wait" and "submit" not in names
+
 def never_ends(progress):
     press()
     stop.came.wait()  # or the two would be one
@@ -105,9 +118,10 @@ sys.exit(here.main(lambda: many.move_all(move, [Account("a"), Account("b")], 1))
 """
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("what, code", [
-    ("moves", 130), ("waits_for_a_server", 143), ("waits_for_a_process", 130), ("never_ends", 130)])
+@pytest.mark.parametrize("what, code", [("gets_the_signal_itself", 143), *(
+    pytest.param(*row, marks=pytest.mark.slow) for row in (
+        ("moves", 130), ("waits_for_a_server", 143), ("waits_for_a_process", 130),
+        ("never_ends", 130)))])
 def test_control_c_waits_for_no_account(what, code):
     r = subprocess.run([sys.executable, "-c", STOPPED, what], timeout=120, stderr=subprocess.PIPE,
                        text=True, env=dict(os.environ, ME="tidemark import",

@@ -11,12 +11,16 @@ import os
 import signal
 import threading
 import weakref
+from concurrent.futures import Future, wait
 from contextlib import suppress
 from types import FrameType
-from typing import Protocol
+from typing import Protocol, TypeVar
 
 END_SECONDS = 10
 ASKED_BY = (signal.SIGINT, signal.SIGTERM)
+POLL_SECONDS = 0.5
+
+T = TypeVar("T")
 
 
 class Stopped(Exception):
@@ -41,6 +45,13 @@ class Stop:
             if signal.getsignal(number) != signal.SIG_IGN:  # as under nohup
                 signal.signal(number, self.on_signal)
         signal.signal(signal.SIGALRM, self.on_signal)
+
+    def result_of(self, future: Future[T]) -> T:
+        """Python runs a handler only in this thread. A signal that another thread receives, or
+        that comes just before a wait, does not end the wait."""
+        while not wait([future], POLL_SECONDS).done:
+            pass
+        return future.result()
 
     def done(self) -> None:
         """All threads have ended. From now on a signal ends the process."""

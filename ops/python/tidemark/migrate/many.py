@@ -100,10 +100,12 @@ def move_all(move: Move, accounts: list[Account], jobs: int,
     """The exit code."""
     stop.catch()
     progress, patience = Progress(len(accounts)), Patience()
+    pool = ThreadPoolExecutor(max(1, jobs))
     try:
-        with ThreadPoolExecutor(max(1, jobs)) as pool:
-            results = list(pool.map(lambda a: one(move, a, patience, progress), accounts))
+        futures = [pool.submit(one, move, a, patience, progress) for a in accounts]
+        results = [stop.result_of(future) for future in futures]
     finally:
+        pool.shutdown(cancel_futures=True)
         progress.end()
     stop.done()
     report(results)
