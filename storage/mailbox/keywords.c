@@ -80,8 +80,11 @@ uint32_t keywords_count_new(const struct keywords *k, char **names, size_t count
 
 	for (size_t i = 0; i < count && n <= MAILBOX_KEYWORDS_MAX; i++) {
 		struct span name = span_str(names[i]);
+
+		if (keywords_find(k, name) >= 0)
+			continue;
 		uint32_t hash = name_hash(name);
-		bool seen = keywords_find(k, name) >= 0;
+		bool seen = false;
 
 		for (uint32_t j = 0; !seen && j < n; j++)
 			seen = hashes[j] == hash && span_is(name, new[j]);
