@@ -20,6 +20,7 @@ from tidemark.migrate.mail import Result
 from tidemark.migrate.nodes import Nodes
 from server import ROOT
 from tidemark import imap
+from variants import slow
 
 pytestmark = pytest.mark.tidemark_only
 MODULES = os.path.join(ROOT, "ops", "python")
@@ -118,11 +119,11 @@ sys.exit(here.main(lambda: many.move_all(move, [Account("a"), Account("b")], 1))
 """
 
 
-@pytest.mark.parametrize("what, code", [("gets_the_signal_itself", 143), *(
-    pytest.param(*row, marks=pytest.mark.slow) for row in (
-        ("moves", 130), ("waits_for_a_server", 143), ("waits_for_a_process", 130),
-        ("never_ends", 130)))])
-def test_control_c_waits_for_no_account(what, code):
+@pytest.mark.parametrize("what", ["gets_the_signal_itself", *slow(
+    "moves", "waits_for_a_server", "waits_for_a_process", "never_ends")])
+def test_control_c_waits_for_no_account(what):
+    code = {"gets_the_signal_itself": 143, "moves": 130, "waits_for_a_server": 143,
+            "waits_for_a_process": 130, "never_ends": 130}[what]
     r = subprocess.run([sys.executable, "-c", STOPPED, what], timeout=120, stderr=subprocess.PIPE,
                        text=True, env=dict(os.environ, ME="tidemark import",
                                            PYTHONPATH=MODULES))
