@@ -84,7 +84,7 @@ static void on_polled(void *data, struct ask *a, const Tm__ReadFrame *f)
 	if (f->node != NULL && w->poll.read.summary && f->node->summary[0] == '\0' &&
 	    q->retries < RETRIES_MAX) {
 		q->pause = loop_timer_new(w->loop, on_pause_over, q);
-		loop_timer_start(q->pause, FIRST_PAUSE_MILLISECONDS << q->retries++, 0);
+		loop_timer_start(q->pause, (uint64_t)FIRST_PAUSE_MILLISECONDS << q->retries++, 0);
 		return;
 	}
 	if (f->node != NULL && w->poll.each != NULL)
