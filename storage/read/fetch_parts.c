@@ -219,7 +219,7 @@ static void hide_nuls(char *at, size_t bytes)
 {
 	char *nul;
 
-	while ((nul = memchr(at, '\0', bytes)) != NULL) {
+	while (bytes > 0 && (nul = memchr(at, '\0', bytes)) != NULL) {
 		*nul = (char)0x80;
 		bytes -= (size_t)(nul + 1 - at);
 		at = nul + 1;
