@@ -185,6 +185,7 @@ def test_draining_brings_all_mail_back(node, mock, tmp_path, via_second_store):
         if via_second_store:
             node.configure(stores | {"second": second.store}, keep="1d")
             wait_until(lambda: not pack_objects(mock))
+            wait_packed(node.admin, mails)  # in between, the bodies are local
             assert local_messages(node, second) == [] and bodies(node.connect()) == mails
             stores["second"] = second.store | {"drain": True}
         node.configure(stores, keep="1d")

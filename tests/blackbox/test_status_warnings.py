@@ -5,6 +5,7 @@ import pytest
 
 from server import ROOT, Server
 from tidemark import figures, troubles
+from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
 
@@ -22,8 +23,11 @@ def test_the_checks_for_older_nodes_agree_with_the_server(tmp_path):
         def compared(found):  # free disk space changes between two requests
             return {(t.what, t.notice, t.soon) for t in found if "disk space" not in t.what}
 
-        reported = compared(map(troubles.trouble_of,
-                                server.admin.checked("GET", "/cluster/health")["problems"]))
+        def problems():
+            return server.admin.checked("GET", "/cluster/health")["problems"]
+
+        wait_until(lambda: "expires in 3 days" in str(problems()))  # 4 during its first second
+        reported = compared(map(troubles.trouble_of, problems()))
         own = compared(troubles.soon_of(1, figures.figures_of(at), commands))
         assert len(own) == 2 and own <= reported
         shown = subprocess.run([ROOT + "/ops/status", "--admin", at], capture_output=True,

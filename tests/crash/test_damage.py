@@ -1,10 +1,12 @@
 """A disk that lost or changed something: the node says so and never serves wrong data."""
 import glob
 import os
+import pathlib
 import signal
 
 import pytest
 
+import bitflips
 import book as books
 import imapc
 from conftest import consistent, errors, says_error, with_hooks
@@ -153,17 +155,38 @@ def read_or_be_told(server, book):
     return False
 
 
+# A message whose body is stored in that kind of file. The load may have expunged any other.
+VICTIMS = {"state/*.blob": "victim0-s", "bulk/*": "victim-b"}
+
+
+def mail_of(token):
+    return books.mail(token, books.is_big(token))
+
+
+def damage_body(files, token):
+    text = mail_of(token).split(b"\r\n")[3][:16]
+    (path,) = [path for path in files if text in pathlib.Path(path).read_bytes()]
+    bitflips.flip(path, pathlib.Path(path).read_bytes().index(text))
+
+
 @pytest.mark.ci
 @pytest.mark.parametrize("kind", ["state/*.sst", "state/*.blob", "bulk/*"])
 def test_damaged_block(killed, kind):
     server, book = killed
     server.start()
     books.check(server, book)
+    with books.connect(server) as c:
+        for token in VICTIMS.values():
+            c.okay("APPEND in ", imapc.Lit(mail_of(token), plus=True))
+            book.there[token] = {"in": None}
     assert server.stop() == 0  # everything is in state/ now
     files = glob.glob(os.path.join(server.data, kind))
     assert files
-    for path in files:
-        flip(path, 0.3, 16)
+    if kind in VICTIMS:
+        damage_body(files, VICTIMS[kind])
+    else:
+        for path in files:
+            flip(path, 0.3, 16)
     serves = start_or_not(server)
     if serves:
         assert read_or_be_told(server, book), "nobody noticed"
