@@ -364,6 +364,7 @@ def identity(server):
 
 
 @pytest.mark.ci
+@pytest.mark.local_bodies("an object store also locks older programs out")
 def test_only_jmap_locks_older_programs_out(place):
     """They refuse a fifth line."""
     place.server.kill()

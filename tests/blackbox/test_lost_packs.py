@@ -19,7 +19,8 @@ from test_backup_lost import named as named_missing
 from test_trace import trace
 from waiting import wait_until
 
-pytestmark = pytest.mark.tidemark_only
+pytestmark = [pytest.mark.tidemark_only,
+              pytest.mark.local_bodies("backs up the bodies before it packs them")]
 
 LOST_TEXT, TEMPORARY_TEXT = "damaged and cannot be read", "temporarily unavailable"
 CHUNK_BYTES = 128 << 10

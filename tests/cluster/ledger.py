@@ -248,14 +248,15 @@ class Ledger:
             self.boxes[partition] = Box(a, partition)
 
     def write_large(self, size, mails):
-        """Beside what is checked, in each of two partitions."""
+        """Beside what is checked, in each of two partitions. The changes count all the same,
+        because an account has one mod-sequence counter (S15)."""
         for b in list(self.boxes.values())[:2]:
             c = connect(self.cluster, b, random, SESSION_LIMIT)
-            c.cmd("CREATE large")
+            b.change(c, "CREATE large")
             for _ in range(mails):
-                c.okay("APPEND large ", Lit(b"Subject: large\r\n\r\n" + os.urandom(size // 2)
-                                            .hex().encode(), plus=True))
-            c.okay("DELETE large")
+                b.change(c, "APPEND large ", Lit(b"Subject: large\r\n\r\n" + os.urandom(size // 2)
+                                                 .hex().encode(), plus=True))
+            b.change(c, "DELETE large")
             c.close()
 
     def start(self, seed):

@@ -18,6 +18,7 @@ import itertools
 import os
 import random
 import select
+import socket
 import struct
 import subprocess
 import threading
@@ -108,7 +109,8 @@ class Net:
         return "%s-%s" % (self.name, place)
 
     def add_node(self, node):
-        self.add_place("node%d" % node, node)
+        if "node%d" % node not in self.addresses:  # an add that has failed leaves its place
+            self.add_place("node%d" % node, node)
 
     def add_place(self, place, number):
         """The namespace with its link to the bridge, and its way to the relay."""
@@ -149,8 +151,8 @@ class Net:
 
     def block_port(self, source, target, port):
         """Silently drops what one place sends to a TCP port of the other, as a firewall does."""
-        rule = "to %s.%d ipproto tcp dport %d table %d" % (
-            self.prefix, self.addresses[target], port, DROP_TABLE)
+        rule = "to %s.%d ipproto %d dport %d table %d" % (  # "tcp" would need /etc/protocols
+            self.prefix, self.addresses[target], socket.IPPROTO_TCP, port, DROP_TABLE)
         ip("route replace %s.0/24 via %s.%d table %d" % (
             self.prefix, self.prefix, NOWHERE, DROP_TABLE),
            "neigh replace %s.%d lladdr 02:00:00:00:00:01 dev eth0" % (self.prefix, NOWHERE),

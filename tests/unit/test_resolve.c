@@ -26,7 +26,7 @@
 
 /* ---- the name server ---- */
 
-static _Atomic unsigned asked;
+static _Atomic unsigned asked, in_progress;
 static _Atomic bool silent;
 
 /* Instead of the C library's: "mail_1" and "known" are this machine, "silent..." waits. */
@@ -46,8 +46,11 @@ int getaddrinfo(const char *restrict host, const char *restrict service,
 	if (!numeric) {
 		atomic_fetch_add(&asked, 1);
 		f->at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-		if (atomic_load(&silent) || strncmp(host, "silent", 6) == 0)
+		if (atomic_load(&silent) || strncmp(host, "silent", 6) == 0) {
+			atomic_fetch_add(&in_progress, 1);
 			(void)sleep(10);
+			atomic_fetch_sub(&in_progress, 1);
+		}
 	}
 	if (!numeric && strcmp(host, "mail_1") != 0 && strcmp(host, "known") != 0) {
 		free(f);
@@ -93,14 +96,12 @@ END_TEST
 START_TEST(names_are_bounded)
 {
 	char host[32], at[RESOLVED_BYTES];
-	unsigned before = (unsigned)atomic_load(&asked);
 
 	for (int i = 0; i < 3 * RESOLVE_NAMES_MAX; i++) {
 		(void)snprintf(host, sizeof(host), "silent%d", i);
 		ck_assert(!resolve_look(host, at));
+		ck_assert_uint_le(atomic_load(&in_progress), RESOLVE_THREADS_MAX);
 	}
-	(void)usleep(50000);
-	ck_assert_uint_le(atomic_load(&asked), before + RESOLVE_THREADS_MAX);
 }
 END_TEST
 
