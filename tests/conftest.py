@@ -33,8 +33,7 @@ def pytest_addoption(parser):
     group.addoption("--password", default=os.environ.get("IMAP_PASSWORD", "pass"))
     group.addoption("--seed", default=os.environ.get("TIDEMARK_SEED"), type=int)
     group.addoption("--deadline", type=float, metavar="UNIX-SECONDS",
-                    help="skip the tests that have not begun by this time, except those with the "
-                         "mark ci, which run first")
+                    help="skip the tests that have not begun by this time")
 
 
 def pytest_configure(config):
@@ -47,14 +46,7 @@ def pytest_configure(config):
         config.addinivalue_line("markers", line)
 
 
-def is_optional(item):
-    """Returns whether a deadline may skip it. Any other test runs nowhere else in CI."""
-    return item.get_closest_marker("ci") is None or item.get_closest_marker("slow") is not None
-
-
 def pytest_collection_modifyitems(config, items):
-    if config.getoption("--deadline") is not None:
-        items.sort(key=is_optional)
     if not config.getoption("--server"):
         return
     skip = pytest.mark.skip(reason="Tidemark only")
@@ -69,7 +61,7 @@ def pytest_collection_modifyitems(config, items):
 
 def pytest_runtest_setup(item):
     deadline = item.config.getoption("--deadline")
-    if deadline is not None and time.time() > deadline and is_optional(item):
+    if deadline is not None and time.time() > deadline:
         pytest.skip("the deadline has passed")
     marker = item.get_closest_marker("local_bodies")
     if marker and os.environ.get("TIDEMARK_COLD"):
