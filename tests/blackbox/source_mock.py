@@ -116,7 +116,7 @@ class Connection(socketserver.StreamRequestHandler):
     def list(self):
         return ['LIST (%s) "/" "%s"' % (folder.attributes, name)
                 for name, folder in self.source.folders.items()
-                if self.words[1] in ("*", name)] + ["OK done"]
+                if self.words[1] in ("*", name, name.partition("/")[0] + "/*")] + ["OK done"]
 
     def lsub(self):
         return ['LSUB () "/" "%s"' % name for name in self.source.folders] + ["OK done"]

@@ -37,6 +37,18 @@ def test_a_folder_that_is_listed_as_unselectable_is_asked_for(move, attribute):
     assert move.run()["removed"] == len(work.mails)
 
 
+@pytest.mark.parametrize("is_alias", [True, False])
+def test_inbox_is_not_copied_again_below_the_prefix(move, is_alias):
+    source = move.source
+    source.capabilities = "NAMESPACE"
+    source.tamper = lambda command, usual: (
+        ['NAMESPACE (("INBOX/" "/")) NIL NIL', "OK done"] if "NAMESPACE" in command else usual)
+    source.inbox.add(*mails(2))
+    validity = source.inbox.validity if is_alias else 99
+    source.folders["INBOX/INBOX"] = Folder(validity, r"\Noselect").add(*mails(2))
+    assert move.counts() == ((2, 2, {}) if is_alias else (4, 4, {}))
+
+
 def test_only_a_refusal_that_states_the_absence_deletes_a_folder(move):
     move.source.folder("Not found").add(*mails(1))
     move.source.folder("Temporary").add(*mails(1))

@@ -105,13 +105,23 @@ class ImapStore:
                 group = unselectable if attributes & {"\\noselect", "\\nonexistent"} else found
                 group.setdefault(raw, (use, names.levels_of(raw, delimiter, self.prefix)))
         for raw in sorted(unselectable.keys() - found.keys()):  # the attribute may be wrong
-            is_name = all(unselectable[raw][1])  # "a/" may stand for "a"
-            if is_name and (state := self.status(Folder(raw, raw))) and state.messages:
+            if self.has_own_messages(raw, unselectable[raw][1]):
                 found[raw] = unselectable[raw]
         found.setdefault("INBOX", ("", ("INBOX",)))
         naming = names.Naming({raw: levels for raw, (_, levels) in found.items()})
         self.names, self.instead = naming.names, naming.instead
         return [Folder(naming.names[raw], raw, use) for raw, (use, _) in found.items()]
+
+    def has_own_messages(self, raw: str, levels: tuple[str, ...]) -> bool:
+        """Returns whether an unselectable name has messages, and is not another folder's alias:
+        "a/" may stand for "a", and Dovecot answers for "INBOX.INBOX" with INBOX."""
+        state = self.status(Folder(raw, raw)) if all(levels) else None
+        if state is None or not state.messages:
+            return False
+        if names.from_levels(levels) != "INBOX":
+            return True
+        inbox = self.status(Folder("INBOX", "INBOX"))
+        return inbox is not None and inbox.uidvalidity != state.uidvalidity
 
     def find(self, name: str, raw: str = "") -> Folder | None:
         """Asks for a folder that LIST has omitted. Returns None if the server confirms that it does
