@@ -10,8 +10,9 @@ import pytest
 import bitflips
 from bitflips import LARGE, SMALL, append_all, files, flip_in_mail, random_mail
 from lost_bodies import scrub_now
-from test_backup import Place
+from test_backup import Place, next_second
 from tidemark.backup.vault import Vault
+from tidemark.backup.words import time_text
 
 pytestmark = [pytest.mark.tidemark_only, pytest.mark.local_bodies("damages the file of a body")]
 
@@ -93,6 +94,7 @@ def test_a_lost_file_is_named_kept_in_a_backup_and_healed(site):
     assert abs(metrics["tidemark_backup_time_seconds"] - counted) <= 1
     text, _ = site.ops("backup", "--check", code=1)
     assert "joe: folder INBOX, UID 2" in text and "undamaged" not in text
+    assert "make another backup" in text
     text, result = site.ops("restore", "--to", site.server.path("restored"), code=1)
     assert named(result) == LOST and "not restored: joe: folder INBOX, UID 2" in text
 
@@ -101,7 +103,9 @@ def test_a_lost_file_is_named_kept_in_a_backup_and_healed(site):
     restart(site)
     assert_all_readable(site)
     assert listing(site) == before
-    assert site.ops("backup", "--keep", SOON)[1]["removed"] == 2
+    site.ops("backup")
+    assert "the newest backup is complete" in site.ops("backup", "--check", code=1)[0]
+    assert site.ops("backup", "--keep", SOON)[1]["removed"] == 3
     assert site.server.admin.metrics()["tidemark_backup_incomplete"] == 0
     assert "complete and undamaged" in site.ops("backup", "--check")[0]
 
@@ -202,3 +206,19 @@ def test_a_message_is_healed_from_the_changes_before_its_first_backup(site):
     site.ops("backup", code=1)
     assert site.ops("restore", "joe", "--heal")[1]["healed"] == 1
     assert_all_readable(site)
+
+
+def test_the_restore_of_an_empty_server_names_the_earlier_backup(site):
+    good = time_text(site.ops("backup")[1]["time"])
+    restart(site, lambda: shutil.rmtree(site.server.data))
+    next_second()
+    site.ops("backup")
+    assert "--at '%s'" % good in site.ops("restore", "--to", site.server.path("empty"))[0]
+    text, result = site.ops("restore", "--to", site.server.path("full"), "--at", good)
+    assert result["bytes"] > LARGE and "another installation" not in text
+
+
+def test_scrub_reports_a_mistyped_backup_directory(site):
+    restart(site, lambda: os.unlink(first_bulk_file(site)))
+    text, _ = bitflips.scrub(site.server.admin, "--now", "--from", site.vault, code=3)
+    assert "there is no backup in " + site.vault in text

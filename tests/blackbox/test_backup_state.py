@@ -1,4 +1,6 @@
 """What ops/backup asks a server before it saves anything."""
+from types import SimpleNamespace
+
 import pytest
 
 from tidemark.backup import node
@@ -29,3 +31,10 @@ def test_it_does_not_wait_for_ever(monkeypatch):
     monkeypatch.setattr(node, "MAKING_SECONDS", -1)
     with pytest.raises(node.Trouble, match="did not finish its startup recovery"):
         node.state_of(Admin("recovering"))
+
+
+def test_a_partition_that_may_be_rolled_back_is_not_trusted():
+    report = {"node": 1, "why": "", "elsewhere": [],
+              "partitions": [{"id": 0, "learner": 0, "awaited": [2], "why": "waits for node 2"}]}
+    admin = SimpleNamespace(ask=lambda method, page: report)
+    assert node.state_of(admin) == node.State(1, "waits for node 2", [])

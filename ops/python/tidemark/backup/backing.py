@@ -76,6 +76,7 @@ def check(vault: Vault) -> int:
     progress, problems, count, size = Progress("checking backups", 0, size_text), [], 0, 0
     details: list[str] = []
     has_bad_files = False
+    superseded = 0  # problems that affect only backups before a node's newest
     for share in vault.shares():
         with share.locked(False):
             users: dict[str, dict[int, Content]] = {}
@@ -98,6 +99,7 @@ def check(vault: Vault) -> int:
             for text, times in incomplete.items():
                 (details if explained.issuperset(times) else problems).append(
                     "%s %s" % (backups_text(times), text))
+                superseded += share.times()[-1] not in times
     progress.end()
     if not count:
         problems.append("there is no backup in %s yet" % vault.path)
@@ -109,6 +111,8 @@ def check(vault: Vault) -> int:
     elif has_bad_files:
         say("the next backup copies the damaged files again if the server has intact copies; run "
             "--check again after that backup")
+    elif superseded == len(problems):
+        say("the newest backup is complete; the incomplete ones are reported until they expire")
     elif count:
         say("run `%s --now`, which prints how to heal messages that are still lost, and then make "
             "another backup" % command_of("scrub"))

@@ -128,6 +128,19 @@ def parts_at(vaults: Vaults, moment: float) -> list[Part]:
     return [part for part in parts if part.run.cluster == parts[0].run.cluster]
 
 
+def warn_of_other_clusters(vaults: Vaults, moment: float, cluster: str) -> None:
+    """Names the newest backup of each other cluster. A reinstalled server, or one that started
+    without its disk, has a new identity, and its empty backups are the newest."""
+    seen = {cluster}
+    for at, share in newest_before(vaults, moment):
+        part = Part(share, share.run(at))
+        if part.run.cluster not in seen:
+            seen.add(part.run.cluster)
+            say("warning: %s has an older backup (%s) of another installation, which is not used. "
+                "If that is the one you need, restore again with --at '%s'"
+                % (share.path, size_text(part.size), time_text(at)))
+
+
 # ---- one out of several ----
 
 Place = tuple[int, int]  # in the log of a partition: version and number
@@ -251,6 +264,7 @@ def verify_cold_mail(program: str, path: str, run: Run) -> PackAudit:
 
 def restore_all(vaults: Vaults, moment: float, path: str, program: str, incomplete: bool) -> int:
     parts, path = parts_at(vaults, moment), os.path.abspath(path)
+    warn_of_other_clusters(vaults, moment, parts[0].run.cluster)
     if parts[0].run.missing > 0:
         lost = unseen(parts)
         if lost and not incomplete:

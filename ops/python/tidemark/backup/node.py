@@ -28,7 +28,7 @@ class File:
 
 @dataclass
 class State:
-    missing: int  # partitions that are not here, as there are more nodes than copies
+    missing: int  # partitions that are not here, or not known to be current
     trouble: str  # or nothing
     damaged: list[int]  # partitions whose replica here lacks acknowledged changes, or has stopped
 
@@ -119,7 +119,10 @@ def state_of(admin: Admin) -> State:
     learning = sum(p["learner"] == said["node"] for p in said["partitions"])
     damaged = [p["id"] for p in said["partitions"]
                if p.get("damaged") and p["learner"] != said["node"]]
-    return State(len(said["elsewhere"]) + learning, said["why"], damaged)
+    # These may have been rolled back (R20), so a restore must compare the other nodes' backups.
+    waiting = [p["why"] for p in said["partitions"] if p.get("awaited")]
+    return State(len(said["elsewhere"]) + learning + len(waiting),
+                 said["why"] or next(iter(waiting), ""), damaged)
 
 
 @contextmanager

@@ -162,6 +162,11 @@ def show_report(admin: Admin, report: Json, options: Given) -> int:
         show_damage(n)
         find_backups(options.program, Vault(options.source), admin, n["affected"])
         show_affected(n, options, report)
+    if any(n["affected"] for n in report["nodes"]):
+        try:
+            Vault(options.source).open()
+        except Trouble as e:
+            say("warning: %s; if the backups are elsewhere, pass --from DIR" % e)
     for node in report["silent"]:
         say("node %d: no answer. It is unreachable, or an upgrade is not finalized; in that case, "
             "run this command on each node" % node)
