@@ -26,12 +26,14 @@ struct disk_probe {
 	char *dir;
 	pthread_t thread;
 
-	GMutex lock; /* the next two */
-	GCond changed;
+	pthread_mutex_t lock; /* the next two */
+	pthread_cond_t changed;
 	bool is_stopping;
 
 	/* The thread only. */
 	int fds[FOLDERS]; /* -1: none */
+	bool has_existed[FOLDERS];
+	unsigned absences[FOLDERS]; /* consecutive probes that have missed the folder */
 	unsigned failures;
 
 	/* The thread writes, anyone reads. */
@@ -84,6 +86,16 @@ static enum disk_health probe_folder(const char *folder, int *fd)
 	return health;
 }
 
+/* Returns true if a missing folder does not exist yet, or if a repair may be replacing it. */
+static bool may_be_absent(struct disk_probe *p, size_t index, const char *folder)
+{
+	if (!p->has_existed[index])
+		return true;
+	if (++p->absences[index] == DISK_PROBE_FAILURES_MIN)
+		log_warn("a folder of the data directory has disappeared", LOG_STR("path", folder));
+	return p->absences[index] < DISK_PROBE_FAILURES_MIN;
+}
+
 /* Returns the first result that is not DISK_WORKING. */
 static enum disk_health probe_file_systems(struct disk_probe *p)
 {
@@ -97,10 +109,14 @@ static enum disk_health probe_file_systems(struct disk_probe *p)
 
 		(void)g_snprintf(folder, sizeof(folder), "%s/%s", p->dir, folders[i]);
 		if (stat(folder, &st) < 0) {
-			if (i > 0 && errno == ENOENT) /* a repair replaces it */
+			if (i == 0 || errno != ENOENT)
+				return health_of_errno();
+			if (may_be_absent(p, i, folder))
 				continue;
-			return health_of_errno();
+			return DISK_UNKNOWN;
 		}
+		p->has_existed[i] = true;
+		p->absences[i] = 0;
 		while (k < count && devices[k] != st.st_dev)
 			k++;
 		if (k < count)
@@ -135,14 +151,17 @@ static void probe_once(struct disk_probe *p)
 /* Returns false if the thread has to end. */
 static bool wait_for_next_probe(struct disk_probe *p)
 {
-	gint64 end_us = g_get_monotonic_time() + DISK_PROBE_MILLISECONDS * G_TIME_SPAN_MILLISECOND;
+	struct timespec end;
 
-	g_mutex_lock(&p->lock);
-	while (!p->is_stopping && g_cond_wait_until(&p->changed, &p->lock, end_us))
+	(void)clock_gettime(CLOCK_MONOTONIC, &end);
+	end.tv_sec += DISK_PROBE_MILLISECONDS / 1000;
+	pthread_mutex_lock(&p->lock);
+	while (!p->is_stopping &&
+	       pthread_cond_clockwait(&p->changed, &p->lock, CLOCK_MONOTONIC, &end) == 0)
 		;
 	bool continues = !p->is_stopping;
 
-	g_mutex_unlock(&p->lock);
+	pthread_mutex_unlock(&p->lock);
 	return continues;
 }
 
@@ -162,8 +181,8 @@ static void *probe_main(void *data)
 
 static void probe_free(struct disk_probe *p)
 {
-	g_cond_clear(&p->changed);
-	g_mutex_clear(&p->lock);
+	pthread_cond_destroy(&p->changed);
+	pthread_mutex_destroy(&p->lock);
 	g_free(p->dir);
 	g_free(p);
 }
@@ -174,8 +193,8 @@ struct disk_probe *disk_probe_start(const char *dir)
 
 	assert(dir != NULL);
 	p->dir = g_strdup(dir);
-	g_mutex_init(&p->lock);
-	g_cond_init(&p->changed);
+	pthread_mutex_init(&p->lock, NULL);
+	pthread_cond_init(&p->changed, NULL);
 	for (size_t i = 0; i < FOLDERS; i++)
 		p->fds[i] = -1;
 	if (thread_start(&p->thread, probe_main, p) == OK)
@@ -191,10 +210,10 @@ void disk_probe_stop(struct disk_probe **pp)
 
 	if (p == NULL)
 		return;
-	g_mutex_lock(&p->lock);
+	pthread_mutex_lock(&p->lock);
 	p->is_stopping = true;
-	g_cond_signal(&p->changed);
-	g_mutex_unlock(&p->lock);
+	pthread_cond_signal(&p->changed);
+	pthread_mutex_unlock(&p->lock);
 	(void)clock_gettime(CLOCK_REALTIME, &end);
 	end.tv_sec += STOP_SECONDS;
 	if (pthread_timedjoin_np(p->thread, NULL, &end) == 0)

@@ -318,6 +318,20 @@ def test_the_scrubber_restores_the_identity(node):
     assert not scrub_now(node.admin)[0]["damage"] and identity(node) == text
 
 
+def test_the_advice_for_the_only_copy_needs_no_other_node(node):
+    os.remove(path(node, "marks"))
+    node.start()
+
+    def advice():
+        problems = node.admin.checked("GET", "/cluster/health")["problems"]
+        return "".join(p["advice"] for p in problems if p["check"] == "undamaged")
+    wait_until(advice)
+    status = subprocess.run([ROOT + "/ops/status", "--admin", "127.0.0.1:%d" % node.ports["admin"]],
+                            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60)
+    for text in advice(), status.stdout:
+        assert "--accept-loss" in text and "--lost" not in text
+
+
 def test_the_scrubber_restores_the_marks(node):
     marks = path(node, "marks")
     node.start()

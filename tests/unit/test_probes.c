@@ -174,6 +174,26 @@ static void await_disk(const struct disk_probe *p, enum disk_health health)
 }
 
 /* A limit on the size of files makes the writes fail. */
+START_TEST(a_disk_probe_misses_a_folder_that_has_disappeared)
+{
+	char *dir = g_dir_make_tmp("disk-probe-XXXXXX", NULL);
+	char *state = g_build_filename(dir, "state", NULL);
+
+	ck_assert_int_eq(g_mkdir_with_parents(state, 0700), 0);
+	struct disk_probe *p = disk_probe_start(dir);
+
+	await_disk(p, DISK_WORKING);
+	ck_assert_int_eq(rmdir(state), 0);
+	await_disk(p, DISK_UNKNOWN);
+	ck_assert_int_eq(g_mkdir_with_parents(state, 0700), 0);
+	await_disk(p, DISK_WORKING);
+	disk_probe_stop(&p);
+	ck_assert(rmdir(state) == 0 && rmdir(dir) == 0);
+	g_free(state);
+	g_free(dir);
+}
+END_TEST
+
 START_TEST(a_disk_probe_finds_failing_writes_and_leaves_no_file)
 {
 	char *dir = g_dir_make_tmp("disk-probe-XXXXXX", NULL);
@@ -215,6 +235,7 @@ int main(void)
 			    (int)G_N_ELEMENTS(partitions));
 	tcase_add_test(all, a_stall_continues_when_its_cause_changes);
 	tcase_add_test(all, a_disk_probe_finds_failing_writes_and_leaves_no_file);
+	tcase_add_test(all, a_disk_probe_misses_a_folder_that_has_disappeared);
 	suite_add_tcase(s, all);
 	SRunner *r = srunner_create(s);
 

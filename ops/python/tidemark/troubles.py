@@ -78,12 +78,14 @@ def commands_of(kind: str, me: str, place: str) -> Commands:
 
 MORE = "If another node fails, mail may become unavailable."
 DEFERRED = "Incoming mail waits in the MTA's queue."
+SOLE_COPY = ("check the disk and the log: {log}\n"
+             "restore a backup, or start with --accept-loss; see troubleshooting.md in the manual")
 # Check of cluster_state.py -> what people notice, and which command helps.
 ADVICE = {
     "running": ("A node failure pauses clients for 1 to 2 seconds during failover. " + MORE,
                 "{start}\n{replace}     # if the node is permanently lost"),
     "etcd_seen": ("None now, but failover is not possible if a node fails.", "{etcd}"),
-    "undamaged": ("None, as long as other nodes have intact replicas.",
+    "undamaged": ("Mail is unavailable unless another node has it intact.",
                   "check the disk and the log: {log}\n"
                   "{replace}     # if the node does not repair itself; then add a new node"),
     "ready": ("Accounts that this node leads may be slow or unavailable.", "check the log: {log}"),
@@ -161,6 +163,8 @@ def troubles_by(cluster: Cluster, check: str,
         yield from map(trouble_of, cluster.relayed_problems())
         return
     notice, do = ADVICE[check]
+    if check == "undamaged" and len(cluster.rows) == 1:
+        do = SOLE_COPY
     found = lines(getattr(cluster, check)())
     for n, text in enumerate(alike(found) if check == "etcd_seen" else found):
         node, since = node_in(text), since_of(cluster, check)
@@ -281,7 +285,8 @@ def soon_of(node: int, f: Figures, commands: Commands) -> Iterator[Trouble]:
                       "Some messages cannot be read.", as_called("ops/scrub"))
     elif value(f, "tidemark_scrub_damaged"):
         yield Trouble("%s: damaged data is not repaired yet" % name,
-                      "None, as long as other nodes have intact replicas.", as_called("ops/scrub"))
+                      "Mail is unavailable unless another node has it intact.",
+                      as_called("ops/scrub"))
 
 
 def backup_of(node: int, f: Figures, commands: Commands) -> Iterator[Trouble]:

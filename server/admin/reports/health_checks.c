@@ -10,7 +10,9 @@
 
 #define MORE     "If another node fails, mail may become unavailable."
 #define DEFERRED "Incoming mail waits in the MTA's queue."
-#define INTACT   "None, as long as other nodes have intact replicas."
+#define SOLE_COPY \
+	"restore a backup, or start with --accept-loss; see troubleshooting.md in the manual"
+#define INTACT "Mail is unavailable unless another node has it intact."
 
 enum {
 	CERTIFICATE_WARNING_SECONDS = 14 * DAY_SECONDS,
@@ -163,10 +165,14 @@ void health_report(const struct health *h, const char *check, json_int_t node, j
 
 	while (strcmp(c->name, check) != 0)
 		c++;
+	bool is_sole_copy = strcmp(check, "undamaged") == 0 && json_array_size(h->nodes) <= 1;
+	const char *advice =
+		is_sole_copy ? "check the disk and the node's log\n" SOLE_COPY : c->advice;
+
 	(void)json_array_append_new(h->problems,
 				    json_pack("{s:s, s:O, s:o, s:s, s:o, s:o, s:s}", "check", check,
 					      "what", what, "detail", what, "impact", c->impact,
-					      "advice", advice_json(c->advice, node), "since",
+					      "advice", advice_json(advice, node), "since",
 					      admin_json_or_null(since), "severity",
 					      c->is_warning ? "warning" : "problem"));
 }
