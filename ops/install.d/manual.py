@@ -20,10 +20,31 @@ from tidemark.messages import with_caller  # noqa: E402
 ROW = re.compile(r" {2,4}(\S.*?) {2,}(\S.*)| {2}(--\S.*)")
 PART = re.compile(r"--[a-z-]+[^:]*: |Allowed: ")  # begins a line of its own
 OPTION = re.compile(r"(?: {2}){0,2}#?([a-z][a-z-]*): *(.*)")
-OTHERS = {"tidemark": "tidemarkd(8), tidemarkd.yaml(5)",
+OTHERS = {"tidemark": "tidemark-COMMAND(1) for each command, tidemarkd(8), tidemarkd.yaml(5)",
           "tidemarkd": "tidemark(1), tidemarkd.yaml(5)",
           "tidemarkd.yaml": "tidemarkd(8), tidemark-node(1)"}
 PLACE = "The operator's manual starts at /usr/share/doc/tidemark/README.md."
+# A form of the server's usage, its options on the next line, and its description.
+FORM = re.compile(r"^(tidemarkd(?: \S+)*(?:\n +\[.*)?)(.*(?:\n .*)*)", re.M)
+SERVER = """tidemarkd runs one node of a Tidemark mail store. It stays in the foreground and logs to
+    stderr. Normally, tidemark-node(1) sets it up, and systemd starts it as tidemarkd.service."""
+SERVER_SECTIONS = {
+    "SIGNALS": {
+        "SIGHUP": """Reread the certificates, the keys and the options that are applied on reload.
+            An invalid configuration changes nothing.""",
+        "SIGTERM, SIGINT": """Hand over the leaderships, finish the commands in progress and exit. A
+            second signal ends the wait for proxy.drain-time."""},
+    "EXIT STATUS": {
+        "0": "The server stopped cleanly, or the command succeeded.",
+        "1": """The arguments or the configuration are invalid, the start or the disk failed, or a
+            check found a problem.""",
+        "78": """The cluster has rejected a removed node or the clone of a running one. A restart
+            does not help; the machine must join again."""},
+    "FILES": {
+        "/etc/tidemark/tidemarkd.yaml": "The service's configuration; see tidemarkd.yaml(5).",
+        "/etc/tidemark/cluster.key": "The key that encrypts the traffic between nodes.",
+        "/var/lib/tidemark/": "The data directory.",
+        "/run/tidemarkd/": "The directory with the Unix socket of the admin API."}}
 
 
 def said(program: str, *arguments: str) -> str:
@@ -85,7 +106,7 @@ def body(text: str) -> Iterator[str]:
 def page(name: str, section: int, what: str, parts: list[tuple[str, list[str]]]) -> str:
     command = OTHERS.get(name, "tidemark(1), tidemarkd(8)")
     out = ['.TH "%s" %d "" "Tidemark"' % (name.upper(), section), ".ad l", ".nh", ".SH NAME",
-           "%s \\- %s" % (roff(name), roff(what))]
+           "%s \\- %s" % (roff(name), called(what))]
     for title, lines in parts:
         out += [".SH " + title] + lines
     return "\n".join(out + [".SH SEE ALSO", roff(command), ".PP", roff(PLACE), ""])
@@ -100,11 +121,12 @@ def usage(text: str) -> tuple[str, str]:
 
 
 def called(text: str) -> str:
-    return roff(with_caller(text, "tidemark"))
+    return roff(with_caller(" ".join(text.split()), "tidemark"))
 
 
 def synopsis_of(lines: Iterable[str]) -> list[str]:
-    return [".nf", *map(called, lines), ".fi"]
+    """Returns one paragraph for each form, with a hanging indent in case it wraps."""
+    return [".in +4n", *(".ti -4n\n" + called(line) for line in lines), ".in"]
 
 
 def described(blocks: Iterable[help.Block]) -> Iterator[str]:
@@ -130,14 +152,22 @@ def command_page(command: Command) -> str:
         if verb.name:
             lines.append(".SS " + called("%s: %s" % (verb.name, verb.summary)))
         lines += described(help.verb_blocks(command, verb))
-    return page("tidemark-" + command.name, 1, with_caller(command.summary, "tidemark"),
+    return page("tidemark-" + command.name, 1, command.summary,
                 [("SYNOPSIS", synopsis_of(forms)), ("DESCRIPTION", lines)])
+
+
+def definition_list(terms: dict[str, str]) -> list[str]:
+    return list(described(help.Block(text, term) for term, text in terms.items() if text))
 
 
 def server_page(text: str) -> str:
     synopsis, rest = usage(text)
+    forms = {" ".join(form.split()): meaning for form, meaning in FORM.findall(synopsis)}
     return page("tidemarkd", 8, "the Tidemark IMAP server",
-                [("SYNOPSIS", list(verbatim(synopsis.split("\n")))), ("OPTIONS", list(body(rest)))])
+                [("SYNOPSIS", synopsis_of(forms)),
+                 ("DESCRIPTION", [called(SERVER), *definition_list(forms)]),
+                 ("OPTIONS", list(body(rest))),
+                 *((title, definition_list(terms)) for title, terms in SERVER_SECTIONS.items())])
 
 
 def options(lines: list[str]) -> Iterator[str]:

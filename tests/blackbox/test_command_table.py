@@ -3,10 +3,11 @@ import json
 import os
 import re
 import subprocess
+import sys
 
 import pytest
 
-from server import ROOT
+from server import ROOT, binary
 from tidemark.cli import help
 from tidemark.cli.__main__ import completions, execute
 from tidemark.cli.parser import find_option, parse, run
@@ -104,3 +105,18 @@ def test_reports_as_json(server):
     at = "--admin", "%s:%d" % (server.host, server.ports["admin"])
     assert json.loads(tidemark("scrub", "--json", *at))["nodes"]
     assert json.loads(tidemark("token", "list", "--json", *at)) == {"tokens": []}
+
+
+def test_the_servers_manual_page(tmp_path):
+    subprocess.run([sys.executable, os.path.join(ROOT, "ops", "install.d", "manual.py"),
+                    os.path.join(ROOT, "ops", "tidemark"), binary(), tmp_path], check=True)
+    page = (tmp_path / "man8" / "tidemarkd.8").read_text().replace("\\-", "-")
+    assert {"SIGNALS", "EXIT STATUS", "FILES"} <= set(re.findall(r"^\.SH (.*)", page, re.M))
+    assert ".B tidemarkd --config FILE [--check]\nrun the server" in page
+    assert "SECONDS [--only PARTITION [--last-entry N]]\nused by" in page
+
+
+def test_status_reports_errors_under_its_own_name(tmp_path):
+    done = subprocess.run([os.path.join(ROOT, "ops", "tidemark"), "status", "--dir", tmp_path],
+                          capture_output=True, text=True, timeout=300)
+    assert done.returncode == 1 and "tidemark status: there is no cluster" in done.stderr

@@ -81,7 +81,7 @@ def show_run(folder: str, display: Display) -> int:
         lambda: {"nodes": [dict(n) for n in nodes], "etcd": []}, "run", folder))
 
 
-def main(given: Given) -> int:
+def show(given: Given) -> int:
     if given.token is not None:
         if not (given.admin or "").startswith(TLS):
             raise Usage("--token needs --admin https://HOST:PORT")
@@ -100,3 +100,12 @@ def main(given: Given) -> int:
     call_as("node")
     given.verb = "status"
     return verbs.call(node_status.run, given)
+
+
+def main(given: Given) -> int:
+    """Reports errors under this command's name, although the advice names other commands."""
+    name = messages.me()
+    try:
+        return show(given)
+    finally:
+        os.environ["ME"] = name

@@ -27,8 +27,7 @@ DOMAIN_JSON = PIPED + """{"name":..,"state":"active"|"suspended"|"deleting",
     limit."""
 
 COMMAND = Command(
-    """add, limit, suspend and delete the mail domains of a running server, and report their
-    usage""",
+    "add, limit, suspend and delete the mail domains of a running server, and report their usage",
     (Verb("add", "add a domain", "domain.verbs:Command.add",
           """Makes all nodes accept mail for the domain. Existing accounts and aliases whose
           names end in @NAME become its members. A limit cannot be lower than what the domain
