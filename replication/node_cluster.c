@@ -25,7 +25,12 @@
 #include <stdio.h>
 #include <string.h>
 
+/* A removed node still answers the request that has removed it. Normally, the operator's command
+ * stops it within this time. */
+enum { REMOVED_GRACE_MILLISECONDS = 5000 };
+
 struct node_cluster {
+	struct loop_alarm removal; /* first; on loop 0 */
 	/* Fixed at open. */
 	struct node *node;
 	const struct node_cluster_options *options;
@@ -118,6 +123,13 @@ static void refuse(struct node_cluster *c, const char *why)
 		c->options->refused(c->options->data);
 }
 
+static void refuse_as_removed(struct loop_alarm *removal)
+{
+	refuse((struct node_cluster *)removal,
+	       "stopping: this node was removed from the cluster, or never belonged to it; "
+	       "`tidemark node join` makes the machine a new one");
+}
+
 static void on_health(struct node_cluster *c, const struct coordinator_event *e)
 {
 	static const char *const says[] = {
@@ -152,8 +164,12 @@ static void on_node(struct node_cluster *c, const struct node_row *row)
 	if (row->state == NODE_REMOVED)
 		(void)g_hash_table_add(c->removed, GUINT_TO_POINTER(row->id.v));
 	(void)pthread_mutex_unlock(&c->mutex);
-	if (row->id.v == c->node->db->identity.node)
+	if (row->id.v == c->node->db->identity.node) {
+		if (row->state == NODE_REMOVED) /* its peers ignore it, so its clients would hang */
+			loop_alarm_set(c->node->loops[0], &c->removal, REMOVED_GRACE_MILLISECONDS,
+				       refuse_as_removed);
 		return;
+	}
 	if (row->state == NODE_REMOVED)
 		peers_remove(peers, row->id);
 	else if (row->address[0] != '\0' && peers_set(peers, row->id, row->address) != OK)
@@ -246,11 +262,7 @@ static void on_event(void *data, const struct coordinator_event *e)
 		note_registration(c->node);
 		atomic_store(&c->registered, true);
 		return;
-	case COORDINATOR_UNREGISTERED:
-		refuse(c,
-		       "stopping: this node was removed from the cluster, or never belonged to it; "
-		       "`tidemark node join` makes the machine a new one");
-		return;
+	case COORDINATOR_UNREGISTERED: refuse_as_removed(&c->removal); return;
 	case COORDINATOR_CLONED:
 		refuse(c, "stopping: another process runs as this node: its data directory was "
 			  "copied. Stop one of the two");

@@ -46,6 +46,9 @@ class Action:
     def missed(self):
         """Why it was not what it is called, though all went well."""
 
+    def may_be_repeated(self, status):
+        return status["healthy"]
+
     def after(self):
         """What was taken away for this comes back."""
         for node in list(self.field.away):
@@ -69,7 +72,7 @@ class Action:
     def expect_new(self):
         """The id of the next node, which gets its place in the network."""
         new = max(self.field.nodes_ever) + 1
-        if self.field.net and "node%d" % new not in self.field.net.addresses:
+        if self.field.net:
             self.field.net.add_node(new)
         return new
 
@@ -79,6 +82,8 @@ class Action:
         if why and new in self.field.ids():
             self.field.revive(new)
             self.field.wait_healthy()
+            if os.path.exists(os.path.join(self.field.dir, "adding")):
+                self.field.ops("add")  # otherwise the next cell's add would only finish this one
             return None  # it has come, though nobody waited for it
         return why
 
@@ -246,6 +251,10 @@ class Remove(Action):
         why = self.field.said_by("remove", "--node", self.node)
         self.field.ops("status")
         return why if self.node in self.field.ids() else None
+
+    def may_be_repeated(self, status):
+        """If the removal has taken effect after all, the node has stopped by itself."""
+        return status["healthy"] or status["why"] == ["node %d is down" % self.node]
 
 
 class Lost(Action):

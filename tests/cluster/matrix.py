@@ -182,7 +182,7 @@ class Matrix:
         self.say("  it said: " + said)
         if action.serves and not self.field.away:  # else it is whole only afterwards
             self.field.ops("status")
-            self.field.wait_healthy(WHOLE_LIMIT)
+            self.field.wait_until(action.may_be_repeated, WHOLE_LIMIT, "ready for another try")
         again = action.run()
         assert again is None, "said again, with nothing in its way: " + again
 

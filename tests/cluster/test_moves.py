@@ -48,6 +48,10 @@ def test_a_node_comes_and_another_is_drained_and_removed(make_cluster):
     assert filled
     c.wait_for_log(gone, lambda log: filled <= set(DELETED.findall(log)),
                    what="that all its copies are deleted")
+    # A removal that its command has not seen ends the node too, and the command can be repeated.
+    c.admin(x).checked("POST", "/cluster/nodes/%d" % gone, {"state": "removed"})
+    c.wait_until(lambda _: c.process_state("nodes", {"id": gone}) == "down", what="stopped")
+    assert "this node was removed from the cluster" in c.log(gone)
     c.ops("remove", "--node", gone)
     c.ops("status")
     assert c.ids() == left

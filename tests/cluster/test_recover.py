@@ -96,7 +96,7 @@ def test_a_cluster_that_was_stopped_comes_back_without_its_etcd(make_cluster):
     made = accounts(cluster)
     before = [seen(cluster, a, 2) for a in made]
     cluster.ops("down")
-    shutil.rmtree(os.path.join(cluster.dir, "etcd", "1", "data"))
+    shutil.rmtree(os.path.join(cluster.dir, "etcd", "1"))
     with pytest.raises(OpsError, match="ops/cluster recover"):
         cluster.ops("up", "--nodes", 3)
     assert b"etcd has lost data" in cluster.admin(1).request("GET", "/readyz")[1]

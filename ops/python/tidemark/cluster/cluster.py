@@ -121,6 +121,9 @@ class Cluster:
     # ---- etcd ----
 
     def start_etcd(self) -> None:
+        etcds, made = self.place.etcds, self.place.made
+        if not all(map(etcds.url, self.place.members)):  # a member's whole directory was lost
+            etcds.set_up(made.base, made.etcd, made.uuid)
         for m in self.place.members:
             self.place.etcds.start(m)
         for m in self.place.members:
