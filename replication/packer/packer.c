@@ -11,6 +11,7 @@
 #include "storage/packer/pack_job.h"
 
 #include <assert.h>
+#include <pthread.h>
 
 enum {
 	THREADS = 8,                  /* each has at most one request in flight */
@@ -51,8 +52,8 @@ struct packer {
 	pthread_t threads[THREADS];
 	unsigned thread_count;
 
-	GMutex lock; /* guards all that follows */
-	GCond wake;
+	pthread_mutex_t lock; /* guards all that follows */
+	pthread_cond_t wake;
 	bool is_stopping;
 	bool has_watcher; /* an idle thread checks the slots periodically; the others sleep */
 	unsigned next;    /* the slot at which the search for work continues */
@@ -111,9 +112,9 @@ static bool host_knows_identities(void *data)
 
 static void pause_unlocked(struct packer *p)
 {
-	g_mutex_unlock(&p->lock);
+	pthread_mutex_unlock(&p->lock);
 	g_usleep(WAIT_MILLISECONDS * G_TIME_SPAN_MILLISECOND);
-	g_mutex_lock(&p->lock);
+	pthread_mutex_lock(&p->lock);
 }
 
 /* Unused bandwidth is not saved up. */
@@ -132,7 +133,7 @@ static int host_throttle(void *data, uint64_t bytes)
 	struct slot *s = data;
 	struct packer *p = s->packer;
 
-	g_mutex_lock(&p->lock);
+	pthread_mutex_lock(&p->lock);
 	grant_bandwidth(p);
 	uint64_t turn = p->requested_bytes += bytes;
 
@@ -141,7 +142,7 @@ static int host_throttle(void *data, uint64_t bytes)
 				  WAIT_MILLISECONDS);
 	for (grant_bandwidth(p); p->allowed_bytes < turn && !is_cancelled(s); grant_bandwidth(p))
 		pause_unlocked(p);
-	g_mutex_unlock(&p->lock);
+	pthread_mutex_unlock(&p->lock);
 	return is_cancelled(s) ? ERR_NOT_LEADER : OK;
 }
 
@@ -151,7 +152,7 @@ static int host_reserve(void *data, uint64_t bytes)
 	struct packer *p = s->packer;
 
 	assert(bytes <= MEMORY_MAX_BYTES);
-	g_mutex_lock(&p->lock);
+	pthread_mutex_lock(&p->lock);
 	p->reserved_bytes -= s->reserved_bytes;
 	g_queue_push_tail(&p->memory_queue, s);
 	while (!is_cancelled(s) && (g_queue_peek_head(&p->memory_queue) != s ||
@@ -162,7 +163,7 @@ static int host_reserve(void *data, uint64_t bytes)
 
 	s->reserved_bytes = has_memory ? bytes : 0;
 	p->reserved_bytes += s->reserved_bytes;
-	g_mutex_unlock(&p->lock);
+	pthread_mutex_unlock(&p->lock);
 	return has_memory ? OK : ERR_NOT_LEADER;
 }
 
@@ -251,9 +252,9 @@ static void report_use_if_due(struct packer *p)
 		return;
 	p->is_reporting_use = true;
 	p->has_use_changed = false;
-	g_mutex_unlock(&p->lock);
+	pthread_mutex_unlock(&p->lock);
 	p->hooks.use_changed(p->hooks.data);
-	g_mutex_lock(&p->lock);
+	pthread_mutex_lock(&p->lock);
 	p->is_reporting_use = false;
 	p->use_reported_ms = clock_boot_ms();
 }
@@ -266,10 +267,10 @@ static void run_step(struct packer *p, struct slot *s)
 	s->is_running = true;
 	s->is_inspecting = s->wants_inspection;
 	s->wants_inspection = false;
-	g_cond_signal(&p->wake); /* there may be more work, for which a thread must wait */
-	g_mutex_unlock(&p->lock);
+	pthread_cond_signal(&p->wake); /* there may be more work, for which a thread must wait */
+	pthread_mutex_unlock(&p->lock);
 	pack_job_step(s->job);
-	g_mutex_lock(&p->lock);
+	pthread_mutex_lock(&p->lock);
 	p->has_use_changed = p->has_use_changed || use_of(s->status) != use_of(status);
 	g_free(s->status);
 	s->status = g_memdup2(status, sizeof(*status));
@@ -285,12 +286,14 @@ static void wait_for_work(struct packer *p, const struct cold_settings *settings
 		CLAMP(settings->round_ms / 4, IDLE_MIN_MILLISECONDS, IDLE_MAX_MILLISECONDS);
 
 	if (p->has_watcher) {
-		g_cond_wait(&p->wake, &p->lock);
+		pthread_cond_wait(&p->wake, &p->lock);
 		return;
 	}
+	gint64 end_us = g_get_monotonic_time() + (gint64)idle_ms * 1000;
+	struct timespec end = { end_us / G_USEC_PER_SEC, end_us % G_USEC_PER_SEC * 1000 };
+
 	p->has_watcher = true;
-	(void)g_cond_wait_until(&p->wake, &p->lock,
-				g_get_monotonic_time() + (gint64)idle_ms * 1000);
+	(void)pthread_cond_clockwait(&p->wake, &p->lock, CLOCK_MONOTONIC, &end);
 	p->has_watcher = false;
 }
 
@@ -300,7 +303,7 @@ static void *run_thread(void *data)
 
 	(void)pthread_setname_np(pthread_self(), "packer");
 	thread_be_patient(true);
-	g_mutex_lock(&p->lock);
+	pthread_mutex_lock(&p->lock);
 	while (!p->is_stopping) {
 		struct cold_settings settings = object_stores_settings(p->node->db->objects);
 		struct slot *s = find_work(p, &settings);
@@ -312,7 +315,7 @@ static void *run_thread(void *data)
 		if (!p->is_stopping)
 			report_use_if_due(p);
 	}
-	g_mutex_unlock(&p->lock);
+	pthread_mutex_unlock(&p->lock);
 	return NULL;
 }
 
@@ -333,8 +336,8 @@ struct packer *packer_new(struct node *n)
 		p->slots[i].packer = p;
 		p->slots[i].partition = node_partition(n, (partition_id){ (uint16_t)i });
 	}
-	g_mutex_init(&p->lock);
-	g_cond_init(&p->wake);
+	pthread_mutex_init(&p->lock, NULL);
+	pthread_cond_init(&p->wake, NULL);
 	cold_cache_observe(n->db->cold, on_suspect_read, p);
 	return p;
 }
@@ -351,9 +354,9 @@ void packer_configure(struct packer *p)
 
 	if (p->hooks.find_witnesses == NULL)
 		return;
-	g_mutex_lock(&p->lock);
+	pthread_mutex_lock(&p->lock);
 	p->has_use_changed = true;
-	g_mutex_unlock(&p->lock);
+	pthread_mutex_unlock(&p->lock);
 	for (unsigned i = 0; i < p->node->partition_count; i++)
 		if (p->slots[i].link == NULL)
 			p->slots[i].link = packer_link_new(p->slots[i].partition);
@@ -363,7 +366,7 @@ void packer_configure(struct packer *p)
 			break;
 		}
 	}
-	g_cond_signal(&p->wake);
+	pthread_cond_signal(&p->wake);
 }
 
 void packer_stop(struct packer *p)
@@ -373,14 +376,14 @@ void packer_stop(struct packer *p)
 	cold_cache_observe(p->node->db->cold, NULL, NULL);
 	if (p->thread_count == 0)
 		return;
-	g_mutex_lock(&p->lock);
+	pthread_mutex_lock(&p->lock);
 	p->is_stopping = true;
 	for (unsigned i = 0; i < p->node->partition_count; i++) {
 		atomic_store(&p->slots[i].partition->own.version_changed, true);
 		packer_link_close(p->slots[i].link);
 	}
-	g_cond_broadcast(&p->wake);
-	g_mutex_unlock(&p->lock);
+	pthread_cond_broadcast(&p->wake);
+	pthread_mutex_unlock(&p->lock);
 	while (p->thread_count > 0)
 		(void)pthread_join(p->threads[--p->thread_count], NULL);
 }
@@ -398,8 +401,8 @@ void packer_free(struct packer **packer)
 		g_free(p->slots[i].status);
 		buf_free(&p->slots[i].suspects);
 	}
-	g_cond_clear(&p->wake);
-	g_mutex_clear(&p->lock);
+	pthread_cond_destroy(&p->wake);
+	pthread_mutex_destroy(&p->lock);
 	g_free(p->slots);
 	g_free(p);
 	*packer = NULL;
@@ -430,9 +433,9 @@ bool packer_status(struct packer *p, partition_id partition, struct pack_status 
 
 	if (!leads(s))
 		return false;
-	g_mutex_lock(&p->lock);
+	pthread_mutex_lock(&p->lock);
 	*ret = s->status != NULL ? *s->status : (struct pack_status){ 0 };
-	g_mutex_unlock(&p->lock);
+	pthread_mutex_unlock(&p->lock);
 	if (why != NULL)
 		(void)g_strlcpy(ret->packing_paused, why, sizeof(ret->packing_paused));
 	else if (settings.keep_rounds == 0)
@@ -444,48 +447,48 @@ bool packer_status(struct packer *p, partition_id partition, struct pack_status 
 
 uint64_t packer_unknown_total(struct packer *p)
 {
-	g_mutex_lock(&p->lock);
+	pthread_mutex_lock(&p->lock);
 	uint64_t total = p->unknown_total;
 
-	g_mutex_unlock(&p->lock);
+	pthread_mutex_unlock(&p->lock);
 	return total;
 }
 
 void packer_inspect_now(struct packer *p)
 {
-	g_mutex_lock(&p->lock);
+	pthread_mutex_lock(&p->lock);
 	for (unsigned i = 0; i < p->node->partition_count; i++)
 		p->slots[i].wants_inspection = true;
-	g_cond_signal(&p->wake);
-	g_mutex_unlock(&p->lock);
+	pthread_cond_signal(&p->wake);
+	pthread_mutex_unlock(&p->lock);
 }
 
 void packer_suspect(struct packer *p, partition_id partition, struct pack_sample chunk)
 {
 	struct slot *s = &p->slots[partition.v];
 
-	g_mutex_lock(&p->lock);
+	pthread_mutex_lock(&p->lock);
 	if (s->suspects.bytes < PACK_SUSPECTS_MAX * sizeof(chunk))
 		buf_put(&s->suspects, &chunk, sizeof(chunk));
-	g_mutex_unlock(&p->lock);
+	pthread_mutex_unlock(&p->lock);
 }
 
 void packer_inspect_partition(struct packer *p, partition_id partition)
 {
-	g_mutex_lock(&p->lock);
+	pthread_mutex_lock(&p->lock);
 	p->slots[partition.v].wants_inspection = true;
-	g_cond_signal(&p->wake);
-	g_mutex_unlock(&p->lock);
+	pthread_cond_signal(&p->wake);
+	pthread_mutex_unlock(&p->lock);
 }
 
 bool packer_is_inspecting(struct packer *p)
 {
 	bool is_inspecting = false;
 
-	g_mutex_lock(&p->lock);
+	pthread_mutex_lock(&p->lock);
 	for (unsigned i = 0; i < p->node->partition_count; i++)
 		is_inspecting =
 			is_inspecting || p->slots[i].wants_inspection || p->slots[i].is_inspecting;
-	g_mutex_unlock(&p->lock);
+	pthread_mutex_unlock(&p->lock);
 	return is_inspecting;
 }

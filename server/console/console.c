@@ -21,13 +21,13 @@ const struct config *console_config(const struct console *c)
 
 void console_end_session(struct console *c, uint64_t id)
 {
-	g_mutex_lock(&c->lock);
+	pthread_mutex_lock(&c->lock);
 	if (g_hash_table_size(c->ended) >= ENDED_SESSIONS_MAX) {
 		g_hash_table_remove_all(c->ended);
 		c->not_before_ms = c->local_not_before_ms = (int64_t)(clock_real_us() / 1000);
 	}
 	g_hash_table_add(c->ended, g_memdup2(&id, sizeof(id)));
-	g_mutex_unlock(&c->lock);
+	pthread_mutex_unlock(&c->lock);
 }
 
 void console_sign_out(struct console *c, const struct console_session *s)
@@ -54,11 +54,11 @@ static int64_t load_sessions_file(const char *path, int64_t now_ms)
 
 bool console_has_ended(struct console *c, const struct console_session *s)
 {
-	g_mutex_lock(&c->lock);
+	pthread_mutex_lock(&c->lock);
 	bool has_ended = s->issued_ms < (s->is_local ? c->local_not_before_ms : c->not_before_ms) ||
 			 g_hash_table_contains(c->ended, &s->id);
 
-	g_mutex_unlock(&c->lock);
+	pthread_mutex_unlock(&c->lock);
 	return has_ended || clock_real_seconds() >= s->expires;
 }
 
@@ -69,7 +69,7 @@ bool console_take_slot(struct request *r, enum console_pool pool, const char *ke
 	struct visit *v = r->gate_state;
 	struct console *c = v->console;
 
-	g_mutex_lock(&c->lock);
+	pthread_mutex_lock(&c->lock);
 	unsigned taken = GPOINTER_TO_UINT(g_hash_table_lookup(c->waiting, key));
 
 	if (taken < USER_REQUESTS_MAX && c->pools[pool] < POOL_REQUESTS_MAX) {
@@ -78,7 +78,7 @@ bool console_take_slot(struct request *r, enum console_pool pool, const char *ke
 		v->slot = g_strdup(key);
 		v->pool = pool;
 	}
-	g_mutex_unlock(&c->lock);
+	pthread_mutex_unlock(&c->lock);
 	if (v->slot == NULL)
 		access_refuse(v->access, r, HTTP_TOO_MANY_REQUESTS,
 			      "too many concurrent requests; try again later");
@@ -91,7 +91,7 @@ static void release_slot(struct visit *v)
 
 	if (v->slot == NULL)
 		return;
-	g_mutex_lock(&c->lock);
+	pthread_mutex_lock(&c->lock);
 	unsigned taken = GPOINTER_TO_UINT(g_hash_table_lookup(c->waiting, v->slot));
 
 	if (taken > 1)
@@ -99,7 +99,7 @@ static void release_slot(struct visit *v)
 	else
 		g_hash_table_remove(c->waiting, v->slot);
 	c->pools[v->pool]--;
-	g_mutex_unlock(&c->lock);
+	pthread_mutex_unlock(&c->lock);
 	g_clear_pointer(&v->slot, g_free);
 }
 
@@ -155,7 +155,7 @@ struct console *console_new(const struct console_options *o)
 	c->options = *o;
 	c->gate =
 		(struct admin_gate){ c, begin_visit, console_admit, add_visit_headers, end_visit };
-	g_mutex_init(&c->lock);
+	pthread_mutex_init(&c->lock, NULL);
 	c->ended = g_hash_table_new_full(g_int64_hash, g_int64_equal, g_free, NULL);
 	c->not_before_ms = (int64_t)(clock_real_us() / 1000);
 	c->local_not_before_ms = c->not_before_ms;
@@ -194,7 +194,7 @@ void console_free(struct console **c)
 	g_hash_table_unref((*c)->ended);
 	g_hash_table_unref((*c)->waiting);
 	g_free((*c)->sessions_file);
-	g_mutex_clear(&(*c)->lock);
+	pthread_mutex_destroy(&(*c)->lock);
 	g_free(*c);
 	*c = NULL;
 }

@@ -10,6 +10,7 @@
 #include "storage/base/inbox.h"
 
 #include <glib.h>
+#include <pthread.h>
 
 /* Requests that can wait are counted in one of these pools, so that no group starves another. */
 enum console_pool { POOL_SIGN_IN, POOL_CUSTOMERS, POOL_STAFF, CONSOLE_POOLS };
@@ -24,7 +25,7 @@ struct console {
 	GQueue logins;
 	struct message stop;
 
-	GMutex lock;                 /* all below */
+	pthread_mutex_t lock;        /* all below */
 	GHashTable *ended;           /* the ids of sessions that were signed out */
 	int64_t not_before_ms;       /* `ended` is incomplete for sessions that began earlier */
 	int64_t local_not_before_ms; /* likewise, for the sessions of WC4 */

@@ -10,9 +10,11 @@
 
 #include <errno.h>
 #include <glib.h>
+#include <pthread.h>
 #include <unistd.h>
 
-static GMutex file_lock; /* held from reading the file to replacing it */
+/* held from reading the file to replacing it */
+static pthread_mutex_t file_lock = PTHREAD_MUTEX_INITIALIZER;
 
 /* The tools run in another working directory. Returns NULL for NULL. */
 static json_t *absolute_path_json(const char *path)
@@ -127,7 +129,7 @@ void stores_file_update(const char *data, const struct config *c)
 	json_t *stores = configured_stores_json(c), *store;
 	const char *name;
 
-	g_mutex_lock(&file_lock);
+	pthread_mutex_lock(&file_lock);
 	json_t *file = load_stores_file(data), *use = use_in(file);
 
 	json_object_foreach (json_object_get(file, "stores"), name, store)
@@ -141,7 +143,7 @@ void stores_file_update(const char *data, const struct config *c)
 	(void)json_object_update_new(file,
 				     json_pack("{s:o, s:o}", "stores", stores, "in_use", use));
 	save_stores_file(data, file);
-	g_mutex_unlock(&file_lock);
+	pthread_mutex_unlock(&file_lock);
 	json_decref(file);
 }
 
@@ -180,7 +182,7 @@ void stores_file_record_use(const char *data, const struct db *db)
 	json_t *use = json_object();
 	int rc = read_use(db, use);
 
-	g_mutex_lock(&file_lock);
+	pthread_mutex_lock(&file_lock);
 	json_t *file = load_stores_file(data), *before = use_in(file);
 
 	if (rc == OK && !json_equal(before, use)) {
@@ -189,7 +191,7 @@ void stores_file_record_use(const char *data, const struct db *db)
 		(void)json_object_set(file, "in_use", use);
 		save_stores_file(data, file);
 	}
-	g_mutex_unlock(&file_lock);
+	pthread_mutex_unlock(&file_lock);
 	json_decref(before);
 	json_decref(file);
 	json_decref(use);

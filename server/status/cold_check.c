@@ -8,6 +8,7 @@
 #include "storage/packer/pack_affected.h"
 
 #include <glib.h>
+#include <pthread.h>
 
 /* The report must fit into one frame between nodes. */
 enum { AFFECTED_MAX_BYTES = 3 << 20, AFFECTED_OVERHEAD_BYTES = 128 };
@@ -20,7 +21,7 @@ struct cold_check {
 	struct pack_findings *findings;
 	bool has_suspects, has_unreadable;
 
-	GMutex lock; /* guards the rest */
+	pthread_mutex_t lock; /* guards the rest */
 	pthread_t thread;
 	bool has_thread, is_running, reads;
 	int64_t started;
@@ -35,7 +36,7 @@ struct cold_check *cold_check_new(struct node *n)
 	struct cold_check *c = g_new0(struct cold_check, 1);
 
 	c->node = n;
-	g_mutex_init(&c->lock);
+	pthread_mutex_init(&c->lock, NULL);
 	c->partitions = json_array();
 	c->problems = json_array();
 	c->failures = json_array();
@@ -48,12 +49,12 @@ void cold_check_stop(struct cold_check *c)
 {
 	if (c == NULL)
 		return;
-	g_mutex_lock(&c->lock);
+	pthread_mutex_lock(&c->lock);
 	bool has_thread = c->has_thread;
 
 	c->is_stopping = true;
 	c->has_thread = false;
-	g_mutex_unlock(&c->lock);
+	pthread_mutex_unlock(&c->lock);
 	if (has_thread)
 		(void)pthread_join(c->thread, NULL);
 }
@@ -69,7 +70,7 @@ void cold_check_free(struct cold_check **check)
 	json_decref(c->failures);
 	json_decref(c->warnings);
 	json_decref(c->affected);
-	g_mutex_clear(&c->lock);
+	pthread_mutex_destroy(&c->lock);
 	g_free(c);
 	*check = NULL;
 }
@@ -89,11 +90,11 @@ static void check_lifecycle(struct cold_check *c, struct object_store *store)
 	buf_putc(&rules, '\0');
 	char **lines = g_strsplit(rules.at, "\n", COLD_PROBLEMS_SHOWN);
 
-	g_mutex_lock(&c->lock);
+	pthread_mutex_lock(&c->lock);
 	for (char **line = lines; line[0] != NULL && line[1] != NULL; line++)
 		(void)json_array_append_new(
 			c->warnings, json_sprintf("store %s: %s", object_store_name(store), *line));
-	g_mutex_unlock(&c->lock);
+	pthread_mutex_unlock(&c->lock);
 	g_strfreev(lines);
 	buf_free(&rules);
 }
@@ -103,13 +104,13 @@ static void on_pack_verified(void *data, const struct verified_pack *pack)
 {
 	struct cold_check *c = data;
 
-	g_mutex_lock(&c->lock);
+	pthread_mutex_lock(&c->lock);
 	c->read_bytes += pack->read_bytes;
 	c->intact_bodies += pack->intact_bodies;
 	c->unreadable_bodies += pack->unreadable->len;
 	if (pack->unreadable->len > 0 && json_array_size(c->problems) < COLD_PROBLEMS_SHOWN)
 		(void)json_array_append_new(c->problems, cold_problem_json(&pack->name));
-	g_mutex_unlock(&c->lock);
+	pthread_mutex_unlock(&c->lock);
 	pack_findings_add_verified(c->findings, pack);
 	c->has_unreadable = c->has_unreadable || pack->unreadable->len > 0;
 	c->has_suspects = c->has_suspects || pack->is_surprise;
@@ -123,7 +124,7 @@ static void on_affected(void *data, const struct affected_mailbox *m)
 	struct buf uids = { 0 };
 
 	uidset_text(m->uids, &uids);
-	g_mutex_lock(&c->lock);
+	pthread_mutex_lock(&c->lock);
 	c->affected_count += uidset_size(m->uids);
 	/* Escaping may double the length of a name. */
 	c->affected_bytes += AFFECTED_OVERHEAD_BYTES + uids.bytes +
@@ -135,7 +136,7 @@ static void on_affected(void *data, const struct affected_mailbox *m)
 				  m->mailbox, "uidvalidity", (json_int_t)m->uidvalidity, "uids",
 				  uids.at, uids.bytes, "count", (json_int_t)uidset_size(m->uids),
 				  "lost", m->is_lost));
-	g_mutex_unlock(&c->lock);
+	pthread_mutex_unlock(&c->lock);
 	buf_free(&uids);
 }
 
@@ -189,11 +190,11 @@ static void finish_partition_check(struct cold_check *c, partition_id p,
 
 	failure = failure[0] == '\0' ? naming_failure : failure;
 	pack_findings_free(&c->findings);
-	g_mutex_lock(&c->lock);
+	pthread_mutex_lock(&c->lock);
 	cold_reason_count(c->failures, failure);
 	if (failure[0] == '\0')
 		(void)json_array_append_new(c->partitions, json_integer(p.v));
-	g_mutex_unlock(&c->lock);
+	pthread_mutex_unlock(&c->lock);
 }
 
 static void check_led_partitions(struct cold_check *c, bool reads)
@@ -239,26 +240,26 @@ static void *run_cold_check(void *data)
 	bool reads;
 
 	(void)pthread_setname_np(pthread_self(), "cold-check");
-	g_mutex_lock(&c->lock);
+	pthread_mutex_lock(&c->lock);
 	do {
 		size_t count = object_stores_list(c->node->db->objects, stores);
 
 		reads = c->reads;
 		clear_findings(c);
-		g_mutex_unlock(&c->lock);
+		pthread_mutex_unlock(&c->lock);
 		for (size_t i = 0; i < count; i++)
 			check_lifecycle(c, stores[i]);
 		check_led_partitions(c, reads);
-		g_mutex_lock(&c->lock);
+		pthread_mutex_lock(&c->lock);
 	} while (reads != c->reads && !c->is_stopping);
 	c->is_running = false;
-	g_mutex_unlock(&c->lock);
+	pthread_mutex_unlock(&c->lock);
 	return NULL;
 }
 
 void cold_check_start(struct cold_check *c, bool reads)
 {
-	g_mutex_lock(&c->lock);
+	pthread_mutex_lock(&c->lock);
 	c->reads = reads || (c->is_running && c->reads);
 	if (!c->is_running && !c->is_stopping) {
 		if (c->has_thread)
@@ -267,12 +268,12 @@ void cold_check_start(struct cold_check *c, bool reads)
 		c->started = clock_real_seconds();
 		c->is_running = c->has_thread = thread_start(&c->thread, run_cold_check, c) == OK;
 	}
-	g_mutex_unlock(&c->lock);
+	pthread_mutex_unlock(&c->lock);
 }
 
 json_t *cold_check_report(struct cold_check *c)
 {
-	g_mutex_lock(&c->lock);
+	pthread_mutex_lock(&c->lock);
 	json_t *check = json_pack(
 		"{sb sb sI sI sI sI so so so so}", "running", c->is_running, "read", c->reads,
 		"started", (json_int_t)c->started, "read_bytes", (json_int_t)c->read_bytes,
@@ -286,7 +287,7 @@ json_t *cold_check_report(struct cold_check *c)
 				  c->is_running ? json_array() : json_deep_copy(c->affected));
 	(void)json_object_set_new(check, "affected_count",
 				  json_integer((json_int_t)c->affected_count));
-	g_mutex_unlock(&c->lock);
+	pthread_mutex_unlock(&c->lock);
 	/* The totals come second, so that they include the findings of a check that has ended. */
 	json_t *report = cold_totals_json(c->node);
 

@@ -4,6 +4,7 @@
 
 #include <glib.h>
 #include <math.h>
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -144,8 +145,8 @@ struct summary_cache {
 	json_t *(*sample)(void *data);
 	void *data;
 
-	GMutex lock;       /* all below */
-	GThreadPool *pool; /* NULL: stopped */
+	pthread_mutex_t lock; /* all below */
+	GThreadPool *pool;    /* NULL: stopped */
 	bool is_sampling;
 	char *text; /* NULL: there is no sample yet */
 	uint64_t sampled_ms;
@@ -159,12 +160,12 @@ static void take_sample(gpointer task, gpointer unused)
 
 	(void)unused;
 	json_decref(summary);
-	g_mutex_lock(&c->lock);
+	pthread_mutex_lock(&c->lock);
 	free(c->text);
 	c->text = text;
 	c->sampled_ms = clock_boot_ms();
 	c->is_sampling = false;
-	g_mutex_unlock(&c->lock);
+	pthread_mutex_unlock(&c->lock);
 }
 
 struct summary_cache *summary_cache_new(json_t *(*sample)(void *data), void *data)
@@ -173,20 +174,20 @@ struct summary_cache *summary_cache_new(json_t *(*sample)(void *data), void *dat
 
 	c->sample = sample;
 	c->data = data;
-	g_mutex_init(&c->lock);
+	pthread_mutex_init(&c->lock, NULL);
 	c->pool = g_thread_pool_new(take_sample, NULL, 1, FALSE, NULL);
 	return c;
 }
 
 char *summary_cache_get(struct summary_cache *c, struct arena *a)
 {
-	g_mutex_lock(&c->lock);
+	pthread_mutex_lock(&c->lock);
 	uint64_t age_ms = c->text == NULL ? UINT64_MAX : clock_boot_ms() - c->sampled_ms;
 	char *text = arena_strdup(a, span_str(age_ms < SAMPLE_MAX_MILLISECONDS ? c->text : ""));
 
 	if (c->pool != NULL && !c->is_sampling && age_ms >= SAMPLE_MIN_MILLISECONDS)
 		c->is_sampling = g_thread_pool_push(c->pool, c, NULL);
-	g_mutex_unlock(&c->lock);
+	pthread_mutex_unlock(&c->lock);
 	return text;
 }
 
@@ -194,10 +195,10 @@ void summary_cache_stop(struct summary_cache *c)
 {
 	if (c == NULL)
 		return;
-	g_mutex_lock(&c->lock);
+	pthread_mutex_lock(&c->lock);
 	GThreadPool *pool = g_steal_pointer(&c->pool);
 
-	g_mutex_unlock(&c->lock);
+	pthread_mutex_unlock(&c->lock);
 	g_thread_pool_free(pool, TRUE, TRUE);
 }
 
@@ -205,7 +206,7 @@ void summary_cache_free(struct summary_cache **c)
 {
 	if (*c == NULL)
 		return;
-	g_mutex_clear(&(*c)->lock);
+	pthread_mutex_destroy(&(*c)->lock);
 	free((*c)->text);
 	g_free(*c);
 	*c = NULL;
