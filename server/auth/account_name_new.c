@@ -159,7 +159,7 @@ static bool is_for_programs(struct span name)
 const char *account_name_fault(struct span name)
 {
 	struct word word = { 0 };
-	const char *end = name.at + name.bytes;
+	const char *end = span_end(name);
 
 	if (is_for_programs(name))
 		return "invalid account name: it must not begin with a hyphen, nor be . or ..";

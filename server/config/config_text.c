@@ -92,7 +92,7 @@ bool text_has_colon_at(struct span text, size_t index)
 /* Its first byte; NULL: there are not so many lines. */
 static const char *line_at(struct span text, size_t line)
 {
-	const char *end = text.at + text.bytes, *at = text.at;
+	const char *end = span_end(text), *at = text.at;
 
 	for (; line > 0 && at != NULL; line--) {
 		at = at == end ? NULL : memchr(at, '\n', (size_t)(end - at));

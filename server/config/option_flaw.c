@@ -161,7 +161,7 @@ const char *option_author_flaw(struct span text)
 /* Braces around anything but a single word are ordinary text. */
 const char *option_warning_flaw(struct span text)
 {
-	const char *end = text.at + text.bytes;
+	const char *end = span_end(text);
 
 	for (const char *at = text.at; at < end; at++) {
 		const char *stop = at + 1;

@@ -39,7 +39,7 @@ static const char *skip_string(const char *p, const char *end)
 /* Returns the number of values, or SIZE_MAX if it is more than a request can need. */
 static size_t count_values(struct span text)
 {
-	const char *end = text.at + text.bytes;
+	const char *end = span_end(text);
 	size_t values = 0, levels = 0;
 
 	for (const char *p = text.at; p < end; p++) {

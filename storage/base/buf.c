@@ -57,9 +57,8 @@ void buf_put_u64(struct buf *b, uint64_t v)
 
 void buf_put_varint(struct buf *b, uint64_t v)
 {
-	uint8_t bytes[10];
-
-	buf_put(b, bytes, varint_put(bytes, v));
+	buf_reserve(b, 10);
+	b->bytes += varint_put((uint8_t *)b->at + b->bytes, v);
 }
 
 void buf_printf(struct buf *b, const char *fmt, ...)

@@ -23,6 +23,13 @@ static inline struct span span_str(const char *z)
 	return (struct span){ z, strlen(z) };
 }
 
+/* Returns the address after the last byte. An empty span may be at NULL, to which C does not even
+ * allow adding 0. */
+static inline const char *span_end(struct span s)
+{
+	return s.bytes == 0 ? s.at : s.at + s.bytes;
+}
+
 static inline bool span_eq(struct span a, struct span b)
 {
 	return a.bytes == b.bytes && (a.bytes == 0 || memcmp(a.at, b.at, a.bytes) == 0);

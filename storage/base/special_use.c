@@ -35,7 +35,7 @@ void special_use_put(struct buf *out, unsigned bits)
 
 bool special_use_parse(struct span names, unsigned *ret)
 {
-	const char *end = names.at + names.bytes;
+	const char *end = span_end(names);
 	unsigned bits = 0;
 
 	for (const char *at = names.at; at < end;) {

@@ -243,7 +243,7 @@ static struct span copied(struct parser *p, struct span s)
 /* Add whatever is recognisably an address in the text; false if nothing is. */
 static bool add_loose(struct parser *p, struct span item)
 {
-	const char *end = item.at + item.bytes;
+	const char *end = span_end(item);
 	bool angle = address_has_angle(item);
 	struct loose_address found = { .open = false };
 	bool any = false;
@@ -292,7 +292,7 @@ static enum rfc822_found mailbox(struct parser *p)
 
 	/* There is more to it: what follows the address, or all of it is read again. */
 	struct span rest = address_item(whole ? p->in.at : start, p->in.end);
-	const char *end = rest.at + rest.bytes;
+	const char *end = span_end(rest);
 
 	if (whole && (angle || !address_has_angle(rest))) {
 		add(p, &a);

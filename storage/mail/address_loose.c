@@ -37,7 +37,7 @@ static bool opens(char c)
 
 bool address_is_closed(struct span text, struct buf *out)
 {
-	const char *end = text.at + text.bytes;
+	const char *end = span_end(text);
 	const char *from = text.at;
 	bool closes[] = { true, true }; /* quotes, comments: those that follow may be closed */
 
@@ -84,7 +84,7 @@ void address_strip(struct span *mailbox, struct span *host)
 /* An '@' with something at both sides. */
 static bool read_around(const char *sign, struct span item, struct loose_address *ret)
 {
-	const char *from = sign, *to = sign + 1, *end = item.at + item.bytes;
+	const char *from = sign, *to = sign + 1, *end = span_end(item);
 
 	while (from > item.at && is_address_char(from[-1]))
 		from--;
@@ -128,7 +128,7 @@ static const char *close_angle(const char *at, const char *end)
 
 bool address_find(struct span item, bool angle, struct loose_address *ret)
 {
-	const char *end = item.at + item.bytes;
+	const char *end = span_end(item);
 	const char *open = NULL; /* the '<' that is not closed yet */
 
 	for (const char *at = item.at; at < end; at++) {

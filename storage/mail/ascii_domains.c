@@ -62,7 +62,7 @@ static const char *put_domain(struct buf *out, const char *at, const char *end)
 /* An "@" in a quoted string or in a comment does not start a domain. */
 static void put_field(struct buf *out, struct span field)
 {
-	const char *at = field.at, *end = at + field.bytes;
+	const char *at = field.at, *end = span_end(field);
 	size_t open_comments = 0;
 	bool is_quoted = false;
 
@@ -114,7 +114,7 @@ static bool put_encoded_recipients(struct buf *out, struct span field)
 
 void mail_put_ascii_domains(struct buf *out, struct span message)
 {
-	const char *at = message.at, *end = at + message.bytes;
+	const char *at = message.at, *end = span_end(message);
 
 	while (at < end && *at != '\r' && *at != '\n') {
 		const char *next = at;

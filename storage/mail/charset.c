@@ -374,7 +374,7 @@ static bool is_valid(const struct charset *c, struct span s)
 
 bool charset_is_surely_utf8(const struct charset *c, struct span s, bool is_whole)
 {
-	const char *at = s.at, *end = at + s.bytes;
+	const char *at = s.at, *end = span_end(s);
 	unsigned characters = 0, latin = 0, longer = 0;
 
 	while (at < end) {

@@ -315,7 +315,7 @@ static void number(struct cursor *c, struct fields *f)
  * So "Fri, 21 Nov 1997 09:55:06 -0600", "Nov 21 09:55:06 1997" and "21-Nov-97" all do. */
 int mail_date_parse(struct span value, struct mail_date *ret)
 {
-	struct cursor c = { value.at, value.at + value.bytes };
+	struct cursor c = { value.at, span_end(value) };
 	struct fields f = { -1, -1, -1, -1, -1, -1, 0, false };
 
 	for (skip_blank(&c); c.at < c.end; skip_blank(&c)) {
@@ -349,7 +349,7 @@ static bool take_imap_date(struct cursor *c, struct fields *f)
 
 int imap_date_parse(struct span text, struct calendar_date *ret)
 {
-	struct cursor c = { text.at, text.at + text.bytes };
+	struct cursor c = { text.at, span_end(text) };
 	struct fields f = { 0 };
 
 	if (!take_imap_date(&c, &f) || c.at != c.end)
@@ -383,7 +383,7 @@ static bool take_imap_zone(struct cursor *c, struct fields *f)
 
 int imap_date_time_parse(struct span text, struct mail_date *ret)
 {
-	struct cursor c = { text.at, text.at + text.bytes };
+	struct cursor c = { text.at, span_end(text) };
 	struct fields f = { 0 };
 
 	take_char(&c, ' ');

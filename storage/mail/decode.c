@@ -108,7 +108,7 @@ static void unescape(struct span s, struct buf *out)
 
 void decode_extended(struct span value, struct buf *out)
 {
-	const char *end = value.at + value.bytes;
+	const char *end = span_end(value);
 	const char *first = memchr(value.at, '\'', value.bytes);
 	const char *second =
 		first == NULL ? NULL : memchr(first + 1, '\'', (size_t)(end - first - 1));

@@ -178,7 +178,7 @@ static bool is_all_blank(const char *from, const char *to)
 
 bool encoded_words_decode(struct span text, struct buf *out)
 {
-	const char *end = text.at + text.bytes;
+	const char *end = span_end(text);
 	const char *plain = text.at; /* where what is not yet written begins */
 	struct run run = { .charset = { NULL, 0 } };
 	bool good = true;

@@ -40,7 +40,7 @@ static void put_run(struct flowed *f, struct span run, struct buf *out)
 
 void flowed_feed(struct flowed *f, struct span utf8, struct buf *out)
 {
-	const char *end = utf8.at + utf8.bytes;
+	const char *end = span_end(utf8);
 
 	for (const char *at = utf8.at, *next; at < end; at = next) {
 		next = at + 1;

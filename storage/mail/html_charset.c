@@ -45,7 +45,7 @@ static struct span name_in(const char *at, const char *end)
 
 struct span html_charset(struct span page)
 {
-	const char *at = page.at, *end = at + page.bytes;
+	const char *at = page.at, *end = span_end(page);
 
 	while (at < end && (at = memchr(at, '<', (size_t)(end - at))) != NULL) {
 		if (begins(at, end, "<!--")) {

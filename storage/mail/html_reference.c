@@ -108,7 +108,7 @@ size_t html_reference(struct span s, bool in_attribute, struct buf *out)
 
 void html_references_put(struct span value, struct buf *out)
 {
-	const char *at = value.at, *end = at + value.bytes;
+	const char *at = value.at, *end = span_end(value);
 
 	while (at < end) {
 		const char *next = memchr(at, '&', (size_t)(end - at));

@@ -151,7 +151,7 @@ static const char *run_end(const char *at, const char *end)
 
 static void put_text(struct html_text *h, struct span text, struct buf *out)
 {
-	const char *at = text.at, *end = at + text.bytes;
+	const char *at = text.at, *end = span_end(text);
 
 	if (h->within != NULL && h->within->effect == HIDDEN)
 		return;
@@ -509,7 +509,7 @@ void html_text_feed(struct html_text *h, struct span utf8, struct buf *out)
 		[KEY] = in_key,     [BEHIND_KEY] = behind_key,  [BEFORE_VALUE] = before_value,
 		[VALUE] = in_value,
 	};
-	const char *end = utf8.at + utf8.bytes;
+	const char *end = span_end(utf8);
 
 	for (const char *at = utf8.at; at < end;)
 		at = steps[h->state](h, at, end, out);

@@ -121,7 +121,7 @@ static void field_ended(struct walk *w)
  * beyond MIME_FIELD_MAX_BYTES is not looked at. */
 static void header_bytes(struct walk *w, struct span bytes)
 {
-	const char *end = bytes.at + bytes.bytes;
+	const char *end = span_end(bytes);
 
 	for (const char *at = bytes.at; at < end && !w->ended;) {
 		if (w->line_ended && !is_wsp(*at)) {

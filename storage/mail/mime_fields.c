@@ -280,7 +280,7 @@ static void put_id(struct ids *ids, struct buf *scratch, const char *at, const c
  * same in mails that have nothing to do with each other: "unknown". */
 static void put_bare_id(struct ids *ids, struct buf *scratch, struct span s)
 {
-	const char *at = s.at, *end = s.at + s.bytes, *behind;
+	const char *at = s.at, *end = span_end(s), *behind;
 
 	while (at < end && (*at == ' ' || *at == '\t'))
 		at++;
@@ -335,7 +335,7 @@ static void ids_field(struct mime_fields *f, struct span s, size_t max, struct s
 
 	if (s.bytes == 0 || ret->count != 0)
 		return;
-	const char *end = s.at + s.bytes;
+	const char *end = span_end(s);
 
 	for (const char *at = s.at; at < end && (max > 1 || ids.count == 0);) {
 		const char *open = memchr(at, '<', (size_t)(end - at));

@@ -35,7 +35,7 @@ static bool is_invisible(gunichar c)
 /* Append text with one blank for all white space in a row; `characters` is how many there are. */
 static void put_line(struct span utf8, unsigned *characters, struct buf *out)
 {
-	const char *end = utf8.at + utf8.bytes;
+	const char *end = span_end(utf8);
 	bool blank = *characters > 0;
 	struct span joiner = { 0 };
 
@@ -73,7 +73,7 @@ static void put_line(struct span utf8, unsigned *characters, struct buf *out)
 /* Lines that are quoted, or those that are not. */
 static void put_lines(struct span utf8, bool quoted, struct buf *out)
 {
-	const char *end = utf8.at + utf8.bytes;
+	const char *end = span_end(utf8);
 	unsigned characters = 0;
 
 	for (const char *at = utf8.at; at < end && characters < PREVIEW_MAX_CHARACTERS;) {

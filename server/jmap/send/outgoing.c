@@ -17,7 +17,7 @@
  * next server might see other fields in it than we do. */
 static size_t measure_header(struct span mail, struct span *body)
 {
-	const char *at = mail.at, *end = at + mail.bytes;
+	const char *at = mail.at, *end = span_end(mail);
 
 	*body = span_of(end, 0);
 	for (const char *next; at < end; at = next) {
