@@ -1,5 +1,7 @@
 #include "storage/index/tokens.h"
 
+#include <glib.h>
+
 enum { UNFINISHED_MAX_BYTES = 64 * 1024 };
 
 /* MARK: goes with the dense character before it. */
@@ -52,20 +54,15 @@ static enum char_class class_of(uint32_t c)
 
 static bool is_word_byte(unsigned char c)
 {
-	return (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z');
+	return g_ascii_isalnum(c); /* a table lookup, without branches */
 }
 
-/* The class of the character at *at, which moves behind it. */
-static enum char_class next_class(const unsigned char **at, const unsigned char *end)
+static enum char_class next_multibyte_class(const unsigned char **at, const unsigned char *end)
 {
 	static const unsigned char lengths[16] = { 1, 1, 1, 1, 1, 1, 1, 1, 0, 0, 0, 0, 2, 2, 3, 4 };
 	const unsigned char *p = *at;
 	unsigned n = lengths[*p >> 4];
 
-	if (n == 1) {
-		(*at)++;
-		return is_word_byte(*p) ? WORD : GAP;
-	}
 	if (n == 0 || (size_t)(end - p) < n)
 		return BAD;
 	uint32_t c = *p & (0xffu >> (n + 1));
@@ -76,6 +73,14 @@ static enum char_class next_class(const unsigned char **at, const unsigned char 
 	}
 	*at += n;
 	return class_of(c);
+}
+
+/* The class of the character at *at, which moves behind it. */
+static inline enum char_class next_class(const unsigned char **at, const unsigned char *end)
+{
+	if (**at >= 0x80)
+		return next_multibyte_class(at, end);
+	return is_word_byte(*(*at)++) ? WORD : GAP;
 }
 
 static struct span between(const unsigned char *from, const unsigned char *to)
@@ -126,7 +131,6 @@ static bool cut_dense(struct cut *c)
 {
 	const unsigned char *before = NULL, *last = c->at, *p = c->at, *behind;
 	enum char_class class = next_class(&p, c->end);
-	bool fits = true;
 
 	for (behind = p; p < c->end; behind = p) {
 		class = next_class(&p, c->end);
@@ -134,13 +138,14 @@ static bool cut_dense(struct cut *c)
 			break;
 		if (class == MARK)
 			continue;
-		fits = fits && behind - last <= TOKEN_MAX_BYTES / 2;
+		if (behind - last > TOKEN_MAX_BYTES / 2)
+			return false;
 		if (before != NULL)
 			c->fn(c->data, TOKEN_DENSE, between(before, behind));
 		before = last;
 		last = behind;
 	}
-	if (class == BAD || !fits || behind - last > TOKEN_MAX_BYTES / 2)
+	if (class == BAD || behind - last > TOKEN_MAX_BYTES / 2)
 		return false;
 	if (behind == c->end && c->more) {
 		c->at = before != NULL ? before : last;

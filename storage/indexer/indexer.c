@@ -139,7 +139,7 @@ static bool take_next(struct indexer *x, struct waiting *ret)
 
 		bool enough = w->messages >= INDEX_TURN_MESSAGES && w->last_ms <= now;
 
-		if (!enough && w->last_ms + x->quiet_ms > now)
+		if (!enough && w->last_ms != 0 && w->last_ms + x->quiet_ms > now)
 			continue;
 		if (w->needs_store && indexer_cold_is_paused(x, now))
 			continue;

@@ -249,7 +249,8 @@ START_TEST(it_waits_while_the_disk_is_short)
 }
 END_TEST
 
-/* A client that searched has waited once. The mailbox's turn would come in an hour. */
+/* A client that searched has waited once. The mailbox's turn would come in 46 days, which is
+ * longer than most test machines have been up. */
 START_TEST(what_is_searched_comes_first)
 {
 	const struct indexed_mailbox box = { { 0 }, { 1 }, 1001, { 1 } };
@@ -257,7 +258,7 @@ START_TEST(what_is_searched_comes_first)
 	struct fixture_dir dir = dir_make();
 	struct node n = { 0 };
 
-	(void)setenv("TIDEMARK_INDEX_QUIET_MILLISECONDS", "3600000", 1);
+	(void)setenv("TIDEMARK_INDEX_QUIET_MILLISECONDS", "4000000000", 1);
 	maker_init(&n.maker);
 	node_open(&n, &dir);
 	maker_begin(&n.maker, 10);

@@ -5,6 +5,7 @@
 #include "tests/unit/storage_fixture.h"
 
 #include "storage/index/text_index.h"
+#include "storage/index/tokens.h"
 #include "storage/mail/decode.h"
 #include "storage/mail/mail_texts.h"
 
@@ -726,6 +727,26 @@ START_TEST(a_writer_may_be_given_up)
 }
 END_TEST
 
+static void assert_token_fits(void *data, enum token_class class, struct span token)
+{
+	(void)data;
+	(void)class;
+	ck_assert_uint_le(token.bytes, TOKEN_MAX_BYTES);
+}
+
+START_TEST(combining_marks_make_no_oversized_token)
+{
+	struct buf text = { 0 };
+
+	buf_puts(&text, "\u0e01\u0e02");
+	for (unsigned i = 0; i < TOKEN_MAX_BYTES; i++)
+		buf_puts(&text, "\u0e49");
+	buf_puts(&text, "\u0e01\u0e02");
+	ck_assert(!tokens_take(&text, false, assert_token_fits, NULL));
+	buf_free(&text);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("text_index");
@@ -742,6 +763,7 @@ int main(void)
 	else
 		puts("skipped, as it needs GLib 2.74: the old index serves until the new one");
 	tcase_add_test(t, damage_is_mended);
+	tcase_add_test(t, combining_marks_make_no_oversized_token);
 	tcase_add_test(t, a_writer_may_be_given_up);
 	tcase_add_test(t, answers_are_those_of_reading);
 	suite_add_tcase(s, t);
