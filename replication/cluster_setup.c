@@ -1,6 +1,7 @@
 #include "replication/cluster_setup.h"
 
 #include "replication/coordinator/coordinator_etcd.h"
+#include "replication/placement/place.h"
 #include "replication/transport/peer_protocol.h"
 #include "storage/base/clock.h"
 #include "storage/base/crash_point.h"
@@ -270,21 +271,18 @@ static int read_versions(struct talk *t, unsigned nodes, unsigned partitions, st
 	return rc;
 }
 
-static struct coordinator_row partition_row_of(const struct talk *t, unsigned p, unsigned nodes)
+static struct coordinator_row partition_row_of(const struct talk *t, partition_id p,
+					       unsigned partitions, unsigned nodes)
 {
 	const struct cluster_setup *s = t->setup;
-	uint64_t before = t->versions == NULL ? 0 : t->versions[p];
-	unsigned copies = s->options->copies < nodes ? s->options->copies : nodes;
 	struct coordinator_row row = {
 		.kind = COORDINATOR_ROW_PARTITION,
-		.partition = { (uint16_t)p },
-		.config = { .version = before + 1, .leader = { p % nodes + 1 } },
+		.partition = p,
+		.config = place_initial(p, partitions, nodes, s->options->copies),
 	};
 
-	for (unsigned i = 1; i < copies; i++)
-		row.config.followers[row.config.follower_count++] =
-			(node_id){ (p + i) % nodes + 1 };
-	row.config.growing = copies < s->options->min_insync;
+	row.config.version = (t->versions == NULL ? 0 : t->versions[p.v]) + 1;
+	row.config.growing = row.config.follower_count + 1 < s->options->min_insync;
 	return row;
 }
 
@@ -299,7 +297,8 @@ static int write_rows(struct talk *t, unsigned nodes, unsigned partitions, struc
 		rc = write_row(t, &row, why);
 	}
 	for (unsigned i = 0; rc == OK && i < partitions; i++) {
-		struct coordinator_row row = partition_row_of(t, i, nodes);
+		struct coordinator_row row =
+			partition_row_of(t, (partition_id){ (uint16_t)i }, partitions, nodes);
 
 		rc = write_row(t, &row, why);
 	}

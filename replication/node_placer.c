@@ -102,6 +102,7 @@ void node_placer_open(struct node *n)
 		.self = { n->db->identity.node },
 		.partitions = n->partition_count,
 		.copies = n->options.cluster->copies,
+		.loops = n->loop_count,
 		.gone_ms = n->options.cluster->replace_after_ms,
 		.coordinator = n->coordinator,
 		.silent_since_ms = silent_since_ms,

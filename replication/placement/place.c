@@ -35,6 +35,18 @@ bool place_holds(const struct configuration *c, node_id node)
 	return configuration_has_member(c, node) || (node.v != 0 && c->learner.v == node.v);
 }
 
+struct configuration place_initial(partition_id p, unsigned partitions, unsigned nodes,
+				   unsigned copies)
+{
+	assert(p.v < partitions && nodes > 0 && copies <= PLACE_COPIES_MAX);
+	unsigned first = partitions <= nodes ? p.v : p.v * nodes / partitions;
+	struct configuration c = { .leader = { first + 1 } };
+
+	for (unsigned i = 1; i < copies && i < nodes; i++)
+		c.followers[c.follower_count++].v = (first + i) % nodes + 1;
+	return c;
+}
+
 /* ---- nodes and zones ---- */
 
 uint32_t place_spot_of(const struct place *a, node_id node)

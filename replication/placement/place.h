@@ -1,7 +1,7 @@
 /* place.h: which node should hold what. Pure: no clock, no random source; the same input gives the
  * same plan.
  *
- * A plan obeys the rules G1 to G6, in this order, and then G9.
+ * A plan obeys the rules G1 to G6, in this order, and then G9. G11 moves only leaders.
  *
  * If too few nodes are left for `copies` without those that are gone, these count as there: to
  * leave out who is silent is the leaders' business (R4), the plan only finds a substitute.
@@ -33,12 +33,18 @@ struct place_input {
 	const struct configuration *configs; /* of each partition; version 0: not known */
 	unsigned partitions;
 	unsigned copies; /* 1 .. PLACE_COPIES_MAX */
+	unsigned loops;  /* of each node; 0 counts as 1 */
 };
 
 /* `plan` has in->partitions places, and holds what was planned before: so a node that is away for a
  * moment keeps its place, though it is in no configuration just now. Cleared: nothing was. Not even
  * one usable node: nothing is planned (count 0). */
 void place_plan(const struct place_input *in, struct place_wanted *plan);
+
+/* Returns the members of a partition in a cluster that is created with the nodes 1 to `nodes`. Each
+ * node leads a range of consecutive partitions, which any number of loops divides evenly. */
+struct configuration place_initial(partition_id p, unsigned partitions, unsigned nodes,
+				   unsigned copies);
 
 bool place_wants(const struct place_wanted *w, node_id node);
 bool place_wanted_eq(const struct place_wanted *a, const struct place_wanted *b); /* tests */

@@ -229,6 +229,7 @@ void place_leaders(const struct place *a, struct place_wanted *plan)
 	ranking_init(&l.counts, a->spot_count, partitions);
 	keep(&l, plan);
 	balance(&l);
+	place_balance_loops(a, l.leader);
 	for (unsigned p = 0; p < partitions; p++)
 		write_one(&l, p, &plan[p]);
 	ranking_free(&l.counts);

@@ -47,6 +47,9 @@ struct place {
 uint32_t place_spot_of(const struct place *a, node_id node);
 /* G5: who leads. Writes the seats down in `plan`, which held the previous plan. */
 void place_leaders(const struct place *a, struct place_wanted *plan);
+/* G11: changes `leader`, which has the spot of each partition or NOBODY, so that each node's loops
+ * lead similar numbers of partitions. The balance of the nodes (G5) does not get worse. */
+void place_balance_loops(const struct place *a, uint32_t *leader);
 struct place_seat *place_seats(const struct place *a, unsigned p);
 
 #endif

@@ -247,6 +247,7 @@ static void make_plan(struct placer *p)
 		.configs = p->configs,
 		.partitions = p->options.partitions,
 		.copies = p->options.copies,
+		.loops = p->options.loops,
 	};
 
 	for (unsigned i = 0; i < p->node_count; i++)

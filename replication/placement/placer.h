@@ -20,6 +20,7 @@ struct placer_options {
 	node_id self;
 	unsigned partitions;
 	unsigned copies;  /* wanted of each partition */
+	unsigned loops;   /* of this node, which the plan assumes for all (G11) */
 	uint64_t gone_ms; /* 0: NODE_GONE_SECONDS */
 	struct coordinator *coordinator;
 	/* Since when nothing was heard of the node, in ms of CLOCK_BOOTTIME. */

@@ -89,8 +89,8 @@ def test_a_cluster_is_made(etcd, tmp_path):
     assert etcd.value("node/1")["zone"] == "a"
     assert "address" not in etcd.value("node/5")
     assert etcd.value("node/6") is None
-    assert etcd.value("part/00006") == {"version": 1, "leader": 2, "followers": [3, 4]}
-    assert etcd.value("part/00004") == {"version": 1, "leader": 5, "followers": [1, 2]}
+    assert etcd.value("part/00006") == {"version": 1, "leader": 5, "followers": [1, 2]}
+    assert etcd.value("part/00004") == {"version": 1, "leader": 3, "followers": [4, 5]}
 
 
 @pytest.mark.parametrize("nodes,copies,followers", [(1, 3, []), (2, 3, [2]), (3, 2, [2])])

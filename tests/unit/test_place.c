@@ -16,7 +16,7 @@ enum { NODES_MAX = 1100 };
 struct town {
 	struct place_node nodes[NODES_MAX];
 	unsigned node_count;
-	unsigned partitions, copies;
+	unsigned partitions, copies, loops;
 	struct configuration *configs;
 	struct place_wanted *plan;
 };
@@ -54,7 +54,8 @@ static void town_free(struct town *t)
 
 static void plan(struct town *t)
 {
-	struct place_input in = { t->nodes, t->node_count, t->configs, t->partitions, t->copies };
+	struct place_input in = { t->nodes,      t->node_count, t->configs,
+				  t->partitions, t->copies,     t->loops };
 
 	place_plan(&in, t->plan);
 }
@@ -74,7 +75,7 @@ static void carry_out(struct town *t)
 	}
 }
 
-/* As --create-cluster makes it: some nodes in turn. */
+/* As releases up to 0.12.0 created it: some nodes in turn. */
 static void found_on(struct town *t, unsigned nodes)
 {
 	for (unsigned p = 0; p < t->partitions; p++) {
@@ -475,6 +476,92 @@ START_TEST(no_replica_moves_merely_to_form_fewer_sets)
 }
 END_TEST
 
+/* ---- loops (G11) ---- */
+
+static const unsigned loop_counts[] = { 2, 3, 4, 8, 12, 16, 32, 64 };
+
+static void create_at_once(struct town *t, unsigned nodes)
+{
+	for (unsigned p = 0; p < t->partitions; p++) {
+		t->configs[p] = place_initial((partition_id){ (uint16_t)p }, t->partitions, nodes,
+					      t->copies);
+		t->configs[p].version = 1;
+	}
+}
+
+/* Returns how many partitions the busiest loop of the plan leads. */
+static unsigned busiest_loop(const struct town *t)
+{
+	unsigned *leads = calloc((t->node_count + 1) * t->loops, sizeof(*leads)), most = 0;
+
+	for (unsigned p = 0; p < t->partitions; p++) {
+		unsigned count = ++leads[t->plan[p].nodes[0].v * t->loops + p % t->loops];
+
+		most = count > most ? count : most;
+	}
+	free(leads);
+	return most;
+}
+
+/* Plans and carries out. A newly elected placer must then find nothing to move. */
+static void assert_loops_are_even(struct town *t, unsigned nodes, unsigned slack)
+{
+	unsigned share = (t->partitions - 1) / (nodes * t->loops) + 1;
+
+	plan(t);
+	is_good(t);
+	ck_assert_msg(busiest_loop(t) <= share + slack, "%u nodes, %u loops: %u instead of %u",
+		      nodes, t->loops, busiest_loop(t), share);
+	carry_out(t);
+	memset(t->plan, 0, t->partitions * sizeof(*t->plan));
+	plan(t);
+	ck_assert_uint_eq(worth_of(t).led_anew, 0);
+}
+
+START_TEST(loops_are_even_in_a_new_cluster_and_after_a_loss)
+{
+	for (unsigned nodes = 4; nodes <= 20; nodes++) {
+		struct town *t = town_new(nodes, 1, 256, 3);
+
+		t->loops = loop_counts[_i];
+		create_at_once(t, nodes);
+		plan(t);
+		ck_assert_uint_eq(worth_of(t).led_anew + worth_of(t).copied, 0);
+		assert_loops_are_even(t, nodes, 0);
+		t->nodes[1].gone = true;
+		assert_loops_are_even(t, nodes - 1, 1);
+		town_free(t);
+	}
+}
+END_TEST
+
+START_TEST(loops_are_even_in_a_growing_cluster)
+{
+	struct town *t = town_new(20, 1, 256, 3);
+
+	t->loops = loop_counts[_i];
+	create_at_once(t, 1);
+	for (t->node_count = 3; t->node_count <= 20; t->node_count++)
+		assert_loops_are_even(t, t->node_count, 1);
+	town_free(t);
+}
+END_TEST
+
+/* Each node leads 32 partitions on one loop, and has replicas on only two more. */
+START_TEST(an_older_cluster_spreads_its_leaders_without_copying)
+{
+	struct town *t = town_new(8, 1, 256, 3);
+
+	t->loops = 8;
+	found_on(t, 8);
+	plan(t);
+	is_good(t);
+	ck_assert_uint_eq(worth_of(t).copied, 0);
+	ck_assert_uint_eq(busiest_loop(t), 11);
+	town_free(t);
+}
+END_TEST
+
 /* ---- at random ---- */
 
 /* Whatever stood there before: a plan is good, and once it is carried out nothing more is wanted.
@@ -488,6 +575,7 @@ static void any_town(uint64_t seed)
 		town_new(nodes - nodes % zones, zones, 1 + (unsigned)random_below(&r, 300), 3);
 
 	found_at_random(t, &r);
+	t->loops = 1 + (unsigned)random_below(&r, 16);
 	plan(t);
 	is_good(t);
 	if (zones > 1)
@@ -606,6 +694,7 @@ START_TEST(three_become_a_thousand)
 {
 	struct town *t = town_new(1000, 1000, 16384, 3);
 
+	t->loops = 8;
 	found_on(t, 3);
 	timed(t, "three become 1,000");
 	is_good(t);
@@ -637,6 +726,7 @@ int main(void)
 {
 	Suite *s = suite_create("place");
 	TCase *c = tcase_create("place");
+	const int loop_cases = sizeof(loop_counts) / sizeof(loop_counts[0]);
 
 	tcase_set_timeout(c, 60);
 	tcase_add_test(c, what_is_right_is_left_alone);
@@ -653,6 +743,9 @@ int main(void)
 	tcase_add_loop_test(c, a_cluster_that_grows_forms_few_sets, 0, 2);
 	tcase_add_test(c, a_drain_forms_few_sets);
 	tcase_add_test(c, no_replica_moves_merely_to_form_fewer_sets);
+	tcase_add_loop_test(c, loops_are_even_in_a_new_cluster_and_after_a_loss, 0, loop_cases);
+	tcase_add_loop_test(c, loops_are_even_in_a_growing_cluster, 0, loop_cases);
+	tcase_add_test(c, an_older_cluster_spreads_its_leaders_without_copying);
 	tcase_add_test(c, any_town_is_balanced);
 	tcase_add_test(c, any_zones);
 	tcase_add_test(c, a_thousand_nodes);

@@ -203,7 +203,7 @@ static void found(struct land *l)
 {
 	struct place_node *nodes = calloc(node_count, sizeof(*nodes));
 	struct place_wanted *plan = calloc(partition_count, sizeof(*plan));
-	struct place_input in = { nodes, node_count, l->configs, partition_count, 3 };
+	struct place_input in = { nodes, node_count, l->configs, partition_count, 3, 1 };
 
 	for (unsigned i = 0; i < node_count; i++) {
 		(void)snprintf(l->zones[(i + 1) % ZONES], sizeof(l->zones[0]), "z%u",
