@@ -75,18 +75,28 @@ static void count_promises(const struct partition *p, struct peer_facts *facts, 
 	}
 }
 
-/* R20, R21: only a leader's tick needs these. */
-static void find_incarnations(const struct partition *p, struct peer_facts *facts, unsigned count)
+/* Returns 0 if the node's incarnation is not known. */
+static uint64_t incarnation_of(const struct partition *p, node_id node)
 {
-	const struct node *n = p->owner->node;
 	struct boot_id boot;
 
-	for (unsigned i = 0; i < count; i++) {
-		if (heartbeat_peer_boot(heartbeat_of(p), facts[i].node, &boot))
-			facts[i].boot = be64_get(boot.b);
+	return heartbeat_peer_boot(heartbeat_of(p), node, &boot) ? be64_get(boot.b) : 0;
+}
+
+/* R7, R20, R21: only a leader's tick needs these. */
+static void find_incarnations(const struct partition *p, struct peer_facts *facts,
+			      struct replica_input *in)
+{
+	const struct node *n = p->owner->node;
+	const struct configuration *c = &p->replica.config;
+
+	for (unsigned i = 0; i < in->peer_count; i++) {
+		facts[i].boot = incarnation_of(p, facts[i].node);
 		if (!replica_is_verified(&p->replica))
 			facts[i].removed = n->door->is_removed(n, facts[i].node);
 	}
+	for (unsigned i = 0; i < c->former_count; i++)
+		in->former_boot[i] = incarnation_of(p, c->former[i].node);
 }
 
 /* Those that could be members again. */
@@ -112,7 +122,7 @@ void partition_step_with_facts(struct partition *p, enum replica_input_kind kind
 		in.peer_count = find_facts(p, facts);
 		find_former(p, &in);
 		if (replica_leads(&p->replica))
-			find_incarnations(p, facts, in.peer_count);
+			find_incarnations(p, facts, &in);
 	}
 	if (kind == INPUT_EXCEPTED)
 		count_promises(p, facts, in.peer_count);

@@ -301,6 +301,7 @@ void partition_start_replica(struct partition *p, const struct replica_start *s)
 	struct replica_start start = *s;
 
 	start.origin = partition_origin(p);
+	start.rotation = p->id.v / p->owner->node->loop_count;
 	if (p->owner->node->peers != NULL)
 		start.committed = marks_committed(p->owner->node->db->marks, p->id);
 	replica_start(&p->replica, &start, &out);

@@ -288,6 +288,7 @@ void replica_start(struct replica *r, const struct replica_start *s, struct repl
 		.self = s->self,
 		.boot = s->boot,
 		.min_insync = s->min_insync,
+		.rotation = s->rotation,
 		.started_ms = s->now_ms,
 		.damaged = falls_short(s),
 		.accept_loss = s->accept_loss,

@@ -112,6 +112,7 @@ struct replica_input {
 	unsigned peer_count;
 	/* TICK: when each of config.former was heard last, in its order; 0: it can't help. */
 	uint64_t former_heard_ms[FORMER_MEMBERS_MAX];
+	uint64_t former_boot[FORMER_MEMBERS_MAX]; /* a leader's TICK: as peer_facts.boot */
 	bool full;   /* TICK: this node's disk is; what is written waits until there is room */
 	bool scarce; /* TICK: it is, or soon will be */
 	/* MESSAGE: an empty learner gets a snapshot even if the log reaches back to its start. */
@@ -214,6 +215,7 @@ struct replica {
 	node_id self;
 	uint64_t boot;
 	unsigned min_insync;
+	unsigned rotation; /* R5: the partition's index among those of its loop */
 	uint64_t started_ms;
 
 	enum replica_state state;
@@ -301,6 +303,8 @@ struct replica {
 	uint64_t passed_over_ms;    /* ... when */
 	uint64_t pass_after_ms;     /* ... and when the next one may, after that */
 	unsigned passed_over_again; /* ... and how often before, one after the other */
+	uint64_t passed_over_boot;  /* its incarnation at that time; 0: not known */
+	bool passed_over_restarted; /* it has another incarnation now */
 	node_id target; /* R10; before HANDING_OVER: as soon as the coordinator answers */
 	uint64_t hand_over_ms;
 
@@ -313,6 +317,7 @@ struct replica_start {
 	node_id self;
 	uint64_t boot; /* of this incarnation */
 	unsigned min_insync;
+	unsigned rotation; /* R5: the partition's index among those of its loop */
 	uint64_t now_ms;
 	uint64_t adopted; /* the highest version that was adopted; 0: none yet */
 	const struct log_versions *log;

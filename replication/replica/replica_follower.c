@@ -293,12 +293,20 @@ void follower_advance(struct replica *r, struct replica_out *out)
 
 /* ---- R5: a leader that is silent ---- */
 
-/* So that two followers do not suspect at the same moment. */
+/* The followers take turns, so that they do not suspect at the same moment. The order rotates with
+ * the partition, which divides a dead leader's load among them (G11), and with the version. */
 static uint64_t jitter_ms(const struct replica *r)
 {
-	uint64_t x = (r->adopted * 1000003u + r->self.v) * 0x9e3779b97f4a7c15u;
+	unsigned count = r->config.follower_count;
+	uint64_t rank = r->rotation + r->adopted;
 
-	return (x >> 32) % REPLICA_JITTER_MILLISECONDS;
+	if (count < 2)
+		return REPLICA_TICK_MILLISECONDS;
+	for (unsigned i = 0; i < count; i++)
+		rank += r->config.followers[i].v < r->self.v;
+	return REPLICA_TICK_MILLISECONDS +
+	       rank % count * (REPLICA_JITTER_MILLISECONDS - REPLICA_TICK_MILLISECONDS) /
+		       (count - 1);
 }
 
 /* R5: never within a second of its own start (it does not know what it promised before), never

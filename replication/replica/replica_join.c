@@ -22,6 +22,7 @@ static bool may_grow(const struct replica *r)
  * back later each time; and the next one has longer, as they may all be waiting. */
 static void pass_over(struct replica *r, node_id node)
 {
+	const struct replica_peer *p = leader_peer(r, node);
 	bool again = node.v == r->passed_over.v;
 	bool in_a_row = r->passed_over.v != 0 &&
 			r->now_ms < r->passed_over_ms + 2 * REPLICA_ALONE_MILLISECONDS;
@@ -32,6 +33,17 @@ static void pass_over(struct replica *r, node_id node)
 	r->passed_over_again = !again ? 0 : r->passed_over_again < 7 ? r->passed_over_again + 1 : 7;
 	r->passed_over = node;
 	r->passed_over_ms = r->now_ms;
+	r->passed_over_boot = p == NULL ? 0 : p->boot;
+	r->passed_over_restarted = false;
+}
+
+/* R7: a former member that was silent because it was stopping may have the whole log. */
+static void notice_return(struct replica *r, const struct replica_input *in)
+{
+	for (unsigned i = 0; i < r->config.former_count; i++)
+		if (r->config.former[i].node.v == r->passed_over.v && in->former_boot[i] != 0 &&
+		    in->former_boot[i] != r->passed_over_boot)
+			r->passed_over_restarted = true;
 }
 
 /* R7: a learner is part of the configuration, but no member. It takes the place of another one. */
@@ -122,6 +134,7 @@ void join_on_ack(struct replica *r, struct replica_peer *p, const struct replica
 /* A provisional learner that is lost counts no more, unless its swap is open (R6). */
 void join_tick(struct replica *r, const struct replica_input *in, struct replica_out *out)
 {
+	notice_return(r, in);
 	for (unsigned i = 0; i < r->peer_count; i++) {
 		struct replica_peer *p = &r->peers[i];
 

@@ -688,8 +688,10 @@ bool replica_is_deaf(const struct replica *r, node_id node)
 {
 	bool passed = r->passed_over.v != 0;
 	uint64_t since_ms = r->now_ms - r->passed_over_ms;
+	/* A node that keeps restarting must not interrupt each snapshot of its substitute. */
+	bool is_excused = r->passed_over_restarted && r->passed_over_again == 0;
 
-	if (passed && node.v == r->passed_over.v &&
+	if (passed && node.v == r->passed_over.v && !is_excused &&
 	    since_ms < (uint64_t)REPLICA_ALONE_MILLISECONDS << r->passed_over_again)
 		return true;
 	if (passed && since_ms < r->pass_after_ms)

@@ -18,6 +18,7 @@ struct scene {
 	bool scarce;   /* ... of all of them */
 	uint32_t lost; /* a node that was last heard long ago; 0: none */
 	bool idle;     /* who leads is heard, and says to lead nothing */
+	uint64_t boot; /* the incarnation of all other nodes */
 };
 
 static inline void step(struct scene *s, struct replica_input in)
@@ -94,6 +95,7 @@ static inline void tick(struct scene *s, uint64_t after_ms)
 	s->now_ms += after_ms;
 	for (unsigned i = 0; i < count; i++)
 		facts[i] = (struct peer_facts){ .node = peers[i],
+						.boot = s->boot,
 						.heard_ms = peers[i].v == s->lost ? START_MS
 										  : s->now_ms,
 						.full = s->full[peers[i].v],
@@ -104,6 +106,7 @@ static inline void tick(struct scene *s, uint64_t after_ms)
 	step(s, (struct replica_input){ .kind = INPUT_TICK,
 					.peers = facts,
 					.peer_count = count,
+					.former_boot = { s->boot },
 					.full = s->full[1],
 					.scarce = s->scarce });
 }

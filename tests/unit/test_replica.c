@@ -48,6 +48,35 @@ START_TEST(a_leader_that_is_heard_and_does_not_lead_is_taken_over_from)
 }
 END_TEST
 
+/* Returns when this follower begins to take over from node 2. */
+static uint64_t takeover_ms(uint32_t self, unsigned rotation)
+{
+	struct scene s;
+
+	begin(&s, 2, 1, 3);
+	s.r.self.v = self;
+	s.r.rotation = rotation;
+	s.lost = 2;
+	while (!s.out.excepted) {
+		ck_assert_uint_lt(s.now_ms, START_MS + 1500);
+		step(&s, (struct replica_input){ .kind = INPUT_CONFIG, .config = s.r.config });
+		tick(&s, 10);
+	}
+	return s.now_ms;
+}
+
+/* G11. The lead must exceed a tick, because the nodes tick at different moments. */
+START_TEST(followers_alternate_in_taking_over)
+{
+	for (unsigned rotation = 0; rotation < 4; rotation++) {
+		uint32_t first = (rotation + VERSION) % 2 == 0 ? 1 : 3;
+
+		ck_assert_uint_lt(takeover_ms(first, rotation) + REPLICA_TICK_MILLISECONDS,
+				  takeover_ms(4 - first, rotation));
+	}
+}
+END_TEST
+
 /* R14: it takes changes until a second node has everything; from then on it needs one. */
 START_TEST(a_partition_that_grows_needs_nobody_yet)
 {
@@ -420,6 +449,7 @@ int main(void)
 	TCase *c = tcase_create("replica");
 
 	tcase_add_test(c, who_waits_for_a_dead_learner_and_etcd_yields);
+	tcase_add_test(c, followers_alternate_in_taking_over);
 	tcase_add_test(c, a_leader_that_is_heard_and_does_not_lead_is_taken_over_from);
 	tcase_add_test(c, a_hand_over_that_stays_open_stops_nobody);
 	tcase_add_test(c, a_leader_that_is_named_by_others_gives_up_what_is_in_flight);

@@ -254,6 +254,24 @@ START_TEST(a_learner_that_never_answers_loses_its_place_but_not_again_and_again)
 }
 END_TEST
 
+START_TEST(a_silent_former_member_gets_one_more_chance_after_a_restart)
+{
+	struct scene s;
+
+	lead(&s);
+	s.boot = 1;
+	for (unsigned restarts = 0; restarts < 2; restarts++) {
+		take_on(&s, 4);
+		ck_assert(is_deaf_after(&s, 4, 3 * (uint64_t)REPLICA_UNANSWERED_MILLISECONDS));
+		take_on(&s, 5);
+		configuration_add_former(&s.r.config, (struct former_member){ { 4 }, VERSION });
+		ck_assert(is_deaf_after(&s, 4, 100));
+		s.boot++;
+		ck_assert_int_eq(is_deaf_after(&s, 4, 100), restarts > 0);
+	}
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("replica_left_out");
@@ -264,6 +282,7 @@ int main(void)
 	tcase_add_test(c, nobody_waits_for_a_learner_that_lost_its_log);
 	tcase_add_test(c, nobody_waits_for_a_learner_that_needs_a_snapshot);
 	tcase_add_test(c, a_learner_that_is_back_becomes_a_follower_while_nothing_happens);
+	tcase_add_test(c, a_silent_former_member_gets_one_more_chance_after_a_restart);
 	tcase_add_test(c, who_was_away_itself_looks_for_answers_first);
 	tcase_add_test(c, a_new_configuration_gives_nobody_more_time_to_answer);
 	tcase_add_test(c, a_new_configuration_does_not_end_a_doubt);

@@ -53,6 +53,7 @@ struct replica_input node_facts(struct world *w, struct sim_node *n,
 		const struct sim_heart *h = &n->hearts[n->r.config.former[i].node.v];
 
 		in.former_heard_ms[i] = h->full || h->stuck ? 0 : h->heard_ms;
+		in.former_boot[i] = h->peer_boot;
 	}
 	return in;
 }
@@ -278,6 +279,7 @@ void node_start(struct world *w, struct sim_node *n)
 			      .self = n->id,
 			      .boot = n->boot,
 			      .min_insync = w->min_insync,
+			      .rotation = (unsigned)w->seed,
 			      .now_ms = node_ms(w, n),
 			      .adopted = d->adopted,
 			      .log = &versions,
