@@ -6,7 +6,8 @@
  * as one of them is in, and of a thousand guesses as many are looked at as one after the other.
  *
  *   TH1  a delay is never longer than max_ms, so nobody is kept out.
- *   TH2  an entry that is known good gives way to none but another known good one. */
+ *   TH2  an entry that is known good gives way to none but another known good one.
+ *   TH3  at most half of a set is known good, so failures are counted however many users log in. */
 #include "server/auth/throttle.h"
 
 #include "storage/base/limits.h"
@@ -21,7 +22,8 @@
 #include <xxhash.h>
 
 enum {
-	WAYS = 8,
+	KNOWN_WAYS = 8,
+	WAYS = 2 * KNOWN_WAYS,
 	KEY_MAX_BYTES = 80,
 	WAITING_PER_NEWCOMER = 8, /* so many places for one that is kept for newcomers */
 	PAIR_PLACES = THROTTLE_PAIR_WAITING + THROTTLE_PAIR_WAITING / WAITING_PER_NEWCOMER
@@ -56,11 +58,11 @@ struct throttle {
 	struct entry *entries; /* sets * WAYS */
 };
 
-struct throttle *throttle_create(uint64_t first_ms, uint64_t max_ms, size_t entries)
+struct throttle *throttle_create(uint64_t first_ms, uint64_t max_ms, size_t known_pairs)
 {
 	struct throttle *t = mem_zalloc(1, sizeof(*t));
 
-	t->sets = entries < WAYS ? 1 : entries / WAYS;
+	t->sets = known_pairs < KNOWN_WAYS ? 1 : known_pairs / KNOWN_WAYS;
 	t->entries = mem_zalloc(t->sets * WAYS, sizeof(*t->entries));
 	if (RAND_bytes((unsigned char *)&t->seed, sizeof(t->seed)) != 1)
 		abort();
@@ -164,8 +166,8 @@ static bool gives_way_before(const struct entry *a, const struct entry *b)
 	return a->known != b->known ? !a->known : a->updated_ms < b->updated_ms;
 }
 
-/* NULL: its set is full of known ones, and it is not (TH2). */
-static struct entry *find_or_add(struct throttle *t, uint64_t key, bool known, uint64_t now_ms)
+/* Never returns NULL. */
+static struct entry *find_or_add(struct throttle *t, uint64_t key, uint64_t now_ms)
 {
 	struct entry *e = find(t, key);
 
@@ -177,8 +179,7 @@ static struct entry *find_or_add(struct throttle *t, uint64_t key, bool known, u
 		if (gives_way_before(other, e))
 			e = other;
 	}
-	if (e->key != 0 && e->known && !known)
-		return NULL;
+	assert(!e->known); /* TH2, TH3 */
 	*e = (struct entry){ .key = key, .updated_ms = now_ms };
 	return e;
 }
@@ -267,11 +268,10 @@ struct places {
 static struct places places_of(struct throttle *t, const struct throttle_turn *turn,
 			       uint64_t now_ms)
 {
-	struct places p = { .pair = find_or_add(t, turn->pair, false, now_ms) };
+	struct places p = { .pair = find_or_add(t, turn->pair, now_ms) };
 
-	if (p.pair != NULL)
-		forget(p.pair, now_ms);
-	if (p.pair == NULL || !p.pair->known)
+	forget(p.pair, now_ms);
+	if (!p.pair->known)
 		p.address = find(t, turn->address);
 	if (p.address != NULL)
 		forget(p.address, now_ms);
@@ -306,8 +306,7 @@ static uint64_t go(struct throttle *t, const struct places *p, struct throttle_t
 {
 	leave_line(t, turn);
 	turn->looked_at = true;
-	if (p->pair != NULL)
-		p->pair->looked_at++;
+	p->pair->looked_at++;
 	return 0;
 }
 
@@ -321,10 +320,9 @@ static uint64_t refuse(struct throttle *t, struct throttle_turn *turn)
 static bool both_let_go(const struct throttle *t, const struct places *p, bool shared)
 {
 	struct allowance a = for_address(t, shared);
-	struct allowance b = p->pair == NULL ? a : for_pair(t, p->pair);
+	struct allowance b = for_pair(t, p->pair);
 
-	return (p->pair == NULL || may_go(p->pair, &b)) &&
-	       (p->address == NULL || may_go(p->address, &a));
+	return may_go(p->pair, &b) && (p->address == NULL || may_go(p->address, &a));
 }
 
 /* False: there is no room. */
@@ -357,7 +355,7 @@ static uint64_t begin(struct throttle *t, struct throttle_turn *turn, uint32_t d
 	uint64_t now_ms = turn->began_ms, delay = 0;
 	struct places p = places_of(t, turn, now_ms);
 	struct allowance address = for_address(t, turn->shared);
-	struct allowance pair = p.pair == NULL ? address : for_pair(t, p.pair);
+	struct allowance pair = for_pair(t, p.pair);
 
 	if (t->max_ms == 0 || both_let_go(t, &p, turn->shared))
 		return go(t, &p, turn);
@@ -365,8 +363,7 @@ static uint64_t begin(struct throttle *t, struct throttle_turn *turn, uint32_t d
 	    !line_up(t, p.address, &address, turn, &delay))
 		return refuse(t, turn);
 	turn->waits = true;
-	if (p.pair != NULL)
-		begin_waiting(p.pair, turn);
+	begin_waiting(p.pair, turn);
 	turn->waits_at_address = p.address != NULL && is_bad(p.address, &address);
 	if (turn->waits_at_address)
 		begin_waiting(p.address, turn);
@@ -398,8 +395,6 @@ static bool is_too_many(const struct entry *e, const struct allowance *a)
 static bool is_next(const struct throttle *t, struct entry *e, const struct throttle_turn *turn,
 		    uint64_t now_ms)
 {
-	if (e == NULL)
-		return true;
 	bool must = now_ms >= turn->began_ms + t->max_ms &&
 		    e->looked_at < THROTTLE_PAIR_FREE + PAIR_PLACES;
 	if (!must && now_ms < e->next_ms)
@@ -412,7 +407,7 @@ static uint64_t again(struct throttle *t, struct throttle_turn *turn, uint64_t n
 {
 	struct places p = places_of(t, turn, now_ms);
 	struct allowance address = for_address(t, turn->shared);
-	struct allowance pair = p.pair == NULL ? address : for_pair(t, p.pair);
+	struct allowance pair = for_pair(t, p.pair);
 
 	if (!turn->newcomer && (is_too_many(p.pair, &pair) || is_too_many(p.address, &address)))
 		return refuse(t, turn);
@@ -435,17 +430,32 @@ uint64_t throttle_again(struct throttle *t, struct throttle_turn *turn, uint64_t
 
 static void count_failure(struct entry *e, uint64_t now_ms)
 {
-	if (e == NULL)
-		return;
 	forget(e, now_ms);
 	if (e->failures < UINT32_MAX)
 		e->failures++;
 }
 
+/* Demotes the oldest known entry of the key's set, if one more would violate TH3. */
+static void make_room_for_known(struct throttle *t, uint64_t key)
+{
+	struct entry *set = t->entries + key % t->sets * WAYS, *oldest = NULL;
+	unsigned known = 0;
+
+	for (struct entry *e = set; e < set + WAYS; e++) {
+		known += e->known;
+		if (e->known && (oldest == NULL || e->updated_ms < oldest->updated_ms))
+			oldest = e;
+	}
+	if (oldest != NULL && known == KNOWN_WAYS)
+		oldest->known = false;
+}
+
 static void know(struct throttle *t, uint64_t key, uint64_t now_ms)
 {
-	struct entry *e = find_or_add(t, key, true, now_ms);
+	struct entry *e = find_or_add(t, key, now_ms);
 
+	if (!e->known)
+		make_room_for_known(t, key);
 	e->known = true;
 	e->failures = 0;
 	e->updated_ms = now_ms;
@@ -465,8 +475,8 @@ static void end_turn(struct throttle *t, struct throttle_turn *turn, enum thrott
 		know(t, turn->pair, now_ms);
 	if (how != THROTTLE_WRONG)
 		return;
-	count_failure(find_or_add(t, turn->pair, false, now_ms), now_ms);
-	count_failure(find_or_add(t, turn->address, false, now_ms), now_ms);
+	count_failure(find_or_add(t, turn->pair, now_ms), now_ms);
+	count_failure(find_or_add(t, turn->address, now_ms), now_ms);
 }
 
 void throttle_over(struct throttle *t, struct throttle_turn *turn, enum throttle_end how,

@@ -25,8 +25,9 @@
 
 struct throttle;
 
-/* `first_ms`: the first delay; `max_ms`: the longest; `entries`: of the table. Never NULL. */
-struct throttle *throttle_create(uint64_t first_ms, uint64_t max_ms, size_t entries);
+/* `first_ms`: the first delay; `max_ms`: the longest; `known_pairs`: how many successful pairs
+ * the table holds, and at least as many other entries. Never NULL. */
+struct throttle *throttle_create(uint64_t first_ms, uint64_t max_ms, size_t known_pairs);
 /* Accepts NULL, leaves NULL. */
 void throttle_free(struct throttle **t);
 /* A reload. */

@@ -330,6 +330,19 @@ START_TEST(no_delay_at_all_can_be_configured)
 }
 END_TEST
 
+START_TEST(guessers_wait_however_many_users_have_logged_in)
+{
+	char name[32];
+
+	for (unsigned i = 0; i < 10000; i++) {
+		snprintf(name, sizeof(name), "user%u", i);
+		succeed(name, "192.0.2.1", T0);
+	}
+	miss("joe", "192.0.2.2", THROTTLE_PAIR_FREE, T0 + 1);
+	ck_assert_uint_eq(attempt("joe", "192.0.2.2", T0 + 1), 1000);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *suite = suite_create("auth");
@@ -351,6 +364,7 @@ int main(void)
 	tcase_add_test(c, who_leaves_the_line_makes_room);
 	tcase_add_test(c, ipv6_counts_by_network);
 	tcase_add_test(c, a_flood_of_names_does_not_displace_the_known);
+	tcase_add_test(c, guessers_wait_however_many_users_have_logged_in);
 	tcase_add_test(c, no_delay_at_all_can_be_configured);
 	suite_add_tcase(suite, c);
 	SRunner *r = srunner_create(suite);
