@@ -15,9 +15,11 @@
 #include "storage/base/clock.h"
 #include "storage/base/encode.h"
 #include "storage/base/metrics.h"
+#include "storage/base/prefetch.h"
 #include "storage/change/batch.h"
 #include "storage/change/evaluate.h"
 #include "storage/change/op_table.h"
+#include "storage/state/store.h"
 
 enum taken { TAKEN, LEFT, PARKED };
 
@@ -55,7 +57,8 @@ static bool deduplicated(struct partition *p, struct batch *b, struct op_job *j,
 	case DEDUP_OLDER: return true;
 	case DEDUP_UNKNOWN: break;
 	}
-	*park = op_may_have_row(p, j->op);
+	*park = op_may_have_row(p, j->op) &&
+		store_may_have_dedup(p->owner->node->db->store, p->id, op_client(j->op));
 	if (*park)
 		load_dedup(p, op_client(j->op));
 	return false;
@@ -173,6 +176,17 @@ static enum taken take_op(struct partition *p, struct batch *b, struct op_job *j
 	return how;
 }
 
+/* Accepts NULL. The op's arguments mostly follow it in memory. */
+static void prefetch_op(const struct op_job *j)
+{
+	enum { OP_BYTES = 512 };
+
+	if (j == NULL)
+		return;
+	prefetch(j->op, OP_BYTES);
+	prefetch(j->next, sizeof(*j));
+}
+
 /* Make one batch of what waits in a queue; what cannot be in it stays, in order. */
 static struct batch *make_batch(struct partition *p, struct op_job **first, struct op_job **last)
 {
@@ -180,9 +194,11 @@ static struct batch *make_batch(struct partition *p, struct op_job **first, stru
 	struct op_job *left = NULL, *left_last = NULL;
 	struct op_job *parked = NULL, *parked_last = NULL;
 
+	prefetch_op(*first);
 	while (*first != NULL && !batch_is_full(b)) {
 		struct op_job *j = op_pop(first);
 
+		prefetch_op(*first);
 		switch (take_op(p, b, j)) {
 		case TAKEN: break;
 		case LEFT: op_push(&left, &left_last, j); break;

@@ -193,8 +193,8 @@ bool dialog_take_line(struct dialog *d, struct span in);
 bool dialog_offers_tls(const struct dialog *d);
 void dialog_start_tls(struct dialog *d);
 
-/* The loop that leads the account's partition, where its ops and reads meet no other thread. NULL:
- * it is this one, or on another node. */
+/* Returns the loop of the account's partition, where its ops and reads meet no other thread of this
+ * node. NULL means that it is the current one. */
 struct loop *dialog_better_loop(const struct dialog *d, const char *account);
 /* Take the connection, and the session with it, to another loop; `moved` is called there, unless
  * the connection ends on the way. No op or read is under way, and the protocol watches nothing. */
@@ -237,6 +237,9 @@ Tm__Op *dialog_op(struct dialog *d, Tm__Op__WhatCase what);
 void dialog_send_op(struct dialog *d, dialog_op_then *then);
 /* Like dialog_send_op(), within the limits of the account's domain (server/directory/members.h). */
 void dialog_send_member_op(struct dialog *d, dialog_op_then *then);
+/* Returns the random id that distinguishes this connection from all others in the cluster (O3). It
+ * is generated on first use. */
+client_id dialog_client_id(struct dialog *d);
 /* Returns the client as the account history names it, or NULL if it has not logged in. */
 Tm__Visitor *dialog_caller(struct dialog *d);
 /* Likewise. `then` gets one frame after the other, as fast as the client reads; the last one has

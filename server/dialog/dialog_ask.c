@@ -1,6 +1,7 @@
 /* dialog_ask.c: what a dialog asks the leaders of accounts, and their answers. */
 #include "server/dialog/dialog_private.h"
 #include "server/directory/members.h"
+#include "storage/base/prefetch.h"
 
 #include <assert.h>
 
@@ -42,11 +43,17 @@ Tm__Visitor *dialog_caller(struct dialog *d)
 	return visitor_caller(&d->who, d->conn, d->id);
 }
 
+client_id dialog_client_id(struct dialog *d)
+{
+	if (client_id_eq(d->client.id, (client_id){ { 0 } }))
+		d->client.id = client_id_draw();
+	return d->client.id;
+}
+
 void dialog_send_op(struct dialog *d, dialog_op_then *then)
 {
 	assert(d->op_then == NULL && d->op.op.what_case != TM__OP__WHAT__NOT_SET);
-	if (d->client.last_number == 0)
-		d->client.id = client_id_draw();
+	(void)dialog_client_id(d);
 	d->client.who = dialog_caller(d);
 	d->op_then = then;
 	front_op(&d->client, &d->op);
@@ -54,11 +61,15 @@ void dialog_send_op(struct dialog *d, dialog_op_then *then)
 
 void dialog_on_op_done(struct front_client *k, struct op_call *c, const Tm__OpResult *r)
 {
+	enum { COMMAND_BYTES = 1024 };
 	struct dialog *d = dialog_of_client(k);
 	dialog_op_then *then = d->op_then;
 	bool signed_out = is_signed_out(d, c->op.asker, r->outcome);
 
 	assert(c == &d->op && then != NULL);
+	prefetch(d->arena.blocks, COMMAND_BYTES);
+	if (d->conn != NULL)
+		conn_prefetch(d->conn);
 	if (signed_out)
 		dialog_bye(d, DIALOG_SIGNED_OUT);
 	d->op_then = NULL;

@@ -9,6 +9,7 @@
 #include "server/net/conn_private.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/mem.h"
+#include "storage/base/prefetch.h"
 
 #include <arpa/inet.h>
 #include <assert.h>
@@ -53,10 +54,20 @@ const char *conn_end_name(enum conn_end why)
 
 /* ---- watching the socket ---- */
 
+void conn_prefetch(const struct conn *c)
+{
+	enum { SESSION_BYTES = 2048, METER_BYTES = 128 };
+
+	prefetch(c, sizeof(*c));
+	prefetch(c->data, SESSION_BYTES);
+	prefetch(c->meter, METER_BYTES);
+}
+
 static void conn_on_poll(uv_poll_t *handle, int status, int events)
 {
 	struct conn *c = conn_of(handle->data);
 
+	conn_prefetch(c);
 	if (status < 0) { /* an error is pending; libuv has stopped the handle */
 		c->watched = 0;
 		conn_abort(c, CONN_END_PEER);

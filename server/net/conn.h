@@ -83,6 +83,8 @@ struct conn *conn_open(struct loop *l, int fd, const struct conn_handler *handle
 
 void conn_set_data(struct conn *c, void *data);
 void *conn_data(const struct conn *c);
+/* Starts to load the connection and its session into the processor's cache. */
+void conn_prefetch(const struct conn *c);
 struct loop *conn_loop(const struct conn *c);
 
 /* ---- input ---- */

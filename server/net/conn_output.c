@@ -2,6 +2,7 @@
  * loop's flush phase, and whenever a full socket takes more again. */
 #include "server/net/conn_private.h"
 #include "storage/base/crash_point.h"
+#include "storage/base/prefetch.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -208,6 +209,8 @@ void conn_flush_phase(struct loop *l, void *data)
 		struct conn *c = now->conn;
 
 		conn_link_cut(&c->in_flush);
+		if (now != NULL)
+			prefetch(now->conn, sizeof(*c));
 		conn_send(c);
 		conn_after_send(c);
 	}

@@ -84,14 +84,17 @@ void batch_pool_free(struct batch_pool *pool)
 
 void batch_prefetch(const struct batch *b)
 {
-	enum { RECORDS_BYTES = 768, JOB_BYTES = 256 };
+	enum { RECORDS_BYTES = 640, CHANGE_BYTES = 192, JOB_BYTES = 256 };
 
 	prefetch(b, offsetof(struct batch, ops) + sizeof(b->ops[0]));
 	prefetch(b->changes, sizeof(b->changes[0]));
-	prefetch(b->arena.blocks, RECORDS_BYTES);
+	prefetch(b->ops, b->op_count * sizeof(b->ops[0]));
+	for (size_t i = 0; i < b->entry.n_changes; i++) /* its records precede it in the arena */
+		prefetch((const void *)((uintptr_t)b->entry.changes[i] - RECORDS_BYTES),
+			 RECORDS_BYTES + CHANGE_BYTES);
 	log_entry_prefetch(b->sealed);
-	if (b->op_count > 0)
-		prefetch(b->ops[0].job, JOB_BYTES);
+	for (unsigned i = 0; i < b->op_count; i++)
+		prefetch(b->ops[i].job, JOB_BYTES);
 	if (b->touched != NULL)
 		prefetch(b->touched, sizeof(*b->touched));
 	if (b->touched_accounts != NULL)

@@ -139,6 +139,8 @@ int store_threadref_in_memory(struct store *s, partition_id p, account_id a, uin
 /* The result's fields live in `a`. */
 int store_dedup(struct store_snapshot *s, partition_id p, client_id c, struct arena *a,
 		Tm__DedupRow *ret);
+/* Returns false if memory alone proves that the client has no row. Thread: any. */
+bool store_may_have_dedup(struct store *s, partition_id p, client_id c);
 /* All of them, for a start; each row lives in `a`, which is reset before each call. */
 int store_dedups(struct store_snapshot *s, partition_id p, struct arena *a,
 		 int (*fn)(void *data, client_id c, const Tm__DedupRow *row), void *data);

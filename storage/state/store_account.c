@@ -401,6 +401,17 @@ int store_dedup(struct store_snapshot *s, partition_id p, client_id c, struct ar
 	return rc;
 }
 
+bool store_may_have_dedup(struct store *s, partition_id p, client_id c)
+{
+	struct buf value = { 0 };
+	struct key k;
+	int rc = kv_get_tier(s->state, KV_MEMORY, table_family(TABLE_DEDUP),
+			     key_dedup(&k, store_pgen(s, p), c), &value);
+
+	buf_free(&value);
+	return rc != ERR_NOT_FOUND;
+}
+
 struct dedups_walk {
 	struct arena *a;
 	int (*fn)(void *data, client_id c, const Tm__DedupRow *row);

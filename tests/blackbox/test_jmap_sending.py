@@ -510,6 +510,15 @@ def test_a_retry_after_an_unnoticed_break_does_not_send_twice(joe, relay, then):
     assert len(relay.take()) == 1
 
 
+def test_every_new_connection_counts_as_a_retry(joe, relay):
+    """Rule JS5. Consecutive connections have similar ports and session ids."""
+    wish = {"identityId": joe.identity, "emailId": joe.draft()}
+    for _ in range(100):
+        with begin_sending(joe, wish) as lost:
+            lost.recv(1, socket.MSG_PEEK)
+    assert len(submissions(joe)) == 1 and len(relay.take()) == 1
+
+
 def test_a_retry_waits_for_a_submission_in_progress(joe, relay):
     """Rule JS5. The server has not noticed that the first connection is broken."""
     wish = {"identityId": joe.identity, "emailId": joe.draft()}

@@ -127,6 +127,11 @@ void conn_set_data(struct conn *c, void *data)
 	c->data = data;
 }
 
+void conn_prefetch(const struct conn *c)
+{
+	(void)c;
+}
+
 void *conn_data(const struct conn *c)
 {
 	return c->data;

@@ -543,14 +543,6 @@ static bool note(struct sending *s)
 	return true;
 }
 
-/* Session ids repeat on other nodes, and ports repeat over time, so both are combined. */
-static json_int_t connection_of(const struct dialog *d)
-{
-	char peer[CONN_ADDRESS_BYTES];
-
-	return (uint32_t)(d->id.v ^ (d->conn == NULL ? 0 : g_str_hash(conn_peer(d->conn, peer))));
-}
-
 struct sending *sending_begin(const struct sending_order *o,
 			      void (*done)(void *data, const struct sending_result *r), void *data)
 {
@@ -565,7 +557,7 @@ struct sending *sending_begin(const struct sending_order *o,
 	*o->stored = NULL;
 	s->mail = *o->mail;
 	*o->mail = (struct outgoing){ .from = NULL };
-	s->connection = connection_of(o->dialog);
+	s->connection = be32_get(dialog_client_id(o->dialog).b);
 	s->done = done;
 	s->data = data;
 	s->result.submission = json_incref(o->submission);

@@ -24,7 +24,7 @@ void sending_service_free(struct sending_service **s);
 struct sending_order {
 	struct sending_service *service;
 	struct front *front;
-	const struct dialog *dialog; /* valid until done() or sending_leave() */
+	struct dialog *dialog; /* valid until done() or sending_leave() */
 	const char *account;
 	account_id account_id;
 	const Tm__Visitor *who; /* for the history; copied. May be NULL */
