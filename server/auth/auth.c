@@ -1,6 +1,7 @@
 /* auth.c: what is one per process: GNU SASL, the pool, the throttle; what may be used where; new
  * passwords. An attempt stands in auth_attempt.c. */
 #include "server/auth/auth_private.h"
+#include "server/auth/auth_sizes.h"
 #include "storage/base/base64.h"
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
@@ -64,16 +65,20 @@ static void register_metrics(struct auth *a, struct metrics *m)
 					 "CPU time of one step of an authentication.");
 }
 
+static int open_auth_pool(const char *name, unsigned threads, struct workpool **ret)
+{
+	return workpool_open(name, threads, (size_t)threads * AUTH_WAITING_PER_THREAD, ret);
+}
+
 int auth_create(const struct auth_options *o, struct auth **ret)
 {
 	struct auth *a = mem_zalloc(1, sizeof(*a));
-	unsigned threads = o->threads == 0 ? 1 : o->threads;
+	const struct auth_sizes sizes = auth_sizes_for(o->cores, o->memory_bytes);
 
 	(void)pthread_mutex_init(&a->seen_lock, NULL);
-	int rc = workpool_open("auth", threads, AUTH_WAITING_MAX, &a->pool);
+	int rc = open_auth_pool("auth", sizes.threads, &a->pool);
 	if (rc == OK)
-		rc = workpool_open("auth-hashes", PASSWORD_HASH_THREADS, AUTH_WAITING_MAX,
-				   &a->hashing);
+		rc = open_auth_pool("auth-hashes", sizes.hash_threads, &a->hashing);
 	if (rc == OK)
 		rc = failure_log_open(&a->failures);
 	a->gsasl = rc == OK ? sasl_context() : NULL;
@@ -90,13 +95,14 @@ int auth_create(const struct auth_options *o, struct auth **ret)
 		abort();
 	auth_set_secret(a, o->secret);
 	a->masters = administrators_new();
-	a->known = known_passwords_new();
+	a->known = known_passwords_new(sizes.known_logins);
 	a->last_logins = o->records_logins ? last_logins_new() : NULL;
 	a->users = o->users;
 	a->newcomers = o->newcomers;
 	a->throttle =
-		throttle_create(o->failure_delay_ms, o->failure_delay_max_ms, THROTTLE_ENTRIES);
-	a->names = throttle_create(o->failure_delay_ms, o->failure_delay_max_ms, THROTTLE_ENTRIES);
+		throttle_create(o->failure_delay_ms, o->failure_delay_max_ms, sizes.known_logins);
+	a->names =
+		throttle_create(o->failure_delay_ms, o->failure_delay_max_ms, sizes.known_logins);
 	register_metrics(a, o->metrics);
 	auth_reload(a, o);
 	*ret = a;

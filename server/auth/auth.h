@@ -57,7 +57,8 @@ struct auth_options {
 	struct users *users;     /* other servers that know accounts; NULL: there are none */
 	bool newcomers;          /* accounts that they know are made here */
 	bool records_logins;     /* see last_login.h */
-	unsigned threads;        /* of the pool */
+	unsigned cores;          /* see auth_sizes.h */
+	uint64_t memory_bytes;   /* likewise */
 	struct metrics *metrics; /* may be NULL */
 };
 

@@ -11,7 +11,6 @@
 #include <string.h>
 
 enum { PLACES = 4 /* where one may stand */ };
-static_assert(KNOWN_PASSWORDS_MAX % PLACES == 0, "they come in rows");
 
 struct known {
 	uint8_t mac[SECRET_CODE_BYTES];
@@ -20,14 +19,18 @@ struct known {
 
 struct known_passwords {
 	struct secret_key *key;
+	size_t rows;
 	pthread_mutex_t lock;
-	struct known all[KNOWN_PASSWORDS_MAX / PLACES][PLACES]; /* under it */
+	struct known (*all)[PLACES]; /* under it */
 };
 
-struct known_passwords *known_passwords_new(void)
+struct known_passwords *known_passwords_new(size_t capacity)
 {
 	struct known_passwords *k = mem_zalloc(1, sizeof(*k));
 
+	assert(capacity >= PLACES);
+	k->rows = capacity / PLACES;
+	k->all = mem_zalloc(k->rows, sizeof(*k->all));
 	k->key = secret_key_new();
 	(void)pthread_mutex_init(&k->lock, NULL);
 	return k;
@@ -39,13 +42,14 @@ void known_passwords_free(struct known_passwords **k)
 		return;
 	secret_key_free(&(*k)->key);
 	(void)pthread_mutex_destroy(&(*k)->lock);
+	free((*k)->all);
 	free(*k);
 	*k = NULL;
 }
 
 static struct known *row_of(struct known_passwords *k, const uint8_t mac[static SECRET_CODE_BYTES])
 {
-	return k->all[be64_get(mac) % (KNOWN_PASSWORDS_MAX / PLACES)];
+	return k->all[be64_get(mac) % k->rows];
 }
 
 bool known_passwords_has(struct known_passwords *k, struct span hash, struct span password,

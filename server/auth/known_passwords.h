@@ -16,8 +16,8 @@
 
 struct known_passwords;
 
-/* Never NULL. */
-struct known_passwords *known_passwords_new(void);
+/* Creates a table for about `capacity` passwords. Never returns NULL. */
+struct known_passwords *known_passwords_new(size_t capacity);
 /* Accepts NULL, leaves NULL. */
 void known_passwords_free(struct known_passwords **k);
 

@@ -77,6 +77,7 @@ enum {
 	START_LIMIT_SECONDS = 600,
 	START_TOLD_SECONDS = 60,
 	NAP_MILLISECONDS = 5,
+	CORES_PER_JSON_PARSER = 4,
 	HAND_OVER_MILLISECONDS = 20 * 1000,
 };
 
@@ -140,6 +141,7 @@ static int read_cluster(struct server *s)
 	else
 		atomic_store(&s->keys, s->cluster.key_generation * 16ull + s->cluster.keys.count);
 	buf_free(&errors);
+	memcpy(s->cluster_key, s->cluster.keys.at[0].key, sizeof(s->cluster_key));
 	s->cluster.metrics = s->metrics;
 	s->cluster.refused = refused;
 	s->cluster.secret_known = secret_known;
@@ -334,7 +336,9 @@ static void open_services(struct server *s)
 		});
 	if (s->config.jmap.count + s->config.jmap_tls.count == 0)
 		return;
-	if (workpool_open("json", 2, CONNECTIONS_MAX, &s->jmap_parsers) != OK)
+	unsigned parsers = threads_for_cores(s->loop_count, CORES_PER_JSON_PARSER, 2);
+
+	if (workpool_open("json", parsers, CONNECTIONS_MAX, &s->jmap_parsers) != OK)
 		log_warn("cannot start the threads that parse large JMAP requests");
 	s->jmap = jmap_create(&(struct jmap_options){
 		.parsers = s->jmap_parsers,

@@ -58,6 +58,7 @@ struct server {
 	struct pusher **pushers;         /* likewise; one for each loop */
 	struct auth *auth;
 	struct tls *tls;
+	uint8_t cluster_key[SEAL_KEY_BYTES]; /* the one that seals now, for session tickets */
 	struct imap_service *imap;
 	struct lmtp *lmtp;
 	struct mta *mta;

@@ -5,6 +5,7 @@
 #include "server/front/front.h"
 #include "server/main/cluster.h"
 #include "server/main/cold_setup.h"
+#include "server/main/process_memory.h"
 #include "server/main/server_limits.h"
 #include "server/main/server_private.h"
 #include "server/main/stores_file.h"
@@ -31,7 +32,8 @@ struct auth_options server_auth_options(const struct server *s, const struct con
 		.users = s->users,
 		.newcomers = c->users.create,
 		.records_logins = true,
-		.threads = 2,
+		.cores = s->loop_count,
+		.memory_bytes = process_memory_max_bytes(),
 		.metrics = s->metrics,
 	};
 
@@ -71,11 +73,15 @@ int server_with_tls(const struct config *c, int (*fn)(void *data, const struct t
 	return rc;
 }
 
-static int make_tls(void *data, const struct tls_config *t)
+static int make_tls(void *data, const struct tls_config *files)
 {
 	struct server *s = data;
 	struct buf why = { 0 };
-	int rc = s->tls == NULL ? tls_create(t, &s->tls, &why) : tls_reload(s->tls, t, &why);
+	struct tls_config t = *files;
+
+	if (s->config.cluster.is_there)
+		t.cluster_key = span_of(s->cluster_key, sizeof(s->cluster_key));
+	int rc = s->tls == NULL ? tls_create(&t, &s->tls, &why) : tls_reload(s->tls, &t, &why);
 
 	if (rc != OK)
 		log_error("cannot load TLS certificates", LOG_SPAN("why", buf_span(&why)));
@@ -120,6 +126,7 @@ static void reload_keys(struct server *s, const struct config *next)
 		return;
 	if (cluster_keys(next, &keys, &generation, &errors) == OK) {
 		peers_set_keys(s->node->peers, &keys);
+		memcpy(s->cluster_key, keys.at[0].key, sizeof(s->cluster_key));
 		atomic_store(&s->keys, generation * 16ull + keys.count);
 		log_info("cluster keys reloaded", LOG_U64("keys", keys.count));
 	} else {

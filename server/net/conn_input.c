@@ -201,7 +201,10 @@ static void conn_shake_hands(struct conn *c)
 		conn_broken(c, CONN_END_TLS);
 		return;
 	}
-	atomic_fetch_add(&net->handshakes, 1);
+	if (tls_stream_is_resumed(c->tls))
+		atomic_fetch_add(&net->resumed_handshakes, 1);
+	else
+		atomic_fetch_add(&net->full_handshakes, 1);
 	atomic_fetch_add(&net->tls_connections, 1);
 	c->tls_up = true;
 	conn_set_watchdog(c, 0);

@@ -457,11 +457,13 @@ void net_figures(const struct net *n, struct net_figures *ret)
 		.refused = atomic_load(&n->refused),
 		.refused_strangers = atomic_load(&n->refused_strangers),
 		.accept_failures = atomic_load(&n->accept_failures),
-		.handshakes = atomic_load(&n->handshakes),
+		.full_handshakes = atomic_load(&n->full_handshakes),
+		.resumed_handshakes = atomic_load(&n->resumed_handshakes),
 		.handshake_failures = atomic_load(&n->handshake_failures),
 		.moves = atomic_load(&n->moves),
 		.stalled = atomic_load(&n->stalled),
 	};
+	ret->handshakes = ret->full_handshakes + ret->resumed_handshakes;
 	for (size_t i = 0; i < n->count; i++) {
 		const struct net_loop *nl = &n->loops[i];
 

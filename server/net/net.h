@@ -53,6 +53,8 @@ struct net_figures {
 	uint64_t refused_strangers; /* of these, because others there had not logged in */
 	uint64_t accept_failures;   /* no descriptors, no memory */
 	uint64_t handshakes;
+	uint64_t full_handshakes;
+	uint64_t resumed_handshakes;
 	uint64_t handshake_failures;
 	uint64_t moves; /* from loop to loop */
 	uint64_t bytes_in;

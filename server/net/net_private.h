@@ -78,7 +78,8 @@ struct net {
 	_Atomic uint64_t refused;
 	_Atomic uint64_t refused_strangers;
 	_Atomic uint64_t accept_failures;
-	_Atomic uint64_t handshakes;
+	_Atomic uint64_t full_handshakes;
+	_Atomic uint64_t resumed_handshakes;
 	_Atomic uint64_t handshake_failures;
 	_Atomic uint64_t moves;
 	_Atomic uint64_t stalled;

@@ -8,6 +8,7 @@
  *   TS2  writing to the BIO never blocks or fails, so a write is always done at once. */
 #include "server/net/tls.h"
 
+#include "server/net/tls_tickets.h"
 #include "storage/base/err.h"
 #include "storage/base/mem.h"
 
@@ -26,6 +27,7 @@ struct tls_set {
 	BIO_METHOD *bio;
 	SSL_CTX **contexts; /* one per pair */
 	size_t count;
+	struct tls_tickets tickets;
 };
 
 struct tls {
@@ -110,6 +112,7 @@ static void set_unref(struct tls_set *set)
 	for (size_t i = 0; i < set->count; i++)
 		SSL_CTX_free(set->contexts[i]);
 	BIO_meth_free(set->bio);
+	OPENSSL_cleanse(&set->tickets, sizeof(set->tickets));
 	free(set->contexts);
 	free(set);
 }
@@ -265,6 +268,7 @@ static int set_build(const struct tls_config *config, struct tls_set **ret, stru
 
 	assert(config->count > 0);
 	atomic_init(&set->refs, 1);
+	tls_tickets_init(&set->tickets, config->cluster_key, config->client_ca_file != NULL);
 	set->bio = stream_bio_method();
 	set->contexts = mem_zalloc(config->count, sizeof(SSL_CTX *));
 	while (rc == OK && set->count < config->count) {
@@ -275,8 +279,10 @@ static int set_build(const struct tls_config *config, struct tls_set **ret, stru
 			rc = context_load_client_ca(ctx, config->client_ca_file, why);
 		if (rc == OK)
 			rc = context_load_client_crl(ctx, config->client_crl_file, why);
-		if (rc == OK)
+		if (rc == OK) {
 			context_complete_chain(ctx);
+			tls_tickets_attach(&set->tickets, ctx);
+		}
 		set->contexts[set->count++] = ctx;
 	}
 	if (rc == OK)
@@ -571,6 +577,11 @@ void tls_stream_close(struct tls_stream *s, struct buf *out)
 const char *tls_stream_version(const struct tls_stream *s)
 {
 	return SSL_get_version(s->ssl);
+}
+
+bool tls_stream_is_resumed(const struct tls_stream *s)
+{
+	return SSL_session_reused(s->ssl) == 1;
 }
 
 const char *tls_stream_error(const struct tls_stream *s)

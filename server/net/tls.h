@@ -26,6 +26,7 @@ struct tls_config {
 				       * asked for, verified if it comes, and not required */
 	const char *client_crl_file;  /* PEM: revoked ones, of each CA; NULL: none is asked for */
 	bool only_1_3;                /* TLS 1.2 is refused */
+	struct span cluster_key;      /* for session tickets (tls_tickets.h); may be empty */
 };
 
 /* 0; ERR_BAD_INPUT: a file is missing or wrong, and `why` (one line, no secret) says which. The
@@ -90,6 +91,7 @@ bool tls_stream_pending(const struct tls_stream *s);
 /* ---- facts, after the handshake ---- */
 
 const char *tls_stream_version(const struct tls_stream *s); /* "TLSv1.3", for tests */
+bool tls_stream_is_resumed(const struct tls_stream *s);
 /* The verified client certificate's first rfc822Name, else its CN, for SASL EXTERNAL.
  * 0, or ERR_NOT_FOUND: no certificate, or neither in it, or a NUL in it. */
 int tls_stream_identity(const struct tls_stream *s, struct buf *ret);

@@ -194,6 +194,8 @@ NET_VALUE(refused)
 NET_VALUE(refused_strangers)
 NET_VALUE(accept_failures)
 NET_VALUE(handshakes)
+NET_VALUE(full_handshakes)
+NET_VALUE(resumed_handshakes)
 NET_VALUE(handshake_failures)
 NET_VALUE(moves)
 NET_VALUE(bytes_in)
@@ -297,8 +299,12 @@ static const struct row net_rows[] = {
 	{ METRIC_COUNTER, "tidemark_accept_failures_total",
 	  "Connections that could not be accepted, for lack of file descriptors or memory.",
 	  net_accept_failures },
-	{ METRIC_COUNTER, "tidemark_tls_handshakes_total", "TLS handshakes started.",
+	{ METRIC_COUNTER, "tidemark_tls_handshakes_total", "TLS handshakes completed.",
 	  net_handshakes },
+	{ METRIC_COUNTER, "tidemark_tls_full_handshakes_total",
+	  "TLS handshakes that created a session.", net_full_handshakes },
+	{ METRIC_COUNTER, "tidemark_tls_resumed_handshakes_total",
+	  "TLS handshakes that resumed a session from a ticket.", net_resumed_handshakes },
 	{ METRIC_COUNTER, "tidemark_tls_handshake_failures_total", "TLS handshakes that failed.",
 	  net_handshake_failures },
 	{ METRIC_COUNTER, "tidemark_connection_moves_total",

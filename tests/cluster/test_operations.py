@@ -8,9 +8,10 @@ import time
 
 import pytest
 
-from clusters import ROOT, OpsError
+from clusters import ROOT, Cluster, OpsError
 from imapc import Lit
 from mails import simple_mail
+from returning_client import ReturningClient
 from test_failures import Tally, subjects
 
 HAND_OVER_LIMIT = 15.0  # seconds; on a busy machine. The target of an idle one is 0.1
@@ -62,6 +63,14 @@ def test_the_key_is_changed_while_a_node_stands_still(cluster):
     cluster.ops("rotate-key")
     resume.join()
     cluster.wait_healthy()
+
+
+def test_tls_tickets_work_on_every_node_until_the_key_is_changed(cluster: Cluster) -> None:
+    client = ReturningClient()
+    ports = [cluster.port(n, "imaps") for n in (1, 2, 3)]
+    assert [client.resumes(port) for port in ports] == [False, True, True]
+    cluster.ops("rotate-key")
+    assert [client.resumes(port) for port in ports] == [False, True, True]
 
 
 def test_the_key_is_changed_under_load(cluster):

@@ -344,7 +344,7 @@ static inline void make_folder(void)
 static inline void setup(void)
 {
 	struct front_options fo = { .loop_count = 1 };
-	const struct auth_options ao = { .mechanisms = AUTH_ALL, .iterations = 4096, .threads = 1 };
+	const struct auth_options ao = { .mechanisms = AUTH_ALL, .iterations = 4096, .cores = 1 };
 
 	memset(&fake, 0, sizeof(fake));
 	why_not = NULL;

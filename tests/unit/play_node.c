@@ -72,10 +72,9 @@ struct account *play_node_alice(void)
 
 static void open_fronts(void)
 {
-	struct auth_options auth = { .mechanisms = AUTH_PLAIN,
-				     .plaintext_on_loopback = true,
-				     .iterations = 1,
-				     .threads = 1 };
+	struct auth_options auth = {
+		.mechanisms = AUTH_PLAIN, .plaintext_on_loopback = true, .iterations = 1, .cores = 1
+	};
 	int rc = auth_create(&auth, &n.auth);
 	struct front_options o = { .auth = n.auth,
 				   .activity = n.activity = activity_new(),

@@ -207,7 +207,7 @@ static void setup(void)
 					 .iterations = 4096,
 					 .failure_delay_ms = 50,
 					 .failure_delay_max_ms = 100,
-					 .threads = 1 };
+					 .cores = 1 };
 	ck_assert_int_eq(auth_create(&options, &auth), OK);
 	ck_assert_int_eq(scram_make_verifiers(span_str("pencil"), 4096, true, &pencil), OK);
 	peer = (struct auth_peer){ .front = front, .address = "127.0.0.1", .loopback = true };

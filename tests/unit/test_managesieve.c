@@ -150,7 +150,7 @@ static void setup(void)
 					.iterations = 4096,
 					.failure_delay_ms = 50,
 					.failure_delay_max_ms = 100,
-					.threads = 1 };
+					.cores = 1 };
 	int fds[2];
 
 	make_dir();

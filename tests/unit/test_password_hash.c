@@ -1,5 +1,6 @@
 /* Hashes as other servers keep them. They were made by doveadm pw, openssl passwd, crypt(3) and
  * Passlib, all of the password "Grüße 1". */
+#include "server/auth/auth_sizes.h"
 #include "server/auth/known_passwords.h"
 #include "server/auth/password_check.h"
 #include "server/auth/password_hash.h"
@@ -275,7 +276,7 @@ static const uint64_t hour_ms = KNOWN_PASSWORD_SECONDS * UINT64_C(1000);
 /* Of the same account, of another one, later. */
 START_TEST(a_right_password_is_known_for_a_while)
 {
-	struct known_passwords *k = known_passwords_new();
+	struct known_passwords *k = known_passwords_new(64);
 	struct span mine = span_str("salt of mine"), other = span_str("another salt");
 
 	ck_assert(!known_passwords_has(k, mine, span_str(PASSWORD), 1000));
@@ -284,7 +285,7 @@ START_TEST(a_right_password_is_known_for_a_while)
 	ck_assert(!known_passwords_has(k, mine, span_str(PASSWORD), 1000 + hour_ms));
 	ck_assert(!known_passwords_has(k, other, span_str(PASSWORD), 1000));
 	ck_assert(!known_passwords_has(k, mine, span_str("wrong"), 1000));
-	for (uint32_t i = 0; i < 4 * KNOWN_PASSWORDS_MAX; i++)
+	for (uint32_t i = 0; i < 4096; i++)
 		known_passwords_add(k, span_of(&i, sizeof(i)), span_str(PASSWORD), 2000 + i);
 	ck_assert(!known_passwords_has(k, mine, span_str(PASSWORD), 2000));
 	known_passwords_free(&k);
@@ -293,7 +294,7 @@ END_TEST
 
 START_TEST(what_is_known_opens_nothing_else)
 {
-	struct known_passwords *k = known_passwords_new();
+	struct known_passwords *k = known_passwords_new(64);
 	struct password_check c = { .accept = true, .known = k };
 	struct scram_verifiers v;
 
@@ -315,6 +316,33 @@ START_TEST(what_is_known_opens_nothing_else)
 }
 END_TEST
 
+START_TEST(threads_grow_with_cores_as_far_as_memory_allows)
+{
+	const uint64_t gib = UINT64_C(1) << 30;
+	struct auth_sizes tiny = auth_sizes_for(1, gib / 4), large = auth_sizes_for(64, 256 * gib);
+	struct auth_sizes tight = auth_sizes_for(64, 8 * gib);
+
+	ck_assert(tiny.threads == 2 && tiny.hash_threads == 2 && tiny.known_logins == 1 << 14);
+	ck_assert(large.threads == 64 && large.hash_threads == 32 && large.known_logins == 1 << 20);
+	ck_assert(tight.threads == 64 && tight.hash_threads == 4 && tight.known_logins == 1 << 18);
+}
+END_TEST
+
+START_TEST(a_larger_table_knows_more_passwords)
+{
+	enum { USERS = KNOWN_LOGINS_PER_CORE + 2000 };
+	struct known_passwords *k = known_passwords_new(8 * KNOWN_LOGINS_PER_CORE);
+	unsigned known = 0;
+
+	for (uint32_t i = 0; i < USERS; i++)
+		known_passwords_add(k, span_of(&i, sizeof(i)), span_str(PASSWORD), 1000);
+	for (uint32_t i = 0; i < USERS; i++)
+		known += known_passwords_has(k, span_of(&i, sizeof(i)), span_str(PASSWORD), 1000);
+	ck_assert_uint_gt(known, KNOWN_LOGINS_PER_CORE);
+	known_passwords_free(&k);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("password_hash");
@@ -331,6 +359,8 @@ int main(void)
 	tcase_add_test(tc, an_application_password_opens_too);
 	tcase_add_test(tc, a_right_password_is_known_for_a_while);
 	tcase_add_test(tc, what_is_known_opens_nothing_else);
+	tcase_add_test(tc, threads_grow_with_cores_as_far_as_memory_allows);
+	tcase_add_test(tc, a_larger_table_knows_more_passwords);
 	suite_add_tcase(s, tc);
 	SRunner *r = srunner_create(s);
 	srunner_run_all(r, CK_NORMAL);
