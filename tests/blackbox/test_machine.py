@@ -5,12 +5,13 @@ import getpass
 import os
 import subprocess
 import sys
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
 
 from server import ROOT, binary
-from tidemark import machine as machines
+from tidemark import connection_limit, machine as machines
 from tidemark.node import paths, restart, services as service_module
 from tidemark.configuration import Configuration
 from tidemark.machine import Machine
@@ -41,6 +42,28 @@ def test_what_is_written_into_the_configuration_is_in_effect(config, tmp_path):
     assert c.value("cluster.zone") == "rack-7" and c.advertise() == "db1.example.org"
     assert c.value("cluster.min-insync") == "2" and c.listens("imap") == "127.0.0.1:1143"
     assert c.value("lmtp.domains") == '["example.org"]'
+
+
+@pytest.mark.parametrize("gib, files, connections", [
+    (1, 1 << 20, 8192), (32, 1 << 20, 262144), (512, 1 << 20, 516096), (32, 65536, 57344),
+    (32, 4096, 2048)])
+def test_a_new_configuration_allows_the_connections_that_fit(
+        tmp_path: Path, monkeypatch: pytest.MonkeyPatch, gib: int, files: int,
+        connections: int) -> None:
+    monkeypatch.setattr(connection_limit, "machine_memory", lambda: gib << 30)
+    monkeypatch.setattr("resource.getrlimit", lambda _: (1024, files))
+    c = Configuration(str(tmp_path / "tidemarkd.yaml"), binary())
+    c.begin(str(tmp_path))
+    assert c.value("limits.connections") == str(connections)
+
+
+def test_the_connection_limit_knows_the_container_and_the_unit(tmp_path: Path) -> None:
+    (tmp_path / "memory.max").write_text("max\n")
+    assert connection_limit.machine_memory(tmp_path) > 4096
+    (tmp_path / "memory.max").write_text("4096\n")
+    assert connection_limit.machine_memory(tmp_path) == 4096
+    unit = Path(ROOT, "ops/systemd/tidemarkd.service").read_text()
+    assert "\nLimitNOFILE=%d\n" % connection_limit.SERVICE_FILES in unit
 
 
 def test_what_the_administrator_wrote_stays(config):

@@ -9,6 +9,8 @@ import shutil
 import subprocess
 from typing import Any, Iterable
 
+from tidemark.connection_limit import connection_limit
+
 LMTP_DEFAULTS = "detail-folders: false, announce-dsn: true"
 MTA_LINE = 'mta: {sasl: "127.0.0.1:7151", lookup: "127.0.0.1:7152", policy: "127.0.0.1:7153"}'
 BEGIN = """# Created by "tidemark node". To list all options, run: tidemarkd --print-config
@@ -16,7 +18,8 @@ data: %s
 #tls: {certificates: [{certificate: FILE, key: FILE}]}
 accounts: {folders: [Sent, Drafts, Trash, Junk]}
 # Per account: commands per second, bytes per day. Per IMAP command: its length.
-limits: {commands: 2000, traffic: 200G, command-length: 2M}
+# The number of connections was derived from this machine's memory and file limit.
+limits: {commands: 2000, traffic: 200G, command-length: 2M, connections: %d}
 quota-warnings: {percent: [80, 95]}
 users: {follow-userdb: true} # applies only with dovecot-userdb-socket
 """
@@ -115,7 +118,8 @@ class Configuration:
 
     def begin(self, data: str) -> None:
         if not os.path.exists(self.path):
-            self.replace(BEGIN % quoted(data) + "lmtp: {%s}\n%s\n" % (LMTP_DEFAULTS, MTA_LINE))
+            self.replace(BEGIN % (quoted(data), connection_limit()) +
+                         "lmtp: {%s}\n%s\n" % (LMTP_DEFAULTS, MTA_LINE))
 
     def add(self, lines: str) -> None:
         text = self.text()

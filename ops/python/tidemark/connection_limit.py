@@ -1,0 +1,27 @@
+"""connection_limit.py: the value of limits.connections in a new configuration."""
+from __future__ import annotations
+
+import os
+import resource
+from contextlib import suppress
+from pathlib import Path
+
+MEMORY_PER_CONNECTION = 128 * 1024  # an idle TLS connection takes about a sixth of this
+SERVICE_FILES = 524288  # LimitNOFILE in tidemarkd.service
+RESERVED_FILES = 8192  # for RocksDB, the log, other nodes and the admin ports
+
+
+def machine_memory(cgroups: Path = Path("/sys/fs/cgroup")) -> int:
+    """Returns the bytes of the machine or container. The server will not run in this command's
+    cgroup, so only the limit of the root applies."""
+    memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+    for name in "memory.max", "memory/memory.limit_in_bytes":
+        with suppress(OSError, ValueError):
+            memory = min(memory, int((cgroups / name).read_text()))
+    return memory
+
+
+def connection_limit() -> int:
+    """Without systemd, the server inherits this command's file limit, so both limits apply."""
+    files = min(resource.getrlimit(resource.RLIMIT_NOFILE)[1], SERVICE_FILES)
+    return min(machine_memory() // MEMORY_PER_CONNECTION, max(files - RESERVED_FILES, files // 2))
