@@ -486,10 +486,12 @@ static bool is_hurried(const struct janitor *j)
 void janitor_age_uploads(const struct janitor *j, struct upload_table *t)
 {
 	int64_t now = clock_real_seconds();
+	int64_t age =
+		(lacks_room(j) ? BODY_COLLECT_SHORT_SECONDS : janitor_body_seconds(j->options)) / 2;
+	/* The table has every recent message, and is scanned whenever the limit advances. */
+	int64_t step = age / 16 + 1;
 
-	upload_table_age(t, now - (lacks_room(j) ? BODY_COLLECT_SHORT_SECONDS
-						 : janitor_body_seconds(j->options)) /
-					    2);
+	upload_table_age(t, (now - age) / step * step);
 	if (much_waits(j))
 		upload_table_age_counted(t, now - WASTE_QUIET_SECONDS, now - UPLOAD_QUIET_SECONDS);
 }

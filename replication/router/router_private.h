@@ -33,8 +33,11 @@ struct router {
 	struct read_call *reads;      /* likewise */
 	GHashTable *ops_by_request;   /* those that went out in frames */
 	GHashTable *reads_by_request;
+	uint64_t ops_due_ms; /* no op has to be repeated before this time */
 	GHashTable
 		*watches; /* struct router_watch, of other loops' mailboxes; see router_watch.c */
+	uint64_t renew_watches_ms; /* when all of them are renewed next */
+	bool has_delayed_hints;    /* a watch may have a hint_ms */
 	struct map *map;
 	unsigned asked_instead; /* router_whom(): counts */
 	unsigned upload_window; /* router_upload_window() */

@@ -1,6 +1,7 @@
 /* router_watch.c: what the sessions of this loop watch, one watch per mailbox. A watch at another
  * loop or node is a lease that is renewed with the modseq that was last heard of, and the owner
- * answers if there is more: so a hint that was lost is late, never missing. */
+ * answers if there is more: so a hint that was lost is late, never missing. A loop renews all its
+ * watches in one turn, so that those for one peer share a frame. */
 #include "replication/partition/partition.h"
 #include "replication/router/router_private.h"
 #include "storage/base/hash_key.h"
@@ -11,8 +12,7 @@ struct router_watch {
 	struct mailbox_key key; /* first */
 	unsigned count;         /* sessions */
 	modseq known;           /* of the last hint; at first what the first session had seen */
-	uint64_t renew_ms;
-	uint64_t hint_ms; /* here; 0: not */
+	uint64_t hint_ms;       /* here; 0: not */
 };
 
 GHashTable *router_watches_new(void)
@@ -66,7 +66,6 @@ static void send(struct router *r, enum peer_frame_kind kind, struct router_watc
 	struct partition *mine = router_here(r, w->key.partition);
 	struct peer_address here = { .loop = r->index };
 
-	w->renew_ms = loop_now_ms(r->loop) + renew_after_ms(r);
 	if (mine == NULL) {
 		send_frame(r, kind, w, again);
 	} else if (kind == PEER_WATCH) {
@@ -109,8 +108,10 @@ void router_watch_again(struct router *r, const char *account, mailbox_id m)
 {
 	struct router_watch *w = find(r, router_partition(r, account), m);
 
-	if (w != NULL)
-		w->hint_ms = loop_now_ms(r->loop) + WATCH_AGAIN_MILLISECONDS;
+	if (w == NULL)
+		return;
+	w->hint_ms = loop_now_ms(r->loop) + WATCH_AGAIN_MILLISECONDS;
+	r->has_delayed_hints = true;
 }
 
 unsigned router_watchers(struct router *r, partition_id p, mailbox_id m)
@@ -147,9 +148,15 @@ void router_take_hint(struct router *r, const struct peer_frame *f)
 
 void router_tick_watches(struct router *r, uint64_t now_ms)
 {
+	bool renews = now_ms >= r->renew_watches_ms;
 	GHashTableIter it;
 	gpointer value;
 
+	if (!renews && !r->has_delayed_hints)
+		return;
+	if (renews)
+		r->renew_watches_ms = now_ms + renew_after_ms(r);
+	r->has_delayed_hints = false;
 	g_hash_table_iter_init(&it, r->watches);
 	while (g_hash_table_iter_next(&it, &value, NULL)) {
 		struct router_watch *w = value;
@@ -158,7 +165,8 @@ void router_tick_watches(struct router *r, uint64_t now_ms)
 			w->hint_ms = 0;
 			hint_here(r, w);
 		}
-		if (now_ms >= w->renew_ms && router_here(r, w->key.partition) == NULL)
+		r->has_delayed_hints = r->has_delayed_hints || w->hint_ms != 0;
+		if (renews && router_here(r, w->key.partition) == NULL)
 			send(r, PEER_WATCH, w, true);
 	}
 }

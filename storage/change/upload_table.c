@@ -32,6 +32,7 @@ struct open_upload {
 struct upload_table {
 	GHashTable *by_guid;
 	GHashTable *uploaders; /* account's id -> int64_t: when it uploaded last */
+	int64_t earliest;      /* no time in either table is before this */
 };
 
 static uint64_t *word_of(struct chunk_bits *b, uint32_t chunk)
@@ -101,6 +102,7 @@ void upload_table_stored(struct upload_table *t, const Tm__ChunkStored *c)
 		bits->count++;
 	*word |= bit;
 	u->when = c->when;
+	t->earliest = MIN(t->earliest, c->when);
 }
 
 bool upload_table_complete(const struct upload_table *t, const Tm__AppendMessage *m)
@@ -183,6 +185,9 @@ static gboolean is_quiet(gpointer account, gpointer last, gpointer when)
 
 void upload_table_age(struct upload_table *t, int64_t when)
 {
+	if (when <= t->earliest)
+		return;
+	t->earliest = when;
 	g_hash_table_foreach_remove(t->by_guid, is_old, &when);
 	g_hash_table_foreach_remove(t->uploaders, is_quiet, &when);
 }
@@ -196,6 +201,7 @@ void upload_table_count(struct upload_table *t, ProtobufCBinaryData g, account_i
 	u->account = a.v;
 	u->counted += bytes;
 	u->when = now;
+	t->earliest = MIN(t->earliest, now);
 	if (last == NULL) {
 		last = g_new(int64_t, 1);
 		g_hash_table_insert(t->uploaders, g_memdup2(&a.v, sizeof(a.v)), last);

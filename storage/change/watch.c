@@ -24,6 +24,7 @@ struct watching_front {
 struct watches {
 	GHashTable *by_mailbox;
 	struct watch *queued;
+	uint64_t earliest_ms; /* no watch expires before this time */
 };
 
 static void watch_free(gpointer data)
@@ -72,6 +73,7 @@ bool watch_add(struct watches *ws, mailbox_id m, struct peer_address front, uint
 	struct watch *w = g_hash_table_lookup(ws->by_mailbox, &m.v);
 	guint index;
 
+	ws->earliest_ms = MIN(ws->earliest_ms, until_ms);
 	if (w == NULL) {
 		w = g_new0(struct watch, 1);
 		w->id = m;
@@ -120,21 +122,30 @@ bool watch_has_news(const struct watches *ws, mailbox_id m, struct peer_address 
 	return true;
 }
 
-static gboolean expire(gpointer key, gpointer value, gpointer data)
-{
-	struct watch *w = value;
-	const uint64_t *now_ms = data;
-
-	(void)key;
-	for (guint i = w->fronts->len; i > 0; i--)
-		if (g_array_index(w->fronts, struct watching_front, i - 1).until_ms < *now_ms)
-			g_array_remove_index_fast(w->fronts, i - 1);
-	return is_unused(w);
-}
-
 void watch_expire(struct watches *ws, uint64_t now_ms)
 {
-	g_hash_table_foreach_remove(ws->by_mailbox, expire, &now_ms);
+	GHashTableIter it;
+	gpointer value;
+
+	if (now_ms <= ws->earliest_ms)
+		return;
+	ws->earliest_ms = UINT64_MAX;
+	g_hash_table_iter_init(&it, ws->by_mailbox);
+	while (g_hash_table_iter_next(&it, NULL, &value)) {
+		struct watch *w = value;
+
+		for (guint i = w->fronts->len; i-- > 0;) {
+			uint64_t until_ms =
+				g_array_index(w->fronts, struct watching_front, i).until_ms;
+
+			if (until_ms < now_ms)
+				g_array_remove_index_fast(w->fronts, i);
+			else
+				ws->earliest_ms = MIN(ws->earliest_ms, until_ms);
+		}
+		if (is_unused(w))
+			g_hash_table_iter_remove(&it);
+	}
 }
 
 /* For whom is what is queued? */
