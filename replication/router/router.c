@@ -99,11 +99,9 @@ bool router_knows(const struct router *r, enum feature f)
 
 int router_owner_loop(const struct router *r, const char *account)
 {
-	partition_id p = router_partition(r, account);
-
-	if (r->node->options.route_remote || !is_led_here(r, p))
+	if (r->node->options.route_remote)
 		return -1;
-	return (int)owner_loop(r, p);
+	return (int)owner_loop(r, router_partition(r, account));
 }
 
 struct partition *router_here(const struct router *r, partition_id p)

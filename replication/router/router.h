@@ -125,8 +125,9 @@ bool router_owns(const struct router *r, partition_id p);
 bool router_knows(const struct router *r, enum feature f);
 /* Does what happens get into the accounts' history? */
 bool router_remembers(const struct router *r);
-/* The loop of this node that owns the account's partition; -1 if another node leads it (or with
- * `--route remote`). At SELECT a connection moves there. */
+/* Returns the loop of this node that owns the account's partition, or -1 with `--route remote`. At
+ * SELECT a connection moves there, even if another node leads: that loop runs the channel to the
+ * leader's loop (N7), so ops and results share the frames of its streams. */
 int router_owner_loop(const struct router *r, const char *account);
 
 #endif

@@ -36,6 +36,7 @@ enum session_state { COMMAND, IN_DATA, IN_CHUNK };
 /* The RCPT command that is being answered. */
 struct rcpt_lookup {
 	struct buf address;
+	struct buf local, domain;  /* its parts, without quotes */
 	struct buf original;       /* from ORCPT */
 	char *name;                /* the address as an account name, for the activity; or NULL */
 	struct resolver *resolver; /* NULL: it has answered */
@@ -48,9 +49,10 @@ struct rcpt_lookup {
 struct lmtp_session {
 	struct dialog dialog; /* first */
 	enum session_state state;
-	bool greeted;    /* LHLO was said */
-	bool has_dsn;    /* the reply to LHLO has announced DSN */
-	struct buf name; /* what the client calls itself */
+	bool greeted;         /* LHLO was said */
+	bool has_dsn;         /* the reply to LHLO has announced DSN */
+	bool has_short_names; /* the last recipient's account had no domain */
+	struct buf name;      /* what the client calls itself */
 
 	/* One transaction. */
 	struct buf client_name, client_address; /* who sent it there; empty: not known */

@@ -22,6 +22,8 @@ void lmtp_lookup_free(struct rcpt_lookup *l)
 {
 	resolver_drop(&l->resolver);
 	buf_free(&l->address);
+	buf_free(&l->local);
+	buf_free(&l->domain);
 	buf_free(&l->original);
 	g_free(l->name);
 	g_clear_pointer(&l->reached, g_array_unref);
@@ -157,6 +159,7 @@ static void add_recipient(struct lmtp_session *s, const struct resolved_account 
 	struct lmtp_recipient *r = lmtp_recipient_new(buf_span(&l->address), a, is_alias, folder);
 
 	g_free(folder);
+	s->has_short_names = strchr(a->key, '@') == NULL;
 	lmtp_recipient_set_names(r, style);
 	lmtp_recipient_set_original(r, buf_span(&l->original));
 	if (a->has_entry && !a->is_full && lmtp_of(s)->filters.sieve != NULL)
@@ -224,29 +227,55 @@ static char *name_of(struct span address)
 	return copy;
 }
 
-static void look_up(struct lmtp_session *s, const struct lmtp_command *c)
+static void start_resolver(struct dialog *d)
 {
+	struct lmtp_session *s = lmtp_session_of(d);
 	struct rcpt_lookup *l = &s->lookup;
-	struct buf local = { 0 };
-
-	lmtp_put_local(&local, &c->address);
 	const struct resolver_query q = {
 		.purpose = RESOLVE_RECIPIENT,
-		.local = buf_span(&local),
-		.domain = c->address.domain,
+		.local = buf_span(&l->local),
+		.domain = buf_span(&l->domain),
 		.room_for = s->size,
 		.entry = lmtp_of(s)->filters.sieve != NULL ? SCRIPT_LIST_ENTRY : NULL,
 		.or_entry = sends_replies(s) ? ENTRY_AWAY : NULL,
 	};
 
+	dialog_wait(d);
+	l->resolver = resolver_start(d->client.front, &q, on_resolved, s);
+}
+
+/* Returns the loop on which the first recipient's lookup and delivery probably need no other, or
+ * NULL to stay. A wrong guess, as for an alias, costs only the move. */
+static struct loop *loop_for_recipient(const struct lmtp_session *s)
+{
+	const char *name = s->lookup.name;
+
+	if (s->recipient_count > 0 || name == NULL)
+		return NULL;
+	char *key = g_strndup(name, strcspn(name, s->has_short_names ? "@" : ""));
+	struct loop *to = dialog_better_loop(&s->dialog, key);
+
+	g_free(key);
+	return to;
+}
+
+static void look_up(struct lmtp_session *s, const struct lmtp_command *c)
+{
+	struct rcpt_lookup *l = &s->lookup;
+
 	buf_put_span(&l->address, c->address.whole);
+	lmtp_put_local(&l->local, &c->address);
+	buf_put_span(&l->domain, c->address.domain);
 	lmtp_put_original(&l->original, c->original);
 	l->name = name_of(c->address.whole);
 	l->first_new = s->recipient_count;
 	l->script_bytes = s->script_bytes;
-	dialog_wait(&s->dialog);
-	l->resolver = resolver_start(s->dialog.client.front, &q, on_resolved, s);
-	buf_free(&local);
+	struct loop *to = loop_for_recipient(s);
+
+	if (to != NULL)
+		dialog_move(&s->dialog, to, start_resolver);
+	else
+		start_resolver(&s->dialog);
 }
 
 void lmtp_run_rcpt(struct lmtp_session *s, const struct lmtp_command *c)

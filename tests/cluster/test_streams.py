@@ -54,3 +54,24 @@ def test_nodes_with_different_numbers_of_loops_replicate_every_change(make_clust
         c = cluster.connect(3, a, select="INBOX")
         (_, fetched), = c.okay("FETCH 1 FLAGS").fetches()
         assert sum(str(f).lstrip("b'").startswith("k") for f in fetched["FLAGS"]) == STORES
+
+
+def test_clients_of_a_follower_move_to_the_loop_of_their_partition(cluster):
+    """Otherwise each of their ops would pass through a second thread."""
+    def moves():
+        return cluster.admin(front).metrics()["tidemark_connection_moves_total"]
+
+    account = cluster.account()
+    front = cluster.others(account.owner)[0]
+    for use in (lambda: cluster.connect(front, account, "INBOX"),
+                lambda: deliver_twice(cluster.lmtp(front), account)):
+        before = moves()
+        assert any(use() and moves() > before for _ in range(30))
+
+
+def deliver_twice(c, account):
+    c.lhlo()
+    for _ in range(2):
+        _, (reply,) = c.deliver([account.name + "@localhost"], simple_mail())
+        assert reply.code == 250, reply
+    return c
