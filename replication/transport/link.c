@@ -349,6 +349,8 @@ void link_take(struct link *l)
 	     i++) {
 		if (pass_on(l, span_of(frame, bytes)))
 			continue;
+		if (l->lane == &lanes[LANE_CONTROL])
+			link_door_save_acks(l->door);
 		counter_add(l->frames_taken, 1);
 		counter_add(l->bytes_taken, bytes);
 		link_take_frame(l, frame, bytes);

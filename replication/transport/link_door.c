@@ -12,6 +12,7 @@
 #include <glib.h>
 #include <netdb.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -26,6 +27,7 @@ enum {
 	DOOR_EVENTS_MAX = 64, /* for one frame; then others have their turn */
 	DOOR_POLL_EVENTS = 16,
 	DOOR_BACKLOG = 128,
+	FRAMES_PER_ACK = 4, /* well below the initial congestion window of ten segments */
 };
 
 static const uint8_t push_header[SP_HEADER_BYTES] = { 0, 'S', 'P', 0, 0, 0x50, 0, 0 };
@@ -36,6 +38,7 @@ struct door_caller {
 	node_id node; /* 0: a stranger */
 	struct in6_addr address;
 	bool has_greeted;
+	unsigned frames; /* link_door_save_acks() counts them */
 	struct buf in;
 	size_t taken; /* of `in` */
 };
@@ -336,6 +339,19 @@ bool link_door_take(struct link_door *d, uint8_t **ret, size_t *bytes)
 			hear(d, ready);
 	}
 	return true;
+}
+
+void link_door_save_acks(struct link_door *d)
+{
+	/* An even value sends the pending acknowledgment, and delays the following ones. If none is
+	 * pending, it has no effect, and only 0 starts the delay. */
+	static const int send_and_delay = 2, delay = 0;
+	struct door_caller *c = d->current;
+
+	if (++c->frames % FRAMES_PER_ACK != 0)
+		return;
+	(void)setsockopt(c->fd, IPPROTO_TCP, TCP_QUICKACK, &send_and_delay, sizeof(int));
+	(void)setsockopt(c->fd, IPPROTO_TCP, TCP_QUICKACK, &delay, sizeof(int));
 }
 
 bool link_door_has_more(const struct link_door *d)

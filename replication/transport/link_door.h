@@ -37,6 +37,9 @@ int link_door_ready_fd(const struct link_door *d);
 bool link_door_take(struct link_door *d, uint8_t **ret, size_t *bytes);
 /* More are here already, and no reason for ready_fd to be readable. */
 bool link_door_has_more(const struct link_door *d);
+/* Call this after each link_door_take(), so that several frames share a TCP acknowledgment.
+ * The connection carries no replies, so each small frame would otherwise cause one. */
+void link_door_save_acks(struct link_door *d);
 /* The last one was taken from a connection of this node. */
 void link_door_trust(struct link_door *d, node_id node);
 /* Removes the connection of the last frame, and returns it with that frame unread. Returns NULL if

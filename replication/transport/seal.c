@@ -24,7 +24,7 @@ enum {
 	COMPACT_COUNTER_BITS = 56,
 	GCM_NONCE_BYTES = 12,
 	LABEL_MAX_BYTES = 96,
-	SHORT_FRAME_MAX_BYTES = 2048,
+	SHORT_FRAME_MAX_BYTES = 16 * 1024, /* a busy loop finds OpenSSL's code out of its cache */
 };
 
 static_assert(SEAL_HEADER_BYTES == 4 + 1 + 1 + 1 + 1 + 8 + 4 + 4 + 4 + 8 + 8, "the layout");

@@ -138,6 +138,9 @@ static void loop_send_gathered(struct loop *l)
 {
 	for (size_t i = 0; i < l->port_count; i++)
 		inbox_put_reserved(l->ports[i].to, &l->ports[i].list);
+	/* What the deferred calls have sent has just left, and needs no further turn. */
+	if (l->deferred == NULL)
+		l->marked &= ~(1u << LOOP_SEND);
 }
 
 static void loop_run_phases(struct loop *l)

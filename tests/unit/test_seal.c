@@ -107,8 +107,8 @@ END_TEST
 /* Two libraries seal frames, depending on their length and on whether they have a tail. */
 START_TEST(frames_of_all_shapes_are_sealed_alike)
 {
-	static const size_t lengths[] = { 1, 15, 16, 17, 2047, 2048, 2049, 4096 };
-	static char text[4096];
+	static const size_t lengths[] = { 1, 15, 16, 17, 16383, 16384, 16385, 32768 };
+	static char text[32768];
 	struct pair p = { .a = make_end(1, 7), .b = make_end(2, 7) };
 	struct buf frames[2] = { { 0 }, { 0 } };
 
