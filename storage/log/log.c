@@ -27,7 +27,6 @@
 #include <stdlib.h>
 
 enum { HOMES_MAX = 64 };
-enum { PACE_MICROSECONDS = 2000 };
 
 /* What the newest batch, written or being written, makes of a partition's log. */
 struct track {
@@ -528,7 +527,7 @@ static void wait_for_writes(struct log *l)
 	unsigned wanted = log_pace_wanted(&l->pace);
 
 	if (wanted == 0 || !log_bodies_is_empty(l->bodies) ||
-	    !inbox_wait_for_many(&l->inbox, wanted, PACE_MICROSECONDS))
+	    !inbox_wait_for_many(&l->inbox, wanted, log_pace_limit_us(wanted)))
 		(void)inbox_wait(&l->inbox, idle_ms(l));
 }
 

@@ -2,11 +2,17 @@
  * average sum of the gaps in a batch is therefore the number of busy partitions. */
 #include "storage/log/log_pace.h"
 
+#include <glib.h>
+
 enum {
 	RECENT_BATCHES = 16,
 	WANTED_MIN = 3,
 	/* A loop submits the writes of a whole turn together, so few loops need no waiting. */
-	WANTED_MAX_PER_LOOP = 2,
+	PER_LOOP_MIN = 2,
+	PER_LOOP_MAX = 8,
+	WAIT_PER_WRITE_MICROSECONDS = 125,
+	WAIT_MIN_MICROSECONDS = 2000,
+	WAIT_MAX_MICROSECONDS = 8000,
 };
 
 void log_pace_note(struct log_pace *p, uint64_t *last_batch)
@@ -28,8 +34,14 @@ void log_pace_end_batch(struct log_pace *p)
 
 unsigned log_pace_wanted(const struct log_pace *p)
 {
-	unsigned half = p->recent / RECENT_BATCHES / 2, most = p->loops * WANTED_MAX_PER_LOOP;
-	unsigned wanted = half < most ? half : most;
+	unsigned half = p->recent / RECENT_BATCHES / 2;
+	unsigned wanted = MIN(half, p->loops * CLAMP(p->loops, PER_LOOP_MIN, PER_LOOP_MAX));
 
 	return wanted < WANTED_MIN ? 0 : wanted;
+}
+
+unsigned log_pace_limit_us(unsigned wanted)
+{
+	return CLAMP(wanted * WAIT_PER_WRITE_MICROSECONDS, WAIT_MIN_MICROSECONDS,
+		     WAIT_MAX_MICROSECONDS);
 }

@@ -5,8 +5,8 @@
  * soon as they have an answer. The writer waits briefly until half of the busy partitions have
  * submitted a write. A few clients never wait.
  *
- * It waits for at most 2 ms, only on a cluster node with several loops, and only while at least six
- * partitions are busy (W8).
+ * It waits only on a cluster node with several loops, and only while at least six partitions are
+ * busy (W8). The limit grows from 2 ms for 32 busy partitions to 8 ms for 128.
  *
  * Pure. */
 #ifndef STORAGE_LOG_LOG_PACE_H
@@ -27,5 +27,7 @@ void log_pace_note(struct log_pace *p, uint64_t *last_batch);
 void log_pace_end_batch(struct log_pace *p);
 /* Returns the number of writes that are worth waiting for; 0: do not wait. */
 unsigned log_pace_wanted(const struct log_pace *p);
+/* Returns the longest wait for that number of writes. */
+unsigned log_pace_limit_us(unsigned wanted);
 
 #endif

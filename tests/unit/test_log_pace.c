@@ -27,7 +27,8 @@ START_TEST(half_of_the_busy_partitions_are_awaited)
 
 		ck_assert_msg(wanted == 19 || wanted == 20, "%u", wanted);
 	}
-	ck_assert_uint_eq(wanted_after(&p, PARTITIONS, 64), 32);
+	p.loops = 8;
+	ck_assert_uint_eq(wanted_after(&p, PARTITIONS, 64), 64);
 	ck_assert_uint_eq(wanted_after(&p, 1, 1), 0); /* the load has ended */
 }
 END_TEST
@@ -38,6 +39,14 @@ START_TEST(few_clients_and_rare_changes_never_wait)
 
 	ck_assert_uint_eq(wanted_after(&p, 4, 1), 0);
 	ck_assert_uint_eq(wanted_after(&p, PARTITIONS, 2), 0);
+}
+END_TEST
+
+START_TEST(only_many_busy_partitions_lengthen_the_wait)
+{
+	ck_assert_uint_eq(log_pace_limit_us(16), 2000);
+	ck_assert_uint_eq(log_pace_limit_us(32), 4000);
+	ck_assert_uint_eq(log_pace_limit_us(1000), 8000);
 }
 END_TEST
 
@@ -56,6 +65,7 @@ int main(void)
 
 	tcase_add_test(t, half_of_the_busy_partitions_are_awaited);
 	tcase_add_test(t, few_clients_and_rare_changes_never_wait);
+	tcase_add_test(t, only_many_busy_partitions_lengthen_the_wait);
 	tcase_add_test(t, a_single_loop_never_waits);
 	suite_add_tcase(s, t);
 	SRunner *r = srunner_create(s);
