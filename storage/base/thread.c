@@ -86,6 +86,8 @@ void thread_pace_begin(struct thread_pace *p)
 void thread_give_way(struct thread_pace *p)
 {
 	(void)sched_yield();
+	if (clock_boot_ns() - p->wall_ns < STEP_NS)
+		return; /* saves the system call that the CPU time needs */
 	uint64_t worked = cpu_ns() - p->cpu_ns;
 
 	if (worked < STEP_NS)

@@ -6,24 +6,16 @@
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/base/mem.h"
+#include "storage/base/prefetch.h"
 #include "storage/index/index_merge.h"
 #include "storage/index/segment_out.h"
+#include "storage/index/token_table.h"
 #include "storage/mail/collation.h"
 #include "storage/mail/mail_texts.h"
 
 #include <stdatomic.h>
-#include <xxhash.h>
 
-enum { SLOTS_FIRST = 4096, PLACE_BITS = 3 };
-
-struct token {
-	uint32_t text;   /* where it begins in `texts` */
-	uint32_t hash;   /* the lower half */
-	uint32_t serial; /* of the last mail that has it, */
-	uint32_t last;   /* ... and where that stands in `posts` */
-	uint8_t bytes;
-	uint8_t class;
-};
+enum { PLACE_BITS = 3, PREFETCH_DISTANCE = 8 };
 
 struct index_writer {
 	struct text_index *index;
@@ -35,10 +27,7 @@ struct index_writer {
 	struct index_numbers numbers;
 	guid *bodies; /* of the mails that are new here, one by one */
 
-	struct buf texts;
-	struct token *tokens;
-	uint32_t *slots; /* a token's number from 1, by its hash */
-	uint32_t token_count, token_capacity, slot_count;
+	struct token_table table; /* last_post: the index of its last post, plus one */
 
 	/* Token << PLACE_BITS | enum index_place, mail by mail. */
 	uint32_t *posts;
@@ -48,7 +37,7 @@ struct index_writer {
 	struct uidset header, parts; /* as in struct segment_head */
 
 	/* The mail at hand. */
-	uint32_t serial;
+	struct token_batch batch;
 	enum index_place place;
 	size_t first_post;
 	struct buf text; /* prepared; what is not yet cut */
@@ -78,8 +67,6 @@ struct index_writer *index_writer_new(struct text_index *x, struct indexed_mailb
 	w->highest = l.known;
 	w->known.account = a;
 	index_list_free(&l);
-	w->slot_count = SLOTS_FIRST;
-	w->slots = mem_zalloc(w->slot_count, sizeof(*w->slots));
 	return w;
 }
 
@@ -89,13 +76,11 @@ void index_writer_free(struct index_writer **ret)
 
 	if (w == NULL)
 		return;
-	buf_free(&w->texts);
+	token_table_free(&w->table);
 	buf_free(&w->text);
 	index_numbers_free(&w->numbers);
 	uidset_free(&w->header);
 	uidset_free(&w->parts);
-	free(w->tokens);
-	free(w->slots);
 	free(w->posts);
 	free(w->mails);
 	free(w->bodies);
@@ -105,84 +90,53 @@ void index_writer_free(struct index_writer **ret)
 
 size_t index_writer_bytes(const struct index_writer *w)
 {
-	/* At the end there is a second list of the posts, and one of tokens to sort. */
-	return w->texts.capacity + w->text.capacity +
-	       w->token_capacity * (sizeof(*w->tokens) + 16) + w->slot_count * sizeof(*w->slots) +
+	/* At the end there is a second list of the posts. */
+	return token_table_bytes(&w->table) + w->text.capacity +
 	       (w->post_capacity * 2 + w->mail_capacity) * sizeof(uint32_t);
 }
 
 /* ---- tokens ---- */
 
-static void slots_double(struct index_writer *w)
+static void add_post(struct index_writer *w, uint32_t number)
 {
-	uint32_t count = w->slot_count * 2;
-	uint32_t *slots = mem_zalloc(count, sizeof(*slots));
+	struct table_token *t = &w->table.tokens[number];
 
-	for (uint32_t i = 0; i < w->token_count; i++) {
-		uint32_t at = w->tokens[i].hash & (count - 1);
-
-		while (slots[at] != 0)
-			at = (at + 1) & (count - 1);
-		slots[at] = i + 1;
-	}
-	free(w->slots);
-	w->slots = slots;
-	w->slot_count = count;
-}
-
-static bool token_is(const struct index_writer *w, const struct token *t, uint32_t hash,
-		     struct span text)
-{
-	return t->hash == hash && t->bytes == text.bytes &&
-	       memcmp(w->texts.at + t->text, text.at, text.bytes) == 0;
-}
-
-/* Its number; a new one is added. A text has one class only. */
-static uint32_t token_number(struct index_writer *w, enum token_class class, struct span text)
-{
-	uint32_t hash = (uint32_t)XXH3_64bits(text.at, text.bytes);
-	uint32_t at = hash & (w->slot_count - 1);
-
-	for (; w->slots[at] != 0; at = (at + 1) & (w->slot_count - 1))
-		if (token_is(w, &w->tokens[w->slots[at] - 1], hash, text))
-			return w->slots[at] - 1;
-	if (w->token_count == w->token_capacity) {
-		w->token_capacity = w->token_capacity == 0 ? 1024 : w->token_capacity * 2;
-		w->tokens = mem_resize(w->tokens, w->token_capacity, sizeof(*w->tokens));
-	}
-	w->tokens[w->token_count] = (struct token){ .text = (uint32_t)w->texts.bytes,
-						    .hash = hash,
-						    .bytes = (uint8_t)text.bytes,
-						    .class = (uint8_t) class };
-	buf_put_span(&w->texts, text);
-	w->slots[at] = ++w->token_count;
-	if (w->token_count > w->slot_count / 2)
-		slots_double(w);
-	return w->token_count - 1;
-}
-
-static void add_token(void *data, enum token_class class, struct span text)
-{
-	struct index_writer *w = data;
-
-	if (w->post_count - w->first_post >= INDEX_MAIL_TOKENS_MAX) {
-		w->full = true;
-		return;
-	}
-	uint32_t number = token_number(w, class, text);
-	struct token *t = &w->tokens[number];
-
-	if (t->serial == w->serial) {
-		w->posts[t->last] |= w->place;
+	if (t->last_post > w->first_post) { /* the message has it already */
+		w->posts[t->last_post - 1] |= w->place;
 		return;
 	}
 	if (w->post_count == w->post_capacity) {
 		w->post_capacity = w->post_capacity == 0 ? 4096 : w->post_capacity * 2;
 		w->posts = mem_resize(w->posts, w->post_capacity, sizeof(*w->posts));
 	}
-	t->serial = w->serial;
-	t->last = (uint32_t)w->post_count;
 	w->posts[w->post_count++] = number << PLACE_BITS | w->place;
+	t->last_post = (uint32_t)w->post_count;
+}
+
+static void post_batch(struct index_writer *w)
+{
+	token_table_number(&w->table, &w->batch);
+	for (unsigned i = 0; i < w->batch.count && !w->full; i++) {
+		w->full = w->post_count - w->first_post >= INDEX_MAIL_TOKENS_MAX;
+		if (!w->full)
+			add_post(w, w->batch.at[i].number);
+	}
+	w->batch.count = 0;
+}
+
+static void add_token(void *data, enum token_class class, struct span text)
+{
+	struct index_writer *w = data;
+
+	if (!w->full && token_batch_add(&w->batch, class, text))
+		post_batch(w);
+}
+
+/* Removes the posts of a message that could not be read to its end. */
+static void drop_posts(struct index_writer *w)
+{
+	while (w->post_count > w->first_post)
+		w->table.tokens[w->posts[--w->post_count] >> PLACE_BITS].last_post = 0;
 }
 
 /* ---- mails ---- */
@@ -204,6 +158,7 @@ static bool add_text(void *data, enum mail_text_kind kind, struct span utf8, boo
 		w->odd[w->place] = true;
 		buf_reset(&w->text);
 	}
+	post_batch(w);
 	return w->full;
 }
 
@@ -248,12 +203,11 @@ int index_writer_add(struct index_writer *w, uint32_t uid, guid body,
 {
 	memset(w->odd, 0, sizeof(w->odd));
 	buf_reset(&w->text);
-	w->serial++;
 	w->full = false;
 	w->first_post = w->post_count;
 	int rc = mail_texts_all(source, add_text, w);
 	if (rc < 0) {
-		w->post_count = w->first_post;
+		drop_posts(w);
 		return rc;
 	}
 	uint32_t number = append_mail(w, uid, body);
@@ -276,42 +230,6 @@ void index_writer_add_unreadable(struct index_writer *w, uint32_t uid, guid body
 
 /* ---- a segment ---- */
 
-/* A token on its way to its place: most are told apart by their first bytes. */
-struct sorted {
-	uint64_t begin;
-	const char *text;
-	uint32_t token;
-	uint8_t bytes, class;
-};
-
-static int in_order(const void *a, const void *b)
-{
-	const struct sorted *x = a, *y = b;
-
-	if (x->class != y->class)
-		return x->class < y->class ? -1 : 1;
-	if (x->begin != y->begin)
-		return x->begin < y->begin ? -1 : 1;
-	return span_compare(span_of(x->text, x->bytes), span_of(y->text, y->bytes));
-}
-
-static struct sorted *sort_tokens(const struct index_writer *w)
-{
-	struct sorted *s = mem_alloc(w->token_count * sizeof(*s));
-
-	for (uint32_t i = 0; i < w->token_count; i++) {
-		const struct token *t = &w->tokens[i];
-		uint8_t begin[8] = { 0 };
-
-		memcpy(begin, w->texts.at + t->text, t->bytes < 8 ? t->bytes : 8);
-		s[i] = (struct sorted){ be64_get(begin), w->texts.at + t->text, i, t->bytes,
-					t->class };
-	}
-	if (w->token_count > 0)
-		qsort(s, w->token_count, sizeof(*s), in_order);
-	return s;
-}
-
 /* The posts of each token together, as mail << PLACE_BITS | places; from[i]: where those of token i
  * end. */
 static uint32_t *posts_by_token(const struct index_writer *w, uint32_t *ends)
@@ -321,7 +239,7 @@ static uint32_t *posts_by_token(const struct index_writer *w, uint32_t *ends)
 
 	for (size_t i = 0; i < w->post_count; i++)
 		ends[w->posts[i] >> PLACE_BITS]++;
-	for (uint32_t i = 0; i < w->token_count; i++) {
+	for (uint32_t i = 0; i < w->table.count; i++) {
 		uint32_t count = ends[i];
 
 		ends[i] = sum;
@@ -339,14 +257,23 @@ static uint32_t *posts_by_token(const struct index_writer *w, uint32_t *ends)
 
 static int put_tokens(const struct index_writer *w, struct segment_out *o)
 {
-	uint32_t *ends = mem_zalloc(w->token_count, sizeof(*ends));
+	uint32_t *ends = mem_zalloc(w->table.count, sizeof(*ends));
 	uint32_t *posts = posts_by_token(w, ends);
-	struct sorted *sorted = sort_tokens(w);
+	uint32_t *sorted = token_table_sort(&w->table);
 	int rc = OK;
 
-	for (uint32_t i = 0; rc == OK && i < w->token_count; i++) {
-		uint32_t t = sorted[i].token;
+	for (uint32_t i = 0; rc == OK && i < w->table.count; i++) {
+		uint32_t t = sorted[i];
 
+		if (i + 2 * PREFETCH_DISTANCE < w->table.count) {
+			uint32_t soon = sorted[i + PREFETCH_DISTANCE];
+			uint32_t later = sorted[i + 2 * PREFETCH_DISTANCE];
+
+			prefetch(&w->table.tokens[later], 1);
+			prefetch(&ends[later], 1);
+			prefetch(token_table_text(&w->table, soon).at, 1);
+			prefetch(&posts[ends[soon]], 1);
+		}
 		for (uint32_t p = t == 0 ? 0 : ends[t - 1]; p < ends[t]; p++) {
 			unsigned places = posts[p] & IN_PLACES;
 
@@ -354,8 +281,8 @@ static int put_tokens(const struct index_writer *w, struct segment_out *o)
 				places &= ~(unsigned)IN_NAMED;
 			segment_out_post(o, (struct post){ posts[p] >> PLACE_BITS, places });
 		}
-		rc = segment_out_token(o, (enum token_class)sorted[i].class,
-				       span_of(sorted[i].text, sorted[i].bytes));
+		rc = segment_out_token(o, (enum token_class)w->table.tokens[t].class,
+				       token_table_text(&w->table, t));
 	}
 	free(sorted);
 	free(posts);

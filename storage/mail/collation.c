@@ -2,10 +2,30 @@
 
 #include <glib.h>
 
+/* ASCII is examined in groups of eight bytes, each in one integer. */
+#define EACH_BYTE(value) (UINT64_C(0x0101010101010101) * (value))
+enum { GROUP_BYTES = sizeof(uint64_t) };
+
+static uint64_t group_at(const char *at)
+{
+	uint64_t group;
+
+	memcpy(&group, at, sizeof(group));
+	return group;
+}
+
+/* Returns the highest bit of each byte that is at least `least`. All bytes must be ASCII. */
+static uint64_t bytes_from(uint64_t group, unsigned least)
+{
+	return (group + EACH_BYTE(0x80 - least)) & EACH_BYTE(0x80);
+}
+
 static size_t ascii_run(const char *at, const char *end)
 {
 	const char *from = at;
 
+	while (end - at >= GROUP_BYTES && (group_at(at) & EACH_BYTE(0x80)) == 0)
+		at += GROUP_BYTES;
 	while (at < end && (unsigned char)*at < 0x80)
 		at++;
 	return (size_t)(at - from);
@@ -53,13 +73,13 @@ static bool is_unseen(gunichar c)
 	       (c >= 0x2060 && c <= 0x206f) || (c >= 0xfe00 && c <= 0xfe0f) || c == 0xfeff;
 }
 
-static void put_ascii_search(const char *at, size_t bytes, bool *blank, struct buf *out)
+static void put_bytes_search(const char *at, size_t bytes, bool *blank, struct buf *out)
 {
 	buf_reserve(out, bytes);
 	char *to = out->at + out->bytes;
 	unsigned before = *blank;
 
-	for (size_t i = 0; i < bytes; i++) { /* without branches: it sees each byte of all mails */
+	for (size_t i = 0; i < bytes; i++) { /* without branches */
 		unsigned c = (unsigned char)at[i];
 		unsigned white = (c == ' ') | (c - '\t' < 5);
 		unsigned small = c - 'a' < 26;
@@ -70,6 +90,26 @@ static void put_ascii_search(const char *at, size_t bytes, bool *blank, struct b
 	}
 	*blank = before != 0;
 	out->bytes = (size_t)(to - out->at);
+}
+
+static void put_ascii_search(const char *at, size_t bytes, bool *blank, struct buf *out)
+{
+	for (; bytes >= GROUP_BYTES; at += GROUP_BYTES, bytes -= GROUP_BYTES) {
+		uint64_t group = group_at(at);
+		uint64_t controls = bytes_from(group, ' ') ^ EACH_BYTE(0x80);
+		uint64_t spaces = bytes_from(group, ' ') ^ bytes_from(group, ' ' + 1);
+		uint64_t lower_case = bytes_from(group, 'a') ^ bytes_from(group, 'z' + 1);
+
+		if ((controls | (spaces & spaces >> 8) | (*blank & (at[0] == ' '))) != 0) {
+			put_bytes_search(at, GROUP_BYTES, blank, out);
+			continue;
+		}
+		group -= lower_case >> 2;
+		buf_put(out, &group, sizeof(group));
+		*blank = at[GROUP_BYTES - 1] == ' ';
+	}
+	if (bytes > 0)
+		put_bytes_search(at, bytes, blank, out);
 }
 
 static void put_character_search(gunichar c, bool *blank, struct buf *out)
@@ -93,7 +133,7 @@ static void put_character_search(gunichar c, bool *blank, struct buf *out)
 /* `blank` NULL: the plain form. */
 static void put(struct span utf8, bool *blank, struct buf *out)
 {
-	const char *end = utf8.bytes == 0 ? utf8.at : utf8.at + utf8.bytes;
+	const char *end = span_end(utf8);
 
 	for (const char *at = utf8.at; at < end;) {
 		size_t n = ascii_run(at, end);
