@@ -8,7 +8,11 @@ enum { IN_VAIN_MAX = 8, MISSING_ONE_IN = 16 };
 
 static uint64_t wait_limit_us(const struct gather *g)
 {
-	return CLAMP(2 * g->round_us, GATHER_MIN_MICROSECONDS, GATHER_MAX_MICROSECONDS);
+	uint64_t ops = MAX(g->expected, g->flying);
+	uint64_t crowd_us = (ops - MIN(ops, GATHER_CROWD_OPS)) * GATHER_CROWD_OP_MICROSECONDS;
+
+	return CLAMP(2 * g->round_us, GATHER_MIN_MICROSECONDS, GATHER_MAX_MICROSECONDS) +
+	       MIN(crowd_us, GATHER_CROWD_MAX_MICROSECONDS);
 }
 
 void gather_answered(struct gather *g, uint32_t answered, uint32_t waiting, uint64_t round_us,

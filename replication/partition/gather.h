@@ -7,23 +7,28 @@
  *   - while a large round is in flight, and then
  *   - until nearly all of its clients have returned.
  *
- * Each wait lasts at most twice as long as a round, a limit that is kept between
- * GATHER_MIN_MICROSECONDS and GATHER_MAX_MICROSECONDS. If the clients do not return, for example
- * because their partition hangs, both waits become exponentially rarer. A standalone node never
- * waits, because its rounds are cheap.
+ * Each wait lasts at most twice as long as a round, within the limits of W8. If the clients do not
+ * return, for example because their partition hangs, both waits become exponentially rarer. A
+ * standalone node never waits, because its rounds are cheap.
  *
  *   W8  A round is large from eight ops on, so a client that is alone on its loop never waits. The
- *       limit of each wait is between 2.5 ms and 20 ms. The log writer may add a delay of its own
- *       (storage/log/log_pace.h).
+ *       limit of each wait is between 2.5 ms and 20 ms. Each op beyond 32 in a round adds 2 ms, up
+ *       to 80 ms, because so many clients of a saturated node need longer to return. The front
+ *       end (forwarding.h) and the log writer (storage/log/log_pace.h) may add their own delays.
  *
- * Pure; one for each loop. */
+ * Pure. */
 #ifndef REPLICATION_PARTITION_GATHER_H
 #define REPLICATION_PARTITION_GATHER_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { GATHER_LARGE_ROUND_OPS = 8 };
+enum {
+	GATHER_LARGE_ROUND_OPS = 8,
+	GATHER_CROWD_OPS = 32,
+	GATHER_CROWD_OP_MICROSECONDS = 2000,
+	GATHER_CROWD_MAX_MICROSECONDS = 80000,
+};
 
 /* {0} is valid. The times are those of any one clock. */
 struct gather {

@@ -1,6 +1,7 @@
 #include "replication/partition/owner.h"
 
 #include "replication/partition/budget.h"
+#include "replication/partition/forwarding.h"
 #include "replication/partition/partition_health.h"
 #include "replication/partition/peer_frame.h"
 #include "replication/partition/repair_link.h"
@@ -108,8 +109,9 @@ static void tick(void *data)
 	for (unsigned i = o->index; i < o->node->partition_count; i += o->node->loop_count)
 		partition_tick(o->partitions[i], now_ms);
 	remote_tick(o->remote, now_ms);
-	if (++o->ticks % 10 != 0)
+	if (++o->ticks % OWNER_SWEEP_TICKS != 0)
 		return;
+	remote_sweep(o->remote, now_ms);
 	budget_keep(o, now_ms);
 	if (o->index == 0) {
 		disk_news_tick(&o->disk, o->node);
@@ -128,6 +130,7 @@ static void replica_tick(void *data)
 void owner_meet_peers(struct owner *o)
 {
 	owner_gather(o);
+	o->forwarding = forwarding_new(o->loop);
 	o->replica_tick = loop_timer_new(o->loop, replica_tick, o);
 	loop_timer_start(o->replica_tick, REPLICA_TICK_MILLISECONDS, REPLICA_TICK_MILLISECONDS);
 }
@@ -202,6 +205,7 @@ void owner_free(struct owner **oo)
 	arena_free(&o->arena);
 	arena_free(&o->applied);
 	streams_free(&o->streams);
+	forwarding_free(&o->forwarding);
 	remote_table_free(&o->remote);
 	sign_outs_free(&o->sign_outs);
 	free(o);

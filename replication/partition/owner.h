@@ -15,6 +15,9 @@
 struct loop;
 struct node;
 
+/* Tables with a row for each recent client are scanned only once in so many ticks. */
+enum { OWNER_SWEEP_TICKS = 10 };
+
 /* Ops that are held, so that many leave together (owner_gather.c). */
 struct company {
 	struct gather gather;
@@ -22,7 +25,6 @@ struct company {
 	uint32_t held_ops;        /* so many */
 	bool leaves;              /* what was held is being evaluated */
 	struct fine_timer *timer; /* NULL: the node is alone, and nothing is held */
-	uint64_t fires_us;        /* when it fires or fired */
 };
 
 struct owner {
@@ -44,6 +46,7 @@ struct owner {
 	struct arena arena;   /* of one answer at a time */
 	struct arena applied; /* of the log entry that is being applied */
 	struct streams *streams;
+	struct forwarding *forwarding; /* NULL: the node is alone */
 	struct loop_timer *tick;
 	struct loop_timer *replica_tick; /* NULL: the node is alone */
 	struct company company;

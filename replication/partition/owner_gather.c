@@ -49,17 +49,6 @@ void owner_answered(struct owner *o, const struct batch *b, uint32_t waiting)
 		loop_mark(o->loop, LOOP_EVALUATE);
 }
 
-/* The timer runs for whoever asked first; who would wait longer asks again when it fires. */
-static void look_again_in(struct company *c, uint64_t now_us, uint64_t after_us)
-{
-	uint64_t at_us = now_us + after_us;
-
-	if (now_us < c->fires_us && c->fires_us <= at_us)
-		return;
-	c->fires_us = at_us;
-	fine_timer_start(c->timer, after_us);
-}
-
 void owner_let_go(struct owner *o)
 {
 	struct company *c = &o->company;
@@ -71,9 +60,10 @@ void owner_let_go(struct owner *o)
 	uint64_t left_us = gather_left_us(&c->gather, c->held_ops, now_us);
 
 	if (left_us > 0 && c->timer != NULL) { /* at the end there is none any more */
-		look_again_in(c, now_us, left_us);
+		fine_timer_fire_by(c->timer, now_us + left_us);
 		return;
 	}
+	fine_timer_cancel(c->timer);
 	c->held = NULL;
 	c->held_ops = 0;
 	c->leaves = true;

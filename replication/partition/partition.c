@@ -270,7 +270,9 @@ static void age_dedup(struct partition *p, uint64_t now_ms)
 		p->marked_ms = now_ms;
 		p->marked.v = p->apply_next.v - 1;
 	}
-	if (now_ms > DEDUP_MEMORY_MILLISECONDS)
+	unsigned turn = p->id.v / p->owner->node->loop_count; /* spreads the loop's scans */
+
+	if ((p->owner->ticks + turn) % OWNER_SWEEP_TICKS == 0 && now_ms > DEDUP_MEMORY_MILLISECONDS)
 		dedup_age(p->dedup, now_ms - DEDUP_MEMORY_MILLISECONDS < p->flushed_ms
 					    ? now_ms - DEDUP_MEMORY_MILLISECONDS
 					    : p->flushed_ms);

@@ -89,5 +89,7 @@ void remote_table_free(struct remote_table **t);
 void remote_take_frame(struct node *n, struct peer_frame *f);
 /* Forget what nobody asks for any more. Each second. */
 void remote_tick(struct remote_table *t, uint64_t now_ms);
+/* Frees the results and headers of clients that have been idle for long. */
+void remote_sweep(struct remote_table *t, uint64_t now_ms);
 
 #endif

@@ -64,9 +64,13 @@ void remote_table_free(struct remote_table **t)
 
 void remote_tick(struct remote_table *t, uint64_t now_ms)
 {
-	remote_ops_tick(t->ops, now_ms);
 	remote_reads_tick(t->reads, now_ms);
 	remote_feeds_tick(t->feeds, now_ms);
+}
+
+void remote_sweep(struct remote_table *t, uint64_t now_ms)
+{
+	remote_ops_tick(t->ops, now_ms);
 	remote_headers_tick(t->headers, now_ms);
 }
 

@@ -1,6 +1,7 @@
 /* router_op.c: the way of ops. One that goes in frames is repeated with the same number until it is
  * answered, and sent again when another leads. After its deadline it is withdrawn: the answer to
  * that is what became of it (O4). */
+#include "replication/partition/forwarding.h"
 #include "replication/partition/op_header.h"
 #include "replication/partition/owner.h"
 #include "replication/router/router_private.h"
@@ -17,6 +18,12 @@
 enum {
 	WITHDRAW_MILLISECONDS = 10 * 1000, /* after the deadline; then nobody knows (O2) */
 };
+
+static void retry_at(struct router *r, struct op_call *c, uint64_t at_ms)
+{
+	c->next_try_ms = at_ms;
+	r->ops_due_ms = MIN(r->ops_due_ms, at_ms);
+}
 
 /* ---- the end of an op ---- */
 
@@ -165,6 +172,14 @@ static struct peer_frame *frame_of(struct router *r, struct op_call *c, const Tm
 	return f;
 }
 
+/* Returns NULL for what never waits: a chunk, or an op that stays on this node. */
+static struct forwarding *forwarding_of(const struct router *r, const struct op_call *c,
+					struct peer_address leader)
+{
+	return leader.node.v == 0 || c->op.client.len == 0 ? NULL
+							   : r->node->owners[r->index]->forwarding;
+}
+
 /* To who leads, if anybody is known. False: there is no room for it. */
 static bool send_frame_of(struct router *r, struct op_call *c, const Tm__Op *op)
 {
@@ -176,7 +191,7 @@ static bool send_frame_of(struct router *r, struct op_call *c, const Tm__Op *op)
 	c->tried = map_version(r->map, p);
 	c->asked = leader;
 	c->refused = leader.v == 0;
-	c->next_try_ms = now_ms + ROUTER_REFUSED_MILLISECONDS;
+	retry_at(r, c, now_ms + (c->refused ? ROUTER_REFUSED_MILLISECONDS : router_repeat_ms(r)));
 	if (leader.v == 0)
 		return true;
 	struct peer_frame *f = frame_of(r, c, op);
@@ -185,8 +200,9 @@ static bool send_frame_of(struct router *r, struct op_call *c, const Tm__Op *op)
 	f->request = c->request;
 	f->is_body =
 		op->what_case == TM__OP__WHAT_PUT_CHUNK && node_knows(r->node, FEATURE_BODY_LANE);
-	c->next_try_ms = now_ms + router_repeat_ms(r);
-	if (peer_frame_send(f)) {
+	struct forwarding *forwarding = forwarding_of(r, c, f->peer);
+
+	if (forwarding != NULL ? forwarding_send(forwarding, f) : peer_frame_send(f)) {
 		c->attempts++;
 		return true;
 	}
@@ -244,7 +260,7 @@ static void ask_elsewhere(struct router *r, struct op_call *c, const Tm__OpResul
 	if (c->request == 0)
 		new_request(r, c);
 	c->refused = true;
-	c->next_try_ms = router_try_again_ms(r, p, c->tried);
+	retry_at(r, c, router_try_again_ms(r, p, c->tried));
 }
 
 static void local_op_reply(struct op_job *j, const Tm__OpResult *result)
@@ -330,12 +346,16 @@ void router_take_op_result(struct router *r, const struct peer_frame *f)
 	if (c == NULL)
 		return;                       /* the first answer counts */
 	if (f->number == OP_HEADER_MISSING) { /* never the answer to a withdrawal */
-		c->next_try_ms = 0;
+		retry_at(r, c, 0);
 		router_look(r);
 		return;
 	}
 	if (f->number == OP_HEADER_KEPT)
 		c->header.kept_by = c->asked;
+	struct forwarding *forwarding = forwarding_of(r, c, f->peer);
+
+	if (forwarding != NULL)
+		forwarding_answered(forwarding);
 	unreadable.outcome = TM__OUTCOME__UNKNOWN_FATE;
 	const Tm__OpResult *result =
 		decode_arena(&tm__op_result__descriptor, &r->arena, span_of(f->at, f->bytes));
@@ -369,8 +389,13 @@ void router_tick_ops(struct router *r, uint64_t now_ms)
 {
 	struct op_call *next;
 
+	if (now_ms < r->ops_due_ms)
+		return;
+	r->ops_due_ms = now_ms + ROUTER_REPEAT_MILLISECONDS; /* finds the ops that are late */
 	for (struct op_call *c = r->ops; c != NULL; c = next) {
 		next = c->next;
+		if (c->request != 0) /* one that is due may have to be repeated in the next tick */
+			r->ops_due_ms = MIN(r->ops_due_ms, c->next_try_ms);
 		tick_op(r, c, now_ms);
 	}
 }
@@ -381,7 +406,7 @@ void router_move_ops(struct router *r, partition_id p, bool another)
 		if (c->request == 0 || c->op.partition != p.v || is_ending(c) ||
 		    !(another || c->refused))
 			continue;
-		c->next_try_ms = 0;
+		retry_at(r, c, 0);
 		router_look(r);
 	}
 }

@@ -1,5 +1,6 @@
 #include "storage/base/fine_timer.h"
 
+#include "storage/base/clock.h"
 #include "storage/base/mem.h"
 
 #include <assert.h>
@@ -11,6 +12,7 @@
 struct fine_timer {
 	struct loop_watch *watch;
 	int fd;
+	uint64_t fires_us; /* 0: it is not set */
 	void (*fn)(void *data);
 	void *data;
 };
@@ -20,8 +22,10 @@ static void on_fire(void *data)
 	struct fine_timer *t = data;
 	uint64_t times;
 
-	if (read(t->fd, &times, sizeof(times)) == sizeof(times)) /* not if it was set anew */
-		t->fn(t->data);
+	if (read(t->fd, &times, sizeof(times)) != sizeof(times))
+		return; /* it was set again or canceled meanwhile */
+	t->fires_us = 0;
+	t->fn(t->data);
 }
 
 struct fine_timer *fine_timer_new(struct loop *l, void (*fn)(void *data), void *data)
@@ -37,14 +41,30 @@ struct fine_timer *fine_timer_new(struct loop *l, void (*fn)(void *data), void *
 	return t;
 }
 
-void fine_timer_start(struct fine_timer *t, uint64_t after_us)
+static void set_timer(struct fine_timer *t, uint64_t at_us, uint64_t after_us)
 {
 	struct itimerspec at = { .it_value = { .tv_sec = (time_t)(after_us / 1000000),
-					       .tv_nsec = (long)(after_us % 1000000) * 1000 + 1 } };
+					       .tv_nsec = (long)(after_us % 1000000) * 1000 } };
 	int rc = timerfd_settime(t->fd, 0, &at, NULL);
 
 	assert(rc == 0);
 	(void)rc;
+	t->fires_us = at_us;
+}
+
+void fine_timer_fire_by(struct fine_timer *t, uint64_t at_us)
+{
+	if (t->fires_us != 0 && t->fires_us <= at_us)
+		return;
+	uint64_t now_us = clock_boot_ns() / 1000;
+
+	set_timer(t, at_us, at_us > now_us ? at_us - now_us : 1);
+}
+
+void fine_timer_cancel(struct fine_timer *t)
+{
+	if (t != NULL && t->fires_us != 0)
+		set_timer(t, 0, 0);
 }
 
 void fine_timer_free(struct fine_timer **t)

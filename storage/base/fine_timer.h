@@ -10,8 +10,10 @@ struct fine_timer; /* opaque */
 
 /* NULL: no descriptors. */
 struct fine_timer *fine_timer_new(struct loop *l, void (*fn)(void *data), void *data);
-/* Once, in `after_us`. One that runs is set anew. */
-void fine_timer_start(struct fine_timer *t, uint64_t after_us);
+/* Makes it fire once at that boot time, unless it is already set to fire earlier. */
+void fine_timer_fire_by(struct fine_timer *t, uint64_t at_us);
+/* Accepts NULL. */
+void fine_timer_cancel(struct fine_timer *t);
 /* Accepts NULL, leaves NULL. */
 void fine_timer_free(struct fine_timer **t);
 

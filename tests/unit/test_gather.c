@@ -53,6 +53,34 @@ START_TEST(one_slow_answer_does_not_lengthen_the_wait_much)
 }
 END_TEST
 
+START_TEST(a_crowd_gets_more_time_within_a_limit)
+{
+	struct gather few = { 0 }, many = { 0 };
+
+	gather_answered(&few, 42, 0, SHORT_ROUND, NOW);
+	ck_assert_uint_eq(gather_left_us(&few, 1, NOW), GATHER_MIN_MICROSECONDS + 20000);
+	gather_answered(&many, 5000, 0, SHORT_ROUND, NOW);
+	ck_assert_uint_eq(gather_left_us(&many, 1, NOW), GATHER_MIN_MICROSECONDS + 80000);
+}
+END_TEST
+
+/* After a burst, independent clients arrive at a steady rate. */
+START_TEST(long_waits_do_not_sustain_themselves)
+{
+	const uint64_t gap_us = 100u << _i;
+	struct gather g = { 0 };
+	uint64_t now = NOW;
+	uint32_t waiting = 200;
+
+	for (int round = 0; round < 40; round++) {
+		gather_answered(&g, waiting, 0, SHORT_ROUND, now);
+		for (waiting = 1; gather_left_us(&g, waiting, now += gap_us) > 0;)
+			waiting++;
+	}
+	ck_assert_uint_le(waiting * gap_us, GATHER_MIN_MICROSECONDS + gap_us);
+}
+END_TEST
+
 /* A single client works next to a partition whose ops stay in flight. */
 START_TEST(a_round_that_hangs_rarely_delays_others)
 {
@@ -112,6 +140,8 @@ int main(void)
 	tcase_add_test(t, most_are_waited_for);
 	tcase_add_loop_test(t, the_wait_follows_the_round_within_limits, 0, 3);
 	tcase_add_test(t, one_slow_answer_does_not_lengthen_the_wait_much);
+	tcase_add_test(t, a_crowd_gets_more_time_within_a_limit);
+	tcase_add_loop_test(t, long_waits_do_not_sustain_themselves, 0, 6);
 	tcase_add_test(t, a_round_that_hangs_rarely_delays_others);
 	tcase_add_test(t, who_does_not_come_is_waited_for_ever_more_rarely);
 	suite_add_tcase(s, t);
