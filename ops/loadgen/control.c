@@ -12,7 +12,7 @@ enum {
 	DIFFERENT_MAX_BYTES = 64 * 1024 * 1024,
 	APPEND_MESSAGES = 200, /* in one command */
 	ANSWER_TIMEOUT_MS = 300 * 1000,
-	VISITORS_MAX = 32, /* threads of control_each_account() */
+	VISITORS_MAX = 64, /* threads of control_each_account() */
 };
 
 static char *next_line(struct control *c, size_t *bytes)
@@ -215,6 +215,18 @@ static void take_status(struct control *c, char *line, size_t bytes)
 	s->uidnext = response_number(line, "UIDNEXT ");
 }
 
+uint64_t control_count_messages(struct control *c, const char *mailbox)
+{
+	struct status s = { 0 };
+
+	c->each = take_status;
+	c->state = &s;
+	control_ask(c, "STATUS \"%s\" (MESSAGES)", mailbox);
+	c->each = NULL;
+	c->state = NULL;
+	return s.messages;
+}
+
 static bool is_as_wanted(struct control *c, const char *mailbox, unsigned messages)
 {
 	struct status s = { 0 };
@@ -252,7 +264,7 @@ static unsigned append_some(struct control *c, const char *mailbox, unsigned fro
 			while (next_line(c, &ignored)[0] != '+')
 				continue;
 		}
-		text_put(out, i, o->size_min, o->size_max);
+		text_put(out, i, o->size_min, o->size_max, o->text_bytes);
 	}
 	buf_puts(out, "\r\n");
 

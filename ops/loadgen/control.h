@@ -35,6 +35,9 @@ void control_ask_long(struct control *c, const char *text);
 /* What the server can do: enum capability. */
 unsigned control_capabilities(struct control *c);
 
+/* Returns the number of messages that STATUS reports. */
+uint64_t control_count_messages(struct control *c, const char *mailbox);
+
 /* Have a mailbox with exactly so many messages, with the UIDs 1 to `messages`; one that is there
  * and is so is taken as it is, whatever its flags are. */
 void control_fill(struct control *c, const char *mailbox, unsigned messages);

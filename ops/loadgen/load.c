@@ -79,6 +79,7 @@ static void sum_up(struct tally *sum, const struct worker *w)
 	histogram_merge(&sum->opening, &t->opening);
 	sum->counted += t->counted;
 	sum->others += t->others;
+	sum->resumed += t->resumed;
 	sum->refused += t->refused;
 	sum->broken += t->broken;
 	if (sum->first_open_us == 0 || t->first_open_us < sum->first_open_us)
@@ -176,13 +177,13 @@ static void run_paced(struct load *l, struct worker *workers, pthread_barrier_t 
 		      struct result *r)
 {
 	const struct load_options *o = l->options;
-	uint64_t counted_before = 0;
+	uint64_t counted_before = 0, resumed_before = 0;
 
 	r->before = process_usage(o->pids, o->pids_count, false);
 	(void)puts("{\"ready\":true}");
 	while (fflush(stdout) == 0 && read_slice(l)) {
 		struct histogram latencies = { 0 };
-		uint64_t counted = 0;
+		uint64_t counted = 0, resumed = 0;
 
 		(void)pthread_barrier_wait(step);
 		(void)pthread_barrier_wait(step);
@@ -190,13 +191,16 @@ static void run_paced(struct load *l, struct worker *workers, pthread_barrier_t 
 
 		for (unsigned i = 0; i < o->threads; i++) {
 			counted += workers[i].tally.counted;
+			resumed += workers[i].tally.resumed;
 			histogram_merge(&latencies, &workers[i].tally.recent);
 			workers[i].tally.recent = (struct histogram){ 0 };
 		}
-		(void)printf("{\"counted\":%llu,\"us\":%llu,\"p50_us\":%llu}\n",
+		(void)printf("{\"counted\":%llu,\"us\":%llu,\"p50_us\":%llu,\"resumed\":%llu}\n",
 			     (unsigned long long)(counted - counted_before), (unsigned long long)us,
-			     (unsigned long long)histogram_quantile(&latencies, 0.5));
+			     (unsigned long long)histogram_quantile(&latencies, 0.5),
+			     (unsigned long long)(resumed - resumed_before));
 		counted_before = counted;
+		resumed_before = resumed;
 		l->measured_us += us;
 	}
 	r->after = process_usage(o->pids, o->pids_count, true);
@@ -271,7 +275,8 @@ int load_run(const struct load_options *o, const struct mode *m)
 
 	make_clients(&l);
 	look_at_server(&l);
-	m->prepare(&l);
+	if (m->prepare != NULL)
+		m->prepare(&l);
 	process_wait_quiet(o->pids, o->pids_count);
 	r.idle = process_usage(o->pids, o->pids_count, (m->wants & OPENS_ONLY) != 0);
 	run_workers(&l, total, &r);

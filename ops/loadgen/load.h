@@ -36,12 +36,14 @@ struct load_options {
 	unsigned servers_count, lmtp_count, jmap_count;
 	const char *user, *password;
 	bool tls;
+	bool resume; /* a client offers the TLS session of its previous connection */
 	unsigned clients, threads;
 	unsigned messages, mailboxes, changes;
 	unsigned accounts, accounts_apart; /* that are used, and the distance of their numbers */
 	unsigned *numbers, numbers_count;  /* the values of %u, if they are listed; else NULL */
 	unsigned owners;                   /* list-shared: whose mailboxes are listed */
 	unsigned size_min, size_max;       /* of a message, in bytes */
+	unsigned text_bytes;               /* of a message; the rest is an attachment. 0: all */
 	double seconds, warm_up;
 	double rate; /* operations a second of all clients; 0: closed loop */
 	uint64_t seed;
@@ -51,6 +53,7 @@ struct load_options {
 	const char *at_command;
 	bool course;     /* print the course over time */
 	bool paced;      /* each line of stdin starts a slice of load */
+	bool in_turn;    /* the mode behaves as if it wanted TAKE_TURNS */
 	unsigned active; /* so many clients work at a time, in rotation; 0: all */
 };
 
@@ -110,6 +113,7 @@ enum mode_wants {
 	TAKE_TURNS = 256,  /* there is a client for each of --mailboxes; --clients work at a time */
 };
 
+/* Any callback may be NULL, except that next() requires answered(). */
 struct mode {
 	const char *name;
 	const char *what; /* one line for people */
@@ -124,16 +128,14 @@ struct mode {
 	void (*untagged)(struct client *c, char *line, size_t bytes);
 	/* The answer to a command of an operation. */
 	enum answer (*answered)(struct client *c, char *line);
-	/* The connection broke; if c->waiting, nobody knows whether the operation was done. May be
-	 * NULL. */
+	/* The connection broke; if c->waiting, nobody knows whether the operation was done. */
 	void (*broken)(struct client *c);
-	/* Has it still to be told something when the time is over? May be NULL. */
+	/* Has it still to be told something when the time is over? */
 	bool (*busy)(const struct client *c);
 	/* Call load_wrong() for whatever is not as it must be. NULL: each answer was looked at when
 	 * it came. */
 	void (*verify)(struct load *l);
-	/* What the mode has beside the state of each client, which is free()d afterwards. May be
-	 * NULL. */
+	/* What the mode has beside the state of each client, which is free()d afterwards. */
 	void (*free)(struct load *l);
 };
 
@@ -181,7 +183,7 @@ extern const struct mode mode_flags_own, mode_flags_shared, mode_flags_mixed, mo
 	mode_noop, mode_connections, mode_day, mode_flags_people, mode_flags_rest, mode_annotations,
 	mode_list_own, mode_list_shared;
 extern const struct mode mode_search, mode_sort, mode_sort_page, mode_thread, mode_conversation,
-	mode_saved, mode_list_status, mode_logins;
+	mode_saved, mode_list_status, mode_logins, mode_reconnects, mode_idling;
 extern const struct mode mode_jmap_seen_shared, mode_jmap_seen_own, mode_jmap_changes,
 	mode_jmap_page, mode_jmap_page_mails, mode_jmap_page_changed, mode_jmap_events;
 

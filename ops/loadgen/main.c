@@ -31,6 +31,7 @@ static const struct mode *const modes[] = {
 	&mode_select,
 	&mode_noop,
 	&mode_connections,
+	&mode_idling,
 	&mode_day,
 	&mode_list_own,
 	&mode_list_shared,
@@ -42,6 +43,7 @@ static const struct mode *const modes[] = {
 	&mode_saved,
 	&mode_list_status,
 	&mode_logins,
+	&mode_reconnects,
 	&mode_jmap_seen_shared,
 	&mode_jmap_seen_own,
 	&mode_jmap_changes,
@@ -52,18 +54,33 @@ static const struct mode *const modes[] = {
 };
 
 static const struct option known[] = {
-	{ "server", required_argument, NULL, 's' },   { "lmtp", required_argument, NULL, 'l' },
-	{ "jmap", required_argument, NULL, 'J' },     { "user", required_argument, NULL, 'u' },
-	{ "password", required_argument, NULL, 'p' }, { "tls", no_argument, NULL, 'T' },
-	{ "clients", required_argument, NULL, 'c' },  { "threads", required_argument, NULL, 'j' },
-	{ "messages", required_argument, NULL, 'm' }, { "mailboxes", required_argument, NULL, 'b' },
-	{ "accounts", required_argument, NULL, 'A' }, { "changes", required_argument, NULL, 'k' },
-	{ "size", required_argument, NULL, 'z' },     { "seconds", required_argument, NULL, 't' },
-	{ "warm-up", required_argument, NULL, 'w' },  { "rate", required_argument, NULL, 'r' },
-	{ "seed", required_argument, NULL, 'S' },     { "pid", required_argument, NULL, 'i' },
-	{ "at", required_argument, NULL, 'a' },       { "course", no_argument, NULL, 'C' },
-	{ "paced", no_argument, NULL, 'P' },          { "numbers", required_argument, NULL, 'N' },
-	{ "help", no_argument, NULL, 'h' },           { NULL, 0, NULL, 0 },
+	{ "server", required_argument, NULL, 's' },
+	{ "lmtp", required_argument, NULL, 'l' },
+	{ "jmap", required_argument, NULL, 'J' },
+	{ "user", required_argument, NULL, 'u' },
+	{ "password", required_argument, NULL, 'p' },
+	{ "tls", no_argument, NULL, 'T' },
+	{ "clients", required_argument, NULL, 'c' },
+	{ "threads", required_argument, NULL, 'j' },
+	{ "messages", required_argument, NULL, 'm' },
+	{ "mailboxes", required_argument, NULL, 'b' },
+	{ "accounts", required_argument, NULL, 'A' },
+	{ "changes", required_argument, NULL, 'k' },
+	{ "size", required_argument, NULL, 'z' },
+	{ "seconds", required_argument, NULL, 't' },
+	{ "warm-up", required_argument, NULL, 'w' },
+	{ "rate", required_argument, NULL, 'r' },
+	{ "seed", required_argument, NULL, 'S' },
+	{ "pid", required_argument, NULL, 'i' },
+	{ "at", required_argument, NULL, 'a' },
+	{ "course", no_argument, NULL, 'C' },
+	{ "paced", no_argument, NULL, 'P' },
+	{ "numbers", required_argument, NULL, 'N' },
+	{ "tickets", no_argument, NULL, 'R' },
+	{ "text", required_argument, NULL, 'x' },
+	{ "in-turn", no_argument, NULL, 'I' },
+	{ "help", no_argument, NULL, 'h' },
+	{ NULL, 0, NULL, 0 },
 };
 
 static void print_help(FILE *to)
@@ -179,6 +196,9 @@ static void take_option(struct load_options *o, int option, char *value)
 	case 'C': o->course = true; break;
 	case 'P': o->paced = true; break;
 	case 'N': take_numbers(o, value); break;
+	case 'R': o->resume = true; break;
+	case 'x': o->text_bytes = take_number(value, 1); break;
+	case 'I': o->in_turn = true; break;
 	case 'h': print_help(stdout); exit(EXIT_SUCCESS);
 	default: print_help(stderr); exit(2);
 	}
@@ -197,11 +217,15 @@ static void complete(struct load_options *o, const struct mode *m)
 		bench_die("--seconds must be at least 0.1");
 	if (o->at_command != NULL && o->at_seconds >= o->seconds)
 		bench_die("--at is later than the end of the run");
+	if (o->resume && (!o->tls || (m->wants & LOGS_IN) == 0))
+		bench_die("--tickets requires --tls, and the mode logins or reconnects");
+	if (o->in_turn && (m->wants & (OPENS_ONLY | ONE_ACTS)) != 0)
+		bench_die("%s cannot be combined with --in-turn", m->name);
 	if (o->clients == 0)
 		o->clients = (m->wants & OPENS_ONLY) != 0 ? IDLE_CONNECTIONS : CLIENTS;
 	if (o->threads > o->clients)
 		o->threads = o->clients;
-	if ((m->wants & TAKE_TURNS) != 0) {
+	if (o->in_turn || (m->wants & TAKE_TURNS) != 0) {
 		o->active = o->clients < o->mailboxes ? o->clients : o->mailboxes;
 		o->clients = o->mailboxes;
 		o->threads = o->threads < o->active ? o->threads : o->active;
@@ -226,7 +250,8 @@ static void complete(struct load_options *o, const struct mode *m)
 	if (o->paced && (o->rate > 0 || o->at_command != NULL || o->course))
 		bench_die("--paced cannot be combined with --rate, --at or --course");
 	if (o->active > 0 && (o->rate > 0 || o->at_command != NULL))
-		bench_die("%s cannot be combined with --rate or --at", m->name);
+		bench_die("%s cannot be combined with --rate or --at",
+			  o->in_turn ? "--in-turn" : m->name);
 }
 
 /* As many connections as the system allows. */

@@ -43,16 +43,15 @@ static void prepare(struct load *l)
 		l->clients[i].state = bench_alloc(1, sizeof(struct sender));
 }
 
+static void make_mailbox(struct control *k)
+{
+	control_make(k, mailbox);
+}
+
 static void prepare_append(struct load *l)
 {
 	prepare(l);
-	for (unsigned i = 0; i < l->options->accounts; i++) {
-		struct control k = { 0 };
-
-		control_open(&k, l, i + 1);
-		control_make(&k, mailbox);
-		control_close(&k);
-	}
+	control_each_account(l, l->options->accounts, make_mailbox);
 }
 
 /* ---- APPEND ---- */
@@ -69,7 +68,7 @@ static void put_text(struct client *c)
 	const struct load_options *o = c->load->options;
 	const struct sender *s = c->state;
 
-	text_put(&c->wire.out, number_of(c, s->number), o->size_min, o->size_max);
+	text_put(&c->wire.out, number_of(c, s->number), o->size_min, o->size_max, o->text_bytes);
 }
 
 static bool next_append(struct client *c)
@@ -128,11 +127,11 @@ static void broken(struct client *c)
 
 enum { REPLIES_BEFORE_TEXT = 3 }; /* MAIL, RCPT, DATA */
 
-static void take_status(struct control *k, char *line, size_t bytes)
+static void count_inbox(struct control *k)
 {
-	(void)bytes;
-	if (strncmp(line, "* STATUS", 8) == 0)
-		*(uint64_t *)k->state = response_number(line, "MESSAGES ");
+	struct receiver *all = k->load->state;
+
+	all[k->account - 1].before = control_count_messages(k, "INBOX");
 }
 
 static void prepare_lmtp(struct load *l)
@@ -140,23 +139,7 @@ static void prepare_lmtp(struct load *l)
 	prepare(l);
 	if (l->options->lmtp_count == 0)
 		bench_die("lmtp requires --lmtp HOST:PORT");
-	for (unsigned i = 0; i < l->options->accounts; i++) {
-		struct control k = { 0 };
-
-		control_open(&k, l, i + 1);
-		k.each = take_status;
-		k.state = &((struct receiver *)l->state)[i].before;
-		control_ask(&k, "STATUS INBOX (MESSAGES)");
-		control_close(&k);
-	}
-}
-
-static bool enter_lmtp(struct client *c, unsigned step, char *text)
-{
-	(void)c;
-	(void)step;
-	(void)text;
-	return false;
+	control_each_account(l, l->options->accounts, count_inbox);
 }
 
 static bool next_lmtp(struct client *c)
@@ -225,18 +208,17 @@ static void sum_up(struct load *l)
 	}
 }
 
-static void verify_account(struct load *l, struct receiver *r, unsigned account, const char *name)
+static void verify_account(struct control *k)
 {
-	struct control k = { .each = NULL };
+	struct load *l = k->load;
+	struct receiver *r = &((struct receiver *)l->state)[k->account - 1];
+	bool is_lmtp = l->mode == &mode_lmtp;
 
-	control_open(&k, l, account);
-	control_ask(&k, "EXAMINE %s", name);
-	k.each = check_row;
-	k.state = r;
+	control_ask(k, "EXAMINE %s", is_lmtp ? "INBOX" : mailbox);
+	k->each = check_row;
+	k->state = r;
 	if (r->expected + r->unsure > 0)
-		control_ask(&k, "FETCH %llu:* (UID RFC822.SIZE)",
-			    (unsigned long long)r->before + 1);
-	control_close(&k);
+		control_ask(k, "FETCH %llu:* (UID RFC822.SIZE)", (unsigned long long)r->before + 1);
 	if (r->found < r->expected)
 		load_wrong(l, &l->lost, "%llu messages were accepted, but %llu are stored",
 			   (unsigned long long)r->expected, (unsigned long long)r->found);
@@ -244,36 +226,16 @@ static void verify_account(struct load *l, struct receiver *r, unsigned account,
 		load_wrong(l, &l->doubled, "%llu messages were sent, but %llu are stored",
 			   (unsigned long long)(r->expected + r->unsure),
 			   (unsigned long long)r->found);
+	/* A server adds header fields to the messages that it delivers. */
+	if (r->unsure == 0 && (is_lmtp ? r->found_bytes < r->bytes : r->found_bytes != r->bytes))
+		load_wrong(l, &l->wrong, "%llu bytes were sent, but %llu are stored",
+			   (unsigned long long)r->bytes, (unsigned long long)r->found_bytes);
 }
 
-static void verify_append(struct load *l)
+static void verify(struct load *l)
 {
-	struct receiver *all = l->state;
-
 	sum_up(l);
-	for (unsigned i = 0; i < l->options->accounts; i++) {
-		verify_account(l, &all[i], i + 1, mailbox);
-		if (all[i].unsure == 0 && all[i].found_bytes != all[i].bytes)
-			load_wrong(l, &l->wrong, "%llu bytes were sent, but %llu are stored",
-				   (unsigned long long)all[i].bytes,
-				   (unsigned long long)all[i].found_bytes);
-	}
-}
-
-/* A server adds lines to what it delivers, so that only the number can be compared, and that no
- * message became shorter. */
-static void verify_lmtp(struct load *l)
-{
-	struct receiver *all = l->state;
-
-	sum_up(l);
-	for (unsigned i = 0; i < l->options->accounts; i++) {
-		verify_account(l, &all[i], i + 1, "INBOX");
-		if (all[i].unsure == 0 && all[i].found_bytes < all[i].bytes)
-			load_wrong(l, &l->wrong, "%llu bytes were sent, but %llu are stored",
-				   (unsigned long long)all[i].bytes,
-				   (unsigned long long)all[i].found_bytes);
-	}
+	control_each_account(l, l->options->accounts, verify_account);
 }
 
 static void release(struct load *l)
@@ -290,7 +252,7 @@ const struct mode mode_append = {
 	.untagged = untagged,
 	.answered = answered_append,
 	.broken = broken,
-	.verify = verify_append,
+	.verify = verify,
 	.free = release,
 };
 
@@ -299,11 +261,10 @@ const struct mode mode_lmtp = {
 	.what = "messages are delivered to INBOX by LMTP (--lmtp)",
 	.wants = SPEAKS_LMTP,
 	.prepare = prepare_lmtp,
-	.enter = enter_lmtp,
 	.next = next_lmtp,
 	.untagged = untagged,
 	.answered = answered_lmtp,
 	.broken = broken,
-	.verify = verify_lmtp,
+	.verify = verify,
 	.free = release,
 };

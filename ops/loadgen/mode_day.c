@@ -107,7 +107,7 @@ static void say_append(struct client *c, enum folder f)
 	folder_name(c, f, name, sizeof(name));
 	buf_printf(&c->wire.out, "a%llu APPEND \"%s\" {%u+}\r\n", (unsigned long long)++c->wire.tag,
 		   name, text_size(n, o->size_min, o->size_max));
-	text_put(&c->wire.out, n, o->size_min, o->size_max);
+	text_put(&c->wire.out, n, o->size_min, o->size_max, o->text_bytes);
 	buf_puts(&c->wire.out, "\r\n");
 }
 
@@ -298,13 +298,6 @@ static void check_mail(struct control *k, char *line, size_t bytes)
 			   uid <= u->uids && (u->mails[uid] & ANSWERED) != 0 ? " answered" : "");
 }
 
-static void take_messages(struct control *k, char *line, size_t bytes)
-{
-	(void)bytes;
-	if (strncmp(line, "* STATUS", 8) == 0)
-		*(uint64_t *)k->state = response_number(line, "MESSAGES ");
-}
-
 static void verify_user(struct load *l, struct client *c)
 {
 	const struct user *u = c->state;
@@ -313,12 +306,9 @@ static void verify_user(struct load *l, struct client *c)
 
 	control_open(&k, l, load_account(l, c->index));
 	for (unsigned f = 0; f < FOLDERS; f++) {
-		uint64_t messages = 0;
-
 		folder_name(c, f, name, sizeof(name));
-		k.each = take_messages;
-		k.state = &messages;
-		control_ask(&k, "STATUS \"%s\" (MESSAGES)", name);
+		uint64_t messages = control_count_messages(&k, name);
+
 		if (messages != u->counts[f])
 			load_wrong(l, &l->lost, "%s has %llu messages, not %llu", name,
 				   (unsigned long long)messages, (unsigned long long)u->counts[f]);

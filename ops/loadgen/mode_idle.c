@@ -180,26 +180,6 @@ static bool enter_connections(struct client *c, unsigned step, char *text)
 	return step == 0;
 }
 
-static bool next_nothing(struct client *c)
-{
-	(void)c;
-	return false;
-}
-
-static void untagged_nothing(struct client *c, char *line, size_t bytes)
-{
-	(void)c;
-	(void)line;
-	(void)bytes;
-}
-
-static enum answer answered_nothing(struct client *c, char *line)
-{
-	(void)c;
-	(void)line;
-	return ANSWER_OTHER;
-}
-
 static bool is_alive(struct wire *w)
 {
 	size_t bytes;
@@ -230,8 +210,5 @@ const struct mode mode_connections = {
 	.wants = OPENS_ONLY,
 	.prepare = prepare_connections,
 	.enter = enter_connections,
-	.next = next_nothing,
-	.untagged = untagged_nothing,
-	.answered = answered_nothing,
 	.verify = verify_connections,
 };

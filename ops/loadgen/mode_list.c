@@ -98,14 +98,6 @@ static void prepare_shared(struct load *l)
 	make_states(l);
 }
 
-static bool enter(struct client *c, unsigned step, char *text)
-{
-	(void)c;
-	(void)text;
-	(void)step;
-	return false;
-}
-
 static bool next(struct client *c)
 {
 	const struct load *l = c->load;
@@ -151,7 +143,6 @@ const struct mode mode_list_own = {
 	.what = "the user's own mailboxes are listed",
 	.wants = SHARED_ACCOUNT,
 	.prepare = prepare_own,
-	.enter = enter,
 	.next = next,
 	.untagged = untagged,
 	.answered = answered,
@@ -162,7 +153,6 @@ const struct mode mode_list_status = {
 	.what = "the user's own mailboxes are listed with their message counts",
 	.wants = SHARED_ACCOUNT,
 	.prepare = prepare_own,
-	.enter = enter,
 	.next = next,
 	.untagged = untagged,
 	.answered = answered,
@@ -173,7 +163,6 @@ const struct mode mode_list_shared = {
 	.what = "mailboxes that others have shared are listed",
 	.wants = SHARED_ACCOUNT,
 	.prepare = prepare_shared,
-	.enter = enter,
 	.next = next,
 	.untagged = untagged,
 	.answered = answered,

@@ -18,21 +18,21 @@ static void mailbox_name(const struct load *l, char *to, size_t room)
 {
 	const struct load_options *o = l->options;
 
-	(void)snprintf(to, room, "bench-read-%u-%u-%u", o->messages, o->size_min, o->size_max);
+	(void)snprintf(to, room, "bench-read-%u-%u-%u-%u", o->messages, o->size_min, o->size_max,
+		       o->text_bytes);
+}
+
+static void fill_mailbox(struct control *k)
+{
+	char name[64];
+
+	mailbox_name(k->load, name, sizeof(name));
+	control_fill(k, name, k->load->options->messages);
 }
 
 static void prepare(struct load *l)
 {
-	char name[64];
-
-	mailbox_name(l, name, sizeof(name));
-	for (unsigned i = 0; i < l->options->accounts; i++) {
-		struct control k = { 0 };
-
-		control_open(&k, l, i + 1);
-		control_fill(&k, name, l->options->messages);
-		control_close(&k);
-	}
+	control_each_account(l, l->options->accounts, fill_mailbox);
 	for (unsigned i = 0; i < l->options->clients; i++)
 		l->clients[i].state = bench_alloc(1, sizeof(struct reader));
 }
@@ -61,7 +61,8 @@ static bool next_fetch(struct client *c)
 	r->uid = 1 + (uint32_t)client_random(c, o->messages);
 	r->right = false;
 	buf_reset(&r->text);
-	text_put(&r->text, control_text_of(c->load, r->uid), o->size_min, o->size_max);
+	text_put(&r->text, control_text_of(c->load, r->uid), o->size_min, o->size_max,
+		 o->text_bytes);
 	client_say(c, "UID FETCH %u (BODY.PEEK[])", r->uid);
 	return true;
 }

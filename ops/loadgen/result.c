@@ -30,7 +30,7 @@ static void set_options(json_t *j, const struct load *l)
 	set_int(j, "clients", o->active > 0 ? o->active : o->clients);
 	set_int(j, "threads", o->threads);
 	set_int(j, "messages", o->messages);
-	if (l->mode == &mode_flags_mixed || l->mode == &mode_flags_rest)
+	if (l->mode == &mode_flags_mixed || o->active > 0)
 		set_int(j, "mailboxes", o->mailboxes);
 	if (l->mode == &mode_changedsince || l->mode == &mode_qresync)
 		set_int(j, "changes", o->changes);
@@ -140,6 +140,8 @@ void result_print(const struct result *r)
 	set_options(j, l);
 	set_real(j, "seconds", seconds);
 	set_int(j, "counted", t->counted);
+	if (l->options->resume)
+		set_int(j, "resumed", t->resumed);
 	set_int(j, "others", t->others);
 	set_real(j, "per_second", seconds > 0 ? (double)t->counted / seconds : 0);
 	set_latencies(j, &all);

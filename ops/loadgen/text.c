@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { LINE_BYTES = 76 };
+enum { LINE_BYTES = 76, DRAWN_BYTES = 1024 * 1024, MIME_MAX_BYTES = 512 };
 
-static char drawn[1024 * 1024]; /* fixed once it is drawn */
+static char words[DRAWN_BYTES], base64[DRAWN_BYTES]; /* fixed once they are drawn */
 static pthread_once_t is_drawn = PTHREAD_ONCE_INIT;
 
 static uint64_t mix(uint64_t n)
@@ -27,18 +27,22 @@ static void draw_letters(void)
 {
 	static const char letters[] =
 		"etaoin shrdlu etaoin cmfwyp vbgkqj xz etaoin shrdlu ETAOIN 01234";
+	static const char digits[] =
+		"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
-	for (size_t i = 0; i < sizeof(drawn); i++)
-		drawn[i] = letters[mix(i) & 63];
+	for (size_t i = 0; i < DRAWN_BYTES; i++) {
+		words[i] = letters[mix(i) & 63];
+		base64[i] = digits[mix(i) & 63];
+	}
 }
 
 /* Lines cut out of what was drawn, each at a place that n and its number determine: the generator
  * has better things to do with its time than to draw each letter. */
-static void put_lines(struct buf *to, uint64_t n, size_t bytes)
+static void put_lines(struct buf *to, const char *drawn, uint64_t n, size_t bytes)
 {
 	(void)pthread_once(&is_drawn, draw_letters);
 	for (uint64_t line = 0; bytes > 0; line++) {
-		const char *from = drawn + mix(n ^ (line << 32)) % (sizeof(drawn) - LINE_BYTES);
+		const char *from = drawn + mix(n ^ (line << 32)) % (DRAWN_BYTES - LINE_BYTES);
 		size_t some = bytes < LINE_BYTES ? bytes : LINE_BYTES;
 
 		buf_put(to, from, LINE_BYTES); /* a constant length is copied much faster */
@@ -51,15 +55,34 @@ static void put_lines(struct buf *to, uint64_t n, size_t bytes)
 	}
 }
 
-void text_put(struct buf *to, uint64_t n, unsigned size_min, unsigned size_max)
+/* Ends the header, and appends a text part and an attachment until `to` has `end` bytes. */
+static void put_parts(struct buf *to, uint64_t n, size_t text_bytes, size_t end)
+{
+	static const char last[] = "\r\n--part--\r\n";
+
+	buf_puts(to, "MIME-Version: 1.0\r\nContent-Type: multipart/mixed; boundary=part\r\n\r\n"
+		     "--part\r\n\r\n");
+	put_lines(to, words, n, text_bytes);
+	buf_puts(to, "\r\n--part\r\nContent-Type: image/jpeg\r\n"
+		     "Content-Transfer-Encoding: base64\r\n\r\n");
+	put_lines(to, base64, n, end - to->bytes - strlen(last));
+	buf_puts(to, last);
+}
+
+void text_put(struct buf *to, uint64_t n, unsigned size_min, unsigned size_max, unsigned text_bytes)
 {
 	size_t start = to->bytes, size = text_size(n, size_min, size_max);
 
 	buf_printf(to,
 		   "From: sender@example.org\r\nTo: receiver@example.org\r\n"
 		   "Subject: message %llu\r\nMessage-ID: <%llu@bench.example.org>\r\n"
-		   "Date: Thu, 01 Jan 2026 00:00:00 +0000\r\n\r\n",
+		   "Date: Thu, 01 Jan 2026 00:00:00 +0000\r\n",
 		   (unsigned long long)n, (unsigned long long)n);
-	put_lines(to, n, size - (to->bytes - start) - 2);
+	if (text_bytes > 0 && size > (size_t)text_bytes + MIME_MAX_BYTES) {
+		put_parts(to, n, text_bytes, start + size);
+		return;
+	}
+	buf_puts(to, "\r\n");
+	put_lines(to, words, n, size - (to->bytes - start) - 2);
 	buf_puts(to, "\r\n");
 }

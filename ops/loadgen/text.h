@@ -9,8 +9,10 @@
 
 enum { TEXT_SIZE_MIN_BYTES = 256 };
 
-/* Append message n, whose size lies between these (in bytes, at least TEXT_SIZE_MIN_BYTES). */
-void text_put(struct buf *to, uint64_t n, unsigned size_min, unsigned size_max);
+/* Append message n, whose size lies between these (in bytes, at least TEXT_SIZE_MIN_BYTES). If
+ * `text_bytes` is not 0, a larger message has only that much text, and an attachment. */
+void text_put(struct buf *to, uint64_t n, unsigned size_min, unsigned size_max,
+	      unsigned text_bytes);
 unsigned text_size(uint64_t n, unsigned size_min, unsigned size_max);
 
 #endif

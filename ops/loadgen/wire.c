@@ -91,6 +91,8 @@ static bool begin_tls(struct wire *w, SSL_CTX *tls)
 	w->tls = SSL_new(tls);
 	if (w->tls == NULL || SSL_set_fd(w->tls, w->fd) != 1)
 		bench_die("out of memory for TLS");
+	if (w->session != NULL)
+		(void)SSL_set_session(w->tls, w->session);
 	int rc = SSL_connect(w->tls);
 
 	if (rc == 1 || SSL_get_error(w->tls, rc) == SSL_ERROR_WANT_READ)
@@ -116,12 +118,23 @@ void wire_close(struct wire *w)
 	if (w->tls != NULL)
 		SSL_free(w->tls);
 	w->tls = NULL;
+	SSL_SESSION_free(w->session);
+	w->session = NULL;
 	if (w->fd > 0)
 		(void)close(w->fd);
 	w->fd = 0;
 	buf_free(&w->in);
 	buf_free(&w->out);
 	w->taken = w->sent = 0;
+}
+
+void wire_close_resumable(struct wire *w)
+{
+	SSL_SESSION *session = SSL_get1_session(w->tls);
+
+	SSL_set_shutdown(w->tls, SSL_SENT_SHUTDOWN); /* or SSL_free() invalidates the session */
+	wire_close(w);
+	w->session = session;
 }
 
 /* ---- bytes ---- */

@@ -19,7 +19,8 @@ struct endpoint {
 
 struct wire {
 	int fd;
-	SSL *tls; /* NULL: none */
+	SSL *tls;             /* NULL: none */
+	SSL_SESSION *session; /* for the next wire_open() to resume, or NULL */
 	struct buf in, out;
 	size_t taken; /* of `in`: responses that were handed out */
 	size_t sent;  /* of `out`, which is emptied when all is sent */
@@ -32,6 +33,8 @@ void endpoint_parse(struct endpoint *e, char *text);
 /* Connect, and begin TLS if `tls` is not NULL. False: it cannot be done within five seconds. */
 bool wire_open(struct wire *w, const struct endpoint *e, SSL_CTX *tls);
 void wire_close(struct wire *w);
+/* Closes a connection with TLS, so that the next wire_open() offers its session. */
+void wire_close_resumable(struct wire *w);
 
 /* Queue a command with a new tag; `text` is without tag and CRLF. */
 void wire_command(struct wire *w, const char *text);

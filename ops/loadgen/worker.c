@@ -70,6 +70,8 @@ static void tally_answer(struct client *c, enum answer a)
 		t->refused++;
 	if (in_time && a == ANSWER_COUNTS)
 		t->counted++;
+	if (in_time && l->options->resume && SSL_session_reused(c->wire.tls))
+		t->resumed++;
 	if (in_time && (a == ANSWER_OTHER || a == ANSWER_UNTIMED))
 		t->others++;
 	if (a == ANSWER_UNTIMED)
@@ -200,7 +202,10 @@ static uint64_t interval_us(const struct load *l)
 /* The last connection is gone without a word, as those of programs that are in a hurry. */
 static bool log_in_anew(struct client *c)
 {
-	wire_close(&c->wire);
+	if (c->load->options->resume)
+		wire_close_resumable(&c->wire);
+	else
+		wire_close(&c->wire);
 	c->worker->closed++;
 	client_open(c);
 	return true;
@@ -223,7 +228,10 @@ static void client_next(struct client *c, uint64_t now)
 		c->next_us += interval_us(l);
 	c->stalled_us = 0;
 	c->intended_us = intended;
-	c->waiting = (l->mode->wants & LOGS_IN) != 0 ? log_in_anew(c) : l->mode->next(c);
+	if ((l->mode->wants & LOGS_IN) != 0)
+		c->waiting = log_in_anew(c);
+	else
+		c->waiting = l->mode->next != NULL && l->mode->next(c);
 }
 
 /* Begins the client's next operation outside of the handling of its own events. */
@@ -255,12 +263,22 @@ static void start_next_in_rotation(struct worker *w, uint64_t now)
 	}
 }
 
+static void finish_operation(struct client *c, enum answer a)
+{
+	tally_answer(c, a);
+	c->waiting = false;
+	if (c->load->options->active > 0)
+		start_next_in_rotation(c->worker, now_us());
+	else
+		client_next(c, now_us());
+}
+
 static void client_step(struct client *c)
 {
 	struct worker *w = c->worker;
 	char text[TEXT_MAX_BYTES];
 
-	if (c->load->mode->enter(c, c->step++, text)) {
+	if (c->load->mode->enter != NULL && c->load->mode->enter(c, c->step++, text)) {
 		c->phase = CLIENT_ENTERING;
 		if (!speaks_jmap(c))
 			wire_command(&c->wire, text);
@@ -274,11 +292,10 @@ static void client_step(struct client *c)
 		w->tally.last_open_us = now;
 		histogram_add(&w->tally.opening, now - c->opened_us);
 	}
-	if (c->waiting) { /* for this */
-		tally_answer(c, ANSWER_COUNTS);
-		c->waiting = false;
-	}
-	client_next(c, now);
+	if (c->waiting) /* for this */
+		finish_operation(c, ANSWER_COUNTS);
+	else
+		client_next(c, now);
 }
 
 static void greeted(struct client *c)
@@ -304,12 +321,7 @@ static void operation_answered(struct client *c, char *line)
 		return;
 	if (a == ANSWER_NO && !may_break(c->load))
 		load_wrong(c->load, &c->load->wrong, "client %u: %s", c->index, line);
-	tally_answer(c, a);
-	c->waiting = false;
-	if (c->load->options->active > 0)
-		start_next_in_rotation(c->worker, now_us());
-	else
-		client_next(c, now_us());
+	finish_operation(c, a);
 }
 
 static void on_tagged(struct client *c, char *line)
@@ -322,6 +334,12 @@ static void on_tagged(struct client *c, char *line)
 		else
 			client_broke(c, line);
 	}
+}
+
+static void on_untagged(struct client *c, char *line, size_t bytes)
+{
+	if (c->load->mode->untagged != NULL)
+		c->load->mode->untagged(c, line, bytes);
 }
 
 static void on_line(struct client *c, char *line, size_t bytes)
@@ -337,13 +355,13 @@ static void on_line(struct client *c, char *line, size_t bytes)
 	else if (strncmp(line, "* BYE", 5) == 0)
 		client_broke(c, line);
 	else
-		c->load->mode->untagged(c, line, bytes);
+		on_untagged(c, line, bytes);
 }
 
 static void on_stream_line(struct client *c, char *line, size_t bytes)
 {
 	if (c->phase == CLIENT_READY)
-		c->load->mode->untagged(c, line, bytes);
+		on_untagged(c, line, bytes);
 	else if (response_number(line, " ") == 200)
 		client_step(c);
 	else

@@ -16,6 +16,7 @@ struct tally {
 	struct histogram recent;  /* the latencies of the current slice of a paced run */
 	struct histogram opening; /* from connect() until the client is ready */
 	uint64_t counted, others; /* answers that count, and others, in the time measured */
+	uint64_t resumed;         /* counted logins that resumed a TLS session */
 	uint64_t refused;         /* answered NO, ever */
 	uint64_t broken;          /* connections that were lost */
 	uint64_t first_open_us, last_open_us;

@@ -1,5 +1,7 @@
 """The load generator against a server: what is right must pass, and what is not must fail. No speed is
 tested here."""
+import email
+import imaplib
 import json
 import os
 import shlex
@@ -17,7 +19,7 @@ MODES = ["flags-shared", "flags-own", "flags-mixed", "flags-people", "flags-rest
          "changedsince", "qresync",
          "append", "lmtp", "fetch", "idle", "select", "noop", "connections", "day",
          "list-own", "list-shared", "list-status", "search", "sort", "sort-page", "thread",
-         "conversation", "saved", "logins"]
+         "conversation", "saved", "logins", "reconnects", "idling"]
 CLIENTS = 4
 LIMIT = 120.0       # seconds; a run of half a second on a busy machine
 
@@ -39,13 +41,13 @@ def start(server, mode, *args, port="imap"):
          "--lmtp", "127.0.0.1:%d" % server.ports["lmtp"], "--user", "bench%u", "--password", "pw",
          "--clients", str(CLIENTS), "--messages", "40", "--mailboxes", "3", "--seconds", "0.5",
          "--warm-up", "0.1"] + list(args),
-        stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
 
 
-def finish(run):
+def finish(run, slices=None):
     """(exit code, the JSON line, what was said)"""
-    out, said = run.communicate(timeout=LIMIT)
-    return run.returncode, json.loads(out) if out else None, said
+    out, said = run.communicate(slices, timeout=LIMIT)
+    return run.returncode, json.loads(out.splitlines()[-1]) if out else None, said
 
 
 @pytest.mark.parametrize("mode", MODES)
@@ -53,7 +55,7 @@ def test_what_is_right_passes(server, users, mode):
     code, result, said = finish(start(server, mode))
     assert (code, said) == (0, "")
     assert result["ok"] and result["mode"] == mode and result["answered_no"] == 0
-    assert result["counted"] > 0 or mode == "connections"
+    assert result["counted"] > 0 or mode in ("connections", "idling")
     assert result["p50_us"] <= result["p95_us"] <= result["p99_us"] <= result["max_us"]
 
 
@@ -84,6 +86,35 @@ def test_tls_and_a_given_rate(server, users):
     code, result, said = finish(start(server, "flags-shared", "--tls", "--rate", "40", port="imaps"))
     assert (code, said) == (0, "")
     assert result["tls"] and result["loop"] == "open" and result["counted"] > 0
+
+
+def test_sessions_are_resumed(server, users):
+    code, result, _ = finish(start(server, "reconnects", "--tls", "--tickets", "--paced",
+                                   port="imaps"), "600 12\n")
+    assert (code, result["counted"], result["resumed"]) == (0, 12, 12)
+
+
+def test_deliveries_in_turn_reach_each_account_and_its_idling_connection(server, users):
+    def count(c):
+        return int(c.select()[1][0])
+
+    idling = start(server, "idling", "--paced")
+    assert json.loads(idling.stdout.readline())["ready"]
+    with imaplib.IMAP4(server.host, server.ports["imap"]) as c:
+        c.login("bench3", "pw")
+        before = count(c)
+        assert finish(start(server, "lmtp", "--paced", "--in-turn", "--clients", "1", "--size",
+                            "9000", "--text", "1000"), "600 6\n")[0] == 0
+        assert count(c) == before + 2
+        text, image = email.message_from_bytes(c.fetch("*", "BODY.PEEK[]")[1][0][1]).get_payload()
+    assert len(text.get_payload()) == 1000 and image.get_content_type() == "image/jpeg"
+    assert finish(idling)[0] == 0
+
+
+@pytest.mark.parametrize("mode, option", [("logins", "--tickets"), ("idling", "--in-turn")])
+def test_an_option_that_does_not_apply(server, users, mode, option):
+    code, _, said = finish(start(server, mode, option))
+    assert code == 2 and option in said
 
 
 @pytest.mark.parametrize("mode, changes", [

@@ -2,12 +2,13 @@
 from __future__ import annotations
 
 import argparse
+import contextlib
 import json
 import os
 import re
 import shutil
 import tempfile
-from typing import Sequence
+from typing import Callable, Iterator, Sequence
 
 from tidemark import programs
 from tidemark.cores import allowed_cores
@@ -16,12 +17,13 @@ from .cost_report import Json, report
 from .cost_runs import Plan, for_all, measure_load
 from .loads import Load, parse_load
 from .servers import free_ports
-from .systems import System, TrialSystem
+from .systems import LocalSystem, System, TrialSystem
 from .tool import Failed, machine, say
 
 LOADS = "own,own:288,shared,claims,rest,append,large"
 NODES_MAX, LOOPS_MAX = 100, 64
 IDLE_MAX_SECONDS = 10
+INDEX_IDLE_MIN_SECONDS = 4  # a run that waits for the index is mostly idle
 ROLES_MIN_NODES = 3  # a leader, a front end and a node that only follows
 
 
@@ -65,8 +67,8 @@ def check_roles(o: argparse.Namespace, sizes: list[int]) -> None:
 
 def measure_all(systems: Sequence[System], loads: list[Load], o: argparse.Namespace) -> list[Json]:
     threads = allowed_cores() if systems[0].has_users else max(allowed_cores() // 4, 1)
-    plan = Plan(o.runs, o.seconds, min(o.runs * o.seconds / 2, IDLE_MAX_SECONDS), o.mailboxes,
-                threads)
+    idle_seconds = max(o.runs * o.seconds / 2, INDEX_IDLE_MIN_SECONDS * systems[0].index)
+    plan = Plan(o.runs, o.seconds, min(idle_seconds, IDLE_MAX_SECONDS), o.mailboxes, threads)
     clusters = [s for s in systems if o.roles and len(s.nodes) >= ROLES_MIN_NODES]
     clusters = [s for s in clusters if s.shape == clusters[0].shape]
     lines = []
@@ -76,18 +78,35 @@ def measure_all(systems: Sequence[System], loads: list[Load], o: argparse.Namesp
                 continue
             say("measuring '%s'%s" % (load.name, " by role" * (kind == "roles")))
             lines += [{"run": kind, "load": load.name, "build": s.build, "shape": s.shape,
-                       "nodes": len(s.nodes), "loops": s.loops,
+                       "nodes": len(s.nodes), "loops": s.loops, "index": s.index,
                        "clients": load.clients_on(len(s.nodes)), "runs": runs}
                       for s, runs in zip(chosen, measure_load(chosen, load, kind == "roles", plan))]
     return lines
 
 
-def publish(lines: list[Json], folder: str, name: str) -> None:
+def publish(lines: list[Json], folder: str, name: str,
+            tables: Callable[[list[Json]], str] = report) -> None:
     path = os.path.join(folder, name)
     with open(path, "w", encoding="utf-8") as f:
         f.writelines(json.dumps(line) + "\n" for line in lines)
-    print(report(lines), flush=True)
+    print(tables(lines), flush=True)
     say("the results of all runs are in " + path)
+
+
+@contextlib.contextmanager
+def running(systems: Sequence[LocalSystem], parent: str) -> Iterator[Json]:
+    """Runs the systems in a temporary directory, and yields the description of this machine. The
+    servers and load generators use OpenSSL's defaults, because the groups that a system's policy
+    prefers can multiply the cost of a handshake."""
+    os.environ["OPENSSL_CONF"] = os.devnull
+    data = os.path.abspath(tempfile.mkdtemp(prefix="tidemark-cost-", dir=parent))
+    try:
+        hardware = machine(data)
+        for_all(lambda s: s.start(data), list(systems))
+        yield hardware
+    finally:
+        for_all(LocalSystem.stop, list(systems))
+        shutil.rmtree(data, ignore_errors=True)
 
 
 def main(o: argparse.Namespace) -> int:
@@ -100,14 +119,8 @@ def main(o: argparse.Namespace) -> int:
     systems = []
     for nodes, loops in shapes:
         for name, program in builds.items():
-            systems.append(TrialSystem(name, program, nodes, loops, port))
+            systems.append(TrialSystem(name, program, nodes, loops, port, o.index))
             port += 10 * (nodes + 1)
-    data = tempfile.mkdtemp(prefix="tidemark-cost-", dir=o.data)
-    try:
-        lines = [machine(data)]
-        for_all(lambda s: s.start(data), systems)
-        publish(lines + measure_all(systems, loads, o), o.out, "cost.jsonl")
-    finally:
-        for_all(TrialSystem.stop, systems)
-        shutil.rmtree(data, ignore_errors=True)
+    with running(systems, o.data) as hardware:
+        publish([hardware, *measure_all(systems, loads, o)], o.out, "cost.jsonl")
     return 0

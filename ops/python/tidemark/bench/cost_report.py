@@ -70,10 +70,11 @@ def totals_table(lines: list[Json]) -> str:
         return [*names(line), cpu, ratio(line, lines, "shape", "cpu_us"),
                 ratio(line, lines, "build", "cpu_us"), *others,
                 busiest(line) if has_threads(lines) else "",
-                number(median(line, "per_second")), number(median(line, "p50_us"))]
+                number(median(line, "per_second")), number(median(line, "p50_us")),
+                "%.0f %%" % (100 * median(line, "resumed")) if "resumed" in line["runs"][0] else ""]
     cpu, *others = columns_of(lines).values()
     return table(["load", "nodes", "build", cpu, "÷ first build", "÷ first nodes", *others,
-                  "busiest thread", "per second", "p50 µs"], map(row, lines))
+                  "busiest thread", "per second", "p50 µs", "resumed"], map(row, lines))
 
 
 def roles_table(lines: list[Json]) -> str:
@@ -98,6 +99,8 @@ def report(lines: list[Json]) -> str:
     spread = [line for line in lines if line["run"] == "cost"]
     roles = [line for line in lines if line["run"] == "roles"]
     parts = ["Cost per operation, summed over all nodes:", totals_table(spread)]
+    if any(line["load"].startswith("idle") for line in spread):
+        parts.append("An operation of idle is one second of all its connections.")
     if has_threads(spread):
         parts += ["CPU µs (and context switches) per operation, by thread:", threads_table(spread)]
     if roles:

@@ -1,8 +1,9 @@
 """cost_runs.py: measures one load on several running systems.
 
 A run gives the systems their load in alternating slices, so that a change in the machine's speed
-affects all alike. The run of a system ends when all its nodes have written the changes as rows.
-The idle consumption is measured before the first run and after the last, and is subtracted."""
+affects all alike. The run of a system ends when all its nodes have written the changes as rows,
+and have indexed them. The idle consumption is measured before the first run and after the last, and
+is subtracted."""
 from __future__ import annotations
 
 import concurrent.futures
@@ -10,21 +11,25 @@ import contextlib
 import math
 import re
 import statistics
+import threading
 import time
 from dataclasses import dataclass
-from typing import Any, Callable, TypeVar
+from typing import Any, Callable, Iterator, TypeVar
 
 from .loads import Generator, Load
-from .meter import TOTALS, Amounts, Reading, read_node
+from .meter import TOTALS, Amounts, Reading
 from .systems import Replicas, System
 from .tool import Failed, say
 
 SLICE_SECONDS = 0.2
-REST_SLICE_OPERATIONS, REST_SLICE_MAX_SECONDS = 500, 600
+CLIENTS_PER_SLICE_SECOND = 3000  # each client must have several turns in a slice
+REST_SLICE_OPERATIONS, SLICE_MAX_SECONDS = 500, 600
 POLL_SECONDS = 0.5
 ROWS_MAX_SECONDS = 600
 BUSY_CORES = 0.1  # a node that uses more is still compacting or freeing
+BUSY_INDEXER_CORES = 0.01  # indexers that use more are merging, at their low priority
 BUSY_MAX_SECONDS = 12
+WATCH_SECONDS = 10  # the period in which a node renews its watches (W7)
 NEGATIVE_LIMIT = -0.1  # per operation; less means that the idle consumption was not steady
 
 Json = dict[str, Any]
@@ -46,33 +51,56 @@ def for_all(function: Callable[[T], R], items: list[T]) -> list[R]:
         return list(pool.map(function, items))
 
 
-def read_system(system: System) -> list[Reading]:
-    return [read_node(node) for node in system.nodes]
+def is_busy(used: Reading) -> bool:
+    indexers_us = by_thread([used.amounts]).get("indexer", {}).get("cpu_us", 0)
+    return used.amounts["cpu_us"] > BUSY_CORES * used.seconds * 1e6 or \
+        indexers_us > BUSY_INDEXER_CORES * used.seconds * 1e6
 
 
 def wait_for_rows(system: System) -> list[Reading]:
-    """Returns the first readings at which no node has unwritten changes or background work."""
-    start, readings = time.monotonic(), read_system(system)
+    """Returns the first readings at which no node has unwritten changes, unindexed messages or
+    background work."""
+    start = caught_up = time.monotonic()
+    readings = system.read()
     while True:
         time.sleep(POLL_SECONDS)  # the followers learn of the last commit
-        before, readings = readings, read_system(system)
-        busy = any(used.amounts["cpu_us"] > BUSY_CORES * used.seconds * 1e6
-                   for used in map(Reading.since, readings, before))
-        unwritten, waited = any(r.unwritten_bytes for r in readings), time.monotonic() - start
-        if unwritten and not system.has_users:
-            if waited > ROWS_MAX_SECONDS:
-                raise Failed("%s has not written its rows after %d s" % (system.build, waited))
-        elif not (busy or unwritten) or waited > BUSY_MAX_SECONDS:
+        before, readings = readings, system.read()
+        # A single reading can miss a message on its way from the flusher to the indexer.
+        behind = any(r.unwritten_bytes or r.unindexed_messages
+                     for r in readings + before * system.index)
+        busy, now = any(map(is_busy, map(Reading.since, readings, before))), time.monotonic()
+        if behind and not system.has_users:
+            caught_up = now
+            if now - start > ROWS_MAX_SECONDS:
+                raise Failed("%s has not written its rows or its index after %d s" %
+                             (system.build, now - start))
+        elif not (busy or behind) or now - caught_up > BUSY_MAX_SECONDS:
             return readings
 
 
 def measure_idle(system: System, seconds: float) -> list[Reading]:
     """Polls as wait_for_rows() does, so that the cost of polling is subtracted too."""
-    first = last = read_system(system)
+    first = last = system.read()
     for _ in range(math.ceil(seconds / POLL_SECONDS)):
         time.sleep(POLL_SECONDS)
-        last = read_system(system)
+        last = system.read()
     return [b.since(a) for a, b in zip(first, last)]
+
+
+@contextlib.contextmanager
+def polling(systems: list[System]) -> Iterator[None]:
+    """Polls in the background, because the idle consumption that is subtracted includes polling."""
+    def poll(system: System) -> None:
+        while not done.wait(POLL_SECONDS):
+            system.read()
+    done = threading.Event()
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        poller = pool.submit(lambda: for_all(poll, systems))
+        try:
+            yield
+        finally:
+            done.set()
+        poller.result()
 
 
 def choose_roles(replicas: Replicas, nodes: int) -> tuple[int, int, Replicas]:
@@ -108,12 +136,13 @@ class Trial:
         else:  # client i connects to node i % nodes, so one in `nodes` is at its leader
             self.accounts = system.accounts(
                 [leading[(i + i // nodes) % len(leading)] for i in range(count)], self.replicas)
-        self.arguments = ["--user", system.user, "--clients", clients, *["--tls"] * system.tls,
+        self.arguments = ["--user", system.user, "--clients", clients,
+                          *["--tls"] * (system.tls or load.tls),
                           "--mailboxes", plan.mailboxes, "--threads", plan.threads]
         if not load.at_rest or by_role:
             self.arguments += ["--numbers", ",".join(map(str, self.accounts))]
         for node in [system.nodes[self.front]] if by_role else system.nodes:
-            self.arguments += ["--server", node["imap"]]
+            self.arguments += ["--server", node["imaps" if load.tls and not system.tls else "imap"]]
             self.arguments += ["--lmtp", node["lmtp"]] if "lmtp" in node else []
         self.runs: list[tuple[list[Json], list[Reading]]] = []  # the slices; each node's use
         self.idle: list[list[Reading]] = []  # by interval and node
@@ -124,7 +153,8 @@ class Trial:
             say("warning: leaders of %s (%s nodes) changed during '%s', which distorts the results"
                 % (self.system.build, self.system.shape, self.load.name))
         results = [self.result(slices, used) for slices, used in self.runs]
-        if any(result[key] < NEGATIVE_LIMIT for result in results for key in TOTALS):
+        keys = ("cpu_us",) if self.load.is_idle else TOTALS
+        if any(result[key] < NEGATIVE_LIMIT for result in results for key in keys):
             say("warning: %s (%s nodes) had other work during '%s', which distorts the results; "
                 "measure again, or longer" % (self.system.build, self.system.shape, self.load.name))
         return results
@@ -140,6 +170,8 @@ class Trial:
                   "p50_us": statistics.median(s["p50_us"] for s in slices),
                   **{key: sum(node[key] for node in nodes) for key in TOTALS},
                   "threads": by_thread(nodes), "busiest": busiest_thread(nodes)}
+        if "--tickets" in self.load.options:
+            result["resumed"] = sum(s["resumed"] for s in slices) / operations
         if self.by_role:
             result["roles"] = self.roles(nodes)
         return result
@@ -177,38 +209,83 @@ def busiest_thread(nodes: list[Amounts]) -> Json:
     return {"thread": key.split("/", 2)[2], "share": node[key] / node["cpu_us"]} if key else {}
 
 
-def slices_of(load: Load, plan: Plan) -> list[tuple[float, int]]:
+def slices_of(load: Load, nodes: int, plan: Plan) -> list[tuple[float, int]]:
     """Returns the limits of each slice of a run: seconds and operations."""
     if load.at_rest:
-        return [(REST_SLICE_MAX_SECONDS, min(REST_SLICE_OPERATIONS, plan.mailboxes - done))
-                for done in range(0, plan.mailboxes, REST_SLICE_OPERATIONS)]
-    count = math.ceil(plan.seconds / SLICE_SECONDS - 1e-9)
+        total = plan.mailboxes * (load.operations or 1)
+        return [(SLICE_MAX_SECONDS, min(REST_SLICE_OPERATIONS, total - done))
+                for done in range(0, total, REST_SLICE_OPERATIONS)]
+    if load.operations:
+        return [(SLICE_MAX_SECONDS, load.operations * load.clients_on(nodes))]
+    seconds = max(SLICE_SECONDS, load.clients_on(nodes) / CLIENTS_PER_SLICE_SECOND)
+    count = math.ceil(plan.seconds / seconds - 1e-9)
     return [(plan.seconds / count, 0)] * count
+
+
+@contextlib.contextmanager
+def connected(trials: list[Trial], plan: Plan) -> Iterator[list[Generator]]:
+    """Yields load generators that have warmed up their systems, and verifies them afterwards."""
+    with contextlib.ExitStack() as stack:
+        generators = [stack.enter_context(contextlib.closing(
+            Generator(t.load, t.arguments, t.system.password))) for t in trials]
+        for generator in generators:
+            generator.wait_ready()
+        for generator in generators:
+            if generator.load.at_rest and not generator.load.is_idle:  # each mailbox gets a history
+                generator.run_slice(SLICE_MAX_SECONDS, plan.mailboxes)
+            else:
+                generator.run_slice(min(SLICE_SECONDS, plan.seconds))
+        for_all(lambda t: wait_for_rows(t.system), trials)
+        yield generators
+        for_all(Generator.verify, generators)
+
+
+def measure_period(trial: Trial) -> list[Reading]:
+    """Returns each node's consumption during one renewal of all watches."""
+    first = trial.system.read()
+    time.sleep(WATCH_SECONDS)
+    return [b.since(a) for a, b in zip(first, trial.system.read())]
+
+
+def measure_baseline(trial: Trial) -> list[Reading]:
+    """Returns each node's median of three periods, because one may contain a sweep of all
+    accounts, which can cost more than their connections."""
+    periods = [measure_period(trial) for _ in range(3)]
+    return [sorted(node, key=lambda r: float(r.amounts["cpu_us"]))[1] for node in zip(*periods)]
+
+
+@contextlib.contextmanager
+def idling(trials: list[Trial], plan: Plan) -> Iterator[None]:
+    """Measures the systems without and with the trials' connections, which stay open for the
+    caller. An operation is one second of all connections."""
+    time.sleep(WATCH_SECONDS)  # a node that has just started is still scanning its partitions
+    for_all(lambda t: wait_for_rows(t.system), trials)
+    for_all(lambda t: t.idle.append(measure_baseline(t)), trials)
+    with connected(trials, plan):
+        period = {"counted": WATCH_SECONDS, "us": WATCH_SECONDS * 1e6, "p50_us": 0}
+        for _ in range(plan.runs):
+            for_all(lambda t: t.runs.append(([period], measure_period(t))), trials)
+        yield
 
 
 def measure_load(systems: list[System], load: Load, by_role: bool, plan: Plan) -> list[list[Json]]:
     """Returns the results of each system's runs."""
     trials = for_all(lambda s: Trial(s, load, by_role, plan), systems)
-    limits = slices_of(load, plan)
-    with contextlib.ExitStack() as stack:
-        generators = [stack.enter_context(contextlib.closing(
-            Generator(load, t.arguments, t.system.password))) for t in trials]
-        for generator in generators:
-            generator.wait_ready()
-        for generator in generators:  # warm up; each mailbox at rest gets a history
-            for limit in limits if load.at_rest else limits[:1]:
-                generator.run_slice(*limit)
-        for_all(wait_for_rows, systems)
+    if load.is_idle:
+        with idling(trials, plan):
+            return [trial.results() for trial in trials]
+    limits = [slices_of(load, len(s.nodes), plan) for s in systems]
+    with connected(trials, plan) as generators:
         for_all(lambda t: t.idle.append(measure_idle(t.system, plan.idle_seconds)), trials)
         for run in range(plan.runs):
-            before = for_all(read_system, systems)
+            before = for_all(lambda s: s.read(), systems)
             slices: list[list[Json]] = [[] for _ in systems]
-            for number, limit in enumerate(limits):
-                for i in list(range(len(systems)))[::-1 if (run + number) % 2 else 1]:
-                    slices[i].append(generators[i].run_slice(*limit))
+            with polling(systems):
+                for number in range(len(limits[0])):
+                    for i in list(range(len(systems)))[::-1 if (run + number) % 2 else 1]:
+                        slices[i].append(generators[i].run_slice(*limits[i][number]))
             after = for_all(wait_for_rows, systems)
             for trial, done, first, last in zip(trials, slices, before, after):
                 trial.runs.append((done, [b.since(a) for a, b in zip(first, last)]))
         for_all(lambda t: t.idle.append(measure_idle(t.system, plan.idle_seconds)), trials)
-        for_all(Generator.verify, generators)
     return [trial.results() for trial in trials]

@@ -2,11 +2,12 @@
 has."""
 from __future__ import annotations
 
+import contextlib
 import os
 import re
 import time
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Callable
 
 from tidemark.admin import Admin
 from tidemark.figures import Figures, parse, value
@@ -30,6 +31,7 @@ class Reading:
     seconds: float
     amounts: Amounts
     unwritten_bytes: float = 0  # of committed changes that are not rows yet
+    unindexed_messages: float = 0
 
     def since(self, earlier: Reading) -> Reading:
         return Reading(self.seconds - earlier.seconds,
@@ -76,4 +78,37 @@ def read_node(node: dict[str, Any]) -> Reading:
         value(figures, "process_cpu_seconds_total") * 1e6
     amounts = {"cpu_us": cpu_us, **counters_of(figures), **threads,
                "switches": sum(v for k, v in threads.items() if k.startswith("switches/"))}
-    return Reading(time.monotonic(), amounts, value(figures, "tidemark_flush_pending_bytes"))
+    return Reading(time.monotonic(), amounts, value(figures, "tidemark_flush_pending_bytes"),
+                   value(figures, "tidemark_search_index_waiting"))
+
+
+def stat_of(pid: int) -> list[str]:
+    """Returns the fields of proc_pid_stat(5) that follow the name."""
+    with open("/proc/%d/stat" % pid, errors="replace") as f:
+        return f.read().rpartition(")")[2].split()
+
+
+def sum_over_family(parent: int, amount: Callable[[int], float]) -> float:
+    """Sums an amount over a process and its children."""
+    total = amount(parent)
+    for pid in map(int, filter(str.isdigit, os.listdir("/proc"))):
+        with contextlib.suppress(OSError, IndexError):  # the process has just ended
+            if int(stat_of(pid)[1]) == parent:
+                total += amount(pid)
+    return total
+
+
+def read_family(parent: int) -> Reading:
+    """Reads only the CPU time of a process and its children, including those that have ended."""
+    while True:
+        ended = stat_of(parent)[13:15]
+        cpu_us = sum_over_family(parent, process_cpu_us)
+        if stat_of(parent)[13:15] == ended:  # otherwise a child may have been missed
+            cpu_us += sum(map(int, ended)) * 1e6 / os.sysconf("SC_CLK_TCK")
+            return Reading(time.monotonic(), {**dict.fromkeys(TOTALS, 0.0), "cpu_us": cpu_us})
+
+
+def memory_bytes(pid: int) -> float:
+    """Returns the proportional set size, in which processes divide the pages that they share."""
+    with open("/proc/%d/smaps_rollup" % pid) as f:
+        return 1024 * sum(int(line.split()[1]) for line in f if line.startswith("Pss:"))

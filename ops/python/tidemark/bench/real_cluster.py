@@ -21,6 +21,8 @@ def main(o: argparse.Namespace) -> int:
     loads = cost.parse_loads(o.loads or LOADS % ("lmtp" if o.lmtp else "append"))
     if not o.lmtp and any(load.mode == "lmtp" for load in loads):
         raise Failed("the load 'lmtp' requires --lmtp")
+    if not o.tls and any(load.tls for load in loads):
+        raise Failed("the loads 'login' and 'resume' require --tls")
     cost.check_roles(o, [len(o.server)])
     nodes = [{"imap": imap, "admin": options.admin("--metrics", metrics)}
              for imap, metrics in zip(o.server, o.metrics)]

@@ -39,11 +39,11 @@ class Peer:
         self.program, self.port, self.fsync = program, port, fsync
         self.jmap, self.pid = jmap, None
 
-    def start(self, data):
+    def start(self, data, *options):
         self.dir = os.path.join(data, self.key)
         self.pid = script("bench.d/peer", "start", self.program, "--dir", self.dir,
                           "--port", self.port, "--fsync", self.fsync, "--accounts", ACCOUNTS,
-                          *["--jmap"] * self.jmap)
+                          *["--jmap"] * self.jmap, *options)
 
     def refresh(self):
         """Nothing to do: each connection is a process of its own."""

@@ -1,21 +1,24 @@
-"""systems.py: the systems whose cost is measured: trial clusters and real ones."""
+"""systems.py: the systems whose cost is measured: trial clusters, real ones and Dovecot."""
 from __future__ import annotations
 
 import abc
 import concurrent.futures
 import contextlib
+import glob
 import itertools
+import os
 import secrets
 from typing import Any, Callable, Iterator, TypeVar
 
-from tidemark import cluster_wait
+from tidemark import certificates, cluster_wait
 from tidemark.admin import Admin, Refused, path_part
 
-from .servers import Tidemark
-from .tool import Failed
+from .meter import Reading, read_family, read_node
+from .servers import Peer, Tidemark
+from .tool import Failed, script
 
-# The lowest number of iterations makes thousands of logins cheap. No load measures a login.
-OPTIONS = "search: {index: false}\nauth: {plaintext_on_loopback: true, iterations: 4096}"
+# The lowest number of iterations makes thousands of logins cheap. No load measures the hashing.
+OPTIONS = "search: {index: %s}\nauth: {plaintext_on_loopback: true, iterations: 4096}"
 START_SECONDS = 120
 REQUEST_THREADS, LOOKUP_BATCH = 4, 64
 
@@ -35,9 +38,10 @@ class System(abc.ABC):
     loops = 0  # of each node, if known
     user, password = "bench%u", "bench"
     tls = False
+    index = False  # a run includes the indexing of its messages
     has_users = False  # other clients may keep the nodes busy
     admin: Admin
-    # "id", "imap", "admin" (where the metrics are), and maybe "lmtp" and "pid".
+    # "id", "imap", "admin" (where the metrics are), and maybe "imaps", "lmtp" and "pid".
     nodes: list[dict[str, Any]]
 
     def __init__(self) -> None:
@@ -46,6 +50,9 @@ class System(abc.ABC):
     @abc.abstractmethod
     def have_accounts(self, highest: int) -> None:
         """Creates the accounts up to this number that do not exist yet."""
+
+    def read(self) -> list[Reading]:
+        return [read_node(node) for node in self.nodes]
 
     def name_of(self, number: int) -> str:
         return self.user.replace("%u", str(number), 1)
@@ -76,16 +83,68 @@ class System(abc.ABC):
         return numbers
 
 
-class TrialSystem(System):
-    """A cluster of one build on this machine."""
+class LocalSystem(System):
+    """A system that is started on this machine for the measurement."""
+    server: Peer | Tidemark
 
-    def __init__(self, build: str, program: str, nodes: int, loops: int, port: int) -> None:
+    @abc.abstractmethod
+    def start(self, data: str) -> None:
+        """Starts the system in a new directory below `data`."""
+
+    @abc.abstractmethod
+    def mail_files(self) -> list[str]:
+        """Returns the files that grow with the mail. The system may be unusable afterwards."""
+
+    def stop(self) -> None:
+        with contextlib.suppress(Failed, AttributeError):  # it may never have started
+            self.server.stop()
+
+
+class DovecotSystem(LocalSystem):
+    """Dovecot with mail_fsync=always, as one node with one partition."""
+    build, shape = "dovecot", "1"
+    server: Peer
+
+    def __init__(self, port: int) -> None:
+        super().__init__()
+        self.server = Peer("dovecot", "", "", "dovecot", port, "always")
+
+    def start(self, data: str) -> None:
+        os.chmod(data, 0o711)  # for Dovecot's own users
+        certificates.make_for_localhost(data)
+        self.server.start(data, "--tls", data)
+        self.nodes = [{service: "127.0.0.1:%d" % (self.server.port + i)
+                       for i, service in enumerate(("imap", "lmtp", "imaps"))}]
+        self.nodes[0]["pid"] = int(str(self.server.pid))
+
+    def mail_files(self) -> list[str]:
+        return glob.glob(glob.escape(self.server.dir) + "/mail/*/mailboxes/*/dbox-Mails/u.*")
+
+    def have_accounts(self, highest: int) -> None:
+        """Dovecot accepts every name."""
+
+    def read(self) -> list[Reading]:
+        return [read_family(self.nodes[0]["pid"])]
+
+    def replicas(self) -> Replicas:
+        return {0: (0,)}
+
+    def partition_of(self, number: int) -> int:
+        return 0
+
+
+class TrialSystem(LocalSystem):
+    """A cluster of one build on this machine."""
+    server: Tidemark
+
+    def __init__(self, build: str, program: str, nodes: int, loops: int, port: int,
+                 index: bool) -> None:
         """`loops` 0 divides the machine's cores among the nodes."""
         super().__init__()
-        self.build, self.loops = build, loops
+        self.build, self.loops, self.index = build, loops, index
         self.shape = "%dx%d" % (nodes, loops) if loops else str(nodes)
         self.server = Tidemark(str(port), build, "", nodes, port, 0, program)
-        self.server.environment.update(NODE_OPTIONS=OPTIONS,
+        self.server.environment.update(NODE_OPTIONS=OPTIONS % str(index).lower(),
                                        TIDEMARK_ARGS="--loops %d" % loops if loops else "")
 
     def start(self, data: str) -> None:
@@ -94,9 +153,10 @@ class TrialSystem(System):
         self.nodes = self.server.processes["nodes"]
         self.admin = Admin(self.nodes[0]["admin"])
 
-    def stop(self) -> None:
-        with contextlib.suppress(Failed, AttributeError):  # it may never have started
-            self.server.stop()
+    def mail_files(self) -> list[str]:
+        script("cluster", "down", "--dir", self.server.dir)  # flushes RocksDB's memory
+        return [path for pattern in ("*/*.sst", "*/*.blob", "bulk/*")
+                for path in glob.glob(glob.escape(self.server.dir) + "/node*/mail/" + pattern)]
 
     def have_accounts(self, highest: int) -> None:
         if highest > self.server.accounts:

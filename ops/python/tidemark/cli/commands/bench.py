@@ -38,8 +38,10 @@ IMAP_MODES = """
       1).
     - logins: new connections, until the login is complete; with --tls this is the typical
       behavior of a client that polls.
+    - reconnects: as logins, until INBOX is selected.
     - connections: idle connections: the time to open them, and the memory of each (with
       --pid).
+    - idling: as connections, but in IDLE on INBOX; each must be notified of all deliveries.
     - day: a realistic mix of commands: that of the user "normal" in the profile of imaptest,
       Dovecot's load generator."""
 JMAP_MODES = """
@@ -66,7 +68,10 @@ LOAD = (
            first. The password is taken from $IMAP_PASSWORD, or else is demo (--password P also
            works, but other users of the machine can see it)."""),
     Option("--tls", "", "Use implicit TLS and accept any certificate."),
-    Option("--clients", "N", "Number of clients (default 8; 10000 for connections)."),
+    Option("--tickets", "", """With --tls, logins and reconnects offer the previous TLS session;
+           "resumed" counts how often the server accepted it."""),
+    Option("--in-turn", "", "Open --mailboxes sessions, of which --clients work at a time."),
+    Option("--clients", "N", "Number of clients (default 8; 10000 for connections and idling)."),
     Option("--threads", "N", "Threads of the load generator (default: one per core)."),
     Option("--seconds", "S", "Measured time (default 5)."),
     Option("--warm-up", "S", "Unmeasured time before it (default 1)."),
@@ -77,6 +82,7 @@ LOAD = (
     Option("--mailboxes", "N", "Mailboxes for flags-mixed, flags-rest and list-* (default 100)."),
     Option("--changes", "N", "Changes for changedsince and qresync (default 10)."),
     Option("--size", "MIN-MAX", "Message size in bytes (default 1024-4096)."),
+    Option("--text", "BYTES", "The text in each message; the rest is an attachment."),
     Option("--accounts", "N", """The highest number for %u (default: the number of clients; 1
            for flags-mixed)."""),
     Option("--numbers", "N,...", "The numbers for %u, instead of 1, 2, 3 and so on."),
@@ -99,11 +105,16 @@ SECONDS = Option("--seconds", "S", "The measured time of each run.", options.rea
 RESULTS = """ The results go to %s.jsonl in the --out directory, and the report to report.html
     and report.md."""
 COSTS = (
-    Option("--loads", "LOAD,...", """NAME, NAME:CLIENTS or NAME:CLIENTS/node. The names are
-           own, shared and rest (the flags-* modes), claims, append, lmtp, and large (APPEND of
-           10 MB). The default is own,own:288,shared,claims,rest,append,large with 32 clients,
+    Option("--loads", "LOAD,...", """NAME[:CLIENTS[/node][:OPERATIONS]]. The names are
+           own, shared and rest (the flags-* modes), claims, append, lmtp, large (APPEND of
+           10 MB), login and resume (with a full and a resumed TLS handshake),
+           and idle (what connections in IDLE on their own mailboxes add per second, in
+           runs of 10 s).
+           The default is own,own:288,shared,claims,rest,append,large with 32 clients,
            or 3 for large. own:1 shows the latency of one client at the leader, and with
-           --roles also at another node.""", default=""),
+           --roles also at another node. With OPERATIONS, a run has that many per client instead
+           of lasting --seconds. The mailboxes of own then have 4 messages instead of 100, as
+           they do with more than 300 CLIENTS.""", default=""),
     Option("--roles", "", """Repeat each load on the first cluster of three or more nodes, with
            one leader and one front end, to show the cost of each role."""),
     Option("--mailboxes", "N", """A run of rest changes each of this many mailboxes once
@@ -172,17 +183,46 @@ COMMAND = Command(
           """Measures what one operation costs: CPU time, syncs, context switches, frames and
           bytes between nodes, and rows. It starts each PROGRAM (a tidemarkd of any release;
           default: this one) as each of the clusters of --nodes, with 256 partitions and
-          without the search index. All clusters run at the same time and get their load in
+          OpenSSL's default settings.
+          All clusters run at the same time and get their load in
           alternating slices of 0.2 s. A run ends when the rows are written, and the cost of an
           idle cluster is subtracted. The tables on stdout show medians, and ratios to the
           first PROGRAM and to the first cluster size. cost.jsonl in the --out directory has
           all runs.""", (Word("[NAME=]PROGRAM", "builds", repeat=True),),
           (Option("--nodes", "N[xLOOPS],...", """Nodes, and event loops of each (default: 3
                   nodes that share the cores).""", default="3"),
+           Option("--index", "", """Enable the search index. A run then ends when every node has
+                  indexed its messages, which takes at least 10 s."""),
            Option("--runs", "N", "The runs of each load (default 5).", options.integer, 5),
            Option("--seconds", "S", "The load of each run (default 1).", options.real, 1.0),
            DATA,
            *COSTS)),
+     Verb("hoster", "calculate how many users a machine serves", "bench.hoster:main",
+          """Reports how many users fit on a machine, and whether CPU, memory, connections or disk
+          limit them. Each user has two connections in IDLE, and per day 50 deliveries, 100
+          reconnects, 100 fetches and 30 STOREs. Messages average 75 KB, of which 8 KB is text.
+          IMAP uses TLS with OpenSSL's default settings, and Tidemark maintains its search index.
+
+          The command starts the servers and measures each kind of operation as `cost` does,
+          which takes about five minutes. Its calculation adds a password hash of 4 ms per user
+          and hour, and assumes a peak of four times the mean rate. It fills half of the CPU and
+          memory, and 90% of the disk; limits.connections is that of a new configuration.
+          Dovecot is installed as for `compare`, and runs with
+          mail_fsync=always and no full-text index. The results are also in hoster.jsonl in the
+          --out directory.""", (),
+          (Option("--servers", "A,B", "Any of tidemark, tidemark-3, dovecot (default: all).",
+                  default="tidemark,tidemark-3,dovecot"),
+           Option("--users", "N", """The connected users (default 1000), of which at most 200
+                  are active.""", options.integer, 1000),
+           Option("--runs", "N", "The runs of each load (default 3).", options.integer, 3),
+           Option("--cores", "N", "The cores of the planned machine (default 8).",
+                  options.integer, 8),
+           Option("--memory", "SIZE", "Its memory (default 32G).", default="32G"),
+           Option("--disk", "SIZE", "Its disk (default 16T).", default="16T"),
+           Option("--mail", "SIZE", "The mail of each user on that disk (default 5G).",
+                  default="5G"),
+           DATA,
+           OUT)),
      Verb("cluster", "measure a running cluster", "bench.real_cluster:main",
           """Measures the rates and costs of a running cluster: flag updates, deliveries
           (APPEND without --lmtp) and messages of 10 MB. Give --server, --metrics and --lmtp

@@ -1,0 +1,62 @@
+"""`bench hoster`, and what it shares with `bench cost`."""
+import os
+import subprocess
+from pathlib import Path
+from unittest.mock import Mock
+
+import pytest
+from server import binary
+from tidemark.bench import cost_runs, hoster_report
+from tidemark.bench.meter import Reading
+from tidemark.bench.tool import ROOT, read_results
+
+
+def bench(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
+    return subprocess.run(
+        [os.path.join(ROOT, "ops", "bench"), *arguments, "--data", folder, "--out", folder],
+        env={**os.environ, "BENCH": str(Path(binary()).with_name("bench")), "TIDEMARKD": binary()},
+        capture_output=True, text=True, timeout=1200)
+
+
+@pytest.mark.slow
+def test_every_operation_is_measured(tmp_path: Path) -> None:
+    done = bench(tmp_path, "hoster", "--servers", "tidemark", "--users", "10", "--runs", "1")
+    assert done.returncode == 0 and "Users per machine" in done.stdout, done.stderr
+    line = read_results([tmp_path / "hoster.jsonl"])[-1]
+    assert {load: run["operations"] for load, (run,) in line["loads"].items()} == {
+        "idle": 10, "delivery": 10, "full": 10, "resumed": 10, "fetch": 40, "store": 20}
+    assert line["loads"]["resumed"][0]["resumed"] == 1 and line["disk_per_byte"] > 0.5
+    assert "indexer" in line["loads"]["delivery"][0]["threads"]
+    assert os.listdir(tmp_path) == ["hoster.jsonl"]
+
+
+@pytest.mark.parametrize("words", ["hoster --users 0", "hoster --disk 16", "hoster --mail 0",
+                                   "hoster --servers cyrus", "cost --loads idle:5:5",
+                                   "cost --loads own:5:0"])
+def test_a_bad_option_is_named(tmp_path: Path, words: str) -> None:
+    done = bench(tmp_path, *words.split())
+    assert done.returncode == 2 and words.split()[1] in done.stderr
+
+
+def test_a_run_ends_when_the_last_node_has_indexed(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(cost_runs, "POLL_SECONDS", 0)
+    backlogs = [(9, 0), (0, 0), (0, 5), (0, 5), (0, 0), (0, 0)]
+    readings = [[Reading(n, {"cpu_us": 0}), Reading(n, {"cpu_us": 0}, *backlog)]
+                for n, backlog in enumerate(backlogs)]
+    system = Mock(index=True, has_users=False, read=Mock(side_effect=readings))
+    assert cost_runs.wait_for_rows(system) is readings[-1]
+
+
+@pytest.mark.parametrize("scarce, answer", [
+    ({}, "100,000 (CPU)"), ({"memory": 4e8}, "5,000 (memory)"),
+    ({"connections": 20000}, "10,000 (connections)"), ({"disk": 1e13}, "3,000 (disk)")])
+def test_the_scarcest_resource_limits_the_users(scarce: dict[str, float], answer: str) -> None:
+    """A user takes 648 ms a day, which is 30 µs/s at the peak, and 10 µs/s in IDLE."""
+    costs = {"idle": 500, "delivery": 6000, "full": 2000, "resumed": 1, "fetch": 400, "store": 400}
+    line = {"run": "hoster", "server": "tidemark-3", "connections": 100, "disk_per_byte": 3,
+            "connection_bytes": 20000,
+            "loads": {load: [{"cpu_us": us, "resumed": 0.5, "threads": {}}]
+                      for load, us in costs.items()}}
+    text = hoster_report.report([line, {"run": "assumed", "cores": 8, "memory": 1e12, "disk": 1e16,
+                                        "mail": 1e9, "connections": 1e6, **scarce}])
+    assert "**%s**" % answer in text and "100,000/130,000" in text and "50% resumed" in text
