@@ -316,8 +316,14 @@ etcd_binary() {
 	given_etcd "$1" && return
 	if [ ! -x "$unpacked/usr/bin/$1" ]; then
 		has_apt || die "$1 is missing; install etcd 3.4 or 3.5, or set ETCD_BIN to its directory"
-		unpack_package "$(etcd_package "$1")" "$unpacked" >&2
+		(umask 022 && mkdir -p "$unpacked")
 	fi
+	# Clusters that start together wait for one download.
+	# shellcheck disable=SC2094 # the folder is opened only for the lock
+	{
+		flock 8
+		[ -x "$unpacked/usr/bin/$1" ] || unpack_package "$(etcd_package "$1")" "$unpacked" >&2
+	} 8<"$unpacked"
 	echo "$unpacked/usr/bin/$1"
 }
 

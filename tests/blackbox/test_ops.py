@@ -326,3 +326,17 @@ def test_wrong_calls_are_one_line(tmp_path):
                                     "bench", "verify"])
 def test_every_script_has_help(script):
     assert "usage: ops/" + script in ops(script, "--help")
+
+
+def test_clusters_that_start_together_download_etcd_once(tmp_path):
+    script = """. "$1/ops/lib.sh"; CACHE=$2
+        given_etcd() { false; }; has_apt() { true; }
+        unpack_package() {
+            echo downloading
+            until [ "$(wc -l <"$CACHE/started")" = 4 ]; do sleep 0.01; done
+            install -D /bin/true "$2/usr/bin/etcd"
+        }
+        for _ in 1 2 3 4; do { echo >>"$CACHE/started"; "$(etcd_binary etcd)"; } & done; wait"""
+    done = subprocess.run(["bash", "-c", script, "-", ROOT, tmp_path], capture_output=True,
+                          text=True, timeout=120)
+    assert done.stderr == "downloading\n"
