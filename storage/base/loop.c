@@ -38,11 +38,14 @@ struct loop *loop_of(void *data)
 	return l;
 }
 
+/* Its address identifies a thread, without the library call of pthread_self(). */
+static _Thread_local char thread_marker;
+
 /* Does the caller run on it? Thread: any. */
 static bool loop_is_mine(const struct loop *l)
 {
 	return !atomic_load_explicit(&l->running, memory_order_acquire) ||
-	       pthread_equal(l->owner, pthread_self());
+	       l->owner == &thread_marker;
 }
 
 bool loop_runs_here(const struct loop *l)
@@ -367,7 +370,7 @@ int loop_create(unsigned index, struct loop **ret)
 void loop_run(struct loop *l)
 {
 	assert(!atomic_load(&l->running));
-	l->owner = pthread_self();
+	l->owner = &thread_marker;
 	atomic_store_explicit(&l->running, true, memory_order_release);
 	uv_run(&l->uv, UV_RUN_DEFAULT);
 	atomic_store_explicit(&l->running, false, memory_order_release);

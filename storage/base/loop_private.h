@@ -72,7 +72,7 @@ struct loop {
 
 	/* Owner writes, anyone reads. */
 	_Atomic bool running;
-	pthread_t owner; /* valid while `running` */
+	const char *owner; /* its thread's marker; valid while `running` */
 	_Atomic uint64_t turns;
 	_Atomic uint64_t messages;
 	_Atomic uint64_t busy_us;
