@@ -285,9 +285,10 @@ static void judge_positions(const char *dir, const struct rocks_inventory *files
 		in->verdict = STATE_TOO_OLD;
 		buf_printf(&in->problem, "%s/state/%s is damaged or an old copy", dir,
 			   files->manifest.name);
-	} else {
-		buf_printf(&in->problem, "%s/log is missing acknowledged entries", dir);
 	}
+	if (!c->is_too_old) /* a crash during a flush also leaves newer files */
+		buf_printf(&in->problem, "%s%s/log is missing acknowledged entries",
+			   has_newer_files ? ", or " : "", dir);
 	buf_printf(&in->problem, ": in partition %u, the store ends at entry %" PRIu64,
 		   p->p.partition.v, p->applied.seq.v);
 	if (c->is_too_old)

@@ -66,7 +66,13 @@ def refuses(server):
         assert r.no and r.code == "UNAVAILABLE", r
 
 
-@pytest.mark.parametrize("damage", [cut_end, *ci(cut_middle, flip)], ids=lambda f: f.__name__)
+def cut_end_during_a_flush(path):
+    cut_end(path)
+    (pathlib.Path(path).parents[1] / "state" / "900000.sst").write_bytes(b"unfinished")
+
+
+@pytest.mark.parametrize("damage", [cut_end, *ci(cut_middle, flip, cut_end_during_a_flush)],
+                         ids=lambda f: f.__name__)
 def test_log_lost_what_was_acknowledged(killed, damage):
     server, book = killed
     damage(newest(server.data))
