@@ -358,14 +358,14 @@ static bool some_follower_stays(const struct partition *p)
 	return false;
 }
 
-/* The follower that has most of the log. */
+/* Returns the follower that has most of the log. Equal ones take turns (G11). */
 static node_id best_heir(const struct partition *p)
 {
 	const struct replica *r = &p->replica;
 	const struct replica_peer *best = NULL;
 
 	for (unsigned i = 0; i < r->peer_count; i++) {
-		const struct replica_peer *peer = &r->peers[i];
+		const struct replica_peer *peer = &r->peers[(i + r->rotation) % r->peer_count];
 
 		if (peer->learner || !peer->answered || !partition_may_give_to(p, peer->node))
 			continue;

@@ -94,3 +94,13 @@ def test_a_former_member_comes_back_when_it_is_needed(make_cluster):
     for n in (x, back):
         assert subjects(c.connect(n, a, select="INBOX")) == t.done
 
+
+
+@pytest.mark.ci
+def test_a_stopping_node_divides_its_leaderships(make_cluster):
+    """G11. Each node leads 32 partitions at first."""
+    c = make_cluster(partitions=96)
+    c.wait_spread()
+    c.ops("stop", "--node", 3)
+    counts = held(c.wait_until(lambda s: held(s)[3][1] == 0, what="handed over"))
+    assert min(counts[1][1], counts[2][1]) >= 32 + 4, counts
