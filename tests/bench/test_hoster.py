@@ -1,5 +1,6 @@
 """`bench hoster`, and what it shares with `bench cost`."""
 import os
+import signal
 import subprocess
 from pathlib import Path
 from unittest.mock import Mock
@@ -11,17 +12,30 @@ from tidemark.bench.meter import Reading
 from tidemark.bench.tool import ROOT, read_results
 
 
+def command(folder: Path, *arguments: str) -> list[str]:
+    return ["env", "--default-signal=HUP", "BENCH=%s" % Path(binary()).with_name("bench"),
+            "TIDEMARKD=" + binary(), os.path.join(ROOT, "ops", "bench"), *arguments,
+            "--data", str(folder), "--out", str(folder)]
+
+
 def bench(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
-    return subprocess.run(
-        [os.path.join(ROOT, "ops", "bench"), *arguments, "--data", folder, "--out", folder],
-        env={**os.environ, "BENCH": str(Path(binary()).with_name("bench")), "TIDEMARKD": binary()},
-        capture_output=True, text=True, timeout=1200)
+    return subprocess.run(command(folder, *arguments), capture_output=True, text=True, timeout=1200)
+
+
+def test_a_hangup_leaves_nothing_behind(tmp_path):
+    with subprocess.Popen(command(tmp_path, "hoster", "--servers", "tidemark", "--users", "10"),
+                          stderr=subprocess.PIPE, text=True, start_new_session=True) as run:
+        assert any("measuring" in line for line in run.stderr)
+        os.killpg(run.pid, signal.SIGHUP)
+        assert "interrupted" in run.communicate(timeout=300)[1]
+    assert run.returncode == 2 and not os.listdir(tmp_path)
 
 
 @pytest.mark.slow
 def test_every_operation_is_measured(tmp_path: Path) -> None:
     done = bench(tmp_path, "hoster", "--servers", "tidemark", "--users", "10", "--runs", "1")
     assert done.returncode == 0 and "Users per machine" in done.stdout, done.stderr
+    assert "noise distort these results" in done.stdout
     line = read_results([tmp_path / "hoster.jsonl"])[-1]
     assert {load: run["operations"] for load, (run,) in line["loads"].items()} == {
         "idle": 10, "delivery": 10, "full": 10, "resumed": 10, "fetch": 40, "store": 20}

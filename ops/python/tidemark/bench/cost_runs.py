@@ -156,7 +156,7 @@ class Trial:
         keys = ("cpu_us",) if self.load.is_idle else TOTALS
         if any(result[key] < NEGATIVE_LIMIT for result in results for key in keys):
             say("warning: %s (%s nodes) had other work during '%s', which distorts the results; "
-                "measure again, or longer" % (self.system.build, self.system.shape, self.load.name))
+                "measure again" % (self.system.build, self.system.shape, self.load.name))
         return results
 
     def result(self, slices: list[Json], used: list[Reading]) -> Json:

@@ -17,6 +17,9 @@ RECONNECTS, CONNECTIONS = 100, 2
 DAILY_HASHING_US = 24 * 4000
 PEAK_FACTOR = 4  # the rate of operations at the busiest time, relative to the day's mean
 USABLE_CPU, USABLE_MEMORY, USABLE_DISK = 0.5, 0.5, 0.9
+RELIABLE_USERS = 500
+SMALL_RUN = ("\n\nWith fewer than %d --users, fixed costs and noise distort these results."
+             % RELIABLE_USERS)
 
 
 def cpu_us(line: Json, load: str) -> float:
@@ -77,6 +80,8 @@ def report(lines: list[Json]) -> str:
                for line in lines if line["run"] == "hoster"}
     rows = ([name, *(column[name] for column in columns.values())]
             for name in next(iter(columns.values())))
+    is_small = any(line["connections"] < CONNECTIONS * RELIABLE_USERS
+                   for line in lines if line["run"] == "hoster")
     return "With %d cores, %g GiB of memory, %g TiB of disk, and %g GiB of mail per user:\n\n%s" % (
         assumed["cores"], assumed["memory"] / 2**30, assumed["disk"] / 2**40,
-        assumed["mail"] / 2**30, table(["", *columns], rows).rstrip())
+        assumed["mail"] / 2**30, table(["", *columns], rows).rstrip() + SMALL_RUN * is_small)

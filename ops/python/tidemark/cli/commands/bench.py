@@ -212,8 +212,8 @@ COMMAND = Command(
           --out directory.""", (),
           (Option("--servers", "A,B", "Any of tidemark, tidemark-3, dovecot (default: all).",
                   default="tidemark,tidemark-3,dovecot"),
-           Option("--users", "N", """The connected users (default 1000), of which at most 200
-                  are active.""", options.integer, 1000),
+           Option("--users", "N", """The connected users (default 1000, at most 2000). Up to 200
+                  of them are active.""", options.integer, 1000),
            Option("--runs", "N", "The runs of each load (default 3).", options.integer, 3),
            Option("--cores", "N", "The cores of the planned machine (default 8).",
                   options.integer, 8),
