@@ -138,12 +138,15 @@ def test_killed_while_a_loss_is_accepted(killed, point, nth):
     assert server.wait_end(60) == -signal.SIGKILL, server.log_tail()
     del server.env["TIDEMARK_CRASH_AT"]
     server.args.remove("--accept-loss")
-    if start_or_not(server) and not errors(server):
+    if not start_or_not(server):  # the kill has interrupted a flush
+        assert says_error(server, NOT_HELD), server.log_tail()
+    elif errors(server):
+        refuses(server)
+        server.stop()
+    else:
         all_are_new(server, book)
         server.stop()
         return
-    refuses(server)
-    server.stop()
     serves_what_is_left(server, book)
 
 
