@@ -94,8 +94,8 @@ if(TIDEMARK_LTO AND CMAKE_BUILD_TYPE STREQUAL Release AND CMAKE_C_COMPILER_ID ST
 	set(CMAKE_INTERPROCEDURAL_OPTIMIZATION ON)
 	set(TEST_PROGRAM EXCLUDE_FROM_ALL) # each would take up to a minute to link
 endif()
-# Asserts stay on in every build: no NDEBUG. -O3 saves a cluster about 3% of its CPU time.
-set(CMAKE_C_FLAGS_RELEASE "-O3")
+# Asserts stay on in every build: no NDEBUG.
+set(CMAKE_C_FLAGS_RELEASE "-O2")
 # The debug build optimizes only the modules in which the tests spend much time (HOT_MODULES).
 if(TIDEMARK_SANITIZE_ADDRESS OR TIDEMARK_SANITIZE_THREAD OR TIDEMARK_FUZZ)
 	set(CMAKE_C_FLAGS_DEBUG "-O1")
