@@ -79,6 +79,7 @@ void partition_propose(struct partition *p, const struct replica_out *out)
 		.done = on_logged,
 		.entries = &b->sealed,
 		.count = 1,
+		.is_saturated = o->company.gather.flying > GATHER_CROWD_OPS,
 	};
 	b->logging = true;
 	log_write_prepare(o->node->db->log, &b->write);

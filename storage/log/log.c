@@ -239,6 +239,8 @@ static void batch_add(struct log *l, struct log_write *w)
 	}
 	if (w->count > 0)
 		log_pace_note(&l->pace, &l->tracks[w->partition.v].last_batch);
+	if (w->is_saturated)
+		log_pace_note_saturation(&l->pace);
 	if (w->truncate)
 		do_truncate(l, w->partition, w->truncate_to, w->ignore_hold);
 	for (unsigned i = 0; w->resume_truncations && i < l->partitions; i++)
@@ -527,7 +529,7 @@ static void wait_for_writes(struct log *l)
 	unsigned wanted = log_pace_wanted(&l->pace);
 
 	if (wanted == 0 || !log_bodies_is_empty(l->bodies) ||
-	    !inbox_wait_for_many(&l->inbox, wanted, log_pace_limit_us(wanted)))
+	    !inbox_wait_for_many(&l->inbox, wanted, log_pace_limit_us(&l->pace)))
 		(void)inbox_wait(&l->inbox, idle_ms(l));
 }
 

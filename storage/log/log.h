@@ -74,7 +74,8 @@ struct log_write {
 	struct log_pos cut_to;
 	struct log_entry **entries; /* append; the caller holds array and references until done */
 	size_t count;
-	bool truncate; /* drop the entries up to truncate_to, which is durable in state/ */
+	bool is_saturated; /* the sender's loop has many ops in flight (log_pace.h) */
+	bool truncate;     /* drop the entries up to truncate_to, which is durable in state/ */
 	struct log_pos truncate_to;
 	bool ignore_hold;           /* truncate even the entries that the next backup wants */
 	bool rewrite_bounds;        /* write the rows with the log's bounds again (log_repair.h) */

@@ -28,7 +28,7 @@ START_TEST(half_of_the_busy_partitions_are_awaited)
 		ck_assert_msg(wanted == 19 || wanted == 20, "%u", wanted);
 	}
 	p.loops = 8;
-	ck_assert_uint_eq(wanted_after(&p, PARTITIONS, 64), 64);
+	ck_assert_uint_eq(wanted_after(&p, PARTITIONS, 64), 16);
 	ck_assert_uint_eq(wanted_after(&p, 1, 1), 0); /* the load has ended */
 }
 END_TEST
@@ -42,11 +42,17 @@ START_TEST(few_clients_and_rare_changes_never_wait)
 }
 END_TEST
 
-START_TEST(only_many_busy_partitions_lengthen_the_wait)
+START_TEST(only_saturation_lengthens_the_wait)
 {
-	ck_assert_uint_eq(log_pace_limit_us(16), 2000);
-	ck_assert_uint_eq(log_pace_limit_us(32), 4000);
-	ck_assert_uint_eq(log_pace_limit_us(1000), 8000);
+	struct log_pace p = { .loops = 8 };
+
+	for (unsigned round = 0; round < 2; round++) { /* the second shows that it ends */
+		ck_assert_uint_eq(wanted_after(&p, PARTITIONS, 32), 16);
+		ck_assert_uint_eq(log_pace_limit_us(&p), 2000);
+		log_pace_note_saturation(&p);
+		ck_assert_uint_eq(log_pace_wanted(&p), 64);
+		ck_assert_uint_eq(log_pace_limit_us(&p), 8000);
+	}
 }
 END_TEST
 
@@ -65,7 +71,7 @@ int main(void)
 
 	tcase_add_test(t, half_of_the_busy_partitions_are_awaited);
 	tcase_add_test(t, few_clients_and_rare_changes_never_wait);
-	tcase_add_test(t, only_many_busy_partitions_lengthen_the_wait);
+	tcase_add_test(t, only_saturation_lengthens_the_wait);
 	tcase_add_test(t, a_single_loop_never_waits);
 	suite_add_tcase(s, t);
 	SRunner *r = srunner_create(s);
