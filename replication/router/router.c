@@ -104,6 +104,11 @@ int router_owner_loop(const struct router *r, const char *account)
 	return (int)owner_loop(r, router_partition(r, account));
 }
 
+bool router_leads_account(const struct router *r, const char *account)
+{
+	return is_led_here(r, router_partition(r, account));
+}
+
 struct partition *router_here(const struct router *r, partition_id p)
 {
 	if (r->node->options.route_remote || !is_led_here(r, p) || owner_loop(r, p) != r->index)

@@ -129,5 +129,7 @@ bool router_remembers(const struct router *r);
  * SELECT a connection moves there, even if another node leads: that loop runs the channel to the
  * leader's loop (N7), so ops and results share the frames of its streams. */
 int router_owner_loop(const struct router *r, const char *account);
+/* Returns whether this node leads the account's partition, as far as this loop knows. */
+bool router_leads_account(const struct router *r, const char *account);
 
 #endif

@@ -3,6 +3,7 @@
 #include "storage/base/clock.h"
 
 #include <assert.h>
+#include <nettle/hmac.h>
 #include <openssl/core_names.h>
 #include <openssl/hmac.h>
 #include <openssl/rand.h>
@@ -30,11 +31,14 @@ bool tls_tickets_use_key(const struct tls_tickets *t, const struct tls_ticket_na
 		OSSL_PARAM_construct_utf8_string(OSSL_MAC_PARAM_DIGEST, digest, 0),
 		OSSL_PARAM_construct_end(),
 	};
-	bool ok =
-		HMAC(EVP_sha512(), name->is_shared ? t->shared : t->local, TLS_TICKET_SECRET_BYTES,
-		     (const uint8_t *)name, sizeof(*name), keys, NULL) != NULL &&
-		EVP_CipherInit_ex(cipher, EVP_aes_256_cbc(), NULL, keys, iv, encrypts) == 1 &&
-		EVP_MAC_init(mac, keys + KEY_BYTES, KEY_BYTES, params) == 1;
+	struct hmac_sha512_ctx hmac; /* OpenSSL would look up its algorithms for every ticket */
+
+	hmac_sha512_set_key(&hmac, TLS_TICKET_SECRET_BYTES, name->is_shared ? t->shared : t->local);
+	hmac_sha512_update(&hmac, sizeof(*name), (const uint8_t *)name);
+	hmac_sha512_digest(&hmac, sizeof(keys), keys);
+	OPENSSL_cleanse(&hmac, sizeof(hmac));
+	bool ok = EVP_CipherInit_ex(cipher, EVP_aes_256_cbc(), NULL, keys, iv, encrypts) == 1 &&
+		  EVP_MAC_init(mac, keys + KEY_BYTES, KEY_BYTES, params) == 1;
 
 	OPENSSL_cleanse(keys, sizeof(keys));
 	return ok;

@@ -27,10 +27,12 @@ static void answer_done(struct session *s, struct command *c)
 
 void login_answer(struct session *s, enum auth_outcome how, const char *text)
 {
-	if (how == AUTH_DONE)
-		session_go_to(s, s->dialog.who.account, answer_done);
-	else
+	if (how != AUTH_DONE)
 		session_answer(s, answers[how].status, answers[how].code, text);
+	else if (router_leads_account(front_router(s->dialog.client.front), s->dialog.who.account))
+		session_go_to(s, s->dialog.who.account, answer_done);
+	else /* the move gains less here, so it waits for SELECT */
+		answer_done(s, s->command);
 }
 
 void login_run(struct session *s, struct command *c)
