@@ -201,13 +201,13 @@ static int history_forgotten(struct cut *c, const Tm__HistoryForgotten *r)
 
 /* ---- the cut ---- */
 
-static int add_record(struct cut *c, const Tm__Record *r)
+static int add_record(struct cut *c, const Tm__Record *r, const Tm__Record *next)
 {
 	switch (r->what_case) {
 	case TM__RECORD__WHAT_CHUNK_STORED: return cut_chunk_stored(c, r->chunk_stored);
 	case TM__RECORD__WHAT_MESSAGES_ADDED: return cut_messages_added(c, r->messages_added);
 	case TM__RECORD__WHAT_MESSAGES_COPIED: return cut_messages_copied(c, r->messages_copied);
-	case TM__RECORD__WHAT_FLAGS_CHANGED: return cut_flags_changed(c, r->flags_changed);
+	case TM__RECORD__WHAT_FLAGS_CHANGED: return cut_flags_changed(c, r->flags_changed, next);
 	case TM__RECORD__WHAT_MESSAGES_EXPUNGED:
 		return cut_messages_expunged(c, r->messages_expunged);
 	case TM__RECORD__WHAT_RECENT_CLAIMED:
@@ -310,6 +310,16 @@ int cut_begin(struct cut *c, struct pgen p)
 	return OK;
 }
 
+/* Returns NULL at the end of the entry, and before a change without records. */
+static const Tm__Record *record_after(const Tm__LogEntry *m, size_t change, size_t record)
+{
+	if (record + 1 < m->changes[change]->n_records)
+		return m->changes[change]->records[record + 1];
+	if (change + 1 == m->n_changes || m->changes[change + 1]->n_records == 0)
+		return NULL;
+	return m->changes[change + 1]->records[0];
+}
+
 static int add_changes(struct cut *c, const struct log_entry *e)
 {
 	Tm__LogEntry *m;
@@ -324,7 +334,7 @@ static int add_changes(struct cut *c, const struct log_entry *e)
 		cut_history_begin(c, m->changes[i]);
 		for (size_t j = 0; rc == OK && j < m->changes[i]->n_records; j++) {
 			deletion_times_add(&c->deletions, m->changes[i]->records[j], c->when);
-			rc = add_record(c, m->changes[i]->records[j]);
+			rc = add_record(c, m->changes[i]->records[j], record_after(m, i, j));
 		}
 		if (rc == OK)
 			rc = put_dedup(c, m->changes[i]);

@@ -394,7 +394,7 @@ static int group_changed(struct cut *c, const Tm__FlagsChanged *r, const Tm__Fla
 	return rc == OK && (u.it.corrupt || size_at != size_end) ? ERR_CORRUPT : rc;
 }
 
-int cut_flags_changed(struct cut *c, const Tm__FlagsChanged *r)
+int cut_flags_changed(struct cut *c, const Tm__FlagsChanged *r, const Tm__Record *next)
 {
 	int rc = put_names(c, r->mailbox, r->new_names, r->n_new_names);
 
@@ -404,6 +404,9 @@ int cut_flags_changed(struct cut *c, const Tm__FlagsChanged *r)
 		rc = cut_remember_flags(c, r);
 	if (rc == OK)
 		rc = cut_departures_hidden(c, r);
+	if (next != NULL && next->what_case == TM__RECORD__WHAT_FLAGS_CHANGED &&
+	    next->flags_changed->mailbox == r->mailbox && r->counters != NULL)
+		return rc; /* it overwrites the counters without reading them */
 	return rc < 0 ? rc : cut_put_counters(c, r->account, r->mailbox, r->counters);
 }
 

@@ -196,7 +196,8 @@ int cut_bodies_recalled(struct cut *c, const Tm__BodiesRecalled *r);
 int cut_pack_examined(struct cut *c, const Tm__PackExamined *r);
 int cut_messages_added(struct cut *c, const Tm__MessagesAdded *r);
 int cut_messages_copied(struct cut *c, const Tm__MessagesCopied *r);
-int cut_flags_changed(struct cut *c, const Tm__FlagsChanged *r);
+/* `next` is the record that directly follows in the same entry, or NULL. */
+int cut_flags_changed(struct cut *c, const Tm__FlagsChanged *r, const Tm__Record *next);
 int cut_notes_changed(struct cut *c, const Tm__NotesChanged *r);
 int cut_messages_expunged(struct cut *c, const Tm__MessagesExpunged *r);
 int cut_mailbox_created(struct cut *c, const Tm__MailboxCreated *r);

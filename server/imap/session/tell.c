@@ -194,9 +194,8 @@ static bool is_skipped(const struct session *s, const Tm__ChangedRow *row)
 	       uidset_has(y->skip, row->uid);
 }
 
-static void tell_row(struct session *s, const Tm__ChangedRow *row)
+static void tell_row(struct session *s, struct buf *out, const Tm__ChangedRow *row)
 {
-	struct buf *out = session_out(s);
 	seqno n;
 
 	if (is_skipped(s, row)) {
@@ -284,7 +283,11 @@ int tell_changes(struct session *s, const Tm__Changes *ch)
 		s->sync.before_rows = NULL;
 		before_rows(s, c);
 	}
+	if (ch->n_rows == 0)
+		return OK;
+	struct buf *out = session_out(s);
+
 	for (size_t i = 0; i < ch->n_rows; i++)
-		tell_row(s, ch->rows[i]);
+		tell_row(s, out, ch->rows[i]);
 	return OK;
 }
