@@ -1,4 +1,5 @@
 """`bench hoster`, and what it shares with `bench cost`."""
+import json
 import os
 import signal
 import subprocess
@@ -74,3 +75,11 @@ def test_the_scarcest_resource_limits_the_users(scarce: dict[str, float], answer
     text = hoster_report.report([line, {"run": "assumed", "cores": 8, "memory": 1e12, "disk": 1e16,
                                         "mail": 1e9, "connections": 1e6, **scarce}])
     assert "**%s**" % answer in text and "100,000/130,000" in text and "50% resumed" in text
+
+
+@pytest.mark.slow
+def test_the_login_storm_is_measured():
+    output = subprocess.check_output(
+        [os.path.join(ROOT, "tests", "measure", "storm"), "--clients", "10"], timeout=600,
+        env={**os.environ, "BENCH": str(Path(binary()).with_name("bench")), "TIDEMARKD": binary()})
+    assert {"cold", "warm"} <= json.loads(output).keys()
