@@ -21,7 +21,12 @@ def machine_memory(cgroups: Path = Path("/sys/fs/cgroup")) -> int:
     return memory
 
 
+def connections_for(memory: int, files: int = SERVICE_FILES) -> int:
+    """Returns the limit for a machine with that many bytes of memory and open files."""
+    return min(memory // MEMORY_PER_CONNECTION, max(files - RESERVED_FILES, files // 2))
+
+
 def connection_limit() -> int:
     """Without systemd, the server inherits this command's file limit, so both limits apply."""
     files = min(resource.getrlimit(resource.RLIMIT_NOFILE)[1], SERVICE_FILES)
-    return min(machine_memory() // MEMORY_PER_CONNECTION, max(files - RESERVED_FILES, files // 2))
+    return connections_for(machine_memory(), files)

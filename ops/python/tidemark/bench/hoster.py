@@ -10,7 +10,7 @@ import os
 from dataclasses import replace
 
 from tidemark import programs
-from tidemark.connection_limit import MEMORY_PER_CONNECTION, RESERVED_FILES, SERVICE_FILES
+from tidemark.connection_limit import connections_for
 from tidemark.machine import read
 from tidemark.sizes import parse_size
 
@@ -52,8 +52,7 @@ def assumptions(o: argparse.Namespace) -> Json:
         assumed[option] = parse_size(getattr(o, option))
         if not assumed[option]:
             raise Failed("--%s: '%s' is not a size such as 64G" % (option, getattr(o, option)))
-    assumed["connections"] = min(assumed["memory"] // MEMORY_PER_CONNECTION,
-                                 SERVICE_FILES - RESERVED_FILES)
+    assumed["connections"] = connections_for(assumed["memory"])
     return assumed
 
 
