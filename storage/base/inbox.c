@@ -11,8 +11,10 @@
 #include "storage/base/inbox.h"
 
 #include "storage/base/prefetch.h"
+#include "storage/base/thread.h"
 
 #include <assert.h>
+#include <errno.h>
 #include <linux/futex.h>
 #include <sys/syscall.h>
 #include <time.h>
@@ -204,23 +206,23 @@ static bool inbox_has_some(struct inbox *b)
 	return atomic_load_explicit(&b->newest, memory_order_relaxed) != NULL;
 }
 
+/* A producer may wake the consumer late, for a message that it has already taken. */
 bool inbox_wait(struct inbox *b, int64_t timeout_ms)
 {
-	struct timespec ts = { timeout_ms / 1000, timeout_ms % 1000 * 1000000 };
-
 	assert(b->wake == NULL);
-	while (!inbox_has_some(b)) {
-		if (timeout_ms == 0)
-			return false;
-		if (!inbox_may_sleep(b))
-			return true;
-		syscall(SYS_futex, &b->asleep, FUTEX_WAIT_PRIVATE, 1, timeout_ms < 0 ? NULL : &ts,
-			NULL, 0);
+	if (timeout_ms == 0 || inbox_has_some(b))
+		return inbox_has_some(b);
+	struct timespec end = thread_deadline_ms(timeout_ms < 0 ? 0 : (uint64_t)timeout_ms);
+	bool has_timed_out = false;
+
+	while (!has_timed_out && !inbox_has_some(b) && inbox_may_sleep(b)) {
+		long rc = syscall(SYS_futex, &b->asleep, FUTEX_WAIT_BITSET_PRIVATE, 1,
+				  timeout_ms < 0 ? NULL : &end, NULL, FUTEX_BITSET_MATCH_ANY);
+
+		has_timed_out = rc < 0 && errno == ETIMEDOUT;
 		inbox_woke(b);
-		if (timeout_ms > 0)
-			return inbox_has_some(b); /* early by a spurious wake-up at worst */
 	}
-	return true;
+	return inbox_has_some(b);
 }
 
 bool inbox_wait_for_many(struct inbox *b, uint32_t count, int64_t timeout_us)

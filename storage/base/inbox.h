@@ -81,7 +81,7 @@ size_t inbox_deliver(struct inbox *b);
 /* Sleep until there is something, for at most `timeout_ms` (-1: without end; 0: just look).
  * True if there is something to take. Only for an inbox without `wake`. */
 bool inbox_wait(struct inbox *b, int64_t timeout_ms);
-/* As inbox_wait(), but only `count` messages end the sleep early. */
+/* As inbox_wait(), but waits for `count` messages, and may return before the timeout with fewer. */
 bool inbox_wait_for_many(struct inbox *b, uint32_t count, int64_t timeout_us);
 /* For a consumer that sleeps elsewhere (epoll): announce it. False: there is something, do not
  * sleep. Afterwards, however it woke up, it calls inbox_woke(). */

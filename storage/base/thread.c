@@ -30,6 +30,21 @@ int thread_start(pthread_t *ret, void *(*run)(void *data), void *data)
 	return rc == 0 ? OK : ERR_IO;
 }
 
+struct timespec thread_deadline_ns(uint64_t ns)
+{
+	const uint64_t second_ns = 1000000000;
+	struct timespec now;
+
+	(void)clock_gettime(CLOCK_MONOTONIC, &now);
+	ns += (uint64_t)now.tv_nsec;
+	return (struct timespec){ now.tv_sec + (time_t)(ns / second_ns), (long)(ns % second_ns) };
+}
+
+struct timespec thread_deadline_ms(uint64_t ms)
+{
+	return thread_deadline_ns(ms * 1000000);
+}
+
 void thread_be_patient(bool patient)
 {
 	struct sched_param none = { 0 };

@@ -5,9 +5,14 @@
 #include <pthread.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <time.h>
 
 /* On 0 *ret runs run(data), and the caller joins it. ERR_IO: the system gives no more threads. */
 int thread_start(pthread_t *ret, void *(*run)(void *data), void *data);
+
+/* Returns the time of CLOCK_MONOTONIC at which a wait of this length ends. */
+struct timespec thread_deadline_ms(uint64_t ms);
+struct timespec thread_deadline_ns(uint64_t ns);
 
 /* A patient thread pushes nobody aside when it wakes up: what runs is finished first, and more goes
  * along with what waits. With a core to spare there is no difference. So are the threads that this

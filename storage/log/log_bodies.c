@@ -159,8 +159,7 @@ int log_bodies_write(struct log_bodies *b, struct room *r)
 /* Returns false if the body writer must end. */
 static bool await_run(struct log_bodies *b, int64_t timeout_ms)
 {
-	while (!inbox_wait(&b->inbox, timeout_ms) && timeout_ms < 0)
-		;
+	(void)inbox_wait(&b->inbox, timeout_ms);
 	struct message_list all = inbox_take(&b->inbox);
 
 	return all.last != &b->stop;

@@ -6,6 +6,7 @@
 #include <check.h>
 #include <pthread.h>
 #include <sched.h>
+#include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -160,6 +161,37 @@ START_TEST(a_sleeper_can_wait_for_many)
 }
 END_TEST
 
+static void ignore_signal(int number)
+{
+	(void)number;
+}
+
+static void *wait_for_an_hour(void *data)
+{
+	return inbox_wait(data, INT64_C(3600) * 1000) ? data : NULL;
+}
+
+/* A signal has the same effect as the late wake-up for a message that was already taken. */
+START_TEST(only_a_message_ends_a_wait_early)
+{
+	struct receiver r = { 0 };
+	pthread_t thread;
+	void *result;
+
+	sigaction(SIGUSR1, &(struct sigaction){ .sa_handler = ignore_signal }, NULL);
+	inbox_init(&r.inbox, 10, &r, NULL, NULL);
+	pthread_create(&thread, NULL, wait_for_an_hour, &r.inbox);
+	for (int i = 0; i < 100; i++) {
+		pthread_kill(thread, SIGUSR1);
+		usleep(100);
+	}
+	inbox_force_one(&r.inbox, note_new(0, 1));
+	pthread_join(thread, &result);
+	ck_assert_uint_eq(inbox_deliver(&r.inbox), 1);
+	ck_assert_ptr_nonnull(result);
+}
+END_TEST
+
 static void count_wake(void *data)
 {
 	++*(int *)data;
@@ -305,6 +337,7 @@ int main(void)
 	tcase_add_test(t, many_producers_one_sleeper);
 	tcase_add_test(t, wakes_only_a_sleeper);
 	tcase_add_test(t, a_sleeper_can_wait_for_many);
+	tcase_add_test(t, only_a_message_ends_a_wait_early);
 	tcase_add_test(t, pool_runs_all);
 	tcase_add_test(t, pool_is_bounded_and_drops);
 	tcase_add_test(t, pool_replaces_waiting_threads);
