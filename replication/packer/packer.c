@@ -289,8 +289,7 @@ static void wait_for_work(struct packer *p, const struct cold_settings *settings
 		pthread_cond_wait(&p->wake, &p->lock);
 		return;
 	}
-	gint64 end_us = g_get_monotonic_time() + (gint64)idle_ms * 1000;
-	struct timespec end = { end_us / G_USEC_PER_SEC, end_us % G_USEC_PER_SEC * 1000 };
+	struct timespec end = thread_deadline_ms(idle_ms);
 
 	p->has_watcher = true;
 	(void)pthread_cond_clockwait(&p->wake, &p->lock, CLOCK_MONOTONIC, &end);

@@ -151,10 +151,8 @@ static void probe_once(struct disk_probe *p)
 /* Returns false if the thread has to end. */
 static bool wait_for_next_probe(struct disk_probe *p)
 {
-	struct timespec end;
+	struct timespec end = thread_deadline_ms(DISK_PROBE_MILLISECONDS);
 
-	(void)clock_gettime(CLOCK_MONOTONIC, &end);
-	end.tv_sec += DISK_PROBE_MILLISECONDS / 1000;
 	pthread_mutex_lock(&p->lock);
 	while (!p->is_stopping &&
 	       pthread_cond_clockwait(&p->changed, &p->lock, CLOCK_MONOTONIC, &end) == 0)

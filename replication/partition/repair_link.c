@@ -13,6 +13,7 @@
 #include "storage/base/limits.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/mem.h"
+#include "storage/base/thread.h"
 #include "storage/base/workpool.h"
 #include "storage/scrub/repair_server.h"
 #include "storage/scrub/spare_copy.h"
@@ -170,11 +171,8 @@ static int call_node(void *data, uint32_t node, struct span request, unsigned ti
 	struct repair_link *l = data;
 	struct waiting_call call = { .node = { node }, .response = ret };
 	uint8_t head[REQUEST_HEAD_BYTES];
-	struct timespec end;
+	struct timespec end = thread_deadline_ms(timeout_ms);
 
-	assert(timeout_ms % 1000 == 0);
-	clock_gettime(CLOCK_MONOTONIC, &end);
-	end.tv_sec += timeout_ms / 1000;
 	buf_reset(ret);
 	pthread_mutex_lock(&l->lock);
 	call.id = ++l->last_id;

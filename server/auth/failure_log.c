@@ -135,15 +135,8 @@ static void pop_line(struct failure_log *l, struct waiting_line *ret)
 
 static void wait_ms(struct failure_log *l, uint64_t ms)
 {
-	struct timespec at;
+	struct timespec at = thread_deadline_ms(ms);
 
-	(void)clock_gettime(CLOCK_MONOTONIC, &at);
-	at.tv_sec += (time_t)(ms / 1000);
-	at.tv_nsec += (long)(ms % 1000) * 1000000;
-	if (at.tv_nsec >= 1000000000) {
-		at.tv_sec++;
-		at.tv_nsec -= 1000000000;
-	}
 	(void)pthread_cond_timedwait(&l->changed, &l->lock, &at);
 }
 

@@ -14,6 +14,7 @@
 #include "storage/base/limits.h"
 #include "storage/base/loop.h"
 #include "storage/base/mem.h"
+#include "storage/base/thread.h"
 
 #include <assert.h>
 #include <pthread.h>
@@ -181,14 +182,9 @@ static void ask(struct census *c, struct loop *l)
 
 static bool wait_for_all(struct census *c, unsigned ms)
 {
-	struct timespec end;
+	struct timespec end = thread_deadline_ms(ms);
 	int rc = 0;
 
-	clock_gettime(CLOCK_MONOTONIC, &end);
-	long ns = end.tv_nsec + (long)(ms % 1000) * 1000000;
-
-	end.tv_sec += (time_t)(ms / 1000) + ns / 1000000000;
-	end.tv_nsec = ns % 1000000000;
 	(void)pthread_mutex_lock(&c->lock);
 	while (c->missing > 0 && rc == 0)
 		rc = pthread_cond_timedwait(&c->changed, &c->lock, &end);

@@ -9,6 +9,7 @@
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
 #include "storage/base/mem.h"
+#include "storage/base/thread.h"
 
 #include <pthread.h>
 #include <time.h>
@@ -61,11 +62,9 @@ static void answer(void *data, int rc, const char *why)
 
 static int wait_for(struct note *n, const char **ret_why)
 {
-	struct timespec end;
+	struct timespec end = thread_deadline_ms(WAIT_SECONDS * UINT64_C(1000));
 	int rc = ERR_TIMED_OUT;
 
-	(void)clock_gettime(CLOCK_MONOTONIC, &end);
-	end.tv_sec += WAIT_SECONDS;
 	(void)pthread_mutex_lock(&n->lock);
 	while (!n->has_answer && rc != 0)
 		if (pthread_cond_timedwait(&n->answered, &n->lock, &end) != 0)

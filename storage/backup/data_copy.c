@@ -157,10 +157,8 @@ static bool is_used(const struct data_copy *c)
 static void keep_while_used(struct data_copy *c)
 {
 	while (c->state == DATA_COPY_READY && !c->closing) {
-		struct timespec at;
+		struct timespec at = thread_deadline_ms(LOOK_SECONDS * UINT64_C(1000));
 
-		(void)clock_gettime(CLOCK_MONOTONIC, &at);
-		at.tv_sec += LOOK_SECONDS;
 		if (pthread_cond_timedwait(&c->changed, &c->lock, &at) != ETIMEDOUT || is_used(c) ||
 		    c->state != DATA_COPY_READY)
 			continue;

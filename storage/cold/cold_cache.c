@@ -6,6 +6,7 @@
 #include "storage/base/logfmt.h"
 #include "storage/base/mem.h"
 #include "storage/base/metrics.h"
+#include "storage/base/thread.h"
 #include "storage/base/workpool.h"
 
 #include <assert.h>
@@ -366,13 +367,8 @@ static void count_waiting(struct cold_cache *c, const char *account, int change)
 
 static void wait_a_moment(struct cold_cache *c, struct cold_extent *e)
 {
-	const long second_ns = 1000L * 1000 * 1000;
-	struct timespec at;
+	struct timespec at = thread_deadline_ms(OBJECT_CANCEL_MILLISECONDS);
 
-	clock_gettime(CLOCK_MONOTONIC, &at);
-	at.tv_nsec += OBJECT_CANCEL_MILLISECONDS * 1000L * 1000;
-	at.tv_sec += at.tv_nsec / second_ns;
-	at.tv_nsec %= second_ns;
 	pthread_cond_timedwait(&e->loaded, &c->lock, &at);
 }
 

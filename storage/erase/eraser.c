@@ -96,13 +96,9 @@ static bool sleep_ms(struct eraser *e, uint64_t milliseconds)
 
 	do {
 		uint64_t now_ms = clock_boot_ms(), left = end_ms > now_ms ? end_ms - now_ms : 0;
-		struct timespec at;
+		struct timespec at =
+			thread_deadline_ms(left < TICK_MILLISECONDS ? left : TICK_MILLISECONDS);
 
-		(void)clock_gettime(CLOCK_MONOTONIC, &at);
-		at.tv_nsec +=
-			(long)(left < TICK_MILLISECONDS ? left : TICK_MILLISECONDS) * 1000000L;
-		at.tv_sec += at.tv_nsec / 1000000000L;
-		at.tv_nsec %= 1000000000L;
 		pthread_mutex_lock(&e->lock);
 		if (!atomic_load(&e->is_stopping))
 			(void)pthread_cond_timedwait(&e->changed, &e->lock, &at);

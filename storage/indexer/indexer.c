@@ -153,10 +153,8 @@ static bool take_next(struct indexer *x, struct waiting *ret)
 /* A second, or until the end. */
 static void nap(struct indexer *x)
 {
-	struct timespec at;
+	struct timespec at = thread_deadline_ms(NAP_MILLISECONDS);
 
-	clock_gettime(CLOCK_MONOTONIC, &at);
-	at.tv_sec += NAP_MILLISECONDS / 1000;
 	pthread_mutex_lock(&x->lock);
 	if (!atomic_load(&x->stopping))
 		pthread_cond_timedwait(&x->changed, &x->lock, &at);

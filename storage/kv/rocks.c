@@ -214,14 +214,8 @@ static void *flush_run(void *data)
 
 static void wait_for_change(struct rocks *r)
 {
-	struct timespec at;
+	struct timespec at = thread_deadline_ms(LOOK_MILLISECONDS);
 
-	clock_gettime(CLOCK_MONOTONIC, &at);
-	at.tv_nsec += LOOK_MILLISECONDS * 1000000L;
-	if (at.tv_nsec >= 1000000000L) {
-		at.tv_sec++;
-		at.tv_nsec -= 1000000000L;
-	}
 	(void)pthread_cond_timedwait(&r->changed, &r->lock, &at);
 }
 

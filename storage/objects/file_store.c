@@ -222,9 +222,7 @@ static bool await_file_job(struct file_job *j, const struct object_attempt *a)
 	pthread_mutex_lock(&j->lock);
 	while (!j->is_done && !object_attempt_is_cancelled(a) &&
 	       !object_attempt_is_overdue(a, j->active_ms)) {
-		uint64_t ns = (uint64_t)g_get_monotonic_time() * 1000 +
-			      UINT64_C(1000000) * OBJECT_CANCEL_MILLISECONDS / 2;
-		struct timespec until = { (time_t)(ns / 1000000000), (long)(ns % 1000000000) };
+		struct timespec until = thread_deadline_ms(OBJECT_CANCEL_MILLISECONDS / 2);
 
 		(void)pthread_cond_clockwait(&j->done, &j->lock, CLOCK_MONOTONIC, &until);
 	}

@@ -3,6 +3,7 @@
 #include "storage/base/err.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/mem.h"
+#include "storage/base/thread.h"
 #include "storage/kv/kv_bulk.h"
 #include "storage/scrub/scrub_private.h"
 #include "storage/state/store_body.h"
@@ -33,13 +34,9 @@ static void notice_failed_reads(struct scrubber *s)
 /* Returns false if the wait was interrupted. */
 static bool scrub_wait(struct scrubber *s, uint64_t ns, bool until_news)
 {
-	struct timespec at;
+	struct timespec at = thread_deadline_ns(ns);
 	bool interrupted;
 
-	clock_gettime(CLOCK_MONOTONIC, &at);
-	ns += (uint64_t)at.tv_nsec;
-	at.tv_sec += (time_t)(ns / 1000000000);
-	at.tv_nsec = (long)(ns % 1000000000);
 	pthread_mutex_lock(&s->lock);
 	do
 		interrupted =

@@ -370,16 +370,8 @@ int flusher_step(struct flusher *fl, uint64_t now_ms, bool force, bool persist)
 static void wait_until(struct flusher *fl, uint64_t deadline_ms)
 {
 	uint64_t now = clock_boot_ms();
-	uint64_t ms = deadline_ms > now ? deadline_ms - now : 0;
-	struct timespec at;
+	struct timespec at = thread_deadline_ms(deadline_ms > now ? deadline_ms - now : 0);
 
-	clock_gettime(CLOCK_MONOTONIC, &at);
-	at.tv_sec += (time_t)(ms / 1000);
-	at.tv_nsec += (long)(ms % 1000) * 1000000L;
-	if (at.tv_nsec >= 1000000000L) {
-		at.tv_sec++;
-		at.tv_nsec -= 1000000000L;
-	}
 	pthread_cond_timedwait(&fl->changed, &fl->lock, &at);
 }
 
