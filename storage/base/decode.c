@@ -9,39 +9,53 @@
 enum { DECODE_DEPTH_MAX = 16, VARINT_BITS_MAX = 64 };
 enum { TAG_END, TAG_FAILED }; /* no field has the number 0 */
 
-/* The bytes of one message that are still to be decoded. */
+/* The bytes of one message that are still to be decoded. Only inlined functions get its address, so
+ * that it stays in registers. */
 struct input {
 	const uint8_t *at, *end;
 	struct arena *arena;
 	unsigned depth;
 };
 
-static __attribute__((noinline)) bool take_long_varint(struct input *in, uint64_t *ret)
+struct varint {
+	const uint8_t *end; /* NULL: malformed */
+	uint64_t value;
+};
+
+static __attribute__((noinline)) struct varint read_long_varint(const uint8_t *at,
+								const uint8_t *end)
 {
 	uint64_t value = 0;
 
-	for (unsigned shift = 0; shift < VARINT_BITS_MAX && in->at < in->end; shift += 7) {
-		uint8_t byte = *in->at++;
+	for (unsigned shift = 0; shift < VARINT_BITS_MAX && at < end; shift += 7) {
+		uint8_t byte = *at++;
 
+		if (byte == 0)
+			break; /* no encoder pads a number */
 		value |= (uint64_t)(byte & 0x7f) << shift;
-		if (byte < 0x80) {
-			*ret = value;
-			return byte != 0 || shift == 0; /* no encoder pads a number */
-		}
+		if (byte < 0x80)
+			return (struct varint){ at, value };
 	}
-	return false;
+	return (struct varint){ 0 };
 }
 
 static HOT_INLINE bool take_varint(struct input *in, uint64_t *ret)
 {
-	if (in->at == in->end || *in->at >= 0x80)
-		return take_long_varint(in, ret);
-	*ret = *in->at++;
+	if (in->at != in->end && *in->at < 0x80) {
+		*ret = *in->at++;
+		return true;
+	}
+	struct varint v = read_long_varint(in->at, in->end);
+
+	if (v.end == NULL)
+		return false;
+	in->at = v.end;
+	*ret = v.value;
 	return true;
 }
 
 /* Takes a length and that many bytes. */
-static inline bool take_part(struct input *in, struct input *ret)
+static HOT_INLINE bool take_part(struct input *in, struct input *ret)
 {
 	uint64_t bytes;
 
@@ -52,7 +66,7 @@ static inline bool take_part(struct input *in, struct input *ret)
 	return true;
 }
 
-static bool take_fixed(struct input *in, void *member, size_t bytes)
+static HOT_INLINE bool take_fixed(struct input *in, void *member, size_t bytes)
 {
 	if (bytes > (size_t)(in->end - in->at))
 		return false;
@@ -61,9 +75,11 @@ static bool take_fixed(struct input *in, void *member, size_t bytes)
 	return true;
 }
 
-static ProtobufCMessage *take_message(struct input *in, const ProtobufCMessageDescriptor *d);
+static HOT_INLINE ProtobufCMessage *take_message(struct input in,
+						 const ProtobufCMessageDescriptor *d);
 
-static bool take_delimited(struct input *in, const ProtobufCFieldDescriptor *f, void *member)
+static HOT_INLINE bool take_delimited(struct input *in, const ProtobufCFieldDescriptor *f,
+				      void *member)
 {
 	struct input part;
 
@@ -78,7 +94,7 @@ static bool take_delimited(struct input *in, const ProtobufCFieldDescriptor *f, 
 							 ? (ProtobufCBinaryData){ 0 }
 							 : arena_copy_bytes(in->arena, bytes);
 	else
-		return (*(void **)member = take_message(&part, f->descriptor)) != NULL;
+		return (*(void **)member = take_message(part, f->descriptor)) != NULL;
 	return true;
 }
 
@@ -159,7 +175,7 @@ static HOT_INLINE bool take_single(struct input *in, const ProtobufCFieldDescrip
 	return take_value(in, f, wire, m + f->offset);
 }
 
-static inline uint64_t take_tag(struct input *in)
+static HOT_INLINE uint64_t take_tag(struct input *in)
 {
 	uint64_t tag;
 
@@ -193,34 +209,37 @@ static HOT_INLINE bool take_unrolled(struct input *in, const ProtobufCFieldDescr
 }
 
 #define DEFINE_TAKE(name) \
-	static __attribute__((noinline)) ProtobufCMessage *take_hot_##name(struct input *in) \
+	static __attribute__((noinline)) ProtobufCMessage *take_hot_##name( \
+		const uint8_t *at, const uint8_t *end, struct arena *a, unsigned depth) \
 	{ \
-		void *m = arena_alloc(in->arena, tm__##name##__descriptor.sizeof_message); \
+		struct input in = { at, end, a, depth }; \
+		void *m = arena_alloc(a, tm__##name##__descriptor.sizeof_message); \
 \
 		tm__##name##__init(m); \
-		return take_unrolled(in, HOT_FIELDS(name), m) ? m : NULL; \
+		return take_unrolled(&in, HOT_FIELDS(name), m) ? m : NULL; \
 	}
 HOT_MESSAGES(DEFINE_TAKE)
 
-static __attribute__((noinline)) ProtobufCMessage *take_any(struct input *in,
+static __attribute__((noinline)) ProtobufCMessage *take_any(struct input in,
 							    const ProtobufCMessageDescriptor *d)
 {
-	ProtobufCMessage *m = arena_alloc(in->arena, d->sizeof_message);
-	uint64_t tag = take_tag(in);
+	ProtobufCMessage *m = arena_alloc(in.arena, d->sizeof_message);
+	uint64_t tag = take_tag(&in);
 
 	d->message_init(m);
 	for (unsigned i = 0; i < d->n_fields && tag != TAG_END; i++)
-		tag = take_field(in, &d->fields[i], tag, (char *)m);
+		tag = take_field(&in, &d->fields[i], tag, (char *)m);
 	return tag == TAG_END ? m : NULL;
 }
 
 #define TAKE_IF_HOT(name) \
 	if (d == &tm__##name##__descriptor) \
-		return take_hot_##name(in);
+		return take_hot_##name(in.at, in.end, in.arena, in.depth);
 
-static ProtobufCMessage *take_message(struct input *in, const ProtobufCMessageDescriptor *d)
+static HOT_INLINE ProtobufCMessage *take_message(struct input in,
+						 const ProtobufCMessageDescriptor *d)
 {
-	if (in->depth > DECODE_DEPTH_MAX)
+	if (in.depth > DECODE_DEPTH_MAX)
 		return NULL;
 	HOT_MESSAGES(TAKE_IF_HOT)
 	return take_any(in, d);
@@ -230,7 +249,7 @@ void *decode_arena(const ProtobufCMessageDescriptor *d, struct arena *a, struct 
 {
 	const uint8_t *at = (const uint8_t *)bytes.at;
 	struct input in = { at, bytes.bytes == 0 ? at : at + bytes.bytes, a, 0 };
-	ProtobufCMessage *m = take_message(&in, d);
+	ProtobufCMessage *m = take_message(in, d);
 
 	return m != NULL ? m : protobuf_c_message_unpack(d, &a->pb, bytes.bytes, at);
 }

@@ -8,44 +8,43 @@
 /* Wire types of protobuf. */
 enum wire { WIRE_VARINT = 0, WIRE_64 = 1, WIRE_BYTES = 2, WIRE_32 = 5 };
 
-/* What is written stands from `at` on, up to the end of the room. */
+/* Fills a room from its end. Only inlined functions get its address, so that it stays in registers. */
 struct writer {
-	uint8_t *room, *at;
-	bool full;
+	uint8_t *room; /* NULL: the message did not fit */
+	size_t left;   /* the output begins here */
 };
 
-static void put(struct writer *w, const void *bytes, size_t count)
+static HOT_INLINE void put(struct writer *w, const void *bytes, size_t count)
 {
-	if (count > (size_t)(w->at - w->room)) {
-		w->full = true;
+	if (count > w->left) {
+		*w = (struct writer){ 0 };
 		return;
 	}
-	w->at -= count;
+	w->left -= count;
 	if (count > 0)
-		memcpy(w->at, bytes, count);
+		memcpy(w->room + w->left, bytes, count);
 }
 
-static void put_long_varint(struct writer *w, uint64_t v)
+static struct writer put_long_varint(struct writer w, uint64_t v)
 {
 	size_t count = (size_t)(70 - __builtin_clzll(v | 1)) / 7;
 
-	if (count > (size_t)(w->at - w->room)) {
-		w->full = true;
-		return;
-	}
-	w->at -= count;
-	uint8_t *at = w->at;
+	if (w.room == NULL || count > w.left)
+		return (struct writer){ 0 };
+	w.left -= count;
+	uint8_t *at = w.room + w.left;
 	for (; v >= 0x80; v >>= 7)
 		*at++ = (uint8_t)(v | 0x80);
 	*at = (uint8_t)v;
+	return w;
 }
 
-static inline void put_varint(struct writer *w, uint64_t v)
+static HOT_INLINE void put_varint(struct writer *w, uint64_t v)
 {
-	if (v < 0x80 && w->at > w->room)
-		*--w->at = (uint8_t)v;
+	if (v < 0x80 && w->left > 0)
+		w->room[--w->left] = (uint8_t)v;
 	else
-		put_long_varint(w, v);
+		*w = put_long_varint(*w, v);
 }
 
 static HOT_INLINE void put_tag(struct writer *w, const ProtobufCFieldDescriptor *f, enum wire type)
@@ -58,13 +57,13 @@ static uint64_t zigzag(int64_t v)
 	return (uint64_t)v << 1 ^ (uint64_t)(v >> 63);
 }
 
-static void put_fields(struct writer *w, const ProtobufCMessage *m);
+static struct writer put_fields(struct writer w, const ProtobufCMessage *m);
 
 /* What has a length before it. */
 static HOT_INLINE void put_long(struct writer *w, const ProtobufCFieldDescriptor *f,
 				const void *member)
 {
-	const uint8_t *end = w->at;
+	size_t end = w->left;
 
 	if (f->type == PROTOBUF_C_TYPE_BYTES) {
 		const ProtobufCBinaryData *d = member;
@@ -75,9 +74,9 @@ static HOT_INLINE void put_long(struct writer *w, const ProtobufCFieldDescriptor
 
 		put(w, text, text == NULL ? 0 : strlen(text));
 	} else if (*(const ProtobufCMessage *const *)member != NULL) {
-		put_fields(w, *(const ProtobufCMessage *const *)member);
+		*w = put_fields(*w, *(const ProtobufCMessage *const *)member);
 	}
-	put_varint(w, (uint64_t)(end - w->at));
+	put_varint(w, end - w->left);
 }
 
 /* The value alone; how it is to be read. */
@@ -114,16 +113,16 @@ static HOT_INLINE void put_repeated(struct writer *w, const ProtobufCFieldDescri
 {
 	bool packed = (f->flags & PROTOBUF_C_FIELD_FLAG_PACKED) != 0;
 	size_t each = encode_value_bytes(f->type);
-	const uint8_t *end = w->at;
+	size_t end = w->left;
 
-	for (size_t i = count; i-- > 0 && !w->full;) {
+	for (size_t i = count; i-- > 0 && w->room != NULL;) {
 		enum wire type = put_value(w, f, values + i * each);
 
 		if (!packed)
 			put_tag(w, f, type);
 	}
 	if (packed && count > 0) {
-		put_varint(w, (uint64_t)(end - w->at));
+		put_varint(w, end - w->left);
 		put_tag(w, f, WIRE_BYTES);
 	}
 }
@@ -160,7 +159,7 @@ static HOT_INLINE void put_field(struct writer *w, const ProtobufCFieldDescripto
 }
 
 /* Newer versions' fields, which this one has read and does not know. */
-static void put_unknown(struct writer *w, const ProtobufCMessage *m)
+static HOT_INLINE void put_unknown(struct writer *w, const ProtobufCMessage *m)
 {
 	for (unsigned i = m->n_unknown_fields; i-- > 0;) {
 		const ProtobufCMessageUnknownField *u = &m->unknown_fields[i];
@@ -179,49 +178,48 @@ static HOT_INLINE void put_unrolled(struct writer *w, const ProtobufCFieldDescri
 }
 
 #define DEFINE_PUT(name) \
-	static __attribute__((noinline)) void put_hot_##name(struct writer *w, const char *m) \
+	static __attribute__((noinline)) struct writer put_hot_##name(struct writer w, \
+								      const char *m) \
 	{ \
-		put_unrolled(w, HOT_FIELDS(name), m); \
+		put_unrolled(&w, HOT_FIELDS(name), m); \
+		return w; \
 	}
 HOT_MESSAGES(DEFINE_PUT)
 
-static __attribute__((noinline)) void put_any(struct writer *w, const ProtobufCMessageDescriptor *d,
-					      const char *m)
+static __attribute__((noinline)) struct writer put_any(struct writer w, const ProtobufCMessage *m)
 {
-	for (unsigned i = d->n_fields; i-- > 0 && !w->full;)
-		put_field(w, &d->fields[i], m);
+	put_unknown(&w, m);
+	for (unsigned i = m->descriptor->n_fields; i-- > 0 && w.room != NULL;)
+		put_field(&w, &m->descriptor->fields[i], (const char *)m);
+	return w;
 }
 
 #define PUT_IF_HOT(name) \
-	if (m->descriptor == &tm__##name##__descriptor) { \
-		put_hot_##name(w, (const char *)m); \
-		return; \
-	}
+	if (m->descriptor == &tm__##name##__descriptor) \
+		return put_hot_##name(w, (const char *)m);
 
-static void put_fields(struct writer *w, const ProtobufCMessage *m)
+static struct writer put_fields(struct writer w, const ProtobufCMessage *m)
 {
 	if (m->n_unknown_fields > 0)
-		put_unknown(w, m);
+		return put_any(w, m);
 	HOT_MESSAGES(PUT_IF_HOT)
-	put_any(w, m->descriptor, (const char *)m);
+	return put_any(w, m);
 }
 
 bool encode_into(const ProtobufCMessage *m, uint8_t room[static ENCODE_ROOM_BYTES],
 		 struct span *ret)
 {
-	struct writer w = { .room = room, .at = room + ENCODE_ROOM_BYTES };
+	struct writer w = put_fields((struct writer){ room, ENCODE_ROOM_BYTES }, m);
 
-	put_fields(&w, m);
-	*ret = span_of(w.at, (size_t)(room + ENCODE_ROOM_BYTES - w.at));
-	return !w.full;
+	*ret = span_of(room + w.left, ENCODE_ROOM_BYTES - w.left);
+	return w.room != NULL;
 }
 
 void encode_sized(const ProtobufCMessage *m, uint8_t *to, size_t bytes)
 {
-	struct writer w = { .room = to, .at = to + bytes };
+	struct writer w = put_fields((struct writer){ to, bytes }, m);
 
-	put_fields(&w, m);
-	assert(!w.full && w.at == to);
+	assert(w.room == to && w.left == 0);
 }
 
 struct span encode_arena(struct arena *a, const ProtobufCMessage *m)
