@@ -36,23 +36,50 @@ void buf_grow(struct buf *b, size_t more)
 	b->capacity = capacity;
 }
 
-/* Answers are mostly numbers: two digits cost one division. */
+static inline char *put_two_digits(char *at, size_t v)
+{
+	memcpy(at, digit_pairs + 2 * v, 2);
+	return at + 2;
+}
+
+static inline char *put_below_hundred(char *at, uint32_t v)
+{
+	if (v >= 10)
+		return put_two_digits(at, v);
+	*at = (char)('0' + v);
+	return at + 1;
+}
+
+static inline char *put_below_ten_thousand(char *at, uint32_t v)
+{
+	return v < 100 ? put_below_hundred(at, v)
+		       : put_two_digits(put_below_hundred(at, v / 100), v % 100);
+}
+
+char *decimal_put(char *at, uint64_t v)
+{
+	if (v < 10000)
+		return put_below_ten_thousand(at, (uint32_t)v);
+	uint64_t high = v / 10000;
+	uint32_t low = (uint32_t)(v % 10000);
+
+	at = high < 10000 ? put_below_ten_thousand(at, (uint32_t)high) : decimal_put(at, high);
+	return put_two_digits(put_two_digits(at, low / 100), low % 100);
+}
+
+static __attribute__((noinline)) void put_u64_near_end(struct buf *b, uint64_t v)
+{
+	char digits[DECIMAL_MAX_BYTES];
+
+	buf_put(b, digits, (size_t)(decimal_put(digits, v) - digits));
+}
+
 void buf_put_u64(struct buf *b, uint64_t v)
 {
-	size_t digits = 1;
-
-	for (uint64_t above = 10; digits < 20 && v >= above; above *= 10)
-		digits++;
-	buf_reserve(b, digits);
-	b->bytes += digits;
-	char *at = b->at + b->bytes;
-
-	for (; v >= 10; v /= 100, digits -= 2) {
-		at -= 2;
-		memcpy(at, digit_pairs + 2 * (v % 100), 2);
-	}
-	if (digits > 0)
-		at[-1] = (char)('0' + v);
+	if (b->capacity - b->bytes < DECIMAL_MAX_BYTES)
+		put_u64_near_end(b, v);
+	else
+		b->bytes = (size_t)(decimal_put(b->at + b->bytes, v) - b->at);
 }
 
 void buf_put_varint(struct buf *b, uint64_t v)

@@ -26,6 +26,10 @@ void buf_printf(struct buf *b, const char *fmt, ...) __attribute__((format(print
 /* Drop the first n bytes (moves the rest). */
 void buf_drop_front(struct buf *b, size_t n);
 
+enum { DECIMAL_MAX_BYTES = 20 };
+/* Writes the digits without a NUL, and returns their end. */
+char *decimal_put(char *at, uint64_t v);
+
 /* Room for `more` bytes behind `bytes`. */
 static inline void buf_reserve(struct buf *b, size_t more)
 {

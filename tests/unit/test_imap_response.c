@@ -110,8 +110,10 @@ static void assert_number(uint64_t n)
 {
 	struct buf put = { 0 }, printed = { 0 };
 
-	buf_put_u64(&put, n);
-	buf_printf(&printed, "%llu", (unsigned long long)n);
+	while (put.bytes < 300) { /* also at the end of the buffer's first allocation */
+		buf_put_u64(&put, n);
+		buf_printf(&printed, "%llu", (unsigned long long)n);
+	}
 	ck_assert(span_eq(buf_span(&put), buf_span(&printed)));
 	buf_free(&put);
 	buf_free(&printed);

@@ -158,32 +158,47 @@ static int take_new(struct session *s, const Tm__Changes *ch, bool *ret)
 
 /* ---- rows ---- */
 
-static void put_modseq(struct session *s, struct buf *out, uint64_t number)
+enum { FETCH_FRAME_MAX_BYTES = 96 }; /* of a FETCH response, without its text and notes */
+
+static inline char *put_bytes(char *at, const void *bytes, size_t count)
 {
-	buf_puts(out, " MODSEQ (");
-	buf_put_u64(out, number);
-	buf_putc(out, ')');
-	if (number > s->selected.modseq_sent)
-		s->selected.modseq_sent = number;
+	return count == 0 ? at : mempcpy(at, bytes, count);
 }
 
-/* "UID n FLAGS (...)" with \Recent added before the last parenthesis. */
-static void put_row_text(struct session *s, struct buf *out, uint32_t uid, struct span text)
+static inline char *put_text(char *at, const char *text)
 {
-	if (!uidset_has(&s->selected.recent, uid) || text.bytes == 0) {
-		buf_put_span(out, text);
-		return;
+	return put_bytes(at, text, strlen(text));
+}
+
+/* An untagged FETCH. In a busy mailbox, each command gets one for every other client. */
+struct fetch_line {
+	seqno number;
+	uint32_t uid;     /* 0: it is part of the text */
+	struct span text; /* empty, or it ends with the list of flags */
+	bool is_recent;   /* \Recent is added to the flags */
+	struct span notes;
+	bool has_modseq;
+	uint64_t modseq;
+};
+
+static inline __attribute__((always_inline)) void put_fetch(struct session *s, struct buf *out,
+							    struct fetch_line l)
+{
+	buf_reserve(out, l.text.bytes + l.notes.bytes + FETCH_FRAME_MAX_BYTES);
+	char *at = put_text(out->at + out->bytes, "* ");
+
+	at = put_text(decimal_put(at, l.number.v), " FETCH (");
+	if (l.uid != 0)
+		at = decimal_put(put_text(at, "UID "), l.uid);
+	at = put_bytes(at, l.text.at, l.text.bytes);
+	if (l.is_recent && l.text.bytes > 0)
+		at = at[-2] == '(' ? put_text(at - 1, "\\Recent)") : put_text(at - 1, " \\Recent)");
+	at = put_bytes(at, l.notes.at, l.notes.bytes);
+	if (l.has_modseq) {
+		at = put_text(decimal_put(put_text(at, " MODSEQ ("), l.modseq), ")");
+		s->selected.modseq_sent = MAX(s->selected.modseq_sent, l.modseq);
 	}
-	buf_put(out, text.at, text.bytes - 1);
-	buf_puts(out,
-		 text.bytes > 1 && text.at[text.bytes - 2] == '(' ? "\\Recent)" : " \\Recent)");
-}
-
-static void put_fetch(struct buf *out, seqno n)
-{
-	buf_puts(out, "* ");
-	buf_put_u64(out, n.v);
-	buf_puts(out, " FETCH (");
+	out->bytes = (size_t)(put_text(at, ")\r\n") - out->at);
 }
 
 static bool is_skipped(const struct session *s, const Tm__ChangedRow *row)
@@ -208,12 +223,13 @@ static void tell_row(struct session *s, struct buf *out, const Tm__ChangedRow *r
 	}
 	if (!view_seqno_of(&s->selected.view, (msg_uid){ row->uid }, &n))
 		return;
-	put_fetch(out, n);
-	put_row_text(s, out, row->uid, span_of(row->text.data, row->text.len));
-	buf_put(out, row->notes.data, row->notes.len);
-	if (s->aware)
-		put_modseq(s, out, row->modseq);
-	buf_puts(out, ")\r\n");
+	put_fetch(s, out,
+		  (struct fetch_line){ .number = n,
+				       .text = span_of(row->text.data, row->text.len),
+				       .is_recent = uidset_has(&s->selected.recent, row->uid),
+				       .notes = span_of(row->notes.data, row->notes.len),
+				       .has_modseq = s->aware,
+				       .modseq = row->modseq });
 }
 
 void tell_group(struct session *s, const Tm__ResultFlags *g, const struct uidset *uids,
@@ -221,7 +237,7 @@ void tell_group(struct session *s, const Tm__ResultFlags *g, const struct uidset
 {
 	struct buf *out = session_out(s);
 	struct buf *flags = &session_scratch(s)->text;
-	seqno n;
+	struct fetch_line line = { .has_modseq = (items & TELL_MODSEQ) != 0, .modseq = g->modseq };
 
 	buf_reset(flags);
 	buf_puts(flags, " FLAGS (");
@@ -232,18 +248,16 @@ void tell_group(struct session *s, const Tm__ResultFlags *g, const struct uidset
 		buf_puts(flags, g->keywords[i]);
 	}
 	buf_putc(flags, ')');
+	if ((items & TELL_FLAGS) != 0)
+		line.text = buf_span(flags);
 	for (uint32_t r = 0; r < uids->count; r++) {
 		for (uint64_t uid = uids->at[r].lo; uid <= uids->at[r].hi; uid++) {
-			if (!view_seqno_of(&s->selected.view, (msg_uid){ (uint32_t)uid }, &n))
+			if (!view_seqno_of(&s->selected.view, (msg_uid){ (uint32_t)uid },
+					   &line.number))
 				continue;
-			put_fetch(out, n);
-			buf_puts(out, "UID ");
-			buf_put_u64(out, uid);
-			if ((items & TELL_FLAGS) != 0)
-				put_row_text(s, out, (uint32_t)uid, buf_span(flags));
-			if ((items & TELL_MODSEQ) != 0)
-				put_modseq(s, out, g->modseq);
-			buf_puts(out, ")\r\n");
+			line.uid = (uint32_t)uid;
+			line.is_recent = uidset_has(&s->selected.recent, line.uid);
+			put_fetch(s, out, line);
 		}
 	}
 }
