@@ -1,4 +1,5 @@
 """`bench hoster`, and what it shares with `bench cost`."""
+import contextlib
 import json
 import os
 import signal
@@ -83,3 +84,31 @@ def test_the_login_storm_is_measured():
         [os.path.join(ROOT, "tests", "measure", "storm"), "--clients", "10"], timeout=600,
         env={**os.environ, "BENCH": str(Path(binary()).with_name("bench")), "TIDEMARKD": binary()})
     assert {"cold", "warm"} <= json.loads(output).keys()
+
+
+def test_a_slower_machine_is_not_charged_to_idle_connections(monkeypatch):
+    """Once the connections are open, the same work takes half as long again."""
+    state = {"speed": 1, "added": 0}
+    totals = {"measured": 0, "control": 0, "seconds": 0}
+
+    def sleep(seconds):
+        totals["seconds"] += seconds
+        totals["measured"] += seconds * (1000 * state["speed"] + state["added"])
+        totals["control"] += seconds * 800 * state["speed"]
+
+    def system(name, control=None):
+        return Mock(control=control,
+                    read=lambda: [Reading(totals["seconds"], {"cpu_us": totals[name]})])
+
+    def connected(*_):
+        state.update(speed=1.5, added=20)
+        return contextlib.nullcontext()
+
+    monkeypatch.setattr(cost_runs, "time", Mock(sleep=sleep))
+    monkeypatch.setattr(cost_runs, "wait_for_rows", Mock())
+    monkeypatch.setattr(cost_runs, "connected", connected)
+    trial = Mock(system=system("measured", system("control")), accounts=[1], idle=[], runs=[])
+    with cost_runs.idling([trial], Mock(runs=1)):
+        run, = trial.runs
+    used, = run.used
+    assert used.without(trial.idle[0], run.drift)["cpu_us"] / used.seconds == pytest.approx(20)

@@ -115,12 +115,16 @@ def main(o: argparse.Namespace) -> int:
     shapes = [parse_shape(text) for text in dict.fromkeys(o.nodes.split(","))]
     check_roles(o, [nodes for nodes, _ in shapes])
     builds = parse_builds(o.builds)
-    port = free_ports(len(builds) * sum(10 * (nodes + 1) for nodes, _ in shapes))
+    copies = 2 if any(load.is_idle for load in loads) else 1
+    port = free_ports(copies * len(builds) * sum(10 * (nodes + 1) for nodes, _ in shapes))
     systems = []
-    for nodes, loops in shapes:
+    for nodes, loops in shapes * copies:
         for name, program in builds.items():
             systems.append(TrialSystem(name, program, nodes, loops, port, o.index))
             port += 10 * (nodes + 1)
+    measured = systems[:len(systems) // copies]
+    for system, control in zip(measured, systems[len(measured):]):
+        system.control = control
     with running(systems, o.data) as hardware:
-        publish([hardware, *measure_all(systems, loads, o)], o.out, "cost.jsonl")
+        publish([hardware, *measure_all(measured, loads, o)], o.out, "cost.jsonl")
     return 0

@@ -3,7 +3,8 @@
 A run gives the systems their load in alternating slices, so that a change in the machine's speed
 affects all alike. The run of a system ends when all its nodes have written the changes as rows,
 and have indexed them. The idle consumption is measured before the first run and after the last, and
-is subtracted."""
+is subtracted. Idle connections cost less than that consumption varies, so a control system shows
+how it has drifted."""
 from __future__ import annotations
 
 import concurrent.futures
@@ -29,6 +30,7 @@ ROWS_MAX_SECONDS = 600
 BUSY_CORES = 0.1  # a node that uses more is still compacting or freeing
 BUSY_INDEXER_CORES = 0.01  # indexers that use more are merging, at their low priority
 BUSY_MAX_SECONDS = 12
+BASELINE_PERIODS = 3
 WATCH_SECONDS = 10  # the period in which a node renews its watches (W7)
 NEGATIVE_LIMIT = -0.1  # per operation; less means that the idle consumption was not steady
 
@@ -44,6 +46,13 @@ class Plan:
     idle_seconds: float
     mailboxes: int  # at rest
     threads: int  # of a load generator
+
+
+@dataclass
+class Run:
+    slices: list[Json]
+    used: list[Reading]  # by node
+    drift: float = 1  # see Reading.without()
 
 
 def for_all(function: Callable[[T], R], items: list[T]) -> list[R]:
@@ -144,7 +153,7 @@ class Trial:
         for node in [system.nodes[self.front]] if by_role else system.nodes:
             self.arguments += ["--server", node["imaps" if load.tls and not system.tls else "imap"]]
             self.arguments += ["--lmtp", node["lmtp"]] if "lmtp" in node else []
-        self.runs: list[tuple[list[Json], list[Reading]]] = []  # the slices; each node's use
+        self.runs: list[Run] = []
         self.idle: list[list[Reading]] = []  # by interval and node
 
     def results(self) -> list[Json]:
@@ -152,18 +161,18 @@ class Trial:
         if any(now.get(p, ())[:1] != holders[:1] for p, holders in self.replicas.items()):
             say("warning: leaders of %s (%s nodes) changed during '%s', which distorts the results"
                 % (self.system.build, self.system.shape, self.load.name))
-        results = [self.result(slices, used) for slices, used in self.runs]
+        results = [self.result(run.slices, run.used, run.drift) for run in self.runs]
         keys = ("cpu_us",) if self.load.is_idle else TOTALS
         if any(result[key] < NEGATIVE_LIMIT for result in results for key in keys):
             say("warning: %s (%s nodes) had other work during '%s', which distorts the results; "
                 "measure again" % (self.system.build, self.system.shape, self.load.name))
         return results
 
-    def result(self, slices: list[Json], used: list[Reading]) -> Json:
+    def result(self, slices: list[Json], used: list[Reading], drift: float) -> Json:
         operations = sum(s["counted"] for s in slices)
         if operations == 0:
             raise Failed("no operation of the load '%s' succeeded" % self.load.name)
-        nodes = [{k: v / operations for k, v in reading.without(list(idle)).items()}
+        nodes = [{k: v / operations for k, v in reading.without(list(idle), drift).items()}
                  for reading, idle in zip(used, zip(*self.idle))]
         result = {"operations": operations, "seconds": max(r.seconds for r in used),
                   "per_second": operations * 1e6 / sum(s["us"] for s in slices),
@@ -240,31 +249,45 @@ def connected(trials: list[Trial], plan: Plan) -> Iterator[list[Generator]]:
         for_all(Generator.verify, generators)
 
 
-def measure_period(trial: Trial) -> list[Reading]:
-    """Returns each node's consumption during one renewal of all watches."""
-    first = trial.system.read()
+def cores_of(used: list[Reading]) -> float:
+    return sum(r.amounts["cpu_us"] / r.seconds for r in used) / 1e6
+
+
+def measure_period(system: System) -> tuple[list[Reading], float]:
+    """Returns each node's consumption during one renewal of all watches, and the cores that the
+    control used in the same time, or 1 without a control."""
+    systems = [system, system.control] if system.control else [system]
+    first = [s.read() for s in systems]
     time.sleep(WATCH_SECONDS)
-    return [b.since(a) for a, b in zip(first, trial.system.read())]
+    used = [list(map(Reading.since, s.read(), before)) for s, before in zip(systems, first)]
+    return used[0], cores_of(used[1]) if system.control else 1
 
 
-def measure_baseline(trial: Trial) -> list[Reading]:
-    """Returns each node's median of three periods, because one may contain a sweep of all
-    accounts, which can cost more than their connections."""
-    periods = [measure_period(trial) for _ in range(3)]
-    return [sorted(node, key=lambda r: float(r.amounts["cpu_us"]))[1] for node in zip(*periods)]
+def measure_baseline(trial: Trial, plan: Plan) -> float:
+    """Records the median period, because one may contain a sweep of all accounts, which can cost
+    more than their connections. Returns the control's cores in that period."""
+    periods = [measure_period(trial.system) for _ in range(max(plan.runs, BASELINE_PERIODS))]
+    used, control = sorted(periods, key=lambda p: cores_of(p[0]) / p[1])[len(periods) // 2]
+    trial.idle.append(used)
+    return control
 
 
 @contextlib.contextmanager
 def idling(trials: list[Trial], plan: Plan) -> Iterator[None]:
     """Measures the systems without and with the trials' connections, which stay open for the
     caller. An operation is one second of all connections."""
+    for trial in trials:
+        if trial.system.control:
+            trial.system.control.have_accounts(max(trial.accounts))
     time.sleep(WATCH_SECONDS)  # a node that has just started is still scanning its partitions
-    for_all(lambda t: wait_for_rows(t.system), trials)
-    for_all(lambda t: t.idle.append(measure_baseline(t)), trials)
+    for_all(wait_for_rows, [s for t in trials for s in (t.system, t.system.control) if s])
+    baselines = for_all(lambda t: measure_baseline(t, plan), trials)
     with connected(trials, plan):
         period = {"counted": WATCH_SECONDS, "us": WATCH_SECONDS * 1e6, "p50_us": 0}
         for _ in range(plan.runs):
-            for_all(lambda t: t.runs.append(([period], measure_period(t))), trials)
+            periods = for_all(lambda t: measure_period(t.system), trials)
+            for trial, baseline, (used, control) in zip(trials, baselines, periods):
+                trial.runs.append(Run([period], used, control / baseline))
         yield
 
 
@@ -286,6 +309,6 @@ def measure_load(systems: list[System], load: Load, by_role: bool, plan: Plan) -
                         slices[i].append(generators[i].run_slice(*limits[i][number]))
             after = for_all(wait_for_rows, systems)
             for trial, done, first, last in zip(trials, slices, before, after):
-                trial.runs.append((done, [b.since(a) for a, b in zip(first, last)]))
+                trial.runs.append(Run(done, [b.since(a) for a, b in zip(first, last)]))
         for_all(lambda t: t.idle.append(measure_idle(t.system, plan.idle_seconds)), trials)
     return [trial.results() for trial in trials]

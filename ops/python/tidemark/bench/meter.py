@@ -37,10 +37,12 @@ class Reading:
         return Reading(self.seconds - earlier.seconds,
                        {k: v - earlier.amounts.get(k, 0) for k, v in self.amounts.items()})
 
-    def without(self, idle: list[Reading]) -> Amounts:
-        """Subtracts what the idle node would have consumed in the same time."""
+    def without(self, idle: list[Reading], drift: float = 1) -> Amounts:
+        """Subtracts what the idle node would have consumed in the same time, if the same work now
+        takes `drift` times the CPU time."""
         scale = self.seconds / sum(r.seconds for r in idle)
-        return {k: v - scale * sum(r.amounts.get(k, 0) for r in idle)
+        return {k: v - scale * (drift if k.startswith("cpu_us") else 1) *
+                sum(r.amounts.get(k, 0) for r in idle)
                 for k, v in self.amounts.items()}
 
 

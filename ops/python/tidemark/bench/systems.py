@@ -40,6 +40,7 @@ class System(abc.ABC):
     tls = False
     index = False  # a run includes the indexing of its messages
     has_users = False  # other clients may keep the nodes busy
+    control: System | None = None  # an identical system that gets no clients
     admin: Admin
     # "id", "imap", "admin" (where the metrics are), and maybe "imaps", "lmtp" and "pid".
     nodes: list[dict[str, Any]]
