@@ -1,8 +1,17 @@
 #include "server/config/client_settings.h"
 
+#include <glib.h>
+
 const char *config_public_host(const struct config *c)
 {
 	return c->about.hostname != NULL ? c->about.hostname : c->hostname;
+}
+
+char *config_push_contact(const struct config *c)
+{
+	return c->push.contact != NULL
+		       ? g_strdup(c->push.contact)
+		       : g_strconcat("mailto:postmaster@", config_public_host(c), NULL);
 }
 
 const char *config_mta_host(const struct config *c)

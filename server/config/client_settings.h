@@ -15,6 +15,8 @@ struct client_server {
 };
 
 const char *config_public_host(const struct config *c);
+/* Returns push.contact or its default, for g_free(). */
+char *config_push_contact(const struct config *c);
 const char *config_mta_host(const struct config *c);
 /* Lists the services that are on, the preferred ones first, and returns their number. */
 size_t config_client_servers(const struct config *c,

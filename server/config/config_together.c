@@ -1,8 +1,10 @@
 /* config_together.c: what no single option can get wrong, and what is allowed but dangerous. */
+#include "server/config/client_settings.h"
 #include "server/config/config_private.h"
 #include "server/config/network.h"
 #include "storage/base/time_units.h"
 
+#include <glib.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -172,9 +174,29 @@ static size_t warn_of_short_keep(const struct config *c, struct buf *lines)
 	return 1;
 }
 
+static size_t warn_of_push_contact(const struct config *c, struct buf *lines)
+{
+	if (!c->push.enabled)
+		return 0;
+	char *contact = config_push_contact(c);
+	bool is_local =
+		g_regex_match_simple("^(mailto:.*@|https://)([^./@]*|[^/"
+				     "]*\\.(local|localhost|localdomain|invalid))([:/].*)?$",
+				     contact, G_REGEX_CASELESS, 0);
+
+	if (is_local)
+		buf_printf(lines,
+			   "the contact for web push, %s, has no public domain, so Apple's push "
+			   "service rejects it; set push.contact\n",
+			   contact);
+	g_free(contact);
+	return is_local;
+}
+
 size_t config_warn(const struct config *c, struct buf *lines)
 {
-	size_t count = warn_of_tokens(c, lines) + warn_of_short_keep(c, lines);
+	size_t count = warn_of_tokens(c, lines) + warn_of_short_keep(c, lines) +
+		       warn_of_push_contact(c, lines);
 
 	buf_put_span(lines, c->doubts);
 	for (size_t i = 0; i < c->doubts.bytes; i++)

@@ -1,5 +1,6 @@
 /* push_target.c: sends one subscription what it lacks, one request at a time. A failed message is
- * not repeated: the retry sends the states of its own time. */
+ * not repeated: the retry sends the states of its own time. After a permanent error, only a new
+ * change causes a request. */
 #include "server/jmap/pusher_private.h"
 #include "storage/base/clock.h"
 #include "storage/change/push_rows.h"
@@ -37,13 +38,15 @@ void push_target_free(void *target)
 	g_free(t->id);
 	g_free(t->known);
 	g_free(t->sending);
+	g_free(t->rejected);
 	g_free(t->error);
 	g_free(t);
 }
 
 /* ---- results ---- */
 
-/* The clock has whole seconds, so one is added. */
+/* The clock has whole seconds, so one is added. The jitter separates the retries of subscriptions
+ * that failed together. */
 static void delay_retry(struct push_target *t, const struct push_result *r)
 {
 	int64_t backoff = MIN((int64_t)1 << MIN(t->failures, 10U), BACKOFF_MAX_SECONDS);
@@ -51,9 +54,17 @@ static void delay_retry(struct push_target *t, const struct push_result *r)
 
 	t->failures++;
 	t->error = g_strdup(r->error);
-	t->not_before = now + 1 + CLAMP(r->retry_after_seconds, backoff, PUSH_LIFETIME_SECONDS);
+	t->not_before = now + 1 + CLAMP(r->retry_after_seconds, backoff, PUSH_LIFETIME_SECONDS) +
+			g_random_int_range(0, (int32_t)backoff / 2 + 2);
 	if (r->retry_after_seconds > backoff) /* the next leader must wait as well */
 		t->account->checkpoint_at = now;
+}
+
+/* 408 and 425 ask the client to repeat its request. */
+static bool is_permanent_error(const struct push_result *r)
+{
+	return r->outcome == PUSH_REJECTED && r->status >= 400 && r->status != 408 &&
+	       r->status != 425 && r->retry_after_seconds == 0;
 }
 
 static void on_push_result(void *target, const struct push_result *r)
@@ -63,6 +74,8 @@ static void on_push_result(void *target, const struct push_result *r)
 
 	t->post = NULL;
 	g_clear_pointer(&t->error, g_free);
+	g_free(t->rejected);
+	t->rejected = is_permanent_error(r) ? g_strdup(sent) : NULL;
 	if (r->outcome == PUSH_ACCEPTED)
 		t->failures = 0;
 	else if (r->outcome == PUSH_GONE)
@@ -178,6 +191,11 @@ void push_target_send_changes(struct push_target *t, const Tm__PushSubscription 
 	json_t *change = told_states_take_change(&told);
 
 	told_states_end(&told);
+	if (change != NULL && !t->is_behind && g_strcmp0(known, t->rejected) == 0) {
+		json_decref(change);
+		g_free(known);
+		return;
+	}
 	if (change != NULL) {
 		t->sending = known;
 		post_object(t, s, change, t->failures > 0 ? PUSH_LANE_RETRY : PUSH_LANE_CHANGE,

@@ -77,6 +77,7 @@ struct push_target {
 	char *known;            /* the states that the client has, as a told_states id */
 	struct push_post *post; /* in flight, or NULL */
 	char *sending;          /* `known` once the post is accepted; NULL for a verification */
+	char *rejected;         /* `sending` of the last post if its error is permanent, or NULL */
 	bool is_behind;         /* it lacks states that are not in the post */
 	bool is_gone;           /* the push service or the master user's account has ended it */
 	unsigned failures;      /* consecutive ones */

@@ -5,9 +5,10 @@
 
 #include <glib.h>
 #include <netdb.h>
+#include <string.h>
 #include <sys/socket.h>
 
-enum { TIMEOUT_MILLISECONDS = 10 * 1000, RESPONSE_MAX_BYTES = 64 * 1024 };
+enum { TIMEOUT_MILLISECONDS = 10 * 1000, RESPONSE_MAX_BYTES = 64 * 1024, QUOTE_MIN_BYTES = 8 };
 
 /* ---- the address rule ---- */
 
@@ -66,11 +67,12 @@ static void restrict_transfer(struct push_request *r)
 /* ---- the request ---- */
 
 /* NOLINTNEXTLINE(readability-non-const-parameter): libcurl defines the signature. */
-static size_t discard_response(char *at, size_t one, size_t count, void *request)
+static size_t take_response(char *at, size_t one, size_t count, void *request)
 {
 	struct push_request *r = request;
 
-	(void)at;
+	for (size_t i = 0; i < one * count && r->response_bytes + i + 1 < sizeof(r->reason); i++)
+		r->reason[r->response_bytes + i] = g_ascii_isprint(at[i]) ? at[i] : ' ';
 	r->response_bytes += one * count;
 	return r->response_bytes > RESPONSE_MAX_BYTES ? 0 : one * count;
 }
@@ -121,7 +123,7 @@ CURL *push_request_begin(struct push_request *r, const char *authorization)
 	(void)curl_easy_setopt(r->easy, CURLOPT_HTTPHEADER, r->header);
 	(void)curl_easy_setopt(r->easy, CURLOPT_POSTFIELDSIZE, (long)r->body.bytes);
 	(void)curl_easy_setopt(r->easy, CURLOPT_POSTFIELDS, r->body.at);
-	(void)curl_easy_setopt(r->easy, CURLOPT_WRITEFUNCTION, discard_response);
+	(void)curl_easy_setopt(r->easy, CURLOPT_WRITEFUNCTION, take_response);
 	(void)curl_easy_setopt(r->easy, CURLOPT_WRITEDATA, r);
 	return r->easy;
 }
@@ -139,6 +141,20 @@ static enum push_outcome outcome_of_status(long status)
 	return status < 500 ? PUSH_REJECTED : PUSH_FAILED;
 }
 
+/* Whoever knows the URL can send to the device, and some services quote it. */
+static void mask_url(char *text, const char *url)
+{
+	for (char *at = text; *at != '\0';) {
+		size_t bytes = 0;
+
+		while (at[bytes] != '\0' && memmem(url, strlen(url), at, bytes + 1) != NULL)
+			bytes++;
+		if (bytes >= QUOTE_MIN_BYTES)
+			memset(at, '*', bytes);
+		at++;
+	}
+}
+
 /* A status counts even if the rest of the response is too long or never arrives. */
 void push_request_end(struct push_request *r, CURLcode rc, struct push_result *ret)
 {
@@ -154,7 +170,9 @@ void push_request_end(struct push_request *r, CURLcode rc, struct push_result *r
 		ret->outcome = outcome_of_status(status);
 		ret->status = status;
 		ret->retry_after_seconds = MAX(retry_after, 0);
-		(void)g_snprintf(ret->error, sizeof(ret->error), "HTTP status %ld", status);
+		mask_url(g_strstrip(r->reason), r->url);
+		(void)g_snprintf(ret->error, sizeof(ret->error), "HTTP status %ld%s%s", status,
+				 r->reason[0] == '\0' ? "" : ": ", r->reason);
 	} else if (r->has_denied && !r->has_allowed) {
 		ret->outcome = PUSH_DENIED;
 		(void)g_strlcpy(ret->error, "The address is not public, or is in push.deny",

@@ -18,13 +18,13 @@ enum push_outcome {
 	PUSH_OUTCOMES
 };
 
-enum { PUSH_ERROR_BYTES = 100 };
+enum { PUSH_ERROR_BYTES = 200, PUSH_REASON_BYTES = 160 };
 
 struct push_result {
 	enum push_outcome outcome;
 	long status;                  /* 0: there was no response */
 	int64_t retry_after_seconds;  /* 0: the response has no Retry-After */
-	char error[PUSH_ERROR_BYTES]; /* for operators; has no part of the URL */
+	char error[PUSH_ERROR_BYTES]; /* for operators; quotes of the URL are masked */
 };
 
 struct push_request {
@@ -41,7 +41,8 @@ struct push_request {
 	struct curl_slist *header;
 	struct buf body;
 	size_t response_bytes;
-	bool has_denied, has_allowed; /* an address */
+	char reason[PUSH_REASON_BYTES]; /* the start of the response's body, in printable ASCII */
+	bool has_denied, has_allowed;   /* an address */
 };
 
 /* Returns the transfer, or NULL if the request cannot be made. push_request_end() must follow. */

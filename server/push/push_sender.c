@@ -1,5 +1,6 @@
 #include "server/push/push_sender.h"
 
+#include "server/config/client_settings.h"
 #include "server/push/push_url.h"
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
@@ -172,9 +173,7 @@ static const char *authorization_for(const struct push_post *post)
 	    now < service->signed_at + TOKEN_REUSE_SECONDS)
 		return service->authorization.at;
 	const struct config *c = post->config;
-	const char *host = c->about.hostname != NULL ? c->about.hostname : c->hostname;
-	char *contact = c->push.contact != NULL ? g_strdup(c->push.contact)
-						: g_strconcat("mailto:postmaster@", host, NULL);
+	char *contact = config_push_contact(c);
 
 	buf_reset(&service->authorization);
 	if (vapid_put_authorization(&post->vapid, service->origin, contact, now,

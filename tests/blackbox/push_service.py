@@ -48,9 +48,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
         device.requests.put(Request(self.headers, body, time.time()))
         device.may_respond.wait()
         self.send_response(status)
-        for name, value in {**headers, "Content-Length": "0"}.items():
+        for name, value in {**headers, "Content-Length": str(len(device.reason))}.items():
             self.send_header(name, value)
         self.end_headers()
+        self.wfile.write(device.reason)
 
     def log_message(self, *args):
         pass
@@ -94,6 +95,7 @@ class Device:
             serialization.Encoding.X962, serialization.PublicFormat.UncompressedPoint)
         self.path = "/" + uuid.uuid4().hex
         self.requests, self.responses = queue.Queue(), []
+        self.reason = b""  # the body of each response
         self.may_respond = threading.Event()
         self.may_respond.set()
         service.devices[self.path] = self

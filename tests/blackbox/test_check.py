@@ -76,9 +76,10 @@ def test_a_ca_file_must_contain_a_certificate(folder):
         return check(folder, "  client_ca: ca.pem\n%s\n" % line)
 
     (folder / "empty.pem").write_text("")
-    assert check_ca("push: {enabled: true, ca: ca.pem}") == (0, "")
+    push = "push: {enabled: true, ca: %s, contact: 'mailto:a@example.org'}"
+    assert check_ca(push % "ca.pem") == (0, "")
     for name in "empty.pem", "words.pem", "a.key", ".":
-        assert check_ca("push: {enabled: true, ca: %s}" % name) == (
+        assert check_ca(push % name) == (
             1, "c.yaml:5:23: push.ca: %s: contains no certificate in PEM format, or a damaged "
             "one\n" % name)
     code, said = check_ca("users: {url: 'https://127.0.0.1:1/', url-ca: words.pem}")

@@ -202,6 +202,31 @@ def test_a_failed_message_is_retried_after_a_pause(site, status):
     assert device.last.time >= refused + max(pause, 1) and elsewhere.requests.empty()
 
 
+@pytest.mark.ci
+def test_a_rejected_message_waits_for_the_next_change(site):
+    user = site.user()
+    device, clock = (new_device(site, user).subscribe() for _ in range(2))
+    device.responses.append((403, {}))
+    clock.responses.append((429, {"Retry-After": "4"}))  # later than the other's retry would be
+    user.imap("CREATE a")
+    refused = device.changes()
+    clock.changes(), clock.changes()
+    assert device.requests.empty()
+    user.imap("CREATE b")
+    assert device.changes()["Mailbox"] == device.state("Mailbox") != refused["Mailbox"]
+
+
+def test_the_reason_for_a_refusal_is_shown_without_the_url(site):
+    user = site.user()
+    device = new_device(site, user)
+    device.responses.append((403, {}))
+    device.reason = b"BadJwtToken\n\xff" + device.path.encode() + b" " * 1000
+    device.create()
+    wait_until(lambda: user.get()["push_subscriptions"][0]["error"])
+    error = user.get()["push_subscriptions"][0]["error"]
+    assert error == "HTTP status 403: BadJwtToken  " + "*" * len(device.path)
+
+
 def test_the_dialled_address_must_be_allowed(site):
     user = site.user()
     device = new_device(site, user).subscribe()

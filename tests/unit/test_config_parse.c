@@ -178,6 +178,18 @@ START_TEST(tokens_for_anybody_are_warned_of)
 }
 END_TEST
 
+START_TEST(a_local_push_contact_is_warned_of)
+{
+#define PUSH DOMAIN "hostname: localhost\npush: {enabled: "
+	ck_assert_uint_eq(warnings(PUSH "false}\n"), 0);
+	ck_assert_uint_eq(warnings(PUSH "true}\n"), 1);
+	ck_assert_uint_eq(warnings(PUSH "true}\nabout: {hostname: mail.example.org}\n"), 0);
+	ck_assert_uint_eq(warnings(PUSH "true, contact: 'mailto:a.b@box.Local'}\n"), 1);
+	ck_assert_uint_eq(warnings(PUSH "true, contact: 'https://localhost:8443/a.html'}\n"), 1);
+	ck_assert_uint_eq(warnings(PUSH "true, contact: 'https://local.example.org/@me'}\n"), 0);
+}
+END_TEST
+
 static const struct {
 	const char *text, *printed; /* a line of the file, and the line of config_print() */
 	const char *warning;
@@ -705,6 +717,7 @@ int main(void)
 	tcase_add_test(t, ambiguous_values_are_refused);
 	tcase_add_test(t, mail_for_any_domain_is_warned_of);
 	tcase_add_test(t, tokens_for_anybody_are_warned_of);
+	tcase_add_test(t, a_local_push_contact_is_warned_of);
 	tcase_add_test(t, a_cluster_is_there_or_not);
 	tcase_add_test(t, mistakes_in_a_cluster);
 	tcase_add_test(t, names_and_addresses);
