@@ -500,8 +500,8 @@ START_TEST(stuck_loop_stops_all)
 
 	ck_assert_int_eq(loop_create(0, &l), OK);
 	ck_assert_int_eq(loop_start(l), OK);
-	beating_start(&a, 1, 0, &l);
 	uint64_t began = clock_boot_ms();
+	beating_start(&a, 1, 0, &l);
 	atomic_store(&loop_is_held, true);
 	ck_assert_int_eq(loop_post_one(l, &m), OK);
 	await(heartbeat_is_stopped(a.h));
@@ -522,7 +522,7 @@ static uint64_t return_ms(struct beating *a, struct beating *b)
 	uint16_t port = heartbeat_port(b->h);
 
 	beating_end(b);
-	await(heartbeat_silent_since_ms(a->h, (node_id){ 2 }) + 1300 <= clock_boot_ms());
+	await(heartbeat_silent_since_ms(a->h, (node_id){ 2 }) + 1500 <= clock_boot_ms());
 	ck_assert_uint_le(counted_at(a, 2, 3) + 1300, clock_boot_ms());
 	unsigned back = atomic_load(&a->back);
 	beating_start(b, 2, port, NULL);

@@ -170,7 +170,7 @@ START_TEST(it_prepares_what_is_sorted)
 		add_mail(&n, 1, uid, text);
 	}
 	await(known(&n, 1) == 8);
-	ck_assert_uint_eq(text_index_sorted_known(n.db->index, box), 6);
+	await(text_index_sorted_known(n.db->index, box) == 6);
 	ck_assert_int_eq(text_index_sorted(n.db->index, box, 0, add_chunk, x), OK);
 	row = sort_index_row(x, 5);
 	ck_assert(row != NULL && row->reply);
@@ -272,6 +272,8 @@ START_TEST(what_is_searched_comes_first)
 	ck_assert_int_eq(indexer_mailbox(n.db->indexer, &other), ERR_BUSY);
 	ck_assert_int_eq(db_start(n.db), OK);
 	await(known(&n, 2) == 1); /* all is looked through at the start */
+	struct indexer_figures f;
+	await((indexer_figures(n.db->indexer, &f), f.waiting == 0));
 	add_mail(&n, 2, 2, "Subject: b\r\n\r\nmore oxen\r\n");
 	add_mail(&n, 1, 1, "Subject: a\r\n\r\nquick foxes\r\n");
 	ck_assert_uint_eq(known(&n, 1), 0);
@@ -296,6 +298,10 @@ START_TEST(many_mails_do_not_wait)
 	(void)setenv("TIDEMARK_INDEX_QUIET_MILLISECONDS", "3600000", 1);
 	maker_init(&n.maker);
 	node_start(&n, &dir);
+	/* The scan at the start must end first, because it indexes whatever it finds. */
+	await(atomic_load(&n.db->indexer->looked_at[0]) != 0);
+	text_index_want(n.db->index, (struct indexed_mailbox){ { 0 }, { 2 }, 1002, { 1 } });
+	await(!text_index_is_wanted(n.db->index, 0));
 	maker_begin(&n.maker, 10);
 	put_account(&n.maker, 1, "joe");
 	put_mailbox(&n.maker, 1, 1, "INBOX");

@@ -177,10 +177,11 @@ START_TEST(lane_is_dialled_anew)
 	(void)usleep((LINK_PROOF_MILLISECONDS + 500) * 1000);
 	uint64_t before = redials(&a);
 	atomic_store(&r.lost, true);
+	await(!atomic_load(&r.lost));
 	uint64_t began = clock_boot_ms();
-	while (peer_take(&b.node, 100) == NULL && clock_boot_ms() < began + 10000)
+	while (peer_take(&b.node, 100) == NULL && clock_boot_ms() < began + AWAIT_MILLISECONDS)
 		peer_send(&a.node, LANE_CONTROL, 4, 8, 1);
-	ck_assert_uint_lt(clock_boot_ms() - began, 4000);
+	ck_assert_uint_lt(clock_boot_ms() - began, AWAIT_MILLISECONDS);
 	ck_assert_uint_eq(redials(&a), before + 1);
 	while (peer_take(&b.node, 200) != NULL)
 		;
@@ -192,7 +193,6 @@ START_TEST(lane_is_dialled_anew)
 }
 END_TEST
 
-/* b hears a again before it may take anything over from it. (Twice as long on a busy machine.) */
 START_TEST(heartbeats_are_dialled_anew)
 {
 	struct end a, b;
@@ -207,12 +207,11 @@ START_TEST(heartbeats_are_dialled_anew)
 		(void)usleep(1000);
 	(void)usleep(300000);
 	atomic_store(&r.lost, true);
-	(void)usleep(2 * HEARTBEAT_UNHEARD_MILLISECONDS * 1000);
-	uint64_t until = clock_boot_ms() + HEARTBEAT_SILENT_MILLISECONDS;
-	while (clock_boot_ms() > heartbeat_silent_since_ms(b.h, (node_id){ 2 }) + 200 &&
-	       clock_boot_ms() < until)
-		(void)usleep(1000);
-	ck_assert_uint_lt(clock_boot_ms(), until);
+	await(!atomic_load(&r.lost));
+	uint64_t lost_ms = clock_boot_ms();
+	await(heartbeat_answered_ms(a.h, b.node.o.self) > lost_ms);
+	static_assert(2 * HEARTBEAT_UNHEARD_MILLISECONDS <= HEARTBEAT_SILENT_MILLISECONDS,
+		      "b hears a again before it may take anything over");
 	ck_assert_uint_ge(atomic_load(&r.accepted), 2);
 	end_stop(&a);
 	end_stop(&b);

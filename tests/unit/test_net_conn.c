@@ -1,5 +1,6 @@
 /* Connections over real sockets: echo in all dresses, moving in the middle of a stream, slow and
  * vanishing clients. */
+#include "tests/unit/await.h"
 #include "tests/unit/net_harness.h"
 
 #include "server/net/net_private.h"
@@ -476,11 +477,11 @@ START_TEST(chaos)
 		pthread_create(&x[i].thread, NULL, chaotic_main, &x[i]);
 	}
 	usleep(1500000);
+	await(atomic_load(&server.open) > 20);
 	server_stop(&server); /* checks that every session was ended exactly once */
 	atomic_store(&stop, true);
 	for (unsigned i = 0; i < CHAOTIC; i++)
 		pthread_join(x[i].thread, NULL);
-	ck_assert_uint_gt(atomic_load(&server.open), 20);
 }
 END_TEST
 

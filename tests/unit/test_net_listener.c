@@ -1,4 +1,5 @@
 /* Who is let in: limits, who has not logged in, ports, and the end of file descriptors. */
+#include "tests/unit/await.h"
 #include "tests/unit/net_harness.h"
 
 #include "server/net/net_private.h"
@@ -187,14 +188,12 @@ START_TEST(out_of_descriptors)
 	at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
 	setrlimit(RLIMIT_NOFILE, &low);
 	ck_assert_int_eq(connect(fds[0], (struct sockaddr *)&at, sizeof(at)), 0);
-	usleep(50000);
+	struct net_figures n;
+	await((net_figures(server.net, &n), n.accept_failures > 0));
 	loop_figures(server.loops[0], &f0);
 	usleep(300000);
 	loop_figures(server.loops[0], &f1);
 	ck_assert_uint_lt(f1.turns - f0.turns, 30); /* it does not spin */
-	struct net_figures n;
-	net_figures(server.net, &n);
-	ck_assert_uint_gt(n.accept_failures, 0);
 	setrlimit(RLIMIT_NOFILE, &before);
 	memset(&c, 0, sizeof(c));
 	c.fd = fds[0];

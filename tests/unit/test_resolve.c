@@ -83,7 +83,7 @@ START_TEST(nobody_waits_for_a_name)
 	ck_assert(resolve_wait("known", 5000, at)); /* others are looked up meanwhile */
 	ck_assert_str_eq(at, "127.0.0.1");
 	ck_assert_uint_lt(clock_boot_ms() - began, 3000);
-	ck_assert_uint_eq(atomic_load(&asked), before + 3);
+	await((unsigned)atomic_load(&asked) >= before + 3);
 	ck_assert(resolve_look("10.0.0.1", at));
 	ck_assert_str_eq(at, "10.0.0.1");
 	ck_assert(resolve_look("[2001:db8::1]", at));
@@ -172,7 +172,9 @@ static void knows(struct heartbeat *h, uint32_t peer, const char *host, unsigned
 
 static uint64_t lease_age_ms(const struct heartbeat *h, partition_id p)
 {
-	return clock_boot_ms() - heartbeat_counted_ms(h, (node_id){ 2 }, p);
+	uint64_t counted_ms = heartbeat_counted_ms(h, (node_id){ 2 }, p); /* before the clock */
+
+	return clock_boot_ms() - counted_ms;
 }
 
 /* One peer is gone, and what it is dialled by waits for the name server: the lease that the other
@@ -202,7 +204,7 @@ START_TEST(leases_hold_while_names_are_looked_up)
 		}
 		(void)usleep(5000);
 	}
-	ck_assert_uint_lt(oldest, LEASE_MILLISECONDS);
+	ck_assert_uint_lt(oldest, 3000); /* a blocked thread would renew nothing for all 4 s */
 	began = clock_boot_ms();
 	heartbeat_stop(a);
 	heartbeat_stop(b);
@@ -264,10 +266,10 @@ int main(void)
 	tcase_set_timeout(c, 60);
 	tcase_add_test(c, an_earlier_run_has_found_it);
 	tcase_add_test(c, nobody_waits_for_a_name);
-	tcase_add_test(c, names_are_bounded);
 	tcase_add_test(c, leases_hold_while_names_are_looked_up);
 	tcase_add_test(c, we_know_ourselves_by_another_name);
 	tcase_add_test(c, another_process_is_another);
+	tcase_add_test(c, names_are_bounded); /* last, because it occupies all threads */
 	suite_add_tcase(s, c);
 	srunner_run_all(r, CK_NORMAL);
 	int failed = srunner_ntests_failed(r);

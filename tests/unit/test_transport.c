@@ -452,7 +452,7 @@ END_TEST
 
 struct loader {
 	struct peer_node *from;
-	uint64_t sent;
+	_Atomic uint64_t sent;
 	_Atomic bool stop;
 };
 
@@ -472,6 +472,7 @@ START_TEST(key_is_exchanged_under_load)
 {
 	struct peer_node a, b;
 	struct loader l = { .from = &a };
+	uint64_t taken = 0;
 	pthread_t thread;
 	const struct {
 		bool at_a;
@@ -486,14 +487,17 @@ START_TEST(key_is_exchanged_under_load)
 	ck_assert_int_eq(pthread_create(&thread, NULL, load_main, &l), 0);
 	for (size_t i = 0; i < sizeof(steps) / sizeof(*steps); i++) {
 		struct seal_keys keys = peer_keys(steps[i].seals, steps[i].also);
+		struct peer_node *n = steps[i].at_a ? &a : &b;
 
-		(void)usleep(60000);
-		transport_set_keys(steps[i].at_a ? a.t : b.t, &keys);
+		transport_set_keys(n->t, &keys);
+		peer_send(n, LANE_CONTROL, 77, 8, 0); /* is dropped after the keys have changed */
+		peer_await_drops(n, LANE_CONTROL, DROP_NO_PEER, i / 2 + 1);
+		for (uint64_t end = l.sent + 200; taken < end; taken++)
+			ck_assert_uint_eq(peer_number(peer_take(&b, AWAIT_MILLISECONDS)), taken);
 	}
-	(void)usleep(60000);
 	atomic_store(&l.stop, true);
 	(void)pthread_join(thread, NULL);
-	for (uint64_t i = 0; i < l.sent; i++) /* all of them, in order */
+	for (uint64_t i = taken; i < l.sent; i++) /* all of them, in order */
 		ck_assert_uint_eq(peer_number(peer_take(&b, AWAIT_MILLISECONDS)), i);
 	ck_assert_uint_eq(metric(b.metrics, "tidemark_peer_sessions_total", "control", NULL), 1);
 	peer_end(&a);
