@@ -276,7 +276,7 @@ def test_idle_connections_do_not_lock_users_out(site):
 SUPPORT_CHANGES = {
     "POST /accounts", "PUT /accounts/{name}", "PUT /accounts/{name}/access",
     "PUT /accounts/{name}/addresses", "POST /accounts/{name}/kick", "PUT /accounts/{name}/quota",
-    "DELETE /accounts/{name}/quota", "POST /accounts/{name}/app-passwords",
+    "DELETE /accounts/{name}/quota",
     "DELETE /accounts/{name}/app-passwords/{app}", "POST /accounts/{name}/rename",
     "POST /accounts/{name}/restore", "DELETE /former-names/{name}", "POST /aliases",
     "PUT /aliases/{name}", "DELETE /aliases/{name}"}

@@ -199,8 +199,7 @@ static const struct operation operations[] = {
 	{ "GET", "/accounts/{name}/app-passwords", app_password_list, .roles = FOR_STAFF,
 	  .summary = "List an account's application passwords, without the secrets.",
 	  .answer = "app_passwords*:[AppPassword]", .faults = "404 503" },
-	{ "POST", "/accounts/{name}/app-passwords", app_password_post,
-	  .roles = FOR_DOMAIN | FOR_SUPPORT,
+	{ "POST", "/accounts/{name}/app-passwords", app_password_post, .roles = FOR_DOMAIN,
 	  .summary = "Add an application password. The response contains the generated "
 		     "`password`, which is shown only once. If the request contains a `hash` from "
 		     "another server, no password is generated. An account can have at most five "

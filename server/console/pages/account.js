@@ -131,7 +131,7 @@ export async function accountPage({ name }) {
     loginsCard(account),
     failuresCard(account),
     otherCards(account),
-    appPasswordsCard(account, action.baseOf(account), mayChange),
+    appPasswordsCard(account, action.baseOf(account), mayChange, mayChange && may('manage')),
     may('manage') &&
       mayChange &&
       card('Delete this account', {

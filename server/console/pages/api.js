@@ -6,7 +6,7 @@ const PERMISSIONS = {
   accounts: ['operator', 'support', 'domain-admin', 'read-only'],
   cluster: ['operator', 'read-only'],
   help: ['operator', 'support', 'domain-admin'], // change accounts and aliases, trace and restore
-  manage: ['operator', 'domain-admin'], // delete accounts, assign roles, set the catch-all
+  manage: ['operator', 'domain-admin'], // delete accounts; set roles, catch-alls and app passwords
   operate: ['operator'],
 };
 export const ROLES = {

@@ -41,12 +41,12 @@ const revoke = (base, name) =>
   );
 
 // `base` is the API path of the account.
-export function appPasswordsCard(account, base, mayChange) {
+export function appPasswordsCard(account, base, mayChange, mayCreate = mayChange) {
   return card(
     'Application passwords',
     {
       about: 'A separate password for each device, which can be revoked on its own.',
-      buttons: mayChange && button('New application password', () => create(base)),
+      buttons: mayCreate && button('New application password', () => create(base)),
     },
     table(
       [
