@@ -102,6 +102,14 @@ def test_twake_mail_lists_and_sends(lenient):
     assert len(lenient[1].take()) == 1
 
 
+def test_twake_mail_reads_all_list_fields_as_text(lenient):
+    joe = new_sender(lenient[0])
+    names = ["header:List-%s:asText" % name
+             for name in ("unsubscribe", "Post", "Help", "Subscribe", "Owner", "Archive", "Id")]
+    email, = joe.call("Email/get", ids=[upload(joe)[1]], properties=names)["list"]
+    assert [email[name] for name in names] == ["<mailto:out@example.com>"] + [None] * 6
+
+
 def test_the_workarounds_accept_no_other_names(lenient):
     joe = new_sender(lenient[0])
     assert joe.refused("Mailbox/get", properties=["quotas"]) == "invalidArguments"

@@ -151,7 +151,7 @@ static bool is_field_name(struct span s)
 }
 
 /* header:NAME[:asFORM][:all] */
-static bool read_header(const char *property, struct header_wanted *ret)
+static bool parse_header(const char *property, struct header_wanted *ret)
 {
 	const char *begin = "header:";
 	struct span name = span_str(property), suffix;
@@ -174,7 +174,12 @@ static bool read_header(const char *property, struct header_wanted *ret)
 			return false;
 	}
 	ret->field = name;
-	return is_field_name(name) && header_form_fits(name, ret->form);
+	return is_field_name(name);
+}
+
+static bool read_header(const char *property, struct header_wanted *ret)
+{
+	return parse_header(property, ret) && header_form_fits(ret->field, ret->form);
 }
 
 static bool read_shortcut(const char *property, struct header_wanted *ret)
@@ -197,22 +202,13 @@ bool header_wanted_read(const char *property, struct header_wanted *ret)
 
 bool header_workaround_read(const char *property, struct header_wanted *ret)
 {
-	static const struct {
-		const char *property, *field;
-	} all[] = {
-		{ "header:List-Unsubscribe:asText", "List-Unsubscribe" },
-		{ "header:Return-Path:asText", "Return-Path" },
-	};
+	const size_t prefix_bytes = strlen("List-");
 
-	for (size_t i = 0; i < G_N_ELEMENTS(all); i++) {
-		if (strcmp(all[i].property, property) == 0) {
-			*ret = (struct header_wanted){ .property = all[i].property,
-						       .field = span_str(all[i].field),
-						       .form = HEADER_TEXT };
-			return true;
-		}
-	}
-	return false;
+	if (!parse_header(property, ret) || ret->form != HEADER_TEXT)
+		return false;
+	return span_is(ret->field, "Return-Path") ||
+	       (ret->field.bytes > prefix_bytes &&
+		span_is(span_of(ret->field.at, prefix_bytes), "List-"));
 }
 
 bool email_is_of_content(const char *property)
