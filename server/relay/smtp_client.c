@@ -22,6 +22,8 @@ struct talk {
 	struct relay_answer *answer;
 	int socket;
 	bool takes_8bit, takes_utf8, takes_size;
+	struct relay_reply opening; /* the last reply that libcurl has read */
+	bool is_within_reply;
 	struct buf in, out;
 	char piece[PIECE_BYTES];
 
@@ -221,23 +223,9 @@ static bool send_text(struct talk *t)
 
 /* ---- the envelope ---- */
 
-/* Returns the address with its domain in ASCII where possible, for g_free(). A message that is
- * submitted with SMTPUTF8 bounces at every later server without that extension. */
-static char *with_ascii_domain(const char *address)
-{
-	const char *at = strrchr(address, '@');
-	char *domain = at == NULL ? NULL : idna_to_ascii(at + 1);
-	char *path = domain == NULL
-			     ? g_strdup(address)
-			     : g_strdup_printf("%.*s@%s", (int)(at - address), address, domain);
-
-	g_free(domain);
-	return path;
-}
-
 static bool needs_utf8(const char *address)
 {
-	char *path = with_ascii_domain(address);
+	char *path = idna_address_to_ascii(address);
 	bool is_ascii = g_str_is_ascii(path);
 
 	g_free(path);
@@ -246,7 +234,7 @@ static bool needs_utf8(const char *address)
 
 static void put_path(struct talk *t, const char *address)
 {
-	char *path = with_ascii_domain(address);
+	char *path = idna_address_to_ascii(address);
 
 	buf_printf(&t->out, "<%s>", path);
 	g_free(path);
@@ -357,6 +345,10 @@ static size_t take_line(char *at, size_t one, size_t count, void *data)
 	char *line = g_strchomp(g_ascii_strup(at, (gssize)(one * count)));
 	const char *word = strlen(line) > 4 && g_str_has_prefix(line, "250") ? line + 4 : "";
 
+	if (!t->is_within_reply)
+		t->opening.text[0] = '\0';
+	add_line(&t->opening, span_of(at, one * count));
+	t->is_within_reply = one * count > 3 && at[3] == '-';
 	t->takes_8bit = t->takes_8bit || strcmp(word, "8BITMIME") == 0;
 	t->takes_utf8 = t->takes_utf8 || strcmp(word, "SMTPUTF8") == 0;
 	if (strcmp(word, "SIZE") == 0 || g_str_has_prefix(word, "SIZE ")) {
@@ -399,9 +391,13 @@ static bool greet(struct talk *t, CURL *easy, uint64_t left_ms)
 	curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
 	curl_easy_getinfo(easy, CURLINFO_ACTIVESOCKET, &fd);
 	t->socket = fd;
+	/* A text that begins with the code would mean that only this message is refused. */
+	char *refusal = g_strconcat("at the greeting: ", t->opening.text, NULL);
+
 	if (rc != CURLE_OK || fd == CURL_SOCKET_BAD)
 		give_up(t, status / 100 == 5 ? RELAY_REFUSED : RELAY_UNAVAILABLE,
-			curl_easy_strerror(rc));
+			status >= 400 ? refusal : curl_easy_strerror(rc));
+	g_free(refusal);
 	return rc == CURLE_OK && fd != CURL_SOCKET_BAD;
 }
 

@@ -58,3 +58,15 @@ bool idna_same(const char *a, const char *b)
 	g_free(ascii_b);
 	return is_same;
 }
+
+char *idna_address_to_ascii(const char *address)
+{
+	const char *at = strrchr(address, '@');
+	char *domain = at == NULL ? NULL : idna_to_ascii(at + 1);
+	char *ascii = domain == NULL
+			      ? g_strdup(address)
+			      : g_strdup_printf("%.*s@%s", (int)(at - address), address, domain);
+
+	g_free(domain);
+	return ascii;
+}

@@ -10,6 +10,10 @@
  * unchanged. Returns NULL if the domain is not ASCII and has no valid ASCII spelling. */
 char *idna_to_ascii(const char *domain);
 
+/* Returns the address with its domain in ASCII where possible, for g_free(). Otherwise a message
+ * needs SMTPUTF8, and bounces at every server without that extension. */
+char *idna_address_to_ascii(const char *address);
+
 /* Returns the lowercase Unicode spelling of a domain in either spelling, for g_free(). Returns NULL
  * if the domain is not valid, for example if an "xn--" label is not the encoding of any label. */
 char *idna_to_unicode(const char *domain);

@@ -42,7 +42,7 @@ class Session(socketserver.StreamRequestHandler):
     def handle(self):
         relay = self.server.relay
         sender, recipients, parameters = None, [], []
-        self.say("220 relay.example ESMTP")
+        self.say(relay.greeting)
         while line := self.rfile.readline().decode("utf-8"):
             verb = line.strip().upper()
             if relay.silent and verb.startswith(relay.silent):
@@ -82,6 +82,7 @@ class Relay:
     def reset(self):
         self.mails = []
         self.answers = {}
+        self.greeting = "220 relay.example ESMTP"
         self.offers = ["SMTPUTF8", "8BITMIME"]
         self.silent = self.gate = None
         self.reached.clear()

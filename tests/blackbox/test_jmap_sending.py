@@ -382,6 +382,14 @@ def test_an_account_sends_so_many_mails_an_hour(server, joe, relay):
 
 # --- a relay that does not take it
 
+@pytest.mark.parametrize("greeting, shown", [
+    ("554-5.7.1 Host rejected:\r\n554 5.7.1 listed", "554 5.7.1 Host rejected: listed"),
+    ("421 Too \x1b busy", "421 Too ? busy")])
+def test_a_refusal_in_the_greeting_is_reported(joe, relay, greeting, shown):
+    relay.greeting = greeting
+    assert shown in joe.send()["description"]
+
+
 def test_a_mail_goes_to_all_or_to_none(joe, relay):
     """Rule JS3."""
     to = envelope(joe.address, "a@example.com", "b@example.com", "c@example.com", "d@example.com")
