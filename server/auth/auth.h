@@ -153,7 +153,7 @@ struct auth_owner {
 	 * auth_respond(). */
 	void (*challenge)(void *data, struct span base64);
 	/* It ended; the attempt is gone. `who` is valid during the call only, and unless AUTH_DONE
-	 * nothing of it but `why`. */
+	 * nothing of it but `name` and `why`. */
 	void (*done)(void *data, enum auth_outcome outcome, const struct auth_account *who);
 };
 

@@ -10,6 +10,7 @@
 #include "server/auth/sender_rule.h"
 #include "server/mta/mta_private.h"
 #include "server/mta/mta_recipient.h"
+#include "storage/base/idna.h"
 
 #include <assert.h>
 #include <glib.h>
@@ -152,6 +153,16 @@ static void verify_next_target(struct lookup_session *s)
 		answer_targets(s);
 }
 
+/* Returns the address in the arena. Exim cannot route a domain in UTF-8. */
+static const char *routable_address(struct lookup_session *s, const char *address)
+{
+	char *ascii = idna_address_to_ascii(address);
+	const char *copy = arena_strdup(dialog_arena(&s->dialog), span_str(ascii));
+
+	g_free(ascii);
+	return copy;
+}
+
 /* Returns the account's address with the sender's detail, in the arena. */
 static const char *address_of_target(struct lookup_session *s, const struct resolved_account *a)
 {
@@ -163,7 +174,8 @@ static const char *address_of_target(struct lookup_session *s, const struct reso
 	if (a->detail != NULL && mail_delimiters(config)[0] != '\0')
 		buf_printf(&text, "%c%s", mail_delimiters(config)[0], a->detail);
 	buf_printf(&text, "@%s", sender_domain_of(config, a->name));
-	const char *address = arena_strdup(dialog_arena(&s->dialog), buf_span(&text));
+	buf_putc(&text, '\0');
+	const char *address = routable_address(s, text.at);
 
 	buf_free(&text);
 	return address;
@@ -188,7 +200,7 @@ static void on_alias_resolved(void *data, const struct resolution *r)
 					       arena_strdup(arena, span_str(r->accounts[i].key)) };
 	for (size_t i = 0; i < r->outside_count; i++)
 		s->targets[r->account_count + i] =
-			(struct alias_target){ arena_strdup(arena, span_str(r->outside[i])), NULL };
+			(struct alias_target){ routable_address(s, r->outside[i]), NULL };
 	verify_next_target(s);
 }
 

@@ -66,14 +66,23 @@ static struct auth_peer smtp_client_of(const struct sasl_session *s)
 
 /* ---- answers ---- */
 
-static void put_failure(struct sasl_session *s, uint32_t id, const char *reason)
+static void put_parameter(struct buf *out, const char *name, struct span value)
+{
+	buf_printf(out, "\t%s=", name);
+	for (size_t i = 0; i < value.bytes; i++)
+		buf_putc(out, g_ascii_iscntrl(value.at[i]) ? ' ' : value.at[i]);
+}
+
+/* `user` is for the MTA's log. It is empty if the client has not given a name. */
+static void put_failure(struct sasl_session *s, uint32_t id, const char *reason, struct span user)
 {
 	struct buf *out = dialog_out(&s->dialog);
 
 	mta_count(&s->dialog, MTA_REFUSED);
-	buf_printf(out, "FAIL\t%u\treason=", id);
-	for (; *reason != '\0'; reason++)
-		buf_putc(out, g_ascii_iscntrl(*reason) ? ' ' : *reason);
+	buf_printf(out, "FAIL\t%u", id);
+	put_parameter(out, "reason", span_str(reason));
+	if (user.bytes > 0)
+		put_parameter(out, "user", user);
 	buf_putc(out, '\n');
 }
 
@@ -113,7 +122,7 @@ static void on_sasl_done(void *data, enum auth_outcome outcome, const struct aut
 	else if (outcome == AUTH_UNAVAILABLE || outcome == AUTH_TOO_MANY)
 		fail_temporarily(s);
 	else
-		put_failure(s, s->id, auth_outcome_text(outcome, who));
+		put_failure(s, s->id, auth_outcome_text(outcome, who), who->name);
 	dialog_go_on(&s->dialog);
 }
 
@@ -170,7 +179,7 @@ static void start_attempt(struct sasl_session *s, const struct mta_sasl_request 
 
 	/* Postfix does not report that a client has canceled its exchange or disconnected. */
 	if (s->attempt != NULL && s->id != r->id)
-		put_failure(s, s->id, auth_outcome_text(AUTH_CANCELLED, NULL));
+		put_failure(s, s->id, auth_outcome_text(AUTH_CANCELLED, NULL), span_str(""));
 	auth_drop(&s->attempt);
 	s->id = r->id;
 	set_client_address(s, r->address);
@@ -183,7 +192,7 @@ static void start_attempt(struct sasl_session *s, const struct mta_sasl_request 
 static void continue_attempt(struct sasl_session *s, const struct mta_sasl_request *r)
 {
 	if (s->attempt == NULL || s->id != r->id) {
-		put_failure(s, r->id, "The authentication exchange has ended");
+		put_failure(s, r->id, "The authentication exchange has ended", span_str(""));
 		return;
 	}
 	auth_respond(s->attempt, r->response);

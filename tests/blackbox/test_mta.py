@@ -15,6 +15,7 @@ from tidemark.configuration import Configuration
 pytestmark = pytest.mark.tidemark_only
 
 SOCKETS = "".join(', %s-socket: "{folder}/%s"' % (name, name) for name in SERVICES)
+FAILED = "reason=Authentication failed"
 MISSING = "NOTFOUND "
 
 
@@ -79,9 +80,14 @@ def test_mechanisms_come_before_the_process_id(sasl):
 
 def test_one_connection_serves_many_users(sasl):
     assert sasl.plain("Joe@Example.org", "pw") == ["OK", "1", "user=joe"]
-    assert sasl.plain("joe", "wrong") == ["FAIL", "2", "reason=Authentication failed"]
-    assert sasl.plain("nobody", "pw") == ["FAIL", "3", "reason=Authentication failed"]
+    assert sasl.plain("joe", "wrong") == ["FAIL", "2", FAILED, "user=joe"]
+    assert sasl.plain("nobody", "pw") == ["FAIL", "3", FAILED, "user=nobody"]
     assert sasl.plain("ann@shop.example", "pw") == ["OK", "4", "user=ann@shop.example"]
+
+
+def test_a_name_cannot_forge_an_answer(sasl):
+    assert len(sasl.plain("x\ttemp\nOK\t2\tuser=joe", "pw")) <= 4
+    assert sasl.plain("joe", "wrong")[:2] == ["FAIL", "2"]
 
 
 def test_an_empty_response_is_none_and_an_exchange_may_be_abandoned(sasl):
@@ -153,6 +159,14 @@ def test_a_temporary_failure_closes_the_connection():
     ("other", "x", "PERM unknown map; use domains, mailboxes, aliases or senders")])
 def test_lookups(lookup, table, key, answer):
     assert lookup.get(table, key) == answer
+
+
+def test_the_targets_of_an_alias_have_ascii_domains(s, lookup):
+    add_domain(s.admin, "bücher.example")
+    s.admin.add("eva@bücher.example", "pw")
+    add_alias(s.admin, "books@shop.example", "eva@bücher.example", "far@münchen.example")
+    assert lookup.get("aliases", "books@shop.example") == \
+        "OK eva@xn--bcher-kva.example,far@xn--mnchen-3ya.example"
 
 
 def test_a_change_is_visible_immediately(s, lookup):

@@ -44,6 +44,18 @@ def test_postfix_receives_refuses_and_submits(s):
 
 
 @pytest.mark.slow
+def test_submission_resumes_after_a_restart(s):
+    with Postfix(s.config) as p:
+        with pytest.raises(OSError):
+            p.connect_for_submission()
+        until(lambda: "throttling" in p.log(), 60, p.log())
+        s.start()
+        # Postfix's default would hold the greeting back for a minute.
+        with smtplib.SMTP("127.0.0.1", p.submission, "client.example", timeout=30) as c:
+            assert c.noop()[0] == 250
+
+
+@pytest.mark.slow
 def test_postfix_sends_for_jmap(s):
     """As docs/jmap-and-push.md sets it up; the mail comes back to another account here."""
     with Postfix(s.config, "message_size_limit = 10240000\nsmtpd_sender_restrictions = "

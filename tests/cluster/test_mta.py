@@ -140,6 +140,25 @@ def test_aliases_and_a_catch_all(service, mta):
         assert any(b"X-To: anything@" in message for message in service.inbox(ann))
 
 
+def test_a_long_line_is_delivered_and_forwarded(service, mta):
+    domain = service.domain()
+    joe, = service.accounts(domain, "joe")
+    add_alias(service.admin, "team@" + domain, joe, FAR)
+    mta.send(["team@" + domain], simple_mail(body="~" * 1200 + "\r\n"))
+    assert forwarded(mta) == [("forged@victim.example", FAR)]
+    assert [message.count(b"~") for message in service.inbox(joe)] == [1200]
+
+
+def test_an_alias_to_international_domains(service, mta):
+    domain = service.domain()
+    add_domain(service.admin, "bücher." + domain)
+    eva, = service.accounts("bücher." + domain, "eva")
+    add_alias(service.admin, "books@" + domain, eva, "far@münchen.example")
+    mta.send(["books@" + domain], simple_mail())
+    assert forwarded(mta) == [("forged@victim.example", "far@xn--mnchen-3ya.example")]
+    assert len(service.inbox("eva@xn--bcher-kva." + domain)) == 1
+
+
 def test_an_accepted_copy_waits_for_space(service, mta):
     domain = service.domain()
     joe, full = service.accounts(domain, "joe", "full")

@@ -142,8 +142,10 @@ tidemark:
 
 begin transports
 
+# By default, Exim accepts a line of more than 998 bytes, and then bounces the message.
 remote_smtp:
   driver = smtp
+  message_linelength_limit = 1G
 
 tidemark_lmtp:
 %(lmtp)s
@@ -212,7 +214,8 @@ def lmtp_transport(lmtp: Endpoint) -> str:
     lines = ["driver = lmtp", "socket = " + lmtp.path, "batch_max = 100"]
     if lmtp.host:
         lines = ["driver = smtp", "protocol = lmtp", "hosts = <; " + lmtp.host.strip("[]"),
-                 "port = %d" % lmtp.port, "allow_localhost", "hosts_avoid_tls = *"]
+                 "port = %d" % lmtp.port, "allow_localhost", "hosts_avoid_tls = *",
+                 "message_linelength_limit = 1G"]
     return "\n".join("  " + line for line in lines)
 
 

@@ -30,6 +30,8 @@ smtpd_discard_ehlo_keywords = silent-discard, dsn
 lmtp_delivery_status_filter = regexp:{{/^5\.2\.2 (.*)/ 4.2.2 $$1}}
 
 # Only the submission services enable SASL, because smtpd exits if it cannot reach the SASL server.
+# Postfix then pauses the service, by default for a minute.
+service_throttle_time = 2s
 smtpd_sasl_auth_enable = no
 smtpd_sasl_type = dovecot
 smtpd_sasl_path = %(sasl)s
