@@ -1,4 +1,5 @@
 """A full disk: changes are refused with certainty, reads go on, and it recovers by itself."""
+import contextlib
 import itertools
 import os
 import subprocess
@@ -61,6 +62,23 @@ def fill(where):
 
 def is_full(server):
     return server.admin.metrics()["tidemark_log_full"] == 1
+
+
+def fill_until_full(server, where):
+    """Also takes the space that the server frees before it notices, such as preallocated blocks."""
+    path = fill(where)
+
+    def top_up():
+        st = os.statvfs(where)
+        freed = st.f_bavail * st.f_frsize - LEFT
+        if is_full(server):
+            return True
+        if freed > 0:
+            with open(path, "r+b") as f, contextlib.suppress(OSError):
+                os.posix_fallocate(f.fileno(), os.path.getsize(path), freed)
+        return False
+    wait_until(top_up, limit=FULL_LIMIT)
+    return path
 
 
 def append_all(server, load, ends):
@@ -162,8 +180,7 @@ def test_jmap_can_delete_and_must_retry_other_changes(make_server, small_disk):
     box = {name: m["id"] for name, m in mail.mailboxes().items()}
     first, second = mail.find(inMailbox=box["Inbox"])
     draft = {"new": {"mailboxIds": {box["Inbox"]: True}, "subject": "draft"}}
-    ballast = fill(small_disk)
-    wait_until(lambda: is_full(server), limit=FULL_LIMIT)
+    ballast = fill_until_full(server, small_disk)
 
     for change in ({"create": draft}, {"create": draft, "destroy": [first]},
                    {"update": {first: {"keywords/$seen": True}}},
@@ -467,8 +484,7 @@ def test_an_account_is_erased_on_a_full_disk(make_server, small_disk):
             erasure.append(clients["former"], erasure.message(markers["large body"], 100000))
     assert server.stop() == 0
     server.start()
-    fill(small_disk)
-    wait_until(lambda: is_full(server))
+    fill_until_full(server, small_disk)
     server.admin.delete("former")
     done = erasure.run_erase(server.admin, "former")
     assert done.returncode == 0, done.stderr

@@ -6,7 +6,7 @@ import pytest
 
 from bitflips import LARGE, append_all, bodies, files, random_mail
 from test_backup import Place
-from test_disk_full import FULL_LIMIT, RESUME_LIMIT, fill, is_full, small_disk
+from test_disk_full import RESUME_LIMIT, fill_until_full, is_full, small_disk
 from waiting import wait_until
 
 __all__ = ["small_disk"]
@@ -24,8 +24,7 @@ def test_healing_names_a_full_disk(small_disk, tmp_path):
         assert server.stop() == 0
         os.remove(files(server.data, "bulk/*")[0])
         server.start()
-        ballast = fill(small_disk)
-        wait_until(lambda: is_full(server), limit=FULL_LIMIT)
+        ballast = fill_until_full(server, small_disk)
         text, _ = place.ops("restore", "joe", "--heal", code=1)
         assert "UID 1: unreadable and not healed, because the server's disk is full" in text
         os.remove(ballast)
