@@ -8,7 +8,7 @@
 /* Wire types of protobuf. */
 enum wire { WIRE_VARINT = 0, WIRE_64 = 1, WIRE_BYTES = 2, WIRE_32 = 5 };
 
-/* Fills a room from its end. Only inlined functions get its address, so that it stays in registers. */
+/* Fills a room from its end. Only inlined functions get its address, so it stays in registers. */
 struct writer {
 	uint8_t *room; /* NULL: the message did not fit */
 	size_t left;   /* the output begins here */
