@@ -141,17 +141,19 @@ static enum push_outcome outcome_of_status(long status)
 	return status < 500 ? PUSH_REJECTED : PUSH_FAILED;
 }
 
-/* Whoever knows the URL can send to the device, and some services quote it. */
+/* The URL is enough to send to the device, and some services quote it. */
 static void mask_url(char *text, const char *url)
 {
+	size_t url_bytes = strlen(url);
+
 	for (char *at = text; *at != '\0';) {
 		size_t bytes = 0;
 
-		while (at[bytes] != '\0' && memmem(url, strlen(url), at, bytes + 1) != NULL)
+		while (at[bytes] != '\0' && memmem(url, url_bytes, at, bytes + 1) != NULL)
 			bytes++;
 		if (bytes >= QUOTE_MIN_BYTES)
 			memset(at, '*', bytes);
-		at++;
+		at += bytes >= QUOTE_MIN_BYTES ? bytes : 1;
 	}
 }
 
