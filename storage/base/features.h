@@ -13,7 +13,7 @@
 
 #include <stdbool.h>
 
-/* Each feature is the version of the protocol that it came with. Released are 1 and 5 to 8: what
+/* Each feature is the version of the protocol that it came with. Released are 1 and 5 to 9: what
  * they speak is closed. 2 to 4 never were, and know what 1 knows. */
 enum feature {
 	FEATURE_LARGE = 5,    /* messages above MESSAGE_PRESET_BYTES, log entries in groups */
@@ -73,7 +73,14 @@ enum feature {
 	FEATURE_LANE_PROBES = 9, /* nodes probe each lane to each peer */
 	FEATURE_ANONYMOUS = 9,   /* an erasure deletes who a client is, and keeps its result */
 	FEATURE_STORE_ID = 9,    /* the rows of packs record the identity of their store */
-	PROTOCOL_NEWEST = 9,     /* the highest version above */
+
+	FEATURE_CREDENTIALS = 10,   /* credentials record their creator, and can all be ended */
+	FEATURE_AUDIT = 10,         /* the audit log is replicated */
+	FEATURE_SECOND_FACTOR = 10, /* accounts have a second factor for the web console */
+	FEATURE_SIGN_OUTS = 10,     /* sign-outs from the web console are replicated */
+	FEATURE_SEND_LIMITS = 10,   /* accounts and domains count their recipients */
+	FEATURE_DOMAIN_KEYS = 10,   /* domains have DKIM keys and certificates */
+	PROTOCOL_NEWEST = 10,       /* the highest version above */
 };
 
 /* `protocol`: the version that the cluster is finalized for. */
