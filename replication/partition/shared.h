@@ -57,6 +57,7 @@ struct node_cluster_options {
 	unsigned copies;           /* of each partition */
 	bool strict;               /* reads never go by the lease alone */
 	uint64_t replace_after_ms; /* 0: NODE_GONE_SECONDS */
+	bool replaces_by_address;  /* D7 */
 	uint64_t snapshot_bytes_per_second;
 	struct metrics *metrics; /* may be NULL */
 

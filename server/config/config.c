@@ -154,7 +154,7 @@ static void take_values(struct config_reader *r, const struct option *o, struct 
 
 static struct config_place place_of(yaml_mark_t at)
 {
-	return (struct config_place){ (unsigned)at.line + 1, (unsigned)at.column + 1 };
+	return (struct config_place){ (unsigned)at.line + 1, (unsigned)at.column + 1, NULL };
 }
 
 static void take_certificate_field(struct config_reader *r, const struct option *o, const char **to,

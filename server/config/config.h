@@ -27,6 +27,7 @@ struct config_listens {
 /* Where something stands in the file, from 1; all 0: it does not. */
 struct config_place {
 	unsigned line, column;
+	const char *variable; /* the environment variable that has set it instead, or NULL */
 };
 
 struct config_certificate {
@@ -99,6 +100,7 @@ struct config {
 	bool jmap_workarounds;
 	struct config_push push;
 	const char *admin_socket;
+	const char *admin_token_file; /* NULL: admin-token in the data directory */
 
 	struct {
 		struct config_listens listen, tls;
@@ -223,6 +225,7 @@ struct config {
 	struct {                                /* load balancers in front of this node */
 		struct config_strings networks; /* network.h */
 		struct config_strings ports;    /* numbers; none: all */
+		struct config_strings ingress;  /* networks of HTTP proxies that terminate TLS */
 		uint64_t drain_ms;
 	} proxy;
 
@@ -270,7 +273,9 @@ struct config {
 		bool is_there;
 		struct config_strings etcd; /* "https://HOST:PORT" */
 		const char *etcd_ca, *etcd_cert, *etcd_key;
-		const char *key; /* file: cluster_key.h */
+		bool etcd_plain_http;
+		struct config_strings initial_peers; /* "HOST[:PORT]" */
+		const char *key;                     /* file: cluster_key.h */
 		const char *bind, *advertise, *zone;
 		uint64_t control_port, bulk_port, heartbeat_port;
 		uint64_t min_insync, copies;
@@ -285,13 +290,15 @@ bool config_strings_has(const struct config_strings *all, const char *z);
 /* Returns true if the IP address is in one of the networks of an option such as limits.trusted. */
 bool config_networks_have(const struct config_strings *networks, const char *address);
 
-/* Read FILE. On 0 *ret owns its memory: config_free(). ERR_BAD_INPUT: `errors` has one line per
+/* Read FILE, which may be NULL, and then the environment. On 0 *ret owns its memory: config_free(). ERR_BAD_INPUT: `errors` has one line per
  * mistake, at most CONFIG_ERRORS_MAX: "FILE:LINE:COLUMN: KEY: what is wrong; allowed: ...". */
 int config_load(const char *file, struct config *ret, struct buf *errors);
-/* The same from memory; `name` stands for the file. */
+/* The same from memory, without the environment; `name` stands for the file. */
 int config_parse(struct span text, const char *name, struct config *ret, struct buf *errors);
 /* Where the option `path` was set. */
 struct config_place config_where(const struct config *c, const char *path);
+/* Appends "FILE:LINE:COLUMN: " or "VARIABLE: ". `file` may be NULL. */
+void config_put_place(struct buf *out, const char *file, struct config_place at);
 /* Accepts an all-zero one; leaves it so. */
 void config_free(struct config *c);
 
