@@ -111,13 +111,14 @@ endif()
 
 pkg_check_modules(LIBS REQUIRED IMPORTED_TARGET libuv openssl zlib glib-2.0 gmime-3.0 libgsasl
 	libprotobuf-c rocksdb jansson libcurl yaml-0.1 libxxhash nanomsg libargon2 nettle
-	cjose libidn2 liblz4 libzstd)
+	cjose liboath libqrencode libidn2 liblz4 libzstd)
 # Later versions of GLib deprecate functions whose replacements Debian 12 does not have.
 if(LIBS_glib-2.0_VERSION VERSION_GREATER_EQUAL 2.75)
 	add_compile_definitions(GLIB_VERSION_MIN_REQUIRED=GLIB_VERSION_2_74)
 endif()
 find_library(ROARING roaring REQUIRED)
 find_library(CRYPT crypt REQUIRED)
+find_library(ZXCVBN zxcvbn REQUIRED)
 find_library(JEMALLOC jemalloc)
 
 # The schemas: C is generated into the build tree.
@@ -180,7 +181,8 @@ function(room dir)
 			target_link_libraries(${name} PUBLIC ${used})
 		endif()
 	endforeach()
-	target_link_libraries(${name} PUBLIC tm_proto PkgConfig::LIBS ${ROARING} ${CRYPT} pthread m)
+	target_link_libraries(${name} PUBLIC tm_proto PkgConfig::LIBS ${ROARING} ${CRYPT} ${ZXCVBN}
+		pthread m)
 endfunction()
 room(storage/base)
 room(storage/mail)

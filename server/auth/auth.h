@@ -103,6 +103,8 @@ struct auth_peer {
 	bool takes_last_words;
 	uint32_t delay_max_ms;  /* caps the delay after failed logins; 0: no cap */
 	bool continues_session; /* a ticket is checked again; that does not count as a login */
+	bool checks_second_factor; /* so it may take the password of an account that has one */
+	const Tm__ConsoleSession *console_session; /* a ticket fails if this was signed out */
 };
 
 /* Append the mechanisms that there are for this client, each behind `before` (" AUTH="): EXTERNAL
@@ -143,6 +145,7 @@ struct auth_account {
 	const char *master;     /* The master user who logged in to the account, or NULL. */
 	unsigned role;          /* as in AccountRow, as is the next */
 	uint64_t access_version;
+	bool has_second_factor;
 	bool has_password; /* false: if there is a password, another server checks it */
 	const char *why;   /* of BLOCKED and EXPIRED, for people; NULL: it was not said */
 };

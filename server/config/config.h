@@ -106,6 +106,7 @@ struct config {
 		struct config_listens listen, tls;
 		const char *url; /* NULL: no reverse proxy is in front of it */
 		uint64_t session_ms;
+		uint64_t second_factor_roles; /* 1 << AccountRole */
 	} console;
 
 	struct {
@@ -120,6 +121,7 @@ struct config {
 		uint64_t mechanisms; /* bits of enum config_mechanism */
 		uint64_t iterations; /* of new SCRAM verifiers */
 		uint64_t min_password_length;
+		bool reject_weak_passwords;
 		uint64_t failure_delay_ms;
 		uint64_t failure_delay_max_ms;
 		struct config_strings administrators, masters;

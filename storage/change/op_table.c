@@ -3,6 +3,7 @@
 
 #include "storage/base/flag_bits.h"
 #include "storage/base/right_bits.h"
+#include "storage/change/evaluate_console.h"
 #include "storage/change/evaluate_directory.h"
 #include "storage/change/evaluate_names.h"
 #include "storage/change/evaluate_parts.h"
@@ -87,6 +88,7 @@ static enum evaluated unknown_op(struct evaluation *e)
  *
  * The columns are expressions of `op` and `e`. A move frees space because clients delete by moving
  * to the trash. An expunge as a step needs RIGHT_DELETE because no \Deleted flag precedes it.
+ * The console's ops may use the reserve because an operator must sign in to free space.
  * partition_evaluate.c handles WITHDRAW before the evaluation. */
 #define OP_TABLE(X) \
 	X(PUT_CHUNK, OP_OWNER_ONLY, false, false, NO_STEP, evaluate_put_chunk(e, op->put_chunk)) \
@@ -137,6 +139,10 @@ static enum evaluated unknown_op(struct evaluation *e)
 	  NO_STEP, evaluate_change_account(e, op->change_account)) \
 	X(CHANGE_NAMES, OP_OWNER_ONLY, false, op->change_names->rename_to[0] == '\0', NO_STEP, \
 	  evaluate_change_names(e, op->change_names)) \
+	X(CHANGE_FACTOR, OP_OWNER_ONLY, false, true, NO_STEP, \
+	  evaluate_change_factor(e, op->change_factor)) \
+	X(END_SESSION, OP_OWNER_ONLY, false, true, NO_STEP, \
+	  evaluate_end_session(e, op->end_session)) \
 	X(PUT_NAME, OP_OWNER_ONLY, false, false, NO_STEP, evaluate_put_name(e, op->put_name)) \
 	X(DELETE_ACCOUNT, OP_OWNER_ONLY, false, true, NO_STEP, evaluate_delete_account(e)) \
 	X(SETTLE_ACCOUNT, OP_OWNER_ONLY, false, false, NO_STEP, evaluate_settle_account(e)) \
