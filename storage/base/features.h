@@ -80,6 +80,8 @@ enum feature {
 	FEATURE_SIGN_OUTS = 10,     /* sign-outs from the web console are replicated */
 	FEATURE_SEND_LIMITS = 10,   /* accounts and domains count their recipients */
 	FEATURE_DOMAIN_KEYS = 10,   /* domains have DKIM keys and certificates */
+	FEATURE_FORWARDING = 10,    /* deliveries apply an account's forwarding */
+	FEATURE_SENDER_NAMES = 10,  /* the history records the names of senders */
 	PROTOCOL_NEWEST = 10,       /* the highest version above */
 };
 

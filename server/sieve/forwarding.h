@@ -1,0 +1,30 @@
+/* forwarding.h: the addresses to which an account forwards its mail. They are an annotation of the
+ * account that no mail client can set:
+ *
+ *	copy                    or "no-copy"
+ *	ann@example.org         one line for each address
+ *
+ * A delivery passes them to the Sieve worker (worker/forward.h). Pure; thread: any. */
+#ifndef SERVER_SIEVE_FORWARDING_H
+#define SERVER_SIEVE_FORWARDING_H
+
+#include "storage/base/buf.h"
+#include "storage/base/entry_name.h"
+
+#define ENTRY_FORWARDING ENTRY_SENDING "/forwarding"
+
+enum { FORWARDING_TARGETS_MAX = 4 };
+
+struct forwarding {
+	char *to[FORWARDING_TARGETS_MAX];
+	size_t count; /* 0: the account does not forward */
+	bool keeps_copy;
+};
+
+/* Parses the annotation, which may be empty. The caller calls forwarding_free(). */
+void forwarding_parse(struct span value, struct forwarding *ret);
+/* Appends the annotation, or nothing if there is no address. */
+void forwarding_put(const struct forwarding *f, struct buf *out);
+void forwarding_free(struct forwarding *f);
+
+#endif
