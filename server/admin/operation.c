@@ -45,6 +45,26 @@ const struct operation *operation_at(const struct admin_api *api, size_t i)
 	return i - inherited < api->count ? &api->operations[i - inherited] : NULL;
 }
 
+const char *operation_own_suffix(const struct admin_api *api, const struct operation *o)
+{
+	static const char prefix[] = "/accounts/{name}";
+
+	if (api->base == NULL || (o->roles & FOR_OWNER) == 0)
+		return NULL;
+	assert(g_str_has_prefix(o->path, prefix));
+	return o->path + strlen(prefix);
+}
+
+/* OP3 */
+static bool own_path_matches(const struct admin_api *api, const struct operation *o,
+			     const char *path, struct path_parameters *ret)
+{
+	const char *suffix = operation_own_suffix(api, o);
+
+	return suffix != NULL && g_str_has_prefix(path, OWN_ACCOUNT_PATH) &&
+	       path_matches(suffix, path + strlen(OWN_ACCOUNT_PATH), ret);
+}
+
 const struct operation *operation_find(const struct admin_api *api, const char *method,
 				       const char *path, struct path_parameters *ret)
 {
@@ -56,7 +76,7 @@ const struct operation *operation_find(const struct admin_api *api, const char *
 		return NULL;
 	for (size_t i = 0; (o = operation_at(api, i)) != NULL; i++)
 		if ((wanted == NULL || strcmp(o->method, wanted) == 0) &&
-		    path_matches(o->path, path, ret))
+		    (path_matches(o->path, path, ret) || own_path_matches(api, o, path, ret)))
 			return o;
 	return NULL;
 }
@@ -95,6 +115,8 @@ bool operation_permits(const struct admin_api *api, const struct admin_user *use
 	const struct operation *o = operation_find(api, method, path, &p);
 	unsigned roles = o != NULL ? o->roles : unmatched_roles(api, method, path, &p);
 
+	if (o != NULL && own_path_matches(api, o, path, &p))
+		return user->right == ADMIN_SELF;
 	return roles_include(roles, user->right) &&
 	       (user->right != ADMIN_DOMAIN || is_in_domain(user, &p));
 }

@@ -12,6 +12,8 @@
  *   OP1  The operator may use every operation. Another role may use it only if the row lists it.
  *   OP2  A domain's token or administrator passes only if {name} and {domain} are in that domain.
  *        The handler must check the names in a body, and filter the lists that it returns.
+ *   OP3  With FOR_OWNER, the console also serves /accounts/{name}/X as /me/X. The handler then
+ *        finds r->self set, and the right ADMIN_SELF.
  *
  * Thread: any. */
 #ifndef SERVER_ADMIN_OPERATION_H
@@ -30,6 +32,7 @@ enum {
 	FOR_USER = 1 << ADMIN_SELF,
 	FOR_STAFF = FOR_READ_ONLY | FOR_DOMAIN | FOR_SUPPORT,
 	FOR_ALL_ROLES = FOR_STAFF | FOR_USER,
+	FOR_OWNER = 1 << 16, /* OP3 */
 };
 
 struct query_parameter {
@@ -83,6 +86,9 @@ struct path_parameters {
 
 /* Counts the operations of the base first. Returns NULL after the last one. */
 const struct operation *operation_at(const struct admin_api *api, size_t i);
+/* Returns what follows OWN_ACCOUNT_PATH in the operation's second path (OP3), or NULL if it has
+ * none in this API. */
+const char *operation_own_suffix(const struct admin_api *api, const struct operation *o);
 /* Returns the first operation with this method, or with any if `method` is NULL, whose pattern
  * matches `path`. Returns NULL if there is none. */
 const struct operation *operation_find(const struct admin_api *api, const char *method,

@@ -63,7 +63,8 @@ struct request {
 	const char *client;  /* the address that a proxy has reported; NULL: the peer's */
 	const char *own_key; /* of the account that has signed in; NULL: none has */
 	Tm__Asker *self;     /* that account, if the user acts on it as its owner; otherwise NULL */
-	uint64_t renewed;    /* the credentials of `self` after it has revoked a password; or 0 */
+	bool by_app_password; /* `self` has signed in with an application password */
+	uint64_t renewed;     /* the credentials of `self` after it has revoked a password; or 0 */
 	const Tm__ConsoleSession *console_session; /* a token fails if this was signed out */
 
 	/* If set, it turns the JSON of pending_json() with status 200 into the answer. It runs

@@ -2,7 +2,6 @@
 
 #include "server/admin/routes/account_routes.h"
 #include "server/admin/routes/api.h"
-#include "server/admin/routes/app_password_routes.h"
 
 #include <glib.h>
 
@@ -28,9 +27,6 @@ static const struct operation operations[] = {
 		     "user has signed in with an application password, or if another server "
 		     "checks the password.",
 	  .body = "old_password*:string password*:string", .status = 204, .faults = "429 503" },
-	{ "GET", "/me/app-passwords", app_password_list, .roles = FOR_USER,
-	  .summary = "List the user's application passwords.",
-	  .answer = "app_passwords*:[AppPassword]", .faults = "503" },
 	{ "POST", "/me/app-passwords", me_post_app_password, .roles = FOR_USER,
 	  .summary = "Add an application password. This is refused if the user has signed in with "
 		     "one.",

@@ -139,6 +139,7 @@ static void act_as_owner(struct request *r)
 	v->self.account = v->session.account;
 	v->self.credentials = v->session.credentials;
 	r->self = &v->self;
+	r->by_app_password = v->session.by_app_password;
 }
 
 bool me_admit(struct request *r)

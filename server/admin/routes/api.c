@@ -196,7 +196,8 @@ static const struct operation operations[] = {
 		     "means all addresses of a domain. A domain token can only assign addresses "
 		     "in its own domain.",
 	  .body = "addresses*:[string]", .status = 204, .faults = "404 409 503" },
-	{ "GET", "/accounts/{name}/app-passwords", app_password_list, .roles = FOR_STAFF,
+	{ "GET", "/accounts/{name}/app-passwords", app_password_list,
+	  .roles = FOR_STAFF | FOR_OWNER,
 	  .summary = "List an account's application passwords, without the secrets.",
 	  .answer = "app_passwords*:[AppPassword]", .faults = "404 503" },
 	{ "POST", "/accounts/{name}/app-passwords", app_password_post, .roles = FOR_DOMAIN,
@@ -230,7 +231,7 @@ static const struct operation operations[] = {
 	  .summary = "Get a secret that lets `tidemark import` log in to the account on this node "
 		     "for five minutes, unless its password or login restrictions change.",
 	  .answer = "secret*:string", .faults = "404 503" },
-	{ "GET", "/accounts/{name}/keep-deleted", keep_get, .roles = FOR_STAFF,
+	{ "GET", "/accounts/{name}/keep-deleted", keep_get, .roles = FOR_STAFF | FOR_OWNER,
 	  .summary = "Get the number of days for which expunged messages stay in the account's "
 		     "folder for deleted mail. 0 means that there is no such folder. `own` is "
 		     "true if the value was set for this account.",

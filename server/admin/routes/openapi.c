@@ -239,23 +239,41 @@ static json_t *operation_json(const struct operation *o, const char *path)
 	return j;
 }
 
+static void add_operation(json_t *paths, const struct operation *o)
+{
+	char *method = g_ascii_strdown(o->method, -1);
+	GString *path = g_string_new(o->path);
+
+	(void)g_string_replace(path, "...}", "}", 1);
+	if (json_object_get(paths, path->str) == NULL)
+		(void)json_object_set_new(paths, path->str, json_object());
+	(void)json_object_set_new(json_object_get(paths, path->str), method,
+				  operation_json(o, path->str));
+	(void)g_string_free(path, TRUE);
+	g_free(method);
+}
+
+/* OP3 */
+static void add_own_operation(json_t *paths, const struct operation *o, const char *suffix)
+{
+	char *path = g_strconcat(OWN_ACCOUNT_PATH, suffix, NULL);
+	struct operation own = *o;
+
+	own.path = path;
+	add_operation(paths, &own);
+	g_free(path);
+}
+
 static json_t *paths_json(const struct admin_api *api)
 {
 	json_t *paths = json_object();
 	const struct operation *o;
 
-	for (size_t i = 0; (o = operation_at(api, i)) != NULL; i++) {
-		char *method = g_ascii_strdown(o->method, -1);
-		GString *path = g_string_new(o->path);
-
-		(void)g_string_replace(path, "...}", "}", 1);
-		if (json_object_get(paths, path->str) == NULL)
-			(void)json_object_set_new(paths, path->str, json_object());
-		(void)json_object_set_new(json_object_get(paths, path->str), method,
-					  operation_json(o, path->str));
-		(void)g_string_free(path, TRUE);
-		g_free(method);
-	}
+	for (size_t i = 0; (o = operation_at(api, i)) != NULL; i++)
+		add_operation(paths, o);
+	for (size_t i = 0; (o = operation_at(api, i)) != NULL; i++)
+		if (operation_own_suffix(api, o) != NULL)
+			add_own_operation(paths, o, operation_own_suffix(api, o));
 	return paths;
 }
 

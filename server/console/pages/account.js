@@ -1,51 +1,15 @@
-// account.js: one account, with its warnings first.
+// account.js: the sections of an account's overview (account_pages.js).
 import * as action from './account_actions.js';
-import {
-  failuresCard,
-  foldersCard,
-  loginsCard,
-  otherCards,
-  sessionsCard,
-  usageTiles,
-} from './account_tables.js';
-import { KEEP_DELETED_DAYS, accountBadges } from './accounts.js';
+import { foldersCard, usageTiles } from './account_tables.js';
+import { KEEP_DELETED_DAYS } from './accounts.js';
 import { accountAliasesCard } from './aliases.js';
-import { ROLES, accountLink, domainLink, get, may, path } from './api.js';
-import { appPasswordsCard } from './app_passwords.js';
+import { ROLES, domainLink, may } from './api.js';
 import { h } from './dom.js';
 import { counted, date, domainOf, size, time } from './format.js';
-import { button, card, columns, facts, heading, notice, rowButton } from './widgets.js';
-
-// Resolves to the account, with `keepDays`, the retention period of its Deleted mail folder.
-export async function loadAccount(name) {
-  const [account, keep] = await Promise.all([
-    get(path`accounts/${name}`),
-    get(path`accounts/${name}/keep-deleted`),
-  ]);
-  return { ...account, keepDays: keep.days };
-}
-
-// Returns the heading and the tabs. `tab` is the end of the current page's path.
-export function accountHeading(account, tab) {
-  const link = (suffix, label) =>
-    h(
-      'a',
-      { href: accountLink(account.name, suffix), 'aria-current': suffix === tab && 'page' },
-      label,
-    );
-  return [
-    heading(account.name, { back: ['Accounts', '#/accounts'], badges: accountBadges(account) }),
-    may('help') &&
-      h(
-        'nav.tabs',
-        { 'aria-label': 'Account' },
-        link('', 'Overview'),
-        link('/mail', 'Where is my mail?'),
-      ),
-  ];
-}
+import { button, card, columns, facts, notice, rowButton } from './widgets.js';
 
 export const keepDeletedButton = (account, label) =>
+  !account.isOwn &&
   may('manage') &&
   action.mayChange(account) &&
   rowButton(label, 'keeping deleted messages', () =>
@@ -101,7 +65,7 @@ function settingsCard(account) {
   );
 }
 
-function coverage({ history, activity_since: since }) {
+export function coverage({ history, activity_since: since }) {
   const start = `complete only since a node last started (${time(since)}).`;
   return h(
     'p.hint',
@@ -111,33 +75,40 @@ function coverage({ history, activity_since: since }) {
   );
 }
 
-export async function accountPage({ name }) {
-  const account = await loadAccount(name);
-  const mayChange = action.mayChange(account);
-  const warnings = account.odd.map(each => h('li', each.text));
-  return [
-    accountHeading(account, ''),
-    warnings.length > 0 && notice('warn', counted(warnings.length, 'warning'), h('ul', warnings)),
-    usageTiles(account, ['Created', date(account.created)]),
-    columns(settingsCard(account), accountAliasesCard(account)),
-    foldersCard(
-      'Folders',
-      account.folders.sort((a, b) => (b.name === 'INBOX') - (a.name === 'INBOX')),
-    ),
-    sessionsCard(
-      account,
-      mayChange && button('End all sessions', () => action.disconnect(account)),
-    ),
-    loginsCard(account),
-    failuresCard(account),
-    otherCards(account),
-    appPasswordsCard(account, action.baseOf(account), mayChange, mayChange && may('manage')),
-    may('manage') &&
-      mayChange &&
-      card('Delete this account', {
-        about: 'Removes the account and all of its mail.',
-        buttons: button('Delete account', () => action.deleteAccount(account), 'destructive'),
-      }),
-    coverage(account),
-  ];
+const isAlmostFull = ({ used, limit }) => limit != null && used >= 0.9 * limit;
+
+export function warningsSection({ isOwn, odd = [], quota }) {
+  if (isOwn && [quota.storage, quota.messages].some(isAlmostFull))
+    return notice(
+      'warn',
+      'Your account is almost full',
+      h(
+        'p',
+        'A full account cannot receive mail. Delete large messages in your mail client, and then empty the trash.',
+      ),
+    );
+  const warnings = odd.map(each => h('li', each.text));
+  return odd.length > 0 && notice('warn', counted(odd.length, 'warning'), h('ul', warnings));
 }
+
+export const usageSection = account =>
+  account.isOwn ? usageTiles(account) : usageTiles(account, ['Created', date(account.created)]);
+
+export const settingsSection = account =>
+  columns(settingsCard(account), accountAliasesCard(account));
+
+const largestFirst = (a, b) => b.bytes - a.bytes;
+const inboxFirst = (a, b) => (b.name === 'INBOX') - (a.name === 'INBOX');
+
+export const foldersSection = ({ isOwn, folders }) =>
+  isOwn
+    ? foldersCard('Storage by folder', folders.sort(largestFirst))
+    : foldersCard('Folders', folders.sort(inboxFirst));
+
+export const deletionCard = account =>
+  may('manage') &&
+  account.mayChange &&
+  card('Delete this account', {
+    about: 'Removes the account and all of its mail.',
+    buttons: button('Delete account', () => action.deleteAccount(account), 'destructive'),
+  });

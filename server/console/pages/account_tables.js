@@ -202,6 +202,9 @@ export const otherCards = account => [
     ['Script', each => [h('bdi', each.name), each.active && badge('Active', 'good')]],
     ['Size', each => size(each.bytes), 'number'],
   ]),
+];
+
+export const trafficCard = account =>
   section('Client activity today', account.today, [
     [
       'Service',
@@ -220,5 +223,4 @@ export const otherCards = account => [
       'number',
     ],
     ['Traffic', each => usage(each.traffic, each.traffic_limit || null, size), 'number'],
-  ]),
-];
+  ]);

@@ -1,5 +1,5 @@
 // app_passwords.js: the application passwords of an account, for its user and for administrators.
-import { path, post, remove } from './api.js';
+import { may, path, post, remove, session } from './api.js';
 import { sentence } from './dom.js';
 import { time } from './format.js';
 import { ask, confirm, field, reveal } from './forms.js';
@@ -40,8 +40,10 @@ const revoke = (base, name) =>
     'The application password was revoked.',
   );
 
-// `base` is the API path of the account.
-export function appPasswordsCard(account, base, mayChange, mayCreate = mayChange) {
+export function appPasswordsSection(account) {
+  const { base, isOwn } = account;
+  const mayChange = account.mayChange && !session.app_password;
+  const mayCreate = mayChange && (isOwn || may('manage'));
   return card(
     'Application passwords',
     {

@@ -1,6 +1,6 @@
 // main.js: starts the console, and draws the frame around the pages: the menu of the user's role,
 // and the notice that the node does not respond.
-import { accountPage } from './account.js';
+import { ownAccountPages, staffAccountPages } from './account_pages.js';
 import { accountsPage, mailSearchPage } from './accounts.js';
 import { aliasesPage } from './aliases.js';
 import { ROLES, domainLink, events, get, may, post, remove, session, setSession } from './api.js';
@@ -11,10 +11,7 @@ import { domainsPage } from './domains.js';
 import { clock, now } from './format.js';
 import { brand, loginPage } from './login.js';
 import { currentPath, findPage, mount, refresh, show } from './router.js';
-import { clientPage, passwordPage, sessionsPage, storagePage } from './self.js';
 import { tokensPage } from './tokens.js';
-import { tracePage } from './trace.js';
-import { vacationPage } from './vacation.js';
 import { button, failure, muted, notice } from './widgets.js';
 
 const PROBE_MILLISECONDS = 2000;
@@ -28,23 +25,14 @@ function adminPages() {
   return [
     may('cluster') && ['/cluster', clusterPage, 'Cluster', 'cluster'],
     ['/accounts', accountsPage, 'Accounts', 'account'],
-    ['/accounts/*', accountPage],
+    ...staffAccountPages(),
     may('help') && ['/mail', mailSearchPage, 'Where is my mail?', 'search'],
-    may('help') && ['/accounts/*/mail', tracePage],
     ['/aliases', aliasesPage, 'Aliases', 'alias'],
     ['/domains', domainsPage, !domain && 'Domains', 'domain'],
     ['/domains/*', domainPage, domain && 'Domain', 'domain', domain && domainLink(domain)],
     may('operate') && ['/tokens', tokensPage, 'API tokens', 'key'],
   ].filter(Boolean);
 }
-
-const OWN_PAGES = [
-  ['/me/storage', storagePage, 'Storage', 'folder'],
-  ['/me/password', passwordPage, 'Passwords', 'key'],
-  ['/me/sessions', sessionsPage, 'Sessions', 'clock'],
-  ['/me/vacation', vacationPage, 'Vacation reply', 'reply'],
-  ['/me/client', clientPage, 'Mail client setup', 'mail'],
-];
 
 const menuLinks = pages =>
   pages
@@ -61,7 +49,7 @@ async function signOut() {
 
 function showFrame() {
   const admin = may('accounts') ? adminPages() : [];
-  const own = session.account ? OWN_PAGES : [];
+  const own = session.account ? ownAccountPages() : [];
   const page = h('div.page');
   const main = h('main', { tabindex: -1 }, offline, page);
   const toggle = button(

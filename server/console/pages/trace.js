@@ -1,6 +1,5 @@
 // trace.js: "Where is my mail?": the timeline of each message of an account, and how to restore it.
-import { accountHeading, keepDeletedButton, loadAccount } from './account.js';
-import { baseOf, mayChange } from './account_actions.js';
+import { keepDeletedButton } from './account.js';
 import { deliveriesCard } from './account_tables.js';
 import { get, post, query } from './api.js';
 import { h, joined, sentence } from './dom.js';
@@ -66,7 +65,7 @@ function detailsOf({ from, sender, recipient, size: bytes, message_id: id, queue
 const targetOf = (account, { restore: { folder: name } }) =>
   account.folders.some(folder => folder.name === name) ? name : 'INBOX';
 
-const requestRestore = (account, message) => post(`${baseOf(account)}/restore`, message.restore);
+const requestRestore = (account, message) => post(`${account.base}/restore`, message.restore);
 
 async function restore(account, message) {
   const { folder } = await requestRestore(account, message);
@@ -117,7 +116,7 @@ function messageCard(account, message) {
       : badge('Not in any folder', steps.at(-1)?.what === 'submitted' ? '' : 'bad');
   const action =
     message.restore &&
-    mayChange(account) &&
+    account.mayChange &&
     button(
       h('span', 'Restore to ', h('bdi', targetOf(account, message))),
       () => restore(account, message),
@@ -167,10 +166,10 @@ async function results(account, state, showMore) {
   const limit = Math.min(Number(state.limit) || PAGE_MESSAGES, MESSAGES_MAX);
   const since = state.days > 0 ? Math.floor(now() - state.days * 86400) : 0;
   const trace = await get(
-    `${baseOf(account)}/trace${query({ search: state.search, since, limit })}`,
+    `${account.base}/trace${query({ search: state.search, since, limit })}`,
   );
   const { mails: messages, total, folder_steps: folderSteps } = trace;
-  const restorable = mayChange(account) ? messages.filter(message => message.restore) : [];
+  const restorable = account.mayChange ? messages.filter(message => message.restore) : [];
   const isPartial = total > messages.length;
   return h(
     'div.stack',
@@ -206,8 +205,7 @@ async function results(account, state, showMore) {
   );
 }
 
-export async function tracePage(page) {
-  const account = await loadAccount(page.name);
+export function traceSection(account, page) {
   const search = liveSearch(page, 'Subject, sender, Message-ID or folder', state =>
     results(account, state, limit => search.update({ limit })),
   );
@@ -219,7 +217,6 @@ export async function tracePage(page) {
     ),
   );
   return [
-    accountHeading(account, '/mail'),
     account.keepDays === 0 &&
       notice(
         'info',

@@ -1,10 +1,10 @@
-// vacation.js: a user's vacation reply. The form has days in the browser's time zone, and the
+// vacation.js: the vacation reply. The form has days in the browser's time zone, and the
 // server stores the first moment of the period and the first moment after it.
 import { get, put } from './api.js';
 import { h } from './dom.js';
 import { field, form } from './forms.js';
 import { changed } from './router.js';
-import { badge, heading, notice } from './widgets.js';
+import { badge, card, notice } from './widgets.js';
 
 // Returns the local day, as YYYY-MM-DD, of a moment plus some milliseconds.
 function dayOf(moment, offset) {
@@ -27,7 +27,7 @@ function stateOf({ isEnabled, fromDate, toDate }) {
   return Date.parse(fromDate) > Date.now() ? badge('Scheduled', 'info') : badge('On', 'good');
 }
 
-function vacationForm(vacation) {
+function vacationForm(account, vacation) {
   const shown = {
     fromDate: dayOf(vacation.fromDate, 0),
     toDate: dayOf(vacation.toDate, -1),
@@ -47,7 +47,7 @@ function vacationForm(vacation) {
   // Values that were not edited are omitted, because a JMAP client may have set more exact ones.
   const submit = ({ isEnabled, subject, fromDate, toDate, textBody }) =>
     changed(
-      put('me/vacation', {
+      put(`${account.base}/vacation`, {
         isEnabled,
         subject: subject || null,
         ...(fromDate !== shown.fromDate && { fromDate: momentOf(fromDate, 0) }),
@@ -81,19 +81,19 @@ function vacationForm(vacation) {
   });
 }
 
-export async function vacationPage() {
-  const vacation = await get('me/vacation');
+export async function vacationSection(account) {
+  const vacation = await get(`${account.base}/vacation`);
   return [
-    heading('Vacation reply', {
-      about: 'An automatic reply to messages that arrive while you are away.',
-      badges: stateOf(vacation),
-    }),
     !vacation.available &&
       notice(
         'warn',
         'This server does not send vacation replies',
         h('p', 'Ask your administrator to enable them.'),
       ),
-    h('section.card', vacationForm(vacation)),
+    card(
+      'Automatic reply',
+      { about: 'Each sender gets it at most once a week.', buttons: stateOf(vacation) },
+      vacationForm(account, vacation),
+    ),
   ];
 }

@@ -1,0 +1,61 @@
+// client_setup.js: the settings that users enter in their mail clients (account_pages.js).
+import { get } from './api.js';
+import { h } from './dom.js';
+import { card, columns, copyButton, empty, facts } from './widgets.js';
+
+const SERVERS = {
+  imap: 'Incoming mail (IMAP)',
+  smtp: 'Outgoing mail (SMTP)',
+  pop3: 'Incoming mail (POP3)',
+};
+
+export async function clientSetupSection() {
+  const { username, servers } = await get('me/settings');
+  const serverCard = protocol => {
+    const ports = servers.filter(server => server.protocol === protocol);
+    return (
+      ports.length > 0 &&
+      card(
+        SERVERS[protocol],
+        {},
+        facts([
+          ['Server', ports[0].host, copyButton(ports[0].host)],
+          ...ports.map(({ port, security }, i) => [
+            i > 0 ? 'Alternative port' : 'Port',
+            `${port} with ${security === 'SSL' ? 'SSL/TLS' : security}`,
+          ]),
+        ]),
+      )
+    );
+  };
+  return [
+    h(
+      'p',
+      'Enter these settings in Thunderbird, Outlook, Apple Mail or the mail app of your phone.',
+    ),
+    card(
+      'Login',
+      {},
+      facts([
+        ['User name', username, copyButton(username)],
+        [
+          'Password',
+          h(
+            'p',
+            'Your password, or an ',
+            h('a', { href: '#/me/password' }, 'application password'),
+          ),
+        ],
+      ]),
+    ),
+    servers.length > 0
+      ? columns(Object.keys(SERVERS).map(serverCard))
+      : h(
+          'section.card',
+          empty(
+            'This server publishes no settings for mail clients.',
+            'Ask your administrator for them.',
+          ),
+        ),
+  ];
+}
