@@ -190,7 +190,10 @@ struct config {
 	struct {                   /* mail that leaves */
 		const char *relay; /* NULL: none does */
 		uint64_t timeout_ms;
-		uint64_t hour_max, day_max; /* of an account, by JMAP; 0: no limit */
+		uint64_t hour_max, day_max; /* of an account; 0: no limit */
+		uint64_t domain_hour_max, domain_day_max;
+		uint64_t counter_timeout_ms;
+		bool limits_smtp;
 	} sending;
 
 	struct { /* scripts for incoming mail */

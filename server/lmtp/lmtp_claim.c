@@ -70,8 +70,8 @@ static enum lmtp_claimed look_for_others(const struct lmtp_claim *c, const struc
 
 /* ---- may it be sent? ---- */
 
-static enum verdict judge(const struct lmtp_claim *c, const Tm__SieveMail *m,
-			  const struct memory *now)
+/* Counts the recipients if the verdict is SEND. */
+static enum verdict judge(const struct lmtp_claim *c, const Tm__SieveMail *m, struct memory *now)
 {
 	if (m->redirected && m->n_marks == MARKS_OF_REDIRECT &&
 	    marks_have(&now->marks, m->marks[MARK_MESSAGE]->id) &&
@@ -79,9 +79,11 @@ static enum verdict judge(const struct lmtp_claim *c, const Tm__SieveMail *m,
 		return IN_CIRCLES;
 	if (!m->redirected && m->n_marks > 0 && marks_have(&now->marks, m->marks[0]->id))
 		return DROP;
-	return m->own && sent_is_too_much(&now->sent, m->n_recipients, c->o.hour_max, c->o.day_max)
-		       ? TOO_MANY
-		       : SEND;
+	const struct send_limits limits = { { c->o.hour_max, c->o.day_max } };
+
+	return !m->own || send_counter_take(&now->sent, (uint32_t)m->n_recipients, limits)
+		       ? SEND
+		       : TOO_MANY;
 }
 
 /* That it went to somebody is noted when it has. */
@@ -89,8 +91,6 @@ static void note_mail(const Tm__SieveMail *m, struct memory *now)
 {
 	for (size_t i = m->redirected ? MARK_MESSAGE : 0; i < m->n_marks; i++)
 		marks_add(&now->marks, m->marks[i]->id, m->marks[i]->until);
-	if (m->own)
-		sent_add(&now->sent, (uint32_t)m->n_recipients);
 }
 
 static bool note(void *data, struct memory *now)
@@ -104,6 +104,8 @@ static bool note(void *data, struct memory *now)
 		return false;
 	for (size_t i = 0; i < a->n_mails; i++) {
 		c->verdicts[i] = judge(c, a->mails[i], now);
+		if (c->verdicts[i] == TOO_MANY && send_counter_refuse(&now->sent))
+			changed = true;
 		if (c->verdicts[i] != SEND)
 			continue;
 		note_mail(a->mails[i], now);
@@ -235,7 +237,7 @@ static bool settle(void *data, struct memory *now)
 	}
 	for (size_t i = 0; i < c->free->len; i++)
 		marks_remove(&now->marks, ((const Tm__SieveMark *)c->free->pdata[i])->id);
-	sent_take_back(&now->sent, c->unsent);
+	send_counter_refund(&now->sent, c->unsent);
 	return a->n_marks + c->sent->len + c->free->len + c->unsent > 0;
 }
 

@@ -39,7 +39,7 @@ struct account_memory {
 	struct loop_deferred deferred;
 };
 
-static char marks_entry[] = MARKS_ENTRY, sent_entry[] = SENT_ENTRY;
+static char marks_entry[] = MARKS_ENTRY, sent_entry[] = ENTRY_SIEVE_SENT;
 
 struct account_memory *account_memory_new(struct front *f, const char *account, account_id id)
 {
@@ -122,8 +122,8 @@ static void write_all(struct account_memory *m)
 
 	op->account_id = m->account_id.v;
 	marks_put(&m->now.marks, &marks);
-	if (sent_within(&m->now.sent, SENT_HOURS - 1) > 0)
-		sent_put(&m->now.sent, &sent);
+	if (send_counter_used(&m->now.sent, SEND_DAY) > 0)
+		send_counter_put(&m->now.sent, &sent);
 	set->entries = arena_alloc(ask_arena(a), 2 * sizeof(*set->entries));
 	set->entries[set->n_entries++] = new_entry(a, marks_entry, &marks);
 	if (sent.bytes > 0)
@@ -155,7 +155,7 @@ static void on_read(void *data, struct ask *a, const Tm__ReadFrame *f)
 	m->listseq = f->metadata->changed;
 	m->now.now = (int64_t)clock_real_seconds();
 	marks_parse(account_entry(f->metadata, marks_entry), m->now.now, &m->now.marks);
-	sent_parse(account_entry(f->metadata, sent_entry), m->now.now, &m->now.sent);
+	send_counter_parse(account_entry(f->metadata, sent_entry), m->now.now, &m->now.sent);
 	decide(m);
 }
 

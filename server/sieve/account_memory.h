@@ -1,5 +1,5 @@
 /* account_memory.h: what an account remembers of what its scripts did: marks (marks.h) and how much
- * they have sent (sent.h). They are annotations of the account, so all nodes know them. Of several
+ * they have sent (send_counter.h). They are annotations of the account, so all nodes know them. Of several
  * deliveries at once each change is made to what is there by then, and none is lost.
  * Thread: the front's loop. */
 #ifndef SERVER_SIEVE_ACCOUNT_MEMORY_H
@@ -7,8 +7,8 @@
 
 #include "proto/op.pb-c.h"
 #include "server/sieve/marks.h"
-#include "server/sieve/sent.h"
 #include "storage/base/ids.h"
+#include "storage/base/send_counter.h"
 
 struct account_memory; /* as one delivery knows it */
 struct front;
@@ -16,7 +16,7 @@ struct front;
 struct memory {
 	int64_t now; /* unix seconds */
 	struct marks marks;
-	struct sent sent;
+	struct send_counter sent;
 };
 
 /* Nothing is read yet. `account` is copied. */

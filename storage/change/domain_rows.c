@@ -24,6 +24,11 @@ char *domain_key(struct arena *a, const char *domain)
 	return move_to_arena(a, g_strconcat(DOMAIN_PREFIX, domain, NULL));
 }
 
+char *domain_counter_key(struct arena *a, const char *domain)
+{
+	return move_to_arena(a, g_strconcat("sent/", domain, NULL));
+}
+
 char *member_key(struct arena *a, const char *domain, const char *address)
 {
 	return move_to_arena(a, g_strconcat(MEMBER_PREFIX, domain, "/", address, NULL));

@@ -19,6 +19,8 @@
 char *domain_home(struct arena *a, const char *domain);
 char *domain_key(struct arena *a, const char *domain);
 char *member_key(struct arena *a, const char *domain, const char *address);
+/* Returns the key of the domain's recipient counter. */
+char *domain_counter_key(struct arena *a, const char *domain);
 /* Returns the key of a NameRow, which is in the partition of the name itself. */
 char *name_row_key(struct arena *a, const char *name);
 /* Returns what the keys of all members of a domain begin with. */

@@ -12,6 +12,7 @@
 #include "storage/change/domain_rows.h"
 #include "storage/change/evaluate_directory.h"
 #include "storage/change/evaluate_parts.h"
+#include "storage/change/evaluate_sending.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -215,6 +216,7 @@ static enum evaluated finish_work(struct evaluation *e, Tm__DomainRow *d, uint64
 	if (is_deleting) {
 		d = new_domain(e, d->name, d);
 		d->state = TM__DOMAIN_STATE__DOMAIN_DELETED;
+		eval_delete_domain_counter(e, d->name);
 	}
 	d->applied = revision;
 	d->adopted = true;

@@ -8,6 +8,7 @@
 #include "storage/change/evaluate_names.h"
 #include "storage/change/evaluate_parts.h"
 #include "storage/change/evaluate_push.h"
+#include "storage/change/evaluate_sending.h"
 
 #include <stdlib.h>
 
@@ -150,6 +151,8 @@ static enum evaluated unknown_op(struct evaluation *e)
 	X(NOTE_ACCOUNT, OP_OWNER_ONLY, false, false, NO_STEP, \
 	  evaluate_note_account(e, op->note_account)) \
 	X(SET_QUOTA, OP_OWNER_ONLY, false, false, NO_STEP, evaluate_set_quota(e, op->set_quota)) \
+	X(COUNT_RECIPIENTS, OP_OWNER_ONLY, false, op->count_recipients->reset, NO_STEP, \
+	  evaluate_count_recipients(e, op->count_recipients)) \
 	X(NOTE_HISTORY, OP_OWNER_ONLY, false, false, NO_STEP, \
 	  evaluate_note_history(e, op->note_history)) \
 	X(KEEP_DELETED, OP_OWNER_ONLY, false, op->keep_deleted->name[0] == '\0', NO_STEP, \
@@ -217,6 +220,8 @@ bool op_writes_directory(const Tm__Op *op)
 	       op->what_case == TM__OP__WHAT_CHANGE_PUSH ||
 	       (op->what_case == TM__OP__WHAT_CHANGE_DIRECTORY &&
 		op->change_directory->row != NULL) ||
+	       (op->what_case == TM__OP__WHAT_COUNT_RECIPIENTS &&
+		op->count_recipients->domain[0] != '\0') ||
 	       (op->what_case == TM__OP__WHAT_CHANGE_DOMAIN &&
 		op->change_domain->action == TM__CHANGE_DOMAIN__ACTION__ADD);
 }

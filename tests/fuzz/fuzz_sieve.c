@@ -5,7 +5,7 @@
 #include "server/sieve/frame.h"
 #include "server/sieve/marks.h"
 #include "server/sieve/script_list.h"
-#include "server/sieve/sent.h"
+#include "storage/base/send_counter.h"
 
 #include <stdlib.h>
 
@@ -30,13 +30,13 @@ static void check_marks(struct span text)
 
 static void check_sent(struct span text)
 {
-	struct sent s, again;
+	struct send_counter s, again;
 	struct buf out = { 0 };
 
-	sent_parse(text, 1000000, &s);
-	sent_put(&s, &out);
-	sent_parse(buf_span(&out), 1000000, &again);
-	if (sent_within(&s, SENT_HOURS - 1) != sent_within(&again, SENT_HOURS - 1))
+	send_counter_parse(text, 1000000, &s);
+	send_counter_put(&s, &out);
+	send_counter_parse(buf_span(&out), 1000000, &again);
+	if (send_counter_used(&s, SEND_DAY) != send_counter_used(&again, SEND_DAY))
 		abort();
 	buf_free(&out);
 }

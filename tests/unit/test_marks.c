@@ -1,6 +1,6 @@
 /* What an account remembers of its scripts' mails, as text that people can change by hand. */
 #include "server/sieve/marks.h"
-#include "server/sieve/sent.h"
+#include "storage/base/send_counter.h"
 
 #include <check.h>
 #include <stdlib.h>
@@ -76,13 +76,13 @@ START_TEST(what_is_reserved_stays)
 }
 END_TEST
 
-static struct sent as_read(const struct sent *s, int64_t now)
+static struct send_counter as_read(const struct send_counter *s, int64_t now)
 {
 	struct buf text = { 0 };
-	struct sent ret;
+	struct send_counter ret;
 
-	sent_put(s, &text);
-	sent_parse(buf_span(&text), now, &ret);
+	send_counter_put(s, &text);
+	send_counter_parse(buf_span(&text), now, &ret);
 	buf_free(&text);
 	return ret;
 }
@@ -90,23 +90,23 @@ static struct sent as_read(const struct sent *s, int64_t now)
 START_TEST(how_much_was_sent)
 {
 	enum { HOUR = 3600, NOON = 1000 * HOUR };
-	struct sent s;
+	struct send_counter s;
 
-	sent_parse((struct span){ 0 }, NOON + HOUR - 1, &s);
-	sent_add(&s, 100);
-	ck_assert_uint_eq(sent_within(&s, 1), 100);
+	send_counter_parse((struct span){ 0 }, NOON + HOUR - 1, &s);
+	ck_assert(send_counter_take(&s, 100, (struct send_limits){ 0 }));
+	ck_assert_uint_eq(send_counter_used(&s, SEND_HOUR), 100);
 	s = as_read(&s, NOON + HOUR + HOUR / 2);
-	ck_assert_uint_eq(sent_within(&s, 1), 50);
-	ck_assert_uint_eq(sent_within(&s, 24), 100);
-	sent_add(&s, 10);
-	sent_take_back(&s, 30);
-	ck_assert_uint_eq(sent_within(&s, 24), 80);
+	ck_assert_uint_eq(send_counter_used(&s, SEND_HOUR), 50);
+	ck_assert_uint_eq(send_counter_used(&s, SEND_DAY), 100);
+	ck_assert(send_counter_take(&s, 10, (struct send_limits){ 0 }));
+	send_counter_refund(&s, 30);
+	ck_assert_uint_eq(send_counter_used(&s, SEND_DAY), 80);
 	s = as_read(&s, NOON + 26 * HOUR);
-	ck_assert_uint_eq(sent_within(&s, 24), 0);
-	sent_parse(span_str("4000000 1 2"), NOON, &s); /* not yet */
-	ck_assert_uint_eq(sent_within(&s, 24), 0);
-	sent_parse(span_str("hello"), NOON, &s);
-	ck_assert_uint_eq(sent_within(&s, 24), 0);
+	ck_assert_uint_eq(send_counter_used(&s, SEND_DAY), 0);
+	send_counter_parse(span_str("4000000 1 2"), NOON, &s); /* not yet */
+	ck_assert_uint_eq(send_counter_used(&s, SEND_DAY), 0);
+	send_counter_parse(span_str("hello"), NOON, &s);
+	ck_assert_uint_eq(send_counter_used(&s, SEND_DAY), 0);
 }
 END_TEST
 

@@ -16,9 +16,10 @@
 #include "server/jmap/send/send_history.h"
 #include "server/jmap/send/send_methods.h"
 #include "server/relay/relay.h"
-#include "server/sieve/sent.h"
 #include "storage/base/clock.h"
+#include "storage/base/entry_name.h"
 #include "storage/base/logfmt.h"
+#include "storage/base/send_counter.h"
 
 #include <glib.h>
 #include <pthread.h>
@@ -58,7 +59,7 @@ struct sending {
 	void (*then)(struct sending *s, bool is_done);
 	unsigned attempts;
 	struct objects objects;
-	struct sent sent;
+	struct send_counter sent;
 	bool is_noted;    /* it is a new submission */
 	char *flight_key; /* of the new submission; NULL if there is none */
 
@@ -194,7 +195,7 @@ static void write_all(struct sending *s, struct ask *a)
 
 	op->account_id = s->o.account_id.v;
 	objects_write(&s->objects, ask_arena(a), set);
-	sent_put(&s->sent, &count);
+	send_counter_put(&s->sent, &count);
 	account_entry_set(ask_arena(a), set, ENTRY_SUBMITTED, buf_span(&count));
 	buf_free(&count);
 	ask_send_op(a, on_written, s);
@@ -211,8 +212,8 @@ static void on_read(void *data, struct ask *a, const Tm__ReadFrame *f)
 		return;
 	}
 	objects_take(&s->objects, &submission_type, f->metadata, NULL);
-	sent_parse(account_entry(f->metadata, ENTRY_SUBMITTED), (int64_t)clock_real_seconds(),
-		   &s->sent);
+	send_counter_parse(account_entry(f->metadata, ENTRY_SUBMITTED),
+			   (int64_t)clock_real_seconds(), &s->sent);
 	json_t *now = objects_state(&s->objects);
 
 	s->result.has_others = s->result.has_others || !json_equal(now, s->result.state);
@@ -336,7 +337,7 @@ static bool settle(struct sending *s)
 	else
 		objects_remove(&s->objects, text_of(s->result.submission, "id"));
 	if (s->fate != SENT && s->fate != UNKNOWN)
-		sent_take_back(&s->sent, (uint32_t)envelope_count(envelope_of(s)));
+		send_counter_refund(&s->sent, (uint32_t)envelope_count(envelope_of(s)));
 	return true;
 }
 
@@ -451,12 +452,12 @@ static json_t *find_earlier(const struct sending *s)
 	return NULL;
 }
 
-static bool is_too_much(const struct sending *s)
+static bool take_recipients(struct sending *s)
 {
 	const struct config *c = front_config(s->o.front);
-	size_t more = envelope_count(envelope_of(s));
+	const struct send_limits limits = { { c->sending.hour_max, c->sending.day_max } };
 
-	return sent_is_too_much(&s->sent, more, c->sending.hour_max, c->sending.day_max);
+	return send_counter_take(&s->sent, (uint32_t)envelope_count(envelope_of(s)), limits);
 }
 
 /* The oldest ones go. */
@@ -520,7 +521,7 @@ static bool note(struct sending *s)
 		s->result.error = unknown_error();
 		return false;
 	}
-	if (is_too_much(s)) {
+	if (!take_recipients(s)) {
 		tell(s, LIMITED, "");
 		s->result.error =
 			set_error("rateLimit", "Nothing was sent, because this account has reached "
@@ -538,7 +539,6 @@ static bool note(struct sending *s)
 	make_room(&s->objects);
 	objects_add(&s->objects, 's', submission);
 	set_in_flight(s, text_of(submission, "id"));
-	sent_add(&s->sent, (uint32_t)envelope_count(envelope_of(s)));
 	s->is_noted = true;
 	return true;
 }
