@@ -178,6 +178,7 @@ struct config {
 		const char *delimiter; /* read it with mail_delimiters() */
 		bool detail_folders;
 		bool announces_dsn;
+		const char *postmaster; /* NULL: the MTA's own postmaster */
 	} delivery;
 
 	struct { /* the services for the MTA (server/mta) */

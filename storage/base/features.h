@@ -82,6 +82,7 @@ enum feature {
 	FEATURE_DOMAIN_KEYS = 10,   /* domains have DKIM keys and certificates */
 	FEATURE_FORWARDING = 10,    /* deliveries apply an account's forwarding */
 	FEATURE_SENDER_NAMES = 10,  /* the history records the names of senders */
+	FEATURE_BOUND_ADDRESS = 10, /* LMTP accepts addresses that are bound to an account */
 	PROTOCOL_NEWEST = 10,       /* the highest version above */
 };
 

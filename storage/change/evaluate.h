@@ -23,6 +23,7 @@ enum evaluated {
 	NEXT_BATCH,    /* it must not be in this batch, or does not fit */
 	AFTER_MOVE,    /* a message that it would change is on its way to another account */
 	AFTER_MEMBER,  /* another change of the same member of a domain is in progress */
+	AFTER_RECORDS, /* the records prepare the op, which is evaluated again after their commit */
 };
 
 struct sharing_rules;
