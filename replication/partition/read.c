@@ -434,6 +434,14 @@ static void begin_history(struct partition *p, const struct account *a, struct r
 			history_reader_new(j->read->history, a->id, db->store, db->flusher, p->id));
 }
 
+static void begin_audit(struct partition *p, account_id account, struct read_job *j)
+{
+	const struct db *db = p->owner->node->db;
+	const Tm__ReadAudit *query = account.v != 0 ? j->read->audit : j->read->audit_scan;
+
+	read_begin_run(p, j, audit_reader_new(query, account, db->store, db->flusher, p->id));
+}
+
 static void begin_accounts(struct partition *p, struct read_job *j)
 {
 	const struct db *db = p->owner->node->db;

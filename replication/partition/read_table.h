@@ -44,6 +44,8 @@ enum read_scope {
 	X(ACCOUNT_ROW, READ_OF_ACCOUNT, false, NEVER_WAITS(read_account_row(p, a, j))) \
 	X(QUOTA, READ_OF_ACCOUNT, false, NEVER_WAITS(read_quota(p, a, j))) \
 	X(HISTORY, READ_OF_ACCOUNT, false, NEVER_WAITS(begin_history(p, a, j))) \
+	X(AUDIT, READ_OF_ACCOUNT, false, NEVER_WAITS(begin_audit(p, a->id, j))) \
+	X(AUDIT_SCAN, READ_OF_PARTITION, false, NEVER_WAITS(begin_audit(p, (account_id){ 0 }, j))) \
 	X(BODY, READ_OF_BODY, false, NEVER_WAITS(begin_body(p, j))) \
 	X(CHUNK, READ_OF_BODY, false, NEVER_WAITS(begin_chunk(p, j))) \
 	X(DIRECTORY, READ_OF_DIRECTORY, false, NEVER_WAITS(read_directory(p, j))) \

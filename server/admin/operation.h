@@ -35,6 +35,13 @@ enum {
 	FOR_OWNER = 1 << 16, /* OP3 */
 };
 
+enum {
+	AUDIT_NEVER = 1 << 0, /* It changes no setting, as with a sign-in or a backup. */
+	AUDIT_RESET =
+		1 << 1, /* It can give staff access to the account, so its entry is never lost. */
+	AUDIT_REMOVAL = 1 << 2, /* Its account or domain no longer exists afterward. */
+};
+
 struct query_parameter {
 	const char *name; /* NULL ends the list */
 	enum { QUERY_TEXT, QUERY_BOOLEAN, QUERY_PAGE_SIZE } type;
@@ -54,6 +61,13 @@ struct operation {
 	/* The action in the audit log, if the method and the path do not tell enough. */
 	const char *action;
 	const char *(*action_of)(const json_t *body); /* instead, if it depends on the body */
+	/* The entry in the readable audit log, without its subject: "renamed {name} to {.name}".
+	 * {name}, {domain} and {item} are from the path, {.key} is from the body, and {values} lists
+	 * the body without its secrets. A change without a sentence is recorded with its method and
+	 * path. A GET is recorded only if it has one, and not if users read their own account. */
+	const char *audit;
+	const char *(*audit_of)(const json_t *body); /* instead, if it depends on the body */
+	unsigned audit_flags;                        /* AUDIT_... */
 
 	/* The description. Bodies are in the notation of routes/openapi_schema.h, or NULL. */
 	const char *summary;

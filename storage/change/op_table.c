@@ -3,6 +3,7 @@
 
 #include "storage/base/flag_bits.h"
 #include "storage/base/right_bits.h"
+#include "storage/change/evaluate_audit.h"
 #include "storage/change/evaluate_console.h"
 #include "storage/change/evaluate_directory.h"
 #include "storage/change/evaluate_names.h"
@@ -59,11 +60,11 @@ static bool only_deletes_mailboxes(const Tm__ChangeMailboxes *op)
 	return true;
 }
 
-/* The operator must be able to block the account that fills the disk, to take its role away, and to
+/* The operator must be able to block or secure the account that fills the disk, to take its role away, and to
  * remove a recovery folder, without which deleting mail frees nothing. */
 static bool account_change_frees_space(const Tm__ChangeAccount *op)
 {
-	return (op->set_blocked && op->blocked[0] != '\0') ||
+	return op->secure || (op->set_blocked && op->blocked[0] != '\0') ||
 	       (op->set_role && op->role == TM__ACCOUNT_ROLE__ROLE_USER) ||
 	       (op->set_keep_deleted && op->keep_deleted == 1);
 }
@@ -89,6 +90,7 @@ static enum evaluated unknown_op(struct evaluation *e)
  *
  * The columns are expressions of `op` and `e`. A move frees space because clients delete by moving
  * to the trash. An expunge as a step needs RIGHT_DELETE because no \Deleted flag precedes it.
+ * NOTE_AUDIT is bounded, and must record the changes that a full disk still allows.
  * The console's ops may use the reserve because an operator must sign in to free space.
  * partition_evaluate.c handles WITHDRAW before the evaluation. */
 #define OP_TABLE(X) \
@@ -155,6 +157,7 @@ static enum evaluated unknown_op(struct evaluation *e)
 	  evaluate_count_recipients(e, op->count_recipients)) \
 	X(NOTE_HISTORY, OP_OWNER_ONLY, false, false, NO_STEP, \
 	  evaluate_note_history(e, op->note_history)) \
+	X(NOTE_AUDIT, OP_OWNER_ONLY, false, true, NO_STEP, evaluate_note_audit(e, op->note_audit)) \
 	X(KEEP_DELETED, OP_OWNER_ONLY, false, op->keep_deleted->name[0] == '\0', NO_STEP, \
 	  evaluate_keep_deleted(e, op->keep_deleted)) \
 	X(CHANGE_PUSH, OP_OWNER_ONLY, false, op->change_push->n_destroy > 0, NO_STEP, \

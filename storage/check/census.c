@@ -8,6 +8,7 @@
 #include "storage/base/limits.h"
 #include "storage/base/mem.h"
 #include "storage/base/printable.h"
+#include "storage/state/audit_rows.h"
 #include "storage/state/cold_rows.h"
 #include "storage/state/flaggings.h"
 #include "storage/state/generation.h"
@@ -323,6 +324,16 @@ static bool take_pack(struct census *c, const struct key_parts *k, struct span v
 	return true;
 }
 
+static bool take_audit(struct census *c, const struct key_parts *k, struct span value)
+{
+	arena_reset(&c->scratch);
+	if (k->modseq.v != 0)
+		return row_audit(value, &c->scratch) != NULL;
+	if (k->account.v != 0)
+		*ADD(c->owned, census_owned) = (struct census_owned){ k->account, k->table };
+	return value.bytes == AUDIT_COUNT_BYTES;
+}
+
 static bool take_flagging(struct span value)
 {
 	struct arena a;
@@ -372,6 +383,7 @@ static bool take(struct census *c, const struct key_parts *k, struct span value)
 	case TABLE_OWN: return take_own(c, k, value);
 	case TABLE_VISITOR: return row_visitor(value, &c->arena) != NULL;
 	case TABLE_HISTORY: return take_history(c, k, value);
+	case TABLE_AUDIT: return take_audit(c, k, value);
 	case TABLE_DEPARTURE: return take_departure(c, k, value);
 	case TABLE_COLD: return take_location(c, k, value);
 	case TABLE_PACK: return take_pack(c, k, value);

@@ -35,6 +35,7 @@
  *   history       the account history (cut_history.c).
  *   flagging      the flag history, whose recent runs are in flag_log (flaggings.h).
  *   departure     the expunge records for JMAP (departures.h).
+ *   audit         its audit log. Account 0 has the other logs and the indexes (audit_rows.h).
  *
  * The tables of a mailbox hold:
  *
@@ -111,7 +112,8 @@ enum table {
 	TABLE_FLAG_LOG = 32,  /* a q m h     small: FlaggingRow; q: hour, h: first modseq */
 	TABLE_COLD = 33,      /* g                 message: ColdRow */
 	TABLE_PACK = 34,      /* g *               small: PackRow; the pack's id and store */
-	TABLE_LAST = TABLE_PACK,
+	TABLE_AUDIT = 35,     /* a h n q           small: AuditEntry, or a count (4) */
+	TABLE_LAST = TABLE_AUDIT,
 };
 
 /* One replica's rows on this node. */

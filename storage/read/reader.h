@@ -92,6 +92,9 @@ struct reader *chunk_reader_new(const Tm__ReadChunk *request, struct store *stor
 /* What happened to an account's mailboxes. Never NULL. */
 struct reader *history_reader_new(const Tm__ReadHistory *request, account_id account,
 				  struct store *store, struct flusher *flusher, partition_id p);
+/* A page of the audit log of an account, or of the partition if its id is 0. Never NULL. */
+struct reader *audit_reader_new(const Tm__ReadAudit *request, account_id account,
+				struct store *store, struct flusher *flusher, partition_id p);
 void reader_free(struct reader **r); /* accepts NULL, leaves NULL */
 
 /* Does it need RocksDB (bodies, headers, dates, ids)? If not, and if few messages are concerned,

@@ -187,6 +187,9 @@ static int directory_changed(struct cut *c, const Tm__DirectoryChanged *r)
 		return ERR_CORRUPT;
 	cut_put_or_delete(c, TABLE_DIRECTORY, key_put(&c->key, &parts),
 			  (const ProtobufCMessage *)r->row);
+	if (r->row != NULL && r->row->domain != NULL &&
+	    r->row->domain->state == TM__DOMAIN_STATE__DOMAIN_DELETED)
+		return cut_audit_drop(c, 0, r->row->domain->name);
 	return OK;
 }
 
@@ -233,6 +236,7 @@ static int add_record(struct cut *c, const Tm__Record *r, const Tm__Record *next
 	case TM__RECORD__WHAT_OWN_CHANGED: return cut_own_changed(c, r->own_changed);
 	case TM__RECORD__WHAT_HISTORY_FORGOTTEN: return history_forgotten(c, r->history_forgotten);
 	case TM__RECORD__WHAT_HISTORY_NOTED: cut_history_noted(c, r->history_noted); return OK;
+	case TM__RECORD__WHAT_AUDIT_NOTED: return cut_audit_noted(c, r->audit_noted);
 	case TM__RECORD__WHAT_PACK_BEGUN: return cut_pack_begun(c, r->pack_begun);
 	case TM__RECORD__WHAT_BODIES_PACKED: return cut_bodies_packed(c, r->bodies_packed);
 	case TM__RECORD__WHAT_COLD_ROUND: return cut_cold_round(c, r->cold_round);

@@ -254,7 +254,7 @@ int cut_account_deleted(struct cut *c, const Tm__AccountDeleted *r)
 	overlay_delete(c->rows, TABLE_USAGE, key_usage(&c->key, c->p, a));
 	overlay_delete(c->rows, TABLE_QUOTA, key_quota(&c->key, c->p, a));
 	overlay_delete(c->rows, TABLE_ACCOUNT, key_account(&c->key, c->p, span_str(r->name)));
-	return OK;
+	return cut_audit_drop(c, a.v, "");
 }
 
 /* ---- purging ---- */

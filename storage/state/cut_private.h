@@ -132,6 +132,12 @@ int cut_history_forgotten(struct cut *c, const Tm__HistoryForgotten *r);
 void cut_history_drop(struct cut *c, account_id a);
 void cut_history_noted(struct cut *c, const Tm__HistoryNoted *r);
 
+/* ---- cut_audit.c ---- */
+
+int cut_audit_noted(struct cut *c, const Tm__AuditNoted *r);
+/* Deletes the lists of an account, or those of `domain` if `account` is 0. */
+int cut_audit_drop(struct cut *c, uint64_t account, const char *domain);
+
 /* Who made the present change; NULL: it is not known. */
 int cut_visitor(struct cut *c, Tm__Visitor **ret);
 

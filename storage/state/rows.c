@@ -88,6 +88,11 @@ Tm__Visitor *row_visitor(struct span bytes, struct arena *a)
 	return row_unpack(&tm__visitor__descriptor, bytes, a);
 }
 
+Tm__AuditEntry *row_audit(struct span bytes, struct arena *a)
+{
+	return row_unpack(&tm__audit_entry__descriptor, bytes, a);
+}
+
 Tm__HistoryRow *row_history(struct span bytes, struct arena *a)
 {
 	return row_unpack(&tm__history_row__descriptor, bytes, a);

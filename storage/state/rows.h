@@ -29,6 +29,7 @@ Tm__DirectoryRow *row_directory(struct span bytes, struct arena *a);
 Tm__OutboxRow *row_outbox(struct span bytes, struct arena *a);
 Tm__Visitor *row_visitor(struct span bytes, struct arena *a);
 Tm__HistoryRow *row_history(struct span bytes, struct arena *a);
+Tm__AuditEntry *row_audit(struct span bytes, struct arena *a);
 Tm__FlaggingRow *row_flagging(struct span bytes, struct arena *a);
 
 /* Did the operator put the account into this group (without "$")? */
