@@ -358,7 +358,7 @@ static void take_grant(struct auth_attempt *t, struct token_grant grant)
 	t->credential = (struct credential){
 		.kind = TM__CREDENTIAL__KIND__TOKEN,
 		.id = grant.session != 0 ? grant.session : XXH64(t->secret.at, t->secret.bytes, 0),
-		.expires = grant.expires,
+		.issued = grant.issued,
 	};
 }
 

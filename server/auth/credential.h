@@ -11,7 +11,7 @@ struct credential {
 	Tm__Credential__Kind kind;
 	uint64_t id;
 	uint64_t master_stamp;
-	int64_t expires; /* unix seconds; 0: unknown, or never */
+	int64_t issued; /* of a token, in unix seconds; 0: unknown */
 };
 
 #endif

@@ -166,10 +166,8 @@ static void set_next_object(struct jmap_call *c);
 static struct push_rules rules_of(struct jmap_call *c)
 {
 	int64_t now = clock_real_seconds(), latest = now + PUSH_LIFETIME_SECONDS;
-	int64_t credential_end = c->dialog->who.credential.expires;
 
-	return (struct push_rules){ &front_config(c->dialog->client.front)->push, now,
-				    credential_end == 0 ? latest : MIN(latest, credential_end),
+	return (struct push_rules){ &front_config(c->dialog->client.front)->push, now, latest,
 				    jmap_arena(c) };
 }
 

@@ -222,12 +222,12 @@ static uint64_t hash_claim(const json_t *claims, const char *name, uint64_t seed
 /* Several clients can share a session of OpenID Connect. */
 struct token_grant token_grant_of(const json_t *claims)
 {
-	double expires = json_number_value(json_object_get(claims, "exp"));
+	double issued = json_number_value(json_object_get(claims, "iat"));
 	uint64_t session = hash_claim(claims, "sid", 0);
 
 	if (session != 0)
 		session = hash_claim(claims, "client_id", hash_claim(claims, "azp", session));
-	return (struct token_grant){ session, (int64_t)CLAMP(expires, 0, UINT32_MAX) };
+	return (struct token_grant){ session, (int64_t)CLAMP(issued, 0, UINT32_MAX) };
 }
 
 static bool has_id(const struct token_keys *k, const char *id)

@@ -60,7 +60,7 @@ enum users_said {
 /* What the claims of an access token tell about the login at its issuer. */
 struct token_grant {
 	uint64_t session; /* the same for refreshed tokens of one client; 0: the token names none */
-	int64_t expires;  /* unix seconds; 0: unknown */
+	int64_t issued;   /* unix seconds; 0: unknown */
 };
 
 struct users_answer {
@@ -80,6 +80,7 @@ struct users_question {
 	const char *service; /* a constant: "imap", "pop3", "sieve"; NULL for a name */
 	const char *address; /* of the client */
 	bool wants_quota;    /* only with USERS_NAME */
+	int64_t secured; /* as in AccountRow; a password that was cached with another value is void */
 };
 
 /* On 0 *ret owns it: users_close(), when no loop runs any more and before they are destroyed.
