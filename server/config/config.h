@@ -186,6 +186,7 @@ struct config {
 		const char *sasl_socket, *lookup_socket, *policy_socket;
 		struct config_strings networks; /* network.h */
 		const char *hostname;           /* NULL: about.hostname */
+		const char *keys;               /* a directory; NULL: no key files are written */
 	} mta;
 
 	struct {                   /* mail that leaves */
