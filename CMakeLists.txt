@@ -270,7 +270,7 @@ room(server/pop3 USES server/front server/net server/dialog server/auth server/i
 	storage/mail server/config replication/router)
 room(server/mta USES server/front server/net server/dialog server/auth server/config
 	replication/router)
-room(server/http USES server/front server/net server/dialog server/auth)
+room(server/http USES server/front server/net server/dialog server/auth server/config)
 room(server/autoconfig USES server/http server/front server/config)
 room(server/jmap/form USES storage/mail)
 room(server/jmap/call USES server/jmap/form server/front server/net server/dialog server/auth

@@ -19,9 +19,10 @@ struct placer;
 struct placer_options {
 	node_id self;
 	unsigned partitions;
-	unsigned copies;  /* wanted of each partition */
-	unsigned loops;   /* of this node, which the plan assumes for all (G11) */
-	uint64_t gone_ms; /* 0: NODE_GONE_SECONDS */
+	unsigned copies;          /* wanted of each partition */
+	unsigned loops;           /* of this node, which the plan assumes for all (G11) */
+	uint64_t gone_ms;         /* 0: NODE_GONE_SECONDS */
+	bool replaces_by_address; /* D7 */
 	struct coordinator *coordinator;
 	/* Since when nothing was heard of the node, in ms of CLOCK_BOOTTIME. */
 	uint64_t (*silent_since_ms)(void *data, node_id node);
@@ -71,6 +72,7 @@ void placer_wish(struct placer *p, const struct placer_wish *w);
 struct placer_node {
 	struct node_row row;
 	bool here;          /* heard a moment ago, or this one */
+	bool is_replaced;   /* D7 */
 	uint64_t silent_ms; /* since it was heard */
 	uint64_t known_ms;  /* since this node learned of its current incarnation */
 	unsigned replicas;  /* as a member */

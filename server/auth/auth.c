@@ -173,6 +173,29 @@ void auth_sign(const struct auth *a, const char *purpose, struct span what, uint
 	buf_free(&text);
 }
 
+void auth_set_session_key(struct auth *a, const uint8_t key[static 32])
+{
+	for (int i = 0; i < 4; i++)
+		atomic_store(&a->session_key[i], be64_get(key + i * 8));
+}
+
+void auth_sign_session(const struct auth *a, const char *purpose, struct span what,
+		       uint8_t ret[static 32])
+{
+	static const uint8_t none[SECRET_BYTES];
+	uint8_t key[SECRET_BYTES], code[32];
+
+	for (int i = 0; i < 4; i++)
+		be64_put(key + i * 8, atomic_load(&a->session_key[i]));
+	auth_sign(a, purpose, what, code);
+	if (CRYPTO_memcmp(key, none, sizeof(key)) == 0)
+		memcpy(ret, code, sizeof(code));
+	else if (HMAC(EVP_sha256(), key, SECRET_BYTES, code, sizeof(code), ret, NULL) == NULL)
+		abort();
+	OPENSSL_cleanse(key, sizeof(key));
+	OPENSSL_cleanse(code, sizeof(code));
+}
+
 /* The one that takes longest to refuse, if there is such a one: few may, and would stand out. */
 static const struct auth_seen *slowest(const struct auth_seen *seen, size_t count)
 {

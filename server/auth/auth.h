@@ -101,8 +101,8 @@ struct auth_peer {
 	/* What the mechanism says at the end comes with done(), as its protocol can tell it then
 	 * (RFC 4422 3.6); else it is one more challenge. */
 	bool takes_last_words;
-	uint32_t delay_max_ms;  /* caps the delay after failed logins; 0: no cap */
-	bool continues_session; /* a ticket is checked again; that does not count as a login */
+	uint32_t delay_max_ms;     /* caps the delay after failed logins; 0: no cap */
+	bool continues_session;    /* a ticket is checked again; that does not count as a login */
 	bool checks_second_factor; /* so it may take the password of an account that has one */
 	const Tm__ConsoleSession *console_session; /* a ticket fails if this was signed out */
 };
@@ -189,6 +189,11 @@ bool auth_is_master(const struct auth *a, const char *account);
 /* A code over `what` that all nodes make alike, and nobody else can; each `purpose` has its own.
  * Thread: any. */
 void auth_sign(const struct auth *a, const char *purpose, struct span what, uint8_t ret[static 32]);
+/* Like auth_sign(), for codes that let their bearer in. They also depend on the session key, which
+ * is set if others may read the secret in etcd. Thread: any. */
+void auth_sign_session(const struct auth *a, const char *purpose, struct span what,
+		       uint8_t ret[static 32]);
+void auth_set_session_key(struct auth *a, const uint8_t key[static 32]);
 /* Returns whether another server checks passwords or tokens. Thread: any. */
 bool auth_has_external_server(const struct auth *a);
 /* Other servers that know accounts which may be made here; NULL: none may. Thread: any. */

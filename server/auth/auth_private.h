@@ -51,8 +51,9 @@ struct auth {
 		char *hash; /* NULL: that one has a verifier */
 		char *app;
 		size_t apps;
-	} seen[SCRAM_SEEN];         /* under it */
-	_Atomic uint64_t secret[4]; /* a half-changed one does no harm */
+	} seen[SCRAM_SEEN];              /* under it */
+	_Atomic uint64_t secret[4];      /* a half-changed one does no harm */
+	_Atomic uint64_t session_key[4]; /* all 0: there is none */
 };
 
 /* For log and metrics. */

@@ -33,7 +33,7 @@ static bool apply_cipher(const struct visit *v, struct buf *sealed, bool encrypt
 {
 	uint8_t key[KEY_BYTES], *nonce = (uint8_t *)sealed->at;
 
-	auth_sign(v->console->options.auth, "console cookie key", span_str(""), key);
+	auth_sign_session(v->console->options.auth, "console cookie key", span_str(""), key);
 	bool is_done =
 		aes_gcm(span_of(key, sizeof(key)), nonce, span_str(""), nonce + GCM_NONCE_BYTES,
 			sealed->bytes - GCM_NONCE_BYTES - GCM_TAG_BYTES, encrypts);

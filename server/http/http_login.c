@@ -4,6 +4,7 @@
  *
  * A proxy on this machine, or in a network that the operator trusts, speaks for its clients:
  * limits, delays and TLS are theirs. */
+#include "server/config/config.h"
 #include "server/http/http_logins.h"
 #include "server/http/http_private.h"
 #include "storage/base/base64.h"
@@ -88,8 +89,10 @@ static struct span last_value(const struct http_head *h, const char *name)
 static void find_client(struct http_session *s)
 {
 	const struct http_head *h = http_head_of(s);
+	const struct config *c = front_config(s->dialog.client.front);
 
-	conn_speak_for(s->dialog.conn, last_value(h, "X-Forwarded-For"),
+	conn_speak_for(s->dialog.conn, c == NULL ? NULL : &c->proxy.ingress,
+		       last_value(h, "X-Forwarded-For"),
 		       span_is(last_value(h, "X-Forwarded-Proto"), "https"));
 }
 

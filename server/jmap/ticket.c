@@ -28,7 +28,7 @@ static void seal(const struct http_session *s, struct span what, struct buf *out
 {
 	uint8_t mac[MAC_BYTES];
 
-	auth_sign(auth_of(s), "jmap events", what, mac);
+	auth_sign_session(auth_of(s), "jmap events", what, mac);
 	buf_put(out, mac, sizeof(mac));
 	buf_put_span(out, what);
 }

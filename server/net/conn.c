@@ -6,6 +6,7 @@
  * its loop, which a uv_tcp_t cannot. */
 #include "server/net/conn.h"
 
+#include "server/config/config.h"
 #include "server/net/conn_private.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/mem.h"
@@ -369,11 +370,17 @@ static void read_address(struct span text, union net_address *ret)
 		ret->family = AF_INET6;
 }
 
-void conn_speak_for(struct conn *c, struct span address, bool tls)
+void conn_speak_for(struct conn *c, const struct config_strings *ingress, struct span address,
+		    bool tls)
 {
+	char peer[CONN_ADDRESS_BYTES];
+
 	conn_check(c);
 	c->client.is_there = false;
-	if ((address.bytes == 0 && !tls) || !conn_is_trusted(c))
+	if (address.bytes == 0 && !tls)
+		return;
+	if (!conn_is_trusted(c) &&
+	    (ingress == NULL || !config_networks_have(ingress, conn_peer_address(c, peer))))
 		return;
 	if (address.bytes > 0)
 		read_address(address, &c->client.address);

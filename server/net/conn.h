@@ -158,8 +158,11 @@ void conn_has_logged_in(struct conn *c);
  * then conn_is_full(). The meter lives longer than its connections. NULL: it counts nowhere. */
 void conn_set_meter(struct conn *c, struct meter *m);
 /* An HTTP proxy says whom it speaks for: what is asked below is about that client then, until it
- * names another. `address` empty: it has not named one. Only the trusted are believed. */
-void conn_speak_for(struct conn *c, struct span address, bool tls);
+ * names another. `address` empty: it has not named one. Only the trusted and those in
+ * `ingress`, which may be NULL, are believed. */
+struct config_strings;
+void conn_speak_for(struct conn *c, const struct config_strings *ingress, struct span address,
+		    bool tls);
 /* A command was answered. */
 void conn_count_command(struct conn *c);
 /* What is sent after conn_close() is an answer and no good-bye: it comes at the meter's pace. */

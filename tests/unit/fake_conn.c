@@ -189,8 +189,10 @@ size_t conn_out_bytes(const struct conn *c)
 	return c->out.bytes;
 }
 
-void conn_speak_for(struct conn *c, struct span address, bool tls)
+void conn_speak_for(struct conn *c, const struct config_strings *ingress, struct span address,
+		    bool tls)
 {
+	(void)ingress;
 	(void)c, (void)address, (void)tls;
 }
 

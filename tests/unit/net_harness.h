@@ -130,7 +130,7 @@ static void visit_for(struct conn *c, const char *address, bool tls)
 {
 	char peer[CONN_ADDRESS_BYTES];
 
-	conn_speak_for(c, span_str(address), tls);
+	conn_speak_for(c, NULL, span_str(address), tls);
 	buf_printf(conn_out(c), "%s loopback=%d trusted=%d tls=%d\r\n", conn_peer_address(c, peer),
 		   conn_is_loopback(c), conn_is_trusted(c), conn_is_tls(c));
 }
