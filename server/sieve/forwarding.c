@@ -4,9 +4,9 @@
 
 #define NO_COPY "no-copy"
 
-void forwarding_parse(struct span value, struct forwarding *ret)
+void forwarding_parse(struct span value, struct mail_forwarding *ret)
 {
-	*ret = (struct forwarding){ .keeps_copy = true };
+	*ret = (struct mail_forwarding){ .keeps_copy = true };
 	if (value.bytes == 0)
 		return;
 	char *text = g_strndup(value.at, value.bytes), **lines = g_strsplit(text, "\n", -1);
@@ -18,7 +18,7 @@ void forwarding_parse(struct span value, struct forwarding *ret)
 	g_free(text);
 }
 
-void forwarding_put(const struct forwarding *f, struct buf *out)
+void forwarding_put(const struct mail_forwarding *f, struct buf *out)
 {
 	if (f->count > 0)
 		buf_puts(out, f->keeps_copy ? "copy" : NO_COPY);
@@ -26,7 +26,7 @@ void forwarding_put(const struct forwarding *f, struct buf *out)
 		buf_printf(out, "\n%s", f->to[i]);
 }
 
-void forwarding_free(struct forwarding *f)
+void forwarding_clear(struct mail_forwarding *f)
 {
 	while (f->count > 0)
 		g_free(f->to[--f->count]);

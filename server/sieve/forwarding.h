@@ -15,16 +15,16 @@
 
 enum { FORWARDING_TARGETS_MAX = 4 };
 
-struct forwarding {
+struct mail_forwarding {
 	char *to[FORWARDING_TARGETS_MAX];
 	size_t count; /* 0: the account does not forward */
 	bool keeps_copy;
 };
 
-/* Parses the annotation, which may be empty. The caller calls forwarding_free(). */
-void forwarding_parse(struct span value, struct forwarding *ret);
+/* Parses the annotation, which may be empty. The caller calls forwarding_clear(). */
+void forwarding_parse(struct span value, struct mail_forwarding *ret);
 /* Appends the annotation, or nothing if there is no address. */
-void forwarding_put(const struct forwarding *f, struct buf *out);
-void forwarding_free(struct forwarding *f);
+void forwarding_put(const struct mail_forwarding *f, struct buf *out);
+void forwarding_clear(struct mail_forwarding *f);
 
 #endif
