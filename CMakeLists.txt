@@ -269,7 +269,7 @@ room(server/managesieve USES server/front server/net server/dialog server/auth s
 room(server/pop3 USES server/front server/net server/dialog server/auth server/imap/syntax
 	storage/mail server/config replication/router)
 room(server/mta USES server/front server/net server/dialog server/auth server/config
-	replication/router)
+	storage/change replication/router)
 room(server/http USES server/front server/net server/dialog server/auth server/config)
 room(server/autoconfig USES server/http server/front server/config)
 room(server/jmap/form USES storage/mail)

@@ -397,6 +397,21 @@ groups:
           runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkallmailrefused
           procedure_url: file:///usr/share/doc/tidemark/docs/domains-and-aliases.md#how-an-address-finds-its-account
 
+      - alert: TidemarkSendingLimitReached
+        expr: >-
+          sum by (job) (increase(tidemark_sending_limited_total[15m])) > 0
+          or sum by (job) (increase(tidemark_sieve_mails_total{outcome="limited"}[15m])) > 0
+        labels: {severity: warning, problem: sending-limit}
+        annotations:
+          summary: "An account or a domain of {{ $labels.job }} has reached a sending limit"
+          condition: A sending limit held back mail in the last 15 minutes.
+          description: >-
+            A stolen password may be sending spam. Run
+            `journalctl -u tidemarkd -g 'many mails|sending limit'` to find the account, and check
+            its logins with `tidemark account show`.
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarksendinglimitreached
+          procedure_url: file:///usr/share/doc/tidemark/docs/sending.md#sending-limits
+
       - alert: TidemarkRelayUnavailable
         expr: >-
           sum by (job) (increase(tidemark_jmap_mails_total{outcome=~"unavailable|unknown"}[15m]))

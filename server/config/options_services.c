@@ -105,12 +105,26 @@ static const struct option rows[] = {
 		 "JMAP needs a longer timeout than this." },
 	{ "sending.mails-per-hour", OPTION_NUMBER, AT(sending.hour_max), .max = 1000000,
 	  .preset = "500", .reloadable = true,
-	  .doc = "Maximum number of messages that one account may send by JMAP per hour, across "
-		 "all nodes. Each recipient counts as one message. 0 means no limit. Sieve scripts "
-		 "have a separate limit, sieve.mails-per-hour." },
+	  .doc = "Maximum number of recipients to which one account may send per hour, across all "
+		 "nodes: by JMAP and, with sending.limit-smtp, by SMTP. 0 means no limit. Forwards "
+		 "and Sieve scripts have a separate limit, sieve.mails-per-hour." },
 	{ "sending.mails-per-day", OPTION_NUMBER, AT(sending.day_max), .max = 10000000,
 	  .preset = "3000", .reloadable = true,
 	  .doc = "Like sending.mails-per-hour, but per 24 hours." },
+	{ "sending.domain-mails-per-hour", OPTION_NUMBER, AT(sending.domain_hour_max),
+	  .max = 100000000, .preset = "0", .reloadable = true,
+	  .doc = "Like sending.mails-per-hour, but for all accounts of one domain together." },
+	{ "sending.domain-mails-per-day", OPTION_NUMBER, AT(sending.domain_day_max),
+	  .max = 1000000000, .preset = "0", .reloadable = true,
+	  .doc = "Like sending.domain-mails-per-hour, but per 24 hours." },
+	{ "sending.limit-smtp", OPTION_BOOL, AT(sending.limits_smtp), .preset = "false",
+	  .reloadable = true,
+	  .doc = "Count the recipients that users submit to the MTA, through mta.policy, and defer "
+		 "those beyond the sending limits." },
+	{ "sending.counter-timeout", OPTION_DURATION, AT(sending.counter_timeout_ms), .min = 100,
+	  .max = 60000, .preset = "2s", .reloadable = true,
+	  .doc = "How long a submission waits for the counters of the sending limits. After this "
+		 "time, it passes unchecked." },
 	{ "sieve.enabled", OPTION_BOOL, AT(sieve.enabled), .preset = "false",
 	  .doc = "Filter incoming mail with Sieve scripts: the global scripts in sieve.before and "
 		 "sieve.after, and the account's active script. Requires the package "

@@ -4,6 +4,7 @@
 #include "replication/node.h"
 #include "server/admin/admin.h"
 #include "server/auth/auth.h"
+#include "server/auth/send_limit.h"
 #include "server/console/console.h"
 #include "server/dialog/dialog.h"
 #include "server/dialog/meters.h"
@@ -322,7 +323,8 @@ static void open_services(struct server *s)
 
 	s->imap = imap_service_create(s->metrics);
 	s->lmtp = lmtp_create(&o);
-	s->mta = mta_create(s->metrics);
+	s->mta = mta_create(s->config.data, s->metrics);
+	send_limit_register_metrics(s->metrics);
 	if (s->config.managesieve.count > 0)
 		s->managesieve = managesieve_create(
 			&(struct managesieve_options){ .sieve = s->sieve,

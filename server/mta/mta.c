@@ -13,11 +13,13 @@ enum { WARNING_INTERVAL_MILLISECONDS = 10 * 1000 };
 struct mta_service {
 	struct dialog_service dialog; /* first */
 	struct counter *outcomes[MTA_OUTCOMES];
+	struct mta_logins *logins;
 	_Atomic uint64_t next_warning_ms;
 };
 
 struct mta {
 	struct mta_service services[MTA_PROTOCOLS];
+	struct mta_logins *logins;
 };
 
 static void init_service(struct mta_service *s, const struct dialog_protocol *p, struct metrics *m)
@@ -41,13 +43,15 @@ static void init_service(struct mta_service *s, const struct dialog_protocol *p,
 	}
 }
 
-struct mta *mta_create(struct metrics *m)
+struct mta *mta_create(const char *data_directory, struct metrics *m)
 {
 	struct mta *mta = mem_zalloc(1, sizeof(*mta));
 
 	init_service(&mta->services[MTA_SASL], &mta_sasl_protocol, m);
 	init_service(&mta->services[MTA_LOOKUP], &mta_lookup_protocol, m);
 	init_service(&mta->services[MTA_POLICY], &mta_policy_protocol, m);
+	mta->logins = mta_logins_open(data_directory);
+	mta->services[MTA_SASL].logins = mta->services[MTA_POLICY].logins = mta->logins;
 	/* The time of a SASL request is mostly the deliberate delay after wrong passwords. */
 	dialog_service_measure(&mta->services[MTA_LOOKUP].dialog, m);
 	dialog_service_measure(&mta->services[MTA_POLICY].dialog, m);
@@ -62,8 +66,15 @@ struct dialog_service *mta_service_for(struct mta *mta, enum mta_protocol p)
 
 void mta_free(struct mta **mta)
 {
+	if (*mta != NULL)
+		mta_logins_close(&(*mta)->logins);
 	free(*mta);
 	*mta = NULL;
+}
+
+struct mta_logins *mta_logins_of(const struct dialog *d)
+{
+	return ((struct mta_service *)d->service)->logins;
 }
 
 void mta_count(const struct dialog *d, enum mta_outcome outcome)

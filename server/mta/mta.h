@@ -18,7 +18,7 @@ struct mta;
 enum mta_protocol { MTA_SASL, MTA_LOOKUP, MTA_POLICY, MTA_PROTOCOLS };
 
 /* Never returns NULL. `m` may be NULL. Thread: main, as for all functions here. */
-struct mta *mta_create(struct metrics *m);
+struct mta *mta_create(const char *data_directory, struct metrics *m);
 /* Returns the data for the listeners of one protocol. */
 struct dialog_service *mta_service_for(struct mta *mta, enum mta_protocol p);
 /* Call it after the loops have ended. Accepts NULL, leaves NULL. */

@@ -1,5 +1,6 @@
 #include "server/mta/mta_parse.h"
 
+#include <arpa/inet.h>
 #include <glib.h>
 #include <string.h>
 
@@ -109,9 +110,19 @@ enum mta_parsed mta_parse_lookup(struct span in, struct mta_lookup_request *ret,
 
 /* ---- policy ---- */
 
+/* Postfix's instance begins with the process id of smtpd, in hexadecimal. */
+static void take_instance(struct span value, struct mta_policy_request *r)
+{
+	r->instance = value;
+	r->process = 0;
+	for (size_t i = 0; i < value.bytes && g_ascii_isxdigit(value.at[i]); i++)
+		r->process = r->process << 4 | (uint32_t)g_ascii_xdigit_value(value.at[i]);
+}
+
 static void take_policy_attribute(struct span value, struct mta_policy_request *r)
 {
 	struct span name = next_field(&value, '=');
+	uint64_t number;
 
 	if (span_is(name, "policy_context"))
 		r->context = value;
@@ -121,6 +132,16 @@ static void take_policy_attribute(struct span value, struct mta_policy_request *
 		r->sender = value;
 	else if (span_is(name, "recipient"))
 		r->recipient = value;
+	else if (span_is(name, "protocol_state"))
+		r->state = value;
+	else if (span_is(name, "client_address"))
+		r->client_address = value;
+	else if (span_is(name, "instance"))
+		take_instance(value, r);
+	else if (span_is(name, "process") && parse_decimal(value, &number))
+		r->process = (uint32_t)number;
+	else if (span_is(name, "recipient_count"))
+		(void)parse_decimal(value, &r->recipient_count);
 	else if (span_is(name, "size"))
 		(void)parse_decimal(value, &r->size);
 }
@@ -149,6 +170,19 @@ enum mta_parsed mta_parse_policy(struct span in, struct mta_policy_request *ret,
 }
 
 /* ---- addresses ---- */
+
+void mta_parse_client_address(struct span given, char ret[static INET6_ADDRSTRLEN])
+{
+	char *text = g_strndup(given.bytes == 0 ? "" : given.at, given.bytes);
+	int family = strchr(text, ':') == NULL ? AF_INET : AF_INET6;
+	struct in6_addr binary;
+
+	text[strcspn(text, "%")] = '\0'; /* an IPv6 zone */
+	if (inet_pton(family, text, &binary) != 1 ||
+	    inet_ntop(family, &binary, ret, INET6_ADDRSTRLEN) == NULL)
+		g_strlcpy(ret, "unknown", INET6_ADDRSTRLEN);
+	g_free(text);
+}
 
 struct span mta_split_address(struct span address, struct buf *local)
 {

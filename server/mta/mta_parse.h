@@ -6,6 +6,7 @@
 #include "storage/base/buf.h"
 #include "storage/base/bytes.h"
 
+#include <netinet/in.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -23,7 +24,7 @@ enum mta_sasl_verb { MTA_SASL_VERSION, MTA_SASL_CPID, MTA_SASL_AUTH, MTA_SASL_CO
 
 struct mta_sasl_request {
 	enum mta_sasl_verb verb;
-	uint32_t id;           /* AUTH, CONT */
+	uint32_t id;           /* AUTH, CONT; for CPID, the process id */
 	struct span mechanism; /* AUTH */
 	struct span address;   /* AUTH: the SMTP client's (rip=); may be empty */
 	struct span response;  /* base64; .at is NULL if AUTH has no initial response */
@@ -46,6 +47,9 @@ enum mta_parsed mta_parse_lookup(struct span in, struct mta_lookup_request *ret,
 /* Attributes that are missing are empty. */
 struct mta_policy_request {
 	struct span context, login, sender, recipient;
+	struct span state, instance, client_address;
+	uint32_t process; /* of the MTA, from `instance` or from `process`; 0: unknown */
+	uint64_t recipient_count;
 	uint64_t size; /* of the message; 0: unknown */
 };
 
@@ -53,6 +57,9 @@ struct mta_policy_request {
 enum mta_parsed mta_parse_policy(struct span in, struct mta_policy_request *ret, size_t *ret_used);
 
 /* ---- addresses ---- */
+
+/* Writes the canonical form of an SMTP client's IP address, or "unknown". */
+void mta_parse_client_address(struct span given, char ret[static INET6_ADDRSTRLEN]);
 
 /* Appends the local part of `address`, unquoted, to `local`, and returns the domain. The domain is
  * empty if the address has none. */

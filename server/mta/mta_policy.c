@@ -1,19 +1,16 @@
 /* mta_policy.c: Postfix's policy delegation protocol. A request checks whether the recipient can
- * accept the message, like Dovecot's quota-status. With policy_context=sender, it checks instead
- * whether the authenticated user may use the envelope sender. With policy_context=queue, the MTA
+ * accept the message, like Dovecot's quota-status. If the client has logged in, the checks of
+ * mta_submission.h follow or, for the sender, replace it. With policy_context=queue, the MTA
  * has already accepted the message, so a full account always defers it.
  *
  * The answer is never OK, which would make Postfix skip its remaining restrictions. */
 #include "replication/router/label.h"
-#include "server/auth/account_name.h"
-#include "server/auth/sender_check.h"
-#include "server/auth/sender_rule.h"
 #include "server/config/config.h"
 #include "server/front/activity.h"
 #include "server/front/history_note.h"
 #include "server/mta/mta_private.h"
 #include "server/mta/mta_recipient.h"
-#include "storage/base/err.h"
+#include "server/mta/mta_submission.h"
 #include "storage/base/logfmt.h"
 
 #include <assert.h>
@@ -27,8 +24,8 @@ enum { MESSAGE_MIN_BYTES = 512 };
 struct policy_session {
 	struct dialog dialog; /* first */
 	struct mta_recipient recipient;
-	struct sender_check *sender_check;
-	const char *login, *sender, *address; /* of the request, in the dialog's arena */
+	struct mta_submission submission;
+	const char *sender, *address; /* of the request, in the dialog's arena */
 	uint64_t size;
 	bool is_queued;
 };
@@ -43,11 +40,11 @@ static struct policy_session *policy_session_of(void *data)
 
 /* ---- answers; the session may be gone after each ---- */
 
-static void answer_dunno(struct policy_session *s)
+static void answer_action(struct dialog *d, enum mta_outcome outcome, const char *action)
 {
-	mta_count(&s->dialog, MTA_ACCEPTED);
-	buf_puts(dialog_out(&s->dialog), "action=DUNNO\n\n");
-	dialog_go_on(&s->dialog);
+	mta_count(d, outcome);
+	buf_printf(dialog_out(d), "action=%s\n\n", action);
+	dialog_go_on(d);
 }
 
 static void answer_reply(struct policy_session *s, enum mta_outcome outcome, const char *code,
@@ -56,11 +53,6 @@ static void answer_reply(struct policy_session *s, enum mta_outcome outcome, con
 	mta_count(&s->dialog, outcome);
 	buf_printf(dialog_out(&s->dialog), "action=%s %s\n\n", code, text);
 	dialog_go_on(&s->dialog);
-}
-
-static void answer_unavailable(struct policy_session *s)
-{
-	answer_reply(s, MTA_UNAVAILABLE, "451 4.3.0", "Temporary lookup failure, try again later");
 }
 
 /* ---- recipients ---- */
@@ -127,56 +119,16 @@ static void on_recipient_resolved(void *data, const struct resolution *r)
 {
 	struct policy_session *s = policy_session_of(data);
 
+	s->submission.is_recipient_unknown =
+		r->status == RESOLVER_UNKNOWN && s->recipient.is_hosted;
 	if (r->status == RESOLVER_UNAVAILABLE)
-		answer_unavailable(s);
+		answer_action(&s->dialog, MTA_UNAVAILABLE, MTA_TRY_LATER);
 	else if (r->status == RESOLVER_REFUSED)
 		refuse_recipient(s, r->code, r->text, r->why);
 	else if (r->status == RESOLVED && are_all_full(r))
 		refuse_full(s, r);
 	else
-		answer_dunno(s);
-}
-
-/* ---- senders ---- */
-
-static void on_sender_checked(void *data, enum sender_verdict verdict)
-{
-	struct policy_session *s = policy_session_of(data);
-
-	s->sender_check = NULL;
-	if (verdict == SENDER_ALLOWED) {
-		answer_dunno(s);
-	} else if (verdict == SENDER_UNAVAILABLE) {
-		answer_unavailable(s);
-	} else {
-		log_info("sender address refused", LOG_SESSION(s->dialog.id),
-			 LOG_STR("account", s->login), LOG_STR("sender", s->sender));
-		answer_reply(s, MTA_REFUSED, "553 5.7.1",
-			     "This account may not send from this address");
-	}
-}
-
-/* Read receipts have the null sender, which an account may use if it may use its own address. */
-static void check_submitter(struct policy_session *s)
-{
-	struct front *front = s->dialog.client.front;
-	struct buf name = { 0 };
-
-	if (account_name_normalise(span_str(s->login), &name) != OK) {
-		buf_free(&name);
-		on_sender_checked(s, SENDER_DENIED);
-		return;
-	}
-	buf_putc(&name, '\0');
-	char *own = strchr(name.at, '@') != NULL
-			    ? g_strdup(name.at)
-			    : g_strconcat(name.at, "@",
-					  sender_domain_of(front_config(front), name.at), NULL);
-
-	s->sender_check = sender_check_start(front, name.at, s->sender[0] == '\0' ? own : s->sender,
-					     on_sender_checked, s);
-	g_free(own);
-	buf_free(&name);
+		mta_submission_check(&s->submission, answer_action);
 }
 
 /* ---- the dialog ---- */
@@ -195,19 +147,17 @@ static bool take_policy(struct dialog *d, struct span in)
 		return true;
 	}
 	conn_consume(d->conn, used);
-	s->login = arena_strdup(dialog_arena(d), r.login);
+	mta_submission_prepare(&s->submission, d, &r);
 	s->sender = arena_strdup(dialog_arena(d), r.sender);
 	s->address = arena_strdup(dialog_arena(d), r.recipient);
 	s->size = r.size;
 	s->is_queued = span_is(r.context, "queue");
 	dialog_wait(d);
-	if (span_is(r.context, "sender") && r.login.bytes > 0)
-		check_submitter(s);
-	else if (!span_is(r.context, "sender") && r.recipient.bytes > 0)
+	if (!mta_is_sender_request(&r) && r.recipient.bytes > 0)
 		mta_recipient_start(&s->recipient, d->client.front, r.recipient,
 				    MAX(r.size, MESSAGE_MIN_BYTES), on_recipient_resolved, s);
 	else
-		answer_dunno(s);
+		mta_submission_check(&s->submission, answer_action);
 	return true;
 }
 
@@ -217,7 +167,7 @@ static void on_policy_closed(struct dialog *d, enum conn_end why)
 
 	(void)why;
 	mta_recipient_drop(&s->recipient);
-	sender_check_drop(&s->sender_check);
+	mta_submission_drop(&s->submission);
 	dialog_go_on(d);
 }
 

@@ -4,7 +4,10 @@
 
 #include "server/dialog/dialog.h"
 #include "server/mta/mta.h"
+#include "server/mta/mta_logins.h"
 #include "server/mta/mta_parse.h"
+
+#define MTA_TRY_LATER "451 4.3.0 Temporary lookup failure, try again later"
 
 enum { MTA_IDLE_MAX_SECONDS = 600 };
 
@@ -24,6 +27,7 @@ extern const struct dialog_protocol mta_sasl_protocol, mta_lookup_protocol, mta_
 bool mta_admit(struct dialog *d);
 /* Only calls mta_admit(), for the protocols in which the client sends first. */
 void mta_greet_silently(struct dialog *d);
+struct mta_logins *mta_logins_of(const struct dialog *d);
 void mta_count(const struct dialog *d, enum mta_outcome outcome);
 /* Counts and logs a request that cannot be parsed, and closes the connection. */
 void mta_close_malformed(struct dialog *d);

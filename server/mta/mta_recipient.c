@@ -11,6 +11,7 @@ static void report_resolution(void *data, const struct resolution *resolution)
 
 	r->resolver = NULL;
 	mta_recipient_drop(r);
+	r->is_hosted = done.is_hosted;
 	done.then(done.data, resolution);
 }
 
@@ -22,6 +23,7 @@ static void start_resolver(struct mta_recipient *r, enum resolver_purpose purpos
 					  .domain = buf_span(&r->domain),
 					  .room_for = r->room_for };
 
+	r->is_hosted = purpose == RESOLVE_RECIPIENT;
 	r->resolver = resolver_start(r->front, &q, then, r);
 }
 

@@ -7,7 +7,7 @@
 #include "server/auth/resolver.h"
 #include "storage/base/buf.h"
 
-/* Embedded in a session, and all zero while it is not in use. */
+/* Embedded in a session, and initially all zero. */
 struct mta_recipient {
 	struct front *front;
 	struct resolver *resolver;
@@ -15,6 +15,7 @@ struct mta_recipient {
 	uint64_t room_for;
 	resolver_then *then;
 	void *data;
+	bool is_hosted; /* during `then`: the domain is served here */
 };
 
 /* Calls `then` once, never from within this call; `then` may start `r` again. `room_for` is as in

@@ -11,7 +11,6 @@
 #include "server/mta/mta_private.h"
 #include "storage/base/logfmt.h"
 
-#include <arpa/inet.h>
 #include <assert.h>
 #include <glib.h>
 #include <string.h>
@@ -31,6 +30,7 @@ struct sasl_session {
 	struct auth_attempt *attempt; /* NULL: no request is in progress */
 	struct loop_timer *deadline;  /* of the attempt */
 	uint32_t id;                  /* of the request */
+	uint32_t process;             /* of the MTA */
 	char address[INET6_ADDRSTRLEN];
 };
 
@@ -97,6 +97,9 @@ static void put_success(struct sasl_session *s, const struct auth_account *who)
 	char *program = who->master == NULL ? NULL : g_strdup_printf("master user %s", who->master);
 
 	mta_count(&s->dialog, MTA_ACCEPTED);
+	mta_logins_put(mta_logins_of(&s->dialog),
+		       &(struct mta_client){ s->process, s->address, who->name },
+		       mta_login_stamp(who->id.v, who->credentials, who->access_version));
 	log_info("logged in", LOG_SESSION(s->dialog.id), LOG_SPAN("account", who->name),
 		 LOG_STR("service", SASL_SERVICE), LOG_STR("peer", s->address));
 	activity_note(front_options(s->dialog.client.front)->activity, who->key,
@@ -153,20 +156,6 @@ static void on_sasl_deadline(void *data)
 
 /* ---- requests ---- */
 
-/* The address reaches the log and the throttle, so it is brought into its canonical form. */
-static void set_client_address(struct sasl_session *s, struct span given)
-{
-	char *text = g_strndup(given.bytes == 0 ? "" : given.at, given.bytes);
-	int family = strchr(text, ':') == NULL ? AF_INET : AF_INET6;
-	struct in6_addr binary;
-
-	text[strcspn(text, "%")] = '\0'; /* an IPv6 zone */
-	if (inet_pton(family, text, &binary) != 1 ||
-	    inet_ntop(family, &binary, s->address, sizeof(s->address)) == NULL)
-		g_strlcpy(s->address, "unknown", sizeof(s->address));
-	g_free(text);
-}
-
 static void wait_for_attempt(struct sasl_session *s)
 {
 	loop_timer_start(s->deadline, ANSWER_MAX_MILLISECONDS, 0);
@@ -182,7 +171,7 @@ static void start_attempt(struct sasl_session *s, const struct mta_sasl_request 
 		put_failure(s, s->id, auth_outcome_text(AUTH_CANCELLED, NULL), span_str(""));
 	auth_drop(&s->attempt);
 	s->id = r->id;
-	set_client_address(s, r->address);
+	mta_parse_client_address(r->address, s->address);
 	const struct auth_peer client = smtp_client_of(s);
 
 	s->attempt = auth_start(auth_for(s), &client, r->mechanism, r->response, &owner);
@@ -205,6 +194,8 @@ static void take_sasl_line(struct dialog *d, enum line how, struct span line)
 
 	if (how == LINE_TOO_LONG || !mta_parse_sasl(line, &r))
 		mta_close_malformed(d);
+	else if (r.verb == MTA_SASL_CPID)
+		sasl_session_of(d)->process = r.id;
 	else if (r.verb == MTA_SASL_AUTH)
 		start_attempt(sasl_session_of(d), &r);
 	else if (r.verb == MTA_SASL_CONT)

@@ -122,7 +122,7 @@ static void write_all(struct account_memory *m)
 
 	op->account_id = m->account_id.v;
 	marks_put(&m->now.marks, &marks);
-	if (send_counter_used(&m->now.sent, SEND_DAY) > 0)
+	if (send_counter_used(&m->now.sent, SEND_DAY) > 0 || m->now.sent.refused != 0)
 		send_counter_put(&m->now.sent, &sent);
 	set->entries = arena_alloc(ask_arena(a), 2 * sizeof(*set->entries));
 	set->entries[set->n_entries++] = new_entry(a, marks_entry, &marks);

@@ -26,6 +26,8 @@ BODIES = {
     "PUT /accounts/{name}/groups": {"groups": ["staff"]},
     "PUT /accounts/{name}/keep-deleted": {"days": 3},
     "PUT /accounts/{name}/limits": {"commands": 777},
+    "PUT /accounts/{name}/sending": {"hour": 777},
+    "PUT /domains/{domain}/sending": {"hour": None},
     "PUT /accounts/{name}/names": {"names": "."},
     "PUT /accounts/{name}/quota": {"messages": 1},
     "POST /accounts/{name}/app-passwords": {"name": "phone"},

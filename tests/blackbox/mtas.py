@@ -189,6 +189,8 @@ POSTFIX_QUEUES = ("incoming", "active", "deferred")
 
 
 class Postfix(Mta):
+    master_edits = ()  # for replaced()
+
     def __init__(self, config, more=""):
         self.more = more
         super().__init__(config, "postfix", "postfix")
@@ -205,7 +207,7 @@ class Postfix(Mta):
             contents(self.root + "/usr/share/postfix/master.cf.dist")
             + printed("postfix", "--master", "--config", config),
             *((r"^%s +inet" % name, "127.0.0.1:%d inet" % getattr(self, name))
-              for name in ("smtp", "submission", "submissions"))))
+              for name in ("smtp", "submission", "submissions")), *self.master_edits))
         # Postfix delays its start while main.cf looks as if it were still being written.
         os.utime(self.path("etc/main.cf"), (0, 0))
         return [self.root + "/usr/lib/postfix/sbin/master", "-c", self.path("etc"), "-s"]

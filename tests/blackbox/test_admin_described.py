@@ -142,6 +142,9 @@ BODIES = {
     ("put", "/accounts/{name}/limits"): [
         {}, {"commands": 0}, {"traffic": "none"}, {"more": 1}, {"commands": 5, "traffic": None},
         {"commands": "default"}],
+    ("put", "/accounts/{name}/sending"): [
+        {}, {"hour": 0}, {"day": "none"}, {"hour": 5, "more": 1}, {"hour": 5, "day": None}],
+    ("put", "/domains/{domain}/sending"): [{}, {"day": -1}, {"day": 9}, {"day": "default"}],
     ("put", "/accounts/{name}/names"): [{}, {"names": "x"}, {"names": "INBOX."}, {"names": None}],
     ("put", "/accounts/{name}/quota"): [
         {}, {"storage": 0}, {"storage": -1}, {"storage": 1.5}, {"storage": "10M"}, {"more": 1},

@@ -171,6 +171,12 @@ def test_an_account_sends_so_many_mails_an_hour(sending, relay):
     assert not sending.client("joe").cmd(
         'SETMETADATA "" (/private/vendor/tidemark/sieve/sent NIL)').ok
     assert sending.server.admin.metrics()['tidemark_sieve_mails_total{outcome="limited"}'] == 2
+    shown = sending.server.admin.checked("GET", "/accounts/joe")
+    assert "forwarding-limit" in [warning["what"] for warning in shown["odd"]]
+    assert [shown["sending"][key]["day"]["used"] for key in ("forwards", "account")] == [
+        HOUR_MAX, 0]
+    cleared = sending.server.admin.checked("DELETE", "/accounts/joe/sending")["forwards"]
+    assert shown["sending"]["forwards"]["last_refused"] and not cleared["reached"]
 
 
 def test_other_annotations_take_no_room_from_scripts(sending, relay):

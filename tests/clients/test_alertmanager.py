@@ -142,6 +142,8 @@ def test_failures_are_counted_and_the_advice_finds_them_in_the_log():
         s.start()
         joe = new_sender(s, "joe")
         joe.send()
+        s.admin.checked("PUT", "/accounts/joe/sending", {"day": 1})
+        joe.send(b"From: $me\r\nTo: ann@example.com, eva@example.com\r\n\r\n")
         s.admin.checked("PUT", "/accounts/joe/quota", {"messages": 1})
         with Lmtp(s.host, s.ports["lmtp"]) as m:
             m.lhlo()

@@ -120,6 +120,8 @@ CASES = {
         {'tidemark_certificate_expiry_time_seconds{use="etcd"}': "%dx600" % (15 * DAY)}),
     "AllMailRefused": (mail(delivered=0, unknown_recipient=1),
                        mail(delivered=5, unknown_recipient=5), mail(delivered=0, refused=0.1)),
+    "SendingLimitReached": (counters("tidemark_sending_limited_total", "limit", account=1),
+                            counters("tidemark_sending_limited_total", "limit", account=0)),
     "RelayUnavailable": (counters("tidemark_jmap_mails_total", "outcome", unavailable=1),
                          counters("tidemark_jmap_mails_total", "outcome", sent=9, unavailable=0.1)),
     "PasswordServerDown": (counters("tidemark_users_answers_total", "answer", yes=0, unavailable=1),

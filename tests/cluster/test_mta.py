@@ -12,6 +12,7 @@ import tempfile
 import pytest
 
 import clusters
+import submissions
 from imapc import insecure_tls
 from mails import simple_mail
 from mtac import (SERVICES, Lookup, Policy, Sasl, add_alias, add_domain, edit_config, fill,
@@ -41,6 +42,7 @@ class Service:
         with open(self.config, "a") as f:
             f.write(mta_section(self.ports, ', sasl-socket: "%s/sasl"' % folder) +
                     'hostname: mx.hoster.example\nsieve: {enabled: true, before: "%s"}\n' % script)
+            f.write("sending: {limit-smtp: true, counter-timeout: 60s}\n")
         edit_config(self.config, "\nlmtp: {", "\nlmtp: {announce-dsn: true, ")
         cluster.kill(1)
         cluster.start(1)
@@ -207,6 +209,12 @@ def test_senders(service, mta):
             with pytest.raises(smtplib.SMTPRecipientsRefused, match="553"):
                 c.sendmail(sender, [FAR], simple_mail())
     assert forwarded(mta) == [(sender, FAR) for sender in allowed]
+
+
+@pytest.mark.parametrize("check", [submissions.check_limit, submissions.check_ended_sessions])
+def test_submissions(service, mta, check):
+    joe, = service.accounts(service.domain(), "joe")
+    check(mta, service.cluster.admin(2), joe)
 
 
 def test_a_renamed_account(service, mta):

@@ -197,6 +197,8 @@ class OneNode(Site):
         assert run_tool("token", "add", "--data", self.data, "panel", "read").returncode == 0
         report_time(self.data, 1)
         self.stop()
+        with open(os.path.join(self.data, "smtp-logins"), "wb") as f:
+            f.write(bytes(range(64)))  # four logins
         self.record_files()
 
 

@@ -105,6 +105,17 @@ START_TEST(how_much_was_sent)
 	ck_assert_uint_eq(send_counter_used(&s, SEND_DAY), 0);
 	send_counter_parse(span_str("4000000 1 2"), NOON, &s); /* not yet */
 	ck_assert_uint_eq(send_counter_used(&s, SEND_DAY), 0);
+	ck_assert(send_counter_take(&s, 7, (struct send_limits){ { 7, 0 } }));
+	ck_assert(!send_counter_take(&s, 1, (struct send_limits){ { 0, 7 } }));
+	s.own[SEND_DAY] = 9;
+	s = as_read(&s, NOON - 1); /* on a node whose clock is behind */
+	ck_assert_uint_eq(send_counter_used(&s, SEND_HOUR), 7);
+	s = as_read(&s, NOON + 100 * HOUR);
+	ck_assert_uint_eq(s.own[SEND_DAY], 9);
+	send_counter_parse(span_str("10 3 4"), 16 * HOUR,
+			   &s); /* without the fields of protocol 10 */
+	ck_assert_uint_eq(send_counter_used(&s, SEND_DAY), 7);
+	ck_assert_uint_eq(s.own[SEND_DAY], SEND_LIMIT_DEFAULT);
 	send_counter_parse(span_str("hello"), NOON, &s);
 	ck_assert_uint_eq(send_counter_used(&s, SEND_DAY), 0);
 }

@@ -74,6 +74,14 @@ static const Tm__OpResult *put_chunk_op(void)
 	return op(TM__OP__WHAT_PUT_CHUNK, &p);
 }
 
+static const Tm__OpResult *count_recipients_op(void)
+{
+	Tm__CountRecipients c = TM__COUNT_RECIPIENTS__INIT;
+
+	c.take = 1;
+	return op(TM__OP__WHAT_COUNT_RECIPIENTS, &c);
+}
+
 static const Tm__OpResult *heal_chunk_op(void)
 {
 	static uint8_t id[16] = { 9 };
@@ -615,6 +623,7 @@ static const struct line {
 	{ TM__OP__WHAT_COPY, move_op, DRAWS },
 	{ TM__OP__WHAT_SET_METADATA, metadata_op, DRAWS },
 	{ TM__OP__WHAT_SET_METADATA, metadata_op, NONE },
+	{ TM__OP__WHAT_COUNT_RECIPIENTS, count_recipients_op, DRAWS },
 	{ TM__OP__WHAT_SET_RIGHTS, set_rights_op, DRAWS },
 	{ TM__OP__WHAT_SET_METADATA, own_seen_op, DRAWS }, /* all flags may have changed */
 	{ TM__OP__WHAT_STORE_FLAGS, guest_reads_op, FOR_ANOTHER },

@@ -551,12 +551,40 @@ static void cut(json_t *odd, size_t most)
 		say(odd, "more", "... and %zu more warnings of this kind", more);
 }
 
+static void check_sending(const json_t *a, json_t *odd)
+{
+	static const struct {
+		const char *key, *what, *limit, *consequence;
+	} counters[] = {
+		{ "account", "sending-limit", "The account's sending limit",
+		  "If the user did not send this mail, the password was stolen: secure the "
+		  "account" },
+		{ "domain", "domain-sending-limit", "The domain's sending limit",
+		  "It applies to all accounts of the domain together" },
+		{ "forwards", "forwarding-limit", "The limit on forwards and automatic replies",
+		  "Messages beyond it stay in INBOX" },
+	};
+	char when[TIME_BYTES];
+
+	for (size_t i = 0; i < G_N_ELEMENTS(counters); i++) {
+		const json_t *c = json_object_get(json_object_get(a, "sending"), counters[i].key);
+		json_int_t refused = admin_json_number(c, "last_refused");
+
+		if (json_is_true(json_object_get(c, "reached")))
+			say(odd, counters[i].what, "%s is reached. %s.", counters[i].limit,
+			    counters[i].consequence);
+		else if (refused != 0)
+			say(odd, counters[i].what, "%s held back mail at %s. %s.",
+			    counters[i].limit, time_text(refused, when), counters[i].consequence);
+	}
+}
+
 json_t *show_odd(const json_t *account)
 {
 	static void (*const checks[])(const json_t *a, json_t *odd) = {
-		check_access,  check_quota,   check_pace,        check_failures,
-		check_filters, check_changes, check_uidvalidity, check_shares,
-		check_folders, check_push,    check_nodes,
+		check_access,   check_sending, check_quota,   check_pace,
+		check_failures, check_filters, check_changes, check_uidvalidity,
+		check_shares,   check_folders, check_push,    check_nodes,
 	};
 	json_t *odd = json_array();
 

@@ -6,6 +6,7 @@
 #include "server/admin/reports/admin_json.h"
 #include "server/admin/reports/node_poll.h"
 #include "server/admin/reports/quota_json.h"
+#include "server/admin/reports/sending_report.h"
 #include "server/admin/reports/show_folders.h"
 #include "server/admin/reports/show_happened.h"
 #include "server/admin/reports/show_history.h"
@@ -170,6 +171,21 @@ static void ask_quota(struct show *s)
 	(void)ask_read(s->pending->ask, s->pending->key, TM__READ__WHAT_QUOTA);
 	ask_needs(s->pending->ask, FEATURE_QUOTAS);
 	ask_send_read(s->pending->ask, on_quota, s);
+}
+
+/* ---- sending limits ---- */
+
+static void on_sending(void *data, Tm__Outcome outcome, json_t *report)
+{
+	(void)outcome;
+	if (report != NULL)
+		set(data, "sending", report);
+	next(data);
+}
+
+static void ask_sending(struct show *s)
+{
+	sending_report_read(s->pending, NULL, on_sending, s);
 }
 
 /* ---- folders ---- */
@@ -524,8 +540,8 @@ static void finish(struct show *s)
 static void next(struct show *s)
 {
 	static void (*const steps[])(struct show * s) = {
-		ask_row,  ask_quota, ask_list,    ask_people, ask_scripts,
-		ask_push, ask_nodes, ask_history, finish,
+		ask_row,     ask_quota, ask_sending, ask_list,    ask_people,
+		ask_scripts, ask_push,  ask_nodes,   ask_history, finish,
 	};
 
 	steps[s->step++](s);

@@ -32,6 +32,7 @@
 #include "server/admin/routes/restore_route.h"
 #include "server/admin/routes/role_route.h"
 #include "server/admin/routes/scrub_route.h"
+#include "server/admin/routes/sending_routes.h"
 #include "server/admin/routes/sharing_routes.h"
 #include "server/admin/routes/token_routes.h"
 #include "server/admin/routes/trace_route.h"
@@ -138,6 +139,17 @@ static const struct operation operations[] = {
 	{ "GET", "/domains/{domain}/dns", dns_get, .roles = FOR_STAFF,
 	  .summary = "List the DNS records that lead mail servers and mail clients to this server.",
 	  .answer = "records*:[DnsRecord] warning*:string?" },
+	{ "GET", "/domains/{domain}/sending", sending_route_get, .roles = FOR_STAFF,
+	  .summary = "Get a domain's recipient counts and sending limits.", .answer = "Sending",
+	  .faults = "404 409 503" },
+	{ "PUT", "/domains/{domain}/sending", sending_route_put,
+	  .summary = "Change the number of recipients to which a whole domain may send.",
+	  .audit = "changed the sending limits of {domain}", .body = "hour:limit day:limit",
+	  .answer = "Sending", .faults = "404 409 503" },
+	{ "DELETE", "/domains/{domain}/sending", sending_route_reset, .roles = FOR_SUPPORT,
+	  .summary = "Clear a domain's recipient counts. Its limits stay.",
+	  .audit = "cleared the recipient counts of {domain}", .answer = "Sending",
+	  .faults = "404 409 503" },
 	{ "GET", "/usage/domains", usage_by_domain, .roles = FOR_STAFF,
 	  .summary = "Get the current usage of each domain, for billing.", .query = usage_query,
 	  .answer = "domains*:[DomainUsage]", .faults = "400 503" },
@@ -251,6 +263,19 @@ static const struct operation operations[] = {
 	  .summary = "Change one or both rate limits of an account. The new limits apply from the "
 		     "next login.",
 	  .body = "commands:limit traffic:limit", .answer = "Limits", .faults = "404 409 503" },
+	{ "GET", "/accounts/{name}/sending", sending_route_get, .roles = FOR_STAFF | FOR_OWNER,
+	  .summary = "Get an account's recipient counts and sending limits.", .answer = "Sending",
+	  .faults = "404 409 503" },
+	{ "PUT", "/accounts/{name}/sending", sending_route_put,
+	  .summary = "Change the number of recipients to which an account may send.",
+	  .audit = "changed the sending limits of {name}", .body = "hour:limit day:limit",
+	  .answer = "Sending", .faults = "404 409 503" },
+	{ "DELETE", "/accounts/{name}/sending", sending_route_reset,
+	  .roles = FOR_DOMAIN | FOR_SUPPORT,
+	  .summary =
+		  "Clear an account's recipient counts. Its limits and its domain's counts stay.",
+	  .audit = "cleared the recipient counts of {name}", .answer = "Sending",
+	  .faults = "404 409 503" },
 	{ "GET", "/accounts/{name}/names", names_get, .roles = FOR_STAFF,
 	  .summary = "Get the style in which an account's clients see mailbox names: the "
 		     "hierarchy separator, and whether all mailboxes are below INBOX. `own` is "

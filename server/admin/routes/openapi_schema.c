@@ -248,6 +248,16 @@ static const struct named {
 	{ "Limits",
 	  "An account's rate limits. `commands` is per second; `traffic` is in bytes per day.",
 	  "commands*:Limit traffic*:Limit" },
+	{ "SendPeriod", "Recipients. `own` is true if the limit replaces the configured one.",
+	  "used*:integer limit*:integer? own*:boolean" },
+	{ "SendCounter",
+	  "`reached` is true if no further recipient is allowed now. `last_refused` "
+	  "is null if nothing was refused within 24 hours.",
+	  "hour*:SendPeriod day*:SendPeriod reached*:boolean last_refused*:time?" },
+	{ "Sending",
+	  "The counters that apply. `forwards` includes automatic replies. `smtp` is "
+	  "true if SMTP submission is counted and limited.",
+	  "smtp*:boolean account:SendCounter forwards:SendCounter domain:SendCounter" },
 	{ "AppPassword",
 	  "An application password. `last_used` is null if the password was never used.",
 	  "name*:string created*:time last_used*:time?" },
@@ -271,7 +281,8 @@ static const struct named {
 	  "shared_by_others*:[Received] scripts*:[Script] sessions*:[Session] "
 	  "more_sessions*:integer today*:[Today] logins*:[Happening] failures*:[Happening] "
 	  "history*:boolean activity_since*:time push_subscriptions*:[PushSubscription] "
-	  "filters*:[Happening] changes*:[Happening] nodes_missing*:[integer] odd*:[Odd]" },
+	  "filters*:[Happening] changes*:[Happening] nodes_missing*:[integer] sending:Sending "
+	  "odd*:[Odd]" },
 	{ "ListedAlias",
 	  "`targets` lists accounts under their current names, other aliases and outside "
 	  "addresses. `deleted_targets` lists accounts that have been deleted since.",

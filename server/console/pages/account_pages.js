@@ -23,6 +23,7 @@ import { appPasswordsSection } from './app_passwords.js';
 import { clientSetupSection } from './client_setup.js';
 import { h } from './dom.js';
 import { passwordSection } from './password.js';
+import { sendingSection } from './sending.js';
 import { traceSection } from './trace.js';
 import { vacationSection } from './vacation.js';
 import { heading } from './widgets.js';
@@ -42,6 +43,7 @@ const PAGES = [
       warningsSection,
       usageSection,
       forStaff(settingsSection),
+      sendingSection,
       foldersSection,
       forStaff(otherCards),
       forStaff(deletionCard),

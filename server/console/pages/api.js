@@ -7,6 +7,7 @@ const PERMISSIONS = {
   cluster: ['operator', 'read-only'],
   help: ['operator', 'support', 'domain-admin'], // change accounts and aliases, trace and restore
   manage: ['operator', 'domain-admin'], // delete accounts; set roles, catch-alls and app passwords
+  host: ['operator', 'support'], // clear the recipient counts of a domain
   operate: ['operator'],
 };
 export const ROLES = {

@@ -6,6 +6,7 @@ import { domainBadge } from './domains.js';
 import { counted, number, parseList, size } from './format.js';
 import { ask, confirm, countField, field, sizeField } from './forms.js';
 import { changed, refresh, show } from './router.js';
+import { domainSendingCard } from './sending.js';
 import { domainTokensCard } from './tokens.js';
 import {
   button,
@@ -229,6 +230,7 @@ export async function domainPage({ name, signal }) {
     usageTiles(domain),
     dnsCard(domain),
     settingsCard(domain),
+    domainSendingCard(baseOf(domain)),
     may('operate') && [
       domainTokensCard(domain.name),
       card('Delete this domain', {

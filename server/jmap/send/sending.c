@@ -1,11 +1,12 @@
 /* sending.c
  *
- *	change(note) --> submit() --> on_said() --> change(settle) --> end()
+ *	change(note) --> submit() --> the domain's limit --> on_said() --> change(settle) --> end()
  *
  * A change reads the account's submissions, works on them and writes them; if another change came
  * between, it begins again. */
 #include "server/jmap/send/sending.h"
 
+#include "server/auth/send_limit.h"
 #include "server/config/config.h"
 #include "server/dialog/dialog.h"
 #include "server/front/account_entry.h"
@@ -46,7 +47,7 @@ struct sending {
 	struct front_client here; /* the server waits for us */
 	struct sending_order o;
 	char *account;
-	struct arena arena; /* for o.who */
+	struct arena arena; /* for o.who and o.name */
 	struct kept_blob *stored;
 	struct outgoing mail;
 	void (*done)(void *data, const struct sending_result *r); /* NULL: the caller has left */
@@ -60,6 +61,8 @@ struct sending {
 	unsigned attempts;
 	struct objects objects;
 	struct send_counter sent;
+	bool is_over_limit; /* of the account */
+	bool is_domain_charged;
 	bool is_noted;    /* it is a new submission */
 	char *flight_key; /* of the new submission; NULL if there is none */
 
@@ -90,7 +93,7 @@ struct sending_service *sending_service_new(struct relay *r, struct metrics *m)
 			"Messages that JMAP clients submitted for sending, by `outcome`: sent, "
 			"refused (by the relay), unavailable (the relay accepts no mail), unknown "
 			"(it did not respond, and may have sent the message) or limited (by the "
-			"account's rate limit). The log names the account of each failure.");
+			"sending limits). The log names the account of each failure.");
 	return s;
 }
 
@@ -363,6 +366,9 @@ static void on_said(void *data, const struct relay_answer *a)
 					    "server is not accepting messages right now: ",
 					    a->reply.text);
 	}
+	if (s->is_domain_charged && s->fate != SENT && s->fate != UNKNOWN)
+		send_limit_refund_domain(s->o.front, s->o.name,
+					 (uint32_t)envelope_count(envelope_of(s)));
 	/* A client that has left was not told that it is unknown: its next try has to be. */
 	if (s->fate == UNKNOWN && client_has_left(s))
 		end(s, true);
@@ -386,23 +392,8 @@ static void on_recheck(struct loop_alarm *a)
 		change(s, note, submit);
 }
 
-static void submit(struct sending *s, bool is_done)
+static void pass_to_relay(struct sending *s)
 {
-	if (s->must_wait) {
-		loop_alarm_set(front_loop(s->o.front), &s->recheck, RECHECK_MILLISECONDS,
-			       on_recheck);
-		return;
-	}
-	if (!is_done && s->result.error == NULL && s->earlier_id != NULL)
-		s->result.error = unknown_error();
-	if (!is_done && s->result.error == NULL)
-		s->result.error = forbidden(
-			"Nothing was sent because of a temporary server problem. Try again later.",
-			"");
-	if (!is_done || !s->is_noted) {
-		end(s, is_done);
-		return;
-	}
 	const json_t *envelope = envelope_of(s);
 	char *recipients[JMAP_SENT_MAX_RECIPIENTS];
 	const struct relay_mail mail = { .sender = envelope_sender(envelope),
@@ -416,6 +407,57 @@ static void submit(struct sending *s, bool is_done)
 	for (size_t i = 0; i < mail.count; i++)
 		recipients[i] = (char *)(uintptr_t)envelope_recipient(envelope, i);
 	relay_send(s->o.service->relay, front_loop(s->o.front), &mail, on_said, s);
+}
+
+static void on_domain_charged(void *data, enum send_verdict verdict)
+{
+	struct sending *s = data;
+
+	s->is_domain_charged = verdict == SEND_ALLOWED;
+	if (verdict != SEND_DOMAIN_LIMITED) {
+		pass_to_relay(s);
+		return;
+	}
+	tell(s, LIMITED, "the limit of its domain");
+	s->result.error =
+		set_error("rateLimit", "Nothing was sent, because your domain has reached "
+				       "its sending rate limit. Try again later.");
+	change(s, settle, end);
+}
+
+static void refuse_over_limit(struct sending *s)
+{
+	send_limit_count(front_options(s->o.front)->metrics, SEND_ACCOUNT_LIMITED);
+	tell(s, LIMITED, "");
+	s->result.error =
+		set_error("rateLimit", "Nothing was sent, because this account has reached "
+				       "its sending rate limit. Try again later.");
+}
+
+static void submit(struct sending *s, bool is_done)
+{
+	if (s->must_wait) {
+		loop_alarm_set(front_loop(s->o.front), &s->recheck, RECHECK_MILLISECONDS,
+			       on_recheck);
+		return;
+	}
+	if (s->is_over_limit)
+		refuse_over_limit(s);
+	if (!is_done && s->result.error == NULL && s->earlier_id != NULL)
+		s->result.error = unknown_error();
+	if (!is_done && s->result.error == NULL)
+		s->result.error = forbidden(
+			"Nothing was sent because of a temporary server problem. Try again later.",
+			"");
+	if (!is_done || !s->is_noted) {
+		end(s, is_done);
+		return;
+	}
+	const struct send_request request = { SEND_TAKE_DOMAIN, s->account, s->o.name,
+					      s->o.account_id,
+					      (uint32_t)envelope_count(envelope_of(s)) };
+
+	(void)send_limit_start(s->o.front, &request, on_domain_charged, s);
 }
 
 static bool is_true(const json_t *submission, const char *member)
@@ -454,8 +496,8 @@ static json_t *find_earlier(const struct sending *s)
 
 static bool take_recipients(struct sending *s)
 {
-	const struct config *c = front_config(s->o.front);
-	const struct send_limits limits = { { c->sending.hour_max, c->sending.day_max } };
+	const struct send_limits limits =
+		send_limit_defaults(front_config(s->o.front), SEND_ACCOUNT);
 
 	return send_counter_take(&s->sent, (uint32_t)envelope_count(envelope_of(s)), limits);
 }
@@ -510,7 +552,7 @@ static bool note(struct sending *s)
 
 	json_decref(s->result.error);
 	s->result.error = NULL;
-	s->is_noted = false;
+	s->is_noted = s->is_over_limit = false;
 	set_in_flight(s, NULL);
 	s->result.is_mismatch = s->o.needs_state && s->result.has_others;
 	if (s->result.is_mismatch)
@@ -521,13 +563,9 @@ static bool note(struct sending *s)
 		s->result.error = unknown_error();
 		return false;
 	}
-	if (!take_recipients(s)) {
-		tell(s, LIMITED, "");
-		s->result.error =
-			set_error("rateLimit", "Nothing was sent, because this account has reached "
-					       "its sending rate limit. Try again later.");
-		return false;
-	}
+	s->is_over_limit = !take_recipients(s);
+	if (s->is_over_limit)
+		return send_counter_refuse(&s->sent);
 	(void)json_object_update_new(submission,
 				     json_pack("{s:o,s:s,s:[],s:[],s:b,s:b}", "sendAt",
 					       utc_date_json(s->sent.now), "undoStatus", "final",
@@ -553,6 +591,7 @@ struct sending *sending_begin(const struct sending_order *o,
 	s->account = g_strdup(o->account);
 	arena_init(&s->arena);
 	s->o.who = o->who == NULL ? NULL : arena_copy_message(&s->arena, &o->who->base);
+	s->o.name = arena_strdup(&s->arena, span_str(o->name));
 	s->stored = *o->stored;
 	*o->stored = NULL;
 	s->mail = *o->mail;

@@ -26,6 +26,7 @@ struct sending_order {
 	struct front *front;
 	struct dialog *dialog; /* valid until done() or sending_leave() */
 	const char *account;
+	const char *name; /* the account's current name; copied */
 	account_id account_id;
 	const Tm__Visitor *who; /* for the history; copied. May be NULL */
 	json_t *submission;     /* identityId, emailId, threadId, envelope */

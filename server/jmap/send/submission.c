@@ -219,6 +219,7 @@ static void send_mail(struct jmap_call *c)
 		.account = c->account,
 		.account_id = { c->dialog->who.asker.account },
 		.who = dialog_caller(c->dialog),
+		.name = c->dialog->who.name,
 		.submission = s->submission,
 		.is_draft = s->is_draft,
 		.is_filed = s->is_draft && is_followed(c, json_object_iter_key(s->next)),

@@ -3,6 +3,7 @@ from __future__ import annotations
 
 from typing import Any, Callable, Iterator
 
+from tidemark import sending
 from tidemark.terminal import Terminal, clean, mail_size, time_text
 
 Item = dict[str, Any]
@@ -229,6 +230,7 @@ def lines(terminal: Terminal, account: Item) -> list[str]:
         out += ["", terminal.paint("Warnings", "red")]
     for one in account["odd"]:
         out += terminal.folded("  - ", clean(one["text"]))
+    out += sending.section(terminal, account)
     for name, head, rows_of in SECTIONS:
         rows = list(rows_of(account))
         if rows:

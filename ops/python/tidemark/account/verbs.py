@@ -5,6 +5,7 @@ import sys
 import urllib.parse
 from typing import Any, Callable, List, Optional
 
+from tidemark import sending
 from tidemark.account import busy, erasing, importing, show, table, user_list
 from tidemark.account_names import normal_name
 from tidemark.admin import local_or_given, path_part
@@ -160,6 +161,11 @@ class Account:
             self.ask("PUT", self.page + "/limits", limits)
         else:
             self.ask("GET", self.page + "/limits")
+
+    def sending_limits(self) -> None:
+        sending.apply_changes(self.admin, self.page + "/sending", self.said)
+        self.said.json = self.said.json or not sys.stdout.isatty()
+        self.for_people(self.page + "/sending", sending.lines)
 
     def show(self) -> None:
         self.for_people(self.page, show.lines)

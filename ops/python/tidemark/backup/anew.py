@@ -33,6 +33,9 @@ def settings_of(there: Admin, was: dict[str, Any]) -> dict[str, dict[str, Any]]:
     addresses = there.ask("GET", page_of(was["name"], "/addresses"))
     if addresses["addresses"]:
         found["addresses"] = addresses
+    counter = there.ask("GET", page_of(was["name"], "/sending"))["account"]
+    found["sending"] = {key: counter[key]["limit"] for key in ("hour", "day")
+                        if counter[key]["own"]}
     return {page: value for page, value in found.items() if value}
 
 

@@ -1,11 +1,13 @@
 """verbs.py: the verbs of ops/domain that use the admin API."""
 from __future__ import annotations
 
+import contextlib
 import sys
 import time
 import urllib.parse
 from typing import Callable, Optional
 
+from tidemark import sending
 from tidemark.admin import Json, Refused, local_or_given, path_part
 from tidemark.cli.parser import Given
 from tidemark.domain import tables
@@ -104,7 +106,14 @@ class Command:
         domain = self.admin.get(self.page)
         for usage in self.admin.get("/usage/domains?domain=" + domain["name"])["domains"]:
             domain.update(storage=usage["storage"], messages=usage["messages"])
-        self.output(domain, tables.domain_lines)
+        with contextlib.suppress(Refused):  # Older nodes lack the route.
+            domain["sending"] = self.admin.get(self.page + "/sending")
+        self.output(domain, lambda terminal, shown: (tables.domain_lines(terminal, shown) +
+                                                     sending.section(terminal, shown)))
+
+    def sending_limits(self) -> None:
+        sending.apply_changes(self.admin, self.page + "/sending", self.given)
+        self.output(self.admin.get(self.page + "/sending"), sending.lines)
 
     def usage(self) -> None:
         page = "/usage/accounts" if self.given.accounts else "/usage/domains"

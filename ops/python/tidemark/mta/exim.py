@@ -22,7 +22,7 @@ message_size_limit = %(size)d
 smtputf8_advertise_hosts = *
 keep_environment =
 acl_smtp_rcpt = check_recipient
-acl_smtp_data = check_size
+acl_smtp_data = check_message
 # These hosts may relay without a password. Add the Tidemark nodes that use sending.relay.
 hostlist relay_hosts = <; 127.0.0.1 ; ::1
 
@@ -44,6 +44,8 @@ check_recipient:
   warn    set acl_m_action = DUNNO
           authenticated = *
           set acl_m_action = %(check_sender)s
+          condition = ${if eq{$acl_m_action}{DUNNO}}
+          set acl_m_action = %(check_limits)s
   deny    condition = ${if match{$acl_m_action}{^5}}
           message = $acl_m_action
   defer   condition = ${if !eq{$acl_m_action}{DUNNO}}
@@ -69,10 +71,20 @@ check_recipient:
   accept
 
 # The client may not have announced the size. A reply to DATA applies to all recipients.
-check_size:
-  accept  condition = ${if !={$recipients_count}{1}}
-  warn    set acl_m_action = %(check_size)s
+check_message:
+  deny    condition = ${if ={$recipients_count}{1}}
+          set acl_m_action = %(check_size)s
+          condition = ${if match{$acl_m_action}{^5}}
+          message = $acl_m_action
+
+  # The login may have ended since RCPT. The recipients now count toward the sending limits.
+  accept  !authenticated = *
+  warn    set acl_m_action = %(check_sender)s
+          condition = ${if eq{$acl_m_action}{DUNNO}}
+          set acl_m_action = %(count_recipients)s
   deny    condition = ${if match{$acl_m_action}{^5}}
+          message = $acl_m_action
+  defer   condition = ${if !eq{$acl_m_action}{DUNNO}}
           message = $acl_m_action
   accept
 
@@ -182,6 +194,8 @@ DOVECOT_AUTHENTICATOR = """\
 """
 
 ADDRESS = "${quote_local_part:$local_part}@$domain"
+SUBMITTER = ("sasl_username=$authenticated_id", "client_address=$sender_host_address",
+             "process=$pid", "recipient_count=$recipients_count")
 CONTINUED = "\\\n            "  # Exim joins the lines and removes the indentation.
 
 
@@ -243,8 +257,9 @@ def configuration(settings: Settings, services: Services) -> str:
         "check_queued": policy(services, "policy_context=queue", "recipient=" + ADDRESS,
                                "size=$message_size"),
         "check_size": policy(services, "recipient=$recipients", "size=$message_size"),
-        "check_sender": policy(services, "policy_context=sender",
-                               "sasl_username=$authenticated_id"),
+        "check_sender": policy(services, "policy_context=submission", *SUBMITTER),
+        "check_limits": policy(services, "protocol_state=RCPT", *SUBMITTER),
+        "count_recipients": policy(services, "protocol_state=END-OF-MESSAGE", *SUBMITTER),
         "log_in": log_in(services),
         "lmtp": lmtp_transport(services.lmtp),
     } + authenticators(settings, services.sasl)

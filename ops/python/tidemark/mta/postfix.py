@@ -46,7 +46,9 @@ SERVICE = """\
   -o smtpd_sasl_auth_enable=yes
   -o smtpd_discard_ehlo_keywords=
   -o smtpd_relay_restrictions=permit_sasl_authenticated,reject
-  -o { smtpd_sender_restrictions = check_policy_service { %(policy)s, policy_context=sender } }
+  -o { smtpd_sender_restrictions = %(check_submitter)s }
+  -o { smtpd_end_of_data_restrictions = %(check_submitter)s,
+       check_policy_service %(policy)s }
 """
 
 
@@ -70,7 +72,8 @@ def main_cf(settings: Settings, services: Services) -> str:
 
 def master_cf(services: Services) -> str:
     policy = address_of(services.policy)
+    submitter = "check_policy_service { %s, policy_context=submission }" % policy
     return "# Mail submission for Tidemark's users, on the ports 587 and 465.\n" + "".join(
-        SERVICE % {"name": name, "tls": tls, "policy": policy}
+        SERVICE % {"name": name, "tls": tls, "policy": policy, "check_submitter": submitter}
         for name, tls in (("submission", "smtpd_tls_security_level=encrypt"),
                           ("submissions", "smtpd_tls_wrappermode=yes")))

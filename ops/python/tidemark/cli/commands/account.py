@@ -26,6 +26,13 @@ QUOTA = (
     Option("--messages", "N", """The maximum number of messages in all of the account's
            mailboxes together.""", values.limit),
     Option("--mailboxes", "N", "The maximum number of mailboxes.", values.limit))
+SENDING = (
+    Option("--per-hour", "N", """The maximum number of recipients per hour, "none" for no limit,
+           or "default" for the configured one.""", values.limit),
+    Option("--per-day", "N", "Like --per-hour, but per 24 hours.", values.limit),
+    Option("--reset", "", "Clear the counts, so that mail can be sent again immediately."))
+SENDING_JSON = """With --json, or if stdout is not a terminal, the command prints the response of
+    the admin API."""
 RATES = (
     Option("--commands", "N", """The maximum number of commands per second, averaged over one
            minute.""", values.limit),
@@ -159,6 +166,10 @@ COMMAND = Command(
           The server delays its responses to clients that exceed a limit. New limits take
           effect at the next login. """ + SPECIAL_LIMITS, (NAME,), RATES,
           'Prints {"commands":{"limit":N,"own":true},"traffic":..}.'),
+     Verb("sending", "show or change an account's sending limits",
+          "account.verbs:Account.sending_limits",
+          """Shows to how many recipients the account has sent mail, on all nodes together.
+          Changes take effect immediately.""", (NAME,), SENDING, SENDING_JSON),
      Verb("show", "show an overview of one account", "account.verbs:Account.show",
           """Prints an overview of one account, starting with any warnings. The overview lists
           the folders and the users they are shared with, the sessions on all nodes, recent

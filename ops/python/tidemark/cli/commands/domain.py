@@ -1,5 +1,6 @@
 """The table of ops/domain."""
 from tidemark import options
+from tidemark.cli.commands.account import SENDING, SENDING_JSON
 from tidemark.cli.common import CONFIG, RUNNING_ADMIN, TOKEN
 from tidemark.cli.table import Command, Option, Verb, Word
 from tidemark.domain import values
@@ -43,7 +44,11 @@ COMMAND = Command(
                   page."""),
            *API), PIPED + '{"domains":[..],"next":NAME}; "next" is present if there are more.'),
      Verb("show", "show one domain with its usage", "domain.verbs:Command.show", "", (NAME,), API,
-          DOMAIN_JSON + ' It also has "storage" and "messages".'),
+          DOMAIN_JSON + ' It also has "storage", "messages" and "sending".'),
+     Verb("sending", "show or change a domain's sending limits",
+          "domain.verbs:Command.sending_limits",
+          """Shows to how many recipients all accounts of the domain together have sent mail.
+          Changes take effect immediately.""", (NAME,), (*SENDING, *API), SENDING_JSON),
      Verb("suspend", "suspend all accounts of a domain", "domain.verbs:Command.suspend",
           """Stops logins, sending and forwarding for all accounts of the domain, and ends
           their sessions.""", (NAME,),

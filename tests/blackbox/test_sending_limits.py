@@ -1,0 +1,180 @@
+"""Limits on recipients, and the end of open SMTP connections."""
+import itertools
+import json
+import os
+
+import pytest
+
+from jmap_sender import Sender, envelope
+from mails import simple_mail
+from mtac import Policy, add_domain, edit_config, serve_mta, tidemark
+from mtas import Exim, Postfix
+from server import Admin
+from smtp_relay import Relay
+from submissions import FAR, begin, check_ended_sessions, check_limit, counts, logged_in, submit
+from waiting import wait_until
+
+pytestmark = pytest.mark.tidemark_only
+NUMBERS = itertools.count()
+OPTIONS = """sending: {relay: "smtp://127.0.0.1:%d", limit-smtp: true, counter-timeout: 60s,
+  mails-per-day: 5, domain-mails-per-day: 8}
+"""
+ACCOUNT_LIMIT, DOMAIN_LIMIT = "450 4.7.1 This account", "450 4.7.1 Your domain"
+
+
+class ReleasedPostfix(Postfix):
+    """Has the submission services that release 0.13.0 printed."""
+    master_edits = ((r"^  -o \{ smtpd_end_of_data.*\n.*\n", ""), ("=submission ", "=sender "))
+
+
+@pytest.fixture(scope="module")
+def relay():
+    r = Relay()
+    r.start()
+    yield r
+    r.stop()
+
+
+@pytest.fixture(scope="module")
+def server(relay):
+    s = serve_mta(extra=OPTIONS % relay.port).start()
+    yield s
+    assert s.stop() == 0
+    s.remove()
+
+
+@pytest.fixture(scope="module", params=[Postfix, *(pytest.param(mta, marks=pytest.mark.ci)
+                                                   for mta in (ReleasedPostfix, Exim))])
+def mta(request, server):
+    with request.param(server.config) as running:
+        yield running
+
+
+def new_domain(server):
+    """Returns its name and its two accounts."""
+    domain = "d%d.example" % next(NUMBERS)
+    add_domain(server.admin, domain)
+    for user in "joe", "ann":
+        server.admin.add("%s@%s" % (user, domain), "pw")
+    return domain, "joe@" + domain, "ann@" + domain
+
+
+def command(server, *words):
+    done = tidemark(*words, "--admin", "127.0.0.1:%d" % server.ports["admin"],
+                    "--token", os.path.join(server.data, "admin-token"))
+    assert done.returncode == 0, done.stderr
+    return done.stdout
+
+
+def send_by_jmap(sender, count):
+    """Returns the type of the error, or None."""
+    recipients = ("%d@outside.example" % i for i in range(count))
+    return sender.send(envelope=envelope(sender.address, *recipients)).get("type")
+
+
+def test_smtp_and_jmap_share_the_limits_of_account_and_domain(server, relay):
+    _, joe, ann = new_domain(server)
+    port, before = server.ports["policy"], server.admin.metrics()
+    joes, anns = Sender(server, joe), Sender(server, ann)
+    assert submit(port, joe, 3) == "DUNNO"
+    assert [send_by_jmap(joes, n) for n in (3, 2)] == ["rateLimit", None]
+    assert server.admin.checked("GET", "/accounts/" + joe)["sending"]["account"]["last_refused"]
+    assert submit(port, joe).startswith(ACCOUNT_LIMIT)
+    assert submit(port, ann, 4).startswith(DOMAIN_LIMIT)
+    assert send_by_jmap(anns, 4) == "rateLimit"
+    assert counts(server.admin, ann) == [0, 5, 0]
+    assert len(relay.take()) == 1
+    relay.greeting = "421 busy"
+    assert send_by_jmap(anns, 3) is not None
+    relay.reset()
+    wait_until(lambda: counts(server.admin, ann) == [0, 5, 0])
+    assert submit(port, ann, 3) == "DUNNO"
+    for limit in "account", "domain":
+        name = 'tidemark_sending_limited_total{limit="%s"}' % limit
+        assert server.admin.metrics()[name] - before[name] == 2
+
+
+def test_the_commands_show_change_and_reset(server):
+    domain, joe, _ = new_domain(server)
+    port = server.ports["policy"]
+    command(server, "account", "sending", joe, "--per-hour", "20", "--per-day", "none")
+    command(server, "domain", "sending", domain, "--per-day", "30")
+    assert submit(port, joe, 20) == "DUNNO"
+    assert submit(port, joe).startswith(ACCOUNT_LIMIT)
+    shown = command(server, "account", "show", joe)
+    assert all(text in shown for text in ("sending limit is reached", "20 of 20", "20 of 30"))
+    command(server, "account", "sending", joe, "--reset")
+    assert submit(port, joe, 10) == "DUNNO"
+    assert json.loads(command(server, "domain", "show", domain))["sending"]["domain"]["reached"]
+
+
+def test_a_domain_cannot_raise_its_own_limits(server, tmp_path):
+    domain, joe, _ = new_domain(server)
+    token = server.admin.checked("POST", "/tokens", {"name": domain, "rights": "domain:" + domain})
+    (tmp_path / "token").write_text(token["token"])
+    panel = Admin(server.host, server.ports["admin"], tmp_path / "token")
+    assert submit(server.ports["policy"], joe, 5) == "DUNNO"
+    for page, reset in ("/domains/%s/sending" % domain, 403), ("/accounts/%s/sending" % joe, 200):
+        assert panel.request("PUT", page, {"day": None})[0] == 403
+        assert panel.request("DELETE", page)[0] == reset
+    assert counts(panel, joe) == [0, 5, 0]
+
+
+def test_counts_follow_a_rename_and_end_with_a_deletion(server):
+    domain, joe, _ = new_domain(server)
+    assert submit(server.ports["policy"], joe, 5) == "DUNNO"
+    server.admin.checked("POST", "/accounts/%s/rename" % joe, {"name": "new-" + joe})
+    for name in joe, "new-" + joe:
+        assert submit(server.ports["policy"], name).startswith(ACCOUNT_LIMIT)
+    server.admin.checked("DELETE", "/domains/" + domain)
+    wait_until(lambda: server.admin.request("GET", "/domains/%s/sending" % domain)[0] == 404)
+    add_domain(server.admin, domain)
+    server.admin.add(joe, "pw")
+    assert counts(server.admin, joe) == [0, 0, 0]
+
+
+def test_the_requests_of_a_released_exim_configuration_are_counted(server):
+    _, joe, _ = new_domain(server)
+    with Policy(server.ports["policy"]) as c:
+        assert [c.check(policy_context="sender", sasl_username=joe, sender=sender)[:5]
+                for sender in [FAR] + [joe] * 6] == ["553 5"] + ["DUNNO"] * 5 + ["450 4"]
+
+
+@pytest.mark.parametrize("is_finalized", [False, True])
+def test_only_jmap_is_limited_before_finalize_or_without_the_option(relay, is_finalized):
+    s = serve_mta(extra=OPTIONS % relay.port)
+    if is_finalized:
+        edit_config(s.config, "limit-smtp: true, ", "")
+    else:
+        s.env["TIDEMARK_PROTOCOL"] = "9"
+    s.start()
+    try:
+        _, joe, _ = new_domain(s)
+        page = "/accounts/%s/sending" % joe
+        assert submit(s.ports["policy"], joe, 100) == "DUNNO"
+        assert [send_by_jmap(Sender(s, joe), n) for n in (5, 1)] == [None, "rateLimit"]
+        assert len(relay.take()) == 1
+        assert not s.admin.checked("GET", page)["smtp"]
+        assert s.admin.request("PUT", page, {"day": 9})[0] == (200 if is_finalized else 409)
+        assert s.stop() == 0
+    finally:
+        s.remove()
+
+
+@pytest.mark.parametrize("check", [check_limit, check_ended_sessions])
+def test_through_a_real_mta(server, mta, check):
+    check(mta, server.admin, new_domain(server)[1])
+
+
+def test_a_restart_neither_ends_nor_revives_a_connection(server, mta):
+    _, joe, ann = new_domain(server)
+    with logged_in(mta, joe) as intruder, logged_in(mta, ann) as innocent:
+        server.admin.checked("POST", "/accounts/%s/kick" % joe)
+        assert server.stop() == 0
+        server.start()
+        assert begin(intruder, joe, FAR) == [421]
+        assert begin(innocent, ann, FAR) == [250]
+        if not isinstance(mta, ReleasedPostfix):
+            server.kill()
+            server.start()
+            assert innocent.data(simple_mail())[0] == 421
