@@ -43,9 +43,11 @@ static struct counter *verdict_metric(struct metrics *m, enum send_verdict verdi
 		return metrics_counter(m, "tidemark_sending_unchecked_total", NULL,
 				       "Checks of the sending limits that let mail pass because a "
 				       "counter was unavailable.");
+	const char *labels =
+		verdict == SEND_ACCOUNT_LIMITED ? "limit=\"account\"" : "limit=\"domain\"";
+
 	return metrics_counter(
-		m, "tidemark_sending_limited_total",
-		verdict == SEND_ACCOUNT_LIMITED ? "limit=\"account\"" : "limit=\"domain\"",
+		m, "tidemark_sending_limited_total", labels,
 		"Attempts to send by SMTP or JMAP that were deferred, by the `limit` "
 		"that they exceeded: account or domain.");
 }

@@ -1,6 +1,6 @@
 /* account_memory.h: what an account remembers of what its scripts did: marks (marks.h) and how much
- * they have sent (send_counter.h). They are annotations of the account, so all nodes know them. Of several
- * deliveries at once each change is made to what is there by then, and none is lost.
+ * they have sent (send_counter.h). They are annotations of the account, so all nodes know them. Of
+ * several deliveries at once each change is made to what is there by then, and none is lost.
  * Thread: the front's loop. */
 #ifndef SERVER_SIEVE_ACCOUNT_MEMORY_H
 #define SERVER_SIEVE_ACCOUNT_MEMORY_H

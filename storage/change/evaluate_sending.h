@@ -1,5 +1,5 @@
 /* evaluate_sending.h: the op that changes the recipient counter of an account or a domain
- * (storage/base/send_counter.h). The leader decides, so concurrent senders cannot exceed a limit. */
+ * (storage/base/send_counter.h). The leader decides, so the limits are exact. */
 #ifndef STORAGE_CHANGE_EVALUATE_SENDING_H
 #define STORAGE_CHANGE_EVALUATE_SENDING_H
 

@@ -1,5 +1,5 @@
-/* sending_routes.h: /accounts/{name}/sending and /domains/{domain}/sending. Each handler serves both
- * paths, and answers with the counters. Private to server/admin. */
+/* sending_routes.h: /accounts/{name}/sending and /domains/{domain}/sending. Each handler serves
+ * both paths, and answers with the counters. Private to server/admin. */
 #ifndef SERVER_ADMIN_ROUTES_SENDING_ROUTES_H
 #define SERVER_ADMIN_ROUTES_SENDING_ROUTES_H
 
