@@ -6,6 +6,7 @@
 #include "server/auth/resolver.h"
 
 #include "server/auth/auth.h"
+#include "server/auth/bound_address.h"
 #include "server/auth/mail_name.h"
 #include "server/auth/newcomer.h"
 #include "server/auth/recipient_names.h"
@@ -28,6 +29,7 @@ struct hop {
 	unsigned depth;     /* 0: the queried address */
 	bool is_target;     /* of an alias or a catch-all, as opposed to a domain alias */
 	bool is_suspended;  /* a suspended domain has forwarded it */
+	bool is_deferred;   /* likewise, one that defers mail */
 	const Tm__DomainRow *mirrored; /* the alias domain whose catch-all is the last resort */
 };
 
@@ -91,6 +93,7 @@ struct resolver {
 	struct resolution result;
 	struct resolved_account *accounts;
 	const char **outside, **dead_ends;
+	bool has_active_account;       /* one whose mail is not deferred */
 	const struct refusal *refusal; /* applies if nothing is found */
 };
 
@@ -110,6 +113,8 @@ static void finish(struct resolver *r, const struct refusal *refusal)
 	r->result.accounts = r->accounts;
 	r->result.outside = r->outside;
 	r->result.dead_ends = r->dead_ends;
+	if (refusal == &rejected && r->query.is_queued)
+		refusal = &deferred;
 	if (refusal != NULL) {
 		r->result.status = refusal->status;
 		r->result.code = refusal->code;
@@ -255,17 +260,18 @@ static void dead_end(struct resolver *r, const struct refusal *why)
 	next_hop(r);
 }
 
-/* Returns true if the suspension has ended this hop. A deferral applies to the whole address, so
- * that the target's copy is not lost. */
+/* Returns true if the suspension has ended this hop. A deferred target remains in the result, so
+ * that its copy is not lost. */
 static bool is_stopped_by(struct resolver *r, Tm__Suspension suspension)
 {
 	if (suspension == TM__SUSPENSION__NOT_SUSPENDED ||
 	    (suspension == TM__SUSPENSION__MAIL_ACCEPTED && !is_for_sender(r)))
 		return false;
-	if (suspension == TM__SUSPENSION__MAIL_DEFERRED && !is_for_sender(r))
-		finish(r, &deferred);
-	else
-		dead_end(r, &rejected);
+	if (suspension == TM__SUSPENSION__MAIL_DEFERRED && !is_for_sender(r)) {
+		r->hop.is_deferred = true;
+		return false;
+	}
+	dead_end(r, &rejected);
 	return true;
 }
 
@@ -301,6 +307,7 @@ static void take_account(struct resolver *r, const Tm__ReadFrame *f, const char 
 	}
 	if (is_stopped_by(r, f->account->suspended) || ask_userdb_first(r, f, detail))
 		return;
+	r->has_active_account = r->has_active_account || !r->hop.is_deferred;
 	if (is_new(r, "account", f->account->name)) {
 		const Tm__AccountRow *row = arena_copy_message(&r->arena, &f->account->base);
 
@@ -320,7 +327,9 @@ static void take_account(struct resolver *r, const Tm__ReadFrame *f, const char 
 
 static void take_outside(struct resolver *r)
 {
-	if (r->hop.is_suspended)
+	if (bound_address_occurs_in(r->hop.address))
+		dead_end(r, &dead_alias);
+	else if (r->hop.is_suspended)
 		dead_end(r, &deferred);
 	else
 		add_outside(r, r->hop.address);
@@ -343,6 +352,7 @@ static struct hop *enqueue(struct resolver *r, const char *address, const char *
 					    .detail = detail,
 					    .depth = r->hop.depth + 1,
 					    .is_target = true,
+					    .is_deferred = r->hop.is_deferred,
 					    .is_suspended = r->hop.is_suspended || is_suspended };
 	return &r->queue[r->queued++];
 }
@@ -353,7 +363,9 @@ static bool may_expand(struct resolver *r, const char *kind, const char *name, s
 {
 	if (r->domain != NULL && is_stopped_by(r, r->domain->suspension))
 		return false;
-	if (!is_new(r, kind, name)) {
+	if (r->hop.is_deferred && !r->hop.is_target) {
+		finish(r, &deferred);
+	} else if (!is_new(r, kind, name)) {
 		/* A catch-all catches its own target if that does not exist. */
 		note_refusal(r, strcmp(kind, "catch-all") == 0 ? &dead_alias : &loop);
 		next_hop(r);
@@ -419,6 +431,19 @@ static void expand_catch_all(struct resolver *r, const Tm__DomainRow *domain)
 	next_hop(r);
 }
 
+/* RFC 5321 4.5.1. An MTA delivers the default target according to /etc/aliases. */
+static void expand_postmaster(struct resolver *r)
+{
+	const struct config *c = front_config(r->front);
+	const char *target = c == NULL || c->delivery.postmaster == NULL ? "postmaster@localhost"
+									 : c->delivery.postmaster;
+
+	if (!may_expand(r, "postmaster", "", 1))
+		return;
+	(void)enqueue(r, copy_text(r, span_str(target)), NULL);
+	next_hop(r);
+}
+
 /* No account and no alias has one of the address's names. */
 static void fall_back_on_domain(struct resolver *r)
 {
@@ -429,6 +454,8 @@ static void fall_back_on_domain(struct resolver *r)
 		expand_domain_alias(r);
 	else if (catching != NULL && !is_for_sender(r))
 		expand_catch_all(r, catching);
+	else if (span_is(span_str(r->hop.local), "postmaster") && is_served(r) && !is_for_sender(r))
+		expand_postmaster(r);
 	else if (r->hop.is_target && !is_served(r))
 		take_outside(r);
 	else if (r->hop.is_target)
@@ -557,7 +584,7 @@ static void on_named_account(void *data, struct ask *a, const Tm__ReadFrame *f)
 	if (f->account != NULL && f->account->id == r->hop.account)
 		take_account(r, f, r->hop.detail);
 	else if (f->account != NULL || f->outcome == TM__OUTCOME__NO_ACCOUNT)
-		dead_end(r, &dead_alias);
+		dead_end(r, r->hop.is_target ? &dead_alias : &unknown);
 	else
 		finish(r, &no_partition);
 }
@@ -618,12 +645,23 @@ static bool ask_userdb_first(struct resolver *r, const Tm__ReadFrame *f, const c
 
 /* ---- the queue ---- */
 
+static void finish_queue(struct resolver *r)
+{
+	if (r->has_active_account || r->result.outside_count > 0) {
+		finish(r, NULL);
+	} else if (r->result.account_count > 0) {
+		r->result.is_deferred = true;
+		r->result.why = deferred.why;
+		finish(r, r->query.keeps_deferred ? NULL : &deferred);
+	} else {
+		finish(r, r->refusal != NULL ? r->refusal : &unknown);
+	}
+}
+
 static void next_hop(struct resolver *r)
 {
 	if (r->taken == r->queued) {
-		bool has_any = r->result.account_count + r->result.outside_count > 0;
-
-		finish(r, has_any ? NULL : r->refusal != NULL ? r->refusal : &unknown);
+		finish_queue(r);
 		return;
 	}
 	r->hop = r->queue[r->taken++];
@@ -650,10 +688,31 @@ static void answer_domain(struct resolver *r)
 	finish(r, r->domain != NULL ? NULL : &unknown_domain);
 }
 
+static void begin_bound(struct resolver *r)
+{
+	struct hop *hop = &r->queue[0];
+	struct bound_address bound;
+
+	if (r->query.purpose == RESOLVE_DOMAIN) {
+		finish(r, NULL);
+	} else if (r->query.is_queued &&
+		   bound_address_parse(span_str(hop->local), span_str(hop->domain), &r->arena,
+				       &bound)) {
+		hop->key = bound.key;
+		hop->account = bound.id.v;
+		hop->detail = bound.detail;
+		next_hop(r);
+	} else {
+		finish(r, &unknown);
+	}
+}
+
 static void begin(struct resolver *r)
 {
 	r->hop = r->queue[0];
-	if (r->query.purpose != RESOLVE_DOMAIN)
+	if (bound_address_has_domain(span_str(r->hop.domain)))
+		begin_bound(r);
+	else if (r->query.purpose != RESOLVE_DOMAIN)
 		next_hop(r);
 	else if (is_listed(r))
 		finish(r, NULL);

@@ -6,8 +6,10 @@
  *   1. an account or an alias with one of the address's names (recipient_names.h)
  *   2. the same local part in the domain that this domain is an alias of
  *   3. the domain's catch-all
+ *   4. for postmaster in a served domain, or without a domain: lmtp.postmaster
  *
  * Aliases are expanded recursively. Each account and each outside address is returned once.
+ * A suspension defers an alias only if it affects the alias itself or all of its targets.
  *
  * Thread: the front's loop. */
 #ifndef SERVER_AUTH_RESOLVER_H
@@ -37,7 +39,8 @@ enum resolver_purpose {
 	 * alias names directly. A catch-all gives no such right. The result ignores the addresses
 	 * that the operator has assigned to accounts; sender_check.h includes them. */
 	RESOLVE_SENDER,
-	/* Is the domain listed in lmtp.domains, or added? `local` is ignored. */
+	/* Is the domain listed in lmtp.domains, added, or that of a bound address? `local` is
+	 * ignored. */
 	RESOLVE_DOMAIN,
 };
 
@@ -52,6 +55,10 @@ struct resolver_query {
 	/* The rest is for RESOLVE_RECIPIENT. */
 	uint64_t room_for;            /* bytes, for `is_full`; 0: the quota is not checked */
 	const char *entry, *or_entry; /* constants or NULL: annotations, for `has_entry` */
+	/* The MTA has already accepted the message. The address may be bound (bound_address.h), and a
+	 * suspension defers the message instead of rejecting it. */
+	bool is_queued;
+	bool keeps_deferred; /* return accounts with `is_deferred` instead of refusing them */
 };
 
 enum resolver_status {
@@ -77,6 +84,7 @@ struct resolution {
 	const char *text; /* likewise: "no such account" */
 	const char *why;  /* likewise, with more detail for the log */
 	bool is_alias;    /* an alias, a catch-all or a domain alias was followed */
+	bool is_deferred; /* suspensions defer the mail of all targets; `why` is set */
 	const struct resolved_account *accounts;
 	size_t account_count;
 	const char *const *outside; /* addresses in domains that are not served here */

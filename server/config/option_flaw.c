@@ -150,6 +150,11 @@ const char *option_author_flaw(struct span text)
 
 	if (bracket != NULL && text.at[text.bytes - 1] == '>')
 		text = span_of(bracket + 1, (size_t)(text.at + text.bytes - bracket) - 2);
+	return option_address_flaw(text);
+}
+
+const char *option_address_flaw(struct span text)
+{
 	for (size_t i = 0; i < text.bytes; i++)
 		if ((unsigned char)text.at[i] <= ' ' || strchr("<>,;", text.at[i]) != NULL)
 			return "is not a mail address";

@@ -38,6 +38,11 @@ static const struct option rows[] = {
 		 "without a domain in their names, which can also log in with that address. An "
 		 "empty list means every domain that was not added with `tidemark domain`. In "
 		 "both modes, mta.lookup confirms only the listed and the added domains." },
+	{ "lmtp.postmaster", OPTION_STRING, AT(delivery.postmaster), .max = 254,
+	  .flaw = option_address_flaw, .example = "admin@example.org", .reloadable = true,
+	  .doc = "The address that receives mail for the postmaster of this server, and of each "
+		 "domain without its own. It may be an account, an alias or an outside address. "
+		 "Defaults to postmaster@localhost, which the MTA looks up in /etc/aliases." },
 	{ "lmtp.over-quota", OPTION_CHOICE, AT(delivery.over_quota), .choices = over_quota_choices,
 	  .preset = "refuse", .reloadable = true,
 	  .doc = "What to do with mail for an account that is over quota. refuse: reject it "

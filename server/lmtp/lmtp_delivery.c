@@ -32,7 +32,7 @@ enum recipient_state {
 struct lmtp_recipient {
 	uint32_t magic;
 	char *address;
-	char *original; /* from ORCPT, or NULL */
+	char *original; /* the address that the sender has used, if it differs; or NULL */
 	bool is_alias;
 	char *account; /* its key */
 	char *name;
@@ -136,8 +136,8 @@ void lmtp_recipient_set_names(struct lmtp_recipient *r, unsigned names)
 void lmtp_recipient_set_original(struct lmtp_recipient *r, struct span address)
 {
 	assert(r->original == NULL);
-	if (address.bytes > 0)
-		r->original = must_strdup(address);
+	if (address.bytes > 0 && !span_eq(address, span_str(r->address)))
+		r->report.address = r->original = must_strdup(address);
 }
 
 void lmtp_recipient_set_scripts(struct lmtp_recipient *r, const struct scripts_result *read,
@@ -174,6 +174,11 @@ void lmtp_recipient_free(struct lmtp_recipient *r)
 const char *lmtp_recipient_address(const struct lmtp_recipient *r)
 {
 	return r->address;
+}
+
+const char *lmtp_recipient_original(const struct lmtp_recipient *r)
+{
+	return r->original;
 }
 
 const char *lmtp_recipient_account(const struct lmtp_recipient *r)

@@ -29,13 +29,15 @@ struct lmtp_recipient *lmtp_recipient_new(struct span address,
 					  const char *folder);
 /* enum name_style: how the recipient's scripts call mailboxes. */
 void lmtp_recipient_set_names(struct lmtp_recipient *r, unsigned names);
-/* Copies the original recipient (ORCPT) for the recipient's scripts, unless it is empty. */
+/* Copies the original recipient for scripts and the history, unless it is empty or the same. */
 void lmtp_recipient_set_original(struct lmtp_recipient *r, struct span address);
 /* Copies the script that filters the recipient's messages, and takes over its charge. */
 void lmtp_recipient_set_scripts(struct lmtp_recipient *r, const struct scripts_result *read,
 				struct memory_charge charge);
 void lmtp_recipient_free(struct lmtp_recipient *r);
 const char *lmtp_recipient_address(const struct lmtp_recipient *r);
+/* Returns the address that the sender has used, or NULL if no different one is known. */
+const char *lmtp_recipient_original(const struct lmtp_recipient *r);
 /* These return the account's key, and its current name. */
 const char *lmtp_recipient_account(const struct lmtp_recipient *r);
 const char *lmtp_recipient_name(const struct lmtp_recipient *r);

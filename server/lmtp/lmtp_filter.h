@@ -60,7 +60,7 @@ struct lmtp_filter_options {
 	struct lmtp_origin *origin;
 	struct lmtp_report *report; /* is filled in */
 	const char *address;        /* as in RCPT */
-	const char *original;       /* from ORCPT; NULL: the MTA has not passed one */
+	const char *original;       /* lmtp_recipient_original() */
 	bool is_alias;              /* `address` is not the account's own */
 	const char *account;        /* its key */
 	const char *name;           /* its current name */

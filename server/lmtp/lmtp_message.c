@@ -1,5 +1,6 @@
 /* lmtp_message.c: DATA and BDAT: the message comes, goes to the delivery, and each recipient gets
  * its answer. */
+#include "server/auth/mail_name.h"
 #include "server/dialog/caller.h"
 #include "server/lmtp/lmtp_date.h"
 #include "server/lmtp/lmtp_filter.h"
@@ -15,6 +16,18 @@
 
 enum { REASON_MAX_LINES = 10, REASON_LINE_BYTES = 480 }; /* RFC 5321 4.5.3.1.5 */
 
+/* The recipients share the header, which must not disclose a blind copy. */
+static void put_original(const struct lmtp_session *s, struct buf *out)
+{
+	const char *original = lmtp_recipient_original(s->recipients[0]);
+
+	for (size_t i = 1; i < s->recipient_count; i++)
+		if (g_strcmp0(lmtp_recipient_original(s->recipients[i]), original) != 0)
+			return;
+	if (original != NULL && mail_address_is_valid(original))
+		buf_printf(out, "X-Original-To: %s\r\n", original);
+}
+
 /* RFC 5321, 4.4. With several recipients nothing that names one of them, so that they share it. */
 static void put_head(struct lmtp_session *s, struct buf *out)
 {
@@ -27,6 +40,7 @@ static void put_head(struct lmtp_session *s, struct buf *out)
 	buf_puts(out, "Return-Path: <");
 	buf_put_span(out, buf_span(&s->sender));
 	buf_puts(out, ">\r\n");
+	put_original(s, out);
 	if (only != NULL)
 		buf_printf(out, "Delivered-To: %s\r\n", only);
 	buf_puts(out, "Received: from ");

@@ -35,9 +35,10 @@ enum session_state { COMMAND, IN_DATA, IN_CHUNK };
 
 /* The RCPT command that is being answered. */
 struct rcpt_lookup {
-	struct buf address;
-	struct buf local, domain;  /* its parts, without quotes */
-	struct buf original;       /* from ORCPT */
+	struct buf address; /* of a bound address: the original one */
+	bool is_bound;
+	struct buf local, domain;  /* as in the command, without quotes */
+	struct buf original;       /* from a bound address, or from ORCPT */
 	char *name;                /* the address as an account name, for the activity; or NULL */
 	struct resolver *resolver; /* NULL: it has answered */
 	size_t first_new;      /* of the session's recipients, those that this command has added */

@@ -1,11 +1,14 @@
 /* lmtp_rcpt.c: RCPT. The resolver finds the accounts for the address. Those that an earlier command
  * of the transaction has not reached become recipients, and their Sieve scripts are read. */
+#include "server/auth/account_address.h"
 #include "server/auth/account_name.h"
+#include "server/auth/bound_address.h"
 #include "server/config/config.h"
 #include "server/dialog/account_names.h"
 #include "server/front/activity.h"
 #include "server/lmtp/lmtp_names.h"
 #include "server/lmtp/lmtp_private.h"
+#include "server/lmtp/lmtp_sender.h"
 #include "server/sieve/scripts.h"
 #include "storage/base/err.h"
 #include "storage/base/limits.h"
@@ -149,6 +152,22 @@ static char *folder_of(const struct lmtp_session *s, const char *detail, unsigne
 	return stored;
 }
 
+/* Returns the address for Delivered-To and Sieve, for g_free(). The original of a bound address may
+ * be an alias, or may now belong to another account. */
+static char *delivery_address(const struct lmtp_session *s, const struct resolved_account *a)
+{
+	const struct config *c = front_config(s->dialog.client.front);
+	char *written = g_strndup(s->lookup.address.at, s->lookup.address.bytes);
+
+	if (!s->lookup.is_bound || account_has_address(c, a->row, written))
+		return written;
+	char *own = account_address(c, a->name, a->detail), *quoted = lmtp_quote_address(own);
+
+	g_free(own);
+	g_free(written);
+	return quoted;
+}
+
 /* A full account is accepted all the same, since clients take a 552 here for too many recipients
  * (RFC 5321 4.5.3.1.10), and refused after the message. */
 static void add_recipient(struct lmtp_session *s, const struct resolved_account *a, bool is_alias)
@@ -156,8 +175,10 @@ static void add_recipient(struct lmtp_session *s, const struct resolved_account 
 	const struct rcpt_lookup *l = &s->lookup;
 	unsigned style = account_names(s->dialog.client.front, a->row->names);
 	char *folder = folder_of(s, a->detail, style);
-	struct lmtp_recipient *r = lmtp_recipient_new(buf_span(&l->address), a, is_alias, folder);
+	char *address = delivery_address(s, a);
+	struct lmtp_recipient *r = lmtp_recipient_new(span_str(address), a, is_alias, folder);
 
+	g_free(address);
 	g_free(folder);
 	s->has_short_names = strchr(a->key, '@') == NULL;
 	lmtp_recipient_set_names(r, style);
@@ -227,6 +248,16 @@ static char *name_of(struct span address)
 	return copy;
 }
 
+/* Returns whether the MTA has accepted the message after asking the policy service. Postfix names
+ * its client (XFORWARD) when it delivers from its queue, but not when it verifies an address. */
+static bool is_queued(const struct lmtp_session *s)
+{
+	const struct config *c = front_config(s->dialog.client.front);
+
+	return s->lookup.is_bound || (s->client_address.bytes > 0 && c != NULL &&
+				      (c->mta.policy.count > 0 || c->mta.policy_socket != NULL));
+}
+
 static void start_resolver(struct dialog *d)
 {
 	struct lmtp_session *s = lmtp_session_of(d);
@@ -236,6 +267,7 @@ static void start_resolver(struct dialog *d)
 		.local = buf_span(&l->local),
 		.domain = buf_span(&l->domain),
 		.room_for = s->size,
+		.is_queued = is_queued(s),
 		.entry = lmtp_of(s)->filters.sieve != NULL ? SCRIPT_LIST_ENTRY : NULL,
 		.or_entry = sends_replies(s) ? ENTRY_AWAY : NULL,
 	};
@@ -262,12 +294,18 @@ static struct loop *loop_for_recipient(const struct lmtp_session *s)
 static void look_up(struct lmtp_session *s, const struct lmtp_command *c)
 {
 	struct rcpt_lookup *l = &s->lookup;
+	struct bound_address bound;
 
-	buf_put_span(&l->address, c->address.whole);
 	lmtp_put_local(&l->local, &c->address);
 	buf_put_span(&l->domain, c->address.domain);
-	lmtp_put_original(&l->original, c->original);
-	l->name = name_of(c->address.whole);
+	l->is_bound = bound_address_parse(buf_span(&l->local), c->address.domain,
+					  dialog_arena(&s->dialog), &bound);
+	buf_put_span(&l->address, l->is_bound ? span_str(bound.original) : c->address.whole);
+	if (l->is_bound)
+		buf_puts(&l->original, bound.original);
+	else
+		lmtp_put_original(&l->original, c->original);
+	l->name = name_of(buf_span(&l->address));
 	l->first_new = s->recipient_count;
 	l->script_bytes = s->script_bytes;
 	struct loop *to = loop_for_recipient(s);

@@ -7,7 +7,9 @@
  *        of its SMTP client, and it decides whether a password needs TLS.
  *   MX2  A failure to read an account or a domain is reported as temporary, never as "unknown" or
  *        as a wrong password.
- *   MX3  Only addresses in listed or added domains are confirmed. */
+ *   MX3  Only addresses in listed or added domains are confirmed.
+ *   MX4  A bound address (bound_address.h) is valid only in the MTA's queue. No map confirms it as
+ *        a recipient, and the policy service refuses it from SMTP clients. */
 #ifndef SERVER_MTA_MTA_H
 #define SERVER_MTA_MTA_H
 

@@ -1,13 +1,15 @@
-/* mta_lookup.c: Postfix's socketmap protocol, with the maps domains, mailboxes, aliases and
- * senders.
+/* mta_lookup.c: Postfix's socketmap protocol, with the maps domains, mailboxes, aliases,
+ * recipients and senders.
  *
  * Postfix sends a socketmap only the whole address, so delimiters and catch-alls are resolved here.
  *
  * The MTA routes each target of an alias as a new recipient. An account is therefore returned only
  * by an address that leads back to it. If one account has no such address, the alias itself is
- * returned in place of all accounts, and LMTP expands it. */
+ * returned in place of all accounts, and LMTP expands it. The map recipients returns bound
+ * addresses instead, which always lead to their accounts. */
+#include "server/auth/account_address.h"
+#include "server/auth/bound_address.h"
 #include "server/auth/mail_name.h"
-#include "server/auth/sender_rule.h"
 #include "server/mta/mta_private.h"
 #include "server/mta/mta_recipient.h"
 #include "storage/base/idna.h"
@@ -17,6 +19,10 @@
 #include <string.h>
 
 enum { ANSWER_MAX_BYTES = 100000 }; /* Postfix's limit */
+
+/* Postfix looks up each target of an alias again, and would defer the whole message if that failed
+ * for a suspended one. */
+static const struct resolver_query for_expansion = { .keeps_deferred = true };
 
 struct lookup_session {
 	struct dialog dialog; /* first */
@@ -147,7 +153,7 @@ static void verify_next_target(struct lookup_session *s)
 	if (s->verified < s->account_count &&
 	    mail_address_is_plain(s->targets[s->verified].address))
 		mta_recipient_start(&s->recipient, s->dialog.client.front,
-				    span_str(s->targets[s->verified].address), 0,
+				    span_str(s->targets[s->verified].address), &for_expansion,
 				    on_target_resolved, s);
 	else
 		answer_targets(s);
@@ -163,22 +169,14 @@ static const char *routable_address(struct lookup_session *s, const char *addres
 	return copy;
 }
 
-/* Returns the account's address with the sender's detail, in the arena. */
-static const char *address_of_target(struct lookup_session *s, const struct resolved_account *a)
+/* Returns the account's address in the arena. `detail` may be NULL. */
+static const char *address_of_target(struct lookup_session *s, const char *name, const char *detail)
 {
-	const struct config *config = front_config(s->dialog.client.front);
-	const char *at = strrchr(a->name, '@');
-	struct buf text = { 0 };
+	char *address = account_address(front_config(s->dialog.client.front), name, detail);
+	const char *copy = arena_strdup(dialog_arena(&s->dialog), span_str(address));
 
-	buf_put(&text, a->name, at == NULL ? strlen(a->name) : (size_t)(at - a->name));
-	if (a->detail != NULL && mail_delimiters(config)[0] != '\0')
-		buf_printf(&text, "%c%s", mail_delimiters(config)[0], a->detail);
-	buf_printf(&text, "@%s", sender_domain_of(config, a->name));
-	buf_putc(&text, '\0');
-	const char *address = routable_address(s, text.at);
-
-	buf_free(&text);
-	return address;
+	g_free(address);
+	return copy;
 }
 
 static void on_alias_resolved(void *data, const struct resolution *r)
@@ -190,18 +188,60 @@ static void on_alias_resolved(void *data, const struct resolution *r)
 		answer_without_result(s, r);
 		return;
 	}
+	if (r->is_deferred) {
+		answer_lookup(s, MTA_DEFERRED, span_str(r->why));
+		return;
+	}
 	s->verified = 0;
 	s->account_count = r->account_count;
 	s->target_count = r->account_count + r->outside_count;
 	s->targets = arena_alloc(arena, s->target_count * sizeof(*s->targets));
 	for (size_t i = 0; i < r->account_count; i++)
 		s->targets[i] =
-			(struct alias_target){ address_of_target(s, &r->accounts[i]),
+			(struct alias_target){ address_of_target(s, r->accounts[i].name,
+								 r->accounts[i].detail),
 					       arena_strdup(arena, span_str(r->accounts[i].key)) };
 	for (size_t i = 0; i < r->outside_count; i++)
 		s->targets[r->account_count + i] =
 			(struct alias_target){ routable_address(s, r->outside[i]), NULL };
 	verify_next_target(s);
+}
+
+/* ---- recipients ---- */
+
+/* Returns false if an address or the whole list is too long. */
+static bool put_bound_targets(struct lookup_session *s, const struct resolution *r,
+			      struct buf *list)
+{
+	const char *original = arena_strdup(dialog_arena(&s->dialog), s->key);
+
+	for (size_t i = 0; i < r->account_count; i++) {
+		const struct resolved_account *a = &r->accounts[i];
+		const struct bound_address bound = { a->key, a->id, a->detail, original };
+
+		if (i > 0)
+			buf_putc(list, ',');
+		if (!bound_address_put(list, &bound, address_of_target(s, a->name, NULL)))
+			return false;
+	}
+	for (size_t i = 0; i < r->outside_count; i++)
+		put_list_item(list, span_str(routable_address(s, r->outside[i])));
+	return strlen("OK ") + list->bytes <= ANSWER_MAX_BYTES;
+}
+
+/* Before the cluster is finalized, an older release may have to deliver the message. */
+static void on_recipient_resolved(void *data, const struct resolution *r)
+{
+	struct lookup_session *s = lookup_session_of(data);
+	struct buf list = { 0 };
+
+	if (r->status == RESOLVED &&
+	    router_knows(front_router(s->dialog.client.front), FEATURE_BOUND_ADDRESS) &&
+	    put_bound_targets(s, r, &list))
+		answer_lookup(s, MTA_ACCEPTED, buf_span(&list));
+	else
+		on_alias_resolved(s, r);
+	buf_free(&list);
 }
 
 /* ---- the dialog ---- */
@@ -220,17 +260,22 @@ static void start_lookup(struct lookup_session *s, struct span map)
 	dialog_wait(&s->dialog);
 	if (span_is(map, "domains"))
 		s->resolver = resolver_start(front, &of_domain, on_domain_resolved, s);
-	else if (!span_is(map, "mailboxes") && !span_is(map, "aliases") && !span_is(map, "senders"))
+	else if (!span_is(map, "mailboxes") && !span_is(map, "aliases") &&
+		 !span_is(map, "recipients") && !span_is(map, "senders"))
 		answer_lookup(s, MTA_INVALID,
-			      span_str("unknown map; use domains, mailboxes, aliases or senders"));
+			      span_str("unknown map; use domains, mailboxes, aliases, recipients "
+				       "or senders"));
 	else if (!is_address)
 		answer_lookup(s, MTA_REFUSED, span_str(""));
 	else if (span_is(map, "senders"))
 		s->resolver = resolver_start(front, &of_sender, on_accounts_resolved, s);
+	else if (span_is(map, "mailboxes"))
+		mta_recipient_start(&s->recipient, front, s->key, &(struct resolver_query){ 0 },
+				    on_accounts_resolved, s);
 	else
 		mta_recipient_start(
-			&s->recipient, front, s->key, 0,
-			span_is(map, "aliases") ? on_alias_resolved : on_accounts_resolved, s);
+			&s->recipient, front, s->key, &for_expansion,
+			span_is(map, "aliases") ? on_alias_resolved : on_recipient_resolved, s);
 	buf_free(&local);
 }
 

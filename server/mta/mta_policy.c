@@ -1,10 +1,11 @@
 /* mta_policy.c: Postfix's policy delegation protocol. A request checks whether the recipient can
  * accept the message, like Dovecot's quota-status. If the client has logged in, the checks of
  * mta_submission.h follow or, for the sender, replace it. With policy_context=queue, the MTA
- * has already accepted the message, so a full account always defers it.
+ * has already accepted the message, so a full or suspended account always defers it.
  *
  * The answer is never OK, which would make Postfix skip its remaining restrictions. */
 #include "replication/router/label.h"
+#include "server/auth/bound_address.h"
 #include "server/config/config.h"
 #include "server/front/activity.h"
 #include "server/front/history_note.h"
@@ -131,6 +132,36 @@ static void on_recipient_resolved(void *data, const struct resolution *r)
 		mta_submission_check(&s->submission, answer_action);
 }
 
+/* Returns the recipient as the sender wrote it, for the log and the history. */
+static const char *original_of(struct policy_session *s, struct span address)
+{
+	struct buf local = { 0 };
+	struct span domain = mta_split_address(address, &local);
+	struct bound_address bound;
+	bool is_bound = s->is_queued && bound_address_parse(buf_span(&local), domain,
+							    dialog_arena(&s->dialog), &bound);
+
+	buf_free(&local);
+	return is_bound ? bound.original : s->address;
+}
+
+/* MX4 also covers the sender, who would become the recipient of a bounce. */
+static void check_recipient(struct policy_session *s)
+{
+	const struct resolver_query options = { .room_for = MAX(s->size, MESSAGE_MIN_BYTES),
+						.is_queued = s->is_queued };
+	struct span address = span_str(s->address);
+
+	s->address = original_of(s, address);
+	if (!s->is_queued &&
+	    (bound_address_occurs_in(address.at) || bound_address_occurs_in(s->sender)))
+		refuse_recipient(s, "550 5.7.1", "Internal addresses are not allowed",
+				 "a bound address is valid only in the queue");
+	else
+		mta_recipient_start(&s->recipient, s->dialog.client.front, address, &options,
+				    on_recipient_resolved, s);
+}
+
 /* ---- the dialog ---- */
 
 static bool take_policy(struct dialog *d, struct span in)
@@ -154,8 +185,7 @@ static bool take_policy(struct dialog *d, struct span in)
 	s->is_queued = span_is(r.context, "queue");
 	dialog_wait(d);
 	if (!mta_is_sender_request(&r) && r.recipient.bytes > 0)
-		mta_recipient_start(&s->recipient, d->client.front, r.recipient,
-				    MAX(r.size, MESSAGE_MIN_BYTES), on_recipient_resolved, s);
+		check_recipient(s);
 	else
 		mta_submission_check(&s->submission, answer_action);
 	return true;

@@ -1,5 +1,7 @@
 #include "server/mta/mta_recipient.h"
 
+#include "server/config/client_settings.h"
+#include "server/front/front.h"
 #include "server/mta/mta_parse.h"
 
 #include <assert.h>
@@ -18,28 +20,43 @@ static void report_resolution(void *data, const struct resolution *resolution)
 static void start_resolver(struct mta_recipient *r, enum resolver_purpose purpose,
 			   resolver_then *then)
 {
-	const struct resolver_query q = { .purpose = purpose,
-					  .local = buf_span(&r->local),
-					  .domain = buf_span(&r->domain),
-					  .room_for = r->room_for };
+	struct resolver_query q = r->options;
 
+	q.purpose = purpose;
+	q.local = buf_span(&r->local);
+	q.domain = buf_span(&r->domain);
 	r->is_hosted = purpose == RESOLVE_RECIPIENT;
 	r->resolver = resolver_start(r->front, &q, then, r);
 }
 
+/* An MTA appends its own name to <postmaster>. */
+static bool is_bare_postmaster(const struct mta_recipient *r)
+{
+	const struct config *c = front_config(r->front);
+
+	return c->delivery.postmaster != NULL && span_is(buf_span(&r->local), "postmaster") &&
+	       (span_is(buf_span(&r->domain), config_mta_host(c)) ||
+		span_is(buf_span(&r->domain), c->hostname));
+}
+
 static void on_recipient_domain(void *data, const struct resolution *resolution)
 {
-	if (resolution->status == RESOLVED)
+	struct mta_recipient *r = data;
+	bool is_bare = resolution->status == RESOLVER_UNKNOWN && is_bare_postmaster(r);
+
+	if (is_bare)
+		buf_reset(&r->domain);
+	if (resolution->status == RESOLVED || is_bare)
 		start_resolver(data, RESOLVE_RECIPIENT, report_resolution);
 	else
 		report_resolution(data, resolution);
 }
 
 void mta_recipient_start(struct mta_recipient *r, struct front *f, struct span address,
-			 uint64_t room_for, resolver_then *then, void *data)
+			 const struct resolver_query *options, resolver_then *then, void *data)
 {
 	assert(r->resolver == NULL);
-	*r = (struct mta_recipient){ .front = f, .room_for = room_for, .then = then, .data = data };
+	*r = (struct mta_recipient){ .front = f, .options = *options, .then = then, .data = data };
 	buf_put_span(&r->domain, mta_split_address(address, &r->local));
 	start_resolver(r, RESOLVE_DOMAIN, on_recipient_domain);
 }

@@ -12,16 +12,16 @@ struct mta_recipient {
 	struct front *front;
 	struct resolver *resolver;
 	struct buf local, domain;
-	uint64_t room_for;
+	struct resolver_query options;
 	resolver_then *then;
 	void *data;
 	bool is_hosted; /* during `then`: the domain is served here */
 };
 
-/* Calls `then` once, never from within this call; `then` may start `r` again. `room_for` is as in
- * resolver_query. */
+/* Calls `then` once, never from within this call; `then` may start `r` again. The purpose and the
+ * address in `options` are ignored. */
 void mta_recipient_start(struct mta_recipient *r, struct front *f, struct span address,
-			 uint64_t room_for, resolver_then *then, void *data);
+			 const struct resolver_query *options, resolver_then *then, void *data);
 /* Cancels the callback, if one is due. */
 void mta_recipient_drop(struct mta_recipient *r);
 

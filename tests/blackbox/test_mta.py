@@ -156,7 +156,7 @@ def test_a_temporary_failure_closes_the_connection():
     ("aliases", "ann@shop.example", MISSING), ("aliases", "far@outside.example", MISSING),
     ("senders", "joe@example.org", "OK joe"), ("senders", "x@all.example", MISSING),
     ("senders", "team@shop.example", "OK ann@shop.example,full@shop.example"),
-    ("other", "x", "PERM unknown map; use domains, mailboxes, aliases or senders")])
+    ("other", "x", "PERM unknown map; use domains, mailboxes, aliases, recipients or senders")])
 def test_lookups(lookup, table, key, answer):
     assert lookup.get(table, key) == answer
 
@@ -297,7 +297,7 @@ def test_a_new_configuration_is_ready_for_an_mta(generated):
     assert [generated.value("lmtp." + name) for name in ("domains", "detail-folders")] == [
         '["example.org"]', "false"]
     main_cf = tidemark("mta", "postfix", "--config", generated.path).stdout
-    assert "virtual_alias_maps = socketmap:inet:127.0.0.1:7152:aliases\n" in main_cf
+    assert "virtual_alias_maps = socketmap:inet:127.0.0.1:7152:recipients\n" in main_cf
 
 
 def test_dns_records(generated):

@@ -59,6 +59,7 @@ check_recipient:
   accept  condition = ${if match{$acl_m_domain}{IS_MISSING}}
           hosts = +relay_hosts
   deny    condition = ${if match{$acl_m_domain}{IS_MISSING}}
+          !recipients = postmaster@$primary_hostname
           message = 550 5.7.1 Relay access denied
 
   # Refuse a message during the SMTP session, because a later bounce may go to a forged sender.
@@ -67,6 +68,16 @@ check_recipient:
           message = $acl_m_action
   defer   condition = ${if !eq{$acl_m_action}{DUNNO}}
           message = $acl_m_action
+
+  # Record the recipient's accounts with the message, so that it follows them through renames.
+  defer   condition = ${if >{${strlen:$acl_m_accepted}}{64K}}
+          message = 452 4.5.3 Too many recipients
+  warn    control = caseful_local_part
+          set acl_m_targets = %(targets)s
+  defer   condition = ${if !match{$acl_m_targets}{IS_ANSWER}}
+          message = 451 4.3.0 TRY_LATER
+  warn    set acl_m_accepted = $acl_m_accepted \
+            to${md5:$local_part@$domain}=${quote:${if match{$acl_m_targets}{IS_FOUND}{$1}}}
   require verify = recipient
   accept
 
@@ -98,6 +109,16 @@ check_password:
   accept  message = TRY_LATER
 
 begin routers
+
+accepted:
+  driver = redirect
+  caseful_local_part
+  forbid_blackhole
+  forbid_file
+  forbid_include
+  forbid_pipe
+  hide_child_in_errmsg
+  data = ${extract{to${md5:$local_part@$domain}}{$acl_m_accepted}}
 
 find_domain:
   driver = redirect
@@ -133,6 +154,7 @@ find_alias:
 
 find_mailbox:
   driver = redirect
+  domains = ! *.tidemark.invalid
   address_data = %(mailbox)s
   allow_defer
   allow_fail
@@ -143,6 +165,7 @@ find_mailbox:
 # If an accepted message does not fit into a mailbox, it waits in the queue.
 wait_for_space:
   driver = redirect
+  caseful_local_part
   no_verify
   address_data = %(check_queued)s
   allow_defer
@@ -251,6 +274,7 @@ def configuration(settings: Settings, services: Services) -> str:
         "hostname": settings.mta_host(),
         "size": settings.message_bytes() * SIZE_PERCENT // 100,
         "domain": lookup(services, "domains", "$domain"),
+        "targets": lookup(services, "recipients", ADDRESS),
         "alias": lookup(services, "aliases", ADDRESS),
         "mailbox": lookup(services, "mailboxes", ADDRESS),
         "check_recipient": policy(services, "recipient=" + ADDRESS, "size=$message_size"),
