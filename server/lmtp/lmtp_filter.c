@@ -380,6 +380,7 @@ static void send_mails(struct filter *f)
 					      .report = f->o.report,
 					      .own_address = f->address,
 					      .recipient = f->o.is_alias ? NULL : f->o.address,
+					      .original_recipient = f->o.original,
 					      .claim = f->claim,
 					      .answer = f->answer,
 					      .texts = &f->texts,

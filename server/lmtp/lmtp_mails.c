@@ -144,6 +144,8 @@ static void check_and_send(struct mails *s)
 						   .account = s->o.account,
 						   .own_address = s->o.own_address,
 						   .recipient = s->o.recipient,
+						   .only_author =
+							   m->own ? NULL : s->o.original_recipient,
 						   .text = &s->header,
 						   .done = on_sender_checked,
 						   .data = s };
@@ -160,7 +162,7 @@ static void check_and_send(struct mails *s)
 
 		buf_put(&s->header, s->mapped.at, bytes);
 		s->body = span_of(s->mapped.at + bytes, s->mapped.bytes - bytes);
-		if (m->own)
+		if (m->own || (m->vacation && check.only_author != NULL))
 			lmtp_sender_check(&check);
 		else
 			send_with_header(s, m->sender);

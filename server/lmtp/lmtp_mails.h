@@ -24,6 +24,7 @@ struct lmtp_mails_options {
 	const char *account;
 	struct lmtp_report *report;
 	const char *own_address, *recipient; /* see lmtp_sender.h */
+	const char *original_recipient;      /* or NULL */
 	struct lmtp_claim *claim;            /* is told how it goes */
 	const Tm__SieveAnswer *answer;       /* with a mail at least */
 	const struct frame_files *texts;

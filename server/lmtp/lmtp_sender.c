@@ -5,6 +5,7 @@
  * The usual author is the address that received the message, which needs no read. */
 #include "server/lmtp/lmtp_sender.h"
 
+#include "server/auth/account_name.h"
 #include "server/auth/mail_name.h"
 #include "server/auth/sender_check.h"
 #include "server/auth/sender_rule.h"
@@ -163,6 +164,13 @@ static void on_verdict(void *data, enum sender_verdict verdict)
 	finish_check(data, verdict == SENDER_ALLOWED);
 }
 
+/* Pigeonhole may respell an address that is not plain, so the comparison would prove nothing. */
+static bool is_operators_choice(const struct author_check *c)
+{
+	return c->o.only_author != NULL && mail_address_is_plain(c->o.only_author) &&
+	       !account_name_same(c->author, c->o.only_author);
+}
+
 void lmtp_sender_check(const struct lmtp_sender_options *o)
 {
 	struct author_check *c = g_new0(struct author_check, 1);
@@ -171,7 +179,7 @@ void lmtp_sender_check(const struct lmtp_sender_options *o)
 	find_author(c);
 	if (c->author == NULL)
 		finish_check(c, false);
-	else if (g_ascii_strcasecmp(c->author, o->own_address) == 0 ||
+	else if (is_operators_choice(c) || g_ascii_strcasecmp(c->author, o->own_address) == 0 ||
 		 (o->recipient != NULL && g_ascii_strcasecmp(c->author, o->recipient) == 0))
 		finish_check(c, true);
 	else

@@ -17,7 +17,10 @@ struct lmtp_sender_options {
 	const char *account;
 	const char *own_address;
 	const char *recipient; /* the RCPT address if it is the account's own; else NULL */
-	struct buf *text;      /* the message, which is rewritten in place */
+	/* Set for a reply of the operator's scripts, which may have any author except this original
+	 * recipient: the sender may have chosen it. */
+	const char *only_author;
+	struct buf *text; /* the message, which is rewritten in place */
 	/* Called once, possibly from within lmtp_sender_check(). `author` is the address in the
 	 * resulting From field, and is valid during the call. */
 	void (*done)(void *data, const char *author);

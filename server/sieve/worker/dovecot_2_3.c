@@ -119,6 +119,7 @@ static const char *get_setting(void *context, const char *name)
 		{ "sieve_max_script_size", s->max_script_size },
 		{ "recipient_delimiter", s->delimiters },
 		{ "sieve_vacation_min_period", s->vacation_min_period },
+		{ "sieve_vacation_use_original_recipient", "yes" },
 		{ "sieve_max_cpu_time", "0" }, /* the server enforces its own limit */
 		{ "sieve_spamtest_status_header", s->spam_header },
 		{ "sieve_spamtest_status_type", s->spam_type },

@@ -128,6 +128,7 @@ struct sieve_instance *dovecot_open_sieve(const struct sieve_environment *env,
 	set("sieve_max_script_size", settings->max_script_size);
 	set("recipient_delimiter", settings->delimiters);
 	set("sieve_vacation_min_period", settings->vacation_min_period);
+	set("sieve_vacation_use_original_recipient", "yes");
 	set("sieve_spamtest_status_header", settings->spam_header);
 	set("sieve_spamtest_status_type", settings->spam_type);
 	set("sieve_spamtest_score_max_value", settings->spam_max);
