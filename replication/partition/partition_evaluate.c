@@ -101,6 +101,20 @@ static void take_change(const struct partition *p, struct batch *b, const struct
 	batch_add_change(b, c);
 }
 
+/* The change names no client, so that the op does not count as executed. It ends the batch,
+ * because evaluations take a batch without ops for empty. */
+static void take_preparation(struct batch *b, const struct evaluation *e)
+{
+	Tm__Change *c = arena_alloc(&b->arena, sizeof(*c));
+
+	tm__change__init(c);
+	c->n_records = e->record_count;
+	c->records = e->records;
+	c->remembered = e->remembers;
+	batch_add_change(b, c);
+	b->is_closed = true;
+}
+
 /* Withdraw: the op with this number did not happen, and from now on will not (O4). */
 static void evaluate_withdraw(struct batch *b, const Tm__Op *op, Tm__OpResult *result)
 {
@@ -143,7 +157,9 @@ static enum taken evaluate_into(struct partition *p, struct batch *b, struct op_
 	} else {
 		enum evaluated how = evaluate_op(&e);
 
-		if (how == NEXT_BATCH)
+		if (how == AFTER_RECORDS)
+			take_preparation(b, &e);
+		if (how == NEXT_BATCH || how == AFTER_RECORDS)
 			return LEFT;
 		if (how != EVALUATED) {
 			load_for(p, &e, how);

@@ -9,6 +9,7 @@
 #include "storage/base/metrics.h"
 #include "storage/change/directory.h"
 #include "storage/change/domain_rows.h"
+#include "storage/change/implicit_parent.h"
 #include "storage/change/kept.h"
 #include "storage/change/metadata_list.h"
 #include "storage/change/rights.h"
@@ -122,6 +123,9 @@ static void list_mailboxes(const struct account *a, struct listing *l)
 		g_tree_foreach(a->by_name, list_mailbox, l);
 	else if (m != NULL)
 		(void)list_mailbox(m->name, m, l);
+	else
+		l->list->is_implicit_parent =
+			implicit_parent_is_usable(a, l->request->only, l->asker);
 }
 
 static gboolean list_subscription(gpointer key, gpointer value, gpointer data)

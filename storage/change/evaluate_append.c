@@ -3,6 +3,7 @@
 #include "storage/base/right_bits.h"
 #include "storage/change/arrival.h"
 #include "storage/change/evaluate_parts.h"
+#include "storage/change/implicit_parent.h"
 #include "storage/change/kept.h"
 #include "storage/change/outbox.h"
 #include "storage/change/own.h"
@@ -69,7 +70,7 @@ static enum evaluated find_target(struct evaluation *e, struct account *a, const
 	if (op->fall_back_inbox && (m == NULL || mailbox_is_kept(m)))
 		m = account_mailbox_named(a, "INBOX");
 	if (m == NULL)
-		return evaluated(e, TM__OUTCOME__NO_MAILBOX, "No such mailbox");
+		return eval_missing_target(e, a, op->mailbox, op->name);
 	enum evaluated rc = eval_pages(e, m);
 	if (rc == EVALUATED)
 		*ret = m;

@@ -2,6 +2,7 @@
  * so that both sets of COPYUID ascend; a MOVE is copied and expunged in one log entry. */
 #include "storage/base/err.h"
 #include "storage/change/evaluate_parts.h"
+#include "storage/change/implicit_parent.h"
 #include "storage/change/kept.h"
 #include "storage/change/new_copies.h"
 #include "storage/change/noting.h"
@@ -61,7 +62,7 @@ static enum evaluated find_target(struct copy *c)
 	struct mailbox *m = account_target(c->account, c->op->target_mailbox, c->op->target);
 
 	if (m == NULL)
-		return evaluated(c->e, TM__OUTCOME__NO_MAILBOX, "No such mailbox");
+		return eval_missing_target(c->e, c->account, c->op->target_mailbox, c->op->target);
 	if (!eval_may(c->e, m, RIGHT_INSERT))
 		return EVALUATED;
 	c->rights = eval_rights(c->e, m);

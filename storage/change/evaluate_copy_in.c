@@ -4,6 +4,7 @@
 #include "storage/base/err.h"
 #include "storage/change/arrival.h"
 #include "storage/change/evaluate_parts.h"
+#include "storage/change/implicit_parent.h"
 #include "storage/change/new_copies.h"
 #include "storage/change/own.h"
 #include "storage/change/rights.h"
@@ -264,7 +265,7 @@ static enum evaluated find_target(struct copy_in *c)
 		return rc;
 	struct mailbox *m = account_target(c->account, c->op->target_mailbox, c->op->target);
 	if (m == NULL)
-		return evaluated(e, TM__OUTCOME__NO_MAILBOX, "No such mailbox");
+		return eval_missing_target(e, c->account, c->op->target_mailbox, c->op->target);
 	if (!eval_may(e, m, RIGHT_INSERT))
 		return EVALUATED;
 	c->rights = eval_rights(e, m);

@@ -26,7 +26,7 @@ bool target_take(struct target *t, const Tm__ReadFrame *f)
 {
 	if (f->list != NULL && f->list->n_mailboxes > 0)
 		t->outcome = may_insert(f->list->mailboxes[0]);
-	else if (f->list != NULL)
+	else if (f->list != NULL && !f->list->is_implicit_parent)
 		t->outcome = TM__OUTCOME__NO_MAILBOX;
 	if (f->end && f->outcome != TM__OUTCOME__DONE && t->outcome == TM__OUTCOME__DONE)
 		t->outcome = f->outcome;
