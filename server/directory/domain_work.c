@@ -4,6 +4,7 @@
 #include "server/directory/domain_work.h"
 
 #include "server/directory/account_scan.h"
+#include "server/directory/assigned_addresses.h"
 #include "server/directory/directory_ask.h"
 #include "server/directory/domain_find.h"
 #include "server/directory/members.h"
@@ -139,6 +140,22 @@ static void on_dependent_removed(void *data, struct ask *a, const Tm__OpResult *
 		end_work(w, w->row);
 }
 
+static void on_revoked(void *data, bool is_complete)
+{
+	struct domain_work *w = data;
+
+	if (is_complete)
+		finish_pass(w, ask_new(front_loop(w->front)));
+	else
+		end_work(w, w->row);
+}
+
+/* A domain that is added again may belong to another customer. */
+static bool changes_owner(const Tm__DomainRow *d)
+{
+	return is_deleting(d) || (!d->adopted && d->deleted != 0);
+}
+
 /* ---- refreshing ---- */
 
 static void on_refreshed(void *data, struct ask *a, const Tm__OpResult *r);
@@ -156,6 +173,8 @@ static void refresh_more(struct domain_work *w)
 		return;
 	if (w->has_failed || front_is_stopping(w->front))
 		end_work(w, w->row);
+	else if (changes_owner(w->row))
+		assigned_addresses_revoke(w->front, w->name, on_revoked, w);
 	else
 		finish_pass(w, ask_new(front_loop(w->front)));
 }

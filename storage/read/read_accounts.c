@@ -126,6 +126,13 @@ static int take_account(void *data, const Tm__AccountRow *row)
 
 	if (!is_wanted(r, row))
 		return OK;
+	if (r->request->with_entry[0] != '\0') {
+		int rc = store_find_entry(r->snapshot, r->r.partition, (account_id){ row->id },
+					  span_str(r->request->with_entry));
+
+		if (rc != OK)
+			return rc == ERR_NOT_FOUND ? OK : rc;
+	}
 	if (r->list.n_accounts == ACCOUNTS_PAGE_MAX || r->more_bytes > READ_FRAME_MAX_BYTES ||
 	    (r->group != NULL && r->list.n_accounts > 0)) {
 		r->list.more = true;

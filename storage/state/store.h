@@ -115,6 +115,8 @@ int store_shares(struct store_snapshot *s, partition_id p, account_id account, s
 /* Of the account `a`; *quota is NULL if it has no limits of its own. */
 int store_usage(struct store_snapshot *s, partition_id p, account_id a, struct arena *arena,
 		Tm__UsageRow **usage, Tm__QuotaRow **quota);
+/* Returns ERR_NOT_FOUND unless the account itself has this annotation. */
+int store_find_entry(struct store_snapshot *s, partition_id p, account_id a, struct span name);
 /* Was there an account of this number? True only if there was: an older state says false. */
 int store_was_deleted(struct store_snapshot *s, partition_id p, account_id a, bool *ret);
 struct account_counts {

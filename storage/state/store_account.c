@@ -166,6 +166,17 @@ int store_usage(struct store_snapshot *s, partition_id partition, account_id a, 
 	return rc == ERR_NOT_FOUND ? OK : rc;
 }
 
+int store_find_entry(struct store_snapshot *s, partition_id p, account_id a, struct span name)
+{
+	struct key k;
+
+	if (name.bytes > METADATA_NAME_MAX_BYTES)
+		return ERR_NOT_FOUND;
+	return store_lookup(
+		s, TABLE_METADATA,
+		key_metadata(&k, store_pgen(s->store, p), a, (mailbox_id){ 0 }, 0, name));
+}
+
 /* Rows of two tables, both in the order of accounts. */
 struct usages_walk {
 	struct arena a; /* of one row */
