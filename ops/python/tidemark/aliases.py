@@ -8,6 +8,7 @@ from typing import Callable, Optional
 from tidemark.admin import Admin, Json, local_or_given, path_part
 from tidemark.alias_import import import_aliases
 from tidemark.cli.parser import Given
+from tidemark.domain.hosted import warn_unless_hosted
 from tidemark.messages import Usage, counted, print_json, say
 from tidemark.terminal import Terminal, clean
 
@@ -60,6 +61,7 @@ def report_change(alias: Json, done: str) -> None:
 
 def add(admin: Admin, given: Given) -> None:
     alias = admin.post("/aliases", {"name": given.name, "targets": targets_of(given)})
+    warn_unless_hosted(admin, given.name)
     report_change(alias, "added")
 
 

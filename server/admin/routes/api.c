@@ -119,6 +119,10 @@ static const struct operation operations[] = {
 	{ "GET", "/domains/{domain}", domains_get, .roles = FOR_STAFF,
 	  .summary = "Get a domain with its limits and its state.", .answer = "Domain",
 	  .faults = "404 409 503" },
+	{ "GET", "/domains/{domain}/hosted", domains_get_hosted, .roles = FOR_STAFF,
+	  .summary = "Check whether a domain is added or in lmtp.domains. Without `mta_lookup`, "
+		     "the MTA has its own list of domains.",
+	  .answer = "hosted*:boolean mta_lookup*:boolean", .faults = "503" },
 	{ "PUT", "/domains/{domain}", domains_put, .roles = FOR_DOMAIN,
 	  .summary = "Change a domain. Omitted keys are left unchanged. A limit cannot be lower "
 		     "than what the domain has. A domain token can change only `catch_all`.",

@@ -4,6 +4,8 @@
 #include "server/admin/reports/admin_json.h"
 #include "server/admin/reports/domain_json.h"
 #include "server/admin/routes/domain_change.h"
+#include "server/auth/resolver.h"
+#include "server/config/config.h"
 #include "server/directory/directory_ask.h"
 #include "server/directory/domain_find.h"
 #include "storage/base/idna.h"
@@ -123,6 +125,53 @@ void domains_get(struct account_routes *a, struct request *r)
 
 	if (p != NULL)
 		domain_find(p->ask, r->domain, on_shown, p);
+}
+
+static void on_hosted(void *data, const struct resolution *r)
+{
+	struct pending *p = data;
+	const struct config *c = front_config(front_of(ask_loop(p->ask)));
+	bool has_lookup = c != NULL && (c->mta.lookup.count > 0 || c->mta.lookup_socket != NULL);
+
+	if (r->status == RESOLVER_UNAVAILABLE)
+		pending_failed(p, TM__OUTCOME__UNAVAILABLE);
+	else
+		pending_json(p, HTTP_OK,
+			     json_pack("{s:b, s:b}", "hosted", r->status == RESOLVED, "mta_lookup",
+				       has_lookup));
+}
+
+/* In the arena of the pending request. */
+struct hosted_check {
+	struct pending *pending;
+	struct resolver_query query;
+};
+
+/* The resolver has to start on the ask's loop. It then finds the row in the cache. */
+static void resolve_domain(void *data, struct ask *a, Tm__Outcome outcome, const Tm__DomainRow *row)
+{
+	const struct hosted_check *c = data;
+
+	(void)row;
+	if (outcome == TM__OUTCOME__DONE)
+		resolver_ask(a, &c->query, on_hosted, c->pending);
+	else
+		pending_failed(c->pending, outcome);
+}
+
+void domains_get_hosted(struct account_routes *a, struct request *r)
+{
+	struct pending *p = pending_about_all(a, r);
+
+	if (p == NULL)
+		return;
+	struct hosted_check *c = arena_alloc(ask_arena(p->ask), sizeof(*c));
+
+	*c = (struct hosted_check){ p,
+				    { .purpose = RESOLVE_DOMAIN,
+				      .domain = arena_copy(ask_arena(p->ask),
+							   span_str(r->domain)) } };
+	domain_find(p->ask, r->domain, resolve_domain, c);
 }
 
 static void change_domain(struct account_routes *a, struct request *r, const Tm__ChangeDomain *op,

@@ -7,6 +7,7 @@
 void domains_list(struct account_routes *a, struct request *r);
 void domains_post(struct account_routes *a, struct request *r);
 void domains_get(struct account_routes *a, struct request *r);
+void domains_get_hosted(struct account_routes *a, struct request *r);
 void domains_put(struct account_routes *a, struct request *r);
 void domains_delete(struct account_routes *a, struct request *r);
 void domains_suspend(struct account_routes *a, struct request *r);

@@ -1,8 +1,8 @@
 // accounts.js: the list of accounts, and the creation of an account.
-import { ROLES, accountLink, may, path, post, put, readableDomain, session } from './api.js';
-import { h } from './dom.js';
-import { date, number, size } from './format.js';
-import { ask, assignedPasswordField, field, reveal, sizeField } from './forms.js';
+import { ROLES, accountLink, get, may, path, post, put, readableDomain, session } from './api.js';
+import { h, sentence } from './dom.js';
+import { date, domainOf, number, size } from './format.js';
+import { ask, assignedPasswordField, confirm, field, reveal, sizeField } from './forms.js';
 import { pagedList } from './search.js';
 import { badge, button, heading, muted, toast, usage } from './widgets.js';
 
@@ -14,17 +14,32 @@ export const accountBadges = account => [
   account.role && account.role !== 'user' && badge(ROLES[account.role], 'info'),
 ];
 
-// Returns a field for an address. With a `domain`, the part before the "@" is enough.
+// Asks before an address in an unknown domain is used, which is usually a typing error. If the check
+// fails, the request that follows reports why.
+async function approveDomain(address) {
+  const domain = domainOf(address);
+  const state = domain && (await get(path`domains/${domain}/hosted`).catch(() => null));
+  if (!state || state.hosted) return true;
+  return confirm(
+    'This domain does not exist',
+    sentence`${domain} is not a domain on this server, so ${address} may not receive mail. Check the spelling, or add the domain.`,
+    'Continue anyway',
+    () => {},
+  );
+}
+
+// Returns a field for a new address. With a `domain`, the part before the "@" is enough.
 export function addressField(label, domain, options) {
   const parse = text => (domain && !text.includes('@') ? `${text}@${domain}` : text);
   const placeholder = domain ? null : 'name@example.org';
-  return field('name', label, {
+  const made = field('name', label, {
     required: true,
     parse,
     placeholder,
     after: domain && h('span', `@${domain}`),
     ...options,
   });
+  return { ...made, approve: approveDomain };
 }
 
 export const keepDeletedField = () =>

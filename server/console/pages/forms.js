@@ -97,7 +97,8 @@ export function assignedPasswordField(options) {
   return { ...made, isGenerated: () => made.input.type === 'text' };
 }
 
-// `content` has fields and other elements. submit(values) may throw to report an error.
+// `content` has fields and other elements. submit(values) may throw to report an error. Before
+// that, a field's approve(value) may resolve to false, which leaves the form open.
 export function form({ content, submitLabel, isDangerous, submit, secondary }) {
   const items = content.flat().filter(Boolean);
   const problem = h('div', { role: 'alert' });
@@ -110,7 +111,8 @@ export function form({ content, submitLabel, isDangerous, submit, secondary }) {
     try {
       const values = {};
       for (const item of items.filter(each => each.read)) values[item.name] = item.read(values);
-      await submit(values);
+      const approvals = items.map(item => item.approve?.(values[item.name]) ?? true);
+      if ((await Promise.all(approvals)).every(Boolean)) await submit(values);
     } catch (error) {
       if (!error.isShown) fill(problem, notice('bad', '', error.message));
     }

@@ -10,6 +10,7 @@ from tidemark.account import busy, erasing, importing, show, table, user_list
 from tidemark.account_names import normal_name
 from tidemark.admin import local_or_given, path_part
 from tidemark.cli.parser import Given
+from tidemark.domain.hosted import warn_unless_hosted
 from tidemark.messages import Usage, print_json, read_secret, warn_secret_shown
 from tidemark.terminal import Terminal, clean_json
 
@@ -68,6 +69,7 @@ class Account:
             if given := self.said.only(*names):
                 body[key] = given
         self.change("POST", "/accounts", body, "added")
+        warn_unless_hosted(self.admin, self.said.name)
 
     def import_list(self) -> int:
         return importing.bring_all(self.admin, self.said)
@@ -90,6 +92,7 @@ class Account:
         new = self.admin.post(self.page + "/rename", {"name": self.said.new_name})["name"]
         if self.said.release and normal_name(old) != new:
             self.admin.text("DELETE", "/former-names/" + path_part(old))
+        warn_unless_hosted(self.admin, new)
         print_json({"name": new, "from": old, "done": "renamed"})
 
     def release(self) -> None:
