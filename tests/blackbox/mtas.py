@@ -206,6 +206,7 @@ class Postfix(Mta):
         self.write("etc/master.cf", replaced(
             contents(self.root + "/usr/share/postfix/master.cf.dist")
             + printed("postfix", "--master", "--config", config),
+            (r"^(pickup .*) 60 ", r"\1 1 "),
             *((r"^%s +inet" % name, "127.0.0.1:%d inet" % getattr(self, name))
               for name in ("smtp", "submission", "submissions")), *self.master_edits))
         # Postfix delays its start while main.cf looks as if it were still being written.
@@ -219,6 +220,11 @@ class Postfix(Mta):
 
     def retry(self):
         """Postfix retries every second."""
+
+    def requeue(self):
+        """Passes the queued messages through the address maps again."""
+        subprocess.run(self.isolated(self.root + "/usr/sbin/postsuper", "-c", self.path("etc"),
+                                     "-r", "ALL"), check=True, timeout=TIMEOUT)
 
 
 EXIM_MAIN = """\

@@ -273,6 +273,20 @@ def test_many_messages_are_searched_and_restored_together(cluster, browser):
 
 
 @slow
+def test_an_address_in_an_unknown_domain_needs_a_confirmation(cluster, browser):
+    open_as_operator(browser, cluster)
+    browser.click("Accounts")
+    browser.click("New account")
+    browser.fill("Email address", "eva@bakrey.test")
+    browser.fill("Password", PASSWORD)
+    browser.click("Create account")
+    browser.see("This domain does not exist")
+    assert "bakrey" not in str(cluster.admin(1).list())
+    browser.click("Continue anyway")
+    browser.see("The account was created")
+
+
+@slow
 def test_lists_are_paged_and_their_urls_survive_reload_and_back(cluster, browser):
     domain = add_domain(cluster)
     for n in range(60):

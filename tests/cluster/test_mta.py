@@ -43,7 +43,8 @@ class Service:
             f.write(mta_section(self.ports, ', sasl-socket: "%s/sasl"' % folder) +
                     'hostname: mx.hoster.example\nsieve: {enabled: true, before: "%s"}\n' % script)
             f.write("sending: {limit-smtp: true, counter-timeout: 60s}\n")
-        edit_config(self.config, "\nlmtp: {", "\nlmtp: {announce-dsn: true, ")
+        edit_config(self.config, "\nlmtp: {",
+                    "\nlmtp: {announce-dsn: true, postmaster: root@hq.example, ")
         cluster.kill(1)
         cluster.start(1)
 
@@ -56,6 +57,13 @@ class Service:
         for user in users:
             self.admin.add("%s@%s" % (user, domain), "pw")
         return ["%s@%s" % (user, domain) for user in users]
+
+    def rename(self, old, new):
+        self.admin.checked("POST", "/accounts/%s/rename" % old, {"name": new})
+        self.admin.checked("DELETE", "/former-names/" + old)
+
+    def set_quota(self, name, storage):
+        self.admin.checked("PUT", "/accounts/%s/quota" % name, {"storage": storage})
 
     def inbox(self, name):
         c = self.cluster.connect(self.cluster.up()[0], clusters.Account(name, "pw", None), "INBOX")
@@ -138,8 +146,8 @@ def test_aliases_and_a_catch_all(service, mta):
     assert forwarded(mta) == [("forged@victim.example", FAR),
                               ("forged@victim.example", "|other@outside.example")]
     assert [len(service.inbox(name)) for name in (joe, ann, own)] == [1, 2, 1]
-    if isinstance(mta, Postfix):
-        assert any(b"X-To: anything@" in message for message in service.inbox(ann))
+    assert any(b"X-To: anything@" in message and b"X-Original-To: anything@" in message
+               for message in service.inbox(ann))
 
 
 def test_a_long_line_is_delivered_and_forwarded(service, mta):
@@ -171,6 +179,117 @@ def test_an_accepted_copy_waits_for_space(service, mta):
     service.admin.checked("PUT", "/accounts/%s/quota" % full, {"storage": None})
     mta.drain()
     assert len(service.inbox(joe)) == 1 and len(service.inbox(full)) == 2
+
+
+def wait_for_deferral(mta, name, why=""):
+    wait_until(lambda: any(name in line and "defer" in line and why in line
+                           for line in mta.log().splitlines()) or mta.retry(), step=0.2)
+
+
+def queue_for(service, mta, name, *addresses):
+    """Sends a message to each address. It is accepted, but too large for the account `name`."""
+    service.set_quota(name, 10240)
+    for address in addresses:
+        with mta.connect() as c:
+            c.mail("forged@victim.example")
+            assert c.rcpt(address)[0] == c.rcpt(*service.accounts(service.domain(), "cc"))[0] == 250
+            assert c.data(simple_mail(body="0123456789\r\n" * 1000))[0] == 250
+    wait_for_deferral(mta, name)
+
+
+def test_queued_mail_follows_its_account_through_a_swap(service, mta):
+    domain = service.domain()
+    joe, ann = service.accounts(domain, "joe", "ann")
+    add_alias(service.admin, "info@" + domain, joe)
+    used = [joe, "Joe+Lists@" + domain, "info@" + domain, "x@" + service.domain(catch_all=[joe])]
+    queue_for(service, mta, joe, *used)
+    for old, new in (joe, "spare@" + domain), (ann, joe), ("spare@" + domain, ann):
+        service.rename(old, new)
+    service.set_quota(ann, None)
+    mta.drain()
+    assert service.inbox(joe) == [] and len(service.inbox(ann)) == len(used)
+    text = b"".join(service.inbox(ann)).decode()
+    assert all("X-To: " + address in text for address in used) and ".invalid" not in text
+
+
+def test_queued_mail_outlives_the_former_domain_of_its_account(service, mta):
+    domain, new = service.domain(), "joe@" + service.domain()
+    joe, = service.accounts(domain, "joe")
+    queue_for(service, mta, joe, joe)
+    service.rename(joe, new)
+    service.admin.checked("DELETE", "/domains/" + domain)
+    with Lookup(service.ports["lookup"]) as c:
+        wait_until(lambda: c.get("domains", domain) == "NOTFOUND ")
+    if isinstance(mta, Postfix):
+        wait_until(lambda: "orig_id=" in mta.log() or mta.requeue(), step=1)
+    service.set_quota(new, None)
+    wait_until(lambda: service.inbox(new) or mta.retry(), step=0.2)
+
+
+def test_queued_mail_never_reaches_a_later_account(service, mta):
+    joe, = service.accounts(service.domain(), "joe")
+    queue_for(service, mta, joe, joe)
+    service.admin.delete(joe)
+    service.admin.add(joe, "pw")
+    wait_until(lambda: mta.sink.mails or mta.retry(), step=0.2)
+    bounce, = mta.sink.take()
+    assert bounce.recipients == ["forged@victim.example"] and service.inbox(joe) == []
+
+
+def check_suspensions(service, mta):
+    rejecting, deferring, active = (service.domain() for _ in range(3))
+    joe, ann, eva = (service.accounts(domain, "u")[0] for domain in (rejecting, deferring, active))
+    add_alias(service.admin, "list@" + active, ann, eva)
+    queue_for(service, mta, joe, joe)
+    for domain, mail in (rejecting, "reject"), (deferring, "defer"):
+        service.admin.checked("POST", "/domains/%s/suspend" % domain, {"mail": mail})
+    wait_until(lambda: (mta.rcpt(joe), mta.rcpt(ann)) == (550, 450), step=0.2)
+    mta.send(["list@" + active], simple_mail())
+    for name in joe, ann:
+        wait_for_deferral(mta, name, "suspended")
+    wait_until(lambda: service.inbox(eva), step=0.2)
+    for domain in rejecting, deferring:
+        service.admin.checked("POST", "/domains/%s/resume" % domain, {})
+    service.set_quota(joe, None)
+    assert forwarded(mta) == []
+    assert [len(service.inbox(name)) for name in (joe, ann, eva)] == [1, 1, 1]
+
+
+def test_accepted_mail_waits_for_the_end_of_a_suspension(service, mta):
+    check_suspensions(service, mta)
+
+
+def test_postfix_with_the_aliases_map_also_waits(service):
+    service.cluster.heal()
+    with Postfix(service.config, "virtual_alias_maps = socketmap:inet:127.0.0.1:%d:aliases\n" %
+                 service.ports["lookup"]) as mta:
+        check_suspensions(service, mta)
+
+
+def test_clients_cannot_use_a_bound_address(service, mta):
+    joe, = service.accounts(service.domain(), "joe")
+    with Lookup(service.ports["lookup"]) as c:
+        bound = c.get("recipients", joe).removeprefix("OK ")
+    assert mta.rcpt(bound) == 550
+    assert mta.rcpt(bound.replace("@", "%") + "@mx.hoster.example") // 100 == 5
+    with mta.connect_for_submission() as c, pytest.raises(smtplib.SMTPRecipientsRefused):
+        c.login(joe, "pw")
+        c.sendmail(joe, [bound], simple_mail())
+
+
+def test_long_addresses_are_delivered(service, mta):
+    domain = service.domain()
+    joe, = service.accounts(domain, "joe")
+    lengths = 70, 85, *range(160, 165), 225
+    for length in lengths:
+        mta.send(["joe+%s@%s" % ("x" * length, domain)], simple_mail())
+    assert forwarded(mta) == [] and len(service.inbox(joe)) == len(lengths)
+
+
+def test_the_postmaster(service, mta):
+    for to in "postmaster@" + service.domain(), "Postmaster":
+        mta.send([to], simple_mail())
+    assert forwarded(mta) == [("forged@victim.example", "root@hq.example")] * 2
 
 
 def test_logins(service, mta):
