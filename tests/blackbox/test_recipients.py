@@ -128,6 +128,18 @@ def test_a_bound_address_is_valid_only_in_the_queue(s):
     assert inbox(s, joe) == []
 
 
+def test_nothing_is_bound_before_the_cluster_is_finalized():
+    old = serve_mta()
+    old.env["TIDEMARK_PROTOCOL"] = "9"
+    try:
+        domain, joe = new_domain(old.start(), "joe")
+        add_alias(old.admin, "info@" + domain, joe)
+        assert bind(old, "info@" + domain) == [joe] and look_up(old, "recipients", joe) == MISSING
+    finally:
+        assert old.stop() == 0
+        old.remove()
+
+
 def test_the_owner_of_a_catch_all_sees_the_address_but_others_do_not(s):
     _, joe, ann = new_domain(s, "joe", "ann")
     add_domain(s.admin, "all.example", catch_all=[joe])
