@@ -225,6 +225,7 @@ def test_a_deleted_account_comes_back_with_its_passwords(place):
     admin.checked("PUT", "/accounts/joe/groups", {"groups": ["staff"]})
     admin.checked("PUT", "/accounts/joe/access", {"networks": ["127.0.0.0/8"]})
     admin.checked("PUT", "/accounts/joe/addresses", {"addresses": ["info@example.org"]})
+    admin.checked("PUT", "/accounts/joe/sending", {"day": 7})
     with place.client() as c:
         append(c, ["mail"])
     place.ops("backup")
@@ -238,6 +239,7 @@ def test_a_deleted_account_comes_back_with_its_passwords(place):
             c.login("joe", password)
             assert mails(c)[0].keys() == {"mail"}
     assert admin.checked("GET", "/accounts/joe/addresses") == {"addresses": ["info@example.org"]}
+    assert admin.checked("GET", "/accounts/joe/sending")["account"]["day"]["limit"] == 7
     now = admin.list()
     for a, b in zip(was, now):
         assert {**a, "created": 0, "last_login": 0} == {**b, "created": 0, "last_login": 0}

@@ -2,6 +2,8 @@
 import itertools
 import json
 import os
+import shutil
+import subprocess
 
 import pytest
 
@@ -9,9 +11,11 @@ from jmap_sender import Sender, envelope
 from mails import simple_mail
 from mtac import Policy, add_domain, edit_config, serve_mta, tidemark
 from mtas import Exim, Postfix
-from server import Admin
+from server import ROOT, Admin, binary
 from smtp_relay import Relay
 from submissions import FAR, begin, check_ended_sessions, check_limit, counts, logged_in, submit
+from tidemark.machine import Machine
+from tidemark.node.shared_sections import SECTIONS_FILE, adopt_sections, offer_sections
 from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
@@ -157,6 +161,42 @@ def test_only_jmap_is_limited_before_finalize_or_without_the_option(relay, is_fi
         assert not s.admin.checked("GET", page)["smtp"]
         assert s.admin.request("PUT", page, {"day": 9})[0] == (200 if is_finalized else 409)
         assert s.stop() == 0
+    finally:
+        s.remove()
+
+
+def test_a_new_cluster_has_limits_and_a_joining_node_gets_those_of_its_cluster(tmp_path):
+    first, second = Machine(str(tmp_path / "1")), Machine(str(tmp_path / "2"))
+    for machine in first, second:
+        os.makedirs(machine.conf)
+        machine.config.program = binary()
+        machine.config.begin(str(tmp_path))
+    assert first.config.value("sending.limit-smtp") == "true"
+    edit_config(first.config.path, "per-hour: 2000", "per-hour: 77")
+    offer_sections(first)
+    shutil.copy(first.file(SECTIONS_FILE), second.conf)
+    adopt_sections(second)
+    assert second.config.value("sending.domain-mails-per-hour") == "77"
+
+
+@pytest.mark.ci
+def test_a_message_does_not_wait_for_slow_counters_and_is_counted_later(relay, tmp_path):
+    library = str(tmp_path / "slow_sync.so")
+    subprocess.run(["cc", "-shared", "-fPIC", "-o", library, ROOT + "/tests/measure/slow_sync.c"],
+                   check=True)
+    s = serve_mta(extra=OPTIONS.replace("60s", "100ms") % relay.port)
+    s.env.update(LD_PRELOAD=library, SYNC_MICROSECONDS="100000",
+                 ASAN_OPTIONS="verify_asan_link_order=0:exitcode=99")
+    s.start()
+    try:
+        domain, joe, _ = new_domain(s)
+        with Policy(s.ports["policy"]) as c:
+            wait_until(lambda: c.may_send(joe, joe)
+                       and s.admin.metrics()["tidemark_sending_unchecked_total"] > 0)
+            wait_until(lambda: s.admin.checked(
+                "GET", "/domains/%s/sending" % domain)["domain"]["day"]["used"] > 0)
+            assert c.may_send(joe, joe)
+        assert s.stop() == 0  # while the last message is being counted
     finally:
         s.remove()
 

@@ -20,6 +20,7 @@ accounts: {folders: [Sent, Drafts, Trash, Junk]}
 # Per account: commands per second, bytes per day. Per IMAP command: its length.
 # The number of connections was derived from this machine's memory and file limit.
 limits: {commands: 2000, traffic: 200G, command-length: 2M, connections: %d}
+sending: {limit-smtp: true, domain-mails-per-hour: 2000, domain-mails-per-day: 12000}
 quota-warnings: {percent: [80, 95]}
 users: {follow-userdb: true} # applies only with dovecot-userdb-socket
 """

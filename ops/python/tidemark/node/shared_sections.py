@@ -1,16 +1,16 @@
-"""shared_sections.py: a joining machine gets the `cold` and `push` sections of the machine that
-made its token. Without them, a node could not read the old mail of the partitions that it comes to
-lead, or send their push messages."""
+"""shared_sections.py: a joining machine gets the SECTIONS of the machine that made its token.
+Without them, a node could not read the old mail of the partitions that it comes to lead, or send
+their push messages, and it would apply other sending limits."""
 from __future__ import annotations
 
 import json
 import os
 
-from tidemark.configuration import section_of
+from tidemark.configuration import BEGIN, section_of, without
 from tidemark.machine import Machine, read, write
 from tidemark.messages import Trouble, say
 
-SECTIONS = ("cold", "push")
+SECTIONS = ("cold", "push", "sending")
 SECTIONS_FILE = "shared-sections"
 
 
@@ -46,9 +46,12 @@ def explain_needs(machine: Machine) -> None:
 
 
 def adopt_sections(machine: Machine) -> None:
-    """Keeps a section that the machine already has. Makes no request to a store, because it must
-    be possible to add a node during an outage."""
+    """Keeps a section that the machine already has, unless it is the generated one. Makes no
+    request to a store, because it must be possible to add a node during an outage."""
     for name in SECTIONS:
+        text = machine.config.text()
+        if machine.config.has(name) and section_of(name, text) == section_of(name, BEGIN):
+            machine.config.replace(without(name, text))
         offered = section_of(name, read(machine.file(SECTIONS_FILE)))
         if offered and not machine.config.has(name):
             machine.config.add(offered)
