@@ -81,6 +81,11 @@ static const struct option rows[] = {
 	  .max = 128, .preset = "1", .reloadable = true,
 	  .doc = "Minimum number of characters in a new password. Existing passwords and imported "
 		 "hashes are not checked." },
+	{ "auth.reject-weak-passwords", OPTION_BOOL, AT(auth.reject_weak_passwords),
+	  .preset = "false", .reloadable = true,
+	  .doc = "Reject a new password that is the account's name, or is among the first 65,000 "
+		 "guesses as zxcvbn estimates them. Existing passwords and imported hashes are not "
+		 "checked." },
 	{ "auth.failure-delay", OPTION_DURATION, AT(auth.failure_delay_ms), .max = 60000,
 	  .preset = "1s", .reloadable = true,
 	  .doc = "Delay of a login after several failed ones; it doubles with each further "

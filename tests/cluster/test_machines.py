@@ -68,7 +68,7 @@ class Site:
     def outside(self):
         return machines.network_of(self.machines.network)
 
-    def connect(self, number, name="joe", password="secret"):
+    def connect(self, number, name="joe", password="plum-tree-42x"):
         """As a mail program does: TLS, from elsewhere."""
         with self.outside():
             c = imapc.Client(self.machines[number].address, 993, tls=imapc.insecure_tls(),
@@ -109,7 +109,7 @@ def example():
     for line in block.splitlines():
         if not line.startswith("#"):
             where = re.search(r"--advertise 10\.0\.0\.(\d)", line)
-            yield int(where.group(1)) if where else 0, line
+            yield int(where.group(1)) if where else 0, line.replace("PASSWORD", "plum-tree-42x")
 
 
 def follow_the_manual(site, last=3):
@@ -428,7 +428,7 @@ def test_mail_on_another_disk(make_site, place):
     site = make_site(1, "systemd")
     site.sh(1, "mkdir -p /etc/tidemark && "
             "printf 'data: %s\\npartitions: 8\\n' >/etc/tidemark/tidemarkd.yaml" % place)
-    site.sh(1, "ops/node init && ops/account add joe <<<secret && test -s '%s/node'" % place)
+    site.sh(1, "ops/node init && ops/account add joe <<<plum-tree-42x && test -s '%s/node'" % place)
     site.sh(1, "systemd-analyze verify --man=no tidemarkd.service && systemctl restart tidemarkd")
     site.connect(1).okay("SELECT INBOX")
     site.sh(1, "sed -i 's|^data: .*|data: /srv/other|' /etc/tidemark/tidemarkd.yaml")
@@ -486,7 +486,7 @@ def test_a_node_that_was_alone_becomes_a_cluster(make_site):
     site.sh(1, "printf 'data: /root/mail\\npartitions: 8\\n' >/root/mail.yaml")
     pid = site.sh(1, alone).strip()
     site.sh(1, "until curl -sf localhost:1080/readyz; do sleep 0.1; done")
-    site.sh(1, "ops/account add joe --password secret")
+    site.sh(1, "ops/account add joe --password plum-tree-42x")
     c = site.connect(1)
     for _ in range(3):
         c.okay("APPEND INBOX ", Lit(simple_mail(), plus=True))
@@ -496,7 +496,7 @@ def test_a_node_that_was_alone_becomes_a_cluster(make_site):
     site.sh(1, "kill %s; while kill -0 %s; do sleep 0.1; done 2>/dev/null" % (pid, pid))
     assert "ops/account add NAME" in site.sh(1, init)
     assert "/.well-known/jmap" in site.sh(1, "ops/node init --jmap https")
-    jmap = "curl -fsSk -u joe:secret https://10.0.0.1/.well-known/jmap"
+    jmap = "curl -fsSk -u joe:plum-tree-42x https://10.0.0.1/.well-known/jmap"
     assert json.loads(site.sh(1, jmap))["apiUrl"] == "https://10.0.0.1/jmap/api"
     assert site.connect(1).okay("SELECT INBOX").codes()["HIGHESTMODSEQ"] == highest
     assert site.status(1)["healthy"]
@@ -510,7 +510,7 @@ def test_a_node_that_was_alone_becomes_a_cluster(make_site):
     highest = c.okay("SELECT INBOX").codes()["HIGHESTMODSEQ"]
     site.sh(2, "ops/node join %s --advertise 10.0.0.2 --jmap proxy" % token)
     s = site.wait_healthy(2, [1, 2])
-    site.sh(2, jmap + " && curl -fsS -u joe:secret -H 'X-Forwarded-For: 192.0.2.7' "
+    site.sh(2, jmap + " && curl -fsS -u joe:plum-tree-42x -H 'X-Forwarded-For: 192.0.2.7' "
             "-H 'X-Forwarded-Proto: https' http://127.0.0.1:8080/.well-known/jmap")
     assert len(s["partitions"]) == 8
     c = site.connect(2)

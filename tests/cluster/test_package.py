@@ -102,12 +102,13 @@ def test_two_commands_make_a_mail_server(make_site, package):
                     "/usr/lib/tidemark/ops/monitoring/alerts.yml")
     site.sh(1, "cd /usr/share/doc/tidemark && ls CHANGELOG.md ops/*.md " +
             " ".join(set(named.split())))
-    site.sh(1, "tidemark account add joe <<<secret")
+    site.sh(1, "tidemark account add joe <<<plum-tree-42x")
     with machines.network_of(site.machines[1].pid), smtplib.LMTP("127.0.0.1", 24) as lmtp:
         lmtp.sendmail("a@example.org", ["joe@example.org"], b"Subject: first\r\n\r\nHello\r\n")
     c = site.connect(1)
     assert c.okay("SELECT INBOX").one("EXISTS").number == 1
-    site.sh(1, "IMAP_PASSWORD=secret tidemark verify --server 127.0.0.1:993 --insecure --user joe "
+    site.sh(1, "IMAP_PASSWORD=plum-tree-42x tidemark verify --server 127.0.0.1:993 "
+               "--insecure --user joe "
             "--seconds 1 --clients 2")
     # The unit lets the search index give way to clients.
     assert "10" in site.sh(1, "awk '$2 == \"(indexer)\" { print $19 }' "
@@ -167,7 +168,7 @@ def begin_cluster(site):
     said = site.sh(1, "tidemark node init --advertise 10.0.0.1", env=old)
     for n, token in zip((2, 3), json.loads(said.splitlines()[-1])["tokens"]):
         site.sh(n, "tidemark node join --advertise 10.0.0.%d <<<'%s'" % (n, token), env=old)
-    site.sh(2, "tidemark account add joe <<<secret")
+    site.sh(2, "tidemark account add joe <<<plum-tree-42x")
     site.wait_healthy(1, [1, 2, 3])
 
 

@@ -38,7 +38,7 @@ def filtered(systems, number):
         c = imapc.Client(systems.machines[number].address, 993, tls=imapc.insecure_tls(),
                          timeout=60)
     try:
-        c.login("joe", "secret")
+        c.login("joe", "plum-tree-42x")
         c.select("Filtered")
         return len(c.okay("FETCH 1:* BODY.PEEK[]").all("FETCH"))
     finally:
@@ -68,7 +68,7 @@ def test_a_mail_server_on_each_release_and_data_in_both_directions(boot):
     for number, release in enumerate(trees.RELEASES, 1):
         install(systems, number, release)
         systems.sh(number, "tidemark node init --domain example.org; " + SIEVE)
-    systems.sh(1, "tidemark account add joe <<<secret")
+    systems.sh(1, "tidemark account add joe <<<plum-tree-42x")
     deliver(systems, 1)
     for count, (source, target) in enumerate(((1, 2), (2, 1)), 2):
         systems.sh(source, "systemctl stop tidemarkd; tar -C /var/lib -cSf /tmp/data tidemark")
@@ -91,7 +91,7 @@ def test_a_cluster_is_upgraded_machine_by_machine(boot):
                    (number, token))
     wait_until(lambda: json.loads(systems.sh(
         1, "tidemark node status --quiet").splitlines()[-1])["healthy"], step=1)
-    systems.sh(1, SIEVE + "; tidemark account add joe <<<secret")
+    systems.sh(1, SIEVE + "; tidemark account add joe <<<plum-tree-42x")
     deliver(systems, 1)
 
     switch_to_trixie(systems, 2)

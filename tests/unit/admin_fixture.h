@@ -8,6 +8,7 @@
 #include "server/admin/admin.h"
 #include "server/admin/routes/api.h"
 #include "server/auth/scram.h"
+#include "server/config/config.h"
 #include "server/front/front.h"
 #include "storage/base/err.h"
 #include "storage/base/logfmt.h"
@@ -322,6 +323,7 @@ static inline void options_for_all(struct admin_options *o)
 	*o = (struct admin_options){ .address = "127.0.0.1",
 				     .token_file = token_file,
 				     .loop = loop,
+				     .front = front,
 				     .api = &admin_api,
 				     .partitions = PARTITIONS,
 				     .auth = auth,
@@ -343,7 +345,8 @@ static inline void make_folder(void)
 
 static inline void setup(void)
 {
-	struct front_options fo = { .loop_count = 1 };
+	static const struct config no_options;
+	struct front_options fo = { .loop_count = 1, .config = &no_options };
 	const struct auth_options ao = { .mechanisms = AUTH_ALL, .iterations = 4096, .cores = 1 };
 
 	memset(&fake, 0, sizeof(fake));

@@ -1,7 +1,11 @@
 #include "server/admin/routes/account_secret.h"
 
+#include "server/admin/admin.h"
 #include "server/admin/routes/account_settings.h"
 #include "server/auth/password_hash.h"
+#include "server/auth/weak_password.h"
+#include "server/config/config.h"
+#include "server/front/front.h"
 
 #include <glib.h>
 #include <string.h>
@@ -71,6 +75,16 @@ static size_t characters_of(const char *password)
 	return count;
 }
 
+static const char *weakness_of(const struct request *r, const struct account_secret *s)
+{
+	const char *name = s->name != NULL ? s->name : r->account_name;
+
+	if (s->password == NULL || name == NULL ||
+	    !front_config(r->options->front)->auth.reject_weak_passwords)
+		return NULL;
+	return weak_password_reason(s->password, name);
+}
+
 bool account_secret_check(struct request *r, const struct auth *auth,
 			  const struct account_secret *s)
 {
@@ -83,6 +97,9 @@ bool account_secret_check(struct request *r, const struct auth *auth,
 	else if (minimum > 1 && s->password != NULL && characters_of(s->password) < minimum)
 		why = g_strdup_printf("invalid password: it must have at least %u characters",
 				      minimum);
+	else if ((fault = weakness_of(r, s)) != NULL)
+		why = g_strdup_printf("invalid password: it is too easy to guess, because %s",
+				      fault);
 	if (why == NULL)
 		return true;
 	request_error(r, HTTP_BAD_REQUEST, why);

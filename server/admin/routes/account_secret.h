@@ -20,7 +20,7 @@ bool account_secret_take(const struct request *r, bool with_name, json_t **root,
 			 struct account_secret *ret);
 /* Why it cannot be used; NULL: it can, or making verifiers says more. */
 const char *account_secret_fault(const struct account_secret *s);
-/* Answers the request and returns false if the secret has a fault or the password is too short. */
+/* Answers the request and returns false if the secret has a fault or the password is too weak. */
 bool account_secret_check(struct request *r, const struct auth *auth,
 			  const struct account_secret *s);
 

@@ -34,7 +34,7 @@ class Admin(admin.Admin):
         try:
             self.post("/accounts", {"name": account, "password": password})
         except admin.Refused as e:
-            if "must have at least" not in str(e):
+            if "must have at least" not in str(e) and "too easy to guess" not in str(e):
                 raise
-            # The user has this password already, so auth.min-password-length does not apply.
+            # The user has this password already, so the rules for new ones do not apply.
             self.post("/accounts", {"name": account, "hash": "{PLAIN}" + password})
