@@ -294,7 +294,7 @@ room(server/admin/routes USES server/admin server/admin/reports server/http serv
 	server/dialog server/jobs server/auth server/config server/directory server/imap/syntax
 	server/sieve server/push storage/change)
 room(server/console USES server/admin server/admin/reports server/admin/routes server/http
-	server/front server/auth server/config server/jmap/send)
+	storage/change server/front server/auth server/config server/jmap/send)
 include(server/console/files.cmake)
 room(server/status USES server/admin server/config server/net replication replication/coordinator
 	replication/partition replication/placement replication/router replication/transport

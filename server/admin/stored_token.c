@@ -151,3 +151,14 @@ void stored_token_ask_change(struct ask *a, const char *name, uint64_t expected,
 	home_of(name, home);
 	directory_ask_change(a, home, home + 1, expected, row == NULL ? NULL : stored);
 }
+
+Tm__Op *stored_token_ask_sign_out(struct ask *a, const char *name)
+{
+	char home[HOME_BYTES];
+
+	home_of(name, home);
+	Tm__Op *op = ask_op(a, home, TM__OP__WHAT_END_SESSION);
+
+	op->end_session->token_key = arena_strdup(ask_arena(a), span_str(home + 1));
+	return op;
+}

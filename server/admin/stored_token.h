@@ -25,5 +25,7 @@ bool stored_token_is_void(const Tm__TokenRow *row, const Tm__DomainRow *domain);
 /* Like directory_ask_row() and directory_ask_change(), for the token with this name. */
 void stored_token_ask(struct ask *a, const char *name);
 void stored_token_ask_change(struct ask *a, const char *name, uint64_t expected, Tm__TokenRow *row);
+/* Returns an EndSession op for the token, without its session. */
+Tm__Op *stored_token_ask_sign_out(struct ask *a, const char *name);
 
 #endif

@@ -3,6 +3,7 @@
 #include "server/admin/stored_token.h"
 #include "server/directory/directory_ask.h"
 #include "server/directory/domain_find.h"
+#include "storage/change/ended_sessions.h"
 
 #include <assert.h>
 
@@ -11,7 +12,8 @@ struct token_check {
 	struct pending *pending;
 	struct span token;
 	struct admin_user user;
-	const Tm__TokenRow *row; /* NULL for a token from the file */
+	const Tm__TokenRow *row;           /* NULL for a token from the file */
+	const Tm__ConsoleSession *session; /* NULL unless the token is from a cookie */
 };
 
 static void reject(const struct token_check *c)
@@ -51,7 +53,8 @@ static void on_token_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 		pending_failed(c->pending, TM__OUTCOME__UNAVAILABLE);
 		return;
 	}
-	if (row == NULL || row->token == NULL || !stored_token_matches(row->token, c->token)) {
+	if (row == NULL || row->token == NULL || !stored_token_matches(row->token, c->token) ||
+	    (c->session != NULL && ended_sessions_has(row->token->ended_sessions, c->session))) {
 		reject(c);
 		return;
 	}
@@ -78,7 +81,9 @@ void token_check_start(struct account_routes *a, struct request *r, struct span 
 		return;
 	struct token_check *c = arena_alloc(ask_arena(p->ask), sizeof(*c));
 
-	*c = (struct token_check){ p, arena_copy(ask_arena(p->ask), token), user, NULL };
+	*c = (struct token_check){ p, arena_copy(ask_arena(p->ask), token), user, NULL, NULL };
+	if (r->console_session != NULL)
+		c->session = arena_copy_message(ask_arena(p->ask), &r->console_session->base);
 	if (user.right == ADMIN_DOMAIN) {
 		domain_find(p->ask, c->user.domain, on_token_domain, c);
 	} else {

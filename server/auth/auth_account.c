@@ -20,6 +20,7 @@
 #include "storage/base/logfmt.h"
 #include "storage/base/names.h"
 #include "storage/change/account.h"
+#include "storage/change/ended_sessions.h"
 #include "storage/change/logins.h"
 
 #include <assert.h>
@@ -78,6 +79,7 @@ static void take_who(struct auth_attempt *t, const Tm__AccountRow *row)
 					.names = row->names,
 					.role = row->role,
 					.access_version = row->access_version,
+					.has_second_factor = row->second_factor != NULL,
 					.has_password = t->has_password,
 					.limits = { row->commands_max, row->traffic_max },
 					.own_names = t->own_names };
@@ -196,7 +198,9 @@ static void admit(struct auth_attempt *t);
 static void check_ticket(struct auth_attempt *t, const Tm__AccountRow *row)
 {
 	if (row == NULL || row->id != t->who.id.v ||
-	    account_credentials(row) != t->who.credentials) {
+	    account_credentials(row) != t->who.credentials ||
+	    (t->peer.console_session != NULL &&
+	     ended_sessions_has(row->ended_sessions, t->peer.console_session))) {
 		attempt_tell(t, AUTH_FAILED);
 		attempt_end(t);
 		return;
@@ -481,6 +485,22 @@ static void finish_restricted(struct auth_attempt *t)
 	attempt_finish(t, AUTH_BLOCKED);
 }
 
+/* With a second factor, the console takes only the main password, and mail protocols take only
+ * application passwords and tokens. Enabling it has made all earlier tickets invalid. Returns false
+ * after finishing the attempt. */
+static bool check_credential_kind(struct auth_attempt *t)
+{
+	bool is_for_mail = t->credential.kind == TM__CREDENTIAL__KIND__APP_PASSWORD ||
+			   t->credential.kind == TM__CREDENTIAL__KIND__TOKEN;
+
+	if (!t->who.has_second_factor || t->has_ticket ||
+	    is_for_mail != t->peer.checks_second_factor)
+		return true;
+	t->cause = is_for_mail ? "needs-main-password" : "needs-app-password";
+	attempt_finish(t, AUTH_FAILED);
+	return false;
+}
+
 /* A master user may still open a removed account, and an outage of the userdb refuses no login. */
 static void on_userdb(void *data, enum userdb_verdict verdict)
 {
@@ -518,6 +538,8 @@ static void admit(struct auth_attempt *t)
 		finish_restricted(t);
 		return;
 	}
+	if (!check_credential_kind(t))
+		return;
 	if (t->follows_userdb) {
 		ask_userdb(t);
 		return;
@@ -632,6 +654,8 @@ void attempt_enter(struct auth_attempt *t)
 		attempt_read_row(t, t->name.at);
 		return;
 	}
+	if (t->acts_for.bytes != 0 && !check_credential_kind(t))
+		return;
 	if (t->acts_for.bytes != 0 && t->refusal != NULL) {
 		finish_restricted(t);
 		return;

@@ -9,6 +9,9 @@ static const char *const mechanism_choices[] = {
 	"XOAUTH2", "OAUTHBEARER", NULL
 };
 
+/* In the order of AccountRole. */
+static const char *const role_choices[] = { "user", "domain-admin", "support", "operator", NULL };
+
 enum { UNIX_PATH_BYTES = 107 };
 
 #define SERVICE_ALLOWED "https://.., or http:// to this machine (127.0.0.1, [::1], localhost)"
@@ -41,6 +44,10 @@ static const struct option rows[] = {
 	  .doc = "The URL of a reverse proxy in front of the web console. The proxy must send "
 		 "X-Forwarded-For and X-Forwarded-Proto. These headers are trusted only from this "
 		 "machine and from limits.trusted." },
+	{ "console.require-second-factor", OPTION_SET, AT(console.second_factor_roles),
+	  .choices = role_choices, .preset = "[]", .reloadable = true,
+	  .doc = "The roles whose accounts must set up a second factor before they can use the web "
+		 "console. It applies once the cluster is finalized, and not to tokens." },
 	{ "console.session-time", OPTION_DURATION, AT(console.session_ms), .min = 1000,
 	  .max = UINT64_C(30) * 86400000, .preset = "8h", .reloadable = true,
 	  .doc = "Time after which a user of the web console must sign in again." },

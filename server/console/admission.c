@@ -71,11 +71,12 @@ static void check_token(struct account_routes *routes, struct request *r, struct
 static void check_sign_in(struct account_routes *routes, struct request *r)
 {
 	json_t *body = request_body(r);
-	const char *name = NULL, *password = NULL, *token = NULL;
+	const char *name = NULL, *password = NULL, *code = NULL, *token = NULL;
 
 	if (json_unpack(body, "{s:s !}", "token", &token) == 0)
 		check_token(routes, r, span_str(token));
-	else if (json_unpack(body, "{s:s, s:s !}", "name", &name, "password", &password) != 0)
+	else if (json_unpack(body, "{s:s, s:s, s?s !}", "name", &name, "password", &password,
+			     "code", &code) != 0)
 		request_error(r, HTTP_BAD_REQUEST,
 			      "invalid request body: send {\"name\":..,\"password\":..} or "
 			      "{\"token\":..}");
@@ -186,10 +187,11 @@ bool console_admit(struct account_routes *routes, struct request *r, const char 
 	if (v->stage == VISIT_IDENTIFIED)
 		accept_user(r);
 	v->stage = VISIT_ADMITTED;
-	if (r->status != 0 || (request_below(r, OWN_ACCOUNT_PATH) != NULL && !me_admit(r)))
+	if (r->status != 0 || !console_admit_factor(routes, r, method) ||
+	    (request_below(r, OWN_ACCOUNT_PATH) != NULL && !me_admit(r)))
 		return false;
 	if (!dispatch_permits(r, method))
 		access_refuse(v->access, r, HTTP_FORBIDDEN,
 			      "your role does not allow this request");
-	return r->status == 0;
+	return r->status == 0 && console_admit_app_password(routes, r, method);
 }

@@ -17,7 +17,21 @@ const struct config *console_config(const struct console *c)
 	return front_config(c->options.front);
 }
 
-/* ---- sessions that were signed out (WC3) ---- */
+bool console_knows(const struct console *c, enum feature f)
+{
+	return router_knows(front_router(c->options.front), f);
+}
+
+/* ---- sessions that were signed out (WC3 to WC5) ---- */
+
+Tm__ConsoleSession console_session_identity(const struct console_session *s)
+{
+	Tm__ConsoleSession identity = TM__CONSOLE_SESSION__INIT;
+
+	identity.id = s->id;
+	identity.issued_ms = s->issued_ms;
+	return identity;
+}
 
 void console_end_session(struct console *c, uint64_t id)
 {
@@ -55,7 +69,8 @@ static int64_t load_sessions_file(const char *path, int64_t now_ms)
 bool console_has_ended(struct console *c, const struct console_session *s)
 {
 	pthread_mutex_lock(&c->lock);
-	bool has_ended = s->issued_ms < (s->is_local ? c->local_not_before_ms : c->not_before_ms) ||
+	int64_t not_before_ms = s->is_local ? c->local_not_before_ms : c->not_before_ms;
+	bool has_ended = (!s->is_replicated && s->issued_ms < not_before_ms) ||
 			 g_hash_table_contains(c->ended, &s->id);
 
 	pthread_mutex_unlock(&c->lock);
@@ -146,6 +161,7 @@ static void on_loop_end(struct loop *loop, void *console)
 {
 	(void)loop;
 	console_cancel_logins(console);
+	console_cancel_sign_outs(console);
 }
 
 struct console *console_new(const struct console_options *o)
@@ -175,8 +191,7 @@ const struct admin_gate *console_gate(const struct console *c)
 
 static void stop_on_loop(struct message *m, void *loop)
 {
-	(void)loop;
-	console_cancel_logins((struct console *)((char *)m - offsetof(struct console, stop)));
+	on_loop_end(loop, (char *)m - offsetof(struct console, stop));
 }
 
 void console_stop(struct console *c)

@@ -9,11 +9,13 @@
  *   WC1  A session is an encrypted cookie that every node can open. Nodes store no sessions.
  *   WC2  A cookie grants nothing by itself. Each request checks its token again, or logs in to its
  *        account again with a ticket (auth_ticket_login()), and takes the role from the account.
- *   WC3  Nodes remember the sessions that were signed out. A node cannot know those from before its
- *        start, so it refuses all older cookies.
- *   WC4  The exception is an operator's token from this node's files, whose session is used
- *        and signed out here. The file `console-sessions` holds a time since which none has been. A
- *        sign-out deletes the file, which also works on a full disk. */
+ *   WC3  A sign-out is stored in the row of the session's account or token, which WC2 reads. If
+ *        that row is unavailable, the node retries, and the reachable nodes remember the sign-out.
+ *   WC4  An operator's token from this node's files has no row, and its session is used and signed
+ *        out here. The file `console-sessions` holds a time since which none has been. A sign-out
+ *        deletes the file, which also works on a full disk.
+ *   WC5  For a domain's token from a file, and for sessions from before FEATURE_SIGN_OUTS, nodes
+ *        only remember sign-outs. So a node refuses such cookies from before its start. */
 #ifndef SERVER_CONSOLE_CONSOLE_H
 #define SERVER_CONSOLE_CONSOLE_H
 

@@ -8,19 +8,21 @@
 static const struct operation operations[] = {
 	{ "POST", "/session", session_post, .roles = FOR_ALL_ROLES,
 	  .summary = "Sign in with `name` and `password`, or with `token`. The response sets the "
-		     "session's cookie.",
-	  .body = "name:string password:string token:string", .answer = "ConsoleSession",
-	  .faults = "429 503" },
+		     "session's cookie. An account with a second factor also needs a TOTP or "
+		     "recovery `code`; without one, the 401 response has `code_required`.",
+	  .body = "name:string password:string code:string token:string",
+	  .answer = "ConsoleSession", .faults = "429 503" },
 	{ "GET", "/session", session_get, .roles = FOR_ALL_ROLES,
 	  .summary = "Get the current session.", .answer = "ConsoleSession", .faults = "429 503" },
-	{ "DELETE", "/session", session_delete, .roles = FOR_ALL_ROLES, .summary = "Sign out.",
+	{ "DELETE", "/session", session_delete, .roles = FOR_ALL_ROLES,
+	  .summary = "Sign out. The status is 202 if the cluster cannot store the sign-out yet.",
 	  .status = 204, .faults = "503" },
 	{ "GET", "/me", me_get, .roles = FOR_USER,
 	  .summary = "Get the usage, sessions and logins of the user's own account, as in "
 		     "`Account`.",
 	  .answer = "name*:string quota*:Quota folders*:[Folder] sessions*:[Session] "
 		    "more_sessions*:integer logins*:[Happening] failures*:[Happening] "
-		    "app_passwords*:[AppPassword]",
+		    "second_factor:SecondFactor app_passwords*:[AppPassword]",
 	  .faults = "503" },
 	{ "PUT", "/me/password", me_put_password, .roles = FOR_USER,
 	  .summary = "Change the user's password, and end all sessions. This is refused if the "
@@ -29,12 +31,33 @@ static const struct operation operations[] = {
 	  .body = "old_password*:string password*:string", .status = 204, .faults = "429 503" },
 	{ "POST", "/me/app-passwords", me_post_app_password, .roles = FOR_USER,
 	  .summary = "Add an application password. This is refused if the user has signed in with "
-		     "one.",
-	  .body = "name*:string", .answer = "name*:string password*:string", .faults = "409 503" },
+		     "one. The request's `password` is the user's main password.",
+	  .body = "name*:string password*:string", .answer = "name*:string password*:string",
+	  .faults = "409 429 503" },
 	{ "DELETE", "/me/app-passwords/{app...}", me_delete_app_password, .roles = FOR_USER,
 	  .summary = "Revoke an application password, and end all other sessions. This is refused "
 		     "if the user has signed in with one.",
 	  .answer = "name*:string", .faults = "404 409 503" },
+	{ "POST", "/me/second-factor", me_begin_factor, .roles = FOR_USER,
+	  .audit_flags = AUDIT_NEVER,
+	  .summary = "Generate a TOTP secret in base32, without changing the account. `qr_code` "
+		     "has the rows of a QR code for `uri`, with 1 for black.",
+	  .body = "password*:string", .answer = "secret*:string uri*:string qr_code*:[string]",
+	  .faults = "409 429 503" },
+	{ "PUT", "/me/second-factor", me_enable_factor, .roles = FOR_USER,
+	  .audit = "set up a second factor",
+	  .summary = "Enable the second factor with that secret and its current code, and end all "
+		     "other sessions. The recovery codes are shown only once.",
+	  .body = "password*:string secret*:string code*:string",
+	  .answer = "recovery_codes*:[string]", .faults = "409 429 503" },
+	{ "POST", "/me/second-factor/recovery-codes", me_renew_recovery_codes, .roles = FOR_USER,
+	  .audit = "created new recovery codes", .summary = "Replace the user's recovery codes.",
+	  .body = "password*:string code*:string", .answer = "recovery_codes*:[string]",
+	  .faults = "409 429 503" },
+	{ "POST", "/me/second-factor/remove", me_remove_factor, .roles = FOR_USER,
+	  .audit = "removed the second factor",
+	  .summary = "Remove the user's second factor, and end all other sessions.",
+	  .body = "password*:string code*:string", .status = 204, .faults = "409 429 503" },
 	{ "POST", "/me/sign-out", account_kick, .roles = FOR_USER,
 	  .summary = "End all sessions of the user, including this one.", .status = 204,
 	  .faults = "409 503" },

@@ -45,12 +45,13 @@ static bool apply_cipher(const struct visit *v, struct buf *sealed, bool encrypt
 static void put_sealed_session(const struct visit *v, struct buf *out)
 {
 	const struct console_session *s = &v->session;
-	json_t *j = json_pack("{s:I, s:I, s:I, s:b, s:s, s:s, s:I, s:I, s:I, s:b, s:b}", "id",
-			      (json_int_t)s->id, "issued", (json_int_t)s->issued_ms, "expires",
-			      (json_int_t)s->expires, "staff", s->is_staff, "name", s->name,
-			      "token", s->token, "account", (json_int_t)s->account, "credentials",
-			      (json_int_t)s->credentials, "access", (json_int_t)s->access_version,
-			      "app", s->by_app_password, "local", s->is_local);
+	json_t *j = json_pack("{s:I, s:I, s:I, s:b, s:s, s:s, s:I, s:I, s:I, s:b, s:b, s:b, s:s}",
+			      "id", (json_int_t)s->id, "issued", (json_int_t)s->issued_ms,
+			      "expires", (json_int_t)s->expires, "staff", s->is_staff, "name",
+			      s->name, "token", s->token, "account", (json_int_t)s->account,
+			      "credentials", (json_int_t)s->credentials, "access",
+			      (json_int_t)s->access_version, "app", s->by_app_password, "local",
+			      s->is_local, "replicated", s->is_replicated, "key", s->key);
 	size_t bytes = json_dumpb(j, NULL, 0, JSON_COMPACT);
 	struct buf sealed = { 0 };
 
@@ -91,12 +92,14 @@ static void take_session(const json_t *j, struct console_session *s)
 		.expires = admin_json_number(j, "expires"),
 		.is_staff = json_is_true(json_object_get(j, "staff")),
 		.is_local = json_is_true(json_object_get(j, "local")),
+		.is_replicated = json_is_true(json_object_get(j, "replicated")),
 		.account = (uint64_t)admin_json_number(j, "account"),
 		.credentials = (uint64_t)admin_json_number(j, "credentials"),
 		.access_version = (uint64_t)admin_json_number(j, "access"),
 		.by_app_password = json_is_true(json_object_get(j, "app")),
 	};
 	(void)g_strlcpy(s->name, admin_json_text(j, "name"), sizeof(s->name));
+	(void)g_strlcpy(s->key, admin_json_text(j, "key"), sizeof(s->key));
 	(void)g_strlcpy(s->token, admin_json_text(j, "token"), sizeof(s->token));
 }
 
@@ -125,6 +128,8 @@ bool cookie_read(struct request *r)
 		j = json_loadb(sealed.at + GCM_NONCE_BYTES,
 			       sealed.bytes - GCM_NONCE_BYTES - GCM_TAG_BYTES, 0, NULL);
 	take_session(j, &v->session);
+	v->identity = console_session_identity(&v->session);
+	r->console_session = &v->identity;
 	json_decref(j);
 	buf_free(&name);
 	buf_wipe(&sealed);

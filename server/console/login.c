@@ -12,6 +12,7 @@ struct running_login {
 	struct pending *pending;
 	struct auth_peer peer;
 	struct auth_account ticket;
+	Tm__ConsoleSession session;
 	struct span password; /* `at` is NULL for a ticket */
 
 	struct auth_attempt *attempt;
@@ -39,6 +40,7 @@ static void copy_login(struct request *r, void *data)
 	to->access_version = who->access_version;
 	to->role = who->role;
 	to->has_password = who->has_password;
+	to->has_second_factor = who->has_second_factor;
 	to->by_app_password = who->credential.kind == TM__CREDENTIAL__KIND__APP_PASSWORD;
 	to->by_master = who->master != NULL;
 }
@@ -108,12 +110,15 @@ void console_log_in(struct account_routes *routes, struct request *r, const char
 		.to_loop = { .deliver = start_on_loop, .drop = abandon_login },
 		.console = v->console,
 		.pending = p,
+		.session = v->identity,
 		/* browser_check() has refused all clients that use neither TLS nor loopback. */
 		.peer = { .front = v->console->options.front,
 			  .service = "console",
 			  .address = arena_strdup(arena, span_str(v->client)),
 			  .shared = v->is_shared,
 			  .encrypted = true,
+			  .checks_second_factor = true,
+			  .console_session = &l->session,
 			  .continues_session = password == NULL },
 		.ticket = { .name = span_str(arena_strdup(arena, span_str(name))),
 			    .id = { v->session.account },

@@ -8,10 +8,9 @@
 
 static json_t *own_account_json(const struct request *r, json_t *account)
 {
-	static const char *const keys[] = {
-		"name",          "quota",  "folders",  "sessions",
-		"more_sessions", "logins", "failures", "app_passwords"
-	};
+	static const char *const keys[] = { "name",     "quota",         "folders",
+					    "sessions", "more_sessions", "logins",
+					    "failures", "app_passwords", "second_factor" };
 	json_t *j = json_object(), *folder;
 	size_t at;
 
@@ -47,24 +46,13 @@ void me_get_settings(struct account_routes *a, struct request *r)
 		json_pack("{s:s%, s:o}", "username", r->name.at, r->name.bytes, "servers", list));
 }
 
-/* The old password is checked by a login, so that guesses are throttled and logged. The request is
- * then routed again. */
 static void set_own_password(struct account_routes *routes, struct request *r, struct span name,
 			     const char *old, const struct account_secret *secret)
 {
-	struct visit *v = r->gate_state;
-	const struct console_login *l = &v->login;
-	struct pending *p = NULL;
+	if (!console_confirm_password(routes, r, old, "the old password is wrong"))
+		return;
+	struct pending *p = pending_about(routes, r, name);
 
-	if (!v->checks_old_password) {
-		v->checks_old_password = true;
-		console_log_in(routes, r, r->account_name, old);
-	} else if (l->outcome != AUTH_DONE || l->by_app_password || l->by_master ||
-		   l->account != v->session.account) {
-		console_refuse_login(r, HTTP_FORBIDDEN, "the old password is wrong");
-	} else {
-		p = pending_about(routes, r, name);
-	}
 	if (p != NULL)
 		account_password_set(p, NULL, secret);
 }
@@ -113,8 +101,8 @@ void me_post_app_password(struct account_routes *a, struct request *r)
 
 	if (json_object_get(body, "hash") != NULL)
 		request_error(r, HTTP_BAD_REQUEST,
-			      "invalid request body: send {\"name\":\"phone\"}");
-	else
+			      "invalid request body: send {\"name\":\"phone\",\"password\":..}");
+	else if (console_confirm_app_password(a, r))
 		app_password_post(a, r);
 	json_decref(body);
 }

@@ -1,6 +1,6 @@
 /* session_routes.c: /session signs in, describes the session, and signs out. */
-#include "server/admin/reports/node_poll.h"
 #include "server/admin/routes/account_password.h"
+#include "server/admin/stored_token.h"
 #include "server/console/console_private.h"
 #include "server/console/console_routes.h"
 #include "server/front/activity.h"
@@ -11,6 +11,7 @@ static void start_session(struct request *r)
 	struct visit *v = r->gate_state;
 	struct console_session *s = &v->session;
 	const struct console_login *l = &v->login;
+	char token_name[ADMIN_TOKEN_NAME_MAX_BYTES + 1];
 
 	s->id = account_password_number();
 	s->issued_ms = (int64_t)(clock_real_us() / 1000);
@@ -20,6 +21,11 @@ static void start_session(struct request *r)
 	s->is_staff = r->user.right == ADMIN_ALL || r->user.right == ADMIN_SUPPORT;
 	(void)g_strlcpy(s->name, r->own_key != NULL ? l->name : r->user.name, sizeof(s->name));
 	s->is_local = r->own_key == NULL && r->token == TOKEN_DECIDED;
+	s->is_replicated =
+		console_knows(v->console, FEATURE_SIGN_OUTS) && !s->is_local &&
+		(r->own_key != NULL || stored_token_name(span_str(s->token), token_name));
+	if (r->own_key != NULL)
+		(void)g_strlcpy(s->key, r->own_key, sizeof(s->key));
 	s->account = l->account;
 	s->credentials = l->credentials;
 	s->access_version = l->access_version;
@@ -40,13 +46,14 @@ static json_t *session_json(const struct request *r)
 	bool is_account = r->own_key != NULL;
 
 	return json_pack(
-		"{s:s, s:s, s:s?, s:b, s:b, s:b, s:i, s:I, s:I, s:s}", "name",
+		"{s:s, s:s, s:s?, s:b, s:b, s:b, s:i, s:I, s:I, s:s, s:b}", "name",
 		is_account ? v->login.name : r->user.name, "role", admin_user_role(&r->user),
 		"domain", r->user.right == ADMIN_DOMAIN ? r->user.domain : NULL, "account",
 		is_account, "app_password", v->session.by_app_password, "can_change_password",
 		v->login.has_password && !v->session.by_app_password, "min_password_length",
 		(int)auth_min_password_length(o->auth), "expires", (json_int_t)v->session.expires,
-		"node", (json_int_t)o->node, "version", TIDEMARK_VERSION);
+		"node", (json_int_t)o->node, "version", TIDEMARK_VERSION, "must_enroll",
+		console_must_enroll(r));
 }
 
 void session_get(struct account_routes *a, struct request *r)
@@ -59,12 +66,6 @@ void session_post(struct account_routes *a, struct request *r)
 {
 	start_session(r);
 	session_get(a, r);
-}
-
-static void on_nodes_informed(void *pending, Tm__Outcome outcome)
-{
-	(void)outcome;
-	pending_no_content(pending);
 }
 
 /* It does not check the account or the token again, so it also works during an outage. */
@@ -81,16 +82,5 @@ void session_delete(struct account_routes *a, struct request *r)
 	r->user.right = ADMIN_SELF; /* for the audit log */
 	(void)g_snprintf(r->user.name, sizeof(r->user.name), "%s%s",
 			 v->session.token[0] == '\0' ? "account:" : "", v->session.name);
-	json_t *cluster = a->cluster(a->data);
-	struct pending *p = pending_about_all(a, r);
-	struct node_poll poll = { .read = TM__READ_NODE__INIT,
-				  .needs = FEATURE_ROLES,
-				  .within_ms = NODE_POLL_BRIEF_MILLISECONDS,
-				  .done = on_nodes_informed,
-				  .data = p };
-
-	poll.read.ended_session = v->session.id;
-	if (p != NULL)
-		node_poll_start(p, node_choose(cluster), &poll);
-	json_decref(cluster);
+	console_spread_sign_out(a, r);
 }

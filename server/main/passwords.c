@@ -39,6 +39,25 @@ static json_t *hash_json(const Tm__AccountRow *row)
 	return j;
 }
 
+static json_t *base64_json(const ProtobufCBinaryData *b)
+{
+	struct buf text = { 0 };
+
+	base64_put(&text, span_of(b->data, b->len));
+	buf_putc(&text, '\0');
+	json_t *j = json_string(text.at);
+
+	buf_wipe(&text);
+	return j;
+}
+
+/* Returns the body for PUT /accounts/NAME/second-factor. */
+static json_t *factor_backup_json(const Tm__SecondFactor *f)
+{
+	return json_pack("{s:o, s:o}", "secret", base64_json(&f->secret), "recovery_hashes",
+			 base64_json(&f->recovery_hashes));
+}
+
 static int print_one(void *data, const Tm__AccountRow *row)
 {
 	json_t *apps = json_array();
@@ -50,6 +69,10 @@ static int print_one(void *data, const Tm__AccountRow *row)
 							    row->app_passwords[i]->hash));
 	json_t *j = json_pack("{s:s, s:o, s:o}", "name", account_current_name(row), "hash",
 			      hash_json(row), "app_passwords", apps);
+
+	if (row->second_factor != NULL)
+		(void)json_object_set_new(j, "second_factor",
+					  factor_backup_json(row->second_factor));
 	int rc = json_dumpf(j, stdout, JSON_COMPACT) == 0 && putchar('\n') != EOF ? OK : ERR_IO;
 
 	json_decref(j);

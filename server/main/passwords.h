@@ -3,6 +3,7 @@
  *
  *	{"name":"joe", "hash":"{SCRAM-SHA-256}..", "app_passwords":[{"name":"phone", "hash":".."}]}
  *
+ * An account with a second factor also has "second_factor", with its secret.
  * "hash" is null if there is no password. No route of the admin port says as much; who can read the
  * directory knows it anyway. Thread: main; nothing runs. */
 #ifndef SERVER_MAIN_PASSWORDS_H

@@ -142,7 +142,7 @@ static enum evaluated unknown_op(struct evaluation *e)
 	  NO_STEP, evaluate_change_account(e, op->change_account)) \
 	X(CHANGE_NAMES, OP_OWNER_ONLY, false, op->change_names->rename_to[0] == '\0', NO_STEP, \
 	  evaluate_change_names(e, op->change_names)) \
-	X(CHANGE_FACTOR, OP_OWNER_ONLY, false, true, NO_STEP, \
+	X(CHANGE_FACTOR, OP_OWNER_ONLY, false, !op->change_factor->by_operator, NO_STEP, \
 	  evaluate_change_factor(e, op->change_factor)) \
 	X(END_SESSION, OP_OWNER_ONLY, false, true, NO_STEP, \
 	  evaluate_end_session(e, op->end_session)) \

@@ -18,7 +18,7 @@ enum {
 	TOTP_DIGITS = 6,
 	TOTP_STEP_SECONDS = 30,
 	RECOVERY_CODES = 10,
-	RECOVERY_CODE_CHARACTERS = 16, /* of base32, in lower case */
+	RECOVERY_CODE_CHARACTERS = 16, /* with 80 random bits, in lower case */
 	RECOVERY_HASH_BYTES = 16,
 };
 

@@ -41,8 +41,8 @@ class Console:
     def get(self, path):
         return self.call("GET", path)
 
-    def try_login(self, name, password="pw"):
-        return self.status("POST", "/session", {"name": name, "password": password})
+    def try_login(self, name, password="pw", **more):
+        return self.status("POST", "/session", {"name": name, "password": password, **more})
 
     def login(self, name, password="pw"):
         self.call("POST", "/session", {"name": name, "password": password})

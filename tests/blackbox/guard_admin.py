@@ -14,6 +14,7 @@ ROLES = {"read": "FOR_(READ_ONLY|STAFF|ALL)", "domain": "FOR_(DOMAIN|STAFF|ALL)"
 ERASE = "POST /accounts/{name}/erase"
 RESTORE = "POST /accounts/{name}/restore"
 RENAME = "POST /accounts/{name}/rename"
+SECOND_FACTOR = {"secret": "A" * 27 + "=", "recovery_hashes": ""}
 
 # Valid bodies for the routes that need one. None of them changes the cluster.
 BODIES = {
@@ -33,6 +34,7 @@ BODIES = {
     "POST /accounts/{name}/app-passwords": {"name": "phone"},
     RENAME: {"name": "new-{name}"},
     "PUT /accounts/{name}/role": {"role": "domain-admin"},
+    "PUT /accounts/{name}/second-factor": SECOND_FACTOR,
     RESTORE: {"uids": "1"},
     "PUT /chunks/{name}/{id}": {"size": 1, "content": "eA=="},
     "POST /aliases": {"name": "{name}", "targets": ["joe@elsewhere.example"]},
@@ -150,6 +152,8 @@ class Route(Row):
 
     def new_user(self, site, messages=0):
         user = site.user(messages)
+        if self.route == "DELETE /accounts/{name}/second-factor":
+            user.put("/second-factor", SECOND_FACTOR)
         if "{app}" in self.route:
             site.admin.checked("POST", user.page + "/app-passwords", {"name": "old"})
         if self.route == RESTORE:

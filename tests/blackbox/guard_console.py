@@ -1,4 +1,5 @@
 """guard_console.py: the rows of test_guards.py for the sign-ins of the web console."""
+from authenticator import enroll
 from consolec import Console
 from guard_admin import ROUTES, method_and_path
 from guard_logins import (COMMAND, LoginRow, application_password, external_password,
@@ -38,7 +39,10 @@ class ConsoleLogin(LoginRow):
     def full_disk(self, site):
         user = self.new_user(site)
         login = self.credential(site, user)
+        other, port = site.user(), site.server.ports["console"]
+        code = enroll(Console(port).login(other.name)).recovery_codes[0]
         yield
+        assert Console(port).try_login(other.name, code=code) == 200
         c = self.log_in(site, user, login)
         assert self.count(c) == 1
         assert c.status("PUT", "/me/vacation", {"isEnabled": True}) == 503

@@ -151,6 +151,9 @@ BODIES = {
         {"storage": "default"}, {"storage": None, "messages": 5, "mailboxes": 9}],
     ("post", "/accounts/{name}/rename"): [{}, {"name": 1}, {"name": ANN, "more": 1}, {"name": ANN}],
     ("put", "/accounts/{name}/role"): [{}, {"role": "root"}, {"role": None}, {"role": "user"}],
+    ("put", "/accounts/{name}/second-factor"): [
+        {}, {"secret": 1, "recovery_hashes": ""},
+        {"secret": "A" * 27 + "=", "recovery_hashes": ""}],
     ("post", "/accounts/{name}/restore"): [{}, {"uids": 1}, {"uids": "1", "more": 1},
                                            {"uids": "1", "folder": "Work", "from": 1}],
     ("post", "/aliases"): [{}, {"name": "a@example.org"}, {"name": "a@example.org", "targets": [1]},

@@ -19,6 +19,7 @@ import imapc
 import moves
 from imapc import Lit
 from tidemark.backup import words
+from tidemark.backup.anew import passwords_in
 from tidemark.backup.back import Known, known
 from tidemark.backup.identity import Identity
 from tidemark.backup.pace import Done, Pace
@@ -243,6 +244,18 @@ def test_a_deleted_account_comes_back_with_its_passwords(place):
     now = admin.list()
     for a, b in zip(was, now):
         assert {**a, "created": 0, "last_login": 0} == {**b, "created": 0, "last_login": 0}
+
+
+def test_a_deleted_account_is_restored_with_its_second_factor(place):
+    factor = {"secret": "B" * 26 + "A=", "recovery_hashes": "C" * 64}
+    place.server.admin.checked("PUT", "/accounts/joe/second-factor", factor)
+    place.ops("backup")
+    place.server.admin.delete("joe")
+    place.ops("restore", "joe", "--into")
+    assert place.server.stop() == 0
+    restored = passwords_in(binary(), place.server.data)["joe"]
+    assert restored["hash"] and restored["second_factor"] == factor
+    place.server.start()
 
 
 @pytest.mark.slow

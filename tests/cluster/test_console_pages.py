@@ -1,6 +1,7 @@
 """The pages of the web console, used in a browser against a real cluster."""
 import json
 import os
+import pathlib
 import re
 import shlex
 import subprocess
@@ -10,6 +11,7 @@ import pytest
 
 import consoles
 import imapc
+from authenticator import Authenticator
 from browser import Browser
 from clusters import ROOT, Account
 from consoles import (PASSWORD, add_account, add_domain, connect, deliver, expunge, open_as,
@@ -91,6 +93,65 @@ def test_a_customer_is_added_and_restores_a_message_and_changes_the_password(clu
     browser.press("Enter")
     browser.see("Your password was changed")
     assert can_log_in(cluster, ann.name, "a newer password")
+
+
+def set_up_second_factor(browser):
+    browser.click("Set up second factor")
+    browser.see("Your password will stop working in mail clients")
+    browser.fill("Your password", PASSWORD)
+    browser.press("Enter")
+    browser.see("Scan the QR code")
+    assert 150 < browser.run("() => document.querySelector('dialog canvas').offsetWidth") < 300
+    app = Authenticator(browser.texts("dialog code")[0])
+    browser.fill("Code", app.code())
+    browser.press("Enter")
+    browser.see("Save your recovery codes")
+    app.recovery_codes = secrets(browser)[0].split()
+    browser.see("Recovery codes left")
+    return app
+
+
+@pytest.mark.ci
+def test_a_second_factor_is_set_up_and_used_and_removed_by_the_operator(cluster, browser):
+    name = add_account(cluster, "joe@" + add_domain(cluster)).name
+    open_as(browser, cluster, name)
+    browser.click("Passwords")
+    app = set_up_second_factor(browser)
+    submit(browser, "New application password", {"Name": "phone", "Your password": PASSWORD},
+           "Create")
+    assert can_log_in(cluster, name, secrets(browser)[0])
+    browser.click("Sign out")
+    sign_in(browser, name)
+    for code, text in (app.wrong_code(), "The code is wrong"), (app.recovery_codes[9], "Sign out"):
+        browser.fill("Code", code)
+        browser.press("Enter")
+        browser.see(text)
+    open_as_operator(browser, cluster)
+    browser.go(page_of(name, "/password"))
+    submit(browser, "Remove second factor", {}, "Remove")
+    assert can_log_in(cluster, name, PASSWORD)
+
+
+@slow
+def test_a_role_that_requires_a_second_factor_can_only_set_it_up(make_cluster, browser):
+    cluster = make_cluster(partitions=1)
+    config = pathlib.Path(cluster.dir, "node1", "tidemarkd.yaml")
+    config.write_text(re.sub(r"(console: .*)}", r"\1, require-second-factor: [support]}",
+                             config.read_text()))
+    url = consoles.url_of(cluster)
+    cluster.ops("restart", "--node", 1)
+    browser.open(url)
+    sign_in(browser, add_account(cluster, "help@" + add_domain(cluster), "support").name)
+    browser.see("Set one up to continue")
+    assert browser.texts("nav.menu a") == ["Second factor"]
+    app = set_up_second_factor(browser)
+    assert browser.has("Accounts")
+    submit(browser, "New recovery codes", {"Your password": PASSWORD, "Code": app.code(1)},
+           "Create")
+    code = secrets(browser)[0].split()[0]
+    browser.reload()
+    submit(browser, "Remove second factor", {"Your password": PASSWORD, "Code": code}, "Remove")
+    browser.see("Set one up to continue")
 
 
 @slow
@@ -477,7 +538,8 @@ def test_a_user_manages_their_account(cluster, browser):
         browser.fill(label, "not the old password")
     browser.press("Enter")
     browser.until("() => document.querySelector('form .notice.bad')")
-    submit(browser, "New application password", {"Name": "phone"}, "Create")
+    submit(browser, "New application password", {"Name": "phone", "Your password": PASSWORD},
+           "Create")
     secret, = secrets(browser)
     open_as(browser, cluster, account.name, secret)
     browser.click("Passwords")

@@ -1,4 +1,5 @@
 """The web console's sessions and its view of the cluster, on several nodes."""
+import concurrent.futures
 import os
 import re
 import subprocess
@@ -6,6 +7,7 @@ import time
 
 import pytest
 
+from authenticator import enroll
 from clusters import ROOT
 from cold_commands import health_problems
 from consolec import Console
@@ -21,6 +23,7 @@ def test_a_session_works_on_every_node_and_shows_a_failure(cluster):
     account = cluster.account(owner=victim)
     operator.call("PUT", "/accounts/%s/role" % account.name, {"role": "support"})
     support = Console(cluster.port(victim, "console")).login(account.name, account.password)
+    other = Console(support.port).login(account.name, account.password)
     here, there = (support.copy(cluster.port(node, "console")) for node in (first, second))
 
     def health():
@@ -39,7 +42,38 @@ def test_a_session_works_on_every_node_and_shows_a_failure(cluster):
     here.call("DELETE", "/session")
     wait_until(lambda: not there.is_signed_in())
     cluster.start(victim)
-    assert not support.is_signed_in(), "the node has missed the sign-out"
+    wait_until(lambda: other.status("GET", "/session") == 200)
+    wait_until(lambda: support.status("GET", "/session") == 401)
+
+
+def test_codes_are_used_and_counted_in_the_whole_cluster(cluster):
+    account = cluster.account()
+    clients = [Console(cluster.port(node, "console")) for node in cluster.ids() * 3]
+    app = enroll(clients[0].login(account.name, account.password), account.password)
+
+    def statuses(code):
+        with concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:
+            return sorted(pool.map(
+                lambda c: c.try_login(account.name, account.password, code=code), clients))
+
+    for code in app.code(1), app.recovery_codes[0]:
+        assert statuses(code) == [200] + [401] * 8
+    assert statuses(app.wrong_code()) == [401] * 5 + [429] * 4
+
+
+@pytest.mark.ci
+def test_a_sign_out_during_an_outage_is_stored_afterward(make_cluster):
+    cluster = make_cluster(partitions=1)
+    account = cluster.account()
+    ended, kept = (Console(cluster.port(2, "console")).login(account.name, account.password)
+                   for _ in range(2))
+    cluster.kill(2)
+    cluster.kill(3)
+    assert ended.copy(cluster.port(1, "console")).status("DELETE", "/session") == 202
+    cluster.start(2)
+    cluster.start(3)
+    wait_until(lambda: kept.status("GET", "/session") == 200)
+    wait_until(lambda: ended.status("GET", "/session") == 401)
 
 
 @pytest.mark.slow

@@ -10,6 +10,7 @@
 #include "storage/base/flag_bits.h"
 #include "storage/base/right_bits.h"
 #include "storage/change/number.h"
+#include "storage/change/second_factor.h"
 #include "storage/check/check.h"
 
 #define TEXT(z) ((char *)(uintptr_t)(z))
@@ -555,6 +556,29 @@ static const Tm__OpResult *apply_domain_op(void)
 	return op(TM__OP__WHAT_APPLY_DOMAIN, &a);
 }
 
+static const Tm__OpResult *change_factor_op(void)
+{
+	uint8_t secret[TOTP_SECRET_BYTES] = { 0 };
+	Tm__SecondFactor factor = TM__SECOND_FACTOR__INIT;
+	Tm__ChangeFactor c = TM__CHANGE_FACTOR__INIT;
+
+	factor.secret = (ProtobufCBinaryData){ sizeof(secret), secret };
+	c.action = TM__CHANGE_FACTOR__ACTION__ENABLE;
+	c.by_operator = true;
+	c.factor = &factor;
+	return op(TM__OP__WHAT_CHANGE_FACTOR, &c);
+}
+
+static const Tm__OpResult *end_session_op(void)
+{
+	Tm__ConsoleSession s = TM__CONSOLE_SESSION__INIT;
+	Tm__EndSession e = TM__END_SESSION__INIT;
+
+	s.issued_ms = 1;
+	e.session = &s;
+	return op(TM__OP__WHAT_END_SESSION, &e);
+}
+
 static const Tm__OpResult *note_account_op(void)
 {
 	Tm__NoteAccount n = TM__NOTE_ACCOUNT__INIT;
@@ -655,6 +679,8 @@ static const struct line {
 	{ TM__OP__WHAT_RESERVE_MEMBER, reserve_member_op, NONE },
 	{ TM__OP__WHAT_CONFIRM_MEMBER, confirm_member_op, NONE },
 	{ TM__OP__WHAT_PUT_NAME, put_name_op, NONE },
+	{ TM__OP__WHAT_CHANGE_FACTOR, change_factor_op, NONE },
+	{ TM__OP__WHAT_END_SESSION, end_session_op, NONE },
 	{ TM__OP__WHAT_CHANGE_NAMES, change_names_op, NONE }, /* the mailboxes keep their names */
 	{ TM__OP__WHAT_APPLY_DOMAIN, apply_domain_op, NONE },
 	{ TM__OP__WHAT_WITHDRAW, withdraw_op, NONE },

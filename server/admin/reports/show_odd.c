@@ -148,6 +148,10 @@ static const char *reason_of(const char *what)
 		{ "network", "the client's address is not in the account's allowed networks "
 			     "(tidemark account networks)" },
 		{ "other-server", "the external authentication server did not answer" },
+		{ "needs-app-password",
+		  "an application password is needed because of the second factor" },
+		{ "needs-main-password", "an application password cannot open the console" },
+		{ "code", "the password was right, but the second factor was not" },
 		{ "refused-elsewhere", "the external authentication server rejected the login" },
 		{ "expired", "the password has expired" },
 		{ "token", "the token is not valid" },

@@ -13,6 +13,7 @@
 #include "server/admin/reports/show_odd.h"
 #include "server/admin/reports/show_push.h"
 #include "server/admin/routes/app_password_routes.h"
+#include "server/admin/routes/factor_routes.h"
 #include "server/admin/routes/role_route.h"
 #include "server/auth/mail_name.h"
 #include "server/config/config.h"
@@ -138,6 +139,7 @@ static void on_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 	set(s, "password", json_boolean(row->n_verifiers > 0 || row->hash[0] != '\0'));
 	set(s, "suspended", json_boolean(row->suspended != TM__SUSPENSION__NOT_SUSPENDED));
 	set(s, "blocked", row->blocked[0] == '\0' ? json_null() : json_string(row->blocked));
+	set(s, "second_factor", factor_json(row));
 	set(s, "role", json_string(role_name(row->role)));
 	set(s, "networks", admin_json_strings(row->networks, row->n_networks));
 	set(s, "groups", admin_json_strings(row->groups, row->n_groups));

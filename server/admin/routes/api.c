@@ -18,6 +18,7 @@
 #include "server/admin/routes/dns_route.h"
 #include "server/admin/routes/domain_routes.h"
 #include "server/admin/routes/erase_routes.h"
+#include "server/admin/routes/factor_routes.h"
 #include "server/admin/routes/health_route.h"
 #include "server/admin/routes/history_route.h"
 #include "server/admin/routes/keep_route.h"
@@ -220,7 +221,8 @@ static const struct operation operations[] = {
 	  .summary = "Add an application password. The response contains the generated "
 		     "`password`, which is shown only once. If the request contains a `hash` from "
 		     "another server, no password is generated. An account can have at most five "
-		     "such imported ones.",
+		     "such imported ones. In the console, staff must add their `password` to a "
+		     "request for their own account.",
 	  .body = "name*:string hash:string", .answer = "name*:string password:string",
 	  .faults = "404 409 503" },
 	{ "DELETE", "/accounts/{name}/app-passwords/{app...}", app_password_delete,
@@ -317,6 +319,16 @@ static const struct operation operations[] = {
 		     "grant `support` and `operator`, or change an account that has one of them. "
 		     "Support cannot change an account that has any role.",
 	  .body = "role*:" ACCOUNT_ROLES, .status = 204, .faults = "404 409 503" },
+	{ "PUT", "/accounts/{name}/second-factor", factor_put,
+	  .audit = "restored the second factor of {name}", .audit_flags = AUDIT_RESET,
+	  .summary = "Restore the second factor that `tidemarkd --passwords` has printed from a "
+		     "backup. The account's sessions are closed.",
+	  .body = "secret*:string recovery_hashes*:string", .status = 204,
+	  .faults = "404 409 503" },
+	{ "DELETE", "/accounts/{name}/second-factor", factor_delete,
+	  .audit = "removed the second factor of {name}", .audit_flags = AUDIT_RESET,
+	  .summary = "Remove an account's second factor. Its sessions are closed.", .status = 204,
+	  .faults = "404 409 503" },
 	{ "GET", "/accounts/{name}/trace", trace_get, .roles = FOR_DOMAIN | FOR_SUPPORT,
 	  .is_lengthy = true,
 	  .summary =

@@ -276,7 +276,7 @@ static const struct named {
 	  "`former_names` still receive mail and log in, until they are released.",
 	  "name*:string renamed*:boolean former_names*:[string] partition*:integer id*:integer "
 	  "created*:time password*:boolean suspended*:boolean blocked*:string? networks*:[string] "
-	  "role*:" ACCOUNT_ROLES " "
+	  "role*:" ACCOUNT_ROLES " second_factor:SecondFactor "
 	  "groups*:[string] app_passwords*:[AppPassword] quota*:Quota folders*:[Folder] "
 	  "shared_by_others*:[Received] scripts*:[Script] sessions*:[Session] "
 	  "more_sessions*:integer today*:[Today] logins*:[Happening] failures*:[Happening] "
@@ -498,12 +498,15 @@ static const struct named {
 	  "some:boolean" },
 	{ "ActionCount", "How often the account history has recorded an `Action`.",
 	  "what*:string detail*:string times*:integer" },
+	{ "SecondFactor", "An account's second factor. `recovery_codes` counts the unused ones.",
+	  "created*:time recovery_codes*:integer" },
 	{ "ConsoleSession",
 	  "A session of the web console. `account` is false for a token. `domain` is that of a "
-	  "domain administrator. `app_password` is true if the user signed in with one.",
+	  "domain administrator. `app_password` is true if the user signed in with one. With "
+	  "`must_enroll`, the session can only set up a second factor.",
 	  "name*:string role*:" ACCOUNT_ROLES "|read-only domain*:string? account*:boolean "
 	  "app_password*:boolean can_change_password*:boolean min_password_length*:integer "
-	  "expires*:time node*:integer version*:string" },
+	  "expires*:time node*:integer version*:string must_enroll*:boolean" },
 	{ "Vacation",
 	  "The VacationResponse of RFC 8621. `available` is false if the server sends no replies, "
 	  "because sieve.enabled or sending.relay is not set.",

@@ -24,6 +24,7 @@ import { clientSetupSection } from './client_setup.js';
 import { h } from './dom.js';
 import { passwordSection } from './password.js';
 import { sendingSection } from './sending.js';
+import { secondFactorSection } from './second_factor.js';
 import { traceSection } from './trace.js';
 import { vacationSection } from './vacation.js';
 import { heading } from './widgets.js';
@@ -72,6 +73,7 @@ const PAGES = [
     sections: [
       // In the order in which a user sets them up.
       passwordSection,
+      secondFactorSection,
       appPasswordsSection,
     ],
   },

@@ -9,6 +9,9 @@ const ROWS_AT_FIRST = 8;
 const LOGIN_FAILURES = {
   password: 'Wrong password',
   'no-account': 'No such account',
+  'needs-app-password': 'An application password is needed because of the second factor',
+  'needs-main-password': 'An application password cannot open the console',
+  code: 'The password was right, but the second factor was not',
   'refused-elsewhere': 'Rejected by the external authentication server',
   'other-server': 'The external authentication server did not respond',
   blocked: 'The account is blocked',

@@ -54,8 +54,8 @@ export const domainLink = name => `#/domains/${encodeURIComponent(name)}`;
 const asSentence = text =>
   text.charAt(0).toUpperCase() + text.slice(1) + (/[.?!]$/.test(text) ? '' : '.');
 
-// Resolves to the JSON of the response. A rejection has a `message` for users, and the HTTP
-// `status`, which is 0 if the server did not respond.
+// Resolves to the JSON of the response. A rejection has a `message` for users, that JSON as
+// `result`, and the HTTP `status`, which is 0 if the server did not respond.
 export async function request(method, url, body, timeout = TIMEOUT_MILLISECONDS) {
   const sentIn = session;
   let response;
@@ -85,10 +85,12 @@ export async function request(method, url, body, timeout = TIMEOUT_MILLISECONDS)
   if (response.ok) return result;
   if (response.status === 401 && session && session === sentIn)
     setSession(null, 'Your session has ended. Sign in again.');
+  if (result?.must_enroll && session && !session.must_enroll)
+    setSession({ ...session, must_enroll: true });
   const reason = result?.error ?? `the request failed with status ${response.status}`;
   // An account with a role gets the refusals of a token with the same rights.
   const message = session?.account ? reason.replace(/^this token /, 'your role ') : reason;
-  throw Object.assign(new Error(asSentence(message)), { status: response.status });
+  throw Object.assign(new Error(asSentence(message)), { status: response.status, result });
 }
 
 export const get = (url, timeout) => request('GET', url, undefined, timeout);

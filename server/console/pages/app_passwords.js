@@ -2,11 +2,11 @@
 import { may, path, post, remove, session } from './api.js';
 import { sentence } from './dom.js';
 import { time } from './format.js';
-import { ask, confirm, field, reveal } from './forms.js';
+import { ask, confirm, field, ownPasswordField, reveal } from './forms.js';
 import { changed, refresh } from './router.js';
 import { button, card, rowButton, table } from './widgets.js';
 
-async function create(base) {
+async function create({ base, name }) {
   let made;
   await ask('New application password', {
     content: [
@@ -14,6 +14,7 @@ async function create(base) {
         required: true,
         hint: 'The device or application that will use it, such as “phone”.',
       }),
+      session.account && session.name === name && ownPasswordField(),
     ],
     submitLabel: 'Create',
     submit: async values => {
@@ -48,7 +49,7 @@ export function appPasswordsSection(account) {
     'Application passwords',
     {
       about: 'A separate password for each device, which can be revoked on its own.',
-      buttons: mayCreate && button('New application password', () => create(base)),
+      buttons: mayCreate && button('New application password', () => create(account)),
     },
     table(
       [

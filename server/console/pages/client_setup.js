@@ -9,7 +9,7 @@ const SERVERS = {
   pop3: 'Incoming mail (POP3)',
 };
 
-export async function clientSetupSection() {
+export async function clientSetupSection(account) {
   const { username, servers } = await get('me/settings');
   const serverCard = protocol => {
     const ports = servers.filter(server => server.protocol === protocol);
@@ -42,7 +42,7 @@ export async function clientSetupSection() {
           'Password',
           h(
             'p',
-            'Your password, or an ',
+            account.second_factor ? 'An ' : 'Your password, or an ',
             h('a', { href: '#/me/password' }, 'application password'),
           ),
         ],

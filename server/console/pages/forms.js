@@ -74,6 +74,21 @@ export const countField = (name, label, value, hint) =>
     hint,
   });
 
+export const ownPasswordField = () =>
+  field('password', 'Your password', {
+    type: 'password',
+    required: true,
+    autocomplete: 'current-password',
+  });
+
+export const codeField = options =>
+  field('code', 'Code', {
+    required: true,
+    autocomplete: 'one-time-code',
+    hint: 'The six digits from your authenticator app, or a recovery code.',
+    ...options,
+  });
+
 // Returns 20 random characters (100 bits), without those that are easy to confuse.
 function randomPassword() {
   const alphabet = 'abcdefghijkmnpqrstuvwxyz23456789';

@@ -11,6 +11,7 @@ import { domainsPage } from './domains.js';
 import { clock, now } from './format.js';
 import { brand, loginPage } from './login.js';
 import { currentPath, findPage, mount, refresh, show } from './router.js';
+import { enrollmentPage } from './second_factor.js';
 import { tokensPage } from './tokens.js';
 import { button, failure, muted, notice } from './widgets.js';
 
@@ -34,6 +35,11 @@ function adminPages() {
   ].filter(Boolean);
 }
 
+const ownPages = () =>
+  session.must_enroll
+    ? [['/me/password', enrollmentPage, 'Second factor', 'key']]
+    : ownAccountPages();
+
 const menuLinks = pages =>
   pages
     .filter(([, , label]) => label)
@@ -48,8 +54,8 @@ async function signOut() {
 }
 
 function showFrame() {
-  const admin = may('accounts') ? adminPages() : [];
-  const own = session.account ? ownAccountPages() : [];
+  const admin = may('accounts') && !session.must_enroll ? adminPages() : [];
+  const own = session.account ? ownPages() : [];
   const page = h('div.page');
   const main = h('main', { tabindex: -1 }, offline, page);
   const toggle = button(

@@ -11,6 +11,9 @@ Item = dict[str, Any]
 REASONS = {  # of a login that failed
     "password": "wrong password",
     "no-account": "no such account",
+    "needs-app-password": "an application password is needed because of the second factor",
+    "needs-main-password": "an application password cannot open the console",
+    "code": "the password was right, but the second factor was not",
     "refused-elsewhere": "rejected by the external authentication server",
     "other-server": "the external authentication server did not respond",
     "blocked": "the account is blocked",
@@ -201,6 +204,8 @@ def title(terminal: Terminal, account: Item) -> list[str]:
     facts = ["created " + at(account["created"])]
     if not account["password"]:
         facts.append("no local password")
+    if factor := account.get("second_factor"):
+        facts.append("second factor since " + at(factor["created"]))
     if account.get("former_names"):
         facts.append("former names: " + clean(", ".join(account["former_names"])))
     if account.get("role", "user") != "user":

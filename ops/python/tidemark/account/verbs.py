@@ -117,6 +117,13 @@ class Account:
             account = self.admin.get(self.page)
             print_json({"name": account["name"], "role": account.get("role", "user")})
 
+    def second_factor(self) -> None:
+        if self.said.remove:
+            self.change("DELETE", self.page + "/second-factor", None, "changed")
+        else:
+            account = self.admin.get(self.page)
+            print_json({"name": account["name"], "second_factor": account.get("second_factor")})
+
     def block(self) -> None:
         self.change("PUT", self.page + "/access",
                     {"blocked": self.said.why or user_list.BLOCKED}, "blocked")

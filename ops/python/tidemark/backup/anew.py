@@ -44,7 +44,13 @@ def make(there: Admin, here: Admin, was: dict[str, Any], passwords: Passwords) -
     name = was["name"]
     row, page, settings = passwords[name], page_of(name), settings_of(there, was)
     secret = {"hash": row["hash"]} if row["hash"] else {"password": None}
-    here.create_account({"name": name, **secret}, settings.get("quota"))
+    factor = row.get("second_factor")
+    # An interrupted restore must not leave the password without its second factor.
+    here.create_account({"name": name, **({"password": None} if factor else secret)},
+                        settings.get("quota"))
+    if factor:
+        here.ask("PUT", page + "/second-factor", factor)
+        here.ask("PUT", page, secret)
     for what, value in settings.items():
         here.ask("PUT", "%s/%s" % (page, what), value)
     for app in row["app_passwords"]:

@@ -109,6 +109,13 @@ COMMAND = Command(
           group under the identifier "$GROUP". The account's sessions end, and its clients must
           log in again.""", (NAME, Word("GROUP", "lists", "", values.split, repeat=True)),
           json=CHANGED),
+     Verb("second-factor", "show or remove an account's second factor",
+          "account.verbs:Account.second_factor",
+          "Shows whether the user has set up a second factor in the web console.", (NAME,),
+          (Option("--remove", "", """Remove it, so that the password alone opens the account
+                  again. The account's sessions end."""),),
+          """Prints {"name":..,"second_factor":{"created":..,"recovery_codes":N}}, with null if
+          there is none, or {"name":..,"done":"changed"} after --remove."""),
      Verb("role", "show or set an account's role in the web console",
           "account.verbs:Account.role",
           """Sets what the account may do in the web console: operator (everything), support
