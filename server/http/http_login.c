@@ -233,8 +233,10 @@ bool http_log_in(struct http_session *s)
 /* A token that is refused is answered once more (RFC 7628 3.2.3). */
 void http_challenge(struct dialog *d, struct span base64)
 {
+	char response[] = "AQ=="; /* It is wiped, so it must be writable. */
+
 	(void)base64;
-	dialog_respond(d, span_str("AQ=="));
+	dialog_respond(d, span_str(response));
 }
 
 void http_login_done(struct dialog *d, enum auth_outcome how, const char *text,
