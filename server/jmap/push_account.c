@@ -186,6 +186,7 @@ static Tm__PushRow *make_checkpoint(const struct push_check *k)
 		tm__push_retry__init(retry);
 		retry->subscription = arena_strdup(arena, span_str(t->id));
 		retry->not_before = t->not_before;
+		retry->permanent = t->is_permanent;
 		retry->error = arena_strdup(arena, span_str(t->error == NULL ? "" : t->error));
 	}
 	g_free(states);

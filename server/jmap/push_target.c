@@ -25,6 +25,7 @@ struct push_target *push_target_new(struct push_account *a, const Tm__PushRow *r
 	if (retry != NULL && retry->error[0] != '\0') {
 		t->failures = 1;
 		t->not_before = retry->not_before;
+		t->is_permanent = retry->permanent;
 		t->error = g_strdup(retry->error);
 	}
 	return t;
@@ -76,6 +77,7 @@ static void on_push_result(void *target, const struct push_result *r)
 	g_clear_pointer(&t->error, g_free);
 	g_free(t->rejected);
 	t->rejected = is_permanent_error(r) ? g_strdup(sent) : NULL;
+	t->is_permanent = is_permanent_error(r) || sent == NULL; /* PS2 */
 	if (r->outcome == PUSH_ACCEPTED)
 		t->failures = 0;
 	else if (r->outcome == PUSH_GONE)

@@ -82,6 +82,7 @@ struct push_target {
 	bool is_gone;           /* the push service or the master user's account has ended it */
 	unsigned failures;      /* consecutive ones */
 	int64_t not_before;     /* unix seconds */
+	bool is_permanent;      /* `error` is not retried */
 	char *error;            /* of the last request, or NULL */
 };
 

@@ -156,6 +156,8 @@ static Tm__Outcome change_row(struct evaluation *e, const struct account *a, str
 		row->states = checkpoint->states;
 		row->n_retries = checkpoint->n_retries;
 		row->retries = checkpoint->retries;
+		for (size_t i = 0; !eval_knows(e, FEATURE_CREDENTIALS) && i < row->n_retries; i++)
+			row->retries[i]->permanent = false;
 	}
 	if (op->create != NULL)
 		return create_subscription(e, a, row, op->create);

@@ -26,7 +26,8 @@ static void add_retry(json_t *to, const Tm__PushRetry *retry)
 	(void)json_object_set_new(to, "error",
 				  has_failed ? json_string(retry->error) : json_null());
 	(void)json_object_set_new(to, "retry_at",
-				  has_failed ? json_integer(retry->not_before) : json_null());
+				  has_failed && !retry->permanent ? json_integer(retry->not_before)
+								  : json_null());
 }
 
 json_t *show_push(const Tm__AccountRow *account, const Tm__PushRow *row, uint32_t restores)
