@@ -65,9 +65,9 @@ struct auth_attempt {
 	const char *cause;  /* for the operator, where the outcome does not say it; a constant */
 	bool blocked_here;  /* by the account's row, wherever it comes from */
 	char *refusal;      /* why nobody may enter the account from here; NULL: he may */
-	int64_t last_login; /* as in the account's row */
-	uint32_t userdb_limits; /* likewise */
-	bool follows_userdb;    /* the userdb has yet to confirm the account */
+	int64_t last_login, password_used, secured; /* as in the account's row */
+	uint32_t userdb_limits;                     /* likewise */
+	bool follows_userdb;                        /* the userdb has yet to confirm the account */
 	struct loop_deferred deferred;
 	struct throttle_turn turn;
 	unsigned looks; /* how often it asked for it */

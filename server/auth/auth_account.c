@@ -34,7 +34,7 @@
 
 bool attempt_has_password(const Tm__AccountRow *row)
 {
-	return row != NULL && (row->n_verifiers > 0 || row->hash[0] != '\0');
+	return row != NULL && logins_have_password(row);
 }
 
 /* Nobody guesses that it is so: it is said to who is right. */
@@ -68,6 +68,8 @@ static void take_who(struct auth_attempt *t, const Tm__AccountRow *row)
 	t->current_name = g_strdup(account_current_name(row));
 	t->is_there = true;
 	t->last_login = row->last_login;
+	t->password_used = row->password_used;
+	t->secured = row->secured;
 	t->userdb_limits = row->userdb_limits;
 	t->follows_userdb = userdb_is_followed(t->peer.front, row);
 	t->has_password = attempt_has_password(row);
@@ -445,6 +447,7 @@ void attempt_ask(struct auth_attempt *t)
 		.secret = buf_span(&t->secret),
 		.service = t->peer.service,
 		.address = t->address,
+		.secured = t->secured,
 	};
 	const struct users_asker asker = { .loop = front_loop(t->peer.front),
 					   .done = on_said,
@@ -501,6 +504,12 @@ static bool check_credential_kind(struct auth_attempt *t)
 	return false;
 }
 
+/* Returns whether the access token was issued before its owner's account was secured. */
+static bool is_token_revoked(const struct auth_attempt *t)
+{
+	return t->credential.issued != 0 && t->credential.issued <= t->secured;
+}
+
 /* A master user may still open a removed account, and an outage of the userdb refuses no login. */
 static void on_userdb(void *data, enum userdb_verdict verdict)
 {
@@ -534,6 +543,10 @@ static void admit(struct auth_attempt *t)
 {
 	bool let_in = t->elsewhere && t->check.app == NULL;
 
+	if (t->acts_for.bytes == 0 && is_token_revoked(t)) {
+		attempt_refuse_token(t);
+		return;
+	}
 	if (t->refusal != NULL && t->acts_for.bytes == 0) {
 		finish_restricted(t);
 		return;
@@ -636,7 +649,10 @@ static void on_master(struct auth_attempt *t, const Tm__AccountRow *row)
 {
 	if (row != NULL)
 		take_who(t, row);
-	attempt_enter(t);
+	if (is_token_revoked(t))
+		attempt_refuse_token(t);
+	else
+		attempt_enter(t);
 }
 
 /* A master user ignores the restrictions of the entered account, but not the master's own. */

@@ -117,6 +117,17 @@ void attempt_tell(struct auth_attempt *t, enum auth_outcome outcome)
 	t->dropped = true;
 }
 
+static void record_login(const struct auth_attempt *t)
+{
+	bool by_password = t->credential.kind == TM__CREDENTIAL__KIND__PASSWORD && !t->has_ticket &&
+			   strcmp(t->mechanism, "EXTERNAL") != 0 &&
+			   router_knows(front_router(t->peer.front), FEATURE_CREDENTIALS);
+
+	last_logins_note(t->auth->last_logins, t->peer.front, t->key, t->who.id,
+			 by_password ? MIN(t->password_used, t->last_login) : t->last_login,
+			 by_password);
+}
+
 void attempt_finish(struct auth_attempt *t, enum auth_outcome outcome)
 {
 	if (outcome == AUTH_MALFORMED && t->login_command)
@@ -125,8 +136,7 @@ void attempt_finish(struct auth_attempt *t, enum auth_outcome outcome)
 		attempt_count(t, THROTTLE_NOTHING);
 	if (outcome == AUTH_DONE && t->master == NULL && !t->imports &&
 	    !t->peer.continues_session && t->auth->last_logins != NULL)
-		last_logins_note(t->auth->last_logins, t->peer.front, t->key, t->who.id,
-				 t->last_login);
+		record_login(t);
 	attempt_log(t, t->guessed ? AUTH_FAILED : outcome);
 	attempt_tell(t, outcome);
 	attempt_end(t);

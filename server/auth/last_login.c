@@ -20,6 +20,7 @@ struct pending_login {
 	char *account;
 	account_id id;
 	int64_t when;
+	bool by_password;
 };
 
 struct last_logins {
@@ -87,6 +88,7 @@ static void write_waiting(struct last_logins *l, struct front *f)
 
 		op->account_id = p->id.v;
 		op->note_account->login = p->when;
+		op->note_account->by_password = p->by_password;
 		ask_send_op(a, on_written, p);
 		l->writes++;
 	}
@@ -108,7 +110,7 @@ static void on_period_end(struct loop_alarm *alarm)
 }
 
 void last_logins_note(struct last_logins *l, struct front *f, const char *account, account_id id,
-		      int64_t recorded)
+		      int64_t recorded, bool by_password)
 {
 	int64_t now = clock_real_seconds();
 
@@ -120,7 +122,7 @@ void last_logins_note(struct last_logins *l, struct front *f, const char *accoun
 	    !g_hash_table_contains(l->pending, account)) {
 		struct pending_login *p = g_new(struct pending_login, 1);
 
-		*p = (struct pending_login){ l, g_strdup(account), id, now };
+		*p = (struct pending_login){ l, g_strdup(account), id, now, by_password };
 		(void)g_hash_table_insert(l->pending, p->account, p);
 		g_queue_push_tail(&l->waiting, p);
 		write_waiting(l, f);

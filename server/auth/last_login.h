@@ -15,8 +15,9 @@ struct last_logins;
 struct last_logins *last_logins_new(void);
 /* Accepts NULL, leaves NULL. Thread: main, after the loops have been destroyed. */
 void last_logins_free(struct last_logins **l);
-/* Reports a login. `account` is as in Op.account; `recorded` is the last_login of its row. */
+/* Reports a login. `account` is as in Op.account; `recorded` is the last_login of its row, or
+ * its password_used if the login was `by_password`. */
 void last_logins_note(struct last_logins *l, struct front *f, const char *account, account_id id,
-		      int64_t recorded);
+		      int64_t recorded, bool by_password);
 
 #endif

@@ -99,7 +99,7 @@ static struct secret *find_secret(const struct login_cache *c, struct person *p,
 
 static uint64_t place_key(const struct login_cache *c, const struct login *l)
 {
-	uint64_t seed = c->seed;
+	uint64_t seed = c->seed ^ (uint64_t)l->secured;
 
 	return XXH64(l->address, strlen(l->address), XXH64(l->service, strlen(l->service), seed));
 }

@@ -30,6 +30,7 @@ struct login {
 	const char *account;
 	struct span secret; /* at == NULL: does the account exist? The rest is nothing then */
 	const char *service, *address;
+	int64_t secured; /* as in struct users_question */
 };
 
 enum cached {

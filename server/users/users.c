@@ -136,7 +136,8 @@ static struct login login_of(const struct ask *q)
 			       .secret = q->about == USERS_PASSWORD ? ask_secret(q)
 								    : (struct span){ 0 },
 			       .service = q->service,
-			       .address = q->address };
+			       .address = q->address,
+			       .secured = q->secured };
 }
 
 static struct login_cache *cache_for(const struct users *u, const struct ask *q)
@@ -407,6 +408,7 @@ void users_ask(struct users *u, const struct users_question *question, const str
 	q->asker = *a;
 	q->about = question->about;
 	q->wants_quota = question->wants_quota;
+	q->secured = question->secured;
 	q->account = g_strdup(question->account);
 	q->address = g_strdup(question->address == NULL ? "" : question->address);
 	q->service = question->service == NULL ? "" : question->service;

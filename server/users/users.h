@@ -80,7 +80,7 @@ struct users_question {
 	const char *service; /* a constant: "imap", "pop3", "sieve"; NULL for a name */
 	const char *address; /* of the client */
 	bool wants_quota;    /* only with USERS_NAME */
-	int64_t secured; /* as in AccountRow; a password that was cached with another value is void */
+	int64_t secured;     /* as in AccountRow; a change voids the cached passwords */
 };
 
 /* On 0 *ret owns it: users_close(), when no loop runs any more and before they are destroyed.

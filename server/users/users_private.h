@@ -17,6 +17,7 @@ struct ask {
 	struct users_asker asker;
 	enum users_about about;
 	bool wants_quota;
+	int64_t secured;
 	char *account, *address;
 	const char *service;
 	struct buf secret; /* with a NUL behind that counts */

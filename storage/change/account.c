@@ -417,6 +417,8 @@ uint64_t account_credentials(const Tm__AccountRow *row)
 		h = XXH64("suspended", strlen("suspended"), h);
 	if (row->current_name[0] != '\0')
 		h = XXH64(row->current_name, strlen(row->current_name), h);
+	if (row->secured != 0)
+		h = XXH64(&row->secured, sizeof(row->secured), h);
 	if (row->names != 0)
 		h = XXH64(&row->names, sizeof(row->names), h);
 	return h == 0 ? 1 : h;

@@ -2,6 +2,7 @@
  * change. */
 #include "storage/base/special_use.h"
 #include "storage/change/domain_rows.h"
+#include "storage/change/evaluate_audit.h"
 #include "storage/change/evaluate_directory.h"
 #include "storage/change/evaluate_names.h"
 #include "storage/change/evaluate_parts.h"
@@ -61,6 +62,10 @@ void eval_create_account(struct evaluation *e, struct account *a, const Tm__Crea
 	c->row->password = op->password;
 	c->row->current_name = op->name;
 	c->row->settled = eval_knows(e, FEATURE_SETTLE);
+	if (op->audit != NULL && eval_knows(e, FEATURE_CREDENTIALS)) {
+		c->row->password_set = e->now;
+		c->row->password_set_by = op->audit->by;
+	}
 	if (op->settings != NULL)
 		take_settings(c->row, op->settings);
 	c->usage = eval_usage(e, &none);
@@ -112,6 +117,7 @@ enum evaluated evaluate_create_account(struct evaluation *e, const Tm__CreateAcc
 	eval_create_account(e, a, op);
 	eval_create(e, a, "INBOX", 0);
 	create_folders(e, a);
+	eval_audit(e, a->id.v, op->audit);
 	if (op->limits != NULL) {
 		struct quota limits = quota_of_row(op->limits);
 
@@ -169,6 +175,7 @@ enum evaluated evaluate_change_account(struct evaluation *e, const Tm__ChangeAcc
 	if ((op->set_groups && !eval_knows(e, FEATURE_SHARING)) ||
 	    ((op->set_blocked || op->set_networks) && !eval_knows(e, FEATURE_ACCESS)) ||
 	    (op->set_role && !eval_knows(e, FEATURE_ROLES)) ||
+	    (op->secure && !eval_knows(e, FEATURE_CREDENTIALS)) ||
 	    (op->set_names && !eval_knows(e, FEATURE_NAMES)) ||
 	    (op->set_keep_deleted && !eval_knows(e, FEATURE_KEPT)) ||
 	    ((op->set_commands_max || op->set_traffic_max) && !eval_knows(e, FEATURE_PACE)) ||
@@ -197,12 +204,15 @@ enum evaluated evaluate_change_account(struct evaluation *e, const Tm__ChangeAcc
 	} else {
 		outcome = logins_change(row, op, e->arena, e->now);
 		revocation = logins_revoked_by(op);
+		if (outcome == TM__OUTCOME__DONE && eval_knows(e, FEATURE_CREDENTIALS))
+			logins_record_creator(row, op, e->now);
 	}
 	if (outcome != TM__OUTCOME__DONE)
 		return evaluated(e, outcome, NULL);
 	eval_touch_account(e, a, true);
 	eval_add(e, r);
 	eval_revoke_push(e, a, row, revocation);
+	eval_audit(e, a->id.v, op->audit);
 	return evaluated(e, TM__OUTCOME__DONE, NULL);
 }
 
@@ -250,13 +260,18 @@ enum evaluated evaluate_note_account(struct evaluation *e, const Tm__NoteAccount
 		return too_early(e);
 	int64_t login = op->login < e->now ? op->login : e->now;
 	bool is_new_login = login > 0 && logins_time_is_stale(a->row->last_login, login);
+	bool is_new_use = op->by_password && eval_knows(e, FEATURE_CREDENTIALS) &&
+			  login >= a->row->password_set &&
+			  logins_time_is_stale(a->row->password_used, login);
 
-	if (!is_new_login && !op->set_userdb_limits)
+	if (!is_new_login && !is_new_use && !op->set_userdb_limits)
 		return evaluated(e, TM__OUTCOME__DONE, NULL);
 	Tm__Record *r = changed_account(e, a);
 
 	if (is_new_login)
 		r->account_changed->row->last_login = login;
+	if (is_new_use)
+		r->account_changed->row->password_used = login;
 	if (op->set_userdb_limits)
 		r->account_changed->row->userdb_limits = op->userdb_limits;
 	r->account_changed->same_credentials = true;

@@ -2,12 +2,11 @@
 
 #include "storage/base/audit_id.h"
 #include "storage/change/evaluate_parts.h"
-#include "storage/state/audit_rows.h"
 
 static bool can_record(const struct evaluation *e, const Tm__AuditEntry *entry)
 {
 	return entry != NULL && eval_knows(e, FEATURE_AUDIT) && entry->id != UINT64_MAX &&
-	       (unsigned)entry->kind < AUDIT_KINDS &&
+	       (unsigned)entry->kind <= TM__AUDIT_ENTRY__KIND__RESET &&
 	       tm__audit_entry__get_packed_size(entry) <= AUDIT_ENTRY_MAX_BYTES;
 }
 

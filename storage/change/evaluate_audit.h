@@ -6,7 +6,7 @@
 #include "storage/change/evaluate.h"
 
 enum evaluated evaluate_note_audit(struct evaluation *e, const Tm__NoteAudit *op);
-/* Makes the entry a part of the op's change. Does nothing if it is NULL, or before FEATURE_AUDIT. */
+/* Makes the entry a part of the op's change. Does nothing for NULL, or before FEATURE_AUDIT. */
 void eval_audit(struct evaluation *e, uint64_t account, const Tm__AuditEntry *entry);
 
 #endif

@@ -41,6 +41,8 @@ void eval_directory_put(struct evaluation *e, const char *key, const Tm__Directo
 		/* Random, so that a row that was deleted and written again has a new version. */
 		r->directory_changed->row->version =
 			(uint64_t)g_random_int() << 32 | g_random_int() | 1;
+		if (row->token != NULL && !eval_knows(e, FEATURE_CREDENTIALS))
+			r->directory_changed->row->token->created_by = eval_strdup(e, "");
 	}
 	eval_add(e, r);
 }

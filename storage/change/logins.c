@@ -98,9 +98,41 @@ static void take_verifiers(Tm__AccountRow *row, const Tm__ChangeAccount *op)
 	row->hash = op->hash;
 }
 
+bool logins_have_password(const Tm__AccountRow *row)
+{
+	return row->n_verifiers > 0 || row->hash[0] != '\0';
+}
+
+static Tm__Outcome secure_logins(Tm__AccountRow *row, const Tm__ChangeAccount *op, int64_t now)
+{
+	if (op->n_verifiers == 0 && logins_have_password(row))
+		return TM__OUTCOME__CHANGED;
+	take_verifiers(row, op);
+	row->password = op->password;
+	row->n_app_passwords = 0;
+	row->secured = MAX(now, row->secured);
+	return TM__OUTCOME__DONE;
+}
+
+void logins_record_creator(Tm__AccountRow *row, const Tm__ChangeAccount *op, int64_t now)
+{
+	static char unknown[] = "";
+	char *by = op->audit == NULL ? unknown : op->audit->by;
+
+	if (op->app_password != NULL && !op->used && op->app_password->hash[0] != '\0') {
+		row->app_passwords[row->n_app_passwords - 1]->created_by = by;
+	} else if (op->secure ? op->n_verifiers > 0 : logins_revoked_by(op) == REVOKES_PASSWORD) {
+		row->password_set = now;
+		row->password_set_by = by;
+		row->password_used = 0;
+	}
+}
+
 Tm__Outcome logins_change(Tm__AccountRow *row, const Tm__ChangeAccount *op, struct arena *a,
 			  int64_t now)
 {
+	if (op->secure)
+		return secure_logins(row, op, now);
 	if (op->sign_out) {
 		row->password = op->password;
 		return TM__OUTCOME__DONE;

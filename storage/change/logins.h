@@ -23,6 +23,11 @@ bool logins_are_new(const Tm__ChangeAccount *op);
 Tm__Outcome logins_change(Tm__AccountRow *row, const Tm__ChangeAccount *op, struct arena *a,
 			  int64_t now);
 
+/* Records who has made the credential that logins_change() has just added, if it has added one. */
+void logins_record_creator(Tm__AccountRow *row, const Tm__ChangeAccount *op, int64_t now);
+/* Returns whether the account has a local password. */
+bool logins_have_password(const Tm__AccountRow *row);
+
 /* The logins that logins_change() ends, in addition to those that the row no longer admits. */
 enum revocation { REVOKES_NOTHING, REVOKES_PASSWORD, REVOKES_ALL };
 enum revocation logins_revoked_by(const Tm__ChangeAccount *op);

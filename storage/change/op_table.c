@@ -60,8 +60,8 @@ static bool only_deletes_mailboxes(const Tm__ChangeMailboxes *op)
 	return true;
 }
 
-/* The operator must be able to block or secure the account that fills the disk, to take its role away, and to
- * remove a recovery folder, without which deleting mail frees nothing. */
+/* The operator must be able to block or secure the account that fills the disk, to take its role
+ * away, and to remove a recovery folder, without which deleting mail frees nothing. */
 static bool account_change_frees_space(const Tm__ChangeAccount *op)
 {
 	return op->secure || (op->set_blocked && op->blocked[0] != '\0') ||

@@ -4,12 +4,12 @@
  * account has one list for each kind of entry. Other entries are in a list of their domain, or of
  * the empty domain. The row before the entries of such a list counts them.
  *
- *   AL1  Each list has its own limit, so neither another account nor another kind of entry can
+ *   AD1  Each list has its own limit, so neither another account nor another kind of entry can
  *        displace an entry.
- *   AL2  Resets and readings are summarized instead of dropped, so their number is never lost.
- *   AL3  An entry has a copy in the partition's index of all entries, and in that of its domain.
+ *   AD2  Resets and readings are summarized instead of dropped, so their number is never lost.
+ *   AD3  An entry has a copy in the partition's index of all entries, and in that of its domain.
  *        A page therefore costs the same with any number of accounts.
- *   AL4  Entries and their copies are deleted with their account or domain.
+ *   AD4  Entries and their copies are deleted with their account or domain.
  *
  * Thread: any. */
 #ifndef STORAGE_STATE_AUDIT_ROWS_H

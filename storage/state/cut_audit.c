@@ -12,7 +12,7 @@ struct audit_entries {
 	size_t count;
 };
 
-/* Writes or deletes an entry with its copies (AL3). */
+/* Writes or deletes an entry with its copies (AD3). */
 static void set_entry(struct cut *c, uint64_t account, const Tm__AuditEntry *entry, bool exists)
 {
 	struct key_parts lists[] = { audit_list(c->p, account, entry->domain, entry->kind),
@@ -77,7 +77,7 @@ static void merge_entry(struct cut *c, uint64_t account, const Tm__AuditEntry *o
 	set_entry(c, account, into, true);
 }
 
-/* AL2: reduces the older half to one entry for each person and action. If more than `keep` entries
+/* AD2: reduces the older half to one entry for each person and action. If more than `keep` entries
  * remain, the oldest become one. Returns the number of entries that are left. */
 static size_t summarize_entries(struct cut *c, uint64_t account, struct audit_entries *all,
 				size_t keep)
