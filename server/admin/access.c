@@ -114,7 +114,7 @@ static bool is_known(const struct access *a, struct request *r, struct log_field
 		return true;
 	if (!a->is_private && (a->only_tokens || !is_ours(r->socket, ret_user)))
 		return false;
-	r->user = (struct admin_user){ .right = ADMIN_ALL, .name = "root or the server's user" };
+	r->user = (struct admin_user){ .right = ADMIN_ALL, .name = ADMIN_LOCAL_USER };
 	return true;
 }
 

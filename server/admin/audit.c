@@ -19,7 +19,7 @@ static const char *action_of(const struct request *r, const json_t *body)
 }
 
 /* The texts of a vacation reply and the chunks of a message are private, too. */
-static bool is_secret(const char *key)
+bool audit_is_secret(const char *key)
 {
 	static const char *const words[] = { "password", "hash", "secret",  "token", "key",
 					     "subject",  "Body", "content", "code" };
@@ -49,7 +49,7 @@ static void put_values(struct buf *out, json_t *body)
 
 	json_object_foreach (body, key, value) {
 		buf_printf(out, "%s%s: ", out->bytes == 0 ? "" : "; ", key);
-		if (is_secret(key) && !json_is_null(value)) {
+		if (audit_is_secret(key) && !json_is_null(value)) {
 			buf_puts(out, "(hidden)");
 		} else if (json_is_array(value)) {
 			buf_putc(out, '[');

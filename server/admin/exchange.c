@@ -1,6 +1,7 @@
 #include "server/admin/exchange.h"
 
 #include "server/admin/audit.h"
+#include "server/admin/audit_entry.h"
 #include "server/admin/dispatch.h"
 #include "server/admin/gate.h"
 #include "server/http/http.h"
@@ -186,6 +187,10 @@ static void run_on_worker(struct job *j, unsigned thread)
 	}
 	if (r->status == 0 && !x->awaits_body && r->turn != TURN_WANTED)
 		request_error(r, HTTP_INTERNAL_ERROR, "the handler has not answered");
+	if (audit_entry_store(x->all->accounts, r, x->method)) {
+		r->suspended = false;
+		return;
+	}
 	if (r->status != 0)
 		complete_response(x);
 	inbox_force_one(loop_inbox(x->all->loop), &x->returned);

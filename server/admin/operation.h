@@ -36,9 +36,8 @@ enum {
 };
 
 enum {
-	AUDIT_NEVER = 1 << 0, /* It changes no setting, as with a sign-in or a backup. */
-	AUDIT_RESET =
-		1 << 1, /* It can give staff access to the account, so its entry is never lost. */
+	AUDIT_NEVER = 1 << 0,   /* It changes no setting, as with a sign-in or a backup. */
+	AUDIT_RESET = 1 << 1,   /* It can give staff access to the account (rule AD2). */
 	AUDIT_REMOVAL = 1 << 2, /* Its account or domain no longer exists afterward. */
 };
 

@@ -8,6 +8,7 @@
 #include "storage/base/account_row.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/mem.h"
+#include "storage/change/logins.h"
 
 #include <glib.h>
 #include <stdlib.h>
@@ -331,6 +332,8 @@ static void on_resolved(void *data, struct ask *a, const Tm__ReadFrame *f, const
 		if (f->account != NULL) {
 			r->account_name = g_strdup(account_current_name(f->account));
 			r->account_role = f->account->role;
+			r->account_id = f->account->id;
+			r->account_has_password = logins_have_password(f->account);
 		}
 	}
 	end_answer(p, r);

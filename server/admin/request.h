@@ -55,7 +55,8 @@ struct request {
 	char *account_key;  /* if there is no such account: a key that no account has */
 	char *account_name; /* the current name; NULL if there is no such account */
 	Tm__AccountRole account_role;
-	uint64_t account_id;         /* 0: there is no such account */
+	uint64_t account_id; /* 0: there is no such account */
+	bool account_has_password;
 	bool is_audited;             /* Its entry for the audit log has been sent. */
 	struct pending *pending;     /* what it waits for */
 	struct request *prev, *next; /* in waiting */

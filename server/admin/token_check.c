@@ -3,7 +3,9 @@
 #include "server/admin/stored_token.h"
 #include "server/directory/directory_ask.h"
 #include "server/directory/domain_find.h"
+#include "storage/base/clock.h"
 #include "storage/change/ended_sessions.h"
+#include "storage/change/logins.h"
 
 #include <assert.h>
 
@@ -44,6 +46,22 @@ static void on_token_domain(void *data, struct ask *a, Tm__Outcome outcome,
 		pending_authenticated(c->pending, &c->user);
 }
 
+/* The write names the row's version, so it cannot bring a revoked token back. */
+static void record_token_use(const struct token_check *c, uint64_t version)
+{
+	Tm__TokenRow row = *c->row;
+
+	row.last_used = clock_real_seconds();
+	if (!logins_time_is_stale(c->row->last_used, row.last_used))
+		return;
+	struct ask *a = ask_new(ask_loop(c->pending->ask));
+
+	stored_token_ask_change(a, c->user.name, version,
+				arena_copy_message(ask_arena(a), &row.base));
+	ask_needs(a, FEATURE_CREDENTIALS);
+	ask_send_op(a, NULL, NULL);
+}
+
 static void on_token_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 {
 	struct token_check *c = data;
@@ -59,6 +77,7 @@ static void on_token_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 		return;
 	}
 	c->row = arena_copy_message(ask_arena(a), &row->token->base);
+	record_token_use(c, row->version);
 	if (c->row->domain[0] == '\0') {
 		c->user.right = c->row->read_only ? ADMIN_READ : ADMIN_ALL;
 		pending_authenticated(c->pending, &c->user);

@@ -19,6 +19,8 @@
 
 #include <stdbool.h>
 
+#define ADMIN_LOCAL_USER "root or the server's user" /* the name of a caller without a token */
+
 enum {
 	ADMIN_TOKEN_MIN_BYTES = 32,
 	ADMIN_TOKEN_MAX_BYTES = 256,

@@ -6,7 +6,7 @@
 #include <glib.h>
 
 static const struct operation operations[] = {
-	{ "POST", "/session", session_post, .roles = FOR_ALL_ROLES,
+	{ "POST", "/session", session_post, .roles = FOR_ALL_ROLES, .audit_flags = AUDIT_NEVER,
 	  .summary = "Sign in with `name` and `password`, or with `token`. The response sets the "
 		     "session's cookie. An account with a second factor also needs a TOTP or "
 		     "recovery `code`; without one, the 401 response has `code_required`.",
@@ -14,27 +14,32 @@ static const struct operation operations[] = {
 	  .answer = "ConsoleSession", .faults = "429 503" },
 	{ "GET", "/session", session_get, .roles = FOR_ALL_ROLES,
 	  .summary = "Get the current session.", .answer = "ConsoleSession", .faults = "429 503" },
-	{ "DELETE", "/session", session_delete, .roles = FOR_ALL_ROLES,
+	{ "DELETE", "/session", session_delete, .roles = FOR_ALL_ROLES, .audit_flags = AUDIT_NEVER,
 	  .summary = "Sign out. The status is 202 if the cluster cannot store the sign-out yet.",
 	  .status = 204, .faults = "503" },
 	{ "GET", "/me", me_get, .roles = FOR_USER,
 	  .summary = "Get the usage, sessions and logins of the user's own account, as in "
 		     "`Account`.",
-	  .answer = "name*:string quota*:Quota folders*:[Folder] sessions*:[Session] "
-		    "more_sessions*:integer logins*:[Happening] failures*:[Happening] "
-		    "second_factor:SecondFactor app_passwords*:[AppPassword]",
+	  .answer =
+		  "name*:string quota*:Quota folders*:[Folder] sessions*:[Session] "
+		  "more_sessions*:integer logins*:[Happening] failures*:[Happening] "
+		  "second_factor:SecondFactor password*:boolean password_set*:time? "
+		  "password_set_by*:string? password_last_used*:time? app_passwords*:[AppPassword]",
 	  .faults = "503" },
 	{ "PUT", "/me/password", me_put_password, .roles = FOR_USER,
+	  .audit = "changed their password",
 	  .summary = "Change the user's password, and end all sessions. This is refused if the "
 		     "user has signed in with an application password, or if another server "
 		     "checks the password.",
 	  .body = "old_password*:string password*:string", .status = 204, .faults = "429 503" },
 	{ "POST", "/me/app-passwords", me_post_app_password, .roles = FOR_USER,
+	  .audit = "created the application password \"{.name}\"",
 	  .summary = "Add an application password. This is refused if the user has signed in with "
 		     "one. The request's `password` is the user's main password.",
 	  .body = "name*:string password*:string", .answer = "name*:string password*:string",
 	  .faults = "409 429 503" },
 	{ "DELETE", "/me/app-passwords/{app...}", me_delete_app_password, .roles = FOR_USER,
+	  .audit = "revoked the application password \"{item}\"",
 	  .summary = "Revoke an application password, and end all other sessions. This is refused "
 		     "if the user has signed in with one.",
 	  .answer = "name*:string", .faults = "404 409 503" },
@@ -58,7 +63,12 @@ static const struct operation operations[] = {
 	  .audit = "removed the second factor",
 	  .summary = "Remove the user's second factor, and end all other sessions.",
 	  .body = "password*:string code*:string", .status = 204, .faults = "409 429 503" },
-	{ "POST", "/me/sign-out", account_kick, .roles = FOR_USER,
+	{ "POST", "/me/secure", me_post_secure, .roles = FOR_USER, .audit = "secured their account",
+	  .summary = "Secure the user's account, as /accounts/{name}/secure does. The response "
+		     "sets a new cookie.",
+	  .body = "old_password*:string password:string", .answer = "Secured",
+	  .faults = "409 429 503" },
+	{ "POST", "/me/sign-out", account_kick, .roles = FOR_USER, .audit = "signed out everywhere",
 	  .summary = "End all sessions of the user, including this one.", .status = 204,
 	  .faults = "409 503" },
 	{ "GET", "/me/vacation", me_get_vacation, .roles = FOR_USER,

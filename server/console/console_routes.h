@@ -21,6 +21,7 @@ void me_begin_factor(struct account_routes *a, struct request *r);
 void me_enable_factor(struct account_routes *a, struct request *r);
 void me_remove_factor(struct account_routes *a, struct request *r);
 void me_renew_recovery_codes(struct account_routes *a, struct request *r);
+void me_post_secure(struct account_routes *a, struct request *r);
 void me_post_app_password(struct account_routes *a, struct request *r);
 void me_delete_app_password(struct account_routes *a, struct request *r);
 void me_get_vacation(struct account_routes *a, struct request *r);

@@ -2,15 +2,26 @@
 #include "server/admin/routes/account_password.h"
 #include "server/admin/routes/account_show.h"
 #include "server/admin/routes/app_password_routes.h"
+#include "server/admin/routes/secure_route.h"
 #include "server/config/client_settings.h"
 #include "server/console/console_private.h"
 #include "server/console/console_routes.h"
 
 static json_t *own_account_json(const struct request *r, json_t *account)
 {
-	static const char *const keys[] = { "name",     "quota",         "folders",
-					    "sessions", "more_sessions", "logins",
-					    "failures", "app_passwords", "second_factor" };
+	static const char *const keys[] = { "name",
+					    "quota",
+					    "folders",
+					    "sessions",
+					    "more_sessions",
+					    "logins",
+					    "failures",
+					    "app_passwords",
+					    "second_factor",
+					    "password",
+					    "password_set",
+					    "password_set_by",
+					    "password_last_used" };
 	json_t *j = json_object(), *folder;
 	size_t at;
 
@@ -54,7 +65,7 @@ static void set_own_password(struct account_routes *routes, struct request *r, s
 	struct pending *p = pending_about(routes, r, name);
 
 	if (p != NULL)
-		account_password_set(p, NULL, secret);
+		account_password_set(p, r, NULL, secret);
 }
 
 void me_put_password(struct account_routes *a, struct request *r)
@@ -77,6 +88,33 @@ void me_put_password(struct account_routes *a, struct request *r)
 			      "invalid request body: send {\"old_password\":..,\"password\":..}");
 	else if (account_secret_check(r, a->auth, &secret))
 		set_own_password(a, r, r->name, old, &secret);
+	json_decref(body);
+}
+
+void me_post_secure(struct account_routes *a, struct request *r)
+{
+	const struct visit *v = r->gate_state;
+	json_t *body = request_body(r);
+	struct account_secret secret = { .none = false };
+	const char *old = NULL;
+
+	if (r->by_app_password)
+		access_refuse(v->access, r, HTTP_FORBIDDEN,
+			      "an application password cannot secure the account");
+	else if (json_unpack(body, "{s:s, s?s !}", "old_password", &old, "password",
+			     &secret.password) != 0)
+		request_error(r, HTTP_BAD_REQUEST,
+			      "invalid request body: send {\"old_password\":..}, and optionally "
+			      "\"password\"");
+	else if (secret.password != NULL && !r->account_has_password)
+		access_refuse(
+			v->access, r, HTTP_FORBIDDEN,
+			"another server checks the password of this account; change it there");
+	else if (g_strcmp0(secret.password, old) == 0)
+		request_error(r, HTTP_BAD_REQUEST, "the new password must differ from the old one");
+	else if ((secret.password == NULL || account_secret_check(r, a->auth, &secret)) &&
+		 console_confirm_password(a, r, old, "the old password is wrong"))
+		secure_account(a, r, secret.password);
 	json_decref(body);
 }
 
@@ -122,6 +160,8 @@ static void act_as_owner(struct request *r)
 	r->account = g_strdup(v->login.name);
 	r->account_name = g_strdup(v->login.name);
 	r->account_key = g_strdup(v->login.key);
+	r->account_id = v->session.account;
+	r->account_has_password = v->login.has_password;
 	r->name = span_str(r->account);
 	tm__asker__init(&v->self);
 	v->self.account = v->session.account;

@@ -15,8 +15,7 @@ bool router_remembers(const struct router *r)
 bool router_knows(const struct router *r, enum feature f)
 {
 	(void)r;
-	(void)f;
-	return true;
+	return f != FEATURE_AUDIT; /* The fake routers take only the op that a test expects. */
 }
 
 int router_owner_loop(const struct router *r, const char *account)

@@ -109,3 +109,13 @@ const char *access_action(const json_t *body)
 		return NULL;
 	return json_is_null(blocked) ? "unblock" : "block";
 }
+
+const char *access_sentence(const json_t *body)
+{
+	const json_t *blocked = json_object_get(body, "blocked");
+
+	if (json_object_get(body, "networks") != NULL)
+		return "changed the login restrictions of {name} ({values})";
+	return json_is_null(blocked) ? "unblocked {name}"
+				     : "blocked {name} with the reason \"{.blocked}\"";
+}

@@ -14,6 +14,7 @@ void access_put(struct account_routes *a, struct request *r);
 
 /* Returns the action for the audit log, or NULL. */
 const char *access_action(const json_t *body);
+const char *access_sentence(const json_t *body);
 /* Parses the body of the route. Returns false if it is invalid. */
 bool access_json_take(const json_t *j, struct arena *arena, Tm__ChangeAccount *ret);
 

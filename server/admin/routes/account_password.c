@@ -1,5 +1,6 @@
 #include "server/admin/routes/account_password.h"
 
+#include "server/admin/audit_entry.h"
 #include "server/auth/auth.h"
 #include "server/auth/password_hash.h"
 #include "server/auth/scram.h"
@@ -10,6 +11,7 @@
 #include "storage/base/logfmt.h"
 #include "storage/base/wipe.h"
 
+#include <assert.h>
 #include <openssl/rand.h>
 #include <stdlib.h>
 
@@ -18,6 +20,7 @@ struct setting {
 	struct pending *pending;
 	const Tm__CreateAccount *create; /* NULL: the account exists */
 	struct scram_verifiers verifiers;
+	Tm__AuditEntry *audit;
 	char *hash; /* of another server; NULL: there are verifiers, or nothing */
 };
 
@@ -29,6 +32,22 @@ uint64_t account_password_number(void)
 		if (RAND_bytes((unsigned char *)&number, sizeof(number)) != 1)
 			abort(); /* without randomness nothing here is safe */
 	return number;
+}
+
+/* The letters are easy to type, and none looks like another. */
+void account_password_generate(char *ret, size_t length)
+{
+	static const char letters[] = "abcdefghijkmnpqrstuvwxyz23456789";
+	enum { GROUP_LETTERS = 4 };
+
+	static_assert(sizeof(letters) - 1 == 32, "five bits of randomness each");
+	if (RAND_bytes((unsigned char *)ret, (int)length) != 1)
+		abort(); /* without randomness nothing here is safe */
+	for (size_t i = 0; i < length; i++)
+		ret[i] = letters[(unsigned char)ret[i] % 32];
+	for (size_t i = GROUP_LETTERS; i + 1 < length; i += GROUP_LETTERS + 1)
+		ret[i] = '-';
+	ret[length] = '\0';
 }
 
 static void answer_created(void *data, struct ask *a, const Tm__OpResult *r)
@@ -64,6 +83,7 @@ static void create(struct setting *s, struct ask *a)
 	Tm__CreateAccount *c = ask_op(a, p->name, TM__OP__WHAT_CREATE_ACCOUNT)->create_account;
 
 	*c = *s->create;
+	c->audit = s->audit;
 	c->n_verifiers = scram_to_messages(&s->verifiers, ask_arena(a), &c->verifiers);
 	if (s->hash != NULL) {
 		c->hash = s->hash;
@@ -82,6 +102,7 @@ static void change(const struct setting *s, struct ask *a)
 	Tm__ChangeAccount *c = op->change_account;
 
 	op->asker = p->self;
+	c->audit = s->audit;
 	c->n_verifiers = scram_to_messages(&s->verifiers, ask_arena(a), &c->verifiers);
 	if (s->hash != NULL) {
 		c->hash = s->hash;
@@ -100,16 +121,16 @@ static void submit(struct setting *s)
 		change(s, s->pending->ask);
 }
 
-static void fail(const struct setting *s, int err)
+void account_password_fail(struct pending *p, int err)
 {
-	struct ask *a = s->pending->ask;
+	struct ask *a = p->ask;
 
 	if (err == ERR_BAD_INPUT)
-		pending_error(s->pending, HTTP_BAD_REQUEST,
+		pending_error(p, HTTP_BAD_REQUEST,
 			      "invalid password: it is empty, too long, or has characters that are "
 			      "not allowed");
 	else
-		pending_failed(s->pending, TM__OUTCOME__UNAVAILABLE);
+		pending_failed(p, TM__OUTCOME__UNAVAILABLE);
 	ask_drop(&a);
 }
 
@@ -119,7 +140,7 @@ static void on_verifiers(void *data, int err, const struct scram_verifiers *v)
 	struct setting *s = data;
 
 	if (err < 0) {
-		fail(s, err);
+		account_password_fail(s->pending, err);
 		return;
 	}
 	s->verifiers = *v;
@@ -136,13 +157,14 @@ static bool take_hash(struct setting *s, const char *hash, struct buf *password)
 	return true;
 }
 
-void account_password_set(struct pending *p, const Tm__CreateAccount *to_create,
+void account_password_set(struct pending *p, struct request *r, const Tm__CreateAccount *to_create,
 			  const struct account_secret *from)
 {
 	struct setting *s = arena_zalloc(ask_arena(p->ask), sizeof(*s));
 	struct buf plain = { 0 };
 
 	s->pending = p;
+	s->audit = audit_entry_take(r, ask_arena(p->ask));
 	if (to_create != NULL)
 		s->create = arena_copy_message(ask_arena(p->ask), &to_create->base);
 	if (from->none || take_hash(s, from->hash, &plain)) {
@@ -153,5 +175,5 @@ void account_password_set(struct pending *p, const Tm__CreateAccount *to_create,
 	int rc = auth_make_verifiers(p->accounts->auth, password, on_verifiers, s);
 	buf_wipe(&plain);
 	if (rc < 0)
-		fail(s, rc);
+		account_password_fail(s->pending, rc);
 }

@@ -9,9 +9,15 @@
 /* For Tm__ChangeAccount.password: another one each time, never 0. Thread: any. */
 uint64_t account_password_number(void);
 
+enum { GENERATED_PASSWORD_LENGTH = 19 }; /* 80 bits */
+/* Writes a random password of `length` characters, and a NUL. Thread: any. */
+void account_password_generate(char *ret, size_t length);
+/* Answers with the error of auth_make_verifiers(), and drops the unsent ask. */
+void account_password_fail(struct pending *p, int err);
+
 /* Creates the account with this secret and the limits and settings in `create`, which is copied. If
  * `create` is NULL, gives the secret to an existing account. Answers the request. */
-void account_password_set(struct pending *p, const Tm__CreateAccount *create,
+void account_password_set(struct pending *p, struct request *r, const Tm__CreateAccount *create,
 			  const struct account_secret *s);
 
 #endif

@@ -60,7 +60,7 @@ static void create_account(struct account_routes *a, struct request *r,
 		 check_new_name(r))
 		p = pending_about(a, r, name);
 	if (p != NULL)
-		account_password_set(p, &create, s);
+		account_password_set(p, r, &create, s);
 	arena_free(&arena);
 	buf_free(&normal);
 }
@@ -76,7 +76,7 @@ static void change_password(struct account_routes *a, struct request *r, struct 
 	struct pending *p = pending_about(a, r, name);
 
 	if (p != NULL)
-		account_password_set(p, NULL, s);
+		account_password_set(p, r, NULL, s);
 }
 
 /* `name`: of an account that there is; NULL: it is made, and named in the body. */

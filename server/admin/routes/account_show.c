@@ -4,6 +4,7 @@
 
 #include "server/admin/pending.h"
 #include "server/admin/reports/admin_json.h"
+#include "server/admin/reports/audit_json.h"
 #include "server/admin/reports/node_poll.h"
 #include "server/admin/reports/quota_json.h"
 #include "server/admin/reports/sending_report.h"
@@ -137,6 +138,9 @@ static void on_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 	set(s, "id", json_integer((json_int_t)row->id));
 	set(s, "created", json_integer(row->created));
 	set(s, "password", json_boolean(row->n_verifiers > 0 || row->hash[0] != '\0'));
+	set(s, "password_set", admin_json_or_null(row->password_set));
+	set(s, "password_set_by", audit_person_json(row->password_set_by));
+	set(s, "password_last_used", admin_json_or_null(row->password_used));
 	set(s, "suspended", json_boolean(row->suspended != TM__SUSPENSION__NOT_SUSPENDED));
 	set(s, "blocked", row->blocked[0] == '\0' ? json_null() : json_string(row->blocked));
 	set(s, "second_factor", factor_json(row));

@@ -10,8 +10,10 @@
 #include "server/admin/routes/alias_list.h"
 #include "server/admin/routes/alias_routes.h"
 #include "server/admin/routes/app_password_routes.h"
+#include "server/admin/routes/audit_route.h"
 #include "server/admin/routes/busy_route.h"
 #include "server/admin/routes/chunk_routes.h"
+#include "server/admin/routes/cleanup_routes.h"
 #include "server/admin/routes/cluster_routes.h"
 #include "server/admin/routes/cold_route.h"
 #include "server/admin/routes/copy_routes.h"
@@ -31,8 +33,10 @@
 #include "server/admin/routes/reach_routes.h"
 #include "server/admin/routes/rename_routes.h"
 #include "server/admin/routes/restore_route.h"
+#include "server/admin/routes/review_route.h"
 #include "server/admin/routes/role_route.h"
 #include "server/admin/routes/scrub_route.h"
+#include "server/admin/routes/secure_route.h"
 #include "server/admin/routes/sending_routes.h"
 #include "server/admin/routes/sharing_routes.h"
 #include "server/admin/routes/token_routes.h"
@@ -55,11 +59,20 @@
 	{ "after", QUERY_TEXT, "List only the names after this one. For the next page, pass the " \
 			       "field `next` of the response, which the last page does not have." }, \
 	{ "search", QUERY_TEXT, "List only the names that contain this text, in any case." }
+#define AUDIT_PAGING \
+	{ "limit", QUERY_PAGE_SIZE, "The size of a page: 50 by default, and never above 100." }, \
+	{ "after", QUERY_TEXT, "The `next` of the previous page." }
 /* clang-format on */
 
 static const struct query_parameter domain_query[] = { PAGING, { 0 } };
 static const struct query_parameter usage_query[] = { BY_DOMAIN, { 0 } };
 static const struct query_parameter token_query[] = { BY_DOMAIN, PAGING, { 0 } };
+static const struct query_parameter audit_query[] = { BY_DOMAIN, AUDIT_PAGING, { 0 } };
+static const struct query_parameter account_audit_query[] = {
+	{ "resets", QUERY_BOOLEAN, "List only the entries of the kind `reset`." },
+	AUDIT_PAGING,
+	{ 0 },
+};
 static const struct query_parameter account_query[] = {
 	BY_DOMAIN,
 	{ "with_role", QUERY_BOOLEAN, "List only the accounts whose role is not `user`." },
@@ -112,7 +125,7 @@ static const struct operation operations[] = {
 	  .summary = "List the domains by name. A domain token sees only its own.",
 	  .query = domain_query, .answer = "domains*:[Domain] next:string",
 	  .faults = "400 409 503" },
-	{ "POST", "/domains", domains_post,
+	{ "POST", "/domains", domains_post, .audit = "added the domain {.name}",
 	  .summary = "Add a domain. It adopts the existing accounts and aliases whose names end "
 		     "in it. The fields are described in `Domain`.",
 	  .body = "name*:string " DOMAIN_SETTINGS, .status = 201, .answer = "Domain",
@@ -125,20 +138,24 @@ static const struct operation operations[] = {
 		     "the MTA has its own list of domains.",
 	  .answer = "hosted*:boolean mta_lookup*:boolean", .faults = "503" },
 	{ "PUT", "/domains/{domain}", domains_put, .roles = FOR_DOMAIN,
+	  .audit = "changed the domain {domain} ({values})",
 	  .summary = "Change a domain. Omitted keys are left unchanged. A limit cannot be lower "
 		     "than what the domain has. A domain token can change only `catch_all`.",
 	  .body = DOMAIN_SETTINGS, .answer = "Domain", .faults = "404 409 503" },
-	{ "DELETE", "/domains/{domain}", domains_delete,
+	{ "DELETE", "/domains/{domain}", domains_delete, .audit = "deleted the domain {domain}",
+	  .audit_flags = AUDIT_REMOVAL,
 	  .summary = "Delete a domain with its accounts, their mail, its aliases and its tokens. "
 		     "If `state` is still `deleting`, the deletion continues in the background; "
 		     "GET then returns 404 when it is complete. Repeating the request resumes an "
 		     "interrupted deletion immediately.",
 	  .status = 202, .answer = "Domain", .faults = "404 409 503" },
 	{ "POST", "/domains/{domain}/suspend", domains_suspend,
+	  .audit = "suspended the domain {domain}",
 	  .summary = "Stop logins, sending and forwarding for a domain, and close its sessions. "
 		     "`mail` selects what happens to incoming mail; the default is `accept`.",
 	  .body = "mail:accept|defer|reject", .answer = "Domain", .faults = "404 409 503" },
 	{ "POST", "/domains/{domain}/resume", domains_resume,
+	  .audit = "ended the suspension of the domain {domain}",
 	  .summary = "End the suspension of a domain.", .answer = "Domain",
 	  .faults = "404 409 503" },
 	{ "GET", "/domains/{domain}/dns", dns_get, .roles = FOR_STAFF,
@@ -173,7 +190,7 @@ static const struct operation operations[] = {
 	  .query = account_query, .answer = "accounts*:[ListedAccount] next:string",
 	  .faults = "400 503" },
 	{ "POST", "/accounts", account_post, .roles = FOR_DOMAIN | FOR_SUPPORT,
-	  .action = "create-account",
+	  .action = "create-account", .audit = "created the account {name}",
 	  .summary = "Create an account with a password, or with a password hash from another "
 		     "server ({SCHEME}...). A null `password` creates an account without a "
 		     "password. The response contains the `name` in lower case. The other keys "
@@ -188,15 +205,17 @@ static const struct operation operations[] = {
 		     "sessions, failed logins, scripts, groups and login restrictions.",
 	  .answer = "Account", .faults = "404 503" },
 	{ "PUT", "/accounts/{name}", account_put, .roles = FOR_DOMAIN | FOR_SUPPORT,
-	  .action = "set-password",
+	  .action = "set-password", .audit = "reset the password of {name}",
+	  .audit_flags = AUDIT_RESET,
 	  .summary = "Change an account's password, given in the same way as when creating an "
 		     "account. The account's sessions are closed.",
 	  .body = PASSWORD, .status = 204, .faults = "404 409 503" },
 	{ "DELETE", "/accounts/{name}", account_delete, .roles = FOR_DOMAIN,
-	  .action = "delete-account", .summary = "Delete an account with all its mail.",
+	  .action = "delete-account", .audit = "deleted the account {name}",
+	  .audit_flags = AUDIT_REMOVAL, .summary = "Delete an account with all its mail.",
 	  .status = 204, .faults = "404 503" },
 	{ "PUT", "/accounts/{name}/access", access_put, .roles = FOR_DOMAIN | FOR_SUPPORT,
-	  .action_of = access_action,
+	  .action_of = access_action, .audit_of = access_sentence,
 	  .summary = "Block an account, or restrict its logins to certain networks "
 		     "(192.0.2.0/24). `blocked` is a one-line reason that is shown to clients "
 		     "that try to log in. Setting `blocked` to null and `networks` to [] removes "
@@ -209,6 +228,7 @@ static const struct operation operations[] = {
 		     "its own address.",
 	  .answer = "addresses*:[string]", .faults = "404 503" },
 	{ "PUT", "/accounts/{name}/addresses", addresses_put, .roles = FOR_DOMAIN | FOR_SUPPORT,
+	  .audit = "set the additional sender addresses of {name} to {.addresses}",
 	  .summary = "Set the addresses that an account may send from by JMAP. *@example.org "
 		     "means all addresses of a domain. A domain token can only assign addresses "
 		     "in its own domain.",
@@ -218,6 +238,8 @@ static const struct operation operations[] = {
 	  .summary = "List an account's application passwords, without the secrets.",
 	  .answer = "app_passwords*:[AppPassword]", .faults = "404 503" },
 	{ "POST", "/accounts/{name}/app-passwords", app_password_post, .roles = FOR_DOMAIN,
+	  .audit = "created the application password \"{.name}\" for {name}",
+	  .audit_flags = AUDIT_RESET,
 	  .summary = "Add an application password. The response contains the generated "
 		     "`password`, which is shown only once. If the request contains a `hash` from "
 		     "another server, no password is generated. An account can have at most five "
@@ -227,25 +249,61 @@ static const struct operation operations[] = {
 	  .faults = "404 409 503" },
 	{ "DELETE", "/accounts/{name}/app-passwords/{app...}", app_password_delete,
 	  .roles = FOR_DOMAIN | FOR_SUPPORT,
+	  .audit = "revoked the application password \"{item}\" of {name}",
 	  .summary = "Revoke an application password. All sessions of the account are closed.",
 	  .answer = "name*:string", .faults = "404 409 503" },
+	{ "POST", "/accounts/{name}/secure", secure_post, .roles = FOR_DOMAIN | FOR_SUPPORT,
+	  .audit = "secured the account {name}", .audit_flags = AUDIT_RESET,
+	  .summary = "Replace a stolen password, and end all application passwords, sessions, "
+		     "access tokens, push subscriptions and open submissions. Without `password`, "
+		     "one is generated, unless the account has no local password.",
+	  .body = "password:string", .answer = "Secured", .faults = "404 409 503" },
+	{ "GET", "/accounts/{name}/review", review_get,
+	  .roles = FOR_DOMAIN | FOR_SUPPORT | FOR_OWNER,
+	  .summary = "List the settings that an intruder may have left in an account.",
+	  .answer = "Review", .faults = "404 503" },
+	{ "DELETE", "/accounts/{name}/active-filter", cleanup_filter,
+	  .roles = FOR_DOMAIN | FOR_SUPPORT | FOR_OWNER,
+	  .audit = "turned off the filters of {name}",
+	  .summary = "Deactivate an account's active Sieve script, without deleting it.",
+	  .status = 204, .faults = "404 409 503" },
+	{ "DELETE", "/accounts/{name}/filters/{script...}", cleanup_filter,
+	  .roles = FOR_DOMAIN | FOR_SUPPORT | FOR_OWNER,
+	  .audit = "deleted the filter \"{item}\" of {name}",
+	  .summary = "Delete a Sieve script, even if it is active.", .status = 204,
+	  .faults = "404 409 503" },
+	{ "DELETE", "/accounts/{name}/shares/{id...}", cleanup_share,
+	  .roles = FOR_DOMAIN | FOR_SUPPORT | FOR_OWNER,
+	  .audit = "stopped sharing the folders of {name} with {item}",
+	  .summary = "Remove a user or group, given by the `id` of a `ReviewedShare`, from the "
+		     "ACLs of all folders.",
+	  .status = 204, .faults = "404 409 503" },
+	{ "GET", "/accounts/{name}/audit", audit_get, .roles = FOR_DOMAIN | FOR_SUPPORT | FOR_OWNER,
+	  .summary = "List an account's entries in the audit log, the newest first.",
+	  .query = account_audit_query, .answer = "entries*:[AuditEntry] next:string",
+	  .faults = "400 404 409 503" },
 	{ "POST", "/accounts/{name}/erase", erase_post,
+	  .audit = "started the erasure of the deleted account {name}",
+	  .audit_flags = AUDIT_REMOVAL,
 	  .summary = "Start erasing a deleted account from the files of all nodes, together with "
 		     "all other deleted accounts. If an account with this name exists, the "
 		     "request fails unless `earlier` is true; the existing account is never "
 		     "changed. Follow the progress at /erasures/{id}.",
 	  .body = "earlier:boolean", .status = 202, .answer = "Erasure", .faults = "404 409 503" },
 	{ "PUT", "/accounts/{name}/groups", account_put_groups,
+	  .audit = "set the groups of {name} to {.groups}",
 	  .summary = "Set the groups that an account belongs to.", .body = "groups*:[string]",
 	  .status = 204, .faults = "404 503" },
 	{ "GET", "/accounts/{name}/history", history_get, .roles = FOR_DOMAIN | FOR_SUPPORT,
-	  .is_lengthy = true,
+	  .is_lengthy = true, .audit = "viewed the subjects and senders of the messages of {name}",
 	  .summary = "Get an account's history, oldest first, including who made each change. "
 		     "`events` lists messages that arrived or were moved or deleted; `flags` "
 		     "lists flag changes.",
 	  .answer = "name*:string folders*:[HistoryFolder] events*:[Event] flags*:[Flagging]",
 	  .faults = "404 409 503" },
 	{ "POST", "/accounts/{name}/import", account_allow_import, .roles = FOR_DOMAIN,
+	  .audit = "obtained access to the mail of {name} for an import or a restore",
+	  .audit_flags = AUDIT_RESET,
 	  .summary = "Get a secret that lets `tidemark import` log in to the account on this node "
 		     "for five minutes, unless its password or login restrictions change.",
 	  .answer = "secret*:string", .faults = "404 503" },
@@ -255,10 +313,12 @@ static const struct operation operations[] = {
 		     "true if the value was set for this account.",
 	  .answer = "days*:days own*:boolean", .faults = "404 409 503" },
 	{ "PUT", "/accounts/{name}/keep-deleted", keep_put, .roles = FOR_DOMAIN,
+	  .audit = "changed how long the deleted mail of {name} is kept ({values})",
 	  .summary = "Set the number of days for which expunged messages stay in the account's "
 		     "folder for deleted mail. 0 deletes the folder with its contents. " PRESET,
 	  .body = "days*:days?", .status = 204, .faults = "404 409 503" },
 	{ "POST", "/accounts/{name}/kick", account_kick, .roles = FOR_DOMAIN | FOR_SUPPORT,
+	  .audit = "ended all sessions of {name}",
 	  .summary = "Close all sessions of an account. Its clients can log in again.",
 	  .status = 204, .faults = "404 409 503" },
 	{ "GET", "/accounts/{name}/limits", pace_get, .roles = FOR_STAFF,
@@ -266,6 +326,7 @@ static const struct operation operations[] = {
 		     "is in commands per second, and `traffic` is in bytes per day.",
 	  .answer = "Limits", .faults = "404 409 503" },
 	{ "PUT", "/accounts/{name}/limits", pace_put,
+	  .audit = "changed the rate limits of {name} ({values})",
 	  .summary = "Change one or both rate limits of an account. The new limits apply from the "
 		     "next login.",
 	  .body = "commands:limit traffic:limit", .answer = "Limits", .faults = "404 409 503" },
@@ -288,32 +349,37 @@ static const struct operation operations[] = {
 		     "true if the style was set for this account.",
 	  .answer = "names*:/|.|INBOX/|INBOX. own*:boolean", .faults = "404 409 503" },
 	{ "PUT", "/accounts/{name}/names", names_put, .roles = FOR_DOMAIN,
+	  .audit = "changed the style of the folder names of {name}",
 	  .summary = "Set the style in which an account's clients see mailbox names. " PRESET,
 	  .body = "names*:/|.|INBOX/|INBOX.?", .status = 204, .faults = "404 409 503" },
 	{ "GET", "/accounts/{name}/quota", quota_route_get, .roles = FOR_STAFF,
 	  .summary = "Get an account's quota usage and limits.", .answer = "Quota",
 	  .faults = "404 409 503" },
 	{ "PUT", "/accounts/{name}/quota", quota_route_put, .roles = FOR_DOMAIN | FOR_SUPPORT,
+	  .audit = "changed the quota of {name} ({values})",
 	  .summary = "Change some or all quota limits of an account. `storage` is in bytes and is "
 		     "rounded up to a multiple of 1024.",
 	  .body = "storage:limit messages:limit mailboxes:limit", .answer = "Quota",
 	  .faults = "404 409 503" },
 	{ "DELETE", "/accounts/{name}/quota", quota_route_reset, .roles = FOR_DOMAIN | FOR_SUPPORT,
-	  .action = "reset-quota",
+	  .action = "reset-quota", .audit = "returned the quota of {name} to the default",
 	  .summary = "Reset an account's quota limits to the configured defaults.",
 	  .answer = "Quota", .faults = "404 409 503" },
 	{ "POST", "/accounts/{name}/rename", rename_post, .roles = FOR_DOMAIN | FOR_SUPPORT,
+	  .audit = "renamed {name} to {.name}",
 	  .summary = "Rename an account, and close its sessions. No mail is moved. The old name "
 		     "receives mail and logs in until it is released. A domain token can only "
 		     "rename within its domain.",
 	  .body = "name*:string", .answer = "name*:string", .faults = "404 409 503" },
 	{ "POST", "/accounts/{name}/restore", restore_post, .roles = FOR_DOMAIN | FOR_SUPPORT,
+	  .audit = "restored deleted messages of {name}",
 	  .summary = "Move messages out of the account's folder for deleted mail, or out of the "
 		     "Trash or Junk folder with the id `from`. The body is the field `restore` of "
 		     "a `TracedMail`. If the folder does not exist, the messages go to INBOX.",
 	  .body = "uids*:string folder:string from:integer", .answer = "folder*:string",
 	  .faults = "404 409 503" },
 	{ "PUT", "/accounts/{name}/role", role_put, .roles = FOR_DOMAIN,
+	  .audit = "gave {name} the role {.role}",
 	  .summary = "Set an account's role in the web console, and end its console sessions. "
 		     "`domain-admin` applies to the account's own domain. Only an operator can "
 		     "grant `support` and `operator`, or change an account that has one of them. "
@@ -330,7 +396,7 @@ static const struct operation operations[] = {
 	  .summary = "Remove an account's second factor. Its sessions are closed.", .status = 204,
 	  .faults = "404 409 503" },
 	{ "GET", "/accounts/{name}/trace", trace_get, .roles = FOR_DOMAIN | FOR_SUPPORT,
-	  .is_lengthy = true,
+	  .is_lengthy = true, .audit = "viewed the subjects and senders of the messages of {name}",
 	  .summary =
 		  "Show what happened to each message, the most recent first. `since` is the "
 		  "start of the history, and `total` is the number of matches. Only "
@@ -345,7 +411,7 @@ static const struct operation operations[] = {
 		    "nameless:integer at_limit:time actions:[ActionCount] truncated:boolean",
 	  .faults = "404 409 503" },
 	{ "DELETE", "/former-names/{name...}", former_name_delete,
-	  .roles = FOR_DOMAIN | FOR_SUPPORT,
+	  .roles = FOR_DOMAIN | FOR_SUPPORT, .audit = "released the former name {name}",
 	  .summary = "Release a former name of a renamed account, so that it can be used again.",
 	  .status = 204, .faults = "404 409 503" },
 	{ "GET", "/aliases", alias_list, .roles = FOR_STAFF,
@@ -354,6 +420,7 @@ static const struct operation operations[] = {
 	  .query = alias_query, .answer = "aliases*:[ListedAlias] next:string",
 	  .faults = "400 503" },
 	{ "POST", "/aliases", aliases_post, .roles = FOR_DOMAIN | FOR_SUPPORT,
+	  .audit = "created the alias {name} for {.targets}",
 	  .summary = "Create an alias with 1 to 100 targets: accounts, other aliases or outside "
 		     "addresses. The accounts among them may send as the alias.",
 	  .body = "name*:string targets*:[string]", .status = 201, .answer = "Alias",
@@ -362,21 +429,30 @@ static const struct operation operations[] = {
 	  .summary = "Get an alias, and check whether its mail is delivered.", .answer = "Alias",
 	  .faults = "404 409 503" },
 	{ "PUT", "/aliases/{name...}", aliases_put, .roles = FOR_DOMAIN | FOR_SUPPORT,
+	  .audit = "set the targets of the alias {name} to {.targets}",
 	  .summary = "Replace the targets of an alias.", .body = "targets*:[string]",
 	  .answer = "Alias", .faults = "404 409 503" },
 	{ "DELETE", "/aliases/{name...}", aliases_delete, .roles = FOR_DOMAIN | FOR_SUPPORT,
-	  .summary = "Delete an alias.", .status = 204, .faults = "404 409 503" },
+	  .audit = "deleted the alias {name}", .summary = "Delete an alias.", .status = 204,
+	  .faults = "404 409 503" },
 	{ "GET", "/tokens", token_list,
 	  .summary = "List the tokens that are stored in the cluster.", .query = token_query,
 	  .answer = "tokens*:[Token] next:string", .faults = "400 503" },
 	{ "POST", "/tokens", token_post,
+	  .audit = "created the token {.name} with the rights {.rights}",
 	  .summary = "Create a token. `rights` is read, all or domain:example.org. The token "
 		     "cannot be retrieved again.",
 	  .body = "name*:string rights*:string", .status = 201,
-	  .answer = "name*:string rights*:string created*:time token*:string",
+	  .answer = "name*:string rights*:string created*:time created_by*:string? "
+		    "last_used*:time? token*:string",
 	  .faults = "409 503" },
-	{ "DELETE", "/tokens/{token...}", token_delete, .summary = "Revoke a token.", .status = 204,
-	  .faults = "404 503" },
+	{ "DELETE", "/tokens/{token...}", token_delete, .audit = "revoked the token {item}",
+	  .summary = "Revoke a token.", .status = 204, .faults = "404 503" },
+	{ "GET", "/audit", audit_get, .roles = FOR_DOMAIN, .is_lengthy = true,
+	  .summary = "List the entries of the audit log, the newest first. A domain token sees "
+		     "only those of its domain.",
+	  .query = audit_query, .answer = "entries*:[AuditEntry] next:string",
+	  .faults = "400 409 503" },
 	{ "GET", "/busy", busy_get, .roles = FOR_STAFF,
 	  .summary = "List the commands and bytes on this node since midnight UTC, per account and "
 		     "service. A domain token sees only the accounts of its domain.",
@@ -412,14 +488,16 @@ static const struct operation operations[] = {
 	  .summary = "Get the partition of an account, and the leader of that partition.",
 	  .answer = "partition*:integer leader*:integer", .faults = "503" },
 	{ "POST", "/cluster/nodes/{id...}", cluster_post_node,
+	  .audit = "set the state of node {item} to {.state}",
 	  .summary = "Change the state of a node. Prefer `tidemark node`, which waits for the "
 		     "result and prints the next step.",
 	  .body = "state*:member|draining|removed|lost", .status = 204, .faults = "404 409 503" },
 	{ "POST", "/cluster/accept", cluster_post_accept,
+	  .audit = "recovered the cluster after etcd had lost data",
 	  .summary = "Recover the cluster after etcd has lost data. The field `etcd` is the URL "
 		     "of the new etcd. Prefer `tidemark node recover`.",
 	  .body = "etcd:string", .status = 204, .faults = "409 503" },
-	{ "POST", "/cluster/finalize", cluster_post_finalize,
+	{ "POST", "/cluster/finalize", cluster_post_finalize, .audit = "finalized the upgrade",
 	  .summary = "Finalize an upgrade after all nodes have been upgraded. Prefer `tidemark "
 		     "node finalize`.",
 	  .status = 204, .faults = "409 503" },
@@ -427,7 +505,7 @@ static const struct operation operations[] = {
 	  .summary = "Get each node's report on the old mail in object stores, without a request "
 		     "to a store.",
 	  .answer = "Cold" },
-	{ "POST", "/cold/check", cold_post_check,
+	{ "POST", "/cold/check", cold_post_check, .audit_flags = AUDIT_NEVER,
 	  .summary = "Start comparing the stores with the nodes' data, on all reachable nodes. "
 		     "With `read`, also verify every pack. `GET /cold` shows the progress and the "
 		     "result.",
@@ -437,7 +515,7 @@ static const struct operation operations[] = {
 		     "`silent` lists the nodes that did not answer. Until an upgrade is "
 		     "finalized, only this node answers.",
 	  .answer = "node*:integer nodes*:[Scrub] silent*:[integer] imap:ImapListener" },
-	{ "POST", "/scrub", scrub_post,
+	{ "POST", "/scrub", scrub_post, .audit_flags = AUDIT_NEVER,
 	  .summary = "Verify all data now, and repair the damage: on the node `node`, or else on "
 		     "all reachable nodes.",
 	  .body = "node:integer", .status = 202, .faults = "404 503" },
@@ -445,23 +523,25 @@ static const struct operation operations[] = {
 	  .summary = "Get the state of the copy of the data directory that `tidemark backup` uses.",
 	  .answer = "state*:none|in-work|ready|failed directory*:string error*:string "
 		    "uidvalidity*:integer after*:string" },
-	{ "POST", "/copy", copy_post, .summary = "Start making a copy of the data directory.",
-	  .status = 202, .faults = "409 503" },
-	{ "PUT", "/copy", copy_put,
+	{ "POST", "/copy", copy_post, .audit_flags = AUDIT_NEVER,
+	  .summary = "Start making a copy of the data directory.", .status = 202,
+	  .faults = "409 503" },
+	{ "PUT", "/copy", copy_put, .audit_flags = AUDIT_NEVER,
 	  .summary = "Record that a backup was made from the copy. `oldest` is the time of the "
 		     "oldest retained backup. `complete` is false if the backup lacks mail or has "
 		     "damaged files.",
 	  .body = "taken*:string oldest:time complete:boolean", .status = 204,
 	  .faults = "404 409 503" },
-	{ "DELETE", "/copy", copy_delete, .summary = "Remove the copy of the data directory.",
-	  .status = 204, .faults = "404 409 503" },
+	{ "DELETE", "/copy", copy_delete, .audit_flags = AUDIT_NEVER,
+	  .summary = "Remove the copy of the data directory.", .status = 204,
+	  .faults = "404 409 503" },
 	{ "GET", "/chunks/{name}/{id...}", chunk_route,
 	  .summary = "Get one stored chunk of a message, for `tidemark restore`. Its ID is "
 		     "EMAILID-N. N counts from 0, and the MIME structure follows the body. `size` "
 		     "is that of the message, and `content` is base64, or null if the chunk is "
 		     "unreadable.",
 	  .answer = "size*:integer chunks*:integer content*:string?", .faults = "404 409 503" },
-	{ "PUT", "/chunks/{name}/{id...}", chunk_route,
+	{ "PUT", "/chunks/{name}/{id...}", chunk_route, .audit_flags = AUDIT_NEVER,
 	  .summary = "Heal a message in place: store one chunk again on all replicas, as GET has "
 		     "returned it from a backup. The status is 409 if it contradicts what is "
 		     "known of the message.",

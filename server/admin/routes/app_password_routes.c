@@ -1,7 +1,9 @@
 #include "server/admin/routes/app_password_routes.h"
 
+#include "server/admin/audit_entry.h"
 #include "server/admin/pending.h"
 #include "server/admin/reports/admin_json.h"
+#include "server/admin/reports/audit_json.h"
 #include "server/admin/routes/account_password.h"
 #include "server/admin/routes/account_secret.h"
 #include "server/auth/password_hash.h"
@@ -10,26 +12,17 @@
 #include "storage/base/wipe.h"
 #include "storage/change/account.h"
 
-#include <assert.h>
 #include <glib.h>
-#include <openssl/crypto.h>
-#include <openssl/rand.h>
-#include <stdlib.h>
 #include <string.h>
-
-/* Four groups of four of these 32: 80 bits, easy to type, nothing that looks like another. */
-#define LETTERS "abcdefghijkmnpqrstuvwxyz23456789"
-enum { PASSWORD_LETTERS = 16, GROUP_LETTERS = 4, PASSWORD_BYTES = 20 };
-static_assert(sizeof(LETTERS) - 1 == 32, "five bits of randomness each");
 
 /* One that is added or revoked, in the arena of its ask. */
 struct app {
 	struct pending *pending;
 	const char *said; /* for the log */
 	char *name;
-	char password[PASSWORD_BYTES]; /* that was made up; else empty */
-	uint64_t number;               /* AccountRow.password after a revocation; otherwise 0 */
-	uint64_t credentials;          /* likewise, for request.renewed */
+	char password[GENERATED_PASSWORD_LENGTH + 1]; /* that was made up; else empty */
+	uint64_t number;      /* AccountRow.password after a revocation; otherwise 0 */
+	uint64_t credentials; /* likewise, for request.renewed */
 };
 
 /* ---- listing ---- */
@@ -41,10 +34,11 @@ json_t *app_passwords_json(const Tm__AccountRow *row)
 	for (size_t i = 0; i < row->n_app_passwords; i++) {
 		const Tm__AppPassword *a = row->app_passwords[i];
 
-		(void)json_array_append_new(list,
-					    json_pack("{s:s, s:I, s:o}", "name", a->name, "created",
-						      (json_int_t)a->created, "last_used",
-						      admin_json_or_null(a->last_used)));
+		(void)json_array_append_new(
+			list, json_pack("{s:s, s:I, s:o, s:o}", "name", a->name, "created",
+					(json_int_t)a->created, "created_by",
+					audit_person_json(a->created_by), "last_used",
+					admin_json_or_null(a->last_used)));
 	}
 	return list;
 }
@@ -131,29 +125,13 @@ static Tm__ChangeAccount *change_of(const struct app *app)
 	return c;
 }
 
-static void make_up(char password[static PASSWORD_BYTES])
-{
-	unsigned char random[PASSWORD_LETTERS];
-	char *to = password;
-
-	if (RAND_bytes(random, sizeof(random)) != 1)
-		abort(); /* without randomness nothing here is safe */
-	for (int i = 0; i < PASSWORD_LETTERS; i++) {
-		if (i > 0 && i % GROUP_LETTERS == 0)
-			*to++ = '-';
-		*to++ = LETTERS[random[i] % 32];
-	}
-	*to = '\0';
-	OPENSSL_cleanse(random, sizeof(random));
-}
-
 /* Of what another server has, or of one that is made up. The password itself is not kept. */
 static char *hash_of(struct app *app, const char *given)
 {
 	struct buf password = { 0 }, hash = { 0 };
 
 	if (given == NULL) {
-		make_up(app->password);
+		account_password_generate(app->password, GENERATED_PASSWORD_LENGTH);
 		password_hash_make(span_str(app->password), &hash);
 	} else if (password_hash_is_plain(span_str(given), &password)) {
 		password_hash_make(buf_span(&password), &hash);
@@ -166,11 +144,13 @@ static char *hash_of(struct app *app, const char *given)
 	return copy;
 }
 
-static void add(struct pending *p, const char *name, const char *hash)
+static void add(struct pending *p, struct request *r, const char *name, const char *hash)
 {
 	struct app *app = app_of(p, name, "application password added");
+	Tm__ChangeAccount *change = change_of(app);
 
-	change_of(app)->app_password->hash = hash_of(app, hash);
+	change->audit = audit_entry_take(r, ask_arena(p->ask));
+	change->app_password->hash = hash_of(app, hash);
 	if (hash != NULL)
 		ask_needs(p->ask, password_hash_feature(span_str(hash)));
 	ask_send_op(p->ask, on_changed, app);
@@ -221,7 +201,7 @@ void app_password_post(struct account_routes *a, struct request *r)
 	else if (s.hash != NULL && account_secret_fault(&s) != NULL)
 		request_error(r, HTTP_BAD_REQUEST, account_secret_fault(&s));
 	else if ((p = pending_about(a, r, r->name)) != NULL)
-		add(p, name, s.hash);
+		add(p, r, name, s.hash);
 	json_decref(j);
 }
 

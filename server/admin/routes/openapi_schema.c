@@ -260,7 +260,35 @@ static const struct named {
 	  "smtp*:boolean account:SendCounter forwards:SendCounter domain:SendCounter" },
 	{ "AppPassword",
 	  "An application password. `last_used` is null if the password was never used.",
-	  "name*:string created*:time last_used*:time?" },
+	  "name*:string created*:time created_by*:string? last_used*:time?" },
+	{ "Secured",
+	  "`password` is present if it was generated. `warnings` name what the server could not "
+	  "end.",
+	  "name*:string password_changed*:boolean password:string warnings*:[string] "
+	  "review*:Review" },
+	{ "Review",
+	  "`second_factor` is the time of its enrollment. `unread` names the fields that could not "
+	  "be read, and are empty for that reason.",
+	  "forwarding*:[string] filters*:[ReviewedFilter] vacation*:boolean "
+	  "shares*:[ReviewedShare] second_factor*:time? unread*:[string]" },
+	{ "ReviewedFilter",
+	  "A Sieve script. `more_actions` counts the actions that are not listed.",
+	  "name*:string active*:boolean actions*:[FilterAction] more_actions*:integer" },
+	{ "FilterAction",
+	  "A command that sends or diverts mail. `target` is as written in the script, and may be "
+	  "empty.",
+	  "command*:redirect|notify|fileinto|include|vacation|discard|reject|ereject "
+	  "target*:string" },
+	{ "ReviewedShare",
+	  "A user or group with rights to folders. `id` differs from `who` for a renamed account.",
+	  "id*:string who*:string folders*:[string]" },
+	{ "AuditEntry",
+	  "`text` is a sentence for people. In a `reset`, staff has set or obtained a credential, "
+	  "and in a `reading`, it has seen subjects. `count` exceeds 1 in a summary of old "
+	  "entries, whose `by` is null if they are of several people. Only the operator sees the "
+	  "`address` of its staff.",
+	  "time*:time kind*:change|reset|reading text*:string by*:string? role*:string? "
+	  "address*:string? account*:string? domain*:string? count*:integer" },
 	{ "Account",
 	  "`odd` lists warnings that need attention; read these first. `password` is true if the "
 	  "account has a password. `blocked` is the reason why the account is blocked, or null. "
@@ -277,6 +305,7 @@ static const struct named {
 	  "name*:string renamed*:boolean former_names*:[string] partition*:integer id*:integer "
 	  "created*:time password*:boolean suspended*:boolean blocked*:string? networks*:[string] "
 	  "role*:" ACCOUNT_ROLES " second_factor:SecondFactor "
+	  "password_set*:time? password_set_by*:string? password_last_used*:time? "
 	  "groups*:[string] app_passwords*:[AppPassword] quota*:Quota folders*:[Folder] "
 	  "shared_by_others*:[Received] scripts*:[Script] sessions*:[Session] "
 	  "more_sessions*:integer today*:[Today] logins*:[Happening] failures*:[Happening] "
@@ -315,7 +344,8 @@ static const struct named {
 	{ "PushSubscription",
 	  "A JMAP client's subscription to web push. `service` is the origin of its URL. "
 	  "`credential` is password, app-password or token. `paused` is true after a restore. "
-	  "`error` is that of the last request, and may be half a minute old.",
+	  "`error` is that of the last request, and may be half a minute old. `retry_at` is null "
+	  "if it is not retried.",
 	  "id*:string device*:string service*:string credential*:string app_password*:string? "
 	  "master*:string? verified*:boolean paused*:boolean created*:time expires*:time "
 	  "error*:string? retry_at*:time?" },
@@ -378,7 +408,7 @@ static const struct named {
 	  "message_id:string subject:string from:string size:bytes sender:string recipient:string "
 	  "queue_id:string decision:string flags:[string] actions:[Action]" },
 	{ "Token", "`rights` is read, all or domain:example.org.",
-	  "name*:string rights*:string created*:time" },
+	  "name*:string rights*:string created*:time created_by*:string? last_used*:time?" },
 	{ "Busy", "An account's activity for one service since midnight UTC.",
 	  "name*:string service*:string commands*:integer traffic*:bytes" },
 	{ "Erasure", "`done` is true when the erasure is done on all nodes.",

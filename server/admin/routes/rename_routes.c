@@ -132,6 +132,16 @@ void rename_post(struct account_routes *a, struct request *r)
 
 static const char no_former_name[] = "no account has this as a former name";
 
+/* The entry in the audit log belongs to the account, so that it is erased with it. */
+static void answer_released(struct request *r, void *data)
+{
+	const struct pending *p = data;
+
+	r->account_key = g_strdup(p->key);
+	r->account_name = g_strdup(p->given);
+	r->status = HTTP_NO_CONTENT;
+}
+
 static void on_released(void *data, struct ask *a, const Tm__OpResult *r)
 {
 	struct pending *p = data;
@@ -139,7 +149,7 @@ static void on_released(void *data, struct ask *a, const Tm__OpResult *r)
 	(void)a;
 	if (r->outcome == TM__OUTCOME__DONE) {
 		log_info("former name released", LOG_STR("name", p->given));
-		pending_no_content(p);
+		pending_resume(p, answer_released, p);
 	} else if (r->outcome == TM__OUTCOME__NO_ACCOUNT) {
 		pending_error(p, HTTP_NOT_FOUND, no_former_name);
 	} else {
@@ -153,6 +163,8 @@ static void on_former_name(void *data, struct ask *a, const Tm__ReadFrame *f, co
 	struct pending *p = data;
 
 	p->given = arena_strdup(ask_arena(a), span_str(name));
+	if (f->account != NULL)
+		p->key = arena_strdup(ask_arena(a), span_str(f->account->name));
 	if (f->account == NULL && f->outcome != TM__OUTCOME__NO_ACCOUNT)
 		pending_failed(p, f->outcome);
 	else if (f->account == NULL)

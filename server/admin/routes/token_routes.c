@@ -1,6 +1,8 @@
 #include "server/admin/routes/token_routes.h"
 
 #include "server/admin/list_query.h"
+#include "server/admin/reports/admin_json.h"
+#include "server/admin/reports/audit_json.h"
 #include "server/admin/stored_token.h"
 #include "server/directory/directory_ask.h"
 #include "server/directory/domain_find.h"
@@ -16,8 +18,9 @@ static json_t *token_json(const char *name, const Tm__TokenRow *row)
 	json_t *rights = row->domain[0] != '\0' ? json_sprintf(DOMAIN_RIGHT "%s", row->domain)
 						: json_string(row->read_only ? "read" : "all");
 
-	return json_pack("{s:s, s:o, s:I}", "name", name, "rights", rights, "created",
-			 (json_int_t)row->created);
+	return json_pack("{s:s, s:o, s:I, s:o, s:o}", "name", name, "rights", rights, "created",
+			 (json_int_t)row->created, "created_by", audit_person_json(row->created_by),
+			 "last_used", admin_json_or_null(row->last_used));
 }
 
 /* ---- POST /tokens ---- */
@@ -80,7 +83,7 @@ static bool take_token_rights(struct arena *a, const char *rights, Tm__TokenRow 
 	return row->read_only || strcmp(rights, "all") == 0;
 }
 
-static void create_token(struct pending *p, const char *name, const char *rights)
+static void create_token(struct pending *p, const char *name, const char *rights, const char *by)
 {
 	struct ask *a = p->ask;
 	struct new_token *t = arena_alloc(ask_arena(a), sizeof(*t));
@@ -88,6 +91,7 @@ static void create_token(struct pending *p, const char *name, const char *rights
 	*t = (struct new_token){ .pending = p,
 				 .name = arena_strdup(ask_arena(a), span_str(name)),
 				 .row = TM__TOKEN_ROW__INIT };
+	t->row.created_by = arena_strdup(ask_arena(a), span_str(by));
 	if (!take_token_rights(ask_arena(a), rights, &t->row)) {
 		pending_error(p, HTTP_BAD_REQUEST,
 			      "invalid rights: use read, all or domain:example.org");
@@ -116,7 +120,7 @@ void token_post(struct account_routes *a, struct request *r)
 	else
 		p = pending_about_all(a, r);
 	if (p != NULL)
-		create_token(p, name, rights);
+		create_token(p, name, rights, r->user.name);
 	json_decref(body);
 }
 

@@ -1,0 +1,234 @@
+#include "server/admin/routes/review_route.h"
+
+#include "server/admin/reports/admin_json.h"
+#include "server/front/account_entry.h"
+#include "server/sieve/forwarding.h"
+#include "server/sieve/script_actions.h"
+#include "server/sieve/script_entries.h"
+#include "storage/base/account_row.h"
+
+enum {
+	REVIEW_READ_MILLISECONDS = 10000, /* The user may be waiting for a new password. */
+	REVIEW_ACTIONS_MAX = 50,          /* of one script */
+	REVIEW_TEXT_MAX_BYTES = SCRIPT_NAME_MAX_BYTES,
+	REVIEW_GUESTS_MAX = 100, /* whose current names are looked up */
+};
+
+/* In the arena of its ask. */
+struct review {
+	struct pending *pending;
+	review_done *done;
+	void *data;
+	json_t *answer;
+	const Tm__AccountRow *row;
+	size_t share; /* whose guest is being looked up */
+};
+
+static void add_finding(const struct review *v, const char *list, json_t *item)
+{
+	(void)json_array_append_new(json_object_get(v->answer, list), item);
+}
+
+static void send_review_read(struct review *v, ask_read_then *then)
+{
+	ask_within(v->pending->ask, REVIEW_READ_MILLISECONDS);
+	ask_send_read(v->pending->ask, then, v);
+}
+
+/* Ends a review whose account does not answer. */
+static void abandon_review(const struct review *v)
+{
+	(void)json_object_set_new(v->answer, "unread",
+				  json_pack("[s, s, s, s, s*]", "forwarding", "filters", "vacation",
+					    "shares", v->row == NULL ? "second_factor" : NULL));
+	v->done(v->data, v->answer, v->row);
+}
+
+/* ---- shares ---- */
+
+static json_t *current_share(const struct review *v)
+{
+	return json_array_get(json_object_get(v->answer, "shares"), v->share);
+}
+
+static void name_next_guest(struct review *v);
+
+static void on_guest_row(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	struct review *v = data;
+
+	(void)a;
+	if (f->account != NULL)
+		(void)json_object_set_new(current_share(v), "who",
+					  json_string(account_current_name(f->account)));
+	v->share = f->outcome == TM__OUTCOME__UNAVAILABLE ? REVIEW_GUESTS_MAX : v->share + 1;
+	name_next_guest(v);
+}
+
+/* An ACL has the key of an account, which may have been renamed since. */
+static void name_next_guest(struct review *v)
+{
+	if (v->share == REVIEW_GUESTS_MAX || current_share(v) == NULL) {
+		v->done(v->data, v->answer, v->row);
+		return;
+	}
+	(void)ask_read(v->pending->ask, admin_json_text(current_share(v), "id"),
+		       TM__READ__WHAT_ACCOUNT_ROW);
+	send_review_read(v, on_guest_row);
+}
+
+static void add_shares(const struct review *v, json_t *by_guest, const Tm__ListedMailbox *m)
+{
+	for (size_t i = 0; m->others != NULL && i < m->others->n_entries; i++) {
+		const char *id = m->others->entries[i]->identifier;
+		json_t *folders = json_object_get(by_guest, id);
+
+		if (id[0] == '-') /* It only denies rights. */
+			continue;
+		if (folders == NULL) {
+			folders = json_array();
+			(void)json_object_set_new_nocheck(by_guest, id, folders);
+			add_finding(v, "shares",
+				    json_pack("{s:s, s:s, s:O}", "id", id, "who", id, "folders",
+					      folders));
+		}
+		(void)json_array_append_new(folders, json_string(m->row->name));
+	}
+}
+
+static void on_review_folders(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	struct review *v = data;
+	json_t *by_guest = json_object();
+
+	(void)a;
+	if (f->list == NULL || f->list->others_left_out)
+		add_finding(v, "unread", json_string("shares"));
+	for (size_t i = 0; f->list != NULL && i < f->list->n_mailboxes; i++)
+		add_shares(v, by_guest, f->list->mailboxes[i]);
+	json_decref(by_guest);
+	name_next_guest(v);
+}
+
+/* ---- filters, forwarding and the vacation reply ---- */
+
+/* A client can store any bytes in a script's annotation. */
+static json_t *script_text_json(struct span text)
+{
+	char *valid = g_utf8_make_valid(text.at, (gssize)MIN(text.bytes, REVIEW_TEXT_MAX_BYTES));
+	json_t *j = json_sprintf("%s%s", valid, text.bytes > REVIEW_TEXT_MAX_BYTES ? "…" : "");
+
+	g_free(valid);
+	return j;
+}
+
+/* The actions that send mail come first, so that the others cannot displace them. */
+static json_t *filter_json(const struct script *script, struct span text)
+{
+	json_t *sending = json_array(), *others = json_array();
+	struct script_action action;
+	size_t count = 0;
+
+	for (; script_next_action(&text, &action); count++) {
+		json_t *list = action.sends ? sending : others;
+
+		if (json_array_size(list) < REVIEW_ACTIONS_MAX)
+			(void)json_array_append_new(
+				list, json_pack("{s:s, s:o}", "command", action.command, "target",
+						script_text_json(action.target)));
+	}
+	(void)json_array_extend(sending, others);
+	json_decref(others);
+	return json_pack("{s:o, s:b, s:o, s:I}", "name", script_text_json(script->name), "active",
+			 script->active, "actions", sending, "more_actions",
+			 (json_int_t)(count - json_array_size(sending)));
+}
+
+static void add_delivery_settings(const struct review *v, const Tm__MetadataList *entries)
+{
+	struct mail_forwarding forwarding;
+	struct script_list scripts;
+	struct buf text = { 0 };
+
+	script_entries_list(entries, &scripts);
+	for (size_t i = 0; i < scripts.count; i++) {
+		buf_reset(&text);
+		(void)script_entries_text(entries, scripts.at[i].number, &text);
+		add_finding(v, "filters", filter_json(&scripts.at[i], buf_span(&text)));
+	}
+	buf_free(&text);
+	forwarding_parse(account_entry(entries, ENTRY_FORWARDING), &forwarding);
+	for (size_t i = 0; i < forwarding.count; i++)
+		add_finding(v, "forwarding", json_string(forwarding.to[i]));
+	forwarding_clear(&forwarding);
+	(void)json_object_set_new(v->answer, "vacation",
+				  json_boolean(account_entry(entries, ENTRY_AWAY).bytes > 0));
+}
+
+static void on_review_entries(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	struct review *v = data;
+
+	if (f->metadata == NULL) {
+		abandon_review(v);
+		return;
+	}
+	add_delivery_settings(v, f->metadata);
+	ask_read(a, v->pending->key, TM__READ__WHAT_LIST)->list->rights = true;
+	ask_needs(a, FEATURE_SEEN);
+	send_review_read(v, on_review_folders);
+}
+
+/* ---- the account ---- */
+
+static void on_review_row(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	static char list[] = SCRIPT_LIST_ENTRY, scripts[] = ENTRY_SIEVE_SCRIPTS,
+		    forwarding[] = ENTRY_FORWARDING, away[] = ENTRY_AWAY;
+	static char *entries[] = { list, scripts, forwarding, away };
+	struct review *v = data;
+
+	if (f->account == NULL) {
+		abandon_review(v);
+		return;
+	}
+	v->row = arena_copy_message(ask_arena(a), &f->account->base);
+	if (v->row->second_factor != NULL)
+		(void)json_object_set_new(v->answer, "second_factor",
+					  json_integer(v->row->second_factor->created));
+	Tm__ReadMetadata *what = ask_read(a, v->pending->key, TM__READ__WHAT_METADATA)->metadata;
+
+	what->entries = entries;
+	what->n_entries = G_N_ELEMENTS(entries);
+	what->depth = 2;
+	send_review_read(v, on_review_entries);
+}
+
+void review_start(struct pending *p, review_done *done, void *data)
+{
+	struct review *v = arena_alloc(ask_arena(p->ask), sizeof(*v));
+
+	*v = (struct review){ .pending = p, .done = done, .data = data };
+	v->answer = json_pack("{s:[], s:[], s:b, s:[], s:n, s:[]}", "forwarding", "filters",
+			      "vacation", false, "shares", "second_factor", "unread");
+	(void)ask_read(p->ask, p->key, TM__READ__WHAT_ACCOUNT_ROW);
+	send_review_read(v, on_review_row);
+}
+
+static void answer_review(void *pending, json_t *review, const Tm__AccountRow *row)
+{
+	(void)row;
+	pending_json(pending, HTTP_OK, review);
+}
+
+void review_get(struct account_routes *a, struct request *r)
+{
+	struct pending *p = NULL;
+
+	if (r->account_name == NULL)
+		request_error(r, HTTP_NOT_FOUND, "no such account");
+	else
+		p = pending_about(a, r, r->name);
+	if (p != NULL)
+		review_start(p, answer_review, p);
+}

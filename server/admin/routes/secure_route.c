@@ -1,0 +1,163 @@
+#include "server/admin/routes/secure_route.h"
+
+#include "server/admin/audit_entry.h"
+#include "server/admin/routes/account_password.h"
+#include "server/admin/routes/review_route.h"
+#include "server/auth/auth.h"
+#include "server/auth/scram.h"
+#include "server/config/config.h"
+#include "server/front/front.h"
+#include "storage/base/logfmt.h"
+#include "storage/change/account.h"
+
+/* In the arena of its ask, which is wiped. */
+struct securing {
+	struct pending *pending;
+	Tm__ChangeAccount *change;
+	char *generated; /* NULL: no password was generated */
+	json_t *answer;
+	uint64_t credentials; /* for request.renewed */
+};
+
+/* Lists the ways into the account that this server cannot close. */
+static json_t *open_ways_json(const struct securing *s)
+{
+	const struct account_routes *a = s->pending->accounts;
+	const struct config *c = front_config(front_of(a->loop));
+	const struct {
+		bool applies;
+		const char *text;
+	} ways[] = {
+		{ s->change->n_verifiers == 0,
+		  "No password was changed, because the account has none here. If another server "
+		  "checks its password, change it there, and then secure the account again." },
+		{ c->oauth.url != NULL || c->oauth.keys != NULL || c->oauth.keys_url != NULL,
+		  "The OAuth provider can still issue access tokens, and those without a time of "
+		  "issue stay valid. End the user's sessions there, and then secure the account "
+		  "again." },
+		{ c->tls.client_ca != NULL,
+		  "Client certificates stay valid until they are revoked." },
+		{ auth_is_master(a->auth, s->pending->name),
+		  "This master user's sessions in other accounts stay open until you end the "
+		  "sessions of those accounts." },
+	};
+	json_t *all = json_array();
+
+	for (size_t i = 0; i < G_N_ELEMENTS(ways); i++)
+		if (ways[i].applies)
+			(void)json_array_append_new(all, json_string(ways[i].text));
+	return all;
+}
+
+static void answer_secured(struct request *r, void *data)
+{
+	struct securing *s = data;
+
+	r->renewed = s->credentials;
+	request_json(r, HTTP_OK, g_steal_pointer(&s->answer));
+}
+
+/* The owner's browser gets a new session, unless another change has followed. */
+static void on_secured_review(void *data, json_t *review, const Tm__AccountRow *row)
+{
+	struct securing *s = data;
+
+	if (s->pending->self != NULL && row != NULL && row->password == s->change->password)
+		s->credentials = account_credentials(row);
+	if (row != NULL && row->role != TM__ACCOUNT_ROLE__ROLE_USER)
+		(void)json_array_append_new(
+			json_object_get(s->answer, "warnings"),
+			json_string("This account can manage others. Check the audit log for "
+				    "changes that were made in its name."));
+	(void)json_object_set_new(s->answer, "review", review);
+	pending_resume(s->pending, answer_secured, s);
+	json_decref(s->answer);
+}
+
+static void on_secured(void *data, struct ask *a, const Tm__OpResult *result)
+{
+	struct securing *s = data;
+	struct pending *p = s->pending;
+
+	(void)a;
+	if (result->outcome != TM__OUTCOME__DONE) {
+		pending_op_failed(p, result);
+		return;
+	}
+	log_info("account secured", LOG_STR("account", p->name));
+	s->answer = json_pack("{s:s, s:b, s:s*, s:o}", "name", p->name, "password_changed",
+			      s->change->n_verifiers > 0, "password", s->generated, "warnings",
+			      open_ways_json(s));
+	review_start(p, on_secured_review, s);
+}
+
+/* Runs on a thread of the pool. */
+static void on_new_verifiers(void *data, int err, const struct scram_verifiers *v)
+{
+	struct securing *s = data;
+	struct ask *a = s->pending->ask;
+
+	if (err < 0) {
+		account_password_fail(s->pending, err);
+		return;
+	}
+	struct scram_verifiers *copy = arena_alloc(ask_arena(a), sizeof(*copy));
+
+	*copy = *v;
+	s->change->n_verifiers = scram_to_messages(copy, ask_arena(a), &s->change->verifiers);
+	ask_send_op(a, on_secured, s);
+}
+
+void secure_account(struct account_routes *a, struct request *r, const char *password)
+{
+	struct pending *p = pending_about(a, r, r->name);
+
+	if (p == NULL)
+		return;
+	struct arena *arena = ask_arena(p->ask);
+	struct securing *s = arena_zalloc(arena, sizeof(*s));
+	Tm__Op *op = ask_op(p->ask, p->key, TM__OP__WHAT_CHANGE_ACCOUNT);
+
+	op->asker = p->self;
+	op->account_id = r->account_id;
+	s->pending = p;
+	s->change = op->change_account;
+	s->change->secure = s->change->sign_out = true;
+	s->change->password = account_password_number();
+	s->change->audit = audit_entry_take(r, arena);
+	ask_needs(p->ask, FEATURE_CREDENTIALS);
+	if (password == NULL && !r->account_has_password) {
+		ask_send_op(p->ask, on_secured, s);
+		return;
+	}
+	if (password == NULL) {
+		size_t length = MAX(auth_min_password_length(a->auth), GENERATED_PASSWORD_LENGTH);
+
+		password = s->generated = arena_alloc(arena, length + 1);
+		account_password_generate(s->generated, length);
+	}
+	char *text = g_strconcat(s->change->audit->text, ", and reset its password", NULL);
+
+	s->change->audit->text = arena_strdup(arena, span_str(text));
+	g_free(text);
+	int rc = auth_make_verifiers(a->auth, span_str(password), on_new_verifiers, s);
+
+	if (rc < 0)
+		account_password_fail(p, rc);
+}
+
+void secure_post(struct account_routes *a, struct request *r)
+{
+	json_t *body = r->body.bytes == 0 ? json_object() : request_body(r);
+	struct account_secret secret = { .none = false };
+
+	if (json_unpack(body, "{s?s !}", "password", &secret.password) != 0)
+		request_error(r, HTTP_BAD_REQUEST,
+			      "invalid request body: send {} or {\"password\":..}");
+	else if (r->own_key != NULL && g_strcmp0(r->own_key, r->account_key) == 0)
+		request_error(r, HTTP_FORBIDDEN,
+			      "to secure your own account, you must give its password");
+	else if (secret.password == NULL || account_secret_check(r, a->auth, &secret))
+		secure_account(a, r, secret.password);
+	json_decref(body);
+}
