@@ -15,6 +15,7 @@ ERASE = "POST /accounts/{name}/erase"
 RESTORE = "POST /accounts/{name}/restore"
 RENAME = "POST /accounts/{name}/rename"
 SECOND_FACTOR = {"secret": "A" * 27 + "=", "recovery_hashes": ""}
+SECURE = "POST /accounts/{name}/secure"
 
 # Valid bodies for the routes that need one. None of them changes the cluster.
 BODIES = {
@@ -36,6 +37,7 @@ BODIES = {
     "PUT /accounts/{name}/role": {"role": "domain-admin"},
     "PUT /accounts/{name}/second-factor": SECOND_FACTOR,
     RESTORE: {"uids": "1"},
+    SECURE: {"password": "pw"},
     "PUT /chunks/{name}/{id}": {"size": 1, "content": "eA=="},
     "POST /aliases": {"name": "{name}", "targets": ["joe@elsewhere.example"]},
     "PUT /aliases/{name}": {"targets": ["joe@elsewhere.example"]},
@@ -64,11 +66,13 @@ REFUSED_WITH_NETWORKS = {"PUT /accounts/{name}/access", "POST /accounts/{name}/i
 OPEN_PAGES = {"/healthz", "/readyz", "/serving", "/metrics", "/status"}  # except on admin.tls
 REMEDIES = {"PUT /accounts/{name}/access": BLOCK, "PUT /accounts/{name}/keep-deleted": {"days": 0}}
 LISTS = "GET /accounts", "GET /busy", "GET /usage/accounts", "GET /usage/accounts.csv"
+VOLATILE = {"id", "created", "uidvalidity", "now", "password_set", "password_set_by"}
 
 
 def method_and_path(route, name):
     """Fills in the route's placeholders for the account or alias `name`."""
-    return route.format(name=name, app="old", id=1, token="none",
+    route = route.replace("shares/{id}", "shares/anyone")
+    return route.format(name=name, app="old", script="mine", id=1, token="none",
                         domain=name.rpartition("@")[2]).split(" ", 1)
 
 
@@ -86,10 +90,11 @@ def request(site, route, scope, name, body=None):
 def settings_of(site, user):
     """Returns all that the admin port reports about the account, except for ids and times."""
     def stable(pairs):
-        return {k: v for k, v in pairs if k not in ("id", "created", "uidvalidity", "now")}
+        return {k: v for k, v in pairs if k not in VOLATILE}
 
     return {route: json.loads(request(site, route, "all", user.name)[1], object_pairs_hook=stable)
-            for route in ROUTES if route.startswith("GET /accounts/")}
+            for route in ROUTES if route.startswith("GET /accounts/")
+            and not route.endswith("/audit")}  # test_account_security.py checks it
 
 
 class Route(Row):
@@ -156,6 +161,10 @@ class Route(Row):
             user.put("/second-factor", SECOND_FACTOR)
         if "{app}" in self.route:
             site.admin.checked("POST", user.page + "/app-passwords", {"name": "old"})
+        if "filter" in self.route:
+            user.activate("keep;")
+        if "/shares/" in self.route:
+            user.imap("SETACL INBOX anyone lr")
         if self.route == RESTORE:
             user.put("/keep-deleted", {"days": 1})
             assert site.deliver(user) == 250
@@ -249,7 +258,7 @@ class Route(Row):
             assert site.admin.request("POST", "/domains", {"name": DOMAIN})[0] in (201, 409)
         yield
         status = self.call(site, "new-" * (self.route == "POST /accounts") + user.name)
-        writes = self.changes and self.route not in ("DELETE /accounts/{name}",
+        writes = self.changes and self.route not in ("DELETE /accounts/{name}", SECURE,
                                                      "POST /accounts/{name}/import")
         if self.route != "GET /serving":  # its answer depends on the other nodes
             assert status == 503 if writes or self.route == "GET /readyz" else status < 300, status

@@ -177,7 +177,10 @@ def test_single_messages_are_erased_if_that_is_enabled(node):
 @pytest.mark.parametrize("node", ["history: {days: 0}\n"], indirect=True, ids=[""])
 def test_names_leave_the_manifest_of_rocksdb(node):
     markers = {"last key of a table": marker()}
-    log_in(node, "joe").okay('SETMETADATA INBOX (/private/%s "x")' % tuple(markers.values()))
+    log_in(node, "joe")
+    restart(node)  # The keys of the audit log sort last, so they must be in an earlier table.
+    joe = log_in(node, "joe", create=False)
+    joe.okay('SETMETADATA INBOX (/private/%s "x")' % tuple(markers.values()))
     restart(node)
     assert any("MANIFEST" in place for place in places(find(node.data, markers)))
     node.admin.delete("joe")

@@ -225,6 +225,7 @@ def test_the_reason_for_a_refusal_is_shown_without_the_url(site):
     wait_until(lambda: user.get()["push_subscriptions"][0]["error"])
     error = user.get()["push_subscriptions"][0]["error"]
     assert error == "HTTP status 403: BadJwtToken  " + "*" * len(device.path)
+    assert user.get()["push_subscriptions"][0]["retry_at"] is None
 
 
 def test_the_dialled_address_must_be_allowed(site):
@@ -270,14 +271,18 @@ def test_a_subscription_belongs_to_its_credential(site):
     assert stored(user) == []
 
 
-def test_an_access_token_limits_the_expiry(site):
-    user, end = site.user(), int(time.time()) + 600
-    first = token_device(site, user, exp=end, sid="one")
-    assert first.create()["expires"] == date(end)
-    refreshed = token_device(site, user, exp=end + 600, sid="one")
-    refreshed.id = first.id
-    assert refreshed.update(expires=None) == {"expires": date(end + 600)}
+@pytest.mark.parametrize("end", [("PUT", "/access", BLOCK), ("POST", "/secure", {})])
+def test_a_subscription_outlives_its_access_token_but_not_a_lockout(site, end):
+    user, now = site.user(), int(time.time())
+    first = token_device(site, user, exp=now + 600, sid="one").subscribe()
+    assert now + WEEK <= user.get()["push_subscriptions"][0]["expires"] <= time.time() + WEEK
+    site.users.tokens.clear()
+    site.deliver(user)
+    assert "EmailDelivery" in first.changes()
+    assert token_device(site, user, sid="one").ids() == [first.id]
     assert token_device(site, user, sid="one", client_id="other").ids() == []
+    site.admin.checked(end[0], user.page + end[1], end[2])
+    assert stored(user) == []
 
 
 @pytest.mark.parametrize("revoke", ["password", *slow("block", "option")])

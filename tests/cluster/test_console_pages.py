@@ -154,6 +154,40 @@ def test_a_role_that_requires_a_second_factor_can_only_set_it_up(make_cluster, b
     browser.see("Set one up to continue")
 
 
+@pytest.mark.ci
+def test_support_secures_an_account_and_its_owner_sees_that(cluster, browser):
+    domain = add_domain(cluster)
+    eva, desk = add_account(cluster, "eva@" + domain), "desk@" + domain
+    add_account(cluster, desk, "support")
+    cluster.admin(2).checked("POST", "/accounts/%s/app-passwords" % eva.name, {"name": MARKUP})
+    sessions = [cluster.connect(node) for node in cluster.ids()]
+    for session in sessions:
+        session.login(eva.name, PASSWORD)
+    sessions[0].okay("SETACL INBOX %s lr" % desk)
+
+    open_as(browser, cluster, desk)
+    browser.go(page_of(eva.name, "/password"))
+    browser.see(MARKUP, "the server's operator")
+    assert browser.has("Revoke " + MARKUP) and not browser.has("New application password")
+    browser.click("Overview")
+    submit(browser, "Secure this account", {}, "Secure account")
+    password, = secrets(browser)
+    assert [session.read_response().name for session in sessions] == ["BYE"] * 3
+    submit(browser, "Stop sharing with " + desk, {}, "Stop")
+    browser.see("No forwarding, filter")
+
+    open_as(browser, cluster, eva.name, password)
+    browser.see(desk + " (support) secured the account")
+    browser.click("Security")
+    submit(browser, "Secure this account", {"Current password": password}, "Secure account")
+    assert can_log_in(cluster, eva.name, secrets(browser)[0])
+    browser.click("Audit log")
+    browser.see(MARKUP, "stopped sharing", "secured their account")
+    open_as_operator(browser, cluster, 3)
+    browser.click("Audit log")
+    browser.see("added the domain " + domain, eva.name + " secured their account")
+
+
 @slow
 def test_a_failover_is_visible(cluster, browser):
     cluster.wait_spread()

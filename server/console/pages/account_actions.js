@@ -24,7 +24,7 @@ export async function setPassword(account) {
     content: [
       h(
         'p',
-        sentence`The current password of ${account.name} stops working, and all sessions end.`,
+        sentence`The current password of ${account.name} stops working, and all sessions end. Application passwords stay valid, so use “Secure this account” if the password was stolen.`,
       ),
       password,
     ],

@@ -20,11 +20,13 @@ import { failuresCard, loginsCard, otherCards, trafficCard } from './account_tab
 import { accountBadges } from './accounts.js';
 import { accountLink, get, may, path } from './api.js';
 import { appPasswordsSection } from './app_passwords.js';
+import { auditSection, recentResetSection, resetsSection } from './audit.js';
 import { clientSetupSection } from './client_setup.js';
 import { h } from './dom.js';
 import { passwordSection } from './password.js';
 import { sendingSection } from './sending.js';
 import { secondFactorSection } from './second_factor.js';
+import { reviewSection, secureSection } from './security.js';
 import { traceSection } from './trace.js';
 import { vacationSection } from './vacation.js';
 import { heading } from './widgets.js';
@@ -42,11 +44,13 @@ const PAGES = [
     staff: 'accounts',
     sections: [
       warningsSection,
+      forOwner(recentResetSection),
       usageSection,
       forStaff(settingsSection),
       sendingSection,
       foldersSection,
       forStaff(otherCards),
+      forStaff(secureSection),
       forStaff(deletionCard),
       forStaff(coverage),
     ],
@@ -75,6 +79,7 @@ const PAGES = [
       passwordSection,
       secondFactorSection,
       appPasswordsSection,
+      resetsSection,
     ],
   },
   {
@@ -91,6 +96,14 @@ const PAGES = [
       forStaff(coverage),
     ],
   },
+  {
+    suffix: '/security',
+    label: 'Security',
+    icon: 'shield',
+    staff: 'help',
+    sections: [secureSection, reviewSection],
+  },
+  { suffix: '/audit', label: 'Audit log', icon: 'list', staff: 'help', sections: [auditSection] },
   { suffix: '/client', label: 'Mail client setup', icon: 'mail', sections: [clientSetupSection] },
 ];
 

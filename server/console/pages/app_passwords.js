@@ -55,6 +55,7 @@ export function appPasswordsSection(account) {
       [
         ['Name', each => each.name],
         ['Created', each => time(each.created)],
+        ['Created by', each => each.created_by ?? 'Not recorded'],
         ['Last used', each => time(each.last_used)],
         mayChange && [
           '',

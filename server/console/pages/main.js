@@ -4,6 +4,7 @@ import { ownAccountPages, staffAccountPages } from './account_pages.js';
 import { accountsPage, mailSearchPage } from './accounts.js';
 import { aliasesPage } from './aliases.js';
 import { ROLES, domainLink, events, get, may, post, remove, session, setSession } from './api.js';
+import { auditPage } from './audit.js';
 import { clusterPage, otherConsoles } from './cluster.js';
 import { fill, h, icon, joined } from './dom.js';
 import { domainPage } from './domain.js';
@@ -32,6 +33,7 @@ function adminPages() {
     ['/domains', domainsPage, !domain && 'Domains', 'domain'],
     ['/domains/*', domainPage, domain && 'Domain', 'domain', domain && domainLink(domain)],
     may('operate') && ['/tokens', tokensPage, 'API tokens', 'key'],
+    may('manage') && ['/audit', auditPage, 'Audit log', 'list'],
   ].filter(Boolean);
 }
 

@@ -2,8 +2,9 @@
 import { setPassword } from './account_actions.js';
 import { put, session, setSession } from './api.js';
 import { h } from './dom.js';
+import { time } from './format.js';
 import { field, form } from './forms.js';
-import { button, card, notice } from './widgets.js';
+import { button, card, facts, notice } from './widgets.js';
 
 function passwordForm() {
   const least = session.min_password_length;
@@ -56,10 +57,26 @@ function ownPasswordCard() {
     : notice('info', '', reason);
 }
 
+const passwordFacts = account =>
+  facts([
+    account.password && ['Set', account.password_set ? time(account.password_set) : 'Not recorded'],
+    account.password && ['Set by', account.password_set_by ?? 'Not recorded'],
+    [
+      'Last used',
+      account.password_last_used || account.password_set
+        ? time(account.password_last_used)
+        : 'Not recorded',
+    ],
+  ]);
+
 export const passwordSection = account =>
   account.isOwn
-    ? ownPasswordCard()
-    : card('Password', {
-        about: account.password ? 'Stored in Tidemark.' : 'The account has no local password.',
-        buttons: account.mayChange && button('Change password', () => setPassword(account)),
-      });
+    ? [card('Your password', {}, passwordFacts(account)), ownPasswordCard()]
+    : card(
+        'Password',
+        {
+          about: account.password ? 'Stored in Tidemark.' : 'The account has no local password.',
+          buttons: account.mayChange && button('Change password', () => setPassword(account)),
+        },
+        passwordFacts(account),
+      );

@@ -54,6 +54,8 @@ const FIELDS = [
   ['Name', token => h('strong', token.name)],
   ['Rights', token => RIGHTS[token.rights] ?? token.rights.replace('domain:', 'Manages ')],
   ['Created', token => time(token.created)],
+  ['Created by', token => token.created_by ?? 'Not recorded'],
+  ['Last used', token => (token.last_used ? time(token.last_used) : 'Not recorded')],
   ['', token => rowButton('Revoke', token.name, () => revoke(token)), 'buttons'],
 ];
 

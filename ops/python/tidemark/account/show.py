@@ -159,9 +159,23 @@ def script_rows(account: Item) -> Iterator[list[str]]:
         yield [clean(s["name"]), mail_size(s["bytes"]), "active" if s["active"] else ""]
 
 
+def made(when: int, by: str | None) -> str:
+    return at(when) + (" by " + clean(by) if by else "")
+
+
+def password_lines(account: Item) -> list[str]:
+    facts = []
+    if account["password"] and account.get("password_set"):
+        facts.append("set " + made(account["password_set"], account["password_set_by"]))
+    if facts or account.get("password_last_used"):
+        facts.append("last used " + at(account["password_last_used"]))
+    return ["  password " + ", ".join(facts)] if facts else []
+
+
 def app_rows(account: Item) -> Iterator[list[str]]:
     for a in account["app_passwords"]:
-        yield [clean(a["name"]), "created " + at(a["created"]), "last used " + at(a["last_used"])]
+        yield [clean(a["name"]), "created " + made(a["created"], a.get("created_by")),
+               "last used " + at(a["last_used"])]
 
 
 def push_rows(account: Item) -> Iterator[list[str]]:
@@ -215,7 +229,7 @@ def title(terminal: Terminal, account: Item) -> list[str]:
     if account["networks"]:
         facts.append("logins only from " + clean(", ".join(account["networks"])))
     return [terminal.paint(clean(account["name"]), "bold") + "  " + "; ".join(facts),
-            "  " + usage_text(account)]
+            "  " + usage_text(account), *password_lines(account)]
 
 
 def coverage(account: Item) -> str:

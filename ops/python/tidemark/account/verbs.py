@@ -6,7 +6,7 @@ import urllib.parse
 from typing import Any, Callable, List, Optional
 
 from tidemark import sending
-from tidemark.account import busy, erasing, importing, show, table, user_list
+from tidemark.account import busy, erasing, importing, security, show, table, user_list
 from tidemark.account_names import normal_name
 from tidemark.admin import local_or_given, path_part
 from tidemark.cli.parser import Given
@@ -76,6 +76,36 @@ class Account:
 
     def passwd(self) -> None:
         self.change("PUT", self.page, self.secret(), "changed")
+
+    def report(self, answer: Any, lines: List[str]) -> None:
+        if self.said.json:
+            print_json(answer)
+        else:
+            print("\n".join(lines))
+
+    def secure(self) -> None:
+        body = {}
+        if self.said.password is not None:
+            warn_secret_shown("the password")
+            body["password"] = self.said.password
+        elif self.said.ask_password:
+            body["password"] = read_secret("new password for %s" % self.said.name)
+        answer = self.admin.post(self.page + "/secure", body)
+        self.report(answer, security.secured_lines(answer))
+
+    def review(self) -> int:
+        said = self.said
+        for is_wanted, route in (
+                (said.stop_forwarding, "/forwarding"), (said.stop_filters, "/active-filter"),
+                (said.delete_filter, "/filters/" + path_part(said.delete_filter)),
+                (said.unshare, "/shares/" + path_part(said.unshare))):
+            if is_wanted:
+                self.admin.text("DELETE", self.page + route)
+        if said.stop_vacation:
+            self.admin.text("PUT", self.page + "/vacation", {"isEnabled": False})
+        answer = self.admin.get(self.page + "/review")
+        self.report(answer, security.review_lines(said.name, answer))
+        return 1 if answer["unread"] else 0
 
     def app_password(self) -> None:
         page = self.page + "/app-passwords"

@@ -45,6 +45,27 @@ COMMAND = Command(
           PASSWORD_INPUT + " " + SPECIAL_LIMITS, (NAME,), SECRET + QUOTA + RATES, DONE % "added"),
      Verb("passwd", "change an account's password", "account.verbs:Account.passwd",
           PASSWORD_INPUT, (NAME,), SECRET, CHANGED),
+     Verb("secure", "lock out an intruder who has an account's password",
+          "account.verbs:Account.secure",
+          """Generates a new password, and ends all application passwords, sessions, access
+          tokens, push subscriptions and open submissions. It then shows the forwarding, filters
+          and shares that an intruder may have left. An account without a local password gets one
+          only if you specify it.""", (NAME,),
+          (Option("--ask-password", "", """Prompt for the new password, or read it from
+                  stdin."""), SECRET[-1]),
+          "With --json, the command prints the response of the admin API instead."),
+     Verb("review", "show or remove what an intruder may have left",
+          "account.verbs:Account.review",
+          """Shows the account's forwarding, filters, vacation reply, shares and second factor,
+          after removing those that the options name. The exit code is 1 if a part could not be
+          read.""", (NAME,),
+          (Option("--stop-forwarding", "", "Stop forwarding the account's mail."),
+           Option("--stop-filters", "", "Deactivate the active Sieve script."),
+           Option("--delete-filter", "SCRIPT", "Delete this Sieve script.", default=""),
+           Option("--stop-vacation", "", "Turn off the vacation reply."),
+           Option("--unshare", "WHO", "Remove this user or group from the ACLs of all folders.",
+                  default="")),
+          "With --json, the command prints the response of the admin API instead."),
      Verb("app-password", "list, create or revoke application passwords",
           "account.verbs:Account.app_password",
           """Lists the account's application passwords. An application password lets a client
@@ -53,7 +74,8 @@ COMMAND = Command(
                   be displayed again."""),
            Option("--revoke", "LABEL", """Delete this application password and end all sessions
                   of the account.""")),
-          """Prints {"app_passwords":[{"name":LABEL,"created":..,"last_used":..},..]}, or
+          """Prints {"app_passwords":[{"name":LABEL,"created":..,"created_by":..,
+          "last_used":..},..]}, or
           {"name":LABEL,"password":..} for a new password. last_used is accurate to the hour,
           and is null if the password was never used."""),
      Verb("import", "create accounts from a list, with their password hashes",

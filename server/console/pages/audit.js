@@ -1,0 +1,69 @@
+// audit.js: the audit log of an account, of a domain, or of the whole server.
+import { get, may, query, session } from './api.js';
+import { fill, h } from './dom.js';
+import { now, time } from './format.js';
+import { button, card, deferred, heading, notice, table } from './widgets.js';
+
+const RECENT_SECONDS = 30 * 86400;
+
+// Returns the newest entries, with a button that adds older ones.
+const entryList = (url, parameters, whenEmpty) =>
+  deferred(async () => {
+    const element = h('div');
+    const entries = [];
+    const load = async after => {
+      const page = await get(url + query({ ...parameters, after }));
+      entries.push(...page.entries);
+      const fields = [
+        ['When', entry => time(entry.time)],
+        ['What happened', entry => entry.text],
+        entries.some(entry => entry.address) && ['From', entry => entry.address],
+      ];
+      const older = button('Show older entries', () => load(page.next));
+      return fill(
+        element,
+        table(fields, entries, whenEmpty, Infinity),
+        page.next && h('div.pager', older),
+      );
+    };
+    return load();
+  });
+
+const logCard = (url, about) =>
+  card('Changes and access', { about }, entryList(url, {}, 'Nothing has been recorded yet.'));
+
+export const auditPage = () => [
+  heading('Audit log'),
+  logCard(
+    'audit',
+    `Who changed ${session.domain ? 'the domain' : 'a domain'}, an account or an alias, and who viewed the subjects of messages.`,
+  ),
+];
+
+export const auditSection = account =>
+  logCard(
+    `${account.base}/audit`,
+    'Who changed this account, and who viewed the subjects of its messages. Changes made in a mail client are not listed.',
+  );
+
+export const resetsSection = account =>
+  (account.isOwn || may('help')) &&
+  card(
+    'Password resets by staff',
+    { about: 'Each time that staff set a password for this account, or gained other access to it.' },
+    entryList(`${account.base}/audit`, { resets: true }, 'None has been recorded.'),
+  );
+
+// Notifies the owner of a recent reset. The Passwords page reports a failure to load them.
+export async function recentResetSection(account) {
+  const page = await get(`${account.base}/audit?resets=true&limit=1`).catch(() => null);
+  const entry = page?.entries[0];
+  return (
+    entry?.time > now() - RECENT_SECONDS &&
+    notice(
+      'info',
+      time(entry.time),
+      h('p', entry.text, ' If you did not expect this, contact your administrator.'),
+    )
+  );
+}

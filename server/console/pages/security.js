@@ -1,0 +1,172 @@
+// security.js: "Secure this account", and the settings that an intruder may have left.
+import { accountLink, get, path, post, put, remove, session } from './api.js';
+import { h, sentence } from './dom.js';
+import { counted, time } from './format.js';
+import { ask, confirm, field, reveal } from './forms.js';
+import { changed, refresh } from './router.js';
+import { actions, badge, button, card, deferred, notice, rowButton, table } from './widgets.js';
+
+const ACTIONS = {
+  redirect: 'Forwards mail to',
+  notify: 'Sends a notification to',
+  fileinto: 'Moves mail to',
+  include: 'Runs the filter',
+  vacation: 'Sends an automatic reply',
+  discard: 'Deletes mail',
+  reject: 'Rejects mail',
+  ereject: 'Rejects mail',
+};
+
+const linkTo = (account, tab) => (account.isOwn ? `#/me${tab}` : accountLink(account.name, tab));
+
+function secureForm(account) {
+  const hasPassword = account.password;
+  return [
+    h(
+      'p',
+      sentence`All application passwords, sessions and push notifications of ${account.name} end. `,
+      hasPassword
+        ? 'Every mail client then needs the new password.'
+        : 'Its password is not stored here, so change it first where it is stored.',
+    ),
+    account.isOwn &&
+      field('old_password', 'Current password', {
+        type: 'password',
+        required: true,
+        autocomplete: 'current-password',
+      }),
+    hasPassword &&
+      field('password', 'New password', {
+        type: 'password',
+        autocomplete: 'new-password',
+        parse: text => text || undefined,
+        hint: 'Leave it empty to get a generated one.',
+      }),
+  ];
+}
+
+async function secure(account) {
+  let result;
+  await ask('Secure this account?', {
+    content: secureForm(account),
+    submitLabel: 'Secure account',
+    isDangerous: true,
+    submit: async values => {
+      result = await post(`${account.base}/secure`, values);
+    },
+  });
+  if (!result) return;
+  await reveal(
+    result.password_changed ? 'The account is secured' : 'All sessions have ended',
+    [
+      result.warnings.map(text => [h('strong', text), ' ']),
+      result.password && 'The new password cannot be shown again. ',
+      'Next, check what an intruder may have left.',
+    ],
+    result.password ? [['New password', result.password]] : [],
+  );
+  if (location.hash === linkTo(account, '/security')) await refresh();
+  else location.hash = linkTo(account, '/security');
+}
+
+export function secureSection(account) {
+  // Staff secure their own account as its owner, with its password.
+  const isOwn = session.account && account.name === session.name;
+  const target = isOwn ? { ...account, isOwn, base: 'me' } : account;
+  return (
+    account.mayChange &&
+    !session.app_password &&
+    card('Stolen password?', {
+      about: 'Sets a new password, and signs out every device and application.',
+      buttons: button('Secure this account', () => secure(target), 'destructive'),
+    })
+  );
+}
+
+const removal = (label, subject, consequence, request) =>
+  rowButton(label, subject, () =>
+    changed(confirm(`${label} ${subject}?`, consequence, label, request), 'The change was saved.'),
+  );
+
+const filterRow = (base, filter) => [
+  [sentence`Filter ${filter.name} `, filter.active ? badge('Active', 'warn') : badge('Inactive')],
+  [
+    filter.actions.map(each => h('div', ACTIONS[each.command], sentence` ${each.target}`)),
+    filter.more_actions > 0 && h('div', `And ${counted(filter.more_actions, 'more action')}`),
+    filter.actions.length === 0 && 'Does not forward, move or delete mail',
+  ],
+  actions(
+    filter.active &&
+      removal('Turn off', `filter ${filter.name}`, 'It is kept, but no longer runs.', () =>
+        remove(`${base}/active-filter`),
+      ),
+    removal('Delete', `filter ${filter.name}`, 'All of its rules are deleted permanently.', () =>
+      remove(base + path`/filters/${filter.name}`),
+    ),
+  ),
+];
+
+const shareRow = (base, share) => [
+  sentence`Shared with ${share.who}`,
+  share.folders.join(', '),
+  removal('Stop', `sharing with ${share.who}`, 'They lose access to all of these folders.', () =>
+    remove(base + path`/shares/${share.id}`),
+  ),
+];
+
+// Returns [setting, details, buttons] for each finding.
+function findings(account, review) {
+  const { base } = account;
+  return [
+    review.forwarding.length > 0 && [
+      'Forwarding',
+      sentence`Forwards mail to ${review.forwarding.join(', ')}`,
+      removal('Stop', 'forwarding', 'New mail stays in this account.', () =>
+        remove(`${base}/forwarding`),
+      ),
+    ],
+    ...review.filters.map(filter => filterRow(base, filter)),
+    review.vacation && [
+      'Vacation reply',
+      h('a', { href: linkTo(account, '/vacation') }, 'Turned on'),
+      removal('Turn off', 'the vacation reply', 'Its text is kept.', () =>
+        put(`${base}/vacation`, { isEnabled: false }),
+      ),
+    ],
+    ...review.shares.map(share => shareRow(base, share)),
+    review.second_factor && [
+      'Second factor',
+      [
+        h('a', { href: linkTo(account, '/password') }, `Set up: ${time(review.second_factor)}`),
+        '. If an intruder did this, the operator must remove it.',
+      ],
+    ],
+  ].filter(Boolean);
+}
+
+async function reviewTable(account) {
+  const review = await get(`${account.base}/review`);
+  const unread = review.unread.join(', ').replace('_', ' ');
+  return [
+    unread && notice('bad', 'This list is incomplete', h('p', `Could not read: ${unread}.`)),
+    table(
+      [
+        ['Setting', row => row[0]],
+        ['Details', row => row[1]],
+        account.mayChange && ['', row => row[2], 'buttons'],
+      ],
+      findings(account, review),
+      unread ? 'Try again later.' : 'No forwarding, filter, vacation reply or shared folder.',
+      Infinity,
+    ),
+  ];
+}
+
+export const reviewSection = account =>
+  card(
+    'What an intruder may have left',
+    {
+      about: `These settings outlast a new password. Remove those that ${account.isOwn ? 'you do' : 'the user does'} not recognize.`,
+    },
+    deferred(() => reviewTable(account)),
+  );
