@@ -16,6 +16,7 @@ RESTORE = "POST /accounts/{name}/restore"
 RENAME = "POST /accounts/{name}/rename"
 SECOND_FACTOR = {"secret": "A" * 27 + "=", "recovery_hashes": ""}
 SECURE = "POST /accounts/{name}/secure"
+GUEST = "share-guest@" + DOMAIN
 
 # Valid bodies for the routes that need one. None of them changes the cluster.
 BODIES = {
@@ -66,12 +67,13 @@ REFUSED_WITH_NETWORKS = {"PUT /accounts/{name}/access", "POST /accounts/{name}/i
 OPEN_PAGES = {"/healthz", "/readyz", "/serving", "/metrics", "/status"}  # except on admin.tls
 REMEDIES = {"PUT /accounts/{name}/access": BLOCK, "PUT /accounts/{name}/keep-deleted": {"days": 0}}
 LISTS = "GET /accounts", "GET /busy", "GET /usage/accounts", "GET /usage/accounts.csv"
-VOLATILE = {"id", "created", "uidvalidity", "now", "password_set", "password_set_by"}
+VOLATILE = {"id", "created", "uidvalidity", "now", "password_set", "password_set_by",
+            "password_last_used"}
 
 
 def method_and_path(route, name):
     """Fills in the route's placeholders for the account or alias `name`."""
-    route = route.replace("shares/{id}", "shares/anyone")
+    route = route.replace("shares/{id}", "shares/" + GUEST)
     return route.format(name=name, app="old", script="mine", id=1, token="none",
                         domain=name.rpartition("@")[2]).split(" ", 1)
 
@@ -164,7 +166,8 @@ class Route(Row):
         if "filter" in self.route:
             user.activate("keep;")
         if "/shares/" in self.route:
-            user.imap("SETACL INBOX anyone lr")
+            site.admin.request("POST", "/accounts", {"name": GUEST, "password": None})
+            user.imap("SETACL INBOX %s lr" % GUEST)
         if self.route == RESTORE:
             user.put("/keep-deleted", {"days": 1})
             assert site.deliver(user) == 250

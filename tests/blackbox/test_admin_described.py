@@ -63,7 +63,8 @@ def pages(panel):
 
 def filled(path, name=ANN):
     name = ALIAS if name == ANN and path.startswith("/aliases/") else name
-    return path.format(name=quote(name), app="phone", id="1", token="none", domain="example.org")
+    return path.format(name=quote(name), app="phone", script="main", id="1", token="none",
+                       domain="example.org")
 
 
 def test_answers_are_as_described(far, panels, ann):

@@ -286,6 +286,9 @@ def test_idle_connections_do_not_lock_users_out(site):
 # ---- roles ----
 
 SUPPORT_CHANGES = {
+    "POST /accounts/{name}/secure", "DELETE /accounts/{name}/active-filter",
+    "DELETE /accounts/{name}/filters/{script}", "DELETE /accounts/{name}/shares/{id}",
+    "DELETE /accounts/{name}/sending", "DELETE /domains/{domain}/sending",
     "POST /accounts", "PUT /accounts/{name}", "PUT /accounts/{name}/access",
     "PUT /accounts/{name}/addresses", "POST /accounts/{name}/kick", "PUT /accounts/{name}/quota",
     "DELETE /accounts/{name}/quota",
@@ -300,7 +303,8 @@ def test_each_role_has_the_described_routes(site):
     for route, (scopes, _) in ROUTES.items():
         method, path = route.split()
         allowed = {"domain-admin": "domain" in scopes,
-                   "support": route in SUPPORT_CHANGES or (method == "GET" and "domain" in scopes)}
+                   "support": route in SUPPORT_CHANGES or (
+                       method == "GET" and "domain" in scopes and path != "/audit")}
         for role, c in ("domain-admin", admin), ("support", support):
             assert (role in paths[path][method.lower()]["x-roles"]) == allowed[role], (role, route)
             status = c.status(*method_and_path(route, "missing@" + DOMAIN), {})
@@ -423,7 +427,7 @@ def test_the_routes_of_the_console_are_as_described(site):
     own = {path: of for path, of in doc["paths"].items() if re.match("/(me|session)(/|$)", path)}
     assert len(own) >= 8
     for path, of in own.items():
-        allowed = c.send("PATCH", "/api" + path.format(app="x"))[2]["Allow"].split(", ")
+        allowed = c.send("PATCH", "/api" + re.sub("{.*}", "x", path))[2]["Allow"].split(", ")
         assert set(allowed) - {"HEAD"} == {method.upper() for method in of}, path
         if "get" in of:
             schema = of["get"]["responses"]["200"]["content"]["application/json"]["schema"]

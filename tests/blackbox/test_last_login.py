@@ -46,8 +46,8 @@ def test_only_the_owners_successful_login_is_recorded_and_only_once(own_server):
     wait_until(lambda: last_logins(s))
     recorded = last_logins(s)
     assert list(recorded) == ["joe"] and began <= recorded["joe"] <= time.time()
+    assert all(log_in(s, "joe") for _ in range(3))
     s.admin.passwd("joe", "new")
-    assert all(log_in(s, "joe", "new") for _ in range(3))
     assert writes(s) == 1
     s.kill()
     s.start()

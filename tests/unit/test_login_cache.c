@@ -21,7 +21,7 @@ static void teardown(void)
 static struct login at(const char *account, const char *password, const char *service,
 		       const char *address)
 {
-	return (struct login){ account, span_str(password), service, address };
+	return (struct login){ account, span_str(password), service, address, 0 };
 }
 
 static enum cached look_at(const char *service, const char *address, uint64_t now)
