@@ -63,6 +63,7 @@ def test_a_new_configuration_rejects_weak_passwords(tmp_path):
         for weak in (good[:7], name.upper(), "Xaver.Quirin", name + "1", "password", "12345678",
                      "Password123", "qwertyuiop", "iloveyou", "a" * 20):
             for method, path, more in (("POST", "/accounts", {"name": name}),
+                                       ("POST", "/accounts/%s/secure" % name, {}),
                                        ("PUT", "/accounts/" + name, {})):
                 assert server.admin.request(method, path, {"password": weak, **more})[0] == 400
             assert c.status("PUT", "/me/password", {"old_password": good, "password": weak}) == 400

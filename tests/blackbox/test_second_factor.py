@@ -69,7 +69,9 @@ def test_a_sign_in_takes_the_main_password_and_each_code_once(site):
 
     user.put("/role", {"role": "support"})
     wait_until(lambda: sum(user.page + "/role" in line for line in list(site.server.logs)) == 2)
-    visible = json.dumps([user.get(), site.admin.list(), list(site.server.logs)]).lower()
+    wait_until(lambda: "set up a second factor" in json.dumps(user.get("/audit")))
+    visible = json.dumps([user.get(), user.get("/audit"), user.get("/review"), site.admin.list(),
+                          list(site.server.logs)]).lower()
     for secret in (app.secret, base64.b64encode(base64.b32decode(app.secret)).decode(),
                    *app.recovery_codes):
         assert secret.lower() not in visible
@@ -121,7 +123,8 @@ def test_of_all_staff_only_the_operator_removes_it(site):
     for staff in signed_in(site, "support"), signed_in(site, "domain-admin"):
         assert staff.status("DELETE", user.page + "/second-factor") == 403
         for method, path, body in (("PUT", "", {"password": None}), ("POST", "/kick", None),
-                                   ("PUT", "", {"password": "pw"}),
+                                   ("PUT", "", {"password": "new"}),
+                                   ("POST", "/secure", {"password": "pw"}),
                                    ("POST", "/rename", {"name": "new-" + user.name}),
                                    ("POST", "/rename", {"name": user.name})):
             staff.call(method, user.page + path, body)
