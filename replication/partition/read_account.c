@@ -15,6 +15,8 @@
 #include "storage/change/rights.h"
 #include "storage/state/rows.h"
 
+#include <glib.h>
+
 enum { SYSTEM_NAMES_MAX = 1000 }; /* of a partition, that are kept */
 
 /* ---- quota ---- */
@@ -403,6 +405,21 @@ bool read_refuses_name(struct partition *p, const struct account *a, struct read
 	return true;
 }
 
+/* `names` has one name, or since protocol 10 two with a line feed between them. */
+static bool has_either_entry(const struct account *a, const char *names)
+{
+	const char *end = strchr(names, '\n');
+
+	if (end == NULL)
+		return metadata_find(a->metadata, 0, READER_OWNER, names) != NULL;
+	char *first = g_strndup(names, (size_t)(end - names));
+	bool has = metadata_find(a->metadata, 0, READER_OWNER, first) != NULL ||
+		   metadata_find(a->metadata, 0, READER_OWNER, end + 1) != NULL;
+
+	g_free(first);
+	return has;
+}
+
 void read_account_row(const struct partition *p, struct account *a, struct read_job *j)
 {
 	Tm__ReadFrame f = TM__READ_FRAME__INIT;
@@ -414,7 +431,7 @@ void read_account_row(const struct partition *p, struct account *a, struct read_
 	for (size_t i = 0; i < what->n_below; i++)
 		add_names(a, what->below[i], &f);
 	f.has_entry = metadata_find(a->metadata, 0, READER_OWNER, what->entry) != NULL ||
-		      metadata_find(a->metadata, 0, READER_OWNER, what->or_entry) != NULL;
+		      has_either_entry(a, what->or_entry);
 	f.account = a->row;
 	f.outcome = outcome_for(p, a, j);
 	f.end = true;

@@ -151,6 +151,7 @@ void lmtp_recipient_set_scripts(struct lmtp_recipient *r, const struct scripts_r
 					       .bytes = read->text.bytes };
 	if (read->away.bytes > 0)
 		r->own.away = must_strdup(read->away);
+	forwarding_parse(read->forwarding, &r->own.forwarding);
 }
 
 void lmtp_recipient_free(struct lmtp_recipient *r)
@@ -164,6 +165,7 @@ void lmtp_recipient_free(struct lmtp_recipient *r)
 	free(r->own.name);
 	free(r->own.text);
 	free(r->own.away);
+	forwarding_clear(&r->own.forwarding);
 	memory_charge_lower(&r->script_charge, 0);
 	free(r->reason);
 	lmtp_report_free(&r->report);
@@ -303,7 +305,8 @@ static void send_ready_ones(struct lmtp_delivery *d)
 		r->state = RECIPIENT_SENT;
 		d->in_flight++;
 		if (d->filtering != NULL &&
-		    (d->filtering->global->count > 0 || r->own.text != NULL || r->own.away != NULL))
+		    (d->filtering->global->count > 0 || r->own.text != NULL ||
+		     r->own.away != NULL || r->own.forwarding.count > 0))
 			begin_filter(d, r);
 		else
 			send_append(d, r);

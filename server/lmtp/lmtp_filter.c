@@ -16,6 +16,7 @@
 #include "server/auth/sender_rule.h"
 #include "server/lmtp/lmtp_claim.h"
 #include "server/lmtp/lmtp_decision.h"
+#include "server/lmtp/lmtp_forward.h"
 #include "server/lmtp/lmtp_mails.h"
 #include "server/lmtp/lmtp_notice.h"
 #include "server/lmtp/lmtp_origin.h"
@@ -49,6 +50,7 @@ struct filter {
 	struct sieve_run *run;
 	Tm__SieveAnswer *answer;
 	struct frame_files texts;
+	size_t forwards;            /* lmtp_forward_count() of the answer, before the claim */
 	bool must_keep;             /* whatever the scripts say */
 	Tm__SieveStore keep, *kept; /* where no script says anything */
 
@@ -245,7 +247,7 @@ static void log_result(const struct filter *f)
 	for (size_t i = 0; i < a->n_stores; i++)
 		put_word(&into, place_name(f, a->stores[i]->mailbox));
 	for (size_t i = 0; i < a->n_mails; i++)
-		if (i >= 64 || (f->o.report->unsent >> i & 1) == 0)
+		if (!a->mails[i]->forwarded && (i >= 64 || (f->o.report->unsent >> i & 1) == 0))
 			put_word(&to, a->mails[i]->recipients[0]);
 	if (to.bytes > 0)
 		remember(f, is_sent_away(f) ? "redirected" : "sent", buf_span(&to));
@@ -256,7 +258,7 @@ static void log_result(const struct filter *f)
 		log_info("discarded by a Sieve script", LOG_STR("account", f->o.name),
 			 LOG_STR("recipient", f->o.address), LOG_STR("sender", f->o.common->sender),
 			 LOG_SPAN("rule", buf_span(&rule)));
-	} else if (a->n_mails > 0 || is_filed(a)) {
+	} else if (a->n_mails > lmtp_forward_count(a) || is_filed(a)) {
 		log_info("sorted by a Sieve script", LOG_STR("account", f->o.name),
 			 LOG_STR("recipient", f->o.address), LOG_STR("sender", f->o.common->sender),
 			 LOG_SPAN("into", buf_span(&into)), LOG_SPAN("sent_to", buf_span(&to)),
@@ -277,7 +279,7 @@ static void put_kept(const struct filter *f, struct buf *text)
 {
 	if (f->without_own || f->answer->own_bad)
 		buf_printf(text, "the filter \"%s\" failed", f->o.own->name);
-	else if (f->must_keep)
+	else if (f->must_keep && (f->forwards == 0 || f->answer->n_stores == 0))
 		buf_puts(text, f->answer->good ? "a filter could not redirect the message"
 					       : "a filter failed");
 	else if (f->o.own->text != NULL)
@@ -314,6 +316,38 @@ static void refuse(struct filter *f)
 	buf_free(&text);
 }
 
+/* Applies FW1, and adds the result to the report. */
+static void end_forwarding(struct filter *f)
+{
+	struct lmtp_report *report = f->o.report;
+	struct buf to = { 0 };
+	size_t sent = lmtp_forward_put_sent(&to, f->answer, report);
+
+	if (lmtp_forward_count(f->answer) < f->forwards)
+		lmtp_seen(f->o.front, report, "not-forwarded",
+			  lmtp_claim_is_limited(f->claim)
+				  ? "the limit on forwarded messages is reached"
+				  : "the message was forwarded before");
+	if (sent == 0)
+		return;
+	if (sent == f->forwards && !f->o.own->forwarding.keeps_copy && !f->must_keep)
+		lmtp_forward_drop_copy(f->answer);
+	char *scripts = report->decision;
+
+	buf_putc(&to, '\0');
+	if (f->answer->n_stores == 0 && !f->must_keep)
+		report->decision = g_strdup_printf("forwarded to %s without keeping a copy", to.at);
+	else
+		report->decision =
+			g_strconcat(scripts != NULL ? scripts : "", scripts != NULL ? "; " : "",
+				    "forwarded to ", to.at, NULL);
+	lmtp_seen(f->o.front, report, "forwarded", to.at);
+	log_info("forwarded", LOG_STR("account", f->o.name), LOG_STR("recipient", f->o.address),
+		 LOG_STR("sender", f->o.common->sender), LOG_STR("sent_to", to.at));
+	g_free(scripts);
+	buf_free(&to);
+}
+
 static void store_all(struct filter *f)
 {
 	const Tm__SieveAnswer *a = f->answer;
@@ -321,6 +355,7 @@ static void store_all(struct filter *f)
 	if (a != NULL) {
 		log_result(f);
 		decide(f);
+		end_forwarding(f);
 	}
 	if (a == NULL || (f->must_keep && a->n_stores == 0))
 		keep(f);
@@ -364,7 +399,9 @@ static void on_mailed(void *data, enum lmtp_mails_end how)
 
 	if (how == LMTP_MAILS_DEFERRED) {
 		f->o.report->obstacle =
-			"a filter redirects the message, but the relay is unavailable";
+			f->forwards > 0
+				? "the account forwards the message, but the relay is unavailable"
+				: "a filter redirects the message, but the relay is unavailable";
 		finish(f, TM__OUTCOME__UNAVAILABLE);
 		return;
 	}
@@ -385,6 +422,8 @@ static void send_mails(struct filter *f)
 					      .answer = f->answer,
 					      .texts = &f->texts,
 					      .original = f->o.common->copy,
+					      .may_defer_forward =
+						      lmtp_forward_may_wait(f->o.origin),
 					      .done = on_mailed,
 					      .data = f };
 
@@ -565,6 +604,7 @@ static void on_ran(void *data, enum sieve_end how, Tm__SieveAnswer *a,
 		on_stopped(f);
 		return;
 	}
+	f->forwards = lmtp_forward_count(a);
 	f->must_keep = !a->good && a->n_mails == 0; /* to discard it was not what they wanted */
 	if (!a->good)
 		log_trouble(f, "a Sieve script has an error", a->own_bad ? a->own_text : a->text);
@@ -603,6 +643,8 @@ static void run(struct filter *f)
 			(ProtobufCBinaryData){ strlen(f->o.own->away), (uint8_t *)f->o.own->away };
 		q.away = &away;
 	}
+	q.forward_to = (char **)(uintptr_t)f->o.own->forwarding.to;
+	q.n_forward_to = f->o.own->forwarding.count;
 	q.sender = c->sender;
 	q.client_name = c->client_name;
 	q.client_address = c->client_address;
@@ -668,7 +710,7 @@ void lmtp_filter_begin(const struct lmtp_filter_options *o)
 	f->address = own_address(o);
 	front_client_init(&f->here, o->front, &ops, (client_id){ { 0 } });
 	f->places = lmtp_places_new(o->front, o->account, o->names);
-	if (o->common->global->want_marks || o->own->away != NULL ||
+	if (o->common->global->want_marks || o->own->away != NULL || o->own->forwarding.count > 0 ||
 	    marks_are_wanted(span_of(o->own->text, o->own->bytes)))
 		begin_memory(f);
 	else

@@ -9,6 +9,7 @@
 #include "server/front/front.h"
 #include "server/lmtp/lmtp_copy.h"
 #include "server/relay/relay.h"
+#include "server/sieve/forwarding.h"
 #include "server/sieve/script_files.h"
 #include "server/sieve/sieve.h"
 
@@ -45,6 +46,7 @@ struct lmtp_script {
 	char *name, *text;
 	size_t bytes; /* of the text */
 	char *away;   /* the script of a vacation reply (away.h); NULL: none is due */
+	struct mail_forwarding forwarding;
 };
 
 /* NULL if no script is there to look at it. `own`: some recipient has one of his own. */

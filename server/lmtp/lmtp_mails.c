@@ -37,7 +37,7 @@ static void log_unsent(const struct mails *s, const Tm__SieveMail *m, enum relay
 		 LOG_STR("account", s->o.account), LOG_STR("recipient", m->recipients[0]),
 		 LOG_STR("why", why));
 	char *text = g_strdup_printf("%s: %s", m->recipients[0], why);
-	lmtp_seen(s->o.front, s->o.report, "not-sent", text);
+	lmtp_seen(s->o.front, s->o.report, m->forwarded ? "not-forwarded" : "not-sent", text);
 	g_free(text);
 }
 
@@ -57,9 +57,10 @@ static void on_said(void *data, const struct relay_answer *answer)
 		log_unsent(s, m, said, answer->reply.text);
 		s->o.report->unsent |= s->at <= 64 ? UINT64_C(1) << (s->at - 1) : 0;
 	}
-	if (m->redirected && said == RELAY_UNAVAILABLE)
+	if (m->redirected && said == RELAY_UNAVAILABLE && (!m->forwarded || s->o.may_defer_forward))
 		s->end = LMTP_MAILS_DEFERRED;
-	else if (m->redirected && said == RELAY_REFUSED && s->end == LMTP_MAILS_SENT)
+	else if (m->redirected && !m->forwarded && said == RELAY_REFUSED &&
+		 s->end == LMTP_MAILS_SENT)
 		s->end = LMTP_MAILS_REFUSED;
 	next(s);
 }

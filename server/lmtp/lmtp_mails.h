@@ -29,6 +29,7 @@ struct lmtp_mails_options {
 	const Tm__SieveAnswer *answer;       /* with a mail at least */
 	const struct frame_files *texts;
 	struct lmtp_copy *original; /* the message as it arrived */
+	bool may_defer_forward;     /* FW2 */
 	/* Called once, as the last action; possibly from within lmtp_mails_begin(). */
 	void (*done)(void *data, enum lmtp_mails_end end);
 	void *data;

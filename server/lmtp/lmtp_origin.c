@@ -3,6 +3,8 @@
 #include "replication/router/label.h"
 #include "server/dialog/caller.h"
 #include "server/front/history_note.h"
+#include "storage/base/err.h"
+#include "storage/mail/date.h"
 
 #include <glib.h>
 #include <string.h>
@@ -39,7 +41,7 @@ void lmtp_origin_hear(struct lmtp_origin *o, struct span bytes)
 	buf_put(&o->head, bytes.at, bytes.bytes < room ? bytes.bytes : room);
 }
 
-/* ---- the queue id ---- */
+/* ---- the topmost Received field ---- */
 
 static bool is_blank(char c)
 {
@@ -71,15 +73,35 @@ static struct span next_word(struct span *rest)
 	return word;
 }
 
-/* "id 4XyZ" of the first field of a header, if that is Received; empty: there is none. */
-static struct span queue_id_of(struct span header)
+/* Returns the value of the first field if that is Received, and otherwise an empty span. */
+static struct span received_value(struct span header)
 {
 	static const char name[] = "Received:";
 	struct span field = first_field(header);
 
 	if (field.bytes < strlen(name) || !span_is(span_of(field.at, strlen(name)), name))
 		return span_of("", 0);
-	field = span_of(field.at + strlen(name), field.bytes - strlen(name));
+	return span_of(field.at + strlen(name), field.bytes - strlen(name));
+}
+
+int64_t lmtp_origin_received(const struct lmtp_origin *o)
+{
+	struct span field = received_value(buf_span(&o->head));
+	const char *semicolon = memrchr(field.at, ';', field.bytes);
+	struct mail_date date;
+
+	if (semicolon == NULL)
+		return 0;
+	struct span text = span_of(semicolon + 1, field.bytes - (size_t)(semicolon + 1 - field.at));
+
+	return mail_date_parse(text, &date) == OK ? date.unix_seconds : 0;
+}
+
+/* "id 4XyZ" of the first field of a header, if that is Received; empty: there is none. */
+static struct span queue_id_of(struct span header)
+{
+	struct span field = received_value(header);
+
 	while (field.bytes > 0)
 		if (span_is(next_word(&field), "id"))
 			return next_word(&field);

@@ -23,6 +23,8 @@ struct lmtp_origin *lmtp_origin_new(Tm__Visitor *who, struct span sender);
 void lmtp_origin_free(struct lmtp_origin **o);
 /* The next bytes of the message, as it came. */
 void lmtp_origin_hear(struct lmtp_origin *o, struct span bytes);
+/* Returns the time of the topmost Received field in Unix seconds, or 0 if there is none. */
+int64_t lmtp_origin_received(const struct lmtp_origin *o);
 
 /* Describes the message, which was uploaded as `m`, with its envelope and the report, for an op
  * that stores it. *to borrows from all of them. */

@@ -39,6 +39,16 @@ static bool sends_replies(struct lmtp_session *s)
 	return lmtp_of(s)->filters.sieve != NULL && lmtp_of(s)->filters.relay != NULL;
 }
 
+/* Returns the annotations with which an account sends mail without a script, or NULL. */
+static const char *sending_entries(struct lmtp_session *s)
+{
+	if (!sends_replies(s))
+		return NULL;
+	return router_knows(front_router(s->dialog.client.front), FEATURE_FORWARDING) ? ENTRY_AWAY
+		       "\n" ENTRY_FORWARDING
+										      : ENTRY_AWAY;
+}
+
 /* ---- the reply ---- */
 
 static void end_command(struct lmtp_session *s, const char *answer)
@@ -99,16 +109,17 @@ static void on_script(void *data, const struct scripts_result *r)
 	const struct memory_payer payer = { dialog_payer(&s->dialog).budget,
 					    lmtp_recipient_account(recipient) };
 	struct memory_charge charge = { 0 };
+	size_t bytes = r->text.bytes + r->away.bytes + r->forwarding.bytes;
 
 	s->scripts = NULL;
-	s->script_bytes += r->text.bytes + r->away.bytes;
+	s->script_bytes += bytes;
 	if (r->outcome != TM__OUTCOME__DONE) {
 		refuse(s, "451 4.3.0", "temporary lookup failure, try again later",
 		       "recipient-deferred", "the account's partition is unavailable");
 	} else if (s->script_bytes > SCRIPTS_MAX_BYTES) {
 		refuse(s, "452 4.5.3", "too many recipients", NULL,
 		       "too many recipients with scripts");
-	} else if (!memory_charge_raise(&charge, payer, r->text.bytes + r->away.bytes)) {
+	} else if (!memory_charge_raise(&charge, payer, bytes)) {
 		refuse(s, "452 4.3.1", "insufficient memory, try again later", "recipient-deferred",
 		       "the memory limit is reached");
 	} else {
@@ -269,7 +280,7 @@ static void start_resolver(struct dialog *d)
 		.room_for = s->size,
 		.is_queued = is_queued(s),
 		.entry = lmtp_of(s)->filters.sieve != NULL ? SCRIPT_LIST_ENTRY : NULL,
-		.or_entry = sends_replies(s) ? ENTRY_AWAY : NULL,
+		.or_entry = sending_entries(s),
 	};
 
 	dialog_wait(d);

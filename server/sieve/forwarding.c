@@ -4,6 +4,14 @@
 
 #define NO_COPY "no-copy"
 
+void forwarding_ask(struct arena *a, Tm__ReadMetadata *what)
+{
+	static char entry[] = ENTRY_FORWARDING;
+
+	what->entries = arena_more(a, what->entries, what->n_entries, sizeof(*what->entries));
+	what->entries[what->n_entries++] = entry;
+}
+
 void forwarding_parse(struct span value, struct mail_forwarding *ret)
 {
 	*ret = (struct mail_forwarding){ .keeps_copy = true };

@@ -4,10 +4,12 @@
  *	copy                    or "no-copy"
  *	ann@example.org         one line for each address
  *
- * A delivery passes them to the Sieve worker (worker/forward.h). Pure; thread: any. */
+ * server/lmtp/lmtp_forward.h describes their delivery. Pure; thread: any. */
 #ifndef SERVER_SIEVE_FORWARDING_H
 #define SERVER_SIEVE_FORWARDING_H
 
+#include "proto/read.pb-c.h"
+#include "storage/base/arena.h"
 #include "storage/base/buf.h"
 #include "storage/base/entry_name.h"
 
@@ -21,6 +23,8 @@ struct mail_forwarding {
 	bool keeps_copy;
 };
 
+/* Adds the annotation to a read. */
+void forwarding_ask(struct arena *a, Tm__ReadMetadata *what);
 /* Parses the annotation, which may be empty. The caller calls forwarding_clear(). */
 void forwarding_parse(struct span value, struct mail_forwarding *ret);
 /* Appends the annotation, or nothing if there is no address. */

@@ -8,9 +8,11 @@
  *	  '---- CHANGED ---' */
 #include "server/sieve/scripts.h"
 
+#include "server/front/account_entry.h"
 #include "server/front/ask.h"
 #include "server/front/front.h"
 #include "server/sieve/away.h"
+#include "server/sieve/forwarding.h"
 #include "server/sieve/script_entries.h"
 #include "storage/base/clock.h"
 
@@ -53,8 +55,10 @@ static void read_scripts(struct scripts_call *c)
 
 	read->asker = c->asker;
 	script_entries_ask(ask_arena(c->ask), read->metadata, c->number);
-	if (c->wish.with_away)
+	if (c->wish.with_away) {
 		away_ask(ask_arena(c->ask), read->metadata);
+		forwarding_ask(ask_arena(c->ask), read->metadata);
+	}
 	ask_send_read(c->ask, on_read, c);
 }
 
@@ -74,6 +78,7 @@ static void get(struct scripts_call *c, const Tm__MetadataList *all, const struc
 									  : buf_span(&text) };
 	away_put_script(&away, all, (int64_t)clock_real_seconds());
 	result.away = buf_span(&away);
+	result.forwarding = account_entry(all, ENTRY_FORWARDING);
 	c->done(c->data, &result);
 	buf_free(&away);
 	buf_free(&text);

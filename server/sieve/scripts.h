@@ -58,6 +58,7 @@ struct scripts_result {
 	struct script_list *list; /* LIST */
 	struct span name, text;   /* GET, GET_ACTIVE */
 	struct span away;         /* with_away: away_put_script(), also with SCRIPTS_MISSING */
+	struct span forwarding;   /* likewise: the annotation of forwarding.h */
 };
 
 typedef void scripts_done(void *data, const struct scripts_result *r);

@@ -16,6 +16,7 @@ from waiting import wait_until
 pytestmark = pytest.mark.slow
 SIEVE = """cd /etc/tidemark
     echo 'require ["fileinto", "mailbox"]; fileinto :create "Filtered";' >all.sieve
+    sed -i '/^sieve:/d' tidemarkd.yaml
     echo 'sieve: {enabled: true, before: /etc/tidemark/all.sieve}' >>tidemarkd.yaml
     tidemark node restart"""
 ETCD = """cd /etc/tidemark/etcd; curl -sf --cacert ca.pem --cert client.pem --key client.key \\

@@ -4,6 +4,7 @@
 #include "server/sieve/worker/compile.h"
 #include "server/sieve/worker/compiled.h"
 #include "server/sieve/worker/dovecot.h"
+#include "server/sieve/worker/forward.h"
 #include "server/sieve/worker/headers.h"
 #include "server/sieve/worker/mails.h"
 #include "server/sieve/worker/repair.h"
@@ -368,25 +369,45 @@ static bool is_for_reading(const Tm__SieveAnswer *a)
 	return false;
 }
 
-/* The account's vacation reply runs by itself: behind the others it would not see what they file.
- * Its lines are no steps, and whatever goes wrong in it leaves the message where it is. */
-static void run_away(struct engine *e, struct run *r, const struct sieve_message_data *message,
-		     const struct sieve_script_env *env, struct sieve_error_handler *errors)
+/* Runs a script that stands for a setting of the account. It runs by itself, because after the
+ * others it would not see the messages that they file. Its lines are no steps, and it does not
+ * change where the message is stored. */
+static void run_setting(struct engine *e, const Tm__SieveScript *script,
+			const struct sieve_message_data *message,
+			const struct sieve_script_env *env, struct sieve_error_handler *errors)
 {
+	struct run *r = env->script_context;
 	size_t stores = r->answer->n_stores;
 
-	if (r->request->away == NULL || r->has_vacation || r->is_taken || r->answer->rejected ||
-	    !is_for_reading(r->answer))
+	if (r->is_taken || r->answer->rejected || !is_for_reading(r->answer))
 		return;
 	struct sieve_multiscript *all = sieve_multiscript_start_execute(e->sieve, message, env);
 
 	steps_of(e->event, NULL);
 	r->own = true;
+	r->global = false;
 	r->last_mail = NULL;
-	(void)run_one(e, all, r->request->away, errors);
+	(void)run_one(e, all, script, errors);
 	(void)sieve_multiscript_finish(&all, errors, 0, SIEVE_EXEC_OK);
 	while (r->answer->n_stores > stores)
 		tm__sieve_store__free_unpacked(r->answer->stores[--r->answer->n_stores], NULL);
+}
+
+static void run_forwarding(struct engine *e, struct run *r,
+			   const struct sieve_message_data *message,
+			   const struct sieve_script_env *env, struct sieve_error_handler *errors)
+{
+	Tm__SieveScript script = TM__SIEVE_SCRIPT__INIT;
+	size_t first = r->answer->n_mails;
+	struct buf text = { 0 };
+
+	forward_put_script(&text, r);
+	script.text = (ProtobufCBinaryData){ text.bytes, (uint8_t *)text.at };
+	if (text.bytes > 0)
+		run_setting(e, &script, message, env, errors);
+	for (size_t i = first; i < r->answer->n_mails; i++)
+		r->answer->mails[i]->forwarded = true;
+	buf_free(&text);
 }
 
 static bool may_edit(const Tm__SieveRequest *q)
@@ -444,8 +465,10 @@ static bool run(struct engine *e, struct run *r, int fd, struct sieve_error_hand
 		r->original = m.mail;
 		r->hops = count_hops(m.mail);
 		good = run_all(e, r, &data, &env, errors);
+		run_forwarding(e, r, &data, &env, errors);
 		mails_forget_sent(r);
-		run_away(e, r, &data, &env, errors);
+		if (q->away != NULL && !r->has_vacation)
+			run_setting(e, q->away, &data, &env, errors);
 	}
 	close_message(e, &m);
 	if (own >= 0)
