@@ -37,7 +37,7 @@ static char *id_text(struct span s)
 	return label_text(close == NULL ? s : span_of(open + 1, (size_t)(close - open) - 1));
 }
 
-static char *subject_text(struct span s)
+static char *decoded_text(struct span s)
 {
 	struct buf out = { 0 };
 
@@ -71,8 +71,9 @@ void label_take(struct label *l, const struct shape *s)
 	if (e == NULL)
 		return;
 	l->message_id = id_text(e->message_id);
-	l->subject = subject_text(e->subject);
+	l->subject = decoded_text(e->subject);
 	l->from = sender_text(&e->from);
+	l->from_name = decoded_text(e->from.count > 0 ? e->from.at[0].name : span_str(""));
 }
 
 void label_read(struct label *l, struct span header)
@@ -94,6 +95,7 @@ void label_fill(const struct label *l, uint64_t bytes, Tm__Arrival *to)
 	to->message_id = l->message_id;
 	to->subject = l->subject;
 	to->from = l->from;
+	to->from_name = l->from_name;
 }
 
 void label_free(struct label *l)
@@ -101,5 +103,6 @@ void label_free(struct label *l)
 	g_free(l->message_id);
 	g_free(l->subject);
 	g_free(l->from);
+	g_free(l->from_name);
 	*l = (struct label){ 0 };
 }

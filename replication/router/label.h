@@ -7,7 +7,7 @@
 #include "storage/mail/shape.h"
 
 struct label { /* {0}: nothing is known */
-	char *message_id, *subject, *from;
+	char *message_id, *subject, *from, *from_name;
 };
 
 void label_take(struct label *l, const struct shape *s);

@@ -55,6 +55,8 @@ Tm__Arrival *eval_arrival(const struct evaluation *e, const Tm__Arrival *said)
 	a->message_id = eval_history_text(e, said->message_id);
 	a->subject = e->subjects ? eval_history_text(e, said->subject) : none;
 	a->from = eval_history_text(e, said->from);
+	if (eval_knows(e, FEATURE_SENDER_NAMES))
+		a->from_name = eval_history_text(e, said->from_name);
 	a->size = said->size;
 	a->sender = eval_history_text(e, said->sender);
 	a->recipient = eval_history_text(e, said->recipient);

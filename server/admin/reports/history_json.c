@@ -94,6 +94,7 @@ static json_t *mail_json(const Tm__Arrival *a)
 	put_text(j, "message_id", a->message_id);
 	put_text(j, "subject", a->subject);
 	put_text(j, "from", a->from);
+	put_text(j, "from_name", a->from_name);
 	put_number(j, "size", a->size);
 	put_text(j, "sender", a->sender);
 	put_text(j, "recipient", a->recipient);

@@ -473,6 +473,7 @@ static void check_filters(const json_t *a, json_t *odd)
 		{ "discarded", "filter", "A Sieve filter discarded messages from ", "" },
 		{ "redirected", "filter", "A Sieve filter redirects messages to ",
 		  " without keeping a copy" },
+		{ "not-forwarded", "forwarding", "Forwarding failed: ", "" },
 		{ "not-sent", "filter", "A Sieve filter could not send a message to ", "" },
 		{ "submission-failed", "submission-failed",
 		  "A JMAP client could not send a message to ", "" },

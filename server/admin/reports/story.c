@@ -133,10 +133,13 @@ static struct story_mail *add_mail(struct story *s, json_t *about)
 	return m;
 }
 
+/* The message's last step, if it has any, is the one that brings it there. */
 static struct story_place enter_folder(struct story *s, struct story_mail *m, json_int_t folder,
 				       uint32_t uid)
 {
-	const struct story_stay stay = { .folder = folder, .uid = uid };
+	const json_t *entry =
+		m->steps->len > 0 ? story_step_at(m->steps, m->steps->len - 1)->event : NULL;
+	const struct story_stay stay = { .folder = folder, .uid = uid, .entry = entry };
 	const struct story_place place = { m, m->stays->len };
 
 	g_array_append_val(m->stays, stay);
@@ -177,6 +180,14 @@ struct story_mail *story_mail_at(struct story *s, json_int_t folder, uint32_t ui
 	return find_place(s, folder, uid).mail;
 }
 
+const struct story_stay *story_find_stay(struct story *s, json_int_t folder, uint32_t uid)
+{
+	struct story_place place = find_place(s, folder, uid);
+
+	assert(place.mail != NULL);
+	return stay_of(place);
+}
+
 struct story_mail *story_add_old_mail(struct story *s, json_int_t folder, uint32_t uid)
 {
 	struct story_place place = enter_folder(s, add_mail(s, NULL), folder, uid);
@@ -189,6 +200,7 @@ struct story_mail *story_add_old_mail(struct story *s, json_int_t folder, uint32
 		g_array_append_vals(place.mail->steps, step, 1);
 		if (story_step_is(step, "folder-deleted")) {
 			stay_of(place)->has_left = true;
+			stay_of(place)->exit = step->event;
 			place.mail->present = 0;
 		}
 	}
@@ -264,6 +276,7 @@ static void leave_folder(const struct story *s, struct story_place place, struct
 	g_array_append_val(place.mail->steps, step);
 	assert(!stay_of(place)->has_left && place.mail->present > 0);
 	stay_of(place)->has_left = true;
+	stay_of(place)->exit = step.event;
 	place.mail->present--;
 }
 

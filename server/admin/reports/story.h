@@ -29,7 +29,8 @@ struct story_stay {
 	json_int_t folder;
 	uint32_t uid;
 	bool has_left;
-	guint last_copy; /* private */
+	const json_t *entry, *exit; /* the events of its first and last step; NULL: unknown */
+	guint last_copy;            /* private */
 };
 
 struct story_mail {
@@ -52,6 +53,7 @@ struct story {
 	GArray *folder_steps; /* of struct story_step: deletions and renames */
 
 	enum story_detail detail;
+	bool is_for_owner; /* set by the caller, for the texts of story_owner.h */
 	bool is_truncated; /* events were left out to bound time and memory */
 
 	/* Private. */
@@ -65,9 +67,10 @@ struct story {
 void story_build(struct story *s, const json_t *history, enum story_detail detail);
 void story_free(struct story *s);
 
-/* Inserts a flag change where the message was in that folder. `is_counted`: the event's number of
- * changes says something about this message. */
-void story_insert_flagging(GArray *steps, const json_t *event, bool is_counted);
+/* Inserts a flag change between the steps that begin and end the stay. `is_counted`: the event's
+ * number of changes says something about this message. */
+void story_insert_flagging(GArray *steps, const struct story_stay *stay, const json_t *event,
+			   bool is_counted);
 
 /* Returns true if the folder has or had this name. */
 bool story_folder_was_called(const struct story *s, json_int_t folder, const char *name);

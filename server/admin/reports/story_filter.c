@@ -2,6 +2,8 @@
 
 #include "server/admin/reports/admin_json.h"
 
+#define ADDRESS_KEYS "from", "from_name", "sender", "recipient"
+
 static char *folded_text(const char *text)
 {
 	char *folded = g_utf8_casefold(text, -1),
@@ -11,28 +13,44 @@ static char *folded_text(const char *text)
 	return normal;
 }
 
-static bool contains_folded(const char *text, const char *wanted)
+/* Returns the folded words, for g_strfreev(). Users paste texts like "Lee, Ann" <ann@example.org>,
+ * so that punctuation separates words, unless the text has nothing else. */
+static char **words_of(const char *text)
 {
-	if (*wanted == '\0')
-		return true;
+	static const char separators[] = " \t<>\",";
 	char *folded = folded_text(text);
-	bool contains = strstr(folded, wanted) != NULL;
+	bool has_word = folded[strspn(folded, separators)] != '\0';
+	char **words = g_strsplit_set(folded, has_word ? separators : " ", -1);
 
 	g_free(folded);
-	return contains;
+	return words;
 }
 
-/* Users paste a Message-ID with its angle brackets. */
-static char *search_text(const char *search)
+/* Returns the values of these keys as lines. */
+static GString *lines_of(const json_t *object, const char *const *keys)
 {
-	char *wanted = g_strstrip(folded_text(search));
-	size_t n = strlen(wanted);
+	GString *lines = g_string_new(NULL);
 
-	if (n > 2 && wanted[0] == '<' && wanted[n - 1] == '>') {
-		memmove(wanted, wanted + 1, n - 2);
-		wanted[n - 2] = '\0';
-	}
-	return wanted;
+	for (; *keys != NULL; keys++)
+		g_string_append_printf(lines, "%s\n", admin_json_text(object, *keys));
+	return lines;
+}
+
+/* Frees `lines`. */
+static bool contain_words(GString *lines, char *const *words)
+{
+	char *folded = folded_text(lines->str);
+
+	while (*words != NULL && strstr(folded, *words) != NULL)
+		words++;
+	g_free(folded);
+	(void)g_string_free(lines, TRUE);
+	return *words == NULL;
+}
+
+static bool has_words(const json_t *object, const char *const *keys, char *const *words)
+{
+	return *words == NULL || contain_words(lines_of(object, keys), words);
 }
 
 static char *bare_id(const char *id)
@@ -48,39 +66,33 @@ static char *bare_id(const char *id)
 
 void story_filter_prepare(struct story_filter *f)
 {
-	f->folded_search = search_text(f->search);
-	f->folded_subject = folded_text(f->subject);
-	f->folded_address = folded_text(f->address);
+	f->search_words = words_of(f->search);
+	f->subject_words = words_of(f->subject);
+	f->address_words = words_of(f->address);
 	f->bare_id = bare_id(f->message_id);
 }
 
 void story_filter_free(struct story_filter *f)
 {
-	g_free(f->folded_search);
-	g_free(f->folded_subject);
-	g_free(f->folded_address);
+	g_strfreev(f->search_words);
+	g_strfreev(f->subject_words);
+	g_strfreev(f->address_words);
 	g_free(f->bare_id);
 }
 
-static bool has_address(const struct story_mail *m, const char *wanted)
+static bool has_text(const struct story *s, const struct story_mail *m, char *const *words)
 {
-	return contains_folded(admin_json_text(m->about, "from"), wanted) ||
-	       contains_folded(admin_json_text(m->about, "sender"), wanted) ||
-	       contains_folded(admin_json_text(m->about, "recipient"), wanted);
-}
+	static const char *const keys[] = { "subject", "message_id", "queue_id", ADDRESS_KEYS,
+					    NULL };
 
-static bool has_text(const struct story *s, const struct story_mail *m, const char *wanted)
-{
-	static const char *const keys[] = { "subject", "message_id", "queue_id" };
+	if (*words == NULL)
+		return true;
+	GString *lines = lines_of(m->about, keys);
 
-	for (size_t i = 0; i < G_N_ELEMENTS(keys); i++)
-		if (contains_folded(admin_json_text(m->about, keys[i]), wanted))
-			return true;
 	for (guint i = 0; i < m->stays->len; i++)
-		if (contains_folded(story_folder_name(s, story_stay_at(m, i)->folder, NULL),
-				    wanted))
-			return true;
-	return has_address(m, wanted);
+		g_string_append_printf(lines, "%s\n",
+				       story_folder_name(s, story_stay_at(m, i)->folder, NULL));
+	return contain_words(lines, words);
 }
 
 static bool was_in(const struct story *s, const struct story_mail *m, const char *folder)
@@ -94,19 +106,22 @@ static bool was_in(const struct story *s, const struct story_mail *m, const char
 bool story_filter_has_mail(const struct story_filter *f, const struct story *s,
 			   const struct story_mail *m)
 {
+	static const char *const subject[] = { "subject", NULL };
+	static const char *const addresses[] = { ADDRESS_KEYS, NULL };
 	const char *id = json_string_value(json_object_get(m->about, "message_id"));
 
 	return (*f->message_id == '\0' || g_strcmp0(id, f->bare_id) == 0) &&
-	       contains_folded(admin_json_text(m->about, "subject"), f->folded_subject) &&
-	       has_address(m, f->folded_address) &&
-	       (*f->folder == '\0' || was_in(s, m, f->folder)) && has_text(s, m, f->folded_search);
+	       has_words(m->about, subject, f->subject_words) &&
+	       has_words(m->about, addresses, f->address_words) &&
+	       (*f->folder == '\0' || was_in(s, m, f->folder)) && has_text(s, m, f->search_words);
 }
 
 bool story_filter_has_folder_step(const struct story_filter *f, const struct story *s,
 				  const struct story_step *step)
 {
+	static const char *const names[] = { "name", "new_name", NULL };
+
 	return *f->message_id == '\0' && *f->subject == '\0' && *f->address == '\0' &&
 	       (*f->folder == '\0' || story_folder_was_called(s, step->folder, f->folder)) &&
-	       (contains_folded(admin_json_text(step->event, "name"), f->folded_search) ||
-		contains_folded(admin_json_text(step->event, "new_name"), f->folded_search));
+	       has_words(step->event, names, f->search_words);
 }

@@ -7,13 +7,14 @@
 
 /* All conditions must hold. They are valid UTF-8, and an empty one selects everything. */
 struct story_filter {
-	const char *search;            /* a part of any recorded text or of a folder's name */
-	const char *subject, *address; /* a part, in any case */
+	/* These have words, which match as parts of the text in any order and case. */
+	const char *search;            /* in any recorded text or a folder's name */
+	const char *subject, *address; /* the address includes the sender's name */
 	const char *message_id;        /* exact, with or without angle brackets */
 	const char *folder;            /* a present or former name, exact */
 
 	/* From story_filter_prepare(). */
-	char *folded_search, *folded_subject, *folded_address, *bare_id;
+	char **search_words, **subject_words, **address_words, *bare_id;
 };
 
 void story_filter_prepare(struct story_filter *f);

@@ -3,39 +3,34 @@
 #include "server/admin/reports/admin_json.h"
 #include "server/admin/reports/story_private.h"
 
-static bool brings_into(const struct story_step *step, json_int_t folder)
+/* Returns the position of the step for this event, or the number of steps if there is none. */
+static guint position_of(const GArray *steps, const json_t *event)
 {
-	return step->to == folder || (step->folder == folder && story_step_is(step, "came"));
+	guint at = 0;
+
+	while (at < steps->len && story_step_at(steps, at)->event != event)
+		at++;
+	return at;
 }
 
-static bool takes_from(const struct story_step *step, json_int_t folder)
-{
-	return step->folder == folder &&
-	       (story_step_is(step, "moved") || story_step_is(step, "deleted") ||
-		story_step_is(step, "removed") || story_step_is(step, "folder-deleted"));
-}
-
-void story_insert_flagging(GArray *steps, const json_t *event, bool is_counted)
+/* The time alone is not enough, because a joined event can span several stays in one folder. */
+void story_insert_flagging(GArray *steps, const struct story_stay *stay, const json_t *event,
+			   bool is_counted)
 {
 	struct story_step step = story_step_of(event, "flagged");
 	json_int_t until = admin_json_number(event, "until"),
-		   changes = admin_json_number(event, "changes"), came = 0;
-	guint at = 0;
+		   changes = admin_json_number(event, "changes");
+	guint first = position_of(steps, stay->entry), last = position_of(steps, stay->exit),
+	      at = 0;
 
 	step.until = until > step.when ? until : 0;
 	step.changes = is_counted && changes > 1 ? changes : 0;
-	for (guint i = 0; i < steps->len; i++)
-		if (brings_into(story_step_at(steps, i), step.folder))
-			came = MAX(came, story_step_at(steps, i)->when);
-	if (step.when < came && came <= step.until)
-		step.when = came;
-	for (; at < steps->len; at++) {
-		const struct story_step *other = story_step_at(steps, at);
-
-		if (other->when > step.when ||
-		    (other->when == step.when && takes_from(other, step.folder)))
-			break;
+	if (first < last) {
+		step.when = MAX(step.when, story_step_at(steps, first)->when);
+		at = first + 1;
 	}
+	while (at < last && story_step_at(steps, at)->when <= step.when)
+		at++;
 	g_array_insert_val(steps, at, step);
 }
 
@@ -54,7 +49,8 @@ static void take_flagging(struct story *s, const json_t *e)
 			continue;
 		if (m == NULL)
 			m = story_add_old_mail(s, folder, uid);
-		story_insert_flagging(m->steps, e, is_vague || uids->len == 1);
+		story_insert_flagging(m->steps, story_find_stay(s, folder, uid), e,
+				      is_vague || uids->len == 1);
 		(void)story_spend(s, STORY_WORK_STEP + m->steps->len);
 	}
 	g_array_unref(uids);

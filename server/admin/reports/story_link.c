@@ -11,7 +11,7 @@ enum { CANDIDATES_MAX = 100 }; /* earlier messages with the same key that are co
 /* The envelope and the filter's decision belong to the delivery to the other account. */
 static void copy_identity(struct story_mail *to, const struct story_mail *from)
 {
-	static const char *const keys[] = { "message_id", "subject", "from", "size" };
+	static const char *const keys[] = { "message_id", "subject", "from", "from_name", "size" };
 	json_t *about = json_object();
 
 	for (size_t i = 0; i < G_N_ELEMENTS(keys); i++)

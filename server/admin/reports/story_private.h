@@ -25,6 +25,8 @@ void story_link(struct story *s);
 
 /* Returns the message that has or had this UID, or NULL. */
 struct story_mail *story_mail_at(struct story *s, json_int_t folder, uint32_t uid);
+/* Returns the stay of a message that story_mail_at() finds. */
+const struct story_stay *story_find_stay(struct story *s, json_int_t folder, uint32_t uid);
 /* Adds a message that no event names, with the steps of its folder. */
 struct story_mail *story_add_old_mail(struct story *s, json_int_t folder, uint32_t uid);
 void story_mail_free(struct story_mail *m);

@@ -1,6 +1,7 @@
 #include "server/admin/reports/story_text.h"
 
 #include "server/admin/reports/admin_json.h"
+#include "server/admin/reports/story_owner.h"
 #include "storage/base/buf.h"
 
 #include <string.h>
@@ -132,8 +133,12 @@ static void put_client_text(struct buf *out, const struct story *s, const struct
 			 *account != '\0' ? "a client" : "a client or the server (not recorded)");
 	} else if (strcmp(service, "rule") == 0 || strcmp(service, "admin") == 0) {
 		buf_puts(out, program);
+	} else if (strcmp(service, "console") == 0) {
+		buf_puts(out, "the user, in the web console");
 	} else if (strcmp(service, "lmtp") == 0) {
-		buf_printf(out, "MTA %s", program);
+		buf_puts(out, "the mail server");
+		if (*program != '\0' && *program != '[') /* An address literal adds nothing. */
+			buf_printf(out, " %s", program);
 	} else {
 		buf_printf(out, "%s (%s)", *program != '\0' ? program : "an unidentified client",
 			   protocol);
@@ -150,12 +155,14 @@ json_t *story_step_json(const struct story *s, const struct story_step *step)
 	struct buf text = { 0 }, by = { 0 };
 
 	put_step_text(&text, s, step);
-	put_client_text(&by, s, step);
+	if (s->is_for_owner)
+		story_owner_put_client(&by, s, step);
+	else
+		put_client_text(&by, s, step);
 	buf_putc(&text, '\0');
 	buf_putc(&by, '\0');
-	json_t *j =
-		json_pack("{s:I, s:s, s:s, s:s}", "when", admin_json_number(step->event, "when"),
-			  "what", step->what, "text", text.at, "by", by.at);
+	json_t *j = json_pack("{s:I, s:s, s:s, s:s}", "when", step->when, "what", step->what,
+			      "text", text.at, "by", by.at);
 
 	buf_free(&text);
 	buf_free(&by);
@@ -176,6 +183,9 @@ json_t *story_notes_json(const struct story_mail *m)
 		if (strcmp(what, "error") == 0)
 			(void)json_array_append_new(
 				notes, json_sprintf("A filter has an error: %s", detail));
+		else if (strcmp(what, "not-forwarded") == 0)
+			(void)json_array_append_new(notes,
+						    json_sprintf("Forwarding failed: %s", detail));
 		else if (strcmp(what, "not-sent") == 0)
 			(void)json_array_append_new(
 				notes, json_sprintf("A filter could not send to %s", detail));

@@ -31,7 +31,9 @@ static void on_restored(void *data, struct ask *a, const Tm__OpResult *r)
 	} else if (r->outcome == TM__OUTCOME__DONE || r->outcome == TM__OUTCOME__GONE) {
 		pending_error(p, HTTP_NOT_FOUND, not_there);
 	} else if (r->outcome == TM__OUTCOME__OVER_QUOTA) {
-		pending_error(p, HTTP_CONFLICT, "the account is over quota; raise its quota first");
+		pending_error(p, HTTP_CONFLICT,
+			      p->self != NULL ? "your account is full; delete other messages first"
+					      : "the account is over quota; raise its quota first");
 	} else if (r->outcome == TM__OUTCOME__LIMIT || r->outcome == TM__OUTCOME__TOO_MANY) {
 		pending_error(p, HTTP_CONFLICT, "the folder cannot take these messages");
 	} else {
@@ -41,7 +43,8 @@ static void on_restored(void *data, struct ask *a, const Tm__OpResult *r)
 
 static void on_folders(void *data, struct ask *a, const Tm__ReadFrame *f)
 {
-	static char inbox[] = "INBOX", service[] = "admin", program[] = RESTORE_PROGRAM;
+	static char inbox[] = "INBOX", admin[] = "admin", console[] = "console",
+		    program[] = RESTORE_PROGRAM;
 	struct restore_request *q = data;
 	uint64_t source = 0;
 	bool has_target = false;
@@ -67,13 +70,14 @@ static void on_folders(void *data, struct ask *a, const Tm__ReadFrame *f)
 	Tm__Op *op = ask_op(a, q->pending->key, TM__OP__WHAT_COPY);
 
 	q->folder = has_target ? q->folder : inbox;
+	op->account_id = q->pending->self != NULL ? q->pending->self->account : 0;
 	op->copy->source = source;
 	op->copy->uids = q->uids;
 	op->copy->target = q->folder;
 	op->copy->move = true;
 	op->who = arena_alloc(ask_arena(a), sizeof(*op->who));
 	tm__visitor__init(op->who);
-	op->who->service = service;
+	op->who->service = q->pending->self != NULL ? console : admin;
 	op->who->program = program;
 	op->who->once = true;
 	ask_needs(a, FEATURE_KEPT);

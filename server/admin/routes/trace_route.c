@@ -3,6 +3,7 @@
 #include "server/admin/reports/admin_json.h"
 #include "server/admin/reports/story_facts.h"
 #include "server/admin/reports/story_filter.h"
+#include "server/admin/reports/story_owner.h"
 #include "server/admin/reports/story_text.h"
 #include "server/admin/routes/history_route.h"
 #include "storage/base/clock.h"
@@ -189,13 +190,14 @@ static GArray *parse_flaggings(const json_t *history)
 	return all;
 }
 
-static bool concerns(const struct flagging *f, const struct story_mail *m)
+/* Returns the first stay of the message that the change concerns, or NULL. */
+static const struct story_stay *flagged_stay(const struct flagging *f, const struct story_mail *m)
 {
 	for (guint i = m->stays->len - MIN(m->stays->len, TRACE_STEPS_MAX); i < m->stays->len; i++)
 		if (story_stay_at(m, i)->folder == f->folder &&
 		    uidset_has(&f->uids, story_stay_at(m, i)->uid))
-			return true;
-	return false;
+			return story_stay_at(m, i);
+	return NULL;
 }
 
 static json_t *step_json(const struct story *s, const struct story_step *step)
@@ -212,7 +214,7 @@ static json_t *steps_json(const struct story *s, const struct story_mail *m,
 			  const GArray *flaggings)
 {
 	guint most = s->detail == STORY_COMPLETE ? TRACE_PAGE_STEPS : TRACE_STEPS_MAX;
-	const json_t *newest[TRACE_FLAG_STEPS_MAX];
+	const struct flagging *newest[TRACE_FLAG_STEPS_MAX];
 	GArray *steps = g_array_copy(m->steps);
 	json_t *all = json_array();
 	unsigned found = 0;
@@ -220,11 +222,12 @@ static json_t *steps_json(const struct story *s, const struct story_mail *m,
 	for (guint i = flaggings->len; i > 0 && found < TRACE_FLAG_STEPS_MAX; i--) {
 		const struct flagging *f = &g_array_index(flaggings, struct flagging, i - 1);
 
-		if (concerns(f, m))
-			newest[found++] = f->event;
+		if (flagged_stay(f, m) != NULL)
+			newest[found++] = f;
 	}
-	while (found > 0)
-		story_insert_flagging(steps, newest[--found], false);
+	for (; found > 0; found--)
+		story_insert_flagging(steps, flagged_stay(newest[found - 1], m),
+				      newest[found - 1]->event, false);
 	for (guint i = steps->len - MIN(steps->len, most); i < steps->len; i++)
 		(void)json_array_append_new(all, step_json(s, story_step_at(steps, i)));
 	g_array_unref(steps);
@@ -305,6 +308,8 @@ static json_t *entry_json(const struct story *s, const struct trace_entry *e,
 			  steps_json(s, m, flaggings), "notes", story_notes_json(m), "folders",
 			  folders, "restore", is_gone && is_kept ? restore_json(s, e) : json_null(),
 			  "undelete", is_gone && !is_kept ? undelete_json(s, m) : json_null()));
+	if (s->is_for_owner)
+		story_owner_redact(j, m);
 	return j;
 }
 
@@ -357,7 +362,10 @@ static json_t *trace_json(const struct request *r, json_t *history)
 
 	(void)parse_trace_query(r, &q);
 	story_filter_prepare(&q.filter);
+	if (r->self != NULL)
+		story_owner_reword(history);
 	story_build(&s, history, q.detail);
+	s.is_for_owner = r->self != NULL;
 	GArray *entries = select_entries(&s, &q);
 	json_t *j = json_pack("{s:s, s:I, s:I}", "name", admin_json_text(history, "name"), "since",
 			      s.since, "total", (json_int_t)entries->len);
@@ -382,6 +390,10 @@ void trace_get(struct account_routes *a, struct request *r)
 
 	if (fault != NULL) {
 		request_error(r, HTTP_BAD_REQUEST, fault);
+		return;
+	}
+	if (q.detail == STORY_COMPLETE && r->self != NULL) {
+		request_error(r, HTTP_FORBIDDEN, "only staff can get a complete trace");
 		return;
 	}
 	r->refine = trace_json;

@@ -21,7 +21,8 @@ FLAGS = {  # what people call it when it is set, and when it is cleared
     "$notjunk": ("marked as not junk", "no longer marked as not junk"),
     "nonjunk": ("marked as not junk", "no longer marked as not junk"),
 }
-PROBLEMS = {"error": "a filter has an error: ", "not-sent": "a filter could not send to "}
+PROBLEMS = {"error": "a filter has an error: ", "not-sent": "a filter could not send to ",
+            "not-forwarded": "forwarding failed: "}
 ATTEMPTS = {  # failed deliveries that the nodes remember
     "deferred": "deferred: %s",
     "refused": "refused: %s",
@@ -58,6 +59,8 @@ def who_text(step: Step, account: str) -> str:
                 else "a client or the server (not recorded)")
     if service in ("rule", "admin"):
         return program
+    if service == "console":
+        return "the user, in the web console"
     if service == "lmtp":
         text = "MTA " + program
     else:

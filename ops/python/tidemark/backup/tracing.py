@@ -48,6 +48,7 @@ def why_nothing_matches(trace: Trace, o: argparse.Namespace) -> str:
         text += ("%s. If the message was sent after that time, check in the log of your MTA "
                  "whether the message was delivered to this account" % (
                      "message with this Message-ID" if o.message_id
+                     else "message with all these words" if o.search
                      else "message from or to this address" if o.address else "messages"))
     if nameless := trace.nameless:
         text += (". The history also has events of %s whose subject and sender are unknown; use "
@@ -60,8 +61,8 @@ def why_nothing_matches(trace: Trace, o: argparse.Namespace) -> str:
 
 def trace_on_older_node(admin: Admin, name: str, o: argparse.Namespace, since: int) -> int:
     """A node of release 0.12.0 has only the search of the web console."""
-    answer = read_trace(admin, name, search=o.message_id or o.subject or o.folder or o.address,
-                        since=since, limit=OLDER_NODE_MAILS_MAX)
+    answer = read_trace(admin, name, since=since, limit=OLDER_NODE_MAILS_MAX,
+                        search=o.search or o.message_id or o.subject or o.folder or o.address)
     if o.json:
         print(json.dumps({"account": name, "since": answer["since"], "mails": [
             {**about_of(m), "steps": m["steps"], "folders": m["folders"]}
@@ -79,7 +80,7 @@ def trace_on_older_node(admin: Admin, name: str, o: argparse.Namespace, since: i
 def run(o: Given) -> int:
     if len(o.only("message_id", "subject", "folder")) > 1:
         raise Usage("specify only one of --message-id, --subject and --folder")
-    asked = bool(o.message_id or o.subject or o.folder or o.address)
+    asked = bool(o.search or o.message_id or o.subject or o.folder or o.address)
     if "" in (o.account, o.since):
         raise Usage("the account name and --since must not be empty")
     since = moment_of(o.since) if o.since else 0 if asked else time.time() - DAY_SECONDS
@@ -88,11 +89,11 @@ def run(o: Given) -> int:
     name = report["name"]
     first_second = max(math.ceil(since), 0)
     trace = Trace.read(admin, name, since=first_second, message_id=o.message_id, subject=o.subject,
-                       folder=o.folder, address=o.address)
+                       folder=o.folder, address=o.address, search=o.search)
     if trace is None:
         return trace_on_older_node(admin, name, o, first_second)
     mails, folders = trace.mails, trace.folder_steps
-    is_answered = bool(mails and (o.message_id or o.subject))
+    is_answered = bool(mails and (o.search or o.message_id or o.subject))
     attempts = [] if is_answered else unrecorded_attempts(report, trace, o, since)
     if o.json:
         print(json.dumps({"account": name, "since": trace.began, "mails": [

@@ -15,13 +15,16 @@ COMMAND = Command(
           The configuration option history.days sets how long the server keeps the account
           history. The exit code is 1 if no message or folder matches.""",
           (Word("ACCOUNT", "account", "the account name"),),
-          (Option("--message-id", "ID", "Show the message with this Message-ID.", default=""),
-           Option("--subject", "TEXT", """Show messages whose subject contains TEXT
-                  (case-insensitive).""", default=""),
+          (Option("--search", "WORDS", """Show messages that have all these words, in any order
+                  and case, in their subject, sender's name, addresses, IDs or folders.""",
+                  default=""),
+           Option("--message-id", "ID", "Show the message with this Message-ID.", default=""),
+           Option("--subject", "TEXT", """Show messages whose subject contains the words of
+                  TEXT, in any order and case.""", default=""),
            Option("--folder", "NAME", "Show messages that are or were in this folder.",
                   default=""),
-           Option("--address", "TEXT", """Show messages whose From address, envelope sender or
-                  envelope recipient contains TEXT (case-insensitive).""", default=""),
+           Option("--address", "TEXT", """Show messages whose sender's name, From address,
+                  envelope sender or envelope recipient contains the words of TEXT.""", default=""),
            Option("--since", "TIME", """Show only messages with an event since TIME, such as
                   90min, 12h, 3d or "yesterday 14:00" (default: the whole account history if
                   you select messages with one of the options above, otherwise 1d)."""),
