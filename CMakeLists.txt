@@ -292,9 +292,9 @@ room(server/admin/reports USES server/admin server/http server/front server/dial
 	storage/change)
 room(server/admin/routes USES server/admin server/admin/reports server/http server/front
 	server/dialog server/jobs server/auth server/config server/directory server/imap/syntax
-	server/sieve server/push storage/change)
+	server/sieve server/push server/jmap/send storage/change)
 room(server/console USES server/admin server/admin/reports server/admin/routes server/http
-	storage/change server/front server/auth server/config server/jmap/send)
+	storage/change server/front server/auth server/config)
 include(server/console/files.cmake)
 room(server/status USES server/admin server/config server/net replication replication/coordinator
 	replication/partition replication/placement replication/router replication/transport

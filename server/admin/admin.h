@@ -23,6 +23,7 @@ struct admin;
 struct admin_api;
 struct admin_gate;
 struct front;
+struct sieve;
 
 /* What an operator wants of the cluster. */
 enum admin_wish_kind {
@@ -61,6 +62,8 @@ struct admin_options {
 	uint32_t node;             /* this one's number */
 	struct activity *activity; /* server/front/activity.h */
 	struct meters *meters;     /* server/dialog/meters.h */
+	const struct sieve *sieve; /* NULL: Sieve is disabled */
+	bool has_relay;
 
 	void *data; /* for the callbacks, which run on the listener's workers */
 	/* NULL: new clients are welcome. Else why not (a constant). */

@@ -399,6 +399,8 @@ struct account_routes *account_routes_new(const struct admin_options *o)
 	a->node = o->node;
 	a->activity = o->activity;
 	a->meters = o->meters;
+	a->sieve = o->sieve;
+	a->has_relay = o->has_relay;
 	a->data = o->data;
 	a->cluster = o->cluster;
 	a->holders = 1;

@@ -31,6 +31,8 @@ struct account_routes {
 	uint32_t node;
 	struct activity *activity;
 	struct meters *meters;
+	const struct sieve *sieve;
+	bool has_relay;
 	void *data;
 	json_t *(*cluster)(void *data);
 

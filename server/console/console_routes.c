@@ -23,6 +23,7 @@ static const struct operation operations[] = {
 	  .answer =
 		  "name*:string quota*:Quota folders*:[Folder] sessions*:[Session] "
 		  "more_sessions*:integer logins*:[Happening] failures*:[Happening] "
+		  "forwarding*:Forwarding "
 		  "second_factor:SecondFactor password*:boolean password_set*:time? "
 		  "password_set_by*:string? password_last_used*:time? app_passwords*:[AppPassword]",
 	  .faults = "503" },
@@ -71,13 +72,6 @@ static const struct operation operations[] = {
 	{ "POST", "/me/sign-out", account_kick, .roles = FOR_USER, .audit = "signed out everywhere",
 	  .summary = "End all sessions of the user, including this one.", .status = 204,
 	  .faults = "409 503" },
-	{ "GET", "/me/vacation", me_get_vacation, .roles = FOR_USER,
-	  .summary = "Get the user's vacation reply.", .answer = "Vacation", .faults = "409 503" },
-	{ "PUT", "/me/vacation", me_put_vacation, .roles = FOR_USER,
-	  .summary = "Change the user's vacation reply. Omitted keys are left unchanged.",
-	  .body = "isEnabled:boolean fromDate:string? toDate:string? subject:string? "
-		  "textBody:string? htmlBody:string?",
-	  .answer = "Vacation", .faults = "409 503" },
 	{ "GET", "/me/settings", me_get_settings, .roles = FOR_USER,
 	  .summary = "Get the settings for a mail client, the preferred servers first.",
 	  .answer = "username*:string servers*:[ClientServer]" },

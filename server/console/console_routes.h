@@ -24,7 +24,5 @@ void me_renew_recovery_codes(struct account_routes *a, struct request *r);
 void me_post_secure(struct account_routes *a, struct request *r);
 void me_post_app_password(struct account_routes *a, struct request *r);
 void me_delete_app_password(struct account_routes *a, struct request *r);
-void me_get_vacation(struct account_routes *a, struct request *r);
-void me_put_vacation(struct account_routes *a, struct request *r);
 
 #endif

@@ -21,7 +21,8 @@ static json_t *own_account_json(const struct request *r, json_t *account)
 					    "password",
 					    "password_set",
 					    "password_set_by",
-					    "password_last_used" };
+					    "password_last_used",
+					    "forwarding" };
 	json_t *j = json_object(), *folder;
 	size_t at;
 

@@ -263,6 +263,8 @@ static int open_one(struct server *s, const char *service, const struct admin_op
 	o.node = s->node->db->identity.node;
 	o.activity = s->activity;
 	o.meters = s->meters;
+	o.sieve = s->sieve;
+	o.has_relay = s->relay != NULL;
 	o.data = s;
 	o.not_ready = tell_not_ready;
 	o.not_serving = why_not_serving;

@@ -149,6 +149,7 @@ static int take_account(void *data, const Tm__AccountRow *row)
 		r->list.accounts[r->list.n_accounts++] = a;
 		return OK;
 	}
+	a->id = row->id;
 	a->created = row->created;
 	a->suspended = row->suspended;
 	a->groups = arena_alloc(&r->arena, (row->n_groups + 1) * sizeof(*a->groups));

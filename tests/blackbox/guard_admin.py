@@ -19,6 +19,7 @@ SECURE = "POST /accounts/{name}/secure"
 GUEST = "share-guest@" + DOMAIN
 
 # Valid bodies for the routes that need one. None of them changes the cluster.
+FORWARD = "PUT /accounts/{name}/forwarding"
 BODIES = {
     "PUT /domains/{domain}": {"catch_all": []},
     "POST /accounts": {"name": "{name}", "password": "pw"},
@@ -26,6 +27,8 @@ BODIES = {
     "PUT /accounts/{name}/access": {"blocked": None, "networks": ["127.0.0.0/8"]},
     "PUT /accounts/{name}/addresses": {"addresses": ["info@" + DOMAIN]},
     ERASE: {"earlier": True},
+    FORWARD: {"to": ["joe@elsewhere.example"]},
+    "PUT /accounts/{name}/vacation": {"isEnabled": True},
     "PUT /accounts/{name}/groups": {"groups": ["staff"]},
     "PUT /accounts/{name}/keep-deleted": {"days": 3},
     "PUT /accounts/{name}/limits": {"commands": 777},
@@ -61,7 +64,7 @@ def read_routes():
 
 ROUTES = read_routes()
 # A domain token gets 403 for these routes while the operator restricts the account.
-REFUSED_IF_BLOCKED = {"DELETE /accounts/{name}", "PUT /accounts/{name}/access",
+REFUSED_IF_BLOCKED = {FORWARD, "DELETE /accounts/{name}", "PUT /accounts/{name}/access",
                       "PUT /accounts/{name}/keep-deleted", "POST /accounts/{name}/import", RENAME}
 REFUSED_WITH_NETWORKS = {"PUT /accounts/{name}/access", "POST /accounts/{name}/import"}
 OPEN_PAGES = {"/healthz", "/readyz", "/serving", "/metrics", "/status"}  # except on admin.tls
@@ -106,6 +109,7 @@ class Route(Row):
         self.route, self.scope = route, scope
         self.name, self.covers = "admin-%s-%s" % (route.replace(" ", "-"), scope), [
             "route %s %s" % (route, scope), "listener admin.listen"]
+        self.needs_sieve = route == FORWARD
         scopes, self.body = ROUTES[route]
         self.is_allowed, self.changes = scope in scopes, not route.startswith("GET")
         self.names_account = route.split()[1].startswith("/accounts/") or route == "POST /accounts"

@@ -10,7 +10,7 @@ from guard_site import MASTER, OTHER_CUSTOMER, Row
 class ConsoleLogin(LoginRow):
     sender = "A user can set no sender addresses here, as the cell for rights checks."
     quota = "A user stores no mail here. test_console.py checks the quota of a restore."
-    history = "A user changes no mail here. test_console.py checks the audit log."
+    history = "test_console_search.py checks the history of a restore."
     memory = "A request has at most 16 KiB. test_console.py checks the number of requests."
 
     def __init__(self, listener, credential):

@@ -291,7 +291,8 @@ SUPPORT_CHANGES = {
     "DELETE /accounts/{name}/sending", "DELETE /domains/{domain}/sending",
     "POST /accounts", "PUT /accounts/{name}", "PUT /accounts/{name}/access",
     "PUT /accounts/{name}/addresses", "POST /accounts/{name}/kick", "PUT /accounts/{name}/quota",
-    "DELETE /accounts/{name}/quota",
+    "DELETE /accounts/{name}/quota", "DELETE /accounts/{name}/forwarding",
+    "PUT /accounts/{name}/vacation",
     "DELETE /accounts/{name}/app-passwords/{app}", "POST /accounts/{name}/rename",
     "POST /accounts/{name}/restore", "DELETE /former-names/{name}", "POST /aliases",
     "PUT /aliases/{name}", "DELETE /aliases/{name}"}
@@ -425,7 +426,7 @@ def test_the_routes_of_the_console_are_as_described(site):
     c = console(site).login(site.user(messages=1).name)
     doc = c.get("/openapi.json")
     own = {path: of for path, of in doc["paths"].items() if re.match("/(me|session)(/|$)", path)}
-    assert len(own) >= 8
+    assert {"/session", "/me", "/me/vacation", "/me/trace"} < set(own)
     for path, of in own.items():
         allowed = c.send("PATCH", "/api" + re.sub("{.*}", "x", path))[2]["Allow"].split(", ")
         assert set(allowed) - {"HEAD"} == {method.upper() for method in of}, path

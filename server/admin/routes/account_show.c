@@ -15,15 +15,18 @@
 #include "server/admin/reports/show_push.h"
 #include "server/admin/routes/app_password_routes.h"
 #include "server/admin/routes/factor_routes.h"
+#include "server/admin/routes/forwarding_routes.h"
 #include "server/admin/routes/role_route.h"
 #include "server/auth/mail_name.h"
 #include "server/config/config.h"
 #include "server/config/namespaces.h"
 #include "server/dialog/meters.h"
 #include "server/directory/directory_ask.h"
+#include "server/front/account_entry.h"
 #include "server/front/activity.h"
 #include "server/front/front.h"
 #include "server/front/name_read.h"
+#include "server/sieve/forwarding.h"
 #include "server/sieve/script_list.h"
 #include "storage/base/account_row.h"
 #include "storage/base/err.h"
@@ -411,6 +414,45 @@ static void ask_scripts(struct show *s)
 	ask_send_read(s->pending->ask, on_scripts, s);
 }
 
+/* ---- forwarding ---- */
+
+static void on_forwarding(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	struct show *s = data;
+
+	(void)a;
+	if (f->outcome != TM__OUTCOME__DONE || f->metadata == NULL) {
+		fail(s, f->outcome);
+		return;
+	}
+	set(s, "forwarding",
+	    forwarding_json(s->pending->accounts, account_entry(f->metadata, ENTRY_FORWARDING)));
+	next(s);
+}
+
+static void ask_forwarding(struct show *s)
+{
+	forwarding_ask(
+		arena_of(s),
+		ask_read(s->pending->ask, s->pending->key, TM__READ__WHAT_METADATA)->metadata);
+	ask_send_read(s->pending->ask, on_forwarding, s);
+}
+
+/* The events are sorted, the newest first. */
+static void put_forwarding_failure(struct show *s)
+{
+	json_t *event;
+	size_t i;
+
+	json_array_foreach (json_object_get(s->to, "filters"), i, event) {
+		if (strcmp(admin_json_text(event, "what"), "not-forwarded") == 0) {
+			(void)json_object_set(json_object_get(s->to, "forwarding"), "last_failure",
+					      json_object_get(event, "last"));
+			return;
+		}
+	}
+}
+
 /* ---- push subscriptions ---- */
 
 static void on_subscriptions(void *data, struct ask *a, const Tm__ReadFrame *f)
@@ -538,6 +580,7 @@ static void ask_history(struct show *s)
 static void finish(struct show *s)
 {
 	show_happened_end(s->to);
+	put_forwarding_failure(s);
 	set(s, "nodes_missing", s->missing);
 	set(s, "odd", show_odd(s->to));
 	pending_json(s->pending, HTTP_OK, s->to);
@@ -546,8 +589,8 @@ static void finish(struct show *s)
 static void next(struct show *s)
 {
 	static void (*const steps[])(struct show * s) = {
-		ask_row,     ask_quota, ask_sending, ask_list,    ask_people,
-		ask_scripts, ask_push,  ask_nodes,   ask_history, finish,
+		ask_row,        ask_quota, ask_sending, ask_list,    ask_people, ask_scripts,
+		ask_forwarding, ask_push,  ask_nodes,   ask_history, finish,
 	};
 
 	steps[s->step++](s);

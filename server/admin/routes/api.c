@@ -21,6 +21,7 @@
 #include "server/admin/routes/domain_routes.h"
 #include "server/admin/routes/erase_routes.h"
 #include "server/admin/routes/factor_routes.h"
+#include "server/admin/routes/forwarding_routes.h"
 #include "server/admin/routes/health_route.h"
 #include "server/admin/routes/history_route.h"
 #include "server/admin/routes/keep_route.h"
@@ -43,6 +44,7 @@
 #include "server/admin/routes/trace_route.h"
 #include "server/admin/routes/unmatched.h"
 #include "server/admin/routes/usage_routes.h"
+#include "server/admin/routes/vacation_routes.h"
 
 #include <glib.h>
 
@@ -76,6 +78,8 @@ static const struct query_parameter account_audit_query[] = {
 static const struct query_parameter account_query[] = {
 	BY_DOMAIN,
 	{ "with_role", QUERY_BOOLEAN, "List only the accounts whose role is not `user`." },
+	{ "by_alias", QUERY_BOOLEAN,
+	  "Also list the accounts that have an alias that contains `search`." },
 	PAGING,
 	{ 0 },
 };
@@ -87,19 +91,22 @@ static const struct query_parameter alias_query[] = {
 };
 static const struct query_parameter trace_query[] = {
 	{ "search", QUERY_TEXT,
-	  "A part of a subject, an address, a Message-ID or a folder's name." },
+	  "Words in any order, each a part of the subject, the sender's name, an address, the "
+	  "Message-ID or a folder's name." },
 	{ "since", QUERY_TEXT,
 	  "List only messages with an event since this time, in seconds since 1970." },
 	{ "limit", QUERY_TEXT, "The number of messages, at most 200. The default is 50." },
 	{ "offset", QUERY_TEXT, "The `next` of the previous page." },
 	{ "message_id", QUERY_TEXT, "A whole Message-ID." },
-	{ "subject", QUERY_TEXT, "A part of a subject." },
-	{ "address", QUERY_TEXT, "A part of the From address or of an envelope address." },
+	{ "subject", QUERY_TEXT, "Words of a subject, in any order." },
+	{ "address", QUERY_TEXT,
+	  "Words of the sender's name, the From address or an envelope address." },
 	{ "folder", QUERY_TEXT, "The present or a former name of a folder." },
 	{ "complete", QUERY_BOOLEAN,
 	  "With `true`, the answer has all steps with all their fields, and the subjects of "
 	  "messages from other accounts that you may read. Messages are in the order of their "
-	  "arrival, and a page ends after 50,000 steps instead of `limit` messages." },
+	  "arrival, and a page ends after 50,000 steps instead of `limit` messages. Only for "
+	  "staff." },
 	{ 0 },
 };
 
@@ -290,6 +297,18 @@ static const struct operation operations[] = {
 		     "request fails unless `earlier` is true; the existing account is never "
 		     "changed. Follow the progress at /erasures/{id}.",
 	  .body = "earlier:boolean", .status = 202, .answer = "Erasure", .faults = "404 409 503" },
+	{ "GET", "/accounts/{name}/forwarding", forwarding_route_get,
+	  .roles = FOR_STAFF | FOR_OWNER,
+	  .summary = "Get the addresses to which an account forwards its mail.",
+	  .answer = "Forwarding", .faults = "404 409 503" },
+	{ "PUT", "/accounts/{name}/forwarding", forwarding_route_put,
+	  .roles = FOR_DOMAIN | FOR_OWNER, .action = "set-forwarding",
+	  .summary = "Forward an account's incoming mail to at most four addresses. `keep_copy` is "
+		     "true by default. The status is 409 if the server cannot forward.",
+	  .body = "to*:[string] keep_copy:boolean", .status = 204, .faults = "404 409 503" },
+	{ "DELETE", "/accounts/{name}/forwarding", forwarding_route_delete,
+	  .roles = FOR_DOMAIN | FOR_SUPPORT | FOR_OWNER, .action = "stop-forwarding",
+	  .summary = "Stop forwarding an account's mail.", .status = 204, .faults = "404 409 503" },
 	{ "PUT", "/accounts/{name}/groups", account_put_groups,
 	  .audit = "set the groups of {name} to {.groups}",
 	  .summary = "Set the groups that an account belongs to.", .body = "groups*:[string]",
@@ -371,7 +390,8 @@ static const struct operation operations[] = {
 		     "receives mail and logs in until it is released. A domain token can only "
 		     "rename within its domain.",
 	  .body = "name*:string", .answer = "name*:string", .faults = "404 409 503" },
-	{ "POST", "/accounts/{name}/restore", restore_post, .roles = FOR_DOMAIN | FOR_SUPPORT,
+	{ "POST", "/accounts/{name}/restore", restore_post,
+	  .roles = FOR_DOMAIN | FOR_SUPPORT | FOR_OWNER,
 	  .audit = "restored deleted messages of {name}",
 	  .summary = "Move messages out of the account's folder for deleted mail, or out of the "
 		     "Trash or Junk folder with the id `from`. The body is the field `restore` of "
@@ -395,7 +415,7 @@ static const struct operation operations[] = {
 	  .audit = "removed the second factor of {name}", .audit_flags = AUDIT_RESET,
 	  .summary = "Remove an account's second factor. Its sessions are closed.", .status = 204,
 	  .faults = "404 409 503" },
-	{ "GET", "/accounts/{name}/trace", trace_get, .roles = FOR_DOMAIN | FOR_SUPPORT,
+	{ "GET", "/accounts/{name}/trace", trace_get, .roles = FOR_DOMAIN | FOR_SUPPORT | FOR_OWNER,
 	  .is_lengthy = true, .audit = "viewed the subjects and senders of the messages of {name}",
 	  .summary =
 		  "Show what happened to each message, the most recent first. `since` is the "
@@ -410,6 +430,16 @@ static const struct operation operations[] = {
 		    "next:integer folder_steps*:[Step] folders:[HistoryFolder] matching:integer "
 		    "nameless:integer at_limit:time actions:[ActionCount] truncated:boolean",
 	  .faults = "404 409 503" },
+	{ "GET", "/accounts/{name}/vacation", vacation_route_get,
+	  .roles = FOR_DOMAIN | FOR_SUPPORT | FOR_OWNER,
+	  .summary = "Get an account's vacation reply.", .answer = "Vacation",
+	  .faults = "404 409 503" },
+	{ "PUT", "/accounts/{name}/vacation", vacation_route_put,
+	  .roles = FOR_DOMAIN | FOR_SUPPORT | FOR_OWNER,
+	  .summary = "Change an account's vacation reply. Omitted keys are left unchanged.",
+	  .body = "isEnabled:boolean fromDate:string? toDate:string? subject:string? "
+		  "textBody:string? htmlBody:string?",
+	  .answer = "Vacation", .faults = "404 409 503" },
 	{ "DELETE", "/former-names/{name...}", former_name_delete,
 	  .roles = FOR_DOMAIN | FOR_SUPPORT, .audit = "released the former name {name}",
 	  .summary = "Release a former name of a renamed account, so that it can be used again.",

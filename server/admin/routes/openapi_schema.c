@@ -198,10 +198,11 @@ static const struct named {
 	{ "ListedAccount",
 	  "`storage` and `messages` are the account's usage. `quota` contains its limits; null "
 	  "means no limit. An omitted field has its default: for example, the account is not "
-	  "blocked, belongs to no group and has the role `user`.",
+	  "blocked, belongs to no group and has the role `user`. `alias` is the one by which the "
+	  "account was found.",
 	  "name*:string created*:time storage:bytes messages:integer quota:QuotaLimits "
 	  "suspended:boolean groups:[string] blocked:string names:string networks:[string] "
-	  "last_login:time role:" ACCOUNT_ROLES },
+	  "alias:string last_login:time role:" ACCOUNT_ROLES },
 	{ "Domain",
 	  "`name` is the ASCII spelling. `mail` tells what happens to incoming mail. A null limit "
 	  "means no limit. `max_storage` bounds `allocated`, the sum of the accounts' storage "
@@ -307,7 +308,8 @@ static const struct named {
 	  "role*:" ACCOUNT_ROLES " second_factor:SecondFactor "
 	  "password_set*:time? password_set_by*:string? password_last_used*:time? "
 	  "groups*:[string] app_passwords*:[AppPassword] quota*:Quota folders*:[Folder] "
-	  "shared_by_others*:[Received] scripts*:[Script] sessions*:[Session] "
+	  "shared_by_others*:[Received] scripts*:[Script] forwarding*:Forwarding "
+	  "sessions*:[Session] "
 	  "more_sessions*:integer today*:[Today] logins*:[Happening] failures*:[Happening] "
 	  "history*:boolean activity_since*:time push_subscriptions*:[PushSubscription] "
 	  "filters*:[Happening] changes*:[Happening] nodes_missing*:[integer] sending:Sending "
@@ -406,7 +408,7 @@ static const struct named {
 	  "`sender`, `recipient` and `queue_id` are the values reported by the MTA that delivered "
 	  "the message. `decision` describes what a Sieve filter did with the message.",
 	  "message_id:string subject:string from:string size:bytes sender:string recipient:string "
-	  "queue_id:string decision:string flags:[string] actions:[Action]" },
+	  "from_name:string queue_id:string decision:string flags:[string] actions:[Action]" },
 	{ "Token", "`rights` is read, all or domain:example.org.",
 	  "name*:string rights*:string created*:time created_by*:string? last_used*:time?" },
 	{ "Busy", "An account's activity for one service since midnight UTC.",
@@ -515,7 +517,8 @@ static const struct named {
 	  "message, `restore` is the body for /accounts/{name}/restore, or else `undelete` is the "
 	  "command that searches the backups.",
 	  "message_id:string subject:string from:string size:bytes sender:string recipient:string "
-	  "queue_id:string decision:string flags:[string] actions:[Action] count*:integer "
+	  "from_name:string queue_id:string decision:string flags:[string] actions:[Action] "
+	  "count*:integer "
 	  "steps*:[Step] notes*:[string] folders*:[string] restore*:object? undelete*:string?" },
 	{ "Step",
 	  "An event. `what` is a machine-readable code; `by` describes the client. Only a complete "
@@ -537,6 +540,10 @@ static const struct named {
 	  "name*:string role*:" ACCOUNT_ROLES "|read-only domain*:string? account*:boolean "
 	  "app_password*:boolean can_change_password*:boolean min_password_length*:integer "
 	  "expires*:time node*:integer version*:string must_enroll*:boolean" },
+	{ "Forwarding",
+	  "`to` is empty if the account does not forward. If the server cannot forward, "
+	  "`available` is false and `why` has the reason. Only an `Account` has `last_failure`.",
+	  "to*:[string] keep_copy*:boolean available*:boolean why:string last_failure:time" },
 	{ "Vacation",
 	  "The VacationResponse of RFC 8621. `available` is false if the server sends no replies, "
 	  "because sieve.enabled or sending.relay is not set.",

@@ -36,6 +36,8 @@ FILTERS = {  # what deliveries did, and what the text beside it is
     "redirected": "redirected (no local copy) to",
     "sent": "sent to",
     "filed": "filed into",
+    "forwarded": "forwarded to",
+    "not-forwarded": "forwarding failed",
     "not-sent": "could not send to",
     "deferred": "message deferred",
     "not-stored": "message not stored",
@@ -224,6 +226,9 @@ def title(terminal: Terminal, account: Item) -> list[str]:
         facts.append("former names: " + clean(", ".join(account["former_names"])))
     if account.get("role", "user") != "user":
         facts.append("role: " + account["role"])
+    if to := account.get("forwarding", {}).get("to"):
+        facts.append("forwards to " + clean(", ".join(to)) +
+                     ("" if account["forwarding"]["keep_copy"] else " without a copy"))
     if account["groups"]:
         facts.append("groups: " + clean(", ".join(account["groups"])))
     if account["networks"]:

@@ -1,6 +1,7 @@
 """values.py: the checks for the values that ops/account takes."""
 from __future__ import annotations
 
+import datetime
 import ipaddress
 import os
 import re
@@ -72,3 +73,16 @@ def readable(option: str, path: str) -> str:
     if path and not os.access(path, os.R_OK):
         raise Usage("%s: cannot read the file %s" % (option, path))
     return path
+
+
+def day_start(option: str, value: str, days_later: int = 0) -> str:
+    """Returns the start of a local day as a UTC date of JMAP."""
+    try:
+        start = datetime.datetime.strptime(value, "%Y-%m-%d") + datetime.timedelta(days_later)
+        return start.astimezone(datetime.timezone.utc).strftime("%Y-%m-%dT%H:%M:%SZ")
+    except (ValueError, OverflowError):
+        raise Usage("%s needs a date such as 2030-07-01" % option) from None
+
+
+def day_end(option: str, value: str) -> str:
+    return day_start(option, value, 1)

@@ -171,6 +171,37 @@ class Account:
         else:
             self.ask("GET", page)
 
+    def forward(self) -> None:
+        page, to = self.page + "/forwarding", self.words()
+        if self.said.off and to:
+            raise Usage("--off cannot be combined with an address")
+        if self.said.no_copy and not to:
+            raise Usage("--no-copy needs an address")
+        if self.said.off:
+            self.change("DELETE", page, None, "changed")
+        elif to:
+            self.change("PUT", page, {"to": to, "keep_copy": not self.said.no_copy}, "changed")
+        else:
+            self.ask("GET", page)
+
+    def vacation(self) -> None:
+        page, said = self.page + "/vacation", self.said
+        if said.off and said.message:
+            raise Usage("--off cannot be combined with --message")
+        if said.only("subject", "first_day", "last_day") and not said.message:
+            raise Usage("--subject, --first-day and --last-day need --message")
+        if said.first_day and said.last_day and said.last_day <= said.first_day:
+            raise Usage("the last day is before the first day")
+        if said.off:
+            self.change("PUT", page, {"isEnabled": False}, "changed")
+        elif said.message:
+            self.change("PUT", page, {"isEnabled": True, "subject": said.subject,
+                                      "textBody": said.message, "htmlBody": None,
+                                      "fromDate": said.first_day, "toDate": said.last_day},
+                        "changed")
+        else:
+            self.ask("GET", page)
+
     def names(self) -> None:
         page, style = self.page + "/names", self.said.style
         if style is None:
@@ -215,6 +246,8 @@ class Account:
         filters = self.said.only("domain", "search", "limit", "after")
         if self.said.with_role:
             filters["with_role"] = "true"
+        if self.said.by_alias:
+            filters["by_alias"] = "true"
         query = urllib.parse.urlencode(filters, errors="surrogateescape")
         self.for_people("/accounts?" + query if query else "/accounts", table.lines)
 

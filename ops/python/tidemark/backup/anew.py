@@ -8,7 +8,7 @@ from typing import Any
 
 from tidemark.backup.unpack import configured
 from tidemark.migrate.admin import Admin, page_of
-from tidemark.messages import Trouble
+from tidemark.messages import Trouble, say
 
 Passwords = dict[str, dict[str, Any]]
 
@@ -55,3 +55,15 @@ def make(there: Admin, here: Admin, was: dict[str, Any], passwords: Passwords) -
         here.ask("PUT", "%s/%s" % (page, what), value)
     for app in row["app_passwords"]:
         here.ask("POST", page + "/app-passwords", app)
+    restore_forwarding(there, here, name)
+
+
+def restore_forwarding(there: Admin, here: Admin, name: str) -> None:
+    page = page_of(name, "/forwarding")
+    was = there.ask("GET", page)
+    if not was["to"]:
+        return
+    try:
+        here.ask("PUT", page, {"to": was["to"], "keep_copy": was["keep_copy"]})
+    except Trouble as e:
+        say("warning: cannot restore the forwarding of %s: %s" % (name, e))

@@ -166,6 +166,25 @@ COMMAND = Command(
           these addresses is delivered.""",
           (NAME, Word("ADDRESS", "lists", "", values.split, repeat=True)),
           json=CHANGED + ' Without ADDRESS, it prints {"addresses":[..]}.'),
+     Verb("forward", "show, set or stop the forwarding of an account's mail",
+          "account.verbs:Account.forward",
+          """Forwards the account's incoming mail to at most four addresses. Without an address,
+          the command shows the current ones.""",
+          (NAME, Word("ADDRESS", "lists", "", values.split, repeat=True)),
+          (Option("--no-copy", "", "Keep no copy of forwarded messages in the account."),
+           Option("--off", "", "Stop forwarding.")),
+          CHANGED + ' Without a change, it prints {"to":[..],"keep_copy":true,"available":true}.'),
+     Verb("vacation", "show, set or stop an account's vacation reply",
+          "account.verbs:Account.vacation",
+          """With --message, replaces the account's vacation reply and turns it on. Without
+          options, the command shows the current one.""", (NAME,),
+          (Option("--message", "TEXT", "The text of the reply.", options.nonempty),
+           Option("--subject", "TEXT", "The subject of the reply."),
+           Option("--first-day", "DATE", """Start on this day, such as 2030-07-01, in this
+                  machine's time zone (default: now).""", values.day_start),
+           Option("--last-day", "DATE", "Stop after this day (default: never).", values.day_end),
+           Option("--off", "", "Turn the reply off, and keep its text.")),
+          CHANGED + ' Without options, it prints {"isEnabled":true,"textBody":..,..}.'),
      Verb("names", "show or set the style of an account's mailbox names",
           "account.verbs:Account.names",
           """Sets how clients see the account's mailbox names, so that a migrated account keeps
@@ -211,6 +230,7 @@ COMMAND = Command(
           command prints JSON.""", (),
           (Option("--domain", "DOMAIN", "List only the accounts of this domain."),
            Option("--search", "TEXT", "List only the accounts whose names contain TEXT."),
+           Option("--by-alias", "", "With --search, also find accounts by their aliases."),
            Option("--with-role", "", """List only the operators, the support staff and the
                   domain administrators."""),
            Option("--limit", "N", "List only the first N accounts by name (up to 1000)."),

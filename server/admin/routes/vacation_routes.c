@@ -1,7 +1,7 @@
-/* me_vacation.c: /me/vacation reads and changes the account's VacationResponse of JMAP. */
+#include "server/admin/routes/vacation_routes.h"
+
 #include "server/admin/reports/admin_json.h"
-#include "server/console/console_private.h"
-#include "server/console/console_routes.h"
+#include "server/admin/routes/forwarding_routes.h"
 #include "server/jmap/send/vacation.h"
 
 enum { VACATION_TRIES_MAX = 5 };
@@ -79,7 +79,7 @@ static void on_vacation_read(void *data, struct ask *a, const Tm__ReadFrame *f)
 
 	/* The op has no asker, because clients may not set these annotations themselves. */
 	*op->set_metadata = set;
-	op->account_id = p->self->account;
+	op->account_id = p->self != NULL ? p->self->account : 0;
 	ask_send_op(a, on_vacation_written, q);
 }
 
@@ -97,7 +97,6 @@ static void read_vacation(struct vacation_request *q)
 /* Steals `changes`, which is NULL if the reply is only read. */
 static void start_vacation(struct account_routes *a, struct request *r, json_t *changes)
 {
-	const struct config *c = console_config(((struct visit *)r->gate_state)->console);
 	struct pending *p = pending_about(a, r, r->name);
 
 	if (p == NULL) {
@@ -107,18 +106,17 @@ static void start_vacation(struct account_routes *a, struct request *r, json_t *
 	struct vacation_request *q = arena_alloc(ask_arena(p->ask), sizeof(*q));
 
 	*q = (struct vacation_request){ .pending = p,
-					.is_available =
-						c->sieve.enabled && c->sending.relay != NULL,
+					.is_available = forwarding_obstacle(a) == NULL,
 					.changes = changes };
 	read_vacation(q);
 }
 
-void me_get_vacation(struct account_routes *a, struct request *r)
+void vacation_route_get(struct account_routes *a, struct request *r)
 {
 	start_vacation(a, r, NULL);
 }
 
-void me_put_vacation(struct account_routes *a, struct request *r)
+void vacation_route_put(struct account_routes *a, struct request *r)
 {
 	json_t *changes = request_body(r);
 
