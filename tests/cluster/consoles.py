@@ -116,8 +116,10 @@ def pages_of(account):
                 for name in ("cluster", "accounts", "mail", "aliases", "domains", "tokens")}
     operator.update(account=page_of(account.name), trace=page_of(account.name, "/mail"),
                     domain="#/domains/" + account.name.partition("@")[2])
-    return operator, {name: "#/me/" + name
-                      for name in ("storage", "password", "sessions", "vacation", "client")}
+    shared = "forwarding", "vacation", "password", "sessions"
+    operator.update({"account-" + name: page_of(account.name, "/" + name) for name in shared})
+    return operator, {"me-" + name: "#/me/" + name
+                      for name in ("storage", "mail", *shared, "client")}
 
 
 def visit_pages(browser, cluster, account):

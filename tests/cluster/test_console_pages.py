@@ -16,10 +16,12 @@ from browser import Browser
 from clusters import ROOT, Account
 from consoles import (PASSWORD, add_account, add_domain, connect, deliver, expunge, open_as,
                       open_as_operator, page_of, sign_in)
+from guard_site import HAS_SIEVE, Site
 from tidemark.panels import PANELS
 from waiting import wait_until
 
 MARKUP = "<img src=x onerror=alert(1)>"
+JARGON = r"(?i)expunge|\b(MTA|LMTP|UID|node|partition|relay|envelope|sieve)\b|queue ID"
 slow = pytest.mark.slow
 
 
@@ -28,6 +30,13 @@ def browser(tmp_path):
     with Browser(tmp_path) as b:
         yield b
         assert b.errors == []
+
+
+@pytest.fixture
+def site():
+    site = Site()
+    yield site
+    site.close()
 
 
 def messages_in(cluster, account, folder="INBOX"):
@@ -86,7 +95,7 @@ def test_a_customer_is_added_and_restores_a_message_and_changes_the_password(clu
     browser.see("Now in INBOX")
     assert messages_in(cluster, ann) == 1
 
-    browser.click("Passwords")
+    browser.go("#/me/password")
     browser.fill("Current password", PASSWORD)
     browser.fill("New password", "a newer password")
     browser.fill("Repeat the new password", "a newer password")
@@ -441,7 +450,9 @@ def test_an_administrator_manages_an_account(cluster, browser):
     browser.see("no longer blocked")
     submit(browser, "Change password", {"Password": PASSWORD}, "Set password")
     assert can_log_in(cluster, name, PASSWORD)
+    browser.go(page_of(name, "/sessions"))
     submit(browser, "End all sessions", {}, "End sessions")
+    browser.go(page_of(name))
     submit(browser, "New alias", {"Alias": "sales"}, "Create alias")
     submit(browser, "Rename account", {"New name": "joseph"}, "Rename")
     browser.see("Former name", "sales@" + domain)
@@ -552,8 +563,10 @@ def test_a_user_manages_their_account(cluster, browser):
     sign_in(browser, account.name)
     browser.see("Incoming mail (IMAP)")
     assert not browser.has("Accounts")
-    browser.click("Storage")
+    browser.click("Overview")
     browser.see("INBOX", "293 KB")
+    browser.click("Forwarding")
+    browser.see("This server cannot forward mail")
 
     browser.click("Vacation reply")
     browser.click("Send a vacation reply")
@@ -595,8 +608,50 @@ def test_a_user_manages_their_account(cluster, browser):
     sign_in(browser, account.name)
     browser.see("Recent logins")
     cluster.admin(1).passwd(account.name, "changed by support")
-    browser.click("Storage")
+    browser.click("Overview")
     browser.see("Your session has ended")
+
+
+@pytest.mark.ci
+@pytest.mark.skipif(not HAS_SIEVE, reason="needs Sieve")
+def test_a_user_and_support_share_the_account_pages(site, browser):
+    user, support = site.user(messages=1), site.user()
+    support.put("/role", {"role": "support"})
+    site.admin.checked("POST", "/aliases", {"name": "orders@example.org", "targets": [user.name]})
+    user.imap("SELECT INBOX", "MOVE 1 Trash")
+    browser.open("http://%s:%d/" % site.address("console"))
+    sign_in(browser, user.name, "pw")
+    browser.click("Where is my mail?")
+    browser.click("Restore to INBOX")
+    browser.see("From Ann Sender", "Now in INBOX", "by you")
+    assert not re.search(JARGON, browser.text())
+    browser.click("Forwarding")
+    browser.fill("Forward to", "far")
+    browser.click("Save")
+    browser.see("must have the form")
+    browser.fill("Forward to", "far@outside.example")
+    browser.click("Keep a copy in this account")
+    browser.click("Save")
+    browser.see("Stop forwarding")
+    assert site.deliver(user) == 250 and len(site.relay.take()) == 1 and user.used() == 1
+
+    browser.click("Sign out")
+    sign_in(browser, support.name, "pw")
+    browser.fill("Search by name or address", "orders@")
+    browser.see("has the alias orders@example.org")
+    browser.click(user.name)
+    browser.see("is forwarded to far@outside.example, and no copy is kept")
+    browser.click("Review")
+    browser.see("Your role cannot set up forwarding")
+    submit(browser, "Stop forwarding", {}, "Stop forwarding")
+    browser.go(page_of(user.name, "/vacation"))
+    browser.click("Send a vacation reply")
+    browser.fill("Message", "Off sick")
+    browser.click("Save")
+    browser.see("The vacation reply was saved")
+    assert site.deliver(user) == 250 and user.used() == 2
+    reply, = site.relay.take()
+    assert b"Off sick" in reply.data
 
 
 @slow
@@ -626,6 +681,8 @@ def test_dialogs_work_with_the_keyboard(cluster, browser):
     browser.press("Enter")
     browser.see("of 5 GB")
     assert focused() == "Change quota"
+    browser.click("Sessions")
+    browser.see("Recent logins")
     tab_to("End all sessions")
     browser.press("Enter")
     assert focused() == "Cancel"
@@ -638,13 +695,15 @@ def test_every_page_fits_a_phone_and_labels_its_controls(cluster, browser):
     for name in consoles.visit_pages(browser, cluster, account):
         assert browser.run("() => document.documentElement.scrollWidth") <= 340, name
         assert browser.texts(".failure") == [], name
+        if name.startswith("me-"):
+            assert not re.search(JARGON, browser.texts("main")[0]), name
         assert not re.search(r"undefined|NaN|\bnull\b|\[object", browser.text()), name
         assert browser.run(
             "() => [...document.querySelectorAll('a, button, input, select, textarea')]"
             ".filter(e => !(e.hidden || e.ariaLabel || e.labels?.length || e.textContent))"
             ".map(e => e.outerHTML)") == [], name
     browser.click("Menu")
-    browser.click("Storage")
+    browser.click("Overview")
     browser.see("Storage by folder")
 
 

@@ -23,6 +23,7 @@ import { appPasswordsSection } from './app_passwords.js';
 import { auditSection, recentResetSection, resetsSection } from './audit.js';
 import { clientSetupSection } from './client_setup.js';
 import { h } from './dom.js';
+import { forwardingNotice, forwardingSection } from './forwarding.js';
 import { passwordSection } from './password.js';
 import { sendingSection } from './sending.js';
 import { secondFactorSection } from './second_factor.js';
@@ -45,6 +46,7 @@ const PAGES = [
     sections: [
       warningsSection,
       forOwner(recentResetSection),
+      forwardingNotice,
       usageSection,
       forStaff(settingsSection),
       sendingSection,
@@ -58,9 +60,17 @@ const PAGES = [
   {
     suffix: '/mail',
     label: 'Where is my mail?',
+    labelAmongStaffPages: 'My messages',
     icon: 'search',
     staff: 'help',
-    sections: [traceSection],
+    sections: [forwardingNotice, traceSection],
+  },
+  {
+    suffix: '/forwarding',
+    label: 'Forwarding',
+    icon: 'forward',
+    staff: 'accounts',
+    sections: [forwardingSection],
   },
   {
     suffix: '/vacation',
@@ -146,6 +156,6 @@ export const ownAccountPages = () =>
   PAGES.map(entry => [
     `/me${entry.ownSuffix ?? entry.suffix}`,
     pageOf(entry, true),
-    entry.label,
+    (may('help') && entry.labelAmongStaffPages) || entry.label,
     entry.icon,
   ]);

@@ -1,6 +1,5 @@
 // account_tables.js: the tables about an account, as `tidemark account show` prints them. Each
 // function takes the result of GET /accounts/NAME or GET /me.
-import { may } from './api.js';
 import { h, joined } from './dom.js';
 import { capitalized, counted, number, size, time } from './format.js';
 import { badge, bar, card, muted, table, tiles, usage } from './widgets.js';
@@ -18,13 +17,13 @@ const LOGIN_FAILURES = {
   network: 'Login from this network is not allowed',
   expired: 'The password has expired',
   token: 'Invalid token',
-  tls: 'The client did not use TLS',
+  tls: 'The client did not use encryption',
   'too-many': 'Too many concurrent login attempts',
   sessions: 'Too many sessions',
   unavailable: 'The account could not be read',
   'not-allowed': 'Not authorized to log in as another user',
-  mechanism: 'Unsupported authentication mechanism',
-  malformed: 'Malformed authentication request',
+  mechanism: 'Unsupported login method',
+  malformed: 'The client sent an invalid request',
   cancelled: 'Canceled by the client',
 };
 const DELIVERIES = {
@@ -33,6 +32,8 @@ const DELIVERIES = {
   discarded: 'Discarded a message from',
   redirected: 'Redirected (no local copy) to',
   sent: 'Sent to',
+  forwarded: 'Forwarded to',
+  'not-forwarded': 'Forwarding failed',
   filed: 'Filed into',
   'not-sent': 'Could not send to',
   deferred: 'Message deferred',
@@ -43,7 +44,8 @@ const DELIVERIES = {
   'submission-failed': 'JMAP could not send to',
 };
 const CHANGES = {
-  removed: 'Moved or expunged',
+  removed: 'Moved or deleted',
+  expunged: 'Deleted',
   'folder-deleted': 'Folder deleted',
   'folder-renamed': 'Folder renamed',
 };
@@ -79,7 +81,7 @@ export const usageTiles = ({ quota }, ...more) =>
 export function foldersCard(title, folders) {
   const largest = Math.max(1, ...folders.map(folder => folder.bytes));
   const use = folder =>
-    folder.deleted_mail ? 'Exempt from quota' : folder.special_use?.replaceAll('\\', '');
+    folder.deleted_mail ? 'Uses none of the storage' : folder.special_use?.replaceAll('\\', '');
   const name = folder => [
     h('bdi', folder.name),
     use(folder) && use(folder) !== folder.name && badge(use(folder)),
@@ -110,7 +112,7 @@ export function foldersCard(title, folders) {
   );
 }
 
-export const sessionsCard = ({ sessions, more_sessions: more }, buttons) =>
+export const sessionsCard = ({ sessions, more_sessions: more, isOwn }, buttons) =>
   card(
     'Connected mail clients',
     {
@@ -122,7 +124,7 @@ export const sessionsCard = ({ sessions, more_sessions: more }, buttons) =>
         ['Client', client],
         ['IP address', each => each.address],
         ['Since', each => time(each.since)],
-        may('accounts') && ['Node', each => each.node, 'number'],
+        !isOwn && ['Node', each => each.node, 'number'],
       ],
       sessions,
       'No mail client is connected.',
@@ -146,7 +148,7 @@ export const loginsCard = ({ logins }) =>
     ),
   );
 
-export const failuresCard = ({ failures, name }) =>
+export const failuresCard = ({ failures, name, isOwn }) =>
   section('Failed logins', failures, [
     [
       'Reason',
@@ -154,7 +156,7 @@ export const failuresCard = ({ failures, name }) =>
         joined(
           [
             LOGIN_FAILURES[each.what] ?? each.what,
-            (each.tried !== name && each.tried) || each.detail,
+            (each.tried !== name && each.tried) || (!isOwn && each.detail),
           ],
           ': ',
         ),

@@ -125,6 +125,7 @@ function accountList(page, tab, control) {
         account => [
           h('a', { href: accountLink(account.name, tab) }, account.name),
           accountBadges(account),
+          account.alias && muted(' has the alias ', h('bdi', account.alias)),
         ],
       ],
       ['Storage', account => usage(account.storage, account.quota.storage, size), 'short'],

@@ -60,6 +60,7 @@ const ICONS = {
   folder: 'M3 5h6l2 3h10v11H3z',
   clock: 'M21 12a9 9 0 1 1-18 0 9 9 0 0 1 18 0M12 7v5l3 2',
   reply: 'M9 6l-6 5 6 5M3 11h11q7 0 7 8',
+  forward: 'M15 6l6 5-6 5M21 11H10q-7 0-7 8',
   mail: 'M3 5h18v14H3zM3 7l9 6 9-6',
 };
 

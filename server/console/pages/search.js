@@ -5,6 +5,7 @@ import { remember } from './router.js';
 import { button, empty, failure, loading, pendingParts, table } from './widgets.js';
 
 const PAGE_ROWS = 50;
+const ALIAS_SEARCH_MIN = 2; // characters; one would match nearly all aliases
 const TYPING_MILLISECONDS = 200;
 
 // Returns { input, results, update } for a search whose state is in `page.parameters` and the URL.
@@ -74,8 +75,11 @@ async function respelled(text) {
 // Resolves to a page of a list. The server compares names as they are stored, which can be in
 // either spelling of an international domain.
 async function loadPage(resource, { search = '', after, domain, with_role }) {
-  const load = text =>
-    get(resource + query({ search: text, after, domain, with_role, limit: PAGE_ROWS }));
+  const load = text => {
+    const by_alias = resource === 'accounts' && text.length >= ALIAS_SEARCH_MIN;
+    const parameters = { search: text, after, domain, with_role, by_alias, limit: PAGE_ROWS };
+    return get(resource + query(parameters));
+  };
   const found = await load(search);
   if (found[resource].length > 0) return found;
   const other = await respelled(search);

@@ -29,12 +29,14 @@ const STEP_TONES = {
 // Failed deliveries that the history cannot have, because they reached no account.
 const UNRECORDED = ['recipient-unknown', 'recipient-deferred', 'deferred'];
 
+const wasSent = step => step.what === 'submitted' || step.text.startsWith('forwarded to');
+
 const timeline = steps =>
   h(
     'ol.timeline',
     steps.map(step =>
       h(
-        `li.${STEP_TONES[step.what] ?? ''}`,
+        `li.${wasSent(step) ? 'info' : (STEP_TONES[step.what] ?? '')}`,
         h('time', time(step.when)),
         h('div', h('p', capitalized(step.text)), step.by && h('p.muted', `by ${step.by}`)),
       ),
@@ -46,15 +48,17 @@ function titleOf(message) {
   return message.subject ? h('bdi', message.subject) : 'A message without a recorded subject';
 }
 
-function detailsOf({ from, sender, recipient, size: bytes, message_id: id, queue_id: queueId }) {
+function detailsOf(account, message) {
+  const { from, sender, recipient, size: bytes, message_id: id, queue_id: queueId } = message;
   const labeled = (label, value) => value && h('span.detail', label, h('bdi', value));
   return joined(
     [
-      labeled('From ', from),
+      labeled('From ', message.from_name || from),
+      message.from_name && labeled('', from),
       sender !== from && labeled('envelope sender ', sender),
       labeled('to ', recipient),
       bytes && h('span.detail', size(bytes)),
-      labeled('Message-ID ', id),
+      !account.isOwn && labeled('Message-ID ', id),
       labeled('queue ID ', queueId),
     ],
     ' · ',
@@ -113,7 +117,7 @@ function messageCard(account, message) {
           ],
           message.restore ? 'warn' : 'good',
         )
-      : badge('Not in any folder', steps.at(-1)?.what === 'submitted' ? '' : 'bad');
+      : badge('Not in any folder', wasSent(steps.at(-1)) ? '' : 'bad');
   const action =
     message.restore &&
     account.mayChange &&
@@ -124,7 +128,7 @@ function messageCard(account, message) {
     );
   const element = card(
     titleOf(message),
-    { about: detailsOf(message), buttons: [place, action] },
+    { about: detailsOf(account, message), buttons: [place, action] },
     h(
       'div.stack',
       timeline(steps),
@@ -145,7 +149,7 @@ function messageCard(account, message) {
   return element;
 }
 
-function nothingFound({ search, days }, { since }) {
+function nothingFound({ isOwn }, { search, days }, { since }) {
   if (!since)
     return empty(
       'This account has no history yet.',
@@ -157,8 +161,10 @@ function nothingFound({ search, days }, { since }) {
     days
       ? 'Try a longer period.'
       : search &&
-          'Try a shorter text or the sender’s address. If the message is still not found, ' +
-            'check in the log of the MTA whether it was delivered to this account.',
+          'Try fewer words or the sender’s address. If the message is still not found, ' +
+            (isOwn
+              ? 'ask the sender whether it came back, or ask your administrator.'
+              : 'check in the mail server’s log whether it was delivered to this account.'),
   );
 }
 
@@ -174,7 +180,7 @@ async function results(account, state, showMore) {
   return h(
     'div.stack',
     messages.length === 0
-      ? h('section.card', nothingFound(state, trace))
+      ? h('section.card', nothingFound(account, state, trace))
       : h(
           'div.summary',
           h(
@@ -199,14 +205,15 @@ async function results(account, state, showMore) {
       card('Deleted and renamed folders', {}, h('div.stack', timeline(folderSteps))),
     deliveriesCard(
       'Failed deliveries',
-      account.filters.filter(each => UNRECORDED.includes(each.what) && each.last >= since),
+      account.filters?.filter(each => UNRECORDED.includes(each.what) && each.last >= since) ?? [],
       'A missing message may be one of these.',
     ),
   );
 }
 
 export function traceSection(account, page) {
-  const search = liveSearch(page, 'Subject, sender, Message-ID or folder', state =>
+  const prompt = `Subject, sender${account.isOwn ? '' : ', Message-ID'} or folder`;
+  const search = liveSearch(page, prompt, state =>
     results(account, state, limit => search.update({ limit })),
   );
   const period = h(

@@ -4,7 +4,7 @@ import { get, put } from './api.js';
 import { h } from './dom.js';
 import { field, form } from './forms.js';
 import { changed } from './router.js';
-import { badge, card, notice } from './widgets.js';
+import { badge, card, facts, notice } from './widgets.js';
 
 // Returns the local day, as YYYY-MM-DD, of a moment plus some milliseconds.
 function dayOf(moment, offset) {
@@ -88,12 +88,22 @@ export async function vacationSection(account) {
       notice(
         'warn',
         'This server does not send vacation replies',
-        h('p', 'Ask your administrator to enable them.'),
+        h(
+          'p',
+          account.isOwn
+            ? 'Ask your administrator to enable them.'
+            : 'It needs the options sieve.enabled and sending.relay, and the package dovecot-sieve.',
+        ),
       ),
     card(
       'Automatic reply',
       { about: 'Each sender gets it at most once a week.', buttons: stateOf(vacation) },
-      vacationForm(account, vacation),
+      account.mayChange
+        ? vacationForm(account, vacation)
+        : facts([
+            ['Subject', vacation.subject],
+            ['Message', vacation.textBody],
+          ]),
     ),
   ];
 }

@@ -1,0 +1,112 @@
+// forwarding.js: the sections about the forwarding of an account's mail (account_pages.js).
+import { accountLink, may, put, remove, session } from './api.js';
+import { h, sentence } from './dom.js';
+import { parseList, time } from './format.js';
+import { confirm, field, form } from './forms.js';
+import { changed } from './router.js';
+import { badge, button, card, facts, notice } from './widgets.js';
+
+const forwardingForm = ({ base, forwarding }) =>
+  form({
+    content: [
+      field('to', 'Forward to', {
+        value: forwarding.to.join('\n'),
+        rows: 3,
+        required: forwarding.to.length === 0,
+        parse: parseList,
+        spellcheck: 'false',
+        autocapitalize: 'none',
+        hint: 'Up to four email addresses, one on each line.',
+      }),
+      field('keep_copy', 'Keep a copy in this account', {
+        type: 'checkbox',
+        value: forwarding.keep_copy,
+        hint: 'A message that cannot be forwarded, or that a filter moves to a folder, is always kept.',
+      }),
+    ],
+    submitLabel: 'Save',
+    submit: body =>
+      changed(
+        put(`${base}/forwarding`, body).then(() => true),
+        body.to.length > 0 ? 'New messages are now forwarded.' : 'Forwarding is off.',
+      ),
+  });
+
+const stop = ({ base, forwarding }) =>
+  changed(
+    confirm(
+      'Stop forwarding?',
+      sentence`New messages stay in this account, and are no longer sent to ${forwarding.to.join(', ')}.`,
+      'Stop forwarding',
+      () => remove(`${base}/forwarding`),
+    ),
+    'Forwarding is off.',
+  );
+
+function problemNotice({ isOwn, forwarding: { available, why, to, last_failure: failed } }) {
+  if (!available)
+    return notice(
+      'warn',
+      'This server cannot forward mail',
+      h(
+        'p',
+        'All messages stay in this account. ',
+        isOwn ? 'Ask your administrator to enable forwarding.' : `The reason is that ${why}.`,
+      ),
+    );
+  return (
+    to.length > 0 &&
+    failed &&
+    notice(
+      'warn',
+      `A message could not be forwarded (${time(failed)})`,
+      h('p', 'It is not lost. “Where is my mail?” shows what happened to it.'),
+    )
+  );
+}
+
+export function forwardingSection(account) {
+  const { to, keep_copy: keepsCopy, available } = account.forwarding;
+  const isOn = to.length > 0;
+  const mayStop = account.mayChange && !session.app_password;
+  const maySet = mayStop && (account.isOwn || may('manage'));
+  const restriction = session.app_password
+    ? 'You signed in with an application password. Sign in with your main password to make changes here.'
+    : 'Your role cannot set up forwarding for this account.';
+  return [
+    problemNotice(account),
+    available && !maySet && notice('info', '', restriction),
+    card(
+      'Forward incoming mail',
+      {
+        about: 'Messages that a filter deletes, or moves to Junk or Trash, are not forwarded.',
+        buttons: [
+          isOn ? badge('On', available ? 'good' : 'warn') : badge('Off'),
+          isOn && mayStop && button('Stop forwarding', () => stop(account)),
+        ],
+      },
+      available && maySet
+        ? forwardingForm(account)
+        : isOn &&
+            facts([
+              ['Forward to', to.join(', ')],
+              ['Copy in this account', keepsCopy ? 'Yes' : 'No'],
+            ]),
+    ),
+  ];
+}
+
+// A forgotten forward, or that of an intruder, is a common reason for missing mail.
+export const forwardingNotice = ({ name, isOwn, forwarding }) =>
+  forwarding.to.length > 0 &&
+  forwarding.available &&
+  notice(
+    'info',
+    '',
+    h(
+      'p',
+      sentence`Incoming mail is forwarded to ${forwarding.to.join(', ')}`,
+      forwarding.keep_copy ? '. ' : ', and no copy is kept. ',
+      h('a', { href: isOwn ? '#/me/forwarding' : accountLink(name, '/forwarding') }, 'Review'),
+    ),
+  );
