@@ -303,11 +303,13 @@ static const struct operation operations[] = {
 	  .answer = "Forwarding", .faults = "404 409 503" },
 	{ "PUT", "/accounts/{name}/forwarding", forwarding_route_put,
 	  .roles = FOR_DOMAIN | FOR_OWNER, .action = "set-forwarding",
+	  .audit = "set the forwarding of {name} to {.to}", .audit_flags = AUDIT_RESET,
 	  .summary = "Forward an account's incoming mail to at most four addresses. `keep_copy` is "
 		     "true by default. The status is 409 if the server cannot forward.",
 	  .body = "to*:[string] keep_copy:boolean", .status = 204, .faults = "404 409 503" },
 	{ "DELETE", "/accounts/{name}/forwarding", forwarding_route_delete,
 	  .roles = FOR_DOMAIN | FOR_SUPPORT | FOR_OWNER, .action = "stop-forwarding",
+	  .audit = "stopped the forwarding of {name}",
 	  .summary = "Stop forwarding an account's mail.", .status = 204, .faults = "404 409 503" },
 	{ "PUT", "/accounts/{name}/groups", account_put_groups,
 	  .audit = "set the groups of {name} to {.groups}",
@@ -436,6 +438,7 @@ static const struct operation operations[] = {
 	  .faults = "404 409 503" },
 	{ "PUT", "/accounts/{name}/vacation", vacation_route_put,
 	  .roles = FOR_DOMAIN | FOR_SUPPORT | FOR_OWNER,
+	  .audit = "changed the vacation reply of {name}",
 	  .summary = "Change an account's vacation reply. Omitted keys are left unchanged.",
 	  .body = "isEnabled:boolean fromDate:string? toDate:string? subject:string? "
 		  "textBody:string? htmlBody:string?",
