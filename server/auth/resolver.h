@@ -55,8 +55,8 @@ struct resolver_query {
 	/* The rest is for RESOLVE_RECIPIENT. */
 	uint64_t room_for;            /* bytes, for `is_full`; 0: the quota is not checked */
 	const char *entry, *or_entry; /* constants or NULL: annotations, for `has_entry` */
-	/* The MTA has already accepted the message. The address may be bound (bound_address.h), and a
-	 * suspension defers the message instead of rejecting it. */
+	/* The MTA has already accepted the message. The address may be bound (bound_address.h),
+	 * and a suspension defers the message instead of rejecting it. */
 	bool is_queued;
 	bool keeps_deferred; /* return accounts with `is_deferred` instead of refusing them */
 };

@@ -6,8 +6,8 @@
 #include "server/front/front.h"
 
 /* Removes the addresses in `domain` from all accounts outside of it. `domain` is normalized, and
- * must stay valid until `done`. If `is_complete` is false, the call has to be repeated, and the loop
- * may have ended (ask.h). */
+ * must stay valid until `done`. If `is_complete` is false, the call has to be repeated, and the
+ * loop may have ended (ask.h). */
 void assigned_addresses_revoke(struct front *f, const char *domain,
 			       void (*done)(void *data, bool is_complete), void *data);
 

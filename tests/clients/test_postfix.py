@@ -44,6 +44,16 @@ def test_postfix_receives_refuses_and_submits(s):
 
 
 @pytest.mark.slow
+def test_the_default_postmaster_is_that_of_postfix(s):
+    s.start()
+    with Postfix(s.config, "alias_maps = inline:{postmaster=root@hq.example}\n") as p:
+        for to in "postmaster@example.org", "postmaster":
+            p.send([to], simple_mail())
+        until(lambda: len(p.sink.mails) == 2, 60, p.log())
+        assert [m.recipients for m in p.sink.mails] == [["root@hq.example"]] * 2
+
+
+@pytest.mark.slow
 def test_submission_resumes_after_a_restart(s):
     with Postfix(s.config) as p:
         with pytest.raises(OSError):
