@@ -16,6 +16,7 @@ struct worker {
 	struct workpool *pool;
 	unsigned index;
 	pthread_t thread;
+	struct fair_share *job_claim, *thread_claim; /* of the job that it runs */
 
 	/* Substitute number n takes jobs only while at least n threads wait. */
 	unsigned substitute; /* from 1; 0: a regular thread */
@@ -34,46 +35,62 @@ struct workpool {
 	/* Under the lock, which is never held while a job runs. */
 	pthread_mutex_t lock;
 	pthread_cond_t some;
-	struct job *first;
-	struct job *last;
-	size_t count;
-	size_t idle; /* workers that wait: no wake-up if there is none */
+	struct fair_pool *jobs;
+	struct fair_pool *busy_threads; /* NULL: a client may use all threads */
+	size_t count, own_count;        /* of all waiting jobs, and of the server's own */
+	size_t idle;                    /* workers that wait: no wake-up if there is none */
 	bool closing;
 	unsigned waiting; /* threads between workpool_wait_begin() and workpool_wait_end() */
 	unsigned substitute_count, substitutes_max;
 	struct worker *substitutes[WORKPOOL_SUBSTITUTES_MAX];
 };
 
-/* Returns when there is a job that this thread may take, or when the pool is closing. */
-static void await_turn(struct workpool *p, struct worker *w)
+/* Returns the next job that this thread may take, or NULL when the pool is closing. */
+static struct job *await_turn(struct workpool *p, struct worker *w)
 {
-	while (!p->closing && (p->first == NULL || w->substitute > p->waiting)) {
+	while (!p->closing) {
 		if (w->substitute <= p->waiting) {
+			struct job *j = fair_next(p->jobs, fair_least_busy, p->busy_threads);
+
+			if (j != NULL)
+				return j;
 			p->idle++;
 			pthread_cond_wait(&p->some, &p->lock);
 			p->idle--;
 			continue;
 		}
-		if (p->first != NULL) /* this thread may have consumed the job's wake-up */
+		if (p->count > 0) /* this thread may have consumed the job's wake-up */
 			pthread_cond_signal(&p->some);
 		pthread_cond_wait(&w->needed, &p->lock);
 	}
+	return NULL;
+}
+
+static void assign_job(struct workpool *p, struct worker *w, struct job *j)
+{
+	const struct fair_key key = fair_item_key(&j->item);
+
+	fair_dequeue(&j->item);
+	w->job_claim = j->item.share;
+	p->count--;
+	p->own_count -= key.lane == FAIR_SERVER;
+	if (p->busy_threads == NULL)
+		return;
+	w->thread_claim = fair_force(p->busy_threads, key, 1);
+	if (p->count > 0) /* the end of one job may have made room for several */
+		pthread_cond_signal(&p->some);
 }
 
 /* NULL: the pool is closing. */
 static struct job *workpool_take(struct workpool *p, struct worker *w)
 {
-	struct job *j = NULL;
-
 	pthread_mutex_lock(&p->lock);
-	await_turn(p, w);
-	if (!p->closing) {
-		j = p->first;
-		p->first = j->next;
-		if (p->first == NULL)
-			p->last = NULL;
-		p->count--;
-	}
+	fair_release(p->jobs, &w->job_claim, 1);
+	fair_release(p->busy_threads, &w->thread_claim, 1);
+	struct job *j = await_turn(p, w);
+
+	if (j != NULL)
+		assign_job(p, w, j);
 	pthread_mutex_unlock(&p->lock);
 	return j;
 }
@@ -143,6 +160,21 @@ void workpool_limit_substitutes(struct workpool *p, unsigned count)
 	pthread_mutex_unlock(&p->lock);
 }
 
+void workpool_share_threads(struct workpool *p, const struct fair_limits *threads)
+{
+	pthread_mutex_lock(&p->lock);
+	assert(p->busy_threads == NULL);
+	p->busy_threads = fair_new(threads);
+	pthread_mutex_unlock(&p->lock);
+}
+
+void workpool_measure(struct workpool *p, struct metrics *m)
+{
+	pthread_mutex_lock(&p->lock);
+	fair_measure(p->jobs, m, p->name);
+	pthread_mutex_unlock(&p->lock);
+}
+
 static void workpool_end(struct workpool *p)
 {
 	pthread_mutex_lock(&p->lock);
@@ -164,6 +196,8 @@ static void workpool_free(struct workpool *p)
 {
 	pthread_cond_destroy(&p->some);
 	pthread_mutex_destroy(&p->lock);
+	fair_free(&p->jobs);
+	fair_free(&p->busy_threads);
 	free(p->workers);
 	free(p);
 }
@@ -172,8 +206,12 @@ int workpool_open(const char *name, unsigned threads, size_t capacity, struct wo
 {
 	struct workpool *p = mem_zalloc(1, sizeof(*p));
 	struct worker *workers = mem_zalloc(threads, sizeof(*workers));
+	struct fair_limits limits = { 0 };
 
 	assert(threads > 0 && capacity > 0);
+	for (unsigned i = 0; i < FAIR_LANES; i++)
+		limits.lanes[i].capacity = capacity;
+	p->jobs = fair_new(&limits);
 	p->capacity = capacity;
 	p->workers = workers;
 	p->substitutes_max = WORKPOOL_SUBSTITUTES_MAX;
@@ -197,20 +235,25 @@ int workpool_open(const char *name, unsigned threads, size_t capacity, struct wo
 	return OK;
 }
 
-int workpool_offer(struct workpool *p, struct job *j)
+static struct fair_share *claim_room(struct workpool *p, struct fair_key client)
+{
+	if (client.lane != FAIR_SERVER)
+		return fair_claim(p->jobs, client, 1);
+	return p->own_count < p->capacity ? fair_force(p->jobs, client, 1) : NULL;
+}
+
+int workpool_offer_for(struct workpool *p, struct job *j, struct fair_key client)
 {
 	bool wake = false;
 	int rc = ERR_BUSY;
 
 	pthread_mutex_lock(&p->lock);
-	if (p->count < p->capacity && !p->closing) {
-		j->next = NULL;
-		if (p->last == NULL)
-			p->first = j;
-		else
-			p->last->next = j;
-		p->last = j;
+	struct fair_share *share = p->closing ? NULL : claim_room(p, client);
+
+	if (share != NULL) {
+		fair_enqueue(&j->item, share, j);
 		p->count++;
+		p->own_count += client.lane == FAIR_SERVER;
 		wake = p->idle > 0;
 		rc = OK;
 	}
@@ -218,6 +261,11 @@ int workpool_offer(struct workpool *p, struct job *j)
 	if (wake)
 		pthread_cond_signal(&p->some);
 	return rc;
+}
+
+int workpool_offer(struct workpool *p, struct job *j)
+{
+	return workpool_offer_for(p, j, (struct fair_key){ .lane = FAIR_SERVER });
 }
 
 size_t workpool_length(struct workpool *p)
@@ -235,10 +283,9 @@ void workpool_close(struct workpool **pool)
 	if (p == NULL)
 		return;
 	workpool_end(p);
-	while (p->first != NULL) {
-		struct job *j = p->first;
-
-		p->first = j->next;
+	for (struct job *j; (j = fair_next(p->jobs, fair_least_busy, NULL)) != NULL;) {
+		fair_dequeue(&j->item);
+		fair_release(p->jobs, &j->item.share, 1);
 		if (j->drop != NULL)
 			j->drop(j);
 	}

@@ -243,7 +243,7 @@ static struct job *add_new(_Atomic int *sum, _Atomic int *gate)
 {
 	struct add *a = calloc(1, sizeof(*a));
 
-	*a = (struct add){ { NULL, add_run, add_drop }, sum, gate };
+	*a = (struct add){ { .run = add_run, .drop = add_drop }, sum, gate };
 	return &a->job;
 }
 

@@ -442,7 +442,7 @@ bool sim_loop_is_idle(const struct loop *l)
 /* ---- workpool.h ---- */
 
 struct workpool {
-	struct job *first, *last;
+	GQueue jobs;
 };
 
 int workpool_open(const char *name, unsigned threads, size_t capacity, struct workpool **ret)
@@ -458,18 +458,32 @@ int workpool_open(const char *name, unsigned threads, size_t capacity, struct wo
 
 int workpool_offer(struct workpool *p, struct job *j)
 {
-	j->next = NULL;
-	if (p->last == NULL)
-		p->first = j;
-	else
-		p->last->next = j;
-	p->last = j;
+	j->item.link = (GList){ .data = j };
+	g_queue_push_tail_link(&p->jobs, &j->item.link);
 	return OK;
+}
+
+int workpool_offer_for(struct workpool *p, struct job *j, struct fair_key client)
+{
+	(void)client;
+	return workpool_offer(p, j);
+}
+
+void workpool_share_threads(struct workpool *p, const struct fair_limits *threads)
+{
+	(void)p;
+	(void)threads;
+}
+
+void workpool_measure(struct workpool *p, struct metrics *m)
+{
+	(void)p;
+	(void)m;
 }
 
 size_t workpool_length(struct workpool *p)
 {
-	return p->first != NULL;
+	return p->jobs.length > 0;
 }
 
 /* A simulated job runs to its end in one step, so it needs no substitute. */
@@ -489,13 +503,7 @@ void workpool_limit_substitutes(struct workpool *p, unsigned count)
 
 static struct job *take(struct workpool *p)
 {
-	struct job *j = p->first;
-
-	if (j != NULL)
-		p->first = j->next;
-	if (p->first == NULL)
-		p->last = NULL;
-	return j;
+	return p->jobs.length == 0 ? NULL : g_queue_pop_head_link(&p->jobs)->data;
 }
 
 bool sim_workpool_run(struct workpool *p)
