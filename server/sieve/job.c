@@ -11,7 +11,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-#include <xxhash.h>
 
 static void job_free(struct job *j)
 {
@@ -44,7 +43,9 @@ static struct job *job_new(struct sieve *s, struct loop *l, const char *account,
 	*j = (struct job){ .magic = SIEVE_JOB_MAGIC, .sieve = s, .loop = l, .message = -1 };
 	j->name = g_strdup(account);
 	/* Who mends a script does not wait behind the mail that it holds up. */
-	j->account = account == NULL ? 0 : XXH64(account, strlen(account), q->check ? 1 : 0);
+	j->client = account == NULL
+			    ? (struct fair_key){ .lane = FAIR_SERVER }
+			    : fair_account_key(q->check ? FAIR_USERS : FAIR_RESERVED, account);
 	frame_put(&j->request, &q->base);
 	if (message >= 0)
 		j->message = fcntl(message, F_DUPFD_CLOEXEC, 0);
@@ -157,7 +158,7 @@ void job_return(struct job *j, enum sieve_end end)
 {
 	j->end = end;
 	j->back = (struct message){ .deliver = deliver_end, .drop = drop };
-	inbox_force_one(loop_inbox(j->loop), &j->back); /* SIEVE_WAITING_MAX bounds them */
+	inbox_force_one(loop_inbox(j->loop), &j->back); /* one for each request */
 }
 
 void job_ask(struct job *j)

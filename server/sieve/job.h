@@ -4,12 +4,14 @@
 #define SERVER_SIEVE_JOB_H
 
 #include "server/sieve/sieve.h"
+#include "storage/base/fair.h"
 
 #define SIEVE_JOB_MAGIC 0x51e7e0b1u
 
 struct job {
-	struct message back; /* to the thread, and to the loop */
-	struct job *next;    /* while it waits for a worker */
+	struct message back;   /* to the thread, and to the loop */
+	struct fair_item item; /* while it waits for a worker, as is the next */
+	GList by_age;
 	uint32_t magic;
 
 	/* Fixed. */
@@ -18,7 +20,7 @@ struct job {
 	struct buf request; /* a frame */
 	int message;        /* -1: none */
 	char *name;         /* of the account; NULL: the server's own */
-	uint64_t account;   /* a hash of it, another one for checks; 0: none */
+	struct fair_key client;
 
 	/* The loop's. */
 	bool dropped; /* nobody wants to know */

@@ -5,28 +5,41 @@
 
 enum { SWEEP_AT = 1024 }; /* that many accounts */
 
+enum {
+	JOB_MIN_BYTES = 16 << 10, /* so the room also bounds the number of jobs */
+	RANK_MILLISECONDS = 50,   /* accounts whose CPU time differs by less take turns */
+};
+
+static const struct fair_limits queue_limits = {
+	.lanes[FAIR_USERS] = { .capacity = 64 << 20 },
+	.lanes[FAIR_RESERVED] = { .capacity = 128 << 20, .modest = 1 << 20 },
+	.lanes[FAIR_SERVER] = { .capacity = 64 << 20 },
+};
+
 struct share {
 	uint64_t account;
-	uint64_t used_ms, at_ms;   /* it was so much then */
-	unsigned running, slow;    /* jobs that workers have; the slow ones among them */
-	struct job *first, **last; /* that wait */
-	GList place;               /* among those where some wait */
+	uint64_t used_ms, at_ms; /* it was so much then */
+	unsigned running, slow;  /* jobs that workers have; the slow ones among them */
 };
 
 struct shares {
 	uint64_t timeout_ms;
 	GHashTable *all; /* by account */
 	unsigned sweep_at;
-	GQueue waiting; /* who has had a turn goes to the end */
+	struct fair_pool *queue;
+	GQueue waiting;  /* the same jobs, the oldest first */
+	uint64_t now_ms; /* during shares_next() */
 };
 
-struct shares *shares_new(uint64_t timeout_ms)
+struct shares *shares_new(uint64_t timeout_ms, struct metrics *m)
 {
 	struct shares *s = g_new0(struct shares, 1);
 
 	s->timeout_ms = timeout_ms;
 	s->sweep_at = SWEEP_AT;
 	s->all = g_hash_table_new_full(g_int64_hash, g_int64_equal, NULL, g_free);
+	s->queue = fair_new(&queue_limits);
+	fair_measure(s->queue, m, "sieve");
 	return s;
 }
 
@@ -36,6 +49,7 @@ void shares_free(struct shares **s)
 		return;
 	assert((*s)->waiting.length == 0);
 	g_hash_table_destroy((*s)->all);
+	fair_free(&(*s)->queue);
 	g_free(*s);
 	*s = NULL;
 }
@@ -58,7 +72,7 @@ static gboolean is_forgotten(gpointer key, gpointer value, gpointer now_ms)
 	struct share *a = value;
 
 	(void)key;
-	return a->first == NULL && a->running == 0 && used(a, *(const uint64_t *)now_ms) == 0;
+	return a->running == 0 && used(a, *(const uint64_t *)now_ms) == 0;
 }
 
 static void sweep(struct shares *s, uint64_t now_ms)
@@ -71,78 +85,69 @@ static void sweep(struct shares *s, uint64_t now_ms)
 
 static struct share *share_of(struct shares *s, const struct job *j)
 {
-	struct share *a = g_hash_table_lookup(s->all, &j->account);
+	uint64_t account = j->client.client * FAIR_LANES + j->client.lane;
+	struct share *a = g_hash_table_lookup(s->all, &account);
 
 	if (a != NULL)
 		return a;
 	a = g_new0(struct share, 1);
-	a->account = j->account;
-	a->last = &a->first;
-	a->place.data = a;
+	a->account = account;
 	g_hash_table_insert(s->all, &a->account, a);
 	return a;
 }
 
 /* ---- waiting ---- */
 
-void shares_put(struct shares *s, struct job *j)
+static size_t job_bytes(const struct job *j)
 {
-	struct share *a = share_of(s, j);
-
-	if (a->first == NULL)
-		g_queue_push_tail_link(&s->waiting, &a->place);
-	j->next = NULL;
-	*a->last = j;
-	a->last = &j->next;
+	return MAX(j->request.bytes, JOB_MIN_BYTES);
 }
 
-static struct job *take_first(struct shares *s, struct share *a)
+bool shares_put(struct shares *s, struct job *j)
 {
-	struct job *j = a->first;
+	struct fair_share *share = fair_claim(s->queue, j->client, job_bytes(j));
 
-	a->first = j->next;
-	g_queue_unlink(&s->waiting, &a->place);
-	if (a->first == NULL)
-		a->last = &a->first;
-	else
-		g_queue_push_tail_link(&s->waiting, &a->place);
-	return j;
+	if (share == NULL)
+		return false;
+	fair_enqueue(&j->item, share, j);
+	j->by_age = (GList){ .data = j };
+	g_queue_push_tail_link(&s->waiting, &j->by_age);
+	return true;
 }
 
-/* Who waits alone may have all workers, but not for what is slow. */
-static bool may_begin(const struct shares *s, const struct share *a)
+/* An account gets a second worker only after all others, and none while its script is slow. */
+static uint64_t rank_job(const struct fair_item *item, void *shares)
 {
-	return a->running == 0 || (a->slow == 0 && s->waiting.length == 1);
+	struct shares *s = shares;
+	struct share *a = share_of(s, item->link.data);
+
+	if (a->slow > 0)
+		return FAIR_SKIP_CLIENT;
+	return ((uint64_t)a->running << 32) + used(a, s->now_ms) / RANK_MILLISECONDS;
 }
 
 struct job *shares_next(struct shares *s, uint64_t now_ms)
 {
-	struct share *best = NULL;
-
 	sweep(s, now_ms);
-	for (GList *l = s->waiting.head; l != NULL; l = l->next) {
-		struct share *a = l->data;
-		if (may_begin(s, a) && (best == NULL || used(a, now_ms) < used(best, now_ms)))
-			best = a;
-	}
-	return best == NULL ? NULL : best->first;
+	s->now_ms = now_ms;
+	return fair_next(s->queue, rank_job, s);
 }
 
-void shares_take(struct shares *s, const struct job *next)
+void shares_take(struct shares *s, struct job *j)
 {
-	struct job *j = take_first(s, share_of(s, next));
-
-	assert(j == next);
+	g_queue_unlink(&s->waiting, &j->by_age);
+	fair_dequeue(&j->item);
+	fair_release(s->queue, &j->item.share, job_bytes(j));
 }
 
 struct job *shares_take_late(struct shares *s, uint64_t now_ms)
 {
-	for (GList *l = s->waiting.head; l != NULL; l = l->next) {
-		struct share *a = l->data;
-		if (a->first->until_ms <= now_ms)
-			return take_first(s, a);
-	}
-	return NULL;
+	struct job *j = g_queue_peek_head(&s->waiting);
+
+	if (j == NULL || j->until_ms > now_ms)
+		return NULL;
+	shares_take(s, j);
+	return j;
 }
 
 /* ---- running ---- */

@@ -1,7 +1,7 @@
-/* shares.h: whose turn it is for a worker, and for how long. Each account's jobs wait in a line of
- * their own. The account goes first that has used the least processor time lately, so that one
- * whose scripts take long holds up its own mail alone. What an account has used is forgotten
- * slowly (SIEVE_SHARE_FADE); one that has used up its share gets little time for each mail.
+/* shares.h: decides which job gets a worker, and for how long. Deliveries and checks wait in
+ * separate lanes of a pool (fair.h). Accounts are ranked by their recent CPU time, so slow scripts
+ * delay only their own account. That time is forgotten slowly (SIEVE_SHARE_FADE), and an account
+ * that has used too much gets little time for each message.
  * Private to server/sieve. Thread: the one that has the workers. */
 #ifndef SERVER_SIEVE_SHARES_H
 #define SERVER_SIEVE_SHARES_H
@@ -11,16 +11,16 @@
 struct shares;
 struct share; /* of one account; it stays while the account has a job that has begun */
 
-struct shares *shares_new(uint64_t timeout_ms);
+struct shares *shares_new(uint64_t timeout_ms, struct metrics *m);
 /* Nothing waits or runs any more. Accepts NULL, leaves NULL. */
 void shares_free(struct shares **s);
 
-/* The job waits behind the others of its account. */
-void shares_put(struct shares *s, struct job *j);
+/* Queues the job. Returns false if it exceeds its account's share. */
+bool shares_put(struct shares *s, struct job *j);
 /* The next one; NULL: none waits, or those that do have enough workers already. */
 struct job *shares_next(struct shares *s, uint64_t now_ms);
 /* It does not wait any more. */
-void shares_take(struct shares *s, const struct job *next);
+void shares_take(struct shares *s, struct job *j);
 /* Take out one that has waited until its until_ms, or with UINT64_MAX any; NULL: there is none. */
 struct job *shares_take_late(struct shares *s, uint64_t now_ms);
 

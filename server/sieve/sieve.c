@@ -65,7 +65,6 @@ struct sieve {
 
 	/* Shared. */
 	_Atomic unsigned owed; /* jobs that are ours */
-	_Atomic size_t owed_bytes;
 	_Atomic bool closing;
 	_Atomic(char *) extensions;
 	pthread_mutex_t lock;
@@ -97,12 +96,9 @@ static void wake(void *data)
 void job_send(struct job *j)
 {
 	struct sieve *s = j->sieve;
-	unsigned owed = atomic_fetch_add(&s->owed, 1);
-	size_t bytes = atomic_fetch_add(&s->owed_bytes, j->request.bytes);
-	bool full = owed >= SIEVE_WAITING_MAX || bytes >= SIEVE_WAITING_MAX_BYTES;
 
-	if (atomic_load(&s->closing) || (full && !j->told)) {
-		atomic_fetch_sub(&s->owed_bytes, j->request.bytes);
+	atomic_fetch_add(&s->owed, 1);
+	if (atomic_load(&s->closing)) {
 		atomic_fetch_sub(&s->owed, 1);
 		job_return(j, SIEVE_ABSENT);
 		return;
@@ -116,13 +112,12 @@ void job_send(struct job *j)
 		return;
 	}
 	j->back = (struct message){ .deliver = take_new };
-	inbox_force_one(&s->new, &j->back); /* s->owed bounds them */
+	inbox_force_one(&s->new, &j->back); /* the thread refuses the excess in its next turn */
 }
 
 /* It is not ours any more. */
-static void let_go(struct sieve *s, const struct job *j)
+static void let_go(struct sieve *s)
 {
-	atomic_fetch_sub(&s->owed_bytes, j->request.bytes);
 	atomic_fetch_sub(&s->owed, 1);
 }
 
@@ -130,8 +125,18 @@ static void end(struct sieve *s, struct job *j, enum sieve_end how)
 {
 	if (s->ended[how] != NULL)
 		counter_add(s->ended[how], 1);
-	let_go(s, j);
+	let_go(s);
 	job_return(j, how);
+}
+
+/* A refusal is not counted as "unavailable", because scripts can run. */
+static void queue_job(struct sieve *s, struct job *j)
+{
+	j->until_ms = clock_boot_ms() + SIEVE_WAITING_SECONDS * 1000;
+	if (shares_put(s->shares, j))
+		return;
+	let_go(s);
+	job_return(j, SIEVE_ABSENT);
 }
 
 /* Its worker has died. It may have been another's fault, once. */
@@ -142,8 +147,7 @@ static void try_again(struct sieve *s, struct job *j)
 		return;
 	}
 	j->again = true;
-	j->until_ms = clock_boot_ms() + SIEVE_WAITING_SECONDS * 1000;
-	shares_put(s->shares, j);
+	queue_job(s, j);
 }
 
 /* ---- workers ---- */
@@ -330,7 +334,7 @@ static void take_answer(struct sieve *s, struct worker *w, Tm__SieveAnswer *a)
 	if (a->asks) {
 		w->asks = true;
 		j->until_ms = clock_boot_ms(); /* since when the worker waits */
-		let_go(s, j);
+		let_go(s);
 		job_ask(j);
 		return;
 	}
@@ -371,8 +375,7 @@ static void take(struct sieve *s, struct job *j)
 		tell(s, j);
 		return;
 	}
-	j->until_ms = clock_boot_ms() + SIEVE_WAITING_SECONDS * 1000;
-	shares_put(s->shares, j);
+	queue_job(s, j);
 }
 
 static void take_new(struct message *m, void *receiver)
@@ -380,14 +383,22 @@ static void take_new(struct message *m, void *receiver)
 	take(receiver, (struct job *)((char *)m - offsetof(struct job, back)));
 }
 
-/* All places are taken, by what is slow: the one that has taken longest gives way. */
+/* Checks are stopped before deliveries, and longer jobs before shorter ones. */
+static bool is_stopped_before(const struct worker *a, const struct worker *b)
+{
+	bool is_check = a->job->client.lane == FAIR_USERS;
+
+	return is_check != (b->job->client.lane == FAIR_USERS) ? is_check : used_ms(a) > used_ms(b);
+}
+
+/* Makes room when slow jobs have all workers. */
 static void stop_slowest(struct sieve *s)
 {
 	struct worker *slowest = NULL;
 
 	for (unsigned i = 0; i < SIEVE_WORKERS_MAX; i++) {
 		struct worker *w = &s->workers[i];
-		if (w->slow && !w->asks && (slowest == NULL || used_ms(w) > used_ms(slowest)))
+		if (w->slow && !w->asks && (slowest == NULL || is_stopped_before(w, slowest)))
 			slowest = w;
 	}
 	if (slowest != NULL)
@@ -622,8 +633,8 @@ int sieve_open(const struct sieve_options *o, struct sieve **ret)
 	struct sieve *s = mem_aligned(_Alignof(struct sieve), sizeof(*s));
 
 	s->options = *o;
-	inbox_init(&s->new, SIEVE_WAITING_MAX, s, wake, s);
-	s->shares = shares_new(o->timeout_ms);
+	inbox_init(&s->new, 1, s, wake, s);
+	s->shares = shares_new(o->timeout_ms, o->metrics);
 	s->quick_max = count_workers();
 	s->wakes = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	(void)pthread_mutex_init(&s->lock, NULL);

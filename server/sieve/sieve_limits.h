@@ -5,23 +5,21 @@
 #include <assert.h>
 
 enum {
-	SIEVE_WORKERS_MAX = 32,             /* processes, with those whose job is slow */
-	SIEVE_QUICK_WORKERS_MAX = 16,       /* the others; else one per core */
-	SIEVE_SLOW_MILLISECONDS = 250,      /* of processor time: then another worker may begin */
-	SIEVE_DEATH_MILLISECONDS = 250,     /* that count as used if a worker dies of a job */
-	SIEVE_SHARE_FADE = 20,              /* in so many ms an account has used 1 ms less */
-	SIEVE_SHARE_TIMEOUTS = 3,           /* that an account may use up before it has less time */
-	SIEVE_SPENT_MILLISECONDS = 500,     /* for a mail, from then on */
-	SIEVE_WAITING_MAX = 4096,           /* questions, with those that are under way */
-	SIEVE_WAITING_MAX_BYTES = 64 << 20, /* of scripts in them */
-	SIEVE_WAITING_SECONDS = 30,         /* for a worker; then: unavailable */
-	SIEVE_START_SECONDS = 10,           /* a worker says what it can within */
-	SIEVE_AGAIN_MILLISECONDS = 5000,    /* between starts of workers that fail */
-	SIEVE_WORKER_RUNS_MAX = 5000,       /* then another takes its place */
-	SIEVE_IDLE_SECONDS = 300,           /* then a worker ends */
-	SIEVE_WORKER_MAX_BYTES = 1 << 30,   /* address space beside the message */
-	SIEVE_WORKER_FILES_MAX = 64,        /* descriptors */
-	SIEVE_WORKER_CPU_SECONDS = 600,     /* in its life */
+	SIEVE_WORKERS_MAX = 32,           /* processes, with those whose job is slow */
+	SIEVE_QUICK_WORKERS_MAX = 16,     /* the others; else one per core */
+	SIEVE_SLOW_MILLISECONDS = 250,    /* of processor time: then another worker may begin */
+	SIEVE_DEATH_MILLISECONDS = 250,   /* that count as used if a worker dies of a job */
+	SIEVE_SHARE_FADE = 20,            /* in so many ms an account has used 1 ms less */
+	SIEVE_SHARE_TIMEOUTS = 3,         /* that an account may use up before it has less time */
+	SIEVE_SPENT_MILLISECONDS = 500,   /* for a mail, from then on */
+	SIEVE_WAITING_SECONDS = 30,       /* for a worker; then: unavailable */
+	SIEVE_START_SECONDS = 10,         /* a worker says what it can within */
+	SIEVE_AGAIN_MILLISECONDS = 5000,  /* between starts of workers that fail */
+	SIEVE_WORKER_RUNS_MAX = 5000,     /* then another takes its place */
+	SIEVE_IDLE_SECONDS = 300,         /* then a worker ends */
+	SIEVE_WORKER_MAX_BYTES = 1 << 30, /* address space beside the message */
+	SIEVE_WORKER_FILES_MAX = 64,      /* descriptors */
+	SIEVE_WORKER_CPU_SECONDS = 600,   /* in its life */
 	SIEVE_SCRIPT_MAX_BYTES = 1 << 20,
 	SIEVE_COMPILED_MAX = 256,            /* scripts that a worker has ready, */
 	SIEVE_COMPILED_MAX_BYTES = 64 << 10, /* each of at most so much text */

@@ -12,7 +12,7 @@ static struct job jobs[10];
 
 static void setup(void)
 {
-	shares = shares_new(TIMEOUT_MS);
+	shares = shares_new(TIMEOUT_MS, NULL);
 }
 
 static void teardown(void)
@@ -24,9 +24,9 @@ static void teardown(void)
 /* The n-th job, of this account. */
 static void put(size_t n, uint64_t account)
 {
-	jobs[n].account = account;
+	jobs[n].client = (struct fair_key){ FAIR_RESERVED, 0, account };
 	jobs[n].until_ms = 1000 + n;
-	shares_put(shares, &jobs[n]);
+	ck_assert(shares_put(shares, &jobs[n]));
 }
 
 /* Which one is next, and begins; -1: none. */
@@ -122,6 +122,30 @@ START_TEST(who_waits_too_long_is_found)
 }
 END_TEST
 
+/* Sixty accounts of the neighbor's domain queue large scripts, as checks and at delivery. */
+START_TEST(large_scripts_leave_room_for_a_neighbors_deliveries)
+{
+	enum { LARGE = 600, ALL = LARGE + 24 };
+	struct job *all = g_new0(struct job, ALL);
+	size_t refused = 0;
+
+	for (size_t i = 0; i < LARGE; i++) {
+		all[i].client =
+			(struct fair_key){ i % 2 == 0 ? FAIR_USERS : FAIR_RESERVED, 0, i / 10 };
+		all[i].request.bytes = SIEVE_SCRIPT_MAX_BYTES;
+		refused += !shares_put(shares, &all[i]);
+	}
+	ck_assert_uint_gt(refused, LARGE / 2);
+	for (size_t i = LARGE; i < ALL; i++) {
+		all[i].client = (struct fair_key){ FAIR_RESERVED, 0, ALL };
+		ck_assert(shares_put(shares, &all[i]));
+	}
+	for (size_t i = refused; i < ALL; i++)
+		ck_assert_ptr_nonnull(shares_take_late(shares, UINT64_MAX));
+	g_free(all);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("sieve_shares");
@@ -133,6 +157,7 @@ int main(void)
 	tcase_add_test(t, who_has_used_less_goes_first);
 	tcase_add_test(t, a_share_is_used_up);
 	tcase_add_test(t, who_waits_too_long_is_found);
+	tcase_add_test(t, large_scripts_leave_room_for_a_neighbors_deliveries);
 	suite_add_tcase(s, t);
 	SRunner *r = srunner_create(s);
 	srunner_run_all(r, CK_NORMAL);
