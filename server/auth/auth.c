@@ -58,6 +58,8 @@ static void register_metrics(struct auth *a, struct metrics *m)
 						 "Finished authentication attempts, by `outcome`.");
 		buf_free(&label);
 	}
+	workpool_measure(a->pool, m);
+	workpool_measure(a->hashing, m);
 	a->delayed = metrics_counter(
 		m, "tidemark_auth_delayed_total", NULL,
 		"Authentication attempts that were delayed because of earlier failures.");

@@ -9,6 +9,7 @@
  *	                   and may be made, ASKING newcomer.h, and READING once more */
 #include "server/auth/account_name.h"
 #include "server/auth/attempt.h"
+#include "server/auth/login_share.h"
 #include "server/auth/newcomer.h"
 #include "server/auth/userdb_follow.h"
 #include "server/config/namespaces.h"
@@ -448,6 +449,7 @@ void attempt_ask(struct auth_attempt *t)
 		.service = t->peer.service,
 		.address = t->address,
 		.secured = t->secured,
+		.login = login_share_key(t->auth, &t->peer, t->name.at),
 	};
 	const struct users_asker asker = { .loop = front_loop(t->peer.front),
 					   .done = on_said,

@@ -11,6 +11,7 @@
  * All is asked in any case, so that time does not tell which names there are. */
 #include "server/auth/account_name.h"
 #include "server/auth/attempt.h"
+#include "server/auth/login_share.h"
 #include "server/auth/mail_name.h"
 #include "server/directory/domain_find.h"
 
@@ -184,7 +185,9 @@ static void on_gone(void *data)
 static void ask_others(struct auth_attempt *t)
 {
 	struct users *u = t->auth->users;
-	const struct users_question q = { .about = USERS_NAME, .account = t->name.at };
+	const struct users_question q = { .about = USERS_NAME,
+					  .account = t->name.at,
+					  .login = login_share_key(t->auth, &t->peer, t->name.at) };
 	const struct users_asker asker = {
 		.loop = front_loop(t->peer.front), .done = on_known, .gone = on_gone, .data = t
 	};

@@ -14,6 +14,7 @@
 #include "server/auth/attempt.h"
 #include "server/auth/bearer.h"
 #include "server/auth/learn.h"
+#include "server/auth/login_share.h"
 #include "storage/base/base64.h"
 #include "storage/base/clock.h"
 #include "storage/base/err.h"
@@ -259,7 +260,8 @@ void attempt_step(struct auth_attempt *t)
 	t->job = (struct job){ .run = step_run, .drop = step_dropped };
 	t->back = (struct message){ .deliver = step_back, .drop = step_back_dropped };
 	bool slow = password_check_is_slow(&t->check) && sasl_takes_passwords(t->sasl);
-	if (workpool_offer(slow ? t->auth->hashing : t->auth->pool, &t->job) < 0) {
+	if (workpool_offer_for(slow ? t->auth->hashing : t->auth->pool, &t->job,
+			       login_share_key(t->auth, &t->peer, t->name.at)) < 0) {
 		t->state = QUEUED;
 		attempt_finish(t, AUTH_UNAVAILABLE);
 	}

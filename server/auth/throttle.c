@@ -194,6 +194,21 @@ static void forget(struct entry *e, uint64_t now_ms)
 	e->updated_ms += halves * half_ms;
 }
 
+bool throttle_is_failing(struct throttle *t, const char *address, uint64_t now_ms)
+{
+	uint64_t key = throttle_address(t, address);
+
+	(void)pthread_mutex_lock(&t->lock);
+	struct entry *e = find(t, key);
+
+	if (e != NULL)
+		forget(e, now_ms);
+	bool is_failing = e != NULL && e->failures >= THROTTLE_PAIR_FREE;
+
+	(void)pthread_mutex_unlock(&t->lock);
+	return is_failing;
+}
+
 /* ---- what is allowed ---- */
 
 static uint64_t least(uint64_t a, uint64_t b)

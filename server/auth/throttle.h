@@ -36,6 +36,9 @@ void throttle_set(struct throttle *t, uint64_t first_ms, uint64_t max_ms);
 /* What counts as one address, as a number: the same as long as the process lives. */
 uint64_t throttle_address(const struct throttle *t, const char *address);
 
+/* Returns whether at least THROTTLE_PAIR_FREE logins from this address have failed recently. */
+bool throttle_is_failing(struct throttle *t, const char *address, uint64_t now_ms);
+
 /* Where an attempt comes from. */
 struct throttle_from {
 	const char *address;   /* without the port */

@@ -21,11 +21,19 @@
 
 enum { LINE_MILLISECONDS = 1000 }; /* between two lines in the log */
 
+/* All lanes together also stay within OUTSIDE_AT_ONCE_MAX. */
+static const struct fair_limits connection_limits = {
+	.lanes[FAIR_RESERVED] = { .capacity = OUTSIDE_AT_ONCE_MAX },
+	.lanes[FAIR_UNVERIFIED] = { .capacity = OUTSIDE_AT_ONCE_MAX },
+	.lanes[FAIR_FAILING] = { .capacity = OUTSIDE_AT_ONCE_MAX * 3 / 4 },
+};
+
 struct http_source {
 	struct users *users;
 	CURLM *multi;
 	const struct users_options *options;
 	struct curl_slist *json_header, *form_header;
+	struct fair_pool *calls, *connections;
 	GHashTable *running; /* a set of easy handles */
 	uint64_t told_ms;    /* when the log last had a line */
 };
@@ -35,6 +43,9 @@ struct call {
 	struct ask *question;
 	struct buf answer;
 	char *body;
+	CURL *easy;
+	struct fair_item item;
+	struct fair_share *connection;
 };
 
 struct http_source *http_source_new(struct users *u, CURLM *multi, const struct users_options *o)
@@ -42,6 +53,8 @@ struct http_source *http_source_new(struct users *u, CURLM *multi, const struct 
 	struct http_source *h = g_new0(struct http_source, 1);
 
 	*h = (struct http_source){ .users = u, .multi = multi, .options = o };
+	h->calls = fair_new(NULL);
+	h->connections = fair_new(&connection_limits);
 	h->running = g_hash_table_new(NULL, NULL);
 	h->json_header = curl_slist_append(NULL, "Content-Type: application/json");
 	h->form_header = curl_slist_append(NULL, "Accept: application/json");
@@ -52,6 +65,8 @@ void http_source_free(struct http_source **h)
 {
 	if (*h == NULL)
 		return;
+	fair_free(&(*h)->calls);
+	fair_free(&(*h)->connections);
 	g_hash_table_destroy((*h)->running);
 	curl_slist_free_all((*h)->json_header);
 	curl_slist_free_all((*h)->form_header);
@@ -171,8 +186,34 @@ void http_source_start(struct http_source *h, struct ask *q)
 	curl_easy_setopt(easy, CURLOPT_HTTPHEADER, token ? h->form_header : h->json_header);
 	curl_easy_setopt(easy, CURLOPT_PRIVATE, c);
 	curl_easy_setopt(easy, CURLOPT_POSTFIELDS, c->body);
-	g_hash_table_add(h->running, easy);
-	curl_multi_add_handle(h->multi, easy);
+	c->easy = easy;
+	q->until_ms = clock_boot_ms() + users_patience_ms(o->timeout_ms);
+	fair_enqueue(&c->item, fair_force(h->calls, q->client, 1), c);
+}
+
+/* The time in the queue counts toward the timeout. */
+static void start_call(struct http_source *h, struct call *c)
+{
+	uint64_t now = clock_boot_ms();
+
+	fair_dequeue(&c->item);
+	if (now >= c->question->until_ms) {
+		http_source_ended(h, c->easy, CURLE_OPERATION_TIMEDOUT);
+		return;
+	}
+	c->connection = fair_force(h->connections, c->question->client, 1);
+	curl_easy_setopt(c->easy, CURLOPT_TIMEOUT_MS, (long)(c->question->until_ms - now));
+	g_hash_table_add(h->running, c->easy);
+	curl_multi_add_handle(h->multi, c->easy);
+}
+
+void http_source_run(struct http_source *h)
+{
+	struct call *c;
+
+	while (g_hash_table_size(h->running) < OUTSIDE_AT_ONCE_MAX &&
+	       (c = fair_next(h->calls, fair_least_busy, h->connections)) != NULL)
+		start_call(h, c);
 }
 
 /* ---- what comes back ---- */
@@ -247,8 +288,10 @@ void http_source_ended(struct http_source *h, CURL *easy, CURLcode rc)
 		     rc != CURLE_OK ? curl_why(easy, rc) : "it is not the JSON that was expected",
 		     status);
 	bool down = is_down(easy, rc);
-	g_hash_table_remove(h->running, easy);
-	curl_multi_remove_handle(h->multi, easy);
+	fair_release(h->calls, &c->item.share, 1);
+	fair_release(h->connections, &c->connection, 1);
+	if (g_hash_table_remove(h->running, easy))
+		curl_multi_remove_handle(h->multi, easy);
 	curl_easy_cleanup(easy);
 	if (said == USERS_UNAVAILABLE)
 		users_unanswered(h->users, c->question, down);
@@ -265,4 +308,8 @@ void http_source_stop(struct http_source *h)
 	for (GList *one = all; one != NULL; one = one->next)
 		http_source_ended(h, one->data, CURLE_ABORTED_BY_CALLBACK);
 	g_list_free(all);
+	for (struct call *c; (c = fair_next(h->calls, fair_least_busy, NULL)) != NULL;) {
+		fair_dequeue(&c->item);
+		http_source_ended(h, c->easy, CURLE_ABORTED_BY_CALLBACK);
+	}
 }

@@ -27,6 +27,12 @@ enum source {
 };
 enum { LOOK_MILLISECONDS = 250, WAITS_MAX = 2 };
 
+static const struct fair_limits question_limits = {
+	.lanes[FAIR_RESERVED] = { .capacity = OUTSIDE_WAITING_MAX },
+	.lanes[FAIR_UNVERIFIED] = { .capacity = OUTSIDE_WAITING_MAX },
+	.lanes[FAIR_FAILING] = { .capacity = OUTSIDE_WAITING_MAX },
+};
+
 struct users {
 	/* Fixed. */
 	struct users_options options;
@@ -39,6 +45,7 @@ struct users {
 	struct inbox new;
 
 	/* The thread's. */
+	struct fair_pool *questions;
 	struct dovecot_auth *dovecot, *dovecot_find;
 	struct http_source *http;
 	struct token_keys *keys;
@@ -120,6 +127,7 @@ static void leave_line(struct users *u, struct ask *q)
 
 static void end(struct users *u, struct ask *q, enum users_said said)
 {
+	fair_release(u->questions, &q->share, 1);
 	q->answer.said = said;
 	if (u->said[said] != NULL)
 		counter_add(u->said[said], 1);
@@ -330,6 +338,11 @@ static void begin(struct message *m, void *receiver)
 		end_cached(u, q, &cached);
 		return;
 	}
+	q->share = fair_claim(u->questions, q->client, 1);
+	if (q->share == NULL) {
+		end(u, q, USERS_UNAVAILABLE);
+		return;
+	}
 	q->late_ms = clock_boot_ms() + u->options.timeout_ms;
 	q->in_line.data = q;
 	g_queue_push_tail_link(&u->in_line, &q->in_line);
@@ -390,6 +403,7 @@ static void *run(void *data)
 			dovecot_auth_run(u->dovecot_find);
 		if (u->key_source != NULL && !atomic_load(&u->closing))
 			key_source_run(u->key_source);
+		http_source_run(u->http);
 		tell_late_ones(u);
 		if (atomic_load(&u->closing))
 			give_up(u);
@@ -416,7 +430,10 @@ void users_ask(struct users *u, const struct users_question *question, const str
 		buf_put_span(&q->secret, question->secret);
 		buf_putc(&q->secret, '\0');
 	}
-	if (atomic_fetch_add(&u->asked, 1) >= OUTSIDE_WAITING_MAX || atomic_load(&u->closing)) {
+	q->client = question->login.client != 0 ? question->login
+						: fair_account_key(FAIR_RESERVED, q->account);
+	if (atomic_fetch_add(&u->asked, 1) >= FAIR_LANES * OUTSIDE_WAITING_MAX ||
+	    atomic_load(&u->closing)) {
 		end(u, q, USERS_UNAVAILABLE);
 		return;
 	}
@@ -450,6 +467,7 @@ static void free_all(struct users *u)
 	g_free(u->client_secret);
 	login_cache_free(&u->cache);
 	login_cache_free(&u->quota_cache);
+	fair_free(&u->questions);
 	curl_multi_cleanup(u->multi);
 	free(u);
 }
@@ -488,6 +506,8 @@ int users_open(const struct users_options *o, struct users **ret, struct buf *wh
 	u->http = http_source_new(u, u->multi, &u->options);
 	if (o->keys_url != NULL)
 		u->key_source = key_source_new(u, u->multi, &u->options);
+	u->questions = fair_new(&question_limits);
+	fair_measure(u->questions, o->metrics, "users");
 	count_answers(u, o->metrics);
 	int rc = load_secret(u, why);
 	if (rc == OK && o->token_keys != NULL)

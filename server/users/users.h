@@ -11,6 +11,7 @@
 
 #include "storage/base/buf.h"
 #include "storage/base/bytes.h"
+#include "storage/base/fair.h"
 #include "storage/base/loop.h"
 #include "storage/base/metrics.h"
 #include "storage/base/quota.h"
@@ -81,6 +82,8 @@ struct users_question {
 	const char *address; /* of the client */
 	bool wants_quota;    /* only with USERS_NAME */
 	int64_t secured;     /* as in AccountRow; a change voids the cached passwords */
+
+	struct fair_key login; /* whose share it uses; {0}: the room reserved for deliveries */
 };
 
 /* On 0 *ret owns it: users_close(), when no loop runs any more and before they are destroyed.

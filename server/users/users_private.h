@@ -22,6 +22,9 @@ struct ask {
 	const char *service;
 	struct buf secret; /* with a NUL behind that counts */
 
+	struct fair_key client;
+	struct fair_share *share; /* NULL until it is admitted */
+
 	unsigned source; /* who has it */
 	bool unanswered; /* one of them did not answer, */
 	bool down;       /* because it is down */
@@ -78,6 +81,8 @@ struct http_source *http_source_new(struct users *u, CURLM *multi, const struct 
 void http_source_free(struct http_source **h);
 void http_source_stop(struct http_source *h); /* likewise */
 void http_source_start(struct http_source *h, struct ask *q);
+/* Starts the queued transfers for which there are connections. */
+void http_source_run(struct http_source *h);
 /* A transfer has ended. */
 void http_source_ended(struct http_source *h, CURL *easy, CURLcode rc);
 /* What all transfers have in common: `answer` gets the body, up to OUTSIDE_ANSWER_MAX_BYTES. `ca`
