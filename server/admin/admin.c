@@ -14,7 +14,7 @@
 #include <stdlib.h>
 
 /* A waiting request counts even if its connection is evicted, so the console has more to spare. */
-enum { CONSOLE_CONNECTIONS_MAX = 768, CONSOLE_CONNECTIONS_SPARE = 256 };
+enum { CONSOLE_CONNECTIONS_MAX = 1536, CONSOLE_CONNECTIONS_SPARE = 1024 };
 /* Requests that are stuck cannot take these connections. */
 enum { HEALTH_CHECK_CONNECTIONS = 16 };
 

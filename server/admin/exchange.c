@@ -13,6 +13,14 @@
 #include <glib.h>
 #include <stdlib.h>
 
+/* These limit customers. Only the listener limits staff. */
+static const struct fair_limits lengthy_limits = { .lanes[FAIR_USERS].capacity = 128 };
+static const struct fair_limits trust_limits = { .lanes[FAIR_USERS].capacity = 128 };
+static const struct fair_limits turn_limits = {
+	.lanes[FAIR_USERS].capacity = EXCHANGE_TURNS - 1,
+	.lanes[FAIR_RESERVED].capacity = SIZE_MAX,
+};
+
 struct request_worker {
 	struct workpool *pool;
 	struct access access; /* the worker's */
@@ -36,14 +44,17 @@ struct exchanges {
 	/* The loop's. */
 	struct message stop;
 	bool has_stopped;
-	unsigned away; /* requests that are with a worker, suspended or in `queue` */
-	GQueue queue;  /* of struct exchange, which wait for a turn */
+	unsigned away;             /* requests that are with a worker, suspended or in `queue` */
+	struct fair_pool *queue;   /* of the lengthy operations */
+	struct fair_pool *running; /* those of them that have a turn */
+	struct fair_pool *trusted; /* the connections that are exempt from eviction */
 	unsigned turns;
 };
 
 struct admin_session {
 	struct http_session http; /* first */
 	struct exchange *exchange;
+	struct fair_share *trust;
 };
 
 struct exchange {
@@ -63,6 +74,9 @@ struct exchange {
 	size_t body_max_bytes;
 	struct job job, refining;
 	struct message trusted, returned;
+	struct fair_key trusted_client; /* fixed once `trusted` is sent */
+	struct fair_item lengthy;
+	struct fair_share *turn;
 };
 
 #define EXCHANGE_OF(pointer, member) \
@@ -74,6 +88,13 @@ static struct exchange *exchange_of(struct request *r)
 {
 	assert(r != NULL && r->magic == REQUEST_MAGIC);
 	return (struct exchange *)r;
+}
+
+static struct fair_key client_key_of(const struct admin_user *u)
+{
+	if (u->right == ADMIN_DOMAIN)
+		return fair_key_of(FAIR_USERS, u->domain, u->name);
+	return fair_account_key(u->right == ADMIN_SELF ? FAIR_USERS : FAIR_RESERVED, u->name);
 }
 
 /* ---- on the worker ---- */
@@ -89,6 +110,7 @@ static void trust_if_known(struct exchange *x)
 
 	if (is_known && !x->is_trusted) {
 		x->is_trusted = true;
+		x->trusted_client = client_key_of(&x->request.user);
 		inbox_force_one(loop_inbox(x->all->loop), &x->trusted);
 	}
 }
@@ -220,6 +242,14 @@ static void end_exchange(struct http_session *s)
 	free(x);
 }
 
+static void end_admin_session(struct http_session *s)
+{
+	const struct exchanges *all = (struct exchanges *)s->dialog.service;
+
+	end_exchange(s);
+	fair_release(all->trusted, &((struct admin_session *)s)->trust, 1);
+}
+
 static void send_response(struct exchange *x)
 {
 	struct http_session *s = &x->session->http;
@@ -251,23 +281,52 @@ static void stop_loop_if_idle(const struct exchanges *all)
 		loop_stop(all->loop);
 }
 
+static struct fair_share *claim_for(struct fair_pool *pool, struct fair_key client)
+{
+	return client.lane == FAIR_RESERVED ? fair_force(pool, client, 1)
+					    : fair_claim(pool, client, 1);
+}
+
 static void on_trusted(struct message *m, void *loop)
 {
-	struct conn *c = EXCHANGE_OF(m, trusted)->session->http.dialog.conn;
+	const struct exchange *x = EXCHANGE_OF(m, trusted);
+	struct admin_session *s = x->session;
 
 	(void)loop;
-	if (c != NULL)
-		conn_has_logged_in(c);
+	if (s->http.dialog.conn == NULL || s->trust != NULL)
+		return;
+	s->trust = claim_for(x->all->trusted, x->trusted_client);
+	if (s->trust != NULL)
+		conn_has_logged_in(s->http.dialog.conn);
 }
 
 static void give_turns(struct exchanges *all)
 {
-	for (; all->turns < EXCHANGE_TURNS && !g_queue_is_empty(&all->queue); all->turns++) {
-		struct exchange *x = g_queue_pop_head(&all->queue);
+	for (; all->turns < EXCHANGE_TURNS; all->turns++) {
+		struct exchange *x = fair_next(all->queue, fair_least_busy, all->running);
 
+		if (x == NULL)
+			return;
+		fair_dequeue(&x->lengthy);
+		x->turn = fair_force(all->running, fair_item_key(&x->lengthy), 1);
 		x->request.turn = TURN_GIVEN;
 		exchange_resume(&x->request);
 	}
+}
+
+static void queue_for_turn(struct exchange *x)
+{
+	struct fair_share *share = claim_for(x->all->queue, client_key_of(&x->request.user));
+
+	if (share != NULL) {
+		fair_enqueue(&x->lengthy, share, x);
+		give_turns(x->all);
+		return;
+	}
+	x->request.turn = TURN_NONE;
+	request_error(&x->request, HTTP_TOO_MANY_REQUESTS,
+		      "too many concurrent requests; try again later");
+	exchange_resume(&x->request);
 }
 
 static void on_returned(struct message *m, void *loop)
@@ -278,11 +337,12 @@ static void on_returned(struct message *m, void *loop)
 
 	(void)loop;
 	if (x->request.turn == TURN_WANTED) {
-		g_queue_push_tail(&all->queue, x);
-		give_turns(all);
+		queue_for_turn(x);
 		return;
 	}
 	if (x->request.turn == TURN_GIVEN) {
+		fair_release(all->queue, &x->lengthy.share, 1);
+		fair_release(all->running, &x->turn, 1);
 		all->turns--;
 		give_turns(all);
 	}
@@ -380,7 +440,7 @@ static const struct http_site admin_site = {
 	.idle_seconds = ADMIN_IDLE_MAX_SECONDS,
 	.is_lenient = true,
 	.closed = on_closed,
-	.end = end_exchange,
+	.end = end_admin_session,
 };
 
 static int open_worker(struct exchanges *all, const char *name, struct request_worker *w)
@@ -410,6 +470,10 @@ int exchanges_open(const struct admin_options *o, struct loop *loop, unsigned re
 	all->received = metrics_counter(o->metrics, "tidemark_admin_requests_total", NULL,
 					"HTTP requests to the admin port.");
 	all->requests_max = requests_max;
+	all->queue = fair_new(&lengthy_limits);
+	all->running = fair_new(&turn_limits);
+	all->trusted = fair_new(&trust_limits);
+	fair_measure(all->queue, o->metrics, "admin");
 	all->stop.deliver = on_stop;
 	int rc = open_worker(all, "admin-api", &all->api);
 
@@ -442,5 +506,8 @@ void exchanges_close(struct exchanges **all)
 	workpool_close(&gone->health.pool);
 	account_routes_free(&gone->accounts);
 	http_service_end(&gone->http);
+	fair_free(&gone->queue);
+	fair_free(&gone->running);
+	fair_free(&gone->trusted);
 	free(gone);
 }

@@ -11,7 +11,8 @@
  *   EX2  A worker has one thread, so a request that is resumed early waits for its handler to
  *        return.
  *   EX3  At most EXCHANGE_TURNS lengthy operations run at a time. The others wait with the loop.
- *        They are refined on a thread of their own, so that they delay no other request. */
+ *        They are refined on a thread of their own, so that they delay no other request.
+ *        Users take turns (fair.h), and customers leave one turn for staff. */
 #ifndef SERVER_ADMIN_EXCHANGE_H
 #define SERVER_ADMIN_EXCHANGE_H
 

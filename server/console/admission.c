@@ -5,46 +5,29 @@
  *	VISIT_ADMITTED    the request is routed, again after each suspension */
 #include "server/admin/dispatch.h"
 #include "server/admin/token_check.h"
-#include "server/config/network.h"
+#include "server/auth/login_share.h"
 #include "server/console/console_private.h"
 #include "server/console/console_routes.h"
-#include "storage/base/err.h"
-#include "storage/base/hex.h"
-
-enum { IPV6_PREFIX_BYTES = 8 };
 
 static const char session_ended[] = "not signed in, or the session has ended";
 
 /* ---- VISIT_NEW ---- */
 
-/* The users behind a shared address are distinguished by the name that they give. One client
- * usually controls a whole IPv6 /64, which therefore counts as one address. */
 static bool take_sign_in_slot(struct request *r, const char *name)
 {
 	const struct visit *v = r->gate_state;
-	struct network address;
-	char prefix[2 * IPV6_PREFIX_BYTES + 1];
-	bool is_ipv6 = strchr(v->client, ':') != NULL &&
-		       network_parse(span_str(v->client), &address) == OK;
+	const struct auth_peer peer = { .address = v->client, .shared = v->is_shared };
 
-	if (is_ipv6)
-		hex_write(prefix, address.address, IPV6_PREFIX_BYTES);
-	char *key = g_strdup_printf("%s %.*s", is_ipv6 ? prefix : v->client,
-				    v->is_shared ? ACCOUNT_NAME_MAX_BYTES : 0, name);
-	bool is_taken = console_take_slot(r, POOL_SIGN_IN, key);
-
-	g_free(key);
-	return is_taken;
+	return console_take_slot(r, login_share_key(v->console->options.auth, &peer, name));
 }
 
 static bool take_session_slot(struct request *r)
 {
 	const struct console_session *s = &((struct visit *)r->gate_state)->session;
-	char *key = g_strconcat(s->token[0] != '\0' ? "token:" : "account:", s->name, NULL);
-	bool is_taken = console_take_slot(r, s->is_staff ? POOL_STAFF : POOL_CUSTOMERS, key);
+	enum fair_lane lane = s->is_staff ? FAIR_RESERVED : FAIR_USERS;
 
-	g_free(key);
-	return is_taken;
+	return console_take_slot(r, s->token[0] != '\0' ? fair_key_of(lane, "", s->name)
+							: fair_account_key(lane, s->name));
 }
 
 /* An operator's token from a file needs no slot and no leader, so it works in any outage. */

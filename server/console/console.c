@@ -9,7 +9,14 @@
 enum {
 	ENDED_SESSIONS_MAX = 500000,
 	USER_REQUESTS_MAX = 16,
-	POOL_REQUESTS_MAX = 80, /* all pools together stay below CONSOLE_CONNECTIONS_SPARE */
+};
+
+/* All lanes together stay below CONSOLE_CONNECTIONS_SPARE. A page sends several requests. */
+static const struct fair_limits slot_limits = {
+	.lanes[FAIR_USERS] = { .capacity = 256, .client_max = USER_REQUESTS_MAX, .modest = 4 },
+	.lanes[FAIR_RESERVED] = { .capacity = 128, .client_max = USER_REQUESTS_MAX, .modest = 4 },
+	.lanes[FAIR_UNVERIFIED] = { .capacity = 256, .client_max = USER_REQUESTS_MAX },
+	.lanes[FAIR_FAILING] = { .capacity = 256, .client_max = USER_REQUESTS_MAX },
 };
 
 const struct config *console_config(const struct console *c)
@@ -79,20 +86,13 @@ bool console_has_ended(struct console *c, const struct console_session *s)
 
 /* ---- concurrent requests ---- */
 
-bool console_take_slot(struct request *r, enum console_pool pool, const char *key)
+bool console_take_slot(struct request *r, struct fair_key client)
 {
 	struct visit *v = r->gate_state;
 	struct console *c = v->console;
 
 	pthread_mutex_lock(&c->lock);
-	unsigned taken = GPOINTER_TO_UINT(g_hash_table_lookup(c->waiting, key));
-
-	if (taken < USER_REQUESTS_MAX && c->pools[pool] < POOL_REQUESTS_MAX) {
-		g_hash_table_insert(c->waiting, g_strdup(key), GUINT_TO_POINTER(taken + 1));
-		c->pools[pool]++;
-		v->slot = g_strdup(key);
-		v->pool = pool;
-	}
+	v->slot = fair_claim(c->slots, client, 1);
 	pthread_mutex_unlock(&c->lock);
 	if (v->slot == NULL)
 		access_refuse(v->access, r, HTTP_TOO_MANY_REQUESTS,
@@ -107,15 +107,8 @@ static void release_slot(struct visit *v)
 	if (v->slot == NULL)
 		return;
 	pthread_mutex_lock(&c->lock);
-	unsigned taken = GPOINTER_TO_UINT(g_hash_table_lookup(c->waiting, v->slot));
-
-	if (taken > 1)
-		g_hash_table_insert(c->waiting, g_strdup(v->slot), GUINT_TO_POINTER(taken - 1));
-	else
-		g_hash_table_remove(c->waiting, v->slot);
-	c->pools[v->pool]--;
+	fair_release(c->slots, &v->slot, 1);
 	pthread_mutex_unlock(&c->lock);
-	g_clear_pointer(&v->slot, g_free);
 }
 
 /* ---- the gate ---- */
@@ -179,7 +172,8 @@ struct console *console_new(const struct console_options *o)
 		c->sessions_file = g_build_filename(o->data, "console-sessions", NULL);
 		c->local_not_before_ms = load_sessions_file(c->sessions_file, c->not_before_ms);
 	}
-	c->waiting = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+	c->slots = fair_new(&slot_limits);
+	fair_measure(c->slots, o->metrics, "console");
 	loop_on_stop(front_loop(o->front), on_loop_end, c);
 	return c;
 }
@@ -207,7 +201,7 @@ void console_free(struct console **c)
 	if (*c == NULL)
 		return;
 	g_hash_table_unref((*c)->ended);
-	g_hash_table_unref((*c)->waiting);
+	fair_free(&(*c)->slots);
 	g_free((*c)->sessions_file);
 	pthread_mutex_destroy(&(*c)->lock);
 	g_free(*c);

@@ -28,6 +28,7 @@ struct console_options {
 	struct front *front; /* of the loop on which logins run */
 	struct auth *auth;
 	struct activity *activity;
+	struct metrics *metrics;
 	uint32_t node;
 	const char *data; /* the data directory; NULL if the node has no console listener */
 };

@@ -7,14 +7,12 @@
 #include "server/admin/pending.h"
 #include "server/config/config.h"
 #include "server/console/console.h"
+#include "storage/base/fair.h"
 #include "storage/base/inbox.h"
 #include "storage/change/second_factor.h"
 
 #include <glib.h>
 #include <pthread.h>
-
-/* Requests that can wait are counted in one of these pools, so that no group starves another. */
-enum console_pool { POOL_SIGN_IN, POOL_CUSTOMERS, POOL_STAFF, CONSOLE_POOLS };
 
 struct console {
 	/* Fixed. */
@@ -30,8 +28,7 @@ struct console {
 	GHashTable *ended;           /* the ids of sessions that were signed out */
 	int64_t not_before_ms;       /* `ended` is incomplete for sessions that began earlier */
 	int64_t local_not_before_ms; /* likewise, for the sessions of WC4 */
-	GHashTable *waiting;         /* a user or an address -> its number of requests */
-	unsigned pools[CONSOLE_POOLS];
+	struct fair_pool *slots;     /* of the requests that can wait */
 };
 
 /* The contents of a cookie. */
@@ -71,8 +68,7 @@ struct visit {
 
 	enum visit_stage stage;
 	bool signs_in;
-	char *slot; /* the key in console.waiting; NULL: the request is not counted */
-	enum console_pool pool;
+	struct fair_share *slot; /* NULL: the request is not counted */
 	struct console_session session;
 	struct console_login login;         /* the result of the last console_log_in() */
 	Tm__ConsoleSession identity;        /* request.console_session */
@@ -93,7 +89,7 @@ bool console_has_ended(struct console *c, const struct console_session *s);
 /* Records a sign-out that has happened on this node. */
 void console_sign_out(struct console *c, const struct console_session *s);
 /* Counts the request until it ends. Returns false after answering it if there are too many. */
-bool console_take_slot(struct request *r, enum console_pool pool, const char *key);
+bool console_take_slot(struct request *r, struct fair_key client);
 
 /* ---- browser.c ---- */
 

@@ -243,6 +243,7 @@ void server_make_console(struct server *s)
 	s->console = console_new(&(struct console_options){ .front = s->fronts[0],
 							    .auth = s->auth,
 							    .activity = s->activity,
+							    .metrics = s->metrics,
 							    .data = is_on ? s->config.data : NULL,
 							    .node = s->node->db->identity.node });
 }
