@@ -180,7 +180,7 @@ static bool take_outcome(struct jmap_call *c, const char *kind, Tm__Outcome outc
 	case TM__OUTCOME__DONE: c->has_changed = true; return true;
 	case TM__OUTCOME__LIMIT:
 		set_refuse(c, kind, name, "overQuota",
-			   "The account has too many push subscriptions; destroy one first");
+			   "This client or account has too many push subscriptions");
 		return true;
 	case TM__OUTCOME__TOO_MANY:
 		set_refuse(c, kind, name, "rateLimit",

@@ -105,6 +105,7 @@ static void post_object(struct push_target *t, const Tm__PushSubscription *s, js
 	char *text = json_dumps(object, JSON_COMPACT);
 	const struct push_message m = {
 		.config = front_config(p->front),
+		.account = t->account->key,
 		.url = s->url,
 		.keys = { span_of(s->p256dh.data, s->p256dh.len),
 			  span_of(s->auth.data, s->auth.len) },

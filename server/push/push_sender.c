@@ -17,27 +17,25 @@ enum {
 	IDLE_CONNECTIONS_MAX = 256,
 	VERIFICATION_INTERVAL_MILLISECONDS = 100, /* per service, after a burst */
 	VERIFICATION_BURST = 100,
+	PROMPT_MILLISECONDS = 1000,
 	POLL_MILLISECONDS = 60 * 1000,
 	TOKEN_REUSE_SECONDS = 3600,
 	CA_REUSE_SECONDS = 24 * 3600,
 	LOG_MILLISECONDS = 10 * 1000,
 };
 
-/* A service without a running request may use twice the total, so that others cannot starve it. */
-static const struct {
-	unsigned per_service, total;
-} lane_limits[PUSH_LANES] = {
-	[PUSH_LANE_CHANGE] = { 256, 384 },
-	[PUSH_LANE_RETRY] = { 32, 64 },
-	[PUSH_LANE_VERIFICATION] = { 32, 64 },
+static const struct fair_limits connection_limits = {
+	.lanes[PUSH_LANE_CHANGE] = { .capacity = 768, .client_max = 256 },
+	.lanes[PUSH_LANE_RETRY] = { .capacity = 256, .client_max = 32 },
+	.lanes[PUSH_LANE_VERIFICATION] = { .capacity = 256, .client_max = 32 },
+	.lanes[FAIR_RESERVED] = { .capacity = 256, .client_max = 64 },
 };
 
 /* The server at one origin. */
 struct push_service {
 	char *origin;
-	GQueue waiting[PUSH_LANES]; /* struct push_post */
-	unsigned running[PUSH_LANES];
-	GList turn; /* in push_sender.turns while posts wait; otherwise its data is NULL */
+	unsigned waiting, running;
+	bool is_prompt; /* it has a backlog, and has accepted the last message quickly */
 	uint64_t verification_until_ms;
 	uint64_t used_ms;
 
@@ -58,6 +56,7 @@ struct push_post {
 	const struct config *config;
 	struct vapid_key vapid;
 	enum push_lane lane;
+	const char *account;
 	int64_t expires;
 
 	/* Shared. */
@@ -66,7 +65,10 @@ struct push_post {
 	/* The sender's thread, and then the loop. */
 	struct push_request request;
 	struct push_service *service;
-	GList link; /* in the service's queue, and then in push_sender.running */
+	struct fair_item queued;
+	struct fair_share *of_service, *of_account; /* its connection */
+	uint64_t started_ms;
+	GList link; /* in push_sender.running */
 	struct push_result result;
 };
 
@@ -83,9 +85,9 @@ struct push_sender {
 
 	/* The sender's thread. */
 	GHashTable *services; /* origin -> struct push_service */
-	GQueue turns;         /* of the services with waiting posts */
-	GQueue running;       /* struct push_post */
-	unsigned lane_running[PUSH_LANES];
+	struct fair_pool *queue;
+	struct fair_pool *by_service, *by_account; /* each counts all connections */
+	GQueue running;                            /* struct push_post */
 	uint64_t quiet_until_ms, next_sweep_ms;
 	const struct config *config; /* of the post that was started last */
 	uint64_t config_since_ms;
@@ -124,6 +126,9 @@ static void finish_post(struct push_sender *s, struct push_post *post, CURLcode 
 {
 	push_request_end(&post->request, rc, &post->result);
 	counter_add(s->outcomes[post->result.outcome], 1);
+	post->service->is_prompt = post->result.outcome == PUSH_ACCEPTED &&
+				   post->service->waiting > 0 &&
+				   clock_boot_ms() < post->started_ms + PROMPT_MILLISECONDS;
 	/* Only push services respond like this (RFC 8030, section 5), and they need no limit. */
 	if (post->lane == PUSH_LANE_VERIFICATION &&
 	    (post->result.status == 201 || post->result.status == 202))
@@ -141,8 +146,9 @@ static void finish_transfer(struct push_sender *s, struct push_post *post, CURLc
 {
 	(void)curl_multi_remove_handle(s->multi, post->request.easy);
 	g_queue_unlink(&s->running, &post->link);
-	post->service->running[post->lane]--;
-	s->lane_running[post->lane]--;
+	post->service->running--;
+	fair_release(s->by_service, &post->of_service, 1);
+	fair_release(s->by_account, &post->of_account, 1);
 	finish_post(s, post, rc);
 }
 
@@ -198,8 +204,54 @@ static long ca_max_age_seconds(struct push_sender *s, const struct config *confi
 	return (long)CLAMP((now - s->config_since_ms) / 1000, 1, CA_REUSE_SECONDS);
 }
 
+static struct fair_key service_key(const struct push_post *post, enum fair_lane lane)
+{
+	return fair_key_of(lane, post->service->origin, "");
+}
+
+static uint64_t rank_in_lane(const struct push_sender *s, const struct push_post *post,
+			     enum fair_lane lane)
+{
+	if (!fair_fits(s->by_service, service_key(post, lane), 1))
+		return FAIR_SKIP_GROUP;
+	return fair_fits(s->by_account, fair_account_key(lane, post->account), 1)
+		       ? 0
+		       : FAIR_SKIP_CLIENT;
+}
+
+static enum fair_lane connection_lane(const struct push_sender *s, const struct push_post *post)
+{
+	bool is_reserved = post->lane == PUSH_LANE_CHANGE && post->service->is_prompt &&
+			   rank_in_lane(s, post, FAIR_RESERVED) == 0;
+
+	return is_reserved ? FAIR_RESERVED : (enum fair_lane)post->lane;
+}
+
+static uint64_t rank_post(const struct fair_item *item, void *sender)
+{
+	const uint64_t burst_ms = (uint64_t)VERIFICATION_BURST * VERIFICATION_INTERVAL_MILLISECONDS;
+	const struct push_post *post = item->link.data;
+
+	if (post->lane == PUSH_LANE_VERIFICATION &&
+	    post->service->verification_until_ms >= clock_boot_ms() + burst_ms)
+		return FAIR_SKIP_GROUP;
+	return rank_in_lane(sender, post, connection_lane(sender, post));
+}
+
+static void dequeue_post(struct push_sender *s, struct push_post *post)
+{
+	fair_dequeue(&post->queued);
+	fair_release(s->queue, &post->queued.share, 1);
+	if (--post->service->waiting == 0)
+		post->service->is_prompt = false;
+}
+
 static void start_post(struct push_sender *s, struct push_post *post)
 {
+	enum fair_lane lane = connection_lane(s, post);
+
+	dequeue_post(s, post);
+	post->started_ms = post->service->used_ms = clock_boot_ms();
 	if (atomic_load(&post->is_cancelled) || clock_real_seconds() >= post->expires) {
 		post->result = (struct push_result){ .outcome = PUSH_FAILED, .error = "Expired" };
 		return_post(s, post);
@@ -219,54 +271,23 @@ static void start_post(struct push_sender *s, struct push_post *post)
 		post->service->verification_until_ms =
 			MAX(post->service->verification_until_ms, clock_boot_ms()) +
 			VERIFICATION_INTERVAL_MILLISECONDS;
-	post->service->running[post->lane]++;
-	s->lane_running[post->lane]++;
+	post->service->running++;
+	post->of_service = fair_force(s->by_service, service_key(post, lane), 1);
+	post->of_account = fair_force(s->by_account, fair_account_key(lane, post->account), 1);
 	g_queue_push_tail_link(&s->running, &post->link);
 }
 
-static bool may_start(const struct push_sender *s, const struct push_service *service,
-		      enum push_lane lane)
-{
-	const uint64_t burst_ms = (uint64_t)VERIFICATION_BURST * VERIFICATION_INTERVAL_MILLISECONDS;
-	unsigned own = service->running[lane];
-
-	return service->waiting[lane].length > 0 && own < lane_limits[lane].per_service &&
-	       s->lane_running[lane] < lane_limits[lane].total * (own == 0 ? 2 : 1) &&
-	       (lane != PUSH_LANE_VERIFICATION ||
-		service->verification_until_ms < clock_boot_ms() + burst_ms);
-}
-
-/* Starts up to one post in each lane, and returns their number. */
-static unsigned serve_next_service(struct push_sender *s)
-{
-	struct push_service *service = g_queue_pop_head_link(&s->turns)->data;
-	unsigned started = 0, waiting = 0;
-
-	for (enum push_lane lane = 0; lane < PUSH_LANES; lane++) {
-		if (may_start(s, service, lane)) {
-			start_post(s, g_queue_pop_head_link(&service->waiting[lane])->data);
-			started++;
-		}
-		waiting += service->waiting[lane].length;
-	}
-	service->used_ms = clock_boot_ms();
-	if (waiting > 0)
-		g_queue_push_tail_link(&s->turns, &service->turn);
-	else
-		service->turn.data = NULL;
-	return started;
-}
-
-/* The services take turns. Returns whether a post was started. */
+/* Returns whether a post was started. */
 static bool start_posts(struct push_sender *s)
 {
-	unsigned started = 0, blocked = 0;
+	unsigned started = 0;
 
-	while (blocked < s->turns.length && started < STARTS_PER_TURN) {
-		unsigned count = serve_next_service(s);
+	for (; started < STARTS_PER_TURN; started++) {
+		struct push_post *post = fair_next(s->queue, rank_post, s);
 
-		started += count;
-		blocked = count > 0 ? 0 : blocked + 1;
+		if (post == NULL)
+			break;
+		start_post(s, post);
 	}
 	return started > 0;
 }
@@ -294,22 +315,18 @@ static void queue_post(struct message *m, void *sender)
 	g_free(origin);
 	post->service = service;
 	post->link.data = post;
-	g_queue_push_tail_link(&service->waiting[post->lane], &post->link);
-	if (service->turn.data == NULL) {
-		service->turn.data = service;
-		g_queue_push_tail_link(&s->turns, &service->turn);
-	}
+	service->waiting++;
+	const struct fair_key key =
+		fair_key_of((enum fair_lane)post->lane, service->origin, post->account);
+
+	fair_enqueue(&post->queued, fair_force(s->queue, key, 1), post);
 }
 
 static void free_service(gpointer data)
 {
 	struct push_service *service = data;
 
-	for (enum push_lane lane = 0; lane < PUSH_LANES; lane++) {
-		assert(service->running[lane] == 0);
-		while (service->waiting[lane].length > 0)
-			free_post(g_queue_pop_head_link(&service->waiting[lane])->data);
-	}
+	assert(service->running == 0 && service->waiting == 0);
 	buf_free(&service->authorization);
 	g_free(service->origin);
 	g_free(service);
@@ -321,10 +338,8 @@ static gboolean is_unused(gpointer origin, gpointer value, gpointer unused)
 
 	(void)origin;
 	(void)unused;
-	for (enum push_lane lane = 0; lane < PUSH_LANES; lane++)
-		if (service->running[lane] > 0 || service->waiting[lane].length > 0)
-			return false;
-	return clock_boot_ms() > service->used_ms + (uint64_t)TOKEN_REUSE_SECONDS * 1000;
+	return service->running == 0 && service->waiting == 0 &&
+	       clock_boot_ms() > service->used_ms + (uint64_t)TOKEN_REUSE_SECONDS * 1000;
 }
 
 /* ---- the thread ---- */
@@ -343,8 +358,8 @@ static void *run_sender(void *sender)
 		}
 		if (start_posts(s))
 			continue;
-		int ms = s->turns.length > 0 ? VERIFICATION_INTERVAL_MILLISECONDS
-					     : POLL_MILLISECONDS;
+		bool has_backlog = fair_next(s->queue, fair_least_busy, NULL) != NULL;
+		int ms = has_backlog ? VERIFICATION_INTERVAL_MILLISECONDS : POLL_MILLISECONDS;
 
 		if (inbox_may_sleep(&s->inbox))
 			(void)curl_multi_poll(s->multi, NULL, 0, ms, NULL);
@@ -363,7 +378,7 @@ struct push_post *push_send(struct push_sender *s, const struct push_message *m,
 {
 	struct push_post *post = g_new(struct push_post, 1);
 
-	assert(m->text.bytes > 0 && m->lane < PUSH_LANES);
+	assert(m->text.bytes > 0);
 	*post = (struct push_post){ .message = { .deliver = queue_post, .drop = free_post },
 				    .loop = l,
 				    .done = done,
@@ -373,6 +388,7 @@ struct push_post *push_send(struct push_sender *s, const struct push_message *m,
 				    .lane = m->lane,
 				    .expires = m->expires };
 	arena_init(&post->arena);
+	post->account = arena_strdup(&post->arena, span_str(m->account));
 	post->request = (struct push_request){
 		.config = &m->config->push,
 		.url = arena_strdup(&post->arena, span_str(m->url)),
@@ -422,6 +438,13 @@ static void free_sender(struct push_sender *s)
 	s->quiet_until_ms = UINT64_MAX;
 	while (s->running.length > 0)
 		finish_transfer(s, g_queue_peek_head(&s->running), CURLE_ABORTED_BY_CALLBACK);
+	for (struct push_post *post; (post = fair_next(s->queue, fair_least_busy, NULL)) != NULL;) {
+		dequeue_post(s, post);
+		free_post(&post->message);
+	}
+	fair_free(&s->queue);
+	fair_free(&s->by_service);
+	fair_free(&s->by_account);
 	g_hash_table_destroy(s->services);
 	(void)curl_multi_cleanup(s->multi);
 	curl_global_cleanup();
@@ -437,6 +460,9 @@ int push_sender_open(struct metrics *m, struct push_sender **ret)
 	inbox_init(&s->inbox, 1, s, wake_sender, s);
 	register_push_metrics(s, m);
 	s->services = g_hash_table_new_full(g_str_hash, g_str_equal, NULL, free_service);
+	s->queue = fair_new(NULL);
+	s->by_service = fair_new(&connection_limits);
+	s->by_account = fair_new(&connection_limits);
 	s->multi = curl_multi_init();
 	if (s->multi == NULL ||
 	    curl_multi_setopt(s->multi, CURLMOPT_MAXCONNECTS, (long)IDLE_CONNECTIONS_MAX) !=

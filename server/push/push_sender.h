@@ -1,15 +1,16 @@
 /* push_sender.h: sends push messages on a thread of its own, many at a time.
  *
- * In the flow: an event loop -> [a queue per push service and lane] -> libcurl -> the same loop.
+ * In the flow: an event loop -> [a queue per service and account] -> libcurl -> the same loop.
  *
- * Each lane has its own limits for concurrent requests, per service and in total. So a service
- * that does not respond, or subscriptions that keep failing, cannot use up the others' share.
+ * A request must fit both its service's and its account's share of the connections (fair.h). A
+ * service that responds promptly while it has a backlog also gets reserved connections.
  * The owner bounds the queues, by sending one message per subscription at a time. */
 #ifndef SERVER_PUSH_PUSH_SENDER_H
 #define SERVER_PUSH_PUSH_SENDER_H
 
 #include "server/push/push_request.h"
 #include "server/push/vapid.h"
+#include "storage/base/fair.h"
 
 struct loop;
 struct metrics;
@@ -17,14 +18,14 @@ struct push_post; /* a message from push_send() until its result */
 struct push_sender;
 
 enum push_lane {
-	PUSH_LANE_CHANGE,
-	PUSH_LANE_RETRY,        /* the subscription's previous request has failed */
-	PUSH_LANE_VERIFICATION, /* also limited in rate, because a client may give any URL */
-	PUSH_LANES
+	PUSH_LANE_CHANGE = FAIR_USERS,
+	PUSH_LANE_RETRY = FAIR_FAILING, /* the subscription's previous request has failed */
+	PUSH_LANE_VERIFICATION = FAIR_UNVERIFIED, /* limited in rate: a client may give any URL */
 };
 
 struct push_message {
 	const struct config *config; /* outlives the sender */
+	const char *account;
 	const char *url;
 	struct push_keys keys;
 	struct span text;

@@ -1,5 +1,6 @@
 #include "storage/change/evaluate_push.h"
 
+#include "storage/base/fair.h"
 #include "storage/change/directory.h"
 #include "storage/change/evaluate_directory.h"
 #include "storage/change/evaluate_parts.h"
@@ -80,6 +81,30 @@ static uint32_t restores_in(const Tm__DirectoryRow *partition_row)
 								    : partition_row->push->restores;
 }
 
+/* A client chooses its deviceClientId freely, so its credential is the group. */
+static struct fair_key subscriber_of(const Tm__PushSubscription *s)
+{
+	const Tm__Credential *c = s->credential;
+	struct fair_key key = fair_key_of(FAIR_USERS, c == NULL ? "" : c->master, s->device);
+
+	if (c != NULL)
+		key.group += c->id + c->kind;
+	return key;
+}
+
+static bool subscription_fits(const Tm__PushRow *row, const Tm__PushSubscription *s)
+{
+	const struct fair_limits limits = { .lanes[FAIR_USERS].capacity = PUSH_SUBSCRIPTIONS_MAX };
+	struct fair_pool *pool = fair_new(&limits);
+
+	for (size_t i = 0; i < row->n_subscriptions; i++)
+		(void)fair_force(pool, subscriber_of(row->subscriptions[i]), 1);
+	bool fits = fair_fits(pool, subscriber_of(s), 1);
+
+	fair_free(&pool);
+	return fits;
+}
+
 static Tm__Outcome create_subscription(struct evaluation *e, const struct account *a,
 				       Tm__PushRow *row, const Tm__PushSubscription *given)
 {
@@ -89,7 +114,7 @@ static Tm__Outcome create_subscription(struct evaluation *e, const struct accoun
 		return TM__OUTCOME__NO_PERMISSION;
 	if (!e->sends_push || given->credential == NULL || push_row_find(row, given->id) != NULL)
 		return TM__OUTCOME__CANNOT;
-	if (row->n_subscriptions >= PUSH_SUBSCRIPTIONS_MAX)
+	if (!subscription_fits(row, given))
 		return TM__OUTCOME__LIMIT;
 	if (rate_until > e->now + (int64_t)PUSH_CREATION_BURST * PUSH_CREATION_INTERVAL_SECONDS)
 		return TM__OUTCOME__TOO_MANY;

@@ -137,8 +137,8 @@ def test_the_number_and_the_rate_of_subscriptions_are_limited(site):
                         destroy=["#%d" % n for n in range(count)])
         return len(r["destroyed"] or []), {e["type"] for e in (r["notCreated"] or {}).values()}
 
-    assert create_and_destroy(17) == (16, {"overQuota"})
-    assert create_and_destroy(16) == (16, set())
+    assert create_and_destroy(9) == (8, {"overQuota"})
+    assert [create_and_destroy(8) for _ in range(3)] == [(8, set())] * 3
     assert create_and_destroy(3)[1] == {"rateLimit"}
 
 
@@ -447,10 +447,10 @@ def test_many_accounts_cannot_flood_a_host_with_verifications(own_site):
     site = own_site
     target = new_device(site, site.user())
     target.responses += [(200, {})] * 160
-    for _ in range(10):
+    for _ in range(20):
         created = new_device(site, site.user()).call(
-            "set", create={str(n): target.properties() for n in range(16)})["created"]
-        assert len(created) == 16
+            "set", create={str(n): target.properties() for n in range(8)})["created"]
+        assert len(created) == 8
     times = [target.requests.get(timeout=60).time for _ in range(160)]
     assert times[-1] - times[0] > 4
 
