@@ -580,7 +580,11 @@ static struct load *load_new(struct partition *p, enum load_kind kind)
 /* A full pool is no reason to fail: what is parked asks again with the next load or tick. */
 static bool offer(struct load *l)
 {
-	if (workpool_offer(l->partition->owner->node->loaders, &l->job) == OK)
+	const struct fair_key client = l->account == NULL
+					       ? (struct fair_key){ .lane = FAIR_SERVER }
+					       : fair_account_key(FAIR_USERS, l->account);
+
+	if (workpool_offer_for(l->partition->owner->node->loaders, &l->job, client) == OK)
 		return true;
 	unlink_load(l);
 	load_free(l);

@@ -66,6 +66,13 @@ static void run_on_thread(struct job *job, unsigned worker)
 	inbox_force_one(loop_inbox(r->partition->owner->loop), &r->message);
 }
 
+/* A guest's reads do not use up the owner's share. */
+static struct fair_key client_of(const Tm__Read *read)
+{
+	return fair_account_key(FAIR_USERS,
+				asker_is_guest(read->asker) ? read->asker->name : read->account);
+}
+
 static void start_next(struct read_run *r)
 {
 	assert(!r->running && r->read_job != NULL);
@@ -76,7 +83,8 @@ static void start_next(struct read_run *r)
 		      (j->read->what_case == TM__READ__WHAT_QUERY && reader_needs_store(r->reader));
 
 	r->running = true;
-	if (workpool_offer(search ? n->searchers : n->readers, &r->job) == OK)
+	if (workpool_offer_for(search ? n->searchers : n->readers, &r->job, client_of(j->read)) ==
+	    OK)
 		return;
 	r->running = false;
 

@@ -92,7 +92,9 @@ void parse_job_begin(struct jmap_session *s, struct buf text, parse_then *then)
 	j->then = then;
 	j->session = s;
 	j->text = text;
-	if (text.bytes > INLINE_MAX_BYTES && pool != NULL && workpool_offer(pool, &j->job) == OK)
+	if (text.bytes > INLINE_MAX_BYTES && pool != NULL &&
+	    workpool_offer_for(pool, &j->job,
+			       fair_account_key(FAIR_USERS, s->http.dialog.who.account)) == OK)
 		return;
 	parse(j);
 	deliver(&j->message, NULL);

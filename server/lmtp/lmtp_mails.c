@@ -68,7 +68,8 @@ static void on_said(void *data, const struct relay_answer *answer)
 static void send_current(struct mails *s, const char *sender, int file)
 {
 	const Tm__SieveMail *m = s->o.answer->mails[s->at];
-	const struct relay_mail mail = { .sender = sender,
+	const struct relay_mail mail = { .account = s->o.account,
+					 .sender = sender,
 					 .recipients = m->recipients,
 					 .count = m->n_recipients,
 					 .text = file,

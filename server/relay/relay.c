@@ -12,6 +12,11 @@
 #include <stdatomic.h>
 #include <unistd.h>
 
+static const struct fair_limits connection_limits = {
+	.lanes[FAIR_USERS] = { .capacity = RELAY_CONNECTIONS_MAX },
+	.lanes[FAIR_RESERVED] = { .capacity = RELAY_CONNECTIONS_MAX },
+};
+
 struct relay {
 	/* Fixed. */
 	struct relay_options options;
@@ -103,6 +108,8 @@ void relay_send(struct relay *r, struct loop *l, const struct relay_mail *mail,
 		void (*done)(void *data, const struct relay_answer *a), void *data)
 {
 	struct sending *m = g_new0(struct sending, 1);
+	const struct fair_key client =
+		fair_account_key(mail->is_submission ? FAIR_USERS : FAIR_RESERVED, mail->account);
 
 	m->job = (struct job){ .run = run, .drop = give_up };
 	m->relay = r;
@@ -118,7 +125,8 @@ void relay_send(struct relay *r, struct loop *l, const struct relay_mail *mail,
 	m->answer.replies = g_new0(struct relay_reply, mail->count);
 	if (mail->text >= 0)
 		m->mail.text = fcntl(mail->text, F_DUPFD_CLOEXEC, 0);
-	if ((mail->text >= 0 && m->mail.text < 0) || workpool_offer(r->threads, &m->job) < 0)
+	if ((mail->text >= 0 && m->mail.text < 0) ||
+	    workpool_offer_for(r->threads, &m->job, client) < 0)
 		give_up(&m->job);
 }
 
@@ -158,13 +166,15 @@ int relay_open(const struct relay_options *o, struct relay **ret)
 	r->options = *o;
 	r->url = g_strdup_printf("%s/%s", o->url, o->hostname);
 	register_metrics(r, o->metrics);
-	int rc = workpool_open("relay", RELAY_CONNECTIONS_MAX, RELAY_QUEUE_MAX_MESSAGES,
+	int rc = workpool_open("relay", 2 * RELAY_CONNECTIONS_MAX, RELAY_QUEUE_MAX_MESSAGES,
 			       &r->threads);
 	if (rc < 0) {
 		g_free(r->url);
 		g_free(r);
 		return rc;
 	}
+	workpool_share_threads(r->threads, &connection_limits);
+	workpool_measure(r->threads, o->metrics);
 	*ret = r;
 	return OK;
 }

@@ -12,6 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+/* Submissions and the scripts of deliveries each have this much room. */
 enum { RELAY_CONNECTIONS_MAX = 16, RELAY_QUEUE_MAX_MESSAGES = 4096 };
 
 struct relay;
@@ -40,7 +41,8 @@ enum relay_said {
 };
 
 struct relay_mail {
-	const char *sender; /* empty: <> */
+	const char *account; /* whose share it uses; read only during relay_send() */
+	const char *sender;  /* empty: <> */
 	char *const *recipients;
 	size_t count;
 	int text;                 /* a descriptor; or -1, and the text is */

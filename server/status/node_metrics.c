@@ -350,6 +350,8 @@ void node_metrics_register(struct metrics *m, struct node *n, struct net *net)
 	add(m, node_rows, sizeof(node_rows) / sizeof(node_rows[0]), n);
 	add(m, net_rows, sizeof(net_rows) / sizeof(net_rows[0]), net);
 	count_ops(m, n);
+	workpool_measure(n->readers, m);
+	workpool_measure(n->searchers, m);
 	if (n->db->cold != NULL)
 		cold_cache_measure(n->db->cold, m);
 	log_measure(n->db->log, metrics_histogram(m, "tidemark_log_fsync_seconds", "",

@@ -25,6 +25,11 @@ enum {
 };
 static_assert((int)COLD_WAITING_MAX <= (int)WORKPOOL_SUBSTITUTES_MAX, "each has a substitute");
 
+static const struct fair_limits wait_limits = {
+	.lanes[FAIR_USERS] = { .capacity = COLD_WAITING_MAX,
+			       .client_max = COLD_WAITING_PER_ACCOUNT },
+};
+
 enum extent_state { EXTENT_LOADING, EXTENT_READY, EXTENT_GONE };
 
 /* The extents of one object that are loading or ready. */
@@ -69,7 +74,7 @@ struct cold_cache {
 	GQueue unclaimed, claimed; /* the ready extents, least recently used first */
 	uint64_t bytes, limit_bytes;
 	unsigned prefetches, waiting;
-	GHashTable *waiting_by_account; /* name -> count */
+	struct fair_pool *waits;
 	struct log_limit log_limit;
 	cold_suspect_fn *observer;
 	void *observer_data;
@@ -347,24 +352,6 @@ void cold_cache_discard(struct cold_cache *c, struct cold_extent *e)
 
 /* ---- waiting; the static functions need the lock ---- */
 
-static unsigned waiting_for(const struct cold_cache *c, const char *account)
-{
-	return GPOINTER_TO_UINT(g_hash_table_lookup(c->waiting_by_account, account));
-}
-
-static void count_waiting(struct cold_cache *c, const char *account, int change)
-{
-	unsigned count = waiting_for(c, account) + (unsigned)change;
-
-	if (count == 0)
-		g_hash_table_remove(c->waiting_by_account, account);
-	else
-		g_hash_table_insert(c->waiting_by_account, g_strdup(account),
-				    GUINT_TO_POINTER(count));
-	c->waiting += (unsigned)change;
-	gauge_set(c->waiting_gauge, c->waiting);
-}
-
 static void wait_a_moment(struct cold_cache *c, struct cold_extent *e)
 {
 	struct timespec at = thread_deadline_ms(OBJECT_CANCEL_MILLISECONDS);
@@ -386,10 +373,12 @@ static int wait_until_loaded(struct cold_cache *c, struct cold_extent *e, struct
 
 	if (w->account == NULL)
 		return ERR_WOULD_WAIT;
-	if (c->waiting >= COLD_WAITING_MAX ||
-	    waiting_for(c, w->account) >= COLD_WAITING_PER_ACCOUNT)
+	struct fair_share *share =
+		fair_claim(c->waits, fair_account_key(FAIR_USERS, w->account), 1);
+
+	if (share == NULL)
 		return fail_wait(w, ERR_TOO_BIG, "too many reads are waiting");
-	count_waiting(c, w->account, 1);
+	gauge_set(c->waiting_gauge, ++c->waiting);
 	e->readers++;
 	pthread_mutex_unlock(&c->lock); /* starting a thread takes a while */
 	workpool_wait_begin();
@@ -404,7 +393,8 @@ static int wait_until_loaded(struct cold_cache *c, struct cold_extent *e, struct
 	}
 	workpool_wait_end();
 	e->readers--;
-	count_waiting(c, w->account, -1);
+	fair_release(c->waits, &share, 1);
+	gauge_set(c->waiting_gauge, --c->waiting);
 	histogram_record_ns(c->read_seconds, clock_boot_ns() - began_ns);
 	return rc;
 }
@@ -510,13 +500,14 @@ int cold_cache_open(struct object_stores *objects, const char *cluster, bool has
 	c->threads = threads;
 	pthread_mutex_init(&c->lock, NULL);
 	c->cached = g_hash_table_new_full(hash_object, are_same_object, g_free, NULL);
-	c->waiting_by_account = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+	c->waits = fair_new(&wait_limits);
 	*ret = c;
 	return OK;
 }
 
 void cold_cache_measure(struct cold_cache *c, struct metrics *m)
 {
+	fair_measure(c->waits, m, "cold");
 	c->read_seconds = metrics_histogram(m, "tidemark_cold_read_seconds", "",
 					    "Time that reads waited for an object store.");
 	c->waiting_gauge = metrics_gauge(m, "tidemark_cold_waiting", "",
@@ -537,7 +528,7 @@ void cold_cache_close(struct cold_cache **cache)
 	trim(c);
 	assert(c->bytes == 0);
 	g_hash_table_destroy(c->cached);
-	g_hash_table_destroy(c->waiting_by_account);
+	fair_free(&c->waits);
 	pthread_mutex_destroy(&c->lock);
 	g_free(c->cluster);
 	free(c);

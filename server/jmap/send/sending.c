@@ -396,7 +396,8 @@ static void pass_to_relay(struct sending *s)
 {
 	const json_t *envelope = envelope_of(s);
 	char *recipients[JMAP_SENT_MAX_RECIPIENTS];
-	const struct relay_mail mail = { .sender = envelope_sender(envelope),
+	const struct relay_mail mail = { .account = s->account,
+					 .sender = envelope_sender(envelope),
 					 .recipients = recipients,
 					 .count = envelope_count(envelope),
 					 .text = -1,
