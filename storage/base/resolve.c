@@ -21,6 +21,8 @@
 #include <string.h>
 #include <time.h>
 
+enum { ANSWER_VALID_MILLISECONDS = 60 * 1000 };
+
 struct resolve_entry {
 	struct resolve_entry *next;
 	char host[RESOLVE_NAME_MAX_BYTES + 1];
@@ -28,6 +30,9 @@ struct resolve_entry {
 	bool looks;
 	uint64_t looked_ms; /* when the last look-up ended; 0: none has */
 	uint64_t asked_ms;
+	struct addrinfo *answer; /* all addresses; NULL: none */
+	uint64_t answered_ms;
+	bool is_refreshed; /* by resolve_refresh(), which is too often to save each change */
 };
 
 static struct {
@@ -55,19 +60,23 @@ static bool put_address(const struct addrinfo *a, char ret[static RESOLVED_BYTES
 }
 
 /* IPv4 first: it is what most listen to, also where a name has both. */
-static bool look_up(const char *host, char ret[static RESOLVED_BYTES])
+static bool choose_address(const struct addrinfo *found, char ret[static RESOLVED_BYTES])
 {
 	static const int families[] = { AF_INET, AF_INET6 };
-	struct addrinfo hints = { .ai_socktype = SOCK_STREAM }, *found = NULL;
 	bool good = false;
 
-	if (getaddrinfo(host, NULL, &hints, &found) != 0)
-		return false;
 	for (int i = 0; i < 2 && !good; i++)
 		for (const struct addrinfo *a = found; a != NULL && !good; a = a->ai_next)
 			good = a->ai_family == families[i] && put_address(a, ret);
-	freeaddrinfo(found);
 	return good;
+}
+
+static void set_answer(struct resolve_entry *e, struct addrinfo *answer)
+{
+	if (e->answer != NULL)
+		freeaddrinfo(e->answer);
+	e->answer = answer;
+	e->answered_ms = clock_boot_ms();
 }
 
 /* ---- the file ---- */
@@ -99,14 +108,18 @@ static void save(void)
 static void *look_main(void *data)
 {
 	struct resolve_entry *e = data; /* RN1 */
+	struct addrinfo hints = { .ai_socktype = SOCK_STREAM }, *found = NULL;
 	char address[RESOLVED_BYTES];
 
 	(void)pthread_setname_np(pthread_self(), "resolve");
-	bool good = look_up(e->host, address);
+	int rc = getaddrinfo(e->host, NULL, &hints, &found);
+	bool good = rc == 0 && choose_address(found, address);
 	(void)pthread_mutex_lock(&book.lock);
+	if (rc != EAI_AGAIN)
+		set_answer(e, rc == 0 ? found : NULL);
 	if (good && strcmp(e->address, address) != 0) {
 		memcpy(e->address, address, sizeof(address)); /* RN2 */
-		book.unsaved = true;
+		book.unsaved |= !e->is_refreshed;
 	}
 	e->looked_ms = clock_boot_ms();
 	e->looks = false;
@@ -121,8 +134,8 @@ static void *look_main(void *data)
 
 static bool is_old(const struct resolve_entry *e, uint64_t now)
 {
-	uint64_t after =
-		e->address[0] == '\0' ? RESOLVE_REPEAT_MILLISECONDS : RESOLVE_AGAIN_MILLISECONDS;
+	uint64_t after = e->address[0] == '\0' || e->is_refreshed ? RESOLVE_REPEAT_MILLISECONDS
+								  : RESOLVE_AGAIN_MILLISECONDS;
 
 	return e->looked_ms == 0 || now >= e->looked_ms + after;
 }
@@ -163,6 +176,7 @@ static void forget_oldest(void)
 
 	*oldest = e->next;
 	book.count--;
+	set_answer(e, NULL);
 	free(e);
 }
 
@@ -312,6 +326,32 @@ bool resolve_wait(const char *host, uint64_t milliseconds, char ret[static RESOL
 bool resolve_look(const char *host, char ret[static RESOLVED_BYTES])
 {
 	return resolve_wait(host, 0, ret);
+}
+
+void resolve_refresh(const char *host)
+{
+	(void)pthread_mutex_lock(&book.lock);
+	struct resolve_entry *e = entry_of(host);
+
+	e->is_refreshed = true;
+	e->asked_ms = clock_boot_ms();
+	look_again(e);
+	(void)pthread_mutex_unlock(&book.lock);
+}
+
+bool resolve_has_address(const char *host, const char *address)
+{
+	char text[RESOLVED_BYTES];
+	bool has = false;
+
+	(void)pthread_mutex_lock(&book.lock);
+	const struct resolve_entry *e = entry_of(host);
+
+	if (clock_boot_ms() < e->answered_ms + ANSWER_VALID_MILLISECONDS)
+		for (const struct addrinfo *a = e->answer; a != NULL && !has; a = a->ai_next)
+			has = put_address(a, text) && strcmp(text, address) == 0;
+	(void)pthread_mutex_unlock(&book.lock);
+	return has;
 }
 
 /* ---- what an earlier run has found ---- */

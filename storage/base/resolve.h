@@ -21,6 +21,12 @@ bool resolve_look(const char *host, char ret[static RESOLVED_BYTES]);
 /* As above, but wait so long, at most, for what is found in this run. */
 bool resolve_wait(const char *host, uint64_t milliseconds, char ret[static RESOLVED_BYTES]);
 
+/* For a name that grants access. Starts a lookup, unless one has just ended. Never blocks. */
+void resolve_refresh(const char *host);
+/* Returns true if the last answer for `host` had this address. An answer expires after a minute
+ * without a name server, and immediately if the name no longer exists. Starts no lookup. */
+bool resolve_has_address(const char *host, const char *address);
+
 /* From now on this file has what was found, "HOST ADDRESS" a line, and what an earlier run found is
  * known until it is looked up: a node that starts while no name server answers finds the others. */
 void resolve_keep(const char *path);
