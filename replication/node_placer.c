@@ -104,6 +104,7 @@ void node_placer_open(struct node *n)
 		.copies = n->options.cluster->copies,
 		.loops = n->loop_count,
 		.gone_ms = n->options.cluster->replace_after_ms,
+		.replaces_by_address = n->options.cluster->replaces_by_address,
 		.coordinator = n->coordinator,
 		.silent_since_ms = silent_since_ms,
 		.is_impaired = is_impaired,

@@ -109,7 +109,8 @@ static void look_at(struct placer *p, struct known_node *n)
 			n->away_ms = 0;
 		n->anew = false;
 	}
-	n->gone = n->away_ms != 0 && p->now_ms >= n->away_ms + p->options.gone_ms;
+	n->gone = n->away_ms != 0 &&
+		  (p->now_ms >= n->away_ms + p->options.gone_ms || placer_is_replaced(p, n));
 	if (n->gone == was_gone)
 		return;
 	p->stale = true;
@@ -439,6 +440,7 @@ void placer_tick(struct placer *p, uint64_t now_ms)
 	if (p->stale && (p->planned_ms == 0 || now_ms >= p->planned_ms + PLACER_PLAN_MILLISECONDS))
 		make_plan(p);
 	order_all(p);
+	placer_remove_replaced(p);
 }
 
 /* ---- for people ---- */
@@ -485,6 +487,7 @@ unsigned placer_nodes(const struct placer *p, struct placer_node **ret)
 		nodes[i].row = p->nodes[i].row;
 		nodes[i].silent_ms = silent_ms(p, &p->nodes[i]);
 		nodes[i].known_ms = p->nodes[i].boot_ms == 0 ? 0 : p->now_ms - p->nodes[i].boot_ms;
+		nodes[i].is_replaced = placer_is_replaced(p, &p->nodes[i]);
 		nodes[i].here = placer_is_here(p, &p->nodes[i]);
 	}
 	for (unsigned id = 0; id < p->options.partitions; id++)

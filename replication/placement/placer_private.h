@@ -14,6 +14,7 @@ struct known_node {
 	uint64_t boot_ms; /* the first tick with this incarnation; 0: the next one */
 	bool anew;        /* its row names a new incarnation, which was not heard yet */
 	bool gone;
+	uint64_t next_removal_ms; /* D7: when the removal may be repeated */
 };
 
 /* What was done about one partition. */
@@ -57,6 +58,10 @@ struct placer {
 /* NULL: there is no such row. */
 struct known_node *placer_find(const struct placer *p, node_id id);
 bool placer_is_here(const struct placer *p, const struct known_node *n);
+
+/* placer_replace.c */
+bool placer_is_replaced(const struct placer *p, const struct known_node *n);
+void placer_remove_replaced(struct placer *p);
 
 /* placer_wish.c */
 void placer_wish_settle(struct placer *p, const struct coordinator_event *e);

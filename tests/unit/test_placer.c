@@ -162,6 +162,7 @@ static void pass(struct town *t, unsigned ticks)
 static void add_node(struct town *t, unsigned node)
 {
 	t->rows[node] = (struct node_row){ .id = { node }, .boot = "b" };
+	(void)snprintf(t->rows[node].address, sizeof(t->rows[node].address), "host%u", node);
 	town_row(t, node);
 }
 
@@ -172,6 +173,7 @@ static struct town *town_new(unsigned nodes)
 		.self = { 1 },
 		.partitions = TOWN_PARTITIONS,
 		.copies = 3,
+		.replaces_by_address = true,
 		.coordinator = &t->coordinator,
 		.silent_since_ms = town_silent_since,
 		.is_impaired = town_is_impaired,
@@ -587,6 +589,40 @@ START_TEST(a_silent_coordinator)
 }
 END_TEST
 
+START_TEST(a_replaced_node_is_removed_only_after_all_copies_are_complete)
+{
+	struct town *t = town_new(3);
+
+	town_event(t, COORDINATOR_PLACER_WON, 0);
+	/* The successor has claimed its row, and the silence of node 3 is not noticed yet. */
+	t->rows[4] = (struct node_row){ .id = { 4 }, .address = "host3" };
+	t->revisions[4] = t->revisions[3];
+	town_row(t, 4);
+	pass(t, 5);
+	ck_assert_uint_eq(t->writes, 0);
+
+	t->dead[2] = t->dead[3] = true;
+	for (unsigned p = 0; p < TOWN_PARTITIONS; p++) {
+		t->configs[p] = (struct configuration){ .version = t->configs[p].version + 1,
+							.leader = { 1 } };
+		town_news(t, p);
+	}
+	t->rows[4].boot[0] = 'b';
+	town_row(t, 4);
+	pass(t, 500);
+	ck_assert(configuration_has_member(&t->configs[0], (node_id){ 4 }));
+	ck_assert_uint_eq(t->writes, 0);
+
+	t->dead[2] = false;
+	for (unsigned i = 0; i < 1000 && t->rows[3].state != NODE_REMOVED; i++)
+		pass(t, 1);
+	ck_assert_int_eq(t->rows[3].state, NODE_REMOVED);
+	for (unsigned p = 0; p < TOWN_PARTITIONS; p++)
+		ck_assert_uint_eq(members(&t->configs[p]), 3);
+	town_free(t);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("placer");
@@ -604,6 +640,7 @@ int main(void)
 	tcase_add_test(c, the_lost_are_removed_but_not_the_living);
 	tcase_add_test(c, the_last_member_of_a_partition_is_not_removed);
 	tcase_add_test(c, a_protocol_that_every_node_speaks);
+	tcase_add_test(c, a_replaced_node_is_removed_only_after_all_copies_are_complete);
 	tcase_add_test(c, a_silent_coordinator);
 	suite_add_tcase(s, c);
 	SRunner *run = srunner_create(s);
