@@ -229,6 +229,8 @@ static struct coordinator_row node_row_of(const struct cluster_setup *s, uint32_
 
 	if (id == 1)
 		describe_self(s, &row.node);
+	else if (s->addresses != NULL)
+		(void)g_strlcpy(row.node.address, s->addresses[id - 1], sizeof(row.node.address));
 	return row;
 }
 
@@ -419,9 +421,11 @@ static node_id find_own(const struct talk *t)
 
 static int join_new(struct talk *t, node_id *ret, struct buf *why)
 {
+	/* After a recovery, a row without a boot id may be that of a node that gave no report. */
+	bool needs_new_id = t->setup->options->replaces_by_address && t->meta.meta.recovered != 0;
 	int rc;
 
-	*ret = find_own(t);
+	*ret = needs_new_id ? (node_id){ 0 } : find_own(t);
 	if (ret->v != 0)
 		return OK;
 	do {
@@ -478,7 +482,7 @@ static int join(struct talk *t, node_id wish, struct db_identity *ret, struct bu
 			   t->meta.meta.protocol, peer_protocol());
 		return ERR_UNSUPPORTED;
 	}
-	if (!is_elsewhere(t, why))
+	if (!t->setup->takes_over_address && !is_elsewhere(t, why))
 		return ERR_EXISTS;
 	rc = wish.v != 0 ? join_as(t, wish, why) : join_new(t, &node, why);
 	*ret = identity_of(t->setup, node.v, t->meta.meta.partitions);

@@ -16,8 +16,10 @@
 
 struct cluster_setup {
 	const struct node_cluster_options *options;
-	const char *dir;     /* the data directory */
-	const char *cluster; /* uuid, in lower case */
+	const char *dir;              /* the data directory */
+	const char *cluster;          /* uuid, in lower case */
+	const char *const *addresses; /* create: of each node; NULL: they are not known yet */
+	bool takes_over_address;      /* join: the node that has this address is silent (D7) */
 };
 
 /* Nodes 1 to `nodes`, which do not run yet; partitions are spread over them, leaders in turn. ERR_*

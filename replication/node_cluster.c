@@ -125,9 +125,14 @@ static void refuse(struct node_cluster *c, const char *why)
 
 static void refuse_as_removed(struct loop_alarm *removal)
 {
-	refuse((struct node_cluster *)removal,
-	       "stopping: this node was removed from the cluster, or never belonged to it; "
-	       "`tidemark node join` makes the machine a new one");
+	struct node_cluster *c = (struct node_cluster *)removal;
+
+	refuse(c, c->options->replaces_by_address
+			  ? "stopping: this node was removed from the cluster, or never belonged "
+			    "to it; with an empty data directory, it joins as a new one"
+			  : "stopping: this node was removed from the cluster, or never belonged "
+			    "to it; "
+			    "`tidemark node join` makes the machine a new one");
 }
 
 static void on_health(struct node_cluster *c, const struct coordinator_event *e)

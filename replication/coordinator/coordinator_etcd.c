@@ -459,7 +459,7 @@ static int options_check(const struct coordinator_etcd_options *o, struct buf *w
 		return ERR_BAD_INPUT;
 	}
 	for (unsigned i = 0; i < o->endpoint_count; i++) {
-		if (etcd_endpoint_is_good(o->endpoints[i]))
+		if (etcd_endpoint_is_good(o->endpoints[i], &o->tls))
 			continue;
 		buf_printf(why, "etcd: '%.100s' is not https://HOST:PORT", o->endpoints[i]);
 		return ERR_BAD_INPUT;

@@ -14,8 +14,8 @@
  * TLS: etcd_wire.c (set_tls); how etcd is started:
  * ops/python/tidemark/etcd_arguments.py
  *
- * The connection always uses TLS, because the JSON gateway supports HTTP/2 only over TLS. E7 is
- * defined in replication/README.md.
+ * The JSON gateway supports HTTP/2 only over TLS. With plain HTTP, requests take turns on the one
+ * connection that E7 has checked. E7 is defined in replication/README.md.
  *
  *   E1  A swap is a transaction that compares the key's MOD revision, and returns the current value
  *       if that differs. It does not compare VERSION, which restarts after a deletion. One request

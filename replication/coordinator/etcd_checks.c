@@ -35,7 +35,7 @@ static struct span host_of(const char *address)
 static bool is_on(const struct etcd_checks *c, struct span host)
 {
 	for (unsigned i = 0; i < c->count; i++)
-		if (span_eq(host_of(c->members[i].url + strlen("https://")), host))
+		if (span_eq(host_of(strstr(c->members[i].url, "://") + strlen("://")), host))
 			return true;
 	return false;
 }
@@ -200,7 +200,7 @@ void etcd_checks_begin(struct etcd *e, const struct etcd_members *members)
 	if (c->running)
 		return; /* the last ones are still being asked */
 	for (size_t i = 0; i < members->count; i++)
-		if (etcd_endpoint_is_good(members->urls[i]))
+		if (etcd_endpoint_is_good(members->urls[i], &e->options.tls))
 			next[count++] = keep(c, members->urls[i]);
 	memcpy(c->members, next, count * sizeof(next[0]));
 	c->count = count;

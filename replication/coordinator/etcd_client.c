@@ -46,9 +46,27 @@ struct etcd_client {
 	char why[COORDINATOR_WHY_MAX_BYTES + 1];
 };
 
-bool etcd_endpoint_is_good(const char *url)
+static uint64_t any_revision(void *data)
 {
-	return strncmp(url, "https://", 8) == 0 && strlen(url) < ETCD_ENDPOINT_MAX_BYTES;
+	(void)data;
+	return 0;
+}
+
+static bool greeted_by_any(void *data, const struct etcd_header *h, uint64_t floor)
+{
+	(void)data;
+	(void)h;
+	(void)floor;
+	return true;
+}
+
+const struct etcd_client_hooks etcd_any_history = { NULL, any_revision, greeted_by_any };
+
+bool etcd_endpoint_is_good(const char *url, const struct etcd_tls *tls)
+{
+	const char *scheme = tls->ca != NULL ? "https://" : "http://";
+
+	return strncmp(url, scheme, strlen(scheme)) == 0 && strlen(url) < ETCD_ENDPOINT_MAX_BYTES;
 }
 
 uint64_t etcd_backoff_ms(unsigned failures)

@@ -59,6 +59,9 @@ struct etcd_client_hooks {
 	bool (*greeted)(void *data, const struct etcd_header *h, uint64_t floor);
 };
 
+/* For a client that only reads, and accepts an etcd that was wiped or restored. */
+extern const struct etcd_client_hooks etcd_any_history;
+
 struct etcd_client_options {
 	const struct etcd_endpoints *endpoints; /* outlives the client */
 	struct etcd_tls tls;
@@ -88,8 +91,8 @@ void etcd_client_figures(const struct etcd_client *c, struct etcd_client_figures
 /* Its requests have been cancelled. Accepts NULL, leaves NULL. */
 void etcd_client_free(struct etcd_client **c);
 
-/* "https://..." of a length that there is room for. */
-bool etcd_endpoint_is_good(const char *url);
+/* Returns true if the URL is not too long, and has the scheme that `tls` calls for. */
+bool etcd_endpoint_is_good(const char *url, const struct etcd_tls *tls);
 /* After the n-th failure in a row (from 1): 500 ms, 1, 2, 4, 4 ... s, a quarter less or more. */
 uint64_t etcd_backoff_ms(unsigned failures);
 

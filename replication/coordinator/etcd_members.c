@@ -29,7 +29,7 @@ unsigned etcd_members_add(struct etcd *e, const char *url)
 	struct etcd_endpoints *all = &e->endpoints;
 	unsigned place = place_of(all, url);
 
-	assert(etcd_endpoint_is_good(url));
+	assert(etcd_endpoint_is_good(url, &e->options.tls));
 	if (place < all->count)
 		return place;
 	place = all->next;
@@ -53,7 +53,7 @@ static bool take(struct etcd_request *r, const struct etcd_reply *reply, uint64_
 	if (etcd_take_members(reply, &a, &members) == OK &&
 	    (e->mark.cluster == 0 || members.cluster == e->mark.cluster)) {
 		for (size_t i = 0; i < members.count; i++)
-			if (etcd_endpoint_is_good(members.urls[i]))
+			if (etcd_endpoint_is_good(members.urls[i], &e->options.tls))
 				(void)etcd_members_add(e, members.urls[i]);
 		etcd_checks_begin(e, &members);
 	}

@@ -16,20 +16,6 @@
 #include "storage/base/err.h"
 #include "storage/base/logfmt.h"
 
-static uint64_t any_revision(void *data)
-{
-	(void)data;
-	return 0;
-}
-
-static bool greeted_by_any(void *data, const struct etcd_header *h, uint64_t floor)
-{
-	(void)data;
-	(void)h;
-	(void)floor;
-	return true;
-}
-
 static void found(struct etcd *e, enum etcd_return what, const struct etcd_look *where,
 		  const struct etcd_header *h)
 {
@@ -80,7 +66,7 @@ static void look(struct etcd *e, struct etcd_look *l, const struct etcd_range *r
 		.endpoints = &e->endpoints,
 		.tls = e->options.tls,
 		.greeting_key = buf_span(&e->key_meta),
-		.hooks = { e, any_revision, greeted_by_any },
+		.hooks = etcd_any_history,
 	};
 
 	l->client = etcd_client_new(e->loop, &o);

@@ -150,6 +150,11 @@ static void forget(struct etcd_wire *w, struct etcd_call *c)
 	c->wire = NULL;
 }
 
+static bool uses_tls(const struct etcd_call *c)
+{
+	return ((const struct etcd_wire *)c->wire)->tls.ca != NULL;
+}
+
 static void note_end(struct etcd_call *c, CURLcode rc)
 {
 	long version = 0;
@@ -158,7 +163,7 @@ static void note_end(struct etcd_call *c, CURLcode rc)
 	curl_easy_getinfo(c->easy, CURLINFO_RESPONSE_CODE, &c->status);
 	curl_easy_getinfo(c->easy, CURLINFO_HTTP_VERSION, &version);
 	c->never_left = rc == CURLE_COULDNT_CONNECT;
-	if (rc == CURLE_OK && version == CURL_HTTP_VERSION_2_0)
+	if (rc == CURLE_OK && (version == CURL_HTTP_VERSION_2_0 || !uses_tls(c)))
 		return;
 	c->status = 0;
 	if (c->why[0] == '\0')
@@ -239,11 +244,11 @@ static void set_address(CURL *easy, struct etcd_call *c)
 {
 	char host[ETCD_ENDPOINT_MAX_BYTES], entry[ETCD_ENDPOINT_MAX_BYTES + RESOLVED_BYTES + 8];
 	char at[RESOLVED_BYTES] = "192.0.2.1";
-	unsigned port = 443;
+	unsigned port = uses_tls(c) ? 443 : 80;
 	int end = 0;
 
 	static_assert(ETCD_ENDPOINT_MAX_BYTES > 255, "the width below");
-	if (sscanf(c->url, "https://%255[^][:/]%n", host, &end) != 1)
+	if (sscanf(c->url, "%*[a-z]://%255[^][:/]%n", host, &end) != 1)
 		return;                            /* an IPv6 address, or nothing that curl takes */
 	(void)sscanf(c->url + end, ":%5u", &port); /* NOLINT(cert-err34-c): the width bounds it */
 	c->nowhere = !resolve_look(host, at) && !resolve_wait(host, RESOLVE_FIRST_MILLISECONDS, at);
@@ -254,7 +259,9 @@ static void set_address(CURL *easy, struct etcd_call *c)
 
 static void set_tls(CURL *easy, const struct etcd_tls *tls)
 {
-	curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "https");
+	curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, tls->ca != NULL ? "https" : "http");
+	if (tls->ca == NULL)
+		return;
 	curl_easy_setopt(easy, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
 	curl_easy_setopt(easy, CURLOPT_CAINFO, tls->ca);
 	curl_easy_setopt(easy, CURLOPT_CAPATH, NULL);

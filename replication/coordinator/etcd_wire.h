@@ -20,7 +20,7 @@ struct etcd_wire;
 
 /* Files in PEM, read anew for each connection. Only `ca` is trusted, nothing of the system's. */
 struct etcd_tls {
-	const char *ca;
+	const char *ca;          /* NULL: plain HTTP/1.1 */
 	const char *certificate; /* of the client; NULL: it has none */
 	const char *key;
 };

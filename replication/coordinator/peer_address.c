@@ -84,7 +84,7 @@ static bool ends_here(int fd)
 	return found;
 }
 
-static enum peer_answer ask(const struct addrinfo *at)
+static int connect_briefly(const struct addrinfo *at)
 {
 	int fd = socket(at->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	struct pollfd p = { .fd = fd, .events = POLLOUT };
@@ -92,19 +92,15 @@ static enum peer_answer ask(const struct addrinfo *at)
 	socklen_t bytes = sizeof(error);
 
 	if (fd < 0)
-		return PEER_NOBODY;
+		return -1;
 	bool done = connect(fd, at->ai_addr, at->ai_addrlen) == 0;
 	if (!done && errno == EINPROGRESS)
 		done = poll(&p, 1, PEER_ANSWER_MILLISECONDS) == 1 &&
 		       getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &bytes) == 0 && error == 0;
-	bool ours = false;
-	for (int i = 0; done && !ours && i < ACCEPT_LOOKS; i++) {
-		ours = ends_here(fd);
-		if (!ours)
-			(void)usleep(ACCEPT_LOOK_MICROSECONDS);
-	}
+	if (done)
+		return fd;
 	(void)close(fd);
-	return !done ? PEER_NOBODY : ours ? PEER_OURSELVES : PEER_ANOTHER;
+	return -1;
 }
 
 /* HOST and the first port. */
@@ -121,7 +117,7 @@ static bool split(const char *address, char host[static NODE_ADDRESS_MAX_BYTES +
 	return true;
 }
 
-enum peer_answer peer_address_ask(const char *address)
+int peer_address_connect(const char *address)
 {
 	struct addrinfo wanted = { .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICHOST }, *found;
 	char host[NODE_ADDRESS_MAX_BYTES + 1], at[RESOLVED_BYTES];
@@ -129,8 +125,24 @@ enum peer_answer peer_address_ask(const char *address)
 
 	if (!split(address, host, port) || !resolve_wait(host, PEER_ANSWER_MILLISECONDS, at) ||
 	    getaddrinfo(at, port, &wanted, &found) != 0)
-		return PEER_NOBODY;
-	enum peer_answer answer = ask(found);
+		return -1;
+	int fd = connect_briefly(found);
 	freeaddrinfo(found);
-	return answer;
+	return fd;
+}
+
+enum peer_answer peer_address_ask(const char *address)
+{
+	int fd = peer_address_connect(address);
+	bool ours = false;
+
+	if (fd < 0)
+		return PEER_NOBODY;
+	for (int i = 0; !ours && i < ACCEPT_LOOKS; i++) {
+		ours = ends_here(fd);
+		if (!ours)
+			(void)usleep(ACCEPT_LOOK_MICROSECONDS);
+	}
+	(void)close(fd);
+	return ours ? PEER_OURSELVES : PEER_ANOTHER;
 }

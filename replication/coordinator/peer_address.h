@@ -11,5 +11,7 @@ enum peer_answer {
 /* Who listens at this address of a node's row ("HOST:CONTROL,BULK,HEARTBEAT")? Waits for
  * PEER_ANSWER_MILLISECONDS at most, and as long for the address of a name. */
 enum peer_answer peer_address_ask(const char *address);
+/* Returns a nonblocking socket that is connected to the first port, or -1. Waits as above. */
+int peer_address_connect(const char *address);
 
 #endif

@@ -408,7 +408,7 @@ static int find_address(const char *host, struct addrinfo **ret)
 	return getaddrinfo(plain, "0", &hints, ret) == 0 ? OK : ERR_BAD_INPUT;
 }
 
-static int listen_at(const char *host, uint16_t *port, int *ret)
+int link_door_listen(const char *host, uint16_t *port, int *ret)
 {
 	struct addrinfo *found = NULL;
 	struct sockaddr_storage got;
@@ -438,7 +438,7 @@ static int listen_at(const char *host, uint16_t *port, int *ret)
 int link_door_open(const char *host, uint16_t *port, size_t frame_max_bytes, struct link_door **ret)
 {
 	int s = -1;
-	int rc = host == NULL ? OK : listen_at(host, port, &s);
+	int rc = host == NULL ? OK : link_door_listen(host, port, &s);
 
 	if (rc != OK)
 		return rc;

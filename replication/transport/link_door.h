@@ -27,6 +27,8 @@ struct door_caller; /* a connection; opaque */
  * *ret: link_door_close(). If `host` is NULL, the door does not listen. */
 int link_door_open(const char *host, uint16_t *port, size_t frame_max_bytes,
 		   struct link_door **ret);
+/* Opens only the nonblocking listening socket, with the same arguments and errors. */
+int link_door_listen(const char *host, uint16_t *port, int *ret);
 /* Accepts NULL, leaves NULL. */
 void link_door_close(struct link_door **d);
 /* An epoll descriptor that is readable when something came. Fixed. The owner may add descriptors

@@ -116,7 +116,9 @@ int cluster_wish(struct node *n, const struct admin_wish *w, const char **ret_wh
 	case ADMIN_WISH_ACCEPT:
 		if (node_placer(n) == NULL)
 			return ERR_UNSUPPORTED;
-		if (w->etcd != NULL && !etcd_endpoint_is_good(w->etcd)) {
+		if (w->etcd != NULL &&
+		    !etcd_endpoint_is_good(
+			    w->etcd, &(struct etcd_tls){ .ca = n->options.cluster->etcd_ca })) {
 			*ret_why = "invalid etcd endpoint: expected https://HOST:PORT";
 			return ERR_BAD_INPUT;
 		}
