@@ -51,10 +51,23 @@ static size_t read_token(const char *file, char *ret, size_t room)
 		return 0;
 	ssize_t got = read(fd, ret, room);
 	(void)close(fd);
+	if (got >= 3 && memcmp(ret, "\xef\xbb\xbf", 3) == 0) { /* a byte order mark */
+		got -= 3;
+		memmove(ret, ret + 3, (size_t)got);
+	}
 	size_t n = 0;
 	while (got > 0 && n < (size_t)got && ret[n] > ' ' && ret[n] <= '~')
 		n++;
 	return n < ADMIN_TOKEN_MIN_BYTES ? 0 : n;
+}
+
+bool access_has_token(const char *file)
+{
+	char token[ADMIN_TOKEN_MAX_BYTES];
+	size_t n = read_token(file, token, sizeof(token));
+
+	OPENSSL_cleanse(token, sizeof(token));
+	return n > 0;
 }
 
 static bool is_our_token(const struct access *a, struct span said)

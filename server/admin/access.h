@@ -35,6 +35,9 @@ void access_check(struct access *a, struct request *r, const char *method);
 bool access_confirm(struct access *a, struct account_routes *routes, struct request *r,
 		    const char *method);
 
+/* Returns true if the file can be read, and has a token that is long enough. Thread: any. */
+bool access_has_token(const char *file);
+
 /* ---- the parts of these checks that a gate (gate.h) uses ---- */
 
 /* Returns an empty span if the Authorization header has no token. */

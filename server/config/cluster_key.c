@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -103,6 +104,22 @@ static int refuse_file(const char *file, const char *what, struct buf *errors)
 	return ERR_BAD_INPUT;
 }
 
+/* Containers get their secrets with mode 0644 or 0444, but have no other users. The file is then a
+ * mount point, or is in the directory "..DATE" that the kubelet creates in a volume. */
+static bool is_mounted_secret(int fd, const char *file)
+{
+	struct statx st;
+
+	if (statx(fd, "", AT_EMPTY_PATH, 0, &st) == 0 &&
+	    (st.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0)
+		return true;
+	char *path = realpath(file, NULL);
+	bool is_projected = path != NULL && strstr(path, "/..") != NULL;
+
+	free(path);
+	return is_projected;
+}
+
 /* At most CLUSTER_KEY_FILE_MAX_BYTES of it. */
 static int read_open(int fd, const char *file, char *text, size_t *bytes, struct buf *errors)
 {
@@ -111,7 +128,7 @@ static int read_open(int fd, const char *file, char *text, size_t *bytes, struct
 
 	if (fstat(fd, &st) < 0)
 		return refuse_file(file, strerrordesc_np(errno), errors);
-	if ((st.st_mode & S_IRWXO) != 0)
+	if ((st.st_mode & (is_mounted_secret(fd, file) ? S_IWOTH : S_IRWXO)) != 0)
 		return refuse_file(file,
 				   "the key file is readable by every user; allowed: owner and "
 				   "group (chmod o=)",

@@ -16,6 +16,7 @@
 #include "storage/base/mem.h"
 
 #include <assert.h>
+#include <glib.h>
 #include <stdio.h>
 #include <unistd.h>
 #include <yaml.h>
@@ -121,7 +122,7 @@ static void take_text(struct config_reader *r, const struct option *o, struct sp
 {
 	struct buf why = { 0 };
 
-	if (option_take(o, text, is_plain(r), r->c, &why) < 0) {
+	if (option_take(o, text, at.index == MARK_OF_VARIABLE || is_plain(r), r->c, &why) < 0) {
 		buf_putc(&why, '\0');
 		config_tell_option(r, at, o, why.at);
 	} else {
@@ -152,16 +153,11 @@ static void take_values(struct config_reader *r, const struct option *o, struct 
 		take_text(r, o, value, at);
 }
 
-static struct config_place place_of(yaml_mark_t at)
-{
-	return (struct config_place){ (unsigned)at.line + 1, (unsigned)at.column + 1, NULL };
-}
-
 static void take_certificate_field(struct config_reader *r, const struct option *o, const char **to,
 				   struct config_place *at)
 {
 	if (peek(r))
-		*at = place_of(mark(r));
+		*at = config_place_of(r, mark(r));
 	if (is(r, YAML_SCALAR_EVENT) && scalar(r).bytes != 0 && !is_null(r)) {
 		*to = arena_strdup(&r->c->arena, scalar(r));
 	} else if (peek(r)) {
@@ -306,10 +302,15 @@ static void take_list(struct config_reader *r, const struct option *o)
 	drop(r);
 }
 
+static bool is_list_option(const struct option *o)
+{
+	return o->type == OPTION_SET || o->type == OPTION_STRINGS || o->type == OPTION_NETWORKS ||
+	       o->type == OPTION_LISTENS;
+}
+
 static void read_value(struct config_reader *r, const struct option *o)
 {
-	bool list = o->type == OPTION_SET || o->type == OPTION_STRINGS ||
-		    o->type == OPTION_NETWORKS || o->type == OPTION_LISTENS;
+	bool list = is_list_option(o);
 
 	if (!peek(r) || is_odd(r, o->path))
 		return;
@@ -458,11 +459,14 @@ static void read_group(struct config_reader *r, const char *group)
 	drop(r);
 }
 
-static void read_document(struct config_reader *r)
+/* The document is the value of `o`, or all options if that is NULL. */
+static void read_document(struct config_reader *r, const struct option *o)
 {
 	while (is(r, YAML_STREAM_START_EVENT) || is(r, YAML_DOCUMENT_START_EVENT))
 		drop(r);
-	if (!is(r, YAML_STREAM_END_EVENT))
+	if (o != NULL && !is(r, YAML_STREAM_END_EVENT))
+		read_value(r, o);
+	else if (!is(r, YAML_STREAM_END_EVENT))
 		read_group(r, "");
 	if (is(r, YAML_DOCUMENT_END_EVENT))
 		drop(r);
@@ -471,21 +475,50 @@ static void read_document(struct config_reader *r)
 	drop(r);
 }
 
-static void read_text(struct config_reader *r, struct span text, const char *name)
+static void read_yaml(struct config_reader *r, struct span text, const struct option *o)
 {
-	r->name = name;
 	r->text = text;
 	r->has_event = false;
 	r->broken = false;
-	r->group_count = 0;
-	for (size_t i = 0; i < option_count(); i++)
-		r->seen[i].line = SIZE_MAX;
 	if (yaml_parser_initialize(&r->yaml) == 0)
 		abort(); /* out of memory */
 	yaml_parser_set_encoding(&r->yaml, YAML_UTF8_ENCODING);
 	yaml_parser_set_input_string(&r->yaml, (const unsigned char *)text.at, text.bytes);
-	read_document(r);
+	read_document(r, o);
 	yaml_parser_delete(&r->yaml);
+}
+
+static void read_text(struct config_reader *r, struct span text, const char *name)
+{
+	r->name = name;
+	r->group_count = 0;
+	for (size_t i = 0; i < option_count(); i++)
+		r->seen[i].line = SIZE_MAX;
+	read_yaml(r, text, NULL);
+}
+
+/* Only structures and lists in brackets are YAML, so that "*:143" and "[::1]:143" need no quotes. */
+void config_read_variable(struct config_reader *r, const struct option *o, const char *value)
+{
+	yaml_mark_t at = { .index = MARK_OF_VARIABLE, .line = option_index(o) };
+	struct span text = span_str(value);
+
+	if (text.bytes == 0)
+		return;
+	r->seen[at.line] = at;
+	if (o->type == OPTION_STORES)
+		r->c->cold.store_count = 0;
+	if (!g_utf8_validate(value, -1, NULL)) {
+		config_tell(r, at, o->path, "is not valid UTF-8");
+	} else if (o->type == OPTION_STORES || o->type == OPTION_CERTIFICATES ||
+		   (is_list_option(o) && value[0] == '[' && value[text.bytes - 1] == ']')) {
+		read_yaml(r, text, o);
+	} else if (is_list_option(o)) {
+		memset(option_at(o, r->c), 0, option_bytes(o));
+		take_values(r, o, text, at, false);
+	} else {
+		take_text(r, o, text, at);
+	}
 }
 
 /* ---- the whole ---- */
@@ -521,13 +554,13 @@ static void set_apart(struct config *c)
 	}
 }
 
-static void keep_places(struct config *c, const struct config_reader *r)
+static void keep_places(struct config *c, struct config_reader *r)
 {
 	struct config_place *at = arena_alloc(&c->arena, option_count() * sizeof(*at));
 
 	for (size_t i = 0; i < option_count(); i++)
 		at[i] = r->seen[i].line == SIZE_MAX ? (struct config_place){ 0 }
-						    : place_of(r->seen[i]);
+						    : config_place_of(r, r->seen[i]);
 	c->places = at;
 }
 
@@ -536,7 +569,8 @@ struct config_place config_where(const struct config *c, const char *path)
 	return c->places[option_index(option_find(path))];
 }
 
-int config_parse(struct span text, const char *name, struct config *ret, struct buf *errors)
+static int read_sources(struct span text, const char *name, bool with_environment,
+			struct config *ret, struct buf *errors)
 {
 	struct config *c = mem_zalloc(1, sizeof(*c));
 	struct buf example = { 0 };
@@ -557,6 +591,8 @@ int config_parse(struct span text, const char *name, struct config *ret, struct 
 		config_tell(&r, (yaml_mark_t){ 0 }, "", flaw);
 	} else {
 		read_text(&r, text, name);
+		if (with_environment && !r.broken)
+			config_read_environment(&r);
 		config_check_together(&r);
 	}
 	if (r.error_count == 0) {
@@ -573,13 +609,19 @@ int config_parse(struct span text, const char *name, struct config *ret, struct 
 	return r.error_count == 0 ? OK : ERR_BAD_INPUT;
 }
 
+int config_parse(struct span text, const char *name, struct config *ret, struct buf *errors)
+{
+	return read_sources(text, name, false, ret, errors);
+}
+
 int config_load(const char *file, struct config *ret, struct buf *errors)
 {
 	struct buf text = { 0 };
-	int rc = text_read_file(file, &text, errors);
+	int rc = file == NULL ? OK : text_read_file(file, &text, errors);
 
 	if (rc == OK)
-		rc = config_parse(buf_span(&text), file, ret, errors);
+		rc = read_sources(file == NULL ? span_str("") : buf_span(&text), file, true, ret,
+				  errors);
 	buf_free(&text);
 	return rc;
 }

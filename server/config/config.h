@@ -297,10 +297,10 @@ bool config_strings_has(const struct config_strings *all, const char *z);
 /* Returns true if the IP address is in one of the networks of an option such as limits.trusted. */
 bool config_networks_have(const struct config_strings *networks, const char *address);
 
-/* Read FILE, which may be NULL, and then the environment. On 0 *ret owns its memory: config_free(). ERR_BAD_INPUT: `errors` has one line per
- * mistake, at most CONFIG_ERRORS_MAX: "FILE:LINE:COLUMN: KEY: what is wrong; allowed: ...". */
+/* Reads `file` (or NULL), then the environment. Free *ret with config_free(). On ERR_BAD_INPUT,
+ * `errors` has up to CONFIG_ERRORS_MAX lines: "PLACE: KEY: what is wrong; allowed: ...". */
 int config_load(const char *file, struct config *ret, struct buf *errors);
-/* The same from memory, without the environment; `name` stands for the file. */
+/* For tests: the same from memory, without the environment; `name` stands for the file. */
 int config_parse(struct span text, const char *name, struct config *ret, struct buf *errors);
 /* Where the option `path` was set. */
 struct config_place config_where(const struct config *c, const char *path);

@@ -3,9 +3,27 @@
 #include "server/config/config_text.h"
 #include "storage/base/limits.h"
 
+struct config_place config_place_of(struct config_reader *r, yaml_mark_t at)
+{
+	if (r->variable != NULL)
+		return (struct config_place){ .variable = r->variable };
+	if (at.index == MARK_OF_VARIABLE)
+		return (struct config_place){ .variable =
+						      config_variable_of(r, option_row(at.line)) };
+	return (struct config_place){ (unsigned)at.line + 1, (unsigned)at.column + 1, NULL };
+}
+
+void config_put_place(struct buf *out, const char *file, struct config_place at)
+{
+	if (at.variable != NULL)
+		buf_printf(out, "%s: ", at.variable);
+	else if (file != NULL)
+		buf_printf(out, "%s:%u:%u: ", file, at.line, at.column);
+}
+
 static void begin_error(struct config_reader *r, yaml_mark_t at)
 {
-	buf_printf(r->errors, "%s:%zu:%zu: ", r->name, at.line + 1, at.column + 1);
+	config_put_place(r->errors, r->name, config_place_of(r, at));
 	r->error_count++;
 }
 
@@ -54,8 +72,8 @@ void config_tell_doubt(struct config_reader *r, yaml_mark_t at, const struct opt
 {
 	size_t from = r->doubts.bytes;
 
-	buf_printf(&r->doubts, "%s:%zu:%zu: %s: \"%.*s\" %s", r->name, at.line + 1, at.column + 1,
-		   o->path, (int)text.bytes, text.at, doubt);
+	config_put_place(&r->doubts, r->name, config_place_of(r, at));
+	buf_printf(&r->doubts, "%s: \"%.*s\" %s", o->path, (int)text.bytes, text.at, doubt);
 	clean(&r->doubts, from);
 	buf_putc(&r->doubts, '\n');
 }

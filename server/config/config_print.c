@@ -85,7 +85,8 @@ void config_print_example(struct buf *out)
 		    "the allowed values. Only `data` is required. Sizes take the units K, M, G, T "
 		    "(powers of 1024), and durations take ms, s, m (minutes), h, d. Lists are "
 		    "written as [a, b] or as a, b. `tidemarkd --config FILE --check` "
-		    "validates a file.");
+		    "validates a file. Environment variables override the file: "
+		    "TIDEMARKD_LOG_LEVEL sets log.level, and so on.");
 	buf_putc(out, '\n');
 	for (size_t i = 0; i < option_count(); i++) {
 		struct span group = group_of(option_row(i));

@@ -15,7 +15,8 @@ struct config_reader {
 	bool has_event;
 	bool broken; /* libyaml gave up: no more events */
 
-	const char *name; /* the file */
+	const char *name;     /* the file, or NULL */
+	const char *variable; /* that is being read instead, or NULL */
 	struct span text;
 	struct config *c;
 	struct buf *errors;
@@ -30,8 +31,32 @@ struct config_reader {
 	size_t group_count;
 };
 
+/* The index of a mark in `seen` that stands for a variable. Its line is the option's index. */
+#define MARK_OF_VARIABLE SIZE_MAX
+
+/* ---- config.c ---- */
+
+/* Replaces the option's value with that of r->variable, unless that is empty. */
+void config_read_variable(struct config_reader *r, const struct option *o, const char *value);
+
+/* ---- config_environment.c ---- */
+
+void config_read_environment(struct config_reader *r);
+/* Returns the name of the option's variable, in the configuration's arena. */
+const char *config_variable_of(struct config_reader *r, const struct option *o);
+
+/* ---- config_cluster.c ---- */
+
+/* Derives cluster.advertise from the host name and the initial peers, if it can. */
+void config_default_advertise(struct config *c);
+/* Returns true if other options make this required one unnecessary. */
+bool config_can_omit(const struct config *c, const struct option *o);
+/* Returns what is wrong with cluster.etcd, or NULL. */
+const char *config_etcd_flaw(const struct config *c);
+
 /* ---- config_mistakes.c ---- */
 
+struct config_place config_place_of(struct config_reader *r, yaml_mark_t at);
 /* `path`: of the option; "": it is about none. */
 void config_tell(struct config_reader *r, yaml_mark_t at, const char *path, const char *what);
 /* With what is allowed. */

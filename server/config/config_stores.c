@@ -39,7 +39,7 @@ struct config_store *config_store_add(struct config_reader *r, struct span name,
 {
 	struct config *c = r->c;
 	struct config_store store = { .name = arena_strdup(&c->arena, name),
-				      .at = { (unsigned)at.line + 1, (unsigned)at.column + 1 } };
+				      .at = config_place_of(r, at) };
 	const char *flaw = NULL;
 
 	if (!is_plain_word(store.name, OBJECT_STORE_NAME_MAX_BYTES))

@@ -30,11 +30,17 @@ static void check_required(struct config_reader *r)
 	yaml_mark_t cluster = { 0 }, top = { 0 };
 
 	r->c->cluster.is_there = group_at(r, "cluster", &cluster);
+	for (size_t i = 0; i < option_count(); i++)
+		r->c->cluster.is_there |= option_row(i)->apart && r->seen[i].line != SIZE_MAX;
+	config_default_advertise(r->c);
 	for (size_t i = 0; i < option_count(); i++) {
 		const struct option *o = option_row(i);
 
-		if (!o->required || r->seen[i].line != SIZE_MAX || r->broken)
+		if (!o->required || r->seen[i].line != SIZE_MAX || r->broken ||
+		    config_can_omit(r->c, o))
 			continue;
+		if (r->name == NULL)
+			cluster = top = (yaml_mark_t){ .index = MARK_OF_VARIABLE, .line = i };
 		if (!o->apart || r->c->cluster.is_there)
 			config_tell_option(r, o->apart ? cluster : top, o, "is required");
 	}
@@ -55,6 +61,8 @@ static void check_cluster(struct config_reader *r)
 {
 	const struct config *c = r->c;
 
+	if (config_etcd_flaw(c) != NULL)
+		tell_pair(r, "cluster.etcd", "cluster.etcd-plain-http", config_etcd_flaw(c));
 	if (c->cluster.min_insync > c->cluster.copies)
 		tell_pair(r, "cluster.min-insync", "cluster.copies",
 			  "must not be greater than cluster.copies");
@@ -108,10 +116,11 @@ static void check_console(struct config_reader *r)
 {
 	const struct config_listens *plain = &r->c->console.listen;
 
-	if (plain->count > 0 && !network_is_loopback(plain->at[0].address))
+	if (plain->count > 0 && !network_is_loopback(plain->at[0].address) &&
+	    r->c->proxy.ingress.count == 0)
 		tell_pair(r, "console.listen", "console.listen",
 			  "must be a loopback address, because it has no TLS; use console.tls for "
-			  "other machines");
+			  "other machines, or set proxy.ingress");
 }
 
 void config_check_together(struct config_reader *r)

@@ -32,9 +32,16 @@ static const struct option rows[] = {
 	{ "admin.socket", OPTION_STRING, AT(admin_socket), .example = "/run/tidemarkd/admin.sock",
 	  .doc = "The admin port as a Unix socket, for root and this server's user. Under systemd "
 		 "it defaults to admin.sock in the service's runtime directory." },
+	{ "admin.token-file", OPTION_STRING, AT(admin_token_file), .max = 4000,
+	  .example = "/run/secrets/admin-token",
+	  .doc = "A file whose first line is the token with all rights, so that all nodes can "
+		 "share one. The token has 32 to 256 characters. The file replaces admin-token in "
+		 "the data directory, and is read at each "
+		 "use." },
 	{ "console.listen", OPTION_LISTENS, AT(console.listen), .max = 1, .preset = "[]",
 	  .doc = "Address of the web console over plain HTTP, for browsers and reverse proxies on "
-		 "this machine. It must be a loopback address, such as 127.0.0.1:1081." },
+		 "this machine. It must be a loopback address, such as 127.0.0.1:1081, unless "
+		 "proxy.ingress is set." },
 	{ "console.tls", OPTION_LISTENS, AT(console.tls), .max = 1, .preset = "[]",
 	  .doc = "Address of the web console over HTTPS. The port uses the first certificate in "
 		 "tls.certificates." },
@@ -43,7 +50,7 @@ static const struct option rows[] = {
 	  .reloadable = true,
 	  .doc = "The URL of a reverse proxy in front of the web console. The proxy must send "
 		 "X-Forwarded-For and X-Forwarded-Proto. These headers are trusted only from this "
-		 "machine and from limits.trusted." },
+		 "machine, proxy.ingress and limits.trusted." },
 	{ "console.require-second-factor", OPTION_SET, AT(console.second_factor_roles),
 	  .choices = role_choices, .preset = "[]", .reloadable = true,
 	  .doc = "The roles whose accounts must set up a second factor before they can use the web "
@@ -251,6 +258,12 @@ static const struct option rows[] = {
 	  .doc = "The ports that load balancers connect to. Set this if other programs on the load "
 		 "balancers' machines connect to the remaining ports without a PROXY header. [] "
 		 "means all ports." },
+	{ "proxy.ingress", OPTION_NETWORKS, AT(proxy.ingress), .max = CONFIG_LIST_MAX,
+	  .preset = "[]", .reloadable = true,
+	  .doc = "Networks of HTTP proxies that terminate TLS, and forward plain HTTP to "
+		 "console.listen and jmap.listen. Their X-Forwarded-For and X-Forwarded-Proto are "
+		 "trusted. They get no other rights, and the limits on connections per address "
+		 "apply to them." },
 	{ "proxy.drain-time", OPTION_DURATION, AT(proxy.drain_ms), .max = 600 * 1000, .preset = "0",
 	  .doc = "Time between the moment when a node that is being stopped answers 503 at "
 		 "/serving and the moment when it closes its ports: long enough for the load "

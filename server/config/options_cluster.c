@@ -4,12 +4,37 @@
 #include "storage/base/limits.h"
 #include "storage/base/resolve.h"
 
+#include <glib.h>
+
 static const char *const reads_choices[] = { "lease", "strict", NULL };
+
+static const char *etcd_url_flaw(struct span url)
+{
+	char *text = g_strndup(url.at, url.bytes);
+	bool is_url = g_regex_match_simple("^https?://.", text, 0, 0);
+
+	g_free(text);
+	return is_url && url.bytes < ETCD_ENDPOINT_MAX_BYTES ? NULL : "is not valid";
+}
+
+static const char *initial_peer_flaw(struct span peer)
+{
+	const char *colon =
+		peer.at[peer.bytes - 1] == ']' ? NULL : memrchr(peer.at, ':', peer.bytes);
+	size_t host_bytes = colon == NULL ? peer.bytes : (size_t)(colon - peer.at);
+
+	if (host_bytes > PEER_ADDRESS_MAX_BYTES - 6)
+		return "is too long";
+	if (colon != NULL &&
+	    option_port_flaw(span_of(colon + 1, peer.bytes - host_bytes - 1)) != NULL)
+		return "has an invalid port";
+	return resolve_flaw(span_of(peer.at, host_bytes));
+}
 
 static const struct option rows[] = {
 	{ "cluster.etcd", OPTION_STRINGS, AT(cluster.etcd), .max = ETCD_ENDPOINTS_MAX,
-	  .prefix = "https://", .example = "[\"https://10.0.0.1:2379\"]", .required = true,
-	  .apart = true,
+	  .flaw = etcd_url_flaw, .allowed = "https://...", .example = "[\"https://10.0.0.1:2379\"]",
+	  .required = true, .apart = true,
 	  .doc = "Client URLs of the etcd cluster, which stores the nodes and the leaders of "
 		 "partitions. One member is enough; list all of them if you can." },
 	{ "cluster.etcd-ca", OPTION_STRING, AT(cluster.etcd_ca),
@@ -21,6 +46,18 @@ static const struct option rows[] = {
 	{ "cluster.etcd-key", OPTION_STRING, AT(cluster.etcd_key),
 	  .example = "/etc/tidemark/etcd.key", .required = true, .apart = true,
 	  .doc = "Private key of this node's client certificate for etcd, in PEM." },
+	{ "cluster.etcd-plain-http", OPTION_BOOL, AT(cluster.etcd_plain_http), .preset = "false",
+	  .apart = true,
+	  .doc = "Connect to etcd without TLS. cluster.etcd then has http:// URLs, and the three "
+		 "options above are omitted. Any host that can write to etcd can stop the cluster "
+		 "or make it lose mail, so restrict access to its network. Must be the same on all "
+		 "nodes." },
+	{ "cluster.initial-peers", OPTION_STRINGS, AT(cluster.initial_peers),
+	  .max = CONFIG_LIST_MAX, .flaw = initial_peer_flaw, .allowed = "HOST or HOST:CONTROL-PORT",
+	  .example = "[mail-0.mail, mail-1.mail, mail-2.mail]", .apart = true,
+	  .doc = "The nodes that found the cluster, each by its cluster.advertise. If set, a node "
+		 "with an empty data directory creates or joins the cluster when it starts, and "
+		 "replaces a silent node that has its address. Must be the same on all nodes." },
 	{ "cluster.key", OPTION_STRING, AT(cluster.key), .example = "/etc/tidemark/cluster.key",
 	  .required = true, .apart = true, .reloadable = true,
 	  .doc = "File with the cluster key, which encrypts the traffic between nodes: one or two "
@@ -36,7 +73,9 @@ static const struct option rows[] = {
 	  .max = PEER_ADDRESS_MAX_BYTES - 6, .flaw = resolve_flaw,
 	  .allowed = "a name, or an address (IPv6 in brackets)", .example = "10.0.0.1",
 	  .required = true, .apart = true,
-	  .doc = "Address or name at which the other nodes reach this one (IPv6 in brackets)." },
+	  .doc = "Address or name at which the other nodes reach this one (IPv6 in brackets). You "
+		 "can omit it if the host name is the first label of an initial peer, or differs "
+		 "from one only in the number at its end." },
 	{ "cluster.control-port", OPTION_NUMBER, AT(cluster.control_port), .min = 1,
 	  .max = UINT16_MAX, .preset = "7143", .apart = true,
 	  .doc = "Port for replication and for requests forwarded between nodes." },

@@ -1,13 +1,27 @@
 /* The options of the services for mail clients and the MTA. */
+#include "server/config/network.h"
 #include "server/config/option_flaw.h"
 #include "server/config/option_tables.h"
+#include "storage/base/err.h"
 #include "storage/base/limits.h"
+#include "storage/base/resolve.h"
 
 static const char *const recipient_choices[] = { "any-domain", "whole-address", NULL };
 static const char *const over_quota_choices[] = { "refuse", "defer", NULL };
 static const char *const vacation_choices[] = { "empty", "account", NULL };
 
 enum { UNIX_PATH_BYTES = 107 };
+
+static const char *network_or_host_flaw(struct span text)
+{
+	struct network unused;
+
+	if (network_parse(text, &unused) == OK ||
+	    (text.at[0] != '[' && text.bytes <= RESOLVE_NAME_MAX_BYTES &&
+	     resolve_flaw(text) == NULL))
+		return NULL;
+	return "is not a network or a host name";
+}
 
 static const struct option rows[] = {
 	{ "imap.listen", OPTION_LISTENS, AT(imap), .max = CONFIG_LIST_MAX, .preset = "\"*:143\"",
@@ -87,11 +101,13 @@ static const struct option rows[] = {
 	{ "mta.policy-socket", OPTION_STRING, AT(mta.policy_socket), .max = UNIX_PATH_BYTES,
 	  .example = "/run/tidemark-mta/policy", .flaw = option_path_flaw,
 	  .allowed = "the path of a Unix socket", .doc = "Like mta.policy, but a Unix socket." },
-	{ "mta.networks", OPTION_NETWORKS, AT(mta.networks), .max = CONFIG_LIST_MAX, .preset = "[]",
+	{ "mta.networks", OPTION_STRINGS, AT(mta.networks), .flaw = network_or_host_flaw,
+	  .allowed = "ADDRESS/BITS, ADDRESS or a host name", .max = CONFIG_LIST_MAX, .preset = "[]",
 	  .reloadable = true,
 	  .doc = "Networks of MTAs on other machines. Only this machine and these networks may "
 		 "connect to mta.sasl, mta.lookup and mta.policy. These protocols have no "
-		 "encryption and carry passwords, so list only private networks." },
+		 "encryption and carry passwords, so list only private networks. A host name "
+		 "stands for all its addresses, and is resolved every few seconds." },
 	{ "mta.hostname", OPTION_STRING, AT(mta.hostname), .max = 253,
 	  .characters = LETTERS_AND_DIGITS "-.", .example = "smtp.example.org", .reloadable = true,
 	  .doc = "The public host name of the MTA, for Thunderbird's autoconfig file and `tidemark "
@@ -185,7 +201,7 @@ static const struct option rows[] = {
 	  .doc = "Addresses to listen on for JMAP over plain HTTP, such as \"127.0.0.1:8080\", for "
 		 "a reverse proxy that terminates TLS. The proxy must send X-Forwarded-For and "
 		 "X-Forwarded-Proto. These headers are trusted only from this machine and from "
-		 "limits.trusted." },
+		 "proxy.ingress and limits.trusted." },
 	{ "jmap.url", OPTION_STRING, AT(jmap_url), .max = URL_BYTES, .flaw = option_site_flaw,
 	  .allowed = "https://HOST[:PORT]", .example = "https://mail.example.org",
 	  .reloadable = true,

@@ -56,7 +56,7 @@ static bool find_browser(struct request *r, const struct config *c)
 	struct network parsed;
 
 	request_peer(r, v->client);
-	if (is_trusted_address(c, v->client))
+	if (is_trusted_address(c, v->client) || config_networks_have(&c->proxy.ingress, v->client))
 		f = (struct forwarded){ last_value(r, "X-Forwarded-For"),
 					last_value(r, "X-Forwarded-Proto") };
 	if (f.address != NULL) {

@@ -1,5 +1,6 @@
 #include "server/main/cluster.h"
 
+#include "replication/cluster_bootstrap.h"
 #include "replication/cluster_setup.h"
 #include "server/config/cluster_key.h"
 #include "storage/base/err.h"
@@ -8,6 +9,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netdb.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -39,10 +41,10 @@ static int check_readable(const struct config *c, const char *name, const struct
 {
 	struct config_place at = config_where(c, f->option);
 
-	if (access(f->file, R_OK) == 0)
+	if (f->file == NULL || access(f->file, R_OK) == 0)
 		return OK;
-	buf_printf(errors, "%s:%u:%u: %s: cannot read %s: %s\n", name, at.line, at.column,
-		   f->option, f->file, strerrordesc_np(errno));
+	config_put_place(errors, name, at);
+	buf_printf(errors, "%s: cannot read %s: %s\n", f->option, f->file, strerrordesc_np(errno));
 	return ERR_BAD_INPUT;
 }
 
@@ -130,16 +132,54 @@ int cluster_options(const struct config *c, struct node_cluster_options *ret, st
 		.copies = (unsigned)c->cluster.copies,
 		.strict = c->cluster.reads == CONFIG_READS_STRICT,
 		.replace_after_ms = c->cluster.replace_after_ms,
+		.replaces_by_address = c->cluster.initial_peers.count > 0,
 		.snapshot_bytes_per_second = c->cluster.snapshot_bytes,
 	};
 	return cluster_keys(c, &ret->keys, &ret->key_generation, errors);
+}
+
+static bool pause_unless_stopped(void)
+{
+	const struct timespec pause = { .tv_nsec = 500L * 1000 * 1000 };
+	sigset_t stop;
+
+	sigemptyset(&stop);
+	sigaddset(&stop, SIGTERM);
+	sigaddset(&stop, SIGINT);
+	return sigtimedwait(&stop, NULL, &pause) < 0;
+}
+
+int cluster_await_identity(const struct config *c)
+{
+	struct node_cluster_options options;
+	struct buf why = { 0 };
+
+	if (c->cluster.initial_peers.count == 0)
+		return OK;
+	int rc = cluster_options(c, &options, &why);
+
+	if (rc == OK)
+		rc = cluster_bootstrap(&(struct bootstrap_options){
+			.cluster = &options,
+			.dir = c->data,
+			.peers = c->cluster.initial_peers.at,
+			.peer_count = (unsigned)c->cluster.initial_peers.count,
+			.partitions = (unsigned)c->partitions,
+			.pause = pause_unless_stopped });
+	else
+		log_error("cannot load the cluster key", LOG_SPAN("why", buf_span(&why)));
+	explicit_bzero(&options.keys, sizeof(options.keys));
+	buf_free(&why);
+	return rc;
 }
 
 int cluster_set_up(const struct config *c, const struct cluster_request *request, struct buf *out,
 		   struct buf *why)
 {
 	struct node_cluster_options options;
-	struct cluster_setup setup = { &options, c->data, request->cluster };
+	struct cluster_setup setup = { .options = &options,
+				       .dir = c->data,
+				       .cluster = request->cluster };
 	struct db_identity id = { .node = 1, .partitions = request->partitions };
 	int rc;
 

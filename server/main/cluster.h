@@ -17,6 +17,10 @@ int cluster_options(const struct config *c, struct node_cluster_options *ret, st
 int cluster_keys(const struct config *c, struct seal_keys *ret, unsigned *ret_generation,
 		 struct buf *errors);
 
+/* Runs cluster_bootstrap() if there are initial peers. SIGTERM and SIGINT must be blocked, and end
+ * the wait with ERR_CLOSED. */
+int cluster_await_identity(const struct config *c);
+
 struct cluster_request {
 	const char *cluster; /* uuid */
 	bool create;         /* with `nodes` and `partitions`; else join as `node`, 0: any */

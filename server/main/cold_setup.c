@@ -208,9 +208,10 @@ void cold_setup_probe(const struct config *c, const char *file, struct buf *warn
 		}
 		const char *why = p->call.why[0] != '\0' ? p->call.why : p->finding;
 
-		if (why[0] != '\0')
-			buf_printf(warnings, "%s:%u:%u: cold.stores.%s: %s\n", file, store->at.line,
-				   store->at.column, store->name, why);
+		if (why[0] != '\0') {
+			config_put_place(warnings, file, store->at);
+			buf_printf(warnings, "cold.stores.%s: %s\n", store->name, why);
+		}
 		store_url_free(&p->url);
 	}
 	log_set_level(LOG_LEVEL_INFO);

@@ -21,7 +21,8 @@ struct check {
 static void put_line(const struct check *k, struct buf *out, struct config_place at,
 		     const char *key, const struct buf *what)
 {
-	buf_printf(out, "%s:%u:%u: %s: ", k->name, at.line, at.column, key);
+	config_put_place(out, k->name, at);
+	buf_printf(out, "%s: ", key);
 	buf_put_span(out, buf_span(what));
 	buf_putc(out, '\n');
 }
@@ -171,10 +172,11 @@ int files_check(const struct config *c, const char *name, struct buf *errors, st
 	check_clients(&k, c);
 	check_data(&k, c);
 	check_users(&k, c);
+	check_there(&k, c, "admin.token-file", c->admin_token_file, true);
 	check_there(&k, c, "rspamd.password-file", c->rspamd.password_file, true);
 	check_authorities(&k, c, "push.ca", c->push.ca, true);
 	check_scripts(&k, c);
-	if (c->cluster.is_there)
+	if (c->cluster.etcd_cert != NULL)
 		check_pair(&k, etcd, &client);
 	return k.rc;
 }

@@ -86,6 +86,9 @@ static const char usage[] =
 	"                   used by `tidemark restore`: print the password hashes and second\n"
 	"                   factors in a stopped server's data directory, as lines of JSON\n"
 	"\n"
+	"Environment variables override the file: TIDEMARKD_LOG_LEVEL sets log.level, and so on.\n"
+	"If TIDEMARKD_DATA is set, you can omit --config FILE.\n"
+	"\n"
 	"  --accept-loss            serve the remaining data of partitions whose log has lost\n"
 	"                           acknowledged changes; their mailboxes get a new UIDVALIDITY\n"
 	"  --repair-names           check the names of renamed accounts every second; used by\n"
@@ -486,6 +489,10 @@ static int run(struct config *config, const struct options *o)
 	if (rc == OK)
 		rc = permissions_check(config);
 	if (rc == OK)
+		rc = cluster_await_identity(config);
+	if (rc == ERR_CLOSED)
+		return EXIT_SUCCESS;
+	if (rc == OK)
 		rc = server_open(config, &o->server, &s);
 	if (rc == OK)
 		rc = server_start(s);
@@ -522,7 +529,9 @@ int main(int argc, char **argv)
 		(void)printf("tidemarkd " TIDEMARK_VERSION ", protocol %d\n", peer_protocol());
 		return EXIT_SUCCESS;
 	}
-	if (o.print_config && o.config == NULL)
+	bool is_configured = o.config != NULL || g_getenv("TIDEMARKD_DATA") != NULL;
+
+	if (o.print_config && !is_configured)
 		return print_config(NULL);
 	if (o.check_store != NULL)
 		return store_check(o.check_store, o.digests);
@@ -530,8 +539,8 @@ int main(int argc, char **argv)
 		return verify_copy_main(o.verify_copy);
 	if (o.encryption_of != NULL)
 		return encryption_print(o.encryption_of);
-	if (o.config == NULL)
-		return bad_usage("--config FILE is required");
+	if (!is_configured)
+		return bad_usage("--config FILE is required, unless TIDEMARKD_DATA is set");
 	if (load(o.config, &config) != OK)
 		return EXIT_FAILURE;
 	int status = o.print_config                       ? print_config(&config)

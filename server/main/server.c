@@ -253,7 +253,10 @@ static int open_auth(struct server *s)
 		return rc;
 	}
 	memcpy(s->cluster.secret, o.secret, sizeof(o.secret));
-	return auth_create(&o, &s->auth);
+	rc = auth_create(&o, &s->auth);
+	if (rc == OK && s->config.cluster.etcd_plain_http)
+		auth_set_session_key(s->auth, s->cluster.keys.at[0].key);
+	return rc;
 }
 
 static void open_sweeps(struct server *s)
@@ -325,6 +328,7 @@ static void open_services(struct server *s)
 	s->lmtp = lmtp_create(&o);
 	s->mta = mta_create(s->config.data, s->metrics);
 	send_limit_register_metrics(s->metrics);
+	mta_watch_hosts(s->mta, s->loops[0], s->fronts[0]);
 	if (s->config.managesieve.count > 0)
 		s->managesieve = managesieve_create(
 			&(struct managesieve_options){ .sieve = s->sieve,

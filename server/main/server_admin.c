@@ -1,6 +1,7 @@
 /* server_admin.c: the admin ports of the server, and what they are told of it. */
 #include "replication/node.h"
 #include "replication/partition/disk_news.h"
+#include "server/admin/access.h"
 #include "server/admin/admin.h"
 #include "server/admin/routes/api.h"
 #include "server/console/console.h"
@@ -22,6 +23,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 /* ---- what they ask; thread: admin's ---- */
 
@@ -89,6 +91,13 @@ static void tell_status(void *data, struct buf *out)
 		   atomic_load(&s->node->stopped), why_not_ready(data) == NULL ? "true" : "false");
 }
 
+/* Returns true if something other than `tidemark node` starts this node, usually in a container. */
+static bool is_orchestrated(const struct config *c)
+{
+	return c->cluster.initial_peers.count > 0 || config_where(c, "data").variable != NULL ||
+	       getpid() == 1;
+}
+
 static json_t *tell_cluster(void *data)
 {
 	const struct server *s = data;
@@ -97,6 +106,8 @@ static json_t *tell_cluster(void *data)
 
 	if (j != NULL && scrubber_is_repairing(s->node->scrubber))
 		(void)json_object_set_new(j, "repairing", json_true());
+	if (j != NULL && is_orchestrated(&s->config))
+		(void)json_object_set_new(j, "orchestrated", json_true());
 	if (j != NULL && keys > 0) {
 		(void)json_object_set_new(j, "key", json_integer((json_int_t)(keys / 16)));
 		(void)json_object_set_new(j, "keys", json_integer((json_int_t)(keys % 16)));
@@ -377,10 +388,32 @@ static int open_admin_socket(struct server *s)
 	return OK;
 }
 
+static int prepare_tokens(struct server *s)
+{
+	const struct config *c = &s->config;
+
+	(void)snprintf(s->admin_tokens, sizeof(s->admin_tokens), "%s/admin-tokens", c->data);
+	if (c->admin_token_file != NULL) {
+		(void)snprintf(s->admin_token, sizeof(s->admin_token), "%s", c->admin_token_file);
+		if (access_has_token(s->admin_token))
+			return OK;
+		log_error("admin.token-file cannot be read, or its token is too short",
+			  LOG_STR("file", s->admin_token),
+			  LOG_U64("min-characters", ADMIN_TOKEN_MIN_BYTES));
+		return ERR_BAD_INPUT;
+	}
+	(void)snprintf(s->admin_token, sizeof(s->admin_token), "%s/admin-token", c->data);
+	if (c->admin.count + c->console.listen.count + c->console.tls.count > 0 &&
+	    admin_make_token(s->admin_token) != OK)
+		log_warn("cannot create the token for the admin port",
+			 LOG_STR("file", s->admin_token));
+	return OK;
+}
+
 int server_open_admins(struct server *s)
 {
 	const struct config *c = &s->config;
-	int rc = OK;
+	int rc = prepare_tokens(s);
 
 	metrics_callback(
 		s->metrics, METRIC_GAUGE, "tidemark_backup_time_seconds", "",
@@ -397,12 +430,6 @@ int server_open_admins(struct server *s)
 			 "Time of this node's newest complete backup that was copied off site, in "
 			 "seconds since 1970; 0 if none; -1 if `tidemark offsite` is not in use.",
 			 last_offsite_copy, s);
-	(void)snprintf(s->admin_token, sizeof(s->admin_token), "%s/admin-token", c->data);
-	(void)snprintf(s->admin_tokens, sizeof(s->admin_tokens), "%s/admin-tokens", c->data);
-	if (c->admin.count + c->console.listen.count + c->console.tls.count > 0 &&
-	    admin_make_token(s->admin_token) != OK)
-		log_warn("cannot create the token for the admin port",
-			 LOG_STR("file", s->admin_token));
 	for (size_t i = 0; rc == OK && i < c->admin.count; i++) {
 		const struct admin_options o = { .address = c->admin.at[i].address,
 						 .port = c->admin.at[i].port,

@@ -127,6 +127,8 @@ static void reload_keys(struct server *s, const struct config *next)
 	if (cluster_keys(next, &keys, &generation, &errors) == OK) {
 		peers_set_keys(s->node->peers, &keys);
 		memcpy(s->cluster_key, keys.at[0].key, sizeof(s->cluster_key));
+		if (s->config.cluster.etcd_plain_http)
+			auth_set_session_key(s->auth, keys.at[0].key);
 		atomic_store(&s->keys, generation * 16ull + keys.count);
 		log_info("cluster keys reloaded", LOG_U64("keys", keys.count));
 	} else {
@@ -205,7 +207,7 @@ void server_reload(struct server *s, const char *file)
 		use_reloaded(s, &next);
 		packer_configure(s->node->packer);
 		if (tls == OK)
-			log_info("reloaded", LOG_STR("file", file));
+			log_info("reloaded", file == NULL ? LOG_END : LOG_STR("file", file));
 	}
 	buf_free(&errors);
 	systemd_tell("READY=1");

@@ -1,14 +1,18 @@
 #include "server/config/config.h"
+#include "server/config/network.h"
 #include "server/mta/mta_private.h"
+#include "storage/base/err.h"
 #include "storage/base/logfmt.h"
+#include "storage/base/loop.h"
 #include "storage/base/mem.h"
+#include "storage/base/resolve.h"
 
 #include <assert.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { WARNING_INTERVAL_MILLISECONDS = 10 * 1000 };
+enum { WARNING_INTERVAL_MILLISECONDS = 10 * 1000, REFRESH_MILLISECONDS = 1000 };
 
 struct mta_service {
 	struct dialog_service dialog; /* first */
@@ -18,6 +22,9 @@ struct mta_service {
 };
 
 struct mta {
+	struct loop_alarm refresh; /* first */
+	struct loop *loop;
+	struct front *front;
 	struct mta_service services[MTA_PROTOCOLS];
 	struct mta_logins *logins;
 };
@@ -99,13 +106,42 @@ static void close_with_warning(struct dialog *d, enum mta_outcome outcome, const
 	dialog_close(d);
 }
 
+static void refresh_hosts(struct loop_alarm *refresh)
+{
+	const struct mta *mta = (struct mta *)refresh;
+	const struct config_strings *listed = &front_config(mta->front)->mta.networks;
+	struct network unused;
+
+	for (size_t i = 0; i < listed->count; i++)
+		if (network_parse(span_str(listed->at[i]), &unused) != OK)
+			resolve_refresh(listed->at[i]);
+	loop_alarm_set(mta->loop, refresh, REFRESH_MILLISECONDS, refresh_hosts);
+}
+
+void mta_watch_hosts(struct mta *mta, struct loop *l, struct front *f)
+{
+	mta->loop = l;
+	mta->front = f;
+	refresh_hosts(&mta->refresh);
+}
+
+static bool is_listed_mta(const struct config_strings *listed, const char *address)
+{
+	if (config_networks_have(listed, address))
+		return true;
+	for (size_t i = 0; i < listed->count; i++)
+		if (resolve_has_address(listed->at[i], address))
+			return true;
+	return false;
+}
+
 bool mta_admit(struct dialog *d)
 {
 	char address[CONN_ADDRESS_BYTES];
 
 	if (conn_is_unix(d->conn) || conn_is_loopback(d->conn) ||
-	    config_networks_have(&front_config(d->client.front)->mta.networks,
-				 conn_peer_address(d->conn, address)))
+	    is_listed_mta(&front_config(d->client.front)->mta.networks,
+			  conn_peer_address(d->conn, address)))
 		return true;
 	close_with_warning(d, MTA_FORBIDDEN, "the address is not in mta.networks");
 	return false;

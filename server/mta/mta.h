@@ -14,6 +14,8 @@
 #define SERVER_MTA_MTA_H
 
 struct dialog_service;
+struct front;
+struct loop;
 struct metrics;
 struct mta;
 
@@ -21,6 +23,8 @@ enum mta_protocol { MTA_SASL, MTA_LOOKUP, MTA_POLICY, MTA_PROTOCOLS };
 
 /* Never returns NULL. `m` may be NULL. Thread: main, as for all functions here. */
 struct mta *mta_create(const char *data_directory, struct metrics *m);
+/* Keeps resolving the host names in mta.networks. Call it before the front's loop runs. */
+void mta_watch_hosts(struct mta *mta, struct loop *l, struct front *f);
 /* Returns the data for the listeners of one protocol. */
 struct dialog_service *mta_service_for(struct mta *mta, enum mta_protocol p);
 /* Call it after the loops have ended. Accepts NULL, leaves NULL. */

@@ -239,6 +239,8 @@ static json_t *nodes_json(const struct node *self, const struct cluster_view *v)
 				  "silent_ms", (json_int_t)n->silent_ms, "known_ms",
 				  (json_int_t)n->known_ms, "holds", (int)n->replicas, "leads",
 				  (int)n->leads));
+		if (n->is_replaced)
+			put(json_array_get(list, i), "replaced", json_true());
 	}
 	return list;
 }

@@ -424,11 +424,11 @@ START_TEST(mistakes_in_a_cluster)
 	refuse(CLUSTER "  zone: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa\n",
 	       "t.yaml:9:9: cluster.zone: \"aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa\" is too long; "
 	       "allowed: letters, digits and -._, at most 32 bytes\n");
-	ck_assert_int_eq(parse("data: /d\ncluster: {etcd: [\"https://a:1\", \"http://a:1\"]}\n"),
+	ck_assert_int_eq(parse("data: /d\ncluster: {etcd: [\"https://a:1\", \"ftp://a:1\"]}\n"),
 			 ERR_BAD_INPUT);
-	ck_assert_ptr_nonnull(strstr(
-		errors.at, "t.yaml:2:33: cluster.etcd: \"http://a:1\" is not valid; allowed: "
-			   "https://..., or a list of at most 9\n"));
+	ck_assert_ptr_nonnull(
+		strstr(errors.at, "t.yaml:2:33: cluster.etcd: \"ftp://a:1\" is not valid; allowed: "
+				  "https://..., or a list of at most 9\n"));
 }
 END_TEST
 

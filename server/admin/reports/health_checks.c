@@ -36,6 +36,9 @@ static const struct check {
 	{ "running", false,
 	  "A node failure pauses clients for 1 to 2 seconds during failover. " MORE,
 	  "{start}\n{replace}     # if the node is permanently lost" },
+	{ "replaced", false, MORE,
+	  "wait until its partitions are copied; if they stay unavailable, see containers.md in "
+	  "the manual" },
 	{ "starting", false, "Clients of this node may have to wait or reconnect.",
 	  "wait a few seconds" },
 	{ "etcd_seen", false, "None now, but failover is not possible if a node fails.", "{etcd}" },
@@ -70,8 +73,8 @@ static const struct check {
 	{ "upgraded", true, "None, but the features of the new version are not available yet.",
 	  "install the new version on node {id}, and restart the node" },
 	{ "certificate", true, "Mail clients refuse to connect once the certificate has expired.",
-	  "renew the certificate, then run: systemctl reload tidemarkd" },
-	{ "etcd_certificate", true, "None now. " MORE, "{start}" },
+	  "renew the certificate, then {reload}" },
+	{ "etcd_certificate", true, "None now. " MORE, "{renew}" },
 	{ "disk", true, "When the disk is full, incoming mail waits in the MTA's queue.",
 	  "free some disk space\n{add}" },
 	{ "index", true, "Full-text searches are slow.",
@@ -96,7 +99,7 @@ static const struct check {
 	{ "backup_incomplete", true, "Some mail cannot be restored from the newest backup.",
 	  "run `tidemark scrub --now`, and then `tidemark backup`" },
 	{ "offsite", true, "None now, but recent mail cannot be restored if this site is lost.",
-	  "journalctl -u tidemark-offsite" },
+	  "{offsite}" },
 	{ "packs", false, "Some old messages cannot be read.", "tidemark cold status" },
 	{ "store", false, "Old messages may be unavailable.", "tidemark cold check" },
 	{ "store_configured", false, "Old messages may be unavailable.",
@@ -124,29 +127,41 @@ static const struct check {
 
 /* ops/cluster sets TIDEMARK_CLUSTER_COMMAND to its own command line, with {verb} in it. */
 static const struct {
-	const char *word, *installed, *verb;
+	const char *word, *installed, *verb, *orchestrated; /* NULL: as `installed` */
 } commands[] = {
-	{ "{start}", "tidemark node restart     # on the machine of node {id}",
-	  "start --node {id}" },
-	{ "{replace}", "tidemark node remove --lost {id}", "remove --node {id} --lost" },
+	{ "{start}", "tidemark node restart     # on the machine of node {id}", "start --node {id}",
+	  "start the container, pod or process of node {id}" },
+	{ "{renew}", "tidemark node restart     # on the machine of node {id}", "start --node {id}",
+	  "renew cluster.etcd-cert, and restart node {id}" },
+	{ "{reload}", "run: systemctl reload tidemarkd", NULL, "send SIGHUP to node {id}" },
+	{ "{offsite}", "journalctl -u tidemark-offsite", NULL,
+	  "check the job that runs `tidemark offsite`" },
+	{ "{replace}", "tidemark node remove --lost {id}", "remove --node {id} --lost", NULL },
 	{ "{add}",
 	  "add a node: run `tidemark node token`, then `tidemark node join` on the new machine",
-	  "add" },
-	{ "{finalize}", "tidemark node finalize", "finalize" },
+	  "add", "add a node: start one more with an empty volume" },
+	{ "{finalize}", "tidemark node finalize", "finalize", NULL },
 	{ "{etcd}", "systemctl restart tidemark-etcd     # on each etcd member that is down",
-	  "start --etcd ID" },
+	  "start --etcd ID", "check the etcd in cluster.etcd, and the network path to it" },
 };
 
-static json_t *advice_json(const char *advice, json_int_t node)
+static json_t *advice_json(const struct health *h, const char *advice, json_int_t node)
 {
+	bool is_orchestrated = json_is_true(json_object_get(h->cluster, "orchestrated"));
 	const char *trial = g_getenv("TIDEMARK_CLUSTER_COMMAND");
 	GString *text = g_string_new(advice);
 	char id[24];
 
 	for (size_t i = 0; i < G_N_ELEMENTS(commands); i++) {
-		(void)g_string_replace(text, commands[i].word,
-				       trial != NULL ? trial : commands[i].installed, 0);
-		(void)g_string_replace(text, "{verb}", commands[i].verb, 0);
+		const char *command = commands[i].installed;
+
+		if (trial != NULL && commands[i].verb != NULL)
+			command = trial;
+		else if (is_orchestrated && commands[i].orchestrated != NULL)
+			command = commands[i].orchestrated;
+		(void)g_string_replace(text, commands[i].word, command, 0);
+		if (command == trial)
+			(void)g_string_replace(text, "{verb}", commands[i].verb, 0);
 	}
 	(void)g_snprintf(id, sizeof(id), "%lld", node);
 	(void)g_string_replace(text, "{id}", id, 0);
@@ -172,7 +187,7 @@ void health_report(const struct health *h, const char *check, json_int_t node, j
 	(void)json_array_append_new(h->problems,
 				    json_pack("{s:s, s:O, s:o, s:s, s:o, s:o, s:s}", "check", check,
 					      "what", what, "detail", what, "impact", c->impact,
-					      "advice", advice_json(advice, node), "since",
+					      "advice", advice_json(h, advice, node), "since",
 					      admin_json_or_null(since), "severity",
 					      c->is_warning ? "warning" : "problem"));
 }
@@ -281,6 +296,13 @@ static void check_running(const struct health *h, const json_t *node)
 	if (health_is_down(h, node) && *admin_json_text(health_summary(h, self), "why") != '\0' &&
 	    report_start(h, self))
 		return;
+	if (json_is_true(json_object_get(node, "replaced"))) {
+		health_report(
+			h, "replaced", id, 0,
+			json_sprintf("node %lld is being replaced by another node at its address",
+				     id));
+		return;
+	}
 	if (health_is_down(h, node)) {
 		health_report(h, "running", id,
 			      silent > 0 ? clock_real_seconds() - silent / 1000 : 0,

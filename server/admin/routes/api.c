@@ -505,7 +505,7 @@ static const struct operation operations[] = {
 		    "protocol*:integer ready*:boolean why*:string min_insync:integer "
 		    "copies:integer replace_after_ms:integer nodes:[object] placer:object "
 		    "boots:[string] coordinator*:object partitions*:[object] elsewhere*:[object] "
-		    "probes*:object repairing:boolean",
+		    "probes*:object repairing:boolean orchestrated:boolean",
 	  .faults = "503" },
 	{ "GET", "/cluster/health", health_get, .roles = FOR_READ_ONLY,
 	  .summary = "Get the problems of the cluster with advice, its nodes, and the partitions "

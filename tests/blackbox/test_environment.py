@@ -1,0 +1,85 @@
+"""Options from environment variables, and secrets from mounted files."""
+import os
+import re
+import subprocess
+
+import pytest
+
+from server import binary
+
+CLUSTER = {"CLUSTER_ETCD": "http://127.0.0.1:1", "CLUSTER_ETCD_PLAIN_HTTP": "true",
+           "CLUSTER_ADVERTISE": "127.0.0.1", "CLUSTER_KEY": "/missing"}
+
+
+def run(variables, *arguments, others=(), before=()):
+    env = {"TIDEMARKD_" + k: str(v) for k, v in {"DATA": "/d", **variables}.items()}
+    return subprocess.run([*before, binary(), *(arguments or ["--print-config"])], text=True,
+                          capture_output=True, env={**os.environ, **env, **dict(others)})
+
+
+def values(done):
+    assert done.returncode == 0, done.stderr
+    return dict(line.split("=", 1) for line in done.stdout.splitlines())
+
+
+def test_every_option_has_its_own_variable():
+    defaults = values(run({}))
+    names = {re.sub("[.-]", "_", option).upper(): "" for option in defaults}
+    assert len(names) == len(defaults)
+    assert values(run({**names, "DATA": "/d"})) == defaults
+
+
+def test_variables_override_the_file(tmp_path):
+    (tmp_path / "f").write_text("data: /f\nloops: 2\nreaders: 5\nlmtp: {domains: [old.example]}\n")
+    found = values(run({
+        "LOOPS": "3\r\n", "READERS": "", "LMTP_DOMAINS": "a.example,b.example",
+        "IMAP_LISTEN": "[::1]:1143 *:1144", "IMAPS_LISTEN": "[]", "SEARCH_INDEX": "off",
+        "ABOUT_COMMENT": "a: [b] # c", "AUTH_MECHANISMS": "PLAIN", "MEMORY_PAGES": "64M",
+        "TLS_CERTIFICATES": "{certificate: /c.pem, key: /k.pem}",
+        "COLD_STORES": "{main: 'file:///packs'}"}, "--config", tmp_path / "f", "--print-config"))
+    wanted = {"data": "/d", "loops": "3", "readers": "5", "search.index": "false",
+              "imap.listen": '["[::1]:1143", "[::]:1144"]', "imaps.listen": "[]",
+              "about.comment": "a: [b] # c", "auth.mechanisms": "[PLAIN]", "memory.pages": "64M"}
+    assert {option: found[option] for option in wanted} == wanted
+    assert re.findall(r"\w+\.example", found["lmtp.domains"]) == ["a.example", "b.example"]
+    assert "/k.pem" in found["tls.certificates"] and "/packs" in found["cold.stores"]
+
+
+@pytest.mark.parametrize("variables, message", [
+    ({"LOG_LEVL": "x"}, "LOG_LEVL: unknown option; the most similar one is TIDEMARKD_LOG_LEVEL"),
+    ({"LOOPS": "many"}, 'LOOPS: loops: "many"'),
+    ({"DATA": ""}, "DATA: data: is required"),
+    ({"TLS_CERTIFICATES": "{key: ["}, "TLS_CERTIFICATES: invalid YAML"),
+    ({"CONSOLE_LISTEN": "*:1081"}, "CONSOLE_LISTEN: console.listen: must be a loopback address"),
+    ({"MTA_NETWORKS": "10.0.0.256"}, 'MTA_NETWORKS: mta.networks: "10.0.0.256" is not a network'),
+    ({"CLUSTER_INITIAL_PEERS": "a:b"}, 'CLUSTER_INITIAL_PEERS: cluster.initial-peers: "a:b"'),
+    ({"CLUSTER_ZONE": "a"}, "CLUSTER_ETCD_CA: cluster.etcd-ca: is required"),
+    (CLUSTER, "CLUSTER_KEY: cluster.key: cannot read"),
+    (CLUSTER | {"CLUSTER_ETCD_PLAIN_HTTP": ""}, "CLUSTER_ETCD: cluster.etcd: an http:// URL"),
+    (CLUSTER | {"CLUSTER_ETCD": "https://a:1"}, "CLUSTER_ETCD: cluster.etcd: must have only http"),
+    (CLUSTER | {"CLUSTER_ETCD_CA": "/ca"}, "CLUSTER_ETCD: cluster.etcd: plain HTTP uses no")])
+def test_a_mistake_names_its_variable(variables, message):
+    done = run(variables)
+    assert done.returncode == 1 and "TIDEMARKD_" + message in done.stderr
+
+
+def test_the_variables_of_kubernetes_are_ignored(tmp_path):
+    done = run({"DATA": tmp_path}, "--check", others={
+        "TIDEMARK_PORT": "tcp://10.0.0.1:143", "TIDEMARK_SERVICE_HOST": "10.0.0.1",
+        "TIDEMARK_LOG_LEVEL": "debug"})
+    assert done.returncode == 0
+    assert re.findall(r"TIDEMARK_\w+", done.stderr) == ["TIDEMARK_LOG_LEVEL"]
+
+
+@pytest.mark.parametrize("folder, mode, is_accepted", [
+    ("..2026", 0o644, True), ("..2026", 0o666, False), ("etc", 0o440, True), ("etc", 0o644, False)])
+def test_only_a_mounted_key_may_be_readable_by_all(tmp_path, folder, mode, is_accepted):
+    (tmp_path / folder).mkdir()
+    key = tmp_path / "key"
+    key.symlink_to(folder + "/key")
+    key.write_text("1 " + "ab" * 32)
+    key.chmod(mode)
+    assert (run(CLUSTER | {"CLUSTER_KEY": key}).returncode == 0) == is_accepted
+    if mode == 0o644 and subprocess.run(["unshare", "--mount", "true"]).returncode == 0:
+        values(run(CLUSTER | {"CLUSTER_KEY": key}, before=[
+            "unshare", "--mount", "sh", "-c", 'mount --bind "$0" "$0" && exec "$@"', key]))
