@@ -22,6 +22,8 @@ CALL_SECONDS = 40.0  # a change is answered when it is on the disks of several m
 PROBE_SECONDS = 2.0
 SHOWN_CHARACTERS = 200  # of an answer that is no JSON
 
+token_files: dict[str, str] = {}  # by admin port: see use_token()
+
 
 class AdminError(Trouble):
     status = 0  # of HTTP, if there was an answer
@@ -62,6 +64,11 @@ def address_of(text: str) -> str:
     return text.removeprefix("http://").rstrip("/") if text.startswith(("http://", TLS)) else text
 
 
+def use_token(at: str, token_file: str) -> None:
+    """Makes the token the default for all requests of this process to one admin port."""
+    token_files[address_of(at)] = token_file
+
+
 def why_no_answer(at: str, e: Exception) -> str:
     if isinstance(e, ssl.SSLCertVerificationError):
         return ("cannot verify the certificate of the admin port %s: %s. For a private CA, set "
@@ -95,9 +102,10 @@ class Admin:
                  seconds: float = CALL_SECONDS) -> None:
         """`at`: HOST:PORT, https://HOST:PORT, or the path of its Unix socket. `token_file` is for
         a node that is not on this machine, or has no socket here: its admin-token."""
-        self.at, self.token_file, self.seconds = address_of(at), token_file, seconds
+        self.at, self.seconds = address_of(at), seconds
+        self.token_file = token_file or token_files.get(self.at, "")
         self.uses_tls = self.at.startswith(TLS)
-        if self.uses_tls and not token_file:
+        if self.uses_tls and not self.token_file:
             self.token_file = os.environ.get(TOKEN_VARIABLE, "")
 
     def connection(self) -> http.client.HTTPConnection:

@@ -228,6 +228,8 @@ class Cluster:
 
     def no_answer_at(self, node: Json) -> str:
         """Another machine: from here nothing can tell whether it runs."""
+        if self.rows.get(node["id"], {}).get("replaced"):
+            return ": another node at its address is replacing it"
         address = self.rows.get(node["id"], {}).get("address", "")
         return ": no response from %s. If the node is running, check its cluster.advertise " \
             "setting and the firewall rules for the cluster ports" % address \

@@ -66,11 +66,14 @@ def end_of(prefix: str) -> str:
 
 class Etcd:
     """`urls` of clients: the first that answers is asked. `tls`: a folder with ca.pem, client.pem
-    and client.key. Thread: any."""
+    and client.key, or empty for plain HTTP. Thread: any."""
 
     def __init__(self, urls: list[str], tls: str, seconds: float = CALL_SECONDS) -> None:
         """`seconds`: for each answer."""
         self.urls, self.seconds = urls, seconds
+        self.context = None
+        if not tls:
+            return
         try:
             self.context = verifying_context(os.path.join(tls, "ca.pem"))
             self.context.load_cert_chain(os.path.join(tls, "client.pem"),
@@ -87,8 +90,9 @@ class Etcd:
 
     def request(self, url: str, path: str, body: Optional[str] = None) -> Json:
         place = urllib.parse.urlsplit(url)
-        server = http.client.HTTPSConnection(place.hostname or "", place.port,
-                                             timeout=self.seconds, context=self.context)
+        at = (place.hostname or "", place.port)
+        server = (http.client.HTTPSConnection(*at, timeout=self.seconds, context=self.context)
+                  if self.context else http.client.HTTPConnection(*at, timeout=self.seconds))
         try:
             server.request("GET" if body is None else "POST", path, body)
             answer = server.getresponse()

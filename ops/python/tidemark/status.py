@@ -42,11 +42,13 @@ class Look:
 
     def __init__(self, source: Source) -> None:
         self.source = source
-        self.commands = commands_of(source.kind, os.environ.get("ME", "ops/node"), source.place)
         processes = source.processes()
         if source.of:
             processes["nodes"] = known_to(source.of, ask_others=True)
         self.status, self.cluster = cluster_state.status(processes)
+        is_orchestrated = any(said.get("orchestrated") for said in self.cluster.said.values())
+        self.commands = commands_of("orchestrated" if is_orchestrated else source.kind,
+                                    os.environ.get("ME", "ops/node"), source.place)
         self.admins = {n["id"]: n["admin"] for n in self.status["nodes"]
                        if "admin" in n and n.get("state", "up") not in ("down", "paused")}
 

@@ -51,11 +51,22 @@ class Commands:
     resume_etcd: str = ""  # a paused member; empty: as `etcd`
     ports: str = ("check that ports 7143 to 7148 are open in both directions\n"
                   "nc -vz ADDRESS 7143     # on each machine, with the other's address")
+    upgrade: str = "install the new version, then run: {start}"
     backs_up: bool = False  # by a timer
 
 
 def commands_of(kind: str, me: str, place: str) -> Commands:
-    """`kind`: node (systemd), cluster (ops/cluster, in the directory `place`), or run."""
+    """`kind`: node (systemd), cluster (ops/cluster, in the directory `place`), run, or
+    orchestrated (containers)."""
+    if kind == "orchestrated":
+        return Commands(start="start the container, pod or process of node {id}",
+                        replace="%s remove --lost {id}" % me,
+                        add="add a node: start one more with an empty volume",
+                        log="the output of the node's container or pod",
+                        etcd="check the etcd in cluster.etcd, and the network path to it",
+                        upgrade="restart node {id} with the new image",
+                        ports="check that the nodes' names resolve, and that the network and its "
+                              "policies allow the three cluster ports")
     if kind == "cluster":
         where = " --dir %s" % shlex.quote(place)
         return Commands(start="%s start%s --node {id}" % (me, where),
@@ -177,6 +188,9 @@ def troubles_by(cluster: Cluster, check: str,
                         for row in cluster.processes["nodes"])
         if do == "{etcd}":
             action = etcd_action(cluster, commands, text)
+        elif check == "running" and cluster.rows.get(node, {}).get("replaced"):
+            action = ("wait until its partitions are copied; if they stay unavailable, see "
+                      "containers.md in the manual")
         elif check == "running" and is_paused and commands.resume:
             action = told("{resume}", commands, node)
         else:
@@ -223,7 +237,7 @@ def told(do: str, commands: Commands, node: int) -> str:
 # ---- what the nodes report ----
 
 # The checks of the server that cluster_state.py and upgrade_of() make from the outside.
-OUTSIDE_CHECKS = {*Cluster.CHECKS, "starting", "upgraded"}
+OUTSIDE_CHECKS = {*Cluster.CHECKS, "starting", "upgraded", "replaced"}
 DAMAGE_CHECKS = ("readable", "repaired")  # 0.12.0 reports the second as a mere warning
 
 
@@ -257,8 +271,7 @@ def undiagnosed(healths: dict[int, Json], cluster: Cluster,
 def upgrade_of(cluster: Cluster, commands: Commands) -> Iterator[Trouble]:
     for text in lines(cluster.upgraded()):
         yield Trouble(text, "None, but the features of the new version are not available yet.",
-                      told("install the new version, then run: {start}", commands, node_in(text)),
-                      soon=True)
+                      told(commands.upgrade, commands, node_in(text)), soon=True)
 
 
 def soon_of(node: int, f: Figures, commands: Commands) -> Iterator[Trouble]:

@@ -10,7 +10,7 @@ from contextlib import suppress
 from itertools import takewhile
 from typing import Optional
 
-from tidemark import messages
+from tidemark import messages, option_variables
 from tidemark.cli.parser import run, suggestion, verb_position
 from tidemark.cli.table import Command, Verb, command_names, load
 
@@ -49,6 +49,7 @@ def execute(command: Command, arguments: list[str]) -> int:
         from tidemark.cli.help import help_text
         print(help_text(command, named_verb(command, arguments)))
         return 0
+    option_variables.hide()
     return run(command, arguments)
 
 

@@ -10,6 +10,7 @@ from typing import NamedTuple
 from tidemark import programs
 from tidemark.configuration import MTA_LINE
 from tidemark.messages import Trouble
+from tidemark.option_variables import server_environment
 from tidemark.sizes import parse_size
 
 
@@ -18,7 +19,7 @@ def printed_by_server(path: str, *options: str) -> str:
     with open(path, "rb"):
         pass  # A missing file is reported before a checkout starts to build the server.
     done = subprocess.run([programs.tidemarkd(), "--config", path, *options],
-                          capture_output=True, text=True, check=False)
+                          capture_output=True, text=True, check=False, env=server_environment())
     if done.returncode != 0 and "tidemarkd: unknown option" in done.stderr:
         raise Trouble("%s is older than this command; upgrade or rebuild it" % done.args[0])
     if done.returncode != 0:

@@ -2,6 +2,7 @@
 reads what was said. They share
 
     node.py         this machine's node: what it says, its service, its etcd
+    remote.py       the verbs that also work through the admin API alone
     anew.py         a machine that was a node becomes a new one; invitation.py: with a token
     leaving.py      what belongs to a cluster goes from this machine
     locking.py      one verb at a time changes this machine's member of etcd

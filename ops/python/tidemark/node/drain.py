@@ -1,14 +1,14 @@
-"""drain.py: ops/node drain: all partitions leave this machine."""
+"""drain.py: ops/node drain: all partitions leave a node."""
 from __future__ import annotations
 
 from tidemark.messages import Trouble, say
-from tidemark.node.node import Node, Said
+from tidemark.node.node import ApiNode, Said
 
 DAY = 86400
 
 
-def run(node: Node, said: Said) -> int:
-    number = node.id()
+def run(node: ApiNode, said: Said) -> int:
+    number = node.chosen(said.node)
     node.need_coordinator()
     if said.undo:
         node.wish(number, "member")

@@ -2,10 +2,10 @@
 from __future__ import annotations
 
 from tidemark.messages import Trouble
-from tidemark.node.node import Node, Said
+from tidemark.node.node import ApiNode, Said
 
 
-def run(node: Node, _: Said) -> int:
+def run(node: ApiNode, _: Said) -> int:
     node.need_coordinator()
     why = node.why_not("upgraded")
     if why:

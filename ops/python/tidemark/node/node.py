@@ -34,6 +34,10 @@ class Said:
     jmap_lines: str = ""  # for the configuration
     partitions: int = 256
     token: str = ""
+    token_file: str = ""  # for the admin API
+    node: int = 0
+    etcd: str = ""
+    etcd_tls: str = ""
     lost: int = 0
     stolen: int = 0
     from_data: str = ""
@@ -50,9 +54,10 @@ def show(text: str) -> None:
     print(as_called(text), file=sys.stderr, flush=True)
 
 
-class Node:
-    def __init__(self, machine: Machine, admin: str = DEFAULT) -> None:
-        self.machine, self.services = machine, Services(machine)
+class ApiNode:
+    """A node on any machine, as far as its admin API reaches."""
+
+    def __init__(self, admin: str) -> None:
         self.admin = Admin(admin)
         self.glance = Admin(admin, seconds=GLANCE_SECONDS)
 
@@ -69,9 +74,35 @@ class Node:
         return next((n["address"].rpartition(":")[0] for n in self.page().get("nodes", [])
                      if n["id"] == node), "")
 
+    def chosen(self, node: int) -> int:
+        """Returns the ID that the user gave, or this node's for 0."""
+        if node and not self.address_of(node):
+            raise Trouble("there is no node %d" % node)
+        return node or self.id()
+
     def wish(self, node: int, state: str) -> None:
         """The cluster shall see to it that it is so."""
         self.admin.post("/cluster/nodes/%d" % node, {"state": state})
+
+    # ---- its cluster: questions of cluster_state.py ----
+
+    def why_not(self, question: str) -> str:
+        """Empty: it is so."""
+        return cluster_wait.why_not(cluster_wait.nodes_of(self.admin.at), 0, question)
+
+    def wait_until(self, question: str, seconds: float) -> None:
+        cluster_wait.wait(cluster_wait.nodes_of(self.admin.at), seconds, question)
+
+    def need_coordinator(self) -> None:
+        if not wait_for(ETCD_SECONDS, lambda: self.page()["coordinator"]["health"] == "well"):
+            raise Trouble("the node cannot use etcd, and this command requires it; nothing was "
+                          "changed. The last error was: %s" % self.page()["coordinator"]["why"])
+
+
+class Node(ApiNode):
+    def __init__(self, machine: Machine, admin: str = DEFAULT) -> None:
+        super().__init__(admin)
+        self.machine, self.services = machine, Services(machine)
 
     # ---- its service ----
 
@@ -105,15 +136,6 @@ class Node:
         wait_for(START_SECONDS, lambda: self.answers() or not self.runs())
         if not self.answers():
             self.services.complain("tidemarkd")
-
-    # ---- its cluster: questions of cluster_state.py ----
-
-    def why_not(self, question: str) -> str:
-        """Empty: it is so."""
-        return cluster_wait.why_not(cluster_wait.nodes_of(self.admin.at), 0, question)
-
-    def wait_until(self, question: str, seconds: float) -> None:
-        cluster_wait.wait(cluster_wait.nodes_of(self.admin.at), seconds, question)
 
     # ---- etcd ----
 

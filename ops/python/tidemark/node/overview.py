@@ -7,7 +7,7 @@ import shlex
 from glob import iglob
 
 from tidemark import messages, status
-from tidemark.admin import TLS, TOKEN_VARIABLE
+from tidemark.admin import DEFAULT, TLS, TOKEN_VARIABLE
 from tidemark.cli.parser import Given
 from tidemark.cluster.place import Place, made_of
 from tidemark.machine import Machine, read
@@ -91,7 +91,7 @@ def show(given: Given) -> int:
     if not kind and given.admin:
         found = servers_here(given.admin)
         kind, folder = found[0] if len(found) == 1 else ("", "")
-    elif not kind and not Machine().config.exists():
+    elif not kind and not Machine().config.exists() and not verbs.is_orchestrated(DEFAULT):
         kind, folder = started_here()
     if kind == "--dir":
         return show_cluster(folder, display_of(given))

@@ -4,7 +4,7 @@ from __future__ import annotations
 from tidemark.node.etcd_member import EtcdMember, members_of, refresh_configuration, remove_member
 from tidemark.messages import Trouble, say
 from tidemark.node.leaving import forget_cluster
-from tidemark.node.node import Node, Said
+from tidemark.node.node import ApiNode, Node, Said
 from tidemark.waiting import insist
 
 DAY = 86400
@@ -21,7 +21,8 @@ def run(node: Node, said: Said) -> int:
 
 # ---- another one ----
 
-def remove_lost(node: Node, lost: int) -> None:
+def declare_lost(node: ApiNode, lost: int) -> str:
+    """Returns the host of the lost node."""
     node.need_coordinator()
     address = node.address_of(lost)
     if not address:
@@ -31,7 +32,11 @@ def remove_lost(node: Node, lost: int) -> None:
     if waiting:
         say("the partitions that waited for node %d continue without it. Their mailboxes get a new "
             "UIDVALIDITY, because that node may have had newer changes" % lost)
-    remove_lost_member(node, lost, address)
+    return address
+
+
+def remove_lost(node: Node, lost: int) -> None:
+    remove_lost_member(node, lost, declare_lost(node, lost))
     refresh_configuration(node.machine)
     node.wait_until("whole", DAY)
 
@@ -62,12 +67,16 @@ def remove_this(node: Node) -> None:
     say("node %s was removed from the cluster" % number)
 
 
-def leave(node: Node, number: int, peer: str) -> None:
-    if not node.runs():
-        raise Trouble("this node must be running to be removed; start it with `ops/node restart`")
+def require_drained(node: ApiNode, number: int) -> None:
     why = node.why_not("off:%d" % number)
     if why:
         raise Trouble("this node still holds partitions; drain it first (%s)" % why)
+
+
+def leave(node: Node, number: int, peer: str) -> None:
+    if not node.runs():
+        raise Trouble("this node must be running to be removed; start it with `ops/node restart`")
+    require_drained(node, number)
     if [m.peer for m in members_of(node.machine)] == [peer]:
         raise Trouble("this machine is the only etcd member; run `ops/node etcd` on another "
                       "machine first")

@@ -5,16 +5,17 @@ import os
 from contextlib import nullcontext
 from typing import Callable
 
-from tidemark.admin import TLS
+from tidemark.admin import TLS, use_token
 from tidemark.cli.parser import Given
 from tidemark.etcd import Silent
 from tidemark.machine import Machine
-from tidemark.messages import Trouble, say
+from tidemark.messages import Trouble, Usage, say
+from tidemark.node import remote
 from tidemark.node.leaving import forget_cluster
 from tidemark.node.locking import one_at_a_time
 from tidemark.node.node import Node, Said
 from tidemark.node.services import Services
-from tidemark.node.status import show_server
+from tidemark.node_reports import ask
 from tidemark.options import display_of
 
 Verb = Callable[[Node, Said], int]
@@ -48,12 +49,31 @@ def said_of(given: Given) -> Said:
     return given.fill(Said(given.verb, display=display_of(given)))
 
 
+def uses_api_alone(said: Said, machine: Machine, names_admin: bool) -> bool:
+    if said.verb != "status" and said.verb not in remote.CLUSTER_VERBS:
+        return False
+    if said.admin.startswith(TLS) or said.token_file or said.node or said.etcd:
+        return True
+    is_set_up = machine.is_node() or machine.is_alone() or machine.is_half_forgotten()
+    if names_admin and not is_set_up:
+        return True
+    return not machine.is_node() and is_orchestrated(said.admin)
+
+
+def is_orchestrated(admin: str) -> bool:
+    """Returns true if a node answers there that ops/node does not start, as in a container."""
+    return bool((ask({"admin": admin}) or {}).get("orchestrated"))
+
+
 def call(verb: Verb, given: Given) -> int:
     said = said_of(given)
     machine = Machine()
-    if said.verb == "status" and given.admin and (
-            said.admin.startswith(TLS) or not (machine.is_node() or machine.is_alone())):
-        return show_server(said.admin, said.display)
+    if said.node and said.lost:
+        raise Usage("--node and --lost cannot be combined")
+    if said.token_file:
+        use_token(said.admin, said.token_file)
+    if uses_api_alone(said, machine, bool(given.admin)):
+        return remote.run(said)
     if os.geteuid() != 0:
         raise Trouble("this command must be run as root")
     try:

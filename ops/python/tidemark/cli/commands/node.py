@@ -29,6 +29,10 @@ JOINING = (
            configuration file yet, the command prompts for the value.""",
            options.one_of("https", "proxy", "off")),
     Option("--jmap-port", "PORT", "The port for JMAP, instead of 443 or 8080.", options.port))
+API_TOKEN = Option("--token", "FILE", """The file with an API token. The command then uses only the
+                   admin API, and needs neither root nor systemd. From another machine, add
+                   --admin https://HOST:PORT.""", dest="token_file")
+NODE = Option("--node", "ID", "Act on node ID instead of the node at the admin port.", node_id)
 PORTS = """Ports 7143 to 7148 must be open between the machines of a cluster, and closed to all
     other hosts."""
 
@@ -71,7 +75,7 @@ COMMAND = Command(
           """Prints a join token, which lets one machine join the cluster within the next hour.
           Port 7146 needs to be open only during that hour.""", json=TOKENS),
      Verb("status", "show problems and the state of each node", "node.status:run",
-          "The output and the exit code are as for `ops/status`.", (), STATUS_DISPLAY,
+          "The output and the exit code are as for `ops/status`.", (), (*STATUS_DISPLAY, API_TOKEN),
           "The JSON is as for `ops/status`."),
      Verb("restart", "restart the node, or start it", "node.restart:run",
           """Restarts the node, or starts it if it is stopped. In a cluster, the command first
@@ -90,13 +94,14 @@ COMMAND = Command(
      Verb("drain", "move all partitions off this node", "node.drain:run",
           """Moves all partitions from this node to other nodes, and returns when the node is
           empty.""", (),
-          (Option("--undo", "", "Cancel a drain that is in progress or has finished."),)),
+          (Option("--undo", "", "Cancel a drain that is in progress or has finished."), NODE,
+           API_TOKEN)),
      Verb("remove", "remove this machine or a lost node from the cluster", "node.remove:run",
           "Removes this machine from the cluster. You must drain the node first.", (),
           (Option("--lost", "ID", """Instead, remove node ID, whose machine is permanently
                   lost. The command refuses to remove a node that holds the last replica of a
                   partition. For that case, see the manual: troubleshooting.md, "The last
-                  copy".""", options.number),)),
+                  copy".""", options.number), NODE, API_TOKEN)),
      Verb("etcd", "make this machine an etcd member, or upgrade etcd", "node.etcd:run",
           """Makes this machine an etcd member if etcd has too few members. Every machine
           checks for this automatically every 20 seconds, so the command only saves you the
@@ -114,7 +119,7 @@ COMMAND = Command(
           json='With an ID, the command prints {"tokens":["..",..]}.'),
      Verb("report", "print this node's view of the cluster, for `recover`", "node.report:run",
           """Prints this node's view of the cluster as JSON. Save the output to a file and pass
-          the file to `recover` on another machine.""",
+          the file to `recover` on another machine.""", (), (API_TOKEN,),
           json="The JSON is the response to GET /cluster of the admin API."),
      Verb("recover", "rebuild etcd from the nodes", "node.recover:run",
           """Rebuilds etcd after it has lost its data or has permanently lost its quorum. The
@@ -126,14 +131,22 @@ COMMAND = Command(
                   a report may have."""),
            Option("--with", "HOST", """Connect this machine to the new etcd that `recover`
                   created on HOST. Run this command on each of the other machines after
-                  `recover` has finished.""", dest="with_host")),
-          forms=("[--accept-loss] [REPORT]...", "--with HOST")),
+                  `recover` has finished.""", dest="with_host"),
+           Option("--etcd", "URL", """Write into this empty etcd, which you run yourself at the
+                  address in cluster.etcd, instead of creating one."""),
+           Option("--etcd-tls", "DIR", """For an https:// URL, the directory with ca.pem,
+                  client.pem and client.key.""", options.directory), API_TOKEN),
+          forms=("[--accept-loss] [REPORT]...", "--with HOST",
+                 "--etcd URL [option]... [REPORT]...")),
      Verb("finalize", "complete an upgrade", "node.finalize:run",
           """Completes an upgrade after all nodes run the new version. The cluster may then
-          store data that the old version cannot read, so you can no longer downgrade.""",
+          store data that the old version cannot read, so you can no longer downgrade.""", (),
+          (API_TOKEN,),
           json="Prints the response of the admin API.")),
     """The server runs under systemd. Run this command as root. The configuration file is
     /etc/tidemark/tidemarkd.yaml. You may edit it after it has been created, and these commands
-    preserve your settings. If a command is interrupted, you can safely run it again.""",
+    preserve your settings. If a command is interrupted, you can safely run it again. The
+    subcommands that take --token also manage nodes in containers, from any machine.""",
     (Option("--admin", "HOST:PORT", """The address of the admin port, if it is not
-            127.0.0.1:1080.""", options.admin),), around="node.verbs:call")
+            127.0.0.1:1080, or https://HOST:PORT for its TLS port.""", options.admin),),
+    around="node.verbs:call")
