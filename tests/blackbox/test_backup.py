@@ -219,6 +219,15 @@ def test_what_several_nodes_had_is_put_together(place):
 
 
 @pytest.mark.ci
+def test_a_restore_ignores_the_variables_of_the_running_server(place, monkeypatch):
+    with place.client() as c:
+        append(c, ["mail"])
+        place.ops("backup")
+        expunge(c, "1")
+    monkeypatch.setenv("TIDEMARKD_DATA", place.server.data)
+    assert place.ops("restore", "joe", "--into")[1]["added"] == 1
+
+
 def test_a_deleted_account_comes_back_with_its_passwords(place):
     admin = place.server.admin
     phone = admin.checked("POST", "/accounts/joe/app-passwords", {"name": "phone"})
