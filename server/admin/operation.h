@@ -61,7 +61,7 @@ struct operation {
 	const char *action;
 	const char *(*action_of)(const json_t *body); /* instead, if it depends on the body */
 	/* The entry in the readable audit log, without its subject: "renamed {name} to {.name}".
-	 * {name}, {domain} and {item} are from the path, {.key} is from the body, and {values} lists
+	 * {name}, {domain} and {item} are from the path, {.key} from the body, and {values} lists
 	 * the body without its secrets. A change without a sentence is recorded with its method and
 	 * path. A GET is recorded only if it has one, and not if users read their own account. */
 	const char *audit;

@@ -63,16 +63,24 @@ static uint64_t first_id_of(const Tm__AuditEntry *entry)
 	return entry->earlier > 0 ? entry->first : entry->id;
 }
 
+/* Only the verb is compared, because staff can choose the names in the rest of a sentence. */
+static bool is_same_action(const Tm__AuditEntry *a, const Tm__AuditEntry *b)
+{
+	return strncmp(a->text, b->text, strcspn(a->text, " ") + 1) == 0;
+}
+
 static void merge_entry(struct cut *c, uint64_t account, const Tm__AuditEntry *old,
 			Tm__AuditEntry *into)
 {
-	static char several[] = "";
+	static char several[] = "", mixed[] = "gained access by password resets or in other ways";
 
 	assert(old->id < into->id);
 	into->first = MIN(first_id_of(old), first_id_of(into));
 	into->earlier += old->earlier + 1;
 	if (strcmp(old->by, into->by) != 0)
 		into->by = into->role = into->address = several;
+	if (!is_same_action(old, into))
+		into->text = mixed;
 	set_entry(c, account, old, false);
 	set_entry(c, account, into, true);
 }
@@ -88,7 +96,7 @@ static size_t summarize_entries(struct cut *c, uint64_t account, struct audit_en
 		size_t same = i + 1;
 
 		while (same < half && (strcmp(all->at[i]->by, all->at[same]->by) != 0 ||
-				       strcmp(all->at[i]->text, all->at[same]->text) != 0))
+				       !is_same_action(all->at[i], all->at[same])))
 			same++;
 		if (same < half)
 			merge_entry(c, account, all->at[i], all->at[same]);

@@ -64,7 +64,8 @@ def check_ended_sessions(mta, admin, name):
     cases = [("pw", [("POST", page + "/kick")]),
              ("pw", [("PUT", page, {"password": "pw"})]),
              ("pw", [("PUT", page + "/access", {"blocked": why}) for why in ("spam", None)]),
-             (phone, [("DELETE", page + "/app-passwords/phone")])]
+             (phone, [("DELETE", page + "/app-passwords/phone")]),
+             ("pw", [("POST", page + "/secure", {"password": "pw"})])]
     for password, requests in cases:
         with logged_in(mta, name, password) as idle, logged_in(mta, name, password) as midway:
             assert begin(midway, name, "a@victim.example", "b@victim.example") == [250, 250]

@@ -9,6 +9,7 @@ import pytest
 
 import imapc
 from consolec import Console
+from guard_admin import SECOND_FACTOR
 from guard_site import BLOCK, DOMAIN, HAS_SIEVE, OTHER_CUSTOMER, Site
 from server import ROOT, Server
 from waiting import wait_until
@@ -147,6 +148,8 @@ def test_what_the_intruder_left_is_shown_and_removed(site):
     assert not any(left.values()) and not guest.imap('LIST "" "Other Users/*"').all("LIST")
     console(site).login(user.name).call("DELETE", "/me/filters/mine")
     assert user.get()["scripts"] == []
+    user.put("/second-factor", SECOND_FACTOR)
+    assert secure(site, user)["review"]["second_factor"] == user.get()["second_factor"]["created"]
 
 
 # ---- credentials
@@ -216,11 +219,12 @@ def test_every_change_in_the_tables_has_a_sentence():
                 if row.startswith(("POST", "PUT", "DELETE")) and ".audit" not in row] == []
 
 
+@pytest.mark.skipif(not HAS_SIEVE, reason="the Sieve worker is not built")
 def test_a_flood_is_bounded_and_hides_no_reset(site, desk):
     user, operator = site.user(), with_token(site, site.tokens["all"])
     desk.call("PUT", user.page, {"password": "pw"})
-    for _ in range(210):
-        user.put("", {"password": None})
+    for i in range(210):
+        user.put("/forwarding", {"to": ["drop%d@x.example" % i]})
         user.put("/quota", {"messages": 5})
     resets, everything = entries(operator, user.page, "resets=true"), entries(operator, user.page)
     assert len(resets) <= 200 and 150 <= len(everything) - len(resets) <= 200

@@ -190,6 +190,7 @@ def test_support_secures_an_account_and_its_owner_sees_that(cluster, browser):
     browser.click("Security")
     submit(browser, "Secure this account", {"Current password": password}, "Secure account")
     assert can_log_in(cluster, eva.name, secrets(browser)[0])
+    browser.settle()
     browser.click("Audit log")
     browser.see(MARKUP, "stopped sharing", "secured their account")
     open_as_operator(browser, cluster, 3)
