@@ -75,5 +75,6 @@ def check_ended_sessions(mta, admin, name):
                 owner.sendmail(name, [FAR], simple_mail())
                 assert begin(idle, name, FAR) == [421], requests
                 assert midway.data(simple_mail())[0] == 421, requests
+        assert counts(admin, name)[0] == 1
+        admin.checked("DELETE", page + "/sending")
     assert delivered(mta) == [FAR] * len(cases)
-    assert counts(admin, name)[0] == len(cases)
