@@ -7,6 +7,7 @@
 #include "server/directory/assigned_addresses.h"
 #include "server/directory/directory_ask.h"
 #include "server/directory/domain_find.h"
+#include "server/directory/key_announce.h"
 #include "server/directory/members.h"
 #include "storage/base/account_filter.h"
 #include "storage/base/clock.h"
@@ -333,6 +334,56 @@ static void on_members(void *data, struct ask *a, const Tm__ReadFrame *f)
 		refresh_more(w);
 }
 
+/* ---- a deletion begins with the DKIM keys and certificates ---- */
+
+static void on_key_row(void *data, struct ask *a, const Tm__ReadFrame *f);
+
+static void read_key_row(struct domain_work *w)
+{
+	struct ask *a = ask_new(front_loop(w->front));
+	struct arena *arena = ask_arena(a);
+
+	directory_ask_page(a, domain_home(arena, w->name), key_rows_prefix(arena, w->name), "")
+		->limit = 1;
+	ask_send_read(a, on_key_row, w);
+}
+
+static void on_key_row_deleted(void *data, struct ask *a, const Tm__OpResult *r)
+{
+	struct domain_work *w = data;
+
+	if ((r->outcome != TM__OUTCOME__DONE && r->outcome != TM__OUTCOME__CHANGED) ||
+	    front_is_stopping(w->front)) {
+		end_work(w, w->row);
+		return;
+	}
+	key_announce(ask_loop(a));
+	read_key_row(w);
+}
+
+static void on_key_row(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	struct domain_work *w = data;
+
+	if (f->outcome != TM__OUTCOME__DONE) {
+		end_work(w, w->row);
+	} else if (directory_row_of(f) == NULL) {
+		read_members(w, a, "");
+	} else {
+		Tm__ChangeDirectory *op =
+			ask_op(a, domain_home(ask_arena(a), w->name), TM__OP__WHAT_CHANGE_DIRECTORY)
+				->change_directory;
+
+		op->key = arena_strdup(ask_arena(a), span_str(f->directory->entries[0]->key));
+		op->expected = directory_row_of(f)->version;
+		op->domain = arena_strdup(ask_arena(a), span_str(w->name));
+		op->domain_number = w->row->number; /* The name may have been added again. */
+		if (clock_boot_ms() >= w->answer_by_ms)
+			answer(w, w->row);
+		ask_send_op(a, on_key_row_deleted, w);
+	}
+}
+
 static void on_domain(void *data, struct ask *a, Tm__Outcome outcome, const Tm__DomainRow *row)
 {
 	struct domain_work *w = data;
@@ -348,7 +399,10 @@ static void on_domain(void *data, struct ask *a, Tm__Outcome outcome, const Tm__
 	arena_reset(&w->arena);
 	w->next = 0;
 	w->row = arena_copy_message(&w->arena, &row->base);
-	read_members(w, a, "");
+	if (is_deleting(row))
+		read_key_row(w);
+	else
+		read_members(w, a, "");
 }
 
 void domain_work_start(struct front *f, const char *domain, uint64_t patience_ms,

@@ -16,6 +16,7 @@ static_assert(PAGE_BYTES > 0, "a page that ends with the largest row fits one fr
 /* One allocation: the key with its NUL, followed by the encoded row. */
 struct stored_row {
 	uint32_t key_bytes, row_bytes;
+	uint32_t written;   /* the lower half of the stamp after this row was stored */
 	uint8_t kind;       /* Tm__MemberKind; a read can skip the row without decoding it */
 	bool is_unfinished; /* likewise */
 	char key[];
@@ -23,6 +24,8 @@ struct stored_row {
 
 struct directory {
 	GTree *rows; /* key -> struct stored_row, which owns the key */
+	/* The upper half identifies this copy. The lower half counts changes under KEYS_PREFIX. */
+	uint64_t stamp;
 };
 
 static gint compare_keys(gconstpointer a, gconstpointer b, gpointer unused)
@@ -45,6 +48,7 @@ struct directory *directory_new(void)
 	struct directory *d = g_new0(struct directory, 1);
 
 	d->rows = g_tree_new_full(compare_keys, NULL, NULL, wipe_row);
+	d->stamp = (uint64_t)(g_random_int() | 1) << 32;
 	return d;
 }
 
@@ -66,6 +70,8 @@ static Tm__MemberKind kind_of(const Tm__DirectoryRow *row)
 
 void directory_put(struct directory *d, const char *key, const Tm__DirectoryRow *row)
 {
+	if (g_str_has_prefix(key, KEYS_PREFIX))
+		d->stamp++;
 	if (row == NULL) {
 		(void)g_tree_remove(d->rows, key);
 		return;
@@ -75,6 +81,7 @@ void directory_put(struct directory *d, const char *key, const Tm__DirectoryRow 
 
 	s->key_bytes = (uint32_t)key_bytes;
 	s->row_bytes = (uint32_t)row_bytes;
+	s->written = (uint32_t)d->stamp;
 	s->kind = (uint8_t)kind_of(row);
 	s->is_unfinished = (row->domain != NULL && domain_has_work(row->domain)) ||
 			   (row->member != NULL && row->member->ticket.len > 0);
@@ -97,6 +104,16 @@ Tm__DirectoryRow *directory_get(const struct directory *d, const char *key, stru
 	const struct stored_row *s = g_tree_lookup(d->rows, key);
 
 	return s == NULL ? NULL : decode_row(s, a);
+}
+
+size_t directory_count(const struct directory *d, const char *prefix)
+{
+	size_t count = 0;
+
+	for (GTreeNode *n = g_tree_lower_bound(d->rows, prefix);
+	     n != NULL && g_str_has_prefix(g_tree_node_key(n), prefix); n = g_tree_node_next(n))
+		count++;
+	return count;
 }
 
 static bool is_selected(const Tm__ReadDirectory *read, const struct stored_row *s)
@@ -131,6 +148,9 @@ Tm__DirectoryPage *directory_page(const struct directory *d, const Tm__ReadDirec
 			add_entry(page, read->key, row, a);
 		return page;
 	}
+	page->stamp = read->stamped ? d->stamp : 0;
+	if (read->since == d->stamp && read->after[0] == '\0')
+		return page;
 	GTreeNode *n = strcmp(read->after, read->prefix) >= 0
 			       ? g_tree_upper_bound(d->rows, read->after)
 			       : g_tree_lower_bound(d->rows, read->prefix);
@@ -144,9 +164,12 @@ Tm__DirectoryPage *directory_page(const struct directory *d, const Tm__ReadDirec
 			continue;
 		page->more =
 			bytes >= PAGE_BYTES || (read->limit != 0 && page->n_entries == read->limit);
+		bool is_known =
+			read->since >> 32 == d->stamp >> 32 && s->written <= (uint32_t)read->since;
+
 		if (!page->more)
-			add_entry(page, s->key, decode_row(s, a), a);
-		bytes += s->key_bytes + s->row_bytes + ENTRY_OVERHEAD_BYTES;
+			add_entry(page, s->key, is_known ? NULL : decode_row(s, a), a);
+		bytes += s->key_bytes + (is_known ? 0 : s->row_bytes) + ENTRY_OVERHEAD_BYTES;
 	}
 	return page;
 }

@@ -21,6 +21,7 @@ void directory_free(struct directory **d); /* accepts NULL, leaves NULL */
 void directory_put(struct directory *d, const char *key, const Tm__DirectoryRow *row);
 /* Returns a copy of the row in `a`, or NULL if there is none. */
 Tm__DirectoryRow *directory_get(const struct directory *d, const char *key, struct arena *a);
+size_t directory_count(const struct directory *d, const char *prefix);
 /* Returns the rows that the read selects, in `a`. The page fits one frame. */
 Tm__DirectoryPage *directory_page(const struct directory *d, const Tm__ReadDirectory *read,
 				  struct arena *a);

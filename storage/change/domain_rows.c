@@ -53,6 +53,26 @@ const char *member_address(const char *key)
 	return strrchr(key, '/') + 1;
 }
 
+char *key_rows_prefix(struct arena *a, const char *domain)
+{
+	return move_to_arena(a, g_strconcat(KEYS_PREFIX, domain, "/", NULL));
+}
+
+char *dkim_row_key(struct arena *a, const char *domain)
+{
+	return move_to_arena(a, g_strconcat(KEYS_PREFIX, domain, "/dkim", NULL));
+}
+
+char *certificate_row_key(struct arena *a, const char *domain, const char *name)
+{
+	return move_to_arena(a, g_strconcat(KEYS_PREFIX, domain, "/tls/", name, NULL));
+}
+
+bool domain_takes_keys(const Tm__DomainRow *d)
+{
+	return domain_is_added(d) && d->state != TM__DOMAIN_STATE__DOMAIN_DELETING;
+}
+
 bool domain_is_added(const Tm__DomainRow *d)
 {
 	return d != NULL && d->state != TM__DOMAIN_STATE__DOMAIN_DELETED;

@@ -14,6 +14,9 @@
 #define DELETED_NAME_KEY "deleted-name"
 #define NAME_PREFIX      "name/"
 #define TOKEN_PREFIX     "token/" /* the home of a token is a slash and its key */
+#define KEYS_PREFIX      "keys/"
+#define MTA_KEY          "mta"
+#define MTA_HOME         "/mta"
 
 /* Returns the name whose hash selects the partition of a domain and its members. */
 char *domain_home(struct arena *a, const char *domain);
@@ -28,6 +31,13 @@ char *member_prefix(struct arena *a, const char *domain);
 /* Returns the address within a member's key. */
 const char *member_address(const char *key);
 
+/* Returns what the keys of a domain's DkimRow and CertificateRows begin with. */
+char *key_rows_prefix(struct arena *a, const char *domain);
+char *dkim_row_key(struct arena *a, const char *domain);
+char *certificate_row_key(struct arena *a, const char *domain, const char *name);
+
+/* Returns whether the domain is added, and is not being deleted. Accepts NULL. */
+bool domain_takes_keys(const Tm__DomainRow *d);
 /* Returns false for NULL and for a tombstone. */
 bool domain_is_added(const Tm__DomainRow *d);
 /* Returns whether a change of the domain has not reached all of its members yet. */

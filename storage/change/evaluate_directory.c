@@ -1,6 +1,7 @@
 #include "storage/change/evaluate_directory.h"
 
 #include "storage/change/directory.h"
+#include "storage/change/domain_rows.h"
 #include "storage/change/evaluate_parts.h"
 
 #include <assert.h>
@@ -60,21 +61,45 @@ enum evaluated eval_domain_result(struct evaluation *e, Tm__Outcome outcome, Tm_
 	return evaluated(e, outcome, NULL);
 }
 
+/* Returns DONE if the domain that the op names accepts the row. */
+static Tm__Outcome check_owning_domain(struct evaluation *e, const Tm__ChangeDirectory *op)
+{
+	const Tm__DirectoryRow *owner = eval_directory_row(e, domain_key(e->arena, op->domain));
+
+	if (owner == NULL || owner->domain->number != op->domain_number ||
+	    (op->row != NULL && !domain_takes_keys(owner->domain)))
+		return TM__OUTCOME__NO_ACCOUNT;
+	if (op->certificates_max > 0 && op->expected == 0 &&
+	    directory_count(e->accounts->directory,
+			    certificate_row_key(e->arena, op->domain, "")) >= op->certificates_max)
+		return TM__OUTCOME__TOO_MANY;
+	return TM__OUTCOME__DONE;
+}
+
 enum evaluated evaluate_change_directory(struct evaluation *e, const Tm__ChangeDirectory *op)
 {
 	size_t row_bytes = op->row == NULL ? 0 : tm__directory_row__get_packed_size(op->row);
+	bool has_keys = g_str_has_prefix(op->key, KEYS_PREFIX) || strcmp(op->key, MTA_KEY) == 0;
 
-	if (!eval_knows(e, FEATURE_DOMAINS))
+	if (!eval_knows(e, has_keys ? FEATURE_DOMAIN_KEYS : FEATURE_DOMAINS))
 		return evaluated(e, TM__OUTCOME__CANNOT, NULL);
 	if (strlen(op->key) > DIRECTORY_KEY_MAX_BYTES || row_bytes > DIRECTORY_ROW_MAX_BYTES)
 		return evaluated(e, TM__OUTCOME__TOO_BIG, NULL);
 	if (row_bytes + 2 * (size_t)DIRECTORY_KEY_MAX_BYTES > batch_room(e->batch))
 		return NEXT_BATCH;
+	if (op->certificates_max > 0 && e->batch->entry.n_changes > 0)
+		return NEXT_BATCH; /* Only committed rows can be counted. */
+	Tm__Outcome verdict =
+		op->domain[0] == '\0' ? TM__OUTCOME__DONE : check_owning_domain(e, op);
 	const Tm__DirectoryRow *current = eval_directory_row(e, op->key);
 
+	if (verdict != TM__OUTCOME__DONE)
+		return evaluated(e, verdict, NULL);
 	if (op->expected != (current == NULL ? 0 : current->version))
 		return evaluated(e, TM__OUTCOME__CHANGED, NULL);
 	if (current != NULL || op->row != NULL)
 		eval_directory_put(e, op->key, op->row);
+	if (has_keys && current != NULL && op->row == NULL)
+		e->records[e->record_count - 1]->directory_changed->erases = true;
 	return evaluated(e, TM__OUTCOME__DONE, NULL);
 }

@@ -195,14 +195,13 @@ static enum evaluated begin_deletion(struct evaluation *e, Tm__DomainRow *d)
 }
 
 /* A member that is only being refreshed is not in the totals. */
-static bool has_member_rows(struct evaluation *e, const Tm__DomainRow *d)
+static bool has_own_rows(struct evaluation *e, const Tm__DomainRow *d)
 {
-	Tm__ReadDirectory read = TM__READ_DIRECTORY__INIT;
+	const struct directory *rows = e->accounts->directory;
 
 	assert(e->batch->entry.n_changes == 0); /* the directory has only committed rows */
-	read.prefix = member_prefix(e->arena, d->name);
-	read.limit = 1;
-	return directory_page(e->accounts->directory, &read, e->arena)->n_entries > 0;
+	return directory_count(rows, member_prefix(e->arena, d->name)) > 0 ||
+	       directory_count(rows, key_rows_prefix(e->arena, d->name)) > 0;
 }
 
 static enum evaluated finish_work(struct evaluation *e, Tm__DomainRow *d, uint64_t revision)
@@ -211,7 +210,7 @@ static enum evaluated finish_work(struct evaluation *e, Tm__DomainRow *d, uint64
 
 	if (is_deleting && e->batch->entry.n_changes > 0)
 		return NEXT_BATCH;
-	if (revision != d->revision || (is_deleting && has_member_rows(e, d)))
+	if (revision != d->revision || (is_deleting && has_own_rows(e, d)))
 		return eval_domain_result(e, TM__OUTCOME__CHANGED, d, NULL);
 	if (is_deleting) {
 		d = new_domain(e, d->name, d);
