@@ -8,6 +8,7 @@
  *   TS2  writing to the BIO never blocks or fails, so a write is always done at once. */
 #include "server/net/tls.h"
 
+#include "server/net/tls_hosts.h"
 #include "server/net/tls_tickets.h"
 #include "storage/base/err.h"
 #include "storage/base/mem.h"
@@ -27,6 +28,7 @@ struct tls_set {
 	BIO_METHOD *bio;
 	SSL_CTX **contexts; /* one per pair */
 	size_t count;
+	struct tls_hosts *hosts; /* may be NULL */
 	struct tls_tickets tickets;
 };
 
@@ -119,7 +121,7 @@ static void set_unref(struct tls_set *set)
 
 /* NOLINTBEGIN(readability-non-const-parameter): the signatures are OpenSSL's */
 
-/* SNI: the first pair whose certificate has the name; else the pair we began with. */
+/* SNI: the first pair whose certificate has the name; else a domain's; else the first pair. */
 static int set_choose(SSL *ssl, int *alert, void *arg)
 {
 	struct tls_set *set = arg;
@@ -134,6 +136,8 @@ static int set_choose(SSL *ssl, int *alert, void *arg)
 			return SSL_TLSEXT_ERR_OK;
 		}
 	}
+	if (name != NULL && set->hosts != NULL && tls_hosts_select(set->hosts, name, ssl))
+		return SSL_TLSEXT_ERR_OK;
 	return SSL_TLSEXT_ERR_NOACK;
 }
 
@@ -269,6 +273,7 @@ static int set_build(const struct tls_config *config, struct tls_set **ret, stru
 	assert(config->count > 0);
 	atomic_init(&set->refs, 1);
 	tls_tickets_init(&set->tickets, config->cluster_key, config->client_ca_file != NULL);
+	set->hosts = config->hosts;
 	set->bio = stream_bio_method();
 	set->contexts = mem_zalloc(config->count, sizeof(SSL_CTX *));
 	while (rc == OK && set->count < config->count) {

@@ -12,6 +12,7 @@
 #include <stdint.h>
 
 struct tls;
+struct tls_hosts;
 struct tls_stream;
 
 struct tls_pair {
@@ -27,6 +28,7 @@ struct tls_config {
 	const char *client_crl_file;  /* PEM: revoked ones, of each CA; NULL: none is asked for */
 	bool only_1_3;                /* TLS 1.2 is refused */
 	struct span cluster_key;      /* for session tickets (tls_tickets.h); may be empty */
+	struct tls_hosts *hosts; /* for names that no pair has; outlives all streams; may be NULL */
 };
 
 /* 0; ERR_BAD_INPUT: a file is missing or wrong, and `why` (one line, no secret) says which. The
