@@ -254,6 +254,7 @@ room(server/jobs USES server/directory server/front server/config storage/query 
 	storage/change server/auth storage/mail replication/router)
 room(server/spam USES server/front server/config server/dialog storage/query)
 room(server/relay)
+room(server/keys USES server/directory server/front server/net server/config storage/change)
 room(server/push USES server/auth server/config)
 room(server/imap/session USES server/dialog server/front server/auth server/net server/imap/syntax
 	server/config replication/router storage/query)
@@ -269,7 +270,7 @@ room(server/managesieve USES server/front server/net server/dialog server/auth s
 room(server/pop3 USES server/front server/net server/dialog server/auth server/imap/syntax
 	storage/mail server/config replication/router)
 room(server/mta USES server/front server/net server/dialog server/auth server/config
-	storage/change replication/router)
+	server/directory storage/change replication/router)
 room(server/http USES server/front server/net server/dialog server/auth server/config)
 room(server/autoconfig USES server/http server/front server/config)
 room(server/jmap/form USES storage/mail)
@@ -290,7 +291,7 @@ room(server/admin USES server/http server/net server/front server/dialog server/
 room(server/admin/reports USES server/admin server/http server/front server/dialog server/jobs
 	server/auth server/config server/directory server/imap/syntax server/sieve server/push
 	storage/change)
-room(server/admin/routes USES server/admin server/admin/reports server/http server/front
+room(server/admin/routes USES server/admin server/keys server/admin/reports server/http server/front
 	server/dialog server/jobs server/auth server/config server/directory server/imap/syntax
 	server/sieve server/push server/jmap/send storage/change)
 room(server/console USES server/admin server/admin/reports server/admin/routes server/http

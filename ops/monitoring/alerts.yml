@@ -377,6 +377,34 @@ groups:
           runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkcertificateexpires
           procedure_url: file:///usr/share/doc/tidemark/docs/install.md#tls-certificates
 
+      - alert: TidemarkDomainCertificateExpires
+        expr: >-
+          min by (job, domain, name) (tidemark_domain_certificate_expiry_time_seconds) - time()
+          < 14 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate {{ $labels.name }} of {{ $labels.domain }} needs renewal"
+          condition: A domain's certificate has expired, or expires in less than 14 days.
+          description: >-
+            Mail clients refuse an expired certificate. Upload a new one with
+            `tidemark domain upload-certificate`, or delete it if it is no longer used.
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkdomaincertificateexpires
+          procedure_url: file:///usr/share/doc/tidemark/docs/install.md#customers-certificates
+
+      - alert: TidemarkDomainKeysOutdated
+        expr: tidemark_domain_keys_outdated == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "DKIM keys and certificates are not updated on {{ $labels.instance }}"
+          condition: A node cannot read the domains' keys, or cannot write them for the MTA.
+          description: >-
+            The node keeps using the keys that it has. Check `tidemark status` for unavailable
+            partitions, and the log for `cannot write the key files for the MTA`.
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkdomainkeysoutdated
+          procedure_url: file:///usr/share/doc/tidemark/docs/sending.md#key-files
+
       - alert: TidemarkAllMailRefused
         expr: >-
           count by (job) ((sum by (job, instance)

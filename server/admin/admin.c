@@ -32,7 +32,9 @@ struct admin {
 int admin_load_tls(struct admin *a, const struct admin_options *o)
 {
 	const struct tls_pair pair = { o->certificate, o->key };
-	const struct tls_config config = { .pairs = &pair, .count = 1, .only_1_3 = o->only_1_3 };
+	const struct tls_config config = {
+		.pairs = &pair, .count = 1, .only_1_3 = o->only_1_3, .hosts = o->hosts
+	};
 	struct buf why = { 0 };
 	int rc = a->tls == NULL ? tls_create(&config, &a->tls, &why)
 				: tls_reload(a->tls, &config, &why);

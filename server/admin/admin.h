@@ -22,8 +22,10 @@ struct meters;
 struct admin;
 struct admin_api;
 struct admin_gate;
+struct domain_keys;
 struct front;
 struct sieve;
+struct tls_hosts;
 
 /* What an operator wants of the cluster. */
 enum admin_wish_kind {
@@ -46,6 +48,8 @@ struct admin_options {
 	uint16_t port;                 /* 0: any */
 	const char *socket;            /* instead of these two: the path of a Unix socket */
 	const char *certificate, *key; /* files, for TLS: then everybody needs a token */
+	struct tls_hosts *hosts;       /* further certificates, by host name; may be NULL */
+	struct domain_keys *keys;
 	bool only_1_3;                 /* ... of this version; else also 1.2 */
 	const char *token_file;        /* NULL: nobody gets in with a token */
 	const char *tokens_file;       /* of other programs (user.h); NULL: likewise */

@@ -21,8 +21,10 @@ static const char *action_of(const struct request *r, const json_t *body)
 /* The texts of a vacation reply and the chunks of a message are private, too. */
 bool audit_is_secret(const char *key)
 {
-	static const char *const words[] = { "password", "hash", "secret",  "token", "key",
-					     "subject",  "Body", "content", "code" };
+	static const char *const words[] = {
+		"password", "hash", "secret",  "token", "key",
+		"subject",  "Body", "content", "code",  "certificate"
+	};
 
 	for (size_t i = 0; i < G_N_ELEMENTS(words); i++)
 		if (strstr(key, words[i]) != NULL)

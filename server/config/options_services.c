@@ -110,8 +110,14 @@ static const struct option rows[] = {
 		 "stands for all its addresses, and is resolved every few seconds." },
 	{ "mta.hostname", OPTION_STRING, AT(mta.hostname), .max = 253,
 	  .characters = LETTERS_AND_DIGITS "-.", .example = "smtp.example.org", .reloadable = true,
-	  .doc = "The public host name of the MTA, for Thunderbird's autoconfig file and `tidemark "
-		 "domain dns`. Defaults to about.hostname." },
+	  .doc = "The public host name of the MTA, for Thunderbird's autoconfig file and this "
+		 "node's "
+		 "MX record in `tidemark domain dns`. Defaults to about.hostname." },
+	{ "mta.keys", OPTION_STRING, AT(mta.keys), .max = 1024, .prefix = "/",
+	  .example = "/var/lib/tidemark-mta",
+	  .doc = "The directory in which this node keeps the domains' DKIM keys for rspamd, their "
+		 "certificates for Postfix, and the secret for postsrsd. Its group can read the "
+		 "DKIM keys. If it is set, domains get DKIM keys automatically." },
 	{ "sending.relay", OPTION_STRING, AT(sending.relay), .max = URL_BYTES,
 	  .example = "smtp://127.0.0.1:25", .flaw = option_relay_flaw,
 	  .allowed = "smtp://HOST[:PORT]",

@@ -1,5 +1,6 @@
 #include "server/lmtp/lmtp_mails.h"
 
+#include "server/auth/sender_check.h"
 #include "server/config/config.h"
 #include "server/lmtp/lmtp_sender.h"
 #include "storage/base/logfmt.h"
@@ -18,6 +19,8 @@ struct mails {
 	struct span mapped;
 	struct buf header; /* a copy, which the check rewrites */
 	struct span body;  /* in `mapped` */
+	char *sender;      /* of the envelope, while the author is verified */
+	bool is_author_checked;
 };
 
 static void next(struct mails *s);
@@ -51,6 +54,7 @@ static void on_said(void *data, const struct relay_answer *answer)
 
 	buf_free(&s->header);
 	s->body = (struct span){ 0 };
+	s->is_author_checked = false;
 	unmap_file(&s->mapped);
 	lmtp_claim_tell(s->o.claim, m, said);
 	if (said != RELAY_SENT) {
@@ -74,9 +78,36 @@ static void send_current(struct mails *s, const char *sender, int file)
 					 .count = m->n_recipients,
 					 .text = file,
 					 .header = buf_span(&s->header),
-					 .body = s->body };
+					 .body = s->body,
+					 .is_author_checked = s->is_author_checked };
 
 	relay_send(s->o.relay, front_loop(s->o.front), &mail, on_said, s);
+}
+
+static void on_author_verified(void *data, enum sender_verdict verdict)
+{
+	struct mails *s = data;
+
+	s->is_author_checked = verdict == SENDER_ALLOWED;
+	send_current(s, s->sender, -1);
+	g_clear_pointer(&s->sender, g_free);
+}
+
+/* A DKIM signature needs the account's right to the final From address. lmtp_sender_check() also
+ * accepts any address under which the mail has arrived, and skips the operator's scripts. */
+static void verify_and_send(struct mails *s, const char *sender)
+{
+	const struct config *c = front_config(s->o.front);
+	char *author =
+		c != NULL && c->mta.keys != NULL ? lmtp_author_of(buf_span(&s->header)) : NULL;
+
+	s->sender = g_strdup(sender);
+	if (author != NULL)
+		(void)sender_check_start_key(s->o.front, s->o.account, author, on_author_verified,
+					     s);
+	else
+		on_author_verified(s, SENDER_DENIED);
+	g_free(author);
 }
 
 /* The header of a redirected message is not converted, because that would break its DKIM
@@ -96,7 +127,7 @@ static void send_with_header(struct mails *s, const char *sender)
 		buf_free(&s->header);
 		s->header = ascii;
 	}
-	send_current(s, sender, -1);
+	verify_and_send(s, sender);
 	g_free(own);
 }
 

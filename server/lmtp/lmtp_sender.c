@@ -102,20 +102,27 @@ size_t lmtp_header_bytes(struct span message)
 	return message.bytes - rest.bytes;
 }
 
-static void find_author(struct author_check *c)
+static char *find_author(struct span rest, struct span *ret_field)
 {
 	static const char prefix[] = "From:";
 	const size_t prefix_bytes = sizeof(prefix) - 1;
-	struct span rest = buf_span(c->o.text), field;
+	struct span field;
 
 	while (next_field(&rest, &field)) {
 		if (field.bytes <= prefix_bytes || memcmp(field.at, prefix, prefix_bytes) != 0)
 			continue;
-		c->from = field;
-		c->author = sender_of_field(
+		*ret_field = field;
+		return sender_of_field(
 			span_of(field.at + prefix_bytes, field.bytes - prefix_bytes));
-		return;
 	}
+	return NULL;
+}
+
+char *lmtp_author_of(struct span message)
+{
+	struct span field;
+
+	return find_author(message, &field);
 }
 
 char *lmtp_quote_address(const char *address)
@@ -176,7 +183,7 @@ void lmtp_sender_check(const struct lmtp_sender_options *o)
 	struct author_check *c = g_new0(struct author_check, 1);
 
 	c->o = *o;
-	find_author(c);
+	c->author = find_author(buf_span(o->text), &c->from);
 	if (c->author == NULL)
 		finish_check(c, false);
 	else if (is_operators_choice(c) || g_ascii_strcasecmp(c->author, o->own_address) == 0 ||

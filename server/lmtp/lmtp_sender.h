@@ -28,6 +28,8 @@ struct lmtp_sender_options {
 };
 void lmtp_sender_check(const struct lmtp_sender_options *o);
 
+/* Returns the address in the first From field for g_free(), or NULL. */
+char *lmtp_author_of(struct span message);
 /* Returns whether the two messages have the same fields that name an author. */
 bool lmtp_same_authors(struct span a, struct span b);
 /* Returns the size of the message's header, without the empty line. */

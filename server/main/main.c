@@ -3,6 +3,7 @@
 #include "replication/cluster_setup.h"
 #include "replication/transport/peer_protocol.h"
 #include "server/admin/reports/dns_records.h"
+#include "server/config/client_settings.h"
 #include "server/config/config.h"
 #include "server/main/cluster.h"
 #include "server/main/cold_setup.h"
@@ -290,7 +291,8 @@ static int print_config(const struct config *c)
 
 static int print_dns_records(const struct config *c, const char *domain)
 {
-	json_t *records = dns_records_json(c, domain);
+	const char *const hosts[] = { config_mta_host(c), NULL };
+	json_t *records = dns_records_json(c, domain, hosts, NULL);
 	bool is_printed = json_dumpf(records, stdout, JSON_COMPACT) == 0 && putchar('\n') != EOF;
 
 	json_decref(records);

@@ -22,6 +22,7 @@
 #include "server/jobs/quota_warning.h"
 #include "server/jobs/settle_sweep.h"
 #include "server/jobs/share_sweep.h"
+#include "server/keys/domain_keys.h"
 #include "server/lmtp/lmtp.h"
 #include "server/main/cluster.h"
 #include "server/main/cold_setup.h"
@@ -35,6 +36,7 @@
 #include "server/net/listener.h"
 #include "server/net/net.h"
 #include "server/net/tls.h"
+#include "server/net/tls_hosts.h"
 #include "server/pop3/pop3.h"
 #include "server/relay/relay.h"
 #include "server/sieve/script_files.h"
@@ -388,6 +390,8 @@ static int open_all(struct server *s)
 		rc = server_open_learner(s);
 	if (rc == OK)
 		rc = server_open_push(s);
+	if (rc == OK)
+		rc = server_open_keys(s);
 	if (rc != OK)
 		return rc;
 	process_metrics_register(s->metrics);
@@ -424,6 +428,7 @@ int server_open(struct config *config, const struct server_options *o, struct se
 	s->objects = object_stores_new(s->metrics);
 	cold_setup_apply(&s->config, s->objects, false);
 	s->activity = activity_new();
+	s->tls_hosts = tls_hosts_new();
 	s->meters = meters_new(s->metrics);
 	s->memory = memory_budget_new(s->metrics);
 	s->loop_count = count_loops(s);
@@ -495,6 +500,8 @@ int server_start(struct server *s)
 		rc = server_open_admins(s);
 	if (rc == OK)
 		rc = wait_until_ready(s);
+	if (rc == OK)
+		rc = key_follower_start(s->domain_keys->follower);
 	if (rc != OK) {
 		log_error("cannot start", LOG_ERR(rc));
 		return rc;
@@ -506,6 +513,17 @@ int server_start(struct server *s)
 	log_info("ready", LOG_STR("data", s->config.data), LOG_U64("loops", s->loop_count));
 	systemd_tell("READY=1");
 	return OK;
+}
+
+static void free_services(struct server *s)
+{
+	imap_service_free(&s->imap);
+	lmtp_free(&s->lmtp);
+	mta_free(&s->mta);
+	managesieve_free(&s->managesieve);
+	script_files_free(&s->script_files);
+	pop3_free(&s->pop3);
+	jmap_free(&s->jmap);
 }
 
 void server_close(struct server **ss)
@@ -526,6 +544,7 @@ void server_close(struct server **ss)
 		admin_close(&s->admins[i]);
 	console_stop(s->console);
 	summary_cache_stop(s->summaries);
+	domain_keys_stop(s->domain_keys);
 	users_stop(s->users);
 	server_stop_threads(s);
 	users_close(&s->users);
@@ -555,14 +574,10 @@ void server_close(struct server **ss)
 	for (unsigned i = 0; i < s->listener_count; i++)
 		listener_free(&s->listeners[i]);
 	net_free(&s->net);
-	imap_service_free(&s->imap);
-	lmtp_free(&s->lmtp);
-	mta_free(&s->mta);
-	managesieve_free(&s->managesieve);
-	script_files_free(&s->script_files);
-	pop3_free(&s->pop3);
-	jmap_free(&s->jmap);
+	free_services(s);
 	tls_free(&s->tls);
+	domain_keys_free(&s->domain_keys);
+	tls_hosts_free(&s->tls_hosts);
 	activity_free(&s->activity);
 	meters_free(&s->meters);
 	memory_budget_free(&s->memory);

@@ -270,6 +270,7 @@ static int open_one(struct server *s, const char *service, const struct admin_op
 	o.partitions = s->node->partition_count;
 	o.names = (unsigned)s->config.accounts.names;
 	o.auth = s->auth;
+	o.keys = s->domain_keys;
 	o.administrators = s->imap->administrators;
 	o.metrics = s->metrics;
 	o.node = s->node->db->identity.node;
@@ -329,6 +330,7 @@ static int open_with_tls(struct server *s, const struct tls_config *t,
 					 .certificate = t->pairs[0].cert_file,
 					 .key = t->pairs[0].key_file,
 					 .only_1_3 = t->only_1_3,
+					 .hosts = s->tls_hosts,
 					 .token_file = s->admin_token,
 					 .tokens_file = s->admin_tokens };
 

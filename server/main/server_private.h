@@ -58,6 +58,8 @@ struct server {
 	struct pusher **pushers;         /* likewise; one for each loop */
 	struct auth *auth;
 	struct tls *tls;
+	struct tls_hosts *tls_hosts;
+	struct domain_keys *domain_keys;
 	uint8_t cluster_key[SEAL_KEY_BYTES]; /* the one that seals now, for session tickets */
 	struct imap_service *imap;
 	struct lmtp *lmtp;
@@ -125,6 +127,11 @@ void server_free_reloaded(struct server *s);
 /* Call with the certificates of the configuration, or self-signed ones in the data directory. */
 int server_with_tls(const struct config *c, int (*fn)(void *data, const struct tls_config *t),
 		    void *data);
+
+/* ---- server_keys.c ---- */
+
+/* Returns 0 or ERR_IO. */
+int server_open_keys(struct server *s);
 
 /* ---- server_users.c ---- */
 

@@ -79,6 +79,7 @@ static int make_tls(void *data, const struct tls_config *files)
 	struct buf why = { 0 };
 	struct tls_config t = *files;
 
+	t.hosts = s->tls_hosts;
 	if (s->config.cluster.is_there)
 		t.cluster_key = span_of(s->cluster_key, sizeof(s->cluster_key));
 	int rc = s->tls == NULL ? tls_create(&t, &s->tls, &why) : tls_reload(s->tls, &t, &why);

@@ -49,6 +49,7 @@ int server_open_relay(struct server *s)
 	const struct config *c = &s->config;
 	const struct relay_options o = { .url = c->sending.relay,
 					 .hostname = c->hostname,
+					 .has_signer = c->mta.keys != NULL,
 					 .timeout_ms = c->sending.timeout_ms,
 					 .metrics = s->metrics };
 

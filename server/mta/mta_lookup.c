@@ -1,5 +1,5 @@
 /* mta_lookup.c: Postfix's socketmap protocol, with the maps domains, mailboxes, aliases,
- * recipients and senders.
+ * recipients, senders, hosted and authors.
  *
  * Postfix sends a socketmap only the whole address, so delimiters and catch-alls are resolved here.
  *
@@ -8,8 +8,12 @@
  * returned in place of all accounts, and LMTP expands it. The map recipients returns bound
  * addresses instead, which always lead to their accounts. */
 #include "server/auth/account_address.h"
+#include "server/auth/account_name.h"
 #include "server/auth/bound_address.h"
 #include "server/auth/mail_name.h"
+#include "server/auth/sender_check.h"
+#include "server/auth/sender_rule.h"
+#include "server/directory/domain_find.h"
 #include "server/mta/mta_private.h"
 #include "server/mta/mta_recipient.h"
 #include "storage/base/idna.h"
@@ -28,6 +32,8 @@ struct lookup_session {
 	struct dialog dialog; /* first */
 	struct resolver *resolver;
 	struct mta_recipient recipient;
+	struct sender_check *author_check;
+	const char *author_domain; /* in the dialog's arena */
 
 	/* For the map aliases. The memory is the dialog's arena. */
 	struct span key;
@@ -114,6 +120,46 @@ static void on_accounts_resolved(void *data, const struct resolution *r)
 	else
 		answer_without_result(s, r);
 	buf_free(&names);
+}
+
+/* ---- authors ---- */
+
+static void on_author_checked(void *data, enum sender_verdict verdict)
+{
+	struct lookup_session *s = lookup_session_of(data);
+
+	s->author_check = NULL;
+	if (verdict == SENDER_ALLOWED)
+		answer_lookup(s, MTA_ACCEPTED, span_str(s->author_domain));
+	else if (verdict == SENDER_DENIED)
+		answer_lookup(s, MTA_REFUSED, span_str(""));
+	else
+		answer_lookup(s, MTA_UNAVAILABLE, span_str("the sender cannot be verified now"));
+}
+
+/* The key is a login, a slash, and the value of a From field. The result is the domain that may
+ * sign. The login is empty for a message whose author this server has already checked. */
+static void start_author_lookup(struct lookup_session *s)
+{
+	struct arena *arena = dialog_arena(&s->dialog);
+	const char *slash = s->key.bytes == 0 ? NULL : memchr(s->key.at, '/', s->key.bytes);
+	struct span login = span_of(s->key.at, slash == NULL ? 0 : (size_t)(slash - s->key.at));
+	char *author =
+		slash == NULL ? NULL
+			      : sender_of_field(span_of(slash + 1, s->key.bytes - login.bytes - 1));
+	struct buf name = { 0 };
+
+	s->author_domain = author == NULL ? NULL : domain_of_address(arena, author);
+	if (s->author_domain != NULL && login.bytes == 0)
+		on_author_checked(s, SENDER_ALLOWED);
+	else if (s->author_domain == NULL || account_name_normalise(login, &name) != 0)
+		on_author_checked(s, SENDER_DENIED);
+	else
+		s->author_check = sender_check_start(s->dialog.client.front,
+						     arena_strdup(arena, buf_span(&name)), author,
+						     on_author_checked, s);
+	buf_free(&name);
+	g_free(author);
 }
 
 /* ---- aliases ---- */
@@ -251,20 +297,24 @@ static void start_lookup(struct lookup_session *s, struct span map)
 	struct front *front = s->dialog.client.front;
 	struct buf local = { 0 };
 	struct span domain = mta_split_address(s->key, &local);
-	const struct resolver_query of_domain = { .purpose = RESOLVE_DOMAIN, .domain = s->key };
+	const struct resolver_query of_domain = { .purpose = RESOLVE_DOMAIN,
+						  .domain = span_is(map, "hosted") ? domain
+										   : s->key };
 	const struct resolver_query of_sender = { .purpose = RESOLVE_SENDER,
 						  .local = buf_span(&local),
 						  .domain = domain };
 	bool is_address = local.bytes > 0 && domain.bytes > 0;
 
 	dialog_wait(&s->dialog);
-	if (span_is(map, "domains"))
+	if (span_is(map, "domains") || span_is(map, "hosted"))
 		s->resolver = resolver_start(front, &of_domain, on_domain_resolved, s);
+	else if (span_is(map, "authors"))
+		start_author_lookup(s);
 	else if (!span_is(map, "mailboxes") && !span_is(map, "aliases") &&
 		 !span_is(map, "recipients") && !span_is(map, "senders"))
 		answer_lookup(s, MTA_INVALID,
-			      span_str("unknown map; use domains, mailboxes, aliases, recipients "
-				       "or senders"));
+			      span_str("unknown map; use domains, mailboxes, aliases, recipients, "
+				       "senders, hosted or authors"));
 	else if (!is_address)
 		answer_lookup(s, MTA_REFUSED, span_str(""));
 	else if (span_is(map, "senders"))
@@ -304,6 +354,7 @@ static void on_lookup_closed(struct dialog *d, enum conn_end why)
 
 	(void)why;
 	resolver_drop(&s->resolver);
+	sender_check_drop(&s->author_check);
 	mta_recipient_drop(&s->recipient);
 	dialog_go_on(d);
 }

@@ -20,7 +20,8 @@ static const struct fair_limits connection_limits = {
 struct relay {
 	/* Fixed. */
 	struct relay_options options;
-	char *url; /* with our name */
+	char *url;         /* with our name */
+	char *checked_url; /* likewise, for mail whose author was checked */
 	struct workpool *threads;
 	struct counter *said[RELAY_UNAVAILABLE + 1], *limited;
 
@@ -88,7 +89,8 @@ static void end(struct sending *m)
 static void run(struct job *j, unsigned worker)
 {
 	struct sending *m = (struct sending *)j;
-	const struct smtp_server server = { m->relay->url, m->until_ms, &m->relay->closing };
+	const char *url = m->mail.is_author_checked ? m->relay->checked_url : m->relay->url;
+	const struct smtp_server server = { url, m->until_ms, &m->relay->closing };
 
 	(void)worker;
 	smtp_client_send(&server, &m->mail, &m->answer);
@@ -165,11 +167,14 @@ int relay_open(const struct relay_options *o, struct relay **ret)
 
 	r->options = *o;
 	r->url = g_strdup_printf("%s/%s", o->url, o->hostname);
+	r->checked_url = g_strdup_printf("%s/%s%s", o->url,
+					 o->has_signer ? RELAY_CHECKED_PREFIX : "", o->hostname);
 	register_metrics(r, o->metrics);
 	int rc = workpool_open("relay", 2 * RELAY_CONNECTIONS_MAX, RELAY_QUEUE_MAX_MESSAGES,
 			       &r->threads);
 	if (rc < 0) {
 		g_free(r->url);
+		g_free(r->checked_url);
 		g_free(r);
 		return rc;
 	}
@@ -192,6 +197,7 @@ void relay_close(struct relay **r)
 	relay_stop(*r);
 	workpool_close(&(*r)->threads);
 	g_free((*r)->url);
+	g_free((*r)->checked_url);
 	g_free(*r);
 	*r = NULL;
 }

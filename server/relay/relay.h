@@ -15,12 +15,17 @@
 /* Submissions and the scripts of deliveries each have this much room. */
 enum { RELAY_CONNECTIONS_MAX = 16, RELAY_QUEUE_MAX_MESSAGES = 4096 };
 
+/* Precedes the EHLO name for a message whose From field its account may use. A header field would
+ * not do, because a redirected message can have any. ops/python/tidemark/mta/dkim.lua reads it. */
+#define RELAY_CHECKED_PREFIX "author-checked."
+
 struct relay;
 
 /* Strings outlive it. */
 struct relay_options {
 	const char *url;      /* smtp://HOST[:PORT] */
 	const char *hostname; /* what we call ourselves */
+	bool has_signer;      /* The relay signs mail that arrives with RELAY_CHECKED_PREFIX. */
 	uint64_t timeout_ms;
 	struct metrics *metrics; /* may be NULL */
 };
@@ -48,6 +53,7 @@ struct relay_mail {
 	int text;                 /* a descriptor; or -1, and the text is */
 	struct span header, body; /* ... these two, which stay until done() */
 	bool is_submission; /* no script sends it; the server has to offer what its text needs */
+	bool is_author_checked;
 };
 
 enum { RELAY_REPLY_BYTES = 256 };

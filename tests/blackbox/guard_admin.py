@@ -77,7 +77,7 @@ VOLATILE = {"id", "created", "uidvalidity", "now", "password_set", "password_set
 def method_and_path(route, name):
     """Fills in the route's placeholders for the account or alias `name`."""
     route = route.replace("shares/{id}", "shares/" + GUEST)
-    return route.format(name=name, app="old", script="mine", id=1, token="none",
+    return route.format(name=name, app="old", script="mine", id=1, token="none", host="none",
                         domain=name.rpartition("@")[2]).split(" ", 1)
 
 
@@ -261,7 +261,7 @@ class Route(Row):
         user = self.new_user(site)
         if self.route == "PUT /accounts/{name}/keep-deleted":
             user.put("/keep-deleted", {"days": 14})
-        if self.route == "GET /domains/{domain}":
+        if self.route.startswith("GET /domains/{domain}"):
             assert site.admin.request("POST", "/domains", {"name": DOMAIN})[0] in (201, 409)
         yield
         status = self.call(site, "new-" * (self.route == "POST /accounts") + user.name)

@@ -118,6 +118,11 @@ CASES = {
     "CertificateExpires": (
         {'tidemark_certificate_expiry_time_seconds{use="etcd"}': "%dx600" % (13 * DAY)},
         {'tidemark_certificate_expiry_time_seconds{use="etcd"}': "%dx600" % (15 * DAY)}),
+    "DomainCertificateExpires": tuple(
+        {"tidemark_domain_certificate_expiry_time_seconds" + A: "%dx600" % (days * DAY)}
+        for days in (13, 15)),
+    "DomainKeysOutdated": ({"tidemark_domain_keys_outdated" + A: "1x600"},
+                           {"tidemark_domain_keys_outdated" + A: "0x600"}),
     "AllMailRefused": (mail(delivered=0, unknown_recipient=1),
                        mail(delivered=5, unknown_recipient=5), mail(delivered=0, refused=0.1)),
     "SendingLimitReached": (counters("tidemark_sending_limited_total", "limit", account=1),

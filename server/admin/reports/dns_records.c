@@ -6,7 +6,7 @@
 #include <glib.h>
 #include <string.h>
 
-enum { HTTPS_PORT = 443 };
+enum { HTTPS_PORT = 443, TXT_STRING_MAX_BYTES = 255 };
 
 /* Returns 0 if the service is off, or reachable only from this machine. */
 static unsigned public_port(const struct config_listens *on)
@@ -29,12 +29,44 @@ static void add_record(json_t *records, json_t *name, const char *type, json_t *
 		records, json_pack("{s:o, s:s, s:o}", "name", name, "type", type, "value", value));
 }
 
+json_t *dns_dkim_record(const char *domain, const Tm__DkimKey *key)
+{
+	char *text = g_strconcat("v=DKIM1; k=rsa; p=", key->public_key, NULL);
+	GString *value = g_string_new(NULL);
+
+	for (size_t at = 0; at < strlen(text); at += TXT_STRING_MAX_BYTES)
+		g_string_append_printf(value, "%s\"%.*s\"", at == 0 ? "" : " ",
+				       TXT_STRING_MAX_BYTES, text + at);
+	json_t *record = json_pack("{s:s++, s:s, s:s}", "name", key->selector, "._domainkey.",
+				   domain, "type", "TXT", "value", value->str);
+
+	(void)g_string_free(value, TRUE);
+	g_free(text);
+	return record;
+}
+
+/* SPF (RFC 7208), DKIM (RFC 6376) and DMARC (RFC 7489). The policies are lenient, because the
+ * domain may have other senders. */
+static void add_sender_records(json_t *records, const char *domain, const Tm__DkimRow *dkim)
+{
+	add_record(records, json_string(domain), "TXT", json_string("\"v=spf1 mx ~all\""));
+	if (dkim != NULL) {
+		const Tm__DkimKey *keys[] = { dkim->active, dkim->next, dkim->retired };
+
+		for (size_t i = 0; i < G_N_ELEMENTS(keys); i++)
+			if (keys[i] != NULL)
+				(void)json_array_append_new(records,
+							    dns_dkim_record(domain, keys[i]));
+	}
+	add_record(records, json_sprintf("_dmarc.%s", domain), "TXT",
+		   json_string("\"v=DMARC1; p=none\""));
+}
+
 /* RFC 6186, RFC 8314, RFC 5804 and RFC 8620. Clients prefer the lowest priority. */
-static json_t *zone_records(const struct config *c, const char *domain)
+static void add_client_records(json_t *records, const struct config *c, const char *domain)
 {
 	const char *host = config_public_host(c), *mta = config_mta_host(c);
 	unsigned https = public_port(&c->jmap_tls);
-	json_t *records = json_array();
 
 	if (https == 0 &&
 	    c->jmap.count > 0) /* a reverse proxy is assumed to use the standard port */
@@ -54,8 +86,6 @@ static json_t *zone_records(const struct config *c, const char *domain)
 		{ "submission", 1, SUBMISSION_PORT, mta },
 	};
 
-	add_record(records, json_string(domain), "MX",
-		   json_sprintf("10 %s%s", mta, final_dot(mta)));
 	for (size_t i = 0; i < G_N_ELEMENTS(services); i++)
 		if (services[i].port != 0)
 			add_record(records, json_sprintf("_%s._tcp.%s", services[i].name, domain),
@@ -66,12 +96,22 @@ static json_t *zone_records(const struct config *c, const char *domain)
 	if (https == HTTPS_PORT)
 		add_record(records, json_sprintf("autoconfig.%s", domain), "CNAME",
 			   json_sprintf("%s%s", host, final_dot(host)));
-	return records;
 }
 
-json_t *dns_records_json(const struct config *c, const char *domain)
+json_t *dns_records_json(const struct config *c, const char *domain, const char *const *mx_hosts,
+			 const Tm__DkimRow *dkim)
 {
 	const char *host = config_public_host(c);
+	json_t *records = json_array();
+
+	for (const char *const *mx = mx_hosts; *mx != NULL; mx++) {
+		add_record(records, json_string(domain), "MX",
+			   json_sprintf("10 %s%s", *mx, final_dot(*mx)));
+		if (strchr(*mx, '.') == NULL)
+			host = *mx;
+	}
+	add_sender_records(records, domain, dkim);
+	add_client_records(records, c, domain);
 	json_t *warning =
 		strchr(host, '.') != NULL
 			? json_null()
@@ -79,5 +119,5 @@ json_t *dns_records_json(const struct config *c, const char *domain)
 				       "about.hostname",
 				       host);
 
-	return json_pack("{s:o, s:o}", "records", zone_records(c, domain), "warning", warning);
+	return json_pack("{s:o, s:o}", "records", records, "warning", warning);
 }

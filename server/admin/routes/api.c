@@ -12,11 +12,13 @@
 #include "server/admin/routes/app_password_routes.h"
 #include "server/admin/routes/audit_route.h"
 #include "server/admin/routes/busy_route.h"
+#include "server/admin/routes/certificate_routes.h"
 #include "server/admin/routes/chunk_routes.h"
 #include "server/admin/routes/cleanup_routes.h"
 #include "server/admin/routes/cluster_routes.h"
 #include "server/admin/routes/cold_route.h"
 #include "server/admin/routes/copy_routes.h"
+#include "server/admin/routes/dkim_routes.h"
 #include "server/admin/routes/dns_route.h"
 #include "server/admin/routes/domain_routes.h"
 #include "server/admin/routes/erase_routes.h"
@@ -166,8 +168,9 @@ static const struct operation operations[] = {
 	  .summary = "End the suspension of a domain.", .answer = "Domain",
 	  .faults = "404 409 503" },
 	{ "GET", "/domains/{domain}/dns", dns_get, .roles = FOR_STAFF,
-	  .summary = "List the DNS records that lead mail servers and mail clients to this server.",
-	  .answer = "records*:[DnsRecord] warning*:string?" },
+	  .summary = "List the DNS records to publish: MX, SPF, DKIM, DMARC and those for mail "
+		     "clients.",
+	  .answer = "records*:[DnsRecord] warning*:string?", .faults = "503" },
 	{ "GET", "/domains/{domain}/sending", sending_route_get, .roles = FOR_STAFF,
 	  .summary = "Get a domain's recipient counts and sending limits.", .answer = "Sending",
 	  .faults = "404 409 503" },
@@ -179,6 +182,32 @@ static const struct operation operations[] = {
 	  .summary = "Clear a domain's recipient counts. Its limits stay.",
 	  .audit = "cleared the recipient counts of {domain}", .answer = "Sending",
 	  .faults = "404 409 503" },
+	{ "GET", "/domains/{domain}/dkim", dkim_get, .roles = FOR_STAFF,
+	  .summary = "List a domain's public DKIM keys.", .answer = "keys*:[DkimKey]",
+	  .faults = "404 409 503" },
+	{ "POST", "/domains/{domain}/dkim/rotate", dkim_rotate, .roles = FOR_DOMAIN,
+	  .summary = "Generate the next DKIM key, unless it exists. It signs only after its "
+		     "activation. A domain without keys gets an active one.",
+	  .audit = "created a DKIM key for {domain}", .answer = "keys*:[DkimKey]",
+	  .faults = "404 409 503" },
+	{ "POST", "/domains/{domain}/dkim/activate", dkim_activate, .roles = FOR_DOMAIN,
+	  .summary = "Sign with the next DKIM key, and retire the active one. Publish the next "
+		     "key's record first.",
+	  .audit = "activated the next DKIM key of {domain}", .answer = "keys*:[DkimKey]",
+	  .faults = "404 409 503" },
+	{ "GET", "/domains/{domain}/certificates", certificates_get, .roles = FOR_STAFF,
+	  .summary = "List a domain's TLS certificates.", .answer = "certificates*:[Certificate]",
+	  .faults = "404 409 503" },
+	{ "POST", "/domains/{domain}/certificates", certificates_post, .roles = FOR_DOMAIN,
+	  .extra_body_bytes = 8192,
+	  .summary =
+		  "Upload a TLS certificate with its chain, and its private key, in PEM. It "
+		  "replaces one with the same first name. All its names must belong to the domain.",
+	  .audit = "uploaded a certificate for {domain}", .body = "certificate*:string key*:string",
+	  .answer = "Certificate", .faults = "404 409 503" },
+	{ "DELETE", "/domains/{domain}/certificates/{host...}", certificates_delete,
+	  .roles = FOR_DOMAIN, .summary = "Delete the TLS certificate with this first name.",
+	  .audit = "deleted a certificate of {domain}", .status = 204, .faults = "404 409 503" },
 	{ "GET", "/usage/domains", usage_by_domain, .roles = FOR_STAFF,
 	  .summary = "Get the current usage of each domain, for billing.", .query = usage_query,
 	  .answer = "domains*:[DomainUsage]", .faults = "400 503" },

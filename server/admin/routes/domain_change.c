@@ -4,6 +4,7 @@
 #include "server/directory/account_scan.h"
 #include "server/directory/domain_find.h"
 #include "server/directory/domain_work.h"
+#include "server/keys/dkim.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/quota.h"
 
@@ -15,7 +16,7 @@ enum { WORK_PATIENCE_MILLISECONDS = 3000 };
 struct domain_change {
 	struct pending *pending;
 	Tm__ChangeDomain *op;
-	Tm__DomainRow *row;       /* after the op */
+	const Tm__DomainRow *row; /* after the op */
 	Tm__DomainTotals adopted; /* of the accounts that a new domain would adopt */
 };
 
@@ -42,14 +43,26 @@ static void fail_change(struct domain_change *c, Tm__Outcome outcome)
 
 /* ---- the op ---- */
 
+/* While a request exists, the server has not stopped the threads for keys. */
+static void answer_added(struct request *r, void *data)
+{
+	const struct domain_change *c = data;
+
+	dkim_prepare(r->options->keys, c->row->name);
+	request_json(r, HTTP_CREATED, domain_json(c->row));
+}
+
 static void on_worked(void *data, const Tm__DomainRow *row)
 {
 	struct domain_change *c = data;
-	int status = c->op->action == TM__CHANGE_DOMAIN__ACTION__ADD      ? HTTP_CREATED
-		     : c->op->action == TM__CHANGE_DOMAIN__ACTION__DELETE ? HTTP_ACCEPTED
-									  : HTTP_OK;
+	int status = c->op->action == TM__CHANGE_DOMAIN__ACTION__DELETE ? HTTP_ACCEPTED : HTTP_OK;
 
-	pending_json(c->pending, status, domain_json(row == NULL ? c->row : row));
+	if (row != NULL)
+		c->row = row;
+	if (c->op->action == TM__CHANGE_DOMAIN__ACTION__ADD)
+		pending_resume(c->pending, answer_added, c);
+	else
+		pending_json(c->pending, status, domain_json(c->row));
 	end_change(c);
 }
 

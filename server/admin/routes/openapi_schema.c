@@ -493,7 +493,11 @@ static const struct named {
 	  "partition*:integer account:string mailbox:string uidvalidity:integer uid:integer "
 	  "id:string size:bytes saved:time" },
 	{ "DnsRecord", "A DNS record, with its value as in a zone file.",
-	  "name*:string type*:MX|SRV|CNAME value*:string" },
+	  "name*:string type*:MX|TXT|SRV|CNAME value*:string" },
+	{ "DkimKey", "Only the active key signs. The records of all listed keys belong in the DNS.",
+	  "selector*:string state*:active|next|retired created*:time record*:DnsRecord" },
+	{ "Certificate", "A TLS certificate of a domain. `name` is the first of its host names.",
+	  "name*:string names*:[string] expires*:time uploaded*:time" },
 	{ "Problem",
 	  "`check` is a machine-readable code. `impact` describes what users notice. `advice` has "
 	  "one command or instruction per line. A warning will become a problem within days. "

@@ -2,6 +2,7 @@
 import { createAccount } from './accounts.js';
 import { get, may, path, post, put, query, remove, session } from './api.js';
 import { fill, h, sentence } from './dom.js';
+import { keyCards } from './domain_keys.js';
 import { domainBadge } from './domains.js';
 import { counted, number, parseList, size } from './format.js';
 import { ask, confirm, countField, field, sizeField } from './forms.js';
@@ -158,7 +159,7 @@ function usageTiles(domain) {
 function dnsCard(domain) {
   return card(
     'DNS records',
-    { about: 'Publish these records, so that mail and mail clients find this server.' },
+    { about: 'Publish these records, so that mail arrives and clients find this server.' },
     deferred(async () => {
       const { records, warning } = await get(`${baseOf(domain)}/dns`);
       const zone = records
@@ -171,7 +172,7 @@ function dnsCard(domain) {
           [
             ['Name', record => h('code', record.name)],
             ['Type', record => record.type, 'short'],
-            ['Value', record => h('code', record.value)],
+            ['Value', record => h('code.record', record.value)],
             ['', record => copyButton(record.value, 'Copy value'), 'buttons'],
           ],
           records,
@@ -229,6 +230,7 @@ export async function domainPage({ name, signal }) {
       ),
     usageTiles(domain),
     dnsCard(domain),
+    keyCards(baseOf(domain)),
     settingsCard(domain),
     domainSendingCard(baseOf(domain)),
     may('operate') && [

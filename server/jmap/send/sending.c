@@ -403,7 +403,8 @@ static void pass_to_relay(struct sending *s)
 					 .text = -1,
 					 .header = buf_span(&s->mail.header),
 					 .body = s->mail.body,
-					 .is_submission = true };
+					 .is_submission = true,
+					 .is_author_checked = true };
 
 	for (size_t i = 0; i < mail.count; i++)
 		recipients[i] = (char *)(uintptr_t)envelope_recipient(envelope, i);
