@@ -195,6 +195,9 @@ class Postfix(Mta):
         self.more = more
         super().__init__(config, "postfix", "postfix")
 
+    def settings(self, config):
+        return printed("postfix", "--config", config)
+
     def configure(self, config):
         self.make_folders("etc", "spool", "spool/pid", owner=0)
         self.make_folders("data", *("spool/" + name for name in (
@@ -202,7 +205,7 @@ class Postfix(Mta):
             "public", "trace")))
         self.write("etc/main.cf", POSTFIX_MAIN.format(folder=self.folder, root=self.root,
                                                       sink=self.sink.port)
-                   + printed("postfix", "--config", config) + self.more)
+                   + self.settings(config) + self.more)
         self.write("etc/master.cf", replaced(
             contents(self.root + "/usr/share/postfix/master.cf.dist")
             + printed("postfix", "--master", "--config", config),

@@ -156,7 +156,8 @@ def test_a_temporary_failure_closes_the_connection():
     ("aliases", "ann@shop.example", MISSING), ("aliases", "far@outside.example", MISSING),
     ("senders", "joe@example.org", "OK joe"), ("senders", "x@all.example", MISSING),
     ("senders", "team@shop.example", "OK ann@shop.example,full@shop.example"),
-    ("other", "x", "PERM unknown map; use domains, mailboxes, aliases, recipients or senders")])
+    ("other", "x", "PERM unknown map; use domains, mailboxes, aliases, recipients, senders, hosted "
+     "or authors")])
 def test_lookups(lookup, table, key, answer):
     assert lookup.get(table, key) == answer
 
@@ -305,7 +306,8 @@ def test_dns_records(generated):
     lines = tidemark("domain", "dns", "Bücher.example", "--config", generated.path).stdout
     assert [" ".join(line.split()).replace("xn--bcher-kva.example.", "@")
             for line in lines.splitlines()] == [
-        "@ IN MX 10 mail.example.org.", "_imaps._tcp.@ IN SRV 0 1 993 mail.example.org.",
+        "@ IN MX 10 mail.example.org.", '@ IN TXT "v=spf1 mx ~all"',
+        '_dmarc.@ IN TXT "v=DMARC1; p=none"', "_imaps._tcp.@ IN SRV 0 1 993 mail.example.org.",
         "_imap._tcp.@ IN SRV 1 1 143 mail.example.org.",
         "_jmap._tcp.@ IN SRV 0 1 443 mail.example.org.",
         "_submissions._tcp.@ IN SRV 0 1 465 mail.example.org.",
@@ -328,7 +330,7 @@ def test_dns_records_name_a_program_that_is_too_old(tmp_path, monkeypatch):
     ("mta: {sasl: 1}", ["mta", "exim"], "tidemarkd.yaml:2:13: mta.sasl"),
     ("lmtp: {delimiter: '@'}", ["mta", "exim"], "lmtp.delimiter"),
     ("mta: {sasl: '127.0.0.1:1'}", ["mta", "exim", "--host", "10.0.0.1"], "another machine"),
-    ("", ["mta", "sendmail"], "postfix or exim"), ("", ["mta", "exim", "--master"], "--master"),
+    ("", ["mta", "sendmail"], "postsrsd or exim"), ("", ["mta", "exim", "--master"], "--master"),
     ("", ["domain", "dns"], "is missing"), ("", ["domain", "dns", "a..b"], "not a valid")])
 def test_the_commands_explain_what_is_wrong(tmp_path, text, arguments, complaint):
     (tmp_path / "tidemarkd.yaml").write_text("data: /d\n%s\n" % text)

@@ -17,6 +17,7 @@ from clusters import ROOT, Account
 from consoles import (PASSWORD, add_account, add_domain, connect, deliver, expunge, open_as,
                       open_as_operator, page_of, sign_in)
 from guard_site import HAS_SIEVE, Site
+from domain_keys import certificate, selectors
 from tidemark.panels import PANELS
 from waiting import wait_until
 
@@ -490,6 +491,23 @@ def test_a_refusal_names_the_role_of_an_account(cluster, browser):
     browser.fill("Password", PASSWORD)
     browser.click("Create account")
     browser.see("Your role is restricted to the accounts of a different domain")
+
+
+@slow
+def test_a_domain_administrator_manages_keys(cluster, browser):
+    domain = add_domain(cluster)
+    open_as(browser, cluster, add_account(cluster, "boss@" + domain, "domain-admin").name)
+    browser.go("#/domains/" + domain)
+    for state in "Signs mail", "Waiting for activation":
+        browser.click("New key")
+        browser.see(state, "v=spf1", "v=DKIM1", "v=DMARC1")
+    submit(browser, "Activate " + selectors(cluster.admin(1), domain)["next"], {}, "Activate key")
+    browser.see("Retired")
+    body = certificate("*." + domain)
+    submit(browser, "Upload certificate",
+           {"Certificate and chain": body["certificate"], "Private key": body["key"]}, "Upload")
+    submit(browser, "Delete *." + domain, {}, "Delete certificate")
+    browser.see("There are no certificates.")
 
 
 @slow

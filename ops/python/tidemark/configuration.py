@@ -13,6 +13,7 @@ from tidemark.connection_limit import connection_limit
 
 LMTP_DEFAULTS = "detail-folders: false, announce-dsn: true"
 MTA_LINE = 'mta: {sasl: "127.0.0.1:7151", lookup: "127.0.0.1:7152", policy: "127.0.0.1:7153"}'
+MTA_KEYS = "/var/lib/tidemark-mta"
 BEGIN = """# Created by "tidemark node". To list all options, run: tidemarkd --print-config
 data: %s
 #tls: {certificates: [{certificate: FILE, key: FILE}]}
@@ -121,10 +122,11 @@ class Configuration:
 
     # ---- what is written into it ----
 
-    def begin(self, data: str) -> None:
+    def begin(self, data: str, keys: str = MTA_KEYS) -> None:
         if not os.path.exists(self.path):
+            mta = "%s, keys: %s}" % (MTA_LINE.removesuffix("}"), quoted(keys))
             self.replace(BEGIN % (quoted(data), connection_limit()) +
-                         "lmtp: {%s}\n%s\n" % (LMTP_DEFAULTS, MTA_LINE))
+                         "lmtp: {%s}\n%s\n" % (LMTP_DEFAULTS, mta))
 
     def add(self, lines: str) -> None:
         text = self.text()

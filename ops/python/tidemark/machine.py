@@ -102,6 +102,7 @@ class Machine:
         self.conf = place("etc/tidemark")
         self.tls = os.path.join(self.conf, "etcd")
         self.etcd_data = place("var/lib/tidemark-etcd")
+        self.mta_keys = place("var/lib/tidemark-mta")
         self.units = place("etc/systemd/system")
         self.run, self.log = place("run"), place("var/log/tidemark")
         self.tokens = os.path.join(self.run, "tidemark-tokens")  # which admit other machines

@@ -1,20 +1,42 @@
-"""ops/mta: prints the configuration of Postfix or Exim."""
+"""ops/mta: prints the configuration of Postfix and its companions, or of Exim."""
 from __future__ import annotations
 
 import sys
 
 from tidemark.cli.parser import Given
-from tidemark.mta import exim, postfix
+from tidemark.messages import Usage
+from tidemark.mta import exim, postfix, stack
+from tidemark.mta.dns import dns_name
 from tidemark.mta.settings import Settings, services_of
 
 
 def print_postfix(given: Given) -> None:
     settings = Settings(given.config)
     services = services_of(settings, given.host)
-    sys.stdout.write(postfix.master_cf(services) if given.master else
-                     postfix.main_cf(settings, services))
+    if given.master:
+        sys.stdout.write(postfix.master_cf(services))
+        return
+    sys.stdout.write(postfix.main_cf(settings, services) +
+                     (stack.MILTER if given.rspamd else "") +
+                     (stack.srs_settings(services) if given.srs else "") +
+                     (stack.sni_settings(settings) if given.sni else ""))
 
 
 def print_exim(given: Given) -> None:
     settings = Settings(given.config)
     sys.stdout.write(exim.configuration(settings, services_of(settings, given.host)))
+
+
+def print_rspamd(given: Given) -> None:
+    settings = Settings(given.config)
+    if given.lua and given.global_options:
+        raise Usage("specify either --lua or --options")
+    if given.lua:
+        sys.stdout.write(stack.rspamd_rule(settings, services_of(settings, given.host)))
+    else:
+        sys.stdout.write(stack.rspamd_options(settings) if given.global_options else stack.SIGNING)
+
+
+def print_postsrsd(given: Given) -> None:
+    domain = dns_name("postsrsd", given.domain)
+    sys.stdout.write(stack.postsrsd_defaults(Settings(given.config), domain))

@@ -59,7 +59,7 @@ def begin_alone(node: Node, said: Said) -> None:
     if said.from_data:
         take_over(machine, said)
     if not os.path.exists(machine.config.path):
-        machine.config.begin(machine.data)
+        machine.config.begin(machine.data, machine.mta_keys)
         if not machine.data_says("node") and said.partitions != PARTITIONS:
             machine.config.add("partitions: %d\n" % said.partitions)
         machine.config.add_domains(said.domains)
@@ -164,7 +164,7 @@ def make_identity(machine: Machine, partitions: int) -> int:
 
 def write_cluster_configuration(machine: Machine, said: Said, etcd: list[str]) -> None:
     """What the administrator has written stays."""
-    machine.config.begin(machine.data)
+    machine.config.begin(machine.data, machine.mta_keys)
     machine.config.add_domains(said.domains)
     jmap.configure(machine.config, said)
     machine.config.add_cluster(said.advertise, etcd, said.zone)

@@ -26,6 +26,7 @@ DOMAIN_JSON = PIPED + """{"name":..,"state":"active"|"suspended"|"deleting",
     "mail":..,"max_accounts":N,"max_aliases":N,"max_storage":BYTES,"default_quota":BYTES,
     "catch_all":[..],"alias_of":..,"accounts":N,"aliases":N,"allocated":BYTES}. null means no
     limit."""
+CERTIFICATE_JSON = '{"name":..,"names":[..],"expires":..,"uploaded":..}'
 
 COMMAND = Command(
     "add, limit, suspend and delete the mail domains of a running server, and report their usage",
@@ -72,9 +73,28 @@ COMMAND = Command(
           (Option("--accounts", "", "Report each account instead of each domain."),
            Option("--csv", "", "Print CSV with a heading row."),
            *API), PIPED + '{"domains":[..]} or {"accounts":[..]}.'),
+     Verb("dkim", "list or rotate a domain's DKIM keys", "domain.keys:dkim", "", (NAME,),
+          (Option("--rotate", "", "Generate the next key, which does not sign yet."),
+           Option("--activate", "", "Sign with the next key. Publish its DNS record first."),
+           *API), PIPED + """{"keys":[{"selector":..,"state":"active"|"next"|"retired",
+          "created":..,"record":{..}},..]}."""),
+     Verb("certificates", "list a domain's TLS certificates", "domain.keys:list_certificates", "",
+          (NAME,), API, PIPED + '{"certificates":[%s,..]}.' % CERTIFICATE_JSON),
+     Verb("upload-certificate", "store a TLS certificate with a domain",
+          "domain.keys:upload_certificate",
+          """Replaces the certificate with the same first host name. Without NAME, that host name
+          selects the domain.""", (Word("NAME", "name", "", values.optional_name),),
+          (Option("--certificate", "FILE", "The certificate and its chain, in PEM.", required=True),
+           Option("--key", "FILE", "The private key, in PEM.", required=True),
+           Option("--if-hosted", "", "Without NAME, succeed even if no domain matches."),
+           *API), PIPED + CERTIFICATE_JSON + "."),
+     Verb("delete-certificate", "delete a TLS certificate", "domain.keys:delete_certificate", "",
+          (NAME, Word("HOST", "host", "the first host name of the certificate")), API,
+          'Prints {"name":..,"done":"deleted"}.'),
      Verb("dns", "print a domain's DNS records", "mta.dns:run",
-          """Prints the MX and SRV records that lead mail and mail clients to this server. It
-          reads the server's configuration instead of using the admin API.""",
-          (Word("NAME", "name", "the name of the domain"),), (CONFIG,),
+          """Prints an MX record for each node, the SPF, DKIM and DMARC records, and the records
+          for mail clients. If the server does not answer, or with --config but no --admin, it reads
+          only the configuration, and omits DKIM and the other nodes.""",
+          (Word("NAME", "name", "the name of the domain"),), (CONFIG, *API),
           'With --json, the output is {"records":[{"name":..,"type":..,"value":..},..]}.')),
     around="domain.verbs:call")

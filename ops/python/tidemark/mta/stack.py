@@ -1,0 +1,102 @@
+"""stack.py: the optional parts around Postfix: rspamd, postsrsd 1.x and the domains' certificates.
+server/keys/key_files.h describes the files that they read."""
+from __future__ import annotations
+
+import json
+import pathlib
+
+from tidemark.configuration import MTA_KEYS
+from tidemark.messages import Trouble
+from tidemark.mta.postfix import address_of
+from tidemark.mta.settings import Services, Settings
+
+HEADER_MARGIN_BYTES = 1024 * 1024
+
+MILTER = """
+# rspamd filters all mail and signs that of users. Mail is deferred while it is down.
+smtpd_milters = inet:127.0.0.1:11332
+milter_default_action = tempfail
+"""
+
+SRS = """
+# postsrsd rewrites every sender that is not hosted here, so that forwarded mail passes SPF.
+# Bounces and local deliveries get the original address back.
+sender_canonical_maps = socketmap:%(lookup)s:hosted, %(forward)s
+sender_canonical_classes = envelope_sender
+recipient_canonical_maps = %(reverse)s
+recipient_canonical_classes = envelope_recipient
+lmtp_generic_maps = %(reverse)s
+"""
+# postsrsd garbles quoted and overlong addresses, so it gets only those that match a pattern.
+POSTSRSD_MAP = r'pipemap:{regexp:{{/^(%s[^]["\[:space:](),:;<>]{1,%d})$$/ $$1}}, tcp:127.0.0.1:%d}'
+
+SNI = """
+# Tidemark keeps this table of the domains' certificates current. It needs the package postfix-cdb.
+tls_server_sni_maps = cdb:%s/sni
+"""
+
+SIGNING = """\
+# /etc/rspamd/local.d/dkim_signing.conf: sign only with the key that rspamd.local.lua selects.
+sign_condition = "return function(task) return task:cache_get('tidemark_key') end";
+"""
+
+RULE = """\
+-- /etc/rspamd/rspamd.local.lua for Tidemark.
+local tidemark = {
+  keys = %(keys)s, -- mta.keys
+  host = %(host)s, port = %(port)d, -- mta.lookup
+  nodes = { %(nodes)s }, -- the IP addresses from which Tidemark connects to Postfix
+}
+
+%(rule)s"""
+
+POSTSRSD = """\
+# /etc/default/postsrsd for Tidemark. Install the secret, which is the same on all nodes, with:
+#   install -m 600 %s/srs.secret /etc/postsrsd.secret
+SRS_DOMAIN=%s
+SRS_SECRET=/etc/postsrsd.secret
+SRS_SEPARATOR==
+SRS_HASHLENGTH=8
+SRS_HASHMIN=8
+SRS_LISTEN_ADDR=127.0.0.1
+SRS_FORWARD_PORT=10001
+SRS_REVERSE_PORT=10002
+RUN_AS=postsrsd
+CHROOT=/var/lib/postsrsd
+"""
+
+
+def key_directory(settings: Settings) -> str:
+    if not settings.values.get("mta.keys"):
+        raise Trouble("mta.keys is not set. Add `keys: %s` to the section `mta` of %s, and run "
+                      "`ops/node restart`" % (MTA_KEYS, settings.path))
+    return settings.values["mta.keys"]
+
+
+def srs_settings(services: Services) -> str:
+    return SRS % {"lookup": address_of(services.lookup), "forward": POSTSRSD_MAP % ("", 254, 10001),
+                  "reverse": POSTSRSD_MAP % ("SRS[01]", 520, 10002)}
+
+
+def sni_settings(settings: Settings) -> str:
+    return SNI % key_directory(settings)
+
+
+def rspamd_rule(settings: Settings, services: Services) -> str:
+    lookup = services.lookup
+    host = lookup.host.strip("[]")
+    nodes = [host] if services.is_remote else ["127.0.0.1", "::1"]
+    return RULE % {
+        "keys": json.dumps(key_directory(settings)), "port": lookup.port,
+        "host": json.dumps(host or lookup.path, ensure_ascii=False),
+        "nodes": ", ".join("[%s] = true" % json.dumps(node) for node in nodes),
+        "rule": pathlib.Path(__file__).with_name("dkim.lua").read_text(encoding="ascii")}
+
+
+def rspamd_options(settings: Settings) -> str:
+    return ("# /etc/rspamd/local.d/options.inc: accept every message that Tidemark accepts.\n"
+            "max_message = %d;\n" % (settings.message_bytes() + HEADER_MARGIN_BYTES))
+
+
+def postsrsd_defaults(settings: Settings, domain: str) -> str:
+    return POSTSRSD % (key_directory(settings), domain)

@@ -1,0 +1,323 @@
+"""Outgoing mail through the whole stack that `tidemark mta` prints: three nodes, Postfix, rspamd
+and postsrsd. python3-dkim and pyspf check it against the records of `tidemark domain dns`."""
+import contextlib
+import os
+import smtplib
+import tempfile
+import types
+
+import pytest
+
+import clusters
+from domain_keys import presented, selectors, signing_selector, upload
+from jmap_sender import Sender
+from mail_stack import NameServer, Stack, make_key_directory
+from managesievec import Sieve
+from mtac import SERVICES, add_alias, add_domain, mta_section, tidemark
+from mtas import STRANGER, contents
+from ports import free_ports
+from waiting import wait_until
+
+ANN, BOB, SRS = "ann@a.example", "bob@b.example", "srs.hoster.example"
+FAR, AUTHOR = "far@outside.example", "Some.One+x@origin.example"
+GTUBE = "XJS*C4JDBQADN1.NSBN3*2IDNEN*GTUBE-STANDARD-ANTI-UBE-TEST-EMAIL*C.34X"
+
+
+def message(author, to=FAR, body="Hello."):
+    return ("From: %s\r\nTo: %s\r\nSubject: Hi\r\nMessage-ID: <%s@client.example>\r\n\r\n%s\r\n" %
+            (author, to, os.urandom(8).hex(), body)).encode()
+
+
+class Site:
+    def __init__(self, cleanup):
+        self.folder = cleanup.enter_context(tempfile.TemporaryDirectory(prefix="tidemark-keys-"))
+        os.chmod(self.folder, 0o755)
+        self.names = cleanup.enter_context(contextlib.closing(NameServer()))
+        self.names.publish('origin.example. IN TXT "v=spf1 -all"')
+        self.cluster = clusters.Cluster(partitions=4, jmap=True)
+        cleanup.callback(self.cluster.end)
+        self.admin = self.cluster.admin(1)
+        for node in 1, 2, 3:
+            self.enable(node)
+        self.mta = cleanup.enter_context(self.stack(1))
+        self.sieve, = free_ports(1)
+        self.reconfigure(1, 'sending: {relay: "smtp://127.0.0.1:%d"}\nsieve: {enabled: true}\n'
+                         'managesieve: {listen: "127.0.0.1:%d"}\n' % (self.mta.smtp, self.sieve))
+        self.cluster.wait_healthy()
+        for domain in "a.example", "b.example", SRS:
+            self.add_domain(domain)
+        for name in ANN, BOB:
+            self.admin.add(name, "pw")
+        add_alias(self.admin, "info@a.example", ANN)
+        add_alias(self.admin, "out@a.example", FAR)
+
+    def config(self, node):
+        return os.path.join(self.cluster.dir, "node%d" % node, "tidemarkd.yaml")
+
+    def keys(self, node):
+        return os.path.join(self.folder, str(node))
+
+    def reconfigure(self, node, text):
+        with open(self.config(node), "a") as f:
+            f.write(text)
+        self.cluster.kill(node)
+        self.cluster.start(node)
+
+    def enable(self, node):
+        make_key_directory(self.keys(node))
+        self.names.publish("mx%d.hoster.example. IN A 127.0.0.1" % node)
+        self.reconfigure(node, mta_section(
+            dict(zip(SERVICES, free_ports(3))),
+            ', keys: "%s", hostname: mx%d.hoster.example' % (self.keys(node), node)))
+
+    def stack(self, node):
+        return Stack(self.config(node), self.keys(node), SRS, self.names)
+
+    def command(self, *arguments):
+        done = tidemark("domain", *arguments, "--admin", "127.0.0.1:%d" % self.admin.port)
+        assert done.returncode == 0, done.stderr
+        return done.stdout
+
+    def add_domain(self, domain):
+        add_domain(self.admin, domain)
+        wait_until(lambda: signing_selector(self.keys(1), domain.encode("idna").decode()))
+        self.names.publish(self.command("dns", domain))
+
+    def mx_hosts(self):
+        return [r["value"] for r in self.admin.checked("GET", "/domains/a.example/dns")["records"]
+                if r["type"] == "MX"]
+
+    def submit(self, author, sender=ANN, mta=None):
+        with (mta or self.mta).connect_for_submission() as c:
+            c.login(ANN, "pw")
+            c.sendmail(sender, [FAR], message(author))
+        return (mta or self.mta).sent()
+
+    def receive(self, to, author=AUTHOR, sender=AUTHOR, mta=None):
+        with (mta or self.mta).connect() as c:
+            c.sendmail(sender, [to], message(author, to), [] if sender.isascii() else ["SMTPUTF8"])
+
+    def with_script(self, user, script):
+        name = user + "@a.example"
+        self.admin.add(name, "pw")
+        with contextlib.closing(Sieve("127.0.0.1", self.sieve)) as c:
+            c.login(name, "pw")
+            c.okay("PUTSCRIPT", "s", 'require ["vacation", "editheader"];' + script)
+            c.okay("SETACTIVE", "s")
+        return name
+
+    def signed_by(self, mail):
+        return (self.names.signer(mail) or [None])[0]
+
+
+@pytest.fixture(scope="module")
+def running():
+    with contextlib.ExitStack() as cleanup:
+        site = Site(cleanup)
+        yield site
+        assert site.cluster.complaints() == [] and "PRIVATE KEY" not in site.mta.log()
+
+
+@pytest.fixture
+def site(running):
+    start = len(contents(running.mta.path("log/mail.log")))
+    yield running
+    print(contents(running.mta.path("log/mail.log"))[start:])
+
+
+def test_all_nodes_have_an_mx_record_and_one_secret(site):
+    wait_until(lambda: site.mx_hosts() == ["10 mx%d.hoster.example." % n for n in (1, 2, 3)])
+    wait_until(lambda: len({contents(site.keys(n) + "/srs.secret") for n in (1, 2, 3)}) == 1)
+
+
+def test_submitted_mail_passes_dkim_and_spf(site):
+    for author in ANN, '"Shop, Inc."\r\n\t<Info@A.example>', '"%s" <%s>' % (ANN, ANN):
+        mail = site.submit(author)
+        assert (site.signed_by(mail), mail.sender) == ("a.example", ANN), author
+    assert site.names.spf(ANN) == "pass"
+
+
+def test_a_signature_survives_forwarding(site):
+    site.admin.add("kim@b.example", "pw")
+    site.admin.checked("PUT", "/accounts/kim@b.example/forwarding",
+                       {"to": [FAR], "keep_copy": True})
+    with site.mta.connect_for_submission() as c:
+        c.login(ANN, "pw")
+        c.sendmail(ANN, ["kim@b.example"], message(ANN, "Kim <kim@b.example> ,\r\n x@Y.example"))
+    assert site.signed_by(site.mta.sent()) == "a.example"
+
+
+def test_jmap_and_vacation_replies_are_signed(site):
+    node = types.SimpleNamespace(host="127.0.0.1", ports={"jmap": site.cluster.port(1, "jmap")})
+    site.admin.add("eva@b.example", "pw")
+    eva = Sender(node, "eva@b.example")
+    assert eva.send(message(ANN))["type"] == "forbiddenFrom"
+    assert "id" in eva.send(message("$me"))
+    assert site.signed_by(site.mta.sent()) == "b.example"
+    eva.update("VacationResponse", "singleton", isEnabled=True, textBody="Away.")
+    site.receive(eva.name)
+    reply = site.mta.sent()
+    assert (site.signed_by(reply), reply.recipients) == ("b.example", [AUTHOR])
+
+
+def test_a_user_gets_no_signature_for_another_author(site):
+    for author in (BOB, "boss@a.example", "ann@sub.a.example", "%s, %s" % (ANN, BOB),
+                   "%s\r\nFrom: %s" % (ANN, BOB), "%s\r\nfrom : %s" % (BOB, ANN),
+                   "%s <%s>" % (BOB, ANN), '"%s" <%s>' % (ANN, BOB)):
+        assert site.signed_by(site.submit(author)) is None, author
+    assert site.signed_by(site.submit(BOB, sender="")) is None
+
+
+def test_scripts_get_no_signature_for_another_author(site):
+    site.receive(site.with_script("plain", 'redirect "%s";' % FAR), BOB, BOB)
+    assert site.signed_by(site.mta.sent()) is None
+    for user, script in (("away", 'vacation :from "%s" "Away.";' % BOB), (
+            "edit", 'deleteheader "From"; addheader "From" "%s"; redirect "%s";' % (BOB, FAR))):
+        site.receive(site.with_script(user, script))
+        mail = site.mta.sent()
+        assert site.signed_by(mail) == "a.example" and BOB.encode() not in mail.data
+
+
+def test_strangers_get_no_signature(site):
+    for source, name in (STRANGER, "author-checked.mx.example"), ("127.0.0.1", "web.example"):
+        with site.mta.connect(source=source) as c:
+            c.ehlo(name)
+            c.sendmail(BOB, ["out@a.example"], message(BOB))
+        assert site.signed_by(site.mta.sent()) is None
+
+
+def test_spam_is_rejected(site):
+    with site.mta.connect() as c, pytest.raises(smtplib.SMTPDataError, match="554"):
+        c.sendmail(AUTHOR, [ANN], message(AUTHOR, body=GTUBE))
+
+
+def test_forwarded_mail_passes_spf_and_its_bounce_returns(site):
+    assert site.names.spf(AUTHOR) == "fail"
+    for forwarder in "out@a.example", site.with_script("moved", 'redirect "%s";' % FAR):
+        site.receive(forwarder)
+        mail = site.mta.sent()
+        assert mail.sender.endswith("@" + SRS) and site.names.spf(mail.sender) == "pass"
+        assert b"From: %s\r\n" % AUTHOR.encode() in mail.data
+    site.receive(mail.sender, "daemon@outside.example", "")
+    assert site.mta.sent().recipients == [AUTHOR]
+    assert site.mta.rcpt(mail.sender.replace("Some", "Any")) == 550
+
+
+def test_local_deliveries_keep_their_sender(site):
+    senders = [AUTHOR, "SRS0=abcd=AB=origin.example=joe@forwarder.example", "a=b@origin.example",
+               '"a b"@origin.example', "", "jörg@origin.example", "a%41/b@origin.example",
+               "x" * 230 + "@origin.example", "SRS0=@origin.example"]
+    for sender in senders:
+        site.receive(BOB, "x" * 1500 + "@origin.example", sender)
+    site.mta.drain()
+    c = site.cluster.connect(1, clusters.Account(BOB, "pw", None), "INBOX")
+    assert {items["BODY[]"].splitlines()[0].decode()
+            for _, items in c.okay("FETCH 1:* BODY.PEEK[]").fetches()} == {
+                "Return-Path: <%s>" % sender for sender in senders}
+
+
+def test_a_new_key_signs_only_after_its_activation(site):
+    site.command("dkim", "a.example", "--rotate")
+    keys = selectors(site.admin, "a.example")
+    assert selectors(site.admin, "a.example", "rotate") == keys
+    upload(site.admin, "a.example", "later.a.example")
+    wait_until(lambda: "later.a.example" in contents(site.keys(1) + "/sni.cdb"))
+    assert site.names.signer(site.submit(ANN)) == ("a.example", keys["active"])
+    site.names.publish(site.command("dns", "a.example"))
+    site.command("dkim", "a.example", "--activate")
+    wait_until(lambda: {signing_selector(site.keys(n), "a.example") for n in (1, 2, 3)} == {
+        keys["next"]})
+    assert site.names.signer(site.submit(ANN)) == ("a.example", keys["next"])
+    assert keys["active"] in site.command("dns", "a.example")
+
+
+def test_a_certificate_reaches_postfix_and_all_nodes(site):
+    for name in "mail.b.example", "*.b.example":
+        pem = upload(site.cluster.admin(2), "b.example", "b.example", name)
+        for port in site.mta.submissions, *(site.cluster.port(n, "imaps") for n in (1, 2, 3)):
+            wait_until(lambda: presented(port, "mail.b.example") == pem, step=0.2)
+
+
+@pytest.mark.ci
+def test_an_international_domain_is_signed(site):
+    site.add_domain("bücher.example")
+    site.admin.checked("PUT", "/accounts/%s/addresses" % ANN, {"addresses": ["x@bücher.example"]})
+    for author in "x@bücher.example", "x@xn--bcher-kva.example":
+        assert site.signed_by(site.submit(author)) == "xn--bcher-kva.example"
+
+
+@pytest.mark.ci
+def test_mail_waits_while_the_key_is_unreadable(site):
+    os.chmod(site.keys(1), 0o2700)
+    try:
+        with pytest.raises(smtplib.SMTPDataError, match="451"):
+            site.submit(ANN)
+    finally:
+        os.chmod(site.keys(1), 0o2750)
+
+
+@pytest.mark.ci
+def test_another_node_signs_and_takes_bounces(site):
+    site.receive("out@a.example")
+    with site.stack(2) as other:
+        site.receive(site.mta.sent().sender, "daemon@outside.example", "", other)
+        assert other.sent().recipients == [AUTHOR]
+        assert site.signed_by(site.submit(ANN, mta=other)) == "a.example"
+
+
+@pytest.mark.ci
+def test_a_node_that_was_down_catches_up(site):
+    site.add_domain("old.example")
+    wait_until(lambda: signing_selector(site.keys(3), "old.example"))
+    site.cluster.kill(3)
+    site.command("delete", "old.example")
+    site.add_domain("new.example")
+    assert len(site.mx_hosts()) == 3
+    site.cluster.start(3)
+    wait_until(lambda: signing_selector(site.keys(3), "new.example") and
+               not signing_selector(site.keys(3), "old.example"))
+
+
+@pytest.mark.slow
+def test_unavailable_partitions_delete_no_files(site):
+    upload(site.admin, "a.example", "kept.a.example")
+    wait_until(lambda: "kept.a.example" in contents(site.keys(3) + "/sni.cdb"))
+    site.cluster.wait_healthy()
+    site.cluster.kill(3)
+    upload(site.admin, "a.example", "missed.a.example")  # Node 3 can no longer lead this partition.
+    for node in 1, 2:
+        site.cluster.kill(node)
+    site.cluster.start(3)
+    wait_until(lambda: site.cluster.admin(3).metrics()["tidemark_domain_keys_outdated"], step=0.5)
+    assert all(signing_selector(site.keys(3), name) for name in ("a.example", "b.example", SRS))
+    assert "kept.a.example" in contents(site.keys(3) + "/sni.cdb")
+    site.cluster.heal()
+
+
+@pytest.mark.slow
+def test_a_node_that_joins_gets_the_keys_and_an_mx_record(site):
+    node = site.cluster.add()
+    site.enable(node)
+    wait_until(lambda: signing_selector(site.keys(node), "a.example") and len(site.mx_hosts()) == 4)
+    assert contents(site.keys(node) + "/srs.secret") == contents(site.keys(1) + "/srs.secret")
+    site.cluster.ops("drain", "--node", node)
+    site.cluster.ops("remove", "--node", node)
+    wait_until(lambda: len(site.mx_hosts()) == 3)
+
+
+@pytest.mark.slow
+def test_keys_need_a_finalized_cluster(make_cluster, monkeypatch):
+    monkeypatch.setenv("TIDEMARK_PROTOCOL", "9")
+    cluster = make_cluster(partitions=2)
+    admin = cluster.admin(1)
+    add_domain(admin, "a.example")
+    del cluster.env["TIDEMARK_PROTOCOL"]
+    for node in cluster.ids():
+        cluster.ops("restart", "--node", node)
+        cluster.wait_healthy()
+        assert admin.request("POST", "/domains/a.example/dkim/rotate")[0] == 409
+        assert admin.checked("GET", "/domains/a.example/dns")["records"]
+    cluster.ops("finalize")
+    wait_until(lambda: admin.request("POST", "/domains/a.example/dkim/rotate")[0] == 200)
+    pem = upload(admin, "a.example", "a.example")
+    wait_until(lambda: presented(cluster.port(3, "imaps"), "a.example") == pem)
