@@ -129,6 +129,19 @@ class Redirect(Delivery):
             assert edit or b"\r\nFrom: Ann Sender <ann@example.org>\r\n" in self.sent[0].data
 
 
+class Forwarding(Delivery):
+    sender = "The message and its envelope sender are unchanged, as test_forwarding.py checks."
+
+    def __init__(self):
+        super().__init__("action redirect", None, (250, 0, 1), "forwarded to")
+        self.name, self.needs_sieve = "forwarding", True
+
+    def new_user(self, site, messages=0, script=None):
+        user = site.user(messages)
+        user.put("/forwarding", {"to": ["far@outside.example"], "keep_copy": False})
+        return user
+
+
 class Reply(Delivery):
     def sender(self, site):
         action, arguments = self.script.split(" ", 1)
@@ -385,7 +398,7 @@ def rows():
         FileInto("action fileinto", 'fileinto "Trash";', (250, 1, 0), "filed into"),
         Delivery("action discard", "discard;", (250, 0, 0), "discarded"),
         Delivery("action reject", 'reject "No";', (550, 0, 0), "refused"),
-        ExtendedReject(),
+        Forwarding(), ExtendedReject(),
         Redirect("action redirect", 'redirect "x@example.com";', (250, 0, 1), "redirected to"),
         Reply("action vacation", 'vacation "Away";', (250, 1, 1), "auto-replied"),
         Reply("action notify", 'notify "mailto:x@example.com";', (250, 1, 1), "notification sent"),

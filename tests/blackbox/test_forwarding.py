@@ -14,6 +14,7 @@ from mails import simple_mail
 from mtas import Postfix, replaced
 from ports import free_ports
 from server import Server, binary
+from test_backup import Place
 from test_console import console, signed_in, site, tool  # noqa: F401
 from tidemark.configuration import Configuration
 from waiting import wait_until
@@ -49,6 +50,11 @@ def deliver(user, mail=None, sender=SENDER):
 
 def folders(user):
     return {f["name"]: f["messages"] for f in user.get()["folders"] if f["messages"]}
+
+
+def unused_relay():
+    return ('partitions: 4\nsieve: {enabled: true}\nsending: {relay: "smtp://127.0.0.1:%d"}\n'
+            % free_ports(1)[0])
 
 
 def last_step(user):
@@ -197,10 +203,24 @@ def test_a_new_server_forwards_through_postfix(initialized):
     assert "limit on forwarded messages" in json.dumps(s.admin.checked("GET", "/accounts/" + joe))
 
 
+@pytest.mark.slow
+def test_a_deleted_account_is_restored_with_its_forwarding():
+    place = Place(extra=unused_relay())
+    admin, page = place.server.admin, "/accounts/joe/forwarding"
+    try:
+        admin.checked("PUT", page, {"to": [FAR], "keep_copy": False})
+        place.ops("backup")
+        admin.delete("joe")
+        place.ops("restore", "joe", "--into")
+        assert admin.checked("GET", page) == {"to": [FAR], "keep_copy": False, "available": True}
+    finally:
+        assert place.server.stop() == 0
+        place.server.remove()
+
+
 def test_before_an_upgrade_is_finalized():
     """Older nodes would ignore a forward, and do not know the names of senders."""
-    s = Server(env={"TIDEMARK_PROTOCOL": "9"}, extra='partitions: 4\nsieve: {enabled: true}\n'
-               'sending: {relay: "smtp://127.0.0.1:%d"}\n' % free_ports(1)[0]).start()
+    s = Server(env={"TIDEMARK_PROTOCOL": "9"}, extra=unused_relay()).start()
     try:
         s.admin.add("joe", "pw")
         assert s.admin.request("PUT", "/accounts/joe/forwarding", {"to": [FAR]})[0] == 409
