@@ -116,7 +116,7 @@ def pages_of(account):
                 for name in ("cluster", "accounts", "mail", "aliases", "domains", "tokens")}
     operator.update(account=page_of(account.name), trace=page_of(account.name, "/mail"),
                     domain="#/domains/" + account.name.partition("@")[2])
-    shared = "forwarding", "vacation", "password", "sessions"
+    shared = "forwarding", "vacation", "password", "sessions", "security", "audit"
     operator.update({"account-" + name: page_of(account.name, "/" + name) for name in shared})
     return operator, {"me-" + name: "#/me/" + name
                       for name in ("storage", "mail", *shared, "client")}

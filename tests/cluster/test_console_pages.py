@@ -309,6 +309,7 @@ def test_markup_in_every_field_stays_text(cluster, browser):
     client.okay("MOVE 1:* " + imapc.quote(folder))
     expunge(client, folder, "1")
     open_as(browser, cluster, account.name)
+    browser.click("My account")
     browser.click("Passwords")
     submit(browser, "New application password", {"Name": "<s>phone"}, "Create")
     assert secrets(browser)
@@ -722,7 +723,7 @@ def test_every_page_fits_a_phone_and_labels_its_controls(cluster, browser):
             ".filter(e => !(e.hidden || e.ariaLabel || e.labels?.length || e.textContent))"
             ".map(e => e.outerHTML)") == [], name
     browser.click("Menu")
-    browser.click("Overview")
+    browser.click("My account")
     browser.see("Storage by folder")
 
 

@@ -60,7 +60,6 @@ const PAGES = [
   {
     suffix: '/mail',
     label: 'Where is my mail?',
-    labelAmongStaffPages: 'My messages',
     icon: 'search',
     staff: 'help',
     sections: [forwardingNotice, traceSection],
@@ -125,25 +124,32 @@ async function loadAccount(name, isOwn) {
   return { ...account, base, isOwn, mayChange: isOwn || mayChange(account), keepDays: keep.days };
 }
 
-const staffHeading = (account, current) => [
-  heading(account.name, { back: ['Accounts', '#/accounts'], badges: accountBadges(account) }),
+const ownPath = entry => `/me${entry.ownSuffix ?? entry.suffix}`;
+
+const tabBar = (entries, current, hrefOf) =>
   h(
     'nav.tabs',
     { 'aria-label': 'Account' },
-    tabs().map(tab =>
-      h(
-        'a',
-        { href: accountLink(account.name, tab.suffix), 'aria-current': tab === current && 'page' },
-        tab.label,
-      ),
+    entries.map(tab =>
+      h('a', { href: hrefOf(tab), 'aria-current': tab === current && 'page' }, tab.label),
     ),
-  ),
+  );
+
+const staffHeading = (account, current) => [
+  heading(account.name, { back: ['Accounts', '#/accounts'], badges: accountBadges(account) }),
+  tabBar(tabs(), current, tab => accountLink(account.name, tab.suffix)),
 ];
+
+// The menu of staff has only one entry for their own account.
+const ownHeading = ({ name }, current) =>
+  may('accounts')
+    ? [heading('My account', { about: name }), tabBar(PAGES, current, tab => `#${ownPath(tab)}`)]
+    : heading(current.label, { about: name });
 
 const pageOf = (entry, isOwn) => async page => {
   const account = await loadAccount(page.name, isOwn);
   return [
-    isOwn ? heading(entry.label, { about: account.name }) : staffHeading(account, entry),
+    isOwn ? ownHeading(account, entry) : staffHeading(account, entry),
     await Promise.all(entry.sections.map(section => section(account, page))),
   ];
 };
@@ -153,9 +159,4 @@ export const staffAccountPages = () =>
   tabs().map(entry => [`/accounts/*${entry.suffix}`, pageOf(entry, false)]);
 
 export const ownAccountPages = () =>
-  PAGES.map(entry => [
-    `/me${entry.ownSuffix ?? entry.suffix}`,
-    pageOf(entry, true),
-    (may('help') && entry.labelAmongStaffPages) || entry.label,
-    entry.icon,
-  ]);
+  PAGES.map(entry => [ownPath(entry), pageOf(entry, true), entry.label, entry.icon]);

@@ -24,7 +24,7 @@ export const thisBrowserCard = () =>
     'This browser',
     {
       about:
-        'Other browsers appear as “Console” in the recent logins. If you do not recognize a login, change your password.',
+        'Other browsers appear as “Console” in the recent logins. If you do not recognize a login, secure your account on the Security page.',
       buttons: button('Sign out everywhere', signOutEverywhere, 'destructive'),
     },
     facts([['Signed in until', time(session.expires)]]),

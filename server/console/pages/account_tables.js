@@ -81,7 +81,7 @@ export const usageTiles = ({ quota }, ...more) =>
 export function foldersCard(title, folders) {
   const largest = Math.max(1, ...folders.map(folder => folder.bytes));
   const use = folder =>
-    folder.deleted_mail ? 'Uses none of the storage' : folder.special_use?.replaceAll('\\', '');
+    folder.deleted_mail ? 'Not counted as storage' : folder.special_use?.replaceAll('\\', '');
   const name = folder => [
     h('bdi', folder.name),
     use(folder) && use(folder) !== folder.name && badge(use(folder)),

@@ -15,9 +15,9 @@ const entryList = (url, parameters, whenEmpty) =>
       const page = await get(url + query({ ...parameters, after }));
       entries.push(...page.entries);
       const fields = [
-        ['When', entry => time(entry.time)],
-        ['What happened', entry => entry.text],
-        entries.some(entry => entry.address) && ['From', entry => entry.address],
+        ['When', entry => time(entry.time), 'short'],
+        ['What happened', entry => entry.text, 'wide'],
+        entries.some(entry => entry.address) && ['From', entry => entry.address, 'short'],
       ];
       const older = button('Show older entries', () => load(page.next));
       return fill(

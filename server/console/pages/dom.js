@@ -61,6 +61,7 @@ const ICONS = {
   clock: 'M21 12a9 9 0 1 1-18 0 9 9 0 0 1 18 0M12 7v5l3 2',
   reply: 'M9 6l-6 5 6 5M3 11h11q7 0 7 8',
   forward: 'M15 6l6 5-6 5M21 11H10q-7 0-7 8',
+  home: 'M4 11l8-7 8 7v9H4zM10 20v-6h4v6',
   mail: 'M3 5h18v14H3zM3 7l9 6 9-6',
 };
 

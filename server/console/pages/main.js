@@ -17,6 +17,7 @@ import { tokensPage } from './tokens.js';
 import { button, failure, muted, notice } from './widgets.js';
 
 const PROBE_MILLISECONDS = 2000;
+const OWN_START = '/me/storage';
 const app = document.getElementById('app');
 const offline = h('div.offline', { role: 'alert' });
 
@@ -79,8 +80,9 @@ function showFrame() {
           'nav.menu',
           { 'aria-label': 'Main', onclick },
           menuLinks(admin),
-          admin.length > 0 && own.length > 0 && h('p', 'My account'),
-          menuLinks(own),
+          admin.length > 0 && own.length > 0
+            ? h('a', { href: `#${OWN_START}` }, icon('home'), 'My account')
+            : menuLinks(own),
         ),
         h(
           'div.identity',
@@ -116,7 +118,8 @@ function navigate() {
   if (!session) return undefined;
   const links = [...app.querySelectorAll('nav.menu a')];
   if (['', '/'].includes(currentPath())) history.replaceState(null, '', links[0].hash);
-  const here = currentPath().replace(/^\/accounts\/.+\/mail$/, '/mail');
+  let here = currentPath().replace(/^\/accounts\/.+\/mail$/, '/mail');
+  if (here.startsWith('/me/') && !links.some(link => link.hash === `#${here}`)) here = OWN_START;
   for (const link of links) {
     if (`#${here}/`.startsWith(`${link.hash}/`)) link.setAttribute('aria-current', 'page');
     else link.removeAttribute('aria-current');

@@ -60,6 +60,7 @@ async function counters(url) {
   const period = name => key => usage(report[key][name].used, report[key][name].limit);
   return [
     !report.smtp &&
+      may('accounts') &&
       h('div.inset', notice('info', '', 'Mail sent by SMTP is neither counted nor limited.')),
     table(
       [
