@@ -311,7 +311,8 @@ def test_markup_in_every_field_stays_text(cluster, browser):
     open_as(browser, cluster, account.name)
     browser.click("My account")
     browser.click("Passwords")
-    submit(browser, "New application password", {"Name": "<s>phone"}, "Create")
+    submit(browser, "New application password", {"Name": "<s>phone", "Your password": PASSWORD},
+           "Create")
     assert secrets(browser)
     browser.click("Vacation reply")
     browser.fill("Message", "</textarea>" + MARKUP)
