@@ -144,6 +144,19 @@ def test_three_machines_from_nothing(make_site):
     check_machine_leaves(site)
 
 
+@pytest.mark.slow
+def test_the_service_writes_key_files_for_the_signers_group(make_site):
+    """The group mail stands for rspamd's. It must survive a restart of the unit."""
+    site, keys = make_site(1, "systemd"), "/var/lib/tidemark-mta"
+    site.sh(1, "tidemark node init && systemctl stop tidemarkd && chgrp -R mail %s && "
+            "systemctl start tidemarkd && tidemark domain add a.example" % keys)
+    assert "v=DKIM1" in site.sh(1, "tidemark domain dns a.example")
+    site.sh(1, "until test -e %s/a.example.dkim; do sleep 0.1; done" % keys)
+    assert site.sh(1, "cd %s && stat -c '%%n %%U:%%G %%a' . *" % keys).splitlines() == [
+        ". tidemark:mail 2750", "a.example.dkim tidemark:mail 640", "sni.cdb tidemark:mail 600",
+        "srs.secret tidemark:mail 600"]
+
+
 def check_units(site):
     units = "tidemarkd.service tidemark-etcd.service"
     said = site.sh(1, "systemctl is-enabled %s && systemd-analyze verify --man=no %s" % (units, units))
