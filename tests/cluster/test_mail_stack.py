@@ -134,6 +134,7 @@ def test_submitted_mail_passes_dkim_and_spf(site):
     for author in ANN, '"Shop, Inc."\r\n\t<Info@A.example>', '"%s" <%s>' % (ANN, ANN):
         mail = site.submit(author)
         assert (site.signed_by(mail), mail.sender) == ("a.example", ANN), author
+        assert b"\r\nDate: " in mail.data
     assert site.names.spf(ANN) == "pass"
 
 
@@ -145,6 +146,16 @@ def test_a_signature_survives_forwarding(site):
         c.login(ANN, "pw")
         c.sendmail(ANN, ["kim@b.example"], message(ANN, "Kim <kim@b.example> ,\r\n x@Y.example"))
     assert site.signed_by(site.mta.sent()) == "a.example"
+
+
+def test_delivery_and_forwarding_leave_a_message_unchanged(site):
+    name = site.with_script("both", 'keep; redirect "%s";' % FAR)
+    text = message(AUTHOR, "friends", "x" * 1200)
+    site.mta.send([name], text)
+    assert text.partition(b"xxx")[0] in site.mta.sent().data
+    c = site.cluster.connect(1, clusters.Account(name, "pw", None), "INBOX")
+    (_, items), = c.okay("FETCH 1 BODY.PEEK[]").fetches()
+    assert items["BODY[]"].endswith(text)
 
 
 def test_jmap_and_vacation_replies_are_signed(site):

@@ -20,6 +20,10 @@ lmtp_send_xforward_command = yes
 message_size_limit = %(size)d
 mailbox_size_limit = 0
 
+# Signatures must survive delivery and forwarding, so only users' own headers are completed.
+local_header_rewrite_clients = permit_sasl_authenticated
+lmtp_line_length_limit = 0
+
 # Refuse a message during the SMTP session, because a later bounce may go to a forged sender.
 smtpd_relay_restrictions = permit_mynetworks, reject_unauth_destination
 smtpd_recipient_restrictions = check_policy_service %(policy)s
