@@ -35,7 +35,7 @@ struct account_memory {
 	account_memory_done *done;                      /* NULL: there is none */
 	void *data;
 	unsigned attempts;
-	struct loop_alarm pause;
+	struct loop_timer *pause;
 	struct loop_deferred deferred;
 };
 
@@ -80,9 +80,12 @@ static void end(struct account_memory *m, Tm__Outcome outcome)
 
 static void read_all(struct account_memory *m);
 
-static void on_pause(struct loop_alarm *a)
+static void on_pause(void *data)
 {
-	read_all((struct account_memory *)((char *)a - offsetof(struct account_memory, pause)));
+	struct account_memory *m = data;
+
+	loop_timer_free(&m->pause);
+	read_all(m);
 }
 
 static void on_written(void *data, struct ask *a, const Tm__OpResult *r)
@@ -98,8 +101,10 @@ static void on_written(void *data, struct ask *a, const Tm__OpResult *r)
 		return;
 	}
 	/* The more there are, the longer they have to stay out of each other's way. */
-	uint64_t longest = (uint64_t)PAUSE_MILLISECONDS * m->attempts;
-	loop_alarm_set(front_loop(m->front), &m->pause, clock_boot_ns() % longest, on_pause);
+	int32_t longest = PAUSE_MILLISECONDS * (int32_t)m->attempts;
+
+	m->pause = loop_timer_new(front_loop(m->front), on_pause, m);
+	loop_timer_start(m->pause, (uint64_t)g_random_int_range(0, longest), 0);
 }
 
 static Tm__SetMetadataEntry *new_entry(struct ask *a, char *name, struct buf *value)
