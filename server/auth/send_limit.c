@@ -65,13 +65,22 @@ void send_limit_count(struct metrics *m, enum send_verdict verdict)
 
 /* ---- questions ---- */
 
+static char *counter_name(struct ask *a, enum send_scope scope, const char *domain)
+{
+	char *name = g_strconcat(domain, scope == SEND_ALIASES ? SEND_COUNTER_ALIASES : "", NULL);
+	char *copy = arena_strdup(ask_arena(a), span_str(name));
+
+	g_free(name);
+	return copy;
+}
+
 Tm__Op *send_limit_ask_change(struct ask *a, enum send_scope scope, const char *owner)
 {
-	Tm__Op *op = ask_op(a, scope == SEND_DOMAIN ? domain_home(ask_arena(a), owner) : owner,
+	Tm__Op *op = ask_op(a, scope != SEND_ACCOUNT ? domain_home(ask_arena(a), owner) : owner,
 			    TM__OP__WHAT_COUNT_RECIPIENTS);
 
-	if (scope == SEND_DOMAIN)
-		op->count_recipients->domain = arena_strdup(ask_arena(a), span_str(owner));
+	if (scope != SEND_ACCOUNT)
+		op->count_recipients->domain = counter_name(a, scope, owner);
 	ask_needs(a, FEATURE_SEND_LIMITS);
 	return op;
 }
@@ -81,9 +90,9 @@ void send_limit_ask_counter(struct ask *a, enum send_scope scope, const char *ow
 	static char submitted[] = ENTRY_SUBMITTED, forwarded[] = ENTRY_SIEVE_SENT;
 	static char *entries[] = { submitted, forwarded };
 
-	if (scope == SEND_DOMAIN) {
+	if (scope != SEND_ACCOUNT) {
 		directory_ask_row(a, domain_home(ask_arena(a), owner),
-				  domain_counter_key(ask_arena(a), owner));
+				  domain_counter_key(ask_arena(a), counter_name(a, scope, owner)));
 		return;
 	}
 	Tm__ReadMetadata *what = ask_read(a, owner, TM__READ__WHAT_METADATA)->metadata;
@@ -186,7 +195,8 @@ static void refuse_request(struct send_limit *l, bool must_record)
 		end_request(l);
 		return;
 	}
-	log_warn("sending limit reached", LOG_STR("account", l->request.name),
+	log_warn("sending limit reached",
+		 LOG_STR(l->scope == SEND_ALIASES ? "alias" : "account", l->request.name),
 		 LOG_STR("limit", l->scope == SEND_ACCOUNT ? "account" : "domain"));
 	prepare_change(l)->refuse = true;
 	ask_send_op(l->ask, on_refusal_written, l);
@@ -198,7 +208,7 @@ static void pass_counter(struct send_limit *l, Tm__Outcome outcome)
 {
 	if (outcome != TM__OUTCOME__DONE)
 		l->verdict = SEND_UNCOUNTED;
-	if (l->scope == SEND_DOMAIN) {
+	if (l->scope != SEND_ACCOUNT) {
 		end_request(l);
 		return;
 	}
@@ -206,6 +216,8 @@ static void pass_counter(struct send_limit *l, Tm__Outcome outcome)
 	l->scope = SEND_DOMAIN;
 	consult_counter(l);
 }
+
+static void take_recipients(struct send_limit *l);
 
 static void on_counter_read(void *data, struct ask *a, const Tm__ReadFrame *f)
 {
@@ -217,6 +229,8 @@ static void on_counter_read(void *data, struct ask *a, const Tm__ReadFrame *f)
 	if (f->outcome == TM__OUTCOME__DONE &&
 	    !send_counter_allows(&c, l->request.recipients, defaults))
 		refuse_request(l, send_counter_refuse(&c));
+	else if (f->outcome == TM__OUTCOME__DONE && l->scope == SEND_ALIASES)
+		take_recipients(l);
 	else
 		pass_counter(l, f->outcome);
 }
@@ -230,6 +244,18 @@ static void on_counter_taken(void *data, struct ask *a, const Tm__OpResult *r)
 		pass_counter(data, r->outcome);
 }
 
+static void take_recipients(struct send_limit *l)
+{
+	struct send_limits defaults = send_limit_defaults(front_config(l->front), l->scope);
+	Tm__CountRecipients *op = prepare_change(l);
+
+	op->take = l->request.recipients;
+	op->hour_max = defaults.max[SEND_HOUR];
+	op->day_max = defaults.max[SEND_DAY];
+	ask_send_op(l->ask, on_counter_taken, l);
+}
+
+/* The aliases' counter is read first, so that a stranger's flood causes no write per refusal. */
 static void consult_counter(struct send_limit *l)
 {
 	const struct config *c = front_config(l->front);
@@ -237,18 +263,12 @@ static void consult_counter(struct send_limit *l)
 	if (counter_owner(l) == NULL ||
 	    !router_knows(front_router(l->front), FEATURE_SEND_LIMITS)) {
 		end_request(l);
-	} else if (l->request.action == SEND_CHECK) {
+	} else if (l->request.action == SEND_CHECK || l->scope == SEND_ALIASES) {
 		send_limit_ask_counter(l->ask, l->scope, counter_owner(l));
 		ask_within(l->ask, (uint32_t)c->sending.counter_timeout_ms);
 		ask_send_read(l->ask, on_counter_read, l);
 	} else {
-		struct send_limits defaults = send_limit_defaults(c, l->scope);
-		Tm__CountRecipients *op = prepare_change(l);
-
-		op->take = l->request.recipients;
-		op->hour_max = defaults.max[SEND_HOUR];
-		op->day_max = defaults.max[SEND_DAY];
-		ask_send_op(l->ask, on_counter_taken, l);
+		take_recipients(l);
 	}
 }
 
@@ -267,7 +287,9 @@ struct send_limit *send_limit_start(struct front *f, const struct send_request *
 	l->request.key = arena_strdup(ask_arena(a), span_str(r->key));
 	l->request.name = arena_strdup(ask_arena(a), span_str(r->name));
 	l->domain = domain_of_address(ask_arena(a), r->name);
-	l->scope = r->action == SEND_TAKE_DOMAIN ? SEND_DOMAIN : SEND_ACCOUNT;
+	l->scope = r->action == SEND_TAKE_DOMAIN    ? SEND_DOMAIN
+		   : r->action == SEND_TAKE_ALIASES ? SEND_ALIASES
+						    : SEND_ACCOUNT;
 	l->deadline = loop_timer_new(front_loop(f), on_counter_late, l);
 	loop_timer_start(l->deadline, front_config(f)->sending.counter_timeout_ms, 0);
 	ask_hold(a);

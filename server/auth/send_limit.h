@@ -17,14 +17,15 @@ struct front;
 struct metrics;
 struct send_limit;
 
-enum send_scope { SEND_ACCOUNT, SEND_DOMAIN };
+enum send_scope { SEND_ACCOUNT, SEND_DOMAIN, SEND_ALIASES };
 enum send_verdict { SEND_ALLOWED, SEND_UNCOUNTED, SEND_ACCOUNT_LIMITED, SEND_DOMAIN_LIMITED };
 
 struct send_request {
 	enum {
 		SEND_CHECK, /* counts nothing */
 		SEND_TAKE,
-		SEND_TAKE_DOMAIN, /* The caller has charged the account, and refunds it. */
+		SEND_TAKE_DOMAIN,  /* The caller has charged the account, and refunds it. */
+		SEND_TAKE_ALIASES, /* `name` is an alias, and there is no account. */
 	} action;
 	const char *key;
 	const char *name; /* the account's current name, which determines its domain */

@@ -140,7 +140,8 @@ static const struct option rows[] = {
 	  .doc = "Like sending.mails-per-hour, but per 24 hours." },
 	{ "sending.domain-mails-per-hour", OPTION_NUMBER, AT(sending.domain_hour_max),
 	  .max = 100000000, .preset = "0", .reloadable = true,
-	  .doc = "Like sending.mails-per-hour, but shared by all accounts of one domain." },
+	  .doc = "Like sending.mails-per-hour, but shared by all accounts of one domain. With "
+		 "sending.limit-smtp, its aliases may forward to as many outside recipients." },
 	{ "sending.domain-mails-per-day", OPTION_NUMBER, AT(sending.domain_day_max),
 	  .max = 1000000000, .preset = "0", .reloadable = true,
 	  .doc = "Like sending.domain-mails-per-hour, but per 24 hours." },

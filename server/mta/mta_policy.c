@@ -28,7 +28,9 @@ struct policy_session {
 	struct mta_submission submission;
 	const char *sender, *address; /* of the request, in the dialog's arena */
 	uint64_t size;
-	bool is_queued;
+	bool is_queued, counts_forwards;
+	uint32_t forwards; /* the outside targets that must be counted */
+	struct send_limit *forward_limit;
 };
 
 static struct policy_session *policy_session_of(void *data)
@@ -116,10 +118,40 @@ static void refuse_full(struct policy_session *s, const struct resolution *r)
 			 "the account is over quota");
 }
 
+static void on_forwards_counted(void *data, enum send_verdict verdict)
+{
+	struct policy_session *s = policy_session_of(data);
+
+	s->forward_limit = NULL;
+	if (verdict == SEND_DOMAIN_LIMITED)
+		refuse_recipient(s, "450 4.7.1",
+				 "Too much mail is being forwarded, try again later",
+				 "the domain's aliases have reached their limit");
+	else
+		answer_action(&s->dialog, MTA_ACCEPTED, "DUNNO");
+}
+
+/* Forwards are counted at RCPT, because the request at the end of a message lists no recipients. */
+static void on_submitter_checked(struct dialog *d, enum mta_outcome outcome, const char *action)
+{
+	struct policy_session *s = policy_session_of(d);
+	const struct send_request request = { .action = SEND_TAKE_ALIASES,
+					      .key = "",
+					      .name = s->address,
+					      .recipients = s->forwards };
+
+	if (outcome == MTA_ACCEPTED && s->forwards > 0)
+		s->forward_limit =
+			send_limit_start(d->client.front, &request, on_forwards_counted, s);
+	else
+		answer_action(d, outcome, action);
+}
+
 static void on_recipient_resolved(void *data, const struct resolution *r)
 {
 	struct policy_session *s = policy_session_of(data);
 
+	s->forwards = s->counts_forwards ? (uint32_t)r->outside_count : 0;
 	s->submission.is_recipient_unknown =
 		r->status == RESOLVER_UNKNOWN && s->recipient.is_hosted;
 	if (r->status == RESOLVER_UNAVAILABLE)
@@ -129,7 +161,7 @@ static void on_recipient_resolved(void *data, const struct resolution *r)
 	else if (r->status == RESOLVED && are_all_full(r))
 		refuse_full(s, r);
 	else
-		mta_submission_check(&s->submission, answer_action);
+		mta_submission_check(&s->submission, on_submitter_checked);
 }
 
 /* Returns the recipient as the sender wrote it, for the log and the history. */
@@ -183,6 +215,8 @@ static bool take_policy(struct dialog *d, struct span in)
 	s->address = arena_strdup(dialog_arena(d), r.recipient);
 	s->size = r.size;
 	s->is_queued = span_is(r.context, "queue");
+	s->counts_forwards = !s->is_queued && span_is(r.state, "RCPT") &&
+			     front_config(d->client.front)->sending.limits_smtp;
 	dialog_wait(d);
 	if (!mta_is_sender_request(&r) && r.recipient.bytes > 0)
 		check_recipient(s);
@@ -197,6 +231,7 @@ static void on_policy_closed(struct dialog *d, enum conn_end why)
 
 	(void)why;
 	mta_recipient_drop(&s->recipient);
+	send_limit_drop(&s->forward_limit);
 	mta_submission_drop(&s->submission);
 	dialog_go_on(d);
 }

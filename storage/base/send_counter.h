@@ -3,6 +3,7 @@
  *
  *   submissions by SMTP and JMAP    the account's annotation ENTRY_SUBMITTED
  *   the same for a whole domain     a row of the directory
+ *   forwards by a domain's aliases  another row
  *   forwards and automatic replies  the account's annotation ENTRY_SIEVE_SENT
  *
  * The op CountRecipients changes a counter. JMAP and Sieve instead write the account's counter in
@@ -21,6 +22,9 @@
 
 enum { SEND_COUNTER_HOURS = 25 }; /* a day, wherever in an hour it begins */
 enum send_period { SEND_HOUR, SEND_DAY, SEND_PERIODS };
+
+/* Appended to a domain, in CountRecipients and in the row's key, for the counter of its aliases. */
+#define SEND_COUNTER_ALIASES "/aliases"
 
 /* Values of an own limit. */
 #define SEND_LIMIT_DEFAULT UINT64_C(0)

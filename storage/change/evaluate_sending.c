@@ -5,6 +5,7 @@
 #include "storage/change/evaluate_directory.h"
 #include "storage/change/evaluate_parts.h"
 
+#include <glib.h>
 #include <string.h>
 
 /* Applies the op to a stored counter. Returns false if the recipients would exceed a limit. */
@@ -82,8 +83,12 @@ enum evaluated evaluate_count_recipients(struct evaluation *e, const Tm__CountRe
 
 void eval_delete_domain_counter(struct evaluation *e, const char *domain)
 {
-	const char *key = domain_counter_key(e->arena, domain);
+	char *aliases = g_strconcat(domain, SEND_COUNTER_ALIASES, NULL);
+	const char *keys[] = { domain_counter_key(e->arena, domain),
+			       domain_counter_key(e->arena, aliases) };
 
-	if (eval_directory_row(e, key) != NULL)
-		eval_directory_put(e, key, NULL);
+	for (size_t i = 0; i < G_N_ELEMENTS(keys); i++)
+		if (eval_directory_row(e, keys[i]) != NULL)
+			eval_directory_put(e, keys[i], NULL);
+	g_free(aliases);
 }

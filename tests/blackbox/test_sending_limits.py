@@ -9,11 +9,12 @@ import pytest
 
 from jmap_sender import Sender, envelope
 from mails import simple_mail
-from mtac import Policy, add_domain, edit_config, serve_mta, tidemark
+from mtac import Policy, add_alias, add_domain, edit_config, serve_mta, tidemark
 from mtas import Exim, Postfix
 from server import ROOT, Admin, binary
 from smtp_relay import Relay
-from submissions import FAR, begin, check_ended_sessions, check_limit, counts, logged_in, submit
+from submissions import (FAR, begin, check_ended_sessions, check_limit, counts, delivered,
+                         logged_in, submit)
 from tidemark.machine import Machine
 from tidemark.node.shared_sections import SECTIONS_FILE, adopt_sections, offer_sections
 from waiting import wait_until
@@ -204,6 +205,25 @@ def test_a_message_does_not_wait_for_slow_counters_and_is_counted_later(relay, t
 @pytest.mark.parametrize("check", [check_limit, check_ended_sessions])
 def test_through_a_real_mta(server, mta, check):
     check(mta, server.admin, new_domain(server)[1])
+
+
+def test_aliases_forward_within_a_limit_of_their_own(server, mta):
+    domain, joe, _ = new_domain(server)
+    page, club, info = "/domains/%s/sending" % domain, "club@" + domain, "info@" + domain
+    add_alias(server.admin, club, joe, *("%d@outside.example" % i for i in range(4)))
+    add_alias(server.admin, info, joe)
+    mta.send([club], simple_mail())
+    assert len(delivered(mta)) == 4
+    assert [mta.rcpt(to) for to in (club.upper(), club, info)] == [250, 450, 250]
+    with logged_in(mta, joe) as c:
+        assert begin(c, joe, club, FAR) == [450, 250]
+    assert server.admin.checked("GET", page)["aliases"]["last_refused"]
+    assert counts(server.admin, joe) == [0, 0, 0]
+    for change in ("PUT", page, {"day": 12}), ("DELETE", page):
+        server.admin.checked(*change)
+        assert mta.rcpt(club) == 250
+    server.admin.checked("DELETE", "/domains/" + domain)
+    wait_until(lambda: server.admin.request("GET", page)[0] == 404)
 
 
 def test_a_restart_neither_ends_nor_revives_a_connection(server, mta):

@@ -5,7 +5,8 @@ from tidemark.admin import Admin, Json
 from tidemark.cli.parser import Given
 from tidemark.terminal import Terminal, time_text
 
-COUNTERS = {"account": "sent mail", "forwards": "forwards and replies", "domain": "whole domain"}
+COUNTERS = {"account": "sent mail", "forwards": "forwards and replies", "domain": "whole domain",
+            "aliases": "forwards by aliases"}
 
 
 def apply_changes(admin: Admin, page: str, given: Given) -> None:

@@ -10,7 +10,8 @@
 
 struct sending_report {
 	struct pending *pending;
-	json_t *json; /* NULL until a counter has been read */
+	const char *domain; /* NULL: the report is about an account */
+	json_t *json;       /* NULL until a counter has been read */
 	sending_report_then *then;
 	void *data;
 };
@@ -41,16 +42,34 @@ static void add_counter(struct sending_report *r, const char *key, const struct 
 					    admin_json_or_null(is_recent ? c->refused : 0)));
 }
 
+static void add_domain_counter(struct sending_report *r, const char *key, const Tm__ReadFrame *f)
+{
+	const struct config *c = front_config(r->pending->accounts->front);
+	const struct send_counter counter = send_limit_counter_of(f);
+
+	if (f->outcome == TM__OUTCOME__DONE)
+		add_counter(r, key, &counter, send_limit_defaults(c, SEND_DOMAIN));
+}
+
+static void on_alias_counter(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	struct sending_report *r = data;
+
+	(void)a;
+	add_domain_counter(r, "aliases", f);
+	r->then(r->data, TM__OUTCOME__DONE, r->json);
+}
+
 static void on_domain_counter(void *data, struct ask *a, const Tm__ReadFrame *f)
 {
 	struct sending_report *r = data;
-	const struct send_counter counter = send_limit_counter_of(f);
 
-	(void)a;
-	if (f->outcome == TM__OUTCOME__DONE)
-		add_counter(r, "domain", &counter,
-			    send_limit_defaults(front_config(r->pending->accounts->front),
-						SEND_DOMAIN));
+	add_domain_counter(r, "domain", f);
+	if (r->domain != NULL && r->json != NULL) {
+		send_limit_ask_counter(a, SEND_ALIASES, r->domain);
+		ask_send_read(a, on_alias_counter, r);
+		return;
+	}
 	r->then(r->data, r->json != NULL ? TM__OUTCOME__DONE : f->outcome, r->json);
 }
 
@@ -90,6 +109,7 @@ void sending_report_read(struct pending *p, const char *domain, sending_report_t
 		send_limit_ask_counter(p->ask, SEND_ACCOUNT, p->key);
 		ask_send_read(p->ask, on_account_counters, r);
 	} else {
+		r->domain = arena_strdup(ask_arena(p->ask), span_str(domain));
 		send_limit_ask_counter(p->ask, SEND_DOMAIN, domain);
 		ask_send_read(p->ask, on_domain_counter, r);
 	}

@@ -258,7 +258,8 @@ static const struct named {
 	{ "Sending",
 	  "The counters that apply. `forwards` includes automatic replies. `smtp` is "
 	  "true if SMTP submission is counted and limited.",
-	  "smtp*:boolean account:SendCounter forwards:SendCounter domain:SendCounter" },
+	  "smtp*:boolean account:SendCounter forwards:SendCounter domain:SendCounter "
+	  "aliases:SendCounter" },
 	{ "AppPassword",
 	  "An application password. `last_used` is null if the password was never used.",
 	  "name*:string created*:time created_by*:string? last_used*:time?" },

@@ -10,6 +10,7 @@ struct sending_call {
 	struct pending *pending;
 	char *domain;                /* NULL: the request is about an account */
 	Tm__CountRecipients *change; /* NULL: it only reads */
+	enum send_scope scope;       /* of the counter that is being read or changed */
 };
 
 static void on_sending_report(void *pending, Tm__Outcome outcome, json_t *report)
@@ -20,47 +21,59 @@ static void on_sending_report(void *pending, Tm__Outcome outcome, json_t *report
 		pending_failed(pending, outcome);
 }
 
+static void change_counter_of(struct sending_call *c, enum send_scope scope);
+
+/* A domain's limits and resets also apply to the counter of its aliases. */
 static void on_counter_changed(void *data, struct ask *a, const Tm__OpResult *r)
 {
 	struct sending_call *c = data;
 
 	(void)a;
-	if (r->outcome == TM__OUTCOME__DONE)
+	if (r->outcome == TM__OUTCOME__DONE && c->scope == SEND_DOMAIN)
+		change_counter_of(c, SEND_ALIASES);
+	else if (r->outcome == TM__OUTCOME__DONE)
 		sending_report_read(c->pending, c->domain, on_sending_report, c->pending);
 	else
 		pending_failed(c->pending, r->outcome);
 }
 
-static void run_sending_call(struct sending_call *c)
+static void change_counter_of(struct sending_call *c, enum send_scope scope)
 {
 	struct pending *p = c->pending;
+	Tm__Op *op = send_limit_ask_change(p->ask, scope, c->domain == NULL ? p->key : c->domain);
 
-	if (c->change == NULL) {
-		sending_report_read(p, c->domain, on_sending_report, p);
-		return;
-	}
-	Tm__Op *op = c->domain == NULL ? send_limit_ask_change(p->ask, SEND_ACCOUNT, p->key)
-				       : send_limit_ask_change(p->ask, SEND_DOMAIN, c->domain);
-
+	c->scope = scope;
 	c->change->domain = op->count_recipients->domain;
 	op->count_recipients = c->change;
 	ask_send_op(p->ask, on_counter_changed, c);
+}
+
+static void run_sending_call(struct sending_call *c)
+{
+	if (c->change == NULL)
+		sending_report_read(c->pending, c->domain, on_sending_report, c->pending);
+	else
+		change_counter_of(c, c->domain == NULL ? SEND_ACCOUNT : SEND_DOMAIN);
 }
 
 static void on_existing_counter(void *data, struct ask *a, const Tm__ReadFrame *f)
 {
 	struct sending_call *c = data;
 
-	(void)a;
-	if (f->outcome != TM__OUTCOME__DONE)
+	if (f->outcome != TM__OUTCOME__DONE) {
 		pending_failed(c->pending, f->outcome);
-	else if (directory_row_of(f) == NULL)
-		pending_error(c->pending, HTTP_NOT_FOUND, "no such domain");
-	else
+	} else if (directory_row_of(f) != NULL) {
 		run_sending_call(c);
+	} else if (c->scope == SEND_ALIASES) {
+		pending_error(c->pending, HTTP_NOT_FOUND, "no such domain");
+	} else {
+		c->scope = SEND_ALIASES;
+		send_limit_ask_counter(a, c->scope, c->domain);
+		ask_send_read(a, on_existing_counter, c);
+	}
 }
 
-/* A domain that has not been added also has a counter, once one of its accounts has sent mail. */
+/* A domain that has not been added also has a counter, once it has sent or forwarded mail. */
 static void on_sending_domain(void *data, struct ask *a, Tm__Outcome outcome,
 			      const Tm__DomainRow *row)
 {
@@ -71,7 +84,8 @@ static void on_sending_domain(void *data, struct ask *a, Tm__Outcome outcome,
 	} else if (domain_is_added(row)) {
 		run_sending_call(c);
 	} else {
-		send_limit_ask_counter(a, SEND_DOMAIN, c->domain);
+		c->scope = SEND_DOMAIN;
+		send_limit_ask_counter(a, c->scope, c->domain);
 		ask_send_read(a, on_existing_counter, c);
 	}
 }

@@ -10,6 +10,7 @@ const COUNTERS = {
   account: 'Sent mail',
   forwards: 'Forwards and automatic replies',
   domain: 'Whole domain',
+  aliases: 'Forwards by aliases',
 };
 
 function parseLimit(text) {
