@@ -33,7 +33,7 @@ struct lmtp_recipient {
 	uint32_t magic;
 	char *address;
 	char *original; /* the address that the sender has used, if it differs; or NULL */
-	bool is_alias;
+	bool is_alias, is_bound;
 	char *account; /* its key */
 	char *name;
 	bool is_suspended;
@@ -138,6 +138,16 @@ void lmtp_recipient_set_original(struct lmtp_recipient *r, struct span address)
 	assert(r->original == NULL);
 	if (address.bytes > 0 && !span_eq(address, span_str(r->address)))
 		r->report.address = r->original = must_strdup(address);
+}
+
+void lmtp_recipient_set_bound(struct lmtp_recipient *r, bool is_bound)
+{
+	r->is_bound = is_bound;
+}
+
+bool lmtp_recipient_is_bound(const struct lmtp_recipient *r)
+{
+	return r->is_bound;
 }
 
 void lmtp_recipient_set_scripts(struct lmtp_recipient *r, const struct scripts_result *read,

@@ -31,6 +31,9 @@ struct lmtp_recipient *lmtp_recipient_new(struct span address,
 void lmtp_recipient_set_names(struct lmtp_recipient *r, unsigned names);
 /* Copies the original recipient for scripts and the history, unless it is empty or the same. */
 void lmtp_recipient_set_original(struct lmtp_recipient *r, struct span address);
+/* A message for a bound address (bound_address.h) waits in the queue if the account is full. */
+void lmtp_recipient_set_bound(struct lmtp_recipient *r, bool is_bound);
+bool lmtp_recipient_is_bound(const struct lmtp_recipient *r);
 /* Copies the script that filters the recipient's messages, and takes over its charge. */
 void lmtp_recipient_set_scripts(struct lmtp_recipient *r, const struct scripts_result *read,
 				struct memory_charge charge);

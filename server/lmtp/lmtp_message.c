@@ -66,9 +66,11 @@ static void on_ready(void *data)
 }
 
 /* An outcome as a reply, and what is counted: 2, 4 or 5. */
-static int outcome_reply(const struct lmtp *lm, Tm__Outcome outcome, const char **ret)
+static int outcome_reply(const struct lmtp *lm, const struct lmtp_recipient *r, Tm__Outcome outcome,
+			 const char **ret)
 {
-	if (outcome == TM__OUTCOME__OVER_QUOTA && atomic_load(&lm->defers_over_quota)) {
+	if (outcome == TM__OUTCOME__OVER_QUOTA &&
+	    (lmtp_recipient_is_bound(r) || atomic_load(&lm->defers_over_quota))) {
 		*ret = "452 4.2.2";
 		return 4;
 	}
@@ -155,7 +157,7 @@ static void on_answer(void *data, struct lmtp_recipient *r, Tm__Outcome outcome)
 	struct lmtp_session *s = lmtp_session_of(data);
 	bool rejected = lmtp_recipient_reason(r) != NULL;
 	const char *code = "550 5.7.1", *why = "rejected by a filter";
-	int kind = rejected ? 5 : outcome_reply(lmtp_of(s), outcome, &code);
+	int kind = rejected ? 5 : outcome_reply(lmtp_of(s), r, outcome, &code);
 
 	counter_add(kind == 2   ? lmtp_of(s)->delivered
 		    : kind == 5 ? lmtp_of(s)->refused

@@ -192,6 +192,7 @@ static void add_recipient(struct lmtp_session *s, const struct resolved_account 
 	g_free(address);
 	g_free(folder);
 	s->has_short_names = strchr(a->key, '@') == NULL;
+	lmtp_recipient_set_bound(r, l->is_bound);
 	lmtp_recipient_set_names(r, style);
 	lmtp_recipient_set_original(r, buf_span(&l->original));
 	if (a->has_entry && !a->is_full && lmtp_of(s)->filters.sieve != NULL)

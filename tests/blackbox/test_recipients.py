@@ -113,6 +113,20 @@ def test_a_bound_address_follows_its_account_and_no_other(s, user):
     assert deliver(s, bound) == 550
 
 
+def test_a_copy_that_waits_for_space_is_traced_as_one_deferred_message(s):
+    _, joe = new_domain(s, "joe")
+    page, mail = "/accounts/" + joe, simple_mail(body="0123456789\r\n" * 1000)
+    s.admin.checked("PUT", page + "/quota", {"storage": 10240})
+    with Lmtp(s.host, s.ports["lmtp"]) as m:
+        m.lhlo()
+        assert m.deliver(bind(s, joe), mail)[1][0].code == 452
+        wait_until(lambda: s.admin.checked("GET", page + "/trace")["mails"])
+        s.admin.checked("PUT", page + "/quota", {"storage": None})
+        assert m.deliver(bind(s, joe), mail)[1][0].code == 250
+    traced, = s.admin.checked("GET", page + "/trace")["mails"]
+    assert [step["text"].split()[0] for step in traced["steps"]] == ["deferred:", "arrived"]
+
+
 def test_a_bound_address_is_valid_only_in_the_queue(s):
     domain, joe = new_domain(s, "joe")
     bound, = bind(s, joe)
