@@ -1,10 +1,12 @@
 /* mta_submission.c: the account's row -> the login -> the sender -> the limits. */
 #include "server/mta/mta_submission.h"
 
+#include "replication/router/label.h"
 #include "server/auth/account_name.h"
 #include "server/auth/sender_check.h"
 #include "server/auth/sender_rule.h"
 #include "server/config/config.h"
+#include "server/front/history_note.h"
 #include "server/front/name_read.h"
 #include "storage/base/account_row.h"
 #include "storage/base/err.h"
@@ -16,6 +18,28 @@
 
 /* ---- the limits ---- */
 
+/* Unlike SUBMITTED, the kind NOT_KEPT has a rate limit, so a spammer cannot fill the history. */
+static void trace_deferral(struct mta_submission *s, const char *owner)
+{
+	Tm__Arrival message = TM__ARRIVAL__INIT;
+
+	if (s->is_traced)
+		return;
+	s->is_traced = true;
+	message.sender = label_text(span_str(s->sender));
+	message.recipient = label_text(span_str(s->recipient));
+	message.decision =
+		g_strdup_printf("could not be sent: the %s had reached its sending limit", owner);
+	history_note_send(s->dialog->client.front,
+			  &(struct history_note){ .account = s->limits.key,
+						  .account_id = s->limits.id,
+						  .kind = TM__HISTORY_KIND__NOT_KEPT,
+						  .message = &message });
+	g_free(message.decision);
+	g_free(message.recipient);
+	g_free(message.sender);
+}
+
 static void on_limits_checked(void *data, enum send_verdict verdict)
 {
 	struct mta_submission *s = data;
@@ -23,9 +47,11 @@ static void on_limits_checked(void *data, enum send_verdict verdict)
 	s->limit = NULL;
 	s->is_counter_down = verdict == SEND_UNCOUNTED;
 	if (verdict == SEND_ACCOUNT_LIMITED) {
+		trace_deferral(s, "account");
 		s->then(s->dialog, MTA_DEFERRED,
 			"450 4.7.1 This account has reached its sending limit, try again later");
 	} else if (verdict == SEND_DOMAIN_LIMITED) {
+		trace_deferral(s, "domain");
 		s->then(s->dialog, MTA_DEFERRED,
 			"450 4.7.1 Your domain has reached its sending limit, try again later");
 	} else {
@@ -173,6 +199,7 @@ void mta_submission_prepare(struct mta_submission *s, struct dialog *d,
 	mta_parse_client_address(r->client_address, address);
 	s->login = arena_strdup(dialog_arena(d), r->login);
 	s->sender = arena_strdup(dialog_arena(d), r->sender);
+	s->recipient = arena_strdup(dialog_arena(d), r->recipient);
 	s->stamp = mta_logins_find(mta_logins_of(d),
 				   &(struct mta_client){ r->process, address, r->login });
 	s->limits = limits_for(s, r);

@@ -26,7 +26,7 @@ struct mta_submission {
 	mta_submission_then *then;
 
 	/* The request. Its strings are in the dialog's arena. */
-	const char *login, *sender;
+	const char *login, *sender, *recipient;
 	uint64_t stamp; /* of the login; 0: it is unknown */
 	bool checks_login, checks_sender, checks_limits;
 	struct send_request limits;
@@ -35,6 +35,7 @@ struct mta_submission {
 	/* The message. Postfix does not report the number of its recipients before DATA. */
 	uint64_t instance;
 	uint32_t accepted;
+	bool is_traced;       /* Its deferral is in the account's history. */
 	bool is_counter_down; /* Further recipients do not wait for it again. */
 
 	struct ask *ask;

@@ -4,6 +4,7 @@ import contextlib
 
 from mails import simple_mail
 from mtac import Policy
+from waiting import wait_until
 
 FAR = "far@outside.example"
 
@@ -55,6 +56,7 @@ def check_limit(mta, admin, name):
         admin.checked("DELETE", page)
         assert c.rcpt(to[3])[0] == c.data(simple_mail())[0] == 250
     assert delivered(mta) == to
+    wait_until(lambda: "sending limit" in str(admin.checked("GET", "/accounts/%s/trace" % name)))
 
 
 def check_ended_sessions(mta, admin, name):
