@@ -53,7 +53,7 @@ def test_the_default_postmaster_is_that_of_postfix(s):
         assert [m.recipients for m in p.sink.mails] == [["root@hq.example"]] * 2
 
 
-@pytest.mark.slow
+@pytest.mark.ci
 def test_submission_resumes_after_a_restart(s):
     with Postfix(s.config) as p:
         with pytest.raises(OSError):

@@ -21,7 +21,7 @@ from mtas import USER, Exim, Postfix
 from ports import free_ports
 from waiting import wait_until
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.ci
 
 NUMBERS = itertools.count()
 FAR = "far@outside.example"
@@ -83,7 +83,8 @@ def service():
         cluster.end()
 
 
-@pytest.fixture(scope="module", params=MTAS)
+@pytest.fixture(scope="module", params=["postfix", "exim",
+                                        pytest.param("exim-dovecot", marks=pytest.mark.slow)])
 def running_mta(request, service):
     service.cluster.heal()
     with MTAS[request.param](service.config) as mta:
@@ -114,6 +115,7 @@ def login_code(mta, name, password, source=USER):
             return e.smtp_code
 
 
+@pytest.mark.slow
 def test_recipients_are_refused_before_the_message(service, mta):
     domain = service.domain()
     new = "new@" + domain
@@ -133,6 +135,7 @@ def test_recipients_are_refused_before_the_message(service, mta):
     assert mta.rcpt(FAR) // 100 == mta.rcpt("demo@outside.example") // 100 == 5
 
 
+@pytest.mark.slow
 def test_aliases_and_a_catch_all(service, mta):
     domain = service.domain()
     joe, ann = service.accounts(domain, "joe", "ann")
@@ -169,6 +172,7 @@ def test_an_alias_to_international_domains(service, mta):
     assert len(service.inbox("eva@xn--bcher-kva." + domain)) == 1
 
 
+@pytest.mark.slow
 def test_an_accepted_copy_waits_for_space(service, mta):
     domain = service.domain()
     joe, full = service.accounts(domain, "joe", "full")
@@ -212,6 +216,7 @@ def test_queued_mail_follows_its_account_through_a_swap(service, mta):
     assert all("X-To: " + address in text for address in used) and ".invalid" not in text
 
 
+@pytest.mark.slow
 def test_queued_mail_outlives_the_former_domain_of_its_account(service, mta):
     domain, new = service.domain(), "joe@" + service.domain()
     joe, = service.accounts(domain, "joe")
@@ -226,6 +231,7 @@ def test_queued_mail_outlives_the_former_domain_of_its_account(service, mta):
     wait_until(lambda: service.inbox(new) or mta.retry(), step=0.2)
 
 
+@pytest.mark.slow
 def test_queued_mail_never_reaches_a_later_account(service, mta):
     joe, = service.accounts(service.domain(), "joe")
     queue_for(service, mta, joe, joe)
@@ -277,6 +283,7 @@ def test_clients_cannot_use_a_bound_address(service, mta):
         c.sendmail(joe, [bound], simple_mail())
 
 
+@pytest.mark.slow
 def test_long_addresses_are_delivered(service, mta):
     domain = service.domain()
     joe, = service.accounts(domain, "joe")
@@ -286,12 +293,14 @@ def test_long_addresses_are_delivered(service, mta):
     assert forwarded(mta) == [] and len(service.inbox(joe)) == len(lengths)
 
 
+@pytest.mark.slow
 def test_the_postmaster(service, mta):
     for to in "postmaster@" + service.domain(), "Postmaster":
         mta.send([to], simple_mail())
     assert forwarded(mta) == [("forged@victim.example", "root@hq.example")] * 2
 
 
+@pytest.mark.slow
 def test_logins(service, mta):
     joe, = service.accounts(service.domain(), "joe")
     assert [login_code(mta, joe, password) for password in ("wrong", "pw")] == [535, 235]
@@ -313,6 +322,7 @@ def test_logins(service, mta):
         c.sendmail(joe, [FAR], simple_mail())
 
 
+@pytest.mark.slow
 def test_senders(service, mta):
     domain = service.domain()
     joe, ann = service.accounts(domain, "joe", "ann")
@@ -330,12 +340,14 @@ def test_senders(service, mta):
     assert forwarded(mta) == [(sender, FAR) for sender in allowed]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("check", [submissions.check_limit, submissions.check_ended_sessions])
 def test_submissions(service, mta, check):
     joe, = service.accounts(service.domain(), "joe")
     check(mta, service.cluster.admin(2), joe)
 
 
+@pytest.mark.slow
 def test_a_renamed_account(service, mta):
     domain = service.domain()
     old, = service.accounts(domain, "old")
@@ -352,6 +364,7 @@ def test_a_renamed_account(service, mta):
     assert len(service.inbox(new)) == 5
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mail, code", [("accept", 250), ("defer", 450), ("reject", 550)])
 def test_a_suspended_domain(service, mta, mail, code):
     domain = service.domain()
@@ -370,6 +383,7 @@ def test_a_suspended_domain(service, mta, mail, code):
         mta.send([team], simple_mail())
 
 
+@pytest.mark.slow
 def test_no_message_is_lost_or_refused_when_a_leader_dies(service, mta):
     cluster, domain = service.cluster, service.domain()
     cluster.wait_spread()
@@ -389,6 +403,7 @@ def test_no_message_is_lost_or_refused_when_a_leader_dies(service, mta):
         assert [sum(b"number %d" % i in m for m in messages) for i in range(6)] == [1] * 6
 
 
+@pytest.mark.slow
 def test_everything_is_deferred_while_the_node_is_down(service, mta):
     joe, = service.accounts(service.domain(), "joe")
     with contextlib.closing(mta.connect_for_submission()) as c:
@@ -402,6 +417,7 @@ def test_everything_is_deferred_while_the_node_is_down(service, mta):
     wait_until(lambda: mta.rcpt(joe) == 250, step=0.2)
 
 
+@pytest.mark.slow
 def test_an_unavailable_partition_is_never_unknown(service):
     cluster = service.cluster
     cluster.heal()
