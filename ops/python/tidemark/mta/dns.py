@@ -6,10 +6,10 @@ import re
 
 from tidemark import options
 from tidemark.account_names import ascii_domain
-from tidemark.admin import AdminError, Json, local_or_given
+from tidemark.admin import Json, local_or_given
 from tidemark.cli.common import CONFIG
 from tidemark.cli.parser import Given
-from tidemark.messages import Usage, print_json, say
+from tidemark.messages import Trouble, Usage, print_json, say
 from tidemark.mta.settings import printed_by_server
 
 
@@ -31,7 +31,7 @@ def find_records(given: Given, domain: str) -> Json:
     if given.admin or given.config == CONFIG.default:
         try:
             return local_or_given(given.admin, given.token).get("/domains/%s/dns" % domain)
-        except AdminError as e:
+        except Trouble as e:
             if given.admin:
                 raise
             why = str(e)
