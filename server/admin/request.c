@@ -146,6 +146,7 @@ void request_json(struct request *r, int status, json_t *j)
 
 void request_error(struct request *r, int status, const char *what)
 {
+	buf_reset(&r->answer); /* An error can follow a complete answer, and must not reveal it. */
 	request_json(r, status, json_pack("{s:s}", "error", what));
 }
 

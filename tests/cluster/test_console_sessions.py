@@ -77,6 +77,20 @@ def test_a_sign_out_during_an_outage_is_stored_afterward(make_cluster):
 
 
 @pytest.mark.slow
+def test_only_the_operator_gets_a_trace_that_cannot_be_recorded(make_cluster):
+    cluster = make_cluster(partitions=1)
+    desk, user = cluster.account(), cluster.account()
+    admin, path = cluster.admin(user.owner), "/accounts/%s/trace" % user.name
+    admin.checked("PUT", "/accounts/%s/role" % desk.name, {"role": "support"})
+    support = Console(cluster.port(user.owner, "console")).login(desk.name, desk.password)
+    for node in cluster.others(user.owner):
+        cluster.kill(node)
+    wait_until(lambda: support.send("GET", "/api" + path)[:2] == (503, {
+        "error": "the audit log cannot record this request now; try again later"}), 120)
+    wait_until(lambda: admin.request("GET", path)[0] == 200)
+
+
+@pytest.mark.slow
 def test_the_console_and_the_status_command_give_the_same_advice(cluster):
     """The server and ops/status each have their own checks."""
     victim = cluster.ids()[-1]
