@@ -39,10 +39,12 @@ void lmtp_decision_put(struct buf *out, const Tm__SieveAnswer *a, const char *ow
 		       const char *(*mailbox_name)(const void *data, const char *mailbox),
 		       const void *data)
 {
-	for (size_t i = 0; i < a->n_steps; i++) {
+	for (size_t i = 0, shown = 0; i < a->n_steps; i++) {
 		const Tm__SieveStep *s = a->steps[i];
 
-		buf_puts(out, i == 0 ? "" : "; ");
+		if (is_store(s) && mailbox_name == NULL)
+			continue;
+		buf_puts(out, shown++ == 0 ? "" : "; ");
 		buf_puts(out, verb_of(s->action));
 		buf_puts(out, is_store(s) ? mailbox_name(data, s->target) : s->target);
 		buf_puts(out, " by the ");

@@ -332,19 +332,23 @@ static void end_forwarding(struct filter *f)
 		return;
 	if (sent == f->forwards && !f->o.own->forwarding.keeps_copy && !f->must_keep)
 		lmtp_forward_drop_copy(f->answer);
-	char *scripts = report->decision;
+	bool has_copy = f->answer->n_stores > 0 || f->must_keep;
+	struct buf scripts = { 0 };
 
+	if (!has_copy)
+		lmtp_decision_put(&scripts, f->answer, f->o.own->name, NULL, NULL);
+	else if (report->decision != NULL)
+		buf_puts(&scripts, report->decision);
+	buf_puts(&scripts, scripts.bytes > 0 ? "; " : "");
+	buf_putc(&scripts, '\0');
 	buf_putc(&to, '\0');
-	if (f->answer->n_stores == 0 && !f->must_keep)
-		report->decision = g_strdup_printf("forwarded to %s without keeping a copy", to.at);
-	else
-		report->decision =
-			g_strconcat(scripts != NULL ? scripts : "", scripts != NULL ? "; " : "",
-				    "forwarded to ", to.at, NULL);
+	g_free(report->decision);
+	report->decision = g_strconcat(scripts.at, "forwarded to ", to.at,
+				       has_copy ? "" : " without keeping a copy", NULL);
 	lmtp_seen(f->o.front, report, "forwarded", to.at);
 	log_info("forwarded", LOG_STR("account", f->o.name), LOG_STR("recipient", f->o.address),
 		 LOG_STR("sender", f->o.common->sender), LOG_STR("sent_to", to.at));
-	g_free(scripts);
+	buf_free(&scripts);
 	buf_free(&to);
 }
 

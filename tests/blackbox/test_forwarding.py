@@ -89,6 +89,8 @@ def test_with_a_script_and_a_vacation_reply(user):
     forward(user, FAR)
     assert {subject: deliver(user, message(user, subject))[1] for subject in actions} == {
         "work": [FAR], "bin": [], "drop": [], "same": [FAR], "more": [OTHER, FAR]}
+    wait_until(lambda: "redirected to %s by the filter \"mine\", line 1; forwarded to %s without"
+               % (OTHER, FAR) in tool(user.site, "trace", user.name).stdout)
     signed_in(user.site, "support").call("PUT", user.page + "/vacation",
                                          {"isEnabled": True, "textBody": "Away"})
     assert deliver(user) == (250, [FAR, SENDER]) and b"Away" in user.sent[1].data
