@@ -80,6 +80,12 @@ static void on_secured(void *data, struct ask *a, const Tm__OpResult *result)
 	struct pending *p = s->pending;
 
 	(void)a;
+	if (result->outcome == TM__OUTCOME__CANNOT) {
+		pending_error(p, HTTP_CONFLICT,
+			      "not available until the upgrade is finalized; instead, change the "
+			      "password and revoke each application password");
+		return;
+	}
 	if (result->outcome != TM__OUTCOME__DONE) {
 		pending_op_failed(p, result);
 		return;

@@ -26,7 +26,10 @@ const entryList = (url, parameters, whenEmpty) =>
         page.next && h('div.pager', older),
       );
     };
-    return load();
+    return load().catch(error => {
+      if (error.status !== 409) throw error;
+      return table([], [], 'Recording begins when the upgrade of this server is finalized.');
+    });
   });
 
 const logCard = (url, about) =>
