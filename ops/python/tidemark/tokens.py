@@ -4,6 +4,7 @@ import hashlib
 import os
 import re
 import secrets
+import sys
 import time
 import urllib.parse
 from collections.abc import Callable, Iterator
@@ -14,6 +15,7 @@ from tidemark.admin import Admin, Json, NoAnswer, Refused, path_part, usual
 from tidemark.cli.parser import Given
 from tidemark.configuration import DATA
 from tidemark.messages import Trouble, Usage, print_json, read_secret_line, say
+from tidemark.terminal import clean, time_text
 from tidemark.waiting import take_lock
 
 CONFIG = "/etc/tidemark/tidemarkd.yaml"
@@ -199,11 +201,24 @@ def add_token(stores: Stores, given: Given) -> None:
         print(added["token"])
 
 
+def origin_and_use(token: Json) -> str:
+    if token["stored"] == "file":
+        return "in this machine's file"
+    if not token.get("created_by") and not token.get("last_used"):
+        return "no creator or use is recorded"
+    return "created by %s, last used %s" % (
+        clean(token["created_by"] or "an unknown user"),
+        time_text(token["last_used"]) if token["last_used"] else "never")
+
+
 def list_tokens(stores: Stores, given: Given) -> None:
     tokens = stores.tokens(given.domain)
     if given.json:
         print_json({"tokens": tokens})
-    else:
+    elif sys.stdout.isatty():
+        for token in tokens:
+            print("%-20s %-24s %s" % (token["name"], token["rights"], origin_and_use(token)))
+    else:  # Scripts rely on two columns.
         for token in tokens:
             print("%(name)-20s %(rights)s" % token)
 

@@ -31,7 +31,8 @@ COMMAND = Command(
           """With --json, the output is
           {"name":..,"rights":..,"stored":"cluster"|"file","token":..}. With --given, "token"
           is null."""),
-     Verb("list", "list the tokens and their rights", "tokens:list_tokens", BOTH, (),
+     Verb("list", "list the tokens and their rights", "tokens:list_tokens",
+          BOTH + " On a terminal, it also shows each token's creator and last use.", (),
           (Option("--domain", "DOMAIN", "List only the tokens of this domain."),),
           """With --json, the output is
           {"tokens":[{"name":..,"rights":..,"stored":"cluster"|"file"},..]}. A token of the
