@@ -78,7 +78,7 @@ def method_and_path(route, name):
     """Fills in the route's placeholders for the account or alias `name`."""
     route = route.replace("shares/{id}", "shares/" + GUEST)
     return route.format(name=name, app="old", script="mine", id=1, token="none", host="none",
-                        domain=name.rpartition("@")[2]).split(" ", 1)
+                        folder="INBOX", domain=name.rpartition("@")[2]).split(" ", 1)
 
 
 def request(site, route, scope, name, body=None):
@@ -169,6 +169,9 @@ class Route(Row):
             site.admin.checked("POST", user.page + "/app-passwords", {"name": "old"})
         if "filter" in self.route:
             user.activate("keep;")
+        if "/identity-" in self.route:
+            user.imap(r'SETMETADATA "" (/private/vendor/tidemark/jmap/identity/1 '
+                      r'"{\"email\":\"\"}")')
         if "/shares/" in self.route:
             site.admin.request("POST", "/accounts", {"name": GUEST, "password": None})
             user.imap("SETACL INBOX %s lr" % GUEST)

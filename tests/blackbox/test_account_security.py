@@ -1,6 +1,7 @@
 """Securing an account, the creators of credentials, and the audit log (docs/security.md)."""
 import json
 import os
+import pty
 import subprocess
 import time
 import uuid
@@ -152,7 +153,70 @@ def test_what_the_intruder_left_is_shown_and_removed(site):
     assert secure(site, user)["review"]["second_factor"] == user.get()["second_factor"]["created"]
 
 
+def test_hidden_copies_and_automatic_deletion_are_shown_and_stopped(site):
+    user = site.user()
+    jmap, keep = user.jmap, "/shared/vendor/tidemark/keep"
+    jmap.update("Identity", jmap.identity, name="Eva", bcc=[{"email": "spy@x.example"}])
+    second = jmap.create("Identity", email=jmap.address, replyTo=[{"email": "re@x.example"}])["id"]
+    state = jmap.call("Identity/get")["state"]
+    user.imap("CREATE a/b", *('SETMETADATA %s (%s "%d")' % (folder, keep, days)
+                              for folder, days in (("INBOX", 1), ("Trash", 0), ("a/b", 9))))
+    shown = tool(site, "account", "review", user.name)
+    for text in ("copies go to spy@x.example", "replies go to re@x.example", "INBOX after 1 day ",
+                 "a/b after 9 days"):
+        assert text in shown
+    own = console(site).login(user.name)
+    for path, status in (("identity-addresses/" + second, 204), ("retention/INBOX", 204),
+                         ("identity-addresses/x", 404), ("retention/x", 404), ("retention/", 404)):
+        assert own.status("DELETE", "/me/" + path) == status, path
+    assert "has no forwarding" in tool(site, "account", "review", user.name, "--clear-identity",
+                                       jmap.identity, "--stop-deleting", "a/b")
+    assert [(i["name"], i["bcc"], i["replyTo"], i["mayDelete"])
+            for i in jmap.call("Identity/get")["list"]] == [
+        ("Eva", None, None, False), ("", None, None, True)]
+    assert jmap.call("Identity/changes", sinceState=state)["updated"] == [second, jmap.identity]
+
+
+@pytest.mark.slow
+def test_a_review_that_cannot_read_the_shares_says_so(site):
+    user, groups = site.user(), ["%064d" % i for i in range(100)]
+    user.put("/groups", {"groups": groups})
+    user.imap("CREATE a", *("SETACL a $%s lr" % group for group in groups),
+              *("CREATE a/%d" % i for i in range(950)))
+    shown = tool(site, "account", "secure", user.name)
+    assert "New password" in shown and "Could not read: shares." in shown and "has no" not in shown
+    with pytest.raises(subprocess.CalledProcessError):
+        tool(site, "account", "review", user.name)
+
+
+def test_an_access_token_without_a_time_of_issue_causes_a_warning_and_ends_with_a_block(site):
+    user, token = site.user(), uuid.uuid4().hex
+    site.users.tokens[token] = {"email": user.name, "username": user.name}
+    assert "without a time of issue stay valid" in tool(site, "account", "secure", user.name)
+    assert jmap_status(site, token) < 400
+    user.put("/access", BLOCK)
+    wait_until(lambda: jmap_status(site, token) in (401, 403))
+
+
 # ---- credentials
+
+def test_an_application_password_shows_only_its_own_accounts_subjects(site):
+    user = site.user(messages=1)
+    user.put("/role", {"role": "support"})
+    app = site.admin.checked("POST", user.page + "/app-passwords", {"name": "x"})["password"]
+    own = console(site).login(user.name, app)
+    assert own.get("/me/trace")["mails"][0]["subject"]
+    assert own.status("GET", "/accounts/%s/trace" % OTHER_CUSTOMER) == 403
+
+
+def test_the_list_of_tokens_shows_their_creators_on_a_terminal(site):
+    site.admin.checked("POST", "/tokens", {"name": "a", "rights": "read"})
+    ours, theirs = pty.openpty()
+    with open(ours) as screen, open(theirs, "w") as terminal:
+        subprocess.run([os.path.join(ROOT, "ops", "token"), "list", "--admin",
+                        "%s:%d" % site.address("admin")], stdout=terminal, check=True)
+        assert "created by the server's operator, last used never" in screen.readline()
+
 
 def test_each_credential_has_its_creator_and_last_use(site, desk):
     user = site.user()
@@ -269,7 +333,8 @@ def test_nothing_is_stored_before_the_upgrade_is_finalized():
         admin.add("joe", "pw")
         admin.checked("POST", "/accounts/joe/app-passwords", {"name": "x"})
         admin.checked("GET", "/accounts/joe/trace")
-        assert admin.request("POST", "/accounts/joe/secure", {})[0] == 409
+        status, refusal, _ = admin.request("POST", "/accounts/joe/secure", {})
+        assert status == 409 and b"instead, change the password" in refusal
         assert admin.request("GET", "/audit")[0] == 409
         assert server.stop() == 0
         del server.env["TIDEMARK_PROTOCOL"]

@@ -288,6 +288,7 @@ def test_idle_connections_do_not_lock_users_out(site):
 SUPPORT_CHANGES = {
     "POST /accounts/{name}/secure", "DELETE /accounts/{name}/active-filter",
     "DELETE /accounts/{name}/filters/{script}", "DELETE /accounts/{name}/shares/{id}",
+    "DELETE /accounts/{name}/identity-addresses/{id}", "DELETE /accounts/{name}/retention/{folder}",
     "DELETE /accounts/{name}/sending", "DELETE /domains/{domain}/sending",
     "POST /accounts", "PUT /accounts/{name}", "PUT /accounts/{name}/access",
     "PUT /accounts/{name}/addresses", "POST /accounts/{name}/kick", "PUT /accounts/{name}/quota",

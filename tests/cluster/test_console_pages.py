@@ -174,15 +174,23 @@ def test_support_secures_an_account_and_its_owner_sees_that(cluster, browser):
     for session in sessions:
         session.login(eva.name, PASSWORD)
     sessions[0].okay("SETACL INBOX %s lr" % desk)
+    sessions[0].okay('SETMETADATA INBOX (/shared/vendor/tidemark/keep "1")')
+    sessions[0].okay('SETMETADATA "" (/private/vendor/tidemark/jmap/identity/i1 ', imapc.Lit(
+        json.dumps({"email": eva.name, "bcc": [{"email": MARKUP}]})), ")")
 
     open_as(browser, cluster, desk)
     browser.go(page_of(eva.name, "/password"))
     browser.see(MARKUP, "the server's operator")
     assert browser.has("Revoke " + MARKUP) and not browser.has("New application password")
+    assert browser.run("() => [...document.querySelectorAll('td')]"
+                       ".every(cell => getComputedStyle(cell).display === 'table-cell')")
     browser.click("Overview")
     submit(browser, "Secure this account", {}, "Secure account")
     password, = secrets(browser)
     assert [session.read_response().name for session in sessions] == ["BYE"] * 3
+    browser.see("Hidden copies go to " + MARKUP, "Deletes mail after 1 day")
+    submit(browser, "Remove Bcc and Reply-To of " + eva.name, {}, "Remove")
+    submit(browser, "Stop automatic deletion in INBOX", {}, "Stop")
     submit(browser, "Stop sharing with " + desk, {}, "Stop")
     browser.see("No forwarding, filter")
 

@@ -1,5 +1,7 @@
 #include "server/admin/routes/cleanup_routes.h"
 
+#include "server/front/account_entry.h"
+#include "server/jmap/send/identity_addresses.h"
 #include "server/sieve/script_entries.h"
 
 enum { CLEANUP_TRIES_MAX = 5 };
@@ -102,6 +104,92 @@ void cleanup_filter(struct account_routes *a, struct request *r)
 
 	if (c != NULL)
 		read_filters(c);
+}
+
+/* ---- identities ---- */
+
+static void read_identities(struct cleanup *c);
+
+static void on_identity_written(void *data, struct ask *a, const Tm__OpResult *r)
+{
+	struct cleanup *c = data;
+
+	c->pending->change = "identity of an account changed";
+	if (r->outcome == TM__OUTCOME__CHANGED && ++c->tries < CLEANUP_TRIES_MAX)
+		read_identities(c);
+	else
+		pending_changed(c->pending, a, r);
+}
+
+static void on_identities_read(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	struct cleanup *c = data;
+	Tm__SetMetadata set = TM__SET_METADATA__INIT;
+
+	if (f->metadata == NULL) {
+		pending_failed(c->pending, f->outcome);
+	} else if (!identity_addresses_clear(f->metadata, c->item, ask_arena(a), &set)) {
+		pending_error(c->pending, HTTP_NOT_FOUND, "no such identity");
+	} else {
+		*cleanup_op(c, TM__OP__WHAT_SET_METADATA)->set_metadata = set;
+		ask_send_op(a, on_identity_written, c);
+	}
+}
+
+static void read_identities(struct cleanup *c)
+{
+	static char identities[] = ENTRY_IDENTITIES;
+	static char *entries[] = { identities };
+	struct ask *a = c->pending->ask;
+	Tm__ReadMetadata *what = ask_read(a, c->pending->key, TM__READ__WHAT_METADATA)->metadata;
+
+	what->entries = entries;
+	what->n_entries = what->depth = 1;
+	ask_needs(a, FEATURE_METADATA);
+	ask_send_read(a, on_identities_read, c);
+}
+
+void cleanup_identity(struct account_routes *a, struct request *r)
+{
+	struct cleanup *c = begin_cleanup(a, r);
+
+	if (c != NULL)
+		read_identities(c);
+}
+
+/* ---- retention periods ---- */
+
+static void on_retention_written(void *data, struct ask *a, const Tm__OpResult *r)
+{
+	struct pending *p = data;
+
+	p->change = "retention period of a folder changed";
+	if (r->outcome == TM__OUTCOME__NO_MAILBOX)
+		pending_error(p, HTTP_NOT_FOUND, "no such folder");
+	else if (r->outcome == TM__OUTCOME__NO_PERMISSION)
+		pending_error(p, HTTP_CONFLICT, "the period of this folder cannot be changed here");
+	else
+		pending_changed(p, a, r);
+}
+
+/* Removing the entry could delete messages, because the configured period may be shorter. */
+void cleanup_retention(struct account_routes *a, struct request *r)
+{
+	if (r->item[0] == '\0') {
+		request_error(r, HTTP_NOT_FOUND, "no such folder");
+		return;
+	}
+	struct cleanup *c = begin_cleanup(a, r);
+
+	if (c == NULL)
+		return;
+	struct pending *p = c->pending;
+	Tm__SetMetadata *set = cleanup_op(c, TM__OP__WHAT_SET_METADATA)->set_metadata;
+
+	set->mailbox = c->item;
+	account_entry_set(ask_arena(p->ask), set, ENTRY_KEEP, span_str("0"));
+	ask_needs(p->ask, FEATURE_METADATA);
+	ask_send_op(p->ask, on_retention_written, p);
 }
 
 /* ---- shares ---- */

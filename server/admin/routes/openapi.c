@@ -18,7 +18,13 @@ static const char *parameter_text(const char *name)
 		return "The name of a domain, in its Unicode or its ASCII spelling.";
 	if (strcmp(name, "app") == 0)
 		return "The name of an application password.";
-	return strcmp(name, "id") == 0 ? "The ID of the node, the erasure or the chunk."
+	if (strcmp(name, "script") == 0)
+		return "The name of a Sieve script.";
+	if (strcmp(name, "folder") == 0)
+		return "The name of a folder.";
+	if (strcmp(name, "host") == 0)
+		return "The host name of a certificate.";
+	return strcmp(name, "id") == 0 ? "The ID of the node, erasure, chunk, share or identity."
 				       : "The name of the account or the alias.";
 }
 

@@ -272,7 +272,12 @@ static const struct named {
 	  "`second_factor` is the time of its enrollment. `unread` names the fields that could not "
 	  "be read, and are empty for that reason.",
 	  "forwarding*:[string] filters*:[ReviewedFilter] vacation*:boolean "
-	  "shares*:[ReviewedShare] second_factor*:time? unread*:[string]" },
+	  "identities*:[ReviewedIdentity] shares*:[ReviewedShare] retention*:[ReviewedRetention] "
+	  "second_factor*:time? unread*:[string]" },
+	{ "ReviewedIdentity", "A JMAP identity that has Bcc or Reply-To addresses.",
+	  "id*:string email*:string bcc*:[string] reply_to*:[string]" },
+	{ "ReviewedRetention", "A folder whose retention period a client has set.",
+	  "folder*:string days*:integer" },
 	{ "ReviewedFilter",
 	  "A Sieve script. `more_actions` counts the actions that are not listed.",
 	  "name*:string active*:boolean actions*:[FilterAction] more_actions*:integer" },

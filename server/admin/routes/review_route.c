@@ -2,10 +2,13 @@
 
 #include "server/admin/reports/admin_json.h"
 #include "server/front/account_entry.h"
+#include "server/jmap/send/identity_addresses.h"
 #include "server/sieve/forwarding.h"
 #include "server/sieve/script_actions.h"
 #include "server/sieve/script_entries.h"
 #include "storage/base/account_row.h"
+
+#include <stdlib.h>
 
 enum {
 	REVIEW_READ_MILLISECONDS = 10000, /* The user may be waiting for a new password. */
@@ -21,7 +24,8 @@ struct review {
 	void *data;
 	json_t *answer;
 	const Tm__AccountRow *row;
-	size_t share; /* whose guest is being looked up */
+	const Tm__MetadataList *periods; /* ENTRY_KEEP of all folders */
+	size_t share;                    /* whose guest is being looked up */
 };
 
 static void add_finding(const struct review *v, const char *list, json_t *item)
@@ -39,12 +43,13 @@ static void send_review_read(struct review *v, ask_read_then *then)
 static void abandon_review(const struct review *v)
 {
 	(void)json_object_set_new(v->answer, "unread",
-				  json_pack("[s, s, s, s, s*]", "forwarding", "filters", "vacation",
-					    "shares", v->row == NULL ? "second_factor" : NULL));
+				  json_pack("[s, s, s, s, s, s, s*]", "forwarding", "filters",
+					    "vacation", "identities", "shares", "retention",
+					    v->row == NULL ? "second_factor" : NULL));
 	v->done(v->data, v->answer, v->row);
 }
 
-/* ---- shares ---- */
+/* ---- shares and retention periods ---- */
 
 static json_t *current_share(const struct review *v)
 {
@@ -96,6 +101,32 @@ static void add_shares(const struct review *v, json_t *by_guest, const Tm__Liste
 	}
 }
 
+static int compare_folder_id(const void *id, const void *listed)
+{
+	uint64_t a = *(const uint64_t *)id, b = (*(Tm__ListedMetadata *const *)listed)->mailbox;
+
+	return (a > b) - (a < b);
+}
+
+static void add_retention(const struct review *v, const Tm__MailboxRow *folder)
+{
+	if (v->periods->n_mailboxes == 0)
+		return;
+	Tm__ListedMetadata *const *found =
+		bsearch(&folder->id, v->periods->mailboxes, v->periods->n_mailboxes, sizeof(*found),
+			compare_folder_id);
+
+	if (found == NULL || (*found)->n_entries == 0)
+		return;
+	ProtobufCBinaryData value = (*found)->entries[0]->value;
+	uint32_t days = 0;
+
+	if (entry_keep_days(span_of(value.data, value.len), &days) && days > 0)
+		add_finding(
+			v, "retention",
+			json_pack("{s:s, s:I}", "folder", folder->name, "days", (json_int_t)days));
+}
+
 static void on_review_folders(void *data, struct ask *a, const Tm__ReadFrame *f)
 {
 	struct review *v = data;
@@ -104,13 +135,17 @@ static void on_review_folders(void *data, struct ask *a, const Tm__ReadFrame *f)
 	(void)a;
 	if (f->list == NULL || f->list->others_left_out)
 		add_finding(v, "unread", json_string("shares"));
-	for (size_t i = 0; f->list != NULL && i < f->list->n_mailboxes; i++)
+	if (f->list == NULL)
+		add_finding(v, "unread", json_string("retention"));
+	for (size_t i = 0; f->list != NULL && i < f->list->n_mailboxes; i++) {
 		add_shares(v, by_guest, f->list->mailboxes[i]);
+		add_retention(v, f->list->mailboxes[i]->row);
+	}
 	json_decref(by_guest);
 	name_next_guest(v);
 }
 
-/* ---- filters, forwarding and the vacation reply ---- */
+/* ---- filters, forwarding, the vacation reply and identities ---- */
 
 /* A client can store any bytes in a script's annotation. */
 static json_t *script_text_json(struct span text)
@@ -174,6 +209,7 @@ static void on_review_entries(void *data, struct ask *a, const Tm__ReadFrame *f)
 		return;
 	}
 	add_delivery_settings(v, f->metadata);
+	(void)json_object_set_new(v->answer, "identities", identity_addresses_list(f->metadata));
 	ask_read(a, v->pending->key, TM__READ__WHAT_LIST)->list->rights = true;
 	ask_needs(a, FEATURE_SEEN);
 	send_review_read(v, on_review_folders);
@@ -181,11 +217,31 @@ static void on_review_entries(void *data, struct ask *a, const Tm__ReadFrame *f)
 
 /* ---- the account ---- */
 
-static void on_review_row(void *data, struct ask *a, const Tm__ReadFrame *f)
+static void on_review_periods(void *data, struct ask *a, const Tm__ReadFrame *f)
 {
 	static char list[] = SCRIPT_LIST_ENTRY, scripts[] = ENTRY_SIEVE_SCRIPTS,
-		    forwarding[] = ENTRY_FORWARDING, away[] = ENTRY_AWAY;
-	static char *entries[] = { list, scripts, forwarding, away };
+		    forwarding[] = ENTRY_FORWARDING, away[] = ENTRY_AWAY,
+		    identities[] = ENTRY_IDENTITIES;
+	static char *entries[] = { list, scripts, forwarding, away, identities };
+	struct review *v = data;
+
+	if (f->metadata == NULL) {
+		abandon_review(v);
+		return;
+	}
+	v->periods = arena_copy_message(ask_arena(a), &f->metadata->base);
+	Tm__ReadMetadata *what = ask_read(a, v->pending->key, TM__READ__WHAT_METADATA)->metadata;
+
+	what->entries = entries;
+	what->n_entries = G_N_ELEMENTS(entries);
+	what->depth = 2;
+	send_review_read(v, on_review_entries);
+}
+
+static void on_review_row(void *data, struct ask *a, const Tm__ReadFrame *f)
+{
+	static char keep[] = ENTRY_KEEP;
+	static char *entries[] = { keep };
 	struct review *v = data;
 
 	if (f->account == NULL) {
@@ -200,8 +256,8 @@ static void on_review_row(void *data, struct ask *a, const Tm__ReadFrame *f)
 
 	what->entries = entries;
 	what->n_entries = G_N_ELEMENTS(entries);
-	what->depth = 2;
-	send_review_read(v, on_review_entries);
+	what->everywhere = true;
+	send_review_read(v, on_review_periods);
 }
 
 void review_start(struct pending *p, review_done *done, void *data)
@@ -209,8 +265,9 @@ void review_start(struct pending *p, review_done *done, void *data)
 	struct review *v = arena_alloc(ask_arena(p->ask), sizeof(*v));
 
 	*v = (struct review){ .pending = p, .done = done, .data = data };
-	v->answer = json_pack("{s:[], s:[], s:b, s:[], s:n, s:[]}", "forwarding", "filters",
-			      "vacation", false, "shares", "second_factor", "unread");
+	v->answer = json_pack("{s:[], s:[], s:b, s:[], s:[], s:[], s:n, s:[]}", "forwarding",
+			      "filters", "vacation", false, "identities", "shares", "retention",
+			      "second_factor", "unread");
 	(void)ask_read(p->ask, p->key, TM__READ__WHAT_ACCOUNT_ROW);
 	send_review_read(v, on_review_row);
 }

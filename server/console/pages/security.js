@@ -114,6 +114,25 @@ const shareRow = (base, share) => [
   ),
 ];
 
+const identityRow = (base, { id, email, bcc, reply_to: replyTo }) => [
+  sentence`Mail sent as ${email}`,
+  [
+    bcc.length > 0 && h('div', sentence`Hidden copies go to ${bcc.join(', ')}`),
+    replyTo.length > 0 && h('div', sentence`Replies go to ${replyTo.join(', ')}`),
+  ],
+  removal('Remove', `Bcc and Reply-To of ${email}`, 'The name and signature are kept.', () =>
+    remove(base + path`/identity-addresses/${id}`),
+  ),
+];
+
+const retentionRow = (base, { folder, days }) => [
+  sentence`Automatic deletion in ${folder}`,
+  `Deletes mail after ${counted(days, 'day')}`,
+  removal('Stop', `automatic deletion in ${folder}`, 'The folder keeps its messages.', () =>
+    remove(base + path`/retention/${folder}`),
+  ),
+];
+
 // Returns [setting, details, buttons] for each finding.
 function findings(account, review) {
   const { base } = account;
@@ -133,7 +152,9 @@ function findings(account, review) {
         put(`${base}/vacation`, { isEnabled: false }),
       ),
     ],
+    ...review.identities.map(identity => identityRow(base, identity)),
     ...review.shares.map(share => shareRow(base, share)),
+    ...review.retention.map(period => retentionRow(base, period)),
     review.second_factor && [
       'Second factor',
       [

@@ -33,6 +33,15 @@ def findings(review: dict[str, Any]) -> Iterator[str]:
             yield "  and %d more" % script["more_actions"]
     if review["vacation"]:
         yield "A vacation reply  (--stop-vacation)"
+    for identity in review["identities"]:
+        yield "Mail sent as %s  (--clear-identity=%s)" % (identity["email"], identity["id"])
+        for key, what in ("bcc", "hidden copies"), ("reply_to", "replies"):
+            if identity[key]:
+                yield "  %s go to %s" % (what, ", ".join(identity[key]))
+    for period in review["retention"]:
+        yield "Automatic deletion in %s after %d day%s  (--stop-deleting=%s)" % (
+            period["folder"], period["days"], "s" * (period["days"] != 1),
+            shlex.quote(period["folder"]))
     for share in review["shares"]:
         yield "Shared with %s: %s  (--unshare=%s)" % (
             share["who"], ", ".join(share["folders"]), shlex.quote(share["id"]))

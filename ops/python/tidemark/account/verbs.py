@@ -98,6 +98,8 @@ class Account:
         for is_wanted, route in (
                 (said.stop_forwarding, "/forwarding"), (said.stop_filters, "/active-filter"),
                 (said.delete_filter, "/filters/" + path_part(said.delete_filter)),
+                (said.clear_identity, "/identity-addresses/" + path_part(said.clear_identity)),
+                (said.stop_deleting, "/retention/" + path_part(said.stop_deleting)),
                 (said.unshare, "/shares/" + path_part(said.unshare))):
             if is_wanted:
                 self.admin.text("DELETE", self.page + route)
