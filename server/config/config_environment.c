@@ -19,17 +19,23 @@ const char *config_variable_of(struct config_reader *r, const struct option *o)
 	return arena_strdup(&r->c->arena, span_str(name));
 }
 
-/* Returns how many characters the two have in common at their beginnings and ends. */
-static size_t similarity(const char *a, const char *b)
+/* Returns the length of what remains without the common beginning and end. */
+static size_t difference(const char *a, const char *b)
 {
 	size_t a_bytes = strlen(a), b_bytes = strlen(b), max = MIN(a_bytes, b_bytes);
 	size_t head = 0, tail = 0;
 
 	while (head < max && g_ascii_toupper(a[head]) == b[head])
 		head++;
-	while (head + tail < max && a[a_bytes - 1 - tail] == b[b_bytes - 1 - tail])
+	while (head + tail < max && g_ascii_toupper(a[a_bytes - 1 - tail]) == b[b_bytes - 1 - tail])
 		tail++;
-	return head + tail;
+	return MAX(a_bytes, b_bytes) - head - tail;
+}
+
+/* Two characters turn a short name into another word, such as LOOPS into LOGS. */
+static bool is_misspelling(const char *variable, const char *name)
+{
+	return difference(variable, name) <= (strlen(name + strlen(PREFIX)) < 8 ? 1U : 2U);
 }
 
 /* `names` has the variable of each option. The message omits the value, which may be a secret. */
@@ -37,13 +43,22 @@ static void read_variable(struct config_reader *r, const char *const *names, con
 {
 	size_t nearest = 0;
 
+	/* Kubernetes sets NAME_PORT for each service, which can match an option. */
+	if (g_str_has_suffix(r->variable, "_PORT") && g_str_has_prefix(value, "tcp://")) {
+		buf_printf(&r->doubts, "%s is ignored; it is a service's address\n", r->variable);
+		return;
+	}
 	for (size_t i = 0; i < option_count(); i++) {
 		if (strcmp(names[i], r->variable) == 0) {
 			config_read_variable(r, option_row(i), value);
 			return;
 		}
-		if (similarity(r->variable, names[i]) > similarity(r->variable, names[nearest]))
+		if (difference(r->variable, names[i]) < difference(r->variable, names[nearest]))
 			nearest = i;
+	}
+	if (!is_misspelling(r->variable, names[nearest])) {
+		buf_printf(&r->doubts, "%s is ignored; there is no such option\n", r->variable);
+		return;
 	}
 	char *what = g_strdup_printf("unknown option; the most similar one is %s", names[nearest]);
 

@@ -47,6 +47,9 @@ def test_variables_override_the_file(tmp_path):
 
 @pytest.mark.parametrize("variables, message", [
     ({"LOG_LEVL": "x"}, "LOG_LEVL: unknown option; the most similar one is TIDEMARKD_LOG_LEVEL"),
+    ({"log_level": "x"}, "log_level: unknown option; the most similar one is TIDEMARKD_LOG_LEVEL"),
+    ({"CLUSTER_ECTD": "x"}, "CLUSTER_ECTD: unknown option"),
+    ({"LOOP": "2"}, "LOOP: unknown option"),
     ({"LOOPS": "many"}, 'LOOPS: loops: "many"'),
     ({"DATA": ""}, "DATA: data: is required"),
     ({"TLS_CERTIFICATES": "{key: ["}, "TLS_CERTIFICATES: invalid YAML"),
@@ -61,6 +64,17 @@ def test_variables_override_the_file(tmp_path):
 def test_a_mistake_names_its_variable(variables, message):
     done = run(variables)
     assert done.returncode == 1 and "TIDEMARKD_" + message in done.stderr
+
+
+def test_variables_that_are_not_options_only_cause_warnings(tmp_path):
+    link = "tcp://10.0.0.1:143"
+    foreign = dict.fromkeys(["OPTS", "ARGS", "OPTIONS", "CONFIG", "USER", "LOGS", "SERVICE_HOST",
+                             "SERVICE_PORT_IMAP", "PORT_143_TCP_PORT"], "secret")
+    foreign |= {"PORT": link, "PORT_143_TCP": link, "CLUSTER_CONTROL_PORT": link}
+    done = run({"DATA": tmp_path, **foreign}, "--check")
+    assert done.returncode == 0 and "secret" not in done.stderr
+    assert set(re.findall(r"TIDEMARKD_(\w+) is ignored", done.stderr)) == set(foreign)
+    assert values(run(foreign)) == values(run({}))
 
 
 def test_the_variables_of_kubernetes_are_ignored(tmp_path):
