@@ -15,6 +15,7 @@
 
 /* These limit customers. Only the listener limits staff. */
 static const struct fair_limits lengthy_limits = { .lanes[FAIR_USERS].capacity = 128 };
+static const struct fair_limits slot_limits = { .lanes[FAIR_USERS].capacity = 128 };
 static const struct fair_limits trust_limits = { .lanes[FAIR_USERS].capacity = 128 };
 static const struct fair_limits turn_limits = {
 	.lanes[FAIR_USERS].capacity = EXCHANGE_TURNS - 1,
@@ -23,8 +24,9 @@ static const struct fair_limits turn_limits = {
 
 struct request_worker {
 	struct workpool *pool;
-	struct access access; /* the worker's */
-	unsigned requests;    /* the loop's */
+	struct access access;    /* the worker's, as is the next */
+	struct fair_pool *slots; /* of the requests that were dispatched */
+	unsigned requests;       /* the loop's */
 };
 
 struct exchanges {
@@ -76,12 +78,13 @@ struct exchange {
 	struct message trusted, returned;
 	struct fair_key trusted_client; /* fixed once `trusted` is sent */
 	struct fair_item lengthy;
-	struct fair_share *turn;
+	struct fair_share *slot, *turn;
 };
 
 #define EXCHANGE_OF(pointer, member) \
 	exchange_of((struct request *)((char *)(pointer)-offsetof(struct exchange, member)))
 
+static const char too_many_requests[] = "too many concurrent requests; try again later";
 static const char shutting_down[] = "the server is shutting down";
 
 static struct exchange *exchange_of(struct request *r)
@@ -90,8 +93,10 @@ static struct exchange *exchange_of(struct request *r)
 	return (struct exchange *)r;
 }
 
-static struct fair_key client_key_of(const struct admin_user *u)
+struct fair_key exchange_client(const struct request *r)
 {
+	const struct admin_user *u = &r->user;
+
 	if (u->right == ADMIN_DOMAIN)
 		return fair_key_of(FAIR_USERS, u->domain, u->name);
 	return fair_account_key(u->right == ADMIN_SELF ? FAIR_USERS : FAIR_RESERVED, u->name);
@@ -110,7 +115,7 @@ static void trust_if_known(struct exchange *x)
 
 	if (is_known && !x->is_trusted) {
 		x->is_trusted = true;
-		x->trusted_client = client_key_of(&x->request.user);
+		x->trusted_client = exchange_client(&x->request);
 		inbox_force_one(loop_inbox(x->all->loop), &x->trusted);
 	}
 }
@@ -132,6 +137,18 @@ static void check_header(struct exchange *x)
 	x->awaits_body = x->awaits_body && !r->too_big;
 }
 
+/* A waiting request occupies the listener even after an eviction. A gate has its own slots. */
+static bool take_slot(struct exchange *x)
+{
+	if (x->slot != NULL || x->all->options->gate != NULL ||
+	    x->request.user.right != ADMIN_DOMAIN)
+		return true;
+	x->slot = fair_claim(x->worker->slots, exchange_client(&x->request), 1);
+	if (x->slot == NULL)
+		request_error(&x->request, HTTP_TOO_MANY_REQUESTS, too_many_requests);
+	return x->slot != NULL;
+}
+
 static void admit_and_dispatch(struct exchange *x)
 {
 	const struct admin_gate *gate = x->all->options->gate;
@@ -141,7 +158,8 @@ static void admit_and_dispatch(struct exchange *x)
 	if (gate != NULL ? gate->admit(accounts, r, x->method)
 			 : access_confirm(&x->worker->access, accounts, r, x->method)) {
 		trust_if_known(x);
-		dispatch(accounts, r, x->method);
+		if (take_slot(x))
+			dispatch(accounts, r, x->method);
 	}
 }
 
@@ -169,6 +187,7 @@ static void complete_response(struct exchange *x)
 {
 	struct request *r = &x->request;
 
+	fair_release(x->worker->slots, &x->slot, 1);
 	if (r->gathered != NULL)
 		refine_answer(x);
 	if (r->method[0] != '\0' && r->user.right != ADMIN_NOTHING &&
@@ -264,9 +283,7 @@ static void send_to_worker(struct exchange *x)
 {
 	if (x->worker->requests > x->all->requests_max || x->all->is_stopping) {
 		request_error(&x->request, HTTP_SERVICE_UNAVAILABLE,
-			      x->all->is_stopping
-				      ? shutting_down
-				      : "too many concurrent requests; try again later");
+			      x->all->is_stopping ? shutting_down : too_many_requests);
 		send_response(x);
 		return;
 	}
@@ -316,7 +333,7 @@ static void give_turns(struct exchanges *all)
 
 static void queue_for_turn(struct exchange *x)
 {
-	struct fair_share *share = claim_for(x->all->queue, client_key_of(&x->request.user));
+	struct fair_share *share = claim_for(x->all->queue, exchange_client(&x->request));
 
 	if (share != NULL) {
 		fair_enqueue(&x->lengthy, share, x);
@@ -324,8 +341,7 @@ static void queue_for_turn(struct exchange *x)
 		return;
 	}
 	x->request.turn = TURN_NONE;
-	request_error(&x->request, HTTP_TOO_MANY_REQUESTS,
-		      "too many concurrent requests; try again later");
+	request_error(&x->request, HTTP_TOO_MANY_REQUESTS, too_many_requests);
 	exchange_resume(&x->request);
 }
 
@@ -448,6 +464,8 @@ static int open_worker(struct exchanges *all, const char *name, struct request_w
 	const struct admin_options *o = all->options;
 	int rc = workpool_open(name, 1, all->requests_max, &w->pool);
 
+	w->slots = fair_new(&slot_limits);
+	fair_measure(w->slots, all->options->metrics, "admin");
 	if (rc != OK)
 		return rc;
 	workpool_limit_substitutes(w->pool, 0); /* EX2 */
@@ -506,6 +524,8 @@ void exchanges_close(struct exchanges **all)
 	workpool_close(&gone->health.pool);
 	account_routes_free(&gone->accounts);
 	http_service_end(&gone->http);
+	fair_free(&gone->api.slots);
+	fair_free(&gone->health.slots);
 	fair_free(&gone->queue);
 	fair_free(&gone->running);
 	fair_free(&gone->trusted);

@@ -17,6 +17,7 @@
 #define SERVER_ADMIN_EXCHANGE_H
 
 #include "server/admin/admin.h"
+#include "storage/base/fair.h"
 
 enum { EXCHANGE_TURNS = 4 };
 
@@ -35,6 +36,8 @@ void exchanges_stop(struct exchanges *all);
 /* Ends the workers, once the loop no longer runs. Accepts NULL, leaves NULL. Thread: main. */
 void exchanges_close(struct exchanges **all);
 
+/* Returns whose share of a pool the request uses. */
+struct fair_key exchange_client(const struct request *r);
 /* Hands a suspended request back to its worker. Thread: any. */
 void exchange_resume(struct request *r);
 

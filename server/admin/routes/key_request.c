@@ -1,5 +1,6 @@
 #include "server/admin/routes/key_request.h"
 
+#include "server/admin/exchange.h"
 #include "storage/base/err.h"
 
 static void end_key_request(struct key_request *q, Tm__Outcome outcome)
@@ -50,7 +51,7 @@ void key_request_start(struct account_routes *a, struct request *r, struct workp
 		.body = r->body.bytes == 0 ? NULL : request_body(r),
 		.handler = handler,
 	};
-	if (workpool_offer(pool, &q->job) != OK)
+	if (workpool_offer_for(pool, &q->job, exchange_client(r)) != OK)
 		drop_key_request(&q->job);
 }
 
