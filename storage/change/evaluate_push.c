@@ -9,6 +9,8 @@
 #include <assert.h>
 #include <string.h>
 
+enum { NEW_CLIENT_CREATIONS = 8 }; /* beyond PUSH_CREATION_BURST */
+
 /* A copy of an account's row that is being changed. */
 struct edit {
 	const char *key;
@@ -92,6 +94,28 @@ static struct fair_key subscriber_of(const Tm__PushSubscription *s)
 	return key;
 }
 
+static struct span authority_of(const char *url)
+{
+	const char *slashes = strstr(url, "//");
+	const char *host = slashes == NULL ? url : slashes + 2;
+
+	return span_of(host, strcspn(host, "/?#"));
+}
+
+/* A client that invents device ids usually keeps its push service. */
+static bool is_new_client(const Tm__PushRow *row, const Tm__PushSubscription *s)
+{
+	for (size_t i = 0; i < row->n_subscriptions; i++) {
+		const Tm__PushSubscription *other = row->subscriptions[i];
+
+		if (subscriber_of(other).group == subscriber_of(s).group &&
+		    (strcmp(other->device, s->device) == 0 ||
+		     span_eq(authority_of(other->url), authority_of(s->url))))
+			return false;
+	}
+	return true;
+}
+
 static bool subscription_fits(const Tm__PushRow *row, const Tm__PushSubscription *s)
 {
 	const struct fair_limits limits = { .lanes[FAIR_USERS].capacity = PUSH_SUBSCRIPTIONS_MAX };
@@ -114,9 +138,14 @@ static Tm__Outcome create_subscription(struct evaluation *e, const struct accoun
 		return TM__OUTCOME__NO_PERMISSION;
 	if (!e->sends_push || given->credential == NULL || push_row_find(row, given->id) != NULL)
 		return TM__OUTCOME__CANNOT;
-	if (!subscription_fits(row, given))
+	bool is_new = is_new_client(row, given);
+	int64_t burst = PUSH_CREATION_BURST + (is_new ? NEW_CLIENT_CREATIONS : 0);
+
+	/* The last subscription is only for another credential. */
+	if (!(is_new && row->n_subscriptions + 1 < PUSH_SUBSCRIPTIONS_MAX) &&
+	    !subscription_fits(row, given))
 		return TM__OUTCOME__LIMIT;
-	if (rate_until > e->now + (int64_t)PUSH_CREATION_BURST * PUSH_CREATION_INTERVAL_SECONDS)
+	if (rate_until > e->now + burst * PUSH_CREATION_INTERVAL_SECONDS)
 		return TM__OUTCOME__TOO_MANY;
 	Tm__PushSubscription **all =
 		arena_alloc(e->arena, (row->n_subscriptions + 1) * sizeof(Tm__PushSubscription *));
