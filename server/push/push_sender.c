@@ -11,10 +11,12 @@
 
 #include <assert.h>
 #include <glib.h>
+#include <sys/resource.h>
 
 enum {
 	STARTS_PER_TURN = 32,
 	IDLE_CONNECTIONS_MAX = 256,
+	AMPLE_FILES = 16384, /* a lower limit on open files reduces the connections in proportion */
 	VERIFICATION_INTERVAL_MILLISECONDS = 100, /* per service, after a burst */
 	VERIFICATION_BURST = 100,
 	PROMPT_MILLISECONDS = 1000,
@@ -451,6 +453,24 @@ static void free_sender(struct push_sender *s)
 	g_aligned_free(s);
 }
 
+static size_t scale_to_file_limit(size_t connections)
+{
+	struct rlimit files;
+
+	if (getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_cur >= AMPLE_FILES)
+		return connections;
+	return connections * files.rlim_cur / AMPLE_FILES;
+}
+
+static struct fair_pool *new_connection_pool(void)
+{
+	struct fair_limits limits = connection_limits;
+
+	for (unsigned i = 0; i < FAIR_LANES; i++)
+		limits.lanes[i].capacity = scale_to_file_limit(limits.lanes[i].capacity);
+	return fair_new(&limits);
+}
+
 int push_sender_open(struct metrics *m, struct push_sender **ret)
 {
 	if (curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK)
@@ -461,12 +481,12 @@ int push_sender_open(struct metrics *m, struct push_sender **ret)
 	register_push_metrics(s, m);
 	s->services = g_hash_table_new_full(g_str_hash, g_str_equal, NULL, free_service);
 	s->queue = fair_new(NULL);
-	s->by_service = fair_new(&connection_limits);
-	s->by_account = fair_new(&connection_limits);
+	s->by_service = new_connection_pool();
+	s->by_account = new_connection_pool();
 	s->multi = curl_multi_init();
 	if (s->multi == NULL ||
-	    curl_multi_setopt(s->multi, CURLMOPT_MAXCONNECTS, (long)IDLE_CONNECTIONS_MAX) !=
-		    CURLM_OK ||
+	    curl_multi_setopt(s->multi, CURLMOPT_MAXCONNECTS,
+			      (long)scale_to_file_limit(IDLE_CONNECTIONS_MAX)) != CURLM_OK ||
 	    thread_start(&s->thread, run_sender, s) != OK) {
 		free_sender(s);
 		return ERR_IO;

@@ -45,7 +45,7 @@ def test_what_is_written_into_the_configuration_is_in_effect(config, tmp_path):
 
 
 @pytest.mark.parametrize("gib, files, connections", [
-    (1, 1 << 20, 8192), (32, 1 << 20, 262144), (512, 1 << 20, 516096), (32, 65536, 57344),
+    (1, 1 << 20, 8192), (32, 1 << 20, 262144), (512, 1 << 20, 507904), (32, 65536, 49152),
     (32, 4096, 2048)])
 def test_a_new_configuration_allows_the_connections_that_fit(
         tmp_path: Path, monkeypatch: pytest.MonkeyPatch, gib: int, files: int,

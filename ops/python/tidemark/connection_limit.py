@@ -8,7 +8,9 @@ from pathlib import Path
 
 MEMORY_PER_CONNECTION = 128 * 1024  # an idle TLS connection takes about a sixth of this
 SERVICE_FILES = 524288  # LimitNOFILE in tidemarkd.service
-RESERVED_FILES = 8192  # for RocksDB, the log, other nodes and the admin ports
+# About 4,096 each for push services (two sockets while connecting), the relay's queue, the console
+# and admin listeners, and storage with the links to other nodes.
+RESERVED_FILES = 16384
 
 
 def machine_memory(cgroups: Path = Path("/sys/fs/cgroup")) -> int:
