@@ -6,6 +6,7 @@ import glob
 import http.client
 import json
 import os
+import select
 import signal
 import socket
 import threading
@@ -15,16 +16,19 @@ import pytest
 from consolec import Console
 from guard_logins import external_password
 from guard_site import Site
-from imapc import insecure_tls
+from imapc import Client, insecure_tls
 from lmtpc import Lmtp
 from mails import simple_mail
 from managesievec import Sieve, literal, needs_worker
 from push_service import Device, PushService
 from stopped_threads import stopped_threads
+from test_jmap_sieve import Scripts
 from variants import slow
 from waiting import wait_until
 
 pytestmark = pytest.mark.tidemark_only
+
+TLS = insecure_tls()
 
 
 @pytest.fixture(scope="module")
@@ -50,6 +54,13 @@ def own_site():
 
 def refusals(site, pool):
     return site.admin.metrics()['tidemark_pool_refusals_total{pool="%s"}' % pool]
+
+
+def answered(sockets):
+    poll = select.poll()
+    for s in sockets:
+        poll.register(s, select.POLLIN)
+    return len(poll.poll(0))
 
 
 def start_delivery(site, user):
@@ -92,6 +103,41 @@ def test_checks_of_large_scripts_defer_no_delivery(site):
     assert [m.reply().code for m in deliveries] == [250] * 24
     assert own.answer().ok
     assert {c.answer().code for c in checks} == {None, "TRYLATER"}
+
+
+@needs_worker
+@pytest.mark.slow
+def test_jmap_checks_of_large_scripts_defer_no_delivery(site):
+    def check_until_done(user):
+        with contextlib.closing((c := Scripts(site.server, user.jmap)).http):
+            blob = c.blob(b'if header "a" "b" { keep; }\r\n' * 8000)
+            while not done.is_set():
+                assert c.call("SieveScript/validate", blobId=blob)["error"] is None
+                active.add(user)
+
+    neighbor, *offenders = (site.user() for _ in range(7))
+    neighbor.activate('fileinto "Trash";')
+    done, active = threading.Event(), set()
+    with concurrent.futures.ThreadPoolExecutor(24) as pool, contextlib.ExitStack() as stack:
+        stack.callback(done.set)
+        checks = pool.map(check_until_done, offenders * 4)
+        wait_until(lambda: len(active) == len(offenders))
+        deliveries = [start_delivery(site, neighbor) for _ in range(24)]
+        assert {m.reply().code for m in deliveries} == {250}
+    list(checks)
+
+
+@needs_worker
+@pytest.mark.slow
+def test_endless_scripts_defer_no_other_delivery(own_site):
+    neighbor, *offenders = (own_site.user() for _ in range(7))
+    neighbor.activate('fileinto "Trash";')
+    for user in offenders:
+        user.activate(r'require ["regex", "variables"]; if string :regex "%s" '
+                      r'"((a*)(a*)(a*)(a*))\\2\\3\\4\\5b" { discard; }' % ("a" * 160))
+    endless = [start_delivery(own_site, user) for user in offenders * 10]
+    assert {own_site.deliver(neighbor) for _ in range(10)} == {250}
+    assert sum(user.used() for user in offenders) < len(endless) / 2
 
 
 @needs_worker
@@ -165,14 +211,41 @@ def test_stalled_logins_leave_connections_to_the_password_service(site, monkeypa
     browser(site, "198.51.100.200").login(neighbor.name)
 
 
+@pytest.mark.slow
+def test_a_login_overtakes_the_hashing_of_guesses(own_site):
+    site = own_site
+    neighbor, *guessed = (site.user() for _ in range(6))
+    neighbor.put("", {"hash": "{PLAIN}pw"})
+    for user in guessed:
+        user.put("", {"hash": "{BLF-CRYPT}$2y$12$" + "e" * 53})
+    guesses = [start_sign_in(site, "198.51.100.%d" % (n % 6), guessed[n % 5].name).sock
+               for n in range(90)]
+    wait_until(lambda: answered(guesses) > 0)
+    browser(site, "198.51.100.200").login(neighbor.name)
+    assert answered(guesses) < len(guesses) / 2
+
+
+def start_request(site, token, method, path):
+    c = site.keep(http.client.HTTPSConnection(*site.address("far"), timeout=60, context=TLS))
+    c.request(method, path, headers={"Authorization": "Bearer " + site.tokens[token]})
+    return c
+
+
+@pytest.mark.parametrize("each", [40, *slow(125)])
+def test_customers_waiting_requests_leave_connections_for_staff(own_site, each):
+    site, domains = own_site, {"domain": "example.org", "hoster": "hoster.example"}
+    with stopped_threads(site.server.process.pid, "keygen"):
+        waiting = [start_request(site, token, "POST", "/domains/%s/dkim/rotate" % domain)
+                   for token, domain in list(domains.items()) * each]
+        assert waiting[-1].getresponse().status == 429
+        assert start_request(site, "all", "GET", "/accounts").getresponse().status == 200
+
+
 def test_customers_traces_leave_a_turn_for_staff(site):
     def start_trace(token, name, query=""):
-        c = site.keep(http.client.HTTPSConnection(*site.address("far"), timeout=60, context=tls))
-        c.request("GET", "/accounts/%s/trace%s" % (name, query),
-                  headers={"Authorization": "Bearer " + site.tokens[token]})
-        return c
+        return start_request(site, token, "GET", "/accounts/%s/trace%s" % (name, query))
 
-    tls, names = insecure_tls(), {"domain": site.user().name, "hoster": "eva@hoster.example"}
+    names = {"domain": site.user().name, "hoster": "eva@hoster.example"}
     site.admin.add(names["hoster"], "pw")
     with stopped_threads(site.server.process.pid, "admin-refine"):
         traces = [start_trace(*customer) for customer in list(names.items()) * 40]
@@ -180,6 +253,27 @@ def test_customers_traces_leave_a_turn_for_staff(site):
         # This trace needs a turn, but not the stopped thread.
         assert start_trace("all", names["domain"], "?since=x").getresponse().status == 400
     assert {c.getresponse().status for c in traces} == {200, 429}
+
+
+# ---- searches
+
+@pytest.mark.slow
+def test_a_search_overtakes_those_of_busy_accounts(own_site):
+    site = own_site
+    neighbor, *offenders = (site.user(messages=1) for _ in range(5))
+    mail = "Subject: large\r\n\r\n" + "many words in a line\r\n" * 10000
+    for user in offenders:
+        user.imap("APPEND INBOX {%d+}\r\n%s" % (len(mail), mail), "SELECT INBOX",
+                  *["COPY 1:* INBOX"] * 5)
+    own, *busy = (site.keep(Client(*site.address("imap"))) for _ in range(121))
+    for c, user in zip([own, *busy], [neighbor, *offenders * 30]):
+        c.login(user.name, "pw")
+        c.select()
+    for c in busy:
+        c.send("SEARCH BODY missing")
+    wait_until(lambda: answered(c.sock for c in busy) > 0)
+    own.okay("SEARCH BODY missing")
+    assert answered(c.sock for c in busy) < len(busy) / 2
 
 
 # ---- push
@@ -209,6 +303,33 @@ def test_no_client_takes_all_subscriptions_of_an_account(site):
         made = site.admin.checked("POST", user.page + "/app-passwords",
                                   {"name": os.urandom(4).hex()})
         assert create(new_device(site, user, password=made["password"]), [{}] * 2) == expected
+
+
+def test_invented_device_ids_leave_room_and_rate_for_another_service(own_site):
+    site, user = own_site, own_site.user()
+    greedy = new_device(site, user)
+    assert create(greedy, [{"deviceClientId": str(n)} for n in range(13)]) == 13
+    while "id" in (result := greedy.create(deviceClientId="new")):
+        greedy.call("set", destroy=[greedy.id])
+    assert result["type"] == "rateLimit"
+    others = [{"deviceClientId": name, "url": site.keep(PushService()).origin + "/"}
+              for name in "abc"]
+    assert create(new_device(site, user), others) == 2
+
+
+def test_hanging_services_leave_file_descriptors(own_site):
+    site, limit = own_site, 512
+    assert site.server.stop() == 0
+    command = site.server.command()
+    site.server.command = lambda: ["prlimit", "--nofile=%d" % limit, *command]
+    site.server.start()
+    hanging = [site.keep(socket.create_server(("127.0.0.1", 0))) for _ in range(8)]
+    urls = [{"url": "https://127.0.0.1:%d/" % s.getsockname()[1]} for s in hanging]
+    devices = [new_device(site) for _ in range(10)]
+    before = site.admin.metrics()["process_open_fds"]
+    assert {create(device, urls) for device in devices} == {8}
+    wait_until(lambda: site.admin.metrics()["tidemark_push_pending"] + timeouts(site) >= 80)
+    assert site.admin.metrics()["process_open_fds"] - before < limit / 10
 
 
 def test_hanging_services_leave_concurrent_requests_to_another(site):
