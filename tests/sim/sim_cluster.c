@@ -1,11 +1,13 @@
 /* sim_cluster.c: a cluster of real replicas in a simulated world (sim_cluster/world.h).
  *
  *	sim_cluster [--seeds A..B] [--seed N] [--mistake NAME | --mistakes] [--measure] [--verbose]
+ *	            [--pair]
  *
  * A seed is a whole life: 16 seconds of misfortunes, then calm, in which everything must become
  * available again. Says the first seed that finds something, and what. With --mistake it is the
  * other way round: exit 0 if the mistake is found. --mistakes prints the table of all. --measure
- * only counts how long clients wait while something is missing, and how often members change. */
+ * only counts how long clients wait while something is missing, and how often members change.
+ * --pair simulates two nodes instead of three to five, mostly with min_insync 1. */
 #include "tests/sim/sim_cluster/world.h"
 
 #include "storage/base/logfmt.h"
@@ -110,6 +112,7 @@ static void add(struct totals *t, const struct world *w)
 	t->slowest_seed = w->seed;
 }
 
+static bool is_pair;
 static bool measures; /* how long clients wait, and finds nothing wrong with it */
 
 /* Empty: nothing was found. */
@@ -121,6 +124,7 @@ static void run_seed(uint64_t seed, bool verbose, struct totals *t, char why[sta
 		abort();
 	w->seed = seed;
 	w->verbose = verbose;
+	w->is_pair = is_pair;
 	w->measures = measures;
 	w->chatty = verbose && getenv("SIM_MESSAGES") != NULL;
 	world_run(w);
@@ -249,7 +253,7 @@ static int find_bugs(uint64_t from, uint64_t to, bool verbose)
 static int usage(void)
 {
 	fprintf(stderr, "usage: sim_cluster [--seeds A..B] [--seed N] [--mistake NAME | "
-			"--mistakes] [--measure] [--verbose]\n");
+			"--mistakes] [--measure] [--verbose] [--pair]\n");
 	return 2;
 }
 
@@ -273,6 +277,8 @@ int main(int argc, char **argv)
 			table = true;
 		} else if (strcmp(argv[i], "--measure") == 0) {
 			measures = true;
+		} else if (strcmp(argv[i], "--pair") == 0) {
+			is_pair = true;
 		} else if (strcmp(argv[i], "--verbose") == 0) {
 			verbose = true;
 		} else {

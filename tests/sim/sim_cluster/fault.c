@@ -208,6 +208,8 @@ static void lose_one(struct world *w)
 
 	if (per_mille(w, 600) || w->etcd.follower_count == 0 || w->emptied || w->lost.v != 0)
 		return;
+	if (w->node_count == w->min_insync) /* the rest would stay read-only */
+		return;
 	for (unsigned i = 1; i <= w->node_count; i++)
 		if (w->nodes[i].disk.damaged)
 			return;

@@ -280,6 +280,11 @@ static void found(struct world *w)
 	w->etcd = (struct configuration){
 		.version = 1, .leader = { 1 }, .followers = { { 2 }, { 3 } }, .follower_count = 2
 	};
+	if (w->is_pair) {
+		w->node_count = 2;
+		w->min_insync = per_mille(w, 750) ? 1 : 2;
+		w->etcd.followers[--w->etcd.follower_count] = (node_id){ 0 };
+	}
 	if (w->seed % 16 == 13 && w->node_count > 3)
 		w->min_insync = 3; /* two members are too few, and enough while it grows */
 	if (w->seed % 8 == 5)      /* the first node of a cluster begins alone */

@@ -277,6 +277,7 @@ struct world {
 	unsigned uploads;  /* ops before which pieces of a large message come */
 	unsigned restless; /* ticks in which somebody wants another leader or other members */
 	unsigned blind;    /* changes of the configuration that a watch does not show */
+	bool is_pair;      /* two nodes, as with a witness */
 	bool measures;     /* avail.c counts, and finds nothing wrong */
 	bool patient;      /* troubles last, and nothing new comes for a while */
 	bool rolls_back;   /* disks are put back; messages reach no later incarnation (N4) */
