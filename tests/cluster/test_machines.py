@@ -508,6 +508,7 @@ def test_a_node_that_was_alone_becomes_a_cluster(make_site):
     assert "stop it first" in site.sh(1, init, fails=True)
     site.sh(1, "kill %s; while kill -0 %s; do sleep 0.1; done 2>/dev/null" % (pid, pid))
     assert "ops/account add NAME" in site.sh(1, init)
+    site.sh(1, 'cd "${TIDEMARKD%/*}"; [ ! -e tidemark-sieve ] || cmp {.,/usr/lib/tidemark}/tidemark-sieve')
     assert "/.well-known/jmap" in site.sh(1, "ops/node init --jmap https")
     jmap = "curl -fsSk -u joe:plum-tree-42x https://10.0.0.1/.well-known/jmap"
     assert json.loads(site.sh(1, jmap))["apiUrl"] == "https://10.0.0.1/jmap/api"

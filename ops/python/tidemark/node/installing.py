@@ -15,6 +15,7 @@ from tidemark.node.services import Services
 
 UNITS = ("tidemarkd.service", "tidemark-etcd.service", "tidemark-members.service",
          "tidemark-members.timer")
+SIEVE_WORKER = "tidemark-sieve"
 SCRIPTS = "/usr/lib/tidemark/ops"  # in the units
 
 
@@ -22,6 +23,9 @@ def install_tidemarkd(machine: Machine) -> None:
     program = programs.tidemarkd()
     if os.path.realpath(program) != machine.program:
         install_program(program, machine.program)
+        worker = os.path.join(os.path.dirname(program), SIEVE_WORKER)
+        if os.path.exists(worker):
+            install_program(worker, os.path.join(machine.library, SIEVE_WORKER))
 
 
 def install_etcd(machine: Machine) -> None:
