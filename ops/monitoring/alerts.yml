@@ -302,6 +302,20 @@ groups:
           runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkcopiesmissing
           procedure_url: file:///usr/share/doc/tidemark/docs/troubleshooting.md#replacing-a-node
 
+      # A node that is down does not cover this alert, because that alone puts no mail at risk.
+      - alert: TidemarkSingleCopy
+        expr: tidemark_partitions_single_copy > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has the only current copy of {{ $value }} partitions"
+          condition: A partition of a cluster has only one in-sync replica.
+          description: >-
+            If this node's disk fails, the changes that it has accepted alone are lost. Start the
+            node that is down, or add a new node with `tidemark node join`.
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarksinglecopy
+          procedure_url: file:///usr/share/doc/tidemark/docs/cluster.md#two-machines
+
       - alert: TidemarkDiskFull
         expr: tidemark_log_full == 1
         for: 1m

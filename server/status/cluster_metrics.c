@@ -71,6 +71,7 @@ static double in_state(void *data)
 VALUE(led)
 VALUE(learning)
 VALUE(short_of_copies)
+VALUE(single_copy)
 VALUE(damaged)
 VALUE(unavailable)
 VALUE(stalled)
@@ -109,8 +110,13 @@ static const struct {
 	{ "tidemark_partitions_learning", "Partitions that are being copied to this node.",
 	  get_learning },
 	{ "tidemark_partitions_short_of_copies",
-	  "Partitions led by this node that have fewer replicas than configured (cluster.copies).",
+	  "Partitions led by this node that have fewer replicas than configured (cluster.copies). "
+	  "In a cluster of two nodes, two are enough.",
 	  get_short_of_copies },
+	{ "tidemark_partitions_single_copy",
+	  "Partitions whose only in-sync replica is on this node, although cluster.copies is "
+	  "greater than 1.",
+	  get_single_copy },
 	{ "tidemark_partitions_damaged", "Damaged replicas on this node.", get_damaged },
 	{ "tidemark_partitions_unavailable",
 	  "Partitions that this node cannot serve, because they have no leader or the leader is "

@@ -251,6 +251,8 @@ static void sum_leader(const struct partition_status *s, unsigned copies, struct
 	f->led++;
 	if (s->config.follower_count + 1 < copies)
 		f->short_of_copies++;
+	if (s->config.follower_count == 0 && copies > 1)
+		f->single_copy++;
 	for (unsigned i = 0; i < s->lag_count; i++) {
 		f->lag_sum += s->lag[i].entries;
 		if (s->lag[i].entries > f->lag_max)
@@ -262,7 +264,12 @@ void cluster_view_sum(const struct cluster_view *v, node_id self, unsigned copie
 		      struct cluster_figures *ret)
 {
 	struct cluster_figures f = { .peers_silent = v->peers - v->peers_reached };
+	unsigned nodes = 0;
 
+	for (unsigned i = 0; i < v->node_count; i++)
+		nodes += v->nodes[i].row.state != NODE_REMOVED;
+	if (nodes == 2 && copies > nodes) /* a pair is complete with two */
+		copies = nodes;
 	for (unsigned i = 0; i < v->partitions; i++) {
 		const struct partition_status *s = &v->at[i].status;
 

@@ -51,6 +51,7 @@ struct cluster_figures {
 	unsigned led;                           /* of which this node is the leader */
 	unsigned learning;                      /* snapshots and learners on their way here */
 	unsigned short_of_copies;               /* led, with fewer members than wanted */
+	unsigned single_copy;                   /* of these, with no follower */
 	unsigned damaged;
 	unsigned unavailable; /* partitions that are not served, as far as this node knows */
 	unsigned stalled;     /* partitions that cannot commit */

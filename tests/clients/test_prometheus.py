@@ -110,6 +110,8 @@ CASES = {
                          {"tidemark_cold_expired_bytes" + A: "0x590 9x10"}),
     "CopiesMissing": ({"tidemark_partitions_short_of_copies" + A: "9x600"},
                       {"tidemark_partitions_short_of_copies" + A: "0x580 9x10 0x10"}),
+    "SingleCopy": ({"tidemark_partitions_single_copy" + A: "9x600"},
+                   {"tidemark_partitions_single_copy" + A: "0x597 9x2"}),
     "DiskFull": ({"tidemark_log_full" + A: "1x600"}, {"tidemark_log_full" + A: "0x600"}),
     "DiskFillsUp": ({"tidemark_disk_free_bytes" + A: "1500000-1000x600"},
                     {"tidemark_disk_free_bytes" + A: "9900000-1000x600"}),

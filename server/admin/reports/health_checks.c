@@ -66,6 +66,8 @@ static const struct check {
 	{ "writable", false, "The accounts in these partitions are read-only. " DEFERRED,
 	  "start the nodes that are down\n{add}" },
 	{ "grown", false, "None now, but a single disk failure would lose mail.", "{add}" },
+	{ "redundant", false, "None now, but a single disk failure would lose mail.",
+	  "start the nodes that are down\n{add}" },
 	{ "serving", false, "The accounts in these partitions are unavailable. " DEFERRED,
 	  "start the nodes that are down" },
 	{ "copied", false, "None now. " MORE,
@@ -358,6 +360,7 @@ static void check_partitions(const struct health *h)
 {
 	const json_t *own = health_summary(h, admin_json_number(h->cluster, "node")), *one;
 	json_int_t members = 0, read_only = 0, growing = 0, short_of_copies = 0, moving = 0;
+	json_int_t single = 0;
 	size_t i;
 
 	json_array_foreach (h->nodes, i, one)
@@ -368,6 +371,8 @@ static void check_partitions(const struct health *h)
 
 		if (admin_json_number(one, "leader") == 0)
 			continue;
+		single += holders == 1 && admin_json_number(h->cluster, "min_insync") == 1 &&
+			  admin_json_number(h->cluster, "copies") > 1;
 		if (holders < admin_json_number(h->cluster, "min_insync"))
 			++*(json_object_get(one, "growing") != NULL ? &growing : &read_only);
 		else if (holders < MIN(admin_json_number(h->cluster, "copies"), members))
@@ -380,6 +385,7 @@ static void check_partitions(const struct health *h)
 			  "unavailable");
 	report_partitions(h, "writable", read_only, "read-only");
 	report_partitions(h, "grown", growing, "not redundant yet");
+	report_partitions(h, "redundant", single, "down to a single copy");
 	report_partitions(h, "copied", short_of_copies, "under-replicated");
 	report_partitions(h, "copied", moving, "being copied");
 }
