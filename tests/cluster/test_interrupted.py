@@ -250,9 +250,34 @@ def test_only_a_machine_that_was_removed_joins_again(tmp_path):
     assert "mv %s/data " % tmp_path in m.said
     m.write("row", '{"state":"removed"}')
     m.run("status", fails=True)
-    assert "removed from the cluster; run `ops/node join` to rejoin" in m.said
+    assert "removed from the cluster; run `ops/node rejoin`" in m.said
     m.run(JOIN)
     assert m.read("data.removed/node").endswith("node 3\n") and m.has("active.tidemarkd")
+
+
+@pytest.mark.slow
+def test_an_interrupted_rejoin_keeps_the_old_data(tmp_path):
+    for cut, m in cuts(tmp_path, every=2):
+        m.put(**MEMBER, cluster_key="1 key\n")
+        m.is_one_of_three()
+        m.write("row", '{"state":"removed"}')
+        was_cut = m.run("rejoin", cut=cut)
+        if m.has("etc/rejoining"):
+            m.run("rejoin")
+        assert m.read("data.removed/node").endswith("node 3\n") and m.has("active.tidemarkd")
+        assert "node 4" in m.read("data/node") and not m.has("data.removed-2")
+        if not was_cut:
+            return
+
+
+def test_rejoin_refuses_with_an_outdated_cluster_key(tmp_path):
+    m = Machine(tmp_path)
+    m.put(**MEMBER, cluster_key="1 key\n")
+    m.is_one_of_three()
+    m.write("row", '{"state":"removed"}')
+    m.write("rows", "/tidemark-key/uuid/2/3/1 1\n")
+    m.run("rejoin", fails=True)
+    assert "the cluster key has changed" in m.said and not m.steps()
 
 
 def test_a_machine_that_was_removed_while_it_was_away_joins_by_its_token(tmp_path):

@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from typing import Any, Optional
 
 from tidemark import probes
+from tidemark.etcd import WITNESS_PREFIX
 from tidemark.node_reports import Json, ask, ask_all
 
 Reason = tuple[str, Optional[Json], str]  # what is not so, of which partition, and why
@@ -156,7 +157,7 @@ class Cluster:
     # What there is to be healthy, in this order; for each there is an advice in troubles.py.
     CHECKS = ("running", "etcd_seen", "undamaged", "ready", "connected", "reached", "is_reached",
               "disks_work", "lanes_open", "others_well", "etcd_whole", "writable", "grown",
-              "serving", "committing", "copied", "measured")
+              "redundant", "serving", "committing", "copied", "measured")
 
     def healthy(self) -> Iterator[Reason]:
         for check in self.CHECKS:
@@ -265,6 +266,10 @@ class Cluster:
             state = e.get("state", "up")
             if state == "joining":
                 yield "a new etcd member is joining at %s" % e["client"], None, ""
+            elif state != "up" and str(e["id"]).startswith(WITNESS_PREFIX):
+                yield "etcd member %s (%s) is %s: start it, or join a new witness to replace it. " \
+                    "The cluster needs an etcd quorum to fail over" % \
+                    (e["id"], e["client"], state), None, ""
             elif state != "up":
                 yield "etcd member %s (%s) is %s: start it, or remove its node if the machine is " \
                     "permanently lost. The cluster needs an etcd quorum to fail over" % \
@@ -290,6 +295,14 @@ class Cluster:
             if p["leader"] and len(self.holders(p)) < least and p.get("growing"):
                 yield "not redundant yet", p, "changes are stored on only %d disk%s; add a node" % \
                     (len(self.holders(p)), "s" * (len(self.holders(p)) > 1))
+
+    def redundant(self) -> Iterator[Reason]:
+        """With a higher min-insync, writable() or grown() reports a single copy."""
+        if self.figure("min_insync", 1) == 1 and self.figure("copies", 1) > 1:
+            for p in self.partitions:
+                if len(self.holders(p)) == 1:
+                    yield "down to a single copy", p, "changes are stored only on node %d" % \
+                        p["leader"]
 
     def joined(self) -> Iterator[Reason]:
         """With too few nodes for a change, nothing is to be waited for."""

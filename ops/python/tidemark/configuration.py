@@ -33,6 +33,7 @@ DATA = re.compile(r"^data: *[\"']?(/[^\"'#\n]*[^\"'#\s])", re.M)
 ETCD = re.compile(r"^  etcd: .*", re.M)
 ETCD_LIST = re.compile(r"^  etcd: \[(.*)\]", re.M)
 ADVERTISE = re.compile(r"^  advertise: *\"?([^\"\n]*)\"? *$", re.M)
+MIN_INSYNC_LINE = re.compile(r"^(  min[-_]insync: *)\S+", re.M)
 MIN_INSYNC = 2
 CONTROL_PORT = 7143  # bulk and heartbeats have the next two
 
@@ -169,6 +170,10 @@ class Configuration:
         changed = ETCD.sub(lambda _: line, text)
         if changed != text:
             self.replace(changed)
+
+    def set_min_insync(self, count: int) -> None:
+        text, found = MIN_INSYNC_LINE.subn(r"\g<1>%d" % count, self.text())
+        self.replace(text if found else ETCD.sub(r"  min-insync: %d\n\g<0>" % count, text))
 
     def leave_cluster(self, keep: bool) -> None:
         """It is put aside; `keep`: what does not belong to the cluster goes on."""

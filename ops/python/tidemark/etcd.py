@@ -20,6 +20,7 @@ Result = TypeVar("Result")
 CALL_SECONDS = 5.0
 PAUSE_SECONDS = 0.3
 ROWS_AT_ONCE = 100  # etcd takes 128 in one transaction
+WITNESS_PREFIX = "witness-"  # of the name of a member on a machine without a node
 ANY_KEY = "x"  # whether it is there or not, the answer proves that most members are
 
 
@@ -39,6 +40,10 @@ class Member:
     def host(self) -> str:
         """As in a URL: IPv6 in brackets."""
         return self.peer.removeprefix("https://").rpartition(":")[0]
+
+    @property
+    def is_witness(self) -> bool:
+        return self.name.startswith(WITNESS_PREFIX)
 
 
 def voters(members: list[Member]) -> list[Member]:

@@ -2,6 +2,7 @@
 
     /usr/sbin/tidemarkd               and /usr/lib/tidemark/etcd, etcdctl
     /etc/tidemark/tidemarkd.yaml      the node's configuration, the administrator's from then on
+    /etc/tidemark/witness.yaml        replaces it on a witness
     /etc/tidemark/created             there in a cluster only
     /etc/tidemark/cluster             the cluster's uuid
     /etc/tidemark/cluster.key         what seals between nodes
@@ -17,13 +18,15 @@ import subprocess
 from typing import Optional
 
 from tidemark import programs
-from tidemark.configuration import Configuration
+from tidemark.configuration import Configuration, quoted
 from tidemark.messages import Trouble
 
 # What others must reach: nodes from 7143 to 7145, and
 ADMIT_PORT = 7146
 ETCD_CLIENT_PORT = 7147
 ETCD_PEER_PORT = 7148
+
+WITNESS_FILE = "witness.yaml"
 
 
 def read(path: str) -> str:
@@ -113,7 +116,8 @@ class Machine:
             self.library = programs.ROOT
             self.documentation = os.path.realpath(os.path.join(
                 programs.ROOT, "../../share/doc/tidemark"))
-        self.config = Configuration(self.file("tidemarkd.yaml"), self.program)
+        self.config = Configuration(
+            self.file(WITNESS_FILE if self.is_witness() else "tidemarkd.yaml"), self.program)
         self.data = self.config.data() or place("var/lib/tidemark")
 
     def page(self, path: str) -> str:
@@ -136,6 +140,14 @@ class Machine:
 
     def is_node(self) -> bool:
         return self.has("created")
+
+    def is_witness(self) -> bool:
+        return self.has(WITNESS_FILE)
+
+    def become_witness(self, address: str, etcd: list[str]) -> None:
+        self.config = Configuration(self.file(WITNESS_FILE), self.program)
+        write(self.config.path, "cluster:\n  etcd: %s\n  advertise: %s\n" % (
+            quoted(etcd), quoted(address)))
 
     def is_half_forgotten(self) -> bool:
         """It was leaving its cluster when that was interrupted."""

@@ -321,6 +321,20 @@ def rows_of(uuid: str, processes: Json, accept_loss: bool,
     other nodes cannot be asked from here. Trouble, before the first row, if something is
     missing."""
     reports = Reports(Cluster(processes))
-    choices = decide(reports, accept_loss, alone)
+    return encoded(uuid, reports, decide(reports, accept_loss, alone))
+
+
+def rows_of_survivor(uuid: str, processes: Json) -> Iterator[tuple[str, str]]:
+    """Like rows_of(), but removes the nodes without a report, and accepts the loss. The partitions
+    take changes with the replicas that remain (R14)."""
+    reports = Reports(Cluster(processes))
+    choices = decide(reports, accept_loss=True, alone=True)
+    for number, row in reports.rows.items():
+        row["state"] = "member" if number in reports.said else "removed"
+    return encoded(uuid, reports, [
+        dataclasses.replace(c, former=[], growing=len(c.members) < reports.least) for c in choices])
+
+
+def encoded(uuid: str, reports: Reports, choices: list[Choice]) -> Iterator[tuple[str, str]]:
     for key, value in reports.values(choices, int(time.time() * 1000)):
         yield "/tidemark/%s/%s" % (uuid, key), json.dumps(value, separators=(",", ":"))

@@ -52,6 +52,7 @@ class Commands:
     ports: str = ("check that ports 7143 to 7148 are open in both directions\n"
                   "nc -vz ADDRESS 7143     # on each machine, with the other's address")
     upgrade: str = "install the new version, then run: {start}"
+    take_over: str = ""    # continues without the other of two machines
     backs_up: bool = False  # by a timer
 
 
@@ -84,7 +85,7 @@ def commands_of(kind: str, me: str, place: str) -> Commands:
                         me, me),
                     log="journalctl -u tidemarkd -p warning",
                     etcd="systemctl restart tidemark-etcd     # on {host}",
-                    backs_up=True)
+                    take_over="%s take-over" % me, backs_up=True)
 
 
 MORE = "If another node fails, mail may become unavailable."
@@ -116,6 +117,8 @@ ADVICE = {
     "writable": ("The accounts in these partitions are read-only. " + DEFERRED,
                  "start the nodes that are down\n{add}"),
     "grown": ("None now, but a single disk failure would lose mail.", "{add}"),
+    "redundant": ("None now, but a single disk failure would lose mail.",
+                  "start the nodes that are down\n{add}"),
     "serving": ("The accounts in these partitions are unavailable. " + DEFERRED,
                 "start the nodes that are down\ncheck the log: {log}"),
     "copied": ("None now. " + MORE,
@@ -193,9 +196,17 @@ def troubles_by(cluster: Cluster, check: str,
                       "containers.md in the manual")
         elif check == "running" and is_paused and commands.resume:
             action = told("{resume}", commands, node)
+        elif check == "running" and commands.take_over and is_stranded(cluster):
+            action = told("{start}\n{take_over}     # if that machine stays off, and there is no "
+                          "witness", commands, node)
         else:
             action = told(do, commands, node)
         yield Trouble(text, notice, action, since, is_unknown=check == "measured")
+
+
+def is_stranded(cluster: Cluster) -> bool:
+    """Returns true for a cluster of two nodes without a working etcd."""
+    return len(cluster.processes["nodes"]) == 2 and any(cluster.etcd_seen())
 
 
 def etcd_action(cluster: Cluster, commands: Commands, problem: str) -> str:

@@ -8,6 +8,7 @@ reads what was said. They share
     locking.py      one verb at a time changes this machine's member of etcd
     hand_over.py    how far a node is that is being restarted
     lock_steps.py   how keys and certificates change when a machine was stolen
+    witness.py      the verbs on a witness; witness_join.py sets it up, and offers min_insync.py
     services.py     the systemd units; installing.py and paths.py set them up
     etcd_member.py  the local etcd member; etcd_joining.py and etcd_keeping.py maintain membership
     etcd_program.py the local copy of etcd; etcd_upgrade.py replaces it under a running member

@@ -22,6 +22,7 @@ from dataclasses import dataclass
 
 from tidemark import programs
 from tidemark.certificates import pin_of
+from tidemark.node import min_insync
 from tidemark.node.shared_sections import SECTIONS_FILE, offer_sections
 from tidemark.node.etcd_member import members_of
 from tidemark.machine import ADMIT_PORT, Machine, give_to, make_folder, write
@@ -61,6 +62,7 @@ def make_tokens(services: Services, count: int, files: list[str]) -> list[str]:
         raise Trouble("cannot create a token, because etcd is not responding")
     write(machine.file("etcd-urls"), ",".join(urls) + "\n")
     offer_sections(machine)
+    min_insync.publish(machine)
     place = "%s:%d" % (machine.address(), ADMIT_PORT)
     pin = url_safe(pin_of(machine.tls, "server"))
     made = []
@@ -187,10 +189,12 @@ def pin_of_peer(sock: ssl.SSLSocket) -> str:
         return pin_of(folder, "peer")
 
 
-def fetch_files(machine: Machine, token: Token, names: list[str], verb: str) -> str:
-    """A new folder in /etc/tidemark with these files, from the machine that made the token."""
+def fetch_files(machine: Machine, token: Token, names: list[str], verb: str,
+                parent: str = "") -> str:
+    """Returns a new folder with these files from the machine that made the token. It is in
+    `parent`, by default in /etc/tidemark."""
     said = fetch(token)
-    folder = tempfile.mkdtemp(prefix="join.", dir=machine.conf)
+    folder = tempfile.mkdtemp(prefix="join.", dir=parent or machine.conf)
     try:
         with tarfile.open(fileobj=io.BytesIO(said)) as tar:
             for name in names:
@@ -199,7 +203,8 @@ def fetch_files(machine: Machine, token: Token, names: list[str], verb: str) -> 
                 if data is None:
                     raise KeyError(name)
                 write(os.path.join(folder, name), data.read().decode(), 0o600)
-        give_to("tidemark", os.path.join(folder, "cluster.key"))
+        if "cluster.key" in names:
+            give_to("tidemark", os.path.join(folder, "cluster.key"))
     except (tarfile.TarError, KeyError, ValueError) as e:
         shutil.rmtree(folder)
         raise Trouble("the token from %s was not issued for the %s command" %

@@ -4,7 +4,7 @@ has one, and five machines from seven on. A timer on each machine runs it (ops/e
 usage: etcd_members.py keep [--every SECONDS]
 
 Where a member is missing, this machine becomes one by `ops/node etcd`, if no other machine should
-do that first. Members are written into cluster.etcd.
+do that first. Members are written into cluster.etcd, and a requested cluster.min-insync is applied.
 """
 from __future__ import annotations
 
@@ -17,7 +17,9 @@ from dataclasses import dataclass
 from tidemark import programs
 from tidemark.admin import Admin
 from tidemark.etcd import Etcd, Member, Silent, at, voters
-from tidemark.node.etcd_member import known_as
+from tidemark.node import min_insync
+from tidemark.node.etcd_member import MEMBERS, known_as
+from tidemark.node.node import Node
 from tidemark.machine import ETCD_CLIENT_PORT, Machine
 from tidemark.messages import Trouble, run, say
 from tidemark.node_reports import Json
@@ -43,6 +45,8 @@ class View:
         self.nodes = [n for n in self.said.get("nodes", []) if n["state"] != "removed"]
         self.mine: Json = next((n for n in self.nodes if n["id"] == self.said["node"]), {})
         self.wanted = int(self.said["coordinator"].get("members_wanted", 0))
+        if any(m.is_witness for m in self.members):  # the node counts only machines with nodes
+            self.wanted = max(self.wanted, MEMBERS)
 
     def is_member(self) -> bool:
         return any(m.host == host_of(self.mine) for m in self.members)
@@ -140,7 +144,9 @@ class Keeper:
             return 0  # it is another one than the node's, as while it is recovered
         self.write_down(members)
         view = View(said, members, self.machine.has_etcd_data(), known_as=known_as(self.machine))
-        return self.act(etcd, view)
+        code = self.act(etcd, view)
+        min_insync.apply_request(Node(self.machine, self.admin.at), etcd, said["node"])
+        return code
 
     def act(self, etcd: Etcd, view: View) -> int:
         if not view.is_missing() and view.lost() and view.is_first():

@@ -2,11 +2,12 @@
 have one, or five."""
 from __future__ import annotations
 
+import json
 import os
 import re
 import shutil
 
-from tidemark.etcd import Etcd, Member, Silent, at, voters
+from tidemark.etcd import WITNESS_PREFIX, Etcd, Json, Member, Silent, at, voters
 from tidemark.etcd_arguments import arguments
 from tidemark.node.etcd_joining import join, promote
 from tidemark.node.etcd_program import EtcdProgram, Version, parse_version, why_incompatible
@@ -36,7 +37,8 @@ class EtcdMember:
         self.services, self.machine, self.address = services, services.machine, address
         self.client = "https://%s:%d" % (address, ETCD_CLIENT_PORT)
         self.peer = peer_url(address)
-        self.name = "tidemark-" + re.sub("[^A-Za-z0-9.-]", "-", address)
+        prefix = WITNESS_PREFIX if self.machine.is_witness() else "tidemark-"
+        self.name = prefix + re.sub("[^A-Za-z0-9.-]", "-", address)
         self.data = os.path.join(self.machine.etcd_data, "data")
         self.arguments = os.path.join(self.machine.tls, "arguments")
         self.program = EtcdProgram(self.machine)
@@ -55,6 +57,15 @@ class EtcdMember:
 
     def answers(self) -> bool:
         return Etcd([self.client], self.machine.tls, ASK_SECONDS).is_there()
+
+    def known_urls(self) -> set[str]:
+        """Returns the client URLs of all members, also without a quorum. The configuration is only
+        the fallback, because it lacks a member that has just joined."""
+        try:
+            listed = self.etcd().ask(self.client, "cluster/member/list", {})["members"]
+        except Silent:
+            return set(self.machine.config.etcd_urls())
+        return {url for m in listed for url in m.get("clientURLs", [])}
 
     def write_arguments(self, initial: str, state: str, token: str = "") -> None:
         """`state`: new, or existing."""
@@ -185,6 +196,19 @@ def members_of(machine: Machine) -> list[Member]:
         return etcd_of(machine).members()
     except Silent:
         return []
+
+
+def witness_of(machine: Machine) -> str:
+    """Returns the host of the cluster's witness, or an empty string."""
+    return next((m.host for m in etcd_of(machine).members() if m.is_witness), "")
+
+
+def node_rows(machine: Machine) -> dict[int, Json]:
+    """Returns etcd's rows of the nodes that were not removed."""
+    prefix = "/tidemark/%s/node/" % machine.uuid()
+    rows = {int(key.removeprefix(prefix)): json.loads(value)
+            for key, value in etcd_of(machine).below(prefix).items()}
+    return {number: row for number, row in rows.items() if row.get("state") != "removed"}
 
 
 def refresh_configuration(machine: Machine) -> None:

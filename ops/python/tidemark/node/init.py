@@ -175,6 +175,7 @@ def explain_cluster(tokens: list[str]) -> None:
         "This machine is the first node of the cluster. Within an hour, run one of these commands "
         "on each of two other machines:",
         *("  ops/node join --advertise ADDRESS     # token to enter: " + t for t in tokens),
+        "For two mail servers and a small machine that stores no mail, add --witness on that one.",
         "Until a second node has its replicas, all mail is stored only on this machine.",
         "Create accounts with `ops/account add NAME`. Check the cluster with `ops/node status`."]))
 

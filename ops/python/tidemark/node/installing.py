@@ -86,8 +86,18 @@ def install_service(services: Services) -> None:
 
 def install_all(services: Services) -> None:
     """With what a node of a cluster needs besides."""
-    machine = services.machine
     install_service(services)
+    install_member(services.machine)
+
+
+def install_witness(services: Services) -> None:
+    make_user("tidemark", "/var/lib/tidemark")  # the group of the client certificate
+    make_folder(services.machine.conf, 0o755)
+    install_units(services)
+    install_member(services.machine)
+
+
+def install_member(machine: Machine) -> None:
     install_etcd(machine)
     make_user("tidemark-etcd", machine.etcd_data)
     make_folder(machine.tls, 0o755)

@@ -9,7 +9,7 @@ from tidemark.node.installing import install_all
 from tidemark.machine import Machine, read, write
 from tidemark.node.machine_certificates import MachineCertificates
 from tidemark.messages import Trouble, Usage, complain, say
-from tidemark.node import jmap
+from tidemark.node import jmap, min_insync, witness_join
 from tidemark.node.anew import begin_anew, check_address
 from tidemark.node.shared_sections import adopt_sections
 from tidemark.node.init import explain_jmap, write_cluster_configuration
@@ -32,6 +32,10 @@ def run(node: Node, said: Said) -> int:
     if not said.advertise:
         raise Usage("join: --advertise is missing")
     check_address(said.advertise)
+    if said.witness:
+        return witness_join.run(node, said)
+    if said.min_insync:
+        raise Usage("--min-insync needs --witness; a node adopts the value of its cluster")
     machine = node.machine
     invitation = Invitation(machine, said)
     begin_anew(node, said, invitation)
@@ -64,6 +68,7 @@ def become_node(node: Node, said: Said) -> None:
     member.check_version()  # before the cluster counts on this machine
     machine.run_once("--join", machine.uuid())
     member.grow()
+    min_insync.adopt(machine)
     refresh_configuration(machine)
     write(machine.file("created"), "")
 
@@ -90,4 +95,5 @@ def wait_joined(node: Node) -> None:
         node.id())
     if len(members_of(node.machine)) == 2:
         say("both machines are needed until a third machine joins: if either one fails, mail soon "
-            "becomes unavailable")
+            "becomes unavailable. A small one that stores no mail is enough: `ops/node join "
+            "--witness`")

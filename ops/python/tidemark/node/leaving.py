@@ -48,6 +48,7 @@ def forget_cluster(services: Services, keep_configuration: bool = False,
     if not keep_data:
         put_data_aside(machine)
     remove(machine.file("cluster.key"), machine.file("etcd-urls"), machine.tls,
-           machine.file(SECTIONS_FILE), os.path.join(machine.etcd_data, "data"))
+           machine.file(SECTIONS_FILE), machine.file("rejoining"),
+           os.path.join(machine.etcd_data, "data"))
     machine.config.leave_cluster(keep_configuration)
     remove(machine.file("created"))

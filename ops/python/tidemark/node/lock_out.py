@@ -4,7 +4,7 @@ that the stolen one can open: from the machine that draws them, by a token that 
 administrator carries.
 
     /etc/tidemark/lock-out/      until it is over:
-        node                     the id and the address of the stolen machine
+        node                     the id and the address of the stolen machine; 0 for a witness
         cluster.key              the line of the new key
         ca.pem, ca.key           the new CA; old.pem is the one before
         first                    on the machine that drew them
@@ -19,12 +19,12 @@ import time
 
 from tidemark.node.admission import close_door, fetch_files, make_tokens, print_tokens, read_token
 from tidemark.certificates import CA_NAME, make_ca
-from tidemark.node.etcd_member import refresh_configuration
+from tidemark.node.etcd_member import refresh_configuration, witness_of
 from tidemark.machine import Machine, read, write
 from tidemark.messages import Trouble, read_secret, say
 from tidemark.node.lock_steps import LockSteps
 from tidemark.node.node import Node, Said, show
-from tidemark.node.remove import remove_lost_member
+from tidemark.node.remove import remove_lost_member, remove_witness, required_witness
 from tidemark.node.rotate_key import generation_of
 from tidemark.waiting import wait_for
 
@@ -68,7 +68,7 @@ def draw(node: Node, stolen: int) -> None:
     if stolen == node.id():
         raise Trouble("node %d cannot lock itself out; run this command on a machine that you "
                       "still control" % stolen)
-    address = node.address_of(stolen)
+    address = node.address_of(stolen) if stolen else required_witness(node)
     if not address:
         raise Trouble("there is no node %d" % stolen)
     line = read(machine.file("cluster.key"))
@@ -124,7 +124,7 @@ def is_removed(node: Node, stolen: int) -> bool:
 def run(node: Node, said: Said) -> int:
     stolen = Stolen(node.machine)
     if not stolen.is_known():
-        if said.stolen:
+        if said.stolen or said.witness:
             draw(node, said.stolen)
         else:
             fetch(node, said)
@@ -132,6 +132,9 @@ def run(node: Node, said: Said) -> int:
     if stolen.is_first():
         steps.forbid()
         remove_lost_member(node, stolen.id(), stolen.address())
+        node.need_coordinator()
+        if witness_of(node.machine):  # it cannot follow the change of the CA
+            remove_witness(node)
     refresh_configuration(node.machine)  # the etcd of the stolen one is asked no more
     if stolen.is_first():
         invite(node, steps, stolen)
@@ -140,6 +143,7 @@ def run(node: Node, said: Said) -> int:
         if not wait_for(REMOVED_SECONDS, lambda: is_removed(node, stolen.id())):
             raise Trouble("the cluster did not remove node %d; try again" % stolen.id())
         node.wait_until("whole", DAY)
-    say("node %d is locked out: its keys and certificates are no longer valid" % stolen.id())
+    say("%s is locked out: its keys and certificates are no longer valid" %
+        ("node %d" % stolen.id() if stolen.id() else "the witness"))
     shutil.rmtree(stolen.folder)
     return 0

@@ -13,6 +13,7 @@ from tidemark.machine import Machine
 from tidemark.messages import Trouble, as_called
 from tidemark.node.paths import allow_paths
 from tidemark.node.services import Services
+from tidemark.node_reports import ask
 from tidemark.options import Display
 from tidemark.waiting import wait_for
 
@@ -45,6 +46,9 @@ class Said:
     with_host: str = ""
     reports: list[str] = field(default_factory=list)
     accept_loss: bool = False
+    witness: bool = False
+    min_insync: str = ""
+    other_is_off: bool = False
     undo: bool = False
     display: Display = Display()
 
@@ -108,6 +112,10 @@ class Node(ApiNode):
 
     def runs(self) -> bool:
         return self.services.runs("tidemarkd")
+
+    def has_process(self) -> bool:
+        """Also true while it waits for etcd, which systemd does not count as running."""
+        return self.runs() or ask({"admin": self.admin.at}) is not None
 
     def answers(self) -> bool:
         """It has started; /readyz may say no for what other machines lack."""

@@ -22,16 +22,20 @@ def run(node: Node, said: Said) -> int:
         raise Trouble("--with must name the other machine on which `ops/node recover` created the "
                       "new etcd, not this machine")
     if said.with_host:
-        follow(node, address, "https://%s:%d" % (said.with_host, ETCD_CLIENT_PORT))
+        join_new_etcd(node, client_url(said.with_host))
+        accept(node, client_url(said.with_host))
         return 0
     member = EtcdMember(node.services, address)
     if not is_recovered(node, member):
         recover(node, said, member)
-    accept(node, member.client)
-    os.remove(node.machine.file(ROWS))
+    finish(node, member)
     say("the new etcd is running; now run this command on each of the other machines: ops/node "
         "recover --with " + address)
     return 0
+
+
+def client_url(host: str) -> str:
+    return "https://%s:%d" % (host, ETCD_CLIENT_PORT)
 
 
 def meta_in(node: Node, urls: list[str]) -> str:
@@ -64,6 +68,11 @@ def recover(node: Node, said: Said, member: EtcdMember) -> None:
     # What is missing is said before anything has changed.
     rows = list(rows_of(machine.uuid(), reported(node.admin.at, said.reports), said.accept_loss,
                         alone=True))
+    create_etcd(node, member, rows)
+
+
+def create_etcd(node: Node, member: EtcdMember, rows: list[tuple[str, str]]) -> None:
+    machine = node.machine
     write(machine.file(ROWS), "".join("%s %s\n" % row for row in rows))
     say("creating a new etcd")
     member.forget()
@@ -77,10 +86,15 @@ def recover(node: Node, said: Said, member: EtcdMember) -> None:
                       (member.client, e)) from e
 
 
+def finish(node: Node, member: EtcdMember) -> None:
+    accept(node, member.client)
+    os.remove(node.machine.file(ROWS))
+
+
 # ---- the others
 
-def follow(node: Node, address: str, url: str) -> None:
-    machine = node.machine
+def join_new_etcd(node: Node, url: str) -> None:
+    machine, address = node.machine, node.machine.address()
     if not node.has_etcd([url]):
         raise Trouble("the new etcd is not responding at " + url)
     machine.config.set_etcd_urls([url])
@@ -90,12 +104,11 @@ def follow(node: Node, address: str, url: str) -> None:
     member.forget()
     member.grow()
     refresh_configuration(machine)
-    accept(node, url)
 
 
 def accept(node: Node, url: str) -> None:
     """The node knows where the old one was. If it does not run, it reads that when it starts."""
-    if node.runs():
+    if node.has_process():
         node.admin.post("/cluster/accept", {"etcd": url})
     else:
         say("the node is not running; start it with `ops/node restart`")

@@ -1,7 +1,8 @@
 """remove.py: ops/node remove: this machine leaves its cluster, or a lost one does."""
 from __future__ import annotations
 
-from tidemark.node.etcd_member import EtcdMember, members_of, refresh_configuration, remove_member
+from tidemark.node.etcd_member import (EtcdMember, members_of, refresh_configuration,
+                                       remove_member, witness_of)
 from tidemark.messages import Trouble, say
 from tidemark.node.leaving import forget_cluster
 from tidemark.node.node import ApiNode, Node, Said
@@ -12,7 +13,9 @@ NOTICE_SECONDS = 15  # until the others have noticed that it is gone
 
 
 def run(node: Node, said: Said) -> int:
-    if said.lost:
+    if said.witness:
+        remove_witness(node)
+    elif said.lost:
         remove_lost(node, said.lost)
     else:
         remove_this(node)
@@ -39,6 +42,22 @@ def remove_lost(node: Node, lost: int) -> None:
     remove_lost_member(node, lost, declare_lost(node, lost))
     refresh_configuration(node.machine)
     node.wait_until("whole", DAY)
+
+
+def required_witness(node: Node) -> str:
+    """Returns the host of the witness."""
+    node.need_coordinator()
+    host = witness_of(node.machine)
+    if not host:
+        raise Trouble("this cluster has no witness")
+    return host
+
+
+def remove_witness(node: Node) -> None:
+    host = required_witness(node)
+    remove_member(node.machine, host)
+    refresh_configuration(node.machine)
+    say("the witness at %s was removed; to add one, use `ops/node join --witness`" % host)
 
 
 def remove_lost_member(node: Node, lost: int, address: str) -> None:

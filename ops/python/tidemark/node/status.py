@@ -37,7 +37,7 @@ def why_silent(node: Node) -> Trouble:
         return Trouble("the node data on this machine is missing. Run `ops/node remove --lost ID` "
                        "on another machine, then run `ops/node join` here to rejoin as a new node")
     if node.was_removed(int(number)):
-        return Trouble("node %s was removed from the cluster; run `ops/node join` to rejoin as a "
+        return Trouble("node %s was removed from the cluster; run `ops/node rejoin` to join as a "
                        "new node" % number)
     return Trouble("node %s is not running; start it with `ops/node restart`" % number)
 

@@ -10,7 +10,7 @@ from tidemark.cli.parser import Given
 from tidemark.etcd import Silent
 from tidemark.machine import Machine
 from tidemark.messages import Trouble, Usage, say
-from tidemark.node import remote
+from tidemark.node import remote, witness
 from tidemark.node.leaving import forget_cluster
 from tidemark.node.locking import one_at_a_time
 from tidemark.node.node import Node, Said
@@ -34,8 +34,11 @@ def check_machine(machine: Machine, verb: str) -> None:
 
 
 def run(verb: Verb, said: Said, machine: Machine) -> int:
-    changes_etcd = said.verb in ("join", "remove", "etcd", "recover") and not said.lost
+    changes_etcd = said.verb in ("join", "remove", "etcd", "recover", "take-over",
+                                 "rejoin") and not said.lost
     with one_at_a_time(machine) if changes_etcd else nullcontext():
+        if machine.is_witness() and not (said.verb == "join" and said.witness):
+            return witness.run(Node(machine, said.admin), said)
         if machine.is_half_forgotten():
             forget_cluster(Services(machine), keep_configuration=said.verb in ("init", "join"))
             if said.verb == "remove":
@@ -70,9 +73,13 @@ def call(verb: Verb, given: Given) -> int:
     machine = Machine()
     if said.node and said.lost:
         raise Usage("--node and --lost cannot be combined")
+    if said.witness and (said.node or said.lost or said.stolen):
+        raise Usage("--witness cannot be combined with the ID of a node")
     if said.token_file:
         use_token(said.admin, said.token_file)
     if uses_api_alone(said, machine, bool(given.admin)):
+        if said.witness:
+            raise Usage("--witness does not work through the admin API; run the command on a node")
         return remote.run(said)
     if os.geteuid() != 0:
         raise Trouble("this command must be run as root")

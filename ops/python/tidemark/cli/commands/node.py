@@ -33,6 +33,14 @@ API_TOKEN = Option("--token", "FILE", """The file with an API token. The command
                    admin API, and needs neither root nor systemd. From another machine, add
                    --admin https://HOST:PORT.""", dest="token_file")
 NODE = Option("--node", "ID", "Act on node ID instead of the node at the admin port.", node_id)
+WITNESS = (
+    Option("--witness", "", """Run only an etcd member here, and store no mail, so that a cluster
+           of two nodes or two sites can fail over. It replaces a witness that does not
+           respond."""),
+    Option("--min-insync", "N", """With --witness, set cluster.min-insync on all nodes, and
+           restart them in turn. When one of two nodes fails, the other accepts changes on a
+           single disk if N is 1, and is read-only if N is 2. If you omit this option in a
+           terminal, the command prompts for the value.""", options.one_of("1", "2")))
 PORTS = """Ports 7143 to 7148 must be open between the machines of a cluster, and closed to all
     other hosts."""
 
@@ -69,8 +77,8 @@ COMMAND = Command(
           it finishes or you press Ctrl-C. A machine that has lost its disk or was removed from
           the cluster joins as a new node.
 
-          """ + PORTS, (Word("TOKEN", "token"),), JOINING,
-          forms=("--advertise HOST [option]...",)),
+          """ + PORTS, (Word("TOKEN", "token"),), (*JOINING, *WITNESS),
+          forms=("--advertise HOST [option]...", "--witness --advertise HOST [--min-insync N]")),
      Verb("token", "print a join token", "node.token:run",
           """Prints a join token, which lets one machine join the cluster within the next hour.
           Port 7146 needs to be open only during that hour.""", json=TOKENS),
@@ -98,7 +106,8 @@ COMMAND = Command(
            API_TOKEN)),
      Verb("remove", "remove this machine or a lost node from the cluster", "node.remove:run",
           "Removes this machine from the cluster. You must drain the node first.", (),
-          (Option("--lost", "ID", """Instead, remove node ID, whose machine is permanently
+          (Option("--witness", "", "Instead, remove the cluster's witness."),
+           Option("--lost", "ID", """Instead, remove node ID, whose machine is permanently
                   lost. The command refuses to remove a node that holds the last replica of a
                   partition. For that case, see the manual: troubleshooting.md, "The last
                   copy".""", options.number), NODE, API_TOKEN)),
@@ -116,6 +125,7 @@ COMMAND = Command(
           others. Then run `lock-out` without an ID on each of the others and enter a token.
           The machines wait for each other, and service is not interrupted. See the manual:
           troubleshooting.md, "A stolen machine".""", (Word("ID", "stolen", "", node_id),),
+          (Option("--witness", "", "Lock out the witness instead of node ID."),),
           json='With an ID, the command prints {"tokens":["..",..]}.'),
      Verb("report", "print this node's view of the cluster, for `recover`", "node.report:run",
           """Prints this node's view of the cluster as JSON. Save the output to a file and pass
@@ -138,6 +148,20 @@ COMMAND = Command(
                   client.pem and client.key.""", options.directory), API_TOKEN),
           forms=("[--accept-loss] [REPORT]...", "--with HOST",
                  "--etcd URL [option]... [REPORT]...")),
+     Verb("take-over", "continue without the other of two machines", "node.take_over:run",
+          """Lets this node serve all mail after the other machine of a cluster without a witness
+          has failed. The command asks you to confirm that the machine is off, and refuses while
+          it answers. It then rebuilds etcd as `recover` does, and removes the other node. Every
+          mailbox gets a new UIDVALIDITY. Changes are stored on one disk until a second node has
+          joined.""", (),
+          (Option("--other-is-off", "", "Confirm that the other machine is off, without a prompt."),
+           Option("--accept-loss", "", """Continue although this node may lack acknowledged
+                  changes, because it was out of sync or cluster.min-insync is 1."""))),
+     Verb("rejoin", "join again after this node was removed in its absence", "node.rejoin:run",
+          """Adds this machine to its cluster as a new node, after `take-over` or `remove --lost`
+          on another machine. It needs no token, and keeps the configuration. The old data
+          directory is renamed, by default to /var/lib/tidemark.removed, and all partitions are
+          copied again."""),
      Verb("finalize", "complete an upgrade", "node.finalize:run",
           """Completes an upgrade after all nodes run the new version. The cluster may then
           store data that the old version cannot read, so you can no longer downgrade.""", (),

@@ -1,0 +1,60 @@
+"""rejoin.py: ops/node rejoin: a machine whose node was removed in its absence joins as a new node.
+It needs no token, because it still has the cluster's keys."""
+from __future__ import annotations
+
+import os
+import sys
+
+from tidemark.machine import make_folder, read, write
+from tidemark.messages import Trouble, say
+from tidemark.node.etcd_member import EtcdMember
+from tidemark.node.join import follow_copies, wait_joined
+from tidemark.node.leaving import put_data_aside
+from tidemark.node.node import Node, Said
+from tidemark.node.recover import join_new_etcd
+from tidemark.node.rotate_key import generation_of
+
+PROGRESS = "rejoining"  # "OLD-ID ETCD-URL", until the new node is set up
+USE_TOKEN = "run `ops/node token` on a node, and `ops/node join --advertise %s` here"
+
+
+def find_cluster(node: Node, number: str) -> str:
+    """Returns the URL of an etcd member that knows of the removal."""
+    machine = node.machine
+    advice = USE_TOKEN % machine.address()
+    if not number:
+        raise Trouble("the node data on this machine is missing; " + advice)
+    known = EtcdMember(node.services, machine.address()).known_urls()
+    urls = [url for url in sorted(known) if node.is_removed_in([url], int(number))]
+    if not urls and node.has_etcd():
+        raise Trouble("node %s was not removed from the cluster, and catches up by itself when it "
+                      "runs; see `ops/status`" % number)
+    if not urls:
+        raise Trouble("cannot reach the cluster's etcd. If the cluster is running, " + advice)
+    generation = min(map(generation_of, read(machine.file("cluster.key")).split("\n")))
+    if node.etcd(urls).below("/tidemark-key/%s/%d/" % (machine.uuid(), generation + 1)):
+        raise Trouble("the cluster key has changed; " + advice)
+    return urls[0]
+
+
+def run(node: Node, _: Said) -> int:
+    machine = node.machine
+    os.umask(0o022)
+    if not machine.has(PROGRESS):
+        number = machine.data_says("node")
+        write(machine.file(PROGRESS), "%s %s\n" % (number, find_cluster(node, number)))
+    number, url = read(machine.file(PROGRESS)).split()
+    if machine.data_says("node") == number:
+        node.services.end("tidemarkd")
+        put_data_aside(machine)
+    if not node.has_process():
+        make_folder(machine.data, 0o700, "tidemark")
+        join_new_etcd(node, url)
+        machine.run_once("--join", machine.uuid())
+    say("starting the node")
+    node.start()
+    os.remove(machine.file(PROGRESS))
+    wait_joined(node)
+    if sys.stderr.isatty():
+        follow_copies(node)
+    return 0
