@@ -141,10 +141,6 @@ class PretendedEtcd:
     def look(self):
         return "1", members()
 
-    def ask(self, _url, call, _body):
-        assert call == "cluster/member/list"
-        return {"members": [{"clientURLs": [m.client]} for m in members()]}
-
     def answers(self, _):
         return True
 

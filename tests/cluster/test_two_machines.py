@@ -16,6 +16,7 @@ LIMIT = 180.0
 PASSWORD = "plum-tree-42x"
 WITNESS = "tidemark node join --witness --advertise 10.0.0.%d"
 CONFIG = "/etc/tidemark/tidemarkd.yaml"
+LIST = "curl -sk -u joe:%s imaps://127.0.0.1" % PASSWORD
 TAKE_OVER = "tidemark node take-over --other-is-off"
 
 
@@ -268,7 +269,6 @@ def test_without_a_witness_the_survivor_takes_over_on_command(begin, survivor, r
     site.wait_healthy(1, [1, 2])
     append(site.connect(1))
     _, validity = inbox(site, 1)
-    wait_until(lambda: "10.0.0.2" in site.sh(1, "cat " + CONFIG), LIMIT, 1)
     assert "still answers" in site.sh(survivor, TAKE_OVER, fails=True)
     power_off(site, other)
     if restarts:
@@ -282,15 +282,16 @@ def test_without_a_witness_the_survivor_takes_over_on_command(begin, survivor, r
     assert after[0] == 2 and after[1] != validity
     wait_for_metric(site, survivor, "tidemark_partitions_single_copy 4")
 
-    power_on(site, other)
-    wait_until(lambda: "node rejoin" in problems(site, other), LIMIT)
-    with pytest.raises(OSError):
-        site.connect(other)
-    site.sh(other, TAKE_OVER, fails=True)
     if restarts:  # as if it had failed before its timer recorded the second member
         site.sh(other, """sed -i 's|^  etcd: .*|  etcd: ["https://10.0.0.1:7147"]|' """ + CONFIG)
+    power_on(site, other)
+    wait_until(lambda: ("etcd is unreachable" if restarts else "node rejoin") in
+               problems(site, other), LIMIT)
+    site.sh(other, LIST + " -m 5", fails=True)
+    site.sh(other, TAKE_OVER, fails=True)
     site.sh(other, "tidemark node rejoin")
     assert len(site.wait_healthy(other, [survivor, 3])["etcd"]) == 2
+    site.sh(other, LIST)
     assert inbox(site, other) == after
     assert not any(p.get("growing") for p in page(site, survivor)["partitions"])
     assert "MESSAGES 1" in site.sh(other, """set -e; cd /var/tmp

@@ -7,15 +7,24 @@ import sys
 
 from tidemark.machine import make_folder, read, write
 from tidemark.messages import Trouble, say
-from tidemark.node.etcd_member import EtcdMember
 from tidemark.node.join import follow_copies, wait_joined
 from tidemark.node.leaving import put_data_aside
 from tidemark.node.node import Node, Said
-from tidemark.node.recover import join_new_etcd
+from tidemark.node.recover import client_url, join_new_etcd
 from tidemark.node.rotate_key import generation_of
+from tidemark.node_reports import ask
 
 PROGRESS = "rejoining"  # "OLD-ID ETCD-URL", until the new node is set up
 USE_TOKEN = "run `ops/node token` on a node, and `ops/node join --advertise %s` here"
+
+
+def possible_urls(node: Node) -> list[str]:
+    """The configuration lacks a member that joined just before this machine failed. The node then
+    keeps waiting for the old etcd, and can name its peers."""
+    peers = (ask({"admin": node.admin.at}) or {}).get("nodes", [])
+    return sorted({*node.machine.config.etcd_urls(),
+                   *(client_url(n["address"].rpartition(":")[0]) for n in peers
+                     if n["state"] != "removed")})
 
 
 def find_cluster(node: Node, number: str) -> str:
@@ -24,8 +33,7 @@ def find_cluster(node: Node, number: str) -> str:
     advice = USE_TOKEN % machine.address()
     if not number:
         raise Trouble("the node data on this machine is missing; " + advice)
-    known = EtcdMember(node.services, machine.address()).known_urls()
-    urls = [url for url in sorted(known) if node.is_removed_in([url], int(number))]
+    urls = [url for url in possible_urls(node) if node.is_removed_in([url], int(number))]
     if not urls and node.has_etcd():
         raise Trouble("node %s was not removed from the cluster, and catches up by itself when it "
                       "runs; see `ops/status`" % number)
