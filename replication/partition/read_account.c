@@ -15,8 +15,6 @@
 #include "storage/change/rights.h"
 #include "storage/state/rows.h"
 
-#include <glib.h>
-
 enum { SYSTEM_NAMES_MAX = 1000 }; /* of a partition, that are kept */
 
 /* ---- quota ---- */
@@ -405,19 +403,12 @@ bool read_refuses_name(struct partition *p, const struct account *a, struct read
 	return true;
 }
 
-/* `names` has one name, or since protocol 10 two with a line feed between them. */
-static bool has_either_entry(const struct account *a, const char *names)
+static bool has_any_entry(const struct account *a, const Tm__ReadAccount *what)
 {
-	const char *end = strchr(names, '\n');
-
-	if (end == NULL)
-		return metadata_find(a->metadata, 0, READER_OWNER, names) != NULL;
-	char *first = g_strndup(names, (size_t)(end - names));
-	bool has = metadata_find(a->metadata, 0, READER_OWNER, first) != NULL ||
-		   metadata_find(a->metadata, 0, READER_OWNER, end + 1) != NULL;
-
-	g_free(first);
-	return has;
+	for (size_t i = 0; i < what->n_or_entries; i++)
+		if (metadata_find(a->metadata, 0, READER_OWNER, what->or_entries[i]) != NULL)
+			return true;
+	return metadata_find(a->metadata, 0, READER_OWNER, what->entry) != NULL;
 }
 
 void read_account_row(const struct partition *p, struct account *a, struct read_job *j)
@@ -430,8 +421,7 @@ void read_account_row(const struct partition *p, struct account *a, struct read_
 		f.names = arena_alloc(arena, OWN_NAMES_MAX * sizeof(*f.names));
 	for (size_t i = 0; i < what->n_below; i++)
 		add_names(a, what->below[i], &f);
-	f.has_entry = metadata_find(a->metadata, 0, READER_OWNER, what->entry) != NULL ||
-		      has_either_entry(a, what->or_entry);
+	f.has_entry = has_any_entry(a, what);
 	f.account = a->row;
 	f.outcome = outcome_for(p, a, j);
 	f.end = true;

@@ -203,7 +203,7 @@ static struct name_query row_query(const struct resolver *r, const char *name)
 	return (struct name_query){ .name = name,
 				    .room_for = r->query.room_for,
 				    .entry = r->query.entry,
-				    .or_entry = r->query.or_entry };
+				    .or_entries = r->query.or_entries };
 }
 
 /* ---- the domain ---- */

@@ -53,8 +53,8 @@ struct resolver_query {
 	bool (*may_examine)(const void *viewer, const char *name);
 	const void *viewer; /* must outlive the resolver */
 	/* The rest is for RESOLVE_RECIPIENT. */
-	uint64_t room_for;            /* bytes, for `is_full`; 0: the quota is not checked */
-	const char *entry, *or_entry; /* constants or NULL: annotations, for `has_entry` */
+	uint64_t room_for; /* bytes, for `is_full`; 0: the quota is not checked */
+	const char *entry, *const *or_entries; /* as in name_query, for `has_entry` */
 	/* The MTA has already accepted the message. The address may be bound (bound_address.h),
 	 * and a suspension defers the message instead of rejecting it. */
 	bool is_queued;

@@ -21,8 +21,9 @@ static Tm__Read *make_read(struct ask *a, const char *key, const struct name_que
 	read->room_for = q->room_for;
 	if (q->entry != NULL)
 		read->account_row->entry = (char *)(uintptr_t)q->entry;
-	if (q->or_entry != NULL)
-		read->account_row->or_entry = (char *)(uintptr_t)q->or_entry;
+	read->account_row->or_entries = (char **)(uintptr_t)q->or_entries;
+	while (q->or_entries != NULL && q->or_entries[read->account_row->n_or_entries] != NULL)
+		read->account_row->n_or_entries++;
 	ask_within(a, q->within_ms);
 	return read;
 }

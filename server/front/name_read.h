@@ -14,9 +14,9 @@ enum { NAME_READ_BRIEF_MILLISECONDS = 1000 };
 struct name_query {
 	const char *name;  /* normalized; copied */
 	uint64_t room_for; /* as in Read */
-	/* With FEATURE_FORWARDING, `or_entry` may have a second name after a line feed. */
-	const char *entry, *or_entry; /* as in ReadAccount; constants or NULL */
-	uint32_t within_ms;           /* ask_within(), for each read */
+	/* As in ReadAccount; constants or NULL. The list ends with NULL. */
+	const char *entry, *const *or_entries;
+	uint32_t within_ms; /* ask_within(), for each read */
 };
 
 /* The frame has `account` if an account answers to the name. With NO_ACCOUNT it may have

@@ -40,13 +40,12 @@ static bool sends_replies(struct lmtp_session *s)
 }
 
 /* Returns the annotations with which an account sends mail without a script, or NULL. */
-static const char *sending_entries(struct lmtp_session *s)
+static const char *const *sending_entries(struct lmtp_session *s)
 {
-	if (!sends_replies(s))
-		return NULL;
-	return router_knows(front_router(s->dialog.client.front), FEATURE_FORWARDING) ? ENTRY_AWAY
-		       "\n" ENTRY_FORWARDING
-										      : ENTRY_AWAY;
+	/* Older leaders read only the last one, and know no forwarding. */
+	static const char *const entries[] = { ENTRY_FORWARDING, ENTRY_AWAY, NULL };
+
+	return sends_replies(s) ? entries : NULL;
 }
 
 /* ---- the reply ---- */
@@ -281,7 +280,7 @@ static void start_resolver(struct dialog *d)
 		.room_for = s->size,
 		.is_queued = is_queued(s),
 		.entry = lmtp_of(s)->filters.sieve != NULL ? SCRIPT_LIST_ENTRY : NULL,
-		.or_entry = sending_entries(s),
+		.or_entries = sending_entries(s),
 	};
 
 	dialog_wait(d);
