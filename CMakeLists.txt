@@ -230,7 +230,10 @@ room(replication/transport USES replication/coordinator)
 room(replication/placement USES replication/coordinator)
 room(replication/snapshot USES replication/coordinator replication/transport
 	storage/datadir storage/index storage/kv storage/log storage/state)
-room(replication/partition USES replication/coordinator replication/replica replication/transport
+room(replication/standby USES storage/datadir storage/erase storage/kv storage/log storage/read
+	storage/scrub storage/state)
+room(replication/partition USES replication/standby
+	replication/coordinator replication/replica replication/transport
 	replication/placement replication/snapshot storage/datadir storage/indexer storage/kv
 	storage/log storage/state storage/mailbox storage/change storage/read storage/erase
 	storage/scrub storage/packer storage/objects storage/backup)
@@ -291,7 +294,10 @@ room(server/admin USES server/http server/net server/front server/dialog server/
 room(server/admin/reports USES server/admin server/http server/front server/dialog server/jobs
 	server/auth server/config server/directory server/imap/syntax server/sieve server/push
 	storage/change)
-room(server/admin/routes USES server/admin server/keys server/admin/reports server/http server/front
+room(server/standby USES server/admin server/config server/directory replication/partition
+	replication/standby)
+room(server/admin/routes USES server/standby replication/standby
+	server/admin server/keys server/admin/reports server/http server/front
 	server/dialog server/jobs server/auth server/config server/directory server/imap/syntax
 	server/sieve server/push server/jmap/send storage/change)
 room(server/console USES server/admin server/admin/reports server/admin/routes server/http

@@ -12,6 +12,7 @@
 #include "replication/partition/repair_link.h"
 #include "replication/partition/sent_chunks.h"
 #include "replication/partition/snapshot.h"
+#include "replication/partition/standby_feed.h"
 #include "replication/router/carry.h"
 #include "replication/router/router_loop.h"
 #include "replication/transport/heartbeat.h"
@@ -359,8 +360,12 @@ void node_close(struct node **nn)
 	workpool_close(&n->readers);
 	workpool_close(&n->searchers);
 	workpool_close(&n->loaders);
-	for (unsigned i = 0; n->owners != NULL && i < n->partition_count; i++)
-		snapshot_stop(node_partition(n, (partition_id){ (uint16_t)i }));
+	for (unsigned i = 0; n->owners != NULL && i < n->partition_count; i++) {
+		struct partition *p = node_partition(n, (partition_id){ (uint16_t)i });
+
+		snapshot_stop(p);
+		standby_feed_stop(p);
+	}
 	db_close(&n->db); /* what the partitions lent to its threads comes back */
 	for (unsigned i = 0; n->owners != NULL && i < n->loop_count; i++)
 		inbox_drop(loop_inbox(n->loops[i])); /* ... and names them */

@@ -3,6 +3,7 @@
 #include "replication/packer/packer_link.h"
 #include "replication/partition/partition.h"
 #include "replication/partition/shared.h"
+#include "replication/partition/standby_feed.h"
 #include "storage/base/clock.h"
 #include "storage/base/logfmt.h"
 #include "storage/base/thread.h"
@@ -110,6 +111,13 @@ static bool host_knows_identities(void *data)
 	return node_knows(s->packer->node, FEATURE_STORE_ID);
 }
 
+static bool host_standby_is_behind(void *data)
+{
+	const struct slot *s = data;
+
+	return standby_feed_needs_packs(s->partition);
+}
+
 static void pause_unlocked(struct packer *p)
 {
 	pthread_mutex_unlock(&p->lock);
@@ -185,6 +193,7 @@ static struct pack_job *new_job(struct slot *s)
 			  .reserve = host_reserve,
 			  .find_witnesses = host_find_witnesses,
 			  .knows_identities = host_knows_identities,
+			  .standby_is_behind = host_standby_is_behind,
 			  .cancel = &s->partition->own.version_changed,
 			  .data = s },
 	});

@@ -9,6 +9,7 @@
 #include "replication/partition/repair_link.h"
 #include "replication/partition/shared.h"
 #include "replication/partition/snapshot.h"
+#include "replication/partition/standby_feed.h"
 #include "replication/replica/config_row.h"
 #include "storage/base/clock.h"
 #include "storage/base/crash_point.h"
@@ -37,6 +38,7 @@ struct partition *partition_new(struct owner *o, partition_id id)
 	p->id = id;
 	p->owner = o;
 	p->dedup = dedup_new();
+	p->standby = standby_feed_new();
 	accounts_open(&p->accounts);
 	load_threads_at_once(p);
 	p->system_names = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
@@ -67,6 +69,7 @@ void partition_free(struct partition **pp)
 	janitor_free(&p->janitor);
 	renumber_free(&p->renumber);
 	snapshot_free(&p->snapshot);
+	standby_feed_free(&p->standby);
 	g_free(p);
 	*pp = NULL;
 }
@@ -156,7 +159,7 @@ static void register_at_flusher(struct partition *p, struct pgen pgen)
 		.p = pgen,
 		.home = loop_inbox(p->owner->loop),
 		.flushed = on_flushed,
-		.keeps_log = n->peers != NULL,
+		.keeps_log = n->peers != NULL || standby_feed_is_on(p),
 	};
 	int rc = flusher_register(n->db->flusher, &p->flush);
 	if (rc != OK)
@@ -313,6 +316,7 @@ void partition_tick(struct partition *p, uint64_t now_ms)
 	partition_expire_waiting(p, now_ms);
 	own_change_settle(p);
 	partition_truncate_damage(p);
+	standby_feed_tick(p, now_ms);
 	partition_restart_if_repaired(p, now_ms);
 	watch_expire(p->accounts.watches, now_ms);
 	age_dedup(p, now_ms);

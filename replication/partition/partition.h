@@ -40,6 +40,7 @@ struct log_fetch;
 struct node;
 struct renumber;
 struct snapshot;
+struct standby_feed;
 struct transport_message;
 
 /* A node that has asked a leader to be left out: in which incarnation, and when. */
@@ -160,6 +161,7 @@ struct partition {
 	_Atomic bool must_truncate;       /* the log has an unreadable entry */
 	_Atomic uint64_t paused_until_ms; /* no change is evaluated before; 0: no pause */
 
+	struct standby_feed *standby; /* standby_feed.h */
 	struct commit_watch commits;
 	struct partition_restart restart;
 	struct partition_rollback rollback;

@@ -4,6 +4,8 @@
 #include "replication/partition/partition_private.h"
 #include "replication/partition/shared.h"
 #include "replication/partition/sign_out.h"
+#include "replication/partition/standby_feed.h"
+#include "replication/standby/standby_rules.h"
 #include "replication/transport/peer_protocol.h"
 #include "storage/base/clock.h"
 #include "storage/base/crash_point.h"
@@ -204,6 +206,13 @@ static void remember_result(struct partition *p, const Tm__Change *c)
 		  owner_now_ms(p->owner));
 }
 
+static void on_directory_changed(struct partition *p, const Tm__DirectoryChanged *change)
+{
+	if (strcmp(change->key, STANDBY_ROW_KEY) == 0)
+		standby_feed_load(p);
+	partition_report_directory(p, change);
+}
+
 /* Everything that a committed entry means for memory, beside the work states. `whole` is the entry,
  * or what it completes. */
 static void apply_changes(struct partition *p, struct log_entry *whole, const Tm__LogEntry *decoded,
@@ -224,8 +233,9 @@ static void apply_changes(struct partition *p, struct log_entry *whole, const Tm
 				partition_unpark(
 					p); /* ops wait for moves and reservations to end */
 			if (c->records[k]->what_case == TM__RECORD__WHAT_DIRECTORY_CHANGED)
-				partition_report_directory(p, c->records[k]->directory_changed);
+				on_directory_changed(p, c->records[k]->directory_changed);
 		}
+		standby_feed_note(p, c, whole->seq);
 		if (!(replay && mistake_active("dedup-forgotten")))
 			remember_result(p, c);
 	}

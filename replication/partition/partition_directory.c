@@ -4,6 +4,7 @@
 #include "replication/partition/partition_private.h"
 #include "replication/partition/read_private.h"
 #include "replication/partition/shared.h"
+#include "replication/partition/standby_feed.h"
 #include "storage/base/logfmt.h"
 #include "storage/change/directory.h"
 #include "storage/state/store.h"
@@ -27,6 +28,7 @@ int partition_read_directory(struct partition *p)
 		rc = store_directory(s, p->id, &a, load_row, p->accounts.directory);
 	arena_free(&a);
 	store_snapshot_close(&s);
+	standby_feed_load(p);
 	return rc;
 }
 

@@ -11,6 +11,7 @@
 #include "replication/partition/renumber.h"
 #include "replication/partition/renumber_wanted.h"
 #include "replication/partition/shared.h"
+#include "replication/partition/standby_feed.h"
 #include "replication/transport/peer_protocol.h"
 #include "storage/base/clock.h"
 #include "storage/base/encode.h"
@@ -151,7 +152,8 @@ static enum taken evaluate_into(struct partition *p, struct batch *b, struct op_
 
 	if (j->op->what_case == TM__OP__WHAT_WITHDRAW) {
 		evaluate_withdraw(b, j->op, e.result);
-	} else if (op_writes_directory(j->op) && !partition_may_store(p, FEATURE_DOMAINS)) {
+	} else if ((op_writes_directory(j->op) && !partition_may_store(p, FEATURE_DOMAINS)) ||
+		   (op_changes_standby_row(j->op) && !partition_may_store(p, FEATURE_STANDBY))) {
 		tm__op_result__init(e.result);
 		e.result->outcome = TM__OUTCOME__UNAVAILABLE;
 	} else {
@@ -295,13 +297,15 @@ void partition_evaluate(struct partition *p)
 	}
 	if (flusher_pending_bytes(p->owner->node->db->flusher) > PENDING_MAX_BYTES)
 		return; /* S13; partition_on_flushed() and the tick look again */
-	if (is_paused(p))
+	if (is_paused(p) || standby_feed_pauses(p))
 		return;
 	if (p->chunks_first != NULL)
 		partition_submit(p, make_batch(p, &p->chunks_first, &p->chunks_last), false);
-	if (p->own.present != NULL)
-		own_change_propose(p);
-	evaluate_own(p);
+	if (standby_feed_phase(p) == TM__SITE_PHASE__SITE_ACTIVE) { /* SB7 */
+		if (p->own.present != NULL)
+			own_change_propose(p);
+		evaluate_own(p);
+	}
 	bool waits = p->ops_first != NULL && waits_for_company(p);
 	while (!waits && p->ops_first != NULL && !p->evaluated_in_flight) {
 		struct op_job *before = p->ops_first;

@@ -7,6 +7,7 @@
 #include "replication/partition/partition_private.h"
 #include "replication/partition/shared.h"
 #include "replication/partition/snapshot.h"
+#include "replication/partition/standby_feed.h"
 #include "storage/base/loop.h"
 #include "storage/erase/eraser.h"
 #include "storage/kv/room.h"
@@ -43,7 +44,7 @@ static log_seq not_needed(const struct partition *p, bool is_damaged)
 	log_seq erased = eraser_log_limit(p->owner->node->eraser, p->id);
 
 	if (!is_damaged && !room_is_scarce(p->owner->node->db->room))
-		to = least(to, erased.v > kept.v ? erased : kept);
+		to = least(least(to, standby_feed_log_limit(p)), erased.v > kept.v ? erased : kept);
 	to = least(to, snapshot_hold(p));
 	return least(to, p->replica.applied);
 }

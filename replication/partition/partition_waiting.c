@@ -5,6 +5,7 @@
 #include "replication/partition/partition_private.h"
 #include "replication/partition/read.h"
 #include "replication/partition/shared.h"
+#include "replication/partition/standby_feed.h"
 #include "storage/base/limits.h"
 #include "storage/base/metrics.h"
 #include "storage/base/mistakes.h"
@@ -198,8 +199,8 @@ static void send_elsewhere(struct partition *p)
 		tell_elsewhere(p, op_pop(&p->ops_first));
 }
 
-/* `all`, or what adds to the disk. */
-static void refuse_queues(struct partition *p, const char *why, bool all)
+/* Refuses all ops except those that `is_spared`, which may be NULL, selects. */
+static void refuse_queues(struct partition *p, const char *why, bool (*is_spared)(const Tm__Op *op))
 {
 	struct op_job *kept = NULL, *kept_last = NULL;
 
@@ -208,7 +209,7 @@ static void refuse_queues(struct partition *p, const char *why, bool all)
 	while (p->ops_first != NULL) {
 		struct op_job *j = op_pop(&p->ops_first);
 
-		if (!all && op_frees_space(j->op))
+		if (is_spared != NULL && is_spared(j->op))
 			op_push(&kept, &kept_last, j);
 		else
 			refuse_waiting(p, j, why);
@@ -238,6 +239,9 @@ bool partition_refuse_waiting(struct partition *p)
 		send_elsewhere(p);
 		return true;
 	}
+	if (standby_feed_phase(p) != TM__SITE_PHASE__SITE_ACTIVE && knows_what_happened(p))
+		refuse_queues(p, "Mail is moving to another site",
+			      op_changes_standby_row); /* SB7 */
 	if (p->stopped) {
 		why = "The mailbox store is damaged, or its disk failed";
 	} else if (db_is_short(db) && replica_has_heirs(&p->replica)) {
@@ -252,7 +256,7 @@ bool partition_refuse_waiting(struct partition *p)
 	}
 	if (why == NULL)
 		return p->replica.cramped;
-	refuse_queues(p, why, all);
+	refuse_queues(p, why, all ? NULL : op_frees_space);
 	return all;
 }
 

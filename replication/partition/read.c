@@ -6,6 +6,7 @@
 #include "replication/partition/read_private.h"
 #include "replication/partition/read_table.h"
 #include "replication/partition/shared.h"
+#include "replication/partition/standby_feed.h"
 #include "storage/base/clock.h"
 #include "storage/base/limits.h"
 #include "storage/base/loop.h"
@@ -493,6 +494,10 @@ static bool answer(struct partition *p, struct read_job *j)
 
 	if (scope == READ_OF_PARTITION || scope == READ_OF_BODY || scope == READ_OF_DIRECTORY)
 		return dispatch(p, NULL, j);
+	if (standby_feed_phase(p) == TM__SITE_PHASE__SITE_RETIRED) { /* SB7 */
+		read_end(j, TM__OUTCOME__UNAVAILABLE, "Mail has moved to another site");
+		return true;
+	}
 	a = partition_account(p, j->read->account);
 	if (a->state == ACCOUNT_LOADING) {
 		load_account(p, a);

@@ -39,6 +39,8 @@ void read_tell_frame(struct read_run *r);
 /* ---- read_node.c ---- */
 
 void read_erasure(struct partition *p, struct read_job *j);
+/* standby_feed.c */
+void read_standby(struct partition *p, struct read_job *j);
 /* partition_directory.c */
 void read_directory(const struct partition *p, struct read_job *j);
 

@@ -53,6 +53,7 @@ enum read_scope {
 	X(ACCOUNTS, READ_OF_PARTITION, false, NEVER_WAITS(begin_accounts(p, j))) \
 	X(GUESTS, READ_OF_PARTITION, false, NEVER_WAITS(begin_guests(p, j))) \
 	X(ERASURE, READ_OF_PARTITION, false, NEVER_WAITS(read_erasure(p, j))) \
+	X(STANDBY, READ_OF_PARTITION, false, NEVER_WAITS(read_standby(p, j))) \
 	X(NODE, READ_OF_PARTITION, false, NEVER_WAITS(read_node(p, j)))
 
 /* Returns one column of the read's row. The switch has no default, so a missing row is an error. */

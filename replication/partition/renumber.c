@@ -3,6 +3,7 @@
 #include "replication/partition/owner.h"
 #include "replication/partition/renumber_wanted.h"
 #include "replication/partition/shared.h"
+#include "replication/partition/standby_feed.h"
 #include "storage/base/clock.h"
 #include "storage/base/limits.h"
 #include "storage/base/logfmt.h"
@@ -213,7 +214,7 @@ static Tm__Change *begin(struct renumber *r, struct arena *a)
 	Tm__Change *c = arena_alloc(a, sizeof(*c));
 
 	tm__change__init(c);
-	c->records = arena_alloc(a, 2 * sizeof(*c->records));
+	c->records = arena_alloc(a, 3 * sizeof(*c->records));
 	r->last = r->below;
 	Tm__PartitionRow *row = partition_row(r, a, r->below);
 	row->next_mailbox += LOSS_MARGIN;
@@ -223,7 +224,10 @@ static Tm__Change *begin(struct renumber *r, struct arena *a)
 	Tm__Record *restore = renumber_wanted_has(p->owner->node->renumber_wanted, p->id)
 				      ? push_restore_record(p->accounts.directory, a)
 				      : NULL;
+	Tm__Record *history = standby_feed_loss_record(p, a);
 
+	if (history != NULL)
+		c->records[c->n_records++] = history;
 	if (restore != NULL)
 		c->records[c->n_records++] = restore;
 	r->stage = LIST;

@@ -163,6 +163,7 @@ struct node {
 	const struct sharing_rules *_Atomic sharing; /* at first NULL */
 	_Atomic unsigned settled;                    /* partitions that are recovered or given up */
 	_Atomic unsigned stopped;                    /* of these, given up */
+	_Atomic unsigned standby_rows;               /* replicas that know of a standby */
 	_Atomic bool disk_failure_told;
 	_Atomic bool is_setting_aside; /* R22: a partition is being copied */
 	_Atomic bool is_closing;       /* that copy is to be given up */

@@ -285,8 +285,11 @@ bool access_confirm(struct access *a, struct account_routes *routes, struct requ
 {
 	if (r->token == TOKEN_UNCHECKED) {
 		r->token = TOKEN_CHECKED;
-		token_check_start(routes, r, access_bearer(r));
-		return false;
+		if (routes->loop != NULL) {
+			token_check_start(routes, r, access_bearer(r));
+			return false;
+		}
+		r->user.right = ADMIN_NOTHING; /* a standby has no leader to ask */
 	}
 	if (r->token == TOKEN_CHECKED && r->user.right == ADMIN_NOTHING)
 		refuse_request(a, r, HTTP_UNAUTHORIZED,

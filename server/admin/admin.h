@@ -24,6 +24,7 @@ struct admin_api;
 struct admin_gate;
 struct domain_keys;
 struct front;
+struct main_site;
 struct sieve;
 struct tls_hosts;
 
@@ -68,6 +69,7 @@ struct admin_options {
 	struct meters *meters;     /* server/dialog/meters.h */
 	const struct sieve *sieve; /* NULL: Sieve is disabled */
 	bool has_relay;
+	struct main_site *site; /* server/standby/main_site.h */
 
 	void *data; /* for the callbacks, which run on the listener's workers */
 	/* NULL: new clients are welcome. Else why not (a constant). */

@@ -275,6 +275,11 @@ struct config {
 		uint64_t clients_bytes; /* 0: automatic */
 	} memory;
 
+	struct {
+		struct config_listens listen;
+		struct config_strings sources; /* "HOST:PORT"; none: those of the token */
+	} standby;
+
 	/* The node is one of several; else (`is_there` is false) it is alone. */
 	struct {
 		bool is_there;

@@ -111,6 +111,13 @@ static const struct option rows[] = {
 	{ "cluster.snapshot-bandwidth", OPTION_SIZE, AT(cluster.snapshot_bytes), .min = 64 * 1024,
 	  .max = (uint64_t)1 << 40, .preset = "64M", .apart = true,
 	  .doc = "Maximum bandwidth, in bytes per second, for copying partitions to other nodes." },
+	{ "standby.listen", OPTION_LISTENS, AT(standby.listen), .max = 1, .preset = "\"*:7149\"",
+	  .doc = "Address to listen on for the standby. The port is open only while the site has "
+		 "one." },
+	{ "standby.sources", OPTION_STRINGS, AT(standby.sources), .max = CONFIG_LIST_MAX,
+	  .example = "[\"10.0.0.1:7149\"]",
+	  .doc = "On a standby: the nodes of the main site, each as HOST:PORT. By default, it uses "
+		 "those in its token." },
 };
 
 const struct option_table cluster_options_table = { rows, sizeof(rows) / sizeof(rows[0]) };

@@ -1,6 +1,7 @@
 /* main.c: tidemarkd: options, signals, the beginning and the end. What is wired to what stands in
  * server.c. */
 #include "replication/cluster_setup.h"
+#include "replication/standby/standby_files.h"
 #include "replication/transport/peer_protocol.h"
 #include "server/admin/reports/dns_records.h"
 #include "server/config/client_settings.h"
@@ -15,6 +16,8 @@
 #include "server/main/process_memory.h"
 #include "server/main/restored.h"
 #include "server/main/server.h"
+#include "server/main/standby_commands.h"
+#include "server/main/standby_server.h"
 #include "server/main/store_check.h"
 #include "server/main/verify_copy.h"
 #include "storage/backup/changes.h"
@@ -72,6 +75,8 @@ static const char usage[] =
 	"                   used by `tidemark restore`: merge in the partitions from DIR, a copy\n"
 	"                   of the data directory of another node of the same cluster; prints\n"
 	"                   one line for each partition\n"
+	"       tidemarkd --config FILE --standby join|switch|promote|force-promote|resync\n"
+	"                   used by `tidemark standby`; join reads the token from stdin\n"
 	"       tidemarkd --encryption-of PATH\n"
 	"                   print how a file, directory or block device is encrypted: dm-crypt,\n"
 	"                   fscrypt or none\n"
@@ -108,6 +113,7 @@ struct options {
 	const char *verify_copy;
 	const char *encryption_of;
 	const char *dns_domain;
+	const char *standby;       /* an action */
 	const char *replay;        /* a file of changes */
 	partition_id only;         /* of one partition, if has_only */
 	const char *merge;         /* another data directory */
@@ -189,6 +195,7 @@ static bool take_option(int option, const char *value, struct options *o)
 	case 'v': o->verify_copy = value; return true;
 	case 'e': o->encryption_of = value; return true;
 	case 'D': o->dns_domain = value; return g_str_is_ascii(value);
+	case 'Y': o->standby = value; return true;
 	case 'y': o->replay = value; return true;
 	case 'm': o->merge = value; return true;
 	case 'w': o->whole = true; return true;
@@ -228,6 +235,7 @@ static bool parse_options(int argc, char **argv, struct options *o)
 		{ "until", required_argument, NULL, 'T' },
 		{ "only", required_argument, NULL, 'O' },
 		{ "last-entry", required_argument, NULL, 'L' },
+		{ "standby", required_argument, NULL, 'Y' },
 		{ "merge", required_argument, NULL, 'm' },
 		{ "whole", no_argument, NULL, 'w' },
 		{ "verify-packs", no_argument, NULL, 'K' },
@@ -478,6 +486,30 @@ static int require_encryption(const struct config *config)
 	return rc;
 }
 
+static int change_standby(const struct config *config, const char *action)
+{
+	struct buf why = { 0 };
+
+	raise_file_limit();
+	return end(standby_command(config, action, &why), &why);
+}
+
+static int run_standby(const struct config *config, const sigset_t *signals)
+{
+	struct standby_server *s = NULL;
+	int sig = 0, rc = standby_server_start(config, &s);
+
+	while (rc == OK && sigwait(signals, &sig) == 0 && sig == SIGHUP)
+		log_info("a standby reads its configuration only when it starts");
+	bool has_failed = rc != OK || standby_server_failed(s);
+
+	bound_the_end();
+	standby_server_close(&s);
+	if (!has_failed)
+		log_info("stopped");
+	return has_failed ? EXIT_FAILURE : EXIT_SUCCESS;
+}
+
 static int run(struct config *config, const struct options *o)
 {
 	sigset_t signals = block_signals();
@@ -490,6 +522,8 @@ static int run(struct config *config, const struct options *o)
 	int rc = require_encryption(config);
 	if (rc == OK)
 		rc = permissions_check(config);
+	if (rc == OK && standby_files_exist(config->data))
+		return run_standby(config, &signals);
 	if (rc == OK)
 		rc = cluster_await_identity(config);
 	if (rc == ERR_CLOSED)
@@ -550,6 +584,7 @@ int main(int argc, char **argv)
 		     : o.check                            ? check(&config, o.config)
 		     : o.replay != NULL                   ? replay(&config, &o)
 		     : o.merge != NULL                    ? merge(&config, o.merge)
+		     : o.standby != NULL                  ? change_standby(&config, o.standby)
 		     : o.passwords                        ? print_passwords(&config)
 		     : o.verify_packs                     ? pack_audit_main(&config)
 		     : o.restored                         ? mark_restored(&config, &o)

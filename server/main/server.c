@@ -42,6 +42,7 @@
 #include "server/sieve/script_files.h"
 #include "server/sieve/sieve.h"
 #include "server/spam/spam_learner.h"
+#include "server/standby/main_site.h"
 #include "server/status/account_metrics.h"
 #include "server/status/certificate_metrics.h"
 #include "server/status/cluster_metrics.h"
@@ -405,6 +406,7 @@ static int open_all(struct server *s)
 	s->cold_check = cold_check_new(s->node);
 	server_serve_packer(s);
 	s->reach = reach_new(s->node);
+	s->site = main_site_new(s->node, &s->config, s->metrics);
 	s->account_metrics = account_metrics_new(s->metrics, s->node);
 	open_services(s);
 	server_set_limits(&s->config, s->net, s->imap);
@@ -502,6 +504,8 @@ int server_start(struct server *s)
 		rc = wait_until_ready(s);
 	if (rc == OK)
 		rc = key_follower_start(s->domain_keys->follower);
+	if (rc == OK)
+		rc = main_site_start(s->site);
 	if (rc != OK) {
 		log_error("cannot start", LOG_ERR(rc));
 		return rc;
@@ -542,6 +546,7 @@ void server_close(struct server **ss)
 	admin_close(&s->secure_console);
 	for (unsigned i = 0; i < s->admin_count; i++)
 		admin_close(&s->admins[i]);
+	main_site_stop(s->site);
 	console_stop(s->console);
 	summary_cache_stop(s->summaries);
 	domain_keys_stop(s->domain_keys);
@@ -585,6 +590,7 @@ void server_close(struct server **ss)
 	metrics_free(&s->metrics);
 	cluster_metrics_free(&s->cluster_metrics);
 	reach_free(&s->reach);
+	main_site_free(&s->site);
 	account_metrics_free(&s->account_metrics);
 	server_free_reloaded(s);
 	config_free(&s->config);

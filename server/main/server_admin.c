@@ -9,6 +9,7 @@
 #include "server/front/front.h"
 #include "server/imap/session/session.h"
 #include "server/main/server_private.h"
+#include "server/standby/main_site.h"
 #include "server/status/cluster_json.h"
 #include "server/status/cluster_wish.h"
 #include "server/status/node_summary.h"
@@ -76,6 +77,8 @@ static const char *why_not_serving(void *data)
 
 	if (atomic_load(&s->leaving))
 		return "stopping";
+	if (main_site_is_retired(s->site))
+		return "this site is retired";
 	return s->ready ? reach_trouble(s->reach) : "starting";
 }
 
@@ -103,7 +106,11 @@ static json_t *tell_cluster(void *data)
 	const struct server *s = data;
 	json_t *j = cluster_json(s->node, why_of_no_use(data));
 	uint64_t keys = atomic_load(&s->keys);
+	json_t *standby = main_site_json(s->site);
 
+	if (j != NULL && json_object_get(standby, "lag_ms") != NULL)
+		(void)json_object_set(j, "standby", standby);
+	json_decref(standby);
 	if (j != NULL && scrubber_is_repairing(s->node->scrubber))
 		(void)json_object_set_new(j, "repairing", json_true());
 	if (j != NULL && is_orchestrated(&s->config))
@@ -276,6 +283,7 @@ static int open_one(struct server *s, const char *service, const struct admin_op
 	o.node = s->node->db->identity.node;
 	o.activity = s->activity;
 	o.meters = s->meters;
+	o.site = s->site;
 	o.sieve = s->sieve;
 	o.has_relay = s->relay != NULL;
 	o.data = s;

@@ -78,6 +78,7 @@ struct server {
 	struct eraser *eraser;
 	struct admin *secure_admin;   /* over TLS; NULL: it is off */
 	struct admin *secure_console; /* likewise */
+	struct main_site *site;
 	struct console *console;
 	struct summary_cache *summaries;
 	struct admin *admins[ADMINS_MAX];

@@ -16,6 +16,7 @@
 
 /* In the order in which a change passes them. */
 const char *const crash_point_names[] = {
+	"standby.phase",
 	"partition.evaluated",
 	"janitor.evaluated",
 	"log.segment",

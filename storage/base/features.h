@@ -83,6 +83,7 @@ enum feature {
 	FEATURE_FORWARDING = 10,    /* deliveries apply an account's forwarding */
 	FEATURE_SENDER_NAMES = 10,  /* the history records the names of senders */
 	FEATURE_BOUND_ADDRESS = 10, /* LMTP accepts addresses that are bound to an account */
+	FEATURE_STANDBY = 10,       /* a standby site pulls the committed entries */
 	PROTOCOL_NEWEST = 10,       /* the highest version above */
 };
 

@@ -44,6 +44,21 @@ const char *const mistake_names[] = {
 	"cold-identity-ignored",     /* CP10 */
 	"cold-expiry-by-date",       /* CP7: instead of by rounds */
 
+	/* The standby's (tests/sim/sim_standby.c). */
+	"standby-gets-uncommitted",    /* SB1 */
+	"standby-single-poll",         /* SB2: any positions make a point */
+	"standby-arrival-not-linking", /* SB2: the CopyIn of a move */
+	"standby-time-of-answer",      /* SB3: instead of the time before the poll */
+	"standby-applies-on-arrival",  /* SB4: each partition advances on its own */
+	"standby-snapshot-ahead",      /* SB4: of the point, and is installed */
+	"standby-trusts-versions",     /* SB5: the bytes of the last entry are not compared */
+	"standby-history-ignored",     /* SB5 */
+	"standby-one-stop-counts",     /* SB7: partition 0 speaks for all */
+	"standby-stop-suffices",       /* SB7: for a promotion, although it can be canceled */
+	"standby-stamp-ignored",       /* SB7: a late request changes the phase */
+	"standby-retired-rewritten",   /* SB7: by a late write of the switch itself */
+	"standby-retired-resumes",     /* SB7 */
+
 	/* The replica's, by rule (tests/sim/sim_cluster.c). */
 	"commit-by-majority",          /* R3: instead of by all */
 	"acks-of-older-versions",      /* R3: count */

@@ -333,7 +333,7 @@ static int open_parts(struct db *db, const struct db_options *o)
 	 * help then. */
 	if (rc == OK && store_knows_generations(db->store))
 		rc = sweep(db);
-	else if (rc == OK && !(o->tolerates_damage && db->identity.clustered))
+	else if (rc == OK && !(o->tolerates_damage && (db->identity.clustered || o->has_replicas)))
 		rc = ERR_CORRUPT;
 	if (rc == OK && db->objects != NULL)
 		rc = cold_cache_open(db->objects, db->identity.cluster, true, &db->cold);

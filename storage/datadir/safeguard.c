@@ -180,7 +180,10 @@ int safeguard_directory(const struct db_options *o, const struct db_identity *id
 			struct safeguard_result *ret, struct buf *why)
 {
 	struct inspection in;
-	int rc = inspect_directory(o->dir, id, &in, why);
+	struct db_identity role = *id;
+
+	role.clustered |= o->has_replicas; /* a standby is repaired like a cluster node */
+	int rc = inspect_directory(o->dir, &role, &in, why);
 
 	if (rc < 0)
 		return rc;

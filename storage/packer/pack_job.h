@@ -105,6 +105,8 @@ struct pack_host {
 	void (*find_witnesses)(void *data, const char *store, struct store_witnesses *ret);
 	/* Returns true if the cluster is finalized for store identities. Does not block. */
 	bool (*knows_identities)(void *data);
+	/* Returns true if a standby may need expired packs (SB8). May be NULL. Does not block. */
+	bool (*standby_is_behind)(void *data);
 	const _Atomic bool *cancel; /* ends the step's requests and scans */
 	void *data;
 };

@@ -207,6 +207,11 @@ static int delete_expired(struct pack_job *j, const struct expired_packs *expire
 	return result;
 }
 
+static bool waits_for_standby(const struct pack_job *j)
+{
+	return j->o.host.standby_is_behind != NULL && j->o.host.standby_is_behind(j->o.host.data);
+}
+
 void pack_explain_deletion(struct pack_job *j)
 {
 	struct pack_status *status = &j->status;
@@ -218,6 +223,9 @@ void pack_explain_deletion(struct pack_job *j)
 				 "restore or with a clone; deletion resumes in %" PRIu64
 				 " days unless more appear",
 				 resumes - status->round);
+	else if (waits_for_standby(j))
+		(void)g_strlcpy(status->deletion_paused, "the standby was behind in the last round",
+				sizeof(status->deletion_paused));
 	else
 		(void)g_strlcpy(status->deletion_paused, status->inspection_failure,
 				sizeof(status->deletion_paused));
@@ -261,7 +269,7 @@ static int advance(struct pack_job *j, struct expired_packs *expired)
 	if (rc == OK && is_needed)
 		rc = find_expired(expired);
 	/* Only the round that has recorded this listing's unknown objects may delete. */
-	if (rc < 0 || expired->partition.cold_round != round)
+	if (rc < 0 || expired->partition.cold_round != round || waits_for_standby(j))
 		return rc;
 	return delete_expired(j, expired);
 }

@@ -36,7 +36,8 @@ struct flush_partition {
 	/* Fixed by the owner. */
 	struct pgen p;
 	struct inbox *home; /* NULL: nobody wants to know (tests) */
-	bool keeps_log;     /* the owner truncates the log itself */
+	/* The owner truncates the log itself. It may set this later, but never clears it. */
+	_Atomic bool keeps_log;
 	/* On the owner's loop, after something changed below. One call may stand for several. */
 	void (*flushed)(struct flush_partition *f, void *receiver);
 

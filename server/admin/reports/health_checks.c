@@ -2,6 +2,7 @@
 
 #include "server/admin/reports/admin_json.h"
 #include "server/admin/reports/health_probes.h"
+#include "server/admin/reports/health_standby.h"
 #include "storage/base/clock.h"
 #include "storage/base/time_units.h"
 
@@ -102,6 +103,16 @@ static const struct check {
 	  "run `tidemark scrub --now`, and then `tidemark backup`" },
 	{ "offsite", true, "None now, but recent mail cannot be restored if this site is lost.",
 	  "{offsite}" },
+	{ "standby", true, "None now, but recent mail is lost if this site is lost.",
+	  "tidemark standby status     # on the standby\n"
+	  "tidemark standby remove     # if the standby is permanently lost" },
+	{ "standby_follows", true, "The standby may have mail that is missing here.",
+	  "rescue that mail and resynchronize the standby, as standby.md in the manual explains" },
+	{ "site_writable", false, "All accounts are read-only. " DEFERRED,
+	  "tidemark standby switch     # on the standby, to complete the switch\n"
+	  "tidemark standby resume     # to cancel it" },
+	{ "site_in_use", false, "No account is available at this site.",
+	  "direct clients and the MTA to the new site; see standby.md in the manual" },
 	{ "packs", false, "Some old messages cannot be read.", "tidemark cold status" },
 	{ "store", false, "Old messages may be unavailable.", "tidemark cold check" },
 	{ "store_configured", false, "Old messages may be unavailable.",
@@ -635,6 +646,7 @@ bool health_check(const struct health *h)
 	health_check_commits(h);
 	check_etcd_members(h);
 	health_check_unknown(h);
+	health_check_standby(h);
 	json_array_foreach (h->nodes, i, one) {
 		json_int_t id = admin_json_number(one, "id");
 

@@ -42,6 +42,7 @@
 #include "server/admin/routes/secure_route.h"
 #include "server/admin/routes/sending_routes.h"
 #include "server/admin/routes/sharing_routes.h"
+#include "server/admin/routes/standby_routes.h"
 #include "server/admin/routes/token_routes.h"
 #include "server/admin/routes/trace_route.h"
 #include "server/admin/routes/unmatched.h"
@@ -544,14 +545,14 @@ static const struct operation operations[] = {
 		    "protocol*:integer ready*:boolean why*:string min_insync:integer "
 		    "copies:integer replace_after_ms:integer nodes:[object] placer:object "
 		    "boots:[string] coordinator*:object partitions*:[object] elsewhere*:[object] "
-		    "probes*:object repairing:boolean orchestrated:boolean",
+		    "probes*:object repairing:boolean orchestrated:boolean standby:Standby",
 	  .faults = "503" },
 	{ "GET", "/cluster/health", health_get, .roles = FOR_READ_ONLY,
 	  .summary = "Get the problems of the cluster with advice, its nodes, and the partitions "
 		     "that are moving. `time` is in milliseconds since 1970. `healthy` ignores "
 		     "warnings.",
 	  .answer = "time*:integer node*:integer healthy*:boolean partition_count*:integer "
-		    "problems*:[Problem] nodes*:[NodeHealth] moving*:[Move]",
+		    "problems*:[Problem] nodes*:[NodeHealth] moving*:[Move] standby:Standby",
 	  .faults = "503" },
 	{ "GET", "/cluster/reach", reach_get, .roles = FOR_READ_ONLY,
 	  .summary = "List the nodes that cannot reach each other.", .answer = "nodes*:[Reach]",
@@ -573,6 +574,22 @@ static const struct operation operations[] = {
 	  .summary = "Finalize an upgrade after all nodes have been upgraded. Prefer `tidemark "
 		     "node finalize`.",
 	  .status = 204, .faults = "409 503" },
+	{ "GET", "/standby", standby_get, .roles = FOR_READ_ONLY,
+	  .summary = "Get the state and the lag of the standby, which also serves this route.",
+	  .answer = "Standby", .faults = "503" },
+	{ "POST", "/standby", standby_post, .audit = "created a token for a standby",
+	  .summary = "Let one standby join within an hour, with the token HOST:PORT/KEY. It adds "
+		     "`config_content` to its configuration file.",
+	  .body = "config_content:string", .status = 201, .answer = "key*:string port*:integer",
+	  .faults = "409 503" },
+	{ "DELETE", "/standby", standby_delete, .audit = "removed the standby",
+	  .summary = "Remove the standby, or revoke its token.", .status = 204,
+	  .faults = "409 503" },
+	{ "POST", "/standby/resume", standby_post_resume,
+	  .audit = "canceled the switch to the standby",
+	  .summary =
+		  "Accept changes again after an unfinished switch. A retired site needs `force`.",
+	  .body = "force:boolean", .status = 204, .faults = "409 503" },
 	{ "GET", "/cold", cold_get, .roles = FOR_READ_ONLY,
 	  .summary = "Get each node's report on the old mail in object stores, without a request "
 		     "to a store.",

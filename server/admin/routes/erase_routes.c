@@ -3,6 +3,7 @@
 #include "server/admin/pending.h"
 #include "server/admin/reports/node_poll.h"
 #include "server/directory/directory_ask.h"
+#include "server/standby/standby_status.h"
 #include "storage/base/logfmt.h"
 #include "storage/change/domain_rows.h"
 
@@ -43,17 +44,36 @@ static void on_node_answer(void *data, const Tm__NodeAnswer *answer)
 	}
 }
 
-static void on_all_answers(void *data, Tm__Outcome outcome)
+static bool are_nodes_done(const struct erasure_poll *q)
+{
+	for (size_t i = 0; i < q->node_count; i++)
+		if (!q->nodes[i].is_done)
+			return false;
+	return true;
+}
+
+/* Returns NULL if the site has no standby. Accepts NULL. */
+static const char *standby_progress(const Tm__StandbyAnswer *status, uint64_t id)
+{
+	if (status == NULL || status->row == NULL || !status->row->claimed)
+		return NULL;
+	for (size_t i = 0; status->report != NULL && i < status->report->n_erased; i++)
+		if (status->report->erased[i] == id)
+			return "done";
+	return standby_is_connected(status) && !status->report->diverged ? "pending"
+									 : "unreachable";
+}
+
+static void on_standby_status(void *data, struct ask *a, const Tm__ReadFrame *f)
 {
 	const struct erasure_poll *q = data;
-
-	if (outcome != TM__OUTCOME__DONE) {
-		pending_failed(q->pending, outcome);
-		return;
-	}
+	const char *standby = standby_progress(f->standby, q->id);
+	bool is_known = f->standby != NULL || f->outcome == TM__OUTCOME__CANNOT;
+	bool is_done =
+		are_nodes_done(q) && is_known && (standby == NULL || strcmp(standby, "done") == 0);
 	json_t *nodes = json_array();
-	bool is_done = true;
 
+	(void)a;
 	for (size_t i = 0; i < q->node_count; i++) {
 		const struct erasing_node *n = &q->nodes[i];
 
@@ -62,11 +82,26 @@ static void on_all_answers(void *data, Tm__Outcome outcome)
 			json_pack("{s:I, s:b, s:b, s:s}", "node", (json_int_t)n->id, "reached",
 				  n->activity != NULL, "done", n->is_done, "activity",
 				  n->activity != NULL ? n->activity : "unreachable"));
-		is_done = is_done && n->is_done;
 	}
 	pending_json(q->pending, q->status,
-		     json_pack("{s:I, s:b, s:o}", "id", (json_int_t)q->id, "done", is_done, "nodes",
-			       nodes));
+		     json_pack("{s:I, s:b, s:o, s:s*}", "id", (json_int_t)q->id, "done", is_done,
+			       "nodes", nodes, "standby", standby));
+}
+
+/* The standby starts after the nodes, whose collections delete rows in all partitions. */
+static void on_all_answers(void *data, Tm__Outcome outcome)
+{
+	struct erasure_poll *q = data;
+	struct ask *a = q->pending->ask;
+
+	if (outcome != TM__OUTCOME__DONE) {
+		pending_failed(q->pending, outcome);
+		return;
+	}
+	ask_read(a, NULL, TM__READ__WHAT_STANDBY)->standby->erasure = are_nodes_done(q) ? q->id : 0;
+	ask_needs(a, FEATURE_STANDBY);
+	ask_within(a, NODE_POLL_BRIEF_MILLISECONDS);
+	ask_send_read(a, on_standby_status, q);
 }
 
 static void ask_all_nodes(struct erasure_poll *q, int status)

@@ -131,6 +131,7 @@ static void answer_health(void *data, Tm__Outcome outcome)
 		"partition_count", admin_json_number(q->cluster, "partition_count"), "problems",
 		h.problems, "nodes", nodes, "moving", moving_json(&h));
 
+	(void)json_object_set(answer, "standby", json_object_get(q->cluster, "standby"));
 	json_decref(h.nodes);
 	json_decref(h.partitions);
 	json_decref(q->cluster);

@@ -419,8 +419,14 @@ static const struct named {
 	  "name*:string rights*:string created*:time created_by*:string? last_used*:time?" },
 	{ "Busy", "An account's activity for one service since midnight UTC.",
 	  "name*:string service*:string commands*:integer traffic*:bytes" },
-	{ "Erasure", "`done` is true when the erasure is done on all nodes.",
-	  "id*:integer done*:boolean nodes*:[NodeErasure]" },
+	{ "Erasure", "`done` is true when the erasure is done on all nodes and the standby.",
+	  "id*:integer done*:boolean nodes*:[NodeErasure] standby:pending|unreachable|done" },
+	{ "Standby",
+	  "The standby has all changes before `synced_ms`, which is null while its copy is "
+	  "incomplete. `copying` counts the partitions that need a snapshot.",
+	  "state*:none|invited|copying|following|disconnected|diverged "
+	  "main_site:active|stopped|retired lag_ms:integer synced_ms:integer? copying:integer "
+	  "damaged:integer problem:string" },
 	{ "NodeErasure",
 	  "`activity` describes for people what the node is doing or waiting for. A node that is "
 	  "not `reached` has not confirmed the erasure.",

@@ -3,6 +3,7 @@ import { get, session } from './api.js';
 import { fill, h } from './dom.js';
 import { capitalized, clock, counted, number, size, time } from './format.js';
 import { Plot } from './plots.js';
+import { standbyCard } from './standby.js';
 import { badge, bar, card, copyable, heading, muted, notice, table, usage } from './widgets.js';
 
 const POLL_MILLISECONDS = 1000;
@@ -217,7 +218,7 @@ export async function clusterPage({ signal }) {
     record(health);
     fill(state, badge('Live', 'info'));
     redraw(status, healthNotices(health));
-    redraw(nodes, [nodesCard(health), movesCard(health)]);
+    redraw(nodes, [nodesCard(health), standbyCard(health), movesCard(health)]);
     redraw(work, changesCard());
     for (const plot of plots) {
       plot.add(health);

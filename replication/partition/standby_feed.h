@@ -1,0 +1,35 @@
+/* standby_feed.h: a partition's part in serving a standby site. It follows the row "standby" of the
+ * directory, answers the standby's reads, and remembers its last report.
+ *
+ * Thread: the partition's loop, unless a function states otherwise. */
+#ifndef REPLICATION_PARTITION_STANDBY_FEED_H
+#define REPLICATION_PARTITION_STANDBY_FEED_H
+
+#include "replication/partition/partition.h"
+
+struct standby_feed *standby_feed_new(void);
+/* Releases the snapshot, after the read threads have ended and before db_close(). Thread: main. */
+void standby_feed_stop(struct partition *p);
+void standby_feed_free(struct standby_feed **f); /* leaves NULL */
+
+/* Reads the row, after the directory has been loaded or changed. */
+void standby_feed_load(struct partition *p);
+/* Examines a change that has been applied. */
+void standby_feed_note(struct partition *p, const Tm__Change *change, log_seq seq);
+/* Call it each second. */
+void standby_feed_tick(struct partition *p, uint64_t now_ms);
+
+bool standby_feed_is_on(const struct partition *p);
+Tm__SitePhase standby_feed_phase(const struct partition *p);
+/* Returns true for the only op that a stopped site accepts. */
+bool op_changes_standby_row(const Tm__Op *op);
+/* SB2: returns true if changes have to wait for the search of a point. */
+bool standby_feed_pauses(const struct partition *p);
+/* SB6: returns the last entry that need not be retained. */
+log_seq standby_feed_log_limit(const struct partition *p);
+/* SB5: returns the record that starts a new history after a loss, or NULL without a standby. */
+Tm__Record *standby_feed_loss_record(const struct partition *p, struct arena *a);
+/* SB8: returns true if the standby may need expired packs. Thread: any. */
+bool standby_feed_needs_packs(const struct partition *p);
+
+#endif

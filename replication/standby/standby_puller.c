@@ -1,0 +1,350 @@
+#include "replication/standby/standby_puller.h"
+
+#include "storage/base/clock.h"
+#include "storage/base/err.h"
+#include "storage/base/limits.h"
+#include "storage/base/mem.h"
+#include "storage/erase/eraser.h"
+#include "storage/scrub/scrubber.h"
+
+#include <glib.h>
+#include <stdlib.h>
+
+enum {
+	RESPONSE_MIN_BYTES = 32 << 10,
+	RESPONSE_MILLISECONDS = 1000,  /* that a response should take */
+	SNAPSHOTS_MILLISECONDS = 2000, /* in each round */
+	TRANSFERS_MAX = 8,
+	QUEUED_MAX_BYTES = 128 << 20, /* of entries, for each transfer */
+	DAMAGE_SCAN_MILLISECONDS = 10 * 60 * 1000,
+};
+
+static const char diverged[] = "the main site has lost changes that this standby may have";
+static const char malformed[] = "the main site's response is malformed";
+
+static int fail(struct puller *p, const char *problem)
+{
+	(void)g_strlcpy(p->problem, problem, sizeof(p->problem));
+	return ERR_UNAVAILABLE;
+}
+
+static int stop_following(struct puller *p)
+{
+	Tm__StandbyState next = *p->copy->state;
+
+	next.diverged = true;
+	int rc = standby_copy_save(p->copy, &next);
+
+	return rc < 0 ? rc : fail(p, diverged);
+}
+
+/* ---- reads of many partitions ---- */
+
+struct read_kind {
+	Tm__ReadStandby__Kind kind;
+	/* Completes the read, or returns false if its partition needs none. */
+	bool (*prepare)(struct puller *p, const Tm__SyncPoint *point, Tm__ReadStandby *read);
+	int (*take)(struct puller *p, const Tm__StandbyAnswer *answer);
+};
+
+static const Tm__StandbyResponse *send_reads(struct puller *p, Tm__StandbyRequest *request,
+					     struct arena *a)
+{
+	uint64_t began_ms = clock_boot_ms();
+
+	request->kind = TM__STANDBY_REQUEST__KIND__READ;
+	request->max_bytes = p->response_bytes;
+	for (size_t i = 0; i < request->n_reads; i++)
+		request->reads[i]->max_bytes =
+			MAX(RESPONSE_MIN_BYTES, p->response_bytes / (uint32_t)request->n_reads);
+	const Tm__StandbyResponse *response = standby_link_call(p->link, request, a);
+	uint64_t took_ms = clock_boot_ms() - began_ms;
+
+	if (response == NULL || took_ms > UINT64_C(3) * RESPONSE_MILLISECONDS)
+		p->response_bytes = MAX(p->response_bytes / 4, RESPONSE_MIN_BYTES);
+	else if (took_ms < RESPONSE_MILLISECONDS && a->used_bytes >= p->response_bytes / 2)
+		p->response_bytes = MIN(p->response_bytes * 2, STANDBY_RESPONSE_MAX_BYTES);
+	return response;
+}
+
+/* The response answers the first reads, in their order. */
+static int exchange(struct puller *p, const struct read_kind *k, Tm__StandbyRequest *request,
+		    struct arena *a)
+{
+	const Tm__StandbyResponse *response = send_reads(p, request, a);
+	int rc = OK;
+
+	if (response == NULL)
+		return fail(p, p->link->error);
+	if (response->n_answers == 0 || response->n_answers > request->n_reads)
+		return fail(p, malformed);
+	for (size_t i = 0; rc == OK && i < response->n_answers; i++)
+		rc = response->answers[i]->partition == request->reads[i]->partition
+			     ? k->take(p, response->answers[i])
+			     : fail(p, malformed);
+	int synced = standby_copy_sync(p->copy);
+
+	return rc < 0 ? rc : synced;
+}
+
+/* Makes one request. Returns the number of its reads, which is 0 if none is needed, or an error. */
+static int pull(struct puller *p, const struct read_kind *k, const Tm__SyncPoint *point)
+{
+	Tm__StandbyRequest request = TM__STANDBY_REQUEST__INIT;
+	Tm__ReadStandby *reads[STANDBY_READS_MAX];
+	struct arena a;
+
+	if (db_is_short(p->copy->db))
+		return fail(p, "the standby's disk is full");
+	arena_init(&a);
+	request.reads = reads;
+	for (unsigned i = 0; i < p->copy->count && request.n_reads < STANDBY_READS_MAX; i++) {
+		Tm__ReadStandby read = TM__READ_STANDBY__INIT;
+
+		read.kind = k->kind;
+		read.partition = i;
+		if (k->prepare(p, point, &read))
+			reads[request.n_reads++] = arena_copy_message(&a, &read.base);
+	}
+	int rc = request.n_reads == 0 ? OK : exchange(p, k, &request, &a);
+
+	arena_free(&a);
+	return rc < 0 ? rc : (int)request.n_reads;
+}
+
+/* ---- entries ---- */
+
+static bool prepare_entries(struct puller *p, const Tm__SyncPoint *point, Tm__ReadStandby *read)
+{
+	const struct copied_partition *part = &p->copy->partitions[read->partition];
+	const struct staging *s = part->staging;
+
+	if (part->needs_snapshot &&
+	    (s == NULL || s->offset == 0 || s->queued.bytes > QUEUED_MAX_BYTES))
+		return false;
+	read->seq = p->copy->held[read->partition].seq.v;
+	read->version = p->copy->held[read->partition].version;
+	read->sum = p->copy->sums[read->partition];
+	read->until = point->seqs[read->partition];
+	return read->seq < read->until;
+}
+
+static int take_entries(struct puller *p, const Tm__StandbyAnswer *answer)
+{
+	if (answer->verdict == TM__STANDBY_ANSWER__VERDICT__DIVERGED)
+		return stop_following(p);
+	bool is_found = answer->verdict == TM__STANDBY_ANSWER__VERDICT__FOUND;
+	int rc = is_found ? standby_copy_take_entries(p->copy, answer) : OK;
+
+	if (!is_found || rc < 0)
+		standby_copy_need_snapshot(p->copy, answer->partition);
+	return rc;
+}
+
+static int pull_entries(struct puller *p, const Tm__SyncPoint *point)
+{
+	static const struct read_kind entries = { TM__READ_STANDBY__KIND__ENTRIES, prepare_entries,
+						  take_entries };
+	int rc = 1;
+
+	while (rc > 0)
+		rc = pull(p, &entries, point);
+	return rc;
+}
+
+/* ---- snapshots ---- */
+
+static bool is_transferring(const struct copied_partition *part)
+{
+	return part->staging != NULL && !part->staging->is_received;
+}
+
+static bool prepare_rows(struct puller *p, const Tm__SyncPoint *point, Tm__ReadStandby *read)
+{
+	const struct copied_partition *part = &p->copy->partitions[read->partition];
+
+	(void)point;
+	if (!is_transferring(part))
+		return false;
+	read->stream = part->staging->stream;
+	read->offset = part->staging->offset;
+	return true;
+}
+
+static int take_rows(struct puller *p, const Tm__StandbyAnswer *answer)
+{
+	bool is_found = answer->verdict == TM__STANDBY_ANSWER__VERDICT__FOUND;
+	int rc = is_found ? standby_copy_take_rows(p->copy, answer) : OK;
+
+	if (!is_found || rc < 0)
+		standby_copy_need_snapshot(p->copy, answer->partition);
+	return rc;
+}
+
+static int begin_transfers(struct standby_copy *c)
+{
+	unsigned transfers = 0;
+	int rc = OK;
+
+	for (unsigned i = 0; i < c->count; i++)
+		transfers += is_transferring(&c->partitions[i]);
+	for (unsigned i = 0; rc == OK && i < c->count && transfers < TRANSFERS_MAX; i++) {
+		if (c->partitions[i].needs_snapshot && c->partitions[i].staging == NULL) {
+			rc = standby_copy_stage(c, i);
+			transfers++;
+		}
+	}
+	return rc == ERR_BUSY ? OK : rc;
+}
+
+static int pull_snapshots(struct puller *p)
+{
+	static const struct read_kind rows = { TM__READ_STANDBY__KIND__ROWS, prepare_rows,
+					       take_rows };
+	uint64_t end_ms = clock_boot_ms() + SNAPSHOTS_MILLISECONDS;
+	int rc;
+
+	do {
+		rc = begin_transfers(p->copy);
+		if (rc == OK)
+			rc = pull(p, &rows, NULL);
+	} while (rc > 0 && clock_boot_ms() < end_ms);
+	return MIN(rc, OK);
+}
+
+/* ---- erasures (SB8) ---- */
+
+static bool prepare_collection(struct puller *p, const Tm__SyncPoint *point, Tm__ReadStandby *read)
+{
+	(void)point;
+	read->ticket = p->tickets[read->partition];
+	return eraser_awaits_leader(p->eraser, (partition_id){ (uint16_t)read->partition }) != 0;
+}
+
+/* The eraser's round cannot end while it waits for this partition. */
+static int take_collection(struct puller *p, const Tm__StandbyAnswer *answer)
+{
+	partition_id id = { (uint16_t)answer->partition };
+
+	p->tickets[id.v] = answer->done ? 0 : answer->ticket;
+	if (answer->done)
+		eraser_leader_is_done(p->eraser, id, eraser_awaits_leader(p->eraser, id),
+				      (log_seq){ answer->seq });
+	return OK;
+}
+
+/* The copy has reached the point, and so has the deletions that preceded its erasures. */
+static int serve_erasures(struct puller *p, const Tm__SyncPoint *point)
+{
+	static const struct read_kind collection = { TM__READ_STANDBY__KIND__COLLECT,
+						     prepare_collection, take_collection };
+
+	p->report.n_erased = 0;
+	for (size_t i = 0; i < point->n_erasures && i < STANDBY_ERASURES_MAX; i++)
+		if (point->erasures[i] != 0 &&
+		    eraser_request(p->eraser, point->erasures[i]).is_done)
+			p->erased[p->report.n_erased++] = point->erasures[i];
+	int rc = pull(p, &collection, point);
+
+	return MIN(rc, OK);
+}
+
+/* ---- rounds ---- */
+
+static void update_report(struct puller *p)
+{
+	const struct standby_copy *c = p->copy;
+	struct scrub_figures scrub = { 0 };
+
+	if (c->scrubber != NULL)
+		scrubber_figures(c->scrubber, &scrub);
+	p->report.synced_ms = c->state->point == NULL ? 0 : c->state->point->time_ms;
+	p->report.diverged = c->state->diverged;
+	p->report.damaged = scrub.damaged;
+	p->report.copying = 0;
+	for (const struct copied_partition *at = c->partitions; at < c->partitions + c->count; at++)
+		p->report.copying += at->staging == NULL ? at->needs_snapshot : is_transferring(at);
+}
+
+static void find_damage(struct puller *p)
+{
+	bool is_due = kv_is_damaged(p->copy->db->state_kv) && clock_boot_ms() >= p->next_scan_ms;
+
+	standby_copy_find_damage(p->copy, is_due);
+	if (is_due)
+		p->next_scan_ms = clock_boot_ms() + DAMAGE_SCAN_MILLISECONDS;
+}
+
+static int accept_point(struct puller *p, const Tm__StandbyResponse *r)
+{
+	struct standby_copy *c = p->copy;
+	Tm__StandbyState next = *c->state;
+
+	if (r->site == NULL || r->point == NULL || r->point->n_seqs != c->count ||
+	    r->point->n_versions != c->count)
+		return fail(p, malformed);
+	p->site = r->site;
+	if (r->site->protocol > PROTOCOL_NEWEST)
+		return fail(p, "the main site runs a newer release; upgrade the standby");
+	if (c->state->diverged)
+		return fail(p, diverged);
+	if (standby_has_diverged(r->point, c->state->history, c->held))
+		return stop_following(p);
+	next.history = r->point->history;
+	return c->state->history == 0 ? standby_copy_save(c, &next) : OK;
+}
+
+static int run_round(struct puller *p)
+{
+	Tm__StandbyRequest request = TM__STANDBY_REQUEST__INIT;
+	int64_t asked_ms = (int64_t)(clock_real_us() / 1000);
+
+	request.kind = TM__STANDBY_REQUEST__KIND__POINT;
+	request.report = &p->report;
+	const Tm__StandbyResponse *response = standby_link_call(p->link, &request, &p->arena);
+
+	if (response == NULL)
+		return fail(p, p->link->error);
+	p->problem[0] = '\0';
+	int rc = accept_point(p, response);
+
+	if (rc < 0)
+		return rc;
+	find_damage(p);
+	rc = pull_entries(p, response->point);
+	if (rc == OK)
+		rc = pull_snapshots(p);
+	if (rc == OK)
+		rc = standby_copy_advance(p->copy, response->point, asked_ms);
+	return rc == OK && p->eraser != NULL ? serve_erasures(p, response->point) : rc;
+}
+
+int puller_round(struct puller *p)
+{
+	p->site = NULL;
+	arena_reset(&p->arena);
+	int rc = run_round(p);
+
+	if (rc != OK && rc != ERR_MISSING && p->problem[0] == '\0')
+		(void)g_snprintf(p->problem, sizeof(p->problem), "cannot store the changes: %s",
+				 err_name(rc));
+	update_report(p);
+	return rc;
+}
+
+void puller_init(struct puller *p)
+{
+	tm__standby_report__init(&p->report);
+	p->report.erased = p->erased;
+	p->report.problem = p->problem;
+	p->response_bytes = SNAPSHOT_PIECE_BYTES;
+	p->tickets = mem_zalloc(p->copy->count, sizeof(*p->tickets));
+	arena_init(&p->arena);
+	update_report(p);
+}
+
+void puller_free(struct puller *p)
+{
+	arena_free(&p->arena);
+	free(p->tickets);
+}

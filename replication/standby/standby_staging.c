@@ -1,0 +1,101 @@
+#include "replication/standby/standby_staging.h"
+
+#include "storage/base/err.h"
+#include "storage/base/limits.h"
+#include "storage/base/mem.h"
+#include "storage/log/entry_group.h"
+#include "storage/state/cut.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+struct staging *staging_new(struct db *db, struct pgen to)
+{
+	struct staging *s = mem_zalloc(1, sizeof(*s));
+	client_id random = client_id_draw();
+
+	s->db = db;
+	s->sink = (struct row_sink){ .state = db->state_kv,
+				     .to = to,
+				     .epoch = kv_epoch(db->state_kv) };
+	s->stream = be64_get(random.b);
+	return s;
+}
+
+void staging_free(struct staging **s)
+{
+	if (*s == NULL)
+		return;
+	row_sink_free(&(*s)->sink);
+	entries_free(&(*s)->queued);
+	free(*s);
+	*s = NULL;
+}
+
+/* Returns how many of the queued entries make the next flush batch, which cannot end in a group. */
+static size_t batch_length(const struct entries *queued)
+{
+	size_t length = 0, bytes = 0;
+
+	for (size_t i = 0; i < queued->count && (length == 0 || bytes < FLUSH_BYTES); i++) {
+		bytes += queued->at[i]->bytes;
+		if (!log_entry_opens_group(queued->at[i]))
+			length = i + 1;
+	}
+	return length;
+}
+
+static int apply_queued(struct staging *s)
+{
+	struct cut *cut = cut_new(s->db->state_kv);
+	int rc = OK;
+
+	for (size_t length; rc == OK && (length = batch_length(&s->queued)) > 0;) {
+		rc = cut_begin(cut, s->sink.to);
+		for (size_t i = 0; rc == OK && i < length; i++)
+			rc = cut_add(cut, s->queued.at[i]);
+		if (rc == OK)
+			rc = cut_write(cut);
+		entries_drop(&s->queued, length);
+	}
+	cut_free(&cut);
+	return rc;
+}
+
+static int read_back(const struct staging *s, uint64_t checksum)
+{
+	const struct row_stream rows = { .state = s->db->state_kv, .p = s->sink.to };
+	uint8_t *piece = mem_alloc(SNAPSHOT_PIECE_BYTES);
+	struct row_place at = { 0 };
+	int rc = row_sink_is_whole(&s->sink) ? OK : ERR_CORRUPT;
+	size_t bytes;
+
+	while (rc == OK && !row_place_is_end(&at))
+		rc = row_stream_next_whole(&rows, (struct chunk_substitute){ 0 }, &at, piece,
+					   &bytes);
+	free(piece);
+	return rc == OK && at.checksum != checksum ? ERR_CORRUPT : rc;
+}
+
+int staging_take_rows(struct staging *s, const Tm__StandbyAnswer *answer)
+{
+	assert(!s->is_received);
+	int rc = row_sink_put(&s->sink, span_of(answer->bytes.data, answer->bytes.len));
+
+	s->offset += answer->bytes.len;
+	if (rc == OK)
+		rc = row_sink_write(&s->sink);
+	if (rc < 0 || !answer->done)
+		return rc;
+	rc = read_back(s, answer->checksum);
+	if (rc == OK)
+		rc = row_sink_rescue(&s->sink, store_pgen(s->db->store, s->sink.to.partition));
+	s->is_received = rc == OK;
+	return rc < 0 ? rc : apply_queued(s);
+}
+
+int staging_take_entries(struct staging *s, struct entries *entries)
+{
+	entries_move(entries, &s->queued);
+	return s->is_received ? apply_queued(s) : OK;
+}

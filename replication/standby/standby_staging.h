@@ -1,0 +1,39 @@
+/* standby_staging.h: a snapshot that a standby receives under a generation of its own (S9), and
+ * then advances with the entries that follow it, until it can be installed (SB4).
+ *
+ * Entries that arrive during the transfer wait in memory, so the leader need not retain them.
+ *
+ * Thread: the puller's. */
+#ifndef REPLICATION_STANDBY_STANDBY_STAGING_H
+#define REPLICATION_STANDBY_STANDBY_STAGING_H
+
+#include "proto/read.pb-c.h"
+#include "storage/datadir/db.h"
+#include "storage/log/entries.h"
+#include "storage/state/row_stream.h"
+
+struct staging {
+	struct db *db;
+	struct row_sink sink;
+	uint64_t stream, offset;
+	bool is_received;      /* and verified */
+	struct entries queued; /* not yet in its rows */
+};
+
+/* The caller has drawn the generation, and owns the result. */
+struct staging *staging_new(struct db *db, struct pgen to);
+/* Leaves the rows in the store. Accepts NULL, leaves NULL. */
+void staging_free(struct staging **s);
+
+/* These take the next answer to a ROWS read, or the next entries, which they remove from the list.
+ * After an error, the snapshot is useless. */
+int staging_take_rows(struct staging *s, const Tm__StandbyAnswer *answer);
+int staging_take_entries(struct staging *s, struct entries *entries);
+
+/* Returns true if the rows include everything that was taken. */
+static inline bool staging_is_ready(const struct staging *s)
+{
+	return s->is_received && s->queued.count == 0;
+}
+
+#endif
