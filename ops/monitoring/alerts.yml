@@ -682,6 +682,34 @@ groups:
           runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkbackupincomplete
           procedure_url: file:///usr/share/doc/tidemark/docs/backup.md#incomplete-backups
 
+      - alert: TidemarkStandbyBehind
+        expr: max by (job) (tidemark_standby_lag_seconds) > 60
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The standby is {{ $value | humanizeDuration }} behind"
+          condition: >-
+            The standby's copy is incomplete or more than a minute old, for example because it is
+            down.
+          description: >-
+            Run `tidemark standby status` on the standby to see why.
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarkstandbybehind
+          procedure_url: file:///usr/share/doc/tidemark/docs/standby.md#monitoring
+
+      - alert: TidemarkSiteStopped
+        expr: max by (job) (tidemark_standby_switching) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The site refuses changes because of a switch to its standby"
+          condition: >-
+            A switch was interrupted, or the retired site is still running.
+          description: >-
+            Repeat `tidemark standby switch`, or cancel it with `tidemark standby resume`. If the
+            standby has taken over, shut this site down.
+          runbook_url: file:///usr/share/doc/tidemark/docs/reference/alerts.md#tidemarksitestopped
+          procedure_url: file:///usr/share/doc/tidemark/docs/standby.md#a-planned-switch
+
       # The metric is -1 on a node that makes no off-site copies.
       - alert: TidemarkOffsiteOld
         expr: time() - (tidemark_offsite_time_seconds >= 0) > 6 * 3600

@@ -138,6 +138,10 @@ class Machine:
         return not self.has("created") and self.config.exists() and \
             not self.config.has("cluster")
 
+    def is_standby(self) -> bool:
+        return any(os.path.exists(os.path.join(self.data, name))
+                   for name in ("standby", "standby-point"))
+
     def is_node(self) -> bool:
         return self.has("created")
 

@@ -7,6 +7,7 @@ from typing import Any
 from tidemark.cluster_state import WHY_MAX, Cluster
 from tidemark.encryption import LocalEncryption
 from tidemark.figures import Figures, value
+from tidemark.standby.report import summary
 from tidemark.terminal import Terminal, clean, size_text, time_text
 from tidemark.troubles import Trouble, line_of
 
@@ -124,6 +125,10 @@ def shared_line(names: list[str]) -> list[str]:
         some, ", ..." * (len(names) > WHY_MAX))] if names else []
 
 
+def lines_of_standby(status: dict[str, Any]) -> list[str]:
+    return ["  standby: " + summary(status["standby"])] if "standby" in status else []
+
+
 def screen(terminal: Terminal, status: dict[str, Any], cluster: Cluster,
            troubles: list[Trouble], figures: dict[int, Figures]) -> list[str]:
     """One screen of it; all of it where there is no terminal."""
@@ -135,4 +140,5 @@ def screen(terminal: Terminal, status: dict[str, Any], cluster: Cluster,
     head = ["node", "state", "leader of", "replicas", "clients", "disk free", "address"]
     return [headline(terminal, status, troubles), *lines_of_troubles(terminal, troubles, room), "",
             *terminal.table(head, rows), *more, *lines_of_etcd(terminal, status),
+            *lines_of_standby(status),
             *lines_of_scrub(figures), *lines_of_encryption(figures), *lines_of_work(status)]

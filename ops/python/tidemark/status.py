@@ -49,6 +49,9 @@ class Look:
         is_orchestrated = any(said.get("orchestrated") for said in self.cluster.said.values())
         self.commands = commands_of("orchestrated" if is_orchestrated else source.kind,
                                     os.environ.get("ME", "ops/node"), source.place)
+        standbys = [page["standby"] for page in self.cluster.said.values() if "standby" in page]
+        if standbys:
+            self.status["standby"] = min(standbys, key=lambda standby: int(standby["lag_ms"]))
         self.admins = {n["id"]: n["admin"] for n in self.status["nodes"]
                        if "admin" in n and n.get("state", "up") not in ("down", "paused")}
 

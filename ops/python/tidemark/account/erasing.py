@@ -25,6 +25,7 @@ def start(admin: Admin, page: str, name: str, earlier: bool) -> Any:
 def wait_for_nodes(admin: Admin, progress: Any) -> Any:
     """Returns the final progress. Fails if only unreachable or blocked nodes are left."""
     shown: dict[int, str] = {}
+    standby = None
     pause = FIRST_POLL_SECONDS
     last_working = time.monotonic()
     while True:
@@ -32,11 +33,17 @@ def wait_for_nodes(admin: Admin, progress: Any) -> Any:
             if shown.get(node["node"]) != node["activity"]:
                 shown[node["node"]] = node["activity"]
                 say("node %d: %s" % (node["node"], node["activity"]))
+        if progress.get("standby", standby) != standby:
+            standby = progress["standby"]
+            say("standby: " + standby)
         if progress["done"]:
             return progress
         left = [node for node in progress["nodes"] if not node["done"]]
         blocked = [node for node in left if node["activity"].startswith("blocked")]
-        if any(node["reached"] and node not in blocked for node in left):
+        if not left and standby == "unreachable":
+            raise Trouble("the erasure is pending on the standby, which is not following. Run this "
+                          "command again when it is, or run `ops/standby remove` and wipe its disk")
+        if not left or any(node["reached"] and node not in blocked for node in left):
             last_working = time.monotonic()
         elif blocked:
             raise Trouble("the erasure is not complete, because these nodes keep data aside that "

@@ -220,6 +220,7 @@ def configure(folder: str, data: str, port: int, cold: dict[str, Any]) -> tuple[
     with open(path, "w", encoding="utf-8") as f:
         json.dump({"data": data, "imap": {"listen": "127.0.0.1:%d" % port}, "loops": 2,
                    "imaps": {"listen": []}, "lmtp": {"listen": []}, "search": {"index": False},
+                   "standby": {"listen": []},
                    "admin": {"listen": [], "socket": admin}, "log": {"level": "warn"},
                    "erasure": {"deadline": "0"}, **({"cold": cold} if cold else {})}, f,
                   ensure_ascii=False)

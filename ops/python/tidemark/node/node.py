@@ -50,6 +50,7 @@ class Said:
     min_insync: str = ""
     other_is_off: bool = False
     undo: bool = False
+    standby: bool = False
     display: Display = Display()
 
 

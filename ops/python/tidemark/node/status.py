@@ -10,6 +10,7 @@ from tidemark.etcd import Silent
 from tidemark.messages import Trouble, complain
 from tidemark.node.node import Node, Said
 from tidemark.options import Display
+from tidemark.standby.main_site import show_status
 
 NO_ANSWER = 1
 
@@ -55,6 +56,8 @@ def run(node: Node, said: Said) -> int:
         return status.main(said.display, status.Source(
             lambda: processes(node), of=of,
             encryption=functools.cache(lambda: local_encryption(node.machine))))
+    if node.machine.is_standby():
+        return show_status(node.admin, said.display.quiet)
     if node.machine.is_alone():
         return show()
     try:

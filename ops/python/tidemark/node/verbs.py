@@ -17,12 +17,15 @@ from tidemark.node.node import Node, Said
 from tidemark.node.services import Services
 from tidemark.node_reports import ask
 from tidemark.options import display_of
+from tidemark.standby.machine import join as join_as_standby
 
 Verb = Callable[[Node, Said], int]
 
 
 def check_machine(machine: Machine, verb: str) -> None:
     """Is it what the verb is for?"""
+    if machine.is_standby() and verb not in ("status", "restart", "upgrade"):
+        raise Trouble("this machine is a standby; see `ops/standby --help`")
     if verb in ("init", "join"):
         return
     if machine.is_alone() and verb not in ("status", "restart", "upgrade"):
@@ -44,6 +47,8 @@ def run(verb: Verb, said: Said, machine: Machine) -> int:
             if said.verb == "remove":
                 say("this machine was removed from the cluster")
                 return 0
+        if said.standby:
+            return join_as_standby(Node(machine, said.admin), said)
         check_machine(machine, said.verb)
         return verb(Node(machine, said.admin), said)
 

@@ -41,6 +41,8 @@ WITNESS = (
            restart them in turn. When one of two nodes fails, the other accepts changes on a
            single disk if N is 1, and is read-only if N is 2. If you omit this option in a
            terminal, the command prompts for the value.""", options.one_of("1", "2")))
+STANDBY = Option("--standby", "", """Become the standby of a cluster or a standalone server, with a
+                 token of `ops/standby token`. The other options apply when it takes over.""")
 PORTS = """Ports 7143 to 7148 must be open between the machines of a cluster, and closed to all
     other hosts."""
 
@@ -77,8 +79,9 @@ COMMAND = Command(
           it finishes or you press Ctrl-C. A machine that has lost its disk or was removed from
           the cluster joins as a new node.
 
-          """ + PORTS, (Word("TOKEN", "token"),), (*JOINING, *WITNESS),
-          forms=("--advertise HOST [option]...", "--witness --advertise HOST [--min-insync N]")),
+          """ + PORTS, (Word("TOKEN", "token"),), (*JOINING, *WITNESS, STANDBY),
+          forms=("--advertise HOST [option]...", "--witness --advertise HOST [--min-insync N]",
+                 "--standby [option]...")),
      Verb("token", "print a join token", "node.token:run",
           """Prints a join token, which lets one machine join the cluster within the next hour.
           Port 7146 needs to be open only during that hour.""", json=TOKENS),

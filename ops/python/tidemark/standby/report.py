@@ -1,0 +1,40 @@
+"""Describes the page /standby."""
+from __future__ import annotations
+
+import time
+
+from tidemark.admin import Json
+from tidemark.messages import counted
+from tidemark.terminal import clean
+
+LAG_WARNING_MS = 60000
+
+
+def moment(ms: int) -> str:
+    """Rounds down, because the standby may lack anything later."""
+    return time.strftime("%Y-%m-%d %H:%M:%S %Z", time.localtime(ms // 1000))
+
+
+def summary(standby: Json) -> str:
+    if standby["state"] == "none":
+        return "this site has no standby"
+    if standby["state"] == "invited":
+        return "a token was created, but no standby has joined"
+    parts = [standby["state"]]
+    if standby["synced_ms"]:
+        parts.append("lag %.1f s (has all changes before %s)" % (
+            standby["lag_ms"] / 1000, moment(standby["synced_ms"])))
+    else:
+        parts.append("its copy is incomplete")
+    if standby["copying"]:
+        parts.append(counted(standby["copying"], "partition", "partitions") + " left to copy")
+    if standby["damaged"]:
+        parts.append("it has damaged data")
+    if standby["main_site"] != "active":
+        parts.append("the main site is " + standby["main_site"])
+    return clean("; ".join(filter(None, [*parts, standby["problem"]])))
+
+
+def is_healthy(standby: Json) -> bool:
+    return bool(standby["state"] == "following" and standby["main_site"] == "active" and
+                standby["lag_ms"] <= LAG_WARNING_MS and not standby["damaged"])
