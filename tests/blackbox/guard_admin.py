@@ -46,6 +46,7 @@ BODIES = {
     "POST /aliases": {"name": "{name}", "targets": ["joe@elsewhere.example"]},
     "PUT /aliases/{name}": {"targets": ["joe@elsewhere.example"]},
     "POST /cluster/accept": {"etcd": 0},
+    "POST /standby": {"config_content": 0},
 }
 
 
@@ -319,6 +320,12 @@ class MetricsListener(ExtraListener):
         assert served == OPEN_PAGES
 
 
+class StandbyListener(ExtraListener):
+    blocked = networks = reused_name = rights = sender = quota = full_disk = memory = history = (
+        "It copies whole partitions, and changes no account. test_standby.py checks its key.")
+
+
 def rows():
     return [*(Route(route, scope) for route in ROUTES for scope in SCOPES),
-            TlsListener("admin.tls"), MetricsListener("admin.metrics")]
+            TlsListener("admin.tls"), MetricsListener("admin.metrics"),
+            StandbyListener("standby.listen")]

@@ -34,11 +34,11 @@ def crash_points():
     # join anything: tests/etcd/test_setup.py. Of moves between accounts: test_carry.py; of copies:
     # tests/blackbox/test_backup.py; of rebuilds: tests/blackbox/test_scrub.py; of renames:
     # test_rename.py; of packing: test_packing_points.py; of a damaged store:
-    # tests/blackbox/test_damaged_start.py.
+    # tests/blackbox/test_damaged_start.py; of a switch: tests/blackbox/test_standby.py.
     return [n for n in re.findall(r'"([a-z.-]+)"', text)
             if n.split(".")[0] not in ("test", "snapshot", "install", "setup", "carry", "copy",
                                        "rebuild", "name", "member", "pack", "recall", "round",
-                                       "open")]
+                                       "open", "standby")]
 
 
 def died_at_its_point(server):

@@ -59,6 +59,7 @@ IMMUTABLE = {"older": "The file never changes."}
 GROWING = {"older": "The file only grows, so an older copy is a truncated one."}
 DIRECTORY = {"flipped": "The rows of its files flip bits."}
 EMPTY = dict.fromkeys(("truncated", "flipped", "older"), "The files are empty.")
+ON_STANDBY = "Only a standby has them; tests/blackbox/test_standby.py damages them."
 TEMPORARY = {"older": "They are older copies of other directories."}
 BODY_FILE = {"flipped": damages.flipped_in_bodies}
 MANIFEST = {"length": damages.flipped_in_length, "cut_at_record": damages.truncated_at_record}
@@ -119,6 +120,7 @@ ROWS = [
         overrides={"older": "The file exists only until the next start.",
                    "removed": "The directory is then an ordinary one.",
                    "header": damages.flipped_in_header}),
+    Row("standby", ("standby", "standby-point"), one_node=ON_STANDBY, three_nodes=ON_STANDBY),
     Row("leftovers", ("state.new", "state.old", "state.gone-*", "state.rebuilt", "words.before",
                       "copy"), overrides=TEMPORARY, prepare="leave_temporary_directories"),
     Row("aside", ("aside",), prepare="set_aside",

@@ -27,7 +27,7 @@ SECTIONS = {
     "Tokens": ("tokens",),
     "Health and metrics": ("healthz", "readyz", "serving", "status", "metrics"),
     "Cluster": ("cluster",),
-    "Backups and stored data": ("copy", "chunks", "scrub", "cold"),
+    "Backups and stored data": ("copy", "chunks", "scrub", "cold", "standby"),
     "Web console": ("session", "me"),
     "Other routes": (),
 }

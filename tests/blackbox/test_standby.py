@@ -1,0 +1,372 @@
+"""A standalone server and its standby. tests/cluster/test_standby_site.py has a cluster's."""
+import filecmp
+import json
+import os
+import random
+import shutil
+import signal
+import subprocess
+import time
+
+import pytest
+
+import erasure
+from bitflips import (LARGE, SMALL, append_all, assert_consistent, bodies, files, flip,
+                      flip_in_mail, random_mail, run_script, scrub)
+from cold_commands import wait_packed
+from cold_stores import S3Mock, cold_section
+from imapc import Lit
+from lmtpc import Lmtp
+from packing import FAST, packs, reasons, wait_rounds
+from server import Admin, with_hooks
+from standbys import (PASSWORD, USERS, Link, Site, Traffic, add_users, inboxes, messages,
+                      run_command, standby_port)
+from waiting import wait_until
+
+pytestmark = pytest.mark.tidemark_only
+
+
+@pytest.fixture
+def make_site():
+    made = []
+
+    def make(**options):
+        site = Site(**options)
+        site.link = Link(lambda: standby_port(site.logs))
+        made.append(site)
+        return site
+    yield make
+    ends = [(site.stop(), site.log_tail()) for site in made]
+    for site in made:
+        site.link.close()
+        site.remove()
+    assert all(code in (0, -signal.SIGKILL) for code, _ in ends), ends
+
+
+@pytest.fixture
+def main(make_site):
+    site = make_site().start()
+    add_users(site.admin, site.connect)
+    return site
+
+
+@pytest.fixture
+def standby(make_site, main):
+    site = make_site().join(main.admin, [main.link]).start()
+    site.wait_synced()
+    return site
+
+
+def store(site, name, *sizes):
+    stored = [random_mail(random, size) for size in sizes]
+    with site.connect(name) as c:
+        append_all(c, stored)
+    return stored
+
+
+def restart(site):
+    assert site.stop() == 0, site.log_tail()
+    site.start()
+
+
+def take_over(standby, action):
+    assert standby.stop() == 0, standby.log_tail()
+    result = standby.succeed(action)
+    standby.start()
+    return result
+
+
+def erase_on_nodes(main, name):
+    """This also truncates all logs. Returns the erasure's path."""
+    main.admin.delete(name)
+    path = "/erasures/%d" % main.admin.checked("POST", "/accounts/%s/erase" % name)["id"]
+    wait_until(lambda: main.admin.checked("GET", path)["nodes"][0]["done"], step=0.2)
+    return path
+
+
+def problems(site):
+    return [p["check"] for p in site.admin.checked("GET", "/cluster/health")["problems"]]
+
+
+def test_a_disaster_loses_nothing_before_the_printed_time(main, standby):
+    before = inboxes(main.connect)
+    main.link.delay, main.link.breaks_after = 0.01, 600000
+    traffic = Traffic(main.connect)
+    traffic.advance()
+    standby.kill()
+    standby.refuses("promote", "the main site is running")
+    standby.start()
+    wait_until(lambda: main.link.breaks > 1)
+    synced_ms = time.time() * 1000
+    standby.wait_synced()
+    standby.wait_synced()
+    main.kill()
+    standby.kill()
+    result = standby.succeed("promote")
+    assert result["synced_ms"] > synced_ms and not result["lossless"]
+    traffic.assert_kept(standby.start().connect, result["synced_ms"])
+    assert all(validity > before[name][0]
+               for name, (validity, _) in inboxes(standby.connect).items())
+    assert filecmp.cmp(main.data + "/secret", standby.data + "/secret", shallow=False)
+    assert standby.status() == {"state": "none"} and standby.stop() == 0
+    assert_consistent(standby.data)
+
+
+def test_a_switch_there_and_back_keeps_all_mail_and_its_uids(main, standby):
+    validities = [validity for validity, _ in inboxes(main.connect).values()]
+    reader = main.connect("ann")
+    traffic = Traffic(main.connect)
+    traffic.advance()
+    assert take_over(standby, "switch")["lossless"]
+    traffic.assert_kept(standby.connect)
+    assert reader.cmd("EXAMINE INBOX").status == "NO"
+    restart(main)
+    assert main.status()["main_site"] == "retired" and "site_in_use" in problems(main)
+    assert main.admin.request("GET", "/serving")[0] == 503
+    with Lmtp(main.host, main.ports["lmtp"]) as mta:
+        mta.lhlo()
+        mta.okay("MAIL FROM:<sender@example.org>")
+        assert mta.cmd("RCPT TO:<ann>").code // 100 == 4
+    assert main.admin.request("DELETE", "/standby")[0] == 409
+    assert "may have taken over" in run_command(main.admin, "standby", "resume").stderr
+
+    store(standby, "ann", LARGE)
+    expected = inboxes(standby.connect)
+    assert [validity for validity, _ in expected.values()] == validities
+    assert main.stop() == 0
+    main.refuses("join", "not empty")
+    shutil.rmtree(main.data)
+    main.join(standby.admin, [standby.link]).start().wait_synced()
+    take_over(main, "switch")
+    assert inboxes(main.connect) == expected
+    store(main, "ann", SMALL)
+
+
+def test_an_interrupted_switch_stays_stopped_until_it_is_canceled(main, standby):
+    if not with_hooks():
+        pytest.skip("the binary has no crash points")
+    stored = store(main, "ann", SMALL)
+    standby.stop()
+    assert standby.act("switch", TIDEMARK_CRASH_AT="standby.phase").returncode == -signal.SIGKILL
+    main.kill()
+    c = main.start().connect("ann")
+    for size in (SMALL, LARGE):
+        assert c.cmd("APPEND INBOX ", Lit(random_mail(random, size), plus=True)).status == "NO"
+    assert bodies(c) == stored
+    assert main.status()["main_site"] == "stopped" and "site_writable" in problems(main)
+    assert main.admin.metrics()["tidemark_standby_switching"] == 1
+    assert run_command(main.admin, "standby", "resume").returncode == 0
+    stored += store(main, "ann", SMALL)
+    assert standby.act("switch", TIDEMARK_CRASH_AT="standby.phase:2").returncode != 0
+    assert main.status()["main_site"] == "retired"
+    take_over(standby, "switch")
+    assert bodies(standby.connect("ann")) == stored
+
+
+def test_an_incomplete_copy_is_not_promoted(main, make_site):
+    stored = store(main, "ann", *[200000] * 6)
+    restart(main)  # truncates the log
+    standby = make_site().join(main.admin, [main.link])
+    main.link.allowance = 600000
+    standby.start()
+    wait_until(lambda: main.link.allowance <= 0)
+    assert standby.status()["synced_ms"] is None and "standby" in problems(main)
+    standby.kill()
+    for action in ("promote", "force-promote", "switch"):
+        standby.refuses(action, "incomplete")
+    main.link.allowance, main.link.breaks_after = float("inf"), 900000
+    standby.start().wait_synced()
+    assert main.link.breaks > 0 and standby.stop() == 0
+    flip(standby.data + "/standby-point", 12)
+    standby.refuses("force-promote", "incomplete")
+    standby.start().wait_synced()
+    os.remove(standby.data + "/standby")
+    standby.stop()
+    assert subprocess.run(standby.command(), capture_output=True, timeout=60).returncode == 1
+    take_over(standby, "promote")
+    assert bodies(standby.connect("ann")) == stored
+
+
+def test_an_absent_standby_pins_nothing_and_erases_when_it_returns(main, standby, make_site):
+    main.admin.add("gone", PASSWORD)
+    with main.connect("gone") as c:
+        markers = {"small": erasure.marker(), "large": erasure.marker()}
+        append_all(c, [erasure.message(markers["small"]), erasure.message(markers["large"], LARGE)])
+    store(main, "ann", SMALL)
+    standby.wait_synced()
+    assert standby.stop() == 0 and erasure.find(standby.data, markers)
+    old_point = messages(main.connect)
+    with main.connect("ann") as c:
+        c.select()
+        c.okay('MOVE 1 "Other Users/bob/INBOX"')
+    for name in USERS:
+        store(main, name, 300000)
+    path = erase_on_nodes(main, "gone")
+    assert not erasure.find(main.data, markers) and not main.admin.checked("GET", path)["done"]
+
+    main.link.allowance = 1000000  # enough for some of the snapshots
+    standby.start()
+    wait_until(lambda: main.link.allowance <= 0 and standby.status()["copying"] > 0)
+    assert standby.stop() == 0
+    clone = make_site()
+    shutil.copytree(standby.data, clone.data, dirs_exist_ok=True,
+                    ignore=shutil.ignore_patterns("reserve"))
+    take_over(clone, "promote")
+    assert messages(clone.connect) == old_point
+
+    restart(main)
+    assert "pending on the standby" in erasure.run_erase(main.admin, "gone").stderr
+    main.link.allowance, main.link.delay = float("inf"), 0.02
+    traffic = Traffic(main.connect)
+    standby.start().wait_synced()
+    traffic.advance(4)
+    traffic.stop()
+    standby.wait_log("snapshot installed")
+    wait_until(lambda: main.admin.checked("GET", path)["done"], step=0.2)
+    assert not erasure.find(standby.data, markers)
+    expected = inboxes(main.connect)
+    take_over(standby, "switch")
+    assert inboxes(standby.connect) == expected and standby.stop() == 0
+    assert_consistent(standby.data)
+
+
+@pytest.mark.parametrize("is_announced", [True, pytest.param(False, marks=pytest.mark.ci)])
+def test_a_standby_keeps_what_a_restored_main_site_has_lost(main, standby, is_announced):
+    main.stop()
+    shutil.copytree(main.data, main.path("copy"), ignore=shutil.ignore_patterns("reserve"))
+    lost = store(main.start(), "ann", SMALL)
+    standby.wait_synced()
+    main.link.allowance = 0
+    main.stop()
+    shutil.rmtree(main.data)
+    os.rename(main.path("copy"), main.data)
+    if is_announced:
+        subprocess.run(main.command() + ["--restored"], check=True, capture_output=True)
+    stored = store(main.start(), "ann", *[SMALL] * 5)
+    main.link.allowance = float("inf")
+    wait_until(lambda: "standby_follows" in problems(main), step=0.2)
+    standby.stop()
+    standby.refuses("switch", "has lost changes")
+    if is_announced:
+        standby.succeed("resync")
+        standby.start().wait_synced()
+    take_over(standby, "force-promote")
+    assert bodies(standby.connect("ann")) == (stored if is_announced else lost)
+
+
+def test_tokens_status_and_removal(main, standby, make_site):
+    other = make_site()
+    other.refuses("join", "not a token", "127.0.0.1:1/abc")
+    other.refuses("join", "the key was rejected", standby.token)
+    other.refuses("promote", "not a standby")
+    assert "already has a standby" in run_command(main.admin, "standby", "token").stderr
+    port = Admin("127.0.0.1", standby_port(main.logs))
+    assert port.request("POST", "/standby/pull", "x" * 100)[0] == 403
+    assert [port.request("GET", path)[0] for path in ("/accounts", "/metrics")] == [404, 404]
+    assert standby.admin.request("POST", "/accounts", {"name": "x"})[0] == 404
+    with open(main.path("token"), "w") as f:
+        f.write(main.admin.checked("POST", "/tokens", {"name": "x", "rights": "all"})["token"])
+    assert Admin(standby.host, standby.admin.port, f.name).request("GET", "/standby")[0] == 401
+
+    wait_until(lambda: main.status()["state"] == "following")
+    assert "standby: following; lag " in run_command(main.admin, "node", "status").stderr
+    assert run_command(standby.admin, "standby", "status").returncode == 0
+    standby.stop()
+    restart(main)
+    absent = run_command(main.admin, "standby", "status")
+    assert absent.returncode == 3 and json.loads(absent.stdout)["synced_ms"]
+    assert "standby" in problems(main)
+    wait_until(lambda: main.admin.metrics()["tidemark_standby_lag_seconds"] > 1, step=0.2)
+
+    assert run_command(main.admin, "standby", "remove").returncode == 0
+    assert main.admin.metrics()["tidemark_standby_lag_seconds"] == -1
+    made = run_command(main.admin, "standby", "token", "--advertise", "127.0.0.1")
+    other.succeed("join", json.loads(made.stdout)["tokens"][0])
+    standby.start().wait_log("the key was rejected")
+
+
+@pytest.mark.ci
+def test_an_unused_token_expires(make_site, tmp_path):
+    clock = erasure.Clock(tmp_path)
+    main = make_site(env=clock.env).start()
+    main.admin.checked("POST", "/standby")
+    assert main.status() == {"state": "invited"}
+    clock.set_ahead(0.05)
+    wait_until(lambda: main.status() == {"state": "none"})
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("days", [-3, 3])
+def test_the_printed_time_holds_by_both_clocks(main, make_site, tmp_path, days):
+    clock = erasure.Clock(tmp_path)
+    clock.set_ahead(days)
+    standby = make_site(env=clock.env).join(main.admin, [main.link]).start()
+    wait_until(lambda: main.status()["state"] == "following")
+    assert max(main.status()["lag_ms"], standby.status()["lag_ms"]) < 600000
+    main.kill()
+    printed = take_over(standby, "promote")["synced_ms"] / 1000
+    assert 0 < time.time() + min(days, 0) * 86400 - printed < 600
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("kind", ["bulk/*.bulk", "state/*.sst"])
+def test_the_scrubber_repairs_from_the_main_site(main, standby, kind):
+    stored = store(main, "ann", LARGE, *[1000] * 50)
+    standby.wait_synced()
+    restart(standby)
+    if kind.startswith("bulk"):
+        flip_in_mail(standby.data, kind, stored[0])
+    else:
+        standby.stop()
+        for path in files(standby.data, kind):
+            flip(path, 10)
+        standby.start()
+    standby.admin.checked("POST", "/scrub")
+    wait_until(lambda: standby.admin.metrics()["tidemark_scrub_repaired_total"] > 0, 300, 0.2)
+    scrub(standby.admin, "--now")
+    standby.wait_synced()
+    take_over(standby, "switch")
+    assert bodies(standby.connect("ann")) == stored
+
+
+@pytest.mark.ci
+def test_the_packs_of_an_absent_standby_stay(make_site, tmp_path):
+    with S3Mock(tmp_path) as mock:
+        main, standby = make_site(partitions=1, args=("--collect-after", "1")), make_site()
+        for site in (main, standby):
+            site.extra += cold_section({"main": mock.store}, test=FAST, cache=0, keep="1d")
+            site.write_config()
+        main.start().admin.add("ann", PASSWORD)
+        stored = store(main, "ann", LARGE)
+        wait_packed(main.admin, stored)
+        standby.join(main.admin, [main.link]).start().wait_synced()
+        standby.stop()
+        restart(main)  # The leader no longer knows that the standby was recently in sync.
+        with main.connect("ann") as c:
+            c.select()
+            c.okay(r"STORE 1 +FLAGS (\Deleted)")
+            c.okay("CLOSE")
+        wait_until(lambda: any(value for name, value in main.admin.metrics().items()
+                               if name.startswith("tidemark_cold_expired_bytes")), step=0.2)
+        wait_rounds(mock, 3)
+        assert packs(mock) and "standby" in reasons(main.admin, "deletion_paused")
+        standby.start()
+        wait_until(lambda: not packs(mock))
+        stored = store(main, "ann", LARGE)
+        wait_packed(main.admin, stored)
+        take_over(standby, "switch")
+        assert bodies(standby.connect("ann")) == stored
+
+
+@pytest.mark.ci
+def test_a_backup_of_the_old_site_rescues_its_last_messages(main, standby, tmp_path):
+    stored = store(main, "ann", SMALL)
+    standby.wait_synced()
+    main.link.allowance = 0
+    stored += store(main, "ann", SMALL)
+    take_over(standby, "promote")
+    assert run_command(main.admin, "backup", "--to", tmp_path).returncode == 0
+    code, text, _ = run_script("restore", "ann", "--into", "--from", tmp_path,
+                               "--admin", "127.0.0.1:%d" % standby.admin.port,
+                               "--server", "127.0.0.1:%d" % standby.ports["imap"])
+    assert code == 0 and bodies(standby.connect("ann")) == stored, text

@@ -1,0 +1,117 @@
+"""The standby of a cluster, and the commands of docs/standby.md on machines."""
+import json
+import random
+import time
+
+import pytest
+
+from bitflips import append_all, bodies, random_mail
+from browser import Browser
+from clusters import Account
+from consoles import open_as_operator
+from standbys import PASSWORD, Link, Site, Traffic, add_users, inboxes, standby_port
+from test_machines import make_site  # noqa: F401
+from waiting import wait_until
+
+
+@pytest.fixture
+def sites(make_cluster, monkeypatch):
+    monkeypatch.setenv("TIDEMARKD_STANDBY_LISTEN", "127.0.0.1:0")
+    cluster, standby = make_cluster(partitions=8), Site()
+    links = [Link(lambda n=n: standby_port(cluster.log(n).splitlines())) for n in cluster.ids()]
+    try:
+        yield cluster, standby.join(cluster.admin(1), links), links
+        assert standby.stop() == 0, standby.log_tail()
+    finally:
+        standby.remove()
+        for link in links:
+            link.close()
+
+
+@pytest.mark.parametrize("action", ["switch", pytest.param("promote", marks=pytest.mark.ci)])
+def test_a_standby_follows_a_failover_and_takes_over(sites, make_cluster, action):
+    cluster, standby, links = sites
+
+    def connect(name):
+        return cluster.connect(3, Account(name, PASSWORD, None))
+    add_users(cluster.admin(1), connect)
+    validity = inboxes(connect)["ann"][0]
+    for link in links:
+        link.delay, link.breaks_after = 0.01, 1000000
+    traffic = Traffic(connect)
+    traffic.advance()
+    standby.start().wait_synced()
+    cluster.kill(1)
+    traffic.advance()
+    standby.wait_synced()
+    if action == "promote":
+        cluster.kill(2)
+        cluster.kill(3)
+    assert standby.stop() == 0
+    result = standby.succeed(action)
+    if action == "promote":
+        cluster = make_cluster(partitions=8, data=standby.data)
+        traffic.assert_kept(lambda name: cluster.connect(1, Account(name, PASSWORD, None)),
+                            result["synced_ms"])
+        return
+    traffic.assert_kept(standby.start().connect)
+    assert inboxes(standby.connect)["ann"][0] == validity
+    cluster.start(1)  # It has missed the switch.
+    cluster.wait_spread()
+    for i in range(16):
+        account = {"name": "late%d" % i, "password": PASSWORD}
+        assert cluster.admin(1).request("POST", "/accounts", account)[0] == 503
+
+
+@pytest.mark.ci
+def test_a_cluster_gets_no_standby_before_it_is_finalized(make_cluster, monkeypatch):
+    monkeypatch.setenv("TIDEMARK_PROTOCOL", "9")
+    admin = make_cluster(partitions=2).admin(1)
+    assert admin.checked("GET", "/standby") == {"state": "none"}
+    status, body, _ = admin.request("POST", "/standby")
+    assert status == 409 and b"finalize" in body
+
+
+@pytest.mark.slow
+def test_the_console_shows_the_lag(sites, tmp_path):
+    cluster, standby, _ = sites
+    with Browser(tmp_path) as browser:
+        open_as_operator(browser, cluster)
+        browser.see("The standby is not connected", "The copy is incomplete")
+        standby.start()
+        browser.see("Following")
+        browser.see_no("The copy is incomplete")
+        assert browser.errors == []
+
+
+@pytest.mark.slow
+def test_two_machines_switch_there_and_back_and_survive_a_disaster(make_site):  # noqa: F811
+    site = make_site(2, "systemd")
+
+    def last_line(number, command):
+        return json.loads(site.sh(number, command).splitlines()[-1])
+
+    def add_standby(main, standby, options=""):
+        token = last_line(main, "ops/standby token --advertise 10.0.0.%d" % main)["tokens"][0]
+        site.sh(standby, "echo %s | ops/node join --standby %s" % (token, options))
+        stored.append(random_mail(random, 100000))
+        append_all(site.connect(main), stored[-1:])
+        now_ms = time.time() * 1000
+        wait_until(lambda: (last_line(main, "ops/standby status || true")["synced_ms"] or 0) >
+                   now_ms, step=1)
+        assert "following" in site.sh(standby, "ops/node status")
+
+    stored = []
+    site.sh(1, "ops/node init --partitions 8 && echo %s | ops/account add joe" % PASSWORD)
+    assert "its own mail" in site.sh(1, "ops/node join --standby", fails=True)
+    add_standby(1, 2, "--advertise 10.0.0.2")
+    assert "is a standby" in site.sh(2, "ops/node init --advertise 10.0.0.2", fails=True)
+    assert "main site is running" in site.sh(2, "ops/standby promote", fails=True)
+    assert last_line(2, "ops/standby switch")["lossless"]
+    add_standby(2, 1)
+    site.sh(1, "ops/standby resync && ops/standby switch")
+    add_standby(1, 2, "--advertise 10.0.0.2")
+    site.machines[1].kill()
+    assert "acknowledged before" in site.sh(2, "ops/standby promote")
+    assert bodies(site.connect(2)) == stored
+    site.sh(2, "ops/node token")
