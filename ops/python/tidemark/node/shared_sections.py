@@ -33,10 +33,13 @@ def console_section(machine: Machine) -> str:
     return "console:\n  require-second-factor: %s\n" % roles if roles.strip("[]") else ""
 
 
-def offer_sections(machine: Machine) -> None:
+def shared_text(machine: Machine) -> str:
     text = machine.config.text()
-    sections = "".join(bare_section(name, text) for name in SECTIONS)
-    write(machine.file(SECTIONS_FILE), sections + console_section(machine), 0o600)
+    return "".join(bare_section(name, text) for name in SECTIONS) + console_section(machine)
+
+
+def offer_sections(machine: Machine) -> None:
+    write(machine.file(SECTIONS_FILE), shared_text(machine), 0o600)
 
 
 def stores_of(machine: Machine) -> list[dict[str, str]]:

@@ -75,8 +75,8 @@ def register(node: Node, said: Said) -> None:
 
 def join(node: Node, said: Said) -> int:
     machine = node.machine
-    if said.zone:
-        raise Usage("join: a standby has no --zone")
+    if said.zone or said.witness or said.min_insync:
+        raise Usage("join: --standby excludes --zone, --witness and --min-insync")
     if said.advertise:
         check_address(said.advertise)
     os.umask(0o022)
@@ -86,7 +86,8 @@ def join(node: Node, said: Said) -> int:
         raise Trouble("this machine is already a standby; see `ops/standby status`. To start "
                       "again with an empty copy, first run: systemctl stop tidemarkd; mv %s %s.old"
                       % (machine.data, machine.data))
-    adopt_sections(machine)
+    if read(machine.file(SECTIONS_FILE)):  # a token that was created remotely brings none
+        adopt_sections(machine)
     node.start()
     say("this machine is now the standby, and is copying the mail. It can take over as soon as "
         "`ops/standby status` reports `following`")

@@ -5,11 +5,10 @@ import os
 
 from tidemark.admin import DEFAULT, SOCKET, Admin
 from tidemark.cli.parser import Given
-from tidemark.configuration import section_of
 from tidemark.machine import Machine
 from tidemark.messages import print_json, say
 from tidemark.node.init import full_name
-from tidemark.node.shared_sections import SECTIONS
+from tidemark.node.shared_sections import shared_text
 from tidemark.standby.report import is_healthy, summary
 from tidemark.status import WRONG
 
@@ -39,8 +38,7 @@ def shared_configuration(admin: Admin) -> str:
     """Only the configuration of this machine's own service is known."""
     if admin.at not in (DEFAULT, SOCKET) or os.geteuid() != 0:
         return ""
-    text = Machine().config.text()
-    return "".join(section_of(name, text) for name in SECTIONS)
+    return shared_text(Machine())
 
 
 def token(given: Given) -> None:
