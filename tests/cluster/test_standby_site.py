@@ -9,14 +9,14 @@ from bitflips import append_all, bodies, random_mail
 from browser import Browser
 from clusters import Account
 from consoles import open_as_operator
-from standbys import PASSWORD, Link, Site, Traffic, add_users, inboxes, standby_port
+from standbys import LISTEN, PASSWORD, Link, Site, Traffic, add_users, inboxes, standby_port
 from test_machines import make_site  # noqa: F401
 from waiting import wait_until
 
 
 @pytest.fixture
 def sites(make_cluster, monkeypatch):
-    monkeypatch.setenv("TIDEMARKD_STANDBY_LISTEN", "127.0.0.1:0")
+    monkeypatch.setenv("NODE_OPTIONS", LISTEN)
     cluster, standby = make_cluster(partitions=8), Site()
     links = [Link(lambda n=n: standby_port(cluster.log(n).splitlines())) for n in cluster.ids()]
     try:
@@ -28,7 +28,7 @@ def sites(make_cluster, monkeypatch):
             link.close()
 
 
-@pytest.mark.parametrize("action", ["switch", pytest.param("promote", marks=pytest.mark.ci)])
+@pytest.mark.parametrize("action", ["switch", pytest.param("promote", marks=pytest.mark.slow)])
 def test_a_standby_follows_a_failover_and_takes_over(sites, make_cluster, action):
     cluster, standby, links = sites
 
@@ -57,7 +57,8 @@ def test_a_standby_follows_a_failover_and_takes_over(sites, make_cluster, action
     traffic.assert_kept(standby.start().connect)
     assert inboxes(standby.connect)["ann"][0] == validity
     cluster.start(1)  # It has missed the switch.
-    cluster.wait_spread()
+    leader = cluster.wait_healthy()["partitions"][0]["leader"]
+    cluster.kill(leader if leader != 1 else 2)
     for i in range(16):
         account = {"name": "late%d" % i, "password": PASSWORD}
         assert cluster.admin(1).request("POST", "/accounts", account)[0] == 503
@@ -70,6 +71,28 @@ def test_a_cluster_gets_no_standby_before_it_is_finalized(make_cluster, monkeypa
     assert admin.checked("GET", "/standby") == {"state": "none"}
     status, body, _ = admin.request("POST", "/standby")
     assert status == 409 and b"finalize" in body
+
+
+@pytest.mark.slow
+def test_large_snapshots_survive_the_loss_of_their_leader(sites):
+    cluster, standby, links = sites
+    cluster.wait_spread()
+    accounts = [cluster.account(owner=node) for node in cluster.ids()]
+    stored = [random_mail(random, 12000000)]
+    for account in accounts:
+        cluster.admin(1).passwd(account.name, PASSWORD)
+        append_all(cluster.connect(1, Account(account.name, PASSWORD, None)), stored)
+    standby.succeed("resync")
+    links[0].allowance, links[1].allowance, links[2].allowance = 15000000, 0, 0
+    standby.start()
+    wait_until(lambda: links[0].allowance <= 0)
+    cluster.kill(2)
+    links[2].allowance = float("inf")
+    standby.wait_synced()
+    standby.wait_log("snapshot installed")
+    assert standby.stop() == 0 and standby.succeed("switch")["lossless"]
+    standby.start()
+    assert all(bodies(standby.connect(account.name)) == stored for account in accounts)
 
 
 @pytest.mark.slow
