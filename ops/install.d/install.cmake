@@ -15,6 +15,7 @@ if(TARGET tidemark-sieve)
 endif()
 install(DIRECTORY ops DESTINATION ${SHARED} USE_SOURCE_PERMISSIONS
 	PATTERN __pycache__ EXCLUDE PATTERN install.d EXCLUDE PATTERN loadgen EXCLUDE
+	PATTERN containers EXCLUDE
 	PATTERN "*.service" EXCLUDE
 	PATTERN "*.timer" EXCLUDE
 	PATTERN "*.md" EXCLUDE
