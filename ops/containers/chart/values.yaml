@@ -1,0 +1,42 @@
+# Required: the image that you have built from the Containerfile, with its tag.
+image: ""
+imagePullSecrets: []
+# Required: the public host name.
+hostname: ""
+# Required: a Secret with the entries cluster.key and admin-token.
+secret: ""
+# A Secret of the type kubernetes.io/tls. Without it, each node has a self-signed certificate.
+tlsSecret: ""
+
+etcd:
+  # Required: the client URLs.
+  urls: []
+  # Set either a Secret with ca.crt, tls.crt and tls.key, or plainHttp.
+  tlsSecret: ""
+  plainHttp: false
+
+# At least 3. Before you lower it, drain and remove the last node.
+replicas: 3
+# No two pods run on machines that have the same value of this label.
+topologyKey: kubernetes.io/hostname
+storage: {size: 50Gi, className: ""}
+resources:
+  requests: {cpu: 500m, memory: 2Gi}
+
+# The service for IMAP, JMAP, ManageSieve and the console.
+service: {type: ClusterIP, annotations: {}}
+
+# Each list holds NetworkPolicy peers, such as {podSelector: {matchLabels: {app: postfix}}}.
+# An empty list closes the ports.
+allow:
+  mta: []     # LMTP (1024), which has no authentication, and the MTA services (7151 to 7153)
+  admin: []   # the admin API over TLS (1443)
+  metrics: [] # port 1081
+
+# Further options as variables. An MTA needs these:
+#   TIDEMARKD_MTA_NETWORKS: postfix    # its headless service
+#   TIDEMARKD_SENDING_RELAY: smtp://postfix:25
+env: {}
+# For backups, and for options that name files.
+volumes: []
+volumeMounts: []
