@@ -32,15 +32,15 @@ dns { nameserver = ["127.0.0.1:%d"]; }
 
 
 class NameServer:
-    def __init__(self):
+    def __init__(self, host="127.0.0.1", port=0):
         self.records = []
-        self.server = dnslib.server.DNSServer(self, "127.0.0.1", 0,
+        self.server = dnslib.server.DNSServer(self, host, port,
                                               logger=dnslib.server.DNSLogger("error"))
         self.port = self.server.server.server_address[1]
         self.server.start_thread()
         self.resolver = dns.resolver.Resolver(configure=False)
         self.resolver.port = self.port
-        self.resolver.nameservers = ["127.0.0.1"]
+        self.resolver.nameservers = [host]
         self.resolver.lifetime = TIMEOUT
 
     def close(self):

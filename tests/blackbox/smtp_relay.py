@@ -87,10 +87,10 @@ class Relay:
         self.silent = self.gate = None
         self.reached.clear()
 
-    def start(self):
+    def start(self, host="127.0.0.1"):
         socketserver.ThreadingTCPServer.allow_reuse_address = True
         socketserver.ThreadingTCPServer.daemon_threads = True
-        self.listener = socketserver.ThreadingTCPServer(("127.0.0.1", self.port), Session)
+        self.listener = socketserver.ThreadingTCPServer((host, self.port), Session)
         self.listener.relay = self
         threading.Thread(target=self.listener.serve_forever, args=(0.05,), daemon=True).start()
 

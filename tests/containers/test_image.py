@@ -1,0 +1,47 @@
+"""The image without Compose."""
+import pytest
+import yaml
+
+from consolec import Console
+from projects import ANN, PASSWORD, eventually, from_manual
+from server import ROOT
+from tidemark.configuration import Configuration
+
+
+def test_the_image_runs_without_privileges_and_keeps_its_data(engine):
+    def start():
+        command = from_manual("podman run -d").splitlines()[1]
+        engine.run("sh", "-c", command.replace(" -d ", " -d --name node --cap-drop all "))
+        eventually(lambda: engine.is_healthy("node"))
+
+    start()
+    assert engine.podman("exec", "node", "stat", "-c", "%u", "/proc/1") == "10001"
+    engine.podman("exec", "-i", "node", "tidemark", "account", "add", ANN, stdin=PASSWORD + "\n")
+    engine.podman("exec", "node", "tidemark", "node", "status")
+    engine.podman("stop", "node")
+    assert engine.podman("inspect", "--format", "{{.State.ExitCode}}", "node") == "0"
+    engine.podman("rm", "node")
+    start()
+    assert Console(8443, tls=True).login(ANN, PASSWORD).is_signed_in()
+
+
+def test_the_health_check_fails_without_a_server(engine):
+    engine.podman("run", "-d", "--name", "idle", "localhost/tidemark", "sleep", "600")
+    assert not engine.is_healthy("idle")
+
+
+@pytest.mark.parametrize("image", ["tidemark", "tidemark-mta"])
+def test_an_image_contains_no_secret(engine, image):
+    assert engine.podman("run", "--rm", "--user", "0", "localhost/" + image, "sh", "-c",
+                         "grep -rl 'BEGIN.*PRIVATE KEY' /etc /var; find /etc -name *.secret") == ""
+
+
+def test_the_defaults_are_those_of_node_init(tmp_path):
+    generated = Configuration(str(tmp_path / "config"), "")
+    generated.begin("/data")
+    wanted = yaml.safe_load(generated.text())
+    del wanted["data"], wanted["mta"], wanted["sending"]["relay"], wanted["limits"]["connections"]
+    with open(ROOT + "/ops/containers/image/tidemarkd.yaml") as f:
+        image = yaml.safe_load(f)
+    for section, options in wanted.items():
+        assert options.items() <= image[section].items()
