@@ -159,8 +159,15 @@ void site_change_leader(struct site *s)
 		.objects = s->objects,
 		.cluster = CLUSTER_ID,
 		.partition = PARTITION,
-		.host = { host_commit, host_flush, host_check_replicas, host_allow, host_allow,
-			  host_find_witnesses, host_knows_identities, &l->cancel, l },
+		.host = { .commit = host_commit,
+			  .flush = host_flush,
+			  .check_replicas = host_check_replicas,
+			  .throttle = host_allow,
+			  .reserve = host_allow,
+			  .find_witnesses = host_find_witnesses,
+			  .knows_identities = host_knows_identities,
+			  .cancel = &l->cancel,
+			  .data = l },
 	});
 	pack_job_request_inspection(l->job); /* so that it starts immediately */
 	g_ptr_array_add(s->leaders, l);
