@@ -1,6 +1,7 @@
 #include "server/push/push_request.h"
 
 #include "server/push/push_url.h"
+#include "storage/base/crash_point.h"
 #include "storage/base/curl_why.h"
 
 #include <glib.h>
@@ -53,7 +54,9 @@ static void restrict_transfer(struct push_request *r)
 	(void)curl_easy_setopt(r->easy, CURLOPT_OPENSOCKETDATA, r);
 	(void)curl_easy_setopt(r->easy, CURLOPT_PREREQFUNCTION, check_connection);
 	(void)curl_easy_setopt(r->easy, CURLOPT_PREREQDATA, r);
-	(void)curl_easy_setopt(r->easy, CURLOPT_TIMEOUT_MS, (long)TIMEOUT_MILLISECONDS);
+	(void)curl_easy_setopt(
+		r->easy, CURLOPT_TIMEOUT_MS,
+		(long)TEST_BOUND("TIDEMARK_PUSH_MILLISECONDS", TIMEOUT_MILLISECONDS));
 	(void)curl_easy_setopt(r->easy, CURLOPT_NOSIGNAL, 1L);
 	/* Otherwise a timeout waits for getaddrinfo(), and so do all other transfers. */
 	(void)curl_easy_setopt(r->easy, CURLOPT_QUICK_EXIT, 1L);

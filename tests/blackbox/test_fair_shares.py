@@ -45,8 +45,9 @@ def site(shared_site):
 
 
 @pytest.fixture
-def own_site():
-    """Stops with the offenders' requests still queued."""
+def own_site(monkeypatch):
+    """Stops with the offenders' requests still queued. Push requests do not time out."""
+    monkeypatch.setenv("TIDEMARK_PUSH_MILLISECONDS", "3600000")
     site = Site()
     yield site
     site.close()
@@ -332,7 +333,8 @@ def test_hanging_services_leave_file_descriptors(own_site):
     assert site.admin.metrics()["process_open_fds"] - before < limit / 10
 
 
-def test_hanging_services_leave_concurrent_requests_to_another(site):
+def test_hanging_services_leave_concurrent_requests_to_another(own_site):
+    site = own_site
     hanging = [site.keep(socket.create_server(("127.0.0.1", 0))) for _ in range(4)]
     urls = [{"url": "https://127.0.0.1:%d/" % s.getsockname()[1]} for s in hanging]
     offenders, neighbors = ([new_device(site) for _ in range(count)] for count in (18, 3))
