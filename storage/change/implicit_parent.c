@@ -32,15 +32,17 @@ bool implicit_parent_is_usable(const struct account *a, const char *name, const 
 			     : (mailbox_rights(above, who) & needed) == needed;
 }
 
-/* An import creates its mailboxes itself, with their former UIDVALIDITY. */
+/* An import creates its mailboxes itself, with their former UIDVALIDITY. A step of ChangeEmails
+ * cannot be evaluated again by itself. */
 enum evaluated eval_missing_target(struct evaluation *e, const struct account *a, uint64_t id,
 				   char *name)
 {
 	Tm__CreateMailbox create = TM__CREATE_MAILBOX__INIT;
+	bool is_step = e->op->what_case == TM__OP__WHAT_CHANGE_EMAILS;
 
-	assert(e->record_count == 0);
-	if (id != 0 || e->imports || !implicit_parent_is_usable(a, name, e->op->asker))
+	if (id != 0 || e->imports || is_step || !implicit_parent_is_usable(a, name, e->op->asker))
 		return evaluated(e, TM__OUTCOME__NO_MAILBOX, "No such mailbox");
+	assert(e->record_count == 0);
 	create.name = name;
 	enum evaluated rc = evaluate_create_mailbox(e, &create);
 
