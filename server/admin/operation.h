@@ -69,10 +69,10 @@ struct operation {
 	unsigned audit_flags;                        /* AUDIT_... */
 
 	/* The description. Bodies are in the notation of routes/openapi_schema.h, or NULL. */
+	int status; /* of success; 0 means 200 */
 	const char *summary;
 	const struct query_parameter *query;
 	const char *body;
-	int status; /* of success; 0 means 200 */
 	const char *answer;
 	const char *faults; /* its statuses besides those of all operations: "404 503" */
 };
